@@ -13,7 +13,7 @@ sched_src = files(
     'policy/borrowing.c', 'policy/quota_ledger.c', 'policy/quota_setup.c', 'policy/subset_sum.c', 'explain/quota_start.c', 'state/account_quota.c',
     'explain/blockers.c', 'explain/candidates.c', 'explain/dependency.c', 'explain/estimate.c', 'explain/idle.c', 'explain/simulate.c',
     'explain/copy.c', 'explain/describe.c', 'explain/explain.c', 'explain/filter_context.c', 'explain/help.c', 'explain/node_obstacles.c',
-    'explain/obstacles.c', 'explain/test_only.c', 'explain/wait.c', 'explain/whatif.c',
+    'explain/obstacles.c', 'explain/quotas.c', 'explain/test_only.c', 'explain/wait.c', 'explain/whatif.c',
     'fault/drain.c', 'fault/launch.c', 'fault/node_loss.c', 'fault/requeue.c', 'fault/resume.c',
     'fault/end_record.c', 'fault/evidence.c', 'fault/released_policy.c', 'fault/run_end.c',
     'gres/gpu_shares.c',

@@ -1,8 +1,8 @@
-/* sched/partial.h: a state of only those rows that a query about shares or priorities needs.
+/* sched/partial.h: a state of only those rows that a query about shares, priorities or quotas needs.
  *
  * Load the cluster's row, the configuration, the QOS, the FairShareRow and some associations with all that lie above
  * them, and call sch_load_done. For priorities, also load the partitions, nodes and resources. Then add jobs with the
- * functions here. Such a state serves sch_explain_shares and sch_explain_priority and nothing else. */
+ * functions here. Such a state serves sch_explain_shares, sch_explain_priority and sched/quota_report.h, and nothing else. */
 #ifndef SCHED_PARTIAL_H
 #define SCHED_PARTIAL_H
 
@@ -17,6 +17,10 @@ void sch_partial_count_usage(struct sch_state *st, uint32_t assoc, const Mu__Job
 /* Adds the packed row of job ID, unless the state has it. 0, MU_EPROTO or MU_ECORRUPT. */
 int sch_partial_add_job(struct sch_state *st, uint32_t id, const uint8_t *row, size_t len,
 			struct mu_err *err);
+
+/* For quotas, load what priorities need, with the associations of all accounts and of no user. Then load the running and
+ * suspended jobs with sch_load_row, and call this, which counts them under their accounts' quotas. */
+void sch_partial_count_quotas(struct sch_state *st);
 
 /* Whether a job's priority depends on the other pending and running jobs of its owner, which must then be added too. */
 bool sch_partial_needs_owner_jobs(const struct sch_state *st);

@@ -64,6 +64,8 @@ struct doctor {
 	size_t nodes;
 	Mu__NodeKeyRow **node_key;
 	size_t node_keys;
+	Mu__QuotaUse **quota;
+	size_t quotas;
 };
 
 #endif

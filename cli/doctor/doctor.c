@@ -18,6 +18,7 @@
 #include "cli/doctor/logins.h"
 #include "cli/doctor/network.h"
 #include "cli/doctor/query.h"
+#include "cli/doctor/quotas.h"
 #include "cli/doctor/remote.h"
 #include "cli/doctor/slurmdbd.h"
 #include "cli/doctor/submit_filter.h"
@@ -102,6 +103,7 @@ static void run_checks(struct doctor *d)
 	doctor_query_cluster(d);
 	doctor_check_cluster(d);
 	doctor_check_health(d);
+	doctor_check_quotas(d);
 	check_local_host(d);
 	if (d->config && !d->agent_node)
 		doctor_check_node_addresses(d);

@@ -192,6 +192,18 @@ static void fetch_completion_error(struct doctor *d, struct cli *one)
 		d->completion_error = rows[0]->completion_error;
 }
 
+/* A controller of an earlier version refuses the query, and has no quotas. */
+static void fetch_quotas(struct doctor *d, struct cli *one)
+{
+	Mu__Query query = MU__QUERY__INIT;
+	struct mu_err err = {0};
+
+	query.has_what = 1;
+	query.what = MU__WHAT__WHAT_QUOTAS;
+	if (cli_query_all(one, &query, &mu__quota_use__descriptor, (void ***)&d->quota, &d->quotas, &err))
+		d->quotas = 0;
+}
+
 static void fetch_rows(struct doctor *d, size_t index)
 {
 	Mu__Query nodes = MU__QUERY__INIT, keys = MU__QUERY__INIT;
@@ -215,8 +227,10 @@ static void fetch_rows(struct doctor *d, size_t index)
 			d->active = active;
 		d->has_nodes = cli_query_all(&one, &nodes, &mu__node_row__descriptor, (void ***)&d->node,
 					     &d->nodes, &err) == 0;
-		if (!d->agent_node)
+		if (!d->agent_node) {
 			fetch_completion_error(d, &one);
+			fetch_quotas(d, &one);
+		}
 		d->has_node_keys = d->roles && getuid() == 0 && !d->agent_node &&
 				   cli_query_all(&one, &keys, &mu__node_key_row__descriptor,
 						 (void ***)&d->node_key, &d->node_keys, &err) == 0;

@@ -40,6 +40,7 @@ static const char *const check_name[CHECK_COUNT] = {
     [CHECK_ACTIVE_CONFIG] = "active-config",
     [CHECK_NODES] = "nodes",
     [CHECK_NODE_HOSTS] = "node-hosts",
+    [CHECK_QUOTAS] = "quotas",
     [CHECK_HEALTH] = "health",
     [CHECK_GPU_DETECTION] = "detection",
     [CHECK_GPU_JOBS] = "test-jobs",

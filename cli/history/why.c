@@ -18,6 +18,7 @@
 #include "cli/format/array.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
+#include "proto/value/why_quota.h"
 
 static bool has_old_text(const struct cli *c)
 {
@@ -130,6 +131,15 @@ static bool run_names_canceller(const Mu__JobRow *j, const struct job_run *runs,
 	       last->record->job->has_canceller;
 }
 
+static void print_borrowing(const struct cli *c, const Mu__JobRow *job)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+
+	mu_why_borrowing(job, &cli_zone, &text);
+	if (text.len)
+		fputs((char *)text.data, c->out);
+}
+
 static void print_head(const struct cli *c, const Mu__WhyRow *why, bool verbose, bool stop_is_told)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf stop = {0};
@@ -152,6 +162,7 @@ static void print_head(const struct cli *c, const Mu__WhyRow *why, bool verbose,
 		fprintf(c->out, ", started %s%s%s", when, j->node_list ? " on " : "",
 		       j->node_list ? j->node_list : "");
 	fprintf(c->out, "%s.\n", j->start_usec && j->backfilled && !verbose ? ", by backfill" : "");
+	print_borrowing(c, j);
 	if (!has_old_text(c))
 		why_stop(why, &stop);
 	if (stop.len && !stop_is_told)

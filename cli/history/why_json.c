@@ -12,6 +12,7 @@
 #include "cli/history/life.h"
 #include "proto/base/map.h"
 #include "proto/schema/event_type.h"
+#include "proto/value/quota_use.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
 #include "proto/value/why_idle.h"
@@ -205,6 +206,7 @@ static void put_obstacle(struct mu_json *j, const Mu__WaitRow *wait, const Mu__O
 	put_time(j, "from_usec", o->from_usec);
 	put_time(j, "until_usec", o->until_usec);
 	put_limit(j, o->limit);
+	mu_quota_json(j, "quotas", o->quota, o->n_quota);
 	json_array(j, "jobs");
 	for (size_t i = 0; i < o->n_job; i++)
 		put_blocker(j, o->job[i]);
@@ -319,9 +321,24 @@ static void put_wait(struct mu_json *j, const Mu__WhyRow *why, int64_t now_usec)
 	json_array_end(j);
 }
 
-static void put_job(struct mu_json *j, const Mu__JobRow *job)
+static void put_quota(struct mu_json *j, const Mu__WhyRow *why)
+{
+	const Mu__JobRow *job = why->job;
+	const Mu__WaitRow *wait = why->wait;
+	bool applies = wait ? wait->would_borrow || wait->within_quota_of : job->has_borrowing;
+
+	if (applies)
+		json_bool(j, "borrowing", wait ? wait->would_borrow : job->borrowing);
+	else
+		json_null(j, "borrowing");
+	text_or_null(j, "reclaimed_for", job->reclaimed_for);
+	mu_quota_json(j, "quotas", wait ? wait->quota : job->quota, wait ? wait->n_quota : job->n_quota);
+}
+
+static void put_job(struct mu_json *j, const Mu__WhyRow *why)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf id = {0};
+	const Mu__JobRow *job = why->job;
 
 	cli_job_name(job, &id);
 	json_object(j, "job");
@@ -338,6 +355,7 @@ static void put_job(struct mu_json *j, const Mu__JobRow *job)
 	put_time(j, "start_usec", job->start_usec);
 	text_or_null(j, "nodes", job->start_usec ? job->node_list : NULL);
 	json_bool(j, "backfilled", job->backfilled);
+	put_quota(j, why);
 	json_object_end(j);
 }
 
@@ -399,7 +417,7 @@ void why_json(struct mu_json *j, const Mu__WhyRow *why, int64_t now_usec)
 	text_or_null(j, "summary", (char *)summary.data);
 	json_number(j, "utc_offset_sec", utc_offset_sec(now_usec));
 	text_or_null(j, "policy", (char *)policy.data);
-	put_job(j, why->job);
+	put_job(j, why);
 	json_bool(j, "never", wait && wait->never);
 	put_obstacles(j, wait);
 	text_or_null(j, "last_failure", wait ? wait->last_failure : NULL);

@@ -464,6 +464,18 @@ static bool shows_forecast(const struct squeue *q)
 	return false;
 }
 
+static bool shows_quotas(const struct squeue *q)
+{
+	for (size_t i = 0; i < q->format.count + q->sorts; i++) {
+		const char *names =
+		    cli_job_column_reads(i < q->sorts ? q->sort[i].column : q->format.item[i - q->sorts].column);
+
+		if (names && (strcmp(names, "quota") == 0 || strcmp(names, "borrowing") == 0))
+			return true;
+	}
+	return false;
+}
+
 /* Limits ASK to the fields that the format, the order and our own filters read, if those are known. */
 static void choose_fields(const struct squeue *q, Mu__Query *ask, struct mu_arena *arena)
 {
@@ -521,6 +533,7 @@ static int list_jobs(struct squeue *q, struct mu_err *err)
 
 	if (rc)
 		return rc;
+	ask.has_with_quotas = ask.with_quotas = shows_quotas(q);
 	choose_fields(q, &ask, &fields);
 	if (ask.n_job_field == 0) { /* Only the TRES need the whole row. */
 		cli_smallest_nodes(q->cli, &q->smallest_nodes);

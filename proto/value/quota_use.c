@@ -6,13 +6,6 @@
 
 #include "proto/value/units.h"
 
-const char *mu_quota_figure_name(enum mu_quota_figure figure)
-{
-	static const char *const names[MU_QUOTA_FIGURES] = {"quota", "effective", "used", "borrowed", "lent"};
-
-	return names[figure];
-}
-
 int64_t mu_quota_figure(const Mu__QuotaUse *use, enum mu_quota_figure figure)
 {
 	switch (figure) {
@@ -54,4 +47,27 @@ void mu_quota_print(Mu__QuotaUse *const *uses, size_t count, enum mu_quota_figur
 		mu_quota_print_amount(uses[i]->tres, amount, out);
 		separator = ",";
 	}
+}
+
+void mu_quota_json(struct mu_json *j, const char *name, Mu__QuotaUse *const *uses, size_t count)
+{
+	static const char *const members[MU_QUOTA_FIGURES] = {"quota", "effective", "used", "borrowed",
+							      "lent"};
+
+	json_array(j, name);
+	for (size_t i = 0; i < count; i++) {
+		json_object(j, NULL);
+		json_text(j, "account", uses[i]->account);
+		json_text(j, "tres", uses[i]->tres);
+		for (enum mu_quota_figure figure = 0; figure < MU_QUOTA_FIGURES; figure++) {
+			int64_t amount = mu_quota_figure(uses[i], figure);
+
+			if (amount < 0)
+				json_null(j, members[figure]);
+			else
+				json_number(j, members[figure], amount);
+		}
+		json_object_end(j);
+	}
+	json_array_end(j);
 }

@@ -8,6 +8,7 @@
 #include "proto/value/states.h"
 #include "proto/value/why_idle.h"
 #include "proto/value/why_phrases.h"
+#include "proto/value/why_quota.h"
 
 #define KIND(name) MU__OBSTACLE_KIND__OBSTACLE_##name
 
@@ -122,8 +123,18 @@ static void print_start(const Mu__WaitRow *w, const struct mu_zone *zone, struct
 
 static void print_preemption(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
 {
-	if (w->preempted_by)
+	if (w->reclaimed_for) {
+		mu_buf_str(out, "Its last run was borrowing, and was reclaimed for the quota of ");
+		why_print_owner(w->reclaimed_for, out);
+		if (w->preempted_by)
+			mu_buf_printf(out, ", by job %u", w->preempted_by);
+		mu_buf_str(out, ".\n");
+	} else if (w->preempted_by) {
 		mu_buf_printf(out, "Its last run was preempted by job %u.\n", w->preempted_by);
+	}
+	why_print_quota_standing(w, zone, out);
+	if (w->reclaims)
+		return;
 	for (size_t i = 0; i < w->n_victim; i++) {
 		mu_buf_printf(out, i ? ", " : "Job%s ", why_plural(w->n_victim));
 		why_print_id(w->victim[i], out);
@@ -403,6 +414,8 @@ bool mu_why_has_certain_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 		return !is_outlasted(w, o);
 	if (mu_why_start(w, &nodes)) /* It gets past O, for example in another partition. */
 		return false;
+	if (o->kind == KIND(QUOTA))
+		return why_quota_remedy(o) != NULL;
 	if (o->kind == KIND(DEPENDENCY))
 		return o->never || (o->root && !o->root->priority);
 	return o->kind == KIND(HOLD) || o->kind == KIND(PARTITION_STATE) || o->kind == KIND(ACCESS);

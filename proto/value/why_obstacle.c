@@ -7,6 +7,7 @@
 #include "proto/schema/event_type.h"
 #include "proto/value/states.h"
 #include "proto/value/why_phrases.h"
+#include "proto/value/why_quota.h"
 
 #define KIND(name) MU__OBSTACLE_KIND__OBSTACLE_##name
 
@@ -317,6 +318,8 @@ static bool has_details(const Mu__Obstacle *o)
 		return o->limit;
 	case KIND(DEPENDENCY):
 		return o->item;
+	case KIND(QUOTA):
+		return o->n_quota;
 	case KIND(CLEANUP):
 		return o->node_list;
 	case KIND(ACCESS):
@@ -366,6 +369,9 @@ void mu_why_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct m
 		break;
 	case KIND(LIMIT):
 		print_limit(o, out);
+		break;
+	case KIND(QUOTA):
+		why_print_quota_obstacle(o, out);
 		break;
 	case KIND(CONSTRAINTS):
 		print_constraints(o, out);
@@ -437,6 +443,8 @@ const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 		if (w->all_memory && o->resource && strcmp(o->resource, "mem") == 0)
 			return "A --mem request for what it needs, or DefMemPerCPU in the configuration.";
 		return mu_why_help(o->reason);
+	case KIND(QUOTA):
+		return why_quota_remedy(o) ? why_quota_remedy(o) : mu_why_help(o->reason);
 	case KIND(NODES_DOWN):
 		return "The return of those nodes, or a request for other nodes.";
 	case KIND(CONSTRAINTS):

@@ -84,6 +84,8 @@ static void print_release(const Mu__WaitJob *j, const struct mu_zone *zone, stru
 {
 	if (j->in_grace)
 		mu_buf_str(out, ", preempted and in its grace time");
+	if (j->reclaim_usec)
+		mu_buf_str(out, ", reclaimed after its minimum run time");
 	if (j->state == JOB_COMPLETING) {
 		mu_buf_str(out, ", completing");
 	} else if (j->state == JOB_SUSPENDED) {

@@ -49,6 +49,24 @@ static int load_kinds(struct builder *b, const uint8_t *kinds, size_t count, str
 	return code;
 }
 
+/* All but the jobs, with the associations of SUBSET, which is chosen here. */
+static int load_cluster(struct builder *b, struct assoc_subset *subset, struct mu_err *err)
+{
+	static const uint8_t kinds[] = {SCH_ROW_CLUSTER, SCH_ROW_CONFIG, SCH_ROW_PARTITION,
+					SCH_ROW_NODE,	 SCH_ROW_QOS,	 SCH_ROW_FAIR_SHARE};
+	int code = load_kinds(b, kinds, sizeof kinds, err);
+
+	if (!code)
+		code = each_row(b, SCH_ROW_CATALOG, "r/", load_row, err); /* The totals of licenses. */
+	if (!code)
+		code = assoc_subset_choose(subset, b->source, err);
+	if (!code)
+		code = assoc_subset_load(subset, b->source, b->st, err);
+	if (!code)
+		code = sch_load_done(b->st, err);
+	return code;
+}
+
 /* ---- shares ---- */
 
 /* A row of shares names every resource that the cluster has. */
@@ -161,8 +179,6 @@ static bool has_job(void *arg, const struct assoc_names *assoc)
 int partial_state_for_priorities(struct source *source, const uint32_t *ids, size_t count,
 				 struct sch_state *st, struct mu_err *err)
 {
-	static const uint8_t kinds[] = {SCH_ROW_CLUSTER, SCH_ROW_CONFIG, SCH_ROW_PARTITION,
-					SCH_ROW_NODE,	 SCH_ROW_QOS,	 SCH_ROW_FAIR_SHARE};
 	MU_CLEANUP(builder_done) struct builder b = {.source = source, .st = st};
 	MU_CLEANUP(assoc_subset_done) struct assoc_subset subset = {.wants = has_job, .arg = &b};
 	struct mu_view row;
@@ -173,18 +189,34 @@ int partial_state_for_priorities(struct source *source, const uint32_t *ids, siz
 		mu_map_put_u64(&b.assocs, pick_number(row, PB_JobRow_assoc), &b);
 		mu_map_put_u64(&b.owners, pick_number(row, PB_JobRow_uid), &b);
 	}
-	int code = load_kinds(&b, kinds, sizeof kinds, err);
+	int code = load_cluster(&b, &subset, err);
 
-	if (!code)
-		code = each_row(&b, SCH_ROW_CATALOG, "r/", load_row, err); /* The totals of licenses. */
-	if (!code)
-		code = assoc_subset_choose(&subset, source, err);
-	if (!code)
-		code = assoc_subset_load(&subset, source, st, err);
-	if (!code)
-		code = sch_load_done(st, err);
 	for (size_t i = 0; i < count && !code; i++)
 		if (get_job(&b, ids[i], &row))
 			code = add_job(&b, (struct mu_view){0}, row, err);
 	return !code && sch_partial_needs_owner_jobs(st) ? add_jobs_of_owners(&b, err) : code;
+}
+
+/* ---- quotas ---- */
+
+static bool is_account(void *arg, const struct assoc_names *assoc)
+{
+	return !assoc->user.len;
+}
+
+int partial_state_for_quotas(struct source *source, struct sch_state *st, struct mu_err *err)
+{
+	const struct live_term states[] = {live_number(LIVE_STATE, JOB_RUNNING),
+					   live_number(LIVE_STATE, JOB_SUSPENDED)};
+	MU_CLEANUP(builder_done) struct builder b = {.source = source, .st = st};
+	MU_CLEANUP(assoc_subset_done) struct assoc_subset subset = {.wants = is_account};
+	int code = load_cluster(&b, &subset, err);
+
+	b.kind = SCH_ROW_JOB;
+	if (!code)
+		code =
+		    live_each_job(&source->live, &(struct live_filter){states, 2}, 1, 0, load_row, &b, err);
+	if (!code)
+		sch_partial_count_quotas(st);
+	return code;
 }

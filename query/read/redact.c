@@ -20,7 +20,8 @@ void query_redact_job(Mu__JobRow *job)
 		return;
 	job->has_preempted_by = 0;
 	job->has_reclaim_by = 0;
-	job->reclaimed_for = NULL;
+	if (job->reclaimed_for)
+		job->reclaimed_for = "";
 	redact_detail(&job->end_detail, job->preempt_end_usec && !job->failed_node);
 	redact_detail(&job->reason_detail,
 		      job->preempt_end_usec && !job->failed_node && mu_job_state_ended(job->state));
@@ -74,6 +75,23 @@ static void redact_association(const struct query_rights *r, void *row)
 		assoc->n_used = assoc->has_used_usec = assoc->has_fair = 0;
 }
 
+size_t query_redact_quotas(const struct query_rights *r, Mu__QuotaUse **list, size_t count)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		Mu__QuotaUse *use = list[i];
+		const char *account = use->account ? use->account : "root";
+
+		if (!query_sees_usage(r, account, NULL))
+			use->has_used = use->has_borrowed = use->has_lent = use->has_pinned = use->has_kept =
+			    0;
+		if (query_sees_association(r, account, NULL))
+			list[kept++] = use;
+	}
+	return kept;
+}
+
 /* Keeps the visible jobs of LIST and returns their number. The row's totals still count the others. */
 static size_t keep_visible(const struct query_rights *r, Mu__WaitJob **list, size_t count)
 {
@@ -111,6 +129,7 @@ static void redact_obstacle(const struct query_rights *r, const Mu__JobRow *job,
 	size_t named = o->n_job;
 
 	redact_limit(r, job, &o->limit);
+	o->n_quota = query_redact_quotas(r, o->quota, o->n_quota);
 	if (r->hidden & VIEW_PRIVATE_JOBS)
 		o->n_job = keep_visible(r, o->job, o->n_job);
 	if (o->n_job < named) { /* These tell where and how long the hidden jobs run. */
@@ -143,6 +162,13 @@ static void redact_wait(const struct query_rights *r, const Mu__JobRow *job, Mu_
 	if (!wait)
 		return;
 	redact_limit(r, job, &wait->limit);
+	wait->n_quota = query_redact_quotas(r, wait->quota, wait->n_quota);
+	bool hides_room = r->hidden & VIEW_PRIVATE_USAGE && !acts_for_owner(r, job);
+
+	if (hides_room)
+		wait->has_would_borrow = 0;
+	if (wait->within_quota_of && (hides_room || !query_sees_association(r, wait->within_quota_of, NULL)))
+		wait->within_quota_of = NULL;
 	for (size_t i = 0; i < wait->n_obstacle; i++)
 		redact_obstacle(r, job, wait->obstacle[i]);
 	if (r->hidden & VIEW_PRIVATE_JOBS) {
@@ -150,6 +176,8 @@ static void redact_wait(const struct query_rights *r, const Mu__JobRow *job, Mu_
 		wait->n_ahead = keep_visible(r, wait->ahead, wait->n_ahead);
 		wait->n_victim = keep_visible(r, wait->victim, wait->n_victim);
 		wait->has_preempted_by = 0;
+		if (wait->reclaimed_for)
+			wait->reclaimed_for = "";
 		redact_detail(&wait->detail, false);
 		redact_detail(&wait->last_failure, wait->preempted_by);
 	}

@@ -10,4 +10,7 @@ int answer_redact(struct answer *a);
 /* Removes the references to other jobs from JOB, for a caller from whom jobs are hidden. */
 void query_redact_job(Mu__JobRow *job);
 
+/* Keeps the quotas of LIST that the caller may see, without the use if that is private. Returns their number. */
+size_t query_redact_quotas(const struct query_rights *r, Mu__QuotaUse **list, size_t count);
+
 #endif

@@ -14,6 +14,7 @@
 #include "query/read/moment.h"
 #include "query/read/plan.h"
 #include "query/read/private.h"
+#include "query/read/quotas.h"
 #include "query/read/recurring.h"
 #include "query/read/redact.h"
 #include "query/read/shares.h"
@@ -61,7 +62,33 @@ struct job_listing {
 	bool some_fields, has_dependency_rows;
 	struct pick_fields fields;
 	struct mu_buf scratch, complete;
+	struct quotas quotas;
 };
+
+/* Appends the job's quota and borrowing to OUT, which has its other fields. */
+static void append_quota_fields(struct job_listing *l, struct mu_view row, struct mu_buf *out)
+{
+	struct mu_view account = pick_bytes(row, PB_JobRow_account);
+	Mu__JobRow job = MU__JOB_ROW__INIT, added = MU__JOB_ROW__INIT;
+	char name[SCH_KEY_MAX + 1] = "";
+
+	job.id = (uint32_t)pick_number(row, PB_JobRow_id);
+	job.uid = (uint32_t)pick_number(row, PB_JobRow_uid);
+	job.assoc = (uint32_t)pick_number(row, PB_JobRow_assoc);
+	if (account.len && account.len < sizeof name)
+		job.account = memcpy(name, account.data, account.len);
+	quotas_describe_job(&l->quotas, &job);
+	added.has_borrowing = job.has_borrowing;
+	added.borrowing = job.borrowing;
+	if (!l->some_fields || l->fields.job[PB_JobRow_quota]) {
+		added.quota = job.quota;
+		added.n_quota = job.n_quota;
+	}
+	size_t len = protobuf_c_message_get_packed_size(&added.base);
+
+	if (len)
+		protobuf_c_message_pack(&added.base, mu_buf_grow(out, len));
+}
 
 static int add_job(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
 {
@@ -77,10 +104,15 @@ static int add_job(void *arg, struct mu_view key, struct mu_view row, struct mu_
 	int code = l->has_dependency_rows ? dependency_complete(&a->source, key, &row, &l->complete, err) : 0;
 	if (code)
 		return code;
-	if (l->some_fields) {
+	if (l->some_fields || l->quotas.ledger) {
 		mu_buf_reset(&l->scratch);
 		uint8_t *copy = mu_buf_grow(&l->scratch, row.len);
-		return answer_plain(a, key, (struct mu_view){copy, pick_job_fields(row, &l->fields, copy)});
+
+		l->scratch.len = l->some_fields ? pick_job_fields(row, &l->fields, copy)
+						: pick_job_public(row, a->query->slim, copy);
+		if (l->quotas.ledger)
+			append_quota_fields(l, row, &l->scratch);
+		return answer_plain(a, key, (struct mu_view){l->scratch.data, l->scratch.len});
 	}
 	uint8_t *room = answer_room(a, row.len);
 	if (!room)
@@ -145,7 +177,11 @@ static int answer_jobs(struct answer *a)
 	l.some_fields = q->n_job_field &&
 			pick_fields_init(&l.fields, q->job_field, q->n_job_field, q->spec_field, q->n_spec_field);
 	l.has_dependency_rows = dependency_rows_exist(&a->source);
-	int code = q->n_job ? jobs_by_id(&l) : answer_each_job(a, q->state, q->n_state, answer_page_key(a), add_job, &l);
+	int code = q->with_quotas ? quotas_open(a, &l.quotas) : 0;
+
+	if (!code)
+		code = q->n_job ? jobs_by_id(&l) : answer_each_job(a, q->state, q->n_state, answer_page_key(a), add_job, &l);
+	quotas_close(&l.quotas);
 	mu_buf_free(&l.scratch);
 	mu_buf_free(&l.complete);
 	return code;
@@ -407,6 +443,8 @@ static int answer_what(struct answer *a)
 		return answer_usage(a);
 	case MU__WHAT__WHAT_WHY:
 		return answer_why(a);
+	case MU__WHAT__WHAT_QUOTAS:
+		return answer_quotas(a);
 	case MU__WHAT__WHAT_CRONTAB:
 		return answer_crontab(a);
 	case MU__WHAT__WHAT_TRIGGERS:
@@ -479,6 +517,7 @@ static bool reads_history(const Mu__Query *q)
 {
 	switch (q->what) {
 	case MU__WHAT__WHAT_JOBS:
+		return q->with_quotas && q->at && *q->at;
 	case MU__WHAT__WHAT_STEPS:
 	case MU__WHAT__WHAT_NODES:
 	case MU__WHAT__WHAT_PARTITIONS:
@@ -488,6 +527,7 @@ static bool reads_history(const Mu__Query *q)
 		return false;
 	case MU__WHAT__WHAT_SHARES:
 	case MU__WHAT__WHAT_PRIORITY:
+	case MU__WHAT__WHAT_QUOTAS:
 		return q->at && *q->at; /* They need the past as a state, not as rows. */
 	default:
 		return true;

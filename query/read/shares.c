@@ -10,6 +10,7 @@
 #include "query/read/job_walk.h"
 #include "query/read/members.h"
 #include "query/read/partial_state.h"
+#include "query/read/quotas.h"
 #include "query/store/past.h"
 #include "sched/partial.h"
 
@@ -79,6 +80,7 @@ struct share_listing {
 	struct answer *a;
 	const struct sch_state *st;
 	const struct assoc_subset *subset;
+	struct quotas quotas;
 };
 
 static struct mu_view view_of(const char *text)
@@ -103,14 +105,22 @@ static int take_share(void *arg, uint32_t number, Mu__ShareRow *row)
 
 	if (number && !l->a->count && !page_from(l->a))
 		add_decay_settings(l->st, row, l->a->arena);
+	if (!row->user || !*row->user)
+		row->n_quota = quotas_of_account(&l->quotas, row->account, &row->quota);
+	if (row->n_quota && strcmp(row->quota[0]->account, row->account) != 0)
+		row->n_quota = 0; /* It is that of an account above. */
 	return add_message(l->a, &row->base, number + 1);
 }
 
 static int add_shares(struct answer *a, const struct sch_state *st, const struct assoc_subset *subset)
 {
-	struct share_listing l = {a, st, subset};
+	struct share_listing l = {.a = a, .st = st, .subset = subset};
+	int code = a->query->with_quotas ? quotas_open(a, &l.quotas) : 0;
 
-	return sch_explain_shares(st, page_from(a), &(struct sch_share_visitor){wants_share, take_share, &l});
+	if (!code)
+		code = sch_explain_shares(st, page_from(a), &(struct sch_share_visitor){wants_share, take_share, &l});
+	quotas_close(&l.quotas);
+	return code;
 }
 
 static bool job_asked(const struct answer *a, uint32_t id)
@@ -235,13 +245,15 @@ static int from_partial_state(struct answer *a, struct assoc_subset *subset)
 
 static int from_whole_state(struct answer *a, const struct assoc_subset *subset)
 {
-	struct view_past *past = a->source.past;
+	struct view_past *past = a->source.past, *held = past;
 	int code = past ? 0 : view__past_get(a->source.v, a->source.pos, &past, a->err);
 
 	if (code)
 		return code;
+	a->source.past = past; /* Quotas need it too, and a thread can hold it only once. */
 	code = subset ? add_shares(a, past->state, subset) : add_priorities(a, past->state);
-	if (past != a->source.past)
+	a->source.past = held;
+	if (!held)
 		view__past_put(a->source.v, past);
 	return code;
 }

@@ -12,6 +12,7 @@
 #include "query/read/moment.h"
 #include "query/read/private.h"
 #include "query/read/why.h"
+#include "query/read/quotas.h"
 #include "query/store/past.h"
 #include "sched/expected_start.h"
 
@@ -477,6 +478,16 @@ static void past_put(struct answer *a)
 	a->source.past = NULL;
 }
 
+static int describe_quota(struct why *w)
+{
+	MU_CLEANUP(quotas_close) struct quotas quotas = {0};
+	int code = quotas_open(w->a, &quotas);
+
+	if (code == 0)
+		quotas_describe_job(&quotas, w->row.job);
+	return code;
+}
+
 int answer_why(struct answer *a)
 {
 	struct why w = {.a = a};
@@ -494,6 +505,8 @@ int answer_why(struct answer *a)
 		code = array_life(&w);
 	if (code == 0)
 		make_spans(&w);
+	if (code == 0 && w.row.job->state == JOB_RUNNING && !a->query->slim)
+		code = describe_quota(&w);
 	past_put(a); /* what the answer's own moment tells is read */
 	if (code == 0 && !a->query->slim)
 		code = causes(&w);

@@ -4,6 +4,7 @@
 #include "sched/apply/load.h"
 #include "sched/record/intern.h"
 #include "sched/state/account.h"
+#include "sched/state/queue.h"
 #include "sched/state/tally.h"
 #include "sched/state/user_load.h"
 
@@ -77,6 +78,20 @@ int sch_partial_add_job(struct sch_state *st, uint32_t id, const uint8_t *row, s
 	sch__load_shape(st, j);
 	sch__user_load_update(st, j);
 	return 0;
+}
+
+void sch_partial_count_quotas(struct sch_state *st)
+{
+	uint64_t id = 0;
+
+	for (struct sch_job *j; st->accounts.quotas && (j = mu_map_next_u64(&st->jobs, id + 1, &id));) {
+		const struct sch_assoc *account =
+		    j->assoc && j->account ? sch__assoc_at(st, j->account->text, NULL, NULL) : NULL;
+
+		j->assoc = account ? account->row->id : 0;
+		if (j->run)
+			sch__count_under_quota(st, j);
+	}
 }
 
 bool sch_partial_needs_owner_jobs(const struct sch_state *st)

@@ -95,6 +95,8 @@ static int64_t release_time(const struct sch_job *j, int64_t now_usec)
 	int64_t limit = j->time_limit_sec < 0 ? 0 : sch__run_since(j) + j->time_limit_sec * SCH_USEC;
 	int64_t grace = j->run->preempt_end_usec;
 
+	if (j->run->reclaim.due_usec)
+		grace = j->run->reclaim.due_usec + j->run->reclaim.grace_sec * SCH_USEC;
 	return grace && (!limit || grace < limit) ? grace : limit;
 }
 
@@ -126,6 +128,7 @@ Mu__WaitJob *sch__describe_holder(const struct sch_state *st, const struct sch_j
 	row->node_list = sch__describe_nodes(st, &nodes, arena);
 	SCH_SET(row, until_usec, release_time(j, st->cluster->now_usec));
 	SCH_SET(row, in_grace, j->state == JOB_RUNNING && j->run->preempt_end_usec);
+	SCH_SET(row, reclaim_usec, j->run->reclaim.due_usec);
 	return row;
 }
 

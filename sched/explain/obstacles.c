@@ -4,8 +4,8 @@
 #include "sched/job/depend.h"
 #include "sched/explain/dependency.h"
 #include "sched/explain/node_obstacles.h"
+#include "sched/explain/quotas.h"
 #include "sched/policy/limit.h"
-#include "sched/policy/quota_ledger.h"
 #include "sched/record/intern.h"
 #include "sched/state/array.h"
 #include "sched/state/demand.h"
@@ -292,8 +292,7 @@ static bool add_component(struct sch_obstacles *o)
 	add_throttle(o);
 	if (sch__below_threshold(o->st, o->job))
 		sch__obstacle_add(o, KIND(OTHER), REASON_QOSUsageThreshold, false);
-	if (sch__is_quota_reason(o->job->reason))
-		sch__obstacle_add(o, KIND(OTHER), o->job->reason, false);
+	sch__quota_obstacles(o);
 	bool never = never_since(o, offset);
 	for (uint32_t i = 0; shape && i < shape->part_count; i++) {
 		struct sch_demand allocated;

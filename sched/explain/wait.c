@@ -5,6 +5,7 @@
 #include "sched/explain/idle.h"
 #include "sched/explain/node_obstacles.h"
 #include "sched/explain/obstacles.h"
+#include "sched/explain/quotas.h"
 #include "sched/record/intern.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
@@ -382,6 +383,7 @@ int sch_explain_wait(const struct sch_state *st, uint32_t id, struct mu_arena *a
 	if (w.part) {
 		sch__describe_idle(st, j, arena, row);
 		look_at_preemption(&w);
+		sch__describe_quota(st, j, w.part, arena, row);
 		if (!row->limit && j->reason == REASON_Cleaning)
 			look_at_own(&w);
 		else if (!row->limit)

@@ -1,12 +1,18 @@
-"""The quotas of accounts on real daemons: the manual's example, and every way to set and keep them."""
+"""The quotas of accounts on real daemons: the manual's example, and every way to set, keep, show and try them."""
+import json
+import os
 import pathlib
 import re
 
 import rest
-from harness import TOP, check, equal, test, wait_until
-from rest import SLURMDB
+from harness import TOP, USER, check, equal, test, wait_until
+from rest import MUSTER, SLURMDB
+from test_compatibility import install, released_cluster
+from test_monitoring import expect
+from test_page_usage import open_browser
 from test_tutorial import matches
 from test_web import TOKENS
+from test_whatif import told
 
 GPUS = {"type": "gres", "name": "gpu"}
 
@@ -15,7 +21,7 @@ def follow(c, command, shown):
     def prints_it():
         return matches(shown, c.run("bash", "-c", command).ok().out)
 
-    if command.startswith("squeue "):
+    if command.startswith(("squeue ", "muster why ")):
         wait_until(f"{command} to print\n{shown}", 60, prints_it)
     else:
         check(prints_it(), "%s did not print\n%s", command, shown)
@@ -32,6 +38,9 @@ def test_quota_example(t):
             follow(c, *example.split("\n", 1))
     states = c.run("sacct", "-nPXD", "-j", "1,3", "-o", "jobid,state").ok().out.split()
     equal(states, ["1|RUNNING", "3|PREEMPTED", "3|RUNNING"], "the runs of an owner and of a borrower")
+    wait_until("the second run's output", 60, lambda: "RESTARTED" in c.read("slurm-3.out"))
+    for line in ("JOB 3 IS BORROWING, AND IS RECLAIMED FOR ACCOUNT vision", "PREVIOUS RUN: reclaimed for the quota of account vision"):
+        equal(c.read("slurm-3.out").count(line), 1, "the lines with " + line)
     c.run("scancel", "-u", "root").ok()
 
 
@@ -88,3 +97,167 @@ def test_quota_settings(t):
     check_rest(c)
     change(c, "load quotas.cfg")
     equal(quotas(c), expected, "the quotas from the dump")
+
+
+def gpu_job(c, account, gpus, *options, **more):
+    return c.sbatch("-A", account, f"--gres=gpu:{gpus}", "--mem=10", "-t30", *options, "--wrap", "sleep 900", **more)
+
+
+def wait_for_field(c, job, name, value):
+    wait_until(f"{name}={value} of job {job}", 60, lambda: c.run("squeue", "-h", "-j", job, "-O", name + ":0").out.strip() == value)
+
+
+def check_why(c, job, *parts, user=None):
+    text = c.run("muster", "why", job, user=user).ok().out
+    for part in parts:
+        check(part in text, "why does not say %r:\n%s", part, text)
+    return text
+
+
+def doctor_on_quotas(c):
+    found, = [each for each in json.loads(c.run("muster", "doctor", "--json").out)["checks"] if each["check"] == "quotas"]
+    return found["status"], found["message"]
+
+
+def three_teams(t, web=False, **settings):
+    """Four GPUs. The team of USER has one, and runs two jobs. Returns the cluster and these jobs."""
+    c = t.cluster(controllers=1, nodes=2, gpus=2, web=web, settings={**TOKENS, "KillWait": "1", **settings})
+    for line in ("add account own QuotaTRES=gres/gpu=1", "add account rival QuotaTRES=gres/gpu=2",
+                 "add account third QuotaTRES=gres/gpu=1", "add account sub parent=own", "add account none",
+                 "add user root account=own,rival,third,none", f"add user {USER} account=sub"):
+        change(c, line)
+    covered = gpu_job(c, "sub", 1, "-w", "n1", user=USER)
+    wait_for_field(c, covered, "Borrowing", "no")
+    borrower = gpu_job(c, "sub", 2, "-w", "n2", user=USER)
+    wait_for_field(c, borrower, "Borrowing", "yes")
+    return c, covered, borrower
+
+
+def check_limits_are_explained(c):
+    for account, gpus, option, setting, reason, parts in (
+            ("own", 2, "--borrow=no", None, "AccountQuota", ("can never start", "Account own has a quota of gres/gpu=1", "Borrow=yes")),
+            ("none", 1, "--no-requeue", None, "AccountQuota", ("has no quota, and the quotas of others leave gres/gpu=0",)),
+            ("own", 1, "--requeue", "own set BorrowTRES=gres/gpu=", "AccountBorrowLimit",
+             ("may borrow gres/gpu=2 (BorrowTRES); its jobs use gres/gpu=3",)),
+            ("none", 1, "--requeue", "rival set LendTRES=gres/gpu=", "AccountLendLimit",
+             ("LendTRES keeps resources idle: gres/gpu=1 for account rival",))):
+        if setting:
+            change(c, f"modify account {setting}{2 if account == 'own' else 1}")
+        job = gpu_job(c, account, gpus, option)
+        wait_for_field(c, job, "Reason", reason)
+        check_why(c, job, *parts)
+        c.run("scancel", job).ok()
+        if setting:
+            change(c, f"modify account {setting}-1")
+
+
+@test(prolog=False)
+def test_quota_displays(t):
+    metrics = os.path.join(t.dir, "metrics")
+    c, covered, borrower = three_teams(t, PreemptExemptTime="00:20:00", MusterMetrics=metrics)
+    columns = "Borrowing:0|,QuotaAccount:0|,QuotaTRES:0|,QuotaUsed:0|,QuotaBorrowed:0|,QuotaLent:0"
+    line = "yes|own|gres/gpu=1|gres/gpu=3|gres/gpu=2|gres/gpu=0\n"
+    equal(c.run("squeue", "-h", "-j", borrower, "-O", columns).ok().out, line, "the borrower in squeue")
+    position = f"@{c.digests()['c1'][0]}"
+    equal(c.run("sshare", "-nP", "-A", "own,sub", "-u", "none", "-o", "account,quotaused").ok().out.split(),
+          ["own|gres/gpu=3", "sub|"], "sshare")
+    expect(metrics, {f'muster_account_quota{name}{{account="{account}",tres="gres/gpu"}}': value for name, account, value in (
+        ("", "own", 1), ("_effective", "own", 1), ("_used", "own", 3), ("_borrowed", "own", 2), ("_lent", "rival", 1), ("", "sub", None))})
+    api = rest.Client(rest.serve(c), rest.token_of(c))
+    equal({row["account"]: row["borrowed"] for row in api.get(MUSTER + "quotas").ok()["quotas"]},
+          {"own": 2, "rival": 0, "third": 0}, "REST")
+    equal({job["job_id"]: job["borrowing"] for job in api.get(MUSTER + "queue").ok()["jobs"]},
+          {covered: False, borrower: True}, "the queue")
+    check_why(c, covered, "It is not borrowing")
+    check_why(c, borrower, "It is borrowing", "it uses gres/gpu=3, of which it has borrowed gres/gpu=2")
+    check_limits_are_explained(c)
+
+    owner = gpu_job(c, "rival", 2)
+    wait_for_field(c, borrower, "ReclaimedFor", "rival")
+    check_why(c, owner, "within the quota of account rival", f"job {borrower} of account sub has its minimum run time until")
+    check_why(c, borrower, "being reclaimed for the quota of account rival. Its minimum run time ends at")
+    equal(api.get(f"{MUSTER}why/{borrower}").ok()["job"]["reclaimed_for"], "rival", "why as JSON")
+    c.run("scancel", owner, borrower, covered).ok()
+    c.wait_ended(borrower, covered)
+    equal(c.run("squeue", "--at", position, "-h", "-j", borrower, "-O", columns).ok().out, line, "the borrower in the past")
+    equal(c.run("sshare", "--at", position, "-nP", "--quota", "-A", "own", "-o", "quotaborrowed").ok().out,
+          "gres/gpu=2\n", "sshare in the past")
+    equal(sum(row["used"] for row in api.get(f"{MUSTER}quotas?at={position}").ok()["quotas"]), 3, "REST in the past")
+    check("It is borrowing" in c.run("muster", "why", "--at", position, borrower).ok().out, "why does not show the past")
+
+    equal(doctor_on_quotas(c)[0], "ok", "doctor's verdict on quotas that fit")
+    c.run("scontrol", "update", "nodename=n2", "state=down", "reason=test").ok()
+    status, message = doctor_on_quotas(c)
+    check(status == "warning" and "rival from gres/gpu=2 to gres/gpu=1" in message, "doctor says %s: %s", status, message)
+
+
+@test(prolog=False)
+def test_quota_privacy(t):
+    c, _, borrower = three_teams(t, PrivateData="accounts,jobs,usage")
+    equal(c.run("squeue", "-h", "-j", borrower, "-O", "Borrowing:0|,QuotaTRES:0|,QuotaUsed:0", user=USER).ok().out,
+          "yes|gres/gpu=1|N/A\n", "the user's own job")
+    api = rest.Client(rest.serve(c), rest.token_of(c, USER))
+    equal([(row["account"], row["used"]) for row in api.get(MUSTER + "quotas").ok()["quotas"]], [("own", None)], "the visible quotas")
+    owner = gpu_job(c, "rival", 2)
+    wait_for_field(c, owner, "State", "RUNNING")
+    wait_for_field(c, borrower, "State", "PENDING")
+    output = c.read(f"slurm-{borrower}.out")
+    check("RECLAIMED FOR ANOTHER ACCOUNT" in output, "the output is %s", output)
+    seen = output + check_why(c, borrower, "reclaimed for the quota of another account", user=USER)
+    for line in (f"muster why --json {borrower}", f"muster why --verbose {borrower}", "sshare --quota", "squeue -O ReclaimedFor"):
+        seen += c.run(*line.split(), user=USER).ok().out
+    check("rival" not in seen, "the other account is named:\n%s", seen)
+    c.run("scancel", owner).ok()
+    c.run("scancel", "-u", USER).ok()
+
+
+@test(sizes="full", build="plain", prolog=False)
+def test_quota_page(t):
+    c, _, _ = three_teams(t, web=True)
+    b = open_browser(t, c, "/shares")
+    b.wait_for("#quotas", "rival", "Borrowed")
+    equal(b.texts("#quotas tbody tr:first-child td"), ["own", "gres/gpu", "1", "1", "3", "2", "0"], "the first quota")
+    b.go("/queue")
+    b.wait_for("#jobs", "borrowing")
+    equal(b.console_errors(), [], "errors in the browser's console")
+
+
+def crowd_out(c, *request):
+    """The account busy takes the whole node, and the account owner waits for it."""
+    for line in ("add account busy,owner", "add user root account=busy,owner"):
+        change(c, line)
+    c.sbatch("-A", "busy", "--exclusive", *request, "-t30", "--wrap", "touch begun; sleep 900")
+    c.read("begun", 60)
+    wait_for_field(c, c.sbatch("-A", "owner", *request, "-t30", "--wrap", "true"), "Reason", "Resources")
+
+
+def try_quota(c, quota):
+    """Returns the figures of the account busy."""
+    def accounts():
+        found = {each["name"]: each for each in told(c, "--replays", "0", "--set", "account:owner:QuotaTRES=" + quota)["accounts"]}
+        return found["owner"]["what_if"]["started"] and found
+
+    busy, owner = map(wait_until("the owner's start in the replay", 60, accounts, 1).get, ("busy", "owner"))
+    equal((owner["real"]["started"], busy["real"]["preemptions"], busy["what_if"]["preemptions"]), (0, 0, 1), "starts and reclaims")
+    return busy
+
+
+@test(build="plain", prolog=False)
+def test_quota_whatif(t):
+    c = t.cluster(controllers=1, nodes=1, gpus=2, settings={"KillWait": "1"})
+    crowd_out(c, "--gres=gpu:2")
+    busy = try_quota(c, "gres/gpu=2")
+    check(busy["real"]["lost_gpu_hours"] == busy["what_if"]["useful_gpu_hours"] == 0 < busy["what_if"]["lost_gpu_hours"]
+          <= busy["real"]["useful_gpu_hours"], "the GPU-hours of the borrower: %s", busy)
+    text = c.run("muster", "whatif", "--from", "@1", "--replays", "0", "--set", "account:owner:QuotaTRES=gres/gpu=2").ok().out
+    check(re.search(r"GPU-hours in the period.*\nall +real .* 0 +-\n +what-if .* 1 ", text), "the report is\n%s", text)
+    c.run("scancel", "-u", "root").ok()
+
+
+@test(sizes="full", build="plain", seconds=900, prolog=False)
+def test_quota_whatif_on_old_history(t):
+    c, new = released_cluster(t, "0.3.0", settings={"SlurmctldParameters": "hold_feature_version"})
+    crowd_out(c)
+    install(c, new)
+    try_quota(c, "cpu=1")
+    c.run("scancel", "-u", "root").ok()

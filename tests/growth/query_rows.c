@@ -111,6 +111,28 @@ static void own_shares(struct site *s)
 	ask(s, query);
 }
 
+static void set_quota(struct site *s, int64_t cpus)
+{
+	Mu__Event *event = request_new(s, MU__EVENT__KIND_ACCOUNTS_CHANGED, by_root(s));
+	Mu__AssocPut *put = request_add_change(s, event, MU__ACCOUNTS_CHANGE__KIND_ASSOC);
+	Mu__TresCount *quota = NEW(s, Mu__TresCount, mu__tres_count__init);
+
+	quota->name = "cpu";
+	SET(quota, count, cpus);
+	put->account = "a0";
+	put->limits = NEW(s, Mu__Limits, mu__limits__init);
+	APPEND(s, put->limits, quota_tres, quota);
+	site_apply(s, event);
+}
+
+/* Queries share their site, so the quota is removed again. */
+static void all_quotas(struct site *s)
+{
+	set_quota(s, NODE_CPUS);
+	ask(s, query_of(s, MU__WHAT__WHAT_QUOTAS));
+	set_quota(s, -1);
+}
+
 static void one_priority(struct site *s)
 {
 	ask_about_job(s, MU__WHAT__WHAT_PRIORITY, s->waiting_job);
@@ -221,6 +243,8 @@ const struct growth_row *growth_query_rows(Mu__What what)
 	case MU__WHAT__WHAT_SHARES: /* A user's share depends on the whole tree. */
 		RETURN_ROWS(ROW("sshare -a", list_SHARES, ASSOCIATIONS),
 			    ROW("sshare -U", own_shares, ASSOCIATIONS));
+	case MU__WHAT__WHAT_QUOTAS: /* Of the jobs, only the running ones are read. */
+		RETURN_ROWS(ROW("all", all_quotas, JOBS | ASSOCIATIONS | NODES));
 	case MU__WHAT__WHAT_PRIORITY: /* A job's size counts as a part of all nodes. */
 		RETURN_ROWS(ROW("sprio", list_PRIORITY, QUEUE | ASSOCIATIONS | NODES),
 			    ROW("sprio -j", one_priority, ASSOCIATIONS | NODES));
@@ -245,7 +269,6 @@ const struct growth_row *growth_query_rows(Mu__What what)
 		RETURN_ROWS(ROW("all", list_CATALOG, FLAT));
 	case MU__WHAT__WHAT_EVENTS:
 		RETURN_ROWS(ROW("the last two", last_events, FLAT));
-	case MU__WHAT__WHAT_QUOTAS:
 	case MU__WHAT__WHAT_FOLLOWED: /* A history server lists its clusters, and reads nothing of them. */
 	case _MU__WHAT_IS_INT_SIZE:
 		break;

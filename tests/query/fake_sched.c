@@ -10,6 +10,7 @@
 #include "proto/schema/rows.pb-c.h"
 #include "query/store/pick.h"
 #include "sched/partial.h"
+#include "sched/quota_report.h"
 #include "sched/expected_start.h"
 
 struct sch_state {
@@ -277,6 +278,30 @@ void sch_partial_count_usage(struct sch_state *st, uint32_t assoc, const Mu__Job
 int sch_partial_add_job(struct sch_state *st, uint32_t id, const uint8_t *row, size_t len, struct mu_err *err)
 {
 	return 0;
+}
+
+void sch_partial_count_quotas(struct sch_state *st)
+{
+}
+
+struct sch_ledger *sch_quota_report(const struct sch_state *st, struct mu_arena *arena)
+{
+	return NULL;
+}
+
+size_t sch_quota_report_account(struct sch_ledger *ledger, const char *account, Mu__QuotaUse ***ret)
+{
+	return 0;
+}
+
+size_t sch_quota_report_all(struct sch_ledger *ledger, Mu__QuotaUse ***ret)
+{
+	return 0;
+}
+
+enum sch_quota_standing sch_quota_report_job(struct sch_ledger *ledger, uint32_t id)
+{
+	return SCH_QUOTA_NOT_COUNTED;
 }
 
 bool sch_partial_needs_owner_jobs(const struct sch_state *st)

@@ -19,7 +19,7 @@ interface JobLabel { job_id: number; id: string; name: string; user: string; acc
 interface Job extends JobLabel {
   reason: string; partition: string; priority: number; node_count: number; cpus: number; gpus: number; nodes: string;
   submit_usec: number; start_usec: number | null; end_usec: number | null; planned_start_usec: number | null;
-  elapsed_sec: number; limit_sec: number | null; waiting: boolean; held_by_admin: boolean; restarts: number;
+  elapsed_sec: number; limit_sec: number | null; waiting: boolean; held_by_admin: boolean; restarts: number; borrowing?: boolean;
 }
 interface QueueReply extends Reply {
   total: number; offset: number; running: number; pending: number; reasons: { reason: string; count: number }[]; jobs: Job[];
@@ -64,6 +64,7 @@ interface Share {
   name: string; parent: string; partition: string; type: string[]; shares: OptionalNumber; shares_normalized: OptionalNumber;
   effective_usage: number; usage: number; fairshare: { factor: number };
 }
+interface Quota { account: string; tres: string; quota: number; effective: number; used: number | null; borrowed: number | null; lent: number | null }
 interface UsersReply { users: { administrator_level: string[]; coordinators: { name: string }[] }[] }
 
 interface Run { run: number; state: string; start_usec: number; end_usec: number | null; elapsed_sec: number; nodes: string; text: string }

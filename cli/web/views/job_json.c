@@ -68,6 +68,8 @@ void view_job_summary(struct mu_json *j, const Mu__JobRow *job, int64_t now_usec
 	json_number(j, "priority", job->priority);
 	json_bool(j, "waiting", pending);
 	json_bool(j, "held_by_admin", job->held_by_admin);
+	if (job->has_borrowing)
+		json_bool(j, "borrowing", job->borrowing);
 	json_number(j, "restarts", job->restarts);
 	json_number(j, "node_count", cli_job_node_count(job));
 	json_number(j, "cpus", job->cpus_total);

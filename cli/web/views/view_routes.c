@@ -9,6 +9,7 @@
 #include "cli/web/views/nodes.h"
 #include "cli/web/views/plan.h"
 #include "cli/web/views/queue.h"
+#include "cli/web/views/quotas.h"
 #include "cli/web/views/run.h"
 #include "cli/web/views/timeline.h"
 #include "cli/web/views/usage.h"
@@ -141,6 +142,8 @@ const struct web_route web_view_routes[] = {
      .reply_schema = "view_entry_reply", .params = entry_params, .flags = WEB_AT, .handle = view_entry},
     {"GET", "/muster/v1/usage", "muster_v1_get_usage", "GPU and CPU time by account and user",
      .reply_schema = "view_usage_reply", .params = usage_params, .flags = WEB_AT, .handle = view_usage},
+    {"GET", "/muster/v1/quotas", "muster_v1_get_quotas", "What accounts with a quota use, borrow and lend",
+     .reply_schema = "view_quotas_reply", .flags = WEB_AT, .handle = view_quotas},
     {"GET", "/muster/v1/interruptions", "muster_v1_get_interruptions",
      "Runs that faults, preemption and hangs ended", .reply_schema = "view_interruptions_reply",
      .params = period_params, .flags = WEB_AT, .handle = view_interruptions},

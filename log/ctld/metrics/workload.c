@@ -7,6 +7,7 @@
 #include "log/net/metrics.h"
 #include "proto/base/map.h"
 #include "proto/schema/pb.h"
+#include "proto/value/quota_use.h"
 #include "proto/value/states.h"
 #include "query/read/rows.h"
 
@@ -19,6 +20,12 @@ enum family {
 	ACCOUNT_JOBS,
 	ACCOUNT_CPUS,
 	ACCOUNT_GPUS,
+	QUOTA_SET, /* these five are in the order of enum mu_quota_figure */
+	QUOTA_EFFECTIVE,
+	QUOTA_USED,
+	QUOTA_BORROWED,
+	QUOTA_LENT,
+	QUOTAS_OMITTED,
 	NODE_STATE,
 	NODE_POWER,
 	NODE_CPUS,
@@ -53,6 +60,18 @@ static const struct {
 		      "CPUs allocated to running jobs."},
     [ACCOUNT_GPUS] = {"muster_account_gpus", "account", NULL, CTL_BY_ACCOUNT, false,
 		      "GPUs allocated to running jobs."},
+    [QUOTA_SET] = {"muster_account_quota", "account", "tres", CTL_BY_ACCOUNT, false,
+		   "QuotaTRES of the account; memory is in MiB."},
+    [QUOTA_EFFECTIVE] = {"muster_account_quota_effective", "account", "tres", CTL_BY_ACCOUNT, false,
+			 "The quota after its share of any shortfall."},
+    [QUOTA_USED] = {"muster_account_quota_used", "account", "tres", CTL_BY_ACCOUNT, false,
+		    "Use by the jobs of the account and of those below it."},
+    [QUOTA_BORROWED] = {"muster_account_quota_borrowed", "account", "tres", CTL_BY_ACCOUNT, false,
+			"Use above the effective quota."},
+    [QUOTA_LENT] = {"muster_account_quota_lent", "account", "tres", CTL_BY_ACCOUNT, false,
+		    "The part of the quota that other accounts use."},
+    [QUOTAS_OMITTED] = {"muster_account_quotas_omitted", "tres", NULL, CTL_BY_ACCOUNT, false,
+			"Quotas that have no series, because there are too many."},
     [NODE_STATE] = {"muster_node_state", "node", "state", CTL_BY_NODE, false, "1 for the node's state."},
     [NODE_POWER] = {"muster_node_power", "node", "state", CTL_BY_NODE, false,
 		    "1 for the power state of a node that is not up."},
@@ -67,6 +86,9 @@ static const struct {
     [GPU_MEMORY] = {"muster_gpu_memory_used_bytes", "node", "gpu", CTL_BY_NODE, false,
 		    "Memory in use on an allocated GPU."},
 };
+
+/* Each has five series. */
+enum { QUOTAS_MAX = 1000 };
 
 struct capacity {
 	int64_t total, allocated;
@@ -267,6 +289,18 @@ static void add_partition(struct workload *w, const ProtobufCMessage *row)
 	}
 }
 
+static void add_quota(struct workload *w, const ProtobufCMessage *row)
+{
+	const Mu__QuotaUse *use = (const Mu__QuotaUse *)row;
+
+	if (w->series[QUOTA_SET].count == QUOTAS_MAX) {
+		++*value(w, QUOTAS_OMITTED, use->tres, "");
+		return;
+	}
+	for (enum mu_quota_figure figure = 0; figure < MU_QUOTA_FIGURES; figure++)
+		*value(w, QUOTA_SET + figure, use->account, use->tres) = mu_quota_figure(use, figure);
+}
+
 static int each_row(struct workload *w, struct view *view, Mu__Query query,
 		    const ProtobufCMessageDescriptor *type,
 		    void (*add)(struct workload *, const ProtobufCMessage *), struct mu_err *err)
@@ -308,6 +342,9 @@ static int collect(struct workload *w, struct view *view, struct mu_err *err)
 	query.what = MU__WHAT__WHAT_PARTITIONS;
 	if (!code)
 		code = each_row(w, view, query, &mu__partition_row__descriptor, add_partition, err);
+	query.what = MU__WHAT__WHAT_QUOTAS;
+	if (!code)
+		code = each_row(w, view, query, &mu__quota_use__descriptor, add_quota, err);
 	query.what = MU__WHAT__WHAT_JOBS;
 	query.has_slim = query.slim = 1;
 	query.state = states;

@@ -79,8 +79,8 @@ static void narrow_period(struct whatif_run *r, const struct imported_workload *
 		r->to_usec = last_usec;
 }
 
-static void report(struct whatif_run *r, struct imported_workload *w, int64_t first_submit_usec, uint64_t real_cpus,
-		   uint64_t other_cpus)
+static void report(struct whatif_run *r, struct imported_workload *w, int64_t first_submit_usec,
+		   uint64_t real_cpus, uint64_t other_cpus)
 {
 	struct sch_whatif_figures f = {0};
 	uint32_t count = 0;

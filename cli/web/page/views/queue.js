@@ -17,6 +17,8 @@ function sortable(label, key, sort) {
   return h("a", { href: linkWith({ sort: sort === `-${key}` ? key : `-${key}`, offset: null }), title: "Sort" }, label + arrow);
 }
 
+const borrowingNote = () => h("span", { class: "muted", title: "Above its account's quota, so it can be reclaimed" }, " borrowing");
+
 /** @param {QueueReply} queue @param {string | null} sort */
 function jobTable({ jobs, meta }, sort) {
   return table([
@@ -25,7 +27,7 @@ function jobTable({ jobs, meta }, sort) {
     { label: "User", cell: (job) => job.user },
     { label: "Account", cell: (job) => job.account || NONE },
     { label: "Partition", cell: (job) => job.partition },
-    { label: sortable("State", "state", sort), cell: (job) => badge(job.state) },
+    { label: sortable("State", "state", sort), cell: (job) => h("span", {}, badge(job.state), job.borrowing && borrowingNote()) },
     { label: "Nodes or reason", cell: (job) => (job.nodes ? nodesLink(job.nodes) : job.reason), kind: "text" },
     { label: sortable("CPUs", "cpus", sort), cell: (job) => count(job.cpus), kind: "number" },
     { label: "GPUs", cell: (job) => (job.gpus ? count(job.gpus) : NONE), kind: "number" },

@@ -40,6 +40,42 @@ function shareTable(all, offset) {
   ], all.slice(offset, offset + PAGE_SIZE));
 }
 
+/** @param {Quota} row @param {number | null} value null if it is private */
+function amount({ tres }, value) {
+  if (value === null) return NONE;
+  return tres === "mem" ? `${count(value)} MiB` : count(value);
+}
+
+/** @param {Quota[]} quotas */
+function quotaCard(quotas) {
+  return h("section", { id: "quotas", class: "card" }, table([
+    { label: "Account", cell: (row) => h("strong", {}, row.account) },
+    { label: "Resource", cell: (row) => row.tres },
+    { label: "Quota", cell: (row) => amount(row, row.quota), kind: "number" },
+    { label: "After shortfall", cell: (row) => amount(row, row.effective), kind: "number" },
+    { label: "In use", cell: (row) => amount(row, row.used), kind: "number" },
+    { label: "Borrowed", cell: (row) => amount(row, row.borrowed), kind: "number" },
+    { label: "Lent", cell: (row) => amount(row, row.lent), kind: "number" },
+  ], quotas.slice(0, PAGE_SIZE)),
+  quotas.length > PAGE_SIZE && h("p", { class: "muted" }, `${count(quotas.length - PAGE_SIZE)} more quotas; filter by account to see them.`));
+}
+
+/**
+ * The quotas of the accounts among SHARES, in their order. Controllers of an earlier version refuse the query, and have none.
+ * @param {string | null} at @param {Share[]} shares
+ */
+async function quotasOf(at, shares) {
+  /** @type {Map<string, number>} */
+  const places = new Map();
+  for (const row of shares) {
+    const account = isUser(row) ? row.parent : row.name;
+    if (!places.has(account)) places.set(account, places.size);
+  }
+  /** @type {{quotas: Quota[]}} */
+  const { quotas } = await get("/muster/v1/quotas", { at }).catch((error) => (error.status === 400 ? { quotas: [] } : Promise.reject(error)));
+  return quotas.filter(({ account }) => places.has(account)).sort((a, b) => Number(places.get(a.account)) - Number(places.get(b.account)));
+}
+
 /**
  * The accounts that the user works in or coordinates. Operators get all by default.
  * @param {string | null} at
@@ -57,15 +93,19 @@ export function sharesView() {
     { name: "user", label: "User", placeholder: "all" },
   ]);
   const list = h("section", { id: "shares", class: "card" });
+  const quotaArea = h("div", { hidden: true });
   const title = heading("Fair share", "Who has used less than they are entitled to gets a higher factor, and so a higher priority.");
   return {
     title: "Fair share",
-    element: h("div", { class: "view" }, h("div", { class: "title-row" }, title, filters.element), list),
+    element: h("div", { class: "view" }, h("div", { class: "title-row" }, title, filters.element), quotaArea, list),
     load: throttled(async ({ at }, params) => {
       filters.show();
       const accounts = params.get("account") || await ownAccounts(at);
       /** @type {{shares: {shares: Share[]}}} */
       const { shares: { shares } } = await get("/slurm/v0.0.41/shares", { at, accounts, users: params.get("user") });
+      const quotas = await quotasOf(at, shares);
+      quotaArea.hidden = !quotas.length;
+      update(quotaArea, quotas.length > 0 && quotaCard(quotas));
       const asked = Number(params.get("offset"));
       const offset = asked > 0 && asked < shares.length ? asked : 0;
       update(list, shares.length ? shareTable(shares, offset) : emptyState("No matching account that you may see"),

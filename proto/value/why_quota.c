@@ -1,0 +1,176 @@
+/* proto/value/why_quota.c: see why_quota.h. */
+#include "proto/value/why_quota.h"
+
+#include "proto/value/quota_use.h"
+#include "proto/value/states.h"
+
+static void print_amount(const char *before, const Mu__QuotaUse *use, int64_t amount, struct mu_buf *out)
+{
+	mu_buf_str(out, before);
+	mu_quota_print_amount(use->tres ? use->tres : "?", amount, out);
+}
+
+void why_print_owner(const char *account, struct mu_buf *out)
+{
+	if (*account)
+		mu_buf_printf(out, "account %s", account);
+	else
+		mu_buf_str(out, "another account");
+}
+
+/* "vision has a quota of gres/gpu=4" */
+static void print_quota(const Mu__QuotaUse *use, struct mu_buf *out)
+{
+	mu_buf_printf(out, "%s", use->account ? use->account : "?");
+	print_amount(" has a quota of ", use, use->quota, out);
+	if (use->effective < use->quota)
+		print_amount(", cut by a shortfall to ", use, use->effective, out);
+}
+
+/* ---- obstacles ---- */
+
+static void print_own_quota(const Mu__Obstacle *o, const Mu__QuotaUse *use, struct mu_buf *out)
+{
+	print_amount("It does not borrow, and needs ", use, o->requested, out);
+	if (use->account) {
+		mu_buf_str(out, ". Account ");
+		print_quota(use, out);
+	} else {
+		print_amount(". Its account has no quota, and the quotas of others leave ", use,
+			     use->effective, out);
+	}
+	if (use->pinned)
+		print_amount("; other jobs that do not borrow use ", use, use->pinned, out);
+	mu_buf_str(out, ".");
+}
+
+static void print_borrow_limit(const Mu__Obstacle *o, const Mu__QuotaUse *use, struct mu_buf *out)
+{
+	print_amount("It needs ", use, o->requested, out);
+	mu_buf_str(out, ". Account ");
+	print_quota(use, out);
+	print_amount(", and may borrow ", use, use->borrow_limit, out);
+	mu_buf_str(out, " (BorrowTRES)");
+	if (use->used)
+		print_amount("; its jobs use ", use, use->used, out);
+	mu_buf_str(out, ".");
+}
+
+static void print_lend_limits(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	print_amount("It would have to borrow ", o->quota[0], o->requested, out);
+	mu_buf_str(out, ", but LendTRES keeps resources idle");
+	for (size_t i = 0; i < o->n_quota; i++) {
+		const Mu__QuotaUse *use = o->quota[i];
+
+		if (use->has_kept)
+			print_amount(i ? ", " : ": ", use, use->kept, out);
+		else if (i)
+			mu_buf_str(out, ",");
+		mu_buf_printf(out, " for account %s", use->account ? use->account : "?");
+	}
+	mu_buf_str(out, ".");
+}
+
+void why_print_quota_obstacle(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	if (o->reason == REASON_AccountQuota)
+		print_own_quota(o, o->quota[0], out);
+	else if (o->reason == REASON_AccountBorrowLimit)
+		print_borrow_limit(o, o->quota[0], out);
+	else
+		print_lend_limits(o, out);
+}
+
+const char *why_quota_remedy(const Mu__Obstacle *o)
+{
+	if (o->reason == REASON_AccountQuota && !o->job_count)
+		return "scontrol update Borrow=yes, with which the job can be preempted, or a request that "
+		       "fits the quota.";
+	if (o->reason == REASON_AccountBorrowLimit && !o->job_count)
+		return "A smaller request, or a higher QuotaTRES or BorrowTRES.";
+	return NULL;
+}
+
+/* ---- the job's standing ---- */
+
+static void print_figures(Mu__QuotaUse *const *uses, size_t count, struct mu_buf *out)
+{
+	for (size_t i = 0; i < count; i++) {
+		const Mu__QuotaUse *use = uses[i];
+
+		mu_buf_str(out, "Account ");
+		print_quota(use, out);
+		if (use->has_used)
+			print_amount("; it uses ", use, use->used, out);
+		if (use->borrowed)
+			print_amount(", of which it has borrowed ", use, use->borrowed, out);
+		if (use->lent)
+			print_amount(", and has lent ", use, use->lent, out);
+		mu_buf_str(out, ".\n");
+	}
+}
+
+static void print_victim(const Mu__WaitRow *w, const Mu__WaitJob *victim, const struct mu_zone *zone,
+			 struct mu_buf *out)
+{
+	mu_buf_str(out, "      job ");
+	why_print_id(victim, out);
+	if (victim->account)
+		mu_buf_printf(out, " of account %s", victim->account);
+	if (victim->reclaim_usec) {
+		mu_buf_str(out, " has its minimum run time");
+		why_print_until(w, victim->reclaim_usec, zone, out);
+		mu_buf_str(out, ", and must end by ");
+	} else {
+		mu_buf_str(out, " is in its grace time, and must end by ");
+	}
+	why_print_clock(w, victim->until_usec, zone, out);
+	mu_buf_str(out, "\n");
+}
+
+void why_print_quota_standing(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
+{
+	if (w->would_borrow && w->within_quota_of)
+		mu_buf_printf(out, "It would borrow from other accounts below %s, which can reclaim it.\n",
+			      w->within_quota_of);
+	else if (w->would_borrow)
+		mu_buf_str(out, "It would be borrowing: jobs within their account's quota go first, and can "
+				"reclaim it.\n");
+	else if (w->within_quota_of)
+		mu_buf_printf(out,
+			      "It is within the quota of account %s, and so goes before jobs that borrow.\n",
+			      w->within_quota_of);
+	print_figures(w->quota, w->n_quota, out);
+	if (!w->reclaims)
+		return;
+	mu_buf_printf(out,
+		      "It reclaims resources from borrowing jobs, and waits for their minimum run time and "
+		      "grace time%s\n",
+		      w->n_victim ? ":" : ".");
+	for (size_t i = 0; i < w->n_victim; i++)
+		print_victim(w, w->victim[i], zone, out);
+}
+
+static void print_reclaim(const Mu__JobRow *job, const struct mu_zone *zone, struct mu_buf *out)
+{
+	mu_buf_str(out, "It is borrowing, and is being reclaimed for the quota of ");
+	why_print_owner(job->reclaimed_for, out);
+	mu_buf_str(out, job->reclaim_usec ? ". Its minimum run time ends at " : ". Its grace time ends at ");
+	why_print_date(job->reclaim_usec ? job->reclaim_usec : job->preempt_end_usec, zone, out);
+	mu_buf_str(out, ".\n");
+}
+
+void mu_why_borrowing(const Mu__JobRow *job, const struct mu_zone *zone, struct mu_buf *out)
+{
+	if (job->state != JOB_RUNNING)
+		return;
+	if (job->reclaimed_for)
+		print_reclaim(job, zone, out);
+	else if (job->borrowing)
+		mu_buf_str(out, "It is borrowing, so a job within its account's quota can reclaim it.\n");
+	else if (job->has_borrowing)
+		mu_buf_str(out, "It is not borrowing, so it cannot be reclaimed now.\n");
+	if (job->has_borrowing)
+		print_figures(job->quota, job->n_quota, out);
+}

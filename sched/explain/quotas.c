@@ -1,0 +1,295 @@
+/* sched/explain/quotas.c: see quotas.h and sched/quota_report.h. */
+#include "sched/explain/quotas.h"
+
+#include "proto/base/map_walk.h"
+#include "sched/policy/borrowing.h"
+#include "sched/quota_report.h"
+#include "sched/record/intern.h"
+#include "sched/state/account.h"
+#include "sched/state/het_lookup.h"
+#include "sched/state/queue.h"
+
+/* ---- figures ---- */
+
+/* NULL for the cluster, and for what no account has been given. */
+static char *account_of(const struct sch_ledger *ledger, const struct sch_quota_holder *holder)
+{
+	return holder->guarantees ? sch__describe_text(holder->assoc->row->account, ledger->arena) : NULL;
+}
+
+/* All but borrowed and lent. An explanation outlives its state, so the names are copies. */
+static Mu__QuotaUse *describe_use(const struct sch_ledger *ledger, const struct sch_quota_holder *holder,
+				  uint32_t t)
+{
+	const struct sch_ledger_entry *entry = &sch__ledger_at(ledger, holder)[t];
+	const struct sch_quota_item *item = &holder->item[t];
+	Mu__QuotaUse use = MU__QUOTA_USE__INIT;
+
+	use.account = account_of(ledger, holder);
+	use.tres = sch__describe_text(ledger->st->accounts.tres_name[ledger->tree->tres[t]], ledger->arena);
+	use.has_quota = use.has_effective = use.has_used = use.has_pinned = use.has_kept = true;
+	use.quota = item->quota;
+	use.effective = entry->quota;
+	use.used = entry->used;
+	use.pinned = entry->pinned;
+	use.kept = entry->kept;
+	use.has_borrow_limit = item->borrow_limit >= 0;
+	use.borrow_limit = item->borrow_limit;
+	use.has_lend_limit = item->lend_limit >= 0;
+	use.lend_limit = item->lend_limit;
+	return mu_arena_dup(ledger->arena, &use, sizeof use);
+}
+
+static bool is_account(const struct sch_quota_holder *holder)
+{
+	return holder->parent && holder != holder->parent->rest;
+}
+
+/* HOLDER is an account. RET has room for each TRES. */
+static size_t describe_account(struct sch_ledger *ledger, const struct sch_quota_holder *holder,
+			       Mu__QuotaUse **ret)
+{
+	Mu__QuotaUse **balance = NULL;
+	size_t count = sch__quota_uses(ledger, holder->assoc, &balance), done = 0;
+
+	for (uint32_t t = 0; done < count; t++) {
+		if (!sch__has_tres(holder->names, t))
+			continue;
+		Mu__QuotaUse *use = describe_use(ledger, holder, t);
+
+		use->has_borrowed = use->has_lent = true;
+		use->borrowed = balance[done]->borrowed;
+		use->lent = balance[done]->lent;
+		ret[done++] = use;
+	}
+	return count;
+}
+
+static size_t describe_nearest(struct sch_ledger *ledger, const struct sch_quota_holder *holder,
+			       Mu__QuotaUse ***ret)
+{
+	if (!holder->guarantees)
+		return 0;
+	*ret = mu_arena_alloc(ledger->arena, ledger->tree->tres_count * sizeof(void *));
+	return describe_account(ledger, is_account(holder) ? holder : holder->parent, *ret);
+}
+
+/* A ledger without charges needs no sch__ledger_close. */
+struct sch_ledger *sch_quota_report(const struct sch_state *st, struct mu_arena *arena)
+{
+	return sch__ledger_open(st, arena);
+}
+
+size_t sch_quota_report_account(struct sch_ledger *ledger, const char *account, Mu__QuotaUse ***ret)
+{
+	if (!ledger || !account)
+		return 0;
+	const struct sch_assoc *assoc = sch__assoc_at(ledger->st, account, NULL, NULL);
+
+	return describe_nearest(ledger, sch__quota_home(ledger->tree, assoc), ret);
+}
+
+size_t sch_quota_report_all(struct sch_ledger *ledger, Mu__QuotaUse ***ret)
+{
+	size_t count = 0;
+
+	if (!ledger)
+		return 0;
+	const struct sch_quota_tree *tree = ledger->tree;
+
+	*ret = mu_arena_alloc(ledger->arena, (size_t)tree->holder_count * tree->tres_count * sizeof(void *));
+	for (uint32_t i = 0; i < tree->holder_count; i++)
+		if (is_account(tree->holder[i]))
+			count += describe_account(ledger, tree->holder[i], *ret + count);
+	return count;
+}
+
+enum sch_quota_standing sch_quota_report_job(struct sch_ledger *ledger, uint32_t id)
+{
+	const struct sch_job *job = ledger ? sch__job(ledger->st, id) : NULL;
+
+	if (!job || !sch__lives(job))
+		return SCH_QUOTA_NOT_COUNTED;
+	if (sch__is_borrowing(ledger, job))
+		return SCH_QUOTA_BORROWING;
+	return sch__cover_of(ledger, job) ? SCH_QUOTA_COVERED : SCH_QUOTA_NOT_COUNTED;
+}
+
+/* ---- obstacles ---- */
+
+struct refusal {
+	struct sch_ledger *ledger;
+	struct sch_quota_load load;
+	struct sch_obstacles *obstacles;
+	uint32_t reason;
+};
+
+static Mu__Obstacle *add_obstacle(const struct refusal *r, uint32_t t, size_t quota_count, bool never)
+{
+	Mu__Obstacle *row =
+	    sch__obstacle_add(r->obstacles, MU__OBSTACLE_KIND__OBSTACLE_QUOTA, r->reason, never);
+
+	SCH_SET(row, requested, r->load.amount[t]);
+	row->quota = mu_arena_alloc(r->ledger->arena, quota_count * sizeof(void *));
+	return row;
+}
+
+/* HOLDER has no room for TRES T. Unless the request or the quota changes, it will have none if NEVER is set. */
+static void add_full_quota(const struct refusal *r, const struct sch_quota_holder *holder, uint32_t t,
+			   bool never)
+{
+	/* In another partition, the job may need another amount. */
+	Mu__Obstacle *row = add_obstacle(r, t, 1, never && r->obstacles->job->shape->part_count == 1);
+	struct mu_map users = {0};
+	struct mu_map_walk walk;
+	uint64_t start = 0;
+
+	row->quota[row->n_quota++] = describe_use(r->ledger, holder, t);
+	mu_map_walk_from_u64(&walk, &r->ledger->tree->by_start, 0);
+	for (const struct sch_holding *other; !never && (other = mu_map_walk_next_u64(&walk, &start));) {
+		bool counts = other->load.pinned || r->reason != REASON_AccountQuota;
+
+		if (counts && other->load.amount[t] && sch__holder_is_below(other->load.leaf, holder))
+			mu_map_put_u64(&users, other->job->id, other->job);
+	}
+	sch__obstacle_set_jobs(row, sch__describe_holders(r->ledger->st, &users, NULL, r->ledger->arena));
+}
+
+static bool explain_own_quota(const struct refusal *r)
+{
+	const struct sch_quota_holder *leaf = r->load.leaf;
+
+	for (uint32_t t = 0; t < r->ledger->tree->tres_count; t++) {
+		const struct sch_ledger_entry *entry = &sch__ledger_at(r->ledger, leaf)[t];
+		int64_t amount = r->load.amount[t];
+
+		if (sch__has_tres(leaf->names & r->load.uses, t) && entry->pinned + amount > entry->quota) {
+			add_full_quota(r, leaf, t, leaf->guarantees && amount > leaf->item[t].quota);
+			return true;
+		}
+	}
+	return false;
+}
+
+static bool explain_borrow_limit(const struct refusal *r)
+{
+	for (const struct sch_quota_holder *holder = r->load.leaf; holder; holder = holder->parent)
+		for (uint32_t t = 0; t < r->ledger->tree->tres_count; t++) {
+			const struct sch_ledger_entry *entry = &sch__ledger_at(r->ledger, holder)[t];
+			int64_t amount = r->load.amount[t], limit = holder->item[t].borrow_limit;
+
+			if (amount && limit >= 0 && entry->used + amount > entry->quota + limit) {
+				add_full_quota(r, holder, t, amount > holder->item[t].quota + limit);
+				return true;
+			}
+		}
+	return false;
+}
+
+/* Whether the account's own LendTRES keeps something idle that the job cannot have. */
+static bool withholds(const struct refusal *r, const struct sch_quota_holder *holder, uint32_t t)
+{
+	const struct sch_ledger_entry *entry = &sch__ledger_at(r->ledger, holder)[t];
+
+	return entry->kept > entry->kept_below && !sch__holder_is_below(r->load.leaf, holder);
+}
+
+static bool explain_lend_limits(const struct refusal *r)
+{
+	const struct sch_quota_tree *tree = r->ledger->tree;
+	Mu__Obstacle *row = NULL;
+
+	for (uint32_t t = 0; t < tree->tres_count && !row; t++)
+		for (uint32_t i = 0; i < tree->holder_count && r->load.amount[t]; i++) {
+			if (!withholds(r, tree->holder[i], t))
+				continue;
+			if (!row)
+				row = add_obstacle(r, t, SCH_DESCRIBE_NODES_MAX, false);
+			if (row->n_quota < SCH_DESCRIBE_NODES_MAX)
+				row->quota[row->n_quota++] = describe_use(r->ledger, tree->holder[i], t);
+		}
+	return row != NULL;
+}
+
+static bool explain_refusal(const struct refusal *r)
+{
+	switch (r->reason) {
+	case REASON_AccountQuota:
+		return explain_own_quota(r);
+	case REASON_AccountBorrowLimit:
+		return explain_borrow_limit(r);
+	case REASON_AccountLendLimit:
+		return explain_lend_limits(r);
+	default:
+		return false;
+	}
+}
+
+void sch__quota_obstacles(struct sch_obstacles *o)
+{
+	const struct sch_job *job = o->job;
+	const struct sch_part *part = sch__first_part(o->st, job);
+	struct refusal r = {.obstacles = o, .reason = job->reason};
+	bool is_recorded = sch__is_quota_reason(job->reason);
+
+	r.ledger = part ? sch__ledger_open(o->st, o->arena) : NULL;
+	if (r.ledger)
+		sch__ledger_estimate(r.ledger, job, part, &r.load);
+	if (r.load.leaf && !is_recorded && !job->resv_want)
+		r.reason =
+		    sch__ledger_refusal(r.ledger, &(struct sch_quota_question){.job = job, .load = &r.load});
+	/* The scheduler also counts the jobs that are about to start, so the figures of the state may not show its reason. */
+	if (!(r.load.leaf && explain_refusal(&r)) && is_recorded)
+		sch__obstacle_add(o, MU__OBSTACLE_KIND__OBSTACLE_OTHER, job->reason, false);
+}
+
+/* ---- the job's standing ---- */
+
+static void describe_victims(const struct sch_ledger *ledger, const struct sch_job *job, Mu__WaitRow *ret)
+{
+	const struct sch_job *leader = sch__het_leader(ledger->st, job);
+	uint32_t owner = leader ? leader->id : job->id;
+	struct mu_map victims = {0};
+	struct mu_map_walk walk;
+	uint64_t id = 0;
+
+	mu_map_walk_from_u64(&walk, &ledger->tree->leaving, 0);
+	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &id));) {
+		const struct sch_run *run = holding->job->run;
+		uint32_t by = run->reclaim.due_usec ? run->reclaim.by : run->preempted_by;
+
+		if (run->reclaim.account && by == owner)
+			mu_map_put_u64(&victims, id, holding->job);
+	}
+	if (!victims.count)
+		return;
+	struct sch_job_list list = sch__describe_holders(ledger->st, &victims, NULL, ledger->arena);
+
+	SCH_SET(ret, reclaims, true);
+	ret->victim = list.job;
+	ret->n_victim = list.named;
+	SCH_SET(ret, exempt_usec, 0);
+}
+
+void sch__describe_quota(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part,
+			 struct mu_arena *arena, Mu__WaitRow *ret)
+{
+	struct sch_ledger *ledger = sch__ledger_open(st, arena);
+	struct sch_quota_load load;
+
+	if (job->run && job->run->preempted_by)
+		ret->reclaimed_for = sch__describe_text(sch__text(job->run->reclaim.account), arena);
+	if (!ledger)
+		return;
+	sch__ledger_estimate(ledger, job, part, &load);
+	if (!load.leaf || job->resv_want)
+		return;
+	struct sch_entitlement right =
+	    sch__ledger_entitlement(ledger, &(struct sch_quota_question){.job = job, .load = &load});
+
+	ret->n_quota = describe_nearest(ledger, load.leaf, &ret->quota);
+	if (right.holder)
+		ret->within_quota_of = account_of(ledger, right.holder);
+	SCH_SET(ret, would_borrow, !load.pinned && right.holder != load.leaf);
+	describe_victims(ledger, job, ret);
+}

@@ -1,0 +1,14 @@
+/* sched/explain/quotas.h: what the accounts' quotas mean for a pending job. Both do nothing without quotas. */
+#ifndef SCHED_EXPLAIN_QUOTAS_H
+#define SCHED_EXPLAIN_QUOTAS_H
+
+#include "sched/explain/node_obstacles.h"
+
+/* Adds the quota or the limit on borrowing or lending that keeps O's job from starting, if there is one. */
+void sch__quota_obstacles(struct sch_obstacles *o);
+
+/* Fills in whether JOB is within a quota in PART, whom it reclaims, and for whom its last run was reclaimed. */
+void sch__describe_quota(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part,
+			 struct mu_arena *arena, Mu__WaitRow *ret);
+
+#endif
