@@ -16,6 +16,7 @@ struct move {
 	bool accept_ambiguous; /* read unquoted arguments and variables in the most likely way */
 	unsigned problems;     /* reported, and left for the administrator */
 	const char *slurm_cluster;
+	bool slurm_has_database;
 	struct mu_map
 	    cron_jobs; /* by ID, the jobs of scrontab tables: why each stays, or "" if it goes with its table */
 };

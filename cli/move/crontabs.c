@@ -7,6 +7,7 @@
 #include "cli/client/people.h"
 #include "cli/move/paths.h"
 #include "cli/move/queue.h"
+#include "cli/recurring/crontab_file.h"
 #include "cli/recurring/crontab_install.h"
 #include "proto/base/text_file.h"
 #include "proto/value/states.h"
@@ -94,6 +95,30 @@ static bool find_jobs(struct move *m, const struct queue_job *first, bool *ret_r
 	return found;
 }
 
+/* Installing such a table would open a file of its owner's choice as root. A table that does not parse is refused later. */
+static bool names_host_file(const char *text)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	struct crontab *table = mu_arena_alloc(&arena, sizeof *table);
+	struct mu_err why = {0};
+
+	if (crontab_parse("the table", text, strlen(text), &arena, table, &why))
+		return false;
+	for (size_t i = 0; i < table->count; i++) {
+		const struct cli_args *options = &table->entry[i].options;
+
+		for (size_t k = 0; k < options->count; k++) {
+			const struct cli_given *given = &options->given[k];
+			bool is_path = given->value && strchr(given->value, '/');
+
+			if (given->option->id == OPT_nodefile ||
+			    (given->option->kind == MU_KIND_HOSTS && is_path))
+				return true;
+		}
+	}
+	return false;
+}
+
 /* Returns why the table stays, or NULL. */
 static const char *take_table(struct move *m, uint32_t uid, const char *user, const char *text)
 {
@@ -109,6 +134,10 @@ static const char *take_table(struct move *m, uint32_t uid, const char *user, co
 		return mu_arena_strdup(arena, why.text);
 	if (own && !is_same_table(text, own, arena))
 		return "its owner has another table in Muster, and must merge them and remove this one";
+	if (!own && names_host_file(text))
+		return "it names a file of nodes, which root must not read for its owner; the owner can "
+		       "install it "
+		       "in Muster";
 	if (!own && (crontab_check_enabled(m->cli, &why) || (!m->plan && set_own_table(m, uid, text, &why))))
 		return mu_arena_printf(arena, "Muster refuses it: %s", why.text);
 	if (!m->plan && disable_in_slurm(m, user, text, &why))

@@ -54,13 +54,20 @@ int move_licenses(struct move *m, struct mu_err *err)
 	MU_CLEANUP(mu_buf_free) struct mu_buf own = {0};
 	struct mu_arena *arena = &m->cli->arena;
 	char *rest, *cell[COLUMNS];
+	struct mu_err why = {0};
 
+	if (!m->slurm_has_database)
+		return 0;
 	for (enum column i = 0; i < COLUMNS; i++)
 		mu_buf_printf(&format, "%s%s", i ? "," : "format=", column_name[i]);
 	mu_buf_str(&own, "\n");
 	if (slurm_run(m, WORDS("sacctmgr", "show", "resource", "withclusters", "-nP", (char *)format.data),
-		      arena, &rest, err) ||
-	    own_sacctmgr(m, WORDS("show", "resource", "-nP", "format=Name,Server"), &own, err))
+		      arena, &rest, &why)) {
+		move_report("Licenses: not copied: %s", why.text);
+		m->problems++;
+		return 0;
+	}
+	if (own_sacctmgr(m, WORDS("show", "resource", "-nP", "format=Name,Server"), &own, err))
 		return err->code;
 	for (char *line; (line = strsep(&rest, "\n"));) {
 		if (!split_row(line, cell) || strcasecmp(cell[CLUSTER], m->slurm_cluster) != 0)

@@ -5,7 +5,7 @@
 #include "cli/move/commands.h"
 
 /* Creates each resource of which Slurm's cluster has a share, with that share for this cluster. One that exists stays
- * as it is. A refusal is reported and counted in m->problems. */
+ * as it is. A refusal, or a failure to list them, is reported and counted in m->problems. */
 int move_licenses(struct move *m, struct mu_err *err);
 
 #endif

@@ -45,6 +45,9 @@ static int check_ids(struct move *m, const Mu__ClusterRow *cluster, struct mu_er
 	const char *name = strstr(config, "\nClusterName ");
 
 	m->slurm_cluster = slurm_value(name ? name : "", "= ", &m->cli->arena);
+	const char *storage = strstr(config, "\nAccountingStorageType ");
+
+	m->slurm_has_database = !storage || strstr(slurm_value(storage, "= ", &m->cli->arena), "slurmdbd");
 	uint32_t next = setting(config, "\nNEXT_JOB_ID "), last = setting(config, "\nMaxJobId "),
 		 first = own->config->first_job_id;
 	uint32_t border = first > next ? first : (next / SUGGESTED_IDS + 2) * SUGGESTED_IDS;

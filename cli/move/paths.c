@@ -37,14 +37,25 @@ static bool is_slurm_path(const struct move *m, const char *word)
 	return !realpath(word, target) || strcmp(strrchr(target, '/'), "/muster") != 0;
 }
 
+/* For a default such as ${RUN:-/usr/bin/srun}, and for a word that a line continuation follows. Changes WORD. */
+static const char *without_shell_syntax(char *word)
+{
+	for (size_t len = strlen(word); len && strchr("}\\", word[len - 1]); len--)
+		word[len - 1] = '\0';
+	return word + strspn(word, "-+");
+}
+
 const char *move_find_slurm_path(const struct move *m, const char *text, struct mu_arena *arena)
 {
 	for (char *lines = mu_arena_strdup(arena, text), *line; (line = strsep(&lines, "\n"));) {
 		if (line[strspn(line, " \t")] == '#')
 			continue;
-		for (const char *word; (word = strsep(&line, SEPARATORS));)
-			if (is_slurm_path(m, word))
-				return word;
+		for (char *word; (word = strsep(&line, SEPARATORS));) {
+			const char *path = without_shell_syntax(word);
+
+			if (is_slurm_path(m, path))
+				return path;
+		}
 	}
 	return NULL;
 }

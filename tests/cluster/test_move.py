@@ -1,5 +1,6 @@
 """Moving a queue from Slurm and back. tests/compat/README.md says how to run these against real Slurm, and record it."""
 import collections
+import json
 import os
 import pwd
 import re
@@ -259,6 +260,43 @@ def odd_queue(t, slurm):
 def test_move_recorded(t):
     with slurm_beside.recorded() as slurm:
         odd_queue(t, slurm)
+
+
+def plan_with(s, old, new, failing=None):
+    """Replays the first recorded import whose answers have OLD, with NEW in its place. The command FAILING fails."""
+    first = '["scontrol show config"'
+    imports = (slurm_beside.DATA / "calls").read_text().split(first)
+    lines = (first + next(calls for calls in imports if old in calls).replace(old, new)).splitlines()
+    answers = [[call, 1 if call.split()[0] == failing else code, *rest] for call, code, *rest in map(json.loads, lines)]
+    (slurm_beside.DIR / "bin/recorded").write_text("".join(json.dumps(answer) + "\n" for answer in answers))
+    (slurm_beside.DIR / "bin/calls").write_text("")
+    return s.move("--queue", "--plan")
+
+
+@test(prolog=False)
+def test_move_changed_answers(t):
+    s = Site(t, slurm_beside.Recorded())
+    for option in ("-w /etc/hosts", "--nodefile=hosts"):
+        out = plan_with(s, "--chdir=/tmp\\n0 3 29 2 * echo hi\\n5 3 29 2 * squeue", option + "\\n0 3 29 2 * squeue").refused().out
+        check("stays in Slurm: it names a file of nodes" in out, "root may read a file that a user's table names: %s", out)
+    out = plan_with(s, "/usr/bin/srun echo ok", "${RUN:-/usr/bin/srun} echo ok", failing="sacctmgr").refused().out
+    check("Licenses: not copied" in out, "the failure of sacctmgr is not reported: %s", out)
+    check("calls Slurm's /usr/bin/srun by path" in out, "a path in a variable's default is not found: %s", out)
+
+
+@test(prolog=False)
+def test_move_without_a_database(t):
+    """Such a Slurm has no remote licenses, and its sacctmgr fails. This one has no nodes and no jobs either."""
+    slurm = slurm_beside.Recorded()
+    config = "\nAccountingStorageType   = (null)\nClusterName = site\nMaxJobId = 99999\nNEXT_JOB_ID = 1\n"
+    scripts = {"sacctmgr": "exit 1", "scontrol": '[ "$2" != config ] || echo "%s"' % config}
+    for name in slurm_beside.COMMANDS:
+        program = slurm_beside.DIR / "bin" / name
+        program.unlink()
+        program.write_text("#!/bin/sh\n%s\n" % scripts.get(name, ""))
+        program.chmod(0o755)
+    out = Site(t, slurm).move("--queue", "--plan").ok().out
+    check("Job IDs" in out and "License" not in out, "the report: %s", out)
 
 
 @test(sizes="full", seconds=600, prolog=False)
