@@ -95,6 +95,14 @@ def use_glibc(host, prefix, glibc):
     check("version 2.34" in host.run("/glibc/%s --version" % loader).ok().out, "the loader is not that of glibc 2.34")
 
 
+def run_backup_unit(host):
+    """As systemd would, with only the unit's own variables."""
+    unit = host.path("/etc/systemd/system/muster-backup.service").read_text()
+    variables = " ".join(re.findall("^Environment=(.*)", unit, re.M))
+    host.run("mkdir -p /var/backups && env -i %s sh -c '%s'" % (variables, re.search("^ExecStart=(.*)", unit, re.M)[1])).ok()
+    host.run("test -e /var/backups/muster/*/BACKUP && grep OnCalendar /etc/systemd/system/muster-backup.timer").ok()
+
+
 @test(**PORTABLE)
 def test_tar_file(t):
     """It is moved after unpacking, and runs on glibc 2.34 beside files of Slurm."""
@@ -128,6 +136,7 @@ def test_tar_file(t):
             equal(ran.out, prefix + "/bin/sbatch\n", "the commands of a job with --export=" + export)
         wait_until("the web page", 30, lambda: "<title>" in host.run(PAGE).out)
         host.run("muster audit replay").ok()
+        run_backup_unit(host)
         maps = [pathlib.Path("/proc/%d/maps" % pid).read_text() for pid in host.pids("musterd", "muster-agent", "muster-web")]
         check(len(maps) >= 3 and all(not glibc or "/glibc/libc.so" in text for text in maps), "a daemon has another C library")
     host.run(prefix + "/sbin/muster-setup --remove").ok()
@@ -138,7 +147,8 @@ def test_tar_file(t):
 def test_arm_build(t):
     """Under QEMU, the objects of the Arm packages give the recorded digests and decisions."""
     work = portable.build("aarch64")
-    equal(len(list(work.glob("files/*aarch64*"))), 5, "the number of files")
+    equal(sorted(re.sub(r"-\d.*aarch64", "", path.name) for path in work.glob("files/*aarch64*")),
+          ["muster-%s.rpm" % name for name in ("client", "controller", "node", "pbs-lsf", "web")] + ["muster.tar.gz"], "the files")
     shutil.copytree(TOP + "/tests", work / "muster/tests", dirs_exist_ok=True)
     logs = pathlib.Path(TOP, "tests/logs")
     planner = max(logs.glob("planner-*"), key=lambda path: int(path.name.split("-")[1]))
