@@ -7,6 +7,9 @@
   loop:
     - holds: "{{ groups.muster_controllers | default([]) | length > 0 }}"
       remedy: The group muster_controllers is empty; put one, three or five hosts into it.
+    # A task with run_once is skipped for all hosts if it does not apply to the first.
+    - holds: "{{ ansible_play_hosts[0] in controllers or controllers | intersect(ansible_play_hosts) | length == 0 }}"
+      remedy: The play must list the controllers first; begin its hosts with muster_controllers, as site.yml does.
     - holds: "{{ muster_repository_url | length > 0 and muster_repository_key | length > 0 }}"
       remedy: Set muster_repository_url and muster_repository_key.
     - holds: "{{ muster_config is not search('(?im)^ *(ClusterName|SlurmctldHost|SlurmUser|SlurmctldParameters|MusterKeyDir) *=') }}"
@@ -15,6 +18,8 @@
       remedy: Set muster_node in the inventory for every host of muster_nodes, for example to CPUs=32 RealMemory=250000.
     - holds: "{{ (muster_web_tls_certificate | length > 0) == (muster_web_tls_key | length > 0) }}"
       remedy: Set both muster_web_tls_certificate and muster_web_tls_key, or neither.
+  vars:
+    controllers: "{{ groups.muster_controllers | default([]) }}"
   loop_control:
     label: variables
   run_once: true
