@@ -7,6 +7,7 @@
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/post.h"
+#include "log/ctld/watch/silence.h"
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
@@ -153,11 +154,14 @@ static void refuse_taken_name(struct ctl *c, struct ctl_req *req)
 	ctl_req_answer(c, req, &reply);
 }
 
-static bool may_replace_key(const struct ctl *c, const struct ctl_req *req)
+static bool may_replace_key(struct ctl *c, const struct ctl_req *req)
 {
 	const char *node = req->request->enroll->node;
 
-	return sch_node_may_change_key(c->st, node) ||
+	if (sch_node_may_change_key(c->st, node))
+		return true;
+	/* Right after a pause of this controller, every node seems silent. */
+	return ctl_silence_is_current(c) &&
 	       sch_node_may_be_replaced(c->st, node, req->author->host, ctl_now_usec(c));
 }
 

@@ -120,6 +120,13 @@ bool ctl_silence_settle(struct ctl *c)
 	return sch_pos(c->st) >= watch.wait_pos || !(watch.blocks || urgent || loss_due);
 }
 
+bool ctl_silence_is_current(struct ctl *c)
+{
+	int64_t unlogged_usec = watch.unheard_usec + ctl_stamp(c) - watch.looked_usec;
+
+	return c->leader_ready && unlogged_usec < ctl_heartbeat_msec(c) * 1000;
+}
+
 void ctl_silence_note_step(struct ctl *c, int64_t step_usec, bool never_passed)
 {
 	watch.step_usec += step_usec;

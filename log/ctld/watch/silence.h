@@ -17,6 +17,8 @@ void ctl_silence_note_step(struct ctl *c, int64_t step_usec, bool never_passed);
 void ctl_silence_housekeeping(struct ctl *c);
 /* Proposes an extension if one is due. Returns whether the scheduler may run. */
 bool ctl_silence_settle(struct ctl *c);
+/* Whether the silence that the state shows is right to within a heartbeat: no longer pause waits to be logged. */
+bool ctl_silence_is_current(struct ctl *c);
 /* Whether a summary must be logged even if no node was heard, so that the nodes show as not responding. */
 bool ctl_silence_needs_summary(const struct ctl *c);
 /* Ends the hold on silent nodes, and answers REQ. On the leader. */
