@@ -278,7 +278,9 @@ static int serve(const struct settings *s, struct mu_err *err)
 	web_limits_init(&s->limits);
 	web_memory_init(s->memory_mib);
 	web_command_init();
-	int code = web_server_start(&s->listeners, &s->server, err);
+	int code = web_upstream_start(err);
+	if (!code)
+		code = web_server_start(&s->listeners, &s->server, err);
 	if (!code) {
 		log_listeners(s);
 		daemon_ready(0);
@@ -290,6 +292,7 @@ static int serve(const struct settings *s, struct mu_err *err)
 		alarm(STOP_SEC);
 	}
 	web_server_stop();
+	web_upstream_stop();
 	alarm(0);
 	web_limits_done();
 	return code;

@@ -2,6 +2,7 @@
 #include "cli/web/upstream.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -10,11 +11,14 @@
 #include "cli/client/conf.h"
 #include "cli/web/memory.h"
 #include "log/auth/auth_discover.h"
+#include "log/client/client.h"
 #include "log/net/req_client.h"
+#include "log/os/clock.h"
+#include "log/os/diag.h"
 #include "proto/base/printable.h"
 #include "proto/schema/reply.h"
 
-enum { IDLE_MAX = 32, DISCOVER_MSEC = 10000 };
+enum { IDLE_MAX = 32, DISCOVER_MSEC = 3000, RETRY_MSEC = 500 };
 
 static struct {
 	struct mu_arena arena;
@@ -26,9 +30,45 @@ static struct {
 	unsigned idle_count, created;
 } pool = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
+/* Fetches the cluster's public key if no controller answered at the start. Until has_key is set, the thread owns
+ * pool.keys. */
+static struct {
+	struct wire_client *wire;
+	pthread_t thread;
+	bool is_running;
+	atomic_bool has_key, must_stop;
+} discovery;
+
+/* A host without a file fetches the configuration, and nothing can be served without it. */
+static int read_conf(struct mu_err *err)
+{
+	for (bool first = true;; first = false) {
+		int code = cli_conf_read(&pool.arena, &pool.conf, err);
+
+		if (!client_is_unreachable(code))
+			return code;
+		if (first)
+			diag_error("Waiting for the configuration: %s", err->text);
+		mu_arena_free(&pool.arena);
+		clock_sleep_msec(RETRY_MSEC);
+	}
+}
+
+static int discover_key(struct mu_err *err)
+{
+	int code = auth_discover_key(pool.conf.key_dir, discovery.wire, pool.conf.slurm_user, DISCOVER_MSEC,
+				     &pool.keys, err);
+
+	if (code)
+		return mu_wrap(err, "Cannot get the cluster's public key (%s/cluster.pub)",
+			       pool.conf.key_dir);
+	atomic_store(&discovery.has_key, true);
+	return 0;
+}
+
 int web_upstream_open(struct mu_err *err)
 {
-	int code = cli_conf_read(&pool.arena, &pool.conf, err);
+	int code = read_conf(err);
 
 	if (code)
 		return code;
@@ -38,16 +78,61 @@ int web_upstream_open(struct mu_err *err)
 	for (unsigned i = 0; i < pool.conf.controllers; i++)
 		pool.address[i] = mu_arena_printf(&pool.arena, "tcp://%s:%u", pool.conf.controller[i].addr,
 						  pool.conf.controller[i].port);
-	struct wire_client *wire = wire_client_new(pool.address, pool.conf.controllers);
-	code =
-	    auth_discover_key(pool.conf.key_dir, wire, pool.conf.slurm_user, DISCOVER_MSEC, &pool.keys, err);
-	wire_client_free(wire);
-	return code ? mu_wrap(err, "Cannot get the cluster's public key (%s/cluster.pub)", pool.conf.key_dir)
-		    : 0;
+	discovery.wire = wire_client_new(pool.address, pool.conf.controllers);
+	code = discover_key(err);
+	if (client_is_unreachable(code)) {
+		diag_error("%s; requests get status 503 until a controller answers.", err->text);
+		return 0;
+	}
+	wire_client_free(discovery.wire);
+	discovery.wire = NULL;
+	return code;
+}
+
+static void *run_discovery(void *arg)
+{
+	int last_code = 0;
+
+	while (!atomic_load(&discovery.must_stop)) {
+		struct mu_err err = {0};
+		int code = discover_key(&err);
+
+		if (!code) {
+			diag_info("A controller has sent the cluster's public key.");
+			break;
+		}
+		if (code != last_code && !client_is_unreachable(code))
+			diag_error("%s", err.text);
+		last_code = code;
+		wire_client_rotate(discovery.wire);
+		clock_sleep_msec(RETRY_MSEC);
+	}
+	wire_client_free(discovery.wire);
+	discovery.wire = NULL;
+	return arg;
+}
+
+int web_upstream_start(struct mu_err *err)
+{
+	if (atomic_load(&discovery.has_key))
+		return 0;
+	int error = pthread_create(&discovery.thread, NULL, run_discovery, NULL);
+
+	discovery.is_running = !error;
+	return error ? mu_fail(err, MU_EIO, "Cannot create a thread: %s", strerror(error)) : 0;
+}
+
+void web_upstream_stop(void)
+{
+	atomic_store(&discovery.must_stop, true);
+	if (discovery.is_running)
+		(void)pthread_join(discovery.thread, NULL);
 }
 
 void web_upstream_close(void)
 {
+	if (discovery.wire)
+		wire_client_free(discovery.wire);
 	while (pool.idle_count)
 		req_client_free(pool.idle[--pool.idle_count]);
 	mu_arena_free(&pool.arena);
@@ -215,6 +300,9 @@ int web_upstream_authenticate(struct web_request *r, const char *token, const ch
 	if (as_user && !is_printable(r, as_user))
 		return mu_fail(&r->err, MU_EAUTH,
 			       "The user name in X-SLURM-USER-NAME is not printable UTF-8");
+	if (!atomic_load(&discovery.has_key))
+		return mu_fail(&r->err, MU_ECONNECT,
+			       "No controller has answered since muster-web started; its log has the cause");
 	ask.verb = (char *)"whoami";
 	request.ask_case = MU__REQUEST__ASK_CONTROL;
 	request.control = &ask;

@@ -7,8 +7,13 @@
 
 #include "cli/web/core/request.h"
 
-/* Reads the configuration and the cluster's public key, which are kept until web_upstream_close. */
+/* Reads the configuration and the cluster's public key, which are kept until web_upstream_close. It is no error if no
+ * controller answers: the call then waits for the configuration, and leaves the key to web_upstream_start. */
 int web_upstream_open(struct mu_err *err);
+/* If the key is still missing, a thread fetches it, and requests fail with MU_ECONNECT meanwhile. The thread inherits the
+ * caller's signal mask. Stopping waits for it, for a few seconds. */
+int web_upstream_start(struct mu_err *err);
+void web_upstream_stop(void);
 void web_upstream_close(void);
 const struct cli_conf *web_upstream_conf(void);
 

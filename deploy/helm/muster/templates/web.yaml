@@ -29,7 +29,7 @@ spec:
       containers:
         - name: web
           {{- include "muster.container" . | nindent 10 }}
-          args: {{ concat (list "sh" "-c" (.Files.Get "files/web") "web") .Values.web.args | toJson }}
+          args: {{ concat (list "muster-web") .Values.web.args (list ":6820") | toJson }}
           resources: {{ toJson .Values.web.resources }}
           securityContext:
             runAsUser: 65534
