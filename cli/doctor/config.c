@@ -200,8 +200,9 @@ static void add_dynamic_node(struct doctor *d, struct mu_buf *list)
 	Mu__NodeConf *n = mu_arena_alloc(d->arena, sizeof *n);
 
 	mu__node_conf__init(n);
-	n->name = n->hostname = n->addr = (char *)d->host;
-	if (!doctor_find_role(d, d->host, true) && access(doctor_socket_path(d, d->host, true), F_OK) == 0)
+	n->hostname = n->addr = (char *)d->host;
+	n->name = d->agent_node ? d->agent_node : n->hostname;
+	if (!doctor_find_role(d, n->name, true) && access(doctor_socket_path(d, n->name, true), F_OK) == 0)
 		add_role(d, (struct doctor_role){.name = n->name, .node = n}, NULL, list);
 }
 
