@@ -24,6 +24,7 @@
 #include "exec/agent/agent_attempt.h"
 #include "exec/agent/agent_cluster.h"
 #include "exec/agent/agent_config.h"
+#include "exec/agent/agent_dynamic.h"
 #include "exec/agent/agent_enroll.h"
 #include "exec/agent/munge_check.h"
 #include "exec/agent/agent_gpu.h"
@@ -357,8 +358,10 @@ static void take_poll_answer(struct agent *a)
 	a->answered_boot_usec = exe_boot_usec();
 	if (asked == AGENT_ASKED_POLL)
 		a->clear_text = reply->refuses_clear_text ? AGENT_CLEAR_TEXT_REFUSED : AGENT_CLEAR_TEXT_ALLOWED;
-	if (asked == AGENT_ASKED_POLL)
+	if (asked == AGENT_ASKED_POLL) {
 		host_check_follow(a, reply->check_id);
+		agent_dynamic_find_address(a);
+	}
 	if (asked == AGENT_ASKED_REGISTER)
 		take_registered(a, reply);
 	else if (asked == AGENT_ASKED_CONFIG)
@@ -370,7 +373,7 @@ static void take_poll_answer(struct agent *a)
 		a->register_wanted = true;
 	/* What waits for an unordered attempt's end looks again soon; else the next long poll follows at
 	 * once. */
-	bool soon = a->register_wanted && (unordered_alive(a) || old_ends_untold(a));
+	bool soon = a->register_wanted && (unordered_alive(a) || old_ends_untold(a) || agent_dynamic_awaits_address(a));
 	a->poll_again_usec = soon ? exe_boot_usec() + LOOK_AGAIN_USEC : 0;
 	/* Until the check has ended, polls are answered at once. */
 	if (a->first_check == FIRST_CHECK_PENDING && asked == AGENT_ASKED_POLL &&
@@ -758,7 +761,7 @@ void agent_cluster_turn(struct agent *a)
 	if (!agent_link_idle(a->poll_link) || now < a->poll_again_usec)
 		return;
 	if (a->register_wanted && a->looked && !unordered_alive(a) && !old_ends_untold(a) &&
-	    !waits_for_health_check(a))
+	    !waits_for_health_check(a) && !agent_dynamic_awaits_address(a))
 		ask_register(a, a->poll_link);
 	else if (a->config_wanted || a->config_differs)
 		ask_config(a);

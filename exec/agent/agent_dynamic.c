@@ -10,12 +10,15 @@
 
 #include "log/client/node_line.h"
 #include "log/os/diag.h"
+#include "log/os/offload.h"
 #include "proto/config/conf_gres.h"
 #include "proto/config/node_topology.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 
-enum { REQUEST_MSEC = 3000 };
+enum { REQUEST_MSEC = 3000, LOOKUP_MSEC = 100 };
+
+static bool lacks_address, awaits_lookup;
 
 /* Connecting a datagram socket only selects a route; nothing is sent. */
 static bool source_address(const Mu__ControllerConf *to, char ret[NI_MAXHOST])
@@ -41,20 +44,62 @@ static bool source_address(const Mu__ControllerConf *to, char ret[NI_MAXHOST])
 }
 
 /* The address from which this host reaches the controllers, since a dynamic node is often not in DNS. Loopback
- * is the last choice: it is what a controller's own name resolves to on its host. */
-static char *own_address(struct agent *a, const char *host)
+ * is the last choice: it is what a controller's own name resolves to on its host. It can be offloaded. */
+static int look_up_address(const char *host, const void *config, struct mu_buf *out, struct mu_err *err)
 {
+	const Mu__Config *c = config;
 	char address[NI_MAXHOST];
-	const char *best = host;
 
-	for (size_t i = 0; i < a->config->n_controller; i++) {
-		if (!source_address(a->config->controller[i], address))
+	for (size_t i = 0; i < c->n_controller; i++) {
+		if (!source_address(c->controller[i], address))
 			continue;
-		best = mu_arena_strdup(&a->conf_arena, address);
+		mu_buf_reset(out);
+		mu_buf_str(out, address);
 		if (strncmp(address, "127.", 4) != 0 && strcmp(address, "::1") != 0)
 			break;
 	}
-	return mu_arena_strdup(&a->conf_arena, best);
+	return out->len ? 0 : MU_ENOENT;
+}
+
+/* HOST stands in until a controller's name resolves. */
+static char *own_address(struct agent *a, const char *host)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf address = {0};
+
+	lacks_address = look_up_address(host, a->config, &address, NULL) != 0;
+	return mu_arena_strdup(&a->conf_arena, lacks_address ? host : (char *)address.data);
+}
+
+void agent_dynamic_find_address(struct agent *a)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf address = {0};
+	struct offload call = {.work = look_up_address,
+			       .name = a->node,
+			       .data = a->config,
+			       .wait_msec = LOOKUP_MSEC,
+			       .shares_descriptors = true};
+
+	if (!lacks_address)
+		return;
+	int rc = offload_call(&call, &address, NULL);
+
+	awaits_lookup = rc == MU_EBUSY;
+	if (rc)
+		return;
+	/* Another thread may be reading the present definition. */
+	Mu__NodeConf *node = mu_arena_dup(&a->conf_arena, a->conf, sizeof *node);
+
+	node->addr = mu_arena_strdup(&a->conf_arena, (char *)address.data);
+	a->conf = node;
+	(void)snprintf(a->address, sizeof a->address, "%s", node->addr);
+	lacks_address = false;
+	a->register_wanted = true;
+	diag_info("the address of node %s is %s", a->node, node->addr);
+}
+
+bool agent_dynamic_awaits_address(const struct agent *a)
+{
+	return awaits_lookup && !a->registered;
 }
 
 /* As slurmd -C prints it. */

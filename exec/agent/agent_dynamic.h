@@ -14,6 +14,13 @@
  * Returns MU_EINVAL for a bad --conf. Other errors may pass. */
 int agent_dynamic_define(struct agent *a, const char *host, struct client *client, struct mu_err *err);
 
+/* If no controller's name resolved at the start, the node has its host name in place of an address. This looks again,
+ * briefly, and has A register with the result. Call it after each answer to a poll. */
+void agent_dynamic_find_address(struct agent *a);
+
+/* Whether the first registration should wait, because that search still runs. */
+bool agent_dynamic_awaits_address(const struct agent *a);
+
 /* Sets A's topology from the option --conf. Other keys without -Z are fatal. */
 void agent_dynamic_read_topology(struct agent *a);
 

@@ -40,6 +40,7 @@ static const char LAST_START[] = "registered";
  * configuration, which do not change. */
 static struct {
 	const struct agent *agent;
+	const Mu__NodeConf *conf; /* the agent replaces its own when it finds its address */
 	int64_t last_start_usec;
 	struct mu_err result;
 	bool enrolled, has_registered;
@@ -142,7 +143,7 @@ static int send_request(struct client *client, Mu__NodeProblem problem, struct a
 	ask.problem = problem;
 	/* A node that was deleted stays so until its agent is started again. */
 	if (a->dynamic == AGENT_DYNAMIC_NORMAL && !check.has_registered)
-		ask.create = (Mu__NodeConf *)a->conf;
+		ask.create = (Mu__NodeConf *)check.conf;
 	request.ask_case = MU__REQUEST__ASK_ENROLL;
 	request.enroll = &ask;
 	int rc = client_request(client, &request, REQUEST_MSEC, &arena, &reply, err);
@@ -238,6 +239,7 @@ static void start_check(struct agent *a)
 	if (checking || exe_boot_usec() < next_check_usec)
 		return;
 	check.agent = a;
+	check.conf = a->conf;
 	check.last_start_usec = last_start_usec;
 	check.result = (struct mu_err){0};
 	check.enrolled = false;

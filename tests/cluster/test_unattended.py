@@ -4,8 +4,12 @@ import os
 import pathlib
 import re
 import signal
+import threading
+import time
 
-from harness import TOP, USER, check, equal, size, test, wait_until
+import rest
+import wire
+from harness import TOP, USER, check, equal, local, size, test, wait_until
 from plain_hosts import Site
 from test_first_start import HEAD, LOGS, N1, STATES, start_pair
 
@@ -208,6 +212,24 @@ def test_stateless_dynamic_node(t):
     head.run("srun true", user=USER).ok()
 
 
+@test(prolog=False)
+def test_pause_of_the_controller_displaces_no_node(t):
+    """A request for the node's name is the first thing that the controller sees after a pause of five heartbeats."""
+    site, head, node = start_pair(t, *STATELESS)
+    node.run("slurmd").ok()
+    wait_states(head, ["n1:idle"])
+    keys, controller = head.run("muster node list").ok().out, head.pids("slurmctld")[0]
+    request_id = wire.field(1, int(time.time() * 1e6)) + wire.field(2, os.urandom(16))
+    enroll = wire.field(1, request_id) + wire.field(130, wire.field(1, b"n1") + wire.field(2, os.urandom(32)))
+    with wire.Peer(head.path("/run/muster/musterd.head.sock"), 60) as peer:
+        peer.greet()
+        os.kill(controller, signal.SIGSTOP)
+        threading.Timer(5, os.kill, (controller, signal.SIGCONT)).start()
+        reply = wire.fields(wire.one(wire.fields(peer.ask(wire.envelope(enroll))), 2, b""))
+    check(b"another key" in wire.one(reply, 2, b""), "the reply is %r", reply)
+    equal(head.run("muster node list").ok().out, keys, "the keys")
+
+
 # Leaves processes behind in every way: a new session, a double fork, a changed mark, and a chain that forks and exits without end.
 ESCAPES = """#!/bin/bash
 cp /bin/sleep left; cp /usr/bin/python3 chain
@@ -357,3 +379,47 @@ def test_change_to_the_standard_ports(t):
     equal(node.read("/run/out"), "running\nstep\n", "the job's output")
     head.run("srun -N2 true", user=USER).ok()
     check("FAULT" not in head.run("muster doctor").out, "muster doctor finds a fault")
+
+
+@test(prolog=False)
+def test_dynamic_node_starts_before_names_resolve(t):
+    """Its name is not that of its host, which muster doctor --nodes must allow for."""
+    site = Site(t)
+    head, node = site.host("head"), site.host("pod")
+    for host in (head, node):
+        host.configure("SlurmctldHost=head", *HEAD[1:], "MaxNodeCount=2", "Epilog=/etc/slurm/absent")
+    head.run("slurmctld").ok()
+    node.run("slurmd -Z -N d1 --conf Port=7001").ok()
+    equal(head.run(STATES).ok().out, "", "the nodes before the controller's name resolves")
+    node.run("echo 127.0.0.1 head >>/etc/hosts").ok()
+    wait_states(head, ["d1:idle"])
+    head.wait_output("scontrol show node d1", "NodeAddr=127.0.0.1 ")
+    out = head.run("muster doctor --nodes").refused().out
+    check("on d1: Epilog: " in out, "the host was not checked as a node: %s", out)
+
+
+@test(prolog=False)
+def test_web_server_starts_before_the_controllers(t):
+    """One host lacks the cluster's key, and the other the configuration too."""
+    site = Site(t)
+    head, login, bare = site.host("head"), site.host("login"), site.host("bare")
+    for host in (head, login):
+        host.configure(*HEAD, N1, "AuthAltTypes=auth/jwt", "SlurmctldParameters=enable_configless")
+    head.run("slurmctld").ok()
+    token = head.run("scontrol token", user=USER).ok().out.strip().partition("=")[2]
+    head.stop("slurmctld")
+    program = local.find_program(local.find_build(), "muster-web")
+    for host, port in ((login, 6820), (bare, 6821)):
+        t.after.append(lambda host=host: host.stop("muster-web"))
+        host.run("SLURM_CONF_SERVER=127.0.0.1 setsid %s -u %s 127.0.0.1:%d >/var/log/web 2>&1 &" % (program, USER, port)).ok()
+
+    def get_nodes(port):
+        return rest.Client("http://127.0.0.1:%d" % port, token).get("/slurm/v0.0.41/nodes")
+
+    login.wait_output("cat /var/log/web", "Serving HTTP")
+    get_nodes(6820).refused(503, "No controller has answered")
+    bare.wait_output("cat /var/log/web", "Waiting for the configuration", 60)
+    head.run("slurmctld").ok()
+    bare.wait_output("cat /var/log/web", "Serving HTTP", 60)
+    for port in (6820, 6821):
+        wait_until("an answer on port %d" % port, 60, lambda: get_nodes(port).status == 200)

@@ -34,7 +34,7 @@ spec:
             - -Z
             - --conf
             - {{ printf "NodeAddr=$(POD_IP) CPUs=%d RealMemory=%d %s" (int $node.cpus) (int $node.memoryMiB) $node.conf | trim | quote }}
-          # The agent may start before a controller's name resolves, and could then not find its own address.
+          # A pod with several networks must give other pods its primary address.
           env:
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
