@@ -307,6 +307,33 @@ static int add_record(struct answer *a, struct mu_view hist_row, struct mu_view 
 	return 0;
 }
 
+/* Whether the record VALUE is of a finished job that had been requeued by the time that is asked about. */
+static bool was_requeued(const struct answer *a, struct mu_view value)
+{
+	bool is_later = a->source.past && mu_get_be64(value.data + 8) > a->source.pos;
+
+	return (value.data[16] & VIEW_HIST_REQUEUED) && !is_later;
+}
+
+/* As in Slurm, such a run is shown as REQUEUED, with its exit code. The record keeps the state in which it ended. */
+static struct mu_view as_requeued(struct mu_view row, struct mu_buf *out)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf job = {0};
+	struct pick f;
+
+	while (pick_next(&row, &f)) {
+		if (f.number != PB_HistRow_job || f.type != 2) {
+			mu_buf_add(out, f.begin, (size_t)(f.end - f.begin));
+			continue;
+		}
+		mu_buf_reset(&job);
+		mu_buf_add(&job, f.bytes.data, f.bytes.len);
+		pick_put_number(&job, PB_JobRow_state, JOB_REQUEUED);
+		pick_put_bytes(out, PB_HistRow_job, (struct mu_view){job.data, job.len});
+	}
+	return (struct mu_view){out->data, out->len};
+}
+
 /* One record, if it counts: written by then, not superseded (unless asked for), and passing the filters. */
 static int try_record(struct answer *a, struct mu_view key, struct mu_view value, struct mu_view page_key)
 {
@@ -318,8 +345,11 @@ static int try_record(struct answer *a, struct mu_view key, struct mu_view value
 		return 0;
 	if ((value.data[16] & VIEW_HIST_SUPERSEDED) && !a->query->duplicates)
 		return 0;
-	struct mu_view row = {value.data + VIEW_HIST_HEAD, value.len - VIEW_HIST_HEAD},
-		       face = pick_bytes(row, PB_HistRow_job);
+	MU_CLEANUP(mu_buf_free) struct mu_buf requeued = {0};
+	struct mu_view row = {value.data + VIEW_HIST_HEAD, value.len - VIEW_HIST_HEAD};
+	if (was_requeued(a, value))
+		row = as_requeued(row, &requeued);
+	struct mu_view face = pick_bytes(row, PB_HistRow_job);
 	if (face.len == 0)
 		return 0; /* steps of a record that is still to be filled in */
 	pick_job(face, &job);

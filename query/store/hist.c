@@ -214,6 +214,7 @@ struct record {
 	uint32_t job, record, attempt; /* attempt 0: it has no steps */
 	struct mu_view job_row;	       /* empty: the record exists and keeps its own */
 	bool superseded;
+	bool requeued_later; /* see VIEW_HIST_REQUEUED */
 	bool steps_only;    /* there may be no record yet: keep the steps for it */
 	uint32_t state;	    /* overrides the row's, where not 0 */
 	struct mu_view now; /* the row that shows how the run ended, where that is not job_row; or empty */
@@ -357,6 +358,8 @@ static int record_write(struct view_batch *b, const struct view_entry *entry, co
 
 	mu_put_be32(key, r->job);
 	mu_put_be32(key + 4, r->record);
+	if (r->requeued_later)
+		flags |= VIEW_HIST_REQUEUED;
 	int code = old_read(b, key, &old, err);
 	if (code || (!old.row.len && !r->job_row.len && !r->steps_only))
 		return code;
@@ -431,7 +434,8 @@ static int requeued(struct view_batch *b, const struct view_entry *entry, const 
 			   .record = view__record(&was),
 			   .attempt = ran ? was.attempt : 0,
 			   .job_row = before,
-			   .superseded = true};
+			   .superseded = true,
+			   .requeued_later = ran && mu_job_state_ended(was.state)};
 	if (!mu_job_state_ended(was.state)) {
 		if (!pick_job_ran(now))
 			r.now = row->row;
