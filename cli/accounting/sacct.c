@@ -143,7 +143,7 @@ static bool job_wanted(const struct sacct *s, const Mu__JobRow *j)
 		return false;
 	if (wckeys && !names_wckey(wckeys, spec->wckey))
 		return false;
-	if (features && (!spec->features || !cli_in_list(features, spec->features)))
+	if (features && (!cli_job_features(j) || !cli_in_list(features, cli_job_features(j))))
 		return false;
 	snprintf(assoc, sizeof assoc, "%u", j->assoc);
 	if (assocs && !cli_in_list(assocs, assoc))

@@ -278,7 +278,7 @@ static int name_holders(struct why *w)
 
 		if (!wait || !is_hold(s->reason) || !by->event)
 			continue;
-		if (!s->detail) /* An automatic hold has one. */
+		if (!s->detail || s->reason == REASON_JobHeldUser) /* Automatic holds are JobHeldAdmin with a detail. */
 			code = find_requeue(w, s, &by);
 		wait->held_by = without_job(w, by);
 		if (by->event == MU__EVENT__KIND_NODE_UPDATE) /* The job had failed too often. */

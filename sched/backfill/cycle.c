@@ -208,6 +208,18 @@ static bool too_few_may_be_powered(const struct sch_state *st, const struct sch_
 	return sch__feasible(st, &r->need, r->need.part, up, &r->required) != 0;
 }
 
+/* Whether R, which names no nodes, needs more than its partition has in service. As in Slurm, the reason then lists none. */
+static bool partition_lacks_nodes(const struct sch_state *st, const struct sch_request *r)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits up = {0};
+
+	if (mu_bits_count(&r->required))
+		return false;
+	mu_bits_copy(&up, &r->need.part->nodes);
+	mu_bits_and(&up, &st->usable);
+	return mu_bits_count(&up) < r->need.shape->nodes_min;
+}
+
 static void find_request_obstacle(struct sch_cycle *c, struct sch_request_notes *notes)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits up = {0};
@@ -230,7 +242,8 @@ static void find_request_obstacle(struct sch_cycle *c, struct sch_request_notes 
 
 	if (!all_up && sch__feasible(st, &r->need, r->need.part, &up, &r->required)) {
 		notes->reason = REASON_ReqNodeNotAvail;
-		notes->detail = sch__fold_unavailable(st, &r->nodes, &r->required, c->arena);
+		if (!partition_lacks_nodes(st, r))
+			notes->detail = sch__fold_unavailable(st, &r->nodes, &r->required, c->arena);
 	} else if (st->config.max_powered_nodes && sch__power_saves(st) &&
 		   too_few_may_be_powered(st, r, &up)) {
 		notes->reason = REASON_MaxPoweredUpNodes;

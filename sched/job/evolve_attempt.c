@@ -24,6 +24,7 @@
 #include "sched/job/shrink.h"
 #include "sched/fault/node_loss.h"
 #include "sched/fault/requeue.h"
+#include "sched/needs/features.h"
 #include "sched/node/power.h"
 #include "sched/policy/limit.h"
 #include "sched/policy/priority.h"
@@ -371,7 +372,9 @@ void sch__job_wait_again(struct sch_ev *ev, struct sch_job *j)
 	sch__reason(st, j, REASON_None, NULL);
 	if (j->priority == 0 || j->hold_after) {
 		bool by_admin = j->held_by_admin && sch__since(st, SCH_LEVEL_HOLDS);
-		sch__job_hold(st, j, by_admin, by_admin ? REASON_JobHeldAdmin : REASON_JobHeldUser, NULL);
+		bool by_request = j->hold_after && !by_admin && sch__since(st, SCH_LEVEL_REQUEUE_HOLD_DETAIL);
+		sch__job_hold(st, j, by_admin, by_admin ? REASON_JobHeldAdmin : REASON_JobHeldUser,
+			      by_request ? "job requeued in held state" : NULL);
 	} else {
 		sch__requeue_apply(ev, j, &plan);
 	}
@@ -421,6 +424,16 @@ static struct sch_run *fresh_run(struct sch_state *st, struct sch_job *j)
 			       .system_requeues = run->system_requeues};
 	*run = kept;
 	return run;
+}
+
+static bool has_preferred_nodes(const struct sch_job *j)
+{
+	const struct sch_str *prefer = j->shape->prefer;
+
+	for (uint32_t i = 0; prefer && i < j->run->alloc_count; i++)
+		if (!sch__features_match(prefer->text, j->run->alloc[i].node, SCH_ANY_CHOICE))
+			return false;
+	return prefer != NULL;
 }
 
 void sch__run_name_nodes(struct sch_ev *ev, struct sch_run *run)
@@ -489,6 +502,7 @@ void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part 
 	j->time_limit_sec = shorter_sec ? shorter_sec : limit_at_start(ev, j, p);
 	sch__reason(st, j, REASON_None, NULL);
 	sch__run_name_nodes(ev, run);
+	run->preferred = sch__since(st, SCH_LEVEL_PREFERRED) && has_preferred_nodes(j);
 	sch__steps_drop(st, j->id, j->attempt);
 	if (j->shape->grows)
 		j->ntasks = 0;

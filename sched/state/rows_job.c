@@ -86,6 +86,7 @@ static void run_row(const struct sch_run *run, Mu__JobRow *row, struct mu_arena 
 	SCH_SET(row, derived_code, run->derived_code);
 	SCH_SET(row, derived_signal, run->derived_signal);
 	SCH_SET(row, backfilled, run->backfilled);
+	SCH_SET(row, preferred, run->preferred);
 	SCH_SET(row, pending_signal, run->pending_signal);
 	SCH_SET(row, signal_seq, run->signal_seq);
 	SCH_SET(row, signal_flags, run->signal_flags);
@@ -353,6 +354,7 @@ static int load_run(struct sch_state *st, struct sch_job *j, const Mu__JobRow *r
 	run->derived_code = row->derived_code;
 	run->derived_signal = row->derived_signal;
 	run->backfilled = row->backfilled;
+	run->preferred = row->preferred;
 	run->pending_signal = row->pending_signal;
 	run->signal_seq = row->signal_seq;
 	run->signal_flags = row->signal_flags;
