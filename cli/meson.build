@@ -4,7 +4,7 @@ cli_args = ['-DMU_SYSCONFDIR="@0@"'.format(get_option('prefix') / get_option('sy
 # What muster-web links too. It runs on many threads, prints only to c->out, and changes nothing on its host.
 cli_lib = static_library('mu_cli', files(
     'accounting/completion_log.c', 'accounting/sacct.c', 'accounting/sshare.c', 'accounting/sshare_explain.c',
-    'args/filter.c', 'args/help.c', 'args/man_tables.c', 'args/option.c', 'args/roff.c', 'args/settings.c',
+    'args/filter.c', 'args/help.c', 'args/list_value.c', 'args/man_tables.c', 'args/option.c', 'args/roff.c', 'args/settings.c',
     'args/words.c',
     'client/active_config.c', 'client/ask.c', 'client/caller.c', 'client/conf.c', 'client/door.c',
     'client/filter_messages.c', 'client/generation.c', 'client/host.c', 'client/message.c', 'client/pages.c',

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cli/args/help.h"
+#include "cli/args/list_value.h"
 #include "cli/args/settings.h"
 #include "cli/client/ask.h"
 #include "cli/client/cli.h"
@@ -36,7 +37,7 @@ static void add(struct cli_args *args, const struct mu_option *option, const cha
 		args->given = more;
 		args->cap = cap;
 	}
-	args->given[args->count++] = (struct cli_given){option, value, level};
+	args->given[args->count++] = (struct cli_given){option, cli_list_value(option, value, arena), level};
 }
 
 static const struct mu_option *by_letter(unsigned command, char letter)

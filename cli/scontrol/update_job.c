@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "cli/args/list_value.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
@@ -91,7 +92,7 @@ static int set_option(struct asked *a, const struct scontrol_pair *p, int option
 		return invalid(p, "a value is needed", err);
 	if (p->value && !*p->value && o->kind != MU_KIND_HINT)
 		return clear_field(a, p, o->field, err);
-	give(a, option, p->value);
+	give(a, option, cli_list_value(o, p->value, &a->s->cli->arena));
 	return 0;
 }
 

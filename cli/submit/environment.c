@@ -1,5 +1,4 @@
 /* cli/submit/environment.c: which variables a job takes along. */
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -59,7 +58,7 @@ static const char *piece(const char *p, struct mu_buf *word)
 int cli_environment_make(const char *export_text, char *const *list, struct mu_buf *out, struct mu_err *err)
 {
 	struct mu_buf word MU_CLEANUP(mu_buf_free) = {0}, set MU_CLEANUP(mu_buf_free) = {0};
-	bool all = !export_text || !*export_text, none = false, nil = false;
+	bool all = !export_text || !*export_text, nil = false;
 
 	/* First what is named or set, so that it wins over what ALL brings. */
 	for (const char *p = export_text ? export_text : ""; *p;) {
@@ -70,32 +69,26 @@ int cli_environment_make(const char *export_text, char *const *list, struct mu_b
 		text = (char *)word.data;
 		equals = strchr(text, '=');
 		len = equals ? (size_t)(equals - text) : strlen(text);
-		if (!*text)
+		if (!*text || strcasecmp(text, "NONE") == 0)
 			continue;
 		if (strcasecmp(text, "ALL") == 0) {
 			all = true;
-		} else if (strcasecmp(text, "NONE") == 0) {
-			none = true;
 		} else if (strcasecmp(text, "NIL") == 0) {
 			nil = true;
-		} else if (!len || isdigit((unsigned char)*text) || strcspn(text, " \t") < len) {
+		} else if (!len) {
 			return mu_fail(err, MU_EINVAL,
 				       "Invalid --export specification: \"%s\" is not a valid variable name",
 				       text);
 		} else if (equals) {
 			put(&set, text, strlen(text));
 		} else {
+			/* As in Slurm, any other word is the name of a variable, which need not exist. */
 			const char *entry = find(list, text, len);
 
 			if (entry)
 				put(&set, entry, strlen(entry));
 		}
 	}
-	if ((none || nil) && !all && set.len)
-		return mu_fail(err, MU_EINVAL,
-			       "Invalid --export specification: \"%s\" (NONE and NIL cannot be combined with "
-			       "other values)",
-			       export_text);
 	for (char *const *e = list; *e && !nil; e++) {
 		size_t name = strcspn(*e, "=");
 		bool replaced = false;

@@ -382,8 +382,9 @@ Test(cli, environment)
 	    {"A='x,y',C=", "SLURM_X=3;A='x,y';C=;"},
 	    {"nosuch", "SLURM_X=3;"},
 	    {"ALL,SLURM_JWT", "A=1;B=2;SLURM_X=3;SLURM_JWT=t;"},
-	    {"1A", NULL},
-	    {"NONE,A=1", NULL},
+	    {"1A", "SLURM_X=3;"},
+	    {"NONE,A=1", "SLURM_X=3;A=1;"},
+	    {"=1", NULL},
 	};
 	char *list[] = {(char *)"A=1", (char *)"B=2", (char *)"SLURM_X=3", (char *)"SLURM_JWT=t", NULL};
 

@@ -87,11 +87,11 @@ Test(job_options, exports)
 	    {"A=\"x", "SLURM_X=y A=\"x "},
 	    {"=1", NULL},
 	    {"A,,B", "SLURM_X=y A=1 B=2 "},
-	    {"1A", NULL},
+	    {"1A", "SLURM_X=y "},
 	    {"$A", "SLURM_X=y "},
-	    {"A B", NULL},
-	    {"NONE,A", NULL},
-	    {"A,NIL", NULL},
+	    {"A B", "SLURM_X=y "},
+	    {"NONE,A", "SLURM_X=y A=1 "},
+	    {"A,NIL", "A=1 "},
 	};
 	for (size_t i = 0; i < ROWS(row); i++) {
 		struct mu_buf out = {0};
