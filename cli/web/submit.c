@@ -197,6 +197,7 @@ static int complete_specs(struct submission *s)
 
 		spec->has_batch = spec->has_umask = 1;
 		spec->umask = JOB_UMASK;
+		spec->has_from_rest = spec->from_rest = 1;
 		spec->submit_host = mu_arena_strdup(&r->arena, host);
 		spec->submit_line = (char *)web_versioned(&r->arena, r->route->path, r->cli.model);
 		if (cli_spec_check(spec, &r->err))

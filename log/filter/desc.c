@@ -179,7 +179,8 @@ static struct value get_path(struct desc *d, const struct field *f)
 
 	if (!path.text)
 		return value_text(d->spec->batch && f->detail ? "/dev/null" : NULL);
-	if (path.text[0] == '/' || !d->spec->work_dir.len)
+	/* Slurm's commands make a path absolute before they send it, and slurmrestd does not. */
+	if (path.text[0] == '/' || !d->spec->work_dir.len || d->spec->from_rest)
 		return path;
 	return value_text(mu_arena_printf(d->arena, "%s/%s", bytes_text(d, d->spec->work_dir), path.text));
 }

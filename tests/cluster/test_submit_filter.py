@@ -44,6 +44,7 @@ local rules = {
     count = function(d) local n = 0 for _ in pairs(slurm.jobs) do n = n + 1 end d.comment = n end,
     trusted = function(d) d.admin_comment = (d.admin_comment or "") .. "seen" end,
     whose = function(d) slurm.log_user("%s %s", d.user_name, tostring(d.cron_job)) end,
+    output = function(d) slurm.log_user("%s", d.std_out) end,
     argv = function(d) slurm.log_user("%d %s %s", d.argc, d.argv[0], d.argv[1]) end,
 }
 function slurm_job_submit(d, parts, uid)
@@ -153,11 +154,12 @@ def check_rewriting(c):
 def check_rest(c):
     api = rest.Client(rest.serve(c), rest.token_of(c, USER))
 
-    def submit(name):
-        job = {"name": name, "hold": True, "current_working_directory": c.home, "environment": ["A=b"]}
+    def submit(name, **more):
+        job = {"name": name, "hold": True, "current_working_directory": c.home, "environment": ["A=b"], **more}
         return api.post(rest.SLURM + "job/submit", {"script": "#!/bin/sh\n", "job": job})
     reply = submit("route").ok()
     equal((reply["job_submit_user_msg"], shown(c, reply["job_id"], "%P")), ("routed", "gpu"), "a job submitted by REST")
+    equal(submit("output", standard_output="r-%j.out").ok()["job_submit_user_msg"], "r-%j.out", "a path as slurmrestd passes it on")
     submit("refuse").refused(422, "today", "Invalid qos specification")
     changed = api.post(rest.SLURM + "job/%d" % reply["job_id"], {"time_limit": 50}).ok()
     equal((changed["job_submit_user_msg"], shown(c, reply["job_id"], "%l")), ("capped", "30:00"), "a job changed by REST")
