@@ -35,6 +35,8 @@ static const struct {
     {"LaunchParameters", "enable_nss_slurm", "nodes must look up users and groups themselves"},
     {"LaunchParameters", "srun_exclusive_allocation", "srun --exclusive implies --exact"},
     {"LicenseParameters", NULL, "jobs must give the server of a remote license"},
+    {"MCSParameters", NULL,
+     "security labels neither separate nor hide jobs and nodes; use ExclusiveUser and PrivateData"},
     {"MCSPlugin", NULL, "jobs with different security labels share nodes"},
     {"MetricsAuthUsers", NULL, "everyone who can reach MusterMetrics can read the metrics"},
     {"NodeFeaturesPlugins", NULL, "nodes do not change their features for a job"},
@@ -241,6 +243,15 @@ void conf__report_effects(struct conf *c)
 	}
 }
 
+static bool has_gpus(const Mu__Config *config)
+{
+	for (size_t i = 0; i < config->n_node; i++)
+		for (size_t k = 0; k < config->node[i]->n_gres; k++)
+			if (strcmp(config->node[i]->gres[k]->name, "gpu") == 0)
+				return true;
+	return false;
+}
+
 void conf__report_confinement(struct conf *c)
 {
 	static const struct {
@@ -268,4 +279,9 @@ void conf__report_confinement(struct conf *c)
 							      : "on by default",
 						      rows[i].effect, key));
 	}
+	if (has_plugin && mu_conf_stored(config, MU_KEY_ConstrainDevices) &&
+	    mu_conf_ConstrainDevices(config) && has_gpus(config))
+		conf__differs(c, "ConstrainDevices",
+			      "confines each step and not each task, so a task that is bound to one GPU can "
+			      "also open the other GPUs of its step");
 }

@@ -145,6 +145,8 @@ Test(conf_check, classified)
 		const char *text;
 	} rows[] = {
 	    {"", MU_CONF_DIFFERENCE, "ConstrainRAMSpace: on by default"},
+	    {"MCSPlugin=mcs/group", MU_CONF_DIFFERENCE, "MCSPlugin=mcs/group"},
+	    {"MCSParameters=enforced,select,privatedata", MU_CONF_DIFFERENCE, "neither separate nor hide"},
 	    {"JobSubmitPlugins=lua,pbs", MU_CONF_DIFFERENCE, "JobSubmitPlugins=pbs"},
 	    {"JobCompType=jobcomp/kafka", MU_CONF_DIFFERENCE, "JobCompType=jobcomp/kafka"},
 	    {"JobCompType=jobcomp/filetxt JobCompLoc=jobs.log", MU_CONF_DIFFERENCE, "absolute path"},
