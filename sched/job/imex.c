@@ -25,7 +25,7 @@ static bool assign_to_segments(struct sch_ev *ev, struct sch_job *j, const struc
 {
 	struct sch_run *run = j->run;
 	/* Each block has whole segments, so in this order every segment is a run of nodes. */
-	const uint32_t *order = sch__leaf_order(t, run->alloc, run->alloc_count, ev->arena);
+	const uint32_t *order = sch__leaf_order(j, t, run->alloc, run->alloc_count, ev->arena);
 	uint32_t channel = 0;
 
 	for (uint32_t i = 0; i < run->alloc_count; i += j->shape->segment)

@@ -14,28 +14,32 @@ static int by_value(const void *a, const void *b)
 	return x < y ? -1 : 1;
 }
 
-/* FIRST_LEAF, unless it is 0, goes before the others. */
-static uint32_t *order_from(const struct sch_topology *t, const struct sch_alloc *alloc, uint32_t count,
-			    uint32_t first_leaf, struct mu_arena *arena)
+/* The place of LEAF in an order that begins with the leaf FIRST. A larger block is an aligned run of base blocks whose
+ * length is a power of two, so an exclusive or keeps each of them together. */
+static uint64_t place_of(const struct sch_topology *t, uint32_t leaf, uint32_t first)
+{
+	if (leaf == first)
+		return 0;
+	if (leaf > t->switch_count)
+		return UINT32_MAX;
+	if (t->blocks && first <= t->switch_count)
+		return (leaf - 1) ^ (first - 1);
+	return leaf;
+}
+
+uint32_t *sch__leaf_order(const struct sch_job *j, const struct sch_topology *t,
+			  const struct sch_alloc *alloc, uint32_t count, struct mu_arena *arena)
 {
 	uint64_t *key = mu_arena_alloc(arena, count * sizeof(*key));
 	uint32_t *order = mu_arena_alloc(arena, count * sizeof(*order));
+	uint32_t first = j->shape->batch ? t->leaf[alloc[0].node->rank] : 1;
 
-	for (uint32_t i = 0; i < count; i++) {
-		uint64_t leaf = t->leaf[alloc[i].node->rank];
-
-		key[i] = (leaf == first_leaf ? 0 : leaf << 32) | i;
-	}
+	for (uint32_t i = 0; i < count; i++)
+		key[i] = place_of(t, t->leaf[alloc[i].node->rank], first) << 32 | i;
 	qsort(key, count, sizeof(*key), by_value);
 	for (uint32_t i = 0; i < count; i++)
 		order[i] = (uint32_t)key[i];
 	return order;
-}
-
-uint32_t *sch__leaf_order(const struct sch_topology *t, const struct sch_alloc *alloc, uint32_t count,
-			  struct mu_arena *arena)
-{
-	return order_from(t, alloc, count, 0, arena);
 }
 
 static bool orders_by(const struct sch_state *st, const struct sch_topology *t)
@@ -53,9 +57,7 @@ void sch__order_ranks(struct sch_ev *ev, const struct sch_job *j, const struct s
 {
 	if (count < 2 || j->shape->arbitrary || !orders_by(ev->st, t))
 		return;
-	/* The node that was chosen for --batch stays first. */
-	uint32_t first_leaf = j->shape->batch ? t->leaf[alloc[0].node->rank] : 0;
-	const uint32_t *order = order_from(t, alloc, count, first_leaf, ev->arena);
+	const uint32_t *order = sch__leaf_order(j, t, alloc, count, ev->arena);
 	const struct sch_alloc *before = mu_arena_dup(ev->arena, alloc, count * sizeof(*alloc));
 
 	for (uint32_t i = 0; i < count; i++)
