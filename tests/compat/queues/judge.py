@@ -1,6 +1,7 @@
 """Compares two outcomes of a queue with a planner of its own, which takes the jobs in order of priority."""
 import itertools
 import re
+import statistics
 
 from workload import GPUS, NODES
 
@@ -50,6 +51,11 @@ def plan(queue, places):
             uses[node].append((start, start + job.minutes, job.gpus))
         starts[job] = max(start, 1)  # A job that was left waiting beside free GPUs has not started.
     return starts
+
+
+def mean_wait(queues, outcomes):
+    """In minutes, over the waiting jobs of all queues."""
+    return statistics.mean(outcome.start_minutes[job] for queue, outcome in zip(queues, outcomes) for job in queue.waiting)
 
 
 def names(jobs):
