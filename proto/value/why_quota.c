@@ -35,6 +35,10 @@ static void print_own_quota(const Mu__Obstacle *o, const Mu__QuotaUse *use, stru
 	if (use->account) {
 		mu_buf_str(out, ". Account ");
 		print_quota(use, out);
+	} else if (o->n_quota > 1) {
+		mu_buf_str(out, ". Account ");
+		print_quota(o->quota[1], out);
+		print_amount(", but those of the accounts below it leave ", use, use->effective, out);
 	} else {
 		print_amount(". Its account has no quota, and the quotas of others leave ", use,
 			     use->effective, out);

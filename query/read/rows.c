@@ -62,8 +62,23 @@ struct job_listing {
 	bool some_fields, has_dependency_rows;
 	struct pick_fields fields;
 	struct mu_buf scratch, complete;
-	struct quotas quotas;
+	struct quotas quotas; /* opened for the first job that needs them */
 };
+
+static bool wants_quota_figures(const struct job_listing *l)
+{
+	return !l->some_fields || l->fields.job[PB_JobRow_quota];
+}
+
+static int open_quotas_for(struct job_listing *l, struct mu_view row)
+{
+	if (!l->a->query->with_quotas || l->quotas.answer)
+		return 0;
+	uint64_t state = pick_number(row, PB_JobRow_state);
+	bool is_needed = state == JOB_RUNNING || state == JOB_SUSPENDED || wants_quota_figures(l);
+
+	return is_needed ? quotas_open(l->a, &l->quotas) : 0;
+}
 
 /* Appends the job's quota and borrowing to OUT, which has its other fields. */
 static void append_quota_fields(struct job_listing *l, struct mu_view row, struct mu_buf *out)
@@ -80,7 +95,7 @@ static void append_quota_fields(struct job_listing *l, struct mu_view row, struc
 	quotas_describe_job(&l->quotas, &job);
 	added.has_borrowing = job.has_borrowing;
 	added.borrowing = job.borrowing;
-	if (!l->some_fields || l->fields.job[PB_JobRow_quota]) {
+	if (wants_quota_figures(l)) {
 		added.quota = job.quota;
 		added.n_quota = job.n_quota;
 	}
@@ -102,6 +117,8 @@ static int add_job(void *arg, struct mu_view key, struct mu_view row, struct mu_
 			return 0;
 	}
 	int code = l->has_dependency_rows ? dependency_complete(&a->source, key, &row, &l->complete, err) : 0;
+	if (!code)
+		code = open_quotas_for(l, row);
 	if (code)
 		return code;
 	if (l->some_fields || l->quotas.ledger) {
@@ -177,10 +194,7 @@ static int answer_jobs(struct answer *a)
 	l.some_fields = q->n_job_field &&
 			pick_fields_init(&l.fields, q->job_field, q->n_job_field, q->spec_field, q->n_spec_field);
 	l.has_dependency_rows = dependency_rows_exist(&a->source);
-	int code = q->with_quotas ? quotas_open(a, &l.quotas) : 0;
-
-	if (!code)
-		code = q->n_job ? jobs_by_id(&l) : answer_each_job(a, q->state, q->n_state, answer_page_key(a), add_job, &l);
+	int code = q->n_job ? jobs_by_id(&l) : answer_each_job(a, q->state, q->n_state, answer_page_key(a), add_job, &l);
 	quotas_close(&l.quotas);
 	mu_buf_free(&l.scratch);
 	mu_buf_free(&l.complete);

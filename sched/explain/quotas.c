@@ -11,6 +11,11 @@
 
 /* ---- figures ---- */
 
+static bool is_account(const struct sch_quota_holder *holder)
+{
+	return holder->parent && holder != holder->parent->rest;
+}
+
 /* NULL for the cluster, and for what no account has been given. */
 static char *account_of(const struct sch_ledger *ledger, const struct sch_quota_holder *holder)
 {
@@ -25,7 +30,7 @@ static Mu__QuotaUse *describe_use(const struct sch_ledger *ledger, const struct 
 	const struct sch_quota_item *item = &holder->item[t];
 	Mu__QuotaUse use = MU__QUOTA_USE__INIT;
 
-	use.account = account_of(ledger, holder);
+	use.account = is_account(holder) ? account_of(ledger, holder) : NULL;
 	use.tres = sch__describe_text(ledger->st->accounts.tres_name[ledger->tree->tres[t]], ledger->arena);
 	use.has_quota = use.has_effective = use.has_used = use.has_pinned = use.has_kept = true;
 	use.quota = item->quota;
@@ -38,11 +43,6 @@ static Mu__QuotaUse *describe_use(const struct sch_ledger *ledger, const struct 
 	use.has_lend_limit = item->lend_limit >= 0;
 	use.lend_limit = item->lend_limit;
 	return mu_arena_dup(ledger->arena, &use, sizeof use);
-}
-
-static bool is_account(const struct sch_quota_holder *holder)
-{
-	return holder->parent && holder != holder->parent->rest;
 }
 
 /* HOLDER is an account. RET has room for each TRES. */
@@ -139,12 +139,14 @@ static void add_full_quota(const struct refusal *r, const struct sch_quota_holde
 			   bool never)
 {
 	/* In another partition, the job may need another amount. */
-	Mu__Obstacle *row = add_obstacle(r, t, 1, never && r->obstacles->job->shape->part_count == 1);
+	Mu__Obstacle *row = add_obstacle(r, t, 2, never && r->obstacles->job->shape->part_count == 1);
 	struct mu_map users = {0};
 	struct mu_map_walk walk;
 	uint64_t start = 0;
 
 	row->quota[row->n_quota++] = describe_use(r->ledger, holder, t);
+	if (holder->guarantees && !is_account(holder)) /* What its account has not handed down. */
+		row->quota[row->n_quota++] = describe_use(r->ledger, holder->parent, t);
 	mu_map_walk_from_u64(&walk, &r->ledger->tree->by_start, 0);
 	for (const struct sch_holding *other; !never && (other = mu_map_walk_next_u64(&walk, &start));) {
 		bool counts = other->load.pinned || r->reason != REASON_AccountQuota;
@@ -271,6 +273,27 @@ static void describe_victims(const struct sch_ledger *ledger, const struct sch_j
 	SCH_SET(ret, exempt_usec, 0);
 }
 
+/* The components of a heterogeneous job start together, so those under the same quota add up. */
+static void add_other_components(struct sch_ledger *ledger, const struct sch_job *job,
+				 struct sch_quota_load *load)
+{
+	for (uint32_t k = 0; k < sch__het_size(job); k++) {
+		const struct sch_job *other = sch__het_part(ledger->st, job, k);
+		const struct sch_part *part =
+		    other && other != job ? sch__first_part(ledger->st, other) : NULL;
+		struct sch_quota_load more = {0};
+
+		if (part)
+			sch__ledger_estimate(ledger, other, part, &more);
+		if (!more.leaf || (load->leaf && more.leaf != load->leaf))
+			continue;
+		load->leaf = more.leaf;
+		load->uses |= more.uses;
+		for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
+			load->amount[t] += more.amount[t];
+	}
+}
+
 void sch__describe_quota(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part,
 			 struct mu_arena *arena, Mu__WaitRow *ret)
 {
@@ -282,6 +305,7 @@ void sch__describe_quota(const struct sch_state *st, const struct sch_job *job, 
 	if (!ledger)
 		return;
 	sch__ledger_estimate(ledger, job, part, &load);
+	add_other_components(ledger, job, &load);
 	if (!load.leaf || job->resv_want)
 		return;
 	struct sch_entitlement right =

@@ -7,7 +7,9 @@ import re
 import rest
 from harness import TOP, USER, check, equal, test, wait_until
 from rest import MUSTER, SLURMDB
+from slurm_export import BEGIN, HEADER, record
 from test_compatibility import install, released_cluster
+from test_import import import_jobs, write
 from test_monitoring import expect
 from test_page_usage import open_browser
 from test_tutorial import matches
@@ -185,10 +187,37 @@ def test_quota_displays(t):
     equal(sum(row["used"] for row in api.get(f"{MUSTER}quotas?at={position}").ok()["quotas"]), 3, "REST in the past")
     check("It is borrowing" in c.run("muster", "why", "--at", position, borrower).ok().out, "why does not show the past")
 
+    change(c, "modify account sub set QuotaTRES=gres/gpu=1")
+    job = gpu_job(c, "own", 1, "--borrow=no")
+    wait_for_field(c, job, "Reason", "AccountQuota")
+    check_why(c, job, "Account own has a quota of gres/gpu=1, but those of the accounts below it leave gres/gpu=0")
+    c.run("scancel", job).ok()
+
     equal(doctor_on_quotas(c)[0], "ok", "doctor's verdict on quotas that fit")
     c.run("scontrol", "update", "nodename=n2", "state=down", "reason=test").ok()
     status, message = doctor_on_quotas(c)
     check(status == "warning" and "rival from gres/gpu=2 to gres/gpu=1" in message, "doctor says %s: %s", status, message)
+
+
+@test(prolog=False)
+def test_quota_displays_of_other_jobs(t):
+    """The present is answered from a partial state, and the past from a whole one. They must agree."""
+    c, covered, borrower = three_teams(t)
+    c.run("scancel", borrower).ok()
+    c.run("scontrol", "suspend", covered).ok()
+    array = gpu_job(c, "none", 1, "--array=1-3%1", "-w", "n2")
+    component = ["-A", "third", "--gres=gpu:1", "--mem=10", "-t30"]
+    pair = c.sbatch("-H", *component, ":", *component, "--wrap", "sleep 900")
+    wait_for_field(c, f"{array}_1", "State", "RUNNING")
+    check_why(c, pair, "It would be borrowing")
+    c.run("scontrol", "release", pair).ok()
+    wait_for_field(c, f"{pair}+1", "State", "RUNNING")
+    listing = ("squeue", "-h", "-t", "PD,R,S", "-S", "i", "-O", "StateCompact:0|,Borrowing:0|,QuotaAccount:0|,QuotaUsed:0")
+    expected = ["PD|N/A|N/A|N/A", "R|yes|N/A|N/A", "R|yes|third|gres/gpu=2", "R|yes|third|gres/gpu=2", "S|no|own|gres/gpu=1"]
+    equal(sorted(c.run(*listing).ok().out.split()), expected, "the jobs")
+    position = f"@{c.digests()['c1'][0]}"
+    c.run("scancel", array, pair, covered).ok()
+    equal(sorted(c.run(*listing, "--at", position).ok().out.split()), expected, "the jobs in the past")
 
 
 @test(prolog=False)
@@ -201,9 +230,9 @@ def test_quota_privacy(t):
     owner = gpu_job(c, "rival", 2)
     wait_for_field(c, owner, "State", "RUNNING")
     wait_for_field(c, borrower, "State", "PENDING")
-    output = c.read(f"slurm-{borrower}.out")
-    check("RECLAIMED FOR ANOTHER ACCOUNT" in output, "the output is %s", output)
-    seen = output + check_why(c, borrower, "reclaimed for the quota of another account", user=USER)
+    output = f"slurm-{borrower}.out"
+    wait_until("the line in the output", 60, lambda: "RECLAIMED FOR ANOTHER ACCOUNT" in c.read(output))
+    seen = c.read(output) + check_why(c, borrower, "reclaimed for the quota of another account", user=USER)
     for line in (f"muster why --json {borrower}", f"muster why --verbose {borrower}", "sshare --quota", "squeue -O ReclaimedFor"):
         seen += c.run(*line.split(), user=USER).ok().out
     check("rival" not in seen, "the other account is named:\n%s", seen)
@@ -252,6 +281,27 @@ def test_quota_whatif(t):
     text = c.run("muster", "whatif", "--from", "@1", "--replays", "0", "--set", "account:owner:QuotaTRES=gres/gpu=2").ok().out
     check(re.search(r"GPU-hours in the period.*\nall +real .* 0 +-\n +what-if .* 1 ", text), "the report is\n%s", text)
     c.run("scancel", "-u", "root").ok()
+
+
+@test(build="plain", prolog=False)
+def test_quota_whatif_on_imported_history(t):
+    """The owner comes after half of the borrower's hour, and runs for half an hour."""
+    c = t.cluster(controllers=1, nodes=1, gpus=2)
+    accounts = write(c, "accounts.cfg", "Cluster - 'old'\nParent - 'root'\nAccount - 'busy'\nAccount - 'owner'\n"
+                     "Parent - 'busy'\nUser - 'ann'\nParent - 'owner'\nUser - 'ann'\n")
+    tres = "cpu=1,gres/gpu=2,mem=10M,node=1"
+    both = {"User": "ann", "AllocTRES": tres, "ReqTRES": tres, "Timelimit": "02:00:00", "SubmitLine": "sbatch job.sh"}
+    jobs = ((1, "busy", 0, 0, 3600), (2, "owner", 1800, 3600, 5400))
+    lines = [record(f"{job}{step}", Account=account, Submit=BEGIN + submit, Start=BEGIN + start, End=BEGIN + end, **both)
+             for job, account, submit, start, end in jobs for step in ("", ".batch")]
+    import_jobs(c, HEADER + "".join(lines), "--accounts", accounts).ok()
+    report = json.loads(c.run("muster", "whatif", "--from", "2000-01-01", "--json", "--replays", "0",
+                              "--set", "account:owner:QuotaTRES=gres/gpu=2").ok().out)
+    names = ("wait_mean", "useful_gpu_hours", "lost_gpu_hours", "preemptions", "resume_wait_total")
+    figures = {(each["name"], side): [round(each[side][name], 2) for name in names]
+               for each in report["accounts"] for side in ("real", "what_if")}
+    equal(figures, {("busy", "real"): [0, 2, 0, 0, 0], ("busy", "what_if"): [0, 1, 1, 1, 1800],
+                    ("owner", "real"): [1800, 1, 0, 0, 0], ("owner", "what_if"): [0, 1, 0, 0, 0]}, "the figures")
 
 
 @test(sizes="full", build="plain", seconds=900, prolog=False)

@@ -331,7 +331,7 @@ static int each_row(struct workload *w, struct view *view, Mu__Query query,
 	return 0;
 }
 
-static int collect(struct workload *w, struct view *view, struct mu_err *err)
+static int collect(struct workload *w, struct view *view, unsigned parts, struct mu_err *err)
 {
 	uint32_t states[] = {JOB_PENDING, JOB_RUNNING, JOB_SUSPENDED, JOB_COMPLETING};
 	Mu__Query query = MU__QUERY__INIT;
@@ -343,7 +343,7 @@ static int collect(struct workload *w, struct view *view, struct mu_err *err)
 	if (!code)
 		code = each_row(w, view, query, &mu__partition_row__descriptor, add_partition, err);
 	query.what = MU__WHAT__WHAT_QUOTAS;
-	if (!code)
+	if (!code && parts & CTL_BY_ACCOUNT)
 		code = each_row(w, view, query, &mu__quota_use__descriptor, add_quota, err);
 	query.what = MU__WHAT__WHAT_JOBS;
 	query.has_slim = query.slim = 1;
@@ -356,7 +356,7 @@ int ctl_workload_print(struct view *view, unsigned parts, int64_t now_usec, stru
 		       struct mu_err *err)
 {
 	MU_CLEANUP(workload_done) struct workload w = {.now_usec = now_usec};
-	int code = collect(&w, view, err);
+	int code = collect(&w, view, parts, err);
 
 	for (size_t i = 0; !code && i < FAMILIES; i++) {
 		struct mu_view key = {0};
