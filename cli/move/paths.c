@@ -31,8 +31,10 @@ static bool is_slurm_path(const struct move *m, const char *word)
 	    dir_len >= strlen("/bin") && strncmp(slash - strlen("/bin"), "/bin", strlen("/bin")) == 0;
 	bool is_in_slurm_bin = strncmp(word, m->slurm_bin, dir_len) == 0 && dir_len &&
 			       !m->slurm_bin[dir_len + strspn(m->slurm_bin + dir_len, "/")];
+	/* As in $DIR/srun, "$DIR"/srun and $(dirname "$path")/srun. */
+	bool is_computed = dir_len == 0 || memchr(word, '$', dir_len);
 
-	if (!is_in_bin && !is_in_slurm_bin)
+	if (!is_in_bin && !is_in_slurm_bin && !is_computed)
 		return false;
 	return !realpath(word, target) || strcmp(strrchr(target, '/'), "/muster") != 0;
 }
