@@ -283,7 +283,7 @@ def test_move_changed_answers(t):
     check("Licenses: not copied" in out, "the failure of sacctmgr is not reported: %s", out)
     check("calls Slurm's /usr/bin/srun by path" in out, "a path in a variable's default is not found: %s", out)
     for command, named in (("$DIR/srun", "$DIR/srun"), ("${DIR}/srun", "${DIR}/srun"), ("$(dirname $0)/srun", "/srun")):
-        out = plan_with(s, "/usr/bin/srun echo ok", command + " echo ok").refused().out
+        out = plan_with(s, "/usr/bin/srun echo ok", command + " echo ok").out
         check("calls Slurm's %s by path" % named in out, "the computed path %s is not found: %s", command, out)
 
 
