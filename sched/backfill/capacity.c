@@ -206,18 +206,6 @@ static bool may_be_ruled_out(const struct sch_cycle *c, const struct sch_queue *
 	return sch__reason_settled(job->reason) && !sch__resv_index(c->st)->has_active_magnetic;
 }
 
-/* While a wide job waits for its turn, nodes stay idle on which thousands of its account's jobs would fit. */
-static bool waits_behind_turn(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
-			      int64_t length_usec)
-{
-	struct sch_quota_load load;
-
-	if (!c->ledger)
-		return false;
-	sch__ledger_estimate(c->ledger, job, q->part, &load);
-	return sch__delays_turn(c, job, q->part, &load, c->now_usec + length_usec);
-}
-
 bool sch__capacity_rules_out(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
 {
 	if (!may_be_ruled_out(c, q, job) || (sch__plans_in(c, q, job) && sch__may_add_plan(c, q, job, NULL)))
@@ -232,5 +220,5 @@ bool sch__capacity_rules_out(struct sch_cycle *c, struct sch_queue *q, const str
 	    sch__may_fill_gap(c, q, job, &least, sch__length(sch__job_limit_in(job, q->part))) ||
 	    sch__may_preempt(c, job, q->part, &least);
 
-	return !may_find_room || waits_behind_turn(c, q, job, length_usec);
+	return !may_find_room || sch__waits_behind_turn(c, job, q->part);
 }

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "sched/job/preempt.h"
+#include "sched/policy/quota_ledger.h"
 #include "sched/state/account.h"
-#include "sched/state/account_quota.h"
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
 #include "sched/state/resv_index.h"
@@ -178,6 +178,8 @@ bool sch__may_fill_gap(struct sch_cycle *c, struct sch_queue *q, const struct sc
 	int64_t until = c->now_usec + length_usec;
 
 	if (c->st->config.preempt_by == SCH_BY_NOTHING || !q->pool->plans_ahead)
+		return false;
+	if (c->ledger && sch__ledger_home(c->ledger, job)->guarantees)
 		return false;
 	while (summary && (summary->qos != job->qos || summary->size_class != size_class))
 		summary = summary->next;

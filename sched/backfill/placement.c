@@ -526,6 +526,18 @@ static bool has_licenses(struct sch_cycle *c, const struct sch_scope *scope, con
 	       sch__line_licences(line, &view, c->now_usec, sch__plan_horizon(c, p->job, length_usec));
 }
 
+/* Whether the job may well fit, but would then defer to a job of its account. */
+static bool would_defer_to_turn(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p)
+{
+	const struct sch_job *job = p->job;
+
+	if (!c->ledger || scope->urgent || scope->nodes != &c->available || p->resv || job->het_count ||
+	    job->plan_start_usec)
+		return false;
+	p->limit_sec = 0;
+	return passes_quick_test(c, scope, p) && sch__waits_behind_turn(c, job, p->request->need.part);
+}
+
 enum sch_outcome sch__place(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p)
 {
 	const struct sch_part *part = p->request->need.part;
@@ -538,6 +550,11 @@ enum sch_outcome sch__place(struct sch_cycle *c, const struct sch_scope *scope, 
 		p->reason = REASON_Licenses;
 	if (p->reason)
 		return SCH_NOT_NOW;
+	if (would_defer_to_turn(c, scope, p)) {
+		p->reason = REASON_Priority;
+		p->allowed_usec = INT64_MAX;
+		return SCH_DEFERS;
+	}
 	if (fits_within_limits(c, scope, p) || fits_in_gap(c, scope, p))
 		return judge_limits(c, scope, p);
 	/* Plans and preemption know only the job's whole limit. */

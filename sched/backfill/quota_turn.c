@@ -271,3 +271,16 @@ bool sch__delays_turn(struct sch_cycle *c, const struct sch_job *job, const stru
 			add_amounts(c, spare, &charge->load, -1);
 	return !has_spare(c, turn->uses & load->uses, spare);
 }
+
+bool sch__waits_behind_turn(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part)
+{
+	struct sch_quota_load load;
+
+	if (!c->ledger)
+		return false;
+	bool shortens = sch__job_limit_may(job, part, job->time_min_sec);
+	int64_t length = sch__length(shortens ? job->time_min_sec : sch__job_limit_in(job, part));
+
+	sch__ledger_estimate(c->ledger, job, part, &load);
+	return sch__delays_turn(c, job, part, &load, c->now_usec + length);
+}

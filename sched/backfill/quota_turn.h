@@ -18,6 +18,10 @@ void sch__whole_load(struct sch_cycle *c, const struct sch_job *job, const struc
 bool sch__delays_turn(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
 		      const struct sch_quota_load *load, int64_t end_usec);
 
+/* The same for the least that JOB, which is not heterogeneous, could hold from now. While a wide job waits for its turn,
+ * nodes stay idle on which thousands of jobs would fit, and this saves selecting nodes for each. False without quotas. */
+bool sch__waits_behind_turn(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part);
+
 /* Charges the ledger with the claims that JOB, which may be a component, now has on the timeline. */
 void sch__charge_claims(struct sch_cycle *c, const struct sch_job *job);
 

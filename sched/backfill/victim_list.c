@@ -16,15 +16,6 @@ enum { GPU_SIZE = 1024, CPU_SIZE = GPU_SIZE / 8 };
 
 /* ---- one candidate ---- */
 
-/* What a quota covers is not preempted from outside that quota. It would only reclaim its place again. */
-static bool is_guaranteed(const struct sch_cycle *c, const struct sch_job *running,
-			  const struct sch_quota_holder *home)
-{
-	const struct sch_cover *cover = home ? sch__cover_of(c->ledger, running) : NULL;
-
-	return cover && cover->by && cover->by->guarantees && !sch__holder_is_below(home, cover->by);
-}
-
 /* How X's job gives way to JOB. A heterogeneous job gives way as a whole: every component that runs has to, and in the
  * way that all of them can. Returns the number of their nodes; 0 if it may not be preempted. */
 static uint32_t find_way(const struct sch_cycle *c, const struct sch_job *job,
@@ -42,7 +33,7 @@ static uint32_t find_way(const struct sch_cycle *c, const struct sch_job *job,
 			continue;
 		enum sch_preempt_how how = sch__preempt_way(st, m, job, list->part, &rank);
 
-		if (how == SCH_PREEMPT_OFF || is_guaranteed(c, m, list->home))
+		if (how == SCH_PREEMPT_OFF)
 			return 0;
 		int64_t grace = sch__preempt_grace_sec(st, m) * SCH_USEC, end = sch__line_end_usec(m);
 
@@ -199,19 +190,15 @@ static bool serves(const struct sch_victim_list *list, const struct sch_job *job
 	       (!list->within || list->priority == job->priority);
 }
 
-struct sch_victim_list *sch__victim_list(struct sch_cycle *c, const struct sch_job *job,
-					 const struct sch_part *part)
+/* Those that PreemptType allows, whatever the quotas say. */
+static struct sch_victim_list *list_of_all(struct sch_cycle *c, const struct sch_job *job,
+					   const struct sch_part *part)
 {
 	const struct sch_state *st = c->st;
 	bool by_qos = st->config.preempt_by == SCH_BY_QOS;
 	struct sch_victim_list *list = c->victims;
 
-	if (st->config.preempt_by == SCH_BY_NOTHING)
-		return NULL;
-	const struct sch_quota_holder *home =
-	    c->ledger ? sch__quota_home(c->ledger->tree, sch__assoc(st, job->assoc)) : NULL;
-
-	while (list && (list->home != home || !serves(list, job, part, by_qos)))
+	while (list && !serves(list, job, part, by_qos))
 		list = list->next;
 	if (list)
 		return list->count ? list : NULL;
@@ -222,7 +209,6 @@ struct sch_victim_list *sch__victim_list(struct sch_cycle *c, const struct sch_j
 	list->next = c->victims;
 	list->part = part;
 	list->qos = job->qos;
-	list->home = home;
 	list->priority = job->priority;
 	list->within = sch__preempt_within(st, qos);
 	c->victims = list;
@@ -230,6 +216,56 @@ struct sch_victim_list *sch__victim_list(struct sch_cycle *c, const struct sch_j
 		find_candidates(c, job, list);
 	if (!list->within) /* Every slice makes these lists again. */
 		c->setup += c->steps - steps_before;
+	return list->count ? list : NULL;
+}
+
+/* What a quota covers is not preempted from outside that quota. It would only reclaim its place again. */
+static bool is_guaranteed(struct sch_cycle *c, const struct sch_job *running,
+			  const struct sch_quota_holder *home)
+{
+	for (uint32_t k = 0; k < sch__het_size(running); k++) {
+		const struct sch_job *m = k ? sch__het_part(c->st, running, k) : running;
+		const struct sch_cover *cover = m ? sch__cover_of(c->ledger, m) : NULL;
+
+		if (cover && cover->by && cover->by->guarantees && !sch__holder_is_below(home, cover->by))
+			return true;
+	}
+	return false;
+}
+
+/* The part of ALL that the jobs of HOME may preempt. Searches use only such lists, so ALL stays as it was made. */
+static struct sch_victim_list *list_for_home(struct sch_cycle *c, struct sch_victim_list *all,
+					     const struct sch_quota_holder *home)
+{
+	if (!all->by_home)
+		all->by_home = mu_arena_alloc(c->arena, c->ledger->tree->holder_count * sizeof(void *));
+	if (all->by_home[home->index])
+		return all->by_home[home->index];
+	struct sch_victim_list *list = mu_arena_alloc(c->arena, sizeof(*list));
+
+	list->v = mu_arena_reserve(c->arena, all->count * sizeof(list->v[0]));
+	for (uint32_t i = 0; i < all->count; i++)
+		if (!is_guaranteed(c, all->v[i].job, home))
+			list->v[list->count++] = all->v[i];
+	if (list->count)
+		sch__victim_list_finish(c, list);
+	c->steps += all->count;
+	if (!all->within)
+		c->setup += all->count;
+	all->by_home[home->index] = list;
+	return list;
+}
+
+struct sch_victim_list *sch__victim_list(struct sch_cycle *c, const struct sch_job *job,
+					 const struct sch_part *part)
+{
+	if (c->st->config.preempt_by == SCH_BY_NOTHING)
+		return NULL;
+	struct sch_victim_list *list = list_of_all(c, job, part);
+
+	if (!list || !c->ledger)
+		return list;
+	list = list_for_home(c, list, sch__ledger_home(c->ledger, job));
 	return list->count ? list : NULL;
 }
 

@@ -50,9 +50,10 @@ struct sch_victim_list {
 	struct sch_victim_list *next;
 	const struct sch_part *part;
 	const struct sch_str *qos;
-	const struct sch_quota_holder *home; /* of the jobs that it serves; NULL without quotas */
-	bool within;			     /* jobs of the same QOS may be preempted, */
-	uint32_t priority;		     /* below this priority */
+	struct sch_victim_list *
+	    *by_home;	   /* with quotas: what is left for the jobs of each holder; may be NULL */
+	bool within;	   /* jobs of the same QOS may be preempted, */
+	uint32_t priority; /* below this priority */
 	struct sch_victim *v;
 	uint32_t count;
 	struct sch_preemptable *by_node; /* by rank; NULL without candidates */

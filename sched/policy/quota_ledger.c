@@ -159,6 +159,17 @@ void sch__ledger_close(struct sch_ledger *ledger)
 
 /* ---- loads ---- */
 
+const struct sch_quota_holder *sch__ledger_home(struct sch_ledger *ledger, const struct sch_job *job)
+{
+	struct sch_known_home *known = &ledger->known[job->assoc % SCH_LEDGER_HOMES];
+
+	if (!known->home || known->assoc != job->assoc) {
+		known->assoc = job->assoc;
+		known->home = sch__quota_home(ledger->tree, sch__assoc(ledger->st, job->assoc));
+	}
+	return known->home;
+}
+
 void sch__ledger_load(const struct sch_ledger *ledger, const struct sch_job *job,
 		      const struct sch_demand *demand, struct sch_quota_load *ret)
 {

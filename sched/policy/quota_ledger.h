@@ -33,6 +33,8 @@ struct sch_charge {
 	struct sch_quota_load load;
 };
 
+enum { SCH_LEDGER_HOMES = 256 };
+
 struct sch_ledger {
 	const struct sch_state *st;
 	const struct sch_quota_tree *tree;
@@ -46,6 +48,10 @@ struct sch_ledger {
 	struct sch_charge **by_leaf;	/* likewise, by the holder's index */
 	uint32_t *gpu_type;		/* by the order of partitions; see sch__ledger_estimate */
 	struct sch_coverage *coverage;	/* see borrowing.h */
+	struct sch_known_home {
+		uint32_t assoc;
+		const struct sch_quota_holder *home;
+	} known[SCH_LEDGER_HOMES]; /* see sch__ledger_home */
 };
 
 /* NULL if no account has a quota. Costs a look at each holder and each class of nodes. It is valid until the state changes. */
@@ -59,6 +65,8 @@ static inline struct sch_ledger_entry *sch__ledger_at(const struct sch_ledger *l
 	return &ledger->entry[(size_t)holder->index * ledger->tree->tres_count];
 }
 
+/* As sch__quota_home for the association of JOB. It remembers the answers, for walks through deep queues. */
+const struct sch_quota_holder *sch__ledger_home(struct sch_ledger *ledger, const struct sch_job *job);
 /* The load of JOB with DEMAND. */
 void sch__ledger_load(const struct sch_ledger *ledger, const struct sch_job *job,
 		      const struct sch_demand *demand, struct sch_quota_load *ret);

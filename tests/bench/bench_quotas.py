@@ -127,8 +127,10 @@ def bench_quota_months(bench):
 
 
 def bench_quota_cycle(bench):
-    nodes, pending = bench.sized((128, 1000), (128, 1000), (1024, 10000))
+    """The best of several alternating runs, because other work on the machine only ever adds time."""
+    nodes, pending, rounds = bench.sized((128, 1000, 1), (128, 1000, 1), (1024, 10000, 5))
     for event, description in (("end", "a job ends"), ("submit", "a submission")):
-        without, with_quotas = (whole_cycles(event, nodes, pending, *traits)["ms_median"] for traits in ([], ["quotas"]))
+        samples = [[whole_cycles(event, nodes, pending, *traits)["ms_median"] for traits in ([], ["quotas"])] for _ in range(rounds)]
+        without, with_quotas = map(min, zip(*samples))
         bench.row(f"{description} with quotas, {nodes} nodes, {pending} pending", with_quotas, "ms", without=without,
                   ratio=with_quotas / without, target_ratio_at_most=1.5)
