@@ -4,8 +4,7 @@
  * covers (sched/policy/borrowing.h). After its start H covers it, so none of its victims can take it in turn.
  *
  * The search is that of all preemption (victims.h), with these ranks. Jobs that no quota covers go first. While a holder
- * above H is over its quota, its own jobs go before outsiders. A job without which its account would fall below its quota
- * goes last; there is one only where no jobs fill that quota exactly.
+ * above H is over its quota, its own jobs go before outsiders. A job that straddles its quota goes last.
  * A victim that has not had its minimum run time yet is chosen like any other, and signalled when it has. */
 #ifndef SCHED_BACKFILL_RECLAIM_H
 #define SCHED_BACKFILL_RECLAIM_H

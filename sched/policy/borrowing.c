@@ -80,48 +80,20 @@ static bool has_left(const struct filling *f, const struct sch_quota_holder *hol
 	return true;
 }
 
-static bool chosen_jobs_fit(const struct filling *f, const struct sch_quota_holder *holder,
-			    const struct candidates *jobs)
+static void uncover(struct filling *f, struct sch_cover *cover)
 {
-	struct sch_quota_load sum = {0};
-
-	for (uint32_t i = 0; i < jobs->count; i++) {
-		const struct sch_quota_load *load = &jobs->v[i]->holding->load;
-
-		if (!f->chosen[i])
-			continue;
-		sum.uses |= load->uses;
+	for (const struct sch_quota_holder *holder = cover->by; holder; holder = holder->parent)
 		for (uint32_t t = 0; t < f->ledger->tree->tres_count; t++)
-			sum.amount[t] += load->amount[t];
-	}
-	return has_left(f, holder, &sum, false);
+			row_of(f->ledger, f->left, holder)[t] += cover->holding->load.amount[t];
+	cover->by = NULL;
 }
 
-/* Covers jobs that use up exactly what HOLDER has left of one TRES, if there are any. Then no reclaim can take it below that. */
-static void fill_exactly(struct filling *f, const struct sch_quota_holder *holder, uint32_t t,
-			 const struct candidates *jobs)
+/* Covers each job that still fits. Returns the first that does not, or NULL. */
+static struct sch_cover *cover_in_order(struct filling *f, const struct sch_quota_holder *holder,
+					const struct candidates *jobs)
 {
-	int64_t left = row_of(f->ledger, f->left, holder)[t], total = 0;
+	struct sch_cover *miss = NULL;
 
-	for (uint32_t i = 0; i < jobs->count; i++) {
-		f->amount[i] = jobs->v[i]->by ? 0 : jobs->v[i]->holding->load.amount[t];
-		total += f->amount[i];
-	}
-	if (left <= 0 || total <= left ||
-	    !sch__subset_with_sum(f->amount, jobs->count, left, f->ledger->arena, f->chosen) ||
-	    !chosen_jobs_fit(f, holder, jobs))
-		return;
-	for (uint32_t i = 0; i < jobs->count; i++)
-		if (f->chosen[i])
-			cover_at(f, jobs->v[i], holder);
-}
-
-static void fill_holder(struct filling *f, const struct sch_quota_holder *holder,
-			const struct candidates *jobs)
-{
-	for (uint32_t t = 0; t < f->ledger->tree->tres_count; t++)
-		if (sch__has_tres(holder->names, t))
-			fill_exactly(f, holder, t, jobs);
 	for (uint32_t i = 0; i < jobs->count; i++) {
 		struct sch_cover *cover = jobs->v[i];
 
@@ -129,9 +101,57 @@ static void fill_holder(struct filling *f, const struct sch_quota_holder *holder
 			continue;
 		if (has_left(f, holder, &cover->holding->load, false))
 			cover_at(f, cover, holder);
-		else if (!f->first_miss[holder->index])
-			f->first_miss[holder->index] = cover;
+		else if (!miss)
+			miss = cover;
 	}
+	return miss;
+}
+
+/* Covers MISS in place of smaller jobs, if that uses up exactly what HOLDER has of the TRES at index T. */
+static bool exchange(struct filling *f, const struct sch_quota_holder *holder, uint32_t t,
+		     const struct candidates *jobs, struct sch_cover *miss)
+{
+	const struct sch_quota_load *load = &miss->holding->load;
+	int64_t left = row_of(f->ledger, f->left, holder)[t], to_keep = left - load->amount[t];
+
+	if (left <= 0 || to_keep >= 0)
+		return false;
+	for (uint32_t i = 0; i < jobs->count; i++) {
+		f->amount[i] = jobs->v[i]->by ? jobs->v[i]->holding->load.amount[t] : 0;
+		to_keep += f->amount[i];
+	}
+	if (to_keep < 0 ||
+	    !sch__subset_with_sum(f->amount, jobs->count, to_keep, f->ledger->arena, f->chosen))
+		return false;
+	for (uint32_t i = 0; i < jobs->count; i++)
+		if (f->amount[i] && !f->chosen[i])
+			uncover(f, jobs->v[i]);
+	bool fits = has_left(f, holder, load, false);
+
+	if (fits)
+		cover_at(f, miss, holder);
+	for (uint32_t i = 0; i < jobs->count; i++) {
+		if (!f->amount[i] || f->chosen[i])
+			continue;
+		if (fits)
+			jobs->v[i]->straddles = holder;
+		else
+			cover_at(f, jobs->v[i], holder);
+	}
+	return fits;
+}
+
+static void fill_holder(struct filling *f, const struct sch_quota_holder *holder,
+			const struct candidates *jobs)
+{
+	struct sch_cover *miss = cover_in_order(f, holder, jobs);
+
+	for (uint32_t t = 0; miss && t < f->ledger->tree->tres_count; t++)
+		if (sch__has_tres(holder->names, t) && exchange(f, holder, t, jobs, miss)) {
+			cover_in_order(f, holder, jobs); /* The exchange may have freed other TRES. */
+			return;
+		}
+	f->first_miss[holder->index] = miss;
 }
 
 /* The holder at DEPTH whose quota may cover the job; NULL if there is none, or if the job is covered. */

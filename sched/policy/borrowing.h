@@ -1,9 +1,9 @@
 /* sched/policy/borrowing.h: which running jobs are borrowing, and what each account has borrowed and lent.
  *
  * Each quota is filled with running jobs, from the leaves up. The jobs that refuse to borrow come first, then those that a
- * quota further down covers. If some of the others fill the rest exactly, it takes those, preferring the oldest. Otherwise it
- * takes them from the oldest on, each if it still fits. A job that its own leaf does not cover is borrowing: from its siblings
- * if a holder above covers it, and otherwise from the whole cluster.
+ * quota further down covers, and then the others from the oldest on, each if it still fits. If that leaves a rest, the first
+ * job that does not fit takes the place of smaller ones where this fills the quota exactly. A job that its own leaf does not
+ * cover is borrowing: from its siblings if a holder above covers it, and otherwise from the whole cluster.
  *
  * Nothing of this is stored, so it changes as soon as other jobs start or end. To show it:
  *
@@ -22,8 +22,8 @@
 struct sch_cover {
 	const struct sch_holding *holding;
 	const struct sch_quota_holder *by; /* the lowest holder that covers the job; NULL: none does */
-	/* The lowest holder with some quota left, of which this is the oldest job that does not fit; may be NULL. Without the
-	 * job, that holder could fall below its quota. */
+	/* A holder whose quota this job would fill up: it is the oldest that does not fit the rest, or that one has taken its
+	 * place. Such a job is reclaimed last. May be NULL. */
 	const struct sch_quota_holder *straddles;
 };
 

@@ -20,13 +20,22 @@ def sums_of(sizes):
 
 
 def filling(runs, room):
-    """The runs that fill ROOM: exactly if they can, and the earlier ones first."""
-    sizes = [run.job.size for run in runs]
-    is_exact = room in sums_of(sizes)
-    for index, run in enumerate(runs):
-        if run.job.size <= room and (not is_exact or room - run.job.size in sums_of(sizes[index + 1:])):
-            room -= run.job.size
-            yield run
+    """The runs that fill ROOM, each in its order if it fits. The first that does not fit replaces others, if that fills it exactly."""
+    fitting, left = [], room
+    for run in runs:
+        if run.job.size <= left:
+            fitting.append(run)
+            left -= run.job.size
+    miss = next((run for run in runs if run not in fitting), None)
+    sizes = [run.job.size for run in fitting]
+    if left <= 0 or not miss or room - miss.job.size not in sums_of(sizes):
+        return fitting
+    chosen, left = [miss], room - miss.job.size
+    for index, run in enumerate(fitting):
+        if left - run.job.size in sums_of(sizes[index + 1:]):
+            chosen.append(run)
+            left -= run.job.size
+    return chosen
 
 
 class Tree:

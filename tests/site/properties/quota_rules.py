@@ -3,7 +3,7 @@ import collections
 import functools
 import itertools
 
-from quota_model import ROOT, sums_of
+from quota_model import ROOT, filling
 
 ORDER_POINTS = 100  # with priority/basic, each job has a point less than the one before
 
@@ -104,7 +104,8 @@ class Moment:
             signal, end = standing[2:] if standing else (self.now, self.now)
             if (signal, end) != (max(self.now, run.start + self.site.minimum_run), signal + self.site.grace):
                 yield "wrong minimum run time or grace time", f"job {run.id} from {run.start} is signalled at {signal}, and ends at {end}"
-        yield from self.check_floor([run for run in self.victims if self.leaving.get(run.id, self.now) == self.now])
+        yield from self.check_floor([run for run in self.victims if self.leaving.get(run.id, self.now) == self.now],
+                                    signal_times(self.before))
         for run in self.vanished:
             if run not in self.victims and self.before.standings[run.id].end != self.now:
                 yield "victim ends at the wrong time", f"job {run.id}"
@@ -116,18 +117,22 @@ class Moment:
             if claim.plan.start > self.now + self.site.minimum_run + self.site.grace:
                 yield "owner waits too long", f"job {claim.id} is planned for {claim.plan.start}"
 
-    def check_floor(self, victims):
-        """The VICTIMS get their signal. Their accounts stay at their quota, unless no choice of whole jobs meets it exactly.
-        Even then, no victim would have fitted. This does not depend on the model of who is borrowing."""
+    def check_floor(self, victims, waited):
+        """The VICTIMS get their signal. Their accounts stay at their quota, unless their jobs do not fill it exactly.
+        Even then, no victim would have fitted the rest. WAITED has the IDs of the victims that were chosen earlier."""
         signalled = {number for number, time in self.leaving.items() if time <= self.now}
         for leaf in {self.tree.leaf(run.job) for run in victims if self.tree.chain(run.job)}:
-            lost = [run.job.size for run in victims if self.tree.leaf(run.job) == leaf]
+            lost = [run for run in victims if self.tree.leaf(run.job) == leaf]
             kept = [run for run in self.runs if self.tree.leaf(run.job) == leaf and run not in victims and run.id not in signalled]
             short = self.tree.quota[leaf] - sum(run.job.size for run in kept)
-            choices = [*lost, *(run.job.size for run in kept if run.job.borrows and run.start < self.now)]
-            room = self.tree.quota[leaf] - sum(run.job.size for run in kept if not run.job.borrows or run.start == self.now)
-            if short > 0 and (min(lost) <= short or room in sums_of(choices)):
-                yield "account is taken below its quota", f"{leaf} loses jobs of {lost}, and is {short} short"
+            if short <= 0:
+                continue
+            choices = sorted((run for run in (*kept, *lost) if run.job.borrows),
+                             key=lambda run: (run.id in waited, run.start, int(run.id)))
+            room = self.tree.quota[leaf] - sum(run.job.size for run in kept if not run.job.borrows)
+            is_filled = all(run.start < self.now for run in kept) and sum(run.job.size for run in filling(choices, room)) == room
+            if is_filled or min(run.job.size for run in lost) <= short:
+                yield "account is taken below its quota", f"{leaf} loses job {lost[0].id}, and is {short} short"
 
     def first_of_each_leaf(self):
         others, seen = [*jobs_of(self.runs), *jobs_of(self.claims)], set()
@@ -240,7 +245,7 @@ class History:
         for run in signalled:
             if last.cover[run.id] == last.tree.leaf(run.job):
                 yield "victim is not borrowing", f"job {run.id} has come within its quota before its signal"
-        yield from last.check_floor(signalled)
+        yield from last.check_floor(signalled, last.leaving)
         # An owner whose victim is spared chooses again.
         spared = {node for run in last.runs if run.id in last.leaving and last.cover[run.id] for node in run.nodes}
         for claim in last.claims:
