@@ -271,11 +271,36 @@ static void drop_claims_on(struct sch_ev *ev, const struct mu_bits *nodes)
 	}
 }
 
-/* A victim can come within its quota while it waits for its signal. Then it stays, and the jobs that have claimed its nodes
- * choose again. */
-static void spare_covered_victims(struct sch_ev *ev)
+/* Whether the job that has chosen J still waits, but no quota is large enough for it any more. What its account has
+ * started since then is borrowing, and does not count. */
+static bool has_lost_its_right(struct sch_ledger *ledger, const struct sch_job *j)
+{
+	const struct sch_job *by = sch__job(ledger->st, j->run->reclaim.by);
+	const struct sch_part *part = by && by->queued ? sch__first_part(ledger->st, by) : NULL;
+	struct sch_quota_load load;
+
+	if (!part || by->het_count)
+		return false;
+	sch__ledger_estimate(ledger, by, part, &load);
+	return !sch__ledger_could_cover(ledger, &load);
+}
+
+static void spare(struct sch_ev *ev, struct sch_job *const *victims, size_t count)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+
+	for (size_t i = 0; i < count; i++) {
+		add_nodes_of(ev->st, victims[i], &nodes);
+		set_reclaim(ev->st, victims[i], (struct sch_reclaim){0});
+	}
+	if (count)
+		drop_claims_on(ev, &nodes);
+}
+
+/* While a victim waits for its signal, it can come within its quota, or the owner's quota can shrink. Then it stays, and
+ * the jobs that have claimed its nodes choose again. */
+static void review_waiting_victims(struct sch_ev *ev)
+{
 	struct sch_state *st = ev->st;
 	struct sch_ledger *ledger = sch__ledger_open(st, ev->arena);
 	struct mu_map_walk walk;
@@ -290,17 +315,14 @@ static void spare_covered_victims(struct sch_ev *ev)
 	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &id));) {
 		const struct sch_reclaim *reclaim = &holding->job->run->reclaim;
 
-		if (reclaim->due_usec &&
-		    !sch__yields_to(ledger, holding->job, sch__assoc_at(st, sch__text(reclaim->account), NULL, NULL)))
+		if (!reclaim->due_usec)
+			continue;
+		if (!sch__yields_to(ledger, holding->job, sch__assoc_at(st, sch__text(reclaim->account), NULL, NULL)) ||
+		    has_lost_its_right(ledger, holding->job))
 			spared[count++] = holding->job;
 	}
 	sch__ledger_close(ledger);
-	for (size_t i = 0; i < count; i++) {
-		add_nodes_of(st, spared[i], &nodes);
-		set_reclaim(st, spared[i], (struct sch_reclaim){0});
-	}
-	if (count)
-		drop_claims_on(ev, &nodes);
+	spare(ev, spared, count);
 }
 
 /* Other claims may count on what J frees beyond the needs of the job that chose it. */
@@ -351,8 +373,12 @@ void sch__preempt_exempts_end(struct sch_ev *ev)
 		sch__wake(ev->st);
 		if (!j->run->reclaim.due_usec)
 			continue;
+		if (!ev->st->accounts.quotas) { /* The last quota has been removed. */
+			spare(ev, &j, 1);
+			continue;
+		}
 		if (!reclaims++) {
-			spare_covered_victims(ev);
+			review_waiting_victims(ev);
 			add_claimed_nodes(ev, &claimed);
 		}
 		if (j->run->reclaim.due_usec && is_still_wanted(ev->st, j, &claimed))

@@ -41,7 +41,7 @@ int64_t sch__preempt_exempt_sec(const struct sch_state *st, const struct sch_job
 
 /* A borrowing job is reclaimed whatever PreemptType says: with the longer GraceTime of its partition and QOS, and not before
  * its PreemptExemptTime is over. Until then the reclaim only waits in its row. At that time it is signalled, unless no
- * claim needs its nodes any more, or it has come within its quota. */
+ * claim needs its nodes any more, or the quotas no longer allow it. */
 struct sch_reclaim_terms {
 	int64_t grace_usec, not_before_usec;
 };

@@ -84,6 +84,8 @@ static void move_running_jobs(struct sch_ev *ev)
 		j->run->start_moved_usec += step_usec;
 		if (j->run->suspend_usec)
 			j->run->suspend_usec += step_usec;
+		if (j->run->reclaim.due_usec)
+			j->run->reclaim.due_usec += step_usec;
 		sch__due_set(st, j);
 		sch__touch(st, &j->rec);
 	}

@@ -360,6 +360,23 @@ struct sch_entitlement sch__ledger_entitlement(struct sch_ledger *ledger,
 	return found;
 }
 
+bool sch__ledger_could_cover(const struct sch_ledger *ledger, const struct sch_quota_load *load)
+{
+	for (const struct sch_quota_holder *holder = load->leaf; holder && holder->guarantees;
+	     holder = holder->parent) {
+		uint32_t uses = holder->names & load->uses;
+		bool fits = uses != 0;
+
+		for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
+			if (sch__has_tres(uses, t) &&
+			    load->amount[t] > sch__ledger_at(ledger, holder)[t].quota)
+				fits = false;
+		if (fits)
+			return true;
+	}
+	return false;
+}
+
 bool sch__ledger_confirms(struct sch_ledger *ledger, const struct sch_quota_question *question,
 			  const struct sch_entitlement *right)
 {

@@ -103,6 +103,8 @@ struct sch_entitlement {
 };
 struct sch_entitlement sch__ledger_entitlement(struct sch_ledger *ledger,
 					       const struct sch_quota_question *question);
+/* Whether LOAD would be within a quota if no other job ran. */
+bool sch__ledger_could_cover(const struct sch_ledger *ledger, const struct sch_quota_load *load);
 /* Whether the job has RIGHT, or a better one. */
 bool sch__ledger_confirms(struct sch_ledger *ledger, const struct sch_quota_question *question,
 			  const struct sch_entitlement *right);
