@@ -17,7 +17,9 @@
 
 /* The jobs that one round may look at in vain: of all leaves, which share that number; of one; of one association. */
 enum { MISSES_PER_ROUND = 1000, MISSES_PER_LEAF_MIN = 8, MISSES_PER_LEAF_MAX = 200, MISSES_PER_ASSOC = 32 };
-enum { FAILED_SEARCHES_PER_LEAF = 8, TASKS_RECLAIMING_MAX = 256, EXCESSES_MAX = 64 };
+/* Likewise the searches for victims. Each leaf has at least one. */
+enum { FAILED_SEARCHES_PER_ROUND = 256, FAILED_SEARCHES_PER_LEAF = 8 };
+enum { TASKS_RECLAIMING_MAX = 256, EXCESSES_MAX = 64 };
 
 enum round_kind { OWN_QUOTA, DISPLACING, SIBLINGS_QUOTA };
 
@@ -29,7 +31,8 @@ struct round {
 	struct sch_cycle *c;
 	enum round_kind kind;
 	struct effort *by_leaf;
-	struct mu_map failed; /* the shortest length for which a search has failed; never iterated */
+	uint32_t failed_searches_max; /* of each leaf */
+	struct mu_map failed;	      /* the shortest length for which a search has failed; never iterated */
 	bool has_decided;
 };
 
@@ -274,7 +277,7 @@ static bool reclaim_for_task(struct owner *o)
 {
 	struct excesses shortages = {.count = 0};
 
-	if (o->effort->failed_searches >= FAILED_SEARCHES_PER_LEAF ||
+	if (o->effort->failed_searches >= o->round->failed_searches_max ||
 	    !is_entitled(o, sch__first_part(o->c->st, o->job), true))
 		return false;
 	uint32_t licenses = find_shortages(o, &shortages);
@@ -367,8 +370,10 @@ static uint32_t open_round(struct round *r, struct sch_account_queue *queue)
 	const struct sch_quota_tree *tree = r->c->ledger->tree;
 	struct sch_list *accounts = NULL;
 	uint32_t leaves = 0;
+	const Mu__Config *config = sch__conf(r->c->st);
+	bool refuses_by_default = config->has_job_requeue && !config->job_requeue;
 
-	queue->jobs = r->kind == DISPLACING ? &tree->queued_pinned : &tree->queued;
+	queue->jobs = r->kind == DISPLACING && !refuses_by_default ? &tree->queued_pinned : &tree->queued;
 	for (uint32_t i = 0; i < tree->holder_count && queue->jobs->count; i++) {
 		if (tree->holder[i]->rest || !takes_part(r, tree->holder[i]))
 			continue;
@@ -378,6 +383,9 @@ static uint32_t open_round(struct round *r, struct sch_account_queue *queue)
 		if (accounts[i].count)
 			leaves++;
 	}
+	r->failed_searches_max = FAILED_SEARCHES_PER_LEAF;
+	if (leaves > FAILED_SEARCHES_PER_ROUND / FAILED_SEARCHES_PER_LEAF)
+		r->failed_searches_max = (FAILED_SEARCHES_PER_ROUND + leaves - 1) / leaves;
 	uint32_t each = leaves ? MISSES_PER_ROUND / leaves : 0;
 
 	if (each < MISSES_PER_LEAF_MIN)
