@@ -1,6 +1,7 @@
 /* sched/backfill/quota_turn.c: see quota_turn.h. */
 #include "sched/backfill/quota_turn.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "sched/backfill/account_queue.h"
@@ -143,6 +144,8 @@ static void find_time(struct sch_cycle *c, struct turn *turn, const struct sch_q
 	for (const struct sch_holding *holding = mu_map_walk_next_u64(&walk, &key);
 	     holding || next < charges.count; looks++) {
 		const struct sch_charge *charge = next < charges.count ? charges.v[next] : NULL;
+
+		assert(holding || charge);
 		bool is_charge = charge && (!holding || charge->end_usec < holding->end_usec);
 		int64_t end = is_charge ? charge->end_usec : holding->end_usec;
 
