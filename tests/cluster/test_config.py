@@ -89,6 +89,17 @@ def test_stale_and_damaged_files(t):
     equal(c.run("sinfo", "-h", "-o", "%N", env={"SLURM_CONF": saved}).ok().out, "n1\n", "sinfo with a file saved on Windows")
 
 
+@test(prolog=False)
+def test_lost_confinement_of_tasks_is_named(t):
+    """Slurm's task/cgroup confines a task to the GPUs that it is bound to."""
+    c = t.cluster(controllers=1, nodes=1)
+    with open(os.path.join(c.dir, "muster.conf")) as f:
+        text = f.read() + "NodeName=later CPUs=1 Gres=gpu:1\nGresTypes=gpu\n"
+    for plugin, is_lost in ("task/cgroup", True), ("task/affinity", False):
+        report = c.run("musterd", "-t", "-f", c.script(text + "TaskPlugin=%s\n" % plugin, "../checked.conf")).ok().err
+        equal("confines each step and not each task" in report, is_lost, "whether the loss is named with " + plugin)
+
+
 @test()
 def test_old_dependency_word(t):
     c = t.cluster(controllers=1, nodes=1, settings={"SchedulerParameters": "kill_invalid_depend"})
