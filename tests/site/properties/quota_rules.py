@@ -1,6 +1,5 @@
 """The rules of deploy/docs/quotas.md, checked at each step of a run. Each check yields the kind and a description of a violation."""
 import collections
-import functools
 import itertools
 
 from quota_model import ROOT, filling
@@ -38,11 +37,13 @@ class Moment:
         self.equal_within = 0 if site.fair_share else ORDER_POINTS
         self.cover = self.tree.covers(self.runs, self.leaving, self.now)
 
-    @functools.cached_property
     def earlier_covers(self):
-        """Before this step's victims were chosen: without the jobs that it started, and with them."""
-        old = list(self.before.running.values())
-        return [self.tree.covers(runs, signal_times(self.before), self.now) for runs in (old, [*self.runs, *self.vanished])]
+        """Before this step's victims were chosen. The order within a step is unknown, so there is one for each set of the jobs that
+        it has started, beginning with none."""
+        old, new = list(self.before.running.values()), [self.after.running[started.key] for started in self.step.started]
+        for count in range(len(new) + 1):
+            for runs in itertools.combinations(new, count):
+                yield self.tree.covers([*old, *runs], signal_times(self.before), self.now)
 
     def is_allowed(self, job, others):
         """Whether the limits and the quota let JOB start beside OTHERS."""
@@ -86,7 +87,9 @@ class Moment:
         for started in self.step.started:
             if not self.is_allowed(started.job, others):
                 yield "start beyond a limit", f"job {started.id}"
-            if not self.tree.within(started.job, others) and not self.may_borrow(started.job, others, gone):
+            as_last = [run.job for key, run in self.after.running.items() if key != started.key]
+            is_lent = self.may_borrow(started.job, others, gone) or self.may_borrow(started.job, as_last, gone)
+            if not self.tree.within(started.job, others) and not is_lent:
                 yield "start on GPUs that are not lent", f"job {started.id}"
         for account in self.site.accounts:
             if account.hard_limit is not None and self.tree.use(account.name, jobs_of(self.runs)) > account.hard_limit:
@@ -98,7 +101,7 @@ class Moment:
     def check_victims(self):
         for run in self.victims:
             leaf = self.tree.leaf(run.job)
-            if not run.job.borrows or all(cover.get(run.id, leaf) == leaf for cover in self.earlier_covers):
+            if not run.job.borrows or all(cover.get(run.id, leaf) == leaf for cover in self.earlier_covers()):
                 yield "victim is not borrowing", f"job {run.id}"
             standing = self.after.standings.get(run.id)
             signal, end = standing[2:] if standing else (self.now, self.now)
@@ -170,6 +173,8 @@ class Moment:
             yield "idle GPUs are not lent", f"job {waiting[0].id} would fit"
         old = jobs_of(self.before.running.values())
         for started in self.step.started:
+            if has_claim(started):  # It was within its quota when it reclaimed.
+                continue
             job = started.job
             is_alike = job.borrows and (job.width, job.gpus) == (first.width, first.gpus) and first.time_limit <= job.time_limit
             is_behind = waiting[0].priority > started.priority + (self.equal_within if started.plan else 0)
@@ -184,7 +189,8 @@ class Moment:
             first, own = order[0], [run for run in self.runs if self.tree.leaf(run.job) == leaf]
             old = [run for run in own if run.start < self.now]
             has_limits = any(self.tree.setting(leaf, field) is not None for field in ("hard_limit", "borrow"))
-            if first.key in self.after.running or any(map(has_claim, order)) or first.job.size > self.tree.quota[leaf] or has_limits:
+            has_started = first.key in self.after.running or first.key in self.after.leaving
+            if has_started or any(map(has_claim, order)) or first.job.size > self.tree.quota[leaf] or has_limits:
                 continue
             if not self.tree.has_nodes(first.job, []):
                 continue
@@ -192,10 +198,14 @@ class Moment:
             if old and self.now < before < after and not any(claim.id == first.id for claim in self.claims):
                 yield "turn is postponed", f"job {first.id} would have fitted its quota at {before}, and now at {after}"
 
+    def expected_end(self, run):
+        limit = run.start + run.job.time_limit
+        return min(limit, self.after.standings[run.id].end) if run.id in self.leaving else limit
+
     def turn(self, job, runs):
-        ends = sorted({self.now, *(run.start + run.job.time_limit for run in runs)})
+        ends = sorted({self.now, *map(self.expected_end, runs)})
         room = self.tree.quota[self.tree.leaf(job)] - job.size
-        return next(end for end in ends if sum(run.job.size for run in runs if run.start + run.job.time_limit > end) <= room)
+        return next(end for end in ends if sum(run.job.size for run in runs if self.expected_end(run) > end) <= room)
 
     def lost_work(self, runs):
         return sum(run.job.size * max(self.now - run.start, self.site.minimum_run, 1) for run in runs)
@@ -205,7 +215,7 @@ class Moment:
         is_plain = all(account.parent == ROOT and account.lend is None for account in self.site.accounts)
         if not is_plain or len(self.claims) != 1 or not self.new_claims or not self.victims or self.step.started or self.before.leaving:
             return None, None
-        job, cover, gone = self.claims[0].job, self.earlier_covers[0], signal_times(self.before)
+        job, cover, gone = self.claims[0].job, next(self.earlier_covers()), signal_times(self.before)
         runs = [run for run in self.before.running.values() if run.id not in gone]
         if not self.tree.within(job, jobs_of(self.before.running.values())):
             return None, None
