@@ -1,8 +1,10 @@
 """Runs a function in its own mount, PID, IPC and network namespaces, so that tests see neither each other nor the host's services."""
 import ctypes
 import os
+import pathlib
 import signal
 import socket
+import stat
 import subprocess
 import sys
 import tempfile
@@ -30,13 +32,20 @@ def mount(source, target, kind="", flags=0, options=""):
         raise OSError(ctypes.get_errno(), "cannot mount %s: %s" % (target, os.strerror(ctypes.get_errno())))
 
 
+def closed_directories():
+    """The directories above the checkout that other users cannot enter, such as /root. The tests' users must reach the programs."""
+    checkout = pathlib.Path(__file__).resolve().parents[2]
+    return [str(path) for path in checkout.parents if not path.stat().st_mode & stat.S_IXOTH]
+
+
 def make_private_directories(visible, tmp):
-    """Empties the PRIVATE directories. Those in VISIBLE stay where they are. TMP, if given, becomes /tmp."""
+    """Empties the PRIVATE directories and the closed ones. Those in VISIBLE stay where they are. TMP, if given, becomes /tmp."""
     mount("none", "/", flags=MS_REC | MS_PRIVATE)
     mount("proc", "/proc", "proc")
     paths = {form(path) for path in visible if os.path.isdir(path) for form in (os.path.abspath, os.path.realpath)}
-    held = {path: os.open(path, os.O_PATH) for path in sorted(paths)}
-    for path, mode in PRIVATE.items():
+    closed = dict.fromkeys(closed_directories(), "755")
+    held = {path: os.open(path, os.O_PATH) for path in sorted(paths) if path not in closed}
+    for path, mode in (closed | PRIVATE).items():
         if path == "/tmp" and tmp:
             os.chmod(tmp, 0o1777)
             mount(tmp, path, flags=MS_BIND)
