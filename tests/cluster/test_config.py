@@ -1,6 +1,7 @@
 """Large configurations: ten thousand nodes in one line, and one that no entry of the log holds."""
 import os
 import pwd
+import subprocess
 
 from harness import check, equal, local, test, wait_until
 
@@ -70,7 +71,12 @@ def test_start_clean(t):
     words = ["musterd", "-D", "-c", "-f", os.path.join(c.dir, "muster.conf"), "-n", "c1"]
     c.run(*words).refused("would discard all jobs")
     os.rename(os.path.join(c.dir, "state", "c1"), os.path.join(c.dir, "state", "old"))
-    equal(c.run(*words, timeout=1).code, None, "the end of a controller without a log")
+    with subprocess.Popen(words, env=local.environment(c.c), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as controller:
+        try:
+            wait_until("a controller without a log", 60, lambda: c.run("sinfo").code == 0)
+        finally:
+            controller.terminate()
+    equal(controller.returncode, 0, "the controller's exit code")
 
 
 @test()
