@@ -469,7 +469,7 @@ GET(default_time)
 
 GET(max_cpus)
 {
-	if (part_of(c)->max_cpus_node)
+	if (part_of(c)->has_max_cpus_node)
 		mu_buf_printf(out, "%u", part_of(c)->max_cpus_node);
 	else
 		mu_buf_str(out, "UNLIMITED");

@@ -255,9 +255,8 @@ static void partition_limits(struct mu_json *j, const Mu__PartitionConf *p)
 	with(j, "job", &defaults);
 	json_object_end(j);
 	json_object(j, "maximums");
-	json_triple(j, "cpus_per_node", p->max_cpus_node != 0, p->max_cpus_node == 0, p->max_cpus_node);
-	json_triple(j, "cpus_per_socket", p->max_cpus_socket != 0, p->max_cpus_socket == 0,
-		    p->max_cpus_socket);
+	json_triple(j, "cpus_per_node", p->has_max_cpus_node, !p->has_max_cpus_node, p->max_cpus_node);
+	json_triple(j, "cpus_per_socket", p->has_max_cpus_socket, !p->has_max_cpus_socket, p->max_cpus_socket);
 	json_number(j, "memory_per_cpu", (int64_t)p->max_mem_cpu_mib);
 	some(j, "partition_memory_per_cpu", (int64_t)p->max_mem_cpu_mib);
 	json_triple(j, "partition_memory_per_node", !p->max_mem_cpu_mib, false, (int64_t)p->max_mem_node_mib);
@@ -440,14 +439,15 @@ static void group_nodes(struct mu_json *j, const struct cli_group *g)
 	json_object(j, "cpus");
 	four(j, cpus);
 	int64_t v[2];
-	uint32_t limit = g->partition && g->partition->conf ? g->partition->conf->max_cpus_node : 0;
+	bool has_limit = g->partition && g->partition->conf && g->partition->conf->has_max_cpus_node;
+	uint32_t limit = has_limit ? g->partition->conf->max_cpus_node : 0;
 
 	least_and_most(g, cpu_count, v);
 	json_number(j, "minimum", v[0]);
 	json_number(j, "maximum", v[1]);
 	bounds(j, "load", g, load);
 	json_object(j, "per_node");
-	json_triple(j, "max", limit, !limit, limit);
+	json_triple(j, "max", has_limit, !has_limit, limit);
 	json_object_end(j);
 	json_object_end(j);
 }

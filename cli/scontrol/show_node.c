@@ -483,7 +483,8 @@ static void show_one_partition(struct scontrol *sc, const Mu__PartitionRow *row,
 	mu_buf_printf(o, "MaxNodes=%s MaxTime=%s MinNodes=%u LLN=%s MaxCPUsPerNode=%s MaxCPUsPerSocket=%s",
 		      p->has_max_nodes ? mu_arena_printf(a, "%u", p->max_nodes) : "UNLIMITED",
 		      span_of(a, p->has_max_time_sec, p->max_time_sec, "UNLIMITED"), p->min_nodes,
-		      yes_no(p->lln), limit_of(a, p->max_cpus_node), limit_of(a, p->max_cpus_socket));
+		      yes_no(p->lln), p->has_max_cpus_node ? mu_arena_printf(a, "%u", p->max_cpus_node) : "UNLIMITED",
+		      p->has_max_cpus_socket ? mu_arena_printf(a, "%u", p->max_cpus_socket) : "UNLIMITED");
 	line(&r);
 	put_node_sets(&r, p, a);
 	mu_buf_str(o, p->n_node ? "Nodes=" : "Nodes=(null)");

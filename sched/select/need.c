@@ -87,6 +87,13 @@ static bool alternates_sockets(const struct sch_state *st, const struct sch_need
 	return !st->config.fill_sockets;
 }
 
+/* A partition's limit on CPUs, or UINT32_MAX. Earlier feature versions take 0 for no limit. */
+static uint32_t cpu_limit(const struct sch_state *st, bool is_set, uint32_t limit)
+{
+	bool applies = limit || (is_set && sch__since(st, SCH_LEVEL_NEVER_RUNS));
+	return applies ? limit : UINT32_MAX;
+}
+
 void sch__need(const struct sch_state *st, const struct sch_shape *shape, const struct sch_part *p,
 	       uint32_t uid, struct sch_need *ret)
 {
@@ -101,8 +108,8 @@ void sch__need(const struct sch_state *st, const struct sch_shape *shape, const 
 				 .user_only = shape->user_only || c->exclusive_user,
 				 .uid = uid,
 				 .part = p,
-				 .cpu_cap = c->max_cpus_node ? c->max_cpus_node : UINT32_MAX,
-				 .socket_cap = c->max_cpus_socket ? c->max_cpus_socket : UINT32_MAX};
+				 .cpu_cap = cpu_limit(st, c->has_max_cpus_node, c->max_cpus_node),
+				 .socket_cap = cpu_limit(st, c->has_max_cpus_socket, c->max_cpus_socket)};
 	ret->careful = c->max_cpus_node || c->max_cpus_socket || sch__personal(st);
 	ret->share = ret->share_full = sch__share_most(p, shape);
 	bool whole = shape->exclusive || (st->config.linear && sch__since(st, SCH_LEVEL_STARTS));
