@@ -69,10 +69,11 @@ static bool is_too_small_alone(struct survey *s, const struct sch_node *n)
 static Mu__IdleCause cause_of(struct survey *s, struct sch_node *n)
 {
 	const struct sch_str *features = s->job->shape->features;
+	bool serves = sch__node_serves(&s->c.request.need, n); /* also if it meets only --prefer */
 
-	if (features && !sch__features_match(features->text, n, SCH_ANY_CHOICE))
+	if (!serves && features && !sch__features_match(features->text, n, SCH_ANY_CHOICE))
 		return CAUSE(FEATURE);
-	if (!sch__node_serves(&s->c.request.need, n))
+	if (!serves)
 		return CAUSE(TOO_SMALL);
 	if (s->c.confined && !mu_bits_test(&s->c.resv->nodes, n->rank))
 		return CAUSE(OUTSIDE_RESERVATION);

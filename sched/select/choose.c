@@ -563,7 +563,14 @@ static bool pack(struct search *c)
 	return true;
 }
 
-static bool fill(struct search *c, uint32_t *hint)
+/* Whether the job has a --prefer that takes the place of its --constraint where it is met. The candidates then are the
+ * nodes that meet either. */
+static bool prefer_replaces_constraint(const struct sch_need *need)
+{
+	return need->shape->prefer && need->shape->features && sch__need_since(need, SCH_LEVEL_PREFERRED);
+}
+
+static bool fill(struct search *c, bool constrained, uint32_t *hint)
 {
 	const struct sch_shape *s = c->need->shape;
 	if (s->contiguous)
@@ -572,7 +579,7 @@ static bool fill(struct search *c, uint32_t *hint)
 		return false;
 	if (s->batch && (!take_leader(c) || c->count > c->goal.max))
 		return false;
-	if (s->features && s->feature_kind.groups &&
+	if (constrained && s->feature_kind.groups &&
 	    (!take_groups(c, s->features->text, &s->feature_kind) || c->count > c->goal.max))
 		return false;
 	if (s->gpu_type_count && !take_gpu_types(c))
@@ -638,13 +645,15 @@ static uint32_t choose_among(const struct sch_need *need, const struct sch_overl
 				   .goal = goal_of(need),
 				   .pick = ret};
 		struct mu_bits some = {0};
-		if (choices) {
-			narrow(&c, s->features->text, i, &some);
+		bool replaces = prefer_replaces_constraint(need);
+		bool constrained = s->features && !(replaces && k < each);
+		if (constrained && (choices || replaces)) {
+			narrow(&c, s->features->text, choices ? i : SCH_ANY_CHOICE, &some);
 			c.candidates = &some;
 		}
 		if (k < each)
 			prefer(&c, &some);
-		if (fill(&c, choices || s->prefer ? NULL : hint) && deal_out(&c) &&
+		if (fill(&c, constrained, choices || s->prefer ? NULL : hint) && deal_out(&c) &&
 		    (!s->batch || put_leader_first(&c)))
 			count = c.count;
 		mu_bits_free(&some);
@@ -783,7 +792,7 @@ int sch__possible(const struct sch_state *st, const struct sch_need *need, const
 	const struct sch_shape *s = need->shape;
 	bool blocks = need->segment || (need->by_blocks && goal_of(need).max > 1);
 	bool listed = sch__need_since(need, SCH_LEVEL_TASK_LAYOUT) && s->arbitrary;
-	bool kinds = (s->features && s->feature_kind.groups) || s->gpu_type_count ||
+	bool kinds = (s->features && s->feature_kind.groups) || s->gpu_type_count || prefer_replaces_constraint(need) ||
 		     (s->batch && sch__need_since(need, SCH_LEVEL_NEVER_RUNS));
 	if (!s->contiguous && !has_islands(st, need->topology) && !blocks && !listed && !kinds)
 		return 0;
