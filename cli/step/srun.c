@@ -166,7 +166,9 @@ static int fill_words(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec,
 	char *cwd = getcwd(NULL, 0);
 
 	srun_site_export_levels(s->cli);
-	int rc = cli_environment_make(spec->export, environ, env, err);
+	/* Unlike sbatch, Slurm's srun ignores what follows a leading NONE. */
+	bool exports_none = spec->export && strncasecmp(spec->export, "NONE,", strlen("NONE,")) == 0;
+	int rc = cli_environment_make(exports_none ? "NONE" : spec->export, environ, env, err);
 
 	cli_environment_limits(cli_propagate(s->args), env);
 	if (!rc && env->len > ENVIRONMENT_MAX)

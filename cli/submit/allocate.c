@@ -257,6 +257,8 @@ static void say_gave_up(const struct cli *c, const Mu__JobRow *job, bool waited)
 
 	if (why)
 		refuse(c, why);
+	else if (!waited && job->reason == REASON_Priority)
+		cli_error(c, "Unable to allocate resources: Immediate execution impossible, insufficient priority");
 	else
 		cli_error(c, "Unable to allocate resources: %s",
 			  is_salloc(c) && waited ? strerror(ETIMEDOUT) : mu_strerror(MU_ENODEBUSY));

@@ -7,6 +7,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "proto/base/printable.h"
+#include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 
 static int exit_code_from(const char *variable)
@@ -106,6 +107,44 @@ static void name_excess(struct cli *c, const Mu__JobSpec *spec)
 		cli_error(c, "Temporary disk specification can not be satisfied");
 }
 
+static bool has_all_nodes(struct mu_arena *arena, const char *nodes, const char *wanted)
+{
+	enum { NAMES_MAX = 65536 };
+	char **have = NULL, **want = NULL;
+	size_t have_count = 0, want_count = 0;
+
+	if (mu_hostlist_expand(nodes, NAMES_MAX, arena, &have, &have_count, NULL) ||
+	    mu_hostlist_expand(wanted, NAMES_MAX, arena, &want, &want_count, NULL))
+		return true;
+	for (size_t i = 0; i < want_count; i++) {
+		size_t at = 0;
+
+		while (at < have_count && strcmp(have[at], want[i]) != 0)
+			at++;
+		if (at == have_count)
+			return false;
+	}
+	return true;
+}
+
+/* Whether --nodelist names a node outside the reservation to which the job is confined. */
+static bool leaves_reservation(struct cli *c, const Mu__JobSpec *spec)
+{
+	if (!spec->reservation || !spec->nodes_required)
+		return false;
+	size_t count = 0;
+	void *const *rows = query_rows(c, MU__WHAT__WHAT_RESERVATIONS, &mu__reservation_row__descriptor, &count);
+
+	for (size_t i = 0; i < count; i++) {
+		const Mu__ReservationRow *row = rows[i];
+		bool confines = row->active && row->nodes && *row->nodes && !(row->flags & RESV_FLAG_FLEX);
+
+		if (confines && strcmp(row->name, spec->reservation) == 0)
+			return !has_all_nodes(&c->arena, row->nodes, spec->nodes_required);
+	}
+	return false;
+}
+
 /* Slurm has more codes than the controllers send. Where the request shows which one applies, this is its text. */
 static const char *summary(const Mu__JobSpec *spec, int code)
 {
@@ -133,8 +172,13 @@ int cli_report_refusal(struct cli *c, const Mu__JobSpec *spec, int code, const c
 {
 	const char *detail = mu_error_detail(code, text);
 	const char *last = detail && !has_fixed_text(code) ? text : summary(spec, code);
+	bool is_outside = code == MU_ENODECONFIG && !detail && leaves_reservation(c, spec);
 
-	if (detail && last != text)
+	if (is_outside && test_only)
+		last = "Requested reservation is invalid";
+	else if (is_outside)
+		cli_error(c, "Problem using reservation");
+	else if (detail && last != text)
 		cli_error(c, "%s", code == MU_EPOLICY ? detail : text);
 	else if (code == MU_EPARTITION)
 		name_unknown_partition(c, spec);
