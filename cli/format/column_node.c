@@ -302,7 +302,7 @@ static uint64_t value_threads(const Mu__NodeRow *n)
 }
 static uint64_t value_weight(const Mu__NodeRow *n)
 {
-	return n->conf && n->conf->weight ? n->conf->weight : 1;
+	return n->conf && n->conf->has_weight ? n->conf->weight : 1;
 }
 
 GET(cpus)

@@ -158,7 +158,7 @@ void cli_model_node(struct mu_json *j, const struct cli *c, const Mu__NodeRow *n
 	json_number(j, "free_memory", (int64_t)n->free_mem_mib);
 	json_number(j, "cpu_load", n->load_centi);
 	json_number(j, "temporary_disk", (int64_t)cli_node_disk(n));
-	json_number(j, "weight", n->conf && n->conf->weight ? n->conf->weight : 1);
+	json_number(j, "weight", n->conf && n->conf->has_weight ? n->conf->weight : 1);
 	with(j, "gres", &gres);
 	with(j, "gres_used", &used);
 	mu_buf_reset(&gres);
@@ -386,7 +386,7 @@ static uint64_t threads(const Mu__NodeRow *n)
 }
 static uint64_t weight(const Mu__NodeRow *n)
 {
-	return n->conf && n->conf->weight ? n->conf->weight : 1;
+	return n->conf && n->conf->has_weight ? n->conf->weight : 1;
 }
 static uint64_t load(const Mu__NodeRow *n)
 {

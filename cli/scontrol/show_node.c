@@ -172,7 +172,7 @@ static void show_one_node(struct scontrol *sc, const Mu__NodeRow *n, Mu__Partiti
 	line(&r);
 	cli_node_state_flags(n, state);
 	mu_buf_printf(o, "State=%s ThreadsPerCore=%u TmpDisk=%" PRIu64 " Weight=%u Owner=%s MCS_label=N/A", state,
-		      cli_node_threads(n), cli_node_disk(n), n->conf && n->conf->weight ? n->conf->weight : 1,
+		      cli_node_threads(n), cli_node_disk(n), n->conf && n->conf->has_weight ? n->conf->weight : 1,
 		      n->owner ? mu_arena_printf(a, "%s(%u)", n->owner, n->owner_uid) : "N/A");
 	if (cli_node_next_state(n)) {
 		line(&r);

@@ -705,6 +705,8 @@ static void update_node(struct sch_ev *ev, const Mu__NodeUpdate *u, size_t index
 	update_notes(n, u);
 	if (u->has_weight)
 		SCH_SET(n->row->conf, weight, u->weight);
+	if (u->has_weight && sch__since(ev->st, SCH_LEVEL_NEW_FIELDS))
+		n->row->conf->has_weight = 1; /* A weight of 0 is not the default, which is 1. */
 	if (u->set_feature || sets_active(ev, u))
 		update_features(ev, n, u);
 	if (sets_gres(ev, u))
