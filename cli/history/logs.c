@@ -68,7 +68,8 @@ static char *host_of(struct logs *l, char *node)
 			continue;
 		const char *host = row->set_hostname ? row->set_hostname : row->conf->hostname;
 		const char *address = row->conf->addr ? row->conf->addr : host;
-		bool is_here = address && (strncmp(address, "127.", 4) == 0 || strcmp(address, "localhost") == 0);
+		bool is_here =
+		    address && (strncmp(address, "127.", 4) == 0 || strcmp(address, "localhost") == 0);
 
 		if (is_here && gethostname(own, sizeof own - 1) == 0)
 			host = own;

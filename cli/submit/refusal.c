@@ -133,7 +133,8 @@ static bool leaves_reservation(struct cli *c, const Mu__JobSpec *spec)
 	if (!spec->reservation || !spec->nodes_required)
 		return false;
 	size_t count = 0;
-	void *const *rows = query_rows(c, MU__WHAT__WHAT_RESERVATIONS, &mu__reservation_row__descriptor, &count);
+	void *const *rows =
+	    query_rows(c, MU__WHAT__WHAT_RESERVATIONS, &mu__reservation_row__descriptor, &count);
 
 	for (size_t i = 0; i < count; i++) {
 		const Mu__ReservationRow *row = rows[i];
