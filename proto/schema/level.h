@@ -201,6 +201,10 @@ enum sch_level {
 	SCH_LEVEL_CONFIG_ORIGIN = 5,
 	/* A run records whether its nodes have the features of --prefer. */
 	SCH_LEVEL_PREFERRED = 5,
+	/* A --prefer that is met takes the place of --constraint. */
+	SCH_LEVEL_PREFER_REPLACES = 5,
+	/* A partition's MaxCPUsPerNode and MaxCPUsPerSocket and a node's Weight can be 0. */
+	SCH_LEVEL_ZERO_VALUES = 5,
 	/* The reason of a job that is held by scontrol requeuehold says so. */
 	SCH_LEVEL_REQUEUE_HOLD_DETAIL = 5,
 };

@@ -567,7 +567,7 @@ static bool pack(struct search *c)
  * nodes that meet either. */
 static bool prefer_replaces_constraint(const struct sch_need *need)
 {
-	return need->shape->prefer && need->shape->features && sch__need_since(need, SCH_LEVEL_PREFERRED);
+	return need->shape->prefer && need->shape->features && sch__need_since(need, SCH_LEVEL_PREFER_REPLACES);
 }
 
 static bool fill(struct search *c, bool constrained, uint32_t *hint)

@@ -90,7 +90,7 @@ static bool alternates_sockets(const struct sch_state *st, const struct sch_need
 /* A partition's limit on CPUs, or UINT32_MAX. Earlier feature versions take 0 for no limit. */
 static uint32_t cpu_limit(const struct sch_state *st, bool is_set, uint32_t limit)
 {
-	bool applies = limit || (is_set && sch__since(st, SCH_LEVEL_NEVER_RUNS));
+	bool applies = limit || (is_set && sch__since(st, SCH_LEVEL_ZERO_VALUES));
 	return applies ? limit : UINT32_MAX;
 }
 

@@ -926,7 +926,7 @@ bool sch__node_serves(const struct sch_need *need, struct sch_node *n)
 	    (s->cores && n->row->cores_per_socket < s->cores) || (s->threads && n->tpc < s->threads) ||
 	    (s->tmp_mib && n->row->tmp_disk_mib < s->tmp_mib))
 		return false;
-	bool is_preferred = s->prefer && sch__need_since(need, SCH_LEVEL_PREFERRED) &&
+	bool is_preferred = s->prefer && sch__need_since(need, SCH_LEVEL_PREFER_REPLACES) &&
 			    sch__features_match(s->prefer->text, n, SCH_ANY_CHOICE);
 	if (s->features && !is_preferred && !sch__features_match(s->features->text, n, SCH_ANY_CHOICE))
 		return false;
