@@ -146,11 +146,12 @@ static void put_path(const Mu__JobRow *j, ProtobufCBinaryData pattern, const cha
 	/* A requeued job still has the host and the name of its last run. */
 	bool has_run = j->state != JOB_PENDING && j->start_usec;
 	const char *name = has_run && j->name_at_start ? j->name_at_start : s->name;
+	const char *host = j->batch_host_name ? j->batch_host_name : j->batch_host;
 	struct mu_pattern_words words = {.job = j->id,
 					 .step = MU_STEP_BATCH,
 					 .user = j->user ? j->user : "",
 					 .job_name = name ? name : "",
-					 .node = has_run ? j->batch_host : NULL,
+					 .node = has_run ? host : NULL,
 					 .has_array = true,
 					 .array_job = cli_job_family(j),
 					 .array_task = j->has_array_task ? j->array_task : UINT32_MAX - 1,

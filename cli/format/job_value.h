@@ -19,7 +19,7 @@
 #define JOB_READS_ELAPSED "start_usec end_usec suspend_usec suspended_usec resize_usec resize_suspended_usec"
 #define JOB_READS_GRES "spec.gres spec.hint"
 #define JOB_READS_NODES "node_count nodes_min nodes_estimate"
-#define JOB_READS_PATH "batch_host name_at_start start_usec user spec.name spec.work_dir"
+#define JOB_READS_PATH "batch_host batch_host_name name_at_start start_usec user spec.name spec.work_dir"
 #define JOB_READS_FEATURES "spec.features spec.prefer preferred start_usec"
 #define JOB_READS_REASON "reason reason_detail exit_signal"
 #define JOB_READS_SHARING \

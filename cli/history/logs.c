@@ -46,61 +46,12 @@ struct logs {
 	struct mu_arena arena;
 };
 
-/* The short host name of NODE, as far as the configuration tells it. NULL if it does not. */
-static char *host_of(struct logs *l, char *node)
-{
-	Mu__Query query = MU__QUERY__INIT;
-	struct mu_err err = {0};
-	void **rows = NULL;
-	size_t count = 0;
-	char own[256] = "";
-
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_NODES;
-	query.node = &node;
-	query.n_node = 1;
-	if (cli_query_all(l->cli, &query, &mu__node_row__descriptor, &rows, &count, &err))
-		return NULL;
-	for (size_t i = 0; i < count; i++) {
-		const Mu__NodeRow *row = rows[i];
-
-		if (!row->conf || strcmp(row->conf->name, node) != 0)
-			continue;
-		const char *host = row->set_hostname ? row->set_hostname : row->conf->hostname;
-		const char *address = row->conf->addr ? row->conf->addr : host;
-		bool is_here =
-		    address && (strncmp(address, "127.", 4) == 0 || strcmp(address, "localhost") == 0);
-
-		if (is_here && gethostname(own, sizeof own - 1) == 0)
-			host = own;
-		return host ? mu_arena_printf(&l->arena, "%.*s", (int)strcspn(host, "."), host) : NULL;
-	}
-	return NULL;
-}
-
-/* %N is the name of the host, which need not be that of the node. Agents up to 0.3.0 used the node's. */
-static void find_path(struct logs *l, const Mu__JobRow *run, ProtobufCBinaryData pattern, struct mu_buf *path)
-{
-	cli_job_path(run, pattern, cli_job_output(run), path);
-	bool may_name_host = run->batch_host && pattern.len && memchr(pattern.data, 'N', pattern.len);
-
-	if (!may_name_host || access((char *)path->data, F_OK) == 0)
-		return;
-	Mu__JobRow on_host = *run;
-
-	on_host.batch_host = host_of(l, run->batch_host);
-	if (!on_host.batch_host)
-		return;
-	mu_buf_reset(path);
-	cli_job_path(&on_host, pattern, cli_job_output(run), path);
-}
-
 static void add_file(struct logs *l, const Mu__JobRow *run, ProtobufCBinaryData pattern, FILE *to)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf path = {0};
 	struct output_file **at = &l->files;
 
-	find_path(l, run, pattern, &path);
+	cli_job_path(run, pattern, cli_job_output(run), &path);
 	for (; *at; at = &(*at)->next)
 		if (strcmp((*at)->path, (char *)path.data) == 0)
 			return;

@@ -687,6 +687,14 @@ static void stay_stoppable(void)
 	sigaction(SIGINT, &stop, NULL);
 }
 
+static void find_host_name(struct agent *a)
+{
+	static char host[256];
+
+	agent_config_host_name(host);
+	a->host_name = a->emulate || strcmp(host, a->node) == 0 ? NULL : host;
+}
+
 static void start(struct agent *a)
 {
 	struct mu_err err = {0};
@@ -696,6 +704,7 @@ static void start(struct agent *a)
 	auth_rotation_enable_saving();
 	daemon_start(!a->foreground);
 	read_conf(a);
+	find_host_name(a);
 	agent_reload_prepare(a);
 	open_diag(a);
 	find_shepherd(a);

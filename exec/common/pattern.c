@@ -2,8 +2,6 @@
 #include "exec/common/pattern.h"
 
 #include <stdio.h>
-#include <string.h>
-#include <unistd.h>
 
 #include "exec/common/shepherd.h"
 #include "proto/value/states.h"
@@ -21,16 +19,14 @@ void exe_step_word(uint32_t step, char out[16])
 void exe_pattern_path(const Mu__StepOrder *o, uint32_t task, const ProtobufCBinaryData *pattern,
 		      char out[4096])
 {
-	char host[256] = "";
-	(void)gethostname(host, sizeof host - 1);
-	host[strcspn(host, ".")] = '\0';
+	const char *host = o->host_name ? o->host_name : o->node;
 	struct mu_pattern_words w = {.job = o->job,
 				      .step = o->step,
 				      .task = task,
 				      .node_index = o->node_index,
 				      .user = o->user ? o->user : "",
 				      .job_name = o->job_name ? o->job_name : "",
-				      .node = host,
+				      .node = host ? host : "",
 				      .has_array = o->has_array,
 				      .array_job = o->array_job,
 				      .array_task = o->array_task};

@@ -169,6 +169,7 @@ static void copy_words(struct sch_node *n, const Mu__NodeRow *said)
 {
 	sch__replace(&n->row->arch, said->arch);
 	sch__replace(&n->row->os, said->os);
+	sch__replace(&n->row->host_name, said->host_name);
 	sch__replace(&n->row->version, said->version);
 	sch__replace(&n->row->addr, said->addr);
 	SCH_SET(n->row, port, said->port);
@@ -705,7 +706,7 @@ static void update_node(struct sch_ev *ev, const Mu__NodeUpdate *u, size_t index
 	update_notes(n, u);
 	if (u->has_weight)
 		SCH_SET(n->row->conf, weight, u->weight);
-	if (u->has_weight && sch__since(ev->st, SCH_LEVEL_NEW_FIELDS))
+	if (u->has_weight && sch__since(ev->st, SCH_LEVEL_ZERO_VALUES))
 		n->row->conf->has_weight = 1; /* A weight of 0 is not the default, which is 1. */
 	if (u->set_feature || sets_active(ev, u))
 		update_features(ev, n, u);

@@ -410,6 +410,7 @@ static struct sch_run *fresh_run(struct sch_state *st, struct sch_job *j)
 	sch__str_drop(st, &run->reclaim.account);
 	forget_interrupted(st, run);
 	sch__fault_forget(&run->recovery);
+	sch__str_drop(st, &run->recovery.batch_host_name);
 	sch__str_drop(st, &run->recovery.name_at_start);
 	sch__gpu_records_free(st, run);
 	sch__signals_free(st, run);
@@ -446,6 +447,8 @@ void sch__run_name_nodes(struct sch_ev *ev, struct sch_run *run)
 			 &list); /* In their order: the first runs the script, and leads. */
 	sch__str_set(ev->st, &run->node_list, (const char *)list.data);
 	sch__str_set(ev->st, &run->batch_host, names[0]);
+	const struct sch_node *first = sch__node(ev->st, names[0]);
+	sch__str_set(ev->st, &run->recovery.batch_host_name, first ? first->row->host_name : NULL);
 	mu_buf_free(&list);
 }
 

@@ -114,6 +114,7 @@ struct sch_recovery {
 	int64_t keep_until_usec;
 	uint32_t expedited_requeues, hang_requeues, retries_used;
 	struct sch_str *restart_cause;
+	struct sch_str *batch_host_name;
 	struct sch_str *name_at_start; /* these two as in JobRow */
 	int64_t earlier_run_usec;
 };

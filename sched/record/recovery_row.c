@@ -34,6 +34,7 @@ void sch__recovery_row(const struct sch_recovery *recovery, Mu__JobRow *row)
 	SCH_SET(row, hang_requeues, recovery->hang_requeues);
 	SCH_SET(row, retries_used, recovery->retries_used);
 	row->restart_cause = (char *)sch__text(recovery->restart_cause);
+	row->batch_host_name = (char *)sch__text(recovery->batch_host_name);
 	row->name_at_start = (char *)sch__text(recovery->name_at_start);
 	SCH_SET(row, earlier_run_usec, recovery->earlier_run_usec);
 }
@@ -47,6 +48,7 @@ void sch__recovery_load(struct sch_state *st, struct sch_job *j, const Mu__JobRo
 	    .hang_requeues = row->hang_requeues,
 	    .retries_used = row->retries_used,
 	    .restart_cause = sch__str(st, row->restart_cause),
+	    .batch_host_name = sch__str(st, row->batch_host_name),
 	    .name_at_start = sch__str(st, row->name_at_start),
 	    .earlier_run_usec = row->earlier_run_usec,
 	};
@@ -57,5 +59,6 @@ void sch__recovery_done(struct sch_state *st, struct sch_recovery *recovery)
 {
 	sch__fault_forget(recovery);
 	sch__str_drop(st, &recovery->restart_cause);
+	sch__str_drop(st, &recovery->batch_host_name);
 	sch__str_drop(st, &recovery->name_at_start);
 }

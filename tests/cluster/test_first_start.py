@@ -31,6 +31,22 @@ def start_pair(t, *lines):
     return site, head, node
 
 
+@test(prolog=False)
+def test_host_name_in_file_names(t):
+    """%N is the short host name, as in Slurm. The commands show the file that was written."""
+    site = Site(t)
+    head, node = site.host("head"), site.host("rack7.example")
+    for host in (head, node):
+        host.configure(*HEAD, N1)
+    head.run("slurmctld").ok()
+    node.run("slurmd -N n1").ok()
+    head.run("sbatch -W -D %s -o b_%%N --wrap 'echo script; srun -o s_%%N echo step'" % t.dir).ok()
+    equal(head.run("cd %s && cat b_rack7 s_rack7" % t.dir).ok().out, "script\nstep\n", "the files")
+    for command in ("scontrol show job 1", "squeue -h -t all -O StdOut:0", "sacct -nPX -o StdOut"):
+        head.wait_output(command, t.dir + "/b_rack7")
+    equal(head.run("muster logs 1").ok().out, "script\n", "muster logs")
+
+
 @test()
 def test_first_start_on_one_host(t):
     site = Site(t)

@@ -93,7 +93,8 @@ def test_exits(t):
     shown = c.run("scontrol", "show", "job", nowhere).out
     check("/proc/none" in shown, "scontrol does not name the missing folder: %s", shown)
     equal(rows[named][:2], ("COMPLETED", "0:0"), "the job with patterns")
-    equal(c.read("o-pat-%d-%05d-%s-%s-%%" % (named, named, USER, os.uname().nodename.split(".")[0])), "out\n", "its stdout")
+    node = c.run("sacct", "-X", "-n", "-P", "-j", named, "-o", "NodeList").ok().out.strip()
+    equal(c.read("o-pat-%d-%05d-%s-%s-%%" % (named, named, USER, node)), "out\n", "its stdout")
     equal(c.read("e-%d" % named), "err\n", "its stderr")
 
 

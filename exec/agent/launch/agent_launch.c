@@ -266,6 +266,7 @@ Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt
 	o->attempt = job->attempt;
 	o->step = step;
 	o->node = (char *)a->node;
+	o->host_name = a->host_name;
 	o->node_index = job->node_index;
 	o->cgroup = mu_arena_printf(arena, "%s/step_%s", t->cgroup, word);
 	if (a->scope.daemon_path[0] && !job_scope_is_stopped(&a->scope))

@@ -177,6 +177,7 @@ struct agent {
 	/* What it was started with. */
 	char node[256], cluster[256], conf_path[4096], spool[3072], run_dir[2048], shepherd[4096],
 	    self_dir[4096];
+	char *host_name; /* NodeRow.host_name. An emulated node stands for a host of its own name. */
 	bool emulate, foreground, clean, print_node, print_gres;
 	int verbose;
 	char private_base[2048], private_dirs[1024]; /* "": jobs share the host's folders */
