@@ -608,7 +608,7 @@ static int prepare(struct sinfo *s, struct mu_err *err)
 					       "Please choose one or the other.");
 	s->ignore_partition = all && partition && all->level > partition->level;
 	if (!s->sort)
-		s->sort = s->by_node ? "N" : s->reasons ? "E,H,N" : "#P,-t";
+		s->sort = s->by_node ? "N" : "#P,-t";
 	for (const char *p = s->sort; *p; p++) {
 		bool known = strchr("-+,#", *p) != NULL;
 
