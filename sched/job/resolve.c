@@ -83,7 +83,7 @@ static int part_open(const struct sch_state *st, const struct sch_part *p, const
 	if (c->root_only && author->uid != 0)
 		return MU_EPERM;
 	if (c->disable_root_jobs && author->uid == 0)
-		return MU_EPERM;
+		return sch__since(st, SCH_LEVEL_NEVER_RUNS) ? MU_EUSER : MU_EPERM;
 	if (!group_allowed(c, author))
 		return MU_EGROUPPART;
 	return sch__part_admits(st, p, account, qos);
