@@ -36,6 +36,7 @@ struct walk {
 	Mu__Decided *decision;
 	size_t new_jobs; /* that a settled cycle has still to visit, once for each of their queues */
 	bool retries;	 /* it also visits the jobs that lack a plan and might get one now */
+	bool must_wait;	 /* for the next slice; see sch__serve_owners */
 };
 
 /* ---- settled cycles ---- */
@@ -225,7 +226,7 @@ static bool walk_queues(struct walk *w)
 	struct sch_cycle *c = w->c;
 
 	for (struct sch_queue *q; (q = next_queue(c)) && (!c->settled || w->new_jobs || w->retries);) {
-		if (sch__cycle_exhausted(c)) {
+		if (w->must_wait || sch__cycle_exhausted(c)) {
 			hand_over(w, q);
 			return false;
 		}
@@ -258,8 +259,10 @@ static void schedule(struct sch_cycle *c, Mu__Decided *decision)
 	sch__resume_open(c);
 	open_queues(c);
 	c->setup = c->steps; /* The next slice does all that again. */
-	if (sch__serve_owners(c))
+	w.must_wait = !sch__serve_owners(c);
+	if (!w.must_wait)
 		c->setup = c->steps;
+	sch__drop_refused_plans(c);
 	if (c->settled)
 		find_new_jobs(&w);
 	bool is_at_end = walk_queues(&w);

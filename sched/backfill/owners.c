@@ -3,6 +3,7 @@
 
 #include "sched/backfill/account_queue.h"
 #include "sched/backfill/expedite.h"
+#include "sched/backfill/planning.h"
 #include "sched/backfill/quota_turn.h"
 #include "sched/backfill/reclaim.h"
 #include "sched/backfill/visit.h"
@@ -21,7 +22,7 @@ enum { MISSES_PER_ROUND = 1000, MISSES_PER_LEAF_MIN = 8, MISSES_PER_LEAF_MAX = 2
 enum { FAILED_SEARCHES_PER_ROUND = 256, FAILED_SEARCHES_PER_LEAF = 8 };
 enum { TASKS_RECLAIMING_MAX = 256, EXCESSES_MAX = 64 };
 
-enum round_kind { OWN_QUOTA, DISPLACING, SIBLINGS_QUOTA };
+enum round_kind { OWN_QUOTA, SIBLINGS_QUOTA, DISPLACING };
 
 struct effort {
 	uint32_t misses, failed_searches;
@@ -34,6 +35,7 @@ struct round {
 	uint32_t failed_searches_max; /* of each leaf */
 	struct mu_map failed;	      /* the shortest length for which a search has failed; never iterated */
 	bool has_decided;
+	bool has_displaced; /* a start has made other jobs of its account borrowers */
 };
 
 /* One job in one round. */
@@ -46,7 +48,18 @@ struct owner {
 	struct sch_queue *q; /* these three: of the last call of is_entitled */
 	struct sch_quota_load load;
 	struct sch_entitlement right;
+	bool has_credit; /* see give_credit */
 };
+
+static bool has_lost_claimed_node(struct sch_cycle *c, const struct sch_job *job)
+{
+	for (const struct sch_plan *plan = sch__line_plans(sch__cycle_line(c), job->id); plan && plan->claim;
+	     plan = plan->next)
+		for (uint32_t i = 0; i < plan->count; i++)
+			if (!plan->pick[i].node->usable)
+				return true;
+	return false;
+}
 
 void sch__owners_open(struct sch_cycle *c)
 {
@@ -56,9 +69,17 @@ void sch__owners_open(struct sch_cycle *c)
 	if (!c->ledger || !c->claims)
 		return;
 	mu_map_walk_from_u64(&walk, &c->st->plans, 0);
-	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id));)
-		if (job->plan_claim)
-			sch__charge_claims(c, job);
+	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id));) {
+		if (!job->plan_claim)
+			continue;
+		const struct sch_job *leader = sch__het_leader(c->st, job);
+		const struct sch_part *part = sch__cycle_plans(c, leader).part;
+
+		/* It then claims again in its round, before any borrower starts. */
+		if (part && has_lost_claimed_node(c, job))
+			sch__drop_plans(c, sch__queue_of(c, part), leader);
+		sch__charge_claims(c, job);
+	}
 }
 
 /* ---- who is within a quota ---- */
@@ -121,6 +142,52 @@ static void count_leaving(struct sch_cycle *c)
 	}
 }
 
+/* Adds what is used although it is not lent. The start of QUESTION, which may be NULL, counts. */
+static void add_overdraft(const struct owner *o, const struct sch_quota_question *question,
+			  struct excesses *list)
+{
+	struct sch_list leaving = {0};
+	int64_t overdraft[SCH_TRES_MAX];
+
+	sch__leaving_holdings(o->c, &leaving);
+	sch__ledger_overdraft(o->c->ledger, question, leaving.v, leaving.count, overdraft);
+	for (uint32_t t = 0; t < o->c->ledger->tree->tres_count; t++)
+		if (o->load.amount[t])
+			add_excess(list, NULL, t, overdraft[t]);
+}
+
+/* A job that displaces may take what is not lent if its account's borrowing jobs can give back as much. Those then count
+ * as leaving until withdraw_credit. False if they cannot. */
+static bool give_credit(struct owner *o, bool is_additional)
+{
+	struct sch_cycle *c = o->c;
+	struct sch_quota_question question = {o->job, &o->load, .is_additional = is_additional};
+	struct excesses found = {.count = 0};
+	struct sch_list victims = {0}, holdings = {0};
+
+	if (!c->ledger->tree->has_limits || !o->right.displaces)
+		return true;
+	add_overdraft(o, &question, &found);
+	if (!found.count)
+		return true;
+	if (!sch__choose_for_excess(c, sch__reclaim_list(c, &o->right), found.v, found.count, &victims))
+		return false;
+	for (size_t i = 0; i < victims.count; i++)
+		sch__victim_holdings(c, ((const struct sch_victim *)victims.v[i])->job, &holdings);
+	for (size_t i = 0; i < holdings.count; i++)
+		for (uint32_t t = 0; t < c->ledger->tree->tres_count; t++)
+			c->ledger->leaving[t] += ((const struct sch_holding *)holdings.v[i])->load.amount[t];
+	o->has_credit = holdings.count > 0;
+	return true;
+}
+
+static void withdraw_credit(struct owner *o)
+{
+	if (o->has_credit)
+		count_leaving(o->c);
+	o->has_credit = false;
+}
+
 /* The job has just taken what another account does not lend, or has taken a holder above it over its BorrowTRES. That
  * is so only because others borrow, so they give back as much. */
 static void restore_limits(struct owner *o)
@@ -129,9 +196,9 @@ static void restore_limits(struct owner *o)
 	struct excesses found = {.count = 0};
 	struct sch_list victims = {0};
 
-	if (!c->ledger->tree->has_limits || o->right.displaces)
+	if (!c->ledger->tree->has_limits)
 		return;
-	for (uint32_t t = 0; t < c->ledger->tree->tres_count; t++)
+	for (uint32_t t = 0; !o->right.displaces && t < c->ledger->tree->tres_count; t++)
 		for (const struct sch_quota_holder *above = o->right.holder->parent;
 		     above && o->load.amount[t]; above = above->parent) {
 			const struct sch_ledger_entry *entry = &sch__ledger_at(c->ledger, above)[t];
@@ -139,9 +206,8 @@ static void restore_limits(struct owner *o)
 
 			if (limit >= 0)
 				add_excess(&found, above->assoc, t, entry->used - entry->quota - limit);
-			if (!above->parent && entry->kept)
-				add_excess(&found, NULL, t, entry->used + entry->kept - entry->quota);
 		}
+	add_overdraft(o, NULL, &found);
 	if (found.count &&
 	    sch__choose_for_excess(c, sch__reclaim_list(c, &o->right), found.v, found.count, &victims))
 		sch__reclaim_chosen(c, &victims, o->job);
@@ -235,9 +301,14 @@ static bool start_task(struct owner *o)
 	for (uint32_t i = 0; i < shape->part_count; i++) {
 		const struct sch_part *part = i ? sch__part(o->c->st, shape->part[i]->text) : shape->first;
 
-		if ((i && part == shape->first) || !is_entitled(o, part, false) ||
-		    !sch__start_if_fits(o->c, o->q, &o->scope, o->job))
+		if ((i && part == shape->first) || !is_entitled(o, part, false) || !give_credit(o, false))
 			continue;
+		bool has_started = sch__start_if_fits(o->c, o->q, &o->scope, o->job);
+
+		withdraw_credit(o);
+		if (!has_started)
+			continue;
+		o->round->has_displaced = o->round->has_displaced || o->right.displaces;
 		o->round->has_decided = true;
 		restore_limits(o);
 		return true;
@@ -254,7 +325,8 @@ static bool reclaim_nodes(struct owner *o)
 	if (sch__cycle_obstacle(c, o->job, o->q->part))
 		return false;
 	const struct sch_request *request = sch__cycle_request(c, o->job, o->q->part);
-	const uintptr_t key[] = {(uintptr_t)request, (uintptr_t)o->right.holder};
+	const uint64_t key[] = {(uintptr_t)request, (uintptr_t)o->right.holder,
+				(uint64_t)o->right.since_usec};
 	const int64_t *failed = o->job->het_count ? NULL : mu_map_get(&o->round->failed, key, sizeof key);
 
 	if (request->notes->reason || (failed && length >= *failed))
@@ -282,8 +354,12 @@ static bool reclaim_for_task(struct owner *o)
 		return false;
 	uint32_t licenses = find_shortages(o, &shortages);
 
-	if (!shortages.count)
-		return reclaim_nodes(o);
+	if (!shortages.count) {
+		bool has_reclaimed = give_credit(o, true) && reclaim_nodes(o);
+
+		withdraw_credit(o);
+		return has_reclaimed;
+	}
 	if (reclaim_amounts(o, &shortages, licenses))
 		return true;
 	o->effort->failed_searches++;
@@ -438,6 +514,18 @@ static bool has_new_owner(struct sch_cycle *c)
 	return false;
 }
 
+/* Its account has room in its quota from the next slice on. */
+static bool has_victim_that_ends_now(const struct sch_cycle *c)
+{
+	for (size_t i = 0; i < c->preemptions.count; i++) {
+		const Mu__Preempt *order = c->preemptions.v[i];
+
+		if (!order->grace_sec && !order->not_before_usec)
+			return true;
+	}
+	return false;
+}
+
 bool sch__serve_owners(struct sch_cycle *c)
 {
 	struct round round = {.c = c};
@@ -447,9 +535,29 @@ bool sch__serve_owners(struct sch_cycle *c)
 	/* Jobs that wait for leaving ones without a claim are charged only by their round. */
 	if (c->settled && !c->ledger->tree->leaving.count && !has_new_owner(c))
 		return true;
-	enum round_kind last = c->ledger->tree->is_nested ? SIBLINGS_QUOTA : DISPLACING;
+	for (round.kind = OWN_QUOTA; round.kind <= DISPLACING && !is_used_up(&round); round.kind++)
+		if (round.kind != SIBLINGS_QUOTA || c->ledger->tree->is_nested)
+			run_round(&round);
+	return !is_used_up(&round) && !round.has_displaced && !has_victim_that_ends_now(c);
+}
 
-	for (round.kind = OWN_QUOTA; round.kind <= last && !is_used_up(&round); round.kind++)
-		run_round(&round);
-	return !is_used_up(&round);
+void sch__drop_refused_plans(struct sch_cycle *c)
+{
+	struct mu_map_walk walk;
+	uint64_t id = 0;
+
+	if (!c->ledger || c->settled)
+		return;
+	mu_map_walk_from_u64(&walk, &c->st->plans, 0);
+	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id));) {
+		bool may_be_refused = c->ledger->tree->has_limits || sch__refuses_to_borrow(c->st, job);
+
+		if (!may_be_refused || !job->queued || job->het_offset)
+			continue;
+		struct sch_plan_summary plans = sch__cycle_plans(c, job);
+
+		if (plans.part && !plans.claims &&
+		    sch__is_quota_reason(sch__cycle_obstacle(c, job, plans.part)))
+			sch__drop_plans(c, sch__queue_of(c, plans.part), job);
+	}
 }

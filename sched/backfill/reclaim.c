@@ -27,7 +27,10 @@ static bool is_strictly_above(const struct sch_quota_holder *top, const struct s
 
 static bool yields(const struct sch_cover *cover, const struct sch_entitlement *right)
 {
-	if (right->displaces && cover->holding->load.leaf != right->holder)
+	const struct sch_holding *holding = cover->holding;
+
+	if (right->displaces &&
+	    (holding->load.leaf != right->holder || holding->job->start_usec >= right->since_usec))
 		return false;
 	return !cover->by || is_strictly_above(cover->by, right->holder);
 }
@@ -116,8 +119,9 @@ struct sch_victim_list *sch__reclaim_list(struct sch_cycle *c, const struct sch_
 	struct sch_entitlement key = common_right(c, right);
 	struct sch_reclaim_list *known = c->reclaim_lists;
 
-	while (known && (known->right.holder != key.holder || known->right.exceeded != key.exceeded ||
-			 known->right.displaces != key.displaces))
+	while (known &&
+	       (known->right.holder != key.holder || known->right.exceeded != key.exceeded ||
+		known->right.displaces != key.displaces || known->right.since_usec != key.since_usec))
 		known = known->next;
 	if (known)
 		return &known->list;

@@ -357,6 +357,8 @@ struct sch_entitlement sch__ledger_entitlement(struct sch_ledger *ledger,
 	struct sch_entitlement found = find_entitlement(ledger, question->load);
 
 	suppose(ledger, question, -1);
+	if (found.displaces)
+		found.since_usec = question->job->eligible_usec;
 	return found;
 }
 
@@ -385,6 +387,25 @@ bool sch__ledger_confirms(struct sch_ledger *ledger, const struct sch_quota_ques
 	if (right->displaces)
 		return found.holder != NULL;
 	return !found.displaces && sch__holder_is_below(found.holder, right->holder);
+}
+
+void sch__ledger_overdraft(struct sch_ledger *ledger, const struct sch_quota_question *question,
+			   void *const *leaving, size_t count, int64_t *ret)
+{
+	const struct sch_ledger_entry *all = ledger->entry;
+
+	if (question)
+		suppose(ledger, question, 1);
+	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
+		ret[t] = all[t].used - all[t].quota;
+	for (size_t i = 0; i < count; i++)
+		add(ledger, &((const struct sch_holding *)leaving[i])->load, -1);
+	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
+		ret[t] = all[t].kept ? ret[t] + all[t].kept : 0;
+	for (size_t i = 0; i < count; i++)
+		add(ledger, &((const struct sch_holding *)leaving[i])->load, 1);
+	if (question)
+		suppose(ledger, question, -1);
 }
 
 /* Only up to TOP: above the holder within whose quota a job is, others give back what is over a limit. */

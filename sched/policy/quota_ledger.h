@@ -100,6 +100,8 @@ struct sch_entitlement {
 	    *exceeded; /* the first above it whose quota it would exceed; may be NULL */
 	/* The job refuses to borrow, and fits its leaf only because it counts before the jobs that run there. */
 	bool displaces;
+	/* If it displaces: when it began to wait. The jobs that have started since then went first, and do not yield to it. */
+	int64_t since_usec;
 };
 struct sch_entitlement sch__ledger_entitlement(struct sch_ledger *ledger,
 					       const struct sch_quota_question *question);
@@ -108,6 +110,11 @@ bool sch__ledger_could_cover(const struct sch_ledger *ledger, const struct sch_q
 /* Whether the job has RIGHT, or a better one. */
 bool sch__ledger_confirms(struct sch_ledger *ledger, const struct sch_quota_question *question,
 			  const struct sch_entitlement *right);
+
+/* For each TRES, by how much the use and what is not lent exceed the cluster; 0 where all that is idle is lent. The
+ * start of QUESTION, which may be NULL, counts. So do the COUNT holdings in LEAVING, and what their accounts will keep. */
+void sch__ledger_overdraft(struct sch_ledger *ledger, const struct sch_quota_question *question,
+			   void *const *leaving, size_t count, int64_t *ret);
 
 static inline bool sch__is_quota_reason(uint32_t reason)
 {
