@@ -11,6 +11,11 @@ def jobs_of(runs):
     return [run.job for run in runs]
 
 
+def subsets(items):
+    """From the empty one on."""
+    return itertools.chain.from_iterable(itertools.combinations(items, size) for size in range(len(items) + 1))
+
+
 def signal_times(queue):
     """By the ID of each reclaimed job."""
     return {number: standing.signal for number, standing in queue.standings.items() if standing.reclaimed_for}
@@ -37,13 +42,14 @@ class Moment:
         self.equal_within = 0 if site.fair_share else ORDER_POINTS
         self.cover = self.tree.covers(self.runs, self.leaving, self.now)
 
-    def earlier_covers(self):
-        """Before this step's victims were chosen. The order within a step is unknown, so there is one for each set of the jobs that
-        it has started, beginning with none."""
+    def earlier_covers(self, victim=None):
+        """Before VICTIM was chosen. The order within a step is unknown, so there is one for each set of the jobs that it has started
+        and of its other victims, beginning with none."""
         old, new = list(self.before.running.values()), [self.after.running[started.key] for started in self.step.started]
-        for count in range(len(new) + 1):
-            for runs in itertools.combinations(new, count):
-                yield self.tree.covers([*old, *runs], signal_times(self.before), self.now)
+        for earlier in subsets([run for run in self.victims if run != victim]):
+            signals = {**signal_times(self.before), **{run.id: self.leaving.get(run.id, self.now) for run in earlier}}
+            for runs in subsets(new):
+                yield self.tree.covers([*old, *runs], signals, self.now)
 
     def is_allowed(self, job, others):
         """Whether the limits and the quota let JOB start beside OTHERS."""
@@ -99,9 +105,12 @@ class Moment:
                 yield "jobs that refuse to borrow exceed the quota", leaf
 
     def check_victims(self):
+        for key in self.before.waiting:
+            if key in self.after.leaving or (key in self.after.running and self.after.running[key].id in self.leaving):
+                yield "job is reclaimed as it starts", f"job {self.before.waiting[key].id}"
         for run in self.victims:
             leaf = self.tree.leaf(run.job)
-            if not run.job.borrows or all(cover.get(run.id, leaf) == leaf for cover in self.earlier_covers()):
+            if not run.job.borrows or all(cover.get(run.id, leaf) == leaf for cover in self.earlier_covers(run)):
                 yield "victim is not borrowing", f"job {run.id}"
             standing = self.after.standings.get(run.id)
             signal, end = standing[2:] if standing else (self.now, self.now)
@@ -151,13 +160,27 @@ class Moment:
         """A job within a quota, with nobody of its account ahead, has started or claimed, unless no borrowing jobs would make room."""
         for waiting, others in self.first_of_each_leaf():
             within = self.tree.within(waiting.job, others)
-            if not within or not self.is_allowed(waiting.job, others):
+            if not self.is_allowed(waiting.job, others):
+                continue
+            if not within:
+                yield from self.check_counts_first(waiting)
                 continue
             holders = [(run.job, run.nodes) for run in self.staying
                        if self.cover[run.id] and not self.tree.is_above(self.cover[run.id], within)]
             if self.tree.has_nodes(waiting.job, holders + [(claim.job, claim.plan.nodes) for claim in self.claims]):
                 kind = "owner" if within == self.tree.leaf(waiting.job) else "sibling"
                 yield f"{kind} does not get its GPUs", f"job {waiting.id} is within the quota of {within}"
+
+    def check_counts_first(self, waiting):
+        """A job that refuses to borrow does not wait where it could take the place of its account's older borrowing jobs."""
+        job, leaf = waiting.job, self.tree.leaf(waiting.job)
+        if job.borrows or not self.tree.chain(job):
+            return
+        kept = [run for run in self.staying
+                if self.tree.leaf(run.job) != leaf or self.cover[run.id] == leaf or run.start >= waiting.eligible]
+        holders = [(run.job, run.nodes) for run in kept] + [(claim.job, claim.plan.nodes) for claim in self.claims]
+        if self.tree.has_nodes(job, holders) and self.may_borrow(job, [holder for holder, _ in holders], 0):
+            yield "job that refuses to borrow does not count first", f"job {waiting.id}"
 
     def check_borrowing(self):
         """The first job of the queue takes idle GPUs that no equal job is planned on.
@@ -194,18 +217,22 @@ class Moment:
                 continue
             if not self.tree.has_nodes(first.job, []):
                 continue
-            before, after = (self.turn(first.job, runs) for runs in ([run for run in own if run in self.before.running.values()], own))
+            # Without the starts, a victim that they have made a borrower would have run on.
+            exposed = [run for run in self.victims if not self.before.standings[run.id].is_borrowing]
+            before = self.turn(first.job, [run for run in own if run in self.before.running.values()], exposed)
+            after = self.turn(first.job, own, [])
             if old and self.now < before < after and not any(claim.id == first.id for claim in self.claims):
                 yield "turn is postponed", f"job {first.id} would have fitted its quota at {before}, and now at {after}"
 
-    def expected_end(self, run):
+    def expected_end(self, run, spared):
         limit = run.start + run.job.time_limit
-        return min(limit, self.after.standings[run.id].end) if run.id in self.leaving else limit
+        return min(limit, self.after.standings[run.id].end) if run.id in self.leaving and run not in spared else limit
 
-    def turn(self, job, runs):
-        ends = sorted({self.now, *map(self.expected_end, runs)})
+    def turn(self, job, runs, spared):
+        ends = [(self.expected_end(run, spared), run.job.size) for run in runs]
         room = self.tree.quota[self.tree.leaf(job)] - job.size
-        return next(end for end in ends if sum(run.job.size for run in runs if self.expected_end(run) > end) <= room)
+        times = sorted({self.now, *(end for end, _ in ends)})
+        return next(time for time in times if sum(size for end, size in ends if end > time) <= room)
 
     def lost_work(self, runs):
         return sum(run.job.size * max(self.now - run.start, self.site.minimum_run, 1) for run in runs)
@@ -230,7 +257,7 @@ class Moment:
         if any(suffice([run for run in self.victims if run != spared]) for spared in self.victims):
             return ("needless victim", f"for job {self.claims[0].id}"), None
         borrowing = [run for run in runs if not cover[run.id]][:12]
-        sets = itertools.chain.from_iterable(itertools.combinations(borrowing, size) for size in range(1, len(borrowing) + 1))
+        sets = filter(None, subsets(borrowing))
         best = next((each for each in sorted(sets, key=self.lost_work) if keep_quotas(each) and suffice(each)), None)
         if best and not keep_quotas(self.victims):
             return ("account is taken below its quota", f"although {', '.join(run.id for run in best)} would do"), None
