@@ -35,14 +35,28 @@ static bool yields(const struct sch_cover *cover, const struct sch_entitlement *
 	return !cover->by || is_strictly_above(cover->by, right->holder);
 }
 
-static uint32_t rank_of(const struct sch_cover *cover, const struct sch_entitlement *right)
+/* Whether the holder that the job straddles would be below its quota without it, even if all its other jobs stayed. */
+static bool is_needed_for_quota(const struct sch_ledger *ledger, const struct sch_cover *cover)
+{
+	const struct sch_ledger_entry *entry = sch__ledger_at(ledger, cover->straddles);
+	const struct sch_quota_load *load = &cover->holding->load;
+
+	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
+		if (sch__has_tres(cover->straddles->names & load->uses, t) &&
+		    cover->straddles->item[t].used - load->amount[t] < entry[t].quota)
+			return true;
+	return false;
+}
+
+static uint32_t rank_of(const struct sch_ledger *ledger, const struct sch_cover *cover,
+			const struct sch_entitlement *right)
 {
 	uint32_t rank = cover->by ? cover->by->depth : 0;
 
 	if (right->exceeded && !sch__holder_is_below(cover->holding->load.leaf, right->exceeded))
 		rank += RANK_OUTSIDER;
 	if (cover->straddles && !sch__holder_is_below(right->holder, cover->straddles))
-		rank += RANK_STRADDLER;
+		rank += is_needed_for_quota(ledger, cover) ? 2 * RANK_STRADDLER : RANK_STRADDLER;
 	return rank;
 }
 
@@ -67,7 +81,7 @@ static uint32_t describe(struct sch_cycle *c, const struct sch_cover *cover,
 		if (!sch__may_be_preempted(component) || (its && k < job->het_offset && yields(its, right)))
 			return 0;
 		if (its)
-			rank = yields(its, right) ? rank_of(its, right) : RANK_STRADDLER;
+			rank = yields(its, right) ? rank_of(c->ledger, its, right) : 2 * RANK_STRADDLER;
 		if (!x->job)
 			x->job = component;
 		x->rank = rank > x->rank ? rank : x->rank;
