@@ -104,10 +104,22 @@ class Moment:
             if self.tree.use(leaf, [run.job for run in self.runs if not run.job.borrows]) > self.tree.quota[leaf]:
                 yield "jobs that refuse to borrow exceed the quota", leaf
 
+    def reclaimed_at_start(self):
+        return [waiting for key, waiting in self.before.waiting.items()
+                if key in self.after.leaving or (key in self.after.running and self.after.running[key].id in self.leaving)]
+
+    def start_has_exposed_victim(self):
+        """Whether a start has made a borrower of a job that another account then reclaimed. The manual lists this as a limit."""
+        signals, old = signal_times(self.before), list(self.before.running.values())
+        new = [self.after.running[started.key] for started in self.step.started]
+        *earlier, last = (self.tree.covers([*old, *runs], signals, self.now) for runs in subsets(new))
+        taken = [run for run in self.runs if run.id in self.leaving and self.after.standings[run.id].reclaimed_for != run.job.account]
+        return any(cover.get(run.id) == self.tree.leaf(run.job) != last[run.id] for run in taken for cover in earlier)
+
     def check_victims(self):
-        for key in self.before.waiting:
-            if key in self.after.leaving or (key in self.after.running and self.after.running[key].id in self.leaving):
-                yield "job is reclaimed as it starts", f"job {self.before.waiting[key].id}"
+        for waiting in self.reclaimed_at_start():
+            if not self.start_has_exposed_victim():
+                yield "job is reclaimed as it starts", f"job {waiting.id}"
         for run in self.victims:
             leaf = self.tree.leaf(run.job)
             if not run.job.borrows or all(cover.get(run.id, leaf) == leaf for cover in self.earlier_covers(run)):
@@ -218,8 +230,9 @@ class Moment:
             if not self.tree.has_nodes(first.job, []):
                 continue
             # Without the starts, a victim that they have made a borrower would have run on.
-            exposed = [run for run in self.victims if not self.before.standings[run.id].is_borrowing]
-            before = self.turn(first.job, [run for run in own if run in self.before.running.values()], exposed)
+            ran = [run for run in self.before.running.values() if self.tree.leaf(run.job) == leaf]
+            exposed = [run for run in ran if run in self.victims and not self.before.standings[run.id].is_borrowing]
+            before = self.turn(first.job, [run for run in ran if run in own or run in exposed], exposed)
             after = self.turn(first.job, own, [])
             if old and self.now < before < after and not any(claim.id == first.id for claim in self.claims):
                 yield "turn is postponed", f"job {first.id} would have fitted its quota at {before}, and now at {after}"
@@ -327,4 +340,5 @@ def judge(site, steps):
         started = (step.after.standings[step.after.running[each.key].id] for each in step.started)
         counts.update({"starts": len(step.started), "victims": len(moment.victims), "claims": len(moment.new_claims),
                        "borrowing starts": sum(standing.is_borrowing for standing in started)})
+        counts.update("reclaimed as they start" for _ in moment.reclaimed_at_start())
     return violations, ratios, counts
