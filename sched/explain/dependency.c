@@ -79,7 +79,7 @@ static void add_parents(const struct sch_state *st, struct link link, struct mu_
 		return;
 	sch__depend_items_of(j, &arena, &d);
 	*steps_left -= (int64_t)d.count;
-	for (size_t i = 0; i < d.count && i<j->depend_count && * steps_left> 0; i++) {
+	for (size_t i = 0; i < d.count && i < j->depend_count && (*steps_left > 0); i++) {
 		if (j->depend[i] == DONE || j->depend[i] == NEVER)
 			continue;
 		*steps_left -= search_steps(st, j, &d.item[i]);

@@ -195,10 +195,9 @@ static void last_events(struct site *s)
 	site_measure_query(s, query, by_root(s));
 }
 
-#define ROW(what, run, grows)             \
-	{                                 \
-		what, run, 0, grows, FLAT \
-	}
+/* clang-format off */
+#define ROW(what, run, grows) {what, run, 0, grows, FLAT}
+/* clang-format on */
 #define RETURN_ROWS(...)                                                    \
 	do {                                                                \
 		static const struct growth_row rows[] = {__VA_ARGS__, {0}}; \

@@ -17,10 +17,12 @@ SPANK_PLUGIN(private_mounts, 1)
 
 static struct spank_option option = {"container-image", "DIR", "Give the tasks an empty DIR", 1, 0, NULL};
 static char *directory;
-static struct {
+struct shared_state {
 	pthread_mutex_t lock;
 	pid_t holder;
-} * shared;
+};
+
+static struct shared_state *shared;
 
 int slurm_spank_init(spank_t sp, int argc, char **argv)
 {

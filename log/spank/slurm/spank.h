@@ -109,10 +109,9 @@ struct spank_option {
 
 /* A plugin may define this table for srun. sbatch and salloc know only registered options. */
 extern struct spank_option spank_options[];
-#define SPANK_OPTIONS_TABLE_END  \
-	{                        \
-		0, 0, 0, 0, 0, 0 \
-	}
+/* clang-format off */
+#define SPANK_OPTIONS_TABLE_END {0, 0, 0, 0, 0, 0}
+/* clang-format on */
 
 /* Only in slurm_spank_init. OPTION is copied. */
 spank_err_t spank_option_register(spank_t handle, struct spank_option *option);
