@@ -43,6 +43,15 @@ def has_overtaking(queue):
     return any(times != sorted(times) for times in starts_of.values())
 
 
+def starts_out_of_order(step):
+    """Whether one of the single jobs that stand for an array has started while an earlier one waits."""
+    def array_of(job):
+        return job.job.name.partition(".")[0]
+
+    return any(array_of(waiting) == array_of(started) and waiting.id < started.id
+               for started in step.started for waiting in step.after.waiting.values())
+
+
 def takes_later_place(site, step):
     """Whether a task has started, or preempts, in the planned place of a later task of its array."""
     places = [(task, step.after.running[task.key].nodes) for task in step.started]
@@ -57,7 +66,7 @@ def takes_later_place(site, step):
 
 def end_of_likeness(cluster, twin):
     """When an array may begin to differ from the single jobs of TWIN: its tasks keep their order, and a requeued task has a new ID."""
-    overtaken = [step.now for step in twin.steps if has_overtaking(step.after)]
+    overtaken = [step.now for step in twin.steps if has_overtaking(step.after) or starts_out_of_order(step)]
     overtaken += [step.now for step in cluster.steps if takes_later_place(cluster.site, step)]
     requeued = [step.now for step in cluster.steps
                 if cluster.site.requeue and any(cluster.jobs[name].tasks > 1 for name, _ in step.victims)]
