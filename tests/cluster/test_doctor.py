@@ -37,13 +37,17 @@ def problems(host, user=None):
     return [f for f in findings(host, user) if f["status"] in ("warning", "fault")]
 
 
+def wait_without_problems(host, user=None):
+    try:
+        wait_until("health", 60, lambda: not problems(host, user), 0.3)
+    except AssertionError:
+        equal(problems(host, user), [], "findings on " + host.name)
+
+
 def wait_healthy(site):
     for host in site.hosts.values():
         for user in (None, "ann"):
-            try:
-                wait_until("health", 60, lambda: not problems(host, user), 1)
-            except AssertionError:
-                equal(problems(host, user), [], "findings on " + host.name)
+            wait_without_problems(host, user)
 
 
 # ---- ways to plant a fault; each undoes it afterwards
@@ -108,7 +112,7 @@ def controllers(site, names, command=None):
     for name in names:
         site[name].stop("slurmctld", "musterd")
         site[name].run("slurmctld").ok()
-    wait_until("the controllers' return", 60, lambda: not problems(site["login"]))
+    wait_without_problems(site["login"])
 
 
 @contextlib.contextmanager
@@ -246,8 +250,9 @@ def cases(site):
         Case("too little memory", n1, lambda: configured(n1, "RealMemory=1000", "RealMemory=99000000"),
              "fault", "hardware", "RealMemory=99000000", "set"),
         Case("too few GPUs", n1, lambda: configured(n1, "gpu:2", "gpu:4"), "fault", "gpus", "2 of the 4 GPUs", "Gres="),
-        Case("no GPU driver", n1, lambda: changed(n1, "/usr/lib/libnvidia-ml.so.1", "rm $f"),
-             "fault", "gpus", "libnvidia-ml", "load the driver"),
+        # Only doctor misses the library. The agent's periodic check would drain the node.
+        Case("no GPU driver", n1, nothing, "fault", "gpus", "libnvidia-ml", "load the driver",
+             prefix=in_own_mounts("mount --bind /dev/null /usr/lib/libnvidia-ml.so.1")),
         Case("no GPU device", n1, lambda: configured(n1, "gpu:2", "gpu:2", gres="Name=gpu File=/dev/nvidia[1-2]"),
              "fault", "gpus", "nvidia2", "gres.conf"),
 
