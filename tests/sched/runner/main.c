@@ -52,7 +52,7 @@ static bool run_file(struct story *s, const char *path)
 	s->file = strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
 	s->show = getenv("SHOW") != NULL;
 	bool ok = f != NULL || wrong(s, "cannot be read");
-	while (ok && fgets(line, sizeof(line), f)) {
+	while (f && ok && fgets(line, sizeof(line), f)) {
 		s->line++;
 		ok = run_line(s, line);
 	}
