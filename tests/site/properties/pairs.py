@@ -52,6 +52,11 @@ def starts_out_of_order(step):
                for started in step.started for waiting in step.after.waiting.values())
 
 
+def delayed(waiting):
+    """A job with a claim starts only when its victims have left, so it also ends later than its plan says."""
+    return waiting._replace(plan=waiting.plan._replace(start=waiting.plan.start + 1))
+
+
 def takes_later_place(site, step):
     """Whether a task has started, or preempts, in the planned place of a later task of its array."""
     places = [(task, step.after.running[task.key].nodes) for task in step.started]
@@ -59,7 +64,8 @@ def takes_later_place(site, step):
     for task, nodes in places:
         later = [other for other in step.before.waiting.values() if other.id == task.id and other.key > task.key and other.plan]
         runs = [run for key, run in step.after.running.items() if key != task.key and key not in {other.key for other in later}]
-        if later and not set(nodes) <= set(Timeline(site, runs, later).free_nodes(task.job, step.now)):
+        claims = [delayed(other) for other in step.after.waiting.values() if other.id != task.id and other.plan and other.plan.is_claim]
+        if later and not set(nodes) <= set(Timeline(site, runs, later + claims).free_nodes(task.job, step.now)):
             return True
     return False
 
