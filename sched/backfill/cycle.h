@@ -114,6 +114,9 @@ struct sch_cycle {
 	uint32_t at_queue;  /* and its queue */
 	/* Only new jobs have come since the last cycle, and they have disturbed nothing so far. */
 	bool settled;
+	/* A firm plan has given up its place, which a job ahead may take in the next cycle. Until then the plans
+	 * behind that job may yet move, so nothing more starts. */
+	bool awaits_plans_ahead;
 
 	struct sch_overlay overlay; /* the nodes with this slice's starts */
 	struct sch_extra extra;	    /* the same for limits */

@@ -233,6 +233,8 @@ static void keep(struct planning *p, struct sch_plan *plan)
 
 static void drop(struct planning *p, struct sch_plan *plan)
 {
+	if (plan->firm_key && !plan->is_new && p->q->pool->plans_ahead > 1)
+		p->c->awaits_plans_ahead = true;
 	sch__line_unplan(p->c->line, plan);
 	p->changed = true;
 }

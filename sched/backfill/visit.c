@@ -357,6 +357,11 @@ static bool try_task(struct sch_cycle *c, struct sch_queue *q, const struct sch_
 	}
 	enum sch_outcome outcome = sch__place_in_any_resv(c, scope, &v->p);
 
+	if (outcome == SCH_FITS && c->awaits_plans_ahead) {
+		sch__cycle_reason(c, q, job, REASON_Priority, NULL);
+		sch__pass_plans(c, q, job);
+		return false;
+	}
 	if (outcome == SCH_FITS) {
 		start(v);
 		return true;
