@@ -155,6 +155,7 @@ def delay(site, step, waiting, passers):
     had_plan = step.before.waiting[waiting.key].plan is not None
     if not has_plan and not had_plan and not within_limits(site, waiting.job, others, step.now):
         without, with_them = (limits_open(site, waiting.job, each, step.now) for each in (others, runs.values()))
+        without = max(without, Timeline(site, others).earliest(waiting.job, step.now))  # It needs nodes, too.
         is_protected = has_waited_for_limit(site, waiting, step.now)
     else:
         without, with_them = (timeline_of(site, step, waiting, each).earliest(waiting.job, step.now) for each in (others, runs.values()))
