@@ -1,6 +1,7 @@
 /* sched/backfill/planning.c: see planning.h. */
 #include "sched/backfill/planning.h"
 
+#include "proto/base/map_walk.h"
 #include "sched/backfill/fold.h"
 #include "sched/backfill/limit_guard.h"
 #include "sched/backfill/plan_quota.h"
@@ -15,6 +16,7 @@
 enum { ARRAY_PLAN_NODES_MAX = 4096 };
 /* The plans ahead in a partition, times the possible victims, up to which a plan counts on preemption. */
 enum { PREEMPTING_PLANS_WORK = 512 };
+enum { PLANS_PER_STEP = 16 };
 enum { BYTES_PER_PLAN = 24, BYTES_PER_PLANNED_NODE = 10 };
 
 /* The visit of one job in one partition. */
@@ -574,4 +576,58 @@ void sch__plan_claim(struct sch_cycle *c, const struct sch_plan_draft *draft)
 	count_plans(c, job, 1);
 	sch__plans_changed(c, job);
 	c->claims = true;
+}
+
+/* ---- plans that a claim displaces ---- */
+
+static bool holds_beside_claims(struct sch_cycle *c, const struct sch_plan *plan)
+{
+	const struct sch_request *request = sch__cycle_request(c, plan->job, plan->part);
+	struct sch_view view = sch__view(c->st, plan->job, plan->part, NULL);
+	struct sch_search search = {.need = &request->need, .nodes = &request->nodes, .view = &view};
+
+	view.plans = SCH_SEE_CLAIMS;
+	view.own = SCH_OWN_CLAIMS;
+	return sch__line_holds(c->line, &search, plan, plan->from_usec, plan->until_usec) ||
+	       sch__holds_after_preemption(c->line, &search, plan);
+}
+
+static bool overlaps(const struct sch_plan *plan, const struct mu_bits *nodes, int64_t until_usec)
+{
+	for (uint32_t i = 0; plan->from_usec < until_usec && i < plan->count; i++)
+		if (mu_bits_test(nodes, plan->pick[i].node->rank))
+			return true;
+	return false;
+}
+
+void sch__mark_displaced_plans(struct sch_cycle *c, const struct sch_job *job)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	const struct sch_plan *first = sch__line_plans(c->line, job->id);
+	struct mu_map_walk walk;
+	int64_t until_usec = 0;
+	uint64_t id = 0;
+
+	if (!first)
+		return;
+	for (const struct sch_plan *claim = first; claim && claim->claim; claim = claim->next) {
+		for (uint32_t i = 0; i < claim->count; i++)
+			mu_bits_set(&nodes, claim->pick[i].node->rank);
+		if (claim->until_usec > until_usec)
+			until_usec = claim->until_usec;
+	}
+	c->steps += c->st->plans.count / PLANS_PER_STEP;
+	mu_map_walk_from_u64(&walk, &c->st->plans, 0);
+	for (const struct sch_job *other; (other = mu_map_walk_next_u64(&walk, &id));) {
+		if (other->resv_want || other->het_count)
+			continue;
+		for (struct sch_plan *plan = sch__line_plans(c->line, other->id); plan; plan = plan->next) {
+			bool may_be_hit = !plan->claim && !plan->is_displaced &&
+					  sch__outranks(&first->rank, &plan->rank) &&
+					  overlaps(plan, &nodes, until_usec);
+
+			if (may_be_hit && !holds_beside_claims(c, plan))
+				plan->is_displaced = true;
+		}
+	}
 }

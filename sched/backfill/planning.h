@@ -30,6 +30,8 @@ void sch__drop_plans(struct sch_cycle *c, const struct sch_queue *q, const struc
 void sch__plans_after_start(struct sch_cycle *c, const struct sch_job *job, const struct sch_plan *used);
 /* Adds DRAFT, a claim, in place of the job's first plan that is none. Plans in another partition are all dropped. */
 void sch__plan_claim(struct sch_cycle *c, const struct sch_plan_draft *draft);
+/* Marks the plans whose place the claims of JOB have taken. Call this once its victims are preempted. */
+void sch__mark_displaced_plans(struct sch_cycle *c, const struct sch_job *job);
 
 /* Takes the plans of JOB out of the quota before the caller changes them on the timeline. */
 void sch__uncount_plans(struct sch_cycle *c, const struct sch_job *job);

@@ -200,10 +200,12 @@ static bool preempt(struct visit *v)
 	    (v->q->blocked || mu_bits_intersects(&v->p.request->nodes, &c->awaited)))
 		return false;
 	enum preemption last = CLAIMED;
+	uint32_t claims_before = sch__cycle_plans(c, job).claims;
 
-	for (uint32_t claims = sch__cycle_plans(c, job).claims;
-	     last == CLAIMED && claims < sch__plans_wanted(c, job); claims++)
+	for (uint32_t claims = claims_before; last == CLAIMED && claims < sch__plans_wanted(c, job); claims++)
 		last = preempt_once(v, claims);
+	if (sch__cycle_plans(c, job).claims > claims_before)
+		sch__mark_displaced_plans(c, job);
 	return last == STARTED;
 }
 

@@ -22,6 +22,8 @@ struct sch_plan {
 	bool dropped;
 	bool is_new;  /* it was not loaded from the state */
 	bool is_kept; /* the cycle has passed its task */
+	/* A new claim has taken its place, so it will move. Jobs ahead of it need not respect it meanwhile. */
+	bool is_displaced;
 	/* Jobs of its tier with a key above FIRM_KEY respect it even if they outrank it: those of FIRM_UID, or
 	 * everyone's. 0: none do. */
 	bool firm_for_all;
@@ -113,7 +115,8 @@ static inline bool sch__respects(const struct sch_view *view, const struct sch_p
 		return plan->claim;
 	if (sch__is_ahead(&plan->rank, &view->rank) || sch__is_firm_against(plan, view))
 		return true;
-	return view->plans == SCH_SEE_UNLESS_OUTRANKED && !sch__outranks(&view->rank, &plan->rank);
+	return view->plans == SCH_SEE_UNLESS_OUTRANKED && !plan->is_displaced &&
+	       !sch__outranks(&view->rank, &plan->rank);
 }
 
 #endif
