@@ -143,6 +143,7 @@ void shep_signal(struct shep_step *s, int number, bool tasks_only)
 	struct signalled settled = {s, number, true};
 	bool some = false;
 	s->signalled = true;
+	s->killed = s->killed || number == SIGKILL;
 	for (size_t i = 0; i < s->task_count; i++) {
 		struct shep_task *t = &s->task[i];
 		if (launching(t) && number != SIGKILL) {

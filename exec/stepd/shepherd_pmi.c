@@ -197,6 +197,8 @@ static bool has_left(const struct shep_step *s, const struct shep_task *t)
 static void check_fence(struct shep_step *s)
 {
 	char text[96];
+	if (s->killed) /* The waiting tasks are about to end, too. */
+		return;
 	for (size_t i = 0; s->pmi->waiting && i < s->task_count; i++)
 		if (has_left(s, &s->task[i]) && !s->task[i].pmi->waits) {
 			snprintf(text, sizeof text, "tasks wait in a PMI fence, but task %u has already ended",

@@ -175,6 +175,7 @@ struct shep_step {
 	uint32_t failure;  /* enum mu_failure; see shepherd_blame.h */
 	const char *failure_path;
 	bool signalled;	     /* its tasks have been sent a signal */
+	bool killed;	     /* they have been sent SIGKILL */
 	bool task_started;   /* one of them executed its program before that */
 	bool tasks_released; /* SPANK plugins have let the tasks run */
 	int64_t sigterm_boot_usec; /* when this process was last sent SIGTERM; 0: never */
