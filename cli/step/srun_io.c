@@ -224,6 +224,18 @@ static void close_conn(struct io *io, struct srun_conn *c, bool lost)
 		fail_pmi(io, &err);
 }
 
+static bool was_step_ended;
+
+#ifdef __SANITIZE_ADDRESS__
+#include <sanitizer/lsan_interface.h>
+
+/* The end of a job also sends SIGCONT to its sruns, and LeakSanitizer hangs if that arrives during its check. */
+__attribute__((visibility("default"))) int __lsan_is_turned_off(void)
+{
+	return was_step_ended;
+}
+#endif
+
 static void take_step_end(struct io *io, struct srun_conn *c, const struct stream_frame *f)
 {
 	const Mu__StepEnded *m = (Mu__StepEnded *)mu_pb_unpack(&mu__step_ended__descriptor, f->payload.data,
@@ -236,6 +248,7 @@ static void take_step_end(struct io *io, struct srun_conn *c, const struct strea
 	close_conn(io, c, false);
 	if (!m)
 		return;
+	was_step_ended = was_step_ended || m->cause != END_NONE;
 	c->start_failed = m->start_failed;
 	c->tasks_started = m->tasks_started;
 	io->step_code = m->exit_code > io->step_code ? m->exit_code : io->step_code;
