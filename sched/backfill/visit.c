@@ -135,6 +135,21 @@ static void count_claims(struct sch_cycle *c, int sign)
 }
 
 /* The jobs and tasks that have claims will count under the limits, too. */
+static bool leaves_limits_to_claims(struct visit *v)
+{
+	struct sch_cycle *c = v->c;
+	const struct sch_job *job = v->p.job;
+
+	if (!c->claims || !c->st->accounts.policy.limits)
+		return true;
+	count_claims(c, 1);
+	bool allowed =
+	    !sch__limit_start(c->st, job, v->q->part, &v->p.demand, job->time_limit_sec, &c->extra);
+
+	count_claims(c, -1);
+	return allowed;
+}
+
 static bool is_allowed_beside_claims(struct visit *v)
 {
 	struct sch_cycle *c = v->c;
@@ -145,12 +160,7 @@ static bool is_allowed_beside_claims(struct visit *v)
 	bool allowed = sch__place_on_picks(c, v->scope, &v->p, v->picks) == SCH_FITS;
 
 	count_claims_of(c, job, -1);
-	if (!allowed || !c->claims || !c->st->accounts.policy.limits)
-		return allowed;
-	count_claims(c, 1);
-	allowed = !sch__limit_start(c->st, job, v->q->part, &v->p.demand, job->time_limit_sec, &c->extra);
-	count_claims(c, -1);
-	return allowed;
+	return allowed && leaves_limits_to_claims(v);
 }
 
 enum preemption { NO_PREEMPTION, STARTED, CLAIMED };
@@ -430,6 +440,9 @@ bool sch__start_if_fits(struct sch_cycle *c, struct sch_queue *q, const struct s
 		return false;
 	v.p.request = sch__expedite_request(c, scope, job, q->part);
 	if (v.p.request->notes->reason || sch__place_in_any_resv(c, scope, &v.p) != SCH_FITS)
+		return false;
+	/* A job within its quota goes before the queue, where no limit guard has seen the claims yet. */
+	if (scope->right && !sch__cycle_plans(c, job).claims && !leaves_limits_to_claims(&v))
 		return false;
 	start(&v);
 	return true;
