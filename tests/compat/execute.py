@@ -33,9 +33,25 @@ def decode(path):
     return path.read_bytes().decode(errors="backslashreplace").replace("\r", "\\r").replace("\0", "\\0") if path.exists() else ""
 
 
+def allocating_commands(case_file):
+    """A pattern for srun, salloc, and the functions and files of CASE_FILE that call them, directly or through each other."""
+    functions = re.findall(r"^(\w+)\(\)(.*?)(?=^\w+\(\)|\Z)", "\n".join(case_file.directives["shell"]), re.M | re.S)
+    files = [text.partition("\n") for text in case_file.directives["file"]]
+    bodies = {r"\b%s\b" % name: body for name, body in functions}
+    bodies.update({r"/tmp/cluster/%s\b" % re.escape(name): body for name, _, body in files})
+    calls = {r"\b(srun|salloc) "}
+    while True:
+        pattern = re.compile("|".join(calls))
+        callers = {call for call, body in bodies.items() if pattern.search(body)}
+        if callers <= calls:
+            return pattern
+        calls |= callers
+
+
 class Runner:
     def __init__(self, cluster, case_file):
         self.cluster, self.kept_jobs = cluster, set()
+        self.allocates = allocating_commands(case_file)
         self.limit_sec = case_file.number("timeout", 90) * harness.SLOW
         self.prelude = "\n".join([(casefile.HERE / "helpers.sh").read_text(), "WAIT_SECONDS=%d" % (self.limit_sec / 3),
                                   *case_file.directives["shell"], ""])
@@ -54,7 +70,7 @@ class Runner:
     def run_shell(self, case):
         settle = SETTLE if LEAVES_ALLOCATION.search("\n".join(case.commands)) else SETTLE_ALLOCATIONS + SETTLE
         script = self.prelude + "".join(STEP.format(command=shlex.quote(command), path=OUTPUT / str(number))
-                                        + (settle if re.search(r"\b(srun|salloc) ", command) else "")
+                                        + (settle if self.allocates.search(command) else "")
                                         for number, command in enumerate(case.commands, 1))
         (OUTPUT / "case").write_text(script.replace(clusters.NAME, self.cluster.name), errors="surrogateescape")
         user = pwd.getpwnam(case.user)
