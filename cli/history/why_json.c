@@ -332,7 +332,10 @@ static void put_quota(struct mu_json *j, const Mu__WhyRow *why)
 	else
 		json_null(j, "borrowing");
 	text_or_null(j, "reclaimed_for", job->reclaimed_for);
-	mu_quota_json(j, "quotas", wait ? wait->quota : job->quota, wait ? wait->n_quota : job->n_quota);
+	if (wait)
+		mu_quota_json(j, "quotas", wait->quota, wait->n_quota);
+	else
+		mu_quota_json(j, "quotas", job->quota, job->n_quota);
 }
 
 static void put_job(struct mu_json *j, const Mu__WhyRow *why)
