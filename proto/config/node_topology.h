@@ -8,7 +8,6 @@
 #include <stdbool.h>
 
 #include "proto/base/arena.h"
-#include "proto/base/err.h"
 #include "proto/schema/conf.pb-c.h"
 
 #define MU_DEFAULT_TOPOLOGY "default"
@@ -22,13 +21,12 @@ struct mu_node_place {
 /* Splits TEXT, which may be NULL, and returns the number of its items. */
 size_t mu_node_places(const char *text, struct mu_arena *arena, struct mu_node_place **ret);
 
+/* The index of the topology of CONFIG that PLACE names, or -1. */
+int mu_node_place_topology(const Mu__Config *config, const struct mu_node_place *place);
+
 /* The unit that TEXT names in the topology of CONFIG with this index, or NULL. It need not exist. */
 const char *mu_node_topology_unit(const Mu__Config *config, const char *text, size_t index,
 				  struct mu_arena *arena);
-
-/* Checks that CONFIG has every topology and unit of TEXT. 0 or MU_EINVAL. */
-int mu_node_topology_check(const Mu__Config *config, const char *text, struct mu_arena *arena,
-			   struct mu_err *err);
 
 /* Whether UNIT can have nodes. */
 bool mu_topology_is_leaf(const Mu__SwitchConf *unit);

@@ -24,7 +24,6 @@
 #include "sched/node/power_settings.h"
 #include "sched/node/timeouts.h"
 #include "sched/policy/dynamic_nodes.h"
-#include "proto/config/node_topology.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/fairshare.h"
@@ -244,9 +243,9 @@ static const char *invalid_reason(struct sch_ev *ev, const struct sch_node *n, c
 		drained = false; /* Otherwise resuming the node would put jobs beside Slurm's. */
 	if (r->fault && *r->fault && !drained && sch__since(ev->st, SCH_LEVEL_NETWORK))
 		return mu_arena_printf(ev->arena, "%.200s", r->fault);
-	struct mu_err unknown = {0};
-	if (!drained && mu_node_topology_check(sch__conf(ev->st), n->row->topology, ev->arena, &unknown))
-		return mu_arena_strdup(ev->arena, unknown.text);
+	const char *unknown = drained ? NULL : sch__topology_unknown(ev->st, n, ev->arena);
+	if (unknown)
+		return unknown;
 	return sch__inventory_short(ev->st, n, r->inventory, ev->arena);
 }
 

@@ -72,6 +72,10 @@ struct sch_topology {
 	uint32_t switch_count;
 	uint32_t
 	    *leaf; /* of each node, by rank: its number from 1, or SWITCH_COUNT + 1 if no switch names it */
+	uint32_t *configured_leaf;  /* the same, without what nodes have named for themselves */
+	uint32_t *nodes_of_leaf;    /* how many, by the leaf's number */
+	struct mu_bits used_leaves; /* those that have nodes */
+	struct mu_map by_name;	    /* to the entries of SWITCHES */
 	uint32_t node_count;
 	const uint32_t *block_size; /* borrowed from the configuration */
 	uint32_t block_size_count;  /* 0 unless BLOCKS */

@@ -16,6 +16,10 @@ static void topology_done(struct sch_state *st, struct sch_topology *t)
 	}
 	sch__free(st, t->switches, t->switch_count * sizeof(t->switches[0]));
 	sch__free(st, t->leaf, t->node_count * sizeof(t->leaf[0]));
+	sch__free(st, t->configured_leaf, t->node_count * sizeof(t->configured_leaf[0]));
+	sch__free(st, t->nodes_of_leaf, (t->switch_count + 2) * sizeof(t->nodes_of_leaf[0]));
+	mu_bits_free(&t->used_leaves);
+	mu_map_clear(&t->by_name);
 }
 
 void sch__topology_free(struct sch_state *st)
@@ -45,34 +49,52 @@ static void place_nodes(const struct sch_state *st, struct sch_topology *t, cons
 	for (size_t i = 0; i < count; i++) {
 		struct sch_node *n = sch__node(st, names[i]);
 		if (n)
-			t->leaf[n->rank] = leaf;
+			t->configured_leaf[n->rank] = leaf;
 	}
+}
+
+static uint32_t find(const struct sch_topology *t, const char *name)
+{
+	const struct sch_switch *s = name ? mu_map_get_str(&t->by_name, name) : NULL;
+	return s ? (uint32_t)(s - t->switches) : UINT32_MAX;
+}
+
+/* The number of the block or leaf switch NAME, or 0. Only those are among their own leaves. */
+static uint32_t find_leaf(const struct sch_topology *t, const char *name)
+{
+	uint32_t at = find(t, name);
+	return at != UINT32_MAX && mu_bits_test(&t->switches[at].leaves, at + 1) ? at + 1 : 0;
 }
 
 /* What a node has named for itself overrides the configuration. */
-static void place_named_nodes(const struct sch_state *st, const Mu__TopologyConf *c, struct sch_topology *t,
-			      struct mu_arena *arena)
+static uint32_t leaf_of(const struct sch_state *st, const struct sch_topology *t, const struct sch_node *n,
+			struct mu_arena *arena)
 {
-	MU_CLEANUP(mu_map_clear) struct mu_map leaves = {0};
-	size_t index = (size_t)(t - st->topology);
-	for (uint32_t i = 0; i < t->switch_count; i++)
-		if (mu_topology_is_leaf(c->unit[i]))
-			mu_map_put_str(&leaves, c->unit[i]->name, &t->switches[i]);
-	for (uint32_t i = 0; i < st->node_count; i++) {
-		const struct sch_node *n = st->node[i];
-		const char *unit = mu_node_topology_unit(sch__conf(st), n->row->topology, index, arena);
-		const struct sch_switch *leaf = unit ? mu_map_get_str(&leaves, unit) : NULL;
-		if (leaf)
-			t->leaf[n->rank] = (uint32_t)(leaf - t->switches) + 1;
-	}
+	const char *unit = mu_node_topology_unit(sch__conf(st), n->row->topology, (size_t)(t - st->topology), arena);
+	uint32_t leaf = find_leaf(t, unit);
+	return leaf ? leaf : t->configured_leaf[n->rank];
 }
 
-static uint32_t find(const Mu__TopologyConf *c, const char *name)
+/* Returns whether the node is the first of LEAF. */
+static bool enter_leaf(struct sch_topology *t, uint32_t rank, uint32_t leaf)
 {
-	for (size_t i = 0; i < c->n_unit; i++)
-		if (sch__same(c->unit[i]->name, name))
-			return (uint32_t)i;
-	return UINT32_MAX;
+	t->leaf[rank] = leaf;
+	if (t->blocks && leaf <= t->switch_count)
+		mu_bits_set(&t->switches[leaf - 1].nodes, rank);
+	mu_bits_set(&t->used_leaves, leaf);
+	return ++t->nodes_of_leaf[leaf] == 1;
+}
+
+/* Returns whether the node was the last of its leaf. */
+static bool leave_leaf(struct sch_topology *t, uint32_t rank)
+{
+	uint32_t leaf = t->leaf[rank];
+	if (t->blocks && leaf <= t->switch_count)
+		mu_bits_clear(&t->switches[leaf - 1].nodes, rank);
+	if (--t->nodes_of_leaf[leaf])
+		return false;
+	mu_bits_clear(&t->used_leaves, leaf);
+	return true;
 }
 
 /* The leaves of the switches below, once those are known. True when something came in. */
@@ -86,7 +108,7 @@ static bool gather(struct sch_topology *t, const Mu__TopologyConf *c, uint32_t a
 	    mu_hostlist_expand(c->unit[at]->switches, SCH_SWITCHES_MAX, arena, &names, &count, NULL))
 		return false;
 	for (size_t i = 0; i < count; i++) {
-		uint32_t below = find(c, names[i]);
+		uint32_t below = find(t, names[i]);
 		if (below == UINT32_MAX || below == at)
 			continue;
 		t->switches[below].below = true;
@@ -111,19 +133,24 @@ static void wait_again(struct sch_state *st)
 
 static bool has_all(const struct sch_topology *t, const struct sch_switch *s)
 {
-	for (uint32_t i = 0; i < t->node_count; i++)
-		if (!mu_bits_test(&s->leaves, t->leaf[i]))
+	for (uint32_t leaf = mu_bits_next(&t->used_leaves, 0); leaf != UINT32_MAX;
+	     leaf = mu_bits_next(&t->used_leaves, leaf + 1))
+		if (!mu_bits_test(&s->leaves, leaf))
 			return false;
 	return true;
+}
+
+static void derive_islands(struct sch_topology *t)
+{
+	t->islands = !t->blocks;
+	for (uint32_t i = 0; i < t->switch_count && t->islands; i++)
+		t->islands = !has_all(t, &t->switches[i]);
 }
 
 static void derive_blocks(struct sch_topology *t, const Mu__TopologyConf *c)
 {
 	t->blocks = true;
 	t->block_size = c->block_size;
-	for (uint32_t i = 0; i < t->node_count; i++)
-		if (t->leaf[i] <= t->switch_count)
-			mu_bits_set(&t->switches[t->leaf[i] - 1].nodes, i);
 	for (uint32_t i = 0; i < c->n_block_size && c->block_size[i] > (i ? c->block_size[i - 1] : 0) &&
 			     c->block_size[i] <= SCH_NODES_MAX;
 	     i++)
@@ -140,15 +167,18 @@ static void draw(struct sch_state *st, const Mu__TopologyConf *c, struct sch_top
 	t->leaf = sch__alloc(st, t->node_count * sizeof(t->leaf[0]));
 	t->switch_count = (uint32_t)c->n_unit;
 	t->switches = sch__alloc(st, t->switch_count * sizeof(t->switches[0]));
+	t->configured_leaf = sch__alloc(st, t->node_count * sizeof(t->configured_leaf[0]));
+	t->nodes_of_leaf = sch__alloc(st, (t->switch_count + 2) * sizeof(t->nodes_of_leaf[0]));
 	for (uint32_t i = 0; i < t->node_count; i++)
-		t->leaf[i] = t->switch_count + 1;
+		t->configured_leaf[i] = t->switch_count + 1;
 	for (uint32_t i = 0; i < t->switch_count; i++) {
+		if (c->unit[i]->name && find(t, c->unit[i]->name) == UINT32_MAX)
+			mu_map_put_str(&t->by_name, c->unit[i]->name, &t->switches[i]);
 		if (c->unit[i]->switches && *c->unit[i]->switches)
 			continue;
 		mu_bits_set(&t->switches[i].leaves, i + 1);
 		place_nodes(st, t, c->unit[i]->nodes, i + 1, &arena);
 	}
-	place_named_nodes(st, c, t, &arena);
 	/* A level at a time: as many rounds as there are levels. */
 	bool more = true;
 	for (uint32_t round = 0; more && round < SCH_SWITCH_LEVELS; round++) {
@@ -158,9 +188,9 @@ static void draw(struct sch_state *st, const Mu__TopologyConf *c, struct sch_top
 	}
 	if (c->unit[0]->block)
 		derive_blocks(t, c);
-	t->islands = !c->unit[0]->block;
-	for (uint32_t i = 0; i < t->switch_count && t->islands; i++)
-		t->islands = !has_all(t, &t->switches[i]);
+	for (uint32_t i = 0; i < st->node_count; i++)
+		enter_leaf(t, st->node[i]->rank, leaf_of(st, t, st->node[i], &arena));
+	derive_islands(t);
 	mu_arena_free(&arena);
 }
 
@@ -179,6 +209,16 @@ void sch__topology_derive(struct sch_state *st)
 		wait_again(st);
 }
 
+/* Only a leaf that becomes empty or gets its first node can join or part islands. */
+static void move_node(struct sch_topology *t, uint32_t rank, uint32_t leaf)
+{
+	if (leaf == t->leaf[rank])
+		return;
+	bool was_last = leave_leaf(t, rank), is_first = enter_leaf(t, rank, leaf);
+	if (was_last || is_first)
+		derive_islands(t);
+}
+
 bool sch__topology_set_node(struct sch_state *st, struct sch_node *n, const char *text)
 {
 	bool is_ignored = n->row->flags & NODE_FLAG_DYNAMIC_NORM && !sch__conf(st)->node_topology;
@@ -187,8 +227,27 @@ bool sch__topology_set_node(struct sch_state *st, struct sch_node *n, const char
 	if (sch__same(n->row->topology, text))
 		return false;
 	sch__replace(&n->row->topology, text);
-	sch__topology_derive(st);
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	for (uint32_t i = 0; i < st->topology_count; i++)
+		if (st->topology[i].switch_count)
+			move_node(&st->topology[i], n->rank, leaf_of(st, &st->topology[i], n, &arena));
 	return true;
+}
+
+const char *sch__topology_unknown(const struct sch_state *st, const struct sch_node *n, struct mu_arena *arena)
+{
+	struct mu_node_place *places = NULL;
+	size_t count = mu_node_places(n->row->topology, arena, &places);
+	for (size_t i = 0; i < count; i++) {
+		int index = mu_node_place_topology(sch__conf(st), &places[i]);
+		if (index < 0)
+			return mu_arena_printf(arena, "Unknown topology %.60s: correct Topology= of slurmd, or add it to "
+					       "topology.yaml", places[i].topology);
+		if (!find_leaf(&st->topology[index], places[i].unit))
+			return mu_arena_printf(arena, "Unknown block or leaf switch %.60s: correct Topology= of slurmd, "
+					       "or add it to topology %.60s", places[i].unit, places[i].topology);
+	}
+	return NULL;
 }
 
 int64_t sch__switch_moment(const struct sch_state *st, const struct sch_job *j)

@@ -11,6 +11,9 @@ const struct sch_topology *sch__topology(const struct sch_state *st, const struc
 /* Moves N to the switches and blocks of TEXT, or with NULL back to those of the configuration. Returns whether its row
  * has changed; the caller then touches it and restarts the scheduling cycle. */
 bool sch__topology_set_node(struct sch_state *st, struct sch_node *n, const char *text);
+/* The reason why N is invalid if it names a topology or unit that does not exist, or NULL. */
+const char *sch__topology_unknown(const struct sch_state *st, const struct sch_node *n,
+				  struct mu_arena *arena);
 /* From when on J takes nodes below any switches; 0: it never minded. */
 int64_t sch__switch_moment(const struct sch_state *st, const struct sch_job *j);
 void sch__switch_wait_in(struct sch_state *st, struct sch_job *j);

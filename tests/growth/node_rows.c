@@ -29,9 +29,70 @@ static void boot_again(struct site *s)
 	site_measure(s, event);
 }
 
+enum { NODES_PER_UNIT = 4 };
+
+static char *unit_lines(struct site *s, const char *key)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf lines = {0};
+
+	for (uint32_t i = 0; i < s->size[SIZE_NODES] / NODES_PER_UNIT; i++)
+		mu_buf_printf(&lines, "%s=u%u Nodes=n%u\n", key, i, i + 1);
+	return TEXT(s, "%s", (const char *)lines.data);
+}
+
+static Mu__Event *register_in_unit(struct site *s, uint32_t node)
+{
+	Mu__Event *event = request_register(s, node);
+
+	event->node_registered->inventory->topology = TEXT(s, "default:u%u", (node - 1) / NODES_PER_UNIT);
+	return event;
+}
+
+/* Adds LINES to the configuration. Half of the nodes, but not the last, then name their block or switch. */
+static void boot_half(struct site *s, const char *lines)
+{
+	Mu__Event *event = request_new(s, MU__EVENT__KIND_CONFIG_SET, by_root(s));
+
+	event->config_set->config = request_config(s, lines);
+	site_apply(s, event);
+	for (uint32_t node = s->size[SIZE_NODES] / 2; node < s->size[SIZE_NODES]; node++) {
+		event = register_in_unit(s, node);
+		site_log(s, &event, 1);
+	}
+}
+
+static void enter_and_leave_unit(struct site *s)
+{
+	uint32_t node = s->size[SIZE_NODES];
+
+	site_measure(s, register_in_unit(s, node));
+	const Mu__NodeRow *row = sch_node(s->log.st, TEXT(s, "n%u", node));
+
+	if (!row->topology || row->flags & NODE_FLAG_INVALID_REG)
+		site_fail("the node is not in its block or switch");
+	site_measure(s, request_register(s, node));
+}
+
+static void name_block(struct site *s)
+{
+	boot_half(s, TEXT(s, "TopologyPlugin=topology/block\n%s", unit_lines(s, "BlockName")));
+	enter_and_leave_unit(s);
+}
+
+static void name_switch(struct site *s)
+{
+	uint32_t last = s->size[SIZE_NODES] / NODES_PER_UNIT - 1;
+	char *top = TEXT(s, "SwitchName=top Switches=u[0-%u]\n", last);
+
+	boot_half(s, TEXT(s, "TopologyPlugin=topology/tree\n%s%s", unit_lines(s, "SwitchName"), top));
+	enter_and_leave_unit(s);
+}
+
 const struct growth_row growth_node_registered[] = {
     {"an agent of the wide job restarts", restart_agent, SCH_ROW_NODE, FLAT, FLAT},
     {"a reboot under a job", boot_again, SCH_ROW_JOB, FLAT, FLAT},
+    {"a node names its block", name_block, SCH_ROW_NODE, FLAT, FLAT},
+    {"a node names its switch", name_switch, SCH_ROW_NODE, FLAT, FLAT},
     {0},
 };
 
