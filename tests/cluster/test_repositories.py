@@ -1,5 +1,7 @@
 """The signed apt and dnf repositories, as Debian's apt and dnf see them."""
+import gzip
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -109,6 +111,42 @@ def make_rpm_site(t, names):
         host.run("""dpkg -i /mirror/*.deb && rpm -i host/*/*.rpm && mkdir -p /etc/yum.repos.d /etc/dnf/vars /etc/sysconfig &&
             echo 9 >/etc/dnf/vars/releasever""", timeout=300).ok()
     return site, files
+
+
+@test(sizes="full", build="plain", prolog=False)
+def test_rpm_signing(t):
+    """The given packages stay as they are, and a published one changes only with its content or the key."""
+    work = pathlib.Path(t.dir)
+    directory = work / "repository"
+    (work / "slurm.spec").write_text(SLURM_SPEC)
+    run("rpmbuild", "-bb", "-D", "_topdir %s/rpm" % work, "-D", "_rpmdir %s/built" % work, work / "slurm.spec")
+    first, second, third = built = sorted(work.glob("built/*/*.rpm"))
+    key, other = repositories.make_key(t, "site"), repositories.make_key(t, "other")
+
+    def publish(signer, packages):
+        """Returns the content and the modification time of each package in the index."""
+        repositories.publish(signer, directory, packages)
+        index = gzip.decompress(next(directory.glob("repodata/*primary.xml.gz")).read_bytes()).decode()
+        listed = sorted(directory / name for name in re.findall('<location href="(.*?)"', index))
+        equal(sorted(directory.glob("signed-rpms/*/*")), listed, "the signed copies")
+        database = ["--dbpath", work / signer]
+        run("rpmkeys", *database, "--import", directory / "muster.asc")
+        equal(run("rpmkeys", *database, "--checksig", *listed).count("digests signatures OK"), len(listed), "the valid signatures")
+        return {path.name: (path.read_bytes(), path.stat().st_mtime_ns) for path in listed}
+
+    before = publish(key, [first, second])
+    after = publish(key, [third])
+    equal(sorted(after), [path.name for path in built], "the packages in the index")
+    check(before.items() <= after.items(), "a published package was signed again")
+    (directory / first.name).unlink()
+    equal(sorted(publish(other, [])), [second.name, third.name], "the packages after a deletion, with another key")
+    check(all((directory / path.name).read_bytes() == path.read_bytes() for path in (second, third)), "a given package was changed")
+
+    index = (directory / "repodata/repomd.xml").read_text()
+    (directory / "damaged.rpm").write_text("no package")
+    refused = subprocess.run([TOP + "/deploy/build-repository", other, directory], capture_output=True, text=True)
+    check(refused.returncode == 1 and "cannot sign %s/damaged.rpm" % directory in refused.stderr, "a damaged package: %s", refused.stderr)
+    equal((directory / "repodata/repomd.xml").read_text(), index, "the index after a refusal")
 
 
 @test(**FULL)
