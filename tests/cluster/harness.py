@@ -255,6 +255,20 @@ class Cluster:
         with open(path, errors="surrogateescape") as f:
             return f.read()
 
+    def wait_text(self, path, text, seconds=30):
+        """The content of a file of the home folder, once TEXT is in it."""
+        def content():
+            with open(os.path.join(self.home, path), errors="surrogateescape") as f:
+                found = f.read()
+            if text not in found:
+                raise ValueError("it ends with %r" % found[-300:])
+            return found
+        return wait_until("%r in %s" % (text, path), seconds, content)
+
+    def wait_logged(self, name, text):
+        """A daemon's log, once TEXT is in it. A thread writes the log, so a line can come after the reply to its request."""
+        return self.wait_text(os.path.join(self.dir, "log", name + ".log"), text)
+
     # -- controllers
 
     def socket(self, name):

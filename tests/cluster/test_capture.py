@@ -54,8 +54,7 @@ def test_capture(t):
         silent(path, words)
         check("equal" in c.run("muster", "capture", "check", path).ok().out, "the capture of job %d is decided otherwise", job)
         check("equal" in c.run("muster", "audit", "replay", path).ok().out, "the audit does not take the capture of job %d", job)
-    with open(os.path.join(c.dir, "log", "c1.log")) as f:
-        check("Capture of %d to %s, requested by root" % (runs, files[0]) in f.read(), "the controller's log does not say who captured")
+    c.wait_logged("c1", "Capture of %d to %s, requested by root" % (runs, files[0]))
     # Another decision in its place is found.
     with open(files[0], "rb") as f:
         text = f.read()

@@ -92,8 +92,7 @@ def test_script(t):
     equal(sorted(words[2:]), ["0", "1", "2", "255"], "its descriptors")
     c.run("scontrol", "setdebug", "debug2").ok()
     for name in c.controllers():
-        with open("%s/log/%s.log" % (c.dir, name)) as f:
-            check("Debug level set to debug2" in f.read(), "%s was not told the debug level", name)
+        c.wait_logged(name, "Debug level set to debug2")
 
 
 @test(build="plain")

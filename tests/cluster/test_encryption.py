@@ -210,4 +210,4 @@ def test_resend_after_restart(t):
     host.edit_controller = restart_instead_of_reply
     job = int(host.run("sbatch", "--parsable", "-H", "--wrap", "true").ok().out)
     equal(list(c.states()), [job], "the jobs")
-    check("as replayed" in c.read(c.dir + "/log/c1.log"), "the controller accepted a replayed credential")
+    c.wait_logged("c1", "as replayed")

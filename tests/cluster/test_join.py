@@ -280,7 +280,7 @@ def test_tie_breaker(t):
     c.kill("c1")
     c.start("c2")
     c.leader(30, among=["c2"])
-    check("Tie-breaker c3 is handing the leadership to c2" in c.read("../log/c3.log"), "the tie-breaker did not hand over")
+    c.wait_logged("c3", "Tie-breaker c3 is handing the leadership to c2")
     equal(c.states(kept)[kept][0], "PENDING", "the job that only c1 and the tie-breaker had")
 
     c.kill("c3")

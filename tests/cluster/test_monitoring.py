@@ -188,7 +188,6 @@ def test_metrics_addresses(t):
     with socket.create_server(("127.0.0.1", port)):
         change_address("127.0.0.1:%d" % port)
         c.sbatch("-H", "--wrap", "true")
-    log = pathlib.Path(c.dir, "log", "c1.log").read_text()
-    check("No metrics are served on MusterMetrics=127.0.0.1" in log, "the log does not say why there are no metrics")
+        c.wait_logged("c1", "No metrics are served on MusterMetrics=127.0.0.1")
     conf.write_text(re.sub(r"MusterMetrics=.*", "MusterMetrics=9341", conf.read_text()))
     c.run("musterd", "-t").refused("HOST:PORT")

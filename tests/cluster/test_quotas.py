@@ -86,7 +86,7 @@ def test_quota_of_log_bytes(t):
         c.run(*words, user=USER).refused("user_log_mib=1")
     check(update(c, held).code and metric(c, "muster_log_bytes_total") - before < 14 * KIB, "a refused update is in the log")
     check(refusals(c, "user_log_mib") >= 6, "the metric lacks refusals")
-    check("uid %d has reached a quota" % pwd.getpwnam(USER).pw_uid in c.read(c.dir + "/log/c1.log"), "the log does not name the user")
+    c.wait_logged("c1", "uid %d has reached a quota" % pwd.getpwnam(USER).pw_uid)
 
     c.script("", "go")
     equal(c.wait_ended(running)[running][0], "COMPLETED", "the user's running job")

@@ -198,7 +198,7 @@ def test_submit_filter_faults(t):
         sbatch(c, name).refused("job_submit.lua failed", said)
         sbatch(c, "plain").ok()
     equal(len(sbatch(c, "flood").ok().err.splitlines()), 100, "lines for the user")
-    equal(c.read(c.dir + "/log/c1.log").count("lua: flood"), 1000, "lines in the log")
+    wait_until("the flood in the log", 30, lambda: c.read("../log/c1.log").count("lua: flood") >= 1000)
 
     with concurrent.futures.ThreadPoolExecutor() as pool:
         waiting = pool.submit(sbatch, c, "wait")
@@ -208,6 +208,7 @@ def test_submit_filter_faults(t):
         c.script("", "go")
         waiting.result().ok()
     os.unlink(c.home + "/go")
+    equal(c.read("../log/c1.log").count("lua: flood"), 1000, "lines in the log")
 
     job = sbatch(c, "plain").ok().out.strip()
     set_timeout(c, 2)

@@ -82,13 +82,13 @@ def test_token_shared_key(t):
 
     os.chmod(path, 0o644)
     restart_with(c, "jwt_key=" + path)
-    check("run chmod 600" in c.read(c.dir + "/log/c1.log"), "the log does not say why the key is not used")
+    c.wait_logged("c1", "run chmod 600")
     submit_with(c, jwt.encode(claims(sun=USER), key)).refused("not issued by this cluster")
     equal(user_of(c, rest.token_of(c, USER)), USER, "the user of a token without the shared key")
 
     key_file(c.dir + "/state/c1/jwt_hs256.key", key)
     restart_with(c, "disable_tokens")
-    check("unknown option disable_tokens" in c.read(c.dir + "/log/c1.log"), "the log does not name the unknown option")
+    c.wait_logged("c1", "unknown option disable_tokens")
     equal(user_of(c, jwt.encode(claims(sun=USER), key)), USER, "the user of a token with the key in StateSaveLocation")
 
 

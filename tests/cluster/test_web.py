@@ -127,7 +127,7 @@ def check_updates(c, api, root):
           [("new name", ["RUNNING"]), ("sbatch", ["PENDING"])], "the job now and before")
     equal(shown(c, job)["TimeLimit"], "00:07:00", "the time limit")
     api.delete(path + "?signal=USR1&flags=BATCH_JOB").ok()
-    equal(c.read("signal.out", 60), "got\n", "what the signal's handler wrote")
+    equal(c.wait_text("signal.out", "\n", 60), "got\n", "what the signal's handler wrote")
     for body, message in (({}, "No job identification"), ({"jobs": []}, "jobs is empty"),
                           ({"user_name": USER, "nmae": "x"}, "unknown field"),
                           ({"job_name": ""}, "name"), ({"jobs": ["--me"]}, "--me")):

@@ -171,7 +171,7 @@ def test_bjobs_and_bkill(t):
     denied = c.run("bkill", running, user=USER).refused("denied")
     equal(denied.out, "", "the output of a refused bkill")
     equal(c.run("bkill", "-s", "USR1", running).ok().out, "Job <%d> is being signaled\n" % running, "bkill -s")
-    equal(c.read("signal", 60), "got\n", "the signal")
+    equal(c.wait_text("signal", "\n", 60), "got\n", "the signal")
     equal(c.run("bkill", "%d[2]" % array).ok().out, "Job <%d[2]> is being terminated\n" % array, "bkill of an element")
     equal(sorted(bjobs(c, "-o", "jobindex stat", array)), ["1 PSUSP", "2 EXIT", "3 PSUSP"], "the array")
     equal(c.run("bkill", 0).ok().out, "Job <%d> is being terminated\nJob <%d> is being terminated\n" % (running, array), "bkill 0")
