@@ -177,7 +177,7 @@ def test_overcommit(t):
 @test(build="plain")
 def test_operator_words(t):
     """What an operator types at the controllers: who leads, what they print of themselves, and their end."""
-    c = t.cluster(nodes=1, settings={"KillWait": "2"})
+    c = t.cluster(nodes=1, settings={"KillWait": "300"})
     for name in c.controllers():
         c.run("scontrol", "takeover", name).ok()
         wait_until("%s to lead" % name, 20, lambda: c.leader() == name)
@@ -193,12 +193,15 @@ def test_operator_words(t):
         equal(c.run(*command, "--json=list").ok().out, "Possible data_parser plugins:\ndata_parser/v0.0.42\ndata_parser/v0.0.41\ndata_parser/v0.0.40\n", "models of " + command[0])
         c.run(*command, "--json=v0.0.37").refused("Invalid --json specification")
     c.run("sbatch", "-k5", "--wrap", "true").refused("Invalid --no-kill specification")
-    job = c.sbatch("-n1", "--mem", "99", "--gres=gpu:1", "--wrap", "trap '' TERM; srun sleep 1; while :; do sleep 1; done")
+    script = "trap '' TERM; srun true; echo ready; until [ -e go ]; do sleep 0.1; done"
+    job = c.sbatch("-n1", "--mem", "99", "--gres=gpu:1", "-o", "out", "--wrap", script)
+    c.wait_text("out", "ready")
     wait_until("a step to be shown", 20, lambda: "StepId=%d.batch UserId=0 " % job in c.run("scontrol", "show", "step").out)
     check("TRES=cpu=1,gres/gpu=1,mem=99M,node=1\n" in c.run("scontrol", "show", "step", "%d.batch" % job).ok().out, "TRES of a step")
     check('"tres_used": "cpu=1,mem=99M,gres/gpu=1"' in c.run("sinfo", "--json").ok().out, "TRES of a node in JSON")
     c.run("scancel", job).ok()
     wait_until("the job to be completing", 10, lambda: c.run("scontrol", "completing").ok().out.startswith("JobId=%d EndTime=" % job))
+    c.script("", "go")
     wait_until("the end of completing", 20, lambda: c.run("scontrol", "completing").ok().out == "")
     c.run("scontrol", "shutdown", "everything").refused("expected slurmctld or controller")
     before = {n: local.child_of(c.c, n) for n in c.controllers()}
@@ -217,8 +220,8 @@ def test_environment(t):
         job = c.sbatch("-o", "env", *words, "--wrap", line, user=USER)
         c.wait_ended(job)
         equal(c.read("env"), expected + "\n", "environment of sbatch %s" % " ".join(words))
-    job = c.sbatch("-o", "out", "--wrap", "trap '' TERM; srun sleep 300", user=USER)
-    wait_until("a step", 30, lambda: "%d.0 " % job in c.run("squeue", "-s", "-h", "-o", "%i ").out)
+    job = c.sbatch("-o", "out", "--wrap", "trap '' TERM; srun sh -c 'echo ready; exec sleep 300'", user=USER)
+    c.wait_text("out", "ready")
     c.run("scancel", job, user=USER).ok()
     wait_until("srun's words", 20, lambda: "srun: Job step aborted: Waiting up to 4 seconds for job step to finish.\n" in c.read("out"))
     c.wait_ended(job)

@@ -63,9 +63,9 @@ def test_layouts(t):
     equal(c.run("srun", "-K0", "-n2", "sh", "-c", "[ $SLURM_PROCID = 0 ] && exit 3; sleep 1; echo on", env=inside, user=USER).out, "on\n", "-K0")
 
     full = dict(local.environment(c.c), **inside)
-    first = subprocess.Popen(["srun", "-N1", "-n2", "--exact", "sh", "-c", "read x; echo $x"], env=full, cwd=c.home, stdin=subprocess.PIPE,
-                             stdout=subprocess.PIPE, text=True)
-    wait_until("the first step", 30, lambda: "%d.%s" % (job, "") in c.run("squeue", "-s", "-h", "-o", "%i").ok().out)
+    first = subprocess.Popen(["srun", "-N1", "-n2", "--exact", "sh", "-c", "echo >first; read x; echo $x"], env=full, cwd=c.home,
+                             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+    c.read("first", 30)
     equal(c.run("srun", "-n6", "--exclusive", "true", env=inside, user=USER).err, "", "what is left is enough for six")
     equal(c.run("srun", "-n8", "--overlap", "true", env=inside, user=USER).err, "", "all of it, shared")
     waits = subprocess.Popen(["srun", "-n8", "echo", "there"], env=full, cwd=c.home, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,

@@ -9,6 +9,11 @@ from harness import USER, Skip, check, equal, local, size, test, wait_until
 from test_ends import check_end
 
 KILL = {"KillWait": "2"}
+UNTIL_GO = "; until [ -e go ]; do sleep 0.1; done"
+
+
+def wait_running(c, *jobs):
+    wait_until("the jobs to run", 30, lambda: [row[0] for row in c.states(*jobs).values()] == ["RUNNING"] * len(jobs))
 
 
 def shepherds(c):
@@ -91,8 +96,10 @@ def test_affinity(t):
     """A job sees exactly its CPUs; two jobs on one node never share one; the mask of each is what was allocated."""
     have = len(os.sched_getaffinity(0))
     c = t.cluster(controllers=1, nodes=1, cpus=min(have, 4), gpus=0, settings=KILL)
-    script = "python3 -c 'import os, json; print(json.dumps(sorted(os.sched_getaffinity(0))))'; sleep 2"
+    script = "python3 -c 'import os, json; print(json.dumps(sorted(os.sched_getaffinity(0))))'" + UNTIL_GO
     jobs = [c.sbatch("-n1", "-c1", "--mem", "64", "-o", "mask.%j", "--wrap", script, user=USER) for _ in range(min(have, 4))]
+    wait_running(c, *jobs)
+    c.script("", "go")
     c.wait_ended(*jobs)
     masks = [json.loads(c.read("mask.%d" % job)) for job in jobs]
     for mask in masks:
@@ -116,9 +123,11 @@ def test_devices(t):
              "        print(os.path.basename(d), 'opens')\n    except OSError as e:\n        print(os.path.basename(d), e.strerror)\n", "try.py")
     line = "python3 try.py %s" % " ".join(os.path.join(c.dir, "dev", d) for d in devices)
     none = c.sbatch("--mem", "64", "-o", "dev.%j", "--wrap", line, user=USER)
-    one = c.sbatch("--mem", "64", "--gres=gpu:test:1", "-o", "dev.%j", "--wrap", line + "; echo visible $CUDA_VISIBLE_DEVICES; sleep 1", user=USER)
-    other = c.sbatch("--mem", "64", "--gres=gpu:1", "-o", "dev.%j", "--wrap", line + "; sleep 1", user=USER)
+    one = c.sbatch("--mem", "64", "--gres=gpu:test:1", "-o", "dev.%j", "--wrap", line + "; echo visible $CUDA_VISIBLE_DEVICES" + UNTIL_GO, user=USER)
+    other = c.sbatch("--mem", "64", "--gres=gpu:1", "-o", "dev.%j", "--wrap", line + UNTIL_GO, user=USER)
     both = c.sbatch("--mem", "64", "--gres=gpu:2", "-o", "dev.%j", "--wrap", "srun " + line, user=USER)
+    wait_running(c, one, other)
+    c.script("", "go")
     rows = c.wait_ended(none, one, other, both)
     for job in (none, one, other, both):
         equal(rows[job][:2], ("COMPLETED", "0:0"), "job %d" % job)
@@ -138,7 +147,7 @@ def test_devices(t):
 def test_signals(t):
     """scancel with a signal reaches who it should, and exit by signal is told apart from exit by code."""
     c = t.cluster(controllers=1, nodes=1, settings=KILL)
-    job = c.sbatch("-o", "sig.out", "--wrap", "trap 'echo got USR1' USR1; echo ready; for i in $(seq 100); do sleep 0.1; done", user=USER)
+    job = c.sbatch("-o", "sig.out", "--wrap", "trap 'echo got USR1' USR1; echo ready; while :; do sleep 0.1; done", user=USER)
     wait_until("the script's trap", 20, lambda: "ready" in c.read("sig.out", 20))
     c.run("scancel", "-b", "-s", "USR1", job, user=USER).ok()
     wait_until("the signal in the batch shell", 10, lambda: "got USR1" in c.read("sig.out"))
@@ -162,9 +171,11 @@ def test_node_states(t):
     c.run("scontrol", "update", "nodename=n1", "state=resume").ok()
     wait_until("n1 idle", 20, lambda: "n1" in local.idle_nodes(c.c))
     lost = c.sbatch("-w", "n2", "-o", "/dev/null", "--mem", "16", "--no-requeue", "--wrap", "sleep 300", user=USER)
-    back = c.sbatch("-w", "n2", "-o", "back.%j", "--mem", "16", "--requeue", "--wrap", "echo run $SLURM_RESTART_COUNT; sleep 3", user=USER)
-    wait_until("both to run", 20, lambda: {r[0] for r in c.states(lost, back).values()} == {"RUNNING"})
+    back = c.sbatch("-w", "n2", "-o", "back.%j", "--mem", "16", "--requeue", "--wrap", "echo run $SLURM_RESTART_COUNT" + UNTIL_GO, user=USER)
+    wait_running(c, lost, back)
+    c.wait_text("back.%d" % back, "run")
     c.stop("n2")
+    c.script("", "go")
     wait_until("n2 down", 60, lambda: "n2" not in local.idle_nodes(c.c))
     wait_until("NODE_FAIL of the job", 30, lambda: c.states(lost)[lost][0] == "NODE_FAIL")
     check_end(c, "node failure", lost)

@@ -262,6 +262,7 @@ def test_slow_epilog(t):
     job = c.sbatch("-o", "none", "--wrap", "exit 5", user=USER)
     wait_until("COMPLETING", 30, lambda: "COMPLETING" in c.run("scontrol", "show", "job", job).ok().out)
     check("ExitCode=5:0" in c.run("scontrol", "show", "job", job).ok().out, "the end is not known while the epilog runs")
+    c.wait_text(t.dir + "/begun", "\n")
     c.kill("n1")
     c.start("n1")
     wait_until("the epilog to begin again", 30, lambda: len(open(t.dir + "/begun").read().split()) >= 2)

@@ -31,6 +31,7 @@ def test_racks(t):
     configure(c, "TopologyPlugin=topology/block\n")
     names = ("printenv", "SLURMD_NODENAME")
     equal(by_rank(c, *FOUR, *names), ["n1", "n2", "n3", "n4"], "ranks by name")
+    wait_released(c)
     equal(by_rank(c, "-N2", "--mem=50", "--segment=1", "--spread-segments", *names), ["n1", "n2"], "spread segments")
     c.run("srun", "-N3", "--segment=1", "--spread-segments", "true").refused("Requested node configuration is not available")
 

@@ -5,6 +5,7 @@ import subprocess
 import time
 
 from harness import USER, check, equal, local, test, wait_until
+from test_overload import metric
 
 NAME = "nobody"
 
@@ -185,7 +186,8 @@ def test_followers(t):
                                 stdout=subprocess.PIPE, text=True)
                for _ in range(8)]
     try:
-        time.sleep(1)
+        # The agent's poll and the request for the metric count too.
+        wait_until("the followers", 60, lambda: metric(c, "c1", "muster_requests_waiting") >= len(waiting) + 2)
         began = time.monotonic()
         for _ in range(3):
             c.run("squeue").ok()

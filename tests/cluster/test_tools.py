@@ -15,7 +15,7 @@ def test_tools_times(t):
     job = c.sbatch("--wrap", "true", user=USER)
     c.wait_ended(job)
     seconds = {"SLURM_TIME_FORMAT": "%s"}
-    said = c.run("sacct", "-n", "-X", "-P", "-S", time.strftime("%F"), "-j", job, "-o", "jobid,state,exitcode,start,end,nodelist", env=seconds).ok()
+    said = c.run("sacct", "-n", "-X", "-P", "-S", time.strftime("%F", time.localtime(began)), "-j", job, "-o", "jobid,state,exitcode,start,end,nodelist", env=seconds).ok()
     found = re.fullmatch(r"%s\|COMPLETED\|0:0\|(\d+)\|(\d+)\|n1\n" % job, said.out)
     check(found and began - 5 <= int(found[1]) <= int(found[2]) <= time.time() + 5, "moments in seconds: %s", said.out)
     equal(c.run("squeue", "-h", "-t", "all", "-j", job, "-o", "%S", env=seconds).ok().out.strip(), found[1], "squeue's start in seconds")

@@ -164,9 +164,10 @@ def test_wishes(t):
 
 
 SHRINK = """#!/bin/bash
-srun -N3 -n3 --overlap sleep 300 &
-srun -N1 -n1 --overlap -w n1 sleep 300 &
-sleep 2
+touch tasks
+srun -N3 -n3 --overlap sh -c 'echo >>tasks; exec sleep 300' &
+srun -N1 -n1 --overlap -w n1 sh -c 'echo >>tasks; exec sleep 300' &
+until [ $(wc -l <tasks) = 4 ]; do sleep 0.1; done
 scontrol update JobId=$SLURM_JOB_ID NodeList=n1,n3
 . ./slurm_job_${SLURM_JOB_ID}_resize.sh
 wait %1
