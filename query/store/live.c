@@ -2,6 +2,7 @@
 #include "query/store/live.h"
 
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "proto/base/map.h"
@@ -9,14 +10,38 @@
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 #include "query/store/pick.h"
+#include "query/store/row_patch.h"
 
 enum {
 	BLOCK_JOBS = 64,
 	TERM_BYTES = sizeof(struct live_term),
 	INDEX_KEY_BYTES = TERM_BYTES + 4,
 	NODES_MAX = 1 << 20,
+	MARKS_MAX = 32,
+	BASES = 251,
+	BASE_BYTES_MAX = 4096,
+	BASE_USES_MAX = 128, /* What a user submits changes with time. */
 };
 #define NO_BLOCK UINT32_MAX
+
+/* Changes of one index entry that are not in the tree yet. */
+struct mark {
+	struct live_term term;
+	uint64_t set, clear;
+};
+
+struct base {
+	struct tree_bytes *row;
+	uint32_t uses;
+};
+
+struct live_writer {
+	uint32_t block; /* of MARKS. Neighboring jobs share most of their terms. */
+	size_t mark_count;
+	struct mark marks[MARKS_MAX];
+	struct base bases[BASES]; /* by user ID */
+	struct mu_buf before, old_terms, new_terms, patch;
+};
 
 static struct live_term term(enum live_attribute attribute, uint64_t hash)
 {
@@ -58,11 +83,47 @@ static struct mu_view row_key(uint8_t out[1 + SCH_KEY_MAX], uint8_t kind, struct
 
 /* ---- changes ---- */
 
-static void mark(struct live *l, struct live_term t, uint32_t job, bool member)
+static void write_mark(struct live *l, const struct mark *m, uint32_t block)
 {
 	uint8_t key[INDEX_KEY_BYTES];
+
+	tree_change_bits(&l->jobs, index_key(key, m->term, block), m->set, m->clear);
+}
+
+void live_commit(struct live *l)
+{
+	struct live_writer *w = l->writer;
+
+	while (w && w->mark_count)
+		write_mark(l, &w->marks[--w->mark_count], w->block);
+}
+
+static bool is_committed(const struct live *l)
+{
+	return !l->writer || !l->writer->mark_count;
+}
+
+static void change_mark(struct mark *m, uint32_t job, bool member)
+{
 	uint64_t bit = UINT64_C(1) << job % BLOCK_JOBS;
-	tree_change_bits(&l->jobs, index_key(key, t, job / BLOCK_JOBS), member ? bit : 0, member ? 0 : bit);
+
+	m->set = member ? m->set | bit : m->set & ~bit;
+	m->clear = member ? m->clear & ~bit : m->clear | bit;
+}
+
+static void mark(struct live *l, struct live_term t, uint32_t job, bool member)
+{
+	struct live_writer *w = l->writer;
+	size_t i = 0;
+
+	if (w->block != job / BLOCK_JOBS || w->mark_count == MARKS_MAX)
+		live_commit(l);
+	w->block = job / BLOCK_JOBS;
+	while (i < w->mark_count && memcmp(&w->marks[i].term, &t, sizeof t) != 0)
+		i++;
+	if (i == w->mark_count)
+		w->marks[w->mark_count++] = (struct mark){.term = t};
+	change_mark(&w->marks[i], job, member);
 }
 
 static void add_term(struct mu_buf *terms, struct live_term t)
@@ -120,31 +181,77 @@ static void mark_nodes(struct live *l, struct mu_view list, uint32_t job, bool m
 	const char *text = mu_arena_printf(&arena, "%.*s", (int)list.len, (const char *)list.data);
 	if (mu_hostlist_expand(text, NODES_MAX, &arena, &names, &count, NULL))
 		return;
-	for (size_t i = 0; i < count; i++)
-		mark(l, live_text(LIVE_NODE, (struct mu_view){(uint8_t *)names[i], strlen(names[i])}), job,
-		     member);
+	for (size_t i = 0; i < count; i++) {
+		struct mu_view name = {(uint8_t *)names[i], strlen(names[i])};
+		struct mark m = {.term = live_text(LIVE_NODE, name)};
+
+		change_mark(&m, job, member);
+		write_mark(l, &m, job / BLOCK_JOBS);
+	}
 }
 
-/* BEFORE is empty for a new job, and AFTER for one that is purged. */
-static void reindex(struct live *l, uint32_t id, struct mu_view before, struct mu_view after)
+/* WAS is NULL for a new job, and IS for one that is purged. */
+static void reindex(struct live *l, uint32_t id, const struct pick_job *was, const struct pick_job *is)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf old_terms = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf new_terms = {0};
-	struct pick_job was, is;
+	struct live_writer *w = l->writer;
+	struct mu_view old_nodes = {0}, new_nodes = {0};
 
-	pick_job(before, &was);
-	pick_job(after, &is);
-	if (before.len)
-		job_terms(&was, &old_terms);
-	if (after.len)
-		job_terms(&is, &new_terms);
-	mark_missing(l, &old_terms, &new_terms, id, false);
-	mark_missing(l, &new_terms, &old_terms, id, true);
-	if (was.node_list.len == is.node_list.len &&
-	    (!is.node_list.len || memcmp(was.node_list.data, is.node_list.data, is.node_list.len) == 0))
+	mu_buf_reset(&w->old_terms);
+	mu_buf_reset(&w->new_terms);
+	if (was) {
+		job_terms(was, &w->old_terms);
+		old_nodes = was->node_list;
+	}
+	if (is) {
+		job_terms(is, &w->new_terms);
+		new_nodes = is->node_list;
+	}
+	mark_missing(l, &w->old_terms, &w->new_terms, id, false);
+	mark_missing(l, &w->new_terms, &w->old_terms, id, true);
+	if (old_nodes.len == new_nodes.len &&
+	    (!new_nodes.len || memcmp(old_nodes.data, new_nodes.data, new_nodes.len) == 0))
 		return;
-	mark_nodes(l, was.node_list, id, false);
-	mark_nodes(l, is.node_list, id, true);
+	mark_nodes(l, old_nodes, id, false);
+	mark_nodes(l, new_nodes, id, true);
+}
+
+/* Stores ROW as a patch against its user's base. If that saves too little, ROW becomes the base. */
+static void put_pending(struct live *l, struct mu_view key, struct mu_view row, uint32_t uid)
+{
+	struct base *base = &l->writer->bases[uid % BASES];
+	struct mu_buf *patch = &l->writer->patch;
+
+	mu_buf_reset(patch);
+	if (base->row && base->uses < BASE_USES_MAX && tree_bytes_view(base->row).len <= 2 * row.len)
+		row_patch_make(tree_bytes_view(base->row), row, patch);
+	if (!patch->len || patch->len > TREE_PATCH_MAX || patch->len > row.len / 2) {
+		tree_bytes_release(base->row);
+		*base = (struct base){tree_bytes_new(row), 0};
+		mu_buf_reset(patch);
+	}
+	base->uses++;
+	tree_put_patch(&l->rows, key, base->row, (struct mu_view){patch->data, patch->len});
+}
+
+/* ROW is empty for a job that is purged. */
+static void put_job(struct live *l, struct mu_view key, struct mu_view row)
+{
+	uint8_t full[1 + SCH_KEY_MAX];
+	struct pick_job was, is;
+	struct mu_view before = {0};
+
+	if (!l->writer && !(l->writer = calloc(1, sizeof *l->writer)))
+		abort();
+	if (live_get(l, SCH_ROW_JOB, key, &l->writer->before, &before))
+		pick_job(before, &was);
+	pick_job(row, &is);
+	reindex(l, mu_get_be32(key.data), before.len ? &was : NULL, row.len ? &is : NULL);
+	if (!row.len)
+		tree_remove(&l->rows, row_key(full, SCH_ROW_JOB, key));
+	else if (is.state == JOB_PENDING && row.len <= BASE_BYTES_MAX)
+		put_pending(l, row_key(full, SCH_ROW_JOB, key), row, is.uid);
+	else
+		tree_put_bytes(&l->rows, row_key(full, SCH_ROW_JOB, key), row);
 }
 
 bool live_holds(uint8_t kind)
@@ -155,15 +262,12 @@ bool live_holds(uint8_t kind)
 void live_put(struct live *l, uint8_t kind, struct mu_view key, struct mu_view row, bool gone)
 {
 	uint8_t full[1 + SCH_KEY_MAX];
-	struct mu_view before = {0};
 
 	if (!live_holds(kind))
 		return;
-	if (kind == SCH_ROW_JOB && key.len == 4) {
-		(void)live_get(l, kind, key, &before);
-		reindex(l, mu_get_be32(key.data), before, gone ? (struct mu_view){0} : row);
-	}
-	if (gone)
+	if (kind == SCH_ROW_JOB && key.len == 4)
+		put_job(l, key, gone ? (struct mu_view){0} : row);
+	else if (gone)
 		tree_remove(&l->rows, row_key(full, kind, key));
 	else
 		tree_put_bytes(&l->rows, row_key(full, kind, key), row);
@@ -171,25 +275,51 @@ void live_put(struct live *l, uint8_t kind, struct mu_view key, struct mu_view r
 
 struct live live_snapshot(const struct live *l)
 {
-	return (struct live){tree_snapshot(&l->rows), tree_snapshot(&l->jobs), l->pos, l->time_usec};
+	assert(is_committed(l));
+	return (struct live){tree_snapshot(&l->rows), tree_snapshot(&l->jobs), l->pos, l->time_usec, NULL};
+}
+
+static void writer_free(struct live_writer *w)
+{
+	if (!w)
+		return;
+	for (size_t i = 0; i < BASES; i++)
+		tree_bytes_release(w->bases[i].row);
+	mu_buf_free(&w->before);
+	mu_buf_free(&w->old_terms);
+	mu_buf_free(&w->new_terms);
+	mu_buf_free(&w->patch);
+	free(w);
 }
 
 void live_done(struct live *l)
 {
 	tree_done(&l->rows);
 	tree_done(&l->jobs);
+	writer_free(l->writer);
+	l->writer = NULL;
 }
 
 /* ---- reading ---- */
 
-bool live_get(const struct live *l, uint8_t kind, struct mu_view key, struct mu_view *ret)
+static struct mu_view row_of(const struct tree_item *item, struct mu_buf *hold)
+{
+	if (!item->patch.len)
+		return item->bytes;
+	mu_buf_reset(hold);
+	row_patch_apply(item->base, item->patch, hold);
+	return (struct mu_view){hold->data, hold->len};
+}
+
+bool live_get(const struct live *l, uint8_t kind, struct mu_view key, struct mu_buf *hold,
+	      struct mu_view *ret)
 {
 	uint8_t full[1 + SCH_KEY_MAX];
 	struct tree_item item;
 
 	if (!tree_get(&l->rows, row_key(full, kind, key), &item))
 		return false;
-	*ret = item.bytes;
+	*ret = row_of(&item, hold);
 	return true;
 }
 
@@ -199,6 +329,7 @@ struct row_walk {
 	void *arg;
 	struct mu_err *err;
 	int code;
+	struct mu_buf hold;
 };
 
 static bool starts_with(struct mu_view key, struct mu_view prefix)
@@ -214,8 +345,8 @@ static int visit_row(void *arg, const struct tree_item *item)
 		return 1;
 	if (w->after.len > 1 && item->key.len == w->after.len && starts_with(item->key, w->after))
 		return 0;
-	w->code =
-	    w->sink(w->arg, (struct mu_view){item->key.data + 1, item->key.len - 1}, item->bytes, w->err);
+	w->code = w->sink(w->arg, (struct mu_view){item->key.data + 1, item->key.len - 1},
+			  row_of(item, &w->hold), w->err);
 	return w->code;
 }
 
@@ -224,9 +355,10 @@ int live_each(const struct live *l, uint8_t kind, struct mu_view prefix, struct 
 {
 	uint8_t prefix_key[1 + SCH_KEY_MAX], after_key[1 + SCH_KEY_MAX];
 	struct row_walk w = {
-	    row_key(prefix_key, kind, prefix), row_key(after_key, kind, after), sink, arg, err, 0};
+	    row_key(prefix_key, kind, prefix), row_key(after_key, kind, after), sink, arg, err, 0, {0}};
 
 	(void)tree_walk(&l->rows, after.len ? w.after : w.prefix, visit_row, &w);
+	mu_buf_free(&w.hold);
 	return w.code;
 }
 
@@ -270,6 +402,7 @@ struct block_walk {
 	void *arg;
 	struct mu_err *err;
 	int code;
+	struct mu_buf hold;
 };
 
 static int visit_block_row(void *arg, const struct tree_item *item)
@@ -282,7 +415,7 @@ static int visit_block_row(void *arg, const struct tree_item *item)
 		return 1;
 	uint64_t bit = UINT64_C(1) << mu_get_be32(key.data) % BLOCK_JOBS;
 	if (w->jobs & bit)
-		w->code = w->sink(w->arg, key, item->bytes, w->err);
+		w->code = w->sink(w->arg, key, row_of(item, &w->hold), w->err);
 	w->jobs &= ~bit;
 	return w->code || !w->jobs;
 }
@@ -291,7 +424,7 @@ static int visit_block_row(void *arg, const struct tree_item *item)
 static int visit_jobs(const struct live *l, uint32_t block, uint64_t jobs, uint32_t after, live_sink sink,
 		      void *arg, struct mu_err *err)
 {
-	struct block_walk w = {block, jobs, sink, arg, err, 0};
+	struct block_walk w = {block, jobs, sink, arg, err, 0, {0}};
 	uint8_t first[5] = {SCH_ROW_JOB};
 
 	if (block == after / BLOCK_JOBS)
@@ -300,6 +433,7 @@ static int visit_jobs(const struct live *l, uint32_t block, uint64_t jobs, uint3
 		return 0;
 	mu_put_be32(first + 1, block * BLOCK_JOBS + (uint32_t)__builtin_ctzll(w.jobs));
 	(void)tree_walk(&l->rows, (struct mu_view){first, sizeof first}, visit_block_row, &w);
+	mu_buf_free(&w.hold);
 	return w.code;
 }
 
@@ -314,7 +448,7 @@ int live_each_job(const struct live *l, const struct live_filter *filters, size_
 	uint64_t common = UINT64_MAX;
 	size_t agreed = 0;
 
-	assert(count > 0);
+	assert(count > 0 && is_committed(l));
 	for (size_t i = 0; i < count; i++)
 		cursors[i] = mu_arena_alloc(&arena, (filters[i].count + 1) * sizeof(struct cursor));
 	for (size_t i = 0;; i = (i + 1) % count) {

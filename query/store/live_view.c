@@ -8,6 +8,7 @@ static void put_entry(struct live *l, const struct view_entry *entry)
 		live_put(l, row->key.kind, (struct mu_view){row->key.bytes, row->key.len}, row->row,
 			 row->gone);
 	}
+	live_commit(l);
 	l->pos = entry->pos;
 	l->time_usec = entry->time_usec;
 }
@@ -35,6 +36,7 @@ int view__live_load(struct view *v, struct mu_err *err)
 
 	for (uint8_t kind = 1; kind < SCH_ROW_KINDS && !code; kind++)
 		code = live_holds(kind) ? load_kind(v, kind, err) : 0;
+	live_commit(&v->live);
 	v->live.pos = v->now.tip.pos;
 	v->live.time_usec = v->now.tip.time_usec;
 	return code;

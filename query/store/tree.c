@@ -9,7 +9,7 @@
 
 enum { CACHE_LINE_BYTES = 64, PREFETCH_BYTES = 5 * CACHE_LINE_BYTES };
 
-struct value {
+struct tree_bytes {
 	atomic_uint references;
 	uint32_t len;
 	uint8_t data[];
@@ -17,12 +17,16 @@ struct value {
 
 struct tree_node {
 	struct tree_node *child[2];
-	struct value *value;
-	uint64_t number;
+	union {
+		struct tree_bytes *value;
+		uint64_t number;
+	};
 	atomic_uint references;
 	uint32_t priority;
 	uint16_t key_len;
-	uint8_t key[];
+	uint8_t patch_len;
+	bool has_value;
+	uint8_t key[]; /* and then the patch */
 };
 
 static void *allocate(size_t bytes)
@@ -33,10 +37,25 @@ static void *allocate(size_t bytes)
 	return memory;
 }
 
-static void value_release(struct value *value)
+struct tree_bytes *tree_bytes_new(struct mu_view bytes)
 {
-	if (value && atomic_fetch_sub(&value->references, 1) == 1)
-		free(value);
+	assert(bytes.len <= UINT32_MAX);
+	struct tree_bytes *value = allocate(sizeof *value + bytes.len);
+	*value = (struct tree_bytes){.references = 1, .len = (uint32_t)bytes.len};
+	if (bytes.len)
+		memcpy(value->data, bytes.data, bytes.len);
+	return value;
+}
+
+void tree_bytes_release(struct tree_bytes *bytes)
+{
+	if (bytes && atomic_fetch_sub(&bytes->references, 1) == 1)
+		free(bytes);
+}
+
+struct mu_view tree_bytes_view(const struct tree_bytes *bytes)
+{
+	return (struct mu_view){bytes->data, bytes->len};
 }
 
 static struct tree_node *node_retain(struct tree_node *n)
@@ -52,34 +71,59 @@ static void node_release(struct tree_node *n)
 		return;
 	node_release(n->child[0]);
 	node_release(n->child[1]);
-	value_release(n->value);
+	if (n->has_value)
+		tree_bytes_release(n->value);
 	free(n);
 }
 
-static struct tree_node *node_new(struct mu_view key, uint32_t priority)
+static struct mu_view key_of(const struct tree_node *n)
 {
-	assert(key.len && key.len <= UINT16_MAX);
-	struct tree_node *n = allocate(offsetof(struct tree_node, key) + key.len + 8);
-	*n = (struct tree_node){.references = 1, .priority = priority, .key_len = (uint16_t)key.len};
+	return (struct mu_view){n->key, n->key_len};
+}
+
+static struct mu_view patch_of(const struct tree_node *n)
+{
+	return (struct mu_view){n->key + n->key_len, n->patch_len};
+}
+
+static struct tree_node *node_new(struct mu_view key, struct mu_view patch, uint32_t priority)
+{
+	assert(key.len && key.len <= UINT16_MAX && patch.len <= TREE_PATCH_MAX);
+	size_t bytes = offsetof(struct tree_node, key) + key.len + patch.len;
+	struct tree_node *n = allocate(bytes < sizeof *n ? sizeof *n : bytes);
+	*n = (struct tree_node){.references = 1,
+				.priority = priority,
+				.key_len = (uint16_t)key.len,
+				.patch_len = (uint8_t)patch.len};
 	memcpy(n->key, key.data, key.len);
+	if (patch.len)
+		memcpy(n->key + key.len, patch.data, patch.len);
 	return n;
 }
 
-/* Makes the node at LINK changeable, by copying it if a snapshot shares it. */
-static struct tree_node *node_own(struct tree_node **link)
+/* Replaces the node at LINK by a copy that has PATCH. */
+static struct tree_node *node_replace(struct tree_node **link, struct mu_view patch)
 {
-	struct tree_node *shared = *link;
-	if (atomic_load(&shared->references) == 1)
-		return shared;
-	struct tree_node *n = node_new((struct mu_view){shared->key, shared->key_len}, shared->priority);
-	n->child[0] = node_retain(shared->child[0]);
-	n->child[1] = node_retain(shared->child[1]);
-	n->number = shared->number;
-	n->value = shared->value;
-	if (n->value)
+	struct tree_node *old = *link, *n = node_new(key_of(old), patch, old->priority);
+	n->child[0] = node_retain(old->child[0]);
+	n->child[1] = node_retain(old->child[1]);
+	n->has_value = old->has_value;
+	if (old->has_value) {
+		n->value = old->value;
 		atomic_fetch_add(&n->value->references, 1);
-	node_release(shared);
+	} else {
+		n->number = old->number;
+	}
+	node_release(old);
 	return *link = n;
+}
+
+/* Makes the node at LINK changeable, by copying it if a snapshot shares it. */
+static inline struct tree_node *node_own(struct tree_node **link)
+{
+	if (atomic_load(&(*link)->references) == 1)
+		return *link;
+	return node_replace(link, patch_of(*link));
 }
 
 /* Keys are a few bytes long, so this is faster than a call of memcmp. */
@@ -112,16 +156,17 @@ static uint32_t draw_priority(struct tree *t)
 	return (uint32_t)(x >> 32);
 }
 
-/* The changeable node of KEY, created if there is none. */
-static struct tree_node *node_for(struct tree *t, struct tree_node **link, struct mu_view key)
+/* The changeable node of KEY, created if there is none. It gets PATCH. */
+static struct tree_node *node_for(struct tree *t, struct tree_node **link, const struct mu_view *key,
+				  const struct mu_view *patch)
 {
 	if (!*link)
-		return *link = node_new(key, draw_priority(t));
-	struct tree_node *n = node_own(link);
-	int order = compare(key, n);
+		return *link = node_new(*key, *patch, draw_priority(t));
+	int order = compare(*key, *link);
 	if (order == 0)
-		return n;
-	struct tree_node *found = node_for(t, &n->child[order > 0], key);
+		return patch->len || (*link)->patch_len ? node_replace(link, *patch) : node_own(link);
+	struct tree_node *n = node_own(link);
+	struct tree_node *found = node_for(t, &n->child[order > 0], key, patch);
 	if (n->child[order > 0]->priority > n->priority)
 		rotate(link, order > 0);
 	return found;
@@ -138,21 +183,31 @@ void tree_done(struct tree *t)
 	t->root = NULL;
 }
 
+/* Takes over a reference to VALUE. */
+static void put_value(struct tree *t, struct mu_view key, struct tree_bytes *value, struct mu_view patch)
+{
+	struct tree_node *n = node_for(t, &t->root, &key, &patch);
+	if (n->has_value)
+		tree_bytes_release(n->value);
+	n->has_value = true;
+	n->value = value;
+}
+
 void tree_put_bytes(struct tree *t, struct mu_view key, struct mu_view bytes)
 {
-	assert(bytes.len <= UINT32_MAX);
-	struct value *value = allocate(sizeof *value + bytes.len);
-	*value = (struct value){.references = 1, .len = (uint32_t)bytes.len};
-	if (bytes.len)
-		memcpy(value->data, bytes.data, bytes.len);
-	struct tree_node *n = node_for(t, &t->root, key);
-	value_release(n->value);
-	n->value = value;
+	put_value(t, key, tree_bytes_new(bytes), (struct mu_view){0});
+}
+
+void tree_put_patch(struct tree *t, struct mu_view key, struct tree_bytes *base, struct mu_view patch)
+{
+	atomic_fetch_add(&base->references, 1);
+	put_value(t, key, base, patch);
 }
 
 void tree_change_bits(struct tree *t, struct mu_view key, uint64_t set, uint64_t clear)
 {
-	struct tree_node *n = node_for(t, &t->root, key);
+	struct tree_node *n = node_for(t, &t->root, &key, &(struct mu_view){0});
+	assert(!n->has_value);
 	n->number = (n->number | set) & ~clear;
 	if (!n->number)
 		tree_remove(t, key);
@@ -179,9 +234,13 @@ void tree_remove(struct tree *t, struct mu_view key)
 
 static struct tree_item item_of(const struct tree_node *n)
 {
-	struct tree_item item = {.key = {n->key, n->key_len}, .number = n->number};
-	if (n->value)
-		item.bytes = (struct mu_view){n->value->data, n->value->len};
+	struct tree_item item = {.key = key_of(n), .patch = patch_of(n)};
+	if (!n->has_value)
+		item.number = n->number;
+	else if (n->patch_len)
+		item.base = tree_bytes_view(n->value);
+	else
+		item.bytes = tree_bytes_view(n->value);
 	return item;
 }
 
@@ -222,7 +281,9 @@ static int walk(const struct tree_node *n, struct mu_view from,
 			continue;
 		/* Rows are scattered in memory, and a listing would mostly wait for them. */
 		__builtin_prefetch(n->child[1]);
-		for (size_t at = 0; n->value && at < PREFETCH_BYTES; at += CACHE_LINE_BYTES)
+		__builtin_prefetch((const void *)((uintptr_t)n + CACHE_LINE_BYTES));
+		for (size_t at = 0; n->has_value && !n->patch_len && at < PREFETCH_BYTES;
+		     at += CACHE_LINE_BYTES)
 			__builtin_prefetch((const void *)((uintptr_t)n->value + at));
 		int code = walk(n->child[0], from, visit, arg);
 		if (code)

@@ -117,6 +117,7 @@ Test(live, agrees_with_an_array)
 					 draw(&random, VALUES), draw(&random, VALUES)};
 			put(&now.live, id_of(i), &now.job[i]);
 		}
+		live_commit(&now.live);
 		struct model *old = &then[draw(&random, SNAPSHOTS)];
 		check(&now, &random);
 		check(old, &random);
@@ -126,9 +127,99 @@ Test(live, agrees_with_an_array)
 	}
 	for (uint32_t i = 0; i < JOBS; i++)
 		put(&now.live, id_of(i), &(struct job){0});
+	live_commit(&now.live);
 	cr_assert(!now.live.rows.root && !now.live.jobs.root, "purged jobs leave entries behind");
+	live_done(&now.live);
 	for (int i = 0; i < SNAPSHOTS; i++) {
 		check(&then[i], &random);
 		live_done(&then[i].live);
+	}
+}
+
+/* One in four rows is unlike its user's others in one way or another. */
+static void pack_pending(uint32_t id, uint64_t version, struct mu_buf *out)
+{
+	uint64_t random = version * JOBS + id;
+	Mu__JobRow row = MU__JOB_ROW__INIT;
+	Mu__JobSpec spec = MU__JOB_SPEC__INIT;
+	uint8_t key[32], script[32] = {0};
+	char name[600] = "training";
+
+	for (size_t i = 0; i < sizeof key; i++)
+		key[i] = (uint8_t)draw(&random, 256);
+	if (draw(&random, 16) == 0)
+		memset(name, 'a' + (int)draw(&random, 26), draw(&random, sizeof name));
+	spec.name = name;
+	spec.comment = "This text is the same in all jobs, like the paths and the command line of real ones.";
+	spec.has_script_hash = draw(&random, 16) > 0;
+	spec.script_hash = (ProtobufCBinaryData){sizeof script, draw(&random, 16) ? script : key};
+	row.has_id = row.has_uid = row.has_submit_usec = row.has_job_key = 1;
+	row.id = id;
+	row.spec = &spec;
+	row.uid = id % 3;
+	row.account = draw(&random, 16) ? "physics" : NULL;
+	row.submit_usec = INT64_C(1800000000000000) + id * 977;
+	row.job_key = (ProtobufCBinaryData){sizeof key, key};
+	mu_buf_reset(out);
+	mu_pb_pack(&row.base, out);
+}
+
+struct pending_check {
+	uint64_t version;
+	uint32_t rows;
+};
+
+static int expect_pending(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf expected = {0};
+	struct pending_check *c = arg;
+
+	pack_pending(mu_get_be32(key.data), c->version, &expected);
+	cr_assert_eq(row.len, expected.len);
+	cr_assert_arr_eq(row.data, expected.data, row.len);
+	c->rows++;
+	return 0;
+}
+
+static int count_patches(void *arg, const struct tree_item *item)
+{
+	*(uint32_t *)arg += item->patch.len > 0;
+	return 0;
+}
+
+Test(live, pending_rows_are_patched_and_read_back_whole)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf packed = {0};
+	const struct live_term pending = live_number(LIVE_STATE, JOB_PENDING);
+	struct live now = {0}, then[3];
+
+	for (uint64_t version = 0; version < 3; version++) {
+		for (uint32_t id = 1; id <= JOBS; id++) {
+			uint8_t key[4];
+
+			mu_put_be32(key, id);
+			pack_pending(id, version, &packed);
+			live_put(&now, SCH_ROW_JOB, (struct mu_view){key, 4},
+				 (struct mu_view){packed.data, packed.len}, false);
+		}
+		live_commit(&now);
+		then[version] = live_snapshot(&now);
+	}
+	live_done(&now);
+	for (uint64_t version = 0; version < 3; version++) {
+		struct pending_check c = {.version = version};
+		struct mu_view none = {0}, row;
+		const uint8_t key[4] = {0, 0, 0, 100};
+		uint32_t patches = 0;
+
+		live_each(&then[version], SCH_ROW_JOB, none, none, expect_pending, &c, NULL);
+		live_each_job(&then[version], &(struct live_filter){&pending, 1}, 1, 0, expect_pending, &c,
+			      NULL);
+		cr_assert(live_get(&then[version], SCH_ROW_JOB, (struct mu_view){key, 4}, &packed, &row));
+		expect_pending(&c, (struct mu_view){key, 4}, row, NULL);
+		cr_assert_eq(c.rows, 2 * JOBS + 1);
+		tree_walk(&then[version].rows, none, count_patches, &patches);
+		cr_assert_gt(patches, JOBS * 2 / 3);
+		live_done(&then[version]);
 	}
 }
