@@ -216,8 +216,8 @@ static bool begin_may(const struct begins *g, const struct begin *b)
 static void meet_deadline(const struct sch_ev *ev, struct begin *b)
 {
 	const struct sch_job *j = b->j;
-	int64_t left = (j->deadline_usec - ev->now) / SCH_USEC / 60 * 60;
-	left = left < j->time_min_sec ? j->time_min_sec : left;
+	int64_t left = (sch__rare(j)->deadline_usec - ev->now) / SCH_USEC / 60 * 60;
+	left = left < sch__rare(j)->time_min_sec ? sch__rare(j)->time_min_sec : left;
 	if (sch__job_limit_may(j, b->p, left) && (b->shorter_sec ? left < b->shorter_sec : j->limit_given))
 		b->shorter_sec = left;
 }
@@ -238,12 +238,12 @@ static bool begin_fits(struct begins *g, struct begin *b, int64_t moment)
 	sch__demand_allocs(st, b->j, b->p, b->a, b->count, &d);
 	if (b->s->has_limit_sec && sch__job_limit_may(b->j, b->p, b->s->limit_sec))
 		b->shorter_sec = b->s->limit_sec;
-	if (b->j->deadline_usec && sch__since(st, SCH_LEVEL_STARTS))
+	if (sch__rare(b->j)->deadline_usec && sch__since(st, SCH_LEVEL_STARTS))
 		meet_deadline(ev, b);
 	int64_t length = sch__length(b->shorter_sec ? b->shorter_sec : sch__job_limit_in(b->j, b->p));
 	if (sch__limit_start(st, b->j, b->p, &d, b->j->time_limit_sec, g->several ? &g->extra : NULL) ||
 	    !sch__resv_permits(st, b->j, b->in, b->a, b->count, moment, length) ||
-	    !sch__lic_fits(st, sch__text(b->j->licenses), b->in, moment,
+	    !sch__lic_fits(st, sch__text(sch__rare(b->j)->licenses), b->in, moment,
 			   moment + sch__resv_length(st, b->in, moment, length),
 			   g->several ? licences_taken : NULL, g))
 		return false;
@@ -316,7 +316,7 @@ static bool reason(struct sch_ev *ev, const Mu__ReasonSet *r)
 	bool limited = ev->st->accounts.policy.limits && ev->event->decided->n_plan &&
 		       r->reason != REASON_Priority && r->reason != REASON_Resources;
 	bool again =
-	    ((j->reason == REASON_None && j->licenses) || limited) && sch__since(ev->st, SCH_LEVEL_SHARES);
+	    ((j->reason == REASON_None && sch__rare(j)->licenses) || limited) && sch__since(ev->st, SCH_LEVEL_SHARES);
 	sch__reason(ev->st, j, r->reason, r->detail);
 	if (r->reason != REASON_None)
 		j->last_sched_usec = ev->now;
@@ -333,7 +333,7 @@ static bool plan(struct sch_ev *ev, const Mu__PlanSet *p)
 	bool stood = j->plan_start_usec > 0;
 	sch__plan_set(ev->st, j, p->start_usec, p->nodes, p->tasks, p->n_tasks, p->gpus, p->n_gpus);
 	sch__plan_set_gpus(ev->st, j, p->gpu_set, p->n_gpu_set);
-	sch__plan_set_detail(j, p->detail);
+	sch__plan_set_detail(ev->st, j, p->detail);
 	j->plan_claim = p->claim && p->start_usec;
 	sch__touch(ev->st, &j->rec);
 	return stood;

@@ -75,7 +75,7 @@ static void taken_by_jobs(const struct plan *p, const struct sch_node *n, struct
 		const struct sch_job *j = n->hold[i].job;
 		const struct sch_alloc *a = sch__alloc_on(n->hold[i].job, n->hold[i].attempt, n);
 		int64_t end = j->state == JOB_COMPLETING ? now : sch__job_end_usec(j);
-		if (end > from && !(j->resv && sch__same(j->resv->text, p->want.row->name)))
+		if (end > from && !(sch__rare(j)->resv && sch__same(sch__rare(j)->resv->text, p->want.row->name)))
 			mu_bits_or(ret, &a->cpu);
 	}
 }
@@ -648,7 +648,7 @@ static void move_ends(struct sch_state *st, const struct sch_resv *r)
 	uint64_t id = 0;
 	for (struct sch_job *j = r->jobs ? mu_map_next_u64(&st->living, 0, &id) : NULL; j;
 	     j = mu_map_next_u64(&st->living, id + 1, &id)) {
-		if (!j->resv || !sch__same(j->resv->text, r->row->name))
+		if (!sch__rare(j)->resv || !sch__same(sch__rare(j)->resv->text, r->row->name))
 			continue;
 		sch__due_clear(st, j);
 		j->run->resv_end_usec = sch__resv_job_end(st, r);

@@ -279,7 +279,7 @@ static int derive_job(struct sch_state *st, struct sch_job *j, struct mu_err *er
 	} else if (sch__lives(j) || j->state == JOB_COMPLETING) {
 		return mu_fail(err, MU_ECORRUPT, "job row %u runs nowhere", j->id);
 	}
-	if (j->eligible_usec < 0 || j->end_usec < 0 || j->deadline_usec < 0 || j->start_usec < 0)
+	if (j->eligible_usec < 0 || j->end_usec < 0 || sch__rare(j)->deadline_usec < 0 || j->start_usec < 0)
 		return mu_fail(err, MU_ECORRUPT, "job row %u has a moment before the calendar", j->id);
 	if (!mu_job_state_ended(j->state))
 		sch__name_index(st, j, true);
@@ -295,8 +295,8 @@ static int derive_jobs(struct sch_state *st, struct mu_err *err)
 {
 	uint64_t id = 0;
 	int rc = 0;
-	for (struct sch_job *j = mu_map_next_u64(&st->jobs, 0, &id); j && !rc;
-	     j = mu_map_next_u64(&st->jobs, id + 1, &id))
+	for (struct sch_job *j = sch__job_from(st, 0, &id); j && !rc;
+	     j = sch__job_from(st, id + 1, &id))
 		rc = derive_job(st, j, err);
 	return rc ? rc : sch__array_check_loaded(st, err);
 }

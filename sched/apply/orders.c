@@ -224,7 +224,7 @@ static void job_part(const struct sch_state *st, const struct sch_job *j, Mu__At
 	o->partition = (char *)sch__text(j->partition);
 	o->account = (char *)sch__text(j->account);
 	o->qos = (char *)sch__text(j->qos);
-	o->reservation = (char *)sch__text(j->resv);
+	o->reservation = (char *)sch__text(sch__rare(j)->resv);
 	SCH_SET(o, time_limit_sec, j->time_limit_sec);
 	SCH_SET(o, over_time_sec, sch__over_time_sec(st, j));
 	SCH_SET(o, start_usec, j->start_usec - (j->start_usec && j->run ? j->run->start_moved_usec : 0));

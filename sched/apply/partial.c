@@ -47,18 +47,20 @@ void sch_partial_count_usage(struct sch_state *st, uint32_t assoc, const Mu__Job
 {
 	struct mu_arena *arena = &st->scratch->event;
 	struct sch_person nobody = {0};
+	struct sch_job_rare rare = {0};
 	struct sch_run run = {.billing = row->billing,
 			      .usage_factor_milli = row->usage_factor_milli,
 			      .suspended_usec = row->suspended_usec};
 	struct sch_job job = {.state = JOB_RUNNING,
 			      .who = &nobody,
+			      .rare = &rare,
 			      .run = &run,
 			      .assoc = assoc,
 			      .start_usec = row->start_usec,
 			      .time_limit_sec = row->time_limit_sec};
 
 	mu_arena_reset(arena);
-	job.licenses = text_in(arena, row->spec ? row->spec->licenses : NULL);
+	rare.licenses = text_in(arena, row->spec ? row->spec->licenses : NULL);
 	run.alloc = mu_arena_alloc(arena, row->n_alloc * sizeof(run.alloc[0]));
 	for (; run.alloc_count < row->n_alloc; run.alloc_count++)
 		run.alloc[run.alloc_count] = amounts_of(row->alloc[run.alloc_count], arena);
@@ -84,7 +86,7 @@ void sch_partial_count_quotas(struct sch_state *st)
 {
 	uint64_t id = 0;
 
-	for (struct sch_job *j; st->accounts.quotas && (j = mu_map_next_u64(&st->jobs, id + 1, &id));) {
+	for (struct sch_job *j; st->accounts.quotas && (j = sch__job_from(st, id + 1, &id));) {
 		const struct sch_assoc *account =
 		    j->assoc && j->account ? sch__assoc_at(st, j->account->text, NULL, NULL) : NULL;
 

@@ -198,7 +198,7 @@ static bool may_be_ruled_out(const struct sch_cycle *c, const struct sch_queue *
 {
 	if (q->passed < SCH_FULL_VISITS || !q->blocked || !c->st->config.backfill)
 		return false;
-	if (job->plan_start_usec || job->het_count || job->resv_want || job->shape->required ||
+	if (job->plan_start_usec || job->het_count || sch__rare(job)->resv_want || job->shape->required ||
 	    job->several_qos)
 		return false;
 	if (job->shape->part_count > 1 && sch__cycle_plans(c, job).count)
@@ -210,8 +210,9 @@ bool sch__capacity_rules_out(struct sch_cycle *c, struct sch_queue *q, const str
 {
 	if (!may_be_ruled_out(c, q, job) || (sch__plans_in(c, q, job) && sch__may_add_plan(c, q, job, NULL)))
 		return false;
-	bool shortens = sch__job_limit_may(job, q->part, job->time_min_sec);
-	int64_t length_usec = sch__length(shortens ? job->time_min_sec : sch__job_limit_in(job, q->part));
+	bool shortens = sch__job_limit_may(job, q->part, sch__rare(job)->time_min_sec);
+	int64_t length_usec =
+	    sch__length(shortens ? sch__rare(job)->time_min_sec : sch__job_limit_in(job, q->part));
 
 	capacity_of(c, q);
 	struct sch_minimum least = rough_minimum(c->st, q, job->shape);

@@ -161,9 +161,9 @@ static void read_batch(struct sch_queue *q)
 		__builtin_prefetch(&job->het_count);
 		__builtin_prefetch(&job->shape);
 		__builtin_prefetch(&job->priority);
-		__builtin_prefetch(&job->time_min_sec);
+		__builtin_prefetch(&job->time_limit_sec);
 		__builtin_prefetch(&job->plan_start_usec);
-		__builtin_prefetch(&job->resv_want);
+		__builtin_prefetch(&job->rare);
 	}
 	for (uint32_t i = 0; i < q->batch_count; i++)
 		for (size_t at = 0; at < sizeof(struct sch_shape); at += CACHE_LINE_BYTES)
@@ -360,7 +360,7 @@ static uint32_t quota_obstacle(const struct sch_cycle *c, const struct sch_job *
 {
 	struct sch_quota_load load;
 
-	if (!c->ledger || job->resv_want)
+	if (!c->ledger || sch__rare(job)->resv_want)
 		return REASON_None;
 	if (!c->ledger->tree->has_limits && !c->ledger->awaited && !sch__refuses_to_borrow(c->st, job))
 		return REASON_None;

@@ -51,7 +51,7 @@ static bool is_preemptible(const struct sch_state *st, const struct sch_job *job
 {
 	/* Nobody preempts on nodes with reserved cores. */
 	return st->config.preempt_by != SCH_BY_NOTHING && st->config.backfill && !job->het_count &&
-	       !job->resv_want && !sch__resv_parts(st) && !is_under_quota(st, job) &&
+	       !sch__rare(job)->resv_want && !sch__resv_parts(st) && !is_under_quota(st, job) &&
 	       sch__gives_way_at_once(st, job, part);
 }
 
@@ -72,8 +72,8 @@ static bool yields(const struct filler *f, const struct sch_plan *plan)
 	const struct sch_state *st = f->line->st;
 	const struct sch_job *planned = plan->job;
 
-	if (plan->claim || plan->from_usec <= f->yield_usec || planned->het_count || planned->resv_want ||
-	    plan->part != sch__first_part(st, planned))
+	if (plan->claim || plan->from_usec <= f->yield_usec || planned->het_count ||
+	    sch__rare(planned)->resv_want || plan->part != sch__first_part(st, planned))
 		return false;
 	bool is_always_ahead = plan->rank.tier > f->view.rank.tier ||
 			       sch__preempt_rank(st, planned) > sch__preempt_rank(st, f->job);

@@ -183,7 +183,7 @@ static void take(struct het *h, struct component *m)
 	}
 	sch__take(c, &m->placed);
 	m->is_taken = true;
-	m->licenses = m->job->licenses ? c->line->lic : NULL;
+	m->licenses = sch__rare(m->job)->licenses ? c->line->lic : NULL;
 }
 
 static void give_back_all(struct het *h)

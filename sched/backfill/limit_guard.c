@@ -172,7 +172,7 @@ static bool walk_queue(const struct sch_kind_search *search, uint64_t end_key, u
 		if (job->eligible_usec > search->eligible_by_usec)
 			continue;
 		const uint64_t kind[] = {job->assoc, (uintptr_t)job->qos, job->shape->id,
-					 (uintptr_t)job->licenses};
+					 (uintptr_t)sch__rare(job)->licenses};
 
 		if (!mu_map_get(&known, kind, sizeof kind) && examine(c, q, job))
 			mu_map_put(&known, kind, sizeof kind, c);

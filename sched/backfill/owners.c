@@ -396,7 +396,7 @@ static bool serve(struct round *r, const struct sch_job *job, struct effort *eff
 
 	if (sch__all_started(c, job))
 		return true;
-	if (job->resv_want || sch__cycle_withholds(c, job))
+	if (sch__rare(job)->resv_want || sch__cycle_withholds(c, job))
 		return false;
 	o.scope = (struct sch_scope){.nodes = &c->available, .urgent = true, .right = &o.right};
 	if (!sch__resume_is_expediting(job))

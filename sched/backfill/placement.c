@@ -407,7 +407,7 @@ static int64_t rest_of_resv_sec(const struct sch_cycle *c, const struct sch_plac
 {
 	const struct sch_job *job = p->job;
 
-	if (!p->resv || !job->resv_want || !job->limit_given || job->het_count)
+	if (!p->resv || !sch__rare(job)->resv_want || !job->limit_given || job->het_count)
 		return 0;
 	int64_t left = (sch__resv_job_end(c->st, p->resv) - c->now_usec) / SCH_USEC / MINUTE_SEC * MINUTE_SEC;
 
@@ -419,7 +419,7 @@ static bool fits_longest(struct sch_cycle *c, const struct sch_scope *scope, str
 			 uint32_t max_nodes)
 {
 	const struct sch_part *part = p->request->need.part;
-	int64_t rest = rest_of_resv_sec(c, p), least = p->job->time_min_sec;
+	int64_t rest = rest_of_resv_sec(c, p), least = sch__rare(p->job)->time_min_sec;
 
 	if (fits(c, scope, p, rest, max_nodes))
 		return true;
@@ -545,7 +545,7 @@ enum sch_outcome sch__place(struct sch_cycle *c, const struct sch_scope *scope, 
 		length = sch__length(sch__job_limit_in(p->job, part));
 
 	p->reason = sch__resv_reason(c->st, p->job, p->resv, now, rest ? rest * SCH_USEC : length);
-	if (!p->reason && p->job->licenses &&
+	if (!p->reason && sch__rare(p->job)->licenses &&
 	    !has_licenses(c, scope, p, sch__resv_length(c->st, p->resv, now, length)))
 		p->reason = REASON_Licenses;
 	if (p->reason)
@@ -568,7 +568,7 @@ enum sch_outcome sch__place_in_any_resv(struct sch_cycle *c, const struct sch_sc
 	uint32_t count = sch__resv_choices(c->st, p->job, c->choices);
 	uint32_t first_reason = count ? REASON_None : REASON_Reservation;
 
-	if (p->job->resv_want || count > 1)
+	if (sch__rare(p->job)->resv_want || count > 1)
 		c->steps += c->st->resvs.count / 4;
 	p->resv = NULL;
 	for (uint32_t i = 0; i < count; i++) {

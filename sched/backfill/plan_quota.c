@@ -79,7 +79,7 @@ void sch__quota_count_ahead(struct sch_queue *q, const struct sch_job *job, int 
 	q->plans_ahead += (uint32_t)plans;
 	q->pool->extra_ahead += beyond_first(q->plans_ahead);
 	q->pool->plans_ahead += (uint32_t)plans;
-	if (!job->resv_want)
+	if (!sch__rare(job)->resv_want)
 		q->unreserved_plans_ahead += (uint32_t)plans;
 }
 
@@ -192,7 +192,7 @@ static bool is_below_limit(const struct sch_cycle *c, uint32_t plans, uint32_t e
 static bool is_within_responsive_depth(const struct sch_cycle *c, const struct sch_queue *q,
 				       const struct sch_job *job)
 {
-	return job->resv_want || q->unreserved_plans_ahead < sch__responsive_depth(c->st);
+	return sch__rare(job)->resv_want || q->unreserved_plans_ahead < sch__responsive_depth(c->st);
 }
 
 static const struct mu_bits *nodes_wanted(const struct sch_request *request)
@@ -222,7 +222,7 @@ static bool is_all_contested(struct sch_cycle *c, struct sch_queue *q)
 			break;
 		const struct sch_passed_job *ahead = c->passed_jobs.v[c->planned_for_count++];
 
-		if (!ahead->job->resv_want)
+		if (!sch__rare(ahead->job)->resv_want)
 			mu_bits_or(&c->planned_for,
 				   nodes_wanted(sch__cycle_request(c, ahead->job, ahead->part)));
 	}
@@ -248,7 +248,7 @@ static bool is_exempt_from_bounds(struct sch_cycle *c, struct sch_queue *q, cons
 	const struct sch_config_rec *config = &c->st->config;
 
 	/* The next task of an array is contested by the one before. */
-	if (!config->backfill || !config->bf_max_job || job->resv_want || c->last_kept == job)
+	if (!config->backfill || !config->bf_max_job || sch__rare(job)->resv_want || c->last_kept == job)
 		return false;
 	bool is_first_for_nodes = !q->has_plan_for_nodes && waits_only_for_nodes(job) &&
 				  !is_below_limit(c, q->plans_ahead, q->pool->extra_ahead);

@@ -619,7 +619,7 @@ void sch__mark_displaced_plans(struct sch_cycle *c, const struct sch_job *job)
 	c->steps += c->st->plans.count / PLANS_PER_STEP;
 	mu_map_walk_from_u64(&walk, &c->st->plans, 0);
 	for (const struct sch_job *other; (other = mu_map_walk_next_u64(&walk, &id));) {
-		if (other->resv_want || other->het_count)
+		if (sch__rare(other)->resv_want || other->het_count)
 			continue;
 		for (struct sch_plan *plan = sch__line_plans(c->line, other->id); plan; plan = plan->next) {
 			bool may_be_hit = !plan->claim && !plan->is_displaced &&

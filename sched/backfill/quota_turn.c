@@ -173,7 +173,8 @@ static bool is_served(const struct sch_cycle *c, const struct sch_job *job)
 
 static bool only_waits_for_room(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part)
 {
-	if (job->resv_want || !sch__queue_is_open(sch__queue_of(c, part)) || sch__cycle_withholds(c, job))
+	if (sch__rare(job)->resv_want || !sch__queue_is_open(sch__queue_of(c, part)) ||
+	    sch__cycle_withholds(c, job))
 		return false;
 	uint32_t obstacle = sch__cycle_obstacle(c, job, part);
 
@@ -281,8 +282,8 @@ bool sch__waits_behind_turn(struct sch_cycle *c, const struct sch_job *job, cons
 
 	if (!c->ledger)
 		return false;
-	bool shortens = sch__job_limit_may(job, part, job->time_min_sec);
-	int64_t length = sch__length(shortens ? job->time_min_sec : sch__job_limit_in(job, part));
+	bool shortens = sch__job_limit_may(job, part, sch__rare(job)->time_min_sec);
+	int64_t length = sch__length(shortens ? sch__rare(job)->time_min_sec : sch__job_limit_in(job, part));
 
 	sch__ledger_estimate(c->ledger, job, part, &load);
 	return sch__delays_turn(c, job, part, &load, c->now_usec + length);

@@ -34,7 +34,7 @@ static bool explain_behind(struct sch_cycle *c, struct sch_queue *q)
 /* False if nothing is left that could have given JOB its reason. */
 static bool has_own_obstacle(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
 {
-	if (job->het_count || job->resv_want || job->reason == REASON_Licenses ||
+	if (job->het_count || sch__rare(job)->resv_want || job->reason == REASON_Licenses ||
 	    sch__cycle_obstacle(c, job, q->part))
 		return true;
 	const struct sch_request *r = sch__cycle_request(c, job, q->part);

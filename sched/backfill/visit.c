@@ -328,7 +328,8 @@ static bool meet_obstacle(struct visit *v, uint32_t obstacle)
 		start(v);
 		return true;
 	}
-	bool is_planned = !v->p.job->resv_want && sch__is_planned_at_limit(v->c, v->q, v->p.job, obstacle);
+	bool is_planned =
+	    !sch__rare(v->p.job)->resv_want && sch__is_planned_at_limit(v->c, v->q, v->p.job, obstacle);
 	const struct sch_request *request =
 	    is_planned ? sch__cycle_request(v->c, v->p.job, v->q->part) : NULL;
 

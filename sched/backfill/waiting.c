@@ -93,12 +93,13 @@ static uint32_t recalled_reason(struct sch_cycle *c, const struct sch_queue *q, 
 
 static void recall_nodes(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
 {
-	if (q->blocked && !job->shape->required && !job->resv_want && !job->het_count)
+	if (q->blocked && !job->shape->required && !sch__rare(job)->resv_want && !job->het_count)
 		return;
 	for (uint32_t k = 0; k < sch__het_size(job); k++) {
 		const struct sch_job *component = sch__het_part(c->st, job, k);
 		const struct sch_part *part = k ? sch__first_part(c->st, component) : q->part;
-		uint32_t resvs = component->resv_want ? sch__resv_choices(c->st, component, c->choices) : 0;
+		uint32_t resvs =
+		    sch__rare(component)->resv_want ? sch__resv_choices(c->st, component, c->choices) : 0;
 
 		if (part)
 			sch__wait_for_nodes(c, job, sch__cycle_request(c, component, part),

@@ -151,7 +151,7 @@ static void set_removed(struct sch_trial *t, struct sch_job *j, bool removed)
 void sch__trial_remove(struct sch_trial *t, struct sch_job *j)
 {
 	set_removed(t, j, true);
-	for (struct sch_line_lic *l = j->licenses ? t->line.lic : NULL; l; l = l->next)
+	for (struct sch_line_lic *l = sch__rare(j)->licenses ? t->line.lic : NULL; l; l = l->next)
 		if (l->job == j && !l->plan)
 			l->until_usec = 0;
 }
@@ -434,7 +434,7 @@ static bool gets_plan(const struct contest *c, const struct rival *r)
 	const struct sch_state *st = c->t->st;
 	uint32_t part = 0;
 
-	if (!st->accounts.policy.responsive || r->job->resv_want)
+	if (!st->accounts.policy.responsive || sch__rare(r->job)->resv_want)
 		return r->job->plan_start_usec || r->job->reason != REASON_Priority;
 	while (st->part[part] != r->c.request.need.part)
 		part++;
@@ -494,8 +494,9 @@ static bool job_starts(const struct contest *c)
 			return false;
 	/* A job that enters the queue passes the plans of the jobs behind it. */
 	bool is_new = !sch__waits(t->st, t->job) || t->job->reason == REASON_None;
-	struct sch_view view = sch__trial_view(t, is_new ? SCH_SEE_AHEAD : SCH_SEE_UNLESS_OUTRANKED,
-					       t->with_licenses ? sch__text(t->job->licenses) : NULL);
+	struct sch_view view =
+	    sch__trial_view(t, is_new ? SCH_SEE_AHEAD : SCH_SEE_UNLESS_OUTRANKED,
+			    t->with_licenses ? sch__text(sch__rare(t->job)->licenses) : NULL);
 
 	return choose_nodes(t, &view) > 0;
 }

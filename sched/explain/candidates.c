@@ -12,8 +12,9 @@
 
 int64_t sch__least_length(const struct sch_job *j, const struct sch_part *part)
 {
-	return sch__length(sch__job_limit_may(j, part, j->time_min_sec) ? j->time_min_sec
-									: sch__job_limit_in(j, part));
+	return sch__length(sch__job_limit_may(j, part, sch__rare(j)->time_min_sec)
+			       ? sch__rare(j)->time_min_sec
+			       : sch__job_limit_in(j, part));
 }
 
 /* Of the reservations that J asked for, one that is open to it now, else the first. */
@@ -21,7 +22,7 @@ static const struct sch_resv *requested_reservation(const struct sch_state *st, 
 						    const struct sch_part *part, struct mu_arena *arena)
 {
 	const struct sch_resv **choice = mu_arena_alloc(arena, (st->resvs.count + 1) * sizeof(void *));
-	uint32_t count = j->resv_want ? sch__resv_choices(st, j, choice) : 0;
+	uint32_t count = sch__rare(j)->resv_want ? sch__resv_choices(st, j, choice) : 0;
 
 	for (uint32_t i = 0; i < count; i++)
 		if (!sch__resv_reason(st, j, choice[i], st->cluster->now_usec, sch__least_length(j, part)))

@@ -18,7 +18,7 @@ const struct sch_job *sch__awaited_job(const struct sch_state *st, const struct 
 
 	if (item->kind == MU_DEPEND_SINGLETON) {
 		sch__depend_name_key(key, j, 0, 0);
-		return mu_map_seek(&st->named, key, sizeof(key), 0, NULL, NULL);
+		return sch__packed_seek(&st->named, key, sizeof(key), false, &(struct sch_packed_walk){0});
 	}
 	if (!array)
 		return sch__job(st, item->job);
@@ -79,15 +79,16 @@ static void add_parents(const struct sch_state *st, struct link link, struct mu_
 		return;
 	sch__depend_items_of(j, &arena, &d);
 	*steps_left -= (int64_t)d.count;
-	for (size_t i = 0; i < d.count && i < j->depend_count && (*steps_left > 0); i++) {
-		if (j->depend[i] == DONE || j->depend[i] == NEVER)
+	for (size_t i = 0; i < d.count && i < sch__rare(j)->depend_count && (*steps_left > 0); i++) {
+		if (sch__rare(j)->depend[i] == DONE || sch__rare(j)->depend[i] == NEVER)
 			continue;
 		*steps_left -= search_steps(st, j, &d.item[i]);
 		struct link next = {sch__awaited_job(st, j, &d.item[i]), false};
 
 		if (!next.job || mu_map_get_u64(seen, next.job->id))
 			continue;
-		next.binding = link.binding && !(j->depend_any && d.count > 1) && !next.job->deadline_usec;
+		next.binding =
+		    link.binding && !(j->depend_any && d.count > 1) && !sch__rare(next.job)->deadline_usec;
 		mu_map_put_u64(seen, next.job->id, seen);
 		mu_buf_add(queue, &next, sizeof(next));
 	}
@@ -99,9 +100,9 @@ static Mu__WaitJob *describe_failed_parent(const struct sch_state *st, const str
 	struct mu_depends d;
 
 	sch__depend_items_of(j, arena, &d);
-	for (size_t i = 0; i < d.count && i < j->depend_count; i++) {
+	for (size_t i = 0; i < d.count && i < sch__rare(j)->depend_count; i++) {
 		const struct sch_job *parent =
-		    j->depend[i] == NEVER ? sch__awaited_job(st, j, &d.item[i]) : NULL;
+		    sch__rare(j)->depend[i] == NEVER ? sch__awaited_job(st, j, &d.item[i]) : NULL;
 
 		if (parent)
 			return sch__describe_job(parent, arena);
@@ -117,7 +118,7 @@ bool sch__describe_root(const struct sch_state *st, const struct sch_job *parent
 	enum root_kind worst = ROOT_NONE;
 	const struct sch_job *root = NULL;
 
-	mu_buf_add(&queue, &(struct link){parent, !parent->deadline_usec}, sizeof(struct link));
+	mu_buf_add(&queue, &(struct link){parent, !sch__rare(parent)->deadline_usec}, sizeof(struct link));
 	for (size_t i = 0; i < queue.len / sizeof(struct link) && *steps_left > 0 && worst != ROOT_STUCK;
 	     i++) {
 		struct link link = ((const struct link *)(void *)queue.data)[i];

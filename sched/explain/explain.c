@@ -188,8 +188,8 @@ int sch_explain_priority(const struct sch_state *st, uint32_t id, uint32_t index
 uint32_t sch_next_waiting(const struct sch_state *st, uint32_t after)
 {
 	uint64_t id = 0;
-	for (const struct sch_job *j = mu_map_next_u64(&st->jobs, (uint64_t)after + 1, &id); j;
-	     j = mu_map_next_u64(&st->jobs, id + 1, &id))
+	for (const struct sch_job *j = sch__job_from(st, (uint64_t)after + 1, &id); j;
+	     j = sch__job_from(st, id + 1, &id))
 		if (j->state == JOB_PENDING)
 			return j->id;
 	return 0;

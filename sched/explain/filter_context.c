@@ -120,5 +120,5 @@ uint32_t sch_filter_next_job(const struct sch_state *st, uint32_t from)
 {
 	uint64_t id = 0;
 
-	return mu_map_next_u64(&st->jobs, from, &id) ? (uint32_t)id : 0;
+	return sch__job_from(st, from, &id) ? (uint32_t)id : 0;
 }

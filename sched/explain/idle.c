@@ -163,10 +163,10 @@ static char *describe_options(const struct sch_job *j, struct mu_arena *arena)
 		const char *name;
 		const struct sch_str *value;
 	} options[] = {{"constraint", j->shape->features},
-		       {"reservation", j->resv_want},
+		       {"reservation", sch__rare(j)->resv_want},
 		       {"nodelist", j->shape->required},
 		       {"exclude", j->shape->excluded},
-		       {"licenses", j->licenses}};
+		       {"licenses", sch__rare(j)->licenses}};
 
 	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
 		if (options[i].value && *options[i].value->text)

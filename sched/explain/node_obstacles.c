@@ -215,7 +215,7 @@ static Mu__Obstacle *add_reservation(struct search *s, const struct sch_resv *r,
 {
 	struct sch_resv_asker who;
 	Mu__Obstacle *row = sch__obstacle_add(
-	    s->o, kind, s->t.job->resv_want ? REASON_Reservation : REASON_ReqNodeNotAvail, never);
+	    s->o, kind, sch__rare(s->t.job)->resv_want ? REASON_Reservation : REASON_ReqNodeNotAvail, never);
 	int64_t from, until;
 
 	sch__resv_asker(s->t.job, &who);
@@ -306,9 +306,9 @@ static void test_own_reservation(struct search *s)
 	const struct sch_resv *r = s->t.c.resv;
 	int64_t now = s->t.from_usec, length = s->t.until_usec - now, from, until;
 
-	if (s->t.job->resv_want && !r) {
+	if (sch__rare(s->t.job)->resv_want && !r) {
 		sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_OWN_RESERVATION, REASON_Reservation, true)
-		    ->name = sch__describe_text(sch__text(s->t.job->resv_want), s->o->arena);
+		    ->name = sch__describe_text(sch__text(sch__rare(s->t.job)->resv_want), s->o->arena);
 	} else if (sch__resv_reason(s->t.st, s->t.job, r, now, length)) {
 		bool repeats = sch__resv_time(r, now, 1, &from, &until);
 		int64_t start = r->row->start_usec, end = sch__resv_job_end(s->t.st, r);
@@ -677,8 +677,7 @@ static struct sch_job_list license_users(struct search *s, const struct sch_lic_
 	struct mu_map needed = {0};
 	uint64_t id = 0;
 
-	for (struct sch_job *j = mu_map_next_u64(&s->t.st->jobs, 0, &id); j;
-	     j = mu_map_next_u64(&s->t.st->jobs, id + 1, &id))
+	for (struct sch_job *j = sch__job_from(s->t.st, 0, &id); j; j = sch__job_from(s->t.st, id + 1, &id))
 		if (sch__lives(j) && sch__lic_of(j, ask) && !mu_map_get_u64(&s->t.removed, j->id))
 			mu_map_put_u64(&holders, j->id, j);
 	struct sch_job **sorted = sch__by_release_time(&holders, s->o->arena);
@@ -758,7 +757,7 @@ bool sch__node_obstacles(struct sch_obstacles *o, struct sch_demand *ret_demand)
 				 .from_usec = now,
 				 .until_usec = now + sch__least_length(o->job, o->part)}};
 	struct sch_lic_ask *licenses;
-	uint32_t license_count = sch__lic_parse(sch__text(o->job->licenses), o->arena, &licenses);
+	uint32_t license_count = sch__lic_parse(sch__text(sch__rare(o->job)->licenses), o->arena, &licenses);
 	bool fits = false;
 
 	s.t.pick = mu_arena_alloc(o->arena, (st->node_count + 1) * sizeof(s.t.pick[0]));

@@ -62,10 +62,11 @@ static void add_dependencies(struct sch_obstacles *o)
 	if (verdict == SCH_DEPEND_MET)
 		return;
 	sch__depend_items_of(j, o->arena, &d);
-	for (size_t i = 0; i < d.count && i < j->depend_count && named < 2 * DEPENDENCIES_MAX; i++) {
-		bool failed = j->depend[i] == NEVER, never = failed && verdict == SCH_DEPEND_NEVER;
+	for (size_t i = 0; i < d.count && i < sch__rare(j)->depend_count && named < 2 * DEPENDENCIES_MAX;
+	     i++) {
+		bool failed = sch__rare(j)->depend[i] == NEVER, never = failed && verdict == SCH_DEPEND_NEVER;
 
-		if (j->depend[i] == DONE || (named >= DEPENDENCIES_MAX && !never))
+		if (sch__rare(j)->depend[i] == DONE || (named >= DEPENDENCIES_MAX && !never))
 			continue;
 		Mu__Obstacle *row = sch__obstacle_add(
 		    o, KIND(DEPENDENCY), never ? REASON_DependencyNeverSatisfied : REASON_Dependency, never);

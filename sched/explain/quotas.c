@@ -237,7 +237,7 @@ void sch__quota_obstacles(struct sch_obstacles *o)
 	r.ledger = part ? sch__ledger_open(o->st, o->arena) : NULL;
 	if (r.ledger)
 		sch__ledger_estimate(r.ledger, job, part, &r.load);
-	if (r.load.leaf && !is_recorded && !job->resv_want)
+	if (r.load.leaf && !is_recorded && !sch__rare(job)->resv_want)
 		r.reason =
 		    sch__ledger_refusal(r.ledger, &(struct sch_quota_question){.job = job, .load = &r.load});
 	/* The scheduler also counts the jobs that are about to start, so the figures of the state may not show its reason. */
@@ -306,7 +306,7 @@ void sch__describe_quota(const struct sch_state *st, const struct sch_job *job, 
 		return;
 	sch__ledger_estimate(ledger, job, part, &load);
 	add_other_components(ledger, job, &load);
-	if (!load.leaf || job->resv_want)
+	if (!load.leaf || sch__rare(job)->resv_want)
 		return;
 	struct sch_entitlement right =
 	    sch__ledger_entitlement(ledger, &(struct sch_quota_question){.job = job, .load = &load});

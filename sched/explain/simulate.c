@@ -124,7 +124,7 @@ static bool finish_errands(struct simulation *s)
 		return false;
 	uint32_t errands = j->errands;
 
-	done.node = mu_arena_strdup(&s->arena, sch__text(j->errand_node));
+	done.node = mu_arena_strdup(&s->arena, sch__text(sch__rare(j)->errand_node));
 	SCH_SET(&done, job, j->id);
 	SCH_SET(&done, attempt, j->attempt);
 	SCH_SET(&done, restarts, j->restarts);

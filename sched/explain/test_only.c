@@ -49,6 +49,7 @@ static int64_t opens(const struct sch_state *st, const struct sch_resv *in, int6
 /* The job as it would be in the state, as far as its priority and its request depend on that. */
 struct imagined {
 	struct sch_job job;
+	struct sch_job_rare rare;
 	struct sch_person who;
 	struct sch_shape shape;
 };
@@ -71,6 +72,7 @@ static void imagine(const struct sch_state *st, const Mu__Event *event, const st
 	int64_t now = st->cluster->now_usec;
 	*ret = (struct imagined){.who = {.uid = event->author->uid, .user = text_in(arena, event->author->user)}};
 	sch__shape_in(arena, spec, want, &ret->shape);
+	ret->rare.licenses = text_in(arena, spec->licenses);
 	ret->shape.first = want->part[0];
 	ret->shape.part_count = want->part_count;
 	ret->job = (struct sch_job){.id = sch__job_ids_find(st, 1),
@@ -80,7 +82,7 @@ static void imagine(const struct sch_state *st, const Mu__Event *event, const st
 				    .assoc = want->assoc,
 				    .account = text_in(arena, want->account),
 				    .qos = text_in(arena, want->qos),
-				    .licenses = text_in(arena, spec->licenses),
+				    .rare = &ret->rare,
 				    .nodes_min = want->nodes_min,
 				    .nodes_max = want->nodes_max,
 				    .nodes_estimate = want->nodes_estimate,

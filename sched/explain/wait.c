@@ -335,8 +335,8 @@ static void look_at_preemption(struct wait *w)
 	if (st->config.preempt_by == SCH_BY_NOTHING || !w->j->queued)
 		return;
 	w->row->victim = mu_arena_alloc(w->arena, SCH_DESCRIBE_JOBS_MAX * sizeof(w->row->victim[0]));
-	for (struct sch_job *v = w->j->plan_claim ? mu_map_next_u64(&st->jobs, 0, &id) : NULL; v;
-	     v = mu_map_next_u64(&st->jobs, id + 1, &id))
+	for (struct sch_job *v = w->j->plan_claim ? sch__job_from(st, 0, &id) : NULL; v;
+	     v = sch__job_from(st, id + 1, &id))
 		if (v->run && v->run->preempted_by == w->j->id &&
 		    (sch__lives(v) || v->state == JOB_COMPLETING) && w->row->n_victim < SCH_DESCRIBE_JOBS_MAX)
 			w->row->victim[w->row->n_victim++] = sch__describe_holder(st, v, NULL, w->arena);

@@ -94,8 +94,8 @@ int sch_explain_config(const struct sch_state *st, const Mu__Config *config, str
 		decide_all(a, &changes);
 		decide_all(b, &changes);
 		*ret = mu_arena_alloc(arena, (a->jobs.count + 1) * sizeof(**ret));
-		for (const struct sch_job *j = mu_map_next_u64(&a->jobs, 0, &id); j;
-		     j = mu_map_next_u64(&a->jobs, id + 1, &id)) {
+		for (const struct sch_job *j = sch__job_from(a, 0, &id); j;
+		     j = sch__job_from(a, id + 1, &id)) {
 			const struct sch_job *k = sch__job(b, j->id);
 			if (!mu_job_state_ended(j->state) && (!k || differs(j, k)))
 				(*ret)[n++] = row_of(j, k, arena);

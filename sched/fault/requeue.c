@@ -113,8 +113,8 @@ static int64_t restart_limit_sec(struct sch_ev *ev, const struct sch_job *j, int
 	/* The job must have time to start before its --signal comes, and then the time that it asked for to stop. */
 	int64_t shortest_sec = SHORTEST_RESTART_SEC + (int64_t)spec->signal_before_sec;
 
-	if (left_sec < j->time_min_sec)
-		left_sec = j->time_min_sec;
+	if (left_sec < sch__rare(j)->time_min_sec)
+		left_sec = sch__rare(j)->time_min_sec;
 	if (left_sec < shortest_sec)
 		left_sec = shortest_sec;
 	return left_sec < j->time_limit_sec ? left_sec : j->time_limit_sec;

@@ -17,6 +17,7 @@
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
+#include "sched/record/job_rare.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 #include "sched/state/work.h"
@@ -156,7 +157,7 @@ static bool first_of_name(const struct sch_state *st, const struct sch_job *j)
 {
 	uint8_t key[20];
 	sch__depend_name_key(key, j, 0, 0);
-	const struct sch_job *first = mu_map_seek(&st->named, key, sizeof(key), 0, NULL, NULL);
+	const struct sch_job *first = sch__packed_seek(&st->named, key, sizeof(key), false, &(struct sch_packed_walk){0});
 	return first && sch__job_kin(first) == sch__job_kin(j);
 }
 
@@ -239,20 +240,20 @@ static bool waits_for_end(const struct sch_state *st, const struct mu_depend *it
 static void look_again(struct sch_state *st, struct sch_job *j, const struct mu_depend *items)
 {
 	int64_t due = 0;
-	bool only_ends = j->waits && !sch__since(st, SCH_LEVEL_DEPENDENCY_ROWS);
-	for (uint32_t i = 0; i < j->depend_count; i++) {
-		if (j->depend[i] != OPEN)
+	bool only_ends = sch__rare(j)->waits && !sch__since(st, SCH_LEVEL_DEPENDENCY_ROWS);
+	for (uint32_t i = 0; i < sch__rare(j)->depend_count; i++) {
+		if (sch__rare(j)->depend[i] != OPEN)
 			continue;
-		char letter = look_at(st, j, &items[i], st->cluster->now_usec, j->depend_due_usec, &due);
+		char letter = look_at(st, j, &items[i], st->cluster->now_usec, sch__rare(j)->depend_due_usec, &due);
 		if (letter != OPEN)
 			sch__depend_answer(st, j, i, letter);
 		else
 			only_ends = only_ends && waits_for_end(st, &items[i]);
 	}
 	sch__depend_due(st, j, due);
-	if (j->waits)
-		j->waits->only_ends = only_ends;
-	sch__work_spend(st, j->depend_count * SCH_COST_VISIT);
+	if (sch__rare(j)->waits)
+		sch__rare(j)->waits->only_ends = only_ends;
+	sch__work_spend(st, sch__rare(j)->depend_count * SCH_COST_VISIT);
 }
 
 /* ---- foresight, for a job that is not submitted ---- */
@@ -283,13 +284,12 @@ static int64_t name_moment(const struct sch_state *st, const char *name, uint32_
 	int64_t now = st->cluster->now_usec, moment = now;
 	struct mu_hash hash;
 	uint8_t key[20] = {0};
-	const uint8_t *at = NULL;
-	size_t len = 0;
+	struct sch_packed_walk at;
 	mu_hash_bytes(name, strlen(name), &hash);
 	mu_put_be32(key, uid);
 	memcpy(key + 4, hash.b, 8);
-	for (const struct sch_job *p = mu_map_seek(&st->named, key, sizeof(key), 0, &at, &len);
-	     p && memcmp(at, key, 12) == 0 && *jobs_left; p = mu_map_seek(&st->named, at, len, 1, &at, &len)) {
+	for (const struct sch_job *p = sch__packed_seek(&st->named, key, sizeof(key), false, &at);
+	     p && memcmp(at.key, key, 12) == 0 && *jobs_left; p = sch__packed_next(&at)) {
 		moment = later(moment, job_moment(p, item, now));
 		--*jobs_left;
 	}
@@ -362,10 +362,11 @@ void sch__depend_new(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *sp
 	sch__depend_clear(ev->st, j);
 	if (!spec->dependency || mu_depends_parse(spec->dependency, ev->arena, &d, &err) || !d.count)
 		return;
-	j->depend = sch__alloc(ev->st, d.count + 1);
-	j->depend_count = (uint32_t)d.count;
+	struct sch_job_rare *rare = sch__rare_own(ev->st, j);
+	rare->depend = sch__alloc(ev->st, d.count + 1);
+	rare->depend_count = (uint32_t)d.count;
 	j->depend_any = d.any;
-	memset(j->depend, OPEN, d.count);
+	memset(rare->depend, OPEN, d.count);
 	index_answers(resolved, count, &answers);
 	for (size_t i = 0; i < d.count; i++) {
 		const struct mu_depend *item = &d.item[i];
@@ -381,11 +382,11 @@ void sch__depend_new(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *sp
 		bool own = sch__since(ev->st, SCH_LEVEL_COMMANDS) && item->kind != MU_DEPEND_SINGLETON &&
 			   item->job - sch__job_kin(j) < sch__het_size(j);
 		if (own || (!r && !here && met_if_unknown(ev->st, item)))
-			j->depend[i] = DONE;
+			sch__rare(j)->depend[i] = DONE;
 		else if (r && !here && one && r->failed)
-			j->depend[i] = in_list(r->failed, j->task) || (alone && *r->failed) ? NEVER : DONE;
+			sch__rare(j)->depend[i] = in_list(r->failed, j->task) || (alone && *r->failed) ? NEVER : DONE;
 		else if (r && !here && !apart)
-			j->depend[i] = by_end(item->kind, r->state);
+			sch__rare(j)->depend[i] = by_end(item->kind, r->state);
 	}
 	look_again(ev->st, j, d.item);
 	sch__depend_index(ev->st, j, true);
@@ -437,12 +438,12 @@ static void again(struct sch_ev *ev, struct sch_job *j, uint32_t item, char lett
 {
 	struct sch_state *st = ev->st;
 	sch__queue_out(st, j);
-	if (!j->waits) /* It was requeued. */
+	if (!sch__rare(j)->waits) /* It was requeued. */
 		sch__depend_index(st, j, true);
-	if (item < j->depend_count)
+	if (item < sch__rare(j)->depend_count)
 		sch__depend_answer(st, j, item, letter);
-	if (j->waits)
-		look_again(st, j, j->waits->item);
+	if (sch__rare(j)->waits)
+		look_again(st, j, sch__rare(j)->waits->item);
 	follow_letters(ev, j);
 }
 
@@ -461,17 +462,17 @@ void sch__depend_again(struct sch_ev *ev, struct sch_job *j)
 static void look_at_item(struct sch_ev *ev, struct sch_job *j, uint32_t i)
 {
 	struct sch_state *st = ev->st;
-	int64_t due = j->depend_due_usec;
-	char letter = look_at(st, j, &j->waits->item[i], ev->now, due, &due);
+	int64_t due = sch__rare(j)->depend_due_usec;
+	char letter = look_at(st, j, &sch__rare(j)->waits->item[i], ev->now, due, &due);
 	sch__queue_out(st, j);
 	sch__depend_due(st, j, due);
 	if (letter != OPEN) {
 		sch__depend_answer(st, j, i, letter);
-		sch__work_spend(st, j->waits->progress ? SCH_COST_INDEX : SCH_COST_CHANGE);
+		sch__work_spend(st, sch__rare(j)->waits->progress ? SCH_COST_INDEX : SCH_COST_CHANGE);
 	}
 	bool overdue = due && due <= ev->now; /* No Tick looks at a job that is held. */
 	if (overdue || sch__depend(j) != SCH_DEPEND_OPEN)
-		look_again(st, j, j->waits->item);
+		look_again(st, j, sch__rare(j)->waits->item);
 	follow_letters(ev, j);
 }
 
@@ -501,7 +502,7 @@ static void answered(struct sch_ev *ev, struct sch_job *j, uint32_t item, struct
 		     struct jobs *split)
 {
 	struct mu_runs both = {0}, rest = {0};
-	bool waits = j->state == JOB_PENDING && item < j->depend_count && j->depend[item] == OPEN;
+	bool waits = j->state == JOB_PENDING && item < sch__rare(j)->depend_count && sch__rare(j)->depend[item] == OPEN;
 	if (waits && j->tasks)
 		mu_runs_cut(j->tasks, take, &both, &rest);
 	bool any = !waits ? false : j->tasks ? both.total > 0 : take->total > 0, some = any && rest.total > 0;
@@ -557,9 +558,9 @@ static bool waits_apart(const struct sch_job *j, const struct mu_depend *item, u
 /* P, of an array, has ended: what of J waited for its tasks? */
 static void tell_apart(struct sch_ev *ev, struct sch_job *j, const struct sch_job *p)
 {
-	for (uint32_t i = 0; j->tasks && j->waits && i < j->depend_count; i++) {
+	for (uint32_t i = 0; j->tasks && sch__rare(j)->waits && i < sch__rare(j)->depend_count; i++) {
 		struct mu_runs take = {0};
-		if (!waits_apart(j, &j->waits->item[i], p->array->id) || j->depend[i] != OPEN)
+		if (!waits_apart(j, &sch__rare(j)->waits->item[i], p->array->id) || sch__rare(j)->depend[i] != OPEN)
 			continue;
 		corresponding(j, p, &take);
 		answered(ev, j, i, &take, by_end(MU_DEPEND_AFTERCORR, p->state), NULL);
@@ -601,7 +602,7 @@ static void answer_ended(struct sch_ev *ev, struct sch_job *j, uint32_t i, const
 static void answer_rest(struct sch_ev *ev, struct sch_job *j, uint32_t i, const struct mu_depend *item,
 			const Mu__ResolvedParent *r)
 {
-	if (r && !sch__array(ev->st, item->job) && j->state == JOB_PENDING && j->depend[i] == OPEN)
+	if (r && !sch__array(ev->st, item->job) && j->state == JOB_PENDING && sch__rare(j)->depend[i] == OPEN)
 		again(ev, j, i, r->failed && *r->failed ? NEVER : DONE);
 	else
 		sch__depend_again(ev, j);
@@ -611,7 +612,7 @@ static void answer_rest(struct sch_ev *ev, struct sch_job *j, uint32_t i, const 
 static void answer_one(struct sch_ev *ev, struct sch_job *j, uint32_t i, const Mu__ResolvedParent *r)
 {
 	bool done = r && r->done && in_list(r->done, j->task), failed = r && r->failed && in_list(r->failed, j->task);
-	if ((done || failed) && j->state == JOB_PENDING && j->depend[i] == OPEN)
+	if ((done || failed) && j->state == JOB_PENDING && sch__rare(j)->depend[i] == OPEN)
 		again(ev, j, i, done ? DONE : NEVER);
 }
 
@@ -713,7 +714,7 @@ static bool tell_some_dependents(struct sch_ev *ev, const struct sch_job *p, Mu_
 		if (!sch__work_left(ev->st))
 			break;
 		tell_dependent(ev, p, &edge);
-		bool own_row = !edge.child->waits || !edge.child->waits->progress;
+		bool own_row = !sch__rare(edge.child)->waits || !sch__rare(edge.child)->waits->progress;
 		sch__work_spend(ev->st, own_row ? sch__job_cost(edge.child) : SCH_COST_INDEX);
 	}
 	row->has_after_key = true;
@@ -774,10 +775,10 @@ static void tell_all_children(struct sch_ev *ev, const struct sch_job *p, uint32
 		struct sch_job *j = edge[i].child;
 		bool repeats = i && edge[i - 1].child == j && edge[i - 1].parent == edge[i].parent;
 		bool repeated = i + 1 < count && edge[i + 1].child == j && edge[i + 1].parent == edge[i].parent;
-		bool others_unchanged = j->waits && j->waits->only_ends && turn + 1 == ev->parent_count;
+		bool others_unchanged = sch__rare(j)->waits && sch__rare(j)->waits->only_ends && turn + 1 == ev->parent_count;
 		if (repeats)
 			continue;
-		if (others_unchanged && !repeated && is_undecided(j) && j->depend[edge[i].item] == OPEN) {
+		if (others_unchanged && !repeated && is_undecided(j) && sch__rare(j)->depend[edge[i].item] == OPEN) {
 			look_at_item(ev, j, edge[i].item);
 			continue;
 		}
@@ -791,19 +792,17 @@ static void tell_all_children(struct sch_ev *ev, const struct sch_job *p, uint32
 static void add_next(struct sch_ev *ev, struct jobs *l, const struct sch_job *p)
 {
 	uint8_t key[20];
-	const uint8_t *at = NULL;
-	size_t len = 0;
+	struct sch_packed_walk at;
 	sch__depend_name_key(key, p, 0, 0);
-	struct sch_job *j = mu_map_seek(&ev->st->named, key, sizeof(key), 0, &at, &len);
+	struct sch_job *j = sch__packed_seek(&ev->st->named, key, sizeof(key), false, &at);
 	uint32_t family = j ? sch__job_kin(j) : 0;
 	if (family == sch__job_kin(p))
 		return; /* It is still their turn. */
-	bool was_behind = j && mu_get_be32(at + 12) < p->id_offset + sch__job_kin(p);
+	bool was_behind = j && mu_get_be32(at.key + 12) < p->id_offset + sch__job_kin(p);
 	if (was_behind && sch__since(ev->st, SCH_LEVEL_DEPENDENCY_ROWS))
 		return;
-	for (; j && memcmp(at, key, 12) == 0 && sch__job_kin(j) == family;
-	     j = mu_map_seek(&ev->st->named, at, len, 1, &at, &len))
-		if (j->depend_count)
+	for (; j && memcmp(at.key, key, 12) == 0 && sch__job_kin(j) == family; j = sch__packed_next(&at))
+		if (sch__rare(j)->depend_count)
 			add_job(ev, l, j);
 }
 
@@ -815,8 +814,8 @@ static void tell_singleton(struct sch_ev *ev, struct sch_job *j)
 		sch__depend_again(ev, j);
 		return;
 	}
-	for (uint32_t i = 0; j->waits && i < j->depend_count; i++)
-		if (j->waits->item[i].kind == MU_DEPEND_SINGLETON && j->depend[i] == OPEN && is_undecided(j))
+	for (uint32_t i = 0; sch__rare(j)->waits && i < sch__rare(j)->depend_count; i++)
+		if (sch__rare(j)->waits->item[i].kind == MU_DEPEND_SINGLETON && sch__rare(j)->depend[i] == OPEN && is_undecided(j))
 			look_at_item(ev, j, i);
 }
 

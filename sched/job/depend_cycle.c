@@ -69,9 +69,10 @@ static void reach_dependents(struct search *s, uint32_t id)
 static void reach_parents_of(struct search *s, const struct sch_job *j)
 {
 	s->steps++;
-	for (uint32_t i = 0; j && j->waits && i < j->depend_count; i++)
-		if (j->waits->slot[i] != SCH_SLOT_NONE && j->waits->slot[i] != SCH_SLOT_DECIDED)
-			reach(s, j->waits->item[i].job);
+	for (uint32_t i = 0; j && sch__rare(j)->waits && i < sch__rare(j)->depend_count; i++)
+		if (sch__rare(j)->waits->slot[i] != SCH_SLOT_NONE &&
+		    sch__rare(j)->waits->slot[i] != SCH_SLOT_DECIDED)
+			reach(s, sch__rare(j)->waits->item[i].job);
 }
 
 static void reach_parents(struct search *s, uint32_t id)

@@ -13,6 +13,7 @@
 #include "sched/state/errand_index.h"
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
+#include "sched/record/job_rare.h"
 #include "sched/state/queue.h"
 #include "sched/state/room.h"
 
@@ -60,7 +61,7 @@ static void set_errands(struct sch_ev *ev, struct sch_job *j, uint32_t errands)
 		return;
 	sch__errand_index(st, j, false);
 	if (fresh)
-		sch__str_set(st, &j->errand_node, runner(st, j));
+		sch__job_set_errand_node(st, j, runner(st, j));
 	if ((j->errands ^ errands) & PROGRAMS && (sch__power_saves(st) || st->cluster->power_review_usec))
 		sch__power_review_soon(st); /* It may need a node to wake up, or has kept one from its reboot. */
 	j->errands = errands;
@@ -247,7 +248,7 @@ int sch__evolve_errand_done(struct sch_ev *ev)
 	if (e->errand == MU__ERRAND__ERRAND_READY)
 		return node_ready(ev, j, e);
 	uint32_t bit = e->errand < 32 ? 1u << e->errand : 0;
-	if (!(j->errands & bit) || !sch__same(sch__text(j->errand_node), e->node) ||
+	if (!(j->errands & bit) || !sch__same(sch__text(sch__rare(j)->errand_node), e->node) ||
 	    ((bit & SITE) && e->attempt != j->attempt))
 		return mu_fail(&ev->err, MU_EVOID, "Job %u has no errand %u for %s", j->id, e->errand,
 			       e->node);
@@ -270,10 +271,10 @@ static void move(struct sch_ev *ev, struct sch_job *j)
 	/* The job is over, and what prepared it went with the node. */
 	bool moot = (j->errands & SCH_ERRAND(PROLOG)) && !sch__lives(j);
 	const char *to = runner(st, j);
-	if (!to && !j->errand_node && !moot)
+	if (!to && !sch__rare(j)->errand_node && !moot)
 		return;
 	sch__errand_index(st, j, false);
-	sch__str_set(st, &j->errand_node, to);
+	sch__job_set_errand_node(st, j, to);
 	sch__errand_index(st, j, true);
 	sch__touch(st, &j->rec);
 	if (!moot)
@@ -306,7 +307,7 @@ void sch__errands_config(struct sch_ev *ev)
 		struct sch_job *j = list[i];
 		bool prolog = (j->errands & SCH_ERRAND(PROLOG)) && !c->prolog_slurmctld;
 		bool epilog = (j->errands & SCH_ERRAND(EPILOG)) && !c->epilog_slurmctld;
-		if (!sch__node(st, sch__text(j->errand_node)))
+		if (!sch__node(st, sch__text(sch__rare(j)->errand_node)))
 			move(ev, j);
 		if (prolog && (j->errands & SCH_ERRAND(PROLOG))) {
 			set_errands(ev, j, j->errands & ~SCH_ERRAND(PROLOG));

@@ -37,6 +37,7 @@
 #include "sched/state/fairshare.h"
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
+#include "sched/record/job_rare.h"
 #include "sched/state/job_ids.h"
 #include "sched/state/partition.h"
 #include "sched/state/plan.h"
@@ -250,7 +251,7 @@ static void keep_interrupted(struct sch_state *st, struct sch_job *j)
 	if (j->end_state == JOB_NODE_FAIL && j->start_usec && !sch__cron_recurs(st, j))
 		j->run->interrupted = (struct sch_interrupted){j->start_usec, j->eligible_usec, j->time_limit_sec,
 							       sch__str(st, sch__text(j->partition)),
-							       sch__str(st, sch__text(j->resv))};
+							       sch__str(st, sch__text(sch__rare(j)->resv))};
 }
 
 /* Undoes the requeue of J and ends it in STATE. */
@@ -274,7 +275,7 @@ static void finish_requeued(struct sch_ev *ev, struct sch_job *j, uint32_t state
 	j->eligible_usec = was->eligible_usec;
 	j->time_limit_sec = was->time_limit_sec;
 	sch__str_set(st, &j->partition, sch__text(was->partition));
-	sch__str_set(st, &j->resv, sch__text(was->reservation));
+	sch__job_set_resv(st, j, sch__text(was->reservation));
 	j->cpus_total = 0;
 	j->ntasks = j->shape->grows ? 0 : j->ntasks;
 	for (uint32_t i = 0; i < j->run->alloc_count; i++) {
@@ -355,14 +356,14 @@ void sch__job_wait_again(struct sch_ev *ev, struct sch_job *j)
 	/* Readers tell a job that runs or ran from one that waits again, or ended waiting, by its start. */
 	j->start_usec = 0;
 	j->ntasks = j->shape->ntasks;
-	sch__str_set(st, &j->resv, NULL);
+	sch__job_set_resv(st, j, NULL);
 	sch__plan_clear(st, j);
 	sch__str_set(st, &j->partition, j->shape->part[0]->text);
 	const Mu__JobSpec *spec = sch__spec_open(j->spec, ev->arena);
 	const struct sch_part *part = sch__first_part(st, j);
 	if (plan.limit_sec)
 		j->time_limit_sec = plan.limit_sec;
-	else if (part && (j->time_min_sec || spec->time_left)) /* The last run may have had less than it asked for. */
+	else if (part && (sch__rare(j)->time_min_sec || spec->time_left)) /* The last run may have had less than it asked for. */
 		j->time_limit_sec = sch__allowed_limit(st, part, spec, sch__job_flag(st, j, QOS_PartitionTimeLimit));
 	if (j->run) {
 		j->run->pending_signal = j->run->signal_flags = 0;
@@ -463,8 +464,8 @@ static int64_t limit_at_start(const struct sch_ev *ev, const struct sch_job *j, 
 	    spec->has_time_limit_sec ? -1 : sch__limit_wall(ev->st, j->assoc, sch__text(j->qos), p);
 	if (wall >= 0 && (limit < 0 || limit > wall))
 		limit = wall;
-	int64_t left = j->deadline_usec ? (j->deadline_usec - ev->now) / SCH_USEC : 0;
-	if (j->deadline_usec && !spec->has_time_limit_sec && left > 0 && (limit < 0 || left < limit))
+	int64_t left = sch__rare(j)->deadline_usec ? (sch__rare(j)->deadline_usec - ev->now) / SCH_USEC : 0;
+	if (sch__rare(j)->deadline_usec && !spec->has_time_limit_sec && left > 0 && (limit < 0 || left < limit))
 		limit = left;
 	return limit;
 }
@@ -499,7 +500,7 @@ void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part 
 	run->start_pos = ev->at->pos;
 	j->last_sched_usec = ev->now;
 	sch__plan_clear(st, j);
-	sch__str_set(st, &j->resv, in ? in->row->name : NULL);
+	sch__job_set_resv(st, j, in ? in->row->name : NULL);
 	run->resv_end_usec = sch__resv_job_end(st, in);
 	sch__str_set(st, &j->partition, p->row->conf->name);
 	j->time_limit_sec = shorter_sec ? shorter_sec : limit_at_start(ev, j, p);

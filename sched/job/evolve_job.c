@@ -26,6 +26,7 @@
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
+#include "sched/record/job_rare.h"
 #include "sched/state/job_ids.h"
 #include "sched/state/partition.h"
 #include "sched/state/queue.h"
@@ -68,14 +69,12 @@ void sch__job_apply(struct sch_state *st, struct sch_job *j, Mu__JobSpec *spec, 
 	sch__spec_drop(st, &j->spec);
 	j->shape = shape;
 	j->spec = packed;
-	j->deadline_usec = spec->deadline_usec;
-	j->time_min_sec = spec->time_min_sec;
+	sch__job_set_time_bounds(st, j, spec);
 	j->limit_given = spec->has_time_limit_sec;
 	j->borrow_choice = sch__borrow_choice(spec);
 	j->several_qos = spec->qos && strchr(spec->qos, ',');
 	j->wait_nodes = spec->wait_all_nodes;
-	sch__str_set(st, &j->resv_want, spec->reservation);
-	sch__str_set(st, &j->licenses, spec->licenses);
+	sch__job_set_wishes(st, j, spec);
 	sch__str_set(st, &j->partition, parts[0]);
 	sch__str_set(st, &j->account, w->account);
 	j->assoc = w->assoc;
@@ -175,7 +174,7 @@ static struct sch_job *create(struct sch_ev *ev, Mu__JobSpec *spec, const struct
 	if (!j->priority && spec->begin_usec <= ev->now)
 		j->eligible_usec = 0;
 	sch__name_index(st, j, true);
-	mu_map_put_u64(&st->jobs, j->id, j);
+	sch__jobs_add(st, j);
 	sch__depend_new(ev, j, spec, s->resolved, s->n_resolved);
 	sch__waiting_reason(ev, j);
 	sch__part_refs(st, j, 1);
@@ -439,7 +438,7 @@ static int check_named(const struct sch_state *st, const struct sch_job *j, stru
 			       "%s: job %u ended before its dependency was met; submit it anew",
 			       mu_strerror(MU_EDEPENDENCY), j->id);
 	sch__resv_asker(j, &who);
-	return sch__resv_check(st, sch__text(j->resv_want), &who, err);
+	return sch__resv_check(st, sch__text(sch__rare(j)->resv_want), &who, err);
 }
 
 static int check_requeue(struct sch_ev *ev, struct sch_job *j, struct mu_err *err)
@@ -653,10 +652,10 @@ static void forget_resv(struct sch_ev *ev, struct sch_job *j, const char *name, 
 {
 	struct sch_state *st = ev->st;
 	Mu__JobSpec *spec = sch__spec_open(j->spec, ev->arena);
-	char *left = mu_arena_alloc(ev->arena, j->resv_want->len + 1);
+	char *left = mu_arena_alloc(ev->arena, sch__rare(j)->resv_want->len + 1);
 	size_t out = 0, len;
 	bool named = false;
-	for (const char *p = j->resv_want->text; *p; p += len + (p[len] == ',')) {
+	for (const char *p = sch__rare(j)->resv_want->text; *p; p += len + (p[len] == ',')) {
 		len = strcspn(p, ",");
 		if (len == strlen(name) && memcmp(p, name, len) == 0) {
 			named = true;

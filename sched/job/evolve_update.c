@@ -22,6 +22,7 @@
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
+#include "sched/record/job_rare.h"
 #include "sched/record/merge.h"
 #include "sched/state/partition.h"
 #include "sched/state/plan.h"
@@ -423,8 +424,7 @@ void sch__job_swap_spec(struct sch_state *st, struct sch_job *j, const Mu__JobSp
 	j->limit_given = merged->has_time_limit_sec;
 	j->borrow_choice = sch__borrow_choice(merged);
 	j->several_qos = merged->qos && strchr(merged->qos, ',');
-	sch__str_set(st, &j->resv_want, merged->reservation);
-	sch__str_set(st, &j->licenses, merged->licenses);
+	sch__job_set_wishes(st, j, merged);
 }
 
 static void rename_job(struct sch_state *st, struct sch_job *j, const struct change *c)

@@ -29,7 +29,10 @@ struct sch_state *sch_state_new(void)
 	mu__config_row__init(st->config.row);
 	st->config.rec.kind = SCH_ROW_CONFIG;
 	st->cluster_change = UINT32_MAX;
+	st->jobs.key_bytes = sizeof(uint32_t);
+	st->named.key_bytes = SCH_NAME_KEY_BYTES;
 	mu_pool_init(&st->job_pool, sizeof(struct sch_job));
+	mu_pool_init(&st->rare_pool, sizeof(struct sch_job_rare));
 	mu_pool_init(&st->run_pool, sizeof(struct sch_run));
 	return st;
 }
@@ -45,9 +48,14 @@ static void drain(struct sch_state *st, struct mu_map *map, void (*drop)(struct 
 	mu_map_clear(map);
 }
 
-static void drop_job(struct sch_state *st, void *v)
+static void drop_jobs(struct sch_state *st)
 {
-	sch__job_free(st, v);
+	struct sch_packed_walk walk;
+	for (struct sch_job *j = sch__packed_seek(&st->jobs, NULL, 0, false, &walk); j;
+	     j = sch__packed_next(&walk))
+		sch__job_free(st, j);
+	sch__packed_clear(&st->jobs);
+	sch__packed_clear(&st->named);
 }
 
 static void drop_array(struct sch_state *st, void *v)
@@ -89,7 +97,7 @@ struct sch_state *sch_state_free(struct sch_state *st)
 {
 	if (!st)
 		return NULL;
-	drain(st, &st->jobs, drop_job);
+	drop_jobs(st);
 	drain(st, &st->arrays, drop_array);
 	drop_answers(st);
 	drain(st, &st->steps, drop_step);
@@ -108,10 +116,10 @@ struct sch_state *sch_state_free(struct sch_state *st)
 	sch__topology_free(st);
 	sch__user_loads_free(st);
 	mu_bits_free(&st->in_use);
-	struct mu_map *index[] = {&st->begins,	&st->due,     &st->running,	 &st->tombs,
-				  &st->silent,	&st->plans,   &st->plan_starts,	 &st->children,
-				  &st->named,	&st->tasks,   &st->switch_waits, &st->resumes,
-				  &st->exempts, &st->keepers, &st->stopped,	 &st->errands};
+	struct mu_map *index[] = {&st->begins,	&st->due,	   &st->running,     &st->tombs,
+				  &st->silent,	&st->plans,	   &st->plan_starts, &st->children,
+				  &st->tasks,	&st->switch_waits, &st->resumes,     &st->exempts,
+				  &st->keepers, &st->stopped,	   &st->errands};
 	for (size_t i = 0; i < sizeof(index) / sizeof(index[0]); i++)
 		mu_map_clear(index[i]);
 	mu_map_clear(&st->living);
@@ -133,6 +141,7 @@ struct sch_state *sch_state_free(struct sch_state *st)
 	mu_bits_free(&st->suspect);
 	mu_buf_free(&st->imex_holds);
 	mu_pool_free(&st->job_pool);
+	mu_pool_free(&st->rare_pool);
 	mu_pool_free(&st->run_pool);
 	mu__cluster_row__free_unpacked(st->cluster, NULL);
 	mu__config_row__free_unpacked(st->config.row, NULL);

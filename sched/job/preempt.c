@@ -37,7 +37,7 @@ bool sch__preempt_within(const struct sch_state *st, const struct sch_qos *q)
 
 bool sch__may_be_preempted(const struct sch_job *v)
 {
-	return v->state == JOB_RUNNING && !v->resv && !v->run->preempt_end_usec && !v->run->reclaim.due_usec;
+	return v->state == JOB_RUNNING && !sch__rare(v)->resv && !v->run->preempt_end_usec && !v->run->reclaim.due_usec;
 }
 
 enum sch_preempt_how sch__preempt_way(const struct sch_state *st, const struct sch_job *v,

@@ -104,13 +104,12 @@ static void pass_queued(const struct sch_state *st, struct passing *p)
 static void pass_all(const struct sch_state *st, struct passing *p)
 {
 	const struct sch_job *j = p->job;
-	const uint8_t *at;
+	struct sch_packed_walk at;
 	uint8_t uid[4];
-	size_t len;
 
 	mu_put_be32(uid, j->who->uid);
-	for (struct sch_job *k = mu_map_seek(&st->named, uid, sizeof(uid), 0, &at, &len);
-	     k && k->who->uid == j->who->uid; k = mu_map_seek(&st->named, at, len, 1, &at, &len))
+	for (struct sch_job *k = sch__packed_seek(&st->named, uid, sizeof(uid), false, &at);
+	     k && k->who->uid == j->who->uid; k = sch__packed_next(&at))
 		if (k->priority > j->priority || (k->priority == j->priority && k->id < j->id))
 			pass(st, p, k);
 }
@@ -198,13 +197,16 @@ static bool walk_others(struct sch_ev *ev, const Mu__JobTop *t, const struct sch
 		len = sizeof(uid);
 	}
 	while (sch__work_left(st)) {
-		struct sch_job *k = mu_map_seek(&st->named, key, len, 1, &key, &len);
+		struct sch_packed_walk at;
+		struct sch_job *k = sch__packed_seek(&st->named, key, len, true, &at);
 
 		if (!k || k->who->uid != model->who->uid) {
 			row->has_after_key = false;
 			row->after_key.len = 0;
 			return true;
 		}
+		key = at.key;
+		len = SCH_NAME_KEY_BYTES;
 		sch__work_spend(ev->st, SCH_COST_VISIT);
 		if (!alike(st, model, k) || fixed(st, k) || is_named(t, k->id))
 			continue;

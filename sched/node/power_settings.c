@@ -142,8 +142,9 @@ static void add_planned_nodes(struct sch_power_settings *s, struct mu_arena *are
 	uint64_t id = 0;
 
 	for (const struct sch_job *j; (j = mu_map_next_u64(&s->st->plans, id, &id)); id++)
-		if (j->plan_nodes)
-			(void)sch__node_set_add_list(s->st, j->plan_nodes->text, arena, &s->excluded);
+		if (sch__rare(j)->plan_nodes)
+			(void)sch__node_set_add_list(s->st, sch__rare(j)->plan_nodes->text, arena,
+						     &s->excluded);
 }
 
 static const char *add_exclusion(struct sch_power_settings *s, enum exclusion which, const char *text,

@@ -146,7 +146,7 @@ static bool is_allowed(const struct sch_state *st, const Mu__Author *author, boo
 	const Mu__MemberPut *member = c->member;
 
 	if (c->job) {
-		const struct sch_job *j = mu_map_get_u64(&st->jobs, c->job->job);
+		const struct sch_job *j = sch__job(st, c->job->job);
 
 		return level || (c->job->uid == author->uid && (!j || j->who->uid == author->uid) &&
 				 !c->job->admin_comment && !c->job->system_comment && !c->job->wckey);
@@ -360,7 +360,7 @@ static void put_resource(struct sch_ev *ev, Mu__CatalogRow *blank, const Mu__Res
 /* A job that is still in the state would write its record again, so it takes the new values too. */
 static void edit_live_job(struct sch_ev *ev, const Mu__JobEdit *p)
 {
-	struct sch_job *j = mu_map_get_u64(&ev->st->jobs, p->job);
+	struct sch_job *j = sch__job(ev->st, p->job);
 
 	if (!j || j->who->uid != p->uid)
 		return;

@@ -185,11 +185,11 @@ void sch__priorities_tick(struct sch_ev *ev)
 		return;
 	}
 	uint64_t id = 0;
-	struct sch_job *j = mu_map_next_u64(&st->jobs, (uint64_t)c->priority_cursor + 1, &id);
+	struct sch_job *j = sch__job_from(st, (uint64_t)c->priority_cursor + 1, &id);
 	for (uint32_t i = 0; i < PRIORITIES_PER_TICK && j; i++) {
 		visit(st, j);
 		c->priority_cursor = j->id;
-		j = mu_map_next_u64(&st->jobs, id + 1, &id);
+		j = sch__job_from(st, id + 1, &id);
 	}
 	if (!j)
 		c->priority_cursor = 0;

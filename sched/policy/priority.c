@@ -80,7 +80,7 @@ static void reset_after(struct sch_state *st, uint64_t id)
 	uint32_t left = resets_at_once(st) ? UINT32_MAX : RESETS_PER_EVENT;
 	if (sch__priorities_mixed(st))
 		st->cluster->priority_cursor = 0;
-	for (struct sch_job *j; (j = mu_map_next_u64(&st->jobs, id + 1, &id));) {
+	for (struct sch_job *j; (j = sch__job_from(st, id + 1, &id));) {
 		if (!follows_method(j))
 			continue;
 		reset(st, j);

@@ -122,8 +122,8 @@ struct sch_recovery {
 /* What a job adds to the load of its user; see sched/state/user_load.h. */
 enum { SCH_LOAD_CPUS, SCH_LOAD_GPUS, SCH_LOAD_NODES, SCH_LOAD_KINDS };
 struct sch_job_load {
-	uint64_t amount[SCH_LOAD_KINDS];
-	uint32_t uid;
+	uint32_t low[SCH_LOAD_KINDS]; /* an amount has 48 bits */
+	uint16_t high[SCH_LOAD_KINDS];
 	bool counted, running;
 };
 
@@ -180,6 +180,27 @@ struct sch_run {
 	int64_t exempt_key;    /* where it lies among those that are exempt from preemption; 0: nowhere */
 	uint32_t preempted_by, preempt_how; /* of its last run; enum sch_preempt_how */
 };
+/* The fields that most queued jobs do not need; see sched/record/job_rare.h. */
+struct sch_job_rare {
+	struct sch_str *resv_want; /* --reservation: names, the first that can will have it */
+	struct sch_str *resv;	   /* the one it runs or ran in */
+	struct sch_str *licenses;  /* as asked */
+	int64_t time_min_sec, deadline_usec;
+	struct sch_str *errand_node; /* who does its errands, or did the last; NULL: nobody can */
+	char *depend;		     /* a letter per item of the dependency: depend.c */
+	struct sch_waits *waits;     /* while its items are indexed: sched/state/depend_index.h */
+	int64_t depend_due_usec;
+	uint32_t depend_count;
+	uint32_t plan_task_count, plan_gpu_count, plan_gpu_set_count;
+	struct sch_str *plan_nodes;
+	uint32_t *plan_tasks;	     /* by node of plan_nodes; one element: the same on each */
+	uint32_t *plan_gpus;	     /* likewise, of a job that asks for GPUs as a whole */
+	uint32_t *plan_gpu_set;	     /* by node: sch_pick.gpu_set */
+	Mu__PlanDetail *plan_detail; /* as in JobRow; may be NULL */
+	int64_t switch_key;	     /* where it lies among the switch waits; 0: nowhere */
+};
+
+/* There may be millions. A field that is zero in most pending jobs belongs in sch_job_rare or sch_run. */
 struct sch_job {
 	struct sch_rec rec;
 	uint32_t id;
@@ -206,26 +227,19 @@ struct sch_job {
 	    outlives_tasks : 1; /* counted in tomb_tasks, but not among the tombs until its array's other records go */
 	bool priority_fixed : 1, tallied : 1; /* tallied: what it holds is counted */
 	uint32_t errands;		      /* errand.h */
+	uint32_t assoc;
 	struct sch_spec *spec;
 	struct sch_person *who;
 	struct sch_shape *shape;
-	struct sch_str *partition, *account, *qos, *reason_detail, *plan_nodes;
-	struct sch_str *errand_node; /* who does them, or did the last; NULL: nobody can */
-	char *depend;		     /* a letter per item of the dependency: depend.c */
-	struct sch_waits *waits;     /* while its items are indexed: sched/state/depend_index.h */
-	uint32_t depend_count, assoc;
-	int64_t depend_due_usec;
-	uint64_t name_key;	     /* of its name: first bytes of the hash */
-	uint32_t *plan_tasks;	     /* by node of plan_nodes; one element: the same on each */
-	uint32_t *plan_gpus;	     /* likewise, of a job that asks for GPUs as a whole */
-	uint32_t *plan_gpu_set;	     /* by node: sch_pick.gpu_set */
-	Mu__PlanDetail *plan_detail; /* as in JobRow; may be NULL */
-	uint32_t plan_task_count, plan_gpu_count, plan_gpu_set_count;
+	struct sch_job_rare *rare; /* NULL: all of them are zero. Read them with sch__rare. */
+	struct sch_str *partition, *account, *qos, *reason_detail;
+	uint64_t name_key; /* of its name: first bytes of the hash */
 	uint32_t priority, attempt, restarts, cancelled_by;
 	uint32_t nodes_min, nodes_max, ntasks, cpus_per_task;
 	uint32_t nodes_estimate; /* as in JobRow */
+	struct sch_job_load load;
 	uint64_t mem_node_mib, mem_cpu_mib;
-	int64_t time_limit_sec, time_min_sec, deadline_usec;
+	int64_t time_limit_sec;
 	int64_t submit_usec, eligible_usec, start_usec, end_usec, last_sched_usec, plan_start_usec;
 	int64_t accrue_usec; /* as in JobRow */
 	uint64_t submit_pos, end_pos;
@@ -234,14 +248,17 @@ struct sch_job {
 	uint32_t array_throttle; /* as in JobRow; it follows the array's in slices */
 	uint64_t queue_key;	 /* while queued */
 	int64_t due_key;	 /* where it lies in the due map; 0: nowhere */
-	int64_t switch_key;	 /* likewise among the switch waits */
-	struct sch_job_load load;
 	uint8_t job_key[32];
-	struct sch_str *resv_want; /* --reservation: names, the first that can will have it */
-	struct sch_str *resv;	   /* the one it runs or ran in */
-	struct sch_str *licenses;  /* as asked */
 	struct sch_run *run;
 };
+_Static_assert(sizeof(struct sch_job) <= 400, "most of the memory of a queued job");
+
+static inline const struct sch_job_rare *sch__rare(const struct sch_job *j)
+{
+	static const struct sch_job_rare none;
+
+	return j->rare ? j->rare : &none;
+}
 
 struct sch_step {
 	struct sch_rec rec;

@@ -114,7 +114,41 @@ const Mu__NodeKeyRow *sch_node_key(const struct sch_state *st, const char *name)
 
 struct sch_job *sch__job(const struct sch_state *st, uint32_t id)
 {
-	return mu_map_get_u64(&st->jobs, id);
+	uint8_t key[4];
+
+	mu_put_be32(key, id);
+	return sch__packed_get(&st->jobs, key);
+}
+
+struct sch_job *sch__job_from(const struct sch_state *st, uint64_t from, uint64_t *ret_id)
+{
+	struct sch_packed_walk walk;
+	uint8_t key[4];
+
+	if (from > UINT32_MAX)
+		return NULL;
+	mu_put_be32(key, (uint32_t)from);
+	struct sch_job *j = sch__packed_seek(&st->jobs, key, sizeof(key), false, &walk);
+
+	if (j && ret_id)
+		*ret_id = mu_get_be32(walk.key);
+	return j;
+}
+
+void sch__jobs_add(struct sch_state *st, struct sch_job *j)
+{
+	uint8_t key[4];
+
+	mu_put_be32(key, j->id);
+	sch__packed_put(&st->jobs, key, j);
+}
+
+void sch__jobs_remove(struct sch_state *st, const struct sch_job *j)
+{
+	uint8_t key[4];
+
+	mu_put_be32(key, j->id);
+	sch__packed_remove(&st->jobs, key);
 }
 
 struct sch_node *sch__node(const struct sch_state *st, const char *name)
@@ -165,7 +199,7 @@ size_t sch_job_nodes(const struct sch_state *st, uint32_t id, const char **names
 const char *sch_errand_node(const struct sch_state *st, uint32_t id)
 {
 	const struct sch_job *j = sch__job(st, id);
-	return j ? sch__text(j->errand_node) : NULL;
+	return j ? sch__text(sch__rare(j)->errand_node) : NULL;
 }
 
 /* GPUs are the gres entries of that name; other names are counted nowhere here. */
@@ -209,10 +243,14 @@ void sch_counts(const struct sch_state *st, struct sch_counts *ret)
 			ret->nodes_allocated++;
 		count_gpus(n, ret);
 	}
-	/* A map's entry takes some 64 bytes beside its value; a waiting job has two. */
-	size_t entries = 2 * st->jobs.count + st->tasks.count + st->arrays.count + st->steps.count +
-			 st->answers.blocks.count + st->strs.count + st->specs.count;
-	ret->state_bytes =
-	    sizeof(*st) + 64 * entries + st->bytes + st->job_pool.total * sizeof(struct sch_job) +
-	    st->run_pool.total * sizeof(struct sch_run) + st->answers.count * sizeof(struct sch_answer);
+	/* A map's entry takes some 64 bytes beside its value. */
+	size_t entries = st->jobs.blocks.count + st->named.blocks.count + st->tasks.count + st->arrays.count +
+			 st->steps.count + st->answers.blocks.count + st->strs.count + st->specs.count;
+	size_t packed = st->jobs.count * (st->jobs.key_bytes + sizeof(void *)) +
+			st->named.count * (st->named.key_bytes + sizeof(void *));
+	size_t pools = st->job_pool.total * st->job_pool.item_bytes +
+		       st->rare_pool.total * st->rare_pool.item_bytes +
+		       st->run_pool.total * st->run_pool.item_bytes;
+	ret->state_bytes = sizeof(*st) + 64 * entries + packed + pools + st->bytes +
+			   st->answers.count * sizeof(struct sch_answer);
 }

@@ -23,6 +23,7 @@
 #include "sched/record/job_types.h"
 #include "sched/record/need_types.h"
 #include "sched/record/node_types.h"
+#include "sched/record/packed_map.h"
 #include "sched/record/record_types.h"
 struct sch_key_rec {
 	struct sch_rec rec;
@@ -80,6 +81,8 @@ struct sch_scratch {
 	uint64_t quiet_pos; /* position at which decide last had nothing to say */
 };
 
+enum { SCH_NAME_KEY_BYTES = 20 }; /* be32 uid, 8 bytes of the name's hash, be32 order of arrival, be32 id */
+
 struct sch_state {
 	Mu__ClusterRow *cluster; /* its row's hash is computed when asked, not kept in the sum */
 	uint32_t cluster_change;
@@ -100,7 +103,9 @@ struct sch_state {
 	struct mu_bits off;    /* by rank: nodes with a flag of MU_NODE_OFF */
 	struct mu_bits asleep; /* by rank: nodes that are powered down, and not asked to power up */
 
-	struct mu_map jobs;   /* by id */
+	struct sch_packed_map jobs;  /* be32 id */
+	struct sch_packed_map named; /* jobs that have not ended, by SCH_NAME_KEY_BYTES */
+
 	struct mu_map arrays; /* by id */
 	struct mu_map tasks;  /* be32 array, be32 task, be32 id: records of arrays */
 	uint32_t job_tasks;   /* jobs in State, each task of an array by itself */
@@ -112,7 +117,6 @@ struct sch_state {
 	struct mu_map due;	/* be64 moment, be32 id: limit backstops, deadlines */
 	struct mu_map running;	/* be64 end as plans count it, be32 id */
 	struct mu_map children; /* open dependencies: see sched/state/depend_index.h */
-	struct mu_map named;	/* be32 uid, 8 bytes of the name's hash, be32 id: jobs that have not ended */
 	struct mu_map errands;	/* node's name, 0, be32 id: jobs for which it is to do something */
 	struct mu_map plans;	/* by id: waiting jobs with a planned start */
 	struct mu_map plan_starts; /* be64 planned start, be32 id: the same */
@@ -162,7 +166,7 @@ struct sch_state {
 	struct mu_map stopped;	    /* by id: jobs that stand still by preemption */
 	struct mu_map switch_waits; /* be64 moment, be32 id: waiting jobs that then take any switches */
 	uint32_t user_shapes;	    /* of the shapes, those that are user_only */
-	struct mu_pool job_pool, run_pool;
+	struct mu_pool job_pool, rare_pool, run_pool;
 
 	uint64_t wake_pos;   /* position of the last event that could change a pass */
 	/* Cycles that only the previous cycle has woken: the last such wake_pos, and the pass that began them. */
@@ -241,6 +245,10 @@ char *sch__strdup(const char *text);	/* the same; NULL for "" and NULL */
 void sch__replace(char **field, const char *text);
 void *sch__copy_message(const ProtobufCMessage *m); /* a copy made with malloc, unknown fields left out */
 struct sch_job *sch__job(const struct sch_state *st, uint32_t id);
+/* The job with the lowest ID that is at least FROM, or NULL. RET_ID may be NULL. */
+struct sch_job *sch__job_from(const struct sch_state *st, uint64_t from, uint64_t *ret_id);
+void sch__jobs_add(struct sch_state *st, struct sch_job *j);
+void sch__jobs_remove(struct sch_state *st, const struct sch_job *j);
 struct sch_node *sch__node(const struct sch_state *st, const char *name);
 struct sch_part *sch__part(const struct sch_state *st, const char *name);
 void sch__wake(struct sch_state *st);

@@ -158,7 +158,7 @@ static void running_licenses(struct sch_line *line)
 void sch__line_lic(struct sch_line *line, const struct sch_job *j, int64_t from_usec, int64_t until_usec,
 		   const struct sch_plan *plan)
 {
-	if (!j->licenses)
+	if (!sch__rare(j)->licenses)
 		return;
 	struct sch_line_lic *l = mu_arena_alloc(line->arena, sizeof(*l));
 	*l = (struct sch_line_lic){

@@ -35,5 +35,5 @@ struct sch_view sch__view(const struct sch_state *st, const struct sch_job *job,
 				 .group = sch__plan_group(job),
 				 .uid = job->who->uid,
 				 .resv = resv,
-				 .licenses = sch__text(job->licenses)};
+				 .licenses = sch__text(sch__rare(job)->licenses)};
 }

@@ -371,8 +371,8 @@ int sch_whatif_begin(struct sch_whatif *w, struct sch_state *real, struct sch_st
 	whatif__hear(w, sch_pos(real), now_usec);
 	w->budget = w->slice_count ? w->slices[0].budget : UINT32_MAX;
 	/* What runs at the beginning runs in both. */
-	for (const struct sch_job *j = mu_map_next_u64(&real->jobs, 0, &id); j;
-	     j = mu_map_next_u64(&real->jobs, id + 1, &id))
+	for (const struct sch_job *j = sch__job_from(real, 0, &id); j;
+	     j = sch__job_from(real, id + 1, &id))
 		if (!mu_job_state_ended(j->state))
 			whatif__first_sight(w, j);
 	whatif__under_way(w);

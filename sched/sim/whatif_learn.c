@@ -144,8 +144,8 @@ static void seed(struct sch_whatif *w, const struct sch_state *st)
 {
 	uint64_t id = 0;
 	w->seeded = true;
-	for (const struct sch_job *j = mu_map_next_u64(&st->jobs, 0, &id); j;
-	     j = mu_map_next_u64(&st->jobs, id + 1, &id))
+	for (const struct sch_job *j = sch__job_from(st, 0, &id); j;
+	     j = sch__job_from(st, id + 1, &id))
 		if (j->run && j->run->alloc_count &&
 		    (j->state == JOB_RUNNING || j->state == JOB_SUSPENDED || j->state == JOB_COMPLETING)) {
 			attempt_began(w, j);

@@ -297,9 +297,9 @@ void sch_whatif_stop(struct sch_whatif *w)
 		end_resume_wait(&t->other, &t->job.other, w->now_usec);
 	}
 	for (int other = 0; other < 2; other++) {
-		const struct mu_map *jobs = other ? &w->b->jobs : &w->a->jobs;
+		const struct sch_state *st = other ? w->b : w->a;
 
-		for (const struct sch_job *j = mu_map_next_u64(jobs, 0, &id); j; j = mu_map_next_u64(jobs, id + 1, &id))
+		for (const struct sch_job *j = sch__job_from(st, 0, &id); j; j = sch__job_from(st, id + 1, &id))
 			if (j->tasks && j->state == JOB_PENDING)
 				note_tasks(w, j, other);
 	}
@@ -390,8 +390,8 @@ void whatif__first_sight(struct sch_whatif *w, const struct sch_job *j)
 void whatif__under_way(struct sch_whatif *w)
 {
 	uint64_t id = 0;
-	for (const struct sch_job *j = mu_map_next_u64(&w->b->jobs, 0, &id); j;
-	     j = mu_map_next_u64(&w->b->jobs, id + 1, &id)) {
+	for (const struct sch_job *j = sch__job_from(w->b, 0, &id); j;
+	     j = sch__job_from(w->b, id + 1, &id)) {
 		struct whatif_tale *t = j->tasks || (j->state != JOB_RUNNING && j->state != JOB_SUSPENDED)
 					    ? NULL
 					    : whatif__tale(w, j, true);

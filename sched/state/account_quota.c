@@ -140,7 +140,7 @@ void sch__quota_hold(struct sch_state *st, struct sch_job *job, const struct sch
 	uint8_t key[PAIR_KEY];
 
 	sch__quota_load(st, job, assoc, demand, &found.load);
-	if (!found.load.leaf || job->resv)
+	if (!found.load.leaf || sch__rare(job)->resv)
 		return;
 	struct sch_holding *holding = sch__alloc(st, sizeof(*holding));
 

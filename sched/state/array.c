@@ -4,6 +4,7 @@
 #include "sched/state/depend_index.h"
 #include "sched/state/digest.h"
 #include "sched/record/intern.h"
+#include "sched/record/job_rare.h"
 #include "sched/state/job_ids.h"
 #include "sched/state/partition.h"
 #include "sched/state/precedence.h"
@@ -237,7 +238,6 @@ static struct sch_job *twin(struct sch_state *st, const struct sch_job *j)
 	sch__job_id_take(st, k);
 	k->queued = false;
 	k->errands = 0;
-	k->errand_node = NULL;
 	k->due_key = k->accrue_usec = 0;
 	k->queue_key = 0;
 	k->tasks = NULL;
@@ -248,21 +248,19 @@ static struct sch_job *twin(struct sch_state *st, const struct sch_job *j)
 	sch__str_ref(k->account);
 	sch__str_ref(k->qos);
 	sch__str_ref(k->reason_detail);
-	sch__str_ref(k->resv_want);
-	sch__str_ref(k->resv);
-	sch__str_ref(k->licenses);
-	k->plan_nodes = NULL;
-	k->plan_detail = NULL;
-	k->plan_tasks = k->plan_gpus = k->plan_gpu_set = NULL;
-	k->plan_task_count = k->plan_gpu_count = k->plan_gpu_set_count = 0;
 	k->plan_start_usec = 0;
 	k->plan_claim = false;
-	k->depend = NULL;
-	k->depend_count = 0;
-	if (j->depend) {
-		int64_t due = j->depend_due_usec;
-		sch__depend_load(st, k, j->depend, due);
-	}
+	k->rare = NULL;
+	if (!j->rare)
+		return k;
+	*sch__rare_own(st, k) = (struct sch_job_rare){.resv_want = sch__str_ref(j->rare->resv_want),
+						      .resv = sch__str_ref(j->rare->resv),
+						      .licenses = sch__str_ref(j->rare->licenses),
+						      .time_min_sec = j->rare->time_min_sec,
+						      .deadline_usec = j->rare->deadline_usec,
+						      .depend_due_usec = j->rare->depend_due_usec,
+						      .switch_key = j->rare->switch_key};
+	sch__depend_load(st, k, j->rare->depend, j->rare->depend_due_usec);
 	return k;
 }
 
@@ -292,7 +290,7 @@ struct sch_job *sch__array_split(struct sch_state *st, struct sch_job *j, struct
 	index_record(st, j, false);
 	take_out(st, j, take);
 	index_record(st, j, true);
-	if (j->waits && !j->tasks) /* With aftercorr, the last task waits for its own counterpart. */
+	if (sch__rare(j)->waits && !j->tasks) /* With aftercorr, the last task waits for its own counterpart. */
 		sch__depend_index(st, j, true);
 	j->array_throttle = a->throttle;
 	struct sch_job *k = twin(st, j);
@@ -301,7 +299,7 @@ struct sch_job *sch__array_split(struct sch_state *st, struct sch_job *j, struct
 	if (k->id > a->last_id)
 		a->last_id = k->id;
 	index_record(st, k, true);
-	mu_map_put_u64(&st->jobs, k->id, k);
+	sch__jobs_add(st, k);
 	if (!mu_job_state_ended(k->state)) {
 		sch__job_split_refs(st, k);
 		sch__name_index_twin(st, k);

@@ -175,7 +175,7 @@ void sch__demand_waiting(const struct sch_state *st, const struct sch_job *j, co
 		r.overcommit = false;
 	}
 	demand_request(st, shape, r, j->nodes_estimate, ret);
-	want_licences(st, ret, sch__text(j->licenses));
+	want_licences(st, ret, sch__text(sch__rare(j)->licenses));
 	bill(st, p, ret);
 }
 
@@ -236,7 +236,7 @@ void sch__demand_rows(const struct sch_state *st, const struct sch_job *j, const
 			want_gres(st, ret, rows[i]->gres[g]->name, rows[i]->gres[g]->type,
 				  (int64_t)rows[i]->gres[g]->count, (int64_t)rows[i]->gres[g]->count);
 	}
-	want_licences(st, ret, sch__text(j->licenses));
+	want_licences(st, ret, sch__text(sch__rare(j)->licenses));
 	bill(st, p, ret);
 }
 
@@ -257,13 +257,13 @@ void sch__demand_allocs(const struct sch_state *st, const struct sch_job *j, con
 			const struct sch_alloc *a, uint32_t count, struct sch_demand *ret)
 {
 	demand_allocs(st, a, count, ret);
-	want_licences(st, ret, sch__text(j->licenses));
+	want_licences(st, ret, sch__text(sch__rare(j)->licenses));
 	bill(st, p, ret);
 }
 
 void sch__demand_running(const struct sch_state *st, const struct sch_job *j, struct sch_demand *ret)
 {
 	demand_allocs(st, j->run->alloc, j->run->alloc_count, ret);
-	want_licences(st, ret, sch__text(j->licenses));
+	want_licences(st, ret, sch__text(sch__rare(j)->licenses));
 	ret->v[SCH_TRES_BILLING] = ret->node[SCH_TRES_BILLING] = (int64_t)j->run->billing;
 }

@@ -5,6 +5,7 @@
 #include <assert.h>
 
 #include "sched/record/intern.h"
+#include "sched/record/job_rare.h"
 #include "sched/record/numbered.h"
 #include "sched/state/array.h"
 #include "sched/state/depend_int.h"
@@ -17,12 +18,12 @@ enum { SHORT_LIST_MAX = 32 };
 
 static bool has_letter(const struct sch_job *j, char letter)
 {
-	return j->depend_count && memchr(j->depend, letter, j->depend_count);
+	return sch__rare(j)->depend_count && memchr(sch__rare(j)->depend, letter, sch__rare(j)->depend_count);
 }
 
 enum sch_depend sch__depend(const struct sch_job *j)
 {
-	if (!j->depend_count)
+	if (!sch__rare(j)->depend_count)
 		return SCH_DEPEND_MET;
 	if (j->depend_any && has_letter(j, DONE))
 		return SCH_DEPEND_MET;
@@ -48,7 +49,7 @@ void sch__depend_items_of(const struct sch_job *j, struct mu_arena *arena, struc
 	*ret = (struct mu_depends){0};
 	if (!spec->dependency || mu_depends_parse(spec->dependency, arena, ret, &err))
 		ret->count = 0;
-	if (ret->count != j->depend_count)
+	if (ret->count != sch__rare(j)->depend_count)
 		ret->count = 0;
 }
 
@@ -117,14 +118,14 @@ static void add_edges(struct sch_state *st, struct sch_job *j)
 	bool wanted = !decided || !sch__since(st, SCH_LEVEL_DEPENDENCY_ROWS);
 	uint8_t key[SCH_EDGE_KEY_BYTES];
 
-	for (uint32_t i = 0; i < j->depend_count; i++) {
-		const struct mu_depend *item = &j->waits->item[i];
+	for (uint32_t i = 0; i < sch__rare(j)->depend_count; i++) {
+		const struct mu_depend *item = &sch__rare(j)->waits->item[i];
 
-		j->waits->slot[i] = SCH_SLOT_NONE;
-		if (!wanted || j->depend[i] != OPEN || item->kind == MU_DEPEND_SINGLETON)
+		sch__rare(j)->waits->slot[i] = SCH_SLOT_NONE;
+		if (!wanted || sch__rare(j)->depend[i] != OPEN || item->kind == MU_DEPEND_SINGLETON)
 			continue;
-		j->waits->slot[i] = decided ? SCH_SLOT_DECIDED : slot_of(st, j, item);
-		edge_key(key, item->job, j->waits->slot[i], j->id, i);
+		sch__rare(j)->waits->slot[i] = decided ? SCH_SLOT_DECIDED : slot_of(st, j, item);
+		edge_key(key, item->job, sch__rare(j)->waits->slot[i], j->id, i);
 		mu_map_put(&st->children, key, sizeof(key), j);
 	}
 }
@@ -133,11 +134,11 @@ static void remove_edge(struct sch_state *st, struct sch_job *j, uint32_t i)
 {
 	uint8_t key[SCH_EDGE_KEY_BYTES];
 
-	if (j->waits->slot[i] == SCH_SLOT_NONE)
+	if (sch__rare(j)->waits->slot[i] == SCH_SLOT_NONE)
 		return;
-	edge_key(key, j->waits->item[i].job, j->waits->slot[i], j->id, i);
+	edge_key(key, sch__rare(j)->waits->item[i].job, sch__rare(j)->waits->slot[i], j->id, i);
 	mu_map_del(&st->children, key, sizeof(key));
-	j->waits->slot[i] = SCH_SLOT_NONE;
+	sch__rare(j)->waits->slot[i] = SCH_SLOT_NONE;
 }
 
 /* ---- progress ---- */
@@ -149,27 +150,29 @@ static bool is_answered(const Mu__DependencyRow *row, uint32_t item)
 
 static bool is_long_list(const struct sch_state *st, const struct sch_job *j)
 {
-	return j->waits && j->depend_count > SHORT_LIST_MAX && sch__since(st, SCH_LEVEL_DEPENDENCY_ROWS);
+	return sch__rare(j)->waits && sch__rare(j)->depend_count > SHORT_LIST_MAX &&
+	       sch__since(st, SCH_LEVEL_DEPENDENCY_ROWS);
 }
 
 /* J's DependencyRow, marked as changed. It is created if there is none. */
 static Mu__DependencyRow *change_progress(struct sch_state *st, struct sch_job *j)
 {
-	if (!j->waits->progress) {
+	if (!sch__rare(j)->waits->progress) {
 		uint8_t none[(MU_DEPENDS_MAX + 7) / 8] = {0};
 		Mu__DependencyRow row = MU__DEPENDENCY_ROW__INIT;
 
 		SCH_SET(&row, job, j->id);
 		SCH_SET(&row, failed, j->depend_any);
-		SCH_SET(&row, due_usec, j->depend_due_usec);
+		SCH_SET(&row, due_usec, sch__rare(j)->depend_due_usec);
 		row.has_answered = true;
-		row.answered = (ProtobufCBinaryData){.len = (j->depend_count + 7) / 8, .data = none};
-		j->waits->progress =
+		row.answered =
+		    (ProtobufCBinaryData){.len = (sch__rare(j)->depend_count + 7) / 8, .data = none};
+		sch__rare(j)->waits->progress =
 		    (struct sch_numbered *)sch__numbered_store(st, SCH_ROW_DEPENDENCY, j->id, &row.base);
 		sch__touch(st, &j->rec); /* Its row loses the due time. */
 	}
-	sch__touch(st, &j->waits->progress->rec);
-	return (Mu__DependencyRow *)j->waits->progress->row;
+	sch__touch(st, &sch__rare(j)->waits->progress->rec);
+	return (Mu__DependencyRow *)sch__rare(j)->waits->progress->row;
 }
 
 static void load_progress(struct sch_state *st, struct sch_job *j)
@@ -177,22 +180,22 @@ static void load_progress(struct sch_state *st, struct sch_job *j)
 	struct sch_numbered *progress = mu_map_get_u64(sch__numbered_map(st, SCH_ROW_DEPENDENCY), j->id);
 	const Mu__DependencyRow *row = progress ? (const Mu__DependencyRow *)progress->row : NULL;
 
-	if (!row || row->answered.len != (j->depend_count + 7) / 8)
+	if (!row || row->answered.len != (sch__rare(j)->depend_count + 7) / 8)
 		return;
-	j->waits->progress = progress;
-	j->depend_due_usec = row->due_usec;
-	for (uint32_t i = 0; i < j->depend_count; i++)
+	sch__rare(j)->waits->progress = progress;
+	j->rare->depend_due_usec = row->due_usec;
+	for (uint32_t i = 0; i < sch__rare(j)->depend_count; i++)
 		if (is_answered(row, i))
-			j->depend[i] = row->failed ? NEVER : DONE;
+			sch__rare(j)->depend[i] = row->failed ? NEVER : DONE;
 }
 
 void sch__depend_answer(struct sch_state *st, struct sch_job *j, uint32_t item, char letter)
 {
 	bool decides = letter == (j->depend_any ? DONE : NEVER);
 
-	assert(item < j->depend_count && letter != OPEN);
-	j->depend[item] = letter;
-	if (j->waits)
+	assert(item < sch__rare(j)->depend_count && letter != OPEN);
+	sch__rare(j)->depend[item] = letter;
+	if (sch__rare(j)->waits)
 		remove_edge(st, j, item);
 	if (is_long_list(st, j) && !decides)
 		change_progress(st, j)->answered.data[item / 8] |= 1 << item % 8;
@@ -202,9 +205,9 @@ void sch__depend_answer(struct sch_state *st, struct sch_job *j, uint32_t item, 
 
 void sch__depend_due(struct sch_state *st, struct sch_job *j, int64_t due_usec)
 {
-	if (due_usec == j->depend_due_usec)
+	if (due_usec == sch__rare(j)->depend_due_usec)
 		return;
-	j->depend_due_usec = due_usec;
+	sch__rare_own(st, j)->depend_due_usec = due_usec;
 	if (is_long_list(st, j)) {
 		Mu__DependencyRow *row = change_progress(st, j);
 
@@ -216,11 +219,11 @@ void sch__depend_due(struct sch_state *st, struct sch_job *j, int64_t due_usec)
 
 void sch__depend_row_as_stored(const struct sch_job *j, Mu__JobRow *row, struct mu_arena *arena)
 {
-	if (!j->waits || !j->waits->progress)
+	if (!sch__rare(j)->waits || !sch__rare(j)->waits->progress)
 		return;
-	row->depend_state = mu_arena_strdup(arena, j->depend);
-	for (uint32_t i = 0; i < j->depend_count; i++)
-		if (is_answered((const Mu__DependencyRow *)j->waits->progress->row, i))
+	row->depend_state = mu_arena_strdup(arena, sch__rare(j)->depend);
+	for (uint32_t i = 0; i < sch__rare(j)->depend_count; i++)
+		if (is_answered((const Mu__DependencyRow *)sch__rare(j)->waits->progress->row, i))
 			row->depend_state[i] = OPEN;
 	SCH_SET(row, depend_due_usec, 0);
 }
@@ -229,21 +232,22 @@ void sch__depend_row_as_stored(const struct sch_job *j, Mu__JobRow *row, struct 
 
 static size_t waits_bytes(const struct sch_job *j)
 {
-	return sizeof(struct sch_waits) + j->depend_count * (sizeof(struct mu_depend) + sizeof(uint32_t));
+	return sizeof(struct sch_waits) +
+	       sch__rare(j)->depend_count * (sizeof(struct mu_depend) + sizeof(uint32_t));
 }
 
 static void take_out(struct sch_state *st, struct sch_job *j)
 {
 	if (sch__depend(j) == SCH_DEPEND_OPEN)
-		sch__work_spend(st, j->depend_count / 2);
-	for (uint32_t i = 0; i < j->depend_count; i++)
+		sch__work_spend(st, sch__rare(j)->depend_count / 2);
+	for (uint32_t i = 0; i < sch__rare(j)->depend_count; i++)
 		remove_edge(st, j, i);
-	if (j->waits->progress) {
+	if (sch__rare(j)->waits->progress) {
 		sch__gone(st, sch__numbered_take(st, SCH_ROW_DEPENDENCY, j->id));
 		sch__touch(st, &j->rec);
 	}
-	sch__free(st, j->waits, waits_bytes(j));
-	j->waits = NULL;
+	sch__free(st, sch__rare(j)->waits, waits_bytes(j));
+	j->rare->waits = NULL;
 }
 
 void sch__depend_index(struct sch_state *st, struct sch_job *j, bool in)
@@ -252,17 +256,17 @@ void sch__depend_index(struct sch_state *st, struct sch_job *j, bool in)
 	bool waits = in && has_letter(j, OPEN);
 	struct mu_depends d;
 
-	if (j->waits)
+	if (sch__rare(j)->waits)
 		take_out(st, j);
-	if (!j->depend_count || (!waits && !st->loading))
+	if (!sch__rare(j)->depend_count || (!waits && !st->loading))
 		return;
 	sch__depend_items_of(j, &arena, &d);
 	j->depend_any = d.any;
 	if (!waits || !d.count)
 		return;
-	j->waits = sch__alloc(st, waits_bytes(j));
-	j->waits->slot = (uint32_t *)(j->waits->item + d.count);
-	memcpy(j->waits->item, d.item, d.count * sizeof(d.item[0]));
+	j->rare->waits = sch__alloc(st, waits_bytes(j));
+	sch__rare(j)->waits->slot = (uint32_t *)(sch__rare(j)->waits->item + d.count);
+	memcpy(sch__rare(j)->waits->item, d.item, d.count * sizeof(d.item[0]));
 	if (st->loading)
 		load_progress(st, j);
 	add_edges(st, j);
@@ -274,7 +278,7 @@ void sch__name_index_twin(struct sch_state *st, struct sch_job *j)
 {
 	uint8_t key[20];
 	sch__depend_name_key(key, j, j->id_offset + sch__job_kin(j), j->id);
-	mu_map_put(&st->named, key, sizeof(key), j);
+	sch__packed_put(&st->named, key, j);
 }
 
 void sch__name_index(struct sch_state *st, struct sch_job *j, bool in)
@@ -290,33 +294,33 @@ void sch__name_index(struct sch_state *st, struct sch_job *j, bool in)
 	}
 	sch__depend_name_key(key, j, j->id_offset + sch__job_kin(j), j->id);
 	if (in)
-		mu_map_put(&st->named, key, sizeof(key), j);
+		sch__packed_put(&st->named, key, j);
 	else
-		mu_map_del(&st->named, key, sizeof(key));
+		sch__packed_remove(&st->named, key);
 }
 
 /* ---- letters ---- */
 
 void sch__depend_clear(struct sch_state *st, struct sch_job *j)
 {
-	if (!j->depend)
+	if (!sch__rare(j)->depend)
 		return;
-	sch__free(st, j->waits, waits_bytes(j));
-	sch__free(st, j->depend, j->depend_count + 1);
-	j->waits = NULL;
-	j->depend = NULL;
-	j->depend_count = 0;
-	j->depend_due_usec = 0;
+	sch__free(st, sch__rare(j)->waits, waits_bytes(j));
+	sch__free(st, sch__rare(j)->depend, sch__rare(j)->depend_count + 1);
+	j->rare->waits = NULL;
+	j->rare->depend = NULL;
+	j->rare->depend_count = 0;
+	j->rare->depend_due_usec = 0;
 }
 
 void sch__depend_load(struct sch_state *st, struct sch_job *j, const char *letters, int64_t due_usec)
 {
 	size_t count = letters ? strlen(letters) : 0;
-	j->waits = NULL;
 	if (!count)
 		return;
-	j->depend = sch__alloc(st, count + 1);
-	memcpy(j->depend, letters, count);
-	j->depend_count = (uint32_t)count;
-	j->depend_due_usec = due_usec;
+	struct sch_job_rare *rare = sch__rare_own(st, j);
+	rare->depend = sch__alloc(st, count + 1);
+	memcpy(rare->depend, letters, count);
+	rare->depend_count = (uint32_t)count;
+	rare->depend_due_usec = due_usec;
 }

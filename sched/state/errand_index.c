@@ -17,7 +17,7 @@ void sch__errand_index(struct sch_state *st, struct sch_job *j, bool in)
 	uint8_t key[SCH_KEY_MAX + 5];
 	if (!(j->errands & PROGRAMS))
 		return;
-	size_t len = sch__errand_key_of(key, sch__text(j->errand_node), j->id);
+	size_t len = sch__errand_key_of(key, sch__text(sch__rare(j)->errand_node), j->id);
 	if (in)
 		mu_map_put(&st->errands, key, len, j);
 	else

@@ -3,7 +3,6 @@
 
 #include <assert.h>
 
-#include "proto/base/map_walk.h"
 #include "sched/state/precedence.h"
 
 enum {
@@ -39,14 +38,18 @@ static bool may_wrap(const struct sch_state *st)
 /* Costs one step of a walk for each ID that is skipped. */
 static uint32_t find_from(const struct sch_state *st, uint32_t from, uint32_t count)
 {
-	struct mu_map_walk walk;
-	uint64_t taken = 0;
+	struct sch_packed_walk walk;
+	uint8_t key[4];
 
-	mu_map_walk_from_u64(&walk, &st->jobs, from);
+	mu_put_be32(key, from);
+	bool more_jobs = sch__packed_seek(&st->jobs, key, sizeof(key), false, &walk) != NULL;
+
 	for (uint32_t id = from; id <= last_id(st); id++) {
-		if (taken < id && !mu_map_walk_next_u64(&walk, &taken))
-			taken = UINT64_MAX;
-		if ((id && taken == id) || mu_map_get_u64(&st->arrays, id))
+		bool is_job = more_jobs && mu_get_be32(walk.key) == id;
+
+		if (is_job)
+			more_jobs = sch__packed_next(&walk) != NULL;
+		if (is_job || mu_map_get_u64(&st->arrays, id))
 			from = id + 1;
 		else if (id - from + 1 == count)
 			return from;

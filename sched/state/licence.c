@@ -146,12 +146,12 @@ uint32_t sch__lic_asked(const char *text, const struct sch_lic_ask *ask)
 
 uint32_t sch__lic_of(const struct sch_job *j, const struct sch_lic_ask *ask)
 {
-	return j->licenses ? sch__lic_asked(j->licenses->text, ask) : 0;
+	return sch__rare(j)->licenses ? sch__lic_asked(sch__rare(j)->licenses->text, ask) : 0;
 }
 
 void sch__lic_count(struct sch_state *st, const struct sch_job *j, int sign)
 {
-	const char *text = sch__text(j->licenses), *name;
+	const char *text = sch__text(sch__rare(j)->licenses), *name;
 	size_t len;
 	uint32_t count;
 	if (j->state != JOB_RUNNING && j->state != JOB_SUSPENDED)
@@ -178,7 +178,7 @@ static uint32_t kept(const struct sch_state *st, const struct sch_lic_ask *ask, 
 		for (const struct sch_job *j = r->jobs ? mu_map_seek(&st->running, NULL, 0, 0, &key, &len)
 						       : NULL;
 		     j; j = mu_map_seek(&st->running, key, len, 1, &key, &len))
-			if (j->resv && sch__same(j->resv->text, r->row->name))
+			if (sch__rare(j)->resv && sch__same(sch__rare(j)->resv->text, r->row->name))
 				used += sch__lic_of(j, ask);
 		sum += has > used ? has - used : 0;
 	}

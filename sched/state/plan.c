@@ -6,6 +6,7 @@
 #include "sched/state/fairshare.h"
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
+#include "sched/record/job_rare.h"
 #include "sched/record/timeline_cache.h"
 #include "sched/state/part_limits.h"
 #include "sched/state/plan.h"
@@ -44,7 +45,7 @@ int64_t sch__job_limit_in(const struct sch_job *j, const struct sch_part *p)
 bool sch__job_limit_may(const struct sch_job *j, const struct sch_part *p, int64_t limit_sec)
 {
 	int64_t own = sch__job_limit_in(j, p);
-	return j->time_min_sec > 0 && limit_sec >= j->time_min_sec && (own < 0 || limit_sec < own);
+	return sch__rare(j)->time_min_sec > 0 && limit_sec >= sch__rare(j)->time_min_sec && (own < 0 || limit_sec < own);
 }
 
 static void numbers_set(struct sch_state *st, uint32_t **v, uint32_t *n, const uint32_t *from, size_t count)
@@ -62,16 +63,20 @@ static void numbers_set(struct sch_state *st, uint32_t **v, uint32_t *n, const u
 
 void sch__plan_set_gpus(struct sch_state *st, struct sch_job *j, const uint32_t *gpu_set, size_t count)
 {
-	numbers_set(st, &j->plan_gpu_set, &j->plan_gpu_set_count, gpu_set, j->plan_start_usec ? count : 0);
+	if (!j->rare && !count)
+		return;
+	struct sch_job_rare *rare = sch__rare_own(st, j);
+	numbers_set(st, &rare->plan_gpu_set, &rare->plan_gpu_set_count, gpu_set, j->plan_start_usec ? count : 0);
 }
 
-void sch__plan_set_detail(struct sch_job *j, const Mu__PlanDetail *detail)
+void sch__plan_set_detail(struct sch_state *st, struct sch_job *j, const Mu__PlanDetail *detail)
 {
-	if (j->plan_detail)
-		mu__plan_detail__free_unpacked(j->plan_detail, NULL);
-	j->plan_detail = NULL;
+	if (sch__rare(j)->plan_detail) {
+		mu__plan_detail__free_unpacked(j->rare->plan_detail, NULL);
+		j->rare->plan_detail = NULL;
+	}
 	if (detail && j->plan_start_usec > 0 && (detail->partition || detail->n_later))
-		j->plan_detail = sch__copy_message(&detail->base);
+		sch__rare_own(st, j)->plan_detail = sch__copy_message(&detail->base);
 }
 
 void sch__plan_set(struct sch_state *st, struct sch_job *j, int64_t start_usec, const char *nodes,
@@ -82,14 +87,17 @@ void sch__plan_set(struct sch_state *st, struct sch_job *j, int64_t start_usec, 
 		sch__pair_key(key, j->plan_start_usec, j->id);
 		mu_map_del(&st->plan_starts, key, sizeof(key));
 	}
-	numbers_set(st, &j->plan_tasks, &j->plan_task_count, tasks, count);
-	numbers_set(st, &j->plan_gpus, &j->plan_gpu_count, gpus, gpu_count);
+	if (j->rare || (nodes && *nodes) || count || gpu_count) {
+		struct sch_job_rare *rare = sch__rare_own(st, j);
+		numbers_set(st, &rare->plan_tasks, &rare->plan_task_count, tasks, count);
+		numbers_set(st, &rare->plan_gpus, &rare->plan_gpu_count, gpus, gpu_count);
+		sch__str_set(st, &rare->plan_nodes, nodes);
+	}
 	sch__plan_set_gpus(st, j, NULL, 0);
-	sch__plan_set_detail(j, NULL);
+	sch__plan_set_detail(st, j, NULL);
 	sch__timeline_cache_drop_plans(st, j);
 	j->plan_start_usec = start_usec;
 	j->plan_claim = false;
-	sch__str_set(st, &j->plan_nodes, nodes);
 	if (start_usec <= 0) {
 		mu_map_del_u64(&st->plans, j->id);
 		return;
@@ -101,13 +109,13 @@ void sch__plan_set(struct sch_state *st, struct sch_job *j, int64_t start_usec, 
 
 void sch__plan_clear(struct sch_state *st, struct sch_job *j)
 {
-	if (j->plan_start_usec || j->plan_nodes || j->plan_task_count)
+	if (j->plan_start_usec || sch__rare(j)->plan_nodes || sch__rare(j)->plan_task_count)
 		sch__plan_set(st, j, 0, NULL, NULL, 0, NULL, 0);
 }
 
 void sch__plan_advance(struct sch_state *st, struct sch_job *j)
 {
-	Mu__PlanDetail *old = j->plan_detail;
+	Mu__PlanDetail *old = sch__rare(j)->plan_detail;
 
 	if (!old || !old->n_later || old->later[0]->start_usec <= 0) {
 		sch__plan_clear(st, j);
@@ -118,10 +126,10 @@ void sch__plan_advance(struct sch_state *st, struct sch_job *j)
 
 	rest.later++;
 	rest.n_later--;
-	j->plan_detail = NULL;
+	j->rare->plan_detail = NULL;
 	sch__plan_set(st, j, next->start_usec, next->nodes, next->tasks, next->n_tasks, next->gpus, next->n_gpus);
 	sch__plan_set_gpus(st, j, next->gpu_set, next->n_gpu_set);
-	sch__plan_set_detail(j, &rest);
+	sch__plan_set_detail(st, j, &rest);
 	j->plan_claim = next->claim;
 	mu__plan_detail__free_unpacked(old, NULL);
 }
@@ -130,27 +138,27 @@ uint32_t sch__plan_count(const struct sch_job *j)
 {
 	if (j->plan_start_usec <= 0)
 		return 0;
-	return 1 + (j->plan_detail ? (uint32_t)j->plan_detail->n_later : 0);
+	return 1 + (sch__rare(j)->plan_detail ? (uint32_t)sch__rare(j)->plan_detail->n_later : 0);
 }
 
 Mu__TaskPlan sch__task_plan(const struct sch_job *j, uint32_t index)
 {
 	if (index)
-		return *j->plan_detail->later[index - 1];
+		return *sch__rare(j)->plan_detail->later[index - 1];
 	return (Mu__TaskPlan){.start_usec = j->plan_start_usec,
 			      .claim = j->plan_claim,
-			      .nodes = (char *)sch__text(j->plan_nodes),
-			      .tasks = j->plan_tasks,
-			      .n_tasks = j->plan_task_count,
-			      .gpus = j->plan_gpus,
-			      .n_gpus = j->plan_gpu_count,
-			      .gpu_set = j->plan_gpu_set,
-			      .n_gpu_set = j->plan_gpu_set_count};
+			      .nodes = (char *)sch__text(sch__rare(j)->plan_nodes),
+			      .tasks = sch__rare(j)->plan_tasks,
+			      .n_tasks = sch__rare(j)->plan_task_count,
+			      .gpus = sch__rare(j)->plan_gpus,
+			      .n_gpus = sch__rare(j)->plan_gpu_count,
+			      .gpu_set = sch__rare(j)->plan_gpu_set,
+			      .n_gpu_set = sch__rare(j)->plan_gpu_set_count};
 }
 
 const struct sch_part *sch__plan_part(const struct sch_state *st, const struct sch_job *j)
 {
-	const char *name = j->plan_detail ? j->plan_detail->partition : NULL;
+	const char *name = sch__rare(j)->plan_detail ? sch__rare(j)->plan_detail->partition : NULL;
 
 	for (uint32_t i = 0; name && i < j->shape->part_count; i++)
 		if (sch__same(name, j->shape->part[i]->text) && sch__part(st, name))
@@ -195,8 +203,8 @@ static int64_t next_turn(const struct sch_state *st, int64_t since, int64_t now)
 			until = sch__plan_end(j->plan_start_usec, sch__length(limit), since + 1);
 		if (p && until < first)
 			first = until;
-		until = j->plan_start_usec + sch__length(j->time_min_sec);
-		if (p && sch__job_limit_may(j, p, j->time_min_sec) && until > since + 1 && until < first)
+		until = j->plan_start_usec + sch__length(sch__rare(j)->time_min_sec);
+		if (p && sch__job_limit_may(j, p, sch__rare(j)->time_min_sec) && until > since + 1 && until < first)
 			first = until;
 	}
 	return first == INT64_MAX ? first : first - 1;

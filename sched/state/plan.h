@@ -16,7 +16,7 @@ void sch__plan_set(struct sch_state *st, struct sch_job *j, int64_t start_usec, 
 /* Adds to the plan that was just set which GPUs it counts on; see sch_pick.gpu_set. */
 void sch__plan_set_gpus(struct sch_state *st, struct sch_job *j, const uint32_t *gpu_set, size_t count);
 /* Likewise its partition and the plans of further tasks. DETAIL is copied, and may be NULL. */
-void sch__plan_set_detail(struct sch_job *j, const Mu__PlanDetail *detail);
+void sch__plan_set_detail(struct sch_state *st, struct sch_job *j, const Mu__PlanDetail *detail);
 void sch__plan_clear(struct sch_state *st, struct sch_job *j);
 /* A task of the array J starts: the next plan, if there is one, becomes its first. */
 void sch__plan_advance(struct sch_state *st, struct sch_job *j);

@@ -116,7 +116,7 @@ static int64_t begin_moment(const struct sch_job *j)
 	if (j->state != JOB_PENDING || j->priority == 0 || j->reason_of)
 		return 0;
 	return j->reason == REASON_BeginTime	? j->eligible_usec
-	       : j->reason == REASON_Dependency ? j->depend_due_usec
+	       : j->reason == REASON_Dependency ? sch__rare(j)->depend_due_usec
 						: 0;
 }
 
@@ -204,12 +204,12 @@ static int64_t due_moment(const struct sch_state *st, const struct sch_job *j)
 			last = j->run->preempt_end_usec;
 		return j->run->resv_end_usec && (!last || j->run->resv_end_usec < last) ? j->run->resv_end_usec : last;
 	}
-	if (j->state != JOB_PENDING || j->deadline_usec <= 0)
+	if (j->state != JOB_PENDING || sch__rare(j)->deadline_usec <= 0)
 		return 0;
 	int64_t least = j->limit_given && j->time_limit_sec > 0 ? j->time_limit_sec : 0;
-	if (j->time_min_sec > 0 && (!least || j->time_min_sec < least) && sch__since(st, SCH_LEVEL_STARTS))
-		least = j->time_min_sec;
-	int64_t last = j->deadline_usec - least * SCH_USEC + 1;
+	if (sch__rare(j)->time_min_sec > 0 && (!least || sch__rare(j)->time_min_sec < least) && sch__since(st, SCH_LEVEL_STARTS))
+		least = sch__rare(j)->time_min_sec;
+	int64_t last = sch__rare(j)->deadline_usec - least * SCH_USEC + 1;
 	return last > 0 ? last : 1;
 }
 
@@ -350,8 +350,8 @@ void sch__due_again(struct sch_state *st)
 void sch__due_follow_level(struct sch_state *st)
 {
 	uint64_t id = 0;
-	for (struct sch_job *j = mu_map_next_u64(&st->jobs, 0, &id); j;
-	     j = mu_map_next_u64(&st->jobs, id + 1, &id)) {
+	for (struct sch_job *j = sch__job_from(st, 0, &id); j;
+	     j = sch__job_from(st, id + 1, &id)) {
 		if (holds_array_id(j))
 			keep_array_record(st, j->id);
 		move_due(st, j);
@@ -423,7 +423,7 @@ bool sch__purge_oldest(struct sch_state *st, int64_t ended_until_usec)
 	sch__errand_index(st, j, false); /* A mail that no node could send so far is dropped. */
 	sch__steps_drop(st, j->id, UINT32_MAX);
 	sch__job_id_release(st, j);
-	mu_map_del_u64(&st->jobs, j->id);
+	sch__jobs_remove(st, j);
 	st->job_tasks -= sch__job_size(j);
 	uint32_t family = sch__job_family(j);
 	sch__array_purge(st, j);

@@ -33,9 +33,10 @@ static struct index_key key_of(const struct sch_job *job, uint64_t key)
 
 	if (!job->assoc) /* It was submitted before associations were enforced. */
 		names = add_text(add_text(names, job->who->user), job->account);
-	return pack((struct sch_kind_place){.group = (uint64_t)job->assoc << 32 | (uint32_t)names,
-					    .kind = add_text(mu_get_be64(job->shape->key.b), job->licenses),
-					    .key = key});
+	return pack((struct sch_kind_place){
+	    .group = (uint64_t)job->assoc << 32 | (uint32_t)names,
+	    .kind = add_text(mu_get_be64(job->shape->key.b), sch__rare(job)->licenses),
+	    .key = key});
 }
 
 void sch__kinds_add(struct sch_part *part, struct sch_job *job, uint64_t key)

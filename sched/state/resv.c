@@ -234,9 +234,9 @@ bool sch__resv_open_to(const struct sch_state *st, const struct sch_resv *r, con
 
 bool sch__resv_wanted_by(const struct sch_resv *r, const struct sch_job *j)
 {
-	const char *at = j->resv_want ? strstr(j->resv_want->text, r->row->name) : NULL;
+	const char *at = sch__rare(j)->resv_want ? strstr(sch__rare(j)->resv_want->text, r->row->name) : NULL;
 	size_t len = strlen(r->row->name);
-	while (at && ((at != j->resv_want->text && at[-1] != ',') || (at[len] && at[len] != ',')))
+	while (at && ((at != sch__rare(j)->resv_want->text && at[-1] != ',') || (at[len] && at[len] != ',')))
 		at = strstr(at + 1, r->row->name);
 	return at != NULL;
 }
@@ -429,7 +429,7 @@ uint32_t sch__resv_reason(const struct sch_state *st, const struct sch_job *j, c
 	if (sch__resv_flag(in, RESV_FLAG_FLEX))
 		return REASON_None;
 	bool too_long = j->limit_given && end && now + length > end &&
-			!sch__resv_cuts_short(st, sch__text(j->resv_want), j->time_min_sec);
+			!sch__resv_cuts_short(st, sch__text(sch__rare(j)->resv_want), sch__rare(j)->time_min_sec);
 	if (!in->row->active || too_long)
 		return REASON_Reservation;
 	return REASON_None;
@@ -471,17 +471,17 @@ uint32_t sch__resv_choices(const struct sch_state *st, const struct sch_job *j, 
 {
 	struct sch_resv_asker who;
 	const struct sch_resv_index *index = sch__resv_index(st);
-	uint32_t n = 0, count = j->resv_want || index->has_active_magnetic ? index->count : 0;
+	uint32_t n = 0, count = sch__rare(j)->resv_want || index->has_active_magnetic ? index->count : 0;
 	sch__resv_asker(j, &who);
 	for (uint32_t i = 0; i < count; i++) {
 		const struct sch_resv *r = index->entry[i].resv;
-		bool pulls = !j->resv_want && r->row->active && sch__resv_flag(r, RESV_FLAG_MAGNETIC);
+		bool pulls = !sch__rare(j)->resv_want && r->row->active && sch__resv_flag(r, RESV_FLAG_MAGNETIC);
 		if (pulls ? sch__resv_lists(st, r, &who) : sch__resv_wanted_by(r, j) && sch__resv_open_to(st, r, &who))
 			ret[n++] = r;
 	}
 	if (n > 1)
 		qsort(ret, n, sizeof(ret[0]), by_name);
-	if (!j->resv_want)
+	if (!sch__rare(j)->resv_want)
 		ret[n++] = NULL;
 	return n;
 }
@@ -500,8 +500,8 @@ static void idle_since(struct sch_state *st, struct sch_resv *r)
 void sch__resv_count(struct sch_state *st, const struct sch_job *j, int sign)
 {
 	struct sch_resv *r =
-	    j->resv && (j->state == JOB_RUNNING || j->state == JOB_SUSPENDED || j->state == JOB_COMPLETING)
-		? sch__resv(st, j->resv->text)
+	    sch__rare(j)->resv && (j->state == JOB_RUNNING || j->state == JOB_SUSPENDED || j->state == JOB_COMPLETING)
+		? sch__resv(st, sch__rare(j)->resv->text)
 		: NULL;
 	if (!r)
 		return;
@@ -543,7 +543,7 @@ static void index_job(struct sch_state *st, const struct sch_job *j, const char 
 void sch__resv_ref(struct sch_state *st, const struct sch_job *j, int sign)
 {
 	char name[SCH_KEY_MAX + 1];
-	for (const char *p = sch__text(j->resv_want); p && *p;) {
+	for (const char *p = sch__text(sch__rare(j)->resv_want); p && *p;) {
 		size_t len = strcspn(p, ",");
 		if (len <= SCH_KEY_MAX) {
 			memcpy(name, p, len);

@@ -302,7 +302,7 @@ struct sch_rec *sch__rec_find(struct sch_state *st, const struct sch_key *key)
 	case SCH_ROW_NODE:
 		return mu_map_get(&st->node_by_name, key->bytes, key->len);
 	case SCH_ROW_JOB:
-		return key->len == 4 ? mu_map_get_u64(&st->jobs, mu_get_be32(key->bytes)) : NULL;
+		return key->len == 4 ? (struct sch_rec *)sch__job(st, mu_get_be32(key->bytes)) : NULL;
 	case SCH_ROW_ARRAY:
 		return key->len == 4 ? mu_map_get_u64(&st->arrays, mu_get_be32(key->bytes)) : NULL;
 	case SCH_ROW_STEP:
@@ -358,6 +358,16 @@ static int walk_answers(const struct sch_state *st, struct mu_buf *buf, sch_row_
 	return rc;
 }
 
+static int emit_record(const struct sch_state *st, struct sch_rec *rec, struct mu_buf *buf, sch_row_sink sink,
+		       void *arg)
+{
+	struct sch_key key;
+	sch__rec_key(rec, &key);
+	mu_buf_reset(buf);
+	sch__rec_pack(st, rec, buf);
+	return sink(arg, &key, buf->data, buf->len);
+}
+
 static int walk_map(const struct sch_state *st, const struct mu_map *map, struct mu_buf *buf,
 		    sch_row_sink sink, void *arg)
 {
@@ -365,13 +375,17 @@ static int walk_map(const struct sch_state *st, const struct mu_map *map, struct
 	size_t len = 0;
 	int rc = 0;
 	for (void *v = mu_map_seek(map, NULL, 0, 0, &k, &len); v && !rc;
-	     v = mu_map_seek(map, k, len, 1, &k, &len)) {
-		struct sch_key key;
-		sch__rec_key(v, &key);
-		mu_buf_reset(buf);
-		sch__rec_pack(st, v, buf);
-		rc = sink(arg, &key, buf->data, buf->len);
-	}
+	     v = mu_map_seek(map, k, len, 1, &k, &len))
+		rc = emit_record(st, v, buf, sink, arg);
+	return rc;
+}
+
+static int walk_jobs(const struct sch_state *st, struct mu_buf *buf, sch_row_sink sink, void *arg)
+{
+	struct sch_packed_walk walk;
+	int rc = 0;
+	for (void *v = sch__packed_seek(&st->jobs, NULL, 0, false, &walk); v && !rc; v = sch__packed_next(&walk))
+		rc = emit_record(st, v, buf, sink, arg);
 	return rc;
 }
 
@@ -381,7 +395,6 @@ static int walk_kind(const struct sch_state *st, uint8_t kind, struct mu_buf *bu
 	struct sch_key key = {.kind = kind};
 	const struct mu_map *maps[SCH_ROW_KINDS] = {[SCH_ROW_PARTITION] = &st->part_by_name,
 						    [SCH_ROW_NODE] = &st->node_by_name,
-						    [SCH_ROW_JOB] = &st->jobs,
 						    [SCH_ROW_STEP] = &st->steps,
 						    [SCH_ROW_NODE_KEY] = &st->node_key,
 						    [SCH_ROW_ACCOUNT] = &st->accounts.account,
@@ -393,6 +406,8 @@ static int walk_kind(const struct sch_state *st, uint8_t kind, struct mu_buf *bu
 						    [SCH_ROW_RESERVATION] = &st->resvs};
 	if (kind == SCH_ROW_ANSWER)
 		return walk_answers(st, buf, sink, arg);
+	if (kind == SCH_ROW_JOB)
+		return walk_jobs(st, buf, sink, arg);
 	if (sch__is_numbered(kind))
 		return walk_map(st, sch__numbered_map(st, kind), buf, sink, arg);
 	if (kind != SCH_ROW_CLUSTER && kind != SCH_ROW_CONFIG)

@@ -11,6 +11,7 @@
 #include "sched/record/signals.h"
 #include "sched/state/depend_index.h"
 #include "sched/record/intern.h"
+#include "sched/record/job_rare.h"
 #include "sched/state/plan.h"
 #include "sched/gres/gpu_shares.h"
 #include "sched/record/recovery_row.h"
@@ -180,17 +181,17 @@ static void plain_row(const struct sch_job *j, Mu__JobRow *row)
 	SCH_SET(row, plan_claim, j->plan_claim);
 	SCH_SET(row, special_exit, j->special_exit);
 	SCH_SET(row, errands, j->errands);
-	row->errand_node = (char *)sch__text(j->errand_node);
-	row->depend_state = j->depend;
-	SCH_SET(row, depend_due_usec, j->depend_due_usec);
-	row->plan_nodes = (char *)sch__text(j->plan_nodes);
-	row->plan_detail = j->plan_detail;
-	row->plan_tasks = j->plan_tasks;
-	row->n_plan_tasks = j->plan_task_count;
-	row->plan_gpus = j->plan_gpus;
-	row->n_plan_gpus = j->plan_gpu_count;
-	row->plan_gpu_set = j->plan_gpu_set;
-	row->n_plan_gpu_set = j->plan_gpu_set_count;
+	row->errand_node = (char *)sch__text(sch__rare(j)->errand_node);
+	row->depend_state = sch__rare(j)->depend;
+	SCH_SET(row, depend_due_usec, sch__rare(j)->depend_due_usec);
+	row->plan_nodes = (char *)sch__text(sch__rare(j)->plan_nodes);
+	row->plan_detail = sch__rare(j)->plan_detail;
+	row->plan_tasks = sch__rare(j)->plan_tasks;
+	row->n_plan_tasks = sch__rare(j)->plan_task_count;
+	row->plan_gpus = sch__rare(j)->plan_gpus;
+	row->n_plan_gpus = sch__rare(j)->plan_gpu_count;
+	row->plan_gpu_set = sch__rare(j)->plan_gpu_set;
+	row->n_plan_gpu_set = sch__rare(j)->plan_gpu_set_count;
 	SCH_SET(row, cancelled_by, j->cancelled_by);
 	SCH_SET(row, has_canceller, j->has_canceller);
 	SCH_SET(row, end_state, j->end_state);
@@ -207,7 +208,7 @@ static void plain_row(const struct sch_job *j, Mu__JobRow *row)
 	SCH_SET(row, het_offset, j->het_offset);
 	SCH_SET(row, het_count, j->het_count);
 	SCH_SET(row, assoc, j->assoc);
-	row->reservation = (char *)sch__text(j->resv);
+	row->reservation = (char *)sch__text(sch__rare(j)->resv);
 	SCH_SET(row, priority_fixed, j->priority_fixed);
 	SCH_SET(row, limit_granted, j->limit_granted);
 	row->has_job_key = j->job_key_len > 0;
@@ -312,12 +313,9 @@ void sch__job_free(struct sch_state *st, struct sch_job *j)
 	sch__str_drop(st, &j->account);
 	sch__str_drop(st, &j->qos);
 	sch__str_drop(st, &j->reason_detail);
-	sch__str_drop(st, &j->errand_node);
-	sch__str_drop(st, &j->resv_want);
-	sch__str_drop(st, &j->resv);
-	sch__str_drop(st, &j->licenses);
 	sch__plan_clear(st, j);
 	sch__depend_clear(st, j);
+	sch__rare_free(st, j);
 	sch__job_tasks_free(st, j);
 	mu_pool_put(&st->job_pool, j);
 }
@@ -439,11 +437,11 @@ static void load_plain(struct sch_state *st, struct sch_job *j, const Mu__JobRow
 	sch__plan_set(st, j, row->plan_start_usec, row->plan_nodes, row->plan_tasks, row->n_plan_tasks,
 		      row->plan_gpus, row->n_plan_gpus);
 	sch__plan_set_gpus(st, j, row->plan_gpu_set, row->n_plan_gpu_set);
-	sch__plan_set_detail(j, row->plan_detail);
+	sch__plan_set_detail(st, j, row->plan_detail);
 	j->plan_claim = row->plan_claim;
 	j->special_exit = row->special_exit;
 	j->errands = row->errands;
-	j->errand_node = sch__str(st, row->errand_node);
+	sch__job_set_errand_node(st, j, row->errand_node);
 	j->cancelled_by = row->cancelled_by;
 	j->has_canceller = row->has_canceller;
 	j->end_state = (uint8_t)row->end_state;
@@ -460,7 +458,7 @@ static void load_plain(struct sch_state *st, struct sch_job *j, const Mu__JobRow
 	j->het_offset = row->het_offset;
 	j->het_count = row->het_count;
 	j->assoc = row->assoc;
-	j->resv = sch__str(st, row->reservation);
+	sch__job_set_resv(st, j, row->reservation);
 	j->priority_fixed = row->priority_fixed;
 	j->limit_granted = row->limit_granted;
 	j->job_key_len = (uint8_t)(row->job_key.len <= sizeof(j->job_key) ? row->job_key.len : 0);
@@ -471,7 +469,7 @@ static void load_plain(struct sch_state *st, struct sch_job *j, const Mu__JobRow
 int sch__job_load(struct sch_state *st, const Mu__JobRow *row, struct mu_err *err)
 {
 	if (!row->id || !row->spec || row->state > JOB_STAGE_OUT || row->reason >= SCH_REASONS ||
-	    mu_map_get_u64(&st->jobs, row->id))
+	    sch__job(st, row->id))
 		return mu_fail(err, MU_ECORRUPT, "job row %u: no spec, an unknown state, or twice", row->id);
 	if (row->state == JOB_COMPLETING && !mu_job_state_ended(row->end_state))
 		return mu_fail(err, MU_ECORRUPT, "job row %u: completing, but without a final state", row->id);
@@ -485,17 +483,15 @@ int sch__job_load(struct sch_state *st, const Mu__JobRow *row, struct mu_err *er
 	j->rec.change = UINT32_MAX;
 	j->id = row->id;
 	j->spec = sch__spec(st, row->spec);
-	j->deadline_usec = row->spec->deadline_usec;
 	j->limit_given = row->spec->has_time_limit_sec;
 	j->borrow_choice = sch__borrow_choice(row->spec);
 	j->several_qos = row->spec->qos && strchr(row->spec->qos, ',');
 	j->wait_nodes = row->spec->wait_all_nodes;
-	j->time_min_sec = row->spec->time_min_sec;
-	j->resv_want = sch__str(st, row->spec->reservation);
-	j->licenses = sch__str(st, row->spec->licenses);
+	sch__job_set_time_bounds(st, j, row->spec);
+	sch__job_set_wishes(st, j, row->spec);
 	j->who = sch__person(st, row->uid, row->gid, row->user, row->group, row->groups, row->n_groups);
 	load_plain(st, j, row);
-	mu_map_put_u64(&st->jobs, j->id, j);
+	sch__jobs_add(st, j);
 	int rc = sch__array_join(st, j, row, err);
 	if (rc)
 		return rc;

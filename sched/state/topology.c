@@ -5,6 +5,7 @@
 #include "proto/config/node_topology.h"
 #include "proto/config/topology.h"
 #include "proto/value/hostlist.h"
+#include "sched/record/job_rare.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/topology.h"
 
@@ -264,7 +265,7 @@ void sch__switch_wait_in(struct sch_state *st, struct sch_job *j)
 	int64_t at = sch__switch_moment(st, j);
 	if (at <= st->cluster->last_tick_usec)
 		return;
-	j->switch_key = at;
+	sch__rare_own(st, j)->switch_key = at;
 	sch__pair_key(key, at, j->id);
 	mu_map_put(&st->switch_waits, key, sizeof(key), j);
 }
@@ -272,11 +273,11 @@ void sch__switch_wait_in(struct sch_state *st, struct sch_job *j)
 void sch__switch_wait_out(struct sch_state *st, struct sch_job *j)
 {
 	uint8_t key[12];
-	if (!j->switch_key)
+	if (!sch__rare(j)->switch_key)
 		return;
-	sch__pair_key(key, j->switch_key, j->id);
+	sch__pair_key(key, sch__rare(j)->switch_key, j->id);
 	mu_map_del(&st->switch_waits, key, sizeof(key));
-	j->switch_key = 0;
+	j->rare->switch_key = 0;
 }
 
 void sch__switch_waits_end(struct sch_ev *ev)
@@ -285,7 +286,7 @@ void sch__switch_waits_end(struct sch_ev *ev)
 		const uint8_t *key = NULL;
 		size_t len = 0;
 		struct sch_job *j = mu_map_seek(&ev->st->switch_waits, NULL, 0, 0, &key, &len);
-		if (!j || j->switch_key > ev->now)
+		if (!j || sch__rare(j)->switch_key > ev->now)
 			return;
 		sch__switch_wait_out(ev->st, j);
 		sch__wake(ev->st);

@@ -11,22 +11,26 @@ enum { LIMIT_SEC_MAX = 365 * 86400 };
 
 static struct sch_job_load load_of(const struct sch_job *job, bool running)
 {
-	struct sch_job_load load = {.counted = true, .running = running, .uid = job->who->uid};
+	struct sch_job_load load = {.counted = true, .running = running};
 	struct mu_request r = sch__shape_request(job->shape);
 	uint64_t sec = job->time_limit_sec > 0 && job->time_limit_sec < LIMIT_SEC_MAX ? job->time_limit_sec
 										      : LIMIT_SEC_MAX;
 	uint64_t times = running ? 1 : sec * (job->tasks ? job->tasks->total : 1);
+	uint64_t each[SCH_LOAD_KINDS];
 
 	r.nodes = running ? job->run->alloc_count : job->nodes_min;
 	r.tasks = job->ntasks;
 	r.cpus_per_task = job->cpus_per_task;
-	load.amount[SCH_LOAD_CPUS] = mu_request_cpus(&r);
-	load.amount[SCH_LOAD_GPUS] = mu_request_gpus(&r);
-	load.amount[SCH_LOAD_NODES] = job->shape->exclusive ? r.nodes : 0;
+	each[SCH_LOAD_CPUS] = mu_request_cpus(&r);
+	each[SCH_LOAD_GPUS] = mu_request_gpus(&r);
+	each[SCH_LOAD_NODES] = job->shape->exclusive ? r.nodes : 0;
 	for (int i = 0; i < SCH_LOAD_KINDS; i++) {
-		uint64_t amount = mu_fixed_muldiv(load.amount[i], times, 1);
+		uint64_t amount = mu_fixed_muldiv(each[i], times, 1);
 
-		load.amount[i] = amount < JOB_LOAD_MAX ? amount : JOB_LOAD_MAX;
+		if (amount > JOB_LOAD_MAX)
+			amount = JOB_LOAD_MAX;
+		load.low[i] = (uint32_t)amount;
+		load.high[i] = (uint16_t)(amount >> 32);
 	}
 	return load;
 }
@@ -36,22 +40,22 @@ static void add(struct sch_user_load *sum, const struct sch_job_load *load, int 
 	uint64_t *to = load->running ? sum->running : sum->pending_sec;
 
 	for (int i = 0; i < SCH_LOAD_KINDS; i++)
-		to[i] += (uint64_t)sign * load->amount[i];
+		to[i] += (uint64_t)sign * ((uint64_t)load->high[i] << 32 | load->low[i]);
 	sum->jobs += sign;
 }
 
-static void count(struct sch_state *st, const struct sch_job_load *load, int sign)
+static void count(struct sch_state *st, uint32_t uid, const struct sch_job_load *load, int sign)
 {
 	if (!load->counted)
 		return;
-	struct sch_user_load *sum = mu_map_get_u64(&st->user_loads, load->uid);
+	struct sch_user_load *sum = mu_map_get_u64(&st->user_loads, uid);
 	if (!sum) {
 		sum = sch__alloc(st, sizeof(*sum));
-		mu_map_put_u64(&st->user_loads, load->uid, sum);
+		mu_map_put_u64(&st->user_loads, uid, sum);
 	}
 	add(sum, load, sign);
 	if (!sum->jobs)
-		sch__free(st, mu_map_del_u64(&st->user_loads, load->uid), sizeof(*sum));
+		sch__free(st, mu_map_del_u64(&st->user_loads, uid), sizeof(*sum));
 }
 
 void sch__user_load_update(struct sch_state *st, struct sch_job *job)
@@ -61,8 +65,8 @@ void sch__user_load_update(struct sch_state *st, struct sch_job *job)
 	bool counts = !job->rec.gone && (running || pending);
 
 	job->load = counts ? load_of(job, running) : (struct sch_job_load){0};
-	count(st, &job->load, 1);
-	count(st, &before, -1);
+	count(st, job->who->uid, &job->load, 1);
+	count(st, job->who->uid, &before, -1);
 }
 
 struct sch_user_load sch__user_load(const struct sch_state *st, const struct sch_job *job)
@@ -71,7 +75,7 @@ struct sch_user_load sch__user_load(const struct sch_state *st, const struct sch
 	struct sch_user_load sum = stored ? *stored : (struct sch_user_load){0};
 	struct sch_job_load own = load_of(job, false);
 
-	if (job->load.counted && job->load.uid == own.uid)
+	if (job->load.counted)
 		add(&sum, &job->load, -1);
 	add(&sum, &own, 1);
 	return sum;

@@ -217,7 +217,7 @@ static bool asks_for_ended_reservation(const struct sch_state *st, const struct 
 {
 	uint64_t lane = cluster_lane(MU__WORK_KIND__WORK_FORGET_RESERVATION);
 
-	for (const Mu__WorkRow *row = j->resv_want ? sch__work_next(st, lane, 0) : NULL;
+	for (const Mu__WorkRow *row = sch__rare(j)->resv_want ? sch__work_next(st, lane, 0) : NULL;
 	     row && row->lane == lane; row = sch__work_next(st, lane, row->id + 1))
 		if (sch__resv_job_after(st, row->name, j->id - 1) == j)
 			return true;
@@ -255,7 +255,7 @@ bool sch__work_each_job(struct sch_state *st, Mu__WorkRow *row,
 {
 	struct sch_job *j;
 
-	while ((j = mu_map_next_u64(&st->jobs, (uint64_t)row->after + 1, NULL)) && sch__work_left(st)) {
+	while ((j = sch__job_from(st, (uint64_t)row->after + 1, NULL)) && sch__work_left(st)) {
 		SCH_SET(row, after, j->id);
 		SCH_SET(row, left, row->left ? row->left - 1 : 0);
 		sch__work_spend(st, SCH_COST_VISIT);

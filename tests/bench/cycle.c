@@ -427,7 +427,7 @@ static void settle(struct bench *b)
 		apply(b, e);
 		b->plans_written += e->decided->n_plan;
 		for (size_t i = 0; i < e->decided->n_preempt; i++)
-			end(b, mu_map_get_u64(&b->st->jobs, e->decided->preempt[i]->job));
+			end(b, sch__job(b->st, e->decided->preempt[i]->job));
 	}
 }
 
@@ -454,7 +454,7 @@ static const struct sch_job *any_running_job(struct bench *b)
 {
 	for (;;) {
 		const struct sch_job *job =
-		    mu_map_get_u64(&b->st->jobs, mu_seed_below(&b->seed, b->st->cluster->next_job_id));
+		    sch__job(b->st, mu_seed_below(&b->seed, b->st->cluster->next_job_id));
 
 		if (job && job->state == JOB_RUNNING)
 			return job;

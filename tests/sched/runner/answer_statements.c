@@ -48,7 +48,7 @@ static bool is_in_use(const struct story *s, const char *node)
 {
 	uint64_t id = 0;
 
-	while (mu_map_next_u64(&s->h.st->jobs, id + 1, &id))
+	while (sch__job_from(s->h.st, id + 1, &id))
 		if (holds_node(sch_job(s->h.st, (uint32_t)id), node))
 			return true;
 	return false;

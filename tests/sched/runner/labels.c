@@ -29,7 +29,7 @@ static uint32_t newest_job_in_state(const struct story *s, uint32_t state)
 	uint32_t newest = 0;
 	uint64_t id = 0;
 
-	for (const struct sch_job *job; (job = mu_map_next_u64(&st->jobs, id + 1, &id));)
+	for (const struct sch_job *job; (job = sch__job_from(st, id + 1, &id));)
 		if (job->state == state && job->id <= sch_cluster(st)->next_job_id)
 			newest = job->id;
 	return newest;
