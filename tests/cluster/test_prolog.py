@@ -360,7 +360,10 @@ def test_epilog_codes(t):
     """Each node's epilog is told how the job ended; a task whose prolog fails does not run; a closed stdin is an empty one."""
     write(os.path.join(t.dir, "epilog"), "#!/bin/sh\necho $SLURM_JOB_EXIT_CODE2 $SLURM_JOB_DERIVED_EC >>%s/codes\n" % t.dir)
     c = t.cluster(controllers=1, nodes=2, settings={"Epilog": t.dir + "/epilog"})
-    job = c.sbatch("-N2", "-o", "out", "--wrap", "srun cat <&-; srun --task-prolog=/bin/false echo the task ran; exit 3", user=USER)
+    # The first node drops a step once it is recorded, and must still know its exit code.
+    recorded = "until sacct -n -j $SLURM_JOB_ID.1 -o State | grep -q FAILED; do sleep 0.1; done"
+    script = "srun cat <&-; srun --task-prolog=/bin/false echo the task ran; %s; exit 3" % recorded
+    job = c.sbatch("-N2", "-o", "out", "--wrap", script, user=USER)
     equal(settle(c, job), ("FAILED", "3:0"), "the job")
     wait_until("its epilogs", 30, lambda: not c.run("squeue", "-h").ok().out)
     check("the task ran" not in c.read("out"), "its output is %r", c.read("out"))
