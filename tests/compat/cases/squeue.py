@@ -15,7 +15,7 @@ shell export SQUEUE_SORT=P,t,j
 sacctmgr -i add qos high >/dev/null; sacctmgr -i modify user alice,bob set qos=normal,high >/dev/null
 scontrol create reservation reservationname=later starttime=now+10days duration=60 nodes=n4 users=bob
 cd /tmp; printf '#!/bin/sh\nsrun -n1 -c1 -J step --gres=gpu:1 --mem=50 --gpu-bind=closest --network=net sleep 600\n' >/tmp/job.sh
-J=$(as alice sbatch --parsable -J run -w n1 -n2 --gres=gpu:2 --mem=2G -t30 -L lic:2 -o /dev/null /tmp/job.sh); wait_step $J.0; echo $J >/tmp/running
+J=$(as alice sbatch --parsable -J run -w n1 -n2 --gres=gpu:2 --mem=2G -t30 -L lic:2 -o /dev/null /tmp/job.sh); wait_step $J.0; wait_step $J.batch; echo $J >/tmp/running
 as bob sbatch -H -J full -N2 -n4 -c2 -q high --comment='a remark' --wckey=key --prefer=a -C b --switches=1@2 --gpus=2 --mem-per-gpu=10
    --gpu-bind=closest --gpu-freq=high -t60 --time-min=10 --nice=5 --network=net --profile=task,energy --delay-boot=5 --container=/bundle --tmp=10
    --ntasks-per-core=1 --ntasks-per-socket=2 --sockets-per-node=2 --cores-per-socket=2 --threads-per-core=1 --contiguous -x n3 -w n1 -d afterany:$J
