@@ -26,6 +26,8 @@ STEP = "{{ eval {command}; }} >{path}.out 2>{path}.err; echo $? >{path}.code\n"
 SETTLE = "wait_for prints '' squeue -h -a -t COMPLETING -o %i\n"
 # For a moment, their job may even show as running. That cannot be told from an allocation that a case leaves on purpose.
 SETTLE_ALLOCATIONS = "wait_for allocations_are_released\n"
+# An srun in a batch script, or with --jobid, makes no job of its own.
+INSIDE_JOB = re.compile(r"\b(sbatch|submit) |--jobid")
 LEAVES_ALLOCATION = re.compile(r"--no-shell|\bp?kill\b|\btimeout\b")
 
 
@@ -42,7 +44,7 @@ def allocating_commands(case_file):
     calls = {r"\b(srun|salloc) "}
     while True:
         pattern = re.compile("|".join(calls))
-        callers = {call for call, body in bodies.items() if pattern.search(body)}
+        callers = {call for call, body in bodies.items() if pattern.search(body) and not INSIDE_JOB.search(body)}
         if callers <= calls:
             return pattern
         calls |= callers
