@@ -111,8 +111,14 @@ static void log_note(void *arg, const char *sentence)
 
 static int read_config(struct agent *a, const char *path, struct mu_err *err)
 {
-	if (!realpath(path, a->conf_path))
+	char cached[PATH_MAX];
+	/* The cache is also written, which must not happen through a link. */
+	const char *name =
+	    a->configless ? realpath(path, cached) : conf_files_lasting_path(path, &a->conf_arena);
+
+	if (!name)
 		return mu_fail(err, MU_ENOENT, "configuration file %s: %s", path, strerror(errno));
+	(void)snprintf(a->conf_path, sizeof a->conf_path, "%s", name);
 	int rc = conf_files_parse(a->conf_path, log_note, NULL, &a->conf_arena, &a->config, err);
 
 	if (rc)

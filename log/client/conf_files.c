@@ -3,6 +3,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
@@ -282,6 +284,26 @@ static void set_origin(Mu__ReconfigureAsk *request, const char *path, struct mu_
 	mu_hash_bytes(place, strlen(place), hash);
 	request->has_origin = true;
 	request->origin = (ProtobufCBinaryData){sizeof hash->b, hash->b};
+}
+
+char *conf_files_lasting_path(const char *path, struct mu_arena *arena)
+{
+	char text[PATH_MAX];
+
+	if (!realpath(path, text))
+		return NULL;
+	char *resolved = mu_arena_strdup(arena, text), *name = mu_arena_strdup(arena, path);
+
+	for (int links = 0; *name == '/' && links < MAXSYMLINKS && strlen(name) < PATH_MAX; links++) {
+		ssize_t len = readlink(name, text, sizeof text - 1);
+
+		if (len < 0)
+			return name;
+		int dir_len = *text == '/' ? 0 : (int)(strrchr(name, '/') + 1 - name);
+
+		name = mu_arena_printf(arena, "%.*s%.*s", dir_len, name, (int)len, text);
+	}
+	return resolved;
 }
 
 int conf_files_parse(const char *path, mu_conf_note note, void *arg, struct mu_arena *arena,

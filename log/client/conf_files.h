@@ -11,6 +11,11 @@
 /* The name of the main file in a set. */
 #define CONF_FILES_MAIN "slurm.conf"
 
+/* The absolute path by which a daemon and its children find the file at PATH, and the files beside it, from now on. A link
+ * to the file is resolved. The links to directories in an absolute PATH are not: Kubernetes updates a ConfigMap by pointing
+ * such a link to a new directory, and deletes the old one. Returns NULL and sets errno if there is no such file. */
+char *conf_files_lasting_path(const char *path, struct mu_arena *arena);
+
 /* Reads the configuration at PATH for this host's own use, as mu_conf_parse_local does. NOTE, which may be NULL,
  * receives the parser's remarks and ARG. */
 int conf_files_parse(const char *path, mu_conf_note note, void *arg, struct mu_arena *arena,

@@ -14,6 +14,7 @@
 
 #include "log/auth/user_cache.h"
 #include "log/auth/auth_rotation.h"
+#include "log/client/conf_files.h"
 #include "log/ctld/check.h"
 #include "log/ctld/commit/pass.h"
 #include "log/ctld/core.h"
@@ -287,10 +288,10 @@ static void open_diag(struct ctl *c)
 	if (path)
 		give_log_file(c, path);
 	if (c->opt.change_dir) {
-		char absolute[PATH_MAX];
+		const char *absolute = conf_files_lasting_path(c->opt.conf_path, &c->conf_arena);
 
-		if (realpath(c->opt.conf_path, absolute))
-			c->opt.conf_path = mu_arena_strdup(&c->conf_arena, absolute);
+		if (absolute)
+			c->opt.conf_path = absolute;
 		daemon_change_dir(path, c->state_dir);
 	}
 	if (ctl_trace_flags(c->conf, &err))

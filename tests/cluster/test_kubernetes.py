@@ -119,6 +119,10 @@ def lose_controllers(lab):
 
 
 def lose_node(lab):
+    """The nodes were started with files that the kubelet has replaced by now."""
+    for node in NODES:
+        command = "kubectl exec %s -c node -- cat /etc/slurm/slurm.conf" % node
+        wait_until("the new file on " + node, 300, lambda: "MaxTime=90" in lab.host.run(command).out, 2)
     job = lab.start_job("requeued")
     lab.host.run("kubectl delete pod " + NODES[1], timeout=300).ok()
     lab.wait_for("cat requeued.starts", ["%s %d" % (node, restarts) for node in NODES for restarts in (0, 1)])

@@ -127,6 +127,25 @@ def test_agent_reload(t):
     head.run("srun --mem=10 python3 -c 'text = \"x\" * 90000000'").ok()
 
 
+@test(prolog=False)
+def test_replaced_configuration_directory(t):
+    """Kubernetes updates a ConfigMap by pointing the link ..data to a new directory, and deletes the old one."""
+    site = Site(t)
+    head, node = site.host("head"), site.host("n1")
+    for host in (head, node):
+        host.configure(*HEAD, N1)
+        host.run("cd /etc/slurm && mkdir ..1 && mv slurm.conf ..1 && ln -s ..1 ..data && ln -s ..data/slurm.conf .").ok()
+    head.run("slurmctld -s").ok()
+    node.run("slurmd").ok()
+    wait_states(head, ["n1:idle"])
+    for host in (head, node):
+        host.run("cd /etc/slurm && cp -r ..1 ..2 && sed -i 's/Default=YES/& MaxTime=7/' ..2/slurm.conf && "
+                 "ln -s ..2 ..new && mv -T ..new ..data && rm -r ..1").ok()
+    head.run("slurmctld --reload").ok()
+    head.run("sbatch -W -o /run/out --wrap 'srun %s'" % LIMIT)
+    equal(node.read("/run/out"), "7:00\n", "the output of a step")
+
+
 def submit_endless(head, runs, node):
     """The first run never ends."""
     script = "echo $SLURM_JOB_ID:${SLURM_RESTART_COUNT:-0} >>%s; [ $SLURM_RESTART_COUNT ] || exec sleep infinity" % runs
