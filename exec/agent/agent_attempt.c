@@ -457,7 +457,7 @@ static struct agent_attempt *take_up(struct agent *a, const Mu__AttemptOrder *or
 	struct agent_attempt *t = agent_attempt_add(a, r, arena);
 	if (mkdirat(a->spool_dir, t->name, 0711) && errno != EEXIST)
 		diag_error("%s: %s", t->dir, strerror(errno));
-	agent_attempt_save(t, false);
+	agent_attempt_save_new(t);
 	return t;
 }
 
@@ -939,6 +939,7 @@ void agent_attempts_timer(struct agent *a)
 			else if (t->phase == EXE_STARTING)
 				open_allocation(a, t);
 		}
+		agent_attempt_save_timer(t, now);
 		if (t->freeze_boot_usec && now >= t->freeze_boot_usec)
 			agent_suspend_apply(a, t);
 		if (agent_mail_due(t) <= now)
@@ -967,6 +968,8 @@ int64_t agent_attempts_due(struct agent *a)
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
 		if (t->user_retry_boot_usec && t->user_retry_boot_usec < due)
 			due = t->user_retry_boot_usec;
+		if (t->replace_boot_usec && t->replace_boot_usec < due)
+			due = t->replace_boot_usec;
 		if (t->freeze_boot_usec && t->freeze_boot_usec < due)
 			due = t->freeze_boot_usec;
 		if (agent_mail_due(t) < due)

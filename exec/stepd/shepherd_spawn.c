@@ -115,6 +115,9 @@ static void remove_open_mark(const struct shep_step *s, bool *marked)
 static int open_as_task(struct shep_step *s, const char *what, const char *path, int flags,
 			bool make_parents, int *ret_fd, struct mu_err *err)
 {
+	/* It cannot hang, and everybody may open it. */
+	if (strcmp(path, "/dev/null") == 0 && (*ret_fd = open(path, (flags & ~O_CREAT) | O_CLOEXEC)) >= 0)
+		return 0;
 	/* After a plugin's failure the output is opened again, when the script may have run already. */
 	bool is_unstarted_script = s->order->step == MU_STEP_BATCH && !s->tasks_released;
 	bool marked = is_unstarted_script && exe_open_mark_set(s->dir);

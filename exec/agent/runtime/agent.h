@@ -118,6 +118,7 @@ struct agent_attempt {
 	struct agent_waiting *waiting; /* see agent_waiting.h; in ARENA */
 	size_t steps_live;
 	uint32_t saved_step;	      /* next_step as the record on disk has it */
+	int64_t replace_boot_usec;    /* until then the record is overwritten in place; 0: it is replaced */
 	int64_t deadline_boot_usec;   /* of an allocation without a batch script here; 0: none */
 	int64_t warn_boot_usec;	      /* when --signal is due; 0: not any more */
 	int64_t freeze_boot_usec;     /* when the time to handle SIGTSTP ends; 0: it does not run */

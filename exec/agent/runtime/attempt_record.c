@@ -10,6 +10,8 @@
 #include "log/os/diag.h"
 #include "proto/value/states.h"
 
+enum { IN_PLACE_USEC = 1000000 };
+
 static void close_fd(int *fd)
 {
 	if (*fd >= 0)
@@ -28,11 +30,29 @@ void agent_attempt_save(struct agent_attempt *t, bool sync)
 {
 	struct mu_err err = {0};
 	MU_CLEANUP(close_fd) int dir = open(t->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (dir < 0 || checked_file_write(dir, "attempt", &t->record->base, sync, &err))
+	if (sync)
+		t->replace_boot_usec = 0;
+	bool overwritten = dir >= 0 && t->replace_boot_usec && checked_file_overwrite(dir, "attempt", &t->record->base);
+	if (dir < 0 || (!overwritten && checked_file_write(dir, "attempt", &t->record->base, sync, &err)))
 		diag_error("%s: cannot write the job record: %s", t->name,
 			   dir < 0 ? strerror(errno) : err.text);
 	else
 		t->saved_step = t->record->next_step;
+}
+
+void agent_attempt_save_new(struct agent_attempt *t)
+{
+	t->replace_boot_usec = exe_boot_usec() + IN_PLACE_USEC;
+	agent_attempt_save(t, false);
+}
+
+void agent_attempt_save_timer(struct agent_attempt *t, int64_t now_boot_usec)
+{
+	if (!t->replace_boot_usec || now_boot_usec < t->replace_boot_usec)
+		return;
+	t->replace_boot_usec = 0;
+	if (t->phase != EXE_ENDED) /* An end that no controller takes is synced. */
+		agent_attempt_save(t, false);
 }
 
 void agent_attempt_save_step(struct agent_attempt *t, uint32_t step)
