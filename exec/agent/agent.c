@@ -41,6 +41,7 @@
 #include "exec/agent/agent_recover.h"
 #include "exec/agent/agent_reload.h"
 #include "exec/agent/launch/agent_shm.h"
+#include "exec/agent/launch/agent_spare.h"
 #include "exec/agent/agent_step.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/herd.h"
@@ -461,7 +462,7 @@ static bool hear(struct agent_attempt *t, struct agent_step *s)
 			s->end = (Mu__StepEnd *)mu_pb_unpack(&mu__step_end__descriptor, f.payload.data, f.payload.len,
 							     &s->arena);
 		over = over || f.kind == EXE_SHEPHERD_ENDED || s->end;
-		s->waits = s->waits || f.kind == EXE_SHEPHERD_STAY;
+		s->waits = s->waits || (f.kind == EXE_SHEPHERD_STAY && f.channel == agent_spare_next(s));
 		if (f.kind == EXE_SHEPHERD_STATE)
 			agent_look_hear(s, &f);
 		if (f.kind == EXE_SHEPHERD_OUTPUT)
@@ -774,6 +775,7 @@ int main(int argc, char **argv)
 	plugin_host_stop();
 	agent_gpu_stop(&a);
 	agent_step_close(&a);
+	agent_spare_jobs_timer(INT64_MAX);
 	if (a.attempt_count == 0)
 		remove_groups(&a);
 	write_pid(&a, &a.conf_arena, false);

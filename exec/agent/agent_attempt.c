@@ -30,6 +30,7 @@
 #include "exec/agent/launch/agent_x11.h"
 #include "exec/agent/agent_suspend.h"
 #include "exec/agent/agent_waiting.h"
+#include "exec/agent/launch/burst.h"
 #include "exec/agent/launch/job_groups.h"
 #include "exec/agent/launch/run_gpus.h"
 #include "exec/agent/launch/run_health.h"
@@ -478,6 +479,7 @@ void agent_attempt_blobs(struct agent *a, struct agent_attempt *t)
 		return;
 	}
 	enum mu_failure failure = code ? MU_FAILURE_USER_LOOKUP : MU_FAILURE_CONFINEMENT;
+	t->reuses = burst_allows_reuse(a, t);
 	if (code == 0)
 		code = site_files_for_job(a, t, &failure, &err);
 	if (code == MU_EBUSY)
@@ -610,6 +612,7 @@ static void start(struct agent *a, struct agent_attempt *t)
 {
 	const Mu__AttemptOrder *order = t->order;
 	diag_info("job %u run %u: starting for uid %u", order->job, order->attempt, order->uid);
+	burst_count_start();
 	agent_attempt_begin(a, t);
 }
 
@@ -931,6 +934,7 @@ void agent_attempts_timer(struct agent *a)
 {
 	struct agent_attempt *overdue = NULL;
 	int64_t now = exe_boot_usec();
+	agent_spare_jobs_timer(now);
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
 		if (t->user_retry_boot_usec && now >= t->user_retry_boot_usec) {
 			t->user_retry_boot_usec = 0;
@@ -964,7 +968,7 @@ void agent_attempts_timer(struct agent *a)
 
 int64_t agent_attempts_due(struct agent *a)
 {
-	int64_t due = INT64_MAX;
+	int64_t due = agent_spare_jobs_due();
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
 		if (t->user_retry_boot_usec && t->user_retry_boot_usec < due)
 			due = t->user_retry_boot_usec;

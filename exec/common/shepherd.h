@@ -10,7 +10,11 @@
  * A shepherd that was told to STAY waits for another step of the same attempt when its own is over, which
  * saves the start of a process. It says so, and NEXT brings the step with the descriptors of srun's
  * connection and of the locked order. It ends with the connection that told it to stay: an agent that is gone
- * leaves none waiting. */
+ * leaves none waiting.
+ *
+ * On the channel EXE_NEXT_JOB, these three frames concern the batch script of another run instead. NEXT then has the
+ * name of that run's directory, which is as long as the last one's, and the descriptors of the directory and the lock.
+ * A step daemon of release 0.3.0 or earlier answers on channel 0, and must not be sent such a NEXT. */
 #ifndef EXEC_SHEPHERD_H
 #define EXEC_SHEPHERD_H
 
@@ -46,6 +50,8 @@ enum exe_shepherd_kind {
 	EXE_PMIX_ABORT = 78,
 	EXE_PMIX_FAIL = 79
 };
+
+enum exe_next { EXE_NEXT_STEP, EXE_NEXT_JOB }; /* channels of STAY and NEXT */
 
 enum { EXE_OUTPUT_UNKNOWN /* no regular file is open */, EXE_OUTPUT_UNCHANGED };
 

@@ -1,5 +1,5 @@
 /* exec/stepd/shepherd.c: muster-shepherd, the process that looks after one step on one node until nothing of it is
- * left; then, where the agent wishes, after another one of the same job. Owns: the step's control group, its
+ * left; then, where the agent wishes, after another one of the same user. Owns: the step's control group, its
  * processes, its output and its last word in the spool. One thread, no service that could be away: it goes on
  * when agent and controllers are gone. Leaves to the agent: what is to run, and telling the controllers. */
 #include "exec/common/shepherd.h"
@@ -434,8 +434,10 @@ static void begin(struct shep_step *s)
 	int code = shep_blame(s, MU_FAILURE_PLUGIN_LOAD, shep_hooks_hand_over(s, &err));
 	if (code == 0)
 		code = shep_blame(s, MU_FAILURE_SPOOL, shep_control_listen(s, &err));
-	if (code == 0 && s->order->daemon_cgroup && !s->host.kind) /* not again for a later step */
+	if (code == 0 && s->order->daemon_cgroup && !s->in_daemon_cgroup) {
 		code = shep_blame(s, MU_FAILURE_CONFINEMENT, exe_scope_join(s->order->daemon_cgroup, &err));
+		s->in_daemon_cgroup = code == 0;
+	}
 	if (code == 0)
 		code = shep_blame(s, MU_FAILURE_CONFINEMENT, shep_group_make(s, &err));
 	if (code == 0 && shep_hooks)
@@ -502,6 +504,7 @@ static void blank(struct shep_step *s)
 static void live(struct shep_step *s)
 {
 	begin(s);
+	shep_control_take_frames(s, &s->control[0]); /* those that were read together with NEXT */
 	size_t cap = 8 + SHEP_CONTROLS + SHEP_WATCHERS + 5 * s->task_count;
 	struct poll_set p = {.fd = mu_arena_alloc(&s->arena, cap * sizeof(struct pollfd)), .cap = cap};
 	struct slots *slot = mu_arena_alloc(&s->arena, s->task_count * sizeof *slot);
@@ -559,17 +562,50 @@ static struct shep_peer part_from_others(struct shep_step *s)
 	return agent;
 }
 
-/* Waits for another step of the attempt; S is that step then. */
-static bool another(struct shep_step *s)
+/* Puts the run's NAME at the end of DIR_ARGUMENT, so that ps shows the present job. */
+static void show_run(char *dir_argument, struct mu_view name)
+{
+	size_t len = strlen(dir_argument);
+	if (name.len <= len)
+		memcpy(dir_argument + len - name.len, name.data, name.len);
+}
+
+/* Makes S the step that the frame NEXT of its agent brings. */
+static bool take_next(struct shep_step *s, const struct stream_frame *next, char *dir_argument)
+{
+	struct shep_peer *agent = &s->control[0];
+	struct mu_err err = {0};
+	char word[16];
+	uint32_t step = MU_STEP_BATCH;
+	int first_fd = agent->passed[0] - 1;
+	s->lock = agent->passed[1] - 1;
+	agent->passed[0] = agent->passed[1] = 0;
+	if (next->channel == EXE_NEXT_JOB) {
+		s->dir = first_fd;
+		show_run(dir_argument, next->payload);
+	} else if (stream_get_u32(next, &step)) {
+		return false;
+	}
+	exe_step_word(step, word);
+	if (open_step(s, word, &err)) {
+		dprintf(2, "muster-shepherd: error: %s\n", err.text);
+		return false;
+	}
+	if (next->channel == EXE_NEXT_STEP)
+		shep_flow_open(s, first_fd);
+	return true;
+}
+
+/* Waits for another step; S is that step then. Only what is copied here survives from the last one. */
+static bool another(struct shep_step *s, char *dir_argument)
 {
 	struct shep_peer agent = part_from_others(s);
 	struct exe_cgroup_host host = s->host;
 	struct exe_cgroup_door door;
 	struct shep_kept kept;
-	int dir = s->dir, child_signal = s->child_signal;
-	struct mu_err err = {0};
-	char word[16];
-	uint32_t step;
+	struct stream_frame next;
+	int dir = agent.next == EXE_NEXT_STEP ? s->dir : -1, child_signal = s->child_signal;
+	bool in_daemon_cgroup = s->in_daemon_cgroup;
 	if (s->srun_there)
 		shep_group_over(s, agent.fd >= 0);
 	kept = s->kept;
@@ -582,29 +618,21 @@ static bool another(struct shep_step *s)
 	int keep[3 + EXE_CONTROLLERS] = {agent.fd, dir, child_signal};
 	memcpy(keep + 3, door.fd, sizeof door.fd);
 	close_others(keep, sizeof keep / sizeof *keep);
-	stream_put(&agent.out, EXE_SHEPHERD_STAY, 0, NULL, 0);
-	if (!shep_peer_flush(&agent) || !shep_control_next(&agent, &step)) {
+	stream_put(&agent.out, EXE_SHEPHERD_STAY, agent.next, NULL, 0);
+	if (!shep_peer_flush(&agent) || !shep_control_next(&agent, &next)) {
 		shep_peer_close(&agent);
 		if (kept.path[0])
-			exe_cgroup_remove(&host, kept.path, &err);
+			exe_cgroup_remove(&host, kept.path, NULL);
 		return false;
 	}
-	int stream = agent.passed[0] - 1;
-	s->lock = agent.passed[1] - 1;
-	agent.passed[0] = agent.passed[1] = 0;
 	s->host = host;
 	s->door = door;
 	s->kept = kept;
 	s->dir = dir;
 	s->child_signal = child_signal;
+	s->in_daemon_cgroup = in_daemon_cgroup;
 	s->control[0] = agent;
-	exe_step_word(step, word);
-	if (open_step(s, word, &err)) {
-		dprintf(2, "muster-shepherd: error: %s\n", err.text);
-		return false;
-	}
-	shep_flow_open(s, stream);
-	return true;
+	return take_next(s, &next, dir_argument);
 }
 
 int shep_main(int argc, char **argv)
@@ -643,6 +671,6 @@ int shep_main(int argc, char **argv)
 		shep_flow_open(&s, EXE_FD_STREAM);
 	do
 		live(&s);
-	while (another(&s));
+	while (another(&s, argv[1]));
 	return 0;
 }

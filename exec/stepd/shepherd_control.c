@@ -153,6 +153,7 @@ static void take_frame(struct shep_step *s, struct shep_peer *p, const struct st
 		break;
 	case EXE_SHEPHERD_STAY:
 		p->stays = true;
+		p->next = f->channel;
 		break;
 	case EXE_SHEPHERD_GPUS:
 		shep_usage_gpus(s, f->payload);
@@ -189,10 +190,9 @@ static ssize_t receive(struct shep_peer *p, uint8_t *chunk, size_t len)
 	return n;
 }
 
-bool shep_control_next(struct shep_peer *p, uint32_t *ret_step)
+bool shep_control_next(struct shep_peer *p, struct stream_frame *ret)
 {
 	uint8_t chunk[1024];
-	struct stream_frame f;
 	for (int code = 0; code == 0;) {
 		struct pollfd wait = {p->fd, POLLIN, 0};
 		if (poll(&wait, 1, -1) < 0 && errno != EINTR)
@@ -204,17 +204,26 @@ bool shep_control_next(struct shep_peer *p, uint32_t *ret_step)
 			return false;
 		stream_feed(&p->reader, chunk, (size_t)n);
 		/* What else comes was meant for the step that is over. */
-		while ((code = stream_next(&p->reader, &f)) > 0)
-			if (f.kind == EXE_SHEPHERD_NEXT)
-				return p->passed[0] && p->passed[1] && stream_get_u32(&f, ret_step) == 0;
+		while ((code = stream_next(&p->reader, ret)) > 0)
+			if (ret->kind == EXE_SHEPHERD_NEXT)
+				return p->passed[0] && p->passed[1] && ret->channel == p->next;
 	}
 	return false;
+}
+
+void shep_control_take_frames(struct shep_step *s, struct shep_peer *p)
+{
+	struct stream_frame f;
+	int code = 0;
+	while (p->fd >= 0 && (code = stream_next(&p->reader, &f)) > 0)
+		take_frame(s, p, &f);
+	if (code < 0)
+		shep_peer_close(p);
 }
 
 void shep_control_read(struct shep_step *s, struct shep_peer *p)
 {
 	uint8_t chunk[1024];
-	struct stream_frame f;
 	ssize_t n = receive(p, chunk, sizeof chunk);
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return;
@@ -223,9 +232,5 @@ void shep_control_read(struct shep_step *s, struct shep_peer *p)
 		return;
 	}
 	stream_feed(&p->reader, chunk, (size_t)n);
-	int code = 0;
-	while (p->fd >= 0 && (code = stream_next(&p->reader, &f)) > 0)
-		take_frame(s, p, &f);
-	if (code < 0)
-		shep_peer_close(p);
+	shep_control_take_frames(s, p);
 }

@@ -80,6 +80,7 @@ struct shep_peer {
 	int passed[SHEP_PASSED]; /* control only, counted from 1: descriptors that came and whose frame has
 				    not; 0: none */
 	bool stays;		 /* control only: it wants us to wait for another step */
+	uint16_t next;		 /* with STAYS: enum exe_next */
 	struct stream_reader reader;
 	struct mu_buf out;
 	size_t out_used;
@@ -164,6 +165,7 @@ struct shep_step {
 	    in_consumed;       /* stdin bytes got from srun, and those that the slowest task took */
 	struct shep_flow *cut; /* its line went out in part: nothing else may go before the rest */
 	enum shep_phase phase;
+	bool in_daemon_cgroup; /* this process has moved there, for this step or an earlier one */
 	bool frozen; /* its group was, by the agent's wish */
 	int64_t start_usec, start_boot_usec;
 	int64_t deadline_boot_usec; /* 0: none */

@@ -460,8 +460,8 @@ int agent_launch_step(struct agent *a, struct agent_attempt *t, Mu__StepOrder *o
 		      int stream_fd, struct agent_step **ret, struct mu_err *err)
 {
 	char word[16], name[40];
-	pid_t pid;
-	int control, code = MU_EIO;
+	struct agent_daemon daemon = {.boot_usec = exe_boot_usec()};
+	int code = MU_EIO;
 	MU_CLEANUP(close_fd) int dir = open_dir(t, err);
 	order_nice(a, order);
 	plugin_host_order(a, t, order, &arena);
@@ -476,23 +476,23 @@ int agent_launch_step(struct agent *a, struct agent_attempt *t, Mu__StepOrder *o
 		code = exe_spool_create_pb(dir, name, &order->base, err);
 	if (code)
 		run_failure_set(t, MU_FAILURE_SPOOL);
-	bool again =
-	    code == 0 && stream_fd >= 0 && agent_spare_take(t, order->step, stream_fd, &pid, &control);
+	bool again = code == 0 && agent_spare_take(t, order->step, stream_fd >= 0 ? stream_fd : dir, &daemon);
 	if (code == 0 && !again)
-		code = exe_herd_start(a->shepherd, t->dir, order->step, stream_fd, &pid, &control, err);
+		code = exe_herd_start(a->shepherd, t->dir, order->step, stream_fd, &daemon.pid, &daemon.control, err);
 	if (code) {
 		mu_arena_free(&arena);
 		return code;
 	}
 	struct agent_step *s = agent_step_add(t, order, arena);
 	run_failure_set(t, MU_FAILURE_NONE); /* The job has survived an earlier failure. */
-	s->pid = pid;
-	s->control = control;
-	s->stays = stream_fd >= 0;
+	s->pid = daemon.pid;
+	s->control = daemon.control;
+	s->daemon_boot_usec = daemon.boot_usec;
+	s->stays = stream_fd >= 0 || t->reuses;
 	if (s->stays && !again)
 		agent_spare_wish(s);
 	*ret = s;
-	diag_debug("job %u step %s: muster-shepherd pid %d", order->job, word, pid);
+	diag_debug("job %u step %s: muster-shepherd pid %d", order->job, word, s->pid);
 	return 0;
 }
 

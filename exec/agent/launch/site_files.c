@@ -3,6 +3,7 @@
 
 #include "exec/agent/launch/agent_container.h"
 #include "exec/agent/launch/agent_private.h"
+#include "exec/agent/launch/agent_spare.h"
 #include "exec/common/spool.h"
 #include "log/os/offload.h"
 
@@ -21,7 +22,7 @@ int site_files_for_job(struct agent *a, struct agent_attempt *t, enum mu_failure
 	int64_t now = exe_boot_usec();
 	int code = agent_private_make(a, t, err);
 
-	if (code == 0 && t->order->batch_host && t->order->spec->batch)
+	if (code == 0 && t->order->batch_host && t->order->spec->batch && !agent_spare_waits_for(t))
 		code = site_files_for_step(a, t->order->spec->container, err);
 	if (code != MU_EBUSY) {
 		if (code)

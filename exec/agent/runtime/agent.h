@@ -79,6 +79,7 @@ struct agent_step {
 	struct stream_reader reader;
 	struct mu_buf out;    /* frames for the shepherd */
 	bool stays, waits;    /* its shepherd was asked to stay for another step; it does */
+	int64_t daemon_boot_usec; /* when its step daemon was started, perhaps for an earlier step */
 	struct mu_bits *cpus; /* abstract CPUs it holds alone; NULL: it shares */
 	bool ended;
 	bool killed; /* its step daemon, by this agent */
@@ -136,6 +137,7 @@ struct agent_attempt {
 	uint32_t end_by_uid; /* who ended it */
 	struct agent_codes codes; /* as far as this node knows them */
 	bool steps_changed, report_sent, extern_told;
+	bool reuses;	  /* see burst_allows_reuse */
 	bool discarded;   /* a restored log does not have it: see resync.h */
 	bool of_old_boot; /* found in the spool of a node that was off since */
 	bool end_on_disk; /* forced there, for nobody else had it */

@@ -108,20 +108,20 @@ static int take_lock(const char *dir, uint32_t step, int *ret_lock, struct mu_er
 	return 0;
 }
 
-int exe_herd_next(int control, const char *dir, uint32_t step, int stream_fd, struct mu_err *err)
+/* Sends FRAME with the descriptor FIRST_FD and the lock of STEP. */
+static int send_next(int control, const char *dir, uint32_t step, const struct mu_buf *frame, int first_fd,
+		     struct mu_err *err)
 {
 	MU_CLEANUP(close_fd) int lock = -1;
 	int code = take_lock(dir, step, &lock, err);
 	if (code)
 		return code;
-	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
-	stream_put_u32(&out, EXE_SHEPHERD_NEXT, 0, step);
-	int fd[2] = {stream_fd, lock};
+	int fd[2] = {first_fd, lock};
 	union {
 		struct cmsghdr align;
 		char room[CMSG_SPACE(sizeof fd)];
 	} room = {0};
-	struct iovec io = {out.data, out.len};
+	struct iovec io = {frame->data, frame->len};
 	struct msghdr m = {
 	    .msg_iov = &io, .msg_iovlen = 1, .msg_control = room.room, .msg_controllen = sizeof room.room};
 	struct cmsghdr *c = CMSG_FIRSTHDR(&m);
@@ -129,10 +129,25 @@ int exe_herd_next(int control, const char *dir, uint32_t step, int stream_fd, st
 	c->cmsg_type = SCM_RIGHTS;
 	c->cmsg_len = CMSG_LEN(sizeof fd);
 	memcpy(CMSG_DATA(c), fd, sizeof fd);
-	if (sendmsg(control, &m, MSG_NOSIGNAL | MSG_DONTWAIT) != (ssize_t)out.len)
+	if (sendmsg(control, &m, MSG_NOSIGNAL | MSG_DONTWAIT) != (ssize_t)frame->len)
 		return mu_fail(err, MU_EIO, "cannot contact the pre-started muster-shepherd: %s",
 			       strerror(errno));
 	return 0;
+}
+
+int exe_herd_next(int control, const char *dir, uint32_t step, int stream_fd, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf frame = {0};
+	stream_put_u32(&frame, EXE_SHEPHERD_NEXT, EXE_NEXT_STEP, step);
+	return send_next(control, dir, step, &frame, stream_fd, err);
+}
+
+int exe_herd_next_job(int control, const char *dir, int dir_fd, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf frame = {0};
+	const char *name = strrchr(dir, '/') + 1;
+	stream_put(&frame, EXE_SHEPHERD_NEXT, EXE_NEXT_JOB, name, strlen(name));
+	return send_next(control, dir, MU_STEP_BATCH, &frame, dir_fd, err);
 }
 
 int exe_herd_start(const char *program, const char *dir, uint32_t step, int stream_fd, pid_t *ret_pid,

@@ -23,6 +23,8 @@ int exe_herd_start(const char *program, const char *dir, uint32_t step, int stre
  * STREAM_FD is srun's connection; it stays the caller's to close. 0, MU_EBUSY when a shepherd has the step's
  * lock, MU_EIO when that shepherd is gone: another may be started. */
 int exe_herd_next(int control, const char *dir, uint32_t step, int stream_fd, struct mu_err *err);
+/* The same for the batch script of DIR, which is open as DIR_FD, and a step daemon that waits for another job. */
+int exe_herd_next_job(int control, const char *dir, int dir_fd, struct mu_err *err);
 
 /* Whether a shepherd of STEP lives. Then *RET_CONTROL is a connection to it, or -1 while it does not listen
  * yet (ask again). */
