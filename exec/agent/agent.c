@@ -42,6 +42,7 @@
 #include "exec/agent/agent_reload.h"
 #include "exec/agent/launch/agent_shm.h"
 #include "exec/agent/launch/agent_spare.h"
+#include "exec/agent/launch/cgroup_pool.h"
 #include "exec/agent/agent_step.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/herd.h"
@@ -776,6 +777,7 @@ int main(int argc, char **argv)
 	agent_gpu_stop(&a);
 	agent_step_close(&a);
 	agent_spare_jobs_timer(INT64_MAX);
+	cgroup_pool_timer(INT64_MAX);
 	if (a.attempt_count == 0)
 		remove_groups(&a);
 	write_pid(&a, &a.conf_arena, false);

@@ -31,6 +31,7 @@
 #include "exec/agent/agent_suspend.h"
 #include "exec/agent/agent_waiting.h"
 #include "exec/agent/launch/burst.h"
+#include "exec/agent/launch/cgroup_pool.h"
 #include "exec/agent/launch/job_groups.h"
 #include "exec/agent/launch/run_gpus.h"
 #include "exec/agent/launch/run_health.h"
@@ -292,6 +293,8 @@ void agent_attempt_settle(struct agent *a, struct agent_attempt *t)
 	}
 	agent_extern_close(a, t);
 	agent_x11_clean(t);
+	if (cgroup_pool_keep(t))
+		t->group_made = false;
 	if (t->group_made && !exe_cgroup_vanish(&a->host, t->cgroup) &&
 	    (exe_cgroup_kill(&a->host, t->cgroup, SETTLE_KILL_MSEC, &err) ||
 	     exe_cgroup_remove(&a->host, t->cgroup, &err))) {
@@ -935,6 +938,7 @@ void agent_attempts_timer(struct agent *a)
 	struct agent_attempt *overdue = NULL;
 	int64_t now = exe_boot_usec();
 	agent_spare_jobs_timer(now);
+	cgroup_pool_timer(now);
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
 		if (t->user_retry_boot_usec && now >= t->user_retry_boot_usec) {
 			t->user_retry_boot_usec = 0;
@@ -968,7 +972,7 @@ void agent_attempts_timer(struct agent *a)
 
 int64_t agent_attempts_due(struct agent *a)
 {
-	int64_t due = agent_spare_jobs_due();
+	int64_t due = MIN(agent_spare_jobs_due(), cgroup_pool_due());
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
 		if (t->user_retry_boot_usec && t->user_retry_boot_usec < due)
 			due = t->user_retry_boot_usec;

@@ -186,7 +186,7 @@ static void finish(struct shep_step *s)
 	 */
 	if (!s->srun_there) {
 		end.has_clean = 1;
-		end.clean = exe_cgroup_remove(&s->host, s->order->cgroup, &err) == 0;
+		end.clean = shep_group_remove(s, &err) == 0;
 		if (!end.clean && !end.detail)
 			end.detail = err.text;
 	}

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "exec/cgroup/cgroup_reuse.h"
 #include "exec/stepd/shepherd_group.h"
 #include "exec/stepd/shepherd_step.h"
 
@@ -84,6 +85,13 @@ void shep_group_usage(const struct shep_step *s, bool brief, struct exe_cgroup_u
 {
 	exe_cgroup_usage(&s->host, s->order->cgroup, brief, ret);
 	ret->oom_kills -= s->kept.oom_kills;
+}
+
+int shep_group_remove(const struct shep_step *s, struct mu_err *err)
+{
+	struct exe_cgroup_parts parts;
+	bool keeps = s->order->keeps_cgroups && exe_cgroup_split(&s->host, &parts);
+	return exe_cgroup_remove(keeps ? &parts.fresh : &s->host, s->order->cgroup, err);
 }
 
 void shep_group_over(struct shep_step *s, bool stays)

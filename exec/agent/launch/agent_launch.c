@@ -16,6 +16,7 @@
 #include "exec/agent/launch/agent_private.h"
 #include "exec/agent/launch/agent_spare.h"
 #include "exec/agent/launch/agent_x11.h"
+#include "exec/agent/launch/cgroup_pool.h"
 #include "exec/agent/launch/foreign_env.h"
 #include "exec/agent/launch/plugin_host.h"
 #include "exec/agent/runtime/agent_clock.h"
@@ -142,7 +143,10 @@ int agent_group_make(struct agent *a, struct agent_attempt *t, struct mu_err *er
 		limits.mems = exe_gpu_numa_mems(&a->inventory, here->gres, here->n_gres, &arena);
 	if (code == 0)
 		code = set_up_imex(a, t->order, &limits, err);
-	return code ? code : exe_cgroup_make(&a->host, t->cgroup, &limits, err);
+	if (code)
+		return code;
+	cgroup_pool_take(a, t, &limits);
+	return exe_cgroup_make(&a->host, t->cgroup, &limits, err);
 }
 
 /* Until it has run MORE seconds longer than its limit; 0: it has none, or stands still. */
@@ -402,6 +406,7 @@ int agent_launch_batch(struct agent *a, struct agent_attempt *t, enum mu_failure
 	}
 	Mu__StepOrder *o = agent_order_new(a, t, MU_STEP_BATCH, &arena);
 	agent_order_limits(o, &limits, &arena);
+	o->has_keeps_cgroups = o->keeps_cgroups = t->keeps_cgroups;
 	o->gres = job->here->gres;
 	o->n_gres = job->here->n_gres;
 	if (job->restart_cause)

@@ -138,6 +138,8 @@ struct agent_attempt {
 	struct agent_codes codes; /* as far as this node knows them */
 	bool steps_changed, report_sent, extern_told;
 	bool reuses;	  /* see burst_allows_reuse */
+	bool keeps_cgroups; /* these two: see cgroup_pool.h */
+	struct mu_hash cgroup_kind;
 	bool discarded;   /* a restored log does not have it: see resync.h */
 	bool of_old_boot; /* found in the spool of a node that was off since */
 	bool end_on_disk; /* forced there, for nobody else had it */

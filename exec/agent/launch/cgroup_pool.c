@@ -1,0 +1,107 @@
+/* exec/agent/launch/cgroup_pool.c: see cgroup_pool.h. */
+#include "exec/agent/launch/cgroup_pool.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "exec/agent/launch/burst.h"
+#include "exec/cgroup/cgroup_reuse.h"
+#include "exec/common/spool.h"
+#include "proto/config/conf.h"
+#include "proto/value/states.h"
+
+/* A longer job gains nothing, and a tool of the site may have changed its cgroups meanwhile. */
+enum { SHORT_JOB_USEC = 10000000 };
+
+struct idle {
+	struct mu_hash kind;
+	int64_t until_boot_usec;
+	char *path;
+};
+
+static struct exe_cgroup_parts parts;
+static struct idle pool[BURST_KEPT_MAX]; /* the oldest first */
+static size_t pool_count;
+static unsigned long long serial;
+
+static int parent_len(const char *path)
+{
+	return (int)(strrchr(path, '/') - path);
+}
+
+/* Equal for two jobs if one can have the reused cgroups of the other. */
+static void describe(const struct agent_attempt *t, const struct exe_cgroup_limits *limits, struct mu_hash *ret)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+
+	mu_buf_printf(&text, "%.*s %u cpus=%s mems=%s %u:%u/%u", parent_len(t->cgroup), t->cgroup, t->order->uid,
+		      limits->cpus ? limits->cpus : "", limits->mems ? limits->mems : "", limits->channels.major,
+		      limits->channels.own, limits->channels.count);
+	for (const struct exe_device *d = limits->denied; d < limits->denied + limits->denied_count; d++)
+		mu_buf_printf(&text, " %c%u:%u", d->kind, d->major, d->minor);
+	mu_hash_bytes(text.data, text.len, ret);
+}
+
+static void forget(size_t index)
+{
+	free(pool[index].path);
+	pool_count--;
+	memmove(pool + index, pool + index + 1, (pool_count - index) * sizeof *pool);
+}
+
+void cgroup_pool_take(const struct agent *a, struct agent_attempt *t, const struct exe_cgroup_limits *limits)
+{
+	/* A login that is about to join the extern step, or a step from another node, must not find another job there. */
+	bool is_entered_from_outside = mu_conf_PrologFlags_Contain(a->live) || mu_conf_PrologFlags_X11(a->live) ||
+				       t->order->n_alloc > 1 || t->order->n_het;
+
+	t->keeps_cgroups = t->reuses && !is_entered_from_outside && exe_cgroup_split(&a->host, &parts);
+	if (!t->keeps_cgroups)
+		return;
+	describe(t, limits, &t->cgroup_kind);
+	for (size_t i = pool_count; i-- > 0;)
+		if (memcmp(&pool[i].kind, &t->cgroup_kind, sizeof t->cgroup_kind) == 0) {
+			exe_cgroup_take_over(&parts, pool[i].path, t->cgroup);
+			forget(i);
+			return;
+		}
+}
+
+static bool ran_only_its_script(const struct agent_attempt *t)
+{
+	const struct agent_step *s = t->step;
+
+	return s && !s->next && t->record->next_step == 0 && s->end->clean && t->record->end_cause == END_NONE;
+}
+
+bool cgroup_pool_keep(struct agent_attempt *t)
+{
+	int64_t now = exe_boot_usec();
+	bool wanted = t->keeps_cgroups && pool_count < BURST_KEPT_MAX && ran_only_its_script(t) &&
+		      now - t->record->begin_mono_usec < SHORT_JOB_USEC;
+	char *path;
+
+	t->keeps_cgroups = false;
+	if (!wanted || asprintf(&path, "%.*s/idle_%llu", parent_len(t->cgroup), t->cgroup, ++serial) < 0)
+		return false;
+	if (!exe_cgroup_set_aside(&parts, t->cgroup, path)) {
+		free(path);
+		return false;
+	}
+	pool[pool_count++] = (struct idle){t->cgroup_kind, now + BURST_PAUSE_USEC, path};
+	return true;
+}
+
+void cgroup_pool_timer(int64_t now_boot_usec)
+{
+	while (pool_count && pool[0].until_boot_usec <= now_boot_usec) {
+		exe_cgroup_remove(&parts.reused, pool[0].path, NULL);
+		forget(0);
+	}
+}
+
+int64_t cgroup_pool_due(void)
+{
+	return pool_count ? pool[0].until_boot_usec : INT64_MAX;
+}

@@ -1,0 +1,20 @@
+/* exec/agent/launch/cgroup_pool.h: the cgroups of finished batch jobs that wait for other jobs during a burst.
+ *
+ * They lie beside those of the jobs, as idle_N, and go only to a job of the same user with the same CPUs and devices.
+ * exec/cgroup/cgroup_reuse.h says which are kept. An agent that starts removes them as strays. Main thread only. */
+#ifndef EXEC_AGENT_LAUNCH_CGROUP_POOL_H
+#define EXEC_AGENT_LAUNCH_CGROUP_POOL_H
+
+#include "exec/agent/runtime/agent.h"
+
+/* Call this before the cgroups of T are made with LIMITS. It gives T idle ones if there are any, and sets
+ * T->keeps_cgroups if they may be kept after its end. */
+void cgroup_pool_take(const struct agent *a, struct agent_attempt *t, const struct exe_cgroup_limits *limits);
+/* Call this when the steps of T have ended. False if its cgroups are still to be removed. */
+bool cgroup_pool_keep(struct agent_attempt *t);
+
+/* Removes those whose time is over. */
+void cgroup_pool_timer(int64_t now_boot_usec);
+int64_t cgroup_pool_due(void);
+
+#endif

@@ -1,0 +1,64 @@
+/* exec/cgroup/cgroup_reuse.c: see cgroup_reuse.h. */
+#include "exec/cgroup/cgroup_reuse.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static bool is_reused(int controller)
+{
+	return controller != EXE_MEMORY && controller != EXE_PIDS;
+}
+
+bool exe_cgroup_split(const struct exe_cgroup_host *host, struct exe_cgroup_parts *ret)
+{
+	/* The removal of a memory cgroup is what proves that a job has left no process and no cgroup of its own. */
+	if (host->kind != EXE_CGROUP_V1 || !host->mount[EXE_MEMORY][0])
+		return false;
+	for (int c = 0; c < EXE_CONTROLLERS; c++)
+		for (int other = 0; host->mount[c][0] && other < c; other++)
+			if (is_reused(c) != is_reused(other) && strcmp(host->mount[c], host->mount[other]) == 0)
+				return false;
+	ret->reused = ret->fresh = *host;
+	for (int c = 0; c < EXE_CONTROLLERS; c++)
+		(is_reused(c) ? &ret->fresh : &ret->reused)->mount[c][0] = 0;
+	return true;
+}
+
+static bool file_is(const char *mount, const char *path, const char *file, const char *expected)
+{
+	char text[32];
+
+	return exe__cgroup_read(mount, path, file, text, sizeof text) == 0 && strcmp(text, expected) == 0;
+}
+
+bool exe_cgroup_set_aside(const struct exe_cgroup_parts *parts, const char *job, const char *idle)
+{
+	const char *freezer = parts->reused.mount[EXE_FREEZER];
+
+	/* The step daemon has found its own cgroup empty. A step's state is FROZEN whenever its job's is. */
+	if (!exe_cgroup_vanish(&parts->fresh, job) || !file_is(freezer, job, "tasks", "") ||
+	    !file_is(freezer, job, "step_batch/freezer.state", "THAWED\n"))
+		return false;
+	if (exe_cgroup_rename(&parts->reused, job, idle, NULL) == 0)
+		return true;
+	exe_cgroup_remove(&parts->reused, idle, NULL);
+	return false;
+}
+
+/* Not every kernel resets cpuacct.stat together with cpuacct.usage. */
+static bool reset_cpu_time(const char *mount, const char *path)
+{
+	return !mount[0] || (exe__cgroup_write(mount, path, "cpuacct.usage", "0") == 0 &&
+			     file_is(mount, path, "cpuacct.stat", "user 0\nsystem 0\n"));
+}
+
+void exe_cgroup_take_over(const struct exe_cgroup_parts *parts, const char *idle, const char *job)
+{
+	const char *cpuacct = parts->reused.mount[EXE_CPUACCT];
+	char step[EXE_CGROUP_FILE];
+
+	(void)snprintf(step, sizeof step, "%s/step_batch", idle);
+	if (!reset_cpu_time(cpuacct, step) || !reset_cpu_time(cpuacct, idle) ||
+	    exe_cgroup_rename(&parts->reused, idle, job, NULL))
+		exe_cgroup_remove(&parts->reused, idle, NULL);
+}
