@@ -1,0 +1,48 @@
+"""Short array tasks on real agents, beside another build: the previous release, or the one in $MUSTER_BENCH_BASELINE."""
+import collections
+import os
+import statistics
+import time
+
+import benchlib
+import harness
+import release_build
+
+local = harness.local
+NODES, CPUS, RUNS = 4, 64, 3
+
+
+def node_cpu(cluster):
+    """CPU seconds of the agents, the step daemons and the tasks."""
+    return benchlib.cpu_of([local.child_of(cluster.c, name) for name in cluster.c["nodes"]] + list(local.below(cluster.c)))
+
+
+def measure(bench, build, tasks):
+    """Tasks a second, and the milliseconds of CPU time that a task takes on the nodes and on the controllers."""
+    cluster = bench.cluster({"DefMemPerCPU": "16"}, nodes=NODES, cpus=CPUS, start=False)
+    cluster.c["build"] = build
+    local.up(cluster.c)
+    commands = benchlib.Commands.of(cluster)
+    nodes, controllers = node_cpu(cluster), benchlib.controllers_cpu(cluster)
+    began = time.perf_counter()
+    commands.run("sbatch", "--wait", "-a", "1-%d" % tasks, "-o", "/dev/null", "--wrap", "true")
+    seconds = time.perf_counter() - began
+    nodes, controllers = node_cpu(cluster) - nodes, benchlib.controllers_cpu(cluster) - controllers
+    commands.wait_empty()
+    states = collections.Counter(commands.lines("sacct", "-XnP", "--duplicates", "-o", "State"))
+    harness.equal(states, {"COMPLETED": tasks}, "the runs of the array")
+    cluster.down()
+    return tasks / seconds, nodes * 1e3 / tasks, controllers * 1e3 / tasks
+
+
+def bench_launch(bench):
+    """The builds take turns, so that both meet the same load of the machine."""
+    tasks = bench.sized(200, 2000, 10000)
+    baseline = os.environ.get("MUSTER_BENCH_BASELINE") or release_build.build_optimized(version=release_build.PREVIOUS)
+    pairs = [(measure(bench, local.find_build(), tasks), measure(bench, baseline, tasks)) for _ in range(RUNS)]
+    for column, (what, unit, beside) in enumerate((("array of %d tasks of true, finished" % tasks, "tasks/s", {"target": 2}),
+                                                   ("CPU time of a task on the nodes", "ms", {}),
+                                                   ("CPU time of a task on three controllers", "ms", {}))):
+        ours, theirs = (statistics.median(pair[side][column] for pair in pairs) for side in (0, 1))
+        ratio = statistics.median(pair[0][column] / pair[1][column] for pair in pairs)
+        bench.row(what, ours, unit, baseline=theirs, ratio=ratio, **beside)
