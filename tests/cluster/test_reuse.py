@@ -1,0 +1,139 @@
+"""In a burst of short jobs, step daemons and cgroups are reused. No job may notice that."""
+import collections
+import os
+import pwd
+import re
+
+from harness import USER, check, equal, local, size, test, wait_until
+
+V2 = os.path.exists("/sys/fs/cgroup/cgroup.controllers")
+USERS = (USER, "games")
+JUNK_MIB = 16
+# It reads the counters before it starts any other process, and then leaves something behind for the next job to find.
+LOOK = r"""#!/bin/sh
+while IFS=: read -r _ controllers path; do
+    case ,$controllers, in
+    *,memory,*) memory=/sys/fs/cgroup/memory$path ;;
+    *,freezer,*) freezer=/sys/fs/cgroup/freezer$path ;;
+    *,cpuacct,*) cpu=/sys/fs/cgroup/cpuacct$path ;;
+    ,,) unified=/sys/fs/cgroup$path ;;
+    esac
+done </proc/self/cgroup
+if [ -n "$freezer" ]; then
+    read -r step_nsec <"$cpu/cpuacct.usage"
+    read -r job_nsec <"$cpu/../cpuacct.usage"
+    read -r charged <"$memory/../memory.usage_in_bytes"
+    read -r limit <"$memory/memory.limit_in_bytes"
+else
+    freezer=$unified
+    read -r _ step_usec <"$unified/cpu.stat"
+    read -r _ job_usec <"$unified/../cpu.stat"
+    step_nsec=${step_usec}000 job_nsec=${job_usec}000
+    read -r charged <"$unified/../memory.current"
+    read -r limit <"$unified/memory.max"
+fi
+read -r own_nsec _ </proc/$$/schedstat
+while read -r pid; do [ "$pid" = $$ ] || others="$others $pid"; done <"$freezer/cgroup.procs"
+for gpu in 0 1; do
+    if (: <../dev/n1-gpu$gpu) 2>/dev/null; then gpus=${gpus:+$gpus,}$gpu; fi
+done
+echo "cpu_nsec=$step_nsec $job_nsec $own_nsec"
+echo "charged=$charged"
+echo "limit=$limit"
+echo "others=$others"
+echo "gpus=$gpus"
+echo "given_gpus=$SLURM_JOB_GPUS"
+echo "uid=$(id -u)"
+echo "files=$(ulimit -n)"
+echo descriptors=$(ls /proc/self/fd)
+echo "daemon=$PPID"
+echo "title=$(tr '\0' ' ' </proc/$PPID/cmdline)"
+echo "cgroup_inode=$(stat -c %i "$freezer")"
+echo cgroups=$(grep -o '/job_[0-9_]*\|/idle_[0-9]*' /proc/self/cgroup | sort -u)
+[ "$1" = 0 ] || dd if=/dev/zero of="junk.$(id -u)" bs="$1M" count=1 2>/dev/null
+[ "$2" = 0 ] || (setsid sleep 900 &)
+"""
+Plan = collections.namedtuple("Plan", "user gpus memory_mib files junk_mib leaves_process")
+
+
+def plan(number):
+    """Jobs come in pairs that can share their step daemon and cgroups. The first of a pair uses much memory."""
+    return Plan(USERS[number // 2 % 2], number // 4 % 3, 50 + number % 7, 100 + number % 11, JUNK_MIB * (number % 2 == 0), number % 5 == 0)
+
+
+def submit(c, script, job):
+    gres = ["--gres=gpu:%d" % job.gpus] if job.gpus else []
+    return int(c.run("prlimit", "--nofile=%d:" % job.files, "sbatch", "--parsable", "-o", "%j.out", "--mem=%d" % job.memory_mib, *gres,
+                     script, job.junk_mib, int(job.leaves_process), user=job.user).ok().out)
+
+
+def check_view(job_id, job, seen, max_rss_kib):
+    what = "job %d, %s" % (job_id, job)
+    expected = {"uid": pwd.getpwnam(job.user).pw_uid, "files": job.files, "limit": job.memory_mib << 20, "others": "",
+                "descriptors": "0 1 2 3", "gpus": seen["given_gpus"], "cgroups": "/job_%d_1" % job_id}
+    equal({key: seen[key] for key in expected}, {key: str(value) for key, value in expected.items()}, what)
+    equal(len(re.findall(r"\d", seen["gpus"])), job.gpus, what + ": GPUs")
+    check(seen["title"].endswith("/job_%d_1 batch " % job_id), "%s: its step daemon is %r", what, seen["title"])
+    step_nsec, job_nsec, own_nsec = map(int, seen["cpu_nsec"].split())
+    check(max(step_nsec, job_nsec) <= own_nsec + 1e6, "%s: CPU time of its step, itself and its only process: %s", what, seen["cpu_nsec"])
+    check(int(seen["charged"]) < JUNK_MIB << 20, "%s: starts with a charge of %s bytes", what, seen["charged"])
+    equal(max_rss_kib >= JUNK_MIB << 10, job.junk_mib > 0, "%s: whether MaxRSS=%dK has the junk" % (what, max_rss_kib))
+
+
+def wait_for_nothing_kept(c):
+    wait_until("the end of the step daemons", 30, lambda: not local.below(c.c))
+    wait_until("the removal of the cgroups", 30, lambda: not [group for group in local.cgroups(c.c) if "/n1/" in group])
+
+
+@test(build="plain", seconds=300, prolog=False)
+def test_one_slot(t):
+    """Jobs of alternating users, limits and GPUs pass through one CPU, and each sees only its own."""
+    c = t.cluster(controllers=1, nodes=1, cpus=1)
+    script = c.script(LOOK)
+    c.run("scontrol", "update", "partitionname=debug", "state=down").ok()
+    jobs = {submit(c, script, job): job for job in map(plan, range(size("slot_jobs")))}
+    c.run("scontrol", "update", "partitionname=debug", "state=up").ok()
+    wait_until("the end of the jobs", 60 + len(jobs), lambda: not c.run("squeue", "-h").ok().out, 0.5)
+    rows = [line.split("|") for line in c.run("sacct", "-anP", "--noconvert", "-o", "JobID,State,MaxRSS").ok().out.split()]
+    equal({state for _, state, _ in rows}, {"COMPLETED"}, "the states")
+    max_rss = {step: rss for step, _, rss in rows}
+    users = {"daemon": collections.defaultdict(list), "cgroup_inode": collections.defaultdict(list)}
+    for job_id, job in jobs.items():
+        seen = dict(line.split("=", 1) for line in c.read("%d.out" % job_id).splitlines())
+        check_view(job_id, job, seen, int(max_rss["%d.batch" % job_id]) >> 10)
+        for thing in users:
+            users[thing][seen[thing]].append(job.user)
+    for thing, served in users.items():
+        t.say("%d jobs had %d of %s", len(jobs), len(served), thing)
+        check(all(len(set(names)) == 1 for names in served.values()), "a %s served two users", thing)
+    check(len(users["daemon"]) < len(jobs), "no step daemon was reused")
+    check(V2 or len(users["cgroup_inode"]) < len(jobs), "no cgroup was reused")
+    wait_for_nothing_kept(c)
+
+
+@test(seconds=300)
+def test_agent_killed_in_a_burst(t):
+    """Every task runs once. The last four outlive their agent, and the next agent can cancel one."""
+    c = t.cluster(controllers=1, nodes=1, cpus=4)
+    script = "echo $SLURM_ARRAY_TASK_ID $PPID >> starts; [ $SLURM_ARRAY_TASK_ID -le 96 ] || until [ -e finish ]; do sleep 0.1; done"
+    job = c.sbatch("--array=1-100", "--mem=16", "--no-requeue", "-o", "/dev/null", "--wrap", script, user=USER)
+
+    def starts():
+        return [line.split() for line in c.read("starts", 60).splitlines()]
+
+    for count in (t.draw.randrange(30, 50), 100):
+        wait_until("%d starts" % count, 120, lambda: len(starts()) >= count, 0.01)
+        c.kill("n1")
+        c.start("n1")
+
+    def states():
+        return collections.Counter(line.split()[0] for line in c.run("sacct", "-XnP", "-o", "State").ok().out.splitlines())
+
+    c.run("scancel", "%d_100" % job).ok()
+    wait_until("the cancellation", 60, lambda: not c.run("squeue", "-h", "-j", "%d_100" % job).out)
+    c.script("", "finish")
+    wait_until("the end of the array", 60, lambda: not c.run("squeue", "-h").ok().out)
+    equal(states(), {"COMPLETED": 99, "CANCELLED": 1}, "the states")
+    equal(sorted(int(task) for task, _ in starts()), list(range(1, 101)), "the tasks that started")
+    check(len({daemon for _, daemon in starts()}) < 100, "no step daemon was reused")
+    wait_for_nothing_kept(c)
