@@ -16,7 +16,8 @@ bool exe_cgroup_split(const struct exe_cgroup_host *host, struct exe_cgroup_part
 		return false;
 	for (int c = 0; c < EXE_CONTROLLERS; c++)
 		for (int other = 0; host->mount[c][0] && other < c; other++)
-			if (is_reused(c) != is_reused(other) && strcmp(host->mount[c], host->mount[other]) == 0)
+			if (is_reused(c) != is_reused(other) &&
+			    strcmp(host->mount[c], host->mount[other]) == 0)
 				return false;
 	ret->reused = ret->fresh = *host;
 	for (int c = 0; c < EXE_CONTROLLERS; c++)

@@ -31,13 +31,14 @@ static int parent_len(const char *path)
 }
 
 /* Equal for two jobs if one can have the reused cgroups of the other. */
-static void describe(const struct agent_attempt *t, const struct exe_cgroup_limits *limits, struct mu_hash *ret)
+static void describe(const struct agent_attempt *t, const struct exe_cgroup_limits *limits,
+		     struct mu_hash *ret)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 
-	mu_buf_printf(&text, "%.*s %u cpus=%s mems=%s %u:%u/%u", parent_len(t->cgroup), t->cgroup, t->order->uid,
-		      limits->cpus ? limits->cpus : "", limits->mems ? limits->mems : "", limits->channels.major,
-		      limits->channels.own, limits->channels.count);
+	mu_buf_printf(&text, "%.*s %u cpus=%s mems=%s %u:%u/%u", parent_len(t->cgroup), t->cgroup,
+		      t->order->uid, limits->cpus ? limits->cpus : "", limits->mems ? limits->mems : "",
+		      limits->channels.major, limits->channels.own, limits->channels.count);
 	for (const struct exe_device *d = limits->denied; d < limits->denied + limits->denied_count; d++)
 		mu_buf_printf(&text, " %c%u:%u", d->kind, d->major, d->minor);
 	mu_hash_bytes(text.data, text.len, ret);
@@ -53,8 +54,9 @@ static void forget(size_t index)
 void cgroup_pool_take(const struct agent *a, struct agent_attempt *t, const struct exe_cgroup_limits *limits)
 {
 	/* A login that is about to join the extern step, or a step from another node, must not find another job there. */
-	bool is_entered_from_outside = mu_conf_PrologFlags_Contain(a->live) || mu_conf_PrologFlags_X11(a->live) ||
-				       t->order->n_alloc > 1 || t->order->n_het;
+	bool is_entered_from_outside = mu_conf_PrologFlags_Contain(a->live) ||
+				       mu_conf_PrologFlags_X11(a->live) || t->order->n_alloc > 1 ||
+				       t->order->n_het;
 
 	t->keeps_cgroups = t->reuses && !is_entered_from_outside && exe_cgroup_split(&a->host, &parts);
 	if (!t->keeps_cgroups)
@@ -72,7 +74,8 @@ static bool ran_only_its_script(const struct agent_attempt *t)
 {
 	const struct agent_step *s = t->step;
 
-	return s && !s->next && t->record->next_step == 0 && s->end->clean && t->record->end_cause == END_NONE;
+	return s && !s->next && t->record->next_step == 0 && s->end->clean &&
+	       t->record->end_cause == END_NONE;
 }
 
 bool cgroup_pool_keep(struct agent_attempt *t)

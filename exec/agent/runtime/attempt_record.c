@@ -32,7 +32,8 @@ void agent_attempt_save(struct agent_attempt *t, bool sync)
 	MU_CLEANUP(close_fd) int dir = open(t->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (sync)
 		t->replace_boot_usec = 0;
-	bool overwritten = dir >= 0 && t->replace_boot_usec && checked_file_overwrite(dir, "attempt", &t->record->base);
+	bool overwritten =
+	    dir >= 0 && t->replace_boot_usec && checked_file_overwrite(dir, "attempt", &t->record->base);
 	if (dir < 0 || (!overwritten && checked_file_write(dir, "attempt", &t->record->base, sync, &err)))
 		diag_error("%s: cannot write the job record: %s", t->name,
 			   dir < 0 ? strerror(errno) : err.text);
