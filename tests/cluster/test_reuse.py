@@ -4,7 +4,8 @@ import os
 import pwd
 import re
 
-from harness import USER, check, equal, local, size, test, wait_until
+import release_build
+from harness import USER, Skip, check, equal, local, size, test, wait_until
 
 V2 = os.path.exists("/sys/fs/cgroup/cgroup.controllers")
 USERS = (USER, "games")
@@ -111,29 +112,62 @@ def test_one_slot(t):
     wait_for_nothing_kept(c)
 
 
-@test(seconds=300)
-def test_agent_killed_in_a_burst(t):
-    """Every task runs once. The last four outlive their agent, and the next agent can cancel one."""
-    c = t.cluster(controllers=1, nodes=1, cpus=4)
+def run_burst(t, c, change_agent=lambda: None):
+    """Every task runs once, although the agent is killed twice. The last four outlive it, and the next agent can cancel one.
+
+    CHANGE_AGENT is called after the second kill. Returns the number of step daemons that the 100 tasks had."""
     script = "echo $SLURM_ARRAY_TASK_ID $PPID >> starts; [ $SLURM_ARRAY_TASK_ID -le 96 ] || until [ -e finish ]; do sleep 0.1; done"
     job = c.sbatch("--array=1-100", "--mem=16", "--no-requeue", "-o", "/dev/null", "--wrap", script, user=USER)
 
     def starts():
         return [line.split() for line in c.read("starts", 60).splitlines()]
 
-    for count in (t.draw.randrange(30, 50), 100):
+    for count, between in ((t.draw.randrange(30, 50), lambda: None), (100, change_agent)):
         wait_until("%d starts" % count, 120, lambda: len(starts()) >= count, 0.01)
         c.kill("n1")
+        between()
         c.start("n1")
-
-    def states():
-        return collections.Counter(line.split()[0] for line in c.run("sacct", "-XnP", "-o", "State").ok().out.splitlines())
-
     c.run("scancel", "%d_100" % job).ok()
-    wait_until("the cancellation", 60, lambda: not c.run("squeue", "-h", "-j", "%d_100" % job).out)
+    wait_until("the cancellation", 60, lambda: len(c.run("squeue", "-h").ok().out.splitlines()) == 3)
     c.script("", "finish")
     wait_until("the end of the array", 60, lambda: not c.run("squeue", "-h").ok().out)
-    equal(states(), {"COMPLETED": 99, "CANCELLED": 1}, "the states")
+    states = collections.Counter(line.split()[0] for line in c.run("sacct", "-XnP", "-o", "State").ok().out.splitlines())
+    equal(states, {"COMPLETED": 99, "CANCELLED": 1}, "the states")
     equal(sorted(int(task) for task, _ in starts()), list(range(1, 101)), "the tasks that started")
-    check(len({daemon for _, daemon in starts()}) < 100, "no step daemon was reused")
     wait_for_nothing_kept(c)
+    return len({daemon for _, daemon in starts()})
+
+
+def previous_release():
+    if not release_build.available():
+        raise Skip("the released commit is not in the git history")
+    return release_build.build(release_build.PREVIOUS)
+
+
+@test(seconds=300)
+def test_agent_killed_in_a_burst(t):
+    check(run_burst(t, t.cluster(controllers=1, nodes=1, cpus=4)) < 100, "no step daemon was reused")
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_released_agent_after_a_burst(t):
+    """It takes over reused step daemons and cgroups, and removes the idle ones."""
+    release = previous_release()
+    c = t.cluster(controllers=1, nodes=1, cpus=4)
+
+    def go_back():
+        c.c["nodes"]["n1"]["build"] = release
+        local.save(c.c)
+
+    check(run_burst(t, c, go_back) < 100, "no step daemon was reused")
+    equal(os.readlink("/proc/%d/exe" % local.child_of(c.c, "n1")), local.find_program(release, "muster-agent"), "the last agent")
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_released_step_daemon_in_a_burst(t):
+    """It cannot take another job, and is not given one."""
+    daemon = local.find_program(previous_release(), "muster-shepherd")
+    c = t.cluster(controllers=1, nodes=1, cpus=4, start=False)
+    c.c["nodes"]["n1"]["words"] = ["--shepherd", daemon]
+    local.up(c.c)
+    equal(run_burst(t, c), 100, "the number of step daemons")
