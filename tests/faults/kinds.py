@@ -95,7 +95,8 @@ KINDS = [
     Kind("crash_scheduler", procedures.crash_scheduler, "controllers", PROCEDURE + ALL_NODES, weight=0.5),
     Kind("purge_on_low_disks", procedures.purge_on_low_disks, "controllers", PROCEDURE, weight=0.5),
 
-    Kind("kill_agent", hosts.kill, "node", "@!", tolerated_by=1, alarm=NODE_AWAY, harms=silences),
+    Kind("kill_agent", hosts.kill, "node", "@!", tolerated_by=1, alarm=NODE_AWAY, harms=silences, weight=0.5),
+    Kind("kill_in_burst", nodes.kill_in_burst, "node", "@! jobs", tolerated_by=1, harms=loses_runs, weight=0.5),
     Kind("stop_agent", hosts.stop, "node", "@!", tolerated_by=1, alarm=NODE_AWAY, harms=silences, weight=0.5),
     Kind("pause_agent", hosts.pause, "node", "@!", tolerated_by=1, alarm=NODE_AWAY, harms=silences),
     Kind("crash_node", nodes.crash, "node", "@!", tolerated_by=1, alarm=NODE_AWAY, harms=loses_runs, weight=0.5),

@@ -46,6 +46,44 @@ def crash(bed, fault):
         yield
 
 
+def batch_step_daemons(bed, node):
+    for pid in local.below(bed.c):
+        with contextlib.suppress(OSError):
+            words = pathlib.Path("/proc/%d/cmdline" % pid).read_text().split("\0")
+            if words[0].startswith("slurmstepd/") and words[1].startswith("%s/spool/%s/" % (bed.dir, node)) and words[2] == "batch":
+                yield pid
+
+
+def kill_in_burst(bed, fault):
+    """While short tasks follow each other, the agent is killed several times, and then a step daemon. No task may start twice."""
+    starts = bed.work.directory / ("burst.%f" % now())
+    starts.touch()
+    starts.chmod(0o666)
+    job = bed.submit_unchecked("--array=1-200", "--no-requeue", "-w", fault.target, "--wrap", "echo $SLURM_ARRAY_TASK_ID >>%s" % starts)
+
+    def let_tasks_start():
+        """Gives up after a while, because other faults may stop the scheduler."""
+        wanted, deadline = len(starts.read_text().split()) + fault.draw.randrange(1, 40), now() + 3
+        while len(starts.read_text().split()) < wanted and now() < deadline:
+            bed.sleep(0.01)
+
+    for _ in range(3):
+        let_tasks_start()
+        with down(bed, fault.targets):
+            bed.note("the agent was killed after %d starts" % len(starts.read_text().split()))
+    let_tasks_start()
+    daemons = list(batch_step_daemons(bed, fault.target))
+    for pid in fault.draw.sample(daemons, min(len(daemons), 1)):
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGKILL)
+            bed.note("step daemon %d was killed" % pid)
+    yield
+    bed.insist("scancel", "--name=fault")
+    tasks = starts.read_text().split()
+    if len(tasks) != len(set(tasks)):
+        raise Violation(1, "a task of job %s started twice" % job)
+
+
 def shut_down(bed, fault):
     """An orderly reboot: every process gets SIGTERM, and later SIGKILL."""
     with down(bed, fault.targets, signal.SIGTERM):
