@@ -22,8 +22,10 @@ struct free_sum {
 	struct sch_amounts total, most; /* MOST: on one node */
 };
 
-/* The nodes that have enough for one size class. */
+/* The nodes that have enough for one size class. RANK and NOW grow as the words of CANDIDATES are scanned. */
 struct class_capacity {
+	uint64_t *candidates; /* by rank */
+	uint32_t words, scanned;
 	uint32_t *rank, count; /* those that have it now */
 	struct free_sum now;   /* whatever is planned */
 	struct mu_map sums;    /* struct free_sum, longest first */
@@ -93,6 +95,28 @@ static bool covers(const struct free_sum *sum, const struct sch_minimum *least)
 	       sch__amounts_cover(&sum->most, &node);
 }
 
+/* Adds the nodes of the next word. Without OVERLAY they count as they are in the state. */
+static void scan_word(const struct sch_state *st, const struct sch_overlay *overlay, struct class_capacity *k,
+		      uint32_t size_class)
+{
+	struct sch_minimum least = sch__class_minimum(size_class);
+	uint32_t w = k->scanned++;
+
+	for (uint64_t rest = k->candidates[w]; rest; rest &= rest - 1) {
+		const struct sch_node *n = st->by_rank[w * 64 + (uint32_t)__builtin_ctzll(rest)];
+		const struct sch_room *room = overlay ? sch__overlay_see(overlay, n) : &n->room;
+		struct sch_amounts free;
+
+		if (!sch__free_in_room(st, &least, n, room, &free))
+			continue;
+		k->rank[k->count++] = n->rank;
+		add_node(&k->now, &free);
+	}
+}
+
+/* The class is as of this call. If the slice has changed no node yet, the state keeps that view, so the scan can wait
+ * until a job needs it: on a large cluster with free nodes, most cycles need only the first few. The steps are charged
+ * for the whole scan either way. */
 static struct class_capacity *class_of(struct sch_cycle *c, struct sch_queue *q, uint32_t size_class)
 {
 	struct class_capacity *k = &capacity_of(c, q)->by_class[size_class];
@@ -101,22 +125,19 @@ static struct class_capacity *class_of(struct sch_cycle *c, struct sch_queue *q,
 
 	if (k->known)
 		return k;
-	struct sch_minimum least = sch__class_minimum(size_class);
 	bool is_setup = !k->rank;
 
-	if (!k->rank)
+	if (is_setup) {
 		k->rank = mu_arena_reserve(c->arena, c->st->node_count * sizeof(*k->rank));
-	*k = (struct class_capacity){.rank = k->rank, .known = true};
-	for (uint32_t w = 0; w < nodes->words && w < c->available.words; w++)
-		for (uint64_t rest = nodes->word[w] & c->available.word[w]; rest; rest &= rest - 1, looks++) {
-			const struct sch_node *n = c->st->by_rank[w * 64 + (uint32_t)__builtin_ctzll(rest)];
-			struct sch_amounts free;
-
-			if (!sch__free_in_room(c->st, &least, n, sch__overlay_see(&c->overlay, n), &free))
-				continue;
-			k->rank[k->count++] = n->rank;
-			add_node(&k->now, &free);
-		}
+		k->candidates = mu_arena_reserve(c->arena, nodes->words * sizeof(*k->candidates));
+	}
+	*k = (struct class_capacity){.candidates = k->candidates, .rank = k->rank, .known = true};
+	for (; k->words < nodes->words && k->words < c->available.words; k->words++) {
+		k->candidates[k->words] = nodes->word[k->words] & c->available.word[k->words];
+		looks += (uint32_t)__builtin_popcountll(k->candidates[k->words]);
+	}
+	while ((c->overlay.used_count || c->overlay.line) && k->scanned < k->words)
+		scan_word(c->st, &c->overlay, k, size_class);
 	c->steps += looks / NODES_PER_STEP;
 	if (is_setup)
 		c->setup += looks / NODES_PER_STEP;
@@ -168,14 +189,22 @@ static bool sums_cover(struct sch_cycle *c, struct class_capacity *k, const stru
 bool sch__may_fit_now(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 		      const struct sch_minimum *least, int64_t length_usec)
 {
-	struct class_capacity *k = class_of(c, q, sch__size_class(least));
+	uint32_t size_class = sch__size_class(least);
+	struct class_capacity *k = class_of(c, q, size_class);
 
-	if (!covers(&k->now, least))
-		return false;
+	while (!covers(&k->now, least)) {
+		if (k->scanned == k->words)
+			return false;
+		scan_word(c->st, NULL, k, size_class);
+	}
 	/* The sums would count the job's own plan in another partition against it. */
 	bool may_have_own_plan = job->shape->part_count > 1 && sch__cycle_plans(c, job).count;
 
-	return !q->pool->plans_ahead || may_have_own_plan || sums_cover(c, k, least, length_usec);
+	if (!q->pool->plans_ahead || may_have_own_plan)
+		return true;
+	while (k->scanned < k->words)
+		scan_word(c->st, NULL, k, size_class);
+	return sums_cover(c, k, least, length_usec);
 }
 
 /* ---- jobs deep in the queue ---- */
