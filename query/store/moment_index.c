@@ -23,19 +23,58 @@ static void face_of(struct mu_view row, const uint32_t *list, size_t count, stru
 			mu_buf_add(out, f.begin, (size_t)(f.end - f.begin));
 }
 
-static void job_face(struct mu_view row, struct mu_buf *out)
+static bool is_in_job_face(uint32_t number)
 {
-	static const uint32_t list[] = {
-	    PB_JobRow_uid,	     PB_JobRow_state,	       PB_JobRow_reason,
-	    PB_JobRow_reason_detail, PB_JobRow_attempt,	       PB_JobRow_restarts,
-	    PB_JobRow_partition,     PB_JobRow_time_limit_sec, PB_JobRow_plan_start_usec,
-	    PB_JobRow_node_list,     PB_JobRow_exit_code,      PB_JobRow_exit_signal,
-	    PB_JobRow_cancelled_by,  PB_JobRow_has_canceller,  PB_JobRow_end_state,
-	    PB_JobRow_end_detail,    PB_JobRow_pending_signal, PB_JobRow_signal_seq,
-	    PB_JobRow_signal_flags,  PB_JobRow_signal_step,    PB_JobRow_signal_has_step,
-	    PB_JobRow_depend_state,  PB_JobRow_system_comment, PB_JobRow_preempt_end_usec};
+	switch (number) {
+	case PB_JobRow_uid:
+	case PB_JobRow_state:
+	case PB_JobRow_reason:
+	case PB_JobRow_reason_detail:
+	case PB_JobRow_attempt:
+	case PB_JobRow_restarts:
+	case PB_JobRow_partition:
+	case PB_JobRow_time_limit_sec:
+	case PB_JobRow_plan_start_usec:
+	case PB_JobRow_node_list:
+	case PB_JobRow_exit_code:
+	case PB_JobRow_exit_signal:
+	case PB_JobRow_cancelled_by:
+	case PB_JobRow_has_canceller:
+	case PB_JobRow_end_state:
+	case PB_JobRow_end_detail:
+	case PB_JobRow_pending_signal:
+	case PB_JobRow_signal_seq:
+	case PB_JobRow_signal_flags:
+	case PB_JobRow_signal_step:
+	case PB_JobRow_signal_has_step:
+	case PB_JobRow_depend_state:
+	case PB_JobRow_system_comment:
+	case PB_JobRow_preempt_end_usec:
+		return true;
+	default:
+		return false;
+	}
+}
 
-	face_of(row, list, sizeof list / sizeof *list, out);
+/* The entries in which a job came. */
+struct job_origin {
+	uint64_t submit_pos, id_pos;
+};
+
+static struct job_origin job_face(struct mu_view row, struct mu_buf *out)
+{
+	struct job_origin origin = {0};
+	struct pick f;
+
+	while (pick_next(&row, &f)) {
+		if (is_in_job_face(f.number))
+			mu_buf_add(out, f.begin, (size_t)(f.end - f.begin));
+		else if (f.number == PB_JobRow_submit_pos)
+			origin.submit_pos = f.value;
+		else if (f.number == PB_JobRow_id_pos)
+			origin.id_pos = f.value;
+	}
+	return origin;
 }
 
 /* For reports of its time: CPUs, memory, and name, type and count of devices. */
@@ -101,9 +140,10 @@ static int job_moment(struct view_batch *b, const struct view_entry *entry, cons
 	MU_CLEANUP(mu_buf_free) struct mu_buf is = {0};
 	struct mu_view before = {0};
 	uint8_t key[JOB_KEY_BYTES] = {VIEW_JOB_MOMENT_INDEX};
-	bool reuses_id = pick_number(row->row, PB_JobRow_id_pos) == entry->pos;
+	struct job_origin origin = job_face(row->row, &is);
+	bool reuses_id = origin.id_pos == entry->pos;
 	/* A job that came with this entry has no row before; most rows of a busy cluster are such. */
-	int found = reuses_id || pick_number(row->row, PB_JobRow_submit_pos) == entry->pos
+	int found = reuses_id || origin.submit_pos == entry->pos
 			? 0
 			: view__row(b, SCH_ROW_JOB, row->key.bytes, row->key.len, &hold, &before, err);
 
@@ -115,9 +155,8 @@ static int job_moment(struct view_batch *b, const struct view_entry *entry, cons
 		view__batch_index(b, (struct mu_view){reuse, sizeof reuse},
 				  &(struct mu_view){row->key.bytes, 4});
 	}
-	job_face(row->row, &is);
 	if (found)
-		job_face(before, &was);
+		(void)job_face(before, &was);
 	if (found && same(&was, &is))
 		return 0;
 	memcpy(key + 1, row->key.bytes, 4);
