@@ -73,6 +73,20 @@ bool ctl_project_wait(struct ctl *c, uint64_t pos, unsigned timeout_msec)
 	return view_wait(c->view, pos, timeout_msec);
 }
 
+void ctl_project_hurry(struct ctl *c)
+{
+	struct ctl_project *p = c->project;
+
+	if (!p)
+		return;
+	pthread_mutex_lock(&p->lock);
+	p->urgent = p->urgent || p->first;
+	bool wake = p->urgent && p->pausing;
+	pthread_mutex_unlock(&p->lock);
+	if (wake)
+		pthread_cond_signal(&p->cond);
+}
+
 /* Called with the lock held. LAST is when the previous round began. */
 static void pause_after(struct ctl_project *p, struct timespec last)
 {

@@ -13,6 +13,8 @@ void ctl_project_push(struct ctl *c, uint64_t pos, const struct log_entry *entry
 void ctl_project_work(struct ctl *c, ctl_fn work, ctl_fn done, void *arg);
 /* As view_wait, and has the entries up to POS written without delay. Any thread but the core and the projector. */
 bool ctl_project_wait(struct ctl *c, uint64_t pos, unsigned timeout_msec);
+/* What is queued now is written without the usual pause. */
+void ctl_project_hurry(struct ctl *c);
 size_t ctl_project_bytes(const struct ctl *c);
 
 #endif
