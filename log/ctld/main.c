@@ -543,7 +543,9 @@ int main(int argc, char **argv)
 	(void)sigaction(SIGPIPE, &ignore, NULL);
 	/* Answers of megabytes come and go: their memory stays ours instead of being asked for anew each time. */
 	(void)mallopt(M_MMAP_THRESHOLD, 32 << 20);
-	(void)mallopt(M_TRIM_THRESHOLD, 64 << 20);
+	/* malloc_trim leaves the top of a thread's heap alone. Only this threshold shrinks it, and only if it is well
+	 * below the 64 MiB that such a heap can have. Otherwise each thread keeps the most that it has ever used. */
+	(void)mallopt(M_TRIM_THRESHOLD, 8 << 20);
 	/* Without fast bins, free() merges small blocks as it goes, instead of one malloc() merging them all. */
 	(void)mallopt(M_MXFAST, 0);
 	(void)setrlimit(RLIMIT_NOFILE, &files);

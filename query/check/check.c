@@ -16,6 +16,16 @@ static int check_no_gap(const struct view *v, const struct mu_buf *previous, uin
 		       expected, pos - 1);
 }
 
+int view_check_open(const char *dir, struct view **ret, struct mu_err *err)
+{
+	enum { CACHE_BYTES = 2 << 20 };
+	int code = view_open(dir, true, ret, err);
+
+	if (!code)
+		rocksdb_cache_set_capacity((*ret)->cache, CACHE_BYTES);
+	return code;
+}
+
 int view_check_step(struct view *v, struct view_check_cursor *cursor, size_t max_bytes, struct mu_err *err)
 {
 	rocksdb_readoptions_t *read = rocksdb_readoptions_create();

@@ -11,6 +11,9 @@ struct view_check_cursor {
 	bool done;
 };
 
+/* Opens DIR read-only for view_check_step, with a small cache: a check reads nothing twice. Returns as view_open does. */
+int view_check_open(const char *dir, struct view **ret, struct mu_err *err);
+
 /* Reads about MAX_BYTES more, and checks that the archive has no gap. V must be open read-only: the writer's cache
  * would hide damage. Returns 0, MU_ECORRUPT or MU_EIO. Blocks. */
 int view_check_step(struct view *v, struct view_check_cursor *cursor, size_t max_bytes, struct mu_err *err);

@@ -74,7 +74,7 @@ static int check_view_part(struct ctl *c, struct view_check_cursor *cursor, bool
 {
 	uint64_t written = view_pos(c->view);
 	struct view *stored = NULL;
-	int code = view_open(c->view_dir, true, &stored, err);
+	int code = view_check_open(c->view_dir, &stored, err);
 
 	if (!code && view_pos(stored) < written)
 		code = mu_fail(err, MU_ECORRUPT, "its files end at position %" PRIu64 " instead of %" PRIu64,
