@@ -25,6 +25,8 @@ enum {
 	STALL_USEC = 10 * 1000,
 	APPEND_BYTES = 1 << 20,
 	PEER_BYTES = 4 << 20,
+	BEHIND_ENTRIES = 64,
+	EARLY_SNAPSHOT_DIVISOR = 4,
 	TRAILING_MIN = 16
 };
 
@@ -170,6 +172,18 @@ unsigned log_replica_write_wait_msec(const struct log_replica *r)
 
 /* ---- the state machine's side ---- */
 
+/* The library keeps all entries since the last snapshot in memory. The full amount is worth that only while a member
+ * is behind, because it can then catch up without a snapshot. */
+static uint64_t snapshot_bytes(const struct log_replica *r)
+{
+	const struct raft_configuration *members = &r->raft.configuration;
+
+	for (unsigned i = 0; r->raft.state == RAFT_LEADER && i < members->n; i++)
+		if (log_guard_match(r->guard, members->servers[i].id) + BEHIND_ENTRIES < r->raft.last_applied)
+			return r->config.snapshot_bytes;
+	return r->config.snapshot_bytes / EARLY_SNAPSHOT_DIVISOR;
+}
+
 static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **result)
 {
 	struct log_replica *r = fsm->data;
@@ -199,7 +213,7 @@ static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void *
 	uint64_t took = uv_hrtime() / 1000 - start;
 	if (took > r->stats.apply_usec_max)
 		r->stats.apply_usec_max = took;
-	if (r->since_bytes >= r->config.snapshot_bytes && !r->snapshot_wanted)
+	if (r->since_bytes >= snapshot_bytes(r) && !r->snapshot_wanted)
 		raft_set_snapshot_threshold(&r->raft, 1); /* the library counts entries only */
 	return 0;
 }

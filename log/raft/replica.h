@@ -80,6 +80,7 @@ struct log_config {
 	uint8_t cluster_key[32]; /* secret shared by controllers; proves peers to each other */
 	uint8_t cluster_id[16];	 /* in every hello; zero before founding */
 	unsigned election_msec, heartbeat_msec;
+	/* A quarter of SNAPSHOT_BYTES is enough for a snapshot, except on a leader with a member that is behind. */
 	uint64_t snapshot_bytes, snapshot_entries, trailing_entries; /* 64 MiB, 8192, 2048 */
 	/* Founding members (names and addresses; ids are drawn by the disks), used only when the directory is
 	 * empty and found is set; the same on every founding controller, our own name among them. A lone one
