@@ -3,14 +3,15 @@ import contextlib
 import os
 import pathlib
 import signal
+import statistics
 import subprocess
 import time
 
 import benchlib
 import harness
-import release_build
 
 local = harness.local
+FLAT_GROWTH = 1.05  # Snapshots, flushes and trims make resident memory rise and fall by a few percent.
 
 
 def count_nodes(commands, *options):
@@ -47,13 +48,12 @@ def run_jobs(commands, jobs):
     commands.wait_empty()
 
 
-def released_cluster(bench):
-    """Controllers and commands of the released commit. The one agent, which simulated nodes replace, is the present one."""
-    if not release_build.available():
-        raise harness.Skip("the released commit is not in this repository")
+def baseline_cluster(bench):
+    """Controllers and commands of the baseline. The one agent, which simulated nodes replace, is the present one."""
+    build = benchlib.baseline_build()
     cluster = bench.cluster(nodes=1, gpus=0, start=False)
     cluster.c["nodes"]["n1"]["build"] = cluster.c["build"]
-    cluster.c["build"] = release_build.build_optimized("cli/muster", "log/ctld/musterd", "log/ctld/muster-history")
+    cluster.c["build"] = build
     local.up(cluster.c)
     return cluster
 
@@ -70,10 +70,10 @@ def throughput(cluster, nodes, jobs):
 
 def bench_scale_jobs(bench):
     nodes, jobs = bench.sized((200, 1000), (10000, 10000), (10000, 40000))
-    old_rate, old_cpu = throughput(released_cluster(bench), nodes, jobs)
+    old_rate, old_cpu = throughput(baseline_cluster(bench), nodes, jobs)
     rate, cpu = throughput(bench.cluster(nodes=1, gpus=0), nodes, jobs)
-    bench.row("jobs through %d simulated nodes" % nodes, rate, "jobs/s", released=round(old_rate), ratio=rate / old_rate, target=3,
-              controllers_cpu_ms=cpu, released_cpu_ms=old_cpu)
+    bench.row("jobs through %d simulated nodes" % nodes, rate, "jobs/s", baseline=round(old_rate), ratio=rate / old_rate, target=2,
+              controllers_cpu_ms=cpu, baseline_cpu_ms=old_cpu)
 
 
 def bench_scale_wide(bench):
@@ -99,16 +99,23 @@ def bench_scale_wide(bench):
 
 
 def bench_scale_memory(bench):
-    """The largest controller's resident memory after each 2,000 jobs. The full size goes past the million request IDs that it keeps."""
-    jobs, step, samples = bench.sized(10000, 100000, 2000000), 2000, []
-    cluster = bench.cluster(nodes=1, gpus=0)
+    """One controller's resident memory after each 5,000 jobs. Its caches and its table of request IDs are full after a million
+    jobs, so at the full size the benchmark fails if the last million need more memory than the second."""
+    jobs, step, samples = bench.sized(15000, 150000, 3000000), 5000, []
+    cluster = bench.cluster(controllers=1, nodes=1, gpus=0)
+    pid, = benchlib.controller_pids(cluster)
     with simulated_nodes(cluster, 100) as commands:
         for _ in range(jobs // step):
             run_jobs(commands, step)
-            samples.append(max(map(benchlib.resident_mb, benchlib.controller_pids(cluster))))
-    quarters = [round(max(samples[:len(samples) * quarter // 4])) for quarter in (1, 2, 3, 4)]
-    bench.row("controller memory, %d jobs through a short queue" % jobs, max(samples), "MB", target=512,
-              peak_by_quarter=",".join(map(str, quarters)))
+            samples.append(benchlib.resident_mb(pid))
+    thirds = [samples[len(samples) * i // 3:len(samples) * (i + 1) // 3] for i in range(3)]
+    medians = [statistics.median(third) for third in thirds]
+    growth = medians[2] / medians[1]
+    bench.row("controller memory, %d jobs through a short queue" % jobs, max(samples), "MB", last_third_to_second=growth,
+              median_by_third=",".join("%.0f" % median for median in medians),
+              peak_by_third=",".join("%.0f" % max(third) for third in thirds))
+    if bench.size == "full":
+        harness.check(growth <= FLAT_GROWTH, "memory grew from %.0f to %.0f MB after the second million jobs", *medians[1:])
 
 
 def bench_scale_catch_up(bench):

@@ -12,6 +12,7 @@ import tempfile
 import time
 
 import harness
+import release_build
 
 local = harness.local
 SETTINGS = {"MinJobAge": "5", "MaxArraySize": "1000001", "MaxJobCount": "4000000", "SlurmctldDebug": "error", "SlurmdDebug": "error"}
@@ -52,6 +53,15 @@ class Bench:
         self.rows.append(dict(what=what, value=value, unit=unit, **beside))
         shown = "  ".join("%s %s" % (key.replace("_", " "), "%.3g" % v if isinstance(v, float) else v) for key, v in beside.items())
         print("%-58s %12s %-7s %s" % (what, "%.4g" % value, unit, shown), file=self.output, flush=True)
+
+
+def baseline_build():
+    """The build to compare with in the same run: $MUSTER_BENCH_BASELINE, or else the previous release at -O2."""
+    if os.environ.get("MUSTER_BENCH_BASELINE"):
+        return os.environ["MUSTER_BENCH_BASELINE"]
+    if not release_build.available():
+        raise harness.Skip("the released commit is not in this repository")
+    return release_build.build_optimized(version=release_build.PREVIOUS)
 
 
 def cpu_of(pids):

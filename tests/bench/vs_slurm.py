@@ -72,7 +72,7 @@ def bench_slurm(bench):
                                     ("open", "256 open connections, against Slurm's %d processes" % CLIENTS, "jobs/s", 35),
                                     ("array", "array of %d tasks of true, finished" % tasks, "tasks/s", 10),
                                     ("first", "sbatch to the script's first line", "ms", 67),
-                                    ("scancel", "scancel of %d jobs, until gone" % jobs, "ms", 10)):
+                                    ("scancel", "scancel of %d jobs, until gone" % jobs, "ms", 20)):
         ratio, alone = (theirs[key] / run[key] if unit == "ms" else run[key] / theirs[key] for run in (ours, single))
         bench.row(what, ours[key], unit, slurm=round(theirs[key]), ratio=ratio, target=target, one_controller_ratio=alone)
     bench.row("only starting sbatch, with --version", ours["start"], "starts/s", ratio=ours["start"] / theirs["sbatch"])
