@@ -70,7 +70,7 @@ def bench_slurm(bench):
     for key, what, unit, target in (("squeue", "squeue of %d jobs" % jobs, "ms", 6),
                                     ("sbatch", "sbatch -H, %d processes at a time" % CLIENTS, "jobs/s", 3),
                                     ("open", "256 open connections, against Slurm's %d processes" % CLIENTS, "jobs/s", 35),
-                                    ("array", "array of %d tasks of true, finished" % tasks, "tasks/s", 10),
+                                    ("array", "array of %d tasks of true, finished" % tasks, "tasks/s", 15),
                                     ("first", "sbatch to the script's first line", "ms", 67),
                                     ("scancel", "scancel of %d jobs, until gone" % jobs, "ms", 20)):
         ratio, alone = (theirs[key] / run[key] if unit == "ms" else run[key] / theirs[key] for run in (ours, single))
