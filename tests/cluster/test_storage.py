@@ -231,6 +231,19 @@ def start_fails(c, *words):
 
 
 @test(sizes="ci full", prolog=False)
+def test_single_controller_replays_long_log(t):
+    """Controllers compare digests at every 1,024th entry. The only one passes that entry before it has started."""
+    c = storage.cluster(t, 1)
+    c.run("muster", "bench", "submit", "-c", 1, "-n", 1100, timeout=100).ok()
+    check(wire.digest(c.socket("c1"))[0] > 1024, "the submissions shared their entries")
+    c.kill("c1")
+    storage.VIEW_DAMAGE["no CURRENT"](state(c, "c1"))
+    c.start("c1")
+    wait_until("the jobs", 60, lambda: len(c.run("squeue", "-h", "-o", "%i").out.split()) == 1100)
+    wait_logged(c, "c1", "rebuilding it")
+
+
+@test(sizes="ci full", prolog=False)
 def test_single_controller_repairs(t):
     c = storage.cluster(t, 1)
     where = state(c, "c1")

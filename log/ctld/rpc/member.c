@@ -416,6 +416,9 @@ static void said_add(struct ctl *c, uint64_t pos, uint64_t id, const uint8_t *di
 
 void ctl_digest_check(struct ctl *c, uint64_t pos)
 {
+	/* The only voter applies its log while its replica is still being opened. */
+	if (!c->replica)
+		return;
 	struct log_member m[LOG_MEMBERS_MAX];
 	size_t n = log_replica_members(c->replica, m, LOG_MEMBERS_MAX);
 	uint8_t bytes[8 + 32 + 32];
