@@ -110,8 +110,10 @@ void sch__answer_keep(struct sch_state *st, const Mu__RequestId *id, const struc
 
 void sch__answer_load(struct sch_state *st, const Mu__AnswerRow *row)
 {
-	if (row->nonce.len == 16 && !sch__answers_get(&st->answers, row->birth_usec, row->nonce.data))
-		add(st, row->birth_usec, row->nonce.data, row->code, row->job, row->text, row->pos);
+	if (row->nonce.len != 16 || sch__answers_get(&st->answers, row->birth_usec, row->nonce.data))
+		return;
+	const struct sch_answer *a = add(st, row->birth_usec, row->nonce.data, row->code, row->job, row->text, row->pos);
+	count(st, a, false, NULL, NULL);
 }
 
 /* ---- submission tokens ---- */

@@ -260,10 +260,33 @@ static int take_holds(struct sch_state *st, struct sch_job *j, struct sch_alloc 
 	return 0;
 }
 
-static int derive_job(struct sch_state *st, struct sch_job *j, struct mu_err *err)
+/* Whether A and B agree in all that sch__load_shape reads. */
+static bool same_request(const struct sch_job *a, const struct sch_job *b)
+{
+	return a->spec == b->spec && a->nodes_min == b->nodes_min && a->nodes_max == b->nodes_max &&
+	       a->ntasks == b->ntasks && a->cpus_per_task == b->cpus_per_task && a->mem_cpu_mib == b->mem_cpu_mib;
+}
+
+static void index_name(struct sch_state *st, struct sch_job *j, const struct sch_job *before)
+{
+	if (!before || before->spec != j->spec || mu_job_state_ended(before->state)) {
+		sch__name_index(st, j, true);
+		return;
+	}
+	j->name_key = before->name_key;
+	sch__name_index_twin(st, j);
+}
+
+/* BEFORE is the job that was derived last, or NULL. */
+static int derive_job(struct sch_state *st, struct sch_job *j, const struct sch_job *before, struct mu_err *err)
 {
 	mu_arena_reset(&st->scratch->event);
-	sch__load_shape(st, j);
+	if (before && same_request(j, before)) {
+		j->shape = before->shape;
+		j->shape->refs++;
+	} else {
+		sch__load_shape(st, j);
+	}
 	if (!mu_job_state_ended(j->state))
 		sch__job_part_refs(st, j, 1);
 	sch__job_count(st, j, 1);
@@ -282,7 +305,7 @@ static int derive_job(struct sch_state *st, struct sch_job *j, struct mu_err *er
 	if (j->eligible_usec < 0 || j->end_usec < 0 || sch__rare(j)->deadline_usec < 0 || j->start_usec < 0)
 		return mu_fail(err, MU_ECORRUPT, "job row %u has a moment before the calendar", j->id);
 	if (!mu_job_state_ended(j->state))
-		sch__name_index(st, j, true);
+		index_name(st, j, before);
 	sch__depend_index(st, j, j->state == JOB_PENDING);
 	sch__queue_in(st, j);
 	sch__due_set(st, j);
@@ -293,11 +316,11 @@ static int derive_job(struct sch_state *st, struct sch_job *j, struct mu_err *er
 
 static int derive_jobs(struct sch_state *st, struct mu_err *err)
 {
-	uint64_t id = 0;
+	struct sch_packed_walk walk;
 	int rc = 0;
-	for (struct sch_job *j = sch__job_from(st, 0, &id); j && !rc;
-	     j = sch__job_from(st, id + 1, &id))
-		rc = derive_job(st, j, err);
+	for (struct sch_job *j = sch__packed_seek(&st->jobs, NULL, 0, false, &walk), *before = NULL; j && !rc;
+	     before = j, j = sch__packed_next(&walk))
+		rc = derive_job(st, j, before, err);
 	return rc ? rc : sch__array_check_loaded(st, err);
 }
 
@@ -314,9 +337,34 @@ static int count_row(void *arg, const struct sch_key *key, const uint8_t *row, s
 		rec->hash = hash;
 		rec->counted = true;
 	}
-	if (rec && key->kind == SCH_ROW_JOB)
-		sch__user_load_update(st, (struct sch_job *)rec);
 	return 0;
+}
+
+static void count_jobs(struct sch_state *st)
+{
+	struct sch_packed_walk walk;
+	struct mu_buf *row = &st->scratch->row;
+	struct sch_key key;
+
+	for (struct sch_job *j = sch__packed_seek(&st->jobs, NULL, 0, false, &walk); j; j = sch__packed_next(&walk)) {
+		sch__rec_key(&j->rec, &key);
+		mu_buf_reset(row);
+		sch__rec_pack(st, &j->rec, row);
+		sch_row_hash(&key, row->data, row->len, &j->rec.hash);
+		mu_hash_sum_add(&st->sum, &j->rec.hash);
+		j->rec.counted = true;
+		sch__user_load_update(st, j);
+	}
+}
+
+/* Rows are packed anew, so the digest also shows whether they were loaded whole. Answers were counted as they came. */
+static void count_rows(struct sch_state *st)
+{
+	for (uint8_t kind = SCH_ROW_CLUSTER; kind < SCH_ROW_KINDS; kind++)
+		if (kind == SCH_ROW_JOB)
+			count_jobs(st);
+		else if (kind != SCH_ROW_ANSWER)
+			sch_rows(st, kind, count_row, st);
 }
 
 int sch_load_done(struct sch_state *st, struct mu_err *err)
@@ -341,7 +389,7 @@ int sch_load_done(struct sch_state *st, struct mu_err *err)
 		sch__node_moments_index(st, st->node[i]);
 	sch__triggers_load_done(st);
 	sch__work_load_done(st);
-	sch_rows(st, 0, count_row, st);
+	count_rows(st);
 	st->loading = false;
 	st->wake_pos = st->cluster->entries;
 	return 0;

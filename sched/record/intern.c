@@ -48,11 +48,9 @@ void sch__str_set(struct sch_state *st, struct sch_str **s, const char *text)
 
 struct sch_spec *sch__spec(struct sch_state *st, const Mu__JobSpec *spec)
 {
-	size_t len = mu__job_spec__get_packed_size(spec);
-	uint8_t *bytes = malloc(len ? len : 1);
-	if (!bytes)
-		abort();
-	mu__job_spec__pack(spec, bytes);
+	mu_buf_reset(&st->scratch->row);
+	size_t len = mu_pb_pack(&spec->base, &st->scratch->row);
+	const uint8_t *bytes = st->scratch->row.data;
 	struct mu_hash key;
 	mu_hash_bytes(bytes, len, &key);
 	struct sch_spec *s = mu_map_get(&st->specs, key.b, sizeof(key.b));
@@ -62,7 +60,6 @@ struct sch_spec *sch__spec(struct sch_state *st, const Mu__JobSpec *spec)
 		memcpy(s->bytes, bytes, len);
 		mu_map_put(&st->specs, key.b, sizeof(key.b), s);
 	}
-	free(bytes);
 	s->refs++;
 	return s;
 }

@@ -466,6 +466,22 @@ static void load_plain(struct sch_state *st, struct sch_job *j, const Mu__JobRow
 		memcpy(j->job_key, row->job_key.data, j->job_key_len);
 }
 
+/* Consecutive jobs often have one spec. A comparison finds that sooner than a hash does. */
+static struct sch_spec *load_spec(struct sch_state *st, const Mu__JobRow *row)
+{
+	const struct sch_job *before = sch__job(st, row->id - 1);
+	struct mu_buf *packed = &st->scratch->row;
+
+	if (!before || before->spec->refs == 1)
+		return sch__spec(st, row->spec);
+	mu_buf_reset(packed);
+	if (mu_pb_pack(&row->spec->base, packed) != before->spec->len ||
+	    memcmp(packed->data, before->spec->bytes, packed->len) != 0)
+		return sch__spec(st, row->spec);
+	before->spec->refs++;
+	return before->spec;
+}
+
 int sch__job_load(struct sch_state *st, const Mu__JobRow *row, struct mu_err *err)
 {
 	if (!row->id || !row->spec || row->state > JOB_STAGE_OUT || row->reason >= SCH_REASONS ||
@@ -482,7 +498,7 @@ int sch__job_load(struct sch_state *st, const Mu__JobRow *row, struct mu_err *er
 	j->rec.kind = SCH_ROW_JOB;
 	j->rec.change = UINT32_MAX;
 	j->id = row->id;
-	j->spec = sch__spec(st, row->spec);
+	j->spec = load_spec(st, row);
 	j->limit_given = row->spec->has_time_limit_sec;
 	j->borrow_choice = sch__borrow_choice(row->spec);
 	j->several_qos = row->spec->qos && strchr(row->spec->qos, ',');
