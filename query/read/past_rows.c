@@ -236,7 +236,7 @@ int past_rows_get(struct view *v, uint64_t pos, struct live *ret, struct mu_err 
 		code = read_checkpoint(v, &r.from, checkpoint == pos ? ret : &r.base, err);
 	if (code || checkpoint == pos)
 		return code;
-	code = view__ckpt_next_delta(v, checkpoint, &r.changing, &r.arena, err);
+	code = view__ckpt_next_delta(v, checkpoint, &r.changing, err);
 	if (code == MU_ENOENT)
 		r.present = view__live_snapshot(v);
 	else if (code)

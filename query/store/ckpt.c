@@ -1,18 +1,20 @@
 /* query/store/ckpt.c: checkpoints, so that any past moment is near one.
  *
  * Now and then a delta is written: the rows changed since the checkpoint before. When the deltas since the
- * last full set hold more rows than the set itself, or are many, a full set follows; so reading costs at most
- * about twice State, and writing is paid for by changes. A full set is copied out of a RocksDB snapshot, a
- * bounded piece behind each batch, and counts only when it is complete: meanwhile the older sets and the
- * delta written at the same position serve. */
+ * last full set have replaced more rows than State has, or are many for its size, a full set follows; so reading
+ * costs at most about twice State, and writing is paid for by changes. A queue that only grows replaces nothing,
+ * so it is not copied again. A full set is copied out of a RocksDB snapshot, a bounded piece behind each batch,
+ * and counts only when it is complete: meanwhile the older sets and the delta written at the same position serve. */
 #include "query/store/archive.h"
 #include "query/store/begin.h"
 #include "query/store/ckpt.h"
 #include "query/store/cut.h"
+#include "query/store/pick.h"
 #include "query/store/store.h"
 
 #include <assert.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum { CKPT_FULL = 0, CKPT_DELTA = 1 };
 enum {
@@ -21,7 +23,15 @@ enum {
 	WEIGHT_EVENT = 2,
 	WEIGHT_ROW = 1,
 	WEIGHT_DUE = 8192,
-	DELTAS_MAX = 64,	      /* seeks when a moment is read */
+	/* A reader opens one iterator for each delta. A full set may be followed by one delta for every
+	 * ROWS_FOR_DELTA rows of State, within these bounds. */
+	DELTAS_MIN = 64,
+	DELTAS_MAX = 1024,
+	ROWS_FOR_DELTA = 1024,
+	/* Releases without this feature version read only short chains of deltas, and records without the growth. */
+	LEVEL_LONG_CHAINS = 5,
+	RECORD_BYTES = 16,
+	RECORD_WITH_GROWTH_BYTES = 24,
 	KEPT_BYTES = 8 * 1024 * 1024, /* of rows kept for the next delta: WEIGHT_DUE rows of 1 KiB */
 	FULL_ROWS_MIN = 4096,	      /* below this many rows in deltas a full set is not worth it */
 	COPY_BYTES = 1024 * 1024      /* of a full set behind one batch: some 10 ms */
@@ -49,13 +59,15 @@ static size_t set_key(uint8_t *out, uint64_t pos, uint8_t type)
 }
 
 static void put_index(struct view *v, rocksdb_writebatch_t *wb, uint64_t pos, uint8_t type, uint64_t before,
-		      uint64_t rows)
+		      uint64_t rows, uint64_t growth)
 {
-	uint8_t key[10], value[16];
+	uint8_t key[10], value[RECORD_WITH_GROWTH_BYTES];
 
 	mu_put_be64(value, before);
 	mu_put_be64(value + 8, rows);
-	view__put(v, wb, VIEW_META, key, index_key(key, pos, type), value, sizeof value);
+	mu_put_be64(value + 16, growth);
+	view__put(v, wb, VIEW_META, key, index_key(key, pos, type), value,
+		  growth ? RECORD_WITH_GROWTH_BYTES : RECORD_BYTES);
 }
 
 static void put_set_row(struct view *v, rocksdb_writebatch_t *wb, uint64_t pos, uint8_t type,
@@ -116,9 +128,36 @@ static struct view_dirty *dirty_row(struct view_line *line, struct view_dirty *o
 	return d;
 }
 
+/* Counts only the rows that show by themselves that they are new, so the sum is never too high. */
+static int row_growth(const struct view_row *row, uint64_t pos)
+{
+	if (row->key.kind != SCH_ROW_JOB && row->key.kind != SCH_ROW_ANSWER)
+		return 0;
+	if (row->gone)
+		return -1;
+	return row->key.kind == SCH_ROW_ANSWER || pick_number(row->row, PB_JobRow_submit_pos) == pos;
+}
+
 void view__ckpt_weigh(struct view_line *line, const struct view_entry *entry)
 {
 	line->weight += WEIGHT_EVENT * (entry->part_count + 1) + WEIGHT_ROW * entry->row_count;
+	for (size_t i = 0; i < entry->row_count; i++)
+		line->growth += row_growth(&entry->rows[i], entry->pos);
+}
+
+static bool allows_long_chains(const struct view *v)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf hold = {0};
+	struct mu_view cluster;
+
+	return live_get(&v->live, SCH_ROW_CLUSTER, (struct mu_view){0}, &hold, &cluster) &&
+	       pick_number(cluster, PB_ClusterRow_level) >= LEVEL_LONG_CHAINS;
+}
+
+/* The growth that may be recorded, and that may put off a full set. */
+static uint64_t usable_growth(const struct view *v, const struct view_line *line)
+{
+	return line->growth > 0 && allows_long_chains(v) ? (uint64_t)line->growth : 0;
 }
 
 void view__ckpt_touch(struct view_line *line, const struct view_entry *entry)
@@ -167,12 +206,15 @@ static int write_delta(struct view *v, struct view_line *line, struct mu_err *er
 		put_set_row(v, wb, line->tip.pos, CKPT_DELTA, (struct mu_view){key, len}, gone, bytes);
 		rows++;
 	}
-	put_index(v, wb, line->tip.pos, CKPT_DELTA, line->last_pos, rows);
+	put_index(v, wb, line->tip.pos, CKPT_DELTA, line->last_pos, rows, usable_growth(v, line));
 	if (code == 0)
 		code = view__write(v, wb, "writing a checkpoint", err);
 	rocksdb_writebatch_destroy(wb);
 	if (code)
 		return code;
+	/* RocksDB rewrites each table once after it has come to rest, but looks for such tables only when a snapshot is
+	 * released. Without this, a long time without queries would end with rewriting all that it has added. */
+	rocksdb_release_snapshot(v->db, rocksdb_create_snapshot(v->db));
 	dirty_clear(line);
 	line->last_pos = line->tip.pos;
 	line->weight = 0;
@@ -219,7 +261,7 @@ static int copy_step(struct view *v, struct view_line *line, struct mu_err *err)
 	if (message)
 		code = view__fail(err, message, "reading rows for a checkpoint");
 	if (end) {
-		put_index(v, wb, line->copy_pos, CKPT_FULL, 0, line->copy_rows);
+		put_index(v, wb, line->copy_pos, CKPT_FULL, 0, line->copy_rows, 0);
 		view__del(v, wb, VIEW_META, copy_key(line), strlen(copy_key(line)));
 	}
 	if (code == 0)
@@ -271,7 +313,7 @@ int view__ckpt_state(struct view *v, const struct sch_state *st, struct mu_err *
 	struct state_set s = {.v = v, .wb = rocksdb_writebatch_create(), .err = err, .pos = sch_pos(st)};
 	int code = sch_rows(st, 0, put_state_row, &s);
 
-	put_index(v, s.wb, s.pos, CKPT_FULL, 0, s.rows);
+	put_index(v, s.wb, s.pos, CKPT_FULL, 0, s.rows, 0);
 	if (code == 0)
 		code = view__write(v, s.wb, "writing a checkpoint", err);
 	rocksdb_writebatch_destroy(s.wb);
@@ -330,6 +372,7 @@ int view__ckpt_full(struct view *v, struct view_line *line, struct mu_err *err)
 	line->last_pos = line->tip.pos;
 	line->weight = 0;
 	line->delta_rows = 0;
+	line->growth = 0;
 	line->deltas = 0;
 	return copy_step(v, line, err);
 }
@@ -337,9 +380,11 @@ int view__ckpt_full(struct view *v, struct view_line *line, struct mu_err *err)
 /* The kind that is due: a delta, or a full set where deltas have become many. */
 static int write_due(struct view *v, struct view_line *line, struct mu_err *err)
 {
-	uint64_t full_due = line->full_rows > FULL_ROWS_MIN ? line->full_rows : FULL_ROWS_MIN;
-	bool full = !line->dirty_known || line->deltas >= DELTAS_MAX ||
-		    line->delta_rows + line->dirty.count > full_due;
+	uint64_t growth = usable_growth(v, line);
+	uint64_t state_rows = MAX(line->full_rows + growth, FULL_ROWS_MIN);
+	uint64_t deltas_due = allows_long_chains(v) ? MIN(state_rows / ROWS_FOR_DELTA, DELTAS_MAX) : 0;
+	bool full = !line->dirty_known || line->deltas >= MAX(deltas_due, DELTAS_MIN) ||
+		    line->delta_rows + line->dirty.count > growth + state_rows;
 	/* While one is being copied the deltas go on; the next full set has to wait for it. */
 	if (full && !line->copy)
 		return view__ckpt_full(v, line, err);
@@ -372,23 +417,32 @@ void view__ckpt_close(struct view *v, struct view_line *line)
 	mu_map_clear(&line->node_faces);
 }
 
-/* Index records, newest first from POS down. Returns false at the end. */
+/* The index record of a checkpoint. */
 struct ckpt_ref {
-	uint64_t pos, before, rows;
+	uint64_t pos, before, rows, growth;
 	uint8_t type;
 };
+
+static bool ref_parse(uint64_t pos, uint8_t type, struct mu_view value, struct ckpt_ref *ret)
+{
+	if (value.len != RECORD_BYTES && value.len != RECORD_WITH_GROWTH_BYTES)
+		return false;
+	uint64_t growth = value.len == RECORD_WITH_GROWTH_BYTES ? mu_get_be64(value.data + 16) : 0;
+	*ret = (struct ckpt_ref){pos, mu_get_be64(value.data), mu_get_be64(value.data + 8), growth, type};
+	return true;
+}
+
+/* Returns false at the end of the index records. */
 static bool ref_read(rocksdb_iterator_t *it, struct ckpt_ref *ret)
 {
-	size_t n, m;
+	struct mu_view key, value;
 
 	if (!rocksdb_iter_valid(it))
 		return false;
-	const uint8_t *key = (const uint8_t *)rocksdb_iter_key(it, &n);
-	const uint8_t *value = (const uint8_t *)rocksdb_iter_value(it, &m);
-	if (n != 10 || key[0] != VIEW_CHECKPOINT_META || m != 16)
-		return false;
-	*ret = (struct ckpt_ref){mu_get_be64(key + 1), mu_get_be64(value), mu_get_be64(value + 8), key[9]};
-	return true;
+	key.data = (const uint8_t *)rocksdb_iter_key(it, &key.len);
+	value.data = (const uint8_t *)rocksdb_iter_value(it, &value.len);
+	return key.len == 10 && key.data[0] == VIEW_CHECKPOINT_META &&
+	       ref_parse(mu_get_be64(key.data + 1), key.data[9], value, ret);
 }
 
 /* The checkpoint at POS, a full one before a delta: 0, MU_ENOENT or an error. */
@@ -403,10 +457,8 @@ static int ref_at(struct view *v, uint64_t pos, struct ckpt_ref *ret, struct mu_
 
 		if (code && code != MU_ENOENT)
 			return code;
-		if (hold.len == 16) {
-			*ret = (struct ckpt_ref){pos, mu_get_be64(hold.data), mu_get_be64(hold.data + 8), types[i]};
+		if (ref_parse(pos, types[i], (struct mu_view){hold.data, hold.len}, ret))
 			return 0;
-		}
 	}
 	return MU_ENOENT;
 }
@@ -414,11 +466,13 @@ static int ref_at(struct view *v, uint64_t pos, struct ckpt_ref *ret, struct mu_
 enum { CHAIN_MAX = 2 * DELTAS_MAX + 2 };
 
 /* The sets to read for the newest checkpoint at or before POS: deltas from the newest down, a full one last.
- * *RET_COUNT 0: none. */
-static int chain_find(struct view *v, uint64_t pos, struct ckpt_ref chain[CHAIN_MAX], size_t *ret_count,
-		      struct mu_err *err)
+ * *RET is in ARENA. *RET_COUNT 0: none. */
+static int chain_find(struct view *v, uint64_t pos, struct mu_arena *arena, struct ckpt_ref **ret,
+		      size_t *ret_count, struct mu_err *err)
 {
 	rocksdb_iterator_t *it = rocksdb_create_iterator_cf(v->db, v->read, v->cf[VIEW_META]);
+	struct ckpt_ref *chain = *ret = mu_arena_reserve(arena, CHAIN_MAX * sizeof *chain);
+	uint64_t broken = 0; /* a delta that rests on no full set */
 	uint8_t key[10];
 	int code = 0;
 
@@ -428,12 +482,17 @@ static int chain_find(struct view *v, uint64_t pos, struct ckpt_ref chain[CHAIN_
 	for (; ref_read(it, &chain[0]); rocksdb_iter_prev(it)) {
 		size_t n = 1;
 
+		if (chain[0].type == CKPT_DELTA && chain[0].pos == broken) {
+			broken = chain[0].before;
+			continue;
+		}
 		for (code = 0; code == 0 && chain[n - 1].type != CKPT_FULL; n++)
 			code = n == CHAIN_MAX ? MU_ENOENT : ref_at(v, chain[n - 1].before, &chain[n], err);
 		if (code == 0)
 			*ret_count = n;
 		if (code != MU_ENOENT)
 			break;
+		broken = n > CHAIN_MAX ? 0 : chain[0].before;
 	}
 	int end = view__iter_end(it, "searching for a checkpoint", err);
 	return code && code != MU_ENOENT ? code : end;
@@ -441,9 +500,10 @@ static int chain_find(struct view *v, uint64_t pos, struct ckpt_ref chain[CHAIN_
 
 int view__ckpt_before(struct view *v, uint64_t pos, uint64_t *ret_pos, uint64_t *ret_base, struct mu_err *err)
 {
-	struct ckpt_ref chain[CHAIN_MAX];
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	struct ckpt_ref *chain;
 	size_t n;
-	int code = chain_find(v, pos, chain, &n, err);
+	int code = chain_find(v, pos, &arena, &chain, &n, err);
 
 	*ret_pos = n ? chain[0].pos : 0;
 	*ret_base = n ? chain[n - 1].pos : 0;
@@ -514,7 +574,8 @@ int view__ckpt_thin(struct view *v, uint64_t after, uint64_t upto, unsigned max,
 int view__ckpt_open(struct view *v, struct view_line *line, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf hold = {0};
-	struct ckpt_ref chain[CHAIN_MAX];
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	struct ckpt_ref *chain;
 	size_t n;
 	int code = view__get(v, NULL, VIEW_META, copy_key(line), strlen(copy_key(line)), &hold, err);
 
@@ -526,7 +587,7 @@ int view__ckpt_open(struct view *v, struct view_line *line, struct mu_err *err)
 		rocksdb_writebatch_destroy(wb);
 	}
 	if (code == 0 || code == MU_ENOENT)
-		code = chain_find(v, line->tip.pos, chain, &n, err);
+		code = chain_find(v, line->tip.pos, &arena, &chain, &n, err);
 	if (code)
 		return code;
 	line->dirty_known = line->tip.pos == 0 || (n > 0 && chain[0].pos == line->tip.pos);
@@ -534,6 +595,7 @@ int view__ckpt_open(struct view *v, struct view_line *line, struct mu_err *err)
 	line->weight = (line->tip.pos - line->last_pos) * (2 * WEIGHT_EVENT + WEIGHT_ROW);
 	line->full_rows = n ? chain[n - 1].rows : 0;
 	line->deltas = n ? (unsigned)(n - 1) : 0;
+	line->growth = n ? (int64_t)chain[0].growth : 0;
 	line->delta_rows = 0;
 	for (size_t i = 0; i + 1 < n; i++)
 		line->delta_rows += chain[i].rows;
@@ -543,33 +605,27 @@ int view__ckpt_open(struct view *v, struct view_line *line, struct mu_err *err)
 	return 0;
 }
 
-/* Row of a set: key without position and type. */
-struct set_row {
-	bool gone;
-	struct mu_view bytes;
-};
-
-static int overlay(struct view *v, const struct ckpt_ref *ref, struct mu_map *map, struct mu_arena *arena,
-		   struct mu_err *err)
+static void scan_set(struct view *v, const struct ckpt_ref *ref, struct view_scan *scan)
 {
-	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
 	uint8_t from[9], to[9];
 
 	set_key(from, ref->pos, ref->type);
 	set_key(to, ref->pos, ref->type + 1);
 	view__scan(v, NULL, VIEW_CKPT, (struct mu_view){from, sizeof from}, (struct mu_view){to, sizeof to},
-		   &scan);
-	for (; view__scan_valid(&scan); view__scan_next(&scan)) {
-		struct mu_view key = view__scan_key(&scan), value = view__scan_value(&scan);
-		if (key.len < 10 || value.len < 1 || mu_map_get(map, key.data + 9, key.len - 9))
-			continue;
-		struct set_row *row = mu_arena_alloc(arena, sizeof *row);
-		row->gone = value.data[0] != 0;
-		row->bytes.len = value.len - 1;
-		row->bytes.data = mu_arena_dup(arena, value.data + 1, value.len - 1);
-		mu_map_put(map, key.data + 9, key.len - 9, row);
-	}
-	return view__scan_end(&scan, "reading a checkpoint", err);
+		   scan);
+}
+
+/* The key of the scan's row, without the set's position and type. RET is empty after the last row. */
+static int set_row_key(const struct view_scan *scan, struct mu_view *ret, struct mu_err *err)
+{
+	*ret = (struct mu_view){0};
+	if (!view__scan_valid(scan))
+		return view__scan_end(scan, "reading a checkpoint", err);
+	struct mu_view key = view__scan_key(scan);
+	if (key.len < 10 || !view__scan_value(scan).len)
+		return mu_fail(err, MU_ECORRUPT, "a checkpoint contains a row without a key or a value");
+	*ret = (struct mu_view){key.data + 9, key.len - 9};
+	return 0;
 }
 
 static int compare_keys(struct mu_view a, struct mu_view b)
@@ -579,67 +635,84 @@ static int compare_keys(struct mu_view a, struct mu_view b)
 	return order ? order : (a.len > b.len) - (a.len < b.len);
 }
 
-/* Full set FULL with the newer rows of MAP over it, in key order. */
-static int merge(struct view *v, const struct ckpt_ref *full, struct mu_map *map, live_sink sink, void *arg,
-		 struct mu_err *err)
+/* Puts SCAN into HEADS under its key. The scans are one array, newest set first. Of two at the same key, the older
+ * one moves on, because its row was replaced. */
+static int add_head(struct mu_map *heads, struct view_scan *scan, struct mu_err *err)
 {
-	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
-	uint8_t from[9], to[9];
-	struct mu_view newer = {0};
-	int code = 0;
-
-	set_key(from, full->pos, full->type);
-	set_key(to, full->pos, full->type + 1);
-	view__scan(v, NULL, VIEW_CKPT, (struct mu_view){from, sizeof from}, (struct mu_view){to, sizeof to},
-		   &scan);
-	struct set_row *row = mu_map_seek(map, NULL, 0, 0, &newer.data, &newer.len);
-	while (code == 0 && (row || view__scan_valid(&scan))) {
-		int order = 1;
-		struct mu_view key = {0};
-		if (view__scan_valid(&scan)) {
-			key = view__scan_key(&scan);
-			if (key.len < 10)
-				return mu_fail(err, MU_ECORRUPT, "a checkpoint contains a row without a key");
-			key = (struct mu_view){key.data + 9, key.len - 9};
-			order = row ? compare_keys(newer, key) : 1;
-		} else {
-			order = -1;
-		}
-		if (order <= 0) {
-			code = row->gone ? 0 : sink(arg, newer, row->bytes, err);
-			row = mu_map_seek(map, newer.data, newer.len, 1, &newer.data, &newer.len);
-		} else {
-			struct mu_view value = view__scan_value(&scan);
-			code = value.len ? sink(arg, key, (struct mu_view){value.data + 1, value.len - 1}, err)
-					 : MU_ECORRUPT;
-		}
-		if (order >= 0)
-			view__scan_next(&scan);
+	for (;; view__scan_next(scan)) {
+		struct mu_view key;
+		int code = set_row_key(scan, &key, err);
+		if (code || !key.len)
+			return code;
+		struct view_scan *other = mu_map_get(heads, key.data, key.len);
+		if (other && other < scan)
+			continue;
+		mu_map_put(heads, key.data, key.len, scan);
+		if (!other)
+			return 0;
+		scan = other;
 	}
-	return code ? code : view__scan_end(&scan, "reading a checkpoint", err);
 }
 
+/* Gives SINK the rows of the first scan in HEADS, up to the key of the second. */
+static int read_run(struct mu_map *heads, live_sink sink, void *arg, struct mu_err *err)
+{
+	struct mu_view key, bound = {0};
+	struct view_scan *scan = mu_map_seek(heads, NULL, 0, 0, &key.data, &key.len);
+	int code = set_row_key(scan, &key, err);
+
+	if (code)
+		return code;
+	mu_map_del(heads, key.data, key.len);
+	(void)mu_map_seek(heads, NULL, 0, 0, &bound.data, &bound.len);
+	while (code == 0 && key.len && (!bound.len || compare_keys(key, bound) < 0)) {
+		struct mu_view value = view__scan_value(scan);
+		bool gone = value.data[0];
+		code = gone ? 0 : sink(arg, key, (struct mu_view){value.data + 1, value.len - 1}, err);
+		view__scan_next(scan);
+		if (code == 0)
+			code = set_row_key(scan, &key, err);
+	}
+	return code ? code : add_head(heads, scan, err);
+}
+
+/* Merges the sets as it reads them, so its memory does not grow with their rows. */
 int view__ckpt_rows(struct view *v, uint64_t pos, live_sink sink, void *arg, struct mu_err *err)
 {
-	struct ckpt_ref chain[CHAIN_MAX];
-	struct mu_arena arena = {0};
-	struct mu_map map = {0};
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	MU_CLEANUP(mu_map_clear) struct mu_map heads = {0};
+	struct ckpt_ref *chain;
 	size_t n;
-	int code = chain_find(v, pos, chain, &n, err);
+	int code = chain_find(v, pos, &arena, &chain, &n, err);
 
 	if (code || n == 0)
 		return code;
-	for (size_t i = 0; i + 1 < n && code == 0; i++)
-		code = overlay(v, &chain[i], &map, &arena, err);
-	if (code == 0)
-		code = merge(v, &chain[n - 1], &map, sink, arg, err);
-	mu_map_clear(&map);
-	mu_arena_free(&arena);
+	struct view_scan *scans = mu_arena_alloc(&arena, n * sizeof *scans);
+	for (size_t i = 0; i < n && code == 0; i++) {
+		scan_set(v, &chain[i], &scans[i]);
+		code = add_head(&heads, &scans[i], err);
+	}
+	while (code == 0 && heads.count)
+		code = read_run(&heads, sink, arg, err);
+	for (size_t i = 0; i < n; i++)
+		view__scan_done(&scans[i]);
 	return code;
 }
 
-int view__ckpt_next_delta(struct view *v, uint64_t pos, struct mu_map *keys, struct mu_arena *arena,
-			  struct mu_err *err)
+static int add_set_keys(struct view *v, const struct ckpt_ref *ref, struct mu_map *keys, struct mu_err *err)
+{
+	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
+
+	for (scan_set(v, ref, &scan);; view__scan_next(&scan)) {
+		struct mu_view key;
+		int code = set_row_key(&scan, &key, err);
+		if (code || !key.len)
+			return code;
+		mu_map_put(keys, key.data, key.len, keys);
+	}
+}
+
+int view__ckpt_next_delta(struct view *v, uint64_t pos, struct mu_map *keys, struct mu_err *err)
 {
 	rocksdb_iterator_t *it = rocksdb_create_iterator_cf(v->db, v->read, v->cf[VIEW_META]);
 	struct ckpt_ref ref;
@@ -652,7 +725,7 @@ int view__ckpt_next_delta(struct view *v, uint64_t pos, struct mu_map *keys, str
 	int code = view__iter_end(it, "searching for a checkpoint", err);
 	if (code)
 		return code;
-	return found ? overlay(v, &ref, keys, arena, err) : MU_ENOENT;
+	return found ? add_set_keys(v, &ref, keys, err) : MU_ENOENT;
 }
 
 static int load_row(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)

@@ -34,7 +34,6 @@ int view__fold_unchecked(struct view *v, struct sch_state *st, uint64_t to, stru
 /* The rows of the newest checkpoint at or before POS, if there is one, in key order. */
 int view__ckpt_rows(struct view *v, uint64_t pos, live_sink sink, void *arg, struct mu_err *err);
 /* Adds the keys of the delta that follows the checkpoint at POS to KEYS. MU_ENOENT if there is none. */
-int view__ckpt_next_delta(struct view *v, uint64_t pos, struct mu_map *keys, struct mu_arena *arena,
-			  struct mu_err *err);
+int view__ckpt_next_delta(struct view *v, uint64_t pos, struct mu_map *keys, struct mu_err *err);
 
 #endif

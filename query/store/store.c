@@ -112,6 +112,7 @@ void view__scan(struct view *v, const rocksdb_snapshot_t *snapshot, enum view_cf
 {
 	scan->v = v;
 	scan->read = rocksdb_readoptions_create();
+	rocksdb_readoptions_set_fill_cache(scan->read, !scan->bulk);
 	if (snapshot)
 		rocksdb_readoptions_set_snapshot(scan->read, snapshot);
 	if (to.len) {

@@ -93,6 +93,7 @@ struct view_line {
 	uint64_t full_rows;			 /* rows of the last full one */
 	uint64_t delta_rows;			 /* rows of the deltas since */
 	unsigned deltas;			 /* how many */
+	int64_t growth;				 /* rows that State has gained since, at least */
 	const rocksdb_snapshot_t *copy_snapshot; /* a full checkpoint is being copied */
 	rocksdb_readoptions_t *copy_read;
 	rocksdb_iterator_t *copy;
@@ -205,6 +206,7 @@ int view__write(struct view *v, rocksdb_writebatch_t *wb, const char *doing, str
  * (cleanup attribute). */
 struct view_scan {
 	struct view *v; /* is told of damage; may be NULL */
+	bool bulk;	/* set beforehand: it reads much, and once, so it bypasses the cache */
 	rocksdb_readoptions_t *read;
 	rocksdb_iterator_t *it;
 	uint8_t upper[VIEW_KEY_MAX + 64];

@@ -25,3 +25,5 @@ test('compaction', executable('test_compact', 'store/compact.c', dependencies: [
   timeout: 120)
 test('key prefixes', executable('test_prefixes', 'store/prefixes.c', 'real.c', 'fake_log.c', dependencies: [query_dep, sched_dep, criterion_dep]),
   args: ['--tap'], protocol: 'tap')
+test('checkpoints', executable('test_checkpoints', 'store/checkpoints.c', 'real.c', 'fake_log.c', dependencies: [query_dep, sched_dep, criterion_dep]),
+  args: ['--tap'], protocol: 'tap', timeout: 600)

@@ -67,7 +67,8 @@ static void one(struct real *r, Mu__Event *e)
 	entry(r, &e, 1);
 }
 
-static void found(struct real *r, unsigned nodes, unsigned cpus, unsigned silence_sec, const char *lines)
+static void found(struct real *r, unsigned nodes, unsigned cpus, unsigned silence_sec, const char *lines,
+		  uint32_t level)
 {
 	char text[1024];
 	struct mu_err err = {0};
@@ -85,7 +86,7 @@ static void found(struct real *r, unsigned nodes, unsigned cpus, unsigned silenc
 	e->author->verifier = "controller";
 	f->name = "view";
 	SET(f, cluster_id, ((ProtobufCBinaryData){16, (uint8_t *)"0123456789abcdef"}));
-	SET(f, level, MU_LEVEL);
+	SET(f, level, level);
 	if (mu_conf_parse("muster.conf", text, NULL, NULL, NULL, &r->arena, &f->config, &err)) {
 		fprintf(stderr, "%s\n", err.text);
 		abort();
@@ -114,7 +115,14 @@ void real_open_with(struct real *r, unsigned nodes, unsigned cpus, unsigned sile
 {
 	*r = (struct real){.now_usec = 1700000000000000};
 	fake_log_init(&r->log, 1);
-	found(r, nodes, cpus, silence_sec, lines);
+	found(r, nodes, cpus, silence_sec, lines, MU_LEVEL);
+}
+
+void real_open_at_level(struct real *r, uint32_t level)
+{
+	*r = (struct real){.now_usec = 1700000000000000};
+	fake_log_init(&r->log, 1);
+	found(r, 1, 8, 0, "MaxJobCount=100000\n", level);
 }
 
 void real_open(struct real *r, unsigned nodes, unsigned cpus, unsigned silence_sec)

@@ -17,6 +17,8 @@ struct real {
 void real_open(struct real *r, unsigned nodes, unsigned cpus, unsigned silence_sec);
 /* The same with more lines in its configuration. */
 void real_open_with(struct real *r, unsigned nodes, unsigned cpus, unsigned silence_sec, const char *lines);
+/* One node that is never lost, and room for 100,000 jobs, at this feature version. */
+void real_open_at_level(struct real *r, uint32_t level);
 void real_close(struct real *r);
 /* Each of these is one entry, SECONDS after the last one where time goes on; the event's verdict. */
 void real_submit(struct real *r, unsigned count, uint32_t cpus, unsigned user, bool hold);
