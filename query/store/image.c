@@ -23,7 +23,7 @@ static void kinds_range(uint8_t shadow, uint8_t *from, uint8_t *to)
 
 static int load_rows(struct view *v, const struct view_line *line, struct sch_state *st, struct mu_err *err)
 {
-	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
+	MU_CLEANUP(view__scan_done) struct view_scan scan = {.bulk = true};
 	uint8_t from, to;
 	int code = 0;
 

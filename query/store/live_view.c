@@ -15,7 +15,7 @@ static void put_entry(struct live *l, const struct view_entry *entry)
 
 static int load_kind(struct view *v, uint8_t kind, struct mu_err *err)
 {
-	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
+	MU_CLEANUP(view__scan_done) struct view_scan scan = {.bulk = true};
 	uint8_t next = kind + 1;
 
 	view__scan(v, NULL, VIEW_ROWS, (struct mu_view){&kind, 1}, (struct mu_view){&next, 1}, &scan);

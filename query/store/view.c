@@ -37,6 +37,10 @@ enum {
 	INDEX_BLOCK = 4096,
 	OPEN_FILES = 512, /* a million jobs are some 250 files; one that is not open is opened for each key */
 	WAL_BYTES = 32 * 1024 * 1024,
+	ROWS_LEVEL_1_BYTES = 4 * 1024 * 1024,
+	RECORDS_LEVEL_1_BYTES = 16 * 1024 * 1024,
+	APPENDED_BLOCK = 16 * 1024,
+	APPENDED_ZSTD_LEVEL = 1,
 	NO_MESSAGES_LEVEL = 5,
 	TABLE_FORMAT = 5, /* the newest that RocksDB 7.8 reads; later releases default to higher ones */
 };
@@ -54,11 +58,38 @@ static rocksdb_options_t *options_without_preallocation(void)
 	return o;
 }
 
+/* For a family that grows at several places at once. Each flush then overlaps all of level 1, which is written again,
+ * so that level is small. Its tables are smaller still, so that most lie between those places and move down unchanged. */
+static void set_level_1(rocksdb_options_t *o, uint64_t bytes)
+{
+	rocksdb_options_set_max_bytes_for_level_base(o, bytes);
+	rocksdb_options_set_target_file_size_base(o, bytes / 2);
+	rocksdb_options_set_target_file_size_multiplier(o, 2);
+}
+
+static void set_compression(enum view_cf cf, rocksdb_options_t *o, rocksdb_block_based_table_options_t *table)
+{
+	enum { DEFAULT_WINDOW_BITS = -14 };
+
+	/* These families only grow at their end. RocksDB moves such tables from level to level without writing them
+	 * again, provided that all levels have one compression. */
+	if (cf == VIEW_PART || cf == VIEW_CKPT) {
+		rocksdb_options_set_compression(o, rocksdb_zstd_compression);
+		rocksdb_options_set_compression_options(o, DEFAULT_WINDOW_BITS, APPENDED_ZSTD_LEVEL, 0, 0);
+		rocksdb_block_based_options_set_block_size(table, APPENDED_BLOCK);
+		return;
+	}
+	/* What is flushed is soon compacted: only where it comes to rest is the slow compression worth its
+	 * time. */
+	rocksdb_options_set_compression(o, rocksdb_lz4_compression);
+	if (cf == VIEW_BLOB || cf == VIEW_HIST)
+		rocksdb_options_set_bottommost_compression(o, rocksdb_zstd_compression);
+}
+
 static rocksdb_options_t *family_options(enum view_cf cf, rocksdb_cache_t *cache)
 {
 	rocksdb_options_t *o = options_without_preallocation();
 	rocksdb_block_based_table_options_t *table = rocksdb_block_based_options_create();
-	bool cold = cf == VIEW_PART || cf == VIEW_BLOB || cf == VIEW_CKPT || cf == VIEW_HIST;
 
 	rocksdb_options_set_create_if_missing(o, 1);
 	rocksdb_options_set_create_missing_column_families(o, 1);
@@ -79,15 +110,16 @@ static rocksdb_options_t *family_options(enum view_cf cf, rocksdb_cache_t *cache
 	rocksdb_options_set_delete_obsolete_files_period_micros(o, 0);
 	/* RocksDB 7.8 aborts on the second message that it cannot write to its LOG file, as on a full disk. */
 	rocksdb_options_set_info_log_level(o, NO_MESSAGES_LEVEL);
-	/* What is flushed is soon compacted: only where it comes to rest is the slow compression worth its
-	 * time. */
-	rocksdb_options_set_compression(o, rocksdb_lz4_compression);
-	if (cold)
-		rocksdb_options_set_bottommost_compression(o, rocksdb_zstd_compression);
+	if (cf == VIEW_ROWS || cf == VIEW_INDEX)
+		set_level_1(o, ROWS_LEVEL_1_BYTES);
+	if (cf == VIEW_HIST || cf == VIEW_BLOB)
+		set_level_1(o, RECORDS_LEVEL_1_BYTES);
+	set_compression(cf, o, table);
 	rocksdb_block_based_options_set_format_version(table, TABLE_FORMAT);
 	rocksdb_block_based_options_set_block_cache(table, cache);
 	rocksdb_block_based_options_set_cache_index_and_filter_blocks(table, 1);
-	rocksdb_block_based_options_set_filter_policy(table, rocksdb_filterpolicy_create_bloom(10));
+	if (cf != VIEW_CKPT) /* Checkpoints are only scanned. */
+		rocksdb_block_based_options_set_filter_policy(table, rocksdb_filterpolicy_create_bloom(10));
 	/* Index and filter in pieces, so that a key costs one piece of each, however large the file. */
 	rocksdb_block_based_options_set_index_type(
 	    table, rocksdb_block_based_table_index_type_two_level_index_search);
@@ -149,6 +181,7 @@ static int open_store(struct view *v, const char *dir, struct mu_err *err)
 	(void)snprintf(current, sizeof current, "%s/CURRENT", dir);
 	if (access(current, F_OK) != 0 && errno == ENOENT && oldest_wal(dir))
 		return mu_fail(err, MU_ECORRUPT, "%s is missing", current);
+	rocksdb_set_perf_level(rocksdb_disable); /* as in view__write */
 	v->cache = cache_new();
 	for (int i = 0; i < VIEW_CFS; i++)
 		v->options[i] = family_options(i, v->cache);
