@@ -1,19 +1,42 @@
 /* proto/schema/pb.c: protobuf-c's messages on arenas, with the checks that the library leaves out. See pb.h.
  * The library decodes strings with NUL bytes and bad UTF-8, recurses as deep as the sender likes, and looks
  * at every field that a message could have, several times; messages of two hundred fields of which ten are
- * set are our daily bread. So they are decoded and encoded here, by the library's own descriptors, in one walk.
- * The vocabulary has no required fields and no default values. */
+ * set are our daily bread. So they are decoded here, by the library's own descriptors, in one walk over the
+ * bytes. The vocabulary has no required fields. */
 #include "proto/schema/pb.h"
 #include "proto/base/utf8.h"
 #include "proto/base/varint.h"
 #include "proto/schema/fields.h"
 
-#include <endian.h>
 #include <string.h>
 
 /* Two bytes can ask for a structure of several hundred. What honest senders fill comes to less than ten times
  * the bytes, so a message of 8 MiB cannot take more than some 256 MiB. */
 enum { MAX_DEPTH = 16, STRUCT_OVERHEAD = 16, ROOM_FACTOR = 32, ROOM_BYTES = 1 << 20 };
+
+struct appender {
+	ProtobufCBuffer base;
+	struct mu_buf *out;
+};
+
+static void append(ProtobufCBuffer *buffer, size_t len, const uint8_t *data)
+{
+	mu_buf_add(((struct appender *)buffer)->out, data, len);
+}
+
+size_t mu_pb_pack(const ProtobufCMessage *message, struct mu_buf *out)
+{
+	/* Measuring first visits every possible field twice, which costs most for rows of many fields. */
+	enum { MANY_FIELDS = 40 };
+	if (message->descriptor->n_fields >= MANY_FIELDS) {
+		struct appender to = {{append}, out};
+		mu_buf_add(out, NULL, 0);
+		return protobuf_c_message_pack_to_buffer(message, &to.base);
+	}
+	size_t len = protobuf_c_message_get_packed_size(message);
+	protobuf_c_message_pack(message, mu_buf_grow(out, len));
+	return len;
+}
 
 static int is_text(const uint8_t *p, const uint8_t *end)
 {
@@ -358,164 +381,4 @@ ProtobufCMessage *mu_pb_unpack(const ProtobufCMessageDescriptor *type, const voi
 {
 	bool unknown;
 	return mu_pb_unpack_known(type, data, len, arena, &unknown);
-}
-
-/* ---- encoding: the same bytes as the library's ---- */
-
-/* Until the end, OUT->len covers all the room that OUT has, so that most fields need no call to find room. */
-struct encode {
-	struct mu_buf *out;
-	size_t at;
-};
-
-static inline uint8_t *encode_room(struct encode *e, size_t bytes)
-{
-	if (e->out->len - e->at < bytes) {
-		e->out->len = e->at;
-		(void)mu_buf_grow(e->out, bytes);
-		e->out->len = e->out->cap - 1;
-	}
-	return e->out->data + e->at;
-}
-
-static inline void encode_varint(struct encode *e, uint64_t value)
-{
-	e->at += mu_varint_write(encode_room(e, MU_VARINT_MAX_BYTES), value);
-}
-
-static inline void encode_raw(struct encode *e, const void *data, size_t len)
-{
-	if (len)
-		memcpy(encode_room(e, len), data, len);
-	e->at += len;
-}
-
-static inline void encode_bytes(struct encode *e, const void *data, size_t len)
-{
-	encode_varint(e, len);
-	encode_raw(e, data, len);
-}
-
-/* Leaves one byte for the length of what follows, and returns where that begins. */
-static size_t begin_length(struct encode *e)
-{
-	encode_varint(e, 0);
-	return e->at;
-}
-
-static void end_length(struct encode *e, size_t begin)
-{
-	uint8_t varint[MU_VARINT_MAX_BYTES];
-	size_t len = e->at - begin, more = mu_varint_write(varint, len) - 1;
-
-	if (more) {
-		(void)encode_room(e, more);
-		memmove(e->out->data + begin + more, e->out->data + begin, len);
-		e->at += more;
-	}
-	memcpy(e->out->data + begin - 1, varint, more + 1);
-}
-
-static void encode_number(struct encode *e, ProtobufCType type, const void *at)
-{
-	uint32_t half = 0;
-	uint64_t n = 0;
-
-	if (type_row[type].bytes == 4) {
-		memcpy(&half, at, 4);
-		n = half;
-	} else {
-		memcpy(&n, at, 8);
-	}
-	if (wire_type(type) != 0) {
-		n = htole64(n);
-		encode_raw(e, &n, type_row[type].bytes);
-		return;
-	}
-	if (type == PROTOBUF_C_TYPE_INT32 || type == PROTOBUF_C_TYPE_ENUM)
-		n = (uint64_t)(int64_t)(int32_t)half;
-	else if (type == PROTOBUF_C_TYPE_SINT32)
-		n = half << 1 ^ -(half >> 31);
-	else if (type == PROTOBUF_C_TYPE_SINT64)
-		n = n << 1 ^ -(n >> 63);
-	else if (type == PROTOBUF_C_TYPE_BOOL)
-		n = half != 0;
-	encode_varint(e, n);
-}
-
-static void encode_message(struct encode *e, const ProtobufCMessage *m);
-
-/* One value with its key. A NULL in a list of strings or messages is an empty one. */
-static void encode_value(struct encode *e, const ProtobufCFieldDescriptor *f, const void *at)
-{
-	encode_varint(e, (uint64_t)f->id << 3 | wire_type(f->type));
-	if (f->type == PROTOBUF_C_TYPE_STRING) {
-		const char *text = *(const char *const *)at;
-		encode_bytes(e, text, text ? strlen(text) : 0);
-	} else if (f->type == PROTOBUF_C_TYPE_BYTES) {
-		const ProtobufCBinaryData *bytes = at;
-		encode_bytes(e, bytes->data, bytes->len);
-	} else if (f->type == PROTOBUF_C_TYPE_MESSAGE) {
-		const ProtobufCMessage *inner = *(const ProtobufCMessage *const *)at;
-		size_t begin = begin_length(e);
-		if (inner)
-			encode_message(e, inner);
-		end_length(e, begin);
-	} else {
-		encode_number(e, f->type, at);
-	}
-}
-
-static void encode_field(struct encode *e, const ProtobufCMessage *m, const ProtobufCFieldDescriptor *f,
-			 size_t count)
-{
-	if (f->label != PROTOBUF_C_LABEL_REPEATED || !(f->flags & PROTOBUF_C_FIELD_FLAG_PACKED)) {
-		for (size_t i = 0; i < count; i++)
-			encode_value(e, f, mu_field_at(m, f, i));
-		return;
-	}
-	encode_varint(e, (uint64_t)f->id << 3 | 2);
-	size_t begin = begin_length(e);
-	for (size_t i = 0; i < count; i++)
-		encode_number(e, f->type, mu_field_at(m, f, i));
-	end_length(e, begin);
-}
-
-/* mu_field_count, but quicker for a field that is not set. The step protocol has required fields. */
-static inline size_t value_count(const ProtobufCMessage *m, const ProtobufCFieldDescriptor *f)
-{
-	const char *base = (const char *)m;
-
-	if (!f->quantifier_offset)
-		return f->label == PROTOBUF_C_LABEL_REQUIRED || *(void *const *)(base + f->offset);
-	if (f->label == PROTOBUF_C_LABEL_REPEATED)
-		return *(const size_t *)(base + f->quantifier_offset);
-	return *(const uint32_t *)(base + f->quantifier_offset) ? mu_field_count(m, f) : 0;
-}
-
-static void encode_message(struct encode *e, const ProtobufCMessage *m)
-{
-	const ProtobufCFieldDescriptor *f = m->descriptor->fields, *end = f + m->descriptor->n_fields;
-
-	for (; f < end; f++) {
-		size_t count = value_count(m, f);
-		if (count)
-			encode_field(e, m, f, count);
-	}
-	for (unsigned i = 0; i < m->n_unknown_fields; i++) {
-		const ProtobufCMessageUnknownField *u = &m->unknown_fields[i];
-		encode_varint(e, (uint64_t)u->tag << 3 | u->wire_type);
-		encode_raw(e, u->data, u->len);
-	}
-}
-
-size_t mu_pb_pack(const ProtobufCMessage *message, struct mu_buf *out)
-{
-	size_t begin = out->len;
-	struct encode e = {out, begin};
-
-	encode_message(&e, message);
-	out->len = e.at;
-	(void)mu_buf_grow(out, 0);
-	return e.at - begin;
 }
