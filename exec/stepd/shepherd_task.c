@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "exec/common/spool.h"
 #include "exec/stepd/shepherd_step.h"
 #include "exec/stepd/shepherd_task.h"
 
@@ -21,9 +22,16 @@ static char *program_path(struct mu_arena *arena, const ProtobufCBinaryData *wor
 /* Kills the process group of child PID unless it ends within LIMIT_SEC. SIGCHLD is blocked. */
 static void enforce_limit(pid_t pid, time_t limit_sec, const sigset_t *child_signal)
 {
+	int64_t deadline_usec = exe_boot_usec() + limit_sec * INT64_C(1000000);
 	setpgid(pid, pid);
-	if (sigtimedwait(child_signal, NULL, &(struct timespec){.tv_sec = limit_sec}) < 0 && errno == EAGAIN)
-		kill(-pid, SIGKILL);
+	/* The wait also ends when either process is stopped or continued. */
+	for (int64_t left_usec; (left_usec = deadline_usec - exe_boot_usec()) > 0;) {
+		siginfo_t ended = {0};
+		sigtimedwait(child_signal, NULL, &(struct timespec){left_usec / 1000000, left_usec % 1000000 * 1000});
+		if (waitid(P_PID, (id_t)pid, &ended, WEXITED | WNOHANG | WNOWAIT) || ended.si_pid)
+			return;
+	}
+	kill(-pid, SIGKILL);
 }
 
 /* Runs PROGRAM with its output in OUT (NULL: nowhere) and waits for it, at most LIMIT_SEC unless that is 0. Its wait

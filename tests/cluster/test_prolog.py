@@ -325,6 +325,15 @@ def test_task_prologs(t):
     killed.wait(60)
 
 
+@test(prolog=False)
+def test_task_epilog_limit_outlasts_a_stop(t):
+    """The epilog of srun is killed after five seconds, although it was stopped meanwhile."""
+    c = t.cluster(controllers=1, nodes=1)
+    epilog = c.script("#!/bin/sh\nkill -STOP $$\n")
+    ran = c.run("srun", "--task-epilog=" + epilog, "true", user=USER)
+    check(ran.code == 0 and "TaskEpilog failed" in ran.err, "exit code %s, %r", ran.code, ran.err)
+
+
 @test()
 def test_login_environment(t):
     """--get-user-env and --export=NONE begin with what su finds on the node; what the job brings wins; without it the job goes on and says so."""
