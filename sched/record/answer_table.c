@@ -42,6 +42,9 @@ static uint32_t lower_bound(const struct block *b, int64_t birth_usec, const uin
 static struct block *block_for(const struct sch_answer_table *table, int64_t birth_usec, const uint8_t *nonce,
 			       const uint8_t **ret_bound)
 {
+	struct block *last = table->last;
+	if (!ret_bound && last && compare(&last->v[0], birth_usec, nonce) <= 0)
+		return last;
 	uint8_t key[KEY_BYTES];
 	make_key(key, birth_usec, nonce);
 	return mu_map_seek(&table->blocks, key, sizeof(key), 0, ret_bound, NULL);
@@ -95,7 +98,7 @@ struct sch_answer *sch__answers_add(struct sch_answer_table *table, int64_t birt
 	if (!b) {
 		uint8_t highest[KEY_BYTES];
 		memset(highest, 0xff, sizeof(highest));
-		b = block_new(table, highest, GROWTH);
+		b = table->last = block_new(table, highest, GROWTH);
 	}
 	if (b->count == b->capacity)
 		set_capacity(b, b->capacity + GROWTH);
@@ -128,6 +131,8 @@ static void remove_first_block(struct sch_answer_table *table)
 	memcpy(key, bound, sizeof(key));
 	mu_map_del(&table->blocks, key, sizeof(key));
 	table->count -= b->count;
+	if (b == table->last)
+		table->last = NULL;
 	free(b->v);
 	free(b);
 }

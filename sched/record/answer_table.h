@@ -19,6 +19,7 @@ struct sch_answer {
 
 struct sch_answer_table {
 	struct mu_map blocks; /* the highest key that a block may hold -> the block */
+	void *last;	      /* the block without an upper bound, or NULL. Most answers are added there. */
 	size_t count;
 };
 

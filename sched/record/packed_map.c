@@ -12,6 +12,10 @@ struct sch_packed_block {
 	uint8_t entries[]; /* each is a key and then an unaligned pointer */
 };
 
+/* The bound of the last block. */
+static const uint64_t highest[] = {UINT64_MAX, UINT64_MAX, UINT64_MAX, UINT64_MAX};
+_Static_assert(sizeof(highest) == SCH_PACKED_KEY_MAX, "a bound for the longest key");
+
 static size_t entry_bytes(const struct sch_packed_map *map)
 {
 	return map->key_bytes + sizeof(void *);
@@ -72,6 +76,15 @@ static struct place find(const struct sch_packed_map *map, const uint8_t *key)
 	struct place at = {0};
 
 	assert(map->key_bytes > 0 && map->key_bytes <= SCH_PACKED_KEY_MAX);
+	if (map->last && map->last->count) {
+		uint32_t count = map->last->count;
+		int order = compare(map, entry_at(map, map->last, count - 1), key, map->key_bytes);
+
+		if (order < 0)
+			return (struct place){map->last, (const uint8_t *)highest, count, false};
+		if (order == 0)
+			return (struct place){map->last, (const uint8_t *)highest, count - 1, true};
+	}
 	at.block = mu_map_seek(&map->blocks, key, map->key_bytes, 0, &at.bound, NULL);
 	if (!at.block)
 		return at;
@@ -93,6 +106,8 @@ static struct sch_packed_block *resize(struct sch_packed_map *map, const uint8_t
 	resized->count = count;
 	resized->capacity = capacity;
 	mu_map_put(&map->blocks, bound, map->key_bytes, resized);
+	if (memcmp(bound, highest, map->key_bytes) == 0)
+		map->last = resized;
 	return resized;
 }
 
@@ -116,10 +131,7 @@ void sch__packed_put(struct sch_packed_map *map, const uint8_t *key, void *value
 
 	assert(value);
 	if (!at.block) {
-		uint8_t highest[SCH_PACKED_KEY_MAX];
-
-		memset(highest, UINT8_MAX, sizeof(highest));
-		resize(map, highest, NULL, GROWTH);
+		resize(map, (const uint8_t *)highest, NULL, GROWTH);
 		at = find(map, key);
 		assert(at.block);
 	}
@@ -150,7 +162,11 @@ static void remove_block(struct sch_packed_map *map, const uint8_t *bound)
 	uint8_t key[SCH_PACKED_KEY_MAX];
 
 	memcpy(key, bound, map->key_bytes);
-	free(mu_map_del(&map->blocks, key, map->key_bytes));
+	struct sch_packed_block *block = mu_map_del(&map->blocks, key, map->key_bytes);
+
+	if (block == map->last)
+		map->last = NULL;
+	free(block);
 }
 
 void sch__packed_remove(struct sch_packed_map *map, const uint8_t *key)

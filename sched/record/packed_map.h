@@ -15,6 +15,8 @@ enum { SCH_PACKED_KEY_MAX = 32 };
 struct sch_packed_map {
 	size_t key_bytes, count;
 	struct mu_map blocks; /* the highest key that a block may hold -> the block */
+	/* The block without an upper bound, or NULL. Most keys are added there. */
+	struct sch_packed_block *last;
 };
 
 /* A position in a map. It is valid until the map changes. */
