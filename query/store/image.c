@@ -9,6 +9,7 @@
 #include "query/store/live_view.h"
 #include "query/store/keep.h"
 #include "query/store/store.h"
+#include "sched/stored_row.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -21,21 +22,40 @@ static void kinds_range(uint8_t shadow, uint8_t *from, uint8_t *to)
 	*to = shadow | SCH_ROW_KINDS;
 }
 
-static int load_rows(struct view *v, const struct view_line *line, struct sch_state *st, struct mu_err *err)
+struct loading {
+	struct sch_state *st;
+	uint8_t kind;
+};
+
+static int load_row(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
+{
+	const struct loading *to = arg;
+
+	return sch_load_stored_row(to->st, to->kind, row, err);
+}
+
+/* Rows that are in memory already are not read again. */
+static int load_kind(struct view *v, const struct view_line *line, struct loading *to, struct mu_err *err)
 {
 	MU_CLEANUP(view__scan_done) struct view_scan scan = {.bulk = true};
-	uint8_t from, to;
+	const struct mu_view all = {0};
+	uint8_t from = line->shadow | to->kind, next = from + 1;
 	int code = 0;
 
-	kinds_range(line->shadow, &from, &to);
-	view__scan(v, NULL, VIEW_ROWS, (struct mu_view){&from, 1}, (struct mu_view){&to, 1}, &scan);
-	for (; view__scan_valid(&scan) && code == 0; view__scan_next(&scan)) {
-		struct mu_view row = view__scan_value(&scan);
-		uint8_t kind = view__scan_key(&scan).data[0];
-		code = sch_load_row(st, (uint8_t)(kind & ~VIEW_SHADOW), row.data, row.len, err);
-	}
-	if (code == 0)
-		code = view__scan_end(&scan, "loading the cluster state", err);
+	if (!v->read_only && !line->shadow && live_holds(to->kind))
+		return live_each(&v->live, to->kind, all, all, load_row, to, err);
+	view__scan(v, NULL, VIEW_ROWS, (struct mu_view){&from, 1}, (struct mu_view){&next, 1}, &scan);
+	for (; code == 0 && view__scan_valid(&scan); view__scan_next(&scan))
+		code = load_row(to, all, view__scan_value(&scan), err);
+	return code ? code : view__scan_end(&scan, "loading the cluster state", err);
+}
+
+static int load_rows(struct view *v, const struct view_line *line, struct sch_state *st, struct mu_err *err)
+{
+	int code = 0;
+
+	for (uint8_t kind = 1; kind < SCH_ROW_KINDS && code == 0; kind++)
+		code = load_kind(v, line, &(struct loading){st, kind}, err);
 	return code ? code : sch_load_done(st, err);
 }
 

@@ -108,12 +108,20 @@ void sch__answer_keep(struct sch_state *st, const Mu__RequestId *id, const struc
 	evict(st, changes, id, at);
 }
 
-void sch__answer_load(struct sch_state *st, const Mu__AnswerRow *row)
+void sch__answer_load(struct sch_state *st, const Mu__AnswerRow *row, struct mu_view stored)
 {
 	if (row->nonce.len != 16 || sch__answers_get(&st->answers, row->birth_usec, row->nonce.data))
 		return;
 	const struct sch_answer *a = add(st, row->birth_usec, row->nonce.data, row->code, row->job, row->text, row->pos);
-	count(st, a, false, NULL, NULL);
+	if (!stored.len) {
+		count(st, a, false, NULL, NULL);
+		return;
+	}
+	struct sch_key key;
+	struct mu_hash hash;
+	sch__answer_key(a, &key);
+	sch_row_hash(&key, stored.data, stored.len, &hash);
+	mu_hash_sum_add(&st->sum, &hash);
 }
 
 /* ---- submission tokens ---- */

@@ -8,7 +8,8 @@ struct sch_answer *sch__answer_find(const struct sch_state *st, const Mu__Reques
 bool sch__answer_stale(const struct sch_state *st, const Mu__RequestId *id);
 void sch__answer_keep(struct sch_state *st, const Mu__RequestId *id, const struct sch_verdict *v,
 		      uint64_t pos, struct sch_changes *changes);
-void sch__answer_load(struct sch_state *st, const Mu__AnswerRow *row);
+/* STORED is the row as sch_load_stored_row got it, or empty. */
+void sch__answer_load(struct sch_state *st, const Mu__AnswerRow *row, struct mu_view stored);
 
 /* The record of an earlier submission with the user and token of E, or NULL. */
 const struct sch_answer *sch__token_find(const struct sch_state *st, const Mu__Event *e);

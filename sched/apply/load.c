@@ -11,6 +11,7 @@
 #include "sched/record/numbered.h"
 #include "sched/recurring/trigger_watch.h"
 #include "sched/row_hash.h"
+#include "sched/stored_row.h"
 #include "sched/state/account.h"
 #include "sched/apply/answers.h"
 #include "sched/apply/load.h"
@@ -131,26 +132,49 @@ static int load_accounts(struct sch_state *st, uint8_t kind, const uint8_t *row,
 	return m ? sch__accounts_load(st, kind, m, err) : bad_row(err, kind);
 }
 
-/* Jobs, steps and answers become records of our own: the decoded row is scratch. */
-static int load_record(struct sch_state *st, uint8_t kind, const uint8_t *row, size_t len, struct mu_err *err)
+static void count_job(struct sch_state *st, struct sch_job *j, struct mu_view row)
 {
-	const ProtobufCMessageDescriptor *type = kind == SCH_ROW_JOB	 ? &mu__job_row__descriptor
-						 : kind == SCH_ROW_STEP	 ? &mu__step_row__descriptor
+	struct sch_key key;
+	sch__rec_key(&j->rec, &key);
+	sch_row_hash(&key, row.data, row.len, &j->rec.hash);
+	mu_hash_sum_add(&st->sum, &j->rec.hash);
+	j->rec.counted = true;
+}
+
+static int load_job(struct sch_state *st, struct mu_view row, bool stored, struct mu_err *err)
+{
+	const Mu__JobRow *decoded = sch__job_decode(st, row);
+	if (!decoded)
+		return bad_row(err, SCH_ROW_JOB);
+	int rc = sch__job_load(st, decoded, err);
+	if (rc || !stored)
+		return rc;
+	struct sch_job *j = sch__job(st, decoded->id);
+	if (!j->run)
+		count_job(st, j, row);
+	return 0;
+}
+
+/* Jobs, steps and answers become records of our own: the decoded row is scratch. */
+static int load_record(struct sch_state *st, uint8_t kind, const uint8_t *row, size_t len, bool stored,
+		       struct mu_err *err)
+{
+	const ProtobufCMessageDescriptor *type = kind == SCH_ROW_STEP	 ? &mu__step_row__descriptor
 						 : kind == SCH_ROW_ARRAY ? &mu__array_row__descriptor
 									 : &mu__answer_row__descriptor;
 	mu_arena_reset(&st->scratch->event);
+	if (kind == SCH_ROW_JOB)
+		return load_job(st, (struct mu_view){row, len}, stored, err);
 	ProtobufCMessage *m = mu_pb_unpack(type, row, len, &st->scratch->event);
 	if (!m)
 		return bad_row(err, kind);
-	if (kind == SCH_ROW_JOB)
-		return sch__job_load(st, (Mu__JobRow *)m, err);
 	if (kind == SCH_ROW_ARRAY)
 		return sch__array_load(st, (Mu__ArrayRow *)m, err);
 	if (kind == SCH_ROW_STEP)
 		return sch__step_load(st, (Mu__StepRow *)m)
 			   ? mu_fail(err, MU_ECORRUPT, "a step row without its job, or twice")
 			   : 0;
-	sch__answer_load(st, (Mu__AnswerRow *)m);
+	sch__answer_load(st, (Mu__AnswerRow *)m, (struct mu_view){row, stored ? len : 0});
 	return 0;
 }
 
@@ -189,10 +213,18 @@ int sch_load_row(struct sch_state *st, uint8_t kind, const uint8_t *row, size_t 
 	case SCH_ROW_STEP:
 	case SCH_ROW_ANSWER:
 	case SCH_ROW_ARRAY:
-		return load_record(st, kind, row, len, err);
+		return load_record(st, kind, row, len, false, err);
 	default:
 		return mu_fail(err, MU_EPROTO, "%u is no kind of row", kind);
 	}
+}
+
+int sch_load_stored_row(struct sch_state *st, uint8_t kind, struct mu_view row, struct mu_err *err)
+{
+	if (kind != SCH_ROW_JOB && kind != SCH_ROW_ANSWER)
+		return sch_load_row(st, kind, row.data, row.len, err);
+	st->loading = true;
+	return load_record(st, kind, row.data, row.len, true, err);
 }
 
 /* ---- what is derived ---- */
@@ -344,20 +376,18 @@ static void count_jobs(struct sch_state *st)
 {
 	struct sch_packed_walk walk;
 	struct mu_buf *row = &st->scratch->row;
-	struct sch_key key;
 
 	for (struct sch_job *j = sch__packed_seek(&st->jobs, NULL, 0, false, &walk); j; j = sch__packed_next(&walk)) {
-		sch__rec_key(&j->rec, &key);
-		mu_buf_reset(row);
-		sch__rec_pack(st, &j->rec, row);
-		sch_row_hash(&key, row->data, row->len, &j->rec.hash);
-		mu_hash_sum_add(&st->sum, &j->rec.hash);
-		j->rec.counted = true;
+		if (!j->rec.counted) {
+			mu_buf_reset(row);
+			sch__rec_pack(st, &j->rec, row);
+			count_job(st, j, (struct mu_view){row->data, row->len});
+		}
 		sch__user_load_update(st, j);
 	}
 }
 
-/* Rows are packed anew, so the digest also shows whether they were loaded whole. Answers were counted as they came. */
+/* Packs the rows that were not counted as they came, so the digest also shows whether they were loaded whole. */
 static void count_rows(struct sch_state *st)
 {
 	for (uint8_t kind = SCH_ROW_CLUSTER; kind < SCH_ROW_KINDS; kind++)

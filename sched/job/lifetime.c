@@ -148,6 +148,7 @@ struct sch_state *sch_state_free(struct sch_state *st)
 	free(st->touched);
 	mu_arena_free(&st->scratch->event);
 	mu_arena_free(&st->scratch->read);
+	mu_arena_free(&st->scratch->loaded_spec.arena);
 	mu_buf_free(&st->scratch->row);
 	mu_bits_free(&st->scratch->resvs.chosen);
 	mu_bits_free(&st->scratch->resvs.replaced);

@@ -74,6 +74,11 @@ struct sch_scratch {
 	struct mu_arena event; /* the event being folded */
 	struct mu_arena read;  /* rows given out by sch_job and sch_node, until the next evolve */
 	struct mu_buf row;
+	struct sch_loaded_spec {
+		struct mu_arena arena;
+		struct mu_view packed;
+		Mu__JobSpec *decoded;
+	} loaded_spec; /* of the job row that was loaded last */
 	struct sch_timeline_cache *timeline;
 	struct sch_resv_index *resv_index;
 	struct sch_resv_summary resvs;

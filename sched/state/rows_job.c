@@ -20,6 +20,9 @@
 #include "sched/needs/shape.h"
 #include "proto/base/varint.h"
 
+/* The keys of a row's first two fields: a varint, and bytes with a length. */
+enum { ID_KEY = 1 << 3, SPEC_KEY = 2 << 3 | 2 };
+
 static Mu__GresGot *got_row(const struct sch_got *g, struct mu_arena *arena)
 {
 	Mu__GresGot *row = mu_arena_alloc(arena, sizeof(*row));
@@ -237,9 +240,9 @@ void sch__job_pack(const struct sch_job *j, struct mu_buf *out)
 	Mu__JobRow row;
 	fill(j, &row, &arena);
 	sch__depend_row_as_stored(j, &row, &arena);
-	put_varint(out, 1u << 3); /* id, a varint */
+	put_varint(out, ID_KEY);
 	put_varint(out, j->id);
-	put_varint(out, 2u << 3 | 2u); /* spec, bytes with a length */
+	put_varint(out, SPEC_KEY);
 	put_varint(out, j->spec->len);
 	mu_buf_add(out, j->spec->bytes, j->spec->len);
 	mu_pb_pack(&row.base, out);
@@ -469,17 +472,54 @@ static void load_plain(struct sch_state *st, struct sch_job *j, const Mu__JobRow
 /* Consecutive jobs often have one spec. A comparison finds that sooner than a hash does. */
 static struct sch_spec *load_spec(struct sch_state *st, const Mu__JobRow *row)
 {
+	struct mu_view packed = st->scratch->loaded_spec.packed;
 	const struct sch_job *before = sch__job(st, row->id - 1);
-	struct mu_buf *packed = &st->scratch->row;
 
-	if (!before || before->spec->refs == 1)
-		return sch__spec(st, row->spec);
-	mu_buf_reset(packed);
-	if (mu_pb_pack(&row->spec->base, packed) != before->spec->len ||
-	    memcmp(packed->data, before->spec->bytes, packed->len) != 0)
+	if (row->spec != st->scratch->loaded_spec.decoded || !before || before->spec->len != packed.len ||
+	    memcmp(before->spec->bytes, packed.data, packed.len) != 0)
 		return sch__spec(st, row->spec);
 	before->spec->refs++;
 	return before->spec;
+}
+
+/* The result may be NULL. It lasts until another spec is decoded. */
+static Mu__JobSpec *decode_spec(struct sch_scratch *scratch, struct mu_view packed)
+{
+	struct sch_loaded_spec *last = &scratch->loaded_spec;
+
+	if (last->packed.len == packed.len && memcmp(last->packed.data, packed.data, packed.len) == 0)
+		return last->decoded;
+	mu_arena_reset(&last->arena);
+	last->packed = (struct mu_view){mu_arena_dup(&last->arena, packed.data, packed.len), packed.len};
+	last->decoded = (Mu__JobSpec *)mu_pb_unpack(&mu__job_spec__descriptor, packed.data, packed.len, &last->arena);
+	return last->decoded;
+}
+
+/* NULL unless ROW is laid out as sch__job_pack does it. */
+static Mu__JobRow *decode_in_parts(struct sch_scratch *scratch, struct mu_view row)
+{
+	struct mu_pb_field id, spec;
+	uint64_t number;
+
+	if (!mu_pb_next(&row, &id) || id.whole.data[0] != ID_KEY || !mu_pb_next(&row, &spec) ||
+	    spec.whole.data[0] != SPEC_KEY || !spec.bytes.len ||
+	    !mu_varint_read(id.whole.data + 1, id.whole.data + id.whole.len, &number))
+		return NULL;
+	Mu__JobRow *job = (Mu__JobRow *)mu_pb_unpack(&mu__job_row__descriptor, row.data, row.len, &scratch->event);
+	if (!job || job->has_id || job->spec)
+		return NULL;
+	SCH_SET(job, id, (uint32_t)number);
+	job->spec = decode_spec(scratch, spec.bytes);
+	return job->spec ? job : NULL;
+}
+
+Mu__JobRow *sch__job_decode(struct sch_state *st, struct mu_view row)
+{
+	Mu__JobRow *job = decode_in_parts(st->scratch, row);
+
+	if (job)
+		return job;
+	return (Mu__JobRow *)mu_pb_unpack(&mu__job_row__descriptor, row.data, row.len, &st->scratch->event);
 }
 
 int sch__job_load(struct sch_state *st, const Mu__JobRow *row, struct mu_err *err)

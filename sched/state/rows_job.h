@@ -7,6 +7,8 @@
 void sch__job_pack(const struct sch_job *j, struct mu_buf *out);
 Mu__JobRow *sch__job_row(const struct sch_job *j, struct mu_arena *arena); /* complete, spec opened */
 Mu__AllocNode *sch__alloc_row(const struct sch_alloc *a, struct mu_arena *arena);
+/* For sch__job_load, in scratch memory. NULL if ROW is malformed. */
+Mu__JobRow *sch__job_decode(struct sch_state *st, struct mu_view row);
 int sch__job_load(struct sch_state *st, const Mu__JobRow *row, struct mu_err *err);
 void sch__job_free(struct sch_state *st, struct sch_job *j);
 void sch__alloc_clear(struct sch_state *st, struct sch_alloc *a);

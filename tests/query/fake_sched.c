@@ -1,5 +1,6 @@
 /* tests/query/fake_sched.c: the part of sched/sched.h that the view uses, over plain rows. An event is a list
  * of rows to write: u8 gone, u8 kind, then (gone) u8 key length, key or (written) u32 length, row. */
+#include "sched/stored_row.h"
 #include "tests/query/fake.h"
 
 #include <assert.h>
@@ -129,6 +130,11 @@ int sch_load_row(struct sch_state *st, uint8_t kind, const uint8_t *row, size_t 
 		st->now_usec = (int64_t)pick_number((struct mu_view){row, len}, 5);
 	}
 	return 0;
+}
+
+int sch_load_stored_row(struct sch_state *st, uint8_t kind, struct mu_view row, struct mu_err *err)
+{
+	return sch_load_row(st, kind, row.data, row.len, err);
 }
 
 int sch_load_done(struct sch_state *st, struct mu_err *err)

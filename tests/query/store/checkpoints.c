@@ -56,12 +56,18 @@ static uint64_t newest_full(void)
 
 static void check_state(void)
 {
+	const struct mu_hash *recorded = &cluster.log.v[cluster.log.count - 1].e.digest;
 	struct sch_state *st = NULL;
 	struct mu_hash digest;
 
 	cr_assert_eq(view_state_at(view, view_pos(view), &st, NULL), 0);
 	sch_digest(st, &digest);
-	cr_assert_arr_eq(digest.b, cluster.log.v[cluster.log.count - 1].e.digest.b, MU_HASH_BYTES);
+	cr_assert_arr_eq(digest.b, recorded->b, MU_HASH_BYTES);
+	sch_state_free(st);
+	/* A start hashes most rows as they are stored. They must also pack to the same bytes. */
+	cr_assert_eq(view_load_state(view, &st, NULL), 0);
+	sch_digest_walk(st, &digest);
+	cr_assert_arr_eq(digest.b, recorded->b, MU_HASH_BYTES);
 	sch_state_free(st);
 }
 
