@@ -36,7 +36,8 @@ struct base {
 };
 
 struct live_writer {
-	uint32_t block; /* of MARKS. Neighboring jobs share most of their terms. */
+	uint32_t block;	     /* of MARKS. Neighboring jobs share most of their terms. */
+	uint32_t highest_id; /* no job has a higher one */
 	size_t mark_count;
 	struct mark marks[MARKS_MAX];
 	struct base bases[BASES]; /* by user ID */
@@ -134,18 +135,20 @@ static void add_term(struct mu_buf *terms, struct live_term t)
 /* All terms of a job but those of its nodes. They cover what answer_wants_job accepts. */
 static void job_terms(const struct pick_job *job, struct mu_buf *out)
 {
-	struct mu_view rest = job->spec;
+	struct mu_view rest = job->spec, name = {0};
 	struct pick field;
 
 	add_term(out, live_number(LIVE_UID, job->uid));
 	add_term(out, live_text(LIVE_USER, job->user));
 	add_term(out, live_text(LIVE_ACCOUNT, job->account));
 	add_term(out, live_text(LIVE_QOS, job->qos));
-	add_term(out, live_text(LIVE_NAME, pick_bytes(job->spec, PB_JobSpec_name)));
 	add_term(out, live_text(LIVE_PARTITION, job->partition));
-	while (job->state == JOB_PENDING && pick_next(&rest, &field))
-		if (field.number == PB_JobSpec_partition && field.type == 2)
+	while (pick_next(&rest, &field))
+		if (field.number == PB_JobSpec_name && !name.data)
+			name = field.bytes;
+		else if (field.number == PB_JobSpec_partition && field.type == 2 && job->state == JOB_PENDING)
 			add_term(out, live_text(LIVE_PARTITION, field.bytes));
+	add_term(out, live_text(LIVE_NAME, name));
 	add_term(out, live_number(LIVE_STATE, job->state));
 	if (job->special_exit && job->state == JOB_PENDING)
 		add_term(out, live_number(LIVE_STATE, JOB_SPECIAL_EXIT));
@@ -233,19 +236,35 @@ static void put_pending(struct live *l, struct mu_view key, struct mu_view row, 
 	tree_put_patch(&l->rows, key, base->row, (struct mu_view){patch->data, patch->len});
 }
 
+static struct live_writer *writer_new(const struct live *l)
+{
+	const uint8_t kind = SCH_ROW_JOB;
+	struct live_writer *w = calloc(1, sizeof *w);
+	struct tree_item first;
+
+	if (!w)
+		abort();
+	if (tree_first(&l->rows, (struct mu_view){&kind, 1}, &first) && first.key.data[0] == kind)
+		w->highest_id = UINT32_MAX;
+	return w;
+}
+
 /* ROW is empty for a job that is purged. */
 static void put_job(struct live *l, struct mu_view key, struct mu_view row)
 {
 	uint8_t full[1 + SCH_KEY_MAX];
+	uint32_t id = mu_get_be32(key.data);
 	struct pick_job was, is;
 	struct mu_view before = {0};
 
-	if (!l->writer && !(l->writer = calloc(1, sizeof *l->writer)))
-		abort();
-	if (live_get(l, SCH_ROW_JOB, key, &l->writer->before, &before))
+	if (!l->writer)
+		l->writer = writer_new(l);
+	if (id > l->writer->highest_id)
+		l->writer->highest_id = id;
+	else if (live_get(l, SCH_ROW_JOB, key, &l->writer->before, &before))
 		pick_job(before, &was);
 	pick_job(row, &is);
-	reindex(l, mu_get_be32(key.data), before.len ? &was : NULL, row.len ? &is : NULL);
+	reindex(l, id, before.len ? &was : NULL, row.len ? &is : NULL);
 	if (!row.len)
 		tree_remove(&l->rows, row_key(full, SCH_ROW_JOB, key));
 	else if (is.state == JOB_PENDING && row.len <= BASE_BYTES_MAX)

@@ -39,7 +39,7 @@ enum {
 	WAL_BYTES = 32 * 1024 * 1024,
 	ROWS_LEVEL_1_BYTES = 4 * 1024 * 1024,
 	RECORDS_LEVEL_1_BYTES = 16 * 1024 * 1024,
-	APPENDED_BLOCK = 16 * 1024,
+	SCANNED_BLOCK = 16 * 1024, /* for families that are mostly read in order */
 	APPENDED_ZSTD_LEVEL = 1,
 	NO_MESSAGES_LEVEL = 5,
 	TABLE_FORMAT = 5, /* the newest that RocksDB 7.8 reads; later releases default to higher ones */
@@ -67,7 +67,7 @@ static void set_level_1(rocksdb_options_t *o, uint64_t bytes)
 	rocksdb_options_set_target_file_size_multiplier(o, 2);
 }
 
-static void set_compression(enum view_cf cf, rocksdb_options_t *o, rocksdb_block_based_table_options_t *table)
+static void set_compression(enum view_cf cf, rocksdb_options_t *o)
 {
 	enum { DEFAULT_WINDOW_BITS = -14 };
 
@@ -76,7 +76,6 @@ static void set_compression(enum view_cf cf, rocksdb_options_t *o, rocksdb_block
 	if (cf == VIEW_PART || cf == VIEW_CKPT) {
 		rocksdb_options_set_compression(o, rocksdb_zstd_compression);
 		rocksdb_options_set_compression_options(o, DEFAULT_WINDOW_BITS, APPENDED_ZSTD_LEVEL, 0, 0);
-		rocksdb_block_based_options_set_block_size(table, APPENDED_BLOCK);
 		return;
 	}
 	/* What is flushed is soon compacted: only where it comes to rest is the slow compression worth its
@@ -114,7 +113,9 @@ static rocksdb_options_t *family_options(enum view_cf cf, rocksdb_cache_t *cache
 		set_level_1(o, ROWS_LEVEL_1_BYTES);
 	if (cf == VIEW_HIST || cf == VIEW_BLOB)
 		set_level_1(o, RECORDS_LEVEL_1_BYTES);
-	set_compression(cf, o, table);
+	set_compression(cf, o);
+	if (cf == VIEW_ROWS || cf == VIEW_PART || cf == VIEW_CKPT)
+		rocksdb_block_based_options_set_block_size(table, SCANNED_BLOCK);
 	rocksdb_block_based_options_set_format_version(table, TABLE_FORMAT);
 	rocksdb_block_based_options_set_block_cache(table, cache);
 	rocksdb_block_based_options_set_cache_index_and_filter_blocks(table, 1);
