@@ -80,6 +80,11 @@ def test_apt_repository(t):
     host.run("apt-get install -y muster-web", timeout=300).refused("Hash Sum mismatch")
     host.run("apt-get install -y muster-client && sinfo -V", timeout=300).ok()
 
+    for path in directory.glob("*.deb"):
+        path.unlink()
+    repositories.publish(key, directory, [])
+    equal((directory / "Packages").read_text(), "", "the index after the last package was deleted")
+
 
 @test(**FULL)
 def test_install_page_under_systemd(t):
@@ -131,7 +136,8 @@ def test_rpm_signing(t):
         equal(sorted(directory.glob("signed-rpms/*/*")), listed, "the signed copies")
         database = ["--dbpath", work / signer]
         run("rpmkeys", *database, "--import", directory / "muster.asc")
-        equal(run("rpmkeys", *database, "--checksig", *listed).count("digests signatures OK"), len(listed), "the valid signatures")
+        for path in listed:
+            check("digests signatures OK" in run("rpmkeys", *database, "--checksig", path), "%s is not signed", path)
         return {path.name: (path.read_bytes(), path.stat().st_mtime_ns) for path in listed}
 
     before = publish(key, [first, second])
@@ -147,6 +153,9 @@ def test_rpm_signing(t):
     refused = subprocess.run([TOP + "/deploy/build-repository", other, directory], capture_output=True, text=True)
     check(refused.returncode == 1 and "cannot sign %s/damaged.rpm" % directory in refused.stderr, "a damaged package: %s", refused.stderr)
     equal((directory / "repodata/repomd.xml").read_text(), index, "the index after a refusal")
+    for path in directory.glob("*.rpm"):
+        path.unlink()
+    equal(publish(other, []), {}, "the packages after the last was deleted")
 
 
 @test(**FULL)
