@@ -95,6 +95,7 @@ struct agent_attempt *agent_attempt_add(struct agent *a, Mu__AttemptRecord *reco
 	snprintf(t->dir, sizeof t->dir, "%s/%s", a->spool, t->name);
 	snprintf(t->cgroup, sizeof t->cgroup, "%s", record->cgroup);
 	t->saved_step = record->next_step;
+	t->codes.derived = record->derived_code;
 	t->next = a->attempt;
 	a->attempt = t;
 	a->attempt_count++;

@@ -62,8 +62,11 @@ void agent_steps_prune(struct agent_attempt *t)
 			continue;
 		}
 		*at = s->next;
-		if (s->end && s->end->exit_code > t->codes.derived) /* The epilog and the mails need it. */
-			t->codes.derived = s->end->exit_code;
+		if (s->end && s->end->exit_code > t->codes.derived) { /* The epilog and the mails need it. */
+			t->record->has_derived_code = true;
+			t->record->derived_code = t->codes.derived = s->end->exit_code;
+			agent_attempt_save(t, false);
+		}
 		agent_attempt_save_step(t, s->order->step);
 		if (!s->lead)
 			unlink_step(t, s->order->step);

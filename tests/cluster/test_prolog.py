@@ -334,6 +334,20 @@ def test_task_epilog_limit_outlasts_a_stop(t):
     check(ran.code == 0 and "TaskEpilog failed" in ran.err, "exit code %s, %r", ran.code, ran.err)
 
 
+@test(prolog=False)
+def test_derived_code_outlasts_the_agent(t):
+    write(os.path.join(t.dir, "epilog"), "#!/bin/sh\necho $SLURM_JOB_DERIVED_EC >%s/code\n" % t.dir)
+    c = t.cluster(controllers=1, nodes=1, settings={"Epilog": t.dir + "/epilog"})
+    job = c.sbatch("--wrap", "srun sh -c 'exit 2'; echo over >step; until [ -e finish ]; do sleep 0.1; done", user=USER)
+    c.read("step", 60)
+    wait_until("the removal of the step's files", 60, lambda: not glob.glob("%s/spool/n1/job_%d_1/step_0.*" % (c.dir, job)))
+    c.kill("n1")
+    c.start("n1")
+    c.script("", "finish")
+    wait_until("the end of the job", 60, lambda: not c.run("squeue", "-h").ok().out)
+    equal(c.read(t.dir + "/code", 60), "512\n", "SLURM_JOB_DERIVED_EC")
+
+
 @test()
 def test_login_environment(t):
     """--get-user-env and --export=NONE begin with what su finds on the node; what the job brings wins; without it the job goes on and says so."""
