@@ -3,16 +3,17 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 static bool is_reused(int controller)
 {
-	return controller != EXE_MEMORY && controller != EXE_PIDS;
+	return controller == EXE_CPUSET || controller == EXE_FREEZER || controller == EXE_CPUACCT;
 }
 
 bool exe_cgroup_split(const struct exe_cgroup_host *host, struct exe_cgroup_parts *ret)
 {
-	/* The removal of a memory cgroup is what proves that a job has left no process and no cgroup of its own. */
-	if (host->kind != EXE_CGROUP_V1 || !host->mount[EXE_MEMORY][0])
+	/* The removal of a memory cgroup is what proves that a job has left no process. */
+	if (host->kind != EXE_CGROUP_V1 || !host->mount[EXE_MEMORY][0] || !host->mount[EXE_CPUSET][0])
 		return false;
 	for (int c = 0; c < EXE_CONTROLLERS; c++)
 		for (int other = 0; host->mount[c][0] && other < c; other++)
@@ -32,13 +33,41 @@ static bool file_is(const char *mount, const char *path, const char *file, const
 	return exe__cgroup_read(mount, path, file, text, sizeof text) == 0 && strcmp(text, expected) == 0;
 }
 
+/* Whether PATH has COUNT child cgroups. Each adds a link to its directory. */
+static bool has_children(const char *mount, const char *path, const char *below, nlink_t count)
+{
+	char name[EXE_CGROUP_FILE];
+	struct stat st;
+
+	(void)snprintf(name, sizeof name, "%s/%s%s", mount, path, below);
+	return stat(name, &st) == 0 && st.st_nlink == 2 + count;
+}
+
+/* A job that has root's rights can create cgroups. A batch script has no cpuset cgroup of its own. */
+static bool has_only_batch_step(const struct exe_cgroup_host *reused, const char *job)
+{
+	for (int c = 0; c < EXE_CONTROLLERS; c++) {
+		const char *mount = reused->mount[c];
+		bool has_step = c != EXE_CPUSET;
+
+		if (!mount[0])
+			continue;
+		if (!has_children(mount, job, "", has_step))
+			return false;
+		if (has_step && !has_children(mount, job, "/step_batch", 0))
+			return false;
+	}
+	return true;
+}
+
 bool exe_cgroup_set_aside(const struct exe_cgroup_parts *parts, const char *job, const char *idle)
 {
 	const char *freezer = parts->reused.mount[EXE_FREEZER];
 
 	/* The step daemon has found its own cgroup empty. A step's state is FROZEN whenever its job's is. */
 	if (!exe_cgroup_vanish(&parts->fresh, job) || !file_is(freezer, job, "tasks", "") ||
-	    !file_is(freezer, job, "step_batch/freezer.state", "THAWED\n"))
+	    !file_is(freezer, job, "step_batch/freezer.state", "THAWED\n") ||
+	    !has_only_batch_step(&parts->reused, job))
 		return false;
 	if (exe_cgroup_rename(&parts->reused, job, idle, NULL) == 0)
 		return true;
@@ -59,7 +88,8 @@ void exe_cgroup_take_over(const struct exe_cgroup_parts *parts, const char *idle
 	char step[EXE_CGROUP_FILE];
 
 	(void)snprintf(step, sizeof step, "%s/step_batch", idle);
-	if (!reset_cpu_time(cpuacct, step) || !reset_cpu_time(cpuacct, idle) ||
+	if (exe__cgroup_write(parts->reused.mount[EXE_CPUSET], idle, "cpuset.mems", "\n") ||
+	    !reset_cpu_time(cpuacct, step) || !reset_cpu_time(cpuacct, idle) ||
 	    exe_cgroup_rename(&parts->reused, idle, job, NULL))
 		exe_cgroup_remove(&parts->reused, idle, NULL);
 }

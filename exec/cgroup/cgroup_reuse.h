@@ -1,8 +1,8 @@
 /* exec/cgroup/cgroup_reuse.h: passing the cgroups of a finished job on to another job.
  *
- * Creating and removing a cgroup costs much more than renaming it, which only cgroup v1 allows. The cpuset, devices,
+ * Creating and removing a cgroup costs much more than renaming it, which only cgroup v1 allows. The cpuset,
  * freezer and cpuacct controllers keep nothing of a job that cannot be reset, so their cgroups can be reused. A memory
- * cgroup keeps charges and a pids cgroup its peak, so those are always new. */
+ * cgroup keeps charges, a pids cgroup its peak, and a devices cgroup rules that cannot be listed, so those are always new. */
 #ifndef EXEC_CGROUP_CGROUP_REUSE_H
 #define EXEC_CGROUP_CGROUP_REUSE_H
 
@@ -17,11 +17,12 @@ struct exe_cgroup_parts {
 bool exe_cgroup_split(const struct exe_cgroup_host *host, struct exe_cgroup_parts *ret);
 
 /* Removes the fresh cgroups of JOB, and renames the others to IDLE, which has the same parent. The only step below JOB
- * is the batch script's, whose fresh cgroups are gone. False if JOB is not empty or is frozen, or after an error; the
- * caller must then remove JOB. */
+ * is the batch script's, whose fresh cgroups are gone. False if JOB has a process or another cgroup, if it is frozen, or
+ * after an error; the caller must then remove JOB. */
 bool exe_cgroup_set_aside(const struct exe_cgroup_parts *parts, const char *job, const char *idle);
 
-/* Resets the counters of IDLE and renames it to JOB, or else removes it. exe_cgroup_make must follow in either case. */
+/* Resets the counters and memory nodes of IDLE and renames it to JOB, or else removes it. exe_cgroup_make must follow in
+ * either case, and must set the CPUs. */
 void exe_cgroup_take_over(const struct exe_cgroup_parts *parts, const char *idle, const char *job);
 
 #endif

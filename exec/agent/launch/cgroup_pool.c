@@ -36,11 +36,7 @@ static void describe(const struct agent_attempt *t, const struct exe_cgroup_limi
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 
-	mu_buf_printf(&text, "%.*s %u cpus=%s mems=%s %u:%u/%u", parent_len(t->cgroup), t->cgroup,
-		      t->order->uid, limits->cpus ? limits->cpus : "", limits->mems ? limits->mems : "",
-		      limits->channels.major, limits->channels.own, limits->channels.count);
-	for (const struct exe_device *d = limits->denied; d < limits->denied + limits->denied_count; d++)
-		mu_buf_printf(&text, " %c%u:%u", d->kind, d->major, d->minor);
+	mu_buf_printf(&text, "%.*s %u %s", parent_len(t->cgroup), t->cgroup, t->order->uid, limits->cpus);
 	mu_hash_bytes(text.data, text.len, ret);
 }
 
@@ -58,7 +54,8 @@ void cgroup_pool_take(const struct agent *a, struct agent_attempt *t, const stru
 				       mu_conf_PrologFlags_X11(a->live) || t->order->n_alloc > 1 ||
 				       t->order->n_het;
 
-	t->keeps_cgroups = t->reuses && !is_entered_from_outside && exe_cgroup_split(&a->host, &parts);
+	t->keeps_cgroups =
+	    t->reuses && limits->cpus && !is_entered_from_outside && exe_cgroup_split(&a->host, &parts);
 	if (!t->keeps_cgroups)
 		return;
 	describe(t, limits, &t->cgroup_kind);

@@ -1,6 +1,6 @@
 /* exec/agent/launch/cgroup_pool.h: the cgroups of finished batch jobs that wait for other jobs during a burst.
  *
- * They lie beside those of the jobs, as idle_N, and go only to a job of the same user with the same CPUs and devices.
+ * They lie beside those of the jobs, as idle_N, and go only to a job of the same user with the same CPUs.
  * exec/cgroup/cgroup_reuse.h says which are kept. An agent that starts removes them as strays. Main thread only. */
 #ifndef EXEC_AGENT_LAUNCH_CGROUP_POOL_H
 #define EXEC_AGENT_LAUNCH_CGROUP_POOL_H
