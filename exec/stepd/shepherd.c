@@ -580,6 +580,9 @@ static bool take_next(struct shep_step *s, const struct stream_frame *next, char
 	int first_fd = agent->passed[0] - 1;
 	s->lock = agent->passed[1] - 1;
 	agent->passed[0] = agent->passed[1] = 0;
+	/* A SIGTERM that came between two steps says nothing about this one. */
+	for (struct signalfd_siginfo info; read(s->child_signal, &info, sizeof info) > 0;) {
+	}
 	if (next->channel == EXE_NEXT_JOB) {
 		s->dir = first_fd;
 		show_run(dir_argument, next->payload);
