@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "exec/agent/launch/agent_launch.h"
+#include "exec/agent/runtime/attempt_record.h"
 #include "exec/cgroup/cgroup_join.h"
 #include "exec/common/extern_step.h"
 #include "exec/common/spool.h"
@@ -53,6 +54,8 @@ void agent_extern_open(struct agent *a, struct agent_attempt *t)
 		return;
 	if (!exe_cgroup_exists(&a->host, t->cgroup) || access(file_of(t, &arena), F_OK) == 0)
 		return;
+	agent_attempt_save_timer(
+	    t, INT64_MAX); /* pam_slurm_adopt must not read the record while it is overwritten. */
 	Mu__StepOrder *order = agent_order_new(a, t, MU_STEP_EXTERN, &arena);
 	int dir = open(t->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
