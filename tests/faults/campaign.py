@@ -148,4 +148,8 @@ class Campaign:
         print(", ".join("%d %s" % (count, what) for what, count in sorted(self.totals.items())))
         print("seed %d: %d faults of %d of the %d kinds, %d violations or errors"
               % (self.options.seed, both.total(), len(both), len(self.options.kinds), self.failures))
-        return int(self.failures > 0 or not both)
+        # A cluster with PAM or a plugin reuses nothing, and other faults can stop a burst, so only many bursts prove anything.
+        missing = [what for what in ("reused step daemons", "killed step daemons") if both["kill_in_burst"] >= 40 and not self.totals[what]]
+        for what in missing:
+            print("ERROR the bursts had no " + what)
+        return int(self.failures > 0 or not both or bool(missing))

@@ -25,6 +25,7 @@ class Rounds:
         self.work = bed.work = Workload(bed)
         self.errors, self.judged = [], set()
         self.counts, self.totals = collections.Counter(), collections.Counter()
+        bed.totals = self.totals
         self.usual_warnings = ""
 
     def spawn(self, function, *arguments):

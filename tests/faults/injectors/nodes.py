@@ -59,11 +59,12 @@ def kill_in_burst(bed, fault):
     starts = bed.work.directory / ("burst.%f" % now())
     starts.touch()
     starts.chmod(0o666)
-    job = bed.submit_unchecked("--array=1-200", "--no-requeue", "-w", fault.target, "--wrap", "echo $SLURM_ARRAY_TASK_ID >>%s" % starts)
+    script = "echo $SLURM_ARRAY_TASK_ID,$PPID >>%s" % starts
+    job = bed.submit_unchecked("--array=1-300", "--no-requeue", "-w", fault.target, "--wrap", script)
 
     def let_tasks_start():
         """Gives up after a while, because other faults may stop the scheduler."""
-        wanted, deadline = len(starts.read_text().split()) + fault.draw.randrange(1, 40), now() + 3
+        wanted, deadline = len(starts.read_text().split()) + fault.draw.randrange(17, 57), now() + 4
         while len(starts.read_text().split()) < wanted and now() < deadline:
             bed.sleep(0.01)
 
@@ -77,10 +78,13 @@ def kill_in_burst(bed, fault):
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, signal.SIGKILL)
             bed.note("step daemon %d was killed" % pid)
+            bed.totals["killed step daemons"] += 1
     yield
     bed.insist("scancel", "--name=fault")
-    tasks = starts.read_text().split()
-    if len(tasks) != len(set(tasks)):
+    rows = [line.split(",") for line in starts.read_text().split()]
+    bed.totals["tasks in bursts"] += len(rows)
+    bed.totals["reused step daemons"] += len(rows) - len({daemon for _, daemon in rows})
+    if len(rows) != len({task for task, _ in rows}):
         raise Violation(1, "a task of job %s started twice" % job)
 
 
