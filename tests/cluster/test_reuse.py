@@ -112,6 +112,40 @@ def test_one_slot(t):
     wait_for_nothing_kept(c)
 
 
+@test(build="plain", prolog=False)
+def test_root_leaves_nothing_in_cgroups(t):
+    """Tasks of root deny themselves a device, and every other one creates a cgroup below its own. The next must find neither."""
+    script = """#!/bin/sh
+path=$(sed -n 's/^[0-9]*:freezer://p' /proc/self/cgroup)
+head -c 1 /dev/zero >/dev/null && [ ! -e /sys/fs/cgroup/freezer$path/mine ] || exit 1
+echo 'c 1:5 rwm' >/sys/fs/cgroup/devices$path/../devices.deny || exit 2
+[ $((SLURM_ARRAY_TASK_ID % 2)) = 0 ] || mkdir /sys/fs/cgroup/freezer$path/mine || exit 3
+stat -c %i /sys/fs/cgroup/freezer$path >>inodes
+"""
+    if V2:
+        raise Skip("only cgroups of v1 are reused")
+    c = t.cluster(controllers=1, nodes=1, cpus=1)
+    c.sbatch("--array=1-48", "--mem=16", "-o", "/dev/null", c.script(script))
+    wait_until("the end of the array", 100, lambda: not c.run("squeue", "-h").ok().out)
+    equal(c.run("sacct", "-XnP", "-o", "ExitCode").ok().out.split(), ["0:0"] * 48, "the exit codes")
+    check(len(set(c.read("inodes").split())) < 48, "no cgroup was reused")
+    wait_for_nothing_kept(c)
+
+
+@test(build="plain", prolog=False)
+def test_signal_to_a_waiting_step_daemon(t):
+    """SIGTERM is the sign of a shutdown, but not for a job that the daemon takes afterwards."""
+    epilog = t.dir + "/epilog"
+    # The Epilog of the 16th task and of later ones finds the daemon waiting.
+    script = "#!/bin/sh\npid=$(tail -n 1 {0}/daemons)\ngrep -qs {0} /proc/$pid/cmdline && kill -TERM $pid\nexit 0\n"
+    local.write(epilog, script.format(t.dir), 0o755)
+    c = t.cluster(controllers=1, nodes=1, cpus=1, settings={"Epilog": epilog})
+    c.sbatch("--array=1-40", "--mem=16", "--no-requeue", "-o", "/dev/null", "--wrap", "echo $PPID >>%s/daemons; exit 1" % t.dir)
+    wait_until("the end of the array", 100, lambda: not c.run("squeue", "-h").ok().out)
+    equal(c.run("sacct", "-XnP", "-o", "State").ok().out.split(), ["FAILED"] * 40, "the states")
+    check(len(set(c.read(t.dir + "/daemons").split())) < 40, "no step daemon was reused")
+
+
 def run_burst(t, c, change_agent=lambda: None):
     """Every task runs once, although the agent is killed twice. The last four outlive it, and the next agent can cancel one.
 
