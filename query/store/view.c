@@ -35,7 +35,9 @@ enum {
 	 * have 512 KiB each. */
 	CACHE_SHARD_BITS = 2,
 	INDEX_BLOCK = 4096,
-	OPEN_FILES = 512, /* a million jobs are some 250 files; one that is not open is opened for each key */
+	/* A million held jobs are some 150 tables, so a long history has more than this. Three quarters hold events
+	 * and checkpoints, which are read in order, so opening one again serves thousands of keys. */
+	OPEN_FILES = 512,
 	WAL_BYTES = 32 * 1024 * 1024,
 	ROWS_LEVEL_1_BYTES = 4 * 1024 * 1024,
 	RECORDS_LEVEL_1_BYTES = 16 * 1024 * 1024,
@@ -109,6 +111,8 @@ static rocksdb_options_t *family_options(enum view_cf cf, rocksdb_cache_t *cache
 	rocksdb_options_set_delete_obsolete_files_period_micros(o, 0);
 	/* RocksDB 7.8 aborts on the second message that it cannot write to its LOG file, as on a full disk. */
 	rocksdb_options_set_info_log_level(o, NO_MESSAGES_LEVEL);
+	/* Level sizes count from level 1. RocksDB's default differs between its releases. */
+	rocksdb_options_set_level_compaction_dynamic_level_bytes(o, 0);
 	if (cf == VIEW_ROWS || cf == VIEW_INDEX)
 		set_level_1(o, ROWS_LEVEL_1_BYTES);
 	if (cf == VIEW_HIST || cf == VIEW_BLOB)
