@@ -285,7 +285,7 @@ static void drop_part(struct sch_state *st, struct sch_part *p)
 
 /* What a change of the configuration means for the jobs that are there. Each costs a walk, so most changes have none. */
 struct consequences {
-	bool partition_qos, tres, backstops;
+	bool partition_qos, tres, backstops, requeue;
 };
 
 static void compare_partition(const struct sch_state *st, const Mu__PartitionConf *conf, struct consequences *ret)
@@ -306,6 +306,7 @@ static struct consequences compare_config(const struct sch_state *st, const Mu__
 	struct consequences changed = {.tres = !sch__same(mu_conf_text(old, key), mu_conf_text(c, key)),
 				       .backstops = old->kill_wait_sec != c->kill_wait_sec ||
 						    old->over_time_limit_sec != c->over_time_limit_sec};
+	changed.requeue = old->has_job_requeue != c->has_job_requeue || old->job_requeue != c->job_requeue;
 	for (size_t i = 0; i < c->n_partition; i++)
 		compare_partition(st, c->partition[i], &changed);
 	return changed;
@@ -403,7 +404,7 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 	sch__rank_all(st);
 	sch__policy(st);
 	recount(st, changed, 1);
-	if (st->accounts.quotas) /* JobRequeue and AccountingStorageTRES decide how jobs count. */
+	if (st->accounts.quotas && (changed.requeue || changed.tres)) /* These decide how jobs count. */
 		sch__quota_setup(st);
 	if (changed.backstops)
 		sch__due_again(st);

@@ -9,6 +9,7 @@
 #include "sched/job/top.h"
 #include "sched/policy/factor.h"
 #include "sched/policy/priority.h"
+#include "sched/policy/quota_setup.h"
 #include "sched/record/numbered.h"
 #include "sched/state/array.h"
 #include "sched/state/precedence.h"
@@ -28,6 +29,13 @@ struct work_kind {
 	bool awaited; /* by the request that caused it */
 };
 
+static bool reorder_slice(struct sch_ev *ev, Mu__WorkRow *row)
+{
+	if (row->phase == SCH_REORDER_UNDER_QUOTAS)
+		return sch__quota_count_slice(ev, row);
+	return sch__queues_reorder_slice(ev, row);
+}
+
 static const struct work_kind kinds[] = {
     [MU__WORK_KIND__WORK_JOB_REQUEST] = {sch__job_request_slice, true},
     [MU__WORK_KIND__WORK_NODE_UPDATE] = {sch__node_update_slice, true},
@@ -37,7 +45,7 @@ static const struct work_kind kinds[] = {
     [MU__WORK_KIND__WORK_FORGET_RESERVATION] = {sch__resv_forget_slice, true},
     [MU__WORK_KIND__WORK_RENEW_PRIORITIES] = {sch__priorities_renew_slice, false},
     [MU__WORK_KIND__WORK_RESET_PRIORITIES] = {sch__priorities_reset_slice, true},
-    [MU__WORK_KIND__WORK_REORDER] = {sch__queues_reorder_slice, true},
+    [MU__WORK_KIND__WORK_REORDER] = {reorder_slice, true},
 };
 
 /* A loaded row may hold any number. */

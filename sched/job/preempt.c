@@ -18,6 +18,7 @@
 #include "sched/record/intern.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
+#include "sched/state/work.h"
 
 static bool named(const struct sch_qos *q, const char *name)
 {
@@ -368,6 +369,9 @@ void sch__preempt_exempts_end(struct sch_ev *ev)
 		size_t len = 0;
 		struct sch_job *j = mu_map_seek(&ev->st->exempts, NULL, 0, 0, &key, &len);
 		if (!j || j->run->exempt_key > ev->now)
+			return;
+		/* Who is borrowing is not known until all running jobs are counted under their quotas. */
+		if (j->run->reclaim.due_usec && sch__work_pending(ev->st, MU__WORK_KIND__WORK_REORDER))
 			return;
 		sch__exempt_out(ev->st, j);
 		sch__wake(ev->st);

@@ -21,6 +21,7 @@ struct changed {
 	struct mu_map rows;
 	struct mu_map qos_lists; /* the lists below these may have to follow */
 	bool quotas;		 /* their tree has to be built anew */
+	bool quota_limits;	 /* QuotaTRES, BorrowTRES or LendTRES */
 };
 
 bool sch__assoc_is_below(const struct sch_assoc *a, const struct sch_assoc *top)
@@ -144,7 +145,7 @@ static void put_assoc(struct sch_ev *ev, const Mu__AssocPut *p, struct changed *
 			changed->quotas = changed->quotas || st->accounts.quotas;
 		}
 	}
-	changed->quotas = changed->quotas || sch__limits_name_quota(p->limits);
+	changed->quota_limits = changed->quota_limits || sch__limits_name_quota(p->limits);
 	if (p->reset_usage)
 		reset(&a->usage, ev->now);
 	sch__assoc_index(st, a, false);
@@ -388,6 +389,8 @@ static void follow_changes(struct sch_ev *ev, struct changed *changed)
 	sch__order_again(st);
 	if (changed->quotas)
 		sch__quota_setup(st);
+	else if (changed->quota_limits)
+		sch__quota_follow_limits(st);
 	sch__wake(st);
 }
 

@@ -12,8 +12,14 @@ bool sch__limits_name_quota(const Mu__Limits *limits);
 int sch__quota_check(const struct sch_state *st, const Mu__AssocPut *put, bool is_operator,
 		     struct mu_err *err);
 
-/* Builds the tree anew, or removes it if no account has a quota. Visits all associations and running jobs. With the first
- * quota, the pending jobs enter their queues again, in slices if they are many. */
+/* Builds the tree anew, or removes it if no account has a quota. Visits all associations, and counts the running jobs
+ * again. With the first quota, the pending jobs also enter their queues again. Many jobs follow in slices. */
 void sch__quota_setup(struct sch_state *st);
+/* After a change of QuotaTRES, BorrowTRES or LendTRES. If only amounts have changed, it visits no job. */
+void sch__quota_follow_limits(struct sch_state *st);
+
+/* The phase of a row of WORK_REORDER that counts the running jobs, and its slice. */
+enum { SCH_REORDER_UNDER_QUOTAS = 1 };
+bool sch__quota_count_slice(struct sch_ev *ev, Mu__WorkRow *row);
 
 #endif

@@ -134,3 +134,12 @@ def bench_quota_cycle(bench):
         without, with_quotas = map(min, zip(*samples))
         bench.row(f"{description} with quotas, {nodes} nodes, {pending} pending", with_quotas, "ms", without=without,
                   ratio=with_quotas / without, target_ratio_at_most=1.5)
+
+
+def bench_quota_change(bench):
+    """All running jobs belong to the account that changes."""
+    figures = whole_cycles("quota", bench.sized(128, 1250, 10000), 1, "alike")
+    for change, description in (("first", "the first quota"), ("amount", "another amount"), ("second", "a further quota"),
+                                ("move", "moving an account"), ("remove", "removing a quota")):
+        bench.row(f"{description}, {figures['running']:.0f} running jobs: longest entry", figures[change + "_ms"], "ms",
+                  entries=figures[change + "_entries"], target_at_most=50)

@@ -5,6 +5,7 @@
  *     bench_cycle teammate NODES PENDING [TRAIT...] the same in the account of the flood; both need the trait "limits"
  *     bench_cycle end NODES PENDING [TRAIT...]      a job ends before its limit
  *     bench_cycle period NODES PENDING [TRAIT...]   five minutes pass, and all priorities are computed again
+ *     bench_cycle quota NODES PENDING [TRAIT...]    the longest entry after each kind of change to quotas, without a cycle
  *     bench_cycle queue NODES PENDING               prints the jobs that "end" begins with, for Slurm
  *     bench_cycle month NODES JOBS [TRAIT...]       a simulation at 95 % load
  *
@@ -35,7 +36,7 @@ enum {
 	LOAD_PERCENT = 95
 };
 static const char USAGE[] =
-    "usage: bench_cycle submit|stranger|teammate|end|period|queue|month NODES JOBS [TRAIT...]";
+    "usage: bench_cycle submit|stranger|teammate|end|period|quota|queue|month NODES JOBS [TRAIT...]";
 static const int64_t BEGIN_USEC = INT64_C(1790000000) * SCH_USEC;
 
 enum trait {
@@ -122,18 +123,24 @@ static Mu__Event *new_event(struct bench *b, Mu__Event__KindCase kind)
 
 /* ---- the site ---- */
 
-static void put(struct bench *b, Mu__AccountsChange__KindCase kind, void *what)
+static Mu__Event *accounts_event(struct bench *b, Mu__AccountsChange__KindCase kind, void *what)
 {
 	Mu__Event *e = new_event(b, MU__EVENT__KIND_ACCOUNTS_CHANGED);
 	Mu__AccountsChange *change = NEW(b, Mu__AccountsChange, MU__ACCOUNTS_CHANGE__INIT);
-	struct mu_err err = {0};
 
 	change->kind_case = kind;
 	change->account = what; /* Any member of the union. */
 	e->accounts_changed = NEW(b, Mu__AccountsChanged, MU__ACCOUNTS_CHANGED__INIT);
 	e->accounts_changed->change = list_of(b, change);
 	e->accounts_changed->n_change = 1;
-	require(sch_sim_event(b->sim, e, &err) == 0, err.text);
+	return e;
+}
+
+static void put(struct bench *b, Mu__AccountsChange__KindCase kind, void *what)
+{
+	struct mu_err err = {0};
+
+	require(sch_sim_event(b->sim, accounts_event(b, kind, what), &err) == 0, err.text);
 }
 
 /* PERCENT of all GPUs. */
@@ -149,12 +156,12 @@ static Mu__Limits *gpu_limit(struct bench *b, int64_t percent)
 	return limits;
 }
 
-static void add_quota(struct bench *b, Mu__Limits *limits)
+static void add_quota(struct bench *b, Mu__Limits *limits, int64_t count)
 {
 	Mu__TresCount *gpus = NEW(b, Mu__TresCount, MU__TRES_COUNT__INIT);
 
 	gpus->name = (char *)"gres/gpu";
-	SCH_SET(gpus, count, (int64_t)b->nodes * GPUS / ACCOUNTS);
+	SCH_SET(gpus, count, count);
 	limits->quota_tres = list_of(b, gpus);
 	limits->n_quota_tres = 1;
 }
@@ -177,7 +184,7 @@ static void add_accounts(struct bench *b)
 	}
 	SCH_SET(of_user, max_jobs, b->nodes / 8 + 1);
 	if (b->has[QUOTAS])
-		add_quota(b, of_account);
+		add_quota(b, of_account, (int64_t)b->nodes * GPUS / ACCOUNTS);
 	for (uint32_t i = 0; i < ACCOUNTS + USERS; i++) {
 		Mu__AccountPut account = MU__ACCOUNT_PUT__INIT;
 		Mu__UserPut user = MU__USER_PUT__INIT;
@@ -400,13 +407,18 @@ static void end(struct bench *b, const struct sch_job *job)
 	}
 }
 
+static Mu__Event *tick_event(struct bench *b)
+{
+	Mu__Event *e = new_event(b, MU__EVENT__KIND_TICK);
+
+	e->tick = NEW(b, Mu__Tick, MU__TICK__INIT);
+	return e;
+}
+
 static void tick(struct bench *b)
 {
 	do {
-		Mu__Event *e = new_event(b, MU__EVENT__KIND_TICK);
-
-		e->tick = NEW(b, Mu__Tick, MU__TICK__INIT);
-		apply(b, e);
+		apply(b, tick_event(b));
 	} while (sch_work_count(b->st));
 }
 
@@ -519,6 +531,41 @@ static void measure(struct bench *b, enum event event)
 	       b->st->pending, b->st->plans.count);
 }
 
+static void measure_quota_changes(struct bench *b)
+{
+	static const struct {
+		const char *name, *account, *parent;
+		int64_t gpus;
+	} changes[] = {{"first", "team0", NULL, 8},
+		       {"amount", "team0", NULL, 16},
+		       {"second", "team1", NULL, 16},
+		       {"move", "team0", "team1", 16},
+		       {"remove", "team0", NULL, -1}};
+
+	for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
+		Mu__AssocPut assoc = MU__ASSOC_PUT__INIT;
+
+		assoc.account = (char *)changes[i].account;
+		assoc.parent = (char *)changes[i].parent;
+		assoc.limits = NEW(b, Mu__Limits, MU__LIMITS__INIT);
+		add_quota(b, assoc.limits, changes[i].gpus);
+		Mu__Event *e = accounts_event(b, MU__ACCOUNTS_CHANGE__KIND_ASSOC, &assoc);
+		uint64_t longest_nsec = 0;
+
+		for (b->entries = 0; !b->entries || sch_work_count(b->st); e = tick_event(b)) {
+			uint64_t from = cpu_nsec();
+
+			apply(b, e);
+			uint64_t nsec = cpu_nsec() - from;
+
+			longest_nsec = MAX(longest_nsec, nsec);
+		}
+		printf("%s_ms %.3f\n%s_entries %llu\n", changes[i].name, (double)longest_nsec / 1e6,
+		       changes[i].name, (unsigned long long)b->entries);
+	}
+	printf("running %zu\n", b->st->running.count);
+}
+
 /* A line for each job: user, account, QOS, nodes, GPUs, CPUs, MiB, minutes left, and its nodes or "-". */
 static void print_queue(struct bench *b)
 {
@@ -617,6 +664,9 @@ int main(int argc, char **argv)
 	} else if (strcmp(argv[1], "queue") == 0) {
 		fill(&b, jobs);
 		print_queue(&b);
+	} else if (strcmp(argv[1], "quota") == 0) {
+		fill(&b, jobs);
+		measure_quota_changes(&b);
 	} else {
 		enum event event = event_named(argv[1]);
 
