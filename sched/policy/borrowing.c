@@ -130,14 +130,9 @@ static bool exchange(struct filling *f, const struct sch_quota_holder *holder, u
 
 	if (fits)
 		cover_at(f, miss, holder);
-	for (uint32_t i = 0; i < jobs->count; i++) {
-		if (!f->amount[i] || f->chosen[i])
-			continue;
-		if (fits)
-			jobs->v[i]->straddles = holder;
-		else
+	for (uint32_t i = 0; !fits && i < jobs->count; i++)
+		if (f->amount[i] && !f->chosen[i])
 			cover_at(f, jobs->v[i], holder);
-	}
 	return fits;
 }
 

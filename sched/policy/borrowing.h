@@ -22,8 +22,8 @@
 struct sch_cover {
 	const struct sch_holding *holding;
 	const struct sch_quota_holder *by; /* the lowest holder that covers the job; NULL: none does */
-	/* A holder whose quota this job would fill up: it is the oldest that does not fit the rest, or that one has taken its
-	 * place. Such a job is reclaimed last. May be NULL. */
+	/* A holder whose quota this job would fill up: it is the oldest that does not fit the rest. Such a job is
+	 * reclaimed last. May be NULL. */
 	const struct sch_quota_holder *straddles;
 };
 
