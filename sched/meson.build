@@ -9,7 +9,7 @@ sched_src = files(
     'backfill/responsive_plans.c', 'backfill/resume.c', 'backfill/unvisited.c', 'backfill/victim_list.c',
     'backfill/victims.c', 'backfill/visit.c', 'backfill/waiting.c', 'select/availability.c', 'select/view.c',
     'state/resv_index.c',
-    'backfill/account_queue.c', 'backfill/limit_kinds.c', 'backfill/owners.c', 'backfill/quota_turn.c', 'backfill/reclaim.c',
+    'backfill/account_queue.c', 'backfill/limit_kinds.c', 'backfill/claims.c', 'backfill/owners.c', 'backfill/quota_turn.c', 'backfill/reclaim.c',
     'policy/borrowing.c', 'policy/quota_ledger.c', 'policy/quota_setup.c', 'policy/subset_sum.c', 'explain/quota_start.c', 'state/account_quota.c',
     'explain/blockers.c', 'explain/candidates.c', 'explain/dependency.c', 'explain/estimate.c', 'explain/idle.c', 'explain/simulate.c',
     'explain/copy.c', 'explain/describe.c', 'explain/explain.c', 'explain/filter_context.c', 'explain/help.c', 'explain/node_obstacles.c',

@@ -255,11 +255,15 @@ static void schedule(struct sch_cycle *c, Mu__Decided *decision)
 	sch__quota_open(c);
 	sch__drop_closed_plans(c);
 	sch__owners_open(c);
-	sch__start_urgent_jobs(c);
+	sch__start_expedited_jobs(c);
+	bool has_tried_claims = sch__start_claims(c, true);
+
 	sch__resume_open(c);
 	open_queues(c);
 	c->setup = c->steps; /* The next slice does all that again. */
 	w.must_wait = !sch__serve_owners(c);
+	if (!w.must_wait && !has_tried_claims)
+		sch__start_claims(c, false);
 	if (!w.must_wait)
 		c->setup = c->steps;
 	sch__drop_refused_plans(c);
@@ -273,7 +277,7 @@ static void schedule(struct sch_cycle *c, Mu__Decided *decision)
 	if (!is_at_end)
 		return;
 	sch__resume_ahead_of(c, &behind_all);
-	if (!sch__explain_unvisited(c))
+	if (w.must_wait || !sch__explain_unvisited(c))
 		hand_over(&w, NULL);
 }
 

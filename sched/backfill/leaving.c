@@ -1,6 +1,7 @@
 /* sched/backfill/leaving.c: see leaving.h. */
 #include "sched/backfill/leaving.h"
 
+#include "sched/backfill/claims.h"
 #include "sched/state/queue.h"
 #include "sched/state/room.h"
 #include "sched/state/rows_job.h"
@@ -132,21 +133,25 @@ struct moves {
 	uint32_t count;
 	uint32_t selections_left;
 	uint64_t until_steps;
+	bool are_owners; /* the victim is reclaimed, so they respect only claims */
 };
 
-static struct sch_view view_of(const struct sch_cycle *c, const struct sch_plan *claim)
+static struct sch_view view_of(const struct moves *m, const struct sch_plan *claim)
 {
-	struct sch_view view = sch__view(c->st, claim->job, claim->part, NULL);
+	struct sch_view view = sch__view(m->c->st, claim->job, claim->part, NULL);
 
+	if (m->are_owners)
+		view.plans = SCH_SEE_CLAIMS;
 	view.own = SCH_OWN_CLAIMS;
 	view.except = claim;
 	return view;
 }
 
-static bool has_room(struct sch_cycle *c, const struct sch_plan *claim)
+static bool has_room(const struct moves *m, const struct sch_plan *claim)
 {
+	struct sch_cycle *c = m->c;
 	const struct sch_request *request = sch__cycle_request(c, claim->job, claim->part);
-	struct sch_view view = view_of(c, claim);
+	struct sch_view view = view_of(m, claim);
 	struct sch_search search = {&request->need, &request->least, &request->nodes, &request->required,
 				    &view};
 
@@ -158,10 +163,12 @@ static bool has_room(struct sch_cycle *c, const struct sch_plan *claim)
 static bool list_claims(struct moves *m, const struct mu_bits *nodes)
 {
 	struct sch_cycle *c = m->c;
+	/* A job may have started beside an older claim, because the victim would have left in time for that. */
+	struct sch_list jobs = c->ledger && c->starts.count ? sch__claimants(c) : c->replanned;
 
-	c->steps += c->replanned.count / ITEMS_PER_STEP;
-	for (size_t i = 0; i < c->replanned.count; i++) {
-		const struct sch_job *job = c->replanned.v[i];
+	c->steps += jobs.count / ITEMS_PER_STEP;
+	for (size_t i = 0; i < jobs.count; i++) {
+		const struct sch_job *job = jobs.v[i];
 
 		for (struct sch_plan *plan = sch__line_plans(c->line, job->id); plan && plan->claim;
 		     plan = plan->next) {
@@ -170,7 +177,7 @@ static bool list_claims(struct moves *m, const struct mu_bits *nodes)
 
 			if (need->blocks_guarded)
 				return false;
-			if (!has_any_node(plan, nodes))
+			if (plan->dropped || !has_any_node(plan, nodes))
 				continue;
 			if (need->near || m->count == MOVES_MAX)
 				return false;
@@ -196,7 +203,7 @@ static struct sch_plan *place_again(struct moves *m, const struct sch_plan *clai
 	struct sch_cycle *c = m->c;
 	const struct sch_request *request = sch__cycle_request(c, claim->job, claim->part);
 	struct sch_need need = request->need;
-	struct sch_view view = view_of(c, claim);
+	struct sch_view view = view_of(m, claim);
 	struct sch_search search = {&need, &request->least, allowed, required, &view};
 	struct sch_plan_draft moved = {
 	    claim->job, &request->need, claim->start_usec,	  claim->until_usec - claim->start_usec,
@@ -271,7 +278,7 @@ static void hide_claims(struct moves *m, bool hidden)
 static bool all_have_room(struct moves *m)
 {
 	for (uint32_t i = 0; i < m->count; i++)
-		if (!m->claim[i]->dropped && !has_room(m->c, m->claim[i]))
+		if (!m->claim[i]->dropped && !has_room(m, m->claim[i]))
 			return false;
 	return true;
 }
@@ -299,8 +306,10 @@ static bool find_room(struct moves *m)
 static bool may_stay(struct sch_cycle *c, const struct sch_victim *v)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
-	struct moves m = {
-	    .c = c, .selections_left = SELECTIONS_MAX, .until_steps = c->steps + SELECTION_STEPS_MAX};
+	struct moves m = {.c = c,
+			  .selections_left = SELECTIONS_MAX,
+			  .until_steps = c->steps + SELECTION_STEPS_MAX,
+			  .are_owners = v->reclaims};
 
 	sch__victim_nodes(v, &nodes);
 	if (!list_claims(&m, &nodes))

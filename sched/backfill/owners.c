@@ -2,6 +2,7 @@
 #include "sched/backfill/owners.h"
 
 #include "sched/backfill/account_queue.h"
+#include "sched/backfill/claims.h"
 #include "sched/backfill/expedite.h"
 #include "sched/backfill/planning.h"
 #include "sched/backfill/quota_turn.h"
@@ -35,7 +36,8 @@ struct round {
 	uint32_t failed_searches_max; /* of each leaf */
 	struct mu_map failed;	      /* the shortest length for which a search has failed; never iterated */
 	bool has_decided;
-	bool has_displaced; /* a start has made other jobs of its account borrowers */
+	bool has_displaced;  /* a start has made other jobs of its account borrowers */
+	bool has_left_owner; /* a job within a quota has found no room */
 };
 
 /* One job in one round. */
@@ -316,6 +318,15 @@ static bool start_task(struct owner *o)
 	return false;
 }
 
+static bool reclaim_in_place_of_claims(struct owner *o, const struct sch_scope *scope)
+{
+	struct sch_list hidden = sch__hide_yielding_claims(o->c, &o->right);
+	bool has_reclaimed = hidden.count && sch__reclaim_nodes(o->c, o->q, scope, o->job);
+
+	sch__restore_claims(o->c, &hidden, has_reclaimed);
+	return has_reclaimed;
+}
+
 static bool reclaim_nodes(struct owner *o)
 {
 	struct sch_cycle *c = o->c;
@@ -332,7 +343,13 @@ static bool reclaim_nodes(struct owner *o)
 	if (request->notes->reason || (failed && length >= *failed))
 		return false;
 	scope.victims = sch__reclaim_list(c, &o->right);
-	if (sch__reclaim_nodes(c, o->q, &scope, o->job)) {
+	bool has_reclaimed = sch__reclaim_nodes(c, o->q, &scope, o->job);
+
+	if (!has_reclaimed) {
+		o->round->has_left_owner = true;
+		has_reclaimed = reclaim_in_place_of_claims(o, &scope);
+	}
+	if (has_reclaimed) {
 		o->round->has_decided = true;
 		restore_limits(o);
 		return true;
@@ -362,6 +379,7 @@ static bool reclaim_for_task(struct owner *o)
 	}
 	if (reclaim_amounts(o, &shortages, licenses))
 		return true;
+	o->round->has_left_owner = true;
 	o->effort->failed_searches++;
 	return false;
 }
@@ -526,6 +544,15 @@ static bool has_victim_that_ends_now(const struct sch_cycle *c)
 	return false;
 }
 
+/* The victims that a slice can choose are those of the state. Its own starts and claims may make further jobs borrowers, or
+ * spare a victim, and so help an owner that has found no room. That one tries again before jobs with a lesser right start. */
+static bool must_try_again(const struct round *r)
+{
+	if (r->has_left_owner && (r->has_decided || r->c->starts.count))
+		return true;
+	return is_used_up(r) || r->has_displaced || has_victim_that_ends_now(r->c);
+}
+
 bool sch__serve_owners(struct sch_cycle *c)
 {
 	struct round round = {.c = c};
@@ -535,10 +562,13 @@ bool sch__serve_owners(struct sch_cycle *c)
 	/* Jobs that wait for leaving ones without a claim are charged only by their round. */
 	if (c->settled && !c->ledger->tree->leaving.count && !has_new_owner(c))
 		return true;
-	for (round.kind = OWN_QUOTA; round.kind <= DISPLACING && !is_used_up(&round); round.kind++)
+	for (round.kind = OWN_QUOTA; round.kind <= DISPLACING; round.kind++) {
 		if (round.kind != SIBLINGS_QUOTA || c->ledger->tree->is_nested)
 			run_round(&round);
-	return !is_used_up(&round) && !round.has_displaced && !has_victim_that_ends_now(c);
+		if (must_try_again(&round))
+			return false;
+	}
+	return true;
 }
 
 void sch__drop_refused_plans(struct sch_cycle *c)

@@ -485,12 +485,24 @@ static bool fits_in_gap(struct sch_cycle *c, const struct sch_scope *scope, stru
 	       sch__job_requeues(c->st, p->job) && fits_within_limits(c, &gap, p);
 }
 
+/* Whether a job in the order of the queue, which would run until END_USEC, must leave room in its quota to another. */
+static bool defers_in_quota(struct sch_cycle *c, const struct sch_placement *p, int64_t end_usec)
+{
+	struct sch_quota_load load;
+	struct sch_quota_question question = {p->job, &load, p->is_additional, .is_placed = true};
+
+	if (!quota_load(c, p, &load))
+		return false;
+	if (c->claims && !load.pinned && sch__ledger_crowds_out_claim(c->ledger, &question))
+		return true;
+	return sch__delays_turn(c, p->job, p->request->need.part, &load, end_usec);
+}
+
 /* For a job that has its nodes. */
 static enum sch_outcome judge_limits(struct sch_cycle *c, const struct sch_scope *scope,
 				     struct sch_placement *p)
 {
 	struct sch_limit_needs needs;
-	struct sch_quota_load load;
 
 	if (p->reason)
 		return SCH_OVER_LIMIT;
@@ -501,12 +513,12 @@ static enum sch_outcome judge_limits(struct sch_cycle *c, const struct sch_scope
 		return SCH_FITS;
 	const struct sch_part *part = p->request->need.part;
 	int64_t end = expected_end(c, p);
-	bool delays_turn = quota_load(c, p, &load) && sch__delays_turn(c, p->job, part, &load, end);
+	bool defers = defers_in_quota(c, p, end);
 
 	sch__limit_needs(c->st, p->job, part, &p->demand, &needs);
 	for (size_t i = 0; i < needs.count; i++)
 		needs.amount[i] *= 1 + (int64_t)beside;
-	p->allowed_usec = delays_turn ? INT64_MAX : sch__limit_guard_allows(c, &needs, end);
+	p->allowed_usec = defers ? INT64_MAX : sch__limit_guard_allows(c, &needs, end);
 	if (p->allowed_usec == c->now_usec)
 		return SCH_FITS;
 	p->reason = REASON_Priority;

@@ -578,6 +578,22 @@ void sch__plan_claim(struct sch_cycle *c, const struct sch_plan_draft *draft)
 	c->claims = true;
 }
 
+bool sch__claim_stands(struct sch_cycle *c, const struct sch_plan *claim)
+{
+	struct planning p = {.c = c, .request = sch__cycle_request(c, claim->job, claim->part)};
+	struct sch_view view = sch__view(c->st, claim->job, claim->part, NULL);
+
+	return stands(&p, &view, claim);
+}
+
+void sch__drop_claim(struct sch_cycle *c, struct sch_plan *claim)
+{
+	sch__uncount_plans(c, claim->job);
+	sch__line_unplan(c->line, claim);
+	sch__recount_plans(c, claim->job);
+	sch__plans_changed(c, claim->job);
+}
+
 /* ---- plans that a claim displaces ---- */
 
 static bool holds_beside_claims(struct sch_cycle *c, const struct sch_plan *plan)

@@ -30,6 +30,10 @@ void sch__drop_plans(struct sch_cycle *c, const struct sch_queue *q, const struc
 void sch__plans_after_start(struct sch_cycle *c, const struct sch_job *job, const struct sch_plan *used);
 /* Adds DRAFT, a claim, in place of the job's first plan that is none. Plans in another partition are all dropped. */
 void sch__plan_claim(struct sch_cycle *c, const struct sch_plan_draft *draft);
+/* Whether CLAIM has room beside the running jobs and the other claims. */
+bool sch__claim_stands(struct sch_cycle *c, const struct sch_plan *claim);
+/* Drops CLAIM alone, where the cycle is not visiting its job. */
+void sch__drop_claim(struct sch_cycle *c, struct sch_plan *claim);
 /* Marks the plans whose place the claims of JOB have taken. Call this once its victims are preempted. */
 void sch__mark_displaced_plans(struct sch_cycle *c, const struct sch_job *job);
 

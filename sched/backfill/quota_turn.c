@@ -82,6 +82,8 @@ void sch__charge_claims(struct sch_cycle *c, const struct sch_job *job)
 	     plan = plan->next, c->steps++) {
 		struct sch_quota_load load;
 
+		if (plan->dropped) /* It is hidden; see claims.h. */
+			continue;
 		claim_load(c, plan, &load);
 		sch__ledger_charge(c->ledger, job, SCH_CHARGE_CLAIM, &load, plan->until_usec);
 	}

@@ -1,6 +1,7 @@
 /* sched/backfill/visit.c: see visit.h. */
 #include "sched/backfill/visit.h"
 
+#include "sched/backfill/claims.h"
 #include "sched/backfill/expedite.h"
 #include "sched/backfill/het_schedule.h"
 #include "sched/backfill/limit_guard.h"
@@ -508,12 +509,10 @@ static void start_on_claims(struct sch_cycle *c, const struct sch_job *job, cons
 	}
 }
 
-void sch__start_urgent_jobs(struct sch_cycle *c)
+void sch__start_expedited_jobs(struct sch_cycle *c)
 {
 	const struct sch_state *st = c->st;
-	struct mu_map_walk walk;
 	uint32_t tries = 0;
-	uint64_t id = 0;
 
 	for (const struct sch_job *job = sch__keeper_next(st, NULL);
 	     job && tries < EXPEDITED_PER_SLICE && !sch__cycle_is_full(c); job = sch__keeper_next(st, job)) {
@@ -523,12 +522,24 @@ void sch__start_urgent_jobs(struct sch_cycle *c)
 		if (!start_expedited(c, job, true))
 			start_expedited(c, job, false);
 	}
+}
+
+bool sch__start_claims(struct sch_cycle *c, bool is_before_owners)
+{
+	const struct sch_state *st = c->st;
+	struct mu_map_walk walk;
+	uint64_t id = 0;
+	bool has_tried_all = true;
+
 	mu_map_walk_from_u64(&walk, &st->plans, 0);
 	for (const struct sch_job *job; c->claims && (job = mu_map_walk_next_u64(&walk, &id));) {
 		const struct sch_part *part =
 		    job->plan_claim && job->queued ? sch__first_part(st, job) : NULL;
 
-		if (part)
+		if (part && is_before_owners && sch__claim_may_yield(c, job))
+			has_tried_all = false;
+		else if (part)
 			start_on_claims(c, job, part);
 	}
+	return has_tried_all;
 }

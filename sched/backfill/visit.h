@@ -16,8 +16,10 @@ bool sch__start_if_fits(struct sch_cycle *c, struct sch_queue *q, const struct s
 bool sch__reclaim_nodes(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,
 			const struct sch_job *job);
 
-/* Starts the jobs that go before the queue, where they fit: those that resume after a fault, and those for which
- * others were preempted. */
-void sch__start_urgent_jobs(struct sch_cycle *c);
+/* Starts the jobs that resume after a fault, where they fit. They go before the queue. */
+void sch__start_expedited_jobs(struct sch_cycle *c);
+/* Likewise the jobs for which others were preempted. IS_BEFORE_OWNERS leaves out those that an owner could reclaim
+ * (claims.h). False if it has left out any. */
+bool sch__start_claims(struct sch_cycle *c, bool is_before_owners);
 
 #endif

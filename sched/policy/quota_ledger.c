@@ -138,6 +138,7 @@ struct sch_ledger *sch__ledger_open(const struct sch_state *st, struct mu_arena 
 	ledger->entry =
 	    mu_arena_alloc(arena, (size_t)tree->holder_count * tree->tres_count * sizeof(*ledger->entry));
 	ledger->by_leaf = mu_arena_alloc(arena, tree->holder_count * sizeof(void *));
+	ledger->claims = mu_arena_alloc(arena, tree->holder_count * sizeof(*ledger->claims));
 	ledger->gpu_type = mu_arena_alloc(arena, (st->part_count + 1) * sizeof(*ledger->gpu_type));
 	find_capacity(ledger);
 	for (uint32_t t = 0; t < tree->tres_count; t++) {
@@ -254,6 +255,8 @@ void sch__ledger_charge(struct sch_ledger *ledger, const struct sch_job *job, en
 	charge->next_of_job = mu_map_put_u64(&ledger->by_job, job->id, charge);
 	ledger->by_leaf[load->leaf->index] = charge;
 	add(ledger, load, 1);
+	if (kind == SCH_CHARGE_CLAIM && !load->pinned)
+		ledger->claims[load->leaf->index]++;
 }
 
 void sch__ledger_cancel(struct sch_ledger *ledger, const struct sch_job *job, enum sch_charge_kind kind)
@@ -271,6 +274,8 @@ void sch__ledger_cancel(struct sch_ledger *ledger, const struct sch_job *job, en
 		}
 		charge->cancelled = true;
 		add(ledger, &charge->load, -1);
+		if (kind == SCH_CHARGE_CLAIM && !charge->load.pinned)
+			ledger->claims[charge->load.leaf->index]--;
 		*link = charge->next_of_job;
 	}
 	if (first)
@@ -360,6 +365,24 @@ struct sch_entitlement sch__ledger_entitlement(struct sch_ledger *ledger,
 	if (found.displaces)
 		found.since_usec = question->job->eligible_usec;
 	return found;
+}
+
+bool sch__ledger_crowds_out_claim(struct sch_ledger *ledger, const struct sch_quota_question *question)
+{
+	struct sch_quota_load claim = {.uses = question->load->uses};
+	bool crowds_out = false;
+
+	for (uint32_t i = 0; i < ledger->tree->holder_count && !crowds_out; i++) {
+		if (!ledger->claims[i])
+			continue;
+		claim.leaf = ledger->tree->holder[i];
+		const struct sch_quota_holder *within = find_entitlement(ledger, &claim).holder;
+
+		suppose(ledger, question, 1);
+		crowds_out = within && !is_within(ledger, within, claim.uses);
+		suppose(ledger, question, -1);
+	}
+	return crowds_out;
 }
 
 bool sch__ledger_could_cover(const struct sch_ledger *ledger, const struct sch_quota_load *load)

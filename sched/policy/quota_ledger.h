@@ -46,6 +46,7 @@ struct sch_ledger {
 	bool counts_on_leaving;		/* a decision needs the amounts of this slice's victims */
 	struct mu_map by_job;		/* the newest charge */
 	struct sch_charge **by_leaf;	/* likewise, by the holder's index */
+	uint32_t *claims;		/* likewise: how many are claims of jobs that may borrow */
 	uint32_t *gpu_type;		/* by the order of partitions; see sch__ledger_estimate */
 	struct sch_coverage *coverage;	/* see borrowing.h */
 	struct sch_known_home {
@@ -105,6 +106,8 @@ struct sch_entitlement {
 };
 struct sch_entitlement sch__ledger_entitlement(struct sch_ledger *ledger,
 					       const struct sch_quota_question *question);
+/* Whether the start would take the room of a job with a claim in a quota, so that this job would start as a borrower. */
+bool sch__ledger_crowds_out_claim(struct sch_ledger *ledger, const struct sch_quota_question *question);
 /* Whether LOAD would be within a quota if no other job ran. */
 bool sch__ledger_could_cover(const struct sch_ledger *ledger, const struct sch_quota_load *load);
 /* Whether the job has RIGHT, or a better one. */

@@ -11,6 +11,12 @@ def jobs_of(runs):
     return [run.job for run in runs]
 
 
+def without(items, item):
+    """The tasks of an array are equal jobs, so this leaves out only one."""
+    index = items.index(item)
+    return items[:index] + items[index + 1:]
+
+
 def subsets(items):
     """From the empty one on."""
     return itertools.chain.from_iterable(itertools.combinations(items, size) for size in range(len(items) + 1))
@@ -217,6 +223,29 @@ class Moment:
                     self.may_borrow(first, jobs, 0)):
                 yield "borrower out of order", f"job {started.id} has passed job {waiting[0].id}"
 
+    def check_claims_keep_quota(self):
+        """Borrowers do not take the room that a job with a claim has in a quota."""
+        claims, started = [each for each in self.before.waiting.values() if has_claim(each)], self.step.started
+        jobs = [*jobs_of(self.before.running.values()), *jobs_of(claims)]
+        if self.vanished or {each.key for each in claims} != {each.key for each in self.claims}:
+            return
+        if any(has_claim(each) or not each.job.borrows or self.tree.within(each.job, jobs) for each in started):
+            return
+        for claim in claims:
+            others = without(jobs, claim.job)
+            if claim.job.borrows and self.tree.within(claim.job, others) != self.tree.within(claim.job, others + jobs_of(started)):
+                yield "borrower takes the quota of a claim", f"job {claim.id}"
+
+    def has_yielded(self, claim):
+        """Whether a job that could have reclaimed CLAIM at its start has taken its nodes instead."""
+        old = [run.job for key, run in self.before.running.items() if key in self.after.running]
+        jobs = [*old, *jobs_of(self.step.started), *(each.job for each in self.claims if each.key != claim.key)]
+        within = self.tree.within(claim.job, jobs)
+        takers = [(each.job, each.plan.nodes) for each in self.new_claims]
+        takers += [(each.job, self.after.running[each.key].nodes) for each in self.step.started]
+        rights = [self.tree.within(job, old) for job, nodes in takers if set(nodes) & set(claim.plan.nodes)]
+        return claim.job.borrows and any(right and (not within or self.tree.is_above(within, right)) for right in rights)
+
     def check_turns(self):
         """A start does not postpone the time at which the first waiting job of its account fits the quota."""
         for leaf in {self.tree.leaf(started.job) for started in self.step.started if self.tree.chain(started.job)}:
@@ -229,9 +258,11 @@ class Moment:
                 continue
             if not self.tree.has_nodes(first.job, []):
                 continue
-            # Without the starts, a victim that they have made a borrower would have run on.
+            # Without the starts, a victim that they have made a borrower would have run on. So would one whose place
+            # a later job has taken because it refuses to borrow.
+            displaces = any(not each.job.borrows and self.tree.leaf(each.job) == leaf for each in self.new_claims)
             ran = [run for run in self.before.running.values() if self.tree.leaf(run.job) == leaf]
-            exposed = [run for run in ran if run in self.victims and not self.before.standings[run.id].is_borrowing]
+            exposed = [run for run in ran if run in self.victims and (displaces or not self.before.standings[run.id].is_borrowing)]
             before = self.turn(first.job, [run for run in ran if run in own or run in exposed], exposed)
             after = self.turn(first.job, own, [])
             if old and self.now < before < after and not any(claim.id == first.id for claim in self.claims):
@@ -318,6 +349,10 @@ class History:
             self.promised.clear()
         # The tasks of an array start in order, whichever claim comes first.
         self.promised = {key: time for key, time in self.promised.items() if key in step.after.waiting}
+        for key in list(self.promised):
+            earlier = step.before.waiting[key]
+            if has_claim(earlier) and earlier.plan != step.after.waiting[key].plan and moment.has_yielded(earlier):
+                del self.promised[key]
         for claim in moment.claims:
             if claim.job.tasks == 1:
                 self.promised.setdefault(claim.key, claim.plan.start)
@@ -331,7 +366,8 @@ def judge(site, steps):
     violations, ratios, counts, history = [], [], collections.Counter(), History()
     for step in steps:
         moment = Moment(site, step)
-        found = [*moment.check_display(), *moment.check_starts(), *moment.check_victims(), *moment.check_turns(), *history.check(moment)]
+        found = [*moment.check_display(), *moment.check_starts(), *moment.check_victims(), *moment.check_turns(), *history.check(moment),
+                 *moment.check_claims_keep_quota()]
         if not step.after.leaving:
             found += [*moment.check_guarantee(), *moment.check_borrowing()]
         violation, ratio = moment.judge_choice()
