@@ -100,7 +100,8 @@ class Moment:
             if not self.is_allowed(started.job, others):
                 yield "start beyond a limit", f"job {started.id}"
             as_last = [run.job for key, run in self.after.running.items() if key != started.key]
-            is_lent = self.may_borrow(started.job, others, gone) or self.may_borrow(started.job, as_last, gone)
+            # A lender's job with a claim uses what the lender has kept.
+            is_lent = any(self.may_borrow(started.job, jobs, gone) for jobs in (others, as_last, as_last + jobs_of(self.claims)))
             if not self.tree.within(started.job, others) and not is_lent:
                 yield "start on GPUs that are not lent", f"job {started.id}"
         for account in self.site.accounts:
@@ -220,7 +221,7 @@ class Moment:
             is_alike = job.borrows and (job.width, job.gpus) == (first.width, first.gpus) and first.time_limit <= job.time_limit
             is_behind = waiting[0].priority > started.priority + (self.equal_within if started.plan else 0)
             if (is_alike and is_behind and not self.tree.within(job, old) and self.is_allowed(first, jobs) and
-                    self.may_borrow(first, jobs, 0)):
+                    self.may_borrow(first, jobs, 0) and self.may_borrow(first, old, 0)):
                 yield "borrower out of order", f"job {started.id} has passed job {waiting[0].id}"
 
     def check_claims_keep_quota(self):
