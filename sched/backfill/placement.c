@@ -260,15 +260,19 @@ static uint32_t select_for_task(const struct search *s, const struct sch_search 
 
 static uint32_t select_beside_plans(const struct search *s, const struct mu_bits *nodes)
 {
+	struct sch_view view = s->view;
 	struct sch_search among = {
-	    .need = &s->need, .nodes = nodes, .required = &s->p->request->required, .view = &s->view};
+	    .need = &s->need, .nodes = nodes, .required = &s->p->request->required, .view = &view};
 
 	sch__cycle_line(s->c);
 	uint32_t count = s->scope->planned_nodes ? planned_nodes(s, &among) : select_for_task(s, &among);
 
 	/* Where CPUs are shared, a search assumes that the job takes the most it could of each node, and so may fail
-	 * although the planned tasks fit. */
-	if (!count && s->is_due && s->need.share_full > 1 && !s->p->job->het_count) {
+	 * although the planned tasks fit. With quotas, the plan of an owner may overlap those ahead of it. They keep their
+	 * place, since it will reclaim. */
+	if (!count && s->is_due && (s->need.share_full > 1 || s->c->ledger) && !s->p->job->het_count) {
+		if (s->c->ledger && view.plans == SCH_SEE_UNLESS_OUTRANKED)
+			view.plans = SCH_SEE_AHEAD;
 		count = planned_nodes(s, &among);
 		if (count && !picks_match_request(s, count))
 			return 0;

@@ -6,6 +6,7 @@
 #include "sched/backfill/limit_guard.h"
 #include "sched/backfill/plan_quota.h"
 #include "sched/backfill/quota_turn.h"
+#include "sched/backfill/reclaim.h"
 #include "sched/backfill/victim_list.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
@@ -17,6 +18,7 @@ enum { ARRAY_PLAN_NODES_MAX = 4096 };
 /* The plans ahead in a partition, times the possible victims, up to which a plan counts on preemption. */
 enum { PREEMPTING_PLANS_WORK = 512 };
 enum { PLANS_PER_STEP = 16 };
+enum { AT_ONCE_USEC = 2 };
 enum { BYTES_PER_PLAN = 24, BYTES_PER_PLANNED_NODE = 10 };
 
 /* The visit of one job in one partition. */
@@ -34,6 +36,9 @@ struct planning {
 	    preempts_in_place; /* it searches without preemption, but its plans may stand on preemptible jobs */
 	bool was_limited;      /* see sch_start_search */
 	struct sch_limit_needs *needs;
+	/* From when on its first plan may be that of an owner, which reclaims and respects only claims. 0: never. */
+	int64_t owner_from_usec;
+	struct sch_entitlement right;
 };
 
 /* ---- bookkeeping ---- */
@@ -154,9 +159,32 @@ static bool stands(const struct planning *p, const struct sch_view *job_view, co
 	return p->preempts_in_place && sch__holds_after_preemption(p->c->line, &search, plan);
 }
 
+static bool is_planned_as_owner(const struct planning *p)
+{
+	return p->owner_from_usec && !p->kept;
+}
+
+static bool stands_as_owner(const struct planning *p, const struct sch_view *job_view,
+			    const struct sch_plan *plan)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	struct sch_view view = *job_view;
+
+	if (!is_planned_as_owner(p) || plan->claim || plan->start_usec < p->owner_from_usec)
+		return false;
+	for (uint32_t i = 0; i < plan->count; i++)
+		mu_bits_set(&nodes, plan->pick[i].node->rank);
+	view.plans = SCH_SEE_CLAIMS;
+	struct sch_moved_end *moved = sch__assume_reclaim(p->c, sch__reclaim_list(p->c, &p->right), &nodes);
+	bool has_room = stands(p, &view, plan);
+
+	sch__restore_ends(p->c->line, moved);
+	return has_room;
+}
+
 static bool may_stay(const struct planning *p, const struct sch_view *view, const struct sch_plan *plan)
 {
-	if (plan->from_usec < p->from_usec || !stands(p, view, plan))
+	if (plan->from_usec < p->from_usec || !(stands(p, view, plan) || stands_as_owner(p, view, plan)))
 		return false;
 	/* The victims of a claim may still hold its limits, for as long as they are slow to leave. */
 	return plan->claim ||
@@ -164,9 +192,8 @@ static bool may_stay(const struct planning *p, const struct sch_view *view, cons
 				 plan->until_usec - plan->from_usec) == plan->from_usec;
 }
 
-/* Returns the start, with the nodes in c->pick; 0 if there is none. */
-static int64_t find_start(struct planning *p, const struct sch_view *view, int64_t from_usec,
-			  int64_t before_usec, uint32_t *ret_count)
+static int64_t search_start(struct planning *p, const struct sch_view *view, int64_t from_usec,
+			    int64_t before_usec, struct sch_pick *pick, uint32_t *ret_count)
 {
 	struct sch_start_range range = {from_usec > p->from_usec ? from_usec : p->from_usec, before_usec,
 					p->length_usec};
@@ -176,17 +203,62 @@ static int64_t find_start(struct planning *p, const struct sch_view *view, int64
 					  .switches_until_usec = sch__switch_moment(p->c->st, p->job),
 					  .limits = &p->c->limits,
 					  .needs = p->needs};
-	int64_t start = sch__earliest_start(&search, &range, p->c->pick, ret_count);
+	int64_t start = sch__earliest_start(&search, &range, pick, ret_count);
 
 	p->was_limited = search.was_limited;
 	return start;
+}
+
+/* Returns the start, with the nodes in *RET_PICK; 0 if there is none. */
+static int64_t search_as_owner(struct planning *p, const struct sch_view *job_view, int64_t from_usec,
+			       int64_t before_usec, struct sch_pick **ret_pick, uint32_t *ret_count)
+{
+	struct sch_cycle *c = p->c;
+	struct sch_view view = *job_view;
+	uint32_t count = 0;
+
+	if (from_usec < p->owner_from_usec)
+		from_usec = p->owner_from_usec;
+	if (from_usec >= before_usec)
+		return 0;
+	struct sch_pick *pick = mu_arena_reserve(c->arena, (c->st->node_count + 1) * sizeof(*pick));
+	struct sch_moved_end *moved =
+	    sch__assume_reclaim(c, sch__reclaim_list(c, &p->right), &p->request->nodes);
+
+	view.plans = SCH_SEE_CLAIMS;
+	int64_t start = search_start(p, &view, from_usec, before_usec, pick, &count);
+
+	sch__restore_ends(c->line, moved);
+	/* If a reclaim made room at once, something else has kept the job from that in its round. */
+	if (start <= c->now_usec + AT_ONCE_USEC)
+		return 0;
+	*ret_pick = pick;
+	*ret_count = count;
+	return start;
+}
+
+/* Returns the start, with the nodes in c->pick; 0 if there is none. */
+static int64_t find_start(struct planning *p, const struct sch_view *view, int64_t from_usec,
+			  int64_t before_usec, uint32_t *ret_count)
+{
+	int64_t start = search_start(p, view, from_usec, before_usec, p->c->pick, ret_count);
+
+	if (!is_planned_as_owner(p))
+		return start;
+	struct sch_pick *pick = NULL;
+	int64_t sooner = search_as_owner(p, view, from_usec, start ? start : before_usec, &pick, ret_count);
+
+	if (!sooner)
+		return start;
+	memcpy(p->c->pick, pick, *ret_count * sizeof(*pick));
+	return sooner;
 }
 
 /* Whether every later job with this request will respect at least the plans that this one does. */
 static bool sees_final_load(const struct planning *p)
 {
 	return p->q->pool->plans == p->q->pool->plans_ahead && !p->view.resv && !p->view.licenses &&
-	       !p->from_usec && !p->request->need.switches;
+	       !p->from_usec && !p->request->need.switches && !is_planned_as_owner(p);
 }
 
 static int64_t find_start_in_window(struct planning *p, const struct sch_view *view, uint32_t *ret_count)
@@ -398,6 +470,23 @@ static void extend(struct planning *p, uint32_t wanted)
 	}
 }
 
+/* An owner reclaims when it has room in its quota, and then waits for its victims' grace time. */
+static void find_owner_time(struct planning *p)
+{
+	struct sch_cycle *c = p->c;
+	const struct sch_part *part = p->q->part;
+
+	if (!c->ledger || !c->st->config.backfill || p->view.resv || sch__first_part(c->st, p->job) != part ||
+	    sch__cycle_plans(c, p->job).claims)
+		return;
+	int64_t room_at = sch__quota_room_at(c, p->job, part, &p->right.holder);
+
+	if (room_at > c->now_usec)
+		p->owner_from_usec = room_at + part->row->conf->grace_time_sec * SCH_USEC;
+	else if (room_at)
+		p->owner_from_usec = c->now_usec + AT_ONCE_USEC;
+}
+
 static struct planning planning_of(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 				   const struct sch_request *request, const struct sch_resv *resv,
 				   struct sch_limit_needs *needs)
@@ -416,7 +505,35 @@ static struct planning planning_of(struct sch_cycle *c, struct sch_queue *q, con
 	sch__limit_needs(c->st, job, q->part, NULL, needs);
 	if (needs->count)
 		sch__cycle_limits(c);
+	find_owner_time(&p);
 	return p;
+}
+
+int64_t sch__owner_expected_start(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
+				  const struct sch_quota_holder *leaf)
+{
+	struct sch_plan_summary plans = sch__cycle_plans(c, job);
+
+	if (plans.part != part || plans.claims || job->het_count || !c->st->config.backfill)
+		return plans.start_usec;
+	struct sch_limit_needs no_limits = {.job = job};
+	struct planning p = {.c = c,
+			     .job = job,
+			     .request = sch__cycle_request(c, job, part),
+			     .view = sch__view(c->st, job, part, NULL),
+			     .length_usec = sch__length(sch__job_limit_in(job, part)),
+			     .needs = &no_limits,
+			     .owner_from_usec = c->now_usec + AT_ONCE_USEC,
+			     .right.holder = leaf};
+	struct sch_pick *pick = NULL;
+	uint32_t count = 0;
+	const struct sch_plan *plan = sch__line_plans(sch__cycle_line(c), job->id);
+
+	if (!plan || stands_as_owner(&p, &p.view, plan))
+		return plans.start_usec;
+	int64_t start = search_as_owner(&p, &p.view, 0, INT64_MAX, &pick, &count);
+
+	return start ? start : plans.start_usec;
 }
 
 /* Plans count on preempting only the jobs that no quota can come to protect. */

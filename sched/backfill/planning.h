@@ -7,6 +7,7 @@
 #define SCHED_BACKFILL_PLANNING_H
 
 #include "sched/backfill/cycle.h"
+#include "sched/state/account_quota.h"
 
 /* Keeps, improves or makes the plans of JOB, the head of Q, and counts them as ahead. None begins before
  * FROM_USEC, which may be 0. */
@@ -21,6 +22,10 @@ void sch__plan_without_preemption(struct sch_cycle *c, struct sch_queue *q, cons
 /* For a head of Q that has nodes now, but may not take them: keeps those of its plans that stand and are not due. */
 void sch__keep_future_plans(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 			    const struct sch_request *request, const struct sch_resv *resv);
+/* When JOB, which is within the quota of LEAF and lacks nodes in PART, will get them: at its planned start, or if that plan
+ * has lost its place, at the one that its visit will find. 0 if it has no plan. Changes no plan, and leaves c->pick alone. */
+int64_t sch__owner_expected_start(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
+				  const struct sch_quota_holder *leaf);
 /* Counts the plans of the head of Q as ahead without looking at them. */
 void sch__pass_plans(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job);
 /* Drops the plans of all components of JOB if they are in Q. */

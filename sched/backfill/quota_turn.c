@@ -5,12 +5,15 @@
 #include <stdlib.h>
 
 #include "sched/backfill/account_queue.h"
+#include "sched/backfill/planning.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 
 /* In one slice, the search for a leaf's waiting job passes over so many that cannot run; fewer of one association. */
 enum { MISSES_PER_LEAF = 200, MISSES_PER_ASSOC = 32, HOLDINGS_PER_STEP = 16 };
+/* So many jobs of a leaf are planned as owners. Each may need a second search for its start. */
+enum { OWNER_PLANS_PER_LEAF = 8 };
 
 struct turn {
 	const struct sch_quota_holder *leaf;
@@ -24,6 +27,8 @@ struct turn {
 };
 
 struct sch_turns {
+	struct sch_list *planned; /* by home: the first struct sch_passed_job */
+	size_t planned_seen;	  /* of c->passed_jobs */
 	struct sch_list *accounts;
 	struct turn **by_leaf;
 };
@@ -115,10 +120,10 @@ static int by_end(const void *a, const void *b)
 	return x < y ? -1 : 1;
 }
 
-static struct sch_list charges_by_end(struct sch_cycle *c, const struct sch_quota_holder *leaf)
+/* Adds those of LEAF to LIST. */
+static struct sch_list charges_by_end(struct sch_cycle *c, const struct sch_quota_holder *leaf,
+				      struct sch_list list)
 {
-	struct sch_list list = {0};
-
 	for (struct sch_charge *charge = c->ledger->by_leaf[leaf->index]; charge;
 	     charge = charge->next_of_leaf)
 		if (!charge->cancelled)
@@ -128,12 +133,12 @@ static struct sch_list charges_by_end(struct sch_cycle *c, const struct sch_quot
 	return list;
 }
 
-/* Finds the first time from FROM_USEC on at which LOAD, which fits the idle quota, fits beside the leaf's jobs. */
+/* Finds the first time from FROM_USEC on at which LOAD, which fits the idle quota, fits beside the leaf's jobs and
+ * the charges in PLANNED, which the ledger does not have. */
 static void find_time(struct sch_cycle *c, struct turn *turn, const struct sch_quota_load *load,
-		      int64_t from_usec)
+		      int64_t from_usec, struct sch_list planned)
 {
 	const struct sch_ledger_entry *entry = sch__ledger_at(c->ledger, turn->leaf);
-	struct sch_list charges = charges_by_end(c, turn->leaf);
 	struct mu_map_walk walk;
 	uint64_t key = 0, looks = 0;
 	size_t next = 0;
@@ -142,6 +147,10 @@ static void find_time(struct sch_cycle *c, struct turn *turn, const struct sch_q
 	turn->at_usec = from_usec;
 	for (uint32_t t = 0; t < c->ledger->tree->tres_count; t++)
 		turn->spare[t] = entry[t].quota - entry[t].used - load->amount[t];
+	for (size_t i = 0; i < planned.count; i++)
+		add_amounts(c, turn->spare, &((const struct sch_charge *)planned.v[i])->load, -1);
+	struct sch_list charges = charges_by_end(c, turn->leaf, planned);
+
 	mu_map_walk_from_u64(&walk, &turn->leaf->by_end, 0);
 	for (const struct sch_holding *holding = mu_map_walk_next_u64(&walk, &key);
 	     holding || next < charges.count; looks++) {
@@ -184,6 +193,16 @@ static bool only_waits_for_room(struct sch_cycle *c, const struct sch_job *job, 
 	       !sch__cycle_request(c, job, part)->notes->reason;
 }
 
+static bool fits_idle_quota(const struct sch_cycle *c, const struct sch_quota_load *load)
+{
+	const struct sch_ledger_entry *entry = sch__ledger_at(c->ledger, load->leaf);
+
+	for (uint32_t t = 0; t < c->ledger->tree->tres_count; t++)
+		if (sch__has_tres(load->leaf->names & load->uses, t) && load->amount[t] > entry[t].quota)
+			return false;
+	return true;
+}
+
 /* Gives the turn to JOB, if the end of its account's other jobs would help it. */
 static bool give_turn(struct sch_cycle *c, struct turn *turn, const struct sch_job *job)
 {
@@ -195,38 +214,44 @@ static bool give_turn(struct sch_cycle *c, struct turn *turn, const struct sch_j
 	if (!part)
 		return false;
 	sch__whole_load(c, job, part, &load);
-	if (load.leaf != turn->leaf)
+	if (load.leaf != turn->leaf || !fits_idle_quota(c, &load))
 		return false;
-	for (uint32_t t = 0; t < c->ledger->tree->tres_count; t++) {
-		if (!sch__has_tres(turn->leaf->names & load.uses, t))
-			continue;
-		if (load.amount[t] > entry[t].quota)
-			return false;
-		fits_now = fits_now && entry[t].used + load.amount[t] <= entry[t].quota;
-	}
+	for (uint32_t t = 0; t < c->ledger->tree->tres_count; t++)
+		if (sch__has_tres(turn->leaf->names & load.uses, t))
+			fits_now = fits_now && entry[t].used + load.amount[t] <= entry[t].quota;
+	if (!only_waits_for_room(c, job, part))
+		return false;
 	/* A job that is within the quota and still waits lacks nodes. It needs the quota when it gets those. */
-	int64_t from = fits_now ? sch__cycle_plans(c, job).start_usec : c->now_usec;
+	int64_t from = fits_now ? sch__owner_expected_start(c, job, part, turn->leaf) : c->now_usec;
 
-	if (!from || !only_waits_for_room(c, job, part))
+	if (!from)
 		return false;
 	turn->job = job;
-	find_time(c, turn, &load, from);
+	find_time(c, turn, &load, from, (struct sch_list){0});
 	return true;
+}
+
+static struct sch_turns *turns_of(struct sch_cycle *c)
+{
+	uint32_t holders = c->ledger->tree->holder_count;
+
+	if (!c->turns) {
+		c->turns = mu_arena_alloc(c->arena, sizeof(*c->turns));
+		c->turns->planned = mu_arena_alloc(c->arena, holders * sizeof(*c->turns->planned));
+		c->turns->by_leaf = mu_arena_alloc(c->arena, holders * sizeof(void *));
+	}
+	return c->turns;
 }
 
 static struct turn *turn_of(struct sch_cycle *c, const struct sch_quota_holder *leaf)
 {
 	const struct sch_quota_tree *tree = c->ledger->tree;
-
-	if (!c->turns) {
-		c->turns = mu_arena_alloc(c->arena, sizeof(*c->turns));
-		c->turns->accounts = sch__accounts_by_home(c, &tree->queued);
-		c->turns->by_leaf = mu_arena_alloc(c->arena, tree->holder_count * sizeof(void *));
-	}
-	struct turn *turn = c->turns->by_leaf[leaf->index];
+	struct turn *turn = turns_of(c)->by_leaf[leaf->index];
 
 	if (turn)
 		return turn;
+	if (!c->turns->accounts)
+		c->turns->accounts = sch__accounts_by_home(c, &tree->queued);
 	turn = mu_arena_alloc(c->arena, sizeof(*turn));
 	turn->leaf = leaf;
 	turn->queue.jobs = &tree->queued;
@@ -289,4 +314,55 @@ bool sch__waits_behind_turn(struct sch_cycle *c, const struct sch_job *job, cons
 
 	sch__ledger_estimate(c->ledger, job, part, &load);
 	return sch__delays_turn(c, job, part, &load, c->now_usec + length);
+}
+
+/* ---- for plans ---- */
+
+static const struct sch_list *planned_ahead(struct sch_cycle *c, const struct sch_quota_holder *home)
+{
+	struct sch_turns *turns = turns_of(c);
+
+	for (; turns->planned_seen < c->passed_jobs.count; turns->planned_seen++) {
+		struct sch_passed_job *passed = c->passed_jobs.v[turns->planned_seen];
+		struct sch_list *list = &turns->planned[sch__ledger_home(c->ledger, passed->job)->index];
+
+		if (list->count < OWNER_PLANS_PER_LEAF)
+			sch__list_add(c, list, passed);
+	}
+	return &turns->planned[home->index];
+}
+
+/* A plan counts from now on, so that the jobs of a quota keep their order. Claims are in the ledger already. */
+static void add_planned_charges(struct sch_cycle *c, const struct sch_passed_job *ahead,
+				struct sch_list *charges)
+{
+	struct sch_charge charge = {0};
+
+	sch__whole_load(c, ahead->job, ahead->part, &charge.load);
+	for (const struct sch_plan *plan = sch__line_plans(sch__cycle_line(c), ahead->job->id); plan;
+	     plan = plan->next, c->steps++) {
+		charge.end_usec = plan->until_usec;
+		if (!plan->claim && charge.load.leaf && !sch__rare(ahead->job)->resv_want)
+			sch__list_add(c, charges, mu_arena_dup(c->arena, &charge, sizeof charge));
+	}
+}
+
+int64_t sch__quota_room_at(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
+			   const struct sch_quota_holder **ret_leaf)
+{
+	struct turn turn = {.leaf = sch__ledger_home(c->ledger, job)};
+	const struct sch_list *ahead = planned_ahead(c, turn.leaf);
+	struct sch_list planned = {0};
+	struct sch_quota_load load;
+
+	if (!turn.leaf->guarantees || ahead->count == OWNER_PLANS_PER_LEAF)
+		return 0;
+	sch__whole_load(c, job, part, &load);
+	if (load.leaf != turn.leaf || !fits_idle_quota(c, &load))
+		return 0;
+	for (size_t i = 0; i < ahead->count; i++)
+		add_planned_charges(c, ahead->v[i], &planned);
+	find_time(c, &turn, &load, c->now_usec, planned);
+	*ret_leaf = turn.leaf;
+	return turn.at_usec;
 }

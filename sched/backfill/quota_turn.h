@@ -22,6 +22,11 @@ bool sch__delays_turn(struct sch_cycle *c, const struct sch_job *job, const stru
  * nodes stay idle on which thousands of jobs would fit, and this saves selecting nodes for each. False without quotas. */
 bool sch__waits_behind_turn(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part);
 
+/* When the running jobs and the planned jobs ahead will have left JOB room in the quota of its own leaf, which is stored in
+ * RET_LEAF. 0 if that never happens, or if too many jobs of the leaf are planned ahead. JOB is being visited in PART. */
+int64_t sch__quota_room_at(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
+			   const struct sch_quota_holder **ret_leaf);
+
 /* Charges the ledger with the claims that JOB, which may be a component, now has on the timeline. */
 void sch__charge_claims(struct sch_cycle *c, const struct sch_job *job);
 

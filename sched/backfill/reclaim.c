@@ -147,6 +147,44 @@ struct sch_victim_list *sch__reclaim_list(struct sch_cycle *c, const struct sch_
 	return &known->list;
 }
 
+/* Whether a job that this slice has started will be a candidate in the next one, as far as the ledger can tell. */
+static bool starts_as_borrower(struct sch_cycle *c, const struct sch_begun *begun)
+{
+	struct sch_quota_load load;
+	struct sch_quota_question question = {begun->job, &load, .is_additional = true};
+
+	c->steps++;
+	sch__ledger_estimate(c->ledger, begun->job, begun->part, &load);
+	memset(load.amount, 0, sizeof load.amount); /* The start is charged already. */
+	return load.leaf && !load.pinned && !sch__rare(begun->job)->resv_want &&
+	       !sch__ledger_entitlement(c->ledger, &question).holder;
+}
+
+struct sch_moved_end *sch__assume_reclaim(struct sch_cycle *c, const struct sch_victim_list *list,
+					  const struct mu_bits *nodes)
+{
+	struct sch_moved_end *moved = NULL;
+
+	for (const struct sch_victim *v = list->v; v < list->v + list->count; v++) {
+		/* A time that moved with the clock would change the plan in every cycle. */
+		int64_t gone = v->not_before_usec ? v->gone_usec : c->now_usec;
+
+		for (const struct sch_held *held = v->held; held < v->held + v->held_count; held++)
+			if (mu_bits_test(nodes, held->alloc->node->rank))
+				moved = sch__assume_end(c->line, held->alloc->node, held->job, gone, moved);
+	}
+	for (size_t i = 0; i < c->begun.count; i++) {
+		const struct sch_begun *begun = c->begun.v[i];
+
+		if (mu_bits_test(nodes, begun->node->rank) && starts_as_borrower(c, begun))
+			moved = sch__assume_end(c->line, begun->node, begun->job, c->now_usec, moved);
+	}
+	c->steps += (list->count + c->begun.count) / COVERS_PER_STEP;
+	if (moved)
+		sch__line_forget(c->line);
+	return moved;
+}
+
 /* ---- reclaiming an amount ---- */
 
 void sch__victim_holdings(struct sch_cycle *c, const struct sch_job *victim, struct sch_list *ret)

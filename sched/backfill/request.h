@@ -39,6 +39,10 @@ int64_t sch__request_earliest(struct sch_line *line, const struct sch_request *r
  * allows, until sch__restore_ends gets the result. Costs a look at each job on those nodes. */
 struct sch_moved_end *sch__assume_preemption(struct sch_line *line, const struct sch_job *job,
 					     const struct sch_request *request);
+/* Lets RUNNING end on N by AT_USEC. Adds that to the list FIRST, and returns it. The caller calls sch__line_forget. */
+struct sch_moved_end *sch__assume_end(struct sch_line *line, const struct sch_node *n,
+				      const struct sch_job *running, int64_t at_usec,
+				      struct sch_moved_end *first);
 void sch__restore_ends(struct sch_line *line, const struct sch_moved_end *moved);
 /* As sch__line_holds for the time of PLAN, with that assumption for its nodes. */
 bool sch__holds_after_preemption(struct sch_line *line, const struct sch_search *search,

@@ -64,10 +64,7 @@ int64_t sch__quota_allows_at(const struct sch_state *st, const struct sch_job *j
 static void assume_reclaimed(struct sch_line *line, const struct sch_victim *victim)
 {
 	for (const struct sch_held *held = victim->held; held < victim->held + victim->held_count; held++)
-		for (struct sch_line_end *end = sch__line_own_ends(line, held->alloc->node); end;
-		     end = end->next)
-			if (end->job == held->job && victim->gone_usec < end->at_usec)
-				sch__line_move_end(line, held->alloc->node, end, victim->gone_usec);
+		sch__assume_end(line, held->alloc->node, held->job, victim->gone_usec, NULL);
 }
 
 /* NULL if JOB would not be served before the queue. */
