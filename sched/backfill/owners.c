@@ -533,8 +533,14 @@ static bool has_new_owner(struct sch_cycle *c)
 }
 
 /* Its account has room in its quota from the next slice on. */
-static bool has_victim_that_ends_now(const struct sch_cycle *c)
+static bool ends_running_job(const struct sch_cycle *c)
 {
+	for (size_t i = 0; i < c->stops.count; i++) {
+		const struct sch_job *job = sch__job(c->st, ((const Mu__Stop *)c->stops.v[i])->job);
+
+		if (sch__quota_holding(c->ledger->tree, job))
+			return true;
+	}
 	for (size_t i = 0; i < c->preemptions.count; i++) {
 		const Mu__Preempt *order = c->preemptions.v[i];
 
@@ -550,7 +556,7 @@ static bool must_try_again(const struct round *r)
 {
 	if (r->has_left_owner && (r->has_decided || r->c->starts.count))
 		return true;
-	return is_used_up(r) || r->has_displaced || has_victim_that_ends_now(r->c);
+	return is_used_up(r) || r->has_displaced || ends_running_job(r->c);
 }
 
 bool sch__serve_owners(struct sch_cycle *c)

@@ -82,6 +82,8 @@ static uint32_t describe(struct sch_cycle *c, const struct sch_cover *cover,
 			return 0;
 		if (its)
 			rank = yields(its, right) ? rank_of(c->ledger, its, right) : 2 * RANK_STRADDLER;
+		if (its && its->straddles && !sch__holder_is_below(right->holder, its->straddles))
+			x->straddles = its->straddles;
 		if (!x->job)
 			x->job = component;
 		x->rank = rank > x->rank ? rank : x->rank;
@@ -145,6 +147,37 @@ struct sch_victim_list *sch__reclaim_list(struct sch_cycle *c, const struct sch_
 	c->reclaim_lists = known;
 	find_candidates(c, &key, &known->list);
 	return &known->list;
+}
+
+static bool takes_below_quota(struct sch_cycle *c, const struct sch_quota_holder *holder,
+			      struct sch_victim *const *victims, uint32_t count)
+{
+	const struct sch_ledger_entry *entry = sch__ledger_at(c->ledger, holder);
+	int64_t lost[SCH_TRES_MAX] = {0};
+
+	c->steps += count / COVERS_PER_STEP;
+	for (uint32_t i = 0; i < count; i++) {
+		const struct sch_holding *holding = sch__quota_holding(c->ledger->tree, victims[i]->job);
+
+		if (!holding || !sch__holder_is_below(holding->load.leaf, holder))
+			continue;
+		for (uint32_t t = 0; t < c->ledger->tree->tres_count; t++)
+			lost[t] += holding->load.amount[t];
+	}
+	for (uint32_t t = 0; t < c->ledger->tree->tres_count; t++)
+		if (sch__has_tres(holder->names, t) && lost[t] &&
+		    holder->item[t].used - lost[t] < entry[t].quota)
+			return true;
+	return false;
+}
+
+bool sch__leaves_account_short(struct sch_cycle *c, struct sch_victim *const *victims, uint32_t count)
+{
+	/* While the job that straddles a quota stays, the quota is full. */
+	for (uint32_t i = 0; i < count; i++)
+		if (victims[i]->straddles && takes_below_quota(c, victims[i]->straddles, victims, count))
+			return true;
+	return false;
 }
 
 /* Whether a job that this slice has started will be a candidate in the next one, as far as the ledger can tell. */

@@ -15,6 +15,9 @@
 /* The candidates for jobs with RIGHT, which may be none. Each list is made once for each slice. */
 struct sch_victim_list *sch__reclaim_list(struct sch_cycle *c, const struct sch_entitlement *right);
 
+/* Whether the COUNT VICTIMS together would take an account below its quota. */
+bool sch__leaves_account_short(struct sch_cycle *c, struct sch_victim *const *victims, uint32_t count);
+
 /* For a plan: lets the candidates of LIST end on NODES as soon as they have had their minimum run time, and
  * likewise the borrowers that this slice has started, until sch__restore_ends gets the result. */
 struct sch_moved_end *sch__assume_reclaim(struct sch_cycle *c, const struct sch_victim_list *list,

@@ -18,7 +18,9 @@ struct sch_victim {
 	uint32_t rank; /* its tier or QOS priority */
 	enum sch_preempt_how how;
 	int64_t grace_usec;
-	bool reclaims;		 /* see reclaim.h */
+	bool reclaims; /* see reclaim.h */
+	/* Of a reclaim: the holder of another account whose quota it would fill up; see sch_cover. May be NULL. */
+	const struct sch_quota_holder *straddles;
 	int64_t not_before_usec; /* of a reclaim: when its minimum run time is over; 0: it is */
 	int64_t gone_usec;	 /* when it would have left, after its grace time or at its own limit */
 	uint64_t size;		 /* in parts of a GPU */

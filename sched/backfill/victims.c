@@ -2,6 +2,7 @@
 #include "sched/backfill/victims.h"
 
 #include "sched/backfill/leaving.h"
+#include "sched/backfill/reclaim.h"
 #include "sched/job/preempt.h"
 #include "sched/state/resv_index.h"
 
@@ -17,9 +18,10 @@ struct victim_set {
 
 /* Compared field by field. */
 struct cost {
-	uint32_t rank;	     /* the highest among the victims */
-	uint64_t work;	     /* of the victims of that rank */
-	uint64_t lower_work; /* of the others */
+	bool leaves_account_short; /* of its quota */
+	uint32_t rank;		   /* the highest among the victims */
+	uint64_t work;		   /* of the victims of that rank */
+	uint64_t lower_work;	   /* of the others */
 	uint32_t count;
 };
 
@@ -143,9 +145,9 @@ static bool suffices(struct search *s, struct victim_set set, const struct mu_bi
 
 /* ---- results ---- */
 
-static struct cost cost_of(struct victim_set set)
+static struct cost cost_of(const struct search *s, struct victim_set set)
 {
-	struct cost cost = {.count = set.count};
+	struct cost cost = {sch__leaves_account_short(s->c, set.v, set.count), .count = set.count};
 
 	for (uint32_t i = 0; i < set.count; i++)
 		cost.rank = set.v[i]->rank > cost.rank ? set.v[i]->rank : cost.rank;
@@ -156,10 +158,12 @@ static struct cost cost_of(struct victim_set set)
 
 static bool beats_best(const struct search *s, struct victim_set set)
 {
-	struct cost a = cost_of(set), b = s->best_cost;
+	struct cost a = cost_of(s, set), b = s->best_cost;
 
 	if (!s->best.count)
 		return true;
+	if (a.leaves_account_short != b.leaves_account_short)
+		return b.leaves_account_short;
 	if (a.rank != b.rank)
 		return a.rank < b.rank;
 	if (a.work != b.work)
@@ -174,7 +178,7 @@ static bool offer(struct search *s, struct victim_set set)
 		return false;
 	memmove(s->best.v, set.v, set.count * sizeof(void *));
 	s->best.count = set.count;
-	s->best_cost = cost_of(set);
+	s->best_cost = cost_of(s, set);
 	return true;
 }
 

@@ -2,6 +2,7 @@
 import collections
 import itertools
 
+from cluster import Run
 from quota_model import ROOT, filling
 
 ORDER_POINTS = 100  # with priority/basic, each job has a point less than the one before
@@ -119,8 +120,12 @@ class Moment:
         """Whether a start has made a borrower of a job that another account then reclaimed. The manual lists this as a limit."""
         signals, old = signal_times(self.before), list(self.before.running.values())
         new = [self.after.running[started.key] for started in self.step.started]
-        *earlier, last = (self.tree.covers([*old, *runs], signals, self.now) for runs in subsets(new))
+        # Without a grace time, a victim is gone at once.
+        gone = [Run(each.job, self.after.leaving[key], (), self.now) for key, each in self.before.waiting.items()
+                if key in self.after.leaving]
+        *earlier, last = (self.tree.covers([*old, *runs], signals, self.now) for runs in subsets(new + gone))
         taken = [run for run in self.runs if run.id in self.leaving and self.after.standings[run.id].reclaimed_for != run.job.account]
+        taken += [run for run in (*gone, *self.vanished) if any(claim.job.account != run.job.account for claim in self.new_claims)]
         return any(cover.get(run.id) == self.tree.leaf(run.job) != last[run.id] for run in taken for cover in earlier)
 
     def check_victims(self):
@@ -261,7 +266,7 @@ class Moment:
                 continue
             # Without the starts, a victim that they have made a borrower would have run on. So would one whose place
             # a later job has taken because it refuses to borrow.
-            displaces = any(not each.job.borrows and self.tree.leaf(each.job) == leaf for each in self.new_claims)
+            displaces = any(not each.job.borrows and self.tree.leaf(each.job) == leaf for each in (*self.new_claims, *self.step.started))
             ran = [run for run in self.before.running.values() if self.tree.leaf(run.job) == leaf]
             exposed = [run for run in ran if run in self.victims and (displaces or not self.before.standings[run.id].is_borrowing)]
             before = self.turn(first.job, [run for run in ran if run in own or run in exposed], exposed)
