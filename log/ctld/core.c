@@ -144,6 +144,13 @@ static void on_committed(void *arg, uint64_t pos, const struct log_entry *entry,
 		ctl_digest_check(c, pos);
 }
 
+static bool is_ahead(void *arg, uint64_t pos)
+{
+	const struct ctl *c = arg;
+
+	return sch_pos(c->st) > pos;
+}
+
 /* A new leader's first entry waits until it knows the time. */
 static void keep_time(struct ctl *c)
 {
@@ -328,6 +335,7 @@ void ctl_core_hooks(struct log_hooks *hooks)
 	*hooks = (struct log_hooks){
 		.committed = on_committed,
 		.role = on_role,
+		.is_ahead = is_ahead,
 		.snapshot_due = ctl_snapshot_due,
 		.install = ctl_snapshot_install,
 		.restore = ctl_snapshot_restore,

@@ -238,6 +238,8 @@ static int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsign
 	if (!log_guard_may_snapshot(r->guard) || r->snapshot_wanted || !r->pos ||
 	    !r->config.hooks.snapshot_due)
 		return RAFT_BUSY;
+	if (r->config.hooks.is_ahead && r->config.hooks.is_ahead(r->config.arg, r->pos))
+		return RAFT_BUSY; /* The library asks again after the next entries. */
 	struct raft_buffer *buf = raft_malloc(sizeof *buf);
 	uint8_t *bytes = raft_malloc(REPLICA_POINTER_BYTES);
 	if (!buf || !bytes)

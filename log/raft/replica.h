@@ -44,6 +44,9 @@ struct log_hooks {
 			  const struct mu_hash *chain);
 	/* Role, leader or term changed. LEADER_ID 0: unknown. */
 	void (*role)(void *arg, enum log_role role, uint64_t term, uint64_t leader_id);
+	/* Whether the application's rows are past POS, the last that it was given in committed(). That is so while it
+	 * skips entries that it had stored before a restart. No snapshot is due then. May be NULL. */
+	bool (*is_ahead)(void *arg, uint64_t pos);
 	/* A snapshot is due: the application makes its rows at exactly its present position (that of the last
 	 * committed()) durable and calls log_replica_snapshot_ready with that position, now or later. Entries
 	 * go on being committed meanwhile. */

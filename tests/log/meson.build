@@ -35,7 +35,7 @@ executable('bench_wire', '../bench/wire.c', dependencies: wire_server_dep, inclu
 
 test('log-entry', executable('test_log_entry', 'entry/replica_entry.c', dependencies: replica_dep), suite: 'log')
 replica_node = executable('replica_node', 'raft/replica_node.c', dependencies: replica_dep)
-test('log-replica-kills', find_program('raft/replica_cluster.py'), args: [replica_node, 'one_alone', 'founding', 'kills'],
+test('log-replica-kills', find_program('raft/replica_cluster.py'), args: [replica_node, 'one_alone', 'rows_ahead', 'founding', 'kills'],
   timeout: 1800, is_parallel: false, suite: 'log')
 test('log-replica-members', find_program('raft/replica_cluster.py'),
   args: [replica_node, 'replaced', 'membership'], timeout: 600, is_parallel: false, suite: 'log')

@@ -215,6 +215,17 @@ def one_alone():
             raise Fail("a second process on the same directory: " + second.stdout)
 
 
+def rows_ahead():
+    """A snapshot that falls due while the application's rows are ahead of the log is taken once the log has reached them."""
+    with Cluster(["a"], {"SNAPSHOT_ENTRIES": "50", "TRAILING": "20", "AHEAD_TO": "300"}) as c:
+        node = c.leader()
+        c.put(200, node)
+        if node.status()["snapshots"] != "0":
+            raise Fail("a snapshot was taken of rows that are ahead of the log")
+        c.put(200, node)
+        wait("a snapshot", lambda: node.status()["snapshots"] != "0")
+
+
 def kills():
     rng = random.Random(SEED)
     with Cluster(["a", "b", "c"], {"SNAPSHOT_ENTRIES": "1500", "TRAILING": "300"}) as c:
@@ -451,7 +462,7 @@ def founding():
         c.__exit__(None, None, None)
 
 
-ALL = [one_alone, kills, replaced, membership, recovery, strangers, founding]
+ALL = [one_alone, rows_ahead, kills, replaced, membership, recovery, strangers, founding]
 wanted = sys.argv[2:]
 for scenario in ALL:
     if wanted and scenario.__name__ not in wanted:

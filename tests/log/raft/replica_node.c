@@ -98,10 +98,18 @@ static void write_rows(const char *path, const void *data, size_t len)
 	close(fd);
 }
 
+/* $AHEAD_TO: pretends that its rows are at that position already, like a controller whose database is ahead of its log. */
+static uint64_t ahead_to;
+
+static bool is_ahead(void *arg, uint64_t pos)
+{
+	return ahead_to > pos;
+}
+
 static void snapshot_due(void *arg)
 {
 	char path[512];
-	struct log_pointer p = {.pos = n.pos};
+	struct log_pointer p = {.pos = is_ahead(arg, n.pos) ? ahead_to : n.pos};
 	digest(&p.digest);
 	rows_path(path, n.pos);
 	write_rows(path, n.value, n.pos * 8);
@@ -399,11 +407,13 @@ int main(int argc, char **argv)
 		struct log_member *m = &c.founder[c.founders++];
 		sscanf(argv[i], "%63[^=]=%63s", m->name, m->address);
 	}
+	ahead_to = number("AHEAD_TO", 0);
 	c.snapshot_bytes = 64 << 20;
 	c.snapshot_entries = number("SNAPSHOT_ENTRIES", 8192);
 	c.trailing_entries = number("TRAILING", 2048);
 	c.hooks = (struct log_hooks){.committed = committed,
 				     .role = role,
+				     .is_ahead = is_ahead,
 				     .snapshot_due = snapshot_due,
 				     .install = install,
 				     .restore = restore,
