@@ -1,12 +1,10 @@
 """Short array tasks on real agents, beside another build: the previous release, or the one in $MUSTER_BENCH_BASELINE."""
 import collections
-import os
 import statistics
 import time
 
 import benchlib
 import harness
-import release_build
 
 local = harness.local
 NODES, CPUS, RUNS = 4, 64, 3
@@ -38,7 +36,7 @@ def measure(bench, build, tasks):
 def bench_launch(bench):
     """The builds take turns, so that both meet the same load of the machine."""
     tasks = bench.sized(200, 2000, 10000)
-    baseline = os.environ.get("MUSTER_BENCH_BASELINE") or release_build.build_optimized(version=release_build.PREVIOUS)
+    baseline = benchlib.baseline_build()
     pairs = [(measure(bench, local.find_build(), tasks), measure(bench, baseline, tasks)) for _ in range(RUNS)]
     for column, (what, unit, beside) in enumerate((("array of %d tasks of true, finished" % tasks, "tasks/s", {"target": 2}),
                                                    ("CPU time of a task on the nodes", "ms", {}),
