@@ -38,6 +38,7 @@ struct round {
 	bool has_decided;
 	bool has_displaced;  /* a start has made other jobs of its account borrowers */
 	bool has_left_owner; /* a job within a quota has found no room */
+	bool has_reclaimed;  /* or a job has started on its claim */
 };
 
 /* One job in one round. */
@@ -115,7 +116,12 @@ static bool is_entitled(struct owner *o, const struct sch_part *part, bool is_ad
 		return false;
 	bool has_place = !is_additional && sch__cycle_plans(c, o->job).claims;
 
-	return has_place || !sch__delays_turn(c, o->job, part, &o->load, end_if_started(o));
+	if (has_place)
+		return true;
+	if (o->round->kind == SIBLINGS_QUOTA && c->claims && !o->load.pinned &&
+	    sch__ledger_crowds_out_claim(c->ledger, &question))
+		return false;
+	return !sch__delays_turn(c, o->job, part, &o->load, end_if_started(o));
 }
 
 /* ---- amounts ---- */
@@ -350,6 +356,7 @@ static bool reclaim_nodes(struct owner *o)
 		has_reclaimed = reclaim_in_place_of_claims(o, &scope);
 	}
 	if (has_reclaimed) {
+		o->round->has_reclaimed = true;
 		o->round->has_decided = true;
 		restore_limits(o);
 		return true;
@@ -551,17 +558,18 @@ static bool ends_running_job(const struct sch_cycle *c)
 }
 
 /* The victims that a slice can choose are those of the state. Its own starts and claims may make further jobs borrowers, or
- * spare a victim, and so help an owner that has found no room. That one tries again before jobs with a lesser right start. */
+ * spare a victim, and so help an owner that has found no room. That one tries again before jobs with a lesser right start.
+ * Reclaims run out while no borrower starts. Other starts may not, so they count only in the first slice of a cycle. */
 static bool must_try_again(const struct round *r)
 {
-	if (r->has_left_owner && (r->has_decided || r->c->starts.count))
+	if (r->has_left_owner && (r->has_reclaimed || (r->has_decided && !r->c->st->cluster->cursor)))
 		return true;
 	return is_used_up(r) || r->has_displaced || ends_running_job(r->c);
 }
 
 bool sch__serve_owners(struct sch_cycle *c)
 {
-	struct round round = {.c = c};
+	struct round round = {.c = c, .has_reclaimed = c->starts.count > 0};
 
 	if (!c->ledger)
 		return true;

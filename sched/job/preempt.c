@@ -341,11 +341,18 @@ static bool is_still_wanted(const struct sch_state *st, const struct sch_job *j,
 
 /* ---- events ---- */
 
+/* Who is borrowing is not known until all running jobs are counted under their quotas. */
+static bool holds_reclaims(const struct sch_state *st)
+{
+	return sch__work_pending(st, MU__WORK_KIND__WORK_REORDER);
+}
+
 void sch__preempted(struct sch_ev *ev, const Mu__Preempt *p)
 {
 	struct sch_job *j = sch__job(ev->st, p->job), *by = sch__job(ev->st, p->by);
 	if (!j || !by || j->state != JOB_RUNNING || j->attempt != p->attempt || j->run->preempt_end_usec ||
-	    j->run->reclaim.due_usec || p->grace_sec < 0 || p->grace_sec > INT32_MAX)
+	    j->run->reclaim.due_usec || p->grace_sec < 0 || p->grace_sec > INT32_MAX ||
+	    (p->reclaims && holds_reclaims(ev->st)))
 		return;
 	struct sch_reclaim reclaim = {by->account, p->not_before_usec, p->by, (uint32_t)p->grace_sec,
 				      p->for_amount};
@@ -361,18 +368,20 @@ void sch__preempted(struct sch_ev *ev, const Mu__Preempt *p)
 void sch__preempt_exempts_end(struct sch_ev *ev)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits claimed = {0};
+	uint8_t held[12] = {0}; /* the key of the last reclaim that has to wait */
 
 	/* A loaded state lacks the plain exemptions that are overdue, so those must not decide which reclaims a tick reaches. */
 	for (uint32_t ended = 0, reclaims = 0;
 	     (ev->st->accounts.quotas ? reclaims : ended) < SCH_BEGIN_PER_TICK; ended++) {
 		const uint8_t *key = NULL;
 		size_t len = 0;
-		struct sch_job *j = mu_map_seek(&ev->st->exempts, NULL, 0, 0, &key, &len);
+		struct sch_job *j = mu_map_seek(&ev->st->exempts, held, sizeof held, 1, &key, &len);
 		if (!j || j->run->exempt_key > ev->now)
 			return;
-		/* Who is borrowing is not known until all running jobs are counted under their quotas. */
-		if (j->run->reclaim.due_usec && sch__work_pending(ev->st, MU__WORK_KIND__WORK_REORDER))
-			return;
+		if (j->run->reclaim.due_usec && holds_reclaims(ev->st)) {
+			sch__pair_key(held, j->run->exempt_key, j->id);
+			continue;
+		}
 		sch__exempt_out(ev->st, j);
 		sch__wake(ev->st);
 		if (!j->run->reclaim.due_usec)

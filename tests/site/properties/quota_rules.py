@@ -189,6 +189,8 @@ class Moment:
             if not within:
                 yield from self.check_counts_first(waiting)
                 continue
+            if within != self.tree.leaf(waiting.job) and waiting.job.borrows and self.crowded_out(self.claims, others, [waiting.job]):
+                continue
             holders = [(run.job, run.nodes) for run in self.staying
                        if self.cover[run.id] and not self.tree.is_above(self.cover[run.id], within)]
             if self.tree.has_nodes(waiting.job, holders + [(claim.job, claim.plan.nodes) for claim in self.claims]):
@@ -235,21 +237,28 @@ class Moment:
         jobs = [*jobs_of(self.before.running.values()), *jobs_of(claims)]
         if self.vanished or {each.key for each in claims} != {each.key for each in self.claims}:
             return
-        if any(has_claim(each) or not each.job.borrows or self.tree.within(each.job, jobs) for each in started):
+        if any(has_claim(each) or not each.job.borrows or self.tree.within(each.job, jobs) == self.tree.leaf(each.job)
+               for each in started):
             return
-        for claim in claims:
-            others = without(jobs, claim.job)
-            if claim.job.borrows and self.tree.within(claim.job, others) != self.tree.within(claim.job, others + jobs_of(started)):
-                yield "borrower takes the quota of a claim", f"job {claim.id}"
+        for claim in self.crowded_out(claims, jobs, jobs_of(started)):
+            yield "borrower takes the quota of a claim", f"job {claim.id}"
+
+    def crowded_out(self, claims, jobs, more):
+        """Those CLAIMS that would lose their room in a quota to MORE. JOBS includes theirs."""
+        return [claim for claim in claims if claim.job.borrows
+                if self.tree.within(claim.job, without(jobs, claim.job)) != self.tree.within(claim.job, without(jobs, claim.job) + more)]
 
     def has_yielded(self, claim):
         """Whether a job that could have reclaimed CLAIM at its start has taken its nodes instead."""
         old = [run.job for key, run in self.before.running.items() if key in self.after.running]
-        jobs = [*old, *jobs_of(self.step.started), *(each.job for each in self.claims if each.key != claim.key)]
-        within = self.tree.within(claim.job, jobs)
-        takers = [(each.job, each.plan.nodes) for each in self.new_claims]
-        takers += [(each.job, self.after.running[each.key].nodes) for each in self.step.started]
-        rights = [self.tree.within(job, old) for job, nodes in takers if set(nodes) & set(claim.plan.nodes)]
+        placed = [(each, each.plan.nodes) for each in self.new_claims]
+        placed += [(each, self.after.running[each.key].nodes) for each in self.step.started]
+        takers = [each for each, nodes in placed if set(nodes) & set(claim.plan.nodes) and each.key != claim.key]
+        # A taker that may borrow must have its right beside the claim, and does not take the claim's own right away.
+        left_out = {claim.key, *(each.key for each in takers if each.job.borrows)}
+        within = self.tree.within(claim.job, old + [each.job for each in (*self.step.started, *self.claims) if each.key not in left_out])
+        earlier = [each for each in self.before.waiting.values() if has_claim(each)]
+        rights = [self.tree.within(taker.job, old + [each.job for each in earlier if each.key != taker.key]) for taker in takers]
         return claim.job.borrows and any(right and (not within or self.tree.is_above(within, right)) for right in rights)
 
     def check_turns(self):
