@@ -2,7 +2,7 @@
 #include "sched/backfill/claims.h"
 
 #include "sched/backfill/planning.h"
-#include "sched/backfill/quota_turn.h"
+#include "sched/backfill/quota_room.h"
 
 enum { PLANS_PER_STEP = 16 };
 

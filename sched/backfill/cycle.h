@@ -137,6 +137,7 @@ struct sch_cycle {
 	struct sch_ledger *ledger; /* of the accounts' quotas; NULL: there are none */
 	struct sch_reclaim_list *reclaim_lists;
 	struct sch_turns *turns;
+	struct sch_planned_owners *planned_owners;
 
 	struct sch_line *line; /* NULL until it is needed; until then, the rows have the current plans */
 	bool claims;	       /* some plan is a claim */

@@ -5,7 +5,7 @@
 #include "sched/backfill/fold.h"
 #include "sched/backfill/limit_guard.h"
 #include "sched/backfill/plan_quota.h"
-#include "sched/backfill/quota_turn.h"
+#include "sched/backfill/quota_room.h"
 #include "sched/backfill/reclaim.h"
 #include "sched/backfill/victim_list.h"
 #include "sched/state/het_lookup.h"

@@ -10,10 +10,6 @@
 #include "sched/backfill/cycle.h"
 #include "sched/policy/quota_ledger.h"
 
-/* The least load of the pending JOB, with all its components, if the first starts in PART. */
-void sch__whole_load(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
-		     struct sch_quota_load *ret);
-
 /* Whether JOB, if it held LOAD in PART until END_USEC, would delay the turn of a job ahead. */
 bool sch__delays_turn(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
 		      const struct sch_quota_load *load, int64_t end_usec);
@@ -21,13 +17,5 @@ bool sch__delays_turn(struct sch_cycle *c, const struct sch_job *job, const stru
 /* The same for the least that JOB, which is not heterogeneous, could hold from now. While a wide job waits for its turn,
  * nodes stay idle on which thousands of jobs would fit, and this saves selecting nodes for each. False without quotas. */
 bool sch__waits_behind_turn(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part);
-
-/* When the running jobs and the planned jobs ahead will have left JOB room in the quota of its own leaf, which is stored in
- * RET_LEAF. 0 if that never happens, or if too many jobs of the leaf are planned ahead. JOB is being visited in PART. */
-int64_t sch__quota_room_at(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
-			   const struct sch_quota_holder **ret_leaf);
-
-/* Charges the ledger with the claims that JOB, which may be a component, now has on the timeline. */
-void sch__charge_claims(struct sch_cycle *c, const struct sch_job *job);
 
 #endif

@@ -1,7 +1,6 @@
 /* sched/backfill/reclaim.c: see reclaim.h. */
 #include "sched/backfill/reclaim.h"
 
-#include "sched/backfill/victims.h"
 #include "sched/job/preempt.h"
 #include "sched/policy/account_apply.h"
 #include "sched/policy/borrowing.h"
@@ -314,17 +313,4 @@ bool sch__choose_for_excess(struct sch_cycle *c, struct sch_victim_list *list,
 			return false;
 	}
 	return true;
-}
-
-void sch__reclaim_chosen(struct sch_cycle *c, const struct sch_list *victims, const struct sch_job *by)
-{
-	for (size_t i = 0; i < victims->count; i++) {
-		struct sch_victim *v = victims->v[i];
-
-		sch__line_forget(sch__cycle_line(c));
-		sch__victim_preempt(c, v, by);
-		SCH_SET(v->order, for_amount, true);
-		v->order = NULL; /* No claim needs it, so it would be spared again. */
-		c->settled = false;
-	}
 }

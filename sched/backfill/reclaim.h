@@ -34,8 +34,6 @@ struct sch_excess {
  * gets struct sch_victim, and may stay empty. */
 bool sch__choose_for_excess(struct sch_cycle *c, struct sch_victim_list *list,
 			    const struct sch_excess *excess, size_t count, struct sch_list *ret);
-/* Preempts what that chose. */
-void sch__reclaim_chosen(struct sch_cycle *c, const struct sch_list *victims, const struct sch_job *by);
 
 /* Adds to RET, as struct sch_holding, what is preempted already: in the state, or by this slice. */
 void sch__leaving_holdings(struct sch_cycle *c, struct sch_list *ret);

@@ -462,7 +462,7 @@ bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *sear
 
 /* ---- what comes of it ---- */
 
-void sch__victim_preempt(struct sch_cycle *c, struct sch_victim *v, const struct sch_job *by)
+static void preempt_victim(struct sch_cycle *c, struct sch_victim *v, const struct sch_job *by)
 {
 	Mu__Preempt *preempt = mu_arena_reserve(c->arena, sizeof(*preempt));
 
@@ -489,12 +489,25 @@ void sch__victims_preempt(struct sch_cycle *c, struct sch_victims *victims, cons
 	size_t earlier = c->leaving->victims.count;
 
 	for (uint32_t i = 0; i < victims->count; i++)
-		sch__victim_preempt(c, victims->v[i], by);
+		preempt_victim(c, victims->v[i], by);
 	if (c->leaving->victims.count > earlier)
 		sch__leaving_spare_needless(c, earlier);
 	sch__line_forget(c->line);
 	c->settled = false;
 	mu_bits_free(&victims->nodes);
+}
+
+void sch__reclaim_chosen(struct sch_cycle *c, const struct sch_list *victims, const struct sch_job *by)
+{
+	for (size_t i = 0; i < victims->count; i++) {
+		struct sch_victim *v = victims->v[i];
+
+		sch__line_forget(sch__cycle_line(c));
+		preempt_victim(c, v, by);
+		SCH_SET(v->order, for_amount, true);
+		v->order = NULL; /* No claim needs it, so it would be spared again. */
+		c->settled = false;
+	}
 }
 
 void sch__victims_spare(struct sch_cycle *c, struct sch_victims *victims)

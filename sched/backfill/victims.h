@@ -44,7 +44,7 @@ bool sch__may_preempt(struct sch_cycle *c, const struct sch_job *job, const stru
 bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *search, struct sch_victims *ret);
 void sch__victims_preempt(struct sch_cycle *c, struct sch_victims *victims, const struct sch_job *by);
 void sch__victims_spare(struct sch_cycle *c, struct sch_victims *victims);
-/* Adds the preemption of V to the decision. The timeline must exist. */
-void sch__victim_preempt(struct sch_cycle *c, struct sch_victim *v, const struct sch_job *by);
+/* Preempts the VICTIMS that sch__choose_for_excess (reclaim.h) chose. */
+void sch__reclaim_chosen(struct sch_cycle *c, const struct sch_list *victims, const struct sch_job *by);
 
 #endif
