@@ -344,7 +344,7 @@ static bool reclaim_nodes(struct owner *o)
 	if (sch__cycle_obstacle(c, o->job, o->q->part))
 		return false;
 	const struct sch_request *request = sch__cycle_request(c, o->job, o->q->part);
-	const uint64_t key[] = {(uintptr_t)request, (uintptr_t)o->right.holder,
+	const uint64_t key[] = {(uintptr_t)request, (uintptr_t)o->right.holder, (uintptr_t)o->load.leaf,
 				(uint64_t)o->right.since_usec};
 	const int64_t *failed = o->job->het_count ? NULL : mu_map_get(&o->round->failed, key, sizeof key);
 
@@ -541,7 +541,7 @@ static bool has_new_owner(struct sch_cycle *c)
 	return false;
 }
 
-/* Its account has room in its quota from the next slice on. */
+/* Only the next slice knows of the room that this makes in the job's quota, and of the earlier turn that follows. */
 static bool ends_running_job(const struct sch_cycle *c)
 {
 	for (size_t i = 0; i < c->stops.count; i++) {
@@ -552,19 +552,25 @@ static bool ends_running_job(const struct sch_cycle *c)
 	}
 	for (size_t i = 0; i < c->preemptions.count; i++) {
 		const Mu__Preempt *order = c->preemptions.v[i];
+		const struct sch_holding *holding =
+		    sch__quota_holding(c->ledger->tree, sch__job(c->st, order->job));
 
-		if (!order->grace_sec && !order->not_before_usec)
+		if ((!order->grace_sec && !order->not_before_usec) ||
+		    (holding && holding->load.leaf->guarantees))
 			return true;
 	}
 	return false;
 }
 
 /* The victims that a slice can choose are those of the state. Its own starts and claims may make further jobs borrowers, or
- * spare a victim, and so help an owner that has found no room. That one tries again before jobs with a lesser right start.
+ * spare a victim, and so help an owner that has found no room. They may also end the turn behind which an owner has waited.
+ * That one tries again before jobs with a lesser right start.
  * Reclaims run out while no borrower starts. Other starts may not, so they count only in the first slice of a cycle. */
 static bool must_try_again(const struct round *r)
 {
-	if (r->has_left_owner && (r->has_reclaimed || (r->has_decided && !r->c->st->cluster->cursor)))
+	bool may_have_helped = r->has_reclaimed || (r->has_decided && !r->c->st->cluster->cursor);
+
+	if (may_have_helped && (r->has_left_owner || sch__turn_has_lapsed(r->c)))
 		return true;
 	return is_used_up(r) || r->has_displaced || ends_running_job(r->c);
 }

@@ -529,9 +529,11 @@ int64_t sch__owner_expected_start(struct sch_cycle *c, const struct sch_job *job
 	uint32_t count = 0;
 	const struct sch_plan *plan = sch__line_plans(sch__cycle_line(c), job->id);
 
-	if (!plan || stands_as_owner(&p, &p.view, plan))
+	if (!plan)
 		return plans.start_usec;
-	int64_t start = search_as_owner(&p, &p.view, 0, INT64_MAX, &pick, &count);
+	/* A plan that stands may still be late: it waits for the plans of the account's borrowers, and the job will not. */
+	int64_t before = stands_as_owner(&p, &p.view, plan) ? plans.start_usec : INT64_MAX;
+	int64_t start = search_as_owner(&p, &p.view, 0, before, &pick, &count);
 
 	return start ? start : plans.start_usec;
 }

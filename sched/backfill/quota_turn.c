@@ -145,3 +145,14 @@ bool sch__waits_behind_turn(struct sch_cycle *c, const struct sch_job *job, cons
 	sch__ledger_estimate(c->ledger, job, part, &load);
 	return sch__delays_turn(c, job, part, &load, c->now_usec + length);
 }
+
+bool sch__turn_has_lapsed(struct sch_cycle *c)
+{
+	for (uint32_t i = 0; c->turns && i < c->ledger->tree->holder_count; i++) {
+		const struct sch_job *job = c->turns->by_leaf[i] ? c->turns->by_leaf[i]->job : NULL;
+
+		if (job && !is_served(c, job) && !only_waits_for_room(c, job, sch__first_part(c->st, job)))
+			return true;
+	}
+	return false;
+}

@@ -18,4 +18,7 @@ bool sch__delays_turn(struct sch_cycle *c, const struct sch_job *job, const stru
  * nodes stay idle on which thousands of jobs would fit, and this saves selecting nodes for each. False without quotas. */
 bool sch__waits_behind_turn(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part);
 
+/* Whether a job that has had the turn in this slice now waits for something else, such as a limit that a start has used up. */
+bool sch__turn_has_lapsed(struct sch_cycle *c);
+
 #endif

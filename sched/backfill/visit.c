@@ -9,6 +9,8 @@
 #include "sched/backfill/plan_quota.h"
 #include "sched/backfill/planning.h"
 #include "sched/backfill/qos_move.h"
+#include "sched/backfill/quota_room.h"
+#include "sched/backfill/quota_turn.h"
 #include "sched/backfill/victims.h"
 #include "sched/backfill/waiting.h"
 #include "sched/policy/limit.h"
@@ -164,6 +166,17 @@ static bool is_allowed_beside_claims(struct visit *v)
 	return allowed && leaves_limits_to_claims(v);
 }
 
+/* An owner that has to wait for its victims ends later than its round has assumed. */
+static bool claim_delays_turn(const struct visit *v, int64_t start_usec)
+{
+	struct sch_quota_load load;
+
+	if (!v->scope->right || !start_usec)
+		return false;
+	sch__whole_load(v->c, v->p.job, v->q->part, &load);
+	return sch__delays_turn(v->c, v->p.job, v->q->part, &load, start_usec + length_of(v));
+}
+
 enum preemption { NO_PREEMPTION, STARTED, CLAIMED };
 
 /* Preempts for one task, beside the CLAIMS that its array has already. */
@@ -180,7 +193,7 @@ static enum preemption preempt_once(struct visit *v, uint32_t claims)
 			note_failed_preemption(v);
 		return NO_PREEMPTION;
 	}
-	bool allowed = is_allowed_beside_claims(v);
+	bool allowed = is_allowed_beside_claims(v) && !claim_delays_turn(v, victims.gone_usec);
 
 	v->is_refused = !allowed;
 	/* Only the first partition claims for a job. */
