@@ -227,8 +227,10 @@ class Moment:
             job = started.job
             is_alike = job.borrows and (job.width, job.gpus) == (first.width, first.gpus) and first.time_limit <= job.time_limit
             is_behind = waiting[0].priority > started.priority + (self.equal_within if started.plan else 0)
+            # The start can itself free GPUs that LendTRES withheld, after other starts have used up what was lent.
+            without = jobs_of(run for key, run in self.after.running.items() if key != started.key)
             if (is_alike and is_behind and not self.tree.within(job, old) and self.is_allowed(first, jobs) and
-                    self.may_borrow(first, jobs, 0) and self.may_borrow(first, old, 0)):
+                    all(self.may_borrow(first, holders, 0) for holders in (jobs, old, without))):
                 yield "borrower out of order", f"job {started.id} has passed job {waiting[0].id}"
 
     def check_claims_keep_quota(self):
