@@ -11,7 +11,7 @@
 
 enum { HOLDINGS_PER_STEP = 16 };
 /* So many jobs of a leaf are planned as owners. Each may need a second search for its start. */
-enum { OWNER_PLANS_PER_LEAF = 8 };
+enum { OWNER_PLANS_PER_LEAF = 4 };
 
 struct sch_planned_owners {
 	struct sch_list *by_home; /* the first struct sch_passed_job of each */
