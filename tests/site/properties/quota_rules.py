@@ -160,7 +160,9 @@ class Moment:
         for leaf in {self.tree.leaf(run.job) for run in victims if self.tree.chain(run.job)}:
             lost = [run for run in victims if self.tree.leaf(run.job) == leaf]
             kept = [run for run in self.runs if self.tree.leaf(run.job) == leaf and run not in victims and run.id not in signalled]
-            short = self.tree.quota[leaf] - sum(run.job.size for run in kept)
+            # The account's own jobs that refuse to borrow may be the ones that take the victims' place.
+            coming = [job for job in jobs_of(self.claims) if self.tree.leaf(job) == leaf and not job.borrows]
+            short = self.tree.quota[leaf] - sum(job.size for job in [*jobs_of(kept), *coming])
             if short <= 0:
                 continue
             choices = sorted((run for run in (*kept, *lost) if run.job.borrows),
