@@ -225,8 +225,9 @@ def test_undo_warns(t):
     has(c.run("muster", "undo", place, "--plan").ok().out, "this removes association new %s, which was added later" % USER)
 
 
-@test()
+@test(seconds=600)
 def test_analysis_for_operators(t):
+    """The controller runs analyses at the lowest priority, so they get only the CPU time that other tests leave."""
     c = with_roles(t, controllers=1, nodes=1, settings={"KillWait": "1"})
     first = c.sbatch("--exclusive", "-t5", "--wrap", "until [ -e gate ]; do sleep 0.1; done", user=USER)
     second = c.sbatch("--exclusive", "-t5", "--wrap", "true", user=USER)
