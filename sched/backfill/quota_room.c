@@ -212,7 +212,7 @@ int64_t sch__quota_room_at(struct sch_cycle *c, const struct sch_job *job, const
 	const struct sch_list *ahead = planned_ahead(c, leaf);
 	struct sch_list planned = {0};
 	struct sch_quota_load load;
-	struct sch_quota_room room;
+	struct sch_quota_room room = {0};
 
 	if (!leaf->guarantees || ahead->count == OWNER_PLANS_PER_LEAF)
 		return 0;
