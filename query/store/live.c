@@ -264,7 +264,10 @@ static void put_job(struct live *l, struct mu_view key, struct mu_view row)
 	else if (live_get(l, SCH_ROW_JOB, key, &l->writer->before, &before))
 		pick_job(before, &was);
 	pick_job(row, &is);
-	reindex(l, id, before.len ? &was : NULL, row.len ? &is : NULL);
+	const struct pick_job *old_entry = before.len ? &was : NULL;
+	const struct pick_job *new_entry = row.len ? &is : NULL;
+
+	reindex(l, id, old_entry, new_entry);
 	if (!row.len)
 		tree_remove(&l->rows, row_key(full, SCH_ROW_JOB, key));
 	else if (is.state == JOB_PENDING && row.len <= BASE_BYTES_MAX)
