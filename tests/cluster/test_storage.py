@@ -289,7 +289,7 @@ def test_backups_are_verified(t):
     old = hold_jobs(c, 5, 40)
     run_jobs(c, old, 40)
     restart(c, "c1")
-    storage.settled_table(c, "c1")
+    table = storage.settled_table(c, "c1")
     c.run("muster", "backup", "%s/view/backup" % where).refused("outside StateSaveLocation")
     c.run("muster", "backup", backup).ok()
     files = [path for path in backup.glob("*/**/*") if path.is_file() and path.stat().st_size]
@@ -300,7 +300,7 @@ def test_backups_are_verified(t):
     shutil.rmtree(where)
     inject.mount_image(t, t.dir + "/image", str(where), 256 << 20)
     (where / "lost+found").mkdir()
-    for path in [storage.largest(backup, "view/*.sst"), *t.draw.sample(files, 2)]:
+    for path in files:
         storage.flip(path)
         c.run("muster", "restore", backup, where, "--name=c1").refused(path.name, "damaged")
         equal(os.listdir(where), ["lost+found"], "what a refused restore leaves")
@@ -309,9 +309,11 @@ def test_backups_are_verified(t):
     c.start("c1")
     waiting = hold_jobs(c, 1)
     c.states()  # A write to the database that meets the damage would stop the controller.
+    # Storing that job read a block of the table into the cache, and a backup would use this good copy.
+    restart(c, "c1")
 
     t.say("the only copy is damaged: no backup, but jobs run")
-    storage.flip(storage.largest(where, "view/*.sst"))
+    storage.flip(table)
     c.run("muster", "backup", t.dir + "/second").refused("damaged")
     check(not os.path.exists(t.dir + "/second"), "a failed backup left its directory")
     wait_logged(c, "c1", "its query database is damaged")
