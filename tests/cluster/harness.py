@@ -148,6 +148,7 @@ class Cluster:
         options["settings"] = {**(SITE_PROGRAMS if os.environ.get("MUSTER_TEST_PROLOG") else {}), **(options.get("settings") or {})}
         self.users = set()
         self.crashes = []
+        self.marks_before_restart = {}
         self.waiting = options.pop("wait", 60)
         conf = options.pop("conf", None)
         start = options.pop("start", True)
@@ -222,19 +223,26 @@ class Cluster:
         return {job: rows[job] for job in jobs if job in rows} if len(jobs) > 1000 else rows
 
     def wait_ended(self, *jobs, seconds=60):
-        """Waits until these jobs, or all, have ended; gives states()."""
+        """Waits until these jobs, or all, have ended; gives states().
+
+        While a failed run is completing, sacct shows its end even if the job will be requeued, so it is asked again afterwards."""
         rows = {}
 
-        def ended():
+        def shown_as_ended():
             nonlocal rows
             rows = self.states(*jobs)
-            return rows if all(j in rows for j in jobs) and all(r[0] in ENDED for r in rows.values()) else None
+            return rows and all(j in rows for j in jobs) and all(r[0] in ENDED for r in rows.values())
+
+        def ended():
+            if not shown_as_ended():
+                return False
+            self.let_complete(*jobs)
+            return all(r[0] in ("COMPLETED", "CANCELLED") for r in rows.values()) or shown_as_ended()
         try:
             wait_until("end of jobs", seconds, ended, 0.2)
         except Failed as failure:
             late = ["%d %s" % (j, rows.get(j, "is not there")) for j in jobs or rows if rows.get(j, ("",))[0] not in ENDED]
             raise Failed("%s: %s" % (failure, ", ".join(late[:20])))
-        self.let_complete(*jobs)
         return rows
 
     def let_complete(self, *jobs):
@@ -347,7 +355,15 @@ class Cluster:
             time.sleep(0.3)  # The archive is written a little behind the State.
         raise Failed("the archive of %s ends at %d, its State is at %d" % (name, replayed[0], pos))
 
+    def wait_registered(self, *names, seconds=60):
+        """Waits for the registration of these restarted agents, or of all that run. A node stays idle in sinfo during a restart."""
+        for name in names or self.c["nodes"]:
+            before = self.marks_before_restart.get(name, ())
+            if any(before) and local.wanted(self.c, name) == "up":
+                wait_until("the registration of " + name, seconds, lambda: local.registration_marks(self.c, name) != before, 0.02)
+
     def wait_idle(self, seconds=60):
+        self.wait_registered(seconds=seconds)
         wait_until("all nodes idle", seconds, lambda: local.idle_nodes(self.c) == set(self.c["nodes"]))
         self.let_complete()
 
@@ -362,6 +378,8 @@ class Cluster:
     def start(self, name):
         """If no other controller is up, waits until this one listens or has failed: a command would give up on a slow start."""
         alone = name in self.controllers() and not self.up_controllers()
+        if name in self.c["nodes"] and local.wanted(self.c, name) != "up":
+            self.marks_before_restart[name] = local.registration_marks(self.c, name)
         local.launch(self.c, name)
         if alone:
             wait_until("the socket of " + name, 60, lambda: not local.child_of(self.c, name) or self.listens(name), 0.02)
