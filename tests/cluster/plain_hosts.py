@@ -29,6 +29,15 @@ exec sleep infinity
 """
 
 
+def has_exited(pid):
+    """A process leaves its namespaces before it frees its locks and ports, and its other threads can hold them for longer."""
+    try:
+        with open("/proc/%d/stat" % pid) as f:
+            return f.read().rpartition(") ")[2].startswith("Z") and len(os.listdir("/proc/%d/task" % pid)) <= 1
+    except (FileNotFoundError, ProcessLookupError):
+        return True
+
+
 class Site:
     def __init__(self, t):
         self.t = t
@@ -92,11 +101,12 @@ class Host:
                     found.append(int(entry))
         return found
 
-    def stop(self, name):
-        for pid in self.pids(name):
+    def stop(self, name, number=signal.SIGTERM):
+        pids = self.pids(name)
+        for pid in pids:
             with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGTERM)
-        wait_until("the end of " + name, 30, lambda: not self.pids(name))
+                os.kill(pid, number)
+        wait_until("the end of " + name, 30, lambda: all(map(has_exited, pids)) and not self.pids(name))
 
     def remove(self, directory):
         shutil.rmtree(self.path(directory))

@@ -185,7 +185,7 @@ def test_power_cut_of_stateless_nodes(t):
         expected += ["%d:0" % job for job in jobs]
         wait_runs(runs, expected)
         if round_ == 2:
-            os.kill(head.pids("slurmctld")[0], signal.SIGKILL)
+            head.stop("slurmctld", signal.SIGKILL)
         power_off(rack)
         boot_all(round_)
         if round_ == 2:
@@ -284,6 +284,7 @@ def test_node_without_cgroups(t):
     def start(job):
         head.run("sbatch -D %s -o out%d %s/job" % (work, job, work), user=USER).ok()
         head.wait_output("cat %s/out%d" % (work, job), "running", 60)
+        wait_until("the script's background processes", 30, lambda: len(node.pids("left")) >= 3)
         equal(len(node.pids("left")), 3, "the processes that the script has left, after its step has ended")
 
     def wait_end(job, state):
