@@ -164,6 +164,8 @@ def test_enrollment_manual_and_refusals(t):
     head.run("muster node enroll n1 " + node.read(KEYS + "/node.n1.pub")).ok()
     head.wait_output(STATES, "n1:idle\n")
 
+    # Until the agent has handled that reply, the next one cannot show that it replaces it, and its faults give no reason.
+    node.wait_output("cat /var/log/slurm/slurmd.log", "registered n1:")
     node.stop("slurmd")
     node.run("muster key make /etc/other && mv %s/cluster.pub /etc && cp /etc/other/cluster.pub %s" % (KEYS, KEYS)).ok()
     node.run("slurmd").refused("remove that file")

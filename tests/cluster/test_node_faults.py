@@ -146,7 +146,6 @@ def test_old_kernel(t):
     """Without close_range and clone3, a task is in its cgroup and does not get a descriptor that the agent inherited."""
     deny_system_calls(435, 436)
     c = t.cluster(controllers=1, nodes=1, gpus=0)
-    wait_logged(c, "n1", "registered n1")  # Until then its ledger is empty, and the next agent must distrust every run.
     c.stop("n1")
     with contextlib.ExitStack() as stack:
         secret = stack.enter_context(open(t.dir + "/secret", "w"))

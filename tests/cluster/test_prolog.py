@@ -96,7 +96,7 @@ def test_controller_programs(t):
               "%s\n! [ $SLURM_JOB_NAME = refused ]\n" % (kind, log, "while ! [ -e %s ]; do sleep 0.1; done" % gate if kind == "prolog" else ""))
     c = t.cluster(controllers=1, nodes=2, settings={"PrologSlurmctld": t.dir + "/prolog", "EpilogSlurmctld": t.dir + "/epilog"})
     job = c.sbatch("-N2", "-o", "out", "--wrap", "echo script >>%s; exit 3" % os.path.join(c.home, "began"), user=USER)
-    wait_until("the prolog", 30, lambda: os.path.exists(log))
+    c.wait_text(log, "\n")
     equal(c.run("squeue", "-h", "-t", "CF", "-o", "%t").ok().out.split(), ["CF"], "the job while the prolog runs")
     check("JobState=CONFIGURING" in c.run("scontrol", "show", "job", job).ok().out, "scontrol does not say so")
     check(not os.path.exists(os.path.join(c.home, "began")), "the script began before the prolog had ended")
