@@ -122,7 +122,9 @@ def test_srun_surroundings(t):
     sh(c, "srun -O -n4 true").refused("MaxTasksPerNode")
     c.script("#!/bin/sh\nls -d $TMPDIR\n", "mine")
     equal(said(c, "TMPDIR=$PWD/new srun mine; TMPDIR=/no/such srun mine"), ["/tmp", c.home + "/new"], "TMPDIR")
-    c.script("import mmap, os, time\nx = mmap.mmap(-1, 1 << 30); print(os.environ['SLURM_JOB_ID']); time.sleep(1.2)\n", "wide.py")
+    # After 1.2 s a sample is overdue, so the step daemon sleeps only if it has taken it.
+    c.script("import mmap, os, time\nx = mmap.mmap(-1, 1 << 30); print(os.environ['SLURM_JOB_ID']); time.sleep(1.2)\n"
+             "while ') S ' not in open('/proc/%d/stat' % os.getppid()).read(): time.sleep(0.05)\n", "wide.py")
     for words, seen in (("", False), ("--acctg-freq=task=1", True)):
         size = step_of(c, said(c, "srun %s python3 wide.py" % words)[0], "MaxVMSize")[1]
         equal(float(size[:-1]) * 1024 ** "KMG".index(size[-1]) >= 1 << 20, seen, "whether address space was sampled (%s)" % size)

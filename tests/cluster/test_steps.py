@@ -1,4 +1,5 @@
 """Allocations without a script, and steps on several nodes: what people see, and that nothing stays behind."""
+import contextlib
 import fcntl
 import glob
 import hashlib
@@ -85,17 +86,18 @@ def test_allocation_ends(t):
     c = t.cluster(controllers=1, nodes=1, settings={"KillWait": "2"})
     full = local.environment(c.c)
     for number in (signal.SIGKILL, signal.SIGTERM, signal.SIGHUP):
-        holder = subprocess.Popen(["salloc", "-n1", "sleep", "300"], env=full, cwd=c.home, stderr=subprocess.PIPE, stdin=subprocess.DEVNULL,
-                                  text=True, start_new_session=True)
+        holder = subprocess.Popen(["salloc", "-n1", "sh", "-c", "echo $$; exec sleep 300"], env=full, cwd=c.home, stdout=subprocess.PIPE,
+                                  stderr=subprocess.PIPE, stdin=subprocess.DEVNULL, text=True, start_new_session=True)
         job = job_of(holder.stderr.readline())
         check("ready for job" in holder.stderr.readline(), "the nodes are not ready")
+        command = int(holder.stdout.readline())
         holder.send_signal(number)
         holder.wait(30)
         state = settle(c, job)
         check(state[0] in ("CANCELLED", "FAILED"), "after %s of salloc: %s", number, state)
         if number == signal.SIGKILL:
-            subprocess.run(["sh", "-c", "for p in $(ps -e -o pid=,args= | awk '$2==\"sleep\" && $3==300 {print $1}'); do "
-                            "tr '\\0' '\\n' </proc/$p/environ | grep -qx SLURM_JOB_ID=%d && kill $p; done; true" % job], check=True)
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(command, signal.SIGKILL)
     holder = subprocess.Popen(["salloc", "-n1", "sleep", "5"], env=full, cwd=c.home, stderr=subprocess.PIPE, stdin=subprocess.DEVNULL, text=True)
     job = job_of(holder.stderr.readline())
     check("ready for job" in holder.stderr.readline(), "the nodes are not ready")
