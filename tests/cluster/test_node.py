@@ -174,6 +174,8 @@ def test_node_states(t):
     back = c.sbatch("-w", "n2", "-o", "back.%j", "--mem", "16", "--requeue", "--wrap", "echo run $SLURM_RESTART_COUNT" + UNTIL_GO, user=USER)
     wait_running(c, lost, back)
     c.wait_text("back.%d" % back, "run")
+    # A node reports a batch step only once it has run for a second.
+    wait_until("the batch step's record", 30, lambda: "%d.batch" % lost in c.run("sacct", "-nP", "-j", lost, "-o", "JobID").ok().out.split())
     c.stop("n2")
     c.script("", "go")
     wait_until("n2 down", 60, lambda: "n2" not in local.idle_nodes(c.c))
