@@ -1,5 +1,7 @@
 """Damages a controller's files, and asks single controllers. log/raft/log_format.h draws the Raft files."""
 import base64
+import contextlib
+import os
 import pathlib
 import shutil
 import struct
@@ -67,12 +69,44 @@ def restart(c, name):
     wait_until(name + " to serve", 60, lambda: accounting(c, name))
 
 
+def blob_tables(where):
+    """The tables of scripts and environments. A table's properties name its column family."""
+    return [path for path in where.glob("view/*.sst") if b"nameblob" in path.read_bytes()]
+
+
 def settled_table(c, name):
-    """After a first restart: the largest table, once RocksDB has compacted it, which a query brings about."""
+    """After a restart: the only table of scripts and environments, once RocksDB has rewritten it with zstd, which a query
+    brings about. It then stays until three more have been written."""
     def settled():
-        table = largest(state(c, name), "view/*.sst")
-        return accounting(c, name) and table.stem > newest(state(c, name), "view/*.log").stem and table
-    return wait_until("the compaction on " + name, 30, settled)
+        table, = blob_tables(state(c, name))
+        return b"ressionZSTD" in table.read_bytes() and table
+    return wait_until("the compaction on " + name, 30, lambda: accounting(c, name) and settled())
+
+
+def closed_segments(where):
+    """Oldest first. A name is FIRST-LAST, with leading zeros."""
+    return sorted(where.glob("raft/raft/0*"))
+
+
+def hold_jobs_until(c, what, condition):
+    """Raft takes a snapshot only when entries arrive, and skips it while the last one is still being written."""
+    jobs = []
+    wait_until(what, 60, lambda: condition() or jobs.extend(hold_jobs(c, 1)))
+    return jobs
+
+
+def trim_log(c, name):
+    """Holds jobs until the log has lost the entries that founded the cluster, so that only a snapshot can replace them."""
+    return hold_jobs_until(c, "a shorter log on " + name, lambda: int(closed_segments(state(c, name))[0].name.split("-")[0]) > 20)
+
+
+def reach_snapshot(c, name):
+    """Holds jobs until the newest snapshot is so recent that no other is due, with one for every 8 entries."""
+    def is_recent():
+        meta = newest(state(c, name), "raft/raft/snapshot-*.meta")
+        position, = struct.unpack_from("<Q", meta.with_suffix("").read_bytes().ljust(16, b"\0"), 8)
+        return c.check_equal()[0] - position < 4
+    return hold_jobs_until(c, "a recent snapshot on " + name, is_recent)
 
 
 def recover(c, name, *options):
@@ -91,18 +125,33 @@ def flip(path, offset=None):
     overwrite(path, offset, bytes([data[offset] ^ 4]))
 
 
+def listing(where, pattern):
+    """{path: its status}. A running controller may replace a file between the two system calls."""
+    while True:
+        with contextlib.suppress(FileNotFoundError):
+            return {path: path.lstat() for path in where.glob(pattern)}
+
+
 def largest(where, pattern):
-    return max(where.glob(pattern), key=lambda path: path.stat().st_size)
+    files = listing(where, pattern)
+    return max(files, key=lambda path: files[path].st_size)
 
 
 def newest(where, pattern):
-    return max(where.glob(pattern), key=lambda path: path.stat().st_mtime_ns)
+    files = listing(where, pattern)
+    return max(files, key=lambda path: files[path].st_mtime_ns)
+
+
+def remove_directory(path):
+    """In one step, because a running controller creates and deletes files in it."""
+    os.rename(path, "%s.removed" % path)
+    shutil.rmtree("%s.removed" % path)
 
 
 def open_segment(where):
     """The open segment that is in use, and the offsets of its batches, followed by that of their end."""
     for path in where.glob("raft/raft/open-*"):
-        data, offsets = path.read_bytes(), [8]
+        data, offsets = path.read_bytes().ljust(24, b"\0"), [8]  # A spare one is empty until it is allocated.
         while count := struct.unpack_from("<Q", data, offsets[-1] + 8)[0]:
             lengths = [struct.unpack_from("<I", data, offsets[-1] + 28 + 16 * i)[0] for i in range(count)]
             offsets.append(offsets[-1] + 16 + 16 * count + sum(lengths))
@@ -117,8 +166,8 @@ def flip_open_segment(where):
 
 
 LOG_DAMAGE = {
-    "closed segment": lambda d: flip(largest(d, "raft/raft/0*")),
-    "no raft directory": lambda d: shutil.rmtree(d / "raft"),
+    "closed segment": lambda d: flip(closed_segments(d)[-1]),
+    "no raft directory": lambda d: remove_directory(d / "raft"),
     "snapshot": lambda d: flip(newest(d, "raft/raft/snapshot-*[0-9]"), 30),
     "snapshot position": lambda d: flip(newest(d, "raft/raft/snapshot-*[0-9]"), 12),
     "snapshot metadata": lambda d: flip(newest(d, "raft/raft/snapshot-*.meta")),
@@ -127,10 +176,10 @@ LOG_DAMAGE = {
 }
 VIEW_DAMAGE = {
     "MANIFEST": lambda d: flip(newest(d, "view/MANIFEST-*"), 20),
-    "no view directory": lambda d: shutil.rmtree(d / "view"),
+    "no view directory": lambda d: remove_directory(d / "view"),
     "CURRENT": lambda d: flip(d / "view/CURRENT", 10),
     "no CURRENT": lambda d: (d / "view/CURRENT").unlink(),
     "write-ahead log": lambda d: flip(largest(d, "view/*.log"), 20),
-    "table": lambda d: flip(largest(d, "view/*.sst"), 20),
-    "no table": lambda d: largest(d, "view/*.sst").unlink(),
+    "table": lambda d: flip(blob_tables(d)[0], 20),
+    "no table": lambda d: blob_tables(d)[0].unlink(),
 }

@@ -41,7 +41,10 @@ def test_power_cut_leaves_torn_files(t):
     for name in c.controllers():
         check(not (state(c, name) / "damaged").exists(), "%s took a torn write for damage", name)
     # RocksDB 7.8 reads table formats up to 5. The footer ends with the format and a magic number.
+    c.stop("c1")  # A compaction may be writing a table.
     equal({struct.unpack("<I", path.read_bytes()[-12:-8])[0] for path in state(c, "c1").glob("view/*.sst")}, {5}, "table formats")
+    c.start("c1")
+    wait_healthy(c)
 
 
 @test(sizes="ci full", prolog=False)
@@ -132,6 +135,11 @@ def rebuild_after(t, kinds, running):
         restart(c, name)
         jobs += hold_jobs(c, 18)
         wait_healthy(c)
+        # A compaction or a snapshot must not replace the damaged file. A lost write-ahead log shows only if a snapshot needs it.
+        if kind in ("table", "no table"):
+            storage.settled_table(c, name)
+        elif kind in ("closed segment", "snapshot", "snapshot position", "snapshot metadata", "write-ahead log"):
+            jobs += storage.reach_snapshot(c, name)
         before = logged(c, name).count(REBUILT)
         if not running:
             c.kill(name)
@@ -193,8 +201,9 @@ def test_random_damage(t):
 @test(sizes="ci full", build="plain", prolog=False)
 def test_voter_rebuilds_view_from_spare(t):
     c = storage.cluster(t, 2, snapshots=8)
-    jobs = hold_jobs(c, 45)
+    jobs = hold_jobs(c, 45) + storage.trim_log(c, "c1")
     wait_same_accounting(c)
+    c.check_equal()  # c2 must have reached the last snapshot of c1.
     c.kill("c1")
     shutil.rmtree(state(c, "c1") / "view")
     c.start("c1")
@@ -337,7 +346,7 @@ def test_partial_history(t):
     """c2 cannot finish copying the history while c1 cannot read a part of it."""
     c = storage.cluster(t, 2, snapshots=8)
     c.stop("c2")
-    jobs = hold_jobs(c, 5, 100) + hold_jobs(c, 45)
+    jobs = hold_jobs(c, 5, 100) + hold_jobs(c, 45) + storage.trim_log(c, "c1")
     restart(c, "c1")
     table = storage.settled_table(c, "c1")
     storage.flip(table)
@@ -367,7 +376,7 @@ def test_full_disk_heals(t):
     restart(c, "c1")
 
     def table_mib():
-        return sum(path.stat().st_size for path in where.glob("view/*.sst")) >> 20
+        return sum(status.st_size for status in storage.listing(where, "view/*.sst").values()) >> 20
 
     t.say("retention frees space")
     with inject.full(str(where), 8), contextlib.ExitStack() as fillers:
