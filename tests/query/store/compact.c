@@ -6,12 +6,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "log/os/rmtree.h"
 #include "query/check/compact.h"
 #include "query/store/store.h"
 
 enum { VALUES = 4000, VALUE_BYTES = 4096, TABLES = 2, TRIES = 20, SPARE_BYTES = 2 << 20 };
+enum { POLL_USEC = 10000, POLLS = 3000 };
 
 static char dir[] = "/tmp/muster-compact-XXXXXX";
 
@@ -33,6 +35,33 @@ static size_t tables_in_use(struct view *v)
 
 	rocksdb_livefiles_destroy(live);
 	return count;
+}
+
+static uint64_t allocated_bytes(const char *suffix)
+{
+	char pattern[sizeof dir + 8];
+	glob_t found = {0};
+	uint64_t bytes = 0;
+	struct stat file;
+
+	(void)snprintf(pattern, sizeof pattern, "%s/*%s", dir, suffix);
+	size_t count = glob(pattern, 0, NULL, &found) ? 0 : found.gl_pathc;
+	for (size_t i = 0; i < count; i++)
+		if (stat(found.gl_pathv[i], &file) == 0)
+			bytes += (uint64_t)file.st_blocks * 512;
+	globfree(&found);
+	return bytes;
+}
+
+/* RocksDB's threads may delete the files that a flush or a compaction has replaced after the call has returned. */
+static void await_deletions(struct view *v, uint64_t most_log_bytes)
+{
+	for (int i = 0; i < POLLS; i++) {
+		if (tables_on_disk() == tables_in_use(v) && allocated_bytes(".log") <= most_log_bytes)
+			return;
+		(void)usleep(POLL_USEC);
+	}
+	cr_assert_fail("replaced files stay on the disk");
 }
 
 static void write_table(struct view *v)
@@ -73,29 +102,14 @@ Test(compaction, cancelled)
 	for (int i = 0; i < TRIES && !cancelled; i++) {
 		for (int k = 0; k < TABLES; k++)
 			write_table(v);
+		await_deletions(v, UINT64_MAX);
 		size_t before = tables_in_use(v), on_disk = tables_on_disk();
 		cancelled = !view_compact(v, has_no_output, &on_disk) && tables_in_use(v) == before;
 	}
 	cr_expect(cancelled);
-	cr_expect_eq(tables_on_disk(), tables_in_use(v));
+	await_deletions(v, UINT64_MAX);
 	view_close(v);
 	cr_expect_eq(rmtree(dir), 0);
-}
-
-static uint64_t allocated_bytes(const char *suffix)
-{
-	char pattern[sizeof dir + 8];
-	glob_t found = {0};
-	uint64_t bytes = 0;
-	struct stat file;
-
-	(void)snprintf(pattern, sizeof pattern, "%s/*%s", dir, suffix);
-	size_t count = glob(pattern, 0, NULL, &found) ? 0 : found.gl_pathc;
-	for (size_t i = 0; i < count; i++)
-		if (stat(found.gl_pathv[i], &file) == 0)
-			bytes += (uint64_t)file.st_blocks * 512;
-	globfree(&found);
-	return bytes;
 }
 
 static bool always(void *arg)
@@ -111,6 +125,7 @@ static struct view *open_with_table(void)
 	cr_assert_eq(view_open(dir, false, &v, NULL), 0);
 	write_table(v);
 	cr_assert(view_compact(v, always, NULL));
+	await_deletions(v, 0);
 	cr_assert_geq(allocated_bytes(".sst"), (uint64_t)VALUES * VALUE_BYTES);
 	return v;
 }
@@ -139,6 +154,7 @@ Test(compaction, needs_no_room_for_purged_data)
 
 	purge(v);
 	cr_expect(view_compact(v, is_within, &most_bytes));
+	await_deletions(v, 0);
 	cr_expect_lt(allocated_bytes(""), SPARE_BYTES);
 	view_close(v);
 	cr_expect_eq(rmtree(dir), 0);
@@ -153,6 +169,7 @@ Test(compaction, is_repeated_after_a_reader)
 	cr_expect_not(view_compact(v, always, NULL), "the reader still sees the purged values");
 	rocksdb_release_snapshot(v->db, reader);
 	cr_expect(view_compact(v, always, NULL));
+	await_deletions(v, 0);
 	cr_expect_lt(allocated_bytes(".sst"), SPARE_BYTES);
 	view_close(v);
 	cr_expect_eq(rmtree(dir), 0);

@@ -425,18 +425,21 @@ static void damage_file(const char *dir, struct mu_seed *g)
 	const rocksdb_options_t *os[8] = {o, o, o, o, o, o, o, o};
 	rocksdb_column_family_handle_t *cf[8];
 	char *message = NULL, path[512] = "";
+
+	/* One table with all parts, which no compaction replaces before the database is closed. */
+	rocksdb_options_set_disable_auto_compactions(o, 1);
 	rocksdb_t *db = rocksdb_open_column_families(o, dir, 8, names, os, cf, &message);
 
 	CHECK(db && !message);
-	rocksdb_flushoptions_t *f = rocksdb_flushoptions_create();
-	rocksdb_flush_cf(db, f, cf[5], &message);
-	CHECK(!message);
+	rocksdb_compactoptions_t *all = rocksdb_compactoptions_create();
+	rocksdb_compactoptions_set_bottommost_level_compaction(all, 2 /* kForce */);
+	rocksdb_compact_range_cf_opt(db, cf[5], all, NULL, 0, NULL, 0);
 	const rocksdb_livefiles_t *files = rocksdb_livefiles(db);
 	for (int i = 0; i < rocksdb_livefiles_count(files); i++)
 		if (!strcmp(rocksdb_livefiles_column_family_name(files, i), "part"))
 			snprintf(path, sizeof path, "%s%s", dir, rocksdb_livefiles_name(files, i));
 	rocksdb_livefiles_destroy(files);
-	rocksdb_flushoptions_destroy(f);
+	rocksdb_compactoptions_destroy(all);
 	for (int i = 0; i < 8; i++)
 		rocksdb_column_family_handle_destroy(cf[i]);
 	rocksdb_close(db);
