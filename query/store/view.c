@@ -165,6 +165,40 @@ static uint64_t oldest_wal(const char *dir)
 	return oldest;
 }
 
+static unsigned count_tables(const char *dir)
+{
+	unsigned count = 0;
+	DIR *d = opendir(dir);
+
+	for (struct dirent *e; d && (e = readdir(d));)
+		if (strstr(e->d_name, ".sst"))
+			count++;
+	if (d)
+		closedir(d);
+	return count;
+}
+
+/* With a limit on open files, RocksDB opens most tables only when they are read, and the writer may have deleted them
+ * by then. So all are opened at once, unless they are too many, or one is damaged and the others are still of use. */
+static void open_read_only(struct view *v, const char *dir, char **message)
+{
+	enum { NO_LIMIT = -1 };
+	const rocksdb_options_t *const *options = (const rocksdb_options_t *const *)v->options;
+
+	if (count_tables(dir) <= OPEN_FILES) {
+		rocksdb_options_set_max_open_files(v->options[0], NO_LIMIT);
+		v->db = rocksdb_open_for_read_only_column_families(options[0], dir, VIEW_CFS, family_names,
+								   options, v->cf, 0, message);
+		rocksdb_options_set_max_open_files(v->options[0], OPEN_FILES);
+		if (!*message || strstr(*message, GONE))
+			return;
+		rocksdb_free(*message);
+		*message = NULL;
+	}
+	v->db = rocksdb_open_for_read_only_column_families(options[0], dir, VIEW_CFS, family_names, options,
+							   v->cf, 0, message);
+}
+
 static void close_store(struct view *v)
 {
 	for (int i = 0; i < VIEW_CFS; i++)
@@ -196,9 +230,7 @@ static int open_store(struct view *v, const char *dir, struct mu_err *err)
 		uint64_t oldest = oldest_wal(dir);
 		rocksdb_free(message);
 		message = NULL;
-		v->db = rocksdb_open_for_read_only_column_families(
-		    v->options[0], dir, VIEW_CFS, family_names, (const rocksdb_options_t *const *)v->options,
-		    v->cf, 0, &message);
+		open_read_only(v, dir, &message);
 		if (message ? !strstr(message, GONE) : oldest_wal(dir) == oldest)
 			break;
 		if (!message && tries + 1 < OPEN_TRIES)

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "log/os/rmtree.h"
+#include "query/check/check.h"
 #include "query/check/compact.h"
 #include "query/store/store.h"
 
@@ -172,5 +173,89 @@ Test(compaction, is_repeated_after_a_reader)
 	await_deletions(v, 0);
 	cr_expect_lt(allocated_bytes(".sst"), SPARE_BYTES);
 	view_close(v);
+	cr_expect_eq(rmtree(dir), 0);
+}
+
+/* By default RocksDB opens only 16 tables at once, and the others when they are first read. */
+static struct view *open_with_many_tables(void)
+{
+	enum { MANY_TABLES = 24 };
+	rocksdb_flushoptions_t *flush = rocksdb_flushoptions_create();
+	struct view *v = NULL;
+	char *error = NULL;
+
+	cr_assert_not_null(mkdtemp(dir));
+	cr_assert_eq(view_open(dir, false, &v, NULL), 0);
+	rocksdb_set_options_cf(v->db, v->cf[VIEW_BLOB], 1, (const char *[]){"disable_auto_compactions"},
+			       (const char *[]){"true"}, &error);
+	for (unsigned key = 0; key < MANY_TABLES; key++) {
+		rocksdb_put_cf(v->db, v->write, v->cf[VIEW_BLOB], (char *)&key, sizeof key, "x", 1, &error);
+		rocksdb_flush_cf(v->db, flush, v->cf[VIEW_BLOB], &error);
+	}
+	rocksdb_flushoptions_destroy(flush);
+	cr_assert_null(error, "%s", error);
+	cr_assert_geq(tables_on_disk(), MANY_TABLES);
+	return v;
+}
+
+static int read_all(struct view *v, struct mu_err *err)
+{
+	struct view_check_cursor cursor = {0};
+	int code = 0;
+
+	while (!code && !cursor.done)
+		code = view_check_step(v, &cursor, SIZE_MAX, err);
+	mu_buf_free(&cursor.key);
+	return code;
+}
+
+Test(compaction, does_not_disturb_another_instance)
+{
+	struct view *v = open_with_many_tables(), *reader = NULL;
+	struct mu_err err = {0};
+
+	cr_assert_eq(view_open(dir, true, &reader, NULL), 0);
+	purge(v);
+	cr_assert(view_compact(v, always, NULL));
+	await_deletions(v, 0);
+	cr_expect_eq(read_all(reader, &err), 0, "%s", err.text);
+	view_close(reader);
+	view_close(v);
+	cr_expect_eq(rmtree(dir), 0);
+}
+
+static void flip_last_byte(const char *path)
+{
+	FILE *file = fopen(path, "r+e");
+
+	cr_assert(file && fseek(file, -1, SEEK_END) == 0);
+	int byte = fgetc(file);
+	cr_assert(fseek(file, -1, SEEK_END) == 0 && fputc(byte ^ 1, file) != EOF);
+	cr_assert_eq(fclose(file), 0);
+}
+
+/* A recovery reads what it can. That is nothing if the table is among the 16 that RocksDB always opens. */
+Test(compaction, damaged_footer_need_not_prevent_reading)
+{
+	char pattern[sizeof dir + 8];
+	glob_t found = {0};
+	unsigned opened = 0;
+
+	view_close(open_with_many_tables());
+	(void)snprintf(pattern, sizeof pattern, "%s/*.sst", dir);
+	cr_assert_eq(glob(pattern, 0, NULL, &found), 0);
+	for (size_t i = 0; i < found.gl_pathc; i++) {
+		struct view *v = NULL;
+
+		flip_last_byte(found.gl_pathv[i]);
+		if (view_open(dir, true, &v, NULL) == 0) {
+			opened++;
+			cr_expect_eq(read_all(v, NULL), MU_ECORRUPT);
+			view_close(v);
+		}
+		flip_last_byte(found.gl_pathv[i]);
+	}
+	globfree(&found);
+	cr_expect_gt(opened, 0);
 	cr_expect_eq(rmtree(dir), 0);
 }
