@@ -4,6 +4,7 @@ import shutil
 import time
 
 import inject
+import storage
 import wire
 from harness import USER, check, equal, local, test, wait_until
 from hung_mount import HungMount
@@ -229,7 +230,7 @@ def test_all_files_deleted_under_the_leader(t):
     running = Survivors(c)
     leader = c.leader()
     for part in ("raft", "view"):
-        shutil.rmtree("%s/state/%s/%s" % (c.dir, leader, part))
+        storage.remove_directory(storage.state(c, leader) / part)
     wait_until("the repair", 120, lambda: "has rebuilt" in c.read("../log/%s.log" % leader), 1)
     run_on_every_node(c)
     expect_health(c)
