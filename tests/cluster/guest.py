@@ -30,9 +30,9 @@ ENDED = "guest: exit code "
 REBOOTING = "guest: rebooting"
 FILES = "/guest-files"
 # QEMU does not see virtiofsd write to memory. Clearing each new page makes it drop the code that it had translated from there.
+KERNEL_OPTIONS = "console=ttyS0 loglevel=3 panic=-1 reboot=t cgroup_no_v1=all mitigations=off norandmaps init_on_alloc=1 tsc=reliable"
 QEMU = ["qemu-system-x86_64", "-M", "q35", "-cpu", "qemu64", "-accel", "tcg,thread=multi", "-smp", "2", "-m", "3G", "-nographic", "-no-reboot", "-nic", "none",
-        "-initrd", "initrd", "-append", "console=ttyS0 loglevel=3 panic=-1 reboot=t cgroup_no_v1=all mitigations=off norandmaps init_on_alloc=1 tsc=reliable",
-        "-drive", "file=disk,format=raw,if=virtio,cache=unsafe", "-chardev", "socket,id=files,path=files",
+        "-initrd", "initrd", "-drive", "file=disk,format=raw,if=virtio,cache=unsafe", "-chardev", "socket,id=files,path=files",
         "-device", "vhost-user-fs-pci,chardev=files,tag=host", "-object", "memory-backend-memfd,id=ram,size=3G,share=on", "-numa", "node,memdev=ram"]
 INIT = """#!/busybox sh
 set -e
@@ -137,13 +137,25 @@ def make_disks(place, cache, command, systemd, files):
     subprocess.run("find . | cpio -o -H newc --quiet >../initrd && mkfs.ext4 -q -d ../content ../disk 8G >/dev/null", shell=True, cwd=root, check=True)
 
 
+def kernel_options():
+    """The guest reads the host's time stamp counter. If it measured the rate itself on a busy host, its clock could run far too fast.
+
+    On x86, BogoMIPS is twice that rate in MHz."""
+    with open("/proc/cpuinfo") as f:
+        found = re.search(r"^bogomips\s*: ([0-9.]+)", f.read(), re.M)
+    if not found or os.uname().machine != "x86_64":
+        return KERNEL_OPTIONS
+    return "%s tsc_early_khz=%d" % (KERNEL_OPTIONS, float(found[1]) * 500)
+
+
 def boot(place, linux, seconds):
     """Yields the lines of the console until the command ends or the guest stops."""
     children = [subprocess.Popen([*VIRTIOFSD, "--socket-path=%s/files" % place], stderr=subprocess.DEVNULL)]
     try:
         wait_until("virtiofsd", 30, lambda: os.path.exists(place + "/files"))
-        children.insert(0, subprocess.Popen(["timeout", str(seconds), *QEMU, "-kernel", linux], cwd=place, stdin=subprocess.DEVNULL,
-                                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace"))
+        children.insert(0, subprocess.Popen(["timeout", str(seconds), *QEMU, "-kernel", linux, "-append", kernel_options()], cwd=place,
+                                            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                                            errors="replace"))
         for line in children[0].stdout:
             yield re.sub(r"\x1b(c|\[[?0-9;]*.)", "", line).rstrip()  # The firmware would clear the screen.
             if line.startswith(ENDED):
