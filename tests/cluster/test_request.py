@@ -49,4 +49,5 @@ def test_request_mixed_releases(t):
     check_options(c, builds)
     for name in c.c["nodes"]:
         upgrade(c, name, new)
+    c.wait_registered()
     check_options(c, builds)

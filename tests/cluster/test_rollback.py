@@ -15,6 +15,7 @@ HOLD = "SlurmctldParameters=hold_feature_version\n"
 def install(c, build, names):
     for name in names:
         upgrade(c, name, build)
+    c.wait_registered()
     local.link_programs(build, c.dir)
 
 
@@ -71,6 +72,7 @@ def check_rollback(t, version, controllers, hold_in_file):
     for name in daemons:
         c.start(name)
     c.leader(60)
+    c.wait_registered()
     check_commands(c, None)
     if controllers > 1:  # What a controller rebuilds from its peers must suit the release too.
         for name, part in (("c2", "view"), ("c3", "raft/raft")):

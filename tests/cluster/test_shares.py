@@ -69,6 +69,7 @@ def test_shards(t):
     check_capture(t, c, second)
     c.stop("n1")
     c.start("n1")
+    c.wait_registered()
     c.run("scontrol", "reconfigure").ok()
     append(c, "gres.conf", "Name=shard Count=2 File=/dev/nvidia0\nName=shard Count=6 File=/dev/nvidia1\n")
     c.run("scontrol", "reconfigure").refused("Node n1 has jobs")
