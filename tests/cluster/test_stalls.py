@@ -152,6 +152,7 @@ def test_most_nodes_silent(t):
     expect_fault(c, "c1", "2 of 3 nodes")
     with inject.paused(c, "n3"):  # The hold does not hide a node that falls silent later.
         expect_fault(c, "c1", "3 of 3 nodes")
+    expect_fault(c, "c1", "2 of 3 nodes")  # n3 must have been heard before the hold ends.
     c.run("muster", "controller", "confirm", "outage", user=USER).refused("denied")
     c.run("muster", "controller", "confirm", "outage").ok()
     wait_until("two nodes down", 60, lambda: node_states(c) == ["down*", "down*", "idle"], 0.5)
