@@ -1,4 +1,5 @@
 """--x11: X clients on the nodes reach an Xvfb in another network namespace."""
+import contextlib
 import os
 import pathlib
 import re
@@ -58,6 +59,16 @@ def tunnels():
     return subprocess.run(["pgrep", "-f", "^muster-x11|^s(run|alloc) "], capture_output=True, text=True).stdout.split()
 
 
+def stored_data(c):
+    """The contents of the daemons' files. Those that a daemon removes meanwhile are left out."""
+    for part in ("state", "spool", "log"):
+        for directory, _, names in os.walk(os.path.join(c.dir, part)):
+            for path in (pathlib.Path(directory, name) for name in names):
+                with contextlib.suppress(FileNotFoundError):
+                    if path.is_file():
+                        yield path.read_bytes()
+
+
 @test()
 def test_x11_reaches_xvfb(t):
     """Local and TCP displays, the choice of nodes, and bulk data. Neither the data nor the cookie is on the network or on disk."""
@@ -76,7 +87,8 @@ def test_x11_reaches_xvfb(t):
     check(host.bytes_of("n1") + host.bytes_of("n2") > 4000000, "the X11 traffic did not pass the recording relay")
     check(not host.saw("plain-0000") and not host.saw("The X.Org Foundation"), "X11 traffic in clear text")
     c.wait_idle()
-    stored = [path.read_bytes() for part in ("state", "spool", "log") for path in pathlib.Path(c.dir, part).rglob("*") if path.is_file()]
+    stored = list(stored_data(c))
+    check(stored, "the daemons have stored nothing")
     for data in stored + [seen for _, seen in host.streams]:
         check(x.cookie.encode() not in data and bytes.fromhex(x.cookie) not in data, "the display's cookie has left the submit host")
     wait_until("the end of the tunnels", 30, lambda: not tunnels())
