@@ -66,8 +66,9 @@ static void reopen_file(struct log_queue *q)
 
 static void write_queued(struct log_queue *q)
 {
-	unsigned dropped = atomic_exchange(&q->dropped, 0);
 	ssize_t len = read(q->pipe[0], q->text, QUEUE_BYTES);
+	/* After the read: an empty pipe would not wake the thread for what was dropped just before it. */
+	unsigned dropped = atomic_exchange(&q->dropped, 0);
 
 	if (atomic_exchange(&q->reopen, false))
 		reopen_file(q);
