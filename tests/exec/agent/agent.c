@@ -494,21 +494,24 @@ static void steps_inside_an_allocation(void)
 	CHECK(!step(j.job, "true", true, 5, out, sizeof out, &code) &&
 		  strstr(out, "More processors requested"),
 	      "%s", out);
+	const char *hold = "> ready; until test -e release; do sleep 0.02; done";
 	fflush(stdout);
 	pid_t pid = fork();
 	if (pid == 0)
-		_exit(step(j.job, "> ready; sleep 2", true, 3, out, sizeof out, &code) ? code : 99);
+		_exit(step(j.job, hold, true, 3, out, sizeof out, &code) ? code : 99);
 	wait_file("ready");
 	CHECK(!step(j.job, "true", true, 2, out, sizeof out, &code) && strncmp(out, "busy: ", 6) == 0, "%s",
 	      out);
 	CHECK(step(j.job, "exit 1", true, 1, out, sizeof out, &code) && code == 1, "one CPU is free: %s",
 	      out);
 	int status;
+	put_file("work/release", "");
 	waitpid(pid, &status, 0);
 	CHECK(status == 0, "the first step: %x", status);
 	CHECK(step(j.job, "exit 2", true, 4, out, sizeof out, &code) && code == 2, "all are free again: %s",
 	      out);
-	usleep(1200000);
+	for (int i = 0; i < WAIT_MSEC / 5 && fakectl_steps_seen(ctl, j.job) < 4; i++)
+		usleep(5000);
 	CHECK(fakectl_steps_seen(ctl, j.job) >= 4, "%u steps were reported", fakectl_steps_seen(ctl, j.job));
 	fakectl_end(ctl, j.job, END_CANCEL);
 	CHECK(fakectl_wait_end(ctl, j.job, WAIT_MSEC, &e) && e.cause == END_CANCEL && e.batch, "cause %u",
@@ -585,34 +588,33 @@ static void agent_may_die_at_any_moment(void)
 	CHECK(job_groups() == 0, "control groups are left");
 }
 
-static pid_t shepherd_of_children(void)
+/* The script has written its parent's ID. The agent's first child may still be an earlier job's shepherd. */
+static pid_t shepherd_of_script(void)
 {
-	char path[64], text[256];
-	snprintf(path, sizeof path, "/proc/%d/task/%d/children", agent, agent);
-	int fd = open(path, O_RDONLY), pid = 0;
-	ssize_t n = fd < 0 ? -1 : read(fd, text, sizeof text - 1);
-	text[n > 0 ? n : 0] = 0;
-	if (fd >= 0)
-		close(fd);
-	sscanf(text, "%d", &pid);
+	pid_t pid = (pid_t)strtol(slurp("parent"), NULL, 10);
+	if (pid <= 1) {
+		printf("the script did not name its shepherd\n");
+		exit(1);
+	}
 	return pid;
 }
 
 static void killed_shepherd_is_told(void)
 {
 	struct fakectl_end_seen e;
-	struct job_case c = {.script = "#!/bin/sh\nsetsid sleep 100 &\n> ready\nsleep 100\n"};
+	struct job_case c = {.script =
+				 "#!/bin/sh\necho $PPID > parent\nsetsid sleep 100 &\n> ready\nsleep 100\n"};
 	uint32_t id = submit(&c);
 	wait_file("ready");
-	pid_t pid = shepherd_of_children();
-	CHECK(pid > 0 && kill(pid, SIGKILL) == 0, "no shepherd: %d", pid);
+	pid_t pid = shepherd_of_script();
+	CHECK(kill(pid, SIGKILL) == 0, "no shepherd: %d", pid);
 	CHECK(fakectl_wait_end(ctl, id, WAIT_MSEC, &e) && e.cause == END_SHEPHERD_LOST, "cause %s",
 	      mu_end_cause_word(e.cause));
 	CHECK(job_groups() == 0, "control groups are left");
 	/* The same while no agent is there. */
 	id = submit(&c);
 	wait_file("ready");
-	pid = shepherd_of_children();
+	pid = shepherd_of_script();
 	kill_agent(SIGKILL);
 	kill(pid, SIGKILL);
 	start_agent();

@@ -38,6 +38,7 @@ struct step_case {
 	uint64_t memory_bytes;
 	uint32_t tasks; /* 0: 1 */
 	bool append, bad_exit;
+	bool late_limit; /* gets a limit of one second once it has printed "ready" */
 	int32_t code, signal;
 	uint32_t cause;
 	const char *detail; /* in the end record */
@@ -139,6 +140,23 @@ static pid_t start(uint32_t step, int stream, int *ret_control)
 	return pid;
 }
 
+static void wait_for_output(const char *text)
+{
+	char path[256];
+	snprintf(path, sizeof path, "%s/out", out_dir);
+	for (int i = 0; i < 3000 && !strstr(slurp(path), text); i++)
+		usleep(10000);
+	CHECK(strstr(slurp(path), text), "no \"%s\" in the output: %s", text, slurp(path));
+}
+
+static void limit_when_ready(int control)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
+	wait_for_output("ready");
+	exe_herd_put_limit(&out, 1);
+	CHECK(write(control, out.data, out.len) == (ssize_t)out.len, "control");
+}
+
 static void group_is_gone(const char *name, uint32_t step)
 {
 	char path[400];
@@ -165,8 +183,8 @@ static const struct step_case table[] = {
      .cause = END_TIME_LIMIT,
      .output = "DUE TO TIME LIMIT ***"},
     {.name = "deaf to TERM",
-     .script = "trap '' TERM; while :; do sleep 1; done",
-     .time_limit_sec = 1,
+     .script = "trap '' TERM; echo ready; while :; do sleep 1; done",
+     .late_limit = true,
      .signal = 9,
      .cause = END_TIME_LIMIT},
     {.name = "no folder",
@@ -227,6 +245,8 @@ static void run_case(const struct step_case *c, uint32_t step)
 	if (write_order(&here, step, false))
 		return;
 	pid_t pid = start(step, -1, &control);
+	if (c->late_limit)
+		limit_when_ready(control);
 	waitpid(pid, &status, 0);
 	CHECK(status == 0, "%s: the shepherd ended with %x", c->name, status);
 	Mu__StepEnd *e = read_end(step, &arena);
@@ -256,7 +276,7 @@ static void run_case(const struct step_case *c, uint32_t step)
 static void agents_may_come_and_go(void)
 {
 	struct step_case c = {.name = "adopted",
-			      .script = "trap 'echo got usr1' USR1; while :; do sleep 0.1; done"};
+			      .script = "trap 'echo got usr1' USR1; echo ready; while :; do sleep 0.1; done"};
 	struct mu_arena arena = {0};
 	struct mu_buf out = {0};
 	int control, other, status;
@@ -273,7 +293,7 @@ static void agents_may_come_and_go(void)
 	CHECK(exe_herd_find(dir, 100, &control), "not found");
 	while (control < 0 && exe_herd_find(dir, 100, &control))
 		usleep(1000);
-	usleep(300000);
+	wait_for_output("ready");
 	snprintf(path, sizeof path, "/proc/%d/statm", pid);
 	unsigned long size, resident = 0;
 	if (sscanf(slurp(path), "%lu %lu", &size, &resident) == 2)
@@ -284,9 +304,7 @@ static void agents_may_come_and_go(void)
 	exe_herd_put_signal(&out, SIGUSR1, true);
 	CHECK(write(control, out.data, out.len) == (ssize_t)out.len, "control");
 	snprintf(path, sizeof path, "%s/out", out_dir);
-	for (int i = 0; i < 500 && !strstr(slurp(path), "got usr1"); i++)
-		usleep(10000);
-	CHECK(strstr(slurp(path), "got usr1"), "the signal did not arrive: %s", slurp(path));
+	wait_for_output("got usr1");
 	mu_buf_reset(&out);
 	exe_herd_put_end(&out, END_CANCEL, 1000, false);
 	CHECK(write(control, out.data, out.len) == (ssize_t)out.len, "control");
@@ -566,7 +584,8 @@ static void shepherd_that_stays_takes_another_step(void)
 {
 	struct step_case greedy = {
 	    .name = "greedy",
-	    .script = "i=0; while [ $i -lt 200000 ]; do i=$((i + 1)); done; sleep 0.01 & wait\n"
+	    .script = "read -r line\n" /* The end of the input is sent after the request to stay. */
+		      "i=0; while [ $i -lt 200000 ]; do i=$((i + 1)); done; sleep 0.01 & wait\n"
 		      "exec dd if=/dev/zero of=/dev/null bs=300M count=1",
 	    .memory_bytes = 64 << 20};
 	struct step_case modest = {
