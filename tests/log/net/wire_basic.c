@@ -178,11 +178,20 @@ static void finish(struct asker *a, size_t count, int code, const char *text)
 	}
 }
 
+static unsigned count_held(void)
+{
+	pthread_mutex_lock(&lock);
+	unsigned n = held_count;
+	pthread_mutex_unlock(&lock);
+	return n;
+}
+
+/* The server counts a call before the handler holds it. */
 static void wait_waiting(struct wire_server *s, size_t n)
 {
-	for (int i = 0; i < 2000 && wire_server_waiting(s) != n; i++)
+	for (int i = 0; i < 2000 && count_held() != n; i++)
 		clock_sleep_msec(5);
-	CHECK(wire_server_waiting(s) == n);
+	CHECK(count_held() == n && wire_server_waiting(s) == n);
 }
 
 /* More long polls than threads wait at once; beyond the bound the answer is "busy"; others are served

@@ -176,29 +176,51 @@ static void half_bodies(struct wire_server *s, unsigned count)
 	drained(s);
 }
 
-/* Clients that ask for much and take nothing. */
-static void slow_readers(struct wire_server *s)
+enum { SLOW_READERS = 8 };
+
+static void ask_for_much(int fd[SLOW_READERS])
 {
-	int fd[8];
-	struct wire_stats stats = {0};
-	for (int i = 0; i < 8; i++) {
+	for (int i = 0; i < SLOW_READERS; i++) {
 		fd[i] = dial(1);
 		CHECK(send(fd[i], "\0SP\0\0\x30\0\0\0\0\0\0\0\0\0\x08\x80\0\0\1huge", 24, MSG_NOSIGNAL) ==
 		      24);
 	}
-	for (int i = 0; i < 2000 && stats.out_bytes < 8 * (8u << 20); i++) {
+}
+
+/* Clients that ask for much and take nothing. Their replies are kept until they leave. */
+static void slow_readers(struct wire_server *s)
+{
+	const uint64_t least_bytes = SLOW_READERS * (8u << 20);
+	int fd[SLOW_READERS];
+	struct wire_stats stats = {0};
+	ask_for_much(fd);
+	for (int i = 0; i < 2000 && (stats.out_bytes < least_bytes || stats.waiting); i++) {
 		wire_server_stats(s, &stats);
 		clock_sleep_msec(5);
 	}
-	CHECK(stats.out_bytes >= 8 * (8u << 20) && stats.waiting == 0);
+	CHECK(stats.out_bytes >= least_bytes && stats.waiting == 0);
 	serves();
-	for (int i = 0; i < 8; i += 2)
+	for (int i = 0; i < SLOW_READERS; i++)
 		close(fd[i]);
-	/* The others are cut for stalling. */
 	drained(s);
+}
+
+/* Those that do not leave are cut for stalling. */
+static void stalled_readers(struct wire_server *s)
+{
+	int fd[SLOW_READERS];
+	struct wire_stats stats;
 	wire_server_stats(s, &stats);
-	CHECK(stats.refused >= 4);
-	for (int i = 1; i < 8; i += 2)
+	const uint64_t all_cut = stats.refused + SLOW_READERS;
+	wire_server_spans(s, 10000, 500, 10000);
+	ask_for_much(fd);
+	for (int i = 0; i < 4000 && stats.refused < all_cut; i++) {
+		wire_server_stats(s, &stats);
+		clock_sleep_msec(5);
+	}
+	CHECK(stats.refused >= all_cut);
+	drained(s);
+	for (int i = 0; i < SLOW_READERS; i++)
 		close(fd[i]);
 }
 
@@ -285,9 +307,7 @@ static void scarce(void)
 			clock_sleep_msec(1);
 		}
 	}
-	while (access(unix_url + 6, F_OK) < 0)
-		clock_sleep_msec(5);
-	clock_sleep_msec(50);
+	serves(); /* waits until both addresses listen */
 	enum { STRANGERS = 600 };
 	int fd[STRANGERS], refused = 0;
 	for (int i = 0; i < STRANGERS; i++) {
@@ -391,8 +411,8 @@ int main(void)
 	noise(s, sized(400, 2000, 10000));
 	half_bodies(s, sized(50, 200, 1000));
 	idle(s, size_row("MUSTER_SIZE_IDLE_CONNECTIONS", 200));
-	wire_server_spans(s, 10000, 500, 10000);
 	slow_readers(s);
+	stalled_readers(s);
 	serves();
 	wire_server_close(s);
 	false_server(sized(60, 200, 500));
