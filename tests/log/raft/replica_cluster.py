@@ -18,6 +18,9 @@ NODE = os.path.abspath(sys.argv[1])
 ROUNDS = int(os.environ.get("MUSTER_SIZE_REPLICA_KILLS", "4"))
 SEED = int(os.environ.get("SEED", "1"))
 PATIENCE = 60  # seconds until something that must happen counts as missing; never a measure of speed
+# Most scenarios go on with the leader that they found, so a stall of the disk or a process must not cause an election.
+STEADY_LEADER = {"ELECTION_MSEC": "3000"}
+PORTS = set()
 
 
 class Fail(Exception):
@@ -25,11 +28,14 @@ class Fail(Exception):
 
 
 def free_port():
-    s = socket.socket()
-    s.bind(("127.0.0.1", 0))
-    port = s.getsockname()[1]
-    s.close()
-    return port
+    """The kernel may offer a port again while its node is not listening."""
+    while True:
+        with socket.socket() as s:
+            s.bind(("127.0.0.1", 0))
+            port = s.getsockname()[1]
+        if port not in PORTS:
+            PORTS.add(port)
+            return port
 
 
 def wait(what, check):
@@ -129,7 +135,7 @@ class Node:
 class Cluster:
     def __init__(self, names, env=None):
         self.dir = tempfile.mkdtemp(prefix="muster-replica-")
-        self.key, self.env, self.broken = "right key", env or {}, []
+        self.key, self.env, self.broken = "right key", {**STEADY_LEADER, **(env or {})}, []
         self.nodes = [Node(self, n) for n in names]
         self.founders = list(self.nodes)
 
@@ -171,14 +177,19 @@ class Cluster:
         for n in nodes:
             n.say("stop")
         time.sleep(0.2)
-        self.level(nodes)
-        lists = [n.values() for n in nodes]
+
+        def dumps():
+            """Values that were proposed before the stop may be committed at any time, also between two dumps."""
+            acked = [v for n in self.nodes for v in n.acked]
+            self.level(nodes)
+            lists = [n.values() for n in nodes]
+            return len(set(map(len, lists))) == 1 and (acked, lists)
+        acked, lists = wait("dumps of one position", dumps)
         for l in lists[1:]:
             if l != lists[0]:
                 raise Fail("two replicas hold different histories")
         if len(set(lists[0])) != len(lists[0]):
             raise Fail("a value stands twice")
-        acked = [v for n in self.nodes for v in n.acked]
         missing = set(acked) - set(lists[0])
         if missing:
             raise Fail("%d of %d acknowledged values are lost: %s" % (len(missing), len(acked), sorted(missing)[:5]))
@@ -228,7 +239,7 @@ def rows_ahead():
 
 def kills():
     rng = random.Random(SEED)
-    with Cluster(["a", "b", "c"], {"SNAPSHOT_ENTRIES": "1500", "TRAILING": "300"}) as c:
+    with Cluster(["a", "b", "c"], {"SNAPSHOT_ENTRIES": "1500", "TRAILING": "300", "ELECTION_MSEC": "500"}) as c:
         c.leader()
         for n in c.nodes:
             n.say("load 32")

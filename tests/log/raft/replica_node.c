@@ -3,7 +3,7 @@
  *
  * replica_node NAME DIR IP:PORT KEYWORD [FOUNDER=IP:PORT ...]
  * replica_node --recover NAME DIR IP:PORT
- * Environment: SNAPSHOT_ENTRIES, TRAILING.
+ * Environment: SNAPSHOT_ENTRIES, TRAILING, ELECTION_MSEC.
  * Its state is the list of values that were committed; rows are that list. An entry is one event of 8 bytes
  * and padding of random length. Commands: put N, load WINDOW (for ever, while leading), stop, status, dump
  * FILE, add ADDRESS NAME, promote ID, remove ID, transfer ID, ask ID BYTES, quit. Output: "ack VALUE POS" for
@@ -390,7 +390,7 @@ static uint64_t number(const char *name, uint64_t otherwise)
 int main(int argc, char **argv)
 {
 	struct mu_err err = {0};
-	struct log_config c = {.loop = &n.loop, .election_msec = 500, .heartbeat_msec = 50};
+	struct log_config c = {.loop = &n.loop, .heartbeat_msec = 50};
 	if (argc == 5 && !strcmp(argv[1], "--recover")) {
 		int rv = log_replica_recover(argv[3], argv[2], argv[4], &err);
 		puts(rv ? err.text : "recovered");
@@ -408,6 +408,7 @@ int main(int argc, char **argv)
 		sscanf(argv[i], "%63[^=]=%63s", m->name, m->address);
 	}
 	ahead_to = number("AHEAD_TO", 0);
+	c.election_msec = (unsigned)number("ELECTION_MSEC", 500);
 	c.snapshot_bytes = 64 << 20;
 	c.snapshot_entries = number("SNAPSHOT_ENTRIES", 8192);
 	c.trailing_entries = number("TRAILING", 2048);
