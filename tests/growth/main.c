@@ -157,7 +157,7 @@ static bool total_is_too_high(const struct line *line, unsigned column)
 	return line->cell[column].large.total > allowed_total(line, column);
 }
 
-/* Repeating such a measurement would take long, and change nothing. */
+/* One pause of a virtual machine can cause this. After two in a row, repeating would only take long. */
 static bool is_beyond_noise(const struct line *line, unsigned column)
 {
 	return line->cell[column].large.total > 2 * allowed_total(line, column) + 200 * meter_noise(0);
@@ -197,10 +197,13 @@ static void measure_column(struct site *usual, unsigned column)
 			continue; /* The last column says it all. */
 		*cell = (struct cell){line->usual, measure(&large, line)};
 		/* The machine's speed changes with its load, so both sides are measured again, one after the other. */
-		for (unsigned i = 0; i < REPEATS && fails(line, column) && !is_beyond_noise(line, column);
-		     i++) {
+		for (unsigned i = 0; i < REPEATS && fails(line, column); i++) {
+			bool was_beyond_noise = is_beyond_noise(line, column);
+
 			cell->usual = measure(usual, line);
 			cell->large = measure(&large, line);
+			if (was_beyond_noise && is_beyond_noise(line, column))
+				break;
 		}
 	}
 	site_close(&large);
