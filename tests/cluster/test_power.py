@@ -24,11 +24,14 @@ def end_all(c):
                         f.write(word)
                 except OSError:
                     pass
-        for pid in local.below(c.c):
-            try:
-                os.kill(pid, signal.SIGKILL)
-            except ProcessLookupError:
-                pass
+        pids = local.below(c.c)
+        # A step daemon that outlived its script, however briefly, would record the script's death as the job's result.
+        for number in (signal.SIGSTOP, signal.SIGKILL):
+            for pid in pids:
+                try:
+                    os.kill(pid, number)
+                except ProcessLookupError:
+                    pass
         for folder in local.cgroups(c.c):
             try:
                 os.rmdir(folder)
@@ -76,9 +79,11 @@ def test_node_power_cut(t):
         check(len(set(runs)) == len(runs), "an attempt of job %d ran twice: %s", job, runs)
         again += len(runs) > 1
     t.say("%d of %d jobs ran again after a power cut", again, len(jobs))
-    job = c.sbatch("-o", "/dev/null", "--wrap", "echo run >> over; sleep 2; echo end >> over; exit 5", user=USER)
-    wait_until("the job to run", 30, lambda: "run" in c.read("over"))
+    script = "echo run >> over; until [ -e go ]; do sleep 0.1; done; echo end >> over; exit 5"
+    job = c.sbatch("-o", "/dev/null", "--wrap", script, user=USER)
+    c.wait_text("over", "run")
     c.stop("c1")
+    c.script("", "go")
 
     def kept():
         with open(os.path.join(c.dir, "log", "n1.log"), errors="replace") as f:
