@@ -97,7 +97,8 @@ def manage_jobs(b, c, running, array):
     check_layout(b, "cancel")
     b.click("dialog .primary")
     b.wait_for("#ended", MARKUP)
-    equal(shown(c, "job", running)["JobState"], "CANCELLED", "the job after Cancel")
+    # The page lists a job as ended while it is still completing.
+    wait_until("the job to be CANCELLED", 60, lambda: shown(c, "job", running)["JobState"] == "CANCELLED")
     press("Cancel", array)
     b.click("dialog .primary")
     reason_becomes("")
