@@ -294,6 +294,7 @@ def test_tie_breaker(t):
     for words in (["scancel", kept], ["srun", "true"], ["sacctmgr", "-i", "add", "account", "a"], ["muster", "controller", "remove", "c1"]):
         c.run(*words).refused(NO_QUORUM)
     c.start("c1")
+    c.leader(30, among=["c1", "c2"])
     c.run("scancel", kept).ok()
     check("refused" not in [name for _, _, name in c.states().values()], "a refused submission was accepted later")
 

@@ -102,6 +102,7 @@ def test_rotation_on_three_controllers(t):
     install("c1")
     install("c2")
     c.start("c3")
+    c.leader(30, among=["c1", "c2", "c3"])  # Without a quorum, these commands give up after 2.5 s.
     Job(c, "first").completes_once()
     check("disagree on the cluster's key" in c.run("muster", "doctor").out, "doctor does not report the old key")
     c.kill("c3")
