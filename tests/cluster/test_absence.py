@@ -219,7 +219,7 @@ def replace_paused_node(t, same_boot):
     local.signal_daemon(c.c, "n1", signal.SIGCONT)
     wait_until("the drain", 30, lambda: "Two hosts" in node_line(c, "n1"))
     wait_until("the condition", 30, lambda: "node n1: Two hosts" in doctor(c))
-    check(not lost.first_run_is_alive(), "the job of the former boot still runs")
+    wait_until("the end of the former boot's job", 30, lambda: not lost.first_run_is_alive())
     for job in jobs:
         job.completes_once()
     c.stop("clone")
@@ -318,6 +318,7 @@ def check_device_filter(c):
     for option in ("--input", "--output", "--error"):
         # With a pattern the node opens the file, and not srun.
         c.run("srun", "--gres=gpu:1", option + "=link.%t", "touch", "ran", user=USER).refused("not allocated")
+        wait_until("the release of the first GPU", 60, lambda: not c.run("squeue", "-h").ok().out)
         batch = c.sbatch("--gres=none", option + "=" + own, "--wrap", "touch ran", user=USER)
         equal(c.wait_ended(batch)[batch][0], "FAILED", "a job without GPUs and with " + option)
     check(not os.path.exists(os.path.join(c.home, "ran")), "a task ran")
@@ -340,5 +341,5 @@ def test_standard_files_obey_the_device_filter_of_v2(t):
         raise Skip("this host has no cgroup v2")
     local.CGROUP_CONF = "ConstrainDevices=yes\nConstrainCores=no\nConstrainRAMSpace=no\nConstrainSwapSpace=no\n"
     c = t.cluster(controllers=1, nodes=1, gpus=2, settings={"MusterPidsMax": "0"})
-    check(logged(c, "n1", "cgroup v2"), "the agent does not use cgroup v2")
+    c.wait_logged("n1", "cgroup v2")
     check_device_filter(c)

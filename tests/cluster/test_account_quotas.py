@@ -19,6 +19,12 @@ from test_whatif import told
 GPUS = {"type": "gres", "name": "gpu"}
 
 
+def wait_for_scripts(c):
+    """A job is RUNNING before its script is. If it is reclaimed in between, its output does not say so."""
+    for job in c.run("squeue", "-h", "-t", "running", "-o", "%A").ok().out.split():
+        wait_until("the script of job " + job, 60, lambda: job + ".batch" in c.run("sacct", "-nP", "-j", job, "-o", "jobid").ok().out)
+
+
 def follow(c, command, shown):
     def prints_it():
         return matches(shown, c.run("bash", "-c", command).ok().out)
@@ -36,6 +42,7 @@ def test_quota_example(t):
     check(blocks, "the page has no example")
     c = t.cluster(controllers=1, nodes=4, gpus=2, settings={"KillWait": "1"})
     for block in blocks:
+        wait_for_scripts(c)
         for example in re.split(r"^\$ ", block, flags=re.M)[1:]:
             follow(c, *example.split("\n", 1))
     states = c.run("sacct", "-nPXD", "-j", "1,3", "-o", "jobid,state").ok().out.split()
@@ -227,6 +234,7 @@ def test_quota_privacy(t):
           "yes|gres/gpu=1|N/A\n", "the user's own job")
     api = rest.Client(rest.serve(c), rest.token_of(c, USER))
     equal([(row["account"], row["used"]) for row in api.get(MUSTER + "quotas").ok()["quotas"]], [("own", None)], "the visible quotas")
+    wait_for_scripts(c)
     owner = gpu_job(c, "rival", 2)
     wait_for_field(c, owner, "State", "RUNNING")
     wait_for_field(c, borrower, "State", "PENDING")

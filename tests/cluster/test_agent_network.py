@@ -115,7 +115,7 @@ def test_agent_late_names(t):
     variable = ("printenv", "SLURM_LAUNCH_NODE_IPADDR")
     equal(c.run("srun", "-wn1", "--mem=16", *variable).ok().out, "10.98.0.101\n", "the address of a host that calls itself 127.0.1.1")
     set_hosts("10.98.0.101 one.test\nfd98::102 two.test\nfd98::11 controller.test\n")
-    wait_until("n2's registration", 60, lambda: c.read(c.dir + "/log/n2.log").count("registered n2") == 2)
+    c.wait_registered("n2")
     equal(sorted(run_remote(c, "srun", "-N2", "--mem=16", *variable).ok().out.split()), ["10.98.0.11", "fd98::11"], "a step on both nodes")
 
 

@@ -22,6 +22,7 @@ def test_array(t):
                       "; do sleep 0.1; done\nexit $((SLURM_ARRAY_TASK_ID == 3 ? 5 : 0))\n", "many.sh")
     job = c.sbatch("--requeue", script, user=USER)
     waits(c, job, "%d_[6,9,12,20%%2]" % job)
+    wait_until("a reason for the rest", 30, lambda: c.run("squeue", "-h", "-t", "PD", "-j", job, "-o", "%r").ok().out != "None\n")
     equal(ids(c, "-t", "R", "-j", job), ["%d_0" % job, "%d_3" % job], "the tasks that run")
     equal(ids(c, "-r", "-t", "PD", "-j", job), ["%d_%d" % (job, i) for i in (6, 9, 12, 20)], "one line for each task")
     equal(c.run("squeue", "-h", "-j", "%d_9" % job, "-o", "%i %F %K %A %r").ok().out.split(),

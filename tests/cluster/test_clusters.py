@@ -38,8 +38,10 @@ def test_clusters(t):
     a.wait_ended(ids[A])
     b.wait_ended(ids[B])
 
-    def rows(*words, names=A + "," + B):
-        done = a.run("sacct", "-X", "-n", "-P", "-a", "-M", names, "-S", "now-1hour", "-o", "Cluster,JobID,JobName,State", *words).ok()
+    def rows(names=A + "," + B):
+        done = a.run("sacct", "-X", "-n", "-P", "-a", "-M", names, "-S", "now-1hour", "-o", "Cluster,JobID,JobName,State")
+        if done.code != 0:  # wait_until allows this, because the follower may still be starting.
+            raise local.Trouble(done.err)
         return sorted(done.out.splitlines())
 
     want = ["%s|%d|one|COMPLETED" % (A, ids[A]), "%s|%d|two|COMPLETED" % (B, ids[B])]

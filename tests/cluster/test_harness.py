@@ -104,10 +104,14 @@ def test_harness_replay(t):
         for _ in range(30):  # It must be the longer one.
             other.sbatch("-H", "--wrap", "true")
         other.down()
+        shutil.copytree(os.path.join(other.dir, "state/c1"), os.path.join(c.dir, "copy"))
         for controller in stopped:
             c.stop(controller)
+        if c.up_controllers():  # An election writes into the directory, and a controller exits if that fails.
+            c.leader(60)
+            c.check_equal()
         os.rename(os.path.join(c.dir, "state", name), os.path.join(c.dir, "moved"))
-        shutil.copytree(os.path.join(other.dir, "state/c1"), os.path.join(c.dir, "state", name))
+        os.rename(os.path.join(c.dir, "copy"), os.path.join(c.dir, "state", name))
 
     expect_failure(lambda t: swap_archive(t, "c2", ["c1"]), "digest of the replay of c2's archive")
     expect_failure(lambda t: swap_archive(t, "c3", ["c1", "c2", "c3"]), "the archives differ")

@@ -186,6 +186,7 @@ def test_at(t):
     """`squeue --at` for past positions equals what was printed then, byte for byte, and so do sinfo and scontrol show job."""
     c = t.cluster(nodes=2, cpus=8)
     form = ["-a", "-t", "all", "-S", "i", "-o", "%i|%j|%u|%T|%P|%D|%C|%R|%r|%V|%S|%N|%Q"]
+    on_c1 = only(c, "c1")  # Another controller could answer from a position that c1 has not reached.
     printed = []
     jobs = []
     for _ in range(size("at_positions")):
@@ -196,8 +197,8 @@ def test_at(t):
             c.run("scancel", t.draw.choice(jobs))
         for _ in range(10):  # until the log stands still for as long as two commands take
             before = wire.digest(c.socket("c1"))[0]
-            text = c.run("squeue", *form).ok().out
-            nodes = c.run("sinfo", "-h", "-N", "-o", "%N|%T|%C").ok().out
+            text = c.run("squeue", *form, env=on_c1).ok().out
+            nodes = c.run("sinfo", "-h", "-N", "-o", "%N|%T|%C", env=on_c1).ok().out
             if before == wire.digest(c.socket("c1"))[0]:
                 printed.append((before, text, nodes))
                 break
