@@ -14,6 +14,8 @@ import harness  # noqa: E402
 
 # Time for a test to take its clusters down after its time limit.
 CLEANUP_SEC = 90
+# A test's seconds are for running alone. The limit only has to end a test that hangs, and beside others a test gets less of a CPU.
+LIMIT_FACTOR, LIMIT_FACTOR_FULL = 3, 10
 # The files whose tests CI also runs with a Prolog and an Epilog. At size full the others do too. These
 # second runs have CI's counts, and sanitizers only in these files.
 PROLOG_FILES = {"hello", "lost", "records"}
@@ -54,7 +56,7 @@ def runs_with_prolog(test, size):
 
 def task(test, seed, keep=False, full_counts=False, after=(), prolog=False):
     ci_counts = full_counts and prolog
-    limit_sec = int(test.seconds * (10 if full_counts else 1) * harness.SLOW)
+    limit_sec = int(test.seconds * (LIMIT_FACTOR_FULL if full_counts else LIMIT_FACTOR) * harness.SLOW)
     # In memory, a test's fsync does not wait for what other tests and the compiler write.
     in_memory = "disk" not in test.host and (ci_counts or not full_counts)
 
