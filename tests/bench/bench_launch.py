@@ -11,8 +11,8 @@ NODES, CPUS, RUNS = 4, 64, 3
 
 
 def node_cpu(cluster):
-    """CPU seconds of the agents, the step daemons and the tasks."""
-    return benchlib.cpu_of([local.child_of(cluster.c, name) for name in cluster.c["nodes"]] + list(local.below(cluster.c)))
+    """CPU seconds of the agents, the step daemons, the tasks and the kernel's work for them. The machine must be quiet."""
+    return benchlib.machine_cpu() - benchlib.controllers_cpu(cluster)
 
 
 def measure(bench, build, tasks):

@@ -69,10 +69,13 @@ def throughput(cluster, nodes, jobs):
 
 
 def bench_scale_jobs(bench):
-    nodes, jobs = bench.sized((200, 1000), (10000, 10000), (10000, 40000))
-    old_rate, old_cpu = throughput(baseline_cluster(bench), nodes, jobs)
-    rate, cpu = throughput(bench.cluster(nodes=1, gpus=0), nodes, jobs)
-    bench.row("jobs through %d simulated nodes" % nodes, rate, "jobs/s", baseline=round(old_rate), ratio=rate / old_rate, target=2,
+    """The builds take turns, and each figure is the median of three runs."""
+    nodes, jobs = bench.sized((200, 1000), (10000, 20000), (10000, 40000))
+    runs = [(*throughput(baseline_cluster(bench), nodes, jobs), *throughput(bench.cluster(nodes=1, gpus=0), nodes, jobs))
+            for _ in range(3)]
+    old_rate, old_cpu, rate, cpu = map(statistics.median, zip(*runs))
+    ratio = statistics.median(ours / theirs for theirs, _, ours, _ in runs)
+    bench.row("jobs through %d simulated nodes" % nodes, rate, "jobs/s", baseline=round(old_rate), ratio=ratio, target=2,
               controllers_cpu_ms=cpu, baseline_cpu_ms=old_cpu)
 
 

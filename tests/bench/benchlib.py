@@ -76,6 +76,13 @@ def cpu_of(pids):
     return ticks / os.sysconf("SC_CLK_TCK")
 
 
+def machine_cpu():
+    """Seconds for which the CPUs have been busy. Only this includes the kernel's threads and processes that nobody waits for."""
+    with open("/proc/stat") as stat:
+        user, nice, system, _idle, _iowait, irq, softirq = map(int, stat.readline().split()[1:8])
+    return (user + nice + system + irq + softirq) / os.sysconf("SC_CLK_TCK")
+
+
 def commands_cpu():
     """CPU seconds of all commands that this process has waited for."""
     times = os.times()
