@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -510,9 +511,21 @@ static int run(int argc, char **argv)
 	return code;
 }
 
+/* A reader beside a controller needs a descriptor for each table: see view_open. */
+static void raise_file_limit(void)
+{
+	struct rlimit files;
+
+	if (getrlimit(RLIMIT_NOFILE, &files))
+		return;
+	files.rlim_cur = files.rlim_max;
+	(void)setrlimit(RLIMIT_NOFILE, &files);
+}
+
 int main(int argc, char **argv)
 {
 	analysis_child_begin();
+	raise_file_limit();
 	if (sodium_init() < 0) /* selects the fastest BLAKE2b for this CPU */
 		abort();
 	(void)diag_open("muster", NULL, DIAG_ERROR, 1);

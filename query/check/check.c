@@ -19,7 +19,7 @@ static int check_no_gap(const struct view *v, const struct mu_buf *previous, uin
 int view_check_open(const char *dir, struct view **ret, struct mu_err *err)
 {
 	enum { CACHE_BYTES = 2 << 20 };
-	int code = view_open(dir, true, ret, err);
+	int code = view__open_lazily(dir, ret, err);
 
 	if (!code)
 		rocksdb_cache_set_capacity((*ret)->cache, CACHE_BYTES);

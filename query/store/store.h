@@ -117,6 +117,7 @@ struct view {
 	rocksdb_readoptions_t *read;
 	rocksdb_writeoptions_t *write;
 	bool read_only;
+	bool opens_lazily; /* see view__open_lazily */
 
 	pthread_mutex_t writer; /* apply, switch, backfill, close */
 	struct view_line now, fill;
@@ -187,6 +188,9 @@ struct view_batch {
 	struct mu_err read_error; /* set by a failed read while building; the batch is then never written */
 };
 
+/* Like view_open for reading, but a table is opened only when it is read. That holds few descriptors, and does not keep
+ * the space of replaced tables, but a read fails if the writer has deleted its table meanwhile. */
+int view__open_lazily(const char *dir, struct view **ret, struct mu_err *err);
 /* Takes RocksDB's MESSAGE (freed) and turns it into a code: MU_ECORRUPT, MU_EDISKFULL or MU_EIO. */
 int view__fail(struct mu_err *err, char *message, const char *doing);
 /* The value of KEY appended to OUT: 0, MU_ENOENT or an error. SNAPSHOT options READ may be NULL. */

@@ -18,6 +18,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -184,8 +185,10 @@ static void open_read_only(struct view *v, const char *dir, char **message)
 {
 	enum { NO_LIMIT = -1 };
 	const rocksdb_options_t *const *options = (const rocksdb_options_t *const *)v->options;
+	struct rlimit files = {0};
 
-	if (count_tables(dir) <= OPEN_FILES) {
+	(void)getrlimit(RLIMIT_NOFILE, &files);
+	if (!v->opens_lazily && count_tables(dir) <= files.rlim_cur / 2) {
 		rocksdb_options_set_max_open_files(v->options[0], NO_LIMIT);
 		v->db = rocksdb_open_for_read_only_column_families(options[0], dir, VIEW_CFS, family_names,
 								   options, v->cf, 0, message);
@@ -324,7 +327,7 @@ static bool holds_foreign_files(const char *dir)
 	return other && !database;
 }
 
-int view_open(const char *dir, bool read_only, struct view **ret, struct mu_err *err)
+static int open_view(const char *dir, bool read_only, bool lazily, struct view **ret, struct mu_err *err)
 {
 	struct view *v = calloc(1, sizeof *v);
 	pthread_condattr_t monotonic;
@@ -332,6 +335,7 @@ int view_open(const char *dir, bool read_only, struct view **ret, struct mu_err 
 	if (!v)
 		return mu_fail(err, MU_ENOMEM, "out of memory for the query database");
 	v->read_only = read_only;
+	v->opens_lazily = lazily;
 	v->now.tip_key = "tip";
 	v->fill.tip_key = "fill";
 	v->fill.shadow = VIEW_SHADOW;
@@ -366,6 +370,16 @@ int view_open(const char *dir, bool read_only, struct view **ret, struct mu_err 
 	}
 	*ret = v;
 	return 0;
+}
+
+int view_open(const char *dir, bool read_only, struct view **ret, struct mu_err *err)
+{
+	return open_view(dir, read_only, false, ret, err);
+}
+
+int view__open_lazily(const char *dir, struct view **ret, struct mu_err *err)
+{
+	return open_view(dir, true, true, ret, err);
 }
 
 struct view *view_close(struct view *v)

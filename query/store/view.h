@@ -22,7 +22,8 @@ struct view;
 
 /* Opens or creates DIR (mode 0700). READ_ONLY opens an existing one beside its writer or after it, as it is
  * now. 0, MU_EIO (also when another process holds it), MU_ENOENT (read only, nothing there), MU_ECORRUPT,
- * MU_EDISKFULL, MU_EVERSION (another format). */
+ * MU_EDISKFULL, MU_EVERSION (another format). A reader keeps all tables open if they need at most half of
+ * RLIMIT_NOFILE. Otherwise a read can fail because the writer has replaced its table. */
 int view_open(const char *dir, bool read_only, struct view **ret, struct mu_err *err);
 struct view *view_close(struct view *v); /* NULL is accepted */
 
