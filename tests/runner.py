@@ -17,11 +17,12 @@ SANITIZERS = ["-Db_sanitize=address,undefined", "-Db_lundef=false", "-Doptimizat
 PLAIN = ["-Ddebug=false", "-Dc_args=-g1 -pipe"]
 
 
-def parse():
+def parse(commit):
     parser = argparse.ArgumentParser(prog="tests/run")
     parser.add_argument("--fast", dest="size", action="store_const", const="fast", default="ci")
     parser.add_argument("--full", dest="size", action="store_const", const="full")
     parser.add_argument("--long", dest="size", action="store_const", const="long", help="--full with counts that take hours")
+    parser.add_argument("--as-ci", action="store_true", help="by default, the seed follows from the commit and --jobs is halved")
     parser.add_argument("--seed", type=int, default=None, help="of every random choice; drawn and printed when absent")
     parser.add_argument("--only", default="", help="tests whose name contains this word")
     parser.add_argument("--build", default=None, help="use this build directory, without sanitizers' own")
@@ -33,6 +34,10 @@ def parse():
     arguments.counts, arguments.size = arguments.size, "full" if arguments.size == "long" else arguments.size
     if arguments.size == "fast":  # Without sanitizers, tests take half the CPU time and less memory.
         arguments.build = arguments.build or os.path.join(TOP, "build")
+    if arguments.as_ci and arguments.jobs is None:
+        arguments.jobs = max(1, pool.default_jobs() // 2)
+    if arguments.as_ci and arguments.seed is None and commit:
+        arguments.seed = int(commit[:7], 16) + 1
     if arguments.jobs is None:
         arguments.jobs = pool.default_jobs() * (2 if arguments.size == "fast" else 1)
     if arguments.jobs < 1:
@@ -89,10 +94,10 @@ def plan(plain, sanitized, arguments):
 
 
 def main():
-    arguments = parse()
     started = time.monotonic()
     commit = subprocess.run(["git", "rev-parse", "--short", "HEAD"], cwd=TOP, text=True, stdout=subprocess.PIPE,
                             stderr=subprocess.DEVNULL).stdout.strip()
+    arguments = parse(commit)
     print("size %s, seed %d, commit %s" % (arguments.size, arguments.seed, commit or "unknown"), flush=True)
     os.environ.update(MUSTER_BUILD=arguments.build or os.path.join(TOP, "build"), MUSTER_BUILD_SAN=arguments.build or os.path.join(TOP, "build-san"))
     settings.apply(arguments.size, arguments.seed, arguments.counts)
