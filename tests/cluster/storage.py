@@ -97,7 +97,10 @@ def hold_jobs_until(c, what, condition):
 
 def trim_log(c, name):
     """Holds jobs until the log has lost the entries that founded the cluster, so that only a snapshot can replace them."""
-    return hold_jobs_until(c, "a shorter log on " + name, lambda: int(closed_segments(state(c, name))[0].name.split("-")[0]) > 20)
+    def is_trimmed():
+        segments = closed_segments(state(c, name))
+        return segments and int(segments[0].name.split("-")[0]) > 20
+    return hold_jobs_until(c, "a shorter log on " + name, is_trimmed)
 
 
 def reach_snapshot(c, name):

@@ -152,6 +152,11 @@ static uint64_t allowed_total(const struct line *line, unsigned column)
 	return ratio * line->cell[column].usual.total + noise_of(&line->cell[column]);
 }
 
+static const char *heading_of(unsigned column)
+{
+	return column < SIZES ? sizes[column].heading : "all";
+}
+
 static bool total_is_too_high(const struct line *line, unsigned column)
 {
 	return line->cell[column].large.total > allowed_total(line, column);
@@ -200,6 +205,10 @@ static void measure_column(struct site *usual, unsigned column)
 		for (unsigned i = 0; i < REPEATS && fails(line, column); i++) {
 			bool was_beyond_noise = is_beyond_noise(line, column);
 
+			if (was_beyond_noise)
+				(void)fprintf(stderr, "%s, %s: measuring again after a cost of %.0f\n",
+					      line->name, heading_of(column),
+					      (double)cell->large.total / 1e3);
 			cell->usual = measure(usual, line);
 			cell->large = measure(&large, line);
 			if (was_beyond_noise && is_beyond_noise(line, column))
@@ -210,11 +219,6 @@ static void measure_column(struct site *usual, unsigned column)
 }
 
 /* ---- printing ---- */
-
-static const char *heading_of(unsigned column)
-{
-	return column < SIZES ? sizes[column].heading : "all";
-}
 
 static char mark_of(const struct line *line, unsigned column)
 {
