@@ -34,7 +34,7 @@ class Task:
     name: str
     body: typing.Callable  # called in the child with an empty directory; returns the exit code
     cpus: int = 0  # CPUs that it keeps busy; 0 if it mostly waits
-    background: bool = False  # it has no deadlines of its own, so it runs at low priority
+    background: bool = False  # it has no deadlines of its own, so it gives way to the tasks that mostly wait
     after: tuple = ()  # tasks that must pass first
     judge: typing.Callable = judge_exit_code  # (exit code, output) -> (verdict, number of test cases)
     verbose: bool = False  # print its output even if it passes
@@ -43,8 +43,8 @@ class Task:
 class Process:
     """A running task."""
 
-    def __init__(self, task):
-        self.task = task
+    def __init__(self, task, low_priority):
+        self.task, self.low_priority = task, low_priority
         # The name is unique on the host because the names of a cluster's cgroups are derived from it.
         self.directory = tempfile.mkdtemp(prefix="muster-test-", dir="/tmp")
         self.output = tempfile.TemporaryFile("a+", errors="replace")
@@ -63,7 +63,7 @@ class Process:
         # A run in the background or under nohup ignores these, which the commands must not inherit.
         for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT):
             signal.signal(number, signal.SIG_DFL)
-        if self.task.background:
+        if self.low_priority:
             os.nice(NICE)
             with contextlib.suppress(OSError):  # With autogroups, nice() counts only within a session: sched(7).
                 pathlib.Path("/proc/self/autogroup").write_text(str(NICE))
@@ -95,6 +95,11 @@ def has_room(task, running, jobs):
     return sum(not process.task.cpus for process in running) < jobs
 
 
+def should_give_way(task, waiting, running):
+    """Once only computing tasks are left, a low priority would just starve them on a machine that has other work."""
+    return task.background and any(not other.cpus for other in waiting + [process.task for process in running])
+
+
 def run(tasks, results, jobs, keep=False):
     """Starts TASKS in their order, as far as lanes and dependencies allow."""
     gc.freeze()  # A collection in a child would copy every page of this process.
@@ -104,7 +109,7 @@ def run(tasks, results, jobs, keep=False):
             for task in list(waiting):
                 if passed.issuperset(task.after) and has_room(task, running, jobs):
                     waiting.remove(task)
-                    running.append(Process(task))
+                    running.append(Process(task, should_give_way(task, waiting, running)))
             if not running:
                 break
             for process in select.select(running, [], [])[0]:
