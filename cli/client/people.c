@@ -14,6 +14,7 @@
 #include "cli/client/people.h"
 #include "log/auth/user_cache.h"
 #include "log/os/nss.h"
+#include "proto/value/array.h"
 #include "proto/value/states.h"
 
 static int64_t zone_local(void *arg, struct tm *tm)
@@ -331,6 +332,11 @@ int cli_job_id_parse(struct mu_arena *arena, const char *text, struct cli_job_id
 	}
 	if (*p)
 		goto bad;
+	/* To a controller, an invalid list names an unknown job, which scancel does not report. */
+	if (id.has_task && !mu_array_listed(id.tasks))
+		return mu_fail(err, MU_EJOBID,
+			       "Invalid job id %.80s: list array tasks as in %u_[1,3-5], with indexes up to %d",
+			       text, id.job, MU_ARRAY_TASKS_MAX - 1);
 	*ret = id;
 	return 0;
 bad:
