@@ -172,7 +172,11 @@ def test_token(t):
     equal(c.run("squeue", "-h", "-o", "%u", "-j", job).ok().out.strip(), c.run("id", "-un", user=USER).ok().out.strip(), "whose job it is")
     c.run("scontrol", "release", c.sbatch("-H", "--wrap", "true"), env=holder).refused("")
     c.run("scontrol", "token", env=holder).refused("authenticate without a token")
-    c.run("scontrol", "token", "username=root", user=USER).refused("Only operators")
+    c.run("sacctmgr", "-i", "add", "account", "lab").ok()
+    c.run("sacctmgr", "-i", "add", "user", "games", "account=lab", "adminlevel=operator").ok()
+    c.run("sacctmgr", "-i", "add", "user", "lp", "account=lab", "adminlevel=admin").ok()
+    for user in (USER, "games", "lp"):
+        c.run("scontrol", "token", "username=root", user=user).refused("Only root and SlurmUser")
     c.run("scontrol", "token", "lifespan=0").refused("lifespan")
     c.run("squeue", env={"SLURM_JWT": said[:-4] + "AAAA"}).refused("token")
     short = c.run("scontrol", "token", "lifespan=1", "username=" + c.run("id", "-un", user=USER).ok().out.strip()).ok().out.strip().split("=", 1)[1]

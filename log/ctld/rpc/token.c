@@ -35,7 +35,7 @@ static int check_right(struct ctl *c, struct ctl_req *req, uint32_t uid, struct 
 		    err, MU_EPERM,
 		    "Tokens are issued only to users who authenticate without a token; unset SLURM_JWT");
 	if (uid != author->uid && !author->operator_)
-		return mu_fail(err, MU_EPERM, "Only operators can create tokens for other users");
+		return mu_fail(err, MU_EPERM, "Only root and SlurmUser can create tokens for other users");
 	if (parameter(c, req, MU_WORD_AuthAltParameters_jwks) &&
 	    !parameter(c, req, MU_WORD_AuthAltParameters_jwt_key))
 		return mu_fail(err, MU_EDISABLED,
