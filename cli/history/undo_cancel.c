@@ -87,8 +87,12 @@ static int take_later_event(void *arg, const Mu__EventRow *row, struct mu_err *e
 	if (!undo_is_cancellation(e) || row->code || e->author->uid != u->event->author->uid ||
 	    (row->pos == u->pos && row->part <= u->n))
 		return 0;
+	int64_t pause_usec = row->time_usec - p->last_usec;
+
 	p->last_usec = row->time_usec;
 	if (!u->to_pos && (p->further_pos || !undo_continues_command(&p->last_counts, e->job_signal))) {
+		if (pause_usec > UNDO_BURST_USEC)
+			return EVENT_STREAM_STOP;
 		p->further_pos = row->pos;
 		return 0;
 	}

@@ -14,8 +14,8 @@
 #include "proto/schema/pb.h"
 #include "proto/value/signals.h"
 
-/* The requests of one command follow each other within this time. After a part, scancel waits for the controller. */
-enum { SAME_COMMAND_USEC = 2000000, NEXT_PART_USEC = 15000000 };
+/* After a part, scancel waits for the controller. */
+enum { NEXT_PART_USEC = 15000000 };
 
 bool undo_is_cancellation(const Mu__Event *e)
 {
@@ -23,16 +23,25 @@ bool undo_is_cancellation(const Mu__Event *e)
 	       !e->job_signal->has_step && e->author;
 }
 
-int64_t undo_command_gap_usec(const Mu__JobSignal *last)
+static bool is_marked(const Mu__JobSignal *request)
 {
-	return last->n_job + last->n_some == MU_SIGNAL_IDS_PER_PART ? NEXT_PART_USEC : SAME_COMMAND_USEC;
+	return request->flags & (MU_SIGNAL_FIRST_PART | MU_SIGNAL_LATER_PART);
 }
 
-/* One scancel sends whole jobs first and then array tasks, each in as many requests as it takes. */
+int64_t undo_command_gap_usec(const Mu__JobSignal *last)
+{
+	if (is_marked(last) || last->n_job + last->n_some == MU_SIGNAL_IDS_PER_PART)
+		return NEXT_PART_USEC;
+	return UNDO_BURST_USEC;
+}
+
 bool undo_continues_command(const Mu__JobSignal *last, const Mu__JobSignal *next)
 {
 	size_t count = last->n_job + last->n_some;
 
+	if (is_marked(last) || is_marked(next))
+		return is_marked(last) && next->flags & MU_SIGNAL_LATER_PART;
+	/* One scancel sends whole jobs first and then array tasks, each in as many requests as it takes. */
 	return count == MU_SIGNAL_IDS_MAX || count == MU_SIGNAL_IDS_PER_PART ||
 	       (!last->n_some && !next->n_job);
 }
@@ -213,7 +222,7 @@ static int take_series_event(void *arg, const Mu__EventRow *row, struct mu_err *
 	const Mu__Event *e = row->event, *own = s->u->event;
 	int rc = 0;
 
-	if (row->time_usec > s->last.time_usec + SAME_COMMAND_USEC) {
+	if (row->time_usec > s->last.time_usec + UNDO_BURST_USEC) {
 		if (s->has_target)
 			return EVENT_STREAM_STOP;
 		series_clear(s);
@@ -236,7 +245,7 @@ static int find_series(struct undo *u, struct mu_err *err)
 	MU_CLEANUP(series_clear) struct series s = {.u = u};
 
 	/* Read from further back until the pause before the series is in view. */
-	for (int64_t span_usec = 2 * (int64_t)SAME_COMMAND_USEC;; span_usec *= 4) {
+	for (int64_t span_usec = 2 * (int64_t)UNDO_BURST_USEC;; span_usec *= 4) {
 		struct event_stream stream = {.cli = u->c, .event = take_series_event, .arg = &s};
 		int64_t from_usec = u->time_usec - span_usec;
 
@@ -245,7 +254,7 @@ static int find_series(struct undo *u, struct mu_err *err)
 
 		if (rc || !s.has_target)
 			return rc;
-		if (s.first.time_usec - from_usec > SAME_COMMAND_USEC)
+		if (s.first.time_usec - from_usec > UNDO_BURST_USEC)
 			break;
 	}
 	u->events = mu_arena_dup(&u->c->arena, s.events.data, s.events.len);

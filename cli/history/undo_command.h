@@ -5,11 +5,14 @@
 
 #include "cli/history/undo.h"
 
+/* Requests that follow each other within this time may be those of one command, or of one loop in a shell. */
+enum { UNDO_BURST_USEC = 2000000 };
+
 /* True if EVENT cancels jobs, rather than signalling them or a step. */
 bool undo_is_cancellation(const Mu__Event *event);
-/* How long after the request LAST the same scancel may send another. Only the counts of these requests are read. */
+/* How long after the request LAST the same scancel may send another. Its lists of jobs are not read. */
 int64_t undo_command_gap_usec(const Mu__JobSignal *last);
-/* Whether one scancel may have sent NEXT after LAST. */
+/* Whether one scancel sent NEXT after LAST. For requests that scancel did not mark, this is a guess. */
 bool undo_continues_command(const Mu__JobSignal *last, const Mu__JobSignal *next);
 
 /* Takes the event in u->pos, u->n, u->time_usec and u->event, moves these to the first event of its command, and fills

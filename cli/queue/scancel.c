@@ -30,6 +30,7 @@ struct scancel {
 	uint32_t signal, flags;
 	uint32_t signal_given; /* 0: none. SIGNAL is 0 for one that cancels the job */
 	bool ask, filtered;
+	bool has_cancelled; /* a request to cancel jobs was accepted */
 	struct cli_job_id *id;
 	size_t ids;
 	int exit_code;
@@ -125,6 +126,7 @@ static void send_some(struct scancel *s, uint32_t *jobs, size_t count, Mu__Array
 	Mu__JobSignal what = MU__JOB_SIGNAL__INIT;
 	Mu__Reply *reply;
 	struct mu_err err = {0};
+	bool cancels = !s->signal && !has_step;
 
 	what.job = jobs;
 	what.n_job = count;
@@ -133,6 +135,8 @@ static void send_some(struct scancel *s, uint32_t *jobs, size_t count, Mu__Array
 	what.has_signal = what.has_flags = 1;
 	what.signal = s->signal;
 	what.flags = s->flags;
+	if (cancels)
+		what.flags |= s->has_cancelled ? MU_SIGNAL_LATER_PART : MU_SIGNAL_FIRST_PART;
 	what.has_step = has_step;
 	what.step = step;
 	what.has_cron = what.cron = cli_args_has(s->args, OPT_cron);
@@ -145,6 +149,8 @@ static void send_some(struct scancel *s, uint32_t *jobs, size_t count, Mu__Array
 		s->exit_code = 1;
 		return;
 	}
+	if (cancels && !reply->code)
+		s->has_cancelled = true;
 	if (reply->code && !reply->n_verdict) {
 		for (size_t i = 0; i < count; i++)
 			complain(s, jobs[i], has_step, step, reply->code, reply->text);

@@ -4,6 +4,9 @@
 
 /* To whom of a job a signal goes: with neither of the first two to its steps alone. */
 enum { MU_SIGNAL_BATCH_ONLY = 1, MU_SIGNAL_FULL = 2, MU_SIGNAL_CONTINUE = 4 /* SIGCONT goes before it */ };
+/* scancel marks each request that cancels jobs, so that muster undo can tell its commands apart. The first part is the
+ * first request that was accepted. Controllers ignore both flags, and releases up to 0.3.0 set neither. */
+enum { MU_SIGNAL_FIRST_PART = 8, MU_SIGNAL_LATER_PART = 16 };
 /* scancel sends up to the first number of IDs in one request, and more in parts of the second. */
 enum { MU_SIGNAL_IDS_MAX = 10000, MU_SIGNAL_IDS_PER_PART = 1000 };
 /* --signal waits this long after the start, so that the script can set its trap first. */

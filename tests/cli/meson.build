@@ -10,6 +10,7 @@ test('cli job options', executable('test_cli_job_options', 'submit/job_options.c
 test('cli script hints', executable('test_cli_script_hints', 'submit/script_hints.c', dependencies: [cli_dep, criterion_dep]), suite: 'cli')
 test('cli job fields', executable('test_cli_job_fields', 'format/job_fields.c', dependencies: [cli_dep, criterion_dep]), suite: 'cli')
 test('cli suspects', executable('test_cli_suspects', 'history/suspects.c', dependencies: [cli_dep, criterion_dep]), suite: 'cli', timeout: 120)
+test('cli undo command', executable('test_cli_undo_command', 'history/undo_command.c', dependencies: [cli_dep, criterion_dep]), suite: 'cli')
 test('cli crontab file', executable('test_cli_crontab_file', 'recurring/crontab_file.c', dependencies: [cli_dep, criterion_dep]), suite: 'cli')
 test('cli gpu probe', executable('test_cli_gpu_probe', 'gpu_probe.c', dependencies: [cli_dep, criterion_dep]), suite: 'cli')
 test('cli prompt', python3, args: ['-B', files('args/prompt.py'), muster_exe], suite: 'cli')

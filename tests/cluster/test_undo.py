@@ -110,3 +110,20 @@ def test_undo_of_settings(t):
     c.run("sacctmgr", "-i", "add", "account", "one,two").ok()
     round_trips(c, output("sacctmgr -nP show assoc format=account,user,parentname"),
                 ["sacctmgr -i modify account one,two set parent=lab"])
+
+
+@test(prolog=False)
+def test_undo_tells_cancellations_apart(t):
+    """Neither the number of IDs nor their kind joins a scancel to the one before it."""
+    c = t.cluster(controllers=1, nodes=1)
+    unknown = list(range(100000, 110000))
+    # Each row has the unknown IDs that fill up the first command, and the words of the second.
+    for padding, second in ((unknown[:999], "{job}"), (unknown[:9999], "{job}"), (unknown + unknown[:999], "{job}"),
+                            ([], "{array}_1"), ([], "99999 {array}_1")):
+        first, job = (c.sbatch("-H", "--wrap", "true") for _ in range(2))
+        array = c.sbatch("-H", "-a0-1", "--wrap", "true")
+        words = second.format(job=job, array=array).split()
+        c.run("scancel", ",".join(map(str, [first] + padding))).ok()
+        c.run("scancel", *words).ok()
+        for expected in (words[-1].partition("_")[0], str(first)):
+            equal(re.findall(r"done: job (\d+)", undo_last(c)), [expected], "restored after %d IDs and %s" % (len(padding) + 1, second))
