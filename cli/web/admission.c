@@ -2,13 +2,15 @@
 #include "cli/web/admission.h"
 
 #include <pthread.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/queue.h>
 
 #include "cli/client/ask.h"
 #include "proto/base/map.h"
 
 enum {
-	SLOTS = 4096, /* of each table; a collision only costs a look-up or shares a budget of failures */
+	SLOTS = 4096, /* for addresses; those that collide share a budget of failures */
 	BURST_SEC = 4
 };
 
@@ -22,6 +24,16 @@ struct user {
 	unsigned open[2]; /* requests, streams */
 };
 
+struct known_token {
+	TAILQ_ENTRY(known_token) link;
+	struct mu_hash credential;
+	bool was_refused;
+	uint32_t uid;		/* if it was accepted */
+	struct bucket failures; /* if it was refused */
+};
+
+TAILQ_HEAD(token_list, known_token);
+
 static struct {
 	pthread_mutex_t lock;
 	struct web_limits limits;
@@ -29,21 +41,31 @@ static struct {
 	struct mu_arena arena;
 	struct mu_map users; /* by uid; only those whom a controller knows */
 	struct bucket failures[SLOTS];
-	struct known_token {
-		struct mu_hash credential;
-		bool was_refused;
-		uint32_t uid;		/* if it was accepted */
-		struct bucket failures; /* if it was refused */
-	} tokens[SLOTS];
+	struct mu_map tokens; /* by credential */
+	/* Accepted tokens and refused ones, each with the least recently used first. */
+	struct token_list by_use[2];
+	unsigned token_count[2];
 } state = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
 void web_limits_init(const struct web_limits *limits)
 {
 	state.limits = *limits;
+	TAILQ_INIT(&state.by_use[false]);
+	TAILQ_INIT(&state.by_use[true]);
+}
+
+static void forget_token(struct known_token *known)
+{
+	TAILQ_REMOVE(&state.by_use[known->was_refused], known, link);
+	state.token_count[known->was_refused]--;
+	mu_map_del(&state.tokens, &known->credential, sizeof known->credential);
+	free(known);
 }
 
 void web_limits_done(void)
 {
+	while (state.tokens.count)
+		forget_token(mu_map_seek(&state.tokens, NULL, 0, false, NULL, NULL));
 	mu_map_clear(&state.users);
 	mu_arena_free(&state.arena);
 }
@@ -98,11 +120,37 @@ static int take_user_place(struct web_request *r, struct web_ticket *t, uint32_t
 	return 0;
 }
 
+/* Finding a token counts as a use of it. */
 static struct known_token *find_token(const struct web_ticket *t)
 {
-	struct known_token *known = &state.tokens[slot_of(&t->credential)];
+	struct known_token *known = mu_map_get(&state.tokens, &t->credential, sizeof t->credential);
 
-	return memcmp(&known->credential, &t->credential, sizeof t->credential) == 0 ? known : NULL;
+	if (known) {
+		TAILQ_REMOVE(&state.by_use[known->was_refused], known, link);
+		TAILQ_INSERT_TAIL(&state.by_use[known->was_refused], known, link);
+	}
+	return known;
+}
+
+/* Returns the token's entry, which is new unless the token had the same outcome before. */
+static struct known_token *remember_token(const struct web_ticket *t, bool was_refused)
+{
+	struct known_token *known = find_token(t);
+
+	if (known && known->was_refused == was_refused)
+		return known;
+	if (known)
+		forget_token(known);
+	if (state.token_count[was_refused] == WEB_KNOWN_TOKENS_MAX)
+		forget_token(TAILQ_FIRST(&state.by_use[was_refused]));
+	known = malloc(sizeof *known);
+	if (!known)
+		abort();
+	*known = (struct known_token){.credential = t->credential, .was_refused = was_refused};
+	TAILQ_INSERT_TAIL(&state.by_use[was_refused], known, link);
+	state.token_count[was_refused]++;
+	mu_map_put(&state.tokens, &known->credential, sizeof known->credential, known);
+	return known;
 }
 
 /* A client that keeps sending an expired token must not lock out others behind the same proxy. */
@@ -154,8 +202,7 @@ int web_limits_enter(struct web_request *r, const char *token, const char *as_us
 int web_limits_admit_user(struct web_request *r, struct web_ticket *ticket)
 {
 	pthread_mutex_lock(&state.lock);
-	state.tokens[slot_of(&ticket->credential)] =
-	    (struct known_token){ticket->credential, .uid = r->caller.uid};
+	remember_token(ticket, false)->uid = r->caller.uid;
 	int code = ticket->has_user_place ? 0 : take_user_place(r, ticket, r->caller.uid);
 	pthread_mutex_unlock(&state.lock);
 	return code;
@@ -163,13 +210,9 @@ int web_limits_admit_user(struct web_request *r, struct web_ticket *ticket)
 
 void web_limits_count_failure(const struct web_ticket *ticket)
 {
-	struct known_token *slot = &state.tokens[slot_of(&ticket->credential)];
-
 	pthread_mutex_lock(&state.lock);
 	failures_of(ticket)->level += 1000;
-	if (!find_token(ticket))
-		*slot = (struct known_token){.credential = ticket->credential};
-	slot->was_refused = true;
+	remember_token(ticket, true);
 	pthread_mutex_unlock(&state.lock);
 }
 

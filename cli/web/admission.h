@@ -8,6 +8,9 @@
 #include "cli/web/core/request.h"
 #include "proto/base/hash.h"
 
+/* So many accepted tokens are remembered, and as many refused ones. The least recently used of its kind makes room. */
+enum { WEB_KNOWN_TOKENS_MAX = 4096 };
+
 struct web_limits {
 	unsigned requests; /* in progress; one user gets a quarter */
 	unsigned streams;  /* open; one user gets an eighth */

@@ -13,5 +13,7 @@ test('cli suspects', executable('test_cli_suspects', 'history/suspects.c', depen
 test('cli undo command', executable('test_cli_undo_command', 'history/undo_command.c', dependencies: [cli_dep, criterion_dep]), suite: 'cli')
 test('cli crontab file', executable('test_cli_crontab_file', 'recurring/crontab_file.c', dependencies: [cli_dep, criterion_dep]), suite: 'cli')
 test('cli gpu probe', executable('test_cli_gpu_probe', 'gpu_probe.c', dependencies: [cli_dep, criterion_dep]), suite: 'cli')
+test('cli web admission', executable('test_cli_web_admission', 'web/admission.c', '../../cli/web/admission.c',
+  dependencies: [proto_dep, wire_dep, threads_dep, criterion_dep]), suite: 'cli')
 test('cli prompt', python3, args: ['-B', files('args/prompt.py'), muster_exe], suite: 'cli')
 test('cli options of the manuals', python3, args: ['-B', files('../compat/manuals.py'), muster_exe], suite: ['cli', 'slow'], timeout: 120)

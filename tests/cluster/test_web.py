@@ -273,16 +273,14 @@ def test_web_limits(t):
     wait_until("service after the load", 30, lambda: local.web_answers(c.c) and clients[USER].get(SLURM + "ping").status == 200)
 
     url = rest.serve(c, "--rate=1")
-    known = [rest.Client(url, tokens[user]) for user in ("games", "uucp")]
-    for client in known:
-        client.get(SLURM + "ping").ok()
+    known = rest.Client(url, tokens["games"])
+    known.get(SLURM + "ping").ok()
     first_refusal(rest.Client(url, tokens[USER]), SLURM + "ping", 200).refused(429, "requests a second from this user: the limit is 1")
     first_refusal(rest.Client(url, tokens[USER][:-4] + "AAAA"), SLURM + "ping", 401).refused(429, "invalid tokens")
     rest.Client(url, tokens["lp"]).get(SLURM + "ping").ok()
     replies = (rest.Client(url, "%s%04d" % (tokens[USER][:-4], n)).get(SLURM + "ping") for n in range(1000))
     next(reply for reply in replies if reply.status != 401).refused(429, "invalid tokens")
-    # The server remembers tokens in a hash table, where a collision can displace one of the two.
-    check(any(client.get(SLURM + "ping").status == 200 for client in known), "invalid tokens lock out the known ones")
+    known.get(SLURM + "ping").ok()
 
 
 @test()
