@@ -146,6 +146,7 @@ struct sch_state *sch_state_free(struct sch_state *st)
 	mu__cluster_row__free_unpacked(st->cluster, NULL);
 	mu__config_row__free_unpacked(st->config.row, NULL);
 	free(st->touched);
+	mu_buf_free(&st->deferred);
 	mu_arena_free(&st->scratch->event);
 	mu_arena_free(&st->scratch->read);
 	mu_arena_free(&st->scratch->loaded_spec.arena);

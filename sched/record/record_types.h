@@ -12,8 +12,9 @@ struct sch_rec {
 	uint32_t change;     /* where the caller's change list noted it last */
 	uint8_t kind;	     /* enum sch_row_kind */
 	bool counted;	     /* hash is in the sum */
-	bool touched;
-	bool gone; /* leaves State at the end of the event */
+	bool touched : 1;
+	bool deferred : 1; /* changed by an earlier event of this entry, and not yet packed */
+	bool gone;	   /* leaves State at the end of the event */
 };
 
 /* Shared texts, specs, people: one copy each, counted references. */

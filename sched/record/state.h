@@ -184,6 +184,7 @@ struct sch_state {
 
 	struct sch_rec **touched;
 	size_t touched_count, touched_cap;
+	struct mu_buf deferred; /* pointers to the records that have that flag */
 	struct sch_scratch *scratch;
 };
 

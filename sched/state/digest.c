@@ -80,6 +80,7 @@ static void flush_one(struct sch_state *st, struct sch_rec *rec, struct sch_chan
 	sch__rec_key(rec, &key);
 	rec->touched = false;
 	if (rec->gone) {
+		assert(!rec->deferred);
 		if (rec->counted) {
 			mu_hash_sum_sub(&st->sum, &rec->hash);
 			sch__note(changes, &rec->change, &key, true, NULL);
@@ -112,9 +113,40 @@ static bool is_wide_job(const struct sch_rec *rec)
 	return rec->kind == SCH_ROW_JOB && !rec->gone && j->run && j->run->alloc_count > SCH_WIDE_JOB_NODES;
 }
 
+/* Many events of one entry change the same node, association or QOS, so its row is packed once for all of them. */
+static bool is_shared_by_jobs(const struct sch_rec *rec)
+{
+	bool is_shared = rec->kind == SCH_ROW_NODE || rec->kind == SCH_ROW_ASSOC || rec->kind == SCH_ROW_QOS;
+
+	return is_shared && rec->counted && !rec->gone;
+}
+
+static void defer(struct sch_state *st, struct sch_rec *rec)
+{
+	if (!rec->deferred)
+		mu_buf_add(&st->deferred, &rec, sizeof(struct sch_rec *));
+	rec->deferred = true;
+	rec->touched = false;
+}
+
+/* Leaves the records that are touched again to the caller. */
+static void flush_deferred(struct sch_state *st, struct sch_changes *changes)
+{
+	struct sch_rec **recs = (struct sch_rec **)st->deferred.data;
+
+	for (size_t i = 0; i < st->deferred.len / sizeof(struct sch_rec *); i++) {
+		recs[i]->deferred = false;
+		if (!recs[i]->touched)
+			flush_one(st, recs[i], changes);
+	}
+	mu_buf_reset(&st->deferred);
+}
+
 void sch__flush(struct sch_state *st, bool entry_done, struct sch_changes *changes)
 {
 	size_t kept = 0;
+	bool frees_deferred = false;
+
 	for (size_t i = 0; i < st->touched_count; i++) {
 		if (st->touched[i]->kind == SCH_ROW_JOB)
 			sch__user_load_update(st, (struct sch_job *)st->touched[i]);
@@ -122,10 +154,16 @@ void sch__flush(struct sch_state *st, bool entry_done, struct sch_changes *chang
 			sch__timeline_cache_defer(st);
 		else
 			sch__timeline_cache_mark(st, st->touched[i]);
+		if (st->touched[i]->gone && st->touched[i]->deferred)
+			frees_deferred = true;
 	}
+	if (entry_done || frees_deferred)
+		flush_deferred(st, changes);
 	for (size_t i = 0; i < st->touched_count; i++)
 		if (!entry_done && is_wide_job(st->touched[i]))
 			st->touched[kept++] = st->touched[i];
+		else if (!entry_done && is_shared_by_jobs(st->touched[i]))
+			defer(st, st->touched[i]);
 		else
 			flush_one(st, st->touched[i], changes);
 	st->touched_count = kept;
@@ -138,7 +176,7 @@ void sch_digest_on_demand(struct sch_state *st)
 
 void sch_digest(const struct sch_state *st, struct mu_hash *ret)
 {
-	if (st->sum_stale || st->touched_count) {
+	if (st->sum_stale || st->touched_count || st->deferred.len) {
 		sch_digest_walk(st, ret);
 		return;
 	}
