@@ -34,13 +34,16 @@ bool sch__resume_wanted(const struct sch_state *st, const struct sch_job *j)
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const struct sch_job *first = sch__het_leader(st, j);
 
-	if (!first || !is_enabled(st))
+	if (!first)
+		return false;
+	bool is_asked =
+	    first->spec->expedite || is_partition_default(sch__part(st, sch__text(first->partition)));
+
+	if (!is_asked || !is_enabled(st))
 		return false;
 	const Mu__JobSpec *spec = sch__spec_open(first->spec, &arena);
 
-	if (!spec->batch || (spec->has_requeue && !spec->requeue))
-		return false;
-	return spec->expedite || is_partition_default(sch__part(st, sch__text(first->partition)));
+	return spec->batch && (!spec->has_requeue || spec->requeue);
 }
 
 static void enter(struct sch_state *st, struct sch_job *j, Mu__ResumePhase phase)

@@ -73,12 +73,13 @@ static bool assign_to_job(struct sch_state *st, struct sch_job *j, uint32_t chan
 void sch__imex_assign(struct sch_ev *ev, struct sch_job *j, const struct sch_topology *t)
 {
 	struct sch_state *st = ev->st;
-	uint32_t count = mu_imex_channel_count(sch__conf(st));
 	bool has_gpus = false;
 
-	for (uint32_t i = 0; count && i < j->run->alloc_count; i++)
-		has_gpus = has_gpus || sch__alloc_has_gpus(&j->run->alloc[i]);
-	if (!has_gpus)
+	for (uint32_t i = 0; !has_gpus && i < j->run->alloc_count; i++)
+		has_gpus = sch__alloc_has_gpus(&j->run->alloc[i]);
+	uint32_t count = has_gpus ? mu_imex_channel_count(sch__conf(st)) : 0;
+
+	if (!count)
 		return;
 	bool assigned = wants_segment_channels(ev, j, t) ? assign_to_segments(ev, j, t, count)
 							 : assign_to_job(st, j, count);

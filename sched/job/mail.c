@@ -18,10 +18,10 @@ static unsigned types_of(const struct sch_state *st, const struct sch_job *j)
 	static const char *const words[] = {"BEGIN",	      "END",	    "FAIL", "REQUEUE",
 					    "INVALID_DEPEND", "ARRAY_TASKS"};
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	const char *list = st->imagined || j->het_offset ? NULL : sch__spec_open(j->spec, &arena)->mail_type;
 
-	if (!list)
+	if (st->imagined || j->het_offset || !j->spec->has_mail_type)
 		return 0;
+	const char *list = sch__spec_open(j->spec, &arena)->mail_type;
 	unsigned types = mu_list_has(list, "ALL") ? BEGIN | END | FAIL | REQUEUE | INVALID_DEPEND : 0;
 
 	for (unsigned i = 0; i < sizeof words / sizeof *words; i++)

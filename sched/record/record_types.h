@@ -24,7 +24,8 @@ struct sch_str {
 };
 struct sch_spec {
 	uint32_t refs, len;
-	uint8_t bytes[]; /* packed Mu__JobSpec; State's map has it by their hash */
+	bool has_mail_type, expedite; /* asked at every job's end, which is too often to decode the bytes */
+	uint8_t bytes[];	      /* packed Mu__JobSpec; State's map has it by their hash */
 };
 struct sch_person {
 	uint32_t refs;
