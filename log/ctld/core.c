@@ -345,24 +345,21 @@ void ctl_core_hooks(struct log_hooks *hooks)
 	};
 }
 
-/* Ticks purge ended jobs faster than the query database is written, and every read waits for that backlog. So
+/* Ticks purge ended jobs faster than the query database is written, and reads of history wait for that backlog. So
  * while there is one, they come only once a second. */
 static bool may_tick(struct ctl *c)
 {
 	enum { BACKLOG_BYTES = 1024 * 1024, SLOW_TICK_USEC = 1000 * 1000 };
 
-	return ctl_project_bytes(c) < BACKLOG_BYTES ||
+	return ctl_project_backlog_bytes(c) < BACKLOG_BYTES ||
 	       ctl_stamp(c) - sch_cluster(c->st)->last_tick_usec >= SLOW_TICK_USEC;
 }
 
 /* A command is waiting for the slices of its request. They follow each other without a pause while the leader has
- * nothing else to write, and the query database does not wait to gather a larger batch. */
+ * nothing else to write. */
 static void speed_up_slices(struct ctl *c)
 {
-	if (!c->unfinished || !c->leader_ready)
-		return;
-	ctl_project_hurry(c);
-	if (!c->in_flight && may_tick(c))
+	if (c->unfinished && c->leader_ready && !c->in_flight && may_tick(c))
 		ctl_due(c);
 }
 
@@ -373,7 +370,7 @@ void ctl_core_round(struct ctl *c)
 	bool may_decide = ctl_silence_settle(c);
 	if (may_decide)
 		ctl_decide(c);
-	ctl_pacing_resume(c, ctl_project_bytes(c),
+	ctl_pacing_resume(c, ctl_project_backlog_bytes(c),
 			  &(struct ctl_pacing_outcomes){.resume = ctl_req_dispatch, .refuse = ctl_req_over_quota});
 	ctl_req_send_slice(c);
 	ctl_propose_flush(c, false);

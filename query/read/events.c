@@ -435,7 +435,7 @@ int query_events(struct view *v, const Mu__Query *query, const struct query_call
 
 	if (code)
 		return code;
-	code = query_rights_load(v, query, caller, arena, &a.rights, err);
+	code = query_rights_load(v, NULL, query, caller, arena, &a.rights, err);
 	if (code == 0)
 		code = answer_events(&a);
 	ret->row = a.row;

@@ -108,8 +108,9 @@ static int load(struct source *now, const Mu__Query *query, struct loader *l, st
 	return code;
 }
 
-int query_rights_load(struct view *v, const Mu__Query *query, const struct query_caller *caller,
-		      struct mu_arena *arena, struct query_rights *ret, struct mu_err *err)
+int query_rights_load(struct view *v, const struct live *preview, const Mu__Query *query,
+		      const struct query_caller *caller, struct mu_arena *arena, struct query_rights *ret,
+		      struct mu_err *err)
 {
 	struct source now;
 
@@ -122,7 +123,7 @@ int query_rights_load(struct view *v, const Mu__Query *query, const struct query
 	pthread_mutex_unlock(&v->lock);
 	if (!caller->user)
 		return 0;
-	int code = source_open_rows(v, NULL, &now, err);
+	int code = source_open_preview(v, preview, &now, err);
 	if (code)
 		return code;
 	code = load(&now, query, &(struct loader){.rights = ret, .arena = arena}, err);

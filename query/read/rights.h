@@ -20,9 +20,10 @@ struct query_rights {
 };
 
 /* Reads CALLER's rights for QUERY. Memory is ARENA's, but RET needs query_rights_done, also after a failure.
- * 0 or a database error. */
-int query_rights_load(struct view *v, const Mu__Query *query, const struct query_caller *caller,
-		      struct mu_arena *arena, struct query_rights *ret, struct mu_err *err);
+ * PREVIEW is as for source_open_preview. 0 or a database error. */
+int query_rights_load(struct view *v, const struct live *preview, const Mu__Query *query,
+		      const struct query_caller *caller, struct mu_arena *arena, struct query_rights *ret,
+		      struct mu_err *err);
 void query_rights_done(struct query_rights *r);
 
 /* USER and ACCOUNT may be NULL in the following. An association without a user is its account's own. */

@@ -1,6 +1,7 @@
 /* query/read/rows.c: filters and pages. */
 #include "query/read/answer.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "proto/schema/pb.h"
@@ -548,19 +549,50 @@ static bool reads_history(const Mu__Query *q)
 	}
 }
 
+bool query_accepts_preview(const Mu__Query *query)
+{
+	switch (query->what) {
+	case MU__WHAT__WHAT_JOBS:
+	case MU__WHAT__WHAT_STEPS:
+	case MU__WHAT__WHAT_NODES:
+	case MU__WHAT__WHAT_PARTITIONS:
+	case MU__WHAT__WHAT_CONFIG:
+	case MU__WHAT__WHAT_RESERVATIONS:
+		return !query->at || !*query->at;
+	default: /* With WHAT_CLUSTER, commands wait until their changes are stored. */
+		return false;
+	}
+}
+
+static int open_source(struct view *v, const struct live *preview, const Mu__Query *query, struct source *ret,
+		       struct mu_err *err)
+{
+	assert(!preview || query_accepts_preview(query));
+	if (preview)
+		return source_open_preview(v, preview, ret, err);
+	if (reads_history(query))
+		return source_open(v, query->at, ret, err);
+	return source_open_rows(v, query->at, ret, err);
+}
+
 int query_rows(struct view *v, const Mu__Query *query, const struct query_caller *caller,
 	       struct mu_arena *arena, Mu__Rows *ret, struct mu_err *err)
 {
+	return query_preview_rows(v, NULL, query, caller, arena, ret, err);
+}
+
+int query_preview_rows(struct view *v, const struct live *preview, const Mu__Query *query,
+		       const struct query_caller *caller, struct mu_arena *arena, Mu__Rows *ret, struct mu_err *err)
+{
 	struct answer a = {.query = query, .caller = &a.rights.caller, .arena = arena, .err = err};
-	int code = reads_history(query) ? source_open(v, query->at, &a.source, err)
-					: source_open_rows(v, query->at, &a.source, err);
+	int code = open_source(v, preview, query, &a.source, err);
 
 	if (code)
 		return code;
 	a.limit = query->page_bytes ? query->page_bytes : ANSWER_PAGE_DEFAULT;
 	if (a.limit > ANSWER_PAGE_MAX)
 		a.limit = ANSWER_PAGE_MAX;
-	code = query_rights_load(v, query, caller, arena, &a.rights, err);
+	code = query_rights_load(v, preview, query, caller, arena, &a.rights, err);
 	if (code == 0)
 		code = expand_nodes(&a);
 	if (code == 0 && query->skip_hidden && !a.caller->operator)

@@ -22,4 +22,10 @@ struct query_caller query_caller_of(const Mu__Author *author);
 int query_rows(struct view *v, const Mu__Query *query, const struct query_caller *caller,
 	       struct mu_arena *arena, Mu__Rows *ret, struct mu_err *err);
 
+/* Whether QUERY needs nothing but the present rows. */
+bool query_accepts_preview(const Mu__Query *query);
+/* As query_rows, but such a query reads a snapshot of a preview (query/store/live_view.h), unless that is NULL. */
+int query_preview_rows(struct view *v, const struct live *preview, const Mu__Query *query,
+		       const struct query_caller *caller, struct mu_arena *arena, Mu__Rows *ret, struct mu_err *err);
+
 #endif

@@ -85,12 +85,24 @@ int source_open(struct view *v, const char *at, struct source *ret, struct mu_er
 	return open_at(v, at, false, ret, err);
 }
 
+static struct source source_of(struct view *v, struct live live)
+{
+	return (struct source){.v = v, .pos = live.pos, .now_usec = live.time_usec, .live = live, .has_live = true};
+}
+
 int source_open_rows(struct view *v, const char *at, struct source *ret, struct mu_err *err)
 {
 	if (v->read_only || (at && *at))
 		return open_at(v, at, !v->read_only, ret, err);
-	struct live live = view__live_snapshot(v);
-	*ret = (struct source){.v = v, .pos = live.pos, .now_usec = live.time_usec, .live = live, .has_live = true};
+	*ret = source_of(v, view__live_snapshot(v));
+	return 0;
+}
+
+int source_open_preview(struct view *v, const struct live *preview, struct source *ret, struct mu_err *err)
+{
+	if (!preview)
+		return source_open_rows(v, NULL, ret, err);
+	*ret = source_of(v, live_snapshot(preview));
 	return 0;
 }
 

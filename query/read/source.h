@@ -24,6 +24,8 @@ int source_open(struct view *v, const char *at, struct source *ret, struct mu_er
 /* The same for a reader of rows alone, who uses neither SNAPSHOT nor READ. The present then costs no database
  * access. */
 int source_open_rows(struct view *v, const char *at, struct source *ret, struct mu_err *err);
+/* The same for the present as PREVIEW (live_view.h) has it, or as the database has it if that is NULL. */
+int source_open_preview(struct view *v, const struct live *preview, struct source *ret, struct mu_err *err);
 void source_close(struct source *s);
 
 /* Gives KIND's rows in key order whose key begins with PREFIX and lies behind AFTER (empty: all). A non-zero

@@ -67,3 +67,25 @@ struct live view__live_snapshot(struct view *v)
 	pthread_mutex_unlock(&v->live_lock);
 	return snapshot;
 }
+
+void view_preview_refresh(struct view *v, struct live *preview)
+{
+	struct live written = view__live_snapshot(v);
+
+	if (preview->pos > written.pos) {
+		live_done(&written);
+		return;
+	}
+	live_done(preview);
+	*preview = written;
+}
+
+void view_preview_add(struct live *preview, const struct view_entry *entry)
+{
+	if (entry->pos != preview->pos + 1)
+		return;
+	for (size_t i = 0; i < entry->row_count; i++)
+		if (entry->rows[i].key.kind == SCH_ROW_CONFIG)
+			return;
+	put_entry(preview, entry);
+}

@@ -1,7 +1,7 @@
 /* query/store/live_view.h: keeps a database's rows in memory (live.h) equal to those in RocksDB.
  *
- * A database that is open read-only has none. All functions but the last belong to the holder of the writer's
- * lock, who may also read view.live directly. */
+ * A database that is open read-only has none. Unless they say otherwise, the functions belong to the holder of the
+ * writer's lock, who may also read view.live directly. */
 #ifndef QUERY_STORE_LIVE_VIEW_H
 #define QUERY_STORE_LIVE_VIEW_H
 
@@ -15,5 +15,14 @@ void view__live_apply(struct view *v, const struct view_entry *entry);
 void view__live_replace(struct view *v, const struct view_entry *all);
 /* Any thread. Release it with live_done. */
 struct live view__live_snapshot(struct view *v);
+
+/* A preview is a copy of the rows that also has entries which are not written yet. It shares all other rows with the
+ * database. Any one thread at a time may use it. It starts as zero, and is released with live_done. */
+
+/* Replaces PREVIEW by the database's rows, unless it is ahead of them. */
+void view_preview_refresh(struct view *v, struct live *preview);
+/* Adds ENTRY if it is the next one. An entry that changes the configuration is never added, because PrivateData takes
+ * effect when it is written. */
+void view_preview_add(struct live *preview, const struct view_entry *entry);
 
 #endif

@@ -3,7 +3,8 @@
  * $MUSTER_FAULT_ERROR makes that an error instead. With $MUSTER_FAULT_PROJECT it dies while it writes such an entry, and
  * with $MUSTER_FAULT_DECIDE when it is about to start a job of that name.
  * With $MUSTER_FAULT_SLOW it computes for 0.3 s over such an event. With $MUSTER_FORGE, it alters every decision that starts a job.
- * While the file $MUSTER_FAULT_NO_SLICES exists, unfinished work gets no Ticks. */
+ * While the file $MUSTER_FAULT_NO_SLICES exists, unfinished work gets no Ticks.
+ * While the file $MUSTER_FAULT_NO_WRITES exists, a write to the query database waits, and puts a byte into that file. */
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -27,6 +28,14 @@ static long long thread_cpu_msec(void)
 	return now.tv_sec * 1000LL + now.tv_nsec / 1000000;
 }
 
+static void stall_write(void)
+{
+	const char *path = getenv("MUSTER_FAULT_NO_WRITES");
+
+	while (path && truncate(path, 1) == 0)
+		usleep(10000);
+}
+
 int __real_view_apply(struct view *v, const struct view_entry *entries, size_t count, struct mu_err *err);
 int __wrap_view_apply(struct view *v, const struct view_entry *entries, size_t count, struct mu_err *err);
 
@@ -36,6 +45,7 @@ int __wrap_view_apply(struct view *v, const struct view_entry *entries, size_t c
 		for (size_t k = 0; k < entries[i].row_count; k++)
 			if (is_poisoned("MUSTER_FAULT_PROJECT", entries[i].rows[k].row.data, entries[i].rows[k].row.len))
 				_exit(99);
+	stall_write();
 	return __real_view_apply(v, entries, count, err);
 }
 

@@ -57,6 +57,31 @@ def test_mass_cancellation(t):
     c.check_history()
 
 
+@test(build="plain", prolog=False, seconds=120)
+def test_queue_is_current_before_the_database(t):
+    jobs = 500
+    ids = [str(job) for job in range(1, jobs + 1)]
+    c = t.cluster(controllers=1, nodes=1)
+    stall = pathlib.Path(c.home, "no-writes")
+    name, = c.controllers()
+    c.stop(name)
+    c.c["controllers"][name].update(build=os.path.join(os.environ["MUSTER_BUILD"], "tests", "cluster"),
+                                    env={"MUSTER_FAULT_NO_WRITES": str(stall)})
+    c.start(name)
+    c.leader(60)
+    c.run("muster", "bench", "submit", "-c", 8, "-n", jobs, timeout=120).ok()
+    equal(c.run("sacct", "-nX", "-ostate", "-j", jobs).ok().out.split(), ["PENDING"], "the last job before the stall")
+    stall.touch()
+    try:
+        c.run("scancel", *ids).ok()
+        wait_until("a stalled write", 60, lambda: stall.stat().st_size)
+        squeue = c.run("squeue", "-h", "-tall", "-o%T").ok()
+    finally:
+        stall.unlink()
+    equal((squeue.out.split(), squeue.err), (["CANCELLED"] * jobs, ""), "the queue during the stall")
+    equal(c.run("sacct", "-nX", "-ostate%20", "-j", ",".join(ids)).ok().out.count("CANCELLED"), jobs, "the cancelled jobs in the history")
+
+
 @test(sizes="ci full", build="plain", prolog=False, seconds=900)
 def test_released_command_reports_what_is_left(t):
     if not release_build.available():

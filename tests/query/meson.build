@@ -27,3 +27,5 @@ test('key prefixes', executable('test_prefixes', 'store/prefixes.c', 'real.c', '
   args: ['--tap'], protocol: 'tap')
 test('checkpoints', executable('test_checkpoints', 'store/checkpoints.c', 'real.c', 'fake_log.c', dependencies: [query_dep, sched_dep, criterion_dep]),
   args: ['--tap'], protocol: 'tap', timeout: 600)
+test('previews', executable('test_preview', 'read/preview.c', 'real.c', 'fake_log.c', dependencies: [query_dep, sched_dep, criterion_dep]),
+  args: ['--tap'], protocol: 'tap')

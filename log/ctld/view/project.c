@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "log/ctld/commit/pass.h"
@@ -12,11 +13,17 @@
 #include "log/ctld/view/damage.h"
 #include "log/ctld/view/project.h"
 #include "log/os/diag.h"
+#include "query/store/live_view.h"
 
 enum {
 	PROJECT_BATCH = 512,
 	/* Small writes cost several times as much for each entry. So writes are this far apart, unless somebody waits. */
-	WRITE_INTERVAL_NSEC = 100 * 1000 * 1000
+	WRITE_INTERVAL_NSEC = 100 * 1000 * 1000,
+	/* So much in one interval is a burst. Then the projector gathers for more intervals, up to the two limits, because
+	 * a batch writes only the last version of each row. */
+	BURST_BYTES = 128 * 1024,
+	GATHER_INTERVALS = 9,
+	GATHER_BYTES = 8 * 1024 * 1024
 };
 
 struct item {
@@ -35,24 +42,24 @@ struct ctl_project {
 	pthread_cond_t cond;
 	struct item *first, **tail;
 	_Atomic size_t bytes;
-	uint64_t awaited_pos; /* the highest position that a reader has waited for */
-	bool urgent;	      /* the queue holds work, or an entry that is awaited */
+	_Atomic size_t put_off_bytes; /* so many of BYTES may be there because of a pause */
+	uint64_t awaited_pos;	      /* the highest position that a reader has waited for */
+	bool urgent;		      /* the queue holds work, an entry that is awaited, or a full batch */
 	bool pausing, stop;
-};
 
-static void item_free(struct item *it)
-{
-	free(it);
-}
+	pthread_mutex_t preview_lock; /* taken before LOCK; held to use the next two, and to free an item */
+	struct item *writing;	      /* the rest of the present round, which precedes FIRST */
+	struct live preview;
+};
 
 static void push(struct ctl_project *p, struct item *it)
 {
 	it->next = NULL;
-	atomic_fetch_add(&p->bytes, it->bytes);
 	pthread_mutex_lock(&p->lock);
+	bool is_full = atomic_fetch_add(&p->bytes, it->bytes) + it->bytes >= GATHER_BYTES;
 	*p->tail = it;
 	p->tail = &it->next;
-	p->urgent = p->urgent || it->work || it->entry.pos <= p->awaited_pos;
+	p->urgent = p->urgent || is_full || it->work || it->entry.pos <= p->awaited_pos;
 	bool wake = p->urgent || !p->pausing;
 	pthread_mutex_unlock(&p->lock);
 	if (wake)
@@ -73,41 +80,127 @@ bool ctl_project_wait(struct ctl *c, uint64_t pos, unsigned timeout_msec)
 	return view_wait(c->view, pos, timeout_msec);
 }
 
-void ctl_project_hurry(struct ctl *c)
+/* Adds the items from IT to LAST, or to the end of their list if that is NULL, as far as POS. */
+static void preview_items(struct ctl_project *p, const struct item *it, const struct item *last, uint64_t pos)
+{
+	for (; it && p->preview.pos < pos; it = it->next) {
+		if (!it->work)
+			view_preview_add(&p->preview, &it->entry);
+		if (it == last)
+			return; /* The core may be linking the next one. */
+	}
+}
+
+static void drop_preview(struct ctl_project *p)
+{
+	live_done(&p->preview);
+	p->preview = (struct live){0};
+}
+
+bool ctl_project_preview(struct ctl *c, uint64_t pos, struct live *ret)
 {
 	struct ctl_project *p = c->project;
 
-	if (!p)
-		return;
+	if (!p || pos <= view_pos(c->view) || atomic_load(&p->bytes) < BURST_BYTES)
+		return false;
+	pthread_mutex_lock(&p->preview_lock);
 	pthread_mutex_lock(&p->lock);
-	p->urgent = p->urgent || p->first;
-	bool wake = p->urgent && p->pausing;
+	const struct item *first = p->first, *last = (struct item *)p->tail; /* NEXT is the first member. */
 	pthread_mutex_unlock(&p->lock);
-	if (wake)
-		pthread_cond_signal(&p->cond);
+	view_preview_refresh(c->view, &p->preview);
+	preview_items(p, p->writing, NULL, pos);
+	preview_items(p, first, last, pos);
+	bool is_reached = p->preview.pos >= pos;
+	if (is_reached)
+		*ret = live_snapshot(&p->preview);
+	if (!p->writing && !first)
+		drop_preview(p); /* No round would do it. */
+	pthread_mutex_unlock(&p->preview_lock);
+	return is_reached;
 }
 
-/* Called with the lock held. LAST is when the previous round began. */
-static void pause_after(struct ctl_project *p, struct timespec last)
+/* Called with the lock held. Waits until one interval after SINCE. */
+static void pause_after(struct ctl_project *p, struct timespec since)
 {
-	last.tv_nsec += WRITE_INTERVAL_NSEC;
-	last.tv_sec += last.tv_nsec / 1000000000;
-	last.tv_nsec %= 1000000000;
+	since.tv_nsec += WRITE_INTERVAL_NSEC;
+	since.tv_sec += since.tv_nsec / 1000000000;
+	since.tv_nsec %= 1000000000;
 	p->pausing = true;
-	while (!p->urgent && !p->stop && pthread_cond_clockwait(&p->cond, &p->lock, CLOCK_MONOTONIC, &last) == 0)
+	while (!p->urgent && !p->stop && pthread_cond_clockwait(&p->cond, &p->lock, CLOCK_MONOTONIC, &since) == 0)
 		continue;
 	p->pausing = false;
 }
 
+/* Called with the lock held. Pauses while a burst goes on. */
+static void gather(struct ctl_project *p)
+{
+	size_t seen_bytes = 0;
+
+	for (unsigned i = 0; i < GATHER_INTERVALS && !p->urgent && !p->stop; i++) {
+		size_t bytes = atomic_load(&p->bytes);
+		struct timespec now;
+
+		if (bytes - seen_bytes < BURST_BYTES)
+			return;
+		seen_bytes = bytes;
+		clock_gettime(CLOCK_MONOTONIC, &now);
+		pause_after(p, now);
+	}
+}
+
+/* Blocks until the next round is due. LAST is when the previous one began. False if the thread must end. */
+static bool await_round(struct ctl_project *p, struct timespec last)
+{
+	pthread_mutex_lock(&p->lock);
+	size_t late_bytes = atomic_load(&p->bytes); /* They came during the previous round. */
+	atomic_store(&p->put_off_bytes, p->urgent ? 0 : GATHER_BYTES);
+	pause_after(p, last);
+	while (!p->first && !p->stop)
+		pthread_cond_wait(&p->cond, &p->lock);
+	gather(p);
+	atomic_store(&p->put_off_bytes, MIN(atomic_load(&p->bytes) - late_bytes, GATHER_BYTES));
+	bool goes_on = p->first != NULL;
+	pthread_mutex_unlock(&p->lock);
+	return goes_on;
+}
+
+static void begin_round(struct ctl_project *p)
+{
+	pthread_mutex_lock(&p->preview_lock);
+	pthread_mutex_lock(&p->lock);
+	p->urgent = false;
+	p->writing = p->first;
+	p->first = NULL;
+	p->tail = &p->first;
+	pthread_mutex_unlock(&p->lock);
+	pthread_mutex_unlock(&p->preview_lock);
+}
+
+/* Frees the round's first COUNT items, and a preview that the database has reached. */
+static void retire_items(struct ctl_project *p, size_t count)
+{
+	pthread_mutex_lock(&p->preview_lock);
+	for (; count && p->writing; count--) {
+		struct item *gone = p->writing;
+
+		p->writing = gone->next;
+		atomic_fetch_sub(&p->bytes, gone->bytes);
+		free(gone);
+	}
+	if (p->preview.pos <= view_pos(p->ctl->view))
+		drop_preview(p);
+	pthread_mutex_unlock(&p->preview_lock);
+}
+
 /* Applies the items of one round; a piece of work ends a batch, so that it sees all that stood before it. */
-static void apply_round(struct ctl_project *p, struct item *list)
+static void apply_round(struct ctl_project *p)
 {
 	struct view_entry batch[PROJECT_BATCH];
 	struct mu_err err = {0};
 
-	while (list) {
+	while (p->writing) {
 		size_t n = 0;
-		struct item *it = list;
+		struct item *it = p->writing;
 
 		for (; it && !it->work && n < PROJECT_BATCH; it = it->next)
 			batch[n++] = it->entry;
@@ -117,21 +210,12 @@ static void apply_round(struct ctl_project *p, struct item *list)
 			ctl_damage_write_failed(p->ctl, &err);
 		}
 		ctl_pass_writing(p->ctl, 0);
-		while (n--) {
-			struct item *gone = list;
-
-			list = list->next;
-			atomic_fetch_sub(&p->bytes, gone->bytes);
-			item_free(gone);
-		}
-		if (list && list->work) {
-			struct item *gone = list;
-
-			gone->work(p->ctl, gone->arg);
-			if (gone->done)
-				ctl_post(p->ctl, gone->done, gone->arg);
-			list = list->next;
-			item_free(gone);
+		retire_items(p, n);
+		if (it && it->work) {
+			it->work(p->ctl, it->arg);
+			if (it->done)
+				ctl_post(p->ctl, it->done, it->arg);
+			retire_items(p, 1);
 		}
 	}
 }
@@ -141,25 +225,12 @@ static void *run(void *arg)
 	struct ctl_project *p = arg;
 	struct timespec last = {0};
 
-	for (;;) {
-		struct item *list;
-		bool stop;
-
-		pthread_mutex_lock(&p->lock);
-		pause_after(p, last);
-		while (!p->first && !p->stop)
-			pthread_cond_wait(&p->cond, &p->lock);
+	while (await_round(p, last)) {
 		clock_gettime(CLOCK_MONOTONIC, &last);
-		p->urgent = false;
-		list = p->first;
-		stop = p->stop;
-		p->first = NULL;
-		p->tail = &p->first;
-		pthread_mutex_unlock(&p->lock);
-		apply_round(p, list);
-		if (stop && !list)
-			return NULL;
+		begin_round(p);
+		apply_round(p);
 	}
+	return NULL;
 }
 
 int ctl_project_start(struct ctl *c, struct mu_err *err)
@@ -171,6 +242,7 @@ int ctl_project_start(struct ctl *c, struct mu_err *err)
 	p->ctl = c;
 	p->tail = &p->first;
 	pthread_mutex_init(&p->lock, NULL);
+	pthread_mutex_init(&p->preview_lock, NULL);
 	pthread_cond_init(&p->cond, NULL);
 	if (pthread_create(&p->thread, NULL, run, p)) {
 		free(p);
@@ -193,7 +265,9 @@ void ctl_project_stop(struct ctl *c)
 	pthread_mutex_unlock(&p->lock);
 	pthread_join(p->thread, NULL);
 	pthread_mutex_destroy(&p->lock);
+	pthread_mutex_destroy(&p->preview_lock);
 	pthread_cond_destroy(&p->cond);
+	drop_preview(p);
 	free(p);
 	c->project = NULL;
 }
@@ -201,6 +275,14 @@ void ctl_project_stop(struct ctl *c)
 size_t ctl_project_bytes(const struct ctl *c)
 {
 	return c->project ? atomic_load(&c->project->bytes) : 0;
+}
+
+size_t ctl_project_backlog_bytes(const struct ctl *c)
+{
+	size_t bytes = ctl_project_bytes(c);
+	size_t put_off_bytes = c->project ? atomic_load(&c->project->put_off_bytes) : 0;
+
+	return bytes - MIN(bytes, put_off_bytes);
 }
 
 /* One allocation holds the item, its parts, rows and all bytes. */

@@ -84,12 +84,17 @@ static void answer_query(struct ctl *c, struct ctl_req *req)
 	Mu__Rows rows = MU__ROWS__INIT;
 	struct mu_err err = {0};
 	int64_t age = req->deadline_msec < 0 ? -req->deadline_msec : 0;
+	const Mu__Query *query = req->request->query;
+	MU_CLEANUP(live_done) struct live preview = {0};
+	bool has_preview = query_accepts_preview(query) && ctl_project_preview(c, req->pos, &preview);
 	int code;
 
-	if (!ctl_project_wait(c, req->pos, READ_WAIT_MSEC) && age < READ_WAIT_MSEC)
+	if (!has_preview && !ctl_project_wait(c, req->pos, READ_WAIT_MSEC) && age < READ_WAIT_MSEC)
 		age = READ_WAIT_MSEC;
-	bool events = req->request->query->what == MU__WHAT__WHAT_EVENTS;
-	code = (events ? query_events : query_rows)(c->view, req->request->query, &caller, &req->arena, &rows, &err);
+	if (query->what == MU__WHAT__WHAT_EVENTS)
+		code = query_events(c->view, query, &caller, &req->arena, &rows, &err);
+	else
+		code = query_preview_rows(c->view, has_preview ? &preview : NULL, query, &caller, &req->arena, &rows, &err);
 	if (!c->follow && ctl_history_is_needed(req->request) && ctl_history_check(c, &err))
 		code = err.code; /* a snapshot was installed while the query waited */
 	if (code) {
@@ -316,6 +321,16 @@ int ctl_read_blob(struct ctl *c, const uint8_t *hash, struct mu_buf *out, struct
 	return 0;
 }
 
+/* Reads what ASK names. The result is that of the first blob. */
+static int read_blobs(struct ctl *c, const Mu__BlobAsk *ask, struct mu_buf *out, struct mu_buf *also, bool *ret_has_also,
+		      struct mu_err *err)
+{
+	mu_buf_reset(out);
+	mu_buf_reset(also);
+	*ret_has_also = ask->has_also && !ctl_read_blob(c, ask->also.data, also, NULL);
+	return ctl_read_blob(c, ask->hash.data, out, err);
+}
+
 static void answer_blob(struct ctl *c, struct ctl_req *req)
 {
 	enum { PAGE = 4 << 20, ALSO = 256 << 10 };
@@ -325,10 +340,14 @@ static void answer_blob(struct ctl *c, struct ctl_req *req)
 	Mu__Reply reply = MU__REPLY__INIT;
 	Mu__BlobReply blob = MU__BLOB_REPLY__INIT;
 	struct mu_err err = {0};
-	int code;
+	bool has_also;
+	int code = read_blobs(c, ask, &out, &also, &has_also, NULL);
 
-	(void)ctl_project_wait(c, req->pos, READ_WAIT_MSEC);
-	code = ctl_read_blob(c, ask->hash.data, &out, &err);
+	/* A blob never changes, so only one that is missing has to wait for the projector. */
+	if (code || (ask->has_also && !has_also)) {
+		(void)ctl_project_wait(c, req->pos, READ_WAIT_MSEC);
+		code = read_blobs(c, ask, &out, &also, &has_also, &err);
+	}
 	if (!code && ask->offset > out.len)
 		code = mu_fail(&err, MU_EINVAL, "The offset is past the end of the script or environment.");
 	if (code) {
@@ -340,7 +359,7 @@ static void answer_blob(struct ctl *c, struct ctl_req *req)
 	blob.data.data = out.data + ask->offset;
 	blob.data.len = out.len - ask->offset < PAGE ? out.len - ask->offset : PAGE;
 	/* A script and its environment are small as a rule, and a node that starts a job wants both. */
-	if (ask->has_also && !ctl_read_blob(c, ask->also.data, &also, &err) && also.len <= ALSO) {
+	if (has_also && also.len <= ALSO) {
 		blob.has_also = 1;
 		blob.also.data = also.data;
 		blob.also.len = also.len;
