@@ -15,6 +15,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import threading
 
 sys.dont_write_bytecode = True
 from harness import TOP, Skip, wait_until  # noqa: E402
@@ -26,11 +27,15 @@ if not os.path.exists(VIRTIOFSD[0]):
 MODULES = ("virtio_ring", "virtio", "virtio_pci_modern_dev", "virtio_pci_legacy_dev", "virtio_pci", "virtio_blk", "fuse", "virtiofs", "overlay", "veth",
            "loop", "tun", "autofs4", "vsock")  # The devices of these stand in for GPUs.
 HANDED_ON = ("MUSTER_", "ASAN_", "UBSAN_")
+STARTED = "guest: kernel "
 ENDED = "guest: exit code "
 REBOOTING = "guest: rebooting"
 FILES = "/guest-files"
+BOOT_SEC = 600
 # QEMU does not see virtiofsd write to memory. Clearing each new page makes it drop the code that it had translated from there.
-KERNEL_OPTIONS = "console=ttyS0 loglevel=3 panic=-1 reboot=t cgroup_no_v1=all mitigations=off norandmaps init_on_alloc=1 tsc=reliable"
+# On a busy host, timer interrupts can come too late for the kernel's check of the timer.
+KERNEL_OPTIONS = ("console=ttyS0 earlyprintk=serial panic=-1 reboot=t cgroup_no_v1=all mitigations=off norandmaps init_on_alloc=1 "
+                  "tsc=reliable no_timer_check")
 QEMU = ["qemu-system-x86_64", "-M", "q35", "-cpu", "qemu64", "-accel", "tcg,thread=multi", "-smp", "2", "-m", "3G", "-nographic", "-no-reboot", "-nic", "none",
         "-initrd", "initrd", "-drive", "file=disk,format=raw,if=virtio,cache=unsafe", "-chardev", "socket,id=files,path=files",
         "-device", "vhost-user-fs-pci,chardev=files,tag=host", "-object", "memory-backend-memfd,id=ram,size=3G,share=on", "-numa", "node,memdev=ram"]
@@ -85,7 +90,8 @@ cd /
 exec switch_root /new /lib/systemd/systemd --unit=multi-user.target --show-status=no"""
 WORK = """export {variables}
 cd {top}
-echo; echo "guest: kernel $(uname -r), controllers $(cat /sys/fs/cgroup/cgroup.controllers)"
+echo 3 >/proc/sys/kernel/printk
+echo; echo "{started}$(uname -r), controllers $(cat /sys/fs/cgroup/cgroup.controllers)"
 {command} </dev/null 2>&1 | cat
 echo "{ended}$PIPESTATUS"
 sleep infinity
@@ -129,7 +135,7 @@ def make_disks(place, cache, command, systemd, files):
     folders = [f for f in [TOP] + [v for name, v in variables.items() if name.startswith("MUSTER_BUILD")] if f.startswith("/tmp/") and os.path.isdir(f)]
     texts = {"init": INIT.format(modules=" ".join(modules), folders=shlex.join(folders), start=START_SYSTEMD if systemd else START_SHELL),
              "work": WORK.format(variables=shlex.join("%s=%s" % item for item in variables.items()), top=shlex.quote(TOP),
-                                 command=shlex.join(command), ended=ENDED)}
+                                 command=shlex.join(command), started=STARTED, ended=ENDED)}
     for name, text in texts.items():
         with open(os.path.join(root, name), "w") as f:
             f.write(text)
@@ -148,6 +154,26 @@ def kernel_options():
     return "%s tsc_early_khz=%d" % (KERNEL_OPTIONS, float(found[1]) * 500)
 
 
+def console_lines(qemu):
+    for line in qemu.stdout:
+        yield re.sub(r"\x1b(c|\[[?0-9;]*.)", "", line).rstrip()  # The firmware would clear the screen.
+
+
+def wait_for_start(qemu):
+    """Returns the line that starts the command, or all boot messages if that line does not come within BOOT_SEC."""
+    deadline = threading.Timer(BOOT_SEC, qemu.terminate)
+    deadline.start()
+    messages = []
+    try:
+        for line in console_lines(qemu):
+            if line.startswith(STARTED):
+                return [line]
+            messages.append(line)
+    finally:
+        deadline.cancel()
+    return messages + ["guest: the command did not start: the guest stopped, or did not boot within %d s" % BOOT_SEC]
+
+
 def boot(place, linux, seconds):
     """Yields the lines of the console until the command ends or the guest stops."""
     children = [subprocess.Popen([*VIRTIOFSD, "--socket-path=%s/files" % place], stderr=subprocess.DEVNULL)]
@@ -156,8 +182,9 @@ def boot(place, linux, seconds):
         children.insert(0, subprocess.Popen(["timeout", str(seconds), *QEMU, "-kernel", linux, "-append", kernel_options()], cwd=place,
                                             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                                             errors="replace"))
-        for line in children[0].stdout:
-            yield re.sub(r"\x1b(c|\[[?0-9;]*.)", "", line).rstrip()  # The firmware would clear the screen.
+        yield from wait_for_start(children[0])
+        for line in console_lines(children[0]):
+            yield line
             if line.startswith(ENDED):
                 break
     finally:
