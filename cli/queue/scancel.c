@@ -8,6 +8,7 @@
 #include "cli/client/caller.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "cli/client/safe_text.h"
 #include "cli/format/array.h"
 #include "cli/format/column.h"
 #include "cli/args/filter.h"
@@ -366,33 +367,57 @@ static void say_over_unfiltered(struct scancel *s)
 		say_over(s, (Mu__JobRow *const *)rows, rc ? 0 : count);
 }
 
-/* Jobs are looked at first: filters or questions. */
+struct encoded_rows {
+	struct mu_arena *arena;
+	struct mu_buf views;
+};
+
+static void keep_encoded(void *arg, struct mu_view row)
+{
+	struct encoded_rows *rows = arg;
+
+	row.data = mu_arena_dup(rows->arena, row.data, row.len);
+	mu_buf_add(&rows->views, &row, sizeof row);
+}
+
+/* Jobs are looked at first: filters or questions. A decoded row takes 2 KiB, so rows are kept only if IDs were given. */
 static void by_query(struct scancel *s)
 {
+	MU_CLEANUP(mu_arena_free) struct mu_arena decoded = {0};
+	struct encoded_rows encoded = {.arena = &s->cli->arena};
 	struct mu_err err = {0};
-	void **rows;
-	size_t count;
+	int rc = cli_query(s->cli, &s->query, keep_encoded, &encoded, &err);
+	MU_CLEANUP(mu_buf_free) struct mu_buf views = encoded.views;
+	size_t count = rc ? 0 : views.len / sizeof(struct mu_view);
 
-	if (cli_query_all(s->cli, &s->query, &mu__job_row__descriptor, &rows, &count, &err)) {
-		if (err.code != MU_EJOBID) {
-			cli_error(s->cli, "%s", err.text);
-			s->exit_code = 1;
-			return;
-		}
-		count = 0;
+	if (rc && err.code != MU_EJOBID) {
+		cli_error(s->cli, "%s", err.text);
+		s->exit_code = 1;
+		return;
 	}
 	if (s->filtered && s->ids && !cli_caller())
 		say_over_unfiltered(s);
 	struct victims v = room_for(s, count);
-	for (size_t i = 0; i < count; i++)
+	Mu__JobRow **rows = mu_arena_alloc(&s->cli->arena, (count + 1) * sizeof(Mu__JobRow *));
+
+	for (size_t i = 0; i < count; i++) {
+		if (!s->ids)
+			mu_arena_reset(&decoded);
+		rows[i] = cli_unpack(s->cli, &mu__job_row__descriptor, ((struct mu_view *)views.data)[i], &decoded);
+		if (!rows[i]) {
+			cli_error(s->cli, "Malformed row in the controller's reply");
+			s->exit_code = 1;
+			return;
+		}
 		if (row_wanted(s, rows[i]))
 			look_at(s, &v, rows[i]);
+	}
 	if (v.count + v.n_some)
 		send_kill(s, &v, false, 0);
 	else if (!count && s->filtered)
 		say_none(s);
 	if (!s->filtered)
-		say_over(s, (Mu__JobRow *const *)rows, count);
+		say_over(s, rows, count);
 }
 
 /* A signal for a pending job is repeated for 95 seconds, as in Slurm. REST requests do not wait. */
