@@ -87,10 +87,11 @@ static struct view_entry merge_entries(const struct view_entry *entries, size_t 
 }
 
 /* All that ENTRY changes, except that its rows are only remembered for the rest of the batch. */
-static int apply_history(struct view_batch *b, const struct view_entry *entry, struct mu_err *err)
+static int apply_history(struct view_batch *b, const struct view_entry *entry, uint32_t highest_job,
+			 struct mu_err *err)
 {
 	/* History looks at the rows as they were before this entry, so it comes before they are replaced. */
-	int code = view__hist(b, entry, err);
+	int code = view__hist(b, entry, highest_job, err);
 
 	if (code == 0)
 		code = view__imported(b, entry, err);
@@ -118,7 +119,7 @@ static int apply_history(struct view_batch *b, const struct view_entry *entry, s
 
 int view__apply(struct view_batch *b, const struct view_entry *entry, struct mu_err *err)
 {
-	int code = apply_history(b, entry, err);
+	int code = apply_history(b, entry, UINT32_MAX, err);
 
 	if (code)
 		return code;
@@ -131,8 +132,10 @@ int view__apply(struct view_batch *b, const struct view_entry *entry, struct mu_
 static int apply_batch(struct view *v, const struct view_entry *entries, size_t count,
 		       const struct view_entry *merged, struct mu_err *err)
 {
+	enum { SEEK_ROWS = 16 }; /* from so many on, one seek costs less than the reads that it can save */
 	MU_CLEANUP(view__batch_done) struct view_batch b;
 	struct view_tip tip = v->now.tip;
+	uint32_t highest_job = merged->row_count >= SEEK_ROWS ? view__hist_highest_job(v) : UINT32_MAX;
 
 	view__batch_begin(&b, v, &v->now);
 	for (size_t i = 0; i < count; i++) {
@@ -143,7 +146,7 @@ static int apply_batch(struct view *v, const struct view_entry *entries, size_t 
 				       (unsigned long long)e->pos, (unsigned long long)tip.pos);
 		int code = view__archive(&b, e, &tip.chain, err);
 		if (code == 0)
-			code = apply_history(&b, e, err);
+			code = apply_history(&b, e, highest_job, err);
 		if (code)
 			return code;
 		tip = (struct view_tip){e->pos, e->time_usec, e->chain, e->digest};

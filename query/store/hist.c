@@ -213,6 +213,7 @@ static int steps_gather(struct view_batch *b, uint32_t job, uint32_t attempt, st
 struct record {
 	uint32_t job, record, attempt; /* attempt 0: it has no steps */
 	struct mu_view job_row;	       /* empty: the record exists and keeps its own */
+	bool is_unstored;	       /* only the batch can have the record already */
 	bool superseded;
 	bool requeued_later; /* see VIEW_HIST_REQUEUED */
 	bool steps_only;    /* there may be no record yet: keep the steps for it */
@@ -325,6 +326,14 @@ static int old_read(struct view_batch *b, const uint8_t key[8], struct old_recor
 	return 0;
 }
 
+static bool is_in_batch(const struct view_batch *b, const uint8_t key[8])
+{
+	uint8_t full[1 + 8] = {VIEW_PENDING_HIST};
+
+	memcpy(full + 1, key, 8);
+	return mu_map_get(&b->pending.map, full, sizeof full) != NULL;
+}
+
 /* Keeps JOB, the record of a node failure written at POS, for queries about the time before the late report. */
 static void keep_replaced(struct view_batch *b, const struct record *r, struct mu_view job, uint64_t pos)
 {
@@ -360,7 +369,7 @@ static int record_write(struct view_batch *b, const struct view_entry *entry, co
 	mu_put_be32(key + 4, r->record);
 	if (r->requeued_later)
 		flags |= VIEW_HIST_REQUEUED;
-	int code = old_read(b, key, &old, err);
+	int code = r->is_unstored && !is_in_batch(b, key) ? 0 : old_read(b, key, &old, err);
 	if (code || (!old.row.len && !r->job_row.len && !r->steps_only))
 		return code;
 	bool below = old.row.len && old.last > entry->pos;
@@ -475,7 +484,7 @@ static int resized(struct view_batch *b, const struct view_entry *entry, const s
 }
 
 static int hist_job(struct view_batch *b, const struct view_entry *entry, const struct view_row *row,
-		    struct mu_err *err)
+		    uint32_t highest_job, struct mu_err *err)
 {
 	struct pick_job job;
 
@@ -487,7 +496,8 @@ static int hist_job(struct view_batch *b, const struct view_entry *entry, const 
 	struct record r = {.job = job.id,
 			   .record = view__record(&job),
 			   .attempt = pick_job_ran(&job) ? job.attempt : 0,
-			   .job_row = row->row};
+			   .job_row = row->row,
+			   .is_unstored = job.id > highest_job};
 	return record_write(b, entry, &r, err);
 }
 
@@ -593,7 +603,32 @@ static int hist_edit(struct view_batch *b, const struct view_entry *entry, const
 	return record_write(b, entry, &r, err);
 }
 
-int view__hist(struct view_batch *b, const struct view_entry *entry, struct mu_err *err)
+uint32_t view__hist_highest_job(struct view *v)
+{
+	enum { DELETED_KEYS_MAX = 256 }; /* A purge may have left millions. */
+	rocksdb_readoptions_t *read = rocksdb_readoptions_create();
+	uint32_t highest = UINT32_MAX;
+	char *message = NULL;
+
+	rocksdb_readoptions_set_max_skippable_internal_keys(read, DELETED_KEYS_MAX);
+	rocksdb_iterator_t *it = rocksdb_create_iterator_cf(v->db, read, v->cf[VIEW_HIST]);
+	rocksdb_iter_seek_to_last(it);
+	if (rocksdb_iter_valid(it)) {
+		size_t len;
+		const uint8_t *key = (const uint8_t *)rocksdb_iter_key(it, &len);
+
+		highest = len == 8 ? mu_get_be32(key) : UINT32_MAX;
+	} else {
+		rocksdb_iter_get_error(it, &message);
+		highest = message ? UINT32_MAX : 0;
+	}
+	rocksdb_free(message);
+	rocksdb_iter_destroy(it);
+	rocksdb_readoptions_destroy(read);
+	return highest;
+}
+
+int view__hist(struct view_batch *b, const struct view_entry *entry, uint32_t highest_job, struct mu_err *err)
 {
 	int code = 0;
 
@@ -604,7 +639,7 @@ int view__hist(struct view_batch *b, const struct view_entry *entry, struct mu_e
 	}
 	for (size_t i = 0; i < entry->row_count && code == 0; i++)
 		if (entry->rows[i].key.kind == SCH_ROW_JOB && !entry->rows[i].gone)
-			code = hist_job(b, entry, &entry->rows[i], err);
+			code = hist_job(b, entry, &entry->rows[i], highest_job, err);
 	for (size_t i = 0; i < entry->row_count && code == 0; i++)
 		if (entry->rows[i].key.kind == SCH_ROW_STEP && !entry->rows[i].gone)
 			code = hist_step(b, entry, &entry->rows[i], err);

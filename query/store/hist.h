@@ -12,7 +12,11 @@ uint32_t view__record(const struct pick_job *job);
 struct mu_view view__record_job(struct mu_view value);
 /* Appends to an encoded JobRow what makes nodes and exit of a run before count for nothing. */
 void view__clear_run(struct mu_buf *job);
-int view__hist(struct view_batch *b, const struct view_entry *entry, struct mu_err *err);
+/* A job ID above which no record is stored; UINT32_MAX if that cannot be found quickly. The caller holds the writer's lock. */
+uint32_t view__hist_highest_job(struct view *v);
+/* No job above HIGHEST_JOB had a record before the batch. UINT32_MAX is always right, and costs a read for each record. */
+int view__hist(struct view_batch *b, const struct view_entry *entry, uint32_t highest_job,
+	       struct mu_err *err);
 /* Brings the indexes of format 1 to this one's. */
 int view__hist_reindex(struct view *v, struct mu_err *err);
 int view__hist_take(struct view *v, struct mu_view key, struct mu_view value, struct mu_err *err);
