@@ -116,12 +116,12 @@ static bool same(const struct mu_buf *a, const struct mu_buf *b)
 static void put(struct view_batch *b, const uint8_t *key, size_t len, const struct view_entry *entry,
 		const struct mu_buf *face)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf value = {0};
+	uint8_t *value = mu_arena_reserve(&b->pending.arena, 8 + face->len);
 
-	mu_put_be64(mu_buf_grow(&value, 8), (uint64_t)entry->time_usec);
+	mu_put_be64(value, (uint64_t)entry->time_usec);
 	if (face->len)
-		mu_buf_add(&value, face->data, face->len);
-	view__batch_index(b, (struct mu_view){key, len}, &(struct mu_view){value.data, value.len});
+		memcpy(value + 8, face->data, face->len);
+	view__batch_index(b, (struct mu_view){key, len}, &(struct mu_view){value, 8 + face->len});
 }
 
 void view__moment_reuse_key(uint8_t out[REUSE_KEY_BYTES], uint64_t pos, uint32_t row)
@@ -132,20 +132,33 @@ void view__moment_reuse_key(uint8_t out[REUSE_KEY_BYTES], uint64_t pos, uint32_t
 	mu_put_be32(out + 10, row);
 }
 
-static int job_moment(struct view_batch *b, const struct view_entry *entry, const struct view_row *row,
-		      struct mu_err *err)
+/* Reused for all jobs of an entry. */
+struct job_buffers {
+	struct mu_buf hold, was, is;
+};
+
+static void job_buffers_done(struct job_buffers *buffers)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf hold = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf was = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf is = {0};
+	mu_buf_free(&buffers->hold);
+	mu_buf_free(&buffers->was);
+	mu_buf_free(&buffers->is);
+}
+
+static int job_moment(struct view_batch *b, const struct view_entry *entry, const struct view_row *row,
+		      struct job_buffers *buffers, struct mu_err *err)
+{
 	struct mu_view before = {0};
 	uint8_t key[JOB_KEY_BYTES] = {VIEW_JOB_MOMENT_INDEX};
-	struct job_origin origin = job_face(row->row, &is);
+
+	mu_buf_reset(&buffers->was);
+	mu_buf_reset(&buffers->is);
+	struct job_origin origin = job_face(row->row, &buffers->is);
 	bool reuses_id = origin.id_pos == entry->pos;
 	/* A job that came with this entry has no row before; most rows of a busy cluster are such. */
-	int found = reuses_id || origin.submit_pos == entry->pos
-			? 0
-			: view__row(b, SCH_ROW_JOB, row->key.bytes, row->key.len, &hold, &before, err);
+	int found =
+	    reuses_id || origin.submit_pos == entry->pos
+		? 0
+		: view__row(b, SCH_ROW_JOB, row->key.bytes, row->key.len, &buffers->hold, &before, err);
 
 	if (found < 0 || row->key.len != 4)
 		return found < 0 ? found : 0;
@@ -156,12 +169,12 @@ static int job_moment(struct view_batch *b, const struct view_entry *entry, cons
 				  &(struct mu_view){row->key.bytes, 4});
 	}
 	if (found)
-		(void)job_face(before, &was);
-	if (found && same(&was, &is))
+		(void)job_face(before, &buffers->was);
+	if (found && same(&buffers->was, &buffers->is))
 		return 0;
 	memcpy(key + 1, row->key.bytes, 4);
 	mu_put_be64(key + 5, entry->pos);
-	put(b, key, sizeof key, entry, &is);
+	put(b, key, sizeof key, entry, &buffers->is);
 	return 0;
 }
 
@@ -400,6 +413,7 @@ int view_refusals(struct view *v, uint64_t from, uint64_t to, view_refusal_fn fn
 
 int view__moments(struct view_batch *b, const struct view_entry *entry, struct mu_err *err)
 {
+	MU_CLEANUP(job_buffers_done) struct job_buffers buffers = {0};
 	int code = 0;
 
 	for (size_t i = 0; i < entry->row_count && code == 0; i++) {
@@ -412,7 +426,7 @@ int view__moments(struct view_batch *b, const struct view_entry *entry, struct m
 			continue;
 		/* Where a whole State came, filling in tells how its jobs came to be what they are. */
 		if (row->key.kind == SCH_ROW_JOB && entry->header.data)
-			code = job_moment(b, entry, row, err);
+			code = job_moment(b, entry, row, &buffers, err);
 		else if (row->key.kind == SCH_ROW_NODE)
 			code = node_moment(b, entry, row, err);
 		else if (row->key.kind == SCH_ROW_ANSWER && pick_number(row->row, PB_AnswerRow_code))

@@ -288,6 +288,7 @@ size_t ctl_project_backlog_bytes(const struct ctl *c)
 /* One allocation holds the item, its parts, rows and all bytes. */
 void ctl_project_push(struct ctl *c, uint64_t pos, const struct log_entry *entry, const struct sch_changes *changes)
 {
+	enum { ROOM_BYTES = 4096 }; /* for the rows that CHANGES has not packed */
 	MU_CLEANUP(mu_buf_free) struct mu_buf rows = {0};
 	size_t *end = calloc(changes->count + 1, sizeof *end);
 	size_t total, cursor = 0, n = 0;
@@ -297,6 +298,8 @@ void ctl_project_push(struct ctl *c, uint64_t pos, const struct log_entry *entry
 
 	if (!end)
 		abort();
+	(void)mu_buf_grow(&rows, changes->rows.len + ROOM_BYTES); /* Growing by steps would copy them several times. */
+	mu_buf_reset(&rows);
 	for (size_t i = 0; i < changes->count; i++) {
 		if (!changes->v[i].gone && sch_changes_row(c->st, changes, i, &rows))
 			diag_fatal("A changed row of kind %u is missing from the cluster state.",
@@ -305,9 +308,10 @@ void ctl_project_push(struct ctl *c, uint64_t pos, const struct log_entry *entry
 	}
 	total = sizeof *it + entry->part_count * sizeof(struct view_part) + changes->count * sizeof(struct view_row) + entry->raw_len +
 		rows.len;
-	it = calloc(1, total);
+	it = malloc(total);
 	if (!it)
 		abort();
+	*it = (struct item){0};
 	p = (uint8_t *)(it + 1);
 	struct view_part *parts = (struct view_part *)p;
 	p += entry->part_count * sizeof *parts;
