@@ -49,6 +49,17 @@ int checked_file_write(int dir, const char *name, const ProtobufCMessage *messag
 	return exe_spool_write(dir, name, bytes.data, bytes.len, 0600, sync, err);
 }
 
+int checked_file_write_padded(int dir, const char *name, const ProtobufCMessage *message, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
+
+	begin(&bytes, message);
+	if (bytes.len <= PAGE_BYTES - PADDING_MIN_BYTES)
+		pad_to_page(&bytes);
+	put_checksum(&bytes);
+	return exe_spool_write(dir, name, bytes.data, bytes.len, 0600, false, err);
+}
+
 /* The kernel looks for a fatal signal only between the pages of a write. */
 bool checked_file_overwrite(int dir, const char *name, const ProtobufCMessage *message)
 {

@@ -12,6 +12,8 @@
 /* As exe_spool_write_pb. */
 int checked_file_write(int dir, const char *name, const ProtobufCMessage *message, bool sync,
 		       struct mu_err *err);
+/* The same without a sync. The file has the size that checked_file_overwrite gives it, so that only its data will change. */
+int checked_file_write_padded(int dir, const char *name, const ProtobufCMessage *message, struct mu_err *err);
 /* Creates the file, or overwrites it in place, which is much cheaper than replacing it. A process that is killed leaves
  * the old or the new content, but a power cut may leave neither. False if that fails, or if the old or the new content
  * takes more than a page; use checked_file_write then. */

@@ -22,6 +22,7 @@ static struct {
 	int64_t unlisted_until_usec; /* runs with a start up to this may have started without being listed */
 	uint64_t serial;
 	bool resyncing, changed;
+	bool has_new_runs; /* CHANGED covers everything else */
 } ledger = {.position = MU__LOG_POSITION__INIT};
 
 static uint64_t run_key(uint32_t job, uint32_t attempt)
@@ -109,7 +110,10 @@ static void write_copy(int dir, const char *name, const Mu__RunLedger *stored)
 {
 	struct mu_err err = {0};
 
-	if (checked_file_write(dir, name, &stored->base, false, &err) && unlinkat(dir, name, 0) == 0)
+	/* This happens at every launch, and ext4 would write each replaced file to disk at once. */
+	if (!ledger.changed && checked_file_overwrite(dir, name, &stored->base))
+		return;
+	if (checked_file_write_padded(dir, name, &stored->base, &err) && unlinkat(dir, name, 0) == 0)
 		diag_error("cannot save the list of started jobs: %s", err.text);
 }
 
@@ -118,7 +122,7 @@ void ledger_save(const struct agent *a)
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	Mu__RunLedger stored = MU__RUN_LEDGER__INIT;
 
-	if (!ledger.changed)
+	if (!ledger.changed && !ledger.has_new_runs)
 		return;
 	stored.has_serial = stored.has_cluster_id = stored.has_generation = stored.has_pos = true;
 	stored.has_process = stored.has_last_start_usec = stored.has_unlisted_until_usec = true;
@@ -140,7 +144,7 @@ void ledger_save(const struct agent *a)
 	write_copy(AT_FDCWD, run_dir_copy(a, &arena), &stored);
 	write_copy(a->spool_dir, SPOOL_COPY, &stored);
 	(void)unlinkat(a->spool_dir, OLD_FLOOR, 0);
-	ledger.changed = false;
+	ledger.changed = ledger.has_new_runs = false;
 }
 
 const Mu__LogPosition *ledger_position(void)
@@ -220,7 +224,7 @@ void ledger_add(uint32_t job, uint32_t attempt, int64_t start_usec)
 	mu_buf_add(&ledger.runs, &key, sizeof key);
 	if (ledger.last_start_usec < start_usec)
 		ledger.last_start_usec = start_usec;
-	ledger.changed = true;
+	ledger.has_new_runs = true;
 }
 
 void ledger_follow(const Mu__OrderSet *set)
