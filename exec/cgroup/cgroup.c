@@ -16,6 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "exec/cgroup/cgroup_base.h"
 #include "exec/cgroup/marked.h"
 
 enum { WALK_DEPTH = 6, FREEZE_POLLS = 50, PROCS_CHUNK = 4096 };
@@ -163,8 +164,11 @@ static bool only_limits(int c)
 int exe_cgroup_open(const struct exe_cgroup_host *host, const char *path, struct exe_cgroup_door *ret,
 		    struct mu_err *err)
 {
-	char name[EXE_CGROUP_FILE];
+	struct exe_cgroup_name name;
+	char parent[EXE_CGROUP_PATH];
 	const char *slash = strrchr(path, '/');
+	if (slash)
+		snprintf(parent, sizeof parent, "%.*s", (int)(slash - path), path);
 	ret->kind = host->kind;
 	for (int c = 0; c < EXE_CONTROLLERS; c++)
 		ret->fd[c] = -1;
@@ -180,20 +184,18 @@ int exe_cgroup_open(const struct exe_cgroup_host *host, const char *path, struct
 		bool v2 = host->kind == EXE_CGROUP_V2;
 		if (v2 ? c > 0 : !host->mount[c][0])
 			continue;
-		snprintf(name, sizeof name, v2 ? "%s/%s" : "%s/%s/tasks", host->mount[v2 ? EXE_FREEZER : c],
-			 path);
-		ret->fd[c] = open(name, v2 ? O_RDONLY | O_DIRECTORY | O_CLOEXEC : O_WRONLY | O_CLOEXEC);
+		exe_cgroup_name(host->mount[v2 ? EXE_FREEZER : c], path, v2 ? NULL : "tasks", &name);
+		ret->fd[c] = openat(name.dir, name.relative, v2 ? O_RDONLY | O_DIRECTORY | O_CLOEXEC : O_WRONLY | O_CLOEXEC);
 		if (ret->fd[c] < 0 && errno == ENOENT && !v2 && only_limits(c) && slash) {
-			snprintf(name, sizeof name, "%s/%.*s/tasks", host->mount[c], (int)(slash - path),
-				 path);
-			ret->fd[c] = open(name, O_WRONLY | O_CLOEXEC);
+			exe_cgroup_name(host->mount[c], parent, "tasks", &name);
+			ret->fd[c] = openat(name.dir, name.relative, O_WRONLY | O_CLOEXEC);
 		}
 		if (ret->fd[c] < 0 && c == EXE_PIDS && errno == ENOENT)
 			continue; /* made only where it limits */
 		if (ret->fd[c] < 0) {
 			int saved = errno;
 			exe_cgroup_close(ret);
-			return mu_fail(err, MU_EIO, "%s: %s", name, strerror(saved));
+			return mu_fail(err, MU_EIO, "%s: %s", name.full, strerror(saved));
 		}
 	}
 	return 0;
@@ -258,12 +260,15 @@ pid_t exe_cgroup_libc_fork(const struct exe_cgroup_door *door, int *ret_errno)
 
 static unsigned visit_procs(const char *mount, const char *path, exe_cgroup_visit visit, void *arg)
 {
-	char name[EXE_CGROUP_FILE];
-	snprintf(name, sizeof name, "%s/%s/cgroup.procs", mount, path);
-	FILE *f = fopen(name, "re");
+	struct exe_cgroup_name name;
+	exe_cgroup_name(mount, path, "cgroup.procs", &name);
+	int fd = openat(name.dir, name.relative, O_RDONLY | O_CLOEXEC);
 	unsigned count = 0;
-	if (!f)
+	if (fd < 0)
 		return 0;
+	FILE *f = fdopen(fd, "r");
+	if (!f)
+		abort();
 	for (int pid; fscanf(f, "%d", &pid) == 1;) {
 		if (pid <= 0)
 			continue; /* of another pid namespace */
@@ -279,9 +284,16 @@ static unsigned visit_procs(const char *mount, const char *path, exe_cgroup_visi
 typedef void (*dir_visit)(void *arg, const char *mount, const char *path);
 static void walk(const char *mount, const char *path, int depth, dir_visit enter, void *arg)
 {
-	char name[EXE_CGROUP_FILE];
-	snprintf(name, sizeof name, "%s/%s", mount, path);
-	DIR *d = opendir(name);
+	struct exe_cgroup_name name;
+	struct stat st;
+	exe_cgroup_name(mount, path, NULL, &name);
+	if (fstatat(name.dir, name.relative, &st, 0))
+		return;
+	if (st.st_nlink == 2) { /* Each child adds a link. */
+		enter(arg, mount, path);
+		return;
+	}
+	DIR *d = opendir(name.full);
 	if (!d)
 		return;
 	for (struct dirent *e; depth < WALK_DEPTH && (e = readdir(d));) {
@@ -434,7 +446,7 @@ static void remove_dir(void *arg, const char *mount, const char *path)
 
 bool exe_cgroup_vanish(const struct exe_cgroup_host *host, const char *path)
 {
-	char name[EXE_CGROUP_FILE];
+	struct exe_cgroup_name name;
 	/* The freezer's goes last: while a process is left, it is what ends it. */
 	static const enum exe_controller order[] = {EXE_CPUSET, EXE_MEMORY,  EXE_DEVICES,
 						    EXE_PIDS,	EXE_CPUACCT, EXE_FREEZER};
@@ -443,8 +455,8 @@ bool exe_cgroup_vanish(const struct exe_cgroup_host *host, const char *path)
 	for (size_t i = 0; i < sizeof order / sizeof *order; i++) {
 		if (!host->mount[order[i]][0] || (host->kind == EXE_CGROUP_V2 && order[i] != EXE_FREEZER))
 			continue;
-		snprintf(name, sizeof name, "%s/%s", host->mount[order[i]], path);
-		if (rmdir(name) && errno != ENOENT)
+		exe_cgroup_name(host->mount[order[i]], path, NULL, &name);
+		if (unlinkat(name.dir, name.relative, AT_REMOVEDIR) && errno != ENOENT)
 			return false;
 	}
 	return true;
@@ -493,14 +505,14 @@ static bool is_shared(const struct exe_cgroup_host *host, int c)
 int exe_cgroup_rename(const struct exe_cgroup_host *host, const char *from, const char *to,
 		      struct mu_err *err)
 {
-	char old[EXE_CGROUP_FILE], new[EXE_CGROUP_FILE];
+	struct exe_cgroup_name old, new;
 	for (int c = 0; c < EXE_CONTROLLERS; c++) {
 		if (!host->mount[c][0] || is_shared(host, c))
 			continue;
-		snprintf(old, sizeof old, "%s/%s", host->mount[c], from);
-		snprintf(new, sizeof new, "%s/%s", host->mount[c], to);
-		if (rename(old, new))
-			return mu_fail(err, MU_EIO, "cannot rename cgroup %s: %s", old, strerror(errno));
+		exe_cgroup_name(host->mount[c], from, NULL, &old);
+		exe_cgroup_name(host->mount[c], to, NULL, &new);
+		if (renameat(old.dir, old.relative, new.dir, new.relative))
+			return mu_fail(err, MU_EIO, "cannot rename cgroup %s: %s", old.full, strerror(errno));
 	}
 	return 0;
 }

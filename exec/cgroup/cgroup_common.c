@@ -1,5 +1,6 @@
 /* exec/cgroup/cgroup_common.c: control file access and tables for both cgroup versions. */
 #include "exec/cgroup/cgroup.h"
+#include "exec/cgroup/cgroup_base.h"
 #include "log/os/files.h"
 
 #include <errno.h>
@@ -18,17 +19,23 @@ const char *exe__controller_word(enum exe_controller c)
 
 int exe__cgroup_write(const char *mount, const char *path, const char *file, const char *text)
 {
-	char name[EXE_CGROUP_FILE];
-	snprintf(name, sizeof name, "%s/%s/%s", mount, path, file);
-	return files_write(AT_FDCWD, name, 0, 0, text, strlen(text));
+	struct exe_cgroup_name name;
+	exe_cgroup_name(mount, path, file, &name);
+	return files_write(name.dir, name.relative, 0, 0, text, strlen(text));
 }
 
 int exe__cgroup_read(const char *mount, const char *path, const char *file, char *out, size_t cap)
 {
-	char name[EXE_CGROUP_FILE];
-	snprintf(name, sizeof name, "%s/%s/%s", mount, path, file);
-	ssize_t len = files_read_start(name, out, cap);
-	return len < 0 ? (int)len : 0;
+	struct exe_cgroup_name name;
+	exe_cgroup_name(mount, path, file, &name);
+	int fd = openat(name.dir, name.relative, O_RDONLY | O_CLOEXEC);
+	/* One read returns a whole control file, but for the lists of processes. */
+	ssize_t len = fd < 0 ? -1 : TEMP_FAILURE_RETRY(read(fd, out, cap - 1));
+	int code = len < 0 ? -errno : 0;
+	if (fd >= 0)
+		close(fd);
+	out[code ? 0 : len] = 0;
+	return code;
 }
 
 uint64_t exe__cgroup_number(const char *mount, const char *path, const char *file, const char *key)

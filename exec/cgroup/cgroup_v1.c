@@ -2,12 +2,15 @@
 #include "exec/cgroup/cgroup.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
+
+#include "exec/cgroup/cgroup_base.h"
 
 enum { FREEZE_POLLS = 100, FREEZE_PAUSE_NSEC = 200000 };
 
@@ -57,18 +60,19 @@ static int inherit_cpuset(const char *mount, const char *path, bool fresh, struc
 static int make_dir(const struct exe_cgroup_host *host, enum exe_controller c, const char *path, int depth,
 		    struct mu_err *err)
 {
-	char name[EXE_CGROUP_FILE], parent[EXE_CGROUP_PATH];
-	snprintf(name, sizeof name, "%s/%s", host->mount[c], path);
-	bool fresh = mkdir(name, 0755) == 0;
+	struct exe_cgroup_name name;
+	char parent[EXE_CGROUP_PATH];
+	exe_cgroup_name(host->mount[c], path, NULL, &name);
+	bool fresh = mkdirat(name.dir, name.relative, 0755) == 0;
 	if (!fresh && errno == ENOENT && depth > 0 && strchr(path, '/')) {
 		parent_of(path, parent);
 		int code = make_dir(host, c, parent, depth - 1, err);
 		if (code)
 			return code;
-		fresh = mkdir(name, 0755) == 0;
+		fresh = mkdirat(name.dir, name.relative, 0755) == 0;
 	}
 	if (!fresh && errno != EEXIST)
-		return mu_fail(err, MU_EIO, "cannot create cgroup %s: %s", name, strerror(errno));
+		return mu_fail(err, MU_EIO, "cannot create cgroup %s: %s", name.full, strerror(errno));
 	return c == EXE_CPUSET ? inherit_cpuset(host->mount[c], path, fresh, err) : 0;
 }
 
@@ -86,15 +90,16 @@ int exe__v1_make(const struct exe_cgroup_host *host, const char *path, const str
 		 struct mu_err *err)
 {
 	int code = 0;
-	char parent[EXE_CGROUP_PATH], name[EXE_CGROUP_FILE];
+	char parent[EXE_CGROUP_PATH];
+	struct exe_cgroup_name name;
 	parent_of(path, parent);
 	for (int c = 0; c < EXE_CONTROLLERS && code == 0; c++) {
 		if (!host->mount[c][0])
 			continue;
-		snprintf(name, sizeof name, "%s/%s", host->mount[c], parent);
+		exe_cgroup_name(host->mount[c], parent, NULL, &name);
 		if (is_needed(c, limits))
 			code = make_dir(host, c, path, EXE_CGROUP_DEPTH, err);
-		else if (c != EXE_PIDS && access(name, F_OK))
+		else if (c != EXE_PIDS && faccessat(name.dir, name.relative, F_OK, 0))
 			code = make_dir(host, c, parent, EXE_CGROUP_DEPTH, err);
 	}
 	return code;
@@ -131,9 +136,9 @@ static int limit_memory(const struct exe_cgroup_host *host, const char *path,
 		code = set_memory(host, path, "memory.swappiness", limits->swappiness, err);
 	if (code || limits->swap_unlimited)
 		return code;
-	char name[EXE_CGROUP_FILE];
-	snprintf(name, sizeof name, "%s/%s/memory.memsw.limit_in_bytes", host->mount[EXE_MEMORY], path);
-	if (access(name, F_OK))
+	struct exe_cgroup_name name;
+	exe_cgroup_name(host->mount[EXE_MEMORY], path, "memory.memsw.limit_in_bytes", &name);
+	if (faccessat(name.dir, name.relative, F_OK, 0))
 		return 0; /* the kernel does not count swap: memory alone is limited */
 	return set_memory(host, path, "memory.memsw.limit_in_bytes", limits->memory_bytes + limits->swap_bytes,
 			  err);

@@ -11,6 +11,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "exec/cgroup/cgroup_base.h"
+
 enum {
 	FREEZE_POLLS = 100,
 	FREEZE_PAUSE_NSEC = 200000,
@@ -29,21 +31,24 @@ static bool is_systemd_unit(const char *path)
 int exe__v2_level(const struct exe_cgroup_host *host, const char *parent, const char *path,
 		  struct mu_err *err)
 {
-	char name[EXE_CGROUP_FILE], text[32];
+	struct exe_cgroup_name name;
+	char text[32], enabled[256];
 	const char *mount = host->mount[EXE_FREEZER];
 	if (is_systemd_unit(path))
 		return 0;
 	/* Children have a controller only when the parent hands it down. What is refused here shows when the
 	 * limit is set. */
 	static const enum exe_controller handed[] = {EXE_MEMORY, EXE_CPUSET, EXE_PIDS};
+	/* A write takes the lock of all cgroups and waits for those that are being removed, even if it changes nothing. */
+	exe__cgroup_read(mount, parent, "cgroup.subtree_control", enabled, sizeof enabled);
 	for (size_t i = 0; i < sizeof handed / sizeof *handed; i++) {
 		snprintf(text, sizeof text, "+%s", exe__controller_word(handed[i]));
-		if (host->mount[handed[i]][0])
+		if (host->mount[handed[i]][0] && !strstr(enabled, exe__controller_word(handed[i])))
 			exe__cgroup_write(mount, parent, "cgroup.subtree_control", text);
 	}
-	snprintf(name, sizeof name, "%s/%s", mount, path);
-	if (mkdir(name, 0755) && errno != EEXIST)
-		return mu_fail(err, MU_EIO, "cannot create cgroup %s: %s", name, strerror(errno));
+	exe_cgroup_name(mount, path, NULL, &name);
+	if (mkdirat(name.dir, name.relative, 0755) && errno != EEXIST)
+		return mu_fail(err, MU_EIO, "cannot create cgroup %s: %s", name.full, strerror(errno));
 	return 0;
 }
 
