@@ -26,7 +26,7 @@ stepd_src = files(
   'stepd/shepherd_device.c', 'stepd/shepherd_hooks.c', 'stepd/shepherd_image.c', 'stepd/shepherd_libpmi.c', 'stepd/shepherd_login.c', 'stepd/shepherd_oom.c',
   'stepd/shepherd_output.c', 'stepd/shepherd_pam.c', 'stepd/shepherd_pmi.c', 'stepd/shepherd_pmix.c', 'stepd/shepherd_rootless.c',
   'stepd/shepherd_spawn.c', 'stepd/shepherd_status.c', 'stepd/shepherd_task.c', 'stepd/shepherd_usage.c',
-  'stepd/shepherd_user.c', 'stepd/shepherd_watch.c',
+  'stepd/shepherd_quick.c', 'stepd/shepherd_user.c', 'stepd/shepherd_watch.c',
 )
 # One shepherd for each running step: static and not relocatable where no sanitizer forbids it, so that it stays under 2 MiB.
 shepherd_static = get_option('b_sanitize') == 'none'
@@ -72,7 +72,7 @@ agent_exe = executable('muster-agent',
     'agent/launch/mail_text.c', 'agent/launch/plugin_host.c', 'agent/launch/program_env.c',
     'agent/launch/agent_launch.c', 'agent/launch/agent_lost.c', 'agent/launch/agent_reboot.c', 'agent/launch/agent_mail.c',
     'agent/launch/agent_place.c', 'agent/launch/agent_private.c', 'agent/launch/agent_prog.c',
-    'agent/launch/agent_components.c', 'agent/launch/agent_shm.c', 'agent/launch/agent_spare.c', 'agent/launch/burst.c', 'agent/launch/cgroup_pool.c',
+    'agent/launch/agent_components.c', 'agent/launch/agent_shm.c', 'agent/launch/agent_spare.c', 'agent/launch/burst.c', 'agent/launch/cgroup_pool.c', 'agent/launch/spool_pool.c',
     'hardware/override.c', 'agent/runtime/agent_wait.c', 'agent/agent_config.c', 'agent/agent_dynamic.c', 'agent/agent_enroll.c', 'agent/munge_check.c',
     'agent/agent.c', 'agent/agent_attach.c', 'agent/agent_attempt.c', 'agent/agent_cluster.c', 'agent/agent_gpu.c',
     'agent/agent_hold.c', 'agent/agent_limit.c', 'agent/agent_look.c', 'agent/agent_recover.c', 'agent/agent_resize.c',

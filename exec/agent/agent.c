@@ -42,7 +42,9 @@
 #include "exec/agent/agent_reload.h"
 #include "exec/agent/launch/agent_shm.h"
 #include "exec/agent/launch/agent_spare.h"
+#include "exec/agent/launch/burst.h"
 #include "exec/agent/launch/cgroup_pool.h"
+#include "exec/agent/launch/spool_pool.h"
 #include "exec/agent/agent_step.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/herd.h"
@@ -593,7 +595,8 @@ static void turn(struct agent *a, struct slots *p)
 	hang_watch_timer(a);
 	agent_listener_turn(a);
 	agent_enroll_turn(a);
-	agent_cluster_turn(a);
+	if (!burst_next_turn(a)) /* The last orders are carried out first, and the ends meanwhile make one report. */
+		agent_cluster_turn(a);
 }
 
 static void take_stock(struct agent *a)
@@ -778,6 +781,7 @@ int main(int argc, char **argv)
 	agent_step_close(&a);
 	agent_spare_jobs_timer(INT64_MAX);
 	cgroup_pool_timer(INT64_MAX);
+	spool_pool_timer(&a, INT64_MAX);
 	if (a.attempt_count == 0)
 		remove_groups(&a);
 	write_pid(&a, &a.conf_arena, false);

@@ -36,12 +36,14 @@
 #include "exec/agent/launch/run_gpus.h"
 #include "exec/agent/launch/run_health.h"
 #include "exec/agent/launch/site_files.h"
+#include "exec/agent/launch/spool_pool.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/blob_cache.h"
 #include "exec/agent/runtime/herd.h"
 #include "exec/agent/runtime/ledger.h"
 #include "exec/agent/runtime/run_failure.h"
 #include "exec/agent/step_kill.h"
+#include "exec/cgroup/cgroup_base.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
@@ -145,7 +147,7 @@ static void free_attempt(struct agent *a, struct agent_attempt *t)
 void agent_attempt_forget(struct agent *a, struct agent_attempt *t)
 {
 	struct mu_err err = {0};
-	if (exe_spool_remove(a->spool_dir, t->name, &err))
+	if (!spool_pool_keep(a, t) && exe_spool_remove(a->spool_dir, t->name, &err))
 		diag_error("%s: %s", t->name, err.text);
 	diag_debug("%s: removed from the spool directory", t->name);
 	free_attempt(a, t);
@@ -460,6 +462,8 @@ static struct agent_attempt *take_up(struct agent *a, const Mu__AttemptOrder *or
 	r->has_ending = r->ending = r->has_end_cause = end_cause != END_NONE;
 	r->end_cause = end_cause;
 	struct agent_attempt *t = agent_attempt_add(a, r, arena);
+	if (spool_pool_take(a, t))
+		return t;
 	if (mkdirat(a->spool_dir, t->name, 0711) && errno != EEXIST)
 		diag_error("%s: %s", t->dir, strerror(errno));
 	agent_attempt_save_new(t);
@@ -484,6 +488,8 @@ void agent_attempt_blobs(struct agent *a, struct agent_attempt *t)
 	}
 	enum mu_failure failure = code ? MU_FAILURE_USER_LOOKUP : MU_FAILURE_CONFINEMENT;
 	t->reuses = burst_allows_reuse(a, t);
+	if (burst_awaits_turn(t))
+		return;
 	if (code == 0)
 		code = site_files_for_job(a, t, &failure, &err);
 	if (code == MU_EBUSY)
@@ -606,6 +612,7 @@ void agent_attempt_lost(struct agent *a, const Mu__AttemptOrder *order)
 /* See ledger.h for the order of these writes. */
 static void accept_run(struct agent *a, const Mu__AttemptOrder *order, uint64_t pos)
 {
+	burst_count_start();
 	if (ledger_has(order->job, order->attempt))
 		agent_attempt_lost(a, order);
 	else if (take_up(a, order, pos, END_NONE))
@@ -616,7 +623,6 @@ static void start(struct agent *a, struct agent_attempt *t)
 {
 	const Mu__AttemptOrder *order = t->order;
 	diag_info("job %u run %u: starting for uid %u", order->job, order->attempt, order->uid);
-	burst_count_start();
 	agent_attempt_begin(a, t);
 }
 
@@ -817,8 +823,7 @@ static void act(struct agent *a, const Mu__OrderSet *set, const struct exe_todo 
 			warn(t);
 		agent_attempt_end(a, t, todo->order->end_cause, todo->order->end_by_uid, false);
 		break;
-	case EXE_FORGET:
-		agent_attempt_forget(a, t);
+	case EXE_FORGET: /* agent_apply has done that. */
 		break;
 	case EXE_REPORT_LOST:
 		if (may_start)
@@ -851,6 +856,10 @@ void agent_apply(struct agent *a, const Mu__OrderSet *set)
 		}
 	}
 	size_t count = exe_orders_compare(set, held, n, todo, sizeof todo / sizeof *todo);
+	/* Finished runs go first, so that new ones can have their directories. */
+	for (size_t i = 0; i < count && i < sizeof todo / sizeof *todo; i++)
+		if (todo[i].act == EXE_FORGET)
+			agent_attempt_forget(a, agent_attempt_find(a, todo[i].job, todo[i].attempt));
 	for (size_t i = 0; may_start && i < count && i < sizeof todo / sizeof *todo; i++)
 		if (todo[i].act == EXE_START)
 			accept_run(a, todo[i].order, set->pos);
@@ -934,12 +943,25 @@ static void force(struct agent *a, struct agent_attempt *t)
 	agent_attempt_settle(a, t);
 }
 
+static void give_turns(struct agent *a)
+{
+	struct agent_attempt *t;
+	for (int i = 0; i < BURST_STARTS_AT_ONCE && (t = burst_next_turn(a)); i++) {
+		t->turn = TURN_GIVEN;
+		agent_attempt_blobs(a, t);
+	}
+}
+
 void agent_attempts_timer(struct agent *a)
 {
 	struct agent_attempt *overdue = NULL;
 	int64_t now = exe_boot_usec();
+	give_turns(a);
 	agent_spare_jobs_timer(now);
 	cgroup_pool_timer(now);
+	spool_pool_timer(a, now);
+	if (!a->attempt)
+		exe_cgroup_base_close();
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
 		if (t->user_retry_boot_usec && now >= t->user_retry_boot_usec) {
 			t->user_retry_boot_usec = 0;
@@ -974,6 +996,9 @@ void agent_attempts_timer(struct agent *a)
 int64_t agent_attempts_due(struct agent *a)
 {
 	int64_t due = MIN(agent_spare_jobs_due(), cgroup_pool_due());
+	due = MIN(due, spool_pool_due());
+	if (burst_next_turn(a))
+		return 0;
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
 		if (t->user_retry_boot_usec && t->user_retry_boot_usec < due)
 			due = t->user_retry_boot_usec;

@@ -15,6 +15,7 @@
 #include "exec/agent/agent_hold.h"
 #include "exec/agent/launch/agent_mail.h"
 #include "exec/agent/launch/agent_launch.h"
+#include "exec/agent/launch/spool_pool.h"
 #include "exec/agent/agent_recover.h"
 #include "exec/agent/agent_suspend.h"
 #include "exec/agent/runtime/attempt_record.h"
@@ -98,7 +99,8 @@ static bool recover_step(struct agent *a, struct agent_attempt *t, int dir, cons
 	char named[16];
 	int control = -1;
 	exe_step_word(o->step, named);
-	if (strcmp(named, word) != 0) { /* the agent was killed while it wrote it: nobody has read it */
+	/* The agent was killed while it wrote it, or it is that of the last job in this directory (spool_pool.h). */
+	if (strcmp(named, word) != 0 || (o->step == MU_STEP_BATCH && (o->job != t->order->job || o->attempt != t->order->attempt))) {
 		mu_arena_free(&arena);
 		return false;
 	}
@@ -302,6 +304,8 @@ void agent_recover(struct agent *a)
 	for (struct dirent *e; d && (e = readdir(d));)
 		if (parse_run_name(e->d_name, &named))
 			recover_attempt(a, e->d_name, &named);
+		else
+			spool_pool_remove_stray(a, e->d_name);
 	if (d)
 		closedir(d);
 	agent_strays_end(a, true);

@@ -34,7 +34,7 @@ static void open_base(struct base *b, const char *mount, const char *node)
 
 	len = append(prefix, len, "/");
 	len = append(prefix, len, node);
-	len = append(prefix, len, "/");
+	append(prefix, len, "/");
 	/* A cgroup that was removed has no files. */
 	if (b->len && strcmp(b->prefix, prefix) == 0 && faccessat(b->fd, "cgroup.procs", F_OK, 0) == 0)
 		return;

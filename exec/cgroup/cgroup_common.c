@@ -34,7 +34,7 @@ int exe__cgroup_read(const char *mount, const char *path, const char *file, char
 	int code = len < 0 ? -errno : 0;
 	if (fd >= 0)
 		close(fd);
-	out[code ? 0 : len] = 0;
+	out[len < 0 ? 0 : len] = 0;
 	return code;
 }
 

@@ -5,6 +5,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "exec/cgroup/cgroup_base.h"
+
+enum { CPU_LIST_BYTES = 4096 };
+
 static bool is_reused(int controller)
 {
 	return controller == EXE_CPUSET || controller == EXE_FREEZER || controller == EXE_CPUACCT;
@@ -36,11 +40,11 @@ static bool file_is(const char *mount, const char *path, const char *file, const
 /* Whether PATH has COUNT child cgroups. Each adds a link to its directory. */
 static bool has_children(const char *mount, const char *path, const char *below, nlink_t count)
 {
-	char name[EXE_CGROUP_FILE];
+	struct exe_cgroup_name name;
 	struct stat st;
 
-	(void)snprintf(name, sizeof name, "%s/%s%s", mount, path, below);
-	return stat(name, &st) == 0 && st.st_nlink == 2 + count;
+	exe_cgroup_name(mount, path, below, &name);
+	return fstatat(name.dir, name.relative, &st, 0) == 0 && st.st_nlink == 2 + count;
 }
 
 /* A job that has root's rights can create cgroups. A batch script has no cpuset cgroup of its own. */
@@ -52,9 +56,9 @@ static bool has_only_batch_step(const struct exe_cgroup_host *reused, const char
 
 		if (!mount[0])
 			continue;
-		if (!has_children(mount, job, "", has_step))
+		if (!has_children(mount, job, NULL, has_step))
 			return false;
-		if (has_step && !has_children(mount, job, "/step_batch", 0))
+		if (has_step && !has_children(mount, job, "step_batch", 0))
 			return false;
 	}
 	return true;
@@ -82,14 +86,33 @@ static bool reset_cpu_time(const char *mount, const char *path)
 			     file_is(mount, path, "cpuacct.stat", "user 0\nsystem 0\n"));
 }
 
-void exe_cgroup_take_over(const struct exe_cgroup_parts *parts, const char *idle, const char *job)
+/* Whether the cpuset IDLE has WANTED in FILE or, if that is NULL, the same as its parent. */
+static bool cpuset_has(const char *mount, const char *idle, const char *file, const char *wanted)
 {
-	const char *cpuacct = parts->reused.mount[EXE_CPUACCT];
+	char parent[EXE_CGROUP_PATH], inherited[CPU_LIST_BYTES], own[CPU_LIST_BYTES];
+
+	if (exe__cgroup_read(mount, idle, file, own, sizeof own) || !strchr(own, '\n'))
+		return false;
+	if (wanted) {
+		*strchr(own, '\n') = 0;
+		return strcmp(own, wanted) == 0;
+	}
+	(void)snprintf(parent, sizeof parent, "%.*s", (int)(strrchr(idle, '/') - idle), idle);
+	return exe__cgroup_read(mount, parent, file, inherited, sizeof inherited) == 0 &&
+	       strcmp(own, inherited) == 0;
+}
+
+bool exe_cgroup_take_over(const struct exe_cgroup_parts *parts, const char *idle, const char *job,
+			  const struct exe_cgroup_limits *limits)
+{
+	const char *cpuacct = parts->reused.mount[EXE_CPUACCT], *cpuset = parts->reused.mount[EXE_CPUSET];
 	char step[EXE_CGROUP_FILE];
 
 	(void)snprintf(step, sizeof step, "%s/step_batch", idle);
-	if (exe__cgroup_write(parts->reused.mount[EXE_CPUSET], idle, "cpuset.mems", "\n") ||
-	    !reset_cpu_time(cpuacct, step) || !reset_cpu_time(cpuacct, idle) ||
-	    exe_cgroup_rename(&parts->reused, idle, job, NULL))
-		exe_cgroup_remove(&parts->reused, idle, NULL);
+	if (cpuset_has(cpuset, idle, "cpuset.cpus", limits->cpus) &&
+	    cpuset_has(cpuset, idle, "cpuset.mems", limits->mems) && reset_cpu_time(cpuacct, step) &&
+	    reset_cpu_time(cpuacct, idle) && exe_cgroup_rename(&parts->reused, idle, job, NULL) == 0)
+		return true;
+	exe_cgroup_remove(&parts->reused, idle, NULL);
+	return false;
 }

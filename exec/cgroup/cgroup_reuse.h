@@ -21,8 +21,9 @@ bool exe_cgroup_split(const struct exe_cgroup_host *host, struct exe_cgroup_part
  * after an error; the caller must then remove JOB. */
 bool exe_cgroup_set_aside(const struct exe_cgroup_parts *parts, const char *job, const char *idle);
 
-/* Resets the counters and memory nodes of IDLE and renames it to JOB, or else removes it. exe_cgroup_make must follow in
- * either case, and must set the CPUs. */
-void exe_cgroup_take_over(const struct exe_cgroup_parts *parts, const char *idle, const char *job);
+/* Resets the counters of IDLE and renames it to JOB, if it has the CPUs and memory nodes of LIMITS. Only the fresh
+ * cgroups of JOB are then still to be made. Otherwise, this removes IDLE and returns false. */
+bool exe_cgroup_take_over(const struct exe_cgroup_parts *parts, const char *idle, const char *job,
+			  const struct exe_cgroup_limits *limits);
 
 #endif

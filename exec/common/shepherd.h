@@ -13,7 +13,8 @@
  * leaves none waiting.
  *
  * On the channel EXE_NEXT_JOB, these three frames concern the batch script of another run instead. NEXT then has the
- * name of that run's directory, which is as long as the last one's, and the descriptors of the directory and the lock.
+ * name of that run's directory, and the descriptors of the directory and the lock. The daemon shows that name in its
+ * command line, where further slashes before the first name give room for a longer one.
  * A step daemon of release 0.3.0 or earlier answers on channel 0, and must not be sent such a NEXT. */
 #ifndef EXEC_SHEPHERD_H
 #define EXEC_SHEPHERD_H

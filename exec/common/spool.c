@@ -11,10 +11,18 @@
 #include <time.h>
 #include <unistd.h>
 
+/* Without O_TRUNC, because ext4 writes a file to disk at once if it was emptied and filled again. */
 static int write_file(int dir, const char *name, const void *data, size_t len, mode_t mode, bool sync,
 		      struct mu_err *err)
 {
-	int rc = files_write(dir, name, O_CREAT | O_TRUNC | O_NOFOLLOW | (sync ? O_DSYNC : 0), mode, data, len);
+	int fd = openat(dir, name, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, mode);
+	int rc = fd < 0 ? -errno : files_write_fd(fd, data, len);
+	if (!rc && lseek(fd, 0, SEEK_END) != (off_t)len && ftruncate(fd, (off_t)len))
+		rc = -errno;
+	if (!rc && sync && fdatasync(fd))
+		rc = -errno;
+	if (fd >= 0 && close(fd) && !rc)
+		rc = -errno;
 	return rc ? mu_fail(err, MU_EIO, "spool file %s: %s", name, strerror(-rc)) : 0;
 }
 

@@ -18,7 +18,7 @@ enum { EXE_SPOOL_FILE_MAX = 64 << 20 };
  * directory are on disk. 0 or MU_EIO. */
 int exe_spool_write(int dir, const char *name, const void *data, size_t len, mode_t mode, bool sync,
 		    struct mu_err *err);
-/* MESSAGE as NAME, which is not there yet and which nobody reads before this has returned 0: what a crash may leave of
+/* MESSAGE as NAME, which is overwritten in place and which nobody reads before this has returned 0: what a crash may leave of
  * it must be told from a whole one by other means. */
 int exe_spool_create_pb(int dir, const char *name, const ProtobufCMessage *message, struct mu_err *err);
 int exe_spool_write_pb(int dir, const char *name, const ProtobufCMessage *message, bool sync,

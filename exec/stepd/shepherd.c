@@ -20,6 +20,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "exec/cgroup/cgroup_base.h"
 #include "exec/cgroup/cgroup_scope.h"
 #include "exec/common/private_mounts.h"
 #include "exec/stepd/shepherd.h"
@@ -164,7 +165,9 @@ static void finish(struct shep_step *s)
 	shep_output_close(s);
 	shep_usage(s, &usage);
 	end.has_exit_code = end.has_exit_signal = end.has_cause = end.has_start_usec = end.has_end_usec = 1;
-	end.has_span_usec = end.has_by_uid = 1;
+	end.has_span_usec = end.has_by_uid = end.has_job = end.has_attempt = 1;
+	end.job = s->order->job;
+	end.attempt = s->order->attempt;
 	step_status(s, &end.exit_code, &end.exit_signal);
 	end.cause = s->cause;
 	judge_memory(s, &usage, &end);
@@ -562,12 +565,16 @@ static struct shep_peer part_from_others(struct shep_step *s)
 	return agent;
 }
 
-/* Puts the run's NAME at the end of DIR_ARGUMENT, so that ps shows the present job. */
+/* Puts the run's NAME at the end of DIR_ARGUMENT, so that ps shows the present job. Slashes fill the rest of its room. */
 static void show_run(char *dir_argument, struct mu_view name)
 {
-	size_t len = strlen(dir_argument);
-	if (name.len <= len)
-		memcpy(dir_argument + len - name.len, name.data, name.len);
+	char *end = dir_argument + strlen(dir_argument), *room = strrchr(dir_argument, '/');
+	while (room && room > dir_argument && room[-1] == '/')
+		room--;
+	if (!room || name.len >= (size_t)(end - room))
+		return;
+	memset(room, '/', (size_t)(end - room));
+	memcpy(end - name.len, name.data, name.len);
 }
 
 /* Makes S the step that the frame NEXT of its agent brings. */
@@ -618,8 +625,9 @@ static bool another(struct shep_step *s, char *dir_argument)
 	blank(s);
 	if (agent.fd < 0)
 		return false;
-	int keep[3 + EXE_CONTROLLERS] = {agent.fd, dir, child_signal};
+	int keep[3 + 2 * EXE_CONTROLLERS] = {agent.fd, dir, child_signal};
 	memcpy(keep + 3, door.fd, sizeof door.fd);
+	exe_cgroup_base_descriptors(keep + 3 + EXE_CONTROLLERS);
 	close_others(keep, sizeof keep / sizeof *keep);
 	stream_put(&agent.out, EXE_SHEPHERD_STAY, agent.next, NULL, 0);
 	if (!shep_peer_flush(&agent) || !shep_control_next(&agent, &next)) {

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "exec/cgroup/cgroup_base.h"
 #include "exec/cgroup/cgroup_reuse.h"
 #include "exec/stepd/shepherd_group.h"
 #include "exec/stepd/shepherd_step.h"
@@ -42,6 +43,32 @@ static bool take_kept(struct shep_step *s)
 	return false;
 }
 
+/* With cgroup v1, the script of a burst joins those cgroups of its job that only limit, and has none of its own there. */
+static bool joins_job(const struct shep_step *s)
+{
+	return s->order->in_burst && s->host.kind == EXE_CGROUP_V1;
+}
+
+static void drop_limiting_hierarchies(struct exe_cgroup_host *host)
+{
+	host->mount[EXE_CPUSET][0] = host->mount[EXE_DEVICES][0] = host->mount[EXE_PIDS][0] = 0;
+}
+
+static int make(const struct shep_step *s, struct exe_cgroup_limits limits, struct mu_err *err)
+{
+	struct exe_cgroup_host own = s->host;
+	if (s->order->in_burst) {
+		exe_cgroup_base_open(&s->host, s->order->cgroup, 2);
+		limits.denied_count = 0; /* The job's cgroup denies the same devices. */
+	}
+	if (joins_job(s)) {
+		drop_limiting_hierarchies(&own);
+		limits.cpus = NULL;
+		limits.pids_max = 0;
+	}
+	return exe_cgroup_make(&own, s->order->cgroup, &limits, err);
+}
+
 int shep_group_make(struct shep_step *s, struct mu_err *err)
 {
 	const Mu__StepOrder *o = s->order;
@@ -66,7 +93,7 @@ int shep_group_make(struct shep_step *s, struct mu_err *err)
 					   .denied_count = o->n_denied_device};
 	int code = s->host.kind ? 0 : exe_cgroup_probe_for(o->cgroup, &s->host, err);
 	if (code == 0)
-		code = exe_cgroup_make(&s->host, o->cgroup, &limits, err);
+		code = make(s, limits, err);
 	return code ? code : exe_cgroup_open(&s->host, o->cgroup, &s->door, err);
 }
 
@@ -91,7 +118,10 @@ int shep_group_remove(const struct shep_step *s, struct mu_err *err)
 {
 	struct exe_cgroup_parts parts;
 	bool keeps = s->order->keeps_cgroups && exe_cgroup_split(&s->host, &parts);
-	return exe_cgroup_remove(keeps ? &parts.fresh : &s->host, s->order->cgroup, err);
+	struct exe_cgroup_host removed = keeps ? parts.fresh : s->host;
+	if (joins_job(s))
+		drop_limiting_hierarchies(&removed);
+	return exe_cgroup_remove(&removed, s->order->cgroup, err);
 }
 
 void shep_group_over(struct shep_step *s, bool stays)

@@ -166,7 +166,8 @@ pid_t shep_usage_wait(struct shep_step *s, int *ret_status)
 	struct shep_use io = {0};
 	if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) || info.si_pid == 0)
 		return 0;
-	read_stat(info.si_pid, f);
+	if (s->task_count > 1)
+		read_stat(info.si_pid, f);
 	add_io(info.si_pid, &io);
 	pid_t pid = wait4(info.si_pid, ret_status, WNOHANG, &u);
 	if (pid <= 0)

@@ -1,8 +1,10 @@
-"""In a burst of short jobs, step daemons and cgroups are reused. No job may notice that."""
+"""In a burst of short jobs, step daemons, cgroups and spool directories are reused. No job may notice that."""
 import collections
+import glob
 import os
 import pwd
 import re
+import shutil
 
 import release_build
 from harness import USER, Skip, check, equal, local, size, test, wait_until
@@ -81,9 +83,10 @@ def check_view(job_id, job, seen, max_rss_kib):
     equal(max_rss_kib >= JUNK_MIB << 10, job.junk_mib > 0, "%s: whether MaxRSS=%dK has the junk" % (what, max_rss_kib))
 
 
-def wait_for_nothing_kept(c):
+def wait_for_nothing_kept(c, directories="*job_*"):
     wait_until("the end of the step daemons", 30, lambda: not local.below(c.c))
     wait_until("the removal of the cgroups", 30, lambda: not [group for group in local.cgroups(c.c) if "/n1/" in group])
+    wait_until("the removal of the spool directories", 30, lambda: not glob.glob(c.dir + "/spool/n1/" + directories))
 
 
 @test(build="plain", seconds=300, prolog=False)
@@ -118,7 +121,7 @@ def test_root_leaves_nothing_in_cgroups(t):
     script = """#!/bin/sh
 path=$(sed -n 's/^[0-9]*:freezer://p' /proc/self/cgroup)
 head -c 1 /dev/zero >/dev/null && [ ! -e /sys/fs/cgroup/freezer$path/mine ] || exit 1
-echo 'c 1:5 rwm' >/sys/fs/cgroup/devices$path/../devices.deny || exit 2
+echo 'c 1:5 rwm' >/sys/fs/cgroup/devices${path%/*}/devices.deny || exit 2
 [ $((SLURM_ARRAY_TASK_ID % 2)) = 0 ] || mkdir /sys/fs/cgroup/freezer$path/mine || exit 3
 stat -c %i /sys/fs/cgroup/freezer$path >>inodes
 """
@@ -130,6 +133,76 @@ stat -c %i /sys/fs/cgroup/freezer$path >>inodes
     equal(c.run("sacct", "-XnP", "-o", "ExitCode").ok().out.split(), ["0:0"] * 48, "the exit codes")
     check(len(set(c.read("inodes").split())) < 48, "no cgroup was reused")
     wait_for_nothing_kept(c)
+
+
+@test(prolog=False)
+def test_task_changes_its_script(t):
+    """Each task has a script of its own, although spool directories are reused. Three in four change theirs."""
+    script = """#!/bin/sh
+echo $(stat -c '%a %h %U' "$0") $(cksum <"$0") >>scripts
+echo $(stat -c '%i %w' "${0%/*}") >>directories
+case $((SLURM_ARRAY_TASK_ID % 4)) in
+1) chmod 700 "$0" ;;
+2) chmod 700 "$0" && echo 'exit 1' >>"$0" && chmod 500 "$0" ;;
+3) ln "$0" link.$SLURM_ARRAY_TASK_ID ;;
+esac
+exit 0
+"""
+    c = t.cluster(controllers=1, nodes=1, cpus=1)
+    c.sbatch("--array=1-48", "--mem=16", "-o", "/dev/null", c.script(script), user=USER)
+    wait_until("the end of the array", 100, lambda: not c.run("squeue", "-h").ok().out)
+    scripts = c.read("scripts").splitlines()
+    equal(scripts, [scripts[0]] * 48, "the scripts")
+    equal(scripts[0].split()[:3], ["500", "1", USER], "the mode, links and owner")
+    check(len(set(c.read("directories").splitlines())) < 48, "no directory was reused")
+    wait_for_nothing_kept(c)
+
+
+@test(prolog=False)
+def test_script_starts_alike_in_a_burst(t):
+    """The first task starts before the burst. Later ones have the same state, and the same message if a start fails."""
+    script = """#!/bin/sh
+grep -E '^(Sig(Blk|Ign)|Umask|Uid|Gid|Groups|Cap|Cpus_allowed)' /proc/self/status
+cat /proc/self/limits /proc/self/oom_score_adj
+ls /proc/self/fd
+env | cut -d= -f1 | sort
+echo $((SLURM_TASK_PID - $$)) $(($(cut -d' ' -f6 /proc/$$/stat) - $$)) $SLURM_PROCID $PWD
+[ -d "$TMPDIR" ] && echo present
+[ $((SLURM_ARRAY_TASK_ID % 4)) != 0 ] || rmdir "$TMPDIR"
+"""
+    c = t.cluster(controllers=1, nodes=1, cpus=1)
+    c.run("scontrol", "update", "partitionname=debug", "state=down").ok()
+    common = ["--array=1-24", "--mem=16", "--export=ALL,TMPDIR=%s/home/scratch" % c.dir]
+    for name, words in (("good", [c.script(script)]), ("nowhere", ["--chdir=/nowhere", "--wrap", "pwd"]),
+                        ("unknown", [c.script("#!/no/interpreter\n", "unknown")])):
+        c.sbatch(*common, "-o", "%s/home/%s.%%a" % (c.dir, name), *words, user=USER)
+    c.run("scontrol", "update", "partitionname=debug", "state=up").ok()
+    wait_until("the end of the arrays", 100, lambda: not c.run("squeue", "-h").ok().out)
+    check(c.read("good.1").endswith("0 0 0 %s/home\npresent\n" % c.dir), "the first task: %r", c.read("good.1"))
+    for task in range(1, 25):
+        equal(c.read("good.%d" % task), c.read("good.1"), "the state of task %d" % task)
+        check(c.read("nowhere.%d" % task).endswith("going to /tmp instead\n/tmp\n"), "task %d without its directory", task)
+        check("execve(): " in c.read("unknown.%d" % task), "task %d without its interpreter", task)
+
+
+@test(prolog=False)
+def test_status_of_another_run(t):
+    """A power cut may leave a status file empty, or with the content that it had for an earlier job. Neither is a success."""
+    c = t.cluster(controllers=1, nodes=1, cpus=3)
+    script = c.script("#!/bin/sh\necho >started.$1; until [ -e finish ]; do sleep 0.1; done; exit $1\n")
+    jobs = [c.sbatch("--mem=16", "--no-requeue", script, code) for code in range(3)]
+    for code in range(3):
+        c.read("started.%d" % code, 60)
+    c.kill("n1")
+    c.script("", "finish")
+    files = ["%s/spool/n1/job_%d_1/step_batch.end" % (c.dir, job) for job in jobs]
+    wait_until("the ends of the scripts", 60, lambda: all(map(os.path.exists, files)) and not local.below(c.c))
+    shutil.copyfile(files[0], files[1])
+    os.truncate(files[2], 0)
+    c.start("n1")
+    wait_until("the end of the jobs", 60, lambda: not c.run("squeue", "-h").ok().out)
+    states = c.run("sacct", "-XnP", "-o", "State").ok().out.splitlines()
+    equal([state == "COMPLETED" for state in states], [True, False, False], "which of %s are successes" % states)
 
 
 @test(build="plain", prolog=False)
@@ -146,7 +219,7 @@ def test_signal_to_a_waiting_step_daemon(t):
     check(len(set(c.read(t.dir + "/daemons").split())) < 40, "no step daemon was reused")
 
 
-def run_burst(t, c, change_agent=lambda: None):
+def run_burst(t, c, change_agent=lambda: None, directories="*job_*"):
     """Every task runs once, although the agent is killed twice. The last four outlive it, and the next agent can cancel one.
 
     CHANGE_AGENT is called after the second kill. Returns the number of step daemons that the 100 tasks had."""
@@ -168,7 +241,7 @@ def run_burst(t, c, change_agent=lambda: None):
     states = collections.Counter(line.split()[0] for line in c.run("sacct", "-XnP", "-o", "State").ok().out.splitlines())
     equal(states, {"COMPLETED": 99, "CANCELLED": 1}, "the states")
     equal(sorted(int(task) for task, _ in starts()), list(range(1, 101)), "the tasks that started")
-    wait_for_nothing_kept(c)
+    wait_for_nothing_kept(c, directories)
     return len({daemon for _, daemon in starts()})
 
 
@@ -185,7 +258,7 @@ def test_agent_killed_in_a_burst(t):
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_released_agent_after_a_burst(t):
-    """It takes over reused step daemons and cgroups, and removes the idle ones."""
+    """It takes over reused step daemons and cgroups, and removes the idle cgroups. It ignores idle spool directories."""
     release = previous_release()
     c = t.cluster(controllers=1, nodes=1, cpus=4)
 
@@ -193,7 +266,7 @@ def test_released_agent_after_a_burst(t):
         c.c["nodes"]["n1"]["build"] = release
         local.save(c.c)
 
-    check(run_burst(t, c, go_back) < 100, "no step daemon was reused")
+    check(run_burst(t, c, go_back, "job_*") < 100, "no step daemon was reused")
     equal(os.readlink("/proc/%d/exe" % local.child_of(c.c, "n1")), local.find_program(release, "muster-agent"), "the last agent")
 
 

@@ -19,6 +19,7 @@
 #include "exec/agent/launch/cgroup_pool.h"
 #include "exec/agent/launch/foreign_env.h"
 #include "exec/agent/launch/plugin_host.h"
+#include "exec/agent/launch/spool_pool.h"
 #include "exec/agent/runtime/agent_clock.h"
 #include "exec/agent/runtime/herd.h"
 #include "exec/agent/runtime/run_failure.h"
@@ -145,8 +146,7 @@ int agent_group_make(struct agent *a, struct agent_attempt *t, struct mu_err *er
 		code = set_up_imex(a, t->order, &limits, err);
 	if (code)
 		return code;
-	cgroup_pool_take(a, t, &limits);
-	return exe_cgroup_make(&a->host, t->cgroup, &limits, err);
+	return cgroup_pool_make(a, t, &limits, err);
 }
 
 /* Until it has run MORE seconds longer than its limit; 0: it has none, or stands still. */
@@ -390,7 +390,7 @@ int agent_launch_batch(struct agent *a, struct agent_attempt *t, enum mu_failure
 	struct exe_cgroup_limits limits;
 	MU_CLEANUP(mu_buf_free) struct mu_buf foreign_env = {0}, hosts = {0};
 	struct mu_view env = {t->env.data, t->env.len};
-	int code = write_user_file(t, "slurm_script", &t->script, 0500, err);
+	int code = spool_pool_has_script(a, t) ? 0 : write_user_file(t, "slurm_script", &t->script, 0500, err);
 	if (code == 0 &&
 	    foreign_env_build(job, env, words.pack, mu_arena_printf(&arena, "%s/hosts", t->dir), &foreign_env, &hosts)) {
 		env = (struct mu_view){foreign_env.data, foreign_env.len};
@@ -407,6 +407,7 @@ int agent_launch_batch(struct agent *a, struct agent_attempt *t, enum mu_failure
 	Mu__StepOrder *o = agent_order_new(a, t, MU_STEP_BATCH, &arena);
 	agent_order_limits(o, &limits, &arena);
 	o->has_keeps_cgroups = o->keeps_cgroups = t->keeps_cgroups;
+	o->has_in_burst = o->in_burst = t->reuses;
 	o->gres = job->here->gres;
 	o->n_gres = job->here->n_gres;
 	if (job->restart_cause)
@@ -465,7 +466,9 @@ int agent_launch_step(struct agent *a, struct agent_attempt *t, Mu__StepOrder *o
 		      int stream_fd, struct agent_step **ret, struct mu_err *err)
 {
 	char word[16], name[40];
-	struct agent_daemon daemon = {.boot_usec = exe_boot_usec()};
+	/* A step daemon that may serve later jobs needs room in its command line for longer job IDs. */
+	const char *room = t->reuses && order->step == MU_STEP_BATCH ? "//" : "";
+	struct agent_daemon daemon = {.boot_usec = exe_boot_usec(), .name_max = strlen(room) + strlen(t->name)};
 	int code = MU_EIO;
 	MU_CLEANUP(close_fd) int dir = open_dir(t, err);
 	order_nice(a, order);
@@ -483,7 +486,8 @@ int agent_launch_step(struct agent *a, struct agent_attempt *t, Mu__StepOrder *o
 		run_failure_set(t, MU_FAILURE_SPOOL);
 	bool again = code == 0 && agent_spare_take(t, order->step, stream_fd >= 0 ? stream_fd : dir, &daemon);
 	if (code == 0 && !again)
-		code = exe_herd_start(a->shepherd, t->dir, order->step, stream_fd, &daemon.pid, &daemon.control, err);
+		code = exe_herd_start(a->shepherd, mu_arena_printf(&arena, "%s/%s%s", a->spool, room, t->name),
+				      order->step, stream_fd, &daemon.pid, &daemon.control, err);
 	if (code) {
 		mu_arena_free(&arena);
 		return code;
@@ -493,6 +497,7 @@ int agent_launch_step(struct agent *a, struct agent_attempt *t, Mu__StepOrder *o
 	s->pid = daemon.pid;
 	s->control = daemon.control;
 	s->daemon_boot_usec = daemon.boot_usec;
+	s->daemon_name_max = daemon.name_max;
 	s->stays = stream_fd >= 0 || t->reuses;
 	if (s->stays && !again)
 		agent_spare_wish(s);
@@ -521,6 +526,12 @@ static bool never_started(int dir, const char *word)
 	return faccessat(dir, order, F_OK, 0) == 0 && faccessat(dir, control, F_OK, 0) != 0 && errno == ENOENT;
 }
 
+/* A power cut may leave the file empty, or with the status of the last job in this directory (spool_pool.h). */
+static bool is_status_of(const Mu__StepEnd *end, const Mu__StepOrder *order)
+{
+	return end->has_exit_code && (!end->has_job || (end->job == order->job && end->attempt == order->attempt));
+}
+
 void agent_step_read_end(struct agent *a, struct agent_attempt *t, struct agent_step *s)
 {
 	char word[16], name[40];
@@ -531,6 +542,8 @@ void agent_step_read_end(struct agent *a, struct agent_attempt *t, struct agent_
 	snprintf(name, sizeof name, "step_%s.end", word);
 	int code =
 	    dir < 0 ? MU_EIO : exe_spool_read_pb(dir, name, &mu__step_end__descriptor, &s->arena, &m, &err);
+	if (code == 0 && !is_status_of((Mu__StepEnd *)m, s->order))
+		code = MU_ECORRUPT;
 	if (code && s->end) {
 		diag_error("job %u step %s: its status cannot be saved in %s and is reported from memory; free some "
 			   "space there", t->order->job, word, a->spool);

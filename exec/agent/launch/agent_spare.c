@@ -28,7 +28,6 @@ struct agent_spare {
 	bool ready;
 	int64_t until_boot_usec;
 	uint32_t uid;
-	size_t name_len; /* of the run in its command line, which has no room for a longer one */
 };
 
 static struct agent_spare *job_spares;
@@ -72,13 +71,12 @@ void agent_spare_keep(struct agent_attempt *t, struct agent_step *s)
 	if (!p)
 		abort();
 	*p = (struct agent_spare){.next = *list,
-				  .daemon = {s->pid, s->control, s->daemon_boot_usec},
+				  .daemon = {s->pid, s->control, s->daemon_boot_usec, s->daemon_name_max},
 				  .reader = s->reader,
 				  .waits_for = agent_spare_next(s),
 				  .ready = s->waits,
 				  .until_boot_usec = exe_boot_usec() + (for_job ? BURST_PAUSE_USEC : SPARE_USEC),
-				  .uid = t->order->uid,
-				  .name_len = strlen(t->name)};
+				  .uid = t->order->uid};
 	*list = p;
 	s->reader = (struct stream_reader){0};
 	s->control = -1;
@@ -113,7 +111,7 @@ static bool hear(struct agent_spare *p)
 static struct agent_spare **find_ready(struct agent_spare **at, const struct agent_attempt *t)
 {
 	while (*at) {
-		bool fits = (*at)->uid == t->order->uid && (*at)->name_len == strlen(t->name);
+		bool fits = (*at)->uid == t->order->uid && strlen(t->name) <= (*at)->daemon.name_max;
 		if (fits && !hear(*at))
 			drop(at);
 		else if (fits && (*at)->ready)

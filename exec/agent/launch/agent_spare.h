@@ -9,6 +9,7 @@ struct agent_daemon {
 	pid_t pid;
 	int control;
 	int64_t boot_usec; /* when it was started */
+	size_t name_max;   /* the longest name of a run that its command line has room for */
 };
 
 /* What the step daemon of S can wait for. */

@@ -3,8 +3,13 @@
 
 #include "exec/common/spool.h"
 #include "proto/config/conf.h"
+#include "proto/value/states.h"
 
-enum { BURST_STARTS = 16 };
+enum {
+	BURST_STARTS = 16,
+	/* A longer job gains nothing, and a tool of the site may have changed its cgroups meanwhile. */
+	SHORT_JOB_USEC = 10000000
+};
 
 static unsigned starts;
 static int64_t last_start_boot_usec;
@@ -28,4 +33,30 @@ bool burst_allows_reuse(const struct agent *a, const struct agent_attempt *t)
 	bool has_mounts = a->private_base[0] || (container && container[0]);
 
 	return starts == BURST_STARTS && !has_site_code && !has_mounts && !exe_group_is_marked(t->cgroup);
+}
+
+bool burst_awaits_turn(struct agent_attempt *t)
+{
+	if (t->reuses && t->turn == TURN_NOT_ASKED)
+		t->turn = TURN_AWAITED;
+	return t->turn == TURN_AWAITED;
+}
+
+struct agent_attempt *burst_next_turn(const struct agent *a)
+{
+	struct agent_attempt *oldest = NULL;
+
+	for (struct agent_attempt *t = a->attempt; t; t = t->next)
+		if (t->turn == TURN_AWAITED)
+			oldest = t;
+	return oldest;
+}
+
+bool burst_was_plain_run(const struct agent_attempt *t)
+{
+	const struct agent_step *s = t->step;
+	bool ran_only_its_script = s && !s->next && t->record->next_step == 0 && s->end && s->end->clean;
+
+	return t->reuses && ran_only_its_script && t->record->end_cause == END_NONE &&
+	       exe_boot_usec() - t->record->begin_mono_usec < SHORT_JOB_USEC;
 }

@@ -6,13 +6,10 @@
 #include <string.h>
 
 #include "exec/agent/launch/burst.h"
+#include "exec/cgroup/cgroup_base.h"
 #include "exec/cgroup/cgroup_reuse.h"
 #include "exec/common/spool.h"
 #include "proto/config/conf.h"
-#include "proto/value/states.h"
-
-/* A longer job gains nothing, and a tool of the site may have changed its cgroups meanwhile. */
-enum { SHORT_JOB_USEC = 10000000 };
 
 struct idle {
 	struct mu_hash kind;
@@ -36,7 +33,8 @@ static void describe(const struct agent_attempt *t, const struct exe_cgroup_limi
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 
-	mu_buf_printf(&text, "%.*s %u %s", parent_len(t->cgroup), t->cgroup, t->order->uid, limits->cpus);
+	mu_buf_printf(&text, "%.*s %u %s %s", parent_len(t->cgroup), t->cgroup, t->order->uid, limits->cpus,
+		      limits->mems ? limits->mems : "");
 	mu_hash_bytes(text.data, text.len, ret);
 }
 
@@ -47,7 +45,7 @@ static void forget(size_t index)
 	memmove(pool + index, pool + index + 1, (pool_count - index) * sizeof *pool);
 }
 
-void cgroup_pool_take(const struct agent *a, struct agent_attempt *t, const struct exe_cgroup_limits *limits)
+static bool take(const struct agent *a, struct agent_attempt *t, const struct exe_cgroup_limits *limits)
 {
 	/* A login that is about to join the extern step, or a step from another node, must not find another job there. */
 	bool is_entered_from_outside = mu_conf_PrologFlags_Contain(a->live) ||
@@ -57,29 +55,37 @@ void cgroup_pool_take(const struct agent *a, struct agent_attempt *t, const stru
 	t->keeps_cgroups =
 	    t->reuses && limits->cpus && !is_entered_from_outside && exe_cgroup_split(&a->host, &parts);
 	if (!t->keeps_cgroups)
-		return;
+		return false;
 	describe(t, limits, &t->cgroup_kind);
 	for (size_t i = pool_count; i-- > 0;)
 		if (memcmp(&pool[i].kind, &t->cgroup_kind, sizeof t->cgroup_kind) == 0) {
-			exe_cgroup_take_over(&parts, pool[i].path, t->cgroup);
+			bool taken = exe_cgroup_take_over(&parts, pool[i].path, t->cgroup, limits);
+
 			forget(i);
-			return;
+			return taken;
 		}
+	return false;
 }
 
-static bool ran_only_its_script(const struct agent_attempt *t)
+int cgroup_pool_make(const struct agent *a, struct agent_attempt *t, const struct exe_cgroup_limits *limits,
+		     struct mu_err *err)
 {
-	const struct agent_step *s = t->step;
+	struct exe_cgroup_limits rest = *limits;
 
-	return s && !s->next && t->record->next_step == 0 && s->end->clean &&
-	       t->record->end_cause == END_NONE;
+	if (t->reuses)
+		exe_cgroup_base_open(&a->host, t->cgroup, 1);
+	else
+		exe_cgroup_base_close();
+	if (!take(a, t, limits))
+		return exe_cgroup_make(&a->host, t->cgroup, limits, err);
+	rest.cpus = rest.mems = NULL;
+	return exe_cgroup_make(&parts.fresh, t->cgroup, &rest, err);
 }
 
 bool cgroup_pool_keep(struct agent_attempt *t)
 {
 	int64_t now = exe_boot_usec();
-	bool wanted = t->keeps_cgroups && pool_count < BURST_KEPT_MAX && ran_only_its_script(t) &&
-		      now - t->record->begin_mono_usec < SHORT_JOB_USEC;
+	bool wanted = t->keeps_cgroups && pool_count < BURST_KEPT_MAX && burst_was_plain_run(t);
 	char *path;
 
 	t->keeps_cgroups = false;

@@ -7,9 +7,10 @@
 
 #include "exec/agent/runtime/agent.h"
 
-/* Call this before the cgroups of T are made with LIMITS. It gives T idle ones if there are any, and sets
- * T->keeps_cgroups if they may be kept after its end. */
-void cgroup_pool_take(const struct agent *a, struct agent_attempt *t, const struct exe_cgroup_limits *limits);
+/* Makes the cgroups of T as exe_cgroup_make does, but from idle ones if there are any. Sets T->keeps_cgroups if they
+ * may be kept after its end. */
+int cgroup_pool_make(const struct agent *a, struct agent_attempt *t, const struct exe_cgroup_limits *limits,
+		     struct mu_err *err);
 /* Call this when the steps of T have ended. False if its cgroups are still to be removed. */
 bool cgroup_pool_keep(struct agent_attempt *t);
 

@@ -80,6 +80,7 @@ struct agent_step {
 	struct mu_buf out;    /* frames for the shepherd */
 	bool stays, waits;    /* its shepherd was asked to stay for another step; it does */
 	int64_t daemon_boot_usec; /* when its step daemon was started, perhaps for an earlier step */
+	size_t daemon_name_max;	  /* see struct agent_daemon */
 	struct mu_bits *cpus; /* abstract CPUs it holds alone; NULL: it shares */
 	bool ended;
 	bool killed; /* its step daemon, by this agent */
@@ -138,6 +139,8 @@ struct agent_attempt {
 	struct agent_codes codes; /* as far as this node knows them */
 	bool steps_changed, report_sent, extern_told;
 	bool reuses;	  /* see burst_allows_reuse */
+	enum { TURN_NOT_ASKED, TURN_AWAITED, TURN_GIVEN } turn; /* see burst_awaits_turn */
+	bool reuses_dir;  /* see spool_pool.h */
 	bool keeps_cgroups; /* these two: see cgroup_pool.h */
 	struct mu_hash cgroup_kind;
 	bool discarded;   /* a restored log does not have it: see resync.h */

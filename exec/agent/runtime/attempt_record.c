@@ -1,6 +1,7 @@
 /* exec/agent/runtime/attempt_record.c: finds a run of a job and saves its record in the spool. */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -26,15 +27,25 @@ struct agent_attempt *agent_attempt_find(struct agent *a, uint32_t job, uint32_t
 	return NULL;
 }
 
+static bool overwrite(struct agent_attempt *t, int parent, const char *dir)
+{
+	char path[sizeof t->dir + sizeof "/attempt"];
+	snprintf(path, sizeof path, "%s/attempt", dir);
+	if (!checked_file_overwrite(parent, path, &t->record->base))
+		return false;
+	t->saved_step = t->record->next_step;
+	return true;
+}
+
 void agent_attempt_save(struct agent_attempt *t, bool sync)
 {
 	struct mu_err err = {0};
-	MU_CLEANUP(close_fd) int dir = open(t->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (sync)
 		t->replace_boot_usec = 0;
-	bool overwritten =
-	    dir >= 0 && t->replace_boot_usec && checked_file_overwrite(dir, "attempt", &t->record->base);
-	if (dir < 0 || (!overwritten && checked_file_write(dir, "attempt", &t->record->base, sync, &err)))
+	if (t->replace_boot_usec && overwrite(t, AT_FDCWD, t->dir))
+		return;
+	MU_CLEANUP(close_fd) int dir = open(t->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (dir < 0 || checked_file_write(dir, "attempt", &t->record->base, sync, &err))
 		diag_error("%s: cannot write the job record: %s", t->name,
 			   dir < 0 ? strerror(errno) : err.text);
 	else
@@ -45,6 +56,12 @@ void agent_attempt_save_new(struct agent_attempt *t)
 {
 	t->replace_boot_usec = exe_boot_usec() + IN_PLACE_USEC;
 	agent_attempt_save(t, false);
+}
+
+bool agent_attempt_save_new_in(struct agent_attempt *t, int spool, const char *dir)
+{
+	t->replace_boot_usec = exe_boot_usec() + IN_PLACE_USEC;
+	return overwrite(t, spool, dir);
 }
 
 void agent_attempt_save_timer(struct agent_attempt *t, int64_t now_boot_usec)

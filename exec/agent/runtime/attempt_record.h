@@ -9,6 +9,8 @@ void agent_attempt_save(struct agent_attempt *t, bool sync);
 /* Saves the record of a new run. For one second it is overwritten in place, so a short run costs no disk write. After
  * that the timer replaces the file, which makes file systems write it out, and so does every later save. */
 void agent_attempt_save_new(struct agent_attempt *t);
+/* The same over the record in DIR, a directory in SPOOL that is about to become that of T. False if that fails. */
+bool agent_attempt_save_new_in(struct agent_attempt *t, int spool, const char *dir);
 void agent_attempt_save_timer(struct agent_attempt *t, int64_t now_boot_usec);
 /* Before the files of STEP go: the record says by itself that its number was given. */
 void agent_attempt_save_step(struct agent_attempt *t, uint32_t step);

@@ -44,10 +44,14 @@ static void put_text(struct env_list *l, const char *name, const char *value)
 {
 	if (!value)
 		return;
-	char *text = mu_arena_printf(l->arena, "%s=%s", name, value);
-	ProtobufCBinaryData word = {strlen(text), (uint8_t *)text};
+	size_t name_len = strlen(name), len = name_len + 1 + strlen(value);
+	char *text = mu_arena_alloc(l->arena, len + 1);
+	ProtobufCBinaryData word = {len, (uint8_t *)text};
+	memcpy(text, name, name_len);
+	text[name_len] = '=';
+	memcpy(text + name_len + 1, value, len - name_len);
 	for (size_t i = 0; i < l->count; i++)
-		if (same_name(&l->word[i], name, strlen(name))) {
+		if (same_name(&l->word[i], name, name_len)) {
 			l->word[i] = word;
 			return;
 		}
