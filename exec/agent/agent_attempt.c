@@ -35,6 +35,7 @@
 #include "exec/agent/launch/job_groups.h"
 #include "exec/agent/launch/run_gpus.h"
 #include "exec/agent/launch/run_health.h"
+#include "exec/agent/launch/run_outcome.h"
 #include "exec/agent/launch/site_files.h"
 #include "exec/agent/launch/spool_pool.h"
 #include "exec/agent/runtime/attempt_record.h"
@@ -766,39 +767,6 @@ static void follow_nodes(struct agent *a, struct agent_attempt *t, const Mu__Att
 		open_allocation(a, t);
 }
 
-static void follow_text(struct agent_attempt *t, char **mine, const char *ordered)
-{
-	if (!ordered)
-		*mine = NULL;
-	else if (!*mine || strcmp(*mine, ordered) != 0)
-		*mine = mu_arena_strdup(&t->arena, ordered);
-}
-
-static void follow_reclaim(struct agent_attempt *t, const Mu__AttemptOrder *order)
-{
-	const char *owner = order->reclaimed_for;
-
-	if (!owner || t->record->order->reclaimed_for)
-		return;
-	follow_text(t, &t->record->order->reclaimed_for, owner);
-	if (t->order->batch_host)
-		agent_tell_job(t, mu_arena_printf(&t->arena, "*** JOB %u IS BORROWING, AND IS RECLAIMED FOR %s%s ***",
-						  order->job, *owner ? "ACCOUNT " : "ANOTHER ACCOUNT", owner));
-}
-
-/* What the epilog and the mails use, and what can change while the job runs. */
-static void follow_outcome(struct agent_attempt *t, const Mu__AttemptOrder *order)
-{
-	if (!order->spec)
-		return;
-	follow_text(t, &t->record->order->spec->mail_type, order->spec->mail_type);
-	follow_text(t, &t->record->order->spec->mail_user, order->spec->mail_user);
-	t->record->order->has_preempted = t->record->order->preempted = order->preempted;
-	t->record->order->has_node_fail_mailed = t->record->order->node_fail_mailed = order->node_fail_mailed;
-	t->record->order->has_requeued = order->has_requeued;
-	t->record->order->requeued = order->requeued;
-}
-
 static void act(struct agent *a, const Mu__OrderSet *set, const struct exe_todo *todo, bool may_start)
 {
 	struct agent_attempt *t = agent_attempt_find(a, todo->job, todo->attempt);
@@ -846,8 +814,7 @@ void agent_apply(struct agent *a, const Mu__OrderSet *set)
 		struct agent_attempt *t =
 		    agent_attempt_find(a, set->attempt[i]->job, set->attempt[i]->attempt);
 		if (t && !t->discarded) {
-			follow_outcome(t, set->attempt[i]);
-			follow_reclaim(t, set->attempt[i]);
+			run_outcome_follow(t, set->attempt[i]);
 			follow_limit(a, t, set->attempt[i]);
 			agent_suspend_follow(a, t, set->attempt[i]);
 			agent_resize_follow(a, t, set->attempt[i]);
