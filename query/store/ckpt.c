@@ -9,6 +9,7 @@
 #include "query/store/begin.h"
 #include "query/store/ckpt.h"
 #include "query/store/cut.h"
+#include "query/store/floor.h"
 #include "query/store/pick.h"
 #include "query/store/store.h"
 
@@ -212,7 +213,7 @@ static int write_delta(struct view *v, struct view_line *line, struct mu_err *er
 	rocksdb_writebatch_destroy(wb);
 	if (code)
 		return code;
-	/* RocksDB rewrites each table once after it has come to rest, but looks for such tables only when a snapshot is
+	/* RocksDB rewrites a table that has come to rest without a floor, but looks for such tables only when a snapshot is
 	 * released. Without this, a long time without queries would end with rewriting all that it has added. */
 	rocksdb_release_snapshot(v->db, rocksdb_create_snapshot(v->db));
 	dirty_clear(line);
@@ -398,7 +399,10 @@ int view__ckpt_step(struct view *v, struct view_line *line, struct mu_err *err)
 		if (code)
 			return code;
 	}
-	return line->weight < WEIGHT_DUE ? 0 : write_due(v, line, err);
+	if (line->weight < WEIGHT_DUE)
+		return 0;
+	view__floors_add(v); /* A database that has never needed a checkpoint is too small to gain from them. */
+	return write_due(v, line, err);
 }
 
 int view__ckpt_now(struct view *v, struct view_line *line, struct mu_err *err)

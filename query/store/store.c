@@ -10,6 +10,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "query/store/burst.h"
+
 int view__fail(struct mu_err *err, char *message, const char *doing)
 {
 	int code = MU_EIO;
@@ -103,7 +105,7 @@ int view__write(struct view *v, rocksdb_writebatch_t *wb, const char *doing, str
 
 	/* RocksDB counts every key comparison in thread-local storage, unless told otherwise for each thread. */
 	rocksdb_set_perf_level(rocksdb_disable);
-	rocksdb_write(v->db, v->write, wb, &message);
+	view__burst_write(v, wb, &message);
 	return message ? fail_in(v, err, message, doing) : 0;
 }
 

@@ -14,6 +14,7 @@
  *          "life"    -> i64, the longest time from submission to end of any job in history
  *          "copy"    -> u64, position of a full checkpoint that is not complete yet
  *          "cut"     -> Mu__Cut
+ *          "flush"   -> u64, counts the flushes that burst.c has started
  *   rows   kind, key -> row; kind | 0x80 for the rows of the history being filled in
  *   hist   u32 job, u32 record -> u64 pos, u8 flags, HistRow
  *   entry  u64 pos -> chain, digest, u8 digest known, 32 header bytes, u32 parts,
@@ -26,8 +27,10 @@
 #ifndef QUERY_STORE_H
 #define QUERY_STORE_H
 
+#include <limits.h>
 #include <pthread.h>
 #include <rocksdb/c.h>
+#include <stdatomic.h>
 #include <string.h>
 
 #include "proto/base/map.h"
@@ -47,6 +50,7 @@ enum view_cf {
 	VIEW_CKPT,
 	VIEW_CFS
 };
+extern const char *const view__family_names[VIEW_CFS];
 
 enum {
 	VIEW_FORMAT = 2,
@@ -116,6 +120,9 @@ struct view {
 	rocksdb_column_family_handle_t *cf[VIEW_CFS];
 	rocksdb_readoptions_t *read;
 	rocksdb_writeoptions_t *write;
+	struct view_burst *burst; /* NULL without view_allow_bursts */
+	char dir[PATH_MAX];
+	atomic_bool has_floors; /* floor.h */
 	bool read_only;
 	bool opens_lazily; /* see view__open_lazily */
 

@@ -1,6 +1,7 @@
 /* query/store/view.c: opening, closing, and what is known about the view as a whole. */
 #include "proto/schema/pb.h"
 #include "query/store/batch.h"
+#include "query/store/burst.h"
 #include "query/store/ckpt.h"
 #include "query/store/hist.h"
 #include "query/store/image.h"
@@ -23,8 +24,8 @@
 #include <time.h>
 #include <unistd.h>
 
-static const char *const family_names[VIEW_CFS] = {"default", "rows", "hist", "index",
-						   "entry",   "part", "blob", "ckpt"};
+const char *const view__family_names[VIEW_CFS] = {"default", "rows", "hist", "index",
+						  "entry",   "part", "blob", "ckpt"};
 
 enum {
 	/* A small configuration: the view shares its host with other daemons. */
@@ -36,11 +37,15 @@ enum {
 	 * have 512 KiB each. */
 	CACHE_SHARD_BITS = 2,
 	INDEX_BLOCK = 4096,
-	/* A million held jobs are some 150 tables, so a long history has more than this. Three quarters hold events
+	/* A million held jobs are some 300 tables, so a long history has more than this. Most hold events
 	 * and checkpoints, which are read in order, so opening one again serves thousands of keys. */
 	OPEN_FILES = 512,
 	WAL_BYTES = 32 * 1024 * 1024,
 	ROWS_LEVEL_1_BYTES = 4 * 1024 * 1024,
+	ROWS_TABLE_BYTES = 512 * 1024, /* The rows do not grow with history, so their tables can be many. */
+	INDEX_LEVEL_1_BYTES = 4 * 1024 * 1024,
+	/* All families are flushed together, so the tables of the index are often far smaller than its level 1. */
+	INDEX_LEVEL_0_TABLES = 8,
 	RECORDS_LEVEL_1_BYTES = 16 * 1024 * 1024,
 	SCANNED_BLOCK = 16 * 1024, /* for families that are mostly read in order */
 	APPENDED_ZSTD_LEVEL = 1,
@@ -63,10 +68,10 @@ static rocksdb_options_t *options_without_preallocation(void)
 
 /* For a family that grows at several places at once. Each flush then overlaps all of level 1, which is written again,
  * so that level is small. Its tables are smaller still, so that most lie between those places and move down unchanged. */
-static void set_level_1(rocksdb_options_t *o, uint64_t bytes)
+static void set_level_1(rocksdb_options_t *o, uint64_t bytes, uint64_t table_bytes)
 {
 	rocksdb_options_set_max_bytes_for_level_base(o, bytes);
-	rocksdb_options_set_target_file_size_base(o, bytes / 2);
+	rocksdb_options_set_target_file_size_base(o, table_bytes);
 	rocksdb_options_set_target_file_size_multiplier(o, 2);
 }
 
@@ -95,7 +100,8 @@ static rocksdb_options_t *family_options(enum view_cf cf, rocksdb_cache_t *cache
 
 	rocksdb_options_set_create_if_missing(o, 1);
 	rocksdb_options_set_create_missing_column_families(o, 1);
-	rocksdb_options_set_write_buffer_size(o, WRITE_BUFFER);
+	rocksdb_options_set_write_buffer_size(o, cf == VIEW_META ? VIEW_META_BUFFER_BYTES : WRITE_BUFFER);
+	rocksdb_options_set_atomic_flush(o, 1); /* burst.h */
 	rocksdb_options_set_max_write_buffer_number(o, 2);
 	rocksdb_options_set_db_write_buffer_size(o, WRITE_BUFFERS_ALL);
 	rocksdb_options_set_max_open_files(o, OPEN_FILES);
@@ -114,10 +120,14 @@ static rocksdb_options_t *family_options(enum view_cf cf, rocksdb_cache_t *cache
 	rocksdb_options_set_info_log_level(o, NO_MESSAGES_LEVEL);
 	/* Level sizes count from level 1. RocksDB's default differs between its releases. */
 	rocksdb_options_set_level_compaction_dynamic_level_bytes(o, 0);
-	if (cf == VIEW_ROWS || cf == VIEW_INDEX)
-		set_level_1(o, ROWS_LEVEL_1_BYTES);
+	if (cf == VIEW_ROWS)
+		set_level_1(o, ROWS_LEVEL_1_BYTES, ROWS_TABLE_BYTES);
+	if (cf == VIEW_INDEX) {
+		set_level_1(o, INDEX_LEVEL_1_BYTES, INDEX_LEVEL_1_BYTES / 2);
+		rocksdb_options_set_level0_file_num_compaction_trigger(o, INDEX_LEVEL_0_TABLES);
+	}
 	if (cf == VIEW_HIST || cf == VIEW_BLOB)
-		set_level_1(o, RECORDS_LEVEL_1_BYTES);
+		set_level_1(o, RECORDS_LEVEL_1_BYTES, RECORDS_LEVEL_1_BYTES / 2);
 	set_compression(cf, o);
 	if (cf == VIEW_ROWS || cf == VIEW_PART || cf == VIEW_CKPT)
 		rocksdb_block_based_options_set_block_size(table, SCANNED_BLOCK);
@@ -190,7 +200,7 @@ static void open_read_only(struct view *v, const char *dir, char **message)
 	(void)getrlimit(RLIMIT_NOFILE, &files);
 	if (!v->opens_lazily && count_tables(dir) <= files.rlim_cur / 2) {
 		rocksdb_options_set_max_open_files(v->options[0], NO_LIMIT);
-		v->db = rocksdb_open_for_read_only_column_families(options[0], dir, VIEW_CFS, family_names,
+		v->db = rocksdb_open_for_read_only_column_families(options[0], dir, VIEW_CFS, view__family_names,
 								   options, v->cf, 0, message);
 		rocksdb_options_set_max_open_files(v->options[0], OPEN_FILES);
 		if (!*message || strstr(*message, GONE))
@@ -198,7 +208,7 @@ static void open_read_only(struct view *v, const char *dir, char **message)
 		rocksdb_free(*message);
 		*message = NULL;
 	}
-	v->db = rocksdb_open_for_read_only_column_families(options[0], dir, VIEW_CFS, family_names, options,
+	v->db = rocksdb_open_for_read_only_column_families(options[0], dir, VIEW_CFS, view__family_names, options,
 							   v->cf, 0, message);
 }
 
@@ -240,7 +250,7 @@ static int open_store(struct view *v, const char *dir, struct mu_err *err)
 			close_store(v);
 	}
 	if (!v->read_only)
-		v->db = rocksdb_open_column_families(v->options[0], dir, VIEW_CFS, family_names,
+		v->db = rocksdb_open_column_families(v->options[0], dir, VIEW_CFS, view__family_names,
 						     (const rocksdb_options_t *const *)v->options, v->cf,
 						     &message);
 	if (message) {
@@ -334,6 +344,7 @@ static int open_view(const char *dir, bool read_only, bool lazily, struct view *
 
 	if (!v)
 		return mu_fail(err, MU_ENOMEM, "out of memory for the query database");
+	(void)snprintf(v->dir, sizeof v->dir, "%s", dir);
 	v->read_only = read_only;
 	v->opens_lazily = lazily;
 	v->now.tip_key = "tip";
@@ -349,15 +360,18 @@ static int open_view(const char *dir, bool read_only, bool lazily, struct view *
 	pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
 	pthread_cond_init(&v->moved, &monotonic);
 	pthread_condattr_destroy(&monotonic);
-	int code = 0;
+	int code = 0, exclusion = -1;
 	if (!read_only && mkdir(dir, 0700) != 0 && errno != EEXIST)
 		code = mu_fail(err, MU_EIO, "cannot create the query database directory %s: %s", dir,
 			       strerror(errno));
 	if (code == 0 && !read_only && holds_foreign_files(dir))
 		code = mu_fail(err, MU_EEXIST,
 			       "%s is not empty and holds no database: move it, or use another directory", dir);
+	if (code == 0 && read_only)
+		code = view__burst_exclude(dir, &exclusion, err);
 	if (code == 0)
 		code = open_store(v, dir, err);
+	view__burst_readmit(exclusion);
 	if (code == 0)
 		code = check_format(v, dir, err);
 	if (code == 0)
@@ -392,6 +406,7 @@ struct view *view_close(struct view *v)
 		view__ckpt_close(v, &v->fill);
 		pthread_mutex_unlock(&v->writer);
 	}
+	view__burst_close(v);
 	view__past_free(v);
 	sch_state_free(v->fill_state);
 	if (v->db)
@@ -420,7 +435,10 @@ struct view *view_close(struct view *v)
 int view_sync(struct view *v, struct mu_err *err)
 {
 	char *message = NULL;
+	int code = view__burst_flush(v, err);
 
+	if (code)
+		return code;
 	rocksdb_flush_wal(v->db, 1, &message);
 	return message ? view__fail(err, message, "syncing the query database to disk") : 0;
 }

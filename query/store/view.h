@@ -23,9 +23,13 @@ struct view;
 /* Opens or creates DIR (mode 0700). READ_ONLY opens an existing one beside its writer or after it, as it is
  * now. 0, MU_EIO (also when another process holds it), MU_ENOENT (read only, nothing there), MU_ECORRUPT,
  * MU_EDISKFULL, MU_EVERSION (another format). A reader keeps all tables open if they need at most half of
- * RLIMIT_NOFILE. Otherwise a read can fail because the writer has replaced its table. */
+ * RLIMIT_NOFILE. Otherwise a read can fail because the writer has replaced its table. A reader first waits for the
+ * writer to flush a burst (burst.h), and gets MU_EBUSY if that takes a minute. */
 int view_open(const char *dir, bool read_only, struct view **ret, struct mu_err *err);
 struct view *view_close(struct view *v); /* NULL is accepted */
+/* For a writer that can apply its latest entries again after a kill: while it writes much, batches skip RocksDB's
+ * write-ahead log (burst.h). Starts a thread. Call it once, before other threads use V. */
+int view_allow_bursts(struct view *v, struct mu_err *err);
 
 /* Whether damage was found since the view was opened, and in RET (may be NULL) the first. Any thread. */
 bool view_is_damaged(struct view *v, struct mu_err *ret);
@@ -54,7 +58,7 @@ struct view_entry {
 	const struct view_row *rows;
 	size_t row_count;
 };
-/* Applies COUNT consecutive entries in one batch (WAL on, no sync). Entries at or below the applied position
+/* Applies COUNT consecutive entries in one batch (no sync). Entries at or below the applied position
  * are skipped. A job row in an ended state (and a requeued attempt) is also written to history with its
  * steps. After a kill at any instant the view stands at the end of some batch. 0; MU_EINVAL (the first new
  * entry does not follow the applied position), MU_ECORRUPT (an entry's chain value does not follow from the
@@ -62,7 +66,7 @@ struct view_entry {
  * the view again to know. Blocks on the disk; now and then it writes a checkpoint behind the batch (up to
  * some 10 ms). */
 int view_apply(struct view *v, const struct view_entry *entries, size_t count, struct mu_err *err);
-/* Makes everything applied so far durable (before Raft may truncate). */
+/* Makes everything applied so far durable (before Raft may truncate). Any thread, beside the writer. */
 int view_sync(struct view *v, struct mu_err *err);
 uint64_t view_pos(const struct view *v); /* applied position; any thread */
 /* Chain and digest at the applied position. */
@@ -144,7 +148,7 @@ int view_hist_read(struct view *v, struct mu_buf *cursor, size_t max, struct mu_
 int view_backfill_hist(struct view *v, struct mu_view key, struct mu_view hist_row, struct mu_err *err);
 
 /* Copies everything, as of one position, to DIR, which must not be there; files that never change again are links where the
- * disk is the same one. Any thread, beside the writer. 0 or MU_EIO. */
+ * disk is the same one. Any thread, beside the writer. 0, MU_EIO or MU_EBUSY. */
 int view_backup(struct view *v, const char *dir, struct mu_err *err);
 
 /* Counters since the start, and sizes. */

@@ -10,6 +10,7 @@ import time
 
 import benchlib
 import harness
+import storage
 
 local = harness.local
 PARTS, RESTARTS, CONNECTIONS = 10, 3, 64
@@ -19,12 +20,12 @@ def proc_number(pid, file, name):
     return int(re.search(r"^%s:\s*(\d+)" % name, pathlib.Path("/proc/%d/%s" % (pid, file)).read_text(), re.M)[1])
 
 
-def await_rest(pid):
+def await_rest(cluster, pid):
     """Waits until the controller has finished the flushes and compactions that the submissions have caused."""
     def rests():
-        before = proc_number(pid, "io", "wchar")
+        before, flush_is_due = proc_number(pid, "io", "wchar"), storage.is_in_burst(cluster, "c1")
         time.sleep(1.5)
-        return proc_number(pid, "io", "wchar") - before < 100000
+        return not flush_is_due and proc_number(pid, "io", "wchar") - before < 100000
     harness.wait_until("the end of the controller's background writes", 600, rests)
 
 
@@ -34,12 +35,12 @@ def kept_bytes(cluster):
     return sum(file.stat().st_blocks * 512 for part in ("raft", "view") for file in (state / part).rglob("*"))
 
 
-def submit(commands, pid, jobs):
+def submit(cluster, commands, pid, jobs):
     """Returns the controller's microseconds of CPU time for each job. The command fails if a request does."""
     before = benchlib.cpu_of([pid])
     report = json.loads(commands.lines("muster", "bench", "submit", "--json", "-c", CONNECTIONS, "-n", jobs)[0])
     harness.equal((report["submitted"], report["refused"]), (jobs, 0), "submitted and failed requests")
-    await_rest(pid)
+    await_rest(cluster, pid)
     return (benchlib.cpu_of([pid]) - before) / jobs * 1e6
 
 
@@ -60,7 +61,7 @@ def measure(bench, build, jobs):
     commands = benchlib.Commands.of(cluster)
     pid, = benchlib.controller_pids(cluster)
     empty = benchlib.resident_mb(pid) * 1e6
-    costs = [submit(commands, pid, jobs // PARTS) for _ in range(PARTS)]
+    costs = [submit(cluster, commands, pid, jobs // PARTS) for _ in range(PARTS)]
     bench.say("%s: microseconds of CPU time for a job, in each tenth: %s", build, " ".join("%.0f" % cost for cost in costs))
     written, kept, resident = proc_number(pid, "io", "write_bytes"), kept_bytes(cluster), benchlib.resident_mb(pid) * 1e6
     harness.check(written, "%s is not on a disk, so writes are not counted", cluster.dir)

@@ -1,6 +1,7 @@
 """Damages a controller's files, and asks single controllers. log/raft/log_format.h draws the Raft files."""
 import base64
 import contextlib
+import fcntl
 import os
 import pathlib
 import shutil
@@ -67,6 +68,16 @@ def restart(c, name):
     c.stop(name)
     c.start(name)
     wait_until(name + " to serve", 60, lambda: accounting(c, name))
+
+
+def is_in_burst(c, name):
+    """Whether the query database skips its write-ahead log (query/store/burst.h)."""
+    fd = os.open(state(c, name) / "view", os.O_RDONLY)
+    try:
+        found = fcntl.fcntl(fd, fcntl.F_OFD_GETLK, struct.pack("hhqqi4x", fcntl.F_WRLCK, 0, 0, 1, 0))
+    finally:
+        os.close(fd)
+    return struct.unpack_from("h", found)[0] != fcntl.F_UNLCK
 
 
 def blob_tables(where):

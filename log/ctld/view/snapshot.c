@@ -27,15 +27,6 @@ enum { IMAGE_PAGE = 512 * 1024, IMAGES_OPEN = 4, IMAGE_HEAD = 8 + 8 + 32 + 1 + 4
 enum { IMAGE_IDLE_MSEC = 30000, CALL_MSEC = 10000, BACKFILL_PAGE = 1 << 20, ENTRY_HEAD = 44 };
 
 /* ---- a snapshot of ours is due ---- */
-static void sync_view(struct ctl *c, void *arg)
-{
-	struct mu_err err = {0};
-
-	(void)arg;
-	if (view_sync(c->view, &err))
-		ctl_damage_write_failed(c, &err);
-}
-
 static void synced(struct ctl *c, void *arg)
 {
 	struct log_pointer *pointer = arg;
@@ -43,6 +34,30 @@ static void synced(struct ctl *c, void *arg)
 	if (!c->closing)
 		log_replica_snapshot_ready(c->replica, pointer);
 	free(pointer);
+}
+
+static void sync_view(struct ctl *c, void *pointer)
+{
+	struct mu_err err = {0};
+
+	if (view_sync(c->view, &err))
+		ctl_damage_write_failed(c, &err);
+	ctl_post(c, synced, pointer);
+}
+
+static void reached(struct ctl *c, void *pointer)
+{
+	(void)c;
+	(void)pointer;
+}
+
+/* The sync can take a flush, for which the projector, and so the queries, should not wait. */
+static void start_sync(struct ctl *c, void *pointer)
+{
+	if (c->closing)
+		free(pointer);
+	else
+		ctl_read_task(c, sync_view, pointer);
 }
 
 void ctl_snapshot_due(void *arg)
@@ -56,7 +71,7 @@ void ctl_snapshot_due(void *arg)
 	pointer->time_usec = sch_now_usec(c->st);
 	pointer->chain = c->chain;
 	sch_digest(c->st, &pointer->digest);
-	ctl_project_work(c, sync_view, synced, pointer);
+	ctl_project_work(c, reached, start_sync, pointer);
 }
 
 /* ---- serving an image ---- */
