@@ -33,7 +33,6 @@ enum {
 	LEVEL_LONG_CHAINS = 5,
 	RECORD_BYTES = 16,
 	RECORD_WITH_GROWTH_BYTES = 24,
-	KEPT_BYTES = 8 * 1024 * 1024, /* of rows kept for the next delta: WEIGHT_DUE rows of 1 KiB */
 	FULL_ROWS_MIN = 4096,	      /* below this many rows in deltas a full set is not worth it */
 	COPY_BYTES = 1024 * 1024      /* of a full set behind one batch: some 10 ms */
 };
@@ -86,49 +85,6 @@ static void put_set_row(struct view *v, rocksdb_writebatch_t *wb, uint64_t pos, 
 	rocksdb_writebatch_putv_cf(wb, v->cf[VIEW_CKPT], 1, keys, key_len, 2, values, value_len);
 }
 
-/* A changed row as the last batch left it, so that the next delta need not read it back. */
-struct view_dirty {
-	bool kept, gone; /* not kept: it is read from the store */
-	size_t len, cap;
-	uint8_t bytes[];
-};
-
-static void dirty_clear(struct view_line *line)
-{
-	const uint8_t *key = NULL;
-	size_t len = 0;
-	struct view_dirty *d;
-
-	while ((d = mu_map_seek(&line->dirty, key, len, key != NULL, &key, &len)))
-		free(d);
-	mu_map_clear(&line->dirty);
-	line->dirty_bytes = 0;
-}
-
-/* What is known of ROW after it was known as OLD (NULL: not yet), which goes. */
-static struct view_dirty *dirty_row(struct view_line *line, struct view_dirty *old,
-				    const struct view_row *row)
-{
-	size_t before = old ? old->cap : 0, len = row->gone ? 0 : row->row.len;
-	bool kept = line->dirty_bytes - before + len <= KEPT_BYTES;
-	size_t cap = !kept ? 0 : before >= len ? before : len;
-	struct view_dirty *d = old;
-
-	if (!old || cap != before) {
-		d = realloc(old, sizeof *d + cap);
-		if (!d)
-			abort();
-		d->cap = cap;
-		line->dirty_bytes += cap - before;
-	}
-	d->kept = kept;
-	d->gone = row->gone;
-	d->len = len;
-	if (kept && len)
-		memcpy(d->bytes, row->row.data, len);
-	return d;
-}
-
 /* Counts only the rows that show by themselves that they are new, so the sum is never too high. */
 static int row_growth(const struct view_row *row, uint64_t pos)
 {
@@ -163,19 +119,8 @@ static uint64_t usable_growth(const struct view *v, const struct view_line *line
 
 void view__ckpt_touch(struct view_line *line, const struct view_entry *entry)
 {
-	uint8_t key[VIEW_KEY_MAX];
-
-	if (!line->dirty_known)
-		return;
-	for (size_t i = 0; i < entry->row_count; i++) {
-		const struct sch_key *k = &entry->rows[i].key;
-		key[0] = k->kind;
-		memcpy(key + 1, k->bytes, k->len);
-		struct view_dirty *old = mu_map_get(&line->dirty, key, k->len + 1u);
-		struct view_dirty *now = dirty_row(line, old, &entry->rows[i]);
-		if (now != old)
-			mu_map_put(&line->dirty, key, k->len + 1u, now);
-	}
+	for (size_t i = 0; line->dirty_known && i < entry->row_count; i++)
+		dirty_rows_add(&line->dirty, &entry->rows[i]);
 }
 
 /* The rows changed since the checkpoint before, as they are now. */
@@ -183,29 +128,26 @@ static int write_delta(struct view *v, struct view_line *line, struct mu_err *er
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf row = {0};
 	rocksdb_writebatch_t *wb = rocksdb_writebatch_create();
-	const uint8_t *key = NULL;
-	size_t len = 0;
 	uint8_t full[VIEW_KEY_MAX];
-	uint64_t rows = 0;
+	size_t rows = dirty_rows_sort(&line->dirty);
 	int code = 0;
 
-	const struct view_dirty *d;
-	while ((d = mu_map_seek(&line->dirty, key, len, key != NULL, &key, &len))) {
-		struct mu_view bytes = {d->bytes, d->len};
+	for (size_t i = 0; i < rows; i++) {
+		const struct dirty_row *d = dirty_rows_at(&line->dirty, i);
+		struct mu_view bytes = d->row;
 		bool gone = d->gone;
 		if (!d->kept) {
-			memcpy(full, key, len);
+			memcpy(full, d->key.data, d->key.len);
 			full[0] |= line->shadow;
 			mu_buf_reset(&row);
-			code = view__get(v, NULL, VIEW_ROWS, full, len, &row, err);
+			code = view__get(v, NULL, VIEW_ROWS, full, d->key.len, &row, err);
 			if (code && code != MU_ENOENT)
 				break;
 			gone = code == MU_ENOENT;
 			bytes = (struct mu_view){row.data, row.len};
 			code = 0;
 		}
-		put_set_row(v, wb, line->tip.pos, CKPT_DELTA, (struct mu_view){key, len}, gone, bytes);
-		rows++;
+		put_set_row(v, wb, line->tip.pos, CKPT_DELTA, d->key, gone, bytes);
 	}
 	put_index(v, wb, line->tip.pos, CKPT_DELTA, line->last_pos, rows, usable_growth(v, line));
 	if (code == 0)
@@ -216,7 +158,7 @@ static int write_delta(struct view *v, struct view_line *line, struct mu_err *er
 	/* RocksDB rewrites a table that has come to rest without a floor, but looks for such tables only when a snapshot is
 	 * released. Without this, a long time without queries would end with rewriting all that it has added. */
 	rocksdb_release_snapshot(v->db, rocksdb_create_snapshot(v->db));
-	dirty_clear(line);
+	dirty_rows_clear(&line->dirty);
 	line->last_pos = line->tip.pos;
 	line->weight = 0;
 	line->delta_rows += rows;
@@ -336,7 +278,7 @@ static void forget_copy(struct view *v, rocksdb_writebatch_t *wb, const struct v
 void view__ckpt_stop(struct view *v, struct view_line *line)
 {
 	copy_done(v, line);
-	dirty_clear(line);
+	dirty_rows_clear(&line->dirty);
 	line->dirty_known = false;
 	line->weight = 0;
 }
@@ -368,7 +310,7 @@ int view__ckpt_full(struct view *v, struct view_line *line, struct mu_err *err)
 	rocksdb_iter_seek(line->copy, (const char *)&first, 1);
 	line->copy_pos = line->tip.pos;
 	line->copy_rows = 0;
-	dirty_clear(line);
+	dirty_rows_clear(&line->dirty);
 	line->dirty_known = true;
 	line->last_pos = line->tip.pos;
 	line->weight = 0;
@@ -385,7 +327,7 @@ static int write_due(struct view *v, struct view_line *line, struct mu_err *err)
 	uint64_t state_rows = MAX(line->full_rows + growth, FULL_ROWS_MIN);
 	uint64_t deltas_due = allows_long_chains(v) ? MIN(state_rows / ROWS_FOR_DELTA, DELTAS_MAX) : 0;
 	bool full = !line->dirty_known || line->deltas >= MAX(deltas_due, DELTAS_MIN) ||
-		    line->delta_rows + line->dirty.count > growth + state_rows;
+		    line->delta_rows + dirty_rows_sort(&line->dirty) > growth + state_rows;
 	/* While one is being copied the deltas go on; the next full set has to wait for it. */
 	if (full && !line->copy)
 		return view__ckpt_full(v, line, err);
@@ -417,7 +359,7 @@ void view__ckpt_close(struct view *v, struct view_line *line)
 	    !line->copy)
 		write_delta(v, line, NULL);
 	copy_done(v, line);
-	dirty_clear(line);
+	dirty_rows_clear(&line->dirty);
 	mu_map_clear(&line->node_faces);
 }
 

@@ -35,6 +35,7 @@
 
 #include "proto/base/map.h"
 #include "proto/config/keep.h"
+#include "query/store/dirty_rows.h"
 #include "query/store/live.h"
 #include "query/store/prefixes.h"
 #include "query/store/view.h"
@@ -88,8 +89,7 @@ struct view_line {
 	struct view_tip tip;
 	struct mu_map node_faces; /* name -> hash of a node's face, as last seen (moment.c) */
 	/* Checkpoints. */
-	struct mu_map dirty; /* row keys changed since the last checkpoint -> struct view_dirty (ckpt.c) */
-	size_t dirty_bytes;  /* of the rows kept in it */
+	struct dirty_rows dirty;
 	bool
 	    dirty_known; /* false after a start that did not follow a checkpoint: the next one must be full */
 	uint64_t weight; /* cost of folding from the last checkpoint on (see ckpt.c) */
