@@ -86,7 +86,7 @@ def plan(plain, sanitized, arguments):
             counts = {} if tree is plain else sanitizer_counts(test, arguments.counts)
             ranked.append(((test["priority"], test["timeout"]), tree.test_task(test, arguments.size, counts, (built,))))
     for test in clusters:
-        # Emulated guests miss deadlines beside the compiler.
+        # Hosts in namespaces miss deadlines beside the compiler.
         after = tuple(ready.values()) if full and "network" in test.host else (ready[plain], ready[tree_of[test.build]])
         ranked += [((0, test.seconds), cluster.task(test, arguments.seed, arguments.keep, full, after, prolog))
                    for prolog in (False, True) if not prolog or cluster.runs_with_prolog(test, arguments.size)]

@@ -66,18 +66,19 @@ def equal(seen, expected, what):
     check(seen == expected, "%s: expected %r, saw %r", what, expected, seen)
 
 
-def test(sizes="fast ci full", build="san", seconds=120, host="", prolog=True):
+def test(sizes="fast ci full", build="san", seconds=120, host="", prolog=True, own_cpus=0):
     """Marks a test: the sizes at which it runs, the build that it wants (san or plain), its limit of time at size ci.
 
     HOST names what it uses of the host instead of having its own: disk (its directory is otherwise in memory), network, pids.
-    With PROLOG false it has no second run with a Prolog and an Epilog."""
+    With PROLOG false it has no second run with a Prolog and an Epilog.
+    At size full, a test with OWN_CPUS starts after all the others have ended, and has that many CPUs to itself."""
     assert sizes and set(sizes.split()) <= {"fast", "ci", "full"} and build in ("san", "plain"), "unknown size or build"
     assert set(host.split()) <= {"disk", "network", "pids"}, "unknown word in host=" + host
 
     def mark(function):
         assert all(name_of(other) != name_of(function) for other in TESTS), "two tests are called " + name_of(function)
         function.sizes, function.build, function.seconds = sizes.split(), build, seconds
-        function.host, function.prolog = host.split(), prolog
+        function.host, function.prolog, function.own_cpus = host.split(), prolog, own_cpus
         TESTS.append(function)
         return function
     return mark

@@ -133,7 +133,7 @@ def test_grant_beyond_socket_buffer(t):
     check_large_step(t, 2, 2400, 4096)
 
 
-@test(sizes="full", build="plain", seconds=900, prolog=False)  # Two at once would exceed a pid_max of 32768.
+@test(sizes="full", build="plain", seconds=900, prolog=False, own_cpus=2)  # Two at once would exceed a pid_max of 32768.
 def test_step_of_24000_tasks(t):
     check_large_step(t, 8, 24000)
 

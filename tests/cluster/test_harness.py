@@ -58,6 +58,23 @@ def test_harness_skips(t):
     equal(run_test(part, [("cluster/part", "no tape")])[0], 0, "the exit code with an allowed skip")
 
 
+@test(build="plain", prolog=False)
+def test_harness_last_tasks(t):
+    """A last task waits for the others whether they pass or fail, and runs even if it wants more CPUs than there are."""
+    def task(name, code, **options):
+        def body(_directory):
+            for mark in "()":
+                with open(t.dir + "/order", "a") as f:
+                    f.write(name + mark)
+                time.sleep(0.2)
+            return code
+        return pool.Task(name, body, **options)
+    printed = run_tasks([task("d", 0, cpus=1, last=True), task("c", 0, cpus=pool.CPUS + 1, last=True), task("a", 0), task("b", 1)])[1]
+    with open(t.dir + "/order") as f:
+        equal(f.read(), "a(a)b(b)c(c)d(d)", "the starts and ends of the tasks")
+    check(printed.endswith("3 passed, 1 failed\n"), "the run printed %r", printed)
+
+
 @test(build="plain")
 def test_harness_verdicts(t):
     good, bad = pool.Task("good", lambda _: 0), pool.Task("bad", lambda _: 1)

@@ -7,7 +7,7 @@ import guest
 from harness import equal, test
 
 
-@test(sizes="full", build="plain", seconds=3000, host="network", prolog=False)
+@test(sizes="full", build="plain", seconds=3000, host="network", prolog=False, own_cpus=1)
 def test_logins_under_logind(t):
     packages = os.path.join(t.dir, "files/old")
     os.makedirs(packages)

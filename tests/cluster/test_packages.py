@@ -89,7 +89,7 @@ def repack(package, scratch, directory):
     run("dpkg-deb", "-Znone", "--build", scratch, directory)
 
 
-@test(sizes="full", build="plain", seconds=3600, host="network", prolog=False)
+@test(sizes="full", build="plain", seconds=3600, host="network", prolog=False, own_cpus=1)
 def test_packages_under_systemd(t):
     old, new = os.path.join(t.dir, "files/old"), os.path.join(t.dir, "files/new")
     os.makedirs(old)

@@ -83,4 +83,5 @@ def task(test, seed, keep=False, full_counts=False, after=(), prolog=False):
         visible = settings.needed_directories() + [directory]
         return isolation.run(lambda: inside(directory), visible, limit_sec + int(CLEANUP_SEC * harness.SLOW), test.host)
 
-    return pool.Task(name_of(test) + ("+prolog" if prolog else ""), body, after=after, verbose=True)
+    cpus = test.own_cpus if full_counts else 0
+    return pool.Task(name_of(test) + ("+prolog" if prolog else ""), body, cpus, after=after, verbose=True, last=cpus > 0)

@@ -38,6 +38,7 @@ class Task:
     after: tuple = ()  # tasks that must pass first
     judge: typing.Callable = judge_exit_code  # (exit code, output) -> (verdict, number of test cases)
     verbose: bool = False  # print its output even if it passes
+    last: bool = False  # it starts only when all tasks without this mark have ended
 
 
 class Process:
@@ -95,6 +96,16 @@ def has_room(task, running, jobs):
     return sum(not process.task.cpus for process in running) < jobs
 
 
+def start_order(tasks):
+    """The last tasks go to the end. The largest of them comes first, because it then finds every CPU free."""
+    return [task for task in tasks if not task.last] + sorted((task for task in tasks if task.last), key=lambda task: -task.cpus)
+
+
+def has_turn(task, running):
+    """Any other task that can start has started when a last task is considered."""
+    return not task.last or all(process.task.last for process in running)
+
+
 def should_give_way(task, waiting, running):
     """Once only computing tasks are left, a low priority would just starve them on a machine that has other work."""
     return task.background and any(not other.cpus for other in waiting + [process.task for process in running])
@@ -103,11 +114,11 @@ def should_give_way(task, waiting, running):
 def run(tasks, results, jobs, keep=False):
     """Starts TASKS in their order, as far as lanes and dependencies allow."""
     gc.freeze()  # A collection in a child would copy every page of this process.
-    waiting, running, passed = list(tasks), [], set()
+    waiting, running, passed = start_order(tasks), [], set()
     try:
         while True:
             for task in list(waiting):
-                if passed.issuperset(task.after) and has_room(task, running, jobs):
+                if passed.issuperset(task.after) and has_turn(task, running) and has_room(task, running, jobs):
                     waiting.remove(task)
                     running.append(Process(task, should_give_way(task, waiting, running)))
             if not running:
