@@ -63,7 +63,7 @@ struct sch_key {
 	uint8_t bytes[SCH_KEY_MAX];
 };
 
-/* Rows that one or more evolve calls changed, without duplicates, in first-touched order. Zero-initialise. */
+/* Rows that one or more evolve calls changed, without duplicates; complete after sch_entry_done. Zero-initialise. */
 struct sch_change {
 	struct sch_key key;
 	bool gone;	/* the row left State */

@@ -1,9 +1,9 @@
 /* sched/record/state.h: what State is made of. Internal to the room.
  *
  * Every row of State is one record that begins with struct sch_rec. A change goes: sch__touch(record), write,
- * and at the end of the event sch__flush packs each touched record once, moves the digest and notes the
- * change. Everything else here is derived from rows: queues, bit sets, classes, counters. sch_load_done must
- * be able to rebuild all of it. */
+ * and at the end of the event or entry sch__flush packs each touched record once, moves the digest and notes
+ * the change. Everything else here is derived from rows: queues, bit sets, classes, counters. sch_load_done
+ * must be able to rebuild all of it. */
 #ifndef SCHED_STATE_H
 #define SCHED_STATE_H
 

@@ -100,4 +100,5 @@ test('sched permute', executable('sched_permute', 'apply/permute.c', 'harness.c'
 test('sched virtual', executable('sched_virtual', 'sim/virtual.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc), suite: ['sched', 'seeds'], timeout: 600)
 test('sched packed map', executable('test_packed_map', 'record/packed_map.c', dependencies: [sched_dep, criterion_dep]), suite: 'sched')
 test('sched answer table', executable('test_answer_table', 'record/answer_table.c', dependencies: [sched_dep, criterion_dep]), suite: 'sched')
+test('sched shared rows', executable('test_shared_rows', 'apply/shared_rows.c', dependencies: [sched_dep, criterion_dep]), suite: 'sched')
 test('sched ignored settings', executable('test_ignored_settings', 'policy/ignored_settings.c', dependencies: [sched_dep, sim_dep, criterion_dep]), suite: 'sched')
