@@ -8,6 +8,7 @@
 #include <string.h>
 
 enum { CACHE_LINE_BYTES = 64, PREFETCH_BYTES = 5 * CACHE_LINE_BYTES };
+enum { EXPONENT_BITS = 5, FRACTION_BITS = 9, KEY_LEN_BITS = 9 };
 
 struct tree_bytes {
 	atomic_uint references;
@@ -22,12 +23,13 @@ struct tree_node {
 		uint64_t number;
 	};
 	atomic_uint references;
-	uint32_t priority;
-	uint16_t key_len;
-	uint8_t patch_len;
-	bool has_value;
+	uint32_t patch_len : 8;
+	uint32_t key_len : KEY_LEN_BITS;
+	uint32_t has_value : 1;
+	uint32_t priority : EXPONENT_BITS + FRACTION_BITS;
 	uint8_t key[]; /* and then the patch */
 };
+_Static_assert(offsetof(struct tree_node, key) <= 32, "a pending job's node then takes 96 bytes of the heap");
 
 static void *allocate(size_t bytes)
 {
@@ -88,7 +90,7 @@ static struct mu_view patch_of(const struct tree_node *n)
 
 static struct tree_node *node_new(struct mu_view key, struct mu_view patch, uint32_t priority)
 {
-	assert(key.len && key.len <= UINT16_MAX && patch.len <= TREE_PATCH_MAX);
+	assert(key.len && key.len < 1 << KEY_LEN_BITS && patch.len <= TREE_PATCH_MAX);
 	size_t bytes = offsetof(struct tree_node, key) + key.len + patch.len;
 	struct tree_node *n = allocate(bytes < sizeof *n ? sizeof *n : bytes);
 	*n = (struct tree_node){.references = 1,
@@ -147,13 +149,15 @@ static void rotate(struct tree_node **link, int side)
 	*link = child;
 }
 
-/* SplitMix64: priorities do not depend on keys, which users choose. */
+/* SplitMix64: priorities do not depend on keys, which users choose. A priority is a floating-point number, with
+ * the leading zeros of a random number as its exponent. So its few bits also order the rare nodes near the root. */
 static uint32_t draw_priority(struct tree *t)
 {
 	uint64_t x = ++t->draws * 0x9e3779b97f4a7c15u;
 	x = (x ^ x >> 30) * 0xbf58476d1ce4e5b9u;
 	x = (x ^ x >> 27) * 0x94d049bb133111ebu;
-	return (uint32_t)(x >> 32);
+	uint32_t exponent = (uint32_t)__builtin_clz((uint32_t)(x >> 32) | 1);
+	return exponent << FRACTION_BITS | (uint32_t)(x >> 16) % (1 << FRACTION_BITS);
 }
 
 /* The changeable node of KEY, created if there is none. It gets PATCH. */
@@ -172,6 +176,24 @@ static struct tree_node *node_for(struct tree *t, struct tree_node **link, const
 	return found;
 }
 
+static bool is_above_all(const struct tree *t, struct mu_view key)
+{
+	const struct tree_node *n = t->root;
+	while (n && n->child[1])
+		n = n->child[1];
+	return !n || compare(key, n) > 0;
+}
+
+/* Like node_for, for a key above all others, as when rows are loaded. It needs no comparison and no rotation. */
+static struct tree_node *node_append(struct tree *t, struct mu_view key, struct mu_view patch)
+{
+	struct tree_node *n = node_new(key, patch, draw_priority(t)), **link = &t->root;
+	while (*link && (*link)->priority >= n->priority)
+		link = &node_own(link)->child[1];
+	n->child[0] = *link;
+	return *link = n;
+}
+
 struct tree tree_snapshot(const struct tree *t)
 {
 	return (struct tree){node_retain(t->root), t->draws};
@@ -186,7 +208,8 @@ void tree_done(struct tree *t)
 /* Takes over a reference to VALUE. */
 static void put_value(struct tree *t, struct mu_view key, struct tree_bytes *value, struct mu_view patch)
 {
-	struct tree_node *n = node_for(t, &t->root, &key, &patch);
+	struct tree_node *n =
+	    is_above_all(t, key) ? node_append(t, key, patch) : node_for(t, &t->root, &key, &patch);
 	if (n->has_value)
 		tree_bytes_release(n->value);
 	n->has_value = true;

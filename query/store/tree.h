@@ -32,7 +32,7 @@ struct mu_view tree_bytes_view(const struct tree_bytes *bytes);
 struct tree tree_snapshot(const struct tree *t);
 void tree_done(struct tree *t);
 
-/* KEY has at most 65,535 bytes. KEY and BYTES are copied. */
+/* KEY has at most 511 bytes. KEY and BYTES are copied. */
 void tree_put_bytes(struct tree *t, struct mu_view key, struct mu_view bytes);
 /* Stores a reference to BASE and a copy of PATCH, which the tree does not interpret. If PATCH is empty, the key holds
  * the bytes of BASE. */
