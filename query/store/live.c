@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "proto/base/map.h"
+#include "proto/base/varint.h"
 #include "proto/value/errand.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
@@ -14,7 +15,7 @@
 
 enum {
 	BLOCK_JOBS = 64,
-	TERM_BYTES = sizeof(struct live_term),
+	TERM_BYTES = 1 + 8,
 	INDEX_KEY_BYTES = TERM_BYTES + 4,
 	NODES_MAX = 1 << 20,
 	MARKS_MAX = 32,
@@ -33,22 +34,23 @@ struct mark {
 struct base {
 	struct tree_bytes *row;
 	uint32_t uses;
+	/* A row that agrees with ROW in the bits of MASK has its TERMS. Both are empty until they are needed. */
+	struct mu_buf mask, terms;
 };
 
 struct live_writer {
 	uint32_t block;	     /* of MARKS. Neighboring jobs share most of their terms. */
 	uint32_t highest_id; /* no job has a higher one */
 	size_t mark_count;
+	size_t next_mark; /* after the one that changed last */
 	struct mark marks[MARKS_MAX];
 	struct base bases[BASES]; /* by user ID */
 	struct mu_buf before, old_terms, new_terms, patch;
 };
 
-static struct live_term term(enum live_attribute attribute, uint64_t hash)
+static bool same_term(struct live_term a, struct live_term b)
 {
-	struct live_term t = {{(uint8_t)attribute}};
-	mu_put_be64(t.key + 1, hash);
-	return t;
+	return a.value == b.value && a.attribute == b.attribute;
 }
 
 struct live_term live_text(enum live_attribute attribute, struct mu_view value)
@@ -58,17 +60,18 @@ struct live_term live_text(enum live_attribute attribute, struct mu_view value)
 
 	for (size_t i = 0; i < value.len; i++)
 		hash = (hash ^ (value.data[i] | fold)) * 0x100000001b3u;
-	return term(attribute, hash);
+	return (struct live_term){hash, attribute};
 }
 
 struct live_term live_number(enum live_attribute attribute, uint32_t value)
 {
-	return term(attribute, value);
+	return (struct live_term){value, attribute};
 }
 
 static struct mu_view index_key(uint8_t out[INDEX_KEY_BYTES], struct live_term t, uint32_t block)
 {
-	memcpy(out, t.key, TERM_BYTES);
+	out[0] = (uint8_t)t.attribute;
+	mu_put_be64(out + 1, t.value);
 	mu_put_be32(out + TERM_BYTES, block);
 	return (struct mu_view){out, INDEX_KEY_BYTES};
 }
@@ -112,24 +115,36 @@ static void change_mark(struct mark *m, uint32_t job, bool member)
 	m->clear = member ? m->clear & ~bit : m->clear | bit;
 }
 
+/* The index of T's mark, or the number of marks. A job mostly has the terms of the one before, in the same order. */
+static size_t find_mark(const struct live_writer *w, struct live_term t)
+{
+	size_t i = 0;
+
+	if (w->next_mark < w->mark_count && same_term(w->marks[w->next_mark].term, t))
+		return w->next_mark;
+	while (i < w->mark_count && !same_term(w->marks[i].term, t))
+		i++;
+	return i;
+}
+
 static void mark(struct live *l, struct live_term t, uint32_t job, bool member)
 {
 	struct live_writer *w = l->writer;
-	size_t i = 0;
 
 	if (w->block != job / BLOCK_JOBS || w->mark_count == MARKS_MAX)
 		live_commit(l);
 	w->block = job / BLOCK_JOBS;
-	while (i < w->mark_count && memcmp(&w->marks[i].term, &t, sizeof t) != 0)
-		i++;
+	size_t i = find_mark(w, t);
+
 	if (i == w->mark_count)
 		w->marks[w->mark_count++] = (struct mark){.term = t};
 	change_mark(&w->marks[i], job, member);
+	w->next_mark = i + 1;
 }
 
 static void add_term(struct mu_buf *terms, struct live_term t)
 {
-	mu_buf_add(terms, &t, sizeof t);
+	*(struct live_term *)mu_buf_grow(terms, sizeof t) = t;
 }
 
 /* All terms of a job but those of its nodes. They cover what answer_wants_job accepts. */
@@ -143,7 +158,8 @@ static void job_terms(const struct pick_job *job, struct mu_buf *out)
 	add_term(out, live_text(LIVE_ACCOUNT, job->account));
 	add_term(out, live_text(LIVE_QOS, job->qos));
 	add_term(out, live_text(LIVE_PARTITION, job->partition));
-	while (pick_next(&rest, &field))
+	_Static_assert(PB_JobSpec_name < PB_JobSpec_partition, "the walk ends after the partitions");
+	while (pick_next(&rest, &field) && field.number <= PB_JobSpec_partition)
 		if (field.number == PB_JobSpec_name && !name.data)
 			name = field.bytes;
 		else if (field.number == PB_JobSpec_partition && field.type == 2 && job->state == JOB_PENDING)
@@ -164,12 +180,16 @@ static void job_terms(const struct pick_job *job, struct mu_buf *out)
 static void mark_missing(struct live *l, const struct mu_buf *terms, const struct mu_buf *others,
 			 uint32_t job, bool member)
 {
-	for (size_t i = 0; i < terms->len; i += TERM_BYTES) {
+	const struct live_term *term = (const struct live_term *)terms->data;
+	const struct live_term *other = (const struct live_term *)others->data;
+	size_t count = terms->len / sizeof *term, other_count = others->len / sizeof *other;
+
+	for (size_t i = 0; i < count; i++) {
 		size_t k = 0;
-		while (k < others->len && memcmp(terms->data + i, others->data + k, TERM_BYTES) != 0)
-			k += TERM_BYTES;
-		if (k == others->len)
-			mark(l, *(const struct live_term *)(terms->data + i), job, member);
+		while (k < other_count && !same_term(term[i], other[k]))
+			k++;
+		if (k == other_count)
+			mark(l, term[i], job, member);
 	}
 }
 
@@ -229,11 +249,99 @@ static void put_pending(struct live *l, struct mu_view key, struct mu_view row, 
 		row_patch_make(tree_bytes_view(base->row), row, patch);
 	if (!patch->len || patch->len > TREE_PATCH_MAX || patch->len > row.len / 2) {
 		tree_bytes_release(base->row);
-		*base = (struct base){tree_bytes_new(row), 0};
+		base->row = tree_bytes_new(row);
+		base->uses = 0;
+		mu_buf_reset(&base->mask);
+		mu_buf_reset(&base->terms);
 		mu_buf_reset(patch);
 	}
 	base->uses++;
 	tree_put_patch(&l->rows, key, base->row, (struct mu_view){patch->data, patch->len});
+}
+
+/* The fields in which like submissions differ. No term may depend on one of them. */
+static bool varies_freely(uint32_t field)
+{
+	switch (field) {
+	case PB_JobRow_id:
+	case PB_JobRow_priority:
+	case PB_JobRow_submit_usec:
+	case PB_JobRow_eligible_usec:
+	case PB_JobRow_last_sched_usec:
+	case PB_JobRow_accrue_usec:
+	case PB_JobRow_submit_pos:
+	case PB_JobRow_job_key:
+		return true;
+	default:
+		return false;
+	}
+}
+
+/* The mask keeps all keys and lengths, including the bits that continue a varint, so that no field can move. */
+static void describe_base(struct base *base)
+{
+	enum { VARINT_CONTINUES = 0x80 };
+	const struct mu_view row = tree_bytes_view(base->row);
+	uint8_t *mask = memset(mu_buf_grow(&base->mask, row.len), UINT8_MAX, row.len);
+	struct mu_view rest = row;
+	struct pick_job job;
+	struct pick field;
+	uint64_t key;
+
+	pick_job(row, &job);
+	if (job.node_list.len)
+		return; /* Its terms would lack the nodes. */
+	job_terms(&job, &base->terms);
+	while (pick_next(&rest, &field)) {
+		if (!varies_freely(field.number))
+			continue;
+		const uint8_t *value = mu_varint_read(field.begin, field.end, &key);
+
+		if (field.type == 0)
+			memset(mask + (value - row.data), VARINT_CONTINUES, (size_t)(field.end - value));
+		else if (field.type == 2)
+			memset(mask + (field.bytes.data - row.data), 0, field.bytes.len);
+	}
+}
+
+static uint64_t word_at(const uint8_t *bytes)
+{
+	uint64_t word;
+
+	memcpy(&word, bytes, sizeof word);
+	return word;
+}
+
+static bool has_terms_of(struct base *base, struct mu_view row)
+{
+	if (!base->row || tree_bytes_view(base->row).len != row.len)
+		return false;
+	if (!base->mask.len)
+		describe_base(base);
+	const uint8_t *other = tree_bytes_view(base->row).data, *mask = base->mask.data;
+	uint64_t differences = 0;
+	size_t i = 0;
+
+	for (; i + 8 <= row.len; i += 8)
+		differences |= (word_at(row.data + i) ^ word_at(other + i)) & word_at(mask + i);
+	for (; i < row.len; i++)
+		differences |= (row.data[i] ^ other[i]) & mask[i];
+	return !differences && base->terms.len;
+}
+
+/* Adds a new job without reading all its fields, if it is like its user's base. Otherwise returns false. */
+static bool put_like_base(struct live *l, uint32_t id, struct mu_view key, struct mu_view row)
+{
+	struct pick_job head;
+
+	pick_job_head(row, PB_JobRow_uid, &head);
+	struct base *base = &l->writer->bases[head.uid % BASES];
+
+	if (!has_terms_of(base, row))
+		return false;
+	mark_missing(l, &base->terms, &(struct mu_buf){0}, id, true);
+	put_pending(l, key, row, head.uid);
+	return true;
 }
 
 static struct live_writer *writer_new(const struct live *l)
@@ -263,6 +371,8 @@ static void put_job(struct live *l, struct mu_view key, struct mu_view row)
 		l->writer->highest_id = id;
 	else if (live_get(l, SCH_ROW_JOB, key, &l->writer->before, &before))
 		pick_job(before, &was);
+	if (!before.len && put_like_base(l, id, row_key(full, SCH_ROW_JOB, key), row))
+		return;
 	pick_job(row, &is);
 	const struct pick_job *old_entry = before.len ? &was : NULL;
 	const struct pick_job *new_entry = row.len ? &is : NULL;
@@ -305,8 +415,11 @@ static void writer_free(struct live_writer *w)
 {
 	if (!w)
 		return;
-	for (size_t i = 0; i < BASES; i++)
+	for (size_t i = 0; i < BASES; i++) {
 		tree_bytes_release(w->bases[i].row);
+		mu_buf_free(&w->bases[i].mask);
+		mu_buf_free(&w->bases[i].terms);
+	}
 	mu_buf_free(&w->before);
 	mu_buf_free(&w->old_terms);
 	mu_buf_free(&w->new_terms);

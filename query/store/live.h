@@ -37,7 +37,8 @@ enum live_attribute {
 
 /* The jobs that have one value of one attribute. */
 struct live_term {
-	uint8_t key[9];
+	uint64_t value; /* a number, or the hash of a text */
+	enum live_attribute attribute;
 };
 struct live_term live_text(enum live_attribute attribute, struct mu_view value);
 struct live_term live_number(enum live_attribute attribute, uint32_t value);

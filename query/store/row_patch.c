@@ -1,5 +1,6 @@
 /* query/store/row_patch.c: see row_patch.h. Both rows have their fields in order of number, so one walk over the two
- * pairs them up. The patch copies what each pair has in common at its beginning and at its end. */
+ * pairs them up. The patch copies what each pair has in common at its beginning and at its end. Most rows
+ * have the length of their base and its fields at the same places, and are compared without that walk. */
 #include "query/store/row_patch.h"
 
 #include <assert.h>
@@ -8,7 +9,11 @@
 #include "proto/base/varint.h"
 #include "query/store/pick.h"
 
-enum { COPY_MIN_BYTES = 4 }; /* A copy takes three bytes of the patch. */
+enum {
+	COPY_MIN_BYTES = 4, /* A copy takes up to three bytes of the patch. */
+	/* Two submissions differ in some 50 bytes: ID, times, position and key. Far more mean that fields have moved. */
+	IN_PLACE_DIFFERENCES_MAX = 64,
+};
 
 struct patcher {
 	const uint8_t *base_done, *row_done; /* the patch covers what is before these */
@@ -17,19 +22,19 @@ struct patcher {
 	struct mu_buf *out;
 };
 
-static void put_number(struct mu_buf *out, size_t number)
-{
-	uint8_t bytes[MU_VARINT_MAX_BYTES];
-
-	mu_buf_add(out, bytes, mu_varint_write(bytes, number));
-}
-
 static void put_run(struct patcher *p)
 {
-	put_number(p->out, (size_t)(p->row_run - p->row_done));
-	mu_buf_add(p->out, p->row_done, (size_t)(p->row_run - p->row_done));
-	put_number(p->out, (size_t)(p->base_run - p->base_done));
-	put_number(p->out, p->run_len);
+	size_t len = (size_t)(p->row_run - p->row_done), skip = (size_t)(p->base_run - p->base_done);
+	uint8_t *to = mu_buf_grow(p->out, len + 3 * (size_t)MU_VARINT_MAX_BYTES);
+
+	to += mu_varint_write(to, 2 * len + (skip != len));
+	memcpy(to, p->row_done, len);
+	to += len;
+	if (skip != len)
+		to += mu_varint_write(to, skip);
+	to += mu_varint_write(to, p->run_len);
+	*to = 0;
+	p->out->len = (size_t)(to - p->out->data);
 	p->base_done = p->base_run + p->run_len;
 	p->row_done = p->row_run + p->run_len;
 }
@@ -84,12 +89,44 @@ static void compare_fields(struct patcher *p, struct mu_view base, struct mu_vie
 	}
 }
 
+static size_t common_prefix(const uint8_t *a, const uint8_t *b, size_t len)
+{
+	size_t n = 0;
+
+	while (n + 8 <= len && memcmp(a + n, b + n, 8) == 0)
+		n += 8;
+	while (n < len && a[n] == b[n])
+		n++;
+	return n;
+}
+
+/* Compares two rows of LEN bytes. Gives up with false when too many bytes differ. */
+static bool compare_in_place(struct patcher *p, const uint8_t *base, const uint8_t *row, size_t len)
+{
+	size_t differences = 0;
+
+	for (size_t at = 0; at < len && differences <= IN_PLACE_DIFFERENCES_MAX;) {
+		size_t equal = common_prefix(base + at, row + at, len - at);
+
+		note_equal(p, base + at, row + at, equal);
+		for (at += equal; at < len && base[at] != row[at]; at++)
+			differences++;
+	}
+	return differences <= IN_PLACE_DIFFERENCES_MAX;
+}
+
 void row_patch_make(struct mu_view base, struct mu_view row, struct mu_buf *out)
 {
-	struct patcher p = {base.data, row.data, base.data, row.data, 0, out};
+	const struct patcher start = {base.data, row.data, base.data, row.data, 0, out};
+	struct patcher p = start;
+	size_t before = out->len;
 
 	assert(base.len && row.len);
-	compare_fields(&p, base, row, false);
+	if (base.len != row.len || !compare_in_place(&p, base.data, row.data, row.len)) {
+		p = start;
+		out->len = before;
+		compare_fields(&p, base, row, false);
+	}
 	if (p.run_len >= COPY_MIN_BYTES)
 		put_run(&p);
 	if (p.row_done == row.data + row.len)
@@ -116,12 +153,12 @@ void row_patch_apply(struct mu_view base, struct mu_view patch, struct mu_buf *o
 	uint8_t *begin = mu_buf_grow(out, base.len + patch.len), *to = begin;
 
 	while (at < end) {
-		size_t len = take_number(&at, end);
+		size_t head = take_number(&at, end), len = head / 2;
 
 		memcpy(to, at, len);
 		to += len;
 		at += len;
-		from += take_number(&at, end);
+		from += head % 2 ? take_number(&at, end) : len;
 		len = take_number(&at, end);
 		assert(from + len <= base.data + base.len);
 		memcpy(to, from, len);

@@ -2,9 +2,10 @@
  *
  * A patch is a sequence of these, in which all numbers are varints:
  *
- *     n, n bytes of the row, bytes of the base to skip, bytes of the base to copy
+ *     2 * n + 1, n bytes of the row, bytes of the base to skip, bytes of the base to copy
+ *     2 * n,     n bytes of the row, bytes of the base to copy
  *
- * Patches exist only in memory. */
+ * The second form skips n bytes. Patches exist only in memory. */
 #ifndef QUERY_STORE_ROW_PATCH_H
 #define QUERY_STORE_ROW_PATCH_H
 

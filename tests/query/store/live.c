@@ -8,6 +8,7 @@
 #include "proto/value/states.h"
 #include "query/store/live.h"
 #include "query/store/pick.h"
+#include "query/store/row_patch.h"
 
 enum { JOBS = 700, VALUES = 4, SNAPSHOTS = 5 };
 
@@ -222,4 +223,110 @@ Test(live, pending_rows_are_patched_and_read_back_whole)
 		cr_assert_gt(patches, JOBS * 2 / 3);
 		live_done(&then[version]);
 	}
+}
+
+/* Returns the length of the patch. */
+static size_t expect_round_trip(struct mu_view base, struct mu_view row)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf patch = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf back = {0};
+
+	row_patch_make(base, row, &patch);
+	row_patch_apply(base, (struct mu_view){patch.data, patch.len}, &back);
+	cr_assert_eq(back.len, row.len);
+	cr_assert_arr_eq(back.data, row.data, row.len);
+	return patch.len;
+}
+
+Test(live, any_bytes_are_patched_correctly)
+{
+	uint8_t base[300], row[sizeof base];
+	uint64_t random = 1;
+
+	for (int round = 0; round < 5000; round++) {
+		uint32_t len = 1 + draw(&random, sizeof base);
+
+		for (size_t i = 0; i < sizeof base; i++)
+			row[i] = base[i] = (uint8_t)draw(&random, 256);
+		for (uint32_t changes = draw(&random, 150); changes > 0; changes--)
+			row[draw(&random, len)]++;
+		expect_round_trip((struct mu_view){base, len}, (struct mu_view){row, len});
+		expect_round_trip((struct mu_view){base, 1 + draw(&random, len)}, (struct mu_view){row, len});
+	}
+}
+
+Test(live, moved_fields_give_a_short_patch)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf base = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf moved = {0};
+	Mu__JobRow row = MU__JOB_ROW__INIT;
+
+	row.group =
+	    "This text is the same in both rows, which have one length, but it begins a byte later in one.";
+	row.user = "al";
+	row.account = "bio";
+	mu_pb_pack(&row.base, &base);
+	row.user = "bob";
+	row.account = "ml";
+	mu_pb_pack(&row.base, &moved);
+	cr_assert_eq(base.len, moved.len);
+	cr_assert_lt(
+	    expect_round_trip((struct mu_view){base.data, base.len}, (struct mu_view){moved.data, moved.len}),
+	    20);
+}
+
+static int count_job(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
+{
+	(*(uint32_t *)arg)++;
+	return 0;
+}
+
+static uint32_t jobs_with(const struct live *l, struct live_term term)
+{
+	uint32_t count = 0;
+
+	cr_assert_eq(live_each_job(l, &(struct live_filter){&term, 1}, 1, 0, count_job, &count, NULL), 0);
+	return count;
+}
+
+Test(live, rows_of_one_length_get_their_own_terms)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf packed = {0};
+	struct live now = {0};
+
+	for (uint32_t id = 1000; id < 2000; id++) {
+		Mu__JobRow row = MU__JOB_ROW__INIT;
+		Mu__JobSpec spec = MU__JOB_SPEC__INIT;
+		uint8_t key[4];
+
+		spec.name = (char *)names[id % 10 == 1];
+		spec.comment =
+		    "This text is the same in all jobs, like the paths and the command line of real ones.";
+		row.has_id = row.has_uid = row.has_state = row.has_submit_usec = row.has_array_job = 1;
+		row.id = id;
+		row.spec = &spec;
+		row.uid = id % 10 == 3 ? 1251 : 1000; /* These share a base. */
+		row.state = id % 10 == 5 ? JOB_CANCELLED : JOB_PENDING;
+		row.account = (char *)names[id % 10 == 7];
+		row.array_job = id % 10 == 9 ? 8 : 7;
+		row.submit_usec = INT64_C(1800000000000000) + id * 977;
+		mu_buf_reset(&packed);
+		mu_pb_pack(&row.base, &packed);
+		mu_put_be32(key, id);
+		live_put(&now, SCH_ROW_JOB, (struct mu_view){key, 4},
+			 (struct mu_view){packed.data, packed.len}, false);
+	}
+	live_commit(&now);
+	const struct live_term terms[][2] = {
+	    {named(LIVE_NAME, 0), named(LIVE_NAME, 1)},
+	    {live_number(LIVE_UID, 1000), live_number(LIVE_UID, 1251)},
+	    {live_number(LIVE_STATE, JOB_PENDING), live_number(LIVE_STATE, JOB_CANCELLED)},
+	    {named(LIVE_ACCOUNT, 0), named(LIVE_ACCOUNT, 1)},
+	    {live_number(LIVE_ARRAY, 7), live_number(LIVE_ARRAY, 8)}};
+
+	for (size_t i = 0; i < sizeof terms / sizeof terms[0]; i++) {
+		cr_assert_eq(jobs_with(&now, terms[i][0]), 900, "attribute %zu", i);
+		cr_assert_eq(jobs_with(&now, terms[i][1]), 100, "attribute %zu", i);
+	}
+	live_done(&now);
 }
