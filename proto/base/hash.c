@@ -4,8 +4,10 @@
  * reads the kernel's random source and costs more than a short command gains, so it is left to the programs. */
 #include "proto/base/hash.h"
 
+#include <endian.h>
 #include <sodium.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "proto/base/err.h"
 
@@ -38,23 +40,37 @@ void mu_hash_bytes(const void *data, size_t len, struct mu_hash *ret)
 	mu_hasher_done(&s, ret);
 }
 
+/* A sum is one number, with its lowest byte first. */
+static uint32_t get_word(const uint8_t *p)
+{
+	uint32_t word;
+	memcpy(&word, p, sizeof word);
+	return le32toh(word);
+}
+
+static void put_word(uint8_t *p, uint32_t word)
+{
+	word = htole32(word);
+	memcpy(p, &word, sizeof word);
+}
+
 void mu_hash_sum_add(struct mu_hash *dst, const struct mu_hash *src)
 {
-	unsigned carry = 0;
-	for (int i = 0; i < MU_HASH_BYTES; i++) {
-		carry += (unsigned)dst->b[i] + src->b[i];
-		dst->b[i] = (uint8_t)carry;
-		carry >>= 8;
+	uint64_t carry = 0;
+	for (int i = 0; i < MU_HASH_BYTES; i += 4) {
+		carry += (uint64_t)get_word(dst->b + i) + get_word(src->b + i);
+		put_word(dst->b + i, (uint32_t)carry);
+		carry >>= 32;
 	}
 }
 
 void mu_hash_sum_sub(struct mu_hash *dst, const struct mu_hash *src)
 {
-	unsigned borrow = 0;
-	for (int i = 0; i < MU_HASH_BYTES; i++) {
-		unsigned take = src->b[i] + borrow;
-		borrow = dst->b[i] < take;
-		dst->b[i] = (uint8_t)(dst->b[i] - take);
+	uint64_t borrow = 0;
+	for (int i = 0; i < MU_HASH_BYTES; i += 4) {
+		uint64_t have = get_word(dst->b + i), take = get_word(src->b + i) + borrow;
+		borrow = have < take;
+		put_word(dst->b + i, (uint32_t)(have - take));
 	}
 }
 

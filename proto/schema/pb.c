@@ -96,11 +96,16 @@ static bool decode_into(ProtobufCMessage *m, const uint8_t *p, const uint8_t *en
 			struct decode *d);
 
 /* Fields come in the order of their numbers as a rule: the search begins at *AT, the place of the last one
- * found. */
+ * found. Most numbers are consecutive, so the place that follows from that is tried first. */
 static const ProtobufCFieldDescriptor *field_of(const ProtobufCMessageDescriptor *type, uint32_t tag,
 						unsigned *at)
 {
 	enum { NEAR = 16 };
+	uint32_t guess = type->n_fields ? *at + tag - type->fields[*at].id : 0;
+	if (guess < type->n_fields && type->fields[guess].id == tag) {
+		*at = guess;
+		return &type->fields[guess];
+	}
 	for (unsigned i = *at; i < type->n_fields && i < *at + NEAR && type->fields[i].id <= tag; i++)
 		if (type->fields[i].id == tag) {
 			*at = i;
@@ -121,7 +126,8 @@ static uint64_t little_endian(const uint8_t *p, size_t n)
 }
 
 /* Takes the value of a field of wire type V->type from the front of the bytes; NULL when it does not fit. */
-static const uint8_t *take_value(const uint8_t *p, const uint8_t *end, struct value *v)
+static inline __attribute__((always_inline)) const uint8_t *take_value(const uint8_t *p, const uint8_t *end,
+								       struct value *v)
 {
 	uint64_t n;
 	switch (v->type) {
@@ -193,7 +199,7 @@ static unsigned wire_type(ProtobufCType type)
 	return type_row[type].wire;
 }
 
-static void put_number(ProtobufCType type, uint64_t n, void *at)
+static inline void put_number(ProtobufCType type, uint64_t n, void *at)
 {
 	uint32_t half = (uint32_t)n;
 	switch (type) {
@@ -307,7 +313,10 @@ static bool put_field(ProtobufCMessage *m, const ProtobufCFieldDescriptor *field
 	} else if (field->quantifier_offset) {
 		*(protobuf_c_boolean *)says = 1;
 	}
-	return put_value(field, v, at, depth, d);
+	if (v->type != 0 || wire_type(field->type) != 0)
+		return put_value(field, v, at, depth, d);
+	put_number(field->type, v->number, at); /* Most fields are varints, and a call costs more than storing one. */
+	return true;
 }
 
 /* What is unknown stays with the message, so that packing it again loses nothing. */
