@@ -31,6 +31,7 @@
 #include "sched/state/rows.h"
 #include "sched/state/rows_job.h"
 #include "sched/needs/shape.h"
+#include "sched/state/tally.h"
 #include "sched/state/user_load.h"
 #include "sched/state/work.h"
 
@@ -309,8 +310,42 @@ static void index_name(struct sch_state *st, struct sch_job *j, const struct sch
 	sch__name_index_twin(st, j);
 }
 
+/* Consecutive jobs that count as submitted in the same tallies, and are not counted there yet. */
+struct submit_batch {
+	const struct sch_job *first; /* NULL: the batch is empty */
+	struct sch_submit_group jobs;
+};
+
+static void count_batch(struct sch_state *st, const struct submit_batch *batch)
+{
+	if (batch->first)
+		sch__count_submit_group(st, batch->first->assoc, &batch->jobs, 1);
+}
+
+static bool same_tallies(const struct sch_job *a, const struct sch_job *b)
+{
+	return a->assoc == b->assoc && a->who == b->who && a->account == b->account && a->qos == b->qos &&
+	       a->shape == b->shape;
+}
+
+static void add_to_batch(struct sch_state *st, struct submit_batch *batch, const struct sch_job *j)
+{
+	struct sch_submit_group one;
+
+	if (!batch->first || !same_tallies(batch->first, j)) {
+		count_batch(st, batch);
+		batch->first = j;
+		sch__submit_group_of(j, &batch->jobs);
+		return;
+	}
+	sch__submit_group_of(j, &one);
+	batch->jobs.submits += one.submits;
+	batch->jobs.accruing += one.accruing;
+}
+
 /* BEFORE is the job that was derived last, or NULL. */
-static int derive_job(struct sch_state *st, struct sch_job *j, const struct sch_job *before, struct mu_err *err)
+static int derive_job(struct sch_state *st, struct sch_job *j, const struct sch_job *before,
+		      struct submit_batch *batch, struct mu_err *err)
 {
 	mu_arena_reset(&st->scratch->event);
 	if (before && same_request(j, before)) {
@@ -319,8 +354,10 @@ static int derive_job(struct sch_state *st, struct sch_job *j, const struct sch_
 	} else {
 		sch__load_shape(st, j);
 	}
-	if (!mu_job_state_ended(j->state))
-		sch__job_part_refs(st, j, 1);
+	if (!mu_job_state_ended(j->state)) {
+		add_to_batch(st, batch, j);
+		sch__job_split_refs(st, j);
+	}
 	sch__job_count(st, j, 1);
 	st->job_tasks += sch__job_size(j);
 	if (j->run) {
@@ -349,10 +386,12 @@ static int derive_job(struct sch_state *st, struct sch_job *j, const struct sch_
 static int derive_jobs(struct sch_state *st, struct mu_err *err)
 {
 	struct sch_packed_walk walk;
+	struct submit_batch batch = {0};
 	int rc = 0;
 	for (struct sch_job *j = sch__packed_seek(&st->jobs, NULL, 0, false, &walk), *before = NULL; j && !rc;
 	     before = j, j = sch__packed_next(&walk))
-		rc = derive_job(st, j, before, err);
+		rc = derive_job(st, j, before, &batch, err);
+	count_batch(st, &batch);
 	return rc ? rc : sch__array_check_loaded(st, err);
 }
 

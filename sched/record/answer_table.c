@@ -29,6 +29,8 @@ static int compare(const struct sch_answer *a, int64_t birth_usec, const uint8_t
 static uint32_t lower_bound(const struct block *b, int64_t birth_usec, const uint8_t *nonce)
 {
 	uint32_t low = 0, high = b->count;
+	if (high && compare(&b->v[high - 1], birth_usec, nonce) < 0)
+		return high; /* Most answers come in order. */
 	while (low < high) {
 		uint32_t middle = (low + high) / 2;
 		if (compare(&b->v[middle], birth_usec, nonce) < 0)

@@ -37,9 +37,11 @@ static void *value_of(const struct sch_packed_map *map, const uint8_t *entry)
 
 static int compare(const struct sch_packed_map *map, const uint8_t *entry, const uint8_t *key, size_t len)
 {
-	size_t common = len < map->key_bytes ? len : map->key_bytes;
+	size_t common = len < map->key_bytes ? len : map->key_bytes, i = 0;
 
-	for (size_t i = 0; i < common; i++)
+	while (i + 4 <= common && memcmp(entry + i, key + i, 4) == 0)
+		i += 4;
+	for (; i < common; i++)
 		if (entry[i] != key[i])
 			return entry[i] - key[i];
 	return (map->key_bytes > len) - (map->key_bytes < len);

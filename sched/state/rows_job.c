@@ -408,7 +408,33 @@ static int load_run(struct sch_state *st, struct sch_job *j, const Mu__JobRow *r
 	return rc ? rc : rc2;
 }
 
-static void load_plain(struct sch_state *st, struct sch_job *j, const Mu__JobRow *row)
+/* Like sch__str. LIKELY, which may be NULL, is compared first. */
+static struct sch_str *load_text(struct sch_state *st, const char *text, struct sch_str *likely)
+{
+	if (text && likely && strcmp(text, likely->text) == 0)
+		return sch__str_ref(likely);
+	return sch__str(st, text);
+}
+
+static bool is_owner(const struct sch_person *who, const Mu__JobRow *row)
+{
+	bool same_names = sch__same(row->user, sch__text(who->user)) && sch__same(row->group, sch__text(who->group));
+
+	if (!same_names || who->uid != row->uid || who->gid != row->gid || who->group_count != row->n_groups)
+		return false;
+	return !row->n_groups || memcmp(who->groups, row->groups, row->n_groups * sizeof row->groups[0]) == 0;
+}
+
+static struct sch_person *load_owner(struct sch_state *st, const Mu__JobRow *row, struct sch_person *likely)
+{
+	if (!likely || !is_owner(likely, row))
+		return sch__person(st, row->uid, row->gid, row->user, row->group, row->groups, row->n_groups);
+	likely->refs++;
+	return likely;
+}
+
+static void load_plain(struct sch_state *st, struct sch_job *j, const Mu__JobRow *row,
+		       const struct sch_job *before)
 {
 	j->state = (uint8_t)row->state;
 	j->reason = (uint8_t)row->reason;
@@ -418,9 +444,9 @@ static void load_plain(struct sch_state *st, struct sch_job *j, const Mu__JobRow
 	j->held_by_admin = row->held_by_admin;
 	j->attempt = row->attempt;
 	j->restarts = row->restarts;
-	j->partition = sch__str(st, row->partition);
-	j->account = sch__str(st, row->account);
-	j->qos = sch__str(st, row->qos);
+	j->partition = load_text(st, row->partition, before->partition);
+	j->account = load_text(st, row->account, before->account);
+	j->qos = load_text(st, row->qos, before->qos);
 	j->time_limit_sec = row->time_limit_sec;
 	j->nodes_min = row->nodes_min;
 	j->nodes_estimate = row->nodes_estimate;
@@ -470,16 +496,15 @@ static void load_plain(struct sch_state *st, struct sch_job *j, const Mu__JobRow
 }
 
 /* Consecutive jobs often have one spec. A comparison finds that sooner than a hash does. */
-static struct sch_spec *load_spec(struct sch_state *st, const Mu__JobRow *row)
+static struct sch_spec *load_spec(struct sch_state *st, const Mu__JobRow *row, struct sch_spec *likely)
 {
 	struct mu_view packed = st->scratch->loaded_spec.packed;
-	const struct sch_job *before = sch__job(st, row->id - 1);
 
-	if (row->spec != st->scratch->loaded_spec.decoded || !before || before->spec->len != packed.len ||
-	    memcmp(before->spec->bytes, packed.data, packed.len) != 0)
+	if (row->spec != st->scratch->loaded_spec.decoded || !likely || likely->len != packed.len ||
+	    memcmp(likely->bytes, packed.data, packed.len) != 0)
 		return sch__spec(st, row->spec);
-	before->spec->refs++;
-	return before->spec;
+	likely->refs++;
+	return likely;
 }
 
 /* The result may be NULL. It lasts until another spec is decoded. */
@@ -534,19 +559,24 @@ int sch__job_load(struct sch_state *st, const Mu__JobRow *row, struct mu_err *er
 		    row->id < row->het_offset || row->id - row->het_offset != row->het_job || !row->het_job))
 		return mu_fail(err, MU_ECORRUPT, "job row %u: no component %u of %u", row->id,
 			       row->het_offset, row->het_count);
+	/* A job mostly shares its spec, owner and names with the one before it. */
+	static const struct sch_job none;
+	const struct sch_job *before = sch__job(st, row->id - 1);
+	if (!before)
+		before = &none;
 	struct sch_job *j = mu_pool_get(&st->job_pool);
 	j->rec.kind = SCH_ROW_JOB;
 	j->rec.change = UINT32_MAX;
 	j->id = row->id;
-	j->spec = load_spec(st, row);
+	j->spec = load_spec(st, row, before->spec);
 	j->limit_given = row->spec->has_time_limit_sec;
 	j->borrow_choice = sch__borrow_choice(row->spec);
 	j->several_qos = row->spec->qos && strchr(row->spec->qos, ',');
 	j->wait_nodes = row->spec->wait_all_nodes;
 	sch__job_set_time_bounds(st, j, row->spec);
 	sch__job_set_wishes(st, j, row->spec);
-	j->who = sch__person(st, row->uid, row->gid, row->user, row->group, row->groups, row->n_groups);
-	load_plain(st, j, row);
+	j->who = load_owner(st, row, before->who);
+	load_plain(st, j, row, before);
 	sch__jobs_add(st, j);
 	int rc = sch__array_join(st, j, row, err);
 	if (rc)

@@ -134,14 +134,19 @@ static void count_in_partition_qos(struct sch_state *st, const struct sch_submit
 	}
 }
 
-void sch__count_submit(struct sch_state *st, const struct sch_job *j, int sign)
+void sch__count_submit_group(struct sch_state *st, uint32_t assoc, const struct sch_submit_group *jobs, int sign)
 {
 	struct sch_spot v[SCH_SPOTS];
+	sch__submit_groups_count(st, jobs, sign);
+	add_submits(st, v, sch__spots(st, assoc, jobs->qos, NULL, jobs->user, jobs->account, v), jobs, sign);
+	count_in_partition_qos(st, jobs, sign);
+}
+
+void sch__count_submit(struct sch_state *st, const struct sch_job *j, int sign)
+{
 	struct sch_submit_group one;
 	sch__submit_group_of(j, &one);
-	sch__submit_groups_count(st, &one, sign);
-	add_submits(st, v, sch__spots(st, j->assoc, one.qos, NULL, one.user, one.account, v), &one, sign);
-	count_in_partition_qos(st, &one, sign);
+	sch__count_submit_group(st, j->assoc, &one, sign);
 }
 
 static int64_t end_sec(int64_t now_usec, int64_t limit_sec)

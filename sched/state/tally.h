@@ -3,6 +3,7 @@
 #define SCHED_TALLY_H
 
 #include "sched/record/state.h"
+#include "sched/state/submit_groups.h"
 
 /* What a job without a time limit counts for. */
 #define SCH_UNLIMITED_SEC (INT64_C(365) * 86400)
@@ -37,6 +38,8 @@ void sch__nodes_of(const struct sch_state *st, const struct sch_extra *extra, co
 		   struct mu_bits *ret);
 
 void sch__count_submit(struct sch_state *st, const struct sch_job *j, int sign);
+/* The same for several jobs of one association at once. */
+void sch__count_submit_group(struct sch_state *st, uint32_t assoc, const struct sch_submit_group *jobs, int sign);
 void sch__count_running(struct sch_state *st, struct sch_job *j, int sign);
 /* While J, which is counted, is suspended: what it holds counts for limits, and no usage grows of it. */
 void sch__count_pause(struct sch_state *st, struct sch_job *j, int sign);
