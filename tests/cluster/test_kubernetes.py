@@ -88,7 +88,8 @@ def check_web_page(lab):
         script = "import urllib.request as r; print(r.urlopen(r.Request(%r, headers=%r)).read().decode())"
         return lab.host.run("python3 -c " + shlex.quote(script % ("http://%s:6820/%s" % (address, path), {"X-SLURM-USER-TOKEN": token})))
     wait_until("the web page", 60, lambda: "<title>" in get("").out and get("slurm/v0.0.41/ping").code == 0, 2)
-    equal([node["name"] for node in json.loads(get("slurm/v0.0.41/nodes").ok().out)["nodes"]], NODES, "the nodes that the server lists")
+    listed = json.loads(get("slurm/v0.0.41/nodes").ok().out)["nodes"]  # Dynamic nodes are listed in the order in which they registered.
+    equal(sorted(node["name"] for node in listed), NODES, "the nodes that the server lists")
 
 
 def evict(lab, pod):
