@@ -26,7 +26,7 @@ stepd_src = files(
   'stepd/shepherd_device.c', 'stepd/shepherd_hooks.c', 'stepd/shepherd_image.c', 'stepd/shepherd_libpmi.c', 'stepd/shepherd_login.c', 'stepd/shepherd_oom.c',
   'stepd/shepherd_output.c', 'stepd/shepherd_pam.c', 'stepd/shepherd_pmi.c', 'stepd/shepherd_pmix.c', 'stepd/shepherd_rootless.c',
   'stepd/shepherd_spawn.c', 'stepd/shepherd_status.c', 'stepd/shepherd_task.c', 'stepd/shepherd_usage.c',
-  'stepd/shepherd_quick.c', 'stepd/shepherd_user.c', 'stepd/shepherd_watch.c',
+  'stepd/shepherd_user.c', 'stepd/shepherd_watch.c',
 )
 # One shepherd for each running step: static and not relocatable where no sanitizer forbids it, so that it stays under 2 MiB.
 shepherd_static = get_option('b_sanitize') == 'none'

@@ -32,7 +32,6 @@
 #include "exec/common/pmi_socket.h"
 #include "exec/stepd/shepherd_libpmi.h"
 #include "exec/stepd/shepherd_pmi.h"
-#include "exec/stepd/shepherd_quick.h"
 #include "exec/stepd/shepherd_spawn.h"
 #include "exec/stepd/shepherd_step.h"
 #include "exec/stepd/shepherd_task.h"
@@ -739,63 +738,11 @@ void shep_epilog_ended(struct shep_step *s, struct shep_task *t)
 			shep_say(s, "%s", line);
 }
 
-/* The process ID of the batch script, or -1 if it is still to be started. */
-static pid_t start_quickly(struct shep_step *s, const struct shep_plan *p, const struct task_files *f)
-{
-	struct shep_quick q = {.step = s, .plan = p, .set_limits = set_limits, .files = {f->in, f->out, f->err}};
-	size_t count = p->env_count;
-	if (!shep_quick_is_possible(s))
-		return -1;
-	q.env = mu_arena_dup(&s->arena, p->env, (count + TASK_VARIABLES + 1) * sizeof *p->env);
-	task_env(s, s->task, 0, q.env, count);
-	while (q.env[count])
-		count++;
-	set_env(q.env, &count, mu_arena_printf(&s->arena, "SLURM_TASK_PID=%0*d", SHEP_PID_DIGITS, 0));
-	q.pid_text = find_env(q.env, count, "SLURM_TASK_PID");
-	const char *tmpdir = find_env(q.env, count, "TMPDIR");
-	if (tmpdir && tmpdir[0] == '/')
-		q.tmpdir = tmpdir;
-	/* Whether that library is missing must be found out with the user's rights. */
-	return find_env(q.env, count, "I_MPI_PMI_LIBRARY") ? -1 : shep_quick_start(&q);
-}
-
-static int start_slowly(struct shep_step *s, size_t index, struct shep_plan *p, const struct task_files *f,
-			struct mu_err *err)
-{
-	struct shep_task *t = &s->task[index];
-	int launch[2], enter_errno;
-	if (pipe2(launch, O_CLOEXEC))
-		return mu_fail(err, MU_EIO, "cannot create a pipe: %s", strerror(errno));
-	pid_t pid = fork_into_step(s, &enter_errno);
-	if (pid == 0) {
-		errno = enter_errno;
-		if (enter_errno)
-			child_fail(launch[1], STAGE_GROUP);
-		if (s->order->login_sec) {
-			exe_oom_score_reset();
-			shep_plain_signals();
-			shep_login(s, p, TASK_VARIABLES, f->err);
-		}
-		task_env(s, t, index, p->env, p->env_count);
-		child_run(s, index, p, f, launch[1]);
-	}
-	int error = errno;
-	close(launch[1]);
-	if (pid < 0) {
-		close(launch[0]);
-		return mu_fail(err, MU_EIO, "cannot start a process in the cgroup: %s", strerror(error));
-	}
-	t->pid = pid;
-	t->launch_fd = launch[0];
-	fcntl(t->launch_fd, F_SETFL, O_NONBLOCK);
-	return 0;
-}
-
 static int start_task(struct shep_step *s, size_t index, struct shep_plan *p, struct mu_err *err)
 {
 	struct shep_task *t = &s->task[index];
 	struct task_files f = {-1, -1, -1, ""};
-	int code = s->order->multi_prog ? choose_program(s, t, p, err) : 0;
+	int launch[2], enter_errno, code = s->order->multi_prog ? choose_program(s, t, p, err) : 0;
 	shep_blame(s, MU_FAILURE_REQUEST, code);
 	if (code == 0) {
 		code = open_files(s, t, &f, err);
@@ -805,6 +752,8 @@ static int start_task(struct shep_step *s, size_t index, struct shep_plan *p, st
 		code = label_file(s, &t->out, &f.out, err);
 	if (code == 0)
 		code = label_file(s, &t->err, &f.err, err);
+	if (code == 0 && pipe2(launch, O_CLOEXEC))
+		code = mu_fail(err, MU_EIO, "cannot create a pipe: %s", strerror(errno));
 	if (code) {
 		close_files(&f);
 		return code;
@@ -812,18 +761,32 @@ static int start_task(struct shep_step *s, size_t index, struct shep_plan *p, st
 	if (s->order->notice && index == 0)
 		dprintf(f.err, "slurmstepd: %s\n", s->order->notice);
 	shep_output_keep(s, f.out, f.err);
-	pid_t pid = start_quickly(s, p, &f);
+	pid_t pid = fork_into_step(s, &enter_errno);
+	if (pid == 0) {
+		errno = enter_errno;
+		if (enter_errno)
+			child_fail(launch[1], STAGE_GROUP);
+		if (s->order->login_sec) {
+			exe_oom_score_reset();
+			shep_plain_signals();
+			shep_login(s, p, TASK_VARIABLES, f.err);
+		}
+		task_env(s, t, index, p->env, p->env_count);
+		child_run(s, index, p, &f, launch[1]);
+	}
+	int error = errno;
+	close(launch[1]);
 	if (pid > 0) {
 		t->pid = pid;
-		s->task_started = true;
-	} else {
-		code = start_slowly(s, index, p, &f, err);
-	}
-	if (code == 0) {
 		shep_pmi_started(t);
+		t->launch_fd = launch[0];
+		fcntl(t->launch_fd, F_SETFL, O_NONBLOCK);
 		s->tasks_live++;
 		if (s->say_fd < 0 && !s->order->err_to_srun && (s->order->std_err.len || f.out_path[0]))
 			s->say_fd = fcntl(t->err.to_file ? t->err.file : f.err, F_DUPFD_CLOEXEC, 6);
+	} else {
+		close(launch[0]);
+		code = mu_fail(err, MU_EIO, "cannot start a process in the cgroup: %s", strerror(error));
 	}
 	close_files(&f);
 	return code;
