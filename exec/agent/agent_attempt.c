@@ -489,8 +489,11 @@ void agent_attempt_blobs(struct agent *a, struct agent_attempt *t)
 	}
 	enum mu_failure failure = code ? MU_FAILURE_USER_LOOKUP : MU_FAILURE_CONFINEMENT;
 	t->reuses = burst_allows_reuse(a, t);
-	if (burst_awaits_turn(t))
+	if (burst_awaits_turn(t)) {
+		/* Only a script that is written ahead can be reused: see spool_pool_before_launch. The launch reports errors. */
+		(void)agent_launch_write_script(a, t, &err);
 		return;
+	}
 	if (code == 0)
 		code = site_files_for_job(a, t, &failure, &err);
 	if (code == MU_EBUSY)

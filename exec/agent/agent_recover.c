@@ -99,7 +99,7 @@ static bool recover_step(struct agent *a, struct agent_attempt *t, int dir, cons
 	char named[16];
 	int control = -1;
 	exe_step_word(o->step, named);
-	/* The agent was killed while it wrote it, or it is that of the last job in this directory (spool_pool.h). */
+	/* The agent was killed while it wrote it, or a file system without a journal has lost the removal of the last job's. */
 	if (strcmp(named, word) != 0 || (o->step == MU_STEP_BATCH && (o->job != t->order->job || o->attempt != t->order->attempt))) {
 		mu_arena_free(&arena);
 		return false;

@@ -380,6 +380,18 @@ static void login_order(const struct agent *a, Mu__StepOrder *o, const Mu__JobSp
 	o->login_plain = login.plain;
 }
 
+int agent_launch_write_script(const struct agent *a, struct agent_attempt *t, struct mu_err *err)
+{
+	if (!t->script_is_written && !spool_pool_has_script(a, t)) {
+		int code = write_user_file(t, "slurm_script", &t->script, 0500, err);
+		if (code)
+			return code;
+		spool_pool_note_script(a, t);
+	}
+	t->script_is_written = true;
+	return 0;
+}
+
 int agent_launch_batch(struct agent *a, struct agent_attempt *t, enum mu_failure *ret_failure, struct mu_err *err)
 {
 	struct mu_arena arena = {0};
@@ -390,7 +402,7 @@ int agent_launch_batch(struct agent *a, struct agent_attempt *t, enum mu_failure
 	struct exe_cgroup_limits limits;
 	MU_CLEANUP(mu_buf_free) struct mu_buf foreign_env = {0}, hosts = {0};
 	struct mu_view env = {t->env.data, t->env.len};
-	int code = spool_pool_has_script(a, t) ? 0 : write_user_file(t, "slurm_script", &t->script, 0500, err);
+	int code = agent_launch_write_script(a, t, err);
 	if (code == 0 &&
 	    foreign_env_build(job, env, words.pack, mu_arena_printf(&arena, "%s/hosts", t->dir), &foreign_env, &hosts)) {
 		env = (struct mu_view){foreign_env.data, foreign_env.len};
@@ -435,6 +447,7 @@ int agent_launch_batch(struct agent *a, struct agent_attempt *t, enum mu_failure
 	o->has_cpus_count = o->has_mem_mib = 1;
 	o->cpus_count = job->here->cpus;
 	o->mem_mib = job->here->mem_mib;
+	spool_pool_before_launch(t);
 	struct agent_step *step;
 	return agent_launch_step(a, t, o, arena, -1, &step, err);
 }
@@ -526,7 +539,7 @@ static bool never_started(int dir, const char *word)
 	return faccessat(dir, order, F_OK, 0) == 0 && faccessat(dir, control, F_OK, 0) != 0 && errno == ENOENT;
 }
 
-/* A power cut may leave the file empty, or with the status of the last job in this directory (spool_pool.h). */
+/* A power cut may leave the file empty. Step daemons of release 0.3.0 and earlier do not name the run. */
 static bool is_status_of(const Mu__StepEnd *end, const Mu__StepOrder *order)
 {
 	return end->has_exit_code && (!end->has_job || (end->job == order->job && end->attempt == order->attempt));

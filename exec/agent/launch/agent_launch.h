@@ -9,6 +9,8 @@ int agent_group_make(struct agent *a, struct agent_attempt *t, struct mu_err *er
 void agent_fence_node(struct agent *a);
 int agent_launch_batch(struct agent *a, struct agent_attempt *t, enum mu_failure *ret_failure,
 		       struct mu_err *err);
+/* Puts the script into the directory of T, unless that has been done. agent_launch_batch calls this too. */
+int agent_launch_write_script(const struct agent *a, struct agent_attempt *t, struct mu_err *err);
 /* Writes ORDER into the spool and starts its shepherd; STREAM_FD may be -1. The step joins T's list. ORDER
  * lies in ARENA, which the step takes over. */
 int agent_launch_step(struct agent *a, struct agent_attempt *t, Mu__StepOrder *order, struct mu_arena arena,

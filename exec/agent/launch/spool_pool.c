@@ -5,8 +5,8 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "exec/agent/launch/burst.h"
@@ -16,15 +16,13 @@
 
 #define IDLE_PREFIX "idle_job_"
 #define SCRIPT "slurm_script"
-#define ORDER "step_batch.order"
-#define STATUS "step_batch.end"
-#define NEXT_STATUS "step_batch.end.new" /* The step daemon writes this file and then renames it. */
 
-enum { NAME_BYTES = 32, SCRIPT_MODE = 0500 };
+enum { NAME_BYTES = 32, SCRIPT_MODE = 0500, NSEC_PER_SECOND = 1000000000 };
 
 struct idle {
 	uint32_t uid;
 	uint8_t script_hash[MU_HASH_BYTES];
+	int64_t script_ctime_nsec; /* 0: the script must be written again */
 	int64_t until_boot_usec;
 	char name[NAME_BYTES];
 };
@@ -60,7 +58,9 @@ bool spool_pool_take(const struct agent *a, struct agent_attempt *t)
 		/* The record comes first, because a run whose directory has another's record counts as lost. */
 		t->reuses_dir = agent_attempt_save_new_in(t, a->spool_dir, pool[i].name) &&
 				renameat(a->spool_dir, pool[i].name, a->spool_dir, t->name) == 0;
-		if (!t->reuses_dir)
+		if (t->reuses_dir)
+			t->script_ctime_nsec = pool[i].script_ctime_nsec;
+		else
 			exe_spool_remove(a->spool_dir, pool[i].name, NULL);
 		forget(i);
 		break;
@@ -68,14 +68,22 @@ bool spool_pool_take(const struct agent *a, struct agent_attempt *t)
 	return t->reuses_dir;
 }
 
-/* The file belongs to the user, so the last job may have changed it. */
+static int64_t to_nsec(struct timespec time)
+{
+	return (int64_t)time.tv_sec * NSEC_PER_SECOND + time.tv_nsec;
+}
+
+/* The file belongs to the user, so the last job may have changed it. The ctime shows any change, also one of the times or
+ * the extended attributes. The other checks are for a file server, whose clock may differ from this node's. */
 static bool is_script_of(int fd, const struct agent_attempt *t)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 	struct stat st;
 
-	if (fstat(fd, &st) || st.st_mode != (S_IFREG | SCRIPT_MODE) || st.st_nlink != 1 ||
-	    st.st_uid != t->order->uid || st.st_gid != t->order->gid)
+	if (fstat(fd, &st) || to_nsec(st.st_ctim) != t->script_ctime_nsec)
+		return false;
+	if (st.st_mode != (S_IFREG | SCRIPT_MODE) || st.st_nlink != 1 || st.st_uid != t->order->uid ||
+	    st.st_gid != t->order->gid)
 		return false;
 	return files_read_fd(fd, t->script.len, &text) == 0 && text.len == t->script.len &&
 	       memcmp(text.data, t->script.data, text.len) == 0;
@@ -98,25 +106,37 @@ bool spool_pool_has_script(const struct agent *a, const struct agent_attempt *t)
 	return same;
 }
 
+void spool_pool_note_script(const struct agent *a, struct agent_attempt *t)
+{
+	char path[sizeof t->name + sizeof SCRIPT];
+	struct stat st;
+
+	(void)snprintf(path, sizeof path, "%s/" SCRIPT, t->name);
+	t->script_ctime_nsec = 0;
+	if (t->reuses && fstatat(a->spool_dir, path, &st, AT_SYMLINK_NOFOLLOW) == 0)
+		t->script_ctime_nsec = to_nsec(st.st_ctim);
+}
+
+void spool_pool_before_launch(struct agent_attempt *t)
+{
+	struct timespec now;
+
+	/* No later time stamp is below this clock, except that some file systems keep only whole seconds. */
+	clock_gettime(CLOCK_REALTIME_COARSE, &now);
+	if (t->script_ctime_nsec % NSEC_PER_SECOND == 0)
+		now.tv_nsec = 0;
+	if (to_nsec(now) <= t->script_ctime_nsec)
+		t->script_ctime_nsec = 0;
+}
+
 static bool is_kept(const char *name)
 {
-	static const char *const kept[] = {".", "..", "attempt", SCRIPT, ORDER, NEXT_STATUS};
+	static const char *const kept[] = {".", "..", "attempt", SCRIPT};
 
 	for (size_t i = 0; i < sizeof kept / sizeof *kept; i++)
 		if (strcmp(name, kept[i]) == 0)
 			return true;
 	return false;
-}
-
-/* The last step daemon may not have closed the order yet, and the next must be able to lock it. */
-static bool is_unlocked(int dir)
-{
-	int fd = openat(dir, ORDER, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
-	bool unlocked = fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0 && flock(fd, LOCK_UN) == 0;
-
-	if (fd >= 0)
-		close(fd);
-	return unlocked;
 }
 
 /* Removes all but the files that are kept. */
@@ -130,7 +150,7 @@ static bool clear(int spool, const char *name)
 			close(fd);
 		return false;
 	}
-	bool cleared = is_unlocked(fd) && renameat(fd, STATUS, fd, NEXT_STATUS) == 0;
+	bool cleared = true;
 
 	for (struct dirent *e; cleared && (e = readdir(d));)
 		cleared = is_kept(e->d_name) || unlinkat(fd, e->d_name, 0) == 0;
@@ -148,6 +168,7 @@ bool spool_pool_keep(const struct agent *a, const struct agent_attempt *t)
 	if (!clear(a->spool_dir, t->name) || renameat(a->spool_dir, t->name, a->spool_dir, idle.name))
 		return false;
 	memcpy(idle.script_hash, t->order->spec->script_hash.data, MU_HASH_BYTES);
+	idle.script_ctime_nsec = t->script_ctime_nsec;
 	pool[pool_count++] = idle;
 	return true;
 }

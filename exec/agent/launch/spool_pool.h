@@ -1,8 +1,9 @@
 /* exec/agent/launch/spool_pool.h: the spool directories of finished batch jobs that wait for other jobs during a burst.
  *
- * Creating and removing a file costs several times as much as overwriting it. So such a directory keeps its regular files,
- * under the name idle_job_N, and goes to a job of the same user with the same script. The record, the order and the status
- * each name their run. So a recovering agent recognizes content of the last job, which a kill or a power cut may leave.
+ * Creating and removing a file costs several times as much as overwriting it. So such a directory keeps the record and the
+ * script, under the name idle_job_N, and goes to a job of the same user with the same script. A power cut may leave old
+ * content in a file that was overwritten. Agents of all releases reject a record that names another run, but release 0.3.0
+ * does not check a step's order or status. Those are therefore always new files.
  * Main thread only. */
 #ifndef EXEC_AGENT_LAUNCH_SPOOL_POOL_H
 #define EXEC_AGENT_LAUNCH_SPOOL_POOL_H
@@ -13,6 +14,11 @@
 bool spool_pool_take(const struct agent *a, struct agent_attempt *t);
 /* Whether the directory of T has T's script already, just as the agent would write it. Removes any other. */
 bool spool_pool_has_script(const struct agent *a, const struct agent_attempt *t);
+/* Call this when the script of T has been written. It records the file's ctime. */
+void spool_pool_note_script(const struct agent *a, struct agent_attempt *t);
+/* Call this before T can run. If the clock has not ticked since the script was written, T could change the file without
+ * changing its ctime. The next job then gets a new file. */
+void spool_pool_before_launch(struct agent_attempt *t);
 /* Call this when T is forgotten. False if its directory is still to be removed. */
 bool spool_pool_keep(const struct agent *a, const struct agent_attempt *t);
 

@@ -140,7 +140,9 @@ struct agent_attempt {
 	bool steps_changed, report_sent, extern_told;
 	bool reuses;	  /* see burst_allows_reuse */
 	enum { TURN_NOT_ASKED, TURN_AWAITED, TURN_GIVEN } turn; /* see burst_awaits_turn */
-	bool reuses_dir;  /* see spool_pool.h */
+	bool reuses_dir;  /* these two: see spool_pool.h */
+	int64_t script_ctime_nsec;
+	bool script_is_written;
 	bool keeps_cgroups; /* these two: see cgroup_pool.h */
 	struct mu_hash cgroup_kind;
 	bool discarded;   /* a restored log does not have it: see resync.h */
