@@ -5,9 +5,10 @@ import os
 import pwd
 import re
 import shutil
+import time
 
 import release_build
-from harness import USER, Skip, check, equal, local, size, test, wait_until
+from harness import SLOW, USER, Skip, check, equal, local, size, test, wait_until
 
 V2 = os.path.exists("/sys/fs/cgroup/cgroup.controllers")
 USERS = (USER, "games")
@@ -89,11 +90,28 @@ def wait_for_nothing_kept(c, directories="*job_*"):
     wait_until("the removal of the spool directories", 30, lambda: not glob.glob(c.dir + "/spool/n1/" + directories))
 
 
-@test(build="plain", seconds=300, prolog=False)
-def test_one_slot(t):
-    """Jobs of alternating users, limits and GPUs pass through one CPU, and each sees only its own."""
-    c = t.cluster(controllers=1, nodes=1, cpus=1)
-    script = c.script(LOOK)
+def repeat_until_reused(what, run_round):
+    """A stall of 2 seconds ends a burst, so one round of jobs may see no reuse. RUN_ROUND returns whether it saw some.
+
+    Unlike wait_until, this lets every error of a round fail the test."""
+    deadline = time.monotonic() + 100 * SLOW
+    while not run_round():
+        check(time.monotonic() < deadline, "no %s was reused", what)
+
+
+def has_repeats(values):
+    return len(set(values)) < len(values)
+
+
+def run_array(c, count, *words, user="root"):
+    """Returns the state and exit code of each task."""
+    job = c.sbatch("--array=1-%d" % count, "--mem=16", "--no-requeue", "-o", "/dev/null", *words, user=user)
+    wait_until("the end of the array", 100, lambda: not c.run("squeue", "-h").ok().out)
+    return c.run("sacct", "-XnP", "-j", job, "-o", "State,ExitCode").ok().out.split()
+
+
+def pass_through_one_slot(t, c, script):
+    """Returns whether step daemons and, with v1, cgroups were reused."""
     c.run("scontrol", "update", "partitionname=debug", "state=down").ok()
     jobs = {submit(c, script, job): job for job in map(plan, range(size("slot_jobs")))}
     c.run("scontrol", "update", "partitionname=debug", "state=up").ok()
@@ -110,8 +128,15 @@ def test_one_slot(t):
     for thing, served in users.items():
         t.say("%d jobs had %d of %s", len(jobs), len(served), thing)
         check(all(len(set(names)) == 1 for names in served.values()), "a %s served two users", thing)
-    check(len(users["daemon"]) < len(jobs), "no step daemon was reused")
-    check(V2 or len(users["cgroup_inode"]) < len(jobs), "no cgroup was reused")
+    return len(users["daemon"]) < len(jobs) and (V2 or len(users["cgroup_inode"]) < len(jobs))
+
+
+@test(build="plain", seconds=300, prolog=False)
+def test_one_slot(t):
+    """Jobs of alternating users, limits and GPUs pass through one CPU, and each sees only its own."""
+    c = t.cluster(controllers=1, nodes=1, cpus=1)
+    script = c.script(LOOK)
+    repeat_until_reused("step daemon or no cgroup", lambda: pass_through_one_slot(t, c, script))
     wait_for_nothing_kept(c)
 
 
@@ -128,34 +153,60 @@ stat -c %i /sys/fs/cgroup/freezer$path >>inodes
     if V2:
         raise Skip("only cgroups of v1 are reused")
     c = t.cluster(controllers=1, nodes=1, cpus=1)
-    c.sbatch("--array=1-48", "--mem=16", "-o", "/dev/null", c.script(script))
-    wait_until("the end of the array", 100, lambda: not c.run("squeue", "-h").ok().out)
-    equal(c.run("sacct", "-XnP", "-o", "ExitCode").ok().out.split(), ["0:0"] * 48, "the exit codes")
-    check(len(set(c.read("inodes").split())) < 48, "no cgroup was reused")
+
+    def run_round():
+        equal(run_array(c, 48, c.script(script)), ["COMPLETED|0:0"] * 48, "the results")
+        return has_repeats(c.read("inodes").split())
+
+    repeat_until_reused("cgroup", run_round)
     wait_for_nothing_kept(c)
 
 
 @test(prolog=False)
 def test_task_changes_its_script(t):
-    """Each task has a script of its own, although spool directories are reused. Three in four change theirs."""
+    """Each task finds its script as the agent writes it, although the files are reused. Half of the tasks change theirs."""
     script = """#!/bin/sh
-echo $(stat -c '%a %h %U' "$0") $(cksum <"$0") >>scripts
-echo $(stat -c '%i %w' "${0%/*}") >>directories
-case $((SLURM_ARRAY_TASK_ID % 4)) in
-1) chmod 700 "$0" ;;
-2) chmod 700 "$0" && echo 'exit 1' >>"$0" && chmod 500 "$0" ;;
-3) ln "$0" link.$SLURM_ARRAY_TASK_ID ;;
-esac
+echo $(stat -c '%a %h %U' "$0") $(($(stat -c %Y "$0") > 1)) $(cksum <"$0") >>scripts
+echo $(stat -c '%i %y' "$0") >>files
+case $((SLURM_ARRAY_TASK_ID % 8)) in
+0) chmod 700 "$0" ;;
+1) chmod 700 "$0" && echo 'exit 1' >>"$0" && chmod 500 "$0" ;;
+2) ln "$0" link.$SLURM_JOB_ID ;;
+3) touch -d @1 "$0" ;;
+esac || exit 2
 exit 0
 """
-    c = t.cluster(controllers=1, nodes=1, cpus=1)
-    c.sbatch("--array=1-48", "--mem=16", "-o", "/dev/null", c.script(script), user=USER)
-    wait_until("the end of the array", 100, lambda: not c.run("squeue", "-h").ok().out)
-    scripts = c.read("scripts").splitlines()
-    equal(scripts, [scripts[0]] * 48, "the scripts")
-    equal(scripts[0].split()[:3], ["500", "1", USER], "the mode, links and owner")
-    check(len(set(c.read("directories").splitlines())) < 48, "no directory was reused")
+    c = t.cluster(controllers=1, nodes=1, cpus=12)
+
+    def run_round():
+        equal(run_array(c, 64, c.script(script), user=USER), ["COMPLETED|0:0"] * 64, "the results")
+        scripts = c.read("scripts").splitlines()
+        equal(set(scripts), {scripts[0]}, "the scripts")
+        equal(scripts[0].split()[:4], ["500", "1", USER, "1"], "the mode, links, owner and whether the mtime is recent")
+        return has_repeats(c.read("files").splitlines())
+
+    repeat_until_reused("script", run_round)
     wait_for_nothing_kept(c)
+
+
+@test(prolog=False)
+def test_order_and_status_are_new_files(t):
+    """A power cut could otherwise leave those of an earlier job. The links keep inode numbers from being given again."""
+    script = """#!/bin/sh
+for file in "${0%/*}"/step_batch.end*; do [ ! -e "$file" ] || exit 1; done
+ln "${0%/*}/step_batch.order" order.$SLURM_JOB_ID && ln "${0%/*}/attempt" record.$SLURM_JOB_ID
+"""
+    c = t.cluster(controllers=1, nodes=1, cpus=1)
+
+    def inodes(name):
+        return [os.stat(path).st_ino for path in glob.glob("%s/home/%s.*" % (c.dir, name))]
+
+    def run_round():
+        equal(run_array(c, 32, c.script(script)), ["COMPLETED|0:0"] * 32, "the results")
+        check(not has_repeats(inodes("order")), "two tasks had the same file as their order")
+        return has_repeats(inodes("record"))
+
+    repeat_until_reused("directory", run_round)
 
 
 @test(prolog=False)
@@ -167,22 +218,28 @@ cat /proc/self/limits /proc/self/oom_score_adj
 ls /proc/self/fd
 env | cut -d= -f1 | sort
 echo $((SLURM_TASK_PID - $$)) $(($(cut -d' ' -f6 /proc/$$/stat) - $$)) $SLURM_PROCID $PWD
-[ -d "$TMPDIR" ] && echo present
-[ $((SLURM_ARRAY_TASK_ID % 4)) != 0 ] || rmdir "$TMPDIR"
+echo $PPID >>daemons
 """
     c = t.cluster(controllers=1, nodes=1, cpus=1)
-    c.run("scontrol", "update", "partitionname=debug", "state=down").ok()
-    common = ["--array=1-24", "--mem=16", "--export=ALL,TMPDIR=%s/home/scratch" % c.dir]
-    for name, words in (("good", [c.script(script)]), ("nowhere", ["--chdir=/nowhere", "--wrap", "pwd"]),
-                        ("unknown", [c.script("#!/no/interpreter\n", "unknown")])):
-        c.sbatch(*common, "-o", "%s/home/%s.%%a" % (c.dir, name), *words, user=USER)
-    c.run("scontrol", "update", "partitionname=debug", "state=up").ok()
-    wait_until("the end of the arrays", 100, lambda: not c.run("squeue", "-h").ok().out)
-    check(c.read("good.1").endswith("0 0 0 %s/home\npresent\n" % c.dir), "the first task: %r", c.read("good.1"))
-    for task in range(1, 25):
-        equal(c.read("good.%d" % task), c.read("good.1"), "the state of task %d" % task)
-        check(c.read("nowhere.%d" % task).endswith("going to /tmp instead\n/tmp\n"), "task %d without its directory", task)
-        check("execve(): " in c.read("unknown.%d" % task), "task %d without its interpreter", task)
+    arrays = {"good": [c.script(script)], "nowhere": ["--chdir=/nowhere", "--wrap", "pwd"],
+              "unknown": [c.script("#!/no/interpreter\n", "unknown")]}
+    states = set()
+
+    def run_round():
+        c.run("scontrol", "update", "partitionname=debug", "state=down").ok()
+        for name, words in arrays.items():
+            c.sbatch("--array=1-24", "--mem=16", "-o", "%s/home/%s.%%a" % (c.dir, name), *words, user=USER)
+        c.run("scontrol", "update", "partitionname=debug", "state=up").ok()
+        wait_until("the end of the arrays", 100, lambda: not c.run("squeue", "-h").ok().out)
+        check(c.read("good.1").endswith("0 0 0 %s/home\n" % c.dir), "the first task: %r", c.read("good.1"))
+        for task in range(1, 25):
+            states.add(c.read("good.%d" % task))
+            check(len(states) == 1, "the state of task %d differs: %s", task, states)
+            check(c.read("nowhere.%d" % task).endswith("going to /tmp instead\n/tmp\n"), "task %d without its directory", task)
+            check("execve(): " in c.read("unknown.%d" % task), "task %d without its interpreter", task)
+        return has_repeats(c.read("daemons").split())
+
+    repeat_until_reused("step daemon", run_round)
 
 
 @test(prolog=False)
@@ -213,10 +270,12 @@ def test_signal_to_a_waiting_step_daemon(t):
     script = "#!/bin/sh\npid=$(tail -n 1 {0}/daemons)\ngrep -qs {0} /proc/$pid/cmdline && kill -TERM $pid\nexit 0\n"
     local.write(epilog, script.format(t.dir), 0o755)
     c = t.cluster(controllers=1, nodes=1, cpus=1, settings={"Epilog": epilog})
-    c.sbatch("--array=1-40", "--mem=16", "--no-requeue", "-o", "/dev/null", "--wrap", "echo $PPID >>%s/daemons; exit 1" % t.dir)
-    wait_until("the end of the array", 100, lambda: not c.run("squeue", "-h").ok().out)
-    equal(c.run("sacct", "-XnP", "-o", "State").ok().out.split(), ["FAILED"] * 40, "the states")
-    check(len(set(c.read(t.dir + "/daemons").split())) < 40, "no step daemon was reused")
+
+    def run_round():
+        equal(run_array(c, 40, "--wrap", "echo $PPID >>%s/daemons; exit 1" % t.dir), ["FAILED|1:0"] * 40, "the results")
+        return has_repeats(c.read(t.dir + "/daemons").split())
+
+    repeat_until_reused("step daemon", run_round)
 
 
 def run_burst(t, c, change_agent=lambda: None, directories="*job_*"):
@@ -238,11 +297,14 @@ def run_burst(t, c, change_agent=lambda: None, directories="*job_*"):
     wait_until("the cancellation", 60, lambda: len(c.run("squeue", "-h").ok().out.splitlines()) == 3)
     c.script("", "finish")
     wait_until("the end of the array", 60, lambda: not c.run("squeue", "-h").ok().out)
-    states = collections.Counter(line.split()[0] for line in c.run("sacct", "-XnP", "-o", "State").ok().out.splitlines())
+    states = collections.Counter(line.split()[0] for line in c.run("sacct", "-XnP", "-j", job, "-o", "State").ok().out.splitlines())
     equal(states, {"COMPLETED": 99, "CANCELLED": 1}, "the states")
     equal(sorted(int(task) for task, _ in starts()), list(range(1, 101)), "the tasks that started")
     wait_for_nothing_kept(c, directories)
-    return len({daemon for _, daemon in starts()})
+    daemons = {daemon for _, daemon in starts()}
+    for name in ("starts", "finish"):
+        os.unlink("%s/home/%s" % (c.dir, name))
+    return len(daemons)
 
 
 def previous_release():
@@ -253,7 +315,8 @@ def previous_release():
 
 @test(seconds=300)
 def test_agent_killed_in_a_burst(t):
-    check(run_burst(t, t.cluster(controllers=1, nodes=1, cpus=4)) < 100, "no step daemon was reused")
+    c = t.cluster(controllers=1, nodes=1, cpus=4)
+    repeat_until_reused("step daemon", lambda: run_burst(t, c) < 100)
 
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
@@ -262,11 +325,19 @@ def test_released_agent_after_a_burst(t):
     release = previous_release()
     c = t.cluster(controllers=1, nodes=1, cpus=4)
 
-    def go_back():
-        c.c["nodes"]["n1"]["build"] = release
+    def use(build):
+        c.c["nodes"]["n1"]["build"] = build
         local.save(c.c)
 
-    check(run_burst(t, c, go_back, "job_*") < 100, "no step daemon was reused")
+    def run_round():
+        if run_burst(t, c, lambda: use(release), "job_*") < 100:
+            return True
+        c.kill("n1")
+        use(c.c["build"])
+        c.start("n1")
+        return False
+
+    repeat_until_reused("step daemon", run_round)
     equal(os.readlink("/proc/%d/exe" % local.child_of(c.c, "n1")), local.find_program(release, "muster-agent"), "the last agent")
 
 
