@@ -77,12 +77,12 @@ bool view_compact(struct view *v, bool (*keep_going)(void *arg), void *arg)
 						     VIEW_HIST, VIEW_INDEX, VIEW_ROWS, VIEW_META};
 	int exclusion = -1;
 
-	if (view__burst_exclude(v->dir, &exclusion, NULL))
+	if (view_burst_exclude(v->dir, &exclusion, NULL))
 		return false;
 	bool all = await_earlier_readers(v);
 	for (unsigned i = 0; i < VIEW_CFS; i++)
 		all = supervise(&(struct job){.v = v, .family = order[i]}, keep_going, arg) && all;
 	atomic_store(&v->has_floors, false); /* They were compacted away. */
-	view__burst_readmit(exclusion);
+	view_burst_readmit(exclusion);
 	return all;
 }

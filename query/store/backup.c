@@ -6,7 +6,7 @@ int view_backup(struct view *v, const char *dir, struct mu_err *err)
 {
 	char *why = NULL;
 	int exclusion = -1;
-	int code = view__burst_exclude(v->dir, &exclusion, err);
+	int code = view_burst_exclude(v->dir, &exclusion, err);
 
 	if (code)
 		return code;
@@ -15,7 +15,7 @@ int view_backup(struct view *v, const char *dir, struct mu_err *err)
 		rocksdb_checkpoint_create(c, dir, 0, &why);
 	if (c)
 		rocksdb_checkpoint_object_destroy(c);
-	view__burst_readmit(exclusion);
+	view_burst_readmit(exclusion);
 	if (!why)
 		return 0;
 	code = mu_fail(err, MU_EIO, "cannot copy the query database to %s: %s", dir, why);

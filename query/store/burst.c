@@ -267,7 +267,7 @@ int view_allow_bursts(struct view *v, struct mu_err *err)
 	return 0;
 }
 
-int view__burst_exclude(const char *dir, int *ret_fd, struct mu_err *err)
+int view_burst_exclude(const char *dir, int *ret_fd, struct mu_err *err)
 {
 	int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
@@ -286,7 +286,7 @@ int view__burst_exclude(const char *dir, int *ret_fd, struct mu_err *err)
 	return 0;
 }
 
-void view__burst_readmit(int fd)
+void view_burst_readmit(int fd)
 {
 	if (fd >= 0)
 		close(fd);

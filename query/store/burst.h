@@ -22,10 +22,10 @@ enum { VIEW_META_BUFFER_BYTES = 2 * 1024 * 1024 };
 void view__burst_write(struct view *v, rocksdb_writebatch_t *wb, char **ret_message);
 /* During a burst, blocks until all that was written before the call is in tables. Writers go on meanwhile. Any thread. */
 int view__burst_flush(struct view *v, struct mu_err *err);
-/* Ends a burst in the database in DIR, whichever process writes it, and prevents another until view__burst_readmit gets
+/* Ends a burst in the database in DIR, whichever process writes it, and prevents another until view_burst_readmit gets
  * *RET_FD. That is -1 if DIR cannot be opened. Blocks for a flush. 0, or MU_EBUSY if the writer does not respond. */
-int view__burst_exclude(const char *dir, int *ret_fd, struct mu_err *err);
-void view__burst_readmit(int fd); /* -1 is accepted */
+int view_burst_exclude(const char *dir, int *ret_fd, struct mu_err *err);
+void view_burst_readmit(int fd); /* -1 is accepted */
 /* Flushes a burst, and frees what view_allow_bursts made. Nothing may be written afterwards. */
 void view__burst_close(struct view *v);
 

@@ -368,10 +368,10 @@ static int open_view(const char *dir, bool read_only, bool lazily, struct view *
 		code = mu_fail(err, MU_EEXIST,
 			       "%s is not empty and holds no database: move it, or use another directory", dir);
 	if (code == 0 && read_only)
-		code = view__burst_exclude(dir, &exclusion, err);
+		code = view_burst_exclude(dir, &exclusion, err);
 	if (code == 0)
 		code = open_store(v, dir, err);
-	view__burst_readmit(exclusion);
+	view_burst_readmit(exclusion);
 	if (code == 0)
 		code = check_format(v, dir, err);
 	if (code == 0)
