@@ -368,6 +368,15 @@ unsigned view_history_percent(struct view *v)
 	return (unsigned)percent;
 }
 
+/* Writes the batch that completes the history. The Raft log cannot repeat fetched entries, and a peer may be removed
+ * once this history counts as complete. So it must be on disk first. */
+static int write_completion(struct view *v, rocksdb_writebatch_t *wb, struct mu_err *err)
+{
+	int code = view__write(v, wb, "finishing history catch-up", err);
+
+	return code ? code : view_sync(v, err);
+}
+
 /* The last entry was filled in: what came must lead to what stands above it. */
 static int fill_finish(struct view *v, struct mu_err *err)
 {
@@ -385,7 +394,7 @@ static int fill_finish(struct view *v, struct mu_err *err)
 	view__del(v, wb, VIEW_META, "fill", 4);
 	view__del(v, wb, VIEW_META, "fill_to", 7);
 	view__del(v, wb, VIEW_META, "copy_fill", 9);
-	int code = view__write(v, wb, "finishing history catch-up", err);
+	int code = write_completion(v, wb, err);
 	rocksdb_writebatch_destroy(wb);
 	if (code)
 		return code;
@@ -439,7 +448,7 @@ int view__fill_from(struct view *v, const struct sch_state *st, const struct vie
 		view__del(v, wb, VIEW_META, "fill_to", 7);
 	}
 	if (code == 0)
-		code = view__write(v, wb, "importing a purge boundary", err);
+		code = over ? write_completion(v, wb, err) : view__write(v, wb, "importing a purge boundary", err);
 	rocksdb_writebatch_destroy(wb);
 	if (code)
 		return code;

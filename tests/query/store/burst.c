@@ -13,6 +13,7 @@
 #include "log/os/rmtree.h"
 #include "query/check/compact.h"
 #include "query/store/floor.h"
+#include "tests/query/real.h"
 
 enum { VALUE_BYTES = 16 * 1024, POLL_USEC = 2000, ROUNDS = 4, BATCHES_PAST_BUFFER = 1200 };
 
@@ -186,6 +187,43 @@ Test(burst, a_kill_after_its_end_costs_nothing)
 {
 	cr_assert_eq(kill_after(write_past_burst), 0);
 	cr_assert_eq(stored_batches(dir, false), progress->written);
+}
+
+/* Installs a snapshot, and then fetches the history below it during a burst. */
+static void fetch_history(struct view *v)
+{
+	static struct real cluster;
+	char peer_dir[sizeof dir];
+	struct view *peer = NULL;
+
+	real_open(&cluster, 2, 8, 300);
+	real_submit(&cluster, 3, 1, 0, true);
+	(void)snprintf(peer_dir, sizeof peer_dir, "%s/peer", top);
+	require(view_open(peer_dir, false, &peer, NULL));
+	for (size_t i = 0; i < cluster.log.count; i++)
+		require(view_apply(peer, &cluster.log.v[i].e, 1, NULL));
+	require(view_switch(v, cluster.log.st, &cluster.log.v[cluster.log.count - 1].e.chain, NULL));
+	require(view_sync(v, NULL));
+	write_into_burst(v);
+	while (view_history_percent(v) < 100) {
+		MU_CLEANUP(mu_buf_free) struct mu_buf raw = {0};
+		uint64_t pos = view_backfill_next(v);
+		struct mu_hash chain;
+
+		require(view_entry_get(peer, pos, &raw, &chain, NULL));
+		require(view_backfill(v, pos, (struct mu_view){raw.data, raw.len}, &chain, NULL));
+	}
+}
+
+Test(burst, a_kill_leaves_a_completed_history_complete)
+{
+	struct view *v = NULL;
+
+	run_and_kill(fetch_history, true);
+	cr_assert_eq(view_open(dir, true, &v, NULL), 0);
+	cr_assert_gt(view_pos(v), 0);
+	cr_assert_eq(view_history_percent(v), 100);
+	view_close(v);
 }
 
 Test(burst, closing_costs_nothing)
