@@ -28,6 +28,7 @@ enum {
 
 struct item {
 	struct item *next;
+	struct item *next_retired; /* NEXT must not change while a reader may follow it. */
 	ctl_fn work; /* something to do between entries instead of an entry, on this thread */
 	ctl_fn done; /* then posted to the core; may be NULL */
 	void *arg;
@@ -47,9 +48,15 @@ struct ctl_project {
 	bool urgent;		      /* the queue holds work, an entry that is awaited, or a full batch */
 	bool pausing, stop;
 
-	pthread_mutex_t preview_lock; /* taken before LOCK; held to use the next two, and to free an item */
-	struct item *writing;	      /* the rest of the present round, which precedes FIRST */
-	struct live preview;
+	struct item *writing; /* the rest of the present round, which precedes FIRST */
+	size_t item_count;    /* in WRITING and FIRST */
+
+	/* One reader at a time borrows the preview and the items, and works on them without LOCK. So the projector never
+	 * waits for that work. It leaves the lent items that it has written for the reader to free. */
+	pthread_mutex_t borrower_lock; /* Only readers take it, before LOCK. */
+	struct live preview;	       /* zero while it is lent */
+	size_t lent_count;	       /* So many of the oldest items are lent. */
+	struct item *retired;
 };
 
 static void push(struct ctl_project *p, struct item *it)
@@ -59,6 +66,7 @@ static void push(struct ctl_project *p, struct item *it)
 	bool is_full = atomic_fetch_add(&p->bytes, it->bytes) + it->bytes >= GATHER_BYTES;
 	*p->tail = it;
 	p->tail = &it->next;
+	p->item_count++;
 	p->urgent = p->urgent || is_full || it->work || it->entry.pos <= p->awaited_pos;
 	bool wake = p->urgent || !p->pausing;
 	pthread_mutex_unlock(&p->lock);
@@ -80,21 +88,67 @@ bool ctl_project_wait(struct ctl *c, uint64_t pos, unsigned timeout_msec)
 	return view_wait(c->view, pos, timeout_msec);
 }
 
-/* Adds the items from IT to LAST, or to the end of their list if that is NULL, as far as POS. */
-static void preview_items(struct ctl_project *p, const struct item *it, const struct item *last, uint64_t pos)
+static void free_retired(struct item *it)
 {
-	for (; it && p->preview.pos < pos; it = it->next) {
-		if (!it->work)
-			view_preview_add(&p->preview, &it->entry);
-		if (it == last)
-			return; /* The core may be linking the next one. */
+	while (it) {
+		struct item *gone = it;
+
+		it = gone->next_retired;
+		free(gone);
 	}
 }
 
-static void drop_preview(struct ctl_project *p)
+/* Called with the lock held. */
+static struct live take_preview(struct ctl_project *p)
 {
-	live_done(&p->preview);
+	struct live preview = p->preview;
+
 	p->preview = (struct live){0};
+	return preview;
+}
+
+struct loan {
+	struct live preview;
+	const struct item *writing, *first, *last;
+};
+
+static struct loan borrow(struct ctl_project *p)
+{
+	pthread_mutex_lock(&p->borrower_lock);
+	pthread_mutex_lock(&p->lock);
+	/* NEXT is an item's first member, so TAIL points to the last item. */
+	struct loan loan = {take_preview(p), p->writing, p->first, (struct item *)p->tail};
+	p->lent_count = p->item_count;
+	pthread_mutex_unlock(&p->lock);
+	return loan;
+}
+
+static void give_back(struct ctl_project *p, struct loan *loan)
+{
+	pthread_mutex_lock(&p->lock);
+	struct item *retired = p->retired;
+	bool is_kept = p->item_count > 0; /* Otherwise no round would drop it. */
+
+	p->retired = NULL;
+	p->lent_count = 0;
+	if (is_kept)
+		p->preview = loan->preview;
+	pthread_mutex_unlock(&p->lock);
+	pthread_mutex_unlock(&p->borrower_lock);
+	if (!is_kept)
+		live_done(&loan->preview);
+	free_retired(retired);
+}
+
+/* Adds the items from IT to LAST, or to the end of their list if that is NULL, as far as POS. */
+static void preview_items(struct live *preview, const struct item *it, const struct item *last, uint64_t pos)
+{
+	for (; it && preview->pos < pos; it = it->next) {
+		if (!it->work)
+			view_preview_add(preview, &it->entry);
+		if (it == last)
+			return; /* The core may be linking the next one. */
+	}
 }
 
 bool ctl_project_preview(struct ctl *c, uint64_t pos, struct live *ret)
@@ -103,19 +157,15 @@ bool ctl_project_preview(struct ctl *c, uint64_t pos, struct live *ret)
 
 	if (!p || pos <= view_pos(c->view) || atomic_load(&p->bytes) < BURST_BYTES)
 		return false;
-	pthread_mutex_lock(&p->preview_lock);
-	pthread_mutex_lock(&p->lock);
-	const struct item *first = p->first, *last = (struct item *)p->tail; /* NEXT is the first member. */
-	pthread_mutex_unlock(&p->lock);
-	view_preview_refresh(c->view, &p->preview);
-	preview_items(p, p->writing, NULL, pos);
-	preview_items(p, first, last, pos);
-	bool is_reached = p->preview.pos >= pos;
+	struct loan loan = borrow(p);
+
+	view_preview_refresh(c->view, &loan.preview);
+	preview_items(&loan.preview, loan.writing, NULL, pos);
+	preview_items(&loan.preview, loan.first, loan.last, pos);
+	bool is_reached = loan.preview.pos >= pos;
 	if (is_reached)
-		*ret = live_snapshot(&p->preview);
-	if (!p->writing && !first)
-		drop_preview(p); /* No round would do it. */
-	pthread_mutex_unlock(&p->preview_lock);
+		*ret = live_snapshot(&loan.preview);
+	give_back(p, &loan);
 	return is_reached;
 }
 
@@ -166,30 +216,39 @@ static bool await_round(struct ctl_project *p, struct timespec last)
 
 static void begin_round(struct ctl_project *p)
 {
-	pthread_mutex_lock(&p->preview_lock);
 	pthread_mutex_lock(&p->lock);
 	p->urgent = false;
 	p->writing = p->first;
 	p->first = NULL;
 	p->tail = &p->first;
 	pthread_mutex_unlock(&p->lock);
-	pthread_mutex_unlock(&p->preview_lock);
 }
 
-/* Frees the round's first COUNT items, and a preview that the database has reached. */
+/* Frees the round's first COUNT items unless they are lent, and a preview that the database has reached. */
 static void retire_items(struct ctl_project *p, size_t count)
 {
-	pthread_mutex_lock(&p->preview_lock);
-	for (; count && p->writing; count--) {
-		struct item *gone = p->writing;
+	MU_CLEANUP(live_done) struct live outdated = {0};
+	uint64_t written_pos = view_pos(p->ctl->view);
+	struct item *unused = NULL;
 
+	pthread_mutex_lock(&p->lock);
+	for (; count && p->writing; count--) {
+		struct item *gone = p->writing, **list = &unused;
+
+		if (p->lent_count) {
+			p->lent_count--;
+			list = &p->retired;
+		}
+		gone->next_retired = *list;
+		*list = gone;
 		p->writing = gone->next;
+		p->item_count--;
 		atomic_fetch_sub(&p->bytes, gone->bytes);
-		free(gone);
 	}
-	if (p->preview.pos <= view_pos(p->ctl->view))
-		drop_preview(p);
-	pthread_mutex_unlock(&p->preview_lock);
+	if (p->preview.pos <= written_pos)
+		outdated = take_preview(p);
+	pthread_mutex_unlock(&p->lock);
+	free_retired(unused);
 }
 
 /* Applies the items of one round; a piece of work ends a batch, so that it sees all that stood before it. */
@@ -242,7 +301,7 @@ int ctl_project_start(struct ctl *c, struct mu_err *err)
 	p->ctl = c;
 	p->tail = &p->first;
 	pthread_mutex_init(&p->lock, NULL);
-	pthread_mutex_init(&p->preview_lock, NULL);
+	pthread_mutex_init(&p->borrower_lock, NULL);
 	pthread_cond_init(&p->cond, NULL);
 	if (pthread_create(&p->thread, NULL, run, p)) {
 		free(p);
@@ -265,9 +324,9 @@ void ctl_project_stop(struct ctl *c)
 	pthread_mutex_unlock(&p->lock);
 	pthread_join(p->thread, NULL);
 	pthread_mutex_destroy(&p->lock);
-	pthread_mutex_destroy(&p->preview_lock);
+	pthread_mutex_destroy(&p->borrower_lock);
 	pthread_cond_destroy(&p->cond);
-	drop_preview(p);
+	live_done(&p->preview);
 	free(p);
 	c->project = NULL;
 }
