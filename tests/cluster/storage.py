@@ -70,6 +70,12 @@ def restart(c, name):
     wait_until(name + " to serve", 60, lambda: accounting(c, name))
 
 
+def await_database(c):
+    """Waits until the query database has all earlier changes. squeue and sinfo can answer before that. So can sacct
+    on a slow host, but then it warns."""
+    wait_until("the query database", 100, lambda: not c.run("sacct", "-nX", "-j", 1, "-o", "JobID").ok().err)
+
+
 def is_in_burst(c, name):
     """Whether the query database skips its write-ahead log (query/store/burst.h)."""
     fd = os.open(state(c, name) / "view", os.O_RDONLY)

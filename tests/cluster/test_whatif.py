@@ -4,6 +4,7 @@ import os
 import time
 import zlib
 
+import storage
 from harness import USER, check, equal, size, test, wait_until
 from load import Load
 from test_kills import FAST
@@ -149,7 +150,7 @@ def test_as_of(t):
 
 def last(c, kind):
     """Where the log has the last event of KIND."""
-    c.run("sinfo").ok()  # A query waits until the archive has what was answered.
+    storage.await_database(c)
     dump = c.run("muster", "log", "dump", os.path.join(c.dir, "state", "c1")).ok().out
     return [line.split(" ")[0] for line in dump.splitlines() if line.split(" ")[2:3] == [kind]][-1]
 
