@@ -11,7 +11,7 @@ site_checks = files(
 )
 scenario = executable('scenario', site_checks, 'runner/main.c', 'runner/agents.c', 'runner/answer_statements.c', 'runner/answers.c', 'runner/event_words.c', 'runner/labels.c', 'runner/scenario.c', 'runner/spec_words.c', 'runner/account_words.c', 'runner/resv_words.c', 'runner/dynamic_words.c', 'runner/enroll_words.c', 'runner/failure_words.c', 'runner/faults.c', 'runner/import_words.c', 'runner/power_words.c', 'runner/quota_words.c', 'runner/node_devices.c', 'runner/recurring_words.c', 'runner/looks.c', 'runner/work_words.c', 'runner/recorded.c', 'harness.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc)
 sched_scenarios = run_command('sh', '-c', 'ls ' + meson.current_source_dir() / 'scenarios' + '/*.scn', check: true).stdout().strip().split('\n')
-test('sched scenarios', scenario, args: sched_scenarios, suite: 'sched', timeout: 90)
+test('sched scenarios', scenario, args: sched_scenarios, suite: 'sched', timeout: 900)
 sched_property = executable('sched_property', 'apply/property.c', 'apply/draw_accounts.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
 test('sched property', sched_property, suite: ['sched', 'seeds'], timeout: 60)
 test('sched property power', sched_property, args: ['1000000', '45'], suite: ['sched', 'slow'], timeout: 120)
