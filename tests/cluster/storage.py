@@ -73,7 +73,7 @@ def restart(c, name):
 def await_database(c):
     """Waits until the query database has all earlier changes. squeue and sinfo can answer before that. So can sacct
     on a slow host, but then it warns."""
-    wait_until("the query database", 100, lambda: not c.run("sacct", "-nX", "-j", 1, "-o", "JobID").ok().err)
+    wait_until("the query database", 100, lambda: not c.run("sacct", "-nX", "-j", 1, "-o", "JobID").err)
 
 
 def is_in_burst(c, name):

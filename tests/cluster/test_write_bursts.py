@@ -31,13 +31,13 @@ class Queue:
         self.number += 1
         self.c.run("scontrol", "update", "jobid=" + ",".join(map(str, range(1, JOBS + 1))), "comment=" + self.comment(), timeout=100).ok()
         self.position = wire.digest(self.c.socket("c1"))[0]
-        check(self.c.run("squeue", "-h", "-j", JOBS, "-o", "%k").ok().out.strip() == self.comment(), "the last job lacks its comment")
         storage.await_database(self.c)
+        check(self.c.run("squeue", "-h", "-j", JOBS, "-o", "%k").ok().out.strip() == self.comment(), "the last job lacks its comment")
 
     def check(self):
-        comments = wait_until("the jobs", 60, lambda: self.c.run("squeue", "-h", "-o", "%k").out.split())
-        check(comments == [self.comment()] * JOBS, "%d of %d jobs have their last comment", comments.count(self.comment()), JOBS)
         storage.await_database(self.c)
+        comments = self.c.run("squeue", "-h", "-o", "%k").ok().out.split()
+        check(comments == [self.comment()] * JOBS, "%d of %d jobs have their last comment", comments.count(self.comment()), JOBS)
 
 
 def freeze_in_burst(c, queue):
