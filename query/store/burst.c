@@ -86,7 +86,7 @@ static void begin_if_due(struct view_burst *b)
 	pthread_cond_signal(&b->changed);
 }
 
-void view__burst_write(struct view *v, rocksdb_writebatch_t *wb, char **ret_message)
+static void write_batch(struct view *v, rocksdb_writebatch_t *wb, char **ret_message)
 {
 	struct view_burst *b = v->burst;
 	size_t bytes;
@@ -105,6 +105,16 @@ void view__burst_write(struct view *v, rocksdb_writebatch_t *wb, char **ret_mess
 	b->dirty = b->active;
 	rocksdb_write(v->db, b->active ? b->unlogged : v->write, wb, ret_message);
 	pthread_mutex_unlock(&b->lock);
+}
+
+int view__write(struct view *v, rocksdb_writebatch_t *wb, const char *doing, struct mu_err *err)
+{
+	char *message = NULL;
+
+	/* RocksDB counts every key comparison in thread-local storage, unless told otherwise for each thread. */
+	rocksdb_set_perf_level(rocksdb_disable);
+	write_batch(v, wb, &message);
+	return message ? view__fail_in(v, err, message, doing) : 0;
 }
 
 /* RocksDB 7.8's C interface flushes only one family at a time, which would break a batch apart. But a full write buffer
@@ -178,6 +188,17 @@ int view__burst_flush(struct view *v, struct mu_err *err)
 	uint64_t number = b->flush_number;
 	pthread_mutex_unlock(&b->lock);
 	return code || !active ? code : await_flush(v, number, err);
+}
+
+int view_sync(struct view *v, struct mu_err *err)
+{
+	char *message = NULL;
+	int code = view__burst_flush(v, err);
+
+	if (code)
+		return code;
+	rocksdb_flush_wal(v->db, 1, &message);
+	return message ? view__fail(err, message, "syncing the query database to disk") : 0;
 }
 
 /* Writers wait only for a second flush, of what they added during the first. After a failure the burst goes on, and

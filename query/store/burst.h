@@ -18,8 +18,6 @@
 /* Of the family meta. A flush is started by filling it. */
 enum { VIEW_META_BUFFER_BYTES = 2 * 1024 * 1024 };
 
-/* rocksdb_write, with or without the log. Any thread. */
-void view__burst_write(struct view *v, rocksdb_writebatch_t *wb, char **ret_message);
 /* During a burst, blocks until all that was written before the call is in tables. Writers go on meanwhile. Any thread. */
 int view__burst_flush(struct view *v, struct mu_err *err);
 /* Ends a burst in the database in DIR, whichever process writes it, and prevents another until view_burst_readmit gets

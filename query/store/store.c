@@ -10,7 +10,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "query/store/burst.h"
+const char *const view__family_names[VIEW_CFS] = {"default", "rows", "hist", "index",
+						  "entry",   "part", "blob", "ckpt"};
 
 int view__fail(struct mu_err *err, char *message, const char *doing)
 {
@@ -45,8 +46,7 @@ bool view_is_damaged(struct view *v, struct mu_err *ret)
 	return damaged;
 }
 
-/* view__fail, and V remembers damage, also where the caller ignores the error. */
-static int fail_in(struct view *v, struct mu_err *err, char *message, const char *doing)
+int view__fail_in(struct view *v, struct mu_err *err, char *message, const char *doing)
 {
 	struct mu_err why = {0};
 
@@ -63,7 +63,7 @@ int view__get(struct view *v, const rocksdb_readoptions_t *read, enum view_cf cf
 	    rocksdb_get_pinned_cf(v->db, read ? read : v->read, v->cf[cf], key, len, &message);
 
 	if (message)
-		return fail_in(v, err, message, "reading a row");
+		return view__fail_in(v, err, message, "reading a row");
 	if (!slice)
 		return MU_ENOENT;
 	size_t n;
@@ -97,16 +97,6 @@ void view__del_range(struct view *v, rocksdb_writebatch_t *wb, enum view_cf cf, 
 {
 	rocksdb_writebatch_delete_range_cf(wb, v->cf[cf], (const char *)from.data, from.len,
 					   (const char *)to.data, to.len);
-}
-
-int view__write(struct view *v, rocksdb_writebatch_t *wb, const char *doing, struct mu_err *err)
-{
-	char *message = NULL;
-
-	/* RocksDB counts every key comparison in thread-local storage, unless told otherwise for each thread. */
-	rocksdb_set_perf_level(rocksdb_disable);
-	view__burst_write(v, wb, &message);
-	return message ? fail_in(v, err, message, doing) : 0;
 }
 
 void view__scan(struct view *v, const rocksdb_snapshot_t *snapshot, enum view_cf cf, struct mu_view from,
@@ -161,7 +151,7 @@ int view__scan_end(const struct view_scan *scan, const char *doing, struct mu_er
 	char *message = NULL;
 
 	rocksdb_iter_get_error(scan->it, &message);
-	return message ? fail_in(scan->v, err, message, doing) : 0;
+	return message ? view__fail_in(scan->v, err, message, doing) : 0;
 }
 
 int view__iter_end(rocksdb_iterator_t *it, const char *doing, struct mu_err *err)

@@ -200,6 +200,8 @@ struct view_batch {
 int view__open_lazily(const char *dir, struct view **ret, struct mu_err *err);
 /* Takes RocksDB's MESSAGE (freed) and turns it into a code: MU_ECORRUPT, MU_EDISKFULL or MU_EIO. */
 int view__fail(struct mu_err *err, char *message, const char *doing);
+/* view__fail, and V remembers damage, also where the caller ignores the error. */
+int view__fail_in(struct view *v, struct mu_err *err, char *message, const char *doing);
 /* The value of KEY appended to OUT: 0, MU_ENOENT or an error. SNAPSHOT options READ may be NULL. */
 int view__get(struct view *v, const rocksdb_readoptions_t *read, enum view_cf cf, const void *key, size_t len,
 	      struct mu_buf *out, struct mu_err *err);
@@ -211,6 +213,7 @@ void view__del(struct view *v, rocksdb_writebatch_t *wb, enum view_cf cf, const 
 /* Removes every key in [FROM, TO). */
 void view__del_range(struct view *v, rocksdb_writebatch_t *wb, enum view_cf cf, struct mu_view from,
 		     struct mu_view to);
+/* Writes with or without the write-ahead log, as burst.h says. Any thread. */
 int view__write(struct view *v, rocksdb_writebatch_t *wb, const char *doing, struct mu_err *err);
 
 /* Iterates over [FROM, TO) of one family; TO empty: to its end. Zero-initialise; done with view__scan_done

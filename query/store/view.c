@@ -24,9 +24,6 @@
 #include <time.h>
 #include <unistd.h>
 
-const char *const view__family_names[VIEW_CFS] = {"default", "rows", "hist", "index",
-						  "entry",   "part", "blob", "ckpt"};
-
 enum {
 	/* A small configuration: the view shares its host with other daemons. */
 	WRITE_BUFFER = 8 * 1024 * 1024,
@@ -430,17 +427,6 @@ struct view *view_close(struct view *v)
 	pthread_mutex_destroy(&v->writer);
 	free(v);
 	return NULL;
-}
-
-int view_sync(struct view *v, struct mu_err *err)
-{
-	char *message = NULL;
-	int code = view__burst_flush(v, err);
-
-	if (code)
-		return code;
-	rocksdb_flush_wal(v->db, 1, &message);
-	return message ? view__fail(err, message, "syncing the query database to disk") : 0;
 }
 
 int view_feature_version(struct view *v, uint32_t *ret, struct mu_err *err)
