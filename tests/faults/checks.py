@@ -59,7 +59,7 @@ def outcomes(marks, runs, excuses):
         what = "run %d of job %d (%s) on %s ended as %s" % (run.restarts, run.id, run.name, ",".join(sorted(run.nodes)), run.state)
         start, end = (marked.get((event, run.name, run.restarts)) for event in ("start", "end"))
         is_last = run is last[run.name]
-        lost = run.nodes & excuses.may_lose(start)
+        lost = run.nodes & excuses.may_lose(run.name, start)
         if run.state == "COMPLETED":
             if not end:
                 yield Violation(2, what + " without reaching the end of its script")

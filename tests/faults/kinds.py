@@ -33,6 +33,12 @@ def breaks_node(excuses, targets, _seconds):
     excuses.broken.update(targets)
 
 
+def hangs_gpus(excuses, targets, seconds):
+    excuses.broken.update(targets)
+    if seconds >= limits.GPU_TIMEOUT:
+        excuses.without_gpus.update(targets)
+
+
 def silences(excuses, targets, seconds):
     if limits.may_time_out(seconds, limits.NODE_TIMEOUT + (limits.OUTAGE_HOLD if len(targets) > 1 else 0)):
         excuses.lost.update(targets)
@@ -105,7 +111,7 @@ KINDS = [
     Kind("lost_spool", nodes.lose_spool, "node", "@!", harms=loses_runs, weight=0.5),
     Kind("full_spool", nodes.fill_spool, "node", "@!", tolerated_by=1, harms=breaks_node, weight=0.5),
     Kind("missing_mount", nodes.hide_users_files, "node", "@!", tolerated_by=1, harms=breaks_node, weight=0.5),
-    Kind("hung_gpu_driver", nodes.hang_gpu_driver, "node", "@!", tolerated_by=1, harms=breaks_node, weight=0.5),
+    Kind("hung_gpu_driver", nodes.hang_gpu_driver, "node", "@!", tolerated_by=1, harms=hangs_gpus, weight=0.5),
 
     Kind("munge_outage", site.break_munge, "site", "munge", alarm=Alarm("munge")),
     Kind("munge_key", site.change_munge_key, "site", "munge", tolerated_by=1, weight=0.5),

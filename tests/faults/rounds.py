@@ -56,7 +56,7 @@ class Rounds:
         is_alone = all(other is fault or (other.ended and "data!" not in other.claims) for other in faults)
         if is_alone and fault.duration >= limits.LASTING and len(bed.controllers()) >= kind.tolerated_by:
             harmed = bed.excuses.lost | bed.excuses.broken | set(fault.targets if kind.target == "node" else ())
-            self.work.probe([node for node in bed.nodes if node not in harmed], when)
+            self.work.probe(harmed, when)
             self.totals["probes during a fault"] += 1
 
     def run_fault(self, fault, faults):
@@ -136,10 +136,12 @@ class Rounds:
         self.totals["preemptions"] += sum(run.state == "PREEMPTED" for run in runs if run.name in ended)
         self.totals["jobs with dependencies"] += sum(bool(job.parents) for job in work.jobs if job.name in ended)
         self.judged |= ended
+        # A node where launches failed stays suspect for ten minutes, unless its operator says that it is repaired.
+        for node in sorted(bed.excuses.broken):
+            bed.insist("scontrol", "update", "nodename=" + node, "state=resume")
         bed.eventually(lambda: checks.clean(observe.health(bed), self.usual_warnings), 2)
         require(Violation(3, "a program crashed: " + line) for line in bed.errors())
-        bed.excuses.lost.clear()
-        bed.excuses.broken.clear()
+        bed.excuses.end_round()
         bed.note("all checks passed")
 
     def begin(self):

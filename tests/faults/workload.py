@@ -20,7 +20,7 @@ class Workload:
         for name in ("marks", "open"):
             (self.directory / name).touch()
             (self.directory / name).chmod(0o666)
-        self.gate, self.long_jobs = None, []
+        self.gate, self.long_jobs, self.expedited_pair = None, [], set()
         # The preemptible job changes its node, because the one before it may still need the GPU.
         self.scavenged_nodes, self.scavenged_node = itertools.cycle(bed.nodes), None
 
@@ -32,6 +32,8 @@ class Workload:
         name = "%s-%d" % (label, next(self.numbers))
         if parents:
             options = [*options, "--dependency=afterany:" + ":".join(str(parent.id) for parent in parents)]
+        if requeue and expedite and GPU in options:
+            self.bed.excuses.expedited.add(name)
         requeue_option = "--requeue=expedite" if expedite else "--requeue"
         words = ["sbatch", "--parsable", "-J", name, "-t", "50", "-o", self.output / "%x", "--open-mode=append", *options,
                  requeue_option if requeue else "--no-requeue", *["--token=" + name] * insist,
@@ -50,8 +52,10 @@ class Workload:
         parents = draw.sample(running, 2) if draw.random() < 0.25 else ()
         self.submit("short", options, draw.random() < 0.7, insist=False, parents=parents)
 
-    def probe(self, nodes, when):
-        names = [self.submit("probe-" + node, ["-w", node]) for node in nodes]
+    def probe(self, harmed, when):
+        """Runs a job on each node that is not HARMED. An expedited job that loses one of its nodes keeps the other one free."""
+        kept = self.expedited_pair if self.expedited_pair & harmed else set()
+        names = [self.submit("probe-" + node, ["-w", node]) for node in self.bed.nodes if node not in harmed | kept]
         self.bed.eventually(lambda: checks.progress(names, self.marks(), when))
 
     def replace_long_jobs(self, draw):
@@ -61,9 +65,12 @@ class Workload:
             self.gate.close()
         self.gate = open(self.directory / ("gate.%d" % next(self.numbers)), "w")
         fcntl.flock(self.gate, fcntl.LOCK_EX)
-        shapes = {node: [GPU, "-w", node] for node in self.bed.nodes} | {"pair": ["-N2", "-w", ",".join(draw.sample(self.bed.nodes, 2))]}
+        pair = draw.sample(self.bed.nodes, 2)
+        shapes = {node: [GPU, "-w", node] for node in self.bed.nodes} | {"pair": ["-N2", "-w", ",".join(pair)]}
+        expedited = {label for label in shapes if draw.random() < 0.5}
+        self.expedited_pair = set(pair) if "pair" in expedited else set()
         # A controller that has just started may not know yet that a node has rebooted, and the job then loses that node.
         self.long_jobs = [self.submit("long-" + label, options, draw.random() < 0.6 or bool(self.bed.excuses.lost), self.gate.name,
-                                      expedite=draw.random() < 0.5) for label, options in shapes.items()]
+                                      expedite=label in expedited) for label, options in shapes.items()]
         self.scavenged_node = next(self.scavenged_nodes)
         self.long_jobs.append(self.submit(checks.PREEMPTIBLE, [GPU, "-p", "scavenger", "-w", self.scavenged_node], gate=self.gate.name))
