@@ -184,7 +184,10 @@ int exe_cgroup_open(const struct exe_cgroup_host *host, const char *path, struct
 		bool v2 = host->kind == EXE_CGROUP_V2;
 		if (v2 ? c > 0 : !host->mount[c][0])
 			continue;
-		exe_cgroup_name(host->mount[v2 ? EXE_FREEZER : c], path, v2 ? NULL : "tasks", &name);
+		if (v2)
+			exe_cgroup_name(host->mount[EXE_FREEZER], path, NULL, &name);
+		else
+			exe_cgroup_name(host->mount[c], path, "tasks", &name);
 		ret->fd[c] = openat(name.dir, name.relative, v2 ? O_RDONLY | O_DIRECTORY | O_CLOEXEC : O_WRONLY | O_CLOEXEC);
 		if (ret->fd[c] < 0 && errno == ENOENT && !v2 && only_limits(c) && slash) {
 			exe_cgroup_name(host->mount[c], parent, "tasks", &name);
