@@ -47,6 +47,8 @@ PLANTED = [
     (checks.outcomes, ([START], [LOST, AGAIN], Excuses(without_gpus={"n1"}, expedited={LOST.name})), None),
     (checks.outcomes, ([START], [LOST, AGAIN], Excuses(without_gpus={"n1"})), "healthy and reachable"),
     (checks.outcomes, ([START], [LOST, AGAIN], Excuses(without_gpus={"n2"}, expedited={LOST.name})), "healthy and reachable"),
+    (checks.outcomes, ([START], [LOST, AGAIN], Excuses(accepted={LOST})), None),
+    (checks.outcomes, ([START], [LOST, AGAIN], Excuses(accepted={LOST._replace(state="RUNNING")})), "healthy and reachable"),
     (checks.outcomes, ([], [DONE._replace(state="FAILED")], NONE), "healthy and reachable"),
     (checks.outcomes, ([START], [DONE._replace(state="FAILED")], N1_LOST), "instead of NODE_FAIL"),
     (checks.outcomes, ([START], [LOST._replace(failed_node=""), AGAIN], N1_LOST), "FailedNode"),

@@ -55,7 +55,7 @@ def outcomes(marks, runs, excuses):
     """Check 2, for jobs. Read RUNS before MARKS."""
     marked = {(mark.event, mark.name, mark.restarts): mark.time for mark in marks}
     last = last_runs(runs)
-    for run in (run for run in runs if run.state not in ACTIVE):
+    for run in (run for run in runs if run.state not in ACTIVE and run not in excuses.accepted):
         what = "run %d of job %d (%s) on %s ended as %s" % (run.restarts, run.id, run.name, ",".join(sorted(run.nodes)), run.state)
         start, end = (marked.get((event, run.name, run.restarts)) for event in ("start", "end"))
         is_last = run is last[run.name]

@@ -5,6 +5,7 @@ NODE_TIMEOUT = 16
 OUTAGE_HOLD = 24
 GPU_TIMEOUT = 10
 REQUEUE_DELAY = 4
+MAX_BATCH_REQUEUE = 5
 # Duration and weight. Between them lie an election (0.5 to 1), a stalled write (4), MessageTimeout (10), NODE_TIMEOUT, the end of
 # OUTAGE_HOLD (40), and the limits of site programs and of fetching a script (60).
 DURATIONS = {0.2: 22, 2: 26, 6: 20, 12: 12, 22: 16, 46: 1.2, 66: 0.5}

@@ -78,6 +78,7 @@ class Excuses:
     broken: set = dataclasses.field(default_factory=set)  # nodes that may be drained, and where launches may fail
     without_gpus: set = dataclasses.field(default_factory=set)  # nodes whose GPUs may count as failed
     expedited: set = dataclasses.field(default_factory=set)  # names of the jobs that a failed GPU restarts
+    accepted: set = dataclasses.field(default_factory=set)  # ended Runs that the faults of their round explained
     round_began: float = float("inf")
     forgotten: list = dataclasses.field(default_factory=list)  # (from, to): periods that a restore or recovery discards
     forgotten_ends: set = dataclasses.field(default_factory=set)  # (name, restarts) of the runs whose end it discards

@@ -55,8 +55,7 @@ class Rounds:
             bed.eventually(alarm, 2)
         is_alone = all(other is fault or (other.ended and "data!" not in other.claims) for other in faults)
         if is_alone and fault.duration >= limits.LASTING and len(bed.controllers()) >= kind.tolerated_by:
-            harmed = bed.excuses.lost | bed.excuses.broken | set(fault.targets if kind.target == "node" else ())
-            self.work.probe(harmed, when)
+            self.work.probe(self.work.usable_nodes(fault.targets if kind.target == "node" else ()), when)
             self.totals["probes during a fault"] += 1
 
     def run_fault(self, fault, faults):
@@ -106,6 +105,12 @@ class Rounds:
                 bed.run("scontrol", "update", "nodename=" + node, "state=resume")
         return checks.nodes(states)
 
+    def release_held_jobs(self, runs):
+        """A job is held if it fails too often on a broken node that the limit on automatic drains keeps in service."""
+        failures = collections.Counter(run.id for run in runs if run.state not in checks.ACTIVE and run.nodes & self.bed.excuses.broken)
+        for job in (job for job, count in failures.items() if count > limits.MAX_BATCH_REQUEUE):
+            self.bed.run("scontrol", "release", str(job))
+
     def new_runs(self):
         return [run for run in observe.runs(self.bed) if run.name not in self.judged]
 
@@ -121,6 +126,7 @@ class Rounds:
             yield from self.nodes_in_service()
             yield from checks.progress(work.long_jobs, work.marks(), "after healing")
             runs = [run for run in self.new_runs() if run.name not in work.long_jobs]
+            self.release_held_jobs(runs)
             yield from checks.requeued(work.jobs, runs)
             yield from checks.finished(runs, now() - bed.born)
         self.check_outcomes()
@@ -136,8 +142,9 @@ class Rounds:
         self.totals["preemptions"] += sum(run.state == "PREEMPTED" for run in runs if run.name in ended)
         self.totals["jobs with dependencies"] += sum(bool(job.parents) for job in work.jobs if job.name in ended)
         self.judged |= ended
+        bed.excuses.accepted.update(runs)
         # A node where launches failed stays suspect for ten minutes, unless its operator says that it is repaired.
-        for node in sorted(bed.excuses.broken):
+        for node in sorted(bed.excuses.lost | bed.excuses.broken):
             bed.insist("scontrol", "update", "nodename=" + node, "state=resume")
         bed.eventually(lambda: checks.clean(observe.health(bed), self.usual_warnings), 2)
         require(Violation(3, "a program crashed: " + line) for line in bed.errors())

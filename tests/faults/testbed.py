@@ -15,7 +15,7 @@ METRICS_PORT = 9341
 SETTINGS = {"SlurmdTimeout": limits.NODE_TIMEOUT, "MusterHeartbeat": limits.HEARTBEAT, "ReturnToService": 0, "KillWait": 2,
             "MusterMetrics": ":%d" % METRICS_PORT, "PurgeJobAfter": "6months", "HealthCheckInterval": 10, "DefMemPerCPU": 64,
             "UnkillableStepTimeout": 12, "GroupUpdateTime": 2, "PreemptType": "preempt/partition_prio", "PreemptMode": "REQUEUE",
-            "SlurmctldParameters": "enable_expedited_requeue", "MaxArraySize": 1001}
+            "SlurmctldParameters": "enable_expedited_requeue", "MaxArraySize": 1001, "MaxBatchRequeue": limits.MAX_BATCH_REQUEUE}
 # Left out for a build that does not know them.
 NEWER_SETTINGS = {"MusterOutageHold": limits.OUTAGE_HOLD, "MusterGpuTimeout": limits.GPU_TIMEOUT}
 # Some of the clusters have these too.

@@ -52,10 +52,14 @@ class Workload:
         parents = draw.sample(running, 2) if draw.random() < 0.25 else ()
         self.submit("short", options, draw.random() < 0.7, insist=False, parents=parents)
 
-    def probe(self, harmed, when):
-        """Runs a job on each node that is not HARMED. An expedited job that loses one of its nodes keeps the other one free."""
+    def usable_nodes(self, also_harmed=()):
+        """The nodes that must take new jobs. An expedited job that loses one of its nodes keeps the other one free."""
+        harmed = self.bed.excuses.lost | self.bed.excuses.broken | set(also_harmed)
         kept = self.expedited_pair if self.expedited_pair & harmed else set()
-        names = [self.submit("probe-" + node, ["-w", node]) for node in self.bed.nodes if node not in harmed | kept]
+        return [node for node in self.bed.nodes if node not in harmed | kept]
+
+    def probe(self, nodes, when):
+        names = [self.submit("probe-" + node, ["-w", node]) for node in nodes]
         self.bed.eventually(lambda: checks.progress(names, self.marks(), when))
 
     def replace_long_jobs(self, draw):

@@ -14,8 +14,7 @@ def states(bed, job):
 
 def wait_for_launch(bed, job):
     """Gives up if other faults have taken all nodes out, since those return only after the round."""
-    bed.expect("a launch of job " + job,
-               lambda: set(states(bed, job)) - {"PENDING", "RUNNING"} or bed.excuses.lost | bed.excuses.broken == set(bed.nodes))
+    bed.expect("a launch of job " + job, lambda: set(states(bed, job)) - {"PENDING", "RUNNING"} or not bed.work.usable_nodes())
 
 
 def submit_bad_array(bed, fault):
@@ -62,9 +61,11 @@ def repeat_commands(bed, fault):
 
 def cancel_workflow(bed, _fault):
     """A user cancels 200 jobs, on all of which 20 others depend."""
-    script = """parents=$(for i in $(seq 200); do {0} -H --wrap true || exit; done) &&
-        for i in $(seq 20); do {0} --begin=now+400days -d afterany:$(echo $parents | tr ' ' :) --wrap true || exit; done"""
-    bed.insist("sh", "-c", script.format(runaway.SUBMIT + " --parsable"), user=runaway.USER)
+    def submit_twenty(options):
+        script = "for i in $(seq 20); do %s --parsable %s --wrap true || exit; done" % (runaway.SUBMIT, options)
+        return bed.insist("sh", "-c", script, user=runaway.USER).split()
+    parents = [job for _ in range(10) for job in submit_twenty("-H")]
+    submit_twenty("--begin=now+400days -d afterany:" + ":".join(parents))
     yield
     cancel_all(bed)
 
