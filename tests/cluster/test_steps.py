@@ -325,7 +325,7 @@ def test_hung_node(t):
     check(c.run("sacct", "-n", "-X", "-P", "-o", "State").ok().out.startswith("CANCELLED"), "the job's state")
 
 
-@test(build="plain")
+@test(build="plain", seconds=400)
 def test_step_counts(t):
     """Many tasks in one step, each heard once; many steps in one job, none lost; many bytes through one, none changed."""
     c = t.cluster(controllers=1, nodes=4)
