@@ -429,8 +429,6 @@ static bool step(uint32_t job, const char *script, bool exact, uint32_t cpus, ch
 	mu_buf_reset(&frame);
 	stream_put(&frame, STREAM_STDIN, STREAM_ALL, "from stdin\n", 11);
 	stream_put(&frame, STREAM_STDIN, STREAM_ALL, NULL, 0);
-	stream_write_all(fd, frame.data, frame.len, NULL);
-	mu_buf_free(&frame);
 	mu_buf_free(&body);
 	struct stream_reader r = {0};
 	struct stream_frame f;
@@ -438,8 +436,11 @@ static bool step(uint32_t job, const char *script, bool exact, uint32_t cpus, ch
 	bool granted = false;
 	size_t used = 0;
 	while (stream_read_frame(fd, &r, WAIT_MSEC, &f, &err) == 0) {
-		if (f.kind == STREAM_GRANTED)
+		if (f.kind == STREAM_GRANTED) {
 			granted = true;
+			/* As srun does: an agent that has to wait drops a client that sends more before the answer. */
+			stream_write_all(fd, frame.data, frame.len, NULL);
+		}
 		if (f.kind == STREAM_REFUSED) {
 			Mu__StepRefused *m = (Mu__StepRefused *)mu_pb_unpack(
 			    &mu__step_refused__descriptor, f.payload.data, f.payload.len, &arena);
@@ -457,6 +458,7 @@ static bool step(uint32_t job, const char *script, bool exact, uint32_t cpus, ch
 			break;
 		}
 	}
+	mu_buf_free(&frame);
 	mu_arena_free(&arena);
 	stream_reader_free(&r);
 	close(fd);
