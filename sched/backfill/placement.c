@@ -215,12 +215,15 @@ static bool picks_match_request(const struct search *s, uint32_t count)
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 	struct sch_cycle *c = s->c;
 	struct sch_pick *found = mu_arena_reserve(c->arena, (count + 1) * sizeof(*found));
+	const struct mu_bits *required = &s->p->request->required;
 	int64_t tasks = 0, gpus = 0;
 
 	for (uint32_t i = 0; i < count; i++)
 		mu_bits_set(&nodes, c->pick[i].node->rank);
-	if (sch__choose(&s->need, &c->overlay, &nodes, &s->p->request->required, NULL, &c->steps, found) !=
-	    count)
+	/* The search sees no plans, so it might do with fewer nodes than the job needs beside them. */
+	if (sch__since(c->st, SCH_LEVEL_REQUESTS))
+		required = &nodes;
+	if (sch__choose(&s->need, &c->overlay, &nodes, required, NULL, &c->steps, found) != count)
 		return false;
 	for (uint32_t i = 0; i < count; i++) {
 		tasks += (int64_t)found[i].tasks - c->pick[i].tasks;
