@@ -34,7 +34,12 @@ test('sched limits whole passes', sched_limits, args: ['1', '60', '1000'], suite
 # A planned start never moves later.
 sched_promise = executable('sched_promise', 'backfill/promise.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
 test('sched promise', sched_promise, suite: ['sched', 'slow'], timeout: 300)
-# Nor with shared GPUs, none of which is ever double-booked, or with blocks.
+# A due plan on shared CPUs, for a job that fewer nodes would hold but for other plans; heterogeneous jobs over two partitions
+# at bf_max_job_test.
+foreach seed : ['63', '72', '117']
+  test('sched promise ' + seed, sched_promise, args: [seed], suite: ['sched', 'slow'], timeout: 120)
+endforeach
+# A planned start never moves later with shared GPUs, none of which is ever double-booked, or with blocks.
 foreach feature : ['shares', 'blocks']
   test('sched promise with ' + feature, sched_promise, args: ['1', '10', feature], suite: ['sched', 'slow'], timeout: 300)
 endforeach

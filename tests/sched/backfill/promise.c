@@ -389,9 +389,12 @@ static bool tasks_started(struct world *w, uint32_t id, const Mu__JobRow *j)
 	return true;
 }
 
-/* Whether so many plans are ahead of job ID that bf_max_job_test leaves it none. */
+/* Whether so many plans are ahead of job ID that bf_max_job_test leaves it none. A heterogeneous job has one
+ * place in the queues, that of its first component. */
 static bool is_beyond_bound(struct world *w, uint32_t id)
 {
+	if (sch_job(w->h.st, id)->het_job)
+		id = sch_job(w->h.st, id)->het_job;
 	const char *partition = mu_arena_strdup(&w->arena, sch_job(w->h.st, id)->partition);
 	uint32_t ahead = 0;
 	bool is_first = true;
