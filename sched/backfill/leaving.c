@@ -303,6 +303,44 @@ static bool find_room(struct moves *m)
 	return moved;
 }
 
+static bool allows_overruns(const struct sch_state *st)
+{
+	for (uint32_t i = 0; i < st->part_count; i++)
+		if (st->part[i]->row->conf->over_time_limit_sec)
+			return true;
+	return sch__conf(st)->over_time_limit_sec != 0;
+}
+
+/* A job with a claim does not look for victims again, so a claim may not count on a time limit that OverTimeLimit lets a
+ * job pass. Moves the ends of such jobs, among them STAYING, until sch__restore_ends gets the result. */
+static struct sch_moved_end *assume_overruns(struct sch_cycle *c, const struct sch_job *staying)
+{
+	struct sch_moved_end *moved = NULL;
+	struct mu_map_walk walk;
+	uint64_t end = 0, jobs = 0;
+
+	if (!allows_overruns(c->st))
+		return NULL;
+	mu_map_walk_from_u64(&walk, &c->st->running, 0);
+	for (const struct sch_job *job;
+	     (job = mu_map_walk_next_u64(&walk, &end)) && (int64_t)end <= c->leaving->last_gone_usec;
+	     jobs++) {
+		uint32_t group = sch__plan_group(job);
+		bool is_leaving = job->run->preempt_end_usec || job->run->reclaim.due_usec ||
+				  (group != staying->id && mu_map_get_u64(&c->preempted, group));
+		int64_t late = (int64_t)end + sch__over_time_sec(c->st, job) * SCH_USEC;
+
+		for (uint32_t i = 0; !is_leaving && i < job->run->alloc_count; i++)
+			if (job->run->alloc[i].node)
+				moved =
+				    sch__assume_late_end(c->line, job->run->alloc[i].node, job, late, moved);
+	}
+	c->steps += jobs / ITEMS_PER_STEP;
+	if (moved)
+		sch__line_forget(c->line);
+	return moved;
+}
+
 static bool may_stay(struct sch_cycle *c, const struct sch_victim *v)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
@@ -315,8 +353,10 @@ static bool may_stay(struct sch_cycle *c, const struct sch_victim *v)
 	if (!list_claims(&m, &nodes))
 		return false;
 	set_end(c, v, true);
+	struct sch_moved_end *moved = assume_overruns(c, v->job);
 	bool stays = find_room(&m);
 
+	sch__restore_ends(c->line, moved);
 	if (!stays)
 		set_end(c, v, false);
 	mu_bits_free(&m.nodes);
