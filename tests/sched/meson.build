@@ -56,6 +56,8 @@ test('sched preempt with shards', sched_preempt, args: ['1', '4', 'shards'], sui
 test('sched preempt 281', sched_preempt, args: ['281'], suite: 'sched')
 test('sched preempt 624', sched_preempt, args: ['624'], suite: 'sched')
 test('sched preempt 42', sched_preempt, args: ['42'], suite: 'sched')
+# The only victim is left to reach its time limit, which comes within its grace time.
+test('sched preempt 76', sched_preempt, args: ['76'], suite: 'sched')
 # A start beside a job that goes on, under MaxCPUsPerSocket; a late claim that pushed the plans behind it, and one that an overdue job
 # took; components that time alone finds places for; a plan that was left behind without backfill.
 foreach seed : ['799', '516', '784', '885', '320']

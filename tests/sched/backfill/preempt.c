@@ -27,6 +27,7 @@ struct world {
 	bool by_qos, builtin, operators; /* operators: they stop jobs, and take their own CPUs back */
 	bool claimed[IDS];		 /* others gave way, or give way, to its plan */
 	int64_t left[IDS];		 /* microseconds that a running job will still run; 0: not drawn */
+	int64_t low_grace_sec;		 /* of the jobs that can be preempted */
 	int64_t seen_usec;
 	uint64_t victims, suspended;
 };
@@ -110,6 +111,8 @@ static Mu__Config *config(struct world *w)
 		if (chance(w, 40))
 			SET(p, grace_time_sec, 1 + below(w, 100));
 	}
+	if (!w->by_qos)
+		w->low_grace_sec = c->partition[0]->grace_time_sec;
 	SET(c, first_job_id, 1);
 	SET(c, min_job_age_sec, 1000000);
 	SET(c, slurmd_timeout_sec, 0);
@@ -134,6 +137,8 @@ static void qos(struct world *w, const char *name, const char *preempts)
 		q->n_preempt = 1;
 	} else if (chance(w, 50)) {
 		SET(q, grace_sec, below(w, 90));
+		if (w->by_qos)
+			w->low_grace_sec = q->grace_sec;
 	}
 	Mu__AccountsChange *one = NEW(w, Mu__AccountsChange, mu__accounts_change__init);
 	one->kind_case = MU__ACCOUNTS_CHANGE__KIND_QOS;
@@ -291,6 +296,21 @@ static void nodes_obey(struct world *w, uint32_t percent)
 
 /* ---- what must hold ---- */
 
+static bool may_ask(const struct world *w, const Mu__JobRow *v, const Mu__JobRow *by)
+{
+	return w->by_qos ? strcmp(by->qos, "high") == 0 && strcmp(v->qos, "low") == 0
+			 : strcmp(by->partition, "p1") == 0 && strcmp(v->partition, "p0") == 0;
+}
+
+/* A job that reaches its time limit within its grace time is left to finish, and TO waits for it as for a victim. */
+static bool is_left_to_finish(const struct world *w, const Mu__JobRow *j, const Mu__JobRow *to)
+{
+	int64_t end_usec = j->start_usec + j->suspended_usec + j->time_limit_sec * SEC;
+
+	return may_ask(w, j, to) && end_usec <= to->plan_start_usec &&
+	       end_usec <= w->h.now_usec + w->low_grace_sec * SEC;
+}
+
 /* A plan may count on those that give way to another as well, where they share a node with it. */
 static bool gives_way_still(struct world *w, const Mu__JobRow *to)
 {
@@ -301,7 +321,9 @@ static bool gives_way_still(struct world *w, const Mu__JobRow *to)
 		return false;
 	for (uint32_t id = 1; id < last_id(w); id++) {
 		const Mu__JobRow *j = sch_job(w->h.st, id);
-		if (!j || !j->preempt_end_usec || (j->state != JOB_RUNNING && j->state != JOB_COMPLETING))
+		if (!j || (j->state != JOB_RUNNING && j->state != JOB_COMPLETING))
+			continue;
+		if (!j->preempt_end_usec && !is_left_to_finish(w, j, to))
 			continue;
 		size_t holds = sch_job_nodes(w->h.st, id, held, NODES);
 		for (size_t i = 0; i < holds * count; i++)
@@ -320,12 +342,6 @@ static bool any_gives_way_still(struct world *w, const Mu__JobRow *j)
 		still = m && m->plan_claim && gives_way_still(w, m);
 	}
 	return still;
-}
-
-static bool may_ask(const struct world *w, const Mu__JobRow *v, const Mu__JobRow *by)
-{
-	return w->by_qos ? strcmp(by->qos, "high") == 0 && strcmp(v->qos, "low") == 0
-			 : strcmp(by->partition, "p1") == 0 && strcmp(v->partition, "p0") == 0;
 }
 
 /* Nodes have four CPUs at most, in two sockets where that is even; a partition has 1 and 2 of each. Jobs that
