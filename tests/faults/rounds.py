@@ -111,6 +111,15 @@ class Rounds:
         for job in (job for job, count in failures.items() if count > limits.MAX_BATCH_REQUEUE):
             self.bed.run("scontrol", "release", str(job))
 
+    def clear_suspicions(self, runs):
+        """A node where a fault made a launch fail stays suspect for ten minutes, unless its operator resumes it."""
+        excuses = self.bed.excuses
+        older = {(mark.name, mark.restarts) for mark in self.work.marks() if mark.event == "ready" and mark.time < excuses.round_began}
+        failed = {node for run in runs if run.state not in checks.ACTIVE | {"COMPLETED"} and (run.name, run.restarts) not in older
+                  for node in run.nodes}
+        for node in sorted(excuses.broken | (excuses.lost & failed)):
+            self.bed.insist("scontrol", "update", "nodename=" + node, "state=resume")
+
     def new_runs(self):
         return [run for run in observe.runs(self.bed) if run.name not in self.judged]
 
@@ -143,9 +152,7 @@ class Rounds:
         self.totals["jobs with dependencies"] += sum(bool(job.parents) for job in work.jobs if job.name in ended)
         self.judged |= ended
         bed.excuses.accepted.update(runs)
-        # A node where launches failed stays suspect for ten minutes, unless its operator says that it is repaired.
-        for node in sorted(bed.excuses.lost | bed.excuses.broken):
-            bed.insist("scontrol", "update", "nodename=" + node, "state=resume")
+        self.clear_suspicions(runs)
         bed.eventually(lambda: checks.clean(observe.health(bed), self.usual_warnings), 2)
         require(Violation(3, "a program crashed: " + line) for line in bed.errors())
         bed.excuses.end_round()
