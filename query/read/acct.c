@@ -307,15 +307,8 @@ static int add_record(struct answer *a, struct mu_view hist_row, struct mu_view 
 	return 0;
 }
 
-/* Whether the record VALUE is of a finished job that had been requeued by the time that is asked about. */
-static bool was_requeued(const struct answer *a, struct mu_view value)
-{
-	bool is_later = a->source.past && mu_get_be64(value.data + 8) > a->source.pos;
-
-	return (value.data[16] & VIEW_HIST_REQUEUED) && !is_later;
-}
-
-/* As in Slurm, such a run is shown as REQUEUED, with its exit code. The record keeps the state in which it ended. */
+/* As in Slurm, a finished run that was then requeued is shown as REQUEUED, with its exit code. The record keeps the state
+ * in which it ended. At a moment before the requeue, State still has the run, and the record is not shown. */
 static struct mu_view as_requeued(struct mu_view row, struct mu_buf *out)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf job = {0};
@@ -347,7 +340,7 @@ static int try_record(struct answer *a, struct mu_view key, struct mu_view value
 		return 0;
 	MU_CLEANUP(mu_buf_free) struct mu_buf requeued = {0};
 	struct mu_view row = {value.data + VIEW_HIST_HEAD, value.len - VIEW_HIST_HEAD};
-	if (was_requeued(a, value))
+	if (value.data[16] & VIEW_HIST_REQUEUED)
 		row = as_requeued(row, &requeued);
 	struct mu_view face = pick_bytes(row, PB_HistRow_job);
 	if (face.len == 0)
