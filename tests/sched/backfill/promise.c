@@ -402,7 +402,7 @@ static bool is_beyond_bound(struct world *w, uint32_t id)
 	for (uint32_t other = 1; w->plans_max && other < id; other++) {
 		const Mu__JobRow *j = sch_job(w->h.st, other);
 
-		if (j->state != JOB_PENDING || !j->plan_start_usec)
+		if (j->state != JOB_PENDING || !j->plan_start_usec || (j->het_job && j->het_job != other))
 			continue;
 		ahead += size_of(j);
 		is_first = is_first && strcmp(j->partition, partition) != 0;
