@@ -5,7 +5,7 @@ sched_src = files(
     'apply/boots.c', 'apply/removed.c', 'node/timeouts.c', 'apply/keep_partitions.c', 'apply/orders.c', 'apply/partial.c',
     'backfill/capacity.c', 'backfill/cycle.c', 'backfill/decide.c', 'backfill/expedite.c', 'backfill/expiry.c',
     'backfill/fold.c', 'backfill/gap_fill.c', 'backfill/het_schedule.c', 'backfill/leaving.c', 'backfill/limit_guard.c', 'backfill/limit_line.c',
-    'backfill/placement.c', 'backfill/plan_quota.c', 'backfill/planning.c', 'backfill/qos_move.c', 'backfill/request.c',
+    'backfill/overruns.c', 'backfill/placement.c', 'backfill/plan_quota.c', 'backfill/planning.c', 'backfill/qos_move.c', 'backfill/request.c',
     'backfill/responsive_plans.c', 'backfill/resume.c', 'backfill/unvisited.c', 'backfill/victim_list.c',
     'backfill/victims.c', 'backfill/visit.c', 'backfill/waiting.c', 'select/availability.c', 'select/view.c',
     'state/resv_index.c',

@@ -2,6 +2,7 @@
 #include "sched/backfill/leaving.h"
 
 #include "sched/backfill/claims.h"
+#include "sched/backfill/overruns.h"
 #include "sched/state/queue.h"
 #include "sched/state/room.h"
 #include "sched/state/rows_job.h"
@@ -134,6 +135,7 @@ struct moves {
 	uint32_t selections_left;
 	uint64_t until_steps;
 	bool are_owners; /* the victim is reclaimed, so they respect only claims */
+	struct sch_overruns overruns;
 };
 
 static struct sch_view view_of(const struct moves *m, const struct sch_plan *claim)
@@ -288,11 +290,19 @@ static bool find_room(struct moves *m)
 {
 	struct sch_cycle *c = m->c;
 
+	for (uint32_t i = 0; i < m->count; i++) {
+		for (uint32_t k = 0; k < m->claim[i]->count; k++)
+			mu_bits_set(&m->nodes, m->claim[i]->pick[k].node->rank);
+		if (m->claim[i]->start_usec > m->overruns.until_usec)
+			m->overruns.until_usec = m->claim[i]->start_usec;
+	}
+	sch__overruns_assume(c, &m->overruns, &m->nodes);
 	if (all_have_room(m))
 		return true;
 	mu_bits_copy(&m->nodes, &c->available);
 	sch__leaving_nodes(c, &m->nodes);
 	mu_bits_and(&m->nodes, &c->st->usable);
+	sch__overruns_assume(c, &m->overruns, &m->nodes);
 	hide_claims(m, true);
 	bool moved = all_have_room(m) && move_from(m, 0);
 
@@ -303,60 +313,22 @@ static bool find_room(struct moves *m)
 	return moved;
 }
 
-static bool allows_overruns(const struct sch_state *st)
-{
-	for (uint32_t i = 0; i < st->part_count; i++)
-		if (st->part[i]->row->conf->over_time_limit_sec)
-			return true;
-	return sch__conf(st)->over_time_limit_sec != 0;
-}
-
-/* A job with a claim does not look for victims again, so a claim may not count on a time limit that OverTimeLimit lets a
- * job pass. Moves the ends of such jobs, among them STAYING, until sch__restore_ends gets the result. */
-static struct sch_moved_end *assume_overruns(struct sch_cycle *c, const struct sch_job *staying)
-{
-	struct sch_moved_end *moved = NULL;
-	struct mu_map_walk walk;
-	uint64_t end = 0, jobs = 0;
-
-	if (!allows_overruns(c->st))
-		return NULL;
-	mu_map_walk_from_u64(&walk, &c->st->running, 0);
-	for (const struct sch_job *job;
-	     (job = mu_map_walk_next_u64(&walk, &end)) && (int64_t)end <= c->leaving->last_gone_usec;
-	     jobs++) {
-		uint32_t group = sch__plan_group(job);
-		bool is_leaving = job->run->preempt_end_usec || job->run->reclaim.due_usec ||
-				  (group != staying->id && mu_map_get_u64(&c->preempted, group));
-		int64_t late = (int64_t)end + sch__over_time_sec(c->st, job) * SCH_USEC;
-
-		for (uint32_t i = 0; !is_leaving && i < job->run->alloc_count; i++)
-			if (job->run->alloc[i].node)
-				moved =
-				    sch__assume_late_end(c->line, job->run->alloc[i].node, job, late, moved);
-	}
-	c->steps += jobs / ITEMS_PER_STEP;
-	if (moved)
-		sch__line_forget(c->line);
-	return moved;
-}
-
 static bool may_stay(struct sch_cycle *c, const struct sch_victim *v)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 	struct moves m = {.c = c,
 			  .selections_left = SELECTIONS_MAX,
 			  .until_steps = c->steps + SELECTION_STEPS_MAX,
-			  .are_owners = v->reclaims};
+			  .are_owners = v->reclaims,
+			  .overruns = {.staying = v->job}};
 
 	sch__victim_nodes(v, &nodes);
 	if (!list_claims(&m, &nodes))
 		return false;
 	set_end(c, v, true);
-	struct sch_moved_end *moved = assume_overruns(c, v->job);
 	bool stays = find_room(&m);
 
-	sch__restore_ends(c->line, moved);
+	sch__overruns_undo(c, &m.overruns);
 	if (!stays)
 		set_end(c, v, false);
 	mu_bits_free(&m.nodes);

@@ -185,18 +185,13 @@ struct sch_moved_end *sch__assume_end(struct sch_line *line, const struct sch_no
 }
 
 struct sch_moved_end *sch__assume_late_end(struct sch_line *line, const struct sch_node *n,
-					   const struct sch_job *running, int64_t at_usec,
+					   struct sch_line_end *e, int64_t at_usec,
 					   struct sch_moved_end *first)
 {
-	for (struct sch_line_end *e = sch__line_own_ends(line, n); e; e = e->next) {
-		struct sch_moved_end moved = {first, n, e, e->at_usec};
+	struct sch_moved_end moved = {first, n, e, e->at_usec};
 
-		if (e->job != running || e->at_usec >= at_usec)
-			continue;
-		first = mu_arena_dup(line->arena, &moved, sizeof moved);
-		sch__line_move_end(line, n, e, at_usec);
-	}
-	return first;
+	sch__line_move_end(line, n, e, at_usec);
+	return mu_arena_dup(line->arena, &moved, sizeof moved);
 }
 
 void sch__restore_ends(struct sch_line *line, const struct sch_moved_end *moved)

@@ -43,9 +43,9 @@ struct sch_moved_end *sch__assume_preemption(struct sch_line *line, const struct
 struct sch_moved_end *sch__assume_end(struct sch_line *line, const struct sch_node *n,
 				      const struct sch_job *running, int64_t at_usec,
 				      struct sch_moved_end *first);
-/* The same, but RUNNING ends no sooner than AT_USEC. */
+/* The same for moving E, one of sch__line_own_ends of N, to AT_USEC. */
 struct sch_moved_end *sch__assume_late_end(struct sch_line *line, const struct sch_node *n,
-					   const struct sch_job *running, int64_t at_usec,
+					   struct sch_line_end *e, int64_t at_usec,
 					   struct sch_moved_end *first);
 void sch__restore_ends(struct sch_line *line, const struct sch_moved_end *moved);
 /* As sch__line_holds for the time of PLAN, with that assumption for its nodes. */
