@@ -192,6 +192,28 @@ static bool list_claims(struct moves *m, const struct mu_bits *nodes)
 	return true;
 }
 
+static void assume_overruns_in_place(struct moves *m)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+
+	for (uint32_t i = 0; i < m->count; i++) {
+		for (uint32_t k = 0; k < m->claim[i]->count; k++)
+			mu_bits_set(&nodes, m->claim[i]->pick[k].node->rank);
+		if (m->claim[i]->from_usec > m->overruns.until_usec)
+			m->overruns.until_usec = m->claim[i]->from_usec;
+	}
+	sch__overruns_assume(m->c, &m->overruns, &nodes);
+}
+
+/* The slice pays for this, but not from the steps that are set aside for node selections. */
+static void assume_overruns_elsewhere(struct moves *m, const struct mu_bits *allowed)
+{
+	uint64_t steps_before = m->c->steps;
+
+	sch__overruns_assume(m->c, &m->overruns, allowed);
+	m->until_steps += m->c->steps - steps_before;
+}
+
 static bool may_move(const struct sch_plan *claim)
 {
 	return claim->is_new && !claim->job->het_count;
@@ -266,6 +288,7 @@ static bool move_from(struct moves *m, uint32_t index)
 
 	mu_bits_copy(&allowed, &m->nodes);
 	mu_bits_and(&allowed, &request->nodes);
+	assume_overruns_elsewhere(m, &allowed);
 	return try_sets(m, index, &allowed, &request->required);
 }
 
@@ -290,19 +313,12 @@ static bool find_room(struct moves *m)
 {
 	struct sch_cycle *c = m->c;
 
-	for (uint32_t i = 0; i < m->count; i++) {
-		for (uint32_t k = 0; k < m->claim[i]->count; k++)
-			mu_bits_set(&m->nodes, m->claim[i]->pick[k].node->rank);
-		if (m->claim[i]->start_usec > m->overruns.until_usec)
-			m->overruns.until_usec = m->claim[i]->start_usec;
-	}
-	sch__overruns_assume(c, &m->overruns, &m->nodes);
+	assume_overruns_in_place(m);
 	if (all_have_room(m))
 		return true;
 	mu_bits_copy(&m->nodes, &c->available);
 	sch__leaving_nodes(c, &m->nodes);
 	mu_bits_and(&m->nodes, &c->st->usable);
-	sch__overruns_assume(c, &m->overruns, &m->nodes);
 	hide_claims(m, true);
 	bool moved = all_have_room(m) && move_from(m, 0);
 

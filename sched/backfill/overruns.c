@@ -21,6 +21,8 @@ static bool is_leaving(const struct sch_cycle *c, const struct sch_overruns *o, 
 
 	if (job->state == JOB_PENDING) /* It starts in this slice, unless its earlier run is ending. */
 		return e->at_usec <= c->now_usec;
+	if (job->state == JOB_SUSPENDED) /* It may be resumed in this slice. */
+		return false;
 	return job->state != JOB_RUNNING || job->run->preempt_end_usec || job->run->reclaim.due_usec ||
 	       (group != o->staying->id && mu_map_get_u64(&c->preempted, group));
 }
