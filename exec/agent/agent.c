@@ -445,8 +445,21 @@ static void take_signals(struct agent *a)
 	reap(a);
 }
 
+/* The row of STEP is reported again if it has gone out without this fact. A part's row is that of its lead. */
+static void note_tasks_started(struct agent *a, struct agent_attempt *t, uint32_t step)
+{
+	for (struct agent_step *s = t->step; s; s = s->next)
+		if (s->order->step == step && !s->order->is_part && !s->ended && !s->tasks_started) {
+			/* Failed launches on other nodes wait only briefly for this evidence. */
+			if (step == MU_STEP_BATCH && (s->told_start || s->asked_start))
+				a->steps_told_usec = 0;
+			s->tasks_started = t->steps_changed = true;
+			s->told_start = s->asked_start = false;
+		}
+}
+
 /* Frames of a shepherd; true when it says that its step is over. */
-static bool hear(struct agent_attempt *t, struct agent_step *s)
+static bool hear(struct agent *a, struct agent_attempt *t, struct agent_step *s)
 {
 	uint8_t chunk[4096];
 	struct stream_frame f;
@@ -470,6 +483,8 @@ static bool hear(struct agent_attempt *t, struct agent_step *s)
 			agent_look_hear(s, &f);
 		if (f.kind == EXE_SHEPHERD_OUTPUT)
 			hang_watch_hear(t, f.payload);
+		if (f.kind == EXE_SHEPHERD_STARTED)
+			note_tasks_started(a, t, s->order->step);
 	}
 	return over;
 }
@@ -478,7 +493,7 @@ static bool hear(struct agent_attempt *t, struct agent_step *s)
  * lives. */
 static void serve_control(struct agent *a, struct agent_attempt *t, struct agent_step *s)
 {
-	bool over = s->control >= 0 && hear(t, s);
+	bool over = s->control >= 0 && hear(a, t, s);
 	if (!over && s->control < 0 && s->pid < 0)
 		over = !exe_herd_find(t->dir, s->order->step, &s->control);
 	if (over && !s->ended)

@@ -46,6 +46,9 @@ enum exe_shepherd_kind {
 	/* To a batch step's: empty. The answer: u64, which rises from EXE_OUTPUT_UNCHANGED whenever the script's output
 	 * files have changed in size. An older shepherd skips this number, which only muster-pmix sends to it. */
 	EXE_SHEPHERD_OUTPUT = 76,
+	/* shepherd -> agent, empty: the tasks are past TaskProlog and the plugins, and run their program. A short step
+	 * does not send it. An older agent skips this number. */
+	EXE_SHEPHERD_STARTED = 77,
 	EXE_PMIX_ENV = 76,	  /* muster-pmix and the shepherd: see exec/stepd/pmix.c */
 	EXE_PMIX_FENCE = 77,
 	EXE_PMIX_ABORT = 78,

@@ -251,6 +251,8 @@ static int timeout_msec(struct shep_step *s)
 	}
 	if (s->deadline_boot_usec && s->phase == SHEP_RUNNING && s->deadline_boot_usec < due)
 		due = s->deadline_boot_usec;
+	if (s->start_check_boot_usec && s->start_check_boot_usec < due)
+		due = s->start_check_boot_usec;
 	if (shep_watch_due(s) < due)
 		due = shep_watch_due(s);
 	if (shep_oom_due(s) < due)
@@ -291,6 +293,7 @@ static void act_on_time(struct shep_step *s)
 	shep_flow_timer(s, now);
 	shep_usage_timer(s, now);
 	shep_oom_timer(s, now);
+	shep_control_timer(s, now);
 	if (s->phase == SHEP_RUNNING && s->deadline_boot_usec && now >= s->deadline_boot_usec)
 		shep_end(s, END_TIME_LIMIT, 0, false);
 	if (s->phase == SHEP_ENDING && now >= s->kill_boot_usec)

@@ -43,9 +43,42 @@ void shep_control_add(struct shep_step *s, int fd)
 	for (size_t i = 0; i < SHEP_CONTROLS; i++)
 		if (s->control[i].fd < 0) {
 			s->control[i].fd = fd;
+			if (s->tasks_running)
+				stream_put(&s->control[i].out, EXE_SHEPHERD_STARTED, 0, NULL, 0);
 			return;
 		}
 	close(fd);
+}
+
+/* A task that crashes in a plugin closes its launch pipe too, just before its end is seen. The delay tells that from an
+ * exec, and spares short steps the message. */
+enum { START_CHECK_USEC = 250000 };
+
+void shep_control_launch_over(struct shep_step *s)
+{
+	s->start_check_boot_usec = exe_boot_usec() + START_CHECK_USEC;
+}
+
+static bool tasks_run_program(const struct shep_step *s)
+{
+	bool any_alive = false;
+	for (size_t i = 0; i < s->task_count; i++) {
+		if (s->task[i].launch_fd >= 0)
+			return false;
+		any_alive = any_alive || !s->task[i].ended;
+	}
+	return any_alive && s->phase == SHEP_RUNNING && !s->failure;
+}
+
+void shep_control_timer(struct shep_step *s, int64_t now_boot_usec)
+{
+	if (!s->start_check_boot_usec || now_boot_usec < s->start_check_boot_usec)
+		return;
+	s->start_check_boot_usec = 0;
+	s->tasks_running = tasks_run_program(s);
+	for (size_t i = 0; s->tasks_running && i < SHEP_CONTROLS; i++)
+		if (s->control[i].fd >= 0)
+			stream_put(&s->control[i].out, EXE_SHEPHERD_STARTED, 0, NULL, 0);
 }
 
 void shep_control_accept(struct shep_step *s)

@@ -14,5 +14,8 @@ void shep_control_take_frames(struct shep_step *s, struct shep_peer *p);
  * further step. */
 bool shep_control_next(struct shep_peer *p, struct stream_frame *ret);
 void shep_signal_owed(struct shep_task *t);
+/* A task's launch pipe has closed. If the tasks run their program at start_check_boot_usec, the timer tells the agents. */
+void shep_control_launch_over(struct shep_step *s);
+void shep_control_timer(struct shep_step *s, int64_t now_boot_usec);
 
 #endif

@@ -841,5 +841,6 @@ void shep_launch_read(struct shep_step *s, struct shep_task *t)
 	}
 	close(t->launch_fd);
 	t->launch_fd = -1;
+	shep_control_launch_over(s);
 	shep_signal_owed(t);
 }

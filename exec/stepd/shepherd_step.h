@@ -179,6 +179,8 @@ struct shep_step {
 	bool signalled;	     /* its tasks have been sent a signal */
 	bool killed;	     /* they have been sent SIGKILL */
 	bool task_started;   /* one of them executed its program before that */
+	bool tasks_running;  /* agents are sent EXE_SHEPHERD_STARTED */
+	int64_t start_check_boot_usec; /* when to find out whether that is so; 0: not due */
 	bool tasks_released; /* SPANK plugins have let the tasks run */
 	int64_t sigterm_boot_usec; /* when this process was last sent SIGTERM; 0: never */
 	uint32_t cause, by_uid;

@@ -117,31 +117,28 @@ static const Mu__StepRow *find_step(struct sch_ev *ev, const struct sch_job *j, 
 	return step_row(ev, mu_map_get(&ev->st->steps, key, sizeof key));
 }
 
+bool sch__step_runs_program(const struct sch_state *st, const Mu__StepRow *row)
+{
+	return row->state == JOB_RUNNING && (row->tasks_started || !sch__since(st, SCH_LEVEL_EVIDENCE));
+}
+
 static bool script_started(struct sch_ev *ev, const struct sch_job *j)
 {
 	if (j->state != JOB_RUNNING)
 		return j->state == JOB_COMPLETED && sch__spec_open(j->spec, ev->arena)->batch;
 	const Mu__StepRow *row = find_step(ev, j, MU_STEP_BATCH);
 
-	return row && row->state == JOB_RUNNING;
+	return row && sch__step_runs_program(ev->st, row);
 }
 
-/* A step counts as running while its plugins still prepare it, so it must have lasted well beyond the failure. */
 static bool step_started(const struct search *s, const struct sch_job *other)
 {
-	const Mu__StepRow *failed = s->failed_step;
-
 	if (other->state != JOB_RUNNING)
 		return other->state == JOB_COMPLETED && !other->run->derived_code &&
 		       !other->run->derived_signal;
-	const Mu__StepRow *row = find_step(s->ev, other, failed->step);
+	const Mu__StepRow *row = find_step(s->ev, other, s->failed_step->step);
 
-	if (!row || row->state != JOB_RUNNING)
-		return row && row->state == JOB_COMPLETED;
-	int64_t start_usec = row->start_usec > other->start_usec ? row->start_usec : other->start_usec;
-	int64_t half_usec = elapsed_usec(start_usec, s->ev->now) / 2;
-
-	return half_usec > SCH_USEC && half_usec > elapsed_usec(failed->start_usec, failed->end_usec);
+	return row && (row->state == JOB_COMPLETED || sch__step_runs_program(s->ev->st, row));
 }
 
 static bool launched_elsewhere(struct search *s, const struct sch_job *other)

@@ -12,6 +12,10 @@ bool sch__in_failure_series(const struct sch_ev *ev, const struct sch_node *n);
 /* Notes a failure of the user UID on N, whoever is to blame. A new series resets the counts of N. */
 void sch__extend_failure_series(struct sch_ev *ev, struct sch_node *n, uint32_t uid);
 
+/* Whether ROW shows a successful launch. A step is RUNNING already while TaskProlog and the plugins prepare its tasks,
+ * which is enough below feature version 5. */
+bool sch__step_runs_program(const struct sch_state *st, const Mu__StepRow *row);
+
 /* Whether a job of the same user, which needs what REPORT says is missing, is running or has just completed on another
  * node than N. It must have started at SINCE_USEC or later. */
 bool sch__launches_elsewhere(struct sch_ev *ev, const struct sch_job *j, const struct sch_node *n,

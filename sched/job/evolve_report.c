@@ -12,6 +12,7 @@
 #include "sched/job/shrink.h"
 #include "sched/job/step_parts.h"
 #include "sched/fault/drain.h"
+#include "sched/fault/evidence.h"
 #include "sched/fault/launch.h"
 #include "sched/fault/node_loss.h"
 #include "sched/record/intern.h"
@@ -83,7 +84,7 @@ int sch__evolve_steps_reported(struct sch_ev *ev)
 		return rc;
 	for (size_t i = 0; i < r->n_step; i++) {
 		const Mu__StepRow *row = r->step[i];
-		if (row->step == MU_STEP_BATCH && row->state == JOB_RUNNING)
+		if (row->step == MU_STEP_BATCH && sch__step_runs_program(ev->st, row))
 			sch__launch_succeeded(ev, j, n);
 		/* A delayed report of its start must not reopen a step. */
 		if (mu_job_state_ended(row->state) || !sch__since(ev->st, SCH_LEVEL_STEP_RECORDS) ||

@@ -5,7 +5,7 @@ from unittest import mock
 import test_spank
 from harness import USER, check, equal, local, size, test, wait_until
 from test_agent_network import inside, netns_cluster
-from test_blame import lines, runs
+from test_blame import lines, runs, wait_tasks_started
 from test_hangs import file_server
 from test_steps import settle
 
@@ -129,6 +129,44 @@ def test_bad_steps_everywhere(t):
     wait_until("the end of the array", 120, lambda: not lines(c, "squeue", "-h"), 1)
     equal(runs(c, job), ["FAILED|"] * 40, "the runs")
     equal(lines(c, "sinfo", "-hN", "-t", "drain,down", "-o", "%N"), [], "drained nodes")
+
+
+def start_siblings(t, prolog_elsewhere):
+    """Starts an array on n1 and the bad node. There the script waits for the file "go", and then its step fails."""
+    prolog = '[ -z "$SLURM_STEP_ID" ] || { [ "$SLURMD_NODENAME" != %s ] && %s; }' % (BAD, prolog_elsewhere)
+    c = cluster_with_program(t, "TaskProlog", prolog)
+    script = '[ "$SLURMD_NODENAME" != %s ] || until [ -e go ]; do sleep 0.1; done; srun sleep 600' % BAD
+    return c, c.sbatch("--array=1-2", "-x", "n[3-8]", "-c4", "--mem=20", "--wrap", script, user=USER)
+
+
+def fail_on_bad_node(c, job):
+    """Returns how the run ends."""
+    def ended():
+        return [run for run in runs(c, job) if not run.startswith(("RUNNING", "PENDING"))]
+    c.script("", "go")
+    wait_until("the end of the run on " + BAD, 60, lambda: ended() and "COMPLETING" not in lines(c, "squeue", "-h", "-o", "%T"))
+    return ended()
+
+
+@test(sizes="ci full", prolog=False)
+def test_bad_step_beside_slow_prolog(t):
+    """A step that is still in its TaskProlog is no evidence, however long it has been there."""
+    c, job = start_siblings(t, "sleep 600")
+
+    def step_seconds():
+        rows = [line.split("|") for line in lines(c, "sacct", "-nP", "-j", job, "-o", "JobID,ElapsedRaw")]
+        return [int(seconds) for name, seconds in rows if name.endswith(".0")]
+    wait_until("a step that has spent seconds in TaskProlog", 60, lambda: max(step_seconds(), default=0) >= 4, 0.3)
+    equal(fail_on_bad_node(c, job), ["FAILED|"], "the run on " + BAD)
+
+
+@test(sizes="ci full", prolog=False)
+def test_bad_step_beside_running_step(t):
+    c, job = start_siblings(t, "true")
+    wait_tasks_started(c, "sleep")
+    equal(fail_on_bad_node(c, job), ["NODE_FAIL|" + BAD], "the run on " + BAD)
+    c.sbatch("-N2", "-w", "n[3-4]", "--mem=20", "--wrap", "srun -J wide sleep 600", user=USER)
+    wait_tasks_started(c, "wide")  # A step on several nodes is reported too.
 
 
 def cluster_with_mount(t, arguments):

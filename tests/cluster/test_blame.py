@@ -1,6 +1,7 @@
 """Failures are charged to the job, the node or neither, and requeues back off."""
 import contextlib
 import datetime
+import json
 import os
 import pwd
 import shlex
@@ -30,6 +31,15 @@ def lines(c, *words):
 
 def runs(c, job, fields="State,FailedNode"):
     return lines(c, "sacct", "-DXnP", "-j", job, "-o", fields)
+
+
+def wait_tasks_started(c, step_name):
+    """Waits until the controller knows that a step of that name runs its program."""
+    def reported():
+        events = map(json.loads, lines(c, "muster", "events", "--kind", "steps_reported", "--json=2"))
+        steps = [{s["name"]: s["value"] for s in change["settings"]} for event in events for change in event["changes"]]
+        return any(step.get("Name") == step_name and "TasksStarted" in step for step in steps)
+    wait_until("the program of the step " + step_name, 60, reported, 0.3)
 
 
 def drained(c):
@@ -91,7 +101,7 @@ def test_array_survives_node_without_file_system(t):
 def test_node_without_file_system(t):
     c = cluster_with_mount_on_n2(t, AuthInfo="cred_expire=0")
     first = c.sbatch("-w", "n1", "--exclusive", "--wrap", "sleep 600", user=USER)
-    wait_until("a script on n1", 60, lambda: "%d.batch" % first in lines(c, "sacct", "-nP", "-o", "JobID"), 0.3)
+    wait_tasks_started(c, "batch")
     job = c.sbatch("--array=1-12", "-c2", "--mem=50", "-o", "out.%a", "--wrap", "echo $SLURMD_NODENAME", user=USER)
     wait_until("the rest of n2", 60, lambda: lines(c, "sinfo", "-h", "-n", "n2", "-o", "%t") == ["drain"] or "FAILED|" in runs(c, job), 0.3)
     check("cannot write to the output directory" in lines(c, "sinfo", "-h", "-n", "n2", "-o", "%E")[0], "runs: %s", runs(c, job))

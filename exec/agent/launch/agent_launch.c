@@ -700,6 +700,7 @@ void agent_step_row(const struct agent *a, const struct agent_step *s, Mu__StepR
 	ret->has_time_limit_sec = o->has_own_limit_sec;
 	ret->time_limit_sec = o->own_limit_sec;
 	ret->container = o->container ? o->container->bundle : NULL;
+	ret->has_tasks_started = ret->tasks_started = s->tasks_started && !s->ended;
 	if (!s->ended)
 		return;
 	const Mu__StepEnd *e = s->end;

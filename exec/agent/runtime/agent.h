@@ -84,6 +84,7 @@ struct agent_step {
 	struct mu_bits *cpus; /* abstract CPUs it holds alone; NULL: it shares */
 	bool ended;
 	bool killed; /* its step daemon, by this agent */
+	bool tasks_started; /* see EXE_SHEPHERD_STARTED; of a lead: those of its part on this node */
 	bool lead;	/* a step on several nodes, as its manager sees it: it has no shepherd of its own */
 	bool lead_here; /* its part on this node was started and counts by itself */
 	Mu__StepPart **part; /* of a lead, in ARENA */

@@ -248,6 +248,7 @@ static Mu__Event *start_report(struct story *s, const struct agent *agent, const
 
 	SET(step, step, MU_STEP_BATCH);
 	SET(step, state, JOB_RUNNING);
+	SET(step, tasks_started, true);
 	SET(step, start_usec, order->start_usec);
 	SET(report, job, order->job);
 	SET(report, attempt, order->attempt);

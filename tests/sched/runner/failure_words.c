@@ -53,6 +53,7 @@ bool act_step(struct story *s, char **word)
 {
 	const Mu__JobRow *job = sch_job(s->h.st, story_job(s, word[0]));
 	const char *code = story_value(word, "exit");
+	const char *started = story_value(word, "started");
 
 	if (!job || !word[1])
 		return false;
@@ -68,6 +69,8 @@ bool act_step(struct story *s, char **word)
 	if (code) {
 		SET(step, start_usec, s->h.now_usec);
 		SET(step, end_usec, s->h.now_usec);
+	} else if (!started || strcmp(started, "no") != 0) {
+		SET(step, tasks_started, true);
 	}
 	step->node_list = mu_arena_strdup(&s->arena, job->node_list);
 	mu__steps_reported__init(report);
