@@ -131,6 +131,19 @@ static bool script_started(struct sch_ev *ev, const struct sch_job *j)
 	return row && sch__step_runs_program(ev->st, row);
 }
 
+/* A script that is still being prepared has got past whatever fails earlier, such as a Prolog or a missing mount. */
+static bool script_got_further(const struct search *s, const struct sch_job *other)
+{
+	uint32_t failure = s->report->failure;
+
+	if (other->state != JOB_RUNNING || failure == MU_FAILURE_PAM || failure == MU_FAILURE_PLUGIN ||
+	    failure == MU_FAILURE_TASK_START)
+		return script_started(s->ev, other);
+	const Mu__StepRow *row = find_step(s->ev, other, MU_STEP_BATCH);
+
+	return row && row->state == JOB_RUNNING;
+}
+
 static bool step_started(const struct search *s, const struct sch_job *other)
 {
 	if (other->state != JOB_RUNNING)
@@ -153,7 +166,7 @@ static bool launched_elsewhere(struct search *s, const struct sch_job *other)
 	    (host->row->failure_usec > other->start_usec && host->row->failure_uid == other->who->uid))
 		return false;
 	s->compared++;
-	bool started = s->failed_step ? step_started(s, other) : script_started(s->ev, other);
+	bool started = s->failed_step ? step_started(s, other) : script_got_further(s, other);
 
 	return started && is_similar(s, other);
 }
