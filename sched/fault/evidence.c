@@ -131,13 +131,16 @@ static bool script_started(struct sch_ev *ev, const struct sch_job *j)
 	return row && sch__step_runs_program(ev->st, row);
 }
 
+static bool happens_in_preparation(uint32_t failure)
+{
+	return failure == MU_FAILURE_PAM || failure == MU_FAILURE_PLUGIN ||
+	       failure == MU_FAILURE_TASK_START || failure == MU_FAILURE_SITE_TIMEOUT;
+}
+
 /* A script that is still being prepared has got past whatever fails earlier, such as a Prolog or a missing mount. */
 static bool script_got_further(const struct search *s, const struct sch_job *other)
 {
-	uint32_t failure = s->report->failure;
-
-	if (other->state != JOB_RUNNING || failure == MU_FAILURE_PAM || failure == MU_FAILURE_PLUGIN ||
-	    failure == MU_FAILURE_TASK_START)
+	if (other->state != JOB_RUNNING || happens_in_preparation(s->report->failure))
 		return script_started(s->ev, other);
 	const Mu__StepRow *row = find_step(s->ev, other, MU_STEP_BATCH);
 
