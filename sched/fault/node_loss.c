@@ -129,6 +129,27 @@ void sch__loss_revise_end_as(struct sch_ev *ev, struct sch_job *j, const struct 
 	}
 }
 
+bool sch__loss_explains_late_end(struct sch_ev *ev, const struct sch_job *j, uint32_t state)
+{
+	if (!sch__since(ev->st, SCH_LEVEL_EVIDENCE) ||
+	    (state == JOB_COMPLETED && sch__spec_open(j->spec, ev->arena)->no_kill))
+		return false;
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+		const struct sch_job *part = sch__het_part(ev->st, j, k);
+
+		for (uint32_t i = 0; part && part->run && i < part->run->alloc_count; i++) {
+			const char *node = part->run->alloc[i].name->text;
+			bool is_lost =
+			    part->run->alloc[i].lost || sch__same(sch__text(part->run->failed_node), node);
+
+			/* One node decides, because looking through the steps for each would be costly. */
+			if (is_lost && !sch__same(sch__text(j->run->batch_host), node))
+				return state == JOB_FAILED || last_step_failed(ev->st, j, node);
+		}
+	}
+	return false;
+}
+
 bool sch__loss_possible(const struct sch_state *st, const struct sch_job *j)
 {
 	if (!is_provisional(st, j))

@@ -21,6 +21,10 @@ void sch__loss_revise_end(struct sch_ev *ev, struct sch_job *j, const struct sch
 void sch__loss_revise_end_as(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a,
 			     enum sch_end_cause cause);
 
+/* The batch host of J was given up, and reports that the script ended in STATE. Whether the loss of another node of J
+ * explains that end. */
+bool sch__loss_explains_late_end(struct sch_ev *ev, const struct sch_job *j, uint32_t state);
+
 /* Whether a node of any component of J can still change how it ends. */
 bool sch__loss_possible(const struct sch_state *st, const struct sch_job *j);
 

@@ -325,6 +325,8 @@ static void ended_late(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEn
 	if (j->run->failed_node &&
 	    j->run->alloc[0].confirmed) /* This end was known, and another node is to blame. */
 		return;
+	if (sch__loss_explains_late_end(ev, j, end.state))
+		return;
 	for (uint32_t k = 0; k < sch__het_size(j); k++) {
 		struct sch_job *part = sch__het_part(st, j, k);
 		if (!part || !sch__job_interrupted(part))
