@@ -12,24 +12,47 @@
 #include "sched/state/queue.h"
 #include "sched/state/recovery.h"
 
+static bool killed_tasks(const Mu__AttemptEnded *report)
+{
+	return report->failure == MU_FAILURE_STEP_DAEMON_KILLED || report->failure == MU_FAILURE_SHUTDOWN ||
+	       report->failure == MU_FAILURE_SPOOL;
+}
+
 bool sch__reports_loss(const struct sch_state *st, const Mu__AttemptEnded *report)
 {
 	if (!sch__since(st, SCH_LEVEL_BLAME) || report->cause == END_LAUNCH_FAILED)
 		return false;
-	return report->cause == END_NODE_FAIL || report->cause == END_SHEPHERD_LOST ||
-	       report->failure == MU_FAILURE_STEP_DAEMON_KILLED || report->failure == MU_FAILURE_SHUTDOWN ||
-	       report->failure == MU_FAILURE_SPOOL;
+	return report->cause == END_NODE_FAIL || report->cause == END_SHEPHERD_LOST || killed_tasks(report);
+}
+
+static void name_failed_node(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n)
+{
+	sch__str_set(ev->st, &j->run->failed_node, n->row->name);
+	/* Commands up to 0.2.0 take the node's name from this text. */
+	sch__str_set(ev->st, &j->run->end_detail, mu_arena_printf(ev->arena, "node %s failed", n->row->name));
 }
 
 void sch__loss_record(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n)
 {
 	if (!sch__since(ev->st, SCH_LEVEL_BLAME))
 		return;
-	sch__str_set(ev->st, &j->run->failed_node, n->row->name);
-	/* Commands up to 0.2.0 take the node's name from this text. */
-	sch__str_set(ev->st, &j->run->end_detail, mu_arena_printf(ev->arena, "node %s failed", n->row->name));
+	name_failed_node(ev, j, n);
 	if (!(j->errands & SCH_ERRAND(BOOT)) && ev->event->kind_case != MU__EVENT__KIND_NODE_UPDATE)
 		j->run->system_requeues++;
+}
+
+void sch__loss_note_second(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n,
+			   const Mu__AttemptEnded *report)
+{
+	/* The report's cause is no evidence here, because a node repeats the cause of the order to kill. */
+	if (!sch__since(ev->st, SCH_LEVEL_EVIDENCE) || !killed_tasks(report) || j->state != JOB_COMPLETING ||
+	    j->end_state != JOB_NODE_FAIL)
+		return;
+	const struct sch_job *first = sch__het_leader(ev->st, j);
+
+	if (first && first->run && first->run->alloc_count && first->run->alloc[0].lost &&
+	    sch__same(sch__text(j->run->failed_node), first->run->alloc[0].name->text))
+		name_failed_node(ev, j, n);
 }
 
 /* A script can exit with 0 although its srun failed. */
@@ -53,25 +76,33 @@ static bool is_provisional(const struct sch_state *st, const struct sch_job *j)
 	return j->end_state == JOB_FAILED || (j->end_state == JOB_COMPLETED && step_failed);
 }
 
-static bool ran_on(const Mu__StepRow *step, const char *node, struct mu_arena *arena)
+/* For each of NODES on which STEP ran, adds the node to FAILED if IS_BAD, and removes it otherwise. */
+static void note_step(const Mu__StepRow *step, bool is_bad, const struct mu_map *nodes, struct mu_map *failed,
+		      struct mu_arena *arena)
 {
 	char **names = NULL;
 	size_t count = 0;
 
 	if (!step->node_list ||
 	    mu_hostlist_expand(step->node_list, SCH_NODES_MAX, arena, &names, &count, NULL))
-		return false;
-	for (size_t i = 0; i < count; i++)
-		if (strcmp(names[i], node) == 0)
-			return true;
-	return false;
+		return;
+	for (size_t i = 0; i < count; i++) {
+		void *node = mu_map_get_str(nodes, names[i]);
+
+		if (node && is_bad)
+			mu_map_put_str(failed, names[i], node);
+		else if (node)
+			mu_map_del_str(failed, names[i]);
+	}
 }
 
-static bool last_step_failed(const struct sch_state *st, const struct sch_job *j, const char *node)
+/* Whether the last step of J failed on at least one of NODES, which is a set of names. */
+static bool last_step_failed_on_any(const struct sch_state *st, const struct sch_job *j,
+				    const struct mu_map *nodes)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	MU_CLEANUP(mu_map_clear) struct mu_map failed = {0};
 	uint8_t key[12];
-	bool failed = false;
 
 	sch__step_key(key, j->id, j->attempt, 0);
 	for (const struct sch_step *s = mu_map_seek(&st->steps, key, sizeof key, 0, NULL, NULL);
@@ -79,14 +110,23 @@ static bool last_step_failed(const struct sch_state *st, const struct sch_job *j
 	     s = mu_map_seek(&st->steps, key, sizeof key, 1, NULL, NULL)) {
 		const Mu__StepRow *row =
 		    (Mu__StepRow *)mu_pb_unpack(&mu__step_row__descriptor, s->bytes, s->len, &arena);
-		bool bad = row && (row->state == JOB_FAILED || row->state == JOB_RUNNING);
+		bool is_bad = row && (row->state == JOB_FAILED || row->state == JOB_RUNNING);
 
-		if (row && bad != failed && ran_on(row, node, &arena))
-			failed = bad;
+		/* A node list is expanded only if the step can change the set. */
+		if (row && failed.count != (is_bad ? nodes->count : 0))
+			note_step(row, is_bad, nodes, &failed, &arena);
 		sch__step_key(key, j->id, j->attempt, s->step);
 		mu_arena_reset(&arena);
 	}
-	return failed;
+	return failed.count > 0;
+}
+
+static bool last_step_failed(const struct sch_state *st, const struct sch_job *j, const struct sch_alloc *a)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map nodes = {0};
+
+	mu_map_put_str(&nodes, a->name->text, a->name);
+	return last_step_failed_on_any(st, j, &nodes);
 }
 
 /* With automatic resume, a node can be blamed until its epilog and its health check have passed. */
@@ -108,7 +148,7 @@ void sch__loss_revise_end_as(struct sch_ev *ev, struct sch_job *j, const struct 
 	if (is_cleared(j, a) || !is_provisional(st, j))
 		return;
 	if (j->end_state == JOB_COMPLETED &&
-	    (sch__spec_open(j->spec, ev->arena)->no_kill || !last_step_failed(st, j, a->name->text)))
+	    (sch__spec_open(j->spec, ev->arena)->no_kill || !last_step_failed(st, j, a)))
 		return;
 	struct sch_run_end end = sch__end_decide(st, j, cause);
 
@@ -129,6 +169,22 @@ void sch__loss_revise_end_as(struct sch_ev *ev, struct sch_job *j, const struct 
 	}
 }
 
+/* Whether a node of PART other than BATCH_HOST was lost, and with NEEDS_STEP, its last step failed. */
+static bool lost_other_node(const struct sch_state *st, const struct sch_job *part, const char *batch_host,
+			    bool needs_step)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map lost = {0};
+
+	for (uint32_t i = 0; i < part->run->alloc_count; i++) {
+		const struct sch_alloc *a = &part->run->alloc[i];
+		bool is_lost = a->lost || sch__same(sch__text(part->run->failed_node), a->name->text);
+
+		if (is_lost && !sch__same(batch_host, a->name->text))
+			mu_map_put_str(&lost, a->name->text, a->name);
+	}
+	return lost.count > 0 && (!needs_step || last_step_failed_on_any(st, part, &lost));
+}
+
 bool sch__loss_explains_late_end(struct sch_ev *ev, const struct sch_job *j, uint32_t state)
 {
 	if (!sch__since(ev->st, SCH_LEVEL_EVIDENCE) ||
@@ -137,15 +193,9 @@ bool sch__loss_explains_late_end(struct sch_ev *ev, const struct sch_job *j, uin
 	for (uint32_t k = 0; k < sch__het_size(j); k++) {
 		const struct sch_job *part = sch__het_part(ev->st, j, k);
 
-		for (uint32_t i = 0; part && part->run && i < part->run->alloc_count; i++) {
-			const char *node = part->run->alloc[i].name->text;
-			bool is_lost =
-			    part->run->alloc[i].lost || sch__same(sch__text(part->run->failed_node), node);
-
-			/* One node decides, because looking through the steps for each would be costly. */
-			if (is_lost && !sch__same(sch__text(j->run->batch_host), node))
-				return state == JOB_FAILED || last_step_failed(ev->st, j, node);
-		}
+		if (part && part->run &&
+		    lost_other_node(ev->st, part, sch__text(j->run->batch_host), state != JOB_FAILED))
+			return true;
 	}
 	return false;
 }

@@ -54,6 +54,7 @@ bool act_step(struct story *s, char **word)
 	const Mu__JobRow *job = sch_job(s->h.st, story_job(s, word[0]));
 	const char *code = story_value(word, "exit");
 	const char *started = story_value(word, "started");
+	const char *nodes = story_value(word, "nodes");
 
 	if (!job || !word[1])
 		return false;
@@ -72,7 +73,7 @@ bool act_step(struct story *s, char **word)
 	} else if (!started || strcmp(started, "no") != 0) {
 		SET(step, tasks_started, true);
 	}
-	step->node_list = mu_arena_strdup(&s->arena, job->node_list);
+	step->node_list = mu_arena_strdup(&s->arena, nodes ? nodes : job->node_list);
 	mu__steps_reported__init(report);
 	report->has_job = report->has_attempt = 1;
 	report->job = job->id;

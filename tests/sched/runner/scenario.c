@@ -639,7 +639,7 @@ static uint32_t cause_of(const char *word)
 	    {"preempt", END_PREEMPT},	   {"requeue", END_REQUEUE},
 	    {"cancel", END_CANCEL},	   {"timeout", END_TIME_LIMIT},	    {"oom", END_OOM},
 	    {"launch", END_LAUNCH_FAILED}, {"shepherd", END_SHEPHERD_LOST}, {"nosuch", END_NO_SUCH_ATTEMPT},
-	    {"over", END_JOB_OVER}};
+	    {"over", END_JOB_OVER},	   {"node_fail", END_NODE_FAIL}};
 	for (size_t i = 0; word && i < sizeof(v) / sizeof(v[0]); i++)
 		if (strcmp(v[i].word, word) == 0)
 			return v[i].cause;
