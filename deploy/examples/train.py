@@ -44,7 +44,8 @@ def train(path: str, steps: int) -> None:
         model.load_state_dict(state["model"])
         optimizer.load_state_dict(state["optimizer"])
         done = state["step"]
-    print("rank %d starts after step %d" % (dist.get_rank(), done), flush=True)
+    # torchrun copies output as it appears, so the line and its end are written together.
+    print("rank %d starts after step %d\n" % (dist.get_rank(), done), end="", flush=True)
     parallel = torch.nn.parallel.DistributedDataParallel(model)
     for step in range(done + 1, steps + 1):
         inputs, targets = batch(step)

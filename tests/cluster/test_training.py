@@ -3,6 +3,7 @@ import contextlib
 import datetime
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -62,6 +63,11 @@ def weights(c, job, name):
     wait_until("the end of job %s" % job, 180, lambda: shown(c, "job", job)["JobState"] in ("COMPLETED", "FAILED"), 0.5)
     equal(shown(c, "job", job)["JobState"], "COMPLETED", c.read(name + ".out"))
     return c.run("/usr/bin/python3", "-c", WEIGHTS, name + ".pt").ok().out
+
+
+def first_steps(c):
+    """The step after which each run of the disturbed job began."""
+    return [int(step) for step in re.findall(r"rank 0 starts after step (\d+)", c.read("disturbed.out"))]
 
 
 def kill_node(c, node):
@@ -135,8 +141,7 @@ def test_training(t):
     t.say("%s", c.run("muster", "why", training.job).ok().out.split("\n\n")[0] + "\n" + c.run("muster", "interruptions").ok().out)
     equal([run["cause"] for run in runs(c, training.job)],
           ["node_fault", "preemption", "requeued", "hang", "gpu_fault", "completed"], "the runs")
-    starts = [int(line.split()[-1]) for line in c.read("disturbed.out").splitlines() if "rank 0 starts" in line]
-    equal(starts, [0, 10, 34, 51, 60, 80], "the checkpoints: every tenth step, and the step of each warning")
+    equal(first_steps(c), [0, 10, 34, 51, 60, 80], "the checkpoints: every tenth step, and the step of each warning")
     c.check_history()
 
 
@@ -172,9 +177,8 @@ def test_training_reclaimed(t):
     equal(weights(c, training.job, "disturbed"), expected, "the weights")
     equal(c.wait_ended(owner)[owner][0], "COMPLETED", "the owner's end")
     equal([run["cause"] for run in runs(c, training.job)], ["preemption", "completed"], "the runs")
-    output = c.read("disturbed.out")
-    equal([int(line.split()[-1]) for line in output.splitlines() if "rank 0 starts" in line], [0, STRIDE], "the first step of each run")
-    equal(output.count("IS RECLAIMED FOR ACCOUNT owner"), 1, "the lines that name the owner")
+    equal(first_steps(c), [0, STRIDE], "the first step of each run")
+    equal(c.read("disturbed.out").count("IS RECLAIMED FOR ACCOUNT owner"), 1, "the lines that name the owner")
     c.check_history()
 
 
@@ -216,8 +220,7 @@ def test_training_hangs(t):
     t.say("%s", "\n".join(run["text"] for run in told))
     equal([run["cause"] for run in told], ["hang", "hang", "gpu_fault", "completed"], "the runs")
     check("no GPU work" in told[0]["text"] and "GPU 0 of node %s idle" % stuck in told[1]["text"], "the hangs: %s", told)
-    starts = [int(line.split()[-1]) for line in c.read("disturbed.out").splitlines() if "rank 0 starts" in line]
-    equal(starts, [0, 10, 30], "the checkpoints from which the runs after the failed rendezvous began")
+    equal(first_steps(c), [0, 10, 30], "the checkpoints from which the runs after the failed rendezvous began")
     c.check_history()
 
 
