@@ -41,7 +41,8 @@ def has_exited(pid):
 class Site:
     def __init__(self, t):
         self.t = t
-        self.name = "s%d" % t.draw.randrange(10 ** 8)
+        # Cgroups are named after the cluster. The name does not follow the seed, which a test's second run shares.
+        self.name = "s" + os.urandom(4).hex()
         self.munge = Munge(t, os.path.join(t.dir, "munge"))
         self.bin = os.path.join(t.dir, "bin")
         os.mkdir(self.bin)
