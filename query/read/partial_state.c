@@ -205,6 +205,13 @@ static bool is_account(void *arg, const struct assoc_names *assoc)
 	return !assoc->user.len;
 }
 
+static int load_if_started(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
+{
+	uint64_t state = pick_number(row, PB_JobRow_state);
+
+	return state == JOB_RUNNING || state == JOB_SUSPENDED ? load_row(arg, key, row, err) : 0;
+}
+
 int partial_state_for_quotas(struct source *source, struct sch_state *st, struct mu_err *err)
 {
 	const struct live_term states[] = {live_number(LIVE_STATE, JOB_RUNNING),
@@ -214,7 +221,9 @@ int partial_state_for_quotas(struct source *source, struct sch_state *st, struct
 	int code = load_cluster(&b, &subset, err);
 
 	b.kind = SCH_ROW_JOB;
-	if (!code)
+	if (!code && source->has_past_rows) /* They have no index by state. */
+		code = each_row(&b, SCH_ROW_JOB, "", load_if_started, err);
+	else if (!code)
 		code =
 		    live_each_job(&source->live, &(struct live_filter){states, 2}, 1, 0, load_row, &b, err);
 	if (!code)

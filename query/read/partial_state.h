@@ -13,7 +13,8 @@ int partial_state_for_shares(struct source *source, struct assoc_subset *subset,
 int partial_state_for_priorities(struct source *source, const uint32_t *ids, size_t count,
 				 struct sch_state *st, struct mu_err *err);
 
-/* Fills it for sched/quota_report.h. The cost is the accounts, the nodes and the running jobs. */
+/* Fills it for sched/quota_report.h. The cost is the accounts, the nodes and the running jobs. For a past
+ * moment, it is also one look at each other job. */
 int partial_state_for_quotas(struct source *source, struct sch_state *st, struct mu_err *err);
 
 #endif

@@ -28,7 +28,7 @@ int quotas_open(struct answer *a, struct quotas *ret)
 		ret->ledger = sch_quota_report(source->past->state, a->arena);
 		return 0;
 	}
-	if (source->has_live) {
+	if (source->has_live || source->has_past_rows) {
 		ret->partial = sch_state_new();
 		code = partial_state_for_quotas(source, ret->partial, a->err);
 		if (!code)

@@ -1,6 +1,6 @@
 /* query/read/quotas.h: the accounts' quotas and the borrowing jobs, as far as the caller may see them.
  *
- * For the present they come from a partial state of the accounts, nodes and running jobs, so the cost does not grow with
+ * They come from a partial state of the accounts, nodes and running jobs, so for the present the cost does not grow with
  * the queue. Without quotas it is one look at each association. */
 #ifndef QUERY_READ_QUOTAS_H
 #define QUERY_READ_QUOTAS_H

@@ -532,7 +532,6 @@ static bool reads_history(const Mu__Query *q)
 {
 	switch (q->what) {
 	case MU__WHAT__WHAT_JOBS:
-		return q->with_quotas && q->at && *q->at;
 	case MU__WHAT__WHAT_STEPS:
 	case MU__WHAT__WHAT_NODES:
 	case MU__WHAT__WHAT_PARTITIONS:
