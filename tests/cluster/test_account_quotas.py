@@ -207,6 +207,18 @@ def test_quota_displays(t):
 
 
 @test(prolog=False)
+def test_quota_in_a_long_past_queue(t):
+    """After a checkpoint, a past queue is read from rows and not from a whole state."""
+    c, covered, borrower = three_teams(t)
+    c.run("muster", "bench", "submit", "-c", 64, "-n", 10000).ok()  # A checkpoint is due after 8,192 changes.
+    listing = ("squeue", "-h", "-t", "R", "-S", "i", "-O", "Borrowing:0|,QuotaUsed:0|,QuotaBorrowed:0")
+    position = f"@{c.digests()['c1'][0]}"
+    c.run("scancel", covered, borrower).ok()
+    c.wait_ended(covered, borrower)
+    equal(c.run(*listing, "--at", position).ok().out.split(), ["no|gres/gpu=3|gres/gpu=2", "yes|gres/gpu=3|gres/gpu=2"], "the past")
+
+
+@test(prolog=False)
 def test_quota_displays_of_other_jobs(t):
     """The present is answered from a partial state, and the past from a whole one. They must agree."""
     c, covered, borrower = three_teams(t)
