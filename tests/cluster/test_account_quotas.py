@@ -220,7 +220,7 @@ def test_quota_in_a_long_past_queue(t):
 
 @test(prolog=False)
 def test_quota_displays_of_other_jobs(t):
-    """The present is answered from a partial state, and the past from a whole one. They must agree."""
+    """The present is answered from a partial state, and the past of this short log from a whole one. They must agree."""
     c, covered, borrower = three_teams(t)
     c.run("scancel", borrower).ok()
     c.run("scontrol", "suspend", covered).ok()
