@@ -449,6 +449,12 @@ static void measure_iteration(uv_prepare_t *prepare)
 	}
 	r->busy_nsec = busy_nsec;
 	r->cpu_nsec = cpu_nsec;
+	r->iteration++;
+}
+
+uint64_t log_replica_iteration(const struct log_replica *r)
+{
+	return r->iteration;
 }
 
 uint64_t log_replica_busy_usec(const struct log_replica *r)

@@ -200,5 +200,6 @@ struct log_stats {
 };
 void log_replica_stats(struct log_replica *r, struct log_stats *ret, bool reset_max);
 uint64_t log_replica_busy_usec(const struct log_replica *r); /* CPU time of this iteration of the loop so far */
+uint64_t log_replica_iteration(const struct log_replica *r); /* the number of this iteration, from 1 */
 
 #endif

@@ -99,6 +99,7 @@ struct log_replica {
 	unsigned handles;    /* of the three above, still open */
 	uint64_t busy_nsec;  /* at the last iteration: the time, less all waits for I/O */
 	uint64_t cpu_nsec;   /* and the thread's CPU time */
+	uint64_t iteration;  /* the number of this iteration */
 
 	struct raft raft;
 	struct raft_io io;

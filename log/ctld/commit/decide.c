@@ -73,8 +73,8 @@ void ctl_decide(struct ctl *c)
 		return;
 	if (c->opt.no_scheduling || c->decide_void_pos == sch_pos(c->st) || !sch_wants_decide(c->st))
 		return;
-	static bool was_put_off;
-	if (ctl_should_put_off(c, &was_put_off))
+	static uint64_t put_off_in;
+	if (ctl_should_put_off(c, &put_off_in))
 		return;
 	mu_arena_reset(&c->scratch);
 	t0 = ctl_mono_usec();

@@ -550,7 +550,12 @@ static void wake_due(struct ctl *c, unsigned budget)
 
 void ctl_poll_wake(struct ctl *c)
 {
+	static uint64_t put_off_in;
+
 	if (!c->all_nodes_dirty && !c->dirty_nodes.count)
+		return;
+	/* The orders for the first node of a wide job are a large piece of work, and so was the job's start. */
+	if (ctl_should_put_off(c, &put_off_in))
 		return;
 	wake_dirty(c, POLL_SLICE);
 	if (c->all_nodes_dirty)
@@ -565,9 +570,9 @@ void ctl_poll_housekeeping(struct ctl *c)
 		all_dirty(c);
 	wake_group_waits(c, now);
 	ctl_node_checks_housekeeping();
-	static bool was_put_off;
+	static uint64_t put_off_in;
 
-	if (ctl_should_put_off(c, &was_put_off))
+	if (ctl_should_put_off(c, &put_off_in))
 		return;
 	wake_due(c, POLL_SLICE);
 	if (!c->heard.count && (!ctl_silence_needs_summary(c) || c->in_flight))

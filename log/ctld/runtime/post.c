@@ -26,14 +26,18 @@ bool ctl_should_yield(struct ctl *c, unsigned done)
 	return true;
 }
 
-bool ctl_should_put_off(struct ctl *c, bool *was_put_off)
+bool ctl_should_put_off(struct ctl *c, uint64_t *put_off_in)
 {
 	bool is_long = !c->closing && c->replica && log_replica_busy_usec(c->replica) >= ITERATION_USEC;
 
-	*was_put_off = is_long && !*was_put_off;
-	if (*was_put_off)
-		uv_async_send(&c->wake);
-	return *was_put_off;
+	/* A caller can ask twice in one iteration: after the I/O callbacks and again from the timer. */
+	if (!is_long || (*put_off_in && *put_off_in != log_replica_iteration(c->replica))) {
+		*put_off_in = 0;
+		return false;
+	}
+	*put_off_in = log_replica_iteration(c->replica);
+	uv_async_send(&c->wake);
+	return true;
 }
 
 /* Puts LIST, whose last link is TAIL, before the notes that have arrived meanwhile. */

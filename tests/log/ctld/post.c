@@ -3,6 +3,7 @@
 
 #include "log/ctld/runtime/ctld.h"
 #include "log/ctld/runtime/post.h"
+#include "tests/log/ctld/busy_replica.h"
 
 enum { SENDERS = 4, ITEMS = 20000 };
 
@@ -43,4 +44,18 @@ Test(post, keeps_order)
 	for (size_t i = 1; i < SENDERS; i++)
 		pthread_join(threads[i], NULL);
 	cr_assert_eq(received, sizeof items);
+}
+
+Test(post, large_work_waits_for_exactly_one_long_iteration)
+{
+	uint64_t put_off_in = 0;
+	cr_assert_eq(uv_loop_init(&controller.loop), 0);
+	ctl_post_init(&controller);
+	controller.replica = (struct log_replica *)&controller;
+	for (int round = 0; round < 3; round++) {
+		cr_assert(ctl_should_put_off(&controller, &put_off_in));
+		cr_assert(ctl_should_put_off(&controller, &put_off_in));
+		busy_replica_next_iteration();
+		cr_assert_not(ctl_should_put_off(&controller, &put_off_in));
+	}
 }
