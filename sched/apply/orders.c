@@ -1,7 +1,7 @@
 /* sched/apply/orders.c: what should exist on a node, from State alone: applying it twice changes nothing. */
 #include "proto/layout/job_env.h"
 #include "proto/config/cpu_bind.h"
-#include "proto/config/imex.h"
+#include "proto/config/keys.h"
 #include "proto/layout/layout.h"
 #include "proto/layout/near.h"
 #include "proto/value/power.h"
@@ -351,7 +351,7 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 	run_part(j, o);
 	sch__resume_order(st, j, o);
 	SCH_SET(o, report_gpu_usage, sch__since(st, SCH_LEVEL_GPU_USAGE));
-	o->has_imex_channel = mu_imex_channel_count(sch__conf(st)) != 0;
+	o->has_imex_channel = st->config.imex_channels;
 	o->imex_channel = a->imex_channel ? a->imex_channel : j->run->imex_channel;
 	SCH_SET(o, preempted, j->run->preempt_end_usec != 0);
 	if (o->preempted)

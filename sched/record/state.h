@@ -38,6 +38,7 @@ struct sch_config_rec {
 	enum { SCH_ENFORCE_NO, SCH_ENFORCE_ANY, SCH_ENFORCE_ALL } enforce;
 	bool shares_span_gpus, shares_least_loaded, one_task_per_gpu; /* SelectTypeParameters for shard and mps */
 	bool linear;		      /* SelectType */
+	bool imex_channels;	      /* SwitchType: jobs get IMEX channels */
 	bool backfill;		      /* SchedulerType */
 	bool serial_at_end, user_top; /* SchedulerParameters: pack_serial_at_end, enable_user_top */
 	bool first_fit;

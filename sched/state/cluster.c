@@ -5,6 +5,7 @@
 #include "sched/record/state.h"
 
 #include "proto/config/conf.h"
+#include "proto/config/imex.h"
 #include "sched/gres/gpu_shares.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
@@ -334,6 +335,7 @@ void sch__config_derive(struct sch_state *st)
 	st->config.power_programs = *mu_conf_SuspendProgram(c) && *mu_conf_ResumeProgram(c);
 	st->config.max_powered_nodes = (uint32_t)mu_conf_SlurmctldParameters_max_powered_nodes(c);
 	st->config.reg_mem_percent = (uint32_t)mu_conf_SlurmctldParameters_node_reg_mem_percent(c);
+	st->config.imex_channels = mu_imex_channel_count(c) != 0;
 	st->config.linear = contains(mu_conf_SelectType(c), "linear");
 	st->config.by_socket = contains(c->select_type_parameters, "CR_SOCKET");
 	st->config.by_core = !st->config.by_socket && !contains(c->select_type_parameters, "CR_CPU");
