@@ -120,6 +120,7 @@ static Mu__AllocNode *order_alloc(const struct sch_state *st, const struct sch_a
 	SCH_SET(row, parked, 0);
 	SCH_SET(row, ready, 0);
 	SCH_SET(row, confirmed, 0);
+	SCH_SET(row, killed_tasks, 0);
 	add_cpu_layout(st, sch__node(st, row->node), row);
 	merge_gres(row, arena);
 	return row;

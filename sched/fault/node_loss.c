@@ -25,34 +25,22 @@ bool sch__reports_loss(const struct sch_state *st, const Mu__AttemptEnded *repor
 	return report->cause == END_NODE_FAIL || report->cause == END_SHEPHERD_LOST || killed_tasks(report);
 }
 
-static void name_failed_node(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n)
-{
-	sch__str_set(ev->st, &j->run->failed_node, n->row->name);
-	/* Commands up to 0.2.0 take the node's name from this text. */
-	sch__str_set(ev->st, &j->run->end_detail, mu_arena_printf(ev->arena, "node %s failed", n->row->name));
-}
-
 void sch__loss_record(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n)
 {
 	if (!sch__since(ev->st, SCH_LEVEL_BLAME))
 		return;
-	name_failed_node(ev, j, n);
+	sch__str_set(ev->st, &j->run->failed_node, n->row->name);
+	/* Commands up to 0.2.0 take the node's name from this text. */
+	sch__str_set(ev->st, &j->run->end_detail, mu_arena_printf(ev->arena, "node %s failed", n->row->name));
 	if (!(j->errands & SCH_ERRAND(BOOT)) && ev->event->kind_case != MU__EVENT__KIND_NODE_UPDATE)
 		j->run->system_requeues++;
 }
 
-void sch__loss_note_second(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n,
-			   const Mu__AttemptEnded *report)
+void sch__loss_note_killed_tasks(const struct sch_state *st, struct sch_alloc *a,
+				 const Mu__AttemptEnded *report)
 {
 	/* The report's cause is no evidence here, because a node repeats the cause of the order to kill. */
-	if (!sch__since(ev->st, SCH_LEVEL_EVIDENCE) || !killed_tasks(report) || j->state != JOB_COMPLETING ||
-	    j->end_state != JOB_NODE_FAIL)
-		return;
-	const struct sch_job *first = sch__het_leader(ev->st, j);
-
-	if (first && first->run && first->run->alloc_count && first->run->alloc[0].lost &&
-	    sch__same(sch__text(j->run->failed_node), first->run->alloc[0].name->text))
-		name_failed_node(ev, j, n);
+	a->killed_tasks = sch__since(st, SCH_LEVEL_EVIDENCE) && killed_tasks(report);
 }
 
 /* A script can exit with 0 although its srun failed. */
@@ -177,7 +165,8 @@ static bool lost_other_node(const struct sch_state *st, const struct sch_job *pa
 
 	for (uint32_t i = 0; i < part->run->alloc_count; i++) {
 		const struct sch_alloc *a = &part->run->alloc[i];
-		bool is_lost = a->lost || sch__same(sch__text(part->run->failed_node), a->name->text);
+		bool is_lost =
+		    a->lost || a->killed_tasks || sch__same(sch__text(part->run->failed_node), a->name->text);
 
 		if (is_lost && !sch__same(batch_host, a->name->text))
 			mu_map_put_str(&lost, a->name->text, a->name);

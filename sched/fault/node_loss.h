@@ -15,10 +15,10 @@ bool sch__reports_loss(const struct sch_state *st, const Mu__AttemptEnded *repor
 /* Names N as the node that ended the run of J, and counts that against MaxBatchRequeue if J may be the cause. */
 void sch__loss_record(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n);
 
-/* If J ended because its batch host was given up, and REPORT says that N killed tasks of J, names N as the failed node
- * instead. The batch host may only be silent, and its late report must not hide the failure of N. */
-void sch__loss_note_second(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n,
-			   const Mu__AttemptEnded *report);
+/* Marks A if REPORT says that a fault of its node killed tasks. A batch host that was given up may only be silent, and
+ * its late report must not hide that fault. */
+void sch__loss_note_killed_tasks(const struct sch_state *st, struct sch_alloc *a,
+				 const Mu__AttemptEnded *report);
 
 /* The node of A has failed. If that explains the provisional end of J, all its components end as NODE_FAIL. */
 void sch__loss_revise_end(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a);

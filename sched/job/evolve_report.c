@@ -297,7 +297,7 @@ static void confirm_end(struct sch_ev *ev, struct sch_job *j, struct sch_alloc *
 {
 	if (!sch__since(ev->st, SCH_LEVEL_BLAME) || a->lost || a->confirmed)
 		return;
-	sch__loss_note_second(ev, j, a->node, e);
+	sch__loss_note_killed_tasks(ev->st, a, e);
 	/* The script can fail because of a node's failed launch before that node's report arrives. */
 	if (sch__reports_loss(ev->st, e) ||
 	    (e->cause == END_LAUNCH_FAILED && e->failure && !e->exit_code && !e->exit_signal))

@@ -99,6 +99,8 @@ struct sch_alloc {
 	bool released, lost;
 	bool confirmed; /* the node has reported the end of the run */
 	bool ready;	/* of a job that waits for all its nodes */
+
+	bool killed_tasks; /* the node has reported that a fault of its own killed tasks */
 };
 /* What a job has from its first start on. */
 /* InterruptedRun of rows.proto. START_USEC is 0 where there is none. */

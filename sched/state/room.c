@@ -417,6 +417,7 @@ int sch__alloc_from_row(struct sch_state *st, const Mu__AllocNode *row, const ch
 	ret->lost = row->lost;
 	ret->ready = row->ready;
 	ret->confirmed = row->confirmed;
+	ret->killed_tasks = row->killed_tasks;
 	ret->imex_channel = (uint16_t)row->imex_channel;
 	ret->parked = (uint8_t)(row->parked > 2 ? 0 : row->parked);
 	ret->share_name = sch__str(st, row->share);
