@@ -551,15 +551,18 @@ static void wake_due(struct ctl *c, unsigned budget)
 void ctl_poll_wake(struct ctl *c)
 {
 	static uint64_t put_off_in;
+	static bool has_backlog;
 
 	if (!c->all_nodes_dirty && !c->dirty_nodes.count)
 		return;
-	/* The orders for the first node of a wide job are a large piece of work, and so was the job's start. */
-	if (ctl_should_put_off(c, &put_off_in))
+	/* The start of a wide job is a large piece of work, and so are the orders for its first node. Later slices of a
+	 * backlog do not wait, which would halve their rate on a busy controller. */
+	if (!has_backlog && ctl_should_put_off(c, &put_off_in))
 		return;
 	wake_dirty(c, POLL_SLICE);
 	if (c->all_nodes_dirty)
 		wake_all(c, POLL_SLICE);
+	has_backlog = c->all_nodes_dirty || c->dirty_nodes.count;
 }
 
 void ctl_poll_housekeeping(struct ctl *c)
