@@ -165,10 +165,8 @@ static bool lost_other_node(const struct sch_state *st, const struct sch_job *pa
 
 	for (uint32_t i = 0; i < part->run->alloc_count; i++) {
 		const struct sch_alloc *a = &part->run->alloc[i];
-		bool is_lost =
-		    a->lost || a->killed_tasks || sch__same(sch__text(part->run->failed_node), a->name->text);
 
-		if (is_lost && !sch__same(batch_host, a->name->text))
+		if (sch__alloc_has_failed(part, a) && !sch__same(batch_host, a->name->text))
 			mu_map_put_str(&lost, a->name->text, a->name);
 	}
 	return lost.count > 0 && (!needs_step || last_step_failed_on_any(st, part, &lost));

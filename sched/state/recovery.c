@@ -69,6 +69,11 @@ struct sch_job *sch__keeper_next(const struct sch_state *st, const struct sch_jo
 	return mu_map_seek(&st->keepers, key, sizeof key, 1, NULL, NULL);
 }
 
+bool sch__alloc_has_failed(const struct sch_job *j, const struct sch_alloc *a)
+{
+	return a->lost || a->killed_tasks || sch__same(a->name->text, sch__text(j->run->failed_node));
+}
+
 void sch__kept_nodes(const struct sch_state *st, const struct sch_job *j, struct mu_bits *nodes)
 {
 	/* A job on a single node resumes only if that node is bad. */
@@ -78,7 +83,7 @@ void sch__kept_nodes(const struct sch_state *st, const struct sch_job *j, struct
 		const struct sch_alloc *a = &j->run->alloc[i];
 		const struct sch_node *n = sch__node(st, a->name->text);
 
-		if (n && n->usable && !a->lost && !sch__same(a->name->text, sch__text(j->run->failed_node)))
+		if (n && n->usable && !sch__alloc_has_failed(j, a))
 			mu_bits_set(nodes, n->rank);
 	}
 }

@@ -34,6 +34,9 @@ void sch__resume_set_phase(struct sch_state *st, struct sch_job *j, Mu__ResumePh
 /* The jobs that keep nodes, the earliest expiry first. AFTER is NULL for the first. */
 struct sch_job *sch__keeper_next(const struct sch_state *st, const struct sch_job *after);
 
+/* Whether the node of A was lost, killed tasks, or was named as the cause of the end of the run of J. */
+bool sch__alloc_has_failed(const struct sch_job *j, const struct sch_alloc *a);
+
 /* Adds the ranks of the nodes that the component J keeps to NODES. */
 void sch__kept_nodes(const struct sch_state *st, const struct sch_job *j, struct mu_bits *nodes);
 
