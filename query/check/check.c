@@ -34,6 +34,8 @@ int view_check_step(struct view *v, struct view_check_cursor *cursor, size_t max
 	int code = 0;
 
 	rocksdb_readoptions_set_fill_cache(read, 0);
+	/* See has_range_deletions in store.c. Here it does no harm to read keys that are deleted. */
+	rocksdb_readoptions_set_ignore_range_deletions(read, 1);
 	MU_CLEANUP(view__scan_done)
 	struct view_scan scan = {.read = read,
 				 .it = rocksdb_create_iterator_cf(v->db, read, v->cf[cursor->family])};

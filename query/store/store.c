@@ -1,6 +1,7 @@
 /* query/store/store.c: small helpers over RocksDB's C interface. */
 #include "query/store/store.h"
 
+#include <assert.h>
 #include <dirent.h>
 #include <errno.h>
 #include <limits.h>
@@ -92,9 +93,17 @@ void view__del(struct view *v, rocksdb_writebatch_t *wb, enum view_cf cf, const 
 	rocksdb_writebatch_delete_cf(wb, v->cf[cf], key, len);
 }
 
+/* An iterator of RocksDB 7.8 that honors range deletions drops the error if it steps into a table that it cannot open,
+ * and goes on without that table's keys. So iterators ignore range deletions wherever they can. */
+static bool has_range_deletions(enum view_cf cf)
+{
+	return cf != VIEW_HIST && cf != VIEW_BLOB;
+}
+
 void view__del_range(struct view *v, rocksdb_writebatch_t *wb, enum view_cf cf, struct mu_view from,
 		     struct mu_view to)
 {
+	assert(has_range_deletions(cf));
 	rocksdb_writebatch_delete_range_cf(wb, v->cf[cf], (const char *)from.data, from.len,
 					   (const char *)to.data, to.len);
 }
@@ -105,6 +114,7 @@ void view__scan(struct view *v, const rocksdb_snapshot_t *snapshot, enum view_cf
 	scan->v = v;
 	scan->read = rocksdb_readoptions_create();
 	rocksdb_readoptions_set_fill_cache(scan->read, !scan->bulk);
+	rocksdb_readoptions_set_ignore_range_deletions(scan->read, !has_range_deletions(cf));
 	if (snapshot)
 		rocksdb_readoptions_set_snapshot(scan->read, snapshot);
 	if (to.len) {

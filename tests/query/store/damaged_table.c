@@ -1,0 +1,117 @@
+/* A scan that steps from one table into another, which it cannot open, must report that. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "log/os/rmtree.h"
+#include "query/check/check.h"
+#include "query/store/store.h"
+
+enum { TABLES = 24, PROPERTIES_FROM_END = 400, PATH_BYTES = 128 };
+
+static char dir[] = "/tmp/muster-damaged-table-XXXXXX";
+
+/* Adds a table with one key to the lowest level. */
+static void add_table(struct view *v, enum view_cf family, char key)
+{
+	rocksdb_envoptions_t *env = rocksdb_envoptions_create();
+	rocksdb_sstfilewriter_t *writer = rocksdb_sstfilewriter_create(env, v->options[family]);
+	rocksdb_ingestexternalfileoptions_t *ingest = rocksdb_ingestexternalfileoptions_create();
+	char path[PATH_BYTES], *error = NULL;
+
+	(void)snprintf(path, sizeof path, "%s/new-table", dir);
+	rocksdb_sstfilewriter_open(writer, path, &error);
+	rocksdb_sstfilewriter_put(writer, &key, 1, "x", 1, &error);
+	rocksdb_sstfilewriter_finish(writer, &error);
+	rocksdb_ingest_external_file_cf(v->db, v->cf[family], (const char *[]){path}, 1, ingest, &error);
+	cr_assert_null(error, "%s", error);
+	rocksdb_ingestexternalfileoptions_destroy(ingest);
+	rocksdb_sstfilewriter_destroy(writer);
+	rocksdb_envoptions_destroy(env);
+}
+
+static void find_table(struct view *v, char key, char path[PATH_BYTES])
+{
+	const rocksdb_livefiles_t *live = rocksdb_livefiles(v->db);
+
+	for (int i = 0; i < rocksdb_livefiles_count(live); i++) {
+		size_t len = 0;
+		const char *first = rocksdb_livefiles_smallestkey(live, i, &len);
+
+		if (len == 1 && *first == key)
+			(void)snprintf(path, PATH_BYTES, "%s%s", dir, rocksdb_livefiles_name(live, i));
+	}
+	rocksdb_livefiles_destroy(live);
+}
+
+static void flip_byte(const char *path, long from_end)
+{
+	FILE *file = fopen(path, "r+e");
+
+	cr_assert(file && fseek(file, -from_end, SEEK_END) == 0);
+	int byte = fgetc(file);
+	cr_assert(fseek(file, -from_end, SEEK_END) == 0 && fputc(byte ^ 1, file) != EOF);
+	cr_assert_eq(fclose(file), 0);
+}
+
+/* RocksDB opens 16 tables with the database. This damages one of the others, and not the first. */
+static struct view *open_with_damaged_table(enum view_cf family)
+{
+	char paths[TABLES][PATH_BYTES] = {0};
+	struct view *v = NULL;
+
+	cr_assert_not_null(mkdtemp(dir));
+	cr_assert_eq(view_open(dir, false, &v, NULL), 0);
+	for (int key = 0; key < TABLES; key++) {
+		add_table(v, family, (char)key);
+		find_table(v, (char)key, paths[key]);
+	}
+	v = view_close(v);
+	for (int key = 1; key < TABLES && !v; key++) {
+		flip_byte(paths[key], PROPERTIES_FROM_END);
+		if (view_check_open(dir, &v, NULL))
+			flip_byte(paths[key], PROPERTIES_FROM_END);
+	}
+	cr_assert_not_null(v);
+	return v;
+}
+
+static void expect_check_to_fail(enum view_cf family)
+{
+	struct view *v = open_with_damaged_table(family);
+	struct view_check_cursor cursor = {0};
+	int code = 0;
+
+	while (!code && !cursor.done)
+		code = view_check_step(v, &cursor, SIZE_MAX, NULL);
+	cr_expect_eq(code, MU_ECORRUPT);
+	cr_expect_eq(cursor.family, family);
+	mu_buf_free(&cursor.key);
+	view_close(v);
+	cr_expect_eq(rmtree(dir), 0);
+}
+
+Test(damaged_table, fails_the_check_of_events)
+{
+	expect_check_to_fail(VIEW_PART);
+}
+
+Test(damaged_table, fails_the_check_of_the_index)
+{
+	expect_check_to_fail(VIEW_INDEX);
+}
+
+Test(damaged_table, fails_a_scan_of_job_records)
+{
+	struct view *v = open_with_damaged_table(VIEW_HIST);
+	struct view_scan scan = {0};
+
+	view__scan(v, NULL, VIEW_HIST, (struct mu_view){0}, (struct mu_view){0}, &scan);
+	cr_expect(view__scan_valid(&scan), "the tables before the damaged one were not read");
+	while (view__scan_valid(&scan))
+		view__scan_next(&scan);
+	cr_expect_eq(view__scan_end(&scan, "reading", NULL), MU_ECORRUPT);
+	view__scan_done(&scan);
+	view_close(v);
+	cr_expect_eq(rmtree(dir), 0);
+}
