@@ -24,6 +24,22 @@ static int put_record(struct view *to, enum view_cf family, const struct view_sc
 	return code;
 }
 
+/* Finds a damaged table that a scan of FAMILY would pass over: see has_range_deletions in store.c. */
+static int check_readable(struct view *v, enum view_cf family, struct mu_err *err)
+{
+	rocksdb_readoptions_t *read = rocksdb_readoptions_create();
+
+	rocksdb_readoptions_set_fill_cache(read, 0);
+	rocksdb_readoptions_set_ignore_range_deletions(read, 1);
+	MU_CLEANUP(view__scan_done)
+	struct view_scan scan = {
+	    .v = v, .read = read, .it = rocksdb_create_iterator_cf(v->db, read, v->cf[family])};
+	rocksdb_iter_seek_to_first(scan.it);
+	while (view__scan_valid(&scan))
+		view__scan_next(&scan);
+	return view__scan_end(&scan, "copying records", err);
+}
+
 int view_copy(struct view *v, const char *dir, struct mu_err *err)
 {
 	const rocksdb_snapshot_t *snapshot = rocksdb_create_snapshot(v->db);
@@ -38,6 +54,8 @@ int view_copy(struct view *v, const char *dir, struct mu_err *err)
 			code = put_record(to, family, &scan, err);
 		if (!code)
 			code = view__scan_end(&scan, "copying records", err);
+		if (!code)
+			code = check_readable(v, family, err);
 	}
 	if (!code)
 		code = view_sync(to, err);
@@ -112,6 +130,7 @@ static void seek_past_damage(const struct copy *c, struct view_scan *scan)
 static int copy_family(struct copy *c, unsigned *skipped, struct mu_err *err)
 {
 	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
+	unsigned skipped_before = *skipped;
 	int code = 0;
 
 	seek(c, &scan, NULL, 0);
@@ -126,6 +145,8 @@ static int copy_family(struct copy *c, unsigned *skipped, struct mu_err *err)
 		++*skipped;
 		seek_past_damage(c, &scan);
 	} while (view__scan_valid(&scan));
+	if (!code && *skipped == skipped_before && check_readable(c->from, c->family, NULL))
+		++*skipped;
 	mu_buf_free(&c->last);
 	return code;
 }

@@ -5,6 +5,7 @@
 
 #include "log/os/rmtree.h"
 #include "query/check/check.h"
+#include "query/check/rescue.h"
 #include "query/store/store.h"
 
 enum { TABLES = 24, PROPERTIES_FROM_END = 400, PATH_BYTES = 128 };
@@ -99,6 +100,17 @@ Test(damaged_table, fails_the_check_of_events)
 Test(damaged_table, fails_the_check_of_the_index)
 {
 	expect_check_to_fail(VIEW_INDEX);
+}
+
+Test(damaged_table, fails_a_backup_by_record)
+{
+	struct view *v = open_with_damaged_table(VIEW_INDEX);
+	char copy[PATH_BYTES];
+
+	(void)snprintf(copy, sizeof copy, "%s/copy", dir);
+	cr_expect_eq(view_copy(v, copy, NULL), MU_ECORRUPT);
+	view_close(v);
+	cr_expect_eq(rmtree(dir), 0);
 }
 
 Test(damaged_table, fails_a_scan_of_job_records)
