@@ -24,8 +24,15 @@ static int put_record(struct view *to, enum view_cf family, const struct view_sc
 	return code;
 }
 
-/* Finds a damaged table that a scan of FAMILY would pass over: see has_range_deletions in store.c. */
-static int check_readable(struct view *v, enum view_cf family, struct mu_err *err)
+static void set_key(struct mu_buf *to, struct mu_view key)
+{
+	mu_buf_reset(to);
+	mu_buf_add(to, key.data, key.len);
+}
+
+/* Finds damage that a scan of FAMILY can miss: see has_range_deletions in store.c. It begins at *KEY, and leaves the
+ * last readable key there. */
+static int check_readable(struct view *v, enum view_cf family, struct mu_buf *key, struct mu_err *err)
 {
 	rocksdb_readoptions_t *read = rocksdb_readoptions_create();
 
@@ -34,9 +41,9 @@ static int check_readable(struct view *v, enum view_cf family, struct mu_err *er
 	MU_CLEANUP(view__scan_done)
 	struct view_scan scan = {
 	    .v = v, .read = read, .it = rocksdb_create_iterator_cf(v->db, read, v->cf[family])};
-	rocksdb_iter_seek_to_first(scan.it);
-	while (view__scan_valid(&scan))
-		view__scan_next(&scan);
+	rocksdb_iter_seek(scan.it, key->len ? (const char *)key->data : "", key->len);
+	for (; view__scan_valid(&scan); view__scan_next(&scan))
+		set_key(key, view__scan_key(&scan));
 	return view__scan_end(&scan, "copying records", err);
 }
 
@@ -48,6 +55,7 @@ int view_copy(struct view *v, const char *dir, struct mu_err *err)
 
 	for (unsigned family = 0; !code && family < VIEW_CFS; family++) {
 		MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
+		MU_CLEANUP(mu_buf_free) struct mu_buf key = {0};
 
 		view__scan(v, snapshot, family, (struct mu_view){0}, (struct mu_view){0}, &scan);
 		for (; !code && view__scan_valid(&scan); view__scan_next(&scan))
@@ -55,7 +63,7 @@ int view_copy(struct view *v, const char *dir, struct mu_err *err)
 		if (!code)
 			code = view__scan_end(&scan, "copying records", err);
 		if (!code)
-			code = check_readable(v, family, err);
+			code = check_readable(v, family, &key, err);
 	}
 	if (!code)
 		code = view_sync(to, err);
@@ -130,23 +138,28 @@ static void seek_past_damage(const struct copy *c, struct view_scan *scan)
 static int copy_family(struct copy *c, unsigned *skipped, struct mu_err *err)
 {
 	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
-	unsigned skipped_before = *skipped;
+	MU_CLEANUP(mu_buf_free) struct mu_buf checked = {0};
 	int code = 0;
 
 	seek(c, &scan, NULL, 0);
-	do {
+	while (!code) {
 		for (; !code && view__scan_valid(&scan); view__scan_next(&scan)) {
 			code = copy_record(c, &scan, err);
-			mu_buf_reset(&c->last);
-			mu_buf_add(&c->last, view__scan_key(&scan).data, view__scan_key(&scan).len);
+			set_key(&c->last, view__scan_key(&scan));
 		}
-		if (code || !view__scan_end(&scan, "reading", NULL))
+		if (code)
+			break;
+		/* After an error that it has dropped, the scan has also missed sound tables, so the copy goes back. */
+		if (check_readable(c->from, c->family, &checked, NULL))
+			set_key(&c->last, (struct mu_view){checked.data, checked.len});
+		else if (!view__scan_end(&scan, "reading", NULL))
 			break;
 		++*skipped;
 		seek_past_damage(c, &scan);
-	} while (view__scan_valid(&scan));
-	if (!code && *skipped == skipped_before && check_readable(c->from, c->family, NULL))
-		++*skipped;
+		if (!view__scan_valid(&scan))
+			break;
+		set_key(&checked, view__scan_key(&scan));
+	}
 	mu_buf_free(&c->last);
 	return code;
 }

@@ -26,8 +26,8 @@ executable('history-bench', '../bench/history.c', 'real.c', 'fake_log.c', depend
 test('whatif', executable('test_whatif', 'whatif.c', 'real.c', 'fake_log.c', dependencies: [query_dep, sim_dep, sched_dep]), timeout: 300, suite: 'seeds')
 test('compaction', executable('test_compact', 'store/compact.c', dependencies: [query_dep, wire_dep, sched_dep, criterion_dep]), args: ['--tap'], protocol: 'tap',
   timeout: 120)
-test('damaged table', executable('test_damaged_table', 'store/damaged_table.c', dependencies: [query_dep, wire_dep, sched_dep, criterion_dep]),
-  args: ['--tap'], protocol: 'tap', timeout: 120)
+test('damaged table', executable('test_damaged_table', 'store/damaged_table.c', 'real.c', 'fake_log.c',
+  dependencies: [query_dep, wire_dep, sched_dep, criterion_dep]), args: ['--tap'], protocol: 'tap', timeout: 120)
 test('write bursts', executable('test_write_bursts', 'store/burst.c', 'real.c', 'fake_log.c', dependencies: [query_dep, wire_dep, sched_dep, criterion_dep]),
   args: ['--tap'], protocol: 'tap', timeout: 300)
 test('key prefixes', executable('test_prefixes', 'store/prefixes.c', 'real.c', 'fake_log.c', dependencies: [query_dep, sched_dep, criterion_dep]),

@@ -377,8 +377,13 @@ Test(rollup, writes_of_an_older_version_discard_them)
 	run_history(&w, ENTRIES / 4);
 	roll_up(&w);
 	rocksdb_writebatch_t *wb = rocksdb_writebatch_create();
-	view__del_range(w.view, wb, VIEW_HIST, (struct mu_view){(const uint8_t *)"\0", 1},
-			(struct mu_view){(const uint8_t *)"\0\1", 2});
+	struct view_scan stamps = {0};
+	view__scan(w.view, NULL, VIEW_HIST, (struct mu_view){(const uint8_t *)"\0", 1},
+		   (struct mu_view){(const uint8_t *)"\0\1", 2}, &stamps);
+	cr_assert(view__scan_valid(&stamps));
+	for (; view__scan_valid(&stamps); view__scan_next(&stamps))
+		view__del(w.view, wb, VIEW_HIST, view__scan_key(&stamps).data, view__scan_key(&stamps).len);
+	view__scan_done(&stamps);
 	view__put(w.view, wb, VIEW_META, "rollup_pos", 10, old_pos, sizeof old_pos);
 	OK(view__write(w.view, wb, "test", &err));
 	rocksdb_writebatch_destroy(wb);

@@ -7,6 +7,7 @@
 #include "query/check/check.h"
 #include "query/check/rescue.h"
 #include "query/store/store.h"
+#include "tests/query/real.h"
 
 enum { TABLES = 24, PROPERTIES_FROM_END = 400, PATH_BYTES = 128 };
 
@@ -55,6 +56,16 @@ static void flip_byte(const char *path, long from_end)
 	cr_assert_eq(fclose(file), 0);
 }
 
+static void found_cluster(struct view *v)
+{
+	struct real r;
+
+	real_open(&r, 2, 8, 300);
+	for (size_t i = 0; i < r.log.count; i++)
+		cr_assert_eq(view_apply(v, &r.log.v[i].e, 1, NULL), 0);
+	real_close(&r);
+}
+
 /* RocksDB opens 16 tables with the database. This damages one of the others, and not the first. */
 static struct view *open_with_damaged_table(enum view_cf family)
 {
@@ -67,6 +78,7 @@ static struct view *open_with_damaged_table(enum view_cf family)
 		add_table(v, family, (char)key);
 		find_table(v, (char)key, paths[key]);
 	}
+	found_cluster(v);
 	v = view_close(v);
 	for (int key = 1; key < TABLES && !v; key++) {
 		flip_byte(paths[key], PROPERTIES_FROM_END);
@@ -109,6 +121,29 @@ Test(damaged_table, fails_a_backup_by_record)
 
 	(void)snprintf(copy, sizeof copy, "%s/copy", dir);
 	cr_expect_eq(view_copy(v, copy, NULL), MU_ECORRUPT);
+	view_close(v);
+	cr_expect_eq(rmtree(dir), 0);
+}
+
+static void sign(void *arg, uint64_t pos, const struct mu_hash *statement, uint8_t ret[KEEP_SIGN_BYTES])
+{
+	memset(ret, 0, KEEP_SIGN_BYTES);
+}
+
+Test(damaged_table, is_all_that_a_recovery_loses)
+{
+	struct view *v = open_with_damaged_table(VIEW_INDEX), *to = NULL;
+	unsigned skipped = 0, kept = 0;
+	char path[PATH_BYTES];
+
+	(void)snprintf(path, sizeof path, "%s/rescued", dir);
+	cr_assert_eq(view_open(path, false, &to, NULL), 0);
+	cr_expect_eq(view_rescue(v, to, sign, NULL, &skipped, NULL), 0);
+	for (int key = 0; key < TABLES; key++)
+		kept += view__has(to, VIEW_INDEX, &(char){(char)key}, 1, NULL) == 1;
+	cr_expect_eq(skipped, 1);
+	cr_expect_eq(kept, TABLES - 1, "%u keys were kept", kept);
+	view_close(to);
 	view_close(v);
 	cr_expect_eq(rmtree(dir), 0);
 }
