@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -36,6 +37,9 @@ struct view_burst {
 	uint64_t flush_number; /* of that flush */
 	int64_t period_msec;   /* when the period began in which PERIOD_BYTES were written */
 	size_t period_bytes;
+	/* The error of a failed write to the log. When space returns, RocksDB 7.8 can resume with the same log, and
+	 * then aborts if that is used. So every later write fails too, until the database is opened again. */
+	char *log_error;
 };
 
 static int64_t now_msec(void)
@@ -86,6 +90,24 @@ static void begin_if_due(struct view_burst *b)
 	pthread_cond_signal(&b->changed);
 }
 
+static char *copy_message(const char *message)
+{
+	char *copy = strdup(message);
+
+	if (!copy)
+		abort();
+	return copy;
+}
+
+/* Called with the lock held. */
+static bool log_has_failed(const struct view_burst *b, char **ret_message)
+{
+	if (!b->log_error)
+		return false;
+	*ret_message = copy_message(b->log_error);
+	return true;
+}
+
 static void write_batch(struct view *v, rocksdb_writebatch_t *wb, char **ret_message)
 {
 	struct view_burst *b = v->burst;
@@ -97,6 +119,10 @@ static void write_batch(struct view *v, rocksdb_writebatch_t *wb, char **ret_mes
 	}
 	(void)rocksdb_writebatch_data(wb, &bytes);
 	pthread_mutex_lock(&b->lock);
+	if (log_has_failed(b, ret_message)) {
+		pthread_mutex_unlock(&b->lock);
+		return;
+	}
 	if (!b->active && now_msec() - b->period_msec > PERIOD_MSEC)
 		begin_period(b);
 	b->period_bytes += bytes;
@@ -104,6 +130,8 @@ static void write_batch(struct view *v, rocksdb_writebatch_t *wb, char **ret_mes
 		begin_if_due(b);
 	b->dirty = b->active;
 	rocksdb_write(v->db, b->active ? b->unlogged : v->write, wb, ret_message);
+	if (*ret_message && !b->active)
+		b->log_error = copy_message(*ret_message);
 	pthread_mutex_unlock(&b->lock);
 }
 
@@ -197,7 +225,13 @@ int view_sync(struct view *v, struct mu_err *err)
 
 	if (code)
 		return code;
-	rocksdb_flush_wal(v->db, 1, &message);
+	if (v->burst) {
+		pthread_mutex_lock(&v->burst->lock);
+		(void)log_has_failed(v->burst, &message);
+		pthread_mutex_unlock(&v->burst->lock);
+	}
+	if (!message)
+		rocksdb_flush_wal(v->db, 1, &message);
 	return message ? view__fail(err, message, "syncing the query database to disk") : 0;
 }
 
@@ -254,6 +288,7 @@ static void burst_free(struct view_burst *b)
 	pthread_mutex_destroy(&b->lock);
 	if (b->dir_fd >= 0)
 		close(b->dir_fd);
+	free(b->log_error);
 	free(b);
 }
 
