@@ -13,7 +13,7 @@ enum { TABLES = 24, PROPERTIES_FROM_END = 400, PATH_BYTES = 128 };
 
 static char dir[] = "/tmp/muster-damaged-table-XXXXXX";
 
-/* Adds a table with one key to the lowest level. */
+/* Adds a table with one key and a later deletion to the lowest level. */
 static void add_table(struct view *v, enum view_cf family, char key)
 {
 	rocksdb_envoptions_t *env = rocksdb_envoptions_create();
@@ -24,6 +24,7 @@ static void add_table(struct view *v, enum view_cf family, char key)
 	(void)snprintf(path, sizeof path, "%s/new-table", dir);
 	rocksdb_sstfilewriter_open(writer, path, &error);
 	rocksdb_sstfilewriter_put(writer, &key, 1, "x", 1, &error);
+	rocksdb_sstfilewriter_delete(writer, (char[]){key, 'z'}, 2, &error);
 	rocksdb_sstfilewriter_finish(writer, &error);
 	rocksdb_ingest_external_file_cf(v->db, v->cf[family], (const char *[]){path}, 1, ingest, &error);
 	cr_assert_null(error, "%s", error);
