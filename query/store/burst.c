@@ -230,6 +230,8 @@ int view_sync(struct view *v, struct mu_err *err)
 		(void)log_has_failed(v->burst, &message);
 		pthread_mutex_unlock(&v->burst->lock);
 	}
+	/* The lock is not held here, because writers must not wait for the disk. So a write that fails in between
+	 * goes unnoticed: see log_error. */
 	if (!message)
 		rocksdb_flush_wal(v->db, 1, &message);
 	return message ? view__fail(err, message, "syncing the query database to disk") : 0;
