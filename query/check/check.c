@@ -28,18 +28,14 @@ int view_check_open(const char *dir, struct view **ret, struct mu_err *err)
 
 int view_check_step(struct view *v, struct view_check_cursor *cursor, size_t max_bytes, struct mu_err *err)
 {
-	rocksdb_readoptions_t *read = rocksdb_readoptions_create();
+	MU_CLEANUP(view__scan_done) struct view_scan scan = {.bulk = true, .strict = true};
 	bool archive = cursor->family == VIEW_ENTRY;
 	size_t bytes = 0;
 	int code = 0;
 
-	rocksdb_readoptions_set_fill_cache(read, 0);
-	/* See has_range_deletions in store.c. Here it does no harm to read keys that are deleted. */
-	rocksdb_readoptions_set_ignore_range_deletions(read, 1);
-	MU_CLEANUP(view__scan_done)
-	struct view_scan scan = {.read = read,
-				 .it = rocksdb_create_iterator_cf(v->db, read, v->cf[cursor->family])};
-	rocksdb_iter_seek(scan.it, cursor->key.len ? (const char *)cursor->key.data : "", cursor->key.len);
+	view__scan(v, NULL, cursor->family, (struct mu_view){cursor->key.data, cursor->key.len},
+		   (struct mu_view){0}, &scan);
+	scan.v = NULL; /* The caller decides what a failed check means. */
 	/* The first key may be the cursor's own, so a step reads at least two. */
 	for (size_t n = 0; view__scan_valid(&scan) && (n < 2 || bytes < max_bytes);
 	     view__scan_next(&scan), n++) {

@@ -30,23 +30,12 @@ static void set_key(struct mu_buf *to, struct mu_view key)
 	mu_buf_add(to, key.data, key.len);
 }
 
-/* Begins a scan at KEY that misses no damage, but may return deleted keys: see has_range_deletions in store.c. */
-static struct view_scan strict_scan(struct view *v, enum view_cf family, const uint8_t *key, size_t len)
-{
-	struct view_scan scan = {.v = v, .read = rocksdb_readoptions_create()};
-
-	rocksdb_readoptions_set_fill_cache(scan.read, 0);
-	rocksdb_readoptions_set_ignore_range_deletions(scan.read, 1);
-	scan.it = rocksdb_create_iterator_cf(v->db, scan.read, v->cf[family]);
-	rocksdb_iter_seek(scan.it, len ? (const char *)key : "", len);
-	return scan;
-}
-
 /* Reads FAMILY from *KEY on, and leaves the last readable key there. */
 static int check_readable(struct view *v, enum view_cf family, struct mu_buf *key, struct mu_err *err)
 {
-	MU_CLEANUP(view__scan_done) struct view_scan scan = strict_scan(v, family, key->data, key->len);
+	MU_CLEANUP(view__scan_done) struct view_scan scan = {.bulk = true, .strict = true};
 
+	view__scan(v, NULL, family, (struct mu_view){key->data, key->len}, (struct mu_view){0}, &scan);
 	for (; view__scan_valid(&scan); view__scan_next(&scan))
 		set_key(key, view__scan_key(&scan));
 	return view__scan_end(&scan, "copying records", err);
@@ -110,12 +99,14 @@ static void seek(const struct copy *c, struct view_scan *scan, const uint8_t *ke
 	view__scan(c->from, NULL, c->family, (struct mu_view){key, len}, (struct mu_view){0}, scan);
 }
 
+/* The strict scan comes first, because an ordinary one can step over deleted keys into a damaged table unnoticed. */
 static bool can_seek(const struct copy *c, struct view_scan *scan, const uint8_t *probe, const uint8_t *after)
 {
+	MU_CLEANUP(view__scan_done) struct view_scan strict = {.bulk = true, .strict = true};
+
 	if (memcmp(probe, after, PROBE_BYTES) <= 0)
 		return false;
-	MU_CLEANUP(view__scan_done)
-	struct view_scan strict = strict_scan(c->from, c->family, probe, PROBE_BYTES);
+	seek(c, &strict, probe, PROBE_BYTES);
 	if (view__scan_end(&strict, "reading", NULL))
 		return false;
 	seek(c, scan, probe, PROBE_BYTES);

@@ -114,7 +114,7 @@ void view__scan(struct view *v, const rocksdb_snapshot_t *snapshot, enum view_cf
 	scan->v = v;
 	scan->read = rocksdb_readoptions_create();
 	rocksdb_readoptions_set_fill_cache(scan->read, !scan->bulk);
-	rocksdb_readoptions_set_ignore_range_deletions(scan->read, !has_range_deletions(cf));
+	rocksdb_readoptions_set_ignore_range_deletions(scan->read, scan->strict || !has_range_deletions(cf));
 	if (snapshot)
 		rocksdb_readoptions_set_snapshot(scan->read, snapshot);
 	if (to.len) {

@@ -221,6 +221,7 @@ int view__write(struct view *v, rocksdb_writebatch_t *wb, const char *doing, str
 struct view_scan {
 	struct view *v; /* is told of damage; may be NULL */
 	bool bulk;	/* set beforehand: it reads much, and once, so it bypasses the cache */
+	bool strict;	/* set beforehand: it ignores range deletions, and so misses no damage */
 	rocksdb_readoptions_t *read;
 	rocksdb_iterator_t *it;
 	uint8_t upper[VIEW_KEY_MAX + 64];
