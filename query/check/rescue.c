@@ -114,8 +114,8 @@ static bool can_seek(const struct copy *c, struct view_scan *scan, const uint8_t
 }
 
 /* An iterator cannot step over a bad block. This takes the last key as a number, sets ever more of its low bits until
- * a seek succeeds, and bisects back to the lowest key for which one does. */
-static void seek_past_damage(const struct copy *c, struct view_scan *scan)
+ * a seek succeeds, and bisects back to the lowest key for which one does. Returns false if there is none. */
+static bool seek_past_damage(const struct copy *c, struct view_scan *scan, struct mu_buf *ret_key)
 {
 	uint8_t last[PROBE_BYTES] = {0}, probe[PROBE_BYTES];
 	unsigned bit = 0;
@@ -132,7 +132,8 @@ static void seek_past_damage(const struct copy *c, struct view_scan *scan)
 		if (!can_seek(c, scan, probe, last))
 			*byte ^= mask;
 	}
-	(void)can_seek(c, scan, probe, last);
+	set_key(ret_key, (struct mu_view){probe, PROBE_BYTES});
+	return can_seek(c, scan, probe, last);
 }
 
 static int copy_family(struct copy *c, unsigned *skipped, struct mu_err *err)
@@ -155,10 +156,8 @@ static int copy_family(struct copy *c, unsigned *skipped, struct mu_err *err)
 		else if (!view__scan_end(&scan, "reading", NULL))
 			break;
 		++*skipped;
-		seek_past_damage(c, &scan);
-		if (!view__scan_valid(&scan))
+		if (!seek_past_damage(c, &scan, &checked))
 			break;
-		set_key(&checked, view__scan_key(&scan));
 	}
 	mu_buf_free(&c->last);
 	return code;

@@ -9,7 +9,7 @@
 #include "query/store/store.h"
 #include "tests/query/real.h"
 
-enum { TABLES = 24, PROPERTIES_FROM_END = 400, PATH_BYTES = 128 };
+enum { TABLES = 32, PROPERTIES_FROM_END = 400, PATH_BYTES = 128 };
 
 static char dir[] = "/tmp/muster-damaged-table-XXXXXX";
 
@@ -67,10 +67,8 @@ static void found_cluster(struct view *v)
 	real_close(&r);
 }
 
-/* RocksDB opens 16 tables with the database. This damages one of the others, and not the first. */
-static struct view *open_with_damaged_table(enum view_cf family)
+static struct view *open_with_tables(enum view_cf family, char paths[TABLES][PATH_BYTES])
 {
-	char paths[TABLES][PATH_BYTES] = {0};
 	struct view *v = NULL;
 
 	cr_assert_not_null(mkdtemp(dir));
@@ -80,7 +78,15 @@ static struct view *open_with_damaged_table(enum view_cf family)
 		find_table(v, (char)key, paths[key]);
 	}
 	found_cluster(v);
-	v = view_close(v);
+	return v;
+}
+
+/* RocksDB opens 16 tables with the database. This damages one of the others, and not the first. */
+static struct view *open_with_damaged_table(enum view_cf family)
+{
+	char paths[TABLES][PATH_BYTES] = {0};
+	struct view *v = view_close(open_with_tables(family, paths));
+
 	for (int key = 1; key < TABLES && !v; key++) {
 		flip_byte(paths[key], PROPERTIES_FROM_END);
 		if (view_check_open(dir, &v, NULL))
@@ -131,9 +137,9 @@ static void sign(void *arg, uint64_t pos, const struct mu_hash *statement, uint8
 	memset(ret, 0, KEEP_SIGN_BYTES);
 }
 
-Test(damaged_table, is_all_that_a_recovery_loses)
+static void expect_recovery(struct view *v, unsigned damaged, unsigned deleted)
 {
-	struct view *v = open_with_damaged_table(VIEW_INDEX), *to = NULL;
+	struct view *to = NULL;
 	unsigned skipped = 0, kept = 0;
 	char path[PATH_BYTES];
 
@@ -142,11 +148,33 @@ Test(damaged_table, is_all_that_a_recovery_loses)
 	cr_expect_eq(view_rescue(v, to, sign, NULL, &skipped, NULL), 0);
 	for (int key = 0; key < TABLES; key++)
 		kept += view__has(to, VIEW_INDEX, &(char){(char)key}, 1, NULL) == 1;
-	cr_expect_eq(skipped, 1);
-	cr_expect_eq(kept, TABLES - 1, "%u keys were kept", kept);
+	cr_expect_eq(skipped, damaged);
+	cr_expect_eq(kept, TABLES - damaged - deleted, "%u keys were kept", kept);
 	view_close(to);
 	view_close(v);
 	cr_expect_eq(rmtree(dir), 0);
+}
+
+Test(damaged_table, is_all_that_a_recovery_loses)
+{
+	expect_recovery(open_with_damaged_table(VIEW_INDEX), 1, 0);
+}
+
+Test(damaged_table, recovery_passes_two_with_a_deleted_range_between_them)
+{
+	const uint8_t deleted = TABLES - 6, end[] = {deleted, 'a'};
+	char paths[TABLES][PATH_BYTES] = {0};
+	struct view *v = open_with_tables(VIEW_INDEX, paths);
+	rocksdb_writebatch_t *wb = rocksdb_writebatch_create();
+
+	view__del_range(v, wb, VIEW_INDEX, (struct mu_view){&deleted, 1}, (struct mu_view){end, sizeof end});
+	cr_assert_eq(view__write(v, wb, "testing", NULL), 0);
+	rocksdb_writebatch_destroy(wb);
+	view_close(v);
+	flip_byte(paths[deleted - 1], PROPERTIES_FROM_END);
+	flip_byte(paths[deleted + 1], PROPERTIES_FROM_END);
+	cr_assert_eq(view_check_open(dir, &v, NULL), 0);
+	expect_recovery(v, 2, 1);
 }
 
 Test(damaged_table, fails_a_scan_of_job_records)
