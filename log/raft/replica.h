@@ -142,6 +142,9 @@ bool log_replica_peer_up(const struct log_replica *r,
 			 uint64_t id); /* connected, and heard from within an election timeout */
 /* Whether this replica is empty and has learnt that its cluster exists without it. */
 bool log_replica_waits_to_be_added(const struct log_replica *r);
+/* Whether the members that this replica knows do not include it. A new replica passes through such lists while it
+ * copies the log, and they say nothing about the cluster as it is now. */
+bool log_replica_is_unlisted(const struct log_replica *r);
 
 /* The number of voters, and how many of them are up, this replica included. Returns whether a majority is up or
  * a leader, which has one, is in reach. False for a replica that is not a member yet. */

@@ -117,6 +117,31 @@ bool log_replica_quorum(const struct log_replica *r, unsigned *ret_voters, unsig
 	return *ret_up > *ret_voters / 2 || (r->leader && r->leader != r->self.id && replica_is_up(r, r->leader));
 }
 
+static const struct raft_server *server_of(const struct log_replica *r, uint64_t id)
+{
+	const struct raft_configuration *c = &r->raft.configuration;
+	for (unsigned i = 0; r->raft_open && i < c->n; i++)
+		if (c->servers[i].id == id)
+			return &c->servers[i];
+	return NULL;
+}
+
+bool log_replica_is_unlisted(const struct log_replica *r)
+{
+	return r->raft_open && r->raft.configuration.n && !server_of(r, r->self.id);
+}
+
+/* Whether this replica may still be dialing the former member ID, or any former member if ID is 0. */
+static bool dials_former_member(const struct log_replica *r, uint64_t id)
+{
+	if (!server_of(r, r->self.id))
+		return log_replica_is_unlisted(r);
+	for (const struct replica_peer *p = r->peers; p; p = p->next)
+		if (p->id && (!id || p->id == id) && p != r->job.candidate && !server_of(r, p->id))
+			return true;
+	return false;
+}
+
 /* ---- who may speak ---- */
 
 static void tell_self(void *arg, struct secure_identity *ret)
@@ -170,6 +195,10 @@ static bool admit(void *arg, const struct secure_identity *peer, uint64_t expect
 		leave_for_good(r, peer);
 		return false;
 	}
+	bool unexpected = expected && peer->id != expected;
+	/* A former member's address may now be that of another controller, or our own. That needs no advice. */
+	if ((peer->id == r->self.id || unexpected) && dials_former_member(r, expected))
+		return false;
 	if (peer->id == r->self.id) {
 		replica_say(
 		    r,
@@ -178,7 +207,7 @@ static bool admit(void *arg, const struct secure_identity *peer, uint64_t expect
 		    peer->name, peer->address, peer->id);
 		return false;
 	}
-	if (expected && peer->id != expected) {
+	if (unexpected) {
 		replica_say(r,
 			    "found replica %" PRIu64 " (%s) at %s instead of replica %" PRIu64
 			    ": its disk was replaced; remove the old controller and add the new one",
@@ -534,15 +563,6 @@ static void received(void *arg, const struct transport_from *from, uint16_t kind
 }
 
 /* ---- upkeep ---- */
-
-static const struct raft_server *server_of(const struct log_replica *r, uint64_t id)
-{
-	const struct raft_configuration *c = &r->raft.configuration;
-	for (unsigned i = 0; r->raft_open && i < c->n; i++)
-		if (c->servers[i].id == id)
-			return &c->servers[i];
-	return NULL;
-}
 
 /* Members are peers; others stay only while they are spoken to. */
 static void follow_configuration(struct log_replica *r)
