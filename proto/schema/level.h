@@ -207,9 +207,11 @@ enum sch_level {
 	SCH_LEVEL_ZERO_VALUES = 5,
 	/* The reason of a job that is held by scontrol requeuehold says so. */
 	SCH_LEVEL_REQUEUE_HOLD_DETAIL = 5,
+	/* An event keeps its fields from SCH_LEVEL_6_FIELD on. */
+	SCH_LEVEL_FIELDS_OF_6 = 6,
 };
 
-enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000 };
+enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000, SCH_LEVEL_6_FIELD = 2000 };
 /* Release 0.1.0 reports no version, and is recognized by its level. */
 enum { SCH_LEVEL_OF_FIRST_RELEASE = 2 };
 
