@@ -12,8 +12,9 @@ COMMITS = {
     "0.1.0": "7b7e75eb43361ce195c268dbcc1b35c558fbf092",
     "0.2.0": "d6a3122173293210313934a30e8b311013e6f451",
     "0.3.0": "e56af74421fb5cfc10781c9805d1f08c0eaa1729",
+    "0.4.0": "a757f9bdf723bdb11a1bcc273e8fa93270a6db80",
 }
-FIRST, PREVIOUS = "0.1.0", "0.3.0"
+FIRST, PREVIOUS = "0.1.0", "0.4.0"
 TOP = pathlib.Path(__file__).resolve().parents[2]
 GIT = ["git", "-c", "safe.directory=%s" % TOP, "-C", str(TOP)]
 # muster-pmix is left out: that of 0.1.0 lets MPI programs delete files in /tmp.
@@ -76,4 +77,4 @@ def build_optimized(*targets, version=FIRST):
 
 
 if __name__ == "__main__":
-    print("\n".join(map(build, COMMITS)) if available() else "the releases are not in this repository")
+    print("\n".join(map(build, reversed(COMMITS))) if available() else "the releases are not in this repository")
