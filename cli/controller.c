@@ -204,16 +204,9 @@ static int check_members(struct join *j, struct mu_err *err)
 			       cli_quorum_text(j->cli, members->quorum));
 	for (size_t i = 0; i < members->n_controller && !cli_member(members, j->name); i++) {
 		const Mu__ControllerState *m = members->controller[i];
-		bool down = strcmp(m->role, "down") == 0;
 		int fd;
 
-		if (down && m->voter)
-			return mu_fail(
-			    err, MU_ENOTREADY,
-			    "controller %s is down, and all voters must be up for a join; start it, or run "
-			    "`muster controller remove %s` on a controller",
-			    m->name, m->name);
-		if (down)
+		if (strcmp(m->role, "down") == 0)
 			continue;
 		if (stream_connect(mu_arena_printf(&j->cli->arena, "tcp://%s", m->address), CONNECT_MSEC, &fd,
 				   err))

@@ -171,9 +171,9 @@ int log_replica_call(struct log_replica *r, uint64_t to, uint16_t kind, struct m
 void log_replica_answer(struct log_replica *r, struct log_reply_to *reply,
 			struct mu_view bytes); /* takes REPLY */
 
-/* Membership: leader only, one at a time, and only while every voter (but the one to remove) is up and level,
- * so that a change never meets another failure. Returns 0, then CB comes exactly once with 0 or a code (POS
- * is 0); or MU_ENOTLEADER, MU_EBUSY, MU_ENOENT, MU_EEXIST, MU_ENOTREADY with what is missing in ERR, and CB
+/* Membership: leader only, one at a time, and only while the voters that are up and level are a majority of
+ * the old and of the new membership. Returns 0, then CB comes exactly once with 0 or a code (POS
+ * is 0); or MU_ENOTLEADER, MU_EBUSY, MU_ENOENT, MU_EEXIST, MU_ENOQUORUM, MU_ENOTREADY with what is missing in ERR, and CB
  * never comes. add: joins as a replica that follows the log without a vote; id 0: whoever proves the key at
  * that address and is empty. promote: becomes a voter when level (MU_ETIMEOUT after 60 s). remove: of the
  * leader itself hands leadership over and ends with MU_ENOTLEADER: ask the next leader. transfer: needs only its target; MU_ETIMEOUT

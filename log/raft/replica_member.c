@@ -1,8 +1,8 @@
 /* log/raft/replica_member.c: adding, promoting, removing members, handing leadership over, recovery from a lost
  * majority.
  *
- * libraft changes one server at a time and was fuzzed with all voters up; so a change begins only when every
- * voter (but the one that leaves) is connected and level. One job runs at a time; run_clock moves it on. */
+ * libraft changes one server at a time. A change is made only while the live voters are a majority of the old and of
+ * the new membership, so it never costs the cluster its quorum. One job runs at a time; run_clock moves it on. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +12,7 @@
 #include "log/raft/begin.h"
 #include "log/raft/generation.h"
 #include "log/raft/replica_int.h"
+#include "proto/base/buf.h"
 
 enum { DIAL_MSEC = 5000, LEVEL_MSEC = 60000, LEVEL_ENTRIES = 64, TRAILING_BEGIN = 1 };
 
@@ -46,29 +47,49 @@ static int check_idle_leader(struct log_replica *r, struct mu_err *err)
 	return 0;
 }
 
-/* Can a change begin? EXCEPT: the member that leaves. */
-static int may_begin(struct log_replica *r, uint64_t except, struct mu_err *err)
+/* The voters of the present membership, without LEAVING and with JOINING (0: none), must have a live majority. It is
+ * worth waiting for a voter that lags (MU_ENOTREADY), but not for one that is down (MU_ENOQUORUM). */
+static int check_majority(struct log_replica *r, uint64_t leaving, uint64_t joining, struct mu_err *err)
 {
 	const struct raft_configuration *c = &r->raft.configuration;
-	int rv = check_idle_leader(r, err);
-	if (rv)
-		return rv;
+	MU_CLEANUP(mu_buf_free) struct mu_buf down = {0};
+	char lagging[64] = "";
+	unsigned total = 0, up = 0, caught_up = 0;
+
 	for (unsigned i = 0; i < c->n; i++) {
 		char address[64], name[64];
 		uint64_t id = c->servers[i].id;
-		if (c->servers[i].role != RAFT_VOTER || id == except || id == r->self.id)
+
+		if (id == leaving || (c->servers[i].role != RAFT_VOTER && id != joining))
 			continue;
-		replica_locate(r, c->servers[i].address, address, name);
-		if (!replica_is_up(r, id))
-			return mu_fail(err, MU_ENOTREADY,
-				       "controller %s (%s) is not responding: all controllers must be up for "
-				       "a membership change; start it or remove it first",
-				       name, address);
-		if (!level(r, id))
-			return mu_fail(err, MU_ENOTREADY, "controller %s (%s) has not caught up yet", name,
-				       address);
+		replica_split(c->servers[i].address, address, name);
+		total++;
+		if (!replica_is_up(r, id)) {
+			mu_buf_printf(&down, "%s%s", down.len ? ", " : "", name);
+			continue;
+		}
+		up++;
+		if (id == r->self.id || id == joining || level(r, id)) /* A promotion waits for JOINING. */
+			caught_up++;
+		else
+			memcpy(lagging, name, sizeof lagging);
 	}
+	if (up <= total / 2)
+		return mu_fail(err, MU_ENOQUORUM,
+			       "after this change only %u of %u voters would be up, which is no quorum; first start "
+			       "those that are down (%s), or remove them with `muster controller remove`",
+			       up, total, (const char *)down.data);
+	if (caught_up <= total / 2)
+		return mu_fail(err, MU_ENOTREADY, "controller %s has not caught up yet", lagging);
 	return 0;
+}
+
+/* Whether the voter LEAVING may go, or the member JOINING may get a vote. Both are 0 if the voters stay the same. */
+static int check_change(struct log_replica *r, uint64_t leaving, uint64_t joining, struct mu_err *err)
+{
+	int rv = check_majority(r, leaving, joining, err);
+
+	return rv ? rv : check_majority(r, 0, 0, err);
 }
 
 void replica_job_end(struct log_replica *r, int code)
@@ -183,7 +204,9 @@ static void promote_tick(struct log_replica *r)
 		change(r, RAFT_STANDBY);
 	else if (s->role == RAFT_VOTER)
 		replica_job_end(r, 0);
-	else if (level(r, r->job.id) && log_guard_may_change(r->guard))
+	else if (!replica_is_up(r, r->job.id))
+		replica_job_end(r, MU_ENOTREADY);
+	else if (level(r, r->job.id) && log_guard_may_change(r->guard) && !check_change(r, 0, r->job.id, NULL))
 		change(r, RAFT_VOTER);
 }
 
@@ -192,7 +215,7 @@ static void resume_add(struct log_replica *r)
 {
 	const struct raft_configuration *c = &r->raft.configuration;
 	for (unsigned i = 0; r->raft_open && i < c->n; i++) {
-		if (c->servers[i].role != RAFT_SPARE || may_begin(r, 0, NULL))
+		if (c->servers[i].role != RAFT_SPARE || check_idle_leader(r, NULL) || check_change(r, 0, 0, NULL))
 			continue;
 		job_begin(r, JOB_ADD, c->servers[i].id, DIAL_MSEC, NULL, NULL);
 		r->job.step = 1;
@@ -222,7 +245,9 @@ void replica_job_tick(struct log_replica *r)
 int log_replica_add(struct log_replica *r, const struct log_member *m, log_proposed cb, void *arg,
 		    struct mu_err *err)
 {
-	int rv = may_begin(r, 0, err);
+	int rv = check_idle_leader(r, err);
+	if (!rv)
+		rv = check_change(r, 0, 0, err);
 	if (rv)
 		return rv;
 	if (!m->name[0] || strpbrk(m->name, " \t\n"))
@@ -261,13 +286,22 @@ static int member_of(struct log_replica *r, uint64_t id, const struct raft_serve
 int log_replica_promote(struct log_replica *r, uint64_t id, log_proposed cb, void *arg, struct mu_err *err)
 {
 	const struct raft_server *s;
-	int rv = may_begin(r, 0, err);
+	int rv = check_idle_leader(r, err);
 	if (!rv)
 		rv = member_of(r, id, &s, err);
 	if (rv)
 		return rv;
 	if (s->role == RAFT_VOTER)
 		return mu_fail(err, MU_EEXIST, "replica %" PRIu64 " is already a voter", id);
+	if (!replica_is_up(r, id)) {
+		char address[64], name[64];
+		replica_locate(r, s->address, address, name);
+		return mu_fail(err, MU_ENOTREADY, "controller %s (%s) is not responding; start it first", name,
+			       address);
+	}
+	rv = check_change(r, 0, id, err);
+	if (rv)
+		return rv;
 	job_begin(r, JOB_PROMOTE, id, LEVEL_MSEC, cb, arg);
 	replica_job_tick(r);
 	return 0;
@@ -276,13 +310,16 @@ int log_replica_promote(struct log_replica *r, uint64_t id, log_proposed cb, voi
 int log_replica_remove(struct log_replica *r, uint64_t id, log_proposed cb, void *arg, struct mu_err *err)
 {
 	const struct raft_server *s;
-	int rv = may_begin(r, id, err);
+	int rv = check_idle_leader(r, err);
 	if (!rv)
 		rv = member_of(r, id, &s, err);
 	if (rv)
 		return rv;
 	if (s->role == RAFT_VOTER && voters(r) == 1)
 		return mu_fail(err, MU_EINVAL, "the last controller cannot be removed");
+	rv = check_change(r, id, 0, err);
+	if (rv)
+		return rv;
 	if (id == r->self.id) {
 		rv = log_replica_transfer(r, 0, cb, arg, err);
 		if (!rv)

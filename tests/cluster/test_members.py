@@ -1,8 +1,11 @@
 """Controllers that come and go while all others work."""
 import os
 import re
+import shutil
 import time
 
+import storage
+import wire
 from harness import check, equal, test, wait_until
 from test_kills import FAST
 
@@ -54,3 +57,51 @@ def test_controller_removed(t):
     c.start("c1")
     wait_until("its word", 30, lambda: "was removed from its cluster" in c.run("squeue", env=alone).err, 1)
     c.stop("c1")
+
+
+def members(c, name):
+    """{name: (is up, votes)} as that controller sees them."""
+    return {n: (m["role"] != "down", m["voter"]) for n, m in wire.controllers(c.socket(name)).items()}
+
+
+def lose(c, *names):
+    for name in names:
+        c.kill(name)
+    leader = c.leader()
+    wait_until("the loss to be noticed", 30, lambda: not any(members(c, leader)[name][0] for name in names))
+
+
+def add_empty(c, name):
+    shutil.rmtree(storage.state(c, name))
+    c.start(name)
+    storage.wait_logged(c, name, "is waiting for `muster controller add`")
+    c.run("muster", "controller", "add", name).ok()
+    wait_until("the vote of " + name, 60, lambda: members(c, c.leader()).get(name) == (True, True))
+
+
+def run_job(c):
+    job = c.sbatch("--wrap", "echo done")
+    c.wait_ended(job)
+    equal(c.read("slurm-%d.out" % job), "done\n", "the job's output")
+
+
+@test(build="plain", prolog=False)
+def test_two_of_five_replaced(t):
+    """The first is replaced while the second is still a member, and down."""
+    c = t.cluster(controllers=5, nodes=1)
+    lose(c, "c2", "c3")
+    follower = "c1" if c.leader() != "c1" else "c4"
+    c.run("muster", "controller", "remove", follower).refused("2 of 4", "c2, c3", "muster controller remove")
+    for name in ("c3", "c2"):
+        c.run("muster", "controller", "remove", name).ok()
+        run_job(c)
+        add_empty(c, name)
+    equal(members(c, c.leader()), {name: (True, True) for name in c.controllers()}, "the members")
+    lose(c, "c1", "c4")  # Now the quorum needs both replacements.
+    run_job(c)
+    for name in ("c1", "c4"):
+        c.run("muster", "controller", "remove", name).ok()
+    equal(sorted(members(c, c.leader())), ["c2", "c3", "c5"], "the members")
+    run_job(c)
+    for name in c.controllers():
+        check("its disk was replaced" not in storage.logged(c, name), "%s advises removing a controller", name)

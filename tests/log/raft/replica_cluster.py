@@ -280,9 +280,9 @@ def replaced():
         if gone.status()["id"] == old:
             raise Fail("an emptied disk has its old id")
         c.put(200, lead)
-        answer = lead.ask("add %s %s" % (gone.address, gone.name), ("ok add", "no add"))
-        if "ENOTREADY" not in answer:
-            raise Fail("adding beside a dead voter: " + answer)
+        answer = lead.change("add %s %s" % (gone.address, gone.name))
+        if "EEXIST" not in answer or "remove it first" not in answer:
+            raise Fail("adding under the name of a dead voter: " + answer)
         if not lead.change("remove " + old).startswith("ok"):
             raise Fail("the old id cannot be removed")
         if not lead.change("add %s %s" % (gone.address, gone.name)).startswith("ok"):
