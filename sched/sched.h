@@ -174,7 +174,7 @@ struct sch_verdict {
 	char text[256];
 };
 /* Folds one committed event. Never aborts on content: what does not fit is voided and counted before the
- * first write. MU_EVERSION alone (unknown event type or a level above ours) stops the replica, with nothing
+ * first write. MU_EVERSION alone (unknown event type or an unsupported level) stops the replica, with nothing
  * changed. Appends to CHANGES. An event whose request id is known changes nothing and gets the first answer
  * again. */
 int sch_evolve(struct sch_state *st, const struct sch_at *at, const uint8_t *event, size_t len,

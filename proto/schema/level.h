@@ -7,38 +7,6 @@
 #define PROTO_SCHEMA_LEVEL_H
 
 enum sch_level {
-	/* An administrator's hold is his to lift; what a submission said of hold and priority does not come
-	 * back; a job that runs can be held for when it waits again. */
-	SCH_LEVEL_HOLDS = 2,
-	/* A dependency may be changed to any job that makes no ring; new names and dependencies act at once.
-	 */
-	SCH_LEVEL_DEPENDS = 2,
-	/* A job that is over waits again only where all that it names is still there. */
-	SCH_LEVEL_NAMED = 2,
-	/* Every flag and field of a reservation acts or is refused. */
-	SCH_LEVEL_RESVS = 2,
-	/* A deadline counts with --time-min; select/linear gives whole nodes; jobs start before others go on.
-	 */
-	SCH_LEVEL_STARTS = 2,
-	/* A coordinator rules below his account; neither accounts nor preemption make rings. */
-	SCH_LEVEL_TREE = 2,
-	/* Of limits the first in the order of limit.c holds, of groups too; a partition's QOS counts
-	 * submissions; flags and factors of a QOS act; an update is judged as a submission is. */
-	SCH_LEVEL_LIMITS = 2,
-	/* A job that names several partitions keeps those that are open to it; coordinators act on the jobs
-	 * of their accounts. */
-	SCH_LEVEL_ACCESS = 2,
-	/* Billing by the largest resource and by fine weights; licences as resources; accounts that share
-	 * with their parent; factors that follow usage while nobody waits. */
-	SCH_LEVEL_SHARES = 2,
-	/* --no-kill, FenceProgram and RequeueExit act; a job that a node has failed goes first. */
-	SCH_LEVEL_FAULTS = 2,
-	/* A job stays below connected switches; tasks go with their GPUs, and memory with every CPU given. */
-	SCH_LEVEL_PLACES = 2,
-	/* A new EndTime allows for the time that the job stood still. */
-	SCH_LEVEL_END_TIME = 2,
-	/* Jobs that started before their turn are marked and counted. */
-	SCH_LEVEL_BACKFILLED = 2,
 	/* No step stays RUNNING after its job has lost or left its batch host, and MaxStepCount never
 	 * rejects the report of a job's end. */
 	SCH_LEVEL_STEP_RECORDS = 3,
@@ -212,7 +180,8 @@ enum sch_level {
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000, SCH_LEVEL_6_FIELD = 2000 };
-/* Release 0.1.0 reports no version, and is recognized by its level. */
+/* The lowest supported level. Release 0.1.0 reports no version, and is recognized by it. A state that is not founded
+ * yet has level 0. */
 enum { SCH_LEVEL_OF_FIRST_RELEASE = 2 };
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include "proto/base/err.h"
+#include "proto/schema/level.h"
 
 /* Returns 0 if the cluster's feature version CURRENT is at least NEEDED, and otherwise MU_EINVAL with a
  * message that begins with WHAT. The cluster state stores that message with some answers, so its wording is
@@ -14,6 +15,18 @@ static inline int mu_require_level(uint32_t current, uint32_t needed, const char
 	if (current >= needed)
 		return 0;
 	return mu_fail(err, MU_EINVAL, "%s needs feature version %u; upgrade all controllers", what, needed);
+}
+
+/* Returns MU_EVERSION for a feature version that no release had, whose rules this program lacks, and otherwise 0.
+ * Level 0 passes: it is that of a state before its founding event. */
+static inline int mu_refuse_unreleased_level(uint32_t level, struct mu_err *err)
+{
+	if (level == 0 || level >= SCH_LEVEL_OF_FIRST_RELEASE)
+		return 0;
+	return mu_fail(err, MU_EVERSION,
+		       "the cluster was created with feature version %u by a development build from before Muster 0.1.0; "
+		       "read its data with Muster 0.4.0, or create a new cluster",
+		       level);
 }
 
 #endif

@@ -363,7 +363,7 @@ bool sch__operates(const struct sch_state *st, const Mu__Event *e)
 	struct mu_event_type type = mu_event_type(e->kind_case);
 	if (type.role == MU_ROLE_OWN_RULES)
 		return e->author->operator_;
-	return sch__admin_level(st, e->author) >= (type.role == MU_ROLE_ADMIN && sch__since(st, SCH_LEVEL_ACCESS) ? 2 : 1);
+	return sch__admin_level(st, e->author) >= (type.role == MU_ROLE_ADMIN ? 2 : 1);
 }
 
 /* Who is an operator by his row is so for the length of the question: evolve looks again. */

@@ -5,6 +5,7 @@
 
 #include <assert.h>
 
+#include "proto/schema/require_level.h"
 #include "proto/schema/version.h"
 #include "sched/apply/admit.h"
 #include "sched/record/handlers.h"
@@ -59,6 +60,8 @@ static int check_version(const Mu__Event *event, const struct event_kind *kind, 
 	if (event->kind_case == MU__EVENT__KIND_FOUNDED && event->founded->level > MU_LEVEL)
 		return mu_fail(err, MU_EVERSION, "the cluster was created with feature version %u, but this program supports only %u",
 			       event->founded->level, MU_LEVEL);
+	if (event->kind_case == MU__EVENT__KIND_FOUNDED)
+		return mu_refuse_unreleased_level(event->founded->level, err);
 	if (event->kind_case == MU__EVENT__KIND_LEVEL_RAISED && event->level_raised->level > MU_LEVEL)
 		return mu_fail(err, MU_EVERSION, "the feature version rises to %u, but this program supports only %u",
 			       event->level_raised->level, MU_LEVEL);

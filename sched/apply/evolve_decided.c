@@ -238,7 +238,7 @@ static bool begin_fits(struct begins *g, struct begin *b, int64_t moment)
 	sch__demand_allocs(st, b->j, b->p, b->a, b->count, &d);
 	if (b->s->has_limit_sec && sch__job_limit_may(b->j, b->p, b->s->limit_sec))
 		b->shorter_sec = b->s->limit_sec;
-	if (sch__rare(b->j)->deadline_usec && sch__since(st, SCH_LEVEL_STARTS))
+	if (sch__rare(b->j)->deadline_usec)
 		meet_deadline(ev, b);
 	int64_t length = sch__length(b->shorter_sec ? b->shorter_sec : sch__job_limit_in(b->j, b->p));
 	if (sch__limit_start(st, b->j, b->p, &d, b->j->time_limit_sec, g->several ? &g->extra : NULL) ||
@@ -269,7 +269,7 @@ static void begin_now(struct sch_ev *ev, struct begin *b, int64_t moment)
 		j = sch__array_split_one(st, j, mu_tasks_ordinal(&j->array->tasks, b->s->task_index));
 	}
 	sch__job_start(ev, j, b->p, b->in, b->a, b->count, b->need.exclusive, b->shorter_sec, from);
-	j->run->backfilled = b->s->backfilled && sch__since(st, SCH_LEVEL_BACKFILLED);
+	j->run->backfilled = b->s->backfilled;
 	st->cluster->jobs_backfilled += j->run->backfilled;
 	st->cluster->het_backfilled += j->run->backfilled && j->het_count;
 }
@@ -315,8 +315,7 @@ static bool reason(struct sch_ev *ev, const Mu__ReasonSet *r)
 		return false;
 	bool limited = ev->st->accounts.policy.limits && ev->event->decided->n_plan &&
 		       r->reason != REASON_Priority && r->reason != REASON_Resources;
-	bool again =
-	    ((j->reason == REASON_None && sch__rare(j)->licenses) || limited) && sch__since(ev->st, SCH_LEVEL_SHARES);
+	bool again = (j->reason == REASON_None && sch__rare(j)->licenses) || limited;
 	sch__reason(ev->st, j, r->reason, r->detail);
 	if (r->reason != REASON_None)
 		j->last_sched_usec = ev->now;
@@ -467,12 +466,9 @@ int sch__evolve_decided(struct sch_ev *ev)
 	for (size_t i = 0; i < d->n_preempt; i++)
 		sch__preempted(ev, d->preempt[i]);
 	/* A start is held to what a partition may have of a node; who goes on needs only its own CPUs. */
-	bool starts_first = sch__since(ev->st, SCH_LEVEL_STARTS);
-	for (size_t i = 0; i < d->n_resume && !starts_first; i++)
-		resume(ev, d->resume[i]);
 	for (size_t i = 0; i < d->n_start; i++)
 		start(ev, d->start[i], d->now_usec);
-	for (size_t i = 0; i < d->n_resume && starts_first; i++)
+	for (size_t i = 0; i < d->n_resume; i++)
 		resume(ev, d->resume[i]);
 	bool moved = false;
 	for (size_t i = 0; i < d->n_reason; i++)

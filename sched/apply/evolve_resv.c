@@ -44,11 +44,6 @@ struct plan { /* a reservation that is being made or changed */
 	struct sch_resv_taken taken; /* by others, while its nodes are chosen */
 };
 
-static bool strict(const struct plan *p)
-{
-	return sch__since(p->st, SCH_LEVEL_RESVS);
-}
-
 static bool as_slurm_24(const struct plan *p)
 {
 	return sch__since(p->st, SCH_LEVEL_RESV_RULES);
@@ -183,7 +178,7 @@ enum liking { OWN_BUSY, OWN_IDLE, IDLE, BUSY, UNFIT };
 /* It keeps what it has, above all where jobs run; of others it takes those that nobody uses. */
 static enum liking liking(const struct plan *p, const struct sch_node *n)
 {
-	if (strict(p) && p->old && mu_bits_test(&p->old->nodes, n->rank) && has_features(p, n))
+	if (p->old && mu_bits_test(&p->old->nodes, n->rank) && has_features(p, n))
 		return n->hold_count ? OWN_BUSY : OWN_IDLE;
 	return !suits(p, n) ? UNFIT : n->hold_count ? BUSY : IDLE;
 }
@@ -308,7 +303,7 @@ static int named_nodes(struct plan *p, struct mu_bits *ret)
 		return 0;
 	}
 	/* Cores that the cluster chose stay on their nodes, which nobody has named by that. */
-	if (!(strict(p) && w->core_cnt && p->old && w->nodes == p->old->row->nodes))
+	if (!(w->core_cnt && p->old && w->nodes == p->old->row->nodes))
 		w->flags |= RESV_FLAG_SPEC_NODES;
 	return sch__name_bits(p->st, w->nodes, p->arena, ret, p->err);
 }
@@ -320,7 +315,7 @@ static int set_cores(struct plan *p, struct mu_bits *nodes, bool named)
 	const struct mu_bits *from = named ? nodes : part ? &part->nodes : nodes;
 	struct mu_bits got = {0};
 	uint32_t left = w->core_cnt, cap = mu_bits_count(from), most = w->node_cnt ? w->node_cnt : UINT32_MAX;
-	if (strict(p) && !w->node_cnt && w->flags & RESV_FLAG_SPEC_NODES) {
+	if (!w->node_cnt && w->flags & RESV_FLAG_SPEC_NODES) {
 		if (left < cap)
 			return mu_fail(p->err, MU_EINVAL,
 				       "CoreCnt is spread over Nodes: it takes at least one for each");
@@ -360,9 +355,9 @@ static int find_nodes(struct plan *p)
 	sch__resv_spans_free(&spans);
 	if (named)
 		rc = named_nodes(p, &nodes);
-	if (!rc && named && given(w->features) && strict(p))
+	if (!rc && named && given(w->features))
 		rc = keep_featured(p, &nodes);
-	bool counted = !named || (strict(p) && w->node_cnt != mu_bits_count(&nodes));
+	bool counted = !named || w->node_cnt != mu_bits_count(&nodes);
 	if (!rc && w->core_cnt)
 		rc = set_cores(p, &nodes, named);
 	else if (!rc && (w->gres || (counted && w->node_cnt)))
@@ -374,8 +369,7 @@ static int find_nodes(struct plan *p)
 		w->partition = part_of(p)->row->conf->name;
 	if (!rc && (named || w->core_cnt || w->node_cnt || w->gres))
 		w->nodes = fold(p, &nodes);
-	if (strict(p)) /* That its nodes were named may be its only flag. */
-		w->has_flags = w->flags != 0;
+	w->has_flags = w->flags != 0; /* That its nodes were named may be its only flag. */
 	mu_bits_free(&nodes);
 	sch__resv_taken_free(&p->taken);
 	return rc;
@@ -472,11 +466,11 @@ static int check_times(const struct plan *p, Mu__ReservationRow *w, const Mu__Re
 		return mu_fail(p->err, MU_EINVAL, "%s", invalid);
 	if (c->has_duration_sec && !c->row->has_end_usec)
 		SCH_SET(w, end_usec, w->start_usec + length * SCH_USEC);
-	else if (p->old && !c->row->has_end_usec && strict(p)) /* It moves, and is as long as it was. */
+	else if (p->old && !c->row->has_end_usec) /* It moves, and is as long as it was. */
 		SCH_SET(w, end_usec, w->start_usec + p->old->row->end_usec - p->old->row->start_usec);
 	if (c->row->has_start_usec && w->flags & RESV_FLAG_TIME_FLOAT)
 		SCH_SET(w, float_usec, w->start_usec > now ? w->start_usec - now : 0);
-	bool floats = w->flags & RESV_FLAG_TIME_FLOAT && strict(p);
+	bool floats = w->flags & RESV_FLAG_TIME_FLOAT;
 	if (w->end_usec <= w->start_usec || (w->end_usec <= now && !floats))
 		return mu_fail(p->err, MU_EINVAL, "%s", invalid);
 	if ((w->flags & repeats) & ((w->flags & repeats) - 1))
@@ -557,7 +551,7 @@ static void merged(struct plan *p, const Mu__ReservationChanged *c)
 	from.n_user = from.n_account = from.n_group = from.n_gid = from.n_cores = 0;
 	from.has_deny_users = from.has_deny_accounts = from.has_id = from.has_active = from.has_idle_usec = 0;
 	from.creator = NULL;
-	from.has_counts_cpus = from.counts_cpus && from.has_core_cnt && strict(p);
+	from.has_counts_cpus = from.counts_cpus && from.has_core_cnt;
 	sch__merge(&w->base, &from.base);
 	SCH_SET(w, flags, flags);
 	merge_lists(w, c);
@@ -572,7 +566,7 @@ static bool changes_place(const struct plan *p, const Mu__ReservationChanged *c)
 	const Mu__ReservationRow *r = c->row, *w = p->want.row;
 	bool same = p->old && !given(r->nodes) && !r->has_node_cnt && !r->has_core_cnt &&
 		    !given(r->partition) && !given(r->features);
-	if (r->gres || (p->old && w->flags & repeats & ~p->old->row->flags && strict(p)))
+	if (r->gres || (p->old && w->flags & repeats & ~p->old->row->flags))
 		return true;
 	if (same && w->start_usec >= p->old->row->start_usec && w->end_usec <= p->old->row->end_usec)
 		return false;
@@ -612,8 +606,6 @@ static int check_access_kept(const struct plan *p)
 
 static int check(struct plan *p, const Mu__ReservationChanged *c)
 {
-	if (!strict(p))
-		c->row->gres = NULL; /* As a program does that does not know it. */
 	merged(p, c);
 	Mu__ReservationRow *w = p->want.row;
 	int rc = check_words(p, w);
@@ -630,15 +622,13 @@ static int check(struct plan *p, const Mu__ReservationChanged *c)
 	if (!given(w->nodes) && !w->node_cnt && !w->core_cnt && !w->gres && !given(w->licenses))
 		return mu_fail(p->err, MU_EINVAL, "Nodes, NodeCnt, CoreCnt or Licenses must be specified");
 	bool moves = changes_place(p, c);
-	if (strict(p)) {
-		const char *why = clash(p, c);
-		if (why)
-			return mu_fail(p->err, MU_EINVAL, "%s", why);
-		if (moves)
-			unname(p, c);
-		if ((moves || given(c->row->licenses)) && !(w->flags & (RESV_FLAG_MAINT | RESV_FLAG_OVERLAP)))
-			rc = check_licences(p);
-	}
+	const char *why = clash(p, c);
+	if (why)
+		return mu_fail(p->err, MU_EINVAL, "%s", why);
+	if (moves)
+		unname(p, c);
+	if ((moves || given(c->row->licenses)) && !(w->flags & (RESV_FLAG_MAINT | RESV_FLAG_OVERLAP)))
+		rc = check_licences(p);
 	return !rc && moves ? find_nodes(p) : rc;
 }
 
@@ -880,10 +870,9 @@ static uint32_t take_spare(const struct plan *p, uint32_t out, struct mu_bits *s
 static bool replaces(const struct plan *p)
 {
 	const struct sch_resv *r = p->old;
-	bool unasked = strict(p) && r->row->node_cnt && !r->row->core_cnt &&
+	bool unasked = r->row->node_cnt && !r->row->core_cnt &&
 		       !sch__resv_flag(r, RESV_FLAG_STATIC | RESV_FLAG_MAINT | RESV_FLAG_PART_NODES);
-	bool ticks =
-	    sch__resv_flag(r, RESV_FLAG_TIME_FLOAT) ? strict(p) : r->row->end_usec > p->st->cluster->now_usec;
+	bool ticks = sch__resv_flag(r, RESV_FLAG_TIME_FLOAT) || r->row->end_usec > p->st->cluster->now_usec;
 	return ticks && (unasked || sch__resv_flag(r, RESV_FLAG_REPLACE | RESV_FLAG_REPLACE_DOWN)) &&
 	       !sch__resv_flag(r, RESV_FLAG_SPEC_NODES | RESV_FLAG_ALL_NODES);
 }

@@ -16,8 +16,7 @@ enum { FENCES_PER_SET = 64 };
 
 static bool fences(const struct sch_state *st, const struct sch_node *n)
 {
-	return n && n == sch__first_awake(st) && sch__since(st, SCH_LEVEL_FAULTS) &&
-	       *mu_conf_FenceProgram(sch__conf(st));
+	return n && n == sch__first_awake(st) && *mu_conf_FenceProgram(sch__conf(st));
 }
 
 static bool is_due(const struct sch_node *n)

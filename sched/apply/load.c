@@ -6,6 +6,7 @@
 
 #include "sched/job/evolve_attempt.h"
 #include "proto/layout/request.h"
+#include "proto/schema/require_level.h"
 #include "sched/job/resolve.h"
 #include "sched/policy/quota_setup.h"
 #include "sched/record/numbered.h"
@@ -57,7 +58,7 @@ static int load_cluster(struct sch_state *st, const uint8_t *row, size_t len, st
 		return bad_row(err, SCH_ROW_CLUSTER);
 	mu__cluster_row__free_unpacked(st->cluster, NULL);
 	st->cluster = c;
-	return 0;
+	return mu_refuse_unreleased_level(c->level, err);
 }
 
 static int load_config(struct sch_state *st, const uint8_t *row, size_t len, struct mu_err *err)

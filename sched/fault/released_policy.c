@@ -66,8 +66,7 @@ struct sch_requeue_plan sch__v3_requeue_plan(struct sch_ev *ev, struct sch_job *
 	}
 	if (launch)
 		return after_launch_failure(ev->st, j);
-	return (struct sch_requeue_plan){.goes_first = j->requeue_after && lost_node &&
-						       sch__since(ev->st, SCH_LEVEL_FAULTS)};
+	return (struct sch_requeue_plan){.goes_first = j->requeue_after && lost_node};
 }
 
 static enum sch_end_cause v4_charge_job_or_node(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,

@@ -91,7 +91,7 @@ static bool met_if_unknown(const struct sch_state *st, const struct mu_depend *i
 		item->kind == MU_DEPEND_AFTERBURST);
 }
 
-int sch__depends_check(const struct sch_state *st, const Mu__JobSpec *spec, uint32_t below,
+int sch__depends_check(const struct sch_state *st, const Mu__JobSpec *spec,
 		       Mu__ResolvedParent *const *resolved, size_t count, struct mu_arena *arena,
 		       struct mu_err *err)
 {
@@ -113,7 +113,7 @@ int sch__depends_check(const struct sch_state *st, const Mu__JobSpec *spec, uint
 		if (item->kind == MU_DEPEND_SINGLETON)
 			continue;
 		bool met = met_if_unknown(st, item) && item->job != st->cluster->next_job_id; /* not the job itself */
-		if (item->job >= below || !(known(st, item, &answers) || met))
+		if (item->job == UINT32_MAX || !(known(st, item, &answers) || met))
 			return sch__refuse(err, MU_EDEPENDENCY);
 		rc = item->kind == MU_DEPEND_AFTERCORR && old ? check_corr(st, spec, item, err) : 0;
 		if (rc)

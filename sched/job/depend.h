@@ -9,9 +9,8 @@
  * never. */
 int64_t sch__depends_moment(const struct sch_state *st, const Mu__Submitted *s, uint32_t uid,
 			    struct mu_arena *arena);
-/* Every job named is in State or among RESOLVED, has an id below BELOW, and the kinds are known: 0 or
- * MU_EDEPENDENCY. */
-int sch__depends_check(const struct sch_state *st, const Mu__JobSpec *spec, uint32_t below,
+/* Every job named is in State or among RESOLVED, and the kinds are known: 0 or MU_EDEPENDENCY. */
+int sch__depends_check(const struct sch_state *st, const Mu__JobSpec *spec,
 		       Mu__ResolvedParent *const *resolved, size_t count, struct mu_arena *arena,
 		       struct mu_err *err);
 /* J, in all indexes, has another name in its spec: singletons of both names are looked at. */

@@ -372,7 +372,7 @@ void sch__job_wait_again(struct sch_ev *ev, struct sch_job *j)
 	}
 	sch__reason(st, j, REASON_None, NULL);
 	if (j->priority == 0 || j->hold_after) {
-		bool by_admin = j->held_by_admin && sch__since(st, SCH_LEVEL_HOLDS);
+		bool by_admin = j->held_by_admin;
 		bool by_request = j->hold_after && !by_admin && sch__since(st, SCH_LEVEL_REQUEUE_HOLD_DETAIL);
 		sch__job_hold(st, j, by_admin, by_admin ? REASON_JobHeldAdmin : REASON_JobHeldUser,
 			      by_request ? "job requeued in held state" : NULL);

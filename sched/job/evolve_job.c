@@ -43,8 +43,7 @@ bool sch__may_act(const struct sch_ev *ev, const struct sch_job *j)
 bool sch__may_stop(const struct sch_state *st, const Mu__Author *a, const struct sch_job *j)
 {
 	return a->operator_ || a->uid == j->who->uid ||
-	       (sch__since(st, SCH_LEVEL_ACCESS) && j->assoc &&
-		sch__coordinates(st, a->user, sch__text(j->account)));
+	       (j->assoc && sch__coordinates(st, a->user, sch__text(j->account)));
 }
 
 /* ---- submission ---- */
@@ -372,8 +371,6 @@ static int check_hold(struct sch_ev *ev, struct sch_job *j, struct mu_err *err)
 		return sch__refuse(err, MU_EPERM);
 	if (mu_job_state_ended(j->state))
 		return sch__refuse(err, MU_EALREADYDONE);
-	if (j->state != JOB_PENDING && !sch__since(ev->st, SCH_LEVEL_HOLDS))
-		return sch__refuse(err, MU_ENOTPENDING);
 	if (h->release && j->priority == 0 && j->held_by_admin && !ev->author->operator_)
 		return sch__refuse(err, MU_EPERM);
 	return 0;
@@ -407,8 +404,7 @@ static void act_hold(struct sch_ev *ev, struct sch_job *j)
 	const Mu__JobHold *h = ev->event->job_hold;
 	Mu__JobSpec spec = *sch__spec_open(j->spec, ev->arena);
 	if (!h->release) {
-		bool stays = j->held_by_admin && sch__since(ev->st, SCH_LEVEL_HOLDS);
-		sch__job_rank(ev, j, 0, ev->author->operator_ ? h->by_admin : stays);
+		sch__job_rank(ev, j, 0, ev->author->operator_ ? h->by_admin : j->held_by_admin);
 		return;
 	}
 	if (j->priority)
@@ -451,7 +447,7 @@ static int check_requeue(struct sch_ev *ev, struct sch_job *j, struct mu_err *er
 		return sch__refuse(err, MU_EPENDING);
 	if (ev->event->job_requeue->incomplete && j->state == JOB_COMPLETED)
 		return sch__refuse(err, MU_EALREADYDONE);
-	if (j->held_by_admin && !ev->author->operator_ && sch__since(ev->st, SCH_LEVEL_HOLDS))
+	if (j->held_by_admin && !ev->author->operator_)
 		return sch__refuse(err, MU_EPERM);
 	if (!sch__job_requeues(ev->st, j))
 		return sch__refuse(err, MU_EDISABLED);
@@ -460,7 +456,7 @@ static int check_requeue(struct sch_ev *ev, struct sch_job *j, struct mu_err *er
 	for (uint32_t k = 0; k < j->het_count; k++)
 		if (!sch__het_part(ev->st, j, k))
 			return sch__refuse(err, MU_EJOBID); /* Part of it is history. */
-	for (uint32_t k = 0; k < sch__het_size(j) && sch__since(ev->st, SCH_LEVEL_NAMED); k++) {
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
 		int rc = check_named(ev->st, sch__het_part(ev->st, j, k), err);
 		if (rc)
 			return rc;
@@ -508,10 +504,7 @@ uint32_t sch__job_priority_again(const struct sch_state *st, struct sch_job *j, 
 void sch__job_renice(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *spec)
 {
 	sch__job_swap_spec(ev->st, j, spec);
-	bool since = sch__since(ev->st, SCH_LEVEL_HOLDS);
-	sch__job_rank(ev, j,
-		      since ? sch__job_priority_again(ev->st, j, spec) : sch__priority(ev->st, j, spec, true),
-		      false);
+	sch__job_rank(ev, j, sch__job_priority_again(ev->st, j, spec), false);
 }
 
 /* ---- suspend and resume ---- */

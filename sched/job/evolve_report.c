@@ -191,7 +191,7 @@ static bool names_code(const struct sch_state *st, enum mu_conf_key key, int32_t
 static enum sch_end_cause failure_cause(const struct sch_state *st, const struct sch_job *j,
 					const Mu__AttemptEnded *e)
 {
-	if (!sch__since(st, SCH_LEVEL_FAULTS) || e->exit_signal || !sch__job_requeues(st, j))
+	if (e->exit_signal || !sch__job_requeues(st, j))
 		return SCH_END_FAILED;
 	if (names_code(st, MU_KEY_RequeueExitHold, e->exit_code))
 		return SCH_END_EXIT_CODE_HOLD;

@@ -193,27 +193,20 @@ static int check_rights(const struct sch_ev *ev, const struct sch_job *j, const 
 		      !could_have_asked(ev->st, j, u->time_limit_sec);
 	if (longer || (u->has_nice && u->nice < 0))
 		return sch__refuse(err, MU_EPERM);
-	if (u->has_hold && j->held_by_admin && sch__since(ev->st, SCH_LEVEL_HOLDS))
+	if (u->has_hold && j->held_by_admin)
 		return sch__refuse(err, MU_EPERM);
 	if (u->has_priority && (u->priority > j->priority || j->held_by_admin))
 		return sch__refuse(err, MU_EPERM);
 	return 0;
 }
 
-/* How many answers of history count. */
-static size_t answers(const struct sch_ev *ev)
-{
-	return sch__since(ev->st, SCH_LEVEL_DEPENDS) ? ev->event->job_update->n_resolved : 0;
-}
-
 static int check_depends(struct sch_ev *ev, const struct sch_job *j, const Mu__JobSpec *u, struct mu_err *err)
 {
-	bool any = sch__since(ev->st, SCH_LEVEL_DEPENDS);
-	if (any && sch__depends_ring(ev, j, u->dependency))
+	const Mu__JobUpdate *update = ev->event->job_update;
+	if (sch__depends_ring(ev, j, u->dependency))
 		return mu_fail(err, MU_EDEPENDENCY, "%s: job %u would wait for itself",
 			       mu_strerror(MU_EDEPENDENCY), j->id);
-	return sch__depends_check(ev->st, u, any ? UINT32_MAX : sch__job_kin(j),
-				  ev->event->job_update->resolved, answers(ev), ev->arena, err);
+	return sch__depends_check(ev->st, u, update->resolved, update->n_resolved, ev->arena, err);
 }
 
 static int check_values(struct sch_ev *ev, const struct sch_job *j, const struct change *c,
@@ -241,8 +234,6 @@ static int check_values(struct sch_ev *ev, const struct sch_job *j, const struct
 /* The moment from which J's limit counts, if it runs from now on. */
 static int64_t counts_from(const struct sch_ev *ev, const struct sch_job *j)
 {
-	if (!sch__since(ev->st, SCH_LEVEL_END_TIME))
-		return j->start_usec;
 	return sch__run_since(j) + (j->state == JOB_SUSPENDED ? ev->now - j->run->suspend_usec : 0);
 }
 
@@ -338,7 +329,7 @@ static int check_move(struct sch_ev *ev, const struct sch_job *j, const struct c
 		     w.part_count != j->shape->part_count;
 	for (uint32_t i = 0; i < w.part_count && !moves; i++)
 		moves = !sch__same(w.part[i]->row->conf->name, j->shape->part[i]->text);
-	if (!moves || ev->author->operator_ || !sch__since(ev->st, SCH_LEVEL_LIMITS))
+	if (!moves || ev->author->operator_)
 		return 0;
 	w.tasks = c->tasks;
 	sch__count_submit(ev->st, j, -1); /* It is not in its own way. */
@@ -378,7 +369,7 @@ static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct 
 	if (rc)
 		return rc;
 	merge(ev, c, old);
-	if (cleared(c->asked, PB_JobSpec_time_limit_sec) && !ev->author->operator_ && sch__since(ev->st, SCH_LEVEL_HOLDS))
+	if (cleared(c->asked, PB_JobSpec_time_limit_sec) && !ev->author->operator_)
 		return sch__refuse(err, MU_EPERM); /* No limit is a longer one. */
 	rc = check_rights(ev, j, &c->spec, err);
 	rc = rc ? rc : check_fields(ev, j, c, &plain, err);
@@ -440,19 +431,17 @@ static void rename_job(struct sch_state *st, struct sch_job *j, const struct cha
 static uint32_t new_priority(struct sch_ev *ev, struct sch_job *j, const struct change *c)
 {
 	Mu__JobSpec spec = *c->merged;
-	if (sch__since(ev->st, SCH_LEVEL_HOLDS)) {
-		if (!c->spec.has_priority && !c->spec.has_hold)
-			return sch__job_priority_again(ev->st, j, &spec);
-		spec.hold = c->spec.hold;
-		spec.has_priority = c->spec.has_priority;
-	}
+	if (!c->spec.has_priority && !c->spec.has_hold)
+		return sch__job_priority_again(ev->st, j, &spec);
+	spec.hold = c->spec.hold;
+	spec.has_priority = c->spec.has_priority;
 	return sch__priority(ev->st, j, &spec, ev->author->operator_);
 }
 
 /* Whose hold it is, should J be held after the change. */
 static bool admin_holds(const struct sch_ev *ev, const struct sch_job *j, const Mu__JobSpec *s)
 {
-	if (!s->has_priority && !s->has_hold && sch__since(ev->st, SCH_LEVEL_HOLDS))
+	if (!s->has_priority && !s->has_hold)
 		return j->held_by_admin;
 	return ev->author->operator_ && (ev->author->uid != j->who->uid || sch__since(ev->st, SCH_LEVEL_UPDATES));
 }
@@ -497,19 +486,19 @@ static void update_waiting(struct sch_ev *ev, struct sch_job *j, struct change *
 	}
 	if (rank && (j->priority || s->has_priority || s->has_hold))
 		priority = new_priority(ev, j, c);
-	else if (c->resolved && j->priority && !j->priority_fixed && sch__since(st, SCH_LEVEL_SHARES))
+	else if (c->resolved && j->priority && !j->priority_fixed)
 		priority = sch__priority_plain(st, j, c->merged); /* QOS, partition and size are factors. */
 	rename_job(st, j, c);
 	if (depends)
-		sch__depend_new(ev, j, c->merged, c->asked->resolved, answers(ev));
+		sch__depend_new(ev, j, c->merged, c->asked->resolved, c->asked->n_resolved);
 	sch__waiting_reason(ev, j);
 	sch__queue_in(st, j);
 	sch__due_set(st, j);
 	sch__job_rank(ev, j, priority, admin_holds(ev, j, s));
-	if (depends)
-		sch__depend_apart(ev, j, c->asked->resolved, answers(ev));
-	if (depends && sch__since(st, SCH_LEVEL_DEPENDS))
+	if (depends) {
+		sch__depend_apart(ev, j, c->asked->resolved, c->asked->n_resolved);
 		sch__depend_kill(ev, j);
+	}
 }
 
 /* The place at the head of the queue is for the request that a node interrupted, not for a new one. */
@@ -590,7 +579,7 @@ static int update_one(struct sch_ev *ev, struct sch_target *t, struct mu_err *er
 	uint64_t name_key = t->job->name_key;
 	if (j)
 		act(ev, j, &c);
-	if (j && j->name_key != name_key && sch__since(ev->st, SCH_LEVEL_DEPENDS))
+	if (j && j->name_key != name_key)
 		sch__depend_renamed(ev, j, name_key);
 	ev->parent = NULL; /* It may lie in OWN. */
 	ev->parent_cap = 0;

@@ -59,7 +59,7 @@ int sch__submission_resolve(const struct sch_state *st, const Mu__Submitted *s, 
 				       "Only the first component of a heterogeneous job has a script");
 		bool restricted = (spec->site_factor && !sch__filter_changed(s, i, "site_factor")) ||
 				  (!sch__same(spec->admin_comment, NULL) && !sch__filter_changed(s, i, "admin_comment"));
-		if (restricted && !s->moved && !author->operator_ && sch__since(st, SCH_LEVEL_HOLDS))
+		if (restricted && !s->moved && !author->operator_)
 			return sch__refuse(err, MU_EPERM);
 		if (spec->reboot && !author->operator_ && sch__since(st, SCH_LEVEL_POWER))
 			return mu_fail(err, MU_EPERM, "rebooting of nodes is only allowed for admins");
@@ -71,7 +71,7 @@ int sch__submission_resolve(const struct sch_state *st, const Mu__Submitted *s, 
 		if (!rc && i == 0)
 			rc = sch__requeue_options_check(st, spec, err);
 		if (!rc)
-			rc = sch__depends_check(st, spec, UINT32_MAX, s->resolved, s->n_resolved, arena, err);
+			rc = sch__depends_check(st, spec, s->resolved, s->n_resolved, arena, err);
 		if (!rc)
 			rc = sch__resolve(st, spec, author, arena, &want[i], err);
 	}

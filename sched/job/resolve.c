@@ -289,7 +289,7 @@ static int plain_features(const struct sch_state *st, const char *option, const 
 static void more_nodes(const struct sch_state *st, const Mu__JobSpec *spec, uint32_t nodes,
 		       struct sch_want *w)
 {
-	if (w->tasks_by_gpus && sch__since(st, SCH_LEVEL_PLACES))
+	if (w->tasks_by_gpus)
 		w->ntasks = spec->n_gres_job ? w->ntasks : w->ntasks / w->nodes_min * nodes;
 	else if (!spec->has_ntasks)
 		w->ntasks = (uint32_t)mu_spec_tasks(spec, nodes);
@@ -692,7 +692,7 @@ int sch__resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__
 	char *open[SCH_PARTS_PER_JOB];
 	Mu__JobSpec typed = mu_spec_from_hints(spec);
 	int rc = resolve(st, &typed, author, arena, ret, err);
-	if (rc || ret->part_count == 1 || !sch__since(st, SCH_LEVEL_ACCESS))
+	if (rc || ret->part_count == 1)
 		return rc;
 	Mu__JobSpec fewer = *spec;
 	fewer.partition = open;

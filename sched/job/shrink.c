@@ -146,7 +146,7 @@ bool sch__shrink_failed(struct sch_ev *ev, struct sch_job *j, const struct sch_a
 {
 	struct mu_err why = {0};
 	bool *keep;
-	if (!sch__since(ev->st, SCH_LEVEL_FAULTS) || sch__is_left(j, a) || a == &j->run->alloc[0] ||
+	if (sch__is_left(j, a) || a == &j->run->alloc[0] ||
 	    !sch__spec_open(j->spec, ev->arena)->no_kill ||
 	    sch__shrink_check(ev, j, j->run->alloc_count, NULL, &keep, &why))
 		return false;

@@ -22,12 +22,6 @@ static bool alike(const struct sch_state *st, const struct sch_job *a, const str
 	       sch__same(sch__text(a->qos), sch__text(b->qos));
 }
 
-/* No nice value moves a priority that was given by hand. */
-static bool fixed(const struct sch_state *st, const struct sch_job *j)
-{
-	return j->priority_fixed && sch__since(st, SCH_LEVEL_HOLDS);
-}
-
 static int64_t clip(int64_t nice)
 {
 	return nice > NICE_MOST ? NICE_MOST : nice < -NICE_MOST ? -NICE_MOST : nice;
@@ -65,7 +59,7 @@ static int check(struct sch_ev *ev, const struct sch_job *j, struct mu_err *err)
 		return sch__refuse(err, MU_EPERM);
 	if (j->state != JOB_PENDING)
 		return sch__refuse(err, MU_ENOTPENDING);
-	if (fixed(ev->st, j))
+	if (j->priority_fixed)
 		return mu_fail(err, MU_EDISABLED, "%s: the job's priority was set by hand",
 			       mu_strerror(MU_EDISABLED));
 	if (!alike(ev->st, j, j))
@@ -82,7 +76,7 @@ struct passing {
 
 static void pass(const struct sch_state *st, struct passing *p, struct sch_job *k)
 {
-	bool skip = !alike(st, p->job, k) || fixed(st, k);
+	bool skip = !alike(st, p->job, k) || k->priority_fixed;
 
 	for (size_t i = 0; i < p->done_count && !skip; i++)
 		skip = p->done[i] == k->id;
@@ -208,7 +202,7 @@ static bool walk_others(struct sch_ev *ev, const Mu__JobTop *t, const struct sch
 		key = at.key;
 		len = SCH_NAME_KEY_BYTES;
 		sch__work_spend(ev->st, SCH_COST_VISIT);
-		if (!alike(st, model, k) || fixed(st, k) || is_named(t, k->id))
+		if (!alike(st, model, k) || k->priority_fixed || is_named(t, k->id))
 			continue;
 		if (row->phase == PHASE_FIND) {
 			note_priority(row, t->n_job, k->priority);
@@ -234,7 +228,7 @@ static bool raise_named(struct sch_ev *ev, const Mu__JobTop *t, const struct sch
 	for (size_t i = 0; i < t->n_job; i++) {
 		struct sch_job *j = sch__job(ev->st, t->job[i]);
 
-		if (!j || !alike(ev->st, model, j) || fixed(ev->st, j))
+		if (!j || !alike(ev->st, model, j) || j->priority_fixed)
 			continue;
 		named[count++] = j;
 		note_priority(row, t->n_job, j->priority);

@@ -90,7 +90,7 @@ static bool may_in(const struct outlook *o, const char *account, const char *par
 static bool may_put(const struct outlook *o, const Mu__AssocPut *p)
 {
 	const struct sch_assoc *own = sch__assoc_at(o->st, p->account, NULL, NULL);
-	if (o->level > 0 || !own || (p->user && *p->user) || !sch__since(o->st, SCH_LEVEL_TREE))
+	if (o->level > 0 || !own || (p->user && *p->user))
 		return may_in(o, p->account, p->parent);
 	return own->parent && coordinates(o, own->parent->row->account) &&
 	       (!p->parent || coordinates(o, p->parent));
@@ -112,7 +112,7 @@ static bool may_grant(const struct outlook *o, const Mu__AssocPut *p, const char
 {
 	const struct sch_assoc *own = sch__assoc_at(o->st, p->account, p->user, p->partition);
 	const struct sch_assoc *a = sch__assoc_at(o->st, p->account, NULL, NULL);
-	if (o->level > 0 || !sch__since(o->st, SCH_LEVEL_TREE) || (own && allows(o->st, own, qos)))
+	if (o->level > 0 || (own && allows(o->st, own, qos)))
 		return true;
 	for (a = a ? a : sch__assoc_at(o->st, p->parent, NULL, NULL); a && coordinates(o, a->row->account);
 	     a = a->parent)
@@ -141,7 +141,7 @@ static int check_bounds(struct outlook *o, const Mu__AssocPut *p)
 {
 	const struct sch_assoc *a = sch__assoc_at(o->st, p->account, NULL, NULL);
 	const Mu__Limits *bounds = NULL;
-	if (o->level > 0 || !p->limits || !sch__since(o->st, SCH_LEVEL_TREE))
+	if (o->level > 0 || !p->limits)
 		return 0;
 	if (!p->user || !*p->user)
 		a = p->parent || !a ? sch__assoc_at(o->st, p->parent, NULL, NULL) : a->parent;
@@ -238,8 +238,7 @@ static int check_user(struct outlook *o, const Mu__UserPut *p)
 static bool is_counted(const struct sch_state *st, const char *name)
 {
 	char kind[128] = "";
-	if (!sch__since(st, SCH_LEVEL_LIMITS) ||
-	    mu_list_has(mu_conf_AccountingStorageTRES(sch__conf(st)), name))
+	if (mu_list_has(mu_conf_AccountingStorageTRES(sch__conf(st)), name))
 		return true;
 	if (strncmp(name, "gres/", 5) != 0)
 		return strncmp(name, SCH_TRES_LICENCE, strlen(SCH_TRES_LICENCE)) != 0;
@@ -308,7 +307,7 @@ static int check_parent(struct outlook *o, const Mu__AssocPut *p, bool there)
 	bool lifts = sch__assoc_lifts(o->st, own, above);
 	if (lifts)
 		mu_map_put_str(&o->parents, p->parent, own->parent->row->account);
-	if (sch__since(o->st, SCH_LEVEL_TREE) && will_be_below(o, p->parent, p->account))
+	if (will_be_below(o, p->parent, p->account))
 		return mu_fail(o->err, MU_EINVAL, "Account %s cannot move below %s", p->account, p->parent);
 	mu_map_put_str(&o->parents, p->account, p->parent);
 	if (!there)
@@ -423,7 +422,7 @@ static int check_qos(struct outlook *o, const Mu__QosPut *p)
 	for (size_t i = 0; i < p->n_preempt; i++)
 		if (!has_qos(o, p->preempt[i]))
 			return sch__refuse(o->err, MU_EQOS);
-	if (p->set_preempt && sch__since(o->st, SCH_LEVEL_TREE) && preempts_itself(o, p))
+	if (p->set_preempt && preempts_itself(o, p))
 		return mu_fail(o->err, MU_EINVAL, "QOS %s would preempt itself: preemption makes no loop",
 			       p->name);
 	if (p->preempt_mode && strcasecmp(p->preempt_mode, "cluster") &&
@@ -500,10 +499,10 @@ static int check_remove(struct outlook *o, const Mu__AccountsRemove *r)
 		const struct sch_qos *q = sch__qos(o->st, r->qos);
 		if (!q || !has_qos(o, r->qos))
 			return sch__refuse(o->err, MU_EQOS);
-		if (o->level && strcmp(r->qos, "normal") == 0 && sch__since(o->st, SCH_LEVEL_TREE))
+		if (o->level && strcmp(r->qos, "normal") == 0)
 			return mu_fail(o->err, MU_EINVAL,
 				       "QOS normal stays: it is that of jobs which name none");
-		if (o->level == 0 || strcmp(r->qos, "normal") == 0)
+		if (o->level == 0)
 			return sch__refuse(o->err, MU_EPERM);
 		if (q->tally.submits || q->tally.jobs)
 			return busy(o);
@@ -616,7 +615,7 @@ static int check_all(const struct sch_state *st, const Mu__Author *a, const Mu__
 		if (!rc && o.strict)
 			rc = sch__account_rights_check(&rights, c->change[i]);
 	}
-	if (!rc && o.moved && sch__since(st, SCH_LEVEL_TREE))
+	if (!rc && o.moved)
 		rc = check_depth(&o);
 	mu_map_clear(&o.known);
 	mu_map_clear(&o.parents);

@@ -107,8 +107,7 @@ void sch__factors(const struct sch_state *st, const struct sch_job *j, const str
 static bool usage_moves(const struct sch_state *st)
 {
 	const struct sch_assoc *root = st->accounts.tree_count ? st->accounts.tree[0] : NULL;
-	return sch__since(st, SCH_LEVEL_SHARES) && root &&
-	       (root->tally.jobs || root->usage.usec > st->cluster->priority_usec);
+	return root && (root->tally.jobs || root->usage.usec > st->cluster->priority_usec);
 }
 
 /* A periodic round sets priority_usec before it moves the cursor. */
@@ -176,7 +175,7 @@ void sch__priorities_tick(struct sch_ev *ev)
 	if (!c->priority_cursor) {
 		c->priority_usec = ev->now;
 		sch__fair(st);
-		if (st->accounts.policy.flags && sch__since(st, SCH_LEVEL_LIMITS))
+		if (st->accounts.policy.flags)
 			sch__wake(st); /* A UsageThreshold may let go. */
 	}
 	if (!c->priority_cursor && sch__since(st, SCH_LEVEL_SLICES)) {

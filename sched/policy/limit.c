@@ -60,7 +60,7 @@ struct asked {
 /* From now on Q is about a job of QOS that counts at V. */
 static void ask_at(struct asked *q, const char *qos, const struct sch_spot *v)
 {
-	q->qos = sch__since(q->st, SCH_LEVEL_LIMITS) ? sch__qos(q->st, qos) : NULL;
+	q->qos = sch__qos(q->st, qos);
 	q->v = v;
 }
 
@@ -75,7 +75,7 @@ static bool says(const struct sch_caps *caps, uint32_t limit, uint32_t tres)
 /* Whether a QOS before S has a word of its own on LIMIT, of TRES where it is one by resource. */
 static bool overruled(const struct asked *q, const struct sch_spot *s, uint32_t limit, uint32_t tres)
 {
-	for (const struct sch_spot *k = q->v; k < s && sch__since(q->st, SCH_LEVEL_LIMITS); k++)
+	for (const struct sch_spot *k = q->v; k < s; k++)
 		if (k->kind == 'Q' && k->qos != s->qos && says(k->caps, limit, tres))
 			return true;
 	return false;
@@ -151,7 +151,7 @@ static int64_t held(const struct sch_spot *s, const struct sch_tally *more, uint
 static int64_t held_with(const struct asked *q, const struct sch_spot *s, const struct sch_tally *more,
 			 uint32_t tres)
 {
-	if (tres == SCH_TRES_NODE && sch__since(q->st, SCH_LEVEL_LIMITS))
+	if (tres == SCH_TRES_NODE)
 		return sch__nodes_with(q->extra, s, q->d);
 	return held(s, more, tres) + q->d->v[tres];
 }
@@ -403,7 +403,7 @@ int64_t sch__limit_nodes(const struct sch_state *st, const struct sch_job *j, co
 				sch__text(j->account), v);
 	sch__demand_waiting(st, j, p, &d);
 	ask_at(&q, sch__text(j->qos), v);
-	if (!sch__since(st, SCH_LEVEL_LIMITS) || !look(&q, v, n) || q.cap.tres != SCH_TRES_NODE ||
+	if (!look(&q, v, n) || q.cap.tres != SCH_TRES_NODE ||
 	    d.v[SCH_TRES_NODE] > q.cap.count)
 		return -1;
 	sch__nodes_of(st, extra, q.spot, ret);
@@ -455,7 +455,7 @@ static int64_t accrues_since(const struct sch_state *st, const struct sch_job *j
 
 void sch__limit_accrue(struct sch_state *st, struct sch_job *j)
 {
-	if (mu_job_state_ended(j->state) || !sch__since(st, SCH_LEVEL_LIMITS))
+	if (mu_job_state_ended(j->state))
 		return;
 	int64_t since = accrues_since(st, j);
 	if (since == j->accrue_usec)
@@ -468,7 +468,7 @@ void sch__limit_accrue(struct sch_state *st, struct sch_job *j)
 
 bool sch__below_threshold(const struct sch_state *st, const struct sch_job *j)
 {
-	if (!sch__job_flag(st, j, QOS_EnforceUsageThreshold) || !sch__since(st, SCH_LEVEL_LIMITS))
+	if (!sch__job_flag(st, j, QOS_EnforceUsageThreshold))
 		return false;
 	const struct sch_assoc *a = sch__assoc(st, j->assoc);
 	uint64_t least_milli = sch__qos(st, sch__text(j->qos))->row->usage_threshold_milli;
@@ -793,8 +793,7 @@ static uint32_t beyond_group(const struct asked *q, const struct sch_spot *s)
 	idle.tally = NULL;
 	for (uint32_t i = 0; i < s->caps->count; i++) {
 		struct sch_cap c = cap_at(q, s, i);
-		if ((c.limit == SCH_LIMIT_GRP_TRES || sch__since(q->st, SCH_LEVEL_LIMITS)) &&
-		    cap_over(q, &idle, NULL, &c) && !overruled(q, s, c.limit, c.tres))
+		if (cap_over(q, &idle, NULL, &c) && !overruled(q, s, c.limit, c.tres))
 			return reason_of(q->st, s, c.limit, c.tres);
 	}
 	return REASON_None;
@@ -820,11 +819,11 @@ int sch__limit_submit(const struct sch_state *st, const Mu__JobSpec *spec, const
 {
 	struct sch_spot v[SCH_SPOTS];
 	struct sch_demand d;
-	uint32_t reason = REASON_None, parts = sch__since(st, SCH_LEVEL_LIMITS) ? w->part_count : 1;
+	uint32_t reason = REASON_None;
 	if (!st->accounts.policy.limits)
 		return 0;
 	sch__demand_spec(st, spec, w, &d);
-	for (uint32_t i = 0; i < parts && !reason; i++) {
+	for (uint32_t i = 0; i < w->part_count && !reason; i++) {
 		struct asked q = {.st = st,
 				  .d = &d,
 				  .limit_sec = w->time_limit_sec,
@@ -867,7 +866,7 @@ void sch__limit_time(const struct sch_state *st, const Mu__JobSpec *spec, struct
 	struct asked q = {.st = st};
 	/* With a deadline or several partitions only the start knows how long it may be. */
 	if (spec->has_time_limit_sec || spec->deadline_usec || w->part_count > 1 ||
-	    !st->accounts.policy.limits || !sch__since(st, SCH_LEVEL_LIMITS))
+	    !st->accounts.policy.limits)
 		return;
 	cut_to(w, sch__limit_wall(st, w->assoc, w->qos, w->part[0]));
 	sch__demand_spec(st, spec, w, &d);
@@ -912,7 +911,7 @@ static const char *default_qos(const struct sch_assoc *a, const struct sch_assoc
 
 bool sch__want_flag(const struct sch_state *st, const struct sch_want *w, enum sch_qos_flag flag)
 {
-	return sch__since(st, SCH_LEVEL_LIMITS) && sch__qos_flag(sch__qos(st, w->qos), flag);
+	return sch__qos_flag(sch__qos(st, w->qos), flag);
 }
 
 int sch__account_resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *a,

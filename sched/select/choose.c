@@ -302,7 +302,7 @@ static bool first_run(struct search *c, uint32_t *most)
 		}
 		if (!enough(c) || inside != needed)
 			continue;
-		while (sch__since(st, SCH_LEVEL_PLACES) && first_is_spare(c))
+		while (first_is_spare(c))
 			slide(c, c->count - 1);
 		if (done(c))
 			return true;
@@ -315,8 +315,6 @@ static bool first_run(struct search *c, uint32_t *most)
 static bool neighbours(struct search *c)
 {
 	uint32_t most = 0;
-	if (!sch__since(c->o->st, SCH_LEVEL_PLACES)) /* Evolve asks, too, whether a job could ever run. */
-		c->goal.want = c->goal.min;
 	if (first_run(c, &most))
 		return true;
 	slide(c, 0);
@@ -664,11 +662,6 @@ static uint32_t choose_among(const struct sch_need *need, const struct sch_overl
 	return count;
 }
 
-static bool has_islands(const struct sch_state *st, const struct sch_topology *t)
-{
-	return t->islands && sch__since(st, SCH_LEVEL_PLACES);
-}
-
 /* The CANDIDATES below the switch TOP; for switch_count, those below none. */
 static void island(const struct sch_topology *t, uint32_t top, const struct mu_bits *candidates,
 		   struct mu_bits *ret)
@@ -688,7 +681,7 @@ static uint32_t choose(const struct sch_need *need, const struct sch_overlay *o,
 	const struct sch_state *st = o->st;
 	const struct sch_topology *t = need->topology;
 	uint32_t count = choose_among(need, o, candidates, required, hint, steps, ret), most = 0;
-	if (count <= 1 || !has_islands(st, t))
+	if (count <= 1 || !t->islands)
 		return count;
 	struct mu_bits best = {0};
 	for (uint32_t top = 0; top <= t->switch_count && most < goal_of(need).want; top++) {
@@ -794,7 +787,7 @@ int sch__possible(const struct sch_state *st, const struct sch_need *need, const
 	bool listed = sch__need_since(need, SCH_LEVEL_TASK_LAYOUT) && s->arbitrary;
 	bool kinds = (s->features && s->feature_kind.groups) || s->gpu_type_count || prefer_replaces_constraint(need) ||
 		     (s->batch && sch__need_since(need, SCH_LEVEL_NEVER_RUNS));
-	if (!s->contiguous && !has_islands(st, need->topology) && !blocks && !listed && !kinds)
+	if (!s->contiguous && !need->topology->islands && !blocks && !listed && !kinds)
 		return 0;
 	struct sch_pick *pick = calloc(st->node_count + 1, sizeof(pick[0]));
 	uint64_t steps = 0;

@@ -41,8 +41,7 @@ static void need_gpus(const struct sch_state *st, const struct sch_part *p, stru
 	ret->task_gpus = (uint32_t)s->task_gpus;
 	if (!ret->node_gpus && !ret->task_gpus && !s->job_gpus)
 		return;
-	if (sch__need_since(ret, SCH_LEVEL_PLACES) &&
-	    (ret->node_gpus || (uint64_t)s->job_gpus * s->tasks_per_gpu == s->ntasks))
+	if (ret->node_gpus || (uint64_t)s->job_gpus * s->tasks_per_gpu == s->ntasks)
 		ret->tasks_per_gpu = s->tasks_per_gpu;
 	ret->socket_gpus =
 	    sch__need_since(ret, SCH_LEVEL_ALLOCATIONS) && !ret->exclusive ? s->socket_gpus : 0;
@@ -112,7 +111,7 @@ void sch__need(const struct sch_state *st, const struct sch_shape *shape, const 
 				 .socket_cap = cpu_limit(st, c->has_max_cpus_socket, c->max_cpus_socket)};
 	ret->careful = c->max_cpus_node || c->max_cpus_socket || sch__personal(st);
 	ret->share = ret->share_full = sch__share_most(p, shape);
-	bool whole = shape->exclusive || (st->config.linear && sch__since(st, SCH_LEVEL_STARTS));
+	bool whole = shape->exclusive || st->config.linear;
 	ret->exclusive = (whole && ret->share == 1) ||
 			 (c->oversubscribe && strcasecmp(c->oversubscribe, "EXCLUSIVE") == 0);
 	ret->tasks_per_core = shape->tasks_per_core ? shape->tasks_per_core : st->config.one_task_per_core;
@@ -125,6 +124,6 @@ void sch__need(const struct sch_state *st, const struct sch_shape *shape, const 
 	ret->topology = sch__topology(st, p);
 	if (ret->topology->blocks && sch__since(st, SCH_LEVEL_BLOCKS))
 		need_blocks(st, ret);
-	if (sch__need_since(ret, SCH_LEVEL_PLACES) && shape->mem_kind != SCH_MEM_NONE)
+	if (shape->mem_kind != SCH_MEM_NONE)
 		need_mem_bounds(st, c, ret);
 }

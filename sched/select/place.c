@@ -296,8 +296,7 @@ static void mem_fits(const struct sch_need *need, const struct sch_node *n, cons
 		tasks = need->exclusive ? (cpus >= cpus_given(need, n) ? tasks : 0) : cpus / task_cpus(need);
 		if (need->shape->overcommit && tasks)
 			tasks = UINT64_MAX;
-		if (sch__need_since(need, SCH_LEVEL_PLACES))
-			tasks = mem_tasks(need, n, cpus, tasks);
+		tasks = mem_tasks(need, n, cpus, tasks);
 		if (need->cpus_per_gpu && !need->exclusive)
 			gpus = cpus / need->cpus_per_gpu;
 		if (need->node_gpus > gpus)
@@ -885,8 +884,7 @@ static struct sch_pick fit(const struct sch_need *need, struct sch_node *n, cons
 	}
 	if (p.tasks)
 		mem_fits(need, n, r, &p);
-	if (need->near && sch__need_since(need, SCH_LEVEL_PLACES) &&
-	    p.gpus > s->job_gpus) /* CPUs near the others are of no use. */
+	if (need->near && p.gpus > s->job_gpus) /* CPUs near the others are of no use. */
 		p.gpus = s->job_gpus;
 	if (need->near && p.tasks)
 		keep_near(need, r, &p);

@@ -81,7 +81,7 @@ static bool adds_up(const struct sch_state *st, const char *name)
 static uint64_t billing(const struct sch_state *st, const struct sch_part *p, const struct sch_demand *d)
 {
 	const char *text = p ? mu_partition_TRESBillingWeights(p->row->conf) : NULL;
-	uint64_t sum = 0, most = 0, discount = 0, one = sch__since(st, SCH_LEVEL_SHARES) ? 1000000000 : 1000;
+	uint64_t sum = 0, most = 0, discount = 0, one = 1000000000;
 	if (!text || !*text)
 		return (uint64_t)d->v[SCH_TRES_CPU];
 	while (*text) {

@@ -178,22 +178,18 @@ void sch__policy(struct sch_state *st)
 		p->multifactor = true;
 	}
 	read_maxima(st);
-	if (sch__since(st, SCH_LEVEL_SHARES)) {
-		p->no_normal_tres =
-		    mu_conf_PriorityFlags_NO_NORMAL_ALL(c) || mu_conf_PriorityFlags_NO_NORMAL_TRES(c);
-		p->bill = mu_conf_PriorityFlags_MAX_TRES_GRES(c) ? SCH_BILL_MAX_AND_GRES
-			  : mu_conf_PriorityFlags_MAX_TRES(c)	? SCH_BILL_MAX
-								: SCH_BILL_SUM;
-		read_licences(st, mu_conf_AccountingStorageTRES(c));
-	}
+	p->no_normal_tres = mu_conf_PriorityFlags_NO_NORMAL_ALL(c) || mu_conf_PriorityFlags_NO_NORMAL_TRES(c);
+	p->bill = mu_conf_PriorityFlags_MAX_TRES_GRES(c) ? SCH_BILL_MAX_AND_GRES
+		  : mu_conf_PriorityFlags_MAX_TRES(c)	? SCH_BILL_MAX
+							: SCH_BILL_SUM;
+	read_licences(st, mu_conf_AccountingStorageTRES(c));
 	sch__limits_timed(st);
 }
 
 void sch__policy_follow_accounts(struct sch_state *st)
 {
 	read_account_maxima(st);
-	if (sch__since(st, SCH_LEVEL_SHARES))
-		read_licences(st, mu_conf_AccountingStorageTRES(sch__conf(st)));
+	read_licences(st, mu_conf_AccountingStorageTRES(sch__conf(st)));
 	sch__limits_timed(st);
 }
 
@@ -385,8 +381,7 @@ static bool is_user(const struct sch_assoc *a)
 /* An account with Fairshare=parent is no level of the tree: its children stand beside its siblings. */
 static bool is_dissolved(const struct sch_state *st, const struct sch_assoc *a)
 {
-	return shares_of(a) == SCH_SHARES_PARENT && a->parent && !is_user(a) &&
-	       sch__since(st, SCH_LEVEL_SHARES);
+	return shares_of(a) == SCH_SHARES_PARENT && a->parent && !is_user(a);
 }
 
 /* Those that share what PARENT has; returns how many. RET may be NULL. As deep as the tree at most. */

@@ -17,9 +17,7 @@ bool sch__listed(char *const *list, size_t count, const char *word)
 /* An account stands for those below it. */
 static bool names_account(const struct sch_state *st, char *const *list, size_t count, const char *account)
 {
-	const struct sch_assoc *a = count && account && sch__since(st, SCH_LEVEL_ACCESS)
-					? sch__assoc_at(st, account, NULL, NULL)
-					: NULL;
+	const struct sch_assoc *a = count && account ? sch__assoc_at(st, account, NULL, NULL) : NULL;
 	while (a && !sch__listed(list, count, a->row->account))
 		a = a->parent;
 	return a || sch__listed(list, count, account);
@@ -56,7 +54,7 @@ void sch__part_mem(const struct sch_state *st, const struct sch_part *p, enum sc
 	bool own = c->def_mem_cpu_mib || c->def_mem_node_mib;
 	uint64_t cpu = own ? c->def_mem_cpu_mib : g->def_mem_cpu_mib;
 	uint64_t node = own ? c->def_mem_node_mib : g->def_mem_node_mib;
-	if (!cpu && !node && !max && sch__since(st, SCH_LEVEL_PLACES))
+	if (!cpu && !node && !max)
 		cpu = c->max_mem_cpu_mib ? c->max_mem_cpu_mib : g->max_mem_cpu_mib;
 	if (cpu) {
 		*ret_kind = SCH_MEM_CPU;

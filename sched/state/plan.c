@@ -248,7 +248,7 @@ void sch__plans_tick(struct sch_state *st)
 	const struct sch_job *j = mu_map_next_u64(&st->plans, 0, &id);
 	while (j && !j->het_count)
 		j = mu_map_next_u64(&st->plans, id + 1, &id);
-	if (j && sch__since(st, SCH_LEVEL_STARTS))
+	if (j)
 		sch__wake(st);
 }
 

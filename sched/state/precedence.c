@@ -77,8 +77,7 @@ static uint32_t chain(const struct sch_state *st, const struct sch_qos *q, uint3
 /* True when keys are others than they were. */
 static bool give_ranks(struct sch_state *st)
 {
-	bool count = st->config.preempt_by == SCH_BY_QOS && sch__since(st, SCH_LEVEL_STARTS) &&
-		     st->cluster->next_job_id <= ID_MASK;
+	bool count = st->config.preempt_by == SCH_BY_QOS && st->cluster->next_job_id <= ID_MASK;
 	bool was = st->accounts.ranked, moved = false;
 	const uint8_t *key = NULL;
 	size_t len = 0;

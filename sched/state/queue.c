@@ -211,7 +211,7 @@ static int64_t due_moment(const struct sch_state *st, const struct sch_job *j)
 	if (j->state != JOB_PENDING || sch__rare(j)->deadline_usec <= 0)
 		return 0;
 	int64_t least = j->limit_given && j->time_limit_sec > 0 ? j->time_limit_sec : 0;
-	if (sch__rare(j)->time_min_sec > 0 && (!least || sch__rare(j)->time_min_sec < least) && sch__since(st, SCH_LEVEL_STARTS))
+	if (sch__rare(j)->time_min_sec > 0 && (!least || sch__rare(j)->time_min_sec < least))
 		least = sch__rare(j)->time_min_sec;
 	int64_t last = sch__rare(j)->deadline_usec - least * SCH_USEC + 1;
 	return last > 0 ? last : 1;

@@ -254,7 +254,7 @@ int sch__resv_check(const struct sch_state *st, const char *names, const struct 
 		const struct sch_resv *r = sch__resv(st, name);
 		if (!r)
 			return sch__refuse(err, MU_ERESERVATION);
-		if (sch__resv_flag(r, RESV_FLAG_TIME_FLOAT) && sch__since(st, SCH_LEVEL_RESVS))
+		if (sch__resv_flag(r, RESV_FLAG_TIME_FLOAT))
 			return mu_fail(err, MU_ERESERVATION, "%s: no job runs in one with TIME_FLOAT",
 				       mu_strerror(MU_ERESERVATION));
 		if (!sch__resv_open_to(st, r, a))
@@ -336,7 +336,7 @@ static bool prevails(const struct sch_resv *in)
 
 bool sch__resv_confines(const struct sch_state *st, const struct sch_resv *in)
 {
-	uint64_t loose = RESV_FLAG_FLEX | (sch__since(st, SCH_LEVEL_RESVS) ? RESV_FLAG_ANY_NODES : 0);
+	uint64_t loose = RESV_FLAG_FLEX | RESV_FLAG_ANY_NODES;
 	return in && !sch__resv_flag(in, loose) && mu_bits_next(&in->nodes, 0) != UINT32_MAX;
 }
 

@@ -95,7 +95,7 @@ void sch__resv_find_taken(const struct sch_state *st, struct sch_resv_spans *spa
 		if (other == old || !sch__resv_times_meet(want, other, now_usec))
 			continue;
 		/* One that was laid over it does not keep it from changing where it is already. */
-		bool is_laid_over = old && sch__since(st, SCH_LEVEL_RESVS) && sch__resv_flag(other, overlays);
+		bool is_laid_over = old && sch__resv_flag(other, overlays);
 
 		take(taken, other, is_laid_over ? &old->nodes : &none);
 	}

@@ -124,7 +124,7 @@ static void count_in_partition_qos(struct sch_state *st, const struct sch_submit
 {
 	struct sch_spot v[SCH_SPOTS];
 	struct sch_qos *qos[SCH_PARTS_PER_JOB];
-	for (uint32_t i = 0; i < jobs->part_count && sch__since(st, SCH_LEVEL_LIMITS); i++) {
+	for (uint32_t i = 0; i < jobs->part_count; i++) {
 		qos[i] = qos_of_part(st, jobs->part[i]);
 		bool fresh = qos[i] && !sch__same(qos[i]->row->name, jobs->qos);
 		for (uint32_t k = 0; k < i && fresh; k++)

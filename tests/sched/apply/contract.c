@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/value/states.h"
+#include "proto/schema/level.h"
 #include "proto/schema/version.h"
 #include "tests/sched/harness.h"
 #include "tests/sched/make.h"
@@ -57,7 +58,7 @@ static void found(struct harness *h, uint32_t count, uint32_t level)
 	e.founded = &f;
 	e.author = controller();
 	h_apply(h, &e);
-	for (uint32_t i = 0; i < count && level == 1; i++) {
+	for (uint32_t i = 0; i < count && level == SCH_LEVEL_OF_FIRST_RELEASE; i++) {
 		Mu__NodeRow n = MU__NODE_ROW__INIT;
 		Mu__NodeRegistered r = MU__NODE_REGISTERED__INIT;
 		Mu__Author a = MU__AUTHOR__INIT;
@@ -117,6 +118,8 @@ static void versions(void)
 	found(&h, 2, 99);
 	check(h.count == 0 && !sch_founded(h.st), "a founding above our level stops the replica");
 	found(&h, 2, 1);
+	check(h.count == 0 && !sch_founded(h.st), "so does a founding at a level that no release had");
+	found(&h, 2, SCH_LEVEL_OF_FIRST_RELEASE);
 	digest(&h, &a);
 	check(h_apply_bytes(&h, unknown, sizeof(unknown)) == MU_EVERSION,
 	      "an unknown type stops the replica");
@@ -145,9 +148,9 @@ static void levels(void)
 	Mu__ReplicaLevel r = MU__REPLICA_LEVEL__INIT;
 	Mu__Event e = MU__EVENT__INIT;
 	h_open(&h, true);
-	found(&h, 1, 1);
+	found(&h, 1, SCH_LEVEL_OF_FIRST_RELEASE);
 	check(raise_level(&h, MU_LEVEL + 1) == MU_EVERSION, "a level above ours stops the replica");
-	check(raise_level(&h, 1) == MU_EVOID, "the present level is void");
+	check(raise_level(&h, SCH_LEVEL_OF_FIRST_RELEASE) == MU_EVOID, "the present level is void");
 	e.kind_case = MU__EVENT__KIND_REPLICA_LEVEL;
 	e.replica_level = &r;
 	e.author = controller();
@@ -212,7 +215,7 @@ static void requests(void)
 	struct mu_err err = {0};
 	Mu__RequestId id = MU__REQUEST_ID__INIT;
 	h_open(&h, true);
-	found(&h, 1, 1);
+	found(&h, 1, SCH_LEVEL_OF_FIRST_RELEASE);
 	Mu__Event *e = submission(&arena, 1);
 	e->request = &id;
 	id.has_nonce = 1;
@@ -244,7 +247,7 @@ static void authors(void)
 	struct mu_err err = {0};
 	Mu__Author user = MU__AUTHOR__INIT;
 	h_open(&h, true);
-	found(&h, 1, 1);
+	found(&h, 1, SCH_LEVEL_OF_FIRST_RELEASE);
 	Mu__Event *e = tick(&arena);
 	SET(&user, uid, 1000);
 	e->author = &user;
@@ -263,7 +266,7 @@ static void test_only(void)
 	struct mu_hash a, b;
 	Mu__Reply reply = MU__REPLY__INIT;
 	h_open(&h, true);
-	found(&h, 2, 1);
+	found(&h, 2, SCH_LEVEL_OF_FIRST_RELEASE);
 	Mu__Event *e = submission(&arena, 2);
 	SET(e->submitted->spec, time_limit_sec, 600);
 	digest(&h, &a);
@@ -293,7 +296,7 @@ static void wide_start(void)
 	struct harness h;
 	struct mu_arena arena = {0};
 	h_open(&h, false);
-	found(&h, 3000, 1);
+	found(&h, 3000, SCH_LEVEL_OF_FIRST_RELEASE);
 	Mu__Event *e = submission(&arena, 3000), *d = NULL;
 	h_apply(&h, e);
 	sch_decide(h.st, 1000000, &arena, &d);
@@ -322,7 +325,7 @@ static void forgetting(void)
 	struct mu_arena arena = {0};
 	uint64_t before = 0;
 	h_open(&h, false);
-	found(&h, 1, 1);
+	found(&h, 1, SCH_LEVEL_OF_FIRST_RELEASE);
 	for (uint32_t round = 0; round < 20; round++) {
 		for (uint32_t i = 0; i < 100; i++) {
 			mu_arena_reset(&arena);
@@ -355,7 +358,7 @@ static void loading(void)
 	struct mu_buf row = {0};
 	struct sch_key key = {.kind = SCH_ROW_NODE, .len = 2, .bytes = "n0"};
 	h_open(&h, true);
-	found(&h, 1, 1);
+	found(&h, 1, SCH_LEVEL_OF_FIRST_RELEASE);
 	sch_row_pack(h.st, &key, &row);
 	struct sch_state *st = sch_state_new();
 	check(sch_load_row(st, 77, row.data, row.len, &err) == MU_EPROTO, "no such kind of row");
@@ -370,6 +373,26 @@ static void loading(void)
 	h_close(&h);
 }
 
+/* Every stored state, backup, checkpoint and capture is loaded through its rows. */
+static void loading_by_level(void)
+{
+	static const int expected[] = {0, MU_EVERSION, 0};
+
+	for (uint32_t level = 0; level <= SCH_LEVEL_OF_FIRST_RELEASE; level++) {
+		Mu__ClusterRow cluster = MU__CLUSTER_ROW__INIT;
+		struct sch_state *st = sch_state_new();
+		struct mu_err err = {0};
+		uint8_t row[16];
+
+		SET(&cluster, level, level);
+		int code = sch_load_row(st, SCH_ROW_CLUSTER, row, mu__cluster_row__pack(&cluster, row), &err);
+
+		check(code == expected[level], "only a state at level 1 is refused");
+		check(!code || strstr(err.text, "feature version 1"), "the refusal names the version");
+		sch_state_free(st);
+	}
+}
+
 int main(void)
 {
 	versions();
@@ -381,6 +404,7 @@ int main(void)
 	wide_start();
 	forgetting();
 	loading();
+	loading_by_level();
 	printf("%d failures\n", failures);
 	return failures ? 1 : 0;
 }
