@@ -23,6 +23,7 @@
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 #include "cli/history/filter_changes.h"
+#include "proto/value/credential.h"
 #include "proto/value/moment.h"
 
 void life_cause(const Mu__Moment *m, struct mu_buf *out)
@@ -34,7 +35,7 @@ void life_cause(const Mu__Moment *m, struct mu_buf *out)
 		mu_buf_str(out, "released");
 	else
 		mu_buf_str(out, m->event ? mu_event_type(m->event).name : "a purged log entry");
-	if (m->user && m->verifier && strcmp(m->verifier, "controller") != 0)
+	if (m->user && m->verifier && mu_credential_named(m->verifier) != MU_CREDENTIAL_CONTROLLER)
 		mu_buf_printf(out, " by %s", m->user);
 	if (m->host && m->event != MU__EVENT__KIND_DECIDED)
 		mu_buf_printf(out, " from %s", m->host);

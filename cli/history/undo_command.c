@@ -12,6 +12,7 @@
 #include "cli/history/events.h"
 #include "log/client/restore.h"
 #include "proto/schema/pb.h"
+#include "proto/value/credential.h"
 #include "proto/value/signals.h"
 
 /* After a part, scancel waits for the controller. */
@@ -134,7 +135,7 @@ static void series_clear(struct series *s)
 
 static bool is_by_person(const Mu__Event *e)
 {
-	return e->author && !e->author->node && !undo_same(e->author->verifier, "controller");
+	return e->author && !e->author->node && mu_credential_named(e->author->verifier) != MU_CREDENTIAL_CONTROLLER;
 }
 
 /* NULL if it exceeds the decoder's bound on memory. */

@@ -12,6 +12,7 @@
 #include "cli/history/life.h"
 #include "proto/base/map.h"
 #include "proto/schema/event_type.h"
+#include "proto/value/credential.h"
 #include "proto/value/quota_use.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
@@ -242,7 +243,8 @@ static void put_event(struct mu_json *j, const char *name, const Mu__Moment *m)
 	json_number(j, "time_usec", m->time_usec);
 	text_or_null(j, "kind", m->event ? mu_event_type(m->event).name : NULL);
 	number_or_null(j, "cycle", m->has_pass, (int64_t)m->pass);
-	text_or_null(j, "user", m->verifier && strcmp(m->verifier, "controller") != 0 ? m->user : NULL);
+	text_or_null(j, "user",
+		     m->verifier && mu_credential_named(m->verifier) != MU_CREDENTIAL_CONTROLLER ? m->user : NULL);
 	json_object_end(j);
 }
 

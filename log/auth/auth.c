@@ -465,7 +465,7 @@ static int prove_node(const struct envelope *e, const struct mu_hash *mark, int6
 	who->is_node = true;
 	memcpy(who->node, name, sizeof name);
 	who->uid = who->gid = 0;
-	snprintf(who->verifier, sizeof who->verifier, "node-key");
+	who->credential = MU_CREDENTIAL_NODE_KEY;
 	return 0;
 }
 
@@ -538,7 +538,7 @@ static int prove_munge(const struct envelope *e, const struct mu_hash *mark, int
 		if (code)
 			return code;
 	}
-	snprintf(who->verifier, sizeof who->verifier, "munge");
+	who->credential = MU_CREDENTIAL_MUNGE;
 	return 0;
 }
 
@@ -554,7 +554,7 @@ static int prove_token(const struct auth_keys *keys, const struct envelope *e, c
 	if (code)
 		return code;
 	who->gid = UINT32_MAX; /* A token names no group. */
-	snprintf(who->verifier, sizeof who->verifier, "token");
+	who->credential = MU_CREDENTIAL_TOKEN;
 	return 0;
 }
 
@@ -587,7 +587,7 @@ static int prove(const struct auth_keys *keys, const struct envelope *e, const s
 		    who->host);
 	who->uid = peer->uid;
 	who->gid = peer->gid;
-	snprintf(who->verifier, sizeof who->verifier, "socket");
+	who->credential = MU_CREDENTIAL_SOCKET;
 	return 0;
 }
 

@@ -27,6 +27,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
 #include "proto/base/hash.h"
+#include "proto/value/credential.h"
 
 enum {
 	AUTH_VERSION = 1,      /* of the envelope */
@@ -137,7 +138,7 @@ struct auth_who {
 	 * look them up, and check that the token's user may act as AS_USER. */
 	const char *token_user, *as_user;
 	bool unprivileged; /* the token's issuer may not vouch for root, SlurmUser or a system account */
-	char verifier[16];	      /* "socket", "munge", "token", "node-key" */
+	enum mu_credential credential;
 	char host[64];		      /* address without port; "localhost" on the Unix socket */
 	struct mu_hash request;	      /* of the request's envelope: the reply's signature names it */
 	uint8_t reply_key[32];
@@ -154,7 +155,7 @@ struct auth_who {
 /* Gives the enrolled public key of NODE; MU_ENOENT when it is not enrolled. Any thread. */
 typedef int (*auth_node_key)(void *arg, const char *node, uint8_t ret_public[32]);
 /* Says who sent ENVELOPE. KEYS opens sealed bodies (NULL: they are refused). LOOKUP NULL: no node is known.
- * RET_BODY lies in ENVELOPE or ARENA. On failure RET_WHO names nobody (uid -1, verifier empty) but says where
+ * RET_BODY lies in ENVELOPE or ARENA. On failure RET_WHO names nobody (uid -1, no credential) but says where
  * and how a refusal must be sent (host, request, reply_key, flags): give it to auth_seal_reply, and the asker
  * can believe the refusal. 0; MU_EPROTO (malformed), MU_EVERSION, MU_EAUTH (not proven: the sentence says
  * why), MU_ENOTREADY (send it again with a new credential, or to another controller). */

@@ -193,7 +193,7 @@ int auth_join_verify(const struct auth_keys *keys, struct mu_view bytes, const s
 		    (long long)((now_usec - expiry_usec) / USEC_PER_SEC));
 	ret_who->seal_reply = ret_who->encrypted = true;
 	memcpy(ret_who->reply_key, plain.data + AT_REPLY_KEY, KEY_BYTES);
-	(void)snprintf(ret_who->verifier, sizeof ret_who->verifier, AUTH_JOIN_VERIFIER);
+	ret_who->credential = MU_CREDENTIAL_JOIN_TOKEN;
 	*ret_body = (struct mu_view){plain.data + AT_CLAIMS + claims_len, plain.len - AT_CLAIMS - claims_len};
 	return 0;
 }

@@ -16,8 +16,6 @@
 
 #include "log/auth/auth.h"
 
-#define AUTH_JOIN_VERIFIER "join-token"
-
 enum {
 	AUTH_JOIN_SECRET_TEXT_BYTES = 130,
 	AUTH_JOIN_ADDRESS_BYTES = 272,
@@ -46,7 +44,7 @@ int auth_join_seal(const struct auth_join_token *token, struct mu_view body, str
 /* Whether BYTES are such a request rather than an envelope. */
 bool auth_join_is_request(struct mu_view bytes);
 
-/* As auth_verify, for such a request. The sender gets the verifier AUTH_JOIN_VERIFIER and no valid uid.
+/* As auth_verify, for such a request. The sender gets MU_CREDENTIAL_JOIN_TOKEN and no valid uid.
  * 0 or MU_EAUTH. */
 int auth_join_verify(const struct auth_keys *keys, struct mu_view bytes, const struct wire_peer *peer,
 		     int64_t now_usec, struct mu_arena *arena, struct auth_who *ret_who,

@@ -183,7 +183,7 @@ int auth_session_verify(const struct auth_keys *keys, struct mu_view bytes, cons
 		who.is_node = who.encrypted = true;
 		who.uid = who.gid = 0;
 		who.session_use = AUTH_SESSION_USED;
-		memcpy(who.verifier, "node-key", sizeof "node-key");
+		who.credential = MU_CREDENTIAL_NODE_KEY;
 		*ret_who = who;
 		return 0;
 	}

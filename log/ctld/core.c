@@ -57,6 +57,7 @@
 #include "proto/config/conf_fold.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/version.h"
+#include "proto/value/credential.h"
 
 enum { ISOLATED_WRITE_MSEC = 2000 };
 
@@ -189,7 +190,7 @@ static void found(struct ctl *c)
 
 	mu_hash_bytes(&c->replica_id, sizeof c->replica_id, &h);
 	memcpy(id, h.b, sizeof id);
-	author.verifier = "controller";
+	author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
 	author.has_operator_ = author.operator_ = 1;
 	event.author = &author;
 	event.kind_case = MU__EVENT__KIND_FOUNDED;

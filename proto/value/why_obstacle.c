@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/schema/event_type.h"
+#include "proto/value/credential.h"
 #include "proto/value/states.h"
 #include "proto/value/why_phrases.h"
 #include "proto/value/why_quota.h"
@@ -301,7 +302,7 @@ static void print_partition_bound(const Mu__Obstacle *o, struct mu_buf *out)
 bool mu_why_is_request(const Mu__Moment *m)
 {
 	return mu_event_type(m->event).author != MU_AUTHOR_NODE && m->verifier &&
-	       strcmp(m->verifier, "controller") != 0;
+	       mu_credential_named(m->verifier) != MU_CREDENTIAL_CONTROLLER;
 }
 
 /* False where PrivateData or an older controller has left out what the sentence needs. */

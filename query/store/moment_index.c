@@ -2,6 +2,7 @@
 
 #include "proto/value/states.h"
 #include "proto/schema/event_type.h"
+#include "proto/value/credential.h"
 #include "query/store/batch.h"
 #include "query/store/moment_index.h"
 #include "query/store/pick.h"
@@ -318,7 +319,7 @@ static bool is_act(struct view_batch *b, const struct face *e)
 {
 	bool by_node = pick_bytes(e->author, PB_Author_node).len > 0;
 
-	if (by_node || pick_equals(pick_bytes(e->author, PB_Author_verifier), "controller"))
+	if (by_node || pick_equals(pick_bytes(e->author, PB_Author_verifier), mu_credential_name(MU_CREDENTIAL_CONTROLLER)))
 		return false;
 	struct mu_event_type type = mu_event_type(e->kind);
 	return type.audit == MU_AUDIT_ALWAYS ||

@@ -7,6 +7,7 @@
 #include "proto/schema/event_type.h"
 #include "proto/schema/field_numbers.h"
 #include "proto/schema/fields.h"
+#include "proto/value/credential.h"
 #include "proto/value/spank_env.h"
 #include "proto/value/spec_hints.h"
 #include "sched/apply/admit.h"
@@ -45,7 +46,7 @@ static int check_author(const struct sch_state *st, const Mu__Event *e, struct m
 		return mu_fail(err, MU_EAUTH, "%s", mu_strerror(MU_EAUTH));
 	if (e->kind_case == MU__EVENT__KIND__NOT_SET || type.level > MU_LEVEL)
 		return mu_fail(err, MU_EVERSION, "This controller knows no event of type %u", e->kind_case);
-	bool controller = a->verifier && strcmp(a->verifier, "controller") == 0;
+	bool controller = mu_credential_named(a->verifier) == MU_CREDENTIAL_CONTROLLER;
 	if (type.author == MU_AUTHOR_CONTROLLER && !controller)
 		return sch__refuse(err, MU_EPERM);
 	if (e->kind_case == MU__EVENT__KIND_RESERVATION_CHANGED && !a->operator_)

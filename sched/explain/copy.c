@@ -2,6 +2,7 @@
 #include "sched/explain/copy.h"
 
 #include "proto/schema/pb.h"
+#include "proto/value/credential.h"
 
 enum { SETTLE_SLICES_MAX = 256, SLICE_STEPS = 1000000 };
 
@@ -63,7 +64,7 @@ void sch__copy_settle(struct sch_state *st, struct sch_changes *changes)
 	struct mu_arena arena = {0};
 	Mu__Event *event = NULL;
 	Mu__Author leader = MU__AUTHOR__INIT;
-	leader.verifier = (char *)"controller";
+	leader.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
 	for (int i = 0; i < SETTLE_SLICES_MAX && sch_wants_decide(st); i++) {
 		if (sch_decide(st, SLICE_STEPS, &arena, &event) || !event)
 			break;

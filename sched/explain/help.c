@@ -8,6 +8,7 @@
 #include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/why.pb-c.h"
+#include "proto/value/credential.h"
 #include "proto/value/units.h"
 #include "sched/explain/copy.h"
 #include "sched/explain/simulate.h"
@@ -85,7 +86,7 @@ static const Mu__Author *owner_of(const struct search *s)
 	a->group = (char *)sch__text(who->group);
 	a->groups = (uint32_t *)who->groups;
 	a->n_groups = who->group_count;
-	a->verifier = (char *)"socket";
+	a->verifier = mu_credential_name(MU_CREDENTIAL_SOCKET);
 	return a;
 }
 

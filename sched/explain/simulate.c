@@ -4,6 +4,7 @@
  * priorities and preemption act exactly as they do in the cluster. */
 #include "sched/explain/simulate.h"
 
+#include "proto/value/credential.h"
 #include "sched/expected_start.h"
 #include "sched/explain/copy.h"
 #include "sched/explain/describe.h"
@@ -33,7 +34,7 @@ static bool apply(struct simulation *s, Mu__Event *event, char *node)
 	Mu__Author author = MU__AUTHOR__INIT;
 	struct sch_verdict verdict = {0};
 
-	author.verifier = (char *)(node ? "node-key" : "controller");
+	author.verifier = mu_credential_name(node ? MU_CREDENTIAL_NODE_KEY : MU_CREDENTIAL_CONTROLLER);
 	author.node = node;
 	event->author = &author;
 	int rc = sch__copy_apply(s->st, event, s->now_usec, &s->changes, &verdict, &(struct mu_err){0});

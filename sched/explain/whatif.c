@@ -1,5 +1,6 @@
 /* sched/explain/whatif.c: what another configuration would do to the live queue, before anybody takes it into the
  * log: two copies of State are decided to the end, one as it is and one with the configuration folded in. */
+#include "proto/value/credential.h"
 #include "sched/explain/copy.h"
 #include "sched/ignored_settings.h"
 #include "sched/policy/factor.h"
@@ -13,7 +14,7 @@ static void tick(struct sch_state *st, struct sch_changes *changes)
 	Mu__Event event = MU__EVENT__INIT;
 	Mu__Tick t = MU__TICK__INIT;
 	Mu__Author leader = MU__AUTHOR__INIT;
-	leader.verifier = (char *)"controller";
+	leader.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
 	event.author = &leader;
 	event.kind_case = MU__EVENT__KIND_TICK;
 	event.tick = &t;
@@ -31,7 +32,7 @@ static int configure(struct sch_state *st, const Mu__Config *config, struct sch_
 	SCH_SET(&root, operator_, 1);
 	root.has_uid = 1;
 	root.user = (char *)"root";
-	root.verifier = (char *)"socket";
+	root.verifier = mu_credential_name(MU_CREDENTIAL_SOCKET);
 	(void)sch_keep_ignored_settings(st, &adjusted, NULL, &arena);
 	set.config = &adjusted;
 	event.author = &root;

@@ -5,6 +5,7 @@
 
 #include "proto/config/conf.h"
 #include "proto/config/conf_fields.h"
+#include "proto/value/credential.h"
 #include "proto/value/power.h"
 #include "sched/boot_status.h"
 #include "sched/state/cluster.h"
@@ -40,7 +41,9 @@ static int64_t silence_usec(const struct sch_state *st, const Mu__NodeRow *row, 
 
 static bool is_on_controller(const Mu__Author *author)
 {
-	return author && (sch__same(author->verifier, "socket") || sch__same(author->verifier, "controller"));
+	enum mu_credential credential = mu_credential_named(author ? author->verifier : NULL);
+
+	return credential == MU_CREDENTIAL_SOCKET || credential == MU_CREDENTIAL_CONTROLLER;
 }
 
 static bool is_same_key(const Mu__NodeKeyRow *old, const Mu__NodeEnrolled *e)

@@ -1,5 +1,6 @@
 /* sched/sim/model.c: a workload out of a seed, in whole numbers: see sim.h. */
 #include "proto/base/seed.h"
+#include "proto/value/credential.h"
 #include "sched/sim/sim.h"
 #include "sched/record/state.h"
 
@@ -44,7 +45,7 @@ static Mu__Author **people(const struct sch_sim_model *m, struct mu_arena *arena
 		SCH_SET(who[i], gid, 1000);
 		who[i]->user = mu_arena_printf(arena, "u%u", i);
 		who[i]->group = (char *)"users";
-		who[i]->verifier = (char *)"socket";
+		who[i]->verifier = mu_credential_name(MU_CREDENTIAL_SOCKET);
 	}
 	return who;
 }

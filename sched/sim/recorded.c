@@ -2,6 +2,7 @@
 #include "sched/sim/recorded.h"
 
 #include "proto/schema/pb.h"
+#include "proto/value/credential.h"
 #include "sched/policy/qos_choice.h"
 #include "sched/state/account.h"
 
@@ -65,7 +66,7 @@ int sch_sim_root_event(struct sch_sim *sim, Mu__Event *event, struct mu_err *err
 
 	SCH_SET(&root, operator_, true);
 	root.user = (char *)"root";
-	root.verifier = (char *)"socket";
+	root.verifier = mu_credential_name(MU_CREDENTIAL_SOCKET);
 	event->author = &root;
 	int code = sch_sim_event(sim, event, err);
 	event->author = NULL;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "proto/config/conf.h"
+#include "proto/value/credential.h"
 #include "sched/state/array.h"
 
 /* Ticks in a row after which nothing has started and nobody ran: nothing will. A year of them every five
@@ -99,14 +100,14 @@ static void hold(struct sch_sim *s, int64_t cpus)
 	s->cpus_held = (uint64_t)((int64_t)s->cpus_held + cpus);
 }
 
-static Mu__Event *blank(struct sch_sim *s, Mu__Event__KindCase kind, const char *verifier)
+static Mu__Event *blank(struct sch_sim *s, Mu__Event__KindCase kind, enum mu_credential credential)
 {
 	Mu__Event *e = mu_arena_alloc(&s->arena, sizeof(*e));
 	mu__event__init(e);
 	e->kind_case = kind;
 	e->author = mu_arena_alloc(&s->arena, sizeof(*e->author));
 	mu__author__init(e->author);
-	e->author->verifier = (char *)verifier;
+	e->author->verifier = mu_credential_name(credential);
 	SCH_SET(e->author, operator_, true);
 	return e;
 }
@@ -314,7 +315,7 @@ static int settle(struct sch_sim *s, uint32_t budget, struct mu_err *err)
 		rc = sch_decide(s->st, budget ? budget : UINT32_MAX, &s->slice, &e);
 		if (rc || !e)
 			break;
-		leader.verifier = (char *)"controller";
+		leader.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
 		SCH_SET(&leader, operator_, true);
 		e->author = &leader;
 		rc = fold(s, e, 0, &v, err);
@@ -349,7 +350,7 @@ static Mu__JobSpec *spec_of(struct sch_sim *s, const struct sch_sim_job *mine)
 static int submit(struct sch_sim *s, uint32_t index, struct mu_err *err)
 {
 	struct sch_sim_job *mine = &s->job[index];
-	Mu__Event *e = blank(s, MU__EVENT__KIND_SUBMITTED, "socket");
+	Mu__Event *e = blank(s, MU__EVENT__KIND_SUBMITTED, MU_CREDENTIAL_SOCKET);
 	struct sch_verdict v = {0};
 	struct mu_err why = {0};
 	e->author = mine->author;
@@ -403,7 +404,7 @@ static int cancel(struct sch_sim *s, uint32_t index)
 	struct mu_err why = {0};
 	if (!j || mu_job_state_ended(j->state))
 		return 0;
-	Mu__Event *e = blank(s, MU__EVENT__KIND_JOB_SIGNAL, "socket");
+	Mu__Event *e = blank(s, MU__EVENT__KIND_JOB_SIGNAL, MU_CREDENTIAL_SOCKET);
 	e->author = s->job[index].author;
 	e->job_signal = mu_arena_alloc(&s->arena, sizeof(*e->job_signal));
 	mu__job_signal__init(e->job_signal);
@@ -433,7 +434,7 @@ static int end(struct sch_sim *s, uint32_t index, struct mu_err *err)
 			       : mu_arena_strdup(&s->arena, j->run->alloc[i].name->text);
 	for (uint32_t i = 0; i < count; i++) {
 		struct sch_verdict v = {0};
-		Mu__Event *e = blank(s, MU__EVENT__KIND_ATTEMPT_ENDED, "node-key");
+		Mu__Event *e = blank(s, MU__EVENT__KIND_ATTEMPT_ENDED, MU_CREDENTIAL_NODE_KEY);
 		Mu__AttemptEnded *a = e->attempt_ended = mu_arena_alloc(&s->arena, sizeof(*a));
 		if (!names[i])
 			continue;
@@ -460,7 +461,7 @@ static int end(struct sch_sim *s, uint32_t index, struct mu_err *err)
 static int tick(struct sch_sim *s, struct mu_err *err)
 {
 	struct sch_verdict v = {0};
-	Mu__Event *e = blank(s, MU__EVENT__KIND_TICK, "controller");
+	Mu__Event *e = blank(s, MU__EVENT__KIND_TICK, MU_CREDENTIAL_CONTROLLER);
 	e->tick = mu_arena_alloc(&s->arena, sizeof(*e->tick));
 	mu__tick__init(e->tick);
 	int rc = fold(s, e, 0, &v, err);
@@ -569,7 +570,7 @@ int sch_sim_run(struct sch_sim *s, struct sch_sim_job *jobs, uint32_t count, uin
 static int register_node(struct sch_sim *s, const char *name, struct mu_err *err)
 {
 	const Mu__NodeRow *row = sch_node(s->st, name);
-	Mu__Event *e = blank(s, MU__EVENT__KIND_NODE_REGISTERED, "node-key");
+	Mu__Event *e = blank(s, MU__EVENT__KIND_NODE_REGISTERED, MU_CREDENTIAL_NODE_KEY);
 	Mu__NodeRow *n = mu_arena_alloc(&s->arena, sizeof(*n));
 	if (!row || (row->base_state == NODE_FUTURE))
 		return 0;
@@ -606,7 +607,7 @@ int sch_sim_new_tapped(const Mu__Config *config, int64_t begin_usec, const struc
 	s->st = sch_state_new();
 	s->st->imagined = true;
 	s->now_usec = begin_usec;
-	Mu__Event *e = blank(s, MU__EVENT__KIND_FOUNDED, "controller");
+	Mu__Event *e = blank(s, MU__EVENT__KIND_FOUNDED, MU_CREDENTIAL_CONTROLLER);
 	Mu__Founded *f = e->founded = mu_arena_alloc(&s->arena, sizeof(*f));
 	mu__founded__init(f);
 	f->config = (Mu__Config *)config;

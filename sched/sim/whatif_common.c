@@ -1,4 +1,5 @@
 /* sched/sim/whatif_common.c: job records and event helpers of a what-if run. */
+#include "proto/value/credential.h"
 #include "sched/sim/whatif_int.h"
 #include "sched/sim/whatif_lockstep.h"
 #include "sched/state/array.h"
@@ -63,14 +64,14 @@ Mu__Event *whatif__open(const void *bytes, size_t len, struct mu_arena *arena)
 	return (Mu__Event *)mu_pb_unpack(&mu__event__descriptor, bytes, len, arena);
 }
 
-Mu__Event *whatif__blank(struct mu_arena *arena, Mu__Event__KindCase kind, const char *verifier)
+Mu__Event *whatif__blank(struct mu_arena *arena, Mu__Event__KindCase kind, enum mu_credential credential)
 {
 	Mu__Event *e = mu_arena_alloc(arena, sizeof(*e));
 	mu__event__init(e);
 	e->kind_case = kind;
 	e->author = mu_arena_alloc(arena, sizeof(*e->author));
 	mu__author__init(e->author);
-	e->author->verifier = (char *)verifier;
+	e->author->verifier = mu_credential_name(credential);
 	SCH_SET(e->author, operator_, true);
 	return e;
 }
@@ -104,7 +105,7 @@ struct mu_view whatif__packed(struct sch_whatif *w, const Mu__Event *e)
 static void own_author(Mu__Author *a)
 {
 	mu__author__init(a);
-	a->verifier = (char *)"controller";
+	a->verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
 	SCH_SET(a, operator_, true);
 }
 

@@ -2,6 +2,7 @@
 #ifndef SCHED_SIM_WHATIF_INT_H
 #define SCHED_SIM_WHATIF_INT_H
 
+#include "proto/value/credential.h"
 #include "sched/sim/whatif.h"
 #include "sched/record/state.h"
 
@@ -107,7 +108,7 @@ struct whatif_tale *whatif__tale(struct sch_whatif *w, const struct sch_job *j, 
 struct whatif_tale *whatif__whole(struct sch_whatif *w, const struct sch_job *j, bool other);
 struct whatif_attempt *whatif__attempt(struct whatif_tale *t, uint32_t number);
 Mu__Event *whatif__open(const void *bytes, size_t len, struct mu_arena *arena);
-Mu__Event *whatif__blank(struct mu_arena *arena, Mu__Event__KindCase kind, const char *verifier);
+Mu__Event *whatif__blank(struct mu_arena *arena, Mu__Event__KindCase kind, enum mu_credential credential);
 /* Folds COUNT events as an entry of the other history's own, now, and decides where that is due. */
 int whatif__own_entry(struct sch_whatif *w, Mu__Event *const *e, size_t count, struct mu_err *err);
 /* Something is not as it was: before that, every moment is a recorded one. */

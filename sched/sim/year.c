@@ -1,6 +1,7 @@
 /* sched/sim/year.c: what happens at a site besides plain jobs, out of a seed: see sim.h. */
 #include "proto/base/seed.h"
 #include "proto/config/conf.h"
+#include "proto/value/credential.h"
 #include "proto/value/states.h"
 #include "sched/sim/sim.h"
 #include "sched/record/state.h"
@@ -55,7 +56,7 @@ static Mu__Event *add(struct year *y, int64_t usec, Mu__Event__KindCase kind)
 	SCH_SET(e->author, gid, 0);
 	SCH_SET(e->author, operator_, true);
 	e->author->user = e->author->group = (char *)"root";
-	e->author->verifier = (char *)"socket";
+	e->author->verifier = mu_credential_name(MU_CREDENTIAL_SOCKET);
 	y->act[y->count++] = (struct sch_sim_act){usec, e};
 	return e;
 }

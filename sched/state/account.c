@@ -1,6 +1,7 @@
 /* sched/state/account.c: records of accounts, users, associations and QOS: birth and rows. What may change
  * and by whom is account_change.c; what they limit is limit.c. */
 #include "sched/state/account.h"
+#include "proto/value/credential.h"
 #include "sched/record/numbered.h"
 #include "sched/state/account_tree.h"
 #include "sched/state/digest.h"
@@ -130,7 +131,7 @@ struct sch_assoc *sch__assoc_for(const struct sch_state *st, const char *account
 
 unsigned sch__admin_level(const struct sch_state *st, const Mu__Author *a)
 {
-	if (a->operator_ || (a->verifier && strcmp(a->verifier, "controller") == 0))
+	if (a->operator_ || mu_credential_named(a->verifier) == MU_CREDENTIAL_CONTROLLER)
 		return 2;
 	const struct sch_user *u = sch__user(st, a->user);
 	return u ? u->row->admin : 0;

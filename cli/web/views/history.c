@@ -11,6 +11,7 @@
 #include "cli/web/views/job_json.h"
 #include "cli/web/views/nodes.h"
 #include "proto/schema/event_type.h"
+#include "proto/value/credential.h"
 #include "proto/value/states.h"
 
 enum { CHANGES_MAX = 200, STATE_BYTES = 128 };
@@ -33,7 +34,7 @@ static void write_description(struct mu_json *j, const Mu__Moment *m)
 	char state[STATE_BYTES];
 
 	json_text(j, "event", m->event ? mu_event_type(m->event).name : NULL);
-	json_text(j, "user", m->verifier && strcmp(m->verifier, "controller") != 0 ? m->user : NULL);
+	json_text(j, "user", m->verifier && mu_credential_named(m->verifier) != MU_CREDENTIAL_CONTROLLER ? m->user : NULL);
 	if (m->node) {
 		mu_node_state_scontrol(m->node->base_state, m->node->flags, 0, 1, state);
 		json_text(j, "state", state);

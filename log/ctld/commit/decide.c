@@ -9,11 +9,12 @@
 #include "log/ctld/runtime/post.h"
 #include "log/os/diag.h"
 #include "proto/config/keys.h"
+#include "proto/value/credential.h"
 
 static void own_author(Mu__Author *author)
 {
 	mu__author__init(author);
-	author->verifier = "controller";
+	author->verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
 	author->has_operator_ = 1;
 	author->operator_ = 1;
 }

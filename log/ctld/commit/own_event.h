@@ -3,6 +3,7 @@
 #define LOG_CTLD_COMMIT_OWN_EVENT_H
 
 #include "log/ctld/commit/propose.h"
+#include "proto/value/credential.h"
 
 /* Adds EVENT, with the controller as its author, to the entry being gathered. */
 static inline void ctl_propose_own(struct ctl *c, const Mu__Event *event)
@@ -10,7 +11,7 @@ static inline void ctl_propose_own(struct ctl *c, const Mu__Event *event)
 	Mu__Author author = MU__AUTHOR__INIT;
 	Mu__Event own = *event;
 
-	author.verifier = "controller";
+	author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
 	author.has_operator_ = author.operator_ = 1;
 	own.author = &author;
 	ctl_propose_event(c, &own, NULL);

@@ -25,6 +25,7 @@
 #include "log/shared/setup.h"
 #include "log/os/diag.h"
 #include "proto/schema/pb.h"
+#include "proto/value/credential.h"
 #include "query/audit/dump.h"
 
 enum { DEATHS = 2, WORDS_MAX = 64, ASK_EVERY_MSEC = 500, RECORD_EVERY_MSEC = 5000, EVENT_SMALL = 1024 };
@@ -467,7 +468,7 @@ static void record(struct ctl *c, const struct word *w)
 
 	(void)snprintf(reason, sizeof reason, "This program dies there; uid %u of controller %s said so",
 		       w->uid, c->opt.name);
-	author.verifier = "controller";
+	author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
 	author.has_operator_ = author.operator_ = 1;
 	event.author = &author;
 	event.kind_case = MU__EVENT__KIND_VOIDED;

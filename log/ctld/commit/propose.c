@@ -13,6 +13,7 @@
 #include "log/os/diag.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
+#include "proto/value/credential.h"
 
 enum { SHARE = 64 }; /* events after which an entry does not wait for the one in flight */
 
@@ -231,7 +232,7 @@ void ctl_propose_elected(struct ctl *c)
 	Mu__Event event = MU__EVENT__INIT;
 	Mu__LeaderElected elected = MU__LEADER_ELECTED__INIT;
 
-	author.verifier = "controller";
+	author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
 	author.has_operator_ = author.operator_ = 1;
 	event.author = &author;
 	event.kind_case = MU__EVENT__KIND_LEADER_ELECTED;

@@ -8,6 +8,7 @@
 #include "log/ctld/view/workers.h"
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
+#include "proto/value/credential.h"
 
 /* The settings of the active configuration that make a controller run a program or write a file. A controller takes
  * all its other paths from its own file. */
@@ -127,7 +128,7 @@ bool ctl_remote_admin_check(struct ctl *c, struct ctl_req *req, ctl_remote_admin
 	struct check k = {.req = req, .action = host_action(req->request), .done = done};
 
 	/* Other users can at most set triggers that run as themselves, and only with allow_user_triggers. */
-	if (!k.action || !req->author->operator_ || strcmp(req->who.verifier, "socket") == 0)
+	if (!k.action || !req->author->operator_ || req->who.credential == MU_CREDENTIAL_SOCKET)
 		return false;
 	ctl_read_task(c, read_file, mu_arena_dup(&req->arena, &k, sizeof k));
 	return true;

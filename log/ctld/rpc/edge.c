@@ -37,6 +37,7 @@
 #include "proto/schema/pb.h"
 #include "proto/schema/required.h"
 #include "proto/schema/version.h"
+#include "proto/value/credential.h"
 
 static _Atomic bool requires_binding;
 
@@ -62,7 +63,7 @@ static bool is_privileged(const struct ctl *c, uint32_t uid)
 
 static bool is_user(const struct ctl_req *req)
 {
-	return !req->who.is_node && strcmp(req->who.verifier, AUTH_JOIN_VERIFIER) != 0;
+	return !req->who.is_node && req->who.credential != MU_CREDENTIAL_JOIN_TOKEN;
 }
 
 /* A command that got an allocation must be able to wait for it and to release it. */
@@ -116,13 +117,13 @@ static Mu__Author *author_of(struct ctl *c, struct ctl_req *req, struct mu_err *
 	struct user_record user;
 
 	mu__author__init(a);
-	a->verifier = mu_arena_strdup(&req->arena, req->who.verifier);
+	a->verifier = mu_credential_name(req->who.credential);
 	a->host = mu_arena_strdup(&req->arena, req->who.host);
 	if (req->who.is_node) {
 		a->node = mu_arena_strdup(&req->arena, req->who.node);
 		return a;
 	}
-	if (!strcmp(req->who.verifier, AUTH_JOIN_VERIFIER)) {
+	if (req->who.credential == MU_CREDENTIAL_JOIN_TOKEN) {
 		a->has_uid = 1; /* an absent one would read as root */
 		a->uid = req->who.uid;
 		a->user = a->verifier;

@@ -13,6 +13,7 @@
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
 #include "proto/schema/version.h"
+#include "proto/value/credential.h"
 #include "proto/value/states.h"
 #include "sched/boot_status.h"
 
@@ -127,7 +128,7 @@ static void refuse_node(struct ctl *c, struct ctl_req *req, Mu__NodeProblem prob
 		diag_error("%s", line);
 	if (!c->disk_low && sch_refusal_applies(c->st, &refusal, ctl_now_usec(c)) &&
 	    rate_limit_allows(&refusal_events, line, RECORD_EVERY_MSEC)) {
-		author.verifier = "controller";
+		author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
 		event.author = &author;
 		event.kind_case = MU__EVENT__KIND_NODE_REFUSED;
 		event.node_refused = &refusal;
@@ -287,7 +288,7 @@ struct ctl_req *ctl_enroll_version_report(struct ctl *c, const char *node, const
 		return NULL;
 	struct ctl_req *req = new_report(c, node, MU__NODE_PROBLEM__PROBLEM_VERSION, client);
 
-	req->author->verifier = mu_arena_strdup(&req->arena, sender->verifier);
+	req->author->verifier = mu_credential_name(sender->credential);
 	if (sender->host[0])
 		req->author->host = mu_arena_strdup(&req->arena, sender->host);
 	return req;
@@ -300,7 +301,7 @@ struct ctl_req *ctl_enroll_munge_report(struct ctl *c, const char *node, const c
 		return NULL;
 	struct ctl_req *req = new_report(c, node, MU__NODE_PROBLEM__PROBLEM_MUNGE_KEY, NULL);
 
-	req->author->verifier = "none";
+	req->author->verifier = mu_credential_name(MU_CREDENTIAL_NONE);
 	req->author->host = mu_arena_strdup(&req->arena, address);
 	return req;
 }

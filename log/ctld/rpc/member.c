@@ -25,6 +25,7 @@
 #include "proto/base/map.h"
 #include "proto/config/conf_net.h"
 #include "proto/schema/version.h"
+#include "proto/value/credential.h"
 
 /* ---- being one ---- */
 enum { MEMBER_ASK_MSEC = 250, MEMBER_WAIT_MSEC = 1000 };
@@ -443,7 +444,7 @@ void ctl_digest_check(struct ctl *c, uint64_t pos)
 		Mu__Event event = MU__EVENT__INIT;
 		Mu__DigestAnnounced d = MU__DIGEST_ANNOUNCED__INIT;
 
-		author.verifier = "controller";
+		author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
 		event.author = &author;
 		event.kind_case = MU__EVENT__KIND_DIGEST_ANNOUNCED;
 		event.digest_announced = &d;
@@ -482,7 +483,7 @@ static void own_event(struct ctl *c, Mu__Event *event)
 {
 	Mu__Author author = MU__AUTHOR__INIT;
 
-	author.verifier = "controller";
+	author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
 	author.has_operator_ = author.operator_ = 1;
 	event->author = &author;
 	ctl_propose_event(c, event, NULL);

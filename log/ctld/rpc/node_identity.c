@@ -11,6 +11,7 @@
 #include "log/ctld/runtime/post.h"
 #include "proto/schema/level.h"
 #include "proto/schema/pb.h"
+#include "proto/value/credential.h"
 #include "proto/value/power.h"
 #include "sched/boot_status.h"
 
@@ -210,7 +211,7 @@ void ctl_identity_note_resync(struct ctl *c, const struct ctl_req *req, const Mu
 	    row->agent_start_usec; /* The node itself says that it does not work for us. */
 	if (c->disk_low || !sch_refusal_applies(c->st, &refusal, ctl_now_usec(c)))
 		return;
-	author.verifier = "controller";
+	author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
 	event.author = &author;
 	event.kind_case = MU__EVENT__KIND_NODE_REFUSED;
 	event.node_refused = &refusal;

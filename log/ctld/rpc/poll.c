@@ -27,6 +27,7 @@
 #include "proto/schema/level.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
+#include "proto/value/credential.h"
 #include "proto/value/states.h"
 #include "sched/bounds.h"
 
@@ -179,7 +180,7 @@ static void log_heard(struct ctl *c)
 		m.has_heard = 1;
 		for (uint32_t i = mu_bits_next(&bits, 0); i != UINT32_MAX; i = mu_bits_next(&bits, i + 1))
 			m.heard.data[i / 8] |= (uint8_t)(1u << (i % 8));
-		author.verifier = "controller";
+		author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
 		event.author = &author;
 		event.kind_case = MU__EVENT__KIND_NODES_HEARD;
 		event.nodes_heard = &m;

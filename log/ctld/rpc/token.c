@@ -11,6 +11,7 @@
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/runtime/tokens.h"
 #include "log/os/diag.h"
+#include "proto/value/credential.h"
 #include "proto/value/units.h"
 
 enum { DEFAULT_SEC = 1800, MAX_SEC = 365 * 86400 };
@@ -30,7 +31,7 @@ static int check_right(struct ctl *c, struct ctl_req *req, uint32_t uid, struct 
 		return mu_fail(err, MU_EDISABLED,
 			       "Token authentication is disabled; set AuthAltTypes=auth/jwt in the "
 			       "controllers' muster.conf to enable it");
-	if (!author->has_uid || strcmp(author->verifier, "token") == 0)
+	if (!author->has_uid || mu_credential_named(author->verifier) == MU_CREDENTIAL_TOKEN)
 		return mu_fail(
 		    err, MU_EPERM,
 		    "Tokens are issued only to users who authenticate without a token; unset SLURM_JWT");

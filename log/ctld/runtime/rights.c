@@ -5,6 +5,7 @@
 
 #include "log/auth/auth_join.h"
 #include "proto/schema/pieces.h"
+#include "proto/value/credential.h"
 
 static int denied(struct mu_err *err, const char *why)
 {
@@ -62,7 +63,7 @@ static int check_blobs(const Mu__Author *author, const Mu__SubmitAsk *ask, struc
 
 int ctl_rights(const Mu__Author *author, const Mu__Request *r, struct mu_err *err)
 {
-	bool joining = author->verifier && !strcmp(author->verifier, AUTH_JOIN_VERIFIER);
+	bool joining = mu_credential_named(author->verifier) == MU_CREDENTIAL_JOIN_TOKEN;
 
 	if (joining != (r->ask_case == MU__REQUEST__ASK_JOIN))
 		return denied(err, joining ? "a join token authorizes nothing but a join" : "joining needs a join token");

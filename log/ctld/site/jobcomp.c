@@ -14,6 +14,7 @@
 #include "log/os/diag.h"
 #include "proto/config/jobcomp.h"
 #include "proto/config/keys.h"
+#include "proto/value/credential.h"
 #include "query/store/completions.h"
 
 enum {
@@ -62,7 +63,7 @@ static void propose_cursor(struct ctl *c, const char *error)
 	logged.pos = proposed.pos;
 	logged.key = proposed.key;
 	logged.error = (char *)error;
-	author.verifier = "controller";
+	author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
 	event.author = &author;
 	event.kind_case = MU__EVENT__KIND_COMPLETIONS_LOGGED;
 	event.completions_logged = &logged;

@@ -12,6 +12,7 @@
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
 #include "proto/config/power_program.h"
+#include "proto/value/credential.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/json.h"
 #include "proto/value/power.h"
@@ -80,7 +81,7 @@ static void log_batch(struct ctl *c, struct batch *b, const char *failure)
 	run.until_pos = b->until_pos;
 	run.nodes = mu_arena_printf(&b->arena, "%.*s", LOGGED_LIST_BYTES, b->list);
 	run.failure = (char *)failure;
-	author.verifier = "controller";
+	author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
 	event.author = &author;
 	event.kind_case = MU__EVENT__KIND_POWER_PROGRAM_RUN;
 	event.power_program_run = &run;

@@ -13,6 +13,7 @@
 #include "log/os/clock.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_fields.h"
+#include "proto/value/credential.h"
 
 enum { COUNT_MSEC = 250, GAP_MSEC = 1000, OUTAGE_NODES_MIN = 2, MOVE_HEARTBEATS = 3, HOLD_HEARTBEATS = 2 };
 
@@ -74,7 +75,7 @@ static void propose_extension(struct ctl *c)
 		Mu__Author author = MU__AUTHOR__INIT;
 		Mu__Event event = MU__EVENT__INIT;
 
-		author.verifier = "controller";
+		author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
 		extended.has_unheard_usec = extended.has_held_usec = true;
 		extended.has_step_usec = watch.step_usec > 0;
 		extended.step_usec = watch.step_usec;

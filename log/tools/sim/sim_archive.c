@@ -10,6 +10,7 @@
 #include "proto/config/partition_nodes.h"
 #include "proto/value/array.h"
 #include "proto/schema/pb.h"
+#include "proto/value/credential.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 #include "query/audit/history.h"
@@ -212,7 +213,7 @@ void sim_archive_delay_enforcement(struct sim_work *w, Mu__Config **conf)
 		return;
 	root.has_uid = root.has_operator_ = root.operator_ = 1;
 	root.user = (char *)"root";
-	root.verifier = (char *)"socket";
+	root.verifier = mu_credential_name(MU_CREDENTIAL_SOCKET);
 	set.config = mu_conf_fold(*conf, &w->arena);
 	event.author = &root;
 	event.kind_case = MU__EVENT__KIND_CONFIG_SET;

@@ -1,6 +1,7 @@
 /* log/tools/sim/sim_swf.c: workloads in the Standard Workload Format, plain or compressed. */
 #include "log/tools/sim/sim.h"
 #include "log/os/spawn.h"
+#include "proto/value/credential.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -51,7 +52,7 @@ Mu__Author *sim_work_user(struct sim_work *w, const char *name, uint32_t number)
 	a->gid = 1000;
 	a->user = mu_arena_strdup(&w->arena, name);
 	a->group = "users";
-	a->verifier = "socket";
+	a->verifier = mu_credential_name(MU_CREDENTIAL_SOCKET);
 	mu_map_put_str(&w->people, name, a);
 	return a;
 }

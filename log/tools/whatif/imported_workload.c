@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/schema/pb.h"
+#include "proto/value/credential.h"
 #include "proto/value/states.h"
 #include "proto/value/tres.h"
 #include "query/read/rows.h"
@@ -92,7 +93,7 @@ static Mu__Author *author_of(struct reader *r, const Mu__JobRow *j)
 	SCH_SET(a, gid, j->gid);
 	a->user = mu_arena_strdup(&r->w->arena, name);
 	a->group = mu_arena_strdup(&r->w->arena, j->group);
-	a->verifier = (char *)"socket";
+	a->verifier = mu_credential_name(MU_CREDENTIAL_SOCKET);
 	mu_map_put_str(&r->authors, name, a);
 	return a;
 }

@@ -155,7 +155,7 @@ static struct verdict verify(const struct mu_buf *bytes, const struct wire_peer 
 			     &arena, &v.who, &v.body, &v.err);
 	CHECK((v.code != 0) == (v.err.text[0] != '\0'));
 	if (v.code)
-		CHECK(v.who.uid == UINT32_MAX && !v.who.is_node && !v.who.verifier[0] && !v.body.data);
+		CHECK(v.who.uid == UINT32_MAX && !v.who.is_node && v.who.credential == MU_CREDENTIAL_NONE && !v.body.data);
 	return v;
 }
 
@@ -206,7 +206,7 @@ static void socket_peers(void)
 	struct verdict v = verify(&out, &unix_peer, 0);
 	CHECK(v.code == 0 && is_text(v.body, "hello") && v.who.uid == 1234 && v.who.gid == 99 &&
 	      !v.who.is_node);
-	CHECK(strcmp(v.who.verifier, "socket") == 0 && strcmp(v.who.host, "localhost") == 0);
+	CHECK(v.who.credential == MU_CREDENTIAL_SOCKET && strcmp(v.who.host, "localhost") == 0);
 	reply_round(&user, &sent, &v.who);
 	reply_round(NULL, &sent, NULL);
 	v = verify(&out, &tcp_peer, 0); /* the same bytes over a network prove nothing */
@@ -230,7 +230,7 @@ static void nodes(void)
 	CHECK(!memmem(out.data, out.len, "poll", 4));
 	struct verdict v = verify(&out, &tcp_peer, now + 5 * sec);
 	CHECK(v.code == 0 && v.who.is_node && strcmp(v.who.node, "n1") == 0 && is_text(v.body, "poll"));
-	CHECK(strcmp(v.who.verifier, "node-key") == 0 && strcmp(v.who.host, "10.1.2.3") == 0 &&
+	CHECK(v.who.credential == MU_CREDENTIAL_NODE_KEY && strcmp(v.who.host, "10.1.2.3") == 0 &&
 	      auth_seen_count() == 1);
 	reply_round(&agent, &sent, &v.who);
 	/* Resent from the same host after a break; refused from another; refused when it comes too often. */
@@ -448,7 +448,7 @@ static void munge_users(void)
 			fprintf(stderr, "%s\n", v.err.text);
 		CHECK(v.code == 0 && v.who.uid == getuid() && v.who.gid == getgid() && !v.who.is_node &&
 		      is_text(v.body, "submit"));
-		CHECK(strcmp(v.who.verifier, "munge") == 0);
+		CHECK(v.who.credential == MU_CREDENTIAL_MUNGE);
 		CHECK(verify(&out, &tcp_again, now).code == 0); /* resent: munged alone would refuse it */
 		CHECK(verify(&out, &tcp_other, now).code == MU_EAUTH);
 		if (sealed)
@@ -537,7 +537,7 @@ static void tokens(const char *as_user)
 	CHECK(auth_seal_token(&user, &bearer, now, view("a question"), &out, &sent, NULL) == 0);
 	CHECK(!memmem(out.data, out.len, part, strlen(part)));
 	struct verdict v = verify(&out, &tcp_peer, now);
-	CHECK(v.code == 0 && v.who.uid == getuid() && !strcmp(v.who.verifier, "token") &&
+	CHECK(v.code == 0 && v.who.uid == getuid() && v.who.credential == MU_CREDENTIAL_TOKEN &&
 	      is_text(v.body, "a question"));
 	CHECK(!v.who.as_user == !as_user);
 	CHECK(verify(&out, &tcp_again, now).code == 0);

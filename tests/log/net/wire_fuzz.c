@@ -89,7 +89,7 @@ int main(void)
 			CHECK(strcmp(who.node, "node17") == 0 && body.len == 16 &&
 			      memcmp(body.data, "what a node asks", 16) == 0);
 		else if (code == 0)
-			CHECK(peer.local && who.uid == 77 && strcmp(who.verifier, "socket") == 0);
+			CHECK(peer.local && who.uid == 77 && who.credential == MU_CREDENTIAL_SOCKET);
 		accepted += code == 0;
 		refused += code != 0;
 		body = (struct mu_view){0};
