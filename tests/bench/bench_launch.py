@@ -1,4 +1,4 @@
-"""Short array tasks on real agents, beside another build: the previous release, or the one in $MUSTER_BENCH_BASELINE."""
+"""Short array tasks on real agents, beside another build: the baseline release, or the one in $MUSTER_BENCH_BASELINE."""
 import collections
 import statistics
 import time

@@ -1,4 +1,4 @@
-"""What squeue --at and a move of the web page's time slider cost, against the previous release."""
+"""What squeue --at and a move of the web page's time slider cost, against the baseline release."""
 import statistics
 import time
 
@@ -80,7 +80,7 @@ def bench_page_slider(bench):
     if not release_build.available():
         raise Skip("the released commit is not in this repository")
     nodes, jobs = bench.sized((100, 5000), (1000, 100000), (1000, 100000))
-    build = release_build.build_optimized("cli/muster", "log/ctld/musterd", "cli/web/muster-web", version=release_build.PREVIOUS)
+    build = release_build.build_optimized("cli/muster", "log/ctld/musterd", "cli/web/muster-web", version=benchlib.BASELINE_RELEASE)
     released = measure(bench, nodes, jobs, build)
     for name, (took, cpu) in measure(bench, nodes, jobs).items():
         old, old_cpu = released[name]

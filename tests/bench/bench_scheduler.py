@@ -8,7 +8,7 @@ import subprocess
 
 import harness
 import release_build
-from benchlib import commands_cpu
+from benchlib import BASELINE_RELEASE, commands_cpu
 
 SITE = """ClusterName=yearly
 SlurmctldHost=sim(127.0.0.1:1)
@@ -90,17 +90,17 @@ def bench_other_sites(bench):
     bench.row("new priorities, %d pending" % pending, period["ms_median"], "ms", longest_slice_ms=period["longest_slice_ms"])
 
 
-def previous_release(bench, target):
-    """The directory in which TARGET of the previous release is built, or None."""
+def baseline_release(bench, target):
+    """The directory in which TARGET of the baseline release is built, or None."""
     if release_build.available():
-        return release_build.build_optimized(target, version=release_build.PREVIOUS)
+        return release_build.build_optimized(target, version=BASELINE_RELEASE)
     bench.say("skipped: the released commit is not in this repository")
     return None
 
 
 def bench_longest_slice(bench):
-    """The longest slice between a freed node and the first start, against the previous release."""
-    released = previous_release(bench, EVOLVE)
+    """The longest slice between a freed node and the first start, against the baseline release."""
+    released = baseline_release(bench, EVOLVE)
     if not released:
         return
     *size, rounds = bench.sized((10000, 1000, 2000, 1), (100000, 10000, 20000, 3), (100000, 10000, 20000, 11))
@@ -133,9 +133,9 @@ def fill_cluster(build, *options):
 
 
 def bench_openb_time(bench):
-    """A cycle for each submission on a mixed GPU cluster, against the previous release."""
+    """A cycle for each submission on a mixed GPU cluster, against the baseline release."""
     trace = openb_options(bench)
-    released = trace and previous_release(bench, HISTORY)
+    released = trace and baseline_release(bench, HISTORY)
     if not released:
         return
     before, allocated_before = fill_cluster(released, *trace)

@@ -14,6 +14,9 @@ import time
 import harness
 import release_build
 
+# The targets that are ratios refer to this release.
+BASELINE_RELEASE = "0.3.0"
+
 local = harness.local
 SETTINGS = {"MinJobAge": "5", "MaxArraySize": "1000001", "MaxJobCount": "4000000", "SlurmctldDebug": "error", "SlurmdDebug": "error"}
 
@@ -56,12 +59,12 @@ class Bench:
 
 
 def baseline_build():
-    """The build to compare with in the same run: $MUSTER_BENCH_BASELINE, or else the previous release at -O2."""
+    """The build to compare with in the same run: $MUSTER_BENCH_BASELINE, or else BASELINE_RELEASE at -O2."""
     if os.environ.get("MUSTER_BENCH_BASELINE"):
         return os.environ["MUSTER_BENCH_BASELINE"]
     if not release_build.available():
         raise harness.Skip("the released commit is not in this repository")
-    return release_build.build_optimized(version=release_build.PREVIOUS)
+    return release_build.build_optimized(version=BASELINE_RELEASE)
 
 
 def cpu_of(pids):

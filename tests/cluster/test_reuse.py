@@ -307,10 +307,10 @@ def run_burst(t, c, change_agent=lambda: None, directories="*job_*"):
     return len(daemons)
 
 
-def previous_release():
+def release_without_reuse():
     if not release_build.available():
         raise Skip("the released commit is not in the git history")
-    return release_build.build(release_build.PREVIOUS)
+    return release_build.build("0.3.0")
 
 
 @test(seconds=300)
@@ -322,7 +322,7 @@ def test_agent_killed_in_a_burst(t):
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_released_agent_after_a_burst(t):
     """It takes over reused step daemons and cgroups, and removes the idle cgroups. It ignores idle spool directories."""
-    release = previous_release()
+    release = release_without_reuse()
     c = t.cluster(controllers=1, nodes=1, cpus=4)
 
     def use(build):
@@ -344,7 +344,7 @@ def test_released_agent_after_a_burst(t):
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_released_step_daemon_in_a_burst(t):
     """It cannot take another job, and is not given one."""
-    daemon = local.find_program(previous_release(), "muster-shepherd")
+    daemon = local.find_program(release_without_reuse(), "muster-shepherd")
     c = t.cluster(controllers=1, nodes=1, cpus=4, start=False)
     c.c["nodes"]["n1"]["words"] = ["--shepherd", daemon]
     local.up(c.c)
