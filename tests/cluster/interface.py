@@ -102,6 +102,12 @@ def parse_help(command, text):
         yield from (("command %s %s" % (command, verb), "") for verb in verbs.split(","))
 
 
+def parse_usage(command, text):
+    """The PBS and LSF commands list their flags, which have one dash, in brackets."""
+    for flag, value in re.findall(r"\[(-\w+)( VALUE)?\]", text) if text.startswith("Usage: " + command) else ():
+        yield "flag %s %s" % (command, flag), VALUE if value else NO_VALUE
+
+
 def column(owner, letter, name):
     """Commands take the names of fields in any letter case."""
     if name not in ("", "NULL"):
@@ -240,7 +246,8 @@ PARSERS = {
     "options": parse_options, "main.c": parse_commands, "muster.c": parse_verbs, "option-parsers": parse_option_parsers,
     "columns.def": parse_columns, "job_fields.def": parse_job_fields, "limits.def": parse_limits, "confkeys.def": parse_keys,
     "schedparams.def": parse_keys, "conf_node.c": parse_line_keys, "workload.c": parse_metric_families, "proto": parse_proto,
-    "line_keys.def": parse_line_key_rows, "help": parse_help, "metrics": parse_metrics, "openapi": parse_openapi, "json": parse_json,
+    "line_keys.def": parse_line_key_rows, "help": parse_help, "usage": parse_usage, "metrics": parse_metrics, "openapi": parse_openapi,
+    "json": parse_json,
     # Below its top, a dump of protobuf messages has the fields that happen to be set. The wire items have their names and types.
     "dump": functools.partial(parse_json, depth=1),
 }

@@ -12,20 +12,20 @@ from test_monitoring import get
 
 WINDOW = "start=now-1hour end=now+1hour"
 JSON_QUERIES = [
-    "squeue", "squeue -s", "sinfo", "sacct -a", "sshare -a", "sprio", "sdiag", "scontrol ping",
+    "squeue", "squeue -s", "sinfo", "sacct -a", "sshare -a", "sshare --quota", "sprio", "sdiag", "scontrol ping",
     "seff {done}", "sstat -j {running}", "sstat --gpus -j {running}",
     "sreport cluster Utilization " + WINDOW, "sreport cluster AccountUtilizationByUser " + WINDOW,
     *("scontrol show " + what for what in ("config", "job", "step", "nodes", "partition", "reservation", "licenses")),
     *("sacctmgr show " + what for what in ("account", "association", "cluster", "event", "qos", "stats", "transaction", "tres", "user")),
     *("muster " + verb for verb in ("controller list", "digest", "doctor", "node list", "config diff", "forecast", "forecast --score",
                                     "suspects", "interruptions", "wait {done}", "undo {drain} --plan", "replay backup",
-                                    "audit replay backup", "whatif backup --from @2")),
+                                    "audit replay backup", "whatif backup --from @2", "doctor --nodes", "undo --last --plan")),
 ]
 # These print protobuf messages with --json, and a format of their own with --json=2.
 DUMP_QUERIES = ["muster why {waiting}", "muster why {limited}", "muster why {done}", "muster events --from @1", "muster audit acts",
                 "muster diff --from @2", "muster config get", "muster log dump 1-20"]
 ROUTES = ["whoami", "why/{waiting}", "cluster", "controllers", "queue", "ended", "timeline", "plan", "job/{running}", "run/{running}",
-          "script/{running}", "nodes", "node/n1", "entry", "usage", "audit"]
+          "script/{running}", "nodes", "node/n1", "entry", "usage", "audit", "quotas", "interruptions", "suspects"]
 
 
 class Scene:
@@ -60,6 +60,9 @@ class Scene:
     def add_work(self):
         c = self.c
         self.names = names = {"done": release_data.make_history(c)[0], "limited": max(release_data.submit_pending(c))}
+        # Releases before 0.4.0 refuse this.
+        c.run("sacctmgr", "-i", "modify", "account", "physics", "set", "QuotaTRES=gres/gpu=1", "BorrowTRES=gres/gpu=1",
+              "LendTRES=gres/gpu=1")
         c.run("scontrol", "update", "nodename=n2", "state=drain", "reason=service").ok()
         names["drain"] = re.findall(r"@\d+", c.run("muster", "audit", "acts").ok().out)[-1]
         cards(c, "n1", lambda text: text + "use card=0 pid=1 mem=512 util=50\n")
@@ -84,6 +87,8 @@ class Scene:
             done = c.run(*words, "--help")
             if done.code == 0 and name in done.out.partition("\n")[0]:
                 texts["help", name] = done.out
+        for name in local.WRAPPERS:
+            texts["usage", name] = c.run(name, "--help").out
         return texts
 
     def read_answers(self):

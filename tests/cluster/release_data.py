@@ -1,6 +1,7 @@
 """The workload that the released programs run, and the queries whose answers must survive an upgrade."""
 import json
 import os
+import re
 
 import wire
 from harness import USER, check, equal, wait_until
@@ -33,6 +34,14 @@ def check_results(c, expected):
     equal(sorted(rows), sorted("%s|%s" % item for item in expected.items()), "results of the jobs")
 
 
+def ask(c, queries):
+    """Maps command lines to their output. QUERIES maps them to a text that it must contain."""
+    answers = {query: c.run(*query.split(), env=UTC).ok().out for query in queries}
+    for query, text in queries.items():
+        check(text in answers[query], "%s: %r is not in %r", query, text, answers[query])
+    return answers
+
+
 def make_history(c):
     """Accounts, a reservation and finished jobs; returns the ids of the jobs."""
     for change in ("add qos high Priority=10 MaxTRESPerUser=cpu=32", "add account science Fairshare=30",
@@ -48,6 +57,26 @@ def make_history(c):
     check_results(c, {good: "COMPLETED|0:0", bad: "FAILED|3:0", "%d_0" % array: "COMPLETED|0:0", "%d_1" % array: "FAILED|1:0",
                       cancelled: "CANCELLED by 0|0:0"})
     return [good, bad, array, cancelled]
+
+
+def make_recent_history(c):
+    """What release 0.4.0 added, after make_history(). Returns answers like those of record_answers()."""
+    for change in ("add account vision QuotaTRES=cpu=2 BorrowTRES=cpu=4 LendTRES=cpu=2", "add user root Account=vision QOS=normal",
+                   "add coordinator Account=vision Names=" + USER):
+        c.run("sacctmgr", "-i", *change.split()).ok()
+    script = c.script("#!/bin/sh\nexit 4\n", "wrapped")
+    pbs = c.run("qsub", "-N", "pbs", "-l", "mem=200mb", "-j", "oe", "-o", "/dev/null", script, user=USER, cwd="/").ok().out
+    lsf = c.run("bsub", "-J", "lsf", "-M", "200MB", "-o", "/dev/null", "exit 5", user=USER, cwd="/").ok().out
+    pbs, lsf = (int(re.search(r"\d+", text)[0]) for text in (pbs, lsf))
+    borrower = c.sbatch("-J", "borrower", "-A", "vision", "-n3", "-D", "/", "-o", "/dev/null", "--mem=200", "--retries=2", "-t10",
+                        "--time-left", "--wrap", "true")
+    check_results(c, {pbs: "FAILED|4:0", lsf: "FAILED|5:0", borrower: "COMPLETED|0:0"})
+    at = "--at @%d" % wire.digest(c.socket(c.leader()))[0]
+    return ask(c, {
+        "sacct -P -a -j %d,%d,%d -o %s" % (pbs, lsf, borrower, SACCT_FIELDS): "|vision|",
+        "sacctmgr -P show assoc account=vision format=Account,User,QuotaTRES,BorrowTRES,LendTRES": "cpu=2|cpu=4|cpu=2",
+        "sshare %s --quota -P" % at: "vision|cpu=2",
+    })
 
 
 def submit_pending(c):
@@ -70,7 +99,7 @@ def record_answers(c, finished):
     """Maps command lines to their output, which depends on neither later jobs nor the date."""
     at = "--at @%d" % wire.digest(c.socket(c.leader()))[0]
     ids = ",".join(map(str, finished))
-    queries = {  # with text that the answer must contain
+    queries = {
         "sacct -P -j %s -o %s" % (ids, SACCT_FIELDS): "|physics|high|",
         "sacct -B -j %d" % finished[1]: "exit 3",
         "squeue %s -S i -o %%i|%%j|%%u|%%a|%%q|%%T|%%r|%%C|%%m|%%N|%%V|%%M|%%Q|%%E" % at: "RUNNING",
@@ -80,10 +109,7 @@ def record_answers(c, finished):
         "sacctmgr -P show assoc format=Account,User,ParentName,Share,MaxTRES,QOS": "cpu=3",
         "sacctmgr -P show qos format=Name,Priority,MaxTRESPerUser": "high|10|cpu=32",
     }
-    answers = {query: c.run(*query.split(), env=UTC).ok().out for query in queries}
-    for query, text in queries.items():
-        check(text in answers[query], "%s: %r is not in %r", query, text, answers[query])
-    return answers
+    return ask(c, queries)
 
 
 def corrected(text):

@@ -69,11 +69,13 @@ def hide_host(build):
 
 def record(c, into):
     finished = release_data.make_history(c)
+    recent_answers = release_data.make_recent_history(c)
     results = release_data.submit_pending(c)
     unreported = release_data.submit(c, "unreported", release_data.gate(c, "job") + "; exit 7")
     results[unreported] = "FAILED|7:0"
     c.read("job.started")
-    expected = {"answers": release_data.record_answers(c, finished), "backup": release_data.write_exports(c), "results": results}
+    answers = {**release_data.record_answers(c, finished), **recent_answers}
+    expected = {"answers": answers, "backup": release_data.write_exports(c), "results": results}
     # The job ends with the controller down, so only the node's spool has its exit code.
     c.stop("c1")
     release_data.open_gate(c, "job")

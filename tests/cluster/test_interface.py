@@ -18,6 +18,7 @@ PLANTED = [
     ("help musterd", r" +--follower.*", "", "flag musterd --follower: is gone"),
     ("help muster whatif", r"--svg FILE", "--svg", "flag muster whatif --svg: is no value"),
     ("help local-cluster", r"--netns", "--namespaces", "flag local-cluster --netns: is gone"),
+    ("usage bsub", r"\[-gpu VALUE\]", "", "flag bsub -gpu: is gone"),
     ("columns.def", r'MU_COLUMN_ACCT\("NodeList".*', "", "field sacct nodelist: is gone"),
     ("job_fields.def", r'ACCT\("WorkDir"', 'ACCT("Dir"', "field sacct workdir: is gone"),
     ("job_fields.def", r"COLUMN\('j',", "COLUMN(0,", "field squeue %j: is gone"),
