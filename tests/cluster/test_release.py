@@ -181,6 +181,11 @@ def test_release_upgrade_0_3(t):
     check_upgrade(t, "0.3.0")
 
 
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_release_upgrade_0_4(t):
+    check_upgrade(t, "0.4.0")
+
+
 @test(seconds=240)
 def test_release_fixture(t):
     check_fixture(t, "0.1.0")
@@ -194,3 +199,8 @@ def test_release_fixture_0_2(t):
 @test(seconds=240, prolog=False)
 def test_release_fixture_0_3(t):
     check_fixture(t, "0.3.0")
+
+
+@test(seconds=240, prolog=False)
+def test_release_fixture_0_4(t):
+    check_fixture(t, "0.4.0")
