@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "exec/agent/runtime/agent.h"
+#include "exec/agent/absent_holder.h"
 #include "exec/agent/agent_attempt.h"
 #include "exec/agent/launch/agent_container.h"
 #include "exec/agent/launch/agent_errand.h"
@@ -951,6 +952,9 @@ void agent_attempts_timer(struct agent *a)
 			agent_spare_timer(t, now);
 		if (t->phase == EXE_RUNNING && t->warn_boot_usec && now >= t->warn_boot_usec)
 			warn(t);
+		uint32_t cause;
+		if (absent_holder_ends_job(t, now, &cause))
+			agent_attempt_end(a, t, cause, t->order->uid, false);
 		if (t->phase == EXE_RUNNING && t->deadline_boot_usec && now >= t->deadline_boot_usec)
 			agent_attempt_end(a, t, END_TIME_LIMIT, 0, false);
 		if (t->phase == EXE_RUNNING && t->unheld_boot_usec && now >= t->unheld_boot_usec)

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "exec/agent/runtime/agent.h"
+#include "exec/agent/absent_holder.h"
 #include "exec/agent/agent_attempt.h"
 #include "exec/agent/agent_hold.h"
 #include "exec/agent/launch/agent_launch.h"
@@ -37,7 +38,7 @@ int agent_hold_add(struct agent *a, struct agent_attempt *t, struct agent_client
 	a->holder_count++;
 	a->client_count--;
 	if (kind == AGENT_HOLDS)
-		t->unheld_boot_usec = 0;
+		t->unheld_boot_usec = t->absent_until_boot_usec = 0;
 	return 0;
 }
 
@@ -100,11 +101,11 @@ struct agent_step *agent_lead_add(struct agent_attempt *t, Mu__StepOrder *order,
 	return s;
 }
 
-static void record_path(const struct agent_attempt *t, uint32_t step, char out[4200])
+static void record_path(const struct agent_attempt *t, uint32_t step, const char *ending, char out[4200])
 {
 	char word[16];
 	exe_step_word(step, word);
-	snprintf(out, 4200, "%s/step_%s.lead", t->dir, word);
+	snprintf(out, 4200, "%s/step_%s.%s", t->dir, word, ending);
 }
 
 void agent_lead_save(const struct agent_attempt *t, const struct agent_step *s)
@@ -116,7 +117,9 @@ void agent_lead_save(const struct agent_attempt *t, const struct agent_step *s)
 	r.order = order;
 	r.part = s->part;
 	r.n_part = s->n_part;
-	record_path(t, order->step, path);
+	r.end = s->end;
+	/* Older agents would take a .lead file with an end for a step that still runs. */
+	record_path(t, order->step, s->end ? "done" : "lead", path);
 	int dir = open(t->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	/* Without it a restarted agent knows less; the step runs all the same. */
 	if (exe_spool_write_pb(dir, strrchr(path, '/') + 1, &r.base, false, &err))
@@ -125,13 +128,33 @@ void agent_lead_save(const struct agent_attempt *t, const struct agent_step *s)
 		close(dir);
 }
 
-void agent_lead_recover(struct agent *a, struct agent_attempt *t, int dir, const char *word)
+static void unlink_record(const struct agent_attempt *t, const struct agent_step *s, const char *ending)
+{
+	char path[4200];
+	record_path(t, s->order->step, ending, path);
+	unlink(path);
+}
+
+void agent_lead_forget(const struct agent_attempt *t, const struct agent_step *s)
+{
+	unlink_record(t, s, "lead");
+	unlink_record(t, s, "done");
+}
+
+static void set_ended(struct agent_attempt *t, struct agent_step *s, Mu__StepEnd *end)
+{
+	s->end = end;
+	s->ended = true;
+	s->unled_boot_usec = 0;
+	t->steps_live--;
+	t->steps_changed = true;
+}
+
+void agent_lead_recover(struct agent *a, struct agent_attempt *t, int dir, const char *name)
 {
 	struct mu_arena arena = {0};
 	struct mu_err err = {0};
 	ProtobufCMessage *m = NULL;
-	char name[40];
-	snprintf(name, sizeof name, "step_%s.lead", word);
 	int code = exe_spool_read_pb(dir, name, &mu__lead_record__descriptor, &arena, &m, &err);
 	const Mu__LeadRecord *r = (Mu__LeadRecord *)m;
 	if (code || !r->order) {
@@ -146,15 +169,20 @@ void agent_lead_recover(struct agent *a, struct agent_attempt *t, int dir, const
 		t->record->has_next_step = 1;
 		t->record->next_step = r->order->step + 1;
 	}
-	diag_info("job %u step %s recovered; waiting for srun to reconnect to %s", t->order->job, word,
-		  a->node);
+	if (r->end)
+		set_ended(t, s, r->end);
+	else
+		diag_info("job %u step %u recovered; waiting for srun to reconnect to %s", t->order->job,
+			  r->order->step, a->node);
 }
 
-void agent_lead_end(struct agent_attempt *t, struct agent_step *s, int exit_code, int exit_signal,
-		    uint32_t cause, uint32_t by_uid, const Mu__Usage *usage)
+/* In the arena of S. */
+static Mu__StepEnd *new_end(struct agent_step *s, int exit_code, int exit_signal, uint32_t cause, uint32_t by_uid)
 {
 	Mu__StepEnd *end = mu_arena_alloc(&s->arena, sizeof *end);
 	mu__step_end__init(end);
+	end->has_exit_code = end->has_exit_signal = end->has_cause = end->has_by_uid = true;
+	end->has_start_usec = end->has_end_usec = end->has_span_usec = true;
 	end->exit_code = exit_code;
 	end->exit_signal = exit_signal;
 	end->cause = cause;
@@ -162,30 +190,26 @@ void agent_lead_end(struct agent_attempt *t, struct agent_step *s, int exit_code
 	end->start_usec = s->order->start_usec;
 	end->end_usec = exe_wall_usec();
 	end->span_usec = agent_step_age_usec(s->order);
-	if (usage) {
-		end->usage = mu_arena_alloc(&s->arena, sizeof *end->usage);
-		mu__usage__init(end->usage);
-		mu_usage_merge(end->usage, usage, NULL, &s->arena);
-		mu_usage_sum_up(end->usage, (uint32_t)s->order->n_task);
-	}
+	return end;
+}
+
+/* The end is saved, because srun does not repeat it once it is acknowledged. */
+static void end_lead(struct agent_attempt *t, struct agent_step *s, Mu__StepEnd *end)
+{
 	agent_end_with_job(t, end);
-	s->end = end;
-	s->ended = true;
-	s->unled_boot_usec = 0;
-	t->steps_live--;
-	t->steps_changed = true;
-	char path[4200];
+	set_ended(t, s, end);
 	agent_attempt_save_step(t, s->order->step);
-	record_path(t, s->order->step, path);
-	unlink(path);
+	agent_lead_save(t, s);
+	unlink_record(t, s, "lead");
 }
 
 /* srun will not report how S ended, so SIGNAL is a guess until the step's nodes report their parts. */
 static void end_without_srun(struct agent_attempt *t, struct agent_step *s, int signal, uint32_t cause,
 			     uint32_t by_uid)
 {
-	agent_lead_end(t, s, 0, signal, cause, by_uid, NULL);
-	s->end->has_srun_lost = s->end->srun_lost = true;
+	Mu__StepEnd *end = new_end(s, 0, signal, cause, by_uid);
+	end->has_srun_lost = end->srun_lost = true;
+	end_lead(t, s, end);
 }
 
 void agent_leads_end(struct agent *a, struct agent_attempt *t, uint32_t cause, bool at_once)
@@ -280,16 +304,23 @@ static void step_done(struct agent_attempt *t, struct agent_step *s, const struc
 		return;
 	/* This is the user's word: nothing in it is laid to a node or to another person. */
 	bool known = m->cause == END_OOM || exe_cause_is_everywhere(m->cause);
-	agent_lead_end(t, s, m->exit_code & 0xff, m->exit_signal & 0x7f, known ? m->cause : END_NONE,
-		       t->order->uid, m->usage);
+	Mu__StepEnd *end =
+	    new_end(s, m->exit_code & 0xff, m->exit_signal & 0x7f, known ? m->cause : END_NONE, t->order->uid);
+	if (m->usage) {
+		end->usage = mu_arena_alloc(&s->arena, sizeof *end->usage);
+		mu__usage__init(end->usage);
+		mu_usage_merge(end->usage, m->usage, NULL, &s->arena);
+		mu_usage_sum_up(end->usage, (uint32_t)s->order->n_task);
+	}
 	const Mu__TaskFailure *first = m->first_failure;
 	if (first)
-		mu_task_failure_note(&s->end->first_failure, first->task, first->node, first->exit_code & 0xff,
+		mu_task_failure_note(&end->first_failure, first->task, first->node, first->exit_code & 0xff,
 				     first->exit_signal & 0x7f, &s->arena);
 	if (m->detail)
-		s->end->detail = mu_arena_printf(&s->arena, "%.*s", MU_ERR_TEXT, m->detail);
-	for (char *p = s->end->detail; p && *p; p++)
+		end->detail = mu_arena_printf(&s->arena, "%.*s", MU_ERR_TEXT, m->detail);
+	for (char *p = end->detail; p && *p; p++)
 		*p = *p < ' ' || *p > '~' ? '?' : *p;
+	end_lead(t, s, end);
 }
 
 void agent_hold_frame(struct agent *a, struct agent_client *c, const struct stream_frame *f)
@@ -301,10 +332,19 @@ void agent_hold_frame(struct agent *a, struct agent_client *c, const struct stre
 	else if (s && f->kind == STREAM_STEP_DONE)
 		step_done(t, s, f);
 	if (c->kind == AGENT_LEADS && f->kind == STREAM_STEP_DONE) {
-		c->dead = true;
+		tell_over(c, END_NONE);
 		if (t)
 			agent_attempt_settle(a, t);
 	}
+}
+
+/* A holder may reconnect before its former connection is seen to be closed. */
+static bool has_other_holder(const struct agent *a, const struct agent_client *lost)
+{
+	for (const struct agent_client *c = a->client; c; c = c->next)
+		if (c != lost && c->kind == AGENT_HOLDS && !c->dead && c->job == lost->job && c->attempt == lost->attempt)
+			return true;
+	return false;
 }
 
 void agent_hold_lost(struct agent *a, struct agent_client *c)
@@ -315,11 +355,9 @@ void agent_hold_lost(struct agent *a, struct agent_client *c)
 		end_without_srun(t, s, 9, END_CANCEL, t->order->uid);
 		agent_attempt_settle(a, t);
 	}
-	if (!t || c->kind != AGENT_HOLDS || t->phase != EXE_RUNNING)
+	if (!t || c->kind != AGENT_HOLDS || t->phase != EXE_RUNNING || has_other_holder(a, c))
 		return;
 	/* A process of this host is gone for good; a connection to another host may come again. */
-	int64_t grace_usec = a->live->inactive_limit_sec ? (int64_t)a->live->inactive_limit_sec * 1000000
-							 : AGENT_HOLD_GRACE_USEC;
-	t->unheld_boot_usec = exe_boot_usec() + (c->remote ? grace_usec : 0);
+	t->unheld_boot_usec = exe_boot_usec() + (c->remote ? absent_holder_grace_usec(a) : 0);
 	diag_info("job %u: the salloc or srun that owns the allocation disconnected", c->job);
 }

@@ -22,12 +22,12 @@ void agent_hold_notify(struct agent *a, struct agent_client *c);
 struct agent_step *agent_lead_add(struct agent_attempt *t, Mu__StepOrder *order, struct mu_arena arena,
 				  Mu__StepPart **part, size_t count);
 void agent_lead_save(const struct agent_attempt *t, const struct agent_step *s); /* for the next agent */
-/* Takes up the lead that an earlier agent left in DIR; its srun has AGENT_HOLD_GRACE_USEC to come again. */
-void agent_lead_recover(struct agent *a, struct agent_attempt *t, int dir, const char *word);
+/* Takes up the lead that an earlier agent left in the file NAME of DIR. If it has not ended, its srun has
+ * AGENT_HOLD_GRACE_USEC to come again. */
+void agent_lead_recover(struct agent *a, struct agent_attempt *t, int dir, const char *name);
+/* Removes the record of S, whose end a controller has. */
+void agent_lead_forget(const struct agent_attempt *t, const struct agent_step *s);
 /* T ends for CAUSE. Its leads do so AT_ONCE, or when their sruns have told what the tasks used, within KillWait. */
 void agent_leads_end(struct agent *a, struct agent_attempt *t, uint32_t cause, bool at_once);
-/* USAGE may be NULL; it is copied. */
-void agent_lead_end(struct agent_attempt *t, struct agent_step *s, int exit_code, int exit_signal,
-		    uint32_t cause, uint32_t by_uid, const Mu__Usage *usage);
 
 #endif

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "exec/agent/runtime/agent.h"
+#include "exec/agent/absent_holder.h"
 #include "exec/agent/agent_attempt.h"
 #include "exec/agent/agent_extern.h"
 #include "exec/agent/agent_hold.h"
@@ -56,6 +57,7 @@ void agent_steps_prune(struct agent_attempt *t)
 	if (t->phase == EXE_ENDED || (t->early && !t->early_told))
 		return;
 	agent_mail_note_steps(t);
+	absent_holder_note_result(t);
 	for (struct agent_step **at = &t->step; *at;) {
 		struct agent_step *s = *at;
 		if (!s->ended || !s->told_end || s->order->step == MU_STEP_BATCH || s->pid > 0) {
@@ -69,7 +71,9 @@ void agent_steps_prune(struct agent_attempt *t)
 			agent_attempt_save(t, false);
 		}
 		agent_attempt_save_step(t, s->order->step);
-		if (!s->lead)
+		if (s->lead)
+			agent_lead_forget(t, s);
+		else
 			unlink_step(t, s->order->step);
 		agent_step_free(s);
 	}
@@ -136,8 +140,12 @@ static void recover_steps(struct agent *a, struct agent_attempt *t)
 			recover_step(a, t, dir, word);
 		end = 0;
 		if (sscanf(e->d_name, "step_%15[a-z0-9].lead%n", word, &end) == 1 && end > 0 &&
+		    e->d_name[end] == 0 && !file_there(dir, word, "done"))
+			agent_lead_recover(a, t, dir, e->d_name);
+		end = 0;
+		if (sscanf(e->d_name, "step_%15[a-z0-9].done%n", word, &end) == 1 && end > 0 &&
 		    e->d_name[end] == 0)
-			agent_lead_recover(a, t, dir, word);
+			agent_lead_recover(a, t, dir, e->d_name);
 	}
 	if (d)
 		closedir(d);
@@ -244,6 +252,7 @@ static void recover_attempt(struct agent *a, const char *name, const Mu__Attempt
 	} else {
 		agent_attempt_begin(a, t);
 	}
+	absent_holder_expect(a, t);
 	resume(a, t);
 }
 

@@ -690,8 +690,9 @@ static bool take_hold(struct agent *a, struct agent_client *c)
 	granted.has_job = 1;
 	granted.job = ask->job;
 	t->unheld_boot_usec = 0;
-	if (!t->record->claimed) {
-		t->record->has_claimed = t->record->claimed = 1;
+	if (!t->record->claimed || (!ask->look_only && !t->record->held)) {
+		t->record->has_claimed = t->record->claimed = t->record->has_held = 1;
+		t->record->held = !ask->look_only;
 		agent_attempt_save(t, false);
 	}
 	if (ask->look_only) {

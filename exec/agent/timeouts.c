@@ -3,6 +3,7 @@
 
 #include <signal.h>
 
+#include "exec/agent/absent_holder.h"
 #include "exec/agent/agent_attempt.h"
 #include "exec/agent/agent_gpu.h"
 #include "exec/agent/launch/agent_prog.h"
@@ -26,6 +27,7 @@ static void skip_pause(struct agent *a, int64_t pause_usec)
 		  (long long)(pause_usec / 1000000));
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
 		postpone(&t->unheld_boot_usec, pause_usec);
+		postpone(&t->absent_until_boot_usec, pause_usec);
 		postpone(&t->unkillable_boot_usec, pause_usec);
 		postpone(&t->force_boot_usec, pause_usec);
 		postpone(&t->site_deadline_boot_usec, pause_usec);
@@ -44,6 +46,25 @@ static void skip_pause(struct agent *a, int64_t pause_usec)
 	agent_gpu_skip_pause(a, pause_usec);
 }
 
+static bool has_running_part(const struct agent_attempt *t, const struct agent_step *lead)
+{
+	for (const struct agent_step *s = t->step; s; s = s->next)
+		if (!s->lead && !s->ended && s->order->step == lead->order->step)
+			return true;
+	return false;
+}
+
+/* A step daemon ends its step when srun is gone, so a running step shows that a command which has not reconnected is
+ * alive. It may be stopped, or of an older release. */
+static void extend_reconnects(const struct agent *a, struct agent_attempt *t, bool cut_off, int64_t now)
+{
+	if (t->absent_until_boot_usec && (cut_off || t->steps_live || t->phase == EXE_STARTING))
+		t->absent_until_boot_usec = now + absent_holder_grace_usec(a);
+	for (struct agent_step *s = t->step; s; s = s->next)
+		if (s->unled_boot_usec && (cut_off || has_running_part(t, s)))
+			s->unled_boot_usec = now + AGENT_HOLD_GRACE_USEC;
+}
+
 void agent_timeouts_extend(struct agent *a)
 {
 	static int64_t last_usec;
@@ -58,6 +79,8 @@ void agent_timeouts_extend(struct agent *a)
 		/* salloc learns of its allocation from a controller, and can claim it once the Prolog has run. */
 		if (t->unheld_boot_usec && !t->record->claimed && (cut_off || t->phase == EXE_STARTING))
 			t->unheld_boot_usec = now + AGENT_CLAIM_USEC;
+		if (t->phase == EXE_STARTING || t->phase == EXE_RUNNING)
+			extend_reconnects(a, t, cut_off, now);
 		if (t->blob_since_usec && cut_off)
 			t->blob_since_usec = now;
 	}

@@ -45,7 +45,7 @@ enum stream_kind {
 	STREAM_PROOF = 16,   /* client -> agent over clear-text TCP, first: see stream_proof */
 	STREAM_HOLD = 17,    /* salloc, srun -> agent: Mu__HoldAsk; answered by GRANTED (empty) or REFUSED */
 	STREAM_RELEASE = 18, /* holder -> agent: u32 exit code; the allocation is over */
-	STREAM_OVER = 19,    /* agent -> holder: u32 cause; last frame */
+	STREAM_OVER = 19,    /* agent -> holder: u32 cause; last frame. It acknowledges RELEASE and STEP_DONE */
 	STREAM_STEP_DONE = 20,	   /* srun -> step manager: Mu__StepEnded of a step on several nodes */
 	STREAM_USAGE_ASK = 21,	   /* sstat -> agent: Mu__UsageAsk */
 	STREAM_USAGE = 22,	   /* agent -> sstat: Mu__UsageReply; last frame */

@@ -128,6 +128,7 @@ struct agent_attempt {
 	int64_t unkillable_boot_usec; /* what lives past this moment survives SIGKILL; 0: not ending */
 	int64_t force_boot_usec;      /* an end that did not come by itself is forced from here on */
 	int64_t unheld_boot_usec;     /* its holder was lost: it ends at this moment; 0: not so */
+	int64_t absent_since_boot_usec, absent_until_boot_usec; /* see absent_holder.h; until is 0 if none is awaited */
 	int64_t blob_since_usec;
 	int64_t gpu_check_boot_usec; /* when to check that --gpu-idle can work; 0: not set yet */
 	int64_t hang_tick_boot_usec; /* when hang_watch.c next looks at it */

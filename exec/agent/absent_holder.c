@@ -1,0 +1,120 @@
+/* exec/agent/absent_holder.c: see absent_holder.h. */
+#include "exec/agent/absent_holder.h"
+
+#include <string.h>
+
+#include "exec/agent/runtime/attempt_record.h"
+#include "exec/common/shepherd.h"
+#include "exec/common/spool.h"
+#include "log/os/diag.h"
+#include "proto/value/states.h"
+
+enum {
+	RETURN_USEC = 2000000, /* an srun that does reconnect can report its own exit code within this time */
+	STEP_LINE_MAX = 8192,  /* srun cuts off a step's command line after that */
+};
+
+int64_t absent_holder_grace_usec(const struct agent *a)
+{
+	if (a->live->inactive_limit_sec)
+		return a->live->inactive_limit_sec * INT64_C(1000000);
+	return AGENT_HOLD_GRACE_USEC;
+}
+
+static bool is_made_by_srun(const Mu__JobSpec *spec)
+{
+	return !spec->batch && spec->submit_line && strncmp(spec->submit_line, "srun", strlen("srun")) == 0;
+}
+
+/* Agents up to 0.4.0 did not record whether salloc had --no-shell, which a variable can set too. So their allocations
+ * count as held only if salloc had a command, or gave the job the default name for a shell. */
+static bool was_held(const struct agent_attempt *t)
+{
+	const Mu__JobSpec *spec = t->order->spec;
+
+	if (t->record->has_held)
+		return t->record->held;
+	if (!t->record->claimed || spec->batch || !spec->submit_line)
+		return false;
+	if (is_made_by_srun(spec))
+		return true;
+	if (strstr(spec->submit_line, " --no-s"))
+		return false;
+	return spec->n_argv > 0 || (spec->name && strcmp(spec->name, "interactive") == 0);
+}
+
+void absent_holder_expect(const struct agent *a, struct agent_attempt *t)
+{
+	if (t->phase == EXE_ENDING || t->phase == EXE_ENDED || !was_held(t))
+		return;
+	t->absent_since_boot_usec = exe_boot_usec();
+	t->absent_until_boot_usec = t->absent_since_boot_usec + absent_holder_grace_usec(a);
+	diag_info("job %u: waiting for its salloc or srun to reconnect", t->order->job);
+}
+
+/* Other steps come from --bcast or srun --jobid. In a step's line, "?" replaces each byte that is not printable ASCII.
+ * A job whose line is not ASCII has only the name of the command. */
+static bool is_own_step(const char *job_line, const char *step_line)
+{
+	if (!step_line)
+		return false;
+	if (strcmp(job_line, "srun") == 0)
+		return strchr(step_line, '?') != NULL;
+	for (size_t i = 0; i < STEP_LINE_MAX && (job_line[i] || step_line[i]); i++)
+		if (!job_line[i] || (step_line[i] != job_line[i] && step_line[i] != '?'))
+			return false;
+	return true;
+}
+
+/* The code with which srun would release the allocation: that of STREAM_RELEASE. */
+static uint32_t release_code(const Mu__StepEnd *end)
+{
+	if (end->cause == END_OOM)
+		return EXE_OOM_SIGNAL << 8;
+	if (end->exit_signal && 128 + end->exit_signal >= end->exit_code)
+		return (uint32_t)end->exit_signal << 8;
+	if (!end->exit_code && end->cause == END_LAUNCH_FAILED)
+		return 1;
+	return (uint32_t)end->exit_code;
+}
+
+void absent_holder_note_result(struct agent_attempt *t)
+{
+	Mu__AttemptRecord *record = t->record;
+
+	if (t->phase != EXE_RUNNING || record->has_srun_code || !is_made_by_srun(t->order->spec))
+		return;
+	for (const struct agent_step *s = t->step; s; s = s->next) {
+		if (!s->ended || s->order->is_part || s->end->srun_lost || s->end->cause == END_TIME_LIMIT ||
+		    !is_own_step(t->order->spec->submit_line, s->order->submit_line))
+			continue;
+		record->has_srun_code = true;
+		record->srun_code = release_code(s->end);
+		agent_attempt_save(t, false);
+		return;
+	}
+}
+
+bool absent_holder_ends_job(struct agent_attempt *t, int64_t now_boot_usec, uint32_t *ret_cause)
+{
+	Mu__AttemptRecord *record = t->record;
+
+	if (t->phase != EXE_RUNNING || !t->absent_until_boot_usec)
+		return false;
+	absent_holder_note_result(t);
+	if (record->has_srun_code) {
+		bool at_time_limit = t->deadline_boot_usec && now_boot_usec >= t->deadline_boot_usec;
+
+		if (now_boot_usec < t->absent_since_boot_usec + RETURN_USEC && !at_time_limit)
+			return false;
+		record->has_release_code = true;
+		record->release_code = record->srun_code;
+		*ret_cause = END_NONE;
+	} else if (!t->steps_live && now_boot_usec >= t->absent_until_boot_usec) {
+		*ret_cause = END_CANCEL;
+	} else {
+		return false;
+	}
+	diag_info("job %u: its salloc or srun has not reconnected", t->order->job);
+	return true;
+}
