@@ -52,6 +52,7 @@
 #include "log/ctld/watch/peer_status.h"
 #include "log/ctld/watch/progress.h"
 #include "log/ctld/watch/silence.h"
+#include "log/ctld/watch/srun_cancel.h"
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_fold.h"
@@ -425,6 +426,7 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_peer_status_housekeeping(c);
 	ctl_silence_housekeeping(c);
 	ctl_node_stalls_housekeeping(c);
+	ctl_srun_cancel_housekeeping(c);
 	if (may_tick(c))
 		ctl_due(c);
 	ctl_power_housekeeping(c);

@@ -24,7 +24,7 @@ musterd_exe = executable('musterd', files(
     'rpc/analysis.c', 'rpc/restore.c',
     'rpc/crontab.c', 'rpc/job_owner.c', 'site/reservations.c', 'site/time_zone.c', 'site/triggers.c',
     'site/filter.c', 'site/filter_call.c', 'site/filter_pool.c', 'site/filter_process.c', 'site/lua_review.c',
-    'watch/cluster_time.c', 'watch/node_clocks.c', 'watch/node_stalls.c',
+    'watch/cluster_time.c', 'watch/node_clocks.c', 'watch/node_stalls.c', 'watch/srun_cancel.c',
     'watch/peer_status.c', 'watch/progress.c', 'watch/silence.c', 'watch/time_rule.c',
     'check.c', 'core.c', 'main.c', 'upgrade_actions.c',
   ),

@@ -29,6 +29,7 @@
 #include "log/ctld/site/filter.h"
 #include "log/ctld/site/triggers.h"
 #include "log/ctld/view/workers.h"
+#include "log/ctld/watch/srun_cancel.h"
 #include "log/os/diag.h"
 #include "proto/base/hash.h"
 #include "proto/config/conf.h"
@@ -829,7 +830,7 @@ static void lead(struct ctl *c, struct ctl_req *req)
 		event.job_signal = r->kill->signal;
 		if (!event.job_signal)
 			ctl_req_fail(c, req, MU_EPROTO, "The request specifies no job.");
-		else
+		else if (!ctl_srun_cancel_postpone(c, req))
 			lead_one(c, req, &event);
 		return;
 	case MU__REQUEST__ASK_EVENT:
