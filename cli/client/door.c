@@ -301,6 +301,8 @@ static bool keeps_waiting(struct cli *c, struct call *k, int code)
 	struct cli_job job = *k->job;
 	struct mu_err err = {0};
 
+	if (code == MU_ETIMEOUT && job.waits_for_answer)
+		return true;
 	if (code != MU_ETIMEOUT || (k->kind != STREAM_STEP_ASK && k->kind != STREAM_HOLD) ||
 	    ++k->silent_rounds == ANSWER_ROUNDS)
 		return false;

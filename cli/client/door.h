@@ -18,6 +18,7 @@ struct cli_job {
 	uint8_t key[STREAM_KEY];
 	bool has_key;
 	bool allows_clear_text; /* to agents that cannot encrypt; the controller says so with the key */
+	bool waits_for_answer; /* of a paused agent, without a limit and without asking the controllers */
 	Mu__JobRow *row; /* once it was asked for */
 };
 
@@ -34,6 +35,7 @@ int cli_job_fetch(struct cli *c, struct cli_job *j, struct mu_err *err);
 /* Fills J->first, and asks the controllers for key and address where it cannot be reached without. */
 int cli_job_door(struct cli *c, struct cli_job *j, struct mu_err *err);
 
+enum { CLI_OUTAGE_MSEC = 300000 }; /* how long a command that waits for a job goes on without a controller */
 enum { CLI_NODE_BUSY = 1, CLI_NODE_STARTING = 2 };
 
 /* Sends BODY as KIND to DOOR's agent and reads the answer. 0: granted (RET, connection and what came behind

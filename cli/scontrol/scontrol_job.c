@@ -447,19 +447,27 @@ int scontrol_wait_job(struct scontrol *s, char **words, size_t count)
 		cli_error(s->cli, "%s", count ? err.text : "too few arguments for keyword:wait_job");
 		return 1;
 	}
-	for (;;) {
+	/* The first request does not wait, so that only an outage that begins later is waited out. */
+	for (int64_t answered_msec = 0;;) {
 		Mu__Request request = MU__REQUEST__INIT;
 		Mu__WaitAsk ask = MU__WAIT_ASK__INIT;
 		Mu__Reply *reply;
 
 		ask.has_job = ask.has_wait_msec = ask.has_until = 1;
 		ask.job = id.job;
-		ask.wait_msec = 30000;
+		ask.wait_msec = answered_msec ? 30000 : 1;
 		ask.until = MU_WAIT_READY;
 		request.ask_case = MU__REQUEST__ASK_WAIT;
 		request.wait = &ask;
-		if (cli_ask_within(s->cli, &request, 45000, &reply, &err) || reply->code) {
-			if (err.code && err.code != MU_EJOBID)
+		int rc = cli_ask_within(s->cli, &request, 45000, &reply, &err);
+
+		if (cli_controllers_are_away(rc) && answered_msec && cli_mono_msec() - answered_msec < CLI_OUTAGE_MSEC) {
+			sleep(1);
+			continue;
+		}
+		answered_msec = cli_mono_msec();
+		if (rc || reply->code) {
+			if (rc && err.code != MU_EJOBID)
 				cli_error(s->cli, "%s", err.text);
 			break;
 		}

@@ -28,7 +28,7 @@
 #include "proto/value/signals.h"
 #include "proto/value/states.h"
 
-enum { ENVIRONMENT_MAX = 3 << 20, WAIT_MSEC = 30000, WAIT_TRIES_SEC = 300 };
+enum { ENVIRONMENT_MAX = 3 << 20, WAIT_MSEC = 30000 };
 
 extern char **environ;
 
@@ -298,7 +298,13 @@ static int highest_exit(struct cli *c, uint32_t job)
 	query.what = MU__WHAT__WHAT_ACCT;
 	query.job = &job;
 	query.n_job = 1;
-	if (cli_query_all(c, &query, &mu__hist_row__descriptor, &rows, &count, &err)) {
+	int64_t until_msec = cli_mono_msec() + CLI_OUTAGE_MSEC;
+	int rc;
+
+	while (cli_controllers_are_away(rc = cli_query_all(c, &query, &mu__hist_row__descriptor, &rows, &count, &err)) &&
+	       cli_mono_msec() < until_msec)
+		nanosleep(&(struct timespec){.tv_sec = 1}, NULL);
+	if (rc) {
 		cli_error(c, "reading the exit codes of the tasks of job %u: %s", job, err.text);
 		return 1;
 	}
@@ -333,7 +339,7 @@ static int wait_for(struct cli *c, uint32_t job)
 		rc = cli_ask_within(c, &request, WAIT_MSEC + 15000, &reply, &err);
 		if (rc) { /* a controller that is away for a while does not end the wait */
 			lost_msec = lost_msec ? lost_msec : cli_mono_msec();
-			if (cli_mono_msec() - lost_msec > WAIT_TRIES_SEC * INT64_C(1000)) {
+			if (cli_mono_msec() - lost_msec > CLI_OUTAGE_MSEC) {
 				cli_error(c, "waiting for job %u: %s", job, err.text);
 				return 1;
 			}

@@ -151,7 +151,7 @@ static int start_relay(struct relay *r, struct mu_err *err)
 
 static int check_running(struct cli *c, struct cli_job *job, struct mu_err *err)
 {
-	int code = cli_job_ask(c, job, 2, 0, err);
+	int code = cli_job_fetch(c, job, err);
 
 	if (!code && (job->row->state != JOB_RUNNING || !job->row->n_alloc))
 		return mu_fail(err, MU_EALREADYDONE, "job %u is not running", job->job);
@@ -181,7 +181,10 @@ static int connect_node(struct cli *c, struct cli_job *job, const char *node, st
 			    x11_link_new(*fd, &reader, NULL, x11_display_connect, &r->display);
 			return 0;
 		}
-		if (code < 0 && (code != MU_EJOBID || ++unknown == UNKNOWN_JOB_TRIES))
+		/* An agent without X11 forwarding accepts the connection and closes it. */
+		bool may_pass = code == MU_EJOBID || (code == MU_ECONNECT && !cli_door_answers(c, &door));
+
+		if (code < 0 && (!may_pass || ++unknown == UNKNOWN_JOB_TRIES))
 			break;
 		code = poll(&stop, 1, msec) > 0 ? mu_fail(err, MU_EIO, "interrupted by a signal")
 						: check_running(c, job, err);
