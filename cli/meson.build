@@ -47,7 +47,7 @@ cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'accounting/report_columns.c', 'accounting/report_command.c', 'accounting/report_jobs.c',
     'accounting/seff.c', 'accounting/sreport.c', 'accounting/suggest.c',
     'args/identity.c', 'args/man_conf.c', 'args/prompt.c', 'args/verb_help.c',
-    'client/history_exec.c', 'client/x11_display.c',
+    'client/history_exec.c', 'client/session.c', 'client/x11_display.c',
     'doctor/child.c', 'doctor/cluster.c', 'doctor/config.c', 'doctor/credentials.c', 'doctor/daemons.c',
     'doctor/doctor.c', 'doctor/files.c', 'doctor/hardware.c', 'doctor/health.c', 'doctor/logins.c', 'doctor/network.c',
     'doctor/gpu_probe.c', 'doctor/gpu_test.c', 'doctor/query.c', 'doctor/quotas.c', 'doctor/remote.c', 'doctor/report.c', 'doctor/slurmdbd.c', 'doctor/submit_filter.c',

@@ -122,7 +122,7 @@ static int check(const struct srun *s, struct cli_job_id *ret_id, struct mu_err 
 int cli_sattach(struct cli *c, int argc, char **argv)
 {
 	struct cli_args args = {0};
-	struct srun s = {.cli = c, .args = &args, .manager = -1, .joins = true, .usage = MU__USAGE__INIT};
+	struct srun s = {.cli = c, .args = &args, .joins = true, .usage = MU__USAGE__INIT};
 	struct cli_job_id id = {0};
 	struct mu_err err = {0};
 	int rc;

@@ -401,11 +401,18 @@ void srun_hang_up(struct srun *s)
 		mu_buf_free(&s->conn[i].to_send);
 	}
 	s->conns = 0;
-	if (s->manager >= 0)
-		close(s->manager);
-	s->manager = -1;
-	stream_reader_free(&s->manager_reader);
-	s->manager_reader = (struct stream_reader){0};
+	cli_session_free(s->manager);
+	s->manager = NULL;
+}
+
+void srun_keep_manager(struct srun *s, int fd, struct stream_reader reader)
+{
+	Mu__AttachAsk resume = MU__ATTACH_ASK__INIT;
+
+	resume.has_job = resume.has_step = 1;
+	resume.job = s->job.job;
+	resume.step = s->granted->step;
+	s->manager = cli_session_new(s->cli, &s->job, STREAM_LEAD, &resume.base, fd, reader);
 }
 
 static void add_conn(struct srun *s, struct srun *of, int fd, struct stream_reader reader, const char *node)
@@ -447,8 +454,7 @@ static int ask_once(struct srun *s, Mu__StepAsk *ask, struct mu_err *err)
 		add_conn(s, s, fd, reader, s->granted->n_node ? s->granted->node[0] : s->job.first.node);
 		return 0;
 	}
-	s->manager = fd;
-	s->manager_reader = reader;
+	srun_keep_manager(s, fd, reader);
 	bool has_ports = ask->resv_ports || s->granted->part[0]->port_count;
 
 	for (size_t i = has_ports ? 0 : 1; i < s->granted->n_part && rc == 0; i++)
@@ -862,7 +868,7 @@ int srun_read_group(struct cli *c, const struct cli_args *args, uint32_t group, 
 int cli_srun(struct cli *c, int argc, char **argv)
 {
 	struct cli_args args = {0};
-	struct srun s = {.cli = c, .args = &args, .manager = -1, .usage = MU__USAGE__INIT};
+	struct srun s = {.cli = c, .args = &args, .usage = MU__USAGE__INIT};
 	Mu__JobSpec spec = MU__JOB_SPEC__INIT;
 	struct mu_err err = {0};
 	int rc;

@@ -42,10 +42,7 @@ struct srun {
 	struct cli_job job;
 	struct srun_conn *conn;
 	size_t conns;
-	int manager; /* the step manager's connection of a step on several nodes; -1: none */
-	struct stream_reader manager_reader;
-	int64_t manager_again_msec; /* its agent was restarted: when it is asked again; 0: it is there, or was given up */
-	int manager_tries;
+	struct cli_session *manager; /* with the step manager of a step on several nodes; NULL: none */
 	struct mu_buf environment;
 	ProtobufCBinaryData programs; /* --multi-prog: the file's text */
 	Mu__StepGranted *granted;
@@ -72,6 +69,8 @@ int srun_stream(struct srun *s);
  * old limit. Call it after srun_fill_ask, which records the limit that the tasks get. */
 struct rlimit srun_raise_file_limit(void);
 
+/* Makes the connection on which S's step was granted as parts the session with its manager. */
+void srun_keep_manager(struct srun *s, int fd, struct stream_reader reader);
 /* Closes all of S's connections. */
 void srun_hang_up(struct srun *s);
 

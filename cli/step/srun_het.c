@@ -59,16 +59,28 @@ static int ask_manager(struct srun *part, const Mu__StepAsk *ask, int *ret_fd,
 
 /* ---- granting ---- */
 
+/* Waits until the step manager of S grants ASK. */
+static int await_grant(struct het *h, struct srun *s, const Mu__StepAsk *ask, struct mu_err *err)
+{
+	struct srun_patience patience = {0};
+	struct stream_reader reader = {0};
+	int fd = -1, rc;
+
+	while ((rc = ask_manager(s, ask, &fd, &reader, &s->granted, err)) > 0)
+		if (!srun_wait(h->s, ask, &patience))
+			return mu_fail(err, MU_ENODEBUSY, "%s", mu_strerror(MU_ENODEBUSY));
+	if (rc == 0)
+		srun_keep_manager(s, fd, reader);
+	return rc;
+}
+
 static void give_back(struct het *h)
 {
 	for (size_t k = 0; k < h->count; k++) {
 		struct srun *part = &h->s->part[k];
 
-		if (part->manager >= 0)
-			close(part->manager);
-		part->manager = -1;
-		stream_reader_free(&part->manager_reader);
-		part->manager_reader = (struct stream_reader){0};
+		cli_session_free(part->manager);
+		part->manager = NULL;
 	}
 }
 
@@ -105,15 +117,11 @@ static int grant_all(struct het *h, uint32_t step, struct mu_err *err)
 	for (size_t k = 0; k < h->count; k++) {
 		struct srun *part = &h->s->part[k];
 		Mu__StepAsk *ask = &h->v[k].ask;
-		struct srun_patience patience = {0};
 		int rc;
 
 		ask->has_step = ask->has_as_parts = ask->as_parts = 1;
 		ask->step = step;
-		while ((rc = ask_manager(part, ask, &part->manager, &part->manager_reader, &part->granted,
-					 err)) > 0)
-			if (!srun_wait(h->s, ask, &patience))
-				return mu_fail(err, MU_ENODEBUSY, "%s", mu_strerror(MU_ENODEBUSY));
+		rc = await_grant(h, part, ask, err);
 		if (rc)
 			return rc;
 		if (!part->granted->whole)
@@ -129,7 +137,6 @@ static int grant_all(struct het *h, uint32_t step, struct mu_err *err)
 static int grant_in_one_job(struct het *h, struct mu_err *err)
 {
 	struct srun *s = h->s;
-	struct srun_patience patience = {0};
 	Mu__StepAsk ask = h->v[0].ask;
 	int rc;
 
@@ -140,9 +147,7 @@ static int grant_in_one_job(struct het *h, struct mu_err *err)
 		ask.component[ask.n_component] = mu_arena_dup(&s->cli->arena, &h->v[k].ask, sizeof ask);
 		ask.component[ask.n_component++]->n_env = 0;
 	}
-	while ((rc = ask_manager(s, &ask, &s->manager, &s->manager_reader, &s->granted, err)) > 0)
-		if (!srun_wait(s, &ask, &patience))
-			return mu_fail(err, MU_ENODEBUSY, "%s", mu_strerror(MU_ENODEBUSY));
+	rc = await_grant(h, s, &ask, err);
 	for (size_t k = 0; !rc && k < h->count; k++) {
 		if (k >= s->granted->n_component || !s->granted->component[k]->whole)
 			return mu_fail(err, MU_EVERSION,
@@ -393,7 +398,7 @@ static int open_parts(struct het *h, uint32_t first, int argc, char **argv, stru
 	s->port = srun_reserve_port();
 	s->part = mu_arena_alloc(&s->cli->arena, h->count * sizeof *s->part);
 	for (size_t k = 0; k < h->count; k++)
-		s->part[k] = (struct srun){.manager = -1};
+		s->part[k] = (struct srun){0};
 	s->parts = h->count;
 	for (size_t k = 0; k < h->count && !rc; k++) {
 		struct share *share = &h->v[k];
@@ -408,7 +413,6 @@ static int open_parts(struct het *h, uint32_t first, int argc, char **argv, stru
 				      .all_args = share->all_args,
 				      .own_job = share->own_job,
 				      .job = {.job = first + share->group},
-				      .manager = -1,
 				      .group = share->group,
 				      .port = s->port,
 				      .usage = MU__USAGE__INIT};

@@ -742,52 +742,6 @@ static void transmit(struct srun_conn *c)
 	(void)stream_flush(c->fd, &c->reader, &c->to_send, &c->sent);
 }
 
-/* ---- the step manager ---- */
-
-enum {
-	MANAGER_TRIES = 25,
-	MANAGER_PAUSE_MSEC = 1000,
-	MANAGER_END_MSEC = 300000 /* as SlurmdTimeout by default */
-};
-
-/* An agent that was restarted holds what the step was given until its srun comes again. */
-static void lead_again(struct srun *s, int64_t now_msec)
-{
-	Mu__AttachAsk ask = MU__ATTACH_ASK__INIT;
-	struct mu_buf body MU_CLEANUP(mu_buf_free) = {0};
-	struct mu_err err = {0};
-	Mu__StepGranted *granted;
-
-	if (!s->manager_again_msec || now_msec < s->manager_again_msec)
-		return;
-	/* Streams go on while it is away: one look, and no waiting. */
-	if (!cli_door_answers(s->cli, &s->job.first)) {
-		s->manager_again_msec = cli_mono_msec() + MANAGER_PAUSE_MSEC;
-		return;
-	}
-	ask.has_job = ask.has_step = 1;
-	ask.job = s->job.job;
-	ask.step = s->granted->step;
-	mu_pb_pack(&ask.base, &body);
-	int rc =
-	    cli_door_ask(s->cli, &s->job, &s->job.first, STREAM_LEAD, (struct mu_view){body.data, body.len},
-			 &s->manager, &s->manager_reader, &granted, &err);
-	if (rc)
-		s->manager = -1;
-	s->manager_again_msec =
-	    rc > 0 && ++s->manager_tries < MANAGER_TRIES ? cli_mono_msec() + MANAGER_PAUSE_MSEC : 0;
-}
-
-static void manager_gone(struct srun *s)
-{
-	close(s->manager);
-	stream_reader_free(&s->manager_reader);
-	s->manager_reader = (struct stream_reader){0};
-	s->manager = -1;
-	s->manager_tries = 0;
-	s->manager_again_msec = cli_mono_msec() + 1;
-}
-
 /* --wait: the others get this long after the first task has ended. */
 static int time_left(struct io *io)
 {
@@ -828,7 +782,7 @@ static void serve(struct io *io, struct srun_conn *c, short events)
 static void loop(struct io *io)
 {
 	struct srun *s = io->srun;
-	struct pollfd *p = mu_arena_alloc(&io->cli->arena, (s->conns + 3 + s->parts) * sizeof *p);
+	struct pollfd *p = mu_arena_alloc(&io->cli->arena, (s->conns + 2) * sizeof *p);
 
 	for (size_t i = 0; i < s->conns; i++)
 		take_frames(io, &s->conn[i]); /* what came with the grant */
@@ -844,16 +798,6 @@ static void loop(struct io *io)
 		if ((away || io->give_up_msec || io->kill_msec) && (timeout < 0 || timeout > SECOND_MSEC / 4))
 			timeout = SECOND_MSEC / 4;
 
-		for (size_t k = 0; k <= s->parts; k++) {
-			struct srun *of = k ? &s->part[k - 1] : s;
-
-			lead_again(of, cli_mono_msec());
-			if (of->manager_again_msec && (timeout < 0 || timeout > MANAGER_PAUSE_MSEC))
-				timeout = MANAGER_PAUSE_MSEC;
-			/* It says nothing before it is told that the step is over: only its end is looked
-			 * for. */
-			p[s->conns + 2 + k] = (struct pollfd){of->manager, POLLRDHUP, 0};
-		}
 		for (size_t i = 0; i < s->conns; i++) {
 			struct srun_conn *c = &s->conn[i];
 
@@ -866,11 +810,8 @@ static void loop(struct io *io)
 		p[s->conns] = (struct pollfd){io->signals, POLLIN, 0};
 		p[s->conns + 1] =
 		    (struct pollfd){io->stdin_open && stdin_room(io) && !away ? s->input : -1, POLLIN, 0};
-		if (poll(p, s->conns + 3 + s->parts, timeout) < 0 && errno != EINTR)
+		if (poll(p, s->conns + 2, timeout) < 0 && errno != EINTR)
 			break;
-		for (size_t k = 0; k <= s->parts; k++)
-			if (p[s->conns + 2 + k].revents)
-				manager_gone(k ? &s->part[k - 1] : s);
 		if (p[s->conns].revents)
 			take_signals(io);
 		if (p[s->conns + 1].revents && !in_background(io))
@@ -882,36 +823,22 @@ static void loop(struct io *io)
 	tell_failures(io);
 }
 
-/* Nobody but srun knows how a step on several nodes ended: a manager that is away is waited for, unless a
- * part of the step was lost too, or a signal comes. */
-static void await_manager(const struct io *io, struct srun *s)
+static bool has_lost_part(const struct srun *s)
 {
-	struct pollfd gone = {s->manager, POLLRDHUP, 0}, signals = {io->signals, POLLIN, 0};
-	int64_t until_msec = cli_mono_msec() + MANAGER_END_MSEC;
-	bool waits = !io->left && (io->cause == END_NONE || io->cause == END_OOM);
-
-	if (poll(&gone, 1, 0) > 0)
-		manager_gone(s);
-	lead_again(s, INT64_MAX);
-	for (size_t i = 0; i < io->srun->conns; i++)
-		waits = waits && !io->srun->conn[i].lost;
-	if (!waits || !s->manager_again_msec)
-		return;
-	cli_say(io->cli, "The step has finished; waiting for the agent on the job's first node to record it");
-	while (s->manager_again_msec && cli_mono_msec() < until_msec &&
-	       poll(&signals, 1, MANAGER_PAUSE_MSEC / 4) <= 0)
-		lead_again(s, cli_mono_msec());
+	for (size_t i = 0; i < s->conns; i++)
+		if (s->conn[i].lost)
+			return true;
+	return false;
 }
 
-/* The step manager hears how it ended, and its answer (it hangs up) says that the CPUs are free again. */
+/* Nobody but srun knows how a step on several nodes ended, so a manager that is away is waited for, unless a part of
+ * the step was lost too. Its answer says that the CPUs are free again. */
 static void tell_manager(const struct io *io, struct srun *s, int code)
 {
 	Mu__StepEnded m = MU__STEP_ENDED__INIT;
-	struct mu_buf body MU_CLEANUP(mu_buf_free) = {0}, out MU_CLEANUP(mu_buf_free) = {0};
-	struct stream_frame f;
+	struct mu_buf body MU_CLEANUP(mu_buf_free) = {0};
 
-	await_manager(io, s);
-	if (s->manager < 0)
+	if (!s->manager)
 		return;
 	m.has_exit_code = m.has_exit_signal = 1;
 	m.has_cause = 1;
@@ -922,9 +849,9 @@ static void tell_manager(const struct io *io, struct srun *s, int code)
 	m.usage = &s->usage;
 	m.first_failure = io->first_failure;
 	mu_pb_pack(&m.base, &body);
-	stream_put(&out, STREAM_STEP_DONE, 0, body.data, body.len);
-	if (stream_send(s->manager, &s->manager_reader, &out, NULL) == 0)
-		stream_read_frame(s->manager, &s->manager_reader, 2 * SECOND_MSEC, &f, NULL);
+	if (!cli_session_finish(s->manager, STREAM_STEP_DONE, (struct mu_view){body.data, body.len}) &&
+	    !has_lost_part(io->srun))
+		(void)cli_session_await(io->cli, s->manager, io->signals);
 }
 
 int srun_stream(struct srun *s)

@@ -8,7 +8,6 @@
 #include <string.h>
 #include <sys/param.h>
 #include <sys/signalfd.h>
-#include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -20,6 +19,7 @@
 #include "cli/format/array.h"
 #include "cli/submit/refusal.h"
 #include "cli/submit/spec.h"
+#include "proto/base/map.h"
 #include "proto/layout/job_env.h"
 #include "proto/layout/layout.h"
 #include "proto/schema/pb.h"
@@ -34,7 +34,6 @@ enum {
 	READY_TRIES = 600,
 	READY_FIRST_MSEC = 20,
 	READY_LAST_MSEC = 500,
-	GOODBYE_MSEC = 5000,
 	GAVE_UP = 2
 };
 
@@ -102,74 +101,23 @@ static void cancel(struct cli *c, uint32_t job)
 		cli_error(c, "Unable to release the allocation of job %u: %s", job, err.text);
 }
 
-/* salloc prints the messages of scontrol notify; srun gets them from its steps. */
-static void hear(struct cli_allocation *a, bool is_salloc)
-{
-	uint8_t chunk[1024];
-	struct stream_frame f;
-	ssize_t n = recv(a->fd, chunk, sizeof chunk, MSG_DONTWAIT);
-
-	if (n < 0 && (errno == EAGAIN || errno == EINTR))
-		return;
-	if (n <= 0) {
-		close(a->fd);
-		a->fd = -1;
-		return;
-	}
-	stream_feed(&a->reader, chunk, (size_t)n);
-	int rc;
-
-	while ((rc = stream_next(&a->reader, &f)) > 0) {
-		if (f.kind == STREAM_OVER)
-			a->over = stream_get_u32(&f, &a->cause) == 0;
-		else if (f.kind == STREAM_TEXT && is_salloc)
-			fprintf(stderr, "salloc: %.*s\n", (int)f.payload.len, (const char *)f.payload.data);
-	}
-	if (rc < 0) {
-		close(a->fd);
-		a->fd = -1;
-	}
-}
-
-void cli_allocation_hear(struct cli_allocation *a)
-{
-	hear(a, true);
-}
-
 void cli_allocation_release(struct cli *c, struct cli_allocation *a, int code)
 {
-	struct mu_buf out MU_CLEANUP(mu_buf_free) = {0};
-	int64_t until = cli_mono_msec() + GOODBYE_MSEC;
+	uint8_t message[4];
 
-	if (a->over)
+	mu_put_be32(message, (uint32_t)code);
+	if (a->session && (cli_session_finish(a->session, STREAM_RELEASE, (struct mu_view){message, sizeof message}) ||
+			   cli_session_await(c, a->session, a->signals)))
 		return;
-	stream_put_u32(&out, STREAM_RELEASE, 0, (uint32_t)code);
-	if (a->fd < 0)
-		cli_allocation_again(c, a);
-	if (a->over)
-		return;
-	if (a->fd < 0 || stream_send(a->fd, &a->reader, &out, NULL)) {
-		cancel(c, a->job.job);
-		return;
-	}
-	while (a->fd >= 0 && !a->over && cli_mono_msec() < until) {
-		struct pollfd p = {a->fd, POLLIN, 0};
-
-		if (poll(&p, 1, (int)(until - cli_mono_msec())) > 0)
-			hear(a, false);
-	}
-	if (a->fd >= 0 && !a->over) /* Its node hangs: the controllers are told. */
-		cancel(c, a->job.job);
+	cancel(c, a->job.job);
 }
 
 void cli_allocation_done(struct cli *c, struct cli_allocation *a)
 {
-	if (a->fd >= 0)
-		close(a->fd);
+	cli_session_free(a->session);
 	c->stop = NULL;
 	if (a->signals >= 0)
 		close(a->signals);
-	stream_reader_free(&a->reader);
 }
 
 /* ---- waiting ---- */
@@ -332,21 +280,13 @@ static int ask_hold(struct cli *c, struct cli_allocation *a, bool hold, struct m
 			  &reader, &granted, err);
 	if (rc)
 		return rc;
-	stream_reader_free(&a->reader);
-	a->fd = fd;
-	a->reader = reader;
-	return 0;
-}
-
-int cli_allocation_again(struct cli *c, struct cli_allocation *a)
-{
-	int rc = ask_hold(c, a, true, NULL);
-
-	if (rc == MU_EJOBID || rc == MU_EALREADYDONE) {
-		a->over = true;
-		a->cause = END_CANCEL;
+	if (hold) {
+		a->session = cli_session_new(c, &a->job, STREAM_HOLD, &ask.base, fd, reader);
+	} else {
+		close(fd);
+		stream_reader_free(&reader);
 	}
-	return rc;
+	return 0;
 }
 
 /* The node knows nothing of it, or no more: does it still run? */
@@ -505,7 +445,7 @@ int cli_allocate(struct cli *c, const struct cli_args *args, Mu__JobSpec *spec, 
 	struct mu_err err = {0};
 	int rc;
 
-	*a = (struct cli_allocation){.fd = -1, .signals = -1};
+	*a = (struct cli_allocation){.signals = -1};
 	*ret_exit = cli_error_exit_code();
 	a->signals = watch_signals(-1, true);
 	c->stop = a->signals >= 0 ? &a->signals : NULL;

@@ -4,16 +4,13 @@
 #define CLI_ALLOCATE_H
 
 #include "cli/submit/het.h"
-#include "cli/client/door.h"
+#include "cli/client/session.h"
 #include "cli/args/option.h"
 
 struct cli_allocation {
 	struct cli_job job;
-	int fd; /* the agent's connection: as long as it lives the allocation does; -1: none */
-	struct stream_reader reader;
+	struct cli_session *session; /* as long as it lives the allocation does; NULL: nothing is held */
 	int signals; /* signalfd of what ends a wait: HUP, INT, QUIT, TERM */
-	bool over;   /* the agent said that it has ended */
-	uint32_t cause;
 };
 
 /* Fills SPEC with what the submitting process brings along: host, session, umask, directory, command line. */
@@ -32,12 +29,8 @@ int cli_allocate_test_het(struct cli *c, struct cli_part *parts, size_t count);
  * are blocked. */
 int cli_allocate(struct cli *c, const struct cli_args *args, Mu__JobSpec *spec, Mu__JobSpec **others,
 		 size_t count, bool hold, struct cli_allocation *ret, int *ret_exit);
-/* Reads what the agent says; call when A->fd is readable. */
-void cli_allocation_hear(struct cli_allocation *a);
-/* Takes hold again where the connection was lost (the agent was restarted). 0, or a code; A->over where there
- * is nothing to hold any more. */
-int cli_allocation_again(struct cli *c, struct cli_allocation *a);
-/* Gives it back with the command's exit code, and 256 times the signal that ended it. */
+/* Gives it back with the command's exit code, and 256 times the signal that ended it. Waits for an agent that is
+ * away; a signal ends that wait and cancels the job. */
 void cli_allocation_release(struct cli *c, struct cli_allocation *a, int code);
 void cli_allocation_done(struct cli *c, struct cli_allocation *a);
 

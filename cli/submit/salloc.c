@@ -28,8 +28,6 @@
 #include "proto/value/mpi_launchers.h"
 #include "proto/value/states.h"
 
-enum { AGAIN_MSEC = 1000 };
-
 struct salloc {
 	struct cli *cli;
 	const struct cli_args *args;
@@ -161,9 +159,9 @@ static void end_command(struct salloc *s)
 	kill(-s->pid, SIGCONT);
 }
 
-static void say_over(struct salloc *s)
+static void say_over(struct salloc *s, uint32_t cause)
 {
-	if (s->a.cause == END_TIME_LIMIT)
+	if (cause == END_TIME_LIMIT)
 		cli_say(s->cli, "Job %u has exceeded its time limit and its allocation has been revoked.",
 			s->a.job.job);
 	else
@@ -230,22 +228,17 @@ static int run_command(struct salloc *s)
 		return 1;
 	}
 	setpgid(s->pid, s->pid);
-	while (!reap(s, &status)) {
-		struct pollfd p[2] = {{s->signals, POLLIN, 0}, {s->a.over ? -1 : s->a.fd, POLLIN, 0}};
-		bool was_over = s->a.over;
+	for (bool revoked = false; !reap(s, &status);) {
+		struct pollfd p[2] = {{s->signals, POLLIN, 0}, {revoked ? -1 : cli_session_fd(s->a.session), POLLIN, 0}};
+		uint32_t cause;
 
-		bool lost = s->a.fd < 0 && !s->a.over;
-
-		if (poll(p, 2, lost ? AGAIN_MSEC : -1) < 0 && errno != EINTR)
+		if (poll(p, 2, -1) < 0 && errno != EINTR)
 			break;
-		if (lost)
-			cli_allocation_again(s->cli, &s->a);
 		if (p[0].revents)
 			take_signals(s);
-		if (p[1].revents)
-			cli_allocation_hear(&s->a);
-		if (s->a.over && !was_over) {
-			say_over(s);
+		if (!revoked && cli_session_is_over(s->a.session, &cause)) {
+			revoked = true;
+			say_over(s, cause);
 			end_command(s);
 		}
 	}
@@ -274,7 +267,7 @@ static int work(struct salloc *s, bool shell)
 		cli_error(s->cli, "_fork_command: Unable to find command \"%s\"", s->command[0]);
 	else
 		code = run_command(s);
-	if (!s->a.over && !s->cli->quiet)
+	if (!cli_session_is_over(s->a.session, NULL) && !s->cli->quiet)
 		cli_say(s->cli, "Relinquishing job allocation %u", s->a.job.job);
 	cli_allocation_release(s->cli, &s->a, s->aborted ? s->aborted << 8 : code);
 	if (s->aborted)
