@@ -135,7 +135,8 @@ static void series_clear(struct series *s)
 
 static bool is_by_person(const Mu__Event *e)
 {
-	return e->author && !e->author->node && mu_credential_named(e->author->verifier) != MU_CREDENTIAL_CONTROLLER;
+	return e->author && !e->author->node &&
+	       mu_credential_named(e->author->verifier) != MU_CREDENTIAL_CONTROLLER;
 }
 
 /* NULL if it exceeds the decoder's bound on memory. */

@@ -244,7 +244,8 @@ static void put_event(struct mu_json *j, const char *name, const Mu__Moment *m)
 	text_or_null(j, "kind", m->event ? mu_event_type(m->event).name : NULL);
 	number_or_null(j, "cycle", m->has_pass, (int64_t)m->pass);
 	text_or_null(j, "user",
-		     m->verifier && mu_credential_named(m->verifier) != MU_CREDENTIAL_CONTROLLER ? m->user : NULL);
+		     m->verifier && mu_credential_named(m->verifier) != MU_CREDENTIAL_CONTROLLER ? m->user
+												 : NULL);
 	json_object_end(j);
 }
 

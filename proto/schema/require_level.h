@@ -24,7 +24,8 @@ static inline int mu_refuse_unreleased_level(uint32_t level, struct mu_err *err)
 	if (level == 0 || level >= SCH_LEVEL_OF_FIRST_RELEASE)
 		return 0;
 	return mu_fail(err, MU_EVERSION,
-		       "the cluster was created with feature version %u by a development build from before Muster 0.1.0; "
+		       "the cluster was created with feature version %u by a development build from before "
+		       "Muster 0.1.0; "
 		       "read its data with Muster 0.4.0, or create a new cluster",
 		       level);
 }

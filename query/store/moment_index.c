@@ -319,7 +319,8 @@ static bool is_act(struct view_batch *b, const struct face *e)
 {
 	bool by_node = pick_bytes(e->author, PB_Author_node).len > 0;
 
-	if (by_node || pick_equals(pick_bytes(e->author, PB_Author_verifier), mu_credential_name(MU_CREDENTIAL_CONTROLLER)))
+	if (by_node || pick_equals(pick_bytes(e->author, PB_Author_verifier),
+				   mu_credential_name(MU_CREDENTIAL_CONTROLLER)))
 		return false;
 	struct mu_event_type type = mu_event_type(e->kind);
 	return type.audit == MU_AUDIT_ALWAYS ||

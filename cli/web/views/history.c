@@ -34,7 +34,9 @@ static void write_description(struct mu_json *j, const Mu__Moment *m)
 	char state[STATE_BYTES];
 
 	json_text(j, "event", m->event ? mu_event_type(m->event).name : NULL);
-	json_text(j, "user", m->verifier && mu_credential_named(m->verifier) != MU_CREDENTIAL_CONTROLLER ? m->user : NULL);
+	json_text(j, "user",
+		  m->verifier && mu_credential_named(m->verifier) != MU_CREDENTIAL_CONTROLLER ? m->user
+											      : NULL);
 	if (m->node) {
 		mu_node_state_scontrol(m->node->base_state, m->node->flags, 0, 1, state);
 		json_text(j, "state", state);

@@ -54,7 +54,8 @@ static int check_token_request(const struct ctl *c, const struct ctl_req *req, i
 	const char *not_member = ctl_member_not(c, &(Mu__Request){.ask_case = MU__REQUEST__ASK_MEMBER});
 	const char *arg = req->request->control->arg;
 
-	if (req->who.credential != MU_CREDENTIAL_SOCKET || (req->who.uid != 0 && req->who.uid != c->slurm_uid))
+	if (req->who.credential != MU_CREDENTIAL_SOCKET ||
+	    (req->who.uid != 0 && req->who.uid != c->slurm_uid))
 		return mu_fail(err, MU_EPERM,
 			       "Join tokens are issued only to root or SlurmUser on a controller's own host");
 	if (not_member)
