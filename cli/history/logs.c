@@ -13,6 +13,7 @@
 #include "cli/args/words.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
+#include "cli/client/people.h"
 #include "cli/format/array.h"
 #include "cli/format/column.h"
 #include "cli/history/life.h"
@@ -26,7 +27,9 @@ struct output_file {
 	struct output_file *next;
 	const char *path, *node;
 	FILE *to;
-	bool masks; /* another user must not send escape sequences to the caller's terminal */
+	uint32_t owner;	       /* of the job */
+	const char *not_owned; /* the trouble with a file of somebody else */
+	bool masks;	       /* another user must not send escape sequences to the caller's terminal */
 	off_t printed;
 	uint8_t tail[TAIL_BYTES]; /* the last bytes printed, which show whether the file was begun anew */
 	size_t tail_len;
@@ -60,7 +63,11 @@ static void add_file(struct logs *l, const Mu__JobRow *run, ProtobufCBinaryData 
 	    (struct output_file){.path = mu_arena_strdup(&l->arena, (char *)path.data),
 				 .node = mu_arena_strdup(&l->arena, run->batch_host ? run->batch_host : "?"),
 				 .to = to,
+				 .owner = run->uid,
 				 .masks = run->uid != getuid() && isatty(fileno(to))};
+	(*at)->not_owned = mu_arena_printf(
+	    &l->arena, "it does not belong to the job's owner; to see it, run this command as %s",
+	    cli_user_name(&l->arena, run->uid));
 }
 
 static int check_job(const struct logs *l, const Mu__JobRow *job, struct mu_err *err)
@@ -195,24 +202,39 @@ static const char *print_from(const struct cli *c, struct output_file *f, int fd
 	return NULL;
 }
 
-/* The job's owner chooses the path, and merely opening a device can act on it. So the type is checked first.
- * Returns -1 with errno, which is ENODEV for anything but a regular file. */
-static int open_regular(const char *path)
+/* Returns NULL, or why the file PINNED must not be opened. The job's owner has chosen it. Merely opening a device
+ * can act on it, and the caller may be able to read files that the owner cannot. */
+static const char *refusal(const struct output_file *f, int pinned)
 {
-	int pinned = open(path, O_PATH | O_CLOEXEC), fd = -1;
-	char again[32];
+	bool may_have_more_rights = f->owner != geteuid() && f->owner != 0;
 	struct stat st;
 
-	if (pinned < 0)
-		return -1;
-	snprintf(again, sizeof again, "/proc/self/fd/%d", pinned);
-	errno = ENODEV;
-	if (fstat(pinned, &st) == 0 && S_ISREG(st.st_mode))
-		fd = open(again, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-	int error = errno;
+	if (fstat(pinned, &st) || !S_ISREG(st.st_mode))
+		return "it is not a regular file";
+	if (may_have_more_rights && st.st_uid != f->owner)
+		return f->not_owned;
+	return NULL;
+}
 
-	close(pinned);
-	errno = error;
+/* Returns -1 after noting the trouble. The file that is checked is the one that is opened, whatever becomes of its
+ * path in between. */
+static int open_output(struct output_file *f)
+{
+	int pinned = open(f->path, O_PATH | O_CLOEXEC), fd = -1;
+	char again[32];
+
+	f->trouble = pinned >= 0 ? refusal(f, pinned) : NULL;
+	f->is_hopeless = f->trouble != NULL;
+	if (pinned >= 0 && !f->trouble) {
+		snprintf(again, sizeof again, "/proc/self/fd/%d", pinned);
+		fd = open(again, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	}
+	if (fd < 0 && !f->trouble) {
+		f->is_hopeless = errno == EACCES;
+		f->trouble = strerror(errno);
+	}
+	if (pinned >= 0)
+		close(pinned);
 	return fd;
 }
 
@@ -220,13 +242,10 @@ static int open_regular(const char *path)
 static void print_news(const struct logs *l)
 {
 	for (struct output_file *f = l->files; f; f = f->next) {
-		int fd = open_regular(f->path);
+		int fd = open_output(f);
 
-		f->is_hopeless = fd < 0 && (errno == EACCES || errno == ENODEV);
-		if (fd < 0) {
-			f->trouble = errno == ENODEV ? "it is not a regular file" : strerror(errno);
+		if (fd < 0)
 			continue;
-		}
 		f->trouble = print_from(l->cli, f, fd);
 		close(fd);
 	}

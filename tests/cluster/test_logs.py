@@ -77,6 +77,30 @@ def test_logs_paths(t):
     c.check_history()
 
 
+@test(prolog=False)
+def test_logs_shows_only_the_owners_files(t):
+    """The job's owner chooses the path, and must not make root print another's file."""
+    c = t.cluster(controllers=1, nodes=1, settings=QUICK)
+    private, path = c.script("the secret\n", "private"), os.path.join(c.home, "out")
+    os.chmod(private, 0o600)
+    named = c.sbatch("-o", private, "--no-requeue", "--wrap", "true", user=USER)
+    job = c.sbatch("-o", path, "--wrap", "echo own", user=USER)
+    c.wait_ended(named, job)
+    equal(c.run("muster", "logs", job).ok().out, "own\n", "the owner's file")
+
+    def check_refused(job, *options):
+        said = c.run("muster", "logs", *options, job)
+        equal(said.out, "", "what root is shown")
+        said.refused("does not belong to the job's owner", "run this command as " + USER)
+    check_refused(named)
+    for link in (os.symlink, os.link):
+        os.unlink(path)
+        link(private, path)
+        check_refused(job, "-f")
+    os.chmod(private, 0o644)
+    equal(c.run("muster", "logs", job, user=USER).ok().out, "the secret\n", "what the owner reads with their own rights")
+
+
 def shown_paths(c, job):
     """The output file of JOB in each command."""
     def first_job(*words):
