@@ -39,21 +39,19 @@ static struct bsub *bsub_of(struct wrapper_job *job)
 static int set_begin(struct wrapper_job *job, char *value, struct mu_err *err)
 {
 	char *rest = mu_arena_strdup(job->arena, value);
-	const char *digits = NULL;
+	struct wrapper_list digits = {0};
 	int64_t number;
 	int rc = 0;
 
 	for (const char *part; !rc && (part = strsep(&rest, ":"));) {
 		rc = wrapper_count("the time", part, 0, &number, err);
 		if (!rc)
-			digits = wrapper_join(job->arena, digits, "",
-					      mu_arena_printf(job->arena, "%02" PRId64, number));
+			wrapper_append(job->arena, &digits, "",
+				       mu_arena_printf(job->arena, "%02" PRId64, number));
 	}
-	size_t len = digits ? strlen(digits) : 0;
-
-	if (rc || !strchr(value, ':') || len > 12 || len % 2)
+	if (rc || !strchr(value, ':') || digits.len > 12 || digits.len % 2)
 		return mu_fail(err, MU_EINVAL, "\"%.80s\" is not [[[YEAR:]MONTH:]DAY:]HOUR:MINUTE", value);
-	wrapper_add(job, "--begin=%s", wrapper_next_date(job->arena, digits, "00"));
+	wrapper_add(job, "--begin=%s", wrapper_next_date(job->arena, digits.text, "00"));
 	return 0;
 }
 
@@ -138,15 +136,16 @@ static int set_name(struct wrapper_job *job, char *value, struct mu_err *err)
 /* Returns the blank-separated WORDS with commas between them, and their number. */
 static int64_t join_words(struct mu_arena *arena, char *words, const char **ret)
 {
+	struct wrapper_list list = {0};
 	int64_t count = 0;
 
-	*ret = NULL;
 	for (const char *word; (word = strsep(&words, " \t"));) {
 		if (*word) {
-			*ret = wrapper_join(arena, *ret, ",", word);
+			wrapper_append(arena, &list, ",", word);
 			count++;
 		}
 	}
+	*ret = list.text;
 	return count;
 }
 

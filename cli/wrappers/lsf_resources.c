@@ -70,7 +70,7 @@ static int read_selection(struct wrapper_job *job, struct lsf_resources *r, char
 		return 0;
 	if (term[len])
 		return refuse("select", term, err);
-	r->features = wrapper_join(job->arena, r->features, "&", term);
+	wrapper_append(job->arena, &r->features, "&", term);
 	return 0;
 }
 
@@ -222,8 +222,8 @@ static void add_nodes(struct wrapper_job *job, const struct lsf_resources *r)
 		wrapper_add(job, "--nodelist=%s", r->hosts);
 	if (r->cores_per_slot)
 		wrapper_add(job, "--cpus-per-task=%" PRId64, r->cores_per_slot);
-	if (r->features)
-		wrapper_add(job, "--constraint=%s", r->features);
+	if (r->features.text)
+		wrapper_add(job, "--constraint=%s", r->features.text);
 }
 
 /* LSF reserves one amount and enforces another. Here they are the same, so the job gets the larger. */

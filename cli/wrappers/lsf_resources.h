@@ -12,7 +12,8 @@ struct lsf_resources {
 	bool limit_in_default_unit;
 	int64_t gpus;
 	bool gpus_per_slot;
-	const char *gpu_model, *features;
+	const char *gpu_model;
+	struct wrapper_list features;
 	const char *hosts; /* separated by commas */
 	int64_t host_count;
 };

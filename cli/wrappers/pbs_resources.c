@@ -38,6 +38,7 @@ static int read_duration(const char *name, char *text, int64_t *ret_sec, struct 
 static int read_node_group(struct mu_arena *arena, char *text, struct pbs_nodes *group, struct mu_err *err)
 {
 	const char *first = strsep(&text, ":"), *value;
+	struct wrapper_list features = {0};
 	int rc = 0;
 
 	group->count = group->tasks = 1;
@@ -53,8 +54,9 @@ static int read_node_group(struct mu_arena *arena, char *text, struct pbs_nodes 
 		else if (!*part || strchr(part, '='))
 			rc = refuse(part, err);
 		else
-			group->features = wrapper_join(arena, group->features, "&", part);
+			wrapper_append(arena, &features, "&", part);
 	}
+	group->features = features.text;
 	return rc;
 }
 
@@ -102,9 +104,12 @@ static int read_groups(struct mu_arena *arena, char *text,
 		       struct pbs_nodes *ret, struct mu_err *err)
 {
 	struct pbs_nodes all = {0};
+	struct wrapper_list hosts = {0};
 
 	if (read_group(arena, strsep(&text, "+"), &all, err))
 		return err->code;
+	if (all.hosts)
+		wrapper_append(arena, &hosts, ",", all.hosts);
 	while (text) {
 		struct pbs_nodes group = {0};
 
@@ -116,8 +121,9 @@ static int read_groups(struct mu_arena *arena, char *text,
 				       "heterogeneous job with sbatch");
 		all.count += group.count;
 		if (group.hosts)
-			all.hosts = wrapper_join(arena, all.hosts, ",", group.hosts);
+			wrapper_append(arena, &hosts, ",", group.hosts);
 	}
+	all.hosts = hosts.text;
 	*ret = all;
 	return 0;
 }

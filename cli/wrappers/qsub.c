@@ -19,7 +19,8 @@ enum { EXIT_USAGE = 2 };
 struct qsub {
 	struct wrapper_job job;
 	struct pbs_resources resources;
-	const char *output, *error, *join, *variables, *shell;
+	const char *output, *error, *join, *shell;
+	struct wrapper_list variables;
 	bool all_variables, is_array, interactive, silent;
 };
 
@@ -174,7 +175,7 @@ static int set_shell(struct wrapper_job *job, char *value, struct mu_err *err)
 
 static int set_variables(struct wrapper_job *job, char *value, struct mu_err *err)
 {
-	qsub_of(job)->variables = wrapper_join(job->arena, qsub_of(job)->variables, ",", value);
+	wrapper_append(job->arena, &qsub_of(job)->variables, ",", value);
 	return 0;
 }
 
@@ -183,7 +184,7 @@ WRAPPER_SWITCH(set_interactive, qsub_of(job)->interactive)
 WRAPPER_SWITCH(set_silent, qsub_of(job)->silent)
 
 /* TYPE:JOB[:JOB...], which is appended to *LIST in sbatch's form. */
-static int read_dependency(struct mu_arena *arena, char *text, const char **list, struct mu_err *err)
+static int read_dependency(struct mu_arena *arena, char *text, struct wrapper_list *list, struct mu_err *err)
 {
 	static const char *const types[][2] = {{"after", "after"},
 					       {"afterok", "afterok"},
@@ -204,14 +205,14 @@ static int read_dependency(struct mu_arena *arena, char *text, const char **list
 		    "the dependency \"%.80s\" is not supported; use after, afterok, afternotok or afterany "
 		    "with job IDs",
 		    type);
+	wrapper_append(arena, list, ",", result);
 	for (const char *word; (word = strsep(&text, ":"));) {
 		struct cli_job_id id;
 
 		if (wrapper_id_parse(arena, word, &id, err))
 			return err->code;
-		result = wrapper_join(arena, result, ":", cli_job_id_text(arena, &id));
+		wrapper_append(arena, list, ":", cli_job_id_text(arena, &id));
 	}
-	*list = wrapper_join(arena, *list, ",", result);
 	return 0;
 }
 
@@ -242,17 +243,18 @@ static int set_attribute(struct wrapper_job *job, char *item, struct mu_err *err
 /* Commas separate the attributes, and also the conditions of depend. */
 static int set_attributes(struct wrapper_job *job, char *list, struct mu_err *err)
 {
-	const char *dependency = NULL;
+	struct wrapper_list dependency = {0};
 
 	for (char *item; (item = strsep(&list, ","));) {
-		char *condition = dependency && !strchr(item, '=') ? item : wrapper_value_of(item, "depend");
+		char *condition =
+		    dependency.text && !strchr(item, '=') ? item : wrapper_value_of(item, "depend");
 
 		if (condition ? read_dependency(job->arena, condition, &dependency, err)
 			      : set_attribute(job, item, err))
 			return err->code;
 	}
-	if (dependency)
-		wrapper_add(job, "--dependency=%s", dependency);
+	if (dependency.text)
+		wrapper_add(job, "--dependency=%s", dependency.text);
 	return 0;
 }
 
@@ -301,8 +303,8 @@ static void add_variables(struct qsub *q)
 	wrapper_set_variable(job, "PBS_O_WORKDIR", getcwd(directory, sizeof directory));
 	wrapper_set_variable(job, "PBS_ENVIRONMENT", q->interactive ? "PBS_INTERACTIVE" : "PBS_BATCH");
 	wrapper_set_variable(job, MU_FOREIGN_VARIABLES, q->interactive ? NULL : MU_FOREIGN_PBS);
-	if (q->variables && !q->interactive)
-		wrapper_add(job, "--export=%s%s", q->all_variables ? "ALL," : "", q->variables);
+	if (q->variables.text && !q->interactive)
+		wrapper_add(job, "--export=%s%s", q->all_variables ? "ALL," : "", q->variables.text);
 }
 
 static void print_id(void *arg, uint32_t id)
@@ -354,7 +356,7 @@ int cli_qsub(struct cli *c, int argc, char **argv)
 	}
 	pbs_resources_finish(&q.job, &q.resources);
 	add_variables(&q);
-	if (q.interactive && q.variables) {
+	if (q.interactive && q.variables.text) {
 		cli_error(c, "option -v is not supported with -I; set the variables before qsub");
 		return EXIT_USAGE;
 	}

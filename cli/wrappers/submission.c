@@ -56,6 +56,25 @@ void wrapper_set_variable(struct wrapper_job *job, const char *name, const char 
 	setenv(name, value, 1);
 }
 
+void wrapper_append(struct mu_arena *arena, struct wrapper_list *list, const char *separator,
+		    const char *item)
+{
+	if (!list->text)
+		separator = "";
+	size_t len = list->len + strlen(separator) + strlen(item);
+
+	if (!list->text || len >= list->capacity) {
+		list->capacity = 2 * len + 1;
+		char *larger = mu_arena_alloc(arena, list->capacity);
+
+		if (list->text)
+			memcpy(larger, list->text, list->len);
+		list->text = larger;
+	}
+	(void)snprintf(list->text + list->len, list->capacity - list->len, "%s%s", separator, item);
+	list->len = len;
+}
+
 const char *wrapper_join(struct mu_arena *arena, const char *list, const char *separator, const char *item)
 {
 	return list ? mu_arena_printf(arena, "%s%s%s", list, separator, item) : item;

@@ -15,6 +15,12 @@ struct wrapper_words {
 };
 
 /* The first member of each command's own state. */
+/* A text that grows in an arena. Zero-initialise. */
+struct wrapper_list {
+	char *text; /* NULL: no items */
+	size_t len, capacity;
+};
+
 struct wrapper_job {
 	struct cli *cli;
 	struct mu_arena *arena;
@@ -41,7 +47,10 @@ struct wrapper_job {
 void wrapper_add(struct wrapper_job *job, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Gives the job a variable, whatever is exported. A NULL VALUE only removes an inherited one. */
 void wrapper_set_variable(struct wrapper_job *job, const char *name, const char *value);
-/* LIST, SEPARATOR and ITEM, or only ITEM if LIST is NULL. */
+/* Adds ITEM to LIST, after SEPARATOR unless it is the first. The cost is linear in the list's final length. */
+void wrapper_append(struct mu_arena *arena, struct wrapper_list *list, const char *separator,
+		    const char *item);
+/* LIST, SEPARATOR and ITEM, or only ITEM if LIST is NULL. It copies LIST, so it is for a few items only. */
 const char *wrapper_join(struct mu_arena *arena, const char *list, const char *separator, const char *item);
 /* The value of ITEM if it reads NAME=VALUE, else NULL. */
 char *wrapper_value_of(char *item, const char *name);

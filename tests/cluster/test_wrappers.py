@@ -236,3 +236,22 @@ def test_pbs_jobs(t):
     queue = c.run("sinfo", "-h", "-o", "%R").ok().out.split()[0]
     check("Job Id:\t%d\n" % waiting in c.run("qstat", "-f", "-1", queue).ok().out, "the job is not listed in its queue")
     wait_until("the state W", 60, lambda: c.run("qstat", waiting).ok().out.split()[-2] == "W")
+
+
+@test(build="plain", prolog=False)
+def test_wrappers_join_long_lists(t):
+    """Each list of 30,000 items would need a gigabyte if it were copied for each item."""
+    c = t.cluster(controllers=1, nodes=1)
+    items = ["%d" % k for k in range(10000, 40000)]
+    scripts = [("qsub", "#PBS -W depend=afterok:" + ":".join(items)),
+               ("qsub", "#PBS -W depend=" + ",".join("after:" + item for item in items)),
+               ("qsub", "#PBS -l nodes=1:f" + ":f".join(items)),
+               ("qsub", "#PBS -l nodes=n" + "+n".join(items)),
+               ("qsub", "\n".join("#PBS -v V%s=1" % item for item in items) + "\n#PBS -q absent"),
+               ("bsub", '#BSUB -q "q%s"' % " q".join(items)),
+               ("bsub", '#BSUB -m "n%s"' % " n".join(items)),
+               ("bsub", '#BSUB -R "select[f%s]"' % " && f".join(items)),
+               ("bsub", "#BSUB -b " + ":".join(items))]
+    for command, lines in scripts:
+        said = c.run("prlimit", "--data=%d" % (200 << 20), command, stdin="#!/bin/sh\n%s\ntrue\n" % lines, user=USER)
+        check(said.code > 0 and said.err.startswith(command), "%s... ends with %s: %s", lines[:30], said.code, said.err[:200])
