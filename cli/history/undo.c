@@ -578,10 +578,28 @@ static int apply(struct undo *u)
 	return failed;
 }
 
+/* Only operators see changes to accounts as events, so --last passes over those of a coordinator. */
+static int find_last(struct undo *u, struct mu_err *err)
+{
+	static const char cannot[] = "coordinators cannot undo changes to accounts; revert them with sacctmgr, or ask an operator";
+	int rc = undo_find_last(u, err);
+
+	if ((rc && rc != MU_ENOENT) || u->level >= CALLER_OPERATOR || !caller_is_coordinator(u->c))
+		return rc;
+	if (rc)
+		return mu_fail(err, rc, "%s. You did nothing else in the last 24 hours that can still be undone", cannot);
+	cli_warning(u->c, "--last considers only your actions on jobs: %s", cannot);
+	return 0;
+}
+
 static int make_plan(struct undo *u, const char *position, const char *to, const char **ret_summary, struct mu_err *err)
 {
-	int rc = position ? parse_index(u, position, err) : undo_find_last(u, err);
+	int rc = position ? parse_index(u, position, err) : 0;
 
+	if (!rc)
+		rc = caller_level_find(u->c, &u->level, err);
+	if (!rc && !position)
+		rc = find_last(u, err);
 	if (!rc && to)
 		rc = muster_place(u->c, "--to", *to == '@' ? mu_arena_printf(&u->c->arena, "%.*s", (int)strcspn(to, "."), to) : to,
 				  false, &u->to_pos, err);
@@ -593,8 +611,6 @@ static int make_plan(struct undo *u, const char *position, const char *to, const
 		rc = undo_find_command(u, err);
 	if (!rc) /* the command's first event */
 		rc = fetch(u, ret_summary, err);
-	if (!rc)
-		rc = caller_level_find(u->c, &u->level, err);
 	if (!rc && (to || u->running) && u->event->kind_case != MU__EVENT__KIND_JOB_SIGNAL)
 		rc = mu_fail(err, MU_EINVAL, "--to and --running apply only to a cancellation");
 	if (rc)

@@ -127,3 +127,19 @@ def test_undo_tells_cancellations_apart(t):
         c.run("scancel", *words).ok()
         for expected in (words[-1].partition("_")[0], str(first)):
             equal(re.findall(r"done: job (\d+)", undo_last(c)), [expected], "restored after %d IDs and %s" % (len(padding) + 1, second))
+
+
+@test(prolog=False)
+def test_undo_by_a_coordinator(t):
+    """They cannot see their changes to accounts as events, so undo says that it leaves those out."""
+    c = t.cluster(controllers=1, nodes=1)
+    for change in ("add account dept QuotaTRES=cpu=4", "add account team Parent=dept", "add user %s Account=dept" % USER,
+                   "add coordinator Account=dept Names=" + USER):
+        c.run("sacctmgr", "-i", *change.split()).ok()
+    c.run("sacctmgr", "-i", "modify", "account", "team", "set", "QuotaTRES=cpu=1", user=USER).ok()
+    cannot = "coordinators cannot undo changes to accounts"
+    c.run("muster", "undo", "--last", "--plan", user=USER).refused(cannot, "an operator")
+    check(cannot not in c.run("muster", "undo", "--last", "--plan", user=OTHER).refused("you did nothing").err, "a user is a coordinator")
+    c.run("scancel", c.sbatch("-H", "--wrap", "true", user=USER), user=USER).ok()
+    c.run("sacctmgr", "-i", "modify", "account", "team", "set", "QuotaTRES=cpu=2", user=USER).ok()
+    check(cannot in c.run("muster", "undo", "--last", "--plan", user=USER).ok().err, "the older action is chosen without a word")
