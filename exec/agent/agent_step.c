@@ -38,6 +38,7 @@
 #include "exec/agent/runtime/listener.h"
 #include "exec/common/pattern.h"
 #include "exec/common/shepherd.h"
+#include "exec/common/memory_budget.h"
 #include "exec/common/spool.h"
 #include "log/auth/user_cache.h"
 #include "log/net/stream_secure.h"
@@ -606,6 +607,30 @@ static int place(const struct agent *a, struct agent_placing *p, struct mu_err *
 	return agent_place_components(p, p->component, count, err);
 }
 
+/* The agent keeps the request of each step until a controller knows of its end. False after refusing C. */
+static bool has_memory_for_step(const struct agent *a, const struct agent_attempt *t, struct agent_client *c)
+{
+	size_t budget_mib = exe_budget_mib(t->order->here->mem_mib), running_bytes = 0, all_bytes = 0;
+	struct mu_err err = {0};
+
+	for (const struct agent_step *s = t->step; s; s = s->next) {
+		if (s->order->step == MU_STEP_BATCH)
+			continue;
+		all_bytes += s->arena.used_bytes;
+		if (!s->ended)
+			running_bytes += s->arena.used_bytes;
+	}
+	if (all_bytes < budget_mib << 20)
+		return true;
+	mu_fail(&err, MU_ELIMIT,
+		"the arguments and environments of the steps of job %u fill the agent's memory budget of %zu MiB on %s; "
+		"run fewer steps at a time, or reduce --export. Up to %d MiB, the budget grows with the job's --mem",
+		t->order->job, budget_mib, a->node, EXE_BUDGET_MAX_MIB);
+	bool will_pass = running_bytes < budget_mib << 20;
+	agent_refuse(c, err.code, will_pass, err.text);
+	return false;
+}
+
 /* The job in which ASK may start a step now. Returns NULL after refusing C. */
 static struct agent_attempt *admit_ask(struct agent *a, struct agent_client *c, const Mu__StepAsk *ask)
 {
@@ -621,7 +646,8 @@ static struct agent_attempt *admit_ask(struct agent *a, struct agent_client *c, 
 			return NULL;
 		}
 	}
-	return agent_step_admit(a, c, ask->job, true);
+	struct agent_attempt *t = agent_step_admit(a, c, ask->job, true);
+	return t && has_memory_for_step(a, t, c) ? t : NULL;
 }
 
 /* The first of the job's nodes that an srun gave up on is reported with the end of the run. */

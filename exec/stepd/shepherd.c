@@ -25,6 +25,7 @@
 #include "exec/common/private_mounts.h"
 #include "exec/stepd/shepherd.h"
 #include "exec/stepd/shepherd_blame.h"
+#include "exec/stepd/shepherd_budget.h"
 #include "exec/stepd/shepherd_common.h"
 #include "exec/stepd/shepherd_container.h"
 #include "exec/stepd/shepherd_control.h"
@@ -321,7 +322,7 @@ static void watch_tasks(struct shep_step *s, struct poll_set *p, struct slots *s
 	for (size_t i = 0; i < s->task_count; i++) {
 		struct shep_task *t = &s->task[i];
 		slot[i].launch = add(p, t->launch_fd, POLLIN);
-		slot[i].in = add(p, t->in.len > t->in_used ? t->in_fd : -1, POLLOUT);
+		slot[i].in = add(p, t->in.len ? t->in_fd : -1, POLLOUT);
 		slot[i].out = add(p, shep_flow_wants(s, &t->out) ? t->out.fd : -1, POLLIN);
 		slot[i].err = add(p, shep_flow_wants(s, &t->err) ? t->err.fd : -1, POLLIN);
 		slot[i].pmi = add(p, shep_pmi_fd(t), shep_pmi_has_output(t) ? POLLIN | POLLOUT : POLLIN);
@@ -379,6 +380,10 @@ static void turn(struct shep_step *s, struct poll_set *p, struct slots *slot)
 		reap(s);
 	act_on_time(s);
 	shep_flow_turn(s);
+	if (!shep_budget_check(s, shep_pmi_buffered_bytes(s))) {
+		shep_pmi_close(s);
+		shep_pmix_close(s);
+	}
 	for (size_t i = 0; i < SHEP_CONTROLS; i++)
 		shep_peer_flush(&s->control[i]);
 	shep_peer_flush(&s->srun);

@@ -179,11 +179,30 @@ void shep_peer_close(struct shep_peer *p)
 	mu_buf_free(&p->out);
 }
 
+void shep_buffer_drop(struct mu_buf *buffer, size_t bytes)
+{
+	struct mu_buf rest = {0};
+
+	if (bytes == 0)
+		return;
+	if (bytes < buffer->len)
+		mu_buf_add(&rest, buffer->data + bytes, buffer->len - bytes);
+	mu_buf_free(buffer);
+	*buffer = rest;
+}
+
 bool shep_peer_flush(struct shep_peer *p)
 {
 	if (p->fd < 0)
 		mu_buf_reset(&p->out);
 	else if (stream_flush(p->fd, &p->reader, &p->out, &p->out_used))
 		shep_peer_close(p);
+	if (p->out.len == 0) {
+		mu_buf_free(&p->out);
+	} else if (p->out_used > p->out.len / 2) { /* A reader that is always behind never empties it. */
+		shep_buffer_drop(&p->out, p->out_used);
+		p->reader.sealed -= p->out_used;
+		p->out_used = 0;
+	}
 	return p->fd >= 0;
 }

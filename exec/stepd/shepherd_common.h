@@ -16,6 +16,8 @@ void shep_fail(struct shep_step *s, uint32_t cause, const char *detail);
  * after. SIGKILL does not wait. */
 void shep_signal(struct shep_step *s, int number, bool tasks_only);
 
+/* Removes the first BYTES of BUFFER, and frees their memory. */
+void shep_buffer_drop(struct mu_buf *buffer, size_t bytes);
 /* Writes what waits for P; false when the peer is gone (closed then). */
 bool shep_peer_flush(struct shep_peer *p);
 void shep_peer_close(struct shep_peer *p);

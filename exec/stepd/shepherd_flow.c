@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "exec/stepd/shepherd_budget.h"
 #include "exec/stepd/shepherd_common.h"
 #include "exec/stepd/shepherd_flow.h"
 #include "exec/stepd/shepherd_pmi.h"
@@ -70,8 +71,7 @@ static void emit_to_file(struct shep_step *s, const struct shep_task *t, struct 
 	}
 	if (!shep_write_as_user(s, f->file, &out))
 		shep_fail(s, END_NONE, "output was lost: cannot write the output file");
-	f->held.len -= f->due;
-	memmove(f->held.data, f->held.data + f->due, f->held.len);
+	shep_buffer_drop(&f->held, f->due);
 	f->due = 0;
 }
 
@@ -97,8 +97,7 @@ static void emit(struct shep_step *s, struct shep_task *t, struct shep_flow *f)
 	}
 	f->due -= len;
 	s->cut = f->due ? f : NULL;
-	memmove(f->held.data, f->held.data + len, f->held.len - len);
-	f->held.len -= len;
+	shep_buffer_drop(&f->held, len);
 	f->held_since_usec = exe_boot_usec();
 }
 
@@ -107,7 +106,7 @@ static void emit(struct shep_step *s, struct shep_task *t, struct shep_flow *f)
 static void find_due(struct shep_step *s, struct shep_flow *f, bool all)
 {
 	const uint8_t *end = f->held.len ? memrchr(f->held.data, '\n', f->held.len) : NULL;
-	if (all || s->order->unbuffered || f->held.len >= SHEP_LINE_MAX)
+	if (all || s->order->unbuffered || f->held.len >= SHEP_LINE_MAX || shep_budget_is_tight(s))
 		f->due = f->held.len;
 	else if (end)
 		f->due = (size_t)(end - f->held.data) + 1;
@@ -207,8 +206,8 @@ static bool takes_input(const struct shep_task *t, uint16_t channel)
 
 void shep_flow_stdin(struct shep_step *s, struct shep_task *t)
 {
-	while (t->in_fd >= 0 && t->in_used < t->in.len) {
-		ssize_t n = write(t->in_fd, t->in.data + t->in_used, t->in.len - t->in_used);
+	while (t->in_fd >= 0 && t->in.len) {
+		ssize_t n = write(t->in_fd, t->in.data, t->in.len);
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n < 0 && errno == EAGAIN)
@@ -218,10 +217,9 @@ void shep_flow_stdin(struct shep_step *s, struct shep_task *t)
 			t->in_fd = -1;
 			break;
 		}
-		t->in_used += (size_t)n;
+		shep_buffer_drop(&t->in, (size_t)n);
 	}
-	mu_buf_reset(&t->in);
-	t->in_used = 0;
+	mu_buf_free(&t->in);
 	if (t->in_fd >= 0 && t->in_eof) {
 		/* A terminal has no end of file but the character for it; one that is full has a reader. */
 		if (s->order->pty && write(t->in_fd, "\4", 1) < 0 && errno == EAGAIN)
@@ -235,7 +233,7 @@ size_t shep_flow_backlog(const struct shep_step *s)
 {
 	size_t held = 0;
 	for (size_t i = 0; i < s->task_count; i++) {
-		size_t here = s->task[i].in.len - s->task[i].in_used;
+		size_t here = s->task[i].in.len;
 		if (s->task[i].in_fd >= 0 && here > held)
 			held = here;
 	}

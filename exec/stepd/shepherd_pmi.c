@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "exec/common/pmi_socket.h"
+#include "exec/stepd/shepherd_budget.h"
 #include "exec/stepd/shepherd_common.h"
 #include "exec/stepd/shepherd_libpmi.h"
 #include "exec/stepd/shepherd_pmi.h"
@@ -29,7 +30,7 @@
 enum {
 	LINE_MAX_BYTES = 64 * 1024,
 	FIELDS_MAX = 32,
-	VALUES_MAX = 1 << 20,
+	ENTRY_OVERHEAD_BYTES = 96, /* the node of a map, and two heap blocks */
 	LENGTH_CHARS = 6,
 	RING_KEY = 32
 };
@@ -73,15 +74,21 @@ static const char *get(const struct words *w, const char *name)
 	return "";
 }
 
-static bool store(struct mu_map *map, const char *key, const char *value)
+static size_t entry_bytes(const char *key, const char *value)
 {
-	if (map->count >= VALUES_MAX)
-		return false;
+	return value ? ENTRY_OVERHEAD_BYTES + strlen(key) + strlen(value) : 0;
+}
+
+/* False if that has exceeded the memory budget. */
+static bool store(struct shep_step *s, struct mu_map *map, const char *key, const char *value)
+{
 	char *copy = strdup(value);
 	if (!copy)
 		abort();
-	free(mu_map_put_str(map, key, copy));
-	return true;
+	char *old = mu_map_put_str(map, key, copy);
+	size_t old_bytes = entry_bytes(key, old);
+	free(old);
+	return shep_budget_store(s, entry_bytes(key, value), old_bytes);
 }
 
 /* ---- reading ---- */
@@ -129,8 +136,7 @@ static void send_out(struct shep_pmi *p)
 			continue;
 		if (n < 0)
 			return;
-		memmove(p->out.data, p->out.data + n, p->out.len - (size_t)n);
-		p->out.len -= (size_t)n;
+		shep_buffer_drop(&p->out, (size_t)n);
 	}
 }
 
@@ -175,7 +181,7 @@ static void pass_on(struct shep_step *s)
 		return;
 	stream_put(&s->srun.out, STREAM_PMI, 0, g->fresh.data ? (void *)g->fresh.data : (void *)"",
 		   g->fresh.len);
-	mu_buf_reset(&g->fresh);
+	mu_buf_free(&g->fresh);
 	g->waiting = 0;
 }
 
@@ -254,8 +260,8 @@ static void finish_fence(struct shep_step *s, const struct mu_buf *all)
 		const char *stop = value < end ? memchr(value, 0, (size_t)(end - value)) : NULL;
 		if (!stop)
 			break;
-		if (!store(&s->pmi->value, key, value))
-			fail_step(s, "the step's tasks have put more than 1048576 PMI keys");
+		if (!store(s, &s->pmi->value, key, value))
+			return;
 		p = stop + 1;
 	}
 	for (size_t i = 0; i < s->task_count; i++) {
@@ -352,7 +358,7 @@ static void take_name_reply(struct shep_step *s, const struct mu_buf *packed)
 
 void shep_pmi_frame(struct shep_step *s, const struct stream_frame *f)
 {
-	int code = s->pmi ? pmi_stream_join(s->pmi->from_srun, f) : 0;
+	int code = s->pmi && !s->budget.is_exceeded ? pmi_stream_join(s->pmi->from_srun, f) : 0;
 	if (code == 0)
 		return;
 	if (code != 1) {
@@ -373,8 +379,11 @@ void shep_pmi_frame(struct shep_step *s, const struct stream_frame *f)
 static bool put(struct shep_step *s, const char *key, const char *value)
 {
 	struct shep_pmi_step *g = s->pmi;
-	if (g->fresh.len + strlen(key) + strlen(value) + 2 > PMI_DATA_MAX || !store(&g->value, key, value))
+	size_t fresh_bytes = strlen(key) + strlen(value) + 2;
+	if (g->fresh.len + fresh_bytes > PMI_DATA_MAX || !shep_budget_allows(s, entry_bytes(key, value) + fresh_bytes))
 		return false;
+	store(s, &g->value, key, value);
+	shep_budget_charge(s, fresh_bytes);
 	mu_buf_add(&g->fresh, key, strlen(key) + 1);
 	mu_buf_add(&g->fresh, value, strlen(value) + 1);
 	return true;
@@ -484,9 +493,12 @@ static void job_attribute(struct shep_step *s, struct shep_pmi *p, const char *c
 	say_v2(p, cmd, 0, found ? "found=TRUE;" : "found=FALSE;", found ? "value" : NULL, found);
 }
 
-static void put_node_value(struct shep_step *s, const char *key, const char *value)
+/* False if there is no room for it. */
+static bool put_node_value(struct shep_step *s, const char *key, const char *value)
 {
-	store(&s->pmi->node_value, key, value);
+	if (!shep_budget_allows(s, entry_bytes(key, value)))
+		return false;
+	store(s, &s->pmi->node_value, key, value);
 	for (size_t i = 0; i < s->task_count; i++) {
 		struct shep_pmi *t = s->task[i].pmi;
 		if (t->wanted[0] && strcmp(t->wanted, key) == 0) {
@@ -494,6 +506,7 @@ static void put_node_value(struct shep_step *s, const char *key, const char *val
 			say_v2(t, "info-getnodeattr", 0, "found=TRUE;", "value", value);
 		}
 	}
+	return true;
 }
 
 static void get_node_value(struct shep_step *s, struct shep_pmi *p, const struct words *w)
@@ -523,8 +536,8 @@ static void obey_v2(struct shep_step *s, struct shep_task *t, const struct words
 	} else if (strcmp(cmd, "info-getjobattr") == 0) {
 		job_attribute(s, p, cmd, get(w, "key"));
 	} else if (strcmp(cmd, "info-putnodeattr") == 0) {
-		put_node_value(s, get(w, "key"), get(w, "value"));
-		say_v2(p, cmd, 0, "", NULL, NULL);
+		bool stored = put_node_value(s, get(w, "key"), get(w, "value"));
+		say_v2(p, cmd, !stored, stored ? "" : "errmsg=too much data;", NULL, NULL);
 	} else if (strcmp(cmd, "info-getnodeattr") == 0) {
 		get_node_value(s, p, w);
 	} else if (strcmp(cmd, "kvs-put") == 0) {
@@ -593,7 +606,7 @@ void shep_pmi_serve(struct shep_step *s, struct shep_task *t)
 		return;
 	}
 	mu_buf_add(&p->in, chunk, (size_t)n);
-	while (p->fd >= 0 && (len = whole(p, &head)) != 0) {
+	while (p->fd >= 0 && !s->budget.is_exceeded && (len = whole(p, &head)) != 0) {
 		struct words w = {.count = 0};
 		bool v2 = p->v2;
 		if (len < 0) {
@@ -606,9 +619,8 @@ void shep_pmi_serve(struct shep_step *s, struct shep_task *t)
 			abort();
 		if (!v2)
 			text[strcspn(text, "\n")] = 0;
-		size_t used = head + (size_t)len;
-		memmove(p->in.data, p->in.data + used, p->in.len - used);
-		p->in.len -= used;
+		size_t unsent = p->out.len;
+		shep_buffer_drop(&p->in, head + (size_t)len);
 		if (v2) {
 			read_v2(text, &w);
 			obey_v2(s, t, &w);
@@ -617,6 +629,8 @@ void shep_pmi_serve(struct shep_step *s, struct shep_task *t)
 			obey_v1(s, t, &w);
 		}
 		free(text);
+		if (p->out.len > unsent) /* A short request can have a long reply. */
+			shep_budget_charge(s, p->out.len - unsent);
 	}
 }
 
@@ -685,8 +699,8 @@ static void store_local_ranks(struct shep_step *s)
 	MU_CLEANUP(mu_buf_free) struct mu_buf ranks = {0};
 	for (size_t i = 0; i < s->task_count; i++)
 		mu_buf_printf(&ranks, "%s%u", i ? "," : "", s->task[i].number);
-	store(&s->pmi->node_value, "localRanks", ranks.len ? (char *)ranks.data : "");
-	store(&s->pmi->node_value, "localRanksCount", mu_arena_printf(&s->arena, "%zu", s->task_count));
+	store(s, &s->pmi->node_value, "localRanks", ranks.len ? (char *)ranks.data : "");
+	store(s, &s->pmi->node_value, "localRanksCount", mu_arena_printf(&s->arena, "%zu", s->task_count));
 }
 
 static int open_sockets(struct shep_step *s, struct mu_err *err)
@@ -765,6 +779,18 @@ void shep_pmi_started(struct shep_task *t)
 		t->pmi->task_fd = -1;
 }
 
+size_t shep_pmi_buffered_bytes(const struct shep_step *s)
+{
+	if (!s->pmi)
+		return 0;
+	size_t bytes = s->pmi->fresh.len;
+	for (int channel = 0; channel < PMI_CHANNELS; channel++)
+		bytes += s->pmi->from_srun[channel].len;
+	for (size_t i = 0; i < s->task_count; i++)
+		bytes += s->task[i].pmi->in.len + s->task[i].pmi->out.len;
+	return bytes;
+}
+
 static void free_values(struct mu_map *map)
 {
 	const uint8_t *key;
@@ -790,6 +816,7 @@ void shep_pmi_close(struct shep_step *s)
 		return;
 	if (s->pmi->listener >= 0)
 		close(s->pmi->listener);
+	s->pmi->listener = -1;
 	free_values(&s->pmi->value);
 	free_values(&s->pmi->node_value);
 	mu_buf_free(&s->pmi->fresh);

@@ -20,6 +20,7 @@ int shep_pmi_fd(const struct shep_task *t);	 /* to be watched; -1: none */
 bool shep_pmi_has_output(const struct shep_task *t);
 void shep_pmi_serve(struct shep_step *s, struct shep_task *t);
 void shep_pmi_frame(struct shep_step *s, const struct stream_frame *f); /* from srun */
-void shep_pmi_close(struct shep_step *s);
+size_t shep_pmi_buffered_bytes(const struct shep_step *s);
+void shep_pmi_close(struct shep_step *s); /* may be repeated */
 
 #endif

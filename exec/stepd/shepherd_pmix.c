@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "exec/common/shepherd.h"
+#include "exec/stepd/shepherd_budget.h"
 #include "exec/stepd/shepherd_common.h"
 #include "exec/stepd/shepherd_pmi.h"
 #include "exec/stepd/shepherd_pmix.h"
@@ -117,6 +118,8 @@ static int start(struct shep_step *s, struct mu_err *err)
 static int keep_env(struct shep_step *s, size_t place, const struct mu_buf *words, struct mu_err *err)
 {
 	struct shep_task *t = &s->task[place];
+	if (!shep_budget_store(s, words->len, 0))
+		return mu_fail(err, MU_ELIMIT, "muster-pmix returned too large an environment");
 	t->pmix_env = mu_arena_alloc(&s->arena, SHEP_PMI_ENV * sizeof *t->pmix_env);
 	if (s->order->container)
 		t->pmix_env[t->pmix_env_count++] = NO_UID_CHECK;

@@ -71,7 +71,6 @@ struct shep_task {
 	int in_fd;     /* -1: no pipe, or closed */
 	bool in_eof;
 	struct mu_buf in;
-	size_t in_used;
 	struct shep_flow out, err;
 };
 
@@ -135,6 +134,13 @@ struct shep_output {
 	uint64_t changes; /* the answer to EXE_SHEPHERD_OUTPUT */
 };
 
+/* See shepherd_budget.h. */
+struct shep_budget {
+	size_t stored_bytes; /* outside buffers */
+	size_t used_bytes;   /* in all */
+	bool has_refused, is_exceeded;
+};
+
 struct shep_step {
 	struct mu_arena arena;
 	Mu__StepOrder *order;
@@ -147,6 +153,7 @@ struct shep_step {
 	struct shep_plan *plan; /* NULL: nothing was started */
 	const struct rlimit *pam_limits; /* UsePAM: one for each resource; NULL without */
 	struct shep_pmi_step *pmi;
+	struct shep_budget budget;
 	bool cleared;	 /* what its containers leave is, or was, taken away */
 	pid_t clear_pid; /* by this process; 0: none */
 	int64_t clear_boot_usec;

@@ -726,7 +726,8 @@ void agent_tell_job(struct agent_attempt *t, const char *text)
 	for (const struct agent_step *s = t->step; s; s = s->next)
 		batch = batch || (s->order->step == MU_STEP_BATCH && !s->ended);
 	for (struct agent_step *s = t->step; s; s = s->next)
-		if (!s->ended && s->control >= 0 && (!batch || s->order->step == MU_STEP_BATCH)) {
+		/* A job can block its step daemon, which then takes no messages. */
+		if (!s->ended && s->control >= 0 && s->out.len <= STREAM_MAX && (!batch || s->order->step == MU_STEP_BATCH)) {
 			stream_put(&s->out, EXE_SHEPHERD_SAY, 0, text, strlen(text));
 			agent_step_flush(s);
 		}
