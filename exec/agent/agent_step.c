@@ -48,6 +48,7 @@
 #include "proto/schema/pb.h"
 #include "proto/value/het.h"
 #include "proto/value/states.h"
+#include "proto/value/token_text.h"
 
 enum { READ_BYTES = 64 * 1024, KEEP_IDLE_SEC = 60, KEEP_PAUSE_SEC = 15, KEEP_TRIES = 4 };
 
@@ -669,6 +670,8 @@ static bool take_ask(struct agent *a, struct agent_client *c)
 	c->waits_for_user = false;
 	if (!ask)
 		agent_refuse(c, MU_EPROTO, false, "the step request is malformed");
+	else
+		mu_text_remove_tokens(ask->submit_line);
 	struct agent_attempt *t = ask ? admit_ask(a, c, ask) : NULL;
 	if (t && step_ports_check(a, ask, &err)) {
 		agent_refuse(c, err.code, false, err.text);

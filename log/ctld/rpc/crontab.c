@@ -12,6 +12,7 @@
 #include "log/os/diag.h"
 #include "proto/schema/pieces.h"
 #include "proto/value/cron.h"
+#include "proto/value/token_text.h"
 
 enum { REQUEST_BYTES_MAX = 512 * 1024, JOB_KEY_BYTES = 32 };
 
@@ -81,6 +82,7 @@ static Mu__CronEntry *make_entry(const Mu__CronEntryAsk *ask, const struct ctl_f
 	Mu__Submitted job = MU__SUBMITTED__INIT;
 
 	job.spec = filtered->spec;
+	mu_spec_remove_tokens(job.spec);
 	job.filtered = filtered->filtered;
 	job.spec->has_script_hash = job.spec->has_env_hash = job.has_job_key = 1;
 	job.spec->script_hash = hash_of(&filtered->script, arena);

@@ -39,6 +39,7 @@
 #include "proto/schema/pb.h"
 #include "proto/schema/pieces.h"
 #include "proto/schema/reply.h"
+#include "proto/value/token_text.h"
 #include "sched/job_refusals.h"
 #include "sched/config_source.h"
 #include "sched/ignored_settings.h"
@@ -517,6 +518,9 @@ static void lead_submit(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 		diag_fatal("Cannot get random bytes from the kernel.");
 	if (sch_founded(c->st))
 		default_wait_all_nodes(sch_config(c->st), ask);
+	mu_spec_remove_tokens(ask->spec);
+	for (size_t i = 0; i < ask->n_component; i++)
+		mu_spec_remove_tokens(ask->component[i]);
 	submitted.spec = ask->spec;
 	submitted.filtered = req->filtered;
 	submitted.component = ask->component;
