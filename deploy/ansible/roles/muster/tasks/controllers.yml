@@ -18,21 +18,7 @@
   run_once: true
 
 - name: Join the other controllers
-  when: muster__name not in (muster__list.stdout | from_json).controllers | map(attribute='name')
-  block:
-    - name: Get a join token
-      ansible.builtin.command: muster controller token
-      register: muster__token
-      changed_when: false
-      delegate_to: "{{ muster__source }}"
-      no_log: true
-
-    - name: Join the cluster
-      ansible.builtin.command:
-        cmd: muster controller join -
-        stdin: "{{ muster__token.stdout }}"
-      changed_when: true
-      throttle: 1
+  ansible.builtin.import_tasks: join_all.yml
 
 - name: Wait for the feature version that all members offer
   ansible.builtin.command: muster digest --json
