@@ -25,7 +25,6 @@
 #include "exec/common/private_mounts.h"
 #include "exec/stepd/shepherd.h"
 #include "exec/stepd/shepherd_blame.h"
-#include "exec/stepd/shepherd_budget.h"
 #include "exec/stepd/shepherd_common.h"
 #include "exec/stepd/shepherd_container.h"
 #include "exec/stepd/shepherd_control.h"
@@ -35,6 +34,7 @@
 #include "exec/stepd/shepherd_image.h"
 #include "exec/stepd/shepherd_oom.h"
 #include "exec/stepd/shepherd_output.h"
+#include "exec/stepd/shepherd_overrun.h"
 #include "exec/stepd/shepherd_pam.h"
 #include "exec/stepd/shepherd_pmi.h"
 #include "exec/stepd/shepherd_pmix.h"
@@ -380,10 +380,7 @@ static void turn(struct shep_step *s, struct poll_set *p, struct slots *slot)
 		reap(s);
 	act_on_time(s);
 	shep_flow_turn(s);
-	if (!shep_budget_check(s, shep_pmi_buffered_bytes(s))) {
-		shep_pmi_close(s);
-		shep_pmix_close(s);
-	}
+	shep_overrun_check(s);
 	for (size_t i = 0; i < SHEP_CONTROLS; i++)
 		shep_peer_flush(&s->control[i]);
 	shep_peer_flush(&s->srun);

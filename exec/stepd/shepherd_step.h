@@ -138,7 +138,8 @@ struct shep_output {
 struct shep_budget {
 	size_t stored_bytes; /* outside buffers */
 	size_t used_bytes;   /* in all */
-	bool has_refused, is_exceeded;
+	bool has_refused, has_told_refusal;
+	bool is_exceeded, has_killed;
 };
 
 struct shep_step {

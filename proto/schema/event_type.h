@@ -10,8 +10,7 @@
 
 struct mu_event_type {
 	const char *name; /* "job_hold" */
-	uint32_t
-	    level; /* the first feature version that has it; 0: also before the founding, 1: only after it */
+	uint32_t level;	  /* the first feature version that has it; 1: any, once the cluster is founded */
 	/* Who may ask for it. For a user or a node, its own functions check whose jobs or node it names. */
 	enum { MU_AUTHOR_CONTROLLER, MU_AUTHOR_USER, MU_AUTHOR_OPERATOR, MU_AUTHOR_NODE } author;
 	/* The AdminLevel that gives its author an operator's rights, unless it reads the AdminLevel itself. */
