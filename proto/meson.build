@@ -1,6 +1,6 @@
 # proto/base: pure building blocks. proto: the vocabulary.
 base_lib = static_library('mu_base', files(
-    'base/arena.c', 'base/bits.c', 'base/buf.c', 'base/err.c', 'base/fixed.c', 'base/hash.c', 'base/map.c',
+    'base/arena.c', 'base/bits.c', 'base/buf.c', 'base/credential.c', 'base/err.c', 'base/fixed.c', 'base/hash.c', 'base/map.c',
     'base/pool.c', 'base/seed.c', 'base/text_file.c',
   ),
   # Headers only, because the shepherd links libsodium statically.
@@ -12,7 +12,7 @@ subdir('schema')
 proto_lib = static_library('mu_proto', schema_src, files(
     'value/array.c', 'value/cron.c', 'value/date.c', 'value/depend.c', 'value/het.c', 'value/hostlist.c', 'value/moment.c',
     'value/mpi_launchers.c',
-    'value/credential.c', 'value/gpu_usage.c', 'value/pattern.c',
+    'value/gpu_usage.c', 'value/pattern.c',
     'value/inherit.c', 'value/json.c', 'value/multiprog.c', 'value/options.c', 'value/run_cause.c', 'value/states.c',
     'value/limit_fields.c',
     'value/spec_hints.c', 'value/tasks.c', 'value/token_text.c', 'value/tres.c', 'value/units.c', 'value/usage.c', 'value/why.c',

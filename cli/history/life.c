@@ -23,7 +23,7 @@
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 #include "cli/history/filter_changes.h"
-#include "proto/value/credential.h"
+#include "proto/base/credential.h"
 #include "proto/value/moment.h"
 
 void life_cause(const Mu__Moment *m, struct mu_buf *out)

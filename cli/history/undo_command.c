@@ -11,8 +11,8 @@
 #include "cli/history/event_stream.h"
 #include "cli/history/events.h"
 #include "log/client/restore.h"
+#include "proto/base/credential.h"
 #include "proto/schema/pb.h"
-#include "proto/value/credential.h"
 #include "proto/value/signals.h"
 
 /* After a part, scancel waits for the controller. */

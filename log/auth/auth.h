@@ -25,9 +25,9 @@
 #include "log/net/wire.h"
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
+#include "proto/base/credential.h"
 #include "proto/base/err.h"
 #include "proto/base/hash.h"
-#include "proto/value/credential.h"
 
 enum {
 	AUTH_VERSION = 1,      /* of the envelope */

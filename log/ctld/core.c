@@ -54,11 +54,11 @@
 #include "log/ctld/watch/silence.h"
 #include "log/ctld/watch/srun_cancel.h"
 #include "log/os/diag.h"
+#include "proto/base/credential.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_fold.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/version.h"
-#include "proto/value/credential.h"
 
 enum { ISOLATED_WRITE_MSEC = 2000 };
 

@@ -4,8 +4,8 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "proto/base/credential.h"
 #include "proto/schema/event_type.h"
-#include "proto/value/credential.h"
 #include "proto/value/states.h"
 #include "proto/value/why_phrases.h"
 #include "proto/value/why_quota.h"

@@ -1,8 +1,8 @@
 /* query/store/moment_index.c: writes the index of state changes, admin actions and rejected events. */
 
+#include "proto/base/credential.h"
 #include "proto/value/states.h"
 #include "proto/schema/event_type.h"
-#include "proto/value/credential.h"
 #include "query/store/batch.h"
 #include "query/store/moment_index.h"
 #include "query/store/pick.h"

@@ -2,12 +2,12 @@
  * sentence before anything is written anywhere. Who may ask for which event is a column of events.def; the
  * rest are the rules of resolve.c. */
 #include "sched/policy/account_change.h"
+#include "proto/base/credential.h"
 #include "proto/config/conf.h"
 #include "proto/config/keys.h"
 #include "proto/schema/event_type.h"
 #include "proto/schema/field_numbers.h"
 #include "proto/schema/fields.h"
-#include "proto/value/credential.h"
 #include "proto/value/spank_env.h"
 #include "proto/value/spec_hints.h"
 #include "sched/apply/admit.h"

@@ -1,8 +1,8 @@
 /* sched/explain/copy.c: see copy.h. */
 #include "sched/explain/copy.h"
 
+#include "proto/base/credential.h"
 #include "proto/schema/pb.h"
-#include "proto/value/credential.h"
 
 enum { SETTLE_SLICES_MAX = 256, SLICE_STEPS = 1000000 };
 

@@ -3,12 +3,12 @@
  * as an update by the job's owner, and passes are decided and folded until nothing is left to decide. What
  * scontrol cannot update is tried as a new submission, and is named by its sbatch option. */
 
+#include "proto/base/credential.h"
 #include "proto/config/keys.h"
 #include "proto/schema/field_numbers.h"
 #include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/why.pb-c.h"
-#include "proto/value/credential.h"
 #include "proto/value/units.h"
 #include "sched/explain/copy.h"
 #include "sched/explain/simulate.h"

@@ -4,7 +4,7 @@
  * priorities and preemption act exactly as they do in the cluster. */
 #include "sched/explain/simulate.h"
 
-#include "proto/value/credential.h"
+#include "proto/base/credential.h"
 #include "sched/expected_start.h"
 #include "sched/explain/copy.h"
 #include "sched/explain/describe.h"

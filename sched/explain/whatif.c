@@ -1,6 +1,6 @@
 /* sched/explain/whatif.c: what another configuration would do to the live queue, before anybody takes it into the
  * log: two copies of State are decided to the end, one as it is and one with the configuration folded in. */
-#include "proto/value/credential.h"
+#include "proto/base/credential.h"
 #include "sched/explain/copy.h"
 #include "sched/ignored_settings.h"
 #include "sched/policy/factor.h"

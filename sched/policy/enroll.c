@@ -3,9 +3,9 @@
 
 #include <string.h>
 
+#include "proto/base/credential.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_fields.h"
-#include "proto/value/credential.h"
 #include "proto/value/power.h"
 #include "sched/boot_status.h"
 #include "sched/state/cluster.h"

@@ -1,6 +1,6 @@
 /* sched/sim/model.c: a workload out of a seed, in whole numbers: see sim.h. */
+#include "proto/base/credential.h"
 #include "proto/base/seed.h"
-#include "proto/value/credential.h"
 #include "sched/sim/sim.h"
 #include "sched/record/state.h"
 

@@ -1,8 +1,8 @@
 /* See recorded.h. */
 #include "sched/sim/recorded.h"
 
+#include "proto/base/credential.h"
 #include "proto/schema/pb.h"
-#include "proto/value/credential.h"
 #include "sched/policy/qos_choice.h"
 #include "sched/state/account.h"
 

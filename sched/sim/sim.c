@@ -4,8 +4,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "proto/base/credential.h"
 #include "proto/config/conf.h"
-#include "proto/value/credential.h"
 #include "sched/state/array.h"
 
 /* Ticks in a row after which nothing has started and nobody ran: nothing will. A year of them every five

@@ -1,5 +1,5 @@
 /* sched/sim/whatif.c: two histories side by side: see whatif.h. */
-#include "proto/value/credential.h"
+#include "proto/base/credential.h"
 #include "sched/sim/whatif_int.h"
 #include "sched/sim/whatif_lockstep.h"
 #include "sched/state/resv.h"

@@ -1,5 +1,5 @@
 /* sched/sim/whatif_common.c: job records and event helpers of a what-if run. */
-#include "proto/value/credential.h"
+#include "proto/base/credential.h"
 #include "sched/sim/whatif_int.h"
 #include "sched/sim/whatif_lockstep.h"
 #include "sched/state/array.h"

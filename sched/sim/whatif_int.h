@@ -2,7 +2,7 @@
 #ifndef SCHED_SIM_WHATIF_INT_H
 #define SCHED_SIM_WHATIF_INT_H
 
-#include "proto/value/credential.h"
+#include "proto/base/credential.h"
 #include "sched/sim/whatif.h"
 #include "sched/record/state.h"
 

@@ -1,8 +1,8 @@
 /* sched/sim/whatif_moved.c: attempts that the other history begins at another moment or elsewhere, and what
  * becomes of jobs: see whatif.h. */
 #include "sched/sim/whatif_int.h"
+#include "proto/base/credential.h"
 #include "proto/base/seed.h"
-#include "proto/value/credential.h"
 #include "proto/value/run_cause.h"
 #include "sched/needs/shape.h"
 #include "sched/sim/whatif_lockstep.h"

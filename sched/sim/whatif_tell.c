@@ -2,9 +2,9 @@
  * Ids are given out in the order of events, so that a submission refused, or tasks of arrays started in
  * another order, shift them: jobs are named by what they are, not by their numbers. */
 #include "sched/sim/whatif_int.h"
+#include "proto/base/credential.h"
 #include "proto/schema/event_type.h"
 #include "proto/schema/fields.h"
-#include "proto/value/credential.h"
 #include "sched/node/power.h"
 #include "sched/sim/whatif_lockstep.h"
 #include "sched/state/array.h"

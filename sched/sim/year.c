@@ -1,7 +1,7 @@
 /* sched/sim/year.c: what happens at a site besides plain jobs, out of a seed: see sim.h. */
+#include "proto/base/credential.h"
 #include "proto/base/seed.h"
 #include "proto/config/conf.h"
-#include "proto/value/credential.h"
 #include "proto/value/states.h"
 #include "sched/sim/sim.h"
 #include "sched/record/state.h"

@@ -1,7 +1,7 @@
 /* sched/state/account.c: records of accounts, users, associations and QOS: birth and rows. What may change
  * and by whom is account_change.c; what they limit is limit.c. */
 #include "sched/state/account.h"
-#include "proto/value/credential.h"
+#include "proto/base/credential.h"
 #include "sched/record/numbered.h"
 #include "sched/state/account_tree.h"
 #include "sched/state/digest.h"

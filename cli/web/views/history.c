@@ -10,8 +10,8 @@
 #include "cli/web/views/common.h"
 #include "cli/web/views/job_json.h"
 #include "cli/web/views/nodes.h"
+#include "proto/base/credential.h"
 #include "proto/schema/event_type.h"
-#include "proto/value/credential.h"
 #include "proto/value/states.h"
 
 enum { CHANGES_MAX = 200, STATE_BYTES = 128 };

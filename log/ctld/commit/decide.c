@@ -8,8 +8,8 @@
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/post.h"
 #include "log/os/diag.h"
+#include "proto/base/credential.h"
 #include "proto/config/keys.h"
-#include "proto/value/credential.h"
 
 static void own_author(Mu__Author *author)
 {

@@ -3,7 +3,7 @@
 #define LOG_CTLD_COMMIT_OWN_EVENT_H
 
 #include "log/ctld/commit/propose.h"
-#include "proto/value/credential.h"
+#include "proto/base/credential.h"
 
 /* Adds EVENT, with the controller as its author, to the entry being gathered. */
 static inline void ctl_propose_own(struct ctl *c, const Mu__Event *event)

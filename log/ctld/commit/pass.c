@@ -24,8 +24,8 @@
 #include "log/os/safe_open.h"
 #include "log/shared/setup.h"
 #include "log/os/diag.h"
+#include "proto/base/credential.h"
 #include "proto/schema/pb.h"
-#include "proto/value/credential.h"
 #include "query/audit/dump.h"
 
 enum { DEATHS = 2, WORDS_MAX = 64, ASK_EVERY_MSEC = 500, RECORD_EVERY_MSEC = 5000, EVENT_SMALL = 1024 };

@@ -11,9 +11,9 @@
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/req.h"
 #include "log/os/diag.h"
+#include "proto/base/credential.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
-#include "proto/value/credential.h"
 
 enum { SHARE = 64 }; /* events after which an entry does not wait for the one in flight */
 

@@ -7,8 +7,8 @@
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/view/workers.h"
 #include "log/os/diag.h"
+#include "proto/base/credential.h"
 #include "proto/config/conf.h"
-#include "proto/value/credential.h"
 
 /* The settings of the active configuration that make a controller run a program or write a file. A controller takes
  * all its other paths from its own file. */

@@ -33,11 +33,11 @@
 #include "log/ctld/runtime/trace.h"
 #include "log/ctld/runtime/traffic.h"
 #include "log/shared/address.h"
+#include "proto/base/credential.h"
 #include "proto/config/keys.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/required.h"
 #include "proto/schema/version.h"
-#include "proto/value/credential.h"
 
 static _Atomic bool requires_binding;
 

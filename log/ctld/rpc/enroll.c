@@ -9,11 +9,11 @@
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/watch/silence.h"
 #include "log/os/diag.h"
+#include "proto/base/credential.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
 #include "proto/schema/version.h"
-#include "proto/value/credential.h"
 #include "proto/value/states.h"
 #include "sched/boot_status.h"
 

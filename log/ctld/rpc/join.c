@@ -15,10 +15,10 @@
 #include "log/os/diag.h"
 #include "log/shared/address.h"
 #include "log/shared/setup.h"
+#include "proto/base/credential.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_net.h"
 #include "proto/config/submit_plugins.h"
-#include "proto/value/credential.h"
 #include "proto/value/units.h"
 
 enum { TOKEN_SEC_MAX = 24 * 3600, FILES_MAX = 256, USEC_PER_SEC = 1000000 };

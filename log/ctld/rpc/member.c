@@ -22,10 +22,10 @@
 #include "log/ctld/watch/silence.h"
 #include "log/os/diag.h"
 #include "log/shared/address.h"
+#include "proto/base/credential.h"
 #include "proto/base/map.h"
 #include "proto/config/conf_net.h"
 #include "proto/schema/version.h"
-#include "proto/value/credential.h"
 
 /* ---- being one ---- */
 enum { MEMBER_ASK_MSEC = 250, MEMBER_WAIT_MSEC = 1000 };

@@ -9,9 +9,9 @@
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/health.h"
 #include "log/ctld/runtime/post.h"
+#include "proto/base/credential.h"
 #include "proto/schema/level.h"
 #include "proto/schema/pb.h"
-#include "proto/value/credential.h"
 #include "proto/value/power.h"
 #include "sched/boot_status.h"
 

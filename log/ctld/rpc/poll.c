@@ -22,12 +22,12 @@
 #include "log/ctld/watch/silence.h"
 #include "log/os/diag.h"
 #include "proto/base/bits.h"
+#include "proto/base/credential.h"
 #include "proto/base/map.h"
 #include "proto/config/keys.h"
 #include "proto/schema/level.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
-#include "proto/value/credential.h"
 #include "proto/value/states.h"
 #include "sched/bounds.h"
 

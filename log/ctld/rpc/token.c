@@ -11,7 +11,7 @@
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/runtime/tokens.h"
 #include "log/os/diag.h"
-#include "proto/value/credential.h"
+#include "proto/base/credential.h"
 #include "proto/value/units.h"
 
 enum { DEFAULT_SEC = 1800, MAX_SEC = 365 * 86400 };

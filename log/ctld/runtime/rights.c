@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "log/auth/auth_join.h"
+#include "proto/base/credential.h"
 #include "proto/schema/pieces.h"
-#include "proto/value/credential.h"
 
 static int denied(struct mu_err *err, const char *why)
 {

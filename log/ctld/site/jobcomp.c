@@ -12,9 +12,9 @@
 #include "log/ctld/site/program.h"
 #include "log/ctld/view/workers.h"
 #include "log/os/diag.h"
+#include "proto/base/credential.h"
 #include "proto/config/jobcomp.h"
 #include "proto/config/keys.h"
-#include "proto/value/credential.h"
 #include "query/store/completions.h"
 
 enum {

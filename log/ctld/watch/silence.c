@@ -11,9 +11,9 @@
 #include "log/ctld/watch/peer_status.h"
 #include "log/ctld/watch/progress.h"
 #include "log/os/clock.h"
+#include "proto/base/credential.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_fields.h"
-#include "proto/value/credential.h"
 
 enum { COUNT_MSEC = 250, GAP_MSEC = 1000, OUTAGE_NODES_MIN = 2, MOVE_HEARTBEATS = 3, HOLD_HEARTBEATS = 2 };
 

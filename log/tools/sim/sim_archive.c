@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/credential.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/partition_nodes.h"
 #include "proto/value/array.h"
 #include "proto/schema/pb.h"
-#include "proto/value/credential.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 #include "query/audit/history.h"

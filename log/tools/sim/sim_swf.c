@@ -1,7 +1,7 @@
 /* log/tools/sim/sim_swf.c: workloads in the Standard Workload Format, plain or compressed. */
 #include "log/tools/sim/sim.h"
 #include "log/os/spawn.h"
-#include "proto/value/credential.h"
+#include "proto/base/credential.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/credential.h"
 #include "proto/schema/pb.h"
-#include "proto/value/credential.h"
 #include "proto/value/states.h"
 #include "proto/value/tres.h"
 #include "query/read/rows.h"

@@ -1,5 +1,5 @@
-/* proto/value/credential.c: the stored names of the kinds of credential. */
-#include "proto/value/credential.h"
+/* proto/base/credential.c: the stored names of the kinds of credential. */
+#include "proto/base/credential.h"
 
 #include <string.h>
 

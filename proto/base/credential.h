@@ -1,8 +1,8 @@
-/* proto/value/credential.h: how the sender of a request or the author of an event was authenticated. Pure.
+/* proto/base/credential.h: how the sender of a request or the author of an event was authenticated. Pure.
  *
  * Events and replies carry the kind by name, in their field `verifier`. Only credential.c knows the names. */
-#ifndef PROTO_VALUE_CREDENTIAL_H
-#define PROTO_VALUE_CREDENTIAL_H
+#ifndef PROTO_BASE_CREDENTIAL_H
+#define PROTO_BASE_CREDENTIAL_H
 
 enum mu_credential {
 	MU_CREDENTIAL_NONE,   /* not authenticated */
