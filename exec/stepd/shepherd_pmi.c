@@ -150,8 +150,11 @@ static void say_v1(struct shep_pmi *p, const char *line)
 static void add_v2(struct mu_buf *b, const char *name, const char *value)
 {
 	mu_buf_printf(b, "%s=", name);
-	for (; *value; value++)
-		mu_buf_printf(b, *value == ';' ? ";;" : "%c", *value);
+	for (const char *semicolon; (semicolon = strchr(value, ';')); value = semicolon + 1) {
+		mu_buf_add(b, value, (size_t)(semicolon - value));
+		mu_buf_str(b, ";;");
+	}
+	mu_buf_str(b, value);
 	mu_buf_str(b, ";");
 }
 
