@@ -69,6 +69,11 @@ static void check_membership(struct doctor *d)
 				     "controller %s has not joined the cluster, so it cannot take over",
 				     c->name);
 			report_fix(&d->report, "%s", doctor_join_remedy(d, c->name));
+		} else if (c->joining || (!member->voter && d->members->n_controller > 2)) {
+			/* With three members, the leader promotes each that has caught up. */
+			report_warning(&d->report, CHECK_QUORUM,
+				       "controller %s is still joining, so it cannot take over yet", c->name);
+			report_fix(&d->report, "keep it running until it has copied the cluster's data");
 		} else if (!member->voter && count_controllers(d) > 2) {
 			report_fault(&d->report, CHECK_QUORUM,
 				     "controller %s has no vote, so it cannot take over", c->name);
@@ -86,7 +91,8 @@ static void check_membership(struct doctor *d)
 static bool answered(const struct doctor *d, const char *name)
 {
 	for (size_t i = 0; name && i < d->controllers; i++)
-		if (d->controller[i].ping && strcmp(d->controller[i].name, name) == 0)
+		if ((d->controller[i].ping || d->controller[i].joining) &&
+		    strcmp(d->controller[i].name, name) == 0)
 			return true;
 	return false;
 }

@@ -30,6 +30,7 @@ struct doctor_controller {
 	const char *name;
 	bool reachable;		     /* its client port accepts connections */
 	bool by_socket;		     /* PING came through its Unix socket */
+	bool joining;		     /* it has been added, and is still copying the log */
 	const Mu__PingReply *ping;   /* NULL if it gave none */
 	const Mu__PingReply *health; /* the same, or the problems for which it refused the ping */
 	int64_t ahead_usec;	     /* its clock minus ours, if PING has the time */

@@ -7,6 +7,7 @@
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
+#include "cli/client/quorum.h"
 #include "cli/doctor/child.h"
 #include "cli/doctor/cluster.h"
 #include "cli/doctor/config.h"
@@ -134,7 +135,14 @@ static void report_ping_failure(struct doctor *d, const char *name, const struct
 		report_fix(report, "give every host the same users and groups");
 	} else if (r->err.code == MU_ENOTREADY) {
 		report_fault(report, CHECK_QUORUM, "controller %s is not serving: %s", name, text);
-		report_fix(report, "%s", doctor_join_remedy(d, name));
+		if (!d->members)
+			report_fix(report, "start the other controllers; if it has not joined them yet, %s",
+				   doctor_join_remedy(d, name));
+		else if (cli_member(d->members, name)) /* The member is its former state directory. */
+			report_fix(report, "run muster controller remove %s; then %s", name,
+				   doctor_join_remedy(d, name));
+		else
+			report_fix(report, "%s", doctor_join_remedy(d, name));
 	} else if (cause == MU_CAUSE_CLUSTER_KEY) {
 		report_fault(report, CHECK_KEYS,
 			     "controller %s and this host disagree on the cluster's key: %s", name, text);
@@ -148,28 +156,56 @@ static void report_ping_failure(struct doctor *d, const char *name, const struct
 	}
 }
 
+static const Mu__PingReply *unpack_ping(struct doctor *d, const struct ping_result *r)
+{
+	return (Mu__PingReply *)mu_pb_unpack(&mu__ping_reply__descriptor, r->packed, r->len, d->arena);
+}
+
+/* Whether the cluster has added the very replica that refused the ping R, which has not yet read that in the log. */
+static bool is_joining(struct doctor *d, const char *name, const struct ping_result *r)
+{
+	const Mu__ControllerState *member = cli_member(d->members, name);
+	const Mu__PingReply *ping = r->err.code == MU_ENOTREADY ? unpack_ping(d, r) : NULL;
+
+	return member && ping && ping->self == member->replica;
+}
+
+/* The controller is stalled, or rebuilding. */
+static bool has_only_problems(const Mu__PingReply *ping, const struct ping_result *r)
+{
+	return r->done && ping && ping->n_problem && !ping->has_self;
+}
+
 static void take_ping(struct doctor *d, struct doctor_controller *c, const struct ping_result *r,
 		      bool by_socket)
 {
 	if (!r->tried)
 		return;
-	const Mu__PingReply *ping =
-	    (Mu__PingReply *)mu_pb_unpack(&mu__ping_reply__descriptor, r->packed, r->len, d->arena);
+	const Mu__PingReply *ping = unpack_ping(d, r);
 
-	if (r->done && ping && ping->n_problem && !ping->has_self) { /* It is stalled, or rebuilding. */
+	if (has_only_problems(ping, r)) {
 		c->health = ping;
 		return;
 	}
-	if (!r->done || r->err.code) {
-		report_ping_failure(d, c->name, r);
+	if (!r->done || r->err.code)
 		return;
-	}
 	c->ping = c->health = ping;
 	if (!ping)
 		return;
 	c->by_socket = by_socket;
 	c->round_trip_usec = r->received_usec - r->sent_usec;
 	c->ahead_usec = c->ping->now_usec - (r->sent_usec + c->round_trip_usec / 2);
+}
+
+/* Reports R unless take_ping has used it. */
+static void judge_ping(struct doctor *d, struct doctor_controller *c, const struct ping_result *r)
+{
+	if (!r->tried || (r->done && !r->err.code) || has_only_problems(unpack_ping(d, r), r))
+		return;
+	if (is_joining(d, c->name, r))
+		c->joining = true;
+	else
+		report_ping_failure(d, c->name, r);
 }
 
 /* The leader knows best, then a controller that follows one. */
@@ -253,12 +289,14 @@ void doctor_query_cluster(struct doctor *d)
 		if (rank_source(&d->controller[i]) > rank_source(&d->controller[best]))
 			best = i;
 	}
+	d->members = d->controller[best].ping;
+	for (size_t i = 0; i < 2 * d->controllers; i++)
+		judge_ping(d, &d->controller[i / 2], &result[i]);
 	if (accepted)
 		report_ok(&d->report, CHECK_MUNGE, "%zu of %zu controllers accept this host's credentials",
 			  accepted, d->controllers);
 	else if (d->munge_works)
 		report_ok(&d->report, CHECK_MUNGE, "munged answers; no controller confirmed its key");
-	d->members = d->controller[best].ping;
 	if (d->members)
 		fetch_rows(d, best);
 	if (d->completion_error) {

@@ -139,7 +139,7 @@ static void on_committed(void *arg, uint64_t pos, const struct log_entry *entry,
 	ctl_node_keys_follow(c->st, &c->changes);
 	ctl_groups_follow(c->st, &c->changes);
 	atomic_store(&c->clear_text, ctl_clear_text_allowed(c->st));
-	atomic_store(&c->founded, sch_founded(c->st));
+	ctl_member_refresh(c);
 	ctl_pass_end(c, pos, c->passing);
 	c->passing = false;
 	if (pos % CTL_DIGEST_EVERY == 0)

@@ -31,6 +31,7 @@
 #include "log/ctld/runtime/own_config.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/reply.h"
+#include "log/ctld/runtime/req.h"
 #include "log/ctld/runtime/startup.h"
 #include "log/ctld/runtime/tokens.h"
 #include "log/ctld/site/filter_pool.h"
@@ -502,7 +503,7 @@ static void start_or_die(struct ctl *c)
 	view_tip(c->view, &c->chain, NULL, NULL);
 	ctl_node_keys_follow(c->st, NULL);
 	atomic_store(&c->clear_text, ctl_clear_text_allowed(c->st));
-	atomic_store(&c->founded, sch_founded(c->st));
+	ctl_member_refresh(c);
 	if (ctl_pass_open(c, &err) || view_allow_bursts(c->view, &err))
 		diag_fatal("%s", err.text);
 	if (ctl_project_start(c, &err) || ctl_reply_start(c, &err) || ctl_readers_start(c, &err) || open_replica(c, &err) || ctl_edge_open(c, &err))

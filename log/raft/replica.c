@@ -861,9 +861,7 @@ const struct mu_hash *log_replica_chain(const struct log_replica *r)
 
 size_t log_replica_members(const struct log_replica *r, struct log_member *ret, size_t cap)
 {
-	const struct raft_configuration *c = &r->raft.configuration;
-	if (!r->raft_open)
-		return 0;
+	const struct raft_configuration *c = replica_membership(r);
 	for (unsigned i = 0; i < c->n && i < cap; i++) {
 		ret[i] =
 		    (struct log_member){.id = c->servers[i].id, .voter = c->servers[i].role == RAFT_VOTER};

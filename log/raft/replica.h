@@ -137,14 +137,14 @@ const struct mu_hash *log_replica_chain(const struct log_replica *r);
 /* True while a majority has acknowledged this leader within half an election timeout: reads at
  * log_replica_pos are current. */
 bool log_replica_lease(const struct log_replica *r);
+/* A replica knows no members until it is one of them. While a new one copies the log it passes through earlier
+ * memberships, which say nothing about the cluster as it is now. */
 size_t log_replica_members(const struct log_replica *r, struct log_member *ret, size_t cap);
 bool log_replica_peer_up(const struct log_replica *r,
 			 uint64_t id); /* connected, and heard from within an election timeout */
 /* Whether this replica is empty and has learnt that its cluster exists without it. */
 bool log_replica_waits_to_be_added(const struct log_replica *r);
-/* Whether the members that this replica knows do not include it. A new replica passes through such lists while it
- * copies the log, and they say nothing about the cluster as it is now. */
-bool log_replica_is_unlisted(const struct log_replica *r);
+bool log_replica_is_member(const struct log_replica *r);
 
 /* The number of voters, and how many of them are up, this replica included. Returns whether a majority is up or
  * a leader, which has one, is in reach. False for a replica that is not a member yet. */

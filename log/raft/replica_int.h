@@ -172,6 +172,9 @@ void replica_locate(const struct log_replica *r, const char *composed, char ret_
 bool replica_is_up(const struct log_replica *r, uint64_t id);
 
 /* replica_peers.c */
+/* libraft's configuration if this replica is in it, else an empty one: see log_replica_members. */
+const struct raft_configuration *replica_membership(const struct log_replica *r);
+const struct raft_server *replica_member(const struct log_replica *r, uint64_t id); /* NULL: it is none */
 int replica_peers_open(struct log_replica *r, struct mu_err *err);
 void replica_peers_free(struct log_replica *r);
 void replica_peers_tick(struct log_replica *r);

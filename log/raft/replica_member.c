@@ -16,15 +16,6 @@
 
 enum { DIAL_MSEC = 5000, LEVEL_MSEC = 60000, LEVEL_ENTRIES = 64, TRAILING_BEGIN = 1 };
 
-static const struct raft_server *server_of(const struct log_replica *r, uint64_t id)
-{
-	const struct raft_configuration *c = &r->raft.configuration;
-	for (unsigned i = 0; i < c->n; i++)
-		if (c->servers[i].id == id)
-			return &c->servers[i];
-	return NULL;
-}
-
 static unsigned voters(const struct log_replica *r)
 {
 	unsigned n = 0;
@@ -174,7 +165,7 @@ static void add_dial(struct log_replica *r)
 	const struct secure_identity *who = transport_link_peer(r->job.candidate->talk);
 	if (!who)
 		return;
-	if (!log_identity_is_zero(who->cluster) || server_of(r, who->id)) {
+	if (!log_identity_is_zero(who->cluster) || replica_member(r, who->id)) {
 		replica_say(r, "the controller at %s already has a Raft log: empty its data directory first",
 			    r->job.member.address);
 		replica_job_end(r, MU_EEXIST);
@@ -197,7 +188,7 @@ static void add_tick(struct log_replica *r)
 
 static void promote_tick(struct log_replica *r)
 {
-	const struct raft_server *s = server_of(r, r->job.id);
+	const struct raft_server *s = replica_member(r, r->job.id);
 	if (!s)
 		replica_job_end(r, MU_ENOENT);
 	else if (r->job.step == 0 && s->role == RAFT_SPARE)
@@ -279,7 +270,7 @@ int log_replica_add(struct log_replica *r, const struct log_member *m, log_propo
 
 static int member_of(struct log_replica *r, uint64_t id, const struct raft_server **ret, struct mu_err *err)
 {
-	*ret = server_of(r, id);
+	*ret = replica_member(r, id);
 	return *ret ? 0 : mu_fail(err, MU_ENOENT, "replica %" PRIu64 " is not a member of this cluster", id);
 }
 
@@ -418,7 +409,7 @@ int log_replica_hand_over(struct log_replica *r, uint64_t to)
 		return MU_ENOTLEADER;
 	if (r->job.kind != JOB_NONE)
 		return MU_EBUSY;
-	const struct raft_server *s = server_of(r, to);
+	const struct raft_server *s = replica_member(r, to);
 	if (!s || s->role != RAFT_VOTER || to == r->self.id || !replica_is_up(r, to) || !level(r, to))
 		return MU_ENOTREADY;
 	return replica_transfer_begin(r, to);

@@ -106,40 +106,39 @@ bool replica_is_up(const struct log_replica *r, uint64_t id)
 	return log_replica_peer_up(r, id);
 }
 
-bool log_replica_quorum(const struct log_replica *r, unsigned *ret_voters, unsigned *ret_up)
+const struct raft_configuration *replica_membership(const struct log_replica *r)
 {
-	const struct raft_configuration *c = &r->raft.configuration;
-	*ret_voters = *ret_up = 0;
-	for (unsigned i = 0; r->raft_open && i < c->n; i++) {
-		*ret_voters += c->servers[i].role == RAFT_VOTER;
-		*ret_up += c->servers[i].role == RAFT_VOTER && replica_is_up(r, c->servers[i].id);
-	}
-	return *ret_up > *ret_voters / 2 || (r->leader && r->leader != r->self.id && replica_is_up(r, r->leader));
-}
-
-static const struct raft_server *server_of(const struct log_replica *r, uint64_t id)
-{
+	static const struct raft_configuration unknown;
 	const struct raft_configuration *c = &r->raft.configuration;
 	for (unsigned i = 0; r->raft_open && i < c->n; i++)
+		if (c->servers[i].id == r->self.id)
+			return c;
+	return &unknown;
+}
+
+const struct raft_server *replica_member(const struct log_replica *r, uint64_t id)
+{
+	const struct raft_configuration *c = replica_membership(r);
+	for (unsigned i = 0; i < c->n; i++)
 		if (c->servers[i].id == id)
 			return &c->servers[i];
 	return NULL;
 }
 
-bool log_replica_is_unlisted(const struct log_replica *r)
+bool log_replica_is_member(const struct log_replica *r)
 {
-	return r->raft_open && r->raft.configuration.n && !server_of(r, r->self.id);
+	return replica_membership(r)->n > 0;
 }
 
-/* Whether this replica may still be dialing the former member ID, or any former member if ID is 0. */
-static bool dials_former_member(const struct log_replica *r, uint64_t id)
+bool log_replica_quorum(const struct log_replica *r, unsigned *ret_voters, unsigned *ret_up)
 {
-	if (!server_of(r, r->self.id))
-		return log_replica_is_unlisted(r);
-	for (const struct replica_peer *p = r->peers; p; p = p->next)
-		if (p->id && (!id || p->id == id) && p != r->job.candidate && !server_of(r, p->id))
-			return true;
-	return false;
+	const struct raft_configuration *c = replica_membership(r);
+	*ret_voters = *ret_up = 0;
+	for (unsigned i = 0; i < c->n; i++) {
+		*ret_voters += c->servers[i].role == RAFT_VOTER;
+		*ret_up += c->servers[i].role == RAFT_VOTER && replica_is_up(r, c->servers[i].id);
+	}
+	return *ret_up > *ret_voters / 2 || (r->leader && r->leader != r->self.id && replica_is_up(r, r->leader));
 }
 
 /* ---- who may speak ---- */
@@ -196,8 +195,8 @@ static bool admit(void *arg, const struct secure_identity *peer, uint64_t expect
 		return false;
 	}
 	bool unexpected = expected && peer->id != expected;
-	/* A former member's address may now be that of another controller, or our own. That needs no advice. */
-	if ((peer->id == r->self.id || unexpected) && dials_former_member(r, expected))
+	/* A removed member is dialed for a little longer, and its replacement may answer. That needs no advice. */
+	if (unexpected && expected != r->job.id && !replica_member(r, expected))
 		return false;
 	if (peer->id == r->self.id) {
 		replica_say(
@@ -567,9 +566,9 @@ static void received(void *arg, const struct transport_from *from, uint16_t kind
 /* Members are peers; others stay only while they are spoken to. */
 static void follow_configuration(struct log_replica *r)
 {
-	const struct raft_configuration *c = &r->raft.configuration;
+	const struct raft_configuration *c = replica_membership(r);
 	uint64_t now = replica_now_msec(r);
-	for (unsigned i = 0; r->raft_open && i < c->n; i++) {
+	for (unsigned i = 0; i < c->n; i++) {
 		char address[64], name[64];
 		if (c->servers[i].id == r->self.id)
 			continue;
@@ -585,7 +584,7 @@ static void follow_configuration(struct log_replica *r)
 	}
 	for (struct replica_peer *p = r->peers, *next; p; p = next) {
 		next = p->next;
-		if (r->phase == REPLICA_FOUNDING || p == r->job.candidate || (p->id && server_of(r, p->id)))
+		if (r->phase == REPLICA_FOUNDING || p == r->job.candidate || replica_member(r, p->id))
 			continue;
 		if (now - p->used_msec > REPLICA_FOREIGN_MSEC || !p->id)
 			replica_peer_drop(p);

@@ -1,13 +1,18 @@
 """Controllers that come and go while all others work."""
+import contextlib
 import os
 import re
 import shutil
+import socket
+import threading
 import time
 
 import storage
 import wire
 from harness import check, equal, test, wait_until
 from test_kills import FAST
+
+CODE, PING_REPLY, QUORUM, VOTERS = 1, 21, 140, 1  # fields in wire.proto
 
 
 def asks(c, *names):
@@ -105,3 +110,69 @@ def test_two_of_five_replaced(t):
     run_job(c)
     for name in c.controllers():
         check("its disk was replaced" not in storage.logged(c, name), "%s advises removing a controller", name)
+
+
+class Gate:
+    """A relay to a port on the loopback address. It passes only a number of bytes towards it until it is opened."""
+
+    def __init__(self, port, allowed_bytes):
+        self.left, self.opened = allowed_bytes, threading.Event()
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.address = "127.0.0.1:%d" % self.listener.getsockname()[1]
+        threading.Thread(target=self.accept, args=(port,), daemon=True).start()
+
+    def accept(self, port):
+        while True:
+            near, _ = self.listener.accept()
+            with contextlib.suppress(OSError):
+                far = socket.create_connection(("127.0.0.1", port))
+                threading.Thread(target=self.copy, args=(near, far, True), daemon=True).start()
+                threading.Thread(target=self.copy, args=(far, near, False), daemon=True).start()
+
+    def copy(self, source, sink, counted):
+        with contextlib.suppress(OSError):
+            while data := source.recv(1 << 16):
+                if counted:
+                    self.left -= len(data)
+                if counted and self.left < 0:
+                    self.opened.wait()
+                sink.sendall(data)
+            sink.shutdown(socket.SHUT_WR)
+
+
+@test(sizes="ci full", prolog=False)
+def test_joining_hides_former_members(t):
+    """The copy of the log is held up at a point where the cluster still had the three voters of before a recovery."""
+    c = storage.cluster(t)
+    storage.hold_jobs(c, 50, 100)
+    recovered_pos = c.check_equal()[0]
+    for name in c.controllers():
+        c.kill(name)
+    storage.recover(c, "c1").ok()
+    c.start("c1")
+    c.leader(among=["c1"])
+    shutil.rmtree(storage.state(c, "c2"))
+    c.start("c2")
+    storage.wait_logged(c, "c2", "is waiting for `muster controller add`")
+    gate = Gate(c.c["controllers"]["c2"]["peer"], 5 << 19)
+    t.after.append(gate.opened.set)
+    c.run("muster", "controller", "add", "c2", gate.address).ok()
+    wait_until("a part of the log on c2", 60, lambda: gate.left < 0 and wire.digest(c.socket("c2"))[0] > 2)
+
+    reply = wire.request(c.socket("c2"), wire.field(wire.ASK_PING, b""))
+    ping = wire.fields(wire.one(reply, PING_REPLY, b""))
+    check(wire.one(reply, CODE), "c2 serves a list of members")
+    equal(wire.one(wire.fields(wire.one(ping, QUORUM, b"")), VOTERS), 0, "the voters that c2 counts")
+    equal(members(c, "c2"), {}, "the members that c2 lists")
+    listed = c.run("muster", "controller", "list", env=asks(c, "c2", "c1")).ok()
+    equal([line.split()[0] for line in listed.out.splitlines()[1:]], ["c1", "c2"], "the members")
+    equal(listed.err, "", "what the list says of the quorum")
+    doctor = c.run("muster", "doctor").out
+    check("c2 is still joining" in doctor and "TOKEN on c2" not in doctor and "promote c2" not in doctor, "doctor says: %s", doctor)
+    check(wire.digest(c.socket("c2"))[0] < recovered_pos, "c2 was not held up in the former membership")
+
+    gate.opened.set()
+    wait_until("c2 to join", 60, lambda: members(c, "c2") == {"c1": (True, True), "c2": (True, False)})
+    c.check_equal()
+    for advice in ("its disk was replaced", "was a data directory copied", "has no quorum"):
+        check(advice not in storage.logged(c, "c2").split("is waiting for")[-1], "c2 logged: %s", advice)

@@ -6,7 +6,6 @@ import pathlib
 import shutil
 import struct
 import subprocess
-import time
 
 import inject
 import storage
@@ -290,44 +289,6 @@ def test_single_controller_repairs(t):
     storage.flip(where / "raft/raft/metadata1", 0)  # The entries must be carried into a new log.
     recover(c, "c1").ok()
     start_and_check()
-
-
-@test(sizes="ci full", prolog=False)
-def test_joining_hides_former_members(t):
-    """A controller that copies the log passes through the membership of before a recovery, and must not report that."""
-    def listed_replicas():
-        reply = wire.request(c.socket("c2"), wire.field(wire.ASK_PING, b""))
-        rows = wire.fields(wire.one(reply, 21, b"")).get(1, [])
-        replicas = {wire.one(wire.fields(row), 1) for row in rows}
-        return (set(), replicas) if wire.one(reply, 1) else (replicas, set())
-
-    c = storage.cluster(t)
-    hold_jobs(c, 100, 100)
-    c.check_equal()
-    former = {row["replica"] for row in wire.controllers(c.socket("c1")).values()}
-    for name in c.controllers():
-        c.kill(name)
-    recover(c, "c1").ok()
-    c.start("c1")
-    c.leader(among=["c1"])
-    shutil.rmtree(state(c, "c2"))
-    c.start("c2")
-    wait_logged(c, "c2", "is waiting for `muster controller add`")
-    withheld = set()
-
-    def has_joined():
-        served, refused = listed_replicas()
-        withheld.update(refused)
-        equal(served & former, set(), "former members that c2 lists")
-        return len(served) == 2
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        added = pool.submit(wait_until, "c2 to be added", 60, lambda: c.run("muster", "controller", "add", "c2").code == 0)
-        wait_until("c2 to join", 60, has_joined, 0.001)
-        added.result()
-    t.say("c2 withheld %d former members", len(withheld & former))
-    time.sleep(2)  # c2 goes on dialing the former members for a while.
-    for advice in ("its disk was replaced", "was a data directory copied"):
-        check(advice not in logged(c, "c2"), "c2 logged: %s", advice)
 
 
 @test(sizes="ci full", prolog=False)

@@ -391,7 +391,7 @@ static void judge(struct ctl *c)
 		diag_fatal("This controller disagrees with the majority about position %" PRIu64
 			   "; remove it and add it again with an empty state directory.",
 			   p->doubt);
-	if ((p->same_count + 1) * 2 <= voters)
+	if (!voters || (p->same_count + 1) * 2 <= voters)
 		return;
 	diag_info("A majority of controllers agrees about position %" PRIu64 ".", p->doubt);
 	p->doubt = 0;

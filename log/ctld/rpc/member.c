@@ -57,6 +57,7 @@ void ctl_member_housekeeping(struct ctl *c)
 	int64_t now = ctl_mono_msec();
 	size_t n;
 
+	ctl_member_refresh(c);
 	if (c->leader || atomic_load(&c->removed) || !atomic_load(&c->founded) || now - c->member_asked_msec < MEMBER_ASK_MSEC)
 		return;
 	c->member_asked_msec = now;
@@ -78,7 +79,7 @@ void ctl_member_from_peer(struct ctl *c, uint64_t from, struct mu_view bytes, st
 	}
 	for (size_t i = 0; i < n; i++)
 		word |= m[i].id == from;
-	bool knows = c->leader && !atomic_load(&c->removed) && !log_replica_is_unlisted(c->replica);
+	bool knows = n && c->leader && !atomic_load(&c->removed);
 	log_replica_answer(c->replica, reply, (struct mu_view){&word, knows ? 1 : 0});
 }
 
@@ -93,11 +94,6 @@ void ctl_ping(struct ctl *c, struct ctl_req *req)
 		reply.has_code = 1;
 		reply.code = MU_ENOTREADY;
 		reply.text = (char *)ctl_member_not(c, &(Mu__Request){.ask_case = MU__REQUEST__ASK_MEMBER});
-	} else if (log_replica_is_unlisted(c->replica)) {
-		reply.has_code = 1;
-		reply.code = MU_ENOTREADY;
-		reply.text = "This controller does not have the current list of members yet; wait until it has "
-			     "copied the log, or ask another controller.";
 	}
 	if (atomic_load(&c->rebuilding)) /* It may know no members: only its problems count. */
 		ping.has_self = 0;

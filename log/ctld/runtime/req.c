@@ -142,6 +142,14 @@ void ctl_req_fail(struct ctl *c, struct ctl_req *req, int code, const char *text
 	ctl_req_answer(c, req, &reply);
 }
 
+void ctl_member_refresh(struct ctl *c)
+{
+	/* The only voter applies its log while its replica is still being opened. */
+	bool listed = !c->replica || log_replica_is_member(c->replica);
+
+	atomic_store(&c->founded, sch_founded(c->st) && listed);
+}
+
 const char *ctl_member_not(const struct ctl *c, const Mu__Request *request)
 {
 	switch (request->ask_case) {

@@ -67,6 +67,8 @@ void ctl_req_over_quota(struct ctl *c, struct ctl_req *req, enum ctl_quota quota
 void ctl_req_fail(struct ctl *c, struct ctl_req *req, int code,
 		  const char *text); /* the same with a refusal */
 
+/* Sets c->founded: the controller has a cluster's state, and its log lists it as a member. Core thread. */
+void ctl_member_refresh(struct ctl *c);
 /* Why REQUEST must be answered by others: this controller is no member of a cluster, or none any more; then it knows nothing of today's
  * jobs and nodes. NULL: it may answer. Any thread. */
 const char *ctl_member_not(const struct ctl *c, const Mu__Request *request);

@@ -12,6 +12,7 @@
 #include "log/ctld/runtime/groups.h"
 #include "log/ctld/runtime/nodekeys.h"
 #include "log/ctld/runtime/post.h"
+#include "log/ctld/runtime/req.h"
 #include "log/ctld/runtime/trace.h"
 #include "log/ctld/view/base.h"
 #include "log/ctld/view/damage.h"
@@ -248,7 +249,7 @@ static void switched(struct ctl *c, void *arg)
 		ctl_reset_user_cache(sch_config(c->st));
 	ctl_groups_follow(c->st, NULL);
 	atomic_store(&c->clear_text, ctl_clear_text_allowed(c->st));
-	atomic_store(&c->founded, sch_founded(c->st));
+	ctl_member_refresh(c);
 	diag_info("Controller %s installed a snapshot at position %llu from another controller.", c->opt.name,
 		  (unsigned long long)in->pos);
 	install_end(c, true);

@@ -64,7 +64,7 @@ static void judge_lag(struct ctl *c, bool follows, int64_t turn_msec)
 static void judge(struct ctl *c, int64_t turn_msec)
 {
 	static struct standstill leaderless, database;
-	bool leads = c->role == LOG_LEADER, member = atomic_load(&c->founded) && !atomic_load(&c->removed);
+	bool leads = c->role == LOG_LEADER, member = sch_founded(c->st) && !atomic_load(&c->removed);
 	bool follows = !leads && c->leader && log_replica_peer_up(c->replica, c->leader);
 	bool seeks_leader = !follows && !c->leader_ready && !atomic_load(&c->rebuilding);
 	bool no_leader = track(&leaderless, 0, seeks_leader, turn_msec) >= NO_LEADER_MSEC;
