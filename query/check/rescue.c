@@ -2,8 +2,12 @@
 #include "query/check/rescue.h"
 
 #include "proto/base/little_endian.h"
+#include "query/store/archive.h"
 #include "query/store/begin.h"
+#include "query/store/ckpt.h"
+#include "query/store/cut.h"
 #include "query/store/hist.h"
+#include "query/store/keep.h"
 
 enum { PROBE_BYTES = 48 };
 
@@ -30,35 +34,67 @@ static void set_key(struct mu_buf *to, struct mu_view key)
 	mu_buf_add(to, key.data, key.len);
 }
 
-/* Reads FAMILY from *KEY on, and leaves the last readable key there. */
-static int check_readable(struct view *v, enum view_cf family, struct mu_buf *key, struct mu_err *err)
+static int copy_range(const struct copy *c, const rocksdb_snapshot_t *snapshot, struct mu_view from,
+		      struct mu_view to, struct mu_err *err)
 {
-	MU_CLEANUP(view__scan_done) struct view_scan scan = {.bulk = true, .strict = true};
+	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
+	int code = 0;
 
-	view__scan(v, NULL, family, (struct mu_view){key->data, key->len}, (struct mu_view){0}, &scan);
-	for (; view__scan_valid(&scan); view__scan_next(&scan))
-		set_key(key, view__scan_key(&scan));
-	return view__scan_end(&scan, "copying records", err);
+	view__scan(c->from, snapshot, c->family, from, to, &scan);
+	for (; !code && view__scan_valid(&scan); view__scan_next(&scan))
+		code = put_record(c->to, c->family, &scan, err);
+	return code ? code : view__scan_end(&scan, "copying records", err);
+}
+
+/* The PURGED ranges are not read, because damage there does no harm. */
+static int copy_unpurged(const struct copy *c, const rocksdb_snapshot_t *snapshot,
+			 const struct view_range purged[VIEW_CUT_RANGES], struct mu_err *err)
+{
+	struct mu_view from = {0};
+
+	for (size_t i = 0; i < VIEW_CUT_RANGES; i++) {
+		const struct view_range *range = &purged[i];
+
+		if (range->cf != c->family || !range->end_len)
+			continue;
+		int code =
+		    range->first ? copy_range(c, snapshot, from, (struct mu_view){&range->first, 1}, err) : 0;
+		if (code)
+			return code;
+		from = (struct mu_view){range->end, range->end_len};
+	}
+	return copy_range(c, snapshot, from, (struct mu_view){0}, err);
+}
+
+/* Leaves RET untouched if nothing was purged. */
+static int find_purged(struct view *v, struct view_range ret[VIEW_CUT_RANGES], struct mu_err *err)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	MU_CLEANUP(view__archived_done) struct view_archived entry = {0};
+	Mu__Cut *cut = NULL;
+	uint64_t checkpoint = 0, base = 0;
+	int code = view__cut_read(v, NULL, &arena, &cut, err);
+
+	if (!code)
+		code = view__archived(v, cut->pos, &entry, err);
+	if (!code)
+		code = view__ckpt_before(v, cut->pos, &checkpoint, &base, err);
+	if (!code)
+		view__cut_ranges(&entry, base, ret);
+	return code == MU_ENOENT ? 0 : code;
 }
 
 int view_copy(struct view *v, const char *dir, struct mu_err *err)
 {
-	const rocksdb_snapshot_t *snapshot = rocksdb_create_snapshot(v->db);
+	struct view_range purged[VIEW_CUT_RANGES] = {0};
 	struct view *to = NULL;
-	int code = view_open(dir, false, &to, err);
+	int code = find_purged(v, purged, err);
+	const rocksdb_snapshot_t *snapshot = rocksdb_create_snapshot(v->db);
 
-	for (unsigned family = 0; !code && family < VIEW_CFS; family++) {
-		MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
-		MU_CLEANUP(mu_buf_free) struct mu_buf key = {0};
-
-		view__scan(v, snapshot, family, (struct mu_view){0}, (struct mu_view){0}, &scan);
-		for (; !code && view__scan_valid(&scan); view__scan_next(&scan))
-			code = put_record(to, family, &scan, err);
-		if (!code)
-			code = view__scan_end(&scan, "copying records", err);
-		if (!code)
-			code = check_readable(v, family, &key, err);
-	}
+	if (!code)
+		code = view_open(dir, false, &to, err);
+	for (unsigned family = 0; !code && family < VIEW_CFS; family++)
+		code = copy_unpurged(&(struct copy){v, to, family, {0}}, snapshot, purged, err);
 	if (!code)
 		code = view_sync(to, err);
 	view_close(to);
@@ -88,6 +124,10 @@ static int copy_record(const struct copy *c, const struct view_scan *scan, struc
 
 	if (!is_kept(c->family, key))
 		return 0;
+	/* The scan is strict. A record is kept if damage hides whether it was deleted. */
+	if (view__has_range_deletions(c->family) &&
+	    view__has(c->from, c->family, key.data, key.len, NULL) == 0)
+		return 0;
 	if (c->family == VIEW_HIST)
 		return view__hist_take(c->to, key, value, err);
 	return put_record(c->to, c->family, scan, err);
@@ -99,15 +139,9 @@ static void seek(const struct copy *c, struct view_scan *scan, const uint8_t *ke
 	view__scan(c->from, NULL, c->family, (struct mu_view){key, len}, (struct mu_view){0}, scan);
 }
 
-/* The strict scan comes first, because an ordinary one can step over deleted keys into a damaged table unnoticed. */
 static bool can_seek(const struct copy *c, struct view_scan *scan, const uint8_t *probe, const uint8_t *after)
 {
-	MU_CLEANUP(view__scan_done) struct view_scan strict = {.bulk = true, .strict = true};
-
 	if (memcmp(probe, after, PROBE_BYTES) <= 0)
-		return false;
-	seek(c, &strict, probe, PROBE_BYTES);
-	if (view__scan_end(&strict, "reading", NULL))
 		return false;
 	seek(c, scan, probe, PROBE_BYTES);
 	return view__scan_end(scan, "reading", NULL) == 0;
@@ -115,7 +149,7 @@ static bool can_seek(const struct copy *c, struct view_scan *scan, const uint8_t
 
 /* An iterator cannot step over a bad block. This takes the last key as a number, sets ever more of its low bits until
  * a seek succeeds, and bisects back to the lowest key for which one does. Returns false if there is none. */
-static bool seek_past_damage(const struct copy *c, struct view_scan *scan, struct mu_buf *ret_key)
+static bool seek_past_damage(const struct copy *c, struct view_scan *scan)
 {
 	uint8_t last[PROBE_BYTES] = {0}, probe[PROBE_BYTES];
 	unsigned bit = 0;
@@ -132,14 +166,13 @@ static bool seek_past_damage(const struct copy *c, struct view_scan *scan, struc
 		if (!can_seek(c, scan, probe, last))
 			*byte ^= mask;
 	}
-	set_key(ret_key, (struct mu_view){probe, PROBE_BYTES});
 	return can_seek(c, scan, probe, last);
 }
 
 static int copy_family(struct copy *c, unsigned *skipped, struct mu_err *err)
 {
-	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf checked = {0};
+	MU_CLEANUP(view__scan_done)
+	struct view_scan scan = {.strict = true}; /* so that c->last is next to the damage */
 	int code = 0;
 
 	seek(c, &scan, NULL, 0);
@@ -148,15 +181,10 @@ static int copy_family(struct copy *c, unsigned *skipped, struct mu_err *err)
 			code = copy_record(c, &scan, err);
 			set_key(&c->last, view__scan_key(&scan));
 		}
-		if (code)
-			break;
-		/* After an error that it has dropped, the scan has also missed sound tables, so the copy goes back. */
-		if (check_readable(c->from, c->family, &checked, NULL))
-			set_key(&c->last, (struct mu_view){checked.data, checked.len});
-		else if (!view__scan_end(&scan, "reading", NULL))
+		if (code || !view__scan_end(&scan, "reading", NULL))
 			break;
 		++*skipped;
-		if (!seek_past_damage(c, &scan, &checked))
+		if (!seek_past_damage(c, &scan))
 			break;
 	}
 	mu_buf_free(&c->last);

@@ -84,6 +84,12 @@ static bool keep_job(struct reader *r, uint32_t id)
 	return shown;
 }
 
+static void note_scan_error(struct reader *r, const struct view_scan *scan)
+{
+	if (!r->code)
+		r->code = view__scan_end(scan, "reading the index of jobs", r->a->err);
+}
+
 /* The first job from ID on that is in the index, and the position that created it. False if there is none. */
 static bool first_indexed(struct reader *r, uint64_t id, uint64_t *ret_id, uint64_t *ret_pos)
 {
@@ -95,6 +101,7 @@ static bool first_indexed(struct reader *r, uint64_t id, uint64_t *ret_id, uint6
 	mu_put_be32(from + 1, (uint32_t)id);
 	view__scan(r->a->source.v, r->a->source.snapshot, VIEW_INDEX, (struct mu_view){from, sizeof from},
 		   (struct mu_view){to, sizeof to}, &scan);
+	note_scan_error(r, &scan);
 	if (!view__scan_valid(&scan) || view__scan_key(&scan).len != JOB_KEY_BYTES)
 		return false;
 	*ret_id = mu_get_be32(view__scan_key(&scan).data + 1);
@@ -134,6 +141,7 @@ static uint32_t submitted_after_wrap(struct reader *r, uint32_t uid)
 			return mu_get_be32(id.data);
 		}
 	}
+	note_scan_error(r, &scan);
 	return 0;
 }
 

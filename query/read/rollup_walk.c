@@ -46,7 +46,7 @@ static int seek_day(struct walk *w, uint32_t *day)
 	uint8_t key[9] = {VIEW_END_INDEX};
 
 	mu_put_be64(key + 1, (uint64_t)*day * ROLLUP_DAY_USEC);
-	rocksdb_iter_seek(w->ends.it, (const char *)key, sizeof key);
+	view__scan_seek(&w->ends, (struct mu_view){key, sizeof key});
 	for (; view__scan_valid(&w->ends); view__scan_next(&w->ends)) {
 		struct mu_view found = view__scan_key(&w->ends);
 

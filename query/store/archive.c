@@ -444,24 +444,22 @@ int view_blob_get(struct view *v, const uint8_t hash[MU_HASH_BYTES], struct mu_b
 
 int view_pos_at(struct view *v, int64_t usec, uint64_t *ret_pos, struct mu_err *err)
 {
-	rocksdb_iterator_t *it = rocksdb_create_iterator_cf(v->db, v->read, v->cf[VIEW_INDEX]);
+	/* A purged key names a position below the cut, which is refused anyway. */
+	MU_CLEANUP(view__scan_done) struct view_scan scan = {.strict = true};
 	uint8_t key[17] = {VIEW_TIME_INDEX};
 	uint64_t pos = 0;
-	char *message = NULL;
-	size_t n;
 
 	mu_put_be64(key + 1, usec < 0 ? 0 : (uint64_t)usec);
 	memset(key + 9, usec < 0 ? 0 : 0xff, 8);
-	rocksdb_iter_seek_for_prev(it, (const char *)key, sizeof key);
-	if (rocksdb_iter_valid(it)) {
-		const char *found = rocksdb_iter_key(it, &n);
-		if (n == sizeof key && found[0] == VIEW_TIME_INDEX)
-			pos = mu_get_be64((const uint8_t *)found + 9);
+	view__scan_back(v, VIEW_INDEX, (struct mu_view){key, sizeof key}, &scan);
+	if (view__scan_valid(&scan)) {
+		struct mu_view found = view__scan_key(&scan);
+		if (found.len == sizeof key && found.data[0] == VIEW_TIME_INDEX)
+			pos = mu_get_be64(found.data + 9);
 	}
-	rocksdb_iter_get_error(it, &message);
-	rocksdb_iter_destroy(it);
-	if (message)
-		return view__fail(err, message, "searching the archive by time");
+	int code = view__scan_end(&scan, "searching the archive by time", err);
+	if (code)
+		return code;
 	if (pos < view__cut_pos(v))
 		return view__too_old(v, err);
 	pthread_mutex_lock(&v->lock);

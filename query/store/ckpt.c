@@ -171,13 +171,11 @@ static int write_delta(struct view *v, struct view_line *line, struct mu_err *er
 static void copy_done(struct view *v, struct view_line *line)
 {
 	if (line->copy)
-		rocksdb_iter_destroy(line->copy);
-	if (line->copy_read)
-		rocksdb_readoptions_destroy(line->copy_read);
+		view__scan_done(line->copy);
+	free(line->copy);
 	if (line->copy_snapshot)
 		rocksdb_release_snapshot(v->db, line->copy_snapshot);
 	line->copy = NULL;
-	line->copy_read = NULL;
 	line->copy_snapshot = NULL;
 }
 
@@ -188,21 +186,14 @@ static int copy_step(struct view *v, struct view_line *line, struct mu_err *err)
 	size_t bytes = 0;
 	int code = 0;
 
-	for (; rocksdb_iter_valid(line->copy) && bytes < COPY_BYTES; rocksdb_iter_next(line->copy)) {
-		struct mu_view key, row;
-		key.data = (const uint8_t *)rocksdb_iter_key(line->copy, &key.len);
-		if (key.data[0] >= (line->shadow | SCH_ROW_KINDS))
-			break;
-		row.data = (const uint8_t *)rocksdb_iter_value(line->copy, &row.len);
+	for (; view__scan_valid(line->copy) && bytes < COPY_BYTES; view__scan_next(line->copy)) {
+		struct mu_view key = view__scan_key(line->copy), row = view__scan_value(line->copy);
 		put_set_row(v, wb, line->copy_pos, CKPT_FULL, key, false, row);
 		bytes += key.len + row.len;
 		line->copy_rows++;
 	}
 	bool end = bytes < COPY_BYTES;
-	char *message = NULL;
-	rocksdb_iter_get_error(line->copy, &message);
-	if (message)
-		code = view__fail(err, message, "reading rows for a checkpoint");
+	code = view__scan_end(line->copy, "reading rows for a checkpoint", err);
 	if (end) {
 		put_index(v, wb, line->copy_pos, CKPT_FULL, 0, line->copy_rows, 0);
 		view__del(v, wb, VIEW_META, copy_key(line), strlen(copy_key(line)));
@@ -285,7 +276,7 @@ void view__ckpt_stop(struct view *v, struct view_line *line)
 
 int view__ckpt_full(struct view *v, struct view_line *line, struct mu_err *err)
 {
-	uint8_t first = line->shadow | 1, pos[8];
+	uint8_t first = line->shadow | 1, end = line->shadow | SCH_ROW_KINDS, pos[8];
 	int code = 0;
 
 	if (line->copy)
@@ -303,11 +294,11 @@ int view__ckpt_full(struct view *v, struct view_line *line, struct mu_err *err)
 	if (code)
 		return code;
 	line->copy_snapshot = rocksdb_create_snapshot(v->db);
-	line->copy_read = rocksdb_readoptions_create();
-	rocksdb_readoptions_set_snapshot(line->copy_read, line->copy_snapshot);
-	rocksdb_readoptions_set_fill_cache(line->copy_read, 0);
-	line->copy = rocksdb_create_iterator_cf(v->db, line->copy_read, v->cf[VIEW_ROWS]);
-	rocksdb_iter_seek(line->copy, (const char *)&first, 1);
+	line->copy = calloc(1, sizeof *line->copy);
+	if (!line->copy)
+		abort();
+	line->copy->bulk = true;
+	view__scan(v, line->copy_snapshot, VIEW_ROWS, (struct mu_view){&first, 1}, (struct mu_view){&end, 1}, line->copy);
 	line->copy_pos = line->tip.pos;
 	line->copy_rows = 0;
 	dirty_rows_clear(&line->dirty);
@@ -379,14 +370,11 @@ static bool ref_parse(uint64_t pos, uint8_t type, struct mu_view value, struct c
 }
 
 /* Returns false at the end of the index records. */
-static bool ref_read(rocksdb_iterator_t *it, struct ckpt_ref *ret)
+static bool ref_read(const struct view_scan *scan, struct ckpt_ref *ret)
 {
-	struct mu_view key, value;
-
-	if (!rocksdb_iter_valid(it))
+	if (!view__scan_valid(scan))
 		return false;
-	key.data = (const uint8_t *)rocksdb_iter_key(it, &key.len);
-	value.data = (const uint8_t *)rocksdb_iter_value(it, &value.len);
+	struct mu_view key = view__scan_key(scan), value = view__scan_value(scan);
 	return key.len == 10 && key.data[0] == VIEW_CHECKPOINT_META &&
 	       ref_parse(mu_get_be64(key.data + 1), key.data[9], value, ret);
 }
@@ -416,7 +404,7 @@ enum { CHAIN_MAX = 2 * DELTAS_MAX + 2 };
 static int chain_find(struct view *v, uint64_t pos, struct mu_arena *arena, struct ckpt_ref **ret,
 		      size_t *ret_count, struct mu_err *err)
 {
-	rocksdb_iterator_t *it = rocksdb_create_iterator_cf(v->db, v->read, v->cf[VIEW_META]);
+	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
 	struct ckpt_ref *chain = *ret = mu_arena_reserve(arena, CHAIN_MAX * sizeof *chain);
 	uint64_t broken = 0; /* a delta that rests on no full set */
 	uint8_t key[10];
@@ -424,8 +412,8 @@ static int chain_find(struct view *v, uint64_t pos, struct mu_arena *arena, stru
 
 	*ret_count = 0;
 	index_key(key, pos, 0xff);
-	rocksdb_iter_seek_for_prev(it, (const char *)key, sizeof key);
-	for (; ref_read(it, &chain[0]); rocksdb_iter_prev(it)) {
+	view__scan_back(v, VIEW_META, (struct mu_view){key, sizeof key}, &scan);
+	for (; ref_read(&scan, &chain[0]); view__scan_prev(&scan)) {
 		size_t n = 1;
 
 		if (chain[0].type == CKPT_DELTA && chain[0].pos == broken) {
@@ -440,7 +428,7 @@ static int chain_find(struct view *v, uint64_t pos, struct mu_arena *arena, stru
 			break;
 		broken = n > CHAIN_MAX ? 0 : chain[0].before;
 	}
-	int end = view__iter_end(it, "searching for a checkpoint", err);
+	int end = view__scan_end(&scan, "searching for a checkpoint", err);
 	return code && code != MU_ENOENT ? code : end;
 }
 
@@ -460,27 +448,24 @@ void view__ckpt_cut(struct view *v, rocksdb_writebatch_t *wb, uint64_t base)
 {
 	uint8_t from[10] = {0}, to[10];
 
-	size_t n = set_key(to, base, CKPT_FULL);
-	view__del_range(v, wb, VIEW_CKPT, (struct mu_view){from, 1}, (struct mu_view){to, n});
-	size_t first = index_key(from, 0, CKPT_FULL);
-	n = index_key(to, base, CKPT_FULL);
+	size_t first = index_key(from, 0, CKPT_FULL), n = index_key(to, base, CKPT_FULL);
 	view__del_range(v, wb, VIEW_META, (struct mu_view){from, first}, (struct mu_view){to, n});
 }
 
 /* The newest complete full set at or before POS; 0: none. */
 static int full_before(struct view *v, uint64_t pos, uint64_t *ret, struct mu_err *err)
 {
-	rocksdb_iterator_t *it = rocksdb_create_iterator_cf(v->db, v->read, v->cf[VIEW_META]);
+	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
 	struct ckpt_ref ref;
 	uint8_t key[10];
 	uint64_t found = 0;
 
 	index_key(key, pos, CKPT_FULL);
-	for (rocksdb_iter_seek_for_prev(it, (const char *)key, sizeof key); !found && ref_read(it, &ref);
-	     rocksdb_iter_prev(it))
+	view__scan_back(v, VIEW_META, (struct mu_view){key, sizeof key}, &scan);
+	for (; !found && ref_read(&scan, &ref); view__scan_prev(&scan))
 		found = ref.type == CKPT_FULL ? ref.pos : 0;
 	*ret = found;
-	return view__iter_end(it, "searching for a checkpoint", err);
+	return view__scan_end(&scan, "searching for a checkpoint", err);
 }
 
 int view__ckpt_thin(struct view *v, uint64_t after, uint64_t upto, unsigned max, uint64_t *ret_count,
@@ -495,10 +480,10 @@ int view__ckpt_thin(struct view *v, uint64_t after, uint64_t upto, unsigned max,
 	if (code)
 		return code;
 	rocksdb_writebatch_t *wb = rocksdb_writebatch_create();
-	rocksdb_iterator_t *it = rocksdb_create_iterator_cf(v->db, v->read, v->cf[VIEW_META]);
+	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
 	index_key(key, after + 1, CKPT_FULL);
-	for (rocksdb_iter_seek(it, (const char *)key, sizeof key);
-	     *ret_count < max && ref_read(it, &ref) && ref.pos < end; rocksdb_iter_next(it)) {
+	view__scan(v, NULL, VIEW_META, (struct mu_view){key, sizeof key}, (struct mu_view){0}, &scan);
+	for (; *ret_count < max && ref_read(&scan, &ref) && ref.pos < end; view__scan_next(&scan)) {
 		if (ref.type != CKPT_DELTA)
 			continue;
 		set_key(from, ref.pos, CKPT_DELTA);
@@ -508,7 +493,7 @@ int view__ckpt_thin(struct view *v, uint64_t after, uint64_t upto, unsigned max,
 		view__del(v, wb, VIEW_META, key, index_key(key, ref.pos, CKPT_DELTA));
 		++*ret_count;
 	}
-	code = view__iter_end(it, "searching for old checkpoints", err);
+	code = view__scan_end(&scan, "searching for old checkpoints", err);
 	if (code)
 		*ret_count = 0;
 	if (*ret_count)
@@ -660,15 +645,15 @@ static int add_set_keys(struct view *v, const struct ckpt_ref *ref, struct mu_ma
 
 int view__ckpt_next_delta(struct view *v, uint64_t pos, struct mu_map *keys, struct mu_err *err)
 {
-	rocksdb_iterator_t *it = rocksdb_create_iterator_cf(v->db, v->read, v->cf[VIEW_META]);
+	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
 	struct ckpt_ref ref;
 	uint8_t key[10];
 
-	rocksdb_iter_seek(it, (const char *)key, index_key(key, pos + 1, CKPT_FULL));
-	if (ref_read(it, &ref) && ref.type == CKPT_FULL)
-		rocksdb_iter_next(it);
-	bool found = ref_read(it, &ref) && ref.type == CKPT_DELTA && ref.before == pos;
-	int code = view__iter_end(it, "searching for a checkpoint", err);
+	view__scan(v, NULL, VIEW_META, (struct mu_view){key, index_key(key, pos + 1, CKPT_FULL)}, (struct mu_view){0}, &scan);
+	if (ref_read(&scan, &ref) && ref.type == CKPT_FULL)
+		view__scan_next(&scan);
+	bool found = ref_read(&scan, &ref) && ref.type == CKPT_DELTA && ref.before == pos;
+	int code = view__scan_end(&scan, "searching for a checkpoint", err);
 	if (code)
 		return code;
 	return found ? add_set_keys(v, &ref, keys, err) : MU_ENOENT;

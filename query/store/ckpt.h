@@ -18,7 +18,7 @@ int view__ckpt_now(struct view *v, struct view_line *line, struct mu_err *err);
 /* The newest complete checkpoint at or before POS (0: none) and the full set that it rests on. */
 int view__ckpt_before(struct view *v, uint64_t pos, uint64_t *ret_pos, uint64_t *ret_base,
 		      struct mu_err *err);
-/* What is to be removed so that nothing before the full set at BASE is left. */
+/* Removes the index records of the checkpoints before the full set at BASE. */
 void view__ckpt_cut(struct view *v, rocksdb_writebatch_t *wb, uint64_t base);
 /* Removes up to MAX deltas behind position AFTER and before the newest full set at or before UPTO. */
 int view__ckpt_thin(struct view *v, uint64_t after, uint64_t upto, unsigned max, uint64_t *ret_count,

@@ -611,6 +611,7 @@ uint32_t view__hist_highest_job(struct view *v)
 	char *message = NULL;
 
 	rocksdb_readoptions_set_max_skippable_internal_keys(read, DELETED_KEYS_MAX);
+	rocksdb_readoptions_set_ignore_range_deletions(read, true); /* or it could lose an error: see scan.c */
 	rocksdb_iterator_t *it = rocksdb_create_iterator_cf(v->db, read, v->cf[VIEW_HIST]);
 	rocksdb_iter_seek_to_last(it);
 	if (rocksdb_iter_valid(it)) {

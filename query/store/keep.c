@@ -150,23 +150,33 @@ static int state_cut(struct keeper *k, const struct view_archived *a, keep_sign 
 	return 0;
 }
 
+void view__cut_ranges(const struct view_archived *a, uint64_t base, struct view_range ret[VIEW_CUT_RANGES])
+{
+	_Static_assert(VIEW_TIME_INDEX < VIEW_OUTCOME_INDEX, "the ranges are in key order");
+	ret[0] = (struct view_range){VIEW_ENTRY, .end_len = 8};
+	mu_put_be64(ret[0].end, a->pos);
+	ret[1] = (struct view_range){VIEW_PART, .end_len = 8};
+	mu_put_be64(ret[1].end, a->pos + 1);
+	ret[2] = (struct view_range){VIEW_CKPT, .end_len = 8};
+	mu_put_be64(ret[2].end, base);
+	ret[3] = (struct view_range){VIEW_INDEX, VIEW_TIME_INDEX, {VIEW_TIME_INDEX}, 17};
+	mu_put_be64(ret[3].end + 1, (uint64_t)a->time_usec);
+	mu_put_be64(ret[3].end + 9, a->pos);
+	ret[4] = (struct view_range){VIEW_INDEX, VIEW_OUTCOME_INDEX, {VIEW_OUTCOME_INDEX}, 9};
+	mu_put_be64(ret[4].end + 1, a->pos + 1);
+}
+
 /* All that lies below the entry A, whose own record stays for its chain value, in one batch. */
 void view__cut_batch(struct view *v, rocksdb_writebatch_t *wb, const struct view_archived *a, uint64_t base,
 		     struct mu_view statement)
 {
-	uint8_t zero[1] = {0}, entry[8], part[8], from[1] = {VIEW_TIME_INDEX}, to[17] = {VIEW_TIME_INDEX}, refused[1] = {VIEW_OUTCOME_INDEX}, upto[9] = {VIEW_OUTCOME_INDEX};
+	struct view_range ranges[VIEW_CUT_RANGES];
 
-	mu_put_be64(entry, a->pos);
-	mu_put_be64(part, a->pos + 1);
+	view__cut_ranges(a, base, ranges);
 	view__put(v, wb, VIEW_META, "cut", 3, statement.data, statement.len);
-	view__del_range(v, wb, VIEW_ENTRY, (struct mu_view){zero, 1}, (struct mu_view){entry, 8});
-	view__del_range(v, wb, VIEW_PART, (struct mu_view){zero, 1}, (struct mu_view){part, 8});
+	for (const struct view_range *r = ranges; r < ranges + VIEW_CUT_RANGES; r++)
+		view__del_range(v, wb, r->cf, (struct mu_view){&r->first, 1}, (struct mu_view){r->end, r->end_len});
 	view__ckpt_cut(v, wb, base);
-	mu_put_be64(to + 1, (uint64_t)a->time_usec);
-	mu_put_be64(to + 9, a->pos);
-	view__del_range(v, wb, VIEW_INDEX, (struct mu_view){from, 1}, (struct mu_view){to, sizeof to});
-	mu_put_be64(upto + 1, a->pos + 1);
-	view__del_range(v, wb, VIEW_INDEX, (struct mu_view){refused, 1}, (struct mu_view){upto, sizeof upto});
 }
 
 /* The State there must give the digest that was recorded, or everything stays. */

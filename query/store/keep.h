@@ -52,6 +52,15 @@ int view_base_begin(struct view *v, struct mu_err *err);
 
 int view__keep_open(struct view *v, struct mu_err *err); /* reads what was let go */
 int64_t view__kept_usec(struct view *v, enum mu_keep_tier tier);
+/* The keys of a family from the byte FIRST up to END, which is not included. */
+struct view_range {
+	enum view_cf cf;
+	uint8_t first, end[17];
+	size_t end_len;
+};
+enum { VIEW_CUT_RANGES = 5 };
+/* The ranges of the archive that a cut at the entry A removes, in key order. BASE is as for view__cut_batch. */
+void view__cut_ranges(const struct view_archived *a, uint64_t base, struct view_range ret[VIEW_CUT_RANGES]);
 /* Puts the STATEMENT and removes all that lies below the entry A but the checkpoints from the full set at BASE on. */
 void view__cut_batch(struct view *v, rocksdb_writebatch_t *wb, const struct view_archived *a, uint64_t base,
 		     struct mu_view statement);

@@ -93,9 +93,7 @@ void view__del(struct view *v, rocksdb_writebatch_t *wb, enum view_cf cf, const 
 	rocksdb_writebatch_delete_cf(wb, v->cf[cf], key, len);
 }
 
-/* An iterator of RocksDB 7.8 that honors range deletions drops the error if it steps into a table that it cannot open,
- * and goes on without that table's keys. So iterators ignore range deletions wherever they can. */
-static bool has_range_deletions(enum view_cf cf)
+bool view__has_range_deletions(enum view_cf cf)
 {
 	return cf != VIEW_HIST && cf != VIEW_BLOB;
 }
@@ -103,84 +101,9 @@ static bool has_range_deletions(enum view_cf cf)
 void view__del_range(struct view *v, rocksdb_writebatch_t *wb, enum view_cf cf, struct mu_view from,
 		     struct mu_view to)
 {
-	assert(has_range_deletions(cf));
+	assert(view__has_range_deletions(cf));
 	rocksdb_writebatch_delete_range_cf(wb, v->cf[cf], (const char *)from.data, from.len,
 					   (const char *)to.data, to.len);
-}
-
-void view__scan(struct view *v, const rocksdb_snapshot_t *snapshot, enum view_cf cf, struct mu_view from,
-		struct mu_view to, struct view_scan *scan)
-{
-	scan->v = v;
-	scan->read = rocksdb_readoptions_create();
-	rocksdb_readoptions_set_fill_cache(scan->read, !scan->bulk);
-	rocksdb_readoptions_set_ignore_range_deletions(scan->read, scan->strict || !has_range_deletions(cf));
-	if (snapshot)
-		rocksdb_readoptions_set_snapshot(scan->read, snapshot);
-	if (to.len) {
-		/* RocksDB keeps the pointer, not a copy. */
-		size_t n = to.len < sizeof scan->upper ? to.len : sizeof scan->upper;
-		memcpy(scan->upper, to.data, n);
-		rocksdb_readoptions_set_iterate_upper_bound(scan->read, (const char *)scan->upper, n);
-	}
-	scan->it = rocksdb_create_iterator_cf(v->db, scan->read, v->cf[cf]);
-	if (from.len)
-		rocksdb_iter_seek(scan->it, (const char *)from.data, from.len);
-	else
-		rocksdb_iter_seek_to_first(scan->it);
-}
-
-bool view__scan_valid(const struct view_scan *scan)
-{
-	return rocksdb_iter_valid(scan->it);
-}
-
-struct mu_view view__scan_key(const struct view_scan *scan)
-{
-	size_t n;
-	const char *data = rocksdb_iter_key(scan->it, &n);
-
-	return (struct mu_view){(const uint8_t *)data, n};
-}
-
-struct mu_view view__scan_value(const struct view_scan *scan)
-{
-	size_t n;
-	const char *data = rocksdb_iter_value(scan->it, &n);
-
-	return (struct mu_view){(const uint8_t *)data, n};
-}
-
-void view__scan_next(struct view_scan *scan)
-{
-	rocksdb_iter_next(scan->it);
-}
-
-int view__scan_end(const struct view_scan *scan, const char *doing, struct mu_err *err)
-{
-	char *message = NULL;
-
-	rocksdb_iter_get_error(scan->it, &message);
-	return message ? view__fail_in(scan->v, err, message, doing) : 0;
-}
-
-int view__iter_end(rocksdb_iterator_t *it, const char *doing, struct mu_err *err)
-{
-	char *message = NULL;
-
-	rocksdb_iter_get_error(it, &message);
-	rocksdb_iter_destroy(it);
-	return message ? view__fail(err, message, doing) : 0;
-}
-
-void view__scan_done(struct view_scan *scan)
-{
-	if (scan->it)
-		rocksdb_iter_destroy(scan->it);
-	if (scan->read)
-		rocksdb_readoptions_destroy(scan->read);
-	scan->it = NULL;
-	scan->read = NULL;
 }
 
 size_t view__after_prefix(uint8_t *prefix, size_t len)

@@ -99,8 +99,7 @@ struct view_line {
 	unsigned deltas;			 /* how many */
 	int64_t growth;				 /* rows that State has gained since, at least */
 	const rocksdb_snapshot_t *copy_snapshot; /* a full checkpoint is being copied */
-	rocksdb_readoptions_t *copy_read;
-	rocksdb_iterator_t *copy;
+	struct view_scan *copy;
 	uint64_t copy_pos, copy_rows;
 };
 
@@ -210,32 +209,39 @@ int view__has(struct view *v, enum view_cf cf, const void *key, size_t len, stru
 void view__put(struct view *v, rocksdb_writebatch_t *wb, enum view_cf cf, const void *key, size_t len,
 	       const void *value, size_t value_len);
 void view__del(struct view *v, rocksdb_writebatch_t *wb, enum view_cf cf, const void *key, size_t len);
+bool view__has_range_deletions(enum view_cf cf);
 /* Removes every key in [FROM, TO). */
 void view__del_range(struct view *v, rocksdb_writebatch_t *wb, enum view_cf cf, struct mu_view from,
 		     struct mu_view to);
 /* Writes with or without the write-ahead log, as burst.h says. Any thread. */
 int view__write(struct view *v, rocksdb_writebatch_t *wb, const char *doing, struct mu_err *err);
 
-/* Iterates over [FROM, TO) of one family; TO empty: to its end. Zero-initialise; done with view__scan_done
- * (cleanup attribute). */
+/* Iterates over [FROM, TO) of one family; TO empty: to its end. It gives every record, or stops with an error; scan.c
+ * says how. Zero-initialise; done with view__scan_done (cleanup attribute). It must not be moved in memory. */
 struct view_scan {
-	struct view *v; /* is told of damage; may be NULL */
+	struct view *v; /* is told of damage; may be NULL if it is strict */
 	bool bulk;	/* set beforehand: it reads much, and once, so it bypasses the cache */
-	bool strict;	/* set beforehand: it ignores range deletions, and so misses no damage */
-	rocksdb_readoptions_t *read;
-	rocksdb_iterator_t *it;
+	bool strict;	/* set beforehand: it also gives the records of deleted ranges that are still on disk */
+	enum view_cf cf;
+	const rocksdb_snapshot_t *own_snapshot;
+	rocksdb_readoptions_t *read, *filter_read;
+	rocksdb_iterator_t *it, *filter;
+	unsigned lookups;      /* since the last seek */
+	struct mu_err failure; /* of a look-up or of FILTER */
 	uint8_t upper[VIEW_KEY_MAX + 64];
 };
 void view__scan(struct view *v, const rocksdb_snapshot_t *snapshot, enum view_cf cf, struct mu_view from,
 		struct mu_view to, struct view_scan *scan);
+/* Begins at the last key that is not above LAST, for view__scan_prev. */
+void view__scan_back(struct view *v, enum view_cf cf, struct mu_view last, struct view_scan *scan);
+void view__scan_seek(struct view_scan *scan, struct mu_view from);
 bool view__scan_valid(const struct view_scan *scan);
 struct mu_view view__scan_key(const struct view_scan *scan);
 struct mu_view view__scan_value(const struct view_scan *scan);
 void view__scan_next(struct view_scan *scan);
+void view__scan_prev(struct view_scan *scan);
 int view__scan_end(const struct view_scan *scan, const char *doing,
 		   struct mu_err *err); /* 0, or why it stopped early */
-/* The same for a plain iterator, which it destroys. */
-int view__iter_end(rocksdb_iterator_t *it, const char *doing, struct mu_err *err);
 void view__scan_done(struct view_scan *scan);
 
 /* Turns PREFIX in place into the key that ends the range of all keys beginning with it; returns its length
