@@ -5,10 +5,11 @@
 #include "sched/sched.h"
 
 struct sch_drain_status {
-	uint32_t drained;  /* nodes that are drained automatically */
-	uint32_t withheld; /* nodes that would have been in the last ten minutes, but for a limit */
-	const char *node;  /* one of those, valid until the next event; NULL: none */
-	uint32_t job;	   /* that failed there */
+	uint32_t drained; /* nodes that are drained automatically */
+	uint32_t
+	    withheld; /* nodes that would have been in the last ten minutes, but for a limit that still holds */
+	const char *node; /* one of those, valid until the next event; NULL: none */
+	uint32_t job;	  /* that failed there */
 
 	uint32_t temporary,
 	    suspect; /* nodes whose drain ends by itself; nodes in service that are chosen last */

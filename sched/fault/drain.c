@@ -85,9 +85,9 @@ static uint32_t cluster_limit(const struct sch_state *st)
 	return share_of(mu_conf_MusterDrainPercent(sch__conf(st)), st->node_count, 2);
 }
 
-static enum sch_drain_result check_limits(const struct sch_ev *ev, const struct sch_job *j, bool per_user)
+static enum sch_drain_result check_limits(const struct sch_state *st, int64_t now, const struct sch_job *j,
+					  bool per_user)
 {
-	const struct sch_state *st = ev->st;
 	const struct sch_part *part = sch__part(st, sch__text(j->partition));
 	uint32_t nodes = part ? part->row->total_nodes : st->node_count, all = 0, own = 0;
 
@@ -99,7 +99,7 @@ static enum sch_drain_result check_limits(const struct sch_ev *ev, const struct 
 			continue;
 		all++;
 		own += row->has_auto_drain_uid && row->auto_drain_uid == j->who->uid &&
-		       ev->now - row->auto_drain_usec < USER_WINDOW_SEC * SCH_USEC &&
+		       now - row->auto_drain_usec < USER_WINDOW_SEC * SCH_USEC &&
 		       (!part || mu_bits_test(&part->nodes, rank));
 	}
 	if (per_user && own >= share_of(mu_conf_MusterDrainUserPercent(sch__conf(st)), nodes,
@@ -122,7 +122,7 @@ enum sch_drain_result sch__drain_for_job(struct sch_ev *ev, struct sch_node *n, 
 	if (is_temporary ? is_out : stays_drained(row))
 		return SCH_DRAINED;
 	enum sch_drain_result result =
-	    row->resting ? SCH_DRAINED : check_limits(ev, j, kind != SCH_DRAIN_PROVEN);
+	    row->resting ? SCH_DRAINED : check_limits(ev->st, ev->now, j, kind != SCH_DRAIN_PROVEN);
 
 	if (result != SCH_DRAINED) {
 		set_withheld(ev->st, n, ev->now, j->id);
@@ -261,6 +261,20 @@ void sch__rest_end(struct sch_ev *ev, struct sch_node *n)
 	sch__wake(ev->st);
 }
 
+/* Whether ROW's drain was withheld lately, and would be again. Of a job that is gone the user is not known. */
+static bool is_still_withheld(const struct sch_state *st, const Mu__NodeRow *row)
+{
+	int64_t now = st->cluster->now_usec;
+
+	if (!row->drain_withheld_usec || now - row->drain_withheld_usec >= ALERT_SEC * SCH_USEC)
+		return false;
+	const struct sch_job *j = sch__job(st, row->drain_withheld_job);
+
+	if (j)
+		return check_limits(st, now, j, true) != SCH_DRAINED;
+	return mu_bits_next(&st->auto_drained, 0) != UINT32_MAX;
+}
+
 struct sch_drain_status sch_drain_status(const struct sch_state *st)
 {
 	struct sch_drain_status status = {0};
@@ -282,8 +296,7 @@ struct sch_drain_status sch_drain_status(const struct sch_state *st)
 			status.suspect_node = row->name;
 			status.suspect_job = row->failed_job[row->n_failed_job - 1];
 		}
-		if (row->drain_withheld_usec &&
-		    st->cluster->now_usec - row->drain_withheld_usec < ALERT_SEC * SCH_USEC) {
+		if (is_still_withheld(st, row)) {
 			status.withheld++;
 			status.node = row->name;
 			status.job = row->drain_withheld_job;

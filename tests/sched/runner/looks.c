@@ -6,6 +6,7 @@
 #include "proto/value/power.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
+#include "sched/drain_status.h"
 #include "sched/expected_start.h"
 #include "tests/sched/runner/answers.h"
 #include "tests/sched/runner/quota_words.h"
@@ -328,6 +329,7 @@ static bool expect_count(struct story *s, char **word)
 		 {"jobs", c.jobs_total},      {"voided", r->voided},	   {"starts_void", r->starts_void},
 		 {"idle", c.nodes_idle},      {"gpus", c.gpus_allocated},  {"cpus", c.cpus_allocated},
 		 {"work", sch_work_count(s->h.st)},
+		 {"withheld", sch_drain_status(s->h.st).withheld},
 		 {"encrypted", (uint64_t)r->always_encrypted}};
 	for (; *word; word++) {
 		bool known = false;
