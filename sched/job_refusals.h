@@ -7,6 +7,9 @@
 
 #include "sched/sched.h"
 
+/* Whether EVENT is a signal, hold, requeue or suspension. */
+bool sch_event_lists_jobs(const Mu__Event *event);
+
 /* For an admitted signal, hold, requeue or suspension of several jobs: a verdict, in ARENA, for each name that the state
  * refuses now. An array is judged only by its owner, because its tasks may differ in all else. Returns their number, which
  * is 0 for any other event, and for a request that has been applied already. Changes nothing, and costs one lookup for

@@ -462,6 +462,10 @@ static int ask_until(struct cli *c, struct mu_view body, int64_t until, struct a
 		int rc = ask_round(c, body, msec_until(until), ret, err);
 
 		seen->maybe_accepted |= unanswered != count_unanswered(c);
+		if (!rc && seen->unfinished && !(*ret)->n_verdict && (!(*ret)->code || (*ret)->has_work_left)) {
+			(*ret)->verdict = seen->unfinished->verdict; /* They come only with the first reply. */
+			(*ret)->n_verdict = seen->unfinished->n_verdict;
+		}
 		if (!rc && (*ret)->has_work_left) { /* The time-out is for a controller that does not answer. */
 			until = quorum_until = cli_mono_msec() + c->conf.message_timeout_sec * INT64_C(1000);
 			seen->unfinished = *ret;
@@ -629,6 +633,7 @@ static int ask_within(struct cli *c, Mu__Request *request, int64_t birth_usec, u
 	if (seen.unfinished && (rc || refused_unseen(*ret) || (*ret)->code == MU_EUNKNOWN)) {
 		*ret = seen.unfinished;
 		(*ret)->code = MU_EUNFINISHED;
+		(*ret)->n_verdict = 0;
 		(*ret)->text = mu_arena_printf(&c->arena,
 					       "The request was accepted, but contact was lost with about %u jobs or nodes "
 					       "left; the controllers finish it by themselves",

@@ -1,5 +1,5 @@
-/* cli/queue/scancel.c: ends jobs and steps, or sends them signals. Ids that need no look at the jobs go out in one
- * request. */
+/* cli/queue/scancel.c: ends jobs and steps, or sends them signals. All jobs and array tasks go out in one
+ * request. A request names only one step, so steps follow it. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -16,6 +16,7 @@
 #include "cli/client/query_fields.h"
 #include "cli/queue/scancel.h"
 #include "cli/submit/host_file.h"
+#include "proto/base/map.h"
 #include "proto/base/printable.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/signals.h"
@@ -23,6 +24,16 @@
 
 enum { BATCH_ONLY = 1, FULL = 2 };
 enum { EXIT_ACCESS_DENIED = 210, EXIT_HET_COMPONENT = 60 /* as Slurm */ };
+
+/* The IDs of the command line that have one job number. */
+struct id_link {
+	size_t index;
+	struct id_link *next;
+};
+
+struct step {
+	uint32_t job, step;
+};
 
 struct scancel {
 	struct cli *cli;
@@ -34,6 +45,9 @@ struct scancel {
 	bool has_cancelled; /* a request to cancel jobs was accepted */
 	struct cli_job_id *id;
 	size_t ids;
+	struct mu_map id_links; /* job number -> struct id_link */
+	size_t *candidate;	/* see find_candidates */
+	struct mu_buf steps;	/* struct step, still to be sent */
 	int exit_code;
 	uint32_t het_job; /* its first component was just chosen or declined, which decides for the others */
 	uint32_t *retry; /* pending jobs to signal again; NULL: they are reported instead */
@@ -99,7 +113,7 @@ static void complain(struct scancel *s, uint32_t job, bool has_step, uint32_t st
 		code = MU_EJOBID;
 		text = NULL;
 	}
-	if (code == MU_EPENDING && s->retry && s->retries < s->ids && is_worth_retrying(s, job)) {
+	if (code == MU_EPENDING && !has_step && s->retry && s->retries < s->ids && is_worth_retrying(s, job)) {
 		s->retry[s->retries++] = job;
 		return;
 	}
@@ -119,20 +133,18 @@ struct victims {
 	size_t n_some;
 };
 
-static void send_some(struct scancel *s, uint32_t *jobs, size_t count, Mu__ArrayTasks **some, size_t n_some,
-		      bool has_step, uint32_t step)
+static int ask_kill(struct scancel *s, const struct victims *v, bool has_step, uint32_t step, Mu__Reply **ret,
+		    struct mu_err *err)
 {
 	Mu__Request request = MU__REQUEST__INIT;
 	Mu__KillAsk ask = MU__KILL_ASK__INIT;
 	Mu__JobSignal what = MU__JOB_SIGNAL__INIT;
-	Mu__Reply *reply;
-	struct mu_err err = {0};
 	bool cancels = !s->signal && !has_step;
 
-	what.job = jobs;
-	what.n_job = count;
-	what.some = some;
-	what.n_some = n_some;
+	what.job = v->job;
+	what.n_job = v->count;
+	what.some = v->some;
+	what.n_some = v->n_some;
 	what.has_signal = what.has_flags = 1;
 	what.signal = s->signal;
 	what.flags = s->flags;
@@ -144,25 +156,43 @@ static void send_some(struct scancel *s, uint32_t *jobs, size_t count, Mu__Array
 	ask.signal = &what;
 	request.ask_case = MU__REQUEST__ASK_KILL;
 	request.kill = &ask;
-	if (cli_ask(s->cli, &request, &reply, &err)) {
-		cli_error(s->cli, "Kill job error on job id %u: %s", count ? jobs[0] : some[0]->job,
-			  err.text);
+	int rc = cli_ask(s->cli, &request, ret, err);
+
+	if (!rc && cancels && !(*ret)->code)
+		s->has_cancelled = true;
+	return rc;
+}
+
+/* REPLY is NULL if the request failed with ERR. */
+static void report(struct scancel *s, const struct victims *v, bool has_step, uint32_t step,
+		   const Mu__Reply *reply, const struct mu_err *err)
+{
+	if (!reply) {
+		cli_error(s->cli, "Kill job error on job id %u: %s", v->count ? v->job[0] : v->some[0]->job,
+			  err->text);
 		s->exit_code = 1;
 		return;
 	}
-	if (cancels && !reply->code)
-		s->has_cancelled = true;
 	if (reply->code && !reply->n_verdict) {
-		for (size_t i = 0; i < count; i++)
-			complain(s, jobs[i], has_step, step, reply->code, reply->text);
-		for (size_t i = 0; i < n_some; i++)
-			complain(s, some[i]->job, has_step, step, reply->code, reply->text);
+		for (size_t i = 0; i < v->count; i++)
+			complain(s, v->job[i], has_step, step, reply->code, reply->text);
+		for (size_t i = 0; i < v->n_some; i++)
+			complain(s, v->some[i]->job, has_step, step, reply->code, reply->text);
 	}
 	for (size_t i = 0; i < reply->n_verdict; i++) {
 		if (reply->verdict[i]->code)
 			complain(s, reply->verdict[i]->job, has_step, step, reply->verdict[i]->code,
 				 reply->verdict[i]->text);
 	}
+}
+
+static void send_request(struct scancel *s, const struct victims *v, bool has_step, uint32_t step)
+{
+	struct mu_err err = {0};
+	Mu__Reply *reply = NULL;
+	int rc = ask_kill(s, v, has_step, step, &reply, &err);
+
+	report(s, v, has_step, step, rc ? NULL : reply, &err);
 }
 
 /* A query is answered once the controller has stored all earlier changes. If it fails, so will the next request. */
@@ -177,33 +207,65 @@ static void wait_until_stored(struct scancel *s)
 	(void)cli_query_all(s->cli, &query, &mu__cluster_row__descriptor, &rows, &count, &(struct mu_err){0});
 }
 
-/* What does not fit in one request goes in small parts, at the controller's pace, so that others are served
- * meanwhile. The newest jobs go first: otherwise they could start in the place of the cancelled ones. */
-static void send_kill(struct scancel *s, const struct victims *v, bool has_step, uint32_t step)
+/* Removes the names of one part from the end of REST, and takes the newer of a job and an array first. */
+static struct victims take_newest(struct victims *rest)
 {
-	size_t most = v->count > MU_SIGNAL_IDS_MAX || v->n_some > MU_SIGNAL_IDS_MAX ? MU_SIGNAL_IDS_PER_PART : MU_SIGNAL_IDS_MAX;
+	struct victims part = {0};
 
-	for (size_t jobs = v->count, arrays = v->n_some; jobs || arrays;) {
-		size_t left = jobs ? jobs : arrays;
-		size_t count = left < most ? left : most;
+	while (part.count + part.n_some < MU_SIGNAL_IDS_PER_PART && rest->count + rest->n_some) {
+		uint32_t job = rest->count ? rest->job[rest->count - 1] : 0;
 
-		if (jobs) {
-			jobs -= count;
-			send_some(s, v->job + jobs, count, NULL, 0, has_step, step);
+		if (rest->n_some && rest->some[rest->n_some - 1]->job >= job) {
+			rest->n_some--;
+			part.n_some++;
 		} else {
-			arrays -= count;
-			send_some(s, NULL, 0, v->some + arrays, count, has_step, step);
+			rest->count--;
+			part.count++;
 		}
-		if (most == MU_SIGNAL_IDS_PER_PART)
-			wait_until_stored(s);
+	}
+	part.job = rest->job + rest->count;
+	part.some = rest->some + rest->n_some;
+	return part;
+}
+
+/* Controllers up to release 0.4.0 refuse what does not fit into one event. They get small parts, at their pace, and
+ * the newest jobs first: otherwise those could start in the place of the cancelled ones. */
+static void send_jobs(struct scancel *s, struct victims v)
+{
+	struct mu_err err = {0};
+	Mu__Reply *reply = NULL;
+
+	if (!v.count && !v.n_some)
+		return;
+	int rc = ask_kill(s, &v, false, 0, &reply, &err);
+	bool too_large = (rc ? rc : reply->code) == MU_ELIMIT && v.count + v.n_some > MU_SIGNAL_IDS_PER_PART;
+
+	if (!too_large) {
+		report(s, &v, false, 0, rc ? NULL : reply, &err);
+		return;
+	}
+	while (v.count + v.n_some) {
+		struct victims part = take_newest(&v);
+
+		send_request(s, &part, false, 0);
+		wait_until_stored(s);
 	}
 }
 
-static void send_step(struct scancel *s, uint32_t job, uint32_t step)
+/* The end of a step can end its job, and so let a job start that is to be cancelled. So the steps come last. */
+static void send_all(struct scancel *s, struct victims v)
 {
-	struct victims one = {.job = &job, .count = 1};
+	struct step *steps = (struct step *)s->steps.data;
 
-	send_kill(s, &one, true, step);
+	send_jobs(s, v);
+	for (size_t i = 0; i < s->steps.len / sizeof *steps; i++)
+		send_request(s, &(struct victims){.job = &steps[i].job, .count = 1}, true, steps[i].step);
+	mu_buf_free(&s->steps);
+}
+
+static void add_step(struct scancel *s, uint32_t job, uint32_t step)
+{
+	mu_buf_add(&s->steps, &(struct step){job, step}, sizeof(struct step));
 }
 
 static struct victims room_for(struct scancel *s, size_t count)
@@ -307,22 +369,55 @@ static bool row_wanted(const struct scancel *s, const Mu__JobRow *j)
 	return !wckey || cli_in_list(wckey, cli_job_spec(j)->wckey);
 }
 
-/* What of J was named, in V; its steps at once. */
+/* Indexes the IDs of the command line, and restricts the query to them. */
+static void index_ids(struct scancel *s)
+{
+	struct mu_arena *a = &s->cli->arena;
+
+	s->candidate = mu_arena_alloc(a, (s->ids + 1) * sizeof *s->candidate);
+	for (size_t k = s->ids; k--;) {
+		struct id_link link = {k, mu_map_get_u64(&s->id_links, s->id[k].job)};
+
+		mu_map_put_u64(&s->id_links, s->id[k].job, mu_arena_dup(a, &link, sizeof link));
+	}
+	for (size_t k = 0; k < s->ids; k++)
+		cli_filter_id(s->cli, &s->query, &s->id[k]);
+}
+
+/* Puts the indexes of the IDs that may name J into s->candidate, and returns their number. */
+static size_t find_candidates(struct scancel *s, const Mu__JobRow *j)
+{
+	uint32_t family = j->het_job ? j->het_job : cli_job_family(j);
+	size_t count = 0;
+
+	for (struct id_link *link = mu_map_get_u64(&s->id_links, j->id); link; link = link->next)
+		s->candidate[count++] = link->index;
+	if (family == j->id)
+		return count;
+	for (struct id_link *link = mu_map_get_u64(&s->id_links, family); link; link = link->next)
+		s->candidate[count++] = link->index;
+	return count;
+}
+
+/* Adds what of J was named to V, or to the steps. */
 static void look_at(struct scancel *s, struct victims *v, Mu__JobRow *j)
 {
-	struct cli_job_id *whole = mu_arena_alloc(&s->cli->arena, (s->ids + 1) * sizeof *whole);
-	size_t n = 0;
+	MU_CLEANUP(mu_buf_free) struct mu_buf whole = {0};
+	size_t candidates = find_candidates(s, j), n = 0;
 
-	for (size_t k = 0; k < s->ids; k++) {
-		if (!s->id[k].has_step) {
-			whole[n++] = s->id[k];
-		} else if (cli_id_names(&s->id[k], j) && confirm(s, j, true, s->id[k].step)) {
-			announce(s, id_text(s, j->id, true, s->id[k].step), true);
-			send_step(s, j->id, s->id[k].step);
+	for (size_t i = 0; i < candidates; i++) {
+		const struct cli_job_id *id = &s->id[s->candidate[i]];
+
+		if (!id->has_step) {
+			mu_buf_add(&whole, id, sizeof *id);
+			n++;
+		} else if (cli_id_names(id, j) && confirm(s, j, true, id->step)) {
+			announce(s, id_text(s, j->id, true, id->step), true);
+			add_step(s, j->id, id->step);
 		}
 	}
 	if (s->ids)
-		j = n ? cli_job_named(&s->cli->arena, j, whole, n) : NULL;
+		j = n ? cli_job_named(&s->cli->arena, j, (struct cli_job_id *)whole.data, n) : NULL;
 	if (!j || (j->het_offset && j->het_job == s->het_job))
 		return;
 	s->het_job = j->het_offset ? 0 : j->het_job;
@@ -335,18 +430,22 @@ static void look_at(struct scancel *s, struct victims *v, Mu__JobRow *j)
 /* Ids that name no job, or one that is over. */
 static void say_over(struct scancel *s, Mu__JobRow *const *rows, size_t count)
 {
-	for (size_t k = 0; k < s->ids; k++) {
-		bool found = false, alive = false;
+	bool *found = mu_arena_alloc(&s->cli->arena, s->ids + 1);
+	bool *alive = mu_arena_alloc(&s->cli->arena, s->ids + 1);
 
-		for (size_t i = 0; i < count && !alive; i++) {
-			bool named = cli_id_names(&s->id[k], rows[i]);
+	for (size_t i = 0; i < count; i++) {
+		for (size_t n = find_candidates(s, rows[i]); n--;) {
+			size_t k = s->candidate[n];
 
-			found = found || named;
-			alive = named && !mu_job_state_ended(rows[i]->state);
+			if (alive[k] || !cli_id_names(&s->id[k], rows[i]))
+				continue;
+			found[k] = true;
+			alive[k] = !mu_job_state_ended(rows[i]->state);
 		}
-		if (!alive)
-			complain(s, s->id[k].job, false, 0, found ? MU_EALREADYDONE : MU_EJOBID, NULL);
 	}
+	for (size_t k = 0; k < s->ids; k++)
+		if (!alive[k])
+			complain(s, s->id[k].job, false, 0, found[k] ? MU_EALREADYDONE : MU_EJOBID, NULL);
 }
 
 /* An active job that the filters leave out is no error, so the IDs are looked up without them. */
@@ -412,9 +511,8 @@ static void by_query(struct scancel *s)
 		if (row_wanted(s, rows[i]))
 			look_at(s, &v, rows[i]);
 	}
-	if (v.count + v.n_some)
-		send_kill(s, &v, false, 0);
-	else if (!count && s->filtered)
+	send_all(s, v);
+	if (!count && s->filtered)
 		say_none(s);
 	if (!s->filtered)
 		say_over(s, rows, count);
@@ -428,7 +526,7 @@ static void send_until_started(struct scancel *s, struct victims v)
 	for (unsigned pause_sec = FIRST_PAUSE_SEC;; pause_sec++) {
 		s->retry = pause_sec <= LAST_PAUSE_SEC && !cli_caller() ? room_for(s, s->ids).job : NULL;
 		s->retries = 0;
-		send_kill(s, &v, false, 0);
+		send_all(s, v);
 		if (!s->retries)
 			return;
 		v = (struct victims){.job = s->retry, .count = s->retries};
@@ -453,7 +551,7 @@ static void by_ids(struct scancel *s)
 		announce(s, id->has_step ? id_text(s, job, true, id->step) : cli_job_id_text(&s->cli->arena, id),
 			 id->has_step);
 		if (id->has_step)
-			send_step(s, job, id->step);
+			add_step(s, job, id->step);
 		else if (id->has_task)
 			v.some[v.n_some++] = cli_array_some(&s->cli->arena, id);
 		else
@@ -473,25 +571,22 @@ static bool names_task_step(const struct scancel *s)
 
 static int read_words(struct scancel *s, struct mu_err *err)
 {
-	size_t total = 0;
+	MU_CLEANUP(mu_buf_free) struct mu_buf ids = {0};
 
 	for (size_t i = 0; i < s->args->word_count; i++) {
 		size_t count;
 		char **words = cli_split_ids(&s->cli->arena, s->args->words[i], &count);
-		struct cli_job_id *more = mu_arena_alloc(&s->cli->arena, (s->ids + count + 1) * sizeof *more);
-		size_t open = 0;
 
-		if (s->ids)
-			memcpy(more, s->id, s->ids * sizeof *more);
-		s->id = more;
 		for (size_t k = 0; k < count; k++) {
-			if (cli_job_id_parse(&s->cli->arena, words[k], &s->id[s->ids], err))
+			struct cli_job_id id = {0};
+
+			if (cli_job_id_parse(&s->cli->arena, words[k], &id, err))
 				return err->code;
-			cli_filter_id(s->cli, &s->query, &s->id[s->ids++]);
-			open++;
+			mu_buf_add(&ids, &id, sizeof id);
 		}
-		total += open;
 	}
+	s->id = mu_arena_dup(&s->cli->arena, ids.data, ids.len);
+	s->ids = ids.len / sizeof *s->id;
 	return 0;
 }
 
@@ -595,9 +690,13 @@ int cli_scancel(struct cli *c, int argc, char **argv)
 		}
 		return 1;
 	}
-	if (s.filtered || s.ask || names_task_step(&s))
+	if (s.filtered || s.ask || names_task_step(&s)) {
+		index_ids(&s);
 		by_query(&s);
-	else
+	} else {
 		by_ids(&s);
+	}
+	mu_map_clear(&s.id_links);
+	mu_buf_free(&s.steps);
 	return s.exit_code;
 }

@@ -173,6 +173,25 @@ static int report_array(const struct job_outcome *outcome, const struct cli_job_
 	return failed ? 1 : 0;
 }
 
+size_t job_outcome_unexplained(const struct job_outcome *outcome, const struct cli_job_id *id, int code,
+			       Mu__ArrayTasks ***ret_tasks)
+{
+	struct mu_arena *arena = &outcome->scontrol->cli->arena;
+	bool in_doubt = code ? is_about_state(code) : outcome->action == JOB_ACTION_RESUME;
+	size_t count = 0;
+
+	if (!in_doubt || outcome->action == JOB_ACTION_TOP)
+		return 0;
+	*ret_tasks = (Mu__ArrayTasks **)mu_arena_alloc(arena, (outcome->count + 1) * sizeof(void *));
+	for (size_t i = 0; i < outcome->count; i++) {
+		const Mu__JobRow *job = cli_job_named(arena, outcome->rows[i], id, 1);
+
+		if (job && job->array_job == id->job && !refusal_by_state(outcome->action, job))
+			(*ret_tasks)[count++] = cli_array_tasks(arena, job);
+	}
+	return count;
+}
+
 /* ---- single jobs ---- */
 
 static const Mu__JobRow *row_of(const struct job_outcome *outcome, const struct cli_job_id *id)

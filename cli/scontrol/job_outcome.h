@@ -30,6 +30,12 @@ struct job_outcome {
 struct job_outcome job_outcome_prepare(struct scontrol *s, enum job_action action,
 				       const struct cli_job_id *ids, size_t count);
 
+/* The array tasks that ID names whose states allow the action, although it has not been done: the result CODE was
+ * the refusal of another task's state, or is 0 and they are still suspended in rows that were read after a resume.
+ * Returns their number; *RET_TASKS is in the command's arena. */
+size_t job_outcome_unexplained(const struct job_outcome *outcome, const struct cli_job_id *id, int code,
+			       Mu__ArrayTasks ***ret_tasks);
+
 /* Prints what went wrong for ID, for which the controllers answered CODE and TEXT (may be NULL). Returns the exit
  * code. */
 int job_outcome_report(const struct job_outcome *outcome, const struct cli_job_id *id, int code,

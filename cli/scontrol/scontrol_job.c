@@ -19,11 +19,11 @@
 #include "cli/client/safe_text.h"
 #include "cli/scontrol/job_outcome.h"
 #include "cli/scontrol/scontrol.h"
+#include "proto/schema/event_type.h"
 #include "proto/schema/pb.h"
 #include "proto/value/errand.h"
+#include "proto/value/signals.h"
 #include "proto/value/states.h"
-
-enum { IDS_MAX = 10000 };
 
 int scontrol_ids(struct scontrol *s, char **words, size_t count, struct cli_job_id **ret, size_t *ret_count,
 		 struct mu_err *err)
@@ -185,6 +185,21 @@ static int named_ids(struct scontrol *s, char **words, size_t count, struct cli_
 	return scontrol_ids(s, words, count, ret, ret_count, err);
 }
 
+/* A reply has one result, which need not be that of the tasks that ID names. Repeats EVENT for those of them whose
+ * result is unknown, and returns that reply. NULL if REPLY is all there is to know. */
+static const Mu__Reply *ask_for_reason(const struct job_outcome *outcome, const struct cli_job_id *id,
+				       Mu__Event *event, const Mu__Reply *reply)
+{
+	struct mu_event_jobs tasks = {0};
+	Mu__Reply *again = NULL;
+
+	tasks.n_some = job_outcome_unexplained(outcome, id, reply->code, &tasks.some);
+	if (!tasks.n_some)
+		return NULL;
+	mu_event_set_jobs(event, &tasks);
+	return send_event(outcome->scontrol, event, &again, &(struct mu_err){0}) ? NULL : again;
+}
+
 int scontrol_jobs(struct scontrol *s, char **words, size_t count)
 {
 	const char *verb = s->verb;
@@ -242,10 +257,6 @@ int scontrol_jobs(struct scontrol *s, char **words, size_t count)
 			of_job[kept++] = i;
 		}
 	}
-	if (kept + n_some > IDS_MAX) {
-		cli_error(s->cli, "too many jobs: the maximum is %d per command", IDS_MAX);
-		return 1;
-	}
 	if (!kept && !n_some)
 		return rc;
 	fill_event(s, verb, jobs, kept, some, n_some, e);
@@ -257,10 +268,22 @@ int scontrol_jobs(struct scontrol *s, char **words, size_t count)
 		cli_message(s->cli, "slurm_%s error: %s\n", verb, err.text);
 		return 1;
 	}
-	for (size_t i = 0; i < kept; i++)
-		rc |= job_outcome_report_next(&outcome, &id[of_job[i]], jobs[i], reply);
-	for (size_t i = 0; i < n_some; i++)
-		rc |= job_outcome_report_next(&outcome, &id[of_some[i]], some[i]->job, reply);
+	if (reply->code == MU_ELIMIT && kept + n_some > MU_SIGNAL_IDS_MAX) { /* controllers up to release 0.4.0 */
+		cli_error(s->cli, "too many jobs: the maximum is %d per command", MU_SIGNAL_IDS_MAX);
+		return 1;
+	}
+	struct job_outcome after = outcome;
+	if (outcome.action == JOB_ACTION_RESUME && !reply->code)
+		after = job_outcome_prepare(s, outcome.action, id, ids);
+	for (size_t i = 0; i < kept + n_some; i++) {
+		const struct cli_job_id *named = &id[i < kept ? of_job[i] : of_some[i - kept]];
+		const Mu__Reply *own = ask_for_reason(&after, named, e, reply);
+
+		if (own)
+			rc |= job_outcome_report(&outcome, named, own->code, own->text);
+		else
+			rc |= job_outcome_report_next(&outcome, named, i < kept ? jobs[i] : some[i - kept]->job, reply);
+	}
 	return rc;
 }
 

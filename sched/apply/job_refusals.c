@@ -10,7 +10,7 @@
 #include "sched/state/array.h"
 #include "sched/state/work.h"
 
-static bool has_job_check(const Mu__Event *event)
+bool sch_event_lists_jobs(const Mu__Event *event)
 {
 	return event->kind_case == MU__EVENT__KIND_JOB_SIGNAL ||
 	       event->kind_case == MU__EVENT__KIND_JOB_HOLD ||
@@ -39,7 +39,7 @@ size_t sch_job_refusals(const struct sch_state *st, const Mu__Event *event, stru
 			Mu__JobVerdict ***ret_verdicts)
 {
 	*ret_verdicts = NULL;
-	if (!has_job_check(event))
+	if (!sch_event_lists_jobs(event))
 		return 0;
 	struct mu_event_jobs names = mu_event_jobs(event);
 	size_t name_count = names.n_job + names.n_some, count = 0;
@@ -60,13 +60,20 @@ size_t sch_job_refusals(const struct sch_state *st, const Mu__Event *event, stru
 			    .arena = arena};
 	Mu__JobVerdict **verdicts = mu_arena_alloc(arena, name_count * sizeof(Mu__JobVerdict *));
 
+	/* Plain jobs that accept a signal must not hide that no array task does. */
+	struct mu_err tasks_refusal = {0};
+	if (event->kind_case == MU__EVENT__KIND_JOB_SIGNAL && names.n_job && names.n_some)
+		(void)sch__job_request_check_tasks(&ev, &tasks_refusal);
+
 	for (size_t i = 0; i < name_count; i++) {
 		bool names_tasks = i >= names.n_job;
 		uint32_t id = names_tasks ? names.some[i - names.n_job]->job : names.job[i];
 		Mu__JobVerdict verdict = MU__JOB_VERDICT__INIT;
 		struct mu_err err = {0};
 
-		if (!check_name(&ev, id, names_tasks, &err))
+		if (!check_name(&ev, id, names_tasks, &err) && names_tasks)
+			err = tasks_refusal;
+		if (!err.code)
 			continue;
 		SCH_SET(&verdict, job, id);
 		SCH_SET(&verdict, code, err.code);

@@ -596,6 +596,13 @@ static struct sch_job_request request_of(const Mu__Event *event)
 					.withholds = prevents_starts(event) ? may_withhold : NULL};
 }
 
+int sch__job_request_check_tasks(struct sch_ev *ev, struct mu_err *err)
+{
+	struct sch_job_request request = request_of(ev->event);
+	request.names.n_job = 0;
+	return sch__request_check(ev, &request, verb_of(ev->event).check, err);
+}
+
 static int apply_request(struct sch_ev *ev)
 {
 	struct sch_job_request request = request_of(ev->event);

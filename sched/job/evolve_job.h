@@ -25,6 +25,8 @@ int sch__cron_jobs_check(const struct sch_state *st, const Mu__CronTableSet *set
 
 /* Whether J accepts the signal, hold, requeue or suspension in EV: 0, or the refusal. Writes nothing. */
 int sch__job_request_check(struct sch_ev *ev, struct sch_job *j, struct mu_err *err);
+/* sch__request_check for the array tasks that the event names. */
+int sch__job_request_check_tasks(struct sch_ev *ev, struct mu_err *err);
 /* A slice of WORK_JOB_REQUEST; true after the last. */
 bool sch__job_request_slice(struct sch_ev *ev, Mu__WorkRow *row);
 

@@ -368,3 +368,24 @@ bool sch__request_names_a_job(struct sch_ev *ev, const struct sch_job_request *r
 
 	return !add_all(&t) || t.count > 0;
 }
+
+int sch__request_check(struct sch_ev *ev, const struct sch_job_request *request,
+		       int (*check)(struct sch_ev *ev, struct sch_job *j, struct mu_err *err),
+		       struct mu_err *err)
+{
+	MU_CLEANUP(targets_done)
+	struct targets t = {.ev = ev, .request = request, .budget = SCH_WORK_PER_ENTRY};
+
+	if (!add_all(&t))
+		return 0;
+	for (size_t i = 0; i < t.count; i++) {
+		struct mu_err refusal = {0};
+
+		if (!check(ev, t.v[i].job, &refusal))
+			return 0;
+		if (!t.refusal.code)
+			t.refusal = refusal;
+	}
+	*err = t.refusal;
+	return err->code;
+}

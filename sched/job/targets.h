@@ -35,6 +35,11 @@ int sch__request_apply(struct sch_ev *ev, const struct sch_job_request *request,
 /* The next slice of a deferred request. True after the last, and ROW then has the result. */
 bool sch__request_slice(struct sch_ev *ev, const struct sch_job_request *request, Mu__WorkRow *row);
 bool sch__request_names_a_job(struct sch_ev *ev, const struct sch_job_request *request);
+/* The first refusal if CHECK refuses all that the request names, else 0; also 0 if that is more than an entry's budget.
+ * Changes nothing. */
+int sch__request_check(struct sch_ev *ev, const struct sch_job_request *request,
+		       int (*check)(struct sch_ev *ev, struct sch_job *j, struct mu_err *err),
+		       struct mu_err *err);
 
 /* The record that T stands for, split off where it is a part of one; NULL when that cannot be. */
 struct sch_job *sch__target_narrow(struct sch_ev *ev, struct sch_target *t, struct mu_err *err);

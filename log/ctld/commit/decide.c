@@ -4,6 +4,7 @@
 #include "log/ctld/commit/decide.h"
 #include "log/ctld/commit/pass.h"
 #include "log/ctld/commit/propose.h"
+#include "log/ctld/commit/split.h"
 #include "log/ctld/metrics/endpoint.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/post.h"
@@ -73,6 +74,8 @@ void ctl_decide(struct ctl *c)
 	if (!c->leader_ready || c->suspect || c->decided_in_flight || !sch_founded(c->st) || (c->batch && c->batch->has_decided))
 		return;
 	if (c->opt.no_scheduling || c->decide_void_pos == sch_pos(c->st) || !sch_wants_decide(c->st))
+		return;
+	if (ctl_split_is_under_way())
 		return;
 	static uint64_t put_off_in;
 	if (ctl_should_put_off(c, &put_off_in))

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "log/ctld/commit/propose.h"
+#include "log/ctld/commit/split.h"
 #include "log/ctld/commit/unfinished.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/req.h"
@@ -138,11 +139,21 @@ static void part_settled(struct ctl *c, struct ctl_req *req, int code, const str
 		req->pos = pos;
 	if (--req->parts_left)
 		return;
+	const Mu__Event *next = ctl_split_next(c, req);
+	if (next) {
+		memset(&req->verdict, 0, sizeof req->verdict);
+		req->maybe_in_log = true;
+		req->parts_left++;
+		ctl_propose_event(c, next, req);
+		return;
+	}
 	c->on.req_landed(c, req);
 	if (!req->code && req->verdict.unfinished) {
 		ctl_unfinished_hold(c, req);
 		return;
 	}
+	if (!req->code && req->split && ctl_unfinished_take(c, req))
+		return;
 	if (!req->code) {
 		answer_committed(c, req);
 		return;

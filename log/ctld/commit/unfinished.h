@@ -11,7 +11,7 @@
 
 /* Takes REQ, whose event has been applied with an unfinished verdict. */
 void ctl_unfinished_hold(struct ctl *c, struct ctl_req *req);
-/* Takes REQ if it repeats a request that is unfinished. It is then not logged again. */
+/* Takes REQ if it is in the log and unfinished, or split and all in the log. It is then not logged again. */
 bool ctl_unfinished_take(struct ctl *c, struct ctl_req *req);
 /* Answers the requests that are finished, or have been held long enough. */
 void ctl_unfinished_wake(struct ctl *c);

@@ -7,6 +7,7 @@
 #include <sys/random.h>
 
 #include "log/ctld/commit/propose.h"
+#include "log/ctld/commit/split.h"
 #include "log/ctld/commit/unfinished.h"
 #include "log/ctld/rpc/asked.h"
 #include "log/ctld/rpc/crontab.h"
@@ -562,14 +563,21 @@ static void lead_submit(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 
 static void lead_one(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 {
+	enum { SPLIT_RETRY_MSEC = 100 };
 	struct mu_err err = {0};
-	int code = sch_admit(c->st, event, &err);
+	bool is_split = ctl_split_count(req) > 1;
 
+	if (is_split && ctl_split_is_under_way()) {
+		ctl_req_busy(c, req, SPLIT_RETRY_MSEC, "The controller is logging another request for many jobs; try again");
+		return;
+	}
+	int code = is_split ? ctl_split_begin(c, req, event, &err) : sch_admit(c->st, event, &err);
 	if (code) {
 		refuse_act(c, req, event, code, &err);
 		return;
 	}
-	req->refusal_count = sch_job_refusals(c->st, event, &req->arena, &req->refusals);
+	if (!is_split)
+		req->refusal_count = sch_job_refusals(c->st, event, &req->arena, &req->refusals);
 	propose_or_wait(c, req, event);
 }
 

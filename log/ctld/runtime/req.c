@@ -99,7 +99,7 @@ void ctl_req_answer(struct ctl *c, struct ctl_req *req, const Mu__Reply *reply)
 		noted.origin = ctl_generation_origin(&req->arena);
 	if (req->user_message_count)
 		add_user_messages(req, &noted);
-	if (req->refusal_count && !reply->code) {
+	if (req->refusal_count && (!reply->code || (reply->code == MU_ENOTREADY && reply->has_work_left))) {
 		noted.verdict = req->refusals;
 		noted.n_verdict = req->refusal_count;
 	}

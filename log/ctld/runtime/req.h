@@ -41,6 +41,7 @@ struct ctl_req {
 	Mu__Event *event;	   /* admitted, its large blobs on their way before it; in arena */
 	uint64_t sent_term;	   /* they are, in this term */
 	unsigned sent;		   /* so many pieces */
+	struct ctl_split *split;   /* its events, if it takes several (commit/split.h); in arena */
 	struct ctl_past *past;	   /* what history said of jobs that it depends on (resolve.c), in arena */
 	/* Of the submit filter (site/filter.h), all in arena. */
 	const struct ctl_filter_input *filter_input; /* the new jobs; NULL for a change */
