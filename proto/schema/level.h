@@ -2,7 +2,10 @@
  *
  * History must fold for ever as it did, and controllers of two versions side by side must agree. So whatever
  * changes what an event does to the rows has a name here and is asked for by sch__since. What only decide
- * looks at needs none: decisions are recorded, and SCH_PLANNER_VERSION tells them apart. */
+ * looks at needs none for that: decisions are recorded, and SCH_PLANNER_VERSION tells them apart.
+ *
+ * The feature version also says which release a cluster has adopted. So every other change that a site would notice
+ * has a name here too: agents ask for it with agent_predates, and commands with cli_predates. */
 #ifndef PROTO_SCHEMA_LEVEL_H
 #define PROTO_SCHEMA_LEVEL_H
 
@@ -67,6 +70,10 @@ enum sch_level {
 	SCH_LEVEL_IMPORT = 3,
 	/* Every controller resolves host names in the membership. */
 	SCH_LEVEL_MEMBER_NAMES = 3,
+	/* UsePAM acts; TaskPluginParam=OOMKillStep is off unless it is set. */
+	SCH_LEVEL_NODE_DEFAULTS = 3,
+	/* PriorityType is priority/multifactor unless it is set. */
+	SCH_LEVEL_DEFAULT_PRIORITY = 3,
 	/* The leader can extend the time-outs of nodes and jobs after an outage or a clock step. */
 	SCH_LEVEL_OUTAGES = 4,
 	/* Failures are charged to the job, the node or neither; automatic drains are limited; requeues back off. */
@@ -111,6 +118,14 @@ enum sch_level {
 	SCH_LEVEL_SIGNAL_QUEUE = 4,
 	/* A job may name several QOS. */
 	SCH_LEVEL_QOS_CHOICE = 4,
+	/* muster why, statistics, GPU use and counts of pending jobs have the form that release 0.3.0 gave them. */
+	SCH_LEVEL_OUTPUT_FORMS = 4,
+	/* A GPU driver that does not answer is a fault. */
+	SCH_LEVEL_GPU_TIMEOUT = 4,
+	/* A step does not start if SrunProlog fails. */
+	SCH_LEVEL_SRUN_PROLOG = 4,
+	/* A step holds the GPUs that it inherits from its job. */
+	SCH_LEVEL_INHERITED_GPUS = 4,
 	/* An event keeps its fields from SCH_LEVEL_5_FIELD on, in whichever message they are. */
 	SCH_LEVEL_NEW_FIELDS = 5,
 	/* An array has plans for several tasks, and a plan may be in any partition of its job. The cluster's row says
@@ -175,6 +190,24 @@ enum sch_level {
 	SCH_LEVEL_ZERO_VALUES = 5,
 	/* The reason of a job that is held by scontrol requeuehold says so. */
 	SCH_LEVEL_REQUEUE_HOLD_DETAIL = 5,
+	/* Jobs do not get NVIDIA_VISIBLE_DEVICES. */
+	SCH_LEVEL_NO_NVIDIA_VARIABLE = 5,
+	/* %N in a file name is the host's name. */
+	SCH_LEVEL_HOST_IN_FILE_NAMES = 5,
+	/* A node with another MUNGE key takes no jobs. */
+	SCH_LEVEL_MUNGE_CHECK = 5,
+	/* Only operators may make the job updates that Slurm keeps for them. */
+	SCH_LEVEL_UPDATE_RIGHTS = 5,
+	/* Only operators may list WCKeys. */
+	SCH_LEVEL_PRIVATE_WCKEYS = 5,
+	/* Preemption takes the jobs that lose the least work, and preemptible jobs fill gaps before plans. */
+	SCH_LEVEL_LEAST_LOST_WORK = 5,
+	/* The REST routes for job states and for one job's records answer as Slurm's do. */
+	SCH_LEVEL_REST_REPLIES = 5,
+	/* Commands read quotes, name jobs and choose exit codes as Slurm's do. */
+	SCH_LEVEL_COMMAND_RESULTS = 5,
+	/* The settings that earlier releases ignored act without enable_ignored_settings. */
+	SCH_LEVEL_ALL_SETTINGS = 6,
 	/* An event keeps its fields from SCH_LEVEL_6_FIELD on. */
 	SCH_LEVEL_FIELDS_OF_6 = 6,
 };

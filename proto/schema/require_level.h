@@ -7,14 +7,15 @@
 #include "proto/base/err.h"
 #include "proto/schema/level.h"
 
+#define MU_ADOPT_REMEDY "upgrade all hosts, then run muster adopt"
+
 /* Returns 0 if the cluster's feature version CURRENT is at least NEEDED, and otherwise MU_EINVAL with a
- * message that begins with WHAT. The cluster state stores that message with some answers, so its wording is
- * fixed. */
+ * message that begins with WHAT. */
 static inline int mu_require_level(uint32_t current, uint32_t needed, const char *what, struct mu_err *err)
 {
 	if (current >= needed)
 		return 0;
-	return mu_fail(err, MU_EINVAL, "%s needs feature version %u; upgrade all controllers", what, needed);
+	return mu_fail(err, MU_EINVAL, "%s needs feature version %u; " MU_ADOPT_REMEDY, what, needed);
 }
 
 /* Returns MU_EVERSION for a feature version that no release had, whose rules this program lacks, and otherwise 0.

@@ -2,6 +2,7 @@
 #include "sched/recurring/shared_row.h"
 
 #include "sched/record/numbered.h"
+#include "sched/record/require_level.h"
 #include "sched/state/digest.h"
 
 const Mu__RecurringRow *sch_recurring(const struct sch_state *st)
@@ -21,6 +22,5 @@ int sch__recurring_check_level(const struct sch_state *st, const char *command, 
 {
 	if (sch__since(st, SCH_LEVEL_RECURRING))
 		return 0;
-	return mu_fail(err, MU_EDISABLED, "%s needs feature version %d; upgrade all controllers", command,
-		       SCH_LEVEL_RECURRING);
+	return sch__fail_for_level(MU_EDISABLED, SCH_LEVEL_RECURRING, command, err);
 }
