@@ -22,7 +22,7 @@ enum sch_config_verdict {
 };
 
 /* Whether reconfig_on_restart in CONFIG acts. Version 0.3.0 ignored the option, so a cluster that has had it since then
- * also needs enable_ignored_settings, once. */
+ * also needs to adopt a later release, or enable_ignored_settings. */
 bool sch_config_restart_option_acts(const struct sch_state *st, const Mu__Config *config);
 
 /* Judges SET, the event that was made from the request ASK. */

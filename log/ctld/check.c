@@ -8,11 +8,11 @@
 #include "log/client/conf_files.h"
 #include "log/client/filter_program.h"
 #include "log/client/plugin_file.h"
+#include "log/ctld/policy/release_changes.h"
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/runtime/tokens.h"
 #include "log/ctld/runtime/trace.h"
 #include "log/ctld/site/lua_review.h"
-#include "log/ctld/upgrade_actions.h"
 #include "log/shared/setup.h"
 #include "proto/base/printable.h"
 #include "proto/config/conf_fold.h"
@@ -120,8 +120,7 @@ static void check_controllers(struct check *k, const Mu__Config *config)
 		    &err);
 	if (mu_conf_SlurmctldParameters_hold_feature_version(config))
 		on_finding(k, MU_CONF_WARNING,
-			   "SlurmctldParameters=hold_feature_version: an upgrade does not raise the feature "
-			   "version");
+			   "SlurmctldParameters=hold_feature_version: muster adopt is refused");
 	int no_user = ctl_slurm_user(config, &uid, &err);
 	add_error(k, no_user, &err);
 	if (!no_user && filter_script_check(config, k->path, uid, &err))
@@ -308,7 +307,7 @@ int ctl_check_config(const char *path, const char *name)
 		check_plugins(&k, config);
 		check_container_keys(&k);
 		check_unread_files(&k);
-		upgrade_actions_print(config, name, stderr);
+		release_changes_print_immediate(config, name, stderr);
 	}
 	print_findings(&k);
 	if (config && !k.errors)

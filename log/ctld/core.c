@@ -10,6 +10,7 @@
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/commit/unfinished.h"
 #include "log/ctld/core.h"
+#include "log/ctld/policy/adoption.h"
 #include "log/ctld/policy/level_hold.h"
 #include "log/ctld/rpc/edge.h"
 #include "log/ctld/rpc/gauges.h"
@@ -140,6 +141,7 @@ static void on_committed(void *arg, uint64_t pos, const struct log_entry *entry,
 	ctl_groups_follow(c->st, &c->changes);
 	atomic_store(&c->clear_text, ctl_clear_text_allowed(c->st));
 	ctl_member_refresh(c);
+	atomic_store(&c->feature_version, sch_level(c->st));
 	ctl_pass_end(c, pos, c->passing);
 	c->passing = false;
 	if (pos % CTL_DIGEST_EVERY == 0)
@@ -433,7 +435,7 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_time_zone_housekeeping(c);
 	ctl_triggers_housekeeping(c);
 	ctl_reservations_housekeeping(c);
-	ctl_level_housekeeping(c);
+	ctl_adoption_housekeeping(c);
 	ctl_filter_pool_housekeeping(c);
 	if (c->waiting)
 		ctl_req_retry_waiting(c);

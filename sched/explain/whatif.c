@@ -33,7 +33,7 @@ static int configure(struct sch_state *st, const Mu__Config *config, struct sch_
 	root.has_uid = 1;
 	root.user = (char *)"root";
 	root.verifier = mu_credential_name(MU_CREDENTIAL_SOCKET);
-	(void)sch_keep_ignored_settings(st, &adjusted, NULL, &arena);
+	(void)sch_keep_ignored_settings(st, sch_level(st), &adjusted, NULL, &arena);
 	set.config = &adjusted;
 	event.author = &root;
 	event.kind_case = MU__EVENT__KIND_CONFIG_SET;

@@ -131,13 +131,13 @@ static void keep_settings_of_0_2(const struct sch_state *st, Mu__Config *config,
 }
 
 /* Version 0.3.0 ignored these two as well. They act only in a configuration that has plan_options. */
-static void keep_plan_options(const Mu__Config *active, Mu__Config *config, struct mu_buf *list)
+static void keep_plan_options(const Mu__Config *active, Mu__Config *config, bool enabled, struct mu_buf *list)
 {
 	static const enum mu_conf_word words[] = {MU_WORD_SchedulerParameters_assoc_limit_stop,
 						  MU_WORD_SchedulerParameters_bf_min_age_reserve};
 	size_t listed = list->len;
 
-	if (active->plan_options || mu_conf_SlurmctldParameters_enable_ignored_settings(config)) {
+	if (active->plan_options || enabled) {
 		/* Commands of earlier versions do not know the field. */
 		for (size_t i = 0; i < sizeof words / sizeof *words; i++)
 			if (mu_conf_word_given(config, words[i]))
@@ -152,12 +152,12 @@ static void keep_plan_options(const Mu__Config *active, Mu__Config *config, stru
 }
 
 /* Version 0.3.0 ignored DisableRootJobs outside PartitionName lines. */
-static void keep_root_jobs(const Mu__Config *active, Mu__Config *config, struct mu_buf *list)
+static void keep_root_jobs(const Mu__Config *active, Mu__Config *config, bool enabled, struct mu_buf *list)
 {
 	if (!mu_conf_DisableRootJobs(config))
 		return;
 	bool was_ignored = mu_conf_DisableRootJobs(active) && !active->disable_root_jobs;
-	bool acts = !was_ignored || mu_conf_SlurmctldParameters_enable_ignored_settings(config);
+	bool acts = !was_ignored || enabled;
 
 	if (!acts)
 		add_name(list, "DisableRootJobs");
@@ -171,12 +171,12 @@ static bool names_rank_order(const Mu__Config *config)
 }
 
 /* Version 0.3.0 ignored TopologyParam. */
-static void keep_rank_order(const Mu__Config *active, Mu__Config *config, struct mu_buf *list)
+static void keep_rank_order(const Mu__Config *active, Mu__Config *config, bool enabled, struct mu_buf *list)
 {
 	if (!names_rank_order(config))
 		return;
 	bool was_ignored = names_rank_order(active) && !active->ranks_by_topology;
-	bool acts = !was_ignored || mu_conf_SlurmctldParameters_enable_ignored_settings(config);
+	bool acts = !was_ignored || enabled;
 
 	if (!acts)
 		add_name(list, "TopologyParam");
@@ -195,30 +195,58 @@ static bool has_dynamic_node_with_topology(const struct sch_state *st)
 }
 
 /* Version 0.3.0 ignored Topology= in slurmd -Z --conf. */
-static void keep_node_topology(const struct sch_state *st, Mu__Config *config, struct mu_buf *list)
+static void keep_node_topology(const struct sch_state *st, Mu__Config *config, bool enabled,
+			       struct mu_buf *list)
 {
 	if (!mu_conf_MaxNodeCount(config))
 		return;
 	bool was_ignored = !sch_config(st)->node_topology && has_dynamic_node_with_topology(st);
-	bool acts = !was_ignored || mu_conf_SlurmctldParameters_enable_ignored_settings(config);
+	bool acts = !was_ignored || enabled;
 
 	if (!acts)
 		add_name(list, "Topology of dynamic nodes");
 	SCH_SET(config, node_topology, acts);
 }
 
-static void keep_restart_option(const struct sch_state *st, Mu__Config *config, struct mu_buf *list)
+static void keep_restart_option(const struct sch_state *st, Mu__Config *config, bool enabled,
+				struct mu_buf *list)
 {
 	if (!mu_conf_SlurmctldParameters_reconfig_on_restart(config))
 		return;
-	bool acts = sch_config_restart_option_acts(st, config);
+	bool acts = enabled || sch_config_restart_option_acts(st, config);
 
 	if (!acts)
 		add_name(list, "reconfig_on_restart");
 	SCH_SET(config, reconfig_on_restart, acts);
 }
 
-const char *sch_keep_ignored_settings(const struct sch_state *st, Mu__Config *config,
+/* Version 0.3.0 read a partition's CPU limit of 0 as 1. */
+static void keep_cpu_limits(Mu__Config *config, struct mu_arena *arena)
+{
+	config->partition = (Mu__PartitionConf **)mu_arena_dup(
+	    arena, (const void *)config->partition, config->n_partition * sizeof(Mu__PartitionConf *));
+	for (size_t i = 0; i < config->n_partition; i++) {
+		Mu__PartitionConf *partition = mu_arena_dup(arena, config->partition[i], sizeof *partition);
+
+		if (partition->has_max_cpus_node && !partition->max_cpus_node)
+			partition->max_cpus_node = 1;
+		if (partition->has_max_cpus_socket && !partition->max_cpus_socket)
+			partition->max_cpus_socket = 1;
+		config->partition[i] = partition;
+	}
+}
+
+/* The default of version 0.1.0 was priority/basic, and a configuration does not tell a default from a choice. */
+static void keep_basic_priority(const Mu__Config *active, Mu__Config *config, struct mu_buf *list)
+{
+	if (!sch__same(active->priority_type, "priority/basic") ||
+	    sch__same(config->priority_type, "priority/basic"))
+		return;
+	config->priority_type = (char *)"priority/basic";
+	add_name(list, "PriorityType=priority/multifactor (the default)");
+}
+
+const char *sch_keep_ignored_settings(const struct sch_state *st, uint32_t level, Mu__Config *config,
 				      const Mu__Config *without_yaml, struct mu_arena *arena)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
@@ -226,17 +254,24 @@ const char *sch_keep_ignored_settings(const struct sch_state *st, Mu__Config *co
 
 	if (!sch_founded(st))
 		return NULL;
-	if (mu_conf_is_current(active) || mu_conf_SlurmctldParameters_enable_ignored_settings(config)) {
+	bool enabled =
+	    level >= SCH_LEVEL_ALL_SETTINGS || mu_conf_SlurmctldParameters_enable_ignored_settings(config);
+
+	if (level < SCH_LEVEL_ZERO_VALUES)
+		keep_cpu_limits(config, arena);
+	if (mu_conf_is_current(active) || enabled) {
 		/* Commands of 0.2.0 do not know the field, and must not turn the settings off. */
 		if (!config->has_is_current)
 			SCH_SET(config, is_current, true);
 	} else {
 		keep_settings_of_0_2(st, config, without_yaml, arena, &list);
 	}
-	keep_plan_options(active, config, &list);
-	keep_root_jobs(active, config, &list);
-	keep_rank_order(active, config, &list);
-	keep_node_topology(st, config, &list);
-	keep_restart_option(st, config, &list);
+	if (level < SCH_LEVEL_DEFAULT_PRIORITY && !enabled)
+		keep_basic_priority(active, config, &list);
+	keep_plan_options(active, config, enabled, &list);
+	keep_root_jobs(active, config, enabled, &list);
+	keep_rank_order(active, config, enabled, &list);
+	keep_node_topology(st, config, enabled, &list);
+	keep_restart_option(st, config, enabled, &list);
 	return list.len ? mu_arena_strdup(arena, (const char *)list.data) : NULL;
 }

@@ -2,7 +2,7 @@
  *
  * A controller holds the feature version if the word is in the active configuration or in its own file, which it
  * reads at start and after each reconfiguration. It then offers the cluster's present version instead of the latest
- * that it supports, so no leader raises it. Earlier releases ignore the word. Core thread only. */
+ * that it supports, so the cluster cannot adopt a release. Earlier releases ignore the word. Core thread only. */
 #ifndef LOG_CTLD_POLICY_LEVEL_HOLD_H
 #define LOG_CTLD_POLICY_LEVEL_HOLD_H
 

@@ -25,6 +25,7 @@
 #include "log/ctld/view/damage.h"
 #include "log/ctld/view/read.h"
 #include "log/ctld/view/workers.h"
+#include "log/ctld/watch/daemon_releases.h"
 #include "log/ctld/watch/node_clocks.h"
 #include "log/ctld/watch/progress.h"
 #include "log/os/diag.h"
@@ -243,8 +244,11 @@ static void route(struct ctl *c, struct ctl_req *req)
 		else
 			ctl_read_query(c, ctl_analysis, req);
 		return;
-	case MU__REQUEST__ASK_BLOB:
 	case MU__REQUEST__ASK_LOG:
+		ctl_releases_note_log_reader(req->request);
+		ctl_read(c, req);
+		return;
+	case MU__REQUEST__ASK_BLOB:
 	case MU__REQUEST__ASK_RECEIPT:
 		ctl_read(c, req);
 		return;

@@ -93,6 +93,8 @@ static int ask(struct followed *f, uint64_t from, struct mu_arena *arena, Mu__Re
 	request.log = &log;
 	log.has_from = log.has_max_bytes = 1;
 	log.from = from;
+	log.has_supported_level = true;
+	log.supported_level = MU_LEVEL;
 	log.max_bytes = PAGE_BYTES;
 	mu_pb_pack(&request.base, &body);
 	if (f->local)

@@ -19,6 +19,7 @@
 #include "proto/config/conf.h"
 #include "proto/config/conf_net.h"
 #include "proto/config/submit_plugins.h"
+#include "proto/schema/require_level.h"
 #include "proto/value/units.h"
 
 enum { TOKEN_SEC_MAX = 24 * 3600, FILES_MAX = 256, USEC_PER_SEC = 1000000 };
@@ -43,8 +44,8 @@ static int check_level(const struct ctl *c, struct mu_err *err)
 	if (sch_level(c->st) >= SCH_LEVEL_ADD_CONTROLLERS)
 		return 0;
 	return mu_fail(err, MU_EVERSION,
-		       "Join tokens need feature version %d, but the cluster is at %u; finish upgrading the "
-		       "controllers, or use `muster controller add`",
+		       "Join tokens need feature version %d, but the cluster is at %u; " MU_ADOPT_REMEDY
+		       ", or use `muster controller add`",
 		       SCH_LEVEL_ADD_CONTROLLERS, sch_level(c->st));
 }
 

@@ -13,6 +13,5 @@ void ctl_control(struct ctl *c, struct ctl_req *req); /* takes REQ */
 void ctl_digest_ask(struct ctl *c, struct ctl_req *req);
 void ctl_digest_check(struct ctl *c, uint64_t pos);
 void ctl_digest_from_peer(struct ctl *c, uint64_t from, struct mu_view bytes);
-void ctl_level_housekeeping(struct ctl *c);
 
 #endif

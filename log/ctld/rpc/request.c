@@ -9,6 +9,7 @@
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/commit/split.h"
 #include "log/ctld/commit/unfinished.h"
+#include "log/ctld/policy/adoption.h"
 #include "log/ctld/rpc/asked.h"
 #include "log/ctld/rpc/crontab.h"
 #include "log/ctld/rpc/job_owner.h"
@@ -30,6 +31,7 @@
 #include "log/ctld/site/filter.h"
 #include "log/ctld/site/triggers.h"
 #include "log/ctld/view/workers.h"
+#include "log/ctld/watch/daemon_releases.h"
 #include "log/ctld/watch/srun_cancel.h"
 #include "log/os/diag.h"
 #include "proto/base/hash.h"
@@ -40,6 +42,7 @@
 #include "proto/schema/pb.h"
 #include "proto/schema/pieces.h"
 #include "proto/schema/reply.h"
+#include "proto/schema/version.h"
 #include "proto/value/token_text.h"
 #include "sched/job_refusals.h"
 #include "sched/config_source.h"
@@ -392,15 +395,6 @@ static void refuse(struct ctl *c, struct ctl_req *req, int code, const struct mu
 	ctl_req_answer(c, req, &reply);
 }
 
-/* Whether EVENT, which admission has refused with CODE, can be logged to be refused there. Earlier feature versions
- * apply accounting changes with wider rights than admission grants, and would carry the change out. */
-static bool is_denied_in_log(const struct ctl *c, const Mu__Event *event, int code)
-{
-	if (event->kind_case == MU__EVENT__KIND_ACCOUNTS_CHANGED && sch_level(c->st) < SCH_LEVEL_ACCOUNT_RIGHTS)
-		return false;
-	return code == (int)mu_event_type(event->kind_case).denial;
-}
-
 /* An act without the right to it is refused by way of the log. Its id there is ours: under one that the asker
  * has used before it would pass for done. */
 static void refuse_act(struct ctl *c, struct ctl_req *req, const Mu__Event *event, int code,
@@ -408,7 +402,7 @@ static void refuse_act(struct ctl *c, struct ctl_req *req, const Mu__Event *even
 {
 	Mu__RequestId id = MU__REQUEST_ID__INIT;
 	Mu__Event kept = *event;
-	bool in_log = is_denied_in_log(c, event, code);
+	bool in_log = code == (int)mu_event_type(event->kind_case).denial;
 	uint8_t nonce[16];
 
 	if (code == MU_EPERM && !in_log)
@@ -650,6 +644,7 @@ static void lead_register(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 		ask->node->has_slurm_job = ask->node->slurm_job = true; /* so that it also holds for a drained node */
 	}
 	ctl_identity_set_rival(c, ask->node, &req->arena);
+	ctl_releases_note_agent(c, req->author->node, ask->node->inventory->agent_start_usec, ask->release);
 	event->kind_case = MU__EVENT__KIND_NODE_REGISTERED;
 	event->node_registered = ask->node;
 	lead_one(c, req, event);
@@ -735,16 +730,16 @@ static int same_cluster(const struct ctl *c, const Mu__Config *config, struct mu
 		       config->cluster_name, name);
 }
 
-static void keep_ignored_settings(const struct ctl *c, struct ctl_req *req, Mu__Config *config)
+static void keep_ignored_settings(const struct ctl *c, struct ctl_req *req, uint32_t level, Mu__Config *config)
 {
-	const char *kept = sch_keep_ignored_settings(c->st, config, req->request->reconfigure->without_yaml, &req->arena);
+	const char *kept = sch_keep_ignored_settings(c->st, level, config, req->request->reconfigure->without_yaml, &req->arena);
 
 	if (!kept)
 		return;
 	char *warning = mu_arena_printf(
 	    &req->arena,
-	    "warning: an earlier version ignored %s. Such settings%s stay without effect until you remove those, or add "
-	    "enable_ignored_settings to SlurmctldParameters",
+	    "warning: an earlier version ignored %s. Such settings%s stay without effect until you remove those, run muster adopt, "
+	    "or add enable_ignored_settings to SlurmctldParameters",
 	    kept, mu_list_has(mu_conf_MusterSchedulerPolicy(config), "responsive") ? ", and MusterSchedulerPolicy," : "");
 
 	diag_info("Reconfiguration: %s.", warning);
@@ -766,7 +761,7 @@ static bool skip_reconfigure(struct ctl *c, struct ctl_req *req, const Mu__Confi
 		return true;
 	case SCH_CONFIG_NOT_ENABLED:
 		ctl_req_fail(c, req, MU_EINVAL,
-			     "An earlier version ignored reconfig_on_restart. To let it act, add "
+			     "An earlier version ignored reconfig_on_restart. To let it act, run muster adopt, or add "
 			     "enable_ignored_settings to SlurmctldParameters.");
 		return true;
 	case SCH_CONFIG_APPLY:
@@ -786,19 +781,27 @@ static void lead_reconfigure(struct ctl *c, struct ctl_req *req, Mu__Event *even
 		ctl_req_fail(c, req, MU_EPROTO, "The request has no configuration.");
 		return;
 	}
+	uint32_t level = ask->adopt ? MU_LEVEL : sch_level(c->st);
+
 	set.config = mu_conf_fold(ask->config, &req->arena); /* an old client sends it at length */
-	if (sch_level(c->st) >= SCH_LEVEL_CONF_FILES) {
+	Mu__Adoption *adoption = ask->adopt ? ctl_adoption_plan(c, set.config, ask->without_yaml, &req->arena) : NULL;
+
+	if (adoption && adoption->n_obstacle && !ask->plan_only) {
+		ctl_req_fail(c, req, MU_EVERSION, adoption->obstacle[0]);
+		return;
+	}
+	if (level >= SCH_LEVEL_CONF_FILES) {
 		set.file = ask->file;
 		set.n_file = ask->n_file;
 	}
-	if (sch_level(c->st) >= SCH_LEVEL_CONFIG_ORIGIN) {
+	if (level >= SCH_LEVEL_CONFIG_ORIGIN) {
 		set.has_origin = ask->has_origin;
 		set.origin = ask->origin;
 	}
 	ctl_join_keep_members(c, &set, &req->arena);
 	if (skip_reconfigure(c, req, &set))
 		return;
-	keep_ignored_settings(c, req, set.config);
+	keep_ignored_settings(c, req, level, set.config);
 	event->kind_case = MU__EVENT__KIND_CONFIG_SET;
 	event->config_set = &set;
 	code = sch_admit(c->st, event, &err);
@@ -813,8 +816,11 @@ static void lead_reconfigure(struct ctl *c, struct ctl_req *req, Mu__Event *even
 	} else if (ask->plan_only) {
 		Mu__Reply reply = MU__REPLY__INIT;
 
+		reply.adoption = adoption;
 		ctl_req_answer(c, req, &reply);
 	} else {
+		if (adoption && ctl_adoption_raise(c))
+			ctl_asked(c, req, false);
 		propose_or_wait(c, req, event);
 	}
 }

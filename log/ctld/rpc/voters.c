@@ -149,6 +149,11 @@ static Mu__ControllerState *describe_member(struct ctl *c, struct ctl_req *req, 
 	s->term = c->term;
 	s->pos = p ? p->pos : sch_pos(c->st);
 	s->level = p ? p->level : c->level_offered;
+	if (sch_founded(c->st) && s->level > sch_level(c->st)) {
+		s->has_supported_level = 1;
+		s->supported_level = s->level;
+		s->level = sch_level(c->st);
+	}
 	s->has_holds_level = 1;
 	s->holds_level = p ? p->holds_level : ctl_health_is_raised(MU_HEALTH_FEATURE_VERSION_HELD);
 	s->clock_offset_usec = p && p->heard_msec ? ctl_peer_offset_usec(p, ctl_wall_usec(c)) : 0;

@@ -187,6 +187,7 @@ struct ctl {
 	_Atomic unsigned quorum_lost; /* see quorum.c; 0: it is not */
 	bool suspect;        /* digests differ without a majority */
 	bool closing;
+	_Atomic uint32_t feature_version; /* of the cluster, for any thread; 0 before it is founded */
 	uint32_t level_offered; /* MU_LEVEL, unless the feature version is held (policy/level_hold.h) */
 
 	struct ctl_batch *batch; /* being gathered; NULL: nothing */

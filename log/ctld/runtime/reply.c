@@ -33,12 +33,15 @@ struct ctl_sealers {
 };
 
 /* Encoded messages merge when they are joined. */
-static struct mu_view add_node_fields(const struct auth_who *who, struct mu_view body, struct mu_buf *joined)
+static struct mu_view add_node_fields(const struct ctl *c, const struct auth_who *who, struct mu_view body,
+				      struct mu_buf *joined)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	Mu__Reply grant = MU__REPLY__INIT;
 
 	grant.origin = ctl_generation_origin(&arena);
+	grant.has_feature_version = true;
+	grant.feature_version = atomic_load(&c->feature_version);
 	grant.has_node_session = who->session_use == AUTH_SESSION_GRANTED;
 	grant.node_session = (ProtobufCBinaryData){sizeof who->session, (uint8_t *)&who->session};
 	mu_buf_add(joined, body.data, body.len);
@@ -55,7 +58,7 @@ void ctl_reply_now(struct ctl *c, struct wire_call *call, const struct auth_who 
 	bool premature = who->other_key && !c->follow && !ctl_generation_has_had_leader();
 
 	if (who->is_node)
-		body = add_node_fields(who, body, &joined);
+		body = add_node_fields(c, who, body, &joined);
 	if (who->session_use == AUTH_SESSION_USED)
 		auth_session_seal_reply(who, body, &out);
 	else if (auth_seal_reply(&c->keys, premature ? NULL : who, body, &out, &err))

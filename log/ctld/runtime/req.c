@@ -97,6 +97,10 @@ void ctl_req_answer(struct ctl *c, struct ctl_req *req, const Mu__Reply *reply)
 		noted.no_quorum = &quorum;
 	if (!req->author || !req->author->node) /* See ctl_reply_now for nodes. */
 		noted.origin = ctl_generation_origin(&req->arena);
+	noted.has_feature_version = true;
+	noted.feature_version = atomic_load(&c->feature_version);
+	if (reply->cause == MU_CAUSE_NOT_ADOPTED && reply->text)
+		noted.text = mu_arena_printf(&req->arena, "%s and nodes, then run muster adopt", reply->text);
 	if (req->user_message_count)
 		add_user_messages(req, &noted);
 	if (req->refusal_count && (!reply->code || (reply->code == MU_ENOTREADY && reply->has_work_left))) {

@@ -94,24 +94,6 @@ static enum ctl_filter_outcome apply_to_submission(struct ctl_req *req, const Mu
 	return CTL_FILTER_NEW_BLOBS;
 }
 
-/* Older controllers do not know the record, without which admission refuses these fields or ignores them. */
-static const char *field_that_needs_record(const Mu__Filtered *filtered)
-{
-	static const char *const fields[] = {"admin_comment", "site_factor"};
-
-	for (size_t i = 0; i < filtered->n_change; i++) {
-		const Mu__FilterChange *change = filtered->change[i];
-
-		for (size_t k = 0; k < sizeof fields / sizeof *fields; k++)
-			if (strcmp(change->field, fields[k]) == 0)
-				return change->field;
-		if (change->after && ((strcmp(change->field, "nice") == 0 && change->after[0] == '-') ||
-				      (strcmp(change->field, "priority") == 0 && change->after[0] != '0')))
-			return change->field;
-	}
-	return NULL;
-}
-
 /* Takes the messages. Returns 0 with the result, or NULL if nothing is to be changed; else the refusal. */
 static int open_result(struct ctl *c, struct ctl_req *req, const Mu__FilterResult **ret, struct mu_err *err)
 {
@@ -133,13 +115,6 @@ static int open_result(struct ctl *c, struct ctl_req *req, const Mu__FilterResul
 	if (input ? result->n_spec != input->count
 		  : !result->update || change_of(req)->kind_case != MU__EVENT__KIND_JOB_UPDATE)
 		return mu_fail(err, MU_EFILTER, "The job submit filter sent a malformed result");
-	const char *field =
-	    input && sch_level(c->st) < SCH_LEVEL_FILTER ? field_that_needs_record(result->filtered) : NULL;
-	if (field)
-		return mu_fail(err, MU_EFILTER,
-			       "The site's job_submit.lua sets %s, which needs feature version %d; upgrade "
-			       "all controllers",
-			       field, SCH_LEVEL_FILTER);
 	*ret = result;
 	return 0;
 }
@@ -190,7 +165,8 @@ static int check_rights(const struct ctl *c, const struct ctl_filter_input *inpu
 
 static bool is_needed(const struct ctl *c, const struct ctl_req *req)
 {
-	return mu_submit_plugins_active(mu_conf_JobSubmitPlugins(sch_config(c->st))) &&
+	return sch_level(c->st) >= SCH_LEVEL_FILTER &&
+	       mu_submit_plugins_active(mu_conf_JobSubmitPlugins(sch_config(c->st))) &&
 	       !sch_filter_is_repeat(c->st, req->request->id);
 }
 

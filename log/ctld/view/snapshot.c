@@ -250,6 +250,7 @@ static void switched(struct ctl *c, void *arg)
 	ctl_groups_follow(c->st, NULL);
 	atomic_store(&c->clear_text, ctl_clear_text_allowed(c->st));
 	ctl_member_refresh(c);
+	atomic_store(&c->feature_version, sch_level(c->st));
 	diag_info("Controller %s installed a snapshot at position %llu from another controller.", c->opt.name,
 		  (unsigned long long)in->pos);
 	install_end(c, true);

@@ -4,6 +4,7 @@
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/health.h"
 #include "log/ctld/runtime/post.h"
+#include "log/ctld/watch/daemon_releases.h"
 #include "log/ctld/watch/links.h"
 #include "log/ctld/watch/node_clocks.h"
 #include "proto/schema/pb.h"
@@ -41,6 +42,8 @@ void ctl_peer_status_housekeeping(struct ctl *c)
 	ctl_node_clocks_median(&clocks);
 	status.node_clocks = &clocks;
 	ctl_links_describe(&status);
+	status.has_serves_old_history_server = true;
+	status.serves_old_history_server = ctl_releases_serves_old_history_server();
 	mu_pb_pack(&status.base, &bytes);
 	size_t count = log_replica_members(c->replica, members, LOG_MEMBERS_MAX);
 

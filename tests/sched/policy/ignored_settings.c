@@ -30,7 +30,7 @@ static bool acts_after_upgrade(const char *active, const char *next)
 	before->has_plan_options = false;
 	before->plan_options = false;
 	cr_assert_eq(sch_sim_new(before, INT64_C(1790000000000000), &sim, &err), 0, "%s", err.text);
-	bool warns = sch_keep_ignored_settings(sch_sim_state(sim), after, NULL, &arena) != NULL;
+	bool warns = sch_keep_ignored_settings(sch_sim_state(sim), 5, after, NULL, &arena) != NULL;
 
 	cr_assert_neq(warns, (bool)after->plan_options);
 	sch_sim_free(sim);
@@ -73,7 +73,7 @@ Test(ignored_settings, rank_order_acts_only_when_asked)
 		before->has_ranks_by_topology = false; /* as 0.3.0 has stored it */
 		before->ranks_by_topology = false;
 		cr_assert_eq(sch_sim_new(before, INT64_C(1790000000000000), &sim, &err), 0, "%s", err.text);
-		bool warns = sch_keep_ignored_settings(sch_sim_state(sim), after, NULL, &arena) != NULL;
+		bool warns = sch_keep_ignored_settings(sch_sim_state(sim), 5, after, NULL, &arena) != NULL;
 
 		cr_expect_eq((bool)after->ranks_by_topology, rows[i].acts, "row %zu", i);
 		cr_expect_neq(warns, rows[i].acts, "row %zu", i);
@@ -102,7 +102,7 @@ Test(ignored_settings, disable_root_jobs_acts_only_when_asked)
 		before->has_disable_root_jobs = before->disable_root_jobs =
 		    false; /* as 0.3.0 has stored it */
 		cr_assert_eq(sch_sim_new(before, INT64_C(1790000000000000), &sim, &err), 0, "%s", err.text);
-		bool warns = sch_keep_ignored_settings(sch_sim_state(sim), after, NULL, &arena) != NULL;
+		bool warns = sch_keep_ignored_settings(sch_sim_state(sim), 5, after, NULL, &arena) != NULL;
 
 		cr_expect_eq((bool)after->disable_root_jobs, rows[i].acts, "row %zu", i);
 		cr_expect_neq(warns, rows[i].acts, "row %zu", i);
@@ -137,7 +137,7 @@ Test(ignored_settings, a_restart_applies_the_file_only_when_asked)
 		cr_assert_eq(sch_sim_new(before, INT64_C(1790000000000000), &sim, &err), 0, "%s", err.text);
 		cr_expect_eq(sch_config_judge(sch_sim_state(sim), &ask, &set),
 			     rows[i].acts ? SCH_CONFIG_APPLY : SCH_CONFIG_NOT_ENABLED, "row %zu", i);
-		bool warns = sch_keep_ignored_settings(sch_sim_state(sim), after, NULL, &arena) != NULL;
+		bool warns = sch_keep_ignored_settings(sch_sim_state(sim), 5, after, NULL, &arena) != NULL;
 
 		cr_expect_eq((bool)after->reconfig_on_restart, rows[i].acts, "row %zu", i);
 		cr_expect_neq(warns, rows[i].acts, "row %zu", i);
