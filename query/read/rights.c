@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "proto/schema/level.h"
 #include "query/store/pick.h"
 
 enum { TREE_DEPTH_MAX = 256 };
@@ -108,6 +109,16 @@ static int load(struct source *now, const Mu__Query *query, struct loader *l, st
 	return code;
 }
 
+/* Only two kinds of query read the answer, and the others are spared the look-up. */
+static bool has_public_wckeys(struct view *v, const Mu__Query *query)
+{
+	uint32_t feature_version = 0;
+
+	return (query->what == MU__WHAT__WHAT_CATALOG || query->what == MU__WHAT__WHAT_USAGE) &&
+	       view_feature_version(v, &feature_version, &(struct mu_err){0}) == 0 &&
+	       feature_version < SCH_LEVEL_PRIVATE_WCKEYS;
+}
+
 int query_rights_load(struct view *v, const struct live *preview, const Mu__Query *query,
 		      const struct query_caller *caller, struct mu_arena *arena, struct query_rights *ret,
 		      struct mu_err *err)
@@ -121,6 +132,7 @@ int query_rights_load(struct view *v, const struct live *preview, const Mu__Quer
 	ret->hidden = v->private_data;
 	ret->hides_wckeys = !v->public_wckeys;
 	pthread_mutex_unlock(&v->lock);
+	ret->hides_wckeys = ret->hides_wckeys && !has_public_wckeys(v, query);
 	if (!caller->user)
 		return 0;
 	int code = source_open_preview(v, preview, &now, err);

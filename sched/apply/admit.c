@@ -30,6 +30,7 @@
 #include "sched/state/account.h"
 #include "sched/apply/answers.h"
 #include "sched/apply/work_slices.h"
+#include "sched/state/update_rights.h"
 #include "sched/state/work.h"
 #include "sched/policy/dynamic_nodes.h"
 #include "sched/state/array.h"
@@ -264,7 +265,7 @@ static bool is_update_for_operators(const struct sch_state *st, const Mu__JobUpd
 	static const uint32_t fields[] = {PB_JobSpec_core_spec,	    PB_JobSpec_deadline_usec, PB_JobSpec_ntasks_per_node,
 					  PB_JobSpec_oversubscribe, PB_JobSpec_reboot,	      PB_JobSpec_thread_spec};
 
-	if (mu_conf_SlurmctldParameters_compat_job_updates(sch__conf(st)))
+	if (sch__owner_may_update_all(st))
 		return false;
 	for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
 		const ProtobufCFieldDescriptor *f =

@@ -49,6 +49,8 @@ static bool is_under_quota(const struct sch_state *st, const struct sch_job *job
 
 static bool is_preemptible(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part)
 {
+	if (!sch__since(st, SCH_LEVEL_LEAST_LOST_WORK))
+		return false;
 	/* Nobody preempts on nodes with reserved cores. */
 	return st->config.preempt_by != SCH_BY_NOTHING && st->config.backfill && !job->het_count &&
 	       !sch__rare(job)->resv_want && !sch__resv_parts(st) && !is_under_quota(st, job) &&

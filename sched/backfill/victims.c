@@ -306,7 +306,8 @@ static void try_without_each(struct search *s)
 static void find_best(struct search *s)
 {
 	const struct sch_config_rec *config = &s->c->st->config;
-	enum sch_victim_order order = config->strict_order ? SCH_BY_PRIORITY : SCH_BY_WORK;
+	bool by_priority = config->strict_order || !sch__since(s->c->st, SCH_LEVEL_LEAST_LOST_WORK);
+	enum sch_victim_order order = by_priority ? SCH_BY_PRIORITY : SCH_BY_WORK;
 
 	if (config->youngest_first)
 		order = SCH_BY_START;

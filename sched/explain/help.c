@@ -17,6 +17,7 @@
 #include "sched/state/depend_index.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
+#include "sched/state/update_rights.h"
 
 /* Rows copied for one answer: some seconds of a reader's time. A candidate costs as many as State has. */
 enum { HELP_ROWS_MAX = 2000000, HELP_LIST_MAX = 32 };
@@ -402,11 +403,6 @@ static uint64_t node_memory(const struct search *s)
 	return most_mib;
 }
 
-static bool owner_may_update_node_tasks(const struct search *s)
-{
-	return mu_conf_SlurmctldParameters_compat_job_updates(sch__conf(s->st));
-}
-
 static void try_numbers(struct search *s)
 {
 	const struct sch_job *j = s->j;
@@ -421,7 +417,7 @@ static void try_numbers(struct search *s)
 		try_number(s, "CPUs/Task", set_task_cpus, 1, s->spec->cpus_per_task);
 	try_number(s, j->mem_cpu_mib ? "MinMemoryCPU" : "MinMemoryNode", set_memory, 1,
 		   j->mem_cpu_mib ? j->mem_cpu_mib : node_memory(s));
-	if (owner_may_update_node_tasks(s))
+	if (sch__owner_may_update_all(s->st))
 		try_number(s, "TasksPerNode", set_node_tasks, 1, s->spec->ntasks_per_node);
 	for (s->entry = 0; s->entry < s->spec->n_gres; s->entry++)
 		try_number(s, s->spec->gres[s->entry]->name, set_node_devices, 1, s->spec->gres[s->entry]->count);
@@ -463,7 +459,7 @@ static void try_resubmissions(struct search *s)
 		try_number(s, sch__same(ask->name, "gpu") ? "--gpus-per-task" : "--tres-per-task", set_task_devices, 1,
 			   ask->count);
 	}
-	if (!owner_may_update_node_tasks(s))
+	if (!sch__owner_may_update_all(s->st))
 		try_number(s, "--ntasks-per-node", set_node_tasks, 1, spec->ntasks_per_node);
 	try_number(s, "--cpus-per-gpu", set_gpu_cpus, 1, spec->cpus_per_gpu);
 	try_number(s, "--mem-per-gpu", set_gpu_memory, 1, spec->mem_gpu_mib);

@@ -10,7 +10,8 @@ enum { LEVEL_NONE, LEVEL_OPERATOR, LEVEL_ADMINISTRATOR };
 
 bool sch__account_rights_are_strict(const struct sch_state *st)
 {
-	return !mu_list_has(mu_conf_MusterAccountRights(sch__conf(st)), "wide");
+	return sch__since(st, SCH_LEVEL_ACCOUNT_RIGHTS) &&
+	       !mu_list_has(mu_conf_MusterAccountRights(sch__conf(st)), "wide");
 }
 
 bool sch__coordinates(const struct sch_state *st, const char *user, const char *account)
