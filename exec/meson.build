@@ -15,7 +15,7 @@ exec_lib = static_library('mu_exec', files(
     'hardware/gpu_meter.c', 'hardware/gpu_names.c', 'hardware/gres.c', 'hardware/xid.c',
     'common/extern_step.c', 'common/private_mounts.c', 'cgroup/cgroup_join.c',
     'oci/bundle.c',
-    'agent/runtime/env.c', 'agent/runtime/herd.c', 'agent/runtime/orders.c',
+    'agent/runtime/env.c', 'agent/runtime/feature_version.c', 'agent/runtime/herd.c', 'agent/runtime/orders.c',
   ),
   dependencies: [base_dep, proto_dep, exec_pb_dep, wire_dep, hwloc_dep, dl_dep], include_directories: root_inc)
 exec_dep = declare_dependency(link_with: exec_lib, dependencies: [exec_pb_dep, proto_dep, base_dep, wire_dep, hwloc_dep])

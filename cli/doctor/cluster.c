@@ -234,9 +234,7 @@ static void check_versions(struct doctor *d)
 		const struct doctor_controller *c = &d->controller[i];
 		const Mu__ControllerState *self = c->ping ? cli_member(c->ping, c->name) : NULL;
 
-		if (!self || !self->version ||
-		    (strcmp(self->version, MU_VERSION) == 0 &&
-		     (self->level == MU_LEVEL || self->holds_level)))
+		if (!self || !self->version || strcmp(self->version, MU_VERSION) == 0)
 			continue;
 		report_warning(&d->report, CHECK_VERSIONS,
 			       "musterd on %s is version %s (feature version %u), this command %s (%u)",

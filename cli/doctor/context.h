@@ -61,6 +61,7 @@ struct doctor {
 	const Mu__Config *active;     /* NULL if unknown */
 	bool has_nodes, has_node_keys;
 	const char *completion_error; /* of the cluster row */
+	uint32_t feature_version;     /* of that row; 0: unknown */
 	Mu__NodeRow **node;
 	size_t nodes;
 	Mu__NodeKeyRow **node_key;

@@ -83,7 +83,7 @@ static void check_cgroups(struct doctor *d)
 
 	if (freezer && statvfs(freezer, &flags) == 0 && flags.f_flag & ST_RDONLY)
 		are_usable = false;
-	if (mu_cgroup_conf_is_disabled(d->config, are_usable)) {
+	if (mu_cgroup_conf_is_disabled(d->config, are_usable, d->feature_version)) {
 		report_ok(&d->report, CHECK_CGROUPS, "with CgroupPlugin=disabled, jobs are not confined");
 		return;
 	}

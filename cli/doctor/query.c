@@ -224,8 +224,10 @@ static void fetch_completion_error(struct doctor *d, struct cli *one)
 	query.has_what = 1;
 	query.what = MU__WHAT__WHAT_CLUSTER;
 	if (cli_query_all(one, &query, &mu__cluster_row__descriptor, (void ***)&rows, &count, &err) == 0 &&
-	    count)
+	    count) {
 		d->completion_error = rows[0]->completion_error;
+		d->feature_version = rows[0]->level;
+	}
 }
 
 /* A controller of an earlier version refuses the query, and has no quotas. */

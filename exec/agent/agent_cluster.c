@@ -37,6 +37,7 @@
 #include "exec/agent/launch/run_gpus.h"
 #include "exec/agent/launch/site_files.h"
 #include "exec/agent/runtime/agent_clock.h"
+#include "exec/agent/runtime/feature_version.h"
 #include "exec/agent/runtime/slurm_jobs.h"
 #include "exec/agent/runtime/agent_link.h"
 #include "exec/agent/launch/agent_lost.h"
@@ -52,6 +53,7 @@
 #include "log/os/diag.h"
 #include "proto/base/hash.h"
 #include "proto/config/conf.h"
+#include "proto/config/conf_cgroup.h"
 #include "proto/config/conf_fields.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/pieces.h"
@@ -121,6 +123,21 @@ static bool waits_for_health_check(const struct agent *a)
 	return true;
 }
 
+static Mu__AgentRelease *describe_release(const struct agent *a, struct mu_arena *arena)
+{
+	Mu__AgentRelease *release = mu_arena_alloc(arena, sizeof *release);
+
+	mu__agent_release__init(release);
+	release->has_supported_level = true;
+	release->supported_level = MU_LEVEL;
+	release->has_has_other_host_name = release->has_other_host_name = a->host_name != NULL;
+	release->has_has_wrong_munge_key = release->has_wrong_munge_key = munge_check_key_differs();
+	release->has_ignores_disabled_cgroups = true;
+	release->ignores_disabled_cgroups =
+	    mu_cgroup_conf_is_disabled(a->config, true, MU_LEVEL) && !exe_group_is_marked(a->scope.node_path);
+	return release;
+}
+
 static void ask_register(struct agent *a, struct agent_link *link)
 {
 	Mu__Request r = MU__REQUEST__INIT;
@@ -175,6 +192,7 @@ static void ask_register(struct agent *a, struct agent_link *link)
 	}
 	ask_body.node = &node;
 	ask_body.version = MU_VERSION;
+	ask_body.release = describe_release(a, &arena);
 	ask_body.has_conf_hash = a->config_hash_len > 0;
 	ask_body.conf_hash = (ProtobufCBinaryData){a->config_hash_len, a->config_hash};
 	r.ask_case = MU__REQUEST__ASK_REGISTER;
@@ -197,6 +215,7 @@ static void ask_poll(struct agent *a)
 	agent_gpu_beat(a, &arena, &beat);
 	site_files_report_stall(a, &beat);
 	agent_prog_report_stall(a, &arena, &beat);
+	beat.release = describe_release(a, &arena);
 	p.beat = &beat;
 	p.has_boot_id = p.has_base_pos = p.has_wait_msec = p.has_agent_start_usec = p.has_base_digest = 1;
 	p.boot_id = (ProtobufCBinaryData){sizeof a->inventory.boot_id, a->inventory.boot_id};
@@ -226,6 +245,16 @@ static void ask_config(struct agent *a)
 	r.ask_case = MU__REQUEST__ASK_QUERY;
 	r.query = &q;
 	a->asked = AGENT_ASKED_CONFIG;
+	ask(a->poll_link, &r, AGENT_ASK_MSEC);
+}
+
+static void ask_ping(struct agent *a)
+{
+	Mu__Request r = MU__REQUEST__INIT;
+	Mu__PingAsk ping = MU__PING_ASK__INIT;
+	r.ask_case = MU__REQUEST__ASK_PING;
+	r.ping = &ping;
+	a->asked = AGENT_ASKED_PING;
 	ask(a->poll_link, &r, AGENT_ASK_MSEC);
 }
 
@@ -357,6 +386,11 @@ static void take_poll_answer(struct agent *a)
 	}
 	a->last_code = 0;
 	a->answered_boot_usec = exe_boot_usec();
+	agent_feature_version_follow(a, reply);
+	a->feature_version_told |= asked == AGENT_ASKED_PING;
+	a->ping_wanted = !a->feature_version_told;
+	if (a->ping_wanted) /* Nothing starts before it is known how. The orders come again. */
+		return;
 	if (asked == AGENT_ASKED_POLL)
 		a->clear_text = reply->refuses_clear_text ? AGENT_CLEAR_TEXT_REFUSED : AGENT_CLEAR_TEXT_ALLOWED;
 	if (asked == AGENT_ASKED_POLL) {
@@ -367,7 +401,7 @@ static void take_poll_answer(struct agent *a)
 		take_registered(a, reply);
 	else if (asked == AGENT_ASKED_CONFIG)
 		take_config(a, reply);
-	else if (reply->orders)
+	else if (reply->answer_case == MU__REPLY__ANSWER_ORDERS)
 		take_orders(a, reply->orders, reply->origin);
 	follow_clock_fault(a);
 	if (slurm_job_sent != slurm_jobs_present(a->node) || munge_fault_sent != (munge_check_fault(a) != NULL))
@@ -761,7 +795,9 @@ void agent_cluster_turn(struct agent *a)
 		ask_report(a);
 	if (!agent_link_idle(a->poll_link) || now < a->poll_again_usec)
 		return;
-	if (a->register_wanted && a->looked && !unordered_alive(a) && !old_ends_untold(a) &&
+	if (a->ping_wanted)
+		ask_ping(a);
+	else if (a->register_wanted && a->looked && !unordered_alive(a) && !old_ends_untold(a) &&
 	    !waits_for_health_check(a) && !agent_dynamic_awaits_address(a))
 		ask_register(a, a->poll_link);
 	else if (a->config_wanted || a->config_differs)

@@ -24,6 +24,7 @@
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/launch/agent_prog.h"
 #include "exec/agent/launch/run_gpus.h"
+#include "exec/agent/runtime/feature_version.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "exec/hardware/gres.h"
@@ -67,7 +68,17 @@ struct agent_gpu_state {
 
 static int64_t limit_usec(const struct agent *a)
 {
-	return mu_conf_MusterGpuTimeout(a->live) * 1000000;
+	enum { NO_LIMIT_SEC = 365 * 86400 };
+	int64_t sec = mu_conf_MusterGpuTimeout(a->live);
+
+	if (agent_predates(a, SCH_LEVEL_GPU_TIMEOUT) && sec == mu_conf_MusterGpuTimeout(NULL))
+		sec = NO_LIMIT_SEC;
+	return sec * 1000000;
+}
+
+static bool reports_unmeasured_as_zero(const struct agent *a)
+{
+	return agent_predates(a, SCH_LEVEL_OUTPUT_FORMS) || mu_conf_SlurmctldParameters_compat_gpu_zero(a->live);
 }
 
 /* ---- the inventory ---- */
@@ -237,7 +248,7 @@ static void send_uses(struct agent *a, struct agent_attempt *t, const Mu__GpuRep
 		sample.process[sample.n_process++]->card = u->index;
 	}
 	sample.has_no_utilization = true;
-	sample.no_utilization = !mu_conf_SlurmctldParameters_compat_gpu_zero(a->live);
+	sample.no_utilization = !reports_unmeasured_as_zero(a);
 	for (size_t i = 0; i < a->inventory.unit_count; i++)
 		if (a->gpu.state->use[i].has_percent && gpu_job_holds(t, &a->inventory.unit[i]))
 			sample.no_utilization = false;
@@ -271,7 +282,7 @@ void agent_gpu_beat(const struct agent *a, struct mu_arena *arena, Mu__NodeBeat 
 	const struct agent_gpu_state *g = a->gpu.state;
 	if (!g || !g->sampled || g->monitor.pid <= 0)
 		return;
-	bool reports_zero = mu_conf_SlurmctldParameters_compat_gpu_zero(a->live);
+	bool reports_zero = reports_unmeasured_as_zero(a);
 	beat->gpu = mu_arena_alloc(arena, a->inventory.unit_count * sizeof *beat->gpu);
 	for (size_t i = 0; i < a->inventory.unit_count; i++) {
 		if (!g->is_watched[i])
@@ -303,7 +314,7 @@ static void read_monitor(struct agent *a)
 		gpu_health_observe(a, g->health, g->watched, report);
 		if (report->sampled)
 			keep_use(a, report);
-		bool has_sample = report->n_total || (report->sampled && mu_conf_SlurmctldParameters_compat_gpu_zero(a->live));
+		bool has_sample = report->n_total || (report->sampled && reports_unmeasured_as_zero(a));
 		for (struct agent_attempt *t = a->attempt; t && uses_wanted(a); t = t->next)
 			if (has_sample && holds_watched(a, t))
 				send_uses(a, t, report);

@@ -28,6 +28,7 @@
 #include "exec/agent/launch/agent_place.h"
 #include "exec/agent/launch/agent_x11.h"
 #include "exec/agent/agent_step.h"
+#include "exec/agent/runtime/feature_version.h"
 #include "exec/agent/runtime/run_failure.h"
 #include "exec/agent/agent_waiting.h"
 #include "exec/agent/launch/site_files.h"
@@ -275,7 +276,7 @@ static Mu__StepOrder *order_for(struct agent *a, struct agent_attempt *t, struct
 	o->has_cpus_per_task = ask->has_cpus_per_task;
 	o->cpus_per_task = ask->cpus_per_task;
 	o->overlap = p->overlap;
-	o->gres_counted = ask->n_gres > 0 || ask->inherit_request;
+	o->gres_counted = ask->n_gres > 0 || (ask->inherit_request && !agent_predates(a, SCH_LEVEL_INHERITED_GPUS));
 	if (ask->has_oom_kill_step)
 		o->oom_kill_step = ask->oom_kill_step;
 	o->has_resv_ports = o->has_first_port = p->part[0]->port_count > 0;

@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "exec/agent/runtime/feature_version.h"
 #include "log/auth/auth_discover.h"
 #include "log/client/client.h"
 #include "log/os/clock.h"
@@ -54,9 +55,15 @@ void munge_check_start(const struct agent *a)
 	started = true;
 }
 
+bool munge_check_key_differs(void)
+{
+	return atomic_load(&key_differs);
+}
+
 const char *munge_check_fault(const struct agent *a)
 {
-	if (!atomic_load(&key_differs) || mu_conf_SlurmdParameters_compat_any_munge_key(a->live))
+	if (!atomic_load(&key_differs) || agent_predates(a, SCH_LEVEL_MUNGE_CHECK) ||
+	    mu_conf_SlurmdParameters_compat_any_munge_key(a->live))
 		return NULL;
 	return FAULT;
 }

@@ -23,6 +23,7 @@
 #include "log/os/clock.h"
 #include "proto/base/map.h"
 #include "proto/schema/pb.h"
+#include "proto/schema/version.h"
 #include "proto/value/states.h"
 
 enum {
@@ -330,6 +331,10 @@ static void ask_poll(struct node *n, int64_t left_usec)
 	p.node = beat.node = n->row->name;
 	beat.has_load_centi = beat.has_free_mem_mib = 1;
 	beat.free_mem_mib = n->row->real_memory_mib;
+	Mu__AgentRelease release = MU__AGENT_RELEASE__INIT;
+	release.has_supported_level = 1;
+	release.supported_level = MU_LEVEL;
+	beat.release = &release;
 	p.beat = &beat;
 	p.has_boot_id = p.has_wait_msec = p.has_agent_start_usec = p.has_base_pos = 1;
 	p.boot_id = n->row->boot_id;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/config/conf.h"
+#include "proto/schema/level.h"
 
 enum { MILLI = 1000 };
 
@@ -78,10 +79,11 @@ const char *mu_cgroup_conf_disabled_by(const Mu__Config *config, enum mu_conf_ke
 	return NULL;
 }
 
-bool mu_cgroup_conf_is_disabled(const Mu__Config *config, bool are_usable)
+bool mu_cgroup_conf_is_disabled(const Mu__Config *config, bool are_usable, uint32_t feature_version)
 {
 	return strcmp(mu_conf_text(config, MU_KEY_CgroupPlugin), "disabled") == 0 &&
-	       (!are_usable || mu_conf_SlurmctldParameters_enable_ignored_settings(config));
+	       (!are_usable || feature_version >= SCH_LEVEL_ALL_SETTINGS ||
+		mu_conf_SlurmctldParameters_enable_ignored_settings(config));
 }
 
 static uint64_t percent_bytes(uint64_t mib, uint64_t percent_milli)

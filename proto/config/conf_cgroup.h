@@ -22,8 +22,9 @@ struct mu_memory_limits {
 bool mu_conf_is_cgroup_key(const char *key);
 
 /* Whether a node runs its jobs without cgroups. Versions before 0.4.0 ignored CgroupPlugin=disabled, so where cgroups
- * are usable, it needs enable_ignored_settings. */
-bool mu_cgroup_conf_is_disabled(const Mu__Config *config, bool are_usable);
+ * are usable, it needs a cluster that has adopted a later release, or enable_ignored_settings. FEATURE_VERSION is 0 if
+ * it is not known. */
+bool mu_cgroup_conf_is_disabled(const Mu__Config *config, bool are_usable, uint32_t feature_version);
 
 /* Checks VALUE if KEY is a numeric memory key. 0 or MU_EINVAL. */
 int mu_cgroup_conf_check(enum mu_conf_key key, const char *value, struct mu_err *err);

@@ -757,10 +757,6 @@ static void note_cgroup_keys(struct conf *c)
 	}
 	if (names.len && c->report)
 		c->report(c->arg, MU_CONF_IGNORED, mu_arena_strdup(c->arena, (const char *)names.data));
-	if (mu_cgroup_conf_is_disabled(c->config, false) && !mu_cgroup_conf_is_disabled(c->config, true))
-		conf__differs(c, "CgroupPlugin=disabled",
-			      "a node with writable cgroups still uses them, unless SlurmctldParameters has "
-			      "enable_ignored_settings");
 	if (names.len && c->note)
 		c->note(c->arg, mu_arena_printf(c->arena, "cgroup.conf: accepted, but without effect: %s",
 						(const char *)names.data));

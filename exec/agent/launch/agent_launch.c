@@ -21,6 +21,7 @@
 #include "exec/agent/launch/plugin_host.h"
 #include "exec/agent/launch/spool_pool.h"
 #include "exec/agent/runtime/agent_clock.h"
+#include "exec/agent/runtime/feature_version.h"
 #include "exec/agent/runtime/herd.h"
 #include "exec/agent/runtime/run_failure.h"
 #include "exec/common/shepherd.h"
@@ -190,6 +191,11 @@ void agent_end_with_job(const struct agent_attempt *t, Mu__StepEnd *end)
 	}
 }
 
+static bool kills_step_on_oom(const struct agent *a)
+{
+	return agent_predates(a, SCH_LEVEL_NODE_DEFAULTS) || mu_conf_TaskPluginParam_OOMKillStep(a->live);
+}
+
 void agent_env_words(const struct agent *a, struct exe_env_words *ret)
 {
 	*ret = (struct exe_env_words){
@@ -199,7 +205,8 @@ void agent_env_words(const struct agent *a, struct exe_env_words *ret)
 	    .node = a->node,
 	    .conf_path = a->conf_path,
 	    .oom_kill_step = mu_conf_TaskPluginParam_OOMKillStep(a->live),
-	    .nvidia_variable = mu_conf_SlurmctldParameters_compat_nvidia_variable(a->live),
+	    .nvidia_variable = agent_predates(a, SCH_LEVEL_NO_NVIDIA_VARIABLE) ||
+			       mu_conf_SlurmctldParameters_compat_nvidia_variable(a->live),
 	    .pack = mu_layout_packs(mu_conf_SelectTypeParameters(a->live)),
 	    .mpi_params = mu_conf_stored(a->live, MU_KEY_MpiParams),
 	    .propagate = mu_conf_stored(a->live, MU_KEY_PropagateResourceLimits),
@@ -270,13 +277,13 @@ Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt
 	o->attempt = job->attempt;
 	o->step = step;
 	o->node = (char *)a->node;
-	o->host_name = a->host_name;
+	o->host_name = agent_predates(a, SCH_LEVEL_HOST_IN_FILE_NAMES) ? NULL : a->host_name;
 	o->node_index = job->node_index;
 	o->cgroup = mu_arena_printf(arena, "%s/step_%s", t->cgroup, word);
 	if (a->scope.daemon_path[0] && !job_scope_is_stopped(&a->scope))
 		o->daemon_cgroup = mu_arena_strdup(arena, a->scope.daemon_path);
 	o->has_oom_kill_step = 1;
-	o->oom_kill_step = mu_conf_TaskPluginParam_OOMKillStep(a->live);
+	o->oom_kill_step = kills_step_on_oom(a);
 	if (job->spec->has_oom_kill_step && step != MU_STEP_EXTERN)
 		o->oom_kill_step = job->spec->oom_kill_step;
 	o->uid = job->uid;
@@ -488,7 +495,7 @@ int agent_launch_step(struct agent *a, struct agent_attempt *t, Mu__StepOrder *o
 	plugin_host_order(a, t, order, &arena);
 	if (mu_conf_PrologFlags_X11(a->live))
 		agent_x11_environment(t, order, &arena);
-	if (mu_conf_UsePAM(a->live))
+	if (mu_conf_UsePAM(a->live) && !agent_predates(a, SCH_LEVEL_NODE_DEFAULTS))
 		order->pam_helper =
 		    mu_arena_printf(&arena, "%.*s/muster-pam", (int)(strrchr(a->shepherd, '/') - a->shepherd), a->shepherd);
 	exe_step_word(order->step, word);
