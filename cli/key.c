@@ -8,6 +8,7 @@
 #include "cli/client/message.h"
 #include "log/auth/auth_rotation.h"
 #include "proto/schema/level.h"
+#include "proto/schema/require_level.h"
 
 /* A controller of 0.2.0 would not announce the new key, and so lock out every node. */
 static int check_controllers(struct cli *c, struct mu_err *err)
@@ -39,7 +40,7 @@ static int check_controllers(struct cli *c, struct mu_err *err)
 		if (is_held)
 			return mu_fail(err, MU_EVERSION,
 				       "the upgrade is not finished, and version 0.2.0 cannot follow a "
-				       "rotation; upgrade all hosts and remove hold_feature_version first");
+				       "rotation; " MU_ADOPT_REMEDY);
 	}
 	return 0;
 }

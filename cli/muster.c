@@ -6,11 +6,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/adopt.h"
 #include "cli/args/help.h"
 #include "cli/args/man_conf.h"
 #include "cli/args/verb_help.h"
 #include "cli/bench.h"
 #include "cli/client/active_config.h"
+#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
 #include "cli/client/history_exec.h"
@@ -46,6 +48,7 @@
 #include "proto/config/conf_fold.h"
 #include "proto/config/conf_print.h"
 #include "proto/schema/reply.h"
+#include "proto/schema/version.h"
 
 enum { MEMBER_MSEC = 120000 };
 
@@ -176,6 +179,8 @@ static int controller_list(struct cli *c, bool json)
 		       s->name ? s->name : "?", s->address ? s->address : "?", s->role ? s->role : "?",
 		       s->voter ? "yes" : "no", s->term, s->pos, s->level, s->replica, s->tie_breaker ? " (tie-breaker)" : "",
 		       s->holds_level ? " (feature version held)" : "");
+		if (s->supported_level)
+			printf(" (%s not adopted)", s->version ? s->version : "release");
 		if (s->has_history_percent)
 			printf(" (copying history: %u%%)", s->history_percent);
 		printf("%s\n", s->repairing ? " (repairing storage)" : "");
@@ -368,6 +373,12 @@ static int config_diff(struct cli *c, const Mu__ConfigRow *held, bool json)
 	    mu_conf_parse(path, text, read_companion, no_note, (void *)path, &c->arena, &mine, &err))
 		return say(c, &err);
 	a = sorted_lines(c, mu_conf_fold(held->config, &c->arena), &na);
+	ProtobufCBinaryData active_hash = held->config->source_hash;
+	bool is_same_file = active_hash.len == mine->source_hash.len &&
+			    memcmp(active_hash.data, mine->source_hash.data, active_hash.len) == 0;
+	/* An earlier release stored less of the same file. That is no difference; adoption stores the rest. */
+	if (is_same_file && cli_predates(c, MU_LEVEL))
+		mine = held->config;
 	b = sorted_lines(c, mu_conf_fold(mine, &c->arena), &nb);
 	struct mu_json *j = json ? cli_model_list(c, "differences") : NULL;
 	while (i < na || k < nb) {
@@ -467,6 +478,8 @@ static const struct command {
      "run a sandbox copy of the cluster with simulated nodes", SIMULATION, .run = NULL, .own_help = true},
     {"config", "get [KEY|--json] | diff [--json]",
      "show the active configuration, or compare it with the file", ADMINISTRATION, .run = muster_config},
+    {"adopt", "--plan|--apply [--json]",
+     "end an upgrade: list what the new release changes, or let it act", ADMINISTRATION, .run = muster_adopt},
     {"controller", "list [--json] | token [--ttl TIME] | join [--tie-breaker] [--name NAME] [--address ADDRESS] TOKEN | "
      "add NAME [ADDRESS:PORT] | promote NAME | remove NAME | transfer NAME | confirm outage|clock | "
      "recover DIR --i-have-lost-the-others",

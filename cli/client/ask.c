@@ -23,6 +23,7 @@
 #include "log/auth/auth.h"
 #include "log/auth/auth_discover.h"
 #include "log/client/client.h"
+#include "log/client/feature_version.h"
 #include "log/client/progress.h"
 #include "log/net/stream.h"
 #include "log/net/wire.h"
@@ -124,6 +125,7 @@ int cli_turn_to(struct cli *c, const char *cluster, struct mu_err *err)
 	c->has_conf = true;
 	c->age_told = c->has_cluster_key = false;
 	c->followed = NULL;
+	c->feature_version = 0;
 	c->pinned = NULL; /* A position is one of one log. */
 	if (strcasecmp(cluster, conf.cluster) == 0) {
 		open_to(c);
@@ -668,6 +670,8 @@ int cli_ask_within(struct cli *c, Mu__Request *request, unsigned timeout_msec, M
 		rc = ask_within(c, request, (*ret)->log_usec, timeout_msec, ret, err);
 	if (!rc)
 		cli_generation_check(c, request, *ret);
+	if (!rc && feature_version_of_reply(*ret))
+		c->feature_version = feature_version_of_reply(*ret);
 	if (cli_caller())
 		cli_caller()->observe(cli_caller()->arg, request, rc ? NULL : *ret, rc);
 	else if (!rc)

@@ -119,6 +119,7 @@ struct cli {
 	uint64_t pos;		 /* of the last answer; 0: none */
 	uint64_t generation;	 /* of the log that answered last; 0: unknown */
 	struct cli_own_job own_job;
+	uint32_t feature_version; /* as the last reply told it; 0: unknown. See cli/client/adopted.h */
 };
 
 /* A new context with the output and the host of PARENT. */

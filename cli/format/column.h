@@ -27,7 +27,7 @@ struct cli_group {
 void cli_group_nodes(const struct cli_group *g, size_t ret[4]);
 void cli_group_cpus(const struct cli_group *g, size_t ret[4]);
 
-enum cli_cell_flags { CELL_NOCONVERT = 1, CELL_EXACT = 2 };
+enum cli_cell_flags { CELL_NOCONVERT = 1, CELL_EXACT = 2, CELL_RESULTS_OF_0_3 = 4 };
 /* A line. Which members are set depends on the set of columns. All borrowed. */
 struct cli_cell {
 	const Mu__JobRow *job;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/args/words.h"
+#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
@@ -20,9 +21,10 @@
 #include "proto/value/why.h"
 #include "proto/value/why_quota.h"
 
-static bool has_old_text(const struct cli *c)
+static bool has_old_text(struct cli *c)
 {
-	return cli_conf_has_option(&c->conf, MU_WORD_SlurmctldParameters_compat_why_text);
+	return cli_predates(c, SCH_LEVEL_OUTPUT_FORMS) ||
+	       cli_conf_has_option(&c->conf, MU_WORD_SlurmctldParameters_compat_why_text);
 }
 
 static void print_span(const struct cli *c, const Mu__WaitSpan *s, int64_t now)
@@ -41,7 +43,7 @@ static void print_span(const struct cli *c, const Mu__WaitSpan *s, int64_t now)
 	       s->detail ? ")" : "", by.data ? (char *)by.data : "");
 }
 
-static void print_wait(const struct cli *c, const char *head, Mu__WaitRow *wait, bool verbose)
+static void print_wait(struct cli *c, const char *head, Mu__WaitRow *wait, bool verbose)
 {
 	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
 
@@ -140,7 +142,7 @@ static void print_borrowing(const struct cli *c, const Mu__JobRow *job)
 		fputs((char *)text.data, c->out);
 }
 
-static void print_head(const struct cli *c, const Mu__WhyRow *why, bool verbose, bool stop_is_told)
+static void print_head(struct cli *c, const Mu__WhyRow *why, bool verbose, bool stop_is_told)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf stop = {0};
 	struct mu_buf id MU_CLEANUP(mu_buf_free) = {0}, by MU_CLEANUP(mu_buf_free) = {0};
@@ -275,7 +277,7 @@ static bool fills_gap(const Mu__Before *b)
 	return did_not_fit(b->wait) && b->wait->planned && b->ends_usec && b->ends_usec <= b->wait->start_usec;
 }
 
-static void print_order(const struct cli *c, uint32_t id, const Mu__Before *b)
+static void print_order(struct cli *c, uint32_t id, const Mu__Before *b)
 {
 	bool equal = b->mine && b->theirs && b->mine->priority == b->theirs->priority;
 

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/client/message.h"
@@ -105,7 +106,8 @@ static void complain(struct scancel *s, uint32_t job, bool has_step, uint32_t st
 {
 	bool gone = code == MU_EALREADYDONE || code == MU_EJOBID;
 	/* Slurm looks such jobs up first, and an ID that names no active one is an error. */
-	bool looked_up = s->ask || ((s->filtered || s->signal_given) && !cli_caller());
+	bool looked_up = s->ask || (gone && (s->filtered || s->signal_given) && !cli_caller() &&
+				    !cli_predates(s->cli, SCH_LEVEL_COMMAND_RESULTS));
 	/* Otherwise a job that is over already is no failure, and is told only to those who watch. */
 	bool over = gone && !looked_up && (code == MU_EALREADYDONE || !has_step);
 

@@ -6,6 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/client/message.h"
@@ -330,13 +331,16 @@ static void flush(const struct cli *c, struct mu_buf *out)
 
 static struct cli_cell cell_of(const struct squeue *q, const Mu__JobRow *j)
 {
+	bool has_long_reason = j->reason == REASON_ReqNodeNotAvail || j->reason == REASON_RaisedSignal;
+	unsigned old_form = has_long_reason && cli_predates(q->cli, SCH_LEVEL_COMMAND_RESULTS) ? CELL_RESULTS_OF_0_3 : 0;
+
 	return (struct cli_cell){.job = j,
 				 .now_usec = q->cli->now_usec,
 				 .cluster = q->cli->conf.cluster,
 				 .arena = &q->cli->arena,
 				 .start = q->forecast ? cli_forecast_of(q->forecast, j->id) : NULL,
 				 .tracked_tres = q->tracked_tres,
-				 .flags = q->cell_flags};
+				 .flags = q->cell_flags | old_form};
 }
 
 static struct line *line_new(struct squeue_list *l)

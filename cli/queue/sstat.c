@@ -5,6 +5,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
@@ -106,7 +107,10 @@ static void get_pids(const struct cli_cell *c, struct mu_buf *out)
 /* Unlike sacct, sstat names a task or a component by its own number. */
 static void get_step_id(const struct cli_cell *c, struct mu_buf *out)
 {
-	cli_put_number(out, c->job->id);
+	if (c->flags & CELL_RESULTS_OF_0_3)
+		cli_job_name(c->job, out);
+	else
+		cli_put_number(out, c->job->id);
 	cli_put_step_suffix(c->step->step, out);
 }
 
@@ -248,10 +252,11 @@ static void print(struct sstat *s, const Mu__JobRow *job, struct seen *e)
 {
 	e->row.usage = &e->usage;
 	mu_usage_sum_up(&e->usage, e->row.tasks);
+	bool has_old_id = (job->array_job || job->het_job) && cli_predates(s->cli, SCH_LEVEL_COMMAND_RESULTS);
 	struct cli_cell cell = {.job = job,
 				.step = &e->row,
 				.now_usec = cli_now_usec(),
-				.flags = s->flags,
+				.flags = s->flags | (has_old_id ? CELL_RESULTS_OF_0_3 : 0),
 				.cluster = s->cli->conf.cluster,
 				.pids = e->pids.len ? (char *)e->pids.data : "",
 				.arena = &s->cli->arena};

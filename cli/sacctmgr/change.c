@@ -8,11 +8,13 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/sacctmgr/quotas.h"
 #include "cli/sacctmgr/remaining.h"
 #include "proto/schema/reply.h"
+#include "proto/schema/require_level.h"
 #include "proto/value/states.h"
 
 enum { ANSWER_MSEC = 30000 };
@@ -241,7 +243,7 @@ void mgr_say_assoc(struct mgr *m, const struct mgr_assoc *a, int width)
 /* As in Slurm, --quiet does not hide the report. ColdFront passes it, and reads why nothing changed. */
 void mgr_print_report(struct mgr *m)
 {
-	if (m->report.len)
+	if (m->report.len && !(m->cli->quiet && cli_predates(m->cli, SCH_LEVEL_COMMAND_RESULTS)))
 		fputs((char *)m->report.data, m->cli->out);
 	mu_buf_reset(&m->report);
 	fflush(m->cli->out);
@@ -543,8 +545,7 @@ int mgr_commit(struct mgr *m, const char *adding)
 	bool immediate = cli_args_has(m->args, OPT_mgr_immediate);
 
 	if (!m->has_catalog && needs_catalog(m)) {
-		cli_error(m->cli,
-			  "This change needs feature version 3: finish upgrading the controllers first");
+		cli_error(m->cli, "This change needs feature version 3; " MU_ADOPT_REMEDY);
 		return 1;
 	}
 	if (mgr_check_quota_level(m, &err))

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/client/conf.h"
@@ -539,7 +540,8 @@ int mgr_json_stats(struct mgr *m, const Mu__DiagReply *diag)
 
 	cli_model_begin(m->cli, &model);
 	/* The REST route is younger than 0.2.0, and always has Slurm's form. */
-	if (!cli_caller() && cli_conf_has_option(&m->cli->conf, MU_WORD_SlurmctldParameters_compat_stats_json)) {
+	if (!cli_caller() && (cli_predates(m->cli, SCH_LEVEL_OUTPUT_FORMS) ||
+			      cli_conf_has_option(&m->cli->conf, MU_WORD_SlurmctldParameters_compat_stats_json))) {
 		put_metrics(j, "statistics", diag);
 		return cli_model_end(&model);
 	}

@@ -65,7 +65,7 @@ static int read_controller_config(struct cli *c, Mu__ReconfigureAsk *ret, struct
 		  : 0;
 }
 
-static int read_config(struct cli *c, Mu__ReconfigureAsk *ret, struct mu_err *err)
+int scontrol_read_config(struct cli *c, Mu__ReconfigureAsk *ret, struct mu_err *err)
 {
 	const char *path;
 
@@ -142,7 +142,7 @@ int scontrol_reconfigure(struct scontrol *s)
 	struct mu_err err = {0};
 	Mu__Reply *reply;
 
-	if (read_config(s->cli, &ask, &err)) {
+	if (scontrol_read_config(s->cli, &ask, &err)) {
 		cli_error(s->cli, "%s", err.text);
 		return 1;
 	}

@@ -64,6 +64,8 @@ int scontrol_notify(struct scontrol *s, char **words, size_t count);
 const char *scontrol_refusal(const struct mu_err *err);
 /* As cli_message, but silent with --quiet. That hides failures which the exit code tells. */
 void scontrol_complain(const struct scontrol *s, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* The request that applies this host's files, or those of the first controller if this host has none of its own. */
+int scontrol_read_config(struct cli *c, Mu__ReconfigureAsk *ret, struct mu_err *err);
 int scontrol_reconfigure(struct scontrol *s);
 
 /* Ids of "1,2_3 4" in words; 0 or a sentence. */

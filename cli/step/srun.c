@@ -168,7 +168,7 @@ static int fill_words(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec,
 	srun_site_export_levels(s->cli);
 	/* Unlike sbatch, Slurm's srun ignores what follows a leading NONE. */
 	bool exports_none = spec->export && strncasecmp(spec->export, "NONE,", strlen("NONE,")) == 0;
-	int rc = cli_environment_make(exports_none ? "NONE" : spec->export, environ, env, err);
+	int rc = cli_environment_make(s->cli, exports_none ? "NONE" : spec->export, environ, env, err);
 
 	cli_environment_limits(cli_propagate(s->args), env);
 	if (!rc && env->len > ENVIRONMENT_MAX)

@@ -5,6 +5,7 @@
 #include <strings.h>
 #include <sys/resource.h>
 
+#include "cli/client/adopted.h"
 #include "cli/submit/environment.h"
 #include "cli/submit/spec.h"
 
@@ -35,28 +36,34 @@ static bool is_token(const char *entry)
 }
 
 /* Puts one piece of --export, up to a comma outside quotes, into WORD. Quotes around the whole piece are removed,
- * and others belong to the value. Returns what is behind the comma. */
-static const char *piece(const char *p, struct mu_buf *word)
+ * and others belong to the value, unless DROPS_QUOTES. Returns what is behind the comma. */
+static const char *piece(const char *p, bool drops_quotes, struct mu_buf *word)
 {
 	const char *start = p;
 	char quote = 0;
 
+	mu_buf_reset(word);
+	mu_buf_add(word, "", 0);
 	for (; *p && (quote || *p != ','); p++) {
 		if (!quote && (*p == '"' || *p == '\''))
 			quote = *p;
 		else if (*p == quote)
 			quote = 0;
+		else if (drops_quotes)
+			mu_buf_add(word, p, 1);
 	}
 	size_t len = (size_t)(p - start);
 	size_t margin = len >= 2 && strchr("\"'", *start) && p[-1] == *start ? 1 : 0;
 
-	mu_buf_reset(word);
-	mu_buf_add(word, start + margin, len - 2 * margin);
+	if (!drops_quotes)
+		mu_buf_add(word, start + margin, len - 2 * margin);
 	return *p ? p + 1 : p;
 }
 
-int cli_environment_make(const char *export_text, char *const *list, struct mu_buf *out, struct mu_err *err)
+int cli_environment_make(struct cli *c, const char *export_text, char *const *list, struct mu_buf *out,
+			 struct mu_err *err)
 {
+	bool drops_quotes = c && export_text && strpbrk(export_text, "\"'") && cli_predates(c, SCH_LEVEL_COMMAND_RESULTS);
 	struct mu_buf word MU_CLEANUP(mu_buf_free) = {0}, set MU_CLEANUP(mu_buf_free) = {0};
 	bool all = !export_text || !*export_text, nil = false;
 
@@ -65,7 +72,7 @@ int cli_environment_make(const char *export_text, char *const *list, struct mu_b
 		const char *text, *equals;
 		size_t len;
 
-		p = piece(p, &word);
+		p = piece(p, drops_quotes, &word);
 		text = (char *)word.data;
 		equals = strchr(text, '=');
 		len = equals ? (size_t)(equals - text) : strlen(text);

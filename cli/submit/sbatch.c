@@ -250,7 +250,7 @@ static int make_environment(struct cli *c, const struct cli_args *args, const Mu
 		 * had. */
 		if (getcwd(here, sizeof here))
 			setenv("SLURM_SUBMIT_DIR", here, 1);
-		rc = cli_environment_make(spec->export, environ, env, err);
+		rc = cli_environment_make(c, spec->export, environ, env, err);
 		if (rc)
 			return rc;
 	}
@@ -492,7 +492,7 @@ static int read_parts(struct cli *c, struct script *script, bool wrapped, struct
 		if (!rc && only_in_script)
 			cli_args_append(&parts[i].args, &parts[i - 1].args, CLI_LINE, NULL, 0, &c->arena);
 		if (!rc && !wrapped)
-			rc = cli_script_options(script->text, script->len, &parts[i].args, i, &in_script,
+			rc = cli_script_options(c, script->text, script->len, &parts[i].args, i, &in_script,
 						&c->arena, err);
 		if (!rc && !wrapped && !cli_args_has(&parts[0].args, OPT_ignore_pbs))
 			rc = add_foreign(c, script, &parts[i].args, err);

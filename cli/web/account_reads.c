@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/args/filter.h"
+#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
 #include "cli/format/column.h"
@@ -185,6 +186,17 @@ int web_read_job_records(struct web_request *r)
 	r->result.select_arg = NULL;
 	mu_buf_free(&f.script);
 	return code;
+}
+
+int web_read_job_runs(struct web_request *r)
+{
+	struct web_words words = {0};
+
+	if (!web_command_words(r, &words))
+		return web_command_route(r);
+	if (!cli_predates(&r->cli, SCH_LEVEL_REST_REPLIES))
+		web_words_add(r, &words, "--duplicates");
+	return web_command_run(r, &words, MU_EINVAL);
 }
 
 /* ---- other records ---- */

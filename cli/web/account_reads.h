@@ -6,6 +6,8 @@
 
 /* Run the route's command: sacct with further filters and scripts, and sacctmgr with usage. */
 int web_read_job_records(struct web_request *r);
+/* The records of one job, with its earlier runs. */
+int web_read_job_runs(struct web_request *r);
 int web_read_with_usage(struct web_request *r);
 
 int web_read_instances(struct web_request *r);

@@ -170,7 +170,7 @@ const struct web_route web_account_routes[] = {
      .command = "sacct --json --allusers", .handle = web_read_job_records},
     {"GET", "/slurmdb/v0.0.41/job/{job_id}", "slurmdb_v0041_get_job", "Accounting records of one job",
      .reply_schema = "job_records_reply", .list = "jobs", .flags = WEB_AT,
-     .command = "sacct --json --allusers --duplicates --jobs={}"},
+     .command = "sacct --json --allusers --jobs={}", .handle = web_read_job_runs},
     {"GET", "/slurmdb/v0.0.41/accounts", "slurmdb_v0041_get_accounts", "All accounts",
      .reply_schema = "accounts_reply", .list = "accounts", .params = account_params, .flags = WEB_AT,
      .command = "sacctmgr --json show account"},

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/client/adopted.h"
 #include "cli/client/conf.h"
 #include "cli/format/array.h"
 #include "cli/format/column.h"
@@ -32,11 +33,12 @@ static void count_task(void *count, const Mu__JobRow *task)
 	++*(uint64_t *)count;
 }
 
-uint64_t view_job_count(const Mu__JobRow *job)
+uint64_t view_job_count(struct cli *c, const Mu__JobRow *job)
 {
 	uint64_t count = 0;
 
-	if (cli_conf_has_option(cli_caller()->conf, MU_WORD_SlurmctldParameters_compat_pending_count))
+	if (cli_predates(c, SCH_LEVEL_OUTPUT_FORMS) ||
+	    cli_conf_has_option(cli_caller()->conf, MU_WORD_SlurmctldParameters_compat_pending_count))
 		return 1;
 	cli_job_each(job, count_task, &count);
 	return count;

@@ -2,6 +2,7 @@
 #ifndef CLI_WEB_VIEWS_JOB_JSON_H
 #define CLI_WEB_VIEWS_JOB_JSON_H
 
+#include "cli/client/cli.h"
 #include "proto/schema/rows.pb-c.h"
 #include "proto/value/json.h"
 
@@ -15,7 +16,7 @@ uint64_t view_job_gpus(const Mu__JobRow *job);
 void view_job_label(struct mu_json *j, const Mu__JobRow *job);
 void view_job_summary(struct mu_json *j, const Mu__JobRow *job, int64_t now_usec);
 
-/* 1, or the number of array tasks that share this record. Always 1 with compat_pending_count. Needs a caller. */
-uint64_t view_job_count(const Mu__JobRow *job);
+/* 1, or the number of array tasks that share this record. Always 1 in the form of 0.2.0. Needs a caller. */
+uint64_t view_job_count(struct cli *c, const Mu__JobRow *job);
 
 #endif

@@ -1,0 +1,10 @@
+/* cli/adopt.h: muster adopt, with which an upgraded cluster takes on the behavior of its new release. */
+#ifndef CLI_ADOPT_H
+#define CLI_ADOPT_H
+
+#include "cli/client/cli.h"
+
+/* WORDS are those after the verb. Returns the exit code. */
+int muster_adopt(struct cli *c, size_t count, char **words);
+
+#endif
