@@ -4,6 +4,9 @@ image: ""
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []
 
+# Ends this helm upgrade with muster adopt --apply. Until then, an upgraded cluster keeps its old behavior and can go back.
+adopt: false
+
 # A Secret with munge.key and cluster.pem. Without one, the chart makes both at the first installation and keeps them.
 existingSecret: ""
 

@@ -7,6 +7,8 @@ muster_repository_key: ""
 # The version of the packages, as in their file names. Raising it upgrades the cluster.
 # If it is empty, hosts get the controllers' version, and a new cluster gets the newest.
 muster_version: ""
+# Ends the run with muster adopt --apply. Until then, an upgraded cluster keeps its old behavior and can go back.
+muster_adopt: false
 # Further packages of Muster for a host.
 muster_extra_packages: []
 muster_package_manager: "{{ ansible_facts.pkg_mgr }}"

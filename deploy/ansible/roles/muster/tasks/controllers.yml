@@ -20,20 +20,6 @@
 - name: Join the other controllers
   ansible.builtin.import_tasks: join_all.yml
 
-- name: Wait for the feature version that all members offer
-  ansible.builtin.command: muster digest --json
-  register: muster__digests
-  until: >-
-    muster__digests.stdout != '' and (muster__digests.stdout | from_json).digests | map(attribute='level', default=0) | max
-    >= (muster__list.stdout | from_json).controllers | map(attribute='level', default=0) | min
-  retries: "{{ muster__retries }}"
-  delay: 2
-  changed_when: false
-  failed_when: false
-  check_mode: false
-  run_once: true
-
-# A configuration must also be activated again after the feature version has risen.
 - name: Activate the configuration
   ansible.builtin.shell: |
     set -e
@@ -42,8 +28,7 @@
       echo {{ stamp }} | tee {{ muster__state_dir }}/activated
     fi
   vars:
-    level: "{{ (muster__digests.stdout | from_json).digests | map(attribute='level', default=0) | max }}"
-    stamp: "{{ muster__files | to_json(sort_keys=true) | hash('sha256') }}-{{ level }}"
+    stamp: "{{ muster__files | to_json(sort_keys=true) | hash('sha256') }}"
   register: muster__activation
   changed_when: muster__activation.stdout != ''
   run_once: true

@@ -60,3 +60,7 @@
 - name: Serve the web page
   ansible.builtin.import_tasks: web.yml
   when: muster__is_web
+
+- name: Adopt the release
+  ansible.builtin.import_tasks: adopt.yml
+  when: muster_adopt | bool
