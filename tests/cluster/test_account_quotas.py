@@ -326,7 +326,7 @@ def test_quota_whatif_on_imported_history(t):
 
 @test(sizes="full", build="plain", seconds=900, prolog=False)
 def test_quota_whatif_on_old_history(t):
-    c, new = released_cluster(t, "0.3.0", settings={"SlurmctldParameters": "hold_feature_version"})
+    c, new = released_cluster(t, "0.3.0")
     crowd_out(c)
     install(c, new)
     try_quota(c, "cpu=1")

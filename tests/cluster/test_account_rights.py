@@ -1,9 +1,9 @@
 """What a coordinator may change on other clusters, and MusterAccountRights. tests/compat/cases/accounting-rights.txt has the rest."""
 import json
 
-from harness import USER, equal, test, wait_until
+from harness import USER, check, equal, test, wait_until
 from test_compatibility import install, released_cluster
-from test_upgrade import level_of
+from test_upgrade import adopt
 
 
 def start(t, **settings):
@@ -112,11 +112,13 @@ def test_released_rights_of_users(t):
 
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_account_rights_while_version_is_held(t):
-    """Feature version 4 would apply the change, so the denied request must not get into the log."""
-    c, new = released_cluster(t, "0.3.0", settings={"SlurmctldParameters": "hold_feature_version"})
+def test_account_rights_follow_the_adoption(t):
+    c, new = released_cluster(t, "0.3.0")
     install(add_accounts(c), new)
-    equal(level_of(c, "c1"), 4, "the feature version")
+    as_coordinator(c, "modify user daemon set defaultaccount=lab").ok()
+    equal(default_account(c), "lab\n", "the other user's default account")
+    check("Accounting rights" in adopt(c), "the adoption does not name the rights")
+    c.run("sacctmgr", "-i", "modify", "user", "daemon", "set", "defaultaccount=chem").ok()
     as_coordinator(c, "modify user daemon set defaultaccount=lab").refused("only an operator can change")
     equal(default_account(c), "chem\n", "the other user's default account")
     wait_until("the denial in the audit trail", 30, lambda: "denied" in c.run("muster", "audit", "acts", "--who", USER).out)

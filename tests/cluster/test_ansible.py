@@ -59,6 +59,11 @@ def upgrade(site, play, packages):
     for name in {name for name, _ in before}:
         equal(site[name].run("dpkg-query -W -f '${Version}' muster-client").ok().out, version, "the version on " + name)
     check(site["head1"].path("/var/backups/muster/before-%s/BACKUP" % version).exists(), "there is no backup")
+    check("not adopted" in site["login"].run("muster controller list").ok().out, "the role has adopted the release unasked")
+    play.check_unchanged()
+    play.variables["muster_adopt"] = True
+    play.run().ok()
+    check("already" in site["head1"].run("muster adopt --plan").ok().out, "the role has not adopted the release")
 
 
 def reconfigure(site, play):

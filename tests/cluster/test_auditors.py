@@ -7,7 +7,7 @@ import subprocess
 import release_build
 from harness import TOP, Skip, check, equal, local, test, wait_until
 from test_release import upgrade
-from test_upgrade import level_of, own_level
+from test_upgrade import adopt, own_level
 
 OTHER_PLANNER = 999
 # An auditor that fails unless its caller keeps the controller from write bursts (query/store/burst.h).
@@ -39,9 +39,9 @@ def make_history(t, c, build):
     jobs = {"forged": run_job(c)}
     upgrade(c, "c1", c.c["build"])
     jobs["release"] = run_job(c)
-    for name in c.controllers():
+    for name in c.controllers() + ["n1"]:
         upgrade(c, name, build)
-    wait_until("the new feature version", 60, lambda: level_of(c, c.leader()) == own_level())
+    adopt(c)
     jobs["current"] = run_job(c)
     upgrade(c, "c1", other)
     jobs["other"] = run_job(c)

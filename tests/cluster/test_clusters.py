@@ -9,8 +9,8 @@ from harness import USER, check, equal, local, test, wait_until
 
 
 class Follower:
-    def __init__(self, t, conf, c):
-        self.words = [os.path.join(os.environ["MUSTER_BUILD"], "log/ctld/musterd"), "--follower", "-D", "-f", conf]
+    def __init__(self, t, conf, c, program=None):
+        self.words = [program or os.path.join(os.environ["MUSTER_BUILD"], "log/ctld/musterd"), "--follower", "-D", "-f", conf]
         self.c, self.child = c, None
         self.start()
         t.after.append(self.stop)

@@ -13,7 +13,7 @@ from harness import USER, Skip, check, equal, local, test, wait_until
 from test_gpus import cards, cluster, drained
 from test_monitoring import series
 from test_release import upgrade
-from test_upgrade import level_of, own_level
+from test_upgrade import adopt
 
 BROKEN_YAML = "- topology: a\n  tree: [\n"
 YAML = "- topology: a\n  cluster_default: true\n  tree:\n    switches:\n      - switch: from_yaml\n        nodes: n1\n"
@@ -66,7 +66,6 @@ def test_ignored_settings(t):
     c.script(YAML, "../topology.yaml")
     equal(keeps_partition_state(c, *settings)[0], False, "KeepPartState under 0.2.0")
     install(c, new)
-    wait_until("the new feature version", 60, lambda: level_of(c, "c1") == own_level())
 
     def reserve(name):
         c.run("scontrol", "create", "reservation", "ReservationName=" + name, "StartTime=now", "Duration=10", "Users=root", "Nodes=n1").ok()
@@ -76,7 +75,7 @@ def test_ignored_settings(t):
     for _ in range(2):
         kept, warnings = keeps_partition_state(c, *settings)
         equal((kept, switches(c)), (False, ["edited"]), "the settings after a routine reconfiguration")
-        for word in ("ResvProlog", "SrunPortRange", "Serial", "KeepPartState", "topology.yaml", "enable_ignored_settings"):
+        for word in ("ResvProlog", "SrunPortRange", "Serial", "KeepPartState", "topology.yaml", "muster adopt"):
             check(word in warnings, "%s is not in the warning %r", word, warnings)
     local.link_programs(release_build.build("0.3.0"), c.dir)
     equal((keeps_partition_state(c, *settings)[0], switches(c)), (False, ["edited"]), "the settings after the scontrol of 0.3.0")
@@ -84,9 +83,12 @@ def test_ignored_settings(t):
     reserve("before")
     c.run("scontrol", "delete", "ReservationName=before").ok()
 
-    for more in (["SlurmctldParameters=enable_ignored_settings"], []):
-        kept, warnings = keeps_partition_state(c, *settings, *more)
-        equal((kept, switches(c), "0.2.0" in warnings), (True, ["from_yaml"], False), "the settings once they were enabled")
+    reconfigure(c, *settings).ok()
+    listed = adopt(c)
+    for word in ("ResvProlog", "SrunPortRange", "Serial", "KeepPartState", "topology.yaml"):
+        check(word in listed, "%s is not in the list %r", word, listed)
+    equal(switches(c), ["from_yaml"], "the topology after the adoption")
+    equal(keeps_partition_state(c, *settings), (True, ""), "the settings after the adoption")
     reserve("after")
     equal(wait_until("ResvProlog", 60, lambda: c.read("prolog", 60)), "after\n", "the calls of ResvProlog")
     local.link_programs(old, c.dir)
@@ -106,7 +108,7 @@ def test_ignored_settings_need_no_option(t):
 
     c, new = released_cluster(t, "0.2.0", "from2")
     install(c, new)
-    wait_until("the new feature version", 60, lambda: level_of(c, "c1") == own_level())
+    adopt(c)
     equal(keeps_partition_state(c, flag), (True, ""), "a setting that is new in the file")
 
 

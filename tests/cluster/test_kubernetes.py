@@ -115,6 +115,8 @@ def lose_controllers(lab):
     lab.host.run(HELM % "upgrade", timeout=1000).ok()
     lab.wait_for_controllers()
     equal(lab.user("sinfo -h -o %l").ok().out, "1:30:00\n", "the time limit after helm upgrade")
+    lab.host.run(HELM % "upgrade" + " --set adopt=true", timeout=1000).ok()
+    check("has adopted Muster" in lab.host.run("kubectl logs job/lab-adopt").ok().out, "the adoption did not run")
     equal(lab.finish_job("kept", job), ["COMPLETED"], "the runs of the job")
     equal(len(lab.user("cat kept.starts").ok().out.splitlines()), 2, "its tasks")
 

@@ -11,7 +11,7 @@ import wire
 from harness import TOP, USER, Skip, check, equal, local, test, wait_until
 from release_data import UTC, check_answers, check_results, gate, open_gate, submit
 from test_clusters import Follower
-from test_upgrade import level_of, own_level
+from test_upgrade import adopt, level_of
 
 
 def check_archive_import(t, c, answers):
@@ -71,17 +71,18 @@ def check_commands(c, env):
     equal(c.states(job)[job], ("CANCELLED", "0:0", "after"), "a renamed and cancelled job")
 
 
-def check_update_before_reconfiguration(c, env):
-    """The feature version has risen, but the configuration is still the one that the release read. No controller may stop."""
-    wait_until("the new feature version", 60, lambda: {level_of(c, name) for name in c.controllers()} == {own_level()})
+def check_adoption(c, env, level):
+    """The release stays in force until the command, which needs no change of the configuration."""
+    equal({level_of(c, name) for name in c.controllers()}, {level}, "the feature version before the adoption")
+    c.run("muster", "config", "diff", env=env).ok()
     processes = [local.child_of(c.c, name) for name in c.controllers()]
-    done = c.run("scontrol", "update", "NodeName=n1", "CpuBind=core", env=env)
-    if done.code == 0:
-        check("CpuBind=cores" in c.run("scontrol", "show", "node", "n1", env=env).ok().out, "the accepted CpuBind is not shown")
-        c.run("scontrol", "update", "NodeName=n1", "CpuBind=off", env=env).ok()
-    else:
-        done.refused("CpuBind", "reconfigure")
-    check_commands(c, env)
+    adopt(c, env)
+    c.run("muster", "config", "diff", env=env).ok()
+    c.run("scontrol", "update", "NodeName=n1", "CpuBind=core", env=env).ok()
+    check("CpuBind=cores" in c.run("scontrol", "show", "node", "n1", env=env).ok().out, "the accepted CpuBind is not shown")
+    c.run("scontrol", "update", "NodeName=n1", "CpuBind=off", env=env).ok()
+    for commands in (None, env):
+        check_commands(c, commands)
     c.check_equal()
     equal([local.child_of(c.c, name) for name in c.controllers()], processes, "the controllers' processes")
 
@@ -112,7 +113,7 @@ def check_upgrade(t, version):
     wait_until("the start of all tasks", 60, lambda: count_starts() == starts)
     answers = release_data.record_answers(c, finished)
     c.check_equal()
-    backup = release_data.write_exports(c)
+    backup, level = release_data.write_exports(c), level_of(c, "c1")
 
     for name in ("c1", "n1", "c2", "c3", "n2"):
         if name == "n1":  # One job ends between the old agent and the new one.
@@ -124,7 +125,7 @@ def check_upgrade(t, version):
             check_commands(c, env)
             check_answers(c, answers, "by the %s commands after upgrading %s" % (which, name), env=env)
         c.check_equal()
-    check_update_before_reconfiguration(c, new_commands)
+    check_adoption(c, new_commands, level)
     equal(c.run("sstat", "-nP", "-j", "%d.0" % spanning, "-o", "NTasks").ok().out, "2\n", "sstat of a step from before the upgrade")
     c.run("salloc", "--mem=200", "sbcast", "receipt", c.home + "/copy", user=USER).ok()
     equal(c.read("copy"), c.read("receipt"), "a file sent by the released salloc and sbcast")

@@ -2,7 +2,7 @@
 import release_build
 from harness import Skip, check, equal, local, test, wait_until
 from test_release import upgrade
-from test_upgrade import level_of, own_level
+from test_upgrade import adopt
 
 
 @test(sizes="ci full", prolog=False)
@@ -45,9 +45,10 @@ def test_request_mixed_releases(t):
     check_options(c, builds)
     for name in ("c2", "c3"):
         upgrade(c, name, new)
-    wait_until("the new feature version", 60, lambda: level_of(c, "c1") == own_level())
     check_options(c, builds)
     for name in c.c["nodes"]:
         upgrade(c, name, new)
     c.wait_registered()
+    local.link_programs(new, c.dir)
+    adopt(c)
     check_options(c, builds)

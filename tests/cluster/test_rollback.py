@@ -1,5 +1,4 @@
-"""While the feature version is held, a cluster can go back to the release that it came from, with all its data."""
-import json
+"""Until it adopts a release, a cluster can go back to the release that it came from, with all its data."""
 import shutil
 
 import release_build
@@ -7,9 +6,7 @@ import release_data
 from harness import Skip, check, equal, local, test, wait_until
 from release_data import check_answers, check_results, gate, open_gate, submit
 from test_release import check_commands, upgrade
-from test_upgrade import level_of, own_level
-
-HOLD = "SlurmctldParameters=hold_feature_version\n"
+from test_upgrade import adopt, level_of
 
 
 def install(c, build, names):
@@ -32,16 +29,14 @@ def finish_job(c, name, job):
     equal((c.read(name + ".out"), len(c.read(name + ".started"))), ("done\n" * 2, 2), "output and starts of " + name)
 
 
-def check_held(c, level):
-    wait_until("the hold in the list", 30,
-               lambda: c.run("muster", "controller", "list").out.count("(feature version held)") == len(c.controllers()))
-    check("feature version is held at %d" % level in c.run("muster", "doctor").out, "doctor does not show the hold")
+def check_not_adopted(c, level):
+    wait_until("the note in the list", 30, lambda: c.run("muster", "controller", "list").out.count("not adopted)") == len(c.controllers()))
     if level < 4:
-        c.run("muster", "key", "rotate").refused("hold_feature_version")
+        c.run("muster", "key", "rotate").refused("muster adopt")
     equal({level_of(c, name) for name in c.controllers()}, {level}, "the feature version")
 
 
-def check_rollback(t, version, controllers, hold_in_file):
+def check_rollback(t, version, controllers):
     if not release_build.available():
         raise Skip("the released commit is not in the git history")
     c = t.cluster(controllers=controllers, cpus=8, gpus=0, settings=release_data.SETTINGS, start=False)
@@ -50,15 +45,10 @@ def check_rollback(t, version, controllers, hold_in_file):
     for controller in c.c["controllers"].values():
         controller["env"] = {"MUSTER_SNAPSHOT_ENTRIES": "64"}
     local.up(c.c)
-    daemons, level, original = c.controllers() + list(c.c["nodes"]), level_of(c, "c1"), c.read("../muster.conf")
-    c.script(original + HOLD, "../muster.conf")
-    if not hold_in_file:
-        c.run("scontrol", "reconfigure").ok()
-        c.script(original, "../muster.conf")
+    daemons, level = c.controllers() + list(c.c["nodes"]), level_of(c, "c1")
 
     install(c, new, daemons)
-    # A reconfiguration without the word does not overrule a controller's file.
-    c.run("scontrol", "reconfigure", env={"SLURM_CONF": c.script(original + ("" if hold_in_file else HOLD), "../other.conf")}).ok()
+    c.run("scontrol", "reconfigure").ok()
     finished = release_data.make_history(c)
     pending = release_data.submit_pending(c)
     requeued = submit(c, "requeued", gate(c, "requeued"))
@@ -80,13 +70,13 @@ def check_rollback(t, version, controllers, hold_in_file):
             shutil.rmtree("%s/state/%s/%s" % (c.dir, name, part))
             c.start(name)
             c.check_equal(90)
-    check_held(c, level)
+    check_not_adopted(c, level)
     answers = release_data.record_answers(c, finished + [requeued])
     backup = release_data.write_exports(c)
 
     install(c, old, reversed(daemons))
     check_answers(c, answers, "after going back")
-    equal(release_data.replay(c, "backup"), backup, "the release's replay of a backup made under the hold")
+    equal(release_data.replay(c, "backup"), backup, "the release's replay of a backup made before the adoption")
     finish_job(c, "back", job)
     release_data.release_pending(c)
     check_results(c, pending)
@@ -95,25 +85,26 @@ def check_rollback(t, version, controllers, hold_in_file):
 
     job = start_job(c, "forward")
     install(c, new, daemons)
-    check_held(c, level)
-    c.script(original, "../muster.conf")
-    c.run("scontrol", "reconfigure").ok()
-    wait_until("the new feature version", 60, lambda: {level_of(c, name) for name in c.controllers()} == {own_level()})
-    wait_until("the end of the hold in the list", 30, lambda: not any(
-        row.get("holds_level") for row in json.loads(c.run("muster", "controller", "list", "--json").ok().out)["controllers"]))
+    check_not_adopted(c, level)
+    adopt(c)
     finish_job(c, "forward", job)
 
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_rollback(t):
-    check_rollback(t, release_build.PREVIOUS, 3, hold_in_file=False)
+    check_rollback(t, release_build.PREVIOUS, 3)
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_rollback_0_3(t):
+    check_rollback(t, "0.3.0", 3)
 
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_rollback_one_controller(t):
-    check_rollback(t, "0.2.0", 1, hold_in_file=True)
+    check_rollback(t, "0.2.0", 1)
 
 
 @test(sizes="full", build="plain", seconds=900, prolog=False)
 def test_rollback_0_2(t):
-    check_rollback(t, "0.2.0", 3, hold_in_file=False)
+    check_rollback(t, "0.2.0", 3)

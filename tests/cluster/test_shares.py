@@ -170,8 +170,9 @@ def test_shards_upgrade(t):
     c.check_equal()
     for name in ("n1", "c2", "c3"):
         upgrade(c, name, new_build)
-    wait_until("feature version 3", 60, lambda: c.run("srun", "--segment=1", "--mem=50", "true", env=new_commands).code == 0)
-    c.run("scontrol", "reconfigure", env=new_commands).ok()
+    c.run("sbatch", "--segment=1", "--wrap", "true", env=new_commands).refused("needs feature version 3", "muster adopt")
+    c.run("muster", "adopt", "--apply", env=new_commands).ok()
+    c.run("srun", "--segment=1", "--mem=50", "true", env=new_commands).ok()
     equal(c.run("srun", "--gres=shard:2", "--mem=50", "sh", "-c", SHOW, user=USER, env=new_commands).ok().out,
           "cuda=0 uuid=none shards=2 mps=none\n", "a new job beside the old one")
     equal(finish(c, "old", old), ["began", "cuda=none uuid=none shards=none mps=none"], "the job of the release")

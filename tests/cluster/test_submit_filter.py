@@ -448,7 +448,7 @@ def test_submit_filter_failover(t):
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_submit_filter_released_clients(t):
-    """The commands of 0.1.0 are filtered too and show why a job was refused. Its controllers can follow a leader that filters."""
+    """Version 0.1.0 ignored the filter, so it acts from the adoption. Its commands are then filtered too, and show why a job was refused."""
     if not release_build.available():
         raise Skip("the released commit is not in the git history")
     c = t.cluster(controllers=3, nodes=1, start=False, settings={"JobSubmitPlugins": "lua", "MessageTimeout": "60"})
@@ -458,17 +458,16 @@ def test_submit_filter_released_clients(t):
     local.link_programs(new_build, c.dir)
     write_script(c, 'HOME = "%s"\n%s' % (c.home, RULES))
     configure(c, "PartitionName=gpu Nodes=n1")
-    upgrade(c, "c1", new_build)
+    for name in local.daemons(c.c):
+        upgrade(c, name, new_build)
 
     def old(command, *words):
         return c.run(c.home + "/bin/" + command, *words)
+    old("sbatch", "-H", "-J", "refuse", "--wrap", "true").ok()
+    check("JobSubmitPlugins begins to act" in c.run("muster", "adopt", "--apply").ok().out, "the adoption does not name the filter")
     job = old("sbatch", "--parsable", "-H", "-J", "route", "--wrap", "true").ok().out.strip()
     old("scontrol", "update", "job=" + job, "timelimit=50").ok()
     equal(shown(c, job, "%P %l"), "gpu 30:00", "the job")
     old("sbatch", "-J", "refuse", "--wrap", "true").refused("today", "Invalid qos specification")
     old("srun", "-J", "error", "true").refused("broken rule")
-    old("sbatch", "-J", "trusted", "--wrap", "true").refused("admin_comment, which needs feature version 3")
-    c.check_equal()
-    for name in ("c2", "c3"):
-        upgrade(c, name, new_build)
-    wait_until("feature version 3", 60, lambda: old("sbatch", "-H", "-J", "trusted", "--wrap", "true").code == 0)
+    old("sbatch", "-H", "-J", "trusted", "--wrap", "true").ok()

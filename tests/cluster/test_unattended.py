@@ -318,15 +318,14 @@ def test_node_without_cgroups(t):
 
 
 @test(prolog=False)
-def test_disabled_cgroups_stay_in_use_after_an_upgrade(t):
+def test_disabled_cgroups_are_not_used(t):
+    """test_adoption.py has an upgraded cluster, which uses them until it adopts."""
     site, head, node = start_pair(t)
     node.write("/etc/slurm/cgroup.conf", "CgroupPlugin=disabled\n")
-    for lines, confined in (((), True), (("SlurmctldParameters=enable_ignored_settings",), False)):
-        node.configure(*HEAD, N1, *lines)
-        node.run("slurmd").ok()
-        equal("/job_" in head.run("srun cat /proc/self/cgroup").ok().out, confined, "whether the job has a cgroup")
-        wait_states(head, ["n1:idle"])
-        node.stop("slurmd")
+    node.configure(*HEAD, N1)
+    node.run("slurmd").ok()
+    check("/job_" not in head.run("srun cat /proc/self/cgroup").ok().out, "the job has a cgroup")
+    wait_states(head, ["n1:idle"])
 
 
 @test(prolog=False)

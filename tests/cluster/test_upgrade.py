@@ -12,6 +12,8 @@ from load import Load
 from release_build import reuse_objects
 from test_kills import FAST
 
+PROGRAMS = ["log/ctld/musterd", "log/ctld/muster-history", "exec/muster-agent", "exec/muster-shepherd"]
+
 
 def own_level():
     with open(os.path.join(TOP, "proto/schema/version.h")) as f:
@@ -27,7 +29,7 @@ def next_build(level):
         fcntl.flock(lock, fcntl.LOCK_EX)  # Two tests use this build.
         if not os.path.exists(os.path.join(where, "build.ninja")):
             subprocess.run(["meson", "setup", where, "--buildtype=plain", "-Dc_args=-DMU_LEVEL=%du" % level], cwd=TOP, env=env, check=True, stdout=subprocess.DEVNULL)
-        subprocess.run(["ninja", "-C", where, "-j", "2", "log/ctld/musterd", "log/ctld/muster-history"], cwd=TOP, env=env, check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(["ninja", "-C", where, "-j", "2", *PROGRAMS], cwd=TOP, env=env, check=True, stdout=subprocess.DEVNULL)
     return where
 
 
@@ -36,9 +38,24 @@ def level_of(c, name):
     return wire.one(answer, 5)
 
 
+def adopt(c, env=None, level=None):
+    """Gives the output of the command, once every running controller has the new feature version."""
+    c.wait_registered()
+    out = c.run("muster", "adopt", "--apply", env=env, timeout=150).ok().out
+    running = [name for name in c.controllers() if local.child_of(c.c, name)]
+    wait_until("the new feature version", 60, lambda: {level_of(c, name) for name in running} == {level or own_level()})
+    return out
+
+
 def use(c, name, build):
-    """The controller's program from its next start on."""
-    c.c["controllers"][name]["build"] = build
+    """The daemon's program from its next start on."""
+    local.describe(c.c, name)["build"] = build
+
+
+def restart_agent(c, build):
+    c.stop("n1")
+    use(c, "n1", build)
+    c.start("n1")
 
 
 def use_history(c, build):
@@ -64,7 +81,9 @@ def test_upgrade(t):
                 use(c, name, new)
                 c.start(name)
                 wait_until("%s after its upgrade" % name, 30, lambda: wire.digest(c.socket(name), 5)[0] > 0)
-            wait_until("level %d after the last upgrade" % (level + 1), 30, lambda: level_of(c, c.leader()) == level + 1)
+            restart_agent(c, new)
+            equal(level_of(c, c.leader()), level, "level before the adoption")
+            adopt(c, level=level + 1)
         finally:
             load.stop()
         load.verify()
@@ -98,5 +117,6 @@ def test_upgrade_after_removal(t):
         use(c, name, new)
         c.start(name)
         c.leader(30)
-    wait_until("level %d" % (level + 1), 30, lambda: level_of(c, c.leader()) == level + 1)
+    restart_agent(c, new)
+    adopt(c, level=level + 1)
     use_history(c, new)

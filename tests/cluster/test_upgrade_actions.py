@@ -1,4 +1,4 @@
-"""musterd -t lists what an administrator must do to upgrade the cluster whose data are on this host."""
+"""musterd -t lists the changes that act as soon as this release is installed, for the cluster whose data are on this host."""
 import os
 import pathlib
 import re
@@ -6,19 +6,16 @@ import subprocess
 
 from harness import TOP, USER, check, equal, local, test
 
-BEFORE, AFTER = "Before the upgrade:\n", "When all hosts are upgraded:\n"
-
 
 def topics(text):
     return set(re.findall(r"^  ([^:\n]+): ", text, re.M))
 
 
 def listed(c, settings=""):
-    """The report of musterd -t with SETTINGS added to the file, and its topics before and after the upgrade."""
+    """The report of musterd -t with SETTINGS added to the file, and its topics."""
     text = "ClusterName=fixture\nSlurmctldHost=c1(127.0.0.1)\nStateSaveLocation=%s/state/%%n\nNodeName=n1\n" % c.dir
     report = c.run("musterd", "-t", "-n", "c1", "-f", c.script(text + settings, "checked.conf")).ok().err
-    before, _, after = report.partition(BEFORE)[2].partition(AFTER)
-    return report, topics(before), topics(after)
+    return report, topics(report.partition("is installed:\n")[2].partition("\n\n")[0])
 
 
 def files(c):
@@ -28,7 +25,7 @@ def files(c):
 def with_data_of(t, version):
     c = t.cluster("r" + version.replace(".", ""), controllers=1, nodes=1, start=False)
     local.prepare(c.c)
-    equal(listed(c)[1:], (set(), set()), "the actions on a host without data")
+    equal(listed(c)[1], set(), "the actions on a host without data")
     subprocess.run(["tar", "-xf", os.path.join(TOP, "tests/logs/release-" + version, "data.tar.xz"), "-C", c.dir], check=True)
     return c
 
@@ -36,12 +33,12 @@ def with_data_of(t, version):
 @test(prolog=False)
 def test_upgrade_actions_by_release(t):
     """Each release gets its own actions and those of the later releases. The stored files stay as they are."""
-    own = {"0.3.0": "Log rotation", "0.2.0": "Disk space", "0.1.0": "First packages"}
+    own = {"0.3.0": "Log rotation", "0.2.0": "Links", "0.1.0": "First packages"}
     for version in own:
         c = with_data_of(t, version)
         stored = files(c)
-        report, before, _ = listed(c)
-        check("that of Muster " + version in report and "scontrol reconfigure" in report, "the report for %s: %s", version, report)
+        report, before = listed(c)
+        check("that of Muster " + version in report and "muster adopt" in report, "the report for %s: %s", version, report)
         equal(before & set(own.values()), {topic for release, topic in own.items() if release >= version}, "actions from " + version)
         equal(files(c), stored, "the files of " + version)
 
@@ -50,12 +47,9 @@ def test_upgrade_actions_by_release(t):
 def test_upgrade_actions_by_configuration(t):
     """A setting brings its action, and an action that was taken is no longer listed."""
     c = with_data_of(t, "0.3.0")
-    _, plain_before, plain_after = listed(c)
-    _, before, after = listed(c, "GresTypes=gpu\nPreemptType=preempt/qos\nPreemptMode=REQUEUE\nSchedulerParameters=assoc_limit_stop\n")
-    equal(before - plain_before, {"NVIDIA_VISIBLE_DEVICES", "Preemption"}, "added actions before the upgrade")
-    equal(after - plain_after, {"Settings that 0.3.0 ignored"}, "added actions after it")
-    _, before, after = listed(c, "SlurmctldParameters=compat_job_updates,require_bound_requests\n")
-    equal((plain_before - before, plain_after - after), ({"Job updates"}, {"Bound requests"}), "actions that were taken")
+    _, plain = listed(c)
+    equal(listed(c, "AuthAltTypes=auth/jwt\nGresTypes=gpu\n")[1] - plain, {"Memory of muster-web"}, "added actions")
+    equal(plain - listed(c, "SlurmctldParameters=require_bound_requests\n")[1], {"Bound requests"}, "actions that were taken")
 
 
 @test(prolog=False)

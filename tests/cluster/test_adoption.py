@@ -1,0 +1,213 @@
+"""An upgraded cluster keeps its release's behavior until muster adopt. The release itself gives the expected results."""
+import json
+import os
+import time
+
+import release_build
+import rest
+from harness import USER, Skip, check, equal, local, test, wait_until
+from test_clusters import Follower
+from test_compatibility import reconfigure
+from test_release import upgrade
+from test_upgrade import adopt, level_of
+
+OPERATOR = "daemon"
+
+
+def start_release(t, version, without=None, **options):
+    """Gives the cluster and the current build. WITHOUT is a line to leave out of the configuration."""
+    if not release_build.available():
+        raise Skip("the released commit is not in the git history")
+    c = t.cluster(start=False, **{"controllers": 1, "nodes": 1, **options})
+    new, c.c["build"] = c.c["build"], release_build.build(version, ["cli/web/muster-web"] if version != release_build.FIRST else [])
+    conf = without and os.path.join(t.dir, "own.conf")
+    if conf:
+        local.write(conf, local.default_conf(c.c)[0].replace(without, ""))
+    local.up(c.c, conf, 120)
+    return c, new
+
+
+def plan_of(c):
+    return json.loads(c.run("muster", "adopt", "--plan", "--json").out)["adoptions"][0]
+
+
+def topics(c):
+    return {change["topic"] for change in plan_of(c).get("change", [])}
+
+
+def check_phases(c, new, observe, adopted):
+    """OBSERVE gives a dictionary. It stays the same while the daemons are upgraded, the agent first, and becomes ADOPTED."""
+    released = observe(c)
+    equal([key for key in adopted if released[key] == adopted[key]], [], "the results that the adoption would not change")
+    local.link_programs(new, c.dir)
+    for name in ("n1", "c1"):
+        upgrade(c, name, new)
+        c.wait_registered()
+        equal(observe(c), released, "the results after the upgrade of " + name)
+    c.c["build"] = new
+    c.run("scontrol", "reconfigure").ok()
+    equal(observe(c), released, "the results of the new programs after a reconfiguration")
+    listed = topics(c)
+    adopt(c)
+    equal(observe(c), adopted, "the results after the adoption")
+    return listed
+
+
+def output_of(c, *options, script="#!/bin/sh\n"):
+    job = c.sbatch("-o", "out.%j", *options, c.script(script), user=USER)
+    c.wait_ended(job)
+    return c.read("out.%d" % job)
+
+
+def observe_0_3(c):
+    held = c.sbatch("--hold", "--wrap", "true", user=USER)
+    seen = {
+        "variable": c.run("srun", "--gres=gpu:1", "sh", "-c", "echo ${NVIDIA_VISIBLE_DEVICES+set}", user=USER).ok().out,
+        "update": c.run("scontrol", "update", "JobId=%d" % held, "Contiguous=yes", user=USER).code,
+        "wckeys": c.run("sacctmgr", "-nP", "show", "wckey", user=USER).code,
+        "qos": c.run("sacctmgr", "-i", "modify", "qos", "normal", "set", "Priority=%d" % held, user=OPERATOR).code,
+        "quiet": bool(c.run("sacctmgr", "-iQ", "add", "account", "a%d" % held).ok().out),
+        "job_state": "job_state" in rest.Client(rest.serve(c), rest.token_of(c, USER)).get(rest.SLURM + "jobs/state").ok()["jobs"][0],
+        "quotes": output_of(c, '--export=ALL,A="x y"', script='#!/bin/sh\necho "$A"\n'),
+        "backslash": output_of(c, script="#!/bin/sh\n#SBATCH -J 'a\\b'\nprintf %s \"$SLURM_JOB_NAME\"\n"),
+        "exclude": c.run("salloc", "srun", "--exclude=nonesuch", "true", user=USER).code == 0,
+        "piped": c.run("scontrol", stdin="show job 999999\nping\n").code,
+    }
+    c.run("scancel", held).ok()
+    seen["signal to an ended job"] = c.run("scancel", "--signal=USR1", held).code
+    return seen
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_adoption_from_0_3(t):
+    c, new = start_release(t, "0.3.0", gpus=1, settings={"AuthAltTypes": "auth/jwt"})
+    for change in ("add account lab", "add user %s Account=lab AdminLevel=Operator WCKey=key" % OPERATOR):
+        c.run("sacctmgr", "-i", *change.split()).ok()
+    listed = check_phases(c, new, observe_0_3, {
+        "variable": "\n", "update": 1, "wckeys": 1, "qos": 1, "quiet": True, "job_state": False, "quotes": '"x y"\n', "backslash": "ab",
+        "exclude": False, "piped": 1, "signal to an ended job": 1})
+    equal(listed, {"NVIDIA_VISIBLE_DEVICES", "Arrays in backfill", "Accounting rights", "WCKeys", "Job updates", "REST replies",
+                   "Results of commands"}, "the changes that the plan lists")
+
+
+def observe_0_2(c):
+    held = c.sbatch("--hold", "--array=1-3", "--wrap", "true", user=USER)
+    meet = "srun -n1 --exact --mem=50 sh -c 'touch %d.$0; for i in $(seq 30); do [ -e %d.$1 ] && exit; sleep 0.1; done; echo alone' " % (held, held)
+    seen = {
+        "statistics": type(json.loads(c.run("sacctmgr", "--json", "show", "stats").ok().out)["statistics"]),
+        "pending": rest.Client(rest.serve(c), rest.token_of(c, USER)).get(rest.MUSTER + "queue").ok()["pending"],
+        "prolog": c.run("srun", "--prolog=/bin/false", "echo", "ran", user=USER).out,
+        "steps": "alone" in output_of(c, "-n2", "--mem=200", "--gres=gpu:1", script="#!/bin/sh\n%s a b &\n%s b a\nwait\n" % (meet, meet)),
+    }
+    c.run("scancel", held).ok()
+    return seen
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_adoption_from_0_2(t):
+    c, new = start_release(t, "0.2.0", gpus=1, settings={"AuthAltTypes": "auth/jwt"})
+    listed = check_phases(c, new, observe_0_2, {"statistics": dict, "pending": 3, "prolog": "", "steps": True})
+    check({"Output formats", "Steps"} <= listed and "Node keys" not in listed, "the plan lists %s", listed)
+
+
+def observe_0_1(c):
+    """Without weights, priority/multifactor gives every job the priority 1."""
+    return {"multifactor": c.run("srun", "sh", "-c", "squeue -h -j $SLURM_JOB_ID -o %Q").ok().out == "1\n"}
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_adoption_from_0_1(t):
+    c, new = start_release(t, "0.1.0", without="PriorityType=priority/basic\n", gpus=0)
+    listed = check_phases(c, new, observe_0_1, {"multifactor": True})
+    check("Ignored settings" in listed and "Power saving" not in listed, "the plan lists %s", listed)
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_adoption_of_disabled_cgroups(t):
+    """The agent decides at its start, also while no controller answers."""
+    c, new = start_release(t, "0.4.0", gpus=0)
+    with open(c.dir + "/cgroup.conf", "a") as conf:
+        conf.write("CgroupPlugin=disabled\n")
+    local.link_programs(new, c.dir)
+    c.run("scontrol", "reconfigure").ok()
+
+    def is_confined():
+        c.wait_registered()
+        return "/job_" in c.run("srun", "cat", "/proc/self/cgroup").ok().out
+    for name in ("n1", "c1"):
+        upgrade(c, name, new)
+    equal((is_confined(), topics(c)), (True, {"CgroupPlugin"}), "the cgroup and the plan before the adoption")
+    adopt(c)
+    is_confined()  # The reply with this job tells the agent.
+    for name in ("c1", "n1"):
+        c.stop(name)
+    for name in ("n1", "c1"):
+        c.start(name)
+    check(not is_confined(), "the job has a cgroup after the adoption")
+
+
+def start_old_history_server(t, c, build):
+    conf = c.script("\n".join(["ClusterName=reader", "SlurmctldHost=localhost", "MusterKeyDir=%s/keys" % c.dir,
+                               "MusterFollower=%s/history.sock" % t.dir, "MusterFollow=%s/muster.conf" % c.dir,
+                               "MusterFollowerDir=%s/history" % t.dir, ""]), "reader.conf")
+    server = Follower(t, conf, c, local.find_program(build, "musterd"))
+    wait_until("the history server", 60, lambda: c.run("sacct", "-n", "-M", c.c["name"], env={"SLURM_CONF": conf}).code == 0)
+    return server
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_adoption_is_refused_until_all_is_ready(t):
+    c, new = start_release(t, "0.4.0", controllers=3, nodes=3, gpus=0, settings={"MusterHeartbeat": "2"})
+    old, level = c.c["build"], level_of(c, "c1")
+    local.link_programs(new, c.dir)
+
+    def refused(*words):
+        """A controller may need a moment to notice the last change."""
+        wait_until("the refusal that names " + words[0], 60, lambda: all(word in c.run("muster", "adopt", "--plan").err for word in words))
+        c.run("muster", "adopt", "--apply").refused(*words)
+        equal(level_of(c, c.leader()), level, "the feature version")
+
+    refused("leading controller runs an earlier release")
+    upgrade(c, "c1", new)
+    refused("controller c2 runs an earlier release", "controller c3 runs")
+    c.stop("c3")
+    upgrade(c, "n1", new)
+    refused("controller c3 is down")
+    local.describe(c.c, "c3")["build"] = new
+    c.start("c3")
+    upgrade(c, "c2", new)  # A new leader has heard no agent yet, and must not take that for consent.
+    c.run("muster", "adopt", "--apply").refused("cannot adopt")
+    refused("agents of n[2-3] run an earlier release")
+    wait_until("doctor's warning", 60, lambda: "cannot adopt" in c.run("muster", "doctor").out)
+    upgrade(c, "n2", new)
+    c.stop("n3")
+    wait_until("the warning about n3", 60, lambda: "warning: the agents of n3 do not answer" in c.run("muster", "adopt", "--plan").err)
+    upgrade(c, "n2", old)
+    refused("agents of n2 run")
+    upgrade(c, "n2", new)
+
+    server = start_old_history_server(t, c, old)
+    refused("a history server of an earlier release")
+    server.stop()
+    reconfigure(c, "SlurmctldParameters=hold_feature_version").ok()
+    refused("hold_feature_version")
+    check("(feature version held)" in c.run("muster", "controller", "list").ok().out, "the list does not show the hold")
+    reconfigure(c).ok()
+    wait_until("doctor's reminder", 60, lambda: "an adoption is due" in c.run("muster", "doctor").out)
+    time.sleep(2)  # Releasing the hold raised the version within a second in 0.4.0.
+    original = c.read("../muster.conf")
+    c.script(original + "KillWait=77\n", "../muster.conf")
+    refused("not the one that is active")
+    c.script(original, "../muster.conf")
+    c.run("muster", "adopt", "--apply", user=USER).refused("only root and SlurmUser")
+    c.run("muster", "adopt").refused("--apply")
+    check("No setting or result" in c.run("muster", "adopt", "--plan").ok().out, "the plan lists a change")
+    equal(level_of(c, c.leader()), level, "the feature version after a plan")
+
+    adopt(c)
+    check("already" in adopt(c), "a second adoption does not say so")
+    wait_until("the audit trail", 30, lambda: c.run("muster", "audit", "acts", "--who", "root").ok().out.count("adopt release") == 1)
+    wait_until("the end of doctor's reminder", 30, lambda: "adopt" not in c.run("muster", "doctor").out)
+    c.start("n3")
+    equal(c.run("srun", "-w", "n3", "echo", "ran", user=USER).ok().out, "ran\n", "a job on the old agent")
+    check(os.path.samefile("/proc/%d/exe" % local.child_of(c.c, "n3"), local.find_program(old, "muster-agent")), "n3 is not old")
