@@ -186,6 +186,11 @@ def test_join(t):
     check("stops if either fails" in c.run("muster", "controller", "remove", "c3", host="c1").ok().err, "no warning about two voters")
     check("as a voter" in c.join("c3", token).ok().out, "the replacement is no voter")
 
+    # A voter that is down does not prevent a join.
+    c.kill("c2")
+    wait_until("the loss of c2", 30, lambda: c.members()["c2"][1] == "down")
+    check("as a tie-breaker" in c.join("n1", "--tie-breaker", token).ok().out, "the fourth controller is no voter")
+
 
 @test(build="san", seconds=120)
 def test_join_refused(t):
