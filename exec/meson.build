@@ -15,7 +15,7 @@ exec_lib = static_library('mu_exec', files(
     'hardware/gpu_meter.c', 'hardware/gpu_names.c', 'hardware/gres.c', 'hardware/xid.c',
     'common/extern_step.c', 'common/private_mounts.c', 'cgroup/cgroup_join.c',
     'oci/bundle.c',
-    'agent/runtime/env.c', 'agent/runtime/feature_version.c', 'agent/runtime/herd.c', 'agent/runtime/orders.c',
+    'agent/runtime/env.c', 'agent/runtime/herd.c', 'agent/runtime/orders.c',
   ),
   dependencies: [base_dep, proto_dep, exec_pb_dep, wire_dep, hwloc_dep, dl_dep], include_directories: root_inc)
 exec_dep = declare_dependency(link_with: exec_lib, dependencies: [exec_pb_dep, proto_dep, base_dep, wire_dep, hwloc_dep])
@@ -64,7 +64,7 @@ bundle_exe = executable('muster-bundle', 'oci/bundle_main.c', dependencies: oci_
 
 agent_exe = executable('muster-agent',
   files(
-    'agent/runtime/slurm_jobs.c',
+    'agent/runtime/feature_version.c', 'agent/runtime/slurm_jobs.c',
     'agent/runtime/agent_clock.c', 'agent/runtime/agent_link.c', 'agent/runtime/attempt_record.c', 'agent/runtime/run_failure.c', 'agent/runtime/client.c',
     'agent/runtime/blob_cache.c', 'agent/runtime/checked_file.c', 'agent/runtime/ledger.c', 'agent/resync.c',
     'agent/runtime/client_handshake.c', 'agent/runtime/listener.c',

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "log/ctld/runtime/post.h"
-#include "log/ctld/watch/silence.h"
 #include "proto/base/map.h"
+#include "proto/config/conf_fields.h"
 #include "proto/schema/version.h"
 
 enum { REPORT_SLACK_MSEC = 3000, HISTORY_SERVER_MSEC = 3000 };
@@ -42,7 +42,7 @@ void ctl_releases_note_agent(const struct ctl *c, const char *node, int64_t agen
 /* An agent polls once in each interval, and a follower waits up to a third of one before it tells the leader. */
 int64_t ctl_releases_report_msec(const struct ctl *c)
 {
-	return 2 * ctl_heartbeat_msec(c) + REPORT_SLACK_MSEC;
+	return 2 * (int64_t)mu_conf_heartbeat_msec(sch_config(c->st)) + REPORT_SLACK_MSEC;
 }
 
 const Mu__AgentRelease *ctl_releases_of_agent(const struct ctl *c, const char *node)
