@@ -78,8 +78,7 @@ bool sch_config_restart_option_acts(const struct sch_state *st, const Mu__Config
 	bool was_ignored =
 	    mu_conf_SlurmctldParameters_reconfig_on_restart(active) && !active->reconfig_on_restart;
 
-	return !was_ignored || sch__since(st, SCH_LEVEL_ALL_SETTINGS) ||
-	       mu_conf_SlurmctldParameters_enable_ignored_settings(config);
+	return !was_ignored || mu_conf_SlurmctldParameters_enable_ignored_settings(config);
 }
 
 enum sch_config_verdict sch_config_judge(const struct sch_state *st, const Mu__ReconfigureAsk *ask,

@@ -144,3 +144,28 @@ Test(ignored_settings, a_restart_applies_the_file_only_when_asked)
 		sch_sim_free(sim);
 	}
 }
+
+Test(ignored_settings, the_feature_version_decides)
+{
+	static const struct {
+		uint32_t level;
+		bool stop_acts;
+		uint32_t cpu_limit;
+	} rows[] = {{4, false, 1}, {5, false, 0}, {6, true, 0}};
+
+	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+		MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+		Mu__Config *before = parse(STOP, &arena);
+		Mu__Config *after = parse(STOP "PartitionName=zero Nodes=ALL MaxCPUsPerNode=0\n", &arena);
+		struct sch_sim *sim = NULL;
+		struct mu_err err = {0};
+
+		before->plan_options = false;
+		cr_assert_eq(sch_sim_new(before, INT64_C(1790000000000000), &sim, &err), 0, "%s", err.text);
+		(void)sch_keep_ignored_settings(sch_sim_state(sim), rows[i].level, after, NULL, &arena);
+		cr_expect_eq((bool)after->plan_options, rows[i].stop_acts, "at level %u", rows[i].level);
+		cr_expect_eq(after->partition[1]->max_cpus_node, rows[i].cpu_limit, "at level %u",
+			     rows[i].level);
+		sch_sim_free(sim);
+	}
+}
