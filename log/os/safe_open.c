@@ -133,6 +133,6 @@ int safe_open(const char *path, int flags, mode_t mode)
 const char *safe_open_error(int error)
 {
 	return error == EXDEV ? "the path has a link that another account controls (remove the link, or give "
-				"it to root with chown -h)"
+				"it to root with chown -h; SlurmctldParameters=compat_links lifts this check)"
 			      : strerror(error);
 }
