@@ -92,7 +92,8 @@ def test_adoption_from_0_3(t):
 
 def observe_0_2(c):
     held = c.sbatch("--hold", "--array=1-3", "--wrap", "true", user=USER)
-    meet = "srun -n1 --exact --mem=50 sh -c 'touch %d.$0; for i in $(seq 30); do [ -e %d.$1 ] && exit; sleep 0.1; done; echo alone' " % (held, held)
+    meet = "srun -n1 --exact --mem=50 sh -c 'touch %d.$0; for i in $(seq 30); do [ -e %d.$1 ] && exit; sleep 0.1; done; echo alone' "
+    meet %= (held, held)
     seen = {
         "statistics": type(json.loads(c.run("sacctmgr", "--json", "show", "stats").ok().out)["statistics"]),
         "pending": rest.Client(rest.serve(c), rest.token_of(c, USER)).get(rest.MUSTER + "queue").ok()["pending"],

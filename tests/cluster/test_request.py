@@ -1,6 +1,6 @@
 """A job's request means the same to commands, controllers and agents, also where their releases differ."""
 import release_build
-from harness import Skip, check, equal, local, test, wait_until
+from harness import Skip, check, equal, local, test
 from test_release import upgrade
 from test_upgrade import adopt
 

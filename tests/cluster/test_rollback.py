@@ -3,7 +3,7 @@ import shutil
 
 import release_build
 import release_data
-from harness import Skip, check, equal, local, test, wait_until
+from harness import Skip, equal, local, test, wait_until
 from release_data import check_answers, check_results, gate, open_gate, submit
 from test_release import check_commands, upgrade
 from test_upgrade import adopt, level_of

@@ -448,7 +448,7 @@ def test_submit_filter_failover(t):
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_submit_filter_released_clients(t):
-    """Version 0.1.0 ignored the filter, so it acts from the adoption. Its commands are then filtered too, and show why a job was refused."""
+    """Version 0.1.0 ignored the filter, so it acts from the adoption. Its commands are then filtered, and show the refusals."""
     if not release_build.available():
         raise Skip("the released commit is not in the git history")
     c = t.cluster(controllers=3, nodes=1, start=False, settings={"JobSubmitPlugins": "lua", "MessageTimeout": "60"})
