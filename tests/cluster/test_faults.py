@@ -1,4 +1,5 @@
 """The fault campaign of tests/faults, and its checks on planted violations."""
+import dataclasses
 import fcntl
 import os
 import pathlib
@@ -6,7 +7,7 @@ import random
 import subprocess
 
 from faults import checks, kinds, schedule
-from faults.records import Excuses, Health, Job, Mark, Run
+from faults.records import Excuses, Health, Job, Mark, Run, Session
 from harness import TOP, check, equal, size, test
 
 JOB = Job("a", 1, True, 10)
@@ -16,6 +17,9 @@ DONE = Run("a", 1, 0, "COMPLETED", frozenset({"n1"}), "", 1)
 LOST = DONE._replace(state="NODE_FAIL", failed_node="n1")
 AGAIN = DONE._replace(restarts=1, state="RUNNING")
 NONE, N1_LOST = Excuses(), Excuses(lost={"n1"})
+SRUN = Session("a", 1, 3, 10, (3, "done\n"))
+RAN = [START, START._replace(event="ready"), END]
+FAILED = DONE._replace(state="FAILED", exit_code="3:0")
 READY = {"c1": (200, "ok"), "c2": (200, "ok")}
 STALL = Health(1, "FAULT c1: its disk is stalled", READY | {"c1": (503, "disk_stalled")})
 REFUSED = Health(1, "FAULT controller c1: connection refused", READY | {"c1": (None, "")})
@@ -52,6 +56,16 @@ PLANTED = [
     (checks.outcomes, ([], [DONE._replace(state="FAILED")], NONE), "healthy and reachable"),
     (checks.outcomes, ([START], [DONE._replace(state="FAILED")], N1_LOST), "instead of NODE_FAIL"),
     (checks.outcomes, ([START], [LOST._replace(failed_node=""), AGAIN], N1_LOST), "FailedNode"),
+    (checks.session_results, ([SRUN], RAN, [FAILED], NONE), None),
+    (checks.session_results, ([SRUN], RAN, [DONE._replace(state="CANCELLED")], NONE), "recorded as CANCELLED 0:0"),
+    (checks.session_results, ([SRUN], RAN, [FAILED._replace(exit_code="1:0")], NONE), "recorded as FAILED 1:0"),
+    (checks.session_results, ([dataclasses.replace(SRUN, result=(3, ""))], RAN, [FAILED], NONE), "exit code and output"),
+    (checks.session_results, ([dataclasses.replace(SRUN, result=(1, "done\n"))], RAN, [FAILED], NONE), "exit code and output"),
+    (checks.session_results, ([SRUN], RAN[:2], [LOST], N1_LOST), None),
+    (checks.session_results, ([SRUN], RAN, [DONE], N1_LOST), "did not succeed"),
+    (checks.session_results, ([dataclasses.replace(SRUN, result=(0, ""))], RAN[:2], [LOST], N1_LOST), "exited with 0"),
+    (checks.sessions_exited, ([SRUN, dataclasses.replace(SRUN, name="b", result=None)],), "b does not exit"),
+    (checks.gpus_freed, ({"n1": 2, "n2": 2}, {"n1": 2, "n2": 1}), "n2 has 2 GPUs"),
     (checks.requeued, ([JOB], [LOST]), "not requeued"),
     (checks.requeued, ([JOB], [LOST, AGAIN]), None),
     (checks.finished, ([DONE._replace(state="REQUEUED")], 60), "stays REQUEUED"),

@@ -21,6 +21,8 @@ from .rounds import Rounds
 from .testbed import Testbed
 
 ROUNDS_PER_CLUSTER = 10
+# The clusters take turns. The first three differ, because a short campaign has no others.
+CONTROLLER_COUNTS = (5, 1, 3, 3, 5, 1, 3)
 # After this, a cluster that should have ended is interrupted and reported.
 OVERTIME_SEC = 600
 
@@ -62,10 +64,9 @@ def run_cluster(options, number, directory, deadline):
     result_file, outside = open(directory + "/result.json", "w"), os.open(directory, os.O_PATH)
     isolation.mount("tmpfs", directory, "tmpfs", options="mode=755")
     draw = random.Random("%d/%d" % (options.seed, number))
-    can_be_single = any(kind.needs == 1 for kind in options.kinds)
+    controllers = max(CONTROLLER_COUNTS[(number - 1) % len(CONTROLLER_COUNTS)], min(kind.needs for kind in options.kinds))
     test = types.SimpleNamespace(dir=directory, clusters=[], before_down=[], after=[], say=lambda *_: None)
-    bed = Testbed(test, options.controllers or (1 if number % 3 == 2 and can_be_single else 3),
-                  options.nodes or (limits.MOST_NODES if number % 4 == 3 else 3))
+    bed = Testbed(test, options.controllers or controllers, options.nodes or (limits.MOST_NODES if number % 4 == 3 else 3))
     rounds, failure = Rounds(bed, random.Random(draw.random())), ""
     for signal_number in (signal.SIGTERM, signal.SIGALRM):
         signal.signal(signal_number, cluster.interrupt)
@@ -94,7 +95,8 @@ class Campaign:
     def __init__(self, options):
         self.options, self.deadline = options, now() + 60 * options.minutes
         self.running, self.failures = {}, 0
-        self.counts, self.totals = {1: collections.Counter(), 3: collections.Counter()}, collections.Counter()
+        self.counts = {count: collections.Counter() for count in sorted(set(CONTROLLER_COUNTS))}
+        self.totals = collections.Counter()
 
     def start(self, number):
         directory = tempfile.mkdtemp(prefix="muster-faults-%d-%d-" % (self.options.seed, number))
@@ -141,15 +143,15 @@ class Campaign:
 
     def report(self):
         """Prints the counts, and returns the exit code."""
-        print("%-24s %12s %13s" % ("fault", "1 controller", "3 controllers"))
-        both = self.counts[1] + self.counts[3]
-        for name in (kind.name for kind in self.options.kinds if both[kind.name]):
-            print("%-24s %12d %13d" % (name, self.counts[1][name], self.counts[3][name]))
+        print("%-24s" % "controllers:" + "".join("%6d" % count for count in self.counts))
+        faults = sum(self.counts.values(), collections.Counter())
+        for name in (kind.name for kind in self.options.kinds if faults[kind.name]):
+            print("%-24s" % name + "".join("%6d" % counts[name] for counts in self.counts.values()))
         print(", ".join("%d %s" % (count, what) for what, count in sorted(self.totals.items())))
         print("seed %d: %d faults of %d of the %d kinds, %d violations or errors"
-              % (self.options.seed, both.total(), len(both), len(self.options.kinds), self.failures))
+              % (self.options.seed, faults.total(), len(faults), len(self.options.kinds), self.failures))
         # A cluster with PAM or a plugin reuses nothing, and other faults can stop a burst, so only many bursts prove anything.
-        missing = [what for what in ("reused step daemons", "killed step daemons") if both["kill_in_burst"] >= 40 and not self.totals[what]]
+        missing = [what for what in ("reused step daemons", "killed step daemons") if faults["kill_in_burst"] >= 40 and not self.totals[what]]
         for what in missing:
             print("ERROR the bursts had no " + what)
-        return int(self.failures > 0 or not both or bool(missing))
+        return int(self.failures > 0 or not faults or bool(missing))

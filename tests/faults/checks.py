@@ -6,6 +6,7 @@ from .records import Violation
 
 ACTIVE = {"PENDING", "RUNNING"}
 PREEMPTIBLE = "scavenger"  # the start of the names of the jobs that may be preempted
+INTERACTIVE = "interactive"  # and of those of srun and salloc
 IN_SERVICE = {"idle", "mixed", "allocated", "completing", "planned"}
 
 
@@ -52,10 +53,11 @@ def last_runs(runs):
 
 
 def outcomes(marks, runs, excuses):
-    """Check 2, for jobs. Read RUNS before MARKS."""
+    """Check 2, for batch jobs. Read RUNS before MARKS."""
     marked = {(mark.event, mark.name, mark.restarts): mark.time for mark in marks}
     last = last_runs(runs)
-    for run in (run for run in runs if run.state not in ACTIVE and run not in excuses.accepted):
+    batch = [run for run in runs if not run.name.startswith(INTERACTIVE)]
+    for run in (run for run in batch if run.state not in ACTIVE and run not in excuses.accepted):
         what = "run %d of job %d (%s) on %s ended as %s" % (run.restarts, run.id, run.name, ",".join(sorted(run.nodes)), run.state)
         start, end = (marked.get((event, run.name, run.restarts)) for event in ("start", "end"))
         is_last = run is last[run.name]
@@ -75,6 +77,28 @@ def outcomes(marks, runs, excuses):
             yield Violation(2, what + " instead of NODE_FAIL")
         elif run.failed_node not in (run.nodes if excuses.is_rewound() else lost):  # After a restore, all of them lack the run.
             yield Violation(2, what + " with FailedNode=" + run.failed_node)
+
+
+def session_results(sessions, marks, runs, excuses):
+    """Check 2, for srun and salloc that have exited. One that started no task may have been refused."""
+    marked = {(mark.event, mark.name): mark.time for mark in reversed(marks)}
+    last = last_runs(runs)
+    for session in sessions:
+        run, start = last.get(session.name), marked.get(("ready", session.name))
+        if run and run.state == "COMPLETED" and (session.code or ("end", session.name) not in marked):
+            yield Violation(2, "%s is recorded as COMPLETED, although its task did not succeed" % session.name)
+        elif session.result[0] == 0 and ("end", session.name) not in marked:
+            yield Violation(2, "%s exited with 0, although its task did not end" % session.name)
+        if not start or not run or excuses.is_forgotten(start) or (session.name, 0) in excuses.forgotten_ends:
+            continue
+        if run.nodes & excuses.may_lose(run.name, marked.get(("start", session.name), float("inf"))):
+            continue
+        expected = (session.code, "done\n" * session.tasks)
+        record = ("FAILED" if session.code else "COMPLETED", "%d:0" % session.code)
+        if session.result != expected:
+            yield Violation(2, "%s has the exit code and output %r instead of %r" % (session.name, session.result, expected))
+        elif (run.state, run.exit_code) != record:
+            yield Violation(2, "%s is recorded as %s %s instead of %s %s" % (session.name, run.state, run.exit_code, *record))
 
 
 def requeued(jobs, runs):
@@ -108,6 +132,18 @@ def finished(runs, age):
             yield Violation(3, "job %d (%s) stays %s" % (run.id, run.name, run.state))
         elif run.elapsed > age + 10:
             yield Violation(3, "job %d (%s) ran for %d s in a cluster that is %d s old" % (run.id, run.name, run.elapsed, age))
+
+
+def sessions_exited(sessions):
+    """Check 3: srun and salloc exit when they have nothing left to wait for."""
+    for session in (session for session in sessions if not session.result):
+        yield Violation(3, "the command of %s does not exit" % session.name)
+
+
+def gpus_freed(used, most):
+    """Check 3. MOST is {node: the GPUs of the jobs that still run there}, and USED the same as sinfo shows it."""
+    for node in (node for node in most if used[node] > most[node]):
+        yield Violation(3, "%s has %d GPUs in use, but its jobs have %d" % (node, used[node], most[node]))
 
 
 def agreement(outputs):

@@ -1,5 +1,6 @@
 #!/bin/sh
 # job.sh CLUSTER_DIR GATE: marks its run, locks its GPU, and runs until the file GATE is unlocked.
+# Followed by "interactive CODE", it is a task of srun, prints a line, and exits with CODE.
 directory=$1
 gate=$2
 export SLURM_CONF="$directory/muster.conf"
@@ -15,15 +16,24 @@ if [ "${3-}" = task ]; then
 	[ "$SLURM_PROCID" = 0 ] || mark ready
 	exec flock -s "$gate" true
 fi
+if [ "${3-}" = interactive ] && [ "$SLURM_PROCID" != 0 ]; then
+	flock -s "$gate" echo "done" || exit
+	exit "$4"
+fi
 mark start
-if [ -n "${SLURM_JOB_GPUS-}" ]; then
-	exec 9>"$directory/jobs/gpu.$SLURMD_NODENAME.$SLURM_JOB_GPUS"
+gpu=${SLURM_JOB_GPUS:-${SLURM_STEP_GPUS-}}
+if [ -n "$gpu" ]; then
+	exec 9>"$directory/jobs/gpu.$SLURMD_NODENAME.$gpu"
 	flock -n 9 || mark shared
 fi
-if [ "$SLURM_JOB_NUM_NODES" -gt 1 ]; then
+if [ "$SLURM_JOB_NUM_NODES" -gt 1 ] && [ "${3-}" != interactive ]; then
 	srun -K "$directory/home/job.sh" "$directory" "$gate" task || exit
 else
 	mark ready
 	flock -s "$gate" true || exit
 fi
 mark end
+if [ "${3-}" = interactive ]; then
+	echo "done"
+	exit "$4"
+fi

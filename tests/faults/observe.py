@@ -16,9 +16,11 @@ def node_set(text):
 
 
 def runs(bed):
-    text = bed.insist(*SACCT, "-X", "-u", USER, "-o", "JobName,JobIDRaw,Restarts,State,NodeList,FailedNode,ElapsedRaw", via="login")
-    return [Run(name, int(job), int(restarts), state.split()[0], node_set(nodes), failed, int(elapsed))
-            for name, job, restarts, state, nodes, failed, elapsed in (line.split("|") for line in text.splitlines()) if name != "fault"]
+    text = bed.insist(*SACCT, "-X", "-u", USER, "-o", "JobName,JobIDRaw,Restarts,State,NodeList,FailedNode,ElapsedRaw,ExitCode",
+                      via="login")
+    return [Run(name, int(job), int(restarts), state.split()[0], node_set(nodes), failed, int(elapsed), code)
+            for name, job, restarts, state, nodes, failed, elapsed, code in (line.split("|") for line in text.splitlines())
+            if name != "fault"]
 
 
 def accounting(bed):
@@ -30,6 +32,11 @@ def accounting(bed):
 def nodes(bed):
     rows = (line.split("|", 2) for line in bed.insist("sinfo", "-hN", "-p", "debug", "-o", "%N|%T|%E", via="login").splitlines())
     return {node: ("missing", "") for node in bed.nodes} | {node: (state, reason) for node, state, reason in rows}
+
+
+def gpus_in_use(bed):
+    text = bed.insist("sinfo", "-hN", "-p", "debug", "-O", "NodeList:20,GresUsed:60", via="login")
+    return {node: int(count) for node, count in re.findall(r"^(\S+) +gpu:\w+:(\d+)", text, re.M)}
 
 
 def readyz(address):

@@ -45,6 +45,16 @@ class Job(typing.NamedTuple):
     parents: tuple = ()  # the Jobs that must end before it starts
 
 
+@dataclasses.dataclass
+class Session:
+    """An srun or salloc. Each task prints one line, and exits with CODE."""
+    name: str
+    tasks: int
+    code: int
+    time: float
+    result: typing.Optional[tuple] = None  # the command's exit code and output; None while it runs
+
+
 class Mark(typing.NamedTuple):
     """A line that a job wrote."""
     event: str  # start, ready, shared, unplugged or end
@@ -63,6 +73,7 @@ class Run(typing.NamedTuple):
     nodes: frozenset
     failed_node: str
     elapsed: int
+    exit_code: str = "0:0"
 
 
 class Health(typing.NamedTuple):

@@ -128,6 +128,12 @@ class Rounds:
         require(checks.outcomes(self.work.marks(), runs, self.bed.excuses))
         return runs
 
+    def check_sessions(self, runs):
+        sessions, marks = self.work.ending_sessions(), self.work.marks()
+        require(checks.session_results(sessions, marks, runs, self.bed.excuses))
+        self.work.sessions = [session for session in self.work.sessions if session not in sessions]
+        self.totals["interactive jobs"] += len({mark.name for mark in marks} & {session.name for session in sessions})
+
     def check_healed(self):
         bed, work = self.bed, self.work
 
@@ -138,6 +144,8 @@ class Rounds:
             self.release_held_jobs(runs)
             yield from checks.requeued(work.jobs, runs)
             yield from checks.finished(runs, now() - bed.born)
+            yield from checks.sessions_exited(work.ending_sessions())
+            yield from checks.gpus_freed(observe.gpus_in_use(bed), work.long_jobs_gpus())
         self.check_outcomes()
         bed.eventually(self.nodes_in_service, 1)
         work.replace_long_jobs(self.draw)
@@ -146,6 +154,7 @@ class Rounds:
         bed.eventually(lambda: checks.agreement(observe.accounting(bed)), 1)
         require(checks.records(work.jobs, work.marks(), observe.runs(bed), bed.excuses))
         runs = self.check_outcomes()
+        self.check_sessions(runs)
         require(checks.dependencies(work.jobs, work.marks(), observe.runs(bed), bed.excuses))
         ended = {run.name for run in runs} - set(work.long_jobs)
         self.totals["preemptions"] += sum(run.state == "PREEMPTED" for run in runs if run.name in ended)

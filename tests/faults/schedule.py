@@ -13,8 +13,8 @@ def choose_targets(kind, controllers, nodes, draw):
     followers = draw.sample(controllers[1:], len(controllers) - 1)
     order = draw.choice([controllers[:1] + followers, followers[:1] + controllers[:1] + followers[1:]])
     node = draw.choice(nodes)
-    return {"controller": order[:1], "majority": order[:len(order) // 2 + 1], "controllers": order, "node": [node], "nodes": nodes,
-            "node link": [node, order[0]], "site": []}[kind.target]
+    return {"controller": order[:1], "majority": order[:len(order) // 2 + 1], "two": order[:2], "controllers": order,
+            "node": [node], "nodes": nodes, "node link": [node, order[0]], "site": []}[kind.target]
 
 
 def plan_round(kinds, controllers, nodes, draw, durations=limits.DURATIONS, most=max(FAULTS_PER_ROUND)):

@@ -5,7 +5,7 @@ import pathlib
 
 from harness import USER
 
-from . import checks
+from . import checks, interactive
 from .records import Job, Mark, now
 
 GPU = "--gres=gpu:1"
@@ -14,6 +14,7 @@ GPU = "--gres=gpu:1"
 class Workload:
     def __init__(self, bed):
         self.bed, self.jobs, self.refused = bed, [], 0
+        self.sessions = []  # that have not been judged
         self.numbers = itertools.count(1)
         self.directory, self.output = bed.shared_directory("jobs"), bed.shared_directory("users/out")
         self.script = bed.script(pathlib.Path(__file__).with_name("job.sh").read_text())
@@ -46,8 +47,23 @@ class Workload:
             self.bed.note("the submission of %s failed" % name)
         return name
 
+    def start_session(self, form, options, draw, gate="open"):
+        name = "%s-%s-%d" % (checks.INTERACTIVE, form, next(self.numbers))
+        task = [self.script, self.bed.dir, self.directory / gate]
+        self.sessions.append(interactive.start(self.bed, name, form, options, task, 2 if "-N2" in options else 1, draw))
+        return name
+
+    def ending_sessions(self):
+        return [session for session in self.sessions if session.name not in self.long_jobs]
+
+    def long_jobs_gpus(self):
+        return {node: 1 + (node == self.scavenged_node) for node in self.bed.nodes}
+
     def submit_short(self, draw):
         options = draw.choice([[GPU], [GPU, "-w", self.scavenged_node], [GPU, "-w", draw.choice(self.bed.nodes)], ["-N2"]])
+        if draw.random() < 0.3:
+            self.start_session(draw.choice(["srun", "salloc"]), options, draw)
+            return
         running = [job for job in self.jobs if job.name in self.long_jobs]
         parents = draw.sample(running, 2) if draw.random() < 0.25 else ()
         self.submit("short", options, draw.random() < 0.7, insist=False, parents=parents)
@@ -63,7 +79,9 @@ class Workload:
         self.bed.eventually(lambda: checks.progress(names, self.marks(), when))
 
     def replace_long_jobs(self, draw):
-        """Lets the long jobs end, and submits one for each node, one for two nodes, and one that the short jobs preempt."""
+        """Lets the long jobs end, and submits one for each node, one for two nodes, and one that the short jobs preempt.
+
+        srun or salloc runs the job of one node, and another one on two nodes. They avoid nodes that a fault has harmed."""
         if self.gate:
             fcntl.flock(self.gate, fcntl.LOCK_UN)
             self.gate.close()
@@ -71,6 +89,11 @@ class Workload:
         fcntl.flock(self.gate, fcntl.LOCK_EX)
         pair = draw.sample(self.bed.nodes, 2)
         shapes = {node: [GPU, "-w", node] for node in self.bed.nodes} | {"pair": ["-N2", "-w", ",".join(pair)]}
+        unharmed = [node for node in self.bed.nodes if node not in self.bed.excuses.lost | self.bed.excuses.broken]
+        unharmed = draw.sample(unharmed, min(len(unharmed), 2))
+        sessions = [(draw.choice(["srun", "salloc"]), shapes.pop(node)) for node in unharmed[:1]]
+        if len(unharmed) == 2:
+            sessions.append((draw.choice(list(interactive.FORMS)), ["-N2", "-w", ",".join(unharmed)]))
         expedited = {label for label in shapes if draw.random() < 0.5}
         self.expedited_pair = set(pair) if "pair" in expedited else set()
         # A controller that has just started may not know yet that a node has rebooted, and the job then loses that node.
@@ -78,3 +101,4 @@ class Workload:
                                       expedite=label in expedited) for label, options in shapes.items()]
         self.scavenged_node = next(self.scavenged_nodes)
         self.long_jobs.append(self.submit(checks.PREEMPTIBLE, [GPU, "-p", "scavenger", "-w", self.scavenged_node], gate=self.gate.name))
+        self.long_jobs += [self.start_session(form, options, draw, self.gate.name) for form, options in sessions]

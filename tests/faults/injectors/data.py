@@ -80,15 +80,17 @@ def flip_log_bit(bed, fault):
 
 
 def flip_log_bit_while_one_lags(bed, fault):
-    """A bit flips in one of the two logs that have the newest jobs, and the intact one starts last."""
-    damaged, intact, lagging = fault.targets
-    end_daemons(bed, [lagging])
+    """A bit flips in one log of the bare majority that has the newest jobs, and the intact ones start last."""
+    majority = len(fault.targets) // 2 + 1
+    damaged, intact, lagging = fault.target, fault.targets[1:majority], fault.targets[majority:]
+    end_daemons(bed, lagging)
     for _ in range(4):
         bed.work.submit("recent", [])
-    with down(bed, [intact]):
+    with down(bed, intact):
         with down(bed, [damaged]):
             flip_bit(bed, newest_segment(bed, damaged), fault.draw)
-        bed.start(lagging)
+        for name in lagging:
+            bed.start(name)
         yield
 
 
@@ -138,7 +140,7 @@ def revert(bed, fault):
     bed.work.submit("recent", [])
     yield
     with down(bed, [fault.target]):
-        bed.work.submit("recent", [])  # Both others now have every entry. Raft cannot keep one that only a minority has.
+        bed.work.submit("recent", [])  # A majority of the others now has every entry. Raft cannot keep one that only a minority has.
         empty(state)
         subprocess.run(["cp", "-aT", copy, state], check=True)
     remove(copy)

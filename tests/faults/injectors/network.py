@@ -55,8 +55,9 @@ def close_peer_port(bed, fault):
 
 
 def cut_from_peers(bed, fault):
-    """A controller loses the other controllers. Nodes and users still reach it."""
-    with inject.cut_link(bed, fault.target, *peers_of(bed, fault.target)):
+    """One or two controllers lose the others. Nodes and users still reach them."""
+    others = [name for name in bed.controllers() if name not in fault.targets]
+    with inject.together(inject.cut_link(bed, name, *others) for name in fault.targets):
         yield
 
 

@@ -43,7 +43,7 @@ def add_controllers(bed, names):
         bed.start(name)
         # An election can hide the success of an attempt.
         bed.insist("sh", "-c", "muster controller add {0} || muster controller list | grep -w {0}".format(name))
-    bed.expect("a vote for every controller", lambda: voters(bed) == set(bed.controllers()))
+    bed.expect("a vote for " + ",".join(names), lambda: voters(bed) >= set(names))
 
 
 def advance_log(bed):
@@ -73,7 +73,7 @@ def restore(bed, fault):
 
 
 def recover(bed, fault):
-    """Two controllers are lost, and the survivor, which was behind, is recovered."""
+    """All controllers but one are lost, and the survivor, which was behind, is recovered."""
     ended, complete = ended_runs(bed), now()
     bed.insist("scontrol", "update", "partitionname=debug", "state=up", via=fault.target)
     bed.insist("squeue", via=fault.target)
@@ -92,6 +92,18 @@ def replace(bed, fault):
     yield
     bed.insist("muster", "controller", "remove", fault.target)
     add_controllers(bed, [fault.target])
+
+
+def replace_two(bed, fault):
+    """Two controllers of five lose their disks. They are replaced together, or one after the other."""
+    lost = fault.targets[:2]
+    end_daemons(bed, lost)
+    yield
+    for group in fault.draw.choice(([lost], [lost[:1], lost[1:]])):
+        for name in group:
+            bed.insist("muster", "controller", "remove", name)
+        add_controllers(bed, group)
+    bed.expect("a vote for every controller", lambda: voters(bed) == set(bed.controllers()))
 
 
 def transfer(bed, fault):
