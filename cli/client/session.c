@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -41,6 +42,7 @@ struct cli_session {
 	atomic_bool is_connected;
 	int quit_event, last_event, over_event; /* eventfds, which are never reset */
 	pthread_t thread;
+	sem_t started;
 	bool has_thread;
 };
 
@@ -149,11 +151,13 @@ static void *run(void *arg)
 	struct cli_session *s = arg;
 
 	take_frames(s); /* Some may have come with the grant. */
+	sem_post(&s->started);
 	while (!s->is_over && !is_readable(s->quit_event, 0))
 		serve(s, -1);
 	return NULL;
 }
 
+/* Returns when the thread is idle, so that it holds no lock of the allocator if the command forks next. */
 static bool start_thread(struct cli_session *s)
 {
 	pthread_attr_t attributes;
@@ -162,10 +166,13 @@ static bool start_thread(struct cli_session *s)
 	if (s->quit_event < 0 || s->last_event < 0 || s->over_event < 0 || pthread_attr_init(&attributes))
 		return false;
 	(void)pthread_attr_setstacksize(&attributes, STACK_BYTES);
+	sem_init(&s->started, 0, 0);
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
 	int error = pthread_create(&s->thread, &attributes, run, s);
 
+	while (!error && sem_wait(&s->started) && errno == EINTR)
+		;
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	pthread_attr_destroy(&attributes);
 	return error == 0;

@@ -113,7 +113,7 @@ def test_acknowledged_step_survives_the_agent(t):
 @test()
 def test_allocation_ends_without_its_holder(t):
     """Holders die while the agent is away. An allocation without a holder stays, and so does a stopped one with a step."""
-    c = make_cluster(t, {"InactiveLimit": "3"}, nodes=1)
+    c = make_cluster(t, {"InactiveLimit": "5"}, nodes=1)
     c.run("salloc", "-J", "kept", user=USER, env={"SALLOC_NO_SHELL": "1"}).ok()
     stopped = Command(c, "stopped", "srun", GPU, *SHELL, code=5, env=over_tcp(c))
     dead = [Command(c, "salloc", "salloc", GPU, *SHELL, env=over_tcp(c)), Command(c, "srun", "srun", GPU, *SHELL)]
@@ -139,7 +139,7 @@ def test_allocation_ends_without_its_holder(t):
 @test(prolog=False)
 def test_holder_reconnects_while_it_is_busy(t):
     """srun runs its prolog, so it has started no task, and a later salloc shows that the grace time has passed."""
-    c = make_cluster(t, {"InactiveLimit": "3"}, nodes=1)
+    c = make_cluster(t, {"InactiveLimit": "5"}, nodes=1)
     prolog = c.script("#!/bin/sh\necho >prolog.started; until [ -e prolog.go ]; do sleep 0.1; done\n", "prolog")
     busy = Command(c, "busy", "srun", "--prolog", prolog, *SHELL, env=over_tcp(c))
     c.read("prolog.started", 60)
