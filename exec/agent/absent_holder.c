@@ -8,6 +8,7 @@
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
 #include "proto/value/states.h"
+#include "proto/value/token_text.h"
 
 enum {
 	RETURN_USEC = 2000000, /* an srun that does reconnect can report its own exit code within this time */
@@ -52,12 +53,23 @@ void absent_holder_expect(const struct agent *a, struct agent_attempt *t)
 	diag_info("job %u: waiting for its salloc or srun to reconnect", t->order->job);
 }
 
+/* A copy in ARENA. Of the controller and the agent that recorded two lines, only one may have removed tokens. */
+static const char *without_tokens(const char *line, struct mu_arena *arena)
+{
+	char *copy = mu_arena_strdup(arena, line ? line : "");
+
+	mu_text_remove_tokens(copy);
+	return copy;
+}
+
 /* Other steps come from --bcast or srun --jobid. In a step's line, "?" replaces each byte that is not printable ASCII.
  * A job whose line is not ASCII has only the name of the command. */
-static bool is_own_step(const char *job_line, const char *step_line)
+static bool is_own_step(const Mu__JobSpec *job, const Mu__StepOrder *step)
 {
-	if (!step_line)
-		return false;
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const char *job_line = without_tokens(job->submit_line, &arena);
+	const char *step_line = without_tokens(step->submit_line, &arena);
+
 	if (strcmp(job_line, "srun") == 0)
 		return strchr(step_line, '?') != NULL;
 	for (size_t i = 0; i < STEP_LINE_MAX && (job_line[i] || step_line[i]); i++)
@@ -86,7 +98,7 @@ void absent_holder_note_result(struct agent_attempt *t)
 		return;
 	for (const struct agent_step *s = t->step; s; s = s->next) {
 		if (!s->ended || s->order->is_part || s->end->srun_lost || s->end->cause == END_TIME_LIMIT ||
-		    !is_own_step(t->order->spec->submit_line, s->order->submit_line))
+		    !is_own_step(t->order->spec, s->order))
 			continue;
 		record->has_srun_code = true;
 		record->srun_code = release_code(s->end);
