@@ -115,13 +115,19 @@ def paused(c, *names):
             local.signal_daemon(c.c, name, signal.SIGCONT)
 
 
-def preload(c, name, source, **variables):
-    """Loads tests/cluster/SOURCE.c into the daemon NAME from its next start on. Compiles it if the build has not."""
+def find_library(c, source):
+    """The shared library of tests/cluster/SOURCE.c. Compiles it if the build has not."""
     library = os.path.join(c.c["build"], "tests/cluster/lib%s.so" % source)
     if not os.path.exists(library):
         library = os.path.join(c.test.dir, "lib%s.so" % source)
     if not os.path.exists(library):
         subprocess.run(["gcc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library, "%s/tests/cluster/%s.c" % (TOP, source)], check=True)
+    return library
+
+
+def preload(c, name, source, **variables):
+    """Loads tests/cluster/SOURCE.c into the daemon NAME from its next start on."""
+    library = find_library(c, source)
     env = local.describe(c.c, name).setdefault("env", {})
     env.update(variables, LD_PRELOAD=(env.get("LD_PRELOAD", "") + " " + library).strip())
     return library

@@ -1,5 +1,6 @@
 """A restart of an agent or of the controllers is invisible to the commands that are connected to them."""
 import os
+import shutil
 import signal
 
 import inject
@@ -244,3 +245,17 @@ def test_restart_under_waiting_commands(t):
     check(waiter.process.wait(60) == 0, "scontrol wait_job failed: %s", waiter.err.read_text())
     c.run("scancel", job).ok()
     c.wait_idle()
+
+
+@test(build="plain", prolog=False)
+def test_srun_without_threads(t):
+    """At a limit of processes, srun reconnects only when its step has ended."""
+    c = make_cluster(t)
+    env = {"LD_PRELOAD": shutil.copy(inject.find_library(c, "no_threads"), c.home), "NO_THREADS": "/"}
+    command = Command(c, "job", "srun", "-N2", *SHELL, code=3, tasks=2, env=env)
+    command.wait_started()
+    equal(len(os.listdir("/proc/%d/task" % command.process.pid)), 1, "the threads of srun")
+    restart(c, c.kill, "n1")
+    command.finish()
+    check_records(c, [command])
+    equal(record(c, "%d.0" % command.job), "FAILED|3:0", "the step")
