@@ -151,7 +151,8 @@ class Campaign:
         print("seed %d: %d faults of %d of the %d kinds, %d violations or errors"
               % (self.options.seed, faults.total(), len(faults), len(self.options.kinds), self.failures))
         # A cluster with PAM or a plugin reuses nothing, and other faults can stop a burst, so only many bursts prove anything.
-        missing = [what for what in ("reused step daemons", "killed step daemons") if faults["kill_in_burst"] >= 40 and not self.totals[what]]
+        expected = ("reused step daemons", "killed step daemons") if faults["kill_in_burst"] >= 40 else ()
+        missing = [what for what in expected if not self.totals[what]]
         for what in missing:
             print("ERROR the bursts had no " + what)
         return int(self.failures > 0 or not faults or bool(missing))
