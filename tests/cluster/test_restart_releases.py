@@ -88,7 +88,7 @@ def check_going_back(t, version):
     """The jobs have the new commands, and the old agent reads the new spool."""
     c, new = released_cluster(t, version)
     old = c.c["build"]
-    install(c, new, "n1", "n2")
+    install(c, new, "c1", "n1", "n2")
     local.link_programs(new, t.dir)
     env = {"PATH": t.dir + "/bin:" + os.environ["PATH"]}
     in_gap = start_sruns(c, "gap", env)
@@ -100,7 +100,7 @@ def check_going_back(t, version):
         c.wait_text(command.err, "Waiting for the agent", 60)
     install(c, old, "n1", "n2")
     check_records(c, in_gap)
-    install(c, old, "n1")
+    install(c, old, "c1", "n1")
     finish(c, later)
     check_gpus_are_free(c)
 
