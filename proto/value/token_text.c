@@ -1,6 +1,7 @@
 /* proto/value/token_text.c: see token_text.h. */
 #include "proto/value/token_text.h"
 
+#include <stdbool.h>
 #include <string.h>
 
 void mu_text_remove_tokens(char *text)
@@ -18,9 +19,15 @@ void mu_text_remove_tokens(char *text)
 		}
 		size_t name_len = strlen(assignment) - 1;
 
+		bool is_quoted = to > text && (to[-1] == '"' || to[-1] == '\'');
+		size_t len = strcspn(from, ", ");
+
+		/* The quote that closes "SLURM_JWT=..." stays. */
+		if (is_quoted && from[len - 1] == to[-1])
+			len--;
 		memmove(to, from, name_len);
 		to += name_len;
-		from += strcspn(from, ", ");
+		from += len;
 	}
 }
 

@@ -73,6 +73,10 @@ def test_secrets_are_not_shown(t):
     equal(c.wait_ended(job)[job][0], "COMPLETED", "the job")
     equal(c.read("out").split(), [token, "1"], "what the job was given")
     equal(c.run("srun", export, "printenv", "SLURM_JWT", user=USER).ok().out.strip(), token, "what the step was given")
+    quoted = c.sbatch('--export=ALL,"SLURM_JWT=%s",NEXT=2' % token, "-o", "quoted",
+                      "--wrap", "unset SLURM_JWT; srun printenv NEXT", user=USER)
+    equal((c.wait_ended(quoted)[quoted][0], c.read("quoted")), ("COMPLETED", "2\n"), "the job with a quoted token")
+    check('ALL,"SLURM_JWT",NEXT=2' in c.run("sacct", "-j", quoted, "-P", "-o", "SubmitLine").ok().out, "the quotes are not kept")
     shown["root's events"] = c.run("muster", "events", "--from", "@1", "--json").ok().out  # Root may read the crontab that follows.
     c.run("scrontab", "-", stdin="#SCRON %s\n@yearly true\n" % export, user=USER).ok()
 
