@@ -4,8 +4,6 @@
 #include "cli/client/ask.h"
 #include "proto/schema/version.h"
 
-enum { ASK_MSEC = 3000 };
-
 bool cli_predates(struct cli *c, enum sch_level rule)
 {
 	Mu__Request request = MU__REQUEST__INIT;
@@ -15,7 +13,7 @@ bool cli_predates(struct cli *c, enum sch_level rule)
 	request.ask_case = MU__REQUEST__ASK_PING;
 	request.ping = &ping;
 	if (!c->feature_version && !c->followed)
-		(void)cli_ask_within(c, &request, ASK_MSEC, &reply, &(struct mu_err){0});
+		(void)cli_ask(c, &request, &reply, &(struct mu_err){0});
 	if (!c->feature_version)
 		c->feature_version = MU_LEVEL;
 	return c->feature_version < (uint32_t)rule;

@@ -8,7 +8,7 @@
 /* Whether the command must still behave as the release before the change RULE did.
  *
  * Every reply tells the feature version, so this costs a request only before the first one, or with a controller of
- * 0.4.0 or earlier. Call it only where the two behaviors differ. If no controller answers within a moment, the result is
+ * 0.4.0 or earlier. Call it only where the two behaviors differ. If no controller answers within MessageTimeout, the result is
  * false. */
 bool cli_predates(struct cli *c, enum sch_level rule);
 
