@@ -18,7 +18,7 @@ groups:
           summary: "Controller {{ $labels.instance }} reports {{ $labels.condition }}"
           description: muster doctor gives the details and the remedy.
       - alert: MusterWarning
-        expr: muster_condition{level="warning"} == 1
+        expr: muster_condition{level="warning", condition!="adoption_due"} == 1
         for: 10m
         labels: {severity: warning}
         annotations:
