@@ -134,10 +134,8 @@ static int act(struct cli *c, const struct options *options, Mu__ReconfigureAsk 
 		return 1;
 	}
 	if (send_request(c, ask, false, NULL, &err)) {
-		cli_error(
-		    c,
-		    "%s; muster adopt --plan shows whether %s was adopted; if so, run scontrol reconfigure",
-		    err.text, plan->new_release);
+		cli_error(c, "%s; muster adopt --plan shows whether %s was adopted", err.text,
+			  plan->new_release);
 		return 1;
 	}
 	if (!options->json)

@@ -376,7 +376,7 @@ static int config_diff(struct cli *c, const Mu__ConfigRow *held, bool json)
 	ProtobufCBinaryData active_hash = held->config->source_hash;
 	bool is_same_file = active_hash.len == mine->source_hash.len &&
 			    memcmp(active_hash.data, mine->source_hash.data, active_hash.len) == 0;
-	/* An earlier release stored less of the same file. That is no difference; adoption stores the rest. */
+	/* An earlier release stored less of the same file. That is no difference until the rest can act. */
 	if (is_same_file && cli_predates(c, MU_LEVEL))
 		mine = held->config;
 	b = sorted_lines(c, mu_conf_fold(mine, &c->arena), &nb);

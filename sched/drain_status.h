@@ -6,8 +6,8 @@
 
 struct sch_drain_status {
 	uint32_t drained; /* nodes that are drained automatically */
-	uint32_t
-	    withheld; /* nodes that would have been in the last ten minutes, but for a limit that still holds */
+	/* Nodes that would have been drained in the last ten minutes, but for a limit that still holds. */
+	uint32_t withheld;
 	const char *node; /* one of those, valid until the next event; NULL: none */
 	uint32_t job;	  /* that failed there */
 

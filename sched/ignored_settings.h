@@ -17,4 +17,7 @@
 const char *sch_keep_ignored_settings(const struct sch_state *st, uint32_t level, Mu__Config *config,
 				      const Mu__Config *without_yaml, struct mu_arena *arena);
 
+/* The settings of the active configuration that have never acted, as a list in ARENA, or NULL. */
+const char *sch_ignored_settings(const struct sch_state *st, struct mu_arena *arena);
+
 #endif

@@ -53,3 +53,30 @@ unsigned mu_conf_heartbeat_msec(const Mu__Config *config)
 
 	return share_msec && share_msec < msec ? share_msec : msec;
 }
+
+static bool set_mark(protobuf_c_boolean *has, protobuf_c_boolean *mark, bool is_needed)
+{
+	if (!is_needed || *mark)
+		return false;
+	*has = true;
+	*mark = true;
+	return true;
+}
+
+#define SET_MARK(name, is_needed) set_mark(&config->has_##name, &config->name, is_needed)
+
+bool mu_config_enable_all_settings(Mu__Config *config)
+{
+	bool plans = mu_conf_SchedulerParameters_assoc_limit_stop(config) ||
+		     mu_conf_SchedulerParameters_bf_min_age_reserve(config);
+	bool ranks =
+	    mu_conf_TopologyParam_BlockAsNodeRank(config) || mu_conf_TopologyParam_SwitchAsNodeRank(config);
+	bool changed = SET_MARK(is_current, true);
+
+	changed |= SET_MARK(plan_options, plans);
+	changed |= SET_MARK(ranks_by_topology, ranks);
+	changed |= SET_MARK(node_topology, mu_conf_MaxNodeCount(config));
+	changed |= SET_MARK(reconfig_on_restart, mu_conf_SlurmctldParameters_reconfig_on_restart(config));
+	changed |= SET_MARK(disable_root_jobs, mu_conf_DisableRootJobs(config));
+	return changed;
+}

@@ -4,6 +4,7 @@
 #ifndef PROTO_CONFIG_CONF_FIELDS_H
 #define PROTO_CONFIG_CONF_FIELDS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/schema/conf.pb-c.h"
@@ -21,5 +22,9 @@ uint32_t mu_config_heartbeat_sec(const Mu__Config *config);
 /* The interval of node heartbeats, on which agents and controllers agree: MusterHeartbeat, or less if a node could
  * not change its controller within SlurmdTimeout. */
 unsigned mu_conf_heartbeat_msec(const Mu__Config *config);
+
+/* Sets the marks without which a setting that release 0.3.0 or an earlier one ignored has no effect. Returns whether one
+ * was missing. Raising the feature version to 6 does this to the stored configuration, so later marks do not belong here. */
+bool mu_config_enable_all_settings(Mu__Config *config);
 
 #endif

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "proto/base/bits.h"
+#include "proto/config/conf_fields.h"
 #include "proto/config/rate_limit.h"
 #include "proto/config/conf_cgroup.h"
 #include "proto/config/conf_effect.h"
@@ -615,17 +616,7 @@ static void fill_fields(struct conf *c)
 	SET(complete_wait_sec, (uint32_t)mu_conf_number(config, MU_KEY_CompleteWait));
 	SET(unkillable_timeout_sec, (uint32_t)mu_conf_UnkillableStepTimeout(config));
 	SET(mail_waiting, mu_conf_program(config, MU_KEY_MailProg, 0) != NULL);
-	SET(is_current, true);
-	if (mu_conf_SchedulerParameters_assoc_limit_stop(config) || mu_conf_SchedulerParameters_bf_min_age_reserve(config))
-		SET(plan_options, true);
-	if (mu_conf_TopologyParam_BlockAsNodeRank(config) || mu_conf_TopologyParam_SwitchAsNodeRank(config))
-		SET(ranks_by_topology, true);
-	if (mu_conf_MaxNodeCount(config))
-		SET(node_topology, true);
-	if (mu_conf_SlurmctldParameters_reconfig_on_restart(config))
-		SET(reconfig_on_restart, true);
-	if (mu_conf_DisableRootJobs(config))
-		SET(disable_root_jobs, true);
+	(void)mu_config_enable_all_settings(config);
 	if (*mu_conf_PrologSlurmctld(config))
 		SET(prolog_slurmctld, true);
 	if (*mu_conf_EpilogSlurmctld(config))

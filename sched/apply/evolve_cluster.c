@@ -1,4 +1,5 @@
 /* sched/apply/evolve_cluster.c: founding, configuration, partitions, leaders, levels, time. */
+#include "proto/config/conf_fields.h"
 #include "proto/config/line_keys.h"
 #include "sched/job/errand.h"
 #include "proto/config/topology.h"
@@ -843,6 +844,30 @@ int sch__evolve_replica_level(struct sch_ev *ev)
 	return 0;
 }
 
+/* Unlike a reconfiguration, this keeps what scontrol has changed in nodes and partitions. */
+static void enable_ignored_settings(struct sch_state *st)
+{
+	bool was_responsive = st->accounts.policy.responsive;
+
+	if (!mu_config_enable_all_settings(st->config.row->config))
+		return;
+	sch__touch(st, &st->config.rec);
+	sch__config_derive(st);
+	for (uint32_t i = 0; i < st->part_count && sch__conf(st)->disable_root_jobs; i++) {
+		Mu__PartitionConf *conf = st->part[i]->row->conf;
+
+		if (!conf->has_disable_root_jobs) {
+			SCH_SET(conf, disable_root_jobs, true);
+			sch__touch(st, &st->part[i]->rec);
+		}
+	}
+	sch__rank_all(st);
+	sch__policy(st);
+	sch__order_again(st);
+	if (was_responsive != st->accounts.policy.responsive)
+		sch__priorities_reset(st);
+}
+
 int sch__evolve_level_raised(struct sch_ev *ev)
 {
 	const Mu__LevelRaised *l = ev->event->level_raised;
@@ -862,6 +887,8 @@ int sch__evolve_level_raised(struct sch_ev *ev)
 	sch__policy(ev->st);
 	recount(ev->st, changed, 1);
 	sch__order_again(ev->st);
+	if (sch__since(ev->st, SCH_LEVEL_ALL_SETTINGS))
+		enable_ignored_settings(ev->st);
 	sch__pass_restart(ev->st);
 	if (other_rules)
 		sch__due_follow_level(ev->st);

@@ -275,3 +275,10 @@ const char *sch_keep_ignored_settings(const struct sch_state *st, uint32_t level
 	keep_restart_option(st, config, enabled, &list);
 	return list.len ? mu_arena_strdup(arena, (const char *)list.data) : NULL;
 }
+
+const char *sch_ignored_settings(const struct sch_state *st, struct mu_arena *arena)
+{
+	Mu__Config same = *sch_config(st);
+
+	return sch_keep_ignored_settings(st, sch_level(st), &same, NULL, arena);
+}

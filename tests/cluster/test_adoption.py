@@ -35,7 +35,7 @@ def topics(c):
     return {change["topic"] for change in plan_of(c).get("change", [])}
 
 
-def check_phases(c, new, observe, adopted):
+def check_phases(c, new, observe, adopted, reconfigures=False):
     """OBSERVE gives a dictionary. It stays the same while the daemons are upgraded, the agent first, and becomes ADOPTED."""
     released = observe(c)
     equal([key for key in adopted if released[key] == adopted[key]], [], "the results that the adoption would not change")
@@ -49,6 +49,8 @@ def check_phases(c, new, observe, adopted):
     equal(observe(c), released, "the results of the new programs after a reconfiguration")
     listed = topics(c)
     adopt(c)
+    if reconfigures:
+        c.run("scontrol", "reconfigure").ok()
     equal(observe(c), adopted, "the results after the adoption")
     return listed
 
@@ -119,8 +121,8 @@ def observe_0_1(c):
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_adoption_from_0_1(t):
     c, new = start_release(t, "0.1.0", without="PriorityType=priority/basic\n", gpus=0)
-    listed = check_phases(c, new, observe_0_1, {"multifactor": True})
-    check("Ignored settings" in listed and "Power saving" not in listed, "the plan lists %s", listed)
+    listed = check_phases(c, new, observe_0_1, {"multifactor": True}, reconfigures=True)
+    check("Order of jobs" in listed and "Power saving" not in listed, "the plan lists %s", listed)
 
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
@@ -145,6 +147,31 @@ def test_adoption_of_disabled_cgroups(t):
     for name in ("n1", "c1"):
         c.start(name)
     check(not is_confined(), "the job has a cgroup after the adoption")
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_adoption_keeps_changes_of_scontrol(t):
+    """Ignored settings begin to act, but it is no reconfiguration."""
+    c, new = start_release(t, "0.3.0", gpus=0, settings={"DisableRootJobs": "yes"})
+    local.link_programs(new, c.dir)
+    for name in ("c1", "n1"):
+        upgrade(c, name, new)
+    c.wait_registered()
+    for change in ("create PartitionName=extra Nodes=n1 State=DOWN MaxTime=7", "update NodeName=n1 Weight=9 AvailableFeatures=new"):
+        c.run("scontrol", *change.split()).ok()
+    c.sbatch("-p", "extra", "--wrap", "true")
+    with open(c.dir + "/muster.conf", "a") as conf:
+        conf.write("KillWait=77\n")
+
+    def shown():
+        return c.run("sinfo", "-h", "-o", "%R %a %l %w %f").ok().out, c.run("muster", "config", "get", "KillWait").ok().out
+    before = shown()
+    check("extra down 7:00 9 new" in before[0], "the changes are not shown: %s", before[0])
+    check("begin to act: DisableRootJobs" in adopt(c), "the adoption does not name the setting")
+    equal(shown(), before, "the partitions, the node and a key that is only in the file")
+    for partition in ([], ["-p", "extra"]):
+        c.run("sbatch", *partition, "--wrap", "true").refused()
+        c.run("sbatch", *partition, "--hold", "--wrap", "true", user=USER).ok()
 
 
 def start_old_history_server(t, c, build):
@@ -196,10 +223,6 @@ def test_adoption_is_refused_until_all_is_ready(t):
     reconfigure(c).ok()
     wait_until("doctor's reminder", 60, lambda: "an adoption is due" in c.run("muster", "doctor").out)
     time.sleep(2)  # Releasing the hold raised the version within a second in 0.4.0.
-    original = c.read("../muster.conf")
-    c.script(original + "KillWait=77\n", "../muster.conf")
-    refused("not the one that is active")
-    c.script(original, "../muster.conf")
     c.run("muster", "adopt", "--apply", user=USER).refused("only root and SlurmUser")
     c.run("muster", "adopt").refused("--apply")
     check("No setting or result" in c.run("muster", "adopt", "--plan").ok().out, "the plan lists a change")

@@ -87,10 +87,9 @@ def test_ignored_settings(t):
     listed = adopt(c)
     for word in ("ResvProlog", "SrunPortRange", "Serial", "KeepPartState", "topology.yaml"):
         check(word in listed, "%s is not in the list %r", word, listed)
-    equal(switches(c), ["from_yaml"], "the topology after the adoption")
-    equal(keeps_partition_state(c, *settings), (True, ""), "the settings after the adoption")
     reserve("after")
     equal(wait_until("ResvProlog", 60, lambda: c.read("prolog", 60)), "after\n", "the calls of ResvProlog")
+    equal((keeps_partition_state(c, *settings), switches(c)), ((True, ""), ["from_yaml"]), "the settings after a reconfiguration")
     local.link_programs(old, c.dir)
     equal(keeps_partition_state(c, *settings)[0], True, "KeepPartState after the scontrol of 0.2.0")
     local.link_programs(new, c.dir)

@@ -77,7 +77,6 @@ def check_adoption(c, env, level):
     c.run("muster", "config", "diff", env=env).ok()
     processes = [local.child_of(c.c, name) for name in c.controllers()]
     adopt(c, env)
-    c.run("muster", "config", "diff", env=env).ok()
     c.run("scontrol", "update", "NodeName=n1", "CpuBind=core", env=env).ok()
     check("CpuBind=cores" in c.run("scontrol", "show", "node", "n1", env=env).ok().out, "the accepted CpuBind is not shown")
     c.run("scontrol", "update", "NodeName=n1", "CpuBind=off", env=env).ok()

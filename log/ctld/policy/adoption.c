@@ -3,7 +3,6 @@
 
 #include <stdarg.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "log/ctld/commit/own_event.h"
 #include "log/ctld/policy/release_changes.h"
@@ -198,29 +197,17 @@ static void survey_daemons(struct ctl *c, struct survey *s)
 
 /* ---- the plan ---- */
 
-static bool is_active_file(const struct ctl *c, const Mu__Config *config)
+static void list_changes(struct ctl *c, const Mu__Config *file, struct survey *s, Mu__Adoption *plan)
 {
-	ProtobufCBinaryData active = sch_config(c->st)->source_hash;
-
-	return active.len && active.len == config->source_hash.len &&
-	       memcmp(active.data, config->source_hash.data, active.len) == 0;
-}
-
-static void list_changes(struct ctl *c, const Mu__Config *config, const Mu__Config *without_yaml,
-			 struct survey *s, Mu__Adoption *plan)
-{
-	Mu__Config kept = *config;
-
-	s->facts.config = config;
-	s->facts.ignored_settings =
-	    sch_keep_ignored_settings(c->st, sch_level(c->st), &kept, without_yaml, s->arena);
+	s->facts.config = sch_config(c->st);
+	s->facts.file = file;
+	s->facts.ignored_settings = sch_ignored_settings(c->st, s->arena);
 	s->facts.has_delegated_rights = sch_has_delegated_rights(c->st);
 	s->facts.has_wckeys = sch_has_wckeys(c->st);
 	release_changes_list_adopted(&s->facts, sch_level(c->st), s->arena, plan);
 }
 
-Mu__Adoption *ctl_adoption_plan(struct ctl *c, const Mu__Config *config, const Mu__Config *without_yaml,
-				struct mu_arena *arena)
+Mu__Adoption *ctl_adoption_plan(struct ctl *c, const Mu__Config *file, struct mu_arena *arena)
 {
 	Mu__Adoption *plan = mu_arena_alloc(arena, sizeof *plan);
 	struct survey *s = mu_arena_alloc(arena, sizeof *s);
@@ -235,11 +222,6 @@ Mu__Adoption *ctl_adoption_plan(struct ctl *c, const Mu__Config *config, const M
 		return plan;
 	*s = (struct survey){.arena = arena};
 	survey_daemons(c, s);
-	if (!is_active_file(c, config))
-		add_obstacle(
-		    s,
-		    "the configuration file is not the one that is active, and adoption would apply it; "
-		    "compare them with muster config diff, and run scontrol reconfigure with the right file");
 	plan->undecided = s->awaited && !s->obstacle_count;
 	if (plan->undecided)
 		add_obstacle(s, "the leader has not heard from %s yet; try again", s->awaited);
@@ -254,7 +236,7 @@ Mu__Adoption *ctl_adoption_plan(struct ctl *c, const Mu__Config *config, const M
 		plan->warning = &s->silent_nodes;
 		plan->n_warning = 1;
 	}
-	list_changes(c, config, without_yaml, s, plan);
+	list_changes(c, file, s, plan);
 	return plan;
 }
 
@@ -273,14 +255,13 @@ static void propose_replica_level(struct ctl *c, uint64_t replica, uint32_t leve
 	ctl_propose_own(c, &event);
 }
 
-bool ctl_adoption_raise(struct ctl *c)
+void ctl_adoption_raise(struct ctl *c, struct ctl_req *req)
 {
+	Mu__Author author = MU__AUTHOR__INIT;
 	const Mu__ClusterRow *row = sch_cluster(c->st);
 	Mu__Event event = MU__EVENT__INIT;
 	Mu__LevelRaised raised = MU__LEVEL_RAISED__INIT;
 
-	if (sch_level(c->st) >= MU_LEVEL)
-		return false;
 	/* The state remembers removed voters. Every present one has reported, so those that have not are gone. */
 	for (size_t i = 0; i < row->n_voter; i++)
 		if (row->voter[i]->level < MU_LEVEL)
@@ -289,10 +270,13 @@ bool ctl_adoption_raise(struct ctl *c)
 	raised.level = MU_LEVEL;
 	event.kind_case = MU__EVENT__KIND_LEVEL_RAISED;
 	event.level_raised = &raised;
-	ctl_propose_own(c, &event);
+	author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
+	author.has_operator_ = author.operator_ = true;
+	event.author = &author;
+	req->parts_left++;
+	ctl_propose_event(c, &event, req);
 	diag_info("Adopting release " MU_VERSION ": the feature version rises from %u to %u.",
 		  sch_level(c->st), MU_LEVEL);
-	return true;
 }
 
 static void log_voter_levels(struct ctl *c)

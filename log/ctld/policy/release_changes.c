@@ -50,7 +50,26 @@ static bool any_partition(const Mu__Config *config, bool (*test)(const Mu__Parti
 	return false;
 }
 
+/* The conditions of all rows are evaluated, also where there is no file. */
+static bool file_has_cpu_limit_of_zero(const struct release_facts *facts)
+{
+	return facts->file && any_partition(facts->file, has_cpu_limit_of_zero);
+}
+
+static bool file_has_unread_yaml(const struct release_facts *facts)
+{
+	return facts->file && facts->file->topology_name && !facts->config->topology_name;
+}
+
+static bool file_changes_priority_type(const struct release_facts *facts)
+{
+	if (!facts->file || !facts->file->priority_type || !facts->config->priority_type)
+		return false;
+	return strcmp(facts->file->priority_type, facts->config->priority_type) != 0;
+}
+
 #define ALWAYS true
+#define FILE_TEST(test) test(facts)
 #define FACT(name) facts->name
 #define HAS(test) test(facts->config)
 #define KEY(name) is_set(facts->config, MU_KEY_##name)

@@ -11,7 +11,8 @@
 /* What the conditions of the rows read. Those of the immediate changes read only the configuration. */
 struct release_facts {
 	const Mu__Config *config;
-	const char *ignored_settings; /* as sch_keep_ignored_settings gives them */
+	const Mu__Config *file;	      /* from which CONFIG came, as this release reads it */
+	const char *ignored_settings; /* as sch_ignored_settings gives them */
 	bool has_delegated_rights, has_wckeys;
 	bool has_other_host_names, has_wrong_munge_keys, ignores_disabled_cgroups; /* on any node */
 };

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "log/ctld/policy/adoption.h"
 #include "log/ctld/rpc/asked.h"
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/runtime/clock.h"
@@ -15,7 +16,6 @@
 #include "log/os/diag.h"
 #include "proto/schema/event_type.h"
 #include "proto/schema/pb.h"
-#include "proto/schema/version.h"
 
 static const char *word(const char *text)
 {
@@ -28,7 +28,7 @@ static char *act_of(const Mu__Request *r, struct mu_arena *arena)
 	const Mu__Event *e = r->ask_case == MU__REQUEST__ASK_EVENT ? r->event->event : NULL;
 
 	if (r->ask_case == MU__REQUEST__ASK_RECONFIGURE && r->reconfigure->adopt)
-		return mu_arena_strdup(arena, "adopt release " MU_VERSION);
+		return mu_arena_strdup(arena, CTL_ADOPTION_ACT);
 	if (r->ask_case == MU__REQUEST__ASK_RECONFIGURE)
 		return mu_arena_printf(arena, "reconfigure %.200s", word(r->reconfigure->source));
 	if (r->ask_case == MU__REQUEST__ASK_MEMBER)

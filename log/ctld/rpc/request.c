@@ -730,9 +730,9 @@ static int same_cluster(const struct ctl *c, const Mu__Config *config, struct mu
 		       config->cluster_name, name);
 }
 
-static void keep_ignored_settings(const struct ctl *c, struct ctl_req *req, uint32_t level, Mu__Config *config)
+static void keep_ignored_settings(const struct ctl *c, struct ctl_req *req, Mu__Config *config)
 {
-	const char *kept = sch_keep_ignored_settings(c->st, level, config, req->request->reconfigure->without_yaml, &req->arena);
+	const char *kept = sch_keep_ignored_settings(c->st, sch_level(c->st), config, req->request->reconfigure->without_yaml, &req->arena);
 
 	if (!kept)
 		return;
@@ -770,6 +770,30 @@ static bool skip_reconfigure(struct ctl *c, struct ctl_req *req, const Mu__Confi
 	return false;
 }
 
+/* The administrator's request stands in the log beside the event that raises the feature version. */
+static void lead_adoption(struct ctl *c, struct ctl_req *req, Mu__Event *event)
+{
+	const Mu__ReconfigureAsk *ask = req->request->reconfigure;
+	Mu__Reply reply = MU__REPLY__INIT;
+	Mu__Asked asked = MU__ASKED__INIT;
+
+	reply.adoption = ctl_adoption_plan(c, ask->config, &req->arena);
+	if (ask->plan_only || sch_level(c->st) >= MU_LEVEL) {
+		ctl_req_answer(c, req, &reply);
+		return;
+	}
+	if (reply.adoption->n_obstacle) {
+		ctl_req_fail(c, req, MU_EVERSION, reply.adoption->obstacle[0]);
+		return;
+	}
+	asked.what = (char *)CTL_ADOPTION_ACT;
+	event->kind_case = MU__EVENT__KIND_ASKED;
+	event->asked = &asked;
+	ctl_propose_flush(c, true);
+	ctl_adoption_raise(c, req);
+	propose_or_wait(c, req, event);
+}
+
 static void lead_reconfigure(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 {
 	Mu__ReconfigureAsk *ask = req->request->reconfigure;
@@ -781,27 +805,23 @@ static void lead_reconfigure(struct ctl *c, struct ctl_req *req, Mu__Event *even
 		ctl_req_fail(c, req, MU_EPROTO, "The request has no configuration.");
 		return;
 	}
-	uint32_t level = ask->adopt ? MU_LEVEL : sch_level(c->st);
-
-	set.config = mu_conf_fold(ask->config, &req->arena); /* an old client sends it at length */
-	Mu__Adoption *adoption = ask->adopt ? ctl_adoption_plan(c, set.config, ask->without_yaml, &req->arena) : NULL;
-
-	if (adoption && adoption->n_obstacle && !ask->plan_only) {
-		ctl_req_fail(c, req, MU_EVERSION, adoption->obstacle[0]);
+	if (ask->adopt) {
+		lead_adoption(c, req, event);
 		return;
 	}
-	if (level >= SCH_LEVEL_CONF_FILES) {
+	set.config = mu_conf_fold(ask->config, &req->arena); /* an old client sends it at length */
+	if (sch_level(c->st) >= SCH_LEVEL_CONF_FILES) {
 		set.file = ask->file;
 		set.n_file = ask->n_file;
 	}
-	if (level >= SCH_LEVEL_CONFIG_ORIGIN) {
+	if (sch_level(c->st) >= SCH_LEVEL_CONFIG_ORIGIN) {
 		set.has_origin = ask->has_origin;
 		set.origin = ask->origin;
 	}
 	ctl_join_keep_members(c, &set, &req->arena);
 	if (skip_reconfigure(c, req, &set))
 		return;
-	keep_ignored_settings(c, req, level, set.config);
+	keep_ignored_settings(c, req, set.config);
 	event->kind_case = MU__EVENT__KIND_CONFIG_SET;
 	event->config_set = &set;
 	code = sch_admit(c->st, event, &err);
@@ -816,11 +836,8 @@ static void lead_reconfigure(struct ctl *c, struct ctl_req *req, Mu__Event *even
 	} else if (ask->plan_only) {
 		Mu__Reply reply = MU__REPLY__INIT;
 
-		reply.adoption = adoption;
 		ctl_req_answer(c, req, &reply);
 	} else {
-		if (adoption && ctl_adoption_raise(c))
-			ctl_asked(c, req, false);
 		propose_or_wait(c, req, event);
 	}
 }
