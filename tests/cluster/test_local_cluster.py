@@ -1,0 +1,131 @@
+"""deploy/local-cluster and deploy/quickstart for a newcomer: failed starts, network namespaces, and an unprivileged container."""
+import os
+import pathlib
+import re
+import socket
+import subprocess
+
+import rest
+from harness import TOP, USER, check, equal, local, test, wait_until
+
+TOOL, QUICKSTART, IN_CONTAINER = (os.path.join(TOP, path) for path in ("deploy/local-cluster", "deploy/quickstart", "tests/in-container"))
+SMALL = ("--controllers", "1", "--nodes", "1", "--gpus", "0")
+AS_USER = ("setpriv", "--reuid", USER, "--regid", "nogroup", "--clear-groups")
+CONF = """ClusterName=trial
+SlurmctldHost=c1(127.0.0.1:7001:7002)
+SlurmUser=root
+StateSaveLocation=@DIR@/state/%n
+SlurmdSpoolDir=@DIR@/spool/%n
+MusterRunDir=@DIR@/run
+MusterKeyDir=@DIR@/keys
+NodeName=n1 NodeAddr=127.0.0.1 Port=7003 CPUs=1 RealMemory=100
+PartitionName=debug Nodes=ALL Default=YES
+"""
+
+
+def run(*words, cwd=None, **variables):
+    """The exit code, and both output streams."""
+    ran = subprocess.run(words, env={**os.environ, **variables}, cwd=cwd, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                         stderr=subprocess.STDOUT, text=True)
+    return ran.returncode, ran.stdout
+
+
+def output(*words, **more):
+    code, said = run(*words, **more)
+    check(code == 0, "%s: exit code %d: %s", " ".join(words), code, said[-2000:])
+    return said
+
+
+def directory(t):
+    where = os.path.join(t.dir, "c")
+    t.after.append(lambda: run(TOOL, "down", where))
+    return where
+
+
+def shell(where, line, *prefix):
+    return output(*prefix, "bash", "-ec", ". %s/env.sh; %s" % (where, line), cwd=where)
+
+
+def processes(pattern):
+    return run("pgrep", "-af", pattern)[1]
+
+
+def build_with(t, name, replacement):
+    """A build directory in which the program NAME is missing, or is the script REPLACEMENT."""
+    build = pathlib.Path(t.dir, "build-" + name)
+    build.mkdir()
+    for program in set(local.PROGRAMS) - {name}:
+        (build / program).symlink_to(local.find_program(local.find_build(), program))
+    if replacement:
+        local.write(str(build / name), replacement, 0o755)
+    return str(build)
+
+
+@test(build="plain", prolog=False)
+def test_failed_start_names_its_cause(t):
+    where = directory(t)
+
+    def fails(cause, *options, prefix=(), **variables):
+        code, said = run(*prefix, TOOL, "up", where, *SMALL, *options, **variables)
+        check(code == 1 and cause in said, "expected %r, saw exit code %d: %s", cause, code, said)
+        check("timed out" not in said and "Traceback" not in said, "the cause is not all: %s", said)
+        equal(processes(where), "", "processes after " + said)
+
+    def conf(text):
+        local.write(t.dir + "/given.conf", text)
+        return "--conf", t.dir + "/given.conf"
+
+    fails("run local-cluster as root", prefix=AS_USER)
+    fails("CgroupPlugin belongs in cgroup.conf", "--set", "CgroupPlugin=disabled")
+    fails("SlurmdSpoolDir=/proc/none", "--set", "SlurmdSpoolDir=/proc/none")
+    fails("Wrong node key", "--set", "MusterKeyDir=" + t.dir + "/other-keys")
+    fails("KEY=VALUE", "--set", "MinJobAge")
+    fails("no muster-shepherd in", MUSTER_BUILD=build_with(t, "muster-shepherd", None))
+    fails("cannot run", MUSTER_BUILD=build_with(t, "muster-agent", "#!/no/such/interpreter\n"))
+    fails("new fans", *conf(CONF.replace("CPUs=1", 'CPUs=1 State=DRAIN Reason="new fans"')))
+    fails("n1", *conf(CONF.replace("NodeName=n1", "NodeName=other")))
+    for port in (7001, 7003):
+        with socket.create_server(("127.0.0.1", port)):
+            fails(str(port), *conf(CONF))
+    output(TOOL, "up", where, *SMALL)
+    check("already contains a cluster" in run(TOOL, "up", where, *SMALL)[1], "a second cluster was started in the directory")
+    equal(shell(where, "srun printenv SLURMD_NODENAME"), "n1\n", "a job in the directory of the failed starts")
+
+
+@test(build="plain", prolog=False)
+def test_commands_stay_in_namespaces(t):
+    """The test's own network has no route to the cluster's addresses."""
+    where = directory(t)
+    output(TOOL, "up", where, *SMALL, "--netns")
+    network = "readlink /proc/self/ns/net"
+    own, node = output(*network.split()), shell(where, "srun " + network)
+    check(shell(where, "salloc -Q " + network) not in (own, node), "root's command is not in the hub's namespace")
+    doctor = shell(where, "muster doctor || true")
+    check("connected to 1 of 1 controller" in doctor and "10.98.0." not in doctor, "muster doctor reports: %s", doctor)
+    shell(where, "sbatch -W -o out --wrap 'salloc -Q --mem=16 %s'" % network)
+    equal(pathlib.Path(where, "out").read_text(), node, "the network of a command in a job")
+    equal(shell(where, "srun id -un", *AS_USER), USER + "\n", "an ordinary user's job")
+    check(shell(where, "salloc -Q " + network, *AS_USER) != own, "an ordinary user's command is on the host's network")
+    output(TOOL, "down", where)
+    shell(where, "muster log verify state/c1")
+
+
+@test(build="plain", prolog=False)
+def test_quickstart_in_container(t):
+    check("not permitted" in run(IN_CONTAINER, "unshare", "--user", "true", LC_ALL="C")[1], "the container can create namespaces")
+    where = directory(t)
+    said = output(IN_CONTAINER, QUICKSTART, where)
+    equal(said.count("without cgroups"), 1, "notices in " + said)
+    check("Hello from n" in said and "COMPLETED" in said, "the hello job did not run: %s", said)
+    equal(shell(where, "srun -N2 id -un", IN_CONTAINER, *AS_USER), 2 * (USER + "\n"), "an ordinary user's step")
+    shell(where, "sbatch -o /dev/null --wrap 'setsid -f sleep 86399; exec sleep 86399'", IN_CONTAINER)
+    wait_until("the job's processes", 60, lambda: processes("^sleep 86399").count("\n") == 2)
+    output(IN_CONTAINER, TOOL, "down", where)
+    equal(processes("^sleep 86399") + processes(where), "", "processes after local-cluster down")
+
+
+@test(sizes="ci full", build="plain", prolog=False, seconds=300)
+def test_demo_in_container(t):
+    said = output(IN_CONTAINER, QUICKSTART, "--demo", directory(t))
+    url, token = re.search(r"(http://\S+)/#token=(\S+)", said).groups()
+    equal(rest.Client(url, token).get("/muster/v1/whoami").ok()["user"], "root", "the user of the printed link")
