@@ -505,7 +505,7 @@ static void start_or_die(struct ctl *c)
 	atomic_store(&c->clear_text, ctl_clear_text_allowed(c->st));
 	ctl_member_refresh(c);
 	atomic_store(&c->feature_version, sch_level(c->st));
-	if (ctl_pass_open(c, &err) || view_allow_bursts(c->view, &err))
+	if (ctl_pass_open(c, &err))
 		diag_fatal("%s", err.text);
 	if (ctl_project_start(c, &err) || ctl_reply_start(c, &err) || ctl_readers_start(c, &err) || open_replica(c, &err) || ctl_edge_open(c, &err))
 		diag_fatal("%s", err.text);

@@ -4,7 +4,6 @@
 #include <stdatomic.h>
 #include <time.h>
 
-#include "query/store/burst.h"
 #include "query/store/store.h"
 
 enum {
@@ -75,14 +74,8 @@ bool view_compact(struct view *v, bool (*keep_going)(void *arg), void *arg)
 	/* Those that usually shrink most come first, and make room for the others. */
 	static const enum view_cf order[VIEW_CFS] = {VIEW_BLOB, VIEW_PART,  VIEW_CKPT, VIEW_ENTRY,
 						     VIEW_HIST, VIEW_INDEX, VIEW_ROWS, VIEW_META};
-	int exclusion = -1;
-
-	if (view_burst_exclude(v->dir, &exclusion, NULL))
-		return false;
 	bool all = await_earlier_readers(v);
 	for (unsigned i = 0; i < VIEW_CFS; i++)
 		all = supervise(&(struct job){.v = v, .family = order[i]}, keep_going, arg) && all;
-	atomic_store(&v->has_floors, false); /* They were compacted away. */
-	view_burst_readmit(exclusion);
 	return all;
 }

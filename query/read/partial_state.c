@@ -139,12 +139,12 @@ int partial_state_for_shares(struct source *source, struct assoc_subset *subset,
 
 /* ---- priorities ---- */
 
-static bool get_job(const struct builder *b, uint32_t id, struct mu_buf *hold, struct mu_view *ret)
+static bool get_job(const struct builder *b, uint32_t id, struct mu_view *ret)
 {
 	uint8_t key[4];
 
 	mu_put_be32(key, id);
-	return live_get(&b->source->live, SCH_ROW_JOB, (struct mu_view){key, sizeof key}, hold, ret);
+	return live_get(&b->source->live, SCH_ROW_JOB, (struct mu_view){key, sizeof key}, ret);
 }
 
 static int add_job(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
@@ -181,11 +181,10 @@ int partial_state_for_priorities(struct source *source, const uint32_t *ids, siz
 {
 	MU_CLEANUP(builder_done) struct builder b = {.source = source, .st = st};
 	MU_CLEANUP(assoc_subset_done) struct assoc_subset subset = {.wants = has_job, .arg = &b};
-	MU_CLEANUP(mu_buf_free) struct mu_buf hold = {0};
 	struct mu_view row;
 
 	for (size_t i = 0; i < count; i++) {
-		if (!get_job(&b, ids[i], &hold, &row))
+		if (!get_job(&b, ids[i], &row))
 			continue;
 		mu_map_put_u64(&b.assocs, pick_number(row, PB_JobRow_assoc), &b);
 		mu_map_put_u64(&b.owners, pick_number(row, PB_JobRow_uid), &b);
@@ -193,7 +192,7 @@ int partial_state_for_priorities(struct source *source, const uint32_t *ids, siz
 	int code = load_cluster(&b, &subset, err);
 
 	for (size_t i = 0; i < count && !code; i++)
-		if (get_job(&b, ids[i], &hold, &row))
+		if (get_job(&b, ids[i], &row))
 			code = add_job(&b, (struct mu_view){0}, row, err);
 	return !code && sch_partial_needs_owner_jobs(st) ? add_jobs_of_owners(&b, err) : code;
 }

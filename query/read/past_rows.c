@@ -43,11 +43,10 @@ static void change_sum(struct mu_hash *sum, void (*change)(struct mu_hash *, con
 static int accept_rows(struct view *v, const struct view_archived *entry, const struct mu_hash *sum,
 		       struct live *rows, struct live *ret)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf hold = {0};
 	struct mu_view cluster;
 
 	if (memcmp(sum, &entry->digest, sizeof *sum) != 0 ||
-	    !live_get(rows, SCH_ROW_CLUSTER, (struct mu_view){0}, &hold, &cluster)) {
+	    !live_get(rows, SCH_ROW_CLUSTER, (struct mu_view){0}, &cluster)) {
 		live_done(rows);
 		return MU_ENOENT;
 	}
@@ -99,7 +98,6 @@ struct replay {
 	uint32_t next_job_id;
 	struct sch_state *state;
 	struct mu_arena arena;
-	struct mu_buf hold;
 	struct mu_err err;
 };
 
@@ -112,16 +110,15 @@ static void replay_done(struct replay *r)
 	mu_map_clear(&r->changing);
 	mu_map_clear(&r->jobs);
 	mu_arena_free(&r->arena);
-	mu_buf_free(&r->hold);
 }
 
-static bool is_changing(struct replay *r, const struct tree_item *item)
+static bool is_changing(const struct replay *r, const struct tree_item *item)
 {
 	struct mu_view key = {item->key.data + 1, item->key.len - 1}, now;
 
 	if (!r->present.pos)
 		return mu_map_get(&r->changing, item->key.data, item->key.len);
-	return !live_get(&r->present, item->key.data[0], key, &r->hold, &now) || now.len != item->bytes.len ||
+	return !live_get(&r->present, item->key.data[0], key, &now) || now.len != item->bytes.len ||
 	       memcmp(now.data, item->bytes.data, now.len) != 0;
 }
 

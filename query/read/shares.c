@@ -194,7 +194,6 @@ static int find_pending(struct answer *a, struct pending *ret)
 {
 	static const uint32_t pending = JOB_PENDING;
 	MU_CLEANUP(mu_map_clear) struct mu_map asked = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf hold = {0};
 	int code = 0;
 
 	ret->id = mu_arena_reserve(a->arena, JOBS_PER_PAGE * sizeof *ret->id);
@@ -207,7 +206,7 @@ static int find_pending(struct answer *a, struct pending *ret)
 		struct mu_view key = {bytes, sizeof bytes}, row;
 
 		mu_put_be32(bytes, (uint32_t)id);
-		if (live_get(&a->source.live, SCH_ROW_JOB, key, &hold, &row))
+		if (live_get(&a->source.live, SCH_ROW_JOB, key, &row))
 			code = add_pending(ret, key, row, a->err);
 	}
 	return code;

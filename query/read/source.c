@@ -197,9 +197,8 @@ int source_get(struct source *s, uint8_t kind, struct mu_view key, struct mu_buf
 		return sch_row_pack(s->past->state, &state_key, out);
 	}
 	if ((s->has_live || s->has_past_rows) && live_holds(kind)) {
-		MU_CLEANUP(mu_buf_free) struct mu_buf hold = {0};
 		struct mu_view row;
-		if (!live_get(&s->live, kind, key, &hold, &row))
+		if (!live_get(&s->live, kind, key, &row))
 			return MU_ENOENT;
 		mu_buf_add(out, row.data, row.len);
 		return 0;

@@ -54,7 +54,7 @@ int view__row(struct view_batch *b, uint8_t kind, const void *key, size_t len, s
 		return row->gone ? 0 : 1;
 	}
 	if (kind != VIEW_PENDING_HIST && !b->line->shadow && live_holds(kind))
-		return live_get(&b->v->live, kind, (struct mu_view){key, len}, hold, ret);
+		return live_get(&b->v->live, kind, (struct mu_view){key, len}, ret);
 	mu_buf_reset(hold);
 	enum view_cf cf = kind == VIEW_PENDING_HIST ? VIEW_HIST : VIEW_ROWS;
 	full[0] = kind | b->line->shadow;

@@ -9,7 +9,6 @@
 #include "query/store/begin.h"
 #include "query/store/ckpt.h"
 #include "query/store/cut.h"
-#include "query/store/floor.h"
 #include "query/store/pick.h"
 #include "query/store/store.h"
 
@@ -104,10 +103,9 @@ void view__ckpt_weigh(struct view_line *line, const struct view_entry *entry)
 
 static bool allows_long_chains(const struct view *v)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf hold = {0};
 	struct mu_view cluster;
 
-	return live_get(&v->live, SCH_ROW_CLUSTER, (struct mu_view){0}, &hold, &cluster) &&
+	return live_get(&v->live, SCH_ROW_CLUSTER, (struct mu_view){0}, &cluster) &&
 	       pick_number(cluster, PB_ClusterRow_level) >= LEVEL_LONG_CHAINS;
 }
 
@@ -155,7 +153,7 @@ static int write_delta(struct view *v, struct view_line *line, struct mu_err *er
 	rocksdb_writebatch_destroy(wb);
 	if (code)
 		return code;
-	/* RocksDB rewrites a table that has come to rest without a floor, but looks for such tables only when a snapshot is
+	/* RocksDB rewrites each table once after it has come to rest, but looks for such tables only when a snapshot is
 	 * released. Without this, a long time without queries would end with rewriting all that it has added. */
 	rocksdb_release_snapshot(v->db, rocksdb_create_snapshot(v->db));
 	dirty_rows_clear(&line->dirty);
@@ -334,7 +332,6 @@ int view__ckpt_step(struct view *v, struct view_line *line, struct mu_err *err)
 	}
 	if (line->weight < WEIGHT_DUE)
 		return 0;
-	view__floors_add(v); /* A database that has never needed a checkpoint is too small to gain from them. */
 	return write_due(v, line, err);
 }
 

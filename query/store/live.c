@@ -6,12 +6,10 @@
 #include <string.h>
 
 #include "proto/base/map.h"
-#include "proto/base/varint.h"
 #include "proto/value/errand.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 #include "query/store/pick.h"
-#include "query/store/row_patch.h"
 
 enum {
 	BLOCK_JOBS = 64,
@@ -19,9 +17,6 @@ enum {
 	INDEX_KEY_BYTES = TERM_BYTES + 4,
 	NODES_MAX = 1 << 20,
 	MARKS_MAX = 32,
-	BASES = 251,
-	BASE_BYTES_MAX = 4096,
-	BASE_USES_MAX = 128, /* What a user submits changes with time. */
 };
 #define NO_BLOCK UINT32_MAX
 
@@ -31,21 +26,13 @@ struct mark {
 	uint64_t set, clear;
 };
 
-struct base {
-	struct tree_bytes *row;
-	uint32_t uses;
-	/* A row that agrees with ROW in the bits of MASK has its TERMS. Both are empty until they are needed. */
-	struct mu_buf mask, terms;
-};
-
 struct live_writer {
 	uint32_t block;	     /* of MARKS. Neighboring jobs share most of their terms. */
 	uint32_t highest_id; /* no job has a higher one */
 	size_t mark_count;
 	size_t next_mark; /* after the one that changed last */
 	struct mark marks[MARKS_MAX];
-	struct base bases[BASES]; /* by user ID */
-	struct mu_buf before, old_terms, new_terms, patch;
+	struct mu_buf old_terms, new_terms;
 };
 
 static bool same_term(struct live_term a, struct live_term b)
@@ -238,112 +225,6 @@ static void reindex(struct live *l, uint32_t id, const struct pick_job *was, con
 	mark_nodes(l, new_nodes, id, true);
 }
 
-/* Stores ROW as a patch against its user's base. If that saves too little, ROW becomes the base. */
-static void put_pending(struct live *l, struct mu_view key, struct mu_view row, uint32_t uid)
-{
-	struct base *base = &l->writer->bases[uid % BASES];
-	struct mu_buf *patch = &l->writer->patch;
-
-	mu_buf_reset(patch);
-	if (base->row && base->uses < BASE_USES_MAX && tree_bytes_view(base->row).len <= 2 * row.len)
-		row_patch_make(tree_bytes_view(base->row), row, patch);
-	if (!patch->len || patch->len > TREE_PATCH_MAX || patch->len > row.len / 2) {
-		tree_bytes_release(base->row);
-		base->row = tree_bytes_new(row);
-		base->uses = 0;
-		mu_buf_reset(&base->mask);
-		mu_buf_reset(&base->terms);
-		mu_buf_reset(patch);
-	}
-	base->uses++;
-	tree_put_patch(&l->rows, key, base->row, (struct mu_view){patch->data, patch->len});
-}
-
-/* The fields in which like submissions differ. No term may depend on one of them. */
-static bool varies_freely(uint32_t field)
-{
-	switch (field) {
-	case PB_JobRow_id:
-	case PB_JobRow_priority:
-	case PB_JobRow_submit_usec:
-	case PB_JobRow_eligible_usec:
-	case PB_JobRow_last_sched_usec:
-	case PB_JobRow_accrue_usec:
-	case PB_JobRow_submit_pos:
-	case PB_JobRow_job_key:
-		return true;
-	default:
-		return false;
-	}
-}
-
-/* The mask keeps all keys and lengths, including the bits that continue a varint, so that no field can move. */
-static void describe_base(struct base *base)
-{
-	enum { VARINT_CONTINUES = 0x80 };
-	const struct mu_view row = tree_bytes_view(base->row);
-	uint8_t *mask = memset(mu_buf_grow(&base->mask, row.len), UINT8_MAX, row.len);
-	struct mu_view rest = row;
-	struct pick_job job;
-	struct pick field;
-	uint64_t key;
-
-	pick_job(row, &job);
-	if (job.node_list.len)
-		return; /* Its terms would lack the nodes. */
-	job_terms(&job, &base->terms);
-	while (pick_next(&rest, &field)) {
-		if (!varies_freely(field.number))
-			continue;
-		const uint8_t *value = mu_varint_read(field.begin, field.end, &key);
-
-		if (field.type == 0)
-			memset(mask + (value - row.data), VARINT_CONTINUES, (size_t)(field.end - value));
-		else if (field.type == 2)
-			memset(mask + (field.bytes.data - row.data), 0, field.bytes.len);
-	}
-}
-
-static uint64_t word_at(const uint8_t *bytes)
-{
-	uint64_t word;
-
-	memcpy(&word, bytes, sizeof word);
-	return word;
-}
-
-static bool has_terms_of(struct base *base, struct mu_view row)
-{
-	if (!base->row || tree_bytes_view(base->row).len != row.len)
-		return false;
-	if (!base->mask.len)
-		describe_base(base);
-	const uint8_t *other = tree_bytes_view(base->row).data, *mask = base->mask.data;
-	uint64_t differences = 0;
-	size_t i = 0;
-
-	for (; i + 8 <= row.len; i += 8)
-		differences |= (word_at(row.data + i) ^ word_at(other + i)) & word_at(mask + i);
-	for (; i < row.len; i++)
-		differences |= (row.data[i] ^ other[i]) & mask[i];
-	return !differences && base->terms.len;
-}
-
-/* Adds a new job without reading all its fields, if it is like its user's base. Otherwise returns false. */
-static bool put_like_base(struct live *l, uint32_t id, struct mu_view key, struct mu_view row)
-{
-	struct pick_job head;
-
-	pick_job_head(row, PB_JobRow_uid, &head);
-	struct base *base = &l->writer->bases[head.uid % BASES];
-
-	if (!has_terms_of(base, row))
-		return false;
-	mark_missing(l, &base->terms, &(struct mu_buf){0}, id, true);
-	put_pending(l, key, row, head.uid);
-	return true;
-}
-
 static struct live_writer *writer_new(const struct live *l)
 {
 	const uint8_t kind = SCH_ROW_JOB;
@@ -369,10 +250,8 @@ static void put_job(struct live *l, struct mu_view key, struct mu_view row)
 		l->writer = writer_new(l);
 	if (id > l->writer->highest_id)
 		l->writer->highest_id = id;
-	else if (live_get(l, SCH_ROW_JOB, key, &l->writer->before, &before))
+	else if (live_get(l, SCH_ROW_JOB, key, &before))
 		pick_job(before, &was);
-	if (!before.len && put_like_base(l, id, row_key(full, SCH_ROW_JOB, key), row))
-		return;
 	pick_job(row, &is);
 	const struct pick_job *old_entry = before.len ? &was : NULL;
 	const struct pick_job *new_entry = row.len ? &is : NULL;
@@ -380,8 +259,6 @@ static void put_job(struct live *l, struct mu_view key, struct mu_view row)
 	reindex(l, id, old_entry, new_entry);
 	if (!row.len)
 		tree_remove(&l->rows, row_key(full, SCH_ROW_JOB, key));
-	else if (is.state == JOB_PENDING && row.len <= BASE_BYTES_MAX)
-		put_pending(l, row_key(full, SCH_ROW_JOB, key), row, is.uid);
 	else
 		tree_put_bytes(&l->rows, row_key(full, SCH_ROW_JOB, key), row);
 }
@@ -415,15 +292,8 @@ static void writer_free(struct live_writer *w)
 {
 	if (!w)
 		return;
-	for (size_t i = 0; i < BASES; i++) {
-		tree_bytes_release(w->bases[i].row);
-		mu_buf_free(&w->bases[i].mask);
-		mu_buf_free(&w->bases[i].terms);
-	}
-	mu_buf_free(&w->before);
 	mu_buf_free(&w->old_terms);
 	mu_buf_free(&w->new_terms);
-	mu_buf_free(&w->patch);
 	free(w);
 }
 
@@ -437,24 +307,14 @@ void live_done(struct live *l)
 
 /* ---- reading ---- */
 
-static struct mu_view row_of(const struct tree_item *item, struct mu_buf *hold)
-{
-	if (!item->patch.len)
-		return item->bytes;
-	mu_buf_reset(hold);
-	row_patch_apply(item->base, item->patch, hold);
-	return (struct mu_view){hold->data, hold->len};
-}
-
-bool live_get(const struct live *l, uint8_t kind, struct mu_view key, struct mu_buf *hold,
-	      struct mu_view *ret)
+bool live_get(const struct live *l, uint8_t kind, struct mu_view key, struct mu_view *ret)
 {
 	uint8_t full[1 + SCH_KEY_MAX];
 	struct tree_item item;
 
 	if (!tree_get(&l->rows, row_key(full, kind, key), &item))
 		return false;
-	*ret = row_of(&item, hold);
+	*ret = item.bytes;
 	return true;
 }
 
@@ -464,7 +324,6 @@ struct row_walk {
 	void *arg;
 	struct mu_err *err;
 	int code;
-	struct mu_buf hold;
 };
 
 static bool starts_with(struct mu_view key, struct mu_view prefix)
@@ -480,8 +339,8 @@ static int visit_row(void *arg, const struct tree_item *item)
 		return 1;
 	if (w->after.len > 1 && item->key.len == w->after.len && starts_with(item->key, w->after))
 		return 0;
-	w->code = w->sink(w->arg, (struct mu_view){item->key.data + 1, item->key.len - 1},
-			  row_of(item, &w->hold), w->err);
+	w->code =
+	    w->sink(w->arg, (struct mu_view){item->key.data + 1, item->key.len - 1}, item->bytes, w->err);
 	return w->code;
 }
 
@@ -490,10 +349,9 @@ int live_each(const struct live *l, uint8_t kind, struct mu_view prefix, struct 
 {
 	uint8_t prefix_key[1 + SCH_KEY_MAX], after_key[1 + SCH_KEY_MAX];
 	struct row_walk w = {
-	    row_key(prefix_key, kind, prefix), row_key(after_key, kind, after), sink, arg, err, 0, {0}};
+	    row_key(prefix_key, kind, prefix), row_key(after_key, kind, after), sink, arg, err, 0};
 
 	(void)tree_walk(&l->rows, after.len ? w.after : w.prefix, visit_row, &w);
-	mu_buf_free(&w.hold);
 	return w.code;
 }
 
@@ -537,7 +395,6 @@ struct block_walk {
 	void *arg;
 	struct mu_err *err;
 	int code;
-	struct mu_buf hold;
 };
 
 static int visit_block_row(void *arg, const struct tree_item *item)
@@ -550,7 +407,7 @@ static int visit_block_row(void *arg, const struct tree_item *item)
 		return 1;
 	uint64_t bit = UINT64_C(1) << mu_get_be32(key.data) % BLOCK_JOBS;
 	if (w->jobs & bit)
-		w->code = w->sink(w->arg, key, row_of(item, &w->hold), w->err);
+		w->code = w->sink(w->arg, key, item->bytes, w->err);
 	w->jobs &= ~bit;
 	return w->code || !w->jobs;
 }
@@ -559,7 +416,7 @@ static int visit_block_row(void *arg, const struct tree_item *item)
 static int visit_jobs(const struct live *l, uint32_t block, uint64_t jobs, uint32_t after, live_sink sink,
 		      void *arg, struct mu_err *err)
 {
-	struct block_walk w = {block, jobs, sink, arg, err, 0, {0}};
+	struct block_walk w = {block, jobs, sink, arg, err, 0};
 	uint8_t first[5] = {SCH_ROW_JOB};
 
 	if (block == after / BLOCK_JOBS)
@@ -568,7 +425,6 @@ static int visit_jobs(const struct live *l, uint32_t block, uint64_t jobs, uint3
 		return 0;
 	mu_put_be32(first + 1, block * BLOCK_JOBS + (uint32_t)__builtin_ctzll(w.jobs));
 	(void)tree_walk(&l->rows, (struct mu_view){first, sizeof first}, visit_block_row, &w);
-	mu_buf_free(&w.hold);
 	return w.code;
 }
 

@@ -4,9 +4,6 @@
  * nor on jobs that they do not return. It is derived: built when the database opens, changed after each batch,
  * never stored. The answers to requests are left out.
  *
- * A pending job's row is mostly stored as a patch (row_patch.h) against an earlier row of the same user, so read rows
- * only through this interface.
- *
  * An index maps (attribute, hash of its value, job ID / 64) to a bit for each of those 64 jobs. Values with
  * equal hashes share their entries, so whoever reads an index applies the real filter afterwards. */
 #ifndef QUERY_STORE_LIVE_H
@@ -58,9 +55,8 @@ void live_put(struct live *l, uint8_t kind, struct mu_view key, struct mu_view r
 /* Completes the indexes. Call it after a series of live_put, before a snapshot or live_each_job. A series in order of
  * key is fastest. */
 void live_commit(struct live *l);
-/* RET is borrowed from L or from HOLD, whose content may be replaced. */
-bool live_get(const struct live *l, uint8_t kind, struct mu_view key, struct mu_buf *hold,
-	      struct mu_view *ret);
+/* RET is borrowed from L. */
+bool live_get(const struct live *l, uint8_t kind, struct mu_view key, struct mu_view *ret);
 
 /* ROW is valid during the call. A result other than 0 ends the walk and is returned. */
 typedef int (*live_sink)(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err);

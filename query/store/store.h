@@ -14,7 +14,7 @@
  *          "life"    -> i64, the longest time from submission to end of any job in history
  *          "copy"    -> u64, position of a full checkpoint that is not complete yet
  *          "cut"     -> Mu__Cut
- *          "flush"   -> u64, counts the flushes that burst.c has started
+ *          "flush"   -> u64, written by release 0.4.0; not read
  *   rows   kind, key -> row; kind | 0x80 for the rows of the history being filled in
  *   hist   u32 job, u32 record -> u64 pos, u8 flags, HistRow
  *   entry  u64 pos -> chain, digest, u8 digest known, 32 header bytes, u32 parts,
@@ -119,9 +119,9 @@ struct view {
 	rocksdb_column_family_handle_t *cf[VIEW_CFS];
 	rocksdb_readoptions_t *read;
 	rocksdb_writeoptions_t *write;
-	struct view_burst *burst; /* NULL without view_allow_bursts */
+	pthread_mutex_t log_lock; /* held for each write */
+	char *log_error;	  /* of the first write that failed; see write.c */
 	char dir[PATH_MAX];
-	atomic_bool has_floors; /* floor.h */
 	bool read_only;
 	bool opens_lazily; /* see view__open_lazily */
 
@@ -213,7 +213,7 @@ bool view__has_range_deletions(enum view_cf cf);
 /* Removes every key in [FROM, TO). */
 void view__del_range(struct view *v, rocksdb_writebatch_t *wb, enum view_cf cf, struct mu_view from,
 		     struct mu_view to);
-/* Writes with or without the write-ahead log, as burst.h says. Any thread. */
+/* Does not sync. After a failure, all later writes fail too. Any thread. */
 int view__write(struct view *v, rocksdb_writebatch_t *wb, const char *doing, struct mu_err *err);
 
 /* Iterates over [FROM, TO) of one family; TO empty: to its end. It gives every record, or stops with an error; scan.c

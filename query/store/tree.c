@@ -23,13 +23,11 @@ struct tree_node {
 		uint64_t number;
 	};
 	atomic_uint references;
-	uint32_t patch_len : 8;
 	uint32_t key_len : KEY_LEN_BITS;
 	uint32_t has_value : 1;
 	uint32_t priority : EXPONENT_BITS + FRACTION_BITS;
-	uint8_t key[]; /* and then the patch */
+	uint8_t key[];
 };
-_Static_assert(offsetof(struct tree_node, key) <= 32, "a pending job's node then takes 96 bytes of the heap");
 
 static void *allocate(size_t bytes)
 {
@@ -39,7 +37,7 @@ static void *allocate(size_t bytes)
 	return memory;
 }
 
-struct tree_bytes *tree_bytes_new(struct mu_view bytes)
+static struct tree_bytes *tree_bytes_new(struct mu_view bytes)
 {
 	assert(bytes.len <= UINT32_MAX);
 	struct tree_bytes *value = allocate(sizeof *value + bytes.len);
@@ -49,15 +47,10 @@ struct tree_bytes *tree_bytes_new(struct mu_view bytes)
 	return value;
 }
 
-void tree_bytes_release(struct tree_bytes *bytes)
+static void tree_bytes_release(struct tree_bytes *bytes)
 {
 	if (bytes && atomic_fetch_sub(&bytes->references, 1) == 1)
 		free(bytes);
-}
-
-struct mu_view tree_bytes_view(const struct tree_bytes *bytes)
-{
-	return (struct mu_view){bytes->data, bytes->len};
 }
 
 static struct tree_node *node_retain(struct tree_node *n)
@@ -83,30 +76,20 @@ static struct mu_view key_of(const struct tree_node *n)
 	return (struct mu_view){n->key, n->key_len};
 }
 
-static struct mu_view patch_of(const struct tree_node *n)
+static struct tree_node *node_new(struct mu_view key, uint32_t priority)
 {
-	return (struct mu_view){n->key + n->key_len, n->patch_len};
-}
-
-static struct tree_node *node_new(struct mu_view key, struct mu_view patch, uint32_t priority)
-{
-	assert(key.len && key.len < 1 << KEY_LEN_BITS && patch.len <= TREE_PATCH_MAX);
-	size_t bytes = offsetof(struct tree_node, key) + key.len + patch.len;
+	assert(key.len && key.len < 1 << KEY_LEN_BITS);
+	size_t bytes = offsetof(struct tree_node, key) + key.len;
 	struct tree_node *n = allocate(bytes < sizeof *n ? sizeof *n : bytes);
-	*n = (struct tree_node){.references = 1,
-				.priority = priority,
-				.key_len = (uint16_t)key.len,
-				.patch_len = (uint8_t)patch.len};
+	*n = (struct tree_node){.references = 1, .priority = priority, .key_len = (uint16_t)key.len};
 	memcpy(n->key, key.data, key.len);
-	if (patch.len)
-		memcpy(n->key + key.len, patch.data, patch.len);
 	return n;
 }
 
-/* Replaces the node at LINK by a copy that has PATCH. */
-static struct tree_node *node_replace(struct tree_node **link, struct mu_view patch)
+/* Replaces the node at LINK by a copy. */
+static struct tree_node *node_replace(struct tree_node **link)
 {
-	struct tree_node *old = *link, *n = node_new(key_of(old), patch, old->priority);
+	struct tree_node *old = *link, *n = node_new(key_of(old), old->priority);
 	n->child[0] = node_retain(old->child[0]);
 	n->child[1] = node_retain(old->child[1]);
 	n->has_value = old->has_value;
@@ -125,7 +108,7 @@ static inline struct tree_node *node_own(struct tree_node **link)
 {
 	if (atomic_load(&(*link)->references) == 1)
 		return *link;
-	return node_replace(link, patch_of(*link));
+	return node_replace(link);
 }
 
 /* Keys are a few bytes long, so this is faster than a call of memcmp. */
@@ -160,17 +143,16 @@ static uint32_t draw_priority(struct tree *t)
 	return exponent << FRACTION_BITS | (uint32_t)(x >> 16) % (1 << FRACTION_BITS);
 }
 
-/* The changeable node of KEY, created if there is none. It gets PATCH. */
-static struct tree_node *node_for(struct tree *t, struct tree_node **link, const struct mu_view *key,
-				  const struct mu_view *patch)
+/* The changeable node of KEY, created if there is none. */
+static struct tree_node *node_for(struct tree *t, struct tree_node **link, const struct mu_view *key)
 {
 	if (!*link)
-		return *link = node_new(*key, *patch, draw_priority(t));
+		return *link = node_new(*key, draw_priority(t));
 	int order = compare(*key, *link);
 	if (order == 0)
-		return patch->len || (*link)->patch_len ? node_replace(link, *patch) : node_own(link);
+		return node_own(link);
 	struct tree_node *n = node_own(link);
-	struct tree_node *found = node_for(t, &n->child[order > 0], key, patch);
+	struct tree_node *found = node_for(t, &n->child[order > 0], key);
 	if (n->child[order > 0]->priority > n->priority)
 		rotate(link, order > 0);
 	return found;
@@ -185,9 +167,9 @@ static bool is_above_all(const struct tree *t, struct mu_view key)
 }
 
 /* Like node_for, for a key above all others, as when rows are loaded. It needs no comparison and no rotation. */
-static struct tree_node *node_append(struct tree *t, struct mu_view key, struct mu_view patch)
+static struct tree_node *node_append(struct tree *t, struct mu_view key)
 {
-	struct tree_node *n = node_new(key, patch, draw_priority(t)), **link = &t->root;
+	struct tree_node *n = node_new(key, draw_priority(t)), **link = &t->root;
 	while (*link && (*link)->priority >= n->priority)
 		link = &node_own(link)->child[1];
 	n->child[0] = *link;
@@ -205,31 +187,19 @@ void tree_done(struct tree *t)
 	t->root = NULL;
 }
 
-/* Takes over a reference to VALUE. */
-static void put_value(struct tree *t, struct mu_view key, struct tree_bytes *value, struct mu_view patch)
+void tree_put_bytes(struct tree *t, struct mu_view key, struct mu_view bytes)
 {
-	struct tree_node *n =
-	    is_above_all(t, key) ? node_append(t, key, patch) : node_for(t, &t->root, &key, &patch);
+	struct tree_bytes *value = tree_bytes_new(bytes);
+	struct tree_node *n = is_above_all(t, key) ? node_append(t, key) : node_for(t, &t->root, &key);
 	if (n->has_value)
 		tree_bytes_release(n->value);
 	n->has_value = true;
 	n->value = value;
 }
 
-void tree_put_bytes(struct tree *t, struct mu_view key, struct mu_view bytes)
-{
-	put_value(t, key, tree_bytes_new(bytes), (struct mu_view){0});
-}
-
-void tree_put_patch(struct tree *t, struct mu_view key, struct tree_bytes *base, struct mu_view patch)
-{
-	atomic_fetch_add(&base->references, 1);
-	put_value(t, key, base, patch);
-}
-
 void tree_change_bits(struct tree *t, struct mu_view key, uint64_t set, uint64_t clear)
 {
-	struct tree_node *n = node_for(t, &t->root, &key, &(struct mu_view){0});
+	struct tree_node *n = node_for(t, &t->root, &key);
 	assert(!n->has_value);
 	n->number = (n->number | set) & ~clear;
 	if (!n->number)
@@ -257,13 +227,11 @@ void tree_remove(struct tree *t, struct mu_view key)
 
 static struct tree_item item_of(const struct tree_node *n)
 {
-	struct tree_item item = {.key = key_of(n), .patch = patch_of(n)};
+	struct tree_item item = {.key = key_of(n)};
 	if (!n->has_value)
 		item.number = n->number;
-	else if (n->patch_len)
-		item.base = tree_bytes_view(n->value);
 	else
-		item.bytes = tree_bytes_view(n->value);
+		item.bytes = (struct mu_view){n->value->data, n->value->len};
 	return item;
 }
 
@@ -305,8 +273,7 @@ static int walk(const struct tree_node *n, struct mu_view from,
 		/* Rows are scattered in memory, and a listing would mostly wait for them. */
 		__builtin_prefetch(n->child[1]);
 		__builtin_prefetch((const void *)((uintptr_t)n + CACHE_LINE_BYTES));
-		for (size_t at = 0; n->has_value && !n->patch_len && at < PREFETCH_BYTES;
-		     at += CACHE_LINE_BYTES)
+		for (size_t at = 0; n->has_value && at < PREFETCH_BYTES; at += CACHE_LINE_BYTES)
 			__builtin_prefetch((const void *)((uintptr_t)n->value + at));
 		int code = walk(n->child[0], from, visit, arg);
 		if (code)

@@ -11,7 +11,7 @@
 
 #include "proto/base/buf.h"
 
-/* Zero is an empty tree. A key holds bytes, a patch or a number. */
+/* Zero is an empty tree. A key holds bytes or a number. */
 struct tree {
 	struct tree_node *root;
 	uint64_t draws; /* of node priorities */
@@ -20,24 +20,14 @@ struct tree {
 /* Borrowed from the tree, until it is changed or released. */
 struct tree_item {
 	struct mu_view key, bytes;
-	struct mu_view base, patch; /* instead of BYTES, if PATCH is not empty */
 	uint64_t number;
 };
-
-/* Bytes that many keys can share. The caller gets one reference. */
-struct tree_bytes *tree_bytes_new(struct mu_view bytes);
-void tree_bytes_release(struct tree_bytes *bytes);
-struct mu_view tree_bytes_view(const struct tree_bytes *bytes);
 
 struct tree tree_snapshot(const struct tree *t);
 void tree_done(struct tree *t);
 
 /* KEY has at most 511 bytes. KEY and BYTES are copied. */
 void tree_put_bytes(struct tree *t, struct mu_view key, struct mu_view bytes);
-/* Stores a reference to BASE and a copy of PATCH, which the tree does not interpret. If PATCH is empty, the key holds
- * the bytes of BASE. */
-enum { TREE_PATCH_MAX = UINT8_MAX };
-void tree_put_patch(struct tree *t, struct mu_view key, struct tree_bytes *base, struct mu_view patch);
 /* Sets, then clears bits of the key's number. The key exists while its number is not 0. */
 void tree_change_bits(struct tree *t, struct mu_view key, uint64_t set, uint64_t clear);
 void tree_remove(struct tree *t, struct mu_view key);

@@ -1,7 +1,6 @@
 /* query/store/view.c: opening, closing, and what is known about the view as a whole. */
 #include "proto/schema/pb.h"
 #include "query/store/batch.h"
-#include "query/store/burst.h"
 #include "query/store/ckpt.h"
 #include "query/store/hist.h"
 #include "query/store/image.h"
@@ -97,8 +96,8 @@ static rocksdb_options_t *family_options(enum view_cf cf, rocksdb_cache_t *cache
 
 	rocksdb_options_set_create_if_missing(o, 1);
 	rocksdb_options_set_create_missing_column_families(o, 1);
-	rocksdb_options_set_write_buffer_size(o, cf == VIEW_META ? VIEW_META_BUFFER_BYTES : WRITE_BUFFER);
-	rocksdb_options_set_atomic_flush(o, 1); /* burst.h */
+	rocksdb_options_set_write_buffer_size(o, WRITE_BUFFER);
+	rocksdb_options_set_atomic_flush(o, 1); /* The tables alone then end at a whole batch. */
 	rocksdb_options_set_max_write_buffer_number(o, 2);
 	rocksdb_options_set_db_write_buffer_size(o, WRITE_BUFFERS_ALL);
 	rocksdb_options_set_max_open_files(o, OPEN_FILES);
@@ -349,6 +348,7 @@ static int open_view(const char *dir, bool read_only, bool lazily, struct view *
 	v->fill.shadow = VIEW_SHADOW;
 	pthread_mutex_init(&v->writer, NULL);
 	pthread_mutex_init(&v->lock, NULL);
+	pthread_mutex_init(&v->log_lock, NULL);
 	pthread_mutex_init(&v->live_lock, NULL);
 	pthread_mutex_init(&v->past_lock, NULL);
 	for (int i = 0; i < VIEW_PAST_STATES; i++)
@@ -357,18 +357,15 @@ static int open_view(const char *dir, bool read_only, bool lazily, struct view *
 	pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
 	pthread_cond_init(&v->moved, &monotonic);
 	pthread_condattr_destroy(&monotonic);
-	int code = 0, exclusion = -1;
+	int code = 0;
 	if (!read_only && mkdir(dir, 0700) != 0 && errno != EEXIST)
 		code = mu_fail(err, MU_EIO, "cannot create the query database directory %s: %s", dir,
 			       strerror(errno));
 	if (code == 0 && !read_only && holds_foreign_files(dir))
 		code = mu_fail(err, MU_EEXIST,
 			       "%s is not empty and holds no database: move it, or use another directory", dir);
-	if (code == 0 && read_only)
-		code = view_burst_exclude(dir, &exclusion, err);
 	if (code == 0)
 		code = open_store(v, dir, err);
-	view_burst_readmit(exclusion);
 	if (code == 0)
 		code = check_format(v, dir, err);
 	if (code == 0)
@@ -403,7 +400,6 @@ struct view *view_close(struct view *v)
 		view__ckpt_close(v, &v->fill);
 		pthread_mutex_unlock(&v->writer);
 	}
-	view__burst_close(v);
 	view__past_free(v);
 	sch_state_free(v->fill_state);
 	if (v->db)
@@ -423,6 +419,8 @@ struct view *view_close(struct view *v)
 	live_done(&v->live);
 	pthread_mutex_destroy(&v->live_lock);
 	pthread_mutex_destroy(&v->past_lock);
+	pthread_mutex_destroy(&v->log_lock);
+	rocksdb_free(v->log_error);
 	pthread_mutex_destroy(&v->lock);
 	pthread_mutex_destroy(&v->writer);
 	free(v);

@@ -23,13 +23,9 @@ struct view;
 /* Opens or creates DIR (mode 0700). READ_ONLY opens an existing one beside its writer or after it, as it is
  * now. 0, MU_EIO (also when another process holds it), MU_ENOENT (read only, nothing there), MU_ECORRUPT,
  * MU_EDISKFULL, MU_EVERSION (another format). A reader keeps all tables open if they need at most half of
- * RLIMIT_NOFILE. Otherwise a read can fail because the writer has replaced its table. A reader first waits for the
- * writer to flush a burst (burst.h), and gets MU_EBUSY if that takes a minute. */
+ * RLIMIT_NOFILE. Otherwise a read can fail because the writer has replaced its table. */
 int view_open(const char *dir, bool read_only, struct view **ret, struct mu_err *err);
 struct view *view_close(struct view *v); /* NULL is accepted */
-/* For a writer that can apply its latest entries again after a kill: while it writes much, batches skip RocksDB's
- * write-ahead log (burst.h). Starts a thread. Call it once, before other threads use V. */
-int view_allow_bursts(struct view *v, struct mu_err *err);
 
 /* Whether damage was found since the view was opened, and in RET (may be NULL) the first. Any thread. */
 bool view_is_damaged(struct view *v, struct mu_err *ret);

@@ -10,22 +10,22 @@ import time
 
 import benchlib
 import harness
-import storage
 
 local = harness.local
 PARTS, RESTARTS, CONNECTIONS = 10, 3, 64
+REST_SEC = 3  # As a baseline, release 0.4.0 begins its last flush up to 2.5 s after the last submission.
 
 
 def proc_number(pid, file, name):
     return int(re.search(r"^%s:\s*(\d+)" % name, pathlib.Path("/proc/%d/%s" % (pid, file)).read_text(), re.M)[1])
 
 
-def await_rest(cluster, pid):
+def await_rest(pid):
     """Waits until the controller has finished the flushes and compactions that the submissions have caused."""
     def rests():
-        before, flush_is_due = proc_number(pid, "io", "wchar"), storage.is_in_burst(cluster, "c1")
-        time.sleep(1.5)
-        return not flush_is_due and proc_number(pid, "io", "wchar") - before < 100000
+        before = proc_number(pid, "io", "wchar")
+        time.sleep(REST_SEC)
+        return proc_number(pid, "io", "wchar") - before < 100000
     harness.wait_until("the end of the controller's background writes", 600, rests)
 
 
@@ -40,7 +40,7 @@ def submit(cluster, commands, pid, jobs):
     before = benchlib.cpu_of([pid])
     report = json.loads(commands.lines("muster", "bench", "submit", "--json", "-c", CONNECTIONS, "-n", jobs)[0])
     harness.equal((report["submitted"], report["refused"]), (jobs, 0), "submitted and failed requests")
-    await_rest(cluster, pid)
+    await_rest(pid)
     return (benchlib.cpu_of([pid]) - before) / jobs * 1e6
 
 
@@ -74,7 +74,6 @@ def measure(bench, build, jobs):
         ("CPU time for a job, costliest tenth against the first", "times"): max(costs) / costs[0],
         ("written for a job", "bytes"): written / jobs,
         ("kept for a job", "bytes"): kept / jobs,
-        ("bytes written for each byte kept", "times"): written / kept,
         ("resident memory for a job", "bytes"): (resident - empty) / jobs,
         ("resident memory for a job after a restart", "bytes"): (restarts[-1][1] - empty) / jobs,
         ("CPU time of a restart", "s"): statistics.median(cpu for cpu, _ in restarts),

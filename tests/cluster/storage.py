@@ -1,7 +1,6 @@
 """Damages a controller's files, and asks single controllers. log/raft/log_format.h draws the Raft files."""
 import base64
 import contextlib
-import fcntl
 import os
 import pathlib
 import shutil
@@ -74,16 +73,6 @@ def await_database(c):
     """Waits until the query database has all earlier changes. squeue and sinfo can answer before that. So can sacct
     on a slow host, but then it warns."""
     wait_until("the query database", 100, lambda: not c.run("sacct", "-nX", "-j", 1, "-o", "JobID").err)
-
-
-def is_in_burst(c, name):
-    """Whether the query database skips its write-ahead log (query/store/burst.h)."""
-    fd = os.open(state(c, name) / "view", os.O_RDONLY)
-    try:
-        found = fcntl.fcntl(fd, fcntl.F_OFD_GETLK, struct.pack("hhqqi4x", fcntl.F_WRLCK, 0, 0, 1, 0))
-    finally:
-        os.close(fd)
-    return struct.unpack_from("h", found)[0] != fcntl.F_UNLCK
 
 
 def blob_tables(where):

@@ -10,16 +10,6 @@ from test_release import upgrade
 from test_upgrade import adopt, own_level
 
 OTHER_PLANNER = 999
-# An auditor that fails unless its caller keeps the controller from write bursts (query/store/burst.h).
-CHECKING_AUDITOR = """#!/usr/bin/env python3
-import fcntl, os, struct, sys
-if sys.argv[2:3] == ["replay"]:
-    view = os.open(sys.argv[-1] + "/view", os.O_RDONLY)
-    flag = fcntl.fcntl(view, fcntl.F_OFD_GETLK, struct.pack("hhqqi4x", fcntl.F_WRLCK, 0, 1, 1, 0))
-    if struct.unpack_from("h", flag)[0] == fcntl.F_UNLCK:
-        sys.exit("bursts are not excluded")
-os.execv(%r, sys.argv)
-"""
 
 
 def run_job(c):
@@ -92,9 +82,6 @@ def test_auditors(t):
     os.chmod(failing, 0o755)
     equal(verdicts("--auditor", failing), (1, {2: False, own_level(): False}), "with an auditor that fails")
     equal(verdicts("--auditor", failing, "--auditor", current)[0], 2, "starts checked by the next auditor")
-    checking = c.script(CHECKING_AUDITOR % released, "checking")
-    os.chmod(checking, 0o755)
-    equal(verdicts("--auditor", checking), (2, {2: True, own_level(): False}), "with an auditor that needs bursts excluded")
 
     # This build as the auditor's user, through the muster command.
     report = json.loads(c.run("muster", "audit", "replay", state, honest, "--json", "--auditor", installed + "/muster-history",

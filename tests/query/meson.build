@@ -30,7 +30,7 @@ test('damaged table', executable('test_damaged_table', 'store/damaged_table.c', 
   dependencies: [query_dep, wire_dep, sched_dep, criterion_dep]), args: ['--tap'], protocol: 'tap', timeout: 120)
 test('query full disk', executable('test_full_disk', 'store/full_disk.c', dependencies: [query_dep, wire_dep, sched_dep, criterion_dep]),
   args: ['--tap'], protocol: 'tap', timeout: 120)
-test('write bursts', executable('test_write_bursts', 'store/burst.c', 'real.c', 'fake_log.c', dependencies: [query_dep, wire_dep, sched_dep, criterion_dep]),
+test('query kills', executable('test_query_kills', 'store/kills.c', dependencies: [query_dep, wire_dep, sched_dep, criterion_dep]),
   args: ['--tap'], protocol: 'tap', timeout: 300)
 test('key prefixes', executable('test_prefixes', 'store/prefixes.c', 'real.c', 'fake_log.c', dependencies: [query_dep, sched_dep, criterion_dep]),
   args: ['--tap'], protocol: 'tap')

@@ -52,7 +52,7 @@ static void reached(struct ctl *c, void *pointer)
 	(void)pointer;
 }
 
-/* The sync can take a flush, for which the projector, and so the queries, should not wait. */
+/* The projector, and so the queries, should not wait for the disk. */
 static void start_sync(struct ctl *c, void *pointer)
 {
 	if (c->closing)

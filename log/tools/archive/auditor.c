@@ -1,9 +1,7 @@
 /* log/tools/archive/auditor.c: finds and runs the muster-history programs of other versions. */
 #include "log/tools/archive/auditor.h"
 #include "log/os/spawn.h"
-#include "log/shared/state_dir.h"
 #include "proto/schema/level.h"
-#include "query/store/burst.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -36,23 +34,6 @@ static int run(const char *const *argv, struct mu_buf *output)
 	mu_buf_reset(output);
 	mu_buf_str(output, failure ? strerror(failure) : strsignal(WTERMSIG(status)));
 	return -1;
-}
-
-/* As run, for a program that opens the database in DIR. One of an earlier release does not end a burst itself. */
-static int run_on_archive(const char *const *argv, const char *dir, struct mu_buf *output)
-{
-	struct mu_err err = {0};
-	int exclusion = -1;
-
-	if (view_burst_exclude(STATE_PATH(dir, STATE_VIEW), &exclusion, &err)) {
-		mu_buf_reset(output);
-		mu_buf_str(output, err.text);
-		return -1;
-	}
-	int status = run(argv, output);
-
-	view_burst_readmit(exclusion);
-	return status;
 }
 
 static const char *first_line(const struct mu_buf *output, struct mu_arena *arena)
@@ -181,7 +162,7 @@ int auditor_check_range(const struct auditor_list *list, const char *dir, const 
 			continue;
 		const char *const argv[] = {auditor->path, "audit", "replay", "--json", from, to,
 					    "--",	   dir,	    NULL};
-		int status = run_on_archive(argv, dir, &output);
+		int status = run(argv, &output);
 		/* Only a difference prints the recorded decision. Other errors are no verdict. */
 		if (status == 1 && strstr(text_of(&output), "\nrecorded: ")) {
 			mu_buf_printf(difference, "%s(reported by %s)\n", text_of(&output), auditor->path);

@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "log/os/rmtree.h"
-#include "query/store/burst.h"
 #include "query/store/store.h"
 
 enum { DESCRIPTORS = 256, WRITES = 100, PAUSE_USEC = 10000 };
@@ -46,7 +45,6 @@ Test(full_disk, later_writes_fail_until_the_next_opening)
 	/* After the second opening the write buffers are empty, so RocksDB keeps its log when it resumes. */
 	view_close(v);
 	cr_assert_eq(view_open(dir, false, &v, NULL), 0);
-	cr_assert_eq(view_allow_bursts(v, NULL), 0);
 	int log = find_log_descriptor(), full = open("/dev/full", O_WRONLY | O_CLOEXEC);
 
 	cr_assert(log >= 0 && full >= 0 && dup2(full, log) == log);

@@ -8,7 +8,6 @@
 #include "proto/value/states.h"
 #include "query/store/live.h"
 #include "query/store/pick.h"
-#include "query/store/row_patch.h"
 
 enum { JOBS = 700, VALUES = 4, SNAPSHOTS = 5 };
 
@@ -182,13 +181,7 @@ static int expect_pending(void *arg, struct mu_view key, struct mu_view row, str
 	return 0;
 }
 
-static int count_patches(void *arg, const struct tree_item *item)
-{
-	*(uint32_t *)arg += item->patch.len > 0;
-	return 0;
-}
-
-Test(live, pending_rows_are_patched_and_read_back_whole)
+Test(live, snapshots_keep_their_pending_rows)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf packed = {0};
 	const struct live_term pending = live_number(LIVE_STATE, JOB_PENDING);
@@ -211,68 +204,15 @@ Test(live, pending_rows_are_patched_and_read_back_whole)
 		struct pending_check c = {.version = version};
 		struct mu_view none = {0}, row;
 		const uint8_t key[4] = {0, 0, 0, 100};
-		uint32_t patches = 0;
 
 		live_each(&then[version], SCH_ROW_JOB, none, none, expect_pending, &c, NULL);
 		live_each_job(&then[version], &(struct live_filter){&pending, 1}, 1, 0, expect_pending, &c,
 			      NULL);
-		cr_assert(live_get(&then[version], SCH_ROW_JOB, (struct mu_view){key, 4}, &packed, &row));
+		cr_assert(live_get(&then[version], SCH_ROW_JOB, (struct mu_view){key, 4}, &row));
 		expect_pending(&c, (struct mu_view){key, 4}, row, NULL);
 		cr_assert_eq(c.rows, 2 * JOBS + 1);
-		tree_walk(&then[version].rows, none, count_patches, &patches);
-		cr_assert_gt(patches, JOBS * 2 / 3);
 		live_done(&then[version]);
 	}
-}
-
-/* Returns the length of the patch. */
-static size_t expect_round_trip(struct mu_view base, struct mu_view row)
-{
-	MU_CLEANUP(mu_buf_free) struct mu_buf patch = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf back = {0};
-
-	row_patch_make(base, row, &patch);
-	row_patch_apply(base, (struct mu_view){patch.data, patch.len}, &back);
-	cr_assert_eq(back.len, row.len);
-	cr_assert_arr_eq(back.data, row.data, row.len);
-	return patch.len;
-}
-
-Test(live, any_bytes_are_patched_correctly)
-{
-	uint8_t base[300], row[sizeof base];
-	uint64_t random = 1;
-
-	for (int round = 0; round < 5000; round++) {
-		uint32_t len = 1 + draw(&random, sizeof base);
-
-		for (size_t i = 0; i < sizeof base; i++)
-			row[i] = base[i] = (uint8_t)draw(&random, 256);
-		for (uint32_t changes = draw(&random, 150); changes > 0; changes--)
-			row[draw(&random, len)]++;
-		expect_round_trip((struct mu_view){base, len}, (struct mu_view){row, len});
-		expect_round_trip((struct mu_view){base, 1 + draw(&random, len)}, (struct mu_view){row, len});
-	}
-}
-
-Test(live, moved_fields_give_a_short_patch)
-{
-	MU_CLEANUP(mu_buf_free) struct mu_buf base = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf moved = {0};
-	Mu__JobRow row = MU__JOB_ROW__INIT;
-
-	row.group =
-	    "This text is the same in both rows, which have one length, but it begins a byte later in one.";
-	row.user = "al";
-	row.account = "bio";
-	mu_pb_pack(&row.base, &base);
-	row.user = "bob";
-	row.account = "ml";
-	mu_pb_pack(&row.base, &moved);
-	cr_assert_eq(base.len, moved.len);
-	cr_assert_lt(
-	    expect_round_trip((struct mu_view){base.data, base.len}, (struct mu_view){moved.data, moved.len}),
-	    20);
 }
 
 static int count_job(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
@@ -305,7 +245,7 @@ Test(live, rows_of_one_length_get_their_own_terms)
 		row.has_id = row.has_uid = row.has_state = row.has_submit_usec = row.has_array_job = 1;
 		row.id = id;
 		row.spec = &spec;
-		row.uid = id % 10 == 3 ? 1251 : 1000; /* These share a base. */
+		row.uid = id % 10 == 3 ? 1251 : 1000;
 		row.state = id % 10 == 5 ? JOB_CANCELLED : JOB_PENDING;
 		row.account = (char *)names[id % 10 == 7];
 		row.array_job = id % 10 == 9 ? 8 : 7;

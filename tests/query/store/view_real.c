@@ -209,11 +209,10 @@ static void check_loaded(struct view *v, const struct real *r)
 
 static int expect_row(void *arg, const struct sch_key *key, const uint8_t *row, size_t len)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf hold = {0};
 	struct mu_view got;
 
 	if (live_holds(key->kind)) {
-		CHECK(live_get(arg, key->kind, (struct mu_view){key->bytes, key->len}, &hold, &got));
+		CHECK(live_get(arg, key->kind, (struct mu_view){key->bytes, key->len}, &got));
 		CHECK(got.len == len && memcmp(got.data, row, len) == 0);
 	}
 	return 0;
