@@ -109,14 +109,19 @@ static int load(struct source *now, const Mu__Query *query, struct loader *l, st
 	return code;
 }
 
-/* Only two kinds of query read the answer, and the others are spared the look-up. */
-static bool has_public_wckeys(struct view *v, const Mu__Query *query)
+/* Only two kinds of query hide WCKeys, and the others are spared the look-up. */
+static int show_wckeys_before_adoption(struct view *v, const Mu__Query *query, struct query_rights *rights,
+				       struct mu_err *err)
 {
 	uint32_t feature_version = 0;
 
-	return (query->what == MU__WHAT__WHAT_CATALOG || query->what == MU__WHAT__WHAT_USAGE) &&
-	       view_feature_version(v, &feature_version, &(struct mu_err){0}) == 0 &&
-	       feature_version < SCH_LEVEL_PRIVATE_WCKEYS;
+	if (query->what != MU__WHAT__WHAT_CATALOG && query->what != MU__WHAT__WHAT_USAGE)
+		return 0;
+	int code = view_feature_version(v, &feature_version, err);
+
+	if (!code && feature_version < SCH_LEVEL_PRIVATE_WCKEYS)
+		rights->hides_wckeys = false;
+	return code == MU_ENOENT ? 0 : code;
 }
 
 int query_rights_load(struct view *v, const struct live *preview, const Mu__Query *query,
@@ -132,10 +137,10 @@ int query_rights_load(struct view *v, const struct live *preview, const Mu__Quer
 	ret->hidden = v->private_data;
 	ret->hides_wckeys = !v->public_wckeys;
 	pthread_mutex_unlock(&v->lock);
-	ret->hides_wckeys = ret->hides_wckeys && !has_public_wckeys(v, query);
-	if (!caller->user)
-		return 0;
-	int code = source_open_preview(v, preview, &now, err);
+	int code = show_wckeys_before_adoption(v, query, ret, err);
+	if (code || !caller->user)
+		return code;
+	code = source_open_preview(v, preview, &now, err);
 	if (code)
 		return code;
 	code = load(&now, query, &(struct loader){.rights = ret, .arena = arena}, err);
