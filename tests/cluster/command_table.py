@@ -147,6 +147,7 @@ ROWS = [
     Row("muster undo {drain} --plan"),
     Row("muster digest"),
     Row("muster verify {dir}/none"),
+    Row("muster adopt --plan"),
     Row("muster doctor"),
     Row("muster config get"),
     Row("muster controller list"),

@@ -191,13 +191,13 @@ def test_undo_scancel(t):
 
 @test(build="plain")
 def test_wide_scancel(t):
-    """scancel splits more than 10,000 jobs into several events. They are shown by name, and undone as one."""
+    """The leader splits a scancel of more than 10,000 jobs into several events. They are shown by name, and undone as one."""
     c = t.cluster(controllers=1, nodes=1)
     c.run("muster", "bench", "submit", "-c", "16", "-n", "10016", timeout=300).ok()
     c.run("scancel", "-u", "root").ok()
     acts = [line for line in c.run("muster", "audit", "acts").ok().out.splitlines() if "job_signal" in line]
-    equal(len(acts), 11, "the events of one scancel")
-    has(acts[0], "cancel job 9017 (root, ", "and 988 more")
+    equal(len(acts), 2, "the events of one scancel")
+    has(acts[0], "cancel job 1 (root, ", "and 4996 more")
     equal(c.run("muster", "undo", acts[0].split()[0], "--plan").ok().out.count("\nwould: job"), 10016, "the jobs that would be restored")
 
 

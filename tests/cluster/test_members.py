@@ -96,7 +96,7 @@ def test_two_of_five_replaced(t):
     c = t.cluster(controllers=5, nodes=1)
     lose(c, "c2", "c3")
     follower = "c1" if c.leader() != "c1" else "c4"
-    c.run("muster", "controller", "remove", follower).refused("2 of 4", "c2, c3", "muster controller remove")
+    c.run("muster", "controller", "remove", follower).refused("2 of 4", "c2", "c3", "muster controller remove")
     for name in ("c3", "c2"):
         c.run("muster", "controller", "remove", name).ok()
         run_job(c)

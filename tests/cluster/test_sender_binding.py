@@ -90,7 +90,7 @@ def test_binding_in_a_user_namespace(t):
 def test_unbound_requests_of_releases(t):
     c = munge_cluster(t, nodes=1)
     remote = far(c, "far")
-    releases = [old_commands(t, version) for version in release_build.COMMITS]
+    releases = [old_commands(t, version) for version in ("0.1.0", "0.2.0", "0.3.0")]  # Later ones bind their requests.
     for old in releases:
         c.sbatch("-H", "--wrap", "true", user=USER, env={**old, **remote})
     with open(os.path.join(c.dir, "muster.conf"), "a") as conf:

@@ -6,6 +6,7 @@ import release_build
 from harness import USER, Skip, check, equal, local, test, wait_until
 from test_gpus import WITH_UUIDS, cards, cluster, drained, shown
 from test_release import upgrade
+from test_upgrade import adopt
 from test_steps import settle
 
 SHOW = ("echo cuda=${CUDA_VISIBLE_DEVICES-none} uuid=${NVIDIA_VISIBLE_DEVICES-none} shards=${SLURM_SHARDS_ON_NODE-none} "
@@ -171,7 +172,7 @@ def test_shards_upgrade(t):
     for name in ("n1", "c2", "c3"):
         upgrade(c, name, new_build)
     c.run("sbatch", "--segment=1", "--wrap", "true", env=new_commands).refused("needs feature version 3", "muster adopt")
-    c.run("muster", "adopt", "--apply", env=new_commands).ok()
+    adopt(c, new_commands)
     c.run("srun", "--segment=1", "--mem=50", "true", env=new_commands).ok()
     equal(c.run("srun", "--gres=shard:2", "--mem=50", "sh", "-c", SHOW, user=USER, env=new_commands).ok().out,
           "cuda=0 uuid=none shards=2 mps=none\n", "a new job beside the old one")

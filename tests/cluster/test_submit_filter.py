@@ -14,6 +14,7 @@ from harness import SLOW, TOP, USER, Skip, check, equal, local, test, wait_until
 from test_fork import Fork
 from test_join import Site
 from test_release import upgrade
+from test_upgrade import adopt
 
 SUBMIT, EVENT, FILTERED = 10, 12, 460
 # A job's name selects its rule. Each call appends "name pid uid" to the file calls.
@@ -464,7 +465,7 @@ def test_submit_filter_released_clients(t):
     def old(command, *words):
         return c.run(c.home + "/bin/" + command, *words)
     old("sbatch", "-H", "-J", "refuse", "--wrap", "true").ok()
-    check("JobSubmitPlugins begins to act" in c.run("muster", "adopt", "--apply").ok().out, "the adoption does not name the filter")
+    check("JobSubmitPlugins begins to act" in adopt(c), "the adoption does not name the filter")
     job = old("sbatch", "--parsable", "-H", "-J", "route", "--wrap", "true").ok().out.strip()
     old("scontrol", "update", "job=" + job, "timelimit=50").ok()
     equal(shown(c, job, "%P %l"), "gpu 30:00", "the job")
