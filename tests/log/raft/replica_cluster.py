@@ -112,11 +112,13 @@ class Node:
                     lambda: next((l for l in self.lines[at:] if l.startswith(answers)), None))
 
     def change(self, command):
-        """Asks for a membership change. Like `muster controller`, repeats it while a follower is still catching up."""
+        """Asks for a membership change. Like `muster controller`, repeats it while a follower is still connecting or catching up."""
         verb = command.split()[0]
 
         def answer():
             line = self.ask(command, ("ok " + verb, "no " + verb))
+            if line.startswith("no promote ENOTREADY"):
+                return False
             return "has not caught up yet" not in line and "EBUSY" not in line and line
         return wait("all followers catch up before \"%s\"" % command, answer)
 
