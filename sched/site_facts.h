@@ -7,9 +7,6 @@
 /* Whether anyone is an operator or a coordinator. Visits every user and account. */
 bool sch_has_delegated_rights(const struct sch_state *st);
 
-/* Whether any user has a WCKey. Visits the catalog. */
-bool sch_has_wckeys(const struct sch_state *st);
-
 uint32_t sch_node_count(const struct sch_state *st);
 
 /* The name, state and registration of a node. The row is borrowed until the next event. */

@@ -2,7 +2,6 @@
 #include "sched/site_facts.h"
 
 #include "sched/record/state.h"
-#include "sched/state/account.h"
 
 enum { ADMIN_LEVEL_OPERATOR = 1 };
 
@@ -36,15 +35,6 @@ static bool has_coordinators(const struct sch_state *st)
 bool sch_has_delegated_rights(const struct sch_state *st)
 {
 	return has_operators(st) || has_coordinators(st);
-}
-
-bool sch_has_wckeys(const struct sch_state *st)
-{
-	for (const struct sch_catalog *c = sch__catalog_next(st, "", NULL); c;
-	     c = sch__catalog_next(st, "", c))
-		if (c->row->member && c->row->member->n_wckey)
-			return true;
-	return false;
 }
 
 uint32_t sch_node_count(const struct sch_state *st)

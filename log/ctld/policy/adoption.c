@@ -203,7 +203,6 @@ static void list_changes(struct ctl *c, const Mu__Config *file, struct survey *s
 	s->facts.file = file;
 	s->facts.ignored_settings = sch_ignored_settings(c->st, s->arena);
 	s->facts.has_delegated_rights = sch_has_delegated_rights(c->st);
-	s->facts.has_wckeys = sch_has_wckeys(c->st);
 	release_changes_list_adopted(&s->facts, sch_level(c->st), s->arena, plan);
 }
 
@@ -305,8 +304,10 @@ static void report_progress(struct ctl *c)
 	survey_daemons(c, &s);
 	bool is_ready = !s.obstacle_count;
 
-	if (is_ready && s.awaited)
+	if (is_ready && s.awaited) {
+		ctl_health_clear(MU_HEALTH_UPGRADE_UNFINISHED);
 		return;
+	}
 	if (is_ready)
 		ctl_health_raise(MU_HEALTH_ADOPTION_DUE,
 				 "an adoption is due: the daemons run " MU_VERSION

@@ -13,7 +13,7 @@ struct release_facts {
 	const Mu__Config *config;
 	const Mu__Config *file;	      /* from which CONFIG came, as this release reads it */
 	const char *ignored_settings; /* as sch_ignored_settings gives them */
-	bool has_delegated_rights, has_wckeys;
+	bool has_delegated_rights;
 	bool has_other_host_names, has_wrong_munge_keys, ignores_disabled_cgroups; /* on any node */
 };
 
