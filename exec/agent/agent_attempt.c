@@ -416,6 +416,8 @@ void agent_attempt_step_ended(struct agent *a, struct agent_attempt *t, struct a
 		   s->end->exit_signal);
 	if (s->order->step == MU_STEP_BATCH && t->phase != EXE_ENDING && t->phase != EXE_ENDED)
 		agent_attempt_end(a, t, s->end->cause, s->end->by_uid, false);
+	else if (agent_job_has_timed_out(t))
+		agent_attempt_end(a, t, END_TIME_LIMIT, 0, false);
 	agent_attempt_settle(a, t);
 }
 

@@ -168,6 +168,8 @@ static void resume(struct agent *a, struct agent_attempt *t)
 		}
 	if (t->phase == EXE_ENDING)
 		agent_attempt_end(a, t, t->record->end_cause, 0, false);
+	else if (agent_job_has_timed_out(t))
+		agent_attempt_end(a, t, END_TIME_LIMIT, 0, false);
 	agent_attempt_settle(a, t);
 }
 

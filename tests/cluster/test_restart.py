@@ -259,3 +259,23 @@ def test_srun_without_threads(t):
     command.finish()
     check_records(c, [command])
     equal(record(c, "%d.0" % command.job), "FAILED|3:0", "the step")
+
+
+@test(sizes="ci full", seconds=300, prolog=False)
+def test_time_limit_passes_while_the_agent_is_away(t):
+    """The step daemons enforce it, and the holders then release their jobs. A job that ended before the limit keeps its result."""
+    c = make_cluster(t)
+    late = [Command(c, "srun", "srun", "-t1", "-wn1", GPU, *SHELL), Command(c, "wide", "srun", "-t1", "-N2", GPU, *SHELL, tasks=2),
+            Command(c, "salloc", "salloc", "-t1", "-wn1", GPU, "srun", *SHELL)]
+    early = Command(c, "early", "srun", "-t1", "-wn1", GPU, *SHELL, code=3)
+    for command in late + [early]:
+        command.wait_started()
+    c.stop("n1")
+    early.finish()
+    for command in late:
+        wait_until("the time limit of " + command.name, 120, lambda: "Waiting for the agent" in command.err.read_text(), 0.5)
+    c.start("n1")
+    ends = c.wait_ended(*(command.job for command in late))
+    equal({command.name: ends[command.job][0] for command in late}, {command.name: "TIMEOUT" for command in late}, "the jobs' states")
+    check_records(c, [early])
+    check_gpus_are_free(c)

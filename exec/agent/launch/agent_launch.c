@@ -176,17 +176,29 @@ int64_t agent_step_age_usec(const Mu__StepOrder *o)
 	return age_usec > 0 ? age_usec : 0;
 }
 
+/* Whether the job had used up its time AGO_USEC ago. */
+static bool was_out_of_time(const struct agent_attempt *t, int64_t ago_usec)
+{
+	int64_t ran_usec = exe_boot_usec() - t->record->begin_mono_usec - t->order->suspended_usec - ago_usec;
+	return agent_time_left_sec(t) && ran_usec / 1000000 >= t->order->time_limit_sec + t->order->over_time_sec;
+}
+
+bool agent_job_has_timed_out(const struct agent_attempt *t)
+{
+	for (const struct agent_step *s = t->step; s && t->phase == EXE_RUNNING; s = s->next)
+		if (s->ended && s->end->cause == END_TIME_LIMIT)
+			return was_out_of_time(t, 0);
+	return false;
+}
+
 void agent_end_with_job(const struct agent_attempt *t, Mu__StepEnd *end)
 {
 	if (end->cause == END_NONE ? !end->exit_code && !end->exit_signal : end->cause != END_CANCEL)
 		return;
-	int64_t ran_usec = exe_boot_usec() - t->record->begin_mono_usec - t->order->suspended_usec -
-			   (exe_wall_usec() - end->end_usec);
 	if (t->record->ending && exe_cause_is_everywhere(t->record->end_cause)) {
 		end->cause = t->record->end_cause;
 		end->by_uid = t->end_by_uid;
-	} else if (agent_time_left_sec(t) &&
-		   ran_usec / 1000000 >= t->order->time_limit_sec + t->order->over_time_sec) {
+	} else if (was_out_of_time(t, exe_wall_usec() - end->end_usec)) {
 		end->cause = END_TIME_LIMIT;
 	}
 }

@@ -43,6 +43,8 @@ void agent_task_programs(const struct agent *a, Mu__StepOrder *o, ProtobufCBinar
  * least 1 otherwise. */
 int64_t agent_limit_left_sec(const struct agent_attempt *t);
 int64_t agent_time_left_sec(const struct agent_attempt *t);
+/* Whether T still runs although its time limit has ended a step, which happens while the agent is away. */
+bool agent_job_has_timed_out(const struct agent_attempt *t);
 /* A step may feel its job's end through its srun before it is told: END, just come, gets the job's cause then. */
 void agent_end_with_job(const struct agent_attempt *t, Mu__StepEnd *end);
 
