@@ -210,6 +210,8 @@ enum sch_level {
 	SCH_LEVEL_ALL_SETTINGS = 6,
 	/* An event keeps its fields from SCH_LEVEL_6_FIELD on. */
 	SCH_LEVEL_FIELDS_OF_6 = 6,
+	/* A request also reaches the tasks of an array that its own effects have split off (aftercorr). */
+	SCH_LEVEL_FOLLOW_SPLIT_TASKS = 6,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000, SCH_LEVEL_6_FIELD = 2000 };

@@ -28,8 +28,10 @@ struct name {
 
 static void targets_done(struct targets *t)
 {
-	for (size_t i = 0; i < t->count; i++)
+	for (size_t i = 0; i < t->count; i++) {
 		mu_runs_free(&t->v[i].part);
+		mu_runs_free(&t->v[i].tasks);
+	}
 }
 
 static size_t name_count(const struct sch_job_request *request)
@@ -73,6 +75,8 @@ static void add_target(struct targets *t, struct sch_job *j, const struct mu_run
 	t->v[t->count] = (struct sch_target){.job = j};
 	if (part)
 		mu_runs_or(&t->v[t->count].part, part);
+	if (j->tasks)
+		mu_runs_or(&t->v[t->count].tasks, part ? part : j->tasks);
 	t->count++;
 	t->change_cost += sch__job_cost(j) + t->request->extra_cost;
 }
@@ -277,6 +281,37 @@ struct sch_job *sch__target_narrow(struct sch_ev *ev, struct sch_target *t, stru
 	return j;
 }
 
+/* The end of an earlier target's tasks splits the arrays that depend on them with aftercorr. */
+static bool has_lost_tasks(const struct sch_target *target)
+{
+	MU_CLEANUP(mu_runs_free) struct mu_runs kept = {0};
+	MU_CLEANUP(mu_runs_free) struct mu_runs lost = {0};
+
+	if (!target->tasks.total)
+		return false;
+	if (!target->job->tasks)
+		return true;
+	mu_runs_cut(&target->tasks, target->job->tasks, &kept, &lost);
+	return lost.total > 0;
+}
+
+static bool apply_to_targets(struct targets *t, uint64_t pos);
+
+/* Finds the records that hold the tasks of TARGET now, and applies the request to those. */
+static bool apply_to_split_target(struct targets *t, struct sch_target *target, uint64_t pos)
+{
+	MU_CLEANUP(targets_done)
+	struct targets found = {
+	    .ev = t->ev, .request = t->request, .budget = UINT32_MAX, .refusal = t->refusal};
+
+	add_parts(&found, target->job->array, &target->tasks);
+	add_singles(&found, target->job->array, &target->tasks);
+	bool accepted = apply_to_targets(&found, pos);
+
+	t->refusal = found.refusal;
+	return accepted;
+}
+
 /* True if some job has accepted the request. It is not for jobs that were submitted after position POS. */
 static bool apply_to_targets(struct targets *t, uint64_t pos)
 {
@@ -288,6 +323,8 @@ static bool apply_to_targets(struct targets *t, uint64_t pos)
 
 		if (t->v[i].job->submit_pos > pos)
 			note_unknown_job(t);
+		else if (sch__since(t->ev->st, SCH_LEVEL_FOLLOW_SPLIT_TASKS) && has_lost_tasks(&t->v[i]))
+			accepted |= apply_to_split_target(t, &t->v[i], pos);
 		else if (t->request->apply(t->ev, &t->v[i], &err) == 0)
 			accepted = true;
 		else if (!t->refusal.code)

@@ -14,6 +14,8 @@
 struct sch_target {
 	struct sch_job *job;
 	struct mu_runs part; /* total 0: all of it */
+	struct mu_runs
+	    tasks; /* the named tasks that the record had when it was found; none if it had only one */
 };
 /* What the id of a heterogeneous job's component stands for: all of them; all, unless it is not the first and
  * runs already; that one. */
