@@ -38,6 +38,7 @@ void h_close(struct harness *h)
 	for (size_t i = 0; i < h->count; i++)
 		free(h->event[i].bytes);
 	free(h->event);
+	mu_map_clear(&h->most_sharing);
 	sch_changes_free(&h->changes);
 	h->st = sch_state_free(h->st);
 }
@@ -48,7 +49,6 @@ struct usage {
 	struct harness *h;
 	struct mu_map nodes; /* name -> struct on_node */
 	bool partial;	     /* NODES has only some nodes */
-	struct mu_map most;  /* partition -> how many of its jobs may share a CPU; absent: one */
 };
 enum { CPUS_SEEN = 64 };
 enum { GPUS_SEEN = 16 };
@@ -97,7 +97,7 @@ static void use_gres(struct usage *u, struct on_node *n, const Mu__AllocNode *a,
 static void use_shared(struct usage *u, struct on_node *n, const Mu__AllocNode *a, uint32_t job,
 		       const struct mu_bits *cpu)
 {
-	uintptr_t most = (uintptr_t)mu_map_get_str(&u->most, a->share);
+	uintptr_t most = (uintptr_t)mu_map_get_str(&u->h->most_sharing, a->share);
 	for (uint32_t b = mu_bits_next(cpu, 0); b != UINT32_MAX; b = mu_bits_next(cpu, b + 1)) {
 		bool mine = b < CPUS_SEEN && n->times[b] && strcmp(n->share[b], a->share) == 0;
 		if (b >= CPUS_SEEN || (mu_bits_test(&n->cpu, b) && (!mine || n->times[b] >= most))) {
@@ -153,8 +153,9 @@ static int add_part(void *arg, const struct sch_key *key, const uint8_t *row, si
 	Mu__PartitionRow *p =
 	    (Mu__PartitionRow *)mu_pb_unpack(&mu__partition_row__descriptor, row, len, &arena);
 	const char *over = p && p->conf ? p->conf->oversubscribe : NULL, *n = over ? strchr(over, ':') : NULL;
-	if (n)
-		mu_map_put_str(&u->most, p->conf->name, (void *)(uintptr_t)strtoul(n + 1, NULL, 10));
+	uintptr_t most = n ? strtoul(n + 1, NULL, 10) : 0;
+	if (n && most > (uintptr_t)mu_map_get_str(&u->h->most_sharing, p->conf->name))
+		mu_map_put_str(&u->h->most_sharing, p->conf->name, (void *)most);
 	mu_arena_free(&arena);
 	return 0;
 }
@@ -210,7 +211,6 @@ static void free_usage(struct usage *u)
 		free(n);
 	}
 	mu_map_clear(&u->nodes);
-	mu_map_clear(&u->most);
 }
 
 static void check_usage(struct harness *h)

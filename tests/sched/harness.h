@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
+#include "proto/base/map.h"
 #include "proto/schema/pb.h"
 #include "sched/sched.h"
 #include "sched/record/state.h"
@@ -28,6 +29,8 @@ struct harness {
 	unsigned every;	    /* the expensive ones only after each EVERYth event; 0 and 1: each */
 	uint32_t budget;    /* steps of a slice */
 	char failure[1024]; /* first broken invariant */
+	/* By partition, the most jobs that were ever allowed to share a CPU: lowering the limit ends no job. */
+	struct mu_map most_sharing;
 	/* If set, called before each entry, and after it unless it stopped the replica. */
 	void (*before)(struct harness *h, struct mu_view event);
 	void (*after)(struct harness *h);
