@@ -42,8 +42,8 @@ def test_undo_whole_command(t):
         c.sbatch("-H", *options, "--wrap", "true", user=USER)
     c.run("scancel", "-u", USER, user=USER).ok()
     places = [line.split()[0] for line in c.run("muster", "events", "--kind", "job_signal").ok().out.splitlines()]
-    equal(len(places), 2, "the events of one scancel")
-    equal(c.run("muster", "undo", places[1], "--plan").ok().out.count("would:"), 3, "the jobs restored from its last event")
+    equal(len(places), 1, "the events of one scancel")
+    equal(c.run("muster", "undo", places[0], "--plan").ok().out.count("would:"), 3, "the jobs restored from its event")
     c.run("muster", "undo", "--last", "--apply", user=USER).ok()
     equal(len(c.run("squeue", "-hr").ok().out.splitlines()), 6, "the restored tasks and jobs")
     job = c.sbatch("-H", "-t30", "--wrap", "true")
