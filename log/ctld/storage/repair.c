@@ -50,7 +50,8 @@ static struct others count_others(struct ctl *c, uint64_t except)
 		o.voters += m[i].voter;
 		o.whole += whole;
 		o.whole_voters += whole && m[i].voter;
-		o.repairing_voters += peer->repairing && m[i].voter && log_replica_peer_up(c->replica, peer->id);
+		o.repairing_voters +=
+		    peer->repairing && m[i].voter && log_replica_peer_up(c->replica, peer->id);
 		if (whole && m[i].voter && !peer->tie_breaker && !peer->disk_low &&
 		    ctl_peer_clock_good(c, peer))
 			o.successor = peer->id;
