@@ -19,6 +19,7 @@
 #include "log/auth/auth.h"
 #include "log/net/wire.h"
 #include "proto/schema/pb.h"
+#include "proto/schema/version.h"
 #include "proto/schema/wire.pb-c.h"
 
 enum { ROWS_MAX = 20000, NOW_USEC_SEC = 1790000000 };
@@ -269,7 +270,8 @@ static void write_request(Mu__Request *r)
 
 static void answer(Mu__Request *r, Mu__Reply *reply, struct mu_arena *arena)
 {
-	reply->has_code = 1;
+	reply->has_code = reply->has_feature_version = 1;
+	reply->feature_version = MU_LEVEL;
 	switch (r->ask_case) {
 	case MU__REQUEST__ASK_QUERY:
 		answer_query(r->query, reply, arena);
