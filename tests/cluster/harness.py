@@ -89,9 +89,16 @@ def size(name):
     return int(os.environ["MUSTER_SIZE_" + name.upper()])
 
 
+def cpu_stall_seconds():
+    """For how long, since the boot, some task has waited for a CPU. 0 if the kernel does not tell."""
+    with contextlib.suppress(OSError), open("/proc/pressure/cpu") as f:
+        return int(f.readline().rpartition("total=")[2]) / 1e6
+    return 0
+
+
 def wait_until(what, seconds, condition, pause=0.1):
-    """Waits for CONDITION to give something true and gives it back."""
-    end = time.monotonic() + seconds * SLOW
+    """Waits for CONDITION to give something true and gives it back. The limit grows with the CPU pressure, up to twice SECONDS."""
+    end, stalled_before = time.monotonic() + seconds * SLOW, cpu_stall_seconds()
     last, longest_pause = None, max(pause, min(3 * pause, 0.5))
     while True:
         try:
@@ -100,7 +107,8 @@ def wait_until(what, seconds, condition, pause=0.1):
                 return found
         except (OSError, local.Trouble, subprocess.TimeoutExpired, ValueError, IndexError) as trouble:
             last = trouble
-        check(time.monotonic() < end, "%s: not within %s s%s", what, seconds, " (%s)" % last if last else "")
+        stretch = min(cpu_stall_seconds() - stalled_before, seconds * SLOW)
+        check(time.monotonic() < end + stretch, "%s: not within %s s%s", what, seconds, " (%s)" % last if last else "")
         time.sleep(pause)
         pause = min(pause * 1.05, longest_pause)
 
