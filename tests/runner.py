@@ -15,14 +15,16 @@ from driver.settings import TOP
 SANITIZERS = ["-Db_sanitize=address,undefined", "-Db_lundef=false", "-Doptimization=g", "-Ddebug=false",
               "-Dc_args=-g1 -pipe -fsanitize-undefined-trap-on-error"]
 PLAIN = ["-Ddebug=false", "-Dc_args=-g1 -pipe"]
+NOT_QUICK_SUITES = {"plain", "slow", "ci", "full"}
 
 
 def parse(commit):
     parser = argparse.ArgumentParser(prog="tests/run")
-    parser.add_argument("--fast", dest="size", action="store_const", const="fast", default="ci")
+    parser.add_argument("--fast", dest="size", action="store_const", const="fast", help="the quick tests; the default without --only")
     parser.add_argument("--full", dest="size", action="store_const", const="full")
     parser.add_argument("--long", dest="size", action="store_const", const="long", help="--full with counts that take hours")
-    parser.add_argument("--as-ci", action="store_true", help="by default, the seed follows from the commit and --jobs is halved")
+    parser.add_argument("--as-ci", action="store_true", help="size ci; by default, the seed follows from the commit and --jobs is halved")
+    parser.add_argument("--part", choices=["quick", "rest"], help="with --as-ci: only the quick tests, or only what they leave")
     parser.add_argument("--seed", type=int, default=None, help="of every random choice; drawn and printed when absent")
     parser.add_argument("--only", default="", help="tests whose name contains this word")
     parser.add_argument("--build", default=None, help="use this build directory, without sanitizers' own")
@@ -31,10 +33,14 @@ def parse(commit):
     parser.add_argument("--keep", action="store_true", help="leave the directories of failed cluster tests")
     parser.add_argument("--no-install", action="store_true")
     arguments = parser.parse_args()
+    if arguments.part and (not arguments.as_ci or arguments.size):
+        parser.error("--part needs --as-ci, and no other size")
+    arguments.size = arguments.size or ("ci" if arguments.as_ci or arguments.only else "fast")
+    arguments.is_quick = arguments.size == "fast" or arguments.part == "quick"
     arguments.counts, arguments.size = arguments.size, "full" if arguments.size == "long" else arguments.size
-    if arguments.size == "fast":  # Without sanitizers, tests take half the CPU time and less memory.
+    if arguments.is_quick:  # Without sanitizers, tests take half the CPU time and less memory.
         arguments.build = arguments.build or os.path.join(TOP, "build")
-    if arguments.as_ci and arguments.jobs is None:
+    if arguments.as_ci and arguments.jobs is None and not arguments.is_quick:
         arguments.jobs = max(1, pool.default_jobs() // 2)
     if arguments.as_ci and arguments.seed is None and commit:
         arguments.seed = int(commit[:7], 16) + 1
@@ -45,6 +51,17 @@ def parse(commit):
     if arguments.seed is None:
         arguments.seed = random.SystemRandom().randrange(1, 1 << 31)
     return arguments
+
+
+def is_quick(test):
+    return not meson.suites(test) & NOT_QUICK_SUITES
+
+
+def is_wanted(arguments, is_quick_test, in_plain_build):
+    """Whether a test of this size belongs to the requested part."""
+    if arguments.is_quick:
+        return is_quick_test
+    return arguments.part != "rest" or not (is_quick_test and in_plain_build)
 
 
 def in_both(test, size):
@@ -65,14 +82,23 @@ def select(plain, sanitized, arguments):
     chosen = {plain: [test for test in plain.tests if plain is sanitized or test["name"] not in covered or in_both(test, arguments.size)],
               **({} if plain is sanitized else chosen)}
     return {tree: [test for test in tests if arguments.only in " ".join(test["suite"] + [test["name"]])
-                   and (arguments.size == "full" or "full" not in meson.suites(test))] for tree, tests in chosen.items()}
+                   and (arguments.size == "full" or "full" not in meson.suites(test))
+                   and is_wanted(arguments, is_quick(test), tree is plain)] for tree, tests in chosen.items()}
+
+
+def cluster_variants(arguments):
+    """(test, whether it has a Prolog) for each run of a cluster test."""
+    return [(test, prolog) for test in cluster.find_tests(arguments.only) if arguments.size in test.sizes
+            for prolog in (False, True) if not prolog or cluster.runs_with_prolog(test, arguments.size)
+            if is_wanted(arguments, "fast" in test.sizes and not prolog, test.build == "plain")]
 
 
 def plan(plain, sanitized, arguments):
     """(builds, tests), each in the order in which to start them. The programs are built first: cluster tests then run beside the rest."""
     full = arguments.size == "full"
     tree_of = {"plain": plain, "san": sanitized}
-    clusters = [test for test in cluster.find_tests(arguments.only) if arguments.size in test.sizes]
+    variants = cluster_variants(arguments)
+    clusters = [test for test, _ in variants]
     chosen = select(plain, sanitized, arguments)
     programs = {tree: tree.build_task("programs", tree.programs(), background=tree is not plain)
                 for tree in chosen if chosen[tree] or any(tree in (plain, tree_of[test.build]) for test in clusters)}
@@ -85,11 +111,10 @@ def plan(plain, sanitized, arguments):
         for test in chosen[tree]:
             counts = {} if tree is plain else sanitizer_counts(test, arguments.counts)
             ranked.append(((test["priority"], test["timeout"]), tree.test_task(test, arguments.size, counts, (built,))))
-    for test in clusters:
+    for test, prolog in variants:
         # Hosts in namespaces miss deadlines beside the compiler.
         after = tuple(ready.values()) if full and "network" in test.host else (ready[plain], ready[tree_of[test.build]])
-        ranked += [((0, test.seconds), cluster.task(test, arguments.seed, arguments.keep, full, after, prolog))
-                   for prolog in (False, True) if not prolog or cluster.runs_with_prolog(test, arguments.size)]
+        ranked.append(((0, test.seconds), cluster.task(test, arguments.seed, arguments.keep, full, after, prolog)))
     return builds, [task for _, task in sorted(ranked, key=lambda pair: pair[0], reverse=True)]
 
 

@@ -79,7 +79,7 @@ test('sched contract', sched_contract, suite: 'sched')
 # The same promises of a build that knows the next level.
 sched_contract_next = executable('sched_contract_next', 'apply/contract.c', 'harness.c', sched_src, c_args: ['-DMU_LEVEL=MU_LEVEL_PROBE'],
   dependencies: [base_dep, pb_dep, proto_dep], include_directories: root_inc)
-test('sched contract next level', sched_contract_next, suite: 'sched')
+test('sched contract next level', sched_contract_next, suite: ['sched', 'ci'])
 # Recorded streams of events fold to the same digest for ever. A folder per State level.
 sched_logs = run_command('sh', '-c', 'ls ' + meson.project_source_root() / 'tests/logs' + '/*/*.log', check: true).stdout().strip().split('\n')
 test('sched recorded logs', scenario, args: ['--replay'] + sched_logs, suite: 'sched')
