@@ -36,7 +36,8 @@ BOOT_SEC = 600
 # On a busy host, timer interrupts can come too late for the kernel's check of the timer.
 KERNEL_OPTIONS = ("console=ttyS0 earlyprintk=serial panic=-1 reboot=t cgroup_no_v1=all mitigations=off norandmaps init_on_alloc=1 "
                   "tsc=reliable no_timer_check")
-QEMU = ["qemu-system-x86_64", "-M", "q35", "-cpu", "qemu64", "-accel", "tcg,thread=multi", "-smp", "2", "-m", "3G", "-nographic", "-no-reboot", "-nic", "none",
+# With a thread for each CPU, one CPU can hang on an instruction that the kernel is patching on the other.
+QEMU = ["qemu-system-x86_64", "-M", "q35", "-cpu", "qemu64", "-accel", "tcg,thread=single", "-smp", "2", "-m", "3G", "-nographic", "-no-reboot", "-nic", "none",
         "-initrd", "initrd", "-drive", "file=disk,format=raw,if=virtio,cache=unsafe", "-chardev", "socket,id=files,path=files",
         "-device", "vhost-user-fs-pci,chardev=files,tag=host", "-object", "memory-backend-memfd,id=ram,size=3G,share=on", "-numa", "node,memdev=ram"]
 INIT = """#!/busybox sh
