@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "exec/agent/job_signals.h"
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/absent_holder.h"
 #include "exec/agent/agent_attempt.h"
@@ -651,71 +652,13 @@ static void report_lost(struct agent *a, const Mu__AttemptOrder *order, uint64_t
 
 /* ---- orders ---- */
 
-static bool is_meant(const struct agent_step *s, const Mu__RunSignal *sent)
-{
-	bool batch = s->order->step == MU_STEP_BATCH;
-	if (s->ended || s->lead)
-		return false;
-	if (sent->has_step)
-		return s->order->step == sent->step;
-	return (sent->flags & MU_SIGNAL_FULL) ||
-	       ((sent->flags & MU_SIGNAL_BATCH_ONLY) ? batch : !batch);
-}
-
-/* Sends SIGCONT and then NUMBER to the batch script alone, or else to the other steps. */
-static void warn_steps(struct agent_attempt *t, uint32_t number, bool batch)
-{
-	for (struct agent_step *s = t->step; s; s = s->next)
-		if (!s->ended && !s->lead && (s->order->step == MU_STEP_BATCH) == batch) {
-			exe_herd_put_signal(&s->out, SIGCONT, batch);
-			exe_herd_put_signal(&s->out, number, batch);
-			agent_step_flush(s);
-		}
-}
-
-/* A job gets the signal of --signal once. */
-static void warn(struct agent_attempt *t)
-{
-	const Mu__JobSpec *spec = t->order->spec;
-	warn_steps(t, spec->signal_number, spec->signal_batch);
-	diag_info("job %u: signal %u, as requested with --signal", t->order->job, spec->signal_number);
-	t->warn_boot_usec = 0;
-	t->record->has_warned = 1;
-	t->record->warned = true;
-	agent_attempt_save(t, false);
-}
-
-static bool owes_user_signal(const struct agent *a, const struct agent_attempt *t)
-{
-	return mu_conf_PreemptParameters_send_user_signal(a->live) && t->order->spec->signal_number && !t->record->warned;
-}
-
 static void begin_grace_time(struct agent *a, struct agent_attempt *t)
 {
 	agent_tell_preempted(t);
-	if (owes_user_signal(a, t))
-		warn(t);
+	if (job_signals_owes_warning(a, t))
+		job_signals_warn(t);
 	else
-		warn_steps(t, SIGTERM, false);
-}
-
-static void deliver(struct agent_attempt *t, const Mu__RunSignal *sent)
-{
-	for (struct agent_step *s = t->step; s; s = s->next) {
-		if (!is_meant(s, sent))
-			continue;
-		/* Without a signal's number a step is to end: at once, as in Slurm, if it alone is named. */
-		if (sent->number == 0 && sent->has_step)
-			exe_herd_put_signal(&s->out, SIGKILL, false);
-		if (sent->number == 0)
-			exe_herd_put_end(&s->out, END_CANCEL, t->order->uid, sent->has_step);
-		else
-			exe_herd_put_signal(&s->out, sent->number,
-					    s->order->step == MU_STEP_BATCH &&
-						(sent->flags & MU_SIGNAL_BATCH_ONLY));
-		agent_step_flush(s);
-	}
-	diag_info("job %u: signal %u delivered", t->order->job, sent->number);
+		job_signals_warn_steps(t, SIGTERM, false);
 }
 
 static void deliver_new_signals(struct agent *a, struct agent_attempt *t, const Mu__AttemptOrder *order)
@@ -723,12 +666,13 @@ static void deliver_new_signals(struct agent *a, struct agent_attempt *t, const 
 	if (t->phase != EXE_RUNNING || order->signal_seq <= t->record->signal_seq)
 		return;
 	if (order->signal_seq - t->record->signal_seq > order->n_earlier_signal + 1)
-		diag_error("job %u: signals came faster than this node fetched them; the oldest are lost", order->job);
+		diag_error("job %u: signals came faster than this node fetched them; the oldest are lost",
+			   order->job);
 	for (Mu__RunSignal sent; exe_orders_next_signal(order, &t->record->signal_seq, &sent);) {
 		if (sent.flags & MU_SIGNAL_CONTINUE) /* Only a preemption sets it. */
 			begin_grace_time(a, t);
 		else
-			deliver(t, &sent);
+			job_signals_deliver(t, &sent);
 	}
 	agent_attempt_save(t, false);
 }
@@ -793,8 +737,8 @@ static void act(struct agent *a, const Mu__OrderSet *set, const struct exe_todo 
 						todo->order->derived_code};
 		if (todo->order->signal_number) /* A signal may come just before scancel. */
 			deliver_new_signals(a, t, todo->order);
-		if (todo->order->end_cause == END_PREEMPT && owes_user_signal(a, t))
-			warn(t);
+		if (todo->order->end_cause == END_PREEMPT && job_signals_owes_warning(a, t))
+			job_signals_warn(t);
 		agent_attempt_end(a, t, todo->order->end_cause, todo->order->end_by_uid, false);
 		break;
 	case EXE_FORGET: /* agent_apply has done that. */
@@ -953,7 +897,7 @@ void agent_attempts_timer(struct agent *a)
 		if (agent_spare_due(t) <= now)
 			agent_spare_timer(t, now);
 		if (t->phase == EXE_RUNNING && t->warn_boot_usec && now >= t->warn_boot_usec)
-			warn(t);
+			job_signals_warn(t);
 		uint32_t cause;
 		if (absent_holder_ends_job(t, now, &cause))
 			agent_attempt_end(a, t, cause, t->order->uid, false);

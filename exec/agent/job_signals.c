@@ -1,0 +1,68 @@
+/* exec/agent/job_signals.c: see job_signals.h. */
+#include "exec/agent/job_signals.h"
+
+#include <signal.h>
+
+#include "exec/agent/launch/agent_launch.h"
+#include "exec/agent/runtime/attempt_record.h"
+#include "exec/agent/runtime/herd.h"
+#include "log/os/diag.h"
+#include "proto/config/conf.h"
+#include "proto/value/signals.h"
+#include "proto/value/states.h"
+
+static bool is_meant(const struct agent_step *s, const Mu__RunSignal *sent)
+{
+	bool batch = s->order->step == MU_STEP_BATCH;
+	if (s->ended || s->lead)
+		return false;
+	if (sent->has_step)
+		return s->order->step == sent->step;
+	return (sent->flags & MU_SIGNAL_FULL) || ((sent->flags & MU_SIGNAL_BATCH_ONLY) ? batch : !batch);
+}
+
+void job_signals_warn_steps(struct agent_attempt *t, uint32_t number, bool batch)
+{
+	for (struct agent_step *s = t->step; s; s = s->next)
+		if (!s->ended && !s->lead && (s->order->step == MU_STEP_BATCH) == batch) {
+			exe_herd_put_signal(&s->out, SIGCONT, batch);
+			exe_herd_put_signal(&s->out, number, batch);
+			agent_step_flush(s);
+		}
+}
+
+void job_signals_warn(struct agent_attempt *t)
+{
+	const Mu__JobSpec *spec = t->order->spec;
+	job_signals_warn_steps(t, spec->signal_number, spec->signal_batch);
+	diag_info("job %u: signal %u, as requested with --signal", t->order->job, spec->signal_number);
+	t->warn_boot_usec = 0;
+	t->record->has_warned = 1;
+	t->record->warned = true;
+	agent_attempt_save(t, false);
+}
+
+bool job_signals_owes_warning(const struct agent *a, const struct agent_attempt *t)
+{
+	return mu_conf_PreemptParameters_send_user_signal(a->live) && t->order->spec->signal_number &&
+	       !t->record->warned;
+}
+
+void job_signals_deliver(struct agent_attempt *t, const Mu__RunSignal *sent)
+{
+	for (struct agent_step *s = t->step; s; s = s->next) {
+		if (!is_meant(s, sent))
+			continue;
+		/* Without a signal's number a step is to end: at once, as in Slurm, if it alone is named. */
+		if (sent->number == 0 && sent->has_step)
+			exe_herd_put_signal(&s->out, SIGKILL, false);
+		if (sent->number == 0)
+			exe_herd_put_end(&s->out, END_CANCEL, t->order->uid, sent->has_step);
+		else
+			exe_herd_put_signal(&s->out, sent->number,
+					    s->order->step == MU_STEP_BATCH &&
+						(sent->flags & MU_SIGNAL_BATCH_ONLY));
+		agent_step_flush(s);
+	}
+	diag_info("job %u: signal %u delivered", t->order->job, sent->number);
+}
