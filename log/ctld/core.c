@@ -12,6 +12,7 @@
 #include "log/ctld/core.h"
 #include "log/ctld/policy/adoption.h"
 #include "log/ctld/policy/level_hold.h"
+#include "log/ctld/rpc/blobs.h"
 #include "log/ctld/rpc/edge.h"
 #include "log/ctld/rpc/gauges.h"
 #include "log/ctld/rpc/member.h"

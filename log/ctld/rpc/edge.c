@@ -12,6 +12,7 @@
 #include "log/ctld/policy/remote_admin.h"
 #include "log/ctld/rpc/analysis.h"
 #include "log/ctld/rpc/asked.h"
+#include "log/ctld/rpc/blobs.h"
 #include "log/ctld/rpc/edge.h"
 #include "log/ctld/rpc/enroll.h"
 #include "log/ctld/rpc/read_config.h"
