@@ -282,6 +282,9 @@ static void report_state(struct doctor *d, const char *names, const char *state,
 			   doctor_find_role(d, first->name, true) ? "correct the faults of %s above"
 								  : "run muster doctor on %s",
 			   first->name);
+	else if (first->gpu_hold_bytes && (!first->gpu_fault || first->gpu_fault_is_common))
+		report_fix(&d->report,
+			   "no resume is needed: they return to service when their GPUs are healthy");
 	else
 		report_fix(&d->report, "when the cause is gone: scontrol update NodeName=%s State=RESUME",
 			   names);

@@ -18,6 +18,7 @@
 #include "proto/config/conf.h"
 #include "proto/config/conf_cgroup.h"
 #include "proto/schema/version.h"
+#include "proto/value/gpu_condition.h"
 
 #define CGROUP_ROOT "/sys/fs/cgroup"
 #define OR_DISABLE ", or set CgroupPlugin=disabled in cgroup.conf"
@@ -217,6 +218,27 @@ static uint64_t count_lines(const char *text, const char *start)
 	return count;
 }
 
+/* Reports each condition in OUTPUT, which is that of muster-agent -G. True if one explains why GPUs are missing. */
+static bool report_conditions(struct doctor *d, const Mu__NodeConf *node, const char *output)
+{
+	bool is_explained = false;
+
+	for (uint32_t i = MU_GPU_NONE + 1; i < MU_GPU_CONDITION_COUNT; i++) {
+		const struct mu_gpu_rule *rule = mu_gpu_rule(i);
+		bool may_pass = rule->state <= MU_GPU_NOT_READY && rule->drain != MU_GPU_DRAINS_AT_ONCE;
+
+		/* The count of the GPUs shows that the driver is missing, with the loader's own words. */
+		if (i == MU_GPU_NO_LIBRARY || i == MU_GPU_NO_DRIVER ||
+		    !count_lines(output, mu_arena_printf(d->arena, "GpuCondition=%s\n", rule->name)))
+			continue;
+		(may_pass ? report_warning : report_fault)(&d->report, CHECK_GPUS, "GPUs of %s: %s",
+							   node->name, rule->text);
+		report_fix(&d->report, "%s", rule->remedy);
+		is_explained = is_explained || rule->state == MU_GPU_UNOBSERVABLE;
+	}
+	return is_explained;
+}
+
 static void check_gpus(struct doctor *d, char *agent, const Mu__NodeConf *node)
 {
 	char *argv[] = {agent,
@@ -249,6 +271,8 @@ static void check_gpus(struct doctor *d, char *agent, const Mu__NodeConf *node)
 	int code = child_run_program(argv, AGENT_MSEC, d->arena, &output);
 	uint64_t found = count_lines(output, "Gres Name=gpu ");
 	const char *reason = code < 0 ? "the driver does not respond" : first_error(d, output);
+	if (code == 0 && report_conditions(d, node, output))
+		return;
 	if (code == 0 && found >= configured) {
 		report_ok(&d->report, CHECK_GPUS, "%" PRIu64 " of %" PRIu64 " GPUs found", found, configured);
 		return;

@@ -62,6 +62,8 @@ static uint32_t busy_cpus(const Mu__NodeRow *n)
 
 uint32_t cli_node_shown_base(const Mu__NodeRow *n)
 {
+	if (n->only_suspended)
+		return NODE_MIXED;
 	if (n->base_state != NODE_IDLE || !busy_cpus(n))
 		return n->base_state;
 	return busy_cpus(n) >= cli_node_cpus(n) ? NODE_ALLOCATED : NODE_MIXED;
@@ -115,7 +117,7 @@ uint64_t cli_node_disk(const Mu__NodeRow *n)
 
 void cli_node_state_flags(const Mu__NodeRow *n, char out[128])
 {
-	mu_node_state_scontrol(n->base_state, n->flags, busy_cpus(n), cli_node_cpus(n), out);
+	mu_node_state_scontrol(cli_node_shown_base(n), n->flags, busy_cpus(n), cli_node_cpus(n), out);
 }
 
 uint32_t cli_node_specialized_cpus(const Mu__NodeRow *n, struct mu_buf *list)
@@ -514,7 +516,7 @@ static void put_state(const struct cli_cell *c, struct mu_buf *out, bool compact
 		mu_buf_str(out, "n/a");
 		return;
 	}
-	mu_node_state_print(n->base_state, n->flags, busy_cpus(n), cli_node_cpus(n), compact, text);
+	mu_node_state_print(cli_node_shown_base(n), n->flags, busy_cpus(n), cli_node_cpus(n), compact, text);
 	mu_buf_str(out, text);
 }
 

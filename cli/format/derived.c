@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/client/active_config.h"
+#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/query_fields.h"
 #include "cli/format/column.h"
@@ -312,6 +313,24 @@ static void derive_owners(struct cli *c, const struct mu_map *nodes, Mu__NodeRow
 	}
 }
 
+/* A suspended job holds memory, but no CPUs. */
+static bool has_only_suspended_jobs(const Mu__NodeRow *n)
+{
+	return n->base_state == NODE_IDLE && n->n_job && !n->alloc_cpus && !(n->flags & NODE_FLAG_COMPLETING);
+}
+
+static void derive_suspended(struct cli *c, Mu__NodeRow **nodes, size_t count)
+{
+	size_t first = 0;
+
+	while (first < count && !has_only_suspended_jobs(nodes[first]))
+		first++;
+	if (first == count || cli_predates(c, SCH_LEVEL_SUSPENDED_MIXED))
+		return;
+	for (size_t i = first; i < count; i++)
+		nodes[i]->only_suspended = has_only_suspended_jobs(nodes[i]);
+}
+
 void cli_nodes_derive(struct cli *c, Mu__NodeRow **nodes, size_t count, bool owners)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map by_name = {0};
@@ -323,6 +342,7 @@ void cli_nodes_derive(struct cli *c, Mu__NodeRow **nodes, size_t count, bool own
 	}
 	for (size_t i = 0; (reserved || busy) && i < count; i++)
 		mu_map_put_str(&by_name, nodes[i]->name, nodes[i]);
+	derive_suspended(c, nodes, count);
 	if (reserved)
 		derive_reservations(c, &by_name);
 	if (busy)

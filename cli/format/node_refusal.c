@@ -10,10 +10,16 @@ size_t cli_node_show_refusals(Mu__NodeRow *const *nodes, size_t count, struct mu
 
 	for (size_t i = 0; i < count; i++) {
 		Mu__NodeRow *node = nodes[i];
+		bool has_reason = node->reason && *node->reason;
 
-		if (!node->refusal)
+		if (!node->refusal && (has_reason || !node->suspect_reason))
 			continue;
-		if (node->reason && *node->reason) {
+		if (!node->refusal) {
+			node->reason = mu_arena_printf(arena, "suspect: %s", node->suspect_reason);
+			node->reason_user = "slurm";
+			node->has_reason_usec = true;
+			node->reason_usec = node->n_failure ? node->failure[node->n_failure - 1]->usec : 0;
+		} else if (has_reason) {
 			node->reason = mu_arena_printf(arena, "%s (%s)", node->refusal, node->reason);
 		} else {
 			node->reason = node->refusal;

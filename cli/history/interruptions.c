@@ -1,12 +1,14 @@
 /* cli/history/interruptions.c: see interruptions.h.
  *
- * A run counts in full if it ended within the period. Its time to resume lasts until the start of the job's next
+ * A run counts if it ended within the period. It has lost what it did since its last checkpoint.
+ * Its time to resume lasts until the start of the job's next
  * run, which may lie after the period. Memory grows with the interrupted and restarted runs only. */
 #include "cli/history/interruptions.h"
 
 #include <string.h>
 
 #include "cli/args/words.h"
+#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
@@ -22,14 +24,14 @@ struct sum {
 	const char *name;
 	enum mu_run_cause cause;
 	uint64_t runs, resumed;
-	double gpu_hours, waiting_gpu_hours;
+	double gpu_hours, lost_gpu_hours, waiting_gpu_hours;
 	int64_t resume_usec, longest_resume_usec;
 };
 
 struct interruption {
 	uint8_t key[RUN_KEY_BYTES];
 	int64_t end_usec;
-	double gpu_sec;
+	double gpu_sec, lost_gpu_sec;
 	uint64_t gpus;	   /* at its start, which the next run waits for */
 	bool is_component; /* of a heterogeneous job, beside the first: it adds only its GPUs */
 	struct sum *account, *node;
@@ -88,6 +90,7 @@ static int add_run(struct report *r, const struct job_run *run, struct mu_err *e
 	int rc = run_fetch_whole(r->cli, job, &whole, err);
 	struct interruption found = {.end_usec = job->end_usec,
 				     .gpu_sec = whole.gpu_sec,
+				     .lost_gpu_sec = whole.unsaved_gpu_sec,
 				     .gpus = run_gpu_count(&whole.job),
 				     .is_component = job->het_offset > 0,
 				     .account = sum_for(r, &r->accounts, job->account, run->root_cause),
@@ -141,6 +144,7 @@ static int64_t time_to_resume(const struct report *r, const struct interruption 
 static void add_to(struct sum *sum, const struct interruption *x, int64_t resume_usec)
 {
 	sum->gpu_hours += x->gpu_sec / 3600;
+	sum->lost_gpu_hours += x->lost_gpu_sec / 3600;
 	sum->runs += !x->is_component;
 	if (resume_usec < 0)
 		return;
@@ -188,6 +192,7 @@ static void put_figures(struct mu_json *json, const struct sum *sum)
 {
 	json_unsigned(json, "runs", sum->runs);
 	json_fixed(json, "gpu_hours", sum->gpu_hours, 6);
+	json_fixed(json, "lost_gpu_hours", sum->lost_gpu_hours, 6);
 	json_unsigned(json, "resumed", sum->resumed);
 	if (sum->resumed) {
 		json_number(json, "mean_resume_usec", sum->resume_usec / (int64_t)sum->resumed);
@@ -234,13 +239,13 @@ static void print_json(const struct report *r)
 	(void)fputs(json_line_end(&json), r->cli->out);
 }
 
-static void print_table(FILE *out, const char *column, const struct mu_map *sums)
+static void print_table(FILE *out, const char *column, const struct mu_map *sums, bool with_lost)
 {
 	const uint8_t *key = NULL;
 	size_t len = 0;
 
-	fprintf(out, "\n%-16s %-12s %6s %11s %7s %11s %11s %14s\n", column, "CAUSE", "RUNS", "GPU_HOURS",
-		"RESUMED", "MEAN_WAIT", "MAX_WAIT", "WAIT_GPU_HOURS");
+	fprintf(out, "\n%-16s %-12s %6s %11s %7s %11s %11s %14s%s\n", column, "CAUSE", "RUNS", "GPU_HOURS",
+		"RESUMED", "MEAN_WAIT", "MAX_WAIT", "WAIT_GPU_HOURS", with_lost ? " LOST_GPU_HOURS" : "");
 	for (const struct sum *sum = mu_map_seek(sums, NULL, 0, 0, &key, &len); sum;
 	     sum = mu_map_seek(sums, key, len, 1, &key, &len)) {
 		char mean[32] = "-", longest[32] = "-";
@@ -249,10 +254,12 @@ static void print_table(FILE *out, const char *column, const struct mu_map *sums
 			mu_span_print(sum->resume_usec / (int64_t)sum->resumed / 1000000, 0, mean);
 			mu_span_print(sum->longest_resume_usec / 1000000, 0, longest);
 		}
-		fprintf(out, "%-16s %-12s %6llu %11.2f %7llu %11s %11s %14.2f\n",
-			*sum->name ? sum->name : "-", mu_run_cause_name(sum->cause),
-			(unsigned long long)sum->runs, sum->gpu_hours, (unsigned long long)sum->resumed, mean,
-			longest, sum->waiting_gpu_hours);
+		fprintf(out, "%-16s %-12s %6llu %11.2f %7llu %11s %11s %14.2f", *sum->name ? sum->name : "-",
+			mu_run_cause_name(sum->cause), (unsigned long long)sum->runs, sum->gpu_hours,
+			(unsigned long long)sum->resumed, mean, longest, sum->waiting_gpu_hours);
+		if (with_lost)
+			fprintf(out, " %14.2f", sum->lost_gpu_hours);
+		fprintf(out, "\n");
 	}
 }
 
@@ -267,8 +274,13 @@ static void print_text(const struct report *r)
 		(unsigned long long)r->total.resumed);
 	if (!r->found.len)
 		return;
-	print_table(r->cli->out, "ACCOUNT", &r->accounts);
-	print_table(r->cli->out, "NODE", &r->nodes);
+	bool with_lost = !cli_predates(r->cli, SCH_LEVEL_PROGRESS);
+
+	if (with_lost)
+		fprintf(r->cli->out, "Lost since their last checkpoints: %.2f GPU-hours.\n",
+			r->total.lost_gpu_hours);
+	print_table(r->cli->out, "ACCOUNT", &r->accounts, with_lost);
+	print_table(r->cli->out, "NODE", &r->nodes, with_lost);
 }
 
 static void report_done(struct report *r)

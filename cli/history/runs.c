@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "cli/args/filter.h"
 #include "cli/client/ask.h"
@@ -63,7 +64,7 @@ static void put_cause(const struct job_run *run, struct mu_arena *arena, struct 
 {
 	const Mu__JobRow *job = run->record->job;
 
-	if (job->reason == REASON_JobLaunchFailure || job->reason == REASON_Prolog) {
+	if (job->unlaunched || job->reason == REASON_JobLaunchFailure || job->reason == REASON_Prolog) {
 		mu_buf_printf(out, "failed to launch%s%s: %s", run->node ? " on " : "",
 			      run->node ? run->node : "",
 			      job->end_detail ? job->end_detail : "see the agent's log on its node");
@@ -199,19 +200,27 @@ static const Mu__JobRow *previous_size(const Mu__JobRow *job, void *const *rows,
 	return found;
 }
 
+/* How long the run ran at this SIZE. PREVIOUS may be NULL. */
+static double seconds_at_size(const Mu__JobRow *size, const Mu__JobRow *previous, int64_t until_usec)
+{
+	/* Each record counts the suspensions since the start of the run. */
+	int64_t suspended_usec = size->suspended_usec - (previous ? previous->suspended_usec : 0);
+	int64_t usec = (size->end_usec ? size->end_usec : until_usec) - size->start_usec - suspended_usec;
+
+	return usec > 0 ? (double)usec / 1e6 : 0;
+}
+
 static struct whole_run join_sizes(const Mu__JobRow *last, void *const *rows, size_t count, int64_t now_usec)
 {
 	struct whole_run whole = {.job = *last};
 	int64_t until_usec = last->state == JOB_SUSPENDED ? last->suspend_usec : now_usec;
+	double ran_sec = 0;
 
 	for (const Mu__JobRow *size = last, *previous; size && size->start_usec; size = previous) {
 		previous = previous_size(size, rows, count);
-		/* Each record counts the suspensions since the start of the run. */
-		int64_t suspended_usec = size->suspended_usec - (previous ? previous->suspended_usec : 0);
-		int64_t usec =
-		    (size->end_usec ? size->end_usec : until_usec) - size->start_usec - suspended_usec;
-		double sec = usec > 0 ? (double)usec / 1e6 : 0;
+		double sec = seconds_at_size(size, previous, until_usec);
 
+		ran_sec += sec;
 		whole.cpu_sec += sec * size->cpus_total;
 		whole.gpu_sec += sec * (double)run_gpu_count(size);
 		whole.job.start_usec = size->start_usec;
@@ -220,6 +229,15 @@ static struct whole_run join_sizes(const Mu__JobRow *last, void *const *rows, si
 		whole.job.cpus_total = size->cpus_total;
 		whole.job.alloc = size->alloc;
 		whole.job.n_alloc = size->n_alloc;
+	}
+	double left_sec = whole.unsaved_sec = MAX(ran_sec - last->checkpoint_sec, 0);
+
+	for (const Mu__JobRow *size = last, *previous; size && size->start_usec; size = previous) {
+		previous = previous_size(size, rows, count);
+		double sec = MIN(seconds_at_size(size, previous, until_usec), left_sec);
+
+		whole.unsaved_gpu_sec += sec * (double)run_gpu_count(size);
+		left_sec -= sec;
 	}
 	return whole;
 }
@@ -260,6 +278,31 @@ static struct job_run describe_with_components(const Mu__HistRow *record, void *
 	return run;
 }
 
+/* A run that has completed, or has asked for its requeue, is taken to have saved its work. */
+static bool has_lost_work(const struct job_run *run)
+{
+	if (run->root_cause < MU_RUN_INTERRUPTIONS)
+		return true;
+	return run->cause != MU_RUN_ACTIVE && run->cause != MU_RUN_COMPLETED && run->cause != MU_RUN_REQUEUED;
+}
+
+static void add_checkpoint(struct job_run *run, const struct whole_run *whole, struct mu_arena *arena)
+{
+	char unsaved[32];
+
+	if (has_lost_work(run))
+		run->lost_sec = (int64_t)whole->unsaved_sec;
+	if (!whole->job.checkpoint_sec)
+		return;
+	mu_span_print((int64_t)whole->unsaved_sec, 0, unsaved);
+	if (has_lost_work(run))
+		run->text = mu_arena_printf(arena, "%s; lost %s of work since its last checkpoint", run->text,
+					    unsaved);
+	else if (run->cause == MU_RUN_ACTIVE)
+		run->text = mu_arena_printf(arena, "%s; has run for %s since its last checkpoint", run->text,
+					    unsaved);
+}
+
 int runs_fetch(struct cli *c, uint32_t job_id, struct job_run **ret, size_t *ret_count, struct mu_err *err)
 {
 	uint32_t id_cycle = 0;
@@ -284,6 +327,7 @@ int runs_fetch(struct cli *c, uint32_t job_id, struct job_run **ret, size_t *ret
 		struct whole_run whole = join_sizes(job, rows, row_count, c->now_usec);
 
 		runs[count] = describe_with_components(rows[i], rows, row_count, &c->arena);
+		add_checkpoint(&runs[count], &whole, &c->arena);
 		runs[count].elapsed_sec = cli_job_elapsed_sec(&whole.job, c->now_usec);
 		runs[count].cpu_sec = whole.cpu_sec;
 		runs[count++].gpu_sec = whole.gpu_sec;
@@ -334,6 +378,11 @@ void run_json(struct mu_json *json, const struct job_run *run)
 	else
 		json_null(json, "end_usec");
 	json_number(json, "elapsed_sec", run->elapsed_sec);
+	if (job->checkpoint_sec)
+		json_number(json, "checkpoint_sec", job->checkpoint_sec);
+	else
+		json_null(json, "checkpoint_sec");
+	json_number(json, "lost_sec", run->lost_sec);
 	json_text(json, "nodes", job->node_list);
 	json_text(json, "cause", mu_run_cause_name(run->cause));
 	if (run->node)

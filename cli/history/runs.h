@@ -16,15 +16,17 @@ struct job_run {
 	const char *node; /* that is to blame, or NULL */
 	const Mu__StepRow *failed_step; /* has the first task that failed; or NULL */
 	const char *gpu_lag;		/* see cli_gpu_lag; or NULL */
-	int64_t elapsed_sec;		/* without suspensions; only runs_fetch sets this and the next two */
-	double cpu_sec, gpu_sec;	/* as in whole_run */
-	const char *text;		/* all this in one line */
+	int64_t elapsed_sec;	 /* without suspensions; only runs_fetch sets this and the next three */
+	int64_t lost_sec;	 /* of those, what its end has lost: all since its last checkpoint */
+	double cpu_sec, gpu_sec; /* as in whole_run */
+	const char *text;	 /* all this in one line */
 };
 
 /* A run that shrank has a record for each of its sizes. */
 struct whole_run {
-	Mu__JobRow job;		 /* the last record, with the start and the nodes of the first */
-	double cpu_sec, gpu_sec; /* allocated, without the time in suspension */
+	Mu__JobRow job;			     /* the last record, with the start and the nodes of the first */
+	double cpu_sec, gpu_sec;	     /* allocated, without the time in suspension */
+	double unsaved_sec, unsaved_gpu_sec; /* likewise, since its last checkpoint or else its start */
 };
 
 uint64_t run_gpu_count(const Mu__JobRow *job);

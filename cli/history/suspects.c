@@ -18,6 +18,7 @@
 #include "proto/layout/step_gres.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/json.h"
+#include "proto/value/run_cause.h"
 #include "proto/value/states.h"
 
 enum { NODES_MAX = 65536, GPUS_MAX = 1024, DEFAULT_BURST_SEC = 6 * 3600 };
@@ -55,9 +56,12 @@ static uint32_t add_gpus(struct search *s, const Mu__AllocNode *alloc)
 }
 
 /* A job that was cancelled, preempted or out of memory says nothing about the hardware. */
-static bool has_outcome(uint32_t state, bool *ret_failed)
+static bool has_outcome(const Mu__JobRow *j, bool *ret_failed)
 {
-	*ret_failed = state == JOB_FAILED || state == JOB_NODE_FAIL || state == JOB_BOOT_FAIL;
+	uint32_t state = j->state;
+
+	*ret_failed = mu_run_cause(state, j->fault) == MU_RUN_HANG || state == JOB_FAILED ||
+		      state == JOB_NODE_FAIL || state == JOB_BOOT_FAIL;
 	return *ret_failed || state == JOB_COMPLETED || state == JOB_TIMEOUT;
 }
 
@@ -75,7 +79,7 @@ static void add_record(void *arg, struct mu_view bytes)
 
 	s->malformed |= !row;
 	if (!j || !j->start_usec || !j->node_list || j->end_usec > s->to_usec ||
-	    !has_outcome(j->state, &run.failed) ||
+	    !has_outcome(j, &run.failed) ||
 	    mu_hostlist_expand(j->node_list, NODES_MAX, &s->scratch, &nodes, &node_count, NULL) ||
 	    !node_count)
 		return;

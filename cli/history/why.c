@@ -165,6 +165,8 @@ static void print_head(struct cli *c, const Mu__WhyRow *why, bool verbose, bool 
 		       j->node_list ? j->node_list : "");
 	fprintf(c->out, "%s.\n", j->start_usec && j->backfilled && !verbose ? ", by backfill" : "");
 	print_borrowing(c, j);
+	if (j->state == JOB_RUNNING && j->system_comment && !j->fault && !cli_predates(c, SCH_LEVEL_GPU_STATES))
+		fprintf(c->out, "Note: %s\n", j->system_comment);
 	if (!has_old_text(c))
 		why_stop(why, &stop);
 	if (stop.len && !stop_is_told)
@@ -190,7 +192,9 @@ static void print_runs(const struct cli *c, const struct job_run *runs, size_t c
 {
 	if (!count)
 		return;
-	if (runs->number == 1 && runs->cause == MU_RUN_ACTIVE && !runs->record->job->fault && !runs->gpu_lag)
+	const Mu__JobRow *first = runs->record->job;
+
+	if (runs->number == 1 && runs->cause == MU_RUN_ACTIVE && !first->fault && !first->checkpoint_sec && !runs->gpu_lag)
 		return;
 	for (size_t i = 0; i < count; i++)
 		run_print(&runs[i], c->out);

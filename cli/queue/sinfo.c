@@ -71,7 +71,7 @@ static bool known_state(const char *w)
 					    "power_up",	     "reboot",	     "reboot_requested",
 					    "reboot_issued", "resv",	     "reserved",
 					    "unk",	     "unknown",	     "blocked",
-					    "reboot^"};
+					    "reboot^", "suspect"};
 
 	for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
 		if (strcasecmp(words[i], w) == 0)
@@ -106,6 +106,8 @@ static bool in_state(const Mu__NodeRow *n, const char *w)
 		return n->flags & NODE_FLAG_COMPLETING;
 	if (is_word(w, "fail", "failing"))
 		return n->flags & NODE_FLAG_FAIL;
+	if (is_word(w, "suspect", NULL))
+		return n->suspect_until_usec != 0;
 	if (is_word(w, "maint", NULL))
 		return n->flags & NODE_FLAG_MAINT;
 	if (is_word(w, "resv", "reserved"))
@@ -181,7 +183,9 @@ static bool node_wanted(const struct sinfo *s, const Mu__NodeRow *n, const struc
 		return false;
 	if (cli_args_has(s->args, OPT_responding) && (n->flags & NODE_FLAG_NO_RESPOND))
 		return false;
-	if (s->reasons && !n->refusal && (!n->reason || !*n->reason ||
+	/* Scripts take the nodes of -R for out of service, so it lists a suspect node only together with -t. */
+	bool shows_suspect = n->suspect_reason && cli_args_has(s->args, OPT_list_states);
+	if (s->reasons && !n->refusal && !shows_suspect && (!n->reason || !*n->reason ||
 			   (n->base_state != NODE_DOWN && !(n->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL)))))
 		return false;
 	if (n->base_state == NODE_FUTURE && !cli_args_has(s->args, OPT_future) &&

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "cli/args/list_value.h"
+#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
@@ -28,6 +29,7 @@ enum how {
 	THROTTLE, /* of its array */
 	AGAIN,	  /* its age counts from now */
 	PRIORITY,
+	HANG_LIMIT, /* as the option reads it; 0 takes the limit away */
 	ONLY_NO, /* "no" changes nothing; the note says why "yes" is refused */
 	REFUSED, /* the note says why */
 };
@@ -94,6 +96,22 @@ static int set_option(struct asked *a, const struct scontrol_pair *p, int option
 		return clear_field(a, p, o->field, err);
 	give(a, option, cli_list_value(o, p->value, &a->s->cli->arena));
 	return 0;
+}
+
+/* The option sets nothing for a limit of 0, so the old limit is always cleared first. */
+static int set_hang_limit(struct asked *a, const struct scontrol_pair *p, int option, struct mu_err *err)
+{
+	static const char *const field[] = {[OPT_gpu_idle] = "gpu_idle_sec",
+					    [OPT_any_gpu_idle] = "any_gpu_idle",
+					    [OPT_output_idle] = "output_idle",
+					    [OPT_start_timeout] = "start_timeout",
+					    [OPT_progress_idle] = "progress_idle"};
+
+	if (cli_predates(a->s->cli, SCH_LEVEL_PROGRESS))
+		return invalid(p, "hang limits can be changed once the cluster has adopted this release; see muster adopt", err);
+	if (*p->value)
+		give(a, option, p->value);
+	return clear_field(a, p, field[option], err);
 }
 
 static int set_yes_no(struct asked *a, const struct scontrol_pair *p, const char *name, struct mu_err *err)
@@ -216,6 +234,8 @@ static int set_key(struct asked *a, const struct scontrol_pair *p, struct mu_err
 	switch (k->how) {
 	case OPTION:
 		return set_option(a, p, k->option, err);
+	case HANG_LIMIT:
+		return set_hang_limit(a, p, k->option, err);
 	case YES_NO:
 		return set_yes_no(a, p, k->note, err);
 	case TEXT:

@@ -83,7 +83,7 @@ static bool controllers_hear(struct srun *s, const char *node)
 }
 
 /* Tells the job's first node, so that a failure of the job is charged to NODE. */
-static void blame_node(struct srun *s, const char *node)
+static void blame_node(struct srun *s, const char *node, bool port_unreachable)
 {
 	Mu__StepAsk ask = MU__STEP_ASK__INIT;
 	Mu__StepGranted *granted = NULL;
@@ -94,6 +94,7 @@ static void blame_node(struct srun *s, const char *node)
 	ask.has_job = ask.has_number_only = ask.number_only = 1;
 	ask.job = s->job.job;
 	ask.unreachable_node = (char *)node;
+	ask.has_port_unreachable = ask.port_unreachable = port_unreachable;
 	if (srun_send_ask(s, &ask, &s->job.first, &fd, &reader, &granted, &err))
 		return;
 	close(fd);
@@ -112,7 +113,7 @@ void srun_report_failed_start(struct srun *s)
 			first = &s->conn[i];
 	}
 	if (first && started >= failed && !s->joins)
-		blame_node(first->of, first->node);
+		blame_node(first->of, first->node, false);
 }
 
 /* Whether to try NODE again after a connection failed. That is so until the job ends or loses the node, unless the
@@ -133,7 +134,7 @@ static bool wait_for_agent(struct srun *s, const char *node, struct silence *sil
 		silence->missed_msec = now;
 	if (now - silence->missed_msec >= HEARD_MSEC) {
 		if (strcmp(node, s->job.first.node) != 0)
-			blame_node(s, node);
+			blame_node(s, node, true);
 		return false;
 	}
 	return now - silence->since_msec < LONGEST_MSEC;

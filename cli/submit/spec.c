@@ -454,6 +454,8 @@ static int set_own(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpe
 		return read_hang_limit(g, arena, &spec->output_idle, err);
 	case OPT_start_timeout:
 		return read_hang_limit(g, arena, &spec->start_timeout, err);
+	case OPT_progress_idle:
+		return read_hang_limit(g, arena, &spec->progress_idle, err);
 	case OPT_gpu_idle:
 		return set_gpu_idle(g, arena, spec, err);
 	case OPT_requeue:

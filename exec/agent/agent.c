@@ -30,6 +30,7 @@
 #include "exec/agent/agent_extern.h"
 #include "exec/agent/agent_dynamic.h"
 #include "exec/agent/agent_gpu.h"
+#include "exec/agent/gpu_memory.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/launch/agent_reboot.h"
 #include "exec/agent/launch/plugin_host.h"
@@ -742,6 +743,7 @@ static void start(struct agent *a)
 	agent_enroll_load_keys(a);
 	open_groups(a);
 	take_stock(a);
+	gpu_memory_subtract(a);
 	agent_config_check_hardware(a);
 	if (agent_private_share(a, &err))
 		diag_fatal("%s", err.text);

@@ -19,6 +19,7 @@
 #include "exec/agent/agent_extern.h"
 #include "exec/agent/agent_gpu.h"
 #include "exec/agent/agent_hold.h"
+#include "exec/agent/gpu_start.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/agent_limit.h"
 #include "exec/agent/launch/agent_lost.h"
@@ -34,10 +35,13 @@
 #include "exec/agent/agent_waiting.h"
 #include "exec/agent/launch/burst.h"
 #include "exec/agent/launch/cgroup_pool.h"
+#include "exec/agent/launch/hang_watch.h"
 #include "exec/agent/launch/job_groups.h"
+#include "exec/agent/launch/progress_file.h"
 #include "exec/agent/launch/run_gpus.h"
 #include "exec/agent/launch/run_health.h"
 #include "exec/agent/launch/run_outcome.h"
+#include "exec/agent/launch/run_progress.h"
 #include "exec/agent/launch/site_files.h"
 #include "exec/agent/launch/spool_pool.h"
 #include "exec/agent/runtime/attempt_record.h"
@@ -209,6 +213,7 @@ static Mu__AttemptEnded *describe_end(struct agent *a, struct agent_attempt *t)
 		e->detail = t->record->ended->detail;
 	e->drain = t->record->drain;
 	e->gpu_fault = run_health_gpu_fault(a, t);
+	run_progress_describe_end(t, e);
 	run_failure_describe(t, batch ? batch->end : NULL, e);
 	put_steps(a, t, e);
 	return e;
@@ -250,6 +255,7 @@ static bool has_site_code(const struct agent *a, const char *program)
 static void drain_for_epilog(struct agent_attempt *t)
 {
 	t->record->drain = "Epilog error";
+	t->record->has_epilog_failed = t->record->epilog_failed = true;
 	t->record->has_drain_passes = t->record->drain_passes = false;
 }
 
@@ -475,6 +481,17 @@ static struct agent_attempt *take_up(struct agent *a, const Mu__AttemptOrder *or
 	return t;
 }
 
+static bool gpus_allow_start(struct agent *a, struct agent_attempt *t)
+{
+	Mu__AttemptEnded ended = MU__ATTEMPT_ENDED__INIT;
+	enum gpu_start verdict = gpu_start_check(a, t, &ended.detail);
+	if (verdict == GPU_START_ELSEWHERE) {
+		t->record->ended = mu_arena_dup(&t->arena, &ended, sizeof ended);
+		agent_attempt_end(a, t, END_NODE_FAIL, 0, true);
+	}
+	return verdict == GPU_START_NOW;
+}
+
 void agent_attempt_blobs(struct agent *a, struct agent_attempt *t)
 {
 	struct mu_err err = {0};
@@ -484,7 +501,7 @@ void agent_attempt_blobs(struct agent *a, struct agent_attempt *t)
 	if (t->wants_env && !t->env.len && agent_blob_known(a, &spec->env_hash, &t->env))
 		t->wants_env = false;
 	if (t->wants_script || t->wants_env || t->prog_running || t->order->wait_nodes ||
-	    t->phase != EXE_STARTING || !job_groups_resolve(a, t))
+	    t->phase != EXE_STARTING || !job_groups_resolve(a, t) || !gpus_allow_start(a, t))
 		return;
 	int code = exe_env_ready(t->order, (struct mu_view){t->env.data, t->env.len}, &err);
 	if (code == MU_EBUSY) {
@@ -526,7 +543,7 @@ void agent_attempt_blobs(struct agent *a, struct agent_attempt *t)
 static void open_allocation(struct agent *a, struct agent_attempt *t)
 {
 	struct mu_err err = {0};
-	if (t->order->wait_nodes || !job_groups_resolve(a, t))
+	if (t->order->wait_nodes || !job_groups_resolve(a, t) || !gpus_allow_start(a, t))
 		return;
 	enum mu_failure failure = MU_FAILURE_CONFINEMENT;
 	int code = site_files_for_job(a, t, &failure, &err);
@@ -535,6 +552,7 @@ static void open_allocation(struct agent *a, struct agent_attempt *t)
 	if (code || agent_group_make(a, t, &err)) {
 		agent_attempt_fail(a, t, failure, err.text);
 	} else {
+		(void)progress_file_make(a, t, &t->arena); /* A launcher may come by ssh, with the variable of another node. */
 		agent_extern_open(a, t);
 		t->phase = EXE_RUNNING;
 		agent_suspend_apply(a, t);
@@ -735,6 +753,7 @@ static void act(struct agent *a, const Mu__OrderSet *set, const struct exe_todo 
 		}
 		t->codes = (struct agent_codes){todo->order->exit_code, todo->order->exit_signal,
 						todo->order->derived_code};
+		t->record->has_check_health = t->record->check_health = todo->order->check_health;
 		if (todo->order->signal_number) /* A signal may come just before scancel. */
 			deliver_new_signals(a, t, todo->order);
 		if (todo->order->end_cause == END_PREEMPT && job_signals_owes_warning(a, t))
@@ -766,6 +785,7 @@ void agent_apply(struct agent *a, const Mu__OrderSet *set)
 		if (t && !t->discarded) {
 			run_outcome_follow(t, set->attempt[i]);
 			follow_limit(a, t, set->attempt[i]);
+			hang_watch_follow(t, set->attempt[i]);
 			agent_suspend_follow(a, t, set->attempt[i]);
 			agent_resize_follow(a, t, set->attempt[i]);
 			agent_waiting_follow(t, set->attempt[i]);

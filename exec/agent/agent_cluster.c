@@ -35,6 +35,7 @@
 #include "exec/agent/launch/job_groups.h"
 #include "exec/agent/launch/plugin_host.h"
 #include "exec/agent/launch/run_gpus.h"
+#include "exec/agent/launch/run_progress.h"
 #include "exec/agent/launch/site_files.h"
 #include "exec/agent/runtime/agent_clock.h"
 #include "exec/agent/runtime/feature_version.h"
@@ -177,6 +178,7 @@ static void ask_register(struct agent *a, struct agent_link *link)
 	node.has_slurm_job = node.slurm_job = slurm_job_sent = slurm_jobs_present(a->node);
 	if (!node.fault && node.slurm_job)
 		node.fault = "A Slurm job runs here; the node takes jobs when it has ended";
+	agent_gpu_describe(a, &node);
 	node.has_seen_pos = a->seen_pos != 0;
 	node.seen_pos = a->seen_pos;
 	node.held = mu_arena_alloc(&arena, (a->attempt_count + 1) * sizeof *node.held);
@@ -188,6 +190,7 @@ static void ask_register(struct agent *a, struct agent_link *link)
 		h->has_job = h->has_attempt = 1;
 		h->job = t->order->job;
 		h->attempt = t->order->attempt;
+		h->has_awaits_gpus = h->awaits_gpus = t->awaits_gpus;
 		node.held[node.n_held++] = h;
 	}
 	ask_body.node = &node;
@@ -524,7 +527,7 @@ static void ask_report(struct agent *a)
 	Mu__ReportAsk report = MU__REPORT_ASK__INIT;
 	int64_t now = exe_boot_usec();
 	report.ended = mu_arena_alloc(&arena, AGENT_REPORT_BATCH * sizeof *report.ended);
-	report.steps = mu_arena_alloc(&arena, (2 * a->attempt_count + 1) * sizeof *report.steps);
+	report.steps = mu_arena_alloc(&arena, (3 * a->attempt_count + 1) * sizeof *report.steps);
 	size_t used_bytes = 0;
 	put_ended(a, &report, &used_bytes, &arena);
 	if (now - a->steps_told_usec >= AGENT_STEP_REPORT_USEC)
@@ -536,6 +539,7 @@ static void ask_report(struct agent *a)
 		}
 	if (report.n_steps && used_bytes < REPORT_ROW_BYTES) /* a backlog goes on at once */
 		a->steps_told_usec = now;
+	run_progress_report(a, &report, &arena);
 	run_gpus_report(a, &report, &arena);
 	agent_errands_report(a, &report, &arena);
 	if (report.n_ended == 0 && report.n_steps == 0 && report.n_errand == 0 &&
@@ -620,6 +624,7 @@ static void take_report_answer(struct agent *a)
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
 		settle_steps(t, done);
 		run_gpus_reported(t, done);
+		run_progress_reported(t, done);
 		agent_steps_prune(t);
 		if (t->report_sent && done && t->ended_rows_sent) {
 			t->record->ended->step += t->ended_rows_sent;

@@ -5,7 +5,7 @@
  * only the cards that jobs use, and is replaced when that set changes. Xids of the other cards come from the
  * kernel log.
  *
- * A driver that hangs returns no error, so a watcher's silence for MusterGpuTimeout is a fault. Watchers are often
+ * A driver that hangs returns no error, so a watcher's silence for MusterGpuTimeout stands for one. Watchers are often
  * stopped sooner than that. If one was slow by then, the driver is suspect, and the next scan is not interrupted. */
 #include "exec/agent/agent_gpu.h"
 
@@ -37,7 +37,7 @@ enum {
 	RESET_LIMIT_USEC = 300000000, /* a site program holds off scans for no longer */
 	SCAN_EVERY_USEC = 30000000,
 	SCAN_FAULTY_USEC = 15000000, /* seldom enough not to get in the way of a reset */
-	SCAN_SOON_USEC = 1000000,    /* while devices are missing; doubles up to SCAN_FAULTY_USEC */
+	SCAN_SOON_USEC = 1000000,    /* while devices are missing or not ready; doubles up to SCAN_FAULTY_USEC */
 	MONITOR_AGAIN_USEC = 5000000,
 	KILL_AFTER_USEC = 5000000, /* a watcher that was asked to stop */
 	GIVE_UP_USEC = 10000000	   /* an epilog waits no longer for it */
@@ -63,6 +63,7 @@ struct agent_gpu_state {
 	struct gpu_reading use[EXE_GRES_UNITS_MAX]; /* of watched units, in the last sample */
 	bool sampled;		   /* by the present monitor */
 	struct gpu_health health[EXE_GRES_UNITS_MAX];
+	struct gpu_wait wait;
 	struct mu_buf saved_map, last_trouble;
 };
 
@@ -112,6 +113,13 @@ static bool has_jobs(const struct agent *a)
 	return false;
 }
 
+/* Whether FOUND comes from a driver that is there, but shows no cards. */
+static bool driver_hides_cards(const struct agent *a, const Mu__GpuReport *found)
+{
+	return found && found->driver_condition && found->driver_condition != MU_GPU_NO_DRIVER &&
+	       found->driver_condition != MU_GPU_NO_LIBRARY && !agent_predates(a, SCH_LEVEL_GPU_STATES);
+}
+
 /* A card that vanishes is a fault. One that is missing when the agent starts on an idle node only lowers the
  * count, so that the node returns to service by itself when a late driver brings it. */
 static Mu__GpuMap *current_map(struct agent *a, struct mu_arena *arena)
@@ -122,7 +130,7 @@ static Mu__GpuMap *current_map(struct agent *a, struct mu_arena *arena)
 		const struct exe_unit *u = exe_inventory_unit(&a->inventory, "gpu", map->slot[i]->index);
 		const struct gpu_health *h = &g->health[u - a->inventory.unit];
 		map->slot[i]->pinned = is_held(a, u) || (h->fault[0] && !h->registered);
-		map->slot[i]->expected = u->counted && (g->settled || has_jobs(a));
+		map->slot[i]->expected = u->counted && (g->settled || has_jobs(a) || driver_hides_cards(a, g->found));
 	}
 	return map;
 }
@@ -155,7 +163,7 @@ static Mu__GpuMap *load_map(const struct agent *a, struct mu_arena *arena)
 	return code ? NULL : (Mu__GpuMap *)m;
 }
 
-/* Logs why devices are missing, when that changes. */
+/* Logs why devices are missing and what the host lacks, when that changes. */
 static void log_trouble(struct agent *a)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
@@ -169,6 +177,9 @@ static void log_trouble(struct agent *a)
 			    "%s is in MIG mode but has no instances: create them with nvidia-smi mig "
 			    "-cgi PROFILE -C, or turn MIG mode off; ",
 			    g->found->card[i]->file[0]);
+	for (size_t i = 0; g->found && i < g->found->n_warning; i++)
+		mu_buf_printf(&text, "%s: %s; ", mu_gpu_rule(g->found->warning[i])->text,
+			      mu_gpu_rule(g->found->warning[i])->remedy);
 	if (a->inventory.gres_trouble)
 		mu_buf_printf(&text, "%s; ", a->inventory.gres_trouble);
 	if (same_bytes(&text, &g->last_trouble))
@@ -187,7 +198,11 @@ static void plan_scan(struct agent *a)
 	int64_t pause = SCAN_EVERY_USEC;
 	for (size_t i = 0; i < a->inventory.unit_count; i++)
 		pause = g->health[i].fault[0] ? SCAN_FAULTY_USEC : pause;
-	if (a->inventory.gres_trouble && pause == SCAN_EVERY_USEC) {
+	if (a->conf->gpu_detect)
+		gpu_health_review(a, g->health, &g->wait);
+	if (!a->inventory.gres_trouble && !g->wait.text[0]) {
+		g->missing_pause_usec = 0;
+	} else if (pause == SCAN_EVERY_USEC) {
 		pause = g->missing_pause_usec ? 2 * g->missing_pause_usec : SCAN_SOON_USEC;
 		pause = g->missing_pause_usec = pause < SCAN_FAULTY_USEC ? pause : SCAN_FAULTY_USEC;
 	}
@@ -311,7 +326,7 @@ static void read_monitor(struct agent *a)
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	struct agent_gpu_state *g = a->gpu.state;
 	for (const Mu__GpuReport *report; (report = gpu_process_read(&g->monitor, &arena));) {
-		gpu_health_observe(a, g->health, g->watched, report);
+		gpu_health_monitored(a, g->health, g->watched, report);
 		if (report->sampled)
 			keep_use(a, report);
 		bool has_sample = report->n_total || (report->sampled && reports_unmeasured_as_zero(a));
@@ -331,6 +346,15 @@ static void read_scan(struct agent *a)
 		a->gpu.suspect = false;
 	if (!report || g->scan.stop_boot_usec || g->scan_disturbed)
 		return;
+	/* The GPUs stay as they were last seen, and a monitor goes on with the library that it has loaded. */
+	if (report->driver_condition && a->conf->gpu_detect && g->settled && g->found->n_card &&
+	    !agent_predates(a, SCH_LEVEL_GPU_STATES)) {
+		if (report->trouble && g->health[0].driver != report->driver_condition)
+			diag_error("AutoDetect=%s: %s", a->conf->gpu_detect, report->trouble);
+		gpu_health_driver_fails(a, g->health, report->driver_condition);
+		plan_scan(a);
+		return;
+	}
 	struct mu_arena old = g->found_arena;
 	g->found = report;
 	g->found_arena = arena;
@@ -355,8 +379,9 @@ void agent_gpu_serve(struct agent *a)
 static void start_scan(struct agent *a)
 {
 	struct agent_gpu_state *g = a->gpu.state;
-	const Mu__GpuReport all = MU__GPU_REPORT__INIT;
+	Mu__GpuReport all = MU__GPU_REPORT__INIT;
 	struct mu_err err = {0};
+	all.has_skips_unregistered = all.skips_unregistered = agent_predates(a, SCH_LEVEL_GPU_STATES);
 	g->scan_start_usec = exe_boot_usec();
 	g->scan_due_usec = g->scan_start_usec + SCAN_FAULTY_USEC; /* if it brings no result */
 	if (gpu_process_start(&g->scan, g->how, &all, a->gpu.fd, &err))
@@ -371,8 +396,11 @@ static bool can_watch(const struct agent *a, const struct exe_unit *u)
 static bool wants_watching(const struct agent *a, const struct exe_unit *u)
 {
 	bool wanted = gpu_in_use(a, u);
-	for (const struct agent_attempt *t = a->attempt; t && !wanted; t = t->next)
-		wanted = t->waits_for_gpus && !t->gpus_checked && gpu_job_holds(t, u);
+	for (const struct agent_attempt *t = a->attempt; t && !wanted; t = t->next) {
+		bool before_start = t->phase == EXE_STARTING && t->gpu_start_boot_usec;
+		bool after_end = t->waits_for_gpus && !t->gpus_checked;
+		wanted = (before_start || after_end) && gpu_job_holds(t, u);
+	}
 	return wanted && can_watch(a, u);
 }
 
@@ -417,13 +445,17 @@ bool agent_gpu_reaped(struct agent *a, pid_t pid)
 		return false;
 	agent_gpu_serve(a);
 	if (pid == g->monitor.pid) {
-		if (!g->monitor.stop_boot_usec) {
-			diag_error("the GPU monitor process exited; it will be restarted");
+		if (!g->monitor.stop_boot_usec)
 			g->monitor_again_usec = exe_boot_usec() + MONITOR_AGAIN_USEC;
+		if (!g->monitor.stop_boot_usec && !g->wait.text[0]) {
+			diag_error("the GPU monitor process exited; it will be restarted");
+			scan_soon(g); /* The driver may have been upgraded. */
 		}
-		for (size_t i = 0; i < a->inventory.unit_count; i++)
-			if (g->is_watched[i] && g->health[i].fault[0])
+		for (size_t i = 0; i < a->inventory.unit_count; i++) {
+			if (g->is_watched[i] && (g->health[i].fault[0] || g->health[i].seen))
 				scan_soon(g);
+			g->health[i].monitored = false;
+		}
 		memset(g->is_watched, 0, sizeof g->is_watched);
 	}
 	gpu_process_close(pid == g->scan.pid ? &g->scan : &g->monitor);
@@ -481,6 +513,19 @@ bool agent_gpu_release(struct agent *a, struct agent_attempt *t)
 	t->waits_for_gpus = (epilog && is_stopping(&g->scan)) || ((watched || check) && is_stopping(&g->monitor));
 	t->gpus_checked = t->gpus_checked || watched || !t->waits_for_gpus;
 	return !t->waits_for_gpus;
+}
+
+void agent_gpu_describe(const struct agent *a, Mu__NodeRegistered *registration)
+{
+	if (!a->gpu.state || !a->gpu.state->wait.text[0])
+		return;
+	registration->gpu_wait = a->gpu.state->wait.text;
+	registration->has_gpu_wait_drains = registration->gpu_wait_drains = a->gpu.state->wait.drains;
+}
+
+const struct gpu_health *agent_gpu_health(const struct agent *a)
+{
+	return a->gpu.state && a->conf->gpu_detect ? a->gpu.state->health : NULL;
 }
 
 void agent_gpu_rescan(struct agent *a)
@@ -556,7 +601,7 @@ static void check_silence(struct agent *a, struct gpu_process *p)
 	g->sampled = false;
 	gpu_process_stop(p, true);
 	if (a->conf->gpu_detect)
-		gpu_health_driver_hangs(a, g->health);
+		gpu_health_driver_fails(a, g->health, MU_GPU_NO_ANSWER);
 	scan_soon(g);
 }
 
@@ -586,6 +631,8 @@ void agent_gpu_timer(struct agent *a)
 	}
 	check_silence(a, &g->scan);
 	check_silence(a, &g->monitor);
+	if (a->conf->gpu_detect)
+		gpu_health_review(a, g->health, &g->wait);
 	if (exe_boot_usec() >= scan_due(a))
 		scan_timer(a);
 	if (exe_boot_usec() < monitor_due(a))
@@ -637,6 +684,7 @@ static void first_scan(struct agent *a)
 	int64_t half_timeout_usec = a->config->slurmd_timeout_sec * INT64_C(500000);
 	int64_t wait_usec = half_timeout_usec && half_timeout_usec < limit_usec(a) ? half_timeout_usec : limit_usec(a);
 	none.trouble = silent;
+	none.driver_condition = MU_GPU_NO_ANSWER;
 	g->found = &none;
 	start_scan(a);
 	for (bool over = !g->scan.pid; !over && exe_boot_usec() < g->scan_start_usec + wait_usec;) {
@@ -649,6 +697,20 @@ static void first_scan(struct agent *a)
 	}
 	gpu_process_stop(&g->scan, true);
 	gpu_process_close(&g->scan);
+}
+
+/* What a card's condition means depends on the feature version, which a new node does not know yet. */
+static void first_scan_by_version(struct agent *a)
+{
+	bool has_condition = false;
+	first_scan(a);
+	for (size_t i = 0; i < a->gpu.state->found->n_fault; i++)
+		has_condition = has_condition || a->gpu.state->found->fault[i]->has_condition;
+	if (!has_condition || a->feature_version || a->print_gres)
+		return;
+	agent_feature_version_fetch(a);
+	if (agent_predates(a, SCH_LEVEL_GPU_STATES))
+		first_scan(a);
 }
 
 void agent_gpu_start(struct agent *a)
@@ -665,7 +727,7 @@ void agent_gpu_start(struct agent *a)
 	g->how = how;
 	g->log_fd = -1;
 	if (how)
-		first_scan(a);
+		first_scan_by_version(a);
 	/* Until the jobs are recovered, any GPU may be held by one. */
 	Mu__GpuMap *map = a->conf->gpu_detect ? load_map(a, &arena) : NULL;
 	for (size_t i = 0; map && i < map->n_slot; i++)
@@ -703,6 +765,23 @@ static void print_env(uint32_t env)
 			printf(",%s", row[i].word);
 }
 
+static void print_condition(uint32_t condition)
+{
+	if (condition)
+		printf("GpuCondition=%s\n", mu_gpu_rule(condition)->name);
+}
+
+/* For muster doctor. */
+static void print_conditions(const Mu__GpuReport *found)
+{
+	print_condition(found->driver_condition);
+	print_condition(found->missing_condition);
+	for (size_t i = 0; i < found->n_fault; i++)
+		print_condition(found->fault[i]->condition);
+	for (size_t i = 0; i < found->n_warning; i++)
+		print_condition(found->warning[i]);
+}
+
 bool agent_gpu_print(const struct agent *a)
 {
 	bool complete = true;
@@ -730,6 +809,8 @@ bool agent_gpu_print(const struct agent *a)
 			       u->card->pci ? u->card->pci : "(null)", (unsigned long long)u->card->mem_mib);
 		printf("\n");
 	}
+	if (inv->gpus && a->conf->gpu_detect)
+		print_conditions(inv->gpus);
 	return complete;
 }
 

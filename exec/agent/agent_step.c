@@ -26,6 +26,7 @@
 #include "exec/agent/agent_limit.h"
 #include "exec/agent/agent_look.h"
 #include "exec/agent/launch/agent_place.h"
+#include "exec/agent/launch/progress_file.h"
 #include "exec/agent/launch/agent_x11.h"
 #include "exec/agent/agent_step.h"
 #include "exec/agent/runtime/feature_version.h"
@@ -217,6 +218,7 @@ static void put_program(struct agent *a, Mu__StepOrder *o, const struct agent_pl
 	struct exe_env_words words;
 	agent_env_words(a, &words);
 	words.ask = ask;
+	words.progress_file = progress_file_make(a, p->t, p->arena);
 	words.cpu_bind_type = p->cpu_bind_type;
 	words.cpu_bind_list = p->cpu_bind_list;
 	MU_CLEANUP(mu_buf_free) struct mu_buf base = {0};
@@ -653,11 +655,13 @@ static struct agent_attempt *admit_ask(struct agent *a, struct agent_client *c, 
 }
 
 /* The first of the job's nodes that an srun gave up on is reported with the end of the run. */
-static void note_unreachable(struct agent_attempt *t, const char *node)
+static void note_unreachable(struct agent_attempt *t, const Mu__StepAsk *ask)
 {
+	const char *node = ask->unreachable_node;
 	for (size_t i = 0; node && !t->record->unreachable_node && i < t->order->n_alloc; i++)
 		if (strcmp(t->order->alloc[i]->node, node) == 0) {
 			t->record->unreachable_node = t->order->alloc[i]->node;
+			t->record->has_port_unreachable = t->record->port_unreachable = ask->port_unreachable;
 			agent_attempt_save(t, false);
 		}
 }
@@ -677,7 +681,7 @@ static bool take_ask(struct agent *a, struct agent_client *c)
 	if (t && step_ports_check(a, ask, &err)) {
 		agent_refuse(c, err.code, false, err.text);
 	} else if (t && ask->number_only) {
-		note_unreachable(t, ask->unreachable_node);
+		note_unreachable(t, ask);
 		answer_number(c, t);
 	} else if (t && user_known(a, t, c, ask)) {
 		struct agent_placing p = new_placing(a, t, ask, &arena);

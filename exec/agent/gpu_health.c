@@ -1,4 +1,4 @@
-/* exec/agent/gpu_health.c: raising and clearing GPU faults. */
+/* exec/agent/gpu_health.c: see gpu_health.h. */
 #include "exec/agent/gpu_health.h"
 
 #include <errno.h>
@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "exec/agent/launch/agent_launch.h"
+#include "exec/agent/runtime/feature_version.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "exec/hardware/gres.h"
@@ -18,6 +19,7 @@
 
 enum {
 	FIRST_SAMPLE_USEC = 20000000,
+	GRACE_TIMEOUTS = 3, /* of MusterGpuTimeout */
 	LOG_RECORD_MAX = 8192,
 	LOG_READS_MAX = 65536 /* more records than the kernel's buffer usually holds */
 };
@@ -93,12 +95,92 @@ void gpu_health_warn_unmeasured(struct agent *a)
 	}
 }
 
+/* ---- not ready, and cannot be observed ---- */
+
+int64_t gpu_health_grace_usec(const struct agent *a)
+{
+	return GRACE_TIMEOUTS * mu_conf_MusterGpuTimeout(a->live) * INT64_C(1000000);
+}
+
+enum mu_gpu_condition gpu_health_wait_condition(const struct gpu_health *h)
+{
+	if (h->driver)
+		return h->driver;
+	return mu_gpu_rule(h->seen)->state == MU_GPU_BROKEN ? MU_GPU_NONE : h->seen;
+}
+
+bool gpu_health_is_overdue(const struct agent *a, const struct gpu_health *h)
+{
+	if (h->unready_boot_usec)
+		return exe_boot_usec() - h->unready_boot_usec >= gpu_health_grace_usec(a);
+	return mu_gpu_rule(gpu_health_wait_condition(h))->drain == MU_GPU_DRAINS_AT_ONCE;
+}
+
+static void describe_wait(const struct exe_unit *u, const struct gpu_health *h, struct gpu_wait *ret)
+{
+	const struct mu_gpu_rule *rule = mu_gpu_rule(gpu_health_wait_condition(h));
+	char subject[32] = "gpus";
+
+	if (!h->driver)
+		snprintf(subject, sizeof subject, "gpu %u", u->index);
+	snprintf(ret->text, sizeof ret->text, "%s %s: %s; %s", subject, mu_gpu_state_text(rule->state),
+		 rule->text, rule->remedy);
+}
+
+void gpu_health_review(struct agent *a, struct gpu_health *health, struct gpu_wait *wait)
+{
+	struct gpu_wait now = {0};
+
+	for (size_t i = 0; i < a->inventory.unit_count && !agent_predates(a, SCH_LEVEL_GPU_STATES); i++) {
+		const struct exe_unit *u = &a->inventory.unit[i];
+		struct gpu_health *h = &health[i];
+		enum mu_gpu_condition condition =
+		    u->card && u->counted ? gpu_health_wait_condition(h) : MU_GPU_NONE;
+
+		if (mu_gpu_rule(condition)->drain != MU_GPU_DRAINS_AFTER_GRACE)
+			h->unready_boot_usec = 0;
+		else if (!h->unready_boot_usec)
+			h->unready_boot_usec = exe_boot_usec();
+		if (!condition || now.drains)
+			continue;
+		now.drains = gpu_health_is_overdue(a, h);
+		if (now.drains || !now.text[0])
+			describe_wait(u, h, &now);
+	}
+	if (now.drains == wait->drains && strcmp(now.text, wait->text) == 0)
+		return;
+	*wait = now;
+	a->gpu.changed = true;
+	if (now.text[0])
+		diag_error("%s; %s", now.text,
+			   now.drains ? "the node will be drained" : "new jobs wait meanwhile");
+	else
+		diag_info("all GPUs are ready and can be observed");
+}
+
+/* ---- broken ---- */
+
+/* Before SCH_LEVEL_GPU_STATES, every condition is a fault, except errors of NVML on a card that it still lists. */
+static bool is_fault(const struct agent *a, enum mu_gpu_condition condition)
+{
+	if (agent_predates(a, SCH_LEVEL_GPU_STATES))
+		return condition && condition != MU_GPU_STARTING && condition != MU_GPU_DRIVER_ERROR;
+	return mu_gpu_rule(condition)->state == MU_GPU_BROKEN;
+}
+
+static bool xid_is_fault(const struct agent *a, uint32_t xid)
+{
+	return exe_xid_drains(xid, mu_conf_stored(a->live, MU_KEY_MusterXidDrain),
+			      mu_conf_stored(a->live, MU_KEY_MusterXidIgnore));
+}
+
 static void raise_fault(struct agent *a, struct gpu_health *h, struct exe_unit *u, const char *fault)
 {
 	char text[640];
 	if (h->fault[0] && !h->hang)
 		return;
 	h->hang = false;
+	h->xid = 0;
 	snprintf(h->fault, sizeof h->fault, "%s", fault);
 	h->registered = false;
 	u->row->fault = h->fault;
@@ -110,13 +192,14 @@ static void raise_fault(struct agent *a, struct gpu_health *h, struct exe_unit *
 			agent_tell_job(t, text);
 }
 
-void gpu_health_driver_hangs(struct agent *a, struct gpu_health *health)
+void gpu_health_driver_fails(struct agent *a, struct gpu_health *health, enum mu_gpu_condition condition)
 {
 	for (size_t i = 0; i < a->inventory.unit_count; i++) {
 		struct exe_unit *u = &a->inventory.unit[i];
-		if (!u->card || !u->counted || health[i].fault[0])
+		health[i].driver = condition;
+		if (!is_fault(a, condition) || !u->card || !u->counted || health[i].fault[0])
 			continue;
-		raise_fault(a, &health[i], u, "the driver does not respond");
+		raise_fault(a, &health[i], u, mu_gpu_rule(condition)->text);
 		health[i].hang = true;
 	}
 }
@@ -124,10 +207,11 @@ void gpu_health_driver_hangs(struct agent *a, struct gpu_health *health)
 static void take_xid(struct agent *a, struct gpu_health *h, struct exe_unit *u, uint32_t xid)
 {
 	char text[32];
-	snprintf(text, sizeof text, "Xid %u", xid);
-	if (exe_xid_drains(xid, mu_conf_stored(a->live, MU_KEY_MusterXidDrain),
-			   mu_conf_stored(a->live, MU_KEY_MusterXidIgnore))) {
+	snprintf(text, sizeof text, "%s %u", mu_gpu_rule(MU_GPU_XID)->text, xid);
+	if (xid_is_fault(a, xid)) {
 		raise_fault(a, h, u, text);
+		if (!h->xid)
+			h->xid = xid;
 		return;
 	}
 	h->ecc_excused = h->ecc_excused || xid == EXE_XID_CONTAINED_ECC || xid == EXE_XID_DOUBLE_BIT;
@@ -142,7 +226,7 @@ static void take_ecc_count(struct agent *a, struct gpu_health *h, struct exe_uni
 	if (h->ecc_known && count > h->ecc_count) {
 		if (!h->ecc_excused) {
 			h->ecc_fault = true;
-			raise_fault(a, h, u, "uncorrectable ECC error");
+			raise_fault(a, h, u, mu_gpu_rule(MU_GPU_ECC_ERROR)->text);
 		}
 		h->ecc_excused = false;
 	}
@@ -158,7 +242,7 @@ static struct exe_unit *subject_of(struct agent *a, const Mu__GpuReport *cards, 
 }
 
 /* Xids first: they name the cause of a state, and explain ECC counts. */
-void gpu_health_observe(struct agent *a, struct gpu_health *health, const Mu__GpuReport *cards,
+static void take_faults(struct agent *a, struct gpu_health *health, const Mu__GpuReport *cards,
 			const Mu__GpuReport *report)
 {
 	for (size_t i = 0; i < 2 * report->n_fault; i++) {
@@ -169,11 +253,86 @@ void gpu_health_observe(struct agent *a, struct gpu_health *health, const Mu__Gp
 		struct gpu_health *h = &health[u - a->inventory.unit];
 		if (f->has_xid)
 			take_xid(a, h, u, f->xid);
-		else if (f->text)
-			raise_fault(a, h, u, f->text);
-		else
+		else if (!f->has_condition)
 			take_ecc_count(a, h, u, f->uncorrected);
+		else if (is_fault(a, f->condition))
+			raise_fault(a, h, u, mu_gpu_rule(f->condition)->text);
 	}
+}
+
+static enum mu_gpu_condition reported_condition(const Mu__GpuReport *report, uint32_t card)
+{
+	for (size_t i = 0; i < report->n_fault; i++)
+		if (report->fault[i]->card == card && report->fault[i]->has_condition)
+			return report->fault[i]->condition;
+	return MU_GPU_NONE;
+}
+
+/* Whether the fault in H can be over although a job still uses the GPU. An Xid is an event, so nothing shows its end. */
+static bool clears_in_use(const struct agent *a, const struct gpu_health *h)
+{
+	if (agent_predates(a, SCH_LEVEL_GPU_STATES))
+		return h->hang;
+	return !is_fault(a, h->seen) && !(h->xid && xid_is_fault(a, h->xid));
+}
+
+static bool may_clear(const struct gpu_health *h)
+{
+	return h->fault[0] && h->registered && !h->ecc_fault;
+}
+
+static void clear_fault(struct gpu_health *h, struct exe_unit *u)
+{
+	diag_info("GPU %u (%s) responds normally after \"%s\"; the node can be resumed", u->index,
+		  u->card->uuid, h->fault);
+	h->fault[0] = 0;
+	h->xid = 0;
+	u->row->fault = NULL;
+}
+
+void gpu_health_monitored(struct agent *a, struct gpu_health *health, const Mu__GpuReport *cards,
+			  const Mu__GpuReport *report)
+{
+	take_faults(a, health, cards, report);
+	for (uint32_t i = 0; i < cards->n_card; i++) {
+		struct exe_unit *u = gpu_unit_of(a, cards->card[i]);
+		if (!u)
+			continue;
+		struct gpu_health *h = &health[u - a->inventory.unit];
+		h->seen = reported_condition(report, i);
+		h->monitored = true;
+		/* At once, because the controllers would end a run for a fault that is over. */
+		if (may_clear(h) && !u->missing && !agent_predates(a, SCH_LEVEL_GPU_STATES) &&
+		    clears_in_use(a, h)) {
+			clear_fault(h, u);
+			a->gpu.changed = true;
+		}
+	}
+}
+
+/* Whether the card of U, which is missing, is still there with another MIG layout. */
+static bool has_other_layout(const struct exe_unit *u, const Mu__GpuReport *found)
+{
+	for (size_t i = 0; u->card->pci && i < found->n_card; i++) {
+		const Mu__GpuCard *c = found->card[i];
+		if (c->pci && strcmp(c->pci, u->card->pci) == 0 &&
+		    (u->card->mig || c->mig || c->no_instances))
+			return true;
+	}
+	return false;
+}
+
+static enum mu_gpu_condition scanned_condition(const struct exe_unit *u, const Mu__GpuReport *found)
+{
+	if (found->driver_condition)
+		return found->driver_condition;
+	if (u->missing && has_other_layout(u, found))
+		return MU_GPU_MIG_CHANGED;
+	if (u->missing)
+		return found->missing_condition ? found->missing_condition : MU_GPU_LOST;
+	enum mu_gpu_condition condition = reported_condition(found, u->card_index);
+	/* Without persistence mode, the scan itself has made the card register anew. */
+	return condition == MU_GPU_FABRIC_REGISTERING && u->card->not_persistent ? MU_GPU_NONE : condition;
 }
 
 static bool found_healthy(struct agent *a, const struct exe_unit *u, const Mu__GpuReport *found)
@@ -183,9 +342,7 @@ static bool found_healthy(struct agent *a, const struct exe_unit *u, const Mu__G
 	for (size_t i = 0; i < found->n_fault; i++) {
 		const Mu__GpuFault *f = found->fault[i];
 		if (subject_of(a, found, f) == u &&
-		    (f->text ||
-		     (f->has_xid && exe_xid_drains(f->xid, mu_conf_stored(a->live, MU_KEY_MusterXidDrain),
-						   mu_conf_stored(a->live, MU_KEY_MusterXidIgnore)))))
+		    (is_fault(a, f->condition) || (f->has_xid && xid_is_fault(a, f->xid))))
 			return false;
 	}
 	return true;
@@ -209,21 +366,24 @@ void gpu_health_scanned(struct agent *a, struct gpu_health *health, const Mu__Gp
 	for (size_t i = 0; i < inv->unit_count; i++)
 		if (inv->unit[i].card)
 			follow_card(&health[i], &inv->unit[i]);
-	gpu_health_observe(a, health, found, found);
+	take_faults(a, health, found, found);
 	for (size_t i = 0; i < inv->unit_count; i++) {
 		struct exe_unit *u = &inv->unit[i];
 		struct gpu_health *h = &health[i];
 		if (!u->card)
 			continue;
-		if (u->missing && u->counted)
-			raise_fault(a, h, u, found->trouble ? found->trouble : EXE_GPU_LOST);
-		if (!h->fault[0] || !h->registered || h->ecc_fault || (gpu_in_use(a, u) && !h->hang) ||
+		h->driver = found->driver_condition;
+		if (!h->monitored || u->missing)
+			h->seen = scanned_condition(u, found);
+		if (u->missing && u->counted && agent_predates(a, SCH_LEVEL_GPU_STATES))
+			raise_fault(a, h, u,
+				    found->trouble ? found->trouble : mu_gpu_rule(MU_GPU_LOST)->text);
+		else if (u->missing && u->counted && is_fault(a, h->seen))
+			raise_fault(a, h, u, mu_gpu_rule(h->seen)->text);
+		if (!may_clear(h) || (gpu_in_use(a, u) && !clears_in_use(a, h)) ||
 		    !found_healthy(a, u, found))
 			continue;
-		diag_info("GPU %u (%s) responds normally after \"%s\"; the node can be resumed", u->index,
-			  u->card->uuid, h->fault);
-		h->fault[0] = 0;
-		u->row->fault = NULL;
+		clear_fault(h, u);
 	}
 }
 

@@ -11,6 +11,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "exec/hardware/gpu_host.h"
 #include "log/net/stream.h"
 #include "proto/schema/pb.h"
 #include "proto/value/gpu_monitor.h"
@@ -28,15 +29,22 @@ const struct exe_gpu_source *exe_gpu_source_find(const char *word)
 const struct exe_gpu_source *exe_gpu_detect(const char *root, struct mu_arena *arena, Mu__GpuReport *report,
 					    struct mu_err *err)
 {
+	const Mu__GpuReport blank = *report;
 	struct mu_err first = {0};
+	uint32_t condition = MU_GPU_NO_DRIVER;
 	for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
 		/* If NVML is installed but fails, the driver's files would list cards that cannot be used. */
 		if (all[i] == &exe_gpu_proc && first.code != MU_ENOENT)
 			continue;
-		if (all[i]->open(root, arena, report, i ? err : &first) == 0 && (report->n_card || report->trouble))
+		int code = all[i]->open(root, arena, report, i ? err : &first);
+		if (code == 0 && (report->n_card || report->trouble))
 			return all[i];
-		mu__gpu_report__init(report);
+		if (i == 0 ? code != MU_ENOENT : code == 0 && first.code == MU_ENOENT)
+			condition = report->driver_condition;
+		*report = blank;
 	}
+	report->has_driver_condition = 1;
+	report->driver_condition = condition;
 	mu_fail(err, MU_ENOENT, "no NVIDIA or AMD GPU found%s%s", first.code ? "; " : "", first.text);
 	return NULL;
 }
@@ -78,22 +86,37 @@ static void observe(const struct exe_gpu_source *source, const Mu__GpuReport *ca
 	source->wait(0, cards, arena, report);
 }
 
-static int scan(const struct exe_gpu_source *source, int fd)
+static int scan(const struct exe_gpu_source *source, const Mu__GpuReport *request, int fd)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	Mu__GpuReport found = MU__GPU_REPORT__INIT;
 	struct mu_err err = {0};
-	if (!source)
+	found.skips_unregistered = request->skips_unregistered;
+	if (!source) {
 		source = exe_gpu_detect(exe_gpu_root(), &arena, &found, &err);
-	else if (source->open(exe_gpu_root(), &arena, &found, &err))
+	} else if (source->open(exe_gpu_root(), &arena, &found, &err)) {
 		source = NULL;
+		found.has_driver_condition = 1;
+		if (!found.driver_condition)
+			found.driver_condition = MU_GPU_NO_DRIVER;
+	}
 	if (!source) {
 		found.n_card = 0;
 		found.trouble = err.text;
 	} else {
 		observe(source, &found, &arena, &found);
+		exe_gpu_check_host(exe_gpu_root(), &arena, &found);
 	}
 	return !exe_gpu_send(fd, &found);
+}
+
+/* Jobs may be waiting for this report, so it does not wait for a sample. */
+static bool send_first_check(const struct exe_gpu_source *source, const Mu__GpuReport *cards, int fd)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	Mu__GpuReport news = MU__GPU_REPORT__INIT;
+	observe(source, cards, &arena, &news);
+	return exe_gpu_send(fd, &news);
 }
 
 /* The last turn checks the cards once more, so that a fault which ended a job is not missed. */
@@ -101,7 +124,7 @@ static int monitor(const struct exe_gpu_source *source, const Mu__GpuReport *car
 {
 	struct mu_err err = {0};
 	prctl(PR_SET_NAME, MU_GPU_MONITOR_NAME);
-	if (source->attach(exe_gpu_root(), cards, &err))
+	if (source->attach(exe_gpu_root(), cards, &err) || !send_first_check(source, cards, fd))
 		return 1;
 	for (bool last = false; !last;) {
 		MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -141,5 +164,5 @@ int exe_gpu_watch(const char *word, int fd)
 		return 1;
 	if (!source && cards->n_card)
 		source = source_of(cards->card[0]);
-	return cards->n_card ? monitor(source, cards, fd) : scan(source, fd);
+	return cards->n_card ? monitor(source, cards, fd) : scan(source, cards, fd);
 }

@@ -22,8 +22,8 @@
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
 #include "proto/config/conf_gres.h"
+#include "proto/value/gpu_condition.h"
 
-#define EXE_GPU_LOST "device no longer present"
 #define EXE_GPU_ANY "full" /* as a value of AutoDetect */
 
 enum {
@@ -39,7 +39,7 @@ enum {
 struct exe_gpu_source {
 	const char *word; /* as AutoDetect= names it */
 	/* Fills REPORT->card from ARENA, which lives as long as the watcher. 0 also where there is none, or a
-	 * code with the reason. ROOT is put before /dev, /proc and /sys: "" but in tests. */
+	 * code with the reason, and then perhaps REPORT->driver_condition. ROOT is put before /dev, /proc and /sys: "" but in tests. */
 	int (*open)(const char *root, struct mu_arena *arena, Mu__GpuReport *report, struct mu_err *err);
 	/* Instead of open: prepares to watch CARDS, which an earlier open found, and touches no other card. 0, or
 	 * a code with the reason. */
@@ -47,7 +47,7 @@ struct exe_gpu_source {
 	/* Waits up to MSEC for events and appends them to REPORT, from ARENA. */
 	void (*wait)(unsigned msec, const Mu__GpuReport *cards, struct mu_arena *arena,
 		     Mu__GpuReport *report);
-	/* Appends the state of each card that is unusable, and its ECC count. */
+	/* Appends the condition of each card that is not healthy, and its ECC count. */
 	void (*check)(const Mu__GpuReport *cards, struct mu_arena *arena, Mu__GpuReport *report);
 	/* Fills REPORT->process, at most EXE_GPU_USERS, and REPORT->total, from ARENA. */
 	void (*sample)(const Mu__GpuReport *cards, struct mu_arena *arena, Mu__GpuReport *report);
@@ -61,6 +61,8 @@ const struct exe_gpu_source *exe_gpu_detect(const char *root, struct mu_arena *a
 					    struct mu_err *err);
 /* Adds an empty observation about CARD to REPORT, from ARENA. If REPORT is full, the result is not in it. */
 Mu__GpuFault *exe_gpu_fault(Mu__GpuReport *report, struct mu_arena *arena, uint32_t card);
+/* Likewise, the observation that CARD is in CONDITION. */
+void exe_gpu_condition(Mu__GpuReport *report, struct mu_arena *arena, uint32_t card, enum mu_gpu_condition condition);
 /* Adds a use of CARD to REPORT, if there is room. */
 void exe_gpu_use(Mu__GpuReport *report, struct mu_arena *arena, uint32_t card, uint32_t pid,
 		 uint64_t mem_bytes, uint32_t util_percent);

@@ -35,6 +35,14 @@ Mu__GpuFault *exe_gpu_fault(Mu__GpuReport *report, struct mu_arena *arena, uint3
 	return f;
 }
 
+void exe_gpu_condition(Mu__GpuReport *report, struct mu_arena *arena, uint32_t card,
+		       enum mu_gpu_condition condition)
+{
+	Mu__GpuFault *f = exe_gpu_fault(report, arena, card);
+	f->has_condition = 1;
+	f->condition = condition;
+}
+
 void exe_gpu_use(Mu__GpuReport *report, struct mu_arena *arena, uint32_t card, uint32_t pid,
 		 uint64_t mem_bytes, uint32_t util_percent)
 {

@@ -47,6 +47,17 @@ const char *exe_gpu_numa_mems(const struct exe_inventory *inv, Mu__GresGot *cons
 	return mu_bits_print(&allowed, text, sizeof text) ? mu_arena_strdup(arena, text) : NULL;
 }
 
+bool exe_gpu_numa_is_possible(void)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits with_memory = {0}, with_cpus = {0};
+
+	if (!read_nodes(NODES_DIR "/has_memory", &with_memory) ||
+	    !read_nodes(NODES_DIR "/has_cpu", &with_cpus))
+		return false;
+	mu_bits_andnot(&with_memory, &with_cpus);
+	return mu_bits_count(&with_memory) > 0;
+}
+
 uint64_t exe_gpu_numa_mib(const Mu__GpuReport *cards)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits counted = {0};

@@ -7,6 +7,8 @@
 /* The cpuset.mems of a job that has GOT, from ARENA: all nodes but those of the other GPUs. NULL: all. */
 const char *exe_gpu_numa_mems(const struct exe_inventory *inv, Mu__GresGot *const *got, size_t got_count,
 			      struct mu_arena *arena);
+/* Whether any of the host's memory could be on GPUs: it has a NUMA node without CPUs. */
+bool exe_gpu_numa_is_possible(void);
 /* The part of the host's memory that is on CARDS. */
 uint64_t exe_gpu_numa_mib(const Mu__GpuReport *cards);
 

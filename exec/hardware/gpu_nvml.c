@@ -12,8 +12,6 @@
 
 enum { AFFINITY_WORDS = 128, CPU_BITS = 8 * sizeof(unsigned long), FAULTS_A_TURN = 64, SAMPLES = 1024 };
 
-#define FABRIC_DOWN "the NVLink fabric is not ready; check nvidia-fabricmanager"
-
 struct card {
 	nvml_device_t device, parent; /* of a part of a card its card, else NULL */
 	unsigned gpu_instance, compute_instance;
@@ -33,25 +31,42 @@ static struct {
 	unsigned char link[EXE_GPUS_MAX][EXE_GPUS_MAX];
 } nvml;
 
-static const char *error_text(int code)
+static enum mu_gpu_condition condition_of_code(int code)
 {
 	switch (code) {
+	case NVML_OK:
+		return MU_GPU_NONE;
 	case NVML_DRIVER_NOT_LOADED:
-		return "the driver is not loaded";
+		return MU_GPU_NO_DRIVER;
 	case NVML_VERSION_MISMATCH:
-		return "the versions of the library and the kernel module differ";
+		return MU_GPU_VERSION_MISMATCH;
+	case NVML_IN_USE:
+	case NVML_NOT_READY:
+		return MU_GPU_STARTING;
 	case NVML_RESET_REQUIRED:
-		return "reset required";
+		return MU_GPU_RESET_REQUIRED;
 	case NVML_GPU_IS_LOST:
 	case NVML_NOT_FOUND:
-		return EXE_GPU_LOST;
+		return MU_GPU_LOST;
 	default:
-		return "the driver cannot access the device";
+		return MU_GPU_DRIVER_ERROR;
 	}
 }
 
+static const char *error_text(int code)
+{
+	return mu_gpu_rule(condition_of_code(code))->text;
+}
+
+/* An error that names no card proves none to be broken. */
+static enum mu_gpu_condition condition_of_driver(int code)
+{
+	enum mu_gpu_condition condition = condition_of_code(code);
+	return mu_gpu_rule(condition)->state == MU_GPU_BROKEN ? MU_GPU_DRIVER_ERROR : condition;
+}
+
 /* Without ALL_CARDS, a card is opened only by asking for its handle, so that the others can be reset. */
-static int load(bool all_cards, struct mu_err *err)
+static int load(bool all_cards, uint32_t *ret_condition, struct mu_err *err)
 {
 	static const struct {
 		const char *name;
@@ -63,6 +78,7 @@ static int load(bool all_cards, struct mu_err *err)
 	};
 	void *library = dlopen("libnvidia-ml.so.1", RTLD_NOW | RTLD_LOCAL);
 	void *found[sizeof row / sizeof *row];
+	*ret_condition = MU_GPU_NO_LIBRARY;
 	if (!library)
 		return mu_fail(err, MU_ENOENT, "cannot load NVML: %s", dlerror());
 	for (size_t i = 0; i < sizeof row / sizeof *row; i++) {
@@ -77,6 +93,7 @@ static int load(bool all_cards, struct mu_err *err)
 	memcpy(&nvml, found, sizeof found);
 	bool attaches = all_cards || !nvml.nvmlInitWithFlags;
 	int code = attaches ? nvml.nvmlInit_v2() : nvml.nvmlInitWithFlags(NVML_INIT_NO_ATTACH);
+	*ret_condition = condition_of_driver(code);
 	return code ? mu_fail(err, MU_EIO, "cannot initialize NVML: %s (error %d)", error_text(code), code) : 0;
 }
 
@@ -164,6 +181,8 @@ static unsigned add_parts(const char *minors, unsigned minor, nvml_device_t devi
 		c->has_mig = c->mig = 1;
 		c->pci = whole->pci;
 		c->cpus = whole->cpus;
+		c->has_on_fabric = c->on_fabric = whole->on_fabric;
+		c->has_not_persistent = c->not_persistent = whole->not_persistent;
 		c->file[c->n_file++] = whole->file[0];
 		part_files(minors, minor, s, c, arena);
 		c->has_gpu_instance = 1;
@@ -174,26 +193,51 @@ static unsigned add_parts(const char *minors, unsigned minor, nvml_device_t devi
 	return added;
 }
 
-/* On NVSwitch systems CUDA fails until the fabric manager has registered the card. */
-static bool fabric_is_down(nvml_device_t device)
+/* False if the card is not on an NVLink fabric. */
+static bool read_fabric(nvml_device_t device, struct nvml_fabric *ret)
 {
-	struct nvml_fabric fabric = {.version = NVML_FABRIC_V2};
-	if (!nvml.nvmlDeviceGetGpuFabricInfoV || nvml.nvmlDeviceGetGpuFabricInfoV(device, &fabric) ||
-	    fabric.state == NVML_FABRIC_NONE)
-		return false;
-	return fabric.state != NVML_FABRIC_COMPLETED || fabric.status != NVML_OK;
+	*ret = (struct nvml_fabric){.version = NVML_FABRIC_V2};
+	return nvml.nvmlDeviceGetGpuFabricInfoV && nvml.nvmlDeviceGetGpuFabricInfoV(device, ret) == NVML_OK &&
+	       ret->state != NVML_FABRIC_NONE;
+}
+
+/* On NVSwitch systems CUDA cannot start until the fabric manager has registered the card. */
+static enum mu_gpu_condition fabric_condition(nvml_device_t device)
+{
+	struct nvml_fabric fabric;
+	if (!read_fabric(device, &fabric))
+		return MU_GPU_NONE;
+	if (fabric.state != NVML_FABRIC_COMPLETED)
+		return MU_GPU_FABRIC_REGISTERING;
+	return fabric.status == NVML_OK ? MU_GPU_NONE : MU_GPU_FABRIC_FAILED;
+}
+
+/* A scan cannot tell which of the cards that it lacks had which error, so a doubt about one counts for all. */
+static void note_missing(Mu__GpuReport *report, int code, struct mu_arena *arena)
+{
+	if (code != NVML_GPU_IS_LOST)
+		report->trouble = mu_arena_printf(arena, "%s (NVML error %d)", error_text(code), code);
+	if (report->has_missing_condition && mu_gpu_rule(report->missing_condition)->state != MU_GPU_BROKEN)
+		return;
+	report->has_missing_condition = 1;
+	report->missing_condition = condition_of_code(code);
 }
 
 static void take_card(const char *minors, unsigned index, Mu__GpuReport *report, struct mu_arena *arena)
 {
 	nvml_device_t device;
 	struct nvml_pci pci = {0};
-	unsigned minor = index;
+	struct nvml_fabric fabric;
+	char uuid[128];
+	unsigned minor = index, persistent = 1;
 	int code = nvml.nvmlDeviceGetHandleByIndex_v2(index, &device);
-	if (code && code != NVML_GPU_IS_LOST)
-		report->trouble = mu_arena_printf(arena, "%s (NVML error %d)", error_text(code), code);
-	if (!code && fabric_is_down(device)) { /* As with a late driver, the node enters service by itself. */
-		report->trouble = mu_arena_strdup(arena, FABRIC_DOWN);
+	if (!code)
+		code = nvml.nvmlDeviceGetUUID(device, uuid, sizeof uuid);
+	if (code)
+		note_missing(report, code, arena);
+	if (!code && report->skips_unregistered && fabric_condition(device)) {
+		const struct mu_gpu_rule *rule = mu_gpu_rule(MU_GPU_FABRIC_REGISTERING);
+		report->trouble = mu_arena_printf(arena, "%s; %s", rule->text, rule->remedy);
 		return;
 	}
 	Mu__GpuCard *c = code ? NULL : add_card(report, arena, device);
@@ -201,6 +245,9 @@ static void take_card(const char *minors, unsigned index, Mu__GpuReport *report,
 		return;
 	nvml.nvmlDeviceGetPciInfo_v3(device, &pci);
 	nvml.nvmlDeviceGetMinorNumber(device, &minor);
+	if (nvml.nvmlDeviceGetPersistenceMode && nvml.nvmlDeviceGetPersistenceMode(device, &persistent) == NVML_OK)
+		c->has_not_persistent = c->not_persistent = !persistent;
+	c->has_on_fabric = c->on_fabric = read_fabric(device, &fabric);
 	c->pci = mu_arena_strdup(arena, pci.bus_id);
 	c->cpus = nearest_cpus(device, arena);
 	c->file[c->n_file++] = mu_arena_printf(arena, "/dev/nvidia%u", minor);
@@ -273,35 +320,38 @@ static void number_by_bus(Mu__GpuReport *report)
 		}
 }
 
+static void watch_card(size_t at, size_t card_count)
+{
+	const struct card *s = &nvml.card[at];
+	nvml_device_t device = s->parent ? s->parent : s->device;
+	unsigned long long types = NVML_EVENT_XID | NVML_EVENT_DOUBLE_BIT, can = types;
+	for (size_t k = 0; s->parent && k < card_count; k++)
+		if (k != at && nvml.card[k].parent == s->parent && !nvml.card[k].failure)
+			return; /* Another part has registered the card. */
+	if (nvml.nvmlDeviceGetSupportedEventTypes && nvml.nvmlDeviceGetSupportedEventTypes(device, &can) == NVML_OK)
+		types &= can;
+	if (nvml.has_events && types)
+		nvml.nvmlDeviceRegisterEvents(device, types, nvml.events);
+}
+
 static void begin_watch(const Mu__GpuReport *report)
 {
 	nvml.has_events = nvml.nvmlEventSetCreate && nvml.nvmlDeviceRegisterEvents &&
 			  nvml.nvmlEventSetWait_v2 && nvml.nvmlEventSetCreate(&nvml.events) == NVML_OK;
-	for (size_t i = 0; i < report->n_card; i++) {
-		struct card *s = &nvml.card[i];
-		nvml_device_t device = s->parent ? s->parent : s->device;
-		unsigned long long types = NVML_EVENT_XID | NVML_EVENT_DOUBLE_BIT, can = types;
-		bool registered = false;
-		for (size_t k = 0; s->parent && k < i; k++)
-			registered = registered || (nvml.card[k].parent == s->parent && !nvml.card[k].failure);
-		if (s->failure || registered)
-			continue;
-		if (nvml.nvmlDeviceGetSupportedEventTypes &&
-		    nvml.nvmlDeviceGetSupportedEventTypes(device, &can) == NVML_OK)
-			types &= can;
-		if (nvml.has_events && types)
-			nvml.nvmlDeviceRegisterEvents(device, types, nvml.events);
-	}
+	for (size_t i = 0; i < report->n_card; i++)
+		if (!nvml.card[i].failure)
+			watch_card(i, i);
 }
 
 static int open_nvml(const char *root, struct mu_arena *arena, Mu__GpuReport *report, struct mu_err *err)
 {
 	static char minors[1 << 18];
 	unsigned count = 0;
-	int code = load(true, err);
+	int code = load(true, &report->driver_condition, err);
 	if (code)
 		return code;
 	code = nvml.nvmlDeviceGetCount_v2(&count);
+	report->driver_condition = condition_of_driver(code);
 	if (code)
 		return mu_fail(err, MU_EIO, "cannot get the GPU count from NVML: error %d", code);
 	exe_gpu_read(root, "/proc/driver/nvidia-caps/mig-minors", minors, sizeof minors);
@@ -314,10 +364,14 @@ static int open_nvml(const char *root, struct mu_arena *arena, Mu__GpuReport *re
 	return 0;
 }
 
-static bool has_uuid(nvml_device_t device, const char *uuid)
+/* 0, NVML_NOT_FOUND if DEVICE is another one, or NVML's error. */
+static int check_uuid(nvml_device_t device, const char *uuid)
 {
 	char own[128];
-	return nvml.nvmlDeviceGetUUID(device, own, sizeof own) == NVML_OK && strcmp(own, uuid) == 0;
+	int code = nvml.nvmlDeviceGetUUID(device, own, sizeof own);
+	if (code)
+		return code;
+	return strcmp(own, uuid) == 0 ? NVML_OK : NVML_NOT_FOUND;
 }
 
 /* By bus, because a search by UUID or index opens other cards too. 0 or NVML's error. */
@@ -340,14 +394,14 @@ static int find_card(const Mu__GpuCard *c, struct card *s)
 	unsigned most = 0;
 	int code = find_by_bus(c->pci, &s->device);
 	if (code || !c->mig)
-		return code ? code : has_uuid(s->device, c->uuid) ? NVML_OK : NVML_NOT_FOUND;
+		return code ? code : check_uuid(s->device, c->uuid);
 	s->parent = s->device;
 	s->gpu_instance = c->gpu_instance;
 	if (nvml.nvmlDeviceGetMaxMigDeviceCount && nvml.nvmlDeviceGetMigDeviceHandleByIndex)
 		nvml.nvmlDeviceGetMaxMigDeviceCount(s->parent, &most);
 	for (unsigned i = 0; i < most && i < EXE_GPUS_MAX; i++)
 		if (nvml.nvmlDeviceGetMigDeviceHandleByIndex(s->parent, i, &s->device) == NVML_OK &&
-		    has_uuid(s->device, c->uuid))
+		    check_uuid(s->device, c->uuid) == NVML_OK)
 			return NVML_OK;
 	return NVML_NOT_FOUND;
 }
@@ -355,7 +409,8 @@ static int find_card(const Mu__GpuCard *c, struct card *s)
 static int attach_nvml(const char *root, const Mu__GpuReport *cards, struct mu_err *err)
 {
 	(void)root;
-	int code = load(false, err);
+	uint32_t condition;
+	int code = load(false, &condition, err);
 	if (code)
 		return code;
 	for (size_t i = 0; i < cards->n_card; i++) {
@@ -400,42 +455,56 @@ static void wait_nvml(unsigned msec, const Mu__GpuReport *cards, struct mu_arena
 		poll(NULL, 0, (int)msec);
 }
 
-/* What the driver says must happen before the card is used again (Xid 154), or NULL. */
-static const char *recovery_action(nvml_device_t device)
+/* What the driver says must happen before the card is used again (Xid 154). */
+static enum mu_gpu_condition recovery_action(nvml_device_t device)
 {
-	static const char *const action[] = {NULL, "reset required", "reboot required",
-					     "peer-to-peer traffic must be drained", "reset required"};
+	static const enum mu_gpu_condition action[] = {MU_GPU_NONE, MU_GPU_RESET_REQUIRED, MU_GPU_REBOOT_REQUIRED,
+						       MU_GPU_DRAIN_P2P, MU_GPU_DRAIN_AND_RESET};
 	struct nvml_field field = {.id = NVML_FIELD_RECOVERY_ACTION};
 	if (!nvml.nvmlDeviceGetFieldValues || nvml.nvmlDeviceGetFieldValues(device, 1, &field) || field.code)
-		return NULL;
-	return field.value.number < sizeof action / sizeof *action
-		   ? action[field.value.number]
-		   : "recovery required, see nvidia-smi -q";
+		return MU_GPU_NONE;
+	return field.value.number < sizeof action / sizeof *action ? action[field.value.number]
+								   : MU_GPU_RECOVERY_REQUIRED;
 }
 
-/* Why the card cannot be used, or NULL. A pending row remap is no reason (nvml.h). */
-static const char *state_of(const struct card *s)
+/* A pending row remap does not affect work on the card (NVML's reference, nvmlDeviceGetRemappedRows). */
+static enum mu_gpu_condition condition_of(const struct card *s)
 {
 	nvml_device_t device = s->parent ? s->parent : s->device;
 	struct nvml_memory memory;
 	unsigned corrected, remapped, pending, failed = 0;
 	int code = s->failure ? s->failure : nvml.nvmlDeviceGetMemoryInfo(s->device, &memory);
-	if (s->failure || code == NVML_GPU_IS_LOST || code == NVML_NOT_FOUND || code == NVML_RESET_REQUIRED)
-		return error_text(code);
+	if (code == NVML_NOT_FOUND && s->parent)
+		return MU_GPU_MIG_CHANGED;
+	/* GPUs without memory of their own, and MIG cards for some callers, refuse this one query. */
+	if (s->failure || (code && code != NVML_NOT_SUPPORTED && code != NVML_NO_PERMISSION))
+		return condition_of_code(code);
 	if (nvml.nvmlDeviceGetRemappedRows &&
 	    nvml.nvmlDeviceGetRemappedRows(device, &corrected, &remapped, &pending, &failed) == NVML_OK && failed)
-		return "memory row remapping failed";
-	return fabric_is_down(device) ? FABRIC_DOWN : recovery_action(device);
+		return MU_GPU_REMAP_FAILED;
+	enum mu_gpu_condition action = recovery_action(device);
+	return action ? action : fabric_condition(device);
+}
+
+/* A card that was being reset when the monitor started may have returned. */
+static void find_again(const Mu__GpuReport *cards, uint32_t at)
+{
+	struct card *s = &nvml.card[at];
+	s->failure = find_card(cards->card[at], s);
+	if (!s->failure)
+		watch_card(at, cards->n_card);
 }
 
 static void check_nvml(const Mu__GpuReport *cards, struct mu_arena *arena, Mu__GpuReport *report)
 {
 	for (uint32_t i = 0; i < cards->n_card; i++) {
 		const struct card *s = &nvml.card[i];
-		const char *state = state_of(s);
 		unsigned long long count;
-		if (state)
-			exe_gpu_fault(report, arena, i)->text = mu_arena_strdup(arena, state);
+		if (s->failure)
+			find_again(cards, i);
+		enum mu_gpu_condition condition = condition_of(s);
+		if (condition)
+			exe_gpu_condition(report, arena, i, condition);
 		if (s->failure || !nvml.nvmlDeviceGetTotalEccErrors ||
 		    nvml.nvmlDeviceGetTotalEccErrors(s->parent ? s->parent : s->device, NVML_UNCORRECTED,
 						     NVML_VOLATILE, &count))

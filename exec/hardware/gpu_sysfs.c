@@ -215,7 +215,7 @@ static void check_sysfs(const Mu__GpuReport *cards, struct mu_arena *arena, Mu__
 {
 	for (uint32_t i = 0; i < cards->n_card; i++)
 		if (access(mu_arena_printf(arena, "%s%s", root_dir, cards->card[i]->sysfs), F_OK))
-			exe_gpu_fault(report, arena, i)->text = mu_arena_strdup(arena, EXE_GPU_LOST);
+			exe_gpu_condition(report, arena, i, MU_GPU_LOST);
 }
 
 static void sample_kfd(const Mu__GpuReport *cards, struct mu_arena *arena, Mu__GpuReport *report)

@@ -9,6 +9,7 @@ typedef struct nvml_event_set *nvml_event_set_t;
 enum {
 	NVML_OK = 0,
 	NVML_NOT_SUPPORTED = 3,
+	NVML_NO_PERMISSION = 4,
 	NVML_NOT_FOUND = 6,
 	NVML_INSUFFICIENT_SIZE = 7,
 	NVML_DRIVER_NOT_LOADED = 9,
@@ -16,10 +17,14 @@ enum {
 	NVML_GPU_IS_LOST = 15,
 	NVML_RESET_REQUIRED = 16,
 	NVML_VERSION_MISMATCH = 18,
+	NVML_IN_USE = 19,
 	NVML_ARGUMENT_VERSION_MISMATCH = 25,
+	NVML_NOT_READY = 27,
+	NVML_UNKNOWN = 999,
 	NVML_INIT_NO_ATTACH = 2,
 	NVML_FABRIC_V2 = 0x02000024, /* version and size of struct nvml_fabric */
 	NVML_FABRIC_NONE = 0,
+	NVML_FABRIC_IN_PROGRESS = 2,
 	NVML_FABRIC_COMPLETED = 3,
 	NVML_FIELD_RECOVERY_ACTION = 230, /* 0 none, 1 reset, 2 reboot, 3 drain P2P, 4 drain and reset */
 	NVML_LINKS = 36, /* NvLinks of one card, at most */
@@ -107,6 +112,7 @@ struct nvml_event {
 	CALL(0, nvmlDeviceGetMPSComputeRunningProcesses_v3,                                                  \
 	     (nvml_device_t d, unsigned *count, struct nvml_process *process))                               \
 	CALL(0, nvmlDeviceGetGpuFabricInfoV, (nvml_device_t d, struct nvml_fabric * fabric))                 \
+	CALL(0, nvmlDeviceGetPersistenceMode, (nvml_device_t d, unsigned *enabled))                          \
 	CALL(0, nvmlDeviceGetNumaNodeId, (nvml_device_t d, unsigned *node))                                  \
 	CALL(0, nvmlDeviceGetProcessUtilization,                                                             \
 	     (nvml_device_t d, struct nvml_process_sample * sample, unsigned *count,                         \

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "exec/oci/document.h"
+#include "proto/value/hang_limit.h"
 
 static const char *text_of(const json_t *object, const char *key)
 {
@@ -162,6 +163,38 @@ static void bind_node_sysfs(json_t *mounts, struct mu_arena *arena)
 	}
 }
 
+/* Only there is it certain that the runtime can create a mount point. */
+static bool has_own_dev(const json_t *mounts)
+{
+	bool is_tmpfs = false;
+	for (size_t i = 0; i < json_array_size(mounts); i++) {
+		const json_t *mount = json_array_get(mounts, i);
+		if (strcmp(text_of(mount, "destination"), "/dev") == 0)
+			is_tmpfs = strcmp(text_of(mount, "type"), "tmpfs") == 0;
+	}
+	return is_tmpfs;
+}
+
+/* Mounts the file for the job's reports, and makes its variable name a file that the container can write. */
+static void pass_progress_file(json_t *config, json_t *env, json_t *mounts, struct mu_arena *arena)
+{
+	static const char PREFIX[] = MU_PROGRESS_VARIABLE "=";
+	for (size_t i = 0; i < json_array_size(env); i++) {
+		const char *entry = oci_text(json_array_get(env, i));
+		if (strncmp(entry, PREFIX, strlen(PREFIX)) != 0)
+			continue;
+		const char *outside = entry + strlen(PREFIX), *inside = "/dev/null";
+		if (has_own_dev(mounts) && access(outside, W_OK) == 0) {
+			inside = "/dev/muster-progress";
+			json_array_append_new(mounts, bind_mount(outside, inside, "bind", arena));
+		} else if (oci_config_is_mounted(config, outside)) {
+			inside = outside;
+		}
+		json_array_set_new(env, i, oci_string(mu_arena_printf(arena, "%s%s", PREFIX, inside)));
+		return;
+	}
+}
+
 const char *oci_config_fill(json_t *config, const Mu__BundleRequest *r, struct mu_arena *arena)
 {
 	const char *root = json_string_value(json_object_get(json_object_get(config, "root"), "path"));
@@ -186,6 +219,7 @@ const char *oci_config_fill(json_t *config, const Mu__BundleRequest *r, struct m
 	for (size_t i = 0; i < r->n_device; i++)
 		json_array_append_new(mounts,
 				      bind_mount(r->device[i], r->device[i], "bind,nosuid,noexec", arena));
+	pass_progress_file(config, json_object_get(process, "env"), mounts, arena);
 	if (r->task_dir_mount)
 		json_array_append_new(
 		    mounts, bind_mount(r->task_dir, r->task_dir_mount, "bind,ro,nosuid,nodev", arena));

@@ -208,6 +208,17 @@ enum sch_level {
 	SCH_LEVEL_COMMAND_RESULTS = 5,
 	/* The settings that earlier releases ignored act without enable_ignored_settings. */
 	SCH_LEVEL_ALL_SETTINGS = 6,
+	/* Jobs report progress, pauses and checkpoints. Hang limits can be updated, and a hang names the stalled node. */
+	SCH_LEVEL_PROGRESS = 6,
+	/* PrologFlags=DeferBatch acts. */
+	SCH_LEVEL_DEFER_BATCH = 6,
+	/* GPUs can be not ready or unobservable, which ends no run. A fault of most GPU nodes is held back. A node without
+	 * RealMemory leaves the memory of its GPUs out. */
+	SCH_LEVEL_GPU_STATES = 6,
+	/* sched/fault/node_rules.def decides which failures make a node suspect, drain it or clear it. */
+	SCH_LEVEL_NODE_RULES = 6,
+	/* A node whose only jobs are suspended shows as MIXED. */
+	SCH_LEVEL_SUSPENDED_MIXED = 6,
 	/* An event keeps its fields from SCH_LEVEL_6_FIELD on. */
 	SCH_LEVEL_FIELDS_OF_6 = 6,
 	/* A request also reaches the tasks of an array that its own effects have split off (aftercorr). */

@@ -117,8 +117,8 @@ static uint32_t shown_base(uint32_t base, uint32_t cpus_alloc, uint32_t cpus_tot
 {
 	if (base != NODE_IDLE && base != NODE_ALLOCATED && base != NODE_MIXED)
 		return base;
-	if (!cpus_alloc)
-		return NODE_IDLE;
+	if (!cpus_alloc) /* A caller that says MIXED knows of a suspended job. */
+		return base == NODE_MIXED ? NODE_MIXED : NODE_IDLE;
 	return cpus_alloc < cpus_total ? NODE_MIXED : NODE_ALLOCATED;
 }
 

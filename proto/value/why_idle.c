@@ -18,6 +18,9 @@ static const char *const phrases[][2] = {
     [MU__IDLE_CAUSE__IDLE_RESERVED] = {"is reserved", "are reserved"},
     [MU__IDLE_CAUSE__IDLE_KEPT] = {"is planned for another job before this one would end",
 				   "are planned for other jobs before this one would end"},
+    [MU__IDLE_CAUSE__IDLE_AVOIDED] =
+	{"is suspect, and is avoided because this job or its array has just failed there",
+	 "are suspect, and are avoided because this job or its array has just failed there"},
 };
 
 /* True if GROUP would be enough for the job, but pending jobs without a plan are ahead of it. */

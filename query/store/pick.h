@@ -62,7 +62,7 @@ uint64_t pick_number(struct mu_view message, uint32_t number); /* last field NUM
 size_t pick_job_public(struct mu_view row, bool slim, uint8_t *out);
 
 /* The fields of a JobRow and of its spec that a query wants, by number. */
-enum { PICK_FIELDS_MAX = 2048 };
+enum { PICK_FIELDS_MAX = 3072 };
 struct pick_fields {
 	bool job[PICK_FIELDS_MAX], spec[PICK_FIELDS_MAX];
 	uint32_t job_last, spec_last; /* the highest number in each */

@@ -67,9 +67,11 @@ int64_t sch_due_usec(const struct sch_state *st)
 		       first_moment(&st->switch_waits),
 		       first_moment(&st->resumes),
 		       st->cluster->power_due_usec,
+		       st->cluster->gpu_review_usec,
 		       st->cluster->fair_due_usec,
 		       sch__plans_due(st, last_tick),
 		       first_moment(&st->keepers),
+		       first_moment(&st->verdicts),
 		       sch_work_count(st) ? st->cluster->now_usec : 0,
 		       first_moment(&st->exempts)};
 	if (v[3])

@@ -148,7 +148,7 @@ int sch_evolve(struct sch_state *st, const struct sch_at *at, const uint8_t *eve
 	const struct event_kind *kind = e ? kind_of(e->kind_case) : NULL;
 	if (e && check_version(e, kind, err))
 		return MU_EVERSION;
-	if (e && (unknown || !sch__since(st, SCH_LEVEL_NEW_FIELDS)))
+	if (e && (unknown || !sch__since(st, SCH_LEVEL_FIELDS_OF_6)))
 		sch__strip(st, &e->base);
 	int64_t before = st->cluster->now_usec;
 	mu_arena_reset(&st->scratch->read);

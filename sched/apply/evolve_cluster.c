@@ -1,6 +1,7 @@
 /* sched/apply/evolve_cluster.c: founding, configuration, partitions, leaders, levels, time. */
 #include "proto/config/conf_fields.h"
 #include "proto/config/line_keys.h"
+#include "sched/job/gpu_faults.h"
 #include "sched/job/errand.h"
 #include "proto/config/topology.h"
 #include "proto/schema/fields.h"
@@ -8,7 +9,9 @@
 #include "sched/apply/keep_partitions.h"
 #include "sched/apply/node_labels.h"
 #include "sched/apply/removed.h"
+#include "sched/fault/quick_failure.h"
 #include "sched/fault/resume.h"
+#include "sched/job/evolve_attempt.h"
 #include "sched/job/preempt.h"
 #include "sched/node/power.h"
 #include "sched/node/power_settings.h"
@@ -950,12 +953,14 @@ int sch__evolve_tick(struct sch_ev *ev)
 	sch__errands_move(ev, NULL);
 	sch__resv_tick(ev);
 	sch__nodes_resume(ev);
+	sch__gpu_faults_review(ev);
 	if (sch__power_review_is_due(ev))
 		sch__power_review(ev, sch__fence_is_due(ev->st), sch__node_effects());
 	begin_times(ev);
 	sch__switch_waits_end(ev);
 	sch__preempt_exempts_end(ev);
 	sch__resume_expire(ev);
+	sch__quick_failures_judge(ev, sch__job_settle);
 	sch__plans_tick(ev->st);
 	purge(ev);
 	sch__fair_tick(ev->st);

@@ -10,6 +10,7 @@
 #include "proto/config/node_features.h"
 #include "proto/schema/released_text.h"
 #include "sched/job/errand.h"
+#include "sched/job/gpu_faults.h"
 #include "sched/job/hardware_fault.h"
 #include "sched/node/reason.h"
 #include "sched/record/handlers.h"
@@ -18,6 +19,8 @@
 #include "sched/apply/boots.h"
 #include "sched/apply/evolve_node.h"
 #include "sched/fault/drain.h"
+#include "sched/fault/node_record.h"
+#include "sched/fault/released_drain.h"
 #include "sched/node/power.h"
 #include "sched/node/power_programs.h"
 #include "sched/node/power_request.h"
@@ -205,6 +208,8 @@ static bool leaves_future(const struct sch_state *st, const struct sch_node *n)
 
 static void registered_state(struct sch_ev *ev, struct sch_node *n, bool rebooted, const char *too_little)
 {
+	if (too_little && n->row->resting && sch__since(ev->st, SCH_LEVEL_NODE_RULES))
+		sch__rest_end(ev, n);
 	bool drained = keeps_drain(ev->st, n);
 	if (n->row->base_state == NODE_UNKNOWN || leaves_future(ev->st, n)) {
 		n->row->base_state = NODE_IDLE;
@@ -239,6 +244,8 @@ static void registered_state(struct sch_ev *ev, struct sch_node *n, bool reboote
 static const char *invalid_reason(struct sch_ev *ev, const struct sch_node *n, const Mu__NodeRegistered *r)
 {
 	bool drained = n->row->flags & NODE_FLAG_DRAIN && !(n->row->flags & NODE_FLAG_INVALID_REG);
+	if (n->row->resting && sch__since(ev->st, SCH_LEVEL_NODE_RULES))
+		drained = false; /* The rest would end, and the fault be forgotten. */
 	if (r->slurm_job && sch__since(ev->st, SCH_LEVEL_MOVES))
 		drained = false; /* Otherwise resuming the node would put jobs beside Slurm's. */
 	if (r->fault && *r->fault && !drained && sch__since(ev->st, SCH_LEVEL_NETWORK))
@@ -271,6 +278,16 @@ static void release_unstarted(struct sch_ev *ev, struct sch_node *n, const Mu__N
 	for (uint32_t i = 0; i < count; i++)
 		if (!is_held(r, &hold[i]) && hold[i].job->state == JOB_RUNNING && sch__job_requeues(ev->st, hold[i].job))
 			release(ev, n, &hold[i]);
+}
+
+/* Before SCH_LEVEL_GPU_STATES. */
+static void drain_for_gpus_at_once(struct sch_ev *ev, struct sch_node *n, const char *fault)
+{
+	/* The drain of an invalid node ends with its next valid registration, so the drain for a GPU replaces it. */
+	if (sch__since(ev->st, SCH_LEVEL_BLAME) && !keeps_drain(ev->st, n))
+		n->row->flags &= ~(uint32_t)NODE_FLAG_DRAIN;
+	sch__node_drain(ev, n, fault);
+	sch__gpu_faults_registered(ev, n, true);
 }
 
 int sch__evolve_node_registered(struct sch_ev *ev)
@@ -338,13 +355,10 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 	    (sch__since(ev->st, SCH_LEVEL_REASON_KINDS) ? sch__reason_is_invalid(n->row)
 							: mu_released_reason_is_fault(n->row, r->fault)))
 		sch__reason_set_author(ev->st, n->row, FAULT_AUTHOR, false);
-	/* The drain of an invalid node ends with its next valid registration, so the drain for a GPU replaces it. */
-	if (fault && sch__since(ev->st, SCH_LEVEL_BLAME) && !keeps_drain(ev->st, n))
-		n->row->flags &= ~(uint32_t)NODE_FLAG_DRAIN;
-	if (fault) {
-		sch__node_drain(ev, n, fault);
-		sch__gpu_faults_registered(ev, n);
-	}
+	if (sch__since(ev->st, SCH_LEVEL_GPU_STATES))
+		sch__gpus_registered(ev, n, r, fault);
+	else if (fault)
+		drain_for_gpus_at_once(ev, n, fault);
 	release_unstarted(ev, n, r);
 	sch__boots_note_rival(ev, n);
 	continue_booting_jobs(ev, n);
@@ -397,6 +411,7 @@ int sch__evolve_nodes_heard(struct sch_ev *ev)
 			sch__node_heard(st, n, 0);
 	}
 	st->cluster->heard_usec = ev->now;
+	sch__v5_suspects_review(ev);
 	sch__drains_review(ev);
 	for (size_t i = 0; i < h->n_beat; i++) {
 		struct sch_node *n = sch__node(st, h->beat[i]->node);
@@ -555,6 +570,7 @@ static void update_state(struct sch_ev *ev, struct sch_node *n, const Mu__NodeUp
 	default:
 		break;
 	}
+	sch__gpu_fault_follow_update(ev, n, word == WORD_RESUME || word == WORD_UNDRAIN);
 	if (u->fenced)
 		sch__node_release_all(ev, n);
 	if (u->has_resume_after_sec || word == WORD_RESUME || word == WORD_IDLE)
@@ -572,6 +588,10 @@ void sch__nodes_resume(struct sch_ev *ev)
 		if (!n || n->resume_key > ev->now || !sch__work_left(st))
 			return;
 		sch__work_spend(st, SCH_COST_CHANGE);
+		if (n->resume_key != n->row->resume_usec) {
+			sch__record_review(ev, n);
+			continue;
+		}
 		if (n->row->resting) {
 			sch__rest_end(ev, n);
 			continue;

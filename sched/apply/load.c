@@ -13,6 +13,7 @@
 #include "sched/recurring/trigger_watch.h"
 #include "sched/row_hash.h"
 #include "sched/stored_row.h"
+#include "sched/state/gpu_hold.h"
 #include "sched/state/account.h"
 #include "sched/apply/answers.h"
 #include "sched/apply/load.h"
@@ -101,6 +102,7 @@ static int load_node(struct sch_state *st, const uint8_t *row, size_t len, struc
 			mu__gpu_share__free_unpacked(r->gres[i]->share[--r->gres[i]->n_share], NULL);
 		SCH_SET(r->gres[i], used, 0);
 	}
+	sch__gpu_hold_hide(r);
 	return sch__node_build(st, r, &n);
 }
 

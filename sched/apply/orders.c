@@ -6,6 +6,7 @@
 #include "proto/layout/near.h"
 #include "proto/value/power.h"
 #include "sched/fault/requeue.h"
+#include "sched/fault/restart.h"
 #include "sched/fault/resume.h"
 #include "sched/job/errand.h"
 #include "sched/apply/fence.h"
@@ -351,6 +352,7 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 	job_part(st, j, o, arena);
 	run_part(j, o);
 	sch__resume_order(st, j, o);
+	sch__restart_order(st, j, n, o);
 	SCH_SET(o, report_gpu_usage, sch__since(st, SCH_LEVEL_GPU_USAGE));
 	o->has_imex_channel = st->config.imex_channels;
 	o->imex_channel = a->imex_channel ? a->imex_channel : j->run->imex_channel;

@@ -36,8 +36,8 @@ static void avoid_nodes(const struct sch_state *st, uint32_t id, struct sch_requ
 	MU_CLEANUP(mu_bits_free) struct mu_bits others = {0};
 
 	sch__avoided_nodes(st, id, &avoided);
-	mu_bits_copy(&others, &request->nodes);
-	mu_bits_and(&others, &st->usable);
+	sch__alternative_nodes(st, &others);
+	mu_bits_and(&others, &request->nodes);
 	mu_bits_andnot(&others, &avoided);
 	if (!sch__feasible(st, &request->need, request->need.part, &others, &request->required))
 		mu_bits_andnot(&request->nodes, &avoided);

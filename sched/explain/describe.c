@@ -5,6 +5,7 @@
 
 #include "proto/value/hostlist.h"
 #include "sched/record/intern.h"
+#include "sched/state/gpu_hold.h"
 #include "sched/state/array.h"
 
 char *sch__describe_text(const char *text, struct mu_arena *arena)
@@ -29,14 +30,16 @@ char *sch__describe_nodes(const struct sch_state *st, const struct mu_bits *node
 Mu__WaitNode *sch__describe_node(const struct sch_node *n, struct mu_arena *arena)
 {
 	Mu__WaitNode *row = mu_arena_alloc(arena, sizeof(*row));
+	Mu__NodeRow shown = *n->row;
 
+	sch__gpu_hold_show(&shown, arena);
 	mu__wait_node__init(row);
-	row->name = sch__describe_text(n->row->name, arena);
-	SCH_SET(row, base_state, n->row->base_state);
-	SCH_SET(row, flags, n->row->flags);
-	row->reason = sch__describe_text(n->row->reason, arena);
-	row->reason_user = sch__describe_text(n->row->reason_user, arena);
-	SCH_SET(row, reason_usec, n->row->reason_usec);
+	row->name = sch__describe_text(shown.name, arena);
+	SCH_SET(row, base_state, shown.base_state);
+	SCH_SET(row, flags, shown.flags);
+	row->reason = sch__describe_text(shown.reason, arena);
+	row->reason_user = sch__describe_text(shown.reason_user, arena);
+	SCH_SET(row, reason_usec, shown.reason_usec);
 	return row;
 }
 

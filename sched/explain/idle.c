@@ -9,9 +9,10 @@
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
 #include "sched/state/recovery.h"
+#include "sched/state/suspects.h"
 
 #define CAUSE(name) MU__IDLE_CAUSE__IDLE_##name
-enum { CAUSES = CAUSE(KEPT) + 1 };
+enum { CAUSES = CAUSE(AVOIDED) + 1 };
 
 struct survey {
 	const struct sch_state *st;
@@ -77,6 +78,8 @@ static Mu__IdleCause cause_of(struct survey *s, struct sch_node *n)
 		return CAUSE(TOO_SMALL);
 	if (s->c.confined && !mu_bits_test(&s->c.resv->nodes, n->rank))
 		return CAUSE(OUTSIDE_RESERVATION);
+	if (!mu_bits_test(&s->c.request.nodes, n->rank) && sch__failed_on(n, s->job))
+		return n->usable ? CAUSE(AVOIDED) : CAUSE(OUT_OF_SERVICE);
 	if (!mu_bits_test(&s->c.request.nodes, n->rank))
 		return CAUSE(NOT_REQUESTED);
 	if (s->job->shape->nodes_max == 1 && is_too_small_alone(s, n))

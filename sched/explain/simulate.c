@@ -192,7 +192,7 @@ static bool has_future(const struct simulation *s)
 	const struct sch_state *st = s->st;
 	const struct sch_job *j = sch__job(st, s->id);
 	bool timers = st->begins.count || st->due.count || st->resvs.count || st->switch_waits.count ||
-		      st->resumes.count || st->keepers.count || st->exempts.count;
+		      st->resumes.count || st->keepers.count || st->verdicts.count || st->exempts.count;
 
 	return j && j->state == JOB_PENDING && (s->next_end_usec < INT64_MAX || timers);
 }

@@ -2,8 +2,8 @@
 #include "sched/fault/drain.h"
 
 #include "proto/config/conf.h"
-#include "proto/value/failure.h"
 #include "sched/drain_status.h"
+#include "sched/fault/node_record.h"
 #include "sched/node/power.h"
 #include "sched/node/reason.h"
 #include "sched/state/cluster.h"
@@ -14,11 +14,6 @@
 enum {
 	USER_WINDOW_SEC = 24 * 3600,
 	ALERT_SEC = 600,
-	REST_SEC = 60,
-	REST_DOUBLINGS = 5,
-	SUSPECT_SEC = 600,
-	WITHHELD_SUSPECT_SEC = 3600,
-	LONGEST_AVOID_SEC = 24 * 3600,
 	FAILED_JOBS_TO_WARN = 3,
 	SMALL_PARTITION_NODES = 3,
 };
@@ -50,7 +45,7 @@ static void clear_auto_drain(Mu__NodeRow *row)
 	SCH_SET(row, auto_drain_uid, 0);
 }
 
-static void set_withheld(struct sch_state *st, struct sch_node *n, int64_t usec, uint32_t job)
+void sch__drain_set_withheld(struct sch_state *st, struct sch_node *n, int64_t usec, uint32_t job)
 {
 	SCH_SET(n->row, drain_withheld_usec, usec);
 	SCH_SET(n->row, drain_withheld_job, job);
@@ -65,7 +60,7 @@ void sch__node_drain(struct sch_ev *ev, struct sch_node *n, const char *reason)
 	if (n->row->power_marks & MU_POWER_DRAINED)
 		sch__power_mark(n, 0, MU_POWER_DRAINED);
 	clear_auto_drain(n->row);
-	set_withheld(ev->st, n, 0, 0);
+	sch__drain_set_withheld(ev->st, n, 0, 0);
 	n->row->flags |= NODE_FLAG_DRAIN;
 	sch__reason_set(ev->st, n->row, MU__REASON_KIND__OTHER, reason, "slurm");
 	if (sch__since(ev->st, SCH_LEVEL_BLAME))
@@ -108,72 +103,35 @@ static enum sch_drain_result check_limits(const struct sch_state *st, int64_t no
 	return all >= cluster_limit(st) ? SCH_DRAIN_LIMIT : SCH_DRAINED;
 }
 
-enum sch_drain_result sch__drain_for_job(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j,
-					 enum sch_drain_kind kind, const char *reason)
+enum sch_drain_result sch__drain_within_limits(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j,
+					       const struct sch_drain *drain)
 {
 	Mu__NodeRow *row = n->row;
+	bool is_temporary = drain->until_usec || drain->ends_with_job;
 	bool is_out = row->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL) || row->base_state == NODE_DOWN;
-	bool is_temporary = kind == SCH_DRAIN_REST || kind == SCH_DRAIN_STUCK;
+	/* From feature version 6 a rest gives way to a later one. */
+	bool may_extend = row->resting && sch__since(ev->st, SCH_LEVEL_NODE_RULES) &&
+			  row->base_state != NODE_DOWN &&
+			  (drain->ends_with_job || drain->until_usec > row->resume_usec);
 
-	if (!sch__since(ev->st, SCH_LEVEL_BLAME)) {
-		sch__node_drain(ev, n, reason);
-		return SCH_DRAINED;
-	}
-	if (is_temporary ? is_out : stays_drained(row))
+	if (is_temporary ? is_out && !may_extend : stays_drained(row))
 		return SCH_DRAINED;
 	enum sch_drain_result result =
-	    row->resting ? SCH_DRAINED : check_limits(ev->st, ev->now, j, kind != SCH_DRAIN_PROVEN);
+	    row->resting ? SCH_DRAINED : check_limits(ev->st, ev->now, j, !drain->passes_user_limit);
 
 	if (result != SCH_DRAINED) {
-		set_withheld(ev->st, n, ev->now, j->id);
-		if (sch__since(ev->st, SCH_LEVEL_EVIDENCE))
-			sch__suspect_add(ev->st, n, j, ev->now + WITHHELD_SUSPECT_SEC * SCH_USEC);
+		sch__drain_set_withheld(ev->st, n, ev->now, j->id);
 		return result;
 	}
-	sch__node_drain(ev, n, reason);
+	sch__node_drain(ev, n, drain->reason);
 	row->has_auto_drain_uid = true;
 	row->auto_drain_uid = j->who->uid;
-	if (kind == SCH_DRAIN_STUCK) {
+	if (is_temporary) {
 		SCH_SET(row, resting, true);
-		SCH_SET(row, resume_usec, 0);
-		node_changed(ev->st, n);
-	}
-	if (kind == SCH_DRAIN_REST) {
-		uint32_t doublings = row->rests < REST_DOUBLINGS ? row->rests : REST_DOUBLINGS;
-
-		SCH_SET(row, resting, true);
-		SCH_SET(row, resume_usec, ev->now + (REST_SEC * SCH_USEC << doublings));
-		SCH_SET(row, rests, doublings + 1);
+		SCH_SET(row, resume_usec, drain->until_usec);
 		node_changed(ev->st, n);
 	}
 	return SCH_DRAINED;
-}
-
-enum sch_drain_result sch__drain_for_launch(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j,
-					    bool confirmed, uint32_t failure, const Mu__AttemptEnded *report)
-{
-	const char *detail = report->detail ? report->detail : mu_failure_text(report->failure);
-	const char *reason = failure == MU_FAILURE_PROLOG && report->drain
-				 ? report->drain
-				 : mu_arena_printf(ev->arena, "launch of job %u failed: %s", j->id, detail);
-
-	return sch__drain_for_job(ev, n, j, confirmed ? SCH_DRAIN_PROVEN : SCH_DRAIN_PLAIN, reason);
-}
-
-void sch__drain_for_report(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j,
-			   const Mu__AttemptEnded *report)
-{
-	bool passes = report->drain_passes && sch__since(ev->st, SCH_LEVEL_EVIDENCE);
-
-	if (report->drain && *report->drain)
-		sch__drain_for_job(ev, n, j, passes ? SCH_DRAIN_STUCK : SCH_DRAIN_PLAIN, report->drain);
-}
-
-void sch__suspect_node(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j)
-{
-	int64_t from_usec = n->row->resting && n->row->resume_usec > ev->now ? n->row->resume_usec : ev->now;
-
-	sch__suspect_add(ev->st, n, j, from_usec + SUSPECT_SEC * SCH_USEC);
 }
 
 static bool holds_ended_run(const struct sch_node *n)
@@ -188,41 +146,12 @@ static bool holds_ended_run(const struct sch_node *n)
 	return false;
 }
 
-static bool is_within_a_day(const struct sch_ev *ev, int64_t usec)
-{
-	return usec && ev->now - usec < LONGEST_AVOID_SEC * SCH_USEC;
-}
-
-/* On a full cluster a bad node is the only free one, so it stays suspect while a job that failed there waits. A whole
- * array avoids it that long only if a limit has withheld its drain. */
-static void review_suspect(struct sch_ev *ev, struct sch_node *n)
-{
-	const Mu__NodeRow *row = n->row;
-	bool is_withheld = is_within_a_day(ev, row->drain_withheld_usec);
-	bool may_still_fail = is_withheld || is_within_a_day(ev, row->failure_usec);
-
-	for (size_t i = 0; may_still_fail && i < row->n_failed_job; i++) {
-		const struct sch_job *j = sch__job(ev->st, row->failed_job[i]);
-
-		if (j && j->state == JOB_PENDING && (is_withheld || !j->array)) {
-			sch__suspect_node(ev, n, j);
-			return;
-		}
-	}
-	sch__suspect_clear(ev->st, n);
-	set_withheld(ev->st, n, 0, 0);
-}
-
 void sch__drains_review(struct sch_ev *ev)
 {
 	struct sch_state *st = ev->st;
 
 	if (!sch__since(st, SCH_LEVEL_EVIDENCE))
 		return;
-	for (uint32_t rank = mu_bits_next(&st->suspect, 0); rank != UINT32_MAX;
-	     rank = mu_bits_next(&st->suspect, rank + 1))
-		if (st->by_rank[rank]->row->suspect_until_usec <= ev->now)
-			review_suspect(ev, st->by_rank[rank]);
 	for (uint32_t rank = mu_bits_next(&st->auto_drained, 0); rank != UINT32_MAX;
 	     rank = mu_bits_next(&st->auto_drained, rank + 1)) {
 		struct sch_node *n = st->by_rank[rank];
@@ -240,8 +169,9 @@ void sch__drain_take_over(struct sch_ev *ev, struct sch_node *n)
 	for (uint32_t rank = mu_bits_next(&st->drain_withheld, 0);
 	     is_auto_drained(n->row) && rank != UINT32_MAX;
 	     rank = mu_bits_next(&st->drain_withheld, rank + 1))
-		set_withheld(st, st->by_rank[rank], 0, 0);
-	set_withheld(st, n, 0, 0);
+		sch__drain_set_withheld(st, st->by_rank[rank], 0, 0);
+	sch__drain_set_withheld(st, n, 0, 0);
+	sch__record_clear(ev, n);
 	sch__suspect_clear(st, n);
 	clear_auto_drain(n->row);
 	SCH_SET(n->row, failure_usec, 0);
@@ -250,15 +180,27 @@ void sch__drain_take_over(struct sch_ev *ev, struct sch_node *n)
 void sch__rest_end(struct sch_ev *ev, struct sch_node *n)
 {
 	Mu__NodeRow *row = n->row;
+	bool is_invalid = row->flags & NODE_FLAG_INVALID_REG;
+	bool has_own_reason = row->reason_usec == row->auto_drain_usec && row->base_state != NODE_DOWN;
 
-	if (!(row->flags & NODE_FLAG_INVALID_REG))
+	if (!is_invalid)
 		row->flags &= ~(uint32_t)NODE_FLAG_DRAIN;
-	if (row->reason_usec == row->auto_drain_usec && row->base_state != NODE_DOWN)
-		sch__reason_set(ev->st, n->row, MU__REASON_KIND__OTHER, NULL, NULL);
+	if (has_own_reason && is_invalid && sch__since(ev->st, SCH_LEVEL_NODE_RULES))
+		sch__reason_set(ev->st, row, MU__REASON_KIND__INVALID,
+				"Low resources: less hardware than configured", "slurm");
+	else if (has_own_reason)
+		sch__reason_set(ev->st, row, MU__REASON_KIND__OTHER, NULL, NULL);
 	clear_auto_drain(row);
-	SCH_SET(row, failure_usec, ev->now); /* The series goes on if the next launch fails too. */
+	if (!sch__since(ev->st, SCH_LEVEL_NODE_RULES))
+		SCH_SET(row, failure_usec, ev->now); /* The series goes on if the next launch fails too. */
 	node_changed(ev->st, n);
 	sch__wake(ev->st);
+}
+
+void sch__rest_withhold(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j)
+{
+	sch__rest_end(ev, n);
+	sch__drain_set_withheld(ev->st, n, ev->now, j->id);
 }
 
 /* Whether ROW's drain was withheld lately, and would be again. Of a job that is gone the user is not known. */
@@ -287,14 +229,17 @@ struct sch_drain_status sch_drain_status(const struct sch_state *st)
 			status.temporary++;
 			status.temporary_node = row->name;
 		}
-		/* A job or two that fail without evidence against the node are no cause for a warning. */
+		/* Below feature version 6, a job or two that fail without evidence are no cause for a warning. */
 		bool is_notable =
 		    row->failures || row->drain_withheld_usec || row->n_failed_job >= FAILED_JOBS_TO_WARN;
+		uint32_t job = row->suspect_job;
 
-		if (row->n_failed_job && is_notable && st->node[i]->usable) {
+		if (!job && row->n_failed_job && is_notable)
+			job = row->failed_job[row->n_failed_job - 1];
+		if (job && st->node[i]->usable) {
 			status.suspect++;
 			status.suspect_node = row->name;
-			status.suspect_job = row->failed_job[row->n_failed_job - 1];
+			status.suspect_job = job;
 		}
 		if (is_still_withheld(st, row)) {
 			status.withheld++;

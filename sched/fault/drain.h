@@ -13,32 +13,24 @@ enum sch_drain_result {
 	SCH_DRAIN_LIMIT,      /* MusterDrainPercent */
 };
 
-enum sch_drain_kind {
-	SCH_DRAIN_PLAIN,
-	SCH_DRAIN_PROVEN, /* the same job works elsewhere, so the user's limit does not apply */
-	SCH_DRAIN_REST,	  /* ends by itself; each rest in a series is twice as long */
-	SCH_DRAIN_STUCK,  /* ends when no ended job has anything left on the node */
+struct sch_drain {
+	const char *reason;
+	int64_t until_usec; /* it is a rest, which ends by itself then; 0: it lasts */
+	bool ends_with_job; /* it ends when no ended job has anything left on the node */
+	bool passes_user_limit;
 };
 
 /* Drains N whatever the limits say, for hardware that must not be used. */
 void sch__node_drain(struct sch_ev *ev, struct sch_node *n, const char *reason);
 
 /* Drains N because of what happened to J there, if the limits allow it. */
-enum sch_drain_result sch__drain_for_job(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j,
-					 enum sch_drain_kind kind, const char *reason);
+enum sch_drain_result sch__drain_within_limits(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j,
+					       const struct sch_drain *drain);
 
-/* The same for a launch that failed with the code FAILURE. CONFIRMED: a similar job launches elsewhere. */
-enum sch_drain_result sch__drain_for_launch(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j,
-					    bool confirmed, uint32_t failure, const Mu__AttemptEnded *report);
+/* Notes that a limit kept N from being drained for JOB at USEC; 0: it has not. */
+void sch__drain_set_withheld(struct sch_state *st, struct sch_node *n, int64_t usec, uint32_t job);
 
-/* Drains N if REPORT, about a run of J, asks for that. */
-void sch__drain_for_report(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j,
-			   const Mu__AttemptEnded *report);
-
-/* Makes N suspect (sched/state/suspects.h) because J failed there. That lasts beyond a temporary drain. */
-void sch__suspect_node(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j);
-
-/* Ends the suspicions and the drains whose cause has passed. Visits the nodes that have one. */
+/* Ends the drains that have waited for jobs to leave. Visits the drained nodes. */
 void sch__drains_review(struct sch_ev *ev);
 
 /* An operator sets the state or reason of N. The caller updates the node's indexes. */
@@ -46,5 +38,7 @@ void sch__drain_take_over(struct sch_ev *ev, struct sch_node *n);
 
 /* Ends the rest of N, and nothing else that keeps it out of service. */
 void sch__rest_end(struct sch_ev *ev, struct sch_node *n);
+/* The same where the limit of the user of J turns out to apply. */
+void sch__rest_withhold(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j);
 
 #endif

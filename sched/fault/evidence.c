@@ -3,6 +3,7 @@
 
 #include "proto/schema/pb.h"
 #include "proto/value/failure.h"
+#include "sched/fault/node_record.h"
 #include "sched/record/intern.h"
 #include "sched/state/array.h"
 #include "sched/state/cluster.h"
@@ -26,6 +27,7 @@ struct search {
 	const Mu__AttemptEnded *report;
 	const Mu__StepRow *failed_step; /* NULL: the launch of the job has failed */
 	int64_t since_usec;		/* jobs that started earlier prove nothing */
+	bool same_start;		/* and so do those that started later */
 	uint32_t compared;
 };
 
@@ -122,7 +124,7 @@ bool sch__step_runs_program(const struct sch_state *st, const Mu__StepRow *row)
 	return row->state == JOB_RUNNING && (row->tasks_started || !sch__since(st, SCH_LEVEL_EVIDENCE));
 }
 
-static bool script_started(struct sch_ev *ev, const struct sch_job *j)
+bool sch__script_started(struct sch_ev *ev, const struct sch_job *j)
 {
 	if (j->state != JOB_RUNNING)
 		return j->state == JOB_COMPLETED && sch__spec_open(j->spec, ev->arena)->batch;
@@ -141,7 +143,7 @@ static bool happens_in_preparation(uint32_t failure)
 static bool script_got_further(const struct search *s, const struct sch_job *other)
 {
 	if (other->state != JOB_RUNNING || happens_in_preparation(s->report->failure))
-		return script_started(s->ev, other);
+		return sch__script_started(s->ev, other);
 	const Mu__StepRow *row = find_step(s->ev, other, MU_STEP_BATCH);
 
 	return row && row->state == JOB_RUNNING;
@@ -160,12 +162,12 @@ static bool step_started(const struct search *s, const struct sch_job *other)
 static bool launched_elsewhere(struct search *s, const struct sch_job *other)
 {
 	if (other == s->job || other->who->uid != s->job->who->uid || !other->run ||
-	    other->start_usec < s->since_usec)
+	    other->start_usec < s->since_usec || (s->same_start && other->start_usec > s->since_usec))
 		return false;
 	const struct sch_node *host = sch__node(s->ev->st, sch__text(other->run->batch_host));
 
 	/* A host on which the user's launches have failed since proves nothing. */
-	if (!host || host == s->node ||
+	if (!host || host == s->node || sch__user_failed_after(host, other->who->uid, other->start_usec) ||
 	    (host->row->failure_usec > other->start_usec && host->row->failure_uid == other->who->uid))
 		return false;
 	s->compared++;
@@ -213,6 +215,27 @@ bool sch__launches_elsewhere(struct sch_ev *ev, const struct sch_job *j, const s
 	    &(struct search){.ev = ev, .job = j, .node = n, .report = report, .since_usec = since_usec});
 }
 
+/* Agents up to 0.2.0 send no code. */
+uint32_t sch__launch_failure_code(const Mu__AttemptEnded *report)
+{
+	if (report->failure)
+		return report->failure;
+	if (report->exit_code || report->exit_signal)
+		return MU_FAILURE_FILE;
+	return report->drain && *report->drain ? MU_FAILURE_PROLOG : MU_FAILURE_SYSTEM;
+}
+
+bool sch__launches_with(struct sch_ev *ev, const struct sch_job *j, const struct sch_node *n,
+			const Mu__AttemptEnded *report)
+{
+	return search_all(&(struct search){.ev = ev,
+					   .job = j,
+					   .node = n,
+					   .report = report,
+					   .since_usec = j->start_usec,
+					   .same_start = true});
+}
+
 /* The latest failed step among the first ones of J, or NULL. */
 static const Mu__StepRow *failed_step_of(struct sch_ev *ev, const struct sch_job *j)
 {
@@ -227,6 +250,13 @@ static const Mu__StepRow *failed_step_of(struct sch_ev *ev, const struct sch_job
 			failed = row;
 	}
 	return NULL;
+}
+
+const char *sch__first_failed_node(struct sch_ev *ev, const struct sch_job *j)
+{
+	const Mu__StepRow *step = failed_step_of(ev, j);
+
+	return step && step->first_failure ? step->first_failure->node : NULL;
 }
 
 bool sch__step_starts_elsewhere(struct sch_ev *ev, const struct sch_job *j, const struct sch_node *n,
@@ -275,7 +305,8 @@ bool sch__failed_job_runs_elsewhere(struct sch_ev *ev, const struct sch_node *n,
 		if (!other || !other->run || !other->restarts ||
 		    (ignored_uid && other->who->uid == *ignored_uid))
 			continue;
-		if (!sch__same(sch__text(other->run->batch_host), n->row->name) && script_started(ev, other))
+		if (!sch__same(sch__text(other->run->batch_host), n->row->name) &&
+		    sch__script_started(ev, other))
 			return true;
 	}
 	return false;

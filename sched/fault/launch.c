@@ -2,318 +2,237 @@
 #include "sched/fault/launch.h"
 
 #include "proto/value/failure.h"
-#include "sched/fault/drain.h"
+#include "sched/fault/blame.h"
 #include "sched/fault/evidence.h"
 #include "sched/fault/node_loss.h"
-#include "sched/fault/released_policy.h"
+#include "sched/fault/quick_failure.h"
+#include "sched/fault/released_launch.h"
 #include "sched/record/intern.h"
-#include "sched/state/cluster.h"
-#include "sched/state/digest.h"
 #include "sched/state/queue.h"
 #include "sched/state/room.h"
-#include "sched/state/suspects.h"
 
-enum {
-	FAILURES_TO_REST = 3,
-	/* What fails on so many nodes without evidence against any of them is not the fault of those nodes. */
-	TRIAL_NODES = 3,
-	/* A task can fail by its own fault while the rest of its array works. These end its tour of the nodes. */
-	DOUBTFUL_LAUNCHES_MAX = 8,
-	DOUBTFUL_RUNS_MAX = 2,
-	SAME_TIME_SEC = 2,
-};
+enum { STEP_REQUEUES_MAX = 2, OTHER_USER_SEC = 300 };
 
-enum rule {
-#define SCH_LAUNCH_RULE(name, confirmed, otherwise) RULE_##name,
-#include "sched/fault/launch_rules.def"
-};
-
-static enum rule rule_of(uint32_t failure)
+static bool is_released(const struct sch_ev *ev)
 {
-	static const enum rule rules[] = {
-#define SCH_LAUNCH_FAILURE(failure, rule) [MU_FAILURE_##failure] = RULE_##rule,
-#include "sched/fault/launch_rules.def"
-	};
-
-	return failure < sizeof rules / sizeof *rules ? rules[failure] : RULE_PASSING;
+	return !sch__since(ev->st, SCH_LEVEL_NODE_RULES);
 }
 
-/* ---- the node ---- */
-
-static bool has_evidence_against(const struct sch_node *n)
+/* Whether N is suspect, another user's launch has just failed there, or J is being tried on several nodes. */
+static bool is_in_doubt(const struct sch_ev *ev, const struct sch_job *j, const struct sch_node *n)
 {
-	return n->row->failures || n->row->drain_withheld_usec;
-}
+	for (size_t i = 0; i < n->row->n_failure; i++) {
+		const Mu__NodeFailure *record = n->row->failure[i];
 
-/* The nodes other than N on which J has failed, and against which there is no evidence. */
-static uint32_t count_doubtful_nodes(const struct sch_state *st, const struct sch_job *j,
-				     const struct sch_node *n)
-{
-	uint32_t count = 0;
-
-	for (uint32_t rank = mu_bits_next(&st->suspect, 0); rank != UINT32_MAX;
-	     rank = mu_bits_next(&st->suspect, rank + 1)) {
-		const struct sch_node *other = st->by_rank[rank];
-
-		if (other != n && !has_evidence_against(other) && sch__failed_on(other, j))
-			count++;
+		if (record->uid != j->who->uid && record->failure &&
+		    ev->now - record->usec < OTHER_USER_SEC * SCH_USEC)
+			return true;
 	}
-	return count;
+	return n->row->suspect_until_usec || j->run->recovery.trials;
 }
 
-/* The failure of J on N was its own or the site's, so its earlier failures say nothing about their nodes. */
-static void acquit_nodes(struct sch_ev *ev, const struct sch_job *j)
+static struct sch_failure describe(struct sch_ev *ev, const struct sch_job *j, const struct sch_node *n,
+				   const Mu__AttemptEnded *report, uint32_t code)
 {
-	struct sch_state *st = ev->st;
+	struct sch_failure failure = {.evidence = sch__launch_evidence(code), .code = code};
+	const char *detail = report->detail ? report->detail : mu_failure_text(code);
 
-	for (uint32_t rank = mu_bits_next(&st->suspect, 0); rank != UINT32_MAX;
-	     rank = mu_bits_next(&st->suspect, rank + 1))
-		if (!has_evidence_against(st->by_rank[rank]))
-			sch__suspect_withdraw(st, st->by_rank[rank], j);
+	failure.works_elsewhere = sch__launches_elsewhere(ev, j, n, report, j->start_usec);
+	failure.witnessed = failure.works_elsewhere && sch__launches_with(ev, j, n, report);
+	if (code == MU_FAILURE_PROLOG)
+		failure.drain_reason =
+		    report->drain && !report->epilog_failed ? report->drain : "Prolog error";
+	else if (failure.evidence == SCH_EVIDENCE_SYSTEM)
+		failure.drain_reason =
+		    mu_arena_printf(ev->arena, "launch of job %u failed: %s", j->id, detail);
+	return failure;
 }
 
-/* Counts a failure of J against N, and drains N temporarily if such failures repeat. Only evidence leads here. */
-static void count_failure(struct sch_ev *ev, const struct sch_job *j, struct sch_node *n, const char *what)
+/* An older job that works elsewhere is no evidence against N, but it is a reason to try again. */
+static enum sch_end_cause try_or_fail(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
+				      const Mu__AttemptEnded *report, struct sch_failure *failure)
 {
-	sch__extend_failure_series(ev, n, j->who->uid);
-	SCH_SET(n->row, failures, n->row->failures + 1);
-	if (n->row->failures >= FAILURES_TO_REST)
-		sch__drain_for_job(ev, n, j, SCH_DRAIN_REST,
-				   mu_arena_printf(ev->arena, "launches fail: %s (job %u)", what, j->id));
-	sch__suspect_node(ev, n, j);
-}
+	bool has_worked = failure->works_elsewhere || sch__launches_elsewhere(ev, j, n, report, 0);
+	bool is_script = report->batch && !j->het_offset && sch__spec_open(j->spec, ev->arena)->batch;
+	bool is_worth_a_try = sch__node_rule(failure->evidence)->job == SCH_JOB_TRY || is_in_doubt(ev, j, n);
 
-/* Makes J avoid N, without any evidence against N. */
-static void doubt_node(struct sch_ev *ev, const struct sch_job *j, struct sch_node *n)
-{
-	sch__extend_failure_series(ev, n, j->who->uid);
-	if (!has_evidence_against(n) && count_doubtful_nodes(ev->st, j, n) + 1 >= TRIAL_NODES)
-		acquit_nodes(ev, j);
-	else
-		sch__suspect_node(ev, n, j);
-}
+	failure->is_own = !has_worked && !(is_script && is_worth_a_try);
+	failure->is_own_if_stuck = !has_worked;
+	struct sch_blame blame = sch__blame_failure(ev, j, n, failure);
 
-/* J is requeued after FAILURE on N. */
-static void weigh_failure(struct sch_ev *ev, const struct sch_job *j, struct sch_node *n,
-			  const Mu__AttemptEnded *report, uint32_t failure)
-{
-	/* A service or plugin of the whole site may have failed since an older job started. */
-	int64_t since_usec =
-	    rule_of(failure) == RULE_LIKELY_JOB ? 0 : j->start_usec - SAME_TIME_SEC * SCH_USEC;
-
-	if (sch__launches_elsewhere(ev, j, n, report, since_usec) ||
-	    sch__failed_job_runs_elsewhere(ev, n, NULL))
-		count_failure(ev, j, n, mu_failure_text(failure));
-	else
-		doubt_node(ev, j, n);
-}
-
-/* ---- the job ---- */
-
-/* A job returns to a node on which it failed only if it has no other. */
-static bool has_returned(const struct sch_job *j, const struct sch_node *n)
-{
-	return j->launch_failures && sch__failed_on(n, j);
-}
-
-/* Whether to find out by another launch, on another node, whose fault the failure was. */
-static bool deserves_trial(struct sch_ev *ev, const struct sch_job *j, const struct sch_node *n,
-			   const Mu__AttemptEnded *report)
-{
-	const struct sch_part *part = sch__part(ev->st, sch__text(j->partition));
-	bool can_move = report->batch && !j->het_offset && !j->shape->required &&
-			sch__spec_open(j->spec, ev->arena)->batch;
-	bool fails_others = sch__in_failure_series(ev, n) && n->row->failure_uid != j->who->uid;
-
-	if (!part || !can_move)
-		return false;
-	if (rule_of(report->failure) == RULE_LIKELY_JOB && !fails_others && !n->row->suspect_until_usec)
-		return false;
-	uint32_t tried = count_doubtful_nodes(ev->st, j, n);
-
-	if (!j->array && tried > j->launch_failures) /* It met only outages on the other nodes. */
-		tried = j->launch_failures;
-	bool is_known_bad = n->row->suspect_until_usec && has_evidence_against(n);
-	/* The tasks of an array share their list of nodes. They add to it, and clear it, for each other. */
-	bool is_repeat = !j->array && has_returned(j, n);
-	/* Another failure on the same node proves nothing about the job, unless something else points to it. */
-	bool points_to_job = tried || rule_of(report->failure) == RULE_LIKELY_JOB;
-
-	if (is_repeat && points_to_job && !is_known_bad)
-		return false;
-	bool task_has_toured = j->array && tried && j->launch_failures + 1 >= TRIAL_NODES;
-	bool has_trial_left = tried + 1 < TRIAL_NODES && !task_has_toured;
-
-	return part->row->total_nodes > j->run->alloc_count + tried && (is_known_bad || has_trial_left);
-}
-
-static bool may_work_elsewhere(struct sch_ev *ev, const struct sch_job *j, const struct sch_node *n,
-			       const Mu__AttemptEnded *report)
-{
-	return j->launch_failures < DOUBTFUL_LAUNCHES_MAX &&
-	       (sch__launches_elsewhere(ev, j, n, report, 0) || deserves_trial(ev, j, n, report));
-}
-
-static enum sch_end_cause charge_job_or_node(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
-					     const Mu__AttemptEnded *report)
-{
-	if (!may_work_elsewhere(ev, j, n, report)) {
-		sch__extend_failure_series(ev, n, j->who->uid);
-		acquit_nodes(ev, j);
+	if (blame.is_acquitted || !blame.can_move)
 		return SCH_END_LAUNCH_JOB;
-	}
-	if (has_returned(j, n)) /* MaxBatchRequeue must end the loop. */
-		j->run->system_requeues++;
-	weigh_failure(ev, j, n, report, report->failure);
-	/* With --nodelist it would come back to this node. */
-	return j->shape->required ? SCH_END_LAUNCH_JOB : SCH_END_LAUNCH_NODE;
+	return failure->works_elsewhere || blame.has_evidence ? SCH_END_LAUNCH_NODE : SCH_END_LAUNCH_TRIAL;
 }
 
-static enum sch_end_cause charge_node(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
-				      const Mu__AttemptEnded *report, uint32_t failure)
+static enum sch_end_cause requeue_or_hold(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
+					  const Mu__AttemptEnded *report, const struct sch_failure *failure)
 {
-	bool confirmed =
-	    j->launch_failures < DOUBTFUL_LAUNCHES_MAX && sch__launches_elsewhere(ev, j, n, report, 0);
-	bool returned = has_returned(j, n);
-	/* A task that is at fault itself would otherwise drain one node after another, beyond the user's limit. */
-	bool is_proven = confirmed && !j->launch_failures;
+	struct sch_blame blame = sch__blame_failure(ev, j, n, failure);
 
-	sch__extend_failure_series(ev, n, j->who->uid);
-	enum sch_drain_result result = sch__drain_for_launch(ev, n, j, is_proven, failure, report);
-
-	/* At the cluster's limit so many nodes fail that the site is at fault. */
-	if (confirmed ? returned : result != SCH_DRAIN_LIMIT)
+	/* While nothing else works either, the site may be at fault, and must not get its whole queue held. */
+	if (blame.is_own && (blame.others_start || failure->works_elsewhere))
 		j->run->system_requeues++;
-	if (confirmed || rule_of(failure) != RULE_PROLOG)
+	if (failure->evidence != SCH_EVIDENCE_PROLOG)
 		return SCH_END_LAUNCH_NODE;
-	/* A node that stays in service would get the whole queue held, one job after another. */
-	return result == SCH_DRAINED ? SCH_END_PROLOG : SCH_END_PROLOG_UNDRAINED;
+	/* slurm.conf(5), Prolog: the job is held. The tasks of an array show by themselves whose fault it is. */
+	bool holds = blame.has_drained && !blame.has_evidence && !j->array &&
+		     !sch__launches_elsewhere(ev, j, n, report, 0);
+
+	return holds ? SCH_END_PROLOG_HELD : SCH_END_PROLOG_REQUEUED;
 }
 
 static enum sch_end_cause apply_rule(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
-				     const Mu__AttemptEnded *report, uint32_t failure)
+				     const Mu__AttemptEnded *report, uint32_t code)
 {
-	switch (rule_of(failure)) {
-	case RULE_JOB:
-		break;
-	case RULE_TRIAL:
-	case RULE_LIKELY_JOB:
-		/* A plugin can also fail after the script, which must not run twice. */
-		if (failure == MU_FAILURE_PLUGIN && !report->unstarted)
-			break;
-		return charge_job_or_node(ev, j, n, report);
-	case RULE_PROLOG:
-	case RULE_NODE:
-		return charge_node(ev, j, n, report, failure);
-	case RULE_PASSING:
-		weigh_failure(ev, j, n, report, failure);
-		return SCH_END_LAUNCH_NOBODY;
-	}
-	return SCH_END_LAUNCH_JOB;
-}
+	/* A plugin can also fail after the script, which must not run twice. */
+	if (sch__launch_evidence(code) == SCH_EVIDENCE_NONE ||
+	    (code == MU_FAILURE_PLUGIN && !report->unstarted))
+		return SCH_END_LAUNCH_JOB;
+	struct sch_failure failure = describe(ev, j, n, report, code);
 
-/* Agents up to 0.2.0 send no code. */
-static uint32_t failure_of(const Mu__AttemptEnded *report)
-{
-	if (report->failure)
-		return report->failure;
-	if (report->exit_code || report->exit_signal)
-		return MU_FAILURE_FILE;
-	return report->drain && *report->drain ? MU_FAILURE_PROLOG : MU_FAILURE_SYSTEM;
+	switch (sch__node_rule(failure.evidence)->job) {
+	case SCH_JOB_REQUEUE:
+		sch__blame_failure(ev, j, n, &failure);
+		return SCH_END_LAUNCH_NOBODY;
+	case SCH_JOB_REQUEUE_OR_HOLD:
+		return requeue_or_hold(ev, j, n, report, &failure);
+	default:
+		return try_or_fail(ev, j, n, report, &failure);
+	}
 }
 
 enum sch_end_cause sch__launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
 				      const Mu__AttemptEnded *report)
 {
-	uint32_t failure = failure_of(report);
+	if (is_released(ev))
+		return sch__v5_launch_failed(ev, j, n, report);
+	uint32_t code = sch__launch_failure_code(report);
+	/* sch__launch_report has weighed this one. */
+	bool is_weighed = code == MU_FAILURE_TASK_START && report->batch && report->unstarted;
+	enum sch_end_cause cause = is_weighed ? j->run->end_cause : apply_rule(ev, j, n, report, code);
 
-	sch__reason(ev->st, j, failure == MU_FAILURE_PROLOG ? REASON_Prolog : REASON_JobLaunchFailure, NULL);
-	enum sch_end_cause cause = sch__since(ev->st, SCH_LEVEL_EVIDENCE)
-				       ? apply_rule(ev, j, n, report, failure)
-				       : sch__v4_launch_failed(ev, j, n, report, failure);
-
+	sch__reason(ev->st, j, code == MU_FAILURE_PROLOG ? REASON_Prolog : REASON_JobLaunchFailure, NULL);
+	j->run->recovery.unlaunched = true;
 	if (cause == SCH_END_LAUNCH_NODE)
 		sch__str_set(ev->st, &j->run->failed_node, n->row->name);
-	/* Outages say nothing about the job, so they only record that a launch has failed. */
-	bool is_further_outage =
-	    cause == SCH_END_LAUNCH_NOBODY && j->launch_failures && sch__since(ev->st, SCH_LEVEL_EVIDENCE);
-
-	if (cause != SCH_END_LAUNCH_JOB && !is_further_outage && j->launch_failures < UINT8_MAX)
-		j->launch_failures++;
+	if (cause != SCH_END_LAUNCH_JOB) /* No rule counts them any more. */
+		j->launch_failures = 1;
 	return cause;
 }
 
-const Mu__AttemptEnded *sch__launch_report(struct sch_ev *ev, const struct sch_job *j,
-					   const struct sch_node *n, const Mu__AttemptEnded *report)
+void sch__launch_failed_too(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
+			    const Mu__AttemptEnded *report)
 {
-	bool is_current = j->state == JOB_RUNNING && report->attempt == j->attempt;
+	struct sch_failure failure = describe(ev, j, n, report, sch__launch_failure_code(report));
 
-	if (!sch__since(ev->st, SCH_LEVEL_EVIDENCE) || !is_current || !report->batch ||
-	    report->failure != MU_FAILURE_TASK_START || report->cause != END_NONE)
+	if (sch__node_rule(failure.evidence)->drain == SCH_DRAINS_AT_ONCE)
+		sch__blame_failure(ev, j, n, &failure);
+}
+
+const Mu__AttemptEnded *sch__launch_report(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
+					   const Mu__AttemptEnded *report)
+{
+	if (is_released(ev))
+		return sch__v5_launch_report(ev, j, n, report);
+	if (j->state != JOB_RUNNING || !report->batch || report->failure != MU_FAILURE_TASK_START ||
+	    report->cause != END_NONE)
 		return report;
-	if (!may_work_elsewhere(ev, j, n, report)) {
-		acquit_nodes(ev, j);
+	enum sch_end_cause cause = apply_rule(ev, j, n, report, report->failure);
+
+	if (cause == SCH_END_LAUNCH_JOB)
 		return report;
-	}
 	Mu__AttemptEnded *copy = mu_arena_dup(ev->arena, report, sizeof *report);
 
+	j->run->end_cause = cause;
 	SCH_SET(copy, cause, END_LAUNCH_FAILED);
+	SCH_SET(copy, unstarted, true);
 	if (!copy->detail)
 		copy->detail = mu_arena_strdup(ev->arena, mu_failure_text(report->failure));
 	return copy;
 }
 
-void sch__launch_succeeded(struct sch_ev *ev, const struct sch_job *j, struct sch_node *n)
+void sch__launch_succeeded(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
+			   const Mu__AttemptEnded *end)
 {
-	if (!n->row->failure_usec || j->start_usec < n->row->failure_usec)
-		return;
-	/* Another user's job may not need what the node lacks, and a script can start where its steps cannot. */
-	bool is_conclusive = j->who->uid == n->row->failure_uid && !sch__since(ev->st, SCH_LEVEL_EVIDENCE);
+	enum sch_success success = SCH_SUCCESS_START;
 
-	if (n->row->failures && !n->row->rests && !is_conclusive)
+	if (is_released(ev)) {
+		sch__v5_launch_succeeded(ev, j, n);
 		return;
-	SCH_SET(n->row, failure_usec, 0);
-	sch__touch(ev->st, &n->rec);
+	}
+	if (!sch__lives(j) || (end && (end->cause != END_NONE || end->failure == MU_FAILURE_TASK_START)))
+		return;
+	if (end && end->span_usec >= SCH_WORKING_SEC * SCH_USEC)
+		success = SCH_SUCCESS_HALF_MINUTE;
+	if (end && !end->exit_code && !end->exit_signal && !end->failure && !end->unreachable_node)
+		success = SCH_SUCCESS_COMPLETION;
+	sch__blame_success(ev, j, n, success);
 }
 
 /* ---- steps ---- */
 
-void sch__step_blamed_node(struct sch_ev *ev, struct sch_job *j, const char *name)
+/* Only a node that is lost or goes on failing costs J one of its MaxBatchRequeue. */
+static void lose_node(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a, bool counts)
 {
-	struct sch_node *n = sch__node(ev->st, name);
-	const struct sch_alloc *a = n ? sch__alloc_on(j, j->attempt, n) : NULL;
+	uint32_t system_requeues = j->run->system_requeues;
 
-	if (!a || sch__is_left(j, a) || j->end_state == JOB_NODE_FAIL ||
-	    sch__outlived_failed_steps(ev->st, j))
-		return;
 	sch__loss_revise_end_as(ev, j, a, SCH_END_STEP_START);
-	if (j->end_state != JOB_NODE_FAIL)
+	if (!counts)
+		j->run->system_requeues = system_requeues;
+}
+
+/* A task's own missing file looks the same as a bad node, and each try runs the script again. */
+static void weigh_step(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a,
+		       const Mu__AttemptEnded *report, bool started_on_other_nodes)
+{
+	struct sch_failure failure = {.evidence = SCH_EVIDENCE_STEP,
+				      .works_elsewhere = sch__step_starts_elsewhere(ev, j, a->node, report)};
+	struct sch_blame blame = sch__blame_failure(ev, j, a->node, &failure);
+	bool points_to_node = failure.works_elsewhere || blame.has_evidence;
+	bool has_try_left = started_on_other_nodes && j->run->recovery.step_requeues < STEP_REQUEUES_MAX;
+
+	if (blame.is_acquitted || !blame.can_move || !(points_to_node || has_try_left))
 		return;
-	if (sch__failed_job_runs_elsewhere(ev, n, &j->who->uid)) {
-		count_failure(ev, j, n, "srun cannot start tasks");
+	if (!points_to_node)
+		j->run->recovery.step_requeues++;
+	lose_node(ev, j, a, false);
+}
+
+void sch__step_blamed_node(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnded *report)
+{
+	if (is_released(ev)) {
+		sch__v5_step_blamed_node(ev, j, report->unreachable_node);
 		return;
 	}
-	/* srun is the user's own process, so all the reports of one user count as one failure. */
-	sch__extend_failure_series(ev, n, j->who->uid);
-	if (!n->row->failures)
-		SCH_SET(n->row, failures, 1);
-	sch__suspect_node(ev, n, j);
+	struct sch_node *n = sch__node(ev->st, report->unreachable_node);
+	const struct sch_alloc *a = n ? sch__alloc_on(j, j->attempt, n) : NULL;
+
+	/* The batch host repeats its report after an Epilog. */
+	if (!a || sch__is_left(j, a) || j->run->alloc[0].confirmed || !sch__loss_would_revise(ev, j, a) ||
+	    sch__outlived_failed_steps(ev->st, j))
+		return;
+	if (!report->port_unreachable) {
+		weigh_step(ev, j, a, report, true);
+		return;
+	}
+	struct sch_blame blame =
+	    sch__blame_failure(ev, j, n, &(struct sch_failure){.evidence = SCH_EVIDENCE_PORT});
+
+	lose_node(ev, j, a, !blame.is_return || !blame.can_move);
 }
 
 void sch__step_start_failed(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a,
 			    const Mu__AttemptEnded *report)
 {
-	bool is_blamed = j->end_state == JOB_NODE_FAIL;
-
-	if (j->state != JOB_COMPLETING || sch__outlived_failed_steps(ev->st, j) ||
-	    (is_blamed && !sch__same(sch__text(j->run->failed_node), a->name->text)))
+	if (is_released(ev)) {
+		sch__v5_step_start_failed(ev, j, a, report);
 		return;
-	if (j->run->system_requeues < DOUBTFUL_RUNS_MAX &&
-	    sch__step_starts_elsewhere(ev, j, a->node, report)) {
-		sch__loss_revise_end_as(ev, j, a, SCH_END_STEP_START);
-		if (j->end_state == JOB_NODE_FAIL)
-			count_failure(ev, j, a->node, mu_failure_text(report->failure));
-	} else if (j->end_state == JOB_FAILED) {
-		doubt_node(ev, j, a->node);
 	}
+	/* If srun has named a node, its word was about the same step. */
+	bool is_weighed = j->run->alloc_count > 1 && j->run->recovery.trials;
+
+	if (!is_weighed && !report->unreachable_node && sch__loss_would_revise(ev, j, a) &&
+	    !sch__outlived_failed_steps(ev->st, j))
+		weigh_step(ev, j, a, report, false);
 }

@@ -128,15 +128,20 @@ void sch__loss_revise_end(struct sch_ev *ev, struct sch_job *j, const struct sch
 	sch__loss_revise_end_as(ev, j, a, SCH_END_NODE_LOST);
 }
 
+bool sch__loss_would_revise(struct sch_ev *ev, const struct sch_job *j, const struct sch_alloc *a)
+{
+	if (is_cleared(j, a) || !is_provisional(ev->st, j))
+		return false;
+	return j->end_state != JOB_COMPLETED ||
+	       (!sch__spec_open(j->spec, ev->arena)->no_kill && last_step_failed(ev->st, j, a));
+}
+
 void sch__loss_revise_end_as(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a,
 			     enum sch_end_cause cause)
 {
 	struct sch_state *st = ev->st;
 
-	if (is_cleared(j, a) || !is_provisional(st, j))
-		return;
-	if (j->end_state == JOB_COMPLETED &&
-	    (sch__spec_open(j->spec, ev->arena)->no_kill || !last_step_failed(st, j, a)))
+	if (!sch__loss_would_revise(ev, j, a))
 		return;
 	struct sch_run_end end = sch__end_decide(st, j, cause);
 
@@ -189,6 +194,8 @@ bool sch__loss_explains_late_end(struct sch_ev *ev, const struct sch_job *j, uin
 
 bool sch__loss_possible(const struct sch_state *st, const struct sch_job *j)
 {
+	if (j->run && j->run->recovery.verdict_usec)
+		return true;
 	if (!is_provisional(st, j))
 		return false;
 	for (uint32_t k = 0; k < sch__het_size(j); k++) {
@@ -205,9 +212,13 @@ bool sch__loss_possible(const struct sch_state *st, const struct sch_job *j)
 	return false;
 }
 
-void sch__loss_rule_out(struct sch_state *st, const struct sch_job *j)
+void sch__loss_rule_out(struct sch_state *st, struct sch_job *j)
 {
 	sch__resume_give_up(st, j);
+	if (j->run && j->run->recovery.verdict_usec) {
+		sch__recovery_verdict_at(st, j, 0);
+		sch__touch(st, &j->rec);
+	}
 	for (uint32_t k = 0; k < sch__het_size(j) && is_provisional(st, j); k++) {
 		struct sch_job *part = sch__het_part(st, j, k);
 

@@ -26,14 +26,17 @@ void sch__loss_revise_end(struct sch_ev *ev, struct sch_job *j, const struct sch
 void sch__loss_revise_end_as(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a,
 			     enum sch_end_cause cause);
 
+/* Whether those two would change the end of J. */
+bool sch__loss_would_revise(struct sch_ev *ev, const struct sch_job *j, const struct sch_alloc *a);
+
 /* The batch host of J was given up, and reports that the script ended in STATE. Whether the loss of another node of J
  * explains that end. */
 bool sch__loss_explains_late_end(struct sch_ev *ev, const struct sch_job *j, uint32_t state);
 
-/* Whether a node of any component of J can still change how it ends. */
+/* Whether a node of any component of J, or a sibling (quick_failure.h), can still change how it ends. */
 bool sch__loss_possible(const struct sch_state *st, const struct sch_job *j);
 
 /* Makes the provisional end of J final. */
-void sch__loss_rule_out(struct sch_state *st, const struct sch_job *j);
+void sch__loss_rule_out(struct sch_state *st, struct sch_job *j);
 
 #endif

@@ -5,6 +5,7 @@
 #include "sched/fault/drain.h"
 #include "sched/fault/end_record.h"
 #include "sched/fault/evidence.h"
+#include "sched/fault/released_drain.h"
 #include "sched/record/intern.h"
 #include "sched/state/queue.h"
 #include "sched/state/recovery.h"
@@ -82,7 +83,7 @@ static enum sch_end_cause v4_charge_job_or_node(struct sch_ev *ev, struct sch_jo
 		return SCH_END_LAUNCH_JOB;
 	SCH_SET(n->row, failures, n->row->failures + 1);
 	if (n->row->failures >= FAILURES_TO_REST &&
-	    sch__drain_for_job(ev, n, j, SCH_DRAIN_REST, reason) != SCH_DRAINED)
+	    sch__v5_drain_for_job(ev, n, j, SCH_DRAIN_REST, reason) != SCH_DRAINED)
 		j->run->system_requeues++;
 	return j->shape->required ? SCH_END_LAUNCH_JOB : SCH_END_LAUNCH_NODE;
 }
@@ -93,7 +94,7 @@ static enum sch_end_cause v4_charge_node(struct sch_ev *ev, struct sch_job *j, s
 	bool confirmed = sch__launches_elsewhere(ev, j, n, report, 0);
 
 	sch__extend_failure_series(ev, n, j->who->uid);
-	enum sch_drain_result result = sch__drain_for_launch(ev, n, j, confirmed, failure, report);
+	enum sch_drain_result result = sch__v5_drain_for_launch(ev, n, j, confirmed, failure, report);
 
 	if (result != SCH_DRAIN_LIMIT)
 		j->run->system_requeues++;

@@ -76,6 +76,8 @@ static void set_restart_cause(struct sch_ev *ev, struct sch_job *j, bool wanted)
 	    mu_run_cause_text(state, run->recovery.fault, sch__text(run->failed_node), ev->arena);
 	const char *owner = state == JOB_PREEMPTED ? sch__reclaimed_for(ev->st, j) : NULL;
 
+	if (run->recovery.unlaunched && state == JOB_REQUEUED)
+		cause = "failed to launch";
 	if (owner)
 		cause = mu_arena_printf(ev->arena, "reclaimed for the quota of %s%s",
 					*owner ? "account " : "another account", owner);

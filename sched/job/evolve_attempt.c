@@ -24,6 +24,7 @@
 #include "sched/job/shrink.h"
 #include "sched/fault/node_loss.h"
 #include "sched/fault/requeue.h"
+#include "sched/fault/restart.h"
 #include "sched/needs/features.h"
 #include "sched/node/power.h"
 #include "sched/policy/limit.h"
@@ -138,6 +139,7 @@ void sch__job_ending_alone(struct sch_ev *ev, struct sch_job *j, struct sch_run_
 	j->end_pos = ev->at->pos;
 	sch__job_set_state(ev->st, j, JOB_COMPLETING);
 	nodes_completing(ev->st, j);
+	sch__restart_weigh(ev, j);
 	if (ev->st->plans.count)
 		sch__wake(ev->st); /* Plans counted on its limit. */
 }
@@ -411,6 +413,7 @@ static struct sch_run *fresh_run(struct sch_state *st, struct sch_job *j)
 	sch__str_drop(st, &run->reclaim.account);
 	forget_interrupted(st, run);
 	sch__fault_forget(&run->recovery);
+	run->recovery.unlaunched = false;
 	sch__str_drop(st, &run->recovery.batch_host_name);
 	sch__str_drop(st, &run->recovery.name_at_start);
 	sch__gpu_records_free(st, run);

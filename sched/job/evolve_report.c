@@ -11,11 +11,13 @@
 #include "sched/job/preempt.h"
 #include "sched/job/shrink.h"
 #include "sched/job/step_parts.h"
-#include "sched/fault/drain.h"
+#include "sched/fault/cleanup.h"
 #include "sched/fault/evidence.h"
 #include "sched/fault/launch.h"
 #include "sched/fault/node_loss.h"
+#include "sched/fault/quick_failure.h"
 #include "sched/record/intern.h"
+#include "sched/state/checkpoint.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
@@ -73,7 +75,9 @@ int sch__evolve_steps_reported(struct sch_ev *ev)
 	ev->job = r->job;
 	if (!j || !r->attempt || r->attempt != j->attempt || !j->run)
 		return sch__refuse(&ev->err, MU_EJOBID);
-	if (r->gpu_usage && sch__since(ev->st, SCH_LEVEL_GPU_USAGE) && n && sch__alloc_on(j, r->attempt, n)) {
+	bool is_about_run = r->checkpoint_sec || (r->gpu_usage && sch__since(ev->st, SCH_LEVEL_GPU_USAGE));
+	if (is_about_run && n && sch__alloc_on(j, r->attempt, n)) {
+		sch__checkpoint_record(ev->st, j, r->checkpoint_sec, ev->now);
 		sch__gpu_usage_reported(ev, j, n, r->gpu_usage);
 		return 0;
 	}
@@ -85,7 +89,7 @@ int sch__evolve_steps_reported(struct sch_ev *ev)
 	for (size_t i = 0; i < r->n_step; i++) {
 		const Mu__StepRow *row = r->step[i];
 		if (row->step == MU_STEP_BATCH && sch__step_runs_program(ev->st, row))
-			sch__launch_succeeded(ev, j, n);
+			sch__launch_succeeded(ev, j, n, NULL);
 		/* A delayed report of its start must not reopen a step. */
 		if (mu_job_state_ended(row->state) || !sch__since(ev->st, SCH_LEVEL_STEP_RECORDS) ||
 		    !sch__step_has_ended(ev, j->id, r->attempt, row->step))
@@ -144,7 +148,9 @@ static enum sch_end_cause launch_cause(struct sch_ev *ev, struct sch_job *j, str
 	bool cancels = facts->batch && !facts->allowed && facts->prolog_holds &&
 		       !mu_conf_PrologFlags_ForceRequeueOnFail(sch__conf(ev->st));
 
-	return cause == SCH_END_PROLOG && cancels ? SCH_END_PROLOG_NO_REQUEUE : cause;
+	return (cause == SCH_END_PROLOG || cause == SCH_END_PROLOG_HELD) && cancels
+		   ? SCH_END_PROLOG_NO_REQUEUE
+		   : cause;
 }
 
 static struct sch_run_end launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
@@ -226,7 +232,7 @@ static void script_ended(struct sch_ev *ev, struct sch_job *j, struct sch_node *
 	if (discarded && !sch__since(ev->st, SCH_LEVEL_DISCARDED_PREEMPTION))
 		end = sch__v4_discarded_end(cause);
 	record_exit(ev, j, e, end.state);
-	sch__launch_succeeded(ev, j, n);
+	sch__launch_succeeded(ev, j, n, e);
 	if (cause == SCH_END_COMPLETED) {
 		j->launch_failures = 0;
 	} else if (j->run->preempt_end_usec) { /* Warned, it went by itself. */
@@ -237,6 +243,7 @@ static void script_ended(struct sch_ev *ev, struct sch_job *j, struct sch_node *
 		j->special_exit = cause == SCH_END_EXIT_CODE_HOLD;
 	sch__job_ending_as(ev, j, end);
 	use_measured_end(ev, j, e);
+	sch__quick_failure_weigh(ev, j, n, e);
 }
 
 /* The batch host's word ends the job; another node's does only when it could not do its part. */
@@ -305,7 +312,7 @@ static void confirm_end(struct sch_ev *ev, struct sch_job *j, struct sch_alloc *
 	if (e->failure == MU_FAILURE_STEP_START && sch__since(ev->st, SCH_LEVEL_EVIDENCE))
 		sch__step_start_failed(ev, j, a, e);
 	if (e->failure == MU_FAILURE_SPOOL && e->cause != END_LAUNCH_FAILED)
-		sch__drain_for_job(ev, a->node, j, SCH_DRAIN_PLAIN, mu_failure_text(e->failure));
+		sch__spool_failed(ev, j, a->node);
 	a->confirmed = true;
 }
 
@@ -381,22 +388,25 @@ int sch__evolve_attempt_ended(struct sch_ev *ev)
 	sch__touch(ev->st, &j->rec);
 	if (!rc) /* also those of a run that was given up */
 		sch__steps_store(ev, j, e);
-	if (current)
+	if (current) {
+		sch__checkpoint_record(ev->st, j, e->checkpoint_sec, ev->now);
 		e = sch__launch_report(ev, j, n, e);
-	if (current && sch__lives(j))
+	}
+	bool ends_run = current && sch__lives(j);
+	if (ends_run)
 		ended_running(ev, j, n, e);
 	else if (batch && j->state == JOB_COMPLETING && !a->lost)
 		ended_completing(ev, j, e);
 	else if (batch && a->lost)
 		ended_late(ev, j, e);
 	if (batch && e->unreachable_node && sch__since(ev->st, SCH_LEVEL_EVIDENCE))
-		sch__step_blamed_node(ev, j, e->unreachable_node);
+		sch__step_blamed_node(ev, j, e);
 	if (current)
 		sch__gpu_usage_reported(ev, j, n, e->gpu_usage);
 	a = sch__alloc_on(j, e->attempt, n); /* It moves if the job goes on without the node. */
 	if (current && !sch__is_left(j, a))
 		confirm_end(ev, j, a, e);
-	sch__drain_for_report(ev, n, j, e);
+	sch__cleanup_reported(ev, j, a, e, ends_run);
 	if (current && !sch__is_left(j, a) && !a->lost)
 		sch__hardware_judge_report(ev, j, n, e);
 	if (e->released)

@@ -13,6 +13,7 @@
 #include "sched/job/resolve.h"
 #include "sched/job/shrink.h"
 #include "sched/policy/catalog.h"
+#include "sched/policy/gpu_idle_check.h"
 #include "sched/policy/limit.h"
 #include "sched/policy/priority.h"
 #include "sched/state/account.h"
@@ -37,7 +38,8 @@ enum {
 	OPERATOR = 4, /* for operators only */
 	NEVER = 8,
 	RUNS_TOO = 16, /* as RUNS, from SCH_LEVEL_UPDATES on */
-	SHARED = 32    /* changes in all components of a heterogeneous job */
+	SHARED = 32,   /* changes in all components of a heterogeneous job */
+	HANG_LIMIT = 64 /* from SCH_LEVEL_PROGRESS on, RUNS | PLAIN | SHARED replace the other bits */
 };
 
 enum { UPDATE_BYTES_PER_UNIT = 64 };
@@ -80,17 +82,25 @@ static const uint8_t rules[] = {
     [PB_JobSpec_site_factor] = RUNS | PLAIN | OPERATOR,
     [PB_JobSpec_retries] = NEVER,
     [PB_JobSpec_time_left] = NEVER,
-    [PB_JobSpec_any_gpu_idle] = NEVER,
-    [PB_JobSpec_output_idle] = NEVER,
-    [PB_JobSpec_start_timeout] = NEVER,
+    [PB_JobSpec_gpu_idle_sec] = HANG_LIMIT,
+    [PB_JobSpec_gpu_idle_signal] = HANG_LIMIT,
+    [PB_JobSpec_gpu_idle_batch] = HANG_LIMIT,
+    [PB_JobSpec_any_gpu_idle] = HANG_LIMIT | NEVER,
+    [PB_JobSpec_output_idle] = HANG_LIMIT | NEVER,
+    [PB_JobSpec_start_timeout] = HANG_LIMIT | NEVER,
+    [PB_JobSpec_progress_idle] = HANG_LIMIT,
     [PB_JobSpec_borrow] = PLAIN | SHARED,
     [PB_JobSpec_notice] = RUNS | PLAIN,
     [PB_JobSpec_notice_count] = RUNS | PLAIN,
 };
 
-static unsigned rule_of(uint32_t field)
+static unsigned rule_of(const struct sch_state *st, uint32_t field)
 {
-	return field < sizeof(rules) ? rules[field] : 0;
+	unsigned rule = field < sizeof(rules) ? rules[field] : 0;
+
+	if (rule & HANG_LIMIT && sch__since(st, SCH_LEVEL_PROGRESS))
+		return HANG_LIMIT | RUNS | PLAIN | SHARED;
+	return rule & ~HANG_LIMIT;
 }
 
 /* What one job's update comes to. */
@@ -141,16 +151,48 @@ static bool is_known_field(const struct sch_state *st, uint32_t field)
 	return field < SCH_SPEC_LEVEL_4_FIELD || sch__since(st, SCH_LEVEL_REQUESTS);
 }
 
-static int check_fields(const struct sch_ev *ev, const struct sch_job *j, struct change *c, bool *ret_plain,
+/* Who changes the first component of a heterogeneous job changes all of it, unless it is about what each asks
+ * of nodes. */
+static enum sch_targets_of whose(struct sch_ev *ev, const Mu__JobUpdate *u)
+{
+	const struct sch_job *j = sch__job(ev->st, u->job);
+	const ProtobufCMessageDescriptor *d = u->spec->base.descriptor;
+	bool all = j && !j->het_offset && !(u->component && sch__since(ev->st, SCH_LEVEL_UPDATES));
+	for (unsigned i = 0; i < d->n_fields && all; i++)
+		all = !mu_field_count(&u->spec->base, &d->fields[i]) || rule_of(ev->st, d->fields[i].id) & SHARED;
+	return all && !u->has_cpus ? SCH_TARGETS_WHOLE : SCH_TARGETS_ALONE;
+}
+
+/* The nodes of all components must time the same limits. */
+static int check_hang_limits(struct sch_ev *ev, const struct sch_job *j, const struct change *c, struct mu_err *err)
+{
+	if (j->het_count && whose(ev, c->asked) != SCH_TARGETS_WHOLE)
+		return mu_fail(err, MU_EINVAL, "Hang limits apply to all components: change them with JobId=%u, apart from other fields",
+			       j->het_first);
+	const struct sch_job *first = sch__het_part(ev->st, j, 0);
+	Mu__JobSpec spec = *c->merged;
+
+	if (first && first != j) { /* Every component must come to the same verdict. */
+		const Mu__JobSpec *of_first = sch__spec_open(first->spec, ev->arena);
+
+		spec.batch = of_first->batch;
+		spec.std_out = of_first->std_out;
+		spec.std_err = of_first->std_err;
+	}
+	return sch__gpu_idle_check(ev->st, &spec, err);
+}
+
+static int check_fields(struct sch_ev *ev, const struct sch_job *j, struct change *c, bool *ret_plain,
 			struct mu_err *err)
 {
 	const ProtobufCMessageDescriptor *d = c->spec.base.descriptor;
+	bool has_hang_limit = false;
 	*ret_plain = true;
 	for (unsigned i = 0; i < d->n_fields; i++) {
 		const ProtobufCFieldDescriptor *f = &d->fields[i];
 		if (!changes(c, f) || !is_known_field(ev->st, f->id))
 			continue;
-		unsigned rule = f->id == PB_JobSpec_hint ? hint_rule(&c->spec) : rule_of(f->id);
+		unsigned rule = f->id == PB_JobSpec_hint ? hint_rule(&c->spec) : rule_of(ev->st, f->id);
 		if (rule & NEVER)
 			return f->id == PB_JobSpec_array
 				   ? mu_fail(err, MU_EARRAY, "The tasks of an array cannot be changed")
@@ -162,8 +204,9 @@ static int check_fields(const struct sch_ev *ev, const struct sch_job *j, struct
 		if (j->state != JOB_PENDING && !(rule & RUNS))
 			return sch__refuse(err, MU_ENOTPENDING);
 		*ret_plain = *ret_plain && rule & PLAIN;
+		has_hang_limit = has_hang_limit || rule & HANG_LIMIT;
 	}
-	return 0;
+	return has_hang_limit ? check_hang_limits(ev, j, c, err) : 0;
 }
 
 /* Whether J is pending and could have been submitted with LIMIT_SEC to one of its partitions. */
@@ -611,18 +654,6 @@ static bool asks_nothing(const Mu__JobUpdate *u)
 			return false;
 	return !u->n_clear && !u->begin_now && !u->has_limit_by_sec && !u->has_end_usec && !u->has_cpus &&
 	       !u->accrue_again;
-}
-
-/* Who changes the first component of a heterogeneous job changes all of it, unless it is about what each asks
- * of nodes. */
-static enum sch_targets_of whose(struct sch_ev *ev, const Mu__JobUpdate *u)
-{
-	const struct sch_job *j = sch__job(ev->st, u->job);
-	const ProtobufCMessageDescriptor *d = u->spec->base.descriptor;
-	bool all = j && !j->het_offset && !(u->component && sch__since(ev->st, SCH_LEVEL_UPDATES));
-	for (unsigned i = 0; i < d->n_fields && all; i++)
-		all = !mu_field_count(&u->spec->base, &d->fields[i]) || rule_of(d->fields[i].id) & SHARED;
-	return all && !u->has_cpus ? SCH_TARGETS_WHOLE : SCH_TARGETS_ALONE;
 }
 
 static struct sch_job_request request_of(struct sch_ev *ev)

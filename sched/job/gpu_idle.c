@@ -45,8 +45,10 @@ void sch__gpu_usage_reported(struct sch_ev *ev, struct sch_job *j, const struct 
 	const unsigned all_gpus = 1u << MU_HANG_ALL_GPUS;
 	bool was_idle = old && old->idle_too_long;
 	bool became_idle = usage->idle_too_long && !was_idle, woke = was_idle && !usage->idle_too_long;
-	uint32_t old_signs = old ? old->signs : 0;
-	bool has_new_sign = (usage->signs & ~old_signs) != 0, lost_sign = (old_signs & ~usage->signs) != 0;
+	/* These bits speak for a hang by their absence. */
+	uint32_t inverted = sch__since(ev->st, SCH_LEVEL_PROGRESS) ? MU_SIGNS_ALIVE : 0;
+	uint32_t old_signs = (old ? old->signs : 0) ^ inverted, signs = usage->signs ^ inverted;
+	bool has_new_sign = (signs & ~old_signs) != 0, lost_sign = (old_signs & ~signs) != 0;
 	/* A report that only has new figures does not cost a look at all the job's nodes. */
 	bool may_hang = j->state == JOB_RUNNING && (became_idle || has_new_sign);
 	unsigned known = may_hang ? sch__hang_kinds(ev->st, j) : 0;

@@ -24,8 +24,9 @@ static bool has_been_busy(const struct sch_run *run)
 struct evidence {
 	bool was_busy;
 	uint32_t gpu_nodes, idle_nodes, unstarted_nodes;
+	uint32_t idlers;	       /* nodes with MU_SIGN_GPU_IDLE */
 	uint32_t signs;		       /* of any node */
-	const Mu__NodeGpuUsage *idler; /* the first with MU_SIGN_GPU_IDLE */
+	const Mu__NodeGpuUsage *idler; /* the first of them */
 };
 
 static void add_node(const struct sch_run *run, const struct sch_alloc *a, struct evidence *e)
@@ -42,7 +43,10 @@ static void add_node(const struct sch_run *run, const struct sch_alloc *a, struc
 		e->idle_nodes++;
 	if (has_gpus && usage->signs & MU_SIGN_NO_GPU_WORK)
 		e->unstarted_nodes++;
-	if (!e->idler && usage->signs & MU_SIGN_GPU_IDLE)
+	if (!(usage->signs & MU_SIGN_GPU_IDLE))
+		return;
+	e->idlers++;
+	if (!e->idler)
 		e->idler = usage;
 }
 
@@ -62,11 +66,15 @@ static struct evidence gather(const struct sch_state *st, const struct sch_job *
 			add_node(part->run, &part->run->alloc[i], &e);
 		e.was_busy = e.was_busy || has_been_busy(part->run);
 	}
+	if (!sch__since(st, SCH_LEVEL_PROGRESS))
+		e.signs &= MU_SIGN_REPORTED - 1;
 	return e;
 }
 
 static bool shows(const struct evidence *e, enum mu_hang_kind kind)
 {
+	if (e->signs & MU_SIGN_ALIVE << kind)
+		return false;
 	switch (kind) {
 	case MU_HANG_ALL_GPUS:
 		return e->gpu_nodes && e->idle_nodes == e->gpu_nodes && e->was_busy;
@@ -74,6 +82,8 @@ static bool shows(const struct evidence *e, enum mu_hang_kind kind)
 		return e->idler && e->signs & MU_SIGN_WORK_BEGAN;
 	case MU_HANG_OUTPUT:
 		return (e->signs & MU_SIGN_OUTPUT_IDLE) != 0;
+	case MU_HANG_PROGRESS:
+		return (e->signs & MU_SIGN_REPORTED) != 0;
 	default:
 		if (e->gpu_nodes)
 			return e->unstarted_nodes == e->gpu_nodes && !e->was_busy;
@@ -103,10 +113,18 @@ static const char *describe(const struct evidence *e, enum mu_hang_kind kind, ui
 				       e->idler->node, sec);
 	case MU_HANG_OUTPUT:
 		return mu_arena_printf(arena, "no output for %u s", sec);
+	case MU_HANG_PROGRESS:
+		return mu_arena_printf(arena, "no progress for %u s", sec);
 	default:
 		return mu_arena_printf(arena, "no %s in the first %u s", e->gpu_nodes ? "GPU work" : "output",
 				       sec);
 	}
+}
+
+/* If several nodes have an idle GPU, any of them may have stopped the others. */
+static const char *stalled_node(const struct sch_state *st, const struct evidence *e)
+{
+	return sch__since(st, SCH_LEVEL_PROGRESS) && e->idlers == 1 ? e->idler->node : NULL;
 }
 
 static void send_signal(struct sch_ev *ev, const struct sch_job *j, const Mu__HangLimit *limit)
@@ -133,7 +151,7 @@ struct sch_job *sch__hang_respond(struct sch_ev *ev, const struct sch_job *part,
 
 		if (!limit.sec)
 			continue;
-		sch__fault_note(ev->st, j, MU__FAULT_KIND__FAULT_HANG, NULL,
+		sch__fault_note(ev->st, j, MU__FAULT_KIND__FAULT_HANG, stalled_node(ev->st, &e),
 				describe(&e, kind, limit.sec, ev->arena));
 		if (!limit.signal)
 			return j;

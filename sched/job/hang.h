@@ -5,7 +5,11 @@
  *   with --gpu-idle       if every GPU is idle, and one has been busy during the run;
  *   with --any-gpu-idle   if one GPU is idle, and the job's first work is at least as long ago;
  *   with --idle-output    if the batch host sees no new output;
- *   with --idle-start     if no GPU has been busy or, without GPUs, nothing has been written. */
+ *   with --idle-start     if no GPU has been busy or, without GPUs, nothing has been written;
+ *   with --idle-progress  if it has made a report.
+ * No limit applies while a node has had a report or a pause within that limit (MU_SIGN_ALIVE).
+ *
+ * The run's RunFault names the node that stalled, if exactly one node has an idle GPU. */
 #ifndef SCHED_JOB_HANG_H
 #define SCHED_JOB_HANG_H
 

@@ -6,6 +6,7 @@
 #include "sched/fault/node_loss.h"
 #include "sched/fault/resume.h"
 #include "sched/job/evolve_attempt.h"
+#include "sched/node/gpu_fault_row.h"
 #include "sched/record/intern.h"
 #include "sched/state/inventory.h"
 #include "sched/state/recovery.h"
@@ -34,7 +35,7 @@ static void blame_node(struct sch_ev *ev, struct sch_job *j, const struct sch_no
 	}
 }
 
-void sch__gpu_faults_registered(struct sch_ev *ev, struct sch_node *n)
+void sch__gpu_faults_registered(struct sch_ev *ev, struct sch_node *n, bool ends_runs)
 {
 	uint32_t count = n->hold_count;
 	const struct sch_hold *hold = mu_arena_dup(ev->arena, n->hold, count * sizeof *n->hold);
@@ -47,7 +48,8 @@ void sch__gpu_faults_registered(struct sch_ev *ev, struct sch_node *n)
 		if (!fault || hold[i].attempt != j->attempt || hold[i].leaving)
 			continue;
 		sch__fault_note_gpu(ev->st, j, n->row->name, gpu, fault);
-		blame_node(ev, j, n);
+		if (ends_runs || sch__resume_is_checking(j))
+			blame_node(ev, j, n);
 		if (sch__resume_is_checking(j))
 			sch__job_settle_all(ev, j);
 	}
@@ -86,8 +88,15 @@ static void take_gpu_fault(struct sch_ev *ev, struct sch_job *j, struct sch_node
 	    mu_arena_printf(ev->arena, "%.200s", fault->detail ? fault->detail : "unknown fault");
 
 	sch__fault_note_gpu(ev->st, j, n->row->name, fault->gpu, detail);
-	if (sch__resume_is_checking(j)) /* The next run may be placed before the node registers. */
-		sch__node_drain(ev, n, mu_arena_printf(ev->arena, "gpu %u: %s", fault->gpu, detail));
+	if (!sch__resume_is_checking(j))
+		return;
+	/* The next run may be placed before the node registers. */
+	const char *reason = mu_arena_printf(ev->arena, "gpu %u: %s", fault->gpu, detail);
+
+	if (sch__since(ev->st, SCH_LEVEL_GPU_STATES))
+		sch__gpu_fault_set(ev, n, reason);
+	else
+		sch__node_drain(ev, n, reason);
 }
 
 void sch__hardware_judge_report(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,

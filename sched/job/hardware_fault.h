@@ -5,8 +5,8 @@
 
 #include "sched/record/state.h"
 
-/* N has registered with new GPU faults. */
-void sch__gpu_faults_registered(struct sch_ev *ev, struct sch_node *n);
+/* N has registered with broken GPUs. Without ENDS_RUNS, only the runs that have failed already are affected. */
+void sch__gpu_faults_registered(struct sch_ev *ev, struct sch_node *n, bool ends_runs);
 
 /* N has reported the end of the present run of J, and has been drained if it asked for that. */
 void sch__hardware_judge_report(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,

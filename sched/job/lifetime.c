@@ -119,7 +119,7 @@ struct sch_state *sch_state_free(struct sch_state *st)
 	struct mu_map *index[] = {&st->begins,	&st->due,	   &st->running,     &st->tombs,
 				  &st->silent,	&st->plans,	   &st->plan_starts, &st->children,
 				  &st->tasks,	&st->switch_waits, &st->resumes,     &st->exempts,
-				  &st->keepers, &st->stopped,	   &st->errands};
+				  &st->keepers, &st->stopped,	   &st->errands,     &st->verdicts};
 	for (size_t i = 0; i < sizeof(index) / sizeof(index[0]); i++)
 		mu_map_clear(index[i]);
 	mu_map_clear(&st->living);
@@ -139,6 +139,7 @@ struct sch_state *sch_state_free(struct sch_state *st)
 	mu_bits_free(&st->auto_drained);
 	mu_bits_free(&st->drain_withheld);
 	mu_bits_free(&st->suspect);
+	mu_bits_free(&st->recorded);
 	mu_buf_free(&st->imex_holds);
 	mu_pool_free(&st->job_pool);
 	mu_pool_free(&st->rare_pool);

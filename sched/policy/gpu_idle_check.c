@@ -15,13 +15,17 @@ static int check_limit(const struct sch_state *st, const Mu__JobSpec *spec, enum
 		       struct mu_err *err)
 {
 	enum { LAST_SIGNAL = 64 };
+	static const enum sch_level first_level[] = {[MU_HANG_ALL_GPUS] = SCH_LEVEL_GPU_USAGE,
+						     [MU_HANG_ANY_GPU] = SCH_LEVEL_NEW_FIELDS,
+						     [MU_HANG_OUTPUT] = SCH_LEVEL_NEW_FIELDS,
+						     [MU_HANG_START] = SCH_LEVEL_NEW_FIELDS,
+						     [MU_HANG_PROGRESS] = SCH_LEVEL_PROGRESS};
 	Mu__HangLimit limit = mu_hang_limit(spec, kind);
 	const char *option = mu_hang_option(kind);
 
 	if (!limit.sec)
 		return 0;
-	if (sch__require_level(st, kind == MU_HANG_ALL_GPUS ? SCH_LEVEL_GPU_USAGE : SCH_LEVEL_NEW_FIELDS,
-			       option, err))
+	if (sch__require_level(st, first_level[kind], option, err))
 		return MU_EINVAL;
 	if (limit.signal > LAST_SIGNAL)
 		return mu_fail(err, MU_EINVAL, "%s: there is no signal %u", option, limit.signal);

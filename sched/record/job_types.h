@@ -114,7 +114,10 @@ struct sch_recovery {
 	Mu__RunFault *fault;
 	Mu__ResumePhase phase;
 	int64_t keep_until_usec;
-	uint32_t expedited_requeues, hang_requeues, retries_used;
+	uint32_t expedited_requeues, hang_requeues, retries_used, step_requeues;
+	Mu__NodeTrials *trials; /* may be NULL */
+	int64_t verdict_usec;
+	bool unlaunched;
 	struct sch_str *restart_cause;
 	struct sch_str *batch_host_name;
 	struct sch_str *name_at_start; /* these two as in JobRow */
@@ -144,6 +147,7 @@ struct sch_run {
 	struct sch_reclaim reclaim;
 	Mu__NodeGpuUsage **gpu_usage; /* these three: as in JobRow */
 	uint32_t gpu_usage_count, imex_channel;
+	uint32_t checkpoint_sec; /* as in JobRow; see sched/state/checkpoint.h */
 	struct sch_interrupted interrupted;
 	bool finished_late;
 	uint32_t quick_requeues, requeue_cause; /* as in JobRow */

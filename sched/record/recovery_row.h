@@ -14,4 +14,9 @@ void sch__recovery_row(const struct sch_recovery *recovery, Mu__JobRow *row);
 void sch__recovery_load(struct sch_state *st, struct sch_job *j, const Mu__JobRow *row);
 void sch__recovery_done(struct sch_state *st, struct sch_recovery *recovery);
 
+/* Sets verdict_usec of J, which has run, and its place in st->verdicts. */
+void sch__recovery_verdict_at(struct sch_state *st, struct sch_job *j, int64_t usec);
+/* Stores a copy of TRIALS, which may be NULL and may borrow from the present ones. */
+void sch__recovery_set_trials(struct sch_recovery *recovery, const Mu__NodeTrials *trials);
+
 #endif

@@ -128,7 +128,7 @@ struct sch_state {
 	struct mu_map plan_starts; /* be64 planned start, be32 id: the same */
 	struct mu_map tombs;	   /* be64 end, be32 id: ended jobs that may be purged */
 	struct mu_map silent;	   /* be64 last heard, be32 order: nodes missed by the last summary */
-	struct mu_map resumes;	   /* be64 moment, be32 order: nodes that then resume by themselves */
+	struct mu_map resumes;	   /* be64 moment, be32 order: nodes that then resume, or have a review */
 	uint32_t heard_count;	   /* nodes named by the last summary, whose silence counts */
 	uint32_t pending, live_running, completing;
 	uint32_t leaving; /* holds that are */
@@ -145,6 +145,8 @@ struct sch_state {
 	struct mu_bits auto_drained;   /* by rank: nodes with auto_drain_usec */
 	struct mu_bits drain_withheld; /* by rank: nodes with drain_withheld_usec */
 	struct mu_bits suspect;	       /* by rank: nodes with suspect_until_usec */
+	struct mu_bits recorded;       /* by rank: nodes with a NodeFailure */
+	struct mu_map verdicts;	       /* be64 moment, be32 id: jobs with verdict_usec */
 	struct mu_buf imex_holds;      /* uint32_t by IMEX channel: how many nodes its jobs hold */
 
 	struct mu_map living;	     /* by id: jobs that run or are suspended */

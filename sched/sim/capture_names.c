@@ -82,6 +82,8 @@ static const struct {
     {"NodeRow", "reason_uid", NUMBER},
     {"NodeRow", "auto_drain_uid", NUMBER},
     {"NodeRow", "failure_uid", NUMBER},
+    {"NodeFailure", "uid", NUMBER},
+    {"NodeTrial", "node", NODE},
     {"GresGot", "name", WORD},
     {"GresGot", "type", WORD},
     {"AllocNode", "node", NODE},

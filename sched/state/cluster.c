@@ -7,6 +7,7 @@
 #include "proto/config/conf.h"
 #include "proto/config/imex.h"
 #include "sched/gres/gpu_shares.h"
+#include "sched/state/gpu_hold.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/fairshare.h"
@@ -50,6 +51,7 @@ void sch__rank_all(struct sch_state *st)
 	mu_bits_free(&st->auto_drained);
 	mu_bits_free(&st->drain_withheld);
 	mu_bits_free(&st->suspect);
+	mu_bits_free(&st->recorded);
 	for (uint32_t i = 0; i < st->node_count; i++)
 		st->by_rank[i]->rank = i;
 	for (uint32_t i = 0; i < st->node_count; i++) {
@@ -83,6 +85,10 @@ void sch__node_index_drain(struct sch_state *st, const struct sch_node *n)
 		mu_bits_set(&st->suspect, n->rank);
 	else
 		mu_bits_clear(&st->suspect, n->rank);
+	if (n->row->n_failure)
+		mu_bits_set(&st->recorded, n->rank);
+	else
+		mu_bits_clear(&st->recorded, n->rank);
 }
 
 void sch__node_index(struct sch_state *st, struct sch_node *n)
@@ -96,7 +102,7 @@ void sch__node_index(struct sch_state *st, struct sch_node *n)
 	sch__power_index(st, n);
 	sch__node_index_drain(st, n);
 	n->usable = n->row->base_state == NODE_IDLE && !(n->row->flags & bad) && n->row->cpus > 0 &&
-		    !n->row->health_checking;
+		    !n->row->health_checking && !sch__gpu_hold(n->row);
 	if (n->usable)
 		mu_bits_set(&st->usable, n->rank);
 	else
@@ -217,8 +223,10 @@ void sch__node_moments_index(struct sch_state *st, struct sch_node *n)
 {
 	uint8_t key[12];
 	sch__node_moments_drop(st, n);
-	if (n->row->resume_usec) {
-		n->resume_key = n->row->resume_usec;
+	n->resume_key = n->row->resume_usec;
+	if (n->row->review_usec > 0 && (!n->resume_key || n->row->review_usec < n->resume_key))
+		n->resume_key = n->row->review_usec;
+	if (n->resume_key) {
 		sch__pair_key(key, n->resume_key, n->order);
 		mu_map_put(&st->resumes, key, sizeof(key), n);
 	}

@@ -2,6 +2,7 @@
  * the way back load.c. Fields with their default value are left out, so that equal States have equal bytes.
  */
 #include "sched/record/numbered.h"
+#include "sched/state/gpu_hold.h"
 #include "sched/state/account.h"
 #include "sched/state/array.h"
 #include "sched/state/cluster.h"
@@ -163,6 +164,7 @@ static Mu__GresHave *gres_row(const Mu__GresHave *have, const struct sch_gres_ro
 Mu__NodeRow *sch__node_row(const struct sch_node *n, struct mu_arena *arena)
 {
 	Mu__NodeRow *row = mu_arena_dup(arena, n->row, sizeof(*n->row));
+	sch__gpu_hold_show(row, arena);
 	SCH_SET(row, order, n->order);
 	SCH_SET(row, base_state, row->base_state);
 	SCH_SET(row, flags, row->flags);

@@ -126,6 +126,7 @@ static void run_row(const struct sch_run *run, Mu__JobRow *row, struct mu_arena 
 	row->gpu_usage = run->gpu_usage;
 	row->n_gpu_usage = run->gpu_usage_count;
 	SCH_SET(row, imex_channel, run->imex_channel);
+	SCH_SET(row, checkpoint_sec, run->checkpoint_sec);
 	SCH_SET(row, resize_usec, run->resize_usec);
 	SCH_SET(row, resize_suspended_usec, run->resize_suspended_usec);
 	SCH_SET(row, start_late_usec, run->start_late_usec);
@@ -391,6 +392,7 @@ static int load_run(struct sch_state *st, struct sch_job *j, const Mu__JobRow *r
 	for (size_t i = 0; i < row->n_gpu_usage; i++)
 		sch__gpu_record_put(st, run, row->gpu_usage[i]);
 	run->imex_channel = row->imex_channel;
+	run->checkpoint_sec = row->checkpoint_sec;
 	run->resize_usec = row->resize_usec;
 	run->resize_suspended_usec = row->resize_suspended_usec;
 	run->start_late_usec = row->start_late_usec;

@@ -61,13 +61,23 @@ static void changed(struct sch_state *st, struct sch_node *n)
 	sch__wake(st);
 }
 
-void sch__suspect_add(struct sch_state *st, struct sch_node *n, const struct sch_job *j, int64_t until_usec)
+void sch__suspect_until(struct sch_state *st, struct sch_node *n, int64_t until_usec)
 {
-	if (!sch__failed_on(n, j))
-		insert(n->row, sch__job_family(j));
 	if (until_usec > n->row->suspect_until_usec)
 		SCH_SET(n->row, suspect_until_usec, until_usec);
 	changed(st, n);
+}
+
+void sch__suspect_avoid(struct sch_node *n, uint32_t id)
+{
+	if (!is_listed(n->row, id))
+		insert(n->row, id);
+}
+
+void sch__suspect_add(struct sch_state *st, struct sch_node *n, const struct sch_job *j, int64_t until_usec)
+{
+	sch__suspect_avoid(n, sch__job_family(j));
+	sch__suspect_until(st, n, until_usec);
 }
 
 void sch__suspect_withdraw(struct sch_state *st, struct sch_node *n, const struct sch_job *j)
@@ -114,4 +124,15 @@ void sch__avoided_nodes(const struct sch_state *st, uint32_t id, struct mu_bits 
 	     rank = mu_bits_next(&st->suspect, rank + 1))
 		if (is_listed(st->by_rank[rank]->row, id))
 			mu_bits_set(nodes, rank);
+}
+
+void sch__alternative_nodes(const struct sch_state *st, struct mu_bits *ret)
+{
+	mu_bits_copy(ret, &st->usable);
+	if (!sch__since(st, SCH_LEVEL_NODE_RULES))
+		return;
+	for (uint32_t rank = mu_bits_next(&st->auto_drained, 0); rank != UINT32_MAX;
+	     rank = mu_bits_next(&st->auto_drained, rank + 1))
+		if (st->by_rank[rank]->row->resting && st->by_rank[rank]->row->resume_usec)
+			mu_bits_set(ret, rank);
 }

@@ -1,13 +1,17 @@
 /* sched/state/suspects.h: nodes that have failed jobs and may still be in service.
  *
- * Such a node is chosen last. The jobs that failed there, and the other tasks of their arrays, do not get it at all,
+ * Such a node is chosen last. The jobs that have just failed there, and the other tasks of their arrays, do not get it,
  * unless they cannot run without it. sched/fault/ decides which nodes are suspect. */
 #ifndef SCHED_STATE_SUSPECTS_H
 #define SCHED_STATE_SUSPECTS_H
 
 #include "sched/record/state.h"
 
-/* Records that J failed on N, which is then suspect at least until UNTIL_USEC. */
+/* N is suspect at least until UNTIL_USEC. */
+void sch__suspect_until(struct sch_state *st, struct sch_node *n, int64_t until_usec);
+/* The job or array ID avoids N, which is suspect. */
+void sch__suspect_avoid(struct sch_node *n, uint32_t id);
+/* Both, for J. */
 void sch__suspect_add(struct sch_state *st, struct sch_node *n, const struct sch_job *j, int64_t until_usec);
 /* Takes back the failure of J on N. A node without other failures is no longer suspect. */
 void sch__suspect_withdraw(struct sch_state *st, struct sch_node *n, const struct sch_job *j);
@@ -19,5 +23,7 @@ bool sch__failed_on(const struct sch_node *n, const struct sch_job *j);
 uint32_t sch__avoiding_id(const struct sch_state *st, const struct sch_job *j);
 /* Sets the ranks of the nodes that ID avoids in NODES. */
 void sch__avoided_nodes(const struct sch_state *st, uint32_t id, struct mu_bits *nodes);
+/* The nodes that a job can wait for instead: those in service, and those whose drain ends within minutes. */
+void sch__alternative_nodes(const struct sch_state *st, struct mu_bits *ret);
 
 #endif

@@ -1,11 +1,12 @@
 """An upgraded cluster keeps its release's behavior until muster adopt. The release itself gives the expected results."""
 import json
 import os
+import re
 import time
 
 import release_build
 import rest
-from harness import USER, Skip, check, equal, local, test, wait_until
+from harness import TOP, USER, Skip, check, equal, local, test, wait_until
 from test_clusters import Follower
 from test_compatibility import reconfigure
 from test_release import upgrade
@@ -88,8 +89,10 @@ def test_adoption_from_0_3(t):
     listed = check_phases(c, new, observe_0_3, {
         "variable": "\n", "update": 1, "wckeys": 1, "qos": 1, "quiet": True, "job_state": False, "quotes": '"x y"\n', "backslash": "ab",
         "exclude": False, "piped": 1, "signal to an ended job": 1})
-    equal(listed, {"NVIDIA_VISIBLE_DEVICES", "Arrays in backfill", "Accounting rights", "WCKeys", "Job updates", "REST replies",
-                   "Results of commands"}, "the changes that the plan lists")
+    with open(os.path.join(TOP, "log/ctld/policy/release_changes.def")) as f:
+        after_0_4 = set(re.findall(r'^MU_CHANGE\("([^"]+)"', f.read().partition("MU_RELEASE(5,")[0], re.M))
+    equal(listed - after_0_4, {"NVIDIA_VISIBLE_DEVICES", "Arrays in backfill", "Accounting rights", "WCKeys", "Job updates",
+                               "REST replies", "Results of commands"}, "the changes of 0.4.0 that the plan lists")
 
 
 def observe_0_2(c):
@@ -139,7 +142,7 @@ def test_adoption_of_disabled_cgroups(t):
         return "/job_" in c.run("srun", "cat", "/proc/self/cgroup").ok().out
     for name in ("n1", "c1"):
         upgrade(c, name, new)
-    equal((is_confined(), topics(c)), (True, {"CgroupPlugin"}), "the cgroup and the plan before the adoption")
+    equal((is_confined(), "CgroupPlugin" in topics(c)), (True, True), "the cgroup and the plan before the adoption")
     adopt(c)
     is_confined()  # The reply with this job tells the agent.
     for name in ("c1", "n1"):
@@ -225,7 +228,7 @@ def test_adoption_is_refused_until_all_is_ready(t):
     time.sleep(2)  # Releasing the hold raised the version within a second in 0.4.0.
     c.run("muster", "adopt", "--apply", user=USER).refused("only root and SlurmUser")
     c.run("muster", "adopt").refused("--apply")
-    check("No setting or result" in c.run("muster", "adopt", "--plan").ok().out, "the plan lists a change")
+    check("Evidence against nodes" in c.run("muster", "adopt", "--plan").ok().out, "the plan lacks a change")
     equal(level_of(c, c.leader()), level, "the feature version after a plan")
 
     adopt(c)

@@ -69,11 +69,13 @@ def test_bad_jobs_drain_little(t):
         wait_until("the end of the array", 60, lambda: drained(c) or not lines(c, "squeue", "-h", "-j", job), 0.3)
         equal(drained(c), [], "nodes drained by " + option)
         equal(runs(c, job, "State,ExitCode"), ["FAILED|" + status] * 8, "runs with " + option)
-    job = c.sbatch("-Jbad", "--array=1-3", "-c5", "--mem=50", "--wrap", "true", user=USER)
-    wait_until("held tasks", 60, lambda: lines(c, "squeue", "-hr", "-j", job, "-o", "%Q") == ["0"] * 3, 0.3)
+    jobs = [c.sbatch("-Jbad", "-w", node, "--mem=50", "--wrap", "true", user=USER) for node in ("n1", "n2")]
+    wait_until("the failed launches", 60, lambda: all("REQUEUED|" in runs(c, job) for job in jobs), 0.3)
     node, = drained(c)
     equal(c.run("srun", "--mem=50", "echo", "works").ok().out, "works\n", "another user's job")
     wait_until("the warning", 30, lambda: "automatic drains" in c.run("muster", "doctor").out, 0.5)
+    c.run("scancel", *jobs).ok()
+    wait_gone(c, *jobs)
     c.run("scontrol", "update", "nodename=" + node, "state=resume").ok()
     wait_until("the end of the warning", 30, lambda: "automatic drains" not in c.run("muster", "doctor").out, 0.5)
 
@@ -93,8 +95,9 @@ def test_array_survives_node_without_file_system(t):
     """No job runs anywhere yet when the first launches fail."""
     c = cluster_with_mount_on_n2(t)
     job = c.sbatch("--array=1-300", "--mem=50", "--wrap", "sleep 600", user=USER)
-    wait_until("the rest of n2", 60, lambda: drained(c) or runs(c, job).count("FAILED|") > 100, 0.3)
-    equal((drained(c), len(lines(c, "squeue", "-hr"))), (["n2"], 300), "drained nodes and remaining tasks")
+    wait_until("the failed launches", 60, lambda: len([run for run in runs(c, job) if run not in ("RUNNING|", "PENDING|")]) >= 8, 0.3)
+    equal((lines(c, "sinfo", "-h", "-t", "suspect", "-o", "%N"), len(lines(c, "squeue", "-hr"))), (["n2"], 300),
+          "suspect nodes and remaining tasks")
 
 
 @test(prolog=False)
@@ -103,12 +106,12 @@ def test_node_without_file_system(t):
     first = c.sbatch("-w", "n1", "--exclusive", "--wrap", "sleep 600", user=USER)
     wait_tasks_started(c, "batch")
     job = c.sbatch("--array=1-12", "-c2", "--mem=50", "-o", "out.%a", "--wrap", "echo $SLURMD_NODENAME", user=USER)
-    wait_until("the rest of n2", 60, lambda: lines(c, "sinfo", "-h", "-n", "n2", "-o", "%t") == ["drain"] or "FAILED|" in runs(c, job), 0.3)
+    wait_until("failed launches on n2", 60, lambda: runs(c, job).count("REQUEUED|") >= 3 or "FAILED|" in runs(c, job), 0.3)
     check("cannot write to the output directory" in lines(c, "sinfo", "-h", "-n", "n2", "-o", "%E")[0], "runs: %s", runs(c, job))
     c.run("scancel", first).ok()
     wait_gone(c, job)
     equal([c.read("out.%d" % task) for task in range(1, 13)], ["n1\n"] * 12, "the tasks' output")
-    equal(set(runs(c, job)), {"NODE_FAIL|n2", "COMPLETED|"}, "their runs")
+    equal(set(runs(c, job)) - {"NODE_FAIL|n2"}, {"REQUEUED|", "COMPLETED|"}, "their runs")
 
 
 @test(build="plain", prolog=False)

@@ -109,8 +109,8 @@ def test_private(t):
 
 @test()
 def test_private_filled(t):
-    """With Size= a job fills its own folder and nobody else's."""
-    base = os.path.join(t.dir, "base")
+    """With Size= a job fills its own folder and nobody else's. AutoBasePath also creates the parents of BasePath."""
+    base = os.path.join(t.dir, "scratch/jobs/base")
     c = t.cluster(controllers=1, nodes=1, cpus=2, settings={"JobContainerType": "job_container/tmpfs"}, start=False)
     with open(os.path.join(c.dir, "job_container.conf"), "w") as f:
         f.write("AutoBasePath=true BasePath=%s Dirs=/var/tmp Size=8M\n" % base)

@@ -11,7 +11,7 @@ FULL = """-J full -N2 -n4 -c2 -q high -A second -p other --comment=remark --wcke
 --threads-per-core=1 --contiguous -x n3 -w n1 -o out -e err -i in -D /tmp --no-requeue -b now+1hour --deadline=now+5days --mincpus=3
 --mail-type=END --mail-user=somebody --extra=more --cpu-freq=1000-2000:performance --kill-on-invalid-dep=yes --spread-job
 --gres-flags=enforce-binding --batch=b -L lic:1 --mcs-label=label --reboot --oom-kill-step --gpu-idle=5,TERM
---any-gpu-idle=6,TERM --idle-output=7,TERM --idle-start=8,TERM"""
+--any-gpu-idle=6,TERM --idle-output=7,TERM --idle-start=8,TERM --idle-progress=9,TERM"""
 OTHERS = ("-a 0-9%3 --exclusive=user --mem=10 --gres=gpu:1", "-n2 --gpus-per-task=1 --mem-per-cpu=7 -s", "--gpus=1 --cpus-per-gpu=1 -N1-2",
           "--reservation=later -t5 --ntasks-per-node=2 --gpus-per-socket=1 --sockets-per-node=1",
           "--gres=gpu:1 --ntasks-per-gpu=2", "-n1 : -n1", "-t5 --retries=2 --time-left --borrow=no")

@@ -95,12 +95,12 @@ def test_gpu_fabric(t):
     c.stop("n1")
     cards(c, "n1", lambda text: text + "fabric card=1 state=2 status=0\n")
     c.start("n1")
-    drained(c, "n1", "(1 < 2)")
+    drained(c, "n1", "gpu 1 not ready")
     cards(c, "n1", lambda text: text.replace("state=2", "state=3"))
     c.wait_idle()
     cards(c, "n1", lambda text: text.replace("status=0", "status=999"))
     rescan(c)
-    drained(c, "n1", "NVLink fabric is not ready")
+    drained(c, "n1", "registration with the NVLink fabric failed")
 
 
 @test()

@@ -191,20 +191,18 @@ def test_unkillable_step_daemon(t):
 
 @test(prolog=False)
 def test_hung_gpu_driver(t):
-    """A silent scan and a silent monitor each drain the node. The job goes on, and a good scan clears the fault."""
+    """A silent scan and a silent monitor each keep new jobs away. The job goes on, and a good scan ends that."""
     c = test_gpus.cluster(t, nvml=2, nodes=1, cpus=2, settings={"MusterGpuTimeout": "4"})
     job = None
     for watcher in ("scan", "monitor"):
         test_gpus.cards(c, "n1", lambda text: text + "hang driver=1\n")
         if watcher == "scan":
             test_gpus.rescan(c)
-        test_gpus.drained(c, "n1", "gpu 1: the driver does not respond (GPU-00000001)")
-        c.run("scontrol", "update", "nodename=n1", "state=resume").refused("is at fault")
+        test_gpus.drained(c, "n1", "gpus cannot be observed: the driver does not respond")
         test_gpus.cards(c, "n1", lambda text: text.replace("hang driver=1\n", ""))
-        test_gpus.resume(c, idle=False)
+        wait_until("the return of the node", 60, lambda: not reasons(c))
         job = job or test_gpus.start_holder(c, "holder", "echo done")
-    lines = test_gpus.finish(c, "holder", job)
-    check("the driver does not respond" in lines[1] and lines[-1] == "done", "the job's output: %s", lines)
+    equal(test_gpus.finish(c, "holder", job), ["held 0", "done"], "the job's output")
 
 
 def slow_health_check(t, **options):

@@ -48,6 +48,23 @@ def test_wait_nodes_defaults(t):
     equal((c.read("batch"), c.read("allocation")), ("late\n", "late\n"), "their output")
 
 
+@test(sizes="ci full", prolog=False)
+def test_defer_batch(t):
+    """The script waits for the second node's Prolog, whatever the job asks for, unless NoHold is set too."""
+    prolog = program(t, "prolog", "[ $SLURMD_NODENAME = n1 ] || " + WAIT % "go")
+    c = t.cluster(controllers=1, nodes=2, settings={"Prolog": prolog, "PrologFlags": "DeferBatch"})
+    job = ("-N2", "--mem=50", "--wait-all-nodes=0", "--wrap", "[ -e %s/go ] && echo late || echo early" % t.dir)
+    c.sbatch("-o", "deferred", *job)
+    wait_until("the job that waits", 30, lambda: c.run("squeue", "-h", "-o", "%t").ok().out == "CF\n")
+    conf = pathlib.Path(c.run("printenv", "SLURM_CONF").ok().out.strip())
+    conf.write_text(conf.read_text().replace("DeferBatch", "DeferBatch,NoHold"))
+    c.run("scontrol", "reconfigure").ok()
+    c.sbatch("-o", "eager", *job)
+    wait_until("the job that does not wait", 30, lambda: c.read("eager") == "early\n")
+    pathlib.Path(t.dir, "go").touch()
+    equal(wait_until("the first job", 30, lambda: c.read("deferred")), "late\n", "its output")
+
+
 @test(prolog=False)
 def test_resume_during_epilog(t):
     """A failed Prolog is reported before and after the Epilog, but drains the node once."""

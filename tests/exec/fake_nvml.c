@@ -5,17 +5,38 @@
  *   part card=0 uuid=MIG-0 gi=3 ci=0 name=NVIDIA_H100_MIG_1g.10gb mem=9728       a part of a card with mig=1
  *   use card=0 pid=4711 mem=512 util=37   MiB, percent; part=0: of that part
  *                           list=1: a graphics process; list=2: an MPS client
- *   fabric card=0 state=2 status=0   its registration with the NVLink fabric
+ *   fabric card=0 state=2 status=0   its registration with the NVLink fabric: 1 not started, 2 in progress, 3 done
+ *                           register=MSEC: it is in progress for so long after each initialization of the card
+ *   persistence card=0 mode=0 init=MSEC   persistence mode is off: the first process that opens the card initializes it,
+ *                           which takes that long (default 1000)
+ *   resetting card=0 at=MSEC takes=MSEC   a reset began at that time since 1970. Calls on the card fail while it takes
+ *                           (default 3000); then the card is initialized
+ *   upgraded driver=1       the library is newer than the kernel module. A process that has loaded the old one goes on
  *   numa card=0 node=1      its memory is a NUMA node
  *   xid card=2 code=79      an event, once for each process that registered for the card; gi=3: of that part
  *   lost card=3             it fell off the bus
  *   ecc card=1 count=1      uncorrected errors
- *   remap card=1            a row could not be remapped
+ *   remap card=1            a row could not be remapped; pending=1: it will be at the next reset
  *   reset card=1            calls on it fail with "reset required"
  *   recovery card=1 action=2   the driver's recovery action
  *   attach all=1            the driver attaches all cards, whatever the flags of nvmlInitWithFlags
  *   hang driver=1           calls block until this line is removed
  * links: card:number of links; a card that is not there is a switch. An empty file: no driver is loaded.
+ * A MIG change is a change of the part lines, or of mig=. A restart of the fabric manager is a change of the state.
+ *
+ * From NVIDIA's documents:
+ *   NVML API reference      all return codes, fabric states and recovery actions; 18 for an upgraded library; a pending
+ *                           remap affects no work; remapped rows cannot be read on a card with MIG instances
+ *   Driver Persistence      a card is initialized for its first client, in 1 to 3 s, and shut down after its last
+ *   Fabric Manager guide    the state is "in progress" until the card has registered, and the status is valid only then
+ *   nvidia-smi(1)           recovery action 4 follows a contained memory error, and running work may go on
+ *   MIG User Guide          instances are gone after a reset, and a card in MIG mode without any runs nothing
+ * Assumptions, for which those documents give no figure or code:
+ *   - A reset takes 3 s, and calls on the card return 999 meanwhile.
+ *   - Every initialization starts the registration anew. Tests choose its duration.
+ *   - A restart of the fabric manager shows as "not started" or "in progress", and running work survives it.
+ *   - An upgrade does not affect a process that has initialized NVML.
+ *   - Calls on a MIG instance that has been destroyed return 6.
  *
  * A process that got the handle of card N, or that attached all cards at its start, holds a shared flock on FILE.N
  * until it exits. An exclusive flock
@@ -35,12 +56,14 @@
 #define DECLARE(required, name, arguments) int name arguments;
 NVML_CALLS(DECLARE)
 
+enum { INIT_MSEC = 1000, RESET_MSEC = 3000 };
 enum { LINES = 256, LINE_CAP = 512, PART_BASE = 1000, SLICE_MSEC = 20, SUCCESS = 0, SWITCH_BUS = 0xf0 };
 
 static char line[LINES][LINE_CAP];
 static int lines, xids_told;
 static int device_fd[LINES];
 static bool opened[LINES], registered[LINES];
+static long initialized_msec[LINES]; /* when this process initialized the card; 0: it did not */
 
 static void read_file(void)
 {
@@ -106,14 +129,35 @@ static long card_of(nvml_device_t d)
 	return id_of(d) >= PART_BASE ? number(line_of(d), "card", 0) : id_of(d);
 }
 
-/* What a line of KIND says of the card, or OTHERWISE. */
-static long said(const char *kind, nvml_device_t d, const char *key, long otherwise)
+/* The first line of KIND about CARD, or NULL. */
+static const char *about(const char *kind, long card)
 {
 	const char *l;
 	for (int i = 0; (l = nth(kind, i)); i++)
-		if (number(l, "card", -1) == card_of(d))
-			return number(l, key, 1);
-	return otherwise;
+		if (number(l, "card", -1) == card)
+			return l;
+	return NULL;
+}
+
+/* What a line of KIND says of the card, or OTHERWISE. */
+static long said(const char *kind, nvml_device_t d, const char *key, long otherwise)
+{
+	const char *l = about(kind, card_of(d));
+	return l ? number(l, key, 1) : otherwise;
+}
+
+static long now_msec(void)
+{
+	struct timespec now;
+	clock_gettime(CLOCK_REALTIME, &now);
+	return now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+/* When the card's last reset ends, or 0. */
+static long reset_end_msec(nvml_device_t d)
+{
+	const char *l = about("resetting", card_of(d));
+	return l ? number(l, "at", 0) + number(l, "takes", RESET_MSEC) : 0;
 }
 
 /* Begins every call on a device. */
@@ -122,7 +166,20 @@ static int look(nvml_device_t d)
 	read_all();
 	if (!line_of(d))
 		return NVML_NOT_FOUND;
+	if (now_msec() < reset_end_msec(d))
+		return NVML_UNKNOWN;
 	return said("lost", d, "x", 0) ? NVML_GPU_IS_LOST : said("reset", d, "x", 0) ? NVML_RESET_REQUIRED : SUCCESS;
+}
+
+/* Without persistence mode, a card that no process has open is shut down. FD is that of its lock. */
+static void initialize(unsigned index, int fd)
+{
+	const char *l = about("persistence", index);
+	if (!l || number(l, "mode", 1) || flock(fd, LOCK_EX | LOCK_NB))
+		return;
+	long msec = number(l, "init", INIT_MSEC);
+	nanosleep(&(struct timespec){msec / 1000, msec % 1000 * 1000000}, NULL);
+	initialized_msec[index] = now_msec();
 }
 
 static void open_card(unsigned index)
@@ -132,7 +189,9 @@ static void open_card(unsigned index)
 		return;
 	opened[index] = true;
 	snprintf(path, sizeof path, "%s.%u", getenv("FAKE_NVML"), index);
-	flock(open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0644), LOCK_SH);
+	int fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0644);
+	initialize(index, fd);
+	flock(fd, LOCK_SH);
 	if (!getenv("MUSTER_GPU_ROOT"))
 		return;
 	snprintf(path, sizeof path, "%s/dev/nvidia%ld", getenv("MUSTER_GPU_ROOT"),
@@ -144,6 +203,8 @@ int nvmlInitWithFlags(unsigned flags)
 {
 	const unsigned no_attach = 1 << 1; /* NVML_INIT_FLAG_NO_ATTACH in NVIDIA's API reference */
 	read_all();
+	if (nth("upgraded", 0))
+		return NVML_VERSION_MISMATCH;
 	bool attaches = !(flags & no_attach) || nth("attach", 0);
 	for (unsigned i = 0; attaches && nth("card", (int)i); i++)
 		open_card(i);
@@ -333,8 +394,13 @@ int nvmlDeviceGetRemappedRows(nvml_device_t d, unsigned *corrected, unsigned *un
 			      unsigned *failed)
 {
 	int code = look(d);
-	*corrected = *uncorrected = *pending = 0;
-	*failed = (unsigned)said("remap", d, "x", 0);
+	const char *l = about("remap", card_of(d));
+	for (int i = 0; !code && nth("part", i); i++)
+		if (number(nth("part", i), "card", -1) == card_of(d))
+			return NVML_NOT_SUPPORTED;
+	*corrected = 0;
+	*uncorrected = *pending = (unsigned)number(l, "pending", 0);
+	*failed = l && !*pending;
 	return code;
 }
 
@@ -350,8 +416,20 @@ int nvmlDeviceGetGpuFabricInfoV(nvml_device_t d, struct nvml_fabric *fabric)
 	int code = look(d);
 	if (fabric->version != (sizeof *fabric | 2 << 24))
 		return NVML_ARGUMENT_VERSION_MISMATCH;
-	fabric->state = (unsigned char)said("fabric", d, "state", NVML_FABRIC_NONE);
-	fabric->status = (int)said("fabric", d, "status", 0);
+	const char *l = about("fabric", card_of(d));
+	long own_msec = initialized_msec[card_of(d) % LINES], reset_msec = reset_end_msec(d);
+	long since_msec = now_msec() - (own_msec > reset_msec ? own_msec : reset_msec);
+	fabric->state = (unsigned char)number(l, "state", NVML_FABRIC_NONE);
+	fabric->status = (int)number(l, "status", 0);
+	if (l && since_msec < number(l, "register", 0))
+		fabric->state = NVML_FABRIC_IN_PROGRESS;
+	return code;
+}
+
+int nvmlDeviceGetPersistenceMode(nvml_device_t d, unsigned *enabled)
+{
+	int code = look(d);
+	*enabled = (unsigned)said("persistence", d, "mode", 1);
 	return code;
 }
 

@@ -31,7 +31,7 @@ def run_rounds(rounds, options, draw, deadline):
     bed = rounds.bed
     kinds = [kind for kind in options.kinds if kind.needs <= len(bed.controllers())]
     durations = dict.fromkeys(options.durations, 1) if options.durations else limits.DURATIONS
-    bed.up(with_site_settings=draw.random() < 0.3, with_plugin=draw.random() < 0.4)
+    bed.up(with_site_settings=draw.random() < 0.3 or all(kind.is_slow for kind in kinds), with_plugin=draw.random() < 0.4)
     rounds.begin()
     for number in range(ROUNDS_PER_CLUSTER):
         leader = bed.leader(limits.PATIENCE)

@@ -61,13 +61,13 @@ def outcomes(marks, runs, excuses):
         what = "run %d of job %d (%s) on %s ended as %s" % (run.restarts, run.id, run.name, ",".join(sorted(run.nodes)), run.state)
         start, end = (marked.get((event, run.name, run.restarts)) for event in ("start", "end"))
         is_last = run is last[run.name]
-        lost = run.nodes & excuses.may_lose(run.name, start)
+        lost = run.nodes & excuses.may_lose(start)
         if run.state == "COMPLETED":
             if not end:
                 yield Violation(2, what + " without reaching the end of its script")
         elif run.state == "PREEMPTED" and run.name.startswith(PREEMPTIBLE):
             continue
-        elif not start and (not is_last or run.state == "REQUEUED" or run.nodes & excuses.broken):
+        elif not start and (not is_last or run.state == "REQUEUED" or run.nodes & (excuses.broken | excuses.failing)):
             continue  # A launch failed, and was repeated or had a reason to.
         elif not (lost or (run.name, run.restarts) in excuses.forgotten_ends):
             yield Violation(2, what + ", although its nodes were healthy and reachable")
@@ -91,7 +91,7 @@ def session_results(sessions, marks, runs, excuses):
             yield Violation(2, "%s exited with 0, although its task did not end" % session.name)
         if not start or not run or excuses.is_forgotten(start) or (session.name, 0) in excuses.forgotten_ends:
             continue
-        if run.nodes & excuses.may_lose(run.name, marked.get(("start", session.name), float("inf"))):
+        if run.nodes & excuses.may_lose(marked.get(("start", session.name), float("inf"))):
             continue
         expected = (session.code, "done\n" * session.tasks)
         record = ("FAILED" if session.code else "COMPLETED", "%d:0" % session.code)

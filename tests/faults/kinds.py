@@ -2,7 +2,7 @@
 import typing
 
 from . import limits
-from .injectors import data, hosts, jobs, network, nodes, procedures, site
+from .injectors import data, gpus, hosts, jobs, launches, network, nodes, procedures, site
 
 
 class Alarm(typing.NamedTuple):
@@ -23,6 +23,7 @@ class Kind(typing.NamedTuple):
     alarm: typing.Optional[Alarm] = None
     harms: typing.Optional[typing.Callable] = None  # adds to the Excuses; without it, no job and no node may suffer
     weight: float = 1
+    is_slow: bool = False  # the recovery may take minutes, so a short campaign leaves it out
 
 
 def loses_runs(excuses, targets, _seconds):
@@ -33,10 +34,18 @@ def breaks_node(excuses, targets, _seconds):
     excuses.broken.update(targets)
 
 
-def hangs_gpus(excuses, targets, seconds):
-    excuses.broken.update(targets)
-    if seconds >= limits.GPU_TIMEOUT:
-        excuses.without_gpus.update(targets)
+def fails_launches(excuses, targets, _seconds):
+    excuses.failing.update(targets)
+
+
+def delays_gpus(excuses, targets, seconds):
+    if seconds >= limits.GPU_GRACE - 1:
+        excuses.broken.update(targets)
+
+
+def outlasts_hold(excuses, targets, seconds):
+    if seconds + limits.HEARTBEAT + 2 >= limits.OUTAGE_HOLD:
+        excuses.lost.update(targets)
 
 
 def silences(excuses, targets, seconds):
@@ -54,6 +63,8 @@ NODE_AWAY = Alarm(r"nodes.*(TARGET|n\[)", fails=False, after_sec=limits.NODE_TIM
 NODES_AWAY = Alarm("node", "node", anywhere=True, after_sec=limits.NODE_TIMEOUT)
 PROCEDURE = "@ @.link @.clock jobs data!"
 ALL_NODES = "".join(" n%d!" % number for number in range(1, limits.MOST_NODES + 1))
+# For a fault that the nodes must be able to report together.
+ALL_CONTROLLERS = "".join(" c{0}! c{0}.link! c{0}.clock!".format(number) for number in range(1, 6))
 
 KINDS = [
     Kind("cut_peers", network.cut, "majority", "@.link", needs=3, tolerated_by=3, weight=2),
@@ -116,7 +127,22 @@ KINDS = [
     Kind("lost_spool", nodes.lose_spool, "node", "@!", harms=loses_runs, weight=0.5),
     Kind("full_spool", nodes.fill_spool, "node", "@!", tolerated_by=1, harms=breaks_node, weight=0.5),
     Kind("missing_mount", nodes.hide_users_files, "node", "@!", tolerated_by=1, harms=breaks_node, weight=0.5),
-    Kind("hung_gpu_driver", nodes.hang_gpu_driver, "node", "@!", tolerated_by=1, harms=hangs_gpus, weight=0.5),
+
+    Kind("hung_gpu_driver", gpus.hang_driver, "node", "@!", tolerated_by=1, weight=0.5),
+    Kind("gpu_driver_upgrade", gpus.upgrade_driver, "node", "@!", tolerated_by=1, weight=0.3),
+    Kind("gpu_driver_upgrades", gpus.upgrade_driver, "nodes", "@! jobs", weight=0.3),
+    Kind("gpu_fabric_restart", gpus.restart_fabric_manager, "node", "@!", tolerated_by=1, harms=delays_gpus, weight=0.3),
+    Kind("gpu_fabric_restarts", gpus.restart_fabric_manager, "nodes", "@! jobs", weight=0.3),
+    Kind("gpu_reset", gpus.reset, "node", "@!", tolerated_by=1, weight=0.3),
+    Kind("gpu_mig_change", gpus.change_mig_mode, "node", "@!", tolerated_by=1, harms=delays_gpus, weight=0.3),
+    Kind("gpu_row_remap", gpus.remap_row, "node", "@!", tolerated_by=1, harms=delays_gpus, weight=0.3),
+    Kind("gpu_persistence_off", gpus.end_persistence, "nodes", "@!", tolerated_by=1, weight=0.3),
+    Kind("gpu_common_fault", gpus.require_resets, "nodes", "@! jobs" + ALL_CONTROLLERS, harms=outlasts_hold, weight=0.3),
+
+    Kind("launch_directory", launches.lock_directory, "site", "jobs" + ALL_NODES, weight=0.5, is_slow=True),
+    Kind("launch_prologs", launches.fail_prologs, "nodes", "@! jobs", harms=fails_launches, weight=0.5, is_slow=True),
+    Kind("launch_epilogs", launches.fail_epilogs, "nodes", "@! jobs", weight=0.5, is_slow=True),
+    Kind("launch_scripts", launches.fail_scripts, "node", "jobs" + ALL_NODES, harms=fails_launches, weight=0.5, is_slow=True),
 
     Kind("munge_outage", site.break_munge, "site", "munge", alarm=Alarm("munge")),
     Kind("munge_key", site.change_munge_key, "site", "munge", tolerated_by=1, weight=0.5),

@@ -4,6 +4,7 @@ HEARTBEAT = 2
 NODE_TIMEOUT = 16
 OUTAGE_HOLD = 24
 GPU_TIMEOUT = 10
+GPU_GRACE = 3 * GPU_TIMEOUT
 REQUEUE_DELAY = 4
 MAX_BATCH_REQUEUE = 5
 # Duration and weight. Between them lie an election (0.5 to 1), a stalled write (4), MessageTimeout (10), NODE_TIMEOUT, the end of
@@ -13,6 +14,8 @@ DURATIONS = {0.2: 22, 2: 26, 6: 20, 12: 12, 22: 16, 46: 1.2, 66: 0.5}
 LASTING = 12
 # How long a check waits for what must happen. A loaded machine only makes a run slower.
 PATIENCE = 75
+# How long after a repair a job may wait beside an idle node.
+AFTER_REPAIR = 300
 
 
 def may_time_out(silence, timeout):

@@ -87,20 +87,18 @@ class Excuses:
     """What the injected faults allow."""
     lost: set = dataclasses.field(default_factory=set)  # nodes whose runs may end as NODE_FAIL
     broken: set = dataclasses.field(default_factory=set)  # nodes that may be drained, and where launches may fail
-    without_gpus: set = dataclasses.field(default_factory=set)  # nodes whose GPUs may count as failed
-    expedited: set = dataclasses.field(default_factory=set)  # names of the jobs that a failed GPU restarts
+    failing: set = dataclasses.field(default_factory=set)  # nodes where launches may fail, and that nobody resumes
     accepted: set = dataclasses.field(default_factory=set)  # ended Runs that the faults of their round explained
     round_began: float = float("inf")
     forgotten: list = dataclasses.field(default_factory=list)  # (from, to): periods that a restore or recovery discards
     forgotten_ends: set = dataclasses.field(default_factory=set)  # (name, restarts) of the runs whose end it discards
 
-    def may_lose(self, name, start):
-        """The nodes that a run of job NAME which started at START may lose. A broken node may fail to launch a new run's step."""
-        nodes = self.lost | (self.broken if start and start >= self.round_began else set())
-        return nodes | self.without_gpus if name in self.expedited else nodes
+    def may_lose(self, start):
+        """The nodes that a run which started at START may lose. A broken node may fail to launch a new run's step."""
+        return self.lost | (self.broken | self.failing if start and start >= self.round_began else set())
 
     def end_round(self):
-        for nodes in (self.lost, self.broken, self.without_gpus):
+        for nodes in (self.lost, self.broken, self.failing):
             nodes.clear()
 
     def is_rewound(self):

@@ -110,14 +110,22 @@ class Rounds:
         failures = collections.Counter(run.id for run in runs if run.state not in checks.ACTIVE and run.nodes & self.bed.excuses.broken)
         for job in (job for job, count in failures.items() if count > limits.MAX_BATCH_REQUEUE):
             self.bed.run("scontrol", "release", str(job))
+        if self.bed.excuses.failing:  # As in Slurm, a failed Prolog holds its job.
+            for job in {run.id for run in runs if run.state == "REQUEUED"}:
+                self.bed.run("scontrol", "release", str(job))
 
     def clear_suspicions(self, runs):
-        """A node where a fault made a launch fail stays suspect for ten minutes, unless its operator resumes it."""
+        """A node where a fault made a launch fail stays suspect for ten minutes, unless its operator resumes it.
+
+        By now every node has returned to service and runs jobs."""
         excuses = self.bed.excuses
         older = {(mark.name, mark.restarts) for mark in self.work.marks() if mark.event == "ready" and mark.time < excuses.round_began}
         failed = {node for run in runs if run.state not in checks.ACTIVE | {"COMPLETED"} and (run.name, run.restarts) not in older
                   for node in run.nodes}
-        for node in sorted(excuses.broken | (excuses.lost & failed)):
+        # So does one where PAM refused a user's array, if the array was cancelled before it had met three nodes.
+        reasons = self.bed.insist("sinfo", "-hN", "-o", "%N %E").splitlines()
+        refused = {line.split()[0] for line in reasons if line.endswith(" suspect: PAM refuses the session")}
+        for node in sorted(excuses.broken | excuses.failing | refused | (excuses.lost & failed)):
             self.bed.insist("scontrol", "update", "nodename=" + node, "state=resume")
 
     def new_runs(self):

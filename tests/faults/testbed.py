@@ -18,8 +18,9 @@ SETTINGS = {"SlurmdTimeout": limits.NODE_TIMEOUT, "MusterHeartbeat": limits.HEAR
             "SlurmctldParameters": "enable_expedited_requeue", "MaxArraySize": 1001, "MaxBatchRequeue": limits.MAX_BATCH_REQUEUE}
 # Left out for a build that does not know them.
 NEWER_SETTINGS = {"MusterOutageHold": limits.OUTAGE_HOLD, "MusterGpuTimeout": limits.GPU_TIMEOUT}
-# Some of the clusters have these too.
-SITE_SETTINGS = {"Prolog": "/bin/true", "Epilog": "/bin/true", "UsePAM": 1}
+# Some of the clusters have these too, and UsePAM.
+SITE_PROGRAMS = ("Prolog", "Epilog")
+SITE_PROGRAM = "#!/bin/sh\n[ -e $0.fails ] || exit 0\necho $SLURMD_NODENAME >>$0.fails\nexit 1\n"
 REFUSED_USER = "daemon"
 PAM_RULES = "auth required pam_permit.so\naccount required pam_permit.so\nsession required pam_succeed_if.so user != %s\n" % REFUSED_USER
 HEALTH_CHECK = """#!/bin/sh
@@ -81,7 +82,10 @@ class Testbed(Cluster):
     def up(self, with_site_settings, with_plugin):
         settings = self.c["set"]
         settings.update({key: value for key, value in NEWER_SETTINGS.items() if self.knows(key)})
-        settings.update(SITE_SETTINGS if with_site_settings else {}, HealthCheckProgram=self.dir + "/site/health")
+        settings["HealthCheckProgram"] = self.dir + "/site/health"
+        for key in SITE_PROGRAMS if with_site_settings else ():
+            settings.update({key: "%s/%s" % (self.dir, key), "UsePAM": 1})
+            local.write(settings[key], SITE_PROGRAM, 0o755)
         settings["AuthInfo"] = "cred_expire=%d" % limits.REQUEUE_DELAY
         if with_plugin:
             self.add_plugin()

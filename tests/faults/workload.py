@@ -33,8 +33,6 @@ class Workload:
         name = "%s-%d" % (label, next(self.numbers))
         if parents:
             options = [*options, "--dependency=afterany:" + ":".join(str(parent.id) for parent in parents)]
-        if requeue and expedite and GPU in options:
-            self.bed.excuses.expedited.add(name)
         requeue_option = "--requeue=expedite" if expedite else "--requeue"
         words = ["sbatch", "--parsable", "-J", name, "-t", "50", "-o", self.output / "%x", "--open-mode=append", *options,
                  requeue_option if requeue else "--no-requeue", *["--token=" + name] * insist,

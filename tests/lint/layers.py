@@ -37,7 +37,7 @@ LAYERS = {
     "sched/import": "proto/* sched sched/record sched/state",
     "sched/recurring": "proto/* sched sched/record sched/state",
     "sched/node": "proto/* sched sched/record sched/needs sched/state",
-    "sched/fault": "proto/* sched sched/record sched/state sched/node",
+    "sched/fault": "proto/* sched sched/record sched/state sched/node sched/select",
     "sched/job": "proto/* sched/*",
     "sched/apply": "proto/* sched/*",
     "sched/backfill": "proto/* sched/*",

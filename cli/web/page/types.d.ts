@@ -44,7 +44,7 @@ interface JobReply extends Reply, Changes { job: Job; qos: string; exit_code: nu
 interface NodeReply extends Reply, Changes {
   node: {
     name: string; state: string; reason: string; cpus: number; cpus_allocated: number; memory_mib: number;
-    memory_allocated_mib: number; gres: string; gres_used: string; gpus: number; gpus_free: number;
+    memory_allocated_mib: number; gres: string; gres_used: string; gpus: number; gpus_free: number; suspect: string;
   };
 }
 
@@ -67,7 +67,10 @@ interface Share {
 interface Quota { account: string; tres: string; quota: number; effective: number; used: number | null; borrowed: number | null; lent: number | null }
 interface UsersReply { users: { administrator_level: string[]; coordinators: { name: string }[] }[] }
 
-interface Run { run: number; state: string; start_usec: number; end_usec: number | null; elapsed_sec: number; nodes: string; text: string }
+interface Run {
+  run: number; state: string; start_usec: number; end_usec: number | null; elapsed_sec: number; nodes: string; text: string;
+  checkpoint_sec: number | null; lost_sec: number;
+}
 interface Step {
   id: string; name: string; state: string; nodes: string; tasks: number; start_usec: number; end_usec: number | null;
   exit_code: number; signal: number; max_rss_kib: number | null;
@@ -114,7 +117,7 @@ interface UsageReply extends Reply {
   allocated: Usage; capacity: Usage; down: Usage; account_count: number; accounts: Usage[]; users: Usage[];
 }
 
-interface Interruptions { runs: number; gpu_hours: number; resumed: number; mean_resume_usec: number | null }
+interface Interruptions { runs: number; gpu_hours: number; lost_gpu_hours: number; resumed: number; mean_resume_usec: number | null }
 interface InterruptionRow extends Interruptions { cause: string; account?: string; node?: string }
 interface InterruptionsReply extends Reply, Interruptions { accounts: InterruptionRow[]; nodes: InterruptionRow[] }
 interface Suspect {

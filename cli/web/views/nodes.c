@@ -58,6 +58,7 @@ void view_node_json(struct mu_json *j, const char *name, const Mu__NodeRow *node
 	json_text(j, "name", node->name);
 	json_text(j, "state", state);
 	json_text(j, "reason", node->reason);
+	json_text(j, "suspect", node->suspect_reason);
 	json_number(j, "cpus", cli_node_cpus(node));
 	json_number(j, "cpus_allocated", node->alloc_cpus);
 	json_unsigned(j, "memory_mib", cli_node_memory(node));

@@ -19,6 +19,7 @@
 #include "exec/agent/launch/cgroup_pool.h"
 #include "exec/agent/launch/foreign_env.h"
 #include "exec/agent/launch/plugin_host.h"
+#include "exec/agent/launch/progress_file.h"
 #include "exec/agent/launch/spool_pool.h"
 #include "exec/agent/runtime/agent_clock.h"
 #include "exec/agent/runtime/feature_version.h"
@@ -418,6 +419,7 @@ int agent_launch_batch(struct agent *a, struct agent_attempt *t, enum mu_failure
 	const Mu__JobSpec *spec = job->spec;
 	struct exe_env_words words;
 	agent_env_words(a, &words);
+	words.progress_file = progress_file_make(a, t, &arena);
 	struct exe_cgroup_limits limits;
 	MU_CLEANUP(mu_buf_free) struct mu_buf foreign_env = {0}, hosts = {0};
 	struct mu_view env = {t->env.data, t->env.len};

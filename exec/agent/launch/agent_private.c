@@ -127,8 +127,11 @@ int agent_private_read(struct agent *a, struct mu_err *err)
 	if (a->private_base[0] != '/')
 		return mu_fail(err, MU_EINVAL,
 			       "JobContainerType=job_container/tmpfs needs %s with BasePath=/...", path);
-	if (a->private_auto && mkdir(a->private_base, 0711) && errno != EEXIST)
-		return mu_fail(err, MU_EIO, "BasePath=%s: %s", a->private_base, strerror(errno));
+	if (!a->private_auto || mkdir(a->private_base, 0711) == 0 || errno == EEXIST)
+		return 0;
+	int rc = errno == ENOENT ? files_make_dirs(a->private_base, 0711) : -errno;
+	if (rc)
+		return mu_fail(err, MU_EIO, "BasePath=%s: %s", a->private_base, strerror(-rc));
 	return 0;
 }
 

@@ -2,7 +2,9 @@
 #include "exec/agent/launch/hang_watch.h"
 
 #include "exec/agent/runtime/attempt_record.h"
+#include "exec/agent/runtime/feature_version.h"
 #include "exec/agent/launch/agent_launch.h"
+#include "exec/agent/launch/run_progress.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "exec/hardware/gpu_meter.h"
@@ -10,7 +12,9 @@
 #include "proto/value/hang_limit.h"
 #include "proto/value/states.h"
 
-enum { TICK_USEC = 1000000, SAVE_EVERY_SEC = 60 };
+enum { TICK_USEC = 1000000, SAVE_EVERY_SEC = 60, AFTER_OUTAGE_USEC = 10000000 };
+
+static int64_t next_tick_boot_usec, outage_over_boot_usec;
 
 static uint32_t limit_sec(const struct agent_attempt *t, enum mu_hang_kind kind)
 {
@@ -22,11 +26,19 @@ static bool watches_output(const struct agent_attempt *t)
 	return limit_sec(t, MU_HANG_OUTPUT) || limit_sec(t, MU_HANG_START);
 }
 
+static bool has_limits(const struct agent_attempt *t)
+{
+	for (enum mu_hang_kind kind = 0; kind < MU_HANG_KINDS; kind++)
+		if (limit_sec(t, kind))
+			return true;
+	return false;
+}
+
 static bool is_watched(const struct agent_attempt *t)
 {
 	bool goes_on = t->phase == EXE_RUNNING && !t->order->suspended && !t->order->wait_nodes;
 
-	return goes_on && (watches_output(t) || limit_sec(t, MU_HANG_ANY_GPU));
+	return goes_on && (t->record->hang_watch || watches_output(t) || limit_sec(t, MU_HANG_ANY_GPU));
 }
 
 static bool has_lasted(const struct agent_attempt *t, enum mu_hang_kind kind, uint32_t sec)
@@ -67,6 +79,19 @@ static uint32_t output_signs(const struct agent_attempt *t)
 	return signs;
 }
 
+static uint32_t progress_signs(const struct agent_attempt *t)
+{
+	const Mu__HangWatch *w = t->record->hang_watch;
+	uint32_t signs = 0;
+
+	if (t->record->progress && limit_sec(t, MU_HANG_PROGRESS))
+		signs |= MU_SIGN_REPORTED;
+	for (enum mu_hang_kind kind = 0; w->has_silent_sec && kind < MU_HANG_KINDS; kind++)
+		if (w->silent_sec < limit_sec(t, kind))
+			signs |= MU_SIGN_ALIVE << kind;
+	return signs;
+}
+
 static void ask_about_output(struct agent_attempt *t)
 {
 	for (struct agent_step *s = t->step; s; s = s->next) {
@@ -77,25 +102,56 @@ static void ask_about_output(struct agent_attempt *t)
 	}
 }
 
-/* The signs come from the answer of the tick before, so a second is counted only after they are known. */
-static void tick(struct agent_attempt *t)
+static Mu__HangWatch *watch_of(struct agent_attempt *t)
 {
 	static const Mu__HangWatch blank = MU__HANG_WATCH__INIT;
 
 	if (!t->record->hang_watch)
 		t->record->hang_watch = mu_arena_dup(&t->arena, &blank, sizeof blank);
 	Mu__HangWatch *w = t->record->hang_watch;
-	uint32_t idle_gpu = 0, signs = gpu_signs(t, &idle_gpu) | output_signs(t);
-	bool changed = signs != w->signs;
 
-	if (changed) {
-		w->signs = signs;
-		w->idle_gpu = idle_gpu;
-		w->unconfirmed = true;
-		t->gpu_usage_sent = false;
-	}
+	/* A report that ended a shorter silence than this was not saved by the previous agent. */
+	if (!t->hang_watched && w->silent_sec < SAVE_EVERY_SEC)
+		w->silent_sec = 0;
+	t->hang_watched = true;
+	return w;
+}
+
+static void end_silence(struct agent_attempt *t)
+{
+	Mu__HangWatch *w = watch_of(t);
+	bool was_long = w->silent_sec >= SAVE_EVERY_SEC;
+
+	w->has_silent_sec = true;
+	w->silent_sec = 0;
+	if (was_long)
+		agent_attempt_save(t, false);
+}
+
+/* True if they have changed. */
+static bool update_signs(struct agent_attempt *t)
+{
+	Mu__HangWatch *w = watch_of(t);
+	uint32_t idle_gpu = 0, signs = gpu_signs(t, &idle_gpu) | output_signs(t) | progress_signs(t);
+
+	if (signs == w->signs)
+		return false;
+	w->signs = signs;
+	w->idle_gpu = idle_gpu;
+	w->unconfirmed = true;
+	t->gpu_usage_sent = false;
+	return true;
+}
+
+/* The signs come from the answer of the tick before, so a second is counted only after they are known. */
+static void tick(struct agent_attempt *t)
+{
+	bool changed = update_signs(t);
+	Mu__HangWatch *w = t->record->hang_watch;
+
 	w->watched_sec++;
 	w->quiet_sec++;
+	w->silent_sec++;
 	if (changed || w->watched_sec % SAVE_EVERY_SEC == 0)
 		agent_attempt_save(t, false);
 	if (watches_output(t))
@@ -106,22 +162,66 @@ void hang_watch_timer(struct agent *a)
 {
 	int64_t now = exe_boot_usec();
 
+	if (a->last_code)
+		outage_over_boot_usec = now + AFTER_OUTAGE_USEC;
+	if (now < next_tick_boot_usec)
+		return;
+	next_tick_boot_usec = now + TICK_USEC;
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
-		if (now < t->hang_tick_boot_usec || !is_watched(t))
+		if (t->phase != EXE_RUNNING)
 			continue;
-		t->hang_tick_boot_usec = now + TICK_USEC;
-		tick(t);
+		if (run_progress_poll(t) && has_limits(t))
+			end_silence(t);
+		if (is_watched(t))
+			tick(t);
 	}
 }
 
 int64_t hang_watch_due(const struct agent *a)
 {
-	int64_t due = INT64_MAX;
+	return a->attempt ? next_tick_boot_usec : INT64_MAX;
+}
 
-	for (const struct agent_attempt *t = a->attempt; t; t = t->next)
-		if (t->hang_tick_boot_usec < due && is_watched(t))
-			due = t->hang_tick_boot_usec;
-	return due;
+static Mu__HangLimit *copy_limit(const Mu__HangLimit *limit, struct mu_arena *arena)
+{
+	Mu__HangLimit copy = MU__HANG_LIMIT__INIT;
+
+	if (!limit)
+		return NULL;
+	copy.has_sec = true;
+	copy.sec = limit->sec; /* Only the controllers need the rest. */
+	return mu_arena_dup(arena, &copy, sizeof copy);
+}
+
+void hang_watch_follow(struct agent_attempt *t, const Mu__AttemptOrder *order)
+{
+	Mu__JobSpec *spec = t->record->order->spec;
+	bool changed = false;
+
+	if (!order->spec || order->phase != MU__PHASE__PHASE_RUN)
+		return;
+	for (enum mu_hang_kind kind = 0; kind < MU_HANG_KINDS; kind++)
+		changed = changed || mu_hang_limit(order->spec, kind).sec != limit_sec(t, kind);
+	if (!changed)
+		return;
+	spec->has_gpu_idle_sec = order->spec->has_gpu_idle_sec;
+	spec->gpu_idle_sec = order->spec->gpu_idle_sec;
+	spec->any_gpu_idle = copy_limit(order->spec->any_gpu_idle, &t->arena);
+	spec->output_idle = copy_limit(order->spec->output_idle, &t->arena);
+	spec->start_timeout = copy_limit(order->spec->start_timeout, &t->arena);
+	spec->progress_idle = copy_limit(order->spec->progress_idle, &t->arena);
+	end_silence(t);
+	(void)update_signs(t);
+	agent_attempt_save(t, false);
+}
+
+bool hang_watch_delays_report(const struct agent *a, const struct agent_attempt *t)
+{
+	const Mu__HangWatch *w = t->record->hang_watch;
+
+	if (agent_predates(a, SCH_LEVEL_PROGRESS) || exe_boot_usec() >= outage_over_boot_usec)
+		return false;
+	return has_limits(t) && !(w && w->signs & MU_SIGNS_ALIVE);
 }
 
 void hang_watch_hear(struct agent_attempt *t, struct mu_view payload)

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "exec/agent/launch/hang_watch.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/common/spool.h"
 
@@ -130,11 +131,14 @@ void run_gpus_report(struct agent *a, Mu__ReportAsk *report, struct mu_arena *ar
 		const Mu__GpuMeter *m = t->record->gpu_meter;
 		const Mu__HangWatch *watch = t->record->hang_watch;
 
-		if (!t->order->report_gpu_usage || t->phase != EXE_RUNNING || t->discarded)
+		if (!t->order->report_gpu_usage || t->phase != EXE_RUNNING || t->discarded ||
+		    hang_watch_delays_report(a, t))
 			continue;
 		if ((m && m->unconfirmed) || (watch && watch->unconfirmed)) {
 			add_report(t, run_gpus_usage(t, arena), report, arena);
 			t->gpu_usage_sent = true;
+			agent_attempt_save(
+			    t, false); /* The controllers ignore a later report with older figures. */
 		} else if (m && gpu_meter_is_due(m, &budget, now_sec) &&
 			   m->usage->elapsed_sec - m->reported_sec > stalest_sec) {
 			stalest = t;

@@ -13,10 +13,11 @@ bool run_health_start(struct agent *a, struct agent_attempt *t)
 {
 	const char *program = mu_conf_HealthCheckProgram(a->live);
 	bool by_itself = t->record->end_cause == END_NONE || t->record->end_cause == END_JOB_OVER;
+	bool has_failed = by_itself && (t->codes.exit_code || t->codes.exit_signal);
+	bool is_wanted = t->record->check_health || (t->order->check_after_failure && has_failed);
 	struct mu_err err = {0};
 
-	if (!t->order->check_after_failure || !*program || t->record->health_checked || t->record->drain ||
-	    !by_itself || !(t->codes.exit_code || t->codes.exit_signal))
+	if (!is_wanted || !*program || t->record->health_checked || t->record->drain)
 		return false;
 	if (agent_prog_start(a, AGENT_HEALTH, t, program, &t->prog_running, &err))
 		diag_error("job %u: %s", t->order->job, err.text);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "exec/agent/launch/burst.h"
+#include "exec/agent/launch/progress_file.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/common/spool.h"
 #include "log/os/files.h"
@@ -129,14 +130,14 @@ void spool_pool_before_launch(struct agent_attempt *t)
 		t->script_ctime_nsec = 0;
 }
 
-static bool is_kept(const char *name)
+static bool is_kept(int dir, const char *name)
 {
 	static const char *const kept[] = {".", "..", "attempt", SCRIPT};
 
 	for (size_t i = 0; i < sizeof kept / sizeof *kept; i++)
 		if (strcmp(name, kept[i]) == 0)
 			return true;
-	return false;
+	return progress_file_is_unused(dir, name);
 }
 
 /* Removes all but the files that are kept. */
@@ -153,7 +154,7 @@ static bool clear(int spool, const char *name)
 	bool cleared = true;
 
 	for (struct dirent *e; cleared && (e = readdir(d));)
-		cleared = is_kept(e->d_name) || unlinkat(fd, e->d_name, 0) == 0;
+		cleared = is_kept(fd, e->d_name) || unlinkat(fd, e->d_name, 0) == 0;
 	closedir(d);
 	return cleared;
 }

@@ -131,7 +131,8 @@ struct agent_attempt {
 	int64_t absent_since_boot_usec, absent_until_boot_usec; /* see absent_holder.h; until is 0 if none is awaited */
 	int64_t blob_since_usec;
 	int64_t gpu_check_boot_usec; /* when to check that --gpu-idle can work; 0: not set yet */
-	int64_t hang_tick_boot_usec; /* when hang_watch.c next looks at it */
+	struct run_progress *progress; /* see run_progress.h; in ARENA, or NULL */
+	bool hang_watched;	     /* by this agent process */
 	const char *failed_task;     /* names the first one, for the mail; in ARENA, or NULL */
 	const char *failed_later;    /* likewise, the first one of the last step that failed */
 	int64_t failure_noted_usec;  /* the end of that step */
@@ -152,6 +153,8 @@ struct agent_attempt {
 	bool end_on_disk; /* forced there, for nobody else had it */
 	bool private_pending, private_made, private_removed, images_removed;
 	bool forced; /* the agent itself has sent SIGKILL to its processes */
+	int64_t gpu_start_boot_usec; /* since when its start has waited for its GPUs; 0: it has not */
+	bool awaits_gpus;	     /* one of them is known not to be healthy */
 	bool waits_for_gpus;	     /* its epilog starts when the agent has let go of them */
 	bool gpus_checked;	     /* a monitor has had its GPUs at its end, or none can */
 	bool gpu_usage_sent;	     /* a report with the present signs of a hang is on its way */

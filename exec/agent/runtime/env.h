@@ -17,6 +17,7 @@
 struct exe_env_words {
 	const char *cluster, *node, *conf_path;
 	const char *mpi_params; /* MpiParams; may be NULL */
+	const char *progress_file; /* NULL: the run has none */
 	const char *propagate, *propagate_except; /* PropagateResourceLimits...; NULL: all, and none */
 	uint32_t
 	    *ret_defaults; /* NULL, or how many entries at the end only fill gaps: HOME, SHELL, PATH ... */

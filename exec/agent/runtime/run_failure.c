@@ -117,6 +117,9 @@ void run_failure_describe(const struct agent_attempt *t, const Mu__StepEnd *batc
 	    t->record->failure == MU_FAILURE_PLUGIN && (batch ? batch->unstarted : !t->step);
 	report->has_drain_passes = report->drain_passes = t->record->drain_passes;
 	report->unreachable_node = t->record->unreachable_node;
+	report->has_port_unreachable = report->port_unreachable =
+	    t->record->unreachable_node && t->record->port_unreachable;
+	report->has_epilog_failed = report->epilog_failed = t->record->epilog_failed;
 	report->part = t->record->part;
 	report->n_part = t->record->n_part;
 	if (t->record->failure == MU_FAILURE_SITE_TIMEOUT && report->cause == END_LAUNCH_FAILED &&

@@ -337,16 +337,19 @@ void ctl_req_send_slice(struct ctl *c)
 	ctl_req_dispatch(c, req);
 }
 
-/* SchedulerParameters gives the default of --wait-all-nodes. */
-static void default_wait_all_nodes(const Mu__Config *config, Mu__SubmitAsk *ask)
+/* SchedulerParameters gives the default of --wait-all-nodes. With PrologFlags=DeferBatch, a batch job has no choice. */
+static void default_wait_all_nodes(const struct sch_state *st, Mu__SubmitAsk *ask)
 {
+	const Mu__Config *config = sch_config(st);
 	bool waits = ask->spec->batch ? mu_conf_SchedulerParameters_sbatch_wait_nodes(config)
 				      : mu_conf_SchedulerParameters_salloc_wait_nodes(config);
+	bool must_wait = ask->spec->batch && sch_level(st) >= SCH_LEVEL_DEFER_BATCH && mu_conf_PrologFlags_DeferBatch(config) &&
+			 !mu_list_has(mu_conf_text(config, MU_KEY_PrologFlags), "NoHold");
 
-	for (size_t i = 0; waits && i <= ask->n_component; i++) {
+	for (size_t i = 0; i <= ask->n_component; i++) {
 		Mu__JobSpec *spec = i ? ask->component[i - 1] : ask->spec;
 
-		if (!spec->has_wait_all_nodes)
+		if (must_wait || (waits && !spec->has_wait_all_nodes))
 			spec->has_wait_all_nodes = spec->wait_all_nodes = true;
 	}
 }
@@ -374,7 +377,7 @@ static void lead_submit(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 	if (getrandom(key, sizeof key, 0) != sizeof key)
 		diag_fatal("Cannot get random bytes from the kernel.");
 	if (sch_founded(c->st))
-		default_wait_all_nodes(sch_config(c->st), ask);
+		default_wait_all_nodes(c->st, ask);
 	mu_spec_remove_tokens(ask->spec);
 	for (size_t i = 0; i < ask->n_component; i++)
 		mu_spec_remove_tokens(ask->component[i]);

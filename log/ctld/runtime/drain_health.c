@@ -4,6 +4,19 @@
 #include "log/ctld/runtime/health.h"
 #include "log/os/clock.h"
 #include "sched/drain_status.h"
+#include "sched/gpu_status.h"
+
+static void check_gpus(const struct sch_state *state)
+{
+	struct sch_gpu_status status = sch_gpu_status(state);
+
+	if (status.is_outage)
+		ctl_health_raise(MU_HEALTH_GPU_OUTAGE,
+				 "%u of %u GPU nodes take no jobs because of their GPUs, such as %s (%s)",
+				 status.held, status.nodes, status.node, status.reason);
+	else
+		ctl_health_clear(MU_HEALTH_GPU_OUTAGE);
+}
 
 void ctl_drain_health_check(const struct sch_state *state)
 {
@@ -13,6 +26,7 @@ void ctl_drain_health_check(const struct sch_state *state)
 	if (!state || now < due_usec)
 		return;
 	due_usec = now + 1000000;
+	check_gpus(state);
 	struct sch_drain_status status = sch_drain_status(state);
 
 	if (status.withheld)

@@ -259,8 +259,8 @@ static void observed(const Mu__GpuReport *news, const char *want)
 	mu_buf_str(&text, "");
 	for (size_t i = 0; i < news->n_fault; i++) {
 		const Mu__GpuFault *f = news->fault[i];
-		if (f->text)
-			mu_buf_printf(&text, "%u:%s;", f->card, f->text);
+		if (f->has_condition)
+			mu_buf_printf(&text, "%u:%s;", f->card, mu_gpu_state_text(mu_gpu_rule(f->condition)->state));
 		else if (f->has_xid || f->uncorrected)
 			mu_buf_printf(&text, "%u:%s %llu;", f->card, f->has_xid ? "Xid" : "ECC",
 				      (unsigned long long)(f->has_xid ? f->xid : f->uncorrected));
@@ -309,11 +309,21 @@ static void nvml_faults(struct mu_arena *arena, const Mu__GpuReport *cards)
 	    {"xid card=0 code=13\nxid card=3 code=48 gi=2\n", "4:Xid 48;"},
 	    {"xid card=0 code=13\nxid card=3 code=48 gi=2\nxid card=3 code=79\n", "3:Xid 79;4:Xid 79;"},
 	    {"ecc card=1 count=2\n", "1:ECC 2;"},
-	    {"lost card=2\n", "2:device no longer present;"},
-	    {"reset card=1\n", "1:reset required;"},
-	    {"recovery card=0 action=2\n", "0:reboot required;"},
-	    {"recovery card=0 action=4\n", "0:reset required;"},
-	    {"remap card=3\n", "3:memory row remapping failed;4:memory row remapping failed;"}};
+	    {"lost card=2\n", "2:broken;"},
+	    {"reset card=1\n", "1:broken;"},
+	    {"recovery card=0 action=1\n", "0:broken;"},
+	    {"recovery card=0 action=2\n", "0:broken;"},
+	    {"recovery card=0 action=3\n", "0:not ready;"},
+	    {"recovery card=0 action=4\n", "0:not ready;"},
+	    {"recovery card=0 action=7\n", "0:broken;"},
+	    {"fabric card=3 state=1\n", "3:not ready;4:not ready;"},
+	    {"fabric card=1 state=3 status=999\n", "1:not ready;"},
+	    {"fabric card=1 state=3\n", ""},
+	    {"fabric card=1 state=2\nrecovery card=1 action=1\n", "1:broken;"},
+	    {"resetting card=1 takes=99999999999999\n", "1:cannot be observed;"},
+	    {"upgraded driver=1\n", ""},
+	    {"remap card=2 pending=1\n", ""},
+	    {"remap card=2\n", "2:broken;"}};
 	for (size_t i = 0; i < sizeof row / sizeof *row; i++) {
 		Mu__GpuReport news = look(row[i][0], cards, arena);
 		observed(&news, row[i][1]);

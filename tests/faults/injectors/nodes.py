@@ -8,7 +8,6 @@ import subprocess
 import inject
 from harness import check, local
 
-from .. import limits, observe
 from ..records import Violation, now
 from .data import empty, remove
 from .hosts import down
@@ -147,18 +146,3 @@ def hide_users_files(bed, fault):
     check(not os.path.exists("/proc/%d/root%s" % (pid, bed.work.output)), "%s still sees the output directory", fault.target)
     yield
     subprocess.run(on_node + ["umount", "-nl", users], check=True)
-
-
-def hang_gpu_driver(bed, fault):
-    """Calls to NVML block. If that lasts, the node must be drained."""
-    cards = pathlib.Path(local.gpu_root(bed.c, fault.target), "cards")
-    healthy = cards.read_text()
-    local.write(str(cards), healthy + "hang driver=1\n")
-    os.utime(cards, (0, 0))
-    local.signal_daemon(bed.c, fault.target, signal.SIGHUP)  # starts a scan
-    bed.expect("a call to the hung driver", lambda: cards.stat().st_atime)
-    yield
-    if fault.duration > limits.GPU_TIMEOUT:
-        bed.expect("the drain of " + fault.target, lambda: observe.nodes(bed)[fault.target][0].startswith("drain"))
-    local.write(str(cards), healthy)
-    local.signal_daemon(bed.c, fault.target, signal.SIGHUP)

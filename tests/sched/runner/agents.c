@@ -223,6 +223,7 @@ static Mu__Event *end_report(struct story *s, const struct agent *agent, const M
 	SET(report, attempt, order->attempt);
 	SET(report, batch, order->batch_host);
 	SET(report, released, true);
+	faults_epilog(s, agent->name, order, report);
 	if (fails)
 		return event;
 	if (order->batch_host)
@@ -387,9 +388,11 @@ static bool come_to_rest(struct story *s)
 
 	do {
 		before = s->h.count;
-		for (uint32_t i = 0; i < s->agents->count; i++)
-			if (!run_agent(s, &s->agents->agent[i]))
-				return false;
+		/* A real agent delays its report of a failed launch until the others have reported their starts. */
+		for (int fails = 0; fails <= 1; fails++)
+			for (uint32_t i = 0; i < s->agents->count; i++)
+				if (s->agents->agent[i].fails == fails && !run_agent(s, &s->agents->agent[i]))
+					return false;
 		while (!s->h.failure[0] && s->h.count - first <= ENTRIES_AT_ONCE_MAX && h_decide(&s->h))
 			continue;
 		if (sch_work_count(s->h.st) && !log_tick(s)) /* Ticks continue work that goes on in slices. */
@@ -445,8 +448,8 @@ bool act_outage(struct story *s, char **word)
 	char **names;
 	size_t count;
 
-	if (word[0] && word[1] && story_value(word, "of")) {
-		faults_break_user(s, story_value(word, "of"),
+	if (word[0] && word[1] && (story_value(word, "of") || strcmp(word[0], "site") == 0)) {
+		faults_break_user(s, story_value(word, "of"), failure ? failure : "PLUGIN",
 				  s->h.now_usec + strtoll(word[1], NULL, 10) * SECOND);
 		return true;
 	}

@@ -24,8 +24,10 @@ static uint32_t failure_code(const char *name)
 void story_failure(char **word, Mu__AttemptEnded *report)
 {
 	const char *failure = story_value(word, "failure"), *path = story_value(word, "path");
-	const char *launch = story_value(word, "launch");
+	const char *launch = story_value(word, "launch"), *checkpoint = story_value(word, "checkpoint");
 
+	report->has_checkpoint_sec = checkpoint != NULL;
+	report->checkpoint_sec = checkpoint ? (uint32_t)strtoul(checkpoint, NULL, 10) : 0;
 	report->has_failure = failure != NULL;
 	report->failure = failure ? failure_code(failure) : 0;
 	report->has_failure_path = path != NULL;
@@ -35,6 +37,10 @@ void story_failure(char **word, Mu__AttemptEnded *report)
 	    report->failure == MU_FAILURE_PLUGIN && !story_value(word, "started");
 	report->has_drain_passes = report->drain_passes = story_value(word, "passes") != NULL;
 	report->unreachable_node = (char *)story_value(word, "unreachable");
+	report->has_port_unreachable = report->port_unreachable = story_value(word, "port") != NULL;
+	report->has_epilog_failed = report->epilog_failed = story_value(word, "epilog") != NULL;
+	if (report->epilog_failed)
+		report->drain = (char *)"Epilog error";
 	report->launch_usec = launch ? strtoll(launch, NULL, 10) * 1000000 : 0;
 }
 
@@ -43,6 +49,11 @@ void story_node_health(struct story *s, char **word, Mu__NodeRegistered *registr
 	const char *fault = story_value(word, "unable"), *health = story_value(word, "health");
 
 	registration->fault = fault ? mu_arena_strdup(&s->arena, fault) : NULL;
+	const char *wait = story_value(word, "gpuwait"), *overdue = story_value(word, "gpuoverdue");
+
+	if (wait || overdue)
+		registration->gpu_wait = mu_arena_strdup(&s->arena, wait ? wait : overdue);
+	registration->has_gpu_wait_drains = registration->gpu_wait_drains = overdue != NULL;
 	if (health && strcmp(health, "checking") == 0)
 		registration->has_health_checking = registration->health_checking = true;
 	if (health && strcmp(health, "checked") == 0)

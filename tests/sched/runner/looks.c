@@ -112,6 +112,7 @@ static const char *job_value(struct story *s, const Mu__JobRow *j, const char *k
 		 {"ntasks", mu_arena_printf(&s->arena, "%u", j->ntasks)},
 		 {"attempt", mu_arena_printf(&s->arena, "%u", j->attempt)},
 		 {"restarts", mu_arena_printf(&s->arena, "%u", j->restarts)},
+		 {"checkpoint", mu_arena_printf(&s->arena, "%u", j->checkpoint_sec)},
 		 {"priority", mu_arena_printf(&s->arena, "%u", j->priority)},
 		 {"limit", mu_arena_printf(&s->arena, "%lld",
 					   (long long)(j->time_limit_sec < 0 ? -1 : j->time_limit_sec / 60))},
@@ -145,6 +146,7 @@ static const char *node_value(struct story *s, const Mu__NodeRow *n, const char 
 		const char *key, *value;
 	} v[] = {{"state", state},
 		 {"reason", n->reason ? n->reason : "none"},
+		 {"suspect", n->suspect_until_usec ? "yes" : "no"},
 		 {"refusal", n->refusal ? n->refusal : "none"},
 		 {"addr", n->addr ? n->addr : "none"},
 		 {"reboots", n->power_marks & MU_POWER_AGENT_REBOOTS ? "yes" : "no"},

@@ -55,7 +55,9 @@ bool act_check(struct story *s, char **word)
 		bool known = false;
 
 		for (size_t i = 0; i < CHECKS; i++) {
-			if (strcmp(*word, "all") != 0 && strcmp(*word, table[i].name) != 0)
+			bool is_among_all = strcmp(*word, "all") == 0 && !table[i].check->only_by_name;
+
+			if (!is_among_all && strcmp(*word, table[i].name) != 0)
 				continue;
 			known = true;
 			if (!s->checks->self[i])

@@ -27,6 +27,7 @@ struct check {
 	void (*finish)(struct story *s, void *self);
 	/* Releases what SELF owns. */
 	void (*close)(void *self);
+	bool only_by_name; /* `check all` leaves it out */
 };
 
 #define CHECK(name) extern const struct check name##_check;

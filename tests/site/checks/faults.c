@@ -1,6 +1,7 @@
 /* What a node's fault may cost, judged by what the simulated nodes really did (tests/sched/runner/faults.h):
  * 1. A batch job does not fail for good through it, if it may run again and healthy nodes could run it.
  *    A job that fails on several nodes in a row cannot be told from a faulty job, and is only counted.
+ *    Nor can one whose task cannot start from one that lacks a file for that task.
  * 2. No script runs twice against --no-requeue.
  * 3. A healthy node is drained only temporarily, and every temporary drain and suspicion ends. */
 #include "tests/sched/runner/faults.h"
@@ -93,6 +94,8 @@ static void check_job(struct story *s, const Mu__JobRow *job)
 		check_count(s, "faults-without-another-node", 1);
 	else if (job->state == JOB_FAILED && history->before_script && has_used_its_trials(job, history))
 		check_count(s, "faults-on-several-nodes-in-a-row", 1);
+	else if (job->state == JOB_FAILED && history->in_step && sch_level(s->h.st) >= SCH_LEVEL_NODE_RULES)
+		check_count(s, "faults-that-look-like-a-missing-file", 1);
 	else
 		check_fail(s, "job %u may run again, but fails for good through a node's fault", job->id);
 }

@@ -58,7 +58,7 @@ static void note_job_row(struct story *s, struct jobs *jobs, uint32_t id)
 	bool explained = job->reason || job->plan_start_usec || job->het_offset;
 	bool lacks_node = job->errands && !job->errand_node; /* No node is up to run its EpilogSlurmctld. */
 
-	set_member(&jobs->completing, id, job->state == JOB_COMPLETING && !lacks_node);
+	set_member(&jobs->completing, id, job->state == JOB_COMPLETING && !lacks_node && !job->verdict_usec);
 	set_member(&jobs->unfinished, id, !ended);
 	set_member(&jobs->unexplained, id, job->state == JOB_PENDING && !explained);
 	if (ended && was_unfinished) {

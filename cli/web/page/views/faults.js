@@ -22,9 +22,10 @@ const interruptionsCard = (label, name, rows) => rows.length > 0 && card(`Interr
     { label: "Cause", cell: (row) => row.cause.replace(/_/g, " ") },
     { label: "Runs", cell: (row) => count(row.runs), kind: "number" },
     { label: "GPU-hours", cell: (row) => gpuHours(row.gpu_hours), kind: "number" },
+    { label: "GPU-hours lost", cell: (row) => gpuHours(row.lost_gpu_hours), kind: "number" },
     { label: "Resumed", cell: (row) => count(row.resumed), kind: "number" },
     { label: "Mean time to resume", cell: (row) => wait(row.mean_resume_usec), kind: "number" },
-  ], [...rows].sort((a, b) => b.gpu_hours - a.gpu_hours || b.runs - a.runs).slice(0, ROWS_MAX)),
+  ], [...rows].sort((a, b) => b.lost_gpu_hours - a.lost_gpu_hours || b.runs - a.runs).slice(0, ROWS_MAX)),
   rows.length > ROWS_MAX && h("p", { class: "muted" }, `The largest ${ROWS_MAX} of ${count(rows.length)}. muster interruptions lists all.`));
 
 /** @param {SuspectsReply} reply */
@@ -61,6 +62,7 @@ export function faultsView() {
         tiles([
           ["Interrupted runs", count(total.runs), `(${count(total.resumed)} resumed)`],
           ["GPU-hours of those runs", gpuHours(total.gpu_hours)],
+          ["GPU-hours lost", gpuHours(total.lost_gpu_hours), "(since the last checkpoints)"],
           ["Mean time to resume", wait(total.mean_resume_usec)],
           ["Suspects", count(suspects.suspects.length)],
         ]),

@@ -23,6 +23,15 @@ function allRuns({ runs }) {
   return `${duration(seconds * SECOND)} in ${plural(runs.length, "run")}`;
 }
 
+/**
+ * Without a reported checkpoint, it is unknown what a job has saved.
+ * @param {WhyReply} why
+ */
+function lostWork({ runs }) {
+  const seconds = runs.reduce((sum, run) => sum + run.lost_sec, 0);
+  return runs.some((run) => run.checkpoint_sec !== null) && seconds > 0 && duration(seconds * SECOND);
+}
+
 /** @param {JobReply} reply @param {WhyReply | null} why */
 function summaryCard(reply, why) {
   const { job, qos, memory_mib: mib } = reply;
@@ -42,6 +51,7 @@ function summaryCard(reply, why) {
     ["Started by", why ? decision(why) : "Slurm; the record is imported"],
     ["Nodes", job.nodes && nodesLink(job.nodes)],
     ["Ran", wasRequeued ? allRuns(why) : job.start_usec && duration(job.elapsed_sec * SECOND)],
+    ["Lost work", why && lostWork(why)],
     ["Ended", job.end_usec && dateTime(job.end_usec)],
     ["Ended with", job.start_usec && job.end_usec && exitStatus(reply)],
     ["Last failure", why && why.last_failure],

@@ -43,6 +43,7 @@ export function nodeView(name) {
       const { node } = reply;
       update(summary, heading([`Node ${node.name} `, badge(node.state)]), card("Summary", facts([
         ["Reason", node.reason],
+        ["Suspect", node.suspect],
         ["Free GPUs", node.gpus > 0 && `${count(node.gpus_free)} of ${count(node.gpus)}`],
         ["CPUs allocated", `${count(node.cpus_allocated)} of ${count(node.cpus)}`],
         ["Memory allocated", `${memory(node.memory_allocated_mib)} of ${memory(node.memory_mib)}`],

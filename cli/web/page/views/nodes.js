@@ -55,7 +55,7 @@ export const nodeTable = (nodes) => table([
   { label: "Node", cell: (node) => nodesLink(node.name) },
   { label: "State", cell: (node) => badge(node.state) },
   { label: "Free GPUs", cell: freeGpus, kind: "number" },
-  { label: "Reason", cell: (node) => node.reason || NONE, kind: "text" },
+  { label: "Reason", cell: (node) => node.reason || (node.suspect && `suspect: ${node.suspect}`) || NONE, kind: "text" },
   { label: "CPUs allocated", cell: (node) => `${count(node.cpus_allocated)} of ${count(node.cpus)}`, kind: "number" },
   { label: "Memory allocated", cell: (node) => `${memory(node.memory_allocated_mib)} of ${memory(node.memory_mib)}`, kind: "number" },
   { label: "Devices", cell: (node) => node.gres || NONE },

@@ -1,0 +1,45 @@
+/* exec/agent/launch/progress_file.h: the file to which a job appends its reports, one on each line:
+ *
+ *   progress                   it is working
+ *   pause MINUTES[:SECONDS]    it may show no sign of work for so long
+ *   checkpoint                 it has saved its work
+ *
+ * This is a regular file, so a write waits for no reader. It belongs to the user, but lies in the run's spool directory,
+ * where the user cannot replace it. The agent overwrites what it has read with NUL bytes. That loses no line that is
+ * appended meanwhile, and tells a restarted agent where to go on. A file that has grown large is truncated.
+ *
+ * The owner of a file can keep it locked, so only a helper thread opens it. Call these functions on the main thread. */
+#ifndef EXEC_AGENT_LAUNCH_PROGRESS_FILE_H
+#define EXEC_AGENT_LAUNCH_PROGRESS_FILE_H
+
+#include <sys/stat.h>
+
+#include "exec/agent/runtime/agent.h"
+
+enum { PROGRESS_PAUSE_MAX_MINUTES = 10080 };
+
+/* What the new lines say. */
+struct progress_news {
+	bool has_report; /* of any kind */
+	bool has_checkpoint;
+	bool has_pause;
+	bool has_open_line; /* it has no newline yet, and was left in the file */
+	uint32_t pause_sec; /* of the last pause */
+	char bad_line[48];  /* the printable beginning of the first one, or "" */
+};
+
+/* Creates the file of T unless it exists. Returns its path from ARENA, or NULL before the cluster has adopted reports. */
+const char *progress_file_make(const struct agent *a, const struct agent_attempt *t, struct mu_arena *arena);
+
+/* Whether NAME in DIR is a progress file that is still as good as new. */
+bool progress_file_is_unused(int dir, const char *name);
+
+/* False if T has no file, or nothing is in it. */
+bool progress_file_stat(const struct agent_attempt *t, struct stat *ret);
+
+/* Takes the new lines out of the file. With TAKES_OPEN_LINE, a line that is alone needs no newline. Returns 0, MU_EIO,
+ * or MU_EBUSY if that takes longer than WAIT_MSEC. A repeated call then gets the result. */
+int progress_file_take(const struct agent_attempt *t, bool takes_open_line, unsigned wait_msec,
+		       struct progress_news *ret);
+
+#endif

@@ -1,0 +1,187 @@
+/* sched/job/gpu_faults.c: see gpu_faults.h. */
+#include "sched/job/gpu_faults.h"
+
+#include "proto/config/keys.h"
+#include "proto/value/power.h"
+#include "sched/fault/drain.h"
+#include "sched/gpu_status.h"
+#include "sched/job/hardware_fault.h"
+#include "sched/node/gpu_fault_row.h"
+#include "sched/node/power_request.h"
+#include "sched/node/reason.h"
+#include "sched/node/transition.h"
+#include "sched/record/intern.h"
+#include "sched/state/digest.h"
+#include "sched/state/gpu_hold.h"
+#include "sched/state/room.h"
+#include "sched/state/work.h"
+
+enum {
+	END_AFTER_SEC = 3,   /* agents check the GPUs that jobs use every second */
+	DRAIN_AFTER_SEC = 60 /* and the others twice a minute */
+};
+
+static void note_waiting_jobs(struct sch_ev *ev, const struct sch_node *n, const Mu__NodeRegistered *r)
+{
+	for (size_t i = 0; n->row->gpu_wait && i < r->n_held; i++) {
+		struct sch_job *j = r->held[i]->awaits_gpus ? sch__job(ev->st, r->held[i]->job) : NULL;
+
+		if (!j || !sch__lives(j) || j->attempt != r->held[i]->attempt ||
+		    !sch__alloc_on(j, j->attempt, n))
+			continue;
+		sch__str_set(ev->st, &j->run->note,
+			     mu_arena_printf(ev->arena, "node %s delayed the start: %s", n->row->name,
+					     n->row->gpu_wait));
+		sch__touch(ev->st, &j->rec);
+	}
+}
+
+void sch__gpus_registered(struct sch_ev *ev, struct sch_node *n, const Mu__NodeRegistered *r,
+			  const char *broken)
+{
+	Mu__NodeRow *row = n->row;
+	const char *wait =
+	    sch__same(r->gpu_wait, NULL) ? NULL : mu_arena_printf(ev->arena, "%.300s", r->gpu_wait);
+	bool drains = wait && r->gpu_wait_drains, drained_before = row->gpu_wait_drains;
+
+	if (!wait || !row->gpu_wait)
+		SCH_SET(row, gpu_wait_usec, wait ? ev->now : 0);
+	sch__replace(&row->gpu_wait, wait);
+	SCH_SET(row, gpu_wait_drains, drains);
+	note_waiting_jobs(ev, n, r);
+	if (broken) {
+		sch__gpu_fault_set(ev, n, broken);
+		sch__gpu_faults_registered(ev, n, false);
+	} else if (drains && !drained_before) {
+		sch__gpu_fault_set(ev, n, wait);
+	} else if (row->gpu_fault) {
+		sch__gpu_review_at(ev->st, ev->now);
+	}
+	sch__node_changed(ev->st, n);
+}
+
+void sch__gpu_fault_follow_update(struct sch_ev *ev, struct sch_node *n, bool resumed)
+{
+	if (!n->row->gpu_fault)
+		return;
+	if (resumed && !sch__gpu_fault_lasts(n->row))
+		sch__gpu_fault_clear(ev, n);
+	else
+		sch__gpu_review_at(ev->st, ev->now);
+}
+
+/* ---- the review ---- */
+
+/* As with silent nodes, those that are out of service and have no jobs say nothing about the rest. */
+static bool counts(const struct sch_node *n)
+{
+	const Mu__NodeRow *row = n->row;
+
+	return n->gpus && row->base_state == NODE_IDLE && !(row->flags & MU_NODE_OFF) &&
+	       (n->hold_count || !(row->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL)));
+}
+
+static bool is_most(uint32_t part, uint32_t all)
+{
+	return part >= 2 && part > all / 2;
+}
+
+static bool faults_are_common(const struct sch_state *st)
+{
+	uint32_t all = 0, faulty = 0;
+
+	for (uint32_t i = 0; i < st->node_count; i++) {
+		if (!counts(st->node[i]))
+			continue;
+		all++;
+		faulty += st->node[i]->row->gpu_fault != NULL;
+	}
+	return is_most(faulty, all) && mu_conf_MusterOutageHold(sch__conf(st));
+}
+
+/* Whether SEC have passed since the fault of N. If not, there is a review when they have. */
+static bool has_lasted(struct sch_ev *ev, const struct sch_node *n, int64_t sec)
+{
+	int64_t usec = n->row->gpu_fault_usec + sec * SCH_USEC;
+
+	if (usec > ev->now)
+		sch__gpu_review_at(ev->st, usec);
+	return usec <= ev->now;
+}
+
+static void drain(struct sch_ev *ev, struct sch_node *n)
+{
+	/* The drain of an invalid node ends with its next valid registration, so this one replaces it. */
+	if (n->row->flags & NODE_FLAG_INVALID_REG && sch__reason_is_invalid(n->row))
+		n->row->flags &= ~(uint32_t)NODE_FLAG_DRAIN;
+	sch__node_drain(ev, n, n->row->gpu_fault);
+}
+
+static void review_node(struct sch_ev *ev, struct sch_node *n, bool is_common)
+{
+	Mu__NodeRow *row = n->row;
+
+	if (is_common && !row->gpu_fault_is_common) {
+		sch__work_spend(ev->st, SCH_COST_CHANGE);
+		SCH_SET(row, gpu_fault_is_common, true);
+		sch__node_changed(ev->st, n);
+	}
+	bool keeps_runs = row->gpu_fault_is_common && !(row->flags & NODE_FLAG_FAIL);
+	int64_t end_sec = keeps_runs ? mu_conf_MusterOutageHold(sch__conf(ev->st)) : END_AFTER_SEC;
+
+	if (!row->gpu_runs_judged && has_lasted(ev, n, end_sec)) {
+		sch__work_spend(ev->st, sch__node_down_cost(n));
+		SCH_SET(row, gpu_runs_judged, true);
+		sch__touch(ev->st, &n->rec);
+		sch__gpu_faults_registered(ev, n, true);
+	}
+	/* A common fault that is over still counts until then, for the nodes that report it late. */
+	if (!has_lasted(ev, n, DRAIN_AFTER_SEC) || (row->gpu_fault_is_common && sch__gpu_fault_lasts(row)))
+		return;
+	sch__work_spend(ev->st, SCH_COST_CHANGE);
+	if (!row->gpu_fault_is_common)
+		drain(ev, n);
+	sch__gpu_fault_clear(ev, n);
+}
+
+void sch__gpu_faults_review(struct sch_ev *ev)
+{
+	struct sch_state *st = ev->st;
+
+	if (!st->cluster->gpu_review_usec || st->cluster->gpu_review_usec > ev->now)
+		return;
+	SCH_SET(st->cluster, gpu_review_usec, 0);
+	bool is_common = faults_are_common(st);
+
+	for (uint32_t i = 0; i < st->node_count; i++) {
+		if (!st->node[i]->row->gpu_fault)
+			continue;
+		if (!sch__work_left(st)) {
+			SCH_SET(st->cluster, gpu_review_usec, ev->now);
+			return;
+		}
+		review_node(ev, st->node[i], is_common);
+	}
+}
+
+struct sch_gpu_status sch_gpu_status(const struct sch_state *st)
+{
+	struct sch_gpu_status status = {0};
+
+	for (uint32_t i = 0; i < st->node_count; i++) {
+		const Mu__NodeRow *row = st->node[i]->row;
+
+		if (!counts(st->node[i]))
+			continue;
+		status.nodes++;
+		if (!sch__gpu_hold(row))
+			continue;
+		status.held++;
+		status.node = row->name;
+		status.reason = sch__gpu_hold(row);
+		if (row->gpu_fault_is_common && !row->gpu_runs_judged)
+			status.is_outage = true;
+	}
+	status.is_outage = status.is_outage || is_most(status.held, status.nodes);
+	return status;
+}

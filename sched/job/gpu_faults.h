@@ -1,0 +1,22 @@
+/* sched/job/gpu_faults.h: when a GPU fault ends runs and drains its node, from SCH_LEVEL_GPU_STATES on.
+ *
+ * A fault holds its node at once (sched/state/gpu_hold.h). What cannot be undone waits for the reports of the other
+ * nodes: runs on broken GPUs end after a few seconds, and the node is drained after a minute. If most GPU nodes have a
+ * fault by then, it is common. A common fault drains no node, and ends runs only after MusterOutageHold, or once an
+ * operator has set the node to FAIL.
+ *
+ * A review visits every node. Reviews are due at whole seconds, so many faults share one. */
+#ifndef SCHED_JOB_GPU_FAULTS_H
+#define SCHED_JOB_GPU_FAULTS_H
+
+#include "sched/record/state.h"
+
+/* N has registered with R. BROKEN describes its newly broken GPUs, or is NULL. */
+void sch__gpus_registered(struct sch_ev *ev, struct sch_node *n, const Mu__NodeRegistered *r,
+			  const char *broken);
+/* An operator has set the state of N. If it was RESUMED, a fault that is over no longer drains it. */
+void sch__gpu_fault_follow_update(struct sch_ev *ev, struct sch_node *n, bool resumed);
+/* For each Tick. */
+void sch__gpu_faults_review(struct sch_ev *ev);
+
+#endif

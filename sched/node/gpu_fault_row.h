@@ -1,0 +1,14 @@
+/* sched/node/gpu_fault_row.h: the GPU fault of a node that awaits its review (sched/job/gpu_faults.h). */
+#ifndef SCHED_NODE_GPU_FAULT_ROW_H
+#define SCHED_NODE_GPU_FAULT_ROW_H
+
+#include "sched/record/state.h"
+
+/* N has reported FAULT, the reason for a drain. The text and time of an earlier one stay. */
+void sch__gpu_fault_set(struct sch_ev *ev, struct sch_node *n, const char *fault);
+void sch__gpu_fault_clear(struct sch_ev *ev, struct sch_node *n);
+
+/* Asks for a review at the first whole second from USEC on. */
+void sch__gpu_review_at(struct sch_state *st, int64_t usec);
+
+#endif
