@@ -65,9 +65,18 @@ static enum sch_end_cause try_or_fail(struct sch_ev *ev, struct sch_job *j, stru
 	return failure->works_elsewhere || blame.has_evidence ? SCH_END_LAUNCH_NODE : SCH_END_LAUNCH_TRIAL;
 }
 
+static bool has_failed_lately(const struct sch_node *n, enum sch_evidence evidence)
+{
+	for (size_t i = 0; i < n->row->n_failure; i++)
+		if (n->row->failure[i]->evidence == evidence)
+			return true;
+	return false;
+}
+
 static enum sch_end_cause requeue_or_hold(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
 					  const Mu__AttemptEnded *report, const struct sch_failure *failure)
 {
+	bool is_repeated = has_failed_lately(n, failure->evidence);
 	struct sch_blame blame = sch__blame_failure(ev, j, n, failure);
 
 	/* While nothing else works either, the site may be at fault, and must not get its whole queue held. */
@@ -76,8 +85,8 @@ static enum sch_end_cause requeue_or_hold(struct sch_ev *ev, struct sch_job *j, 
 	if (failure->evidence != SCH_EVIDENCE_PROLOG)
 		return SCH_END_LAUNCH_NODE;
 	/* slurm.conf(5), Prolog: the job is held. The tasks of an array show by themselves whose fault it is. */
-	bool holds = blame.has_drained && !blame.has_evidence && !j->array &&
-		     !sch__launches_elsewhere(ev, j, n, report, 0);
+	bool holds =
+	    blame.has_drained && !is_repeated && !j->array && !sch__launches_elsewhere(ev, j, n, report, 0);
 
 	return holds ? SCH_END_PROLOG_HELD : SCH_END_PROLOG_REQUEUED;
 }
@@ -109,7 +118,8 @@ enum sch_end_cause sch__launch_failed(struct sch_ev *ev, struct sch_job *j, stru
 		return sch__v5_launch_failed(ev, j, n, report);
 	uint32_t code = sch__launch_failure_code(report);
 	/* sch__launch_report has weighed this one. */
-	bool is_weighed = code == MU_FAILURE_TASK_START && report->batch && report->unstarted;
+	bool is_weighed = code == MU_FAILURE_TASK_START && report->batch && report->unstarted &&
+			  sch__end_cause_known(j->run->end_cause);
 	enum sch_end_cause cause = is_weighed ? j->run->end_cause : apply_rule(ev, j, n, report, code);
 
 	sch__reason(ev->st, j, code == MU_FAILURE_PROLOG ? REASON_Prolog : REASON_JobLaunchFailure, NULL);
@@ -222,6 +232,21 @@ void sch__step_blamed_node(struct sch_ev *ev, struct sch_job *j, const Mu__Attem
 	lose_node(ev, j, a, !blame.is_return || !blame.can_move);
 }
 
+/* Whether a failure of the present run of J has been recorded on one of its nodes. */
+static bool is_run_weighed(const struct sch_ev *ev, const struct sch_job *j)
+{
+	const Mu__NodeTrials *trials = j->run->recovery.trials;
+
+	for (size_t i = 0; trials && i < trials->n_trial; i++) {
+		const struct sch_node *n = sch__node(ev->st, trials->trial[i]->node);
+		const Mu__NodeFailure *record = n ? sch__record_find(n, j, trials->trial[i]->evidence) : NULL;
+
+		if (record && record->last_start_usec == j->start_usec && sch__alloc_on(j, j->attempt, n))
+			return true;
+	}
+	return false;
+}
+
 void sch__step_start_failed(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a,
 			    const Mu__AttemptEnded *report)
 {
@@ -230,7 +255,7 @@ void sch__step_start_failed(struct sch_ev *ev, struct sch_job *j, const struct s
 		return;
 	}
 	/* If srun has named a node, its word was about the same step. */
-	bool is_weighed = j->run->alloc_count > 1 && j->run->recovery.trials;
+	bool is_weighed = j->run->alloc_count > 1 && is_run_weighed(ev, j);
 
 	if (!is_weighed && !report->unreachable_node && sch__loss_would_revise(ev, j, a) &&
 	    !sch__outlived_failed_steps(ev->st, j))

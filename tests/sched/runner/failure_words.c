@@ -34,7 +34,8 @@ void story_failure(char **word, Mu__AttemptEnded *report)
 	report->failure_path = (ProtobufCBinaryData){path ? strlen(path) : 0, (uint8_t *)path};
 	report->has_launch_usec = launch != NULL;
 	report->has_unstarted = report->unstarted =
-	    report->failure == MU_FAILURE_PLUGIN && !story_value(word, "started");
+	    story_value(word, "unstarted") ||
+	    (report->failure == MU_FAILURE_PLUGIN && !story_value(word, "started"));
 	report->has_drain_passes = report->drain_passes = story_value(word, "passes") != NULL;
 	report->unreachable_node = (char *)story_value(word, "unreachable");
 	report->has_port_unreachable = report->port_unreachable = story_value(word, "port") != NULL;
