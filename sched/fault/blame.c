@@ -200,6 +200,9 @@ static bool follows_job(struct sch_ev *ev, const struct sch_job *j, const struct
 	blame->can_move = sch__runs_without(ev, j, &tried);
 	if (has_tried_enough || blame->has_evidence)
 		return has_tried_enough;
+	/* All nodes of a run report these failures, and a minority of them does not point to the job. */
+	if (rule->drain == SCH_DRAINS_AT_ONCE && 2 * met < j->run->alloc_count)
+		return false;
 	return met >= rule->nodes || (!blame->can_move && (all > 1 || failure->is_own_if_stuck));
 }
 
