@@ -110,9 +110,9 @@ enum sch_drain_result sch__drain_within_limits(struct sch_ev *ev, struct sch_nod
 	bool is_temporary = drain->until_usec || drain->ends_with_job;
 	bool is_out = row->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL) || row->base_state == NODE_DOWN;
 	/* From feature version 6 a rest gives way to a later one. */
-	bool may_extend = row->resting && sch__since(ev->st, SCH_LEVEL_NODE_RULES) &&
-			  row->base_state != NODE_DOWN &&
-			  (drain->ends_with_job || drain->until_usec > row->resume_usec);
+	bool is_later = drain->ends_with_job || (row->resume_usec && drain->until_usec > row->resume_usec);
+	bool may_extend = row->resting && is_later && row->base_state != NODE_DOWN &&
+			  sch__since(ev->st, SCH_LEVEL_NODE_RULES);
 
 	if (is_temporary ? is_out && !may_extend : stays_drained(row))
 		return SCH_DRAINED;
