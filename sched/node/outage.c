@@ -37,6 +37,10 @@ static void extend_node(struct sch_ev *ev, struct sch_node *n)
 		sch__node_moments_index(ev->st, n);
 		sch__touch(ev->st, &n->rec);
 	}
+	if (n->row->gpu_fault_usec) {
+		n->row->gpu_fault_usec = postpone(ev, n->row->gpu_fault_usec, 0, false);
+		sch__touch(ev->st, &n->rec);
+	}
 	if (n->row->flags & NODE_FLAG_POWERING_UP || n->row->power_marks & MU_POWER_REBOOTING) {
 		SCH_SET(n->row, power_usec,
 			postpone(ev, n->row->power_usec, ev->st->cluster->leader_since_usec, true));
