@@ -195,6 +195,18 @@ static bool same_words(char *const *a, size_t n_a, char *const *b, size_t n_b)
 	return equal;
 }
 
+/* A node whose GPUs are not ready is shown as drained, but no operator has drained it. */
+static const Mu__NodeRow *without_gpu_hold(struct undo *u, const Mu__NodeRow *n)
+{
+	if (!n->gpu_hold_bytes || !n->reason)
+		return n;
+	Mu__NodeRow *copy = mu_arena_dup(&u->c->arena, n, sizeof *n);
+
+	copy->flags &= ~(uint32_t)NODE_FLAG_DRAIN;
+	copy->reason = n->gpu_hold_bytes < strlen(n->reason) ? n->reason + n->gpu_hold_bytes : NULL;
+	return copy;
+}
+
 static void one_node(struct undo *u, const Mu__NodeUpdate *did, const Mu__NodeRow *was, const Mu__NodeRow *is)
 {
 	Mu__NodeUpdate *back = mu_arena_alloc(&u->c->arena, sizeof *back);
@@ -274,7 +286,7 @@ static int nodes(struct undo *u, struct mu_err *err)
 		const Mu__NodeRow *a = row_like(was, was_count, &mu__node_row__descriptor, &like.base, name),
 				  *b = row_like(is, is_count, &mu__node_row__descriptor, &like.base, name);
 		if (a && b)
-			one_node(u, did, a, b);
+			one_node(u, did, without_gpu_hold(u, a), without_gpu_hold(u, b));
 		else
 			UNDO_CANNOT(u, "node %s no longer exists", did->node[i]);
 	}

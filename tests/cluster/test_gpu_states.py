@@ -52,6 +52,8 @@ def test_gpu_passing_states(t):
         for words in ("sinfo", "-R", "-o", "%E"), ("muster", "why", later), ("muster", "doctor"):
             wait_until("the remedy in %s" % (words,), 60, lambda: "reboot the node" in c.run(*words).out)
         equal(c.states(later)[later][0], "PENDING", "a new job")
+        c.run("scontrol", "update", "nodename=n1", "state=drain", "reason=mistake").ok()
+        c.run("muster", "undo", "--last", "--apply").ok()
     equal(c.wait_ended(later)[later][0], "COMPLETED", "that job afterwards")
     for lines, reason in (("fabric card=0 state=1\n", "gpu 0 not ready: the NVLink fabric is not ready; check nvidia-fabricmanager"),
                           ("resetting card=1 at=%d takes=900000\n" % (time.time() * 1000), "gpu 1 cannot be observed"),
