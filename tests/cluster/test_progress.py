@@ -100,6 +100,10 @@ def test_progress_lines(t):
     output = c.read("bad").splitlines()
     check(output[0] == "kept" and len(output) == 4 and "not shown" in output[3], "the output: %s", output)
     equal(([bool(checkpoint_of(c, each)) for each in jobs], c.read("good")), ([True] * len(forms), ""), "checkpoints and messages")
+    job = c.sbatch("--mem=50", "-o", "many", "--wrap", r"printf 'a\nb\nc\n' >>$MUSTER_PROGRESS; " + until("last"), user=USER)
+    c.wait_text("many", 'ignored "c"', 60)
+    release(c, "last")
+    c.wait_ended(job)
 
 
 @test(sizes="ci full", prolog=False)

@@ -125,10 +125,13 @@ static void parse_lines(const uint8_t *text, size_t len, struct progress_news *n
 	for (size_t start = 0, end = 0; start < len; start = ++end) {
 		while (end < len && !ends_line(text[end]))
 			end++;
-		if (end == start || parse_line(text + start, end - start, news) || news->bad_line[0])
+		if (end == start || parse_line(text + start, end - start, news) ||
+		    news->bad_lines == PROGRESS_BAD_LINES_MAX)
 			continue;
-		for (size_t i = 0; i < MIN(end - start, sizeof news->bad_line - 1); i++)
-			news->bad_line[i] =
+		char *copy = news->bad_line[news->bad_lines++];
+
+		for (size_t i = 0; i < MIN(end - start, sizeof *news->bad_line - 1); i++)
+			copy[i] =
 			    text[start + i] >= ' ' && text[start + i] <= '~' ? (char)text[start + i] : '?';
 	}
 }

@@ -16,7 +16,7 @@
 
 #include "exec/agent/runtime/agent.h"
 
-enum { PROGRESS_PAUSE_MAX_MINUTES = 10080 };
+enum { PROGRESS_PAUSE_MAX_MINUTES = 10080, PROGRESS_BAD_LINES_MAX = 3 };
 
 /* What the new lines say. */
 struct progress_news {
@@ -25,7 +25,8 @@ struct progress_news {
 	bool has_pause;
 	bool has_open_line; /* it has no newline yet, and was left in the file */
 	uint32_t pause_sec; /* of the last pause */
-	char bad_line[48];  /* the printable beginning of the first one, or "" */
+	unsigned bad_lines;
+	char bad_line[PROGRESS_BAD_LINES_MAX][48]; /* the printable beginnings of the first ones */
 };
 
 /* Creates the file of T unless it exists. Returns its path from ARENA, or NULL before the cluster has adopted reports. */

@@ -9,13 +9,7 @@
 #include "exec/common/spool.h"
 #include "proto/value/hang_limit.h"
 
-enum {
-	USEC = 1000000,
-	LOG_EVERY_USEC = 60 * USEC,
-	BAD_LINES_MAX = 3,
-	POLL_WAIT_MSEC = 2,
-	END_WAIT_MSEC = 200
-};
+enum { USEC = 1000000, LOG_EVERY_USEC = 60 * USEC, POLL_WAIT_MSEC = 2, END_WAIT_MSEC = 200 };
 
 /* What need not survive a restart of the agent. A run has it once its file is not empty. */
 struct run_progress {
@@ -36,11 +30,11 @@ static struct run_progress *progress_of(struct agent_attempt *t)
 
 static void tell_bad_line(struct agent_attempt *t, const char *line)
 {
-	if (!t->steps_live || t->progress->bad_lines == BAD_LINES_MAX)
+	if (!t->steps_live || t->progress->bad_lines == PROGRESS_BAD_LINES_MAX)
 		return;
 	t->progress->bad_lines++;
 	const char *last =
-	    t->progress->bad_lines == BAD_LINES_MAX ? " (further bad lines are not shown)" : "";
+	    t->progress->bad_lines == PROGRESS_BAD_LINES_MAX ? " (further bad lines are not shown)" : "";
 
 	agent_tell_job(t, mu_arena_printf(&t->arena,
 					  MU_PROGRESS_VARIABLE
@@ -55,8 +49,8 @@ static void apply_news(struct agent_attempt *t, const struct progress_news *news
 	int64_t now = exe_boot_usec();
 	bool is_first = !t->record->progress;
 
-	if (news->bad_line[0])
-		tell_bad_line(t, news->bad_line);
+	for (unsigned i = 0; i < news->bad_lines; i++)
+		tell_bad_line(t, news->bad_line[i]);
 	if (!news->has_report)
 		return;
 	if (is_first)
