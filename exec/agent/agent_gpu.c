@@ -129,7 +129,10 @@ static Mu__GpuMap *current_map(struct agent *a, struct mu_arena *arena)
 	for (size_t i = 0; i < map->n_slot; i++) {
 		const struct exe_unit *u = exe_inventory_unit(&a->inventory, "gpu", map->slot[i]->index);
 		const struct gpu_health *h = &g->health[u - a->inventory.unit];
-		map->slot[i]->pinned = is_held(a, u) || (h->fault[0] && !h->registered);
+		/* An instance has its card's type in its name, but must not pass for the whole card. */
+		bool is_divided = g->settled && g->found && u->card && !u->card->mig && gpu_has_other_layout(u, g->found) &&
+				  !agent_predates(a, SCH_LEVEL_GPU_STATES);
+		map->slot[i]->pinned = is_held(a, u) || (h->fault[0] && !h->registered) || is_divided;
 		map->slot[i]->expected = u->counted && (g->settled || has_jobs(a) || driver_hides_cards(a, g->found));
 	}
 	return map;

@@ -310,8 +310,7 @@ void gpu_health_monitored(struct agent *a, struct gpu_health *health, const Mu__
 	}
 }
 
-/* Whether the card of U, which is missing, is still there with another MIG layout. */
-static bool has_other_layout(const struct exe_unit *u, const Mu__GpuReport *found)
+bool gpu_has_other_layout(const struct exe_unit *u, const Mu__GpuReport *found)
 {
 	for (size_t i = 0; u->card->pci && i < found->n_card; i++) {
 		const Mu__GpuCard *c = found->card[i];
@@ -326,7 +325,7 @@ static enum mu_gpu_condition scanned_condition(const struct exe_unit *u, const M
 {
 	if (found->driver_condition)
 		return found->driver_condition;
-	if (u->missing && has_other_layout(u, found))
+	if (u->missing && gpu_has_other_layout(u, found))
 		return MU_GPU_MIG_CHANGED;
 	if (u->missing)
 		return found->missing_condition ? found->missing_condition : MU_GPU_LOST;

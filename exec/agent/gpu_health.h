@@ -58,6 +58,8 @@ void gpu_health_warn_unmeasured(struct agent *a);
 
 /* The unit that is CARD, or NULL. */
 struct exe_unit *gpu_unit_of(struct agent *a, const Mu__GpuCard *card);
+/* Whether FOUND has the card of U, and MIG is or was in use on it. If U is missing, the layout has changed. */
+bool gpu_has_other_layout(const struct exe_unit *u, const Mu__GpuReport *found);
 bool gpu_job_holds(const struct agent_attempt *t, const struct exe_unit *u);
 /* Whether a job may have processes on U. During its prolog and epilog it has none. */
 bool gpu_in_use(const struct agent *a, const struct exe_unit *u);

@@ -61,10 +61,11 @@ def test_gpu_passing_states(t):
         with event(c, lines, "n1"):
             drained(c, "n1", reason)
         wait_in_service(c, "n1")
-    change(c, "n1", lambda text: text.replace("minor=1", "minor=1 mig=1"))
-    drained(c, "n1", "gpu 1 not ready: the MIG layout has changed")
-    change(c, "n1", lambda text: text.replace(" mig=1", ""))
-    wait_in_service(c, "n1")
+    for instance in "", "part card=1 uuid=MIG-0 gi=3 ci=0 name=NVIDIA_H100_MIG_1g.10gb mem=9728\n":
+        change(c, "n1", lambda text: text.replace("minor=1", "minor=1 mig=1") + instance)
+        drained(c, "n1", "gpu 1 not ready: the MIG layout has changed")
+        change(c, "n1", lambda text: text.replace(" mig=1", "").replace(instance, ""))
+        wait_in_service(c, "n1")
     with event(c, UPGRADE, "n1"):  # The monitor has the old library, but a restarted agent has nothing.
         c.stop("n1")
         c.start("n1")
