@@ -285,6 +285,8 @@ static void report_state(struct doctor *d, const char *names, const char *state,
 	else if (first->gpu_hold_bytes && (!first->gpu_fault || first->gpu_fault_is_common))
 		report_fix(&d->report,
 			   "no resume is needed: they return to service when their GPUs are healthy");
+	else if (first->resting)
+		report_fix(&d->report, "no resume is needed: the drain ends by itself");
 	else
 		report_fix(&d->report, "when the cause is gone: scontrol update NodeName=%s State=RESUME",
 			   names);
