@@ -180,6 +180,21 @@ static uint32_t count_without_evidence(const struct sch_ev *ev, const struct mu_
 	return count;
 }
 
+/* The Prolog runs on all nodes of a run, so a failure on fewer than half of them does not point to the job. */
+static bool prolog_fails_on_minority(const struct sch_ev *ev, const struct sch_job *j)
+{
+	const struct sch_node *n = NULL;
+	uint32_t failed = 0;
+
+	for (uint32_t i = 0; i < SCH_RECORDED_VISITS && (n = sch__recorded_next(ev->st, n)); i++) {
+		const Mu__NodeFailure *record = sch__record_find(n, j, SCH_EVIDENCE_PROLOG);
+
+		if (record && record->last_start_usec == j->start_usec)
+			failed++;
+	}
+	return 2 * failed < j->run->alloc_count;
+}
+
 /* Whether the failure has followed J or its array. Sets can_move. */
 static bool follows_job(struct sch_ev *ev, const struct sch_job *j, const struct sch_failure *failure,
 			struct sch_blame *blame)
@@ -198,11 +213,10 @@ static bool follows_job(struct sch_ev *ev, const struct sch_job *j, const struct
 	uint32_t met = rule->job == SCH_JOB_RERUN_IF_SIBLINGS_WORK ? own : all;
 
 	blame->can_move = sch__runs_without(ev, j, &tried);
+	if (failure->evidence == SCH_EVIDENCE_PROLOG && prolog_fails_on_minority(ev, j))
+		return false;
 	if (has_tried_enough || blame->has_evidence)
 		return has_tried_enough;
-	/* All nodes of a run report these failures, and a minority of them does not point to the job. */
-	if (rule->drain == SCH_DRAINS_AT_ONCE && 2 * met < j->run->alloc_count)
-		return false;
 	return met >= rule->nodes || (!blame->can_move && (all > 1 || failure->is_own_if_stuck));
 }
 
