@@ -233,7 +233,7 @@ void sch__step_blamed_node(struct sch_ev *ev, struct sch_job *j, const Mu__Attem
 }
 
 /* Whether a failure of the present run of J has been recorded on one of its nodes. */
-static bool is_run_weighed(const struct sch_ev *ev, const struct sch_job *j)
+static bool is_run_weighed(const struct sch_ev *ev, struct sch_job *j)
 {
 	const Mu__NodeTrials *trials = j->run->recovery.trials;
 
