@@ -220,6 +220,15 @@ void sch_node_silence(const struct sch_state *st, struct sch_silence *ret);
  * be logged. The same State and budget give the same bytes. Changes nothing. */
 int sch_decide(const struct sch_state *st, uint32_t budget_steps, struct mu_arena *arena,
 	       Mu__Event **ret_event);
+/* A shortcut of the scheduling cycle is a cache, an early exit or a skipped job. None changes a start, plan, preemption,
+ * resumption or stop of a cycle, which tests show by setting this between two calls of sch_decide. The pending reasons of
+ * skipped jobs can be out of date, and slices end at other places. */
+enum sch_shortcuts {
+	SCH_SHORTCUTS_ON,
+	SCH_SHORTCUTS_OFF,
+	SCH_SHORTCUTS_EAGER /* those for long queues also apply to short ones */
+};
+void sch_set_shortcuts(const struct sch_state *st, enum sch_shortcuts shortcuts);
 
 /* ---- what State says of shares and priorities; rows in ARENA, texts of shares borrowed from State ---- */
 /* Association number INDEX of the tree, parents before children; MU_ENOENT behind the last. */

@@ -189,6 +189,8 @@ static bool sums_cover(struct sch_cycle *c, struct class_capacity *k, const stru
 bool sch__may_fit_now(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 		      const struct sch_minimum *least, int64_t length_usec)
 {
+	if (!sch__takes_shortcuts(c->st))
+		return true;
 	uint32_t size_class = sch__size_class(least);
 	struct class_capacity *k = class_of(c, q, size_class);
 
@@ -225,7 +227,9 @@ static struct sch_minimum rough_minimum(const struct sch_state *st, const struct
 
 static bool may_be_ruled_out(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
 {
-	if (q->passed < SCH_FULL_VISITS || !q->blocked || !c->st->config.backfill)
+	bool is_deep = q->passed >= SCH_FULL_VISITS || c->st->scratch->shortcuts == SCH_SHORTCUTS_EAGER;
+
+	if (!sch__takes_shortcuts(c->st) || !is_deep || !q->blocked || !c->st->config.backfill)
 		return false;
 	if (job->plan_start_usec || job->het_count || sch__rare(job)->resv_want || job->shape->required ||
 	    job->several_qos)

@@ -118,7 +118,7 @@ static bool is_hopeless(const struct sch_cycle *c, const struct sch_queue *q)
 {
 	if (!q->blocked || !c->st->config.backfill)
 		return q->blocked;
-	return !c->settled && sch__quota_is_spent(c, q) &&
+	return sch__takes_shortcuts(c->st) && !c->settled && sch__quota_is_spent(c, q) &&
 	       !mu_bits_intersects(&q->part->nodes, &c->available);
 }
 
@@ -250,7 +250,7 @@ static void schedule(struct sch_cycle *c, Mu__Decided *decision)
 	static const struct sch_rank behind_all = {.key = UINT64_MAX};
 	struct walk w = {.c = c, .decision = decision};
 
-	c->settled = !c->bytes && only_jobs_have_come(c->st);
+	c->settled = sch__takes_shortcuts(c->st) && !c->bytes && only_jobs_have_come(c->st);
 	sch__expedite_set_aside(c);
 	sch__quota_open(c);
 	sch__drop_closed_plans(c);
@@ -321,6 +321,11 @@ static bool says_something(const Mu__Decided *d)
 {
 	return d->n_start || d->n_reason || d->n_plan || d->n_stop || d->n_lost || d->n_preempt ||
 	       d->n_resume || d->cursor_in || d->cursor_out;
+}
+
+void sch_set_shortcuts(const struct sch_state *st, enum sch_shortcuts shortcuts)
+{
+	st->scratch->shortcuts = shortcuts;
 }
 
 int sch_decide(const struct sch_state *st, uint32_t budget_steps, struct mu_arena *arena,

@@ -188,7 +188,7 @@ bool sch__may_fill_gap(struct sch_cycle *c, struct sch_queue *q, const struct sc
 	bool is_known = summary && summary->epoch == c->line->epoch;
 
 	/* The summary would count the job's own plan in another partition against it. */
-	if (job->shape->part_count > 1 && sch__cycle_plans(c, job).count)
+	if (!sch__takes_shortcuts(c->st) || (job->shape->part_count > 1 && sch__cycle_plans(c, job).count))
 		return is_preemptible(c->st, job, q->part);
 	if ((is_known && !has_gap(summary, least->nodes, until)) || !is_preemptible(c->st, job, q->part))
 		return false;

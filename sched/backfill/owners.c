@@ -348,7 +348,7 @@ static bool reclaim_nodes(struct owner *o)
 				(uint64_t)o->right.since_usec};
 	const int64_t *failed = o->job->het_count ? NULL : mu_map_get(&o->round->failed, key, sizeof key);
 
-	if (request->notes->reason || (failed && length >= *failed))
+	if (request->notes->reason || (sch__takes_shortcuts(c->st) && failed && length >= *failed))
 		return false;
 	scope.victims = sch__reclaim_list(c, &o->right);
 	bool has_reclaimed = sch__reclaim_nodes(c, o->q, &scope, o->job);

@@ -293,7 +293,8 @@ static bool plans_bind(const struct sch_cycle *c)
 /* Whether the job looks where every job does, so that what is known of the available nodes holds for it. */
 static bool has_plain_scope(const struct search *s)
 {
-	return s->scope->nodes == &s->c->available && !s->scope->wait_usec && !s->p->job->het_count;
+	return sch__takes_shortcuts(s->c->st) && s->scope->nodes == &s->c->available &&
+	       !s->scope->wait_usec && !s->p->job->het_count;
 }
 
 /* IS_SHARED: the result holds for every job with this request. */

@@ -266,7 +266,8 @@ static int64_t find_start_in_window(struct planning *p, const struct sch_view *v
 	struct sch_cycle *c = p->c;
 	struct sch_request_notes *notes = p->request->notes;
 	bool is_final = sees_final_load(p) && view->own >= SCH_OWN_AHEAD;
-	bool is_known = notes->unplannable_usec && notes->unplannable_epoch == c->line->epoch;
+	bool is_known = sch__takes_shortcuts(c->st) && notes->unplannable_usec &&
+			notes->unplannable_epoch == c->line->epoch;
 
 	if (is_final && is_known && p->length_usec >= notes->unplannable_usec)
 		return 0;

@@ -63,8 +63,8 @@ bool sch__may_preempt(struct sch_cycle *c, const struct sch_job *job, const stru
 {
 	struct sch_victim_list *list = sch__victim_list(c, job, part);
 
-	if (!list)
-		return false;
+	if (!list || !sch__takes_shortcuts(c->st))
+		return list != NULL;
 	uint32_t size_class = sch__size_class(least);
 	struct sch_room_after *after = &list->after[size_class];
 

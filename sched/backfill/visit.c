@@ -98,9 +98,10 @@ static bool preemption_has_failed(const struct visit *v)
 	const struct sch_request_notes *notes = v->p.request->notes;
 	const struct sch_job *job = v->p.job;
 
-	return notes->no_victims_usec && length_of(v) >= notes->no_victims_usec &&
-	       notes->no_victims_qos == job->qos && notes->no_victims_priority >= job->priority &&
-	       job->reason != REASON_None && !is_due(v->c, job);
+	return sch__takes_shortcuts(v->c->st) && notes->no_victims_usec &&
+	       length_of(v) >= notes->no_victims_usec && notes->no_victims_qos == job->qos &&
+	       notes->no_victims_priority >= job->priority && job->reason != REASON_None &&
+	       !is_due(v->c, job);
 }
 
 static void note_failed_preemption(const struct visit *v)
@@ -263,7 +264,7 @@ static const char *reserved_text(struct visit *v)
 	int64_t length = length_of(v);
 	uint32_t resvs = sch__resvs_before(c->st, c->now_usec + length);
 
-	if (!v->p.resv && (!resvs || notes->reserved_usec == length))
+	if (!v->p.resv && (!resvs || (sch__takes_shortcuts(c->st) && notes->reserved_usec == length)))
 		return resvs ? notes->reserved_text : NULL;
 	const char *text = sch__resv_kept(c->st, &request->need, v->q->part, &request->nodes,
 					  &request->required, v->p.resv, length);

@@ -85,6 +85,7 @@ struct sch_scratch {
 	struct sch_resv_summary resvs;
 	struct sch_wide_orders wide_orders;
 	uint64_t quiet_pos; /* position at which decide last had nothing to say */
+	enum sch_shortcuts shortcuts;
 };
 
 enum { SCH_NAME_KEY_BYTES = 20 }; /* be32 uid, 8 bytes of the name's hash, be32 order of arrival, be32 id */
@@ -195,6 +196,11 @@ struct sch_state {
 static inline bool sch__since(const struct sch_state *st, uint32_t level)
 {
 	return st->cluster->level >= level;
+}
+
+static inline bool sch__takes_shortcuts(const struct sch_state *st)
+{
+	return st->scratch->shortcuts != SCH_SHORTCUTS_OFF;
 }
 
 /* The event being folded. */

@@ -325,6 +325,8 @@ struct sch_gaps *sch__class_gaps(struct sch_line *line, const struct sch_view *v
 	const struct sch_plan *own = sch__line_plans(line, view->group);
 	size_t bytes = line->st->node_count * sizeof(struct sch_gaps);
 
+	if (!sch__takes_shortcuts(line->st))
+		return NULL;
 	if (view->resv || view->plans == SCH_SEE_CLAIMS || view->plans == SCH_SEE_NOTHING)
 		return NULL;
 	if (own && sch__is_ahead(&own->rank, &view->rank))
