@@ -105,9 +105,10 @@ static void complain(struct scancel *s, uint32_t job, bool has_step, uint32_t st
 		     const char *text)
 {
 	bool gone = code == MU_EALREADYDONE || code == MU_EJOBID;
-	/* Slurm looks such jobs up first, and an ID that names no active one is an error. */
-	bool looked_up = s->ask || (gone && (s->filtered || s->signal_given) && !cli_caller() &&
-				    !cli_predates(s->cli, SCH_LEVEL_COMMAND_RESULTS));
+	bool checks_ids = s->ask || (gone && (s->filtered || s->signal_given) && !cli_caller() &&
+				     !cli_predates(s->cli, SCH_LEVEL_COMMAND_RESULTS));
+	/* Slurm looks such jobs up first, and an ID of the command line that names no active one is an error. */
+	bool looked_up = checks_ids && s->ids;
 	/* Otherwise a job that is over already is no failure, and is told only to those who watch. */
 	bool over = gone && !looked_up && (code == MU_EALREADYDONE || !has_step);
 

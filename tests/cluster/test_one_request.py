@@ -129,3 +129,17 @@ def test_resume_gives_the_reason_of_suspended_tasks(t):
         c.wait_ended(other)
         c.let_complete(other)
     c.run("scancel", array).ok()
+
+
+@test(sizes="ci full", prolog=False)
+def test_scancel_by_filter_passes_over_ended_jobs(t):
+    """A job ends after scancel has listed it. The question holds scancel between its query and its request."""
+    c = t.cluster(controllers=1, nodes=1)
+    ending, staying = (c.sbatch("-H", "--wrap", "true") for _ in range(2))
+    with subprocess.Popen(["scancel", "-i", "-u", "root"], env=local.environment(c.c), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          stderr=subprocess.PIPE) as scancel:
+        equal(scancel.stdout.read(6), b"Cancel", "the first question")
+        c.run("scancel", ending).ok()
+        errors = scancel.communicate(b"y\ny\n")[1]
+    equal((scancel.returncode, errors), (0, b""), "the exit code and the errors")
+    equal(c.wait_ended(staying)[staying][0].split()[0], "CANCELLED", "the other job")
