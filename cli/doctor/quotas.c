@@ -32,6 +32,11 @@ void doctor_check_quotas(struct doctor *d)
 		report_fix(
 		    &d->report,
 		    "lower QuotaTRES with sacctmgr, or return nodes to service; sshare --quota lists all");
+	} else if (d->quotas && d->active && d->active->has_job_requeue && !d->active->job_requeue) {
+		report_warning(&d->report, CHECK_QUOTAS,
+			       "with JobRequeue=0, a job borrows idle GPUs only if it has --requeue or "
+			       "--borrow=yes, so the quotas act as hard limits");
+		report_fix(&d->report, "set JobRequeue=1, or tell users about those options");
 	} else if (d->quotas) {
 		report_ok(&d->report, CHECK_QUOTAS, "the quotas of all accounts can be met at once");
 	}
