@@ -32,7 +32,7 @@ sched_src = files(
     'policy/account_change.c', 'policy/account_rows.c', 'policy/catalog.c', 'policy/config_history.c', 'policy/site_facts.c', 'policy/dynamic_nodes.c', 'policy/enroll.c', 'policy/ignored_settings.c',
     'policy/factor.c', 'policy/input_check.c', 'policy/jobcomp.c', 'policy/limit.c', 'policy/priority.c',
     'policy/account_apply.c', 'policy/account_rights.c', 'state/account_tree.c', 'state/mentions.c',
-    'policy/responsive.c',
+    'policy/responsive.c', 'state/run_history.c', 'policy/quota_withheld.c',
     'record/answer_table.c', 'record/intern.c', 'record/merge.c', 'record/numbered.c', 'record/state.c',
     'record/job_rare.c', 'record/packed_map.c', 'record/recovery_row.c', 'record/timeline_cache.c',
     'recurring/crontab.c', 'recurring/shared_row.c', 'recurring/trigger.c', 'recurring/trigger_watch.c',

@@ -54,7 +54,8 @@ enum sch_row_kind {			   /* numbers on disk */
 		    SCH_ROW_WORK = 19,	   /* Mu__WorkRow, key be32 id */
 		    SCH_ROW_DEPENDENCY = 20, /* Mu__DependencyRow, key be32 job */
 		    SCH_ROW_FAIR_SHARE = 21, /* Mu__FairShareRow, key be32 0 */
-		    SCH_ROW_KINDS = 22
+		    SCH_ROW_RUN_HISTORY = 22, /* Mu__RunHistoryRow, key be32 uid */
+		    SCH_ROW_KINDS = 23
 };
 enum { SCH_KEY_MAX = 255 };
 struct sch_key {

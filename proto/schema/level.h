@@ -217,6 +217,10 @@ enum sch_level {
 	SCH_LEVEL_GPU_STATES = 6,
 	/* sched/fault/node_rules.def decides which failures make a node suspect, drain it or clear it. */
 	SCH_LEVEL_NODE_RULES = 6,
+	/* The responsive policy keeps each user's recent run times, for the jobs whose time limits say nothing. */
+	SCH_LEVEL_RUN_HISTORY = 6,
+	/* The check that a coordinator withholds no more of a quota than its owner is repeated when the event is applied. */
+	SCH_LEVEL_WITHHELD_QUOTA = 6,
 	/* A node whose only jobs are suspended shows as MIXED. */
 	SCH_LEVEL_SUSPENDED_MIXED = 6,
 	/* An event keeps its fields from SCH_LEVEL_6_FIELD on. */

@@ -355,6 +355,8 @@ void mu_why_responsive(const Mu__PriorityRow *factors, struct mu_buf *out)
 		source = "all of its user's pending jobs";
 	if (factors->length_source == MU__LENGTH_SOURCE__LENGTH_RUNNING)
 		source = "the share of the cluster that its user holds";
+	if (factors->length_source == MU__LENGTH_SOURCE__LENGTH_HISTORY)
+		source = "its user's recent jobs of that size";
 	mu_span_print(factors->length_sec, 0, length);
 	mu_buf_printf(out, "The responsive policy favors short jobs and long waits: it gets %" PRIu64 " of %" PRIu64
 		      " priority points, and counts as %s long because of %s.",

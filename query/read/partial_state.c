@@ -139,12 +139,12 @@ int partial_state_for_shares(struct source *source, struct assoc_subset *subset,
 
 /* ---- priorities ---- */
 
-static bool get_job(const struct builder *b, uint32_t id, struct mu_view *ret)
+static bool get_row(const struct builder *b, uint8_t kind, uint32_t number, struct mu_view *ret)
 {
 	uint8_t key[4];
 
-	mu_put_be32(key, id);
-	return live_get(&b->source->live, SCH_ROW_JOB, (struct mu_view){key, sizeof key}, ret);
+	mu_put_be32(key, number);
+	return live_get(&b->source->live, kind, (struct mu_view){key, sizeof key}, ret);
 }
 
 static int add_job(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
@@ -163,8 +163,11 @@ static int add_jobs_of_owners(struct builder *b, struct mu_err *err)
 	for (uint64_t uid = 0; !code && mu_map_next_u64(&b->owners, uid, &uid); uid++) {
 		const struct live_term owner = live_number(LIVE_UID, (uint32_t)uid);
 		const struct live_filter filters[] = {{&owner, 1}, {states, 2}};
+		struct mu_view history;
 
 		code = live_each_job(&b->source->live, filters, 2, 0, add_job, b, err);
+		if (!code && get_row(b, SCH_ROW_RUN_HISTORY, (uint32_t)uid, &history))
+			code = sch_load_row(b->st, SCH_ROW_RUN_HISTORY, history.data, history.len, err);
 	}
 	return code;
 }
@@ -184,7 +187,7 @@ int partial_state_for_priorities(struct source *source, const uint32_t *ids, siz
 	struct mu_view row;
 
 	for (size_t i = 0; i < count; i++) {
-		if (!get_job(&b, ids[i], &row))
+		if (!get_row(&b, SCH_ROW_JOB, ids[i], &row))
 			continue;
 		mu_map_put_u64(&b.assocs, pick_number(row, PB_JobRow_assoc), &b);
 		mu_map_put_u64(&b.owners, pick_number(row, PB_JobRow_uid), &b);
@@ -192,7 +195,7 @@ int partial_state_for_priorities(struct source *source, const uint32_t *ids, siz
 	int code = load_cluster(&b, &subset, err);
 
 	for (size_t i = 0; i < count && !code; i++)
-		if (get_job(&b, ids[i], &row))
+		if (get_row(&b, SCH_ROW_JOB, ids[i], &row))
 			code = add_job(&b, (struct mu_view){0}, row, err);
 	return !code && sch_partial_needs_owner_jobs(st) ? add_jobs_of_owners(&b, err) : code;
 }

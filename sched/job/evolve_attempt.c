@@ -46,6 +46,7 @@
 #include "sched/state/recovery.h"
 #include "sched/state/resv.h"
 #include "sched/state/room.h"
+#include "sched/state/run_history.h"
 #include "sched/state/rows_job.h"
 
 /* ---- small transitions ---- */
@@ -137,6 +138,7 @@ void sch__job_ending_alone(struct sch_ev *ev, struct sch_job *j, struct sch_run_
 	sch__end_store(ev->st, j, end);
 	j->end_usec = ev->now;
 	j->end_pos = ev->at->pos;
+	sch__run_history_add(ev->st, j);
 	sch__job_set_state(ev->st, j, JOB_COMPLETING);
 	nodes_completing(ev->st, j);
 	sch__restart_weigh(ev, j);

@@ -9,6 +9,7 @@
 #include "sched/policy/account_rows.h"
 #include "sched/policy/catalog.h"
 #include "sched/policy/quota_setup.h"
+#include "sched/policy/quota_withheld.h"
 #include "sched/record/handlers.h"
 #include "sched/state/account.h"
 #include "sched/state/cluster.h"
@@ -627,13 +628,16 @@ static int check_all(const struct sch_state *st, const Mu__Author *a, const Mu__
 int sch__accounts_check(const struct sch_state *st, const Mu__Author *a, const Mu__AccountsChanged *c,
 			struct mu_err *err)
 {
-	return check_all(st, a, c, true, err);
+	int rc = check_all(st, a, c, true, err);
+	return rc ? rc : sch__quota_check_withheld(st, a, c, err);
 }
 
 int sch__evolve_accounts_changed(struct sch_ev *ev)
 {
 	const Mu__AccountsChanged *c = ev->event->accounts_changed;
 	int rc = check_all(ev->st, ev->author, c, sch__since(ev->st, SCH_LEVEL_ACCOUNT_RIGHTS), &ev->err);
+	if (!rc && sch__since(ev->st, SCH_LEVEL_WITHHELD_QUOTA))
+		rc = sch__quota_check_withheld(ev->st, ev->author, c, &ev->err);
 	if (!rc)
 		sch__accounts_apply(ev, c);
 	return rc;

@@ -8,9 +8,6 @@
 #include "sched/state/queue.h"
 #include "sched/state/work.h"
 
-/* More than any cluster has, and small enough for a sum over all associations. */
-#define AMOUNT_MAX (INT64_C(1) << 45)
-
 enum { COST_PER_JOB = SCH_COST_INDEX };
 
 /* ---- requests ---- */
@@ -25,7 +22,7 @@ static int64_t own_limit(const struct sch_assoc *assoc, enum sch_limit limit, ui
 {
 	for (const struct sch_cap *cap = assoc->caps.v; cap < assoc->caps.v + assoc->caps.count; cap++)
 		if (cap->limit == limit && cap->tres == tres)
-			return cap->count < AMOUNT_MAX ? cap->count : AMOUNT_MAX;
+			return cap->count < SCH_QUOTA_AMOUNT_MAX ? cap->count : SCH_QUOTA_AMOUNT_MAX;
 	return -1;
 }
 

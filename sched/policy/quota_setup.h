@@ -4,6 +4,9 @@
 
 #include "sched/record/state.h"
 
+/* More than any cluster has, and small enough for a sum over all associations. */
+#define SCH_QUOTA_AMOUNT_MAX (INT64_C(1) << 45)
+
 /* Whether LIMITS, which may be NULL, sets or clears QuotaTRES, BorrowTRES or LendTRES. */
 bool sch__limits_name_quota(const Mu__Limits *limits);
 

@@ -3,9 +3,10 @@
 
 #include "proto/base/fixed.h"
 #include "sched/state/account.h"
+#include "sched/state/run_history.h"
 #include "sched/state/user_load.h"
 
-enum { SHORTEST_SEC = 300, WHOLE_CLUSTER_SEC = 21600, LONGEST_SEC = 86400, HEAD_START_SEC = 43200 };
+enum { SHORTEST_SEC = 300, WHOLE_CLUSTER_SEC = 21600, HEAD_START_SEC = 43200 };
 enum { SOLE_WEIGHT = 10000, SIMILAR_FRACTION = 10 };
 
 /* With 8 bits after the point. */
@@ -42,11 +43,20 @@ uint32_t sch__responsive_weight(const struct sch_state *st)
 
 static void lengthen(struct sch_responsive *r, uint64_t sec, Mu__LengthSource source)
 {
-	sec = sec < LONGEST_SEC ? sec : LONGEST_SEC;
+	sec = sec < SCH_LONG_RUN_SEC ? sec : SCH_LONG_RUN_SEC;
 	if (sec <= r->length_sec)
 		return;
 	r->length_sec = (uint32_t)sec;
 	r->source = source;
+}
+
+/* The work of the user's pending jobs. Those with long limits are taken to run for HISTORY_SEC, unless that is 0. */
+static uint64_t pending_work(const struct sch_user_load *load, int kind, uint32_t history_sec)
+{
+	if (!history_sec)
+		return load->pending_sec[kind];
+	return mu_fixed_add(load->pending_sec[kind] - load->long_sec[kind],
+			    mu_fixed_muldiv(load->long_amount[kind], history_sec, 1));
 }
 
 struct sch_responsive sch__responsive(const struct sch_state *st, const struct sch_job *job,
@@ -60,12 +70,19 @@ struct sch_responsive sch__responsive(const struct sch_state *st, const struct s
 						[SCH_LOAD_GPUS] = gpu < SCH_TRES_MAX ? p->total[gpu] : 0,
 						[SCH_LOAD_NODES] = p->total[SCH_TRES_NODE]};
 
-	lengthen(&r, job->time_limit_sec > 0 ? job->time_limit_sec : LONGEST_SEC,
-		 MU__LENGTH_SOURCE__LENGTH_LIMIT);
+	uint32_t history_sec = sch__run_history_mean_sec(st, job);
+	uint64_t own_sec = sch__has_long_limit(job) ? SCH_LONG_RUN_SEC : (uint64_t)job->time_limit_sec;
+
+	if (sch__has_long_limit(job) && history_sec) {
+		own_sec = history_sec;
+		r.source = MU__LENGTH_SOURCE__LENGTH_HISTORY;
+	}
+	lengthen(&r, own_sec, r.source);
 	for (int i = 0; i < SCH_LOAD_KINDS; i++) {
 		if (!total[i])
 			continue;
-		lengthen(&r, load.pending_sec[i] / total[i], MU__LENGTH_SOURCE__LENGTH_PENDING);
+		lengthen(&r, pending_work(&load, i, history_sec) / total[i],
+			 MU__LENGTH_SOURCE__LENGTH_PENDING);
 		uint64_t by_share = mu_fixed_muldiv(WHOLE_CLUSTER_SEC, load.running[i], total[i]);
 		lengthen(&r, mu_fixed_muldiv(by_share, load.running[i], total[i]),
 			 MU__LENGTH_SOURCE__LENGTH_RUNNING);

@@ -127,9 +127,10 @@ struct sch_recovery {
 /* What a job adds to the load of its user; see sched/state/user_load.h. */
 enum { SCH_LOAD_CPUS, SCH_LOAD_GPUS, SCH_LOAD_NODES, SCH_LOAD_KINDS };
 struct sch_job_load {
-	uint32_t low[SCH_LOAD_KINDS]; /* an amount has 48 bits */
-	uint16_t high[SCH_LOAD_KINDS];
-	bool counted, running;
+	uint32_t low[SCH_LOAD_KINDS]; /* an amount has 40 bits */
+	uint8_t high[SCH_LOAD_KINDS];
+	bool counted : 1, running : 1;
+	uint32_t limit_sec;
 };
 
 /* As in JobRow; see sched/job/preempt.h. */

@@ -2,45 +2,62 @@
 #include "sched/state/user_load.h"
 
 #include "proto/base/fixed.h"
+#include "proto/base/min_max.h"
 #include "proto/value/array.h"
 #include "sched/needs/shape.h"
+#include "sched/state/run_history.h"
 
 /* These keep the sums of many jobs within 64 bits. */
 #define JOB_LOAD_MAX (UINT64_C(1) << 40)
 enum { LIMIT_SEC_MAX = 365 * 86400 };
 
-static struct sch_job_load load_of(const struct sch_job *job, bool running)
+struct mu_request sch__load_request(const struct sch_job *job, uint32_t nodes)
 {
-	struct sch_job_load load = {.counted = true, .running = running};
 	struct mu_request r = sch__shape_request(job->shape);
-	uint64_t sec = job->time_limit_sec > 0 && job->time_limit_sec < LIMIT_SEC_MAX ? job->time_limit_sec
-										      : LIMIT_SEC_MAX;
-	uint64_t times = running ? 1 : sec * (job->tasks ? job->tasks->total : 1);
-	uint64_t each[SCH_LOAD_KINDS];
 
-	r.nodes = running ? job->run->alloc_count : job->nodes_min;
+	r.nodes = nodes;
 	r.tasks = job->ntasks;
 	r.cpus_per_task = job->cpus_per_task;
+	return r;
+}
+
+static struct sch_job_load load_of(const struct sch_job *job, bool running)
+{
+	struct sch_job_load load = {.counted = true, .running = running, .limit_sec = LIMIT_SEC_MAX};
+	struct mu_request r = sch__load_request(job, running ? job->run->alloc_count : job->nodes_min);
+	uint64_t times = !running && job->tasks ? job->tasks->total : 1;
+	uint64_t each[SCH_LOAD_KINDS];
+
+	if (job->time_limit_sec > 0 && job->time_limit_sec < LIMIT_SEC_MAX)
+		load.limit_sec = (uint32_t)job->time_limit_sec;
 	each[SCH_LOAD_CPUS] = mu_request_cpus(&r);
 	each[SCH_LOAD_GPUS] = mu_request_gpus(&r);
 	each[SCH_LOAD_NODES] = job->shape->exclusive ? r.nodes : 0;
 	for (int i = 0; i < SCH_LOAD_KINDS; i++) {
-		uint64_t amount = mu_fixed_muldiv(each[i], times, 1);
+		uint64_t amount = MU_MIN(mu_fixed_muldiv(each[i], times, 1), JOB_LOAD_MAX - 1);
 
-		if (amount > JOB_LOAD_MAX)
-			amount = JOB_LOAD_MAX;
 		load.low[i] = (uint32_t)amount;
-		load.high[i] = (uint16_t)(amount >> 32);
+		load.high[i] = (uint8_t)(amount >> 32);
 	}
 	return load;
 }
 
 static void add(struct sch_user_load *sum, const struct sch_job_load *load, int sign)
 {
-	uint64_t *to = load->running ? sum->running : sum->pending_sec;
+	for (int i = 0; i < SCH_LOAD_KINDS; i++) {
+		uint64_t amount = (uint64_t)load->high[i] << 32 | load->low[i];
+		uint64_t sec = MU_MIN(mu_fixed_muldiv(amount, load->limit_sec, 1), JOB_LOAD_MAX);
 
-	for (int i = 0; i < SCH_LOAD_KINDS; i++)
-		to[i] += (uint64_t)sign * ((uint64_t)load->high[i] << 32 | load->low[i]);
+		if (load->running) {
+			sum->running[i] += (uint64_t)sign * amount;
+			continue;
+		}
+		sum->pending_sec[i] += (uint64_t)sign * sec;
+		if (load->limit_sec >= SCH_LONG_RUN_SEC) {
+			sum->long_sec[i] += (uint64_t)sign * sec;
+			sum->long_amount[i] += (uint64_t)sign * amount;
+		}
+	}
 	sum->jobs += sign;
 }
 

@@ -2,7 +2,7 @@
 import pathlib
 import re
 
-from harness import equal, test
+from harness import check, equal, test
 
 
 @test(prolog=False)
@@ -32,3 +32,17 @@ def test_responsive_policy(t):
     text = c.run("muster", "why", jobs[0], "--before", jobs[1]).ok().out
     equal(re.findall(r"site (\d+) \+ responsive [1-9]", text), ["0", "0"], "the site factors beside the policy's points")
     c.check_history()
+
+
+@test(sizes="ci full", prolog=False)
+def test_responsive_history(t):
+    """Without time limits, a user whose last job was short goes first, and sprio shows the same priorities as the queue."""
+    c = t.cluster(controllers=1, nodes=1, settings={"MusterSchedulerPolicy": "responsive", "PriorityCalcPeriod": "600"})
+    c.wait_ended(c.sbatch("--exclusive", "-o/dev/null", "--wrap", "true", user="daemon"))
+    c.sbatch("--exclusive", "--wrap", "echo up >up; sleep 600")
+    c.read("up")
+    unknown, short = (str(c.sbatch("--exclusive", "--wrap", "true", user=user)) for user in ("bin", "daemon"))
+    equal(c.run("squeue", "-h", "-tPD", "-S-p", "-o%i").ok().out.split(), [short, unknown], "the queue")
+    points = [int(c.run("sprio", "-h", "-j", job, "-o%S").ok().out) for job in (short, unknown)]
+    check(points[0] > 2 * points[1], "sprio shows the points %s", points)
+    c.run("scancel", "-p", "debug").ok()
