@@ -258,7 +258,7 @@ static int read_words(struct command *m, size_t count, char **words, struct mu_e
 			rc = add_option(m, last, NULL, err);
 		else if (!is_one_of(
 			     "from to good bad set conf add-nodes drop-reservation svg metric account window "
-			     "replays",
+			     "replays checkpoint-interval",
 			     last))
 			rc = mu_fail(err, MU_EINVAL, "unrecognized option '%s'", words[i]);
 		else if (!equals && i + 1 == count)

@@ -73,8 +73,7 @@ int sch_sim_root_event(struct sch_sim *sim, Mu__Event *event, struct mu_err *err
 	return code;
 }
 
-/* If this fails, the job is refused and counted as such. */
-static void add_association(struct sch_sim *sim, char *account, char *user)
+int sch_sim_add_association(struct sch_sim *sim, char *account, char *user, struct mu_err *err)
 {
 	Mu__AccountsChange change[4], *list[4];
 	Mu__AccountPut account_put = MU__ACCOUNT_PUT__INIT;
@@ -83,6 +82,8 @@ static void add_association(struct sch_sim *sim, char *account, char *user)
 	Mu__AccountsChanged changed = MU__ACCOUNTS_CHANGED__INIT;
 	Mu__Event event = MU__EVENT__INIT;
 
+	if (sch__assoc_at(sch_sim_state(sim), account, user, NULL))
+		return 0;
 	account_put.name = below_root.account = member.account = account;
 	user_put.name = member.user = user;
 	account_put.has_create = account_put.create = user_put.has_create = user_put.create = 1;
@@ -96,15 +97,26 @@ static void add_association(struct sch_sim *sim, char *account, char *user)
 		change[changed.n_change++].account = &account_put;
 		change[changed.n_change++].assoc = &below_root;
 	}
-	if (!sch__user(sch_sim_state(sim), user)) {
+	if (user && !sch__user(sch_sim_state(sim), user)) {
 		change[changed.n_change].kind_case = MU__ACCOUNTS_CHANGE__KIND_USER;
 		change[changed.n_change++].user = &user_put;
 	}
-	change[changed.n_change++].assoc = &member;
+	if (user)
+		change[changed.n_change++].assoc = &member;
 	changed.change = list;
 	event.kind_case = MU__EVENT__KIND_ACCOUNTS_CHANGED;
 	event.accounts_changed = &changed;
-	(void)sch_sim_root_event(sim, &event, &(struct mu_err){0});
+	return sch_sim_root_event(sim, &event, err);
+}
+
+void sch_sim_set_limit(struct sch_sim *sim, struct sch_whatif_limit *limit)
+{
+	Mu__Event event = MU__EVENT__INIT;
+
+	event.kind_case = MU__EVENT__KIND_ACCOUNTS_CHANGED;
+	event.accounts_changed = &limit->change;
+	limit->applied = sch_sim_root_event(sim, &event, &limit->refusal) == 0;
+	limit->enforced = sch_sim_state(sim)->accounts.policy.limits;
 }
 
 static bool has_partition(const Mu__Config *c, const char *name)
@@ -129,7 +141,8 @@ bool sch_sim_adapt_job(struct sch_sim *sim, const struct sch_state *present, str
 		spec->n_partition = 0;
 	if (lost_qos || lost_association)
 		spec->qos = NULL;
+	/* If this fails, the job is refused and counted as such. */
 	if (lost_association && !sch__assoc_for(st, spec->account, user, partition))
-		add_association(sim, spec->account, user);
+		(void)sch_sim_add_association(sim, spec->account, user, &(struct mu_err){0});
 	return lost_partition || lost_association || lost_qos;
 }

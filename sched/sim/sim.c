@@ -12,7 +12,7 @@
  * minutes. */
 #define IDLE_TICKS 110000u
 
-enum kind { ACT, SUBMIT, END, CANCEL };
+enum kind { ACT, SUBMIT, END, CANCEL, CHECKPOINT };
 struct moment {
 	int64_t usec;
 	uint32_t job; /* or act */
@@ -21,6 +21,7 @@ struct moment {
 struct live {		     /* what the outside knows of a job */
 	int64_t end_usec;    /* 0: it does not run */
 	int64_t paused_usec; /* when it was suspended */
+	int64_t since_usec;  /* when its run would have begun without suspensions */
 	uint32_t attempt, cpus;
 	bool counted;
 };
@@ -35,6 +36,7 @@ struct sch_sim {
 	struct live *live;
 	const struct sch_sim_act *act;
 	uint32_t act_count;
+	uint32_t checkpoint_interval_sec; /* 0: jobs write none */
 	struct moment *heap;
 	size_t heap_count, heap_cap;
 	struct mu_map by_id; /* index + 1 of the latest job with each ID */
@@ -203,7 +205,19 @@ static uint32_t place_of(const struct sch_sim *s, const struct sch_job *j, uint3
 static int64_t length_of(const struct sch_sim_job *mine, const struct sch_job *j)
 {
 	int64_t limit = j->time_limit_sec >= 0 ? j->time_limit_sec * SCH_USEC : INT64_MAX;
-	return mine->run_usec < limit ? mine->run_usec : limit > 0 ? limit : 1;
+	int64_t left_usec = mine->run_usec - mine->saved_usec;
+	return left_usec < limit ? left_usec : limit > 0 ? limit : 1;
+}
+
+static int64_t next_checkpoint_usec(const struct sch_sim *s, uint32_t index)
+{
+	return s->live[index].since_usec + s->job[index].checkpoint_usec + s->checkpoint_interval_sec * SCH_USEC;
+}
+
+static void plan_checkpoint(struct sch_sim *s, uint32_t index)
+{
+	if (s->checkpoint_interval_sec && next_checkpoint_usec(s, index) < s->live[index].end_usec)
+		push(s, next_checkpoint_usec(s, index), index, CHECKPOINT);
 }
 
 static void job_runs(struct sch_sim *s, uint32_t index, const struct sch_job *j)
@@ -212,8 +226,10 @@ static void job_runs(struct sch_sim *s, uint32_t index, const struct sch_job *j)
 	struct live *l = &s->live[index];
 	if (l->paused_usec) {
 		l->end_usec += s->now_usec - l->paused_usec;
+		l->since_usec += s->now_usec - l->paused_usec;
 		l->paused_usec = 0;
 		push(s, l->end_usec, index, END);
+		plan_checkpoint(s, index);
 	} else if (j->attempt != l->attempt || !l->end_usec) {
 		mine->start_usec = s->now_usec;
 		mine->end_usec = 0;
@@ -224,13 +240,18 @@ static void job_runs(struct sch_sim *s, uint32_t index, const struct sch_job *j)
 		l->counted = true;
 		hold(s, l->cpus);
 		l->end_usec = s->now_usec + length_of(mine, j);
+		l->since_usec = s->now_usec;
+		mine->checkpoint_usec = 0;
 		push(s, l->end_usec, index, END);
+		plan_checkpoint(s, index);
 	}
 }
 
 /* The nodes are asked to end it: they do, at once. */
 static void job_must_end(struct sch_sim *s, uint32_t index)
 {
+	if (s->live[index].paused_usec)
+		s->live[index].since_usec += s->now_usec - s->live[index].paused_usec;
 	s->live[index].end_usec = s->now_usec;
 	s->live[index].paused_usec = 0;
 	push(s, s->now_usec, index, END);
@@ -238,12 +259,19 @@ static void job_must_end(struct sch_sim *s, uint32_t index)
 
 static int job_left(struct sch_sim *s, uint32_t index)
 {
+	struct sch_sim_job *mine = &s->job[index];
 	struct live *l = &s->live[index];
+	int64_t ran_usec = (l->paused_usec ? l->paused_usec : s->now_usec) - l->since_usec;
 	l->end_usec = l->paused_usec = 0;
 	if (!l->counted)
 		return 0;
 	l->counted = false;
-	s->job[index].end_usec = s->now_usec;
+	mine->end_usec = s->now_usec;
+	if (mine->state == JOB_PENDING || mine->state == JOB_PREEMPTED) {
+		mine->interruptions++;
+		mine->saved_usec += mine->checkpoint_usec;
+		mine->lost_usec += ran_usec - mine->checkpoint_usec;
+	}
 	hold(s, -(int64_t)l->cpus);
 	return tell(s, SCH_SIM_ENDED, index, NULL);
 }
@@ -424,8 +452,8 @@ static int end(struct sch_sim *s, uint32_t index, struct mu_err *err)
 	if (!j || !j->run || l->end_usec != s->now_usec || l->paused_usec ||
 	    (j->state != JOB_RUNNING && j->state != JOB_COMPLETING))
 		return 0;
-	bool over =
-	    j->state == JOB_RUNNING && s->job[index].run_usec > l->end_usec - s->job[index].start_usec;
+	int64_t left_usec = s->job[index].run_usec - s->job[index].saved_usec;
+	bool over = j->state == JOB_RUNNING && left_usec > l->end_usec - s->job[index].start_usec;
 	uint32_t count = j->run->alloc_count;
 	const char **names = mu_arena_alloc(&s->arena, (count + 1) * sizeof(names[0]));
 	for (uint32_t i = 0; i < count; i++)
@@ -458,6 +486,43 @@ static int end(struct sch_sim *s, uint32_t index, struct mu_err *err)
 	return 0;
 }
 
+/* The batch host reports it, unless the run has ended or was suspended since it was planned. */
+static int checkpoint(struct sch_sim *s, uint32_t index, struct mu_err *err)
+{
+	const struct sch_job *j = sch__job(s->st, s->job[index].id);
+	Mu__StepsReported report = MU__STEPS_REPORTED__INIT;
+	struct sch_verdict v = {0};
+	if (!j || j->state != JOB_RUNNING || next_checkpoint_usec(s, index) != s->now_usec)
+		return 0;
+	Mu__Event *e = blank(s, MU__EVENT__KIND_STEPS_REPORTED, MU_CREDENTIAL_NODE_KEY);
+	s->job[index].checkpoint_usec += s->checkpoint_interval_sec * SCH_USEC;
+	SCH_SET(&report, job, j->id);
+	SCH_SET(&report, attempt, j->attempt);
+	SCH_SET(&report, checkpoint_sec, (uint32_t)(s->job[index].checkpoint_usec / SCH_USEC));
+	e->steps_reported = &report;
+	e->author->node = mu_arena_strdup(&s->arena, j->run->alloc[0].name->text);
+	plan_checkpoint(s, index);
+	int rc = fold(s, e, 0, &v, err);
+	close_entry(s);
+	return rc ? rc : tell(s, SCH_SIM_EVENT, index, NULL);
+}
+
+static int happen(struct sch_sim *s, const struct moment *m, struct mu_err *err)
+{
+	switch (m->kind) {
+	case ACT:
+		return act(s, m->job);
+	case SUBMIT:
+		return submit(s, m->job, err);
+	case CANCEL:
+		return cancel(s, m->job);
+	case CHECKPOINT:
+		return checkpoint(s, m->job, err);
+	default:
+		return end(s, m->job, err);
+	}
+}
+
 static int tick(struct sch_sim *s, struct mu_err *err)
 {
 	struct sch_verdict v = {0};
@@ -485,10 +550,7 @@ static int step(struct sch_sim *s, uint32_t *idle, uint32_t budget, bool *ret_mo
 		struct moment m = pop(s);
 		s->now_usec = m.usec > s->now_usec ? m.usec : s->now_usec;
 		*idle = 0;
-		rc = m.kind == ACT	? act(s, m.job)
-		     : m.kind == SUBMIT ? submit(s, m.job, err)
-		     : m.kind == CANCEL ? cancel(s, m.job)
-					: end(s, m.job, err);
+		rc = happen(s, &m, err);
 		s->f.end_usec = s->now_usec;
 	} else {
 		return 0;
@@ -503,6 +565,11 @@ void sch_sim_plan(struct sch_sim *s, const struct sch_sim_act *acts, uint32_t co
 {
 	s->act = acts;
 	s->act_count = count;
+}
+
+void sch_sim_assume_checkpoints(struct sch_sim *s, uint32_t interval_sec)
+{
+	s->checkpoint_interval_sec = interval_sec;
 }
 
 static int check_jobs(const struct sch_sim *s, const struct sch_sim_job *jobs, uint32_t count,

@@ -20,7 +20,7 @@ struct sch_whatif *sch_whatif_new(const struct sch_whatif_change *change, int64_
 	    to_usec - from_usec > WHATIF_PATIENCE_USEC ? to_usec - from_usec : WHATIF_PATIENCE_USEC;
 	w->last_usec = to_usec < INT64_MAX - patience ? to_usec + patience : INT64_MAX;
 	w->altered = change->alter || change->drop_count || change->skip_pos || change->alive || change->limit_count ||
-		     change->seed;
+		     change->seed || change->checkpoint_sec;
 	return w;
 }
 
@@ -107,7 +107,7 @@ static int decide_at(struct sch_whatif *w, uint64_t pos)
 	mu_buf_reset(&w->decided);
 	mu_arena_reset(&w->slice);
 	bool due = sch_wants_decide(w->b) || !whatif__different(w) || w->lockstep;
-	int rc = due ? sch_decide(w->b, s->budget, &w->slice, &e) : 0;
+	int rc = due ? whatif__decide(w, s->budget, &e) : 0;
 	w->adopt_basis = 0;
 	/* What another planner did differently is no effect of the change. */
 	if (!rc && w->lockstep && s->foreign && w->a->cluster->pass == w->b->cluster->pass) {

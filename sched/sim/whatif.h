@@ -25,7 +25,7 @@ struct sch_whatif_life {
 	uint32_t starts, state;
 	uint64_t start_pos; /* of the first start */
 	bool exists;	    /* the job was accepted in this history */
-	/* For how long it ran within the period, and how much of that in runs that were preempted or reclaimed. */
+	/* For how long it ran within the period, and how much of that it lost when it was preempted or reclaimed. */
 	uint64_t ran_usec, lost_usec;
 	uint32_t preemptions;
 	uint64_t resume_wait_usec; /* from the end of each such run to the next start */
@@ -59,7 +59,8 @@ struct sch_whatif_figures {
 struct sch_whatif_limit {
 	const char *text;
 	Mu__AccountsChanged change;
-	bool is_quota;		/* it acts without AccountingStorageEnforce, also in a history from before quotas existed */
+	bool is_quota;		/* it acts also in a history from before quotas existed */
+	bool needs_enforcement; /* it acts only with AccountingStorageEnforce */
 	bool applied, enforced; /* results: at some time of the run */
 	struct mu_err refusal;
 };
@@ -77,6 +78,8 @@ struct sch_whatif_change {
 	struct sch_whatif_limit *limit;
 	size_t limit_count;
 	bool sets_policy; /* MusterSchedulerPolicy acts, also in a history from before it existed */
+	/* If not 0, every job of the other history saves its work each time that it has run for so long. */
+	uint32_t checkpoint_sec;
 	uint64_t seed;	  /* if not 0, the run time of every job that starts is perturbed: see sch_whatif_perturb */
 };
 

@@ -1,8 +1,10 @@
 /* sched/sim/whatif_common.c: job records and event helpers of a what-if run. */
 #include "proto/base/credential.h"
+#include "proto/base/map_walk.h"
 #include "sched/sim/whatif_int.h"
 #include "sched/sim/whatif_lockstep.h"
 #include "sched/state/array.h"
+#include "sched/state/checkpoint.h"
 
 /* Slices at one moment of the other history's own; a pass over all that wait ends long before. */
 enum { OWN_SLICES_MAX = 4096, EVENTS_MAX = 4096 };
@@ -109,6 +111,28 @@ static void own_author(Mu__Author *a)
 	SCH_SET(a, operator_, true);
 }
 
+uint32_t whatif__checkpoint_sec(const struct sch_whatif *w, const struct sch_job *j, int64_t until_usec)
+{
+	int64_t ran_sec = (until_usec - sch__run_since(j)) / SCH_USEC;
+	uint32_t interval_sec = w->change->checkpoint_sec;
+
+	return interval_sec && ran_sec > 0 ? (uint32_t)(ran_sec - ran_sec % interval_sec) : 0;
+}
+
+/* The checkpoints are no events, because a history may be from a feature version that cannot record them. */
+int whatif__decide(struct sch_whatif *w, uint32_t budget, Mu__Event **ret)
+{
+	struct mu_map_walk walk;
+	uint64_t id = 0;
+
+	mu_map_walk_from_u64(&walk, &w->b->living, 0);
+	for (const struct sch_job *j; w->change->checkpoint_sec && (j = mu_map_walk_next_u64(&walk, &id));)
+		if (j->state == JOB_RUNNING)
+			sch__checkpoint_record(w->b, j, whatif__checkpoint_sec(w, j, w->now_usec),
+					       w->now_usec);
+	return sch_decide(w->b, budget, &w->slice, ret);
+}
+
 int whatif__own_passes(struct sch_whatif *w, struct mu_err *err)
 {
 	for (uint32_t i = 0; i < OWN_SLICES_MAX && whatif__different(w) && !w->decided_ready &&
@@ -122,7 +146,7 @@ int whatif__own_passes(struct sch_whatif *w, struct mu_err *err)
 		if (next && next->basis_usec <= w->now_usec + WHATIF_NEAR_USEC)
 			return 0;
 		mu_arena_reset(&w->slice);
-		int rc = sch_decide(w->b, w->budget, &w->slice, &e);
+		int rc = whatif__decide(w, w->budget, &e);
 		if (rc || !e)
 			return rc;
 		if (w->lockstep) {

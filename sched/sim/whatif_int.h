@@ -43,6 +43,7 @@ struct whatif_tale {
 		bool waits, still;	  /* still: suspended */
 		bool was_preempted;	  /* its last run, and none has begun since */
 	} real, other;
+	int64_t saved_usec;		 /* by the assumed checkpoints of the other's preempted attempts */
 	uint32_t generation;		 /* of what is planned for the other's attempt */
 	struct whatif_tale *next_paused; /* valid while it is PAUSED */
 	bool paused;
@@ -151,6 +152,11 @@ int whatif__fold(struct sch_whatif *w, struct sch_state *st, uint32_t n, struct 
 		struct sch_verdict *ret, struct mu_err *err);
 void whatif__close_entry(struct sch_whatif *w, bool other);
 struct mu_view whatif__packed(struct sch_whatif *w, const Mu__Event *e);
+
+/* As sch_decide on the other history, whose running jobs first get the checkpoints that the change assumes. */
+int whatif__decide(struct sch_whatif *w, uint32_t budget, Mu__Event **ret);
+/* How long J had run at its last assumed checkpoint before UNTIL_USEC; 0: there is none. */
+uint32_t whatif__checkpoint_sec(const struct sch_whatif *w, const struct sch_job *j, int64_t until_usec);
 
 /* Passes at moments of its own: where State wants one and none was recorded that soon. */
 int whatif__own_passes(struct sch_whatif *w, struct mu_err *err);

@@ -2,6 +2,7 @@
  * becomes of jobs: see whatif.h. */
 #include "sched/sim/whatif_int.h"
 #include "proto/base/credential.h"
+#include "proto/base/min_max.h"
 #include "proto/base/seed.h"
 #include "proto/value/run_cause.h"
 #include "sched/needs/shape.h"
@@ -101,7 +102,7 @@ static void plan(struct sch_whatif *w, struct whatif_tale *t, struct whatif_atte
 	if (of && of->run_usec) {
 		for (const struct whatif_said *s = of->said; s; s = s->next) {
 			due.said = s;
-			due.usec = since_usec + sch_whatif_perturb(w->change->seed, &t->job, s->offset_usec);
+			due.usec = since_usec + MU_MAX(sch_whatif_perturb(w->change->seed, &t->job, s->offset_usec) - t->saved_usec, 0);
 			if (!anew || due.usec >= w->now_usec)
 				push(w, due);
 		}
@@ -109,6 +110,8 @@ static void plan(struct sch_whatif *w, struct whatif_tale *t, struct whatif_atte
 	}
 	int64_t run = run_of(t), limit = j->time_limit_sec >= 0 ? j->time_limit_sec * SCH_USEC : 0;
 	w->f.assumed += !anew;
+	if (run)
+		run = MU_MAX(run - t->saved_usec, 1);
 	if (limit && (!run || run > limit)) {
 		run = limit;
 		due.cause = END_TIME_LIMIT;
@@ -136,7 +139,7 @@ static void began(struct sch_whatif *w, struct whatif_tale *t, const struct sch_
 	if (!as_it_was(whatif__attempt(t, real_attempt(t, j, j->attempt)), j) || w->change->alive)
 		whatif__hear_out(w, t); /* It may begin at this very moment. */
 	struct whatif_attempt *of = whatif__attempt(t, real_attempt(t, j, j->attempt));
-	if (as_it_was(of, j) && !goes_on(w, of) && !w->change->seed) {
+	if (as_it_was(of, j) && !goes_on(w, of) && !w->change->seed && !t->saved_usec) {
 		of->told = WHATIF_SAME;
 		return;
 	}
@@ -184,15 +187,23 @@ static void count_run(struct sch_whatif *w, struct whatif_tale *t, bool other, i
 }
 
 /* The run of J has ended, and is counted. */
-static void count_loss(const struct sch_job *j, struct whatif_now *now, struct sch_whatif_life *life)
+static void count_loss(const struct sch_whatif *w, struct whatif_tale *t, const struct sch_job *j, bool other)
 {
+	struct whatif_now *now = other ? &t->other : &t->real;
+	struct sch_whatif_life *life = other ? &t->job.other : &t->job.real;
 	uint32_t state = mu_job_state_ended(j->state) ? j->state : j->end_state;
 
 	now->was_preempted = j->run && mu_run_end_state(state, j->run->preempt_end_usec) == JOB_PREEMPTED;
 	if (!now->was_preempted)
 		return;
+	int64_t saved_usec = other ? whatif__checkpoint_sec(w, j, life->end_usec) * SCH_USEC : 0;
+	uint64_t lost_usec = life->ran_usec - now->ran_before_usec;
+
+	if (saved_usec)
+		lost_usec = MU_MIN(lost_usec, within(w, sch__run_since(j) + saved_usec, life->end_usec));
+	t->saved_usec += saved_usec;
 	life->preemptions++;
-	life->lost_usec += life->ran_usec - now->ran_before_usec;
+	life->lost_usec += lost_usec;
 }
 
 static void end_resume_wait(struct whatif_now *now, struct sch_whatif_life *life, int64_t usec)
@@ -319,7 +330,7 @@ static void stand(struct sch_whatif *w, struct whatif_tale *t, const struct sch_
 	if (now->attempt && (!runs || now->attempt != j->attempt)) {
 		life->end_usec = j->end_usec ? j->end_usec : w->now_usec;
 		count_run(w, t, other, life->end_usec);
-		count_loss(j, now, life);
+		count_loss(w, t, j, other);
 		now->attempt = 0;
 		now->still = false;
 		if (other)

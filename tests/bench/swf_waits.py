@@ -2,7 +2,7 @@
 import gzip
 import statistics
 
-SUBMIT, WAIT, RUN, GIVEN, ASKED = 1, 2, 3, 4, 7
+SUBMIT, WAIT, RUN, GIVEN, ASKED, TIME_ASKED = 1, 2, 3, 4, 7, 8
 
 
 def read(path):

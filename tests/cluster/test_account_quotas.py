@@ -322,6 +322,18 @@ def test_quota_whatif_on_imported_history(t):
                for each in report["accounts"] for side in ("real", "what_if")}
     equal(figures, {("busy", "real"): [0, 2, 0, 0, 0], ("busy", "what_if"): [0, 1, 1, 1, 1800],
                     ("owner", "real"): [1800, 1, 0, 0, 0], ("owner", "what_if"): [0, 1, 0, 0, 0]}, "the figures")
+    report = json.loads(c.run("muster", "whatif", "--from", "2000-01-01", "--jobs", "--replays", "0", "--checkpoint-interval", "20",
+                              "--set", "account:owner:QuotaTRES=gres/gpu=2").ok().out)
+    equal((round(report["all"]["what_if"]["lost_gpu_hours"] * 1800), report["jobs"][0]["what_if"]["end_usec"] // 1000000 - BEGIN),
+          (600, 6000), "the borrower's lost seconds and its end, with a checkpoint every 20 minutes")
+
+
+@test(sizes="ci full", prolog=False)
+def test_doctor_warns_of_quotas_without_requeue(t):
+    c = t.cluster(controllers=1, nodes=1, gpus=2, settings={"JobRequeue": "0"})
+    change(c, "add account lab QuotaTRES=gres/gpu=1")
+    status, message = doctor_on_quotas(c)
+    check(status == "warning" and "JobRequeue=0" in message, "doctor says %s: %s", status, message)
 
 
 @test(sizes="full", build="plain", seconds=900, prolog=False)

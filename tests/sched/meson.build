@@ -48,7 +48,6 @@ test('sched capacity defaults', executable('sched_capacity_scenario', 'backfill/
   args: files('scenarios/backfill_gpu_memory.scn'), suite: 'sched')
 executable('bench_evolve', '../bench/evolve.c', dependencies: sched_test_deps, include_directories: root_inc)
 executable('bench_cycle', '../bench/cycle.c', 'harness.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc)
-executable('bench_teams', '../bench/teams.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc)
 sched_contract = executable('sched_contract', 'apply/contract.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
 test('sched contract', sched_contract, suite: 'sched')
 # The same promises of a build that knows the next level.

@@ -52,7 +52,8 @@ static struct run runs[RUNS_MAX];
 static const struct {
 	const char *verb, *second, *options; /* an option that ends in = takes a value */
 } verbs[] = {
-    {"whatif", NULL, " from= to= set= add-nodes= drop-reservation= conf= replays= json jobs svg "},
+    {"whatif", NULL,
+     " from= to= set= add-nodes= drop-reservation= conf= replays= checkpoint-interval= json jobs svg "},
     {"bisect", NULL, " metric= account= good= bad= window= replays= json "},
     {"replay", NULL, " from= to= json "},
     {"audit", "replay", " from= to= json "},

@@ -23,6 +23,7 @@ struct sim_work {
 	struct sch_sim_act *act; /* what happens besides; the arena's */
 	uint32_t acts;
 	struct swf_line *line; /* one for each job where the workload is SWF; else NULL */
+	uint32_t *gpus;	       /* one for each job where the workload is a trace of teams; else NULL */
 	uint32_t count, cap, dropped;
 	int64_t begin_usec;
 	uint32_t procs; /* MaxProcs of the header; 0: it did not say */
@@ -94,10 +95,15 @@ struct sim_report {
 	const struct sim_work *w;
 	const struct sch_sim_figures *f;
 	const char *source, *policy;
+	const char *columns; /* of a trace of teams; else NULL */
 	double seconds; /* that the simulation took */
 };
 void sim_report_print(const struct sim_report *r, FILE *out);
 int sim_report_write(const struct sim_report *r, const char *path, struct mu_err *err);
+
+uint64_t sim_cpus_of_node(const Mu__NodeConf *n);
+/* Reads the value of --checkpoint-interval. */
+int sim_checkpoint_interval(const char *text, uint32_t *ret_sec, struct mu_err *err);
 
 /* The verb. ARGV[0] is "sim". */
 int sim_main(int argc, char **argv);

@@ -8,11 +8,13 @@
 
 #include "log/client/progress.h"
 #include "log/tools/sim/demo.h"
+#include "log/tools/sim/teams.h"
 #include "log/shared/setup.h"
 #include "proto/value/units.h"
 
 static const char USAGE[] =
     "Usage: muster sim --swf FILE[.gz] [--procs N] [OPTIONS...]\n"
+    "       muster sim --csv FILE[.gz] --nodes N|--conf FILE [OPTIONS...]\n"
     "       muster sim --archive DIR [OPTIONS...]\n"
     "       muster sim --generate JOBS --procs N [OPTIONS...]\n"
     "       muster sim --openb NODES.csv[.gz] --tasks TASKS.csv[.gz] [OPTIONS...]\n"
@@ -21,6 +23,16 @@ static const char USAGE[] =
     "\n"
     "Workload:\n"
     "  --swf FILE       trace in the Standard Workload Format, plain or compressed\n"
+    "  --csv FILE       trace of GPU jobs by team, with a header; plain or compressed\n"
+    "    --columns LIST   headings that are not recognized, as in team=dept,gpus=cards;\n"
+    "                     the roles are submit, duration, start, end, gpus, workers,\n"
+    "                     team, user and limit\n"
+    "    --from TIME      leave out earlier submissions: 2017-11-05, or seconds\n"
+    "    --to TIME        leave out submissions from then on\n"
+    "    --gpus-per-node N  of the --nodes (default: 8)\n"
+    "    --set KEY=VALUE...  a team's quota, limit or Fairshare, as in\n"
+    "                     account:lab:QuotaTRES=gres/gpu=64; without --conf, also a\n"
+    "                     configuration key\n"
     "  --archive DIR    jobs that ran in a controller's StateSaveLocation, with their\n"
     "                   run times, arrays, dependencies, accounts and reservations;\n"
     "                   heterogeneous components become separate jobs\n"
@@ -41,6 +53,9 @@ static const char USAGE[] =
     "    --shards         give tasks the parts of a GPU that they ask for\n"
     "    --sample PERCENT draw tasks by --seed until they ask for this share of all GPUs\n"
     "    --stay           never end tasks, to measure how many fit\n"
+    "  --checkpoint-interval TIME\n"
+    "                   assume that jobs save their work this often, as in 30 (minutes)\n"
+    "                   or 1:00:00, and resume from there when they are preempted\n"
     "\n"
     "Cluster:\n"
     "  --procs N        number of processors (default: from the SWF header)\n"
@@ -52,12 +67,20 @@ static const char USAGE[] =
     "  --steps N        split scheduling cycles after N work units (default: never)\n"
     "\n"
     "Output:\n"
-    "  --out FILE       SWF with the simulated wait time in field 3\n"
-    "  --report FILE    JSON statistics per job class and user\n"
+    "  --out FILE       SWF with the simulated wait time in field 3; with --csv, a CSV\n"
+    "                   file of all runs\n"
+    "  --report FILE    JSON statistics per job class, user and team\n"
     "  --svg FILE       plot of node usage over time\n"
     "  --into DIR       full archive in DIR/view, as a controller would write it\n";
 
+enum { SET_MAX = 4096, GPUS_PER_NODE = 8 };
+
 struct args {
+	struct trace_options csv;
+	const char *set[SET_MAX];
+	size_t set_count;
+	uint64_t gpus_per_node;
+	uint32_t checkpoint_sec;
 	const char *openb, *tasks, *select;
 	bool stay, year, demo, shards;
 	const char *swf, *archive, *conf, *policy, *out, *report, *svg, *into;
@@ -82,7 +105,26 @@ static uint64_t number(const char *what, const char *text, int64_t low, int64_t 
 }
 
 enum { OPT_SWF = 1, OPT_ARCHIVE, OPT_GENERATE, OPT_SEED, OPT_LOAD, OPT_USERS, OPT_PROCS, OPT_NODES, OPT_CONF, OPT_POLICY, OPT_OUT, OPT_REPORT,
-       OPT_SVG, OPT_STEPS, OPT_OPENB, OPT_TASKS, OPT_SELECT, OPT_STAY, OPT_INTO, OPT_YEAR, OPT_BEGIN, OPT_DEMO, OPT_SHARDS, OPT_SAMPLE };
+       OPT_SVG, OPT_STEPS, OPT_OPENB, OPT_TASKS, OPT_SELECT, OPT_STAY, OPT_INTO, OPT_YEAR, OPT_BEGIN, OPT_DEMO, OPT_SHARDS, OPT_SAMPLE,
+       OPT_CSV, OPT_COLUMNS, OPT_FROM, OPT_TO, OPT_GPUS_PER_NODE, OPT_SET, OPT_CHECKPOINT };
+
+/* Takes the value of --set, and the KEY=VALUE words that follow it. */
+static void add_settings(struct args *a, int argc, char **argv)
+{
+	for (const char *word = optarg;; word = argv[optind++]) {
+		struct mu_err err = {0};
+
+		if (!strchr(word, '='))
+			mu_fail(&err, MU_EINVAL, "--set takes KEY=VALUE, not \"%s\"", word);
+		if (a->set_count == SET_MAX)
+			mu_fail(&err, MU_EINVAL, "--set is given more than %d times", SET_MAX);
+		if (err.code)
+			exit(die(&err));
+		a->set[a->set_count++] = word;
+		if (optind == argc || argv[optind][0] == '-')
+			return;
+	}
+}
 
 static void options(struct args *a, int argc, char **argv)
 {
@@ -91,11 +133,15 @@ static void options(struct args *a, int argc, char **argv)
 		{"load", 1, NULL, OPT_LOAD}, {"users", 1, NULL, OPT_USERS}, {"procs", 1, NULL, OPT_PROCS}, {"nodes", 1, NULL, OPT_NODES},
 		{"conf", 1, NULL, OPT_CONF}, {"policy", 1, NULL, OPT_POLICY}, {"out", 1, NULL, OPT_OUT}, {"report", 1, NULL, OPT_REPORT},
 		{"svg", 1, NULL, OPT_SVG}, {"steps", 1, NULL, OPT_STEPS}, {"openb", 1, NULL, OPT_OPENB}, {"tasks", 1, NULL, OPT_TASKS}, {"select", 1, NULL, OPT_SELECT}, {"stay", 0, NULL, OPT_STAY}, {"into", 1, NULL, OPT_INTO}, {"year", 0, NULL, OPT_YEAR}, {"begin", 1, NULL, OPT_BEGIN},
-		{"demo", 0, NULL, OPT_DEMO}, {"shards", 0, NULL, OPT_SHARDS}, {"sample", 1, NULL, OPT_SAMPLE}, {"help", 0, NULL, 'h'}, {NULL, 0, NULL, 0}};
+		{"demo", 0, NULL, OPT_DEMO}, {"shards", 0, NULL, OPT_SHARDS}, {"sample", 1, NULL, OPT_SAMPLE},
+		{"csv", 1, NULL, OPT_CSV}, {"columns", 1, NULL, OPT_COLUMNS}, {"from", 1, NULL, OPT_FROM}, {"to", 1, NULL, OPT_TO},
+		{"gpus-per-node", 1, NULL, OPT_GPUS_PER_NODE}, {"set", 1, NULL, OPT_SET}, {"checkpoint-interval", 1, NULL, OPT_CHECKPOINT}, {"help", 0, NULL, 'h'}, {NULL, 0, NULL, 0}};
 	const char **words[] = {[OPT_SWF] = &a->swf, [OPT_ARCHIVE] = &a->archive, [OPT_CONF] = &a->conf, [OPT_POLICY] = &a->policy, [OPT_OUT] = &a->out,
-				[OPT_REPORT] = &a->report, [OPT_SVG] = &a->svg, [OPT_OPENB] = &a->openb, [OPT_TASKS] = &a->tasks, [OPT_SELECT] = &a->select, [OPT_INTO] = &a->into};
+				[OPT_REPORT] = &a->report, [OPT_SVG] = &a->svg, [OPT_OPENB] = &a->openb, [OPT_TASKS] = &a->tasks, [OPT_SELECT] = &a->select, [OPT_INTO] = &a->into,
+				[OPT_CSV] = &a->csv.path, [OPT_COLUMNS] = &a->csv.columns, [OPT_FROM] = &a->csv.from, [OPT_TO] = &a->csv.to};
 	uint64_t *numbers[] = {[OPT_GENERATE] = &a->generate, [OPT_SEED] = &a->seed, [OPT_LOAD] = &a->load, [OPT_USERS] = &a->users,
 			       [OPT_PROCS] = &a->procs, [OPT_NODES] = &a->nodes, [OPT_STEPS] = &a->steps, [OPT_BEGIN] = &a->begin};
+	struct mu_err err = {0};
 	int o, at = 0;
 
 	while ((o = getopt_long(argc, argv, "h", longs, &at)) != -1) {
@@ -113,6 +159,12 @@ static void options(struct args *a, int argc, char **argv)
 			a->shards = true;
 		else if (o == OPT_SAMPLE)
 			a->sample = number(longs[at].name, optarg, 1, 1000);
+		else if (o == OPT_GPUS_PER_NODE)
+			a->gpus_per_node = number(longs[at].name, optarg, 1, 64);
+		else if (o == OPT_SET)
+			add_settings(a, argc, argv);
+		else if (o == OPT_CHECKPOINT)
+			(void)sim_checkpoint_interval(optarg, &a->checkpoint_sec, &err);
 		else if (o == OPT_DEMO)
 			a->demo = true;
 		else if (o == OPT_YEAR)
@@ -122,6 +174,8 @@ static void options(struct args *a, int argc, char **argv)
 		else
 			*numbers[o] = number(longs[at].name, optarg, o == OPT_SEED ? 0 : 1,
 							    o == OPT_SEED ? INT64_MAX : o == OPT_BEGIN ? 4000000000 : 100000000);
+		if (err.code)
+			exit(die(&err));
 	}
 	if (optind < argc) {
 		fprintf(stderr, "muster: error: sim: unexpected argument \"%s\"\n", argv[optind]);
@@ -227,11 +281,23 @@ static int machine(const struct args *a, struct sim_work *w, Mu__Config *own, st
 	return 0;
 }
 
-static uint64_t cpus_of_node(const Mu__NodeConf *n)
+static int read_teams(const struct args *a, struct sim_teams *teams, struct mu_arena *arena, Mu__Config **ret, struct mu_err *err)
 {
-	uint64_t threads = n->threads_per_core ? n->threads_per_core : 1;
+	const char *lines = "";
+	int code = trace_read(&a->csv, &teams->trace, err);
 
-	return n->cpus ? n->cpus : (n->sockets ? n->sockets : 1) * (n->cores_per_socket ? n->cores_per_socket : 1) * threads;
+	if (code)
+		return code;
+	if (a->conf && (a->nodes || a->gpus_per_node))
+		return mu_fail(err, MU_EINVAL, "--conf has the nodes, so leave out --nodes and --gpus-per-node");
+	if (a->conf) {
+		code = sim_teams_check_only_limits(teams, err);
+		code = code ? code : machine(a, teams->work, NULL, arena, ret, err);
+	} else {
+		code = policy(a->policy ? a->policy : "default", &lines, err);
+		code = code ? code : sim_teams_machine(teams, a->nodes, a->gpus_per_node ? a->gpus_per_node : GPUS_PER_NODE, lines, ret, err);
+	}
+	return code ? code : sim_teams_make_jobs(teams, *ret, err);
 }
 
 static uint64_t cpus_of(const Mu__Config *c)
@@ -239,7 +305,7 @@ static uint64_t cpus_of(const Mu__Config *c)
 	uint64_t cpus = 0;
 
 	for (size_t i = 0; i < c->n_node; i++)
-		cpus += cpus_of_node(c->node[i]);
+		cpus += sim_cpus_of_node(c->node[i]);
 	return cpus;
 }
 
@@ -247,7 +313,7 @@ static uint64_t cpus_of(const Mu__Config *c)
 
 static void generate(const struct args *a, const Mu__Config *c, struct sim_work *w)
 {
-	uint64_t cpus = cpus_of(c), most = a->year && c->n_node ? cpus_of_node(c->node[0]) : cpus;
+	uint64_t cpus = cpus_of(c), most = a->year && c->n_node ? sim_cpus_of_node(c->node[0]) : cpus;
 	struct sch_sim_model m = {.seed = a->seed, .jobs = (uint32_t)a->generate, .users = (uint32_t)a->users, .load_percent = (uint32_t)a->load, .cpus = cpus,
 				  .cpus_max = (uint32_t)(most < UINT32_MAX ? most : UINT32_MAX), .begin_usec = w->begin_usec};
 
@@ -263,6 +329,7 @@ static void generate(const struct args *a, const Mu__Config *c, struct sim_work 
 struct eyes {
 	struct sim_picture *picture;
 	struct sim_openb *openb;
+	struct sim_teams *teams; /* if their runs are to be written */
 	const struct sch_state *st;
 	const Mu__Config *conf;
 	struct sim_work *w;
@@ -280,6 +347,10 @@ static int watch(void *arg, enum sch_sim_what what, uint32_t job, const Mu__Star
 		sim_picture_start(e->picture, job, start, e->w->job[job].start_usec);
 	if (e->picture && what == SCH_SIM_ENDED)
 		sim_picture_end(e->picture, job, e->w->job[job].end_usec);
+	if (e->teams && what == SCH_SIM_STARTED)
+		sim_teams_started(e->teams, job, start);
+	if (e->teams && what == SCH_SIM_ENDED)
+		sim_teams_ended(e->teams, job);
 	if (e->openb && what == SCH_SIM_STARTED)
 		sim_openb_started(e->openb, e->st, e->conf, job);
 	if (e->openb && what == SCH_SIM_ENDED)
@@ -295,7 +366,8 @@ static double seconds(void)
 	return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
 }
 
-static int simulate(const struct args *a, struct sim_work *w, struct sim_openb *openb, const Mu__Config *conf, const char *source, struct mu_err *err)
+static int simulate(const struct args *a, struct sim_work *w, struct sim_openb *openb, struct sim_teams *teams, const Mu__Config *conf,
+		    const char *source, struct mu_err *err)
 {
 	struct sch_sim_figures f;
 	struct sch_sim *sim = NULL;
@@ -310,9 +382,15 @@ static int simulate(const struct args *a, struct sim_work *w, struct sim_openb *
 	if (a->into && !(tap.arg = sim_into_new(a->into, err)))
 		return MU_EIO;
 	code = sch_sim_new_tapped(conf, w->begin_usec, tap.arg ? &tap : NULL, &sim, err);
-	if (code)
+	if (!code && teams)
+		code = sim_teams_prepare(teams, sim, err);
+	if (code) {
+		sch_sim_free(sim);
 		return sim_into_close(tap.arg, code, err);
+	}
 	sch_sim_digest_on_demand(sim);
+	sch_sim_assume_checkpoints(sim, a->checkpoint_sec);
+	eyes.teams = a->out ? teams : NULL;
 	if (a->svg)
 		eyes.picture = sim_picture_new(conf);
 	eyes.openb = openb;
@@ -325,6 +403,7 @@ static int simulate(const struct args *a, struct sim_work *w, struct sim_openb *
 	if (code)
 		*err = refusal;
 	struct sim_report r = {.w = w, .f = &f, .source = source, .policy = name, .seconds = seconds() - before};
+	r.columns = teams ? (char *)teams->trace.columns.data : NULL;
 	progress_pause();
 	if (!code && f.refused)
 		fprintf(stderr, "muster: sim: %u jobs were rejected; first error: %s\n", f.refused,
@@ -334,7 +413,7 @@ static int simulate(const struct args *a, struct sim_work *w, struct sim_openb *
 	if (!code && openb)
 		sim_openb_print(openb, eyes.st, stdout);
 	if (!code && a->out)
-		code = sim_swf_write(a->out, w, name, err);
+		code = teams ? sim_teams_write_runs(teams, a->out, err) : sim_swf_write(a->out, w, name, err);
 	if (!code && a->report)
 		code = sim_report_write(&r, a->report, err);
 	if (!code && a->svg)
@@ -342,6 +421,16 @@ static int simulate(const struct args *a, struct sim_work *w, struct sim_openb *
 	sim_picture_free(eyes.picture);
 	sch_sim_free(sim);
 	return sim_into_close(tap.arg, code, err);
+}
+
+static const char *source_of(const struct args *a)
+{
+	const char *const names[] = {a->swf, a->csv.path, a->archive, a->openb};
+
+	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+		if (names[i])
+			return names[i];
+	return "generated";
 }
 
 int sim_main(int argc, char **argv)
@@ -352,10 +441,12 @@ int sim_main(int argc, char **argv)
 	struct mu_err err = {0};
 	Mu__Config *conf = NULL, *own = NULL;
 	struct sim_openb openb = {.w = &w};
+	struct sim_teams teams = {.work = &w, .set = a.set};
 	int code = 0;
 
 	options(&a, argc, argv);
-	if (a.demo && (a.swf || a.archive || a.generate || a.openb || a.policy || a.out || a.report || a.svg))
+	teams.set_count = a.set_count;
+	if (a.demo && (a.swf || a.csv.path || a.checkpoint_sec || a.archive || a.generate || a.openb || a.policy || a.out || a.report || a.svg))
 		return die(&(struct mu_err){.text = "--demo takes only --conf, --into and --seed"});
 	if (a.demo)
 		return sim_demo(a.conf, a.into, a.seed, &err) ? die(&err) : 0;
@@ -367,12 +458,16 @@ int sim_main(int argc, char **argv)
 	openb.first_fit = a.select && strcmp(a.select, "pack") != 0;
 	openb.spread = a.select && !strcmp(a.select, "spread");
 	openb.by_gpus = a.select && !strcmp(a.select, "few");
-	if (!!a.swf + !!a.archive + !!a.generate + !!a.openb != 1 || !a.openb != !a.tasks)
+	if (!!a.swf + !!a.csv.path + !!a.archive + !!a.generate + !!a.openb != 1 || !a.openb != !a.tasks)
 		code = mu_fail(
 		    &err, MU_EINVAL,
-		    "specify exactly one workload: --swf, --archive, --generate, or --openb with --tasks");
+		    "specify exactly one workload: --swf, --csv, --archive, --generate, or --openb with --tasks");
 	if (!code && (a.shards || a.sample) && !(a.openb && (a.stay || !a.sample)))
 		code = mu_fail(&err, MU_EINVAL, "--shards requires --openb, and --sample also --stay");
+	if (!code && !a.csv.path && (a.csv.columns || a.csv.from || a.csv.to || a.gpus_per_node || a.set_count))
+		code = mu_fail(&err, MU_EINVAL, "--columns, --from, --to, --gpus-per-node and --set require --csv");
+	if (!code && a.csv.path && a.procs)
+		code = mu_fail(&err, MU_EINVAL, "--csv takes --nodes and --gpus-per-node, not --procs");
 	if (!code && a.year && !a.generate)
 		code = mu_fail(&err, MU_EINVAL, "--year requires --generate");
 	if (!code && openb.first_fit && strcmp(a.select, "first") && strcmp(a.select, "spread") && strcmp(a.select, "few"))
@@ -386,13 +481,14 @@ int sim_main(int argc, char **argv)
 	if (!code && a.archive)
 		code = sim_archive_read(a.archive, &w, &own, &err);
 	if (!code)
-		code = machine(&a, &w, own, &arena, &conf, &err);
+		code = a.csv.path ? read_teams(&a, &teams, &arena, &conf, &err) : machine(&a, &w, own, &arena, &conf, &err);
 	if (!code && a.archive)
 		sim_archive_delay_enforcement(&w, &conf);
 	if (!code && a.generate)
 		generate(&a, conf, &w);
 	if (!code)
-		code = simulate(&a, &w, a.openb ? &openb : NULL, conf, a.swf ? a.swf : a.archive ? a.archive : a.openb ? a.openb : "generated", &err);
+		code = simulate(&a, &w, a.openb ? &openb : NULL, a.csv.path ? &teams : NULL, conf, source_of(&a), &err);
+	sim_teams_done(&teams);
 	mu_buf_free(&openb.conf);
 	sim_work_free(&w);
 	mu_arena_free(&arena);

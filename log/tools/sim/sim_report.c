@@ -4,7 +4,9 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
+#include "proto/base/printable.h"
 #include "proto/value/states.h"
 #include "proto/value/json.h"
 
@@ -15,11 +17,16 @@ struct tally {
 	const char *name;
 	uint64_t jobs;
 	double wait, response, slowdown, wait_max, work;
+	double useful_gpu_sec, lost_gpu_sec;
+	uint64_t preemptions;
 };
 
-static void add(struct tally *t, const struct sch_sim_job *j)
+/* The work that a job loses counts as waiting. */
+static void add(struct tally *t, const struct sch_sim_job *j, uint32_t gpus)
 {
-	double wait = (double)(j->start_usec - j->submit_usec) / 1e6, run = (double)(j->end_usec - j->start_usec) / 1e6;
+	int64_t earlier_usec = j->state == JOB_PREEMPTED ? j->saved_usec - j->checkpoint_usec : j->saved_usec;
+	double wait = (double)(j->start_usec - j->submit_usec - earlier_usec) / 1e6;
+	double run = (double)(j->end_usec - j->start_usec + earlier_usec) / 1e6;
 	double slow = (wait + run) / (run > BOUND_SEC ? run : BOUND_SEC);
 
 	t->jobs++;
@@ -27,7 +34,10 @@ static void add(struct tally *t, const struct sch_sim_job *j)
 	t->response += wait + run;
 	t->slowdown += slow > 1 ? slow : 1;
 	t->wait_max = wait > t->wait_max ? wait : t->wait_max;
-	t->work += run * j->spec->ntasks;
+	t->work += run * (gpus ? gpus * MAX(j->spec->cpus_per_gpu, j->spec->cpus_per_task) : j->spec->ntasks);
+	t->useful_gpu_sec += gpus * (j->state == JOB_PREEMPTED ? (double)j->saved_usec / 1e6 : run);
+	t->lost_gpu_sec += gpus * (double)j->lost_usec / 1e6;
+	t->preemptions += j->interruptions;
 }
 
 static bool finished(const struct sch_sim_job *j)
@@ -53,27 +63,32 @@ static size_t class_of(const struct sch_sim_job *j)
 	return c;
 }
 
-struct sums {
-	struct tally all, class[CLASS_COUNT], *user;
-	size_t users, cap;
+struct groups {
+	struct tally *v;
+	size_t count, cap;
 	struct mu_map by_name;
 };
 
-static struct tally *user_of(struct sums *s, const char *name)
+struct sums {
+	struct tally all, class[CLASS_COUNT];
+	struct groups users, teams;
+};
+
+static struct tally *group_of(struct groups *g, const char *name)
 {
-	size_t at = (size_t)mu_map_get_str(&s->by_name, name);
+	size_t at = (size_t)mu_map_get_str(&g->by_name, name);
 
 	if (at)
-		return &s->user[at - 1];
-	if (s->users == s->cap) {
-		s->cap = s->cap ? 2 * s->cap : 64;
-		s->user = realloc(s->user, s->cap * sizeof s->user[0]);
-		if (!s->user)
+		return &g->v[at - 1];
+	if (g->count == g->cap) {
+		g->cap = g->cap ? 2 * g->cap : 64;
+		g->v = realloc(g->v, g->cap * sizeof g->v[0]);
+		if (!g->v)
 			abort();
 	}
-	s->user[s->users++] = (struct tally){.name = name};
-	mu_map_put_str(&s->by_name, name, (void *)s->users);
-	return &s->user[s->users - 1];
+	g->v[g->count++] = (struct tally){.name = name};
+	mu_map_put_str(&g->by_name, name, (void *)g->count);
+	return &g->v[g->count - 1];
 }
 
 static int by_work(const void *a, const void *b)
@@ -94,18 +109,23 @@ static void sum_up(const struct sim_report *r, struct sums *s)
 		const struct sch_sim_job *j = &r->w->job[i];
 		if (!finished(j))
 			continue;
-		add(&s->all, j);
-		add(&s->class[class_of(j)], j);
-		add(user_of(s, j->author->user), j);
+		uint32_t gpus = r->w->gpus ? r->w->gpus[i] : 0;
+		add(&s->all, j, gpus);
+		add(gpus ? group_of(&s->teams, j->spec->account) : &s->class[class_of(j)], j, gpus);
+		add(group_of(&s->users, j->author->user), j, gpus);
 	}
-	if (s->users)
-		qsort(s->user, s->users, sizeof s->user[0], by_work);
+	if (s->users.count)
+		qsort(s->users.v, s->users.count, sizeof s->users.v[0], by_work);
+	if (s->teams.count)
+		qsort(s->teams.v, s->teams.count, sizeof s->teams.v[0], by_work);
 }
 
 static void done(struct sums *s)
 {
-	free(s->user);
-	mu_map_clear(&s->by_name);
+	free(s->users.v);
+	free(s->teams.v);
+	mu_map_clear(&s->users.by_name);
+	mu_map_clear(&s->teams.by_name);
 }
 
 static double utilisation(const struct sch_sim_figures *f)
@@ -125,6 +145,40 @@ static void line(FILE *out, const struct tally *t)
 		t->slowdown / n, t->wait_max, t->work / 3600);
 }
 
+static void print_classes(const struct sums *s, FILE *out)
+{
+	fprintf(out, "%-16s %8s %12s %12s %12s %12s %14s\n", "class", "jobs", "wait s", "response s", "slowdown", "longest wait", "CPU hours");
+	line(out, &s->all);
+	for (size_t c = 0; c < CLASS_COUNT; c++)
+		if (s->class[c].jobs)
+			line(out, &s->class[c]);
+	fprintf(out, "\n%-16s\n", "user");
+	for (size_t i = 0; i < s->users.count && i < 10; i++)
+		line(out, &s->users.v[i]);
+	if (s->users.count > 10)
+		fprintf(out, "(%zu more in --report)\n", s->users.count - 10);
+}
+
+static void team_line(FILE *out, const struct tally *t)
+{
+	char name[SCH_KEY_MAX];
+
+	(void)snprintf(name, sizeof name, "%s", t->name);
+	fprintf(out, "%-16s %8llu %12.1f %12.0f %16.1f %14.1f %11llu\n", mu_mask_string(name), (unsigned long long)t->jobs,
+		t->jobs ? t->wait / (double)t->jobs : 0, t->wait_max, t->useful_gpu_sec / 3600, t->lost_gpu_sec / 3600,
+		(unsigned long long)t->preemptions);
+}
+
+static void print_teams(const struct sim_report *r, const struct sums *s, FILE *out)
+{
+	fprintf(out, "%-16s %8s %12s %12s %16s %14s %11s\n", "team", "jobs", "wait s", "longest wait", "useful GPU-hours",
+		"lost GPU-hours", "preemptions");
+	team_line(out, &s->all);
+	for (size_t i = 0; i < s->teams.count; i++)
+		team_line(out, &s->teams.v[i]);
+	fprintf(out, "\ncolumns: %s\n", r->columns);
+}
+
 void sim_report_print(const struct sim_report *r, FILE *out)
 {
 	const struct sch_sim_figures *f = r->f;
@@ -135,16 +189,10 @@ void sim_report_print(const struct sim_report *r, FILE *out)
 		r->w->dropped, f->refused, f->never, (unsigned long long)f->cpus, (double)(f->end_usec - f->begin_usec) / 86400e6);
 	fprintf(out, "utilisation %.2f %%, at most %u jobs pending\n\n", 100 * utilisation(f),
 		f->waiting_max);
-	fprintf(out, "%-16s %8s %12s %12s %12s %12s %14s\n", "class", "jobs", "wait s", "response s", "slowdown", "longest wait", "CPU hours");
-	line(out, &s.all);
-	for (size_t c = 0; c < CLASS_COUNT; c++)
-		if (s.class[c].jobs)
-			line(out, &s.class[c]);
-	fprintf(out, "\n%-16s\n", "user");
-	for (size_t i = 0; i < s.users && i < 10; i++)
-		line(out, &s.user[i]);
-	if (s.users > 10)
-		fprintf(out, "(%zu more in --report)\n", s.users - 10);
+	if (r->columns)
+		print_teams(r, &s, out);
+	else
+		print_classes(&s, out);
 	fprintf(out,
 		"\n%llu events, %llu scheduling cycles of %.0f steps (longest slice %llu), %llu planned "
 		"starts; %.2f s, %.0f events/s\n",
@@ -172,6 +220,11 @@ static void object(struct mu_json *j, const char *name, const struct tally *t)
 	json_fixed(j, "mean_bounded_slowdown", t->slowdown / n, 6);
 	json_fixed(j, "max_wait", t->wait_max, 0);
 	json_fixed(j, "cpu_seconds", t->work, 0);
+	json_unsigned(j, "preemptions", t->preemptions);
+	if (t->useful_gpu_sec + t->lost_gpu_sec > 0) {
+		json_fixed(j, "useful_gpu_hours", t->useful_gpu_sec / 3600, 6);
+		json_fixed(j, "lost_gpu_hours", t->lost_gpu_sec / 3600, 6);
+	}
 	json_object_end(j);
 }
 
@@ -211,8 +264,12 @@ int sim_report_write(const struct sim_report *r, const char *path, struct mu_err
 		object(&j, NULL, &s.class[i]);
 	json_array_end(&j);
 	json_array(&j, "users");
-	for (size_t i = 0; i < s.users; i++)
-		object(&j, NULL, &s.user[i]);
+	for (size_t i = 0; i < s.users.count; i++)
+		object(&j, NULL, &s.users.v[i]);
+	json_array_end(&j);
+	json_array(&j, "teams");
+	for (size_t i = 0; i < s.teams.count; i++)
+		object(&j, NULL, &s.teams.v[i]);
 	json_array_end(&j);
 	fputs(json_line_end(&j), out);
 	done(&s);

@@ -2,6 +2,7 @@
 #include "log/tools/sim/sim.h"
 #include "log/os/spawn.h"
 #include "proto/base/credential.h"
+#include "proto/value/units.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -55,6 +56,25 @@ Mu__Author *sim_work_user(struct sim_work *w, const char *name, uint32_t number)
 	a->verifier = mu_credential_name(MU_CREDENTIAL_SOCKET);
 	mu_map_put_str(&w->people, name, a);
 	return a;
+}
+
+uint64_t sim_cpus_of_node(const Mu__NodeConf *n)
+{
+	uint64_t threads = n->threads_per_core ? n->threads_per_core : 1;
+
+	return n->cpus ? n->cpus : (n->sockets ? n->sockets : 1) * (n->cores_per_socket ? n->cores_per_socket : 1) * threads;
+}
+
+int sim_checkpoint_interval(const char *text, uint32_t *ret_sec, struct mu_err *err)
+{
+	int64_t sec = 0;
+
+	if (mu_pause_parse(text, &sec, NULL) || sec < 1 || sec > INT32_MAX)
+		return mu_fail(err, MU_EINVAL,
+			       "--checkpoint-interval is \"%s\"; give minutes, or [DAYS-]HOURS:MINUTES:SECONDS, above 0",
+			       text);
+	*ret_sec = (uint32_t)sec;
+	return 0;
 }
 
 /* ---- files ---- */

@@ -114,16 +114,6 @@ static int charge_earlier_jobs(struct view *v, struct sch_sim *sim, int64_t unti
 	return code;
 }
 
-static void set_limit(struct sch_sim *sim, struct sch_whatif_limit *limit)
-{
-	Mu__Event event = MU__EVENT__INIT;
-
-	event.kind_case = MU__EVENT__KIND_ACCOUNTS_CHANGED;
-	event.accounts_changed = &limit->change;
-	limit->applied = sch_sim_root_event(sim, &event, &limit->refusal) == 0;
-	limit->enforced = sch_sim_state(sim)->accounts.policy.limits;
-}
-
 int imported_cluster_new(struct view *v, const struct sch_state *present,
 			 const struct sch_whatif_change *change, int64_t from_usec,
 			 struct imported_workload *w, struct sch_sim **ret, uint32_t *ret_adapted,
@@ -137,10 +127,11 @@ int imported_cluster_new(struct view *v, const struct sch_state *present,
 	if (code)
 		return code;
 	sch_sim_digest_on_demand(*ret);
+	sch_sim_assume_checkpoints(*ret, change->checkpoint_sec);
 	*ret_adapted = 0;
 	for (uint32_t i = 0; i < w->count; i++)
 		*ret_adapted += sch_sim_adapt_job(*ret, present, &w->job[i]);
 	for (size_t i = 0; i < change->limit_count; i++)
-		set_limit(*ret, &change->limit[i]);
+		sch_sim_set_limit(*ret, &change->limit[i]);
 	return charge_earlier_jobs(v, *ret, from_usec, err);
 }

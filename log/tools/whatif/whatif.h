@@ -29,6 +29,7 @@ struct whatif_rules {
 	uint64_t skip_pos; /* an event that did not happen; 0: none */
 	uint32_t skip_n;
 	const char *alive; /* a node that never falls silent */
+	uint32_t checkpoint_sec; /* see sch_whatif_change */
 	bool with_imported; /* a period with imported jobs is simulated: see whatif_imported.h */
 	uint64_t seed;	    /* of a perturbed replay, which prints no warnings; 0: the replay is exact */
 	const Mu__Config *parsed_conf; /* CONF, if an earlier replay has read it */
@@ -87,7 +88,7 @@ struct whatif_tally {
 	uint32_t jobs, started, waiting; /* submitted; that began; that still waited at the end */
 	double p50, p90, p99, mean,
 	    slowdown; /* of the waits in seconds; mean bounded slowdown of those that ended */
-	/* Within the period. All of a run that is preempted or reclaimed counts as lost. */
+	/* Within the period. A run that is preempted or reclaimed is lost, from its last assumed checkpoint on. */
 	double useful_gpu_hours, lost_gpu_hours;
 	uint32_t preemptions;
 	double resume_wait_sec; /* the sum over those preemptions */

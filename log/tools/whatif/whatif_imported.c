@@ -56,8 +56,9 @@ static int count_run(void *arg, enum sch_sim_what what, uint32_t job, const Mu__
 	life->end_usec = simulated->end_usec;
 	life->ran_usec += usec;
 	/* In this simulation, nothing but a preemption requeues a job. */
-	if (simulated->state == JOB_PENDING || simulated->state == JOB_PREEMPTED) {
-		life->lost_usec += usec;
+	if (simulated->interruptions > life->preemptions) {
+		life->lost_usec += within_period(c->run, simulated->start_usec + simulated->checkpoint_usec,
+						 simulated->end_usec);
 		life->preemptions++;
 	}
 	if (simulated->state != JOB_PENDING)
@@ -198,7 +199,7 @@ int whatif_imported(struct whatif_run *r, struct mu_err *err)
 	r->imported.never_started = w.never_started;
 	code = view_load_state(r->view, &present, err);
 	code = code ? code : simulate(r, present, &w, err);
-	if (!code && !r->rules.seed && (r->change.alter || r->change.limit_count))
+	if (!code && !r->rules.seed && (r->change.alter || r->change.limit_count || r->change.checkpoint_sec))
 		code = compare_with_baseline(r, present, from_usec, to_usec, err);
 	sch_state_free(present);
 	return code;

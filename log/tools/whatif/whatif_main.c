@@ -7,6 +7,7 @@
 #include "log/client/progress.h"
 #include "log/shared/setup.h"
 #include "log/tools/common/words.h"
+#include "log/tools/sim/sim.h"
 #include "log/tools/whatif/replays.h"
 
 static const char USAGE[] =
@@ -28,6 +29,9 @@ static const char USAGE[] =
     "                           its partitions; may be repeated\n"
     "  --drop-reservation NAME  remove a reservation, so that its jobs run without\n"
     "                           one; may be repeated\n"
+    "  --checkpoint-interval TIME\n"
+    "                           assume that jobs save their work this often, as in 30\n"
+    "                           (minutes) or 1:00:00, and resume from there\n"
     "  --replays COUNT          perturbed replays with and without the change (default:\n"
     "                           5 each); more narrow the range, 0 gives none\n"
     "  --json                   print all accounts, users, job sizes and digests\n"
@@ -41,7 +45,7 @@ enum { LIST_MAX = 256 };
 struct args {
 	struct whatif_rules rules;
 	const char *set[LIST_MAX], *add[LIST_MAX], *drop[LIST_MAX];
-	const char *from, *to, *svg, *file, *name, *dir, *replays;
+	const char *from, *to, *svg, *file, *name, *dir, *replays, *checkpoint;
 	unsigned replay_count;
 	bool json, jobs;
 };
@@ -64,6 +68,7 @@ static void options(struct args *a, int argc, char **argv)
 	    {"add-nodes", .list = a->add, .count = &r->add_count, .max = LIST_MAX},
 	    {"drop-reservation", .list = a->drop, .count = &r->drop_count, .max = LIST_MAX},
 	    {"replays", .text = &a->replays},
+	    {"checkpoint-interval", .text = &a->checkpoint},
 	    {"json", .flag = &a->json},
 	    {"jobs", .flag = &a->jobs},
 	    {"svg", .text = &a->svg},
@@ -118,6 +123,8 @@ int whatif_main(int argc, char **argv)
 		code = mu_fail(&err, MU_EINVAL, "--from TIME or --from @POSITION is required");
 	if (!code)
 		code = replays_parse(a.replays, &a.replay_count, &err);
+	if (!code && a.checkpoint)
+		code = sim_checkpoint_interval(a.checkpoint, &a.rules.checkpoint_sec, &err);
 	a.rules.steps = 1 + 2 * a.replay_count;
 	a.rules.present_usec = whatif_present(a.dir);
 	if (!code)

@@ -310,12 +310,12 @@ static void rows(FILE *out, const char *what, const struct whatif_group *g, size
 		fprintf(out, "(%zu more with --json)\n", count - GROUPS_TEXT);
 }
 
-static bool concerns_quotas(const struct whatif_run *r)
+static bool shows_lost_work(const struct whatif_run *r)
 {
 	for (size_t i = 0; i < r->change.limit_count; i++)
 		if (r->change.limit[i].is_quota)
 			return true;
-	return sch_whatif_real(r->w)->accounts.quotas != NULL;
+	return r->rules.checkpoint_sec || sch_whatif_real(r->w)->accounts.quotas;
 }
 
 static void work_row(FILE *out, const char *name, const char *which, const struct whatif_tally *t)
@@ -324,7 +324,7 @@ static void work_row(FILE *out, const char *name, const char *which, const struc
 		t->preemptions, t->preemptions ? readable_duration(t->resume_wait_sec / t->preemptions).text : "-");
 }
 
-static void print_work(FILE *out, const struct whatif_groups *g)
+static void print_work(FILE *out, const struct whatif_run *r, const struct whatif_groups *g)
 {
 	fprintf(out, "\n%-29s %11s %11s %11s %14s\n", "GPU-hours in the period", "useful", "lost", "preemptions",
 		"mean to resume");
@@ -334,7 +334,11 @@ static void print_work(FILE *out, const struct whatif_groups *g)
 		work_row(out, g->account[i].name, "real", &g->account[i].real);
 		work_row(out, "", "what-if", &g->account[i].other);
 	}
-	fputs("All of a run that is reclaimed or preempted counts as lost, as if it wrote no checkpoint.\n", out);
+	if (r->rules.checkpoint_sec)
+		fputs("A run that is reclaimed or preempted loses all its work in the real rows, and that since its last\n"
+		      "checkpoint in the what-if.\n", out);
+	else
+		fputs("All of a run that is reclaimed or preempted counts as lost; --checkpoint-interval assumes checkpoints.\n", out);
 }
 
 static int by_difference(const void *a, const void *b)
@@ -439,7 +443,7 @@ void whatif_changes(const struct whatif_run *r, struct mu_buf *out)
 {
 	const struct whatif_rules *u = &r->rules;
 
-	if (!u->set_count && !u->conf && !u->add_count && !u->drop_count && !u->skip_pos)
+	if (!u->set_count && !u->conf && !u->add_count && !u->drop_count && !u->skip_pos && !u->checkpoint_sec)
 		mu_buf_str(out, " nothing");
 	if (u->conf)
 		mu_buf_printf(out, " configuration of %s", u->conf);
@@ -449,6 +453,8 @@ void whatif_changes(const struct whatif_run *r, struct mu_buf *out)
 		mu_buf_printf(out, " nodes %s", u->add[i]);
 	for (size_t i = 0; i < u->drop_count; i++)
 		mu_buf_printf(out, " without reservation %s", u->drop[i]);
+	if (u->checkpoint_sec)
+		mu_buf_printf(out, " a checkpoint every %s", readable_duration(u->checkpoint_sec).text);
 	if (u->skip_pos)
 		mu_buf_printf(out, " without event @%llu.%u", (unsigned long long)u->skip_pos, u->skip_n);
 }
@@ -539,8 +545,8 @@ void whatif_print(const struct whatif_run *r, const struct whatif_groups *g, FIL
 	row(out, "", "what-if", &g->all.other);
 	rows(out, "account", g->account, g->accounts);
 	rows(out, "job size (max nodes, CPUs, GPUs; time limit)", g->shape, g->shapes);
-	if (concerns_quotas(r))
-		print_work(out, g);
+	if (shows_lost_work(r))
+		print_work(out, r, g);
 	if (g->all.real.waiting || g->all.other.waiting)
 		fprintf(out, "\nJobs that still wait count with their wait up to %s, on both sides.\n",
 			readable_date(f->horizon_usec).text);
@@ -663,6 +669,7 @@ void whatif_json(const struct whatif_run *r, const struct whatif_groups *g, bool
 	words(&j, "add_nodes", r->rules.add, r->rules.add_count);
 	words(&j, "drop_reservation", r->rules.drop, r->rules.drop_count);
 	json_text(&j, "conf", r->rules.conf);
+	json_unsigned(&j, "checkpoint_interval", r->rules.checkpoint_sec);
 	json_bool(&j, "imported", r->imported.is_set);
 	if (r->imported.has_baseline) {
 		json_object(&j, "change_alone");

@@ -11,7 +11,7 @@
 #include "log/os/clock.h"
 #include "log/shared/analysis_child.h"
 #include "log/shared/setup.h"
-#include "log/tools/whatif/limit_changes.h"
+#include "log/tools/common/limit_changes.h"
 #include "log/tools/whatif/whatif_imported.h"
 #include "proto/base/seed.h"
 #include "proto/config/conf_fold.h"
@@ -468,6 +468,7 @@ int whatif_tell(struct view *v, const struct whatif_rules *rules, int64_t from_u
 	    .skip_pos = rules->skip_pos,
 	    .skip_n = rules->skip_n,
 	    .alive = rules->alive,
+	    .checkpoint_sec = rules->checkpoint_sec,
 	    .seed = rules->seed};
 	if (read_settings(ret, err))
 		return err->code;

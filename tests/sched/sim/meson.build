@@ -4,6 +4,8 @@ sim_reference = files('reference.py')
 test('sim reference', python_sim, args: ['-B', sim_reference, history_exe, 'generated'], suite: ['sim', 'slow'], timeout: 300)
 test('sim archive', python_sim, args: ['-B', sim_reference, history_exe, 'archive'], suite: ['sim', 'slow'], timeout: 600)
 test('sim traces', python_sim, args: ['-B', sim_reference, history_exe, 'traces'], suite: ['sim', 'slow'], timeout: 1800)
+# Traces of teams in CSV, and assumed checkpoints in sim and whatif.
+test('sim teams', python_sim, args: ['-B', files('teams.py'), history_exe], suite: 'sim', timeout: 300)
 # Histories told again with nothing changed: recorded streams, generated sites.
 sim_again = executable('test_sim_again', 'again.c', dependencies: [sim_dep, sched_dep, proto_dep], include_directories: root_inc)
 test('sim again', sim_again, args: sched_logs, suite: 'sim')

@@ -1,6 +1,7 @@
-/* log/tools/whatif/limit_changes.h: --set account:NAME:LIMIT=VALUE and --set qos:NAME:LIMIT=VALUE. */
-#ifndef LOG_TOOLS_WHATIF_LIMIT_CHANGES_H
-#define LOG_TOOLS_WHATIF_LIMIT_CHANGES_H
+/* log/tools/common/limit_changes.h: --set account:NAME:LIMIT=VALUE and --set qos:NAME:LIMIT=VALUE.
+ * An account's Fairshare counts as a limit here. */
+#ifndef LOG_TOOLS_COMMON_LIMIT_CHANGES_H
+#define LOG_TOOLS_COMMON_LIMIT_CHANGES_H
 
 #include "sched/sim/whatif.h"
 

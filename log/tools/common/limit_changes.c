@@ -1,7 +1,8 @@
-/* log/tools/whatif/limit_changes.c: see limit_changes.h. */
-#include "log/tools/whatif/limit_changes.h"
+/* log/tools/common/limit_changes.c: see limit_changes.h. */
+#include "log/tools/common/limit_changes.h"
 
 #include "proto/value/limit_fields.h"
+#include "proto/value/units.h"
 
 bool limit_change_is(const char *word)
 {
@@ -27,6 +28,29 @@ static Mu__AccountsChange *new_change(bool is_qos, char *name, Mu__Limits *limit
 	return mu_arena_dup(arena, &change, sizeof change);
 }
 
+static void wrap_change(const char *word, Mu__AccountsChange *change, struct mu_arena *arena,
+			struct sch_whatif_limit *ret)
+{
+	*ret = (struct sch_whatif_limit){.text = word, .change = MU__ACCOUNTS_CHANGED__INIT};
+	ret->change.change = mu_arena_dup(arena, &change, sizeof(void *));
+	ret->change.n_change = 1;
+}
+
+static int parse_shares(const char *word, char *account, const char *value, struct mu_arena *arena,
+			struct sch_whatif_limit *ret, struct mu_err *err)
+{
+	Mu__AccountsChange *change = new_change(false, account, NULL, arena);
+	int64_t shares;
+	int rc = mu_number_parse("Fairshare", value, 0, SCH_SHARES_PARENT - 1, &shares, err);
+
+	if (rc)
+		return rc;
+	change->assoc->has_shares = true;
+	change->assoc->shares = (uint32_t)shares;
+	wrap_change(word, change, arena, ret);
+	return 0;
+}
+
 int limit_change_parse(const char *word, struct mu_arena *arena, struct sch_whatif_limit *ret,
 		       struct mu_err *err)
 {
@@ -39,6 +63,8 @@ int limit_change_parse(const char *word, struct mu_arena *arena, struct sch_what
 		return mu_fail(err, MU_EINVAL,
 			       "--set %s: write a limit as account:NAME:LIMIT=VALUE or qos:NAME:LIMIT=VALUE",
 			       word);
+	if (!is_qos && strcasecmp(key, "Fairshare") == 0)
+		return parse_shares(word, name, value, arena, ret, err);
 	const struct mu_limit_field *field = mu_limit_field_find(key, is_qos ? MU_LIMIT_OF_Q : MU_LIMIT_OF_A);
 
 	if (!field)
@@ -51,10 +77,9 @@ int limit_change_parse(const char *word, struct mu_arena *arena, struct sch_what
 	Mu__AccountsChange *change =
 	    new_change(is_qos, name, mu_arena_dup(arena, &limits, sizeof limits), arena);
 
-	*ret = (struct sch_whatif_limit){.text = word, .change = MU__ACCOUNTS_CHANGED__INIT};
-	ret->change.change = mu_arena_dup(arena, &change, sizeof(void *));
-	ret->change.n_change = 1;
+	wrap_change(word, change, arena, ret);
 	ret->is_quota = limits.n_quota_tres || limits.n_borrow_tres || limits.n_lend_tres;
+	ret->needs_enforcement = !ret->is_quota;
 	return 0;
 }
 
@@ -65,7 +90,7 @@ int limit_changes_check(const struct sch_whatif_change *change, struct mu_err *e
 
 		if (!limit->applied)
 			return mu_fail(err, MU_EINVAL, "--set %s: %s", limit->text, limit->refusal.text);
-		if (!limit->enforced && !limit->is_quota)
+		if (limit->needs_enforcement && !limit->enforced)
 			return mu_fail(
 			    err, MU_EINVAL,
 			    "--set %s: limits were not enforced; add AccountingStorageEnforce=limits",
