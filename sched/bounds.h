@@ -54,9 +54,7 @@
 
 /* Every cycle examines this many jobs of a partition in full, which keeps their pending reasons current. Jobs
  * behind them are first compared with the total of what is free. */
-#ifndef SCH_FULL_VISITS /* a test varies it */
 #define SCH_FULL_VISITS 1000u
-#endif
 
 /* A job gets no first plan while this many ahead of it in its partition wait for nodes, or twice bf_max_job_test
  * if that is more. Otherwise a full backfill window would be searched again for every job of the queue. */

@@ -8,11 +8,14 @@ enum { QUOTAS_NAMED = 5 };
 void doctor_check_quotas(struct doctor *d)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+	const Mu__QuotaUse *unmet = NULL;
 	size_t cut = 0;
 
 	for (size_t i = 0; i < d->quotas; i++) {
 		const Mu__QuotaUse *use = d->quota[i];
 
+		if (!unmet && use->excess && use->tres)
+			unmet = use;
 		if (use->effective >= use->quota || !use->account || !use->tres)
 			continue;
 		if (++cut > QUOTAS_NAMED)
@@ -26,12 +29,16 @@ void doctor_check_quotas(struct doctor *d)
 		mu_buf_printf(&list, " and %zu more", cut - QUOTAS_NAMED);
 	if (cut) {
 		report_warning(&d->report, CHECK_QUOTAS,
-			       "quotas add up to more than their parent account or the nodes in service "
-			       "have, and are cut: %s",
+			       "quotas add up to more than their parent account has, and are cut: %s",
 			       (char *)list.data);
-		report_fix(
-		    &d->report,
-		    "lower QuotaTRES with sacctmgr, or return nodes to service; sshare --quota lists all");
+		report_fix(&d->report, "lower QuotaTRES with sacctmgr; sshare --quota lists all");
+	} else if (unmet) {
+		mu_quota_print_amount(unmet->tres, unmet->excess, &list);
+		report_warning(&d->report, CHECK_QUOTAS,
+			       "quotas add up to %s more than the nodes in service have, so a job within its "
+			       "quota may have to wait",
+			       (char *)list.data);
+		report_fix(&d->report, "return nodes to service, or lower QuotaTRES with sacctmgr");
 	} else if (d->quotas && d->active && d->active->has_job_requeue && !d->active->job_requeue) {
 		report_warning(&d->report, CHECK_QUOTAS,
 			       "with JobRequeue=0, a job borrows idle GPUs only if it has --requeue or "

@@ -121,9 +121,10 @@ static void warn_of_excess(const struct review *r, struct promise *promise, Mu__
 		return;
 	mgr_tres(&sum, 1, &wanted);
 	mgr_tres(&has, 1, &there);
-	cli_warning(r->m->cli, "the quotas below %s add up to %s, but %s has %s; each is cut in proportion",
+	cli_warning(r->m->cli, "the quotas below %s add up to %s, but %s has %s; %s",
 		    promise->from ? promise->from->account : "root", (char *)wanted.data,
-		    promise->from ? "it" : "the cluster", (char *)there.data);
+		    promise->from ? "it" : "the cluster", (char *)there.data,
+		    promise->from ? "each is cut in proportion" : "they cannot all be met at once");
 }
 
 /* The cluster has no amount of billing, and the licenses of a server are not in its inventory. */

@@ -227,6 +227,13 @@ enum sch_level {
 	SCH_LEVEL_FIELDS_OF_6 = 6,
 	/* A request also reaches the tasks of an array that its own effects have split off (aftercorr). */
 	SCH_LEVEL_FOLLOW_SPLIT_TASKS = 6,
+	/* A job is protected longer after each reclaim, a waiting reclaim is reviewed by its account's use, and the jobs of
+	 * one quota are packed together. PreemptParameters=share_idle acts. */
+	SCH_LEVEL_RECLAIM_BY_AMOUNT = 6,
+	/* A job tries partitions of equal rank in the order in which it names them, and may preempt in each. */
+	SCH_LEVEL_EACH_PARTITION = 6,
+	/* A plan that waits for a job without a time limit keeps no job from starting. */
+	SCH_LEVEL_OPEN_ENDED_PLANS = 6,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000, SCH_LEVEL_6_FIELD = 2000 };

@@ -24,7 +24,7 @@ static void print_quota(const Mu__QuotaUse *use, struct mu_buf *out)
 	mu_buf_printf(out, "%s", use->account ? use->account : "?");
 	print_amount(" has a quota of ", use, use->quota, out);
 	if (use->effective < use->quota)
-		print_amount(", cut by a shortfall to ", use, use->effective, out);
+		print_amount(", cut to fit its parent's to ", use, use->effective, out);
 }
 
 /* ---- obstacles ---- */

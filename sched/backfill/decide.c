@@ -1,142 +1,46 @@
 /* sched/backfill/decide.c: one slice of a scheduling cycle: from the state to a Decided event. Nothing else changes.
  *
- * The cycle walks the queues of all partitions together, by tier and then as precedence.c says, and visits each job
- * (visit.h). When a slice has used up its steps or bytes, its place goes into the event, and the next slice goes on from
- * the state alone.
- *
- * A cycle is settled if only new jobs have come since the last one. It then visits those, and takes what it needs of the
- * others from their rows. As soon as a new job takes something from another, the rest of the cycle is an ordinary one.
- * deploy/docs/architecture.md has the invariants and the costs. */
-#include "sched/backfill/capacity.h"
-#include "sched/backfill/expedite.h"
+ * schedule() has the phases. When a slice has used up its steps or bytes, its place goes into the event, and the next slice
+ * goes on from the state alone. deploy/docs/architecture.md has the invariants and the costs. */
+#include "sched/backfill/charges.h"
 #include "sched/backfill/expiry.h"
-#include "sched/backfill/leaving.h"
-#include "sched/backfill/owners.h"
-#include "sched/backfill/plan_quota.h"
+#include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/planning.h"
+#include "sched/backfill/quota_first.h"
 #include "sched/backfill/resume.h"
+#include "sched/backfill/setup.h"
+#include "sched/backfill/shortcut_failures.h"
+#include "sched/backfill/shortcut_settled.h"
+#include "sched/backfill/shortcut_totals.h"
 #include "sched/backfill/unvisited.h"
 #include "sched/backfill/visit.h"
 #include "sched/backfill/waiting.h"
-#include "sched/policy/quota_ledger.h"
-#include "sched/state/plan.h"
 #include "sched/state/precedence.h"
-#include "sched/state/queue.h"
-#include "sched/state/recovery.h"
 #include "sched/state/work.h"
 
 /* The cursor of a cycle that is past the last job: only the jobs that it does not visit are left. */
 #define CURSOR_AT_END UINT32_MAX
 
-/* With more new jobs than this, a cycle is an ordinary one. */
-enum { SETTLED_NEW_JOBS_MAX = 1024 };
-
-struct walk {
-	struct sch_cycle *c;
-	Mu__Decided *decision;
-	size_t new_jobs; /* that a settled cycle has still to visit, once for each of their queues */
-	bool retries;	 /* it also visits the jobs that lack a plan and might get one now */
-	bool must_wait;	 /* for the next slice; see sch__serve_owners */
-};
-
-/* ---- settled cycles ---- */
-
-static bool only_jobs_have_come(const struct sch_state *st)
-{
-	const Mu__ClusterRow *cluster = st->cluster;
-	size_t unsettled = 0;
-
-	if (!st->config.backfill || cluster->cursor || !cluster->examined_pos ||
-	    cluster->change_pos > cluster->examined_pos)
-		return false;
-	for (uint32_t i = 0; i < st->part_count; i++)
-		unsettled += st->part[i]->unsettled.count;
-	return unsettled <= SETTLED_NEW_JOBS_MAX;
-}
-
-static void add_new_job(struct walk *w, struct sch_job *job)
-{
-	for (uint32_t i = 0; i < job->shape->part_count; i++) {
-		const struct sch_part *part = sch__part(w->c->st, job->shape->part[i]->text);
-		struct sch_queue *q = part ? sch__queue_of(w->c, part) : NULL;
-
-		if (q && sch__queue_is_open(q) &&
-		    !mu_map_put_u64(&q->stops, sch__queue_key_in(w->c->st, job, part), job))
-			w->new_jobs++;
-	}
-}
-
-/* Deep in a queue, the walk goes straight from one new or planned job to the next. */
-static void add_planned_jobs(struct sch_cycle *c)
-{
-	struct mu_map_walk walk;
-	uint64_t id = 0;
-
-	mu_map_walk_from_u64(&walk, &c->st->plans, 0);
-	for (struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id));) {
-		const struct sch_part *part = job->queued ? sch__plan_part(c->st, job) : NULL;
-
-		if (part && part->queue.count > SCH_FULL_VISITS)
-			mu_map_put_u64(&sch__queue_of(c, part)->stops, sch__queue_key_in(c->st, job, part),
-				       job);
-	}
-}
-
-static void find_new_jobs(struct walk *w)
-{
-	const struct sch_cycle *c = w->c;
-	int64_t resolution =
-	    c->st->config.bf_resolution_usec > SCH_USEC ? c->st->config.bf_resolution_usec : SCH_USEC;
-	bool window_has_moved = c->now_usec / resolution != c->st->cluster->examined_usec / resolution;
-
-	w->retries = window_has_moved || c->min_age_usec || c->st->accounts.policy.responsive;
-	for (uint32_t i = 0; i < c->queue_count; i++) {
-		struct mu_map_walk walk;
-		uint64_t key = 0;
-
-		mu_map_walk_from_u64(&walk, &c->queue[i].part->unsettled, 0);
-		for (struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &key));)
-			if (job->reason == REASON_None)
-				add_new_job(w, job);
-	}
-	add_planned_jobs(w->c);
-}
-
-static bool lacks_plan(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
-{
-	struct sch_plan_summary plans = sch__cycle_plans(c, job);
-
-	if (plans.count && (plans.part != q->part || plans.count >= sch__plans_wanted(c, job)))
-		return false;
-	return sch__plans_in(c, q, job) && sch__may_add_plan(c, q, job, NULL);
-}
-
 /* ---- the walk ---- */
 
-/* Whether nothing can come of the jobs behind the one that Q has just passed. */
-static bool is_hopeless(const struct sch_cycle *c, const struct sch_queue *q)
+/* Without backfill, a job that waits for nodes stops its queue. */
+static bool has_ended(struct sch_cycle *c, struct sch_queue *q)
 {
-	if (!q->blocked || !c->st->config.backfill)
+	if (!c->st->config.backfill)
 		return q->blocked;
-	return sch__takes_shortcuts(c->st) && !c->settled && sch__quota_is_spent(c, q) &&
-	       !mu_bits_intersects(&q->part->nodes, &c->available);
+	return !c->settled && sch__totals_rule_out_rest(c, q);
 }
 
 static void advance(struct sch_cycle *c, struct sch_queue *q)
 {
-	uint64_t key = 0;
-
 	if (!q->head) /* The visit has ended this queue. */
 		return;
-	if (c->settled && sch__queue_is_deep(c, q)) {
+	if (c->settled && sch__queue_is_deep(c, q))
+		sch__skip_unchanged(c, q);
+	else if (has_ended(c, q))
 		q->head = NULL;
-		if (mu_map_next_u64(&q->stops, q->head_key + 1, &key))
-			sch__queue_seek(q, key);
-	} else if (is_hopeless(c, q)) {
-		q->head = NULL;
-	} else {
+	else
 		sch__queue_advance(q);
-	}
 }
 
 /* Each queue begins at its first job, or where the last slice stopped. */
@@ -152,33 +56,36 @@ static void open_queues(struct sch_cycle *c)
 	for (uint32_t i = 0; i < c->queue_count; i++) {
 		struct sch_queue *q = &c->queue[i];
 
-		if (!sch__queue_is_open(q) || q->tier > c->at.tier || is_hopeless(c, q))
+		if (!sch__queue_is_open(q) || q->tier > c->at.tier || has_ended(c, q))
 			continue;
-		if (q->tier < c->at.tier)
-			sch__queue_seek(q, 0);
-		else
-			sch__queue_seek(q, i < c->at_queue ? c->at.key + 1 : c->at.key);
+		sch__queue_seek(q, q->tier < c->at.tier ? 0 : c->at.key);
+		if (q->head && q->tier == c->at.tier && q->head_key == c->at.key &&
+		    sch__cycle_has_passed(c, q, q->head))
+			sch__queue_advance(q);
 	}
+}
+
+static bool goes_before(const struct sch_cycle *c, const struct sch_queue *a, const struct sch_queue *b)
+{
+	if (a->tier != b->tier)
+		return a->tier > b->tier;
+	return a->head_key == b->head_key ? sch__tries_first(c, a->head, a, b) : a->head_key < b->head_key;
 }
 
 static struct sch_queue *next_queue(const struct sch_cycle *c)
 {
 	struct sch_queue *best = NULL;
 
-	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++) {
-		if (!q->head)
-			continue;
-		if (!best || q->tier > best->tier || (q->tier == best->tier && q->head_key < best->head_key))
+	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++)
+		if (q->head && (!best || goes_before(c, q, best)))
 			best = q;
-	}
 	return best;
 }
 
-/* The next slice goes on at the head of NEXT; with NULL, past the last job. */
-static void hand_over(const struct walk *w, const struct sch_queue *next)
+/* The next slice goes on at the next job, or past the last one. */
+static void hand_over(const struct sch_cycle *c, Mu__Decided *d)
 {
-	const struct sch_cycle *c = w->c;
-	Mu__Decided *d = w->decision;
+	const struct sch_queue *next = next_queue(c);
 
 	SCH_SET(d, cursor_out, next ? next->head->id : CURSOR_AT_END);
 	if (next) {
@@ -202,83 +109,80 @@ static void hand_over(const struct walk *w, const struct sch_queue *next)
 }
 
 /* False if the slice has ended within the job. */
-static bool pass_head(struct walk *w, struct sch_queue *q)
+static bool pass_head(struct sch_cycle *c, struct sch_queue *q, struct sch_new_jobs *new_jobs)
 {
-	struct sch_cycle *c = w->c;
 	const struct sch_job *job = q->head;
-	bool is_unchanged =
-	    c->settled && job->reason != REASON_None && !(w->retries && lacks_plan(c, q, job));
 
-	if (job->reason == REASON_None && w->new_jobs)
-		w->new_jobs--;
-	if (is_unchanged || (!sch__resume_is_expediting(job) && sch__capacity_rules_out(c, q, job))) {
-		c->steps++;
+	if (sch__is_unchanged(c, new_jobs, q, job) || sch__totals_rule_out(c, q, job)) {
 		if (q->plans > q->plans_ahead || !sch__queue_is_deep(c, q))
 			sch__recall_job(c, q, job);
-		return true;
+	} else if (!sch__sleeps(c, q, job)) {
+		return sch__visit(c, q, job);
 	}
-	return sch__visit(c, q, job);
-}
-
-/* False if the slice has ended first. */
-static bool walk_queues(struct walk *w)
-{
-	struct sch_cycle *c = w->c;
-
-	for (struct sch_queue *q; (q = next_queue(c)) && (!c->settled || w->new_jobs || w->retries);) {
-		if (w->must_wait || sch__cycle_exhausted(c)) {
-			hand_over(w, q);
-			return false;
-		}
-		c->at = (struct sch_rank){.key = q->head_key, .tier = q->tier};
-		c->at_queue = (uint32_t)(q - c->queue);
-		if (c->suspended.count)
-			sch__resume_ahead_of(c, &c->at);
-		q->seen_key = q->head_key;
-		if (!pass_head(w, q)) {
-			hand_over(w, q);
-			return false;
-		}
-		q->passed++;
-		advance(c, q);
-	}
+	c->steps++;
 	return true;
 }
 
-static void schedule(struct sch_cycle *c, Mu__Decided *decision)
+/* Goes through the queues of all partitions together, by tier and then as precedence.c says. Suspended jobs resume at their
+ * places in that order. False if the slice has ended first. */
+static bool walk_queues(struct sch_cycle *c, struct sch_new_jobs *new_jobs)
 {
 	static const struct sch_rank behind_all = {.key = UINT64_MAX};
-	struct walk w = {.c = c, .decision = decision};
+	struct sch_suspended suspended = sch__list_suspended(c);
 
-	c->settled = sch__takes_shortcuts(c->st) && !c->bytes && only_jobs_have_come(c->st);
-	sch__expedite_set_aside(c);
-	sch__quota_open(c);
-	sch__drop_closed_plans(c);
-	sch__owners_open(c);
-	sch__start_expedited_jobs(c);
-	bool has_tried_claims = sch__start_claims(c, true);
-
-	sch__resume_open(c);
-	open_queues(c);
 	c->setup = c->steps; /* The next slice does all that again. */
-	w.must_wait = !sch__serve_owners(c);
-	if (!w.must_wait && !has_tried_claims)
-		sch__start_claims(c, false);
-	if (!w.must_wait)
-		c->setup = c->steps;
-	sch__drop_refused_plans(c);
-	if (c->settled)
-		find_new_jobs(&w);
-	bool is_at_end = walk_queues(&w);
+	for (struct sch_queue *q; (q = next_queue(c));) {
+		if (c->settled && !new_jobs->left && !new_jobs->retries) {
+			q->head = NULL;
+			continue;
+		}
+		if (sch__cycle_exhausted(c))
+			return false;
+		c->at = (struct sch_rank){.key = q->head_key, .tier = q->tier};
+		c->at_queue = (uint32_t)(q - c->queue);
+		if (suspended.jobs.count)
+			sch__resume_ahead_of(c, &suspended, &c->at);
+		q->seen_key = q->head_key;
+		if (!pass_head(c, q, new_jobs))
+			return false;
+		q->passed++;
+		advance(c, q);
+	}
+	sch__resume_ahead_of(c, &suspended, &behind_all);
+	return true;
+}
 
-	/* The plans that the claims had to avoid may be gone. */
-	if (c->preemptions.count && !(c->ledger && c->ledger->counts_on_leaving))
-		sch__leaving_spare_needless(c, c->leaving->victims.count);
-	if (!is_at_end)
-		return;
-	sch__resume_ahead_of(c, &behind_all);
-	if (w.must_wait || !sch__explain_unvisited(c))
-		hand_over(&w, NULL);
+/* False if the cycle needs another slice. */
+static bool schedule(struct sch_cycle *c)
+{
+	/* 1. Give up silent nodes, and stop the jobs whose time has run out. */
+	sch__decide_expiries(c);
+	if (sch__work_pauses_starts(c->st))
+		return true;
+
+	/* 2. Take stock: what is new, which jobs have plans, and what is promised. */
+	struct sch_new_jobs new_jobs = sch__find_new_jobs(c);
+
+	sch__plan_bounds_open(c);
+	sch__charge_promises(c);
+	sch__drop_closed_plans(c);
+
+	/* 3. Keep the promises: start the jobs that resume after a fault, and those that have preempted others. */
+	sch__start_expedited_jobs(c);
+	sch__start_claims(c);
+
+	/* 4. Start the jobs that are within a quota, or reclaim for them. */
+	open_queues(c);
+	c->setup = c->steps;
+	if (c->ledger && (!c->settled || new_jobs.may_change_quotas) && !sch__serve_within_quotas(c))
+		return false;
+
+	/* 5. Visit all jobs in the order of the queue: start each, preempt for it, or plan it. */
+	if (!walk_queues(c, &new_jobs))
+		return false;
+
+	/* 6. Give a pending reason to the jobs that the walk has not reached. */
+	return sch__explain_unvisited(c);
 }
 
 /* ---- the event ---- */
@@ -301,19 +205,19 @@ static Mu__Decided *new_decision(const struct sch_state *st, uint32_t budget, st
 static void write_lists(struct sch_cycle *c, Mu__Decided *d)
 {
 	SCH_SET(d, steps, c->steps > UINT32_MAX ? UINT32_MAX : (uint32_t)c->steps);
-	d->start = (Mu__Start **)c->starts.v;
-	d->n_start = c->starts.count;
-	d->reason = (Mu__ReasonSet **)c->reasons.v;
-	d->n_reason = c->reasons.count;
-	d->stop = (Mu__Stop **)c->stops.v;
-	d->n_stop = c->stops.count;
-	d->preempt = (Mu__Preempt **)c->preemptions.v;
-	d->n_preempt = c->preemptions.count;
-	d->lost = (Mu__NodeLost **)c->lost.v;
-	d->n_lost = c->lost.count;
-	d->resume = mu_arena_reserve(c->arena, c->resumed.count * sizeof(d->resume[0]));
-	for (; d->n_resume < c->resumed.count; d->n_resume++)
-		d->resume[d->n_resume] = ((const struct sch_job *)c->resumed.v[d->n_resume])->id;
+	d->start = (Mu__Start **)c->decision.starts.v;
+	d->n_start = c->decision.starts.count;
+	d->reason = (Mu__ReasonSet **)c->decision.reasons.v;
+	d->n_reason = c->decision.reasons.count;
+	d->stop = (Mu__Stop **)c->decision.stops.v;
+	d->n_stop = c->decision.stops.count;
+	d->preempt = (Mu__Preempt **)c->decision.preemptions.v;
+	d->n_preempt = c->decision.preemptions.count;
+	d->lost = (Mu__NodeLost **)c->decision.lost.v;
+	d->n_lost = c->decision.lost.count;
+	d->resume = mu_arena_reserve(c->arena, c->decision.resumed.count * sizeof(d->resume[0]));
+	for (; d->n_resume < c->decision.resumed.count; d->n_resume++)
+		d->resume[d->n_resume] = ((const struct sch_job *)c->decision.resumed.v[d->n_resume])->id;
 	sch__write_plans(c, d);
 }
 
@@ -339,11 +243,9 @@ int sch_decide(const struct sch_state *st, uint32_t budget_steps, struct mu_aren
 	Mu__Decided *decision = new_decision(st, budget_steps, arena);
 
 	sch__cycle_open(&c, st, budget_steps, arena);
-	sch__decide_expiries(&c);
-	if (!sch__work_pauses_starts(st))
-		schedule(&c, decision);
+	if (!schedule(&c))
+		hand_over(&c, decision);
 	write_lists(&c, decision);
-	sch__capacity_done(&c);
 	sch__cycle_close(&c);
 	if (!says_something(decision)) {
 		st->scratch->quiet_pos = st->cluster->entries;

@@ -12,7 +12,7 @@ enum { STEPS_PER_CHANGED_ROW = 50 };
 /* Ends are applied before preemptions. An ending job cannot be suspended any more, and would keep its CPUs. */
 static void exclude_from_preemption(struct sch_cycle *c, const struct sch_job *job)
 {
-	mu_map_put_u64(&c->preempted, job->het_count ? job->het_first : job->id, (void *)job);
+	sch__notes(c, sch__plan_group(job))->is_taken = true;
 }
 
 static void lose_node(struct sch_cycle *c, const struct sch_node *n)
@@ -22,8 +22,7 @@ static void lose_node(struct sch_cycle *c, const struct sch_node *n)
 	mu__node_lost__init(lost);
 	lost->node = n->row->name;
 	lost->reason = (char *)SCH_NOT_RESPONDING;
-	sch__list_add(c, &c->lost, lost);
-	sch__cycle_charge(c, strlen(lost->node) + 24, 1);
+	sch__decision_add(c, &c->decision.lost, lost, strlen(lost->node) + 24, 1);
 	mu_bits_clear(&c->available, n->rank);
 	for (uint32_t i = 0; i < n->hold_count; i++)
 		exclude_from_preemption(c, n->hold[i].job);
@@ -58,9 +57,8 @@ static void stop(struct sch_cycle *c, const struct sch_job *job, uint32_t cause)
 	mu__stop__init(row);
 	SCH_SET(row, job, job->id);
 	SCH_SET(row, cause, cause);
-	sch__list_add(c, &c->stops, row);
+	sch__decision_add(c, &c->decision.stops, row, 10, 1);
 	exclude_from_preemption(c, job);
-	sch__cycle_charge(c, 10, 1);
 	c->steps += STEPS_PER_CHANGED_ROW;
 }
 

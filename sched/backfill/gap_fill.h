@@ -6,15 +6,13 @@
 #ifndef SCHED_BACKFILL_GAP_FILL_H
 #define SCHED_BACKFILL_GAP_FILL_H
 
-#include "sched/backfill/cycle.h"
+#include "sched/select/timeline.h"
 
-/* Keeps of NODES those that JOB may use in PART from now for LENGTH_USEC. False if no plan yields on any of them. The
- * caller checks that the job may be requeued, and looks for nodes with SCH_SEE_CLAIMS. JOB need not be queued. */
+/* Whether plans can yield to JOB in PART at all. */
+bool sch__is_gap_filler(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part);
+/* Keeps of NODES those that JOB may use in PART from now for LENGTH_USEC, beside PLANS. False if no plan yields on any of
+ * them. The caller checks that the job may be requeued, and looks for nodes with SCH_SEE_CLAIMS. JOB need not be queued. */
 bool sch__gap_nodes(struct sch_line *line, const struct sch_job *job, const struct sch_part *part,
-		    int64_t length_usec, struct mu_bits *nodes);
-
-/* The quick test for JOB, which the cycle is visiting in Q: false if the available nodes have no gap for it. */
-bool sch__may_fill_gap(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
-		       const struct sch_minimum *least, int64_t length_usec);
+		    int64_t length_usec, enum sch_plans_seen plans, struct mu_bits *nodes);
 
 #endif

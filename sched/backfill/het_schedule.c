@@ -1,21 +1,17 @@
 /* sched/backfill/het_schedule.c: see het_schedule.h. */
 #include "sched/backfill/het_schedule.h"
 
-#include "sched/backfill/expedite.h"
-#include "sched/backfill/limit_guard.h"
+#include "sched/backfill/charges.h"
+#include "sched/backfill/memo.h"
 #include "sched/backfill/placement.h"
-#include "sched/backfill/plan_quota.h"
+#include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/planning.h"
 #include "sched/backfill/victims.h"
 #include "sched/backfill/waiting.h"
-#include "sched/policy/quota_ledger.h"
 #include "sched/select/choose.h"
-#include "sched/select/filter.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
-#include "sched/state/room.h"
-#include "sched/state/tally.h"
 
 struct component {
 	const struct sch_job *job;
@@ -24,20 +20,8 @@ struct component {
 	const struct sch_resv *resv;
 	int64_t length_usec;
 	struct sch_placement placed; /* in the present trial */
-	bool is_taken;
-	struct sch_line_lic *licenses;
 	const struct sch_plan *old_plan;
 	struct sch_plan *plan;
-};
-
-/* How one node was before a component took a part of it. */
-struct undo {
-	struct undo *before;
-	const struct sch_node *node;
-	const Mu__AllocNode *row;
-	bool exclusive, available;
-	struct sch_guest *guest;
-	struct sch_line_end *ends;
 };
 
 struct het {
@@ -48,9 +32,7 @@ struct het {
 	struct component *v;
 	struct component **order; /* in which they are placed */
 	uint32_t count;
-	bool apart; /* no two components may share a node */
-	struct undo *undo;
-	size_t begun;
+	bool apart;	 /* no two components may share a node */
 	uint32_t reason; /* what was in the way of the last trials, beside room */
 	bool defers;	 /* that was a job ahead which needs the same limit */
 };
@@ -83,12 +65,11 @@ static const struct sch_request *next_request(struct het *h, const struct compon
 		else
 			found.reason = sch__cycle_obstacle(h->c, m->job, part);
 		if (!found.reason) {
-			const struct sch_request *request =
-			    sch__expedite_request(h->c, h->scope, m->job, part);
+			const struct sch_request *request = sch__scope_request(h->c, h->scope, m->job, part);
 
-			if (!request->notes->reason)
+			if (!request->reason)
 				return request;
-			found = (struct obstacle){request->notes->reason, request->notes->detail};
+			found = (struct obstacle){request->reason, request->detail};
 		}
 		if (!first->reason)
 			*first = found;
@@ -163,61 +144,17 @@ static bool open_components(struct het *h, struct obstacle *ret)
 	return true;
 }
 
-/* ---- taking nodes for a trial, and giving them back ---- */
+/* ---- starting ---- */
 
-static void take(struct het *h, struct component *m)
+static void add_placed_nodes(const struct component *m, struct mu_bits *nodes)
 {
-	struct sch_cycle *c = h->c;
-
-	for (uint32_t i = 0; i < m->placed.count; i++) {
-		const struct sch_node *n = m->placed.pick[i].node;
-		struct undo undo = {.before = h->undo,
-				    .node = n,
-				    .row = m->placed.start->alloc[i],
-				    .exclusive = m->placed.request->need.exclusive,
-				    .available = mu_bits_test(&c->available, n->rank),
-				    .guest = c->overlay.guest ? c->overlay.guest[n->rank] : NULL,
-				    .ends = sch__line_own_ends(c->line, n)};
-
-		h->undo = mu_arena_dup(c->arena, &undo, sizeof undo);
-	}
-	sch__take(c, &m->placed);
-	m->is_taken = true;
-	m->licenses = sch__rare(m->job)->licenses ? c->line->lic : NULL;
+	for (uint32_t i = 0; i < m->placed.count; i++)
+		mu_bits_set(nodes, m->placed.pick[i].node->rank);
 }
 
-static void give_back_all(struct het *h)
-{
-	struct sch_cycle *c = h->c;
-
-	for (; h->undo; h->undo = h->undo->before) {
-		const struct undo *u = h->undo;
-
-		sch__room_give_row(sch__overlay_own(&c->overlay, u->node, c->arena), u->node, u->row,
-				   u->exclusive);
-		if (u->available)
-			mu_bits_set(&c->available, u->node->rank);
-		if (c->overlay.guest)
-			c->overlay.guest[u->node->rank] = u->guest;
-		c->line->ends[u->node->rank] = u->ends;
-	}
-	c->begun.count = h->begun;
-	for (struct component *m = h->v; m < h->v + h->count; m++) {
-		if (m->is_taken && m->licenses)
-			m->licenses->dead = true;
-		if (m->is_taken && c->ledger)
-			sch__ledger_cancel(c->ledger, m->job, SCH_CHARGE_START);
-		if (m->is_taken && c->st->accounts.policy.limits) {
-			sch__limit_note(c->st, m->job, m->placed.request->need.part, &m->placed.demand,
-					m->job->time_limit_sec, -1, &c->extra);
-			sch__limit_guard_give_back(c, m->job);
-		}
-		m->is_taken = false;
-	}
-}
-
-/* Tries M in each of its partitions and reservations, and takes the first place that it gets. */
-static bool place_component(struct het *h, const struct sch_scope *scope, struct component *m)
+/* Tries M in each of its partitions and reservations, beside the components on the nodes TAKEN. */
+static bool place_component(struct het *h, const struct sch_scope *scope, struct component *m,
+			    const struct mu_bits *taken)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 	struct sch_scope own = *scope;
@@ -225,19 +162,17 @@ static bool place_component(struct het *h, const struct sch_scope *scope, struct
 	uint32_t at = 0;
 
 	mu_bits_copy(&nodes, scope->nodes);
-	for (const struct undo *u = h->apart ? h->undo : NULL; u; u = u->before)
-		mu_bits_clear(&nodes, u->node->rank);
-	if (h->apart)
+	if (h->apart) {
+		mu_bits_andnot(&nodes, taken);
 		leave_required_nodes(h, m, &nodes);
+	}
 	own.nodes = &nodes;
 	for (const struct sch_request *request; (request = next_request(h, m, &at, &obstacle));) {
 		m->placed = (struct sch_placement){.job = m->job, .request = request};
-		enum sch_outcome outcome = sch__place_in_any_resv(h->c, &own, &m->placed);
+		enum sch_outcome outcome = sch__place(h->c, &own, &m->placed);
 
-		if (outcome == SCH_FITS) {
-			take(h, m);
+		if (outcome == SCH_FITS)
 			return true;
-		}
 		if (outcome == SCH_DEFERS)
 			h->defers = true;
 		else if (!h->reason)
@@ -249,15 +184,19 @@ static bool place_component(struct het *h, const struct sch_scope *scope, struct
 	return false;
 }
 
+/* Takes nothing. */
 static bool place_all(struct het *h, const struct sch_scope *scope)
 {
-	h->begun = h->c->begun.count;
-	for (uint32_t i = 0; i < h->count; i++)
-		if (!place_component(h, scope, h->order[i])) {
-			give_back_all(h);
-			return false;
-		}
-	return true;
+	MU_CLEANUP(mu_bits_free) struct mu_bits taken = {0};
+	size_t trial = sch__journal_begin(&h->c->journal);
+	uint32_t placed = 0;
+
+	for (; placed < h->count && place_component(h, scope, h->order[placed], &taken); placed++) {
+		sch__take(h->c, &h->order[placed]->placed);
+		add_placed_nodes(h->order[placed], &taken);
+	}
+	sch__journal_rollback(&h->c->journal, trial);
+	return placed == h->count;
 }
 
 static void start(struct het *h)
@@ -269,30 +208,38 @@ static void start(struct het *h)
 	sch__start(h->c, placed, h->count);
 }
 
-static bool start_if_fits(struct het *h)
+/* SCH_NOT_NOW, with RET set, if some component can run nowhere. */
+static enum sch_outcome start_if_fits(struct het *h, struct obstacle *ret)
 {
+	size_t trial = sch__begin_trial_for(h->c, h->leader, true);
 	struct sch_scope as_planned = *h->scope;
+	enum sch_outcome outcome = SCH_NO_ROOM;
 
 	as_planned.planned_nodes = true;
-	if (!place_all(h, h->scope) &&
-	    !(sch__cycle_plans(h->c, h->leader).count && place_all(h, &as_planned)))
-		return false;
-	start(h);
-	return true;
+	if (!open_components(h, ret))
+		outcome = SCH_NOT_NOW;
+	else if (place_all(h, h->scope) ||
+		 (sch__cycle_plans(h->c, h->leader).count && place_all(h, &as_planned)))
+		outcome = SCH_FITS;
+	sch__journal_rollback(&h->c->journal, trial);
+	if (outcome == SCH_FITS)
+		start(h);
+	return outcome;
 }
 
 /* ---- planning ---- */
 
 static struct sch_view view_of(const struct het *h, const struct component *m)
 {
-	struct sch_view view = sch__cycle_view(h->c, h->scope, m->job, m->request->need.part, m->resv);
+	struct sch_view view =
+	    sch__rights_view(h->c->st, &h->scope->rights, m->job, m->request->need.part, m->resv);
 
 	view.own = SCH_OWN_ALL;
 	return view;
 }
 
-/* Takes the plans off the timeline and out of the quota, and remembers them. */
-static void lift_plans(struct het *h)
+/* Takes the plans off the timeline and out of the counts, and remembers them. */
+static void take_off_plans(struct het *h)
 {
 	sch__uncount_plans(h->c, h->leader);
 	for (struct component *m = h->v; m < h->v + h->count; m++) {
@@ -374,24 +321,13 @@ static bool plan_earliest(struct het *h, int64_t before_usec)
 		at = sch__request_earliest(c->line, m->request, &view, &range, INT64_MAX, c->pick, &count);
 	}
 	for (uint32_t tries = 0; at && at < before_usec && tries < SCH_PLAN_TRIES; tries++) {
+		if (sch__is_open_ended(c->st, at)) /* The components would not respect each other there. */
+			return false;
 		if (plan_all(h, at))
 			return true;
 		at = sch__line_after(c->line, at);
 	}
 	return false;
-}
-
-static void note_changed_plans(struct het *h)
-{
-	for (const struct component *m = h->v; m < h->v + h->count; m++)
-		sch__plans_changed(h->c, m->job);
-	h->c->settled = false;
-}
-
-static void count_plan(struct het *h)
-{
-	sch__quota_count(h->c, h->q, h->leader, 1);
-	sch__pass_plans(h->c, h->q, h->leader);
 }
 
 static bool has_firm_plan(const struct het *h)
@@ -428,7 +364,7 @@ static void plan(struct het *h)
 		sch__drop_plans(c, h->q, h->leader);
 		return;
 	}
-	lift_plans(h);
+	take_off_plans(h);
 	bool stands = old.count && plan_all(h, 0), moved = false;
 
 	if (stands && !old.claims && old.start_usec > c->now_usec + 1) {
@@ -438,62 +374,40 @@ static void plan(struct het *h)
 	} else if (!stands) {
 		bool unbounded = sch__plans_beyond_window(c, h->q, h->leader, h->v[0].request);
 
-		moved = plan_earliest(h, unbounded ? INT64_MAX : c->window_end_usec + 1);
+		moved = plan_earliest(h, unbounded ? INT64_MAX : sch__window_end(c) + 1);
 	}
-	if (moved || (old.count && !stands))
-		note_changed_plans(h);
-	if (moved || stands)
-		count_plan(h);
+	for (uint32_t k = 0; k < h->count && (moved || (old.count && !stands)); k++) {
+		sch__plans_changed(c, h->v[k].job);
+		c->settled = false;
+	}
+	if (moved || stands) {
+		sch__count_plans(c, h->q, h->leader, 1);
+		sch__pass_plans(c, h->q, h->leader);
+	}
 }
 
 /* ---- preemption ---- */
-
-static bool place_all_on(struct het *h, const struct mu_bits *nodes, int64_t wait_usec)
-{
-	struct sch_scope scope = *h->scope;
-
-	scope.nodes = nodes;
-	scope.wait_usec = wait_usec;
-	return place_all(h, &scope);
-}
 
 static bool fits_without_victims(void *arg, const struct mu_bits *nodes, int64_t wait_usec,
 				 struct mu_bits *ret_used)
 {
 	struct het *h = arg;
+	struct sch_scope scope = *h->scope;
 
-	if (!place_all_on(h, nodes, wait_usec))
+	scope.nodes = nodes;
+	scope.wait_usec = wait_usec;
+	if (!place_all(h, &scope))
 		return false;
-	for (const struct undo *u = h->undo; u; u = u->before)
-		mu_bits_set(ret_used, u->node->rank);
-	give_back_all(h);
+	for (const struct component *m = h->v; m < h->v + h->count; m++)
+		add_placed_nodes(m, ret_used);
 	return true;
 }
 
-/* Claims the places of the last trial. Another search might miss them, or take nodes that no victim frees. */
-static bool claim(struct het *h, int64_t at_usec)
+static bool is_placed_in_first_partitions(const struct het *h)
 {
 	for (const struct component *m = h->v; m < h->v + h->count; m++)
 		if (m->placed.request->need.part != sch__first_part(h->c->st, m->job))
 			return false;
-	lift_plans(h);
-	for (struct component *m = h->v; m < h->v + h->count; m++) {
-		struct sch_plan_draft draft = {.job = m->job,
-					       .need = &m->placed.request->need,
-					       .start_usec = at_usec,
-					       .length_usec = m->length_usec,
-					       .pick = m->placed.pick,
-					       .count = m->placed.count,
-					       .claim = true};
-
-		m->plan = sch__line_plan(h->c->line, &draft);
-	}
-	note_changed_plans(h);
-	if (h->scope->victims)
-		sch__recount_plans(h->c, h->leader);
-	else
-		count_plan(h);
-	h->c->claims = true;
 	return true;
 }
 
@@ -505,37 +419,37 @@ static bool waits_behind(const struct het *h)
 	return false;
 }
 
-enum preemption { NO_PREEMPTION, STARTED, CLAIMED };
-
-static enum preemption preempt(struct het *h)
+static enum sch_preemption preempt(struct het *h)
 {
 	struct sch_cycle *c = h->c;
 	struct sch_preemptor *who = mu_arena_reserve(c->arena, h->count * sizeof(*who));
-	struct sch_victim_search search = {who, h->count,	  h->scope->nodes, 0, fits_without_victims,
-					   h,	h->scope->victims};
+	struct sch_victim_search search = {who, h->count, h->scope, .fits = fits_without_victims, .arg = h};
 	struct sch_victims victims;
 
 	if (sch__cycle_plans(c, h->leader).claims || (!c->st->config.backfill && waits_behind(h)))
-		return NO_PREEMPTION;
+		return SCH_NO_PREEMPTION;
 	for (uint32_t k = 0; k < h->count; k++) {
 		if (h->v[k].resv)
-			return NO_PREEMPTION;
+			return SCH_NO_PREEMPTION;
 		who[k] = (struct sch_preemptor){h->v[k].job, h->v[k].request};
 		if (h->v[k].length_usec > search.length_usec)
 			search.length_usec = h->v[k].length_usec;
 	}
-	if (!sch__victims_find(c, &search, &victims))
-		return NO_PREEMPTION;
-	bool waits = victims.gone_usec != 0;
+	size_t trial = sch__begin_trial_for(c, h->leader, false);
+	bool found = sch__victims_find(c, &search, &victims);
 
-	if (!(waits ? claim(h, victims.gone_usec) : place_all_on(h, &victims.nodes, 0))) {
-		sch__victims_spare(c, &victims);
-		return NO_PREEMPTION;
-	}
-	if (!waits)
-		start(h);
+	sch__journal_rollback(&c->journal, trial);
+	if (!found || (victims.gone_usec && !is_placed_in_first_partitions(h)))
+		return SCH_NO_PREEMPTION;
 	sch__victims_preempt(c, &victims, h->leader);
-	return waits ? CLAIMED : STARTED;
+	if (!victims.gone_usec) {
+		start(h);
+		return SCH_STARTED;
+	}
+	/* The places of the last trial: another search might miss them, or take nodes that no victim frees. */
+	for (const struct component *m = h->v; m < h->v + h->count; m++)
+		sch__claim(c, &m->placed, victims.gone_usec);
+	return SCH_CLAIMED;
 }
 
 /* ---- waiting ---- */
@@ -544,10 +458,7 @@ static enum preemption preempt(struct het *h)
 static const struct component *reserved_component(const struct het *h, const char **ret_text)
 {
 	for (const struct component *m = h->v; m < h->v + h->count && h->c->st->resvs.count; m++) {
-		const struct sch_request *r = m->request;
-
-		*ret_text = sch__resv_kept(h->c->st, &r->need, r->need.part, &r->nodes, &r->required, m->resv,
-					   m->length_usec);
+		*ret_text = sch__reserved_text(h->c, m->request, m->resv, m->length_usec);
 		if (*ret_text)
 			return m;
 	}
@@ -569,11 +480,13 @@ static void wait_for_nodes(struct het *h, bool has_new_claim)
 	bool behind = h->defers || waits_behind(h);
 	uint32_t reason = behind ? REASON_Priority : REASON_Resources;
 
-	if (has_new_claim)
+	if (has_new_claim) {
 		sch__cycle_reason(c, h->q, h->leader, reason, NULL);
-	else
+		sch__pass_plans(c, h->q, h->leader);
+	} else {
 		hold(h, reason, NULL,
 		     !h->defers && (!behind || c->st->config.backfill || h->leader->plan_claim));
+	}
 	for (const struct component *m = h->v; m < h->v + h->count; m++)
 		sch__wait_for_nodes(c, h->leader, m->request, m->resv);
 	h->q->waiting++;
@@ -585,27 +498,28 @@ bool sch__het_visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_s
 	struct het het = {.c = c, .q = q, .scope = scope, .leader = leader}, *h = &het;
 	struct obstacle obstacle;
 	const char *text = NULL;
+	enum sch_outcome outcome = start_if_fits(h, &obstacle);
 
-	if (!open_components(h, &obstacle)) {
+	if (outcome == SCH_NOT_NOW) {
 		hold(h, obstacle.reason ? obstacle.reason : REASON_PartitionConfig, obstacle.detail, false);
 		return false;
 	}
-	if (start_if_fits(h))
+	if (outcome == SCH_FITS)
 		return true;
 	if (h->reason) {
 		hold(h, h->reason, NULL, h->reason == REASON_Licenses);
 		return false;
 	}
 	bool defers = h->defers;
-	enum preemption preemption = defers ? NO_PREEMPTION : preempt(h);
+	enum sch_preemption preemption = defers ? SCH_NO_PREEMPTION : preempt(h);
 
-	if (preemption == STARTED)
+	if (preemption == SCH_STARTED)
 		return true;
-	const struct component *reserved = preemption == CLAIMED ? NULL : reserved_component(h, &text);
+	const struct component *reserved = preemption == SCH_CLAIMED ? NULL : reserved_component(h, &text);
 
 	h->defers = defers;
 	if (!reserved)
-		wait_for_nodes(h, preemption == CLAIMED);
+		wait_for_nodes(h, preemption == SCH_CLAIMED);
 	else if (reserved->resv)
 		hold(h, REASON_Reservation, NULL, false);
 	else
@@ -619,7 +533,7 @@ bool sch__het_start_if_fits(struct sch_cycle *c, struct sch_queue *q, const stru
 	struct het h = {.c = c, .q = q, .scope = scope, .leader = leader};
 	struct obstacle obstacle;
 
-	return open_components(&h, &obstacle) && start_if_fits(&h);
+	return start_if_fits(&h, &obstacle) == SCH_FITS;
 }
 
 bool sch__het_reclaim(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,
@@ -628,5 +542,5 @@ bool sch__het_reclaim(struct sch_cycle *c, struct sch_queue *q, const struct sch
 	struct het h = {.c = c, .q = q, .scope = scope, .leader = leader};
 	struct obstacle obstacle;
 
-	return open_components(&h, &obstacle) && preempt(&h) != NO_PREEMPTION;
+	return open_components(&h, &obstacle) && preempt(&h) != SCH_NO_PREEMPTION;
 }

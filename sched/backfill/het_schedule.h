@@ -15,7 +15,7 @@ bool sch__het_visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_s
 /* The same without a reason, a plan or preemption. */
 bool sch__het_start_if_fits(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,
 			    const struct sch_job *leader);
-/* As sch__reclaim_nodes. */
+/* As sch__reclaim. */
 bool sch__het_reclaim(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,
 		      const struct sch_job *leader);
 

@@ -2,11 +2,32 @@
 #include "sched/backfill/limit_guard.h"
 
 #include "proto/config/keys.h"
-#include "sched/backfill/limit_kinds.h"
+#include "sched/backfill/charges.h"
+#include "sched/backfill/memo.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/tally.h"
 
-enum { JOBS_PER_STEP = 4, STEPS_PER_KIND = 4, WALKED_JOBS_MAX = 250 };
+enum { JOBS_PER_STEP = 4, STEPS_PER_KIND = 4 };
+
+struct sch_limit_guard {
+	struct sch_limit_line limits; /* with the plans of the first PLANNED_IN_LIMITS planned jobs ahead */
+	size_t planned_in_limits;
+	struct sch_list waiters; /* struct sch_limit_needs of the protected jobs */
+	struct mu_map waiter_sizes, stops;
+};
+
+void sch__limit_guard_open(struct sch_cycle *c)
+{
+	c->guard = mu_arena_alloc(c->arena, sizeof(*c->guard));
+	c->guard->limits = (struct sch_limit_line){.st = c->st, .arena = c->arena, .steps = &c->steps};
+}
+
+void sch__limit_guard_done(struct sch_cycle *c)
+{
+	sch__limit_line_done(&c->guard->limits);
+	mu_map_clear(&c->guard->waiter_sizes);
+	mu_map_clear(&c->guard->stops);
+}
 
 /* ---- jobs that wait for a limit ---- */
 
@@ -112,7 +133,7 @@ static bool is_first_of_its_size(struct sch_cycle *c, const struct sch_limit_nee
 		key[count++] = needs->limit[i].tres;
 		key[count++] = (uint64_t)needs->amount[i];
 	}
-	return !mu_map_put(&c->waiter_sizes, key, count * sizeof(key[0]), c);
+	return !mu_map_put(&c->guard->waiter_sizes, key, count * sizeof(key[0]), c);
 }
 
 /* Whether the end of other jobs makes no difference: the limits have room for JOB now, or never will. */
@@ -121,8 +142,8 @@ static bool needs_no_release(struct sch_cycle *c, const struct sch_job *job, con
 	struct sch_limit_needs needs;
 
 	sch__limit_needs(c->st, job, part, NULL, &needs);
-	return !can_be_met(&needs) ||
-	       sch__limits_first(&c->limits, &needs, SCH_LIMITS_WITHOUT_PLANS, c->now_usec, 1) == c->now_usec;
+	return !can_be_met(&needs) || sch__limits_first(&c->guard->limits, &needs, SCH_LIMITS_WITHOUT_PLANS,
+							c->now_usec, 1) == c->now_usec;
 }
 
 /* Adds JOB to the protected jobs if it is one, or a task of it. False if another job with the same association, QOS,
@@ -140,36 +161,31 @@ static bool examine(struct sch_cycle *c, const struct sch_queue *q, const struct
 		return true;
 	if (!sch__is_protected_at_limit(c->st, job, q->part, reason, &c->extra, &needs))
 		return needs_no_release(c, job, q->part);
-	if (sch__cycle_request(c, job, q->part)->notes->reason)
+	if (sch__cycle_request(c, job, q->part)->reason)
 		return false;
 	if (!is_first_of_its_size(c, &needs))
 		return true;
-	sch__list_add(c, &c->limit_waiters, mu_arena_dup(c->arena, &needs, sizeof needs));
+	sch__list_add(c, &c->guard->waiters, mu_arena_dup(c->arena, &needs, sizeof needs));
 	/* The cycle may have skipped it, and muster why goes by its reason. */
 	if (q->passed >= SCH_FULL_VISITS && job->reason == REASON_Priority)
 		sch__cycle_reason(c, q, job, reason, NULL);
 	return true;
 }
 
-/* Examines the next jobs of the queue that are ahead of END_KEY, until this slice has walked MAX_JOBS. False if some
- * are left. */
-static bool walk_queue(const struct sch_kind_search *search, uint64_t end_key, uint64_t max_jobs)
+/* Examines the jobs of Q that are ahead of the one being visited, and that this slice has not examined yet. */
+static void find_waiters(struct sch_cycle *c, struct sch_queue *q)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map known = {0}; /* never iterated */
-	struct sch_cycle *c = search->c;
-	struct sch_queue *q = search->q;
-	uint64_t key = 0, examined_before = q->examined;
+	uint64_t end_key = q->tier > c->at.tier ? UINT64_MAX : c->at.key, key = 0, looks = 0;
+	bool protects_at_once = has_limit_stop(c->st);
 	struct mu_map_walk walk;
 
+	if (!sch__queue_is_open(q) || q->tier < c->at.tier || q->unexamined_key >= end_key)
+		return;
 	mu_map_walk_from_u64(&walk, &q->part->queue, q->unexamined_key);
 	q->unexamined_key = end_key;
-	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &key)) && key < end_key;) {
-		if (q->examined >= max_jobs) {
-			q->unexamined_key = key;
-			break;
-		}
-		q->examined++;
-		if (job->eligible_usec > search->eligible_by_usec)
+	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &key)) && key < end_key; looks++) {
+		if (!protects_at_once && !has_waited_for_window(c->st, job))
 			continue;
 		const uint64_t kind[] = {job->assoc, (uintptr_t)job->qos, job->shape->id,
 					 (uintptr_t)sch__rare(job)->licenses};
@@ -177,29 +193,7 @@ static bool walk_queue(const struct sch_kind_search *search, uint64_t end_key, u
 		if (!mu_map_get(&known, kind, sizeof kind) && examine(c, q, job))
 			mu_map_put(&known, kind, sizeof kind, c);
 	}
-	c->steps += (q->examined - examined_before) / JOBS_PER_STEP;
-	return q->unexamined_key == end_key;
-}
-
-/* Examines the jobs of Q that are ahead of the one being visited, may share a limit with NEEDS, and that this slice has
- * not examined yet. Near the front of the queue, and among jobs that nearly all differ, a walk is cheapest. */
-static void find_waiters(struct sch_cycle *c, struct sch_queue *q, const struct sch_limit_needs *needs)
-{
-	struct sch_kind_search search = {c, q, c->st->cluster->now_usec - c->st->config.bf_window_usec};
-	uint64_t end_key = q->tier > c->at.tier ? UINT64_MAX : c->at.key;
-
-	if (!sch__queue_is_open(q) || q->tier < c->at.tier || q->unexamined_key >= end_key)
-		return;
-	if (has_limit_stop(c->st))
-		search.eligible_by_usec = INT64_MAX;
-	if (walk_queue(&search, end_key, WALKED_JOBS_MAX))
-		return;
-	if (!sch__kinds_open(&search, needs)) {
-		walk_queue(&search, end_key, UINT64_MAX);
-		return;
-	}
-	for (struct sch_kind_head *head; (head = sch__kinds_take(&search, end_key));)
-		sch__kinds_advance(&search, head, examine(c, q, head->job) ? end_key : head->place.key + 1);
+	c->steps += looks / JOBS_PER_STEP;
 }
 
 static bool delays_waiter(struct sch_cycle *c, const struct sch_limit_needs *needs, int64_t end_usec)
@@ -207,14 +201,14 @@ static bool delays_waiter(struct sch_cycle *c, const struct sch_limit_needs *nee
 	uint64_t budgeted = c->steps - c->setup;
 
 	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++)
-		find_waiters(c, q, needs);
+		find_waiters(c, q);
 	c->setup = c->steps - budgeted; /* The next slice finds them again. */
-	c->steps += c->limit_waiters.count / JOBS_PER_STEP;
-	for (size_t i = 0; i < c->limit_waiters.count; i++) {
-		const struct sch_limit_needs *waiter = c->limit_waiters.v[i];
+	c->steps += c->guard->waiters.count / JOBS_PER_STEP;
+	for (size_t i = 0; i < c->guard->waiters.count; i++) {
+		const struct sch_limit_needs *waiter = c->guard->waiters.v[i];
 
 		if (!sch__het_same(waiter->job, needs->job) && !sch__all_started(c, waiter->job) &&
-		    sch__delays_at_limit(&c->limits, needs, end_usec, waiter))
+		    sch__delays_at_limit(&c->guard->limits, needs, end_usec, waiter))
 			return true;
 	}
 	return false;
@@ -222,55 +216,37 @@ static bool delays_waiter(struct sch_cycle *c, const struct sch_limit_needs *nee
 
 /* ---- starts and plans ---- */
 
-struct taker {
-	const struct sch_job *job;
-	bool given_back;
-};
-
 void sch__limit_guard_keep(struct sch_cycle *c, const struct sch_plan *plan)
 {
-	/* A claim that moves to other nodes is dropped, but still needs its limits. */
-	sch__limit_line_add(&c->limits,
-			    &(struct sch_limit_hold){.job = plan->job,
-						     .part = plan->part,
-						     .from_usec = plan->from_usec,
-						     .until_usec = plan->until_usec,
-						     .is_plan = true,
-						     .dropped = plan->claim ? NULL : &plan->dropped});
+	if (plan->is_open_ended)
+		return;
+	sch__limit_line_add(&c->guard->limits, &(struct sch_limit_hold){.job = plan->job,
+									.part = plan->part,
+									.from_usec = plan->from_usec,
+									.until_usec = plan->until_usec,
+									.is_plan = true,
+									.dropped = &plan->dropped});
 }
 
 struct sch_limit_line *sch__cycle_limits(struct sch_cycle *c)
 {
-	for (; c->passed_in_limits < c->passed_jobs.count; c->passed_in_limits++) {
-		const struct sch_passed_job *ahead = c->passed_jobs.v[c->passed_in_limits];
+	for (; c->guard->planned_in_limits < c->planned_ahead.count; c->guard->planned_in_limits++) {
+		const struct sch_planned_job *ahead = c->planned_ahead.v[c->guard->planned_in_limits];
 
 		for (const struct sch_plan *plan = sch__line_plans(sch__cycle_line(c), ahead->job->id); plan;
 		     plan = plan->next)
 			if (!plan->is_kept && plan->part == ahead->part)
 				sch__limit_guard_keep(c, plan);
 	}
-	return &c->limits;
+	return &c->guard->limits;
 }
 
-void sch__limit_guard_take(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
-			   const struct sch_demand *demand, int64_t end_usec)
+void sch__limit_guard_start(struct sch_cycle *c, const struct sch_charge *start)
 {
-	struct taker *taker = mu_arena_alloc(c->arena, sizeof(*taker));
+	struct sch_limit_hold hold = {start->job,  start->part,	    &start->demand,
+				      c->now_usec, start->end_usec, .dropped = &start->is_cancelled};
 
-	taker->job = job;
-	sch__list_add(c, &c->limit_takers, taker);
-	sch__limit_line_add(&c->limits, &(struct sch_limit_hold){job, part, demand, c->now_usec, end_usec,
-								 .dropped = &taker->given_back});
-}
-
-void sch__limit_guard_give_back(struct sch_cycle *c, const struct sch_job *job)
-{
-	for (size_t i = 0; i < c->limit_takers.count; i++) {
-		struct taker *taker = c->limit_takers.v[i];
-
-		if (taker->job == job)
-			taker->given_back = true;
-	}
+	sch__limit_line_add(&c->guard->limits, &hold);
 }
 
 int64_t sch__limit_guard_allows(struct sch_cycle *c, const struct sch_limit_needs *needs, int64_t end_usec)
@@ -279,7 +255,7 @@ int64_t sch__limit_guard_allows(struct sch_cycle *c, const struct sch_limit_need
 		return c->now_usec;
 	if (delays_waiter(c, needs, end_usec))
 		return INT64_MAX;
-	if (!c->passed_jobs.count)
+	if (!c->planned_ahead.count)
 		return c->now_usec;
 	/* The limits allow it now. They count a node only once, so the timeline may know of less room than there is. */
 	struct sch_limit_line *limits = sch__cycle_limits(c);
@@ -300,7 +276,7 @@ static uint64_t stop_key(const struct sch_job *job, uint32_t reason)
 static bool is_first_to_stop(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
 			     uint32_t reason)
 {
-	return q->passed < SCH_FULL_VISITS && !mu_map_get_u64(&c->limit_stops, stop_key(job, reason)) &&
+	return q->passed < SCH_FULL_VISITS && !mu_map_get_u64(&c->guard->stops, stop_key(job, reason)) &&
 	       sch__assoc_limit_stops(c->st, job, q->part, reason, &c->extra);
 }
 
@@ -320,6 +296,6 @@ bool sch__is_planned_at_limit(struct sch_cycle *c, const struct sch_queue *q, co
 void sch__limit_guard_pass(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
 			   uint32_t reason)
 {
-	if (is_first_to_stop(c, q, job, reason) && !sch__cycle_request(c, job, q->part)->notes->reason)
-		mu_map_put_u64(&c->limit_stops, stop_key(job, reason), c);
+	if (is_first_to_stop(c, q, job, reason) && !sch__cycle_request(c, job, q->part)->reason)
+		mu_map_put_u64(&c->guard->stops, stop_key(job, reason), c);
 }

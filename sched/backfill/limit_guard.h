@@ -6,7 +6,7 @@
  *
  * A job that waits for a limit gets no new plan, but is *protected* once it has waited for the backfill window: no job
  * behind it may start that would hold a part which it needs when the running jobs have released enough. Such jobs are
- * found from the rows, at any depth, when a job behind them is about to start (limit_kinds.h).
+ * found from the rows, at any depth, when a job behind them is about to start.
  *
  * With assoc_limit_stop, a job that waits for a limit of an association is protected at once, and the first of each
  * association also gets a plan. */
@@ -14,6 +14,7 @@
 #define SCHED_BACKFILL_LIMIT_GUARD_H
 
 #include "sched/backfill/cycle.h"
+#include "sched/backfill/limit_line.h"
 
 /* Whether TAKER, which would run from now until END_USEC, delays WAITER, which has no plan. */
 bool sch__delays_at_limit(struct sch_limit_line *limits, const struct sch_limit_needs *taker,
@@ -27,15 +28,14 @@ bool sch__is_protected_at_limit(const struct sch_state *st, const struct sch_job
 				const struct sch_part *part, uint32_t reason, const struct sch_extra *extra,
 				struct sch_limit_needs *ret);
 
+void sch__limit_guard_open(struct sch_cycle *c);
+void sch__limit_guard_done(struct sch_cycle *c);
 /* The limits with this slice's starts, and the plans of the jobs that the cycle has passed. */
 struct sch_limit_line *sch__cycle_limits(struct sch_cycle *c);
 /* PLAN is ahead of all that is placed from now on. */
 void sch__limit_guard_keep(struct sch_cycle *c, const struct sch_plan *plan);
-/* JOB starts, and holds DEMAND until END_USEC. */
-void sch__limit_guard_take(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
-			   const struct sch_demand *demand, int64_t end_usec);
-/* Undoes that for JOB, which was only placed for a trial. */
-void sch__limit_guard_give_back(struct sch_cycle *c, const struct sch_job *job);
+/* START holds its limits until its end, unless it is cancelled. */
+void sch__limit_guard_start(struct sch_cycle *c, const struct sch_charge *start);
 /* When a job with NEEDS, which would now run until END_USEC, delays no job ahead: now, a later time if only plans are in
  * its way, or else INT64_MAX. */
 int64_t sch__limit_guard_allows(struct sch_cycle *c, const struct sch_limit_needs *needs, int64_t end_usec);

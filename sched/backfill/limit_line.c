@@ -188,6 +188,8 @@ bool sch__limit_line_add_if_ahead(struct sch_limit_line *limits, const struct sc
 	for (uint32_t i = 0; i < sch__plan_count(job); i++) {
 		int64_t start = sch__task_plan(job, i).start_usec, from = start > soonest ? start : soonest;
 
+		if (sch__is_open_ended(limits->st, start))
+			break;
 		sch__limit_line_add(limits,
 				    &(struct sch_limit_hold){.job = job,
 							     .part = part,

@@ -1,11 +1,14 @@
 /* sched/backfill/placement.c: see placement.h. */
 #include "sched/backfill/placement.h"
 
-#include "sched/backfill/capacity.h"
+#include "sched/backfill/charges.h"
 #include "sched/backfill/gap_fill.h"
 #include "sched/backfill/limit_guard.h"
+#include "sched/backfill/memo.h"
 #include "sched/backfill/planning.h"
-#include "sched/backfill/quota_turn.h"
+#include "sched/backfill/quota_order.h"
+#include "sched/backfill/shortcut_failures.h"
+#include "sched/backfill/shortcut_totals.h"
 #include "sched/fault/end_record.h"
 #include "sched/policy/limit.h"
 #include "sched/select/choose.h"
@@ -15,9 +18,7 @@
 #include "sched/state/demand.h"
 #include "sched/state/job_ids.h"
 #include "sched/state/plan.h"
-#include "sched/state/resv_index.h"
 #include "sched/state/room.h"
-#include "sched/state/tally.h"
 
 enum { MINUTE_SEC = 60, STEPS_PER_ALLOCATION = 16, MISSES_BEFORE_CHECK = 2 };
 
@@ -51,33 +52,6 @@ static int64_t expected_end(const struct sch_cycle *c, const struct sch_placemen
 	int64_t from = sch__counted_from(planned_start(c, p->job), c->now_usec);
 
 	return from + sch__resv_length(c->st, p->resv, from, sch__span(limit_of(p)));
-}
-
-/* ---- reservations ---- */
-
-bool sch__mask_reserved(struct sch_cycle *c, const struct sch_resv *resv, int64_t until_usec,
-			struct mu_bits *nodes)
-{
-	uint32_t count = sch__resvs_before(c->st, until_usec), words = c->st->node_count / 64 + 1;
-
-	if (resv) {
-		c->steps += count;
-		return sch__resv_mask(c->st, resv, c->now_usec, until_usec, nodes);
-	}
-	if (!count)
-		return false;
-	struct mu_bits *open = mu_map_get_u64(&c->resv_masks, (uint64_t)until_usec);
-
-	if (!open) {
-		open = mu_arena_reserve(c->arena, sizeof(*open));
-		*open = (struct mu_bits){mu_arena_reserve(c->arena, words * sizeof(uint64_t)), words};
-		memset(open->word, UINT8_MAX, words * sizeof(uint64_t));
-		(void)sch__resv_mask(c->st, NULL, c->now_usec, until_usec, open);
-		mu_map_put_u64(&c->resv_masks, (uint64_t)until_usec, open);
-		c->steps += count;
-	}
-	mu_bits_and(nodes, open);
-	return true;
 }
 
 /* ---- from nodes to CPUs and devices ---- */
@@ -116,20 +90,20 @@ static bool quota_load(const struct sch_cycle *c, const struct sch_placement *p,
 	return ret->leaf != NULL;
 }
 
+/* Its nodes can give a job more than it asked for, or another type of GPU, and so take it out of its standing. */
 static uint32_t exceeded_quota(const struct search *s)
 {
-	const struct sch_entitlement *right = s->scope->right;
-	const struct sch_placement *p = s->p;
+	const struct sch_job_standing *standing = &s->scope->rights.standing;
 	struct sch_quota_load load;
-	struct sch_quota_question question = {p->job, &load, p->is_additional, .is_placed = true};
-	bool applies = quota_load(s->c, p, &load);
-	uint32_t reason = applies ? sch__ledger_refusal(s->c->ledger, &question) : REASON_None;
 
-	if (reason || !right)
-		return reason;
-	if (!applies || !sch__holder_is_below(load.leaf, right->holder))
-		return p->job->het_count ? REASON_None : REASON_AccountQuota;
-	return sch__ledger_confirms(s->c->ledger, &question, right) ? REASON_None : REASON_AccountQuota;
+	if (!quota_load(s->c, s->p, &load))
+		return REASON_None;
+	uint32_t reason = sch__ledger_refusal(s->c->ledger, &load, true);
+
+	if (!reason && sch__ledger_standing(s->c->ledger, &load).kind > standing->kind &&
+	    !s->p->job->het_count)
+		return REASON_AccountQuota;
+	return reason;
 }
 
 static uint32_t exceeded_limit(const struct search *s)
@@ -167,7 +141,7 @@ static void allocate(const struct search *s, uint32_t count)
 	for (uint32_t i = 0; i < count; i++) {
 		start->alloc[i] = allocate_on(s, &pick[i]);
 		has_optional_cpus = has_optional_cpus || pick[i].optional_cpus;
-		if (!s->scope->urgent && mu_bits_test(&c->awaited, pick[i].node->rank))
+		if (!s->scope->rights.goes_first && mu_bits_test(&c->awaited, pick[i].node->rank))
 			SCH_SET(start, backfilled, true);
 	}
 	p->pick = pick;
@@ -232,6 +206,12 @@ static bool picks_match_request(const struct search *s, uint32_t count)
 	return !tasks && !gpus;
 }
 
+/* The plans on the nodes of SCOPE yield to the job; see gap_fill.h. */
+static bool fills_gap(const struct sch_scope *scope)
+{
+	return scope->rights.plans == SCH_SEE_CLAIMS && !scope->rights.goes_first;
+}
+
 /* Plans in a partition where the array ranks no higher would move here anyway if a task could start sooner. */
 static bool binds_other_tasks(const struct search *s, const struct sch_plan *plan)
 {
@@ -247,9 +227,9 @@ static uint32_t select_for_task(const struct search *s, const struct sch_search 
 	struct sch_view view = s->view;
 	struct sch_search beside_tasks = *among;
 
-	if (!count || !first || !first->next || s->scope->fills_gap || !binds_other_tasks(s, first))
+	if (!count || !first || !first->next || fills_gap(s->scope) || !binds_other_tasks(s, first))
 		return count;
-	view.own = s->scope->urgent ? SCH_OWN_CLAIMS : SCH_OWN_ALL;
+	view.own = s->scope->rights.goes_first ? SCH_OWN_CLAIMS : SCH_OWN_ALL;
 	beside_tasks.view = &view;
 	for (view.except = first; view.except; view.except = view.except->next) {
 		count = sch__line_choose(c->line, &beside_tasks, c->now_usec, s->until_usec, c->pick);
@@ -263,19 +243,15 @@ static uint32_t select_for_task(const struct search *s, const struct sch_search 
 
 static uint32_t select_beside_plans(const struct search *s, const struct mu_bits *nodes)
 {
-	struct sch_view view = s->view;
 	struct sch_search among = {
-	    .need = &s->need, .nodes = nodes, .required = &s->p->request->required, .view = &view};
+	    .need = &s->need, .nodes = nodes, .required = &s->p->request->required, .view = &s->view};
 
 	sch__cycle_line(s->c);
 	uint32_t count = s->scope->planned_nodes ? planned_nodes(s, &among) : select_for_task(s, &among);
 
 	/* Where CPUs are shared, a search assumes that the job takes the most it could of each node, and so may fail
-	 * although the planned tasks fit. With quotas, the plan of an owner may overlap those ahead of it. They keep their
-	 * place, since it will reclaim. */
-	if (!count && s->is_due && (s->need.share_full > 1 || s->c->ledger) && !s->p->job->het_count) {
-		if (s->c->ledger && view.plans == SCH_SEE_UNLESS_OUTRANKED)
-			view.plans = SCH_SEE_AHEAD;
+	 * although the planned tasks fit. */
+	if (!count && s->is_due && s->need.share_full > 1 && !s->p->job->het_count) {
 		count = planned_nodes(s, &among);
 		if (count && !picks_match_request(s, count))
 			return 0;
@@ -287,26 +263,26 @@ static bool plans_bind(const struct sch_cycle *c)
 {
 	bool any = c->line ? c->line->plan_count > 0 : c->st->plans.count > 0;
 
-	return any && (c->st->config.backfill || c->claims);
+	return any && (c->st->config.backfill || c->has_claims);
 }
 
 /* Whether the job looks where every job does, so that what is known of the available nodes holds for it. */
-static bool has_plain_scope(const struct search *s)
+static bool has_plain_scope(const struct sch_cycle *c, const struct sch_scope *scope,
+			    const struct sch_job *job)
 {
-	return sch__takes_shortcuts(s->c->st) && s->scope->nodes == &s->c->available &&
-	       !s->scope->wait_usec && !s->p->job->het_count;
+	return scope->nodes == &c->available && !job->het_count;
 }
 
-/* IS_SHARED: the result holds for every job with this request. */
-static uint32_t select_beside_running(const struct search *s, const struct mu_bits *nodes, bool is_shared)
+/* KNOWN is NULL unless the result holds for every job with this request. */
+static uint32_t select_beside_running(const struct search *s, const struct mu_bits *nodes,
+				      struct sch_known_room *known)
 {
 	struct sch_cycle *c = s->c;
-	const struct sch_request *request = s->p->request;
-	uint32_t count = sch__choose(&s->need, &c->overlay, nodes, &request->required,
-				     is_shared ? &request->notes->first_node : NULL, &c->steps, c->pick);
+	uint32_t count = sch__choose(&s->need, &c->overlay, nodes, &s->p->request->required,
+				     known ? &known->first_node : NULL, &c->steps, c->pick);
 
-	if (is_shared && !count)
-		request->notes->no_room = true;
+	if (known && !count)
+		known->has_none = true;
 	return count;
 }
 
@@ -320,16 +296,17 @@ static uint32_t select_nodes(const struct search *s)
 	mu_bits_and(&nodes, s->scope->nodes);
 	c->steps += c->st->node_count / 1024;
 	bool masked = sch__mask_reserved(c, s->p->resv, s->end_usec, &nodes) || s->view.cores_masked;
-
-	bool is_shared = has_plain_scope(s) && !masked && s->need.max_nodes == request->need.max_nodes;
+	bool is_shared = has_plain_scope(c, s->scope, s->p->job) && !masked &&
+			 s->need.max_nodes == request->need.max_nodes;
+	struct sch_known_room *known = is_shared ? sch__known_room(c, request) : NULL;
 
 	if (!plans_bind(c) && !s->scope->planned_nodes)
-		return select_beside_running(s, &nodes, is_shared);
+		return select_beside_running(s, &nodes, known);
 	uint32_t count = select_beside_plans(s, &nodes);
 
 	/* If running jobs alone are in the way, further jobs with this request need no search. */
-	if (!count && is_shared && ++request->notes->misses == MISSES_BEFORE_CHECK)
-		(void)select_beside_running(s, &nodes, true);
+	if (!count && known && ++known->misses == MISSES_BEFORE_CHECK)
+		(void)select_beside_running(s, &nodes, known);
 	return count;
 }
 
@@ -339,7 +316,7 @@ int64_t sch__plan_horizon(const struct sch_cycle *c, const struct sch_job *job, 
 
 	if (!planned || planned > now)
 		return now + length_usec;
-	return planned + length_usec > now ? planned + length_usec : now + 1;
+	return sch__after_now(c, planned + length_usec);
 }
 
 static struct search search_for(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p)
@@ -352,17 +329,20 @@ static struct search search_for(struct sch_cycle *c, const struct sch_scope *sco
 			   .scope = scope,
 			   .p = p,
 			   .need = p->request->need,
-			   .view = sch__cycle_view(c, scope, job, p->request->need.part, p->resv)};
+			   .view = sch__rights_view(st, &scope->rights, job, p->request->need.part, p->resv)};
 
 	s.need.packing = !st->config.first_fit && !job->het_count && sch__since(st, SCH_LEVEL_TASK_LAYOUT);
+	if (s.need.packing && c->ledger && sch__since(st, SCH_LEVEL_RECLAIM_BY_AMOUNT) &&
+	    sch__ledger_home(c->ledger, job)->guarantees)
+		s.need.packing_assoc = job->assoc;
 	s.view.cores_masked = sch__resv_parts(st);
 	s.end_usec = now + length + scope->wait_usec;
 	s.until_usec = sch__plan_horizon(c, job, length) + scope->wait_usec;
 	s.is_due = planned && planned <= now;
-	/* If its whole promised span is over it would meet no plan, but it may not take what was freed for a claim. */
-	if (s.until_usec <= now + 1 && !job->plan_claim && c->claims) {
+	/* A job that has waited through the whole span of its plan respects only claims. */
+	if (s.is_due && planned + length <= now && !job->plan_claim) {
 		s.view.plans = SCH_SEE_CLAIMS;
-		s.until_usec = now + 2;
+		s.until_usec = s.end_usec;
 	}
 	return s;
 }
@@ -373,38 +353,53 @@ static bool passes_quick_test(struct sch_cycle *c, const struct sch_scope *scope
 	const struct sch_request *request = p->request;
 	int64_t planned = planned_start(c, p->job);
 
-	if (scope->nodes != &c->available || p->job->het_count)
+	if (!has_plain_scope(c, scope, p->job))
 		return true;
-	if (request->notes->no_room)
-		return false;
 	/* The totals count the plans ahead and all reservations against the job, for its whole length. */
-	if (!c->st->config.backfill || scope->urgent || p->resv || (planned && planned <= c->now_usec))
-		return true;
-	return sch__may_fit_now(c, sch__queue_of(c, request->need.part), p->job, &request->least,
-				sch__length(limit_of(p)));
+	bool totals_hold = c->st->config.backfill && !scope->rights.goes_first && !p->resv &&
+			   !(planned && planned <= c->now_usec);
+
+	if (totals_hold && !sch__may_fit_now(c, sch__queue_of(c, request->need.part), p->job, &request->least,
+					     sch__length(limit_of(p))))
+		return false;
+	return !sch__known_room(c, request)->has_none;
+}
+
+static void show_reserved_cores(void *arg)
+{
+	sch__veil_off(arg);
+}
+
+/* For a trial: the cores that reservations keep from the job seem taken. */
+static void hide_reserved_cores(const struct search *s)
+{
+	struct sch_cycle *c = s->c;
+	struct sch_veil veil;
+
+	sch__veil_on(&veil, &c->overlay, c->arena, s->p->resv, c->now_usec, s->end_usec);
+	sch__journal_add(&c->journal, show_reserved_cores, &veil, sizeof veil);
+	c->steps += 2 * (uint64_t)veil.count;
 }
 
 /* Whether the job fits with LIMIT_SEC (0: its own) on at most MAX_NODES (0: any number). */
 static bool fits(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p,
 		 int64_t limit_sec, uint32_t max_nodes)
 {
-	struct sch_veil veil;
-
 	p->limit_sec = limit_sec;
 	p->plan = NULL;
 	if (!passes_quick_test(c, scope, p))
 		return false;
 	struct search s = search_for(c, scope, p);
+	size_t trial = sch__journal_begin(&c->journal);
 
 	if (max_nodes)
 		s.need.max_nodes = max_nodes;
-	sch__veil_on(&veil, &c->overlay, c->arena, p->resv, c->now_usec, s.end_usec);
-	c->steps += 2 * (uint64_t)veil.count;
+	hide_reserved_cores(&s);
 	uint32_t count = select_nodes(&s);
 
 	if (count)
 		allocate(&s, count);
-	sch__veil_off(&veil);
+	sch__journal_rollback(&c->journal, trial);
 	return count > 0;
 }
 
@@ -481,52 +476,46 @@ static bool fits_in_gap(struct sch_cycle *c, const struct sch_scope *scope, stru
 	const struct sch_request *request = p->request;
 	const struct sch_part *part = request->need.part;
 	int64_t length = sch__length(sch__job_limit_in(p->job, part));
-	struct sch_scope gap = {.nodes = &nodes, .fills_gap = true};
+	struct sch_scope gap = {.rights = scope->rights, .nodes = &nodes};
 
-	if (scope->nodes != &c->available || scope->urgent || p->resv || request->notes->no_room ||
+	if (scope->nodes != &c->available || scope->rights.goes_first || p->resv ||
 	    request->need.blocks_guarded ||
-	    !sch__may_fill_gap(c, sch__queue_of(c, part), p->job, &request->least, length))
+	    !sch__may_fill_gap(c, sch__queue_of(c, part), p->job, &request->least))
 		return false;
+	gap.rights.plans = SCH_SEE_CLAIMS;
 	mu_bits_copy(&nodes, &request->nodes);
 	mu_bits_and(&nodes, &c->available);
-	return sch__gap_nodes(sch__cycle_line(c), p->job, part, length, &nodes) &&
+	return sch__gap_nodes(sch__cycle_line(c), p->job, part, length, SCH_SEE_AHEAD, &nodes) &&
 	       sch__job_requeues(c->st, p->job) && fits_within_limits(c, &gap, p);
-}
-
-/* Whether a job in the order of the queue, which would run until END_USEC, must leave room in its quota to another. */
-static bool defers_in_quota(struct sch_cycle *c, const struct sch_placement *p, int64_t end_usec)
-{
-	struct sch_quota_load load;
-	struct sch_quota_question question = {p->job, &load, p->is_additional, .is_placed = true};
-
-	if (!quota_load(c, p, &load))
-		return false;
-	if (c->claims && !load.pinned && sch__ledger_crowds_out_claim(c->ledger, &question))
-		return true;
-	return sch__delays_turn(c, p->job, p->request->need.part, &load, end_usec);
 }
 
 /* For a job that has its nodes. */
 static enum sch_outcome judge_limits(struct sch_cycle *c, const struct sch_scope *scope,
 				     struct sch_placement *p)
 {
+	const struct sch_part *part = p->request->need.part;
+	uint32_t claims = c->has_claims ? sch__cycle_plans(c, p->job).claims : 0;
+	bool has_promise =
+	    (scope->rights.goes_first && !scope->rights.victims) || (claims && !p->is_additional);
+	int64_t end = expected_end(c, p);
 	struct sch_limit_needs needs;
+	struct sch_quota_load load;
 
 	if (p->reason)
 		return SCH_OVER_LIMIT;
-	/* The limits have no record of the job's own claims, so a further task asks for them as well. */
-	uint32_t beside = p->is_additional && p->job->tasks ? sch__cycle_plans(c, p->job).claims : 0;
-
-	if (scope->urgent || (p->job->plan_claim && !beside))
+	if (has_promise)
 		return SCH_FITS;
-	const struct sch_part *part = p->request->need.part;
-	int64_t end = expected_end(c, p);
-	bool defers = defers_in_quota(c, p, end);
-
-	sch__limit_needs(c->st, p->job, part, &p->demand, &needs);
-	for (size_t i = 0; i < needs.count; i++)
-		needs.amount[i] *= 1 + (int64_t)beside;
-	p->allowed_usec = defers ? INT64_MAX : sch__limit_guard_allows(c, &needs, end);
+	p->allowed_usec = c->now_usec;
+	if (quota_load(c, p, &load) &&
+	    sch__delays_quota_waiter(c, p->job, part, &load, end + scope->wait_usec)) {
+		p->allowed_usec = INT64_MAX;
+	} else if (!scope->rights.goes_first) {
+		sch__limit_needs(c->st, p->job, part, &p->demand, &needs);
+		/* The guard does not count the job's own claims, so a further task asks for them as well. */
+		for (size_t i = 0; i < needs.count; i++)
+			needs.amount[i] *= 1 + (int64_t)claims;
+		p->allowed_usec = sch__limit_guard_allows(c, &needs, end);
+	}
 	if (p->allowed_usec == c->now_usec)
 		return SCH_FITS;
 	p->reason = REASON_Priority;
@@ -537,7 +526,8 @@ static enum sch_outcome judge_limits(struct sch_cycle *c, const struct sch_scope
 static bool has_licenses(struct sch_cycle *c, const struct sch_scope *scope, const struct sch_placement *p,
 			 int64_t length_usec)
 {
-	struct sch_view view = sch__cycle_view(c, scope, p->job, p->request->need.part, p->resv);
+	struct sch_view view =
+	    sch__rights_view(c->st, &scope->rights, p->job, p->request->need.part, p->resv);
 	struct sch_view without_plans = view;
 	struct sch_line *line = sch__cycle_line(c);
 
@@ -546,19 +536,7 @@ static bool has_licenses(struct sch_cycle *c, const struct sch_scope *scope, con
 	       sch__line_licences(line, &view, c->now_usec, sch__plan_horizon(c, p->job, length_usec));
 }
 
-/* Whether the job may well fit, but would then defer to a job of its account. */
-static bool would_defer_to_turn(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p)
-{
-	const struct sch_job *job = p->job;
-
-	if (!c->ledger || scope->urgent || scope->nodes != &c->available || p->resv || job->het_count ||
-	    job->plan_start_usec)
-		return false;
-	p->limit_sec = 0;
-	return passes_quick_test(c, scope, p) && sch__waits_behind_turn(c, job, p->request->need.part);
-}
-
-enum sch_outcome sch__place(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p)
+static enum sch_outcome place(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p)
 {
 	const struct sch_part *part = p->request->need.part;
 	int64_t now = c->now_usec, rest = rest_of_resv_sec(c, p),
@@ -570,11 +548,6 @@ enum sch_outcome sch__place(struct sch_cycle *c, const struct sch_scope *scope, 
 		p->reason = REASON_Licenses;
 	if (p->reason)
 		return SCH_NOT_NOW;
-	if (would_defer_to_turn(c, scope, p)) {
-		p->reason = REASON_Priority;
-		p->allowed_usec = INT64_MAX;
-		return SCH_DEFERS;
-	}
 	if (fits_within_limits(c, scope, p) || fits_in_gap(c, scope, p))
 		return judge_limits(c, scope, p);
 	/* Plans and preemption know only the job's whole limit. */
@@ -582,8 +555,7 @@ enum sch_outcome sch__place(struct sch_cycle *c, const struct sch_scope *scope, 
 	return rest ? SCH_NOT_NOW : SCH_NO_ROOM;
 }
 
-enum sch_outcome sch__place_in_any_resv(struct sch_cycle *c, const struct sch_scope *scope,
-					struct sch_placement *p)
+enum sch_outcome sch__place(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p)
 {
 	uint32_t count = sch__resv_choices(c->st, p->job, c->choices);
 	uint32_t first_reason = count ? REASON_None : REASON_Reservation;
@@ -595,7 +567,7 @@ enum sch_outcome sch__place_in_any_resv(struct sch_cycle *c, const struct sch_sc
 		p->resv = c->choices[i];
 		if (!p->resv) /* It does not wait for a magnetic reservation, which it never asked for. */
 			first_reason = REASON_None;
-		enum sch_outcome outcome = sch__place(c, scope, p);
+		enum sch_outcome outcome = place(c, scope, p);
 
 		if (outcome != SCH_NO_ROOM && outcome != SCH_NOT_NOW)
 			return outcome;
@@ -620,41 +592,72 @@ enum sch_outcome sch__place_on_picks(struct sch_cycle *c, const struct sch_scope
 
 /* ---- starting ---- */
 
+/* How one node was before a job took a part of it. */
+struct taken_node {
+	struct sch_cycle *c;
+	const struct sch_node *node;
+	const Mu__AllocNode *row;
+	struct sch_guest *guest;
+	struct sch_line_end *ends;
+	bool exclusive, available;
+};
+
+static void give_back(void *arg)
+{
+	const struct taken_node *taken = arg;
+	struct sch_cycle *c = taken->c;
+	const struct sch_node *n = taken->node;
+
+	sch__room_give_row(sch__overlay_own(&c->overlay, n, c->arena), n, taken->row, taken->exclusive);
+	if (taken->available)
+		mu_bits_set(&c->available, n->rank);
+	if (c->overlay.guest)
+		c->overlay.guest[n->rank] = taken->guest;
+	c->line->ends[n->rank] = taken->ends;
+}
+
+static void take_node(struct sch_cycle *c, const struct sch_placement *p, const struct sch_node *n,
+		      const Mu__AllocNode *row, int64_t end_usec)
+{
+	const struct sch_need *need = &p->request->need;
+	struct sch_room *room = sch__overlay_own(&c->overlay, n, c->arena);
+
+	if (sch__in_trial(&c->journal)) {
+		struct taken_node taken = {.c = c,
+					   .node = n,
+					   .row = row,
+					   .guest = c->overlay.guest ? c->overlay.guest[n->rank] : NULL,
+					   .ends = sch__line_own_ends(c->line, n),
+					   .exclusive = need->exclusive,
+					   .available = mu_bits_test(&c->available, n->rank)};
+
+		sch__journal_add(&c->journal, give_back, &taken, sizeof taken);
+	}
+	sch__room_take_row(room, n, row, need->exclusive);
+	if (sch__room_full(room, n))
+		mu_bits_clear(&c->available, n->rank);
+	sch__line_ends(c->line, n, p->job, need->part, row, need->exclusive, end_usec);
+	if (need->careful || c->ledger)
+		sch__guest_add(&c->overlay, n, p->job, need->part, sch__row_cpus(row, c->arena), c->arena);
+}
+
 void sch__take(struct sch_cycle *c, const struct sch_placement *p)
 {
-	const struct sch_job *job = p->job;
-	const struct sch_need *need = &p->request->need;
-	uint32_t tasks = job->shape->grows ? UINT32_MAX : job->shape->ntasks;
+	struct sch_line *line = sch__cycle_line(c);
+	uint32_t tasks = p->job->shape->grows ? UINT32_MAX : p->job->shape->ntasks;
 	int64_t end = expected_end(c, p);
-	struct sch_quota_load load;
 
-	if (quota_load(c, p, &load))
-		sch__ledger_charge(c->ledger, job, SCH_CHARGE_START, &load, end);
-	if (c->st->accounts.policy.limits) {
-		sch__limit_note(c->st, job, need->part, &p->demand, job->time_limit_sec, 1, &c->extra);
-		sch__limit_guard_take(c, job, need->part, &p->demand, end);
-	}
+	sch__charge_start(c, p->job, p->request->need.part, p->resv, &p->demand, end);
 	for (uint32_t i = 0; i < p->count; i++) {
-		const struct sch_node *n = p->pick[i].node;
-		struct sch_room *room = sch__overlay_own(&c->overlay, n, c->arena);
 		Mu__AllocNode *row = p->start->alloc[i];
-		struct sch_begun begun = {n, row, end, need->exclusive, job, need->part};
 
-		sch__room_take_row(room, n, row, need->exclusive);
-		if (sch__room_full(room, n))
-			mu_bits_clear(&c->available, n->rank);
 		/* With more nodes than tasks, the last nodes have none. */
 		SCH_SET(row, tasks, row->tasks < tasks ? row->tasks : tasks);
 		tasks -= row->tasks;
-		sch__list_add(c, &c->begun, mu_arena_dup(c->arena, &begun, sizeof begun));
-		if (c->line)
-			sch__line_ends(c->line, n, job, need->part, row, need->exclusive, end);
-		if (need->careful)
-			sch__guest_add(&c->overlay, n, job, need->part, sch__row_cpus(row, c->arena),
-				       c->arena);
+		take_node(c, p, p->pick[i].node, row, end);
 	}
-	if (c->line)
-		sch__line_lic(c->line, job, c->now_usec, c->now_usec + sch__span(limit_of(p)), NULL);
+	sch__journal_save(&c->journal, &line->lic, sizeof(void *));
+	sch__line_lic(line, p->job, c->now_usec, c->now_usec + sch__span(limit_of(p)), NULL);
 }
 
 void sch__start(struct sch_cycle *c, struct sch_placement *const *p, uint32_t count)
@@ -662,6 +665,9 @@ void sch__start(struct sch_cycle *c, struct sch_placement *const *p, uint32_t co
 	Mu__Start *first = p[0]->start;
 	uint32_t rows = 0;
 
+	for (uint32_t k = 0; k < count; k++)
+		sch__take(c, p[k]);
+	sch__cancel_charge(c, p[0]->job, SCH_CHARGE_RESUME);
 	if (count > 1)
 		first->with = mu_arena_reserve(c->arena, count * sizeof(void *));
 	for (uint32_t k = 0; k < count; k++) {
@@ -672,8 +678,7 @@ void sch__start(struct sch_cycle *c, struct sch_placement *const *p, uint32_t co
 		sch__plans_after_start(c, p[k]->job, p[k]->plan);
 		rows += 1 + p[k]->count;
 	}
-	sch__list_add(c, &c->starts, first);
-	sch__cycle_charge(c, mu__start__get_packed_size(first) + 4, rows);
+	sch__decision_add(c, &c->decision.starts, first, mu__start__get_packed_size(first) + 4, rows);
 	c->load_version++;
 	c->settled = false;
 }

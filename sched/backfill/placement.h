@@ -1,6 +1,6 @@
 /* sched/backfill/placement.h: the one search for a start now, and the one way to start.
  *
- * Every job starts by sch__place, sch__take and sch__start, whether in the order of the queue, on a claim, to resume or
+ * Every job starts by sch__place and sch__start, whether in the order of the queue, on a claim, to resume or
  * as a component. The routes differ only in their scope. */
 #ifndef SCHED_BACKFILL_PLACEMENT_H
 #define SCHED_BACKFILL_PLACEMENT_H
@@ -29,21 +29,18 @@ enum sch_outcome {
 	SCH_NO_ROOM,
 	SCH_NOT_NOW,	/* its reservation or its licenses */
 	SCH_OVER_LIMIT, /* whole cores and nodes can be more than it asked for, and limits count what is held */
-	SCH_DEFERS	/* to a job ahead that needs the same limit; see limit_guard.h */
+	SCH_DEFERS /* to a job ahead that needs the same limit or quota; see limit_guard.h and quota_order.h */
 };
 
-/* Looks for nodes, and takes nothing. */
+/* Looks for nodes in each reservation that the job may use, and takes nothing. P->resv is the last one that was tried. */
 enum sch_outcome sch__place(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p);
-/* The same in each reservation that the job may use, until it fits. P->resv is the last one that was tried. */
-enum sch_outcome sch__place_in_any_resv(struct sch_cycle *c, const struct sch_scope *scope,
-					struct sch_placement *p);
 /* The same on the first COUNT nodes of c->pick, which have room and no reserved cores. */
 enum sch_outcome sch__place_on_picks(struct sch_cycle *c, const struct sch_scope *scope,
 				     struct sch_placement *p, uint32_t count);
 
-/* Takes the nodes, licenses and limits of P, which fits, from all that is placed afterwards. */
+/* For a trial: takes the nodes, licenses and limits of P, which fits, from all that is placed afterwards. */
 void sch__take(struct sch_cycle *c, const struct sch_placement *p);
-/* Adds the start to the decision. P has the COUNT components of one job in their order, all taken. */
+/* Takes them for good, and adds the start to the decision. P has the COUNT components of one job in their order. */
 void sch__start(struct sch_cycle *c, struct sch_placement *const *p, uint32_t count);
 
 /* How far a job of that length must look for plans. Once it is due it may have its promised place, whatever is planned
@@ -51,8 +48,5 @@ void sch__start(struct sch_cycle *c, struct sch_placement *const *p, uint32_t co
 int64_t sch__plan_horizon(const struct sch_cycle *c, const struct sch_job *job, int64_t length_usec);
 /* The timeline knows only numbers. True if the first COUNT of c->pick have CPUs near their devices as the nodes are now. */
 bool sch__cpus_are_near(struct sch_cycle *c, const struct sch_need *need, uint32_t count);
-/* Takes from NODES those that reservations keep from a job in RESV from now until UNTIL_USEC. True if it may have. */
-bool sch__mask_reserved(struct sch_cycle *c, const struct sch_resv *resv, int64_t until_usec,
-			struct mu_bits *nodes);
 
 #endif

@@ -2,11 +2,12 @@
 #include "sched/backfill/planning.h"
 
 #include "proto/base/map_walk.h"
+#include "sched/backfill/charges.h"
 #include "sched/backfill/fold.h"
 #include "sched/backfill/limit_guard.h"
-#include "sched/backfill/plan_quota.h"
-#include "sched/backfill/quota_room.h"
-#include "sched/backfill/reclaim.h"
+#include "sched/backfill/memo.h"
+#include "sched/backfill/plan_bounds.h"
+#include "sched/backfill/shortcut_failures.h"
 #include "sched/backfill/victim_list.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
@@ -17,8 +18,6 @@
 enum { ARRAY_PLAN_NODES_MAX = 4096 };
 /* The plans ahead in a partition, times the possible victims, up to which a plan counts on preemption. */
 enum { PREEMPTING_PLANS_WORK = 512 };
-enum { PLANS_PER_STEP = 16 };
-enum { AT_ONCE_USEC = 2 };
 enum { BYTES_PER_PLAN = 24, BYTES_PER_PLANNED_NODE = 10 };
 
 /* The visit of one job in one partition. */
@@ -32,38 +31,35 @@ struct planning {
 	int64_t from_usec;	   /* the earliest start that it may be given */
 	uint32_t kept, kept_nodes; /* the plans that are counted as ahead so far */
 	bool changed;
-	bool
-	    preempts_in_place; /* it searches without preemption, but its plans may stand on preemptible jobs */
-	bool was_limited;      /* see sch_start_search */
+	bool preempts_in_place; /* it searches without preemption, but its plans may count on it */
+	bool was_limited;	/* see sch_start_search */
+	struct sch_limit_line *limits;
 	struct sch_limit_needs *needs;
-	/* From when on its first plan may be that of an owner, which reclaims and respects only claims. 0: never. */
-	int64_t owner_from_usec;
-	struct sch_entitlement right;
 };
 
 /* ---- bookkeeping ---- */
 
 void sch__plans_changed(struct sch_cycle *c, const struct sch_job *job)
 {
+	struct sch_job_notes *notes = sch__notes(c, job->id);
 	size_t bytes = BYTES_PER_PLAN;
 
-	if (c->ledger)
-		sch__charge_claims(c, job);
+	sch__charge_claims(c, job);
 	if (job->plan_start_usec)
 		c->settled = false;
+	if (notes->is_replanned)
+		return;
 	for (const struct sch_plan *plan = sch__line_plans(c->line, job->id); plan; plan = plan->next)
 		bytes += BYTES_PER_PLAN + (size_t)plan->count * BYTES_PER_PLANNED_NODE;
-	if (mu_map_put_u64(&c->is_replanned, job->id, c))
-		return;
-	sch__list_add(c, &c->replanned, (void *)job);
-	sch__cycle_charge(c, bytes, 1);
+	notes->is_replanned = true;
+	sch__decision_add(c, &c->decision.replanned, (void *)job, bytes, 1);
 }
 
 void sch__write_plans(struct sch_cycle *c, Mu__Decided *decision)
 {
-	decision->plan = mu_arena_reserve(c->arena, c->replanned.count * sizeof(void *));
-	for (size_t i = 0; i < c->replanned.count; i++) {
-		const struct sch_job *job = c->replanned.v[i];
+	decision->plan = mu_arena_reserve(c->arena, c->decision.replanned.count * sizeof(void *));
+	for (size_t i = 0; i < c->decision.replanned.count; i++) {
+		const struct sch_job *job = c->decision.replanned.v[i];
 		const struct sch_plan *first = sch__line_plans(c->line, job->id);
 
 		if (!sch__all_started(c, job) && (first || job->plan_start_usec))
@@ -90,9 +86,9 @@ static void count_plans(struct sch_cycle *c, const struct sch_job *job, int sign
 		return;
 	struct sch_queue *q = sch__queue_of(c, plans.part);
 
-	sch__quota_count(c, q, job, sign * (int)plans.count);
+	sch__count_plans(c, q, job, sign * (int)plans.count);
 	if (counts_as_ahead(c, q, job))
-		sch__quota_count_ahead(q, job, sign * (int)plans.count);
+		sch__count_plans_ahead(q, job, sign * (int)plans.count);
 	if (sch__cycle_has_passed(c, q, job))
 		sch__line_forget(c->line);
 }
@@ -101,11 +97,6 @@ void sch__uncount_plans(struct sch_cycle *c, const struct sch_job *job)
 {
 	sch__cycle_line(c);
 	count_plans(c, job, -1);
-}
-
-void sch__recount_plans(struct sch_cycle *c, const struct sch_job *job)
-{
-	count_plans(c, job, 1);
 }
 
 static void drop_all(struct sch_cycle *c, const struct sch_job *job)
@@ -131,8 +122,8 @@ void sch__pass_plans(struct sch_cycle *c, struct sch_queue *q, const struct sch_
 
 	if (plans.part != q->part)
 		return;
-	sch__quota_count_ahead(q, job, (int)plans.count);
-	sch__quota_passed(c, q, job, plans.count);
+	sch__count_plans_ahead(q, job, (int)plans.count);
+	sch__note_planned_ahead(c, q, job, plans.count);
 }
 
 /* ---- one plan ---- */
@@ -149,51 +140,37 @@ static bool stands(const struct planning *p, const struct sch_view *job_view, co
 		view.plans = SCH_SEE_CLAIMS;
 		view.own = SCH_OWN_CLAIMS;
 	}
-	/* A claim was checked from the time of the preemption on, but begins a microsecond later. */
-	int64_t until = plan->until_usec;
-
-	if (plan->claim && until > plan->from_usec + 1)
-		until--;
-	if (sch__line_holds(p->c->line, &search, plan, plan->from_usec, until))
+	if (sch__line_holds(p->c->line, &search, plan, plan->from_usec, plan->until_usec))
 		return true;
-	return p->preempts_in_place && sch__holds_after_preemption(p->c->line, &search, plan);
+	return p->preempts_in_place && sch__holds_after_preemption(p->c->line, &p->c->journal, &search, plan);
 }
 
-static bool is_planned_as_owner(const struct planning *p)
-{
-	return p->owner_from_usec && !p->kept;
-}
-
-static bool stands_as_owner(const struct planning *p, const struct sch_view *job_view,
-			    const struct sch_plan *plan)
+/* An overdue plan keeps its end, but its job may not start if it would then run into a reservation. */
+static bool is_late_for_reservation(const struct planning *p, const struct sch_plan *plan)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
-	struct sch_view view = *job_view;
 
-	if (!is_planned_as_owner(p) || plan->claim || plan->start_usec < p->owner_from_usec)
+	if (plan->start_usec >= p->c->now_usec || p->view.resv)
 		return false;
 	for (uint32_t i = 0; i < plan->count; i++)
 		mu_bits_set(&nodes, plan->pick[i].node->rank);
-	view.plans = SCH_SEE_CLAIMS;
-	struct sch_moved_end *moved = sch__assume_reclaim(p->c, sch__reclaim_list(p->c, &p->right), &nodes);
-	bool has_room = stands(p, &view, plan);
-
-	sch__restore_ends(p->c->line, moved);
-	return has_room;
+	sch__mask_reserved(p->c, NULL, p->c->now_usec + p->length_usec, &nodes);
+	return mu_bits_count(&nodes) < plan->count;
 }
 
 static bool may_stay(const struct planning *p, const struct sch_view *view, const struct sch_plan *plan)
 {
-	if (plan->from_usec < p->from_usec || !(stands(p, view, plan) || stands_as_owner(p, view, plan)))
+	if (plan->from_usec < p->from_usec || !stands(p, view, plan) || is_late_for_reservation(p, plan))
 		return false;
 	/* The victims of a claim may still hold its limits, for as long as they are slow to leave. */
-	return plan->claim ||
-	       sch__limits_first(&p->c->limits, p->needs, SCH_LIMITS_WITH_ALL_PLANS, plan->from_usec,
+	return plan->claim || plan->is_open_ended ||
+	       sch__limits_first(p->limits, p->needs, SCH_LIMITS_WITH_ALL_PLANS, plan->from_usec,
 				 plan->until_usec - plan->from_usec) == plan->from_usec;
 }
 
-static int64_t search_start(struct planning *p, const struct sch_view *view, int64_t from_usec,
-			    int64_t before_usec, struct sch_pick *pick, uint32_t *ret_count)
+/* Returns the start, with the nodes in c->pick; 0 if there is none. */
+static int64_t find_start(struct planning *p, const struct sch_view *view, int64_t from_usec,
+			  int64_t before_usec, uint32_t *ret_count)
 {
 	struct sch_start_range range = {from_usec > p->from_usec ? from_usec : p->from_usec, before_usec,
 					p->length_usec};
@@ -201,82 +178,33 @@ static int64_t search_start(struct planning *p, const struct sch_view *view, int
 					  .request = p->request,
 					  .view = view,
 					  .switches_until_usec = sch__switch_moment(p->c->st, p->job),
-					  .limits = &p->c->limits,
+					  .limits = p->limits,
 					  .needs = p->needs};
-	int64_t start = sch__earliest_start(&search, &range, pick, ret_count);
+	int64_t start = sch__earliest_start(&search, &range, p->c->pick, ret_count);
 
 	p->was_limited = search.was_limited;
 	return start;
-}
-
-/* Returns the start, with the nodes in *RET_PICK; 0 if there is none. */
-static int64_t search_as_owner(struct planning *p, const struct sch_view *job_view, int64_t from_usec,
-			       int64_t before_usec, struct sch_pick **ret_pick, uint32_t *ret_count)
-{
-	struct sch_cycle *c = p->c;
-	struct sch_view view = *job_view;
-	uint32_t count = 0;
-
-	if (from_usec < p->owner_from_usec)
-		from_usec = p->owner_from_usec;
-	if (from_usec >= before_usec)
-		return 0;
-	struct sch_pick *pick = mu_arena_reserve(c->arena, (c->st->node_count + 1) * sizeof(*pick));
-	struct sch_moved_end *moved =
-	    sch__assume_reclaim(c, sch__reclaim_list(c, &p->right), &p->request->nodes);
-
-	view.plans = SCH_SEE_CLAIMS;
-	int64_t start = search_start(p, &view, from_usec, before_usec, pick, &count);
-
-	sch__restore_ends(c->line, moved);
-	/* If a reclaim made room at once, something else has kept the job from that in its round. */
-	if (start <= c->now_usec + AT_ONCE_USEC)
-		return 0;
-	*ret_pick = pick;
-	*ret_count = count;
-	return start;
-}
-
-/* Returns the start, with the nodes in c->pick; 0 if there is none. */
-static int64_t find_start(struct planning *p, const struct sch_view *view, int64_t from_usec,
-			  int64_t before_usec, uint32_t *ret_count)
-{
-	int64_t start = search_start(p, view, from_usec, before_usec, p->c->pick, ret_count);
-
-	if (!is_planned_as_owner(p))
-		return start;
-	struct sch_pick *pick = NULL;
-	int64_t sooner = search_as_owner(p, view, from_usec, start ? start : before_usec, &pick, ret_count);
-
-	if (!sooner)
-		return start;
-	memcpy(p->c->pick, pick, *ret_count * sizeof(*pick));
-	return sooner;
 }
 
 /* Whether every later job with this request will respect at least the plans that this one does. */
 static bool sees_final_load(const struct planning *p)
 {
 	return p->q->pool->plans == p->q->pool->plans_ahead && !p->view.resv && !p->view.licenses &&
-	       !p->from_usec && !p->request->need.switches && !is_planned_as_owner(p);
+	       !p->from_usec && !p->request->need.switches;
 }
 
 static int64_t find_start_in_window(struct planning *p, const struct sch_view *view, uint32_t *ret_count)
 {
 	struct sch_cycle *c = p->c;
-	struct sch_request_notes *notes = p->request->notes;
-	bool is_final = sees_final_load(p) && view->own >= SCH_OWN_AHEAD;
-	bool is_known = sch__takes_shortcuts(c->st) && notes->unplannable_usec &&
-			notes->unplannable_epoch == c->line->epoch;
+	struct sch_failure *failure =
+	    sees_final_load(p) && view->own >= SCH_OWN_AHEAD ? sch__plan_failure(c, p->request) : NULL;
 
-	if (is_final && is_known && p->length_usec >= notes->unplannable_usec)
+	if (failure && sch__has_failed(failure, p->length_usec))
 		return 0;
-	int64_t start = find_start(p, view, c->now_usec + 1, c->window_end_usec + 1, ret_count);
+	int64_t start = find_start(p, view, c->now_usec + 1, sch__window_end(c) + 1, ret_count);
 
-	if (is_final && !start && !p->was_limited) {
-		notes->unplannable_usec = p->length_usec;
-		notes->unplannable_epoch = c->line->epoch;
-	}
+	if (failure && !start && !p->was_limited)
+		failure->length_usec = p->length_usec;
 	return start;
 }
 
@@ -286,22 +214,20 @@ static int64_t find_new_start(struct planning *p, const struct sch_view *view, i
 {
 	struct sch_cycle *c = p->c;
 
-	if (before_usec <= c->window_end_usec)
+	if (before_usec <= sch__window_end(c))
 		return find_start(p, view, c->now_usec + 1, before_usec, ret_count);
 	int64_t start = find_start_in_window(p, view, ret_count);
 
 	if (start || p->kept || !sch__plans_beyond_window(c, p->q, p->job, p->request))
 		return start;
-	return find_start(p, view, c->window_end_usec + 1, before_usec, ret_count);
+	return find_start(p, view, sch__window_end(c) + 1, before_usec, ret_count);
 }
 
 static void keep(struct planning *p, struct sch_plan *plan)
 {
 	plan->is_kept = true;
 	sch__limit_guard_keep(p->c, plan);
-	sch__quota_count(p->c, p->q, p->job, 1);
-	sch__quota_count_ahead(p->q, p->job, 1);
-	p->c->last_kept = p->job;
+	sch__count_kept_plan(p->c, p->q, p->job);
 	p->kept++;
 	p->kept_nodes += plan->count;
 }
@@ -322,7 +248,7 @@ static bool disturbs(struct planning *p, const struct sch_plan *plan)
 
 	if (p->q->pool->plans == p->q->pool->plans_ahead)
 		return false;
-	return p->needs->count || sch__quota_is_exceeded(p->c, p->q) || !stands(p, &everything, plan);
+	return p->needs->count || sch__has_too_many_plans(p->c, p->q) || !stands(p, &everything, plan);
 }
 
 /* Plans a task on the first COUNT nodes of c->pick. */
@@ -393,7 +319,7 @@ static void revise(struct planning *p, uint32_t count, uint32_t wanted)
 {
 	struct sch_cycle *c = p->c;
 
-	sch__quota_count(c, p->q, p->job, -(int)count);
+	sch__count_plans(c, p->q, p->job, -(int)count);
 	for (struct sch_plan **next = list_plans(c, p->job, count); *next; next++) {
 		struct sch_plan *plan = *next;
 
@@ -436,7 +362,7 @@ static const struct sch_request *request_for_move(const struct planning *p, cons
 		    !has_job_between(q, p->job, &there, &p->view.rank))
 			continue;
 		if (!narrowed)
-			narrowed = sch__cycle_copy_request(c, p->request);
+			narrowed = sch__copy_request(c, p->request);
 		mu_bits_andnot(&narrowed->nodes, &q->part->nodes);
 	}
 	return narrowed ? narrowed : p->request;
@@ -471,101 +397,42 @@ static void extend(struct planning *p, uint32_t wanted)
 	}
 }
 
-/* An owner reclaims when it has room in its quota, and then waits for its victims' grace time. */
-static void find_owner_time(struct planning *p)
-{
-	struct sch_cycle *c = p->c;
-	const struct sch_part *part = p->q->part;
-
-	if (!c->ledger || !c->st->config.backfill || p->view.resv || sch__first_part(c->st, p->job) != part ||
-	    sch__cycle_plans(c, p->job).claims)
-		return;
-	int64_t room_at = sch__quota_room_at(c, p->job, part, &p->right.holder);
-
-	if (room_at > c->now_usec)
-		p->owner_from_usec = room_at + part->row->conf->grace_time_sec * SCH_USEC;
-	else if (room_at)
-		p->owner_from_usec = c->now_usec + AT_ONCE_USEC;
-}
-
 static struct planning planning_of(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 				   const struct sch_request *request, const struct sch_resv *resv,
 				   struct sch_limit_needs *needs)
 {
-	static const struct sch_scope in_order;
+	struct sch_rights rights = sch__job_rights(c->st, c->ledger, job, q->part, NULL);
 	struct planning p = {.c = c,
 			     .q = q,
 			     .job = job,
 			     .request = request,
 			     .needs = needs,
-			     .view = sch__cycle_view(c, &in_order, job, q->part, resv),
+			     .view = sch__rights_view(c->st, &rights, job, q->part, resv),
 			     .length_usec = sch__length(sch__job_limit_in(job, q->part))};
 
 	p.view.own = SCH_OWN_ALL;
 	sch__cycle_line(c);
 	sch__limit_needs(c->st, job, q->part, NULL, needs);
 	if (needs->count)
-		sch__cycle_limits(c);
-	find_owner_time(&p);
+		p.limits = sch__cycle_limits(c);
 	return p;
 }
 
-int64_t sch__owner_expected_start(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
-				  const struct sch_quota_holder *leaf)
+/* If the job will preempt when its planned start has come, lets its plans count on that. Only near the head of the queue
+ * does the search for a start do so, too. */
+static void count_on_preemption(struct planning *p)
 {
-	struct sch_plan_summary plans = sch__cycle_plans(c, job);
+	struct sch_cycle *c = p->c;
 
-	if (plans.part != part || plans.claims || job->het_count || !c->st->config.backfill)
-		return plans.start_usec;
-	struct sch_limit_needs no_limits = {.job = job};
-	struct planning p = {.c = c,
-			     .job = job,
-			     .request = sch__cycle_request(c, job, part),
-			     .view = sch__view(c->st, job, part, NULL),
-			     .length_usec = sch__length(sch__job_limit_in(job, part)),
-			     .needs = &no_limits,
-			     .owner_from_usec = c->now_usec + AT_ONCE_USEC,
-			     .right.holder = leaf};
-	struct sch_pick *pick = NULL;
-	uint32_t count = 0;
-	const struct sch_plan *plan = sch__line_plans(sch__cycle_line(c), job->id);
+	if (!c->st->config.backfill || p->view.resv || !sch__preempts_in(c->st, p->job, p->q->part))
+		return;
+	const struct sch_victim_list *list = sch__victim_list(c, p->job, p->q->part, SCH_LOWER_JOBS);
+	uint64_t victims = c->st->exempts.count + (list ? list->count : 0);
 
-	if (!plan)
-		return plans.start_usec;
-	/* A plan that stands may still be late: it waits for the plans of the account's borrowers, and the job will not. */
-	int64_t before = stands_as_owner(&p, &p.view, plan) ? plans.start_usec : INT64_MAX;
-	int64_t start = search_as_owner(&p, &p.view, 0, before, &pick, &count);
-
-	return start ? start : plans.start_usec;
-}
-
-/* Plans count on preempting only the jobs that no quota can come to protect. */
-static bool runs_jobs_outside_quotas(const struct sch_state *st)
-{
-	const struct sch_quota_tree *tree = st->accounts.quotas;
-
-	return !tree || st->running.count > tree->by_start.count || tree->holder[0]->rest->by_end.count;
-}
-
-/* Whether the job will preempt when its planned start has come. */
-static bool will_preempt(const struct planning *p)
-{
-	const struct sch_state *st = p->c->st;
-
-	return st->config.preempt_by != SCH_BY_NOTHING && st->config.backfill && !p->view.resv &&
-	       runs_jobs_outside_quotas(st) && sch__first_part(st, p->job) == p->q->part;
-}
-
-/* Whether it is near enough to the head of the queue for its search to count on that. */
-static bool counts_on_preemption(const struct planning *p)
-{
-	const struct sch_state *st = p->c->st;
-	const struct sch_victim_list *list = sch__victim_list(p->c, p->job, p->q->part);
-	uint64_t victims = st->exempts.count + (list ? list->count : 0);
-
-	if (victims && p->c->ledger) /* The list has few of the jobs that the search would look at. */
-		victims = st->running.count;
-	return victims && victims * p->q->plans_ahead < PREEMPTING_PLANS_WORK;
+	if (victims && victims * p->q->plans_ahead < PREEMPTING_PLANS_WORK)
+		sch__assume_preemption(c->line, &c->journal, p->job, p->request);
+	else
+		p->preempts_in_place = victims > 0;
 }
 
 static void finish(const struct planning *p)
@@ -573,21 +440,19 @@ static void finish(const struct planning *p)
 	if (p->changed)
 		sch__plans_changed(p->c, p->job);
 	if (p->kept)
-		sch__quota_passed(p->c, p->q, p->job, p->kept);
+		sch__note_planned_ahead(p->c, p->q, p->job, p->kept);
 }
 
-enum occasion { WAITS_FOR_NODES, MAY_NOT_PREEMPT, WAITS_FOR_LIMIT };
-
-static void plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
-		     const struct sch_request *request, const struct sch_resv *resv, int64_t from_usec,
-		     enum occasion occasion)
+void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+		   const struct sch_request *request, const struct sch_resv *resv, int64_t from_usec,
+		   enum sch_occasion occasion)
 {
 	struct sch_limit_needs needs;
 	struct sch_plan_summary plans = sch__cycle_plans(c, job);
 	bool is_here = plans.part == q->part;
 
 	/* The timeline knows how many cores a reservation holds, but not which. */
-	if (!sch__plans_in(c, q, job) || (resv && resv->part_count)) {
+	if (!(sch__plans_in(c, q, job) || plans.claims) || (resv && resv->part_count)) {
 		sch__drop_plans(c, q, job);
 		return;
 	}
@@ -595,14 +460,11 @@ static void plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_
 		return;
 	struct planning p = planning_of(c, q, job, request, resv, &needs);
 	uint32_t wanted = sch__plans_wanted(c, job);
-	bool preempts = occasion != MAY_NOT_PREEMPT && will_preempt(&p);
-	struct sch_moved_end *moved = NULL;
+	size_t trial = sch__journal_begin(&c->journal);
 
-	if (preempts && counts_on_preemption(&p))
-		moved = sch__assume_preemption(c->line, job, request);
-	else
-		p.preempts_in_place = preempts && (c->st->exempts.count || sch__victim_list(c, job, q->part));
-	if (occasion == WAITS_FOR_LIMIT && wanted > plans.count)
+	if (occasion != SCH_MAY_NOT_PREEMPT)
+		count_on_preemption(&p);
+	if (occasion == SCH_WAITS_FOR_LIMIT && wanted > plans.count)
 		wanted = plans.count ? plans.count : 1;
 	p.from_usec = from_usec;
 	if (is_here)
@@ -611,26 +473,8 @@ static void plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_
 		take_over(&p, &plans);
 	if (p.kept || !plans.count)
 		extend(&p, wanted);
-	sch__restore_ends(c->line, moved);
+	sch__journal_rollback(&c->journal, trial);
 	finish(&p);
-}
-
-void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
-		   const struct sch_request *request, const struct sch_resv *resv, int64_t from_usec)
-{
-	plan_job(c, q, job, request, resv, from_usec, WAITS_FOR_NODES);
-}
-
-void sch__plan_at_limit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
-			const struct sch_request *request)
-{
-	plan_job(c, q, job, request, NULL, 0, WAITS_FOR_LIMIT);
-}
-
-void sch__plan_without_preemption(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
-				  const struct sch_request *request)
-{
-	plan_job(c, q, job, request, NULL, 0, MAY_NOT_PREEMPT);
 }
 
 void sch__keep_future_plans(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
@@ -644,7 +488,7 @@ void sch__keep_future_plans(struct sch_cycle *c, struct sch_queue *q, const stru
 	struct planning p = planning_of(c, q, job, request, resv, &needs);
 	uint32_t wanted = sch__plans_wanted(c, job);
 
-	sch__quota_count(c, q, job, -(int)plans.count);
+	sch__count_plans(c, q, job, -(int)plans.count);
 	for (struct sch_plan **next = list_plans(c, job, plans.count); *next; next++) {
 		struct sch_plan *plan = *next;
 		bool is_future = plan->start_usec > c->now_usec + 1;
@@ -680,90 +524,24 @@ void sch__plans_after_start(struct sch_cycle *c, const struct sch_job *job, cons
 	sch__plans_changed(c, job);
 }
 
-void sch__plan_claim(struct sch_cycle *c, const struct sch_plan_draft *draft)
+void sch__claim(struct sch_cycle *c, const struct sch_placement *p, int64_t start_usec)
 {
-	const struct sch_job *job = draft->job;
+	const struct sch_job *job = p->job;
+	const struct sch_need *need = &p->request->need;
+	struct sch_plan_draft draft = {
+	    job,     need,     start_usec,   sch__length(sch__job_limit_in(job, need->part)),
+	    p->pick, p->count, .claim = true};
 
 	sch__uncount_plans(c, job);
 	for (struct sch_plan **next = list_plans(c, job, sch__cycle_plans(c, job).count); *next; next++) {
 		if ((*next)->claim)
 			continue;
 		sch__line_unplan(c->line, *next);
-		if ((*next)->part == draft->need->part)
+		if ((*next)->part == need->part)
 			break;
 	}
-	sch__line_plan(c->line, draft);
+	sch__line_plan(c->line, &draft);
 	count_plans(c, job, 1);
+	c->has_claims = true;
 	sch__plans_changed(c, job);
-	c->claims = true;
-}
-
-bool sch__claim_stands(struct sch_cycle *c, const struct sch_plan *claim)
-{
-	struct planning p = {.c = c, .request = sch__cycle_request(c, claim->job, claim->part)};
-	struct sch_view view = sch__view(c->st, claim->job, claim->part, NULL);
-
-	return stands(&p, &view, claim);
-}
-
-void sch__drop_claim(struct sch_cycle *c, struct sch_plan *claim)
-{
-	sch__uncount_plans(c, claim->job);
-	sch__line_unplan(c->line, claim);
-	sch__recount_plans(c, claim->job);
-	sch__plans_changed(c, claim->job);
-}
-
-/* ---- plans that a claim displaces ---- */
-
-static bool holds_beside_claims(struct sch_cycle *c, const struct sch_plan *plan)
-{
-	const struct sch_request *request = sch__cycle_request(c, plan->job, plan->part);
-	struct sch_view view = sch__view(c->st, plan->job, plan->part, NULL);
-	struct sch_search search = {.need = &request->need, .nodes = &request->nodes, .view = &view};
-
-	view.plans = SCH_SEE_CLAIMS;
-	view.own = SCH_OWN_CLAIMS;
-	return sch__line_holds(c->line, &search, plan, plan->from_usec, plan->until_usec) ||
-	       sch__holds_after_preemption(c->line, &search, plan);
-}
-
-static bool overlaps(const struct sch_plan *plan, const struct mu_bits *nodes, int64_t until_usec)
-{
-	for (uint32_t i = 0; plan->from_usec < until_usec && i < plan->count; i++)
-		if (mu_bits_test(nodes, plan->pick[i].node->rank))
-			return true;
-	return false;
-}
-
-void sch__mark_displaced_plans(struct sch_cycle *c, const struct sch_job *job)
-{
-	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
-	const struct sch_plan *first = sch__line_plans(c->line, job->id);
-	struct mu_map_walk walk;
-	int64_t until_usec = 0;
-	uint64_t id = 0;
-
-	if (!first)
-		return;
-	for (const struct sch_plan *claim = first; claim && claim->claim; claim = claim->next) {
-		for (uint32_t i = 0; i < claim->count; i++)
-			mu_bits_set(&nodes, claim->pick[i].node->rank);
-		if (claim->until_usec > until_usec)
-			until_usec = claim->until_usec;
-	}
-	c->steps += c->st->plans.count / PLANS_PER_STEP;
-	mu_map_walk_from_u64(&walk, &c->st->plans, 0);
-	for (const struct sch_job *other; (other = mu_map_walk_next_u64(&walk, &id));) {
-		if (sch__rare(other)->resv_want || other->het_count)
-			continue;
-		for (struct sch_plan *plan = sch__line_plans(c->line, other->id); plan; plan = plan->next) {
-			bool may_be_hit = !plan->claim && !plan->is_displaced &&
-					  sch__outranks(&first->rank, &plan->rank) &&
-					  overlaps(plan, &nodes, until_usec);
-
-			if (may_be_hit && !holds_beside_claims(c, plan))
-				plan->is_displaced = true;
-		}
-	}
 }

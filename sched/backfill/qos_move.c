@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "sched/backfill/charges.h"
+#include "sched/backfill/memo.h"
 #include "sched/backfill/placement.h"
 #include "sched/policy/limit.h"
 #include "sched/policy/qos_choice.h"
@@ -35,12 +37,12 @@ static struct sch_job with_qos(struct sch_cycle *c, const struct sch_job *j, con
 static bool placement_allowed(struct sch_cycle *c, const struct sch_part *part, const struct sch_job *j)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
-	static const struct sch_scope any_order = {.urgent = true};
+	struct sch_scope any_order = {.rights = SCH_RIGHTS_OF_PROMISE};
 	struct sch_placement p = {.job = j, .request = sch__cycle_request(c, j, part)};
 	struct sch_need need = p.request->need;
 
-	if (p.request->notes->reason || !c->st->accounts.policy.limits)
-		return !p.request->notes->reason;
+	if (p.request->reason || !c->st->accounts.policy.limits)
+		return !p.request->reason;
 	if (j->shape->nodes_max)
 		need.max_nodes = j->shape->nodes_min;
 	mu_bits_copy(&nodes, &p.request->nodes);
@@ -53,13 +55,16 @@ static bool placement_allowed(struct sch_cycle *c, const struct sch_part *part, 
 
 static bool may_start_somewhere(struct sch_cycle *c, const struct sch_job *j)
 {
-	for (uint32_t i = 0; i < j->shape->part_count; i++) {
+	size_t trial = sch__begin_trial_for(c, j, true);
+	bool may_start = false;
+
+	for (uint32_t i = 0; i < j->shape->part_count && !may_start; i++) {
 		const struct sch_part *part = sch__part(c->st, j->shape->part[i]->text);
 
-		if (part && !sch__cycle_obstacle(c, j, part) && placement_allowed(c, part, j))
-			return true;
+		may_start = part && !sch__cycle_obstacle(c, j, part) && placement_allowed(c, part, j);
 	}
-	return false;
+	sch__journal_rollback(&c->journal, trial);
+	return may_start;
 }
 
 static void move(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *j, char *qos)
@@ -69,8 +74,7 @@ static void move(struct sch_cycle *c, const struct sch_queue *q, const struct sc
 	mu__reason_set__init(set);
 	SCH_SET(set, job, j->id);
 	set->qos = qos;
-	sch__list_add(c, &c->reasons, set);
-	sch__cycle_charge(c, 16 + strlen(qos), 1);
+	sch__decision_add(c, &c->decision.reasons, set, 16 + strlen(qos), 1);
 	if (q->blocked)
 		return;
 	/* J is first in line, so this cycle ends before the jobs behind it take its resources. */

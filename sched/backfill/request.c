@@ -1,6 +1,7 @@
 /* sched/backfill/request.c: see request.h. */
 #include "sched/backfill/request.h"
 
+#include "sched/backfill/fold.h"
 #include "sched/job/preempt.h"
 #include "sched/policy/limit.h"
 #include "sched/select/filter.h"
@@ -8,6 +9,7 @@
 #include "sched/state/account_quota.h"
 #include "sched/state/fairshare.h"
 #include "sched/state/part_limits.h"
+#include "sched/state/power_index.h"
 #include "sched/state/suspects.h"
 #include "sched/state/topology.h"
 
@@ -70,6 +72,57 @@ void sch__request_done(struct sch_request *request)
 	mu_bits_free(&request->required);
 }
 
+static bool too_few_may_be_powered(const struct sch_state *st, const struct sch_request *r,
+				   struct mu_bits *up)
+{
+	uint32_t headroom = sch__power_headroom(st);
+
+	mu_bits_andnot(up, &st->asleep);
+	if (headroom)
+		return (uint64_t)mu_bits_count(up) + headroom < r->need.shape->nodes_min;
+	return sch__feasible(st, &r->need, r->need.part, up, &r->required) != 0;
+}
+
+/* Whether R, which names no nodes, needs more than its partition has in service. As in Slurm, the reason then lists none. */
+static bool partition_lacks_nodes(const struct sch_state *st, const struct sch_request *r)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits up = {0};
+
+	if (mu_bits_count(&r->required))
+		return false;
+	mu_bits_copy(&up, &r->need.part->nodes);
+	mu_bits_and(&up, &st->usable);
+	return mu_bits_count(&up) < r->need.shape->nodes_min;
+}
+
+void sch__request_find_reason(const struct sch_state *st, struct sch_request *r, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits up = {0};
+
+	if (r->code == MU_ENODECOUNT) {
+		bool too_many = r->need.shape->nodes_min > mu_bits_count(&r->need.part->nodes);
+
+		r->reason = too_many ? REASON_PartitionConfig : REASON_PartitionNodeLimit;
+		return;
+	}
+	if (r->code) {
+		r->reason = REASON_BadConstraints;
+		return;
+	}
+	mu_bits_copy(&up, &r->nodes);
+	mu_bits_and(&up, &st->usable);
+	bool all_up = memcmp(up.word, r->nodes.word, r->nodes.words * sizeof(up.word[0])) == 0;
+
+	if (!all_up && sch__feasible(st, &r->need, r->need.part, &up, &r->required)) {
+		r->reason = REASON_ReqNodeNotAvail;
+		if (!partition_lacks_nodes(st, r))
+			r->detail = sch__fold_unavailable(st, &r->nodes, &r->required, arena);
+	} else if (st->config.max_powered_nodes && sch__power_saves(st) &&
+		   too_few_may_be_powered(st, r, &up)) {
+		r->reason = REASON_MaxPoweredUpNodes;
+	}
+}
+
 int64_t sch__request_earliest(struct sch_line *line, const struct sch_request *request,
 			      const struct sch_view *view, const struct sch_start_range *range,
 			      int64_t switches_until_usec, struct sch_pick *pick, uint32_t *ret_count)
@@ -102,14 +155,14 @@ int64_t sch__request_earliest(struct sch_line *line, const struct sch_request *r
 
 enum { ENDS_PER_STEP = 4 };
 
-struct sch_moved_end {
-	struct sch_moved_end *next;
+struct moved_end {
+	struct sch_line *line;
 	const struct sch_node *node;
 	struct sch_line_end *end;
 	int64_t at_usec; /* before the move */
 };
 
-/* Which jobs a quota protects will have changed by the time of a plan. */
+/* What an account has borrowed will have changed by the time of a plan. */
 static bool is_under_quota(const struct sch_state *st, const struct sch_job *running)
 {
 	const struct sch_holding *holding =
@@ -132,87 +185,57 @@ static bool ends_sooner_for(const struct sch_state *st, const struct sch_line_en
 	       e->job->run->preempt_eligible_usec < e->at_usec && !is_under_quota(st, e->job);
 }
 
-/* Adds the ends that it moves on N to the list FIRST, and returns that. */
-static struct sch_moved_end *move_ends(struct sch_line *line, const struct sch_job *job,
-				       const struct sch_part *part, const struct sch_node *n,
-				       struct sch_moved_end *first, uint64_t *ends)
+static void move_back(void *arg)
 {
-	for (struct sch_line_end *e = sch__line_own_ends(line, n); e; e = e->next, ++*ends) {
-		struct sch_moved_end moved = {first, n, e, e->at_usec};
+	const struct moved_end *moved = arg;
 
+	sch__line_move_end(moved->line, moved->node, moved->end, moved->at_usec);
+}
+
+/* True if it has moved any of the ends on N. Adds the number of those to *ENDS. */
+static bool move_ends(struct sch_line *line, struct sch_journal *journal, const struct sch_job *job,
+		      const struct sch_part *part, const struct sch_node *n, uint64_t *ends)
+{
+	bool has_moved = false;
+
+	for (struct sch_line_end *e = sch__line_own_ends(line, n); e; e = e->next, ++*ends) {
 		if (!ends_sooner_for(line->st, e, job, part))
 			continue;
-		first = mu_arena_dup(line->arena, &moved, sizeof moved);
+		sch__journal_add(journal, move_back, &(struct moved_end){line, n, e, e->at_usec},
+				 sizeof(struct moved_end));
 		sch__line_move_end(line, n, e, e->job->run->preempt_eligible_usec);
+		has_moved = true;
 	}
-	return first;
+	return has_moved;
 }
 
-static void move_back(struct sch_line *line, const struct sch_moved_end *moved)
-{
-	for (; moved; moved = moved->next)
-		sch__line_move_end(line, moved->node, moved->end, moved->at_usec);
-}
-
-struct sch_moved_end *sch__assume_preemption(struct sch_line *line, const struct sch_job *job,
-					     const struct sch_request *request)
+/* What searches remember of the earlier ends is still an upper bound after the rollback. */
+void sch__assume_preemption(struct sch_line *line, struct sch_journal *journal, const struct sch_job *job,
+			    const struct sch_request *request)
 {
 	const struct mu_bits *nodes = &request->nodes;
-	struct sch_moved_end *first = NULL;
 	uint64_t ends = 0;
 
 	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1))
-		first = move_ends(line, job, request->need.part, line->st->by_rank[r], first, &ends);
+		if (move_ends(line, journal, job, request->need.part, line->st->by_rank[r], &ends))
+			sch__line_forget(line);
 	*line->steps += ends / ENDS_PER_STEP;
-	if (first)
-		sch__line_forget(line);
-	return first;
-}
-
-struct sch_moved_end *sch__assume_end(struct sch_line *line, const struct sch_node *n,
-				      const struct sch_job *running, int64_t at_usec,
-				      struct sch_moved_end *first)
-{
-	for (struct sch_line_end *e = sch__line_own_ends(line, n); e; e = e->next) {
-		struct sch_moved_end moved = {first, n, e, e->at_usec};
-
-		if (e->job != running || e->at_usec <= at_usec)
-			continue;
-		first = mu_arena_dup(line->arena, &moved, sizeof moved);
-		sch__line_move_end(line, n, e, at_usec);
-	}
-	return first;
-}
-
-struct sch_moved_end *sch__assume_late_end(struct sch_line *line, const struct sch_node *n,
-					   struct sch_line_end *e, int64_t at_usec,
-					   struct sch_moved_end *first)
-{
-	struct sch_moved_end moved = {first, n, e, e->at_usec};
-
-	sch__line_move_end(line, n, e, at_usec);
-	return mu_arena_dup(line->arena, &moved, sizeof moved);
-}
-
-void sch__restore_ends(struct sch_line *line, const struct sch_moved_end *moved)
-{
-	if (moved)
-		sch__line_forget(line);
-	move_back(line, moved);
 }
 
 /* No search runs while the ends are moved, so what searches remember stays valid. */
-bool sch__holds_after_preemption(struct sch_line *line, const struct sch_search *search,
-				 const struct sch_plan *plan)
+bool sch__holds_after_preemption(struct sch_line *line, struct sch_journal *journal,
+				 const struct sch_search *search, const struct sch_plan *plan)
 {
-	struct sch_moved_end *moved = NULL;
+	size_t trial = sch__journal_begin(journal);
+	bool has_moved = false;
 	uint64_t ends = 0;
 
 	for (uint32_t i = 0; i < plan->count; i++)
-		moved = move_ends(line, plan->job, plan->part, plan->pick[i].node, moved, &ends);
+		if (move_ends(line, journal, plan->job, plan->part, plan->pick[i].node, &ends))
+			has_moved = true;
 	*line->steps += ends / ENDS_PER_STEP;
-	bool holds = moved && sch__line_holds(line, search, plan, plan->from_usec, plan->until_usec);
+	bool holds = has_moved && sch__line_holds(line, search, plan, plan->from_usec, plan->until_usec);
 
-	move_back(line, moved);
+	sch__journal_rollback(journal, trial);
 	return holds;
 }

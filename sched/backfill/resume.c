@@ -31,8 +31,9 @@ static const struct sch_part *partition_of(const struct sch_cycle *c, const stru
 	return sch__part(c->st, sch__text(job->partition));
 }
 
-void sch__resume_open(struct sch_cycle *c)
+struct sch_suspended sch__list_suspended(struct sch_cycle *c)
 {
+	struct sch_suspended suspended = {0};
 	struct mu_map_walk walk;
 	uint64_t id = 0;
 
@@ -40,10 +41,11 @@ void sch__resume_open(struct sch_cycle *c)
 	for (struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id)); c->steps++) {
 		struct suspended one = {job, sch__rank(c->st, job, partition_of(c, job))};
 
-		sch__list_add(c, &c->suspended, mu_arena_dup(c->arena, &one, sizeof one));
+		sch__list_add(c, &suspended.jobs, mu_arena_dup(c->arena, &one, sizeof one));
 	}
-	if (c->suspended.count)
-		qsort(c->suspended.v, c->suspended.count, sizeof(void *), by_rank);
+	if (suspended.jobs.count)
+		qsort(suspended.jobs.v, suspended.jobs.count, sizeof(void *), by_rank);
+	return suspended;
 }
 
 static bool is_held(const struct sch_alloc *a)
@@ -73,7 +75,7 @@ static bool is_free_of_plans(struct sch_cycle *c, const struct sch_job *job, con
 
 static bool has_room(struct sch_cycle *c, const struct sch_job *job)
 {
-	bool plans_bind = (c->st->config.backfill || c->claims) && (c->line || c->st->plans.count);
+	bool plans_bind = (c->st->config.backfill || c->has_claims) && (c->line || c->st->plans.count);
 
 	for (const struct sch_alloc *a = job->run->alloc; a < job->run->alloc + job->run->alloc_count;
 	     a++, c->steps++) {
@@ -87,20 +89,29 @@ static bool has_room(struct sch_cycle *c, const struct sch_job *job)
 	return true;
 }
 
-/* Takes the job's CPUs in the rooms, or gives them back. */
-static void set_running(struct sch_cycle *c, const struct sch_job *job, bool running)
+struct resumed_alloc {
+	struct sch_room *room;
+	const struct sch_alloc *alloc;
+};
+
+static void give_cpus_back(void *arg)
+{
+	const struct resumed_alloc *resumed = arg;
+	struct sch_alloc unparked = *resumed->alloc;
+
+	unparked.parked = 0;
+	sch__room_park(resumed->room, unparked.node, &unparked, resumed->alloc->parked == HAD_WHOLE_NODE);
+}
+
+static void take_cpus(struct sch_cycle *c, const struct sch_job *job)
 {
 	for (const struct sch_alloc *a = job->run->alloc; a < job->run->alloc + job->run->alloc_count; a++) {
 		if (!is_held(a))
 			continue;
-		struct sch_room *room = sch__overlay_own(&c->overlay, a->node, c->arena);
-		struct sch_alloc unparked = *a;
+		struct resumed_alloc resumed = {sch__overlay_own(&c->overlay, a->node, c->arena), a};
 
-		unparked.parked = 0;
-		if (running)
-			sch__room_unpark(room, a->node, a, a->parked == HAD_WHOLE_NODE);
-		else
-			sch__room_park(room, a->node, &unparked, a->parked == HAD_WHOLE_NODE);
+		sch__room_unpark(resumed.room, a->node, a, a->parked == HAD_WHOLE_NODE);
+		sch__journal_add(&c->journal, give_cpus_back, &resumed, sizeof resumed);
 	}
 }
 
@@ -112,66 +123,59 @@ static struct sch_job *suspended_part(const struct sch_cycle *c, const struct sc
 	return component && mu_map_get_u64(&c->st->stopped, component->id) ? component : NULL;
 }
 
-/* Components go on together, and may have CPUs that both would share. Takes the CPUs of all of them, or of none. */
-static bool take_cpus(struct sch_cycle *c, const struct sch_job *job)
+/* Components go on together, and may have CPUs that both would share. */
+static bool all_have_room(struct sch_cycle *c, const struct sch_job *job)
 {
-	for (uint32_t k = 0; k < sch__het_size(job); k++) {
+	size_t trial = sch__journal_begin(&c->journal);
+	bool fits = true;
+
+	for (uint32_t k = 0; k < sch__het_size(job) && fits; k++) {
 		const struct sch_job *component = suspended_part(c, job, k);
 
-		if (!component)
-			continue;
-		if (has_room(c, component)) {
-			set_running(c, component, true);
-			continue;
-		}
-		while (k-- > 0)
-			if (suspended_part(c, job, k))
-				set_running(c, suspended_part(c, job, k), false);
-		return false;
+		fits = !component || has_room(c, component);
+		if (component && fits)
+			take_cpus(c, component);
 	}
-	return true;
+	sch__journal_rollback(&c->journal, trial);
+	return fits;
 }
 
-static void note_running(struct sch_cycle *c, struct sch_job *job)
+static void resume(struct sch_cycle *c, const struct sch_job *job)
 {
 	const struct sch_part *part = partition_of(c, job);
 	int64_t end = c->now_usec - time_run(job) + sch__span(job->time_limit_sec);
 
+	take_cpus(c, job);
 	for (const struct sch_alloc *a = job->run->alloc; a < job->run->alloc + job->run->alloc_count; a++) {
 		if (!is_held(a))
 			continue;
-		struct sch_begun begun = {
-		    a->node, sch__alloc_row(a, c->arena), end, a->parked == HAD_WHOLE_NODE, job, part};
-
 		if (sch__room_full(sch__overlay_see(&c->overlay, a->node), a->node))
 			mu_bits_clear(&c->available, a->node->rank);
 		sch__guest_add(&c->overlay, a->node, job, part, &a->cpu, c->arena);
-		sch__list_add(c, &c->begun, mu_arena_dup(c->arena, &begun, sizeof begun));
-		if (c->line)
-			sch__line_ends(c->line, a->node, job, part, begun.row, begun.exclusive, end);
+		sch__line_ends(sch__cycle_line(c), a->node, job, part, sch__alloc_row(a, c->arena),
+			       a->parked == HAD_WHOLE_NODE, end);
 	}
-	mu_map_put_u64(&c->preempted, job->id, job); /* It is not suspended again in this slice. */
+	sch__notes(c, job->id)->is_taken = true;
 }
 
 static void try_to_resume(struct sch_cycle *c, struct sch_job *job)
 {
-	if (mu_map_get_u64(&c->preempted, job->id) || !take_cpus(c, job))
+	if (sch__read_notes(c, job->id)->is_taken || !all_have_room(c, job))
 		return;
 	for (uint32_t k = 0; k < sch__het_size(job); k++)
 		if (suspended_part(c, job, k))
-			note_running(c, suspended_part(c, job, k));
-	sch__list_add(c, &c->resumed, job);
-	sch__cycle_charge(c, 5, 1 + job->run->alloc_count);
+			resume(c, suspended_part(c, job, k));
+	sch__decision_add(c, &c->decision.resumed, job, 5, 1 + job->run->alloc_count);
 	c->load_version++;
 	c->settled = false;
 }
 
-void sch__resume_ahead_of(struct sch_cycle *c, const struct sch_rank *rank)
+void sch__resume_ahead_of(struct sch_cycle *c, struct sch_suspended *suspended, const struct sch_rank *rank)
 {
 	uint64_t budgeted = c->steps - c->setup;
 
-	for (; c->suspended_next < c->suspended.count; c->suspended_next++) {
-		const struct suspended *next = c->suspended.v[c->suspended_next];
+	for (; suspended->next < suspended->jobs.count; suspended->next++) {
+		const struct suspended *next = suspended->jobs.v[suspended->next];
 
 		if (!sch__is_ahead(&next->rank, rank))
 			break;

@@ -1,15 +1,19 @@
 /* sched/backfill/resume.h: resumes jobs that were suspended by preemption.
  *
- * Such a job has its turn at its place in the order of the queues. It goes on if its CPUs are free, and no plan ahead of
+ * Such a job is tried at its place in the order of the queues. It goes on if its CPUs are free, and no plan ahead of
  * it needs them for the rest of its time. */
 #ifndef SCHED_BACKFILL_RESUME_H
 #define SCHED_BACKFILL_RESUME_H
 
 #include "sched/backfill/cycle.h"
 
-/* Call this once for each slice. */
-void sch__resume_open(struct sch_cycle *c);
-/* Gives those their turn that are ahead of RANK and have not had it in this slice. */
-void sch__resume_ahead_of(struct sch_cycle *c, const struct sch_rank *rank);
+struct sch_suspended {
+	struct sch_list jobs; /* in order */
+	size_t next;
+};
+
+struct sch_suspended sch__list_suspended(struct sch_cycle *c);
+/* Tries those that are ahead of RANK and have not been tried in this slice. */
+void sch__resume_ahead_of(struct sch_cycle *c, struct sch_suspended *suspended, const struct sch_rank *rank);
 
 #endif

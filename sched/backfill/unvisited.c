@@ -1,8 +1,8 @@
 /* sched/backfill/unvisited.c: see unvisited.h. */
 #include "sched/backfill/unvisited.h"
 
+#include "sched/backfill/memo.h"
 #include "sched/backfill/planning.h"
-#include "sched/select/filter.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 
@@ -39,8 +39,7 @@ static bool has_own_obstacle(struct sch_cycle *c, const struct sch_queue *q, con
 		return true;
 	const struct sch_request *r = sch__cycle_request(c, job, q->part);
 
-	return r->notes->reason || sch__resv_kept(c->st, &r->need, q->part, &r->nodes, &r->required, NULL,
-						  sch__length(sch__job_limit_in(job, q->part)));
+	return r->reason || sch__reserved_text(c, r, NULL, sch__length(sch__job_limit_in(job, q->part)));
 }
 
 /* Of the first jobs behind the one that stops the partition, those whose limit, drained node or reservation is gone now

@@ -3,9 +3,12 @@
 
 #include <stdlib.h>
 
+#include "sched/backfill/charges.h"
+#include "sched/backfill/memo.h"
 #include "sched/job/preempt.h"
 #include "sched/policy/borrowing.h"
 #include "sched/state/account.h"
+#include "sched/state/checkpoint.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
@@ -15,40 +18,6 @@
 enum { GPU_SIZE = 1024, CPU_SIZE = GPU_SIZE / 8 };
 
 /* ---- one candidate ---- */
-
-/* How X's job gives way to JOB. A heterogeneous job gives way as a whole: every component that runs has to, and in the
- * way that all of them can. Returns the number of their nodes; 0 if it may not be preempted. */
-static uint32_t find_way(const struct sch_cycle *c, const struct sch_job *job,
-			 const struct sch_victim_list *list, struct sch_victim *x)
-{
-	const struct sch_state *st = c->st;
-	uint32_t nodes = 0, rank = 0;
-	int64_t last_end = 0;
-	bool exempt = false;
-
-	for (uint32_t k = 0; k < sch__het_size(x->job); k++) {
-		const struct sch_job *m = k ? sch__het_part(st, x->job, k) : x->job;
-
-		if (!m || !sch__lives(m))
-			continue;
-		enum sch_preempt_how how = sch__preempt_way(st, m, job, list->part, &rank);
-
-		if (how == SCH_PREEMPT_OFF)
-			return 0;
-		int64_t grace = sch__preempt_grace_sec(st, m) * SCH_USEC, end = sch__line_end_usec(m);
-
-		exempt = exempt || sch__preempt_exempt(st, m);
-		x->how = how > x->how ? how : x->how;
-		x->rank = rank > x->rank ? rank : x->rank;
-		x->grace_usec = grace > x->grace_usec ? grace : x->grace_usec;
-		last_end = end > last_end ? end : last_end;
-		nodes += m->run->alloc_count;
-	}
-	x->gone_usec = c->now_usec + x->grace_usec;
-	if (x->gone_usec > last_end)
-		x->gone_usec = last_end;
-	return exempt && x->how != SCH_PREEMPT_SUSPEND ? 0 : nodes;
-}
 
 static struct sch_amounts amounts_of(const struct sch_alloc *a)
 {
@@ -71,47 +40,15 @@ static uint64_t size_of(const struct sch_alloc *a)
 		       : (uint64_t)a->cpus * CPU_SIZE;
 }
 
-void sch__victim_list_add(struct sch_cycle *c, struct sch_victim_list *list, struct sch_victim *x,
-			  uint32_t nodes)
+void sch__victim_add_allocs(struct sch_victim *v, struct sch_job *component)
 {
-	int64_t ran_usec = (x->not_before_usec ? x->not_before_usec : c->now_usec) - sch__run_since(x->job);
-
-	if (x->not_before_usec && x->gone_usec < x->not_before_usec) /* It reaches its time limit first. */
-		ran_usec = 0;
-	x->held = mu_arena_reserve(c->arena, nodes * sizeof(x->held[0]));
-	for (uint32_t k = 0; k < sch__het_size(x->job); k++) {
-		struct sch_job *m = k ? sch__het_part(c->st, x->job, k) : x->job;
-
-		for (uint32_t i = 0; m && m->state == JOB_RUNNING && i < m->run->alloc_count; i++) {
-			struct sch_alloc *a = &m->run->alloc[i];
-
-			if (a->released || a->lost)
-				continue;
-			x->held[x->held_count++] = (struct sch_held){m, a};
-			x->size += size_of(a);
-		}
+	for (struct sch_alloc *a = component->run->alloc;
+	     a < component->run->alloc + component->run->alloc_count; a++) {
+		if (a->released || a->lost || a->parked)
+			continue;
+		v->held[v->held_count++] = (struct sch_held){component, a};
+		v->size += size_of(a);
 	}
-	/* Among jobs that have just started, the size still decides. */
-	x->work = x->size * (uint64_t)(ran_usec > SCH_USEC ? ran_usec / SCH_USEC : 1);
-	c->steps += x->held_count;
-	list->v[list->count++] = *x;
-}
-
-void sch__victim_lift(struct sch_cycle *c, struct sch_victim *v, bool lifted)
-{
-	if (v->lifted == lifted)
-		return;
-	for (const struct sch_held *held = v->held; held < v->held + v->held_count; held++, c->steps++) {
-		const struct sch_alloc *a = held->alloc;
-		struct sch_room *room = sch__overlay_own(&c->overlay, a->node, c->arena);
-
-		if (v->how == SCH_PREEMPT_SUSPEND)
-			(lifted ? sch__room_park : sch__room_unpark)(room, a->node, a, held->job->exclusive);
-		else
-			(lifted ? sch__room_give : sch__room_take)(room, a->node, a, held->job->exclusive);
-		sch__line_lift(c->line, a->node, held->job, lifted);
-	}
-	v->lifted = lifted;
 }
 
 bool sch__victim_holds_any(const struct sch_victim *v, const struct mu_bits *nodes)
@@ -128,145 +65,267 @@ void sch__victim_nodes(const struct sch_victim *v, struct mu_bits *nodes)
 		mu_bits_set(nodes, v->held[i].alloc->node->rank);
 }
 
+/* ---- removal ---- */
+
+struct removed {
+	struct sch_cycle *c;
+	struct sch_victim *v;
+	enum sch_removal before;
+};
+
+static void put_back(void *arg)
+{
+	const struct removed *removed = arg;
+
+	sch__remove_victim(removed->c, removed->v, removed->before);
+}
+
+static void set_on_nodes(struct sch_cycle *c, const struct sch_victim *v, bool is_removed)
+{
+	struct sch_line *line = sch__cycle_line(c);
+
+	for (const struct sch_held *held = v->held; held < v->held + v->held_count; held++, c->steps++) {
+		const struct sch_alloc *a = held->alloc;
+		struct sch_room *room = sch__overlay_own(&c->overlay, a->node, c->arena);
+
+		if (v->how == SCH_PREEMPT_SUSPEND)
+			(is_removed ? sch__room_park : sch__room_unpark)(room, a->node, a,
+									 held->job->exclusive);
+		else
+			(is_removed ? sch__room_give : sch__room_take)(room, a->node, a,
+								       held->job->exclusive);
+		sch__line_lift(line, a->node, held->job, is_removed);
+	}
+}
+
+static void set_under_limits(struct sch_cycle *c, const struct sch_victim *v, bool is_removed)
+{
+	for (uint32_t i = 0; i < v->held_count; i++) {
+		const struct sch_job *job = v->held[i].job;
+
+		if (job->state != JOB_RUNNING || (i && v->held[i - 1].job == job))
+			continue;
+		sch__credit_running(c, job, is_removed ? 1 : -1);
+		for (struct sch_line_lic *l = sch__rare(job)->licenses ? c->line->lic : NULL; l; l = l->next)
+			if (l->job == job && !l->plan)
+				l->until_usec = is_removed ? 0 : sch__after_now(c, sch__line_end_usec(job));
+	}
+}
+
+void sch__remove_victim(struct sch_cycle *c, struct sch_victim *v, enum sch_removal removal)
+{
+	if (v->removal == removal)
+		return;
+	sch__journal_add(&c->journal, put_back, &(struct removed){c, v, v->removal}, sizeof(struct removed));
+	if (removal == SCH_NOT_REMOVED || v->removal == SCH_NOT_REMOVED)
+		set_on_nodes(c, v, removal != SCH_NOT_REMOVED);
+	if (removal == SCH_FROM_NODES_AND_LIMITS || v->removal == SCH_FROM_NODES_AND_LIMITS)
+		set_under_limits(c, v, removal == SCH_FROM_NODES_AND_LIMITS);
+	v->removal = removal;
+}
+
 /* ---- the list ---- */
 
-void sch__victim_list_finish(struct sch_cycle *c, struct sch_victim_list *list)
-{
-	uint32_t words = c->st->node_count / 64 + 1;
+/* The terms on which one component gives way. */
+struct terms {
+	enum sch_preempt_how how; /* SCH_PREEMPT_OFF: it does not */
+	uint64_t rank;
+	int64_t grace_usec, not_before_usec;
+};
 
-	list->by_node = mu_arena_alloc(c->arena, c->st->node_count * sizeof(*list->by_node));
-	list->nodes = (struct mu_bits){mu_arena_alloc(c->arena, words * sizeof(uint64_t)), words};
-	for (const struct sch_victim *x = list->v; x < list->v + list->count; x++)
-		for (uint32_t i = 0; i < x->held_count; i++) {
-			const struct sch_alloc *a = x->held[i].alloc;
+static struct terms preemption_terms(const struct sch_state *st, const struct sch_job *running,
+				     const struct sch_job *job, const struct sch_part *part)
+{
+	uint32_t rank = 0;
+	enum sch_preempt_how how = sch__preempt_way(st, running, job, part, &rank);
+
+	if (how == SCH_PREEMPT_OFF)
+		return (struct terms){SCH_PREEMPT_OFF};
+	return (struct terms){how, rank, .grace_usec = sch__preempt_grace_sec(st, running) * SCH_USEC};
+}
+
+/* By tier, QOS priority and nice value. Last come the jobs that earlier reclaims protect for more than a minimum run time. */
+static struct terms reclaim_terms(const struct sch_cycle *c, const struct sch_job *running)
+{
+	enum { NICE_BITS = 15, QOS_BITS = 32, TIER_BITS = 16, NICE_MAX = (1 << (NICE_BITS - 1)) - 1 };
+	const struct sch_part *part = sch__part(c->st, sch__text(running->partition));
+	const struct sch_qos *qos = sch__qos(c->st, sch__text(running->qos));
+	struct sch_reclaim_terms terms = sch__reclaim_terms(c->st, running);
+	int32_t nice = running->spec->nice;
+	uint64_t rank = terms.not_before_usec - c->now_usec > terms.minimum_run_usec;
+
+	if (!sch__may_be_preempted(running))
+		return (struct terms){SCH_PREEMPT_OFF};
+	if (nice > NICE_MAX || nice < -NICE_MAX)
+		nice = nice > 0 ? NICE_MAX : -NICE_MAX;
+	rank = rank << TIER_BITS | (part ? (uint16_t)sch__tier(part) : 0);
+	rank = rank << QOS_BITS | (qos ? qos->row->priority : 0);
+	rank = rank << NICE_BITS | (uint64_t)(NICE_MAX - nice);
+	return (struct terms){SCH_PREEMPT_REQUEUE, rank, terms.grace_usec,
+			      terms.not_before_usec > c->now_usec ? terms.not_before_usec : 0};
+}
+
+/* A heterogeneous job gives way as a whole: every component that runs has to, and in the way that all of them can. Returns
+ * the number of their nodes; 0 if V may not be preempted by JOB in PART. */
+static uint32_t find_terms(const struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
+			   struct sch_victim *v)
+{
+	uint32_t nodes = 0;
+	bool is_exempt = false;
+
+	for (uint32_t k = 0; k < sch__het_size(v->job); k++) {
+		const struct sch_job *m = sch__het_part(c->st, v->job, k);
+
+		if (!m || !sch__lives(m))
+			continue;
+		struct terms terms =
+		    v->reclaims ? reclaim_terms(c, m) : preemption_terms(c->st, m, job, part);
+
+		if (terms.how == SCH_PREEMPT_OFF)
+			return 0;
+		is_exempt = is_exempt || (!v->reclaims && sch__preempt_exempt(c->st, m));
+		if (terms.how > v->how)
+			v->how = terms.how;
+		if (terms.rank > v->rank)
+			v->rank = terms.rank;
+		if (terms.grace_usec > v->grace_usec)
+			v->grace_usec = terms.grace_usec;
+		if (terms.not_before_usec > v->not_before_usec)
+			v->not_before_usec = terms.not_before_usec;
+		if (sch__line_end_usec(m) > v->limit_usec)
+			v->limit_usec = sch__line_end_usec(m);
+		nodes += m->run->alloc_count;
+	}
+	return is_exempt && v->how != SCH_PREEMPT_SUSPEND ? 0 : nodes;
+}
+
+/* Completes V, which has its terms and at most NODES nodes. */
+static void find_loss(struct sch_cycle *c, struct sch_victim *v, uint32_t nodes)
+{
+	int64_t signal_usec = v->not_before_usec ? v->not_before_usec : c->now_usec;
+	int64_t lost_usec = signal_usec - sch__work_unsaved_since(v->job);
+
+	if (v->not_before_usec > v->limit_usec) /* It reaches its time limit first. */
+		lost_usec = 0;
+	v->gone_usec = signal_usec + v->grace_usec;
+	v->gone_usec = sch__after_now(c, v->gone_usec < v->limit_usec ? v->gone_usec : v->limit_usec);
+	v->held = mu_arena_reserve(c->arena, nodes * sizeof(v->held[0]));
+	for (uint32_t k = 0; k < sch__het_size(v->job); k++) {
+		struct sch_job *m = sch__het_part(c->st, v->job, k);
+
+		if (m && m->state == JOB_RUNNING)
+			sch__victim_add_allocs(v, m);
+	}
+	/* Among jobs that have just started, the size still decides. */
+	v->work = v->size * (uint64_t)(lost_usec > SCH_USEC ? lost_usec / SCH_USEC : 1);
+	c->steps += v->held_count;
+}
+
+static void add_up_nodes(struct sch_victim_list *list)
+{
+	for (const struct sch_victim *v = list->v; v < list->v + list->count; v++)
+		for (uint32_t i = 0; i < v->held_count; i++) {
+			const struct sch_alloc *a = v->held[i].alloc;
 			struct sch_preemptable *on_node = &list->by_node[a->node->rank];
 			struct sch_amounts held = amounts_of(a);
 
 			sch__amounts_add(&on_node->amounts, &held, 1);
-			on_node->work += x->work;
+			on_node->work += v->work;
 			on_node->jobs++;
-			mu_bits_set(&list->nodes, a->node->rank);
 		}
-	for (struct sch_victim *x = list->v; x < list->v + list->count; x++) {
-		x->node_work = UINT64_MAX;
-		for (uint32_t i = 0; i < x->held_count; i++) {
-			uint64_t work = list->by_node[x->held[i].alloc->node->rank].work;
+	for (struct sch_victim *v = list->v; v < list->v + list->count; v++) {
+		v->node_work = UINT64_MAX;
+		for (uint32_t i = 0; i < v->held_count; i++) {
+			uint64_t work = list->by_node[v->held[i].alloc->node->rank].work;
 
-			x->node_work = work < x->node_work ? work : x->node_work;
+			v->node_work = work < v->node_work ? work : v->node_work;
 		}
 	}
 }
 
-static void find_candidates(struct sch_cycle *c, const struct sch_job *job, struct sch_victim_list *list)
+/* Whether the job's own account has borrowed anything that it holds, in the state. */
+static bool is_above_quota(const struct sch_ledger *ledger, const struct sch_quota_load *load)
+{
+	if (!load->leaf || load->pinned)
+		return false;
+	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
+		if (sch__has_tres(load->leaf->names & load->uses, t) &&
+		    load->leaf->item[t].used > sch__ledger_at(ledger, load->leaf)[t].quota)
+			return true;
+	return !load->leaf->guarantees;
+}
+
+static void find_candidates(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
+			    bool reclaims, struct sch_victim_list *list)
 {
 	struct mu_map_walk walk;
 	uint64_t end = 0;
 
-	list->v = mu_arena_reserve(c->arena, c->st->running.count * sizeof(list->v[0]));
+	list->v = mu_arena_reserve(c->arena, (c->st->running.count + 1) * sizeof(list->v[0]));
+	list->by_node = mu_arena_alloc(c->arena, (c->st->node_count + 1) * sizeof(*list->by_node));
 	mu_map_walk_from_u64(&walk, &c->st->running, 0);
 	for (struct sch_job *running; (running = mu_map_walk_next_u64(&walk, &end)); c->steps++) {
-		struct sch_victim x = {.job = running};
-		uint32_t nodes = running->het_offset ? 0 : find_way(c, job, list, &x);
+		struct sch_victim *v = &list->v[list->count];
 
-		if (nodes)
-			sch__victim_list_add(c, list, &x, nodes);
+		*v = (struct sch_victim){.job = running, .reclaims = reclaims};
+		if (c->ledger)
+			sch__running_load(c->ledger, running, &v->load);
+		if (running->het_offset || (reclaims && !is_above_quota(c->ledger, &v->load)))
+			continue;
+		uint32_t nodes = find_terms(c, job, part, v);
+
+		if (!nodes)
+			continue;
+		find_loss(c, v, nodes);
+		list->count++;
 	}
-	if (list->count)
-		sch__victim_list_finish(c, list);
+	add_up_nodes(list);
 }
 
-static bool has_lower_tier(const struct sch_state *st, const struct sch_part *part)
+bool sch__may_have_lower_jobs(const struct sch_state *st, const struct sch_part *part)
 {
-	for (uint32_t i = 0; i < st->part_count; i++)
+	for (uint32_t i = 0; st->config.preempt_by == SCH_BY_PARTITION && i < st->part_count; i++)
 		if (sch__tier(st->part[i]) < sch__tier(part))
 			return true;
-	return false;
-}
-
-static bool serves(const struct sch_victim_list *list, const struct sch_job *job, const struct sch_part *part,
-		   bool by_qos)
-{
-	return list->part == part && (!by_qos || list->qos == job->qos) &&
-	       (!list->within || list->priority == job->priority);
-}
-
-/* Those that PreemptType allows, whatever the quotas say. */
-static struct sch_victim_list *list_of_all(struct sch_cycle *c, const struct sch_job *job,
-					   const struct sch_part *part)
-{
-	const struct sch_state *st = c->st;
-	bool by_qos = st->config.preempt_by == SCH_BY_QOS;
-	struct sch_victim_list *list = c->victims;
-
-	while (list && !serves(list, job, part, by_qos))
-		list = list->next;
-	if (list)
-		return list->count ? list : NULL;
-	const struct sch_qos *qos = by_qos ? sch__qos(st, sch__text(job->qos)) : NULL;
-	uint64_t steps_before = c->steps;
-
-	list = mu_arena_alloc(c->arena, sizeof(*list));
-	list->next = c->victims;
-	list->part = part;
-	list->qos = job->qos;
-	list->priority = job->priority;
-	list->within = sch__preempt_within(st, qos);
-	c->victims = list;
-	if (by_qos ? list->within || (qos && qos->row->n_preempt) : has_lower_tier(st, part))
-		find_candidates(c, job, list);
-	if (!list->within) /* Every slice makes these lists again. */
-		c->setup += c->steps - steps_before;
-	return list->count ? list : NULL;
-}
-
-/* What a quota covers is not preempted from outside that quota. It would only reclaim its place again. */
-static bool is_guaranteed(struct sch_cycle *c, const struct sch_job *running,
-			  const struct sch_quota_holder *home)
-{
-	for (uint32_t k = 0; k < sch__het_size(running); k++) {
-		const struct sch_job *m = k ? sch__het_part(c->st, running, k) : running;
-		const struct sch_cover *cover = m ? sch__cover_of(c->ledger, m) : NULL;
-
-		if (cover && cover->by && cover->by->guarantees && !sch__holder_is_below(home, cover->by))
-			return true;
-	}
-	return false;
-}
-
-/* The part of ALL that the jobs of HOME may preempt. Searches use only such lists, so ALL stays as it was made. */
-static struct sch_victim_list *list_for_home(struct sch_cycle *c, struct sch_victim_list *all,
-					     const struct sch_quota_holder *home)
-{
-	if (!all->by_home)
-		all->by_home = mu_arena_alloc(c->arena, c->ledger->tree->holder_count * sizeof(void *));
-	if (all->by_home[home->index])
-		return all->by_home[home->index];
-	struct sch_victim_list *list = mu_arena_alloc(c->arena, sizeof(*list));
-
-	list->v = mu_arena_reserve(c->arena, all->count * sizeof(list->v[0]));
-	for (uint32_t i = 0; i < all->count; i++)
-		if (!is_guaranteed(c, all->v[i].job, home))
-			list->v[list->count++] = all->v[i];
-	if (list->count)
-		sch__victim_list_finish(c, list);
-	c->steps += all->count;
-	if (!all->within)
-		c->setup += all->count;
-	all->by_home[home->index] = list;
-	return list;
+	return st->config.preempt_by == SCH_BY_QOS;
 }
 
 struct sch_victim_list *sch__victim_list(struct sch_cycle *c, const struct sch_job *job,
-					 const struct sch_part *part)
+					 const struct sch_part *part, enum sch_victim_kind kind)
 {
-	if (c->st->config.preempt_by == SCH_BY_NOTHING)
-		return NULL;
-	struct sch_victim_list *list = list_of_all(c, job, part);
+	bool reclaims = kind == SCH_BORROWING_JOBS,
+	     by_qos = !reclaims && c->st->config.preempt_by == SCH_BY_QOS;
+	const struct sch_qos *qos = by_qos ? sch__qos(c->st, sch__text(job->qos)) : NULL;
+	bool by_priority = sch__preempt_within(c->st, qos);
+	uint64_t steps_before = c->steps;
 
-	if (!list || !c->ledger)
-		return list;
-	list = list_for_home(c, list, sch__ledger_home(c->ledger, job));
-	return list->count ? list : NULL;
+	if (!reclaims && (kind == SCH_NO_VICTIMS || !sch__may_have_lower_jobs(c->st, part)))
+		return NULL;
+	if (by_qos && !by_priority && !(qos && qos->row->n_preempt))
+		return NULL;
+	struct sch_victim_list *list =
+	    SCH_MEMO(c, struct sch_victim_list, SCH_ASK_CANDIDATES, reclaims ? 0 : (uintptr_t)part,
+		     (uintptr_t)qos, by_priority ? job->priority : 0);
+
+	if (!list->v)
+		find_candidates(c, job, part, reclaims, list);
+	if (!by_priority) /* Every slice makes these lists again. */
+		c->setup += c->steps - steps_before;
+	return list->count || reclaims ? list : NULL;
+}
+
+bool sch__free_without(const struct sch_cycle *c, const struct sch_victim_list *list,
+		       const struct sch_minimum *least, const struct sch_node *n, struct sch_amounts *ret)
+{
+	const struct sch_preemptable *held = list ? &list->by_node[n->rank] : NULL;
+	const struct sch_room *room = sch__overlay_see(&c->overlay, n);
+	bool has_enough = sch__free_in_room(c->st, least, n, room, ret);
+
+	if (!held || !held->jobs)
+		return has_enough;
+	sch__amounts_add(ret, &held->amounts, 1);
+	ret->devices = least->node.devices;
+	return !(least->idle && room->jobs > held->jobs) && sch__amounts_cover(ret, &least->node);
 }
 
 /* ---- orders ---- */
@@ -321,8 +380,8 @@ static int by_work(const void *a, const void *b)
 
 static int by_age(const void *a, const void *b)
 {
-	return by_rank_and(a, b, (uint64_t)sch__run_since(victim_at(b)->job),
-			   (uint64_t)sch__run_since(victim_at(a)->job));
+	return by_rank_and(a, b, (uint64_t)sch__work_unsaved_since(victim_at(b)->job),
+			   (uint64_t)sch__work_unsaved_since(victim_at(a)->job));
 }
 
 static int by_node_work(const void *a, const void *b)
@@ -332,11 +391,18 @@ static int by_node_work(const void *a, const void *b)
 	return x->node_work == y->node_work ? by_work(a, b) : by_rank_and(a, b, x->node_work, y->node_work);
 }
 
+static int by_size(const void *a, const void *b)
+{
+	int order = compare(victim_at(a)->size, victim_at(b)->size);
+
+	return order ? order : by_work(a, b);
+}
+
 void sch__sort_victims(struct sch_victim **v, uint32_t count, enum sch_victim_order order)
 {
 	static int (*const comparison[SCH_VICTIM_ORDERS])(const void *, const void *) = {
 	    [SCH_BY_WORK] = by_work,	     [SCH_BY_AGE] = by_age,	[SCH_BY_NODE_WORK] = by_node_work,
-	    [SCH_BY_PRIORITY] = by_priority, [SCH_BY_START] = by_start,
+	    [SCH_BY_PRIORITY] = by_priority, [SCH_BY_START] = by_start, [SCH_BY_SIZE] = by_size,
 	};
 
 	qsort(v, count, sizeof(void *), comparison[order]);
@@ -347,10 +413,9 @@ struct sch_victim **sch__victims_sorted(struct sch_cycle *c, struct sch_victim_l
 {
 	if (list->sorted[order])
 		return list->sorted[order];
-	list->sorted[order] = mu_arena_reserve(c->arena, list->count * sizeof(void *));
+	list->sorted[order] = mu_arena_reserve(c->arena, (list->count + 1) * sizeof(void *));
 	for (uint32_t i = 0; i < list->count; i++)
 		list->sorted[order][i] = &list->v[i];
 	sch__sort_victims(list->sorted[order], list->count, order);
-	c->steps += list->count;
 	return list->sorted[order];
 }

@@ -1,9 +1,12 @@
 /* sched/backfill/victims.c: see victims.h. */
 #include "sched/backfill/victims.h"
 
+#include <stdlib.h>
+
 #include "sched/backfill/leaving.h"
-#include "sched/backfill/reclaim.h"
 #include "sched/job/preempt.h"
+#include "sched/policy/borrowing.h"
+#include "sched/state/queue.h"
 #include "sched/state/resv_index.h"
 
 enum {
@@ -18,10 +21,10 @@ struct victim_set {
 
 /* Compared field by field. */
 struct cost {
-	bool leaves_account_short; /* of its quota */
-	uint32_t rank;		   /* the highest among the victims */
-	uint64_t work;		   /* of the victims of that rank */
-	uint64_t lower_work;	   /* of the others */
+	int64_t overdraft;
+	uint64_t rank;	     /* the highest among the victims */
+	uint64_t work;	     /* of the victims of that rank */
+	uint64_t lower_work; /* of the others */
 	uint32_t count;
 };
 
@@ -29,125 +32,131 @@ struct search {
 	struct sch_cycle *c;
 	const struct sch_victim_search *question;
 	struct sch_victim_list *list;
+	enum sch_removal removal;
 	uint32_t id;		    /* see sch_victim.useful_in */
 	struct mu_bits allowed;	    /* the nodes on which the job may start at all */
 	struct mu_bits free;	    /* of those, the ones that have room without further victims */
 	struct mu_bits nodes, used; /* of the last trial: where it looked, and what the job would get */
 	int64_t gone_usec;	    /* and when; 0: at once */
-	struct victim_set lifted;   /* out of the rooms */
-	struct victim_set best;	    /* empty until there is a result */
+	struct victim_set removed;
+	struct victim_set best; /* empty until there is a result */
 	struct cost best_cost;
+	bool may_overdraw;
+	bool has_met_quota; /* a job or a result was rejected for what its account has borrowed */
 	struct sch_victim **order, **trial; /* scratch */
 	uint64_t until_steps;
 };
 
-/* ---- the quick test ---- */
-
-/* As sch__free_in_room, if all candidates on N were gone. */
-static bool free_after(const struct sch_cycle *c, const struct sch_victim_list *list,
-		       const struct sch_minimum *least, const struct sch_node *n, struct sch_amounts *ret)
-{
-	const struct sch_preemptable *held = &list->by_node[n->rank];
-	const struct sch_room *room = sch__overlay_see(&c->overlay, n);
-	bool has_enough = sch__free_in_room(c->st, least, n, room, ret);
-
-	if (!held->jobs)
-		return has_enough;
-	sch__amounts_add(ret, &held->amounts, 1);
-	ret->devices = least->node.devices;
-	return !(least->idle && room->jobs > held->jobs) && sch__amounts_cover(ret, &least->node);
-}
-
-bool sch__may_preempt(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
-		      const struct sch_minimum *least)
-{
-	struct sch_victim_list *list = sch__victim_list(c, job, part);
-
-	if (!list || !sch__takes_shortcuts(c->st))
-		return list != NULL;
-	uint32_t size_class = sch__size_class(least);
-	struct sch_room_after *after = &list->after[size_class];
-
-	if (!after->known) {
-		struct sch_minimum class_least = sch__class_minimum(size_class);
-
-		for (uint32_t r = mu_bits_next(&part->nodes, 0); r != UINT32_MAX;
-		     r = mu_bits_next(&part->nodes, r + 1)) {
-			struct sch_amounts free;
-
-			if (!c->st->by_rank[r]->usable ||
-			    !free_after(c, list, &class_least, c->st->by_rank[r], &free))
-				continue;
-			after->nodes++;
-			sch__amounts_add(&after->total, &free, 1);
-		}
-		after->known = true;
-		c->steps += c->st->node_count / ITEMS_PER_STEP;
-	}
-	return after->nodes >= least->nodes && sch__amounts_cover(&after->total, &least->total);
-}
-
 /* ---- as if they were gone ---- */
 
-static void lift_exactly(struct search *s, struct victim_set set)
+static void remove_exactly(struct search *s, struct victim_set set)
 {
-	uint32_t trial = ++s->list->trials;
+	uint32_t trial = ++s->list->marks;
 
 	for (uint32_t i = 0; i < set.count; i++)
 		set.v[i]->wanted_in = trial;
-	for (uint32_t i = 0; i < s->lifted.count; i++)
-		if (s->lifted.v[i]->wanted_in != trial)
-			sch__victim_lift(s->c, s->lifted.v[i], false);
+	for (uint32_t i = 0; i < s->removed.count; i++)
+		if (s->removed.v[i]->wanted_in != trial)
+			sch__remove_victim(s->c, s->removed.v[i], SCH_NOT_REMOVED);
 	for (uint32_t i = 0; i < set.count; i++) {
-		sch__victim_lift(s->c, set.v[i], true);
-		s->lifted.v[i] = set.v[i];
+		sch__remove_victim(s->c, set.v[i], s->removal);
+		s->removed.v[i] = set.v[i];
 	}
-	s->lifted.count = set.count;
+	s->removed.count = set.count;
 	s->c->steps += 1 + set.count / ITEMS_PER_STEP;
-}
-
-/* 0 if all are suspended. */
-static int64_t gone_time(const struct sch_cycle *c, struct victim_set set)
-{
-	int64_t last = 0;
-
-	for (uint32_t i = 0; i < set.count; i++) {
-		/* A job that is ending frees its nodes right after now. */
-		int64_t gone = set.v[i]->gone_usec > c->now_usec ? set.v[i]->gone_usec : c->now_usec + 1;
-
-		if (set.v[i]->how != SCH_PREEMPT_SUSPEND && gone > last)
-			last = gone;
-	}
-	return last;
 }
 
 /* Whether the job fits on the nodes of AMONG with exactly SET gone, beside the jobs that are leaving anyway. */
 static bool suffices(struct search *s, struct victim_set set, const struct mu_bits *among)
 {
-	int64_t gone = gone_time(s->c, set);
+	const struct sch_victim_search *question = s->question;
+	int64_t gone = 0;
 
-	lift_exactly(s, set);
+	remove_exactly(s, set);
 	mu_bits_copy(&s->nodes, &s->free);
-	for (uint32_t i = 0; i < set.count; i++)
+	for (uint32_t i = 0; i < set.count; i++) {
 		sch__victim_nodes(set.v[i], &s->nodes);
+		if (set.v[i]->how != SCH_PREEMPT_SUSPEND && set.v[i]->gone_usec > gone)
+			gone = set.v[i]->gone_usec;
+	}
 	mu_bits_and(&s->nodes, among);
 	do {
-		int64_t wait = gone > s->c->now_usec + 1 ? gone - s->c->now_usec : 0;
-
 		s->gone_usec = gone;
 		mu_bits_andnot(&s->used, &s->used);
-		if (!s->question->fits(s->question->arg, &s->nodes, wait, &s->used))
+		if (!question->fits(question->arg, &s->nodes, gone ? gone - s->c->now_usec : 0, &s->used))
 			return false;
-		gone = sch__leaving_gone(s->c, &s->used, gone);
+		gone = sch__leaving_gone(s->c, question->frees_limits ? &s->c->st->usable : &s->used, gone);
 	} while (gone > s->gone_usec);
 	return true;
 }
 
+/* ---- what the accounts have borrowed ---- */
+
+struct repayment {
+	struct sch_ledger *ledger;
+	const struct sch_quota_load *load;
+};
+
+static void undo_repayment(void *arg)
+{
+	const struct repayment *repayment = arg;
+
+	sch__ledger_add_staying(repayment->ledger, repayment->load, 1);
+}
+
+/* V no longer counts in what its account has borrowed. */
+static void repay(struct sch_cycle *c, const struct sch_victim *v)
+{
+	if (!v->load.leaf)
+		return;
+	sch__ledger_add_staying(c->ledger, &v->load, -1);
+	sch__journal_add(&c->journal, undo_repayment, &(struct repayment){c->ledger, &v->load},
+			 sizeof(struct repayment));
+}
+
+/* As sch__overdraft, beside the victims that have repaid so far. */
+static int64_t overdraft_by(struct search *s, const struct sch_victim *v)
+{
+	int64_t overdraft =
+	    s->c->ledger ? sch__overdraft(s->c->ledger, &s->question->scope->rights.standing, &v->load) : 0;
+
+	return overdraft && !s->may_overdraw ? SCH_NOT_BORROWED : overdraft;
+}
+
+/* The same for all of SET. Those that may not be taken beside the ones before them are excluded in ATTEMPT. */
+static int64_t overdraft_by_all(struct search *s, struct victim_set set, uint32_t attempt)
+{
+	size_t trial = sch__journal_begin(&s->c->journal);
+	bool is_borrowed = true;
+	int64_t sum = 0;
+
+	/* With the largest first, an account is overdrawn only by a job without which it would still be borrowing. */
+	if (s->may_overdraw) {
+		set.v = memmove(s->trial, set.v, set.count * sizeof(void *));
+		sch__sort_victims(set.v, set.count, SCH_BY_SIZE);
+	}
+	for (uint32_t i = 0; i < set.count; i++) {
+		struct sch_victim *v = set.v[s->may_overdraw ? set.count - 1 - i : i];
+		int64_t overdraft = overdraft_by(s, v);
+
+		if (overdraft == SCH_NOT_BORROWED) {
+			v->excluded_in = attempt;
+			is_borrowed = false;
+		} else {
+			sum += overdraft;
+			repay(s->c, v);
+		}
+	}
+	sch__journal_rollback(&s->c->journal, trial);
+	s->has_met_quota = s->has_met_quota || !is_borrowed;
+	return is_borrowed ? sum : SCH_NOT_BORROWED;
+}
+
 /* ---- results ---- */
 
-static struct cost cost_of(const struct search *s, struct victim_set set)
+static struct cost cost_of(struct victim_set set, int64_t overdraft)
 {
-	struct cost cost = {sch__leaves_account_short(s->c, set.v, set.count), .count = set.count};
+	struct cost cost = {overdraft, .count = set.count};
 
 	for (uint32_t i = 0; i < set.count; i++)
 		cost.rank = set.v[i]->rank > cost.rank ? set.v[i]->rank : cost.rank;
@@ -156,14 +165,14 @@ static struct cost cost_of(const struct search *s, struct victim_set set)
 	return cost;
 }
 
-static bool beats_best(const struct search *s, struct victim_set set)
+static bool beats_best(const struct search *s, struct cost a)
 {
-	struct cost a = cost_of(s, set), b = s->best_cost;
+	struct cost b = s->best_cost;
 
 	if (!s->best.count)
 		return true;
-	if (a.leaves_account_short != b.leaves_account_short)
-		return b.leaves_account_short;
+	if (a.overdraft != b.overdraft)
+		return a.overdraft < b.overdraft;
 	if (a.rank != b.rank)
 		return a.rank < b.rank;
 	if (a.work != b.work)
@@ -172,25 +181,37 @@ static bool beats_best(const struct search *s, struct victim_set set)
 }
 
 /* True if SET is the new best result. */
-static bool offer(struct search *s, struct victim_set set)
+static bool offer(struct search *s, struct victim_set set, int64_t overdraft)
 {
-	if (!set.count || !beats_best(s, set))
+	if (overdraft == SCH_NOT_BORROWED || !beats_best(s, cost_of(set, overdraft)))
 		return false;
 	memmove(s->best.v, set.v, set.count * sizeof(void *));
 	s->best.count = set.count;
-	s->best_cost = cost_of(s, set);
+	s->best_cost = cost_of(set, overdraft);
 	return true;
 }
 
-/* Drops from SET, which suffices, each victim that the job can do without on AMONG, from the last one on. */
+/* Drops from SET, which suffices, each victim that the job can do without on AMONG, from the last one on. After a success
+ * it tries twice as many at once. */
 static void drop_needless(struct search *s, struct victim_set *set, const struct mu_bits *among)
 {
-	for (uint32_t i = set->count; i-- > 0 && set->count > 1 && s->c->steps < s->until_steps;) {
-		memcpy(s->trial, set->v, i * sizeof(void *));
-		memcpy(s->trial + i, set->v + i + 1, (set->count - i - 1) * sizeof(void *));
-		if (!suffices(s, (struct victim_set){s->trial, set->count - 1}, among))
-			continue;
-		memcpy(set->v, s->trial, --set->count * sizeof(void *));
+	for (uint32_t end = set->count, size = 1; end > 0 && s->c->steps < s->until_steps;) {
+		if (size > end)
+			size = end;
+		struct victim_set rest = {s->trial, set->count - size};
+
+		memcpy(rest.v, set->v, (end - size) * sizeof(void *));
+		memcpy(rest.v + end - size, set->v + end, (set->count - end) * sizeof(void *));
+		if (rest.count && suffices(s, rest, among)) {
+			memcpy(set->v, rest.v, rest.count * sizeof(void *));
+			set->count = rest.count;
+			end -= size;
+			size *= 2;
+		} else if (size > 1) {
+			size /= 2;
+		} else {
+			end--;
+		}
 	}
 }
 
@@ -204,7 +225,7 @@ static void narrow(struct search *s, struct victim_set *set, enum sch_victim_ord
 	for (uint32_t i = 0; i < set->count; i++)
 		if (sch__victim_holds_any(set->v[i], &picked))
 			on_picked.v[on_picked.count++] = set->v[i];
-	/* A job elsewhere in a block can have all of that block to itself. */
+	/* A job elsewhere can have a whole block to itself, or hold a license or limit. */
 	if (on_picked.count && (on_picked.count == set->count || suffices(s, on_picked, &picked))) {
 		memcpy(set->v, on_picked.v, on_picked.count * sizeof(void *));
 		set->count = on_picked.count;
@@ -243,37 +264,59 @@ static bool keeps_order(enum sch_victim_order order)
 	return order == SCH_BY_PRIORITY || order == SCH_BY_START;
 }
 
-/* The useful candidates in ORDER, without SPARED and without those that alone cost as much as the best result. */
-static struct victim_set candidates_in(struct search *s, enum sch_victim_order order,
-				       const struct sch_victim *spared)
+/* The useful candidates in ORDER, without those that ATTEMPT excludes or that alone cost as much as the best result. */
+static struct victim_set candidates_in(struct search *s, enum sch_victim_order order, uint32_t attempt)
 {
 	struct sch_victim **sorted = sch__victims_sorted(s->c, s->list, order);
 	struct victim_set set = {s->order, 0};
 
-	for (uint32_t i = 0; i < s->list->count; i++)
-		if (sorted[i]->useful_in == s->id && sorted[i] != spared &&
-		    beats_best(s, (struct victim_set){&sorted[i], 1}))
-			set.v[set.count++] = sorted[i];
+	for (uint32_t i = 0; i < s->list->count; i++) {
+		struct sch_victim *v = sorted[i];
+
+		if (v->useful_in == s->id && v->excluded_in != attempt &&
+		    (!v->overdraft || s->may_overdraw) &&
+		    beats_best(s, cost_of((struct victim_set){&v, 1}, v->overdraft)))
+			set.v[set.count++] = v;
+	}
 	s->c->steps += s->list->count / ITEMS_PER_STEP;
 	return set;
 }
 
-/* True if it has found a better result. */
-static bool try_order(struct search *s, enum sch_victim_order order, const struct sch_victim *spared)
+/* Cuts SET down to the victims that are needed among its first ones. False if all of them are too few. */
+static bool reduce(struct search *s, struct victim_set *set, enum sch_victim_order order)
 {
-	struct victim_set set = candidates_in(s, order, spared);
+	set->count = set->count ? shortest_prefix(s, *set) : 0;
+	if (set->count)
+		narrow(s, set, keeps_order(order) ? order : SCH_BY_WORK);
+	return set->count > 0;
+}
 
-	set.count = set.count ? shortest_prefix(s, set) : 0;
-	if (!set.count)
-		return false;
-	narrow(s, &set, keeps_order(order) ? order : SCH_BY_WORK);
-	return offer(s, set);
+/* True if it has found a better result without SPARED, which may be NULL. While a result takes too much from an account,
+ * it tries again without the victims that were too many. */
+static bool try_order(struct search *s, enum sch_victim_order order, struct sch_victim *spared)
+{
+	uint32_t attempt = ++s->list->marks;
+
+	if (spared)
+		spared->excluded_in = attempt;
+	for (uint64_t until_steps = s->c->steps + IMPROVEMENT_STEPS; s->c->steps < until_steps;) {
+		struct victim_set set = candidates_in(s, order, attempt);
+
+		if (!reduce(s, &set, order))
+			return false;
+		int64_t overdraft = overdraft_by_all(s, set, attempt);
+
+		if (overdraft != SCH_NOT_BORROWED)
+			return offer(s, set, overdraft);
+	}
+	return false;
 }
 
 /* One victim can cost less than the several that come before it in every order. */
 static void try_each_alone(struct search *s)
 {
-	struct victim_set set = candidates_in(s, SCH_BY_WORK, NULL);
+	struct victim_set set =
+	    candidates_in(s, s->may_overdraw ? SCH_BY_SIZE : SCH_BY_WORK, ++s->list->marks);
 	uint32_t tries = s->c->st->config.preempt_tries;
 	uint64_t largest = 0;
 
@@ -285,7 +328,7 @@ static void try_each_alone(struct search *s)
 		if (set.count - i > tries && set.v[i]->size <= largest)
 			continue;
 		tries--;
-		if (suffices(s, one, &s->allowed) && offer(s, one))
+		if (suffices(s, one, &s->allowed) && offer(s, one, set.v[i]->overdraft))
 			return;
 	}
 }
@@ -293,7 +336,7 @@ static void try_each_alone(struct search *s)
 static void try_without_each(struct search *s)
 {
 	for (uint32_t i = s->best.count; i-- > 0 && s->c->steps < s->until_steps;) {
-		const struct sch_victim *spared = s->best.v[i];
+		struct sch_victim *spared = s->best.v[i];
 		bool improved = false;
 
 		for (enum sch_victim_order order = SCH_BY_WORK; order <= SCH_BY_NODE_WORK; order++)
@@ -302,6 +345,101 @@ static void try_without_each(struct search *s)
 			i = s->best.count;
 	}
 }
+
+/* ---- node by node ---- */
+
+/* The useful candidates on one node. */
+struct node_victims {
+	const struct sch_node *node;
+	struct sch_list victims; /* the cheapest first */
+	uint64_t key[2];
+};
+
+static int by_key(const void *a, const void *b)
+{
+	const struct node_victims *x = *(struct node_victims *const *)a,
+				  *y = *(struct node_victims *const *)b;
+
+	for (int i = 0; i < 2; i++)
+		if (x->key[i] != y->key[i])
+			return x->key[i] < y->key[i] ? -1 : 1;
+	return x->node->rank < y->node->rank ? -1 : 1;
+}
+
+/* In the order of their victims' rank and work, or with BY_SIZE of what their accounts would have to give back. */
+static struct sch_list list_nodes(struct search *s, bool by_size)
+{
+	struct sch_cycle *c = s->c;
+	struct node_victims **by_rank = mu_arena_alloc(c->arena, c->st->node_count * sizeof(void *));
+	struct victim_set all = candidates_in(s, SCH_BY_WORK, ++s->list->marks);
+	struct sch_list nodes = {0};
+
+	for (uint32_t i = 0; i < all.count; i++)
+		for (uint32_t k = 0; k < all.v[i]->held_count; k++, c->steps++) {
+			const struct sch_node *n = all.v[i]->held[k].alloc->node;
+			struct node_victims **on_node = &by_rank[n->rank];
+
+			if (!mu_bits_test(&s->allowed, n->rank))
+				continue;
+			if (!*on_node) {
+				*on_node = mu_arena_dup(c->arena, &(struct node_victims){.node = n},
+							sizeof(**on_node));
+				sch__list_add(c, &nodes, *on_node);
+			}
+			sch__list_add(c, &(*on_node)->victims, all.v[i]);
+			(*on_node)->key[0] = by_size
+						 ? (*on_node)->key[0] + all.v[i]->size / all.v[i]->held_count
+						 : all.v[i]->rank;
+			(*on_node)->key[1] += all.v[i]->work / all.v[i]->held_count;
+		}
+	if (nodes.count)
+		qsort(nodes.v, nodes.count, sizeof(void *), by_key);
+	return nodes;
+}
+
+/* Adds victims of one node to SET while their accounts still borrow, unless the node would not have room even so. */
+static void take_node(struct search *s, const struct node_victims *on_node, struct victim_set *set)
+{
+	struct sch_cycle *c = s->c;
+	const struct sch_minimum *least = &s->question->who->request->least;
+	size_t trial = sch__journal_begin(&c->journal);
+	uint32_t count_before = set->count;
+	struct sch_amounts free;
+
+	for (size_t i = 0; i < on_node->victims.count; i++) {
+		struct sch_victim *v = on_node->victims.v[i];
+
+		if (!least->flexible && sch__free_without(c, NULL, least, on_node->node, &free))
+			break;
+		if (v->removal || overdraft_by(s, v) == SCH_NOT_BORROWED)
+			continue;
+		repay(c, v);
+		sch__remove_victim(c, v, SCH_FROM_NODES);
+		set->v[set->count++] = v;
+	}
+	if (sch__free_without(c, NULL, least, on_node->node, &free))
+		return;
+	sch__journal_rollback(&c->journal, trial);
+	set->count = count_before;
+}
+
+/* A wide job needs a part of what each of several accounts has borrowed. This spends those amounts on whole nodes. */
+static void try_node_by_node(struct search *s, bool by_size)
+{
+	struct sch_list nodes = list_nodes(s, by_size);
+	struct victim_set set = {s->order, 0};
+
+	remove_exactly(s, set);
+	size_t trial = sch__journal_begin(&s->c->journal);
+
+	for (size_t i = 0; i < nodes.count; i++)
+		take_node(s, nodes.v[i], &set);
+	sch__journal_rollback(&s->c->journal, trial);
+	if (reduce(s, &set, SCH_BY_WORK))
+		offer(s, set, overdraft_by_all(s, set, 0));
+}
+
+/* ---- all ways ---- */
 
 static void find_best(struct search *s)
 {
@@ -312,11 +450,19 @@ static void find_best(struct search *s)
 	if (config->youngest_first)
 		order = SCH_BY_START;
 	s->until_steps = s->c->steps + SCH_PREEMPT_STEPS;
-	if (!try_order(s, order, NULL))
+	s->has_met_quota = false;
+	if (!try_order(s, s->may_overdraw ? SCH_BY_SIZE : order, NULL) && !s->has_met_quota)
 		return;
 	if (!keeps_order(order)) {
 		try_order(s, SCH_BY_AGE, NULL);
 		try_order(s, SCH_BY_NODE_WORK, NULL);
+	}
+	s->until_steps = s->c->steps + SCH_PREEMPT_STEPS;
+	if (s->has_met_quota && !(keeps_order(order) && s->best.count))
+		try_node_by_node(s, false);
+	if (!s->best.count)
+		try_node_by_node(s, true);
+	if (!keeps_order(order)) {
 		s->until_steps = s->c->steps + IMPROVEMENT_STEPS;
 		try_each_alone(s);
 		try_without_each(s);
@@ -340,7 +486,7 @@ static void add_nodes_of(struct search *s, const struct sch_request *request, co
 
 		if (!n->usable || !(is_available || s->list->by_node[r].jobs))
 			continue;
-		if (request->need.blocks_guarded || free_after(c, s->list, &request->least, n, &free))
+		if (request->need.blocks_guarded || sch__free_without(c, s->list, &request->least, n, &free))
 			mu_bits_set(&s->allowed, r);
 		if (is_available &&
 		    sch__free_in_room(c->st, &request->least, n, sch__overlay_see(&c->overlay, n), &free))
@@ -373,15 +519,13 @@ static void find_nodes(struct search *s)
 	MU_CLEANUP(mu_bits_free) struct mu_bits available = {0};
 	struct sch_cycle *c = s->c;
 
-	mu_bits_copy(&available, s->question->available);
+	mu_bits_copy(&available, s->question->scope->nodes);
 	sch__leaving_nodes(c, &available);
 	for (uint32_t k = 0; k < s->question->who_count; k++)
 		add_nodes_of(s, s->question->who[k].request, &available);
 	if (!c->st->config.backfill)
 		mu_bits_andnot(&s->allowed, &c->awaited);
-	for (size_t i = 0; i < c->lost.count; i++)
-		mu_bits_clear(&s->allowed,
-			      sch__node(c->st, ((const Mu__NodeLost *)c->lost.v[i])->node)->rank);
+	sch__without_lost_nodes(c, &s->allowed);
 	avoid_reserved_cores(s);
 }
 
@@ -399,122 +543,120 @@ static bool yields_to_all(const struct search *s, const struct sch_victim *v)
 	return true;
 }
 
-static uint32_t mark_useful(struct search *s)
+/* Marks and lists the candidates that could help, and may be taken by themselves. */
+static struct victim_set find_useful(struct search *s, bool *ret_some_overdraw)
 {
-	uint32_t count = 0;
+	struct victim_set useful = {mu_arena_reserve(s->c->arena, (s->list->count + 1) * sizeof(void *)), 0};
 
-	s->id = ++s->list->trials;
+	s->id = ++s->list->marks;
+	s->may_overdraw = true;
 	for (struct sch_victim *v = s->list->v; v < s->list->v + s->list->count; v++) {
-		if (!sch__victim_holds_any(v, &s->allowed) || mu_map_get_u64(&s->c->preempted, v->job->id) ||
-		    !(v->reclaims || yields_to_all(s, v)))
+		if (!(s->question->frees_limits || sch__victim_holds_any(v, &s->allowed)) ||
+		    sch__read_notes(s->c, v->job->id)->is_taken || !(v->reclaims || yields_to_all(s, v)))
 			continue;
+		v->overdraft = overdraft_by(s, v);
+		if (v->overdraft == SCH_NOT_BORROWED)
+			continue;
+		*ret_some_overdraw = *ret_some_overdraw || v->overdraft;
 		v->useful_in = s->id;
-		count++;
+		useful.v[useful.count++] = v;
 	}
+	s->may_overdraw = false;
 	s->c->steps += s->list->count / ITEMS_PER_STEP;
-	return count;
+	return useful;
 }
 
-static bool search_among(struct search *s, uint32_t useful)
+static bool search_among(struct search *s, bool some_overdraw)
 {
-	struct sch_victim ***scratch[] = {&s->lifted.v, &s->best.v, &s->order, &s->trial};
-
-	for (size_t i = 0; i < sizeof scratch / sizeof(void *); i++)
-		*scratch[i] = mu_arena_reserve(s->c->arena, (useful + 1) * sizeof(void *));
-	sch__cycle_line(s->c); /* It is made from the rooms, so before anything is lifted out of them. */
 	if (!suffices(s, (struct victim_set){0}, &s->allowed)) {
 		find_best(s);
+		s->may_overdraw = !s->best.count && (some_overdraw || s->has_met_quota);
+		if (s->may_overdraw)
+			find_best(s);
 		if (!s->best.count || !suffices(s, s->best, &s->allowed))
 			return false;
 	}
 	if (s->gone_usec)
 		return true;
 	/* A job that starts at once meets the jobs that are leaving. */
-	sch__leaving_lift(s->c, false);
-	return suffices(s, s->best, &s->allowed);
+	size_t trial = sch__journal_begin(&s->c->journal);
+
+	sch__remove_leaving(s->c, SCH_NOT_REMOVED);
+	if (suffices(s, s->best, &s->allowed))
+		return true;
+	sch__journal_rollback(&s->c->journal, trial);
+	return false;
 }
 
 bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *search, struct sch_victims *ret)
 {
 	const struct sch_preemptor *first = search->who;
-	struct search s = {.c = c, .question = search, .list = search->list};
+	enum sch_victim_kind kind = search->scope->rights.victims;
+	struct search s = {.c = c,
+			   .question = search,
+			   .list = sch__victim_list(c, first->job, first->request->need.part, kind),
+			   .removal = search->frees_limits ? SCH_FROM_NODES_AND_LIMITS : SCH_FROM_NODES};
+	struct sch_victim ***scratch[] = {&s.removed.v, &s.best.v, &s.order, &s.trial};
+	bool some_overdraw = false;
 
-	if (!s.list)
-		s.list = sch__victim_list(c, first->job, first->request->need.part);
 	if (!s.list)
 		return false;
-	sch__leaving_lift(c, true);
+	sch__cycle_line(c);
+	sch__remove_leaving(c, s.removal);
 	find_nodes(&s);
-	uint32_t useful = mark_useful(&s);
-	bool found = (useful || search->list) && search_among(&s, useful);
+	struct victim_set useful = find_useful(&s, &some_overdraw);
 
-	if (found) {
-		*ret = (struct sch_victims){s.best.v, s.best.count, s.nodes, s.gone_usec};
-	} else {
-		lift_exactly(&s, (struct victim_set){0});
-		sch__leaving_lift(c, false);
-		mu_bits_free(&s.nodes);
-	}
+	for (size_t i = 0; i < sizeof scratch / sizeof(void *); i++)
+		*scratch[i] = mu_arena_reserve(c->arena, (useful.count + 1) * sizeof(void *));
+	bool found = (useful.count || kind == SCH_BORROWING_JOBS) && search_among(&s, some_overdraw);
+
+	if (found)
+		*ret = (struct sch_victims){s.best.v, s.best.count, s.gone_usec};
+	else
+		remove_exactly(&s, useful);
 	mu_bits_free(&s.allowed);
 	mu_bits_free(&s.free);
+	mu_bits_free(&s.nodes);
 	mu_bits_free(&s.used);
 	return found;
 }
 
 /* ---- what comes of it ---- */
 
-static void preempt_victim(struct sch_cycle *c, struct sch_victim *v, const struct sch_job *by)
+static void add_order(struct sch_cycle *c, const struct sch_victim *v, const struct sch_job *by)
 {
-	Mu__Preempt *preempt = mu_arena_reserve(c->arena, sizeof(*preempt));
+	Mu__Preempt *order = mu_arena_reserve(c->arena, sizeof(*order));
 
-	mu__preempt__init(preempt);
-	SCH_SET(preempt, job, v->job->id);
-	SCH_SET(preempt, attempt, v->job->attempt);
-	SCH_SET(preempt, by, by->id);
-	SCH_SET(preempt, how, v->how);
-	SCH_SET(preempt, reclaims, v->reclaims);
-	SCH_SET(preempt, not_before_usec, v->not_before_usec);
-	if (v->how != SCH_PREEMPT_SUSPEND) { /* A suspended job is out of the rooms from now on. */
-		SCH_SET(preempt, grace_sec, v->grace_usec / SCH_USEC);
-		sch__victim_lift(c, v, false);
-		sch__leaving_add(c, v, preempt);
-	}
-	sch__list_add(c, &c->preemptions, preempt);
-	sch__cycle_charge(c, v->reclaims ? 40 : 24, 1 + v->held_count);
-	mu_map_put_u64(&c->preempted, v->job->id, v->job);
+	mu__preempt__init(order);
+	SCH_SET(order, job, v->job->id);
+	SCH_SET(order, attempt, v->job->attempt);
+	SCH_SET(order, by, by->id);
+	SCH_SET(order, how, v->how);
+	SCH_SET(order, reclaims, v->reclaims);
+	SCH_SET(order, not_before_usec, v->not_before_usec);
+	if (v->how != SCH_PREEMPT_SUSPEND)
+		SCH_SET(order, grace_sec, v->grace_usec / SCH_USEC);
+	sch__decision_add(c, &c->decision.preemptions, order, v->reclaims ? 40 : 24, 1 + v->held_count);
 }
 
-void sch__victims_preempt(struct sch_cycle *c, struct sch_victims *victims, const struct sch_job *by)
+void sch__victims_preempt(struct sch_cycle *c, const struct sch_victims *victims, const struct sch_job *by)
 {
-	sch__leaving_lift(c, false);
-	size_t earlier = c->leaving->victims.count;
+	for (uint32_t i = 0; i < victims->count; i++) {
+		struct sch_victim *v = victims->v[i];
+		int64_t latest_end = v->limit_usec + sch__over_time_sec(c->st, v->job) * SCH_USEC;
 
-	for (uint32_t i = 0; i < victims->count; i++)
-		preempt_victim(c, victims->v[i], by);
-	if (c->leaving->victims.count > earlier)
-		sch__leaving_spare_needless(c, earlier);
+		/* A job that ends in time by itself is left to finish. */
+		if (v->how == SCH_PREEMPT_SUSPEND || latest_end > victims->gone_usec)
+			add_order(c, v, by);
+		else
+			v->gone_usec = sch__after_now(c, latest_end);
+		if (v->how == SCH_PREEMPT_SUSPEND)
+			sch__remove_victim(c, v, SCH_FROM_NODES);
+		else
+			sch__leaving_add(c, v);
+		repay(c, v);
+		sch__notes(c, v->job->id)->is_taken = true;
+	}
 	sch__line_forget(c->line);
 	c->settled = false;
-	mu_bits_free(&victims->nodes);
-}
-
-void sch__reclaim_chosen(struct sch_cycle *c, const struct sch_list *victims, const struct sch_job *by)
-{
-	for (size_t i = 0; i < victims->count; i++) {
-		struct sch_victim *v = victims->v[i];
-
-		sch__line_forget(sch__cycle_line(c));
-		preempt_victim(c, v, by);
-		SCH_SET(v->order, for_amount, true);
-		v->order = NULL; /* No claim needs it, so it would be spared again. */
-		c->settled = false;
-	}
-}
-
-void sch__victims_spare(struct sch_cycle *c, struct sch_victims *victims)
-{
-	for (uint32_t i = 0; i < victims->count; i++)
-		sch__victim_lift(c, victims->v[i], false);
-	sch__leaving_lift(c, false);
-	mu_bits_free(&victims->nodes);
 }

@@ -1,301 +1,49 @@
 /* sched/backfill/visit.c: see visit.h. */
 #include "sched/backfill/visit.h"
 
-#include "sched/backfill/claims.h"
-#include "sched/backfill/expedite.h"
+#include "sched/backfill/charges.h"
 #include "sched/backfill/het_schedule.h"
 #include "sched/backfill/limit_guard.h"
-#include "sched/backfill/placement.h"
-#include "sched/backfill/plan_quota.h"
+#include "sched/backfill/memo.h"
+#include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/planning.h"
 #include "sched/backfill/qos_move.h"
-#include "sched/backfill/quota_room.h"
-#include "sched/backfill/quota_turn.h"
+#include "sched/backfill/shortcut_failures.h"
+#include "sched/backfill/shortcut_totals.h"
 #include "sched/backfill/victims.h"
 #include "sched/backfill/waiting.h"
-#include "sched/policy/limit.h"
-#include "sched/select/filter.h"
-#include "sched/state/array.h"
-#include "sched/state/demand.h"
 #include "sched/state/het_lookup.h"
+#include "sched/state/array.h"
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
 #include "sched/state/recovery.h"
-#include "sched/state/resv_index.h"
-#include "sched/state/tally.h"
 
-/* Where more jobs resume at once, the rest have their turn at the head of the queue. */
+/* Where more jobs resume at once, the rest go at the head of the queue. */
 enum { EXPEDITED_PER_SLICE = 32, STEPS_PER_VISIT = 4 };
 
+/* One task of a job that is not heterogeneous. */
 struct visit {
 	struct sch_cycle *c;
 	struct sch_queue *q;
 	const struct sch_scope *scope;
 	struct sch_placement p;
-	uint32_t picks;	 /* of the last trial for preemption */
-	bool is_refused; /* a limit has kept it from preempting */
+	uint32_t obstacle; /* see sch__cycle_obstacle */
+	uint32_t picks;	   /* of the last trial for preemption */
+	bool is_refused;   /* a limit has kept it from preempting */
 };
-
-static void start(struct visit *v)
-{
-	struct sch_placement *p = &v->p;
-
-	sch__take(v->c, p);
-	sch__start(v->c, &p, 1);
-}
-
-/* The job neither gets nor keeps nodes in this cycle. */
-static void hold(struct visit *v, uint32_t reason, const char *detail)
-{
-	sch__cycle_reason(v->c, v->q, v->p.job, reason, detail);
-	sch__drop_plans(v->c, v->q, v->p.job);
-}
 
 static int64_t length_of(const struct visit *v)
 {
 	return sch__length(sch__job_limit_in(v->p.job, v->q->part));
 }
 
-/* ---- preemption ---- */
+/* ---- starting ---- */
 
-static bool is_due(const struct sch_cycle *c, const struct sch_job *job)
+static bool has_job_id(const struct sch_cycle *c, const struct sch_job *job)
 {
-	return job->plan_start_usec && job->plan_start_usec <= c->now_usec && !job->plan_claim;
+	return !job->tasks || c->decision.ids < sch__ids_left(c->st);
 }
-
-static bool fits_without_victims(void *arg, const struct mu_bits *among, int64_t wait_usec,
-				 struct mu_bits *ret_used)
-{
-	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
-	struct visit *v = arg;
-	struct sch_cycle *c = v->c;
-	const struct sch_request *request = v->p.request;
-	struct sch_view view = sch__cycle_view(c, v->scope, v->p.job, v->q->part, NULL);
-	struct sch_search search = {&request->need, &request->least, &nodes, &request->required, &view};
-	int64_t until = c->now_usec + wait_usec + length_of(v);
-
-	view.own = SCH_OWN_CLAIMS;
-	mu_bits_copy(&nodes, among);
-	sch__mask_reserved(c, NULL, until, &nodes);
-	/* A plan that is due may count on this preemption, and the plans behind it on theirs. */
-	if (is_due(c, v->p.job)) {
-		until = sch__plan_horizon(c, v->p.job, length_of(v));
-		if (!v->scope->urgent)
-			view.plans = SCH_SEE_AHEAD;
-	}
-	v->picks = sch__line_choose(c->line, &search, c->now_usec, until, c->pick);
-	if (v->picks && request->need.near && !sch__cpus_are_near(c, &request->need, v->picks))
-		v->picks = 0;
-	for (uint32_t i = 0; i < v->picks; i++)
-		mu_bits_set(ret_used, c->pick[i].node->rank);
-	return v->picks > 0;
-}
-
-/* Whether preemption has already failed for a job that is no harder to place. */
-static bool preemption_has_failed(const struct visit *v)
-{
-	const struct sch_request_notes *notes = v->p.request->notes;
-	const struct sch_job *job = v->p.job;
-
-	return sch__takes_shortcuts(v->c->st) && notes->no_victims_usec &&
-	       length_of(v) >= notes->no_victims_usec && notes->no_victims_qos == job->qos &&
-	       notes->no_victims_priority >= job->priority && job->reason != REASON_None &&
-	       !is_due(v->c, job);
-}
-
-static void note_failed_preemption(const struct visit *v)
-{
-	struct sch_request_notes *notes = v->p.request->notes;
-
-	notes->no_victims_usec = length_of(v);
-	notes->no_victims_qos = v->p.job->qos;
-	notes->no_victims_priority = v->p.job->priority;
-}
-
-static void count_claims_of(struct sch_cycle *c, const struct sch_job *job, int sign)
-{
-	struct sch_plan_summary plans = sch__cycle_plans(c, job);
-	struct sch_demand demand;
-
-	if (!plans.claims || !c->st->accounts.policy.limits)
-		return;
-	sch__demand_waiting(c->st, job, plans.part, &demand);
-	for (uint32_t i = 0; i < plans.claims; i++, c->steps++)
-		sch__limit_note(c->st, job, plans.part, &demand, job->time_limit_sec, sign, &c->extra);
-}
-
-static void count_claims(struct sch_cycle *c, int sign)
-{
-	struct mu_map_walk walk;
-	uint64_t id = 0;
-
-	mu_map_walk_from_u64(&walk, &c->st->plans, 0);
-	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id));)
-		if (job->plan_claim && !mu_map_get_u64(&c->is_replanned, job->id))
-			count_claims_of(c, job, sign);
-	for (size_t i = 0; i < c->replanned.count; i++)
-		count_claims_of(c, c->replanned.v[i], sign);
-}
-
-/* The jobs and tasks that have claims will count under the limits, too. */
-static bool leaves_limits_to_claims(struct visit *v)
-{
-	struct sch_cycle *c = v->c;
-	const struct sch_job *job = v->p.job;
-
-	if (!c->claims || !c->st->accounts.policy.limits)
-		return true;
-	count_claims(c, 1);
-	bool allowed =
-	    !sch__limit_start(c->st, job, v->q->part, &v->p.demand, job->time_limit_sec, &c->extra);
-
-	count_claims(c, -1);
-	return allowed;
-}
-
-static bool is_allowed_beside_claims(struct visit *v)
-{
-	struct sch_cycle *c = v->c;
-	const struct sch_job *job = v->p.job;
-
-	/* The limit guard adds the needs of the jobs ahead itself. */
-	count_claims_of(c, job, 1);
-	bool allowed = sch__place_on_picks(c, v->scope, &v->p, v->picks) == SCH_FITS;
-
-	count_claims_of(c, job, -1);
-	return allowed && leaves_limits_to_claims(v);
-}
-
-/* An owner that has to wait for its victims ends later than its round has assumed. */
-static bool claim_delays_turn(const struct visit *v, int64_t start_usec)
-{
-	struct sch_quota_load load;
-
-	if (!v->scope->right || !start_usec)
-		return false;
-	sch__whole_load(v->c, v->p.job, v->q->part, &load);
-	return sch__delays_turn(v->c, v->p.job, v->q->part, &load, start_usec + length_of(v));
-}
-
-enum preemption { NO_PREEMPTION, STARTED, CLAIMED };
-
-/* Preempts for one task, beside the CLAIMS that its array has already. */
-static enum preemption preempt_once(struct visit *v, uint32_t claims)
-{
-	struct sch_cycle *c = v->c;
-	struct sch_preemptor who = {v->p.job, v->p.request};
-	struct sch_victim_search search = {
-	    &who, 1, v->scope->nodes, length_of(v), fits_without_victims, v, v->scope->victims};
-	struct sch_victims victims;
-
-	if (!sch__victims_find(c, &search, &victims)) {
-		if (!claims && !v->scope->victims)
-			note_failed_preemption(v);
-		return NO_PREEMPTION;
-	}
-	bool allowed = is_allowed_beside_claims(v) && !claim_delays_turn(v, victims.gone_usec);
-
-	v->is_refused = !allowed;
-	/* Only the first partition claims for a job. */
-	if (!allowed || (victims.gone_usec && sch__first_part(c->st, who.job) != v->q->part)) {
-		sch__victims_spare(c, &victims);
-		return NO_PREEMPTION;
-	}
-	if (victims.gone_usec)
-		sch__plan_claim(c,
-				&(struct sch_plan_draft){who.job, &who.request->need, victims.gone_usec,
-							 length_of(v), v->p.pick, v->p.count, .claim = true});
-	else
-		start(v);
-	sch__victims_preempt(c, &victims, who.job);
-	return victims.gone_usec ? CLAIMED : STARTED;
-}
-
-/* True if the job has started, because its victims are suspended. Otherwise it may have new claims. */
-static bool preempt(struct visit *v)
-{
-	struct sch_cycle *c = v->c;
-	const struct sch_job *job = v->p.job;
-
-	if (v->p.resv || preemption_has_failed(v) ||
-	    !sch__may_preempt(c, job, v->q->part, &v->p.request->least))
-		return false;
-	if (!c->st->config.backfill &&
-	    (v->q->blocked || mu_bits_intersects(&v->p.request->nodes, &c->awaited)))
-		return false;
-	enum preemption last = CLAIMED;
-	uint32_t claims_before = sch__cycle_plans(c, job).claims;
-
-	for (uint32_t claims = claims_before; last == CLAIMED && claims < sch__plans_wanted(c, job); claims++)
-		last = preempt_once(v, claims);
-	if (sch__cycle_plans(c, job).claims > claims_before)
-		sch__mark_displaced_plans(c, job);
-	return last == STARTED;
-}
-
-/* ---- a job that does not fit ---- */
-
-static void wait_for_nodes(struct visit *v)
-{
-	struct sch_cycle *c = v->c;
-	const struct sch_job *job = v->p.job;
-	bool behind = sch__waits_behind(c, v->p.request);
-
-	sch__cycle_reason(c, v->q, job, behind ? REASON_Priority : REASON_Resources, NULL);
-	if (v->is_refused && v->p.allowed_usec == INT64_MAX)
-		sch__keep_future_plans(c, v->q, job, v->p.request, NULL);
-	else if (v->is_refused && c->st->config.backfill)
-		sch__plan_without_preemption(c, v->q, job, v->p.request);
-	else if (!behind || c->st->config.backfill || sch__cycle_plans(c, job).claims)
-		sch__plan_job(c, v->q, job, v->p.request, v->p.resv, 0);
-	else
-		sch__drop_plans(c, v->q, job);
-	sch__wait_for_nodes(c, job, v->p.request, v->p.resv);
-	v->q->waiting++;
-}
-
-/* How to say that reservations keep the nodes that the job needs; NULL if they do not. */
-static const char *reserved_text(struct visit *v)
-{
-	struct sch_cycle *c = v->c;
-	const struct sch_request *request = v->p.request;
-	struct sch_request_notes *notes = request->notes;
-	int64_t length = length_of(v);
-	uint32_t resvs = sch__resvs_before(c->st, c->now_usec + length);
-
-	if (!v->p.resv && (!resvs || (sch__takes_shortcuts(c->st) && notes->reserved_usec == length)))
-		return resvs ? notes->reserved_text : NULL;
-	const char *text = sch__resv_kept(c->st, &request->need, v->q->part, &request->nodes,
-					  &request->required, v->p.resv, length);
-
-	c->steps += resvs;
-	if (!v->p.resv) {
-		notes->reserved_usec = length;
-		notes->reserved_text = text;
-	}
-	return text;
-}
-
-/* True if the job starts after all. */
-static bool find_room(struct visit *v)
-{
-	const char *reserved = reserved_text(v);
-
-	if (reserved && v->p.resv) {
-		hold(v, REASON_Reservation, NULL);
-	} else if (reserved) {
-		sch__cycle_reason(v->c, v->q, v->p.job, REASON_ReqNodeNotAvail, reserved);
-		sch__plan_job(v->c, v->q, v->p.job, v->p.request, NULL, 0);
-	} else if (preempt(v)) {
-		return true;
-	} else {
-		wait_for_nodes(v);
-	}
-	return false;
-}
-
-/* ---- limits on nodes ---- */
 
 static bool limits_nodes(uint32_t reason)
 {
@@ -310,56 +58,359 @@ static enum sch_outcome place_with_group(struct visit *v)
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 	struct sch_cycle *c = v->c;
 	struct sch_scope with_group = *v->scope;
-
-	v->p.request = sch__cycle_request(c, v->p.job, v->q->part);
-	int64_t more = v->p.request->notes->reason
-			   ? -1
-			   : sch__limit_nodes(c->st, v->p.job, v->q->part, &c->extra, &nodes);
+	int64_t more = sch__limit_nodes(c->st, v->p.job, v->q->part, &c->extra, &nodes);
 
 	if (more < 0)
 		return SCH_NO_ROOM;
 	c->steps += mu_bits_count(&nodes);
 	mu_bits_and(&nodes, v->scope->nodes);
 	with_group.nodes = &nodes;
-	enum sch_outcome outcome = sch__place_in_any_resv(c, &with_group, &v->p);
+	enum sch_outcome outcome = sch__place(c, &with_group, &v->p);
 
-	return more && outcome == SCH_NO_ROOM ? sch__place_in_any_resv(c, v->scope, &v->p) : outcome;
+	return more && outcome == SCH_NO_ROOM ? sch__place(c, v->scope, &v->p) : outcome;
 }
 
-/* ---- one task ---- */
-
-static bool has_job_id(const struct sch_cycle *c, const struct sch_job *job)
+/* Looks for a place now, and takes nothing. */
+static enum sch_outcome place(struct visit *v)
 {
-	return !job->tasks || c->ids < sch__ids_left(c->st);
-}
+	struct sch_cycle *c = v->c;
+	size_t trial = sch__begin_trial_for(c, v->p.job, true);
+	enum sch_outcome outcome = SCH_NOT_NOW;
 
-/* True if it starts in spite of OBSTACLE. */
-static bool meet_obstacle(struct visit *v, uint32_t obstacle)
-{
-	bool may_join = limits_nodes(obstacle) && has_job_id(v->c, v->p.job);
-	enum sch_outcome outcome = may_join ? place_with_group(v) : SCH_NO_ROOM;
-
-	if (outcome == SCH_FITS) {
-		start(v);
-		return true;
+	v->obstacle = sch__cycle_obstacle(c, v->p.job, v->q->part);
+	if (!v->obstacle || limits_nodes(v->obstacle)) {
+		v->p.request = sch__scope_request(c, v->scope, v->p.job, v->q->part);
+		if (!v->p.request->reason && has_job_id(c, v->p.job))
+			outcome = v->obstacle ? place_with_group(v) : sch__place(c, v->scope, &v->p);
 	}
-	bool is_planned =
-	    !sch__rare(v->p.job)->resv_want && sch__is_planned_at_limit(v->c, v->q, v->p.job, obstacle);
-	const struct sch_request *request =
-	    is_planned ? sch__cycle_request(v->c, v->p.job, v->q->part) : NULL;
+	sch__journal_rollback(&c->journal, trial);
+	return outcome;
+}
 
-	sch__cycle_reason(v->c, v->q, v->p.job, outcome == SCH_OVER_LIMIT ? v->p.reason : obstacle, NULL);
-	if (request && !request->notes->reason)
-		sch__plan_at_limit(v->c, v->q, v->p.job, request);
+static void start(struct visit *v)
+{
+	struct sch_placement *p = &v->p;
+
+	sch__start(v->c, &p, 1);
+}
+
+static bool may_be_tried(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
+{
+	return sch__queue_is_open(q) && !sch__all_started(c, job) && !sch__cycle_withholds(c, job);
+}
+
+static bool start_in_scope(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,
+			   const struct sch_job *job)
+{
+	struct visit v = {.c = c, .q = q, .scope = scope, .p.job = job};
+
+	if (!may_be_tried(c, q, job))
+		return false;
+	if (job->het_count)
+		return sch__het_start_if_fits(c, q, scope, job);
+	if (place(&v) != SCH_FITS)
+		return false;
+	start(&v);
+	return true;
+}
+
+bool sch__start_if_fits(struct sch_cycle *c, struct sch_queue *q, const struct sch_rights *rights,
+			const struct sch_job *job)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	struct sch_scope scope = {*rights, .nodes = sch__nodes_open_to(c, job, &nodes)};
+
+	return start_in_scope(c, q, &scope, job);
+}
+
+/* ---- preemption ---- */
+
+static bool is_due(const struct visit *v)
+{
+	const struct sch_job *job = v->p.job;
+
+	return job->plan_start_usec && job->plan_start_usec <= v->c->now_usec && !job->plan_claim;
+}
+
+static bool fits_without_victims(void *arg, const struct mu_bits *among, int64_t wait_usec,
+				 struct mu_bits *ret_used)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	struct visit *v = arg;
+	struct sch_cycle *c = v->c;
+	const struct sch_request *request = v->p.request;
+	struct sch_view view = sch__rights_view(c->st, &v->scope->rights, v->p.job, v->q->part, NULL);
+	struct sch_search search = {&request->need, &request->least, &nodes, &request->required, &view};
+	int64_t until = c->now_usec + wait_usec + length_of(v);
+
+	if (v->obstacle && sch__cycle_obstacle(c, v->p.job, v->q->part))
+		return false;
+	view.own = SCH_OWN_CLAIMS;
+	mu_bits_copy(&nodes, among);
+	sch__mask_reserved(c, NULL, until, &nodes);
+	/* A plan that is due may count on this preemption, and the plans behind it on theirs. */
+	if (is_due(v) && !v->scope->rights.goes_first) {
+		until = sch__plan_horizon(c, v->p.job, length_of(v));
+		view.plans = SCH_SEE_AHEAD;
+	}
+	v->picks = sch__line_choose(c->line, &search, c->now_usec, until, c->pick);
+	if (v->picks && request->need.near && !sch__cpus_are_near(c, &request->need, v->picks))
+		v->picks = 0;
+	for (uint32_t i = 0; i < v->picks; i++)
+		mu_bits_set(ret_used, c->pick[i].node->rank);
+	return v->picks > 0;
+}
+
+/* Finds victims for one more task, beside the claims that the job has, and its place without them. Takes nothing. */
+static bool find_victims(struct visit *v, bool frees_limits, struct sch_victims *ret)
+{
+	struct sch_cycle *c = v->c;
+	const struct sch_job *job = v->p.job;
+	const struct sch_rights *rights = &v->scope->rights;
+	struct sch_preemptor who = {job, v->p.request};
+	struct sch_victim_search search = {
+	    &who, 1, v->scope, length_of(v), frees_limits, fits_without_victims, v};
+	struct sch_plan_summary plans = sch__cycle_plans(c, job);
+	bool is_plain = v->scope->nodes == &c->available && !is_due(v);
+
+	if ((plans.claims && plans.part != v->q->part) ||
+	    (is_plain && sch__preemption_has_failed(c, job, rights, who.request, search.length_usec)))
+		return false;
+	size_t trial = sch__begin_trial_for(c, job, false);
+	bool found = sch__victims_find(c, &search, ret);
+	struct sch_scope later = *v->scope;
+
+	if (found) {
+		later.wait_usec = ret->gone_usec ? ret->gone_usec - c->now_usec : 0;
+		v->is_refused = sch__place_on_picks(c, &later, &v->p, v->picks) != SCH_FITS;
+	} else if (is_plain) {
+		sch__note_failed_preemption(c, job, rights, who.request, search.length_usec);
+	}
+	sch__journal_rollback(&c->journal, trial);
+	return found && !v->is_refused;
+}
+
+static enum sch_preemption preempt_victims(struct visit *v, const struct sch_victims *victims)
+{
+	sch__victims_preempt(v->c, victims, v->p.job);
+	if (!victims->gone_usec) {
+		start(v);
+		return SCH_STARTED;
+	}
+	sch__claim(v->c, &v->p, victims->gone_usec);
+	return SCH_CLAIMED;
+}
+
+/* A job preempts nobody while it can start in another partition in which it has the same rank. */
+static bool starts_in_later_partition(struct visit *v)
+{
+	struct sch_cycle *c = v->c;
+	const struct sch_job *job = v->p.job;
+
+	if (job->shape->part_count == 1 || !sch__since(c->st, SCH_LEVEL_EACH_PARTITION) ||
+	    c->awaits_plans_ahead)
+		return false;
+	for (uint32_t i = 0; i < job->shape->part_count; i++) {
+		const struct sch_part *part = sch__part(c->st, job->shape->part[i]->text);
+		struct sch_queue *q = part && part != v->q->part ? sch__queue_of(c, part) : NULL;
+
+		if (q && q->head && q->tier == c->at.tier && q->head_key == c->at.key &&
+		    start_in_scope(c, q, v->scope, job))
+			return true;
+	}
+	return false;
+}
+
+/* By PreemptType. True if the job has started, as when its victims are suspended. Otherwise it may have new claims. */
+static bool preempt(struct visit *v)
+{
+	struct sch_cycle *c = v->c;
+	const struct sch_job *job = v->p.job;
+	const struct sch_request *request = v->p.request;
+
+	if (v->p.resv || !v->scope->rights.victims ||
+	    !sch__may_preempt(c, v->q, job, SCH_LOWER_JOBS, &request->least))
+		return false;
+	if (!c->st->config.backfill && (v->q->blocked || mu_bits_intersects(&request->nodes, &c->awaited)))
+		return false;
+	enum sch_preemption last = SCH_CLAIMED;
+
+	for (uint32_t claims = sch__cycle_plans(c, job).claims;
+	     last == SCH_CLAIMED && claims < sch__plans_wanted(c, job); claims++) {
+		struct sch_victims victims;
+
+		if (!find_victims(v, false, &victims) ||
+		    (victims.gone_usec && !sch__preempts_in(c->st, job, v->q->part)))
+			break;
+		last = starts_in_later_partition(v) ? SCH_STARTED : preempt_victims(v, &victims);
+	}
+	return last == SCH_STARTED;
+}
+
+/* Whether the obstacle is a limit that borrowing jobs can hold: one of an account above the job's quota, or what is lent. */
+static bool may_reclaim_obstacle(const struct visit *v)
+{
+	const struct sch_job_standing *standing = &v->scope->rights.standing;
+	struct sch_headroom limit[SCH_JOB_LIMITS_MAX];
+
+	if (sch__is_quota_reason(v->obstacle))
+		return standing->kind == SCH_IN_PLACE_OF_OWN && v->obstacle != REASON_AccountQuota;
+	size_t count = sch__limit_headroom(v->c->st, v->p.job, v->q->part, NULL, limit, SCH_JOB_LIMITS_MAX);
+
+	for (const struct sch_assoc *above = standing->holder->parent->assoc; above; above = above->parent)
+		for (size_t i = 0; i < count; i++)
+			if (limit[i].tally == &above->tally && limit[i].reason == v->obstacle)
+				return true;
+	return false;
+}
+
+static bool find_borrowing_victims(struct visit *v, struct sch_victims *ret)
+{
+	struct sch_cycle *c = v->c;
+	const struct sch_job *job = v->p.job;
+	size_t trial = sch__begin_trial_for(c, job, false);
+
+	v->obstacle = sch__cycle_obstacle(c, job, v->q->part);
+	sch__journal_rollback(&c->journal, trial);
+	v->p.resv = NULL;
+	v->p.request = sch__scope_request(c, v->scope, job, v->q->part);
+	if (v->p.request->reason || !has_job_id(c, job) || (v->obstacle && !may_reclaim_obstacle(v)))
+		return false;
+	bool may_need_lent =
+	    v->scope->rights.standing.kind == SCH_IN_PLACE_OF_OWN && c->ledger->tree->has_limits;
+
+	return sch__may_preempt(c, v->q, job, SCH_BORROWING_JOBS, &v->p.request->least) &&
+	       find_victims(v, v->obstacle || sch__rare(job)->licenses || may_need_lent, ret);
+}
+
+bool sch__reclaim(struct sch_cycle *c, struct sch_queue *q, const struct sch_rights *rights,
+		  const struct sch_job *job)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	struct sch_scope scope = {*rights, .nodes = sch__nodes_open_to(c, job, &nodes)};
+	struct visit v = {.c = c, .q = q, .scope = &scope, .p.job = job};
+	struct sch_victims victims;
+
+	if (!may_be_tried(c, q, job))
+		return false;
+	if (job->het_count)
+		return sch__het_reclaim(c, q, &scope, job);
+	return find_borrowing_victims(&v, &victims) && preempt_victims(&v, &victims) != SCH_NO_PREEMPTION;
+}
+
+int64_t sch__preview_start(struct sch_cycle *c, struct sch_queue *q, const struct sch_rights *rights,
+			   const struct sch_job *job, struct sch_pick *pick, uint32_t *ret_count)
+{
+	struct sch_scope scope = {*rights, .nodes = &c->available};
+	struct visit v = {.c = c, .q = q, .scope = &scope, .p.job = job};
+	struct sch_victims victims = {0};
+
+	if (place(&v) != SCH_FITS && !find_borrowing_victims(&v, &victims))
+		return 0;
+	memcpy(pick, v.p.pick, v.p.count * sizeof(*pick));
+	*ret_count = v.p.count;
+	return victims.gone_usec ? victims.gone_usec : c->now_usec;
+}
+
+/* ---- a job that does not start ---- */
+
+/* The job neither gets nor keeps nodes in this cycle. */
+static void hold(struct visit *v, uint32_t reason, const char *detail)
+{
+	sch__cycle_reason(v->c, v->q, v->p.job, reason, detail);
+	sch__drop_plans(v->c, v->q, v->p.job);
+}
+
+static void plan(struct visit *v, int64_t from_usec, enum sch_occasion occasion)
+{
+	sch__plan_job(v->c, v->q, v->p.job, v->p.request, v->p.resv, from_usec, occasion);
+}
+
+/* For a job that has nodes, but has to leave a limit or quota to a job ahead. */
+static void plan_deferred(struct visit *v)
+{
+	if (v->p.allowed_usec < INT64_MAX)
+		plan(v, v->p.allowed_usec, SCH_WAITS_FOR_NODES);
 	else
-		sch__drop_plans(v->c, v->q, v->p.job);
-	sch__wait_for_limit(v->c, v->q, v->p.job, obstacle);
+		sch__keep_future_plans(v->c, v->q, v->p.job, v->p.request, v->p.resv);
+}
+
+static void wait_for_nodes(struct visit *v, enum sch_outcome outcome)
+{
+	struct sch_cycle *c = v->c;
+	const struct sch_job *job = v->p.job;
+	bool behind = outcome == SCH_DEFERS || sch__waits_behind(c, v->p.request);
+
+	sch__cycle_reason(c, v->q, job, behind ? REASON_Priority : REASON_Resources, NULL);
+	if (outcome == SCH_DEFERS || (v->is_refused && v->p.allowed_usec == INT64_MAX))
+		plan_deferred(v);
+	else if (v->is_refused && c->st->config.backfill)
+		plan(v, 0, SCH_MAY_NOT_PREEMPT);
+	else if (!behind || c->st->config.backfill || sch__cycle_plans(c, job).claims)
+		plan(v, 0, SCH_WAITS_FOR_NODES);
+	else
+		sch__drop_plans(c, v->q, job);
+	sch__wait_for_nodes(c, job, v->p.request, v->p.resv);
+	v->q->waiting++;
+}
+
+static void wait_at_obstacle(struct visit *v, enum sch_outcome outcome)
+{
+	struct sch_cycle *c = v->c;
+	const struct sch_job *job = v->p.job;
+	/* Its victims may still hold the limit that it has reclaimed. */
+	bool keeps_claims = c->ledger && c->ledger->tree->leaving.count && sch__cycle_plans(c, job).claims;
+	bool is_planned = keeps_claims ||
+			  (!sch__rare(job)->resv_want && sch__is_planned_at_limit(c, v->q, job, v->obstacle));
+
+	sch__cycle_reason(c, v->q, job, outcome == SCH_OVER_LIMIT ? v->p.reason : v->obstacle, NULL);
+	v->p.request = is_planned ? sch__cycle_request(c, job, v->q->part) : NULL;
+	v->p.resv = NULL;
+	if (is_planned && !v->p.request->reason)
+		plan(v, 0, SCH_WAITS_FOR_LIMIT);
+	else
+		sch__drop_plans(c, v->q, job);
+	sch__wait_for_limit(c, v->q, job, v->obstacle);
+	if (!limits_nodes(v->obstacle))
+		sch__note_obstacle(c, v->q, job, v->obstacle);
+}
+
+/* True if the job starts after all. */
+static bool find_room(struct visit *v)
+{
+	const char *reserved = sch__reserved_text(v->c, v->p.request, v->p.resv, length_of(v));
+
+	if (reserved && v->p.resv) {
+		hold(v, REASON_Reservation, NULL);
+	} else if (reserved) {
+		sch__cycle_reason(v->c, v->q, v->p.job, REASON_ReqNodeNotAvail, reserved);
+		plan(v, 0, SCH_WAITS_FOR_NODES);
+	} else if (preempt(v)) {
+		return true;
+	} else {
+		wait_for_nodes(v, SCH_NO_ROOM);
+	}
+	return false;
+}
+
+/* ---- in the order of the queue ---- */
+
+/* A job that has reclaimed the type of GPU that its account owns does not borrow another meanwhile. */
+static bool awaits_own_gpu_type(const struct sch_cycle *c, const struct sch_job *job)
+{
+	if (!c->ledger || sch__cycle_plans(c, job).claims < sch__tasks_ready(c, job))
+		return false;
+	for (const struct sch_charge *charge = sch__read_notes(c, job->id)->charges; charge;
+	     charge = charge->next)
+		if (!charge->is_cancelled && charge->load.leaf &&
+		    charge->load.leaf->names & charge->load.uses & c->ledger->gpu_types)
+			return true;
 	return false;
 }
 
 /* True if the job, or a task of it, starts. */
-static bool try_task(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,
-		     const struct sch_job *job)
+static bool visit_task(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,
+		       const struct sch_job *job)
 {
 	struct visit visit = {.c = c, .q = q, .scope = scope, .p.job = job}, *v = &visit;
 
@@ -370,54 +421,41 @@ static bool try_task(struct sch_cycle *c, struct sch_queue *q, const struct sch_
 		sch__pass_plans(c, q, job);
 		return false;
 	}
-	uint32_t obstacle = sch__cycle_obstacle(c, job, q->part);
+	enum sch_outcome outcome = place(v);
 
-	if (obstacle)
-		return meet_obstacle(v, obstacle);
-	if (!has_job_id(c, job)) {
-		hold(v, REASON_JobArrayTaskLimit, "all job ids are used");
+	if (outcome == SCH_FITS && awaits_own_gpu_type(c, job)) {
+		wait_for_nodes(v, SCH_NO_ROOM);
 		return false;
 	}
-	v->p.request = sch__expedite_request(c, scope, job, q->part);
-	if (v->p.request->notes->reason) {
-		hold(v, v->p.request->notes->reason, v->p.request->notes->detail);
-		return false;
-	}
-	enum sch_outcome outcome = sch__place_in_any_resv(c, scope, &v->p);
-
-	if (outcome == SCH_FITS && c->awaits_plans_ahead) {
-		sch__cycle_reason(c, q, job, REASON_Priority, NULL);
-		sch__pass_plans(c, q, job);
-		return false;
-	}
-	if (outcome == SCH_FITS) {
+	if (outcome == SCH_FITS && !c->awaits_plans_ahead) {
 		start(v);
 		return true;
 	}
-	if (outcome == SCH_NO_ROOM)
+	if (outcome == SCH_FITS) {
+		sch__cycle_reason(c, q, job, REASON_Priority, NULL);
+		sch__pass_plans(c, q, job);
+	} else if (v->obstacle) {
+		wait_at_obstacle(v, outcome);
+	} else if (!has_job_id(c, job)) {
+		hold(v, REASON_JobArrayTaskLimit, "all job ids are used");
+	} else if (v->p.request->reason) {
+		hold(v, v->p.request->reason, v->p.request->detail);
+	} else if (outcome == SCH_NO_ROOM) {
 		return find_room(v);
-	if (v->p.reason == REASON_Licenses) {
+	} else if (outcome == SCH_DEFERS) {
+		wait_for_nodes(v, outcome);
+	} else if (v->p.reason == REASON_Licenses) {
 		sch__cycle_reason(c, q, job, REASON_Licenses, NULL);
-		sch__plan_job(c, q, job, v->p.request, v->p.resv, 0);
-		return false;
-	}
-	if (outcome != SCH_DEFERS) {
+		plan(v, 0, SCH_WAITS_FOR_NODES);
+	} else {
 		hold(v, v->p.reason, NULL);
-		return false;
 	}
-	sch__cycle_reason(c, q, job, v->p.reason, NULL);
-	if (v->p.allowed_usec < INT64_MAX)
-		sch__plan_job(c, q, job, v->p.request, v->p.resv, v->p.allowed_usec);
-	else
-		sch__keep_future_plans(c, q, job, v->p.request, v->p.resv);
-	sch__wait_for_nodes(c, job, v->p.request, v->p.resv);
-	q->waiting++;
 	return false;
 }
 
 bool sch__visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
 {
-	struct sch_scope scope = {.nodes = &c->available};
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 
 	if (sch__all_started(c, job))
 		return true;
@@ -426,101 +464,28 @@ bool sch__visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *
 		sch__pass_plans(c, q, job);
 		return true;
 	}
-	if (sch__resume_is_expediting(job)) {
-		MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	struct sch_scope scope = {sch__job_rights(c->st, c->ledger, job, q->part, NULL),
+				  .nodes = sch__nodes_open_to(c, job, &nodes)};
 
-		sch__expedite_enter(c, job, &nodes);
-		scope.nodes = &nodes;
-		try_task(c, q, &scope, job);
-		sch__expedite_leave(c, job);
-		return true;
-	}
-	while (try_task(c, q, &scope, job) && !sch__all_started(c, job))
+	while (visit_task(c, q, &scope, job) && !sch__all_started(c, job))
 		if (sch__cycle_exhausted(c))
 			return false;
 	return true;
 }
 
-/* ---- before the queue ---- */
-
-bool sch__start_if_fits(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,
-			const struct sch_job *job)
-{
-	struct visit v = {.c = c, .q = q, .scope = scope, .p.job = job};
-
-	if (!sch__queue_is_open(q) || sch__all_started(c, job) || sch__cycle_withholds(c, job))
-		return false;
-	if (job->het_count)
-		return sch__het_start_if_fits(c, q, scope, job);
-	if (sch__cycle_obstacle(c, job, q->part) || !has_job_id(c, job))
-		return false;
-	v.p.request = sch__expedite_request(c, scope, job, q->part);
-	if (v.p.request->notes->reason || sch__place_in_any_resv(c, scope, &v.p) != SCH_FITS)
-		return false;
-	/* A job within its quota goes before the queue, where no limit guard has seen the claims yet. */
-	if (scope->right && !sch__cycle_plans(c, job).claims && !leaves_limits_to_claims(&v))
-		return false;
-	start(&v);
-	return true;
-}
-
-bool sch__reclaim_nodes(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,
-			const struct sch_job *job)
-{
-	struct visit v = {.c = c, .q = q, .scope = scope, .p.job = job};
-
-	if (job->het_count)
-		return sch__het_reclaim(c, q, scope, job);
-	v.p.request = sch__cycle_request(c, job, q->part);
-	if (!has_job_id(c, job) || sch__place_in_any_resv(c, scope, &v.p) == SCH_NOT_NOW || v.p.resv)
-		return false;
-	return preempt_once(&v, sch__cycle_plans(c, job).claims) != NO_PREEMPTION;
-}
+/* ---- promises ---- */
 
 static bool start_expedited(struct sch_cycle *c, const struct sch_job *job, bool same_nodes)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
-	struct sch_scope scope = {.nodes = &nodes, .urgent = true, .same_nodes = same_nodes};
-	bool started = false;
+	struct sch_scope scope = {SCH_RIGHTS_OF_PROMISE, sch__nodes_open_to(c, job, &nodes),
+				  .same_nodes = same_nodes};
 
-	sch__expedite_enter(c, job, &nodes);
-	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count && !started; q++)
-		if (mu_map_get_u64(&q->part->queue, sch__queue_key_in(c->st, job, q->part)) == job)
-			started = sch__start_if_fits(c, q, &scope, job);
-	sch__expedite_leave(c, job);
-	return started;
-}
-
-/* Adds the nodes of the job's claim at INDEX, for all components. */
-static void add_claimed_nodes(struct sch_cycle *c, const struct sch_job *job, uint32_t index,
-			      struct mu_bits *nodes)
-{
-	for (uint32_t k = 0; k < sch__het_size(job); k++) {
-		const struct sch_plan *plan =
-		    sch__line_plans(sch__cycle_line(c), sch__het_part(c->st, job, k)->id);
-
-		for (uint32_t i = 0; plan && i < index; i++)
-			plan = plan->next;
-		for (uint32_t i = 0; plan && plan->claim && i < plan->count; i++)
-			mu_bits_set(nodes, plan->pick[i].node->rank);
-	}
-}
-
-/* A claim was checked against the plans of other jobs on its own nodes only. Elsewhere the job has its turn in the queue.
- * That also holds for each task of an array. */
-static void start_on_claims(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part)
-{
-	uint32_t waiting = 0; /* The claims that were tried in vain stay at the head of the list. */
-
-	for (uint32_t left = sch__cycle_plans(c, job).claims; left > 0 && !sch__cycle_is_full(c); left--) {
-		MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
-		struct sch_scope scope = {.nodes = &nodes, .urgent = true};
-
-		add_claimed_nodes(c, job, waiting, &nodes);
-		mu_bits_and(&nodes, &c->available);
-		if (!sch__start_if_fits(c, sch__queue_of(c, part), &scope, job))
-			waiting++;
-	}
+	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++)
+		if (mu_map_get_u64(&q->part->queue, sch__queue_key_in(c->st, job, q->part)) == job &&
+		    start_in_scope(c, q, &scope, job))
+			return true;
+	return false;
 }
 
 void sch__start_expedited_jobs(struct sch_cycle *c)
@@ -538,22 +503,46 @@ void sch__start_expedited_jobs(struct sch_cycle *c)
 	}
 }
 
-bool sch__start_claims(struct sch_cycle *c, bool is_before_owners)
+/* Adds the nodes of the job's claim at INDEX, for all components. */
+static void add_claimed_nodes(struct sch_cycle *c, const struct sch_job *job, uint32_t index,
+			      struct mu_bits *nodes)
 {
-	const struct sch_state *st = c->st;
+	for (uint32_t k = 0; k < sch__het_size(job); k++) {
+		const struct sch_plan *plan =
+		    sch__line_plans(sch__cycle_line(c), sch__het_part(c->st, job, k)->id);
+
+		for (uint32_t i = 0; plan && i < index; i++)
+			plan = plan->next;
+		for (uint32_t i = 0; plan && plan->claim && i < plan->count; i++)
+			mu_bits_set(nodes, plan->pick[i].node->rank);
+	}
+}
+
+/* A claim was checked against the plans of other jobs on its own nodes only. Elsewhere the job has its place in the queue.
+ * That also holds for each task of an array. */
+static void start_on_claims(struct sch_cycle *c, const struct sch_job *job)
+{
+	struct sch_plan_summary plans = sch__cycle_plans(c, job);
+	uint32_t waiting = 0; /* The claims that were tried in vain stay at the head of the list. */
+
+	for (uint32_t left = plans.claims; plans.part && left > 0 && !sch__cycle_is_full(c); left--) {
+		MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+		struct sch_scope scope = {SCH_RIGHTS_OF_PROMISE, .nodes = &nodes};
+
+		add_claimed_nodes(c, job, waiting, &nodes);
+		mu_bits_and(&nodes, &c->available);
+		if (!start_in_scope(c, sch__queue_of(c, plans.part), &scope, job))
+			waiting++;
+	}
+}
+
+void sch__start_claims(struct sch_cycle *c)
+{
 	struct mu_map_walk walk;
 	uint64_t id = 0;
-	bool has_tried_all = true;
 
-	mu_map_walk_from_u64(&walk, &st->plans, 0);
-	for (const struct sch_job *job; c->claims && (job = mu_map_walk_next_u64(&walk, &id));) {
-		const struct sch_part *part =
-		    job->plan_claim && job->queued ? sch__first_part(st, job) : NULL;
-
-		if (part && is_before_owners && sch__claim_may_yield(c, job))
-			has_tried_all = false;
-		else if (part)
-			start_on_claims(c, job, part);
-	}
-	return has_tried_all;
+	mu_map_walk_from_u64(&walk, &c->st->plans, 0);
+	for (const struct sch_job *job; c->has_claims && (job = mu_map_walk_next_u64(&walk, &id));)
+		if (job->plan_claim && job->queued)
+			start_on_claims(c, job);
 }

@@ -8,18 +8,19 @@
 /* Visits the head of Q. False if the slice has ended while tasks of an array could still start. */
 bool sch__visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job);
 
-/* Starts JOB in Q if it fits now, without planning or preempting. */
-bool sch__start_if_fits(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,
+/* Starts JOB, or one of its tasks, in Q if it fits now, without planning or preempting. */
+bool sch__start_if_fits(struct sch_cycle *c, struct sch_queue *q, const struct sch_rights *rights,
 			const struct sch_job *job);
-/* Preempts among the victims of SCOPE for JOB, or for one more of its tasks, which has no obstacle in Q. True if that gets a
- * claim or starts. */
-bool sch__reclaim_nodes(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,
-			const struct sch_job *job);
+/* Preempts borrowing jobs for JOB, or for one more of its tasks. True if that gets a claim or starts. */
+bool sch__reclaim(struct sch_cycle *c, struct sch_queue *q, const struct sch_rights *rights,
+		  const struct sch_job *job);
+/* When one of those two would start JOB, which is not heterogeneous, and on which nodes; 0 if neither would. */
+int64_t sch__preview_start(struct sch_cycle *c, struct sch_queue *q, const struct sch_rights *rights,
+			   const struct sch_job *job, struct sch_pick *pick, uint32_t *ret_count);
 
-/* Starts the jobs that resume after a fault, where they fit. They go before the queue. */
+/* Starts the jobs that resume after a fault, where they fit. */
 void sch__start_expedited_jobs(struct sch_cycle *c);
-/* Likewise the jobs for which others were preempted. IS_BEFORE_OWNERS leaves out those that an owner could reclaim
- * (claims.h). False if it has left out any. */
-bool sch__start_claims(struct sch_cycle *c, bool is_before_owners);
+/* Likewise the jobs for which others were preempted. */
+void sch__start_claims(struct sch_cycle *c);
 
 #endif

@@ -2,7 +2,8 @@
 #include "sched/backfill/waiting.h"
 
 #include "sched/backfill/limit_guard.h"
-#include "sched/backfill/plan_quota.h"
+#include "sched/backfill/memo.h"
+#include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/planning.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/precedence.h"
@@ -46,7 +47,7 @@ void sch__wait_for_nodes(struct sch_cycle *c, const struct sch_job *job, const s
 	bool by_name =
 	    names_nodes(request) && mu_bits_count(&request->required) >= request->need.shape->nodes_min;
 
-	if (!c->st->config.backfill && c->min_age_usec && c->now_usec - job->eligible_usec < c->min_age_usec)
+	if (!c->st->config.backfill && sch__is_too_young_to_plan(c, job))
 		return;
 	/* The jobs behind a new job may now wait for Priority. */
 	if (job->reason == REASON_None && (!q->blocked || by_name || resv))
@@ -68,7 +69,7 @@ void sch__wait_for_limit(struct sch_cycle *c, struct sch_queue *q, const struct 
 	if (c->st->config.backfill)
 		sch__limit_guard_pass(c, q, job, reason);
 	else if (!q->blocked && sch__assoc_limit_stops(c->st, job, q->part, reason, &c->extra) &&
-		 !sch__cycle_request(c, job, q->part)->notes->reason)
+		 !sch__cycle_request(c, job, q->part)->reason)
 		block(c, q, job);
 }
 
@@ -87,7 +88,7 @@ static uint32_t recalled_reason(struct sch_cycle *c, const struct sch_queue *q, 
 	uint32_t reason = sch__cycle_obstacle(c, job, q->part);
 
 	if (!reason)
-		reason = sch__cycle_request(c, job, q->part)->notes->reason;
+		reason = sch__cycle_request(c, job, q->part)->reason;
 	return reason ? reason : REASON_Resources;
 }
 
@@ -174,7 +175,7 @@ static void recall_passed(struct sch_cycle *c, struct sch_queue *q)
 void sch__recall_slices(struct sch_cycle *c)
 {
 	recall_blocked(c);
-	sch__quota_catch_up(c);
+	sch__plan_bounds_catch_up(c);
 	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++)
 		if (sch__queue_is_open(q) && c->st->config.backfill)
 			recall_passed(c, q);

@@ -60,6 +60,7 @@ static size_t describe_account(struct sch_ledger *ledger, const struct sch_quota
 		use->has_borrowed = use->has_lent = true;
 		use->borrowed = balance[done]->borrowed;
 		use->lent = balance[done]->lent;
+		SCH_SET(use, excess, balance[done]->excess);
 		ret[done++] = use;
 	}
 	return count;
@@ -74,7 +75,6 @@ static size_t describe_nearest(struct sch_ledger *ledger, const struct sch_quota
 	return describe_account(ledger, is_account(holder) ? holder : holder->parent, *ret);
 }
 
-/* A ledger without charges needs no sch__ledger_close. */
 struct sch_ledger *sch_quota_report(const struct sch_state *st, struct mu_arena *arena)
 {
 	return sch__ledger_open(st, arena);
@@ -112,10 +112,25 @@ enum sch_quota_standing sch_quota_report_job(struct sch_ledger *ledger, uint32_t
 		return SCH_QUOTA_NOT_COUNTED;
 	if (sch__is_borrowing(ledger, job))
 		return SCH_QUOTA_BORROWING;
-	return sch__cover_of(ledger, job) ? SCH_QUOTA_COVERED : SCH_QUOTA_NOT_COUNTED;
+	return sch__quota_holding(ledger->tree, job) ? SCH_QUOTA_COVERED : SCH_QUOTA_NOT_COUNTED;
 }
 
 /* ---- obstacles ---- */
+
+/* Of the ways in which JOB can count in PART, the one that the scheduler would try first. */
+static struct sch_job_standing best_standing(struct sch_ledger *ledger, const struct sch_job *job,
+					     const struct sch_part *part, struct sch_quota_load *ret_load)
+{
+	struct sch_quota_option option[SCH_QUOTA_OPTIONS_MAX];
+	size_t count = sch__ledger_options(ledger, job, part, option), best = 0;
+
+	for (size_t i = 1; i < count; i++)
+		if (sch__ledger_standing(ledger, &option[i].load).kind <
+		    sch__ledger_standing(ledger, &option[best].load).kind)
+			best = i;
+	*ret_load = option[best].load;
+	return sch__ledger_standing(ledger, ret_load);
+}
 
 struct refusal {
 	struct sch_ledger *ledger;
@@ -236,10 +251,9 @@ void sch__quota_obstacles(struct sch_obstacles *o)
 
 	r.ledger = part ? sch__ledger_open(o->st, o->arena) : NULL;
 	if (r.ledger)
-		sch__ledger_estimate(r.ledger, job, part, &r.load);
+		best_standing(r.ledger, job, part, &r.load);
 	if (r.load.leaf && !is_recorded && !sch__rare(job)->resv_want)
-		r.reason =
-		    sch__ledger_refusal(r.ledger, &(struct sch_quota_question){.job = job, .load = &r.load});
+		r.reason = sch__ledger_refusal(r.ledger, &r.load, false);
 	/* The scheduler also counts the jobs that are about to start, so the figures of the state may not show its reason. */
 	if (!(r.load.leaf && explain_refusal(&r)) && is_recorded)
 		sch__obstacle_add(o, MU__OBSTACLE_KIND__OBSTACLE_OTHER, job->reason, false);
@@ -273,27 +287,6 @@ static void describe_victims(const struct sch_ledger *ledger, const struct sch_j
 	SCH_SET(ret, exempt_usec, 0);
 }
 
-/* The components of a heterogeneous job start together, so those under the same quota add up. */
-static void add_other_components(struct sch_ledger *ledger, const struct sch_job *job,
-				 struct sch_quota_load *load)
-{
-	for (uint32_t k = 0; k < sch__het_size(job); k++) {
-		const struct sch_job *other = sch__het_part(ledger->st, job, k);
-		const struct sch_part *part =
-		    other && other != job ? sch__first_part(ledger->st, other) : NULL;
-		struct sch_quota_load more = {0};
-
-		if (part)
-			sch__ledger_estimate(ledger, other, part, &more);
-		if (!more.leaf || (load->leaf && more.leaf != load->leaf))
-			continue;
-		load->leaf = more.leaf;
-		load->uses |= more.uses;
-		for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
-			load->amount[t] += more.amount[t];
-	}
-}
-
 void sch__describe_quota(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part,
 			 struct mu_arena *arena, Mu__WaitRow *ret)
 {
@@ -304,16 +297,13 @@ void sch__describe_quota(const struct sch_state *st, const struct sch_job *job, 
 		ret->reclaimed_for = sch__describe_text(sch__text(job->run->reclaim.account), arena);
 	if (!ledger)
 		return;
-	sch__ledger_estimate(ledger, job, part, &load);
-	add_other_components(ledger, job, &load);
+	struct sch_job_standing standing = best_standing(ledger, job, part, &load);
+
 	if (!load.leaf || sch__rare(job)->resv_want)
 		return;
-	struct sch_entitlement right =
-	    sch__ledger_entitlement(ledger, &(struct sch_quota_question){.job = job, .load = &load});
-
 	ret->n_quota = describe_nearest(ledger, load.leaf, &ret->quota);
-	if (right.holder)
-		ret->within_quota_of = account_of(ledger, right.holder);
-	SCH_SET(ret, would_borrow, !load.pinned && right.holder != load.leaf);
+	if (standing.kind < SCH_WITHIN_SHARE)
+		ret->within_quota_of = account_of(ledger, standing.holder);
+	SCH_SET(ret, would_borrow, !load.pinned && standing.kind != SCH_WITHIN_OWN_QUOTA);
 	describe_victims(ledger, job, ret);
 }

@@ -91,6 +91,7 @@ static void imagine(const struct sch_state *st, const Mu__Event *event, const st
 				    .mem_node_mib = want->mem_node_mib,
 				    .mem_cpu_mib = want->mem_cpu_mib,
 				    .time_limit_sec = want->time_limit_sec,
+				    .limit_given = spec->has_time_limit_sec,
 				    .submit_usec = now,
 				    .eligible_usec = spec->begin_usec > now ? spec->begin_usec : now};
 	ret->job.priority = sch__priority(st, &ret->job, spec, event->author->operator_);
@@ -119,7 +120,7 @@ static bool fills_gap(const struct sch_start_search *usual, const struct sch_sta
 	struct sch_view view = *usual->view;
 	mu_bits_copy(&nodes, &request.nodes);
 	if (view.resv || request.need.blocks_guarded ||
-	    !sch__gap_nodes(usual->line, usual->needs->job, request.need.part, range->length_usec, &nodes))
+	    !sch__gap_nodes(usual->line, usual->needs->job, request.need.part, range->length_usec, SCH_SEE_AHEAD, &nodes))
 		return false;
 	request.nodes = nodes;
 	view.plans = SCH_SEE_CLAIMS;
@@ -147,9 +148,12 @@ static void ask_part(struct sch_line *line, bool requeues, struct sch_limit_line
 	if (p->state == SCH_PART_UP && !request.code) {
 		bool preempts = st->config.preempt_by != SCH_BY_NOTHING && !in;
 		struct sch_start_search search = {line, &request, &view, sch__switch_moment(st, job), limits, needs, false};
-		const struct sch_moved_end *moved = preempts ? sch__assume_preemption(line, job, &request) : NULL;
+		MU_CLEANUP(sch__journal_done) struct sch_journal journal = {0};
+		size_t trial = sch__journal_begin(&journal);
+		if (preempts)
+			sch__assume_preemption(line, &journal, job, &request);
 		ret->start_usec = sch__earliest_start(&search, range, pick, &ret->count);
-		sch__restore_ends(line, moved);
+		sch__journal_rollback(&journal, trial);
 		struct sch_pick *other = mu_arena_alloc(arena, (st->node_count + 1) * sizeof(*other));
 		struct answer in_gap = *ret;
 		if (ret->start_usec > line->now_usec + 1 && requeues && fills_gap(&search, range, other, &in_gap)) {
@@ -158,7 +162,7 @@ static void ask_part(struct sch_line *line, bool requeues, struct sch_limit_line
 		}
 		struct answer as_owner = {.part = p};
 		if (st->accounts.quotas && !in && view.plans == SCH_SEE_AHEAD)
-			as_owner.start_usec = sch__owner_start(&search, range, other, &as_owner.count);
+			as_owner.start_usec = sch__start_within_quota(st, job, p, arena, other, &as_owner.count);
 		if (as_owner.start_usec && (!ret->count || as_owner.start_usec < ret->start_usec)) {
 			*ret = as_owner;
 			memcpy(pick, other, ret->count * sizeof(*pick));

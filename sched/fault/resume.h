@@ -3,7 +3,7 @@
  *     RUNNING -- fails --> CHECKING -- a node is to blame --> EXPEDITING -- starts --> RUNNING
  *                             '-- all nodes are healthy --> FAILED
  *
- * In each of the two phases the job keeps its healthy nodes for expedited_keep_time (sched/backfill/expedite.h).
+ * In each of the two phases the job keeps its healthy nodes for expedited_keep_time (sched/backfill/charges.h).
  * An expedited run gets a new time limit ahead of the queue. So nothing that the owner can bring about at will leads
  * there: neither scontrol requeue, nor an exit code, nor idle GPUs. */
 #ifndef SCHED_FAULT_RESUME_H

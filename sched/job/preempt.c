@@ -10,6 +10,7 @@
 #include "sched/job/evolve_job.h"
 #include "sched/job/suspend.h"
 #include "sched/policy/borrowing.h"
+#include "sched/policy/released_reclaim.h"
 #include "sched/record/signals.h"
 #include "sched/state/account.h"
 #include "sched/state/cluster.h"
@@ -19,6 +20,8 @@
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 #include "sched/state/work.h"
+
+enum { PROTECTION_PERIODS_MAX = 8 };
 
 static bool named(const struct sch_qos *q, const char *name)
 {
@@ -123,9 +126,14 @@ struct sch_reclaim_terms sch__reclaim_terms(const struct sch_state *st, const st
 
 	if (q && q->row->grace_sec > grace_sec)
 		grace_sec = q->row->grace_sec;
-	return (struct sch_reclaim_terms){
-	    .grace_usec = (grace_sec < INT32_MAX ? grace_sec : INT32_MAX) * SCH_USEC,
-	    .not_before_usec = v->start_usec + (run_sec < INT32_MAX ? run_sec : INT32_MAX) * SCH_USEC};
+	int64_t run_usec = (run_sec < INT32_MAX ? run_sec : INT32_MAX) * SCH_USEC;
+	int64_t periods = 1 + (int64_t)v->run->recovery.reclaims;
+
+	if (periods > PROTECTION_PERIODS_MAX)
+		periods = PROTECTION_PERIODS_MAX;
+	return (struct sch_reclaim_terms){.grace_usec = (grace_sec < INT32_MAX ? grace_sec : INT32_MAX) * SCH_USEC,
+					  .minimum_run_usec = run_usec,
+					  .not_before_usec = v->start_usec + periods * run_usec};
 }
 
 /* ---- folding ---- */
@@ -161,6 +169,8 @@ static void give_way(struct sch_ev *ev, struct sch_job *j, const Mu__Preempt *p)
 	j->run->preempt_end_usec = ev->now + p->grace_sec * SCH_USEC;
 	sch__due_set(ev->st, j);
 	const char *detail = mu_arena_printf(ev->arena, "preempted by job %u", p->by);
+	if (j->run->reclaim.account && sch__since(ev->st, SCH_LEVEL_RECLAIM_BY_AMOUNT))
+		j->run->recovery.reclaims++;
 	if (j->run->reclaim.account)
 		detail = mu_arena_printf(ev->arena, "%s, for the quota of account %s", detail,
 					 j->run->reclaim.account->text);
@@ -272,20 +282,7 @@ static void drop_claims_on(struct sch_ev *ev, const struct mu_bits *nodes)
 	}
 }
 
-/* Whether the job that has chosen J still waits, but no quota is large enough for it any more. What its account has
- * started since then is borrowing, and does not count. */
-static bool has_lost_its_right(struct sch_ledger *ledger, const struct sch_job *j)
-{
-	const struct sch_job *by = sch__job(ledger->st, j->run->reclaim.by);
-	const struct sch_part *part = by && by->queued ? sch__first_part(ledger->st, by) : NULL;
-	struct sch_quota_load load;
-
-	if (!part || by->het_count)
-		return false;
-	sch__ledger_estimate(ledger, by, part, &load);
-	return !sch__ledger_could_cover(ledger, &load);
-}
-
+/* The victims go on, and the jobs that have claimed their nodes choose again. */
 static void spare(struct sch_ev *ev, struct sch_job *const *victims, size_t count)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
@@ -298,31 +295,11 @@ static void spare(struct sch_ev *ev, struct sch_job *const *victims, size_t coun
 		drop_claims_on(ev, &nodes);
 }
 
-/* While a victim waits for its signal, it can come within its quota, or the owner's quota can shrink. Then it stays, and
- * the jobs that have claimed its nodes choose again. */
-static void review_waiting_victims(struct sch_ev *ev)
+static void spare_by_released_rule(struct sch_ev *ev)
 {
-	struct sch_state *st = ev->st;
-	struct sch_ledger *ledger = sch__ledger_open(st, ev->arena);
-	struct mu_map_walk walk;
-	uint64_t id = 0;
-	size_t count = 0;
+	struct sch_job **spared = NULL;
+	size_t count = sch__released_victims_to_spare(ev->st, ev->arena, &spared);
 
-	if (!ledger)
-		return;
-	struct sch_job **spared = mu_arena_alloc(ev->arena, (ledger->tree->leaving.count + 1) * sizeof(void *));
-
-	mu_map_walk_from_u64(&walk, &ledger->tree->leaving, 0);
-	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &id));) {
-		const struct sch_reclaim *reclaim = &holding->job->run->reclaim;
-
-		if (!reclaim->due_usec)
-			continue;
-		if (!sch__yields_to(ledger, holding->job, sch__assoc_at(st, sch__text(reclaim->account), NULL, NULL)) ||
-		    has_lost_its_right(ledger, holding->job))
-			spared[count++] = holding->job;
-	}
-	sch__ledger_close(ledger);
 	spare(ev, spared, count);
 }
 
@@ -368,6 +345,7 @@ void sch__preempted(struct sch_ev *ev, const Mu__Preempt *p)
 void sch__preempt_exempts_end(struct sch_ev *ev)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits claimed = {0};
+	struct sch_ledger *ledger = NULL;
 	uint8_t held[12] = {0}; /* the key of the last reclaim that has to wait */
 
 	/* A loaded state lacks the plain exemptions that are overdue, so those must not decide which reclaims a tick reaches. */
@@ -391,12 +369,17 @@ void sch__preempt_exempts_end(struct sch_ev *ev)
 			continue;
 		}
 		if (!reclaims++) {
-			review_waiting_victims(ev);
+			if (sch__since(ev->st, SCH_LEVEL_RECLAIM_BY_AMOUNT))
+				ledger = sch__ledger_open_for_signals(ev->st, ev->arena);
+			else
+				spare_by_released_rule(ev);
 			add_claimed_nodes(ev, &claimed);
 		}
-		if (j->run->reclaim.due_usec && is_still_wanted(ev->st, j, &claimed))
-			reclaim_now(ev, j, j->run->reclaim);
-		else
+		if (!j->run->reclaim.due_usec || !is_still_wanted(ev->st, j, &claimed))
 			set_reclaim(ev->st, j, (struct sch_reclaim){0});
+		else if (ledger && !sch__reclaim_still_holds(ledger, j))
+			spare(ev, &j, 1);
+		else
+			reclaim_now(ev, j, j->run->reclaim);
 	}
 }

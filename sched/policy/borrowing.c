@@ -3,298 +3,170 @@
 
 #include "proto/base/map_walk.h"
 #include "sched/policy/subset_sum.h"
+#include "sched/state/account.h"
 #include "sched/state/het_lookup.h"
-
-struct sch_coverage {
-	struct sch_cover *cover; /* NULL until it is needed */
-	uint32_t count;
-	int64_t *lent; /* by holder and TRES; likewise */
-};
-
-static struct sch_coverage *coverage_of(struct sch_ledger *ledger)
-{
-	if (!ledger->coverage)
-		ledger->coverage = mu_arena_alloc(ledger->arena, sizeof(*ledger->coverage));
-	return ledger->coverage;
-}
-
-static int64_t *new_table(const struct sch_ledger *ledger)
-{
-	return mu_arena_alloc(ledger->arena, (size_t)ledger->tree->holder_count * ledger->tree->tres_count *
-						 sizeof(int64_t));
-}
-
-static int64_t *row_of(const struct sch_ledger *ledger, int64_t *table, const struct sch_quota_holder *holder)
-{
-	return table + (size_t)holder->index * ledger->tree->tres_count;
-}
+#include "sched/state/plan.h"
 
 /* ---- jobs ---- */
 
-struct filling {
-	const struct sch_ledger *ledger;
-	int64_t *left;		       /* of each quota */
-	struct sch_cover **first_miss; /* by holder */
-	struct sch_cover **order;      /* the jobs that a quota may cover, the first to be covered first */
-	uint32_t count;
-	int64_t *amount; /* scratch, like the next */
-	bool *chosen;
-};
-
-/* The jobs from a holder down that no quota further down covers, in the order of the filling. */
-struct candidates {
-	struct sch_cover **v;
-	uint32_t count;
-};
-
-/* What a holder does not lend is not left for the others under the holders above it. */
-static void open_quotas(struct filling *f)
+void sch__running_load(const struct sch_ledger *ledger, const struct sch_job *job, struct sch_quota_load *ret)
 {
-	const struct sch_quota_tree *tree = f->ledger->tree;
+	*ret = (struct sch_quota_load){0};
+	for (uint32_t k = 0; k < sch__het_size(job); k++) {
+		const struct sch_job *component = sch__het_part(ledger->st, job, k);
+		const struct sch_holding *holding =
+		    component ? sch__quota_holding(ledger->tree, component) : NULL;
 
-	for (uint32_t i = 0; i < tree->holder_count; i++)
-		for (uint32_t t = 0; t < tree->tres_count; t++) {
-			const struct sch_ledger_entry *entry = &sch__ledger_at(f->ledger, tree->holder[i])[t];
-
-			row_of(f->ledger, f->left, tree->holder[i])[t] = entry->quota - entry->kept_below;
-		}
+		if (holding)
+			sch__load_merge(ledger, ret, &holding->load);
+	}
 }
 
-static void cover_at(struct filling *f, struct sch_cover *cover, const struct sch_quota_holder *holder)
+/* What HOLDER's jobs that are not leaving hold of TRES T, and in AMOUNTS that of each one that may go. */
+static int64_t list_amounts(const struct sch_ledger *ledger, const struct sch_quota_holder *holder,
+			    uint32_t t, struct mu_buf *amounts)
 {
-	cover->by = holder;
-	for (; holder; holder = holder->parent)
-		for (uint32_t t = 0; t < f->ledger->tree->tres_count; t++)
-			row_of(f->ledger, f->left, holder)[t] -= cover->holding->load.amount[t];
-}
+	int64_t staying = 0;
 
-/* Whether HOLDER has the amounts of LOAD left; with ANY, whether it has anything left of each. */
-static bool has_left(const struct filling *f, const struct sch_quota_holder *holder,
-		     const struct sch_quota_load *load, bool any)
-{
-	const int64_t *left = row_of(f->ledger, f->left, holder);
+	for (uint32_t i = holder->index; i < ledger->tree->holder_count; i++) {
+		const struct sch_quota_holder *leaf = ledger->tree->holder[i];
+		struct mu_map_walk walk;
+		uint64_t end = 0;
 
-	for (uint32_t t = 0; t < f->ledger->tree->tres_count; t++)
-		if (sch__has_tres(holder->names & load->uses, t) && left[t] < (any ? 1 : load->amount[t]))
-			return false;
-	return true;
-}
-
-static void uncover(struct filling *f, struct sch_cover *cover)
-{
-	for (const struct sch_quota_holder *holder = cover->by; holder; holder = holder->parent)
-		for (uint32_t t = 0; t < f->ledger->tree->tres_count; t++)
-			row_of(f->ledger, f->left, holder)[t] += cover->holding->load.amount[t];
-	cover->by = NULL;
-}
-
-/* Covers each job that still fits. Returns the first that does not, or NULL. */
-static struct sch_cover *cover_in_order(struct filling *f, const struct sch_quota_holder *holder,
-					const struct candidates *jobs)
-{
-	struct sch_cover *miss = NULL;
-
-	for (uint32_t i = 0; i < jobs->count; i++) {
-		struct sch_cover *cover = jobs->v[i];
-
-		if (cover->by)
+		if (!sch__holder_is_below(leaf, holder))
 			continue;
-		if (has_left(f, holder, &cover->holding->load, false))
-			cover_at(f, cover, holder);
-		else if (!miss)
-			miss = cover;
-	}
-	return miss;
-}
+		bool borrows = leaf->item[t].used > sch__ledger_at(ledger, leaf)[t].quota;
 
-/* Covers MISS in place of smaller jobs, if that uses up exactly what HOLDER has of the TRES at index T. */
-static bool exchange(struct filling *f, const struct sch_quota_holder *holder, uint32_t t,
-		     const struct candidates *jobs, struct sch_cover *miss)
-{
-	const struct sch_quota_load *load = &miss->holding->load;
-	int64_t left = row_of(f->ledger, f->left, holder)[t], to_keep = left - load->amount[t];
+		mu_map_walk_from_u64(&walk, &leaf->by_end, 0);
+		for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &end));) {
+			struct sch_quota_load whole = holding->load;
 
-	if (left <= 0 || to_keep >= 0)
-		return false;
-	for (uint32_t i = 0; i < jobs->count; i++) {
-		f->amount[i] = jobs->v[i]->by ? jobs->v[i]->holding->load.amount[t] : 0;
-		to_keep += f->amount[i];
-	}
-	if (to_keep < 0 ||
-	    !sch__subset_with_sum(f->amount, jobs->count, to_keep, f->ledger->arena, f->chosen))
-		return false;
-	for (uint32_t i = 0; i < jobs->count; i++)
-		if (f->amount[i] && !f->chosen[i])
-			uncover(f, jobs->v[i]);
-	bool fits = has_left(f, holder, load, false);
-
-	if (fits)
-		cover_at(f, miss, holder);
-	for (uint32_t i = 0; !fits && i < jobs->count; i++)
-		if (f->amount[i] && !f->chosen[i])
-			cover_at(f, jobs->v[i], holder);
-	return fits;
-}
-
-static void fill_holder(struct filling *f, const struct sch_quota_holder *holder,
-			const struct candidates *jobs)
-{
-	struct sch_cover *miss = cover_in_order(f, holder, jobs);
-
-	for (uint32_t t = 0; miss && t < f->ledger->tree->tres_count; t++)
-		if (sch__has_tres(holder->names, t) && exchange(f, holder, t, jobs, miss)) {
-			cover_in_order(f, holder, jobs); /* The exchange may have freed other TRES. */
-			return;
+			if (sch__ledger_counts_as_gone(ledger, holding))
+				continue;
+			staying += holding->load.amount[t];
+			if (holding->job->het_count)
+				sch__running_load(ledger, holding->job, &whole);
+			if (borrows && !whole.pinned && !holding->job->het_offset)
+				mu_buf_add(amounts, &whole.amount[t], sizeof(int64_t));
 		}
-	f->first_miss[holder->index] = miss;
+	}
+	return staying;
 }
 
-/* The holder at DEPTH whose quota may cover the job; NULL if there is none, or if the job is covered. */
-static const struct sch_quota_holder *holder_at(const struct sch_cover *cover, uint32_t depth)
+/* Whether whole jobs of HOLDER add up to exactly what it has borrowed of TRES T. */
+static bool can_repay_exactly(struct sch_ledger *ledger, const struct sch_quota_holder *holder, uint32_t t)
 {
-	const struct sch_quota_load *load = &cover->holding->load;
-	const struct sch_quota_holder *holder = load->leaf;
+	MU_CLEANUP(mu_buf_free) struct mu_buf amounts = {0};
+	struct sch_ledger_entry *entry = &sch__ledger_at(ledger, holder)[t];
 
-	while (holder->depth > depth)
-		holder = holder->parent;
-	bool may_cover = holder->depth == depth && holder->guarantees && (holder->names & load->uses);
+	if (entry->knows_repayment)
+		return entry->can_repay_exactly;
+	int64_t borrowed = list_amounts(ledger, holder, t, &amounts) - entry->quota;
+	uint32_t count = (uint32_t)(amounts.len / sizeof(int64_t));
+	bool *chosen = mu_arena_reserve(ledger->arena, count + 1);
 
-	return may_cover && !cover->by ? holder : NULL;
+	entry->knows_repayment = true;
+	entry->can_repay_exactly = borrowed <= 0 || sch__subset_with_sum((const void *)amounts.data, count,
+									 borrowed, ledger->arena, chosen);
+	return entry->can_repay_exactly;
 }
 
-static void fill_depth(struct filling *f, uint32_t depth)
+/* As sch__overdraft, for HOLDER alone. It is enough that it has borrowed one of the TRES. */
+static int64_t overdraft_of(struct sch_ledger *ledger, const struct sch_quota_holder *holder,
+			    const struct sch_quota_load *victim, bool against_share)
 {
-	const struct sch_quota_tree *tree = f->ledger->tree;
-	struct candidates *jobs = mu_arena_alloc(f->ledger->arena, tree->holder_count * sizeof(*jobs));
-	struct sch_cover **space = mu_arena_reserve(f->ledger->arena, (f->count + 1) * sizeof(void *));
+	const struct sch_ledger_entry *entry = sch__ledger_at(ledger, holder);
+	int64_t least = SCH_NOT_BORROWED;
 
-	for (uint32_t i = 0; i < f->count; i++) {
-		const struct sch_quota_holder *holder = holder_at(f->order[i], depth);
+	if (!(holder->names & victim->uses))
+		return 0;
+	for (uint32_t t = 0; t < ledger->tree->tres_count; t++) {
+		int64_t borrowed = entry[t].staying - (against_share ? entry[t].share : entry[t].quota);
 
-		if (holder)
-			jobs[holder->index].count++;
+		if (!sch__has_tres(holder->names & victim->uses, t) || borrowed <= 0)
+			continue;
+		if (victim->amount[t] <= borrowed)
+			return 0;
+		if (!against_share && victim->amount[t] - borrowed < least &&
+		    !can_repay_exactly(ledger, holder, t))
+			least = victim->amount[t] - borrowed;
 	}
-	for (uint32_t i = 0; i < tree->holder_count; i++) {
-		jobs[i].v = space;
-		space += jobs[i].count;
-		jobs[i].count = 0;
-	}
-	for (uint32_t i = 0; i < f->count; i++) {
-		const struct sch_quota_holder *holder = holder_at(f->order[i], depth);
-
-		if (holder)
-			jobs[holder->index].v[jobs[holder->index].count++] = f->order[i];
-	}
-	for (uint32_t i = 0; i < tree->holder_count; i++)
-		if (jobs[i].count)
-			fill_holder(f, tree->holder[i], &jobs[i]);
+	return least;
 }
 
-/* The victims that still wait for their signal come last. Those that have had it are left out. */
-static void put_in_order(struct filling *f, struct sch_cover *cover, uint32_t count)
+int64_t sch__overdraft(struct sch_ledger *ledger, const struct sch_job_standing *taker,
+		       const struct sch_quota_load *victim)
 {
-	for (uint32_t i = 0; i < count; i++)
-		if (!cover[i].holding->leaving || !cover[i].holding->job->run->reclaim.account)
-			f->order[f->count++] = &cover[i];
-	for (uint32_t i = 0; i < count; i++)
-		if (cover[i].holding->leaving && cover[i].holding->job->run->reclaim.due_usec)
-			f->order[f->count++] = &cover[i];
+	const struct sch_quota_holder *leaf = victim->leaf;
+	bool reclaims = taker->kind != SCH_BEYOND_QUOTA;
+	int64_t most = 0;
+
+	if (!leaf)
+		return reclaims ? SCH_NOT_BORROWED : 0;
+	if (!reclaims && (leaf == taker->holder || !leaf->guarantees))
+		return 0;
+	if (victim->pinned)
+		return SCH_NOT_BORROWED;
+	if (taker->kind == SCH_IN_PLACE_OF_OWN)
+		return leaf == taker->holder ? overdraft_of(ledger, leaf, victim, false) : SCH_NOT_BORROWED;
+	if (sch__holder_is_below(leaf, taker->holder))
+		return SCH_NOT_BORROWED;
+	for (const struct sch_quota_holder *holder = leaf;
+	     holder->guarantees && !sch__holder_is_below(taker->holder, holder); holder = holder->parent) {
+		int64_t overdraft = overdraft_of(ledger, holder, victim, taker->kind == SCH_WITHIN_SHARE);
+
+		if (overdraft > most)
+			most = overdraft;
+	}
+	return most;
 }
 
-static void fill(const struct sch_ledger *ledger, struct sch_cover *cover, uint32_t count)
+bool sch__could_be_reclaimed(struct sch_ledger *ledger, const struct sch_quota_load *load)
 {
-	const struct sch_quota_tree *tree = ledger->tree;
-	struct filling f = {.ledger = ledger,
-			    .left = new_table(ledger),
-			    .first_miss = mu_arena_alloc(ledger->arena, tree->holder_count * sizeof(void *)),
-			    .order = mu_arena_reserve(ledger->arena, (count + 1) * sizeof(void *)),
-			    .amount = mu_arena_reserve(ledger->arena, (count + 1) * sizeof(int64_t)),
-			    .chosen = mu_arena_reserve(ledger->arena, (count + 1) * sizeof(bool))};
-	uint32_t deepest = 0;
-
-	open_quotas(&f);
-	put_in_order(&f, cover, count);
-	for (uint32_t i = 0; i < count; i++) {
-		const struct sch_quota_load *load = &cover[i].holding->load;
-
-		if (load->pinned)
-			cover_at(&f, &cover[i], load->leaf);
-		if (load->leaf->depth > deepest)
-			deepest = load->leaf->depth;
-	}
-	for (uint32_t depth = deepest; depth > 0; depth--)
-		fill_depth(&f, depth);
-	for (uint32_t i = 0; i < tree->holder_count; i++) {
-		struct sch_cover *miss = f.first_miss[i];
-
-		if (miss && has_left(&f, tree->holder[i], &miss->holding->load, true))
-			miss->straddles = tree->holder[i];
-	}
-}
-
-const struct sch_cover *sch__covers(struct sch_ledger *ledger, uint32_t *ret_count)
-{
-	const struct sch_quota_tree *tree = ledger->tree;
-	struct sch_coverage *coverage = coverage_of(ledger);
-	struct mu_map_walk walk;
-	uint64_t start = 0;
-
-	if (!coverage->cover) {
-		coverage->cover =
-		    mu_arena_alloc(ledger->arena, (tree->by_start.count + 1) * sizeof(*coverage->cover));
-		mu_map_walk_from_u64(&walk, &tree->by_start, 0);
-		for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &start));)
-			coverage->cover[coverage->count++].holding = holding;
-		fill(ledger, coverage->cover, coverage->count);
-	}
-	*ret_count = coverage->count;
-	return coverage->cover;
-}
-
-const struct sch_cover *sch__cover_of(struct sch_ledger *ledger, const struct sch_job *job)
-{
-	uint32_t low = 0, high;
-	const struct sch_cover *cover = sch__covers(ledger, &high);
-
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-		const struct sch_job *other = cover[middle].holding->job;
-
-		if (other == job)
-			return &cover[middle];
-		if (other->start_usec != job->start_usec ? other->start_usec < job->start_usec
-							 : other->id < job->id)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return NULL;
+	if (!load->leaf || load->pinned)
+		return false;
+	return !load->leaf->guarantees || overdraft_of(ledger, load->leaf, load, false) != SCH_NOT_BORROWED;
 }
 
 bool sch__is_borrowing(struct sch_ledger *ledger, const struct sch_job *job)
 {
-	for (uint32_t k = 0; ledger && k < sch__het_size(job); k++) {
-		const struct sch_job *component = sch__het_part(ledger->st, job, k);
-		const struct sch_cover *cover = component ? sch__cover_of(ledger, component) : NULL;
+	struct sch_quota_load load;
 
-		if (cover && cover->by != cover->holding->load.leaf)
-			return true;
-	}
-	return false;
+	if (!ledger)
+		return false;
+	sch__running_load(ledger, job, &load);
+	return load.leaf && (job->run->reclaim.account || sch__could_be_reclaimed(ledger, &load));
 }
 
-bool sch__yields_to(struct sch_ledger *ledger, const struct sch_job *job, const struct sch_assoc *account)
+/* Whether the job that has chosen VICTIM still waits, but no quota is large enough for it any more. */
+static bool has_lost_its_quota(struct sch_ledger *ledger, const struct sch_job *victim)
 {
-	const struct sch_quota_holder *home = sch__quota_home(ledger->tree, account);
+	const struct sch_job *by = sch__job(ledger->st, victim->run->reclaim.by);
+	const struct sch_part *part = by && by->queued ? sch__plan_part(ledger->st, by) : NULL;
+	struct sch_quota_option option[SCH_QUOTA_OPTIONS_MAX];
 
-	for (uint32_t k = 0; k < sch__het_size(job); k++) {
-		const struct sch_job *component = sch__het_part(ledger->st, job, k);
-		const struct sch_cover *cover = component ? sch__cover_of(ledger, component) : NULL;
+	if (!part || ledger->has_shares)
+		return false;
+	for (size_t i = sch__ledger_options(ledger, by, part, option); i-- > 0;)
+		if (sch__ledger_could_cover(ledger, &option[i].load))
+			return false;
+	return true;
+}
 
-		if (cover && (!cover->by || sch__holder_is_below(home->parent, cover->by)))
-			return true;
-	}
-	return false;
+bool sch__reclaim_still_holds(struct sch_ledger *ledger, const struct sch_job *victim)
+{
+	const struct sch_assoc *account =
+	    sch__assoc_at(ledger->st, sch__text(victim->run->reclaim.account), NULL, NULL);
+	struct sch_job_standing taker = {SCH_WITHIN_OWN_QUOTA, sch__quota_home(ledger->tree, account)};
+	struct sch_quota_load load;
+
+	sch__running_load(ledger, victim, &load);
+	if (load.leaf == taker.holder)
+		taker.kind = SCH_IN_PLACE_OF_OWN;
+	if (sch__overdraft(ledger, &taker, &load) == SCH_NOT_BORROWED || has_lost_its_quota(ledger, victim))
+		return false;
+	sch__ledger_add_staying(ledger, &load, -1);
+	return true;
 }
 
 /* ---- accounts ---- */
@@ -324,38 +196,48 @@ static void find_lent(const struct sch_ledger *ledger, uint32_t t, int64_t *lent
 		const struct sch_quota_holder *holder = tree->holder[i];
 		const struct sch_ledger_entry *entry = &sch__ledger_at(ledger, holder)[t];
 
-		row_of(ledger, wanted, holder->parent)[t] += borrowed(entry);
+		sch__ledger_row(ledger, wanted, holder->parent)[t] += borrowed(entry);
 		if (holder->guarantees)
-			row_of(ledger, offered, holder->parent)[t] += lendable(entry);
+			sch__ledger_row(ledger, offered, holder->parent)[t] += lendable(entry);
 		else /* What nobody owns is used first. */
-			row_of(ledger, wanted, holder->parent)[t] -= lendable(entry);
+			sch__ledger_row(ledger, wanted, holder->parent)[t] -= lendable(entry);
 	}
 	for (uint32_t i = 1; i < tree->holder_count; i++) {
 		const struct sch_quota_holder *holder = tree->holder[i], *parent = holder->parent;
 		int64_t own = lendable(&sch__ledger_at(ledger, holder)[t]);
-		int64_t all = row_of(ledger, offered, parent)[t];
-		int64_t taken =
-		    at_least_0(row_of(ledger, wanted, parent)[t] + row_of(ledger, lent, parent)[t] -
-			       borrowed(&sch__ledger_at(ledger, parent)[t]));
+		int64_t all = sch__ledger_row(ledger, offered, parent)[t];
+		int64_t taken = at_least_0(sch__ledger_row(ledger, wanted, parent)[t] +
+					   sch__ledger_row(ledger, lent, parent)[t] -
+					   borrowed(&sch__ledger_at(ledger, parent)[t]));
 
 		if (taken < all)
 			own = (int64_t)mu_fixed_muldiv((uint64_t)own, (uint64_t)taken, (uint64_t)all);
-		row_of(ledger, lent, holder)[t] = own;
+		sch__ledger_row(ledger, lent, holder)[t] = own;
 	}
 }
 
 static int64_t *lent_table(struct sch_ledger *ledger)
 {
-	struct sch_coverage *coverage = coverage_of(ledger);
+	if (ledger->lent)
+		return ledger->lent;
+	int64_t *wanted = sch__ledger_table(ledger), *offered = sch__ledger_table(ledger);
 
-	if (coverage->lent)
-		return coverage->lent;
-	int64_t *wanted = new_table(ledger), *offered = new_table(ledger);
-
-	coverage->lent = new_table(ledger);
+	ledger->lent = sch__ledger_table(ledger);
 	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
-		find_lent(ledger, t, coverage->lent, wanted, offered);
-	return coverage->lent;
+		find_lent(ledger, t, ledger->lent, wanted, offered);
+	return ledger->lent;
+}
+
+/* By how much the top-level quotas of TRES T exceed what the nodes in service have. */
+static int64_t excess(const struct sch_ledger *ledger, uint32_t t)
+{
+	const struct sch_quota_tree *tree = ledger->tree;
+	int64_t promised = 0;
+
+	for (uint32_t i = 1; i < tree->holder_count; i++)
+		if (tree->holder[i]->parent == tree->holder[0])
+			promised += tree->holder[i]->item[t].quota;
+	return at_least_0(promised - sch__ledger_at(ledger, tree->holder[0])[t].quota);
 }
 
 size_t sch__quota_uses(struct sch_ledger *ledger, const struct sch_assoc *assoc, Mu__QuotaUse ***ret)
@@ -378,7 +260,9 @@ size_t sch__quota_uses(struct sch_ledger *ledger, const struct sch_assoc *assoc,
 		SCH_SET(&use, effective, entry->quota);
 		SCH_SET(&use, used, entry->used);
 		SCH_SET(&use, borrowed, borrowed(entry));
-		SCH_SET(&use, lent, row_of(ledger, lent_table(ledger), holder)[t]);
+		SCH_SET(&use, lent, sch__ledger_row(ledger, lent_table(ledger), holder)[t]);
+		if (holder->parent == ledger->tree->holder[0])
+			SCH_SET(&use, excess, excess(ledger, t));
 		(*ret)[count++] = mu_arena_dup(ledger->arena, &use, sizeof use);
 	}
 	return count;

@@ -1,45 +1,38 @@
-/* sched/policy/borrowing.h: which running jobs are borrowing, and what each account has borrowed and lent.
+/* sched/policy/borrowing.h: what each account has borrowed and lent, and which of its jobs may be taken for that.
  *
- * Each quota is filled with running jobs, from the leaves up. The jobs that refuse to borrow come first, then those that a
- * quota further down covers, and then the others from the oldest on, each if it still fits. If that leaves a rest, the first
- * job that does not fit takes the place of smaller ones where this fills the quota exactly. A job that its own leaf does not
- * cover is borrowing: from its siblings if a holder above covers it, and otherwise from the whole cluster.
+ * An account borrows an amount, not particular jobs: what its running jobs hold beyond its quota, without those that are
+ * leaving. Any of its jobs may be taken for that amount, unless it refuses to borrow. A job that is larger than the amount
+ * *overdraws* the account. That is allowed only if whole jobs cannot add up to the amount.
  *
- * Nothing of this is stored, so it changes as soon as other jobs start or end. To show it:
- *
- *	struct sch_ledger *ledger = sch__ledger_open(st, arena);     NULL without quotas, which the two calls below accept
- *	sch__is_borrowing(ledger, job);
- *	sch__quota_uses(ledger, assoc, &list);
- *	sch__ledger_close(ledger);
- *
- * The first question about a job costs a look at each running job for each level of the tree, and the first about an
- * account a look at each holder. Further ones cost a search. */
+ * Nothing of this is stored. The first question about a job that overdraws costs a look at each job of its account. */
 #ifndef SCHED_POLICY_BORROWING_H
 #define SCHED_POLICY_BORROWING_H
 
 #include "sched/policy/quota_ledger.h"
 
-struct sch_cover {
-	const struct sch_holding *holding;
-	const struct sch_quota_holder *by; /* the lowest holder that covers the job; NULL: none does */
-	/* A holder whose quota this job would fill up: it is the oldest that does not fit the rest. Such a job is
-	 * reclaimed last. May be NULL. */
-	const struct sch_quota_holder *straddles;
-};
+#define SCH_NOT_BORROWED INT64_MAX
 
-/* Of all holdings, from the oldest on. */
-const struct sch_cover *sch__covers(struct sch_ledger *ledger, uint32_t *ret_count);
-/* NULL if JOB does not run, or quotas do not apply to it. JOB may be a component. */
-const struct sch_cover *sch__cover_of(struct sch_ledger *ledger, const struct sch_job *job);
+/* The load of the running JOB with all its components. It has no leaf if quotas do not apply. */
+void sch__running_load(const struct sch_ledger *ledger, const struct sch_job *job,
+		       struct sch_quota_load *ret);
 
-/* A heterogeneous job is borrowing if any component is. */
+/* By how much it overdraws an account if a job with the standing TAKER takes the running job with the load VICTIM: 0 if
+ * the account has borrowed that much, and SCH_NOT_BORROWED if the job may not be taken. In a tree, this counts for each
+ * account that is above the victim and not above the taker. A taker beyond its quota preempts by PreemptType, which is
+ * free within its own account. */
+int64_t sch__overdraft(struct sch_ledger *ledger, const struct sch_job_standing *taker,
+		       const struct sch_quota_load *victim);
+/* Whether some job could reclaim the running job with LOAD, as far as that depends on the job's own account. */
+bool sch__could_be_reclaimed(struct sch_ledger *ledger, const struct sch_quota_load *load);
+/* The same for JOB, or whether it is being reclaimed. LEDGER may be NULL. */
 bool sch__is_borrowing(struct sch_ledger *ledger, const struct sch_job *job);
-/* Whether JOB borrows what a job of ACCOUNT, which may be NULL, could reclaim. */
-bool sch__yields_to(struct sch_ledger *ledger, const struct sch_job *job, const struct sch_assoc *account);
+/* Whether VICTIM, whose protection has ended, may get its signal. If so, it counts as gone from then on. LEDGER comes from
+ * sch__ledger_open_for_signals. */
+bool sch__reclaim_still_holds(struct sch_ledger *ledger, const struct sch_job *victim);
 
 /* One element for each TRES of which the account of ASSOC has a quota, by name, in the ledger's arena. Returns their number.
  * "borrowed" is the use above the effective quota. "lent" is the part of the unused quota that others use: siblings lend
- * first, in proportion to what they may lend. */
+ * first, in proportion to what they may lend. LEDGER may be NULL. */
 size_t sch__quota_uses(struct sch_ledger *ledger, const struct sch_assoc *assoc, Mu__QuotaUse ***ret);
 
 #endif

@@ -2,11 +2,16 @@
 #include "sched/policy/quota_ledger.h"
 
 #include "proto/base/map_walk.h"
+#include "proto/config/keys.h"
+#include "proto/layout/request.h"
+#include "sched/needs/shape.h"
 #include "sched/state/account.h"
 #include "sched/state/demand.h"
+#include "sched/state/het_lookup.h"
+#include "sched/state/queue.h"
 
 #define UNLIMITED (INT64_MAX / 2)
-/* Values of sch_ledger.gpu_type beside a TRES number plus GPU_TYPE_FIRST. */
+/* Values of sch_ledger.only_gpu_type beside a TRES number plus GPU_TYPE_FIRST. */
 enum { GPU_TYPE_UNKNOWN, GPU_TYPE_NONE, GPU_TYPE_FIRST };
 
 /* ---- what the cluster has ---- */
@@ -19,8 +24,8 @@ static uint32_t gres_number(const struct sch_state *st, const char *name, const 
 	return sch__tres_known(st, text);
 }
 
-void sch__ledger_add_node(const struct sch_ledger *ledger, const struct sch_node *node, int64_t count,
-			  int64_t *amount)
+static void add_nodes(const struct sch_ledger *ledger, const struct sch_node *node, int64_t count,
+		      int64_t *amount)
 {
 	const Mu__NodeRow *row = node->row;
 	int64_t has[SCH_TRES_MAX + 1] = {
@@ -49,47 +54,83 @@ static int64_t count_usable(const struct sch_state *st, const struct mu_bits *no
 	return count;
 }
 
-static void find_capacity(struct sch_ledger *ledger)
+/* Adds the nodes of CLASS to those of each of their GPU types that has a quota. */
+static void note_gpu_types(struct sch_ledger *ledger, const struct sch_class *class)
+{
+	const Mu__NodeRow *row = class->sample->row;
+	uint32_t words = ledger->st->node_count / 64 + 1;
+
+	for (size_t i = 0; i < row->n_gres; i++) {
+		if (!sch__same(row->gres[i]->name, "gpu") || sch__same(row->gres[i]->type, NULL))
+			continue;
+		uint32_t number = gres_number(ledger->st, "gpu", row->gres[i]->type), t = 0;
+
+		while (t < ledger->tree->tres_count && ledger->tree->tres[t] != number)
+			t++;
+		if (t == ledger->tree->tres_count)
+			continue;
+		struct mu_bits *nodes = &ledger->type_nodes[t];
+
+		if (!nodes->word)
+			*nodes =
+			    (struct mu_bits){mu_arena_alloc(ledger->arena, words * sizeof(uint64_t)), words};
+		for (uint32_t w = 0; w < words && w < class->nodes.words; w++)
+			nodes->word[w] |= class->nodes.word[w];
+		ledger->gpu_types |= UINT32_C(1) << t;
+	}
+}
+
+/* Sets the root's quota, and stores in RET_ALL what the cluster has with the nodes that are out of service. */
+static void find_capacity(struct sch_ledger *ledger, int64_t *ret_all)
 {
 	const struct sch_state *st = ledger->st;
-	int64_t capacity[SCH_TRES_MAX] = {0};
+	int64_t in_service[SCH_TRES_MAX] = {0};
 	struct mu_map_walk walk;
 	uint64_t key = 0;
 
 	mu_map_walk_from_u64(&walk, &st->classes, 0);
-	for (const struct sch_class *class; (class = mu_map_walk_next_u64(&walk, &key));)
-		sch__ledger_add_node(ledger, class->sample, count_usable(st, &class->nodes), capacity);
+	for (const struct sch_class *class; (class = mu_map_walk_next_u64(&walk, &key));) {
+		add_nodes(ledger, class->sample, count_usable(st, &class->nodes), in_service);
+		add_nodes(ledger, class->sample, class->count, ret_all);
+		note_gpu_types(ledger, class);
+	}
 	for (uint32_t t = 0; t < ledger->tree->tres_count; t++) {
 		uint32_t number = ledger->tree->tres[t];
 
 		if (number == SCH_TRES_BILLING) /* It depends on the weights of the job's partition. */
-			capacity[t] = UNLIMITED;
-		if (sch__has_tres(st->accounts.policy.licences, number)) {
-			capacity[t] = (int64_t)st->accounts.policy.total[number];
-			ledger->licenses |= UINT32_C(1) << t;
-		}
-		ledger->entry[t].quota = capacity[t];
+			ret_all[t] = in_service[t] = UNLIMITED;
+		if (sch__has_tres(st->accounts.policy.licences, number))
+			ret_all[t] = in_service[t] = (int64_t)st->accounts.policy.total[number];
+		ledger->entry[t].quota = in_service[t];
 	}
 }
 
 /* ---- opening ---- */
 
-static void share_out(struct sch_ledger *ledger, uint32_t t, int64_t *promised)
+int64_t *sch__ledger_table(const struct sch_ledger *ledger)
+{
+	size_t count = (size_t)ledger->tree->holder_count * ledger->tree->tres_count;
+
+	return mu_arena_alloc(ledger->arena, count * sizeof(int64_t));
+}
+
+/* The accounts without a quota get what is left of CAPACITY. */
+static void set_effective_quotas(struct sch_ledger *ledger, uint32_t t, int64_t capacity, bool cuts_top_level)
 {
 	const struct sch_quota_tree *tree = ledger->tree;
 	const struct sch_quota_holder *root = tree->holder[0];
+	int64_t *promised = mu_arena_alloc(ledger->arena, tree->holder_count * sizeof(*promised));
 
-	memset(promised, 0, tree->holder_count * sizeof(*promised));
 	for (uint32_t i = 1; i < tree->holder_count; i++)
 		promised[tree->holder[i]->parent->index] += tree->holder[i]->item[t].quota;
 	for (uint32_t i = 1; i < tree->holder_count; i++) {
-		const struct sch_quota_holder *holder = tree->holder[i];
-		int64_t has = sch__ledger_at(ledger, holder->parent)[t].quota;
-		int64_t sum = promised[holder->parent->index], quota = holder->item[t].quota;
+		const struct sch_quota_holder *holder = tree->holder[i], *parent = holder->parent;
+		int64_t has = parent == root ? capacity : sch__ledger_at(ledger, parent)[t].quota;
+		int64_t sum = promised[parent->index], quota = holder->item[t].quota;
 
-		if (sum > has)
+		if (sum > has && (parent != root || cuts_top_level))
 			quota = (int64_t)mu_fixed_muldiv((uint64_t)quota, (uint64_t)has, (uint64_t)sum);
-		else if (holder == root->rest)
+		else if (sum <= has && holder == root->rest)
 			quota = has - sum;
 		sch__ledger_at(ledger, holder)[t].quota = quota;
 	}
@@ -108,7 +149,7 @@ static void copy_use(struct sch_ledger *ledger, uint32_t t)
 		const struct sch_quota_holder *holder = ledger->tree->holder[i];
 		struct sch_ledger_entry *entry = &sch__ledger_at(ledger, holder)[t];
 
-		entry->used = holder->item[t].used;
+		entry->used = entry->staying = holder->item[t].used;
 		entry->pinned = holder->item[t].pinned;
 		entry->kept = kept_by(&holder->item[t], entry);
 		struct sch_ledger_entry if_idle = {.quota = entry->quota, .kept_below = entry->unlent_below};
@@ -121,54 +162,144 @@ static void copy_use(struct sch_ledger *ledger, uint32_t t)
 	}
 }
 
-struct sch_ledger *sch__ledger_open(const struct sch_state *st, struct mu_arena *arena)
+/* By the index of the holders: whether jobs are pending under each. */
+static bool *find_pending(const struct sch_ledger *ledger)
 {
-	const struct sch_quota_tree *tree = st->accounts.quotas;
+	const struct sch_quota_tree *tree = ledger->tree;
+	bool *has_pending = mu_arena_alloc(ledger->arena, tree->holder_count);
+	uint8_t key[SCH_QUOTA_QUEUE_KEY] = {0};
+
+	for (const struct sch_job *job;
+	     (job = sch__quota_next_queued(&tree->queued, key, SCH_QUOTA_KEY_ACCOUNT));)
+		for (const struct sch_quota_holder *holder = sch__ledger_home(ledger, job); holder;
+		     holder = holder->parent)
+			has_pending[holder->index] = true;
+	return has_pending;
+}
+
+static uint64_t weight_of(const struct sch_quota_holder *holder)
+{
+	const Mu__AssocRow *row = holder->assoc->row;
+	bool has_own = holder != holder->parent->rest && row->has_shares && row->shares != SCH_SHARES_PARENT;
+
+	return has_own ? row->shares : 1;
+}
+
+/* What is left of a holder's share goes to those of its children that have jobs pending or are above their quota. */
+static void set_shares(struct sch_ledger *ledger, uint32_t t, const bool *has_pending)
+{
+	const struct sch_quota_tree *tree = ledger->tree;
+	int64_t *taken = mu_arena_alloc(ledger->arena, tree->holder_count * sizeof(*taken));
+	uint64_t *weight = mu_arena_alloc(ledger->arena, tree->holder_count * sizeof(*weight));
+	uint64_t *weights_below = mu_arena_alloc(ledger->arena, tree->holder_count * sizeof(*weights_below));
+
+	for (uint32_t i = 1; i < tree->holder_count; i++) {
+		const struct sch_quota_holder *holder = tree->holder[i];
+		const struct sch_ledger_entry *entry = &sch__ledger_at(ledger, holder)[t];
+
+		if (!holder->guarantees) {
+			taken[holder->parent->index] += entry->pinned;
+		} else if (has_pending[i] || entry->used > entry->quota) {
+			taken[holder->parent->index] += entry->quota;
+			weight[i] = weight_of(holder);
+			weights_below[holder->parent->index] += weight[i];
+		} else {
+			taken[holder->parent->index] += entry->used + entry->kept;
+		}
+	}
+	ledger->entry[t].share = ledger->entry[t].quota;
+	for (uint32_t i = 1; i < tree->holder_count; i++) {
+		const struct sch_quota_holder *parent = tree->holder[i]->parent;
+		struct sch_ledger_entry *entry = &sch__ledger_at(ledger, tree->holder[i])[t];
+		int64_t idle = sch__ledger_at(ledger, parent)[t].share - taken[parent->index];
+
+		entry->share = entry->quota;
+		if (idle > 0 && weight[i])
+			entry->share +=
+			    (int64_t)mu_fixed_muldiv((uint64_t)idle, weight[i], weights_below[parent->index]);
+	}
+}
+
+bool sch__ledger_counts_as_gone(const struct sch_ledger *ledger, const struct sch_holding *holding)
+{
+	if (holding->job->run->reclaim.due_usec)
+		return !ledger->is_for_signals;
+	return holding->leaving || mu_map_get_u64(&ledger->st->stopped, holding->job->id);
+}
+
+static void take_out_preempted(struct sch_ledger *ledger)
+{
 	struct mu_map_walk walk;
 	uint64_t id = 0;
+
+	mu_map_walk_from_u64(&walk, &ledger->tree->leaving, 0);
+	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &id));)
+		if (sch__ledger_counts_as_gone(ledger, holding))
+			sch__ledger_add_staying(ledger, &holding->load, -1);
+	mu_map_walk_from_u64(&walk, &ledger->st->stopped, 0);
+	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id));) {
+		const struct sch_holding *holding = sch__quota_holding(ledger->tree, job);
+
+		if (holding && !holding->leaving)
+			sch__ledger_add_staying(ledger, &holding->load, -1);
+	}
+}
+
+enum purpose { FOR_SCHEDULING, FOR_SIGNALS, FOR_RELEASED_RULE };
+
+static struct sch_ledger *open_for(enum purpose purpose, const struct sch_state *st, struct mu_arena *arena)
+{
+	const struct sch_quota_tree *tree = st->accounts.quotas;
+	int64_t all[SCH_TRES_MAX] = {0};
 
 	if (!tree)
 		return NULL;
 	struct sch_ledger *ledger = mu_arena_alloc(arena, sizeof(*ledger));
-	int64_t *scratch = mu_arena_reserve(arena, tree->holder_count * sizeof(*scratch));
 
 	ledger->st = st;
 	ledger->tree = tree;
 	ledger->arena = arena;
 	ledger->entry =
 	    mu_arena_alloc(arena, (size_t)tree->holder_count * tree->tres_count * sizeof(*ledger->entry));
-	ledger->by_leaf = mu_arena_alloc(arena, tree->holder_count * sizeof(void *));
-	ledger->claims = mu_arena_alloc(arena, tree->holder_count * sizeof(*ledger->claims));
-	ledger->gpu_type = mu_arena_alloc(arena, (st->part_count + 1) * sizeof(*ledger->gpu_type));
-	find_capacity(ledger);
+	ledger->has_shares = sch__since(st, SCH_LEVEL_RECLAIM_BY_AMOUNT) &&
+			     mu_conf_PreemptParameters_share_idle(sch__conf(st));
+	ledger->is_for_signals = purpose == FOR_SIGNALS;
+	ledger->only_gpu_type = mu_arena_alloc(arena, (st->part_count + 1) * sizeof(*ledger->only_gpu_type));
+	find_capacity(ledger, all);
+	const bool *has_pending = ledger->has_shares ? find_pending(ledger) : NULL;
+
 	for (uint32_t t = 0; t < tree->tres_count; t++) {
-		share_out(ledger, t, scratch);
+		bool cuts = purpose == FOR_RELEASED_RULE;
+
+		set_effective_quotas(ledger, t, cuts ? ledger->entry[t].quota : all[t], cuts);
 		copy_use(ledger, t);
+		if (has_pending)
+			set_shares(ledger, t, has_pending);
 	}
-	mu_map_walk_from_u64(&walk, &tree->leaving, 0);
-	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &id));)
-		for (uint32_t t = 0; t < tree->tres_count; t++)
-			ledger->leaving[t] += holding->load.amount[t];
+	take_out_preempted(ledger);
 	return ledger;
 }
 
-void sch__ledger_close(struct sch_ledger *ledger)
+struct sch_ledger *sch__ledger_open(const struct sch_state *st, struct mu_arena *arena)
 {
-	if (ledger)
-		mu_map_clear(&ledger->by_job);
+	return open_for(FOR_SCHEDULING, st, arena);
+}
+
+struct sch_ledger *sch__ledger_open_for_signals(const struct sch_state *st, struct mu_arena *arena)
+{
+	return open_for(FOR_SIGNALS, st, arena);
+}
+
+struct sch_ledger *sch__ledger_open_with_shortfall(const struct sch_state *st, struct mu_arena *arena)
+{
+	return open_for(FOR_RELEASED_RULE, st, arena);
 }
 
 /* ---- loads ---- */
 
-const struct sch_quota_holder *sch__ledger_home(struct sch_ledger *ledger, const struct sch_job *job)
+const struct sch_quota_holder *sch__ledger_home(const struct sch_ledger *ledger, const struct sch_job *job)
 {
-	struct sch_known_home *known = &ledger->known[job->assoc % SCH_LEDGER_HOMES];
-
-	if (!known->home || known->assoc != job->assoc) {
-		known->assoc = job->assoc;
-		known->home = sch__quota_home(ledger->tree, sch__assoc(ledger->st, job->assoc));
-	}
-	return known->home;
+	return sch__quota_home(ledger->tree, sch__assoc(ledger->st, job->assoc));
 }
 
 void sch__ledger_load(const struct sch_ledger *ledger, const struct sch_job *job,
@@ -206,13 +337,13 @@ void sch__ledger_estimate(struct sch_ledger *ledger, const struct sch_job *job, 
 {
 	const struct sch_state *st = ledger->st;
 	bool has_place = part->order < st->part_count && st->part[part->order] == part;
-	uint32_t type = has_place ? ledger->gpu_type[part->order] : GPU_TYPE_UNKNOWN;
+	uint32_t type = has_place ? ledger->only_gpu_type[part->order] : GPU_TYPE_UNKNOWN;
 	struct sch_demand demand;
 
 	if (type == GPU_TYPE_UNKNOWN)
 		type = find_gpu_type(st, part);
 	if (has_place)
-		ledger->gpu_type[part->order] = type;
+		ledger->only_gpu_type[part->order] = type;
 	sch__demand_waiting(st, job, part, &demand);
 	uint32_t any = type == GPU_TYPE_NONE ? SCH_TRES_MAX : sch__tres_known(st, "gres/gpu");
 
@@ -221,9 +352,96 @@ void sch__ledger_estimate(struct sch_ledger *ledger, const struct sch_job *job, 
 	sch__ledger_load(ledger, job, &demand, ret);
 }
 
-/* ---- charges ---- */
+void sch__load_merge(const struct sch_ledger *ledger, struct sch_quota_load *sum,
+		     const struct sch_quota_load *more)
+{
+	if (more->leaf && (!sum->leaf || more->leaf->depth > sum->leaf->depth || !sum->leaf->guarantees))
+		sum->leaf = more->leaf;
+	sum->uses |= more->uses;
+	sum->pinned = more->pinned;
+	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
+		sum->amount[t] += more->amount[t];
+}
 
-static void add(struct sch_ledger *ledger, const struct sch_quota_load *load, int sign)
+static bool names_gpu_type(const struct sch_ask *ask, uint32_t count)
+{
+	for (uint32_t i = 0; i < count; i++)
+		if (ask[i].type && sch__same(ask[i].name->text, "gpu"))
+			return true;
+	return false;
+}
+
+/* The GPUs that JOB asks for, if it takes any type; else 0. */
+static int64_t gpus_of_any_type(const struct sch_job *job)
+{
+	const struct sch_shape *shape = job->shape;
+	struct mu_request request = sch__shape_request(shape);
+
+	if (job->het_count || shape->job_gpu_type || shape->gpu_type_count ||
+	    names_gpu_type(shape->ask, shape->ask_count) ||
+	    names_gpu_type(shape->task_ask, shape->task_ask_count))
+		return 0;
+	request.nodes = job->nodes_min ? job->nodes_min : 1;
+	request.tasks = job->ntasks;
+	return (int64_t)mu_request_gpus(&request);
+}
+
+static size_t options_by_gpu_type(const struct sch_ledger *ledger, const struct sch_job *job,
+				  const struct sch_part *part, struct sch_quota_option *ret)
+{
+	int64_t gpus = ledger->gpu_types ? gpus_of_any_type(job) : 0;
+	uint32_t owned = 0;
+	size_t count = 0;
+
+	if (!gpus)
+		return 0;
+	for (const struct sch_quota_holder *holder = sch__ledger_home(ledger, job); holder->guarantees;
+	     holder = holder->parent)
+		owned |= holder->names & ledger->gpu_types;
+	for (uint32_t t = 0; t < ledger->tree->tres_count; t++) {
+		struct sch_demand demand;
+
+		if (!sch__has_tres(owned, t) || !mu_bits_intersects(&ledger->type_nodes[t], &part->nodes))
+			continue;
+		sch__demand_waiting(ledger->st, job, part, &demand);
+		demand.v[ledger->tree->tres[t]] = gpus;
+		sch__ledger_load(ledger, job, &demand, &ret[count].load);
+		ret[count++].nodes = &ledger->type_nodes[t];
+	}
+	return count;
+}
+
+size_t sch__ledger_options(struct sch_ledger *ledger, const struct sch_job *job, const struct sch_part *part,
+			   struct sch_quota_option *ret)
+{
+	size_t count = options_by_gpu_type(ledger, job, part, ret);
+	struct sch_quota_option *any = &ret[count];
+
+	any->nodes = NULL;
+	sch__ledger_estimate(ledger, job, part, &any->load);
+	for (uint32_t k = 0; k < job->het_count; k++) {
+		const struct sch_job *component = sch__het_part(ledger->st, job, k);
+		const struct sch_part *its_part = component ? sch__first_part(ledger->st, component) : NULL;
+		struct sch_quota_load more;
+
+		if (!its_part || component == job)
+			continue;
+		sch__ledger_estimate(ledger, component, its_part, &more);
+		sch__load_merge(ledger, &any->load, &more);
+	}
+	bool has_only_that_type = count == 1 && ret[0].load.uses == any->load.uses;
+
+	return has_only_that_type ? count : count + 1;
+}
+
+void sch__ledger_add_staying(struct sch_ledger *ledger, const struct sch_quota_load *load, int sign)
+{
+	for (const struct sch_quota_holder *holder = load->leaf; holder; holder = holder->parent)
+		for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
+			sch__ledger_at(ledger, holder)[t].staying += sign * load->amount[t];
+}
+
+void sch__ledger_add(struct sch_ledger *ledger, const struct sch_quota_load *load, int sign)
 {
 	for (uint32_t t = 0; t < ledger->tree->tres_count; t++) {
 		int64_t more_kept = 0;
@@ -241,75 +459,9 @@ static void add(struct sch_ledger *ledger, const struct sch_quota_load *load, in
 	}
 }
 
-void sch__ledger_charge(struct sch_ledger *ledger, const struct sch_job *job, enum sch_charge_kind kind,
-			const struct sch_quota_load *load, int64_t end_usec)
-{
-	if (!load->leaf)
-		return;
-	struct sch_charge *charge = mu_arena_reserve(ledger->arena, sizeof(*charge));
-
-	*charge = (struct sch_charge){.next_of_leaf = ledger->by_leaf[load->leaf->index],
-				      .kind = kind,
-				      .end_usec = end_usec,
-				      .load = *load};
-	charge->next_of_job = mu_map_put_u64(&ledger->by_job, job->id, charge);
-	ledger->by_leaf[load->leaf->index] = charge;
-	add(ledger, load, 1);
-	if (kind == SCH_CHARGE_CLAIM && !load->pinned)
-		ledger->claims[load->leaf->index]++;
-}
-
-void sch__ledger_cancel(struct sch_ledger *ledger, const struct sch_job *job, enum sch_charge_kind kind)
-{
-	struct sch_charge *first = mu_map_get_u64(&ledger->by_job, job->id);
-
-	if (!first)
-		return;
-	for (struct sch_charge **link = &first; *link;) {
-		struct sch_charge *charge = *link;
-
-		if (charge->kind != kind) {
-			link = &charge->next_of_job;
-			continue;
-		}
-		charge->cancelled = true;
-		add(ledger, &charge->load, -1);
-		if (kind == SCH_CHARGE_CLAIM && !charge->load.pinned)
-			ledger->claims[charge->load.leaf->index]--;
-		*link = charge->next_of_job;
-	}
-	if (first)
-		mu_map_put_u64(&ledger->by_job, job->id, first);
-	else
-		mu_map_del_u64(&ledger->by_job, job->id);
-}
-
-void sch__ledger_release(struct sch_ledger *ledger, const struct sch_holding *holding)
-{
-	add(ledger, &holding->load, -1);
-	for (uint32_t t = 0; holding->leaving && t < ledger->tree->tres_count; t++)
-		ledger->leaving[t] -= holding->load.amount[t];
-}
-
 /* ---- questions ---- */
 
-/* With SIGN 1 the ledger is as it would be after the start, and -1 undoes that. */
-static void suppose(struct sch_ledger *ledger, const struct sch_quota_question *question, int sign)
-{
-	const struct sch_job *job = question->job;
-	uint32_t first_id = job->het_count ? job->het_first : job->id;
-
-	add(ledger, question->load, sign);
-	for (uint32_t k = 0; !question->is_additional && ledger->by_job.count && (!k || k < job->het_count);
-	     k++) {
-		const struct sch_charge *charge = mu_map_get_u64(&ledger->by_job, first_id + k);
-
-		while (charge && charge->kind == SCH_CHARGE_START)
-			charge = charge->next_of_job;
-		if (charge)
-			add(ledger, &charge->load, -sign);
-	}
-}
+/* In these, LOAD has been added to the ledger. */
 
 static bool is_within(const struct sch_ledger *ledger, const struct sch_quota_holder *holder, uint32_t uses)
 {
@@ -332,106 +484,38 @@ static bool pinned_jobs_fit(const struct sch_ledger *ledger, const struct sch_qu
 	return true;
 }
 
-static struct sch_entitlement find_entitlement(const struct sch_ledger *ledger,
-					       const struct sch_quota_load *load)
+static bool is_within_share(const struct sch_ledger *ledger, const struct sch_quota_load *load)
 {
-	struct sch_entitlement found = {0};
+	const struct sch_ledger_entry *entry = sch__ledger_at(ledger, load->leaf);
 
-	for (const struct sch_quota_holder *holder = load->leaf; holder->guarantees && !found.exceeded;
-	     holder = holder->parent) {
-		if (!(holder->names & load->uses))
-			continue;
-		bool fits = is_within(ledger, holder, load->uses);
-
-		if (fits && !found.holder)
-			found.holder = holder;
-		else if (!fits && found.holder)
-			found.exceeded = holder;
-	}
-	if (!found.holder && load->pinned && load->leaf->guarantees && pinned_jobs_fit(ledger, load))
-		return (struct sch_entitlement){.holder = load->leaf, .displaces = true};
-	return found;
-}
-
-struct sch_entitlement sch__ledger_entitlement(struct sch_ledger *ledger,
-					       const struct sch_quota_question *question)
-{
-	if (!question->load->leaf)
-		return (struct sch_entitlement){0};
-	suppose(ledger, question, 1);
-	struct sch_entitlement found = find_entitlement(ledger, question->load);
-
-	suppose(ledger, question, -1);
-	if (found.displaces)
-		found.since_usec = question->job->eligible_usec;
-	return found;
-}
-
-bool sch__ledger_crowds_out_claim(struct sch_ledger *ledger, const struct sch_quota_question *question)
-{
-	struct sch_quota_load claim = {.uses = question->load->uses};
-	bool crowds_out = false;
-
-	for (uint32_t i = 0; i < ledger->tree->holder_count && !crowds_out; i++) {
-		if (!ledger->claims[i])
-			continue;
-		claim.leaf = ledger->tree->holder[i];
-		const struct sch_quota_holder *within = find_entitlement(ledger, &claim).holder;
-
-		suppose(ledger, question, 1);
-		crowds_out = within && !is_within(ledger, within, claim.uses);
-		suppose(ledger, question, -1);
-	}
-	return crowds_out;
-}
-
-bool sch__ledger_could_cover(const struct sch_ledger *ledger, const struct sch_quota_load *load)
-{
-	for (const struct sch_quota_holder *holder = load->leaf; holder && holder->guarantees;
-	     holder = holder->parent) {
-		uint32_t uses = holder->names & load->uses;
-		bool fits = uses != 0;
-
-		for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
-			if (sch__has_tres(uses, t) &&
-			    load->amount[t] > sch__ledger_at(ledger, holder)[t].quota)
-				fits = false;
-		if (fits)
-			return true;
-	}
-	return false;
-}
-
-bool sch__ledger_confirms(struct sch_ledger *ledger, const struct sch_quota_question *question,
-			  const struct sch_entitlement *right)
-{
-	struct sch_entitlement found = sch__ledger_entitlement(ledger, question);
-
-	if (right->displaces)
-		return found.holder != NULL;
-	return !found.displaces && sch__holder_is_below(found.holder, right->holder);
-}
-
-void sch__ledger_overdraft(struct sch_ledger *ledger, const struct sch_quota_question *question,
-			   void *const *leaving, size_t count, int64_t *ret)
-{
-	const struct sch_ledger_entry *all = ledger->entry;
-
-	if (question)
-		suppose(ledger, question, 1);
 	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
-		ret[t] = all[t].used - all[t].quota;
-	for (size_t i = 0; i < count; i++)
-		add(ledger, &((const struct sch_holding *)leaving[i])->load, -1);
-	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
-		ret[t] = all[t].kept ? ret[t] + all[t].kept : 0;
-	for (size_t i = 0; i < count; i++)
-		add(ledger, &((const struct sch_holding *)leaving[i])->load, 1);
-	if (question)
-		suppose(ledger, question, -1);
+		if (sch__has_tres(load->leaf->names & load->uses, t) && entry[t].used > entry[t].share)
+			return false;
+	return true;
 }
 
-/* Only up to TOP: above the holder within whose quota a job is, others give back what is over a limit. */
+static struct sch_job_standing find_standing(const struct sch_ledger *ledger,
+					     const struct sch_quota_load *load)
+{
+	const struct sch_quota_holder *leaf = load->leaf;
+
+	if (!leaf || !leaf->guarantees)
+		return (struct sch_job_standing){SCH_BEYOND_QUOTA, leaf};
+	if (is_within(ledger, leaf, load->uses))
+		return (struct sch_job_standing){SCH_WITHIN_OWN_QUOTA, leaf};
+	if (load->pinned && !pinned_jobs_fit(ledger, load))
+		return (struct sch_job_standing){SCH_BEYOND_QUOTA, leaf};
+	for (const struct sch_quota_holder *above = leaf->parent; above->guarantees; above = above->parent)
+		if ((above->names & load->uses) && is_within(ledger, above, load->uses))
+			return (struct sch_job_standing){SCH_WITHIN_PARENT_QUOTA, above};
+	if (load->pinned)
+		return (struct sch_job_standing){SCH_IN_PLACE_OF_OWN, leaf};
+	if (ledger->has_shares && is_within_share(ledger, load))
+		return (struct sch_job_standing){SCH_WITHIN_SHARE, leaf};
+	return (struct sch_job_standing){SCH_BEYOND_QUOTA, leaf};
+}
+
+/* Only up to TOP: the limits above the holder within whose quota a job is do not bind it. */
 static bool borrows_too_much(const struct sch_ledger *ledger, const struct sch_quota_load *load,
 			     const struct sch_quota_holder *top)
 {
@@ -463,34 +547,62 @@ static uint32_t find_refusal(const struct sch_ledger *ledger, const struct sch_q
 {
 	if (load->pinned && !pinned_jobs_fit(ledger, load))
 		return REASON_AccountQuota;
-	struct sch_entitlement within = find_entitlement(ledger, load);
-	const struct sch_quota_holder *top = within.displaces ? NULL : within.holder;
+	struct sch_job_standing standing = find_standing(ledger, load);
+	const struct sch_quota_holder *top =
+	    standing.kind <= SCH_WITHIN_PARENT_QUOTA ? standing.holder : NULL;
 
 	if (borrows_too_much(ledger, load, top))
 		return REASON_AccountBorrowLimit;
 	for (uint32_t t = 0; !top && t < ledger->tree->tres_count; t++) {
 		const struct sch_ledger_entry *all = &ledger->entry[t];
 
-		if (!load->amount[t] || all->used - ledger->leaving[t] + all->kept <= all->quota)
+		if (!load->amount[t] || all->used + all->kept <= all->quota)
 			continue;
-		if (sch__has_tres(ledger->awaited, t))
-			return REASON_Licenses;
 		if (exceeds_all_that_is_lent(ledger, load, t))
 			return REASON_AccountLendLimit;
 		/* Where even the kept amount would not be enough, the job simply waits for resources. */
-		if (all->kept && (is_placed || all->used - ledger->leaving[t] <= all->quota))
+		if (all->kept && (is_placed || all->used <= all->quota))
 			return REASON_AccountLendLimit;
 	}
 	return REASON_None;
 }
 
-uint32_t sch__ledger_refusal(struct sch_ledger *ledger, const struct sch_quota_question *question)
+struct sch_job_standing sch__ledger_standing(struct sch_ledger *ledger, const struct sch_quota_load *load)
 {
-	if (!question->load->leaf)
-		return REASON_None;
-	suppose(ledger, question, 1);
-	uint32_t reason = find_refusal(ledger, question->load, question->is_placed);
+	sch__ledger_add(ledger, load, 1);
+	struct sch_job_standing standing = find_standing(ledger, load);
 
-	suppose(ledger, question, -1);
+	sch__ledger_add(ledger, load, -1);
+	return standing;
+}
+
+uint32_t sch__ledger_refusal(struct sch_ledger *ledger, const struct sch_quota_load *load, bool is_placed)
+{
+	if (!load->leaf)
+		return REASON_None;
+	sch__ledger_add(ledger, load, 1);
+	uint32_t reason = find_refusal(ledger, load, is_placed);
+
+	sch__ledger_add(ledger, load, -1);
 	return reason;
+}
+
+bool sch__ledger_fits_idle(const struct sch_ledger *ledger, const struct sch_quota_holder *holder,
+			   const struct sch_quota_load *load)
+{
+	uint32_t uses = holder->names & load->uses;
+
+	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
+		if (sch__has_tres(uses, t) && load->amount[t] > sch__ledger_at(ledger, holder)[t].quota)
+			return false;
+	return uses != 0;
+}
+
+bool sch__ledger_could_cover(const struct sch_ledger *ledger, const struct sch_quota_load *load)
+{
+	for (const struct sch_quota_holder *holder = load->leaf; holder && holder->guarantees;
+	     holder = holder->parent)
+		if (sch__ledger_fits_idle(ledger, holder, load))
+			return true;
+	return false;
 }

@@ -115,6 +115,7 @@ struct sch_recovery {
 	Mu__ResumePhase phase;
 	int64_t keep_until_usec;
 	uint32_t expedited_requeues, hang_requeues, retries_used, step_requeues;
+	uint32_t reclaims;
 	Mu__NodeTrials *trials; /* may be NULL */
 	int64_t verdict_usec;
 	bool unlaunched;

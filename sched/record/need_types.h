@@ -39,6 +39,8 @@ struct sch_need { /* a shape in one partition */
 	bool own_blocks;     /* it shares its blocks with no other job */
 	bool blocks_guarded; /* some job or partition may have blocks to itself */
 	bool packing;	     /* it is about to start, and sch__pack may choose its nodes */
+	uint32_t
+	    packing_assoc; /* with PACKING: its association, if nodes of other quotas come last; else 0 */
 	bool user_only;
 	uint32_t uid;
 	const struct sch_part *part;

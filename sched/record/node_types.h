@@ -114,7 +114,6 @@ struct sch_part {
 	struct mu_bits nodes;		 /* by rank */
 	struct mu_map queue;		 /* waiting jobs by sch__queue_key */
 	struct mu_map own_keys;		 /* by job id: its key in queue, where that is not its queue_key */
-	struct mu_map by_kind;		 /* the same jobs; see sched/state/queue_kinds.h */
 	struct mu_map unsettled;	 /* those of them, first here, whose reason a pass must look at */
 	uint32_t first_count;		 /* waiting jobs whose first partition this is */
 	uint32_t by_reason[SCH_REASONS]; /* of those, by reason */

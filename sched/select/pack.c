@@ -8,13 +8,15 @@
 #include "sched/select/company.h"
 #include "sched/select/gpu_select.h"
 #include "sched/select/timeline.h"
+#include "sched/state/account.h"
+#include "sched/state/account_quota.h"
 #include "sched/state/room.h"
 
 enum { GPU = 1000, NODE_REST_FACTOR = 4, GPU_REST_FACTOR = 8, LOOKS_MAX = 128 };
 /* A GPU counts as usable with a little less than its share of the node. */
 enum { SLACK_PER_MILLE = 1125 };
 
-enum { BY_COST, BY_IDLE_NEIGHBORS, BY_GPUS_LEFT, BY_CPUS_LEFT, BY_RANK, CRITERIA };
+enum { BY_OTHER_QUOTA, BY_COST, BY_IDLE_NEIGHBORS, BY_GPUS_LEFT, BY_CPUS_LEFT, BY_RANK, CRITERIA };
 struct option {
 	struct sch_pick pick;
 	int64_t key[CRITERIA];
@@ -143,6 +145,31 @@ static int64_t add_shares(const struct sch_need *need, const struct sch_pick *pi
 	return rest * GPU_REST_FACTOR;
 }
 
+static bool is_of_other_quota(const struct sch_state *st, uint32_t assoc, const struct sch_job *job)
+{
+	if (job->assoc == assoc)
+		return false;
+	const struct sch_quota_holder *home =
+	    sch__quota_home(st->accounts.quotas, sch__assoc(st, job->assoc));
+
+	return home->guarantees && home != sch__quota_home(st->accounts.quotas, sch__assoc(st, assoc));
+}
+
+/* Whether N has a job under another quota than that of ASSOC. It becomes free only if both accounts have borrowed. */
+static bool has_other_quota(const struct sch_overlay *o, uint32_t assoc, const struct sch_node *n)
+{
+	const struct sch_overlay *now = o->line ? o->line->rooms : o;
+
+	for (uint32_t i = 0; i < n->hold_count; i++)
+		if (n->hold[i].job->state == JOB_RUNNING && is_of_other_quota(o->st, assoc, n->hold[i].job))
+			return true;
+	for (const struct sch_guest *guest = now->guest ? now->guest[n->rank] : NULL; guest;
+	     guest = guest->next)
+		if (is_of_other_quota(o->st, assoc, guest->job))
+			return true;
+	return false;
+}
+
 static struct option rate(const struct sch_packing *request, struct sch_pick offer)
 {
 	const struct sch_need *need = request->need;
@@ -167,8 +194,12 @@ static struct option rate(const struct sch_packing *request, struct sch_pick off
 		cost += (untouched_gpus(n, r) * GPU - use.gpus) * NODE_REST_FACTOR / n->gpus;
 	if (!room_now(request->overlay, n)->jobs)
 		cost += use.gpus ? 1 : 1 + (int64_t)n->gpus * INT32_MAX;
+	bool mixes =
+	    need->packing_assoc && use.gpus && has_other_quota(request->overlay, need->packing_assoc, n);
+
 	return (struct option){offer,
-			       {[BY_COST] = cost,
+			       {[BY_OTHER_QUOTA] = mixes,
+				[BY_COST] = cost,
 				[BY_GPUS_LEFT] = after.gpus,
 				[BY_CPUS_LEFT] = after.cpus,
 				[BY_RANK] = n->rank}};

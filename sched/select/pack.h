@@ -3,7 +3,9 @@
  * A node's cost is the number of free GPUs that the job would leave without their share of CPUs or memory. Added to that,
  * with a factor each, is the part of the node's GPUs that stays free or, for shards, the part of the shared GPU. A job without
  * GPUs takes an idle GPU node last. Ties go to nodes in use, to the block or leaf switch with the fewest idle nodes, then to
- * the fullest node. The search rates a bounded number of nodes in use, and the first idle ones of each kind. */
+ * the fullest node. The search rates a bounded number of nodes in use, and the first idle ones of each kind.
+ *
+ * Before all that, a GPU job under a quota avoids the nodes that have jobs under other quotas. */
 #ifndef SCHED_SELECT_PACK_H
 #define SCHED_SELECT_PACK_H
 

@@ -199,3 +199,16 @@ void sch__quota_index_queued(struct sch_state *st, struct sch_job *job, const st
 	if (job->borrow_choice == SCH_BORROW_NO)
 		mu_map_put(&tree->queued_pinned, key, sizeof key, job);
 }
+
+const struct sch_job *sch__quota_next_queued(const struct mu_map *jobs, uint8_t *key, size_t prefix)
+{
+	const uint8_t *found = NULL;
+	size_t len = 0;
+
+	memset(key + prefix, UINT8_MAX, SCH_QUOTA_QUEUE_KEY - prefix);
+	const struct sch_job *job = mu_map_seek(jobs, key, SCH_QUOTA_QUEUE_KEY, 1, &found, &len);
+
+	if (job)
+		memcpy(key, found, SCH_QUOTA_QUEUE_KEY);
+	return job;
+}

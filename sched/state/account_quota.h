@@ -1,8 +1,7 @@
 /* sched/state/account_quota.h: the accounts that have a quota (QuotaTRES), and the jobs that count under them. All of it
  * is derived from rows, and exists only while some account has a quota. deploy/docs/quotas.md has the rules.
  *
- * These quotas are unrelated to the users' shares of the controller (log/ctld/runtime/quota.def) and to the bounds on
- * planned starts (sched/backfill/plan_quota.h).
+ * These quotas are unrelated to the users' shares of the controller (log/ctld/runtime/quota.def).
  *
  * The holders of quotas form a tree, whose root stands for the cluster. A holder with other holders below it gets one
  * more child, its rest: the quota that it has not handed down. So every job counts at a leaf, and at all holders above. */
@@ -61,7 +60,11 @@ struct sch_quota_tree {
 	 * be32 ID of their own, be64 queue key. */
 	struct mu_map queued, queued_pinned;
 };
-enum { SCH_QUOTA_QUEUE_KEY = 16 };
+enum {
+	SCH_QUOTA_KEY_ACCOUNT = 4,
+	SCH_QUOTA_KEY_ASSOC = 8,
+	SCH_QUOTA_QUEUE_KEY = 16
+}; /* bytes of such a key */
 
 /* Frees the holders and holdings. The queued jobs stay. */
 void sch__quota_tree_clear(struct sch_state *st, struct sch_quota_tree *tree);
@@ -88,6 +91,10 @@ void sch__quota_hold(struct sch_state *st, struct sch_job *job, const struct sch
 void sch__quota_release(struct sch_state *st, const struct sch_job *job);
 void sch__quota_index_queued(struct sch_state *st, struct sch_job *job, const struct sch_assoc *assoc,
 			     bool present);
+
+/* The first job of JOBS, which is one of the tree's maps of queued jobs, after all keys that begin with the PREFIX bytes
+ * of KEY. Stores its key there. NULL at the end. A key of zeros is ahead of all. */
+const struct sch_job *sch__quota_next_queued(const struct mu_map *jobs, uint8_t *key, size_t prefix);
 
 /* NULL if JOB does not run, or quotas do not apply to it. */
 const struct sch_holding *sch__quota_holding(const struct sch_quota_tree *tree, const struct sch_job *job);

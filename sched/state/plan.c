@@ -29,6 +29,11 @@ int64_t sch__length(int64_t limit_sec)
 	return limit_sec < 0 ? 2 * SCH_NO_LIMIT_SEC * SCH_USEC : sch__span(limit_sec);
 }
 
+bool sch__is_open_ended(const struct sch_state *st, int64_t at_usec)
+{
+	return sch__since(st, SCH_LEVEL_OPEN_ENDED_PLANS) && at_usec - st->cluster->now_usec > SCH_NO_LIMIT_SEC / 2 * SCH_USEC;
+}
+
 uint32_t sch__tier(const struct sch_part *p)
 {
 	return p->row->conf->has_priority_tier ? p->row->conf->priority_tier : 1;

@@ -21,7 +21,6 @@
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
-#include "sched/state/queue_kinds.h"
 #include "sched/state/resv.h"
 #include "sched/state/tally.h"
 #include "sched/state/topology.h"
@@ -96,7 +95,6 @@ static void into_queues(struct sch_state *st, struct sch_job *j)
 			continue;
 		uint64_t key = sch__queue_key_in(st, j, p);
 		mu_map_put_u64(&p->queue, key, j);
-		sch__kinds_add(p, j, key);
 		if (key != j->queue_key)
 			mu_map_put_u64(&p->own_keys, j->id, (void *)(uintptr_t)key);
 	}
@@ -168,7 +166,6 @@ void sch__queue_out(struct sch_state *st, struct sch_job *j)
 			continue;
 		uint64_t own = p->own_keys.count ? (uintptr_t)mu_map_del_u64(&p->own_keys, j->id) : 0;
 		mu_map_del_u64(&p->queue, own ? own : j->queue_key);
-		sch__kinds_remove(p, j, own ? own : j->queue_key);
 	}
 	if (st->accounts.quotas)
 		sch__quota_index_queued(st, j, sch__assoc(st, j->assoc), false);

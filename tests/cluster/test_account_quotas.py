@@ -135,7 +135,7 @@ def three_teams(t, web=False, **settings):
                  "add account third QuotaTRES=gres/gpu=1", "add account sub parent=own", "add account none",
                  "add user root account=own,rival,third,none", f"add user {USER} account=sub"):
         change(c, line)
-    covered = gpu_job(c, "sub", 1, "-w", "n1", user=USER)
+    covered = gpu_job(c, "sub", 1, "-w", "n1", "--borrow=no", user=USER)
     wait_for_field(c, covered, "Borrowing", "no")
     borrower = gpu_job(c, "sub", 2, "-w", "n2", user=USER)
     wait_for_field(c, borrower, "Borrowing", "yes")
@@ -203,7 +203,10 @@ def test_quota_displays(t):
     equal(doctor_on_quotas(c)[0], "ok", "doctor's verdict on quotas that fit")
     c.run("scontrol", "update", "nodename=n2", "state=down", "reason=test").ok()
     status, message = doctor_on_quotas(c)
-    check(status == "warning" and "rival from gres/gpu=2 to gres/gpu=1" in message, "doctor says %s: %s", status, message)
+    check(status == "warning" and "gres/gpu=2 more than the nodes in service" in message, "doctor says %s: %s", status, message)
+    change(c, "modify account sub set QuotaTRES=gres/gpu=3")
+    status, message = doctor_on_quotas(c)
+    check(status == "warning" and "sub from gres/gpu=3 to gres/gpu=1" in message, "doctor says %s: %s", status, message)
 
 
 @test(prolog=False)

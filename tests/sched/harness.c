@@ -10,7 +10,6 @@
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 #include "sched/select/timeline_update.h"
-#include "sched/state/queue_kinds.h"
 
 bool h_fail(struct harness *h, const char *format, ...)
 {
@@ -500,10 +499,6 @@ bool h_invariants(struct harness *h)
 	check_starts(h);
 	if (h->every > 1 && h->count % h->every)
 		return !h->failure[0];
-	for (uint32_t i = 0; i < h->st->part_count; i++)
-		if (!sch__kinds_match_queue(h->st->part[i]))
-			h_fail(h, "the index by kind of partition %s does not match its queue",
-			       h->st->part[i]->row->conf->name);
 	check_usage(h);
 	check_copy(h);
 	return !h->failure[0];

@@ -38,14 +38,6 @@ test('sched gpu oracle', find_program('python3'), args: ['-B', files('backfill/g
 sched_preempt = executable('sched_preempt', 'backfill/preempt.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
 test('sched preempt', sched_preempt, suite: ['sched', 'slow'], timeout: 1800)
 test('sched preempt with shards', sched_preempt, args: ['1', '4', 'shards'], suite: 'sched', timeout: 600)
-# Ruling out jobs of a deep queue by totals changes no decision on the random workloads above.
-foreach name, sources : {'property': ['apply/property.c', 'apply/draw_accounts.c'], 'preempt': ['backfill/preempt.c']}
-  test('sched capacity ' + name, executable('sched_capacity_' + name, sources, 'backfill/capacity.c', 'harness.c',
-    link_args: '-Wl,--wrap=sch_decide', dependencies: sched_test_deps, include_directories: root_inc), args: ['1', name == 'preempt' ? '2' : '12'], suite: 'sched', timeout: 600)
-endforeach
-test('sched capacity defaults', executable('sched_capacity_scenario', 'backfill/capacity.c', objects: scenario.extract_all_objects(recursive: false),
-  link_args: '-Wl,--wrap=sch_decide', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc),
-  args: files('scenarios/backfill_gpu_memory.scn'), suite: 'sched')
 executable('bench_evolve', '../bench/evolve.c', dependencies: sched_test_deps, include_directories: root_inc)
 executable('bench_cycle', '../bench/cycle.c', 'harness.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc)
 sched_contract = executable('sched_contract', 'apply/contract.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)

@@ -4,8 +4,6 @@ test('site simulation', python_site, args: ['-B', files('run'), '--program', sce
   suite: ['sim', 'seeds'], timeout: 3600)
 test('site properties', python_site, args: ['-B', files('properties/run'), '--program', scenario, '--seed', '1', '--jobs', '1'],
   suite: ['sim', 'seeds'], timeout: 3600)
-test('site quotas', python_site, args: ['-B', files('properties/run_quotas'), '--program', scenario, '--jobs', '1'],
-  suite: ['sim', 'seeds'], timeout: 3600)
 test('site faults', python_site, args: ['-B', files('run_faults'), '--program', scenario, '--jobs', '1'], suite: ['sim', 'plain'], timeout: 600)
 test('site why', python_site, args: ['-B', files('why_causes.py'), scenario, '--sites', '0'], suite: ['sim', 'plain'], timeout: 600)
 test('site shrinking', python_site, args: ['-B', files('test_shrink.py'), scenario], suite: ['sim', 'plain'], timeout: 300)

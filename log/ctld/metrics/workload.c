@@ -63,7 +63,7 @@ static const struct {
     [QUOTA_SET] = {"muster_account_quota", "account", "tres", CTL_BY_ACCOUNT, false,
 		   "QuotaTRES of the account; memory is in MiB."},
     [QUOTA_EFFECTIVE] = {"muster_account_quota_effective", "account", "tres", CTL_BY_ACCOUNT, false,
-			 "The quota after its share of any shortfall."},
+			 "The quota, cut to fit that of the parent account."},
     [QUOTA_USED] = {"muster_account_quota_used", "account", "tres", CTL_BY_ACCOUNT, false,
 		    "Use by the jobs of the account and of those below it."},
     [QUOTA_BORROWED] = {"muster_account_quota_borrowed", "account", "tres", CTL_BY_ACCOUNT, false,

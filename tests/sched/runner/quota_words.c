@@ -10,11 +10,7 @@
 
 bool story_is_borrowing(struct story *s, uint32_t id)
 {
-	struct sch_ledger *ledger = sch__ledger_open(s->h.st, &s->arena);
-	bool is_borrowing = sch__is_borrowing(ledger, sch__job(s->h.st, id));
-
-	sch__ledger_close(ledger);
-	return is_borrowing;
+	return sch__is_borrowing(sch__ledger_open(s->h.st, &s->arena), sch__job(s->h.st, id));
 }
 
 static bool expect_use(struct story *s, char **word, const Mu__QuotaUse *use)
@@ -48,7 +44,6 @@ bool expect_quota(struct story *s, char **word)
 	struct sch_ledger *ledger = sch__ledger_open(s->h.st, &s->arena);
 	size_t count = sch__quota_uses(ledger, assoc, &use);
 
-	sch__ledger_close(ledger);
 	for (size_t i = 0; i < count; i++)
 		if (strcmp(use[i]->tres, word[1]) == 0)
 			return expect_use(s, word, use[i]);
@@ -92,7 +87,6 @@ bool show_quotas(struct story *s)
 	}
 	for (const struct sch_job *job; (job = mu_map_next_u64(&st->living, id + 1, &id));)
 		print_job(s, ledger, job);
-	sch__ledger_close(ledger);
 	puts(".");
 	fflush(stdout);
 	return true;

@@ -17,7 +17,7 @@ function sortable(label, key, sort) {
   return h("a", { href: linkWith({ sort: sort === `-${key}` ? key : `-${key}`, offset: null }), title: "Sort" }, label + arrow);
 }
 
-const borrowingNote = () => h("span", { class: "muted", title: "Above its account's quota, so it can be reclaimed" }, " borrowing");
+const borrowingNote = () => h("span", { class: "muted", title: "Its account is above its quota, so it can be reclaimed" }, " borrowing");
 
 /** @param {QueueReply} queue @param {string | null} sort */
 function jobTable({ jobs, meta }, sort) {

@@ -52,7 +52,7 @@ function quotaCard(quotas) {
     { label: "Account", cell: (row) => h("strong", {}, row.account) },
     { label: "Resource", cell: (row) => row.tres },
     { label: "Quota", cell: (row) => amount(row, row.quota), kind: "number" },
-    { label: "After shortfall", cell: (row) => amount(row, row.effective), kind: "number" },
+    { label: "Effective", cell: (row) => amount(row, row.effective), kind: "number" },
     { label: "In use", cell: (row) => amount(row, row.used), kind: "number" },
     { label: "Borrowed", cell: (row) => amount(row, row.borrowed), kind: "number" },
     { label: "Lent", cell: (row) => amount(row, row.lent), kind: "number" },

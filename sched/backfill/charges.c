@@ -1,0 +1,198 @@
+/* sched/backfill/charges.c: see charges.h. */
+#include "sched/backfill/charges.h"
+
+#include "sched/backfill/limit_guard.h"
+#include "sched/backfill/memo.h"
+#include "sched/select/gpu_types.h"
+#include "sched/state/demand.h"
+#include "sched/state/het_lookup.h"
+#include "sched/state/queue.h"
+#include "sched/state/recovery.h"
+#include "sched/state/room.h"
+#include "sched/state/tally.h"
+
+struct change {
+	struct sch_cycle *c;
+	struct sch_charge *charge;
+};
+
+static bool has_accounts(const struct sch_cycle *c)
+{
+	return c->st->accounts.policy.limits || c->ledger;
+}
+
+/* Makes a charge count, or cancels it. So it is its own undo. */
+static void toggle(void *arg)
+{
+	const struct change *change = arg;
+	struct sch_cycle *c = change->c;
+	struct sch_charge *charge = change->charge;
+	int sign = charge->is_cancelled ? 1 : -1;
+
+	charge->is_cancelled = !charge->is_cancelled;
+	sch__limit_note(c->st, charge->job, charge->part, &charge->demand, charge->job->time_limit_sec, sign,
+			&c->extra);
+	if (charge->load.leaf)
+		sch__ledger_add(c->ledger, &charge->load, sign);
+	c->load_version++;
+	sch__journal_add(&c->journal, toggle, change, sizeof(*change));
+}
+
+static const struct sch_charge *add(struct sch_cycle *c, const struct sch_charge *model, bool is_under_quotas)
+{
+	struct sch_job_notes *notes = sch__notes(c, model->job->id);
+	struct sch_charge *charge = mu_arena_dup(c->arena, model, sizeof(*model));
+
+	if (c->ledger && is_under_quotas)
+		sch__ledger_load(c->ledger, charge->job, &charge->demand, &charge->load);
+	charge->is_cancelled = true;
+	charge->next = notes->charges;
+	sch__journal_save(&c->journal, &notes->charges, sizeof(void *));
+	sch__journal_save(&c->journal, &c->charges.count, sizeof c->charges.count);
+	notes->charges = charge;
+	sch__list_add(c, &c->charges, charge);
+	toggle(&(struct change){c, charge});
+	return charge;
+}
+
+void sch__charge_start(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
+		       const struct sch_resv *resv, const struct sch_demand *demand, int64_t end_usec)
+{
+	if (!has_accounts(c))
+		return;
+	struct sch_charge start = {
+	    .kind = SCH_CHARGE_START, .job = job, .part = part, .end_usec = end_usec, .demand = *demand};
+
+	sch__limit_guard_start(c, add(c, &start, !resv));
+}
+
+/* What CLAIM will hold. Only its nodes tell the types of its GPUs, and the size of whole nodes. */
+static void find_demand(struct sch_cycle *c, const struct sch_plan *claim, struct sch_demand *ret)
+{
+	const struct sch_need *need = &sch__cycle_request(c, claim->job, claim->part)->need;
+	Mu__AllocNode **row = mu_arena_reserve(c->arena, (claim->count + 1) * sizeof(void *));
+	uint32_t count = 0;
+
+	for (const struct sch_pick *pick = claim->pick; pick < claim->pick + claim->count;
+	     pick++, c->steps++) {
+		struct sch_room idle;
+
+		sch__room_init(&idle, pick->node);
+		struct sch_pick fit = sch__fit(need, pick->node, &idle);
+
+		if (sch__pick_fits(need, pick, &fit)) /* The node may have changed since. */
+			row[count++] = sch__cut(need, pick, &idle, c->arena);
+		sch__room_free(&idle, pick->node);
+	}
+	sch__demand_rows(c->st, claim->job, claim->part, row, count, ret);
+}
+
+void sch__charge_claims(struct sch_cycle *c, const struct sch_job *job)
+{
+	if (!has_accounts(c) || !c->has_claims)
+		return;
+	const struct sch_plan *claim = sch__line_plans(sch__cycle_line(c), job->id);
+	struct sch_list wanted = {0};
+
+	for (; claim && claim->claim; claim = claim->next)
+		sch__list_add(c, &wanted, (void *)claim);
+	for (struct sch_charge *charge = sch__read_notes(c, job->id)->charges; charge;
+	     charge = charge->next) {
+		size_t i = 0;
+
+		if (charge->kind != SCH_CHARGE_CLAIM || charge->is_cancelled)
+			continue;
+		while (i < wanted.count && wanted.v[i] != charge->claim)
+			i++;
+		if (i < wanted.count)
+			wanted.v[i] = wanted.v[--wanted.count];
+		else
+			toggle(&(struct change){c, charge});
+	}
+	for (size_t i = 0; i < wanted.count; i++) {
+		claim = wanted.v[i];
+		struct sch_charge charge = {.kind = SCH_CHARGE_CLAIM,
+					    .job = job,
+					    .part = claim->part,
+					    .claim = claim,
+					    .end_usec = claim->until_usec};
+
+		find_demand(c, claim, &charge.demand);
+		add(c, &charge, true);
+	}
+}
+
+void sch__charge_promises(struct sch_cycle *c)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits kept = {0};
+	struct mu_map_walk walk;
+	uint64_t id = 0;
+
+	for (const struct sch_job *job = sch__keeper_next(c->st, NULL); job;
+	     job = sch__keeper_next(c->st, job)) {
+		struct sch_charge charge = {
+		    .kind = SCH_CHARGE_RESUME, .job = job, .part = sch__first_part(c->st, job)};
+
+		sch__kept_nodes(c->st, job, &kept);
+		c->steps += job->run->alloc_count;
+		if (!charge.part || !c->st->accounts.policy.limits)
+			continue;
+		sch__demand_waiting(c->st, job, charge.part, &charge.demand);
+		add(c, &charge, false);
+	}
+	mu_bits_andnot(&c->available, &kept);
+	mu_map_walk_from_u64(&walk, &c->st->plans, 0);
+	for (const struct sch_job *job; c->has_claims && (job = mu_map_walk_next_u64(&walk, &id));)
+		if (job->plan_claim)
+			sch__charge_claims(c, job);
+}
+
+void sch__cancel_charge(struct sch_cycle *c, const struct sch_job *job, enum sch_charge_kind kind)
+{
+	for (uint32_t k = 0; c->charges.count && k < sch__het_size(job); k++) {
+		struct sch_charge *charge = sch__read_notes(c, sch__het_part(c->st, job, k)->id)->charges;
+
+		while (charge && (charge->kind != kind || charge->is_cancelled))
+			charge = charge->next;
+		if (charge)
+			toggle(&(struct change){c, charge});
+	}
+}
+
+size_t sch__begin_trial_for(struct sch_cycle *c, const struct sch_job *job, bool in_place_of_claim)
+{
+	size_t trial = sch__journal_begin(&c->journal);
+
+	sch__cancel_charge(c, job, SCH_CHARGE_RESUME);
+	if (in_place_of_claim)
+		sch__cancel_charge(c, job, SCH_CHARGE_CLAIM);
+	return trial;
+}
+
+void sch__credit_running(struct sch_cycle *c, const struct sch_job *job, int sign)
+{
+	const struct sch_holding *holding = sch__quota_holding(c->ledger->tree, job);
+	const struct sch_part *part = sch__part(c->st, sch__text(job->partition));
+	struct sch_demand demand;
+
+	c->load_version++;
+	if (holding)
+		sch__ledger_add(c->ledger, &holding->load, -sign);
+	sch__demand_running(c->st, job, &demand);
+	demand.v[SCH_TRES_NODE] = 0; /* Other jobs under the same limit may stay on its nodes. */
+	if (part)
+		sch__limit_note(c->st, job, part, &demand, 0, -sign, &c->extra);
+}
+
+const struct mu_bits *sch__nodes_open_to(const struct sch_cycle *c, const struct sch_job *job,
+					 struct mu_bits *buffer)
+{
+	if (!sch__resume_is_expediting(job))
+		return &c->available;
+	for (uint32_t k = 0; k < sch__het_size(job); k++)
+		sch__kept_nodes(c->st, sch__het_part(c->st, job, k), buffer);
+	mu_bits_and(buffer, &c->st->open);
+	sch__without_lost_nodes(c, buffer);
+	mu_bits_or(buffer, &c->available);
+	return buffer;
+}

@@ -1,0 +1,135 @@
+/* sched/backfill/memo.c: see memo.h. */
+#include "sched/backfill/memo.h"
+
+#include "sched/select/filter.h"
+#include "sched/state/recovery.h"
+#include "sched/state/resv_index.h"
+
+void *sch__memo(struct sch_cycle *c, const void *key, size_t key_bytes, size_t size)
+{
+	void *answer = mu_map_get(&c->memo->answers, key, key_bytes);
+
+	if (answer)
+		return answer;
+	answer = mu_arena_alloc(c->arena, size);
+	if (sch__takes_shortcuts(c->st))
+		mu_map_put(&c->memo->answers, key, key_bytes, answer);
+	return answer;
+}
+
+void sch__memo_done(struct sch_cycle *c)
+{
+	for (size_t i = 0; i < c->memo->requests.count; i++)
+		sch__request_done(c->memo->requests.v[i]);
+	mu_map_clear(&c->memo->answers);
+	mu_map_clear(&c->memo->stops);
+}
+
+/* ---- requests ---- */
+
+/* Within NODES, unless that is NULL. */
+static const struct sch_request *request_on(struct sch_cycle *c, const struct sch_job *job,
+					    const struct sch_part *part, const struct mu_bits *nodes)
+{
+	enum { STEPS_PER_REQUEST = 8 };
+	struct sch_request_terms terms = sch__request_terms(c->st, job, part);
+	uint64_t key[4 + sizeof terms / sizeof(uint64_t)] = {SCH_ASK_REQUEST, (uintptr_t)job->shape,
+							     (uintptr_t)part, (uintptr_t)nodes};
+
+	if (!sch__personal(c->st))
+		terms.uid = 0;
+	memcpy(key + 4, &terms, sizeof terms);
+	struct sch_request *request = sch__memo(c, key, sizeof key, sizeof(*request));
+
+	if (request->need.shape)
+		return request;
+	sch__request_init(c->st, job->shape, part, &terms, c->arena, request);
+	sch__request_find_reason(c->st, request, c->arena);
+	if (nodes)
+		mu_bits_and(&request->nodes, nodes);
+	sch__list_add(c, &c->memo->requests, request);
+	c->steps += STEPS_PER_REQUEST + c->st->classes.count + c->st->node_count / 512;
+	return request;
+}
+
+const struct sch_request *sch__cycle_request(struct sch_cycle *c, const struct sch_job *job,
+					     const struct sch_part *part)
+{
+	return request_on(c, job, part, NULL);
+}
+
+const struct sch_request *sch__scope_request(struct sch_cycle *c, const struct sch_scope *scope,
+					     const struct sch_job *job, const struct sch_part *part)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits kept = {0};
+	const struct sch_request *request = request_on(c, job, part, scope->rights.nodes);
+
+	if (!scope->same_nodes)
+		return request;
+	struct sch_request *own = sch__copy_request(c, request);
+
+	sch__kept_nodes(c->st, job, &kept);
+	mu_bits_and(&kept, scope->nodes);
+	mu_bits_and(&kept, &own->nodes);
+	mu_bits_or(&own->required, &kept);
+	return own;
+}
+
+struct sch_request *sch__copy_request(struct sch_cycle *c, const struct sch_request *request)
+{
+	struct sch_request *copy = mu_arena_dup(c->arena, request, sizeof(*request));
+
+	copy->nodes = copy->required = (struct mu_bits){0};
+	mu_bits_copy(&copy->nodes, &request->nodes);
+	mu_bits_copy(&copy->required, &request->required);
+	sch__list_add(c, &c->memo->requests, copy);
+	return copy;
+}
+
+/* ---- reservations ---- */
+
+bool sch__mask_reserved(struct sch_cycle *c, const struct sch_resv *resv, int64_t until_usec,
+			struct mu_bits *nodes)
+{
+	uint32_t count = sch__resvs_before(c->st, until_usec), words = c->st->node_count / 64 + 1;
+
+	if (resv) {
+		c->steps += count;
+		return sch__resv_mask(c->st, resv, c->now_usec, until_usec, nodes);
+	}
+	if (!count)
+		return false;
+	struct mu_bits *open = SCH_MEMO(c, struct mu_bits, SCH_ASK_UNRESERVED_NODES, (uint64_t)until_usec);
+
+	if (!open->word) {
+		*open = (struct mu_bits){mu_arena_reserve(c->arena, words * sizeof(uint64_t)), words};
+		memset(open->word, UINT8_MAX, words * sizeof(uint64_t));
+		(void)sch__resv_mask(c->st, NULL, c->now_usec, until_usec, open);
+		c->steps += count;
+	}
+	mu_bits_and(nodes, open);
+	return true;
+}
+
+const char *sch__reserved_text(struct sch_cycle *c, const struct sch_request *request,
+			       const struct sch_resv *resv, int64_t length_usec)
+{
+	struct answer {
+		bool is_known;
+		const char *text;
+	};
+	uint32_t count = sch__resvs_before(c->st, c->now_usec + length_usec);
+
+	if (!resv && !count)
+		return NULL;
+	struct answer *answer = SCH_MEMO(c, struct answer, SCH_ASK_RESERVED_TEXT, (uintptr_t)request,
+					 (uintptr_t)resv, (uint64_t)length_usec);
+
+	if (!answer->is_known) {
+		answer->is_known = true;
+		answer->text = sch__resv_kept(c->st, &request->need, request->need.part, &request->nodes,
+					      &request->required, resv, length_usec);
+		c->steps += count;
+	}
+	return answer->text;
+}

@@ -1,0 +1,216 @@
+/* sched/backfill/quota_first.c: see quota_first.h. */
+#include "sched/backfill/quota_first.h"
+
+#include "sched/backfill/charges.h"
+#include "sched/backfill/quota_order.h"
+#include "sched/backfill/visit.h"
+#include "sched/state/plan.h"
+#include "sched/state/queue.h"
+
+/* The associations share so many looks at jobs that cannot start. A search for victims counts as several. */
+enum { MISSES_MAX = 2000, MISSES_PER_SEARCH = 8, CLAIMS_PER_ARRAY_MAX = 256 };
+
+/* The place in the list of one association. */
+struct cursor {
+	const struct sch_job *job;
+	uint8_t key[SCH_QUOTA_QUEUE_KEY];
+	uint32_t misses;
+};
+
+/* One job with one kind of standing. */
+struct candidate {
+	struct sch_cycle *c;
+	const struct sch_job *job;
+	enum sch_standing_kind kind;
+	const struct sch_part *part[SCH_PARTS_PER_JOB]; /* in the order in which it tries them */
+	uint32_t part_count;
+	bool had_standing;
+};
+
+/* ---- one job ---- */
+
+static void list_partitions(struct candidate *candidate)
+{
+	const struct sch_shape *shape = candidate->job->shape;
+
+	for (uint32_t i = 0; i < shape->part_count; i++) {
+		const struct sch_part *part = sch__part(candidate->c->st, shape->part[i]->text);
+		uint32_t at = candidate->part_count;
+
+		if (!part)
+			continue;
+		for (; at > 0 && sch__tier(candidate->part[at - 1]) < sch__tier(part); at--)
+			candidate->part[at] = candidate->part[at - 1];
+		candidate->part[at] = part;
+		candidate->part_count++;
+	}
+}
+
+/* Starts a task, or with RECLAIMS makes a further claim, in the first partition and type of GPU where that works. */
+static bool try_each_option(struct candidate *candidate, bool reclaims)
+{
+	struct sch_cycle *c = candidate->c;
+	struct sch_quota_option option[SCH_QUOTA_OPTIONS_MAX];
+
+	for (uint32_t i = 0; i < candidate->part_count; i++) {
+		struct sch_queue *q = sch__queue_of(c, candidate->part[i]);
+		size_t count = sch__ledger_options(c->ledger, candidate->job, q->part, option);
+
+		for (size_t k = 0; k < count; k++, c->steps++) {
+			size_t trial = sch__begin_trial_for(c, candidate->job, !reclaims);
+			struct sch_rights rights =
+			    sch__job_rights(c->st, c->ledger, candidate->job, q->part, &option[k]);
+
+			sch__journal_rollback(&c->journal, trial);
+			if (rights.standing.kind != candidate->kind)
+				continue;
+			candidate->had_standing = true;
+			int64_t end = c->now_usec + sch__length(sch__job_limit_in(candidate->job, q->part));
+
+			if (reclaims &&
+			    sch__delays_quota_waiter(c, candidate->job, q->part, &option[k].load, end))
+				continue;
+			if (reclaims ? sch__reclaim(c, q, &rights, candidate->job)
+				     : sch__start_if_fits(c, q, &rights, candidate->job))
+				return true;
+		}
+	}
+	return false;
+}
+
+static bool is_used_up(const struct sch_cycle *c)
+{
+	return c->decision.bytes && sch__cycle_exhausted(c);
+}
+
+/* Returns the misses that it counts as. */
+static uint32_t serve(struct sch_cycle *c, const struct sch_job *job, enum sch_standing_kind kind)
+{
+	struct candidate candidate = {.c = c, .job = job, .kind = kind};
+
+	if (sch__rare(job)->resv_want)
+		return 1;
+	list_partitions(&candidate);
+	while (!sch__all_started(c, job) && !is_used_up(c) && try_each_option(&candidate, false))
+		;
+	uint32_t claims = sch__cycle_plans(c, job).claims;
+
+	while (candidate.had_standing && claims < sch__tasks_ready(c, job) && claims < CLAIMS_PER_ARRAY_MAX &&
+	       !is_used_up(c) && try_each_option(&candidate, true))
+		claims++;
+	if (claims || sch__tasks_started(c, job))
+		return 0;
+	return candidate.had_standing ? MISSES_PER_SEARCH : 1;
+}
+
+int64_t sch__preview_within_quota(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
+				  struct sch_pick *pick, uint32_t *ret_count)
+{
+	struct sch_quota_option option[SCH_QUOTA_OPTIONS_MAX];
+	size_t count = sch__ledger_options(c->ledger, job, part, option);
+	int64_t start = 0;
+
+	for (size_t k = 0; k < count && !start; k++) {
+		struct sch_rights rights = sch__job_rights(c->st, c->ledger, job, part, &option[k]);
+
+		if (rights.goes_first)
+			start = sch__preview_start(c, sch__queue_of(c, part), &rights, job, pick, ret_count);
+	}
+	return start;
+}
+
+/* ---- all jobs ---- */
+
+/* It goes by the running jobs of the state, because a job with a claim may find idle nodes, too. */
+static bool has_room(const struct sch_ledger *ledger, const struct sch_quota_holder *holder,
+		     enum sch_standing_kind kind)
+{
+	const struct sch_ledger_entry *entry = sch__ledger_at(ledger, holder);
+
+	for (uint32_t t = 0; t < ledger->tree->tres_count; t++) {
+		int64_t used = kind == SCH_IN_PLACE_OF_OWN ? holder->item[t].pinned : holder->item[t].used;
+
+		if (sch__has_tres(holder->names, t) &&
+		    used < (kind == SCH_WITHIN_SHARE ? entry[t].share : entry[t].quota))
+			return true;
+	}
+	return false;
+}
+
+/* Whether a job with HOME may have that KIND of standing. One that uses no TRES of its home counts further up. */
+static bool may_have_standing(const struct sch_ledger *ledger, const struct sch_quota_holder *home,
+			      enum sch_standing_kind kind)
+{
+	for (const struct sch_quota_holder *holder = home; holder->guarantees; holder = holder->parent) {
+		bool counts = kind == SCH_WITHIN_PARENT_QUOTA
+				  ? holder != home
+				  : holder == home || holder->names & ~home->names;
+
+		if (counts && has_room(ledger, holder, kind))
+			return true;
+	}
+	return false;
+}
+
+bool sch__may_go_first(const struct sch_cycle *c, const struct sch_job *job)
+{
+	const struct sch_quota_holder *home = sch__ledger_home(c->ledger, job);
+
+	return may_have_standing(c->ledger, home, SCH_WITHIN_OWN_QUOTA) ||
+	       may_have_standing(c->ledger, home, SCH_WITHIN_PARENT_QUOTA) ||
+	       (sch__refuses_to_borrow(c->st, job) &&
+		may_have_standing(c->ledger, home, SCH_IN_PLACE_OF_OWN));
+}
+
+/* Adds to NEXT, by its queue key, the first job in JOBS of each association that may have that KIND of standing. */
+static void open_cursors(struct sch_cycle *c, const struct mu_map *jobs, enum sch_standing_kind kind,
+			 struct mu_map *next)
+{
+	struct cursor cursor = {0};
+
+	for (size_t prefix = SCH_QUOTA_KEY_ASSOC;
+	     (cursor.job = sch__quota_next_queued(jobs, cursor.key, prefix)); c->steps++) {
+		bool takes_part = may_have_standing(c->ledger, sch__ledger_home(c->ledger, cursor.job), kind);
+
+		if (takes_part)
+			mu_map_put_u64(next, cursor.job->queue_key,
+				       mu_arena_dup(c->arena, &cursor, sizeof cursor));
+		prefix = takes_part ? SCH_QUOTA_KEY_ASSOC : SCH_QUOTA_KEY_ACCOUNT;
+	}
+}
+
+static void serve_in_queue_order(struct sch_cycle *c, const struct mu_map *jobs, enum sch_standing_kind kind)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map next = {0};
+	uint64_t key = 0;
+
+	open_cursors(c, jobs, kind, &next);
+	size_t misses_each = next.count ? MISSES_MAX / next.count : 0;
+
+	for (struct cursor *cursor; !is_used_up(c) && (cursor = mu_map_next_u64(&next, key, &key));) {
+		uint32_t assoc = cursor->job->assoc;
+
+		mu_map_del_u64(&next, key);
+		cursor->misses += serve(c, cursor->job, kind);
+		cursor->job = sch__quota_next_queued(jobs, cursor->key, SCH_QUOTA_QUEUE_KEY);
+		if (cursor->job && cursor->job->assoc == assoc &&
+		    (cursor->misses < MISSES_PER_SEARCH || cursor->misses < misses_each))
+			mu_map_put_u64(&next, cursor->job->queue_key, cursor);
+	}
+}
+
+bool sch__serve_within_quotas(struct sch_cycle *c)
+{
+	const struct sch_quota_tree *tree = c->ledger->tree;
+	const Mu__Config *config = sch__conf(c->st);
+	bool refuses_by_default = config->has_job_requeue && !config->job_requeue;
+
+	serve_in_queue_order(c, &tree->queued, SCH_WITHIN_OWN_QUOTA);
+	if (tree->is_nested)
+		serve_in_queue_order(c, &tree->queued, SCH_WITHIN_PARENT_QUOTA);
+	serve_in_queue_order(c, refuses_by_default ? &tree->queued : &tree->queued_pinned,
+			     SCH_IN_PLACE_OF_OWN);
+	if (c->ledger->has_shares)
+		serve_in_queue_order(c, &tree->queued, SCH_WITHIN_SHARE);
+	return !is_used_up(c) && !c->decision.preemptions.count && !c->decision.stops.count;
+}

@@ -1,0 +1,20 @@
+/* sched/backfill/quota_first.h: the jobs within a quota go before the queue.
+ *
+ * They start and preempt in the usual way (visit.h), with other rights (rights.h). They go by their standing, and then in
+ * the order of the queue. Only accounts with room are looked at, through the state's index of pending jobs by association.
+ * Whatever does not start here is an ordinary job in the queue. */
+#ifndef SCHED_BACKFILL_QUOTA_FIRST_H
+#define SCHED_BACKFILL_QUOTA_FIRST_H
+
+#include "sched/backfill/cycle.h"
+
+/* False if the slice must end here: it is used up, or it ends running jobs. That changes what their accounts may reclaim,
+ * which only the next slice sees. */
+bool sch__serve_within_quotas(struct sch_cycle *c);
+/* False if the account of JOB has no room for any job. */
+bool sch__may_go_first(const struct sch_cycle *c, const struct sch_job *job);
+/* As sch__preview_start, with the rights that its quota gives JOB, which need not be queued. */
+int64_t sch__preview_within_quota(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
+				  struct sch_pick *pick, uint32_t *ret_count);
+
+#endif

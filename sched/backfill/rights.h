@@ -1,0 +1,39 @@
+/* sched/backfill/rights.h: whose plans a job respects, and whom it may preempt. Starting, preempting and planning all
+ * read this from one place, and differ in nothing else between a job within its quota and any other. */
+#ifndef SCHED_BACKFILL_RIGHTS_H
+#define SCHED_BACKFILL_RIGHTS_H
+
+#include "sched/policy/quota_ledger.h"
+#include "sched/select/view.h"
+
+enum sch_victim_kind {
+	SCH_NO_VICTIMS,
+	SCH_LOWER_JOBS,	   /* those that PreemptType allows, by tier or QOS */
+	SCH_BORROWING_JOBS /* which it reclaims */
+};
+
+struct sch_rights {
+	bool goes_first; /* it is served before the queue */
+	enum sch_plans_seen plans;
+	enum sch_victim_kind victims;
+	struct sch_job_standing standing; /* bounds what it takes from each account; see sch__overdraft */
+	const struct mu_bits *nodes;	  /* the only ones on which it has these rights; NULL: any */
+};
+
+/* Of a job that starts on its claim, or resumes after a fault. */
+#define SCH_RIGHTS_OF_PROMISE \
+	((struct sch_rights){.goes_first = true, .plans = SCH_SEE_CLAIMS, .standing.kind = SCH_BEYOND_QUOTA})
+
+/* The rights of JOB in PART if it counts under the quotas as in OPTION. With NULL, those that it has at its place in the
+ * queue. LEDGER is NULL without quotas. */
+struct sch_rights sch__job_rights(const struct sch_state *st, struct sch_ledger *ledger,
+				  const struct sch_job *job, const struct sch_part *part,
+				  const struct sch_quota_option *option);
+/* Whether PreemptType lets JOB cancel or requeue others in PART. It may suspend them in any. */
+bool sch__preempts_in(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part);
+/* The view of JOB with RIGHTS, in PART and RESV. */
+struct sch_view sch__rights_view(const struct sch_state *st, const struct sch_rights *rights,
+				 const struct sch_job *job, const struct sch_part *part,
+				 const struct sch_resv *resv);
+
+#endif

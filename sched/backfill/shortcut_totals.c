@@ -1,0 +1,289 @@
+/* sched/backfill/shortcut_totals.c: see shortcut_totals.h. */
+#include "sched/backfill/shortcut_totals.h"
+
+#include "sched/backfill/gap_fill.h"
+#include "sched/backfill/leaving.h"
+#include "sched/backfill/memo.h"
+#include "sched/backfill/plan_bounds.h"
+#include "sched/backfill/quota_order.h"
+#include "sched/needs/gpus.h"
+#include "sched/state/partition.h"
+#include "sched/state/plan.h"
+#include "sched/state/queue.h"
+#include "sched/state/recovery.h"
+#include "sched/state/resv_index.h"
+#include "sched/state/share.h"
+
+enum { NODES_PER_STEP = 8 };
+
+/* What is free on the nodes that have enough for one size class. */
+struct sum {
+	bool is_known;
+	uint32_t nodes;
+	struct sch_amounts total, most; /* MOST: on one node */
+	int64_t length_usec;		/* these two: of a sum beside the plans */
+	uint64_t load_version;
+};
+
+struct size_class {
+	struct sum now;	      /* whatever is planned */
+	struct mu_bits nodes; /* that make up that sum */
+	struct mu_map sums;   /* beside the plans ahead, the longest first */
+};
+
+struct sch_totals {
+	struct size_class by_class[SCH_SIZE_CLASSES];
+	uint32_t epoch;
+	struct sch_amounts largest;
+	bool oversubscribed;
+	bool gpu_memory; /* DefMemPerGPU replaces the default memory of jobs with GPUs */
+};
+
+static void forget_sums(struct sch_totals *totals)
+{
+	for (struct size_class *k = totals->by_class; k < totals->by_class + SCH_SIZE_CLASSES; k++) {
+		mu_map_clear(&k->sums);
+		mu_bits_free(&k->nodes);
+		k->now = (struct sum){0};
+	}
+}
+
+static struct sch_totals *totals_of(struct sch_cycle *c, struct sch_queue *q)
+{
+	uint32_t epoch = c->line ? c->line->epoch : 0;
+
+	if (!q->totals) {
+		q->totals = mu_arena_alloc(c->arena, sizeof(*q->totals));
+		q->totals->largest = sch__largest_node(c->st, &q->part->nodes);
+		q->totals->oversubscribed = sch__share_most_in(c->st, q->part->row->conf->name) > 1;
+		q->totals->gpu_memory =
+		    sch__job_default(c->st, q->part, MU_PARTITION_EXTRA_DefMemPerGPU) != 0;
+	}
+	if (q->totals->epoch != epoch)
+		forget_sums(q->totals);
+	q->totals->epoch = epoch;
+	return q->totals;
+}
+
+void sch__totals_done(struct sch_cycle *c)
+{
+	for (uint32_t i = 0; i < c->queue_count; i++)
+		if (c->queue[i].totals)
+			forget_sums(c->queue[i].totals);
+}
+
+/* ---- sums ---- */
+
+static void add_node(struct sum *sum, const struct sch_amounts *free)
+{
+	sum->nodes++;
+	sch__amounts_add(&sum->total, free, 1);
+	if (free->cpus > sum->most.cpus)
+		sum->most.cpus = free->cpus;
+	if (free->gpus > sum->most.gpus)
+		sum->most.gpus = free->gpus;
+	if (free->mem_mib > sum->most.mem_mib)
+		sum->most.mem_mib = free->mem_mib;
+}
+
+static bool covers(const struct sum *sum, const struct sch_minimum *least)
+{
+	struct sch_amounts node = least->node;
+
+	node.devices = 0; /* The sums do not have them. */
+	return sum->nodes >= least->nodes && sch__amounts_cover(&sum->total, &least->total) &&
+	       sch__amounts_cover(&sum->most, &node);
+}
+
+/* Adds up NODES, and keeps of them those that have enough. The candidates of WITHOUT, which may be NULL, count as gone. */
+static void add_up(struct sch_cycle *c, struct mu_bits *nodes, uint32_t size_class,
+		   const struct sch_victim_list *without, struct sum *ret)
+{
+	struct sch_minimum least = sch__class_minimum(size_class);
+
+	c->steps += mu_bits_count(nodes) / NODES_PER_STEP;
+	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1)) {
+		struct sch_amounts free;
+
+		if (sch__free_without(c, without, &least, c->st->by_rank[r], &free))
+			add_node(ret, &free);
+		else
+			mu_bits_clear(nodes, r);
+	}
+	ret->is_known = true;
+}
+
+static struct size_class *class_of(struct sch_cycle *c, struct sch_queue *q, uint32_t size_class)
+{
+	struct size_class *k = &totals_of(c, q)->by_class[size_class];
+	uint64_t steps_before = c->steps;
+
+	if (k->now.is_known)
+		return k;
+	mu_bits_copy(&k->nodes, &q->part->nodes);
+	mu_bits_and(&k->nodes, &c->available);
+	add_up(c, &k->nodes, size_class, NULL, &k->now);
+	if (!q->totals->epoch)
+		c->setup += c->steps - steps_before;
+	return k;
+}
+
+static const struct sum *add_up_beside_plans(struct sch_cycle *c, struct size_class *k, uint32_t size_class,
+					     int64_t length_usec)
+{
+	struct sch_view ahead = {.rank = c->at, .plans = SCH_SEE_ONLY_AHEAD};
+	struct sch_start_range now = {c->now_usec, c->now_usec + 1, length_usec};
+	struct sch_minimum least = sch__class_minimum(size_class);
+	struct sum *sum = mu_arena_alloc(c->arena, sizeof(*sum));
+	struct sch_line *line = sch__cycle_line(c);
+
+	least.flexible = true;
+	sum->length_usec = length_usec;
+	sum->load_version = c->load_version;
+	for (uint32_t r = mu_bits_next(&k->nodes, 0); r != UINT32_MAX; r = mu_bits_next(&k->nodes, r + 1)) {
+		uint32_t count;
+		const struct sch_offer *offer =
+		    sch__node_offers(line, &ahead, &least, c->st->by_rank[r], &now, &count);
+
+		if (count)
+			add_node(sum, &offer->free);
+	}
+	mu_map_put_u64(&k->sums, (uint64_t)(INT64_MAX - length_usec), sum);
+	return sum;
+}
+
+/* ---- one job ---- */
+
+/* The sums would count that plan against it. */
+static bool may_have_plan_ahead(const struct sch_cycle *c, const struct sch_job *job)
+{
+	return job->shape->part_count > 1 && sch__cycle_plans(c, job).count;
+}
+
+bool sch__may_fit_now(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+		      const struct sch_minimum *least, int64_t length_usec)
+{
+	if (!sch__takes_shortcuts(c->st))
+		return true;
+	struct size_class *k = class_of(c, q, sch__size_class(least));
+
+	if (!covers(&k->now, least))
+		return false;
+	if (!q->pool->plans_ahead || may_have_plan_ahead(c, job))
+		return true;
+	/* A sum for a shorter time, or from before the latest starts and plans, is an upper bound too. */
+	const struct sum *sum = mu_map_next_u64(&k->sums, (uint64_t)(INT64_MAX - length_usec), NULL);
+
+	if (sum && !covers(sum, least))
+		return false;
+	/* Where jobs start one after the other, selecting their nodes costs less than adding up again. */
+	if (sum && sum->length_usec == length_usec &&
+	    c->load_version - sum->load_version <= k->now.nodes / NODES_PER_STEP / NODES_PER_STEP)
+		return true;
+	return covers(add_up_beside_plans(c, k, sch__size_class(least), length_usec), least);
+}
+
+bool sch__may_fill_gap(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+		       const struct sch_minimum *least)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+
+	if (c->st->config.preempt_by == SCH_BY_NOTHING || !q->pool->plans_ahead)
+		return false;
+	if (!sch__takes_shortcuts(c->st) || may_have_plan_ahead(c, job))
+		return true;
+	const struct size_class *k = class_of(c, q, sch__size_class(least));
+
+	if (!covers(&k->now, least) || !sch__is_gap_filler(c->st, job, q->part))
+		return false;
+	int64_t length = sch__length(sch__job_limit_in(job, q->part));
+	struct sum *sum = SCH_MEMO(c, struct sum, SCH_ASK_TOTALS_IN_GAPS, (uintptr_t)k, (uintptr_t)job->qos,
+				   (uint64_t)length, c->load_version, sch__cycle_line(c)->epoch);
+
+	if (!sum->is_known) {
+		mu_bits_copy(&nodes, &q->part->nodes);
+		mu_bits_and(&nodes, &c->available);
+		if (sch__gap_nodes(c->line, job, q->part, length, SCH_SEE_ONLY_AHEAD, &nodes))
+			add_up(c, &nodes, sch__size_class(least), NULL, sum);
+		sum->is_known = true;
+	}
+	return covers(sum, least);
+}
+
+bool sch__may_preempt(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+		      enum sch_victim_kind victims, const struct sch_minimum *least)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	const struct sch_victim_list *list = sch__victim_list(c, job, q->part, victims);
+
+	if (!list || !sch__takes_shortcuts(c->st))
+		return list != NULL;
+	struct sum *sum =
+	    SCH_MEMO(c, struct sum, SCH_ASK_TOTALS_WITHOUT_VICTIMS, (uintptr_t)q, (uintptr_t)list,
+		     sch__size_class(least), sch__leaving(c)->count, c->decision.preemptions.count);
+
+	if (!sum->is_known) {
+		size_t trial = sch__journal_begin(&c->journal);
+
+		mu_bits_copy(&nodes, &q->part->nodes);
+		mu_bits_and(&nodes, &c->st->usable);
+		sch__remove_leaving(c, SCH_FROM_NODES);
+		add_up(c, &nodes, sch__size_class(least), list, sum);
+		sch__journal_rollback(&c->journal, trial);
+	}
+	return covers(sum, least);
+}
+
+/* ---- jobs deep in the queue ---- */
+
+/* As the minimum of its request, or less, at a fraction of the cost. */
+static struct sch_minimum rough_minimum(struct sch_cycle *c, struct sch_queue *q, const struct sch_shape *s)
+{
+	const struct sch_totals *totals = totals_of(c, q);
+	struct sch_need need = {.shape = s, .memory = c->st->config.memory};
+	bool has_gpus = s->node_gpus || s->task_gpus || s->job_gpus;
+	bool has_default = s->mem_kind == SCH_MEM_NONE || s->mem_kind == SCH_MEM_GPU;
+
+	need.exclusive = s->exclusive && !totals->oversubscribed;
+	if (!(has_gpus && has_default && totals->gpu_memory))
+		sch__part_mem(c->st, q->part, s->mem_kind, s->mem_mib, &need.mem_kind, &need.mem_mib);
+	return sch__minimum(&need, &totals->largest);
+}
+
+static bool may_be_ruled_out(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
+{
+	bool is_deep = q->passed >= SCH_FULL_VISITS || c->st->scratch->shortcuts == SCH_SHORTCUTS_EAGER;
+
+	if (!is_deep || !q->blocked || !c->st->config.backfill || !sch__takes_shortcuts(c->st))
+		return false;
+	if (job->plan_start_usec || job->het_count || sch__rare(job)->resv_want || job->shape->required ||
+	    job->several_qos || sch__resume_is_expediting(job) || sch__read_notes(c, job->id)->is_replanned)
+		return false;
+	return sch__reason_settled(job->reason) && !sch__resv_index(c->st)->has_active_magnetic;
+}
+
+bool sch__totals_rule_out(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
+{
+	if (!may_be_ruled_out(c, q, job) || (sch__plans_in(c, q, job) && sch__may_add_plan(c, q, job, NULL)))
+		return false;
+	bool shortens = sch__job_limit_may(job, q->part, sch__rare(job)->time_min_sec);
+	int64_t length_usec =
+	    sch__length(shortens ? sch__rare(job)->time_min_sec : sch__job_limit_in(job, q->part));
+	struct sch_minimum least = rough_minimum(c, q, job->shape);
+	struct sch_quota_load load;
+
+	if (!sch__may_fit_now(c, q, job, &least, length_usec) && !sch__may_fill_gap(c, q, job, &least) &&
+	    !sch__may_preempt(c, q, job, SCH_LOWER_JOBS, &least))
+		return true;
+	if (!c->ledger || c->ledger->gpu_types) /* Then only its nodes tell under which quota it counts. */
+		return false;
+	sch__ledger_estimate(c->ledger, job, q->part, &load);
+	return sch__delays_quota_waiter(c, job, q->part, &load, c->now_usec + length_usec);
+}
+
+bool sch__totals_rule_out_rest(struct sch_cycle *c, struct sch_queue *q)
+{
+	if (!sch__takes_shortcuts(c->st) || !q->blocked || mu_bits_intersects(&q->part->nodes, &c->available))
+		return false;
+	return !sch__may_have_lower_jobs(c->st, q->part) && sch__no_more_plans(c, q);
+}

@@ -1,0 +1,29 @@
+/* sched/backfill/shortcut_totals.h: rules out that a job starts by comparing it with totals, without looking for nodes.
+ *
+ * The free resources of a partition are added up for each size class: as they are, beside the plans ahead, in the gaps
+ * before plans that yield, and without the jobs that may be preempted. All are upper bounds, so a job that they rule out
+ * would not have started. While the shortcuts are off, they rule out nothing. */
+#ifndef SCHED_BACKFILL_SHORTCUT_TOTALS_H
+#define SCHED_BACKFILL_SHORTCUT_TOTALS_H
+
+#include "sched/backfill/cycle.h"
+
+/* False if JOB, which the cycle is visiting, cannot start now on the available nodes of Q outside reservations. */
+bool sch__may_fit_now(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+		      const struct sch_minimum *least, int64_t length_usec);
+/* The same for the gaps of gap_fill.h. */
+bool sch__may_fill_gap(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+		       const struct sch_minimum *least);
+/* False if preempting VICTIMS cannot make room for JOB in Q. */
+bool sch__may_preempt(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+		      enum sch_victim_kind victims, const struct sch_minimum *least);
+
+/* True if JOB, the head of Q, cannot start, preempt or get a plan. Never true for the first SCH_FULL_VISITS jobs of a
+ * partition, whose pending reasons are kept current. */
+bool sch__totals_rule_out(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job);
+/* The same for all jobs behind the one that Q has just passed, wherever they are. */
+bool sch__totals_rule_out_rest(struct sch_cycle *c, struct sch_queue *q);
+
+void sch__totals_done(struct sch_cycle *c);
+
+#endif

@@ -1,0 +1,264 @@
+/* sched/policy/released_reclaim.c: see released_reclaim.h. */
+#include "sched/policy/released_reclaim.h"
+
+#include "proto/base/map_walk.h"
+#include "sched/policy/quota_ledger.h"
+#include "sched/policy/subset_sum.h"
+#include "sched/state/account.h"
+#include "sched/state/het_lookup.h"
+#include "sched/state/queue.h"
+
+struct cover {
+	const struct sch_holding *holding;
+	const struct sch_quota_holder *by; /* the lowest holder that covers the job; NULL: none does */
+};
+
+struct filling {
+	const struct sch_ledger *ledger;
+	int64_t *left;	      /* of each quota */
+	struct cover **order; /* the jobs that a quota may cover, the first to be covered first */
+	uint32_t count;
+	int64_t *amount; /* scratch, like the next */
+	bool *chosen;
+};
+
+/* The jobs from a holder down that no quota further down covers, in the order of the filling. */
+struct candidates {
+	struct cover **v;
+	uint32_t count;
+};
+
+/* What a holder does not lend is not left for the others under the holders above it. */
+static void open_quotas(struct filling *f)
+{
+	const struct sch_quota_tree *tree = f->ledger->tree;
+
+	for (uint32_t i = 0; i < tree->holder_count; i++)
+		for (uint32_t t = 0; t < tree->tres_count; t++) {
+			const struct sch_ledger_entry *entry = &sch__ledger_at(f->ledger, tree->holder[i])[t];
+
+			sch__ledger_row(f->ledger, f->left, tree->holder[i])[t] =
+			    entry->quota - entry->kept_below;
+		}
+}
+
+static void cover_at(struct filling *f, struct cover *cover, const struct sch_quota_holder *holder)
+{
+	cover->by = holder;
+	for (; holder; holder = holder->parent)
+		for (uint32_t t = 0; t < f->ledger->tree->tres_count; t++)
+			sch__ledger_row(f->ledger, f->left, holder)[t] -= cover->holding->load.amount[t];
+}
+
+static bool has_left(const struct filling *f, const struct sch_quota_holder *holder,
+		     const struct sch_quota_load *load)
+{
+	const int64_t *left = sch__ledger_row(f->ledger, f->left, holder);
+
+	for (uint32_t t = 0; t < f->ledger->tree->tres_count; t++)
+		if (sch__has_tres(holder->names & load->uses, t) && left[t] < load->amount[t])
+			return false;
+	return true;
+}
+
+static void uncover(struct filling *f, struct cover *cover)
+{
+	for (const struct sch_quota_holder *holder = cover->by; holder; holder = holder->parent)
+		for (uint32_t t = 0; t < f->ledger->tree->tres_count; t++)
+			sch__ledger_row(f->ledger, f->left, holder)[t] += cover->holding->load.amount[t];
+	cover->by = NULL;
+}
+
+/* Covers each job that still fits. Returns the first that does not, or NULL. */
+static struct cover *cover_in_order(struct filling *f, const struct sch_quota_holder *holder,
+				    const struct candidates *jobs)
+{
+	struct cover *miss = NULL;
+
+	for (uint32_t i = 0; i < jobs->count; i++) {
+		struct cover *cover = jobs->v[i];
+
+		if (cover->by)
+			continue;
+		if (has_left(f, holder, &cover->holding->load))
+			cover_at(f, cover, holder);
+		else if (!miss)
+			miss = cover;
+	}
+	return miss;
+}
+
+/* Covers MISS in place of smaller jobs, if that uses up exactly what HOLDER has of the TRES at index T. */
+static bool exchange(struct filling *f, const struct sch_quota_holder *holder, uint32_t t,
+		     const struct candidates *jobs, struct cover *miss)
+{
+	const struct sch_quota_load *load = &miss->holding->load;
+	int64_t left = sch__ledger_row(f->ledger, f->left, holder)[t], to_keep = left - load->amount[t];
+
+	if (left <= 0 || to_keep >= 0)
+		return false;
+	for (uint32_t i = 0; i < jobs->count; i++) {
+		f->amount[i] = jobs->v[i]->by ? jobs->v[i]->holding->load.amount[t] : 0;
+		to_keep += f->amount[i];
+	}
+	if (to_keep < 0 ||
+	    !sch__subset_with_sum(f->amount, jobs->count, to_keep, f->ledger->arena, f->chosen))
+		return false;
+	for (uint32_t i = 0; i < jobs->count; i++)
+		if (f->amount[i] && !f->chosen[i])
+			uncover(f, jobs->v[i]);
+	bool fits = has_left(f, holder, load);
+
+	if (fits)
+		cover_at(f, miss, holder);
+	for (uint32_t i = 0; !fits && i < jobs->count; i++)
+		if (f->amount[i] && !f->chosen[i])
+			cover_at(f, jobs->v[i], holder);
+	return fits;
+}
+
+static void fill_holder(struct filling *f, const struct sch_quota_holder *holder,
+			const struct candidates *jobs)
+{
+	struct cover *miss = cover_in_order(f, holder, jobs);
+
+	for (uint32_t t = 0; miss && t < f->ledger->tree->tres_count; t++)
+		if (sch__has_tres(holder->names, t) && exchange(f, holder, t, jobs, miss)) {
+			cover_in_order(f, holder, jobs); /* The exchange may have freed other TRES. */
+			return;
+		}
+}
+
+/* The holder at DEPTH whose quota may cover the job; NULL if there is none, or if the job is covered. */
+static const struct sch_quota_holder *holder_at(const struct cover *cover, uint32_t depth)
+{
+	const struct sch_quota_load *load = &cover->holding->load;
+	const struct sch_quota_holder *holder = load->leaf;
+
+	while (holder->depth > depth)
+		holder = holder->parent;
+	bool may_cover = holder->depth == depth && holder->guarantees && (holder->names & load->uses);
+
+	return may_cover && !cover->by ? holder : NULL;
+}
+
+static void fill_depth(struct filling *f, uint32_t depth)
+{
+	const struct sch_quota_tree *tree = f->ledger->tree;
+	struct candidates *jobs = mu_arena_alloc(f->ledger->arena, tree->holder_count * sizeof(*jobs));
+	struct cover **space = mu_arena_reserve(f->ledger->arena, (f->count + 1) * sizeof(void *));
+
+	for (uint32_t i = 0; i < f->count; i++) {
+		const struct sch_quota_holder *holder = holder_at(f->order[i], depth);
+
+		if (holder)
+			jobs[holder->index].count++;
+	}
+	for (uint32_t i = 0; i < tree->holder_count; i++) {
+		jobs[i].v = space;
+		space += jobs[i].count;
+		jobs[i].count = 0;
+	}
+	for (uint32_t i = 0; i < f->count; i++) {
+		const struct sch_quota_holder *holder = holder_at(f->order[i], depth);
+
+		if (holder)
+			jobs[holder->index].v[jobs[holder->index].count++] = f->order[i];
+	}
+	for (uint32_t i = 0; i < tree->holder_count; i++)
+		if (jobs[i].count)
+			fill_holder(f, tree->holder[i], &jobs[i]);
+}
+
+/* The victims that still wait for their signal come last. Those that have had it are left out. */
+static void put_in_order(struct filling *f, struct cover *cover, uint32_t count)
+{
+	for (uint32_t i = 0; i < count; i++)
+		if (!cover[i].holding->leaving || !cover[i].holding->job->run->reclaim.account)
+			f->order[f->count++] = &cover[i];
+	for (uint32_t i = 0; i < count; i++)
+		if (cover[i].holding->leaving && cover[i].holding->job->run->reclaim.due_usec)
+			f->order[f->count++] = &cover[i];
+}
+
+static void fill(const struct sch_ledger *ledger, struct cover *cover, uint32_t count)
+{
+	struct filling f = {.ledger = ledger,
+			    .left = sch__ledger_table(ledger),
+			    .order = mu_arena_reserve(ledger->arena, (count + 1) * sizeof(void *)),
+			    .amount = mu_arena_reserve(ledger->arena, (count + 1) * sizeof(int64_t)),
+			    .chosen = mu_arena_reserve(ledger->arena, (count + 1) * sizeof(bool))};
+	uint32_t deepest = 0;
+
+	open_quotas(&f);
+	put_in_order(&f, cover, count);
+	for (uint32_t i = 0; i < count; i++) {
+		const struct sch_quota_load *load = &cover[i].holding->load;
+
+		if (load->pinned)
+			cover_at(&f, &cover[i], load->leaf);
+		if (load->leaf->depth > deepest)
+			deepest = load->leaf->depth;
+	}
+	for (uint32_t depth = deepest; depth > 0; depth--)
+		fill_depth(&f, depth);
+}
+
+/* Whether JOB borrows what a job of the account that reclaims it could take. COVERS has struct cover by job ID. */
+static bool yields(const struct sch_ledger *ledger, const struct mu_map *covers, const struct sch_job *job)
+{
+	const struct sch_assoc *account =
+	    sch__assoc_at(ledger->st, sch__text(job->run->reclaim.account), NULL, NULL);
+	const struct sch_quota_holder *home = sch__quota_home(ledger->tree, account);
+
+	for (uint32_t k = 0; k < sch__het_size(job); k++) {
+		const struct sch_job *component = sch__het_part(ledger->st, job, k);
+		const struct cover *cover = component ? mu_map_get_u64(covers, component->id) : NULL;
+
+		if (cover && (!cover->by || sch__holder_is_below(home->parent, cover->by)))
+			return true;
+	}
+	return false;
+}
+
+/* Whether the job that has chosen VICTIM still waits, but no quota is large enough for it any more. */
+static bool has_lost_its_right(struct sch_ledger *ledger, const struct sch_job *victim)
+{
+	const struct sch_job *by = sch__job(ledger->st, victim->run->reclaim.by);
+	const struct sch_part *part = by && by->queued ? sch__first_part(ledger->st, by) : NULL;
+	struct sch_quota_load load;
+
+	if (!part || by->het_count)
+		return false;
+	sch__ledger_estimate(ledger, by, part, &load);
+	return !sch__ledger_could_cover(ledger, &load);
+}
+
+size_t sch__released_victims_to_spare(const struct sch_state *st, struct mu_arena *arena,
+				      struct sch_job ***ret)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map covers = {0};
+	struct sch_ledger *ledger = sch__ledger_open_with_shortfall(st, arena);
+	struct cover *cover = mu_arena_alloc(arena, (ledger->tree->by_start.count + 1) * sizeof(*cover));
+	struct mu_map_walk walk;
+	uint64_t key = 0;
+	uint32_t running = 0;
+	size_t count = 0;
+
+	mu_map_walk_from_u64(&walk, &ledger->tree->by_start, 0);
+	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &key)); running++) {
+		cover[running].holding = holding;
+		mu_map_put_u64(&covers, holding->job->id, &cover[running]);
+	}
+	fill(ledger, cover, running);
+	*ret = mu_arena_alloc(arena, (ledger->tree->leaving.count + 1) * sizeof(void *));
+	mu_map_walk_from_u64(&walk, &ledger->tree->leaving, 0);
+	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &key));) {
+		struct sch_job *job = holding->job;
+
+		if (job->run->reclaim.due_usec &&
+		    (!yields(ledger, &covers, job) || has_lost_its_right(ledger, job)))
+			(*ret)[count++] = job;
+	}
+	return count;
+}
