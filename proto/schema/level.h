@@ -234,6 +234,8 @@ enum sch_level {
 	SCH_LEVEL_EACH_PARTITION = 6,
 	/* A plan that waits for a job without a time limit keeps no job from starting. */
 	SCH_LEVEL_OPEN_ENDED_PLANS = 6,
+	/* A first plan on shared GPUs is followed by another cycle. */
+	SCH_LEVEL_SHARED_GPU_PLANS = 6,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000, SCH_LEVEL_6_FIELD = 2000 };

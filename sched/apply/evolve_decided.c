@@ -323,7 +323,8 @@ static bool reason(struct sch_ev *ev, const Mu__ReasonSet *r)
 	return again;
 }
 
-/* True when a plan that stood is another one now: what it kept may serve others. */
+/* True when a plan that stood is another one now: what it kept may serve others. Also for a plan on shared GPUs,
+ * whose shares the next cycle may divide among them in another way. */
 static bool plan(struct sch_ev *ev, const Mu__PlanSet *p)
 {
 	struct sch_job *j = sch__job(ev->st, p->job);
@@ -335,7 +336,7 @@ static bool plan(struct sch_ev *ev, const Mu__PlanSet *p)
 	sch__plan_set_detail(ev->st, j, p->detail);
 	j->plan_claim = p->claim && p->start_usec;
 	sch__touch(ev->st, &j->rec);
-	return stood;
+	return stood || (p->n_gpu_set && sch__since(ev->st, SCH_LEVEL_SHARED_GPU_PLANS));
 }
 
 static void stop(struct sch_ev *ev, const Mu__Stop *s)

@@ -300,7 +300,8 @@ static uint32_t select_nodes(const struct search *s)
 			 s->need.max_nodes == request->need.max_nodes;
 	struct sch_known_room *known = is_shared ? sch__known_room(c, request) : NULL;
 
-	if (!plans_bind(c) && !s->scope->planned_nodes)
+	/* Only the timeline knows that the users of victims leave their nodes. */
+	if (!plans_bind(c) && !s->scope->planned_nodes && !s->scope->wait_usec)
 		return select_beside_running(s, &nodes, known);
 	uint32_t count = select_beside_plans(s, &nodes);
 

@@ -418,6 +418,15 @@ static struct planning planning_of(struct sch_cycle *c, struct sch_queue *q, con
 	return p;
 }
 
+static bool has_lost_a_claim(const struct planning *p)
+{
+	for (const struct sch_plan *plan = sch__line_plans(p->c->line, p->job->id); plan && plan->claim;
+	     plan = plan->next)
+		if (!plan->is_new && !stands(p, &p->view, plan))
+			return true;
+	return false;
+}
+
 /* If the job will preempt when its planned start has come, lets its plans count on that. Only near the head of the queue
  * does the search for a start do so, too. */
 static void count_on_preemption(struct planning *p)
@@ -462,7 +471,8 @@ void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_jo
 	uint32_t wanted = sch__plans_wanted(c, job);
 	size_t trial = sch__journal_begin(&c->journal);
 
-	if (occasion != SCH_MAY_NOT_PREEMPT)
+	/* A job preempts no more for a claim, so that has to stand by itself. */
+	if (occasion != SCH_MAY_NOT_PREEMPT && !has_lost_a_claim(&p))
 		count_on_preemption(&p);
 	if (occasion == SCH_WAITS_FOR_LIMIT && wanted > plans.count)
 		wanted = plans.count ? plans.count : 1;

@@ -7,6 +7,7 @@
 #include "sched/gres/gpu_shares.h"
 #include "proto/base/map_walk.h"
 #include "sched/select/gpu_select.h"
+#include "sched/select/gpu_types.h"
 #include "sched/select/place.h"
 #include "sched/select/share_timeline.h"
 #include "sched/select/timeline.h"
@@ -458,12 +459,26 @@ static bool same_use(const struct sch_pick *a, const struct sch_pick *b)
 	return a->tasks == b->tasks && a->gpus == b->gpus && a->node->class == b->node->class && !a->node->sharing;
 }
 
+/* The room in which PLAN chooses its devices. It avoids those of other plans, unless it is a claim on them. */
+static const struct sch_room *room_for_devices(struct sch_line *line, const struct sch_plan *plan,
+					       const struct sch_need *need, const struct sch_pick *pick)
+{
+	static const struct sch_view everything, claims = {.plans = SCH_SEE_CLAIMS};
+	struct sch_overlay window = sch__line_window(line, &everything, plan->from_usec, plan->until_usec);
+
+	if (plan->claim) {
+		struct sch_pick fit = sch__fit(need, pick->node, sch__line_room(&window, pick->node));
+
+		if (!sch__pick_fits(need, pick, &fit))
+			window.view = &claims;
+	}
+	return sch__line_room(&window, pick->node);
+}
+
 static void add_plan_spans(struct sch_line *line, struct sch_plan *plan, const struct sch_need *need)
 {
-	static const struct sch_view everything;
 	static const struct sch_gres_room no_gres[SCH_GRES_PER_NODE];
 	const struct sch_room empty = {.gres = (struct sch_gres_room *)no_gres};
-	const struct sch_overlay window = sch__line_window(line, &everything, plan->from_usec, plan->until_usec);
 	struct sch_line_span *s = mu_arena_alloc(line->arena, plan->count * sizeof(*s));
 
 	for (uint32_t i = 0; i < plan->count; i++, s++) {
@@ -471,7 +486,7 @@ static void add_plan_spans(struct sch_line *line, struct sch_plan *plan, const s
 		const struct sch_node *n = pick->node;
 
 		if (has_choice_of_devices(need, n))
-			sch__use(need, pick, sch__line_room(&window, n), line->arena, &s->use);
+			sch__use(need, pick, room_for_devices(line, plan, need, pick), line->arena, &s->use);
 		else if (i && same_use(pick - 1, pick))
 			s->use = s[-1].use;
 		else
