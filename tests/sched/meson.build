@@ -3,12 +3,16 @@ sched_test_deps = [base_dep, pb_dep, proto_dep, sched_dep]
 site_checks = files(
   '../site/checks/check.c',
   '../site/checks/activity.c',
+  '../site/checks/claims.c',
   '../site/checks/cost.c',
   '../site/checks/faults.c',
   '../site/checks/invariants.c',
   '../site/checks/jobs.c',
+  '../site/checks/limits.c',
   '../site/checks/planted.c',
+  '../site/checks/promises.c',
   '../site/checks/reload.c',
+  '../site/checks/shortcuts.c',
 )
 scenario = executable('scenario', site_checks, 'runner/main.c', 'runner/agents.c', 'runner/answer_statements.c', 'runner/answers.c', 'runner/event_words.c', 'runner/labels.c', 'runner/scenario.c', 'runner/spec_words.c', 'runner/account_words.c', 'runner/resv_words.c', 'runner/dynamic_words.c', 'runner/enroll_words.c', 'runner/failure_words.c', 'runner/faults.c', 'runner/import_words.c', 'runner/power_words.c', 'runner/quota_words.c', 'runner/node_devices.c', 'runner/recurring_words.c', 'runner/looks.c', 'runner/work_words.c', 'runner/recorded.c', 'harness.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc)
 sched_scenarios = run_command('sh', '-c', 'ls ' + meson.current_source_dir() / 'scenarios' + '/*.scn', check: true).stdout().strip().split('\n')
@@ -19,25 +23,8 @@ test('sched property power', sched_property, args: ['1000000', '45'], suite: ['s
 test('sched property wrapping IDs', sched_property, args: ['2000000', '45'], suite: ['sched', 'slow'], timeout: 120)
 test('sched property resume', sched_property, args: ['3000000', '30'], suite: ['sched', 'slow'], timeout: 120)
 test('sched property quotas', sched_property, args: ['9000000', '30'], suite: ['sched', 'slow'], timeout: 120)
-sched_limits = executable('sched_limits', 'policy/limits.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
-test('sched limits', sched_limits, suite: ['sched', 'slow'], timeout: 60)
-# Whole passes over State at once: here a job that ended, and held its nodes still, once woke nobody.
-test('sched limits whole passes', sched_limits, args: ['1', '60', '1000'], suite: ['sched', 'slow'], timeout: 60)
-# A planned start never moves later.
-sched_promise = executable('sched_promise', 'backfill/promise.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
-test('sched promise', sched_promise, suite: ['sched', 'slow'], timeout: 300)
-# A planned start never moves later with shared GPUs, none of which is ever double-booked, or with blocks.
-foreach feature : ['shares', 'blocks']
-  test('sched promise with ' + feature, sched_promise, args: ['1', '10', feature], suite: ['sched', 'slow'], timeout: 300)
-endforeach
 # Placements in blocks agree with a search of all sets of nodes.
 test('sched block oracle', find_program('python3'), args: ['-B', files('backfill/block_oracle.py'), scenario], suite: ['sched', 'slow'], timeout: 300)
-# On small GPU sites, starts delay no job of a higher QOS, and victims lose nearly the least work.
-test('sched gpu oracle', find_program('python3'), args: ['-B', files('backfill/gpu_oracle.py'), scenario], suite: 'sched', timeout: 300)
-# Jobs give way to others only when something comes of it, and nothing is given twice.
-sched_preempt = executable('sched_preempt', 'backfill/preempt.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
-test('sched preempt', sched_preempt, suite: ['sched', 'slow'], timeout: 1800)
-test('sched preempt with shards', sched_preempt, args: ['1', '4', 'shards'], suite: 'sched', timeout: 600)
 executable('bench_evolve', '../bench/evolve.c', dependencies: sched_test_deps, include_directories: root_inc)
 executable('bench_cycle', '../bench/cycle.c', 'harness.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc)
 sched_contract = executable('sched_contract', 'apply/contract.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)

@@ -63,9 +63,9 @@ ODD_TEXTS = ["", "0", "x", "-", "a,,b", "n[9-1]", "x" * 300, "ä"]
 ODD_NUMBERS = {"unsigned": [0, 65536, 2**31 - 1, 2**32 - 1, 2**64 - 1], "signed": [0, -1, -2, 2**31 - 1, -2**31, 2**63 - 1, -2**63]}
 
 
-def draw_value(site, path, kind):
-    rng, name = site.rng, path.rpartition(".")[2]
-    odd = site.chance(0.2)
+def draw_value(history, path, kind):
+    rng, name = history.rng, path.rpartition(".")[2]
+    odd = history.chance(0.2)
     if kind == "bool":
         return "0" if odd else "1"
     if kind == "text":
@@ -74,15 +74,15 @@ def draw_value(site, path, kind):
     if odd:
         return str(rng.choice(ODD_NUMBERS[kind]))
     if name.endswith("_usec"):
-        return f"+{site.between(1, 2 * DAY)}"
+        return f"+{history.between(1, 2 * DAY)}"
     if name == "job":
         return "{job}"
-    return str(site.between(1, 4 * HOUR if name.endswith(("_sec", "_mib")) else 40))
+    return str(history.between(1, 4 * HOUR if name.endswith(("_sec", "_mib")) else 40))
 
 
-def draw_request(site, field, all_fields):
+def draw_request(history, field, all_fields):
     """A request that sets FIELD, and perhaps others of the same message."""
-    rng = site.rng
+    rng = history.rng
     event, path, _ = field
     message = path.rpartition(".")[0]
     siblings = [other for other in all_fields if other[0] == event and other[1].rpartition(".")[0] == message]
@@ -91,28 +91,28 @@ def draw_request(site, field, all_fields):
     for part, name in [("tres", "cpu"), ("gres", "gpu")]:
         if part in message.rpartition(".")[2]:
             words += [f"{other}={name if kind == 'text' else 2}" for _, other, kind in siblings if other.endswith((".name", ".count"))]
-    words += [f"{name}={draw_value(site, name, kind)}" for _, name, kind in chosen]
-    user = site.user()
-    account = site.account_of[user]
-    if event == "accounts_changed" and site.chance(0.9):  # A drawn limit would soon stop all work of the active users.
-        account, number, _ = site.classes[0]
+    words += [f"{name}={draw_value(history, name, kind)}" for _, name, kind in chosen]
+    user = history.user()
+    account = history.site.account_of[user].name
+    if event == "accounts_changed" and history.chance(0.9):  # A drawn limit would soon stop all work of the active users.
+        account, number, _ = history.classes[0]
         user = f"user{number}"
     return f"try event {event} " + " ".join(words).format(
-        user=user, account=account, job=rng.choice(["$running", "$pending", "$last"]), node=site.node_range(),
-        partition=rng.choice(["debug"] * 8 + site.partitions), bit=rng.randint(0, 1), serial=rng.randint(1, 9),
+        user=user, account=account, job=rng.choice(["$running", "$pending", "$last"]), node=history.node_range(),
+        partition=rng.choice(["debug", "debug", history.partition()]), bit=rng.randint(0, 1), serial=rng.randint(1, 9),
         qos=rng.choice(["spare"] * 19 + ["low"]), operator=rng.choice(["", "op"]))
 
 
-def plan_requests(site, seed, all_fields):
+def plan_requests(history, seed, all_fields):
     """Spreads the requests over the run. Every few days an administrator repairs what they have closed."""
     events = collections.defaultdict(list)
     for field in all_fields:
         events[field[0]].append(field)
     weights = [min(len(own), EVENT_WEIGHT_MAX) for own in events.values()]
     fields = [all_fields[(seed * SWEPT_FIELDS + i) % len(all_fields)] for i in range(SWEPT_FIELDS)]
-    fields += [site.rng.choice(own) for own in site.rng.choices(list(events.values()), weights, k=DRAWN_FIELDS)]
+    fields += [history.rng.choice(own) for own in history.rng.choices(list(events.values()), weights, k=DRAWN_FIELDS)]
     for field in fields:
-        site.later(site.rng.randrange(site.days * DAY), draw_request(site, field, all_fields))
-    for day in range(2, site.days, 3):
-        for line in ["cancel $drawn", "resv drawn delete", f"node n[1-{site.nodes}] resume", "part main State=UP"]:
-            site.later(day * DAY, "try " + line)
+        history.later(history.rng.randrange(history.days * DAY), draw_request(history, field, all_fields))
+    for day in range(2, history.days, 3):
+        for line in ["cancel $drawn", "resv drawn delete", f"node n[1-{history.site.all_nodes}] resume", "part main State=UP"]:
+            history.later(day * DAY, "try " + line)

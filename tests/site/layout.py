@@ -1,182 +1,251 @@
-"""Draws a site: its nodes, partitions, policy, account tree and QOS."""
+"""What a generated site consists of, and the scenario lines for it. Times are seconds since the start, and nodes are numbers from 1."""
 import dataclasses
-import random
+import functools
 
-HOUR = 3600
-DAY = 24 * HOUR
-FIRST_RELEASED_LEVEL = 2
+MINUTE, HOUR, DAY = 60, 3600, 86400
+GPUS, CPUS = 4, 16  # of each node, unless the site has the feature "hardware"
+QOS = ("low", "normal", "high")
+QOS_WEIGHT = 100000
+FOREIGN_USER, FOREIGN_NODES = "dave", 2
+ANY_GPU, CPU = "gres/gpu", "cpu"
 
 
-@dataclasses.dataclass
+@dataclasses.dataclass(frozen=True)
+class Partition:
+    name: str
+    nodes: range
+    tier: int = 1
+    options: str = ""
+
+
+@dataclasses.dataclass(frozen=True)
+class Account:
+    """The three amounts are of TRES. None is a setting that it does not have."""
+    name: str
+    parent: str = "root"
+    users: tuple = ()
+    shares: int = 1
+    tres: str = ANY_GPU
+    quota: int = None
+    borrow: int = None
+    lend: int = None
+
+
+@dataclasses.dataclass(frozen=True)
+class Limit:
+    """OWNER is how a scenario names the account or user, and USERS are all who count towards it."""
+    owner: str
+    users: tuple
+    amount: int
+    counts_gpus: bool  # or else jobs
+
+    def share(self, job):
+        if job.user not in self.users:
+            return 0
+        return job.width * job.gpus if self.counts_gpus else 1
+
+
+@dataclasses.dataclass(frozen=True)
+class Span:
+    """Of a reservation or a drain."""
+    nodes: range
+    start: int
+    end: int
+
+
+@dataclasses.dataclass(frozen=True)
+class Job:
+    """A submission. GPUS and CPUS are for each of its WIDTH nodes, unless SHAPE asks for resources in another way."""
+    name: str
+    submitted: int
+    user: str
+    partition: Partition
+    qos: int  # an index into QOS
+    width: int
+    gpus: int
+    cpus: int
+    time_limit: int  # 0: none
+    run_time: int
+    tasks: int = 1
+    other_partition: Partition = None
+    gpu_type: str = ""
+    type_as_feature: bool = False
+    borrows: bool = True
+    checkpoints: bool = False
+    shape: str = ""
+    options: str = ""
+
+    @property
+    def partitions(self):
+        return (self.partition, self.other_partition) if self.other_partition else (self.partition,)
+
+
+@dataclasses.dataclass(frozen=True)
 class Site:
-    """What the generators of activity know about the site. They never see its state."""
-    rng: random.Random
-    level: int  # the feature version of the program
-    days: int
-    idle_users: int  # most users of a large site submit nothing in a given month
-    nodes: int = 0
-    gpu_nodes: int = 0  # n1 to this one
-    gpus_per_node: int = 0
-    gpu_types: list = dataclasses.field(default_factory=list)
+    nodes: int  # those with GPUs, without the foreign partition's
+    partitions: tuple
+    accounts: tuple
+    multifactor: bool  # or else priority/basic, where --nice stands for the QOS
+    has_foreign: bool  # a partition that shares neither nodes nor users with the others
+    gpus: int = GPUS
+    gpu_types: tuple = ()  # each has an equal run of the nodes
+    hardware: tuple = ()  # for each of those runs, the options of its nodes
+    shards: bool = False
+    cpu_nodes: int = 0
     block_size: int = 0
-    partitions: list = dataclasses.field(default_factory=list)  # those with GPUs; the default is repeated
-    accounts: list = dataclasses.field(default_factory=list)  # those of the active users
-    account_of: dict = dataclasses.field(default_factory=dict)  # by active user
-    classes: list = dataclasses.field(default_factory=list)  # (account, first, last) of users who submit nothing
-    qos: list = dataclasses.field(default_factory=list)
-    reservations: list = dataclasses.field(default_factory=list)  # (name, user, end)
-    jobs: list = dataclasses.field(default_factory=list)  # (label, user)
-    stretch: float = 1  # of run times, so that a site of any size has a similar number of jobs
-    now: int = 0
-    work: float = 0  # GPU seconds that were submitted
-    planned: list = dataclasses.field(default_factory=list)  # (time, line)
-    serial: int = 0
+    switch_size: int = 0
+    responsive: bool = False
+    fresh_priorities: bool = False  # They are recalculated between the submissions and the scheduler's decision.
+    age_weight: int = 0
+    fairshare_weight: int = 0
+    preemption: str = ""
+    preempt_mode: str = "CANCEL"
+    youngest_first: bool = False
+    grace: int = 0
+    minimum_run: int = 0
+    window: int = DAY
+    min_age: int = 0
+    array_plans: int = 20
+    limit_stop: bool = False
+    settings: tuple = ()  # further KEY=VALUE of the configuration; the values of one key are joined
+    records: tuple = ()  # further lines about accounts and QOS
+    budget: int = 0  # of a slice
+    limits: tuple = ()
+    reservations: tuple = ()
+    drains: tuple = ()
+    jobs: tuple = ()
 
-    def chance(self, probability):
-        return self.rng.random() < probability
+    @property
+    def foreign(self):
+        first = self.nodes + self.cpu_nodes + 1
+        return Partition("foreign", range(first, first + FOREIGN_NODES)) if self.has_foreign else None
 
-    def between(self, low, high):
-        """A whole number for which each order of magnitude is equally likely."""
-        return round(low * (high / low) ** self.rng.random())
+    @property
+    def all_nodes(self):
+        return self.nodes + self.cpu_nodes + FOREIGN_NODES * self.has_foreign
 
-    def user(self):
-        """A few users do most of the work."""
-        users = list(self.account_of)
-        return users[min(self.rng.randrange(len(users)), self.rng.randrange(len(users)))]
+    @property
+    def requeue(self):
+        return self.preempt_mode == "REQUEUE"
 
-    def node_range(self, most=1):
-        count = self.between(1, min(most, self.nodes))
-        first = self.rng.randint(1, self.nodes - count + 1)
-        return node_list(first, first + count - 1)
+    @property
+    def has_quotas(self):
+        return any(account.quota is not None for account in self.accounts)
 
-    def new_name(self, prefix):
-        self.serial += 1
-        return f"{prefix}{self.serial}"
+    @property
+    def similar_priority(self):
+        """The bound on the points of `responsive` (scheduling.md, Shorter waits)."""
+        return self.age_weight + (self.fairshare_weight or QOS_WEIGHT) // 10
 
-    def later(self, seconds, line):
-        self.planned.append((self.now + seconds, line))
+    @functools.cached_property
+    def account_of(self):
+        return {user: account for account in self.accounts for user in account.users}
 
-
-def node_list(first, last):
-    return f"n{first}" if first == last else f"n[{first}-{last}]"
-
-
-def draw_nodes(site):
-    rng = site.rng
-    site.gpu_nodes = rng.choice([2, 4, 4, 8, 8, 12, 16, 16, 32])
-    site.gpus_per_node = rng.choice([4, 8, 8])
-    site.gpu_types = rng.choice([["a100"], ["a100", "h100"]])
-    site.nodes = site.gpu_nodes + rng.choice([0, 2, 4])
-    threads = rng.choice([1, 1, 2])
-    for kind in site.gpu_types:
-        yield (f"nodes {site.gpu_nodes // len(site.gpu_types)} cpus={4 * site.gpus_per_node * threads} sockets=2 threads={threads} "
-               f"mem=512000 gpu={kind}:{site.gpus_per_node} feature={kind}")
-    if site.nodes > site.gpu_nodes:
-        yield f"nodes {site.nodes - site.gpu_nodes} cpus=32 sockets=2 mem=256000 feature=cpu"
+    def type_of(self, node):
+        return self.gpu_types[(node - 1) * len(self.gpu_types) // self.nodes] if self.gpu_types and node <= self.nodes else ""
 
 
-def draw_topology(site):
-    if site.gpu_nodes < 8 or site.chance(0.4):
-        return
-    blocks = site.chance(0.6)
-    yield "config TopologyPlugin=topology/block BlockSizes=4,8" if blocks else "config TopologyPlugin=topology/tree"
-    site.block_size = 4 if blocks else 0
-    firsts = range(1, site.nodes + 1, 4)
-    for number, first in enumerate(firsts, 1):
-        last = min(first + 3, site.nodes)
-        if not blocks or last - first == 3:
-            yield f"switch s{number} Nodes={node_list(first, last)}"
-    if not blocks:
+def node_list(nodes):
+    return f"n[{nodes[0]}-{nodes[-1]}]" if len(nodes) > 1 else f"n{nodes[0]}"
+
+
+def node_lines(site):
+    for index, kind in enumerate(site.gpu_types or [""]):
+        count = sum(site.type_of(node) == kind for node in range(1, site.nodes + 1))
+        gres = f"gpu:{kind}:{site.gpus}".replace("::", ":") + (f",shard:{3 * site.gpus},mps:{100 * site.gpus}" if site.shards else "")
+        yield f"nodes {count} {site.hardware[index] if site.hardware else f'cpus={CPUS}'} gres={gres} feature={kind or 'gpu'}"
+    if site.cpu_nodes:
+        yield f"nodes {site.cpu_nodes} cpus=32 sockets=2 mem=256000 feature=cpu"
+    if site.has_foreign:
+        yield f"nodes {FOREIGN_NODES} cpus={CPUS} gpu={GPUS} feature=foreign"
+
+
+def topology_lines(site):
+    if site.block_size:
+        sizes = [site.block_size] + [2 * site.block_size] * (site.nodes >= 8)
+        yield f"config TopologyPlugin=topology/block BlockSizes={','.join(map(str, sizes))}"
+        for first in range(1, site.nodes + 1, site.block_size):
+            yield f"switch b{first} Nodes={node_list(range(first, first + site.block_size))}"
+    if site.switch_size:
+        yield "config TopologyPlugin=topology/tree"
+        firsts = range(1, site.all_nodes + 1, site.switch_size)
+        for number, first in enumerate(firsts, 1):
+            yield f"switch s{number} Nodes={node_list(range(first, min(first + site.switch_size, site.all_nodes + 1)))}"
         yield f"switch top Switches=s[1-{len(firsts)}]"
 
 
-def draw_partitions(site, preemption):
-    rng = site.rng
-    gpu_nodes = node_list(1, site.gpu_nodes)
-    by_partition = preemption == "partition_prio"
-    yield f"partition main nodes=ALL default MaxTime=14-0 PriorityTier=2 {'PreemptMode=OFF' if by_partition and site.chance(0.5) else ''}"
-    site.partitions = ["main"] * 3
-    if by_partition or site.chance(0.5):
-        yield f"partition scavenge nodes={gpu_nodes} PriorityTier=1 GraceTime={rng.choice([0, 120])}"
-        site.partitions += ["scavenge"] * 2
-    if site.chance(0.6):
-        yield f"partition owners nodes={node_list(1, site.gpu_nodes // 2)} PriorityTier={rng.choice([2, 3])} PriorityJobFactor=4"
-        site.partitions.append("owners")
-    yield f"partition debug nodes={node_list(site.nodes - 1, site.nodes)} MaxTime=60 PriorityTier=2"
+def settings(site):
+    yield from ("AccountingStorageEnforce=limits,qos", "AccountingStorageTRES=gres/gpu")
+    yield (f"SchedulerParameters=bf_window={site.window // MINUTE},bf_min_age_reserve={site.min_age},"
+           f"bf_max_job_array_resv={site.array_plans}" + ",assoc_limit_stop" * site.limit_stop)
+    if site.multifactor:
+        yield from ("PriorityType=priority/multifactor", f"PriorityWeightQOS={QOS_WEIGHT}", f"PriorityWeightAge={site.age_weight}",
+                    f"PriorityWeightFairshare={site.fairshare_weight}")
+    if site.fresh_priorities:
+        yield "PriorityCalcPeriod=0:01"
+    if site.responsive:
+        yield "MusterSchedulerPolicy=responsive"
+    if site.preemption:
+        yield from (f"PreemptType=preempt/{site.preemption}", f"PreemptMode={site.preempt_mode}")
+    if site.preemption and site.youngest_first:
+        yield "PreemptParameters=youngest_first"
+    if site.minimum_run:
+        yield f"PreemptExemptTime=00:{site.minimum_run // MINUTE:02}:00"
+    yield from site.settings
 
 
-def draw_policy(site, preemption):
-    rng = site.rng
-    yield f"config SelectTypeParameters={rng.choice(['CR_Core_Memory', 'CR_Core_Memory', 'CR_CPU_Memory'])} DefMemPerCPU=2000"
-    yield f"config AccountingStorageEnforce={rng.choice(['limits,qos', 'limits,qos,safe'])} AccountingStorageTRES=gres/gpu"
-    yield f"config SlurmdTimeout={4 * HOUR} ReturnToService={rng.choice([0, 1, 2, 2])} MinJobAge={rng.choice([300, HOUR])}"
-    yield "config Licenses=solver:4 ScronParameters=enable MaxNodeCount=100"
-    if site.chance(0.85):
-        period = rng.choice([120, 360]) if site.idle_users < 1000 else 720
-        yield (f"config PriorityType=priority/multifactor PriorityCalcPeriod={period} PriorityWeightAge=1000 "
-               f"PriorityWeightFairshare={rng.choice([0, 10000, 100000])} PriorityWeightQOS=5000 PriorityWeightPartition=1000 "
-               f"PriorityWeightJobSize={rng.choice([0, 1000])} PriorityDecayHalfLife={rng.choice(['1-0', '7-0'])}")
-    if preemption:
-        yield f"config PreemptType=preempt/{preemption} PreemptMode={rng.choice(['REQUEUE', 'REQUEUE', 'CANCEL', 'SUSPEND,GANG'])}"
-    for probability, line in [(0.3, "MusterSchedulerPolicy=responsive"), (0.3, "SchedulerParameters=enable_user_top"),
-                              (0.3, "SlurmctldParameters=enable_expedited_requeue"), (0.3, "DependencyParameters=kill_invalid_depend"),
-                              (0.2, "PreemptExemptTime=00:30:00"), (0.2, "PrologSlurmctld=/prolog EpilogSlurmctld=/epilog")]:
-        if site.chance(probability):
-            yield "config " + line
+def configuration(site):
+    yield from node_lines(site)
+    for partition in filter(None, (*site.partitions, site.foreign)):
+        words = [f"Nodes={node_list(partition.nodes)} PriorityTier={partition.tier}", f"GraceTime={site.grace}" * bool(site.grace),
+                 "default" * (partition == site.partitions[0]), partition.options]
+        yield " ".join(filter(None, ["partition", partition.name, *words]))
+    values = {}
+    for key, _, value in (setting.partition("=") for setting in settings(site)):
+        values.setdefault(key, []).append(value)
+    yield from (f"config {key}={','.join(parts)}" for key, parts in values.items())
+    yield from topology_lines(site)
 
 
-def draw_limit(site):
-    """One limit of an association, which ordinary work runs into."""
-    gpus = site.gpu_nodes * site.gpus_per_node
-    return site.rng.choice([f"GrpTRES=gres/gpu={gpus // 2}", f"GrpTRES=gres/gpu={gpus * 3 // 4}", "MaxJobs=8", "GrpJobs=20",
-                            f"GrpTRESRunMins=gres/gpu={gpus * 3 * 24 * 60}", f"GrpTRES=node={site.nodes * 3 // 4}", "MaxJobsAccrue=4"])
+def quota_lines(site):
+    for account in site.accounts:
+        amounts = {"QuotaTRES": account.quota, "BorrowTRES": account.borrow, "LendTRES": account.lend}
+        if account.quota is not None:
+            yield " ".join(["account", account.name, *(f"{key}={account.tres}={n}" for key, n in amounts.items() if n is not None)])
 
 
-def draw_accounts(site):
-    rng = site.rng
-    gpus = site.gpu_nodes * site.gpus_per_node
-    site.qos = ["normal", "normal", "low", "high"]
-    yield "qos low priority=1 usagefactor=500"
-    yield f"qos normal priority=10 preempt=low {rng.choice(['', 'MaxJobsPerUser=12', f'MaxTRESPerUser=gres/gpu={gpus * 3 // 4}'])}"
-    yield f"qos high priority=100 preempt=low,normal GrpTRES=gres/gpu={gpus // 2} {rng.choice(['', 'flags=DenyOnLimit'])}"
-    parents = ["root"]
-    for number in range(1, rng.randint(2, 8) + 1):
-        name, limit = f"team{number}", draw_limit(site) if site.chance(0.4) else ""
-        yield f"account {name} parent={rng.choice(parents)} fairshare={site.between(1, 100)} qos=low,normal,high defaultqos=normal {limit}"
-        parents.append(name)
-        site.accounts.append(name)
-    for number in range(1, rng.randint(3, 16) + 1):
-        site.account_of[f"user{number}"] = rng.choice(site.accounts)
-        yield f"user user{number} account={site.account_of[f'user{number}']} {draw_limit(site) if site.chance(0.15) else ''}"
-    first = 1000
-    for number in range(1, 6):
-        last = first + site.idle_users // 5 - 1
-        yield f"account class{number} parent={rng.choice(parents)}"
-        yield f"user user[{first}-{last}] account=class{number}"
-        site.classes.append((f"class{number}", first, last))
-        first = last + 1
+def record_lines(site):
+    """What follows the configuration, except for the quotas."""
+    for level, name in enumerate(QOS):
+        yield f"qos {name} priority={50 * level} grace={site.grace}" + (f" preempt={','.join(QOS[:level])}" if level else "")
+    for account in (*site.accounts, *[Account("foreigners", users=(FOREIGN_USER,))] * site.has_foreign):
+        yield f"account {account.name} parent={account.parent} fairshare={account.shares} qos={','.join(QOS)} defaultqos=normal"
+        yield from (f"user {user} account={account.name}" for user in account.users)
+    for limit in site.limits:
+        yield f"{limit.owner} {'GrpTRES=gres/gpu' if limit.counts_gpus else 'GrpJobs'}={limit.amount}"
+    yield from site.records
+    for number, held in enumerate(site.reservations):
+        yield f"resv held{number} create start={held.start} end={held.end} nodes={node_list(held.nodes)} users=root"
+    if site.budget:
+        yield f"budget {site.budget}"
 
 
-def plan_upgrades(site, first_level):
-    """An upgrade may skip releases, and many administrators never reconfigure afterwards."""
-    levels = [level for level in range(first_level + 1, site.level) if site.chance(0.5)] + [site.level]
-    times = sorted(site.rng.randrange(site.days * DAY // 3) for _ in levels)
-    reconfigures = site.chance(0.5)
-    for level, time in zip(levels, times):
-        site.later(time, f"try level {level}")
-        if reconfigures:
-            site.later(time + HOUR, "try reconfigure")
-    return reconfigures
+def setup_lines(site):
+    return [*configuration(site), *record_lines(site), *quota_lines(site)]
 
 
-def draw_site(site, seed):
-    """The lines that set the site up, and whether its administrators ever reconfigure it."""
-    # These two take turns, like the size of the tree, so that a few consecutive seeds have every choice.
-    preemption = ["qos", "partition_prio", "qos", "partition_prio", None][seed % 5]
-    first_levels = [*range(FIRST_RELEASED_LEVEL, site.level), *[site.level] * 3]
-    first_level = first_levels[seed % len(first_levels)]
-    lines = [*draw_nodes(site), *draw_topology(site), *draw_partitions(site, preemption), *draw_policy(site, preemption),
-             f"found level={first_level}", *draw_accounts(site)]
-    if site.chance(0.3):
-        lines.append(f"budget {site.between(2000, 100000)}")
-    return lines, first_level == site.level or plan_upgrades(site, first_level)
+def drain_lines(site):
+    """With their times."""
+    for drain in site.drains:
+        yield drain.start, f"try node {node_list(drain.nodes)} drain reason=repair"
+        yield drain.end, f"try node {node_list(drain.nodes)} resume"
+
+
+def job_options(site, job):
+    words = [f"-p{','.join(partition.name for partition in job.partitions)} -q{QOS[job.qos]}"]
+    named_type = f"{job.gpu_type}:" if job.gpu_type and not job.type_as_feature else ""
+    words.append(job.shape or f"-N{job.width} -n{job.width} -c{job.cpus} --gres=gpu:{named_type}{job.gpus}")
+    optional = {f"-C{job.gpu_type}": job.gpu_type and job.type_as_feature, f"-t{job.time_limit // MINUTE}": job.time_limit,
+                f"--nice={1000 * (len(QOS) - 1 - job.qos)}": not site.multifactor, f"-a0-{job.tasks - 1}": job.tasks > 1,
+                "--borrow=no" if job.run_time % 120 else "--no-requeue": not job.borrows, job.options: job.options}
+    return " ".join(words + [word for word, is_given in optional.items() if is_given])

@@ -100,3 +100,20 @@ bool act_step(struct story *s, char **word)
 	e->author->node = mu_arena_strdup(&s->arena, job->batch_host);
 	return story_ask(s, e);
 }
+
+bool act_checkpoint(struct story *s, char **word)
+{
+	const Mu__JobRow *job = sch_job(s->h.st, story_job(s, word[0]));
+
+	if (!job || job->state != JOB_RUNNING)
+		return s->refused == STORY_ANY_VERDICT || wrong(s, "job %s does not run", word[0]);
+	Mu__Event *e = story_event(s, MU__EVENT__KIND_STEPS_REPORTED);
+	Mu__StepsReported *report = e->steps_reported = NEW(s, Mu__StepsReported, mu__steps_reported__init);
+
+	SET(report, job, job->id);
+	SET(report, attempt, job->attempt);
+	SET(report, checkpoint_sec, UINT32_MAX); /* One in the future counts as made now. */
+	e->author = story_author(s, word);
+	e->author->node = mu_arena_strdup(&s->arena, job->batch_host);
+	return story_ask(s, e);
+}

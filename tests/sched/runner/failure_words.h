@@ -9,5 +9,6 @@ void story_failure(char **word, Mu__AttemptEnded *report);
 /* Reads unable= and health= into REGISTRATION. */
 void story_node_health(struct story *s, char **word, Mu__NodeRegistered *registration);
 bool act_step(struct story *s, char **word);
+bool act_checkpoint(struct story *s, char **word);
 
 #endif

@@ -1,5 +1,5 @@
 """Properties 1, 3 and 4, which one run shows. Each rule here is a sentence of deploy/docs/scheduling.md."""
-from sites import MINUTE
+from layout import MINUTE
 from timeline import Timeline, level, limits_open, run_hold, within_limits
 
 

@@ -7,15 +7,19 @@ import re
 import resource
 import subprocess
 
-import sites
+import layout
 
 STEPS_MAX = 1000  # A job that never starts can have its plan moved for ever.
 Plan = collections.namedtuple("Plan", "start nodes is_claim")
 Run = collections.namedtuple("Run", "job id nodes start")
 # A pending job or array task. KEY is (name, task), and PLAN may be None.
 Waiting = collections.namedtuple("Waiting", "key job id priority eligible plan")
-# Dictionaries by key. WAITING is in the order of the queue, and LEAVING has the IDs of preempted jobs that still hold their nodes.
-Queue = collections.namedtuple("Queue", "running waiting leaving")
+# What a running job has been told: when it gets or got its signal, and when it must have ended.
+Notice = collections.namedtuple("Notice", "signal end")
+Use = collections.namedtuple("Use", "quota used borrowed lent")
+# The first three go by key. WAITING is in the order of the queue, and LEAVING has the IDs of preempted jobs that have ended but still
+# hold their nodes. Where there are quotas, NOTICES go by job ID, and USES by account.
+Queue = collections.namedtuple("Queue", "running waiting leaving notices uses")
 # The scenario runner. With INVARIANTS it also checks its own after each event, which takes several times as long.
 Program = collections.namedtuple("Program", "path invariants cpu_seconds")
 
@@ -31,6 +35,8 @@ class Step:
     before: Queue
     after: Queue
     line: int  # the length of the scenario so far
+    checkpoints: dict  # the time of the last one, by Run
+    has_changed: bool  # a job has finished, or a node was drained or resumed
 
     @functools.cached_property
     def started(self):
@@ -39,6 +45,9 @@ class Step:
     @functools.cached_property
     def victims(self):
         return [key for key in self.before.running if key not in self.after.running]
+
+    def unsaved_since(self, run):
+        return self.checkpoints.get(run, run.start)
 
 
 @functools.cache
@@ -64,15 +73,24 @@ class Cluster:
         self.jobs = {job.name: job for job in site.jobs}
         self.unstarted = {job.name: list(range(job.tasks)) for job in site.jobs}
         self.lines, self.steps, self.failure = [], [], ""
-        self.now, self.queue = 0, Queue({}, {}, {})
+        self.now, self.queue, self.checkpoints = 0, Queue({}, {}, {}, {}, {}), {}
 
-    def read_queue(self):
+    def read_rows(self):
         rows = []
         while (line := self.runner.stdout.readline()) != ".\n":
             if not line or line.startswith("FAILED"):
                 raise RunnerFailed(line + self.runner.stdout.read())
-            rows.append(line.split())
-        self.queue = self.parse(rows)
+            if not line.startswith("line "):  # a refused submission
+                rows.append(line.split())
+        return rows
+
+    def read_queue(self):
+        self.queue = self.parse(self.read_rows())
+        for kind, name, *words in self.read_rows() if self.site.has_quotas else ():
+            if kind == "quota":
+                self.queue.uses[name] = Use(*map(int, words[1:]))
+            elif words[-1] != "-":
+                self.queue.notices[name] = Notice(*map(int, words[-2:]))
         return self.queue
 
     def parse(self, rows):
@@ -94,40 +112,55 @@ class Cluster:
                     plan = parse_plan(plans[index]) if index < len(plans) else None
                     waiting.append(Waiting((name, each), job, number, int(priority), since, plan))
         waiting.sort(key=lambda each: (-each.job.partition.tier, -each.priority, int(each.id), each.key))
-        return Queue(running, {each.key: each for each in waiting}, leaving)
+        return Queue(running, {each.key: each for each in waiting}, leaving, {}, {})
 
-    def decide(self, lines):
-        """Victims leave their nodes at once, and the scheduler then decides again."""
+    def decide(self, lines, has_changed):
+        """Victims use their whole grace time. They then leave their nodes at once, and the scheduler decides again."""
+        show = ["show live", *["show quotas"] * self.site.has_quotas]
         while lines:
             self.lines += [*lines, "decide"]
-            self.runner.stdin.write("\n".join([*lines, "show live", "decide", "show live", ""]))
+            self.runner.stdin.write("\n".join([*lines, *show, "decide", *show, ""]))
             self.runner.stdin.flush()
-            step = Step(self.now, self.read_queue(), self.read_queue(), len(self.lines))
+            step = Step(self.now, self.read_queue(), self.read_queue(), len(self.lines), self.checkpoints, has_changed)
             self.steps.append(step)
-            lines = [f"end {number} signal=15" for number in step.after.leaving.values()]
+            lines, has_changed = [f"end {number} signal=15" for number in step.after.leaving.values()], False
 
     def next_time(self, stops):
         """The next time at which a job ends or arrives, or at which a rule of the manual begins to apply."""
-        times = [*stops, *(run.start + run.job.run_time for run in self.queue.running.values())]
+        times = [*stops, *(time for notice in self.queue.notices.values() for time in notice)]
+        for run in self.queue.running.values():
+            times += [run.start + run.job.run_time, run.start + self.site.minimum_run]
         for waiting in self.queue.waiting.values():
             if waiting.job.partition != self.site.foreign:
                 times += [waiting.eligible, waiting.eligible + self.site.min_age, waiting.eligible + self.site.window]
                 times += [waiting.plan.start] if waiting.plan else []
         return min((time for time in times if time > self.now), default=None)
 
+    def checkpoint_lines(self):
+        """A job that writes checkpoints does so whenever another job is submitted."""
+        saving = [run for run in self.queue.running.values() if run.job.checkpoints and run.id not in self.queue.notices and
+                  run.start + run.job.run_time > self.now]
+        self.checkpoints = self.checkpoints | dict.fromkeys(saving, self.now)
+        return [f"checkpoint {run.id}" for run in saving]
+
     def run(self, first_lines, more_stops, always_cycles):
-        stops = {*more_stops, *(job.submitted for job in self.site.jobs), *(held.end for held in self.site.reservations)}
-        lines, clock = [*first_lines, *sites.setup_lines(self.site)], 0
+        site, drains = self.site, list(layout.drain_lines(self.site))
+        stops = {*more_stops, *(job.submitted for job in site.jobs), *(held.end for held in site.reservations), *dict(drains)}
+        lines, clock = [*first_lines, *layout.setup_lines(site)], 0
         while len(self.steps) < STEPS_MAX:
-            ends = [f"end {run.id}" for run in self.queue.running.values() if run.start + run.job.run_time == self.now]
-            submissions = [sites.submit_line(self.site, job) for job in self.site.jobs if job.submitted == self.now]
-            if submissions and self.site.fresh_priorities:
-                lines += [*tick(self.now - 1 - clock), *submissions, *tick(1), *ends]
+            changes = [f"end {run.id}" for run in self.queue.running.values() if run.start + run.job.run_time == self.now]
+            changes += [line for time, line in drains if time == self.now]
+            submissions = [f"try submit user={job.user} --job-name={job.name} {layout.job_options(site, job)}"
+                           for job in site.jobs if job.submitted == self.now]
+            if submissions and site.fresh_priorities:
+                lines += [*tick(self.now - 1 - clock), *submissions, *tick(1), *changes]
             else:
-                lines += [*tick(self.now - clock), *ends, *submissions]
+                lines += [*tick(self.now - clock), *changes, *submissions]
+            if submissions:
+                lines += self.checkpoint_lines()
             if always_cycles:
                 lines.append("part foreign State=UP")
-            self.decide(lines)
+            self.decide(lines, bool(changes))
             time = self.next_time(stops)
             if time is None:
                 return

@@ -1,20 +1,20 @@
 """Property 5: the victims of a preemption are compared with every other set of running jobs."""
 import itertools
 
-from backfill import is_firm, jobs_ahead, label, respected, share_nodes
+from backfill import is_firm, jobs_ahead, label, respected
 from cluster import Plan
 from timeline import Timeline, level, within_limits
 
 
-def lost_work(runs, now):
-    return sum(run.job.width * run.job.gpus * (now - run.start) for run in runs)
+def lost_work(runs, step):
+    return sum(run.job.width * run.job.gpus * (step.now - step.unsaved_since(run)) for run in runs)
 
 
 class Preemption:
     """A step in which jobs are preempted for the single job CLAIMANT."""
 
     def __init__(self, site, step, claimant):
-        self.site, self.now, self.claimant = site, step.now, claimant
+        self.site, self.step, self.claimant = site, step, claimant
         self.victims = [step.before.running[key] for key in step.victims]
         self.runs = [*step.after.running.values(), *self.victims]
         self.planned = respected(site, claimant, step.after)
@@ -35,7 +35,7 @@ class Preemption:
 
     def least_work(self, candidates):
         sets = itertools.chain.from_iterable(itertools.combinations(candidates, size) for size in range(len(candidates) + 1))
-        return lost_work(next(filter(self.suffice, sorted(sets, key=lambda runs: lost_work(runs, self.now)))), self.now)
+        return lost_work(next(filter(self.suffice, sorted(sets, key=lambda runs: lost_work(runs, self.step)))), self.step)
 
     def judge(self):
         """Returns the kind of violation or None, and the lost work as a multiple of the least or None."""
@@ -54,7 +54,7 @@ class Preemption:
         if self.suffice(lower):
             return "victim of too high a level", None
         least = self.least_work(allowed)
-        return None, lost_work(self.victims, self.now) / least if least else None
+        return None, lost_work(self.victims, self.step) / least if least else None
 
 
 def claimants_of(site, step):
@@ -65,32 +65,6 @@ def claimants_of(site, step):
     return [waiting for waiting in step.after.waiting.values() if waiting.plan and waiting.plan.is_claim], started
 
 
-def can_place(site, step, runs, planned, claimants):
-    """Whether the CLAIMANTS fit beside RUNS and the plans in PLANNED that each has to respect. Those that still wait may move."""
-    if not claimants:
-        return True
-    first, *rest = claimants
-    others = [other for other in planned if other.plan.is_claim or other in respected(site, first, step.after)]
-    for nodes in Timeline(site, runs, others).placements(first.job, first.plan.start):
-        if first.key in step.after.running and nodes != first.plan.nodes:
-            continue
-        if can_place(site, step, runs, [*planned, first._replace(plan=first.plan._replace(nodes=nodes))], rest):
-            return True
-    return False
-
-
-def is_needless(site, step, victim, claimants):
-    """With several CLAIMANTS: whether those on the nodes of VICTIM would find room if it stayed."""
-    holders = {each.key: each.job for each in claimants} | {key: run.job for key, run in step.after.running.items()}
-    victims = [step.before.running[key].job for key in step.victims]
-    if any(sum(map(limit.share, [*victims, *holders.values()])) > limit.amount for limit in site.limits):
-        return False  # One claimant could only preempt after the victims of another had opened its limit.
-    moved = {each.key: each for each in claimants if share_nodes(each.plan, victim)}
-    runs = [run for key, run in step.after.running.items() if key not in moved]
-    planned = [other for other in step.after.waiting.values() if other.plan and other.key not in moved]
-    return can_place(site, step, [*runs, victim], planned, list(moved.values()))
-
-
 def judge(site, steps):
     """Returns the violations as (step, kind, description), and for each preemption the lost work as a multiple of the least."""
     violations, ratios = [], []
@@ -98,14 +72,11 @@ def judge(site, steps):
         if not step.victims:
             continue
         waiting, started = claimants_of(site, step)
-        claimants = [*waiting, *started]
-        if len(waiting) == 1 and not started:
-            kind, ratio = Preemption(site, step, claimants[0]).judge()
-            ratios += [ratio] if ratio else []
-        else:
-            has_needless = any(is_needless(site, step, step.before.running[key], claimants) for key in step.victims)
-            kind = "needless victim among several" if has_needless else None
+        if len(waiting) != 1 or started:
+            continue
+        kind, ratio = Preemption(site, step, waiting[0]).judge()
+        ratios += [ratio] if ratio else []
         if kind:
             victims = ", ".join(step.before.running[key].id for key in step.victims)
-            violations.append((step, kind, f"the victims for {', '.join(map(label, claimants))} are {victims}"))
+            violations.append((step, kind, f"the victims for {label(waiting[0])} are {victims}"))
     return violations, ratios

@@ -3,7 +3,7 @@ import collections
 import itertools
 import math
 
-from sites import CPUS, GPUS
+from layout import CPUS, GPUS
 
 # What a running job, a plan or a reservation holds on each of its nodes.
 Hold = collections.namedtuple("Hold", "nodes start end gpus cpus")

@@ -1,0 +1,94 @@
+/* Preemption has a purpose. A job is preempted only for one of a higher tier or QOS, or is reclaimed for a quota. The
+ * job for which others have been preempted keeps its claim, and starts when they are gone. It is meant for sites on
+ * which nothing but a node's drain or an operator's request takes such a job's place away. */
+#include "proto/value/states.h"
+#include "sched/state/account.h"
+#include "tests/site/checks/check.h"
+
+struct claims {
+	struct mu_map
+	    claimants; /* the IDs of the jobs that had a claim at the last rest; the values mean nothing */
+	bool is_disturbed; /* since then */
+};
+
+static uint32_t highest_tier(const struct sch_state *st, const Mu__JobSpec *spec)
+{
+	uint32_t highest = 0;
+
+	for (size_t i = 0; i < spec->n_partition; i++) {
+		uint32_t tier = sch__part(st, spec->partition[i])->row->conf->priority_tier;
+
+		highest = tier > highest ? tier : highest;
+	}
+	return highest;
+}
+
+static bool outranks(const struct sch_state *st, const Mu__JobRow *by, const Mu__JobRow *victim)
+{
+	if (st->config.preempt_by == SCH_BY_QOS)
+		return sch__qos(st, by->qos)->row->priority > sch__qos(st, victim->qos)->row->priority;
+	return st->config.preempt_by == SCH_BY_PARTITION &&
+	       highest_tier(st, by->spec) > sch__part(st, victim->partition)->row->conf->priority_tier;
+}
+
+static void before(struct story *s, void *self, const struct check_entry *entry)
+{
+	const Mu__Event *event = entry->event;
+	struct claims *claims = self;
+
+	if (event->kind_case != MU__EVENT__KIND_DECIDED) {
+		claims->is_disturbed = claims->is_disturbed ||
+				       event->kind_case == MU__EVENT__KIND_NODE_UPDATE ||
+				       event->kind_case == MU__EVENT__KIND_JOB_SUSPEND ||
+				       event->kind_case == MU__EVENT__KIND_JOB_UPDATE;
+		return;
+	}
+	for (size_t i = 0; i < event->decided->n_preempt; i++) {
+		const Mu__Preempt *order = event->decided->preempt[i];
+		const Mu__JobRow *victim = sch_job(s->h.st, order->job), *by = sch_job(s->h.st, order->by);
+
+		check_count(s, order->reclaims ? "reclaims" : "victims", 1);
+		if (!order->reclaims && !by->het_job && !victim->het_job && !outranks(s->h.st, by, victim))
+			check_fail(s, "job %u is preempted for job %u, which does not outrank it", victim->id,
+				   by->id);
+	}
+}
+
+static void at_rest(struct story *s, void *self)
+{
+	struct claims *claims = self;
+	uint64_t id = 0;
+
+	for (const struct sch_job *job; (job = sch__job_from(s->h.st, id + 1, &id));) {
+		bool had_claim = mu_map_del_u64(&claims->claimants, id) != NULL;
+		const struct sch_job *by =
+		    job->state == JOB_SUSPENDED ? sch__job(s->h.st, job->run->preempted_by) : NULL;
+
+		if (by && by->state == JOB_PENDING && !by->attempt && !by->plan_claim && !by->array &&
+		    !claims->is_disturbed && job->run->preempt_usec == s->h.now_usec)
+			check_fail(s, "job %u is suspended for job %u, which does not start", job->id,
+				   by->id);
+		if (job->state != JOB_PENDING || job->array)
+			continue;
+		/* With quotas, a victim that has come within its own quota is spared. */
+		if (had_claim && !job->plan_claim && !job->attempt && !claims->is_disturbed &&
+		    !s->h.st->accounts.quotas)
+			check_fail(s, "job %u has lost the place for which others were preempted", job->id);
+		if (job->plan_claim && job->plan_start_usec < s->h.now_usec - SCH_USEC)
+			check_fail(s, "the victims of job %u are gone, but it does not start", job->id);
+		if (job->plan_claim)
+			mu_map_put_u64(&claims->claimants, id, claims);
+	}
+	claims->is_disturbed = false;
+}
+
+static void close_claims(void *self)
+{
+	mu_map_clear(&((struct claims *)self)->claimants);
+}
+
+const struct check claims_check = {.state_bytes = sizeof(struct claims),
+				   .before = before,
+				   .at_rest = at_rest,
+				   .close = close_claims,
+				   .only_by_name = true};
