@@ -371,11 +371,6 @@ bool sch__no_more_plans(struct sch_cycle *c, struct sch_queue *q)
 	return !c->st->config.bf_max_job || (q->has_plan_for_nodes && is_all_contested(c, q));
 }
 
-bool sch__has_too_many_plans(const struct sch_cycle *c, const struct sch_queue *q)
-{
-	return c->st->accounts.policy.responsive || q->pool->extra >= c->st->config.bf_max_job;
-}
-
 bool sch__plans_beyond_window(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 			      const struct sch_request *request)
 {

@@ -36,8 +36,6 @@ bool sch__may_add_plan(struct sch_cycle *c, struct sch_queue *q, const struct sc
 		       const struct mu_bits *nodes);
 /* True if no job behind the one that Q has just passed has a plan or can get one. */
 bool sch__no_more_plans(struct sch_cycle *c, struct sch_queue *q);
-/* True if the totals make some job lose its plan. */
-bool sch__has_too_many_plans(const struct sch_cycle *c, const struct sch_queue *q);
 /* Whether the head of Q is planned however far away its start is: if it is the first, or uncontested. */
 bool sch__plans_beyond_window(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 			      const struct sch_request *request);

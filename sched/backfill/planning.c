@@ -240,17 +240,6 @@ static void drop(struct planning *p, struct sch_plan *plan)
 	p->changed = true;
 }
 
-/* Whether PLAN, which is new, may have taken something from the jobs behind it. */
-static bool disturbs(struct planning *p, const struct sch_plan *plan)
-{
-	struct sch_view everything = {
-	    .group = p->view.group, .own = SCH_OWN_ALL, .resv = p->view.resv, .licenses = p->view.licenses};
-
-	if (p->q->pool->plans == p->q->pool->plans_ahead)
-		return false;
-	return p->needs->count || sch__has_too_many_plans(p->c, p->q) || !stands(p, &everything, plan);
-}
-
 /* Plans a task on the first COUNT nodes of c->pick. */
 static void add(struct planning *p, int64_t start_usec, uint32_t count)
 {
@@ -260,7 +249,8 @@ static void add(struct planning *p, int64_t start_usec, uint32_t count)
 
 	keep(p, plan);
 	p->changed = true;
-	if (p->c->settled && disturbs(p, plan))
+	/* It may have taken something from the plans behind it. */
+	if (p->q->pool->plans != p->q->pool->plans_ahead)
 		p->c->settled = false;
 }
 

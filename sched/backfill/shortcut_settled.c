@@ -1,6 +1,7 @@
 /* sched/backfill/shortcut_settled.c: see shortcut_settled.h. */
 #include "sched/backfill/shortcut_settled.h"
 
+#include "proto/base/min_max.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/quota_first.h"
@@ -10,17 +11,37 @@
 /* With more new jobs than this, a cycle is an ordinary one. */
 enum { NEW_JOBS_MAX = 1024, STOP_KEY = 12 };
 
+static bool window_has_moved(const struct sch_state *st)
+{
+	int64_t resolution = MU_MAX(st->config.bf_resolution_usec, SCH_USEC);
+
+	return st->cluster->now_usec / resolution != st->cluster->examined_usec / resolution;
+}
+
+/* A plan on such a node can be good when it is made, and have to move in the next cycle. */
+static bool has_shared_gpus(const struct sch_state *st)
+{
+	struct mu_map_walk walk;
+	uint64_t key = 0;
+
+	mu_map_walk_from_u64(&walk, &st->classes, 0);
+	for (const struct sch_class *class; (class = mu_map_walk_next_u64(&walk, &key));)
+		if (class->sample->sharing)
+			return true;
+	return false;
+}
+
 static bool only_jobs_have_come(const struct sch_state *st)
 {
 	const Mu__ClusterRow *cluster = st->cluster;
 	size_t unsettled = 0;
 
 	if (!st->config.backfill || cluster->cursor || !cluster->examined_pos ||
-	    cluster->change_pos > cluster->examined_pos)
+	    cluster->change_pos > cluster->examined_pos || window_has_moved(st))
 		return false;
 	for (uint32_t i = 0; i < st->part_count; i++)
 		unsettled += st->part[i]->unsettled.count;
-	return unsettled <= NEW_JOBS_MAX;
+	return unsettled <= NEW_JOBS_MAX && !has_shared_gpus(st);
 }
 
 static void make_stop_key(const struct sch_cycle *c, const struct sch_queue *q, uint64_t place, uint8_t *ret)
@@ -54,11 +75,7 @@ static void add_new_job(struct sch_cycle *c, struct sch_job *job, struct sch_new
 struct sch_new_jobs sch__find_new_jobs(struct sch_cycle *c)
 {
 	const struct sch_state *st = c->st;
-	int64_t resolution =
-	    st->config.bf_resolution_usec > SCH_USEC ? st->config.bf_resolution_usec : SCH_USEC;
-	bool window_has_moved = c->now_usec / resolution != st->cluster->examined_usec / resolution;
-	struct sch_new_jobs found = {.retries = window_has_moved || sch__min_age_usec(st) ||
-						st->accounts.policy.responsive};
+	struct sch_new_jobs found = {.retries = sch__min_age_usec(st) || st->accounts.policy.responsive};
 	struct mu_map_walk walk;
 	uint64_t key = 0;
 
@@ -93,8 +110,10 @@ static bool lacks_plan(struct sch_cycle *c, struct sch_queue *q, const struct sc
 bool sch__is_unchanged(struct sch_cycle *c, struct sch_new_jobs *new_jobs, struct sch_queue *q,
 		       const struct sch_job *job)
 {
+	/* A row has the reason of one partition only. */
 	if (job->reason != REASON_None)
-		return c->settled && !(new_jobs->retries && lacks_plan(c, q, job));
+		return c->settled && job->shape->part_count == 1 &&
+		       !(new_jobs->retries && lacks_plan(c, q, job));
 	if (new_jobs->left)
 		new_jobs->left--;
 	return false;
