@@ -23,12 +23,14 @@ struct sum {
 	struct sch_amounts total, most; /* MOST: on one node */
 	int64_t length_usec;		/* these two: of a sum beside the plans */
 	uint64_t load_version;
+	bool has_yielding_plan; /* of a sum in the gaps */
 };
 
 struct size_class {
-	struct sum now;	      /* whatever is planned */
-	struct mu_bits nodes; /* that make up that sum */
-	struct mu_map sums;   /* beside the plans ahead, the longest first */
+	struct sum now;	       /* whatever is planned */
+	struct mu_bits nodes;  /* that make up that sum */
+	struct mu_map sums;    /* beside the plans ahead, the longest first */
+	struct mu_map in_gaps; /* beside those that do not yield; by QOS, and then likewise */
 };
 
 struct sch_totals {
@@ -43,6 +45,7 @@ static void forget_sums(struct sch_totals *totals)
 {
 	for (struct size_class *k = totals->by_class; k < totals->by_class + SCH_SIZE_CLASSES; k++) {
 		mu_map_clear(&k->sums);
+		mu_map_clear(&k->in_gaps);
 		mu_bits_free(&k->nodes);
 		k->now = (struct sum){0};
 	}
@@ -183,31 +186,48 @@ bool sch__may_fit_now(struct sch_cycle *c, struct sch_queue *q, const struct sch
 	return covers(add_up_beside_plans(c, k, sch__size_class(least), length_usec), least);
 }
 
+/* The sum in the gaps for the job's QOS and length. If an earlier one already does not cover LEAST, that one. */
+static const struct sum *sum_in_gaps(struct sch_cycle *c, struct sch_queue *q, struct size_class *k,
+				     const struct sch_job *job, const struct sch_minimum *least)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	int64_t length_usec = sch__length(sch__job_limit_in(job, q->part));
+	uint8_t key[2 * sizeof(uint64_t)];
+	const uint8_t *found = NULL;
+	size_t found_len = 0;
+
+	mu_put_be64(key, (uintptr_t)job->qos);
+	mu_put_be64(key + sizeof(uint64_t), (uint64_t)(INT64_MAX - length_usec));
+	struct sum *sum = mu_map_seek(&k->in_gaps, key, sizeof key, 0, &found, &found_len);
+
+	if (sum && mu_get_be64(found) == mu_get_be64(key) &&
+	    (!covers(sum, least) ||
+	     (sum->length_usec == length_usec && sum->load_version == c->load_version)))
+		return sum;
+	sum = mu_arena_alloc(c->arena, sizeof(*sum));
+	*sum = (struct sum){.length_usec = length_usec, .load_version = c->load_version};
+	mu_bits_copy(&nodes, &k->nodes);
+	sum->has_yielding_plan =
+	    sch__gap_nodes(sch__cycle_line(c), job, q->part, length_usec, SCH_SEE_ONLY_AHEAD, &nodes);
+	add_up(c, &nodes, sch__size_class(least), NULL, sum);
+	mu_map_put(&k->in_gaps, key, sizeof key, sum);
+	return sum;
+}
+
 bool sch__may_fill_gap(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 		       const struct sch_minimum *least)
 {
-	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
-
 	if (c->st->config.preempt_by == SCH_BY_NOTHING || !q->pool->plans_ahead)
 		return false;
 	if (!sch__takes_shortcuts(c->st) || may_have_plan_ahead(c, job))
 		return true;
-	const struct size_class *k = class_of(c, q, sch__size_class(least));
+	struct size_class *k = class_of(c, q, sch__size_class(least));
 
 	if (!covers(&k->now, least) || !sch__is_gap_filler(c->st, job, q->part))
 		return false;
-	int64_t length = sch__length(sch__job_limit_in(job, q->part));
-	struct sum *sum = SCH_MEMO(c, struct sum, SCH_ASK_TOTALS_IN_GAPS, (uintptr_t)k, (uintptr_t)job->qos,
-				   (uint64_t)length, c->load_version, sch__cycle_line(c)->epoch);
+	const struct sum *sum = sum_in_gaps(c, q, k, job, least);
 
-	if (!sum->is_known) {
-		mu_bits_copy(&nodes, &q->part->nodes);
-		mu_bits_and(&nodes, &c->available);
-		if (sch__gap_nodes(c->line, job, q->part, length, SCH_SEE_ONLY_AHEAD, &nodes))
-			add_up(c, &nodes, sch__size_class(least), NULL, sum);
-		sum->is_known = true;
-	}
-	return covers(sum, least);
+	return sum->has_yielding_plan && covers(sum, least);
 }
 
 bool sch__may_preempt(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
