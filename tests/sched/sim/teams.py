@@ -53,7 +53,6 @@ MISTAKES = [
 # minutes and the younger for 50.
 RECLAIM = "team,submit,duration,gpus\nolder,0,10000,4\nyounger,900,10000,4\nowner,3900,600,4\n"
 QUOTA = ["--set", "account:Owner:QuotaTRES=gres/gpu=4"]
-HALF_HOURLY = ["--checkpoint-interval", "30", "--set", "account:older:QuotaTRES=gres/gpu=4"]
 HOURLY = ["--checkpoint-interval", "1:00:00"]
 
 
@@ -112,7 +111,8 @@ class Teams(unittest.TestCase):
         self.assertEqual(self.runs(), [("owner", 4, 3900, 4500), ("older", 4, 0, 10000), ("older", 4, 10000, 20000)])
 
     def test_checkpoints_in_sim(self):
-        for options, victim, lost_sec, end in (([], "younger", 3000, 14500), (HALF_HOURLY, "younger", 1200, 12700)):
+        """Without checkpoints the younger job loses less, and with them the older one."""
+        for options, victim, lost_sec, end in (([], "younger", 3000, 14500), (HOURLY, "older", 300, 10900)):
             with self.subTest(victim):
                 self.sim(RECLAIM, *QUOTA, *options)
                 self.assertIn((victim, 4, 4500, end), self.runs())
@@ -124,7 +124,7 @@ class Teams(unittest.TestCase):
     def test_checkpoints_in_whatif(self):
         """The history has no quotas. Its last job only makes it long enough."""
         self.sim(RECLAIM + "late,20000,1,1\n", "--into", "archive")
-        for options, victim, lost_sec, end in (([], "younger", 3000, 14500), (HALF_HOURLY, "younger", 1200, 12700)):
+        for options, victim, lost_sec, end in (([], "younger", 3000, 14500), (HOURLY, "older", 300, 10900)):
             with self.subTest(victim):
                 report = json.loads(self.history("whatif", "archive", "--from", "@1", "--jobs", "--replays", "0",
                                                  "--set", "account:owner:QuotaTRES=gres/gpu=4", *options).stdout)

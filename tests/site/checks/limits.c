@@ -56,8 +56,14 @@ static int64_t group_limit(const Mu__Limits *limits, const char *tres)
 }
 
 /* A limit of the job's QOS takes the place of the same one of its associations. */
-static void check_association(struct story *s, const Mu__JobRow *started, const struct sch_assoc *assoc,
-			      const Mu__Limits *of_qos)
+static bool qos_limits_gpus(const struct story *s, const Mu__JobRow *job)
+{
+	const struct sch_qos *qos = sch__qos(s->h.st, job->qos);
+
+	return qos && group_limit(qos->row->limits, "gres/gpu") >= 0;
+}
+
+static void check_association(struct story *s, const Mu__JobRow *started, const struct sch_assoc *assoc)
 {
 	const Mu__Limits *limits = assoc->row->limits;
 	struct use sum = {0};
@@ -70,11 +76,14 @@ static void check_association(struct story *s, const Mu__JobRow *started, const 
 			continue;
 		struct use use = use_of(job);
 
+		if (job->start_pos == started->start_pos &&
+		    qos_limits_gpus(s, job)) /* It may have come second. */
+			use.gpus = 0;
 		sum = (struct use){sum.jobs + 1, sum.cpus + use.cpus, sum.gpus + use.gpus};
 	}
 	check_amount(s, started, "GrpJobs", sum.jobs, limits->has_grp_jobs ? limits->grp_jobs : -1);
 	check_amount(s, started, "GrpTRES of CPUs", sum.cpus, group_limit(limits, "cpu"));
-	if (use_of(started).gpus && group_limit(of_qos, "gres/gpu") < 0)
+	if (use_of(started).gpus && !qos_limits_gpus(s, started))
 		check_amount(s, started, "GrpTRES of GPUs", sum.gpus, group_limit(limits, "gres/gpu"));
 }
 
@@ -85,8 +94,10 @@ static void check_start(struct story *s, const Mu__JobRow *started)
 	int64_t of_user = 0, of_array = 0;
 	uint64_t id = 0;
 
+	if (!s->h.st->accounts.policy.limits)
+		return;
 	for (const struct sch_assoc *a = sch__assoc(s->h.st, started->assoc); a; a = a->parent)
-		check_association(s, started, a, of_qos);
+		check_association(s, started, a);
 	for (const Mu__JobRow *job; (job = next_running(s, &id));) {
 		of_user += job->uid == started->uid && sch__same(job->qos, started->qos);
 		of_array += job->array_job == started->array_job;
