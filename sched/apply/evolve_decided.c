@@ -323,8 +323,8 @@ static bool reason(struct sch_ev *ev, const Mu__ReasonSet *r)
 	return again;
 }
 
-/* True when a plan that stood is another one now: what it kept may serve others. Also for a plan on shared GPUs,
- * whose shares the next cycle may divide among them in another way. */
+/* True when a plan that stood is another one now: what it kept may serve others. Also for any plan where GPUs are
+ * shared, because the next cycle may divide them in another way. */
 static bool plan(struct sch_ev *ev, const Mu__PlanSet *p)
 {
 	struct sch_job *j = sch__job(ev->st, p->job);
@@ -336,7 +336,7 @@ static bool plan(struct sch_ev *ev, const Mu__PlanSet *p)
 	sch__plan_set_detail(ev->st, j, p->detail);
 	j->plan_claim = p->claim && p->start_usec;
 	sch__touch(ev->st, &j->rec);
-	return stood || (p->n_gpu_set && sch__since(ev->st, SCH_LEVEL_SHARED_GPU_PLANS));
+	return stood || (sch__since(ev->st, SCH_LEVEL_SHARED_GPU_PLANS) && sch__has_shared_gpus(ev->st));
 }
 
 static void stop(struct sch_ev *ev, const Mu__Stop *s)

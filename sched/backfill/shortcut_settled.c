@@ -5,6 +5,7 @@
 #include "sched/backfill/memo.h"
 #include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/quota_first.h"
+#include "sched/gres/gpu_shares.h"
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
 
@@ -18,19 +19,6 @@ static bool window_has_moved(const struct sch_state *st)
 	return st->cluster->now_usec / resolution != st->cluster->examined_usec / resolution;
 }
 
-/* A plan on such a node can be good when it is made, and have to move in the next cycle. */
-static bool has_shared_gpus(const struct sch_state *st)
-{
-	struct mu_map_walk walk;
-	uint64_t key = 0;
-
-	mu_map_walk_from_u64(&walk, &st->classes, 0);
-	for (const struct sch_class *class; (class = mu_map_walk_next_u64(&walk, &key));)
-		if (class->sample->sharing)
-			return true;
-	return false;
-}
-
 static bool only_jobs_have_come(const struct sch_state *st)
 {
 	const Mu__ClusterRow *cluster = st->cluster;
@@ -41,7 +29,8 @@ static bool only_jobs_have_come(const struct sch_state *st)
 		return false;
 	for (uint32_t i = 0; i < st->part_count; i++)
 		unsettled += st->part[i]->unsettled.count;
-	return unsettled <= NEW_JOBS_MAX && !has_shared_gpus(st);
+	/* A plan on shared GPUs can be good when it is made, and have to move in the next cycle. */
+	return unsettled <= NEW_JOBS_MAX && !sch__has_shared_gpus(st);
 }
 
 static void make_stop_key(const struct sch_cycle *c, const struct sch_queue *q, uint64_t place, uint8_t *ret)

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "proto/base/map_walk.h"
 #include "proto/config/conf_shares.h"
 #include "proto/value/hostlist.h"
 
@@ -11,6 +12,18 @@ enum sch_share_kind sch__share_kind(const char *name)
 	return sch__same(name, "shard") ? SCH_SHARE_SHARD
 	       : sch__same(name, "mps") ? SCH_SHARE_MPS
 					: SCH_SHARE_NONE;
+}
+
+bool sch__has_shared_gpus(const struct sch_state *st)
+{
+	struct mu_map_walk walk;
+	uint64_t key = 0;
+
+	mu_map_walk_from_u64(&walk, &st->classes, 0);
+	for (const struct sch_class *class; (class = mu_map_walk_next_u64(&walk, &key));)
+		if (class->sample->sharing)
+			return true;
+	return false;
 }
 
 /* ---- the layout ---- */

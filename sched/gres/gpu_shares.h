@@ -11,6 +11,9 @@
 /* SCH_SHARE_NONE unless NAME, which may be NULL, is shard or mps. */
 enum sch_share_kind sch__share_kind(const char *name);
 
+/* Whether any node has a layout. */
+bool sch__has_shared_gpus(const struct sch_state *st);
+
 /* The layout of ROW's shares, to be freed with free(); NULL if it has none. */
 struct sch_sharing *sch__sharing_new(const Mu__NodeRow *row);
 
