@@ -227,7 +227,7 @@ enum sch_level {
 	SCH_LEVEL_FIELDS_OF_6 = 6,
 	/* A request also reaches the tasks of an array that its own effects have split off (aftercorr). */
 	SCH_LEVEL_FOLLOW_SPLIT_TASKS = 6,
-	/* A job is protected longer after each reclaim, a waiting reclaim is reviewed by its account's use, and the jobs of
+	/* Any job of an account that borrows may be reclaimed, a job is protected longer after each reclaim, and the jobs of
 	 * one quota are packed together. PreemptParameters=share_idle acts. */
 	SCH_LEVEL_RECLAIM_BY_AMOUNT = 6,
 	/* A job tries partitions of equal rank in the order in which it names them, and may preempt in each. */

@@ -4,6 +4,7 @@
  * goes on from the state alone. deploy/docs/architecture.md has the invariants and the costs. */
 #include "sched/backfill/charges.h"
 #include "sched/backfill/expiry.h"
+#include "sched/backfill/leaving.h"
 #include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/planning.h"
 #include "sched/backfill/quota_first.h"
@@ -165,6 +166,7 @@ static bool schedule(struct sch_cycle *c)
 
 	sch__plan_bounds_open(c);
 	sch__charge_promises(c);
+	sch__find_jobs_left_to_finish(c);
 	sch__drop_closed_plans(c);
 
 	/* 3. Keep the promises: start the jobs that resume after a fault, and those that have preempted others. */

@@ -1,6 +1,7 @@
 /* sched/backfill/leaving.c: see leaving.h. */
 #include "sched/backfill/leaving.h"
 
+#include "sched/backfill/charges.h"
 #include "sched/state/queue.h"
 #include "sched/state/rows_job.h"
 
@@ -47,6 +48,36 @@ const struct sch_list *sch__leaving(struct sch_cycle *c)
 	c->steps += holds / ITEMS_PER_STEP;
 	c->setup += holds / ITEMS_PER_STEP;
 	return c->leaving;
+}
+
+static void leave_if_ends_by(struct sch_cycle *c, struct sch_job *job, int64_t at_usec, struct mu_map *found)
+{
+	const struct sch_holding *holding = sch__quota_holding(c->ledger->tree, job);
+
+	if (!holding || sch__ledger_counts_as_gone(c->ledger, holding) ||
+	    sch__line_end_usec(job) + sch__over_time_sec(c->st, job) * SCH_USEC > at_usec ||
+	    mu_map_put_u64(found, job->id, c))
+		return;
+	sch__leaving(c);
+	add_from_state(c, job);
+	sch__ledger_add_staying(c->ledger, &holding->load, -1);
+	sch__notes(c, sch__plan_group(job))->is_taken = true;
+}
+
+void sch__find_jobs_left_to_finish(struct sch_cycle *c)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map found = {0};
+
+	for (size_t i = 0; c->ledger && i < c->charges.count; i++) {
+		const struct sch_plan *claim = ((const struct sch_charge *)c->charges.v[i])->claim;
+
+		for (uint32_t k = 0; claim && k < claim->count; k++, c->steps++) {
+			const struct sch_node *n = claim->pick[k].node;
+
+			for (uint32_t h = 0; h < n->hold_count; h++)
+				leave_if_ends_by(c, n->hold[h].job, claim->start_usec, &found);
+		}
+	}
 }
 
 void sch__remove_leaving(struct sch_cycle *c, enum sch_removal removal)

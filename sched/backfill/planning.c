@@ -89,7 +89,7 @@ static void count_plans(struct sch_cycle *c, const struct sch_job *job, int sign
 	sch__count_plans(c, q, job, sign * (int)plans.count);
 	if (counts_as_ahead(c, q, job))
 		sch__count_plans_ahead(q, job, sign * (int)plans.count);
-	if (sch__cycle_has_passed(c, q, job))
+	if ((plans.claims && sign < 0) || sch__cycle_has_passed(c, q, job))
 		sch__line_forget(c->line);
 }
 
@@ -236,6 +236,8 @@ static void drop(struct planning *p, struct sch_plan *plan)
 {
 	if (plan->firm_key && !plan->is_new && p->q->pool->plans_ahead > 1)
 		p->c->awaits_plans_ahead = true;
+	if (plan->claim)
+		sch__line_forget(p->c->line);
 	sch__line_unplan(p->c->line, plan);
 	p->changed = true;
 }

@@ -2,20 +2,25 @@
 #include "sched/backfill/quota_first.h"
 
 #include "sched/backfill/charges.h"
+#include "sched/backfill/memo.h"
 #include "sched/backfill/quota_order.h"
 #include "sched/backfill/visit.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 
-/* The associations share so many looks at jobs that cannot start. A search for victims counts as several. */
-enum { MISSES_MAX = 2000, MISSES_PER_SEARCH = 8, CLAIMS_PER_ARRAY_MAX = 256 };
+/* The associations share so many looks at jobs that cannot start, and so many searches for victims that fail. */
+enum { MISSES_SHARED = 2000, MISSES_EACH_MIN = 8 };
+enum { SEARCHES_SHARED = 250, SEARCHES_EACH_MIN = 2, SEARCHES_MAX = 500 };
+enum { CLAIMS_PER_ARRAY_MAX = 256 };
 
 /* The place in the list of one association. */
 struct cursor {
 	const struct sch_job *job;
 	uint8_t key[SCH_QUOTA_QUEUE_KEY];
-	uint32_t misses;
+	uint32_t misses, searches;
 };
+
+enum result { SERVED, MISSED, SEARCHED_IN_VAIN };
 
 /* One job with one kind of standing. */
 struct candidate {
@@ -25,6 +30,7 @@ struct candidate {
 	const struct sch_part *part[SCH_PARTS_PER_JOB]; /* in the order in which it tries them */
 	uint32_t part_count;
 	bool had_standing;
+	bool has_searched; /* as far as the job shows; a shortcut may have saved the work */
 };
 
 /* ---- one job ---- */
@@ -44,6 +50,12 @@ static void list_partitions(struct candidate *candidate)
 		candidate->part[at] = part;
 		candidate->part_count++;
 	}
+}
+
+static bool lacks_only_room(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
+{
+	return sch__queue_is_open(q) && !sch__cycle_obstacle(c, job, q->part) &&
+	       !sch__cycle_request(c, job, q->part)->reason;
 }
 
 /* Starts a task, or with RECLAIMS makes a further claim, in the first partition and type of GPU where that works. */
@@ -70,6 +82,8 @@ static bool try_each_option(struct candidate *candidate, bool reclaims)
 			if (reclaims &&
 			    sch__delays_quota_waiter(c, candidate->job, q->part, &option[k].load, end))
 				continue;
+			if (reclaims && lacks_only_room(c, q, candidate->job))
+				candidate->has_searched = true;
 			if (reclaims ? sch__reclaim(c, q, &rights, candidate->job)
 				     : sch__start_if_fits(c, q, &rights, candidate->job))
 				return true;
@@ -83,24 +97,24 @@ static bool is_used_up(const struct sch_cycle *c)
 	return c->decision.bytes && sch__cycle_exhausted(c);
 }
 
-/* Returns the misses that it counts as. */
-static uint32_t serve(struct sch_cycle *c, const struct sch_job *job, enum sch_standing_kind kind)
+static enum result serve(struct sch_cycle *c, const struct sch_job *job, enum sch_standing_kind kind,
+			 bool may_reclaim)
 {
 	struct candidate candidate = {.c = c, .job = job, .kind = kind};
 
 	if (sch__rare(job)->resv_want)
-		return 1;
+		return MISSED;
 	list_partitions(&candidate);
 	while (!sch__all_started(c, job) && !is_used_up(c) && try_each_option(&candidate, false))
 		;
 	uint32_t claims = sch__cycle_plans(c, job).claims;
 
-	while (candidate.had_standing && claims < sch__tasks_ready(c, job) && claims < CLAIMS_PER_ARRAY_MAX &&
-	       !is_used_up(c) && try_each_option(&candidate, true))
+	while (may_reclaim && candidate.had_standing && claims < sch__tasks_ready(c, job) &&
+	       claims < CLAIMS_PER_ARRAY_MAX && !is_used_up(c) && try_each_option(&candidate, true))
 		claims++;
 	if (claims || sch__tasks_started(c, job))
-		return 0;
-	return candidate.had_standing ? MISSES_PER_SEARCH : 1;
+		return SERVED;
+	return candidate.has_searched ? SEARCHED_IN_VAIN : MISSED;
 }
 
 int64_t sch__preview_within_quota(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
@@ -179,22 +193,34 @@ static void open_cursors(struct sch_cycle *c, const struct mu_map *jobs, enum sc
 	}
 }
 
+static size_t part_of(size_t shared, size_t among, size_t least)
+{
+	return among && shared / among > least ? shared / among : least;
+}
+
 static void serve_in_queue_order(struct sch_cycle *c, const struct mu_map *jobs, enum sch_standing_kind kind)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map next = {0};
 	uint64_t key = 0;
 
 	open_cursors(c, jobs, kind, &next);
-	size_t misses_each = next.count ? MISSES_MAX / next.count : 0;
+	size_t misses_each = part_of(MISSES_SHARED, next.count, MISSES_EACH_MIN);
+	size_t searches_each = part_of(SEARCHES_SHARED, next.count, SEARCHES_EACH_MIN), searches = 0;
 
 	for (struct cursor *cursor; !is_used_up(c) && (cursor = mu_map_next_u64(&next, key, &key));) {
 		uint32_t assoc = cursor->job->assoc;
+		bool may_reclaim = cursor->searches < searches_each && searches < SEARCHES_MAX;
+		enum result result = serve(c, cursor->job, kind, may_reclaim);
 
+		if (result != SERVED)
+			cursor->misses++;
+		if (result == SEARCHED_IN_VAIN) {
+			cursor->searches++;
+			searches++;
+		}
 		mu_map_del_u64(&next, key);
-		cursor->misses += serve(c, cursor->job, kind);
 		cursor->job = sch__quota_next_queued(jobs, cursor->key, SCH_QUOTA_QUEUE_KEY);
-		if (cursor->job && cursor->job->assoc == assoc &&
-		    (cursor->misses < MISSES_PER_SEARCH || cursor->misses < misses_each))
+		if (cursor->job && cursor->job->assoc == assoc && cursor->misses < misses_each)
 			mu_map_put_u64(&next, cursor->job->queue_key, cursor);
 	}
 }
@@ -205,6 +231,8 @@ bool sch__serve_within_quotas(struct sch_cycle *c)
 	const Mu__Config *config = sch__conf(c->st);
 	bool refuses_by_default = config->has_job_requeue && !config->job_requeue;
 
+	if (c->decision.stops.count || c->decision.lost.count) /* Those change what accounts have borrowed. */
+		return false;
 	serve_in_queue_order(c, &tree->queued, SCH_WITHIN_OWN_QUOTA);
 	if (tree->is_nested)
 		serve_in_queue_order(c, &tree->queued, SCH_WITHIN_PARENT_QUOTA);
@@ -212,5 +240,5 @@ bool sch__serve_within_quotas(struct sch_cycle *c)
 			     SCH_IN_PLACE_OF_OWN);
 	if (c->ledger->has_shares)
 		serve_in_queue_order(c, &tree->queued, SCH_WITHIN_SHARE);
-	return !is_used_up(c) && !c->decision.preemptions.count && !c->decision.stops.count;
+	return !is_used_up(c) && !c->decision.preemptions.count;
 }

@@ -87,13 +87,16 @@ static void set_on_nodes(struct sch_cycle *c, const struct sch_victim *v, bool i
 	for (const struct sch_held *held = v->held; held < v->held + v->held_count; held++, c->steps++) {
 		const struct sch_alloc *a = held->alloc;
 		struct sch_room *room = sch__overlay_own(&c->overlay, a->node, c->arena);
+		bool exclusive = held->job->exclusive;
 
-		if (v->how == SCH_PREEMPT_SUSPEND)
-			(is_removed ? sch__room_park : sch__room_unpark)(room, a->node, a,
-									 held->job->exclusive);
+		if (v->how == SCH_PREEMPT_SUSPEND && is_removed)
+			sch__room_park(room, a->node, a, exclusive);
+		else if (v->how == SCH_PREEMPT_SUSPEND)
+			sch__room_unpark(room, a->node, a, exclusive);
+		else if (is_removed)
+			sch__room_give(room, a->node, a, exclusive);
 		else
-			(is_removed ? sch__room_give : sch__room_take)(room, a->node, a,
-								       held->job->exclusive);
+			sch__room_take(room, a->node, a, exclusive);
 		sch__line_lift(line, a->node, held->job, is_removed);
 	}
 }

@@ -115,10 +115,16 @@ static void repay(struct sch_cycle *c, const struct sch_victim *v)
 }
 
 /* As sch__overdraft, beside the victims that have repaid so far. */
+static int64_t any_overdraft_by(struct search *s, const struct sch_victim *v)
+{
+	return s->c->ledger ? sch__overdraft(s->c->ledger, &s->question->scope->rights.standing, &v->load)
+			    : 0;
+}
+
+/* The same, as far as the search allows it yet. */
 static int64_t overdraft_by(struct search *s, const struct sch_victim *v)
 {
-	int64_t overdraft =
-	    s->c->ledger ? sch__overdraft(s->c->ledger, &s->question->scope->rights.standing, &v->load) : 0;
+	int64_t overdraft = any_overdraft_by(s, v);
 
 	return overdraft && !s->may_overdraw ? SCH_NOT_BORROWED : overdraft;
 }
@@ -160,8 +166,12 @@ static struct cost cost_of(struct victim_set set, int64_t overdraft)
 
 	for (uint32_t i = 0; i < set.count; i++)
 		cost.rank = set.v[i]->rank > cost.rank ? set.v[i]->rank : cost.rank;
-	for (uint32_t i = 0; i < set.count; i++)
-		*(set.v[i]->rank == cost.rank ? &cost.work : &cost.lower_work) += set.v[i]->work;
+	for (uint32_t i = 0; i < set.count; i++) {
+		if (set.v[i]->rank == cost.rank)
+			cost.work += set.v[i]->work;
+		else
+			cost.lower_work += set.v[i]->work;
+	}
 	return cost;
 }
 
@@ -549,19 +559,17 @@ static struct victim_set find_useful(struct search *s, bool *ret_some_overdraw)
 	struct victim_set useful = {mu_arena_reserve(s->c->arena, (s->list->count + 1) * sizeof(void *)), 0};
 
 	s->id = ++s->list->marks;
-	s->may_overdraw = true;
 	for (struct sch_victim *v = s->list->v; v < s->list->v + s->list->count; v++) {
 		if (!(s->question->frees_limits || sch__victim_holds_any(v, &s->allowed)) ||
 		    sch__read_notes(s->c, v->job->id)->is_taken || !(v->reclaims || yields_to_all(s, v)))
 			continue;
-		v->overdraft = overdraft_by(s, v);
+		v->overdraft = any_overdraft_by(s, v);
 		if (v->overdraft == SCH_NOT_BORROWED)
 			continue;
 		*ret_some_overdraw = *ret_some_overdraw || v->overdraft;
 		v->useful_in = s->id;
 		useful.v[useful.count++] = v;
 	}
-	s->may_overdraw = false;
 	s->c->steps += s->list->count / ITEMS_PER_STEP;
 	return useful;
 }
@@ -610,6 +618,8 @@ bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *sear
 		*scratch[i] = mu_arena_reserve(c->arena, (useful.count + 1) * sizeof(void *));
 	bool found = (useful.count || kind == SCH_BORROWING_JOBS) && search_among(&s, some_overdraw);
 
+	for (uint32_t i = 0; found && i < s.best.count; i++)
+		s.best.v[i]->is_off_claim = !sch__victim_holds_any(s.best.v[i], &s.used);
 	if (found)
 		*ret = (struct sch_victims){s.best.v, s.best.count, s.gone_usec};
 	else
@@ -634,6 +644,8 @@ static void add_order(struct sch_cycle *c, const struct sch_victim *v, const str
 	SCH_SET(order, how, v->how);
 	SCH_SET(order, reclaims, v->reclaims);
 	SCH_SET(order, not_before_usec, v->not_before_usec);
+	if (v->not_before_usec && sch__since(c->st, SCH_LEVEL_RECLAIM_BY_AMOUNT))
+		SCH_SET(order, for_amount, v->is_off_claim);
 	if (v->how != SCH_PREEMPT_SUSPEND)
 		SCH_SET(order, grace_sec, v->grace_usec / SCH_USEC);
 	sch__decision_add(c, &c->decision.preemptions, order, v->reclaims ? 40 : 24, 1 + v->held_count);

@@ -295,12 +295,26 @@ static void spare(struct sch_ev *ev, struct sch_job *const *victims, size_t coun
 		drop_claims_on(ev, &nodes);
 }
 
-static void spare_by_released_rule(struct sch_ev *ev)
+static void review_waiting_victims(struct sch_ev *ev)
 {
 	struct sch_job **spared = NULL;
-	size_t count = sch__released_victims_to_spare(ev->st, ev->arena, &spared);
+	size_t count = sch__since(ev->st, SCH_LEVEL_RECLAIM_BY_AMOUNT)
+			   ? sch__victims_to_spare(ev->st, ev->arena, &spared)
+			   : sch__released_victims_to_spare(ev->st, ev->arena, &spared);
 
 	spare(ev, spared, count);
+}
+
+/* Whether the job that has chosen J needs it, whichever nodes are claimed. */
+static bool is_wanted_anywhere(const struct sch_state *st, const struct sch_job *j)
+{
+	const struct sch_job *by = sch__job(st, j->run->reclaim.by);
+
+	if (!by)
+		return false;
+	if (sch__since(st, SCH_LEVEL_RECLAIM_BY_AMOUNT))
+		return j->run->reclaim.for_amount && by->plan_claim;
+	return j->run->reclaim.for_amount ? !mu_job_state_ended(by->state) : by->plan_claim;
 }
 
 /* Other claims may count on what J frees beyond the needs of the job that chose it. */
@@ -308,9 +322,8 @@ static bool is_still_wanted(const struct sch_state *st, const struct sch_job *j,
 			    const struct mu_bits *claimed)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
-	const struct sch_job *by = sch__job(st, j->run->reclaim.by);
 
-	if (by && (j->run->reclaim.for_amount ? !mu_job_state_ended(by->state) : by->plan_claim))
+	if (is_wanted_anywhere(st, j))
 		return true;
 	add_nodes_of(st, j, &nodes);
 	return mu_bits_intersects(&nodes, claimed);
@@ -345,7 +358,6 @@ void sch__preempted(struct sch_ev *ev, const Mu__Preempt *p)
 void sch__preempt_exempts_end(struct sch_ev *ev)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits claimed = {0};
-	struct sch_ledger *ledger = NULL;
 	uint8_t held[12] = {0}; /* the key of the last reclaim that has to wait */
 
 	/* A loaded state lacks the plain exemptions that are overdue, so those must not decide which reclaims a tick reaches. */
@@ -369,17 +381,12 @@ void sch__preempt_exempts_end(struct sch_ev *ev)
 			continue;
 		}
 		if (!reclaims++) {
-			if (sch__since(ev->st, SCH_LEVEL_RECLAIM_BY_AMOUNT))
-				ledger = sch__ledger_open_for_signals(ev->st, ev->arena);
-			else
-				spare_by_released_rule(ev);
+			review_waiting_victims(ev);
 			add_claimed_nodes(ev, &claimed);
 		}
-		if (!j->run->reclaim.due_usec || !is_still_wanted(ev->st, j, &claimed))
-			set_reclaim(ev->st, j, (struct sch_reclaim){0});
-		else if (ledger && !sch__reclaim_still_holds(ledger, j))
-			spare(ev, &j, 1);
-		else
+		if (j->run->reclaim.due_usec && is_still_wanted(ev->st, j, &claimed))
 			reclaim_now(ev, j, j->run->reclaim);
+		else
+			set_reclaim(ev->st, j, (struct sch_reclaim){0});
 	}
 }

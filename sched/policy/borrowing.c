@@ -2,6 +2,7 @@
 #include "sched/policy/borrowing.h"
 
 #include "proto/base/map_walk.h"
+#include "sched/policy/released_reclaim.h"
 #include "sched/policy/subset_sum.h"
 #include "sched/state/account.h"
 #include "sched/state/het_lookup.h"
@@ -9,7 +10,7 @@
 
 /* ---- jobs ---- */
 
-void sch__running_load(const struct sch_ledger *ledger, const struct sch_job *job, struct sch_quota_load *ret)
+void sch__running_load(struct sch_ledger *ledger, const struct sch_job *job, struct sch_quota_load *ret)
 {
 	*ret = (struct sch_quota_load){0};
 	for (uint32_t k = 0; k < sch__het_size(job); k++) {
@@ -20,11 +21,13 @@ void sch__running_load(const struct sch_ledger *ledger, const struct sch_job *jo
 		if (holding)
 			sch__load_merge(ledger, ret, &holding->load);
 	}
+	if (!sch__since(ledger->st, SCH_LEVEL_RECLAIM_BY_AMOUNT))
+		ret->covered_by = sch__released_cover(ledger, job);
 }
 
 /* What HOLDER's jobs that are not leaving hold of TRES T, and in AMOUNTS that of each one that may go. */
-static int64_t list_amounts(const struct sch_ledger *ledger, const struct sch_quota_holder *holder,
-			    uint32_t t, struct mu_buf *amounts)
+static int64_t list_amounts(struct sch_ledger *ledger, const struct sch_quota_holder *holder, uint32_t t,
+			    struct mu_buf *amounts)
 {
 	int64_t staying = 0;
 
@@ -87,8 +90,8 @@ static int64_t overdraft_of(struct sch_ledger *ledger, const struct sch_quota_ho
 			continue;
 		if (victim->amount[t] <= borrowed)
 			return 0;
-		if (!against_share && victim->amount[t] - borrowed < least &&
-		    !can_repay_exactly(ledger, holder, t))
+		if (!against_share && borrowed > holder->item[t].pinned &&
+		    victim->amount[t] - borrowed < least && !can_repay_exactly(ledger, holder, t))
 			least = victim->amount[t] - borrowed;
 	}
 	return least;
@@ -105,7 +108,8 @@ int64_t sch__overdraft(struct sch_ledger *ledger, const struct sch_job_standing 
 		return reclaims ? SCH_NOT_BORROWED : 0;
 	if (!reclaims && (leaf == taker->holder || !leaf->guarantees))
 		return 0;
-	if (victim->pinned)
+	if (victim->pinned ||
+	    (victim->covered_by && !sch__holder_is_below(taker->holder->parent, victim->covered_by)))
 		return SCH_NOT_BORROWED;
 	if (taker->kind == SCH_IN_PLACE_OF_OWN)
 		return leaf == taker->holder ? overdraft_of(ledger, leaf, victim, false) : SCH_NOT_BORROWED;
@@ -123,7 +127,7 @@ int64_t sch__overdraft(struct sch_ledger *ledger, const struct sch_job_standing 
 
 bool sch__could_be_reclaimed(struct sch_ledger *ledger, const struct sch_quota_load *load)
 {
-	if (!load->leaf || load->pinned)
+	if (!load->leaf || load->pinned || load->covered_by == load->leaf)
 		return false;
 	return !load->leaf->guarantees || overdraft_of(ledger, load->leaf, load, false) != SCH_NOT_BORROWED;
 }
@@ -153,7 +157,8 @@ static bool has_lost_its_quota(struct sch_ledger *ledger, const struct sch_job *
 	return true;
 }
 
-bool sch__reclaim_still_holds(struct sch_ledger *ledger, const struct sch_job *victim)
+/* If so, VICTIM counts as gone from then on. */
+static bool reclaim_still_holds(struct sch_ledger *ledger, const struct sch_job *victim)
 {
 	const struct sch_assoc *account =
 	    sch__assoc_at(ledger->st, sch__text(victim->run->reclaim.account), NULL, NULL);
@@ -167,6 +172,24 @@ bool sch__reclaim_still_holds(struct sch_ledger *ledger, const struct sch_job *v
 		return false;
 	sch__ledger_add_staying(ledger, &load, -1);
 	return true;
+}
+
+size_t sch__victims_to_spare(const struct sch_state *st, struct mu_arena *arena, struct sch_job ***ret)
+{
+	struct sch_ledger *ledger = sch__ledger_open_for_signals(st, arena);
+	struct mu_map_walk walk;
+	uint64_t id = 0;
+	size_t count = 0;
+
+	*ret = mu_arena_alloc(arena, (ledger->tree->leaving.count + 1) * sizeof(void *));
+	mu_map_walk_from_u64(&walk, &ledger->tree->leaving, 0);
+	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &id));) {
+		struct sch_job *job = holding->job;
+
+		if (job->run->reclaim.due_usec && !job->het_offset && !reclaim_still_holds(ledger, job))
+			(*ret)[count++] = job;
+	}
+	return count;
 }
 
 /* ---- accounts ---- */

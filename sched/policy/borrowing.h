@@ -2,7 +2,8 @@
  *
  * An account borrows an amount, not particular jobs: what its running jobs hold beyond its quota, without those that are
  * leaving. Any of its jobs may be taken for that amount, unless it refuses to borrow. A job that is larger than the amount
- * *overdraws* the account. That is allowed only if whole jobs cannot add up to the amount.
+ * *overdraws* the account. That is allowed only if whole jobs cannot add up to the amount, and if the account would
+ * still borrow without its jobs that refuse to.
  *
  * Nothing of this is stored. The first question about a job that overdraws costs a look at each job of its account. */
 #ifndef SCHED_POLICY_BORROWING_H
@@ -13,8 +14,7 @@
 #define SCH_NOT_BORROWED INT64_MAX
 
 /* The load of the running JOB with all its components. It has no leaf if quotas do not apply. */
-void sch__running_load(const struct sch_ledger *ledger, const struct sch_job *job,
-		       struct sch_quota_load *ret);
+void sch__running_load(struct sch_ledger *ledger, const struct sch_job *job, struct sch_quota_load *ret);
 
 /* By how much it overdraws an account if a job with the standing TAKER takes the running job with the load VICTIM: 0 if
  * the account has borrowed that much, and SCH_NOT_BORROWED if the job may not be taken. In a tree, this counts for each
@@ -26,9 +26,9 @@ int64_t sch__overdraft(struct sch_ledger *ledger, const struct sch_job_standing 
 bool sch__could_be_reclaimed(struct sch_ledger *ledger, const struct sch_quota_load *load);
 /* The same for JOB, or whether it is being reclaimed. LEDGER may be NULL. */
 bool sch__is_borrowing(struct sch_ledger *ledger, const struct sch_job *job);
-/* Whether VICTIM, whose protection has ended, may get its signal. If so, it counts as gone from then on. LEDGER comes from
- * sch__ledger_open_for_signals. */
-bool sch__reclaim_still_holds(struct sch_ledger *ledger, const struct sch_job *victim);
+/* Of the victims that wait for their signal, those that may not be taken any more. Returns their number, and the list in
+ * ARENA. The state must have quotas. */
+size_t sch__victims_to_spare(const struct sch_state *st, struct mu_arena *arena, struct sch_job ***ret);
 
 /* One element for each TRES of which the account of ASSOC has a quota, by name, in the ledger's arena. Returns their number.
  * "borrowed" is the use above the effective quota. "lent" is the part of the unused quota that others use: siblings lend

@@ -24,19 +24,23 @@ static uint32_t gres_number(const struct sch_state *st, const char *name, const 
 	return sch__tres_known(st, text);
 }
 
-static void add_nodes(const struct sch_ledger *ledger, const struct sch_node *node, int64_t count,
-		      int64_t *amount)
+/* Adds COUNT times what NODE has, or what is taken of it in ROOM if that is not NULL. */
+static void add_nodes(const struct sch_ledger *ledger, const struct sch_node *node,
+		      const struct sch_room *room, int64_t count, int64_t *amount)
 {
 	const Mu__NodeRow *row = node->row;
-	int64_t has[SCH_TRES_MAX + 1] = {
-	    [SCH_TRES_CPU] = row->cpus, [SCH_TRES_MEM] = (int64_t)row->real_memory_mib, [SCH_TRES_NODE] = 1};
+	int64_t has[SCH_TRES_MAX + 1] = {[SCH_TRES_CPU] = room ? room->cpus : row->cpus,
+					 [SCH_TRES_MEM] =
+					     (int64_t)(room ? room->mem_mib : row->real_memory_mib),
+					 [SCH_TRES_NODE] = 1};
 
 	for (size_t i = 0; i < row->n_gres; i++) {
 		const Mu__GresHave *gres = row->gres[i];
+		int64_t units = (int64_t)(room ? room->gres[i].count : gres->count);
 
-		has[gres_number(ledger->st, gres->name, NULL)] += (int64_t)gres->count;
+		has[gres_number(ledger->st, gres->name, NULL)] += units;
 		if (gres->type && *gres->type)
-			has[gres_number(ledger->st, gres->name, gres->type)] += (int64_t)gres->count;
+			has[gres_number(ledger->st, gres->name, gres->type)] += units;
 	}
 	for (uint32_t t = 0; t < ledger->tree->tres_count; t++) {
 		uint64_t more = mu_fixed_muldiv((uint64_t)has[ledger->tree->tres[t]], (uint64_t)count, 1);
@@ -52,6 +56,28 @@ static int64_t count_usable(const struct sch_state *st, const struct mu_bits *no
 	for (uint32_t w = 0; w < nodes->words && w < st->usable.words; w++)
 		count += __builtin_popcountll(nodes->word[w] & st->usable.word[w]);
 	return count;
+}
+
+/* Goes through the nodes of CLASS that are out of service. Adds what jobs still hold of them to HELD, unless that is NULL.
+ * Returns how many of them are yet to come. */
+static int64_t visit_unusable(const struct sch_ledger *ledger, const struct sch_class *class, int64_t *held)
+{
+	const struct sch_state *st = ledger->st;
+	int64_t future = 0;
+
+	for (uint32_t w = 0; w < class->nodes.words; w++) {
+		uint64_t usable = w < st->usable.words ? st->usable.word[w] : 0;
+
+		for (uint64_t rest = class->nodes.word[w] & ~usable; rest; rest &= rest - 1) {
+			const struct sch_node *n = st->by_rank[w * 64 + (uint32_t)__builtin_ctzll(rest)];
+
+			if (n->row->base_state == NODE_FUTURE)
+				future++;
+			else if (held && n->hold_count)
+				add_nodes(ledger, n, &n->room, 1, held);
+		}
+	}
+	return future;
 }
 
 /* Adds the nodes of CLASS to those of each of their GPU types that has a quota. */
@@ -81,7 +107,7 @@ static void note_gpu_types(struct sch_ledger *ledger, const struct sch_class *cl
 }
 
 /* Sets the root's quota, and stores in RET_ALL what the cluster has with the nodes that are out of service. */
-static void find_capacity(struct sch_ledger *ledger, int64_t *ret_all)
+static void find_capacity(struct sch_ledger *ledger, bool with_draining, int64_t *ret_all)
 {
 	const struct sch_state *st = ledger->st;
 	int64_t in_service[SCH_TRES_MAX] = {0};
@@ -90,8 +116,10 @@ static void find_capacity(struct sch_ledger *ledger, int64_t *ret_all)
 
 	mu_map_walk_from_u64(&walk, &st->classes, 0);
 	for (const struct sch_class *class; (class = mu_map_walk_next_u64(&walk, &key));) {
-		add_nodes(ledger, class->sample, count_usable(st, &class->nodes), in_service);
-		add_nodes(ledger, class->sample, class->count, ret_all);
+		int64_t future = visit_unusable(ledger, class, with_draining ? in_service : NULL);
+
+		add_nodes(ledger, class->sample, NULL, count_usable(st, &class->nodes), in_service);
+		add_nodes(ledger, class->sample, NULL, class->count - future, ret_all);
 		note_gpu_types(ledger, class);
 	}
 	for (uint32_t t = 0; t < ledger->tree->tres_count; t++) {
@@ -265,7 +293,7 @@ static struct sch_ledger *open_for(enum purpose purpose, const struct sch_state 
 			     mu_conf_PreemptParameters_share_idle(sch__conf(st));
 	ledger->is_for_signals = purpose == FOR_SIGNALS;
 	ledger->only_gpu_type = mu_arena_alloc(arena, (st->part_count + 1) * sizeof(*ledger->only_gpu_type));
-	find_capacity(ledger, all);
+	find_capacity(ledger, purpose != FOR_RELEASED_RULE, all);
 	const bool *has_pending = ledger->has_shares ? find_pending(ledger) : NULL;
 
 	for (uint32_t t = 0; t < tree->tres_count; t++) {

@@ -12,7 +12,8 @@
 
 /* One TRES of one holder. */
 struct sch_ledger_entry {
-	int64_t quota; /* effective; of the root: what the nodes in service have */
+	int64_t
+	    quota; /* effective; of the root: what the nodes in service have, and what jobs hold of the others */
 	int64_t share; /* with share_idle: the quota and its part of what others leave idle */
 	int64_t used, pinned;
 	int64_t staying;	      /* held by the running jobs of the state that are not leaving */
@@ -33,6 +34,7 @@ struct sch_ledger {
 	struct mu_bits type_nodes[SCH_TRES_MAX]; /* and the nodes that have it; in the arena */
 	uint32_t *only_gpu_type;		 /* by the order of partitions; see sch__ledger_estimate */
 	int64_t *lent;				 /* see borrowing.c */
+	struct sch_released_covers *covers;	 /* see released_reclaim.c */
 };
 
 /* NULL if no account has a quota. Costs a look at each holder and each class of nodes. The ledger is valid until the

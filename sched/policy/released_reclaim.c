@@ -1,8 +1,9 @@
 /* sched/policy/released_reclaim.c: see released_reclaim.h. */
 #include "sched/policy/released_reclaim.h"
 
+#include <stdlib.h>
+
 #include "proto/base/map_walk.h"
-#include "sched/policy/quota_ledger.h"
 #include "sched/policy/subset_sum.h"
 #include "sched/state/account.h"
 #include "sched/state/het_lookup.h"
@@ -204,16 +205,72 @@ static void fill(const struct sch_ledger *ledger, struct cover *cover, uint32_t 
 		fill_depth(&f, depth);
 }
 
-/* Whether JOB borrows what a job of the account that reclaims it could take. COVERS has struct cover by job ID. */
-static bool yields(const struct sch_ledger *ledger, const struct mu_map *covers, const struct sch_job *job)
+struct sch_released_covers {
+	struct cover *v; /* by job ID */
+	uint32_t count;
+};
+
+static int by_job_id(const void *a, const void *b)
+{
+	uint32_t x = ((const struct cover *)a)->holding->job->id,
+		 y = ((const struct cover *)b)->holding->job->id;
+
+	return x < y ? -1 : x > y;
+}
+
+static struct sch_released_covers *find_covers(const struct sch_state *st, struct mu_arena *arena)
+{
+	const struct sch_ledger *ledger = sch__ledger_open_with_shortfall(st, arena);
+	struct sch_released_covers *covers = mu_arena_alloc(arena, sizeof(*covers));
+	struct mu_map_walk walk;
+	uint64_t key = 0;
+
+	covers->v = mu_arena_alloc(arena, (ledger->tree->by_start.count + 1) * sizeof(*covers->v));
+	mu_map_walk_from_u64(&walk, &ledger->tree->by_start, 0);
+	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &key));)
+		covers->v[covers->count++].holding = holding;
+	fill(ledger, covers->v, covers->count);
+	qsort(covers->v, covers->count, sizeof(*covers->v), by_job_id);
+	return covers;
+}
+
+/* NULL if quotas do not apply to component K of JOB. */
+static const struct cover *cover_of(struct sch_ledger *ledger, const struct sch_job *job, uint32_t k)
+{
+	const struct sch_job *component = sch__het_part(ledger->st, job, k);
+	struct cover key = {.holding = component ? sch__quota_holding(ledger->tree, component) : NULL};
+
+	if (!key.holding)
+		return NULL;
+	if (!ledger->covers)
+		ledger->covers = find_covers(ledger->st, ledger->arena);
+	return bsearch(&key, ledger->covers->v, ledger->covers->count, sizeof key, by_job_id);
+}
+
+const struct sch_quota_holder *sch__released_cover(struct sch_ledger *ledger, const struct sch_job *job)
+{
+	const struct sch_quota_holder *highest = NULL;
+
+	for (uint32_t k = 0; k < sch__het_size(job); k++) {
+		const struct cover *cover = cover_of(ledger, job, k);
+
+		if (cover && !cover->by)
+			return NULL;
+		if (cover && (!highest || cover->by->depth < highest->depth))
+			highest = cover->by;
+	}
+	return highest;
+}
+
+/* Whether JOB borrows what a job of the account that reclaims it could take. */
+static bool yields(struct sch_ledger *ledger, const struct sch_job *job)
 {
 	const struct sch_assoc *account =
 	    sch__assoc_at(ledger->st, sch__text(job->run->reclaim.account), NULL, NULL);
 	const struct sch_quota_holder *home = sch__quota_home(ledger->tree, account);
 
 	for (uint32_t k = 0; k < sch__het_size(job); k++) {
-		const struct sch_job *component = sch__het_part(ledger->st, job, k);
-		const struct cover *cover = component ? mu_map_get_u64(covers, component->id) : NULL;
+		const struct cover *cover = cover_of(ledger, job, k);
 
 		if (cover && (!cover->by || sch__holder_is_below(home->parent, cover->by)))
 			return true;
@@ -237,27 +294,17 @@ static bool has_lost_its_right(struct sch_ledger *ledger, const struct sch_job *
 size_t sch__released_victims_to_spare(const struct sch_state *st, struct mu_arena *arena,
 				      struct sch_job ***ret)
 {
-	MU_CLEANUP(mu_map_clear) struct mu_map covers = {0};
 	struct sch_ledger *ledger = sch__ledger_open_with_shortfall(st, arena);
-	struct cover *cover = mu_arena_alloc(arena, (ledger->tree->by_start.count + 1) * sizeof(*cover));
 	struct mu_map_walk walk;
 	uint64_t key = 0;
-	uint32_t running = 0;
 	size_t count = 0;
 
-	mu_map_walk_from_u64(&walk, &ledger->tree->by_start, 0);
-	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &key)); running++) {
-		cover[running].holding = holding;
-		mu_map_put_u64(&covers, holding->job->id, &cover[running]);
-	}
-	fill(ledger, cover, running);
 	*ret = mu_arena_alloc(arena, (ledger->tree->leaving.count + 1) * sizeof(void *));
 	mu_map_walk_from_u64(&walk, &ledger->tree->leaving, 0);
 	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &key));) {
 		struct sch_job *job = holding->job;
 
-		if (job->run->reclaim.due_usec &&
-		    (!yields(ledger, &covers, job) || has_lost_its_right(ledger, job)))
+		if (job->run->reclaim.due_usec && (!yields(ledger, job) || has_lost_its_right(ledger, job)))
 			(*ret)[count++] = job;
 	}
 	return count;

@@ -34,6 +34,8 @@ struct sch_quota_load {
 	uint32_t uses;		       /* a bit for each amount above 0 */
 	bool pinned;		       /* the job refuses to borrow */
 	int64_t amount[SCH_TRES_MAX];
+	const struct sch_quota_holder
+	    *covered_by; /* only sch__running_load sets it; see sch__released_cover */
 };
 
 /* A running or suspended job, or one component. */

@@ -10,7 +10,7 @@ import sys
 import tempfile
 import unittest
 
-PROGRAM = sys.argv.pop(1)
+PROGRAM = pathlib.Path(sys.argv.pop(1)).absolute()
 # The rows are not in order. One node of 8 GPUs takes the jobs one after another.
 PLAIN = """timestamp,duration,num_gpus,gpu_time,cluster
 2017-10-01 00:10:00,1200.0,8,9600.0,speech
