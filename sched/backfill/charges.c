@@ -122,11 +122,9 @@ void sch__charge_claims(struct sch_cycle *c, const struct sch_job *job)
 	}
 }
 
-void sch__charge_promises(struct sch_cycle *c)
+void sch__charge_resuming_jobs(struct sch_cycle *c)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits kept = {0};
-	struct mu_map_walk walk;
-	uint64_t id = 0;
 
 	for (const struct sch_job *job = sch__keeper_next(c->st, NULL); job;
 	     job = sch__keeper_next(c->st, job)) {
@@ -141,6 +139,13 @@ void sch__charge_promises(struct sch_cycle *c)
 		add(c, &charge, false);
 	}
 	mu_bits_andnot(&c->available, &kept);
+}
+
+void sch__charge_all_claims(struct sch_cycle *c)
+{
+	struct mu_map_walk walk;
+	uint64_t id = 0;
+
 	mu_map_walk_from_u64(&walk, &c->st->plans, 0);
 	for (const struct sch_job *job; c->has_claims && (job = mu_map_walk_next_u64(&walk, &id));)
 		if (job->plan_claim)

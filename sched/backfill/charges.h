@@ -24,8 +24,9 @@ struct sch_charge {
 /* JOB starts in PART and RESV, and holds DEMAND until END_USEC. */
 void sch__charge_start(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
 		       const struct sch_resv *resv, const struct sch_demand *demand, int64_t end_usec);
-/* Charges the promises in the state, and takes the kept nodes from the available ones. Call this once for each slice. */
-void sch__charge_promises(struct sch_cycle *c);
+/* Call each of these once for a slice. The first also takes the nodes that such jobs keep from the available ones. */
+void sch__charge_resuming_jobs(struct sch_cycle *c);
+void sch__charge_all_claims(struct sch_cycle *c);
 /* Call this when the claims of JOB, which may be a component, may have changed. */
 void sch__charge_claims(struct sch_cycle *c, const struct sch_job *job);
 /* Cancels one charge of that KIND for each component of JOB. */

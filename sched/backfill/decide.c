@@ -165,13 +165,15 @@ static bool schedule(struct sch_cycle *c)
 	struct sch_new_jobs new_jobs = sch__find_new_jobs(c);
 
 	sch__plan_bounds_open(c);
-	sch__charge_promises(c);
-	sch__find_jobs_left_to_finish(c);
+	sch__charge_resuming_jobs(c);
 	sch__drop_closed_plans(c);
 
-	/* 3. Keep the promises: start the jobs that resume after a fault, and those that have preempted others. */
+	/* 3. Keep the promises: start the jobs that resume after a fault, and those that have preempted others. The
+	 * claims that are left count against all other jobs. */
 	sch__start_expedited_jobs(c);
 	sch__start_claims(c);
+	sch__charge_all_claims(c);
+	sch__find_jobs_left_to_finish(c);
 
 	/* 4. Start the jobs that are within a quota, or reclaim for them. */
 	open_queues(c);

@@ -18,7 +18,7 @@ int64_t sch__leaving_gone(struct sch_cycle *c, const struct mu_bits *nodes, int6
 /* V, which is not removed, will be gone at its gone_usec. */
 void sch__leaving_add(struct sch_cycle *c, struct sch_victim *v);
 /* With quotas, the jobs that reach their time limit before a claim on their nodes begins are leaving too, and no longer count
- * in what their account has borrowed. Call this once for each slice, after the promises are charged. */
+ * in what their account has borrowed. Call this once for each slice, after the claims are charged. */
 void sch__find_jobs_left_to_finish(struct sch_cycle *c);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "sched/backfill/charges.h"
 #include "sched/backfill/het_schedule.h"
+#include "sched/backfill/leaving.h"
 #include "sched/backfill/limit_guard.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/plan_bounds.h"
@@ -354,14 +355,25 @@ static void wait_for_nodes(struct visit *v, enum sch_outcome outcome)
 	v->q->waiting++;
 }
 
+static bool keeps_plans_at_obstacle(const struct visit *v)
+{
+	struct sch_cycle *c = v->c;
+	struct sch_plan_summary plans = sch__cycle_plans(c, v->p.job);
+
+	/* Its victims may still hold the limit that it has reclaimed. */
+	if (plans.claims && c->ledger && c->ledger->tree->leaving.count)
+		return true;
+	/* A job whose QOS overrides the limit has taken it. The claim would keep its nodes idle. */
+	if (plans.claims && plans.start_usec <= sch__after_now(c, 0))
+		return false;
+	return !sch__rare(v->p.job)->resv_want && sch__is_planned_at_limit(c, v->q, v->p.job, v->obstacle);
+}
+
 static void wait_at_obstacle(struct visit *v, enum sch_outcome outcome)
 {
 	struct sch_cycle *c = v->c;
 	const struct sch_job *job = v->p.job;
-	/* Its victims may still hold the limit that it has reclaimed. */
-	bool keeps_claims = c->ledger && c->ledger->tree->leaving.count && sch__cycle_plans(c, job).claims;
-	bool is_planned = keeps_claims ||
-			  (!sch__rare(job)->resv_want && sch__is_planned_at_limit(c, v->q, job, v->obstacle));
+	bool is_planned = keeps_plans_at_obstacle(v);
 
 	sch__cycle_reason(c, v->q, job, outcome == SCH_OVER_LIMIT ? v->p.reason : v->obstacle, NULL);
 	v->p.request = is_planned ? sch__cycle_request(c, job, v->q->part) : NULL;
@@ -408,6 +420,15 @@ static bool awaits_own_gpu_type(const struct sch_cycle *c, const struct sch_job 
 	return false;
 }
 
+/* Whether the job waits for its victims, although OUTCOME has found it other nodes. */
+static bool keeps_to_claims(const struct visit *v, enum sch_outcome outcome)
+{
+	if (outcome == SCH_FITS)
+		return awaits_own_gpu_type(v->c, v->p.job);
+	return outcome == SCH_OVER_LIMIT && sch__cycle_plans(v->c, v->p.job).claims &&
+	       sch__leaving(v->c)->count;
+}
+
 /* True if the job, or a task of it, starts. */
 static bool visit_task(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,
 		       const struct sch_job *job)
@@ -423,7 +444,7 @@ static bool visit_task(struct sch_cycle *c, struct sch_queue *q, const struct sc
 	}
 	enum sch_outcome outcome = place(v);
 
-	if (outcome == SCH_FITS && awaits_own_gpu_type(c, job)) {
+	if (keeps_to_claims(v, outcome)) {
 		wait_for_nodes(v, SCH_NO_ROOM);
 		return false;
 	}

@@ -75,7 +75,8 @@ int64_t sch__start_within_quota(const struct sch_state *st, const struct sch_job
 
 	sch__cycle_open(&c, st, UINT32_MAX, arena);
 	sch__plan_bounds_open(&c);
-	sch__charge_promises(&c);
+	sch__charge_resuming_jobs(&c);
+	sch__charge_all_claims(&c);
 	int64_t start = sch__preview_within_quota(&c, job, part, pick, ret_count);
 
 	sch__cycle_close(&c);
