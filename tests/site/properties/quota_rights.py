@@ -94,7 +94,8 @@ class Rights:
         """Whether whole jobs cannot add up to what SHARE has borrowed, and the VICTIMS would not reach that amount without any one."""
         borrowed = self.use(share, running) - share.quota
         lost = [self.amount(victim) for victim in victims if share in self.chain(victim)]
-        choices = [self.amount(run) for run in running if run.job.borrows and share in self.chain(run)]
+        choices = [self.amount(run) for run in running if run.job.borrows and share in self.chain(run)
+                   and self.use(self.chain(run)[0], running) > self.chain(run)[0].quota]
         return borrowed > 0 and borrowed not in sums_of(choices) and sum(lost) - min(lost) < borrowed
 
     def may_lose(self, victims, running, taker):
