@@ -3,7 +3,7 @@
  * Jobs are ordered by (wait + 12 hours) / sqrt(length). The length is the largest of the time limit, the time that the whole
  * cluster needs for the user's pending jobs, and 6 hours times the square of the share that the user holds. Splitting a job
  * changes neither of the last two. The length counts from 5 minutes to a day, so after 8 days no new job gets more points.
- * In place of a limit of a day or more, the user's recent run times count (sched/state/run_history.h). */
+ * In place of a limit of three days or more, the user's recent run times count (sched/state/run_history.h). */
 #ifndef SCHED_POLICY_RESPONSIVE_H
 #define SCHED_POLICY_RESPONSIVE_H
 

@@ -5,12 +5,14 @@
 
 #include "sched/record/state.h"
 
-/* A longer run counts as this long, and a time limit from here on says nothing about a job's run time. */
+/* A longer run counts as this long. */
 enum { SCH_LONG_RUN_SEC = 86400 };
+/* A time limit from here on says nothing about a job's run time. Users who ask for one or two days often mean it. */
+enum { SCH_LONG_LIMIT_SEC = 3 * 86400 };
 
 static inline bool sch__has_long_limit(const struct sch_job *job)
 {
-	return job->time_limit_sec <= 0 || job->time_limit_sec >= SCH_LONG_RUN_SEC;
+	return job->time_limit_sec <= 0 || job->time_limit_sec >= SCH_LONG_LIMIT_SEC;
 }
 
 /* The run of JOB has just ended. It counts unless the job was interrupted or will run again. */

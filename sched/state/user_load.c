@@ -53,7 +53,7 @@ static void add(struct sch_user_load *sum, const struct sch_job_load *load, int 
 			continue;
 		}
 		sum->pending_sec[i] += (uint64_t)sign * sec;
-		if (load->limit_sec >= SCH_LONG_RUN_SEC) {
+		if (load->limit_sec >= SCH_LONG_LIMIT_SEC) {
 			sum->long_sec[i] += (uint64_t)sign * sec;
 			sum->long_amount[i] += (uint64_t)sign * amount;
 		}
