@@ -33,7 +33,6 @@ struct sch_queue {
 	uint32_t passed;	 /* jobs, as far as they matter */
 	uint32_t waiting;	 /* of those, how many wait for nodes */
 	bool blocked;		 /* one of those waits for the partition's nodes */
-	uint64_t blocker_key;
 	const struct sch_job *blocker;
 	struct sch_pool *pool;
 	uint32_t plans, plans_ahead;

@@ -6,16 +6,11 @@
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 
-static uint64_t last_examined_key(const struct sch_queue *q)
-{
-	return q->seen_key > q->blocker_key ? q->seen_key : q->blocker_key;
-}
-
 /* Behind a job that has stopped its partition, everyone waits for Priority. */
 static bool explain_behind(struct sch_cycle *c, struct sch_queue *q)
 {
 	struct mu_map_walk walk;
-	uint64_t key = last_examined_key(q);
+	uint64_t key = q->seen_key;
 
 	mu_map_walk_from_u64(&walk, &q->part->unsettled, key ? key + 1 : 0);
 	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &key)); c->steps++) {
@@ -47,7 +42,7 @@ static bool has_own_obstacle(struct sch_cycle *c, const struct sch_queue *q, con
 static void renew_reasons_behind(struct sch_cycle *c, struct sch_queue *q)
 {
 	struct mu_map_walk walk;
-	uint64_t key = last_examined_key(q);
+	uint64_t key = q->seen_key;
 	const struct sch_job *job;
 
 	mu_map_walk_from_u64(&walk, &q->part->queue, key + 1);

@@ -37,7 +37,6 @@ static void block(struct sch_cycle *c, struct sch_queue *q, const struct sch_job
 	await(c, &q->part->nodes);
 	q->blocked = true;
 	q->blocker = job;
-	q->blocker_key = c->at.key;
 }
 
 void sch__wait_for_nodes(struct sch_cycle *c, const struct sch_job *job, const struct sch_request *request,
@@ -141,7 +140,6 @@ static void recall_blocked(struct sch_cycle *c)
 		if (!q)
 			continue;
 		block(c, q, job && job->queued ? job : NULL);
-		q->blocker_key = q->blocker ? sch__queue_key_in(c->st, job, q->part) : 0;
 	}
 	for (size_t i = 0; i < cluster->n_taken; i++) {
 		const struct sch_node *n = sch__node(c->st, cluster->taken[i]);
