@@ -103,6 +103,17 @@ static void check_cancelled(struct story *s, uint32_t id)
 	check_count(s, "cancellations-verified", 1);
 }
 
+/* A requeued heterogeneous job joins the queue, and gets a reason, only when all its components have left their nodes. */
+static bool awaits_component(struct story *s, uint32_t id)
+{
+	const Mu__JobRow *other;
+
+	for (uint32_t next = id + 1; (other = sch_job(s->h.st, next)) && other->het_job == id; next++)
+		if (other->state == JOB_COMPLETING)
+			return true;
+	return false;
+}
+
 static void at_rest(struct story *s, void *self)
 {
 	struct jobs *jobs = self;
@@ -113,8 +124,10 @@ static void at_rest(struct story *s, void *self)
 	for (id = 0; mu_map_next_u64(&jobs->cancelled, id, &id); id++)
 		check_cancelled(s, (uint32_t)id);
 	mu_map_clear(&jobs->cancelled);
-	if (mu_map_next_u64(&jobs->unexplained, 0, &id))
-		check_fail(s, "job %u is pending without a reason or an expected start", (uint32_t)id);
+	for (id = 0; mu_map_next_u64(&jobs->unexplained, id, &id); id++)
+		if (!awaits_component(s, (uint32_t)id))
+			check_fail(s, "job %u is pending without a reason or an expected start",
+				   (uint32_t)id);
 }
 
 static void close_jobs(void *self)

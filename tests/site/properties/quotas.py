@@ -153,12 +153,19 @@ class Judge:
     def is_own_preemption(self, victim):
         """Whether PreemptType lets a job of the same account take it, which quotas do not restrict."""
         own = self.rights.chain(victim)[:1]
-        return any(self.rights.chain(taker)[:1] == own and self.may_preempt(taker.job, victim.job) for taker in self.takers())
+        return any(own in (self.rights.chain(taker)[:1], self.rights.chains[taker.job.user][:1]) and self.may_preempt(taker.job, victim.job)
+                   for taker in self.takers())
 
     def may_preempt(self, job, victim):
         if self.site.preemption == "partition_prio":
             return max(each.tier for each in job.partitions) > min(each.tier for each in victim.partitions)
         return level(self.site, job) > level(self.site, victim)
+
+    def may_overdraw(self, share, taken, running):
+        """Where several jobs reclaim at once, the exception of rule 2 may apply only to what the others have left."""
+        lasts = [run for run in taken if share in self.rights.chain(run) and len(set(self.takers())) > 1]
+        return self.rights.has_to_overdraw(share, taken, running) or any(
+            self.rights.has_to_overdraw(share, [last], [run for run in running if run == last or run not in taken]) for last in lasts)
 
     def check_signals(self, victims, running):
         """The VICTIMS, by key, get their signal. RUNNING has them, and all others that may count as their accounts' use."""
@@ -174,13 +181,13 @@ class Judge:
             self.counts["victims"] += 1
         taken = [run for run in victims.values() if not self.is_own_preemption(run)]
         # What a department's teams take from each other is no loss of the department.
-        inside = {share for taker in self.takers() for share in self.rights.chain(taker)[1:]}
+        inside = {share for taker in self.takers() for share in self.rights.chains[taker.job.user][1:]}
         for share in set(self.rights.overdrawn(taken, running, None)) - inside:
             use = self.rights.use(share, running)
             text = f"{share.name} uses {use} of its {share.quota}, and loses {ids(run for run in taken if share in self.rights.chain(run))}"
             if use <= share.quota:
                 yield "an account within its quota loses a job", text
-            elif not self.rights.has_to_overdraw(share, taken, running):
+            elif not self.may_overdraw(share, taken, running):
                 yield "an account loses more than it has borrowed", text
 
     def check_victims(self):
