@@ -408,7 +408,7 @@ static struct sch_list list_nodes(struct search *s, bool by_size)
 }
 
 /* Adds victims of one node to SET while their accounts still borrow, unless the node would not have room even so. */
-static void take_node(struct search *s, const struct node_victims *on_node, struct victim_set *set)
+static bool take_node(struct search *s, const struct node_victims *on_node, struct victim_set *set)
 {
 	struct sch_cycle *c = s->c;
 	const struct sch_minimum *least = &s->question->who->request->least;
@@ -428,9 +428,10 @@ static void take_node(struct search *s, const struct node_victims *on_node, stru
 		set->v[set->count++] = v;
 	}
 	if (sch__free_without(c, NULL, least, on_node->node, &free))
-		return;
+		return true;
 	sch__journal_rollback(&c->journal, trial);
 	set->count = count_before;
+	return false;
 }
 
 /* A wide job needs a part of what each of several accounts has borrowed. This spends those amounts on whole nodes. */
@@ -447,6 +448,55 @@ static void try_node_by_node(struct search *s, bool by_size)
 	sch__journal_rollback(&s->c->journal, trial);
 	if (reduce(s, &set, SCH_BY_WORK))
 		offer(s, set, overdraft_by_all(s, set, 0));
+}
+
+enum { COMBINATION_TRIES = 512 };
+
+struct combination {
+	struct sch_list nodes;
+	struct victim_set set;
+	uint32_t tries;
+};
+
+/* Frees MISSING more of the nodes from index FIRST on. Call this in a trial. */
+// NOLINTNEXTLINE(misc-no-recursion): COMBINATION_TRIES bounds the depth
+static bool combine_nodes(struct search *s, struct combination *k, size_t first, uint32_t missing)
+{
+	for (size_t i = first; missing && i + missing <= k->nodes.count && k->tries < COMBINATION_TRIES;
+	     i++) {
+		const struct node_victims *on_node = k->nodes.v[i];
+		uint32_t count_before = k->set.count;
+
+		if (mu_bits_test(&s->free, on_node->node->rank))
+			continue;
+		size_t trial = sch__journal_begin(&s->c->journal);
+
+		k->tries++;
+		if (take_node(s, on_node, &k->set) && combine_nodes(s, k, i + 1, missing - 1))
+			return true;
+		sch__journal_rollback(&s->c->journal, trial);
+		k->set.count = count_before;
+	}
+	return !missing;
+}
+
+/* Where the job needs nearly all that is borrowed, the first nodes of each order can use up one account's part too soon. */
+static void try_combinations(struct search *s)
+{
+	uint32_t wanted = s->question->who->request->least.nodes, free = mu_bits_count(&s->free);
+
+	if (wanted <= free + 1)
+		return;
+	struct combination k = {.nodes = list_nodes(s, false), .set.v = s->order};
+
+	remove_exactly(s, k.set);
+	size_t trial = sch__journal_begin(&s->c->journal);
+	bool found = combine_nodes(s, &k, 0, wanted - free);
+
+	sch__journal_rollback(&s->c->journal, trial);
+	s->until_steps = s->c->steps + SCH_PREEMPT_STEPS;
+	if (found && reduce(s, &k.set, SCH_BY_WORK))
+		offer(s, k.set, overdraft_by_all(s, k.set, 0));
 }
 
 /* ---- all ways ---- */
@@ -472,6 +522,8 @@ static void find_best(struct search *s)
 		try_node_by_node(s, false);
 	if (!s->best.count)
 		try_node_by_node(s, true);
+	if (!s->best.count)
+		try_combinations(s);
 	if (!keeps_order(order)) {
 		s->until_steps = s->c->steps + IMPROVEMENT_STEPS;
 		try_each_alone(s);
