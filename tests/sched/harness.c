@@ -9,6 +9,7 @@
 #include "proto/base/map.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
+#include "sched/policy/quota_ledger.h"
 #include "sched/select/timeline_update.h"
 
 bool h_fail(struct harness *h, const char *format, ...)
@@ -296,6 +297,15 @@ static int count_row(void *arg, const struct sch_key *key, const uint8_t *row, s
 	return 0;
 }
 
+/* Whether a job has to leave room in a quota to one ahead depends on the clock, which is no cause for a cycle. */
+static bool changes_reason(const struct sch_state *st, const Mu__Decided *d)
+{
+	for (size_t i = 0; i < d->n_reason; i++)
+		if (!sch__is_quota_reason(sch__job(st, d->reason[i]->job)->reason))
+			return true;
+	return false;
+}
+
 static bool says_something(const struct sch_state *st, const struct mu_buf *b)
 {
 	size_t reservations = 0;
@@ -305,7 +315,7 @@ static bool says_something(const struct sch_state *st, const struct mu_buf *b)
 	    b->len ? (Mu__Event *)mu_pb_unpack(&mu__event__descriptor, b->data, b->len, &arena) : NULL;
 	const Mu__Decided *d = e ? e->decided : NULL;
 	/* As a reservation comes nearer, other words fit the same waiting: no cause for a pass. */
-	bool yes = d && (d->n_start || d->n_preempt || d->n_resume || (d->n_reason && !reservations) ||
+	bool yes = d && (d->n_start || d->n_preempt || d->n_resume || (changes_reason(st, d) && !reservations) ||
 			 d->n_stop || d->n_lost);
 	mu_arena_free(&arena);
 	return yes;

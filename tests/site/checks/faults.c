@@ -53,7 +53,8 @@ static bool could_run_elsewhere(struct story *s, const Mu__JobRow *job)
 	const Mu__NodeRow *host = job->batch_host ? sch_node(s->h.st, job->batch_host) : NULL;
 	size_t count = 0;
 
-	if (!host || job->spec->nodes_required || job->spec->nodes_excluded || job->reservation)
+	if (!host || job->spec->nodes_required || job->spec->nodes_excluded || job->spec->contiguous ||
+	    job->reservation)
 		return false;
 	for (uint32_t number = 1; number <= s->nodes; number++) {
 		const Mu__NodeRow *node = node_number(s, number);
