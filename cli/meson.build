@@ -1,8 +1,12 @@
 # Commands. The program links neither RocksDB nor libraft nor nng: mu_wire's client half is one plain socket.
 cli_deps = [client_dep, proto_dep, wire_dep, entry_dep]
 cli_args = ['-DMU_SYSCONFDIR="@0@"'.format(get_option('prefix') / get_option('sysconfdir'))]
+compile_schemas = [find_program('python3'), '-B', files('format/compile_schemas.py')]
+schema_tables = files('web/schemas.json', 'args/model_versions.def')
+model_omissions = custom_target('model_omissions', input: schema_tables, output: 'model_omissions.c', capture: true,
+  command: [compile_schemas, 'omissions', '@INPUT@'])
 # What muster-web links too. It runs on many threads, prints only to c->out, and changes nothing on its host.
-cli_lib = static_library('mu_cli', files(
+cli_lib = static_library('mu_cli', model_omissions, files(
     'accounting/completion_log.c', 'accounting/sacct.c', 'accounting/sshare.c', 'accounting/sshare_explain.c',
     'args/filter.c', 'args/help.c', 'args/list_value.c', 'args/man_tables.c', 'args/option.c', 'args/roff.c', 'args/settings.c',
     'args/words.c',
@@ -15,7 +19,7 @@ cli_lib = static_library('mu_cli', files(
     'format/imported.c', 'format/job_field.c', 'format/job_request.c', 'format/job_state.c', 'format/job_value.c',
     'format/gpu_lag.c', 'format/gpu_usage.c',
     'format/model.c', 'format/model_history.c', 'format/model_job.c', 'format/model_node.c', 'format/node_gres.c',
-    'format/model_step.c', 'format/node_refusal.c', 'format/table.c', 'format/visible.c',
+    'format/model_schema.c', 'format/model_step.c', 'format/node_refusal.c', 'format/table.c', 'format/visible.c',
     'history/analysis.c', 'history/event_stream.c', 'history/event_text.c', 'history/events.c',
     'history/filter_changes.c', 'history/forecast.c', 'history/life.c', 'history/node_events.c', 'history/settings.c',
     'history/runs.c', 'history/trail.c', 'history/why.c', 'history/why_array.c', 'history/why_json.c',

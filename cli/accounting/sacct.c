@@ -395,7 +395,7 @@ static int list(struct sacct *s)
 	if (count && (shows(s, "AllocTRES") || shows(s, "ReqTRES")))
 		s->tracked_tres = cli_tracked_tres(s->cli);
 	if (json) {
-		model = cli_model_list(s->cli, "jobs");
+		model = cli_model_list_as(s->cli, "jobs", "job_records_reply");
 	} else if (!scripts && !s->more && !cli_args_has(s->args, OPT_noheader_acct)) {
 		cli_acct_heading(&s->format, &s->style, &out);
 	}

@@ -298,7 +298,7 @@ static int print_json(struct cli *c, const struct cli_args *args, void *const *r
 	struct cli_model m = {0};
 	int64_t total = 0;
 
-	cli_model_begin(c, &m);
+	cli_model_begin_as(c, &m, "shares_reply");
 	json_object(&m.json, "shares");
 	json_array(&m.json, "shares");
 	for (size_t i = 0; i < n; i++) {

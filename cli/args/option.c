@@ -596,6 +596,7 @@ int cli_model_read(struct cli *c, const struct cli_args *args, struct mu_err *er
 	c->model = MODEL;
 	c->yaml = yaml;
 	c->bare_values = model && strcasestr(model, "+complex");
+	c->model_additions = model && strcasestr(model, "+additions");
 	if (!cli_model_wanted(args))
 		return 0;
 	if (yaml && cli_args_has(args, OPT_json))

@@ -68,6 +68,7 @@ struct cli_own_job {
 /* What muster-web takes from a command in place of its printed output. */
 struct cli_result {
 	struct mu_buf json;	/* the --json object, still open and without errors and warnings */
+	const char *schema;	/* the shape of JSON, in place of the one that the command names; may be NULL */
 	bool no_records;	/* its list of jobs, nodes, partitions or reservations is empty */
 	struct mu_buf messages; /* errors and warnings, one a line, without prefixes */
 	/* Whether sacct lists JOB, and with which script. NULL: every job, without its script. */
@@ -105,6 +106,7 @@ struct cli {
 	unsigned model;	  /* of --json and --yaml: 41 for v0.0.41; 0: not read yet */
 	bool yaml;
 	bool bare_values; /* the data model's flag +complex */
+	bool model_additions; /* its flag +additions: see cli/format/model_schema.h */
 	bool exact_text; /* texts in replies are not masked (cli/client/safe_text.h) */
 	struct cli_model *list; /* that cli_model_list has opened; NULL: none */
 	const char *tracked_tres, *tres_cluster; /* these four are kept by cli_model_tres_names */

@@ -14,6 +14,7 @@
 #include "cli/format/dump.h"
 #include "cli/args/filter.h"
 #include "cli/format/model_parts.h"
+#include "cli/format/model_schema.h"
 #include "cli/args/option.h"
 #include "proto/value/states.h"
 #include "proto/schema/version.h"
@@ -57,10 +58,16 @@ static void put_meta(struct mu_json *j, struct cli *c)
 	}
 }
 
-void cli_model_begin(struct cli *c, struct cli_model *m)
+void cli_model_begin_as(struct cli *c, struct cli_model *m, const char *schema)
 {
 	struct mu_json *j = &m->json;
 
+	if (c->result && c->result->schema)
+		schema = c->result->schema;
+	if (schema) {
+		j->omissions[0] = cli_model_omissions(schema);
+		j->variant = cli_model_variant_of(c);
+	}
 	j->out = &m->out;
 	j->yaml = c->yaml;
 	j->bare_values = c->bare_values;
@@ -70,14 +77,20 @@ void cli_model_begin(struct cli *c, struct cli_model *m)
 	json_object(j, "meta");
 	put_meta(j, c);
 	m->meta_end = m->out.len;
+	m->meta = *j;
 	json_object_end(j);
+}
+
+void cli_model_begin(struct cli *c, struct cli_model *m)
+{
+	cli_model_begin_as(c, m, NULL);
 }
 
 /* Which moment the rows are of, as --at takes it, into the meta part. */
 static void put_as_of(struct cli_model *m)
 {
 	struct mu_buf rest MU_CLEANUP(mu_buf_free) = {0};
-	struct mu_json j = {.out = &m->out, .depth = 2, .some = true, .yaml = m->json.yaml, .compact = m->json.compact};
+	struct mu_json j = m->meta;
 
 	if (!m->cli->pos)
 		return;
@@ -110,14 +123,19 @@ int cli_model_end(struct cli_model *m)
 	return 0;
 }
 
-struct mu_json *cli_model_list(struct cli *c, const char *name)
+struct mu_json *cli_model_list_as(struct cli *c, const char *name, const char *schema)
 {
 	if (!c->list) {
 		c->list = mu_arena_alloc(&c->arena, sizeof *c->list);
-		cli_model_begin(c, c->list);
+		cli_model_begin_as(c, c->list, schema);
 		json_array(&c->list->json, name);
 	}
 	return &c->list->json;
+}
+
+struct mu_json *cli_model_list(struct cli *c, const char *name)
+{
+	return cli_model_list_as(c, name, NULL);
 }
 
 int cli_model_list_end(struct cli *c, int code)
@@ -200,7 +218,7 @@ void cli_model_enum(struct mu_json *j, const struct cli *c, const char *name, co
 		while (words[i].word && (strncasecmp(words[i].word, list, len) != 0 || words[i].word[len]))
 			i++;
 		if (!words[i].word)
-			json_bytes(j, NULL, list, len);
+			json_bytes(j, NULL, list, strcspn(list, ",=")); /* without a value, as in PURGE_COMP=TIME */
 		else if ((c->model ? c->model : MODEL) >= words[i].first)
 			json_text(j, NULL, words[i].name);
 	}
@@ -297,7 +315,7 @@ void cli_model_tres(struct mu_json *j, struct cli *c, const char *name, int64_t 
 	json_number(j, "count", count);
 }
 
-void cli_model_select_type(struct mu_json *j, const char *parameters)
+void cli_model_select_type(struct mu_json *j, const struct cli *c, const char *parameters)
 {
 	/* Each name, and the words of SelectTypeParameters that imply it. */
 	static const char *const types[][2] = {
@@ -317,6 +335,10 @@ void cli_model_select_type(struct mu_json *j, const char *parameters)
 	for (size_t k = 0; k < count; k++)
 		for (char *p = words[k]; *p; p++)
 			*p = (char)toupper((unsigned char)*p);
+	if (cli_model_has(c->model, FORM_SELECT_TYPE_AS_CONFIGURED)) {
+		texts(j, "select_type", words, count);
+		return;
+	}
 	json_array(j, "select_type");
 	for (size_t i = 0; i < sizeof types / sizeof *types; i++) {
 		bool implied = false;

@@ -12,16 +12,20 @@ struct cli_model {
 	struct mu_json json;
 	const struct cli *cli;
 	size_t meta_end; /* where the moment goes that the rows are of: known when they are there */
+	struct mu_json meta; /* the writer at that place */
 };
 /* Reads --json=MODEL and --yaml=MODEL into C. 0, MU_EINVAL, or 1 for "list": what there is has been printed.
  */
 struct cli_args;
 void cli_model_begin(struct cli *c, struct cli_model *m);
+/* The same for an answer whose members depend on the version: SCHEMA is its shape in cli/web/schemas.json. */
+void cli_model_begin_as(struct cli *c, struct cli_model *m, const char *schema);
 int cli_model_end(struct cli_model *m);
 /* An answer that is the one array NAME. The first call opens it, later ones go on with it, also for another
  * cluster. The writer is borrowed until cli_model_list_end, which prints the answer where the exit code CODE
  * is 0, or where it has members; it does nothing where none is open, and returns CODE. */
 struct mu_json *cli_model_list(struct cli *c, const char *name);
+struct mu_json *cli_model_list_as(struct cli *c, const char *name, const char *schema);
 int cli_model_list_end(struct cli *c, int code);
 /* Such an answer of COUNT messages, field by field. Returns 0. */
 int cli_model_messages(struct cli *c, const char *name, void *const *message, size_t count);

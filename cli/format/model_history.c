@@ -1,6 +1,7 @@
 /* cli/format/model_history.c: accounting records of jobs and steps as JSON or YAML. */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "cli/format/array.h"
 #include "cli/format/column.h"
@@ -162,9 +163,6 @@ void cli_model_step_state(struct mu_json *j, const Mu__StepRow *step)
 	json_object(j, "task");
 	json_text(j, "distribution", cli_step_distribution(step));
 	json_object_end(j);
-	json_object(j, "step");
-	cli_model_step_name(j, step);
-	json_object_end(j);
 }
 
 void cli_model_step_tres(struct mu_json *j, struct cli *c, const Mu__StepRow *step)
@@ -183,8 +181,37 @@ void cli_model_step_tres(struct mu_json *j, struct cli *c, const Mu__StepRow *st
 	json_array_end(j);
 }
 
-/* C may be NULL. Frequency and energy are not measured. */
-static void put_step(struct mu_json *j, struct cli *c, const Mu__StepRow *step, int64_t suspended_sec)
+/* UNSET is the default pattern; "" for standard error, which then goes with standard output. */
+static void put_file(struct mu_json *j, const char *name, const char *expanded_name, const Mu__JobRow *job,
+		     ProtobufCBinaryData pattern, const char *unset)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf path = {0};
+	const Mu__JobSpec *spec = cli_job_spec(job);
+	const char *first = pattern.len ? (const char *)pattern.data : unset;
+
+	if (spec->batch && *first && *first != '/')
+		mu_buf_printf(&path, "%.*s/", (int)spec->work_dir.len, (const char *)spec->work_dir.data);
+	cli_put_bytes(&path, pattern, spec->batch ? unset : "");
+	with(j, name, &path);
+	mu_buf_reset(&path);
+	if (spec->batch)
+		cli_job_path(job, *first ? pattern : spec->std_out, *unset ? unset : cli_job_output(job),
+			     &path);
+	with(j, expanded_name, &path);
+}
+
+static void put_files(struct mu_json *j, const Mu__JobRow *job)
+{
+	const Mu__JobSpec *spec = cli_job_spec(job);
+
+	put_file(j, "stdin", "stdin_expanded", job, spec->std_in, "/dev/null");
+	put_file(j, "stdout", "stdout_expanded", job, spec->std_out, cli_job_output(job));
+	put_file(j, "stderr", "stderr_expanded", job, spec->std_err, "");
+}
+
+/* C and JOB may be NULL. Frequency and energy are not measured. */
+static void put_step(struct mu_json *j, struct cli *c, const Mu__JobRow *job, const Mu__StepRow *step,
+		     int64_t suspended_sec)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	struct cli_cpu_freq freq = cli_cpu_freq_parse(cli_step_request(step)->cpu_freq);
@@ -193,6 +220,8 @@ static void put_step(struct mu_json *j, struct cli *c, const Mu__StepRow *step, 
 	json_object(j, NULL);
 	json_number(j, cli_model_path(&p, "time.suspended"), suspended_sec);
 	cli_model_step_times(j, step, c ? c->now_usec : cli_now_usec());
+	json_triple(j, "limit", step->time_limit_sec > 0, step->time_limit_sec <= 0,
+		    MAX(step->time_limit_sec, 0) / 60);
 	json_text(j, cli_model_path(&p, "CPU.governor"), *freq.governor ? freq.governor : "Unknown");
 	cli_model_path(&p, "CPU.requested_frequency.");
 	cli_model_step_frequency(j, step);
@@ -202,13 +231,19 @@ static void put_step(struct mu_json *j, struct cli *c, const Mu__StepRow *step, 
 	cli_model_step_tres(j, c, step);
 	json_text(j, cli_model_path(&p, "pid"), "");
 	cli_model_step_state(j, step);
+	json_object(j, "step");
+	cli_model_step_name(j, step);
+	if (!json_is_omitted(j, "stdout")) /* Only the files of the batch step are recorded. */
+		put_files(j, job && step->step == MU_STEP_BATCH ? job : &(Mu__JobRow)MU__JOB_ROW__INIT);
+	json_object_end(j);
+	json_text(j, "submit_line", step->submit_line);
 	put_step_nodes(j, step, &arena);
 	json_object_end(j);
 }
 
 void cli_model_step(struct mu_json *j, const Mu__StepRow *step)
 {
-	put_step(j, NULL, step, 0);
+	put_step(j, NULL, NULL, step, 0);
 }
 
 /* ---- jobs ---- */
@@ -242,6 +277,7 @@ static void put_owner(struct mu_json *j, const struct cli *c, const Mu__JobRow *
 	json_text(j, "cluster", c->conf.cluster);
 	json_text(j, "user", job->user);
 	json_number(j, "id", job->assoc);
+	json_text(j, "partition", "");
 	json_object_end(j);
 	json_text(j, "qos", job->qos);
 	json_text(j, "qosreq", spec->qos);
@@ -307,6 +343,7 @@ static void put_resources(struct mu_json *j, struct cli *c, const Mu__JobRow *jo
 	    job->reservation && *job->reservation ? job->reservation : cli_job_spec(job)->reservation;
 
 	json_text(j, "name", reservation);
+	json_text(j, "requested", cli_job_spec(job)->reservation);
 	if (!reservation || !*reservation) /* Otherwise only the name is recorded. */
 		json_number(j, "id", 0);
 	json_object_end(j);
@@ -330,23 +367,20 @@ static void put_resources(struct mu_json *j, struct cli *c, const Mu__JobRow *jo
 	with(j, "used_gres", &text);
 }
 
-/* UNSET is the default pattern; "" for standard error, which then goes with standard output. */
-static void put_file(struct mu_json *j, const char *name, const char *expanded_name, const Mu__JobRow *job,
-		     ProtobufCBinaryData pattern, const char *unset)
+static const char *exclusive_mode(const Mu__JobSpec *spec)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf path = {0};
-	const Mu__JobSpec *spec = cli_job_spec(job);
-	const char *first = pattern.len ? (const char *)pattern.data : unset;
+	if (spec->exclusive)
+		return "NODE";
+	if (spec->exclusive_user)
+		return "USER";
+	return mu_spec_from_hints(spec).exclusive_topo ? "TOPO" : "NO";
+}
 
-	if (spec->batch && *first && *first != '/')
-		mu_buf_printf(&path, "%.*s/", (int)spec->work_dir.len, (const char *)spec->work_dir.data);
-	cli_put_bytes(&path, pattern, spec->batch ? unset : "");
-	with(j, name, &path);
-	mu_buf_reset(&path);
-	if (spec->batch)
-		cli_job_path(job, *first ? pattern : spec->std_out, *unset ? unset : cli_job_output(job),
-			     &path);
-	with(j, expanded_name, &path);
+static const char *oversubscribe_mode(const Mu__JobSpec *spec)
+{
+	if (spec->exclusive)
+		return "NO";
+	return spec->oversubscribe ? "YES" : "OK";
 }
 
 static void put_submission(struct mu_json *j, const Mu__JobRow *job)
@@ -359,9 +393,12 @@ static void put_submission(struct mu_json *j, const Mu__JobRow *job)
 	json_text(j, "system", job->system_comment);
 	json_object_end(j);
 	json_text(j, "submit_line", spec->submit_line);
-	put_file(j, "stdin", "stdin_expanded", job, spec->std_in, "/dev/null");
-	put_file(j, "stdout", "stdout_expanded", job, spec->std_out, cli_job_output(job));
-	put_file(j, "stderr", "stderr_expanded", job, spec->std_err, "");
+	put_files(j, job);
+	json_number(j, "segment_size", spec->segment);
+	json_text(j, "exclusive", exclusive_mode(spec));
+	json_text(j, "oversubscribe", oversubscribe_mode(spec));
+	json_text(j, "sluid", "");
+	json_text(j, "original_sluid", "");
 }
 
 void cli_model_history(struct mu_json *j, struct cli *c, const Mu__HistRow *row)
@@ -392,7 +429,7 @@ void cli_model_history(struct mu_json *j, struct cli *c, const Mu__HistRow *row)
 		Mu__StepRow step = *row->step[i];
 
 		step.state = cli_step_accounting_state(job, &step);
-		put_step(j, c, &step,
+		put_step(j, c, job, &step,
 			 step.step >= MU_STEP_BATCH ? cli_job_suspended_sec(job, c->now_usec) : 0);
 	}
 	json_array_end(j);

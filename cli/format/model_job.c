@@ -12,6 +12,7 @@
 #include "cli/format/job_value.h"
 #include "cli/format/model.h"
 #include "cli/format/model_parts.h"
+#include "cli/format/model_schema.h"
 #include "proto/base/bits.h"
 
 /* One member that is being written. */
@@ -110,7 +111,8 @@ static void as_state(const struct member *m)
 		base = job->end_state;
 	json_array(m->json, m->name);
 	json_text(m->json, NULL, mu_job_state_long(base));
-	if (shown != base && shown != JOB_EXPEDITING) /* Data models before v0.0.44 lack that flag. */
+	if (shown != base &&
+	    (shown != JOB_EXPEDITING || cli_model_has(m->cli->model, FORM_EXPEDITE_AND_SEGMENT_FLAGS)))
 		json_text(m->json, NULL, mu_job_state_long(shown));
 	json_array_end(m->json);
 }
@@ -152,6 +154,7 @@ static void as_flags(const struct member *m)
 {
 	const Mu__JobRow *job = m->job;
 	const Mu__JobSpec *spec = cli_job_spec(job);
+	bool has_later_flags = cli_model_has(m->cli->model, FORM_EXPEDITE_AND_SEGMENT_FLAGS);
 	const struct {
 		const char *name;
 		bool set;
@@ -172,6 +175,9 @@ static void as_flags(const struct member *m)
 	    {"USING_DEFAULT_ACCOUNT", !spec->account},
 	    {"USING_DEFAULT_QOS", !spec->qos},
 	    {"USING_DEFAULT_WCKEY", !spec->wckey},
+	    {"SPREAD_SEGMENTS", has_later_flags && spec->spread_segments},
+	    {"CONSOLIDATE_SEGMENTS", has_later_flags && spec->consolidate_segments},
+	    {"EXPEDITED_REQUEUE", has_later_flags && spec->expedite},
 	};
 
 	json_array(m->json, m->name);
@@ -315,7 +321,8 @@ static void as_resources(const struct member *m)
 	bool allocated = m->job->state != JOB_PENDING && m->job->start_usec;
 
 	if (!allocated && !flat) {
-		json_null(m->json, m->name);
+		if (!cli_model_wants_exact(m->cli)) /* The schema allows no null. */
+			json_null(m->json, m->name);
 		return;
 	}
 	json_object(m->json, m->name);
@@ -326,7 +333,8 @@ static void as_resources(const struct member *m)
 	if (flat) {
 		put_flat_nodes(m->json, m->job);
 	} else {
-		cli_model_select_type(m->json, m->cli->conf.select ? m->cli->conf.select : "CR_Core_Memory");
+		cli_model_select_type(m->json, m->cli,
+				      m->cli->conf.select ? m->cli->conf.select : "CR_Core_Memory");
 		put_nodes(m->json, m->job);
 	}
 	json_number(m->json, "cpus", m->job->cpus_total);
@@ -355,6 +363,18 @@ static void put_other_members(struct mu_json *j, const Mu__JobRow *job)
 	json_object(j, "power");
 	cli_model_words(j, "flags", "");
 	json_object_end(j);
+	json_text(j, "licenses_allocated", allocated_nodes(job) ? cli_job_spec(job)->licenses : NULL);
+	json_number(j, "segment_size", cli_job_spec(job)->segment);
+	json_text(j, "submit_line", cli_job_spec(job)->submit_line);
+	json_object(j, "step_id");
+	json_text(j, "sluid", "");
+	some(j, "job_id", job->id);
+	some(j, "step_het_component", 0);
+	json_text(j, "step_id", "");
+	json_object_end(j);
+	json_text(j, "container_type", "");
+	json_number(j, "memory_update_delay", 0);
+	json_number(j, "memory_update_margin", 0);
 }
 
 /* TEXT is a scratch buffer. */
@@ -379,6 +399,11 @@ void cli_model_job(struct mu_json *j, const struct cli *c, const Mu__JobRow *job
 	for (enum cli_job_field field = 0; field < JOB_FIELD_COUNT; field++)
 		if (members[field].name)
 			put_field(j, c, job, field, members[field].name, &text);
+	if (!json_is_omitted(j, "stdout_expanded")) {
+		put_field(j, c, job, JOB_FIELD_std_in, "stdin_expanded", &text);
+		put_field(j, c, job, JOB_FIELD_std_out, "stdout_expanded", &text);
+		put_field(j, c, job, JOB_FIELD_std_err, "stderr_expanded", &text);
+	}
 	put_other_members(j, job);
 	json_object_end(j);
 }
@@ -421,9 +446,9 @@ static void put_job_state(void *arg, const Mu__JobRow *job)
 	cli_job_name(job, &id);
 	json_object(&m->json, NULL);
 	with(&m->json, "job_id", &id);
-	as_state(&(struct member){.json = &m->json, .name = "state", .job = job});
+	as_state(&(struct member){.json = &m->json, .name = "state", .cli = m->cli, .job = job});
 	if (list->repeats_state)
-		as_state(&(struct member){.json = &m->json, .name = "job_state", .job = job});
+		as_state(&(struct member){.json = &m->json, .name = "job_state", .cli = m->cli, .job = job});
 	json_object_end(&m->json);
 }
 
@@ -445,7 +470,7 @@ int cli_model_jobs(struct cli *c, Mu__JobRow **jobs, size_t count)
 	cli_jobs_derive(c, jobs, count, true);
 	if (count)
 		(void)cli_model_tracked_tres(c);
-	cli_model_begin(c, &m);
+	cli_model_begin_as(c, &m, "jobs_reply");
 	json_array(&m.json, "jobs");
 	for (size_t i = 0; i < count; i++)
 		cli_model_job(&m.json, c, jobs[i]);

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "cli/args/option.h"
 #include "cli/format/column.h"
 #include "cli/format/model.h"
 #include "cli/format/model_parts.h"
@@ -99,6 +100,9 @@ static void put_unused(struct mu_json *j)
 	json_text(j, "burstbuffer_network_address", "");
 	json_text(j, "gpu_spec", "");
 	json_number(j, "res_cores_per_gpu", 0);
+	some(j, "tls_cert_last_renewal", 0);
+	cli_model_words(j, "cert_flags", "");
+	some(j, "suspend_time", 0);
 	json_object(j, "external_sensors");
 	json_object_end(j);
 	json_object(j, "power");
@@ -177,6 +181,7 @@ void cli_model_node(struct mu_json *j, const struct cli *c, const Mu__NodeRow *n
 	json_text(j, "extra", n->extra);
 	json_text(j, "instance_id", n->instance_id);
 	json_text(j, "instance_type", n->instance_type);
+	json_text(j, "topology", n->topology);
 	mu_buf_reset(&gres);
 	cli_node_tres(n, &gres);
 	with(j, "tres", &gres);
@@ -280,6 +285,40 @@ static void partition_seconds(struct mu_json *j, const char *name, const char *t
 	json_triple(j, name, finite, *text && !finite, sec);
 }
 
+static void partition_binding(struct mu_json *j, const struct cli *c, const Mu__PartitionConf *p)
+{
+	struct mu_cpu_bind bind = mu_partition_cpu_bind(p);
+
+	if (cli_model_has(c->model, FORM_TASK_BINDING_LIST))
+		cli_model_words(j, "task_binding", bind.flag ? bind.flag : "");
+	else
+		json_number(j, "task_binding", bind.number);
+}
+
+static void partition_sharing_modes(struct mu_json *j, const Mu__PartitionConf *p)
+{
+	const char *mode = p->oversubscribe && *p->oversubscribe ? p->oversubscribe : "NO";
+	bool whole_nodes = strcmp(mode, "EXCLUSIVE") == 0;
+	const char *exclusive = whole_nodes ? "NODE" : "NO";
+
+	if (p->exclusive_user)
+		exclusive = "USER";
+	if (mu_partition_ExclusiveTopo(p))
+		exclusive = "TOPO";
+	json_text(j, "exclusive", exclusive);
+	json_text(j, "oversubscribe", whole_nodes ? "NO" : mode);
+}
+
+static void partition_flags(struct mu_json *j, const Mu__PartitionConf *p)
+{
+	json_array(j, "flags");
+#define MODEL_PARTITION_FLAG(name, key, is_set) \
+	if (is_set) \
+		json_text(j, NULL, name);
+#include "cli/args/model_versions.def"
+	json_array_end(j);
+}
+
 static void put_partition(struct mu_json *j, const char *name, const struct cli *c,
 			  const Mu__PartitionRow *row, const char *tres)
 {
@@ -304,7 +343,7 @@ static void put_partition(struct mu_json *j, const char *name, const struct cli 
 	partition_seconds(j, "suspend", word_of(p, MU_PARTITION_EXTRA_SuspendTimeout));
 	json_object_end(j);
 	json_object(j, "cpus");
-	json_number(j, "task_binding", mu_partition_cpu_bind(p).number);
+	partition_binding(j, c, p);
 	json_number(j, "total", row->total_cpus);
 	json_object_end(j);
 	json_object(j, "tres");
@@ -322,8 +361,15 @@ static void put_partition(struct mu_json *j, const char *name, const struct cli 
 	json_array(j, "state");
 	json_text(j, NULL, p->state ? p->state : "UP");
 	json_array_end(j);
+	partition_sharing_modes(j, p);
 	json_object_end(j);
-	cli_model_select_type(j, word_of(p, MU_PARTITION_EXTRA_SelectTypeParameters));
+	cli_model_select_type(j, c, word_of(p, MU_PARTITION_EXTRA_SelectTypeParameters));
+	json_text(j, "topology", mu_partition_Topology(p));
+	partition_flags(j, p);
+	if (p->preempt_mode && *p->preempt_mode)
+		cli_model_enum(j, c, "preempt_mode", p->preempt_mode);
+	else
+		cli_model_words(j, "preempt_mode", "CLUSTER_GLOBAL");
 	json_bool(j, "default", p->is_default);
 	json_object_end(j);
 }

@@ -10,7 +10,7 @@
 /* The words of a comma-separated LIST, as an array. */
 void cli_model_words(struct mu_json *j, const char *name, const char *list);
 /* The array "select_type" for a value of SelectTypeParameters. */
-void cli_model_select_type(struct mu_json *j, const char *parameters);
+void cli_model_select_type(struct mu_json *j, const struct cli *c, const char *parameters);
 
 /* As cli_model_words, for an enumeration, in the spelling of C's version of the model. */
 void cli_model_enum(struct mu_json *j, const struct cli *c, const char *name, const char *list);

@@ -66,6 +66,9 @@ static void put_step(struct mu_json *j, struct cli *c, const Mu__JobRow *job, co
 	cli_model_step_times(j, step, c->now_usec);
 	json_text(j, cli_model_path(&p, "submit_line"), step->submit_line);
 	cli_model_step_state(j, step);
+	json_object(j, "step");
+	cli_model_step_name(j, step);
+	json_object_end(j);
 	put_tres(j, c, step);
 	json_object_end(j);
 }

@@ -451,7 +451,7 @@ static int wait_for(struct cli *c, const struct waiting *w, int64_t until_usec)
 		}
 		if (row && (reached(row, state) || mu_job_state_ended(row->state))) {
 			if (w->json)
-				cli_model_job(cli_model_list(c, "jobs"), c, row);
+				cli_model_job(cli_model_list_as(c, "jobs", "jobs_reply"), c, row);
 			else
 				fprintf(c->out, "%s\n", mu_job_state_long(row->state));
 			return cli_model_list_end(c, !reached(row, state));

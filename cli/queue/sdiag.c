@@ -252,7 +252,7 @@ static int print_json(struct cli *c, const Mu__ClusterRow *row, const Mu__DiagRe
 	struct cli_model m = {0};
 	struct mu_json *j = &m.json;
 
-	cli_model_begin(c, &m);
+	cli_model_begin_as(c, &m, "diag_reply");
 	json_object(j, "statistics");
 	json_number(j, "parts_packed", 1);
 	when(j, "req_time", c->now_usec);

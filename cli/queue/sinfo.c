@@ -467,7 +467,7 @@ static int print_json(struct sinfo *s, const struct mu_map *named)
 		mu_map_put_str(
 		    &tres, s->partition[i]->conf->name,
 		    (char *)cli_partition_tres(s->partition[i], s->node, s->nodes, &s->cli->arena));
-	cli_model_begin(s->cli, &m);
+	cli_model_begin_as(s->cli, &m, "sinfo_output");
 	json_array(&m.json, "sinfo");
 	for (size_t i = 0; i < s->groups; i++) {
 		const Mu__PartitionRow *p = s->group[i].partition;

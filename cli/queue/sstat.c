@@ -262,7 +262,7 @@ static void print(struct sstat *s, const Mu__JobRow *job, struct seen *e)
 				.arena = &s->cli->arena};
 
 	if (cli_model_wanted(s->args))
-		cli_model_step(cli_model_list(s->cli, "steps"), &e->row);
+		cli_model_step(cli_model_list_as(s->cli, "steps", "steps_output"), &e->row);
 	else
 		cli_acct_row(&s->format, &s->style, &cell, &s->out);
 }
@@ -388,7 +388,7 @@ int cli_sstat(struct cli *c, int argc, char **argv)
 	}
 	c->pin = false; /* Nodes know the present alone. */
 	if (cli_model_wanted(&args))
-		(void)cli_model_list(c, cli_args_has(&args, OPT_gpus_stat) ? "gpus" : "steps");
+		(void)cli_model_list_as(c, cli_args_has(&args, OPT_gpus_stat) ? "gpus" : "steps", "steps_output");
 	else if (!cli_args_has(&args, OPT_noheader_acct) && cli_args_has(&args, OPT_gpus_stat))
 		cli_gpu_line(0, NULL, &s.style, &s.out);
 	else if (!cli_args_has(&args, OPT_noheader_acct))

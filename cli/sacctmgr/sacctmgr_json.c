@@ -218,6 +218,7 @@ static void put_usage(struct listing *l, const void *owner, uint32_t id)
 		cli_model_path(&p, "TRES.");
 		cli_model_tres(j, l->m->cli, sum->seconds[i]->name, 0);
 		json_number(j, cli_model_path(&p, "id"), id);
+		json_number(j, "id_alt", 0);
 		json_number(j, "start", l->m->cli->result->usage_from_usec / 1000000);
 		json_object_end(j);
 	}
@@ -364,6 +365,7 @@ static void put_user(struct listing *l, const Mu__UserRow *u)
 	json_object(j, "default");
 	json_text(j, "account", u->default_account);
 	json_text(j, "wckey", mgr_member(m, m->local, u->name)->default_wckey);
+	json_number(j, "qos", 0); /* Only associations have one. */
 	json_object_end(j);
 	json_array(j, "coordinators");
 	for (size_t i = 0; i < m->accounts && !coordinates; i++)
@@ -393,9 +395,11 @@ static void put_qos(struct mu_json *j, struct mgr *m, const Mu__QosRow *q)
 	json_text(j, "name", q->name);
 	json_number(j, "id", q->id);
 	json_text(j, "description", q->description);
-	if (mgr_is_deleted(m, q)) /* The schema has no flag for it. */
+	if (mgr_is_deleted(m, q))
 		json_bool(j, "deleted", true);
 	mgr_join(q->flag, q->n_flag, &flags);
+	if (mgr_is_deleted(m, q) && cli_model_has(m->cli->model, FORM_DELETED_QOS_FLAG))
+		mu_buf_str(&flags, flags.len ? ",DELETED" : "DELETED");
 	cli_model_enum(j, m->cli, "flags", (char *)flags.data);
 	json_number(j, cli_model_path(&p, "limits.grace_time"), q->grace_sec);
 	json_triple_real(j, "factor", q->limit_factor_milli, !q->limit_factor_milli, q->limit_factor_milli / 1000.0);
@@ -538,7 +542,7 @@ int mgr_json_stats(struct mgr *m, const Mu__DiagReply *diag)
 	struct cli_model model = {0};
 	struct mu_json *j = &model.json;
 
-	cli_model_begin(m->cli, &model);
+	cli_model_begin_as(m->cli, &model, "statistics_reply");
 	/* The REST route is younger than 0.2.0, and always has Slurm's form. */
 	if (!cli_caller() && (cli_predates(m->cli, SCH_LEVEL_OUTPUT_FORMS) ||
 			      cli_conf_has_option(&m->cli->conf, MU_WORD_SlurmctldParameters_compat_stats_json))) {
@@ -599,7 +603,7 @@ static int put_lists(struct mgr *m, enum mgr_entity only)
 
 	if ((rc && rc != MU_EPERM) || load_usage(&l, &err)) /* PrivateData may hide the nodes. */
 		return mgr_fail(m, &err);
-	cli_model_begin(m->cli, &model);
+	cli_model_begin_as(m->cli, &model, "config_reply");
 	for (enum mgr_entity e = MGR_ACCOUNT; e <= MGR_WCKEY; e++)
 		if (list_names[e] && (!only || e == only))
 			put_list(&l, !only && e == MGR_TRES ? "tres" : list_names[e], e);

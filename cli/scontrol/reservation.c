@@ -221,7 +221,7 @@ int scontrol_show_reservations(struct scontrol *s, char **words, size_t count)
 		return 1;
 	}
 	if (s->json) {
-		cli_model_begin(s->cli, &m);
+		cli_model_begin_as(s->cli, &m, "reservations_reply");
 		json_array(&m.json, "reservations");
 	}
 	for (size_t i = 0; i < n; i++) {
@@ -377,7 +377,7 @@ int scontrol_show_licenses(struct scontrol *s, char **words, size_t count)
 
 	list = with_resources(s, list, &kinds, &records);
 	if (s->json) {
-		cli_model_begin(s->cli, &m);
+		cli_model_begin_as(s->cli, &m, "licenses_reply");
 		json_array(&m.json, "licenses");
 	}
 	for (size_t i = 0; i < kinds; i++) {
@@ -403,6 +403,7 @@ int scontrol_show_licenses(struct scontrol *s, char **words, size_t count)
 			json_bool(&m.json, "Remote", i >= local);
 			json_number(&m.json, "Reserved", (int64_t)kept);
 			put_last_report(&m.json, record);
+			json_text(&m.json, "Nodes", "");
 			json_object_end(&m.json);
 			continue;
 		}

@@ -36,7 +36,7 @@ static void ping_json(struct scontrol *s, const struct cli_conf *conf, const Mu_
 	struct cli_model m = {0};
 	struct mu_json *j = &m.json;
 
-	cli_model_begin(s->cli, &m);
+	cli_model_begin_as(s->cli, &m, "pings_reply");
 	json_array(j, "pings");
 	for (unsigned i = 0; i < conf->controllers; i++) {
 		bool up = is_up(reply, conf->controller[i].name);
@@ -48,6 +48,7 @@ static void ping_json(struct scontrol *s, const struct cli_conf *conf, const Mu_
 		json_number(j, "latency", up ? latency_usec : 0);
 		json_text(j, "mode", place_of(s, conf, i));
 		json_bool(j, "primary", i == 0);
+		json_text(j, "status", mu_strerror(up ? 0 : MU_ECONNECT));
 		json_object_end(j);
 	}
 	json_array_end(j);

@@ -262,7 +262,7 @@ static void print_nodes_json(struct cli *c, Mu__NodeRow *const *nodes, size_t co
 	const char **in = mu_arena_alloc(&c->arena, (n_parts + 1) * sizeof *in);
 	struct cli_model m = {0};
 
-	cli_model_begin(c, &m);
+	cli_model_begin_as(c, &m, "nodes_reply");
 	json_array(&m.json, "nodes");
 	for (size_t i = 0; i < count; i++) {
 		size_t in_count = 0;
@@ -541,7 +541,7 @@ int scontrol_show_partitions(struct scontrol *s, char **words, size_t count)
 	if (cli_query_all(s->cli, &ask, &mu__node_row__descriptor, &nodes, &n_nodes, &err))
 		n_nodes = 0;
 	if (s->json) {
-		cli_model_begin(s->cli, &m);
+		cli_model_begin_as(s->cli, &m, "partitions_reply");
 		json_array(&m.json, "partitions");
 	}
 	for (size_t i = 0; i < n; i++) {

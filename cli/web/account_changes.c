@@ -9,7 +9,7 @@
 #include "cli/sacctmgr/select.h"
 #include "cli/web/account_limits.h"
 #include "cli/web/account_records.h"
-#include "cli/web/openapi.h"
+#include "cli/web/schemas.h"
 #include "proto/base/text_file.h"
 
 static int check_progress(struct mgr *m, struct mu_err *err)
@@ -77,7 +77,7 @@ static int post_records(struct web_request *r, bool needs_role)
 	MU_CLEANUP(mgr_done) struct mgr m = {0};
 
 	if (begin(r, &m) || (needs_role && web_account_check_role(r, &m)) || web_body_parse(r, &body) ||
-	    web_openapi_check_body(r, body) || web_account_records(r, &m, body))
+	    web_schemas_check_body(r, body) || web_account_records(r, &m, body))
 		return r->err.code;
 	return mgr_commit(&m, NULL) ? web_command_fail(r, MU_EINVAL) : commit(r, &m);
 }
@@ -116,7 +116,7 @@ static int add(struct web_request *r, enum mgr_entity e, const char *member)
 	struct web_words words = {0};
 
 	if (begin(r, &m) || web_account_check_role(r, &m) || web_body_parse(r, &body) ||
-	    web_openapi_check_body(r, body) || web_account_arguments(r, e, body, &words) ||
+	    web_schemas_check_body(r, body) || web_account_arguments(r, e, body, &words) ||
 	    mgr_parse(&m, words.word, words.count, e, V_ADD, &r->err) || web_account_check_addition(r, &m))
 		return r->err.code;
 	mgr_spell_names(&m, e);

@@ -8,6 +8,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
 #include "cli/format/column.h"
+#include "cli/format/model_schema.h"
 #include "cli/sacctmgr/sacctmgr_json.h"
 #include "cli/web/command.h"
 #include "proto/value/hostlist.h"
@@ -246,6 +247,8 @@ int web_read_instances(struct web_request *r)
 	size_t name_count = 0;
 	size_t count = 0;
 
+	j.omissions[j.depth] = cli_model_omissions(r->route->reply_schema);
+	j.variant = cli_model_variant_of(&r->cli);
 	if (read_time(r, "time_end", &end_usec) ||
 	    (list && mu_hostlist_expand(list, HOSTS_MAX, &r->arena, &names, &name_count, &r->err)) ||
 	    query_rows(r, MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, &rows, &count))

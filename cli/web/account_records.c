@@ -364,6 +364,10 @@ static void put_defaults(struct update *u, const json_t *record, const char *use
 	const char *wckey = name_at(u, record, "default.wckey", MGR_WCKEY);
 	const char *old = mgr_default_account(m, m->local, user);
 
+	if (json_integer_value(json_object_get(json_object_get(record, "default"), "qos")))
+		mu_fail(
+		    &u->r->err, MU_EINVAL,
+		    "The field default.qos of a user is not supported; set it on the user's associations");
 	if (account && !old && !own->default_account) /* as sacctmgr add user DefaultAccount= does */
 		store_assoc(u, m->local, mgr_new_assoc_put(m, account, user, NULL));
 	if (differs(account, old) && !u->r->err.code && !is_member(m, account, user))

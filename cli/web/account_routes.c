@@ -44,6 +44,7 @@ static const struct web_param history_params[] = {
     {"timelimit_max", WEB_TEXT, NULL, "Maximum time limit in minutes"},
     {"submit_time", WEB_TIME, "--starttime=", "Jobs submitted from this time on"},
     {"job_started", WEB_FLAG, NULL, "Jobs that have started"},
+    {"job_altered", WEB_REFUSED, NULL, "records do not say whether a job was changed"},
     {"reservation", WEB_TEXT, NULL, "Reservation names"},
     {"reservation_id", WEB_TEXT, NULL, "IDs of current reservations"},
     {"usage_time_as_submit_time", WEB_FLAG, NULL, "Only jobs submitted in the window"},
@@ -218,7 +219,8 @@ const struct web_route web_account_routes[] = {
     {"GET", "/slurmdb/v0.0.41/diag", "slurmdb_v0041_get_diag", "Request statistics",
      .reply_schema = "statistics_reply", .command = "sacctmgr --json show stats"},
     {"GET", "/slurmdb/v0.0.41/ping", "slurmdb_v0041_get_ping", "Which controllers are up",
-     .reply_schema = "pings_reply", .list = "pings", .flags = WEB_REPORT, .command = "scontrol --json ping"},
+     .reply_schema = "database_pings_reply", .list = "pings", .flags = WEB_REPORT,
+     .command = "scontrol --json ping"},
 
     {"POST", "/slurmdb/v0.0.41/accounts", "slurmdb_v0041_post_accounts", "Add or change accounts",
      .reply_schema = "empty_reply", .body_schema = "accounts_request", .handle = web_post_records},

@@ -185,6 +185,11 @@ int web_account_arguments(struct web_request *r, enum mgr_entity e, const json_t
 	const char *const paths[] = {"association_condition", "association_condition.association",
 				     e == MGR_USER ? "user" : "account"};
 
+	if (json_integer_value(member_at(body, "user.defaultqos")))
+		return mu_fail(&r->err, MU_EINVAL,
+			       "The field defaultqos of a user is not supported; set it in "
+			       "association_condition.association");
+	json_object_del(member_at(body, "user"), "defaultqos");
 	for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) {
 		json_t *object = member_at(body, paths[i]);
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/format/model_schema.h"
 #include "cli/web/memory.h"
 
 void web_json_release(json_t **json)
@@ -79,6 +80,10 @@ static bool value_text(struct web_request *r, const json_t *value, enum web_type
 		*ret = json_object_size(value) ? "{}" : NULL;
 		return json_is_object(value);
 	}
+	if (type == WEB_ARRAY) {
+		*ret = json_array_size(value) ? "[]" : NULL;
+		return json_is_array(value);
+	}
 	if (type == WEB_LIST && json_is_array(value))
 		return list_text(r, value, ret);
 	if (type != WEB_STRING && type != WEB_LIST && json_is_object(value))
@@ -106,6 +111,7 @@ int web_body_text(struct web_request *r, const json_t *object, const char *name,
 	    [WEB_BOOLEAN] = "true or false",
 	    [WEB_LIST] = "an array of strings",
 	    [WEB_OBJECT] = "an object",
+	    [WEB_ARRAY] = "an array",
 	};
 	const json_t *value = json_object_get(object, name);
 	const char *text = NULL;
@@ -205,13 +211,69 @@ int web_body_words(struct web_request *r, json_t *object, const struct web_membe
 	return 0;
 }
 
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as the names of MEMBERS */
+static void flatten(struct web_request *r, json_t *object, const char *prefix,
+		    const struct web_member *members, json_t *flat)
+{
+	for (void *at = json_object_iter(object); at; at = json_object_iter_next(object, at)) {
+		const char *path = mu_arena_printf(&r->arena, "%s%s", prefix, json_object_iter_key(at));
+		const char *inner = mu_arena_printf(&r->arena, "%s.", path);
+		const struct web_member *member = members;
+
+		while (member->name && strncmp(member->name, inner, strlen(inner)) != 0)
+			member++;
+		if (member->name && json_is_object(json_object_iter_value(at)))
+			flatten(r, json_object_iter_value(at), inner, members, flat);
+		else if (!json_is_null(json_object_iter_value(at)))
+			json_object_set(flat, path, json_object_iter_value(at));
+	}
+}
+
+json_t *web_body_flatten(struct web_request *r, json_t *object, const struct web_member *members)
+{
+	json_t *flat = json_object();
+
+	flatten(r, object, "", members, flat);
+	return flat;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as schemas.json */
+void web_json_omit(json_t *value, const struct mu_json_omission *omissions, uint32_t variant)
+{
+	for (size_t i = 0; omissions && i < json_array_size(value); i++)
+		web_json_omit(json_array_get(value, i), omissions, variant);
+	for (void *at = json_object_iter(value), *next; omissions && at; at = next) {
+		const char *name = json_object_iter_key(at);
+		const struct mu_json_omission *row =
+		    mu_json_omission_find(omissions, name, strcspn(name, "!?"));
+
+		next = json_object_iter_next(value, at);
+		if (row && row->variants & variant)
+			json_object_del(value, name);
+		else if (row)
+			web_json_omit(json_object_iter_value(at), row->within, variant);
+	}
+}
+
+json_t *web_take_result(struct web_request *r)
+{
+	mu_buf_str(&r->result.json, "}");
+	json_t *result =
+	    json_loadb((const char *)r->result.json.data, r->result.json.len, JSON_ALLOW_NUL, NULL);
+
+	mu_buf_reset(&r->result.json);
+	return result;
+}
+
 void web_reply_members(struct web_request *r, json_t *object)
 {
+	if (r->result.schema)
+		web_json_omit(object, cli_model_omissions(r->result.schema), cli_model_variant_of(&r->cli));
 	char *text = json_dumps(object, JSON_EMBED | JSON_COMPACT);
 
 	if (!text)
 		abort();
-	mu_buf_printf(&r->members, "%s%s", r->members.len ? "," : "", text);
+	mu_buf_printf(&r->members, "%s%s", r->members.len && *text ? "," : "", text);
 	free(text);
 	json_decref(object);
 }

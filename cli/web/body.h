@@ -5,6 +5,7 @@
 #include <jansson.h>
 
 #include "cli/web/command.h"
+#include "proto/value/json_omission.h"
 
 enum web_type {
 	WEB_STRING,
@@ -13,7 +14,8 @@ enum web_type {
 	WEB_TIMESTAMP, /* a number of Unix seconds; 0 is none */
 	WEB_BOOLEAN,
 	WEB_LIST, /* strings; the value has them between commas */
-	WEB_OBJECT
+	WEB_OBJECT,
+	WEB_ARRAY /* of anything */
 };
 
 /* A member of a body. A list of them ends with a zeroed row. */
@@ -44,7 +46,17 @@ int web_body_text(struct web_request *r, const json_t *object, const char *name,
 int web_body_words(struct web_request *r, json_t *object, const struct web_member *members, bool update,
 		   struct web_words *words);
 
-/* Adds the members of OBJECT to the reply, and releases it. */
+/* A copy of OBJECT in which the members of inner objects have names such as "defaults.time", as far as MEMBERS has
+ * such names. The caller releases it. */
+json_t *web_body_flatten(struct web_request *r, json_t *object, const struct web_member *members);
+
+/* Removes the members that VARIANT lacks from VALUE, which may also be a shape of schemas.json. */
+void web_json_omit(json_t *value, const struct mu_json_omission *omissions, uint32_t variant);
+
+/* The JSON of the last command, which is then no part of the reply. The caller releases it. */
+json_t *web_take_result(struct web_request *r);
+
+/* Adds the members of OBJECT that the requested data model has to the reply, and releases it. */
 void web_reply_members(struct web_request *r, json_t *object);
 
 #endif

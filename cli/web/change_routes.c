@@ -8,12 +8,10 @@
 #include "cli/client/people.h"
 #include "cli/format/array.h"
 #include "cli/web/job_description.h"
-#include "cli/web/reply.h"
 #include "cli/web/submit.h"
 #include "proto/base/map.h"
 
-/* Commands would also take job names and lists. */
-static int parse_job_id(struct web_request *r, const char *text, struct cli_job_id *ret)
+int web_parse_job_id(struct web_request *r, const char *text, struct cli_job_id *ret)
 {
 	if (cli_job_id_parse(&r->arena, text, ret, NULL))
 		return mu_fail(&r->err, MU_EINVAL,
@@ -43,7 +41,7 @@ static int update_job(struct web_request *r)
 	web_words_add(r, &words, "update");
 	web_words_add(r, &words, "JobId=%s", r->path_param);
 	size_t fixed = words.count;
-	if (parse_job_id(r, r->path_param, &id) || web_body_parse(r, &job) ||
+	if (web_parse_job_id(r, r->path_param, &id) || web_body_parse(r, &job) ||
 	    web_job_update_keys(r, job, &words))
 		return r->err.code;
 	const json_t *hold = json_object_get(job, "hold");
@@ -76,6 +74,7 @@ const struct web_member web_node_members[] = {
     {"reason_uid", WEB_STRING, "ReasonUid=", NULL},
     {"resume_after", WEB_NUMBER, "ResumeAfter=", NULL},
     {"state", WEB_LIST, "State=", NULL},
+    {"topology_str", WEB_STRING, "Topology=", NULL},
     {"weight", WEB_NUMBER, "Weight=", NULL},
     {0},
 };
@@ -142,7 +141,7 @@ static int cancel_job(struct web_request *r)
 	web_words_add(r, &words, "scancel");
 	if (web_query(r, "signal"))
 		web_words_add(r, &words, "--signal=%s", web_query(r, "signal"));
-	if (parse_job_id(r, r->path_param, &id) || add_signal_flags(r, web_query(r, "flags"), &words))
+	if (web_parse_job_id(r, r->path_param, &id) || add_signal_flags(r, web_query(r, "flags"), &words))
 		return r->err.code;
 	web_words_add(r, &words, "%s", r->path_param);
 	int code = web_command_run(r, &words, MU_EINVAL);
@@ -209,7 +208,7 @@ static void set_failure(json_t *failures, uint32_t job, const char *id, int code
 	json_object_set_new(failures, id,
 			    json_pack("{s{sb sb sI} ss s{ss si ss} s{ss}}", "job_id", "set", 1, "infinite", 0,
 				      "number", (json_int_t)job, "step_id", id, "error", "string",
-				      mu_strerror(code), "code", web_error_number(code), "message",
+				      mu_strerror(code), "code", mu_error_slurm_number(code), "message",
 				      mu_strerror(code), "federation", "sibling", ""));
 }
 
@@ -241,7 +240,7 @@ static int find_inactive_jobs(struct web_request *r, const json_t *filter, json_
 	query.what = MU__WHAT__WHAT_JOBS;
 	query.job = mu_arena_alloc(&r->arena, (query.n_job + 1) * sizeof *query.job);
 	for (size_t i = 0; i < query.n_job; i++) {
-		if (parse_job_id(r, words[i], &ids[i]))
+		if (web_parse_job_id(r, words[i], &ids[i]))
 			return r->err.code;
 		query.job[i] = ids[i].job;
 	}
@@ -313,7 +312,7 @@ const struct web_route web_change_routes[] = {
      .reply_schema = "update_reply", .body_schema = "job_description", .missing = MU_EJOBID,
      .handle = update_job},
     {"DELETE", "/slurm/v0.0.41/job/{job_id}", "slurm_v0041_delete_job", "Cancel or signal a job",
-     .reply_schema = "cancel_reply", .params = cancel_params, .handle = cancel_job},
+     .reply_schema = "cancel_one_reply", .params = cancel_params, .handle = cancel_job},
     {"DELETE", "/slurm/v0.0.41/jobs", "slurm_v0041_delete_jobs",
      "Cancel or signal the jobs that match a filter", .reply_schema = "cancel_reply",
      .body_schema = "cancel_request", .list = "status", .handle = cancel_jobs},

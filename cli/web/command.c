@@ -140,6 +140,8 @@ static void add_template(struct web_request *r, struct web_words *words)
 
 		if (hole)
 			web_words_add(r, words, "%.*s%s", (int)(hole - word), word, r->path_param);
+		else if (strcmp(word, "--json") == 0 && r->cli.model_additions)
+			web_words_add(r, words, "--json=v0.0.%u+additions", r->cli.model);
 		else if (strcmp(word, "--json") == 0 && r->cli.model && r->cli.model != MODEL)
 			web_words_add(r, words, "--json=v0.0.%u", r->cli.model);
 		else

@@ -8,7 +8,6 @@
 #include "cli/history/event_text.h"
 #include "cli/history/events.h"
 #include "cli/client/pages.h"
-#include "cli/web/reply.h"
 #include "log/os/clock.h"
 #include "proto/value/json.h"
 
@@ -80,7 +79,7 @@ static void write_error(const struct mu_err *err, struct mu_buf *out)
 	mu_buf_str(out, "event: error\ndata: ");
 	struct mu_json j = json_line(out);
 	json_text(&j, "description", err->text);
-	json_number(&j, "error_number", web_error_number(err->code));
+	json_number(&j, "error_number", mu_error_slurm_number(err->code));
 	json_text(&j, "error", mu_strerror(err->code));
 	json_line_end(&j);
 	mu_buf_str(out, "\n");

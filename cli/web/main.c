@@ -163,7 +163,7 @@ static bool print_information(int option)
 	else if (option == 'V')
 		mu_buf_str(&text, "muster-web " MU_VERSION "\n");
 	else if (option == OPENAPI)
-		web_openapi_write(web_route_tables, &text);
+		web_openapi_write(web_route_tables, NULL, &text);
 	if (text.len)
 		(void)fputs((const char *)text.data, stdout);
 	return text.len;

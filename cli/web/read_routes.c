@@ -3,7 +3,9 @@
 
 #include <stddef.h>
 
+#include "cli/args/option.h"
 #include "cli/format/model.h"
+#include "cli/format/model_schema.h"
 #include "cli/web/command.h"
 #include "cli/web/upstream.h"
 #include "proto/base/err.h"
@@ -27,12 +29,22 @@ static const struct web_param state_params[] = {
     {0},
 };
 
-/* job_id is a filter, so an unknown one is no error. */
+/* job_id is a filter, so an unknown one is no error. Slurm's documents give this route the whole records. */
 static int read_states(struct web_request *r)
 {
-	int code = web_command_route(r);
+	bool is_whole = cli_model_has(r->cli.model, FORM_EXACT) || cli_model_wants_exact(&r->cli);
+	struct web_words words = {0};
 
-	return code == MU_EJOBID ? cli_model_job_states(&r->cli, NULL, 0) : code;
+	(void)web_command_words(r, &words);
+	if (is_whole)
+		r->result.schema = "jobs_reply";
+	else
+		web_words_add(r, &words, "--only-job-state");
+	int code = web_command_run(r, &words, MU_EINVAL);
+
+	if (code != MU_EJOBID)
+		return code;
+	return is_whole ? cli_model_jobs(&r->cli, NULL, 0) : cli_model_job_states(&r->cli, NULL, 0);
 }
 
 /* The controllers' files may differ, so the same one is always asked for them. */
@@ -77,7 +89,7 @@ const struct web_route web_read_routes[] = {
      .command = "sshare --json --all"},
     {"GET", "/slurm/v0.0.41/jobs/state", "slurm_v0041_get_jobs_state", "The states of jobs in the queue",
      .reply_schema = "job_states_reply", .list = "jobs", .params = state_params, .flags = WEB_AT,
-     .command = "squeue --json --all --states=all --only-job-state", .handle = read_states},
+     .command = "squeue --json --all --states=all", .handle = read_states},
     {"GET", "/slurm/v0.0.41/reconfigure", "slurm_v0041_get_reconfigure",
      "Apply the configuration files of the first controller", .reply_schema = "empty_reply",
      .command = "scontrol reconfigure", .handle = reconfigure},

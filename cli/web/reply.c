@@ -4,13 +4,10 @@
 #include <string.h>
 
 #include "cli/format/model.h"
+#include "cli/format/model_schema.h"
+#include "cli/web/convert.h"
 
 enum { SLURM_JOBS_RUNNING_ON_ASSOC = 7001 };
-
-int web_error_number(int code)
-{
-	return mu_error_slurm_number(code);
-}
 
 static unsigned status_of(const struct web_request *r)
 {
@@ -51,7 +48,7 @@ static void write_notes(struct web_request *r)
 		json_text(&j, "description", r->err.text);
 		json_number(&j, "error_number",
 			    r->err.cause == MU_CAUSE_ACTIVE_JOBS ? SLURM_JOBS_RUNNING_ON_ASSOC
-								 : web_error_number(r->err.code));
+								 : mu_error_slurm_number(r->err.code));
 		json_text(&j, "error", mu_strerror(r->err.code));
 		json_text(&j, "source", source);
 		json_object_end(&j);
@@ -72,6 +69,8 @@ unsigned web_reply_finish(struct web_request *r)
 	if (!r->err.code && r->out.len)
 		return status_of(r);
 	begin_reply(r);
+	if (r->err.code && r->user && r->result.schema && cli_model_wants_exact(&r->cli))
+		web_convert_required(r);
 	if (r->members.len)
 		mu_buf_printf(&r->out, "%s,", (const char *)r->members.data);
 	else if (r->err.code && r->route && r->route->list)

@@ -8,7 +8,4 @@
  * After an error the output is dropped. Returns the HTTP status. */
 unsigned web_reply_finish(struct web_request *r);
 
-/* Slurm's number for an error code. */
-int web_error_number(int code);
-
 #endif

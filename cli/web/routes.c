@@ -5,15 +5,19 @@
 
 #include "cli/args/option.h"
 #include "cli/web/account_routes.h"
+#include "cli/web/admin_routes.h"
 #include "cli/web/change_routes.h"
+#include "cli/web/job_routes.h"
 #include "cli/web/muster_routes.h"
 #include "cli/web/openapi.h"
 #include "cli/web/read_routes.h"
+#include "cli/web/settings_routes.h"
+#include "cli/web/upstream.h"
 #include "cli/web/views/view_routes.h"
 
 static int serve_openapi(struct web_request *r)
 {
-	web_openapi_write(web_route_tables, &r->out);
+	web_openapi_write(web_route_tables, web_upstream_conf(), &r->out);
 	return 0;
 }
 
@@ -25,26 +29,28 @@ static const struct web_route openapi_routes[] = {
 };
 
 const struct web_route *const web_route_tables[] = {
-    web_change_routes,
-    web_read_routes,
-    web_account_routes,
-    web_muster_routes,
-    web_view_routes,
-    openapi_routes,
-    NULL,
+    web_change_routes,	 web_read_routes,   web_account_routes, web_admin_routes, web_job_routes,
+    web_settings_routes, web_muster_routes, web_view_routes,	openapi_routes,	  NULL,
 };
 
 /* *RET_PARAM is set to the part of PATH that stands for {name}, or to NULL. */
-static bool matches(const struct web_route *route, const char *path, const char **ret_param)
+static bool matches(struct web_request *r, const struct web_route *route, const char *path,
+		    const char **ret_param)
 {
 	size_t fixed = strcspn(route->path, "{");
 
 	*ret_param = NULL;
+	if (r->cli.model < route->first_version)
+		return false;
 	if (!route->path[fixed])
 		return strcmp(route->path, path) == 0;
-	if (strncmp(route->path, path, fixed) != 0 || !path[fixed] || strchr(path + fixed, '/'))
+	if (strncmp(route->path, path, fixed) != 0)
 		return false;
-	*ret_param = path + fixed;
+	size_t len = strcspn(path + fixed, "/");
+
+	if (!len || strcmp(strchr(route->path, '}') + 1, path + fixed + len) != 0)
+		return false;
+	*ret_param = mu_arena_printf(&r->arena, "%.*s", (int)len, path + fixed);
 	return true;
 }
 
@@ -56,11 +62,12 @@ static const char *find(struct web_request *r, const char *method, const char *p
 
 	for (const struct web_route *const *table = web_route_tables; *table; table++) {
 		for (const struct web_route *route = *table; route->path; route++) {
-			if (!matches(route, path, &param) || !param == with_param)
+			if (!matches(r, route, path, &param) || !param == with_param)
 				continue;
 			if (strcmp(route->method, method) == 0) {
 				r->route = route;
 				r->path_param = param;
+				r->result.schema = r->cli.model ? route->reply_schema : NULL;
 				return NULL;
 			}
 			allowed = allowed ? mu_arena_printf(&r->arena, "%s, %s", allowed, route->method)

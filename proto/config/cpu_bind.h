@@ -10,10 +10,14 @@ struct mu_cpu_bind {
 	const char *word; /* as in slurm.conf; NULL: the value is invalid or absent */
 	const char *name; /* as scontrol shows it and --cpu-bind takes it; NULL: no default binding */
 	uint32_t number;  /* in JSON */
+	const char *flag; /* in JSON from v0.0.45 */
 };
 
 /* TEXT may be NULL. */
 struct mu_cpu_bind mu_cpu_bind_parse(const char *text);
+
+/* The word for FLAG, or FLAG itself if it has none. */
+const char *mu_cpu_bind_of_flag(const char *flag);
 
 /* NODE may be NULL. */
 struct mu_cpu_bind mu_node_cpu_bind(const Mu__NodeConf *node);

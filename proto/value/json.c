@@ -75,14 +75,34 @@ static void begin_yaml(struct mu_json *j, const char *name)
 	mu_buf_str(j->out, name ? ":" : "-");
 }
 
-static void begin(struct mu_json *j, const char *name, bool value)
+static const struct mu_json_omission *omissions_here(const struct mu_json *j)
 {
+	return j->depth < MU_JSON_OMISSION_DEPTH ? j->omissions[j->depth] : NULL;
+}
+
+static const struct mu_json_omission *omission_of(const struct mu_json *j, const char *name)
+{
+	return name && omissions_here(j) ? mu_json_omission_find(omissions_here(j), name, strlen(name)) : NULL;
+}
+
+bool json_is_omitted(const struct mu_json *j, const char *name)
+{
+	const struct mu_json_omission *omission = omission_of(j, name);
+
+	return j->omitted_depth || (omission && omission->variants & j->variant);
+}
+
+/* False if the member is left out. */
+static bool begin(struct mu_json *j, const char *name, bool value)
+{
+	if (json_is_omitted(j, name))
+		return false;
 	if (j->yaml) {
 		begin_yaml(j, name);
 		if (value)
 			mu_buf_str(j->out, " ");
 		j->some = true;
-		return;
+		return true;
 	}
 	if (j->some)
 		mu_buf_str(j->out, ",");
@@ -93,11 +113,20 @@ static void begin(struct mu_json *j, const char *name, bool value)
 		mu_buf_str(j->out, j->compact ? ":" : ": ");
 	}
 	j->some = true;
+	return true;
 }
 
 static void open_with(struct mu_json *j, const char *name, const char *bracket)
 {
-	begin(j, name, false);
+	const struct mu_json_omission *omission = omission_of(j, name);
+	const struct mu_json_omission *within = omission ? omission->within : NULL;
+
+	if (!begin(j, name, false)) {
+		j->omitted_depth++;
+		return;
+	}
+	if (j->depth + 1 < MU_JSON_OMISSION_DEPTH)
+		j->omissions[j->depth + 1] = name ? within : omissions_here(j);
 	if (!j->yaml)
 		mu_buf_str(j->out, bracket);
 	j->dashed = j->yaml && !name && j->depth;
@@ -107,6 +136,10 @@ static void open_with(struct mu_json *j, const char *name, const char *bracket)
 
 static void close_with(struct mu_json *j, const char *bracket, const char *empty)
 {
+	if (j->omitted_depth) {
+		j->omitted_depth--;
+		return;
+	}
 	j->depth--;
 	if (j->yaml && !j->some)
 		mu_buf_str(j->out, empty);
@@ -144,8 +177,8 @@ void json_bytes(struct mu_json *j, const char *name, const void *data, size_t le
 		json_null(j, name);
 		return;
 	}
-	begin(j, name, true);
-	put_string(j->out, data, len);
+	if (begin(j, name, true))
+		put_string(j->out, data, len);
 }
 
 void json_text(struct mu_json *j, const char *name, const char *text)
@@ -155,14 +188,14 @@ void json_text(struct mu_json *j, const char *name, const char *text)
 
 void json_number(struct mu_json *j, const char *name, int64_t value)
 {
-	begin(j, name, true);
-	mu_buf_printf(j->out, "%" PRId64, value);
+	if (begin(j, name, true))
+		mu_buf_printf(j->out, "%" PRId64, value);
 }
 
 void json_unsigned(struct mu_json *j, const char *name, uint64_t value)
 {
-	begin(j, name, true);
-	mu_buf_printf(j->out, "%" PRIu64, value);
+	if (begin(j, name, true))
+		mu_buf_printf(j->out, "%" PRIu64, value);
 }
 
 void json_fixed(struct mu_json *j, const char *name, double value, int decimals)
@@ -171,8 +204,8 @@ void json_fixed(struct mu_json *j, const char *name, double value, int decimals)
 		json_null(j, name);
 		return;
 	}
-	begin(j, name, true);
-	mu_buf_printf(j->out, "%.*f", decimals, value);
+	if (begin(j, name, true))
+		mu_buf_printf(j->out, "%.*f", decimals, value);
 }
 
 /* The shortest digits that give VALUE back; what is no number is null. */
@@ -189,20 +222,20 @@ void json_real(struct mu_json *j, const char *name, double value)
 		if (strtod(text, NULL) == value)
 			break;
 	}
-	begin(j, name, true);
-	mu_buf_str(j->out, text);
+	if (begin(j, name, true))
+		mu_buf_str(j->out, text);
 }
 
 void json_bool(struct mu_json *j, const char *name, bool value)
 {
-	begin(j, name, true);
-	mu_buf_str(j->out, value ? "true" : "false");
+	if (begin(j, name, true))
+		mu_buf_str(j->out, value ? "true" : "false");
 }
 
 void json_null(struct mu_json *j, const char *name)
 {
-	begin(j, name, true);
-	mu_buf_str(j->out, "null");
+	if (begin(j, name, true))
+		mu_buf_str(j->out, "null");
 }
 
 void json_triple(struct mu_json *j, const char *name, bool set, bool infinite, int64_t value)

@@ -7,6 +7,9 @@
 #include <stdint.h>
 
 #include "proto/base/buf.h"
+#include "proto/value/json_omission.h"
+
+enum { MU_JSON_OMISSION_DEPTH = 12 };
 
 struct mu_json {
 	struct mu_buf *out;
@@ -16,12 +19,19 @@ struct mu_json {
 	bool compact; /* JSON without spaces or line breaks */
 	bool bare_values; /* a triple is a number, "Infinity" or null, and empty text is null */
 	bool dashed; /* YAML: the dash of the open list or map stands; its first member goes behind it */
+	/* To leave members out, set VARIANT, and the element of OMISSIONS for the present depth. */
+	uint32_t variant;
+	const struct mu_json_omission *omissions[MU_JSON_OMISSION_DEPTH];
+	unsigned omitted_depth; /* of the objects and arrays that are open, but left out */
 };
 
 /* Opens a compact top-level object at the end of OUT. */
 struct mu_json json_line(struct mu_buf *out);
 /* Closes it and adds a newline. Returns the text of the whole buffer. */
 const char *json_line_end(struct mu_json *j);
+
+/* Whether the member NAME of the open object is left out. Writing it then has no effect. */
+bool json_is_omitted(const struct mu_json *j, const char *name);
 
 /* jansson exports four of these names. Their symbols are prefixed, so that a program can link both. */
 void json_object(struct mu_json *j, const char *name) __asm__("mu_json_object");

@@ -10,6 +10,8 @@ def as_json_schema(schema, strict):
     schema = dict(schema)
     if schema.pop("nullable", False):
         schema["type"] = [schema["type"], "null"]
+    if "required" in schema:  # Slurm's documents also list paths there, such as "error/code", which no object has as a member.
+        schema["required"] = sorted({name.partition("/")[0] for name in schema["required"]})
     if "properties" in schema:
         schema["properties"] = {name: as_json_schema(value, strict) for name, value in schema["properties"].items()}
         schema["additionalProperties"] = not strict
@@ -38,7 +40,7 @@ class Document:
                            for strict in (False, True)}
 
     def problems(self, schema, value, strict=False):
-        validator = self.validator({**schema, "components": self.components[strict]})
+        validator = self.validator({**as_json_schema(schema, strict), "components": self.components[strict]})
         return sorted({"%s: %s" % (".".join(str(p) for p in e.path if not isinstance(p, int)), e.message[:200])
                        for e in validator.iter_errors(value)})
 

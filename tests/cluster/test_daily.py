@@ -190,7 +190,8 @@ def test_operator_words(t):
     equal(c.run("scontrol", "errnumstr", "2017").ok().out, "Invalid job id specified\n", "an error's number")
     c.run("scontrol", "errnumstr", "x").refused("is not an error number")
     for command in (["squeue"], ["sinfo"], ["sacct"], ["scontrol", "show", "job"]):
-        equal(c.run(*command, "--json=list").ok().out, "Possible data_parser plugins:\ndata_parser/v0.0.42\ndata_parser/v0.0.41\ndata_parser/v0.0.40\n", "models of " + command[0])
+        models = "".join("data_parser/v0.0.%d\n" % version for version in range(45, 39, -1))
+        equal(c.run(*command, "--json=list").ok().out, "Possible data_parser plugins:\n" + models, "models of " + command[0])
         c.run(*command, "--json=v0.0.37").refused("Invalid --json specification")
     c.run("sbatch", "-k5", "--wrap", "true").refused("Invalid --no-kill specification")
     script = "trap '' TERM; srun true; echo ready; until [ -e go ]; do sleep 0.1; done"

@@ -228,7 +228,7 @@ def test_web_transports(t):
     anonymous = rest.Client(unix.url)
     anonymous.get(SLURM + "ping").refused(401, "no token")
     equal(anonymous.get(MUSTER + "whoami", {"Authorization": "Bearer " + token}).ok()["user"], USER, "the user of a bearer token")
-    unix.get("/slurm/v0.0.44/ping").refused(404, "/openapi.json")
+    unix.get("/slurm/v0.0.46/ping").refused(404, "/openapi.json")
     unix.request("PUT", SLURM + "jobs").refused(405, "DELETE, GET")
     unix.get(SUBMIT).refused(405, "POST")
     equal(unix.request("HEAD", SLURM + "nodes").status, 200, "the status of HEAD")

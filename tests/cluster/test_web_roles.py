@@ -36,7 +36,7 @@ COMMANDS = {
     SLURMDB + "accounts": "sacctmgr show account", SLURMDB + "users": "sacctmgr show user",
     SLURMDB + "associations": "sacctmgr show association", SLURMDB + "qos": "sacctmgr show qos",
 }
-VERSIONS = ("v0.0.40", "v0.0.41", "v0.0.42")
+VERSIONS = ["v0.0.%d" % number for number in range(40, 46)]
 RECONFIGURE = SLURM + "reconfigure"
 ADMINS = ("admin",) + ROOT
 MANAGERS = ("coordinator",) + STAFF
@@ -67,9 +67,17 @@ CHANGES = {("POST", SLURM + "job/submit"), ("POST", SLURM + "job/{job_id}"), ("D
            ("DELETE", SLURM + "jobs"), ("POST", SLURM + "node/{node_name}"), ("POST", SLURM + "job/allocate"), ("POST", SLURM + "nodes"),
            ("DELETE", SLURM + "node/{node_name}")} | {(method, SLURMDB + route) for method, route, *_ in ACCOUNTING}
 
+# The changes that came with later versions, with the first of those. test_web_versions.py tries them as a user and as root.
+LATER_CHANGES = {("POST", SLURM + "reservation"): 43, ("POST", SLURM + "reservations"): 43,
+                 ("DELETE", SLURM + "reservation/{reservation_name}"): 43, ("POST", SLURM + "new/node"): 44,
+                 ("POST", SLURMDB + "job/{job_id}"): 44, ("POST", SLURMDB + "jobs"): 44, ("POST", SLURM + "jobs/requeue"): 45,
+                 ("POST", SLURM + "partitions"): 45, ("DELETE", SLURM + "partition/{partition_name}"): 45}
+# No reads: the first changes a job, and the second is refused.
+REQUEUE, DATABASE_CONF = "/slurm/v0.0.45/job/{job_id}/requeue", "/slurmdb/v0.0.45/conf"
 
-def in_all_versions(path):
-    return [path.replace("v0.0.41", version) for version in VERSIONS]
+
+def in_all_versions(path, first=40):
+    return [path.replace("v0.0.41", version) for version in VERSIONS[first - 40:]]
 
 
 class Site:
@@ -110,11 +118,12 @@ def check_document(document):
     names = [operation["operationId"] for _, _, operation in document.operations]
     equal(len(set(names)), len(names), "distinct operation IDs")
     equal({(method, path) for method, path, _ in document.operations if method != "GET" and path.startswith("/slurm")},
-          {(method, path) for method, route in CHANGES for path in in_all_versions(route)}, "routes that make changes")
+          {(method, path) for (method, route), first in {**dict.fromkeys(CHANGES, 40), **LATER_CHANGES}.items()
+           for path in in_all_versions(route, first)}, "routes that make changes")
     timeless = {path for method, path, operation in document.operations if method == "GET" and path.startswith("/slurm")
                 and "at" not in [parameter["name"] for parameter in operation["parameters"]]}
     equal(timeless, {path for route in (SLURM + "ping", SLURMDB + "ping", SLURMDB + "diag", RECONFIGURE)
-                     for path in in_all_versions(route)}, "reads without ?at=")
+                     for path in in_all_versions(route)} | {REQUEUE, DATABASE_CONF}, "reads without ?at=")
     planted = {"jobs": [{"job_id": "7", "no_such_member": 1}], "errors": []}
     found = " ".join(document.problems({"$ref": "#/components/schemas/jobs_reply"}, planted, True))
     check(all(word in found for word in ("job_id", "no_such_member", "warnings")), "planted faults were missed: %s", found)
@@ -127,7 +136,8 @@ def check_bad_tokens(site):
               "not issued by this cluster": jwt.encode(claims, os.urandom(32)), "not a signed": jwt.encode(claims, None, "none")}
     count = 0
     for method, path, operation in site.document.operations:
-        for message, token in tokens.items():
+        has_all_tokens = VERSIONS[-1] in path or "v0.0." not in path
+        for message, token in list(tokens.items())[:None if has_all_tokens else 1]:
             reply = rest.Client(site.url, token).request(method, site.target(path), {} if "requestBody" in operation else None)
             site.document.check_reply(method, path, reply)
             if operation.get("security") == []:
@@ -159,11 +169,11 @@ def read(site, role, path, *query):
 def check_reads(site):
     problems, count = set(), 0
     for method, path, operation in site.document.operations:
-        if method != "GET" or operation.get("security") == [] or path in in_all_versions(RECONFIGURE):
+        if method != "GET" or operation.get("security") == [] or path in in_all_versions(RECONFIGURE) + [REQUEUE, DATABASE_CONF]:
             continue
         route = re.sub(r"v0\.0\.\d+", "v0.0.41", path)
         has_at = route == path and "at" in [parameter["name"] for parameter in operation["parameters"]]
-        for role in USERS:
+        for role in USERS if route == path or VERSIONS[-1] in path else ("root",):
             for query in ("", "at=" + site.scene.names["past"])[:1 + (has_at and not is_stream(operation))]:
                 target, text, found = read_stream(site, role, path, operation) if is_stream(operation) else read(site, role, path, query)
                 seen = site.secrets_in(text, target + (USERS[role] or ""))

@@ -4,8 +4,10 @@
 #include <string.h>
 
 #include "cli/web/account_routes.h"
+#include "cli/web/admin_routes.h"
 #include "cli/web/body.h"
 #include "cli/web/change_routes.h"
+#include "cli/web/job_routes.h"
 #include "cli/web/reply.h"
 #include "log/client/client.h"
 #include "proto/schema/pb.h"
@@ -54,6 +56,7 @@ static void post(const struct web_route *route, const uint8_t *data, size_t size
 	struct web_request *r = web_request_new();
 
 	r->route = route;
+	r->cli.model = route->first_version;
 	r->path_param = "7";
 	r->user = "root";
 	r->caller = (struct cli_caller){
@@ -75,9 +78,12 @@ static void post(const struct web_route *route, const uint8_t *data, size_t size
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	for (const struct web_route *route = web_change_routes; route->path; route++)
-		if (route->body_schema)
-			post(route, data, size);
+	const struct web_route *const tables[] = {web_change_routes, web_admin_routes, web_job_routes};
+
+	for (size_t i = 0; i < sizeof tables / sizeof(void *); i++)
+		for (const struct web_route *route = tables[i]; route->path; route++)
+			if (route->body_schema)
+				post(route, data, size);
 	for (const struct web_route *route = web_account_routes; route->path; route++)
 		if (route->handle && strcmp(route->method, "GET") != 0)
 			post(route, data, size);

@@ -56,6 +56,11 @@ const char *web_versioned(struct mu_arena *arena, const char *text, unsigned ver
 	return text;
 }
 
+bool web_route_has_versions(const struct web_route *route)
+{
+	return strstr(route->path, "/v0.0.") != NULL;
+}
+
 const char *web_enum_words(struct web_request *r, const char *list)
 {
 	static const char *const words[][2] = {
@@ -129,7 +134,9 @@ static int unknown_param(struct web_request *r, const char *name)
 	    mu_arena_printf(&r->arena, "Unknown query parameter \"%.64s\"; this route takes %s", name,
 			    known.len ? (const char *)known.data : "none");
 
-	if (!r->cli.model || strcmp(r->route->method, "GET") != 0 || strcasecmp(name, "at") == 0)
+	bool changes = strcmp(r->route->method, "GET") != 0 || r->route->flags & WEB_CHANGE;
+
+	if (!r->cli.model || changes || strcasecmp(name, "at") == 0)
 		return mu_fail(&r->err, MU_EINVAL, "%s", text);
 	web_warn(r, "%s", text);
 	return 0;
@@ -155,8 +162,11 @@ static void join_repeated(struct web_request *r)
 
 static int check_param(struct web_request *r, const char *name, const char *value)
 {
+	static const struct web_param additions = {"additions", WEB_FLAG, NULL, NULL};
 	const struct web_param *p = r->route->params;
 
+	if (r->cli.model && strcasecmp(name, additions.name) == 0)
+		p = &additions;
 	if (r->route->flags & WEB_AT && strcasecmp(name, "at") == 0)
 		return *value ? cli_set_at(&r->cli, web_query_time(r, "at"), &r->err) : 0;
 	while (p && p->name && strcasecmp(p->name, name) != 0)
@@ -165,6 +175,8 @@ static int check_param(struct web_request *r, const char *name, const char *valu
 		return unknown_param(r, name);
 	if (p->kind == WEB_FLAG && !is_true(value) && !is_false(value))
 		return mu_fail(&r->err, MU_EINVAL, "Invalid %s: \"%s\"; expected true or false", name, value);
+	if (p->kind == WEB_REFUSED && !is_false(value))
+		return mu_fail(&r->err, MU_EINVAL, "The parameter %s is not supported: %s", p->name, p->help);
 	return 0;
 }
 
@@ -175,6 +187,7 @@ int web_request_check(struct web_request *r)
 		return mu_fail(&r->err, MU_EINVAL, "Invalid name \"%s\": it starts with a dash",
 			       r->path_param);
 	join_repeated(r);
+	r->cli.model_additions = web_query_flag(r, "additions");
 	for (unsigned i = 0; i < r->query_count; i++)
 		if (check_param(r, r->query[i].name, r->query[i].value))
 			return r->err.code = MU_EINVAL;

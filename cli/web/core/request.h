@@ -80,6 +80,8 @@ void web_request_free(struct web_request *r);
 /* TEXT, a route's path or operation, for VERSION of the data model; TEXT itself if it has no version. */
 const char *web_versioned(struct mu_arena *arena, const char *text, unsigned version);
 
+bool web_route_has_versions(const struct web_route *route);
+
 /* Checks the query against the route's parameters, joins repeated ones,
  * and sets r->cli to ?at=. 0, or MU_EINVAL in r->err. */
 int web_request_check(struct web_request *r);

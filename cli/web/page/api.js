@@ -49,7 +49,7 @@ export function queryString(params) {
  * @returns {Promise<any>} the reply; the caller declares its type
  */
 export async function request(method, path, params = {}, body = undefined) {
-  const url = `${path.startsWith("/") ? "." : "muster/v1/"}${path}?${queryString(params)}`;
+  const url = path.startsWith("/") ? `.${path}?${queryString({ ...params, additions: "true" })}` : `muster/v1/${path}?${queryString(params)}`;
   const headers = { "X-SLURM-USER-TOKEN": sessionStorage.getItem(TOKEN_KEY) || "", "X-Muster-Page": "1", "Content-Type": "application/json" };
   const response = await fetch(url, { method, headers, body: JSON.stringify(body), cache: "no-store", redirect: "manual" }).catch(() => {
     throw new ApiError(0, "muster-web does not answer.");
