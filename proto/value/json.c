@@ -39,6 +39,8 @@ static void put_string(struct mu_buf *out, const uint8_t *p, size_t len)
 		} else if (!mu_printable_length(p + i, p + len)) {
 			mu_buf_printf(out, "\\u%04x", mu_code_point(p + i, n));
 		} else {
+			while (i + n < len && p[i + n] >= ' ' && p[i + n] <= '~' && p[i + n] != '"' && p[i + n] != '\\')
+				n++;
 			mu_buf_add(out, p + i, n);
 		}
 		i += n;
