@@ -69,7 +69,7 @@ unsigned web_reply_finish(struct web_request *r)
 	if (!r->err.code && r->out.len)
 		return status_of(r);
 	begin_reply(r);
-	if (r->err.code && r->user && r->result.schema && cli_model_wants_exact(&r->cli))
+	if (r->err.code && r->result.schema && cli_model_wants_exact(&r->cli))
 		web_convert_required(r);
 	if (r->members.len)
 		mu_buf_printf(&r->out, "%s,", (const char *)r->members.data);

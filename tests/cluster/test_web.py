@@ -152,7 +152,7 @@ def check_parameters(api, document):
                "reason": "Priority",
                "qos": "normal", "default_qos": "normal", "preempt_mode": "cancel", "admin_level": "operator", "step": "1", "id": "1",
                "association": "1", "start_time": "now-1hour", "end_time": "now", "at": "now", "job_id": "1",
-               "exit_code": "0", "reservation_id": ""}
+               "exit_code": "0", "reservation_id": "", "job_altered": "false"}
     problems = []
     for method, path, operation in document.operations:
         for parameter in operation["parameters"] if method == "GET" and path.startswith((SLURM, SLURMDB)) and "{" not in path else ():
