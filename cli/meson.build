@@ -5,7 +5,7 @@ compile_schemas = [find_program('python3'), '-B', files('format/compile_schemas.
 schema_tables = files('web/schemas.json', 'args/model_versions.def')
 model_omissions = custom_target('model_omissions', input: schema_tables, output: 'model_omissions.c', capture: true,
   command: [compile_schemas, 'omissions', '@INPUT@'])
-# What muster-web links too. It runs on many threads, prints only to c->out, and changes nothing on its host.
+# What muster-web and libdrmaa link too. It runs on many threads, prints only to c->out, and changes nothing on its host.
 cli_lib = static_library('mu_cli', model_omissions, files(
     'accounting/completion_log.c', 'accounting/sacct.c', 'accounting/sshare.c', 'accounting/sshare_explain.c',
     'args/filter.c', 'args/help.c', 'args/list_value.c', 'args/man_tables.c', 'args/option.c', 'args/roff.c', 'args/settings.c',
@@ -37,7 +37,7 @@ cli_lib = static_library('mu_cli', model_omissions, files(
     'scontrol/show_config.c', 'scontrol/show_job.c', 'scontrol/show_node.c', 'scontrol/show_step.c',
     'scontrol/show_system.c', 'scontrol/update.c', 'scontrol/update_job.c', 'scontrol/update_step.c',
     'submit/environment.c', 'submit/het.c', 'submit/host_file.c', 'submit/script.c', 'submit/spec.c',
-    'submit/dependency.c', 'submit/spec_gpus.c',
+    'submit/dependency.c', 'submit/option_values.c', 'submit/spec_gpus.c', 'submit/srun_image.c', 'submit/submitter.c',
   ),
   dependencies: cli_deps, c_args: cli_args)
 cli_shared_dep = declare_dependency(link_with: cli_lib, dependencies: cli_deps)
@@ -71,7 +71,7 @@ cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'step/libraries.c', 'step/sattach.c', 'step/sbcast.c', 'step/srun.c', 'step/srun_binding.c', 'step/srun_files.c', 'step/srun_het.c',
     'step/srun_exclude.c', 'step/srun_io.c', 'step/srun_part.c', 'step/srun_pmi.c', 'step/srun_site.c',
     'submit/allocate.c', 'submit/foreign.c', 'submit/option_check.c', 'submit/refusal.c', 'submit/salloc.c',
-    'submit/sbatch.c', 'submit/script_hints.c', 'submit/spank.c', 'submit/srun_image.c', 'submit/step_request.c', 'submit/x11.c',
+    'submit/sbatch.c', 'submit/script_hints.c', 'submit/spank.c', 'submit/step_request.c', 'submit/x11.c',
     'wrappers/bjobs.c', 'wrappers/bkill.c', 'wrappers/bsub.c', 'wrappers/jobs.c', 'wrappers/lsf_dependency.c',
     'wrappers/lsf_resources.c', 'wrappers/options.c', 'wrappers/pbs_resources.c', 'wrappers/qdel.c', 'wrappers/qstat.c',
     'wrappers/qstat_queues.c', 'wrappers/qsub.c', 'wrappers/submission.c',

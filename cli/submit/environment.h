@@ -4,7 +4,9 @@
 
 #include "cli/client/cli.h"
 
-/* Splits TEXT at commas (empty pieces dropped) into ARENA. */
+/* Sets a variable in the environment that ARG stands for. */
+typedef void (*cli_variable_fn)(void *arg, const char *name, const char *value);
+
 /* NAME as it can be run: a path, or found along PATH. NULL: it is not there, or cannot be run. */
 char *cli_find_program(struct mu_arena *arena, const char *name);
 /* The same for a file that access(2) lets be used by MODE. */

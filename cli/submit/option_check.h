@@ -1,5 +1,4 @@
-/* cli/submit/option_check.h: checks of job options that have no field in the job's specification, or that depend
- * on the command or the cluster. */
+/* cli/submit/option_check.h: checks a command's job options, and does what they ask of its process. */
 #ifndef CLI_SUBMIT_OPTION_CHECK_H
 #define CLI_SUBMIT_OPTION_CHECK_H
 
@@ -15,12 +14,11 @@ int cli_prepare_job_options(struct cli *c, struct cli_args *args, struct mu_err 
 int cli_prepare_parts(struct cli *c, struct cli_part *parts, size_t count, struct mu_err *err);
 /* Whether --slurmd-debug applies. Tells a user who may not use it. */
 bool cli_wants_node_debug(struct cli *c, const struct cli_args *args);
-/* Compares a new job's options with the cluster's configuration, which it asks for only if one of them needs it.
- * Warns of --core-spec and --thread-spec where they have no effect. Refuses an --acctg-freq that samples less often
- * than JobAcctGatherFrequency. */
-int cli_check_against_config(struct cli *c, const Mu__JobSpec *spec, struct mu_err *err);
 
 /* Only checks the options of the components after the first. */
 int cli_check_later_parts(struct cli *c, struct cli_part *parts, size_t count, struct mu_err *err);
+
+/* A cli_variable_fn for this process's environment. */
+void cli_setenv(void *unused, const char *name, const char *value);
 
 #endif

@@ -135,7 +135,7 @@ static void run_child(struct salloc *s)
 	cli_allocation_export(s->cli, s->spec, s->a.job.row);
 	put_components(s);
 	mu_mpi_launcher_variables(s->cli->conf.mpi_params, get_variable, cli_export_variable, s);
-	cli_image_export(s->cli, s->args);
+	cli_image_export(s->cli, s->args, cli_setenv, NULL);
 	cli_spank_export(s->args);
 	if (cli_args_has(s->args, OPT_chdir) && chdir((char *)s->spec->work_dir.data)) {
 		cli_error(s->cli, "%s: %s", (char *)s->spec->work_dir.data, strerror(errno));

@@ -23,12 +23,13 @@
 #include "cli/submit/script_hints.h"
 #include "cli/submit/spec.h"
 #include "cli/submit/srun_image.h"
+#include "cli/submit/submitter.h"
 #include "log/os/files.h"
 #include "proto/base/text_file.h"
 #include "proto/value/signals.h"
 #include "proto/value/states.h"
 
-enum { ENVIRONMENT_MAX = 3 << 20, WAIT_MSEC = 30000 };
+enum { WAIT_MSEC = 30000 };
 
 extern char **environ;
 
@@ -40,19 +41,6 @@ struct script {
 	struct cli_foreign foreign;
 	const struct cli_wrapped_script *wrapped; /* NULL for sbatch itself */
 };
-
-static const char *absolute(struct mu_arena *arena, const char *path)
-{
-	char *cwd;
-	const char *full;
-
-	if (path[0] == '/')
-		return path;
-	cwd = getcwd(NULL, 0);
-	full = mu_arena_printf(arena, "%s/%s", cwd ? cwd : "", path);
-	free(cwd);
-	return full;
-}
 
 static int read_stdin(struct mu_arena *arena, struct script *s, struct mu_err *err)
 {
@@ -93,7 +81,7 @@ static int read_script(struct mu_arena *arena, const struct cli_args *args, stru
 		s->text = mu_arena_strdup(arena, s->wrapped->text);
 		s->len = strlen(s->text);
 		s->name = s->wrapped->name;
-		s->command = s->wrapped->path ? absolute(arena, s->wrapped->path) : "";
+		s->command = s->wrapped->path ? cli_absolute_path(arena, s->wrapped->path) : "";
 		s->foreign.has_umask = s->wrapped->has_umask;
 		s->foreign.umask = s->wrapped->umask;
 		return 0;
@@ -118,7 +106,7 @@ static int read_script(struct mu_arena *arena, const struct cli_args *args, stru
 		return rc;
 	slash = strrchr(path, '/');
 	s->name = slash ? slash + 1 : path;
-	s->command = absolute(arena, path);
+	s->command = cli_absolute_path(arena, path);
 	return 0;
 }
 
@@ -127,63 +115,13 @@ static ProtobufCBinaryData bytes(struct mu_arena *arena, const char *text)
 	return (ProtobufCBinaryData){strlen(text), (uint8_t *)mu_arena_strdup(arena, text)};
 }
 
-static const char *printable_line(struct mu_arena *arena, const char *name, int argc, char **argv)
-{
-	struct mu_buf line MU_CLEANUP(mu_buf_free) = {0};
-
-	mu_buf_str(&line, name);
-	for (int i = 0; i < argc && line.len < 16384; i++)
-		mu_buf_printf(&line, " %s", argv[i]);
-	for (size_t i = 0; i < line.len; i++) {
-		if (line.data[i] < 0x20 || line.data[i] >= 0x7f)
-			line.data[i] = line.data[i] == '\n' || line.data[i] == '\t'  ? ' '
-				       : line.data[i] < 0x20 || line.data[i] == 0x7f ? '?'
-										     : line.data[i];
-	}
-	return mu_arena_strdup(arena, (char *)line.data);
-}
-
-static bool is_ascii(const char *p)
-{
-	while (*p && (unsigned char)*p < 0x80)
-		p++;
-	return !*p;
-}
-
 int cli_spec_surroundings(struct cli *c, const char *command, int argc, char **argv, Mu__JobSpec *spec,
 			  struct mu_err *err)
 {
-	char host[256] = "";
-	const char *line = printable_line(&c->arena, command, argc, argv);
-	const char *given_mask = getenv("SLURM_UMASK");
 	mode_t mask = umask(0);
 
 	umask(mask);
-	gethostname(host, sizeof host - 1);
-	spec->has_batch = 1;
-	spec->submit_host = mu_arena_strdup(&c->arena, host);
-	spec->has_submit_sid = spec->has_umask = 1;
-	spec->submit_sid = (uint32_t)getsid(0);
-	spec->umask = given_mask && *given_mask ? (uint32_t)strtoul(given_mask, NULL, 8) & 0777 : mask;
-	if (spec->name)
-		spec->name = mu_text_to_utf8(spec->name, strlen(spec->name), &c->arena);
-	if (spec->comment)
-		spec->comment = mu_text_to_utf8(spec->comment, strlen(spec->comment), &c->arena);
-	spec->submit_line = (char *)(is_ascii(line) ? line : command);
-	if (!spec->has_work_dir || spec->work_dir.len == 0 || spec->work_dir.data[0] != '/') {
-		const char *dir =
-		    spec->has_work_dir && spec->work_dir.len ? (char *)spec->work_dir.data : ".";
-		const char *full = absolute(&c->arena, dir);
-		size_t len = strlen(full);
-
-		spec->has_work_dir = 1;
-		spec->work_dir = bytes(&c->arena, len > 2 && strcmp(full + len - 2, "/.") == 0
-						      ? mu_arena_printf(&c->arena, "%.*s", (int)len - 2, full)
-						      : full);
-	}
-	int rc = cli_spec_check(spec, err);
-
-	return rc ? rc : cli_check_against_config(c, spec, err);
+	return cli_describe_submitter(c, command, argc, argv, mask, spec, err);
 }
 
 /* What the submitting process itself brings along. */
@@ -208,20 +146,12 @@ static int add_surroundings(struct cli *c, const struct cli_args *args, const st
 	return rc;
 }
 
-static bool has_variable(const struct mu_buf *env, const char *prefix)
-{
-	for (size_t at = 0; at < env->len; at += strlen((char *)env->data + at) + 1)
-		if (strncmp((char *)env->data + at, prefix, strlen(prefix)) == 0)
-			return true;
-	return false;
-}
-
 static void add_missing_variables(struct cli *c, char **variables, struct mu_buf *env)
 {
 	for (; variables && *variables; variables++) {
 		int name_len = (int)strcspn(*variables, "=");
 
-		if (!has_variable(env, mu_arena_printf(&c->arena, "%.*s=", name_len, *variables)))
+		if (!cli_has_variable(env, mu_arena_printf(&c->arena, "%.*s=", name_len, *variables)))
 			mu_buf_add(env, *variables, strlen(*variables) + 1);
 	}
 }
@@ -229,43 +159,12 @@ static void add_missing_variables(struct cli *c, char **variables, struct mu_buf
 static int make_environment(struct cli *c, const struct cli_args *args, const Mu__JobSpec *spec,
 			    struct mu_buf *env, struct mu_err *err)
 {
-	const char *file = cli_args_value(args, OPT_export_file);
 	char here[PATH_MAX];
-	int rc;
 
-	if (file) {
-		char *text;
-		size_t len;
-
-		if (strspn(file, "0123456789") == strlen(file) && strtoul(file, NULL, 10) > STDERR_FILENO)
-			file = mu_arena_printf(&c->arena, "/dev/fd/%s", file);
-		rc = cli_read_file(file, ENVIRONMENT_MAX, &c->arena, &text, &len, err);
-		if (rc)
-			return mu_wrap(err, "Could not open user environment file %s", file);
-		mu_buf_add(env, text, len);
-		if (len && text[len - 1])
-			mu_buf_add(env, "", 1);
-	} else {
-		/* The script is told where sbatch was called, whatever --chdir says and a job around sbatch
-		 * had. */
-		if (getcwd(here, sizeof here))
-			setenv("SLURM_SUBMIT_DIR", here, 1);
-		rc = cli_environment_make(c, spec->export, environ, env, err);
-		if (rc)
-			return rc;
-	}
-	cli_environment_limits(cli_propagate(args), env);
-	/* The default for the job's steps, unless the caller has set one. */
-	const char *for_steps = getenv("SLURM_EXPORT_ENV");
-
-	if (spec->export && strcasecmp(spec->export, "ALL") != 0 && !has_variable(env, "SLURM_EXPORT_ENV="))
-		mu_buf_printf(env, "SLURM_EXPORT_ENV=%s%c", for_steps ? for_steps : spec->export, 0);
-	if (env->len > ENVIRONMENT_MAX)
-		return mu_fail(
-		    err, MU_ELIMIT,
-		    "The environment is %zu bytes, but the maximum for a job is %d; reduce it with --export",
-		    env->len, ENVIRONMENT_MAX);
-	return 0;
+	/* The script is told where sbatch was called, whatever --chdir says and a job around sbatch had. */
+	if (getcwd(here, sizeof here))
+		setenv("SLURM_SUBMIT_DIR", here, 1);
+	return cli_batch_environment(c, args, spec->export, environ, env, err);
 }
 
 /* Follows Slurm's own line, which tools parse. */
@@ -376,7 +275,7 @@ static int submit(struct cli *c, const struct cli_args *args, struct cli_part *p
 
 	if (test_only && count > 1)
 		return cli_allocate_test_het(c, parts, count);
-	cli_image_export(c, args);
+	cli_image_export(c, args, cli_setenv, NULL);
 	if (cli_image_ask(c, args, &spec->image, &spec->container, &err) ||
 	    make_environment(c, args, spec, &env, &err)) {
 		cli_error(c, "%s", err.text);

@@ -111,7 +111,7 @@ static const char *variable_of(const struct mu_option *option)
 	return option->env + 1;
 }
 
-void cli_image_export(struct cli *c, const struct cli_args *args)
+void cli_image_export(struct cli *c, const struct cli_args *args, cli_variable_fn set, void *arg)
 {
 	static const struct {
 		int on, off;
@@ -127,10 +127,10 @@ void cli_image_export(struct cli *c, const struct cli_args *args)
 		bool list = id == OPT_container_mounts || id == OPT_container_env;
 
 		if (g->value && cli_image_option(g->option))
-			setenv(variable_of(g->option), list ? joined(c, args, id, "") : g->value, 1);
+			set(arg, variable_of(g->option), list ? joined(c, args, id, "") : g->value);
 	}
 	for (size_t i = 0; i < sizeof switches / sizeof *switches; i++)
 		if (cli_args_has(args, switches[i].on) || cli_args_has(args, switches[i].off))
-			setenv(variable_of(&mu_options[switches[i].on]),
-			       switched(args, switches[i].on, switches[i].off) ? "1" : "0", 1);
+			set(arg, variable_of(&mu_options[switches[i].on]),
+			    switched(args, switches[i].on, switches[i].off) ? "1" : "0");
 }

@@ -4,14 +4,15 @@
 
 #include "cli/args/option.h"
 #include "cli/client/cli.h"
+#include "cli/submit/environment.h"
 #include "proto/schema/spec.pb-c.h"
 
 /* Sets *RET_IMAGE, in C's arena, and *RET_NAME, its name for listings, if ARGS name an image or a container.
  * 0, or MU_EINVAL if the options do not go together. */
 int cli_image_ask(struct cli *c, const struct cli_args *args, Mu__ImageAsk **ret_image, char **ret_name,
 		  struct mu_err *err);
-/* Puts these options into the environment, so that the steps of a new job inherit them. */
-void cli_image_export(struct cli *c, const struct cli_args *args);
+/* Calls SET for the variables through which the steps of a new job inherit these options. */
+void cli_image_export(struct cli *c, const struct cli_args *args, cli_variable_fn set, void *arg);
 /* Is OPTION one of them? */
 bool cli_image_option(const struct mu_option *option);
 
