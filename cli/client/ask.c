@@ -801,6 +801,8 @@ static int read_pages(struct cli *c, Mu__Query *query, cli_row_fn row, void *arg
 
 int cli_query(struct cli *c, Mu__Query *query, cli_row_fn row, void *arg, struct mu_err *err)
 {
+	if (c->result) /* Standard error is not ours. */
+		return read_pages(c, query, row, arg, err);
 	progress_begin("Waiting for the controller");
 	progress_pause();
 	int rc = read_pages(c, query, row, arg, err);

@@ -35,11 +35,12 @@ static void say(const struct cli *c, const char *kind, const char *format, va_li
 
 	vsnprintf(text, sizeof text, format, args);
 	text[mu_mask_unprintable(text, strlen(text), true)] = 0;
-	fflush(c->out);
-	if (c->result)
+	if (c->result) {
 		cli_message(c, "%s\n", text);
-	else
-		cli_message(c, "%s: %s%s\n", c->name, kind, text);
+		return;
+	}
+	fflush(c->out);
+	cli_message(c, "%s: %s%s\n", c->name, kind, text);
 }
 
 void cli_say(const struct cli *c, const char *format, ...)

@@ -10,13 +10,17 @@
 
 enum { TTL_MAX_SEC = 3600 }; /* munged allows no more */
 
+/* libdrmaa reads the configuration while other threads make credentials. */
+static pthread_mutex_t socket_lock = PTHREAD_MUTEX_INITIALIZER;
 static char *socket_path;
-static int ttl_sec = AUTH_WINDOW_SEC;
+static _Atomic int ttl_sec = AUTH_WINDOW_SEC;
 
 void auth_munge_socket(const char *path)
 {
+	pthread_mutex_lock(&socket_lock);
 	free(socket_path);
 	socket_path = path ? strdup(path) : NULL;
+	pthread_mutex_unlock(&socket_lock);
 }
 
 void auth_munge_info(const char *info)
@@ -44,8 +48,10 @@ static munge_ctx_t new_context(void)
 	munge_ctx_t m = munge_ctx_create();
 	if (!m)
 		abort();
+	pthread_mutex_lock(&socket_lock);
 	if (socket_path)
 		munge_ctx_set(m, MUNGE_OPT_SOCKET, socket_path);
+	pthread_mutex_unlock(&socket_lock);
 	return m;
 }
 
@@ -60,7 +66,7 @@ int auth__munge_encode_for(const struct mu_hash *mark, uint32_t uid, struct mu_b
 	munge_ctx_t m = new_context();
 	/* The mark is no secret: the credential need not be encrypted, only authenticated. */
 	munge_ctx_set(m, MUNGE_OPT_CIPHER_TYPE, MUNGE_CIPHER_NONE);
-	munge_ctx_set(m, MUNGE_OPT_TTL, ttl_sec);
+	munge_ctx_set(m, MUNGE_OPT_TTL, auth__munge_ttl_sec());
 	munge_ctx_set(m, MUNGE_OPT_UID_RESTRICTION, (uid_t)uid);
 	munge_err_t r = munge_encode(&text, m, mark->b, sizeof mark->b);
 	int code = 0;
