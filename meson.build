@@ -88,6 +88,7 @@ if with_node
   subdir('exec')
 endif
 subdir('cli')
+subdir('cli/drmaa')
 if with_controller
   subdir('log/filter')
   subdir('log/ctld')

@@ -38,6 +38,8 @@ def test_installed(t):
         check(not os.path.lexists(os.path.join(prefix, "bin", name)), "%s could hide a site's own command", name)
         said = subprocess.run([os.path.join(prefix, "libexec/muster/pbs-lsf", name), "--help"], stdout=subprocess.PIPE, text=True)
         check(said.stdout.startswith("Usage: " + name), "%s --help says %r", name, said.stdout)
+    for name in ("libexec/muster/drmaa/libdrmaa.so", "include/muster/drmaa.h"):
+        check(os.path.exists(os.path.join(prefix, name)), "%s is not installed", name)
     units = glob.glob(root + "/**/*.service", recursive=True)
     equal(sorted(os.path.basename(u) for u in units),
           ["muster-agent.service", "muster-backup.service", "muster-follower.service", "muster-web.service", "musterd.service",

@@ -54,6 +54,13 @@ def test_package_contents(t):
             check("error" not in run("logrotate", "--debug", "--state", "/dev/null", rules), "logrotate rejects %s", rules)
     wrappers = run("dpkg-deb", "-c", *glob.glob(os.path.dirname(packages["muster-client"]) + "/muster-pbs-lsf_*.deb"))
     equal(sorted(re.findall(r"usr/bin/(\w+) -> muster", wrappers)), ["bjobs", "bkill", "bsub", "qdel", "qstat", "qsub"], "muster-pbs-lsf")
+    drmaa, = glob.glob(os.path.dirname(packages["muster-client"]) + "/muster-drmaa_*.deb")
+    run("lintian", "--fail-on", "error", drmaa)
+    run("dpkg-deb", "-x", drmaa, t.dir + "/drmaa")
+    with open(t.dir + "/drmaa/etc/ld.so.conf.d/muster-drmaa.conf") as f:
+        for name in ("/usr/include/muster/drmaa.h", f.read().strip() + "/libdrmaa.so"):
+            check(os.path.exists(t.dir + "/drmaa" + name), "%s is missing from muster-drmaa", name)
+            check(not os.path.lexists(t.dir + "/muster-client" + name), "%s is in muster-client too", name)
 
 
 @test(sizes="ci full", build="plain", seconds=600, prolog=False)

@@ -148,7 +148,7 @@ def test_arm_build(t):
     """Under QEMU, the objects of the Arm packages give the recorded digests and decisions."""
     work = portable.build("aarch64")
     equal(sorted(re.sub(r"-\d.*aarch64", "", path.name) for path in work.glob("files/*aarch64*")),
-          ["muster-%s.rpm" % name for name in ("client", "controller", "node", "pbs-lsf", "web")] + ["muster.tar.gz"], "the files")
+          ["muster-%s.rpm" % name for name in ("client", "controller", "drmaa", "node", "pbs-lsf", "web")] + ["muster.tar.gz"], "the files")
     shutil.copytree(TOP + "/tests", work / "muster/tests", dirs_exist_ok=True)
     logs = pathlib.Path(TOP, "tests/logs")
     planner = max(logs.glob("planner-*"), key=lambda path: int(path.name.split("-")[1]))

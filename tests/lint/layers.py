@@ -101,6 +101,7 @@ LAYERS = {
     "cli/import": COMMAND + "cli/client cli/args cli/sacctmgr cli/move",
     "cli/doctor": COMMAND + "cli/client cli/format",
     "cli": COMMAND + "cli/*",
+    "cli/drmaa": COMMAND + "cli/client cli/args cli/format cli/submit",
     "cli/web/core": COMMAND + "cli/client cli/args",
     "cli/web/views": COMMAND + "cli/* <jansson.h>",
     "cli/web": COMMAND + "cli/* <jansson.h> <microhttpd.h>",
@@ -207,6 +208,7 @@ def check_calls(top, build):
             yield "new in a call cycle: %s (the cycle: %s)" % (" ".join(new), " ".join(cycle))
     entries = defined["main"] | defined["pam_sm_acct_mgmt"] | defined["spank_context"] | defined["spank_get_item"]
     entries |= defined["PMI_Init"] | defined["PMI2_Init"]
+    entries |= {path for symbol in defined if symbol.startswith("drmaa_") for path in defined[symbol]}
     for path in sorted(set(objects) - entries - reachable(graph, entries)):
         yield "%s is used by no program" % path
 

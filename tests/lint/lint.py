@@ -161,7 +161,7 @@ def rule_messages(top, build):
 # ---- words, lengths, rows --------------------------------------------------------------------------------------------------------
 
 # Written in pieces, so that this file obeys its own rule.
-UNFINISHED = re.compile("|".join([r"\bTO" + r"DO\b", r"\bFIX" + r"ME\b", r"\bXX" + r"X\b", r"(?i:\bst" + r"ub\b)", "(?i:place" + "holder)",
+UNFINISHED = re.compile("|".join([r"\bTO" + r"DO\b", r"\bFIX" + r"ME\b", r"\bXX" + r"X\b", r"(?i:\bst" + r"ub\b)", "(?<!DRMAA_)(?i:place" + "holder)",
                                   r"(?i:\bfor" + r" now\b)", "(?i:not (yet )?" + "implemented)"]))
 # The cases of tests/compat run in /tmp/work, which is not foreign.
 FOREIGN = re.compile("|".join(["(?<!/tmp)/wo" + "rk/", r"\bissue" + r" [0-9]+\b", r"\bhel" + r"per session", "/tmp/br" + "ief",
