@@ -45,6 +45,7 @@
 #include "exec/agent/launch/agent_spare.h"
 #include "exec/agent/launch/burst.h"
 #include "exec/agent/launch/cgroup_pool.h"
+#include "exec/agent/launch/job_cgroup.h"
 #include "exec/agent/launch/spool_pool.h"
 #include "exec/agent/agent_step.h"
 #include "exec/agent/runtime/attempt_record.h"
@@ -687,6 +688,8 @@ static void open_groups(struct agent *a)
 	kernel_check(&a->host);
 	if (job_scope_open(&a->scope, a->config, a->cluster, a->node, &err))
 		diag_fatal("%s", err.text);
+	job_scope_name_slurm(&a->scope, &a->host, a->cluster, a->node, a->emulate);
+	job_cgroup_prepare(a);
 }
 
 static const char *describe_groups(const struct agent *a)
@@ -767,6 +770,7 @@ static void start(struct agent *a)
 static void remove_groups(struct agent *a)
 {
 	agent_fence_node(a);
+	job_cgroup_close(a);
 	job_scope_close(&a->scope, &a->host);
 }
 

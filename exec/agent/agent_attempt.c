@@ -36,6 +36,7 @@
 #include "exec/agent/launch/burst.h"
 #include "exec/agent/launch/cgroup_pool.h"
 #include "exec/agent/launch/hang_watch.h"
+#include "exec/agent/launch/job_cgroup.h"
 #include "exec/agent/launch/job_groups.h"
 #include "exec/agent/launch/progress_file.h"
 #include "exec/agent/launch/run_gpus.h"
@@ -102,7 +103,7 @@ struct agent_attempt *agent_attempt_add(struct agent *a, Mu__AttemptRecord *reco
 	t->order = record->order;
 	snprintf(t->name, sizeof t->name, "job_%u_%u", t->order->job, t->order->attempt);
 	snprintf(t->dir, sizeof t->dir, "%s/%s", a->spool, t->name);
-	snprintf(t->cgroup, sizeof t->cgroup, "%s", record->cgroup);
+	job_cgroup_reset(a, t);
 	t->saved_step = record->next_step;
 	t->codes.derived = record->derived_code;
 	t->next = a->attempt;
@@ -305,7 +306,7 @@ void agent_attempt_settle(struct agent *a, struct agent_attempt *t)
 	}
 	agent_extern_close(a, t);
 	agent_x11_clean(t);
-	if (cgroup_pool_keep(t))
+	if (cgroup_pool_keep(a, t))
 		t->group_made = false;
 	if (t->group_made && !exe_cgroup_vanish(&a->host, t->cgroup) &&
 	    (exe_cgroup_kill(&a->host, t->cgroup, SETTLE_KILL_MSEC, &err) ||
@@ -316,6 +317,7 @@ void agent_attempt_settle(struct agent *a, struct agent_attempt *t)
 		t->force_boot_usec = exe_boot_usec() + SETTLE_AGAIN_USEC;
 		return;
 	}
+	job_cgroup_reset(a, t);
 	if (!agent_gpu_release(a, t)) { /* The epilog or the next job's prolog may reset them. */
 		t->phase = EXE_ENDING;
 		t->force_boot_usec = exe_boot_usec() + SETTLE_AGAIN_USEC;
@@ -446,7 +448,7 @@ static Mu__AttemptRecord *record_new(struct agent *a, const Mu__AttemptOrder *or
 		r->order->spec = mu_arena_alloc(arena, sizeof *r->order->spec);
 		mu__job_spec__init(r->order->spec);
 	}
-	r->cgroup = agent_group_path(a, order, arena);
+	r->cgroup = job_cgroup_choose(a, order, arena);
 	r->has_boot_id = r->has_begin_mono_usec = r->has_begin_usec = r->has_pos = r->has_signal_seq = 1;
 	r->boot_id = (ProtobufCBinaryData){16, a->inventory.boot_id};
 	r->begin_mono_usec = exe_boot_usec();
@@ -625,6 +627,7 @@ void agent_attempt_lost(struct agent *a, const Mu__AttemptOrder *order)
 	diag_error("job %u run %u is not started again: this node no longer has its record", order->job, order->attempt);
 	ended.detail = mu_arena_printf(&t->arena, "node %s no longer has the job", a->node);
 	t->record->ended = mu_arena_dup(&t->arena, &ended, sizeof ended);
+	job_cgroup_recover(a, t);
 	t->group_made = true;
 	t->phase = EXE_ENDING;
 	/* If its tasks here were killed first, the script on another node would fail before the cause is known. */
@@ -663,6 +666,7 @@ static void report_lost(struct agent *a, const Mu__AttemptOrder *order, uint64_t
 	struct agent_attempt *t = take_up(a, order, pos, END_NO_SUCH_ATTEMPT);
 	if (!t)
 		return;
+	job_cgroup_recover(a, t);
 	t->group_made = true;
 	t->phase = EXE_ENDING;
 	agent_attempt_settle(a, t);
@@ -896,6 +900,7 @@ void agent_attempts_timer(struct agent *a)
 	give_turns(a);
 	agent_spare_jobs_timer(now);
 	cgroup_pool_timer(now);
+	job_cgroup_timer(a, now);
 	spool_pool_timer(a, now);
 	if (!a->attempt)
 		exe_cgroup_base_close();

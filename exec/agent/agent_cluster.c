@@ -31,6 +31,7 @@
 #include "exec/agent/host_check.h"
 #include "exec/agent/launch/agent_errand.h"
 #include "exec/agent/launch/agent_launch.h"
+#include "exec/agent/launch/job_cgroup.h"
 #include "exec/agent/launch/agent_prog.h"
 #include "exec/agent/launch/job_groups.h"
 #include "exec/agent/launch/plugin_host.h"
@@ -267,6 +268,7 @@ static void follow_orders(struct agent *a, const Mu__OrderSet *set, const Mu__Lo
 	ledger_follow(set);
 	resync_runs(a, set);
 	agent_strays_end(a, true);
+	job_cgroup_prepare(a);
 	agent_apply(a, set);
 }
 

@@ -16,6 +16,7 @@
 #include "exec/agent/agent_hold.h"
 #include "exec/agent/launch/agent_mail.h"
 #include "exec/agent/launch/agent_launch.h"
+#include "exec/agent/launch/job_cgroup.h"
 #include "exec/agent/launch/spool_pool.h"
 #include "exec/agent/agent_recover.h"
 #include "exec/agent/agent_suspend.h"
@@ -23,6 +24,7 @@
 #include "exec/agent/runtime/checked_file.h"
 #include "exec/agent/runtime/herd.h"
 #include "exec/agent/runtime/ledger.h"
+#include "exec/cgroup/cgroup_join.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
@@ -230,6 +232,7 @@ static void recover_attempt(struct agent *a, const char *name, const Mu__Attempt
 		return;
 	}
 	struct agent_attempt *t = agent_attempt_add(a, r, arena);
+	job_cgroup_recover(a, t);
 	t->group_made = true;
 	bool same_boot = r->boot_id.len == 16 && memcmp(r->boot_id.data, a->inventory.boot_id, 16) == 0;
 	t->of_old_boot = !same_boot;
@@ -245,7 +248,7 @@ static void recover_attempt(struct agent *a, const char *name, const Mu__Attempt
 	} else if (script_is_lost(t, dir)) {
 		agent_attempt_end(a, t, END_NODE_FAIL, 0, true);
 	} else if (t->step || (!(t->order->batch_host && t->order->spec->batch) &&
-			       !t->order->wait_nodes && !t->order->node_groups &&
+			       !t->order->wait_nodes && !t->order->node_groups && exe_cgroup_exists(&a->host, t->cgroup) &&
 			       (r->prologed || !mu_conf_stored(a->live, MU_KEY_Prolog)))) {
 		t->phase = EXE_RUNNING;
 		agent_group_adopt(a, t);
@@ -265,11 +268,10 @@ struct strays {
 	const char *path;
 	bool spare_ordered;
 };
-static void end_stray(void *arg, const char *name)
+static void end_stray(void *arg, const char *path, const char *name)
 {
 	struct strays *s = arg;
 	struct mu_err err = {0};
-	char path[EXE_CGROUP_PATH + 300];
 	for (struct agent_attempt *t = s->a->attempt; t; t = t->next)
 		if (strcmp(t->name, name) == 0)
 			return;
@@ -279,13 +281,10 @@ static void end_stray(void *arg, const char *name)
 		return;
 	if (is_run && !s->a->has_recovered && !ledger_is_resyncing())
 		ledger_add(named.job, named.attempt, 0);
-	/* agent_attempt_lost looks only in the present scope. */
-	if (is_run && s->spare_ordered && strcmp(s->path, s->a->scope.node_path) == 0 &&
-	    (!s->a->has_recovered || ledger_has(named.job, named.attempt))) {
+	if (is_run && s->spare_ordered && (!s->a->has_recovered || ledger_has(named.job, named.attempt))) {
 		s->a->has_strays = true;
 		return;
 	}
-	snprintf(path, sizeof path, "%s/%s", s->path, name);
 	diag_info("cgroup %s belongs to no job; killing its processes", path);
 	if (exe_cgroup_kill(&s->a->host, path, STRAY_KILL_MSEC, &err) ||
 	    exe_cgroup_remove(&s->a->host, path, &err)) {
@@ -295,16 +294,25 @@ static void end_stray(void *arg, const char *name)
 	}
 }
 
+static void end_stray_child(void *arg, const char *name)
+{
+	const struct strays *s = arg;
+	char path[EXE_CGROUP_PATH + 300];
+	snprintf(path, sizeof path, "%s/%s", s->path, name);
+	end_stray(arg, path, name);
+}
+
 void agent_strays_end(struct agent *a, bool spare_ordered)
 {
-	struct strays s = {.a = a, .path = a->scope.root_path, .spare_ordered = spare_ordered};
+	struct strays s = {.a = a, .path = a->scope.node_path, .spare_ordered = spare_ordered};
+	struct strays outside_scope = {.a = a, .path = a->scope.root_path}; /* agent_attempt_lost does not look there. */
 	if (a->has_recovered && !a->has_strays)
 		return;
 	a->has_strays = false;
-	exe_cgroup_children(&a->host, s.path, end_stray, &s);
-	s.path = a->scope.node_path;
-	if (a->scope.daemon_path[0])
-		exe_cgroup_children(&a->host, s.path, end_stray, &s);
+	if (strcmp(outside_scope.path, s.path) != 0)
+		exe_cgroup_children(&a->host, outside_scope.path, end_stray_child, &outside_scope);
+	exe_cgroup_children(&a->host, s.path, end_stray_child, &s);
+	job_cgroup_each_labelled(a, end_stray, &s);
 }
 
 void agent_recover(struct agent *a)

@@ -1,5 +1,5 @@
 /* exec/cgroup/cgroup.h: one interface over the kernel's two kinds of control groups.
- * Owns: the directories muster_<cluster>/<node>/job_<id>_<attempt>/step_<s> below each controller's mount,
+ * Owns: the directories of jobs and steps below each controller's mount, which the agent names,
  * the limits written into them, freezing, killing, counting and usage. Leaves to others: who gets what
  * (orders), processes' identities (spawn).
  *
@@ -94,6 +94,10 @@ struct exe_cgroup_limits {
  * what), MU_ELIMIT. */
 int exe_cgroup_make(const struct exe_cgroup_host *host, const char *path,
 		    const struct exe_cgroup_limits *limits, struct mu_err *err);
+
+/* v2: creates PATH, which may be named like a unit of systemd, and gives its children the controllers that jobs have under
+ * Slurm. It changes nothing that systemd has set up already. 0 or MU_EIO. */
+int exe_cgroup_make_delegated(const struct exe_cgroup_host *host, const char *path, struct mu_err *err);
 
 /* v1: the previous release left the node's group PATH with an allow list of devices, which new groups below would
  * inherit. Clears that list. The kernel refuses while jobs are in the group; it is then renamed, so that they

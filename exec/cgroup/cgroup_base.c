@@ -27,13 +27,13 @@ static void close_base(struct base *b)
 	b->len = 0;
 }
 
-static void open_base(struct base *b, const char *mount, const char *node)
+static void open_base(struct base *b, const char *mount, const char *path)
 {
 	char prefix[EXE_CGROUP_FILE];
 	size_t len = append(prefix, 0, mount);
 
 	len = append(prefix, len, "/");
-	len = append(prefix, len, node);
+	len = append(prefix, len, path);
 	append(prefix, len, "/");
 	/* A cgroup that was removed has no files. */
 	if (b->len && strcmp(b->prefix, prefix) == 0 && faccessat(b->fd, "cgroup.procs", F_OK, 0) == 0)
@@ -44,16 +44,18 @@ static void open_base(struct base *b, const char *mount, const char *node)
 		b->len = append(b->prefix, 0, prefix);
 }
 
-void exe_cgroup_base_open(const struct exe_cgroup_host *host, const char *path, int levels)
+void exe_cgroup_base_open(const struct exe_cgroup_host *host, const char *path)
 {
-	char node[EXE_CGROUP_FILE];
+	char parent[EXE_CGROUP_FILE];
 
-	append(node, 0, path);
-	for (char *slash; levels > 0 && (slash = strrchr(node, '/')); levels--)
+	append(parent, 0, path);
+	char *slash = strrchr(parent, '/');
+
+	if (slash)
 		*slash = 0;
 	for (int c = 0; c < EXE_CONTROLLERS; c++)
 		if (host->mount[c][0] && (host->kind == EXE_CGROUP_V1 || c == EXE_FREEZER))
-			open_base(&bases[c], host->mount[c], node);
+			open_base(&bases[c], host->mount[c], parent);
 }
 
 void exe_cgroup_base_close(void)

@@ -1,4 +1,4 @@
-/* exec/cgroup/cgroup_base.h: open descriptors of a node's cgroups, from which the paths of its jobs are resolved.
+/* exec/cgroup/cgroup_base.h: open descriptors of one cgroup, from which the paths below it are resolved.
  *
  * The kernel takes a lock for each component of a path in sysfs or a cgroup file system, and a launch resolves about 60
  * such paths. The descriptors belong to the process, and only its main thread may use cgroups while they are open. */
@@ -7,9 +7,9 @@
 
 #include "exec/cgroup/cgroup.h"
 
-/* Opens the cgroup that lies LEVELS above PATH, in each hierarchy that has it. Call this before the cgroups of each job
- * or step are made, or else call exe_cgroup_base_close: the node's cgroup may have been replaced since the last job. */
-void exe_cgroup_base_open(const struct exe_cgroup_host *host, const char *path, int levels);
+/* Opens the parent of PATH, in each hierarchy that has it. Call this before the cgroups of each job or step are made,
+ * or else call exe_cgroup_base_close: the parent may have been replaced since the last job. */
+void exe_cgroup_base_open(const struct exe_cgroup_host *host, const char *path);
 void exe_cgroup_base_close(void);
 /* The open descriptors, and -1 for the others. */
 void exe_cgroup_base_descriptors(int ret[EXE_CONTROLLERS]);

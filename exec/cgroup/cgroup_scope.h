@@ -10,7 +10,7 @@
 
 #include "proto/base/err.h"
 
-/* Creates LEAF, a path two levels below SCOPE, and moves the processes that are directly in SCOPE into it.
+/* Creates LEAF, a path one or two levels below SCOPE, and moves the processes that are directly in SCOPE into it.
  * cgroup v2 gives controllers only to the children of a cgroup without processes. 0 or MU_EIO. */
 int exe_scope_make_leaf(const char *scope, const char *leaf, struct mu_err *err);
 

@@ -28,28 +28,62 @@ static bool is_systemd_unit(const char *path)
 	       strncmp(path, "muster_", strlen("muster_")) != 0 && !strstr(path, "/muster_");
 }
 
+/* A write takes the lock of all cgroups and waits for those that are being removed, even if it changes nothing. */
+static void enable_controllers(const char *mount, const char *path, const char *const *words)
+{
+	char enabled[256] = " ", text[32];
+	exe__cgroup_read(mount, path, "cgroup.subtree_control", enabled + 1, sizeof enabled - 2);
+	memcpy(enabled + strcspn(enabled, "\n"), " ", 2);
+	for (; *words; words++) {
+		snprintf(text, sizeof text, " %s ", *words);
+		if (strstr(enabled, text))
+			continue;
+		snprintf(text, sizeof text, "+%s", *words);
+		exe__cgroup_write(mount, path, "cgroup.subtree_control", text);
+	}
+}
+
+static int make_dir(const char *mount, const char *path, struct mu_err *err)
+{
+	struct exe_cgroup_name name;
+	exe_cgroup_name(mount, path, NULL, &name);
+	if (mkdirat(name.dir, name.relative, 0755) && errno != EEXIST)
+		return mu_fail(err, MU_EIO, "cannot create cgroup %s: %s", name.full, strerror(errno));
+	return 0;
+}
+
+int exe_cgroup_make_delegated(const struct exe_cgroup_host *host, const char *path, struct mu_err *err)
+{
+	/* Muster needs no cpu controller, but exporters read cpu.stat only if cgroup.controllers lists it. */
+	static const char *const words[] = {"memory", "cpuset", "pids", "cpu", NULL};
+	const char *mount = host->mount[EXE_FREEZER];
+	char part[EXE_CGROUP_PATH];
+	enable_controllers(mount, ".", words);
+	for (const char *end = path; *end;) {
+		end = strchrnul(end + 1, '/');
+		snprintf(part, sizeof part, "%.*s", (int)(end - path), path);
+		if (make_dir(mount, part, err))
+			return MU_EIO;
+		enable_controllers(mount, part, words);
+	}
+	return 0;
+}
+
 int exe__v2_level(const struct exe_cgroup_host *host, const char *parent, const char *path,
 		  struct mu_err *err)
 {
-	struct exe_cgroup_name name;
-	char text[32], enabled[256];
 	const char *mount = host->mount[EXE_FREEZER];
 	if (is_systemd_unit(path))
 		return 0;
 	/* Children have a controller only when the parent hands it down. What is refused here shows when the
 	 * limit is set. */
 	static const enum exe_controller handed[] = {EXE_MEMORY, EXE_CPUSET, EXE_PIDS};
-	/* A write takes the lock of all cgroups and waits for those that are being removed, even if it changes nothing. */
-	exe__cgroup_read(mount, parent, "cgroup.subtree_control", enabled, sizeof enabled);
-	for (size_t i = 0; i < sizeof handed / sizeof *handed; i++) {
-		snprintf(text, sizeof text, "+%s", exe__controller_word(handed[i]));
-		if (host->mount[handed[i]][0] && !strstr(enabled, exe__controller_word(handed[i])))
-			exe__cgroup_write(mount, parent, "cgroup.subtree_control", text);
-	}
-	exe_cgroup_name(mount, path, NULL, &name);
-	if (mkdirat(name.dir, name.relative, 0755) && errno != EEXIST)
-		return mu_fail(err, MU_EIO, "cannot create cgroup %s: %s", name.full, strerror(errno));
-	return 0;
+	const char *words[sizeof handed / sizeof *handed + 1] = {0};
+	for (size_t i = 0, count = 0; i < sizeof handed / sizeof *handed; i++)
+		if (host->mount[handed[i]][0])
+			words[count++] = exe__controller_word(handed[i]);
+	enable_controllers(mount, parent, words);
+	return make_dir(mount, path, err);
 }
 
 static int set(const struct exe_cgroup_host *host, enum exe_controller c, const char *path, const char *file,

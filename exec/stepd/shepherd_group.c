@@ -57,10 +57,11 @@ static void drop_limiting_hierarchies(struct exe_cgroup_host *host)
 static int make(const struct shep_step *s, struct exe_cgroup_limits limits, struct mu_err *err)
 {
 	struct exe_cgroup_host own = s->host;
-	if (s->order->in_burst) {
-		exe_cgroup_base_open(&s->host, s->order->cgroup, 2);
+	/* The job's next run gets the same path. The descriptors keep a daemon that outlives its run away from that one. */
+	exe_cgroup_base_close();
+	exe_cgroup_base_open(&s->host, s->order->cgroup);
+	if (s->order->in_burst)
 		limits.denied_count = 0; /* The job's cgroup denies the same devices. */
-	}
 	if (joins_job(s)) {
 		drop_limiting_hierarchies(&own);
 		limits.cpus = NULL;

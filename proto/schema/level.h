@@ -221,6 +221,8 @@ enum sch_level {
 	SCH_LEVEL_RUN_HISTORY = 6,
 	/* The check that a coordinator withholds no more of a quota than its owner is repeated when the event is applied. */
 	SCH_LEVEL_WITHHELD_QUOTA = 6,
+	/* Jobs' cgroups have the paths that they have under Slurm. */
+	SCH_LEVEL_CGROUP_LAYOUT = 6,
 	/* A node whose only jobs are suspended shows as MIXED. */
 	SCH_LEVEL_SUSPENDED_MIXED = 6,
 	/* An event keeps its fields from SCH_LEVEL_6_FIELD on. */

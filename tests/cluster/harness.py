@@ -415,13 +415,14 @@ class Cluster:
 
     def unclean(self):
         """Groups of jobs, and so their processes, on nodes that are called idle. Taking the cluster down would sweep them away unseen."""
-        groups = [m for m in (re.search(r"/([^/]+)/job_[0-9_]+$", g) for g in local.cgroups(self.c)) if m]
-        if not groups or not self.up_controllers():
+        def job_groups(node=None):
+            return [group for group in local.cgroups(self.c, node) if re.search(r"/job_[0-9_]+$", group)]
+        if not job_groups() or not self.up_controllers():
             return []
         idle = self.run("sinfo", "-h", "-N", "-o", "%N:%t", timeout=10).out.split()
-        groups = [m for m in groups if m[1] + ":idle" in idle and local.child_of(self.c, m[1])]
+        groups = [group for node in self.c["nodes"] if node + ":idle" in idle and local.child_of(self.c, node) for group in job_groups(node)]
         suspended = groups and self.run("squeue", "-h", "-t", "suspended", timeout=10).out
-        return [] if suspended else ["cgroup " + m.string for m in groups]
+        return [] if suspended else ["cgroup " + group for group in groups]
 
     def errors(self):
         """Lines of the daemons' own words that no run should have: sanitizers' reports, assertions, crashes."""

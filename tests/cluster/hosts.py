@@ -1,8 +1,8 @@
 """Separate Debian hosts on one machine, for tests of the packages.
 
 A host is an overlay on this machine's root file system, with its own mount, PID, IPC, UTS and network namespaces. What it installs or
-writes stays in memory. It has neither Slurm nor Muster, no package lists and no view of the checkout. The hosts share /home, the
-kernel's cgroups and a bridge that leads nowhere else."""
+writes stays in memory. It has neither Slurm nor Muster, no package lists and no view of the checkout. The hosts share /home
+and a bridge that leads nowhere else. Each sees only its own subtree of the kernel's cgroups."""
 import contextlib
 import os
 import pathlib
@@ -16,6 +16,7 @@ import threading
 import time
 
 import debs
+import host_cgroups
 from harness import CRASH_IN_LOG, CRASH_REPORT, SLOW, TOP, Result, Skip, check, local, wait_until
 
 USERS = {"ann": 42001, "bob": 42002}
@@ -80,7 +81,6 @@ def processes():
 
 class Host:
     first_process = "while :; do sleep infinity & wait; done"  # Reaps orphans until it is killed.
-    cgroup_mounts = "mount --rbind /sys/fs/cgroup sys/fs/cgroup"
 
     def __init__(self, site, name, lower, address=None):
         self.site, self.name, self.address = site, name, address
@@ -90,6 +90,10 @@ class Host:
         run("mount", "-t", "overlay", "-o", "lowerdir=%s,upperdir=%s,workdir=%s" % (lower, self.upper, work), "overlay", self.root)
         self.env = {"PATH": PATH, "LANG": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
         self.unshare = self.init = None
+
+    @property
+    def cgroup_mounts(self):
+        return "mount --rbind /sys/fs/cgroup sys/fs/cgroup && " + host_cgroups.mount_command(self.site.cluster, self.name, ".")
 
     def launcher(self):
         """The words before the command that boots the host, in its new namespaces."""
@@ -230,12 +234,6 @@ class Site:
     def home(self, user, name):
         return self.dir / "home" / user / name
 
-    def remove_cgroups(self):
-        for folder in local.cgroups({"name": self.cluster}):
-            with contextlib.suppress(OSError):
-                os.rmdir(folder)
-        return not local.cgroups({"name": self.cluster})
-
     @contextlib.contextmanager
     def logs_on_failure(self):
         try:
@@ -252,7 +250,7 @@ class Site:
         crashes = [name + ": " + line for host in self.hosts.values() for name, text in host.logs().items()
                    for line in text.splitlines() if CRASH_IN_LOG.search(line)]
         run("umount", "--recursive", "--lazy", self.dir)
-        wait_until("removal of the cgroups", 30, self.remove_cgroups)
+        wait_until("removal of the cgroups", 30, lambda: host_cgroups.remove(self.cluster))
         check(not crashes, "a daemon crashed: %s", "\n".join(crashes))
 
 

@@ -1,5 +1,5 @@
-"""Hosts for tests of the first start: each has its own host name, /etc, /run and /var directories, and runs the built programs
-under Slurm's names. They share the test's network namespace and one munged."""
+"""Hosts for tests of the first start: each has its own host name, /etc, /run and /var directories and cgroups, and runs the built
+programs under Slurm's names. They share the test's network namespace and one munged."""
 import contextlib
 import glob
 import os
@@ -8,12 +8,14 @@ import shutil
 import signal
 import subprocess
 
+import host_cgroups
 from harness import CRASH_IN_LOG, SLOW, Result, check, local, wait_until
 from test_munge import Munge
 
 PROGRAMS = dict({name: "muster" for name in local.COMMANDS + ("muster", "sackd")}, slurmctld="musterd", slurmd="muster-agent")
 SETUP = """set -e
 hostname "$1"
+sh -c "$4"
 mount -t overlay overlay -o lowerdir=/etc,upperdir="$2/etc",workdir="$2/work" /etc
 rm -rf /etc/slurm /etc/muster /etc/munge
 mkdir "$2/sanitizer" && mount --bind /run/sanitizer "$2/sanitizer"
@@ -43,6 +45,7 @@ class Site:
         self.t = t
         # Cgroups are named after the cluster. The name does not follow the seed, which a test's second run shares.
         self.name = "s" + os.urandom(4).hex()
+        t.after.append(lambda: host_cgroups.remove(self.name))
         self.munge = Munge(t, os.path.join(t.dir, "munge"))
         self.bin = os.path.join(t.dir, "bin")
         os.mkdir(self.bin)
@@ -58,8 +61,8 @@ class Host:
         self.site = site
         for part in ("etc", "work"):
             os.makedirs(os.path.join(directory, part))
-        self.holder = subprocess.Popen(["unshare", "--mount", "--uts", "sh", "-c", SETUP, "sh", name, directory, site.munge.socket],
-                                       stdout=subprocess.PIPE, cwd="/")
+        self.holder = subprocess.Popen(["unshare", "--mount", "--uts", "sh", "-c", SETUP, "sh", name, directory, site.munge.socket,
+                                        host_cgroups.mount_command(site.name, name)], stdout=subprocess.PIPE, cwd="/")
         site.t.after.append(self.close)
         check(self.holder.stdout.readline() == b"ready\n", "host %s was not set up", name)
 

@@ -7,6 +7,7 @@ import signal
 import subprocess
 import uuid
 
+import host_cgroups
 import inject
 from harness import USER, Skip, check, equal, local, test, wait_until
 from marked_jobs import Job
@@ -185,11 +186,7 @@ def start_clone(t, c, node, same_boot=False):
     if not same_boot:
         inject.preload(c, "clone", "boot", MUSTER_BOOT_ID=os.path.join(home, "boot"))
     c.start("clone")
-    t.after.append(lambda: remove_cgroups(c.c["name"] + "-clone"))
-
-
-def remove_cgroups(cluster):
-    subprocess.run(["find", "/sys/fs/cgroup", "-depth", "-type", "d", "-path", "*/muster_%s*" % cluster, "-delete"], check=False)
+    t.after.append(lambda: host_cgroups.remove(c.c["name"] + "-clone"))
 
 
 @test(build="plain", prolog=False)

@@ -150,7 +150,7 @@ def test_attach_after_some_tasks_ended(t):
     c = t.cluster(controllers=1, nodes=2, cpus=2)
     step = Client(c, "srun", "-N2", "-n2", "sh", "-c", "[ $SLURM_PROCID = 0 ] && exec echo $SLURM_JOB_ID; " + ECHO)
     job = next(int(line) for line in step.lines(2) if line != "begun")
-    wait_until("the end on n1", 30, lambda: not any("/n1/" in path and path.endswith("/step_0") for path in local.cgroups(c.c)))
+    wait_until("the end on n1", 30, lambda: not any(path.endswith("/step_0") for path in local.cgroups(c.c, "n1")))
     joined(c, Client(c, "sattach", "%d.0" % job), step, "a")
     c.run("scancel", job).ok()
     step.p.wait(30)

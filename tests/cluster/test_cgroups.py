@@ -77,7 +77,7 @@ def test_memory_keys(t):
         restart_agent(c, cgroup_conf)
         job = c.sbatch("--mem=200", "-o", "%j", "--wrap", "srun --mem=100 sh -c 'echo up; sleep 900'", user=USER)
         wait_until("the step", 60, lambda: c.read(str(job), 60) == "up\n")
-        group, = [g for g in local.cgroups(c.c) if g.endswith("/job_%d_1" % job) and (V2 or "/memory/" in g)]
+        group, = [g for g in local.cgroups(c.c) if g.endswith("/job_%d" % job) and (V2 or "/memory/" in g)]
         found = [[open(os.path.join(group, step, "memory." + name)).read().strip() for name in files] for step in ("", "step_0")]
         c.run("scancel", job).ok()
         c.wait_ended(job)
@@ -144,7 +144,8 @@ SYSTEMCTL = "#!/bin/sh\nset -- {mounts}\nif [ -d $1/{scope} ]; then echo /{scope
 
 @test()
 def test_systemd_scope(t):
-    c = t.cluster(controllers=1, nodes=1, cpus=4)
+    """With Muster's layout. exporters_site.py has Slurm's, under a real systemd."""
+    c = t.cluster(controllers=1, nodes=1, cpus=4, settings={"MusterCgroupLayout": "muster"})
     words = {"dir": t.dir, "slice": c.c["name"] + ".slice", "scope": c.c["name"] + ".slice/jobs.scope",
              "mounts": "/sys/fs/cgroup" if V2 else " ".join("/sys/fs/cgroup/" + name for name in ("cpuacct", "devices", "memory", "pids"))}
     in_scope = "/%s/muster_%s/" % (words["scope"], c.c["name"])

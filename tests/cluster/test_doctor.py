@@ -165,7 +165,7 @@ def cases(site):
     make_older = "sed 's/%s/%s/g'" % (re.escape(version), older)
     no_memory = ("if [ -e /sys/fs/cgroup/cgroup.controllers ]; then echo cpuset pids >/tmp/c; "
                  "mount --bind /tmp/c /sys/fs/cgroup/cgroup.controllers; "
-                 "else umount /sys/fs/cgroup/memory; fi")
+                 "else while umount /sys/fs/cgroup/memory; do :; done 2>/dev/null; fi")
     no_cache = in_own_mounts("mount -t tmpfs tmpfs /run/slurm")
     small_disk = "mount -t tmpfs -o size=8m,mode=700,uid=64030 tmpfs /mnt; fallocate -l 8m /mnt/fill"
     return [

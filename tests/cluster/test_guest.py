@@ -5,8 +5,8 @@ import guest
 from harness import check, equal, test
 
 # The other files are about controllers and history, which know nothing of control groups.
-ON_NODES = ("attach bcast cgroups confined containers daily ends gpus groups hello het layout lost mpi node power preempt prolog shapes srun steps tools "
-            "twelve update usage why").split()
+ON_NODES = ("attach bcast cgroup_paths cgroups confined containers daily ends gpus groups hello het layout lost mpi node power preempt prolog shapes srun "
+            "steps tools twelve update usage why").split()
 FILES = {"fast": ["twelve"], "ci": ["twelve"], "full": ["cgroups", "confined", "twelve", "usage"], "long": ON_NODES}
 
 
@@ -22,3 +22,11 @@ def test_guest_v2(t):
     equal(line, guest.ENDED + "0", "the guest's last line")
     check("PASS" in verdicts, "nothing passed in the guest")
     t.say("%d passed, %d skipped", verdicts.count("PASS"), verdicts.count("SKIP"))
+
+
+@test(sizes="full", build="plain", seconds=1200, host="network", prolog=False, own_cpus=1)
+def test_exporters_under_systemd(t):
+    line = ""
+    for line in guest.lines(["python3", "-B", "tests/cluster/exporters_site.py"], 1100, systemd=True):
+        print("    guest| " + line, flush=True)
+    equal(line, guest.ENDED + "0", "the guest's last line")

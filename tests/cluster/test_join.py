@@ -12,6 +12,7 @@ import time
 
 import release_build
 import wire
+import host_cgroups
 from harness import USER, Cluster, Skip, check, equal, local, spread, test, wait_until
 from load import Load, recovery
 from test_kills import need_netns, only
@@ -72,7 +73,7 @@ class Site(Cluster):
 
     def start_node(self):
         self.configure("n1")
-        self.run("muster-agent").ok()
+        self.run("sh", "-c", host_cgroups.mount_command(self.c["name"], "n1") + " && exec muster-agent").ok()
         wait_until("the node", 30, lambda: self.run("sinfo", "-h", "-o", "%t").out.strip() == "idle")
 
     def make_key(self, host):

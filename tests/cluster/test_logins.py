@@ -97,7 +97,7 @@ class Sshd:
 
 
 def adopted_job(cgroups):
-    jobs = {int(line.split("/job_")[1].split("_")[0]) for line in cgroups.splitlines() if line.endswith("/step_extern")}
+    jobs = {int(line.split("/job_")[1].split("/")[0]) for line in cgroups.splitlines() if line.endswith("/step_extern")}
     return jobs.pop() if jobs else None
 
 
@@ -162,7 +162,7 @@ def test_ssh_only_to_own_job(t):
 
 
 def suspended(c, job):
-    states = [pathlib.Path(group, name) for group in local.cgroups(c.c) if group.endswith("/job_%d_1" % job)
+    states = [pathlib.Path(group, name) for group in local.cgroups(c.c) if group.endswith("/job_%d" % job)
               for name in ("freezer.state", "cgroup.freeze")]
     return any(path.read_text().strip() in ("FROZEN", "1") for path in states if path.exists())
 
@@ -200,7 +200,7 @@ def test_ssh_several_jobs_and_options(t):
     equal(sshd.job(method="keyboard-interactive"), new, "the job of a login by the session line")
     equal(sshd.job(), new, "the job of a login by both lines")
     # In the place of pam_systemd, a program moves the login to another cgroup.
-    groups = [group for group in local.cgroups(c.c) if group.endswith("/job_%d_1/step_batch" % new)]
+    groups = [group for group in local.cgroups(c.c) if group.endswith("/job_%d/step_batch" % new)]
     mover = c.script("#!/bin/sh\n" + "".join("echo $PPID >%s/cgroup.procs\n" % group for group in groups), "mover")
     moves = "session required pam_exec.so type=open_session %s\n" % mover
     sshd.configure(more=moves)

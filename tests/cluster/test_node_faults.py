@@ -153,7 +153,7 @@ def test_old_kernel(t):
                                                      pass_fds=[os.dup2(secret.fileno(), 77)]))
         stack.callback(agent.terminate)
         out = c.run("srun", "--mem=64", "sh", "-c", "ls -l /proc/self/fd/; cat /proc/self/cgroup", user=USER).ok().out
-        check("secret" not in out and "/job_1_1/step_0" in out, "the task has %s", out)
+        check("secret" not in out and "/job_1/step_0" in out, "the task has %s", out)
         wait_logged(c, "n1", "close_range (Linux 5.11) is not available")
         c.wait_idle()
 

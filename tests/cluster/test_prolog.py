@@ -277,10 +277,10 @@ def test_unkillable(t):
     c = t.cluster(controllers=1, nodes=1, settings={"KillWait": "1", "UnkillableStepTimeout": "1", "UnkillableStepProgram": t.dir + "/called"})
     write(os.path.join(t.dir, "called"), "#!/bin/sh\necho $SLURM_JOB_ID $SLURM_STEP_ID >%s/called.out\n" % t.dir)
     job = c.sbatch("-o", "none", "--wrap", "sleep 300", user=USER)
-    where = "/sys/fs/cgroup/freezer/muster_%s/n1" % c.c["name"]
+    where = "/sys/fs/cgroup/freezer/slurm_n1.%s" % c.c["name"]
     if not os.path.isdir("/sys/fs/cgroup/freezer"):
         raise Skip("under cgroup v2 SIGKILL ends frozen processes too")
-    wait_until("the job to run", 30, lambda: glob.glob(where + "/job_%d_1/step_batch" % job) and c.states(job)[job][0] == "RUNNING")
+    wait_until("the job to run", 30, lambda: glob.glob(where + "/uid_*/job_%d/step_batch" % job) and c.states(job)[job][0] == "RUNNING")
     wait_until("its child", 30, lambda: c.run("pgrep", "-xf", "sleep 300").code == 0)
     with open(where + "/freezer.state", "w") as f:
         f.write("FROZEN")

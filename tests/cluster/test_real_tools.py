@@ -34,7 +34,7 @@ int main(int argc, char **argv)
     MPI_Comm_rank(MPI_COMM_WORLD, &rank);
     MPI_Comm_size(MPI_COMM_WORLD, &size);
     MPI_Allreduce(&rank, &sum, 1, MPI_INT, MPI_SUM, MPI_COMM_WORLD);
-    printf("%d of %d: sum %d on %s\n", rank, size, sum, strstr(cgroups, "/n2/") ? "n2" : "n1");
+    printf("%d of %d: sum %d on %s\n", rank, size, sum, strstr(cgroups, "n2.") ? "n2" : "n1");
     return MPI_Finalize();
 }
 """

@@ -74,7 +74,7 @@ def submit(c, script, job):
 def check_view(job_id, job, seen, max_rss_kib):
     what = "job %d, %s" % (job_id, job)
     expected = {"uid": pwd.getpwnam(job.user).pw_uid, "files": job.files, "limit": job.memory_mib << 20, "others": "",
-                "descriptors": "0 1 2 3", "gpus": seen["given_gpus"], "cgroups": "/job_%d_1" % job_id}
+                "descriptors": "0 1 2 3", "gpus": seen["given_gpus"], "cgroups": "/job_%d" % job_id}
     equal({key: seen[key] for key in expected}, {key: str(value) for key, value in expected.items()}, what)
     equal(len(re.findall(r"\d", seen["gpus"])), job.gpus, what + ": GPUs")
     check(seen["title"].endswith("/job_%d_1 batch " % job_id), "%s: its step daemon is %r", what, seen["title"])
@@ -86,7 +86,7 @@ def check_view(job_id, job, seen, max_rss_kib):
 
 def wait_for_nothing_kept(c, directories="*job_*"):
     wait_until("the end of the step daemons", 30, lambda: not local.below(c.c))
-    wait_until("the removal of the cgroups", 30, lambda: not [group for group in local.cgroups(c.c) if "/n1/" in group])
+    wait_until("the removal of the cgroups", 30, lambda: not [group for group in local.cgroups(c.c) if re.search("/(job|idle)_", group)])
     wait_until("the removal of the spool directories", 30, lambda: not glob.glob(c.dir + "/spool/n1/" + directories))
 
 
@@ -321,9 +321,14 @@ def test_agent_killed_in_a_burst(t):
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_released_agent_after_a_burst(t):
-    """It takes over reused step daemons and cgroups, and removes the idle cgroups. It ignores idle spool directories."""
+    """It takes over reused step daemons and cgroups, and removes the idle cgroups. It ignores idle spool directories.
+
+    A node can go back only until the cluster adopts, so the controller is the release's."""
     release = release_without_reuse()
-    c = t.cluster(controllers=1, nodes=1, cpus=4)
+    c = t.cluster(controllers=1, nodes=1, cpus=4, start=False)
+    new, c.c["build"] = c.c["build"], release
+    c.c["nodes"]["n1"]["build"] = new
+    local.up(c.c, None, 120)
 
     def use(build):
         c.c["nodes"]["n1"]["build"] = build
@@ -333,7 +338,7 @@ def test_released_agent_after_a_burst(t):
         if run_burst(t, c, lambda: use(release), "job_*") < 100:
             return True
         c.kill("n1")
-        use(c.c["build"])
+        use(new)
         c.start("n1")
         return False
 

@@ -180,7 +180,7 @@ def test_nodes(t):
     for bad in ("--cpu-bind=sideways", "--cpu-bind=map_cpu:99", "--distribution=sideways"):
         c.run("srun", "-n1", bad, "true", env=inside, user=USER).refused("srun: error: ")
     running = subprocess.Popen(["srun", "-N2", "sleep", "300"], env=dict(local.environment(c.c), **inside), cwd=c.home, stderr=subprocess.PIPE, text=True)
-    wait_until("sleeps on both nodes", 30, lambda: len(set(re.findall(r"/(n[12])/job_%d_1/step_[0-9]" % job, " ".join(local.cgroups(c.c))))) == 2)
+    wait_until("sleeps on both nodes", 30, lambda: all(re.search(r"/job_%d/step_[0-9]" % job, " ".join(local.cgroups(c.c, n))) for n in ("n1", "n2")))
     c.run("scancel", job, user=USER).ok()
     check(running.wait(60) != 0, "a cancelled step ended well")
     equal(settle(c, job)[0], "CANCELLED", "the allocation")

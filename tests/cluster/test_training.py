@@ -129,8 +129,7 @@ def first_steps(c):
 def kill_node(c, node):
     """Its agent, step daemons and tasks all stop before any of them dies."""
     c.kill(node)
-    pids = [int(pid) for folder in local.cgroups(c.c) if node in folder.replace("_", "/").replace("-", "/").replace(".", "/").split("/")
-            for pid in pathlib.Path(folder, "cgroup.procs").read_text().split()]
+    pids = [int(pid) for folder in local.cgroups(c.c, node) for pid in pathlib.Path(folder, "cgroup.procs").read_text().split()]
     check(pids, "no process on %s in %s", node, local.cgroups(c.c))
     for number in (signal.SIGSTOP, signal.SIGKILL):
         for pid in pids:

@@ -21,7 +21,7 @@ TWELVE = (("hello", "", "echo hello", "COMPLETED", "hello"),
 
 
 def frozen(c, job):
-    groups = [g for g in local.cgroups(c.c) if g.endswith("/job_%d_1" % job)]
+    groups = [g for g in local.cgroups(c.c) if g.endswith("/job_%d" % job)]
     files = [os.path.join(g, name) for g in groups for name in ("freezer.state", "cgroup.events")]
     return any(line in ("FROZEN\n", "frozen 1\n") for path in files if os.path.exists(path) for line in open(path))
 

@@ -16,8 +16,8 @@
 #include "exec/agent/launch/agent_private.h"
 #include "exec/agent/launch/agent_spare.h"
 #include "exec/agent/launch/agent_x11.h"
-#include "exec/agent/launch/cgroup_pool.h"
 #include "exec/agent/launch/foreign_env.h"
+#include "exec/agent/launch/job_cgroup.h"
 #include "exec/agent/launch/plugin_host.h"
 #include "exec/agent/launch/progress_file.h"
 #include "exec/agent/launch/spool_pool.h"
@@ -97,14 +97,6 @@ void agent_fence_node(struct agent *a)
 		diag_error("%s", err.text);
 }
 
-char *agent_group_path(struct agent *a, const Mu__AttemptOrder *order, struct mu_arena *arena)
-{
-	struct mu_err err = {0};
-	if (job_scope_is_stopped(&a->scope) && job_scope_open(&a->scope, a->config, a->cluster, a->node, &err))
-		diag_error("%s", err.text);
-	return mu_arena_printf(arena, "%s/job_%u_%u", a->scope.node_path, order->job, order->attempt);
-}
-
 /* The previous release took each CPU for a thread. A step's CPUs must be among those of its job's cgroup. */
 void agent_group_adopt(struct agent *a, const struct agent_attempt *t)
 {
@@ -148,7 +140,7 @@ int agent_group_make(struct agent *a, struct agent_attempt *t, struct mu_err *er
 		code = set_up_imex(a, t->order, &limits, err);
 	if (code)
 		return code;
-	return cgroup_pool_make(a, t, &limits, err);
+	return job_cgroup_make(a, t, &limits, err);
 }
 
 /* Until it has run MORE seconds longer than its limit; 0: it has none, or stands still. */
@@ -607,9 +599,9 @@ void agent_step_read_end(struct agent *a, struct agent_attempt *t, struct agent_
 		s->end = lost;
 		diag_error("job %u step %s: muster-shepherd exited without reporting a status", t->order->job,
 			   word);
-		/* What it left behind is ours to end. */
-		if (exe_cgroup_kill(&a->host, s->order->cgroup, 50, &err) ||
-		    exe_cgroup_remove(&a->host, s->order->cgroup, &err))
+		/* What it left behind is ours to end. After a reboot, the path in its order may be a stranger's. */
+		const char *cgroup = mu_arena_printf(&s->arena, "%s/step_%s", t->cgroup, word);
+		if (exe_cgroup_kill(&a->host, cgroup, 50, &err) || exe_cgroup_remove(&a->host, cgroup, &err))
 			diag_error("job %u step %s: %s", t->order->job, word, err.text);
 		agent_container_clear(a, t, s);
 	}

@@ -48,8 +48,6 @@ bool agent_job_has_timed_out(const struct agent_attempt *t);
 /* A step may feel its job's end through its srun before it is told: END, just come, gets the job's cause then. */
 void agent_end_with_job(const struct agent_attempt *t, Mu__StepEnd *end);
 
-/* The cgroup of a new run of a job, in ARENA. Starts the systemd scope again if it was stopped. */
-char *agent_group_path(struct agent *a, const Mu__AttemptOrder *order, struct mu_arena *arena);
 /* Prepares the cgroup of a job that an earlier agent started for the steps that this agent starts. */
 void agent_group_adopt(struct agent *a, const struct agent_attempt *t);
 /* Time since the step was launched, whatever the wall clock has done. */

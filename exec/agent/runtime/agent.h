@@ -111,7 +111,7 @@ struct agent_attempt {
 	enum exe_phase phase;
 	char name[32];	/* job_<id>_<attempt> */
 	char dir[4096]; /* of the spool */
-	char cgroup[EXE_CGROUP_PATH];
+	char cgroup[EXE_CGROUP_PATH]; /* see job_cgroup.h */
 	bool group_made, wants_script, wants_env, end_at_once;
 	struct mu_buf script, env; /* blobs so far */
 	struct agent_step *step;

@@ -42,7 +42,7 @@ static int run(char *const argv[], int64_t deadline_usec, char ret_line[OUTPUT_B
 }
 
 /* systemd-run moves itself into the new scope and then executes the command, which stays there. */
-static int start_scope(char *unit, int64_t deadline_usec, struct mu_err *err)
+static int try_start(char *unit, char *description, int64_t deadline_usec, struct mu_err *err)
 {
 	static char keep_alive[] = "echo " STARTED "; exec sleep infinity >/dev/null 2>&1";
 	/* The order matters at shutdown. The agent stops first, so that jobs are requeued as after a node
@@ -53,7 +53,8 @@ static int start_scope(char *unit, int64_t deadline_usec, struct mu_err *err)
 			"--collect",
 			"--unit",
 			unit,
-			"--description=Muster jobs and step daemons",
+			"--description",
+			description,
 			"--property=Delegate=yes",
 			"--property=TasksMax=infinity",
 			"--property=Before=muster-agent.service",
@@ -67,6 +68,17 @@ static int start_scope(char *unit, int64_t deadline_usec, struct mu_err *err)
 	if (code == 0 && strcmp(line, STARTED) != 0)
 		code = mu_fail(err, MU_EEXIST, "systemd-run: %s", line);
 	return code;
+}
+
+/* The name stays taken for a moment after a scope has lost its last process. */
+static int start_scope(char *unit, char *description, int64_t deadline_usec, struct mu_err *err)
+{
+	for (int tries = 1;; tries++) {
+		int code = try_start(unit, description, deadline_usec, err);
+		if (code != MU_EEXIST || tries == START_TRIES || clock_left_msec(deadline_usec) <= RETRY_MSEC)
+			return code;
+		clock_sleep_msec(RETRY_MSEC);
+	}
 }
 
 /* Sets SCOPE's paths if UNIT is running. 0, MU_ENOENT if it is not, or MU_EIO. */
@@ -98,19 +110,13 @@ static int find_or_start(struct job_scope *scope, char *unit, int64_t deadline_u
 	int code = adopt_scope(scope, unit, deadline_usec, err);
 	if (code != MU_ENOENT)
 		return code;
-	/* The name stays taken for a moment after the previous agent has let its scope end. */
-	for (int tries = 1; (code = start_scope(unit, deadline_usec, err)) == MU_EEXIST; tries++) {
-		if (tries == START_TRIES || clock_left_msec(deadline_usec) <= RETRY_MSEC)
-			return code;
-		clock_sleep_msec(RETRY_MSEC);
-	}
+	code = start_scope(unit, "Muster jobs and step daemons", deadline_usec, err);
 	return code ? code : adopt_scope(scope, unit, deadline_usec, err);
 }
 
-static void unit_name(const char *cluster, const char *node, char ret[UNIT_NAME])
+static void escape_for_unit(char *name)
 {
-	snprintf(ret, UNIT_NAME, "muster-jobs-%.40s-%.64s.scope", cluster, node);
-	for (char *p = ret; *p; p++)
+	for (char *p = name; *p; p++)
 		if (!isalnum((unsigned char)*p) && !strchr("-_.", *p))
 			*p = ':';
 }
@@ -126,7 +132,8 @@ int job_scope_open(struct job_scope *scope, const Mu__Config *config, const char
 	/* sd_booted(3) documents this test. */
 	if (access("/run/systemd/system", F_OK) || mu_conf_IgnoreSystemd(config))
 		return 0;
-	unit_name(cluster, node, unit);
+	snprintf(unit, sizeof unit, "muster-jobs-%.40s-%.64s.scope", cluster, node);
+	escape_for_unit(unit);
 	int64_t timeout_msec = mu_conf_SystemdTimeout(config);
 	if (find_or_start(scope, unit, clock_mono_usec() + timeout_msec * 1000, &cause) == 0) {
 		diag_info("jobs run in the systemd scope %s", unit);
@@ -137,8 +144,7 @@ int job_scope_open(struct job_scope *scope, const Mu__Config *config, const char
 			       "cannot start %s: %s; to run without it, set IgnoreSystemdOnFailure=yes in "
 			       "cgroup.conf",
 			       unit, cause.text);
-	diag_error("cannot start %s: %s; job cgroups are created at the root of the hierarchy instead", unit,
-		   cause.text);
+	diag_error("cannot start %s: %s; job cgroups are created without systemd instead", unit, cause.text);
 	return 0;
 }
 
@@ -152,6 +158,74 @@ void job_scope_open_marked(struct job_scope *scope, const char *cluster, const c
 bool job_scope_is_stopped(const struct job_scope *scope)
 {
 	return scope->daemon_path[0] && !exe_scope_has_process(scope->daemon_path);
+}
+
+void job_scope_name_slurm(struct job_scope *scope, const struct exe_cgroup_host *host, const char *cluster,
+			  const char *node, bool emulated)
+{
+	char name[UNIT_NAME] = "";
+	const char *separator = emulated ? "_" : "";
+	if (emulated)
+		snprintf(name, sizeof name, "%.64s.%.40s", node, cluster);
+	escape_for_unit(name);
+	if (host->kind == EXE_CGROUP_V1)
+		snprintf(scope->slurm_path, sizeof scope->slurm_path, "slurm%s%s", separator, name);
+	else
+		snprintf(scope->slurm_path, sizeof scope->slurm_path, "system.slice/%s%sslurmstepd.scope",
+			 name, separator);
+}
+
+/* systemd removes a scope that has no process. */
+static bool slurm_scope_is_usable(const struct job_scope *scope, const struct exe_cgroup_host *host)
+{
+	char events[OUTPUT_BYTES];
+	if (exe__cgroup_read(host->mount[EXE_FREEZER], scope->slurm_path, "cgroup.events", events,
+			     sizeof events))
+		return false;
+	return !scope->daemon_path[0] || strstr(events, "populated 1");
+}
+
+/* The process that keeps the scope alive goes where Slurm has its own, because exporters skip that cgroup. */
+static int start_slurm_scope(struct job_scope *scope, const struct exe_cgroup_host *host,
+			     const Mu__Config *config, struct mu_err *err)
+{
+	char leaf[EXE_CGROUP_FILE];
+	int code = 0;
+	if (!slurm_scope_is_usable(scope, host)) {
+		int64_t timeout_msec = mu_conf_SystemdTimeout(config);
+		exe_cgroup_prune(host, scope->slurm_path); /* It may have been made without systemd. */
+		code = start_scope(strrchr(scope->slurm_path, '/') + 1, "Muster jobs",
+				   clock_mono_usec() + timeout_msec * 1000, err);
+	}
+	snprintf(leaf, sizeof leaf, "%s/system", scope->slurm_path);
+	return code ? code : exe_scope_make_leaf(scope->slurm_path, leaf, err);
+}
+
+static int make_slurm_path(struct job_scope *scope, const struct exe_cgroup_host *host,
+			   const Mu__Config *config, struct mu_err *err)
+{
+	if (host->kind == EXE_CGROUP_V1)
+		return exe_cgroup_make(host, scope->slurm_path, &(struct exe_cgroup_limits){0}, err);
+	int code = scope->daemon_path[0] ? start_slurm_scope(scope, host, config, err) : 0;
+	return code ? code : exe_cgroup_make_delegated(host, scope->slurm_path, err);
+}
+
+bool job_scope_open_slurm(struct job_scope *scope, const struct exe_cgroup_host *host,
+			  const Mu__Config *config)
+{
+	struct mu_err err = {0};
+	if (scope->slurm_has_failed)
+		return false;
+	if (scope->slurm_is_open && (host->kind == EXE_CGROUP_V1 || slurm_scope_is_usable(scope, host)))
+		return true;
+	scope->slurm_has_failed = make_slurm_path(scope, host, config, &err) != 0;
+	scope->slurm_is_open = !scope->slurm_has_failed;
+	if (scope->slurm_has_failed)
+		diag_error("cannot set up cgroup %s: %s; until the agent is restarted, jobs run below %s, "
+			   "where exporters "
+			   "do not find them",
+			   scope->slurm_path, err.text, scope->node_path);
+	return scope->slurm_is_open;
 }
 
 /* Removes the node's cgroup PATH and that of its cluster, if they are empty. */

@@ -9,7 +9,15 @@
  *     muster_CLUSTER/NODE/job_ID_RUN/step_N/     tasks
  *
  * Without systemd, muster_CLUSTER is at the root and step daemons stay in the agent's cgroup. Each job's
- * record names its cgroup, so jobs in both places can run side by side. */
+ * record names its cgroup, so jobs in both places can run side by side.
+ *
+ * That is Muster's own layout. In Slurm's, step daemons stay where they are, and tasks are in one of these:
+ *
+ *   slurm/uid_UID/job_ID/step_N/                   cgroup v1
+ *   system.slice/slurmstepd.scope/job_ID/step_N/   cgroup v2
+ *
+ * Slurm may use the same directories at the same time. So, like Slurm, the agent takes slurmstepd.scope as it finds it,
+ * and never ends it. */
 #ifndef EXEC_JOB_SCOPE_H
 #define EXEC_JOB_SCOPE_H
 
@@ -21,6 +29,8 @@ struct job_scope {
 	char root_path[EXE_CGROUP_PATH];   /* the node's cgroup when there is no scope */
 	char node_path[EXE_CGROUP_PATH];   /* the parent of new jobs' cgroups */
 	char daemon_path[EXE_CGROUP_PATH]; /* the cgroup of step daemons; "": there is no scope */
+	char slurm_path[EXE_CGROUP_PATH];  /* the top of Slurm's layout; "": the node has no cgroups */
+	bool slurm_is_open, slurm_has_failed;
 };
 
 /* Finds or starts the scope. Blocks for up to SystemdTimeout. If systemd fails, this logs the reason and uses
@@ -33,6 +43,15 @@ void job_scope_open_marked(struct job_scope *scope, const char *cluster, const c
 
 /* True if the scope was stopped after job_scope_open, which must then be called again. */
 bool job_scope_is_stopped(const struct job_scope *scope);
+
+/* Sets SCOPE's slurm_path. EMULATED nodes share a host, so theirs has the names of the node and the cluster. */
+void job_scope_name_slurm(struct job_scope *scope, const struct exe_cgroup_host *host, const char *cluster,
+			  const char *node, bool emulated);
+
+/* Creates slurm_path unless it is there, with systemd if job_scope_open has used that. Blocks for up to SystemdTimeout.
+ * The first failure is logged, and all later calls then return false at once. */
+bool job_scope_open_slurm(struct job_scope *scope, const struct exe_cgroup_host *host,
+			  const Mu__Config *config);
 
 /* For a node without jobs: removes its empty cgroups and lets the scope end. */
 void job_scope_close(const struct job_scope *scope, const struct exe_cgroup_host *host);

@@ -30,8 +30,9 @@ def power_off(bed, node):
     def is_empty():
         signal_all(bed, node, signal.SIGSTOP)
         count = signal_all(bed, node, signal.SIGKILL)
-        for state in pathlib.Path("/sys/fs/cgroup/freezer/muster_" + bed.c["name"], node).glob("**/freezer.state"):
-            state.write_text("THAWED")
+        for folder in local.cgroups(bed.c, node):
+            for state in pathlib.Path(folder).glob("freezer.state"):
+                state.write_text("THAWED")
         return count == 0
     bed.expect("the end of all processes on " + node, is_empty)
 
