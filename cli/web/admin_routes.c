@@ -51,7 +51,7 @@ static void drop_unchanged(json_t *flat, const json_t *current)
 			     *old = json_object_get(current, json_object_iter_key(at));
 
 		next = json_object_iter_next(flat, at);
-		if (old ? json_equal(value, old) : json_is_string(value) && !json_string_length(value))
+		if (json_equal(value, old) || (json_is_string(value) && !json_string_length(value)))
 			json_object_del(flat, json_object_iter_key(at));
 	}
 }

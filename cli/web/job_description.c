@@ -69,7 +69,6 @@ const struct web_member web_job_members[] = {
     {"shared", WEB_LIST, "", NULL},
     {"site_factor", WEB_INTEGER, "", "SiteFactor="},
     {"spank_environment", WEB_LIST, "", NULL},
-    {"step_id", WEB_OBJECT, NULL, ""},
     {"tasks_per_board", WEB_INTEGER, NULL, NULL},
     {"tres_freq", WEB_STRING, NULL, NULL},
     {"tres_per_job", WEB_STRING, "", NULL},

@@ -161,6 +161,8 @@ static int admit(struct exchange *x, struct MHD_Connection *connection)
 	const char *length = header(connection, "Content-Length");
 
 	x->allowed = web_routes_find(r, method, x->path);
+	if (r->route && r->route->flags & WEB_CHANGE && strcmp(x->method, "HEAD") == 0)
+		x->allowed = r->route->method;
 	if (x->allowed) {
 		r->status = 405;
 		return mu_fail(&r->err, MU_EINVAL, "Method %.16s is not supported for %.200s; use %s",

@@ -154,6 +154,7 @@ def check_partitions_and_nodes(s):
     equal((read["flags"], read["cpus"]["task_binding"], read["partition"]["exclusive"]), (["HIDDEN"], ["CPU_BIND_TO_CORES"], "USER"),
           "the partition as JSON")
     read["maximums"]["time"], read["flags"] = {"infinite": True}, ["HIDDEN_CLEAR"]
+    read["nodes"]["configured"] = ""
     equal(s.call(45, "POST", "slurm/partitions", {"partitions": [read]}).ok()["warnings"], [], "warnings for a record that was read")
     equal(s.shown("partition", "short"), {**before, "MaxTime": "UNLIMITED", "Hidden": "NO"}, "the changed partition")
     s.call(45, "DELETE", "slurm/partition/{name}", client=s.user, name="short").refused(403)
@@ -168,6 +169,7 @@ def check_partitions_and_nodes(s):
 
 def check_job_operations(s, job):
     s.call(45, "GET", "slurm/job/{job}/requeue?Hodl=true", job=job).refused(400, "Hodl")
+    equal(s.api.request("HEAD", "/slurm/v0.0.45/job/%d/requeue" % job).status, 405, "the status of HEAD")
     s.call(45, "GET", "slurm/job/{job}/requeue", job=job).ok()
     wait_until("the requeue", 60, lambda: s.shown("job", job)["Restarts"] == "1")
     failed = s.c.sbatch("--wrap", "exit 3")
