@@ -40,8 +40,8 @@ static bool is_unanswered(int code)
 	       code == MU_EAUTH || code == MU_EDISKFULL || code == MU_ESTALE || code == MU_EPROTO;
 }
 
-/* For a submission that has certainly created no job. A submit filter's messages go before the text. */
-static int report_refusal(struct cli *c, int code, struct mu_err *err)
+/* Puts the messages of the commands' code, or of a submit filter, before the text of ERR. */
+static void add_messages(struct cli *c, struct mu_err *err)
 {
 	struct mu_buf *messages = &c->result->messages;
 
@@ -51,6 +51,12 @@ static int report_refusal(struct cli *c, int code, struct mu_err *err)
 				messages->data[i] = ' ';
 		mu_wrap(err, "%.*s", (int)messages->len - 1, (const char *)messages->data);
 	}
+}
+
+/* For a submission that has certainly created no job. */
+static int report_refusal(struct cli *c, int code, struct mu_err *err)
+{
+	add_messages(c, err);
 	if (code == MU_EBUSY || code == MU_EMAXJOBS || code == MU_EDISKFULL)
 		return DRMAA_ERRNO_TRY_LATER;
 	return is_unanswered(code) || code == MU_EPERM ? code : DRMAA_ERRNO_DENIED_BY_DRM;
@@ -100,6 +106,8 @@ static int submit(const drmaa_job_template_t *jt, const char *array, uint32_t *r
 	struct dr_values values = dr_template_values(jt, &c->arena);
 
 	code = dr_job_describe(c, &values, array, &ask, err);
+	if (code)
+		add_messages(c, err);
 	if (!code)
 		code = add_token(c, &ask, err);
 	if (!code)
