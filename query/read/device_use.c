@@ -1,6 +1,7 @@
 /* query/read/device_use.c: see device_use.h. */
 #include "query/read/device_use.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "proto/value/states.h"
@@ -56,4 +57,26 @@ bool device_held_by_step(const Mu__StepRow *s, const struct device *d)
 			      (same_text(s->node_list, d->node) && among(d->index, got->index, got->n_index));
 	}
 	return had;
+}
+
+int64_t device_gpu_count(const Mu__AllocNode *alloc)
+{
+	int64_t count = 0;
+
+	for (size_t i = 0; i < alloc->n_gres; i++)
+		if (alloc->gres[i]->name && strcmp(alloc->gres[i]->name, "gpu") == 0)
+			count += (int64_t)alloc->gres[i]->count;
+	return count;
+}
+
+static int by_start(const void *a, const void *b)
+{
+	const Mu__StepRow *x = *(Mu__StepRow *const *)a, *y = *(Mu__StepRow *const *)b;
+
+	return (x->start_usec > y->start_usec) - (x->start_usec < y->start_usec);
+}
+
+void device_sort_steps(const Mu__HistRow *row)
+{
+	qsort((void *)row->step, row->n_step, sizeof(Mu__StepRow *), by_start);
 }

@@ -22,4 +22,8 @@ bool device_idle_in_step(const Mu__StepRow *s, const struct device *d);
 /* True if the batch script was sampled on D's node, and did not touch its GPUs. */
 bool device_idle_in_script(const Mu__HistRow *row, const struct device *d);
 
+int64_t device_gpu_count(const Mu__AllocNode *alloc);
+/* Sorts ROW's steps by their starts. It must have some. */
+void device_sort_steps(const Mu__HistRow *row);
+
 #endif

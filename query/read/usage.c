@@ -15,7 +15,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "proto/base/bits.h"
 #include "proto/value/gpu_usage.h"
 #include "proto/value/hostlist.h"
 #include "proto/schema/pb.h"
@@ -25,6 +24,7 @@
 #include "query/read/device_use.h"
 #include "query/read/moment.h"
 #include "query/read/private.h"
+#include "query/read/reserved_cpus.h"
 #include "query/read/rollup_walk.h"
 #include "query/read/usage.h"
 
@@ -267,16 +267,6 @@ static int64_t held_sec(const struct usage *u, const Mu__JobRow *j, int64_t from
 	return sec;
 }
 
-static int64_t gpus_of(const Mu__AllocNode *alloc)
-{
-	int64_t count = 0;
-
-	for (size_t i = 0; i < alloc->n_gres; i++)
-		if (alloc->gres[i]->name && strcmp(alloc->gres[i]->name, "gpu") == 0)
-			count += (int64_t)alloc->gres[i]->count;
-	return count;
-}
-
 /* Divides the time in which J held CPUS and GPUS among the intervals of R's series, if it has any. */
 static void add_to_series(const struct usage *u, Mu__UsageRow *r, const Mu__JobRow *j, int64_t cpus, int64_t gpus)
 {
@@ -442,13 +432,6 @@ static void node_held(struct usage *u, struct node *n, const Mu__JobRow *j, cons
 
 /* ---- devices that nobody uses ---- */
 
-static int by_start(const void *a, const void *b)
-{
-	const Mu__StepRow *x = *(Mu__StepRow *const *)a, *y = *(Mu__StepRow *const *)b;
-
-	return (x->start_usec > y->start_usec) - (x->start_usec < y->start_usec);
-}
-
 /* Seconds of the window in which some step had D. Steps are in the order of their starts. */
 static int64_t used_sec(const struct usage *u, const Mu__HistRow *row, const struct device *d)
 {
@@ -492,7 +475,7 @@ static void unused_devices(struct usage *u, Mu__UsageRow *r, const Mu__HistRow *
 		batch = batch || row->step[i]->step == MU_STEP_BATCH;
 	}
 	if (asked)
-		qsort(row->step, row->n_step, sizeof *row->step, by_start);
+		device_sort_steps(row);
 	for (size_t i = 0; i < j->n_alloc; i++)
 		for (size_t g = 0; g < j->alloc[i]->n_gres; g++) {
 			const Mu__GresGot *got = j->alloc[i]->gres[g];
@@ -555,7 +538,7 @@ static int take_job(struct answer *a, struct mu_view hist_row)
 		int64_t gpus = 0;
 		for (size_t i = 0; i < j->n_alloc; i++) {
 			cpus += j->alloc[i]->cpus;
-			gpus += gpus_of(j->alloc[i]);
+			gpus += device_gpu_count(j->alloc[i]);
 		}
 		Mu__UsageRow *r = row_of(u, j, cpus ? cpus : j->cpus_total);
 		r->jobs += began;
@@ -655,7 +638,7 @@ static void run_held(struct usage *u, Mu__UsageRow *r, struct rollup_reader *rea
 		add_alloc(u, r, &alloc, sec);
 		node_held(u, node.name->resolved, &job, &alloc, sec);
 		cpus += alloc.cpus;
-		gpus += r->n_gpu_series ? gpus_of(&alloc) : 0;
+		gpus += r->n_gpu_series ? device_gpu_count(&alloc) : 0;
 	}
 	add_to_series(u, r, &job, cpus, gpus);
 	add(u, r, "billing", sec * run->billing);
@@ -755,23 +738,6 @@ static void keep_for_maint(struct usage *u, struct node *n, int64_t from, int64_
 	}
 }
 
-static uint64_t count_cpus(const char *list)
-{
-	struct mu_bits bits = {0};
-	uint64_t count = list && !mu_bits_parse(&bits, list, 65535) ? mu_bits_count(&bits) : 0;
-
-	mu_bits_free(&bits);
-	return count;
-}
-
-static uint64_t cores_of(const Mu__ReservationRow *v, const char *node)
-{
-	for (size_t i = 0; i < v->n_cores; i++)
-		if (v->cores[i]->node && strcmp(v->cores[i]->node, node) == 0)
-			return count_cpus(v->cores[i]->cpu_list);
-	return 0;
-}
-
 /* V as it stood from BEGIN to END (0: still), as one row for each of its times within the window. */
 static int keep_span(struct usage *u, const Mu__ReservationRow *v, int64_t begin_usec, int64_t end_usec)
 {
@@ -800,7 +766,7 @@ static int keep_span(struct usage *u, const Mu__ReservationRow *v, int64_t begin
 	r->cpus = 0;
 	for (size_t i = 0; i < count; i++) {
 		struct node *n = mu_map_get_str(&u->node, names[i]);
-		uint64_t cpus = cores_of(v, names[i]);
+		uint64_t cpus = reserved_cpu_count(v, names[i]);
 		if (n) {
 			keep_node(u, r, n, cpus, sec);
 			r->cpus += cpus ? (uint32_t)cpus : n->row ? n->row->cpus : 0;
