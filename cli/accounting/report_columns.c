@@ -107,7 +107,13 @@ GET(tres_count)
 }
 GET(energy)
 {
-	mu_buf_str(out, "0");
+	const struct cli_report *r = c->report;
+
+	if (r->cluster_joules)
+		report_put_amount(&(struct cli_report){.unit = r->unit, .total = r->cluster_joules},
+				  r->joules, out);
+	else
+		mu_buf_str(out, "0");
 }
 GET(cluster)
 {

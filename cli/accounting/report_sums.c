@@ -298,6 +298,7 @@ void report_count_row(const struct report_sums *s, struct report_group *g, size_
 	if (g->size)
 		g->size[size] += s->count_jobs ? (int64_t)u->jobs : report_used(u, s->tres[0]);
 	g->jobs += u->jobs;
+	g->joules += report_used(u, "energy");
 	g->cost += s->rows->cost[index];
 }
 

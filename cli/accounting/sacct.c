@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/accounting/sacct.h"
+#include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/client/message.h"
@@ -182,7 +183,7 @@ static void print_cell(const struct sacct *s, const Mu__HistRow *row, const Mu__
 				.step = step,
 				.usage = sum,
 				.now_usec = s->cli->now_usec,
-				.flags = s->cell_flags,
+				.flags = s->cell_flags | (s->cli->gathers_energy ? CELL_GATHERS_ENERGY : 0),
 				.unit = s->unit};
 
 	cell.cluster = s->cli->conf.cluster;
@@ -394,6 +395,7 @@ static int list(struct sacct *s)
 		qsort(rows, count, sizeof *rows, compare_rows);
 	if (count && (shows(s, "AllocTRES") || shows(s, "ReqTRES")))
 		s->tracked_tres = cli_tracked_tres(s->cli);
+	s->cli->gathers_energy = count && (json || cli_acct_shows_energy(&s->format)) && cli_gathers_energy(s->cli);
 	if (json) {
 		model = cli_model_list_as(s->cli, "jobs", "job_records_reply");
 	} else if (!scripts && !s->more && !cli_args_has(s->args, OPT_noheader_acct)) {

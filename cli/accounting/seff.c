@@ -14,6 +14,7 @@
 #include "cli/format/model.h"
 #include "cli/args/option.h"
 #include "cli/history/runs.h"
+#include "proto/value/gpu_usage.h"
 #include "proto/value/states.h"
 
 static double percent(double part, double whole)
@@ -64,7 +65,8 @@ struct totals {
 	int64_t wall_sec, core_sec, gpu_measured_sec, gpu_idle_sec;
 	double cpu_sec, gpu_held_sec, gpu_busy_sec;
 	double used_mib, held_mib, gpu_peak_mib;
-	bool has_gpu_peak;
+	uint64_t joules;
+	bool has_gpu_peak, lacks_energy; /* of one of the GPUs */
 };
 
 static uint32_t cpus_of(const Mu__JobRow *job)
@@ -87,6 +89,7 @@ static void add_gpus(struct cli *c, const Mu__JobRow *job, struct totals *sum)
 		sum->gpu_measured_sec += u->measured_sec;
 		sum->gpu_idle_sec += u->idle_sec;
 		sum->gpu_busy_sec += (double)u->percent_sec / 100;
+		sum->lacks_energy = sum->lacks_energy || !u->energy_mj;
 		sum->has_gpu_peak = sum->has_gpu_peak || u->has_mem_peak_mib;
 		if (u->mem_peak_mib > sum->gpu_peak_mib)
 			sum->gpu_peak_mib = u->mem_peak_mib;
@@ -102,6 +105,7 @@ static void add_run(struct cli *c, const struct job_run *run, struct totals *sum
 	sum->core_sec += job->resize_usec ? (int64_t)run->cpu_sec : wall_sec * cpus_of(job);
 	sum->cpu_sec += used_cpu_sec(run->record);
 	sum->gpu_held_sec += job->resize_usec ? run->gpu_sec : (double)wall_sec * (double)run_gpu_count(job);
+	sum->joules += mu_job_joules(job);
 	add_gpus(c, job, sum);
 	if (peak_mib(run->record) < sum->used_mib)
 		return;
@@ -131,6 +135,7 @@ static void print_model(struct cli *c, const Mu__JobRow *current, const Mu__JobR
 	json_real(j, "memory_used_mib", sum->used_mib);
 	json_real(j, "memory_percent", percent(sum->used_mib, sum->held_mib));
 	json_real(j, "gpu_sec", sum->gpu_held_sec);
+	cli_energy_json(j, sum->joules);
 	cli_gpu_usage_json(j, job, &c->arena);
 	json_array(j, "runs");
 	for (size_t i = 0; i < sum->run_count; i++) {
@@ -164,6 +169,9 @@ static void print_gpus(const Mu__JobRow *job, const struct totals *sum)
 		printf(" on one GPU\n");
 	}
 	printf("GPU Hours: %.3f\n", sum->gpu_held_sec / 3600);
+	if (sum->joules)
+		printf("GPU Energy: %.3f kWh%s\n", (double)sum->joules / MU_JOULES_PER_KWH,
+		       sum->lacks_energy ? " (some GPUs were not measured)" : "");
 }
 
 static void print_runs(const struct totals *sum)

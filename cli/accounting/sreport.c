@@ -108,6 +108,7 @@ struct sreport {
 	struct cli_format format;
 	struct cli_acct_style style;
 	struct report_rows rows;
+	int64_t cluster_joules;
 	struct mu_buf out;
 	struct mu_json *model; /* takes the lines instead; NULL: text */
 };
@@ -447,6 +448,7 @@ static void line(struct sreport *s, struct cli_report *r, const char *tres, int6
 
 	r->tres = tres;
 	r->total = total;
+	r->cluster_joules = s->cluster_joules;
 	r->unit = s->unit;
 	if (s->model)
 		model_line(s, &cell);
@@ -458,7 +460,8 @@ static void line(struct sreport *s, struct cli_report *r, const char *tres, int6
 static void group_lines(struct sreport *s, const struct report_group *g, int depth, bool named)
 {
 	for (size_t t = 0; t < s->sums.tress; t++) {
-		struct cli_report r = {.depth = depth, .used = g->used[t], .unused = g->unused[t], .cost = g->cost, .jobs = g->jobs};
+		struct cli_report r = {.depth = depth, .used = g->used[t], .unused = g->unused[t], .cost = g->cost, .jobs = g->jobs,
+				       .joules = g->joules};
 		for (int k = 0; k < REPORT_KEYS; k++)
 			r.key[k] = !named && k != BY_ACCOUNT ? "" : g->key[k];
 		if (g->used[t])
@@ -470,7 +473,7 @@ static void print_cluster(struct sreport *s)
 {
 	for (size_t t = 0; t < s->sums.tress; t++) {
 		const char *tres = s->sums.tres[t];
-		struct cli_report r = {0};
+		struct cli_report r = {.joules = s->cluster_joules};
 		int64_t total = report_total(&s->rows, ROW_CLUSTER, tres), planned = report_total(&s->rows, ROW_WAITED, tres), free;
 		r.allocated = report_total(&s->rows, ROW_NODE, tres);
 		r.down = report_total(&s->rows, ROW_DOWN, tres);
@@ -494,6 +497,7 @@ static void add_group(const struct sreport *s, struct report_group *sum, const s
 		sum->unused[t] += g->unused[t];
 	}
 	sum->jobs += g->jobs;
+	sum->joules += g->joules;
 	sum->cost += g->cost;
 }
 
@@ -637,7 +641,7 @@ static void print_sizes(struct sreport *s)
 	for (size_t i = 0; i < n; i++)
 		sum += report_sum_sizes(v[i].size, s->sizes);
 	for (size_t i = 0; i < n; i++) {
-		struct cli_report r = {.counts_jobs = s->print_jobs, .cost = v[i].cost, .jobs = v[i].jobs};
+		struct cli_report r = {.counts_jobs = s->print_jobs, .cost = v[i].cost, .jobs = v[i].jobs, .joules = v[i].joules};
 		memcpy(r.key, v[i].key, sizeof r.key);
 		r.size = v[i].size;
 		r.sizes = s->sizes;
@@ -672,7 +676,7 @@ static void print_nodes(struct sreport *s)
 	     g = mu_map_seek(&sums, key, len, 1, &key, &len))
 		for (size_t t = 0; t < s->sums.tress; t++) {
 			struct cli_report r = {
-			    .node = g->key[0], .used = g->used[t], .unused = g->unused[t], .cost = g->cost};
+			    .node = g->key[0], .used = g->used[t], .unused = g->unused[t], .cost = g->cost, .joules = g->joules};
 			if (r.used || s->kind == K_NODES)
 				line(s, &r, s->sums.tres[t], total[t]);
 		}
@@ -715,7 +719,8 @@ static void print_reservations(struct sreport *s)
 			end = last->end_usec;
 			struct cli_report r = {.key = {[BY_RESERVATION] = u->reservation}, .nodes = u->nodes, .flags = u->flags,
 					       .start_usec = u->start_usec, .end_usec = end,
-					       .allocated = held_in(s, u->reservation, s->sums.tres[t])};
+					       .allocated = held_in(s, u->reservation, s->sums.tres[t]),
+					       .joules = held_in(s, u->reservation, "energy")};
 			r.reservation_id = last->definition ? last->definition->id : 0;
 			r.assocs = cli_reservation_assocs(last->definition, s->rows.assoc, s->rows.assocs, &s->cli->arena);
 			r.used = r.allocated;
@@ -873,6 +878,7 @@ static int load(struct sreport *s, struct mu_err *err)
 	}
 	if (!rc)
 		rc = report_rows_load(s->cli, asked, s->price, s->prices, detail_needed(s), &s->rows, err);
+	s->cluster_joules = report_total(&s->rows, ROW_CLUSTER, "energy");
 	if (!rc && s->individual)
 		find_job_sizes(s);
 	return rc;

@@ -32,6 +32,7 @@ struct cli_report {
 	const char *node, *nodes, *tres;
 	int depth;		/* of an account in the tree, for its indentation */
 	int64_t used, unused;	/* TRES-seconds */
+	int64_t joules, cluster_joules;
 	int64_t total;		/* of the cluster, or of what the line is about */
 	int64_t allocated, down, planned_down, idle, planned, overcommitted;
 	const int64_t *size;
@@ -85,6 +86,7 @@ struct report_group {
 	int64_t used[REPORT_TRES_MAX], unused[REPORT_TRES_MAX];
 	int64_t *size; /* from report_groups: one more than there are borders */
 	uint64_t jobs;
+	int64_t joules;
 	report_cost cost;
 };
 struct report_filter {

@@ -5,10 +5,12 @@
 #include <unistd.h>
 
 #include "cli/client/active_config.h"
+#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/host.h"
 #include "cli/client/message.h"
 #include "proto/config/conf_print.h"
+#include "proto/config/energy.h"
 
 int muster_held_config(struct cli *c, const Mu__ConfigRow **ret, struct mu_err *err)
 {
@@ -25,6 +27,14 @@ int muster_held_config(struct cli *c, const Mu__ConfigRow **ret, struct mu_err *
 		return mu_fail(err, MU_ENOTREADY, "The controllers have no configuration yet");
 	*ret = row;
 	return 0;
+}
+
+bool cli_gathers_energy(struct cli *c)
+{
+	const Mu__ConfigRow *row;
+
+	return muster_held_config(c, &row, &(struct mu_err){0}) == 0 && mu_conf_gathers_energy(row->config) &&
+	       !cli_predates(c, SCH_LEVEL_GPU_ENERGY);
 }
 
 static int write_text(struct cli *c, const char *path, const struct mu_buf *text)

@@ -8,4 +8,7 @@
 int muster_config_write(struct cli *c, const char *path);
 int muster_held_config(struct cli *c, const Mu__ConfigRow **ret, struct mu_err *err);
 
+/* Asks whether the cluster measures energy. If so, what was not measured is shown as no value, and otherwise as 0. */
+bool cli_gathers_energy(struct cli *c);
+
 #endif

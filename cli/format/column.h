@@ -27,7 +27,7 @@ struct cli_group {
 void cli_group_nodes(const struct cli_group *g, size_t ret[4]);
 void cli_group_cpus(const struct cli_group *g, size_t ret[4]);
 
-enum cli_cell_flags { CELL_NOCONVERT = 1, CELL_EXACT = 2, CELL_RESULTS_OF_0_3 = 4 };
+enum cli_cell_flags { CELL_NOCONVERT = 1, CELL_EXACT = 2, CELL_RESULTS_OF_0_3 = 4, CELL_GATHERS_ENERGY = 8 };
 /* A line. Which members are set depends on the set of columns. All borrowed. */
 struct cli_cell {
 	const Mu__JobRow *job;
@@ -59,6 +59,9 @@ extern const struct cli_columns cli_job_columns;  /* squeue */
 extern const struct cli_columns cli_step_columns; /* squeue -s */
 extern const struct cli_columns cli_node_columns; /* sinfo */
 extern const struct cli_columns cli_acct_columns; /* sacct */
+
+/* Whether FORMAT has one of sacct's columns that show energy. */
+bool cli_acct_shows_energy(const struct cli_format *format);
 
 /* ---- shared by getters and by scontrol ---- */
 const Mu__JobSpec *cli_job_spec(const Mu__JobRow *job); /* never NULL */

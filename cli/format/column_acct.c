@@ -13,6 +13,7 @@
 #include "proto/base/map.h"
 #include "proto/layout/layout.h"
 #include "proto/schema/import_limits.h"
+#include "proto/value/gpu_usage.h"
 #include "proto/value/spec_hints.h"
 #include "proto/value/states.h"
 #include "proto/value/usage.h"
@@ -557,7 +558,7 @@ static void put_usage(const struct cli_cell *c, struct mu_buf *out, bool in, enu
 		const char *name;
 		uint32_t in, out; /* measures; 0: none */
 	} row[] = {{"cpu", MU_MEASURE_CPU, 0},
-		   {"energy", UINT32_MAX, UINT32_MAX},
+		   {"energy", MU_MEASURE_ENERGY, UINT32_MAX},
 		   {"fs/disk", MU_MEASURE_READ, MU_MEASURE_WRITE},
 		   {"gres/gpumem", MU_MEASURE_GPU_MEM, 0},
 		   {"gres/gpuutil", MU_MEASURE_GPU_UTIL, 0},
@@ -571,8 +572,11 @@ static void put_usage(const struct cli_cell *c, struct mu_buf *out, bool in, enu
 	for (size_t i = 0; usage(c) && i < sizeof row / sizeof *row; i++) {
 		uint32_t kind = in ? row[i].in : row[i].out;
 		Mu__UsageMeasure m = MU__USAGE_MEASURE__INIT;
+		bool is_energy = row[i].in == MU_MEASURE_ENERGY;
 
-		if (!kind || (kind != UINT32_MAX && !find_measure(c, kind, &m)))
+		if (!kind || (!find_measure(c, kind, &m) && !is_energy))
+			continue;
+		if (is_energy && !m.total && (c->flags & CELL_GATHERS_ENERGY))
 			continue;
 		if (is_gpu(kind) && !mu_usage_measure(usage(c), kind))
 			continue;
@@ -640,6 +644,54 @@ USAGE(usage_out_min, false, MIN)
 USAGE(usage_out_min_node, false, MIN_NODE)
 USAGE(usage_out_min_task, false, MIN_TASK)
 USAGE(usage_out_tot, false, TOT)
+
+/* "999", "1K", "1.50M": the prefixes are decimal. WANTED is one of them, or 0. */
+static void put_joules(struct mu_buf *out, uint64_t joules, char wanted)
+{
+	const char *prefix = "KMGTP";
+	uint64_t unit = 1000;
+
+	if (!joules || (!wanted && joules < unit)) {
+		cli_put_number(out, joules);
+		return;
+	}
+	for (; prefix[1] && (wanted ? *prefix != wanted : joules / unit >= 1000); prefix++)
+		unit *= 1000;
+	cli_put_in_unit(out, joules, unit, *prefix);
+}
+
+/* A job has the energy of all its GPUs, whether or not steps had them. */
+static void put_energy(const struct cli_cell *c, struct mu_buf *out, bool raw)
+{
+	uint64_t joules = is_step(c) ? mu_usage_joules(usage(c)) : mu_job_joules(c->job);
+
+	if (!joules && (c->flags & CELL_GATHERS_ENERGY))
+		return;
+	if (raw || (c->flags & CELL_NOCONVERT))
+		mu_buf_printf(out, "%" PRIu64, joules);
+	else
+		put_joules(out, joules, c->unit);
+}
+
+GET(energy)
+{
+	put_energy(c, out, false);
+}
+GET(energy_raw)
+{
+	put_energy(c, out, true);
+}
+
+bool cli_acct_shows_energy(const struct cli_format *format)
+{
+	for (size_t i = 0; i < format->count; i++) {
+		const char *name = format->item[i].column->name;
+
+		if (strstr(name, "ConsumedEnergy") || strstr(name, "TRESUsage"))
+			return true;
+	}
+	return false;
+}
 
 /* A job's CPU time is that of its steps together. */
 static const Mu__Usage *sum(const struct cli_cell *c)

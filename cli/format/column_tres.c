@@ -8,6 +8,7 @@
 #include "cli/format/imported.h"
 #include "proto/config/conf.h"
 #include "proto/layout/request.h"
+#include "proto/value/gpu_usage.h"
 
 uint32_t cli_job_node_count(const Mu__JobRow *j)
 {
@@ -104,6 +105,8 @@ static void put_job_tres(const Mu__JobRow *job, bool held, const char *tracked, 
 	mu_job_gres(&j, held, &arena, &devices);
 	if (tracked && j.spec && j.spec->licenses)
 		add_licenses(j.spec->licenses, tracked, &arena, &devices);
+	if (acct && held && mu_job_joules(job))
+		mu_buf_printf(&gres, ",energy=%" PRIu64, mu_job_joules(job));
 	put_gres(&devices, tracked, acct ? MU_TRES_BY_NAME : MU_TRES_BY_ID, &gres);
 	mu_buf_str(&mem, mib ? ",mem=" : "");
 	if (mib)

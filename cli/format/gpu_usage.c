@@ -54,12 +54,17 @@ static double mean_percent(const Mu__GpuUsage *u)
 	return u->measured_sec ? (double)u->percent_sec / u->measured_sec : (double)NAN;
 }
 
-static void number_or_null(struct mu_json *j, const char *name, bool known, uint32_t value)
+static void number_or_null(struct mu_json *j, const char *name, bool known, int64_t value)
 {
 	if (known)
 		json_number(j, name, value);
 	else
 		json_null(j, name);
+}
+
+void cli_energy_json(struct mu_json *j, uint64_t joules)
+{
+	number_or_null(j, "energy_joules", joules, (int64_t)joules);
 }
 
 void cli_gpu_json(struct mu_json *j, const struct cli_gpu *gpu)
@@ -74,6 +79,7 @@ void cli_gpu_json(struct mu_json *j, const struct cli_gpu *gpu)
 	number_or_null(j, "idle_sec", u->measured_sec, u->idle_sec);
 	number_or_null(j, "memory_mib", u->has_mem_mib, u->mem_mib);
 	number_or_null(j, "memory_peak_mib", u->has_mem_peak_mib, u->mem_peak_mib);
+	cli_energy_json(j, mu_joules(u->energy_mj));
 	json_number(j, "interval_sec", gpu->interval_sec);
 	json_array(j, "series");
 	for (size_t i = 0; i < u->series.len; i++)

@@ -16,6 +16,8 @@ struct cli_gpu {
  * Only such an answer gives current values. */
 size_t cli_gpus_of(const Mu__JobRow *job, Mu__NodeGpuUsage *const *live, struct mu_arena *arena,
 		   struct cli_gpu **ret);
+/* Writes the member "energy_joules", which is null for 0. */
+void cli_energy_json(struct mu_json *j, uint64_t joules);
 /* Writes the members of GPU's object. What was not measured is null. */
 void cli_gpu_json(struct mu_json *j, const struct cli_gpu *gpu);
 /* Writes the member "gpus" from JOB's stored figures. */

@@ -10,6 +10,7 @@
 #include "cli/format/job_value.h"
 #include "cli/format/model.h"
 #include "cli/format/model_parts.h"
+#include "proto/value/gpu_usage.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/spec_hints.h"
 #include "proto/value/usage.h"
@@ -73,7 +74,8 @@ static void put_usage(struct mu_json *j, const Mu__StepRow *step, bool written)
 		const char *name;
 	} measures[] = {{MU_MEASURE_CPU, false, "cpu"},	     {MU_MEASURE_MEM, false, "mem"},
 			{MU_MEASURE_READ, false, "fs/disk"}, {MU_MEASURE_VMEM, false, "vmem"},
-			{MU_MEASURE_PAGES, false, "pages"},  {MU_MEASURE_WRITE, true, "fs/disk"}};
+			{MU_MEASURE_PAGES, false, "pages"},  {MU_MEASURE_WRITE, true, "fs/disk"},
+			{MU_MEASURE_ENERGY, false, "energy"}};
 
 	json_object(j, written ? "consumed" : "requested");
 	for (enum statistic which = MAX; which <= TOTAL; which++) {
@@ -209,10 +211,11 @@ static void put_files(struct mu_json *j, const Mu__JobRow *job)
 	put_file(j, "stderr", "stderr_expanded", job, spec->std_err, "");
 }
 
-/* C and JOB may be NULL. Frequency and energy are not measured. */
+/* C and JOB may be NULL. Frequency is not measured. */
 static void put_step(struct mu_json *j, struct cli *c, const Mu__JobRow *job, const Mu__StepRow *step,
-		     int64_t suspended_sec)
+		     int64_t suspended_sec, bool gathers_energy)
 {
+	int64_t joules = (int64_t)mu_usage_joules(step->usage);
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	struct cli_cpu_freq freq = cli_cpu_freq_parse(cli_step_request(step)->cpu_freq);
 	struct model_path p = {.json = j};
@@ -226,7 +229,8 @@ static void put_step(struct mu_json *j, struct cli *c, const Mu__JobRow *job, co
 	cli_model_path(&p, "CPU.requested_frequency.");
 	cli_model_step_frequency(j, step);
 	json_number(j, cli_model_path(&p, "statistics.CPU.actual_frequency"), 0);
-	json_triple(j, cli_model_path(&p, "statistics.energy.consumed"), true, false, 0);
+	json_triple(j, cli_model_path(&p, "statistics.energy.consumed"), joules || !gathers_energy, false,
+		    joules);
 	cli_model_path(&p, "tres.");
 	cli_model_step_tres(j, c, step);
 	json_text(j, cli_model_path(&p, "pid"), "");
@@ -241,9 +245,9 @@ static void put_step(struct mu_json *j, struct cli *c, const Mu__JobRow *job, co
 	json_object_end(j);
 }
 
-void cli_model_step(struct mu_json *j, const Mu__StepRow *step)
+void cli_model_step(struct mu_json *j, const Mu__StepRow *step, bool gathers_energy)
 {
-	put_step(j, NULL, NULL, step, 0);
+	put_step(j, NULL, NULL, step, 0, gathers_energy);
 }
 
 /* ---- jobs ---- */
@@ -357,6 +361,8 @@ static void put_resources(struct mu_json *j, struct cli *c, const Mu__JobRow *jo
 	json_object_end(j);
 	json_object(j, "tres");
 	job_put_tracked_allocated(job, cli_model_tracked_tres(c), &text);
+	if (mu_job_joules(job))
+		mu_buf_printf(&text, ",energy=%llu", (unsigned long long)mu_job_joules(job));
 	put_tres_list(j, c, "allocated", &text);
 	mu_buf_reset(&text);
 	cli_job_tracked_tres(job, false, cli_model_tracked_tres(c), &text);
@@ -430,7 +436,8 @@ void cli_model_history(struct mu_json *j, struct cli *c, const Mu__HistRow *row)
 
 		step.state = cli_step_accounting_state(job, &step);
 		put_step(j, c, job, &step,
-			 step.step >= MU_STEP_BATCH ? cli_job_suspended_sec(job, c->now_usec) : 0);
+			 step.step >= MU_STEP_BATCH ? cli_job_suspended_sec(job, c->now_usec) : 0,
+			 c->gathers_energy);
 	}
 	json_array_end(j);
 	json_object_end(j);

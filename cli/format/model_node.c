@@ -107,11 +107,15 @@ static void put_unused(struct mu_json *j)
 	json_object_end(j);
 	json_object(j, "power");
 	json_object_end(j);
+}
+
+static void put_energy(struct mu_json *j, const Mu__NodeRow *n)
+{
 	json_object(j, "energy");
-	json_number(j, "average_watts", 0);
+	json_number(j, "average_watts", n->average_watts);
 	json_number(j, "base_consumed_energy", 0);
 	json_number(j, "consumed_energy", 0);
-	json_triple(j, "current_watts", true, false, 0);
+	json_triple(j, "current_watts", n->watts || !n->gathers_energy, false, n->watts);
 	json_number(j, "previous_consumed_energy", 0);
 	json_number(j, "last_collected", 0);
 	json_object_end(j);
@@ -150,6 +154,7 @@ void cli_model_node(struct mu_json *j, const struct cli *c, const Mu__NodeRow *n
 	json_number(j, "cpus", cpus);
 	put_specialization(j, n);
 	put_unused(j);
+	put_energy(j, n);
 	json_text(j, "owner", n->owner);
 	json_text(j, "mcs_label", "");
 	json_text(j, "reservation", n->reservation);

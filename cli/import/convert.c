@@ -489,13 +489,13 @@ static bool parse_amount(const char *p, uint32_t kind, uint64_t *ret)
 
 static uint32_t measure_kind(const char *name, bool written)
 {
-	static const char *const names[] = {[MU_MEASURE_CPU] = "cpu",
-					    [MU_MEASURE_MEM] = "mem",
-					    [MU_MEASURE_VMEM] = "vmem",
-					    [MU_MEASURE_PAGES] = "pages",
-					    [MU_MEASURE_READ] = "fs/disk",
-					    [MU_MEASURE_GPU_UTIL] = "gres/gpuutil",
-					    [MU_MEASURE_GPU_MEM] = "gres/gpumem"};
+	static const char *const names[MU_MEASURES + 1] = {[MU_MEASURE_CPU] = "cpu",
+							   [MU_MEASURE_MEM] = "mem",
+							   [MU_MEASURE_VMEM] = "vmem",
+							   [MU_MEASURE_PAGES] = "pages",
+							   [MU_MEASURE_READ] = "fs/disk",
+							   [MU_MEASURE_GPU_UTIL] = "gres/gpuutil",
+							   [MU_MEASURE_GPU_MEM] = "gres/gpumem"};
 
 	for (uint32_t kind = 1; kind <= MU_MEASURES; kind++)
 		if (names[kind] && strcasecmp(name, names[kind]) == 0)

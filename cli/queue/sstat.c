@@ -5,6 +5,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "cli/client/active_config.h"
 #include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
@@ -97,6 +98,7 @@ struct sstat {
 	Mu__NodeGpuUsage **gpus; /* by node of the job */
 	size_t count, cap;
 	unsigned flags;
+	bool must_ask_energy; /* before the first line: whether the cluster measures it */
 };
 
 static void get_pids(const struct cli_cell *c, struct mu_buf *out)
@@ -250,6 +252,9 @@ static int compare(const void *a, const void *b)
 
 static void print(struct sstat *s, const Mu__JobRow *job, struct seen *e)
 {
+	if (s->must_ask_energy && cli_gathers_energy(s->cli))
+		s->flags |= CELL_GATHERS_ENERGY;
+	s->must_ask_energy = false;
 	e->row.usage = &e->usage;
 	mu_usage_sum_up(&e->usage, e->row.tasks);
 	bool has_old_id = (job->array_job || job->het_job) && cli_predates(s->cli, SCH_LEVEL_COMMAND_RESULTS);
@@ -262,7 +267,7 @@ static void print(struct sstat *s, const Mu__JobRow *job, struct seen *e)
 				.arena = &s->cli->arena};
 
 	if (cli_model_wanted(s->args))
-		cli_model_step(cli_model_list_as(s->cli, "steps", "steps_output"), &e->row);
+		cli_model_step(cli_model_list_as(s->cli, "steps", "steps_output"), &e->row, s->flags & CELL_GATHERS_ENERGY);
 	else
 		cli_acct_row(&s->format, &s->style, &cell, &s->out);
 }
@@ -387,6 +392,7 @@ int cli_sstat(struct cli *c, int argc, char **argv)
 		return 1;
 	}
 	c->pin = false; /* Nodes know the present alone. */
+	s.must_ask_energy = cli_model_wanted(&args) || cli_acct_shows_energy(&s.format);
 	if (cli_model_wanted(&args))
 		(void)cli_model_list_as(c, cli_args_has(&args, OPT_gpus_stat) ? "gpus" : "steps", "steps_output");
 	else if (!cli_args_has(&args, OPT_noheader_acct) && cli_args_has(&args, OPT_gpus_stat))

@@ -197,7 +197,10 @@ static void show_one_node(struct scontrol *sc, const Mu__NodeRow *n, Mu__Partiti
 		      date_of(a, n->resume_usec, "None"));
 	node_tres(&r, n);
 	line(&r);
-	mu_buf_str(o, "CurrentWatts=0 AveWatts=0");
+	if (n->gathers_energy && !n->watts) /* scontrol(1): not supported */
+		mu_buf_str(o, "CurrentWatts=n/s AveWatts=n/s");
+	else
+		mu_buf_printf(o, "CurrentWatts=%u AveWatts=%u", n->watts, n->average_watts);
 	line(&r);
 	if (n->reason && *n->reason) {
 		line(&r);

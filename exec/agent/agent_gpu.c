@@ -23,10 +23,12 @@
 #include "exec/agent/gpu_process.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/launch/agent_prog.h"
+#include "exec/agent/launch/run_energy.h"
 #include "exec/agent/launch/run_gpus.h"
 #include "exec/agent/runtime/feature_version.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
+#include "exec/hardware/gpu_energy.h"
 #include "exec/hardware/gres.h"
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
@@ -64,6 +66,7 @@ struct agent_gpu_state {
 	bool sampled;		   /* by the present monitor */
 	struct gpu_health health[EXE_GRES_UNITS_MAX];
 	struct gpu_wait wait;
+	struct gpu_power power;
 	struct mu_buf saved_map, last_trouble;
 };
 
@@ -80,6 +83,43 @@ static int64_t limit_usec(const struct agent *a)
 static bool reports_unmeasured_as_zero(const struct agent *a)
 {
 	return agent_predates(a, SCH_LEVEL_OUTPUT_FORMS) || mu_conf_SlurmctldParameters_compat_gpu_zero(a->live);
+}
+
+/* ---- energy ---- */
+
+static bool reads_energy(const struct agent *a)
+{
+	return a->conf->gpu_detect && agent_gathers_energy(a);
+}
+
+/* Scans count too: they give the power of idle cards, and the end of a run that ended while no agent was running. */
+static void take_energy(struct agent *a, const Mu__GpuReport *cards, const Mu__GpuReport *report)
+{
+	struct unit_energy readings[EXE_GPUS_MAX];
+	size_t count = 0;
+	for (size_t i = 0; i < report->n_energy && i < EXE_GPUS_MAX; i++) {
+		const Mu__GpuEnergy *reading = report->energy[i];
+		const Mu__GpuCard *card = reading->card < cards->n_card ? cards->card[reading->card] : NULL;
+		const struct exe_unit *u = card ? gpu_unit_of(a, card) : NULL;
+		if (card && card->pci)
+			gpu_power_add(&a->gpu.state->power, card->pci, reading);
+		if (u)
+			readings[count++] = (struct unit_energy){u, reading};
+	}
+	if (count)
+		run_energy_charge(a, readings, count);
+}
+
+static void add_power(const struct agent *a, Mu__NodeBeat *beat)
+{
+	if (!agent_gathers_energy(a))
+		return;
+	struct gpu_watts watts = {0};
+	if (a->gpu.state)
+		watts = gpu_power_sum(&a->gpu.state->power, exe_boot_usec());
+	beat->has_gathers_energy = beat->gathers_energy = beat->has_watts = beat->has_average_watts = true;
+	beat->watts = watts.current;
+	beat->average_watts = watts.average;
 }
 
 /* ---- the inventory ---- */
@@ -225,6 +265,7 @@ static void refresh(struct agent *a)
 	if (a->conf->gpu_detect) {
 		gpu_health_scanned(a, g->health, g->found);
 		save_map(a);
+		take_energy(a, g->found, g->found);
 	}
 	pack_gres(&a->inventory, &after);
 	a->gpu.changed = a->gpu.changed || !same_bytes(&before, &after);
@@ -298,6 +339,7 @@ static void keep_use(struct agent *a, const Mu__GpuReport *report)
 void agent_gpu_beat(const struct agent *a, struct mu_arena *arena, Mu__NodeBeat *beat)
 {
 	const struct agent_gpu_state *g = a->gpu.state;
+	add_power(a, beat);
 	if (!g || !g->sampled || g->monitor.pid <= 0)
 		return;
 	bool reports_zero = reports_unmeasured_as_zero(a);
@@ -330,6 +372,7 @@ static void read_monitor(struct agent *a)
 	struct agent_gpu_state *g = a->gpu.state;
 	for (const Mu__GpuReport *report; (report = gpu_process_read(&g->monitor, &arena));) {
 		gpu_health_monitored(a, g->health, g->watched, report);
+		take_energy(a, g->watched, report);
 		if (report->sampled)
 			keep_use(a, report);
 		bool has_sample = report->n_total || (report->sampled && reports_unmeasured_as_zero(a));
@@ -385,6 +428,7 @@ static void start_scan(struct agent *a)
 	Mu__GpuReport all = MU__GPU_REPORT__INIT;
 	struct mu_err err = {0};
 	all.has_skips_unregistered = all.skips_unregistered = agent_predates(a, SCH_LEVEL_GPU_STATES);
+	all.has_reads_energy = all.reads_energy = reads_energy(a);
 	g->scan_start_usec = exe_boot_usec();
 	g->scan_due_usec = g->scan_start_usec + SCAN_FAULTY_USEC; /* if it brings no result */
 	if (gpu_process_start(&g->scan, g->how, &all, a->gpu.fd, &err))
@@ -409,6 +453,8 @@ static bool wants_watching(const struct agent *a, const struct exe_unit *u)
 
 static bool monitor_is_current(const struct agent *a)
 {
+	if (a->gpu.state->monitor.pid && (bool)a->gpu.state->watched->reads_energy != reads_energy(a))
+		return false;
 	for (size_t i = 0; i < a->inventory.unit_count; i++)
 		if (a->gpu.state->is_watched[i] != wants_watching(a, &a->inventory.unit[i]))
 			return false;
@@ -431,6 +477,7 @@ static void start_monitor(struct agent *a)
 			cards.card[cards.n_card++] =
 			    mu_arena_dup(&g->watched_arena, u->card, sizeof *u->card);
 	}
+	cards.has_reads_energy = cards.reads_energy = reads_energy(a);
 	mu_pb_pack(&cards.base, &packed); /* A copy that outlives the next scan. */
 	g->watched = (Mu__GpuReport *)mu_pb_unpack(&mu__gpu_report__descriptor, packed.data, packed.len,
 						   &g->watched_arena);

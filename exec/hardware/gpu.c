@@ -11,6 +11,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "exec/common/spool.h"
 #include "exec/hardware/gpu_host.h"
 #include "log/net/stream.h"
 #include "proto/schema/pb.h"
@@ -86,6 +87,19 @@ static void observe(const struct exe_gpu_source *source, const Mu__GpuReport *ca
 	source->wait(0, cards, arena, report);
 }
 
+static void read_energy(const struct exe_gpu_source *source, const Mu__GpuReport *cards, struct mu_arena *arena,
+			Mu__GpuReport *report)
+{
+	report->energy = mu_arena_alloc(arena, (cards->n_card + 1) * sizeof *report->energy);
+	for (uint32_t i = 0; source->energy && i < cards->n_card; i++) {
+		Mu__GpuEnergy reading = MU__GPU_ENERGY__INIT;
+		reading.card = i;
+		reading.boot_usec = exe_boot_usec();
+		if (source->energy(cards, i, &reading.counter_mj))
+			report->energy[report->n_energy++] = mu_arena_dup(arena, &reading, sizeof reading);
+	}
+}
+
 static int scan(const struct exe_gpu_source *source, const Mu__GpuReport *request, int fd)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -106,6 +120,8 @@ static int scan(const struct exe_gpu_source *source, const Mu__GpuReport *reques
 	} else {
 		observe(source, &found, &arena, &found);
 		exe_gpu_check_host(exe_gpu_root(), &arena, &found);
+		if (request->reads_energy)
+			read_energy(source, &found, &arena, &found);
 	}
 	return !exe_gpu_send(fd, &found);
 }
@@ -126,15 +142,19 @@ static int monitor(const struct exe_gpu_source *source, const Mu__GpuReport *car
 	prctl(PR_SET_NAME, MU_GPU_MONITOR_NAME);
 	if (source->attach(exe_gpu_root(), cards, &err) || !send_first_check(source, cards, fd))
 		return 1;
-	for (bool last = false; !last;) {
+	/* A job is charged from the first reading of its counters, so that is taken at once. */
+	int slices = cards->reads_energy ? 0 : SLICES_PER_SAMPLE;
+	for (bool last = false; !last; slices = SLICES_PER_SAMPLE) {
 		MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 		Mu__GpuReport news = MU__GPU_REPORT__INIT;
-		for (int i = 0; i < SLICES_PER_SAMPLE && !last && !news.n_fault; i++) {
+		for (int i = 0; i < slices && !last && !news.n_fault; i++) {
 			source->wait(SLICE_MSEC, cards, &arena, &news);
 			last = !agent_is_there(fd);
 		}
 		observe(source, cards, &arena, &news);
 		source->sample(cards, &arena, &news);
+		if (cards->reads_energy)
+			read_energy(source, cards, &arena, &news);
 		news.has_sampled = news.sampled = 1;
 		if (!exe_gpu_send(fd, &news))
 			return 1;

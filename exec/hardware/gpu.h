@@ -51,6 +51,9 @@ struct exe_gpu_source {
 	void (*check)(const Mu__GpuReport *cards, struct mu_arena *arena, Mu__GpuReport *report);
 	/* Fills REPORT->process, at most EXE_GPU_USERS, and REPORT->total, from ARENA. */
 	void (*sample)(const Mu__GpuReport *cards, struct mu_arena *arena, Mu__GpuReport *report);
+	/* Reads the energy counter of the whole card that CARDS->card[AT] is, or is a part of. False: it cannot be
+	 * read. NULL if the source has no such counters. */
+	bool (*energy)(const Mu__GpuReport *cards, uint32_t at, uint64_t *ret_mj);
 };
 extern const struct exe_gpu_source exe_gpu_nvml, exe_gpu_proc, exe_gpu_kfd;
 

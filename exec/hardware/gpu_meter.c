@@ -1,6 +1,9 @@
 /* exec/hardware/gpu_meter.c: see gpu_meter.h. */
 #include "exec/hardware/gpu_meter.h"
 
+#include <string.h>
+
+#include "exec/hardware/gpu_energy.h"
 #include "proto/value/gpu_usage.h"
 
 enum {
@@ -119,6 +122,61 @@ void gpu_meter_add(Mu__GpuMeter *m, uint32_t sec, const struct gpu_reading *read
 	}
 	m->idle_for_sec = idle ? m->idle_for_sec + (sec - from) : 0;
 	m->usage->elapsed_sec = sec;
+}
+
+/* The GPU's place in M; the number of GPUs if it has none. */
+static size_t place_of(const Mu__GpuMeter *m, uint32_t index)
+{
+	size_t at = 0;
+
+	while (at < m->usage->n_gpu && m->usage->gpu[at]->index != index)
+		at++;
+	return at;
+}
+
+static void add_counters(Mu__GpuMeter *m, struct mu_arena *arena)
+{
+	static const Mu__GpuCounter unread = MU__GPU_COUNTER__INIT;
+
+	m->n_counter = m->usage->n_gpu;
+	m->counter = (Mu__GpuCounter **)mu_arena_alloc(arena, m->n_counter * sizeof(Mu__GpuCounter *));
+	for (size_t i = 0; i < m->n_counter; i++)
+		m->counter[i] = mu_arena_dup(arena, &unread, sizeof unread);
+}
+
+/* The sum and the last reading are saved together, so an older copy of M catches up with the next reading. */
+bool gpu_meter_add_energy(Mu__GpuMeter *m, uint32_t index, const Mu__GpuEnergy *reading,
+			  struct mu_arena *arena)
+{
+	size_t at = place_of(m, index);
+
+	if (at == m->usage->n_gpu)
+		return false;
+	if (m->n_counter != m->usage->n_gpu)
+		add_counters(m, arena);
+	Mu__GpuUsage *gpu = m->usage->gpu[at];
+	Mu__GpuCounter before = *m->counter[at];
+
+	gpu->energy_mj += gpu_counter_advance(m->counter[at], reading);
+	gpu->has_energy_mj = gpu->energy_mj > 0;
+	return !before.boot_usec || m->counter[at]->last_mj < before.last_mj;
+}
+
+uint64_t gpu_meter_step_energy(const Mu__GpuMeter *m, const Mu__StepOrder *step)
+{
+	uint64_t sum_mj = 0;
+
+	for (size_t i = 0; m && i < step->n_gres; i++) {
+		if (strcmp(step->gres[i]->name, "gpu") != 0)
+			continue;
+		for (size_t k = 0; k < step->gres[i]->n_index; k++) {
+			size_t at = place_of(m, step->gres[i]->index[k]);
+
+			if (at < m->usage->n_gpu)
+				sum_mj += m->usage->gpu[at]->energy_mj;
+		}
+	}
+	return sum_mj;
 }
 
 uint32_t gpu_meter_longest_idle_sec(const Mu__GpuMeter *m, uint32_t *ret_index)

@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 
+#include "exec/common/gpu.pb-c.h"
 #include "exec/common/shepherd.pb-c.h"
 #include "proto/base/arena.h"
 
@@ -20,6 +21,12 @@ Mu__GpuMeter *gpu_meter_new(const uint32_t *index, size_t count, size_t nodes, i
 			    struct mu_arena *arena);
 /* Takes one reading for each GPU, SEC after the run's start. A long time since the last one stays unmeasured. */
 void gpu_meter_add(Mu__GpuMeter *m, uint32_t sec, const struct gpu_reading *reading);
+/* Takes a READING of the energy counter of the GPU with INDEX, if M has that GPU. ARENA is M's.
+ * True: M must be saved now, because counting goes on from a new base. */
+bool gpu_meter_add_energy(Mu__GpuMeter *m, uint32_t index, const Mu__GpuEnergy *reading,
+			  struct mu_arena *arena);
+/* The millijoules so far of the whole GPUs that STEP has. M may be NULL. */
+uint64_t gpu_meter_step_energy(const Mu__GpuMeter *m, const Mu__StepOrder *step);
 /* The longest time for which one of the GPUs has now been idle. Unless that is 0, *RET_INDEX is the GPU's index. */
 uint32_t gpu_meter_longest_idle_sec(const Mu__GpuMeter *m, uint32_t *ret_index);
 /* A copy of the figures as of SEC, with the series, from ARENA. */

@@ -588,4 +588,17 @@ static void sample_nvml(const Mu__GpuReport *cards, struct mu_arena *arena, Mu__
 			sample_card(i, arena, report);
 }
 
-const struct exe_gpu_source exe_gpu_nvml = {"nvml", open_nvml, attach_nvml, wait_nvml, check_nvml, sample_nvml};
+/* Volta and later cards count millijoules since the driver was loaded. */
+static bool energy_nvml(const Mu__GpuReport *cards, uint32_t at, uint64_t *ret_mj)
+{
+	const struct card *s = &nvml.card[at];
+	unsigned long long millijoules;
+	(void)cards;
+	if (s->failure || !nvml.nvmlDeviceGetTotalEnergyConsumption ||
+	    nvml.nvmlDeviceGetTotalEnergyConsumption(s->parent ? s->parent : s->device, &millijoules))
+		return false;
+	*ret_mj = millijoules;
+	return true;
+}
+
+const struct exe_gpu_source exe_gpu_nvml = {"nvml", open_nvml, attach_nvml, wait_nvml, check_nvml, sample_nvml, energy_nvml};

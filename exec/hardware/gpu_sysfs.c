@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "exec/hardware/amd_energy.h"
 #include "exec/hardware/gpu.h"
 
 enum { LINK_XGMI = 11, ENTRIES_MAX = 4096, PATH_CAP = 512 };
@@ -244,7 +245,12 @@ static void sample_kfd(const Mu__GpuReport *cards, struct mu_arena *arena, Mu__G
 	}
 }
 
-const struct exe_gpu_source exe_gpu_kfd = {"rsmi", open_kfd, attach_sysfs, wait_sysfs, check_sysfs, sample_kfd};
+static bool energy_kfd(const Mu__GpuReport *cards, uint32_t at, uint64_t *ret_mj)
+{
+	return exe_amd_energy(root_dir, cards->card[at]->sysfs, ret_mj);
+}
+
+const struct exe_gpu_source exe_gpu_kfd = {"rsmi", open_kfd, attach_sysfs, wait_sysfs, check_sysfs, sample_kfd, energy_kfd};
 
 /* ---- NVIDIA without NVML ---- */
 
@@ -299,4 +305,4 @@ static void sample_proc(const Mu__GpuReport *cards, struct mu_arena *arena, Mu__
 	(void)cards, (void)arena, (void)report; /* The driver's list does not say who uses a card. */
 }
 
-const struct exe_gpu_source exe_gpu_proc = {"nvidia", open_proc, attach_sysfs, wait_sysfs, check_sysfs, sample_proc};
+const struct exe_gpu_source exe_gpu_proc = {"nvidia", open_proc, attach_sysfs, wait_sysfs, check_sysfs, sample_proc, NULL};

@@ -104,6 +104,7 @@ struct nvml_event {
 	CALL(0, nvmlDeviceGetRemappedRows,                                                                   \
 	     (nvml_device_t d, unsigned *corrected, unsigned *uncorrected, unsigned *pending,                \
 	      unsigned *failed))                                                                             \
+	CALL(0, nvmlDeviceGetTotalEnergyConsumption, (nvml_device_t d, unsigned long long *millijoules))     \
 	CALL(0, nvmlDeviceGetUtilizationRates, (nvml_device_t d, struct nvml_utilization * use))             \
 	CALL(0, nvmlDeviceGetComputeRunningProcesses_v3,                                                     \
 	     (nvml_device_t d, unsigned *count, struct nvml_process *process))                               \

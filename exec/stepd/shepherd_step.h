@@ -198,6 +198,7 @@ struct shep_step {
 	Mu__UsageMeasure measure[MU_MEASURES], *measure_list[MU_MEASURES];
 	uint32_t oom_seen;
 	int64_t oom_check_boot_usec; /* OOMKillStep: when the count of OOM kills is next read */
+	uint64_t joules; /* of its GPUs, as last told; 0: not measured */
 	struct mu_arena gpu_arena;
 	const Mu__GpuSample *gpu; /* what processes use of GPUs, as last told; NULL: nothing was told */
 };

@@ -15,6 +15,7 @@
 #include "exec/stepd/shepherd_usage.h"
 #include "log/os/files.h"
 #include "proto/schema/pb.h"
+#include "proto/value/gpu_usage.h"
 #include "proto/value/usage.h"
 
 enum { SAMPLE_FIRST_USEC = 20000, STAT_FIELDS = 24 };
@@ -126,9 +127,15 @@ static void sample(struct shep_step *s)
 void shep_usage_gpus(struct shep_step *s, struct mu_view bytes)
 {
 	bool was_measured = s->gpu && !s->gpu->no_utilization;
+	struct mu_arena arena = {0};
+	Mu__GpuSample *gpu = (Mu__GpuSample *)mu_pb_unpack(&mu__gpu_sample__descriptor, bytes.data, bytes.len, &arena);
+	if (gpu && gpu->has_energy_mj) {
+		s->joules = most(s->joules, mu_joules(gpu->energy_mj));
+		mu_arena_free(&arena);
+		return;
+	}
 	mu_arena_free(&s->gpu_arena);
-	Mu__GpuSample *gpu =
-	    (Mu__GpuSample *)mu_pb_unpack(&mu__gpu_sample__descriptor, bytes.data, bytes.len, &s->gpu_arena);
+	s->gpu_arena = arena;
 	if (gpu && was_measured) /* The peak stays valid when a GPU is lost. */
 		gpu->no_utilization = false;
 	s->gpu = gpu;
@@ -185,7 +192,7 @@ pid_t shep_usage_wait(struct shep_step *s, int *ret_status)
 
 /* ---- as it is told ---- */
 
-static uint64_t value_of(const struct shep_task *t, uint32_t kind)
+static uint64_t value_of(const struct shep_step *s, const struct shep_task *t, uint32_t kind)
 {
 	uint64_t rss = t->peak.rss_kib * 1024;
 	switch (kind) {
@@ -201,6 +208,8 @@ static uint64_t value_of(const struct shep_task *t, uint32_t kind)
 		return t->peak.gpu_percent;
 	case MU_MEASURE_GPU_MEM:
 		return t->peak.gpu_bytes;
+	case MU_MEASURE_ENERGY:
+		return t == s->task ? s->joules : 0;
 	case MU_MEASURE_READ:
 		return t->done.read_bytes + t->now.read_bytes;
 	default:
@@ -241,12 +250,14 @@ void shep_usage(struct shep_step *s, Mu__Usage *ret)
 			continue;
 		if (kind == MU_MEASURE_GPU_UTIL && s->gpu->no_utilization)
 			continue;
+		if (kind == MU_MEASURE_ENERGY && !s->joules)
+			continue;
 		Mu__UsageMeasure *m = s->measure_list[ret->n_measure] = &s->measure[kind - 1];
 		mu__usage_measure__init(m);
 		m->has_kind = 1;
 		m->kind = kind;
 		for (size_t i = 0; i < s->task_count; i++)
-			mu_measure_add(m, value_of(&s->task[i], kind), s->task[i].number);
+			mu_measure_add(m, value_of(s, &s->task[i], kind), s->task[i].number);
 		ret->n_measure++;
 	}
 	mu_usage_sum_up(ret, (uint32_t)s->task_count);

@@ -1,6 +1,7 @@
 /* Settings that are accepted but have no effect, or another one than under Slurm. See conf_effect.h. */
 #include "proto/config/conf_effect.h"
 #include "proto/config/conf_net.h"
+#include "proto/config/energy.h"
 #include "proto/config/jobcomp.h"
 
 #include <string.h>
@@ -18,7 +19,8 @@ static const struct {
 	const char *keys, *words, *effect;
 } consequences[] = {
     {"AccountingStorageEnforce", "nojobs,nosteps", "jobs and steps are recorded all the same"},
-    {"AcctGatherEnergyType", NULL, "energy use is not recorded"},
+    {"AcctGatherEnergyType", NULL,
+     "energy use is not recorded; for that of GPUs, use acct_gather_energy/gpu"},
     {"AcctGatherFilesystemType,AcctGatherInterconnectType", NULL, "this traffic is not recorded"},
     {"AcctGatherProfileType", NULL, "--profile writes no profiles"},
     {"BcastParameters,SbcastParameters", NULL, "sbcast and srun --bcast use their built-in defaults"},
@@ -218,6 +220,8 @@ void conf__report_effects(struct conf *c)
 			report_words(c, mu_conf_words[i].key);
 	report_words(c, MU_KEY_JobSubmitPlugins);
 	report_jobcomp(c);
+	if (!mu_conf_gathers_energy(config))
+		conf__report_ignored(c, "AcctGatherEnergyType", mu_conf_AcctGatherEnergyType(config), "");
 	const char *interconnect = mu_conf_SwitchType(config);
 	if (!selects_nothing(interconnect) && strcasecmp(interconnect, "switch/nvidia_imex") != 0)
 		conf__differs(c, mu_arena_printf(c->arena, "SwitchType=%s", interconnect),

@@ -238,6 +238,8 @@ enum sch_level {
 	SCH_LEVEL_OPEN_ENDED_PLANS = 6,
 	/* A first plan on shared GPUs is followed by another cycle. */
 	SCH_LEVEL_SHARED_GPU_PLANS = 6,
+	/* AcctGatherEnergyType=acct_gather_energy/gpu acts. */
+	SCH_LEVEL_GPU_ENERGY = 6,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000, SCH_LEVEL_6_FIELD = 2000 };

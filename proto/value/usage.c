@@ -11,6 +11,12 @@ const Mu__UsageMeasure *mu_usage_measure(const Mu__Usage *u, uint32_t kind)
 	return NULL;
 }
 
+uint64_t mu_usage_joules(const Mu__Usage *u)
+{
+	const Mu__UsageMeasure *m = mu_usage_measure(u, MU_MEASURE_ENERGY);
+	return m ? m->total : 0;
+}
+
 void mu_measure_add(Mu__UsageMeasure *m, uint64_t value, uint32_t task)
 {
 	bool first = !m->has_max;

@@ -17,11 +17,14 @@ enum mu_measure {
 	MU_MEASURE_WRITE = 6,	 /* bytes given to writing calls */
 	MU_MEASURE_GPU_UTIL = 7, /* percent: peak of each task over its GPUs */
 	MU_MEASURE_GPU_MEM = 8,	 /* bytes: peak of each task over its GPUs */
-	MU_MEASURES = 8
+	MU_MEASURE_ENERGY = 9,	 /* joules: of the step's GPUs on each node, counted with its first task there */
+	MU_MEASURES = 9
 };
 
 /* The measure of KIND, or NULL. */
 const Mu__UsageMeasure *mu_usage_measure(const Mu__Usage *u, uint32_t kind);
+/* 0 if the energy was not measured. U may be NULL. */
+uint64_t mu_usage_joules(const Mu__Usage *u);
 /* Counts VALUE of TASK into M. */
 void mu_measure_add(Mu__UsageMeasure *m, uint64_t value, uint32_t task);
 /* Adds what one node of a step used, NODE its name where PART does not say, to INTO; memory from ARENA, which

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/schema/pb.h"
+#include "proto/value/gpu_usage.h"
 
 enum { SEC = 1000000, GROUP_NUMBER_BYTES = 8, GROUP_NAMES = 6 };
 
@@ -73,7 +74,8 @@ static void put_node(struct rollup_writer *w, const Mu__AllocNode *node)
 		put_text(w, NULL, 0);
 }
 
-static void put_regular(struct rollup_writer *w, const Mu__JobRow *j, const Mu__UsageRow *unused)
+static void put_regular(struct rollup_writer *w, const Mu__JobRow *j, const Mu__UsageRow *unused,
+			unsigned flags)
 {
 	int64_t end_sec = j->end_usec / SEC, start_sec = j->start_usec ? j->start_usec / SEC : end_sec;
 	int64_t wait_sec = j->eligible_usec ? start_sec - j->eligible_usec / SEC : 0;
@@ -91,8 +93,11 @@ static void put_regular(struct rollup_writer *w, const Mu__JobRow *j, const Mu__
 	put_number(&w->run, j->billing ? j->billing : cpus);
 	if (unused)
 		put_message(w, &unused->base);
-	for (size_t i = 0; i < j->n_alloc; i++)
+	for (size_t i = 0; i < j->n_alloc; i++) {
 		put_node(w, j->alloc[i]);
+		if (flags & ROLLUP_ENERGY)
+			put_number(&w->run, mu_job_joules_on(j, j->alloc[i]->node));
+	}
 }
 
 void rollup_writer_add(struct rollup_writer *w, const struct rollup_record *record)
@@ -101,6 +106,8 @@ void rollup_writer_add(struct rollup_writer *w, const struct rollup_record *reco
 
 	if (record->job)
 		flags = !record->job->start_usec ? 0 : ROLLUP_STARTED | (record->unused ? ROLLUP_DEVICES : 0);
+	if ((flags & ROLLUP_DEVICES) && mu_job_joules(record->job))
+		flags |= ROLLUP_ENERGY;
 	if (!w->runs.len || record->first_sec < w->first_sec)
 		w->first_sec = record->first_sec;
 	if (record->pos > w->last_pos)
@@ -111,7 +118,7 @@ void rollup_writer_add(struct rollup_writer *w, const struct rollup_record *reco
 	if (flags & (ROLLUP_DEVICES | ROLLUP_IRREGULAR))
 		mu_buf_add(&w->run, record->key, ROLLUP_RECORD_KEY_BYTES);
 	if (record->job)
-		put_regular(w, record->job, record->unused);
+		put_regular(w, record->job, record->unused, flags);
 	put_number(&w->runs, w->run.len);
 	mu_buf_add(&w->runs, w->run.data, w->run.len);
 }
@@ -236,6 +243,7 @@ bool rollup_next_node(struct rollup_reader *r, struct rollup_run *run, struct ro
 	ret->cpus = (uint32_t)take_number(r, &run->rest);
 	ret->mem_mib = take_number(r, &run->rest);
 	ret->gres = take_text(r, &run->rest);
+	ret->joules = run->flags & ROLLUP_ENERGY ? take_number(r, &run->rest) : 0;
 	return !r->malformed;
 }
 

@@ -8,11 +8,11 @@
  *   run      length, first_sec, flags, [8-byte record key], and unless ROLLUP_IRREGULAR:
  *            end_sec - day's start, wait_sec, cpus_total, group text, and with ROLLUP_STARTED:
  *            seconds run, billing, [text of a UsageRow with `unused`], nodes
- *   node     name text, cpus, mem_mib, text of an AllocNode with `gres`
+ *   node     name text, cpus, mem_mib, text of an AllocNode with `gres`, and with ROLLUP_ENERGY: joules
  *   group    be32 cpus, partition, QOS, account, user, wckey, reservation, be32 uid; each name ends with NUL
  *
  * Other numbers are LEB128. Parts in brackets are present with ROLLUP_DEVICES; the key also with ROLLUP_IRREGULAR.
- * Any change needs a new VERSION in query/store/rollup.c. Pure. */
+ * Any change for records that a release can have written needs a new VERSION in query/store/rollup.c. Pure. */
 #ifndef QUERY_READ_ROLLUP_CODEC_H
 #define QUERY_READ_ROLLUP_CODEC_H
 
@@ -29,6 +29,7 @@ enum rollup_flag {
 	ROLLUP_STARTED = 1,
 	ROLLUP_DEVICES = 2,   /* it held GRES */
 	ROLLUP_IRREGULAR = 4, /* one interval cannot describe it: read its record */
+	ROLLUP_ENERGY = 8,    /* only with ROLLUP_DEVICES: its energy was measured */
 };
 
 /* A job record as the writer takes it. */
@@ -80,7 +81,7 @@ struct rollup_run {
 struct rollup_node {
 	struct rollup_text *name, *gres;
 	uint32_t cpus;
-	uint64_t mem_mib;
+	uint64_t mem_mib, joules;
 };
 
 /* Borrows CONTENT, and allocates in ARENA. A roll-up whose runs all begin after UNTIL_SEC reads as empty. */

@@ -6,6 +6,7 @@
 #include "query/read/rollup_walk.h"
 
 #include "proto/schema/pb.h"
+#include "proto/value/gpu_usage.h"
 #include "query/read/acct.h"
 #include "query/store/rollup.h"
 
@@ -64,6 +65,8 @@ static int seek_day(struct walk *w, uint32_t *day)
 static bool is_regular(const Mu__JobRow *j, const struct pick_job *face, int64_t end_usec)
 {
 	if (j->suspend_usec || j->end_usec != end_usec || face->end_usec != end_usec)
+		return false;
+	if (j->resize_usec && mu_job_joules(j)) /* Part of it is of nodes that the record does not list. */
 		return false;
 	if (face->submit_usec < SEC || end_usec < face->submit_usec)
 		return false;

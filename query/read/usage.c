@@ -9,7 +9,9 @@
  * A GPU whose utilization was measured is unused while that is 0.
  * Any other device that a job holds is unused while no step of the job has it. A batch script may use devices itself:
  * where no step of a batch job was ever given one, they count as used by the script. GPUs of a step whose
- * sampled GPU utilization and memory stayed zero are unused as well. */
+ * sampled GPU utilization and memory stayed zero are unused as well.
+ *
+ * Energy is counted in joules. The cluster's total is what its jobs consumed. */
 #include "query/read/answer.h"
 
 #include <stdio.h>
@@ -512,6 +514,25 @@ static int check_groups(const struct usage *u)
 		   : 0;
 }
 
+static void add_energy(struct usage *u, Mu__UsageRow *r, struct node *n, int64_t joules)
+{
+	add(u, r, "energy", joules);
+	add(u, u->total, "energy", joules);
+	if (n)
+		add(u, n->use, "energy", joules);
+}
+
+static void add_job_energy(struct usage *u, Mu__UsageRow *r, const Mu__JobRow *j)
+{
+	for (size_t i = 0; i < j->n_gpu_usage; i++) {
+		const char *name = j->gpu_usage[i]->node;
+		int64_t joules = mu_job_joules_between(j, name, u->from, u->to);
+
+		if (joules)
+			add_energy(u, r, mu_map_get_str(&u->node, name), joules);
+	}
+}
+
 static int take_job(struct answer *a, struct mu_view hist_row)
 {
 	struct usage *u = a->each_arg;
@@ -533,7 +554,9 @@ static int take_job(struct answer *a, struct mu_view hist_row)
 	/* A job that began within the window counts as one of it, however short it was. */
 	bool began =
 	    j && j->start_usec && floor_sec(j->start_usec) >= u->from && floor_sec(j->start_usec) < u->to;
-	if (sec || began) {
+	/* A suspended job keeps its GPUs. */
+	bool consumed = j && mu_job_joules(j) && overlap(j->start_usec, j->end_usec, u->from, u->to);
+	if (sec || began || consumed) {
 		uint32_t cpus = 0;
 		int64_t gpus = 0;
 		for (size_t i = 0; i < j->n_alloc; i++) {
@@ -552,6 +575,7 @@ static int take_job(struct answer *a, struct mu_view hist_row)
 			add_to_series(u, r, j, cpus, gpus);
 			unused_devices(u, r, row, sec);
 		}
+		add_job_energy(u, r, j);
 	}
 	mu_arena_free(&arena);
 	return code ? code : check_groups(u);
@@ -646,13 +670,21 @@ static void run_held(struct usage *u, Mu__UsageRow *r, struct rollup_reader *rea
 		add_to(u, &r->unused, &r->n_unused, idle->unused[i]->name, idle->unused[i]->count);
 }
 
+static void add_run_energy(struct usage *u, Mu__UsageRow *r, struct rollup_reader *reader, struct rollup_run run)
+{
+	struct rollup_node node;
+
+	while (rollup_next_node(reader, &run, &node))
+		add_energy(u, r, mu_map_get(&u->node, node.name->bytes.data, node.name->bytes.len), (int64_t)node.joules);
+}
+
 static int take_run(struct answer *a, struct rollup_reader *reader, struct rollup_run *run, struct mu_arena *arena)
 {
 	struct usage *u = a->each_arg;
 	int64_t start = run->start_sec * SEC, sec = overlap(start, run->end_sec * SEC, u->from, u->to);
 	bool began = (run->flags & ROLLUP_STARTED) && run->start_sec >= u->from && run->start_sec < u->to;
 
-	/* Unused device time is known only for the run as a whole. */
+	/* Unused device time and energy are known only for the run as a whole. */
 	if (sec && (run->flags & ROLLUP_DEVICES) && (u->by_device || sec < run->end_sec - run->start_sec))
 		return ROLLUP_NEED_RECORD;
 	if (answer_hides(a, VIEW_PRIVATE_JOBS) && !owner_of(u, run->group)->visible)
@@ -662,8 +694,11 @@ static int take_run(struct answer *a, struct rollup_reader *reader, struct rollu
 		return 0;
 	Mu__UsageRow *r = owner_row(u, run->group);
 	r->jobs += began;
+	struct rollup_run unread = *run;
 	if (sec)
 		run_held(u, r, reader, run, sec, arena);
+	if (run->flags & ROLLUP_ENERGY)
+		add_run_energy(u, r, reader, unread);
 	return check_groups(u);
 }
 

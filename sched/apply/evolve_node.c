@@ -419,6 +419,9 @@ int sch__evolve_nodes_heard(struct sch_ev *ev)
 			continue;
 		n->row->load_centi = h->beat[i]->load_centi;
 		n->row->free_mem_mib = h->beat[i]->free_mem_mib;
+		n->row->gathers_energy = h->beat[i]->gathers_energy;
+		n->row->watts = h->beat[i]->watts;
+		n->row->average_watts = h->beat[i]->average_watts;
 		sch__touch(st, &n->rec);
 	}
 	return 0;

@@ -403,6 +403,8 @@ int sch__evolve_attempt_ended(struct sch_ev *ev)
 		sch__step_blamed_node(ev, j, e);
 	if (current)
 		sch__gpu_usage_reported(ev, j, n, e->gpu_usage);
+	else if (e->attempt == j->attempt)
+		sch__gpu_usage_given_back(ev, j, n, e->gpu_usage);
 	a = sch__alloc_on(j, e->attempt, n); /* It moves if the job goes on without the node. */
 	if (current && !sch__is_left(j, a))
 		confirm_end(ev, j, a, e);

@@ -1,6 +1,7 @@
 /* sched/job/gpu_idle.c: see gpu_idle.h. */
 #include "sched/job/gpu_idle.h"
 
+#include "proto/value/gpu_usage.h"
 #include "proto/value/hang_limit.h"
 #include "sched/job/evolve_job.h"
 #include "sched/job/hang.h"
@@ -66,4 +67,18 @@ void sch__gpu_usage_reported(struct sch_ev *ev, struct sch_job *j, const struct 
 
 	if (hanging)
 		sch__job_ending(ev, hanging, SCH_END_HANG);
+}
+
+void sch__gpu_usage_given_back(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n,
+			       const Mu__NodeGpuUsage *usage)
+{
+	if (!usage || !sch__since(ev->st, SCH_LEVEL_GPU_ENERGY) || !mu_node_joules(usage) ||
+	    !(sch__lives(j) || j->state == JOB_COMPLETING) ||
+	    mu__node_gpu_usage__get_packed_size(usage) > REPORT_MAX_BYTES)
+		return;
+	Mu__NodeGpuUsage named = *usage;
+
+	named.node = n->row->name;
+	sch__gpu_record_put(ev->st, j->run, &named);
+	sch__touch(ev->st, &j->rec);
 }

@@ -147,6 +147,7 @@ void sch__power_finish_suspend(struct sch_ev *ev, struct sch_node *n)
 	sch__power_enter(ev, n, NODE_FLAG_POWERED_DOWN);
 	n->row->load_centi = 0;
 	n->row->free_mem_mib = 0;
+	n->row->watts = n->row->average_watts = 0;
 	if (n->row->flags & NODE_FLAG_CLOUD)
 		forget_instance(n);
 }

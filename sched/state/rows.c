@@ -176,6 +176,9 @@ Mu__NodeRow *sch__node_row(const struct sch_node *n, struct mu_arena *arena)
 	SCH_SET(row, registered_pos, row->registered_pos);
 	SCH_SET(row, load_centi, row->load_centi);
 	SCH_SET(row, free_mem_mib, row->free_mem_mib);
+	row->has_gathers_energy = row->gathers_energy;
+	row->has_watts = row->watts != 0;
+	row->has_average_watts = row->average_watts != 0;
 	SCH_SET(row, last_busy_usec, row->last_busy_usec);
 	SCH_SET(row, reason_uid, row->reason_uid);
 	SCH_SET(row, reason_usec, row->reason_usec);

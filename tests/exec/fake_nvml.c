@@ -12,6 +12,8 @@
  *   resetting card=0 at=MSEC takes=MSEC   a reset began at that time since 1970. Calls on the card fail while it takes
  *                           (default 3000); then the card is initialized
  *   upgraded driver=1       the library is newer than the kernel module. A process that has loaded the old one goes on
+ *   energy card=0 mj=5000   its energy counter; without this line it has none
+ *                           watts=300 at=MSEC: it has risen at that rate from this value since that time since 1970
  *   numa card=0 node=1      its memory is a NUMA node
  *   xid card=2 code=79      an event, once for each process that registered for the card; gi=3: of that part
  *   lost card=3             it fell off the bus
@@ -26,7 +28,8 @@
  *
  * From NVIDIA's documents:
  *   NVML API reference      all return codes, fabric states and recovery actions; 18 for an upgraded library; a pending
- *                           remap affects no work; remapped rows cannot be read on a card with MIG instances
+ *                           remap affects no work; remapped rows cannot be read on a card with MIG instances; energy is in
+ *                           millijoules since the driver was loaded, and a card without a counter returns 3
  *   Driver Persistence      a card is initialized for its first client, in 1 to 3 s, and shut down after its last
  *   Fabric Manager guide    the state is "in progress" until the card has registered, and the status is valid only then
  *   nvidia-smi(1)           recovery action 4 follows a contained memory error, and running work may go on
@@ -37,6 +40,7 @@
  *   - A restart of the fabric manager shows as "not started" or "in progress", and running work survives it.
  *   - An upgrade does not affect a process that has initialized NVML.
  *   - Calls on a MIG instance that has been destroyed return 6.
+ *   - A card in MIG mode has an energy counter, and its instances have none.
  *
  * A process that got the handle of card N, or that attached all cards at its start, holds a shared flock on FILE.N
  * until it exits. An exclusive flock
@@ -450,6 +454,16 @@ int nvmlDeviceGetUtilizationRates(nvml_device_t d, struct nvml_utilization *use)
 	use->gpu = (unsigned)said("use", d, "util", 0);
 	use->memory = 0;
 	return code;
+}
+
+int nvmlDeviceGetTotalEnergyConsumption(nvml_device_t d, unsigned long long *millijoules)
+{
+	int code = look(d);
+	const char *l = about("energy", card_of(d));
+	if (code || !l || id_of(d) >= PART_BASE)
+		return code ? code : NVML_NOT_SUPPORTED;
+	*millijoules = (unsigned long long)(number(l, "mj", 0) + number(l, "watts", 0) * (now_msec() - number(l, "at", 0)));
+	return SUCCESS;
 }
 
 /* The Nth use of just this card or part. */

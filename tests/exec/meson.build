@@ -8,6 +8,7 @@ test('exec orders', executable('test_exec_orders', 'agent/orders.c', dependencie
 test('exec oci', executable('test_exec_oci', 'oci/config.c', dependencies: [oci_dep, criterion_dep]))
 test('exec cpus', executable('test_exec_cpus', 'hardware/cpus.c', dependencies: [exec_dep, criterion_dep]))
 test('exec gpu meter', executable('test_exec_gpu_meter', 'hardware/gpu_meter.c', dependencies: [exec_dep, criterion_dep]))
+test('exec gpu energy', executable('test_exec_gpu_energy', 'hardware/gpu_energy.c', dependencies: [exec_dep, criterion_dep]))
 executable('bench_gpu_reports', '../bench/gpu_reports.c', dependencies: exec_dep)
 test('exec words', executable('test_exec_words', 'words.c', dependencies: [exec_dep], include_directories: root_inc))
 # The same programs where cgroup v2 is all there is.

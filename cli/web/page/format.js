@@ -4,6 +4,7 @@ export const SECOND = 1e6;
 export const MINUTE = 60 * SECOND;
 export const HOUR = 60 * MINUTE;
 export const DAY = 24 * HOUR;
+export const JOULES_PER_KWH = 3.6e6;
 export const NONE = "–";
 
 /** @param {number} value */
@@ -25,6 +26,14 @@ export const percent = (part, whole) => (whole ? `${Math.round(100 * part / whol
 export function hours(seconds) {
   const digits = seconds >= 360000 || !seconds ? 0 : seconds >= 3600 ? 1 : 2;
   return (seconds / 3600).toLocaleString("en-US", { minimumFractionDigits: digits, maximumFractionDigits: digits });
+}
+
+/** @param {number | null} joules */
+export function kilowattHours(joules) {
+  if (joules === null) return NONE;
+  const value = joules / JOULES_PER_KWH;
+  const digits = value >= 100 ? 0 : value >= 1 ? 1 : 3;
+  return value.toLocaleString("en-US", { minimumFractionDigits: digits, maximumFractionDigits: digits });
 }
 
 /** @param {{exit_code: number, signal: number}} end */

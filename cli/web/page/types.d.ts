@@ -110,7 +110,7 @@ interface LogEvent {
 interface EntryReply extends Reply { position: number | null; time_usec: number | null; omitted_changes: number; events: LogEvent[] }
 interface AuditReply extends Reply { total: number; offset: number; acts: LogEvent[] }
 
-interface Usage { account: string; user: string; jobs: number; cpu_sec: number; gpu_sec: number; idle_gpu_sec: number }
+interface Usage { account: string; user: string; jobs: number; cpu_sec: number; gpu_sec: number; idle_gpu_sec: number; energy_joules: number | null }
 interface UsageBranch extends Usage { is_user: boolean; parent: string; depth: number }
 interface UsageReply extends Reply {
   has_capacity: boolean; ancestors: string[]; tree: UsageBranch[]; offset: number; total: number; cpu_series: number[]; gpu_series: number[];

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/accounting/sreport.h"
+#include "cli/format/gpu_usage.h"
 #include "cli/web/views/common.h"
 #include "cli/web/views/usage_tree.h"
 
@@ -60,6 +61,7 @@ static void write_members(struct mu_json *j, const struct usage_sum *sum)
 	json_number(j, "cpu_sec", sum->cpu_sec);
 	json_number(j, "gpu_sec", sum->gpu_sec);
 	json_number(j, "idle_gpu_sec", sum->idle_gpu_sec);
+	cli_energy_json(j, (uint64_t)sum->joules);
 }
 
 static void write_sum(struct mu_json *j, const char *name, const struct usage_sum *sum)
@@ -147,6 +149,7 @@ static void add_rows(struct report *report, struct mu_arena *arena, const struct
 			    !has_older_jobs || rows->scope->from_usec >= row->capacity_from_usec;
 		}
 	}
+	report->capacity.joules = 0; /* That is what the jobs consumed. */
 	usage_tree_link(&report->tree);
 }
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static int64_t seconds_of(Mu__TresCount *const *counts, size_t count, const char *name)
+static int64_t count_of(Mu__TresCount *const *counts, size_t count, const char *name)
 {
 	for (size_t i = 0; i < count; i++)
 		if (counts[i]->name && strcmp(counts[i]->name, name) == 0)
@@ -15,9 +15,10 @@ static int64_t seconds_of(Mu__TresCount *const *counts, size_t count, const char
 void usage_sum_add(struct usage_sum *sum, const Mu__UsageRow *row)
 {
 	sum->jobs += (int64_t)row->jobs;
-	sum->cpu_sec += seconds_of(row->used, row->n_used, "cpu");
-	sum->gpu_sec += seconds_of(row->used, row->n_used, "gres/gpu");
-	sum->idle_gpu_sec += seconds_of(row->unused, row->n_unused, "gres/gpu");
+	sum->cpu_sec += count_of(row->used, row->n_used, "cpu");
+	sum->gpu_sec += count_of(row->used, row->n_used, "gres/gpu");
+	sum->idle_gpu_sec += count_of(row->unused, row->n_unused, "gres/gpu");
+	sum->joules += count_of(row->used, row->n_used, "energy");
 }
 
 int usage_sum_compare(const struct usage_sum *a, const struct usage_sum *b)

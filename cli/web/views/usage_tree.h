@@ -15,7 +15,7 @@
 
 struct usage_sum {
 	const char *account, *user;
-	int64_t jobs, cpu_sec, gpu_sec, idle_gpu_sec;
+	int64_t jobs, cpu_sec, gpu_sec, idle_gpu_sec, joules;
 };
 
 /* An account with all that is below it, or one user in an account. */

@@ -19,6 +19,8 @@
 #include "exec/agent/launch/foreign_env.h"
 #include "exec/agent/launch/job_cgroup.h"
 #include "exec/agent/launch/plugin_host.h"
+#include "exec/agent/launch/run_energy.h"
+#include "exec/hardware/gpu_meter.h"
 #include "exec/agent/launch/progress_file.h"
 #include "exec/agent/launch/spool_pool.h"
 #include "exec/agent/runtime/agent_clock.h"
@@ -498,6 +500,8 @@ int agent_launch_step(struct agent *a, struct agent_attempt *t, Mu__StepOrder *o
 	int code = MU_EIO;
 	MU_CLEANUP(close_fd) int dir = open_dir(t, err);
 	order_nice(a, order);
+	order->has_energy_base_mj = agent_gathers_energy(a);
+	order->energy_base_mj = gpu_meter_step_energy(t->record->gpu_meter, order);
 	plugin_host_order(a, t, order, &arena);
 	if (mu_conf_PrologFlags_X11(a->live))
 		agent_x11_environment(t, order, &arena);

@@ -6,6 +6,7 @@
 #include "exec/agent/launch/hang_watch.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/common/spool.h"
+#include "proto/value/gpu_usage.h"
 
 enum { SAVE_EVERY_SEC = 60, USEC = 1000000 };
 
@@ -25,6 +26,13 @@ static Mu__GpuMeter *new_meter(struct agent_attempt *t)
 			if (strcmp(here->gres[i]->name, "gpu") == 0)
 				index[count++] = here->gres[i]->index[k];
 	return count ? gpu_meter_new(index, count, t->order->n_alloc, t->order->start_usec, &t->arena) : NULL;
+}
+
+Mu__GpuMeter *run_gpus_meter(struct agent_attempt *t)
+{
+	if (!t->record->gpu_meter)
+		t->record->gpu_meter = new_meter(t);
+	return t->record->gpu_meter;
 }
 
 static bool has_been_busy(const Mu__GpuMeter *m)
@@ -69,14 +77,9 @@ static void sample_run(struct agent *a, struct agent_attempt *t, const struct gp
 
 void run_gpus_sample(struct agent *a, const struct gpu_reading *by_unit)
 {
-	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
-		if (t->phase != EXE_RUNNING)
-			continue;
-		if (!t->record->gpu_meter)
-			t->record->gpu_meter = new_meter(t);
-		if (t->record->gpu_meter)
+	for (struct agent_attempt *t = a->attempt; t; t = t->next)
+		if (t->phase == EXE_RUNNING && run_gpus_meter(t))
 			sample_run(a, t, by_unit);
-	}
 }
 
 /* USAGE may be NULL: a node without GPUs also reports the signs of a hang. */
@@ -99,8 +102,9 @@ static Mu__NodeGpuUsage *with_signs(const struct agent_attempt *t, Mu__NodeGpuUs
 Mu__NodeGpuUsage *run_gpus_usage(const struct agent_attempt *t, struct mu_arena *arena)
 {
 	const Mu__GpuMeter *m = t->record->gpu_meter;
+	bool has_figures = m && (m->usage->elapsed_sec || mu_node_joules(m->usage));
 
-	return with_signs(t, m && m->usage->elapsed_sec ? gpu_meter_read(m, age_sec(t), arena) : NULL, arena);
+	return with_signs(t, has_figures ? gpu_meter_read(m, age_sec(t), arena) : NULL, arena);
 }
 
 static bool has_room(const Mu__ReportAsk *report)

@@ -6,6 +6,8 @@
 #include "exec/agent/runtime/agent.h"
 #include "exec/hardware/gpu_meter.h"
 
+/* T's meter, which is made when it is first needed. NULL if T has no whole GPUs here. */
+Mu__GpuMeter *run_gpus_meter(struct agent_attempt *t);
 /* Takes a sample. BY_UNIT has an element for each unit of the inventory. */
 void run_gpus_sample(struct agent *a, const struct gpu_reading *by_unit);
 /* T's figures, from ARENA; NULL if nothing was sampled. */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "log/shared/setup.h"
+#include "proto/config/energy.h"
 #include "proto/config/keys.h"
 #include "proto/schema/level.h"
 #include "proto/schema/version.h"

@@ -42,6 +42,8 @@ enum {
 struct ctl_heard {
 	uint32_t load_centi;
 	uint64_t free_mem_mib;
+	uint32_t watts, average_watts;
+	bool gathers_energy;
 	bool has_beat;
 };
 
@@ -59,6 +61,9 @@ static void heard(struct ctl *c, const char *node, const Mu__NodeBeat *beat)
 	if (beat) {
 		h->load_centi = beat->load_centi;
 		h->free_mem_mib = beat->free_mem_mib;
+		h->gathers_energy = beat->gathers_energy;
+		h->watts = beat->watts;
+		h->average_watts = beat->average_watts;
 		h->has_beat = true;
 		ctl_node_stalls_set(node, beat);
 		ctl_samples_set_gpus(node, beat, 3 * ctl_heartbeat_msec(c));
@@ -102,6 +107,9 @@ static Mu__NodeBeat *beat_of(struct mu_arena *arena, const char *node, const str
 	b->has_load_centi = b->has_free_mem_mib = h->has_beat;
 	b->load_centi = h->load_centi;
 	b->free_mem_mib = h->free_mem_mib;
+	b->has_gathers_energy = b->gathers_energy = b->has_watts = b->has_average_watts = h->gathers_energy;
+	b->watts = h->watts;
+	b->average_watts = h->average_watts;
 	return b;
 }
 
@@ -130,12 +138,23 @@ static void tell_leader(struct ctl *c)
 	mu_arena_free(&arena);
 }
 
+static bool watts_differ(uint32_t stored, uint32_t heard)
+{
+	return llabs((long long)heard - stored) * 20 > stored;
+}
+
+static bool power_differs(const Mu__NodeRow *row, const struct ctl_heard *h)
+{
+	return (bool)row->gathers_energy != h->gathers_energy || watts_differ(row->watts, h->watts) ||
+	       watts_differ(row->average_watts, h->average_watts);
+}
+
 static bool noticeable(const Mu__NodeRow *row, const struct ctl_heard *h)
 {
 	uint32_t dl = h->load_centi > row->load_centi ? h->load_centi - row->load_centi : row->load_centi - h->load_centi;
 	uint64_t dm = h->free_mem_mib > row->free_mem_mib ? h->free_mem_mib - row->free_mem_mib : row->free_mem_mib - h->free_mem_mib;
 
-	return h->has_beat && (dl >= 50 || dm * 20 > row->free_mem_mib);
+	return h->has_beat && (dl >= 50 || dm * 20 > row->free_mem_mib || power_differs(row, h));
 }
 
 /* More than one summary may carry: every so-manieth, others at another turn. What is left out is noticed again. */

@@ -244,6 +244,7 @@ static int play_node(struct rows *r, const Mu__NodeRow *n)
 	    said.has_heard_usec = 0;
 	said.has_last_busy_usec = said.has_alloc_cpus = said.has_alloc_mem_mib = said.has_load_centi =
 	    said.has_free_mem_mib = 0;
+	said.has_gathers_energy = said.has_watts = said.has_average_watts = 0;
 	said.has_exclusive = said.has_registered_pos = said.has_resume_usec = 0;
 	said.reason = said.reason_user = said.alloc_cpu_list = said.comment = said.extra = said.instance_id =
 	    said.instance_type = NULL;

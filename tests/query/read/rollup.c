@@ -158,6 +158,29 @@ static void draw_allocation(struct world *w, Mu__JobRow *job, struct mu_arena *a
 	}
 }
 
+/* A job that has shrunk also has the energy of a node that it no longer holds. */
+static void draw_energy(struct world *w, Mu__JobRow *job, struct mu_arena *arena)
+{
+	bool shrunk = draw(w, 4) == 0;
+
+	if (shrunk)
+		SET(job, resize_usec, job->start_usec);
+	job->gpu_usage = mu_arena_alloc(arena, (job->n_alloc + 1) * sizeof *job->gpu_usage);
+	for (size_t i = 0; i < job->n_alloc + shrunk; i++) {
+		if (i < job->n_alloc && !job->alloc[i]->n_gres)
+			continue;
+		Mu__NodeGpuUsage *node =
+		    mu_arena_dup(arena, &(Mu__NodeGpuUsage)MU__NODE_GPU_USAGE__INIT, sizeof *node);
+		Mu__GpuUsage *gpu = mu_arena_dup(arena, &(Mu__GpuUsage)MU__GPU_USAGE__INIT, sizeof *gpu);
+
+		SET(gpu, energy_mj, draw(w, 3) * (uint64_t)draw(w, 1000000000));
+		node->node = mu_arena_printf(arena, "n%zu", i + 1);
+		node->gpu = mu_arena_dup(arena, &gpu, sizeof gpu);
+		node->n_gpu = 1;
+		job->gpu_usage[job->n_gpu_usage++] = node;
+	}
+}
+
 /* A record as a peer hands it over: with GPUs and steps, and sometimes with times in an impossible order. */
 static void import_record(struct world *w)
 {
@@ -187,6 +210,7 @@ static void import_record(struct world *w)
 	if (draw(w, 8) == 0)
 		SET(&job, suspend_usec, job.start_usec);
 	draw_allocation(w, &job, &arena);
+	draw_energy(w, &job, &arena);
 	SET(&step, start_usec, job.start_usec + draw(w, 50000) * SEC);
 	SET(&step, end_usec, step.start_usec + draw(w, 50000) * SEC);
 	step.node_list = "n1";

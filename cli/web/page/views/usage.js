@@ -2,7 +2,7 @@
 
 import { linkWith } from "../address.js";
 import { get, throttled } from "../api.js";
-import { SECOND, count, dateTime, hours, percent, toSeconds } from "../format.js";
+import { JOULES_PER_KWH, SECOND, count, dateTime, hours, kilowattHours, percent, toSeconds } from "../format.js";
 import { NAMED_PERIODS, divide, isoDate, periodOfDates } from "../ui/calendar.js";
 import { columnChart } from "../ui/column_chart.js";
 import { downloadCsv } from "../ui/csv.js";
@@ -30,6 +30,7 @@ function totalTiles({ allocated, capacity, down, has_capacity: hasCapacity, ance
       ["GPU-hours held but idle", hours(allocated.idle_gpu_sec), `${percent(allocated.idle_gpu_sec, allocated.gpu_sec)} of allocated`]);
   }
   if (capacity.gpu_sec && !ancestors.length) items.push(["GPU-hours down or drained", hours(down.gpu_sec), share(down.gpu_sec, capacity.gpu_sec)]);
+  if (allocated.energy_joules) items.push(["GPU energy", `${kilowattHours(allocated.energy_joules)} kWh`]);
   return tiles([...items, ["CPU-hours allocated", hours(allocated.cpu_sec), share(allocated.cpu_sec, capacity.cpu_sec)],
     ["Jobs started", count(allocated.jobs)]]);
 }
@@ -52,12 +53,15 @@ function treeCard(reply) {
     { share: (hasGpus ? usage.gpu_sec - usage.idle_gpu_sec : usage.cpu_sec) / whole, color: "series-1" },
     { share: usage.idle_gpu_sec / whole, color: "series-2" },
   ]);
+  /** @type {Column<UsageBranch>} */
+  const energy = { label: "GPU energy (kWh)", cell: (usage) => kilowattHours(usage.energy_joules), kind: "number" };
   return h("div", { id: "tree" }, card(`${hasGpus ? "GPU" : "CPU"}-hours by account and user`,
     hasGpus && legend([[swatch("series-1"), "In use"], [swatch("series-2"), "Held but idle"]]),
     table([
       { label: "Account or user", cell: (row) => indented(row.depth, row.is_user ? row.user : h("strong", {}, accountLink(row.account))) },
       { label: "GPU-hours", cell: (row) => hours(row.gpu_sec), kind: "number" },
       { label: "Of them idle", cell: (row) => hours(row.idle_gpu_sec), kind: "number" },
+      ...(allocated.energy_joules ? [energy] : []),
       { label: "CPU-hours", cell: (row) => hours(row.cpu_sec), kind: "number" },
       { label: "Jobs started", cell: (row) => count(row.jobs), kind: "number" },
       { label: "", cell: bar, kind: "wide" },
@@ -82,11 +86,14 @@ function idleCard({ users }) {
 /** @param {{from: number, to: number, account: string | null}} query */
 async function download(query) {
   /** @type {UsageReply} */
-  const { tree } = await get("usage", { ...query, limit: ALL_ROWS });
+  const { tree, allocated } = await get("usage", { ...query, limit: ALL_ROWS });
   const inHours = (/** @type {number} */ seconds) => Number((seconds / 3600).toFixed(4));
+  const inKwh = (/** @type {number | null} */ joules) => (joules ? Number((joules / JOULES_PER_KWH).toFixed(4)) : "");
+  const ifMeasured = (/** @type {string | number} */ cell) => (allocated.energy_joules ? [cell] : []);
   downloadCsv(`usage-${isoDate(query.from * SECOND)}-to-${isoDate(query.to * SECOND - 1)}.csv`, [
-    ["Account", "Parent account", "User", "GPU-hours", "Idle GPU-hours", "CPU-hours", "Jobs"],
-    ...tree.map((row) => [row.account, row.is_user ? "" : row.parent, row.user, ...[row.gpu_sec, row.idle_gpu_sec, row.cpu_sec].map(inHours), row.jobs]),
+    ["Account", "Parent account", "User", "GPU-hours", "Idle GPU-hours", "CPU-hours", "Jobs", ...ifMeasured("GPU energy (kWh)")],
+    ...tree.map((row) => [row.account, row.is_user ? "" : row.parent, row.user, ...[row.gpu_sec, row.idle_gpu_sec, row.cpu_sec].map(inHours), row.jobs,
+      ...ifMeasured(inKwh(row.energy_joules))]),
   ]);
 }
 
