@@ -73,6 +73,8 @@ int dr_native_read(const char *text, struct mu_arena *arena, struct dr_list *wor
 	if (split(text, words, err) || cli_args_words(args, MU_SBATCH, CLI_LINE, dr_list_copy(words, arena),
 						      words->count, true, arena, err))
 		return err->code;
+	if (args->word_count && strcmp(args->words[0], ":") == 0)
+		return mu_fail(err, MU_ESYNTAX, "Heterogeneous jobs are not supported; remove the \":\"");
 	if (args->word_count)
 		return mu_fail(err, MU_ESYNTAX, "\"%.100s\" is not an option of sbatch", args->words[0]);
 	for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
