@@ -74,6 +74,21 @@ static bool has_used_its_trials(const Mu__JobRow *job, const struct job_history 
 	       (job->array_job && history->failed_hosts == 2 && job->attempt >= 3);
 }
 
+/* The tasks of an array fail on all these nodes at once, which is the same as one job's failures in a row. */
+static bool array_meets_three_faulty_nodes(struct story *s, const Mu__JobRow *job)
+{
+	size_t count = 0;
+
+	for (uint32_t number = 1; job->array_job && number <= s->nodes; number++) {
+		const Mu__NodeRow *node = node_number(s, number);
+
+		if (node && is_in_partition(s, job, node) &&
+		    faults_node_until_usec(s, node->name) >= job->start_usec)
+			count++;
+	}
+	return count >= 3;
+}
+
 static void check_job(struct story *s, const Mu__JobRow *job)
 {
 	const struct job_history *history = s->agents ? faults_job_history(s, job->id) : NULL;
@@ -93,7 +108,8 @@ static void check_job(struct story *s, const Mu__JobRow *job)
 		check_count(s, "faults-without-requeue", 1);
 	else if (job->state == JOB_FAILED && history->before_script && !could_run_elsewhere(s, job))
 		check_count(s, "faults-without-another-node", 1);
-	else if (job->state == JOB_FAILED && history->before_script && has_used_its_trials(job, history))
+	else if (job->state == JOB_FAILED && history->before_script &&
+		 (has_used_its_trials(job, history) || array_meets_three_faulty_nodes(s, job)))
 		check_count(s, "faults-on-several-nodes-in-a-row", 1);
 	else if (job->state == JOB_FAILED && history->in_step && sch_level(s->h.st) >= SCH_LEVEL_NODE_RULES)
 		check_count(s, "faults-that-look-like-a-missing-file", 1);
