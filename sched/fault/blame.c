@@ -27,13 +27,20 @@ static bool has_evidence(const struct sch_ev *ev, const struct sch_node *n, uint
 	return false;
 }
 
-static bool is_at_fault(const struct sch_ev *ev, const struct sch_node *n, uint32_t evidence)
+/* Each array has scripts of its own, so those of other arrays say nothing about J. */
+static bool is_unrelated(const Mu__NodeFailure *record, const struct sch_job *j)
+{
+	return record->evidence == SCH_EVIDENCE_SCRIPT && record->job != sch__job_family(j);
+}
+
+static bool is_at_fault(const struct sch_ev *ev, const struct sch_node *n, const struct sch_job *j,
+			uint32_t evidence)
 {
 	for (size_t i = 0; i < n->row->n_failure; i++) {
 		const Mu__NodeFailure *record = n->row->failure[i];
 
 		if (record->evidence == evidence && record->verdict == SCH_VERDICT(NODE) &&
-		    sch__record_is_confirmed(ev, record))
+		    sch__record_is_confirmed(ev, record) && !is_unrelated(record, j))
 			return true;
 	}
 	return false;
@@ -104,15 +111,13 @@ void sch__blame_job(struct sch_ev *ev, const struct sch_job *j, enum sch_evidenc
 	}
 }
 
-/* Each array has scripts of its own, so those of other arrays say nothing about J. */
 static bool may_be_outage(const struct sch_ev *ev, const struct sch_job *j, const Mu__NodeFailure *record,
 			  uint32_t evidence)
 {
-	bool is_unrelated = evidence == SCH_EVIDENCE_SCRIPT && record->job != sch__job_family(j);
 	bool is_decided = record->verdict == SCH_VERDICT(NODE) || record->verdict == SCH_VERDICT(JOB);
 
-	return record->evidence == evidence && !is_decided && !is_unrelated && sch__record_counts(record) &&
-	       ev->now - record->usec < SCH_REST_SEC * SCH_USEC;
+	return record->evidence == evidence && !is_decided && !is_unrelated(record, j) &&
+	       sch__record_counts(record) && ev->now - record->usec < SCH_REST_SEC * SCH_USEC;
 }
 
 static bool meets_most_nodes(const struct sch_ev *ev, const struct sch_job *j, uint32_t evidence)
@@ -224,7 +229,7 @@ struct sch_blame sch__blame_failure(struct sch_ev *ev, struct sch_job *j, struct
 				    const struct sch_failure *failure)
 {
 	enum sch_evidence evidence = failure->evidence;
-	bool at_fault = is_at_fault(ev, n, evidence), was_usable = n->usable;
+	bool at_fault = is_at_fault(ev, n, j, evidence), was_usable = n->usable;
 	Mu__NodeFailure *record = sch__record_add(ev, n, j, evidence);
 	struct sch_blame blame = {.is_own = failure->is_own, .others_start = record->others_start};
 
