@@ -12,6 +12,7 @@
 #include "proto/base/text_file.h"
 #include "proto/schema/import_limits.h"
 #include "proto/value/array.h"
+#include "proto/schema/import_limits.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 #include "proto/value/tres.h"
@@ -416,6 +417,8 @@ static void read_run(struct converter *c, Mu__JobRow *j)
 		return;
 	if (start_usec > j->end_usec)
 		reject(c, COLUMN_End, "is before Start");
+	start_usec =
+	    mu_import_run_start_usec(j->submit_usec < j->end_usec ? j->submit_usec : j->end_usec, start_usec);
 	j->imported->alloc_tres = tres_text(c, COLUMN_AllocTRES);
 	j->node_list = text(c, COLUMN_NodeList);
 	SET(j, node_count, nodes);

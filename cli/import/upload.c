@@ -43,7 +43,10 @@ struct upload {
 	struct cli *cli;
 	Mu__ClusterRow cluster; /* its numbers, as the events sent so far have left them */
 	uint32_t next_job_id;
-	uint64_t added;
+	uint64_t added, expired;
+	/* An earlier import may have had the runs up to this ID, of which those before this time are purged. */
+	uint32_t earlier_max_id;
+	int64_t kept_from_usec;
 	struct batch batch;
 };
 
@@ -58,7 +61,7 @@ static void make_key(uint8_t key[KEY_BYTES], const Mu__JobRow *j)
 {
 	mu_put_be32(key, j->id);
 	mu_put_be64(key + 4, (uint64_t)j->submit_usec);
-	mu_put_be64(key + 12, (uint64_t)j->start_usec);
+	mu_put_be64(key + 12, (uint64_t)mu_import_run_start_usec(j->submit_usec, j->start_usec));
 }
 
 static bool batch_has_room(const struct batch *b, const struct spool_chunk *chunk)
@@ -157,6 +160,12 @@ static int send_event(struct upload *u, Mu__JobsImported *import, struct mu_err 
 	return 0;
 }
 
+/* Such a run could be charged twice, and would be purged again at once. */
+static bool may_have_been_purged(const struct upload *u, const Mu__JobRow *j)
+{
+	return j->id <= u->earlier_max_id && j->end_usec < u->kept_from_usec;
+}
+
 static int send_batch(struct upload *u, struct mu_err *err)
 {
 	struct batch *b = &u->batch;
@@ -170,6 +179,10 @@ static int send_batch(struct upload *u, struct mu_err *err)
 
 		if (p->exists && p->steps >= b->item[i].steps)
 			continue;
+		if (!p->exists && may_have_been_purged(u, run->job)) {
+			u->expired += b->item[i].steps == run->n_step; /* its first chunk */
+			continue;
+		}
 		run->has_more_steps = run->more_steps = p->exists;
 		import.run[import.n_run++] = run;
 		*p = (struct presence){true, b->item[i].steps};
@@ -212,6 +225,25 @@ static int read_cluster(struct cli *c, Mu__ClusterRow *ret, struct mu_err *err)
 	return mu_require_level(ret->level, SCH_LEVEL_IMPORT, "Importing", err);
 }
 
+/* Finds the time before which retention has purged job records; 0 if it has not. */
+static int read_kept_from(struct cli *c, int64_t *ret_usec, struct mu_err *err)
+{
+	Mu__Request request = MU__REQUEST__INIT;
+	Mu__Query query = MU__QUERY__INIT;
+	Mu__Reply *reply;
+
+	query.has_what = query.has_from_usec = query.has_to_usec = 1;
+	query.what = MU__WHAT__WHAT_ACCT;
+	query.from_usec = query.to_usec = 1;
+	request.ask_case = MU__REQUEST__ASK_QUERY;
+	request.query = &query;
+	int code = cli_ask_done(c, &request, &reply, err);
+
+	if (!code && reply->answer_case == MU__REPLY__ANSWER_ROWS)
+		*ret_usec = reply->rows->kept_from_usec;
+	return code;
+}
+
 int upload_spool(struct cli *c, struct spool *s, struct upload_result *ret, struct mu_err *err)
 {
 	struct upload *u = mu_arena_alloc(&c->arena, sizeof *u);
@@ -220,9 +252,11 @@ int upload_spool(struct cli *c, struct spool *s, struct upload_result *ret, stru
 
 	*ret = (struct upload_result){0};
 	code = code ? code : muster_held_config(c, &config, err);
+	code = code ? code : read_kept_from(c, &u->kept_from_usec, err);
 	if (code)
 		return code;
 	u->cli = c;
+	u->earlier_max_id = u->cluster.imported_max_id;
 	ret->max_job_id = config->config->max_job_id ? config->config->max_job_id : UINT32_MAX;
 	progress_begin("Importing the jobs");
 	code = spool_next_job_id(s, ret->max_job_id, &u->next_job_id, err);
@@ -230,6 +264,7 @@ int upload_spool(struct cli *c, struct spool *s, struct upload_result *ret, stru
 	progress_end();
 	batch_clear(&u->batch);
 	ret->added = u->added;
+	ret->expired = u->expired;
 	ret->next_job_id = u->cluster.next_job_id;
 	ret->ids_continue = u->next_job_id != 0;
 	return code;

@@ -2,6 +2,8 @@
 #ifndef PROTO_SCHEMA_IMPORT_LIMITS_H
 #define PROTO_SCHEMA_IMPORT_LIMITS_H
 
+#include <stdint.h>
+
 enum {
 	MU_IMPORT_EVENT_BYTES = 192 << 10, /* encoded; well below the size of a log entry */
 	MU_IMPORT_EVENT_NODES = 200000,	   /* of all its runs together, each of which becomes an AllocNode */
@@ -9,5 +11,12 @@ enum {
 
 /* The number of Slurm's ".interactive" step, which only imported records have. */
 #define MU_IMPORT_STEP_INTERACTIVE 4294967290u
+
+/* When an imported run began; 0 if it never did. After a resize, Slurm makes a new record whose submit time is that of
+ * the resize, but whose start is still that of the job. Records of earlier releases have that start. */
+static inline int64_t mu_import_run_start_usec(int64_t submit_usec, int64_t start_usec)
+{
+	return start_usec && start_usec < submit_usec ? submit_usec : start_usec;
+}
 
 #endif

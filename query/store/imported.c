@@ -1,6 +1,7 @@
 /* See imported.h. */
 #include "query/store/imported.h"
 
+#include "proto/schema/import_limits.h"
 #include "proto/schema/pb.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
@@ -185,7 +186,10 @@ static int import_run(struct view_batch *b, const Mu__ImportedRun *run, uint64_t
 		if (!r.value.len)
 			break;
 		pick_job(pick_bytes(record_row(&r), PB_HistRow_job), &old);
-		if (old.submit_usec == j->submit_usec && old.start_usec == j->start_usec)
+		bool same_start = mu_import_run_start_usec(old.submit_usec, old.start_usec) ==
+				  mu_import_run_start_usec(j->submit_usec, j->start_usec);
+
+		if (old.submit_usec == j->submit_usec && same_start)
 			return add_steps(b, &r, run, &arena, err);
 		if (old.submit_usec != j->submit_usec ? old.submit_usec > j->submit_usec
 						      : old.end_usec > j->end_usec) {

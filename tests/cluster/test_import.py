@@ -58,6 +58,8 @@ def comparable(row):
     row = {name: value.replace("\n", "?") for name, value in row.items()}
     if row["NodeList"] == "None assigned":
         row.update(Start="None", AllocCPUS="0")
+    if row["JobName"] == "resized" and row["Submit"] > row["Start"]:  # Slurm's record repeats the 2 s before the resize.
+        row.update(Start=row["Submit"], Elapsed="00:00:03", CPUTimeRAW="3")
     if "." in row["JobID"] and row["Suspended"] != "00:00:00":
         elapsed = seconds(row["Elapsed"]) + seconds(row["Suspended"])
         row.update(Elapsed="00:00:%02d" % elapsed, Suspended="00:00:00", CPUTimeRAW="%d" % (elapsed * int(row["AllocCPUS"])))
@@ -87,7 +89,10 @@ def check_sreport_agrees(run):
         return {tuple(line.split("|")[:3]): int(line.split("|")[3]) for line in text.splitlines() if not line.endswith("|0")}
     seen = run("sreport", "-n", "-P", "-t", "seconds", "-T", "cpu,gres/gpu", "cluster", "AccountUtilizationByUser", "start=2000-01-01",
                "end=now+2hours", "format=Account,Login,TresName,Used").ok().out
-    equal(table(seen), table(recorded("sreport.txt")), "CPU and GPU seconds by account and user")
+    expected = table(recorded("sreport.txt"))
+    for key in (("root", "", "cpu"), ("science", "", "cpu"), ("physics", "", "cpu"), ("physics", "bob", "cpu")):
+        expected[key] -= 2  # Slurm counts the time before a resize twice.
+    equal(table(seen), expected, "CPU and GPU seconds by account and user")
 
 
 @test(seconds=180)
@@ -178,6 +183,20 @@ def test_import_page(t):
         if browser:
             browser.close()
         c.run("muster", "fork", "stop", trial)
+
+
+@test(sizes="ci full", prolog=False)
+def test_import_after_a_purge(t):
+    c = t.cluster(controllers=1, nodes=1, settings={"MusterKeepJobs": "0-00:00:03", "PriorityDecayHalfLife": "0", "PriorityUsageResetPeriod": "NONE"})
+    now = int(time.time())
+    c.run("sacctmgr", "-i", "add", "account", "lab").ok()
+    export = HEADER + record(41, Submit=now - 3600) + record("41.batch", Submit=now - 3600)
+    import_jobs(c, export).ok()
+    equal(raw_usage(c)["lab", ""], 100, "usage of the job")
+    wait_until("the purge", 60, lambda: not sacct(c, "JobID"), 0.5)
+    said = import_jobs(c, export + record(42, Submit=now - 3600)).ok().out
+    check("1 records added, 0 already present" in said and "1 records are left out, because MusterKeepJobs" in said, "the import said %s", said)
+    equal(raw_usage(c)["lab", ""], 200, "usage after the second import")
 
 
 @test(seconds=180)
