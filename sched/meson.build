@@ -35,7 +35,7 @@ sched_src = files(
     'policy/responsive.c', 'state/run_history.c', 'policy/quota_withheld.c',
     'record/answer_table.c', 'record/intern.c', 'record/merge.c', 'record/numbered.c', 'record/state.c',
     'record/job_rare.c', 'record/packed_map.c', 'record/recovery_row.c', 'record/timeline_cache.c',
-    'recurring/crontab.c', 'recurring/shared_row.c', 'recurring/trigger.c', 'recurring/trigger_watch.c',
+    'recurring/cron_access.c', 'recurring/crontab.c', 'recurring/shared_row.c', 'recurring/trigger.c', 'recurring/trigger_watch.c',
     'select/awake.c', 'select/blocks.c', 'select/choose.c', 'select/company.c', 'select/filter.c',
     'select/gpu_select.c', 'select/gpu_types.c', 'select/license_gaps.c', 'select/need.c',
     'select/place.c', 'select/share_timeline.c', 'select/sockets.c', 'select/timeline.c',

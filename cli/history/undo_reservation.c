@@ -38,7 +38,8 @@ static void warn_of_changes(struct undo *u, const struct versions *v)
 {
 	undo_warn_of_changes(
 	    u, mu_arena_printf(&u->c->arena, "reservation %s", v->name), v->was, v->left, v->is,
-	    v->left && repeats(v->left) ? "active idle_usec start_usec end_usec" : "active idle_usec");
+	    v->left && repeats(v->left) ? "active idle_usec start_usec end_usec utc_offset_sec"
+					: "active idle_usec");
 }
 
 static int64_t duration_sec(const Mu__ReservationRow *r)

@@ -36,6 +36,7 @@
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/quorum.h"
 #include "log/ctld/runtime/trace.h"
+#include "log/ctld/site/cron_access.h"
 #include "log/ctld/site/filter_pool.h"
 #include "log/ctld/site/jobcomp.h"
 #include "log/ctld/site/power.h"
@@ -434,6 +435,7 @@ void ctl_core_housekeeping(struct ctl *c)
 		ctl_due(c);
 	ctl_power_housekeeping(c);
 	ctl_time_zone_housekeeping(c);
+	ctl_cron_access_housekeeping(c);
 	ctl_triggers_housekeeping(c);
 	ctl_reservations_housekeeping(c);
 	ctl_adoption_housekeeping(c);

@@ -240,6 +240,12 @@ enum sch_level {
 	SCH_LEVEL_SHARED_GPU_PLANS = 6,
 	/* AcctGatherEnergyType=acct_gather_energy/gpu acts. */
 	SCH_LEVEL_GPU_ENERGY = 6,
+	/* A reservation of all nodes gets those that are added later. */
+	SCH_LEVEL_RESV_NEW_NODES = 6,
+	/* A reservation repeats by the leader's local time, and no longer by UTC. */
+	SCH_LEVEL_RESV_LOCAL_TIME = 6,
+	/* The leader holds a scrontab job while its owner's groups do not give access to its partition or reservation. */
+	SCH_LEVEL_CRON_ACCESS = 6,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000, SCH_LEVEL_6_FIELD = 2000 };

@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "proto/value/cron.h"
 #include "proto/value/hostlist.h"
 #include "sched/record/handlers.h"
 #include "sched/job/evolve_job.h"
@@ -10,6 +11,7 @@
 #include "sched/select/filter.h"
 #include "sched/state/account.h"
 #include "sched/state/cluster.h"
+#include "sched/recurring.h"
 #include "sched/state/digest.h"
 #include "sched/needs/features.h"
 #include "sched/state/licence.h"
@@ -550,6 +552,7 @@ static void merged(struct plan *p, const Mu__ReservationChanged *c)
 	Mu__ReservationRow from = *c->row;
 	from.n_user = from.n_account = from.n_group = from.n_gid = from.n_cores = 0;
 	from.has_deny_users = from.has_deny_accounts = from.has_id = from.has_active = from.has_idle_usec = 0;
+	from.has_utc_offset_sec = 0;
 	from.creator = NULL;
 	from.has_counts_cpus = from.counts_cpus && from.has_core_cnt;
 	sch__merge(&w->base, &from.base);
@@ -669,6 +672,7 @@ static void forget_plans(struct sch_state *st)
 static void settle(struct sch_ev *ev, struct sch_resv *r)
 {
 	struct sch_state *st = ev->st;
+	sch__resv_set_zone(st, r, sch_recurring(st)->zone);
 	sch__resv_derive(st, r);
 	set_active(st, r, r->row->start_usec <= ev->now && r->row->end_usec > ev->now);
 	move_ends(st, r);
@@ -713,15 +717,21 @@ static void replace_row(struct sch_state *st, struct sch_resv *r, const Mu__Rese
 	r->row = copy;
 }
 
-/* To the first time that is not over at NOW. */
-static void next_time(struct sch_resv *r, int64_t now)
+/* To the first time that is not over at NOW. If the clocks have changed in between, it keeps its local time. */
+static void next_time(struct sch_state *st, struct sch_resv *r, int64_t now)
 {
+	const Mu__TimeZone *zone = sch_recurring(st)->zone;
 	int64_t from, until;
+	sch__resv_set_zone(st, r, zone);
 	for (uint32_t k = 1; k < SCH_RESV_TIMES_MAX && sch__resv_time(r, now, k, &from, &until); k++) {
-		if (until <= now && k + 1 < SCH_RESV_TIMES_MAX)
+		int64_t change_usec = 0;
+		if (sch__resv_follows_zone(st, r))
+			change_usec = (mu_zone_offset_sec(zone, from / SCH_USEC) - r->row->utc_offset_sec) * SCH_USEC;
+		if (until - change_usec <= now && k + 1 < SCH_RESV_TIMES_MAX)
 			continue;
-		SCH_SET(r->row, start_usec, from);
-		SCH_SET(r->row, end_usec, until);
+		SCH_SET(r->row, start_usec, from - change_usec);
+		SCH_SET(r->row, end_usec, until - change_usec);
+		sch__resv_set_zone(st, r, zone);
 		return;
 	}
 }
@@ -775,7 +785,7 @@ static int change_reservation(struct sch_ev *ev)
 		if (!sch__resv_flag(r, repeats))
 			return mu_fail(&ev->err, MU_EINVAL,
 				       "Only a reservation that repeats can skip a time");
-		next_time(r, ev->now);
+		next_time(ev->st, r, ev->now);
 		settle(ev, r);
 		return 0;
 	}
@@ -939,7 +949,7 @@ static bool one_tick(struct sch_ev *ev, struct sch_resv *r, struct sch_resv_span
 		     w->idle_usec + w->purge_sec * SCH_USEC <= ev->now;
 	if (purge || w->end_usec <= ev->now) {
 		if (sch__resv_flag(r, repeats)) {
-			next_time(r, ev->now);
+			next_time(st, r, ev->now);
 			set_active(st, r, w->start_usec <= ev->now);
 		} else if (!r->jobs) {
 			remove_reservation(ev, r);

@@ -405,6 +405,9 @@ static void act_hold(struct sch_ev *ev, struct sch_job *j)
 	Mu__JobSpec spec = *sch__spec_open(j->spec, ev->arena);
 	if (!h->release) {
 		sch__job_rank(ev, j, 0, ev->author->operator_ ? h->by_admin : j->held_by_admin);
+		if (h->lost_access && ev->author->operator_ && j->state == JOB_PENDING)
+			sch__reason(ev->st, j, REASON_PartitionConfig,
+				    "The user is no longer in a group that may use the partition or reservation");
 		return;
 	}
 	if (j->priority)
@@ -415,6 +418,8 @@ static void act_hold(struct sch_ev *ev, struct sch_job *j)
 	if (j->run)
 		j->run->system_requeues = j->run->quick_requeues = 0;
 	sch__job_rank(ev, j, sch__priority(ev->st, j, &spec, false), false);
+	if (h->lost_access && j->state == JOB_PENDING && sch__cron_recurs(ev->st, j))
+		sch__cron_plan_again(ev, j); /* The runs that it has missed are not made up for. */
 }
 
 /* ---- requeue ---- */

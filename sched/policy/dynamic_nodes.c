@@ -134,7 +134,7 @@ static int check_unused(const struct sch_state *st, const struct sch_node *n, st
 			       "down and fenced",
 			       name);
 	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r))
-		if (mu_bits_test(&r->nodes, n->rank))
+		if (mu_bits_test(&r->nodes, n->rank) && !sch__resv_has_every_node(st, r))
 			return mu_fail(err, MU_EBUSY, "Requested nodes are busy: %s is in reservation %s",
 				       name, r->row->name);
 	return 0;

@@ -10,6 +10,7 @@
 #include "sched/recurring/shared_row.h"
 #include "sched/state/digest.h"
 #include "sched/state/queue.h"
+#include "sched/state/resv.h"
 
 enum {
 	EVENT_BYTES_MAX = 192 * 1024, /* a log entry holds 256 KiB */
@@ -37,8 +38,11 @@ static void store(struct sch_state *st, const Mu__CronTableRow *table)
 	sch__touch(st, sch__numbered_store(st, SCH_ROW_CRONTAB, table->uid, &table->base));
 }
 
-bool sch_has_crontabs(const struct sch_state *st)
+bool sch_needs_time_zone(const struct sch_state *st)
 {
+	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r))
+		if (sch__resv_follows_zone(st, r))
+			return true;
 	return sch__numbered_map(st, SCH_ROW_CRONTAB)->count > 0;
 }
 
@@ -300,6 +304,8 @@ int sch__evolve_time_zone_set(struct sch_ev *ev)
 	splice_zone(ev, ev->event->time_zone_set, &zone);
 	row.zone = &zone;
 	sch__recurring_store(ev->st, &row);
+	for (struct sch_resv *r = sch__resv_next(ev->st, NULL); r; r = sch__resv_next(ev->st, r))
+		sch__resv_set_zone(ev->st, r, &zone);
 	for (uint64_t uid = 0; mu_map_next_u64(tables, uid, &uid); uid++) {
 		size_t count = sch__crontab_pending(ev->st, (uint32_t)uid, pending);
 

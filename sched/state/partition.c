@@ -90,3 +90,14 @@ void sch__job_part_refs(struct sch_state *st, const struct sch_job *j, int sign)
 {
 	sch__part_refs(st, j, sign);
 }
+
+bool sch__part_allows_groups(const Mu__PartitionConf *conf, const Mu__Author *user)
+{
+	if (!conf->n_allow_groups || user->operator_ || user->uid == 0 ||
+	    sch__listed(conf->allow_groups, conf->n_allow_groups, user->group))
+		return true;
+	for (size_t i = 0; i < user->n_group_name; i++)
+		if (sch__listed(conf->allow_groups, conf->n_allow_groups, user->group_name[i]))
+			return true;
+	return false;
+}

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "proto/config/conf.h"
+#include "proto/value/cron.h"
 #include "proto/value/hostlist.h"
 #include "sched/state/account.h"
 #include "sched/state/digest.h"
@@ -92,19 +93,28 @@ static void derive_parts(struct sch_state *st, struct sch_resv *r)
 	}
 }
 
-/* PART_NODES follows its partition. */
-static void follow_part(struct sch_state *st, struct sch_resv *r)
+bool sch__resv_has_every_node(const struct sch_state *st, const struct sch_resv *r)
+{
+	const Mu__ReservationRow *row = r->row;
+	bool chooses = row->node_cnt || row->core_cnt || row->gres || (row->features && *row->features);
+	return sch__resv_flag(r, RESV_FLAG_ALL_NODES) && !chooses && sch__since(st, SCH_LEVEL_RESV_NEW_NODES);
+}
+
+/* PART_NODES follows its partition, and ALL_NODES the cluster. */
+static void follow_nodes(struct sch_state *st, struct sch_resv *r)
 {
 	const struct sch_part *p = sch__part(st, r->row->partition);
 	struct mu_buf list = {0};
-	if (!p || !sch__resv_flag(r, RESV_FLAG_PART_NODES))
+	bool follows_part = p && sch__resv_flag(r, RESV_FLAG_PART_NODES);
+	if (!follows_part && !sch__resv_has_every_node(st, r))
 		return;
 	const char **names = calloc(st->node_count + 1, sizeof(names[0]));
 	size_t count = 0;
 	if (!names)
 		abort();
-	for (uint32_t n = mu_bits_next(&p->nodes, 0); n != UINT32_MAX; n = mu_bits_next(&p->nodes, n + 1))
-		names[count++] = st->by_rank[n]->row->name;
+	for (uint32_t n = 0; n < st->node_count; n++)
+		if (!follows_part || mu_bits_test(&p->nodes, n))
+			names[count++] = st->by_rank[n]->row->name;
 	mu_hostlist_fold_sorted(names, count, &list);
 	free(names);
 	if (!st->loading && !sch__same(r->row->nodes, (const char *)list.data)) {
@@ -122,7 +132,7 @@ void sch__resv_derive(struct sch_state *st, struct sch_resv *r)
 	st->scratch->resvs.valid = false;
 	drop_parts(st, r);
 	mu_bits_free(&r->nodes);
-	follow_part(st, r);
+	follow_nodes(st, r);
 	if (r->row->nodes && *r->row->nodes &&
 	    mu_hostlist_expand(r->row->nodes, SCH_NODES_MAX, &arena, &names, &count, NULL))
 		count = 0;
@@ -284,11 +294,26 @@ static int64_t shift_of(const struct sch_resv *r, uint32_t k)
 		uint32_t per_week = end ? 2 : 5, weeks = k ? (k - 1) / per_week : 0;
 		days = INT64_C(7) * weeks;
 		for (uint32_t seen = weeks * per_week; seen < k;
-		     seen += is_weekend(row->start_usec + days * DAY_SEC * SCH_USEC) == end)
+		     seen += is_weekend(row->start_usec + (row->utc_offset_sec + days * DAY_SEC) * SCH_USEC) == end)
 			days++;
 		return days * DAY_SEC * SCH_USEC;
 	}
 	return k * (sch__resv_flag(r, RESV_FLAG_WEEKLY) ? 7 : 1) * DAY_SEC * SCH_USEC;
+}
+
+bool sch__resv_follows_zone(const struct sch_state *st, const struct sch_resv *r)
+{
+	return sch__since(st, SCH_LEVEL_RESV_LOCAL_TIME) && !sch__resv_flag(r, RESV_FLAG_HOURLY) &&
+	       sch__resv_flag(r, RESV_FLAG_DAILY | RESV_FLAG_WEEKLY | RESV_FLAG_WEEKDAY | RESV_FLAG_WEEKEND);
+}
+
+void sch__resv_set_zone(struct sch_state *st, struct sch_resv *r, const Mu__TimeZone *zone)
+{
+	if (!sch__resv_follows_zone(st, r))
+		return;
+	SCH_SET(r->row, utc_offset_sec, mu_zone_offset_sec(zone, r->row->start_usec / SCH_USEC));
+	st->scratch->resvs.valid = false;
+	sch__touch(st, &r->rec);
 }
 
 bool sch__resv_time(const struct sch_resv *r, int64_t now, uint32_t k, int64_t *ret_from, int64_t *ret_until)

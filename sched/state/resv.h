@@ -39,6 +39,13 @@ void sch__resv_derive(struct sch_state *st, struct sch_resv *r);
 void sch__resv_node_flags(struct sch_state *st); /* MAINT and RESERVED on nodes */
 bool sch__resv_flag(const struct sch_resv *r, uint64_t flag);
 
+/* Whether R has Nodes=ALL without a count or features, and so follows the nodes of the cluster. */
+bool sch__resv_has_every_node(const struct sch_state *st, const struct sch_resv *r);
+/* Whether R repeats at a time of day, which is local time. */
+bool sch__resv_follows_zone(const struct sch_state *st, const struct sch_resv *r);
+/* Stores the offset that ZONE, which may be NULL, has at the start of such a reservation. */
+void sch__resv_set_zone(struct sch_state *st, struct sch_resv *r, const Mu__TimeZone *zone);
+
 /* Who may use it. */
 struct sch_resv_asker {
 	const char *user;

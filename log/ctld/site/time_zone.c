@@ -95,9 +95,9 @@ void ctl_time_zone_housekeeping(struct ctl *c)
 	static uint64_t checked_term;
 	static int64_t checked_msec;
 	int64_t now_msec = ctl_mono_msec();
+	bool is_due = checked_term != c->term || now_msec - checked_msec >= CHECK_EVERY_MSEC;
 
-	if (!c->leader_ready || c->suspect || !sch_has_crontabs(c->st) ||
-	    (checked_term == c->term && now_msec - checked_msec < CHECK_EVERY_MSEC))
+	if (!c->leader_ready || c->suspect || !is_due || !sch_needs_time_zone(c->st))
 		return;
 	checked_term = c->term;
 	checked_msec = now_msec;
