@@ -48,22 +48,3 @@ int caller_level_find(struct cli *c, enum caller_level *ret, struct mu_err *err)
 	}
 	return 0;
 }
-
-bool caller_is_coordinator(struct cli *c)
-{
-	const char *name = cli_user_name(&c->arena, cli_uid());
-	struct mu_err err = {0};
-	void **rows = NULL;
-	size_t count = 0;
-
-	if (read_rows(c, MU__WHAT__WHAT_ACCOUNTS, &mu__account_row__descriptor, &rows, &count, &err))
-		return false;
-	for (size_t i = 0; i < count; i++) {
-		const Mu__AccountRow *account = rows[i];
-
-		for (size_t k = 0; k < account->n_coordinator; k++)
-			if (strcmp(account->coordinator[k], name) == 0)
-				return true;
-	}
-	return false;
-}

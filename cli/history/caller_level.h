@@ -10,7 +10,5 @@ enum caller_level { CALLER_USER, CALLER_OPERATOR, CALLER_ADMINISTRATOR, CALLER_R
 
 /* Blocks, except for root. 0 or the controller's error. */
 int caller_level_find(struct cli *c, enum caller_level *ret, struct mu_err *err);
-/* Whether an account names the caller as its coordinator. Blocks. False after an error. */
-bool caller_is_coordinator(struct cli *c);
 
 #endif

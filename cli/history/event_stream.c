@@ -149,6 +149,9 @@ static int read_page(struct event_stream *s, struct mu_err *err)
 	query.to_pos = s->to;
 	query.job = &s->job;
 	query.n_job = s->job != 0;
+	query.event_kind = (uint32_t *)s->kinds;
+	query.n_event_kind = s->kind_count;
+	query.has_without_names = query.without_names = s->without_names;
 	request.ask_case = MU__REQUEST__ASK_QUERY;
 	request.query = &query;
 	int rc = cli_ask(s->cli, &request, &reply, err);

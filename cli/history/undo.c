@@ -17,6 +17,7 @@
 #include "cli/history/undo.h"
 #include "cli/history/undo_cancel.h"
 #include "cli/history/undo_command.h"
+#include "cli/history/undo_depend.h"
 #include "cli/history/undo_jobs.h"
 #include "cli/history/undo_reservation.h"
 #include "log/client/progress.h"
@@ -396,6 +397,8 @@ static int configuration(struct undo *u, struct mu_err *err)
 		before->config->has_is_current = true; /* Settings that did not act then must not act now. */
 		r->reconfigure->file = before->file;
 		r->reconfigure->n_file = before->n_file;
+		r->reconfigure->has_undoes = true;
+		r->reconfigure->undoes = u->pos;
 		r->reconfigure->source = mu_arena_printf(&u->c->arena, "undo of @%" PRIu64, u->pos);
 		undo_put(u, r,
 			 mu_arena_printf(&u->c->arena, "restore the whole configuration of @%" PRIu64,
@@ -556,11 +559,11 @@ static int apply_step(struct undo *u, struct undo_step *step)
 {
 	struct mu_err err = {0};
 	Mu__Reply *reply = NULL;
-	int rc = undo_cancel_prepare(u, step) ? cli_ask_done(u->c, step->request, &reply, &err)
+	int rc = undo_depend_redirect(u, step) ? cli_ask_done(u->c, step->request, &reply, &err)
 					      : mu_fail(&err, MU_EDEPENDENCY, "it depends on a job that could not be restored");
 
 	if (step->restores)
-		undo_note_restored(u, step->restores, rc ? 0 : reply->job);
+		undo_note_restored(u, step->restores, rc ? 0 : reply->job, step->tasks);
 	progress_pause();
 	if (rc && step->restores)
 		cli_error(u->c, "undo: cannot restore job %u: %s", step->restores, err.text);
@@ -590,20 +593,6 @@ static int apply(struct undo *u)
 	return failed;
 }
 
-/* Only operators see changes to accounts as events, so --last passes over those of a coordinator. */
-static int find_last(struct undo *u, struct mu_err *err)
-{
-	static const char cannot[] = "coordinators cannot undo changes to accounts; revert them with sacctmgr, or ask an operator";
-	int rc = undo_find_last(u, err);
-
-	if ((rc && rc != MU_ENOENT) || u->level >= CALLER_OPERATOR || !caller_is_coordinator(u->c))
-		return rc;
-	if (rc)
-		return mu_fail(err, rc, "%s. You did nothing else in the last 24 hours that can still be undone", cannot);
-	cli_warning(u->c, "--last considers only your actions on jobs: %s", cannot);
-	return 0;
-}
-
 static int make_plan(struct undo *u, const char *position, const char *to, const char **ret_summary, struct mu_err *err)
 {
 	int rc = position ? parse_index(u, position, err) : 0;
@@ -611,7 +600,7 @@ static int make_plan(struct undo *u, const char *position, const char *to, const
 	if (!rc)
 		rc = caller_level_find(u->c, &u->level, err);
 	if (!rc && !position)
-		rc = find_last(u, err);
+		rc = undo_find_last(u, err);
 	if (!rc && to)
 		rc = muster_place(u->c, "--to", *to == '@' ? mu_arena_printf(&u->c->arena, "%.*s", (int)strcspn(to, "."), to) : to,
 				  false, &u->to_pos, err);
@@ -674,6 +663,6 @@ int muster_undo(struct cli *c, size_t count, char **words)
 	else
 		code = planned ? 0 : apply(u);
 	mu_map_clear(&u->restored);
-	mu_map_clear(&u->live_arrays);
+	undo_depend_done(u);
 	return cli_model_list_end(c, code);
 }

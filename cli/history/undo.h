@@ -14,11 +14,13 @@ struct undo_step {
 	Mu__Request *request; /* NULL: it cannot be made up for */
 	bool warning;	      /* without a request: another step overwrites this later change */
 	uint32_t restores;    /* the cancelled job or array that it submits again */
+	const char *tasks;    /* of that array */
 	char **dependency;    /* in the request; it may name such jobs */
 };
 /* The new job for a cancelled one. The tasks of an array may become several. */
 struct undo_restored {
 	uint32_t job; /* 0: the submission failed */
+	const char *tasks; /* of an array, as in --array */
 	struct undo_restored *next;
 };
 struct undo {
@@ -38,7 +40,7 @@ struct undo {
 	uint64_t to_pos;	/* --to; 0: not given */
 	bool running;		/* --running */
 	bool old_controller;	/* of release 0.1.0 */
-	struct mu_map live_arrays; /* IDs of the arrays that still have tasks in the queue */
+	struct mu_map arrays; /* ID of an array with restored tasks -> struct undo_array (undo_depend.h) */
 	struct mu_map restored; /* cancelled job -> struct undo_restored */
 };
 
@@ -56,7 +58,7 @@ void undo_warn(struct undo *u, const char *text);
  * type, whose fields SKIP (settings.h) do not count. */
 void undo_warn_of_changes(struct undo *u, const char *title, const void *before, const void *after, const void *now,
 			  const char *skip);
-void undo_note_restored(struct undo *u, uint32_t cancelled, uint32_t job);
+void undo_note_restored(struct undo *u, uint32_t cancelled, uint32_t job, const char *tasks);
 /* Adds a step that is an event of KIND; the caller gives it its body. */
 Mu__Event *undo_step_event(struct undo *u, Mu__Event__KindCase kind, const char *text);
 /* All rows of a kind before the command, after it, or now; in the arena. */

@@ -330,6 +330,14 @@ static void warn_of_associations(struct back *b, enum kind k, const char *name)
 	}
 }
 
+/* A user whom PrivateData hides from the caller has no row at any time. */
+static bool is_user_removed(struct back *b, const char *user)
+{
+	const char *key = mu_arena_printf(&b->u->c->arena, "%s %s", kinds[USER].word, user);
+
+	return mu_map_get_str(&b->rows[UNDO_AFTER], key) && !mu_map_get_str(&b->rows[UNDO_NOW], key);
+}
+
 static void take_away(struct back *b, enum kind k, const ProtobufCMessage *did)
 {
 	Mu__AccountsRemove *r = UNDO_NEW(b->u, Mu__AccountsRemove, MU__ACCOUNTS_REMOVE__INIT);
@@ -337,8 +345,7 @@ static void take_away(struct back *b, enum kind k, const ProtobufCMessage *did)
 
 	if (k == ASSOC && undo_same(((const Mu__AssocPut *)did)->user, ""))
 		return; /* It goes with its account. */
-	if (k == ASSOC && !mu_map_get_str(&b->rows[UNDO_NOW], mu_arena_printf(&b->u->c->arena, "%s %s", kinds[USER].word,
-									       ((const Mu__AssocPut *)did)->user)))
+	if (k == ASSOC && is_user_removed(b, ((const Mu__AssocPut *)did)->user))
 		return; /* It went with its user. */
 	if (k == ASSOC)
 		r->assoc = blank(b, k, did);

@@ -7,9 +7,11 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
+#include "cli/client/query_fields.h"
 #include "cli/format/array.h"
 #include "cli/history/event_stream.h"
 #include "cli/history/undo_command.h"
+#include "cli/history/undo_depend.h"
 #include "proto/schema/pb.h"
 #include "proto/value/array.h"
 #include "proto/value/depend.h"
@@ -106,11 +108,15 @@ static int find_restored(struct plan *p, struct mu_err *err)
 	Mu__Query query = MU__QUERY__INIT;
 	void **rows;
 	size_t count = 0;
+	bool any = false;
+	int rc = undo_has_restored_since(p->u, p->u->pos, &any, err);
 
+	if (rc || !any)
+		return rc;
 	query.has_what = query.has_from_usec = query.has_slim = query.slim = 1;
 	query.what = MU__WHAT__WHAT_ACCT;
 	query.from_usec = p->u->time_usec;
-	int rc = cli_query_all(p->u->c, &query, &mu__hist_row__descriptor, &rows, &count, err);
+	rc = cli_query_all(p->u->c, &query, &mu__hist_row__descriptor, &rows, &count, err);
 	for (size_t i = 0; !rc && i < count; i++) {
 		Mu__JobRow *j = ((Mu__HistRow *)rows[i])->job;
 		const char *origin = j && j->submit_pos > p->u->pos ? mu_restored_from(j->spec) : NULL;
@@ -185,7 +191,9 @@ static void add_job(struct plan *p, const Mu__JobRow *j)
 	if (again) {
 		UNDO_CANNOT(u, "job %s was already resubmitted as job %u", undo_job_label(u, j, &tasks),
 			    undo_job_family(again));
-		undo_note_restored(u, undo_job_family(j), undo_job_family(again));
+		undo_note_restored(u, undo_job_family(j), undo_job_family(again), again->spec->array);
+		if (j->array_job)
+			mu_bits_or(&undo_depend_array(u, j->array_job)->restored, &tasks);
 		return;
 	}
 	if (j->uid != cli_uid() && u->level < (j->uid ? CALLER_ADMINISTRATOR : CALLER_ROOT)) {
@@ -208,46 +216,26 @@ static void add_job(struct plan *p, const Mu__JobRow *j)
 		mu_map_put_u64(&p->groups, undo_job_family(j), g);
 	}
 	mu_bits_or(&g->tasks, &tasks);
+	if (j->array_job)
+		mu_bits_or(&undo_depend_array(u, j->array_job)->restored, &tasks);
+}
+
+static void note_remaining_tasks(struct undo *u, const Mu__JobRow *j)
+{
+	struct undo_array *array = j->array_job ? mu_map_get_u64(&u->arrays, j->array_job) : NULL;
+
+	if (!array || !j->spec || mu_job_state_ended(j->state))
+		return;
+	undo_add_row_tasks(&array->remaining, j);
+	mu_bits_andnot(&array->remaining, &array->restored);
 }
 
 /* ---- dependencies ---- */
-
-/* The items of J's dependency that were not fulfilled yet; NULL if it had none, or one alternative was. */
-static char *open_dependency(struct undo *u, const Mu__JobRow *j)
-{
-	struct mu_depends d;
-	struct mu_buf text = {0};
-
-	if (!j->spec->dependency || j->state != JOB_PENDING ||
-	    mu_depends_parse(j->spec->dependency, &u->c->arena, &d, NULL))
-		return NULL;
-	bool known = j->depend_state && strlen(j->depend_state) == d.count;
-	if (known && d.any && strchr(j->depend_state, 'f'))
-		return NULL;
-	for (size_t i = 0; i < d.count; i++) {
-		if (known && j->depend_state[i] == 'f' && d.item[i].kind != MU_DEPEND_SINGLETON)
-			continue;
-		mu_buf_str(&text, !text.len ? "" : d.any ? "?" : ",");
-		mu_depend_print(&d.item[i], &text);
-	}
-	char *ret = undo_taken(u, &text);
-	return *ret ? ret : NULL;
-}
 
 /* Whether this or an earlier run of muster undo submits the job or array ID again. */
 static bool is_restored(const struct plan *p, uint32_t id)
 {
 	return mu_map_get_u64(&p->groups, id) || mu_map_get_u64(&p->u->restored, id);
-}
-
-/* DEPENDENCY may be NULL. */
-static struct mu_depends items_of(struct undo *u, const char *dependency)
-{
-	struct mu_depends d = {0};
-
-	if (dependency && mu_depends_parse(dependency, &u->c->arena, &d, NULL))
-		d.count = 0;
-	return d;
 }
 
 static bool names_job(const struct mu_depends *d, uint32_t id)
@@ -261,45 +249,37 @@ static bool names_job(const struct mu_depends *d, uint32_t id)
 /* Whether the dependency OLD names a restored job that CURRENT does not follow yet. Both may be NULL. */
 static bool needs_redirection(struct plan *p, const char *old, const char *current)
 {
-	struct mu_depends was = items_of(p->u, old), is = items_of(p->u, current);
+	struct mu_depends was = undo_depend_items(p->u, old), is = undo_depend_items(p->u, current);
 
 	for (size_t i = 0; i < was.count; i++) {
 		const struct undo_restored *r = mu_map_get_u64(&p->u->restored, was.item[i].job);
 
+		if (undo_depend_stays(p->u, &was.item[i]))
+			continue;
 		if (mu_map_get_u64(&p->groups, was.item[i].job) || (r && !names_job(&is, r->job)))
 			return true;
 	}
 	return false;
 }
 
-bool undo_cancel_prepare(struct undo *u, struct undo_step *step)
+static void explain_hold(struct undo *u, const Mu__JobRow *j, uint32_t array)
 {
-	struct mu_buf text = {0};
-	struct mu_depends d;
-	bool possible = true;
+	UNDO_CANNOT(
+	    u,
+	    "the dependency of job %u on array %u cannot be carried over exactly, so the job will be held: "
+	    "release it when it may run",
+	    undo_job_family(j), array);
+}
 
-	if (!step->dependency || !*step->dependency ||
-	    mu_depends_parse(*step->dependency, &u->c->arena, &d, NULL))
-		return true;
-	for (size_t i = 0; i < d.count; i++) {
-		const struct undo_restored *r = mu_map_get_u64(&u->restored, d.item[i].job);
-		bool whole_array = r && !d.item[i].has_task && d.item[i].kind != MU_DEPEND_AFTERCORR;
+static void hold_dependent(struct undo *u, const Mu__JobRow *j, uint32_t array)
+{
+	Mu__JobHold *hold = UNDO_NEW(u, Mu__JobHold, MU__JOB_HOLD__INIT);
 
-		/* The old array has cancelled tasks, so afterok of it could never be fulfilled. */
-		if (whole_array && !d.any && d.item[i].kind != MU_DEPEND_AFTER &&
-		    mu_map_get_u64(&u->live_arrays, d.item[i].job))
-			mu_buf_printf(&text, "%safterany:%u", text.len ? "," : "", d.item[i].job);
-		do {
-			struct mu_depend item = d.item[i];
-
-			item.job = r ? r->job : item.job;
-			possible = possible && (!r || r->job);
-			mu_buf_str(&text, !text.len ? "" : d.any ? "?" : ",");
-			mu_depend_print(&item, &text);
-		} while (r && (r = r->next));
-	}
-	*step->dependency = undo_taken(u, &text);
-	return possible;
+	explain_hold(u, j, array);
+	hold->job = mu_arena_dup(&u->c->arena, &j->id, sizeof j->id);
+	hold->n_job = 1;
+	undo_step_event(u, MU__EVENT__KIND_JOB_HOLD, mu_arena_printf(&u->c->arena, "job %u: held", j->id))
+	    ->job_hold = hold;
 }
 
 /* Jobs that were not cancelled, but waited for one that was, wait for its restoration instead. */
@@ -310,7 +290,7 @@ static void redirect_dependents(struct plan *p, void *const *before, size_t coun
 	for (size_t i = 0; i < count; i++) {
 		const Mu__JobRow *was = before[i], *is = mu_map_get_u64(now, was->id);
 		char *dependency =
-		    was->spec && !is_restored(p, undo_job_family(was)) ? open_dependency(u, was) : NULL;
+		    was->spec && !is_restored(p, undo_job_family(was)) ? undo_depend_open(u, was) : NULL;
 
 		if (!dependency ||
 		    !needs_redirection(p, dependency, is && is->spec ? is->spec->dependency : NULL))
@@ -330,6 +310,10 @@ static void redirect_dependents(struct plan *p, void *const *before, size_t coun
 				    was->id, is->user ? is->user : "?", u->pos, u->n);
 			continue;
 		}
+		uint32_t inexact = undo_depend_inexact(u, was);
+
+		if (inexact && is->priority)
+			hold_dependent(u, was, inexact);
 		Mu__JobUpdate *update = UNDO_NEW(u, Mu__JobUpdate, MU__JOB_UPDATE__INIT);
 		update->has_job = 1;
 		update->job = was->id;
@@ -352,12 +336,15 @@ static void add_step(struct plan *p, const struct group *g)
 	Mu__Request *r = UNDO_NEW(u, Mu__Request, MU__REQUEST__INIT);
 	Mu__RestoreAsk *ask = UNDO_NEW(u, Mu__RestoreAsk, MU__RESTORE_ASK__INIT);
 	char **dependency = &ask->dependency;
+	uint32_t inexact = undo_depend_inexact(u, j);
 
+	if (inexact)
+		explain_hold(u, j, inexact);
 	ask->has_job = ask->has_hold = 1;
 	ask->job = j->id;
-	ask->hold = j->state == JOB_PENDING && !j->priority;
+	ask->hold = inexact || (j->state == JOB_PENDING && !j->priority);
 	ask->tasks = j->array_job ? (char *)undo_tasks_text(u, &g->tasks, j->array_throttle) : NULL;
-	ask->dependency = open_dependency(u, j);
+	ask->dependency = undo_depend_open(u, j);
 	r->ask_case = MU__REQUEST__ASK_RESTORE;
 	r->restore = ask;
 	if (u->old_controller) { /* It can only submit a job as the caller, who is root or SlurmUser. */
@@ -377,6 +364,17 @@ static void add_step(struct plan *p, const struct group *g)
 				 undo_job_label(u, j, &g->tasks), j->user ? j->user : "?"));
 	u->step[u->steps - 1].dependency = dependency;
 	u->step[u->steps - 1].restores = undo_job_family(j);
+	u->step[u->steps - 1].tasks = ask->tasks;
+}
+
+static int read_present_jobs(struct undo *u, void ***ret, size_t *ret_count, struct mu_err *err)
+{
+	Mu__Query query = MU__QUERY__INIT;
+
+	query.has_what = 1;
+	query.what = MU__WHAT__WHAT_JOBS;
+	cli_job_fields_add(&query, "user priority spec.dependency", &u->c->arena);
+	return cli_query_all(u->c, &query, &mu__job_row__descriptor, ret, ret_count, err);
 }
 
 int undo_cancel(struct undo *u, struct mu_err *err)
@@ -394,13 +392,13 @@ int undo_cancel(struct undo *u, struct mu_err *err)
 		return 0;
 	}
 	add_targets(&p, u->event->job_signal);
+	undo_select_signals(&later);
 	int rc = event_stream_read(&later, false, err);
 	if (!rc)
 		rc = undo_rows_at(u, UNDO_BEFORE, MU__WHAT__WHAT_JOBS, &mu__job_row__descriptor, &before,
 				  &count, err);
 	if (!rc)
-		rc = undo_rows_at(u, UNDO_NOW, MU__WHAT__WHAT_JOBS, &mu__job_row__descriptor, &present,
-				  &present_count, err);
+		rc = read_present_jobs(u, &present, &present_count, err);
 	if (!rc)
 		rc = find_restored(&p, err);
 	if (rc)
@@ -409,8 +407,6 @@ int undo_cancel(struct undo *u, struct mu_err *err)
 		Mu__JobRow *j = present[i];
 
 		mu_map_put_u64(&now, j->id, j);
-		if (j->array_job && !mu_job_state_ended(j->state))
-			mu_map_put_u64(&u->live_arrays, j->array_job, j);
 	}
 	for (size_t i = 0; i < count; i++) {
 		const Mu__JobRow *was = before[i], *is = mu_map_get_u64(&now, was->id);
@@ -420,6 +416,8 @@ int undo_cancel(struct undo *u, struct mu_err *err)
 		if (!goes_on || (was->n_array_run && mu_map_get_u64(&p.parts, was->array_job)))
 			add_job(&p, was);
 	}
+	for (size_t i = 0; i < count; i++)
+		note_remaining_tasks(u, before[i]);
 	/* In the order of submission, so that a job comes after those that it depends on. */
 	for (struct group *g = mu_map_next_u64(&p.groups, 0, &id); g;
 	     g = mu_map_next_u64(&p.groups, id + 1, &id))

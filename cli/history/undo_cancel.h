@@ -7,8 +7,5 @@
 
 /* Plans for u->event, and for the cancellations that belong to it. 0, or why rows could not be read. */
 int undo_cancel(struct undo *u, struct mu_err *err);
-/* Call before STEP is sent: puts the IDs of the jobs restored so far into its dependency. False if it depends on a
- * job whose restoration has failed. */
-bool undo_cancel_prepare(struct undo *u, struct undo_step *step);
 
 #endif

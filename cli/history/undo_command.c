@@ -8,7 +8,6 @@
 #include "cli/client/account_request.h"
 #include "cli/client/caller.h"
 #include "cli/client/people.h"
-#include "cli/history/event_stream.h"
 #include "cli/history/events.h"
 #include "log/client/restore.h"
 #include "proto/base/credential.h"
@@ -55,6 +54,39 @@ static int read_since(struct event_stream *stream, int64_t from_usec, struct mu_
 	return rc ? rc : event_stream_read(stream, false, err);
 }
 
+void undo_select_signals(struct event_stream *stream)
+{
+	static const uint32_t kind = MU__EVENT__KIND_JOB_SIGNAL;
+
+	stream->kinds = &kind;
+	stream->kind_count = 1;
+	stream->without_names = true;
+}
+
+static int note_restoration(void *found, const Mu__EventRow *row, struct mu_err *err)
+{
+	if (row->event->kind_case != MU__EVENT__KIND_SUBMITTED ||
+	    !mu_restored_from(row->event->submitted->spec))
+		return 0;
+	*(bool *)found = true;
+	return EVENT_STREAM_STOP;
+}
+
+int undo_has_restored_since(struct undo *u, uint64_t pos, bool *ret, struct mu_err *err)
+{
+	static const uint32_t kind = MU__EVENT__KIND_SUBMITTED;
+	struct event_stream stream = {.cli = u->c,
+				      .from = pos,
+				      .kinds = &kind,
+				      .kind_count = 1,
+				      .without_names = true,
+				      .event = note_restoration,
+				      .arg = ret};
+
+	*ret = false;
+	return event_stream_read(&stream, false, err);
+}
+
 /* ---- the first request of a scancel ---- */
 
 struct request {
@@ -93,6 +125,8 @@ static int find_first_cancellation(struct undo *u, struct mu_err *err)
 		struct look_back l = {.uid = u->event->author->uid, .target = first, .first = first};
 		struct event_stream stream = {
 		    .cli = u->c, .to = first.pos, .event = take_cancellation, .arg = &l};
+
+		undo_select_signals(&stream);
 		int rc = read_since(&stream, first.time_usec - NEXT_PART_USEC, err);
 
 		if (rc)
@@ -289,24 +323,23 @@ int undo_find_command(struct undo *u, struct mu_err *err)
 
 /* ---- the last action ---- */
 
-/* --last must not pass over an action that undo refuses: it would revert an older one instead. */
+/* --last must not pass over an action that undo refuses: it would revert an older one instead. Submissions are no
+ * actions, but show that a cancellation was undone. They must come last. */
+static const uint32_t kinds_read[] = {
+    MU__EVENT__KIND_NODE_UPDATE,      MU__EVENT__KIND_PARTITION_UPDATE, MU__EVENT__KIND_CONFIG_SET,
+    MU__EVENT__KIND_ACCOUNTS_CHANGED, MU__EVENT__KIND_JOB_UPDATE,	MU__EVENT__KIND_RESERVATION_CHANGED,
+    MU__EVENT__KIND_JOB_HOLD,	      MU__EVENT__KIND_JOB_TOP,		MU__EVENT__KIND_JOB_REQUEUE,
+    MU__EVENT__KIND_JOB_SUSPEND,      MU__EVENT__KIND_JOB_SIGNAL,	MU__EVENT__KIND_SUBMITTED};
+enum { ACTION_KINDS = sizeof kinds_read / sizeof *kinds_read - 1 };
+
 static bool is_action(const Mu__Event *e)
 {
-	switch (e->kind_case) {
-	case MU__EVENT__KIND_NODE_UPDATE:
-	case MU__EVENT__KIND_PARTITION_UPDATE:
-	case MU__EVENT__KIND_CONFIG_SET:
-	case MU__EVENT__KIND_ACCOUNTS_CHANGED:
-	case MU__EVENT__KIND_JOB_UPDATE:
-	case MU__EVENT__KIND_RESERVATION_CHANGED:
-	case MU__EVENT__KIND_JOB_HOLD:
-	case MU__EVENT__KIND_JOB_TOP:
-	case MU__EVENT__KIND_JOB_REQUEUE:
-	case MU__EVENT__KIND_JOB_SUSPEND:
-		return true;
-	default:
+	if (e->kind_case == MU__EVENT__KIND_JOB_SIGNAL)
 		return undo_is_cancellation(e);
-	}
+	for (size_t i = 0; i < ACTION_KINDS; i++)
+		if (kinds_read[i] == e->kind_case)
+			return true;
+	return false;
 }
 
 struct action {
@@ -321,8 +354,9 @@ struct action {
 struct actions {
 	struct mu_arena arena;
 	struct action *latest;
-	struct mu_map by_pos;	 /* position -> struct action */
-	struct mu_map cancelled; /* job or array ID -> the latest struct action that cancelled it */
+	uint64_t first_cancellation_pos; /* 0: there is none */
+	struct mu_map by_pos;		 /* position -> struct action */
+	struct mu_map cancelled;	 /* job or array ID -> the latest struct action that cancelled it */
 };
 
 static void actions_done(struct actions *a)
@@ -330,6 +364,7 @@ static void actions_done(struct actions *a)
 	mu_map_clear(&a->by_pos);
 	mu_map_clear(&a->cancelled);
 	mu_arena_free(&a->arena);
+	*a = (struct actions){0};
 }
 
 /* The action that E reverts, or NULL. */
@@ -365,17 +400,40 @@ static int take_own_action(void *arg, const Mu__EventRow *row, struct mu_err *er
 		return mu_fail(err, MU_EPROTO, "the event at @%" PRIu64 " is too large", row->pos);
 	all->latest = mu_arena_dup(&all->arena, &a, sizeof a);
 	mu_map_put_u64(&all->by_pos, row->pos, all->latest);
+	if (undo_is_cancellation(e) && !all->first_cancellation_pos)
+		all->first_cancellation_pos = row->pos;
 	for (size_t i = 0; undo_is_cancellation(e) && i < row->n_job; i++)
 		mu_map_put_u64(&all->cancelled, undo_job_family(row->job[i]), all->latest);
 	return 0;
+}
+
+/* Reading submissions and the jobs of each cancellation is costly, and matters only if some job was restored. */
+static int read_actions(struct undo *u, int64_t from_usec, struct actions *all, struct mu_err *err)
+{
+	struct event_stream stream = {.cli = u->c,
+				      .kinds = kinds_read,
+				      .kind_count = ACTION_KINDS,
+				      .without_names = true,
+				      .event = take_own_action,
+				      .arg = all};
+	bool has_restored = false;
+	int rc = read_since(&stream, from_usec, err);
+
+	if (!rc && all->first_cancellation_pos)
+		rc = undo_has_restored_since(u, all->first_cancellation_pos, &has_restored, err);
+	if (rc || !has_restored)
+		return rc;
+	actions_done(all);
+	stream.kind_count++;
+	stream.without_names = false;
+	return read_since(&stream, from_usec, err);
 }
 
 /* Selects the latest command that began at FROM_USEC or later and was not undone. Leaves u->pos if there is none. */
 static int find_last_since(struct undo *u, int64_t from_usec, struct mu_err *err)
 {
 	MU_CLEANUP(actions_done) struct actions all = {0};
-	struct event_stream stream = {.cli = u->c, .event = take_own_action, .arg = &all};
-	int rc = read_since(&stream, from_usec, err);
+	int rc = read_actions(u, from_usec, &all, err);
 
 	for (const struct action *a = all.latest; a && !rc;) {
 		struct undo command = {

@@ -3,6 +3,7 @@
 #ifndef CLI_HISTORY_UNDO_COMMAND_H
 #define CLI_HISTORY_UNDO_COMMAND_H
 
+#include "cli/history/event_stream.h"
 #include "cli/history/undo.h"
 
 /* Requests that follow each other within this time may be those of one command, or of one loop in a shell. */
@@ -14,6 +15,11 @@ bool undo_is_cancellation(const Mu__Event *event);
 int64_t undo_command_gap_usec(const Mu__JobSignal *last);
 /* Whether one scancel sent NEXT after LAST. For requests that scancel did not mark, this is a guess. */
 bool undo_continues_command(const Mu__JobSignal *last, const Mu__JobSignal *next);
+
+/* Limits STREAM to the requests that signal or cancel jobs, without the names of the jobs. */
+void undo_select_signals(struct event_stream *stream);
+/* Finds out whether muster undo has submitted a job again since the position POS, as far as the caller may see. */
+int undo_has_restored_since(struct undo *u, uint64_t pos, bool *ret, struct mu_err *err);
 
 /* Takes the event in u->pos, u->n, u->time_usec and u->event, moves these to the first event of its command, and fills
  * u->events and u->last_pos. For a cancellation, the caller must then read u->event again. */

@@ -59,9 +59,9 @@ void undo_warn_of_changes(struct undo *u, const char *title, const void *before,
 	}
 }
 
-void undo_note_restored(struct undo *u, uint32_t cancelled, uint32_t job)
+void undo_note_restored(struct undo *u, uint32_t cancelled, uint32_t job, const char *tasks)
 {
-	struct undo_restored note = {job, mu_map_get_u64(&u->restored, cancelled)};
+	struct undo_restored note = {job, tasks, mu_map_get_u64(&u->restored, cancelled)};
 
 	if (!note.next || note.next->job != job)
 		mu_map_put_u64(&u->restored, cancelled, mu_arena_dup(&u->c->arena, &note, sizeof note));

@@ -11,6 +11,8 @@
 /* The controller sets this variable to its process ID, and passes two descriptors beyond the standard ones. Standard
  * input holds the packed configuration of --conf. */
 #define ANALYSIS_PARENT_VARIABLE "MUSTER_ANALYSIS_PARENT"
+/* If the caller is no operator but a coordinator, this variable has that user's name. */
+#define ANALYSIS_COORDINATOR_VARIABLE "MUSTER_ANALYSIS_COORDINATOR"
 enum { ANALYSIS_FD_PICTURE = 3, ANALYSIS_FD_PROGRESS = 4, ANALYSIS_FDS = 5 };
 
 bool analysis_is_child(void);

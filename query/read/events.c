@@ -70,12 +70,17 @@ static uint32_t family_of(const Mu__JobRow *j)
 	return j->array_job ? j->array_job : j->het_job ? j->het_job : j->id;
 }
 
+static bool is_callers(const struct reader *r, const Mu__JobRow *j)
+{
+	return j->uid == r->a->caller->uid || query_coordinates(&r->a->rights, j->account);
+}
+
 /* True if the caller gets what the event says of job ID, whose names then go with the event. */
 static bool keep_job(struct reader *r, uint32_t id)
 {
 	Mu__JobRow *j = find_job(r, id);
 	bool namesake = j && r->chosen && (id == r->chosen->id || family_of(j) == family_of(r->chosen));
-	bool shown = r->a->caller->operator||(j && (j->uid == r->a->caller->uid || namesake));
+	bool shown = r->a->caller->operator||(j && (is_callers(r, j) || namesake));
 
 	if (namesake && j->id_cycle != r->chosen->id_cycle)
 		return false; /* An earlier job with the same ID. */
@@ -206,8 +211,21 @@ static bool keep_own(struct reader *r, Mu__EventRow *row)
 	return keep_for_operators(r, row) || row->event->author->uid == r->a->caller->uid;
 }
 
+static bool keep_accounts(struct reader *r, Mu__EventRow *row)
+{
+	return keep_own(r, row) || query_coordinates_changes(&r->a->rights, row->event->accounts_changed);
+}
+
+/* Looking jobs up is most of the work. It is needless if the caller gets the whole event, and wants no names. */
+static bool needs_no_jobs(struct reader *r, Mu__EventRow *row)
+{
+	return r->a->query->without_names && keep_own(r, row);
+}
+
 static bool keep_jobs(struct reader *r, Mu__EventRow *row)
 {
+	if (needs_no_jobs(r, row))
+		return true;
 	struct mu_event_jobs jobs = mu_event_jobs(row->event);
 	size_t kept = keep_ids(r, jobs.job, &jobs.n_job) + keep_items(r, jobs.some, &jobs.n_some);
 
@@ -251,7 +269,9 @@ static bool keep_submission(struct reader *r, Mu__EventRow *row)
 		s->n_resolved = 0;
 		s->token = own ? s->token : NULL;
 	}
-	if (!own && !(r->chosen && r->chosen->submit_pos == row->pos))
+	if (needs_no_jobs(r, row))
+		return true;
+	if (!own && !r->a->rights.coordinated.count && !(r->chosen && r->chosen->submit_pos == row->pos))
 		return false;
 	if (!row->code)
 		row->submitted = s->moved ? s->moved->job : submitted_job(r, row->pos, uid);
@@ -371,6 +391,16 @@ static int add_event(struct reader *r, const struct view_archived *entry, uint32
 	return 0;
 }
 
+static bool is_wanted_kind(const Mu__Query *query, const struct mu_buf *event)
+{
+	struct face face;
+
+	if (!query->n_event_kind)
+		return true;
+	view__moment_event_face((struct mu_view){event->data, event->len}, &face);
+	return answer_any_number(query->event_kind, query->n_event_kind, face.kind);
+}
+
 static int add_entry(struct reader *r, uint64_t pos)
 {
 	MU_CLEANUP(view__archived_done) struct view_archived entry = {0};
@@ -386,7 +416,7 @@ static int add_entry(struct reader *r, uint64_t pos)
 			continue;
 		mu_buf_reset(&bytes);
 		code = view__archived_part(r->a->source.v, &entry, n, &kind, &bytes, r->a->err);
-		if (code == 0)
+		if (code == 0 && is_wanted_kind(r->a->query, &bytes))
 			code = add_event(r, &entry, n, &bytes);
 		else if (code == MU_ENOENT) /* purged */
 			code = 0;

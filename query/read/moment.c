@@ -352,6 +352,28 @@ static bool wants_act(const struct answer *a, const Mu__Moment *m)
 	return yes;
 }
 
+/* A coordinator gets the own actions, and the changes to the own accounts. */
+static bool coordinator_sees_act(const struct answer *a, const Mu__Moment *m)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+
+	if (m->has_uid && m->uid == a->caller->uid)
+		return true;
+	if (m->event != PB_Event_accounts_changed || m->code || !m->has_body)
+		return false;
+	const Mu__Event *e = (Mu__Event *)mu_pb_unpack(&mu__event__descriptor, m->body.data, m->body.len, &arena);
+
+	return e && e->kind_case == MU__EVENT__KIND_ACCOUNTS_CHANGED &&
+	       query_coordinates_changes(&a->rights, e->accounts_changed);
+}
+
+static bool is_listed_act(const struct answer *a, const Mu__Moment *m)
+{
+	if (a->query->accounting_only)
+		return m->event == PB_Event_accounts_changed && !m->code;
+	return a->caller->operator|| coordinator_sees_act(a, m);
+}
+
 int answer_acts(struct answer *a)
 {
 	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
@@ -359,9 +381,10 @@ int answer_acts(struct answer *a)
 	uint8_t from[ACT_KEY_BYTES] = {VIEW_ACT_INDEX}, to[9] = {VIEW_ACT_INDEX};
 	int code = 0;
 
-	if (!a->caller->operator && !q->accounting_only)
-		return mu_fail(a->err, MU_EPERM, "only operators can list administrative actions");
-	if (answer_hides(a, VIEW_PRIVATE_ACCOUNTS | VIEW_PRIVATE_USERS | VIEW_PRIVATE_JOBS | VIEW_PRIVATE_USAGE))
+	if (!a->caller->operator && !q->accounting_only && !a->rights.coordinated.count)
+		return mu_fail(a->err, MU_EPERM, "only operators and coordinators can list administrative actions");
+	if (q->accounting_only &&
+	    answer_hides(a, VIEW_PRIVATE_ACCOUNTS | VIEW_PRIVATE_USERS | VIEW_PRIVATE_JOBS | VIEW_PRIVATE_USAGE))
 		return mu_fail(a->err, MU_EPERM, "with PrivateData, only operators can list transactions");
 	mu_put_be64(from + 1, q->from_usec > 0 ? (uint64_t)q->from_usec : 0);
 	mu_put_be64(to + 1, q->to_usec > 0 ? (uint64_t)q->to_usec + 1 : UINT64_MAX);
@@ -384,7 +407,7 @@ int answer_acts(struct answer *a)
 		m->pos = mu_get_be64(key.data + 9);
 		m->part = mu_get_be32(key.data + 17);
 		code = act_event(a, m);
-		if (code == 0 && (!q->accounting_only || (m->event == PB_Event_accounts_changed && !m->code)))
+		if (code == 0 && is_listed_act(a, m))
 			code = add_message(a, &m->base, key.data, key.len);
 	}
 	return code ? code : view__scan_end(&scan, "reading administrative actions", a->err);

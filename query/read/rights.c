@@ -98,7 +98,9 @@ static int load(struct source *now, const Mu__Query *query, struct loader *l, st
 		r->hidden = 0;
 		r->hides_wckeys = false;
 	}
-	if (!r->hidden)
+	bool is_history = query->what == MU__WHAT__WHAT_EVENTS || query->what == MU__WHAT__WHAT_ACTS;
+
+	if (r->caller.operator||(!r->hidden && !is_history))
 		return 0;
 	code = source_each(now, SCH_ROW_ACCOUNT, all, all, note_coordinated, l, err);
 	if (!code && (r->coordinated.count || l->led_by_users.count || needs_memberships(query)))
@@ -148,6 +150,15 @@ int query_rights_load(struct view *v, const struct live *preview, const Mu__Quer
 	return code;
 }
 
+int query_rights_load_coordinated(struct view *v, const struct query_caller *caller, struct mu_arena *arena,
+				  struct query_rights *ret, struct mu_err *err)
+{
+	Mu__Query query = MU__QUERY__INIT;
+
+	query.what = MU__WHAT__WHAT_ACTS;
+	return query_rights_load(v, NULL, &query, caller, arena, ret, err);
+}
+
 void query_rights_done(struct query_rights *r)
 {
 	mu_map_clear(&r->coordinated);
@@ -173,6 +184,41 @@ bool query_account_within(const struct query_rights *r, const char *account, con
 		account = parent_of(r, account);
 	}
 	return false;
+}
+
+/* NULL if CHANGE is not about one account. */
+static const char *account_of_change(const Mu__AccountsChange *change)
+{
+	switch (change->kind_case) {
+	case MU__ACCOUNTS_CHANGE__KIND_ACCOUNT:
+		return change->account->name;
+	case MU__ACCOUNTS_CHANGE__KIND_ASSOC:
+		return change->assoc->account;
+	case MU__ACCOUNTS_CHANGE__KIND_REMOVE:
+		return change->remove->assoc ? change->remove->assoc->account : change->remove->account;
+	default:
+		return NULL;
+	}
+}
+
+/* sacctmgr creates a user together with the first association. */
+static bool is_new_user(const Mu__AccountsChange *change)
+{
+	return change->kind_case == MU__ACCOUNTS_CHANGE__KIND_USER && change->user->create;
+}
+
+bool query_coordinates_changes(const struct query_rights *r, const Mu__AccountsChanged *changed)
+{
+	bool any = false;
+
+	for (size_t i = 0; i < changed->n_change; i++) {
+		if (is_new_user(changed->change[i]))
+			continue;
+		if (!query_coordinates(r, account_of_change(changed->change[i])))
+			return false;
+		any = true;
+	}
+	return any;
 }
 
 bool query_sees_job(const struct query_rights *r, uint32_t uid, struct mu_view account)

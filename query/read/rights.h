@@ -24,6 +24,9 @@ struct query_rights {
 int query_rights_load(struct view *v, const struct live *preview, const Mu__Query *query,
 		      const struct query_caller *caller, struct mu_arena *arena, struct query_rights *ret,
 		      struct mu_err *err);
+/* The same with the accounts that CALLER coordinates, unless CALLER is an operator. */
+int query_rights_load_coordinated(struct view *v, const struct query_caller *caller, struct mu_arena *arena,
+				  struct query_rights *ret, struct mu_err *err);
 void query_rights_done(struct query_rights *r);
 
 /* USER and ACCOUNT may be NULL in the following. An association without a user is its account's own. */
@@ -31,6 +34,8 @@ bool query_is_caller(const struct query_rights *r, const char *user);
 bool query_coordinates(const struct query_rights *r, const char *account);
 /* Is ACCOUNT the same as ANCESTOR, or below it? */
 bool query_account_within(const struct query_rights *r, const char *account, const char *ancestor);
+/* Whether each of the changes concerns an account that the caller coordinates, or a user's place in one. */
+bool query_coordinates_changes(const struct query_rights *r, const Mu__AccountsChanged *changed);
 bool query_sees_job(const struct query_rights *r, uint32_t uid, struct mu_view account);
 bool query_sees_account(const struct query_rights *r, const char *account);
 bool query_sees_association(const struct query_rights *r, const char *account, const char *user);

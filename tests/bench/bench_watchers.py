@@ -153,3 +153,17 @@ def bench_watchers(bench):
     seconds = bench.sized(6, 10, 60)
     watch(bench, commands, fifo, idle, seconds)
     overload(bench, cluster, commands, fifo, idle, seconds)
+
+
+def bench_undo_plan(bench):
+    cluster = bench.cluster(nodes=1)
+    commands = benchlib.Commands.of(cluster)
+    count = bench.sized(3000, 30000, 30000)
+    queue_jobs(commands, count)
+    commands.run("scancel", "-u", "root")
+    wait_until("the cancellation", 120, lambda: not commands.lines("squeue", "-h", "-o", "%i"))
+    planned = sum(line.startswith("would:") for line in commands.lines("muster", "undo", "--last", "--plan"))
+    check(planned == count, "the plan restores %d of %d jobs", planned, count)
+    before = cpu_nanoseconds(cluster)
+    seconds = commands.median_seconds(5, "muster", "undo", "--last", "--plan")
+    bench.row("undo --plan of %d cancelled jobs" % count, seconds, "s", controllers_cpu_s=(cpu_nanoseconds(cluster) - before) / 5e9, target=1)

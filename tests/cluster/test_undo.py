@@ -1,4 +1,6 @@
 """muster undo restores a whole command within the caller's rights, and names the rest."""
+import json
+import os
 import re
 
 from harness import USER, check, equal, test
@@ -130,16 +132,94 @@ def test_undo_tells_cancellations_apart(t):
 
 
 @test(prolog=False)
-def test_undo_by_a_coordinator(t):
-    """They cannot see their changes to accounts as events, so undo says that it leaves those out."""
+def test_undo_of_a_configuration_is_marked(t):
     c = t.cluster(controllers=1, nodes=1)
-    for change in ("add account dept QuotaTRES=cpu=4", "add account team Parent=dept", "add user %s Account=dept" % USER,
-                   "add coordinator Account=dept Names=" + USER):
+    c.run("scontrol", "update", "nodename=n1", "comment=older").ok()
+    with open(os.path.join(c.dir, "muster.conf"), "a") as f:
+        f.write("MaxArraySize=77\n")
+    c.run("scontrol", "reconfigure").ok()
+    place = undo_last(c).split(".")[0]
+    has(c.run("muster", "audit", "acts").ok().out.splitlines()[-1], "MaxArraySize: 77", "(undo of %s)" % place)
+    has(undo_last(c), "done: node n1: Comment")
+    check("= 77" not in c.run("scontrol", "show", "config").ok().out, "the undo itself was undone")
+
+
+@test(prolog=False)
+def test_undo_of_part_of_an_array(t):
+    """Task 1 stays in the old array and fails there. Only the jobs that do not need it may run."""
+    c = t.cluster(controllers=1, nodes=1)
+    array = c.sbatch("-H", "-a0-3", "--wrap", 'test "$SLURM_ARRAY_TASK_ID" != 1')
+    needs = {"afterok:%d": False, "afterany:%d": True, "afterok:%d_0": True, "afterok:%d_2": True, "afterok:%d_1": False}
+    jobs = {c.sbatch("-d", dependency % array, "--wrap", "echo ran"): runs for dependency, runs in needs.items()}
+    unclear = c.sbatch("-d", "afternotok:%d" % array, "--wrap", "true")
+    c.run("scancel", "%d_[2-3]" % array).ok()
+    said = undo_last(c)
+    has(said, "cannot: the dependency of job %d on array %d" % (unclear, array))
+    c.run("scontrol", "release", array, re.search(r"new job id (\d+)", said)[1]).ok()
+    for job, runs in jobs.items():
+        if runs:
+            c.wait_ended(job)
+            equal(c.read(os.path.join(c.home, "slurm-%d.out" % job)), "ran\n", "output of job %d" % job)
+    for job in [job for job, runs in jobs.items() if not runs]:
+        equal(c.run("squeue", "-hj", job, "-o", "%r").ok().out, "DependencyNeverSatisfied\n", "reason of job %d" % job)
+    equal(c.run("squeue", "-hj", unclear, "-o", "%r").ok().out, "JobHeldUser\n", "reason of the job with afternotok")
+    c.run("scancel", "-u", "root").ok()
+
+
+def coordinated_cluster(t, private):
+    """USER coordinates dept, which has the account team with OTHER. The account secret is somebody else's."""
+    c = t.cluster(controllers=1, nodes=1, settings={"PrivateData": private, "AccountingStorageEnforce": "associations,limits"})
+    for change in ("add account dept QuotaTRES=cpu=4", "add account team Parent=dept", "add account secret", "add user %s Account=dept" % USER,
+                   "add user %s Account=team,secret" % OTHER, "add coordinator Account=dept Names=" + USER):
         c.run("sacctmgr", "-i", *change.split()).ok()
-    c.run("sacctmgr", "-i", "modify", "account", "team", "set", "QuotaTRES=cpu=1", user=USER).ok()
-    cannot = "coordinators cannot undo changes to accounts"
-    c.run("muster", "undo", "--last", "--plan", user=USER).refused(cannot, "an operator")
-    check(cannot not in c.run("muster", "undo", "--last", "--plan", user=OTHER).refused("you did nothing").err, "a user is a coordinator")
-    c.run("scancel", c.sbatch("-H", "--wrap", "true", user=USER), user=USER).ok()
-    c.run("sacctmgr", "-i", "modify", "account", "team", "set", "QuotaTRES=cpu=2", user=USER).ok()
-    check(cannot in c.run("muster", "undo", "--last", "--plan", user=USER).ok().err, "the older action is chosen without a word")
+    return c
+
+
+@test(prolog=False)
+def test_history_of_a_coordinator(t):
+    c = coordinated_cluster(t, "accounts,users,jobs,usage")
+
+    def team():
+        return c.run("sacctmgr", "-nP", "show", "assoc", "account=team", "format=user,maxjobs,quotatres").ok().out
+    was = team()
+    for change in ("modify account team set QuotaTRES=cpu=1", "add user %s Account=team" % USER, "modify user %s account=team set MaxJobs=2" % OTHER):
+        c.run("sacctmgr", "-i", *change.split(), user=USER).ok()
+        check(team() != was, "%s changed nothing", change)
+        undo_last(c, user=USER)
+        equal(team(), was, "after the undo of " + change)
+    own = c.sbatch("--begin=now+1day", "-A", "team", "-J", "of-team", "--wrap", "true", user=OTHER)
+    c.sbatch("-H", "-A", "secret", "-J", "of-secret", "--wrap", "true", user=OTHER)
+    c.run("scontrol", "hold", own, user=USER).ok()
+    undo_last(c, user=USER)
+    equal(c.run("squeue", "-hj", own, "-o", "%r").ok().out, "BeginTime\n", "after the undo of a hold")
+    c.run("sacctmgr", "-i", "modify", "account", "team", "set", "MaxJobs=71").ok()
+    c.run("sacctmgr", "-i", "modify", "account", "secret", "set", "MaxJobs=72").ok()
+    c.run("sacctmgr", "-i", "modify", "account", "team,secret", "set", "MaxJobs=73").ok()
+    c.run("scancel", "-u", OTHER).ok()
+    events, acts = (c.run("muster", *words, user=USER).ok().out for words in (("events", "--from", "@1"), ("audit", "acts")))
+    has(events, "of-team", "MaxJobs=71", "cpu=1")
+    has(acts, "MaxJobs=71", "cpu=1", "(undo of @")
+    check("secret" not in events + acts, "another account is shown: %s", events + acts)
+    check("MaxJobs=71" not in c.run("muster", "events", "--from", "@1", user=OTHER).ok().out, "a member sees the changes to the account")
+    c.run("muster", "audit", "acts", user=OTHER).refused("only operators and coordinators")
+
+
+@test(prolog=False)
+def test_whatif_of_a_coordinator(t):
+    c = coordinated_cluster(t, "jobs")
+    jobs = [c.sbatch("-A", account, "--wrap", "sleep 1", user=OTHER) for account in ("team", "team", "secret")]
+    for job in jobs:
+        c.wait_ended(job)
+
+    def whatif(*words, user=USER):
+        return c.run("muster", "whatif", "--from", "-1hour", "--replays", "0", *words, user=user)
+    report = whatif("--jobs", "--set", "account:team:GrpJobs=1").ok().out
+    equal([job["job_id"] for job in json.loads(report)["jobs"]], jobs[:2], "the jobs of the report")
+    check("secret" not in report, "another account is named: %s", report)
+    first, second = (job["what_if"] for job in json.loads(report)["jobs"])
+    check(second["start_usec"] >= first["end_usec"] > 0, "the limit had no effect: %s", report)
+    for setting in ("account:secret:GrpJobs=1", "qos:normal:MaxJobsPU=1", "PriorityWeightAge=1"):
+        whatif("--set", setting).refused("a coordinator can change only an own account")
+    whatif("--add-nodes", "x1").refused("only operators")
+    whatif(user=OTHER).refused("only operators")
+    c.run("muster", "replay", user=USER).refused("only operators")

@@ -22,6 +22,7 @@
 #include "log/shared/analysis_child.h"
 #include "proto/schema/pb.h"
 #include "query/read/admin_level.h"
+#include "query/read/rights.h"
 
 enum {
 	RUNS_MAX = 2,
@@ -35,7 +36,8 @@ enum {
 struct run {
 	uint64_t id; /* 0: the slot is free */
 	uint32_t uid;
-	uint8_t nonce[16]; /* of the request that started it */
+	const char *coordinator; /* the user's name; NULL for an operator */
+	uint8_t nonce[16];	 /* of the request that started it */
 	struct mu_arena arena;
 	char **argv;
 	int fd[ANALYSIS_FDS];
@@ -127,9 +129,11 @@ static int spawn(struct run *r, pid_t *ret)
 
 	while (environ[count])
 		count++;
-	char **env = mu_arena_alloc(&r->arena, (count + 3) * sizeof *env);
+	char **env = mu_arena_alloc(&r->arena, (count + 4) * sizeof *env);
 	env[n++] = mu_arena_printf(&r->arena, PROGRESS_FD_VARIABLE "=%d", ANALYSIS_FD_PROGRESS);
 	env[n++] = mu_arena_printf(&r->arena, ANALYSIS_PARENT_VARIABLE "=%d", (int)getpid());
+	if (r->coordinator)
+		env[n++] = mu_arena_printf(&r->arena, ANALYSIS_COORDINATOR_VARIABLE "=%s", r->coordinator);
 	memcpy(env + n, environ, count * sizeof *env);
 	/* A session would be a scheduling group of its own, in which the nice value has no effect. */
 	struct spawn s = {.argv = r->argv, .env = env, .isolation = SPAWN_GROUP};
@@ -208,11 +212,12 @@ static void *watch(void *arg)
 
 /* ---- requests, under the lock ---- */
 
-static int start(struct ctl *c, struct ctl_req *req, struct run **ret, struct mu_err *err)
+static int start(struct ctl *c, struct ctl_req *req, bool is_operator, struct run **ret, struct mu_err *err)
 {
 	const Mu__AnalysisAsk *ask = req->request->analysis;
 	const Mu__RequestId *id = req->request->id;
 	bool has_nonce = id && id->nonce.len == sizeof runs->nonce;
+	bool has_coordinator = false;
 	struct run *r = NULL;
 	pthread_t thread;
 
@@ -222,12 +227,20 @@ static int start(struct ctl *c, struct ctl_req *req, struct run **ret, struct mu
 		    !memcmp(slot->nonce, id->nonce.data, sizeof slot->nonce))
 			return 0; /* a repeated request */
 		r = slot->id ? r : slot;
+		has_coordinator = has_coordinator || (slot->coordinator && !slot->released);
 	}
+	if (has_coordinator && !is_operator) /* Operators keep a slot. */
+		return mu_fail(err, MU_ELIMIT,
+			       "Controller %s already runs an analysis for a coordinator; try again when it "
+			       "has finished",
+			       c->opt.name);
 	if (!r)
 		return mu_fail(err, MU_ELIMIT,
 			       "Controller %s already runs %d analyses; try again when one has finished",
 			       c->opt.name, RUNS_MAX);
 	*r = (struct run){.uid = req->author->uid, .asked_msec = ctl_mono_msec()};
+	if (!is_operator)
+		r->coordinator = mu_arena_strdup(&r->arena, req->author->user);
 	if (has_nonce)
 		memcpy(r->nonce, id->nonce.data, sizeof r->nonce);
 	if (getrandom(&r->id, sizeof r->id, 0) != sizeof r->id)
@@ -300,6 +313,15 @@ static int find(const struct ctl_req *req, struct run **ret, struct mu_err *err)
 	return mu_fail(err, MU_ENOENT, "The controller no longer has this analysis; run the command again");
 }
 
+static bool is_coordinator(struct ctl *c, struct ctl_req *req, const struct query_caller *caller)
+{
+	MU_CLEANUP(query_rights_done) struct query_rights rights = {0};
+	struct mu_err err = {0};
+
+	return !query_rights_load_coordinated(c->view, caller, &req->arena, &rights, &err) &&
+	       rights.coordinated.count;
+}
+
 void ctl_analysis(struct ctl *c, void *arg)
 {
 	struct ctl_req *req = arg;
@@ -308,15 +330,18 @@ void ctl_analysis(struct ctl *c, void *arg)
 	Mu__Reply reply = MU__REPLY__INIT;
 	struct mu_err err = {0};
 	struct run *r;
+	const char *verb = req->request->analysis->verb;
+	bool is_operator = query_admin_level(c->view, &caller) >= QUERY_OPERATOR;
 
-	if (query_admin_level(c->view, &caller) < QUERY_OPERATOR) {
+	/* A request without a verb finds only the caller's own analysis. */
+	if (verb && !is_operator && !(strcmp(verb, "whatif") == 0 && is_coordinator(c, req, &caller))) {
 		ctl_req_fail(c, req, MU_EPERM,
 			     "Access/permission denied: only operators and administrators can analyze the "
-			     "cluster's history");
+			     "cluster's history; coordinators can run whatif for their accounts");
 		return;
 	}
 	pthread_mutex_lock(&lock);
-	int code = req->request->analysis->verb ? start(c, req, &r, &err) : find(req, &r, &err);
+	int code = verb ? start(c, req, is_operator, &r, &err) : find(req, &r, &err);
 	if (!code)
 		report(r, req, &answer);
 	pthread_mutex_unlock(&lock);

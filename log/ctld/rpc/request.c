@@ -689,6 +689,8 @@ static void lead_reconfigure(struct ctl *c, struct ctl_req *req, Mu__Event *even
 	keep_ignored_settings(c, req, set.config);
 	event->kind_case = MU__EVENT__KIND_CONFIG_SET;
 	event->config_set = &set;
+	event->has_undoes = ask->has_undoes;
+	event->undoes = ask->undoes;
 	code = sch_admit(c->st, event, &err);
 	if (!code)
 		code = same_cluster(c, set.config, &err);

@@ -79,7 +79,7 @@ static void index_jobs(struct comparison *c, struct whatif_run *exact, struct wh
 	add_groups(c, ACCOUNT, groups->account, groups->accounts);
 	add_groups(c, USER, groups->user, groups->users);
 	add_groups(c, SHAPE, groups->shape, groups->shapes);
-	for (size_t i = 0; (job = sch_whatif_job(exact->w, i)); i++) {
+	for (size_t at = 0; (job = whatif_next_job(exact, &at));) {
 		char shape[WHATIF_SHAPE_BYTES];
 		const char *names[GROUPINGS] = {groups->all.name, job->account, job->user, shape};
 		uint8_t key[JOB_KEY_BYTES];

@@ -14,6 +14,7 @@
 #include "log/tools/whatif/entry_cache.h"
 #include "proto/base/arena.h"
 #include "proto/config/conf.h"
+#include "query/read/rights.h"
 #include "query/store/view.h"
 #include "sched/sim/whatif.h"
 
@@ -28,6 +29,7 @@ struct whatif_rules {
 	size_t drop_count;
 	uint64_t skip_pos; /* an event that did not happen; 0: none */
 	uint32_t skip_n;
+	const struct query_rights *coordinator; /* only the jobs of this user's accounts are reported; NULL: all */
 	const char *alive; /* a node that never falls silent */
 	uint32_t checkpoint_sec; /* see sch_whatif_change */
 	bool with_imported; /* a period with imported jobs is simulated: see whatif_imported.h */
@@ -79,6 +81,8 @@ int64_t whatif_present(const char *dir);
 void whatif_progress(const struct whatif_run *r, uint64_t done, uint64_t total);
 
 /* ---- figures ---- */
+/* The reported job from index *AT on, or NULL. Moves *AT behind it. */
+const struct sch_whatif_job *whatif_next_job(const struct whatif_run *r, size_t *at);
 /* Every figure is of the jobs that both histories accept, started or not. */
 bool whatif_compares(const struct sch_whatif_job *j);
 /* From when the job became eligible to its first start, its cancellation or the end of the replay. */

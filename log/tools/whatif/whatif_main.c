@@ -8,6 +8,7 @@
 #include "log/shared/setup.h"
 #include "log/tools/common/words.h"
 #include "log/tools/sim/sim.h"
+#include "log/tools/whatif/coordinator.h"
 #include "log/tools/whatif/replays.h"
 
 static const char USAGE[] =
@@ -114,6 +115,7 @@ int whatif_main(int argc, char **argv)
 	struct args a = {.to = "now", .rules.with_imported = true};
 	struct mu_arena arena = {0};
 	struct mu_err err = {0};
+	struct query_rights rights = {0};
 	struct view *v = NULL;
 	int64_t from = 0, to = 0;
 	int code = 0;
@@ -130,6 +132,8 @@ int whatif_main(int argc, char **argv)
 	if (!code)
 		code = ctl_archive_open(a.dir, a.file, a.name, &arena, &v, &err);
 	if (!code)
+		code = coordinator_restrict(v, &a.rules, &arena, &rights, &err);
+	if (!code)
 		code = whatif_moment(v, a.from, &from, &err);
 	if (!code)
 		code = whatif_moment(v, a.to, &to, &err);
@@ -138,6 +142,7 @@ int whatif_main(int argc, char **argv)
 	if (!code && to < from)
 		code = mu_fail(&err, MU_EINVAL, "--to is before --from");
 	code = code ? die(&err) : tell(&a, v, from, to);
+	query_rights_done(&rights);
 	view_close(v);
 	mu_arena_free(&arena);
 	return code;

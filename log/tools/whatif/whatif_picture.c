@@ -211,7 +211,7 @@ int whatif_picture(const struct whatif_run *r, const char *path, struct mu_err *
 
 	if (!p.out)
 		return mu_fail(err, MU_EIO, "%s: %s", path, strerror(errno));
-	for (const struct sch_whatif_job *j = sch_whatif_job(r->w, at++); j; j = sch_whatif_job(r->w, at++)) {
+	for (const struct sch_whatif_job *j = whatif_next_job(r, &at); j; j = whatif_next_job(r, &at)) {
 		add_run(&p, j, 0);
 		add_run(&p, j, 1);
 	}

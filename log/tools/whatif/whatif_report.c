@@ -54,6 +54,16 @@ static struct group *group_of(struct sums *s, const char *name, struct mu_arena 
 	return g;
 }
 
+const struct sch_whatif_job *whatif_next_job(const struct whatif_run *r, size_t *at)
+{
+	const struct sch_whatif_job *job;
+
+	do
+		job = sch_whatif_job(r->w, (*at)++);
+	while (job && r->rules.coordinator && !query_coordinates(r->rules.coordinator, job->account));
+	return job;
+}
+
 bool whatif_compares(const struct sch_whatif_job *j)
 {
 	return j->real.exists && j->other.exists;
@@ -201,7 +211,7 @@ void whatif_sum(struct whatif_run *r, struct mu_arena *arena, struct whatif_grou
 
 	*ret = (struct whatif_groups){0};
 	size_t at = 0;
-	for (const struct sch_whatif_job *j = sch_whatif_job(r->w, at++); j; j = sch_whatif_job(r->w, at++)) {
+	for (const struct sch_whatif_job *j = whatif_next_job(r, &at); j; j = whatif_next_job(r, &at)) {
 		whatif_shape(j, shape, sizeof shape);
 		add(r, &all, j);
 		struct group *account = group_of(&accounts, *j->account ? j->account : "(no account)", arena);
@@ -259,7 +269,7 @@ struct whatif_measured whatif_measure(struct whatif_run *r, const struct whatif_
 	uint32_t jobs = 0, started = 0;
 	size_t at = 0;
 
-	for (const struct sch_whatif_job *j = sch_whatif_job(r->w, at++); j; j = sch_whatif_job(r->w, at++)) {
+	for (const struct sch_whatif_job *j = whatif_next_job(r, &at); j; j = whatif_next_job(r, &at)) {
 		if (j->submit_usec < m->from_usec || j->submit_usec >= m->to_usec || (m->account && strcmp(m->account, j->account)))
 			continue;
 		add(r, &g, j);
@@ -508,6 +518,8 @@ void whatif_print(const struct whatif_run *r, const struct whatif_groups *g, FIL
 	MU_CLEANUP(mu_buf_free) struct mu_buf changes = {0};
 	whatif_changes(r, &changes);
 	fprintf(out, "changed:%s\n", (char *)changes.data);
+	if (r->rules.coordinator)
+		fputs("only the jobs of the accounts that you coordinate are counted; utilisation is the cluster's\n", out);
 	print_verdict(out, r, g);
 	sch_digest(sch_whatif_real(r->w), &real);
 	sch_digest(sch_whatif_other(r->w), &other);
@@ -635,7 +647,7 @@ static void jobs(struct mu_json *j, const struct whatif_run *r)
 	char id[32];
 
 	json_array(j, "jobs");
-	for (const struct sch_whatif_job *job = sch_whatif_job(r->w, at++); job; job = sch_whatif_job(r->w, at++)) {
+	for (const struct sch_whatif_job *job = whatif_next_job(r, &at); job; job = whatif_next_job(r, &at)) {
 		(void)snprintf(id, sizeof id, job->array ? "%u_%u" : "%u", job->array ? job->array : job->id, job->task);
 		json_object(j, NULL);
 		json_unsigned(j, "job_id", job->id);
