@@ -7,7 +7,9 @@
  * In nng 1.5.2 a dial either has no time limit or reports no error, and it tries only the first address of a
  * name. A plain connection therefore finds a listening address first, and nng dials that one by number.
  * Closing a dialer while it connects can leak the descriptor or block nng's cleanup thread, so a dial is
- * given its full time, and a dialer is closed before it can dial again. */
+ * given its full time, and a dialer is closed before it can dial again: nng redials half of the lost
+ * connections at once, whatever delay is set. A Unix socket whose reply arrives just at the deadline can still block
+ * that thread. Keepalive intervals cannot be set through nng, so they are set on the socket directly. */
 #include "log/net/req_client.h"
 
 #include <dirent.h>

@@ -8,24 +8,44 @@
  * runs raft.
  *
  * Each closure only drops, delays, shrinks or corrects messages, as a slow or lossy network could, or ends
- * the process, with the exceptions that G8, G11 and the cut mend fields of the core. What each one prevents:
- *   G1  A new leader proposes a barrier at once and ignores acknowledgements until the barrier is on its own
- * disk: else the core commits entries of old terms by counting copies ("figure 8"), and another leader may
- * still overwrite them. G2  A follower acknowledges only what was checked against the present leader: the
- * core reports its last stored entry, which may be a leftover of a deposed leader. G3  An acknowledgement in
- * the works while term or role changed counts for nothing: the core sends it to the new leader. G4  No
- * candidacy while a write or an installation is under way, no reply to nobody: the core crashes on both. G5
- * Requests that cut or replace the log wait until no write of ours refers to it; what is sent is copied: the
- * core frees entries that a write, a send or a caller's transfer request still uses. G6  Any failed write
- * ends the process: the core would go on with memory and disk apart. G7  One vote a term: during a leadership
- * transfer the core gives two. G8  Configurations: the uncommitted one is recognised after a restart,
- * rollback goes to the latest one left in the log, no snapshot holds an uncommitted one, no change starts
- * before an entry of the own term is committed. G9  A refused pre-vote tells the true term: else one server
- * ahead in term and one ahead in log block each other for ever. G10 A request that starts below our compacted
- * log is moved up to the snapshot: the core would append old entries at the end. G11 A vote does not depend
- * on the voter's own configuration, as in the Raft thesis. G12 Refusals in a row step back 1, 2, 4 ...
- * entries: the core steps back one entry a heartbeat. G13 A follower never takes more for committed than the
- * request itself covers: the core goes up to its last stored entry. */
+ * the process, with the exceptions that G8, G11 and the cut mend fields of the core. These are the problems:
+ *
+ * G1. A leader commits entries of earlier terms by counting replicas, although they can still be overwritten (figure 8
+ * of the Raft paper). Workaround: a new leader proposes a barrier and ignores acknowledgements until it is on its own
+ * disk.
+ *
+ * G2. A follower acknowledges its last stored entry, which may be a deposed leader's. Workaround: it acknowledges only
+ * entries checked against the current leader.
+ *
+ * G3. An acknowledgement pending during a change of term or role goes to the new leader. Workaround: it is not counted.
+ *
+ * G4. A server crashes if it becomes a candidate during a write or a snapshot installation, or if it replies without
+ * knowing a leader. Workaround: the wrapper prevents both.
+ *
+ * G5. The library frees entries that a write or send still uses. Workaround: requests that truncate or replace the log
+ * wait for writes; outgoing data is copied.
+ *
+ * G6. A server continues after a failed write, with memory and disk out of step. Workaround: the process exits.
+ *
+ * G7. A server can vote twice in a term during a leadership transfer. Workaround: one vote per term is enforced.
+ *
+ * G8. The library mishandles uncommitted membership changes. Workaround: they are recognized after a restart, rolled
+ * back to the latest one left in the log, and kept out of snapshots. None starts before an entry of the leader's term
+ * is committed.
+ *
+ * G9. A server with the higher term and one with the longer log block each other's election forever. Workaround: a
+ * refused pre-vote carries the true term.
+ *
+ * G10. A follower appends old entries at the end when a request starts before the compacted log. Workaround: the
+ * request is moved up to the snapshot.
+ *
+ * G11. A vote depends on the voter's own membership configuration. Workaround: votes ignore it, as in the Raft thesis.
+ *
+ * G12. After a rejection, the leader steps back only one entry for each heartbeat. Workaround: it steps back 1, 2, 4, …
+ * entries.
+ *
+ * G13. A follower advances its commit index up to its last stored entry. Workaround: it advances only as far as the
+ * request covers. */
 #ifndef LOG_GUARD_H
 #define LOG_GUARD_H
 

@@ -104,6 +104,8 @@ static rocksdb_options_t *family_options(enum view_cf cf, rocksdb_cache_t *cache
 	rocksdb_options_set_max_background_jobs(o, 2);
 	/* With more, each opening starts threads, and RocksDB aborts if it cannot. */
 	rocksdb_options_set_max_file_opening_threads(o, 1);
+	/* Every batch goes through the write-ahead log, so the verifier, muster-history and a backup find it in the files.
+	 * That log is not compressed, because RocksDB 7.8 can fail to read a compressed one back. */
 	rocksdb_options_set_max_total_wal_size(o, WAL_BYTES);
 	/* A power cut can lose unsynced pages in any order. What follows the first bad record is applied again
 	 * from the Raft log; the owner checks that the log reaches back far enough. */

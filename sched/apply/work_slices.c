@@ -1,4 +1,8 @@
-/* sched/apply/work_slices.c: see work_slices.h. */
+/* sched/apply/work_slices.c: see work_slices.h.
+ *
+ * While there is unfinished work, the leader logs a Tick every 20 ms, and each does one more budget of it. If a command waits for
+ * the work and the leader has nothing else to write, each Tick follows the previous one at once. While the query database is
+ * behind, there is only one Tick a second. */
 #include "sched/apply/work_slices.h"
 
 #include "proto/config/keys.h"

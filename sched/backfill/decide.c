@@ -1,7 +1,16 @@
 /* sched/backfill/decide.c: one slice of a scheduling cycle: from the state to a Decided event. Nothing else changes.
  *
  * schedule() has the phases. When a slice has used up its steps or bytes, its place goes into the event, and the next slice
- * goes on from the state alone. deploy/docs/architecture.md has the invariants and the costs. */
+ * goes on from the state alone. deploy/docs/architecture.md has the invariants.
+ *
+ * To find a start time, the cycle merges the free intervals of the nodes in order of time, and selects nodes only where enough
+ * intervals overlap. It skips each node whose summary shows no gap before the job's present plan. A cycle therefore costs one
+ * comparison for each pair of a planned job and a node, and a constant for each other pending job. If only submissions have
+ * arrived since the last cycle, the next one visits only the new jobs, until one of them takes something from another job.
+ *
+ * Before a job that counts under a limit starts, the slice walks the jobs ahead of it to find the protected ones. It does so once,
+ * and examines one job of each association, QOS and request. While a job waits for a full limit or quota, the cycle passes the
+ * jobs of its kind behind it with one comparison each. */
 #include "sched/backfill/charges.h"
 #include "sched/backfill/expiry.h"
 #include "sched/backfill/leaving.h"

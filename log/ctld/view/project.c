@@ -1,6 +1,13 @@
 /* log/ctld/view/project.c: the projector thread: what entries did, into the view, in order, many entries a batch.
  * Owns: the queue between core and view. Bounded by bytes: the core refuses new requests while it is over CTL_PROJECT_MAX, so it
- * is at most that plus what was in flight. */
+ * is at most that plus what was in flight.
+ *
+ * Batches are 100 ms apart, unless a reader waits. While BURST_BYTES or more arrive in each 100 ms, the projector gathers for up to
+ * a second or GATHER_BYTES. A batch has only the last version of each row, so a job that is submitted, started and ended within it
+ * has its row written once. Meanwhile a query of present rows adds the waiting ones to a preview (query/store/live_view.h).
+ *
+ * The Raft log does not hold what was fetched from another controller. So the database is also synced when a snapshot is
+ * installed, and before a fetched history counts as complete. */
 #include "log/ctld/runtime/ctld.h"
 
 #include <stdlib.h>
