@@ -165,6 +165,7 @@ class Cluster:
 
 class Slurm(Cluster):
     kind, name, own_conf, rest_conf = "slurm", NAME, SLURM_CONF, JWT_CONF
+    cgroup_plugin = "disabled"
 
     def __init__(self, directives):
         super().__init__(directives)
@@ -199,7 +200,7 @@ class Slurm(Cluster):
         ran = self.run("sinfo", "--version")
         harness.check(" %s." % slurm_root.VERSION in ran.stdout, "expected Slurm %s: %s%s", slurm_root.VERSION, ran.stdout, ran.stderr)
         with open(DIR + "/cgroup.conf", "a") as conf:
-            conf.write("CgroupPlugin=disabled\n")
+            conf.write("CgroupPlugin=%s\n" % self.cgroup_plugin)
         if self.rest:
             local.write(DIR + "/jwt.key", os.urandom(32).hex(), 0o600)
         local.write(DIR + "/slurmdbd.conf", SLURMDBD_CONF + (JWT_CONF + "\n" if self.rest else ""), 0o600)

@@ -1,0 +1,258 @@
+"""The differences that are meant to stay. Each rule is named after its reason in tests/compat/differences/generated.txt.
+
+A rule gets one differing fact, and returns whether it explains it."""
+import re
+from typing import NamedTuple
+
+import space
+
+ABSENT = "(absent)"
+AFTER_THE_EVENT = r"event\..*|signal .*|terminal .*|exit|step\.exit|end\..*|sacct\..*"
+RULES = []
+
+
+class Difference(NamedTuple):
+    case: space.Case
+    slurm: dict
+    muster: dict
+    fact: str
+
+    @property
+    def change(self):
+        return f"{self.slurm.get(self.fact, ABSENT)} -> {self.muster.get(self.fact, ABSENT)}"
+
+    def about(self, facts, change=".*"):
+        return bool(re.fullmatch(facts, self.fact) and re.fullmatch(change, self.change))
+
+    def only_slurm(self, facts):
+        return self.fact not in self.muster and self.about(facts)
+
+    def only_muster(self, facts):
+        return self.fact not in self.slurm and self.about(facts)
+
+    def other(self, fact):
+        return self._replace(fact=fact)
+
+    def changes(self, fact, change):
+        """Whether another fact of the case differs in this way."""
+        return self.slurm.get(fact) != self.muster.get(fact) and bool(re.fullmatch(change, self.other(fact).change))
+
+    def slurm_says(self, text):
+        return any(text in fact for fact in self.slurm)
+
+    def muster_says(self, text):
+        return any(text in fact for fact in self.muster)
+
+    def has(self, *patterns):
+        return all(self.case.has(pattern) for pattern in patterns)
+
+
+def rule(function):
+    RULES.append(function)
+    return function
+
+
+def differences(case, slurm, muster):
+    """{fact: the name of the rule that explains it, or None}"""
+    differing = [Difference(case, slurm, muster, fact) for fact in sorted(slurm.keys() | muster.keys()) if slurm.get(fact) != muster.get(fact)]
+    return {d.fact: next((explains.__name__ for explains in RULES if explains(d)), None) for d in differing}
+
+
+# Variables
+
+@rule
+def more_variables(d):
+    return (d.only_muster(r"(script|task)\.SLURM_(JOB_(GROUP|COMMENT|GPUS)|UMASK|GPUS_PER_TASK|CPUS_PER_GPU)")
+            or d.only_muster(r"script\.SLURM_JOB_(UID|GID|USER|START_TIME|END_TIME)") and d.has("command:salloc")
+            or d.only_muster(r"(script|task)\.SLURM_MEM_PER_NODE") and d.has("job:--mem=0")
+            or d.only_slurm(r"task\.SLURMD_TRES_BIND"))
+
+
+@rule
+def cpu_bind_variables(d):
+    return d.only_slurm(r"task\.SLURM_CPU_BIND\w*")
+
+
+@rule
+def distribution_variable(d):
+    return d.about(r"task\.SLURM_DISTRIBUTION", "block -> cyclic")
+
+
+@rule
+def step_devices(d):
+    return d.about(r"task\.devices") and d.has("cgroup:ConstrainDevices", "job:--gpus-per-task") and d.change.startswith("1 ->")
+
+
+# Records
+
+@rule
+def exit_codes_above_128(d):
+    codes = re.fullmatch(r"(\d+):0 -> (\d+):0", d.change)
+    return d.about(r"sacct\..*\.ExitCode") and codes and int(codes[1]) + 128 == int(codes[2])
+
+
+@rule
+def exit_code_of_ended_job(d):
+    was_ended = re.match("CANCELLED|TIMEOUT|PREEMPTED|REQUEUED", d.slurm.get("sacct.job.State", ""))
+    return was_ended and d.about(r"sacct\.job\.ExitCode|end\.ExitCode", r"0:0 -> (1|143|137):0")
+
+
+@rule
+def reason_after_cancel(d):
+    return d.about(r"end\.Reason", r".* -> None") and d.slurm.get("end.JobState") == "CANCELLED" and d.slurm["outcome"] != "runs"
+
+
+@rule
+def code_and_signal(d):
+    return (d.about(r"sacct\.0\.ExitCode|end\.DerivedExitCode", r"(3:0|0:(9|15)) -> 3:(9|15)")
+            or d.about(r"sacct\.0\.State", "FAILED -> CANCELLED.*") and d.changes("sacct.0.ExitCode", "3:0 -> 3:(9|15)"))
+
+
+@rule
+def derived_code_of_last_run(d):
+    return d.about(r"end\.DerivedExitCode", r"0:\d+ -> 0:0") and d.slurm.get("end.Restarts") == "1"
+
+
+# Ends of steps
+
+@rule
+def explanations(d):
+    return d.only_muster(r"terminal (srun: error: dd\[PID\] .*was killed by the OOM killer|.*ITS GRACE TIME HAS BEGUN.*)")
+
+
+@rule
+def late_notices(d):
+    return d.about(r"terminal (srun: Force Terminated (StepId=JOB\.0|JobId=JOB)|salloc: Job allocation JOB has been revoked\.)")
+
+
+@rule
+def forwarded_sigterm(d):
+    return d.has("kill:TERM") and d.slurm_says("forcing job termination") and ended_by_sigterm_instead(d)
+
+
+@rule
+def suspended_job_gets_sigterm(d):
+    return d.has("state:suspended", "scancel:(--signal=KILL )?JOB$|scontrol:requeue") and not d.has("actor:bob") and (
+        ended_by_sigterm_instead(d) or d.only_muster("signal script got TERM|step.exit"))
+
+
+def ended_by_sigterm_instead(d):
+    """What follows where Slurm sends SIGKILL, and Muster SIGTERM."""
+    return (d.about(r"exit|step\.exit|end\.(Reason|\w*ExitCode)|sacct\..*\.ExitCode", r".*\b(9|137)\b.* -> (.*\b(15|143)\b.*|0:0)")
+            or d.about(r"sacct\.(0|batch)\.State", r"CANCELLED.* -> (CANCELLED|FAILED)")
+            or d.only_slurm(r"terminal .*(: Killed|forcing job termination)") or d.only_muster(r"terminal .*: Terminated")
+            or d.about(r"terminal .*(CANCELLED AT|Job step aborted|Terminating StepId).*"))
+
+
+@rule
+def signals_to_suspended_jobs(d):
+    return d.has("state:suspended") and d.changes("event.exit", "no answer -> 0") and d.about(AFTER_THE_EVENT)
+
+
+@rule
+def signals_to_held_jobs(d):
+    return d.has("state:pending") and d.changes("event.exit", "no answer -> 1") and d.about(r"event\..*")
+
+
+@rule
+def refused_either_way(d):
+    return d.has("scancel:") and d.about(r"event\..*") and "0" not in (d.slurm.get("event.exit"), d.muster.get("event.exit"))
+
+
+@rule
+def step_that_does_not_run(d):
+    return d.has(r"scancel:JOB\.0", "state:(pending|completing|finished)") and d.about(r"event\..*") and (
+        d.muster.get("event.exit") == "0" or d.has("actor:bob"))
+
+
+@rule
+def exit_code_after_node_failure(d):
+    return d.slurm.get("sacct.job.State") == "NODE_FAIL" and d.about(r"(sacct\.job|end)\.ExitCode", "(1:0|0:1) -> (0:0|1:0|143:0)")
+
+
+@rule
+def node_that_is_set_down(d):
+    """Slurm stops listening to the node at once."""
+    if not d.slurm_says("Node failure on"):
+        return False
+    return (d.about(r"terminal .*(: Terminated|: Killed|STEP JOB.0 ON|Job step aborted|Terminating StepId).*")
+            or d.about(r"end\.(DerivedExitCode|ExitCode|Reason)|sacct\.job#2\.ExitCode", r".*\b(9|126)\b.* -> .*")
+            or d.only_muster(r"sacct\.(0|batch|extern)\.ExitCode")
+            or d.about(r"sacct\.(batch|extern)\.State", "CANCELLED -> (FAILED|COMPLETED)"))
+
+
+@rule
+def steps_of_resized_job(d):
+    return d.slurm.get("sacct.job.State") == d.muster.get("sacct.job.State") == "RESIZING" and d.about(
+        r"sacct\.((0|batch|extern)(#2)?\..*|job#2\.ReqTRES)")
+
+
+@rule
+def first_node_is_vital(d):
+    return d.has("job:--no-kill", "command:", "down:") and d.changes("sacct.job.State", "RESIZING -> NODE_FAIL") and d.about(AFTER_THE_EVENT)
+
+
+@rule
+def restart_at_once(d):
+    return d.has("down:") and d.about(r"sacct\.\w+#2\.NodeList", "n1 -> n2")
+
+
+# Requests
+
+@rule
+def running_job_qos(d):
+    return d.has("update:QOS", "actor:root") and d.changes("event.exit", "1 -> 0") and d.about(r"event\..*|.*\.QOS")
+
+
+@rule
+def pending_size(d):
+    return d.about(r"(held|waiting|updated)\.NumNodes", r"(\d) -> \1-\1")
+
+
+def asks_for_no_memory(d):
+    """Slurm's record then has the memory of the whole node, which it checks against the limits."""
+    has_default = d.has("(cluster|partition):DefMemPer(CPU|Node)|filter:default_memory") and not d.has("job:--mem-per-gpu")
+    return not d.has("job:--mem(=|-per-cpu)") and not has_default
+
+
+@rule
+def memory_limit_as_default(d):
+    if not d.has("(cluster|partition):MaxMemPer") or not asks_for_no_memory(d):
+        return False
+    stopped = d.slurm["outcome"] == "refused" or d.slurm.get("waiting.reason") in ("MaxMemPerLimit", "BadConstraints")
+    inflated = any(d.slurm.get(stage + ".MinCPUsNode", "0") > d.muster.get(stage + ".MinCPUsNode", "9") for stage in ("job", "held", "waiting"))
+    return (stopped and d.muster["outcome"] != "refused") or inflated
+
+
+@rule
+def all_memory_within_limit(d):
+    return d.has("job:--mem=0", "partition:MaxMemPerNode") and d.muster["outcome"] != "refused" and (
+        d.slurm.get("waiting.reason") == "MaxMemPerLimit" or d.slurm_says("Memory required by task") or d.slurm_says("QOSMaxMemoryPerNode"))
+
+
+@rule
+def never_fits(d):
+    return d.muster["outcome"] == "refused" and d.slurm.get("waiting.reason") in ("MaxMemPerLimit", "BadConstraints")
+
+
+@rule
+def other_refusal(d):
+    return d.slurm["outcome"] == d.muster["outcome"] == "refused" and d.about(r"terminal \w+: error: (?!filter).*")
+
+
+@rule
+def step_runs_if_it_fits(d):
+    refusals = ("Invalid generic resource", "More processors requested", "are mutually exclusive", "also requires specifying the same gres")
+    return d.changes("step.outcome", r"(fails|\(absent\)) -> runs") and any(map(d.slurm_says, refusals)) and d.slurm["outcome"] != "refused" and (
+        d.about(AFTER_THE_EVENT + r"|outcome|task\..*|updated\..*|step\.outcome"))
+
+
+@rule
+def step_without_gpus(d):
+    keeps_gpus = d.has("step:--gres=none") and d.changes("task.CUDA_VISIBLE_DEVICES", r".* -> \(absent\)")
+    return keeps_gpus and d.about(r"task\.(CUDA\w+|SLURM_(\w*GPUS\w*|CPUS_ON_NODE)|devices|memory_limit)|sacct\.0\.AllocTRES")
+
+
+@rule
+def binding_warnings(d):
+    return d.only_slurm(r"terminal .*(Bind request gres/gpu:per_task:1 does not specify|Not enough gres to bind).*")
