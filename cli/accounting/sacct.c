@@ -312,6 +312,8 @@ static int compare_rows(const void *a, const void *b)
 		return i->id_cycle < j->id_cycle ? -1 : 1;
 	if (i->id != j->id || i->array_job != j->array_job || i->array_task != j->array_task)
 		return cli_job_order(i, j);
+	if (i->attempt == j->attempt)
+		return (i->resizes > j->resizes) - (i->resizes < j->resizes);
 	return (i->attempt > j->attempt) - (i->attempt < j->attempt);
 }
 

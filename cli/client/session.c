@@ -98,9 +98,10 @@ static void take_frames(struct cli_session *s)
 	while (!s->is_over && (code = stream_next(&s->reader, &f)) > 0) {
 		if (f.kind == STREAM_OVER && stream_get_u32(&f, &cause) == 0)
 			set_over(s, cause);
-		/* srun gets the messages of scontrol notify from its steps. */
-		if (f.kind == STREAM_TEXT && s->cli.command == MU_SALLOC)
-			(void)fprintf(stderr, "salloc: %.*s\n", (int)f.payload.len,
+		bool is_salloc = s->cli.command == MU_SALLOC;
+
+		if (f.kind == STREAM_TEXT && (is_salloc || f.channel == STREAM_TEXT_FOR_SRUN))
+			(void)fprintf(stderr, "%s: %.*s\n", is_salloc ? "salloc" : "srun", (int)f.payload.len,
 				      (const char *)f.payload.data);
 	}
 	if (code < 0)

@@ -295,23 +295,34 @@ GET(job_name)
 		text(out, is_step(c) ? c->step->name : SPEC->name);
 }
 
+/* As in Slurm, the state of a step follows from its exit status, whatever has ended its job. */
 uint32_t cli_step_accounting_state(const Mu__JobRow *job, const Mu__StepRow *step)
 {
-	bool signalled = step->state == JOB_FAILED && step->exit_signal && !job->imported;
+	bool has_own_timeout = step->state == JOB_TIMEOUT && step->has_time_limit_sec && job->state != JOB_TIMEOUT;
 
 	if (step->state == JOB_RUNNING && job->state == JOB_SUSPENDED)
 		return JOB_SUSPENDED;
-	return signalled || (step->state == JOB_TIMEOUT && !step->has_time_limit_sec) ? JOB_CANCELLED : step->state;
+	if (job->imported || !mu_job_state_ended(step->state) || step->state == JOB_COMPLETED ||
+	    step->state == JOB_OUT_OF_MEMORY || has_own_timeout)
+		return step->state;
+	if (step->exit_signal)
+		return JOB_CANCELLED;
+	if (step->exit_code || step->state == JOB_FAILED)
+		return JOB_FAILED;
+	return step->usage ? JOB_COMPLETED : JOB_CANCELLED; /* Without usage, no node has reported a status. */
 }
 
 GET(state)
 {
 	uint32_t state = is_step(c) ? cli_step_accounting_state(c->job, c->step) : job_accounting_state(c->job);
-	bool told = is_step(c) ? c->step->has_canceller : c->job->has_canceller;
 
 	mu_buf_str(out, mu_job_state_long(state));
-	if (state == JOB_CANCELLED && told && !is_step(c))
+	if (state != JOB_CANCELLED)
+		return;
+	if (!is_step(c) && c->job->has_canceller)
 		mu_buf_printf(out, " by %u", c->job->cancelled_by);
+	if (is_step(c) && c->step->has_canceller && !c->job->has_canceller && c->job->state != JOB_CANCELLED)
+		mu_buf_printf(out, " by %u", c->step->cancelled_by);
 }
 
 int32_t cli_job_exit_signal(const Mu__JobRow *j)

@@ -112,6 +112,8 @@ static void complain(struct scancel *s, uint32_t job, bool has_step, uint32_t st
 	/* Otherwise a job that is over already is no failure, and is told only to those who watch. */
 	bool over = gone && !looked_up && (code == MU_EALREADYDONE || !has_step);
 
+	if (code == MU_EPENDING && has_step && !s->signal) /* As in Slurm, there is nothing to cancel. */
+		return;
 	if (gone && looked_up) {
 		code = MU_EJOBID;
 		text = NULL;

@@ -20,6 +20,7 @@ struct srun_conn {
 	size_t sent;
 	struct stream_credit in, out; /* in: what we may send; out: what may come */
 	bool over, lost;
+	bool node_failed; /* the controllers have given up its node */
 	bool start_failed, tasks_started; /* as in StepEnded */
 };
 
@@ -36,6 +37,7 @@ struct srun {
 	int input; /* the descriptor that the tasks' input is read from */
 	struct srun_sink sink[2];
 	bool append;
+	bool no_kill; /* the step goes on without a node that fails */
 	const struct cli_args *args;
 	struct cli_args all_args;   /* ARGS with all of the job's variables, also those that do not size the step */
 	const Mu__JobSpec *own_job; /* the request for srun's own allocation; NULL without one */

@@ -204,6 +204,7 @@ static Mu__StepGranted *new_granted(struct het *h, uint32_t step)
 	all->has_job = all->has_step = 1;
 	all->job = h->s->job.job;
 	all->step = step;
+	all->step_ends_adopted = (h->s->one_job ? h->s->granted : h->s->part[0].granted)->step_ends_adopted;
 	return all;
 }
 

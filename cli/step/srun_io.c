@@ -20,12 +20,14 @@
 #include "cli/submit/spec.h"
 #include "cli/step/srun.h"
 #include "cli/step/srun_pmi.h"
+#include "proto/base/map.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 #include "proto/value/task_failure.h"
 #include "proto/value/usage.h"
 
 enum { READ_BYTES = 64 * 1024, OUT_MAX = 128 * 1024, TASKS_MAX = 65536, SECOND_MSEC = 1000 };
+enum { JOB_END_MSEC = 2000 }; /* see take_sigterm */
 
 enum { ONLY_ALL = -1, ONLY_NONE = -2 };
 
@@ -65,6 +67,9 @@ struct io {
 	int64_t interrupt_msec, first_end_msec;
 	int64_t give_up_msec; /* when nodes that have not ended their part are lost; 0: never */
 	int64_t kill_msec;    /* when the SIGTERM of -K turns into SIGKILL; 0: never */
+	int64_t term_msec;    /* when a SIGTERM that was held back is forwarded; 0: never */
+	int64_t continued_msec; /* when SIGCONT last came; 0: never */
+	struct mu_map failed_nodes; /* of the job; each is reported once */
 	unsigned interrupts;
 	int64_t wait_sec;
 	int step_code, step_signal;
@@ -164,6 +169,7 @@ static int take_output(struct io *io, struct srun_conn *c, int which, const stru
 /* ---- ends ---- */
 
 static void tell_failures(struct io *io);
+static void say_aborted(struct io *io);
 
 /* --kill-on-bad-exit. The step ends by itself on the node of FAILED; the other nodes get the same grace. */
 static void terminate_step(struct io *io, const struct srun_conn *failed)
@@ -177,9 +183,11 @@ static void terminate_step(struct io *io, const struct srun_conn *failed)
 
 		if (c == failed || c->over || c->lost)
 			continue;
-		stream_put_u32(&c->to_send, STREAM_SIGNAL, STREAM_ALL, SIGCONT);
-		stream_put_u32(&c->to_send, STREAM_SIGNAL, STREAM_ALL, SIGTERM);
 		io->kill_msec = cli_mono_msec() + io->cli->conf.kill_wait_sec * (int64_t)SECOND_MSEC;
+		if (io->abort_told) /* Each node ends its part, and a signal from here would hide the cause. */
+			continue;
+		stream_put_u32(&c->to_send, STREAM_SIGNAL, STREAM_ALL, SIGCONT);
+		stream_put_u32(&c->to_send, STREAM_SIGNAL, STREAM_SIGNAL_TERMINATES, SIGTERM);
 	}
 }
 
@@ -238,6 +246,13 @@ __attribute__((visibility("default"))) int __lsan_is_turned_off(void)
 }
 #endif
 
+/* The causes for which a node announces that it ends a step. */
+static bool is_abort(uint32_t cause)
+{
+	return cause == END_CANCEL || cause == END_TIME_LIMIT || cause == END_PREEMPT || cause == END_REQUEUE ||
+	       cause == END_DEADLINE || cause == END_NODE_FAIL;
+}
+
 static void take_step_end(struct io *io, struct srun_conn *c, const struct stream_frame *f)
 {
 	const Mu__StepEnded *m = (Mu__StepEnded *)mu_pb_unpack(&mu__step_ended__descriptor, f->payload.data,
@@ -251,6 +266,8 @@ static void take_step_end(struct io *io, struct srun_conn *c, const struct strea
 	if (!m)
 		return;
 	was_step_ended = was_step_ended || m->cause != END_NONE;
+	if (is_abort(m->cause)) /* A node of 0.4.0 sends no notice. */
+		say_aborted(io);
 	c->start_failed = m->start_failed;
 	c->tasks_started = m->tasks_started;
 	io->step_code = m->exit_code > io->step_code ? m->exit_code : io->step_code;
@@ -263,7 +280,7 @@ static void take_step_end(struct io *io, struct srun_conn *c, const struct strea
 	}
 	if (m->kill_step && io->open && !io->srun->joins)
 		send_signal(io, SIGKILL);
-	if (m->cause == END_GIVEN_BACK || m->cause == END_NODE_FAIL)
+	if ((m->cause == END_GIVEN_BACK && !io->srun->no_kill) || m->cause == END_NODE_FAIL)
 		io->give_up_msec = cli_mono_msec() + (io->cli->conf.kill_wait_sec + 5) * (int64_t)SECOND_MSEC;
 	if (m->detail && *m->detail)
 		io->detail = m->detail;
@@ -322,16 +339,32 @@ static void tell_failures(struct io *io)
 	}
 }
 
+static bool ran_out_of_memory(const struct io *io)
+{
+	for (uint32_t i = 0; i < io->tasks; i++)
+		if (io->task[i].oom)
+			return true;
+	return io->cause == END_OOM;
+}
+
+static bool has_failed_node(const struct srun *s)
+{
+	for (size_t i = 0; i < s->conns; i++)
+		if (s->conn[i].node_failed)
+			return true;
+	return false;
+}
+
 static int exit_code(struct io *io)
 {
 	int highest = 0;
-	bool killed = false;
+	bool killed = false, oom = ran_out_of_memory(io);
 
 	for (uint32_t i = 0; i < io->tasks; i++) {
 		const struct ended *e = &io->task[i];
 		int code = e->signal ? 128 + e->signal : e->code;
 
-		killed = killed || e->signal == SIGKILL;
+		killed = killed || e->signal == SIGKILL || e->signal == SIGTERM;
 		if (code > highest)
 			io->srun->signal = e->signal;
 		highest = code > highest ? code : highest;
@@ -340,12 +373,12 @@ static int exit_code(struct io *io)
 		highest = io->abort_code;
 		io->srun->signal = 0;
 	}
-	if (killed && !io->abort_told && !io->task_aborted && !io->srun->joins)
+	if (killed && !oom && !io->abort_told && !io->task_aborted && !io->srun->joins)
 		cli_say(io->cli, "Force Terminated StepId=%u.%u", io->srun->job.job, io->srun->granted->step);
 	if (io->detail)
 		cli_error(io->cli, "%s", io->detail);
 	for (size_t i = 0; i < io->srun->conns; i++) {
-		if (!io->srun->conn[i].lost)
+		if (!io->srun->conn[i].lost || io->srun->conn[i].node_failed)
 			continue;
 		cli_error(io->cli,
 			  "The connection to StepId=%u.%u was lost on %s; use sacct to see how the step ended",
@@ -358,17 +391,23 @@ static int exit_code(struct io *io)
 	}
 	if (io->cause == END_OOM)
 		io->srun->signal = io->step_signal;
+	if (has_failed_node(io->srun) || (oom && io->srun->granted->step_ends_adopted))
+		return 1;
 	return highest ? highest : io->output_lost || io->cause == END_OOM;
 }
 
 /* ---- signals ---- */
 
-static void send_signal(struct io *io, int number)
+static void send_signal_on(struct io *io, uint16_t channel, int number)
 {
 	for (size_t i = 0; i < io->srun->conns; i++)
 		if (!io->srun->conn[i].over && !io->srun->conn[i].lost)
-			stream_put_u32(&io->srun->conn[i].to_send, STREAM_SIGNAL, STREAM_ALL,
-				       (uint32_t)number);
+			stream_put_u32(&io->srun->conn[i].to_send, STREAM_SIGNAL, channel, (uint32_t)number);
+}
+
+static void send_signal(struct io *io, int number)
+{
+	send_signal_on(io, STREAM_ALL, number);
 }
 
 enum task_status { TASK_RUNNING, TASK_FAILED, TASK_EXITED };
@@ -421,7 +460,7 @@ static void abort_step(struct io *io)
 {
 	say_aborted(io);
 	io->killed_all = true;
-	send_signal(io, SIGKILL);
+	send_signal_on(io, STREAM_SIGNAL_CANCELS, SIGKILL);
 }
 
 static void send_interrupt(struct io *io)
@@ -498,7 +537,7 @@ static void give_terminal_back(struct io *io)
 
 static int open_signals(void)
 {
-	static const int numbers[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH};
+	static const int numbers[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH, SIGCONT};
 	sigset_t set;
 
 	sigemptyset(&set);
@@ -509,20 +548,39 @@ static int open_signals(void)
 	return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
+/* The end of a batch job sends SIGCONT and SIGTERM to the script's sruns, and the nodes end the steps at about the same
+ * time. Such a SIGTERM is forwarded only if no node does so: tasks that died of it first would hide the cause. */
+static void take_sigterm(struct io *io)
+{
+	int64_t now = cli_mono_msec();
+
+	if (io->continued_msec && now - io->continued_msec < JOB_END_MSEC)
+		io->term_msec = now + JOB_END_MSEC;
+	else
+		send_signal(io, SIGTERM);
+}
+
 static void take_signals(struct io *io)
 {
 	struct signalfd_siginfo info;
+	bool terminated = false;
 
 	while (read(io->signals, &info, sizeof info) == sizeof info) {
-		if (io->srun->joins)
+		if (info.ssi_signo == SIGCONT)
+			io->continued_msec = cli_mono_msec();
+		else if (io->srun->joins)
 			io->left = io->left || info.ssi_signo != SIGWINCH;
 		else if (info.ssi_signo == SIGWINCH)
 			send_size(io);
 		else if (info.ssi_signo == SIGINT && !io->raw)
 			interrupted(io);
+		else if (info.ssi_signo == SIGTERM) /* It is read before a SIGCONT that came earlier. */
+			terminated = true;
 		else
 			send_signal(io, (int)info.ssi_signo);
 	}
+	if (terminated)
+		take_sigterm(io);
 }
 
 /* ---- input ---- */
@@ -629,15 +687,29 @@ uint32_t srun_reserve_port(void)
 	return reserved ? ntohs(address.sin_port) : 0;
 }
 
-/* A node says why it ends the step. */
-static void tell_abort(struct io *io, const struct stream_frame *f)
+/* A node that still runs ends its part within KillWait. A dead one may never close its connection. */
+static void take_node_failure(struct io *io, struct mu_view name)
 {
-	static const char begins[] = "slurmstepd: error: *** STEP ";
+	char *node = mu_arena_printf(&io->cli->arena, "%.*s", (int)name.len, (const char *)name.data);
 
-	if (io->abort_told || f->payload.len < sizeof begins ||
-	    memcmp(f->payload.data, begins, sizeof begins - 1) != 0)
+	if (mu_map_get_str(&io->failed_nodes, node))
 		return;
-	say_aborted(io);
+	mu_map_put_str(&io->failed_nodes, node, node);
+	for (size_t i = 0; i < io->srun->conns; i++) {
+		if (strcmp(io->srun->conn[i].node, node) != 0)
+			continue;
+		io->srun->conn[i].node_failed = true;
+		io->give_up_msec = cli_mono_msec() + (io->cli->conf.kill_wait_sec + 5) * (int64_t)SECOND_MSEC;
+		cli_error(io->cli, "Node failure on %s", node);
+	}
+}
+
+static void take_notice(struct io *io, const struct stream_frame *f)
+{
+	if (f->channel == STREAM_NOTICE_ENDING)
+		say_aborted(io);
+	else if (f->channel == STREAM_NOTICE_NODE_FAILED)
+		take_node_failure(io, f->payload);
 }
 
 static void put_line(struct io *io, struct srun_sink *to, struct mu_view text)
@@ -654,6 +726,19 @@ static void put_line(struct io *io, struct srun_sink *to, struct mu_view text)
 	}
 	mu_buf_str(&lines, ending);
 	put_all(io, to, lines.data, lines.len);
+}
+
+/* A message of the step daemon counts as error output of the node's first task. */
+static void take_text(struct io *io, struct srun_conn *c, const struct stream_frame *f)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf line = {0};
+
+	if (io->label)
+		mu_buf_printf(&line, "%*u: ", io->label_width, f->channel);
+	mu_buf_add(&line, f->payload.data, f->payload.len);
+	put_line(io, &io->own[1], (struct mu_view){line.data, line.len});
+	if (c->of->sink[1].file)
+		put_line(io, &c->of->sink[1], (struct mu_view){line.data, line.len});
 }
 
 static int take_frame(struct io *io, struct srun_conn *c, const struct stream_frame *f)
@@ -675,10 +760,7 @@ static int take_frame(struct io *io, struct srun_conn *c, const struct stream_fr
 		take_step_end(io, c, f);
 		return 0;
 	case STREAM_TEXT:
-		tell_abort(io, f);
-		put_line(io, &io->own[1], f->payload);
-		if (c->of->sink[1].file)
-			put_line(io, &c->of->sink[1], f->payload);
+		take_text(io, c, f);
 		return 0;
 	case STREAM_STARTED:
 		if (io->debug && stream_get_u32(f, &bytes) == 0)
@@ -688,18 +770,19 @@ static int take_frame(struct io *io, struct srun_conn *c, const struct stream_fr
 		if (srun_pmi_take(io->pmi, (size_t)(c - io->srun->conn), f, &err))
 			fail_pmi(io, &err);
 		return 0;
-	case STREAM_PING:
+	case STREAM_NOTICE:
+		take_notice(io, f);
 		return 0;
 	default:
 		return 0; /* what later versions may add */
 	}
 }
 
-/* A node that is lost takes the step with it. */
+/* A node that is lost takes the step with it, unless that has --no-kill. */
 static void lose(struct io *io, struct srun_conn *c)
 {
 	close_conn(io, c, true);
-	if (io->open && !io->srun->joins)
+	if (io->open && !io->srun->joins && !io->srun->no_kill)
 		send_signal(io, SIGKILL);
 }
 
@@ -768,7 +851,9 @@ static void give_up(struct io *io)
 	if (!io->give_up_msec || cli_mono_msec() < io->give_up_msec)
 		return;
 	for (size_t i = 0; i < io->srun->conns; i++)
-		close_conn(io, &io->srun->conn[i], true);
+		if (!io->srun->no_kill || io->srun->conn[i].node_failed || io->cause == END_NODE_FAIL)
+			close_conn(io, &io->srun->conn[i], true);
+	io->give_up_msec = 0;
 }
 
 static void serve(struct io *io, struct srun_conn *c, short events)
@@ -796,8 +881,15 @@ static void loop(struct io *io)
 			io->kill_msec = 0;
 			send_signal(io, SIGKILL);
 		}
+		if (io->term_msec && cli_mono_msec() >= io->term_msec) {
+			io->term_msec = 0;
+			if (!io->abort_told)
+				send_signal(io, SIGTERM);
+		}
 		/* No signal says when these are over. */
-		if ((away || io->give_up_msec || io->kill_msec) && (timeout < 0 || timeout > SECOND_MSEC / 4))
+		bool has_timer = away || io->give_up_msec || io->kill_msec || io->term_msec;
+
+		if (has_timer && (timeout < 0 || timeout > SECOND_MSEC / 4))
 			timeout = SECOND_MSEC / 4;
 
 		for (size_t i = 0; i < s->conns; i++) {
@@ -883,6 +975,7 @@ int srun_stream(struct srun *s)
 	io.open = s->conns;
 	io.debug = cli_wants_node_debug(s->cli, s->args);
 	io.kill_all = s->granted->kill_on_bad_exit;
+	s->no_kill = s->no_kill && s->granted->step_ends_adopted;
 	const char **names = mu_arena_alloc(&s->cli->arena, (s->conns + 1) * sizeof *names);
 
 	for (size_t i = 0; i < s->conns; i++) {
@@ -896,6 +989,7 @@ int srun_stream(struct srun *s)
 	take_terminal(&io);
 	loop(&io);
 	srun_pmi_free(io.pmi);
+	mu_map_clear(&io.failed_nodes);
 	give_terminal_back(&io);
 	srun_report_failed_start(s);
 	rc = io.left ? 1 : exit_code(&io);

@@ -694,7 +694,7 @@ static void deliver_new_signals(struct agent *a, struct agent_attempt *t, const 
 		if (sent.flags & MU_SIGNAL_CONTINUE) /* Only a preemption sets it. */
 			begin_grace_time(a, t);
 		else
-			job_signals_deliver(t, &sent);
+			job_signals_deliver(a, t, &sent);
 	}
 	agent_attempt_save(t, false);
 }
@@ -762,6 +762,8 @@ static void act(struct agent *a, const Mu__OrderSet *set, const struct exe_todo 
 			deliver_new_signals(a, t, todo->order);
 		if (todo->order->end_cause == END_PREEMPT && job_signals_owes_warning(a, t))
 			job_signals_warn(t);
+		if (todo->order->end_cause == END_NODE_FAIL && todo->order->failed_node && t->phase == EXE_RUNNING)
+			agent_tell_node_failed(a, t, todo->order->failed_node);
 		agent_attempt_end(a, t, todo->order->end_cause, todo->order->end_by_uid, false);
 		break;
 	case EXE_FORGET: /* agent_apply has done that. */

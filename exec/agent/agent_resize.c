@@ -1,9 +1,10 @@
-/* exec/agent/agent_resize.c: a job that runs gave nodes back. Steps with tasks on one of them end as a whole; new
- * ones are placed on the nodes that are left, and are told of no others. */
+/* exec/agent/agent_resize.c: a job that runs gave nodes back. Steps with tasks on one of them end as a whole, unless
+ * they have --no-kill; new ones are placed on the nodes that are left, and are told of no others. */
 #include <string.h>
 
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/launch/agent_launch.h"
+#include "exec/agent/agent_hold.h"
 #include "exec/agent/agent_resize.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/herd.h"
@@ -61,17 +62,38 @@ static bool take_over(struct agent_attempt *t, const Mu__AttemptOrder *order)
 	return true;
 }
 
+/* A job with --no-kill shrinks when one of its nodes fails. BEFORE lists the nodes that it had. */
+static void tell_failed_nodes(struct agent *a, struct agent_attempt *t, const char *before)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	char **names, **left;
+	size_t count = 0, left_count = 0, next = 0;
+
+	if (!before || mu_hostlist_expand(before, STEP_NODES_MAX, &arena, &names, &count, NULL) || !t->order->node_list ||
+	    mu_hostlist_expand(t->order->node_list, STEP_NODES_MAX, &arena, &left, &left_count, NULL))
+		return;
+	for (size_t i = 0; i < count; i++) { /* The nodes that are left keep their order. */
+		if (next < left_count && strcmp(names[i], left[next]) == 0)
+			next++;
+		else
+			agent_tell_node_failed(a, t, names[i]);
+	}
+}
+
 void agent_resize_follow(struct agent *a, struct agent_attempt *t, const Mu__AttemptOrder *order)
 {
 	size_t had = t->order->n_alloc;
-	(void)a;
+	const char *before = t->order->node_list;
 	if (order->phase != MU__PHASE__PHASE_RUN || t->phase == EXE_ENDING || t->phase == EXE_ENDED ||
 	    order->n_alloc == 0 || order->n_alloc >= had || !take_over(t, order))
 		return;
 	agent_attempt_save(t, false);
 	diag_info("job %u: resized to %zu of %zu nodes", order->job, order->n_alloc, had);
+	if (t->order->spec->no_kill)
+		tell_failed_nodes(a, t, before);
 	for (struct agent_step *s = t->step; s; s = s->next) {
-		if (s->ended || s->lead || s->order->step == MU_STEP_BATCH || all_stay(s, order))
+		bool goes_on = s->order->no_kill && t->order->spec->no_kill;
+		if (s->ended || s->lead || s->order->step == MU_STEP_BATCH || goes_on || all_stay(s, order))
 			continue;
 		exe_herd_put_end(&s->out, END_GIVEN_BACK, order->uid, false);
 		agent_step_flush(s);

@@ -231,6 +231,7 @@ static void put_program(struct agent *a, Mu__StepOrder *o, const struct agent_pl
 	o->label = ask->label;
 	o->unbuffered = ask->unbuffered || ask->pty;
 	o->kill_on_bad_exit = kills_on_bad_exit(a, ask);
+	o->has_no_kill = o->no_kill = ask->no_kill && !agent_predates(a, SCH_LEVEL_STEP_ENDS);
 	o->has_multi_prog = ask->has_multi_prog;
 	o->multi_prog = ask->multi_prog;
 	o->open_append = ask->open_append;
@@ -361,6 +362,7 @@ static Mu__StepGranted *describe_grant(const struct agent *a, const struct agent
 	m.has_std_err = path_for_srun(p, o, &p->ask->std_err, &m.std_err);
 	m.has_kill_on_bad_exit = m.has_wait_sec = 1;
 	m.kill_on_bad_exit = kills_on_bad_exit(a, p->ask);
+	m.has_step_ends_adopted = m.step_ends_adopted = !agent_predates(a, SCH_LEVEL_STEP_ENDS);
 	m.wait_sec = (uint32_t)mu_conf_WaitTime(a->live);
 	m.setting = mu_conf_step_settings(a->live, p->arena, &m.n_setting);
 	m.node = mu_arena_alloc(p->arena, n * sizeof *m.node);

@@ -5,6 +5,7 @@
 
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/runtime/attempt_record.h"
+#include "exec/agent/runtime/feature_version.h"
 #include "exec/agent/runtime/herd.h"
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
@@ -48,8 +49,10 @@ bool job_signals_owes_warning(const struct agent *a, const struct agent_attempt 
 	       !t->record->warned;
 }
 
-void job_signals_deliver(struct agent_attempt *t, const Mu__RunSignal *sent)
+void job_signals_deliver(const struct agent *a, struct agent_attempt *t, const Mu__RunSignal *sent)
 {
+	uint32_t by_uid = agent_predates(a, SCH_LEVEL_STEP_ENDS) ? t->order->uid : sent->uid;
+
 	for (struct agent_step *s = t->step; s; s = s->next) {
 		if (!is_meant(s, sent))
 			continue;
@@ -57,7 +60,7 @@ void job_signals_deliver(struct agent_attempt *t, const Mu__RunSignal *sent)
 		if (sent->number == 0 && sent->has_step)
 			exe_herd_put_signal(&s->out, SIGKILL, false);
 		if (sent->number == 0)
-			exe_herd_put_end(&s->out, END_CANCEL, t->order->uid, sent->has_step);
+			exe_herd_put_end(&s->out, END_CANCEL, by_uid, sent->has_step);
 		else
 			exe_herd_put_signal(&s->out, sent->number,
 					    s->order->step == MU_STEP_BATCH &&

@@ -11,6 +11,6 @@ bool job_signals_owes_warning(const struct agent *a, const struct agent_attempt 
 /* Sends SIGCONT and then NUMBER to the batch script alone, or else to the other steps. */
 void job_signals_warn_steps(struct agent_attempt *t, uint32_t number, bool batch);
 /* Sends SENT to the steps that it is meant for. */
-void job_signals_deliver(struct agent_attempt *t, const Mu__RunSignal *sent);
+void job_signals_deliver(const struct agent *a, struct agent_attempt *t, const Mu__RunSignal *sent);
 
 #endif

@@ -49,6 +49,7 @@ enum exe_shepherd_kind {
 	/* shepherd -> agent, empty: the tasks are past TaskProlog and the plugins, and run their program. A short step
 	 * does not send it. An older agent skips this number. */
 	EXE_SHEPHERD_STARTED = 77,
+	EXE_SHEPHERD_NODE_FAILED = 78, /* the name of a node of the job, for srun. An older shepherd skips it. */
 	EXE_PMIX_ENV = 76,	  /* muster-pmix and the shepherd: see exec/stepd/pmix.c */
 	EXE_PMIX_FENCE = 77,
 	EXE_PMIX_ABORT = 78,

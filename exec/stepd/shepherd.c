@@ -104,6 +104,7 @@ static void task_over(struct shep_step *s, struct shep_task *t)
 		if (s->phase < SHEP_CLEARING)
 			s->phase = SHEP_CLEARING;
 	} else if (s->order->kill_on_bad_exit && t->status != 0) {
+		shep_say_cancelled(s);
 		shep_end(s, END_NONE, 0, false);
 	}
 }

@@ -13,6 +13,7 @@
 #include "exec/stepd/shepherd_step.h"
 #include "exec/common/spool.h"
 #include "exec/stepd/shepherd_watch.h"
+#include "proto/base/map.h"
 #include "proto/value/states.h"
 
 void shep_say(struct shep_step *s, const char *format, ...)
@@ -28,11 +29,20 @@ void shep_say(struct shep_step *s, const char *format, ...)
 
 void shep_say_line(struct shep_step *s, const char *line)
 {
+	uint16_t task = s->task_count ? (uint16_t)s->task[0].number : 0; /* whose label the line gets */
+
 	if (s->srun.fd >= 0)
-		stream_put(&s->srun.out, STREAM_TEXT, 0, line, strlen(line));
-	shep_watch_put(s, STREAM_TEXT, 0, line, strlen(line), false);
+		stream_put(&s->srun.out, STREAM_TEXT, task, line, strlen(line));
+	shep_watch_put(s, STREAM_TEXT, task, line, strlen(line), false);
 	if (s->say_fd >= 0)
 		dprintf(s->say_fd, "%s\n", line);
+}
+
+void shep_notify(struct shep_step *s, enum stream_notice notice, struct mu_view payload)
+{
+	if (s->srun.fd >= 0)
+		stream_put(&s->srun.out, STREAM_NOTICE, notice, payload.data, payload.len);
+	shep_watch_put(s, STREAM_NOTICE, notice, payload.data, payload.len, false);
 }
 
 static const char *cause_words(uint32_t cause)
@@ -44,7 +54,7 @@ static const char *cause_words(uint32_t cause)
 		   {END_TIME_LIMIT, " DUE TO TIME LIMIT"},
 		   {END_PREEMPT, " DUE TO PREEMPTION"},
 		   {END_REQUEUE, " DUE TO JOB REQUEUE"},
-		   {END_NODE_FAIL, " DUE TO NODE FAILURE"},
+		   {END_NODE_FAIL, " DUE TO NODE FAILURE, SEE SLURMCTLD LOG FOR DETAILS"},
 		   {END_DEADLINE, " DUE TO JOB DEADLINE"}};
 	for (size_t i = 0; i < sizeof row / sizeof *row; i++)
 		if (row[i].cause == cause)
@@ -52,20 +62,37 @@ static const char *cause_words(uint32_t cause)
 	return NULL;
 }
 
+/* Only the step's first node says this. */
 static void say_end(struct shep_step *s, uint32_t cause)
 {
 	char date[32], what[48];
 	time_t now = (time_t)(exe_wall_usec() / 1000000);
 	struct tm tm;
 	const char *words = cause_words(cause);
-	if (!words)
+	if (!words || s->order->step_node_index > 0 || (cause == END_CANCEL && s->has_said_end))
 		return;
+	s->has_said_end = true;
 	strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%S", localtime_r(&now, &tm));
 	if (s->order->step == MU_STEP_BATCH)
 		snprintf(what, sizeof what, "JOB %u", s->order->job);
 	else
 		snprintf(what, sizeof what, "STEP %u.%s", s->order->job, s->word);
 	shep_say(s, "*** %s ON %s CANCELLED AT %s%s ***", what, s->order->node, date, words);
+}
+
+void shep_say_cancelled(struct shep_step *s)
+{
+	if (s->phase == SHEP_RUNNING && s->order->step != MU_STEP_BATCH)
+		say_end(s, END_CANCEL);
+}
+
+static void notify_ending(struct shep_step *s, uint32_t cause)
+{
+	uint8_t payload[4];
+
+	mu_put_be32(payload, cause);
+	if (cause_words(cause))
+		shep_notify(s, STREAM_NOTICE_ENDING, (struct mu_view){payload, sizeof payload});
 }
 
 void shep_fail(struct shep_step *s, uint32_t cause, const char *detail)
@@ -85,6 +112,7 @@ void shep_end(struct shep_step *s, uint32_t cause, uint32_t by_uid, bool at_once
 			s->cause = cause;
 			s->by_uid = by_uid;
 		}
+		notify_ending(s, cause);
 		say_end(s, cause);
 		s->phase = SHEP_ENDING;
 		s->kill_boot_usec = exe_boot_usec() + (int64_t)s->order->kill_wait_sec * 1000000;

@@ -156,6 +156,8 @@ static void take_frame(struct shep_step *s, struct shep_peer *p, const struct st
 		w[i] = mu_get_be32(f->payload.data + 4 * i);
 	switch (f->kind) {
 	case EXE_SHEPHERD_SIGNAL:
+		if (w[0] == SIGTERM || w[0] == SIGKILL)
+			shep_say_cancelled(s);
 		if (w[0] > 0 && w[0] <= (uint32_t)SIGRTMAX && s->phase <= SHEP_ENDING)
 			shep_signal(s, (int)w[0], w[1] != 0);
 		break;
@@ -183,6 +185,9 @@ static void take_frame(struct shep_step *s, struct shep_peer *p, const struct st
 		break;
 	case EXE_SHEPHERD_SAY:
 		shep_say(s, "%.*s", (int)f->payload.len, (const char *)f->payload.data);
+		break;
+	case EXE_SHEPHERD_NODE_FAILED:
+		shep_notify(s, STREAM_NOTICE_NODE_FAILED, f->payload);
 		break;
 	case EXE_SHEPHERD_STAY:
 		p->stays = true;

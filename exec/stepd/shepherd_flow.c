@@ -291,6 +291,19 @@ static bool take_size(struct shep_step *s, const struct stream_frame *f)
 	return true;
 }
 
+static void take_signal(struct shep_step *s, const struct stream_frame *f)
+{
+	uint32_t number = 0;
+
+	if (stream_get_u32(f, &number) || number == 0 || number > (uint32_t)SIGRTMAX || s->phase > SHEP_ENDING)
+		return;
+	if (f->channel == STREAM_SIGNAL_TERMINATES)
+		shep_say_cancelled(s);
+	shep_signal(s, (int)number, false);
+	if (f->channel == STREAM_SIGNAL_CANCELS)
+		shep_end(s, END_CANCEL, s->order->uid, true);
+}
+
 static bool take_frame(struct shep_step *s, const struct stream_frame *f)
 {
 	uint32_t word = 0;
@@ -300,9 +313,7 @@ static bool take_frame(struct shep_step *s, const struct stream_frame *f)
 	case STREAM_CREDIT_GRANT:
 		return stream_get_u32(f, &word) == 0 && stream_granted(&s->out_credit, word) == 0;
 	case STREAM_SIGNAL:
-		if (stream_get_u32(f, &word) == 0 && word > 0 && word <= (uint32_t)SIGRTMAX &&
-		    s->phase <= SHEP_ENDING)
-			shep_signal(s, (int)word, false);
+		take_signal(s, f);
 		return true;
 	case STREAM_PING:
 		stream_put(&s->srun.out, STREAM_PING, 0, NULL, 0);

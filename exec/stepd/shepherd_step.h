@@ -186,6 +186,7 @@ struct shep_step {
 	const char *failure_path;
 	bool signalled;	     /* its tasks have been sent a signal */
 	bool killed;	     /* they have been sent SIGKILL */
+	bool has_said_end;   /* the line "*** ... CANCELLED AT" */
 	bool task_started;   /* one of them executed its program before that */
 	bool tasks_running;  /* agents are sent EXE_SHEPHERD_STARTED */
 	int64_t start_check_boot_usec; /* when to find out whether that is so; 0: not due */

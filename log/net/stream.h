@@ -41,6 +41,8 @@ enum stream_kind {
 	STREAM_TEXT = 12,	 /* a line for srun's stderr ("slurmstepd: error: ...") */
 	STREAM_WINSIZE = 13,	 /* u16 rows, u16 columns */
 	STREAM_PING = 14,
+	/* shepherd -> srun, on a channel of enum stream_notice. An older srun skips this number, but no unknown one. */
+	STREAM_NOTICE = STREAM_PING,
 	STREAM_HELLO = 15,   /* agent -> client over TCP, first: STREAM_NONCE random bytes */
 	STREAM_PROOF = 16,   /* client -> agent over clear-text TCP, first: see stream_proof */
 	STREAM_HOLD = 17,    /* salloc, srun -> agent: Mu__HoldAsk; answered by GRANTED (empty) or REFUSED */
@@ -65,6 +67,17 @@ enum stream_kind {
 	STREAM_CONTROL_FIRST = 64, /* agent and shepherd (exec/common/shepherd.h) */
 	STREAM_CONTROL_LAST = 79
 };
+enum stream_notice {
+	STREAM_NOTICE_ENDING = 1, /* u32 cause: the step is being ended */
+	STREAM_NOTICE_NODE_FAILED /* the name of a node of the job */
+};
+/* Channels of STREAM_SIGNAL beside STREAM_ALL. An older shepherd only sends the signal. */
+enum {
+	STREAM_SIGNAL_TERMINATES = 1, /* a task has failed under --kill-on-bad-exit */
+	STREAM_SIGNAL_CANCELS	      /* the step's user cancels it */
+};
+/* The channel of a STREAM_TEXT that srun is to print, because its steps will not. salloc prints every one. */
+enum { STREAM_TEXT_FOR_SRUN = 1 };
 enum { STREAM_FLAG_MORE = 1, STREAM_NONCE = 16, STREAM_KEY = 32, STREAM_CAN_ENCRYPT = 1 };
 
 struct stream_frame {

@@ -246,6 +246,10 @@ enum sch_level {
 	SCH_LEVEL_RESV_LOCAL_TIME = 6,
 	/* The leader holds a scrontab job while its owner's groups do not give access to its partition or reservation. */
 	SCH_LEVEL_CRON_ACCESS = 6,
+	/* srun exits with 1 after a node failure or an OOM kill, its --no-kill acts on a step, and a step's canceller is kept. */
+	SCH_LEVEL_STEP_ENDS = 6,
+	/* SLURM_TOPOLOGY_ADDR names switches and blocks, and --open-mode=append reaches a job's steps. */
+	SCH_LEVEL_TOPOLOGY_VARIABLES = 6,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000, SCH_LEVEL_6_FIELD = 2000 };

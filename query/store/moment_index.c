@@ -48,6 +48,7 @@ static bool is_in_job_face(uint32_t number)
 	case PB_JobRow_signal_flags:
 	case PB_JobRow_signal_step:
 	case PB_JobRow_signal_has_step:
+	case PB_JobRow_signal_uid:
 	case PB_JobRow_depend_state:
 	case PB_JobRow_system_comment:
 	case PB_JobRow_preempt_end_usec:

@@ -20,6 +20,7 @@
 #include "sched/state/queue.h"
 #include "sched/state/room.h"
 #include "sched/state/rows_job.h"
+#include "sched/state/topology_address.h"
 
 static uint32_t end_cause(const struct sch_job *j, bool current)
 {
@@ -260,6 +261,7 @@ static void run_part(const struct sch_job *j, Mu__AttemptOrder *o)
 	SCH_SET(o, signal_flags, j->run->signal_flags);
 	SCH_SET(o, signal_step, j->run->signal_step);
 	SCH_SET(o, signal_has_step, j->run->signal_has_step);
+	SCH_SET(o, signal_uid, j->run->signal_uid);
 	o->earlier_signal = j->run->earlier_signal;
 	o->n_earlier_signal = j->run->earlier_signal_count;
 }
@@ -340,6 +342,8 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 		SCH_SET(o, end_cause, h->leaving ? END_GIVEN_BACK : end_cause(j, h->attempt == j->attempt));
 		if (j->has_canceller)
 			SCH_SET(o, end_by_uid, j->cancelled_by);
+		if (o->end_cause == END_NODE_FAIL && h->attempt == j->attempt)
+			o->failed_node = (char *)sch__text(j->run->failed_node);
 	}
 	if (!current) /* Lost with the node, or given back: only its end is ordered. */
 		return o;
@@ -353,6 +357,7 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 	run_part(j, o);
 	sch__resume_order(st, j, o);
 	sch__restart_order(st, j, n, o);
+	sch__topology_order(st, j, n, o, arena);
 	SCH_SET(o, report_gpu_usage, sch__since(st, SCH_LEVEL_GPU_USAGE));
 	o->has_imex_channel = st->config.imex_channels;
 	o->imex_channel = a->imex_channel ? a->imex_channel : j->run->imex_channel;

@@ -163,7 +163,7 @@ struct sch_run {
 	uint32_t left_count;
 	struct sch_str *node_list, *batch_host, *end_detail, *note; /* note: JobRow.system_comment */
 	int32_t exit_code, exit_signal, derived_code, derived_signal;
-	uint32_t pending_signal, signal_flags, signal_step;
+	uint32_t pending_signal, signal_flags, signal_step, signal_uid;
 	bool signal_has_step, backfilled;
 	bool preferred; /* as in JobRow */
 	bool stopped;	/* the whole job was sent SIGSTOP, and no SIGCONT since */

@@ -31,12 +31,14 @@ void sch__signal_send(struct sch_ev *ev, struct sch_run *run, uint32_t number, u
 		SCH_SET(&last, flags, run->signal_flags);
 		last.has_step = run->signal_has_step;
 		last.step = run->signal_step;
+		SCH_SET(&last, uid, run->signal_uid);
 		sch__signal_keep(ev->st, run, &last);
 	}
 	run->pending_signal = number;
 	run->signal_flags = flags;
 	run->signal_has_step = step != NULL;
 	run->signal_step = step ? *step : 0;
+	run->signal_uid = step && !number && sch__since(ev->st, SCH_LEVEL_STEP_ENDS) ? ev->author->uid : 0;
 	run->signal_seq++;
 	run->signal_pos = ev->at->pos;
 }

@@ -98,6 +98,7 @@ static void run_row(const struct sch_run *run, Mu__JobRow *row, struct mu_arena 
 	SCH_SET(row, signal_pos, run->signal_pos);
 	SCH_SET(row, signal_step, run->signal_step);
 	SCH_SET(row, signal_has_step, run->signal_has_step);
+	SCH_SET(row, signal_uid, run->signal_uid);
 	row->earlier_signal = run->earlier_signal;
 	row->n_earlier_signal = run->earlier_signal_count;
 	SCH_SET(row, stopped, run->stopped);
@@ -364,6 +365,7 @@ static int load_run(struct sch_state *st, struct sch_job *j, const Mu__JobRow *r
 	run->signal_pos = row->signal_pos;
 	run->signal_step = row->signal_step;
 	run->signal_has_step = row->signal_has_step;
+	run->signal_uid = row->signal_uid;
 	for (size_t i = 0; i < row->n_earlier_signal; i++)
 		sch__signal_keep(st, run, row->earlier_signal[i]);
 	run->stopped = row->stopped;

@@ -108,7 +108,7 @@ def test_lost_steps(t):
     c.kill("n1")
     wait_until("the node to be down", 30, lambda: c.run("sinfo", "-h", "-o", "%T").ok().out.startswith("down"))
     c.start("n1")
-    expected = ["%d|NODE_FAIL" % job, "%d.batch|NODE_FAIL" % job, "%d|RUNNING" % job, "%d.batch|RUNNING" % job]
+    expected = ["%d|NODE_FAIL" % job, "%d.batch|CANCELLED" % job, "%d|RUNNING" % job, "%d.batch|RUNNING" % job]
     wait_until("both runs with their steps, not %s" % rows(), 30, lambda: rows() == expected)
     c.run("scancel", job).ok()
 

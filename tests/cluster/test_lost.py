@@ -30,6 +30,23 @@ def test_lost_and_fenced(t):
     equal(c.read("fenced"), "n2 by n1\n", "how often it was fenced")
 
 
+@test(sizes="ci full", prolog=False)
+def test_step_outlives_lost_node(t):
+    """With --no-kill on the job and on the step, the other tasks go on, although the lost node never ends its part."""
+    c = t.cluster(controllers=1, nodes=2, settings={"KillWait": "1", "SlurmdTimeout": "9", "MusterHeartbeat": "1"})
+    task = "touch on.$SLURMD_NODENAME; until [ -e go.$SLURMD_NODENAME ]; do sleep 0.1; done; echo $SLURMD_NODENAME finished"
+    job = c.sbatch("-N2", "--no-kill", "--mem=50", "-o", "out", "--wrap", "srun --no-kill sh -c '%s'; echo exit $?" % task, user=USER)
+    for name in ("on.n1", "on.n2"):
+        c.read(name, 30)
+    c.kill("n2")
+    wait_until("srun's notice", 60, lambda: "srun: error: Node failure on n2" in c.read("out"))
+    open(os.path.join(c.home, "go.n1"), "w").close()
+    equal(c.wait_ended(job)[job][0], "COMPLETED", "the job")
+    equal(c.read("out"), "srun: error: Node failure on n2\nn1 finished\nexit 1\n", "the output")
+    c.start("n2")
+    c.wait_idle()
+
+
 @test(prolog=False)
 def test_node_fail_while_completing(t):
     """sacct shows the run's final state already while the job's other node has not confirmed its end."""

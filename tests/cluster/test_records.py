@@ -61,7 +61,7 @@ def test_finished_while_agent_down(t):
     started = rows(c, good, "Eligible,Start,NodeList,AllocCPUS", "-X")
     c.kill("n1")
     wait_until("the node failure", 60, lambda: [c.states(job)[job][0] for job in jobs] == ["PENDING", "PENDING", "NODE_FAIL", "PENDING"])
-    equal(rows(c, kept, "JobID,State"), ["%d|NODE_FAIL" % kept, "%d.batch|NODE_FAIL" % kept], "the steps of a lost node")
+    equal(rows(c, kept, "JobID,State"), ["%d|NODE_FAIL" % kept, "%d.batch|CANCELLED" % kept], "the steps of a lost node")
     position = "@%d" % c.check_equal()[0]
     then = {words: rows(c, "%d,%d" % (bad, kept), "JobID,State,ExitCode,Start,End", *words) for words in ((), ("-D",))}
     c.script("", "gate")

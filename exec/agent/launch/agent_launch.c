@@ -214,6 +214,7 @@ void agent_env_words(const struct agent *a, struct exe_env_words *ret)
 	    .oom_kill_step = mu_conf_TaskPluginParam_OOMKillStep(a->live),
 	    .nvidia_variable = agent_predates(a, SCH_LEVEL_NO_NVIDIA_VARIABLE) ||
 			       mu_conf_SlurmctldParameters_compat_nvidia_variable(a->live),
+	    .exports_open_mode = !agent_predates(a, SCH_LEVEL_TOPOLOGY_VARIABLES),
 	    .pack = mu_layout_packs(mu_conf_SelectTypeParameters(a->live)),
 	    .mpi_params = mu_conf_stored(a->live, MU_KEY_MpiParams),
 	    .propagate = mu_conf_stored(a->live, MU_KEY_PropagateResourceLimits),
@@ -683,7 +684,7 @@ bool agent_extern_row(const struct agent *a, struct agent_attempt *t, bool over,
 	ret->end_usec = steady_end_usec(ret->start_usec, t->of_old_boot ? 0 : exe_boot_usec() - t->record->begin_mono_usec,
 					exe_wall_usec());
 	ret->usage = t->record->extern_usage;
-	ret->state = t->record->end_cause == END_CANCEL ? JOB_CANCELLED : JOB_COMPLETED;
+	ret->state = JOB_COMPLETED;
 	return true;
 }
 

@@ -202,6 +202,12 @@ static void fill_words(struct exe_env_words *w, const Mu__AttemptOrder *o, const
 		fill_step(w, step, arena);
 }
 
+/* PATH, which ends with a period or is NULL, followed by NAME. */
+static const char *below(const char *path, const char *name, struct mu_arena *arena)
+{
+	return path && name ? mu_arena_printf(arena, "%s%s", path, name) : name;
+}
+
 static void put_table(struct env_list *l, const Mu__AttemptOrder *o, const struct exe_env_words *w,
 		      const Mu__StepOrder *step)
 {

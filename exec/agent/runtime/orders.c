@@ -66,7 +66,8 @@ bool exe_orders_next_signal(const Mu__AttemptOrder *order, uint64_t *seq, Mu__Ru
 		*ret = (Mu__RunSignal){.number = order->signal_number,
 				       .flags = order->signal_flags,
 				       .has_step = order->signal_has_step,
-				       .step = order->signal_step};
+				       .step = order->signal_step,
+				       .uid = order->signal_uid};
 	return true;
 }
 
