@@ -15,7 +15,7 @@ cli_lib = static_library('mu_cli', model_omissions, files(
     'client/people.c', 'client/query_fields.c', 'client/quorum.c', 'client/safe_text.c', 'client/statistics.c',
     'client/steps.c',
     'format/array.c', 'format/clusters.c', 'format/column_acct.c', 'format/column_common.c', 'format/column_job.c',
-    'format/column_node.c', 'format/column_step.c', 'format/column_tres.c', 'format/derived.c', 'format/dump.c',
+    'format/column_node.c', 'format/column_step.c', 'format/column_tres.c', 'format/derived.c', 'format/node_tres.c', 'format/dump.c',
     'format/imported.c', 'format/job_field.c', 'format/job_request.c', 'format/job_state.c', 'format/job_value.c',
     'format/gpu_lag.c', 'format/gpu_usage.c',
     'format/model.c', 'format/model_history.c', 'format/model_job.c', 'format/model_node.c', 'format/node_gres.c',

@@ -121,14 +121,8 @@ void cli_node_gres_drain(const Mu__NodeRow *n, struct mu_buf *out); /* devices a
 void cli_node_gres_given(const Mu__AllocNode *n, struct mu_buf *out); /* to one job: gpu:a100:2(IDX:0-1) */
 /* GresIdx= and what is known of unit K of G. */
 void cli_node_device(const Mu__GresHave *g, size_t k, struct mu_buf *out);
-/* "cpu=4,mem=2048M,billing=4,gres/gpu=2": what the node has, and what of it is given out (empty: nothing). */
-void cli_node_tres(const Mu__NodeRow *n, struct mu_buf *out);
-void cli_node_tres_used(const Mu__NodeRow *n, struct mu_buf *out);
 /* "DefCpuPerGPU=4,DefMemPerGPU=100", however they were written. */
 void cli_partition_job_defaults(const Mu__PartitionConf *p, struct mu_buf *out);
-/* What those of NODES that are in the partition have together, in ARENA. */
-const char *cli_partition_tres(const Mu__PartitionRow *p, Mu__NodeRow *const *nodes, size_t count,
-			       struct mu_arena *arena);
 /* How many CPUs the node keeps for the system. LIST, unless NULL, gets their IDs. */
 uint32_t cli_node_specialized_cpus(const Mu__NodeRow *n, struct mu_buf *list);
 const char *cli_node_address(const Mu__NodeRow *n);

@@ -163,47 +163,6 @@ void cli_node_device(const Mu__GresHave *g, size_t k, struct mu_buf *out)
 		mu_buf_printf(out, " Fault=%s", u->fault);
 }
 
-/* One "gres/NAME=COUNT" for each name, all its types together. */
-static void add_gres_tres(const Mu__NodeRow *n, bool used, struct mu_buf *out)
-{
-	for (size_t i = 0; i < n->n_gres; i++) {
-		const char *name = n->gres[i]->name ? n->gres[i]->name : "";
-		uint64_t count = 0;
-		bool before = false;
-
-		for (size_t k = 0; k < n->n_gres; k++) {
-			if (strcmp(n->gres[k]->name ? n->gres[k]->name : "", name) != 0)
-				continue;
-			before = before || k < i;
-			count += used ? n->gres[k]->used : n->gres[k]->count;
-		}
-		if (!before && count)
-			mu_buf_printf(out, ",gres/%s=%" PRIu64, name, count);
-	}
-}
-
-void cli_node_tres(const Mu__NodeRow *n, struct mu_buf *out)
-{
-	uint32_t cpus = cli_node_cpus(n);
-
-	mu_buf_printf(out, "cpu=%u,mem=", cpus);
-	cli_put_mem(&(struct cli_cell){0}, out, cli_node_memory(n));
-	mu_buf_printf(out, ",billing=%u", cpus);
-	add_gres_tres(n, false, out);
-}
-
-void cli_node_tres_used(const Mu__NodeRow *n, struct mu_buf *out)
-{
-	if (!n->alloc_cpus)
-		return;
-	mu_buf_printf(out, "cpu=%u", n->alloc_cpus);
-	if (n->alloc_mem_mib) {
-		mu_buf_str(out, ",mem=");
-		cli_put_mem(&(struct cli_cell){0}, out, n->alloc_mem_mib);
-	}
-	add_gres_tres(n, true, out);
-}
-
 void cli_partition_job_defaults(const Mu__PartitionConf *p, struct mu_buf *out)
 {
 	static const enum mu_partition_extra keys[] = {MU_PARTITION_EXTRA_DefCpuPerGPU,
@@ -218,32 +177,6 @@ void cli_partition_job_defaults(const Mu__PartitionConf *p, struct mu_buf *out)
 		if (value)
 			mu_buf_printf(out, "%s%s=%s", out->len > from ? "," : "", mu_partition_extra_name(keys[i]), value);
 	}
-}
-
-const char *cli_partition_tres(const Mu__PartitionRow *p, Mu__NodeRow *const *nodes, size_t count,
-			       struct mu_arena *arena)
-{
-	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
-	struct mu_map member MU_CLEANUP(mu_map_clear) = {0};
-	struct mu_tres sum = {0};
-
-	for (size_t i = 0; i < p->conf->n_node; i++)
-		mu_map_put_str(&member, p->conf->node[i], p->conf->node[i]);
-	mu_tres_add(&sum, arena, "cpu", p->total_cpus);
-	mu_tres_add(&sum, arena, "node", p->total_nodes);
-	mu_tres_add(&sum, arena, "billing", p->total_cpus);
-	for (size_t i = 0; i < count; i++) {
-		const Mu__NodeRow *n = nodes[i];
-
-		if (!mu_map_get_str(&member, n->name))
-			continue;
-		mu_tres_add(&sum, arena, "mem", cli_node_memory(n));
-		for (size_t k = 0; k < n->n_gres; k++)
-			mu_tres_add(&sum, arena, mu_arena_printf(arena, "gres/%s", n->gres[k]->name),
-				    n->gres[k]->count);
-	}
-	mu_tres_print(&sum, MU_TRES_BY_ID, false, &text);
-	return text.len ? mu_arena_strdup(arena, (char *)text.data) : "";
 }
 
 #define GET(column) static void get_##column(const struct cli_cell *c, struct mu_buf *out)

@@ -9,37 +9,16 @@
 #include "proto/config/conf.h"
 #include "proto/layout/request.h"
 #include "proto/value/gpu_usage.h"
+#include "proto/value/states.h"
 
 uint32_t cli_job_node_count(const Mu__JobRow *j)
 {
 	return mu_job_nodes(j);
 }
 
-/* J's row with the size that was requested. A start overwrites that, so it is derived from the options again. */
-static Mu__JobRow as_requested(const Mu__JobRow *j)
-{
-	const Mu__JobSpec *spec = cli_job_spec(j);
-	Mu__JobRow row = *j;
-
-	row.node_count = row.nodes_estimate = 0;
-	if (spec->tasks_follow_nodes || (!spec->has_ntasks && !spec->ntasks_per_gpu && !spec->n_gres_task))
-		row.ntasks = (uint32_t)mu_spec_tasks(spec, mu_job_nodes(&row));
-	struct mu_request request = mu_spec_request(spec, row.nodes_min, row.ntasks);
-	uint64_t cpus = mu_request_cpus(&request);
-
-	row.cpus_total = cpus < UINT32_MAX ? (uint32_t)cpus : UINT32_MAX;
-	if (spec->mem_cpu_mib)
-		row.mem_cpu_mib = spec->mem_cpu_mib;
-	if (spec->mem_gpu_mib)
-		row.n_alloc = 0;
-	if (j->billing == j->cpus_total)
-		row.billing = row.cpus_total;
-	return row;
-}
-
 uint64_t cli_job_requested_cpus(const Mu__JobRow *j)
 {
-	return j->imported ? cli_imported_request(j, "cpu") : as_requested(j).cpus_total;
+	return j->imported ? cli_imported_request(j, "cpu") : mu_job_as_requested(j).cpus_total;
 }
 
 uint64_t cli_job_memory(const Mu__JobRow *j, bool held)
@@ -48,7 +27,7 @@ uint64_t cli_job_memory(const Mu__JobRow *j, bool held)
 		return mu_job_mem_mib(j, true);
 	if (j->imported)
 		return cli_imported_request(j, "mem");
-	Mu__JobRow requested = as_requested(j);
+	Mu__JobRow requested = mu_job_as_requested(j);
 
 	return mu_job_mem_mib(&requested, false);
 }
@@ -99,8 +78,8 @@ static void put_job_tres(const Mu__JobRow *job, bool held, const char *tracked, 
 		cli_imported_tres(job, held, acct, out);
 		return;
 	}
-	Mu__JobRow j = held ? *job : as_requested(job);
-	uint64_t mib = mu_job_mem_mib(&j, held), billing = j.billing || j.start_pos ? j.billing : j.cpus_total;
+	Mu__JobRow j = held ? *job : mu_job_as_requested(job);
+	uint64_t mib = mu_job_mem_mib(&j, held), billing = mu_job_billing(&j, held);
 
 	mu_job_gres(&j, held, &arena, &devices);
 	if (tracked && j.spec && j.spec->licenses)
@@ -135,6 +114,10 @@ void cli_step_tres(const struct cli_cell *acct, struct mu_buf *out)
 	const Mu__StepRow *step = acct->step;
 	struct mu_tres devices = {0};
 
+	if (step->step == MU_STEP_EXTERN && acct->job && acct->job->n_alloc && cli_job_spec(acct->job)->requested) {
+		cli_job_tres(acct->job, true, acct, out);
+		return;
+	}
 	for (size_t i = 0; i < step->n_gres; i++) {
 		const Mu__GresGot *g = step->gres[i];
 

@@ -8,8 +8,10 @@
 #include "cli/client/ask.h"
 #include "cli/client/query_fields.h"
 #include "cli/format/column.h"
+#include "cli/format/node_tres.h"
 #include "proto/config/job_defaults.h"
 #include "proto/config/keys.h"
+#include "proto/layout/request.h"
 #include "proto/schema/reservation.pb-c.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
@@ -158,6 +160,15 @@ static void derive_switch_waits(struct cli *c, Mu__JobRow **jobs, size_t count)
 	}
 }
 
+/* As in Slurm, a held job shows no defaults yet. */
+static bool waits_for_gpus(const Mu__JobRow *job)
+{
+	const Mu__JobSpec *spec = cli_job_spec(job);
+	struct mu_request request = mu_spec_request(spec, job->nodes_min, job->ntasks);
+
+	return job->state == JOB_PENDING && job->priority && spec->requested && mu_request_gpus(&request);
+}
+
 static bool holds_gpus(const Mu__JobRow *job)
 {
 	for (size_t i = 0; i < job->n_alloc && job->state != JOB_PENDING; i++)
@@ -183,7 +194,7 @@ void cli_job_derive_gpu_defaults(Mu__JobRow *job, const struct cli_gpu_defaults 
 {
 	const Mu__JobSpec *spec = cli_job_spec(job);
 
-	if (!defaults->active || !defaults->active->config || !job->partition || !holds_gpus(job))
+	if (!defaults->active || !defaults->active->config || !job->partition || !(holds_gpus(job) || waits_for_gpus(job)))
 		return;
 	const Mu__Config *config = defaults->active->config;
 
@@ -221,7 +232,7 @@ void cli_jobs_derive(struct cli *c, Mu__JobRow **jobs, size_t count, bool layout
 	for (size_t i = 0; i < count; i++) {
 		memory = memory || wants_whole_memory(jobs[i]);
 		allocations = allocations || (layout && jobs[i]->n_alloc);
-		gpus = gpus || holds_gpus(jobs[i]);
+		gpus = gpus || holds_gpus(jobs[i]) || waits_for_gpus(jobs[i]);
 	}
 	struct cli_gpu_defaults defaults = gpus ? cli_gpu_defaults(c) : (struct cli_gpu_defaults){0};
 
@@ -331,18 +342,24 @@ static void derive_suspended(struct cli *c, Mu__NodeRow **nodes, size_t count)
 		nodes[i]->only_suspended = has_only_suspended_jobs(nodes[i]);
 }
 
-void cli_nodes_derive(struct cli *c, Mu__NodeRow **nodes, size_t count, bool owners)
+void cli_nodes_derive(struct cli *c, Mu__NodeRow **nodes, size_t count, bool details)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map by_name = {0};
 	bool reserved = false, busy = false;
 
 	for (size_t i = 0; i < count; i++) {
 		reserved = reserved || nodes[i]->flags & (NODE_FLAG_RES | NODE_FLAG_MAINT);
-		busy = busy || (owners && nodes[i]->n_job);
+		busy = busy || (details && nodes[i]->n_job);
 	}
 	for (size_t i = 0; (reserved || busy) && i < count; i++)
 		mu_map_put_str(&by_name, nodes[i]->name, nodes[i]);
 	derive_suspended(c, nodes, count);
+	if (details) {
+		void **partitions = NULL;
+		size_t partition_count = load_partitions(c, &partitions);
+
+		cli_nodes_set_tres(c, nodes, count, (Mu__PartitionRow **)partitions, partition_count);
+	}
 	if (reserved)
 		derive_reservations(c, &by_name);
 	if (busy)

@@ -17,7 +17,7 @@ void cli_jobs_derive(struct cli *c, Mu__JobRow **jobs, size_t count, bool layout
 void cli_smallest_nodes(struct cli *c, struct mu_map *ret);
 void cli_job_derive_memory(Mu__JobRow *job, const struct mu_map *smallest);
 
-/* What DefCpuPerGPU and DefMemPerGPU, as they are now, give a job that holds GPUs. cli_jobs_derive does this too. */
+/* What DefCpuPerGPU and DefMemPerGPU, as they are now, give a job that holds GPUs or waits for them. cli_jobs_derive does this too. */
 struct cli_gpu_defaults {
 	const Mu__ConfigRow *active; /* NULL: unknown */
 	void **partitions;
@@ -26,7 +26,7 @@ struct cli_gpu_defaults {
 struct cli_gpu_defaults cli_gpu_defaults(struct cli *c);
 void cli_job_derive_gpu_defaults(Mu__JobRow *job, const struct cli_gpu_defaults *defaults);
 
-/* NodeRow.reservation and, with OWNERS, NodeRow.owner. */
-void cli_nodes_derive(struct cli *c, Mu__NodeRow **nodes, size_t count, bool owners);
+/* NodeRow.reservation and, with DETAILS, NodeRow.owner and the lists of TRES. */
+void cli_nodes_derive(struct cli *c, Mu__NodeRow **nodes, size_t count, bool details);
 
 #endif

@@ -315,7 +315,9 @@ const char *job_oversubscribe(const Mu__JobRow *job)
 	for (size_t i = 0; i < job->n_alloc; i++)
 		if (job->alloc[i]->share && *job->alloc[i]->share)
 			return "YES";
-	if (spec->exclusive)
+	bool by_partition = job->n_alloc ? job->run_whole_nodes : spec->requested && spec->requested->whole_nodes;
+
+	if (spec->exclusive || by_partition)
 		return "NO";
 	if (spec->exclusive_user)
 		return "USER";

@@ -4,6 +4,7 @@
 #ifndef CLI_FORMAT_JOB_VALUE_H
 #define CLI_FORMAT_JOB_VALUE_H
 
+#include "proto/layout/request.h"
 #include "cli/format/column.h"
 #include "proto/value/quota_use.h"
 #include "proto/value/spec_hints.h"
@@ -18,12 +19,13 @@
 /* What groups of rows read. */
 #define JOB_READS_ELAPSED "start_usec end_usec suspend_usec suspended_usec resize_usec resize_suspended_usec"
 #define JOB_READS_GRES "spec.gres spec.hint"
+#define JOB_READS_MEMORY "mem_cpu_mib mem_node_mib run_mem_gpu_mib spec.mem_gpu_mib"
 #define JOB_READS_NODES "node_count nodes_min nodes_estimate"
 #define JOB_READS_PATH "batch_host batch_host_name name_at_start start_usec user spec.name spec.work_dir"
 #define JOB_READS_FEATURES "spec.features spec.prefer preferred start_usec"
 #define JOB_READS_REASON "reason reason_detail exit_signal"
 #define JOB_READS_SHARING \
-	"alloc spec.exclusive spec.exclusive_user spec.exclusive_topo spec.oversubscribe spec.hint"
+	"spec.requested run_whole_nodes alloc spec.exclusive spec.exclusive_user spec.exclusive_topo spec.oversubscribe spec.hint"
 #define JOB_READS_START "start_usec plan_start_usec plan_detail eligible_usec"
 #define JOB_READS_STATE "errands resume_phase special_exit stopped"
 

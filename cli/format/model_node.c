@@ -187,12 +187,8 @@ void cli_model_node(struct mu_json *j, const struct cli *c, const Mu__NodeRow *n
 	json_text(j, "instance_id", n->instance_id);
 	json_text(j, "instance_type", n->instance_type);
 	json_text(j, "topology", n->topology);
-	mu_buf_reset(&gres);
-	cli_node_tres(n, &gres);
-	with(j, "tres", &gres);
-	mu_buf_reset(&gres);
-	cli_node_tres_used(n, &gres);
-	with(j, "tres_used", &gres);
+	json_text(j, "tres", n->tres);
+	json_text(j, "tres_used", n->tres_used);
 	json_real(j, "tres_weighted", n->alloc_cpus);
 	json_object_end(j);
 }

@@ -18,6 +18,7 @@
 #include "cli/scontrol/reservation.h"
 #include "cli/format/derived.h"
 #include "cli/format/model.h"
+#include "cli/format/node_tres.h"
 #include "cli/format/visible.h"
 #include "cli/format/node_refusal.h"
 #include "cli/args/option.h"
@@ -461,12 +462,13 @@ static size_t partitions_of(const struct sinfo *s, const Mu__NodeRow *n, const c
 static int print_json(struct sinfo *s, const struct mu_map *named)
 {
 	struct mu_map tres MU_CLEANUP(mu_map_clear) = {0};
+	struct cli_tres_settings settings = cli_tres_settings(s->cli);
 	struct cli_model m = {0};
 
 	for (size_t i = 0; i < s->partitions; i++)
 		mu_map_put_str(
 		    &tres, s->partition[i]->conf->name,
-		    (char *)cli_partition_tres(s->partition[i], s->node, s->nodes, &s->cli->arena));
+		    (char *)cli_partition_tres(s->cli, settings, s->partition[i], s->node, s->nodes));
 	cli_model_begin_as(s->cli, &m, "sinfo_output");
 	json_array(&m.json, "sinfo");
 	for (size_t i = 0; i < s->groups; i++) {

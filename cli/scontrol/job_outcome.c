@@ -13,7 +13,7 @@
 #include "cli/format/column.h"
 #include "proto/value/states.h"
 
-enum { DETAILED_IDS_MAX = 100, KINDS_MAX = 8 };
+enum { DETAILED_IDS_MAX = 100, KINDS_MAX = 32 };
 
 struct job_outcome job_outcome_prepare(struct scontrol *s, enum job_action action,
 				       const struct cli_job_id *ids, size_t count)
@@ -26,7 +26,7 @@ struct job_outcome job_outcome_prepare(struct scontrol *s, enum job_action actio
 		return outcome;
 	query.has_what = query.has_slim = query.slim = 1;
 	query.what = MU__WHAT__WHAT_JOBS;
-	cli_job_fields_add(&query, "priority requeue_after start_usec spec.batch", &s->cli->arena);
+	cli_job_fields_add(&query, "priority node_count requeue_after start_usec spec.batch", &s->cli->arena);
 	for (size_t i = 0; i < count; i++)
 		cli_filter_id(s->cli, &query, &ids[i]);
 	outcome.has_rows = !cli_query_all(s->cli, &query, &mu__job_row__descriptor, &outcome.rows,
@@ -125,6 +125,11 @@ static void print_kind(struct scontrol *s, uint32_t array, const struct kind *ki
 	scontrol_complain(s, "%u_%s: %s\n", array, (char *)list.data, kind->words);
 }
 
+static const Mu__JobVerdict *verdict_on(const struct job_outcome *outcome, const Mu__JobRow *job)
+{
+	return outcome->task_verdicts ? mu_map_get_u64(outcome->task_verdicts, job->id) : NULL;
+}
+
 /* Sorts the tasks that ID names into KINDS, and returns how many of those there are. */
 static size_t group_tasks(const struct job_outcome *outcome, const struct cli_job_id *id, int code,
 			  const char *text, struct kind *kinds)
@@ -141,14 +146,21 @@ static size_t group_tasks(const struct job_outcome *outcome, const struct cli_jo
 		if (job->state == JOB_CANCELLED && !job->start_usec && job->id != job->array_job)
 			continue;
 		int by_state = refusal_by_state(outcome->action, job);
-		int own = by_state ? by_state : code;
+		const Mu__JobVerdict *verdict = verdict_on(outcome, job);
+		int own = verdict ? verdict->code : code;
+		const char *words = verdict ? verdict->text : text;
 		size_t k = 0;
 
+		if (by_state) {
+			own = by_state;
+			words = NULL;
+		}
 		while (k < count && kinds[k].code != own)
 			k++;
+		if (k == KINDS_MAX)
+			continue;
 		if (k == count)
-			kinds[count++] =
-			    (struct kind){wording(outcome, job, own, by_state ? NULL : text), own, {0}};
+			kinds[count++] = (struct kind){wording(outcome, job, own, words), own, {0}};
 		cli_job_each(job, add_task, &kinds[k].tasks);
 	}
 	return count;
@@ -211,6 +223,13 @@ static const Mu__JobRow *row_of(const struct job_outcome *outcome, const struct 
 	return NULL;
 }
 
+uint32_t job_outcome_nodes_before(const struct job_outcome *outcome, const struct cli_job_id *id)
+{
+	const Mu__JobRow *job = row_of(outcome, id);
+
+	return job ? job->node_count : 0;
+}
+
 static bool belongs_to_other_user(struct scontrol *s, const struct cli_job_id *id)
 {
 	Mu__JobRow **rows;
@@ -268,6 +287,20 @@ int job_outcome_report(const struct job_outcome *outcome, const struct cli_job_i
 	if (outcome->action == JOB_ACTION_HOLD)
 		scontrol_complain(s, "slurm_suspend error: %s\n", words);
 	return 1;
+}
+
+int job_outcome_report_tasks(const struct job_outcome *outcome, const struct cli_job_id *id, const Mu__Reply *reply)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map verdicts = {0};
+	struct job_outcome by_task = *outcome;
+
+	for (size_t i = 0; i < reply->n_verdict; i++)
+		mu_map_put_u64(&verdicts, reply->verdict[i]->job, reply->verdict[i]);
+	by_task.task_verdicts = &verdicts;
+	if (report_array(&by_task, id, reply->code, reply->text) > 0)
+		return 1;
+	/* Without the rows, the first refusal stands for all. */
+	return job_outcome_report(outcome, id, reply->verdict[0]->code, reply->verdict[0]->text);
 }
 
 int job_outcome_report_next(struct job_outcome *outcome, const struct cli_job_id *id, uint32_t number,

@@ -6,6 +6,7 @@
 #define CLI_SCONTROL_JOB_OUTCOME_H
 
 #include "cli/scontrol/scontrol.h"
+#include "proto/base/map.h"
 
 /* JOB_ACTION_HOLD also stands for uhold and release. */
 enum job_action {
@@ -24,6 +25,7 @@ struct job_outcome {
 	size_t count;
 	bool has_rows; /* ROWS are all the jobs that the IDs name */
 	size_t verdicts_used;
+	const struct mu_map *task_verdicts; /* Mu__JobVerdict by the ID of a record; may be NULL */
 };
 
 /* Reads the jobs that IDS name. If that fails, or they are very many, reports have only the controllers' answers. */
@@ -36,10 +38,16 @@ struct job_outcome job_outcome_prepare(struct scontrol *s, enum job_action actio
 size_t job_outcome_unexplained(const struct job_outcome *outcome, const struct cli_job_id *id, int code,
 			       Mu__ArrayTasks ***ret_tasks);
 
+/* The nodes that the job had before the request; 0 if that is not known. */
+uint32_t job_outcome_nodes_before(const struct job_outcome *outcome, const struct cli_job_id *id);
+
 /* Prints what went wrong for ID, for which the controllers answered CODE and TEXT (may be NULL). Returns the exit
  * code. */
 int job_outcome_report(const struct job_outcome *outcome, const struct cli_job_id *id, int code,
 		       const char *text);
+
+/* The same for an update of an array, of whose records REPLY lists at least one that refused it. */
+int job_outcome_report_tasks(const struct job_outcome *outcome, const struct cli_job_id *id, const Mu__Reply *reply);
 
 /* The same for a request with several names, of which REPLY lists those that were refused. Call it for each name in
  * the request's order. NUMBER is the job that stood for ID there. */

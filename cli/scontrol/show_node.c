@@ -13,6 +13,7 @@
 #include "cli/args/filter.h"
 #include "cli/history/life.h"
 #include "cli/format/model.h"
+#include "cli/format/node_tres.h"
 #include "cli/format/node_refusal.h"
 #include "cli/scontrol/show.h"
 #include "cli/format/derived.h"
@@ -103,11 +104,9 @@ static void node_tres(struct record *r, const Mu__NodeRow *n)
 	struct mu_buf *o = &r->out;
 
 	line(r);
-	mu_buf_str(o, "CfgTRES=");
-	cli_node_tres(n, o);
+	mu_buf_printf(o, "CfgTRES=%s", n->tres);
 	line(r);
-	mu_buf_str(o, "AllocTRES=");
-	cli_node_tres_used(n, o);
+	mu_buf_printf(o, "AllocTRES=%s", n->tres_used);
 }
 
 static void node_specialization(struct record *r, const Mu__NodeRow *n)
@@ -543,6 +542,8 @@ int scontrol_show_partitions(struct scontrol *s, char **words, size_t count)
 	/* PrivateData may hide the nodes, and with them their memory and devices. */
 	if (cli_query_all(s->cli, &ask, &mu__node_row__descriptor, &nodes, &n_nodes, &err))
 		n_nodes = 0;
+	struct cli_tres_settings settings = cli_tres_settings(s->cli);
+
 	if (s->json) {
 		cli_model_begin_as(s->cli, &m, "partitions_reply");
 		json_array(&m.json, "partitions");
@@ -554,7 +555,7 @@ int scontrol_show_partitions(struct scontrol *s, char **words, size_t count)
 			continue;
 		shown++;
 		const char *tres =
-		    cli_partition_tres(rows[i], (Mu__NodeRow **)nodes, n_nodes, &s->cli->arena);
+		    cli_partition_tres(s->cli, settings, rows[i], (Mu__NodeRow **)nodes, n_nodes);
 		if (s->json)
 			cli_model_partition(&m.json, s->cli, rows[i], tres);
 		else

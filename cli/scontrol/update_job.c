@@ -15,6 +15,7 @@
 #include "cli/scontrol/scontrol.h"
 #include "cli/submit/spec.h"
 #include "proto/schema/fields.h"
+#include "proto/schema/reply.h"
 #include "proto/value/states.h"
 
 enum how {
@@ -276,6 +277,7 @@ static int update_one(const struct job_outcome *outcome, Mu__JobUpdate *u, const
 	Mu__Event e = MU__EVENT__INIT;
 	Mu__Request request = MU__REQUEST__INIT;
 	Mu__EventAsk ask = MU__EVENT_ASK__INIT;
+	Mu__Reply *reply = NULL;
 	struct mu_err err = {0};
 
 	u->has_job = 1;
@@ -287,9 +289,14 @@ static int update_one(const struct job_outcome *outcome, Mu__JobUpdate *u, const
 	ask.event = &e;
 	request.ask_case = MU__REQUEST__ASK_EVENT;
 	request.event = &ask;
-	if (cli_component(s->cli, id, &u->job, &err) || cli_ask_done(s->cli, &request, NULL, &err))
+	if (cli_component(s->cli, id, &u->job, &err) || cli_ask(s->cli, &request, &reply, &err))
 		return job_outcome_report(outcome, id, err.code, err.text);
-	int rc = u->spec->has_nodes_min || u->spec->nodes_required ? scontrol_resized(s, id) : 0;
+	if (reply->n_verdict)
+		return job_outcome_report_tasks(outcome, id, reply);
+	if (reply->code && mu_reply_error(reply, &err))
+		return job_outcome_report(outcome, id, err.code, err.text);
+	bool changes_count = u->spec->has_nodes_min && u->spec->nodes_min != job_outcome_nodes_before(outcome, id);
+	int rc = changes_count || u->spec->nodes_required ? scontrol_resized(s, id) : 0;
 
 	/* The throttle belongs to the array, whatever the states of its tasks. */
 	return u->has_array_throttle ? rc : rc | job_outcome_report(outcome, id, 0, NULL);

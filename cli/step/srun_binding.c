@@ -7,7 +7,7 @@
 
 #include "proto/config/keys.h"
 #include "proto/layout/near.h"
-#include "proto/value/spec_hints.h"
+#include "proto/layout/request.h"
 
 bool srun_asks_for_devices(const struct cli_args *args)
 {
@@ -79,8 +79,10 @@ static int fill_gpu_binding(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec 
 		return mu_fail(err, MU_EINVAL,
 			       "--tres-bind=%s: only gres/gpu, gres/shard and gres/mps are supported",
 			       o.tres_bind);
-	if (cli_args_has(s->args, OPT_tres_per_task) && mu_spec_hint(spec, "gpus-per-task"))
-		o.gpus_per_task = mu_spec_hint(spec, "gpus-per-task");
+	uint64_t task_gpus = mu_gpu_count(spec->gres_task, spec->n_gres_task);
+
+	if (cli_args_has(s->args, OPT_tres_per_task) && task_gpus)
+		o.gpus_per_task = mu_arena_printf(arena, "%llu", (unsigned long long)task_gpus);
 	export_variable("SLURM_GPUS_PER_TASK", o.gpus_per_task);
 	export_variable("SLURM_NTASKS_PER_GPU", o.ntasks_per_gpu);
 	export_variable("SLURM_NTASKS_PER_TRES", o.ntasks_per_gpu);

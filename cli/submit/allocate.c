@@ -19,6 +19,7 @@
 #include "cli/format/array.h"
 #include "cli/submit/refusal.h"
 #include "cli/submit/spec.h"
+#include "proto/layout/released_request.h"
 #include "proto/base/map.h"
 #include "proto/layout/job_env.h"
 #include "proto/layout/layout.h"
@@ -538,6 +539,7 @@ void cli_allocation_export(struct cli *c, const Mu__JobSpec *spec, const Mu__Job
 				.alloc = row->alloc,
 				.n_alloc = row->n_alloc,
 				.ntasks = row->ntasks,
+				.cpus_per_task = row->cpus_per_task,
 				.mem_cpu_mib = row->mem_cpu_mib,
 				.mem_node_mib = row->mem_node_mib,
 				.start_usec = row->start_usec,
@@ -549,5 +551,8 @@ void cli_allocation_export(struct cli *c, const Mu__JobSpec *spec, const Mu__Job
 				 .pack = mu_layout_packs(conf->select),
 				 .put = cli_export_variable};
 
+	if (row->n_alloc)
+		mu_released_drop_unused_default(row->spec ? row->spec : spec, row->alloc[0]->cpus, row->alloc[0]->mem_mib,
+						&job.mem_cpu_mib, &job.mem_node_mib);
 	mu_job_variables(&job, &env, &c->arena);
 }

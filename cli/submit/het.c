@@ -6,6 +6,7 @@
 
 #include "cli/format/column.h"
 #include "cli/submit/spec.h"
+#include "proto/layout/released_request.h"
 #include "proto/layout/job_env.h"
 #include "proto/layout/layout.h"
 
@@ -163,6 +164,9 @@ Mu__HetComponent *cli_het_component(const Mu__JobRow *row, struct mu_arena *aren
 	c->cpus_per_task = cli_job_spec(row)->has_cpus_per_task ? row->cpus_per_task : 0;
 	c->mem_cpu_mib = row->mem_cpu_mib;
 	c->mem_node_mib = row->mem_node_mib;
+	if (row->n_alloc)
+		mu_released_drop_unused_default(cli_job_spec(row), row->alloc[0]->cpus, row->alloc[0]->mem_mib,
+						&c->mem_cpu_mib, &c->mem_node_mib);
 	c->nodes = row->node_count;
 	c->n_variable = mu_component_variables(cli_job_spec(row), arena, &c->variable);
 	c->cpus_per_node = counts(row, false, arena);

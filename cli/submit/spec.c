@@ -503,7 +503,7 @@ static int one_memory(const struct cli_args *args, Mu__JobSpec *spec, struct mu_
 
 /* Adds EACH licenses for every task. The job holds a fixed number, so the options must fix that of its tasks. */
 static int add_task_licenses(const struct cli_given *g, const char *name, uint64_t each,
-			     struct mu_arena *arena, Mu__JobSpec *spec, struct mu_err *err)
+			     bool has_job_gpus, struct mu_arena *arena, Mu__JobSpec *spec, struct mu_err *err)
 {
 	uint64_t tasks = spec->ntasks;
 
@@ -511,7 +511,7 @@ static int add_task_licenses(const struct cli_given *g, const char *name, uint64
 		tasks = (uint64_t)(spec->nodes_min ? spec->nodes_min : 1) *
 			(spec->ntasks_per_node ? spec->ntasks_per_node : 1);
 	if (!spec->has_ntasks && (spec->nodes_min != spec->nodes_max || spec->ntasks_per_gpu ||
-				  mu_spec_hint(spec, "gpus") || spec->nodes_required))
+				  has_job_gpus || spec->nodes_required))
 		return bad(g, "licenses per task need --ntasks in this request", err);
 	if (each)
 		spec->licenses = mu_arena_printf(arena, "%s%s%s=%" PRIu64, spec->licenses ? spec->licenses : "",
@@ -546,7 +546,7 @@ static int per_task(const struct cli_args *args, struct mu_arena *arena, Mu__Job
 			return bad(g, forms, err);
 		*sign = 0;
 		if (strncasecmp(word, "license/", 8) == 0 && word[8]) {
-			int rc = add_task_licenses(g, word + 8, (uint64_t)n, arena, spec, err);
+			int rc = add_task_licenses(g, word + 8, (uint64_t)n, cli_args_has(args, OPT_gpus), arena, spec, err);
 
 			if (rc)
 				return rc;

@@ -7,6 +7,7 @@
 
 #include "log/filter/channel.h"
 #include "log/filter/constants.h"
+#include "log/filter/desc_counts.h"
 #include "log/filter/desc_gres.h"
 #include "proto/base/text_file.h"
 #include "proto/layout/request.h"
@@ -280,22 +281,26 @@ static uint64_t at_least_one(uint32_t count)
 	return count ? count : 1;
 }
 
+static struct value get_min_nodes(struct desc *d, const struct field *f)
+{
+	return desc_counts(d).min_nodes;
+}
+
+static struct value get_max_nodes(struct desc *d, const struct field *f)
+{
+	return desc_counts(d).max_nodes;
+}
+
 static struct value get_num_tasks(struct desc *d, const struct field *f)
 {
-	return value_optional(d->spec->has_ntasks, (double)mu_spec_tasks(d->spec, d->spec->nodes_min));
+	return desc_counts(d).num_tasks;
 }
 
 static struct value get_min_cpus(struct desc *d, const struct field *f)
 {
-	const Mu__JobSpec *s = d->spec;
-
 	if (d->update)
 		return value_optional(d->update->has_cpus, d->update->cpus);
-	if (d->min_cpus)
-		return value_number(d->min_cpus);
-	if (s->overcommit)
-		return value_number((double)at_least_one(s->nodes_min));
-	return value_number((double)mu_spec_tasks(s, s->nodes_min) * (double)at_least_one(s->cpus_per_task));
+	return value_number((double)(d->min_cpus ? d->min_cpus : desc_counts(d).min_cpus));
 }
 
 static int set_min_cpus(struct desc *d, const struct field *f, struct value v, struct mu_err *err)
@@ -610,10 +615,12 @@ static const struct field fields[] = {
     ZERO("immediate"),
     OWN("mail_type", U16, mail_type, "mail_type"),
     UNSET("max_cpus", U32),
+    {"max_nodes", get_max_nodes, set_member, .type = U32, .member = "nodes_max"},
     GRES("mem_per_tres", GRES_MEMORY, "mem_gpu_mib"),
     OWN("min_cpus", U32, min_cpus, NULL),
     {"min_mem_per_cpu", get_member, set_memory, .type = PLAIN, .member = "mem_cpu_mib"},
     {"min_mem_per_node", get_member, set_memory, .type = PLAIN, .member = "mem_node_mib"},
+    {"min_nodes", get_min_nodes, set_member, .type = U32, .member = "nodes_min"},
     {"network", get_hint, set_hint, .hint = "network"},
     ZERO("ntasks_per_board"),
     MEMBER("ntasks_per_gpu", U16, "ntasks_per_gpu"),

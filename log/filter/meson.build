@@ -6,5 +6,5 @@ filter_pb = custom_target('filter_pb',
 filter_pb_lib = static_library('mu_filter_pb', filter_pb, dependencies: pb_dep, include_directories: root_inc,
   c_args: ['-Wno-missing-prototypes'])
 filter_pb_dep = declare_dependency(link_with: filter_pb_lib, sources: filter_pb[1], dependencies: pb_dep)
-filter_sources = files('channel.c', 'constants.c', 'desc.c', 'desc_gres.c', 'main.c', 'plugins.c', 'records.c')
+filter_sources = files('channel.c', 'constants.c', 'desc.c', 'desc_counts.c', 'desc_gres.c', 'main.c', 'plugins.c', 'records.c')
 filter_lua_sources = files('objects.c', 'script.c')

@@ -183,7 +183,7 @@ static struct value job_tres(const Mu__JobRow *j, bool allocated, struct mu_aren
 	mu_tres_add(&sum, arena, "cpu", j->cpus_total);
 	mu_tres_add(&sum, arena, "mem", mu_job_mem_mib(j, allocated));
 	mu_tres_add(&sum, arena, "node", mu_job_nodes(j));
-	mu_tres_add(&sum, arena, "billing", j->billing ? j->billing : j->cpus_total);
+	mu_tres_add(&sum, arena, "billing", mu_job_billing(j, allocated));
 	mu_job_gres(j, allocated, arena, &sum);
 	mu_tres_print(&sum, MU_TRES_BY_ID, false, &text);
 	return value_text(mu_arena_strdup(arena, (char *)text.data));

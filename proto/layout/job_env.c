@@ -1,6 +1,7 @@
 /* proto/layout/job_env.c: see job_env.h. */
 #include "proto/layout/job_env.h"
 
+#include "proto/base/min_max.h"
 #include "proto/layout/distribution_name.h"
 #include "proto/layout/layout.h"
 #include "proto/layout/near.h"
@@ -42,8 +43,11 @@ static const char *tres_bind(struct mu_arena *arena, const Mu__JobSpec *spec)
 void mu_job_variables(const Mu__AttemptOrder *o, const struct mu_job_env *e, struct mu_arena *arena)
 {
 	const Mu__JobSpec typed = mu_spec_from_hints(o->spec), *spec = &typed;
+	Mu__JobSpec granted = typed;
 	const char *plane_size, *distribution = mu_distribution_name(spec->distribution, arena, &plane_size);
 
+	if (o->cpus_per_task > MU_MAX(spec->cpus_per_task, 1)) /* MaxMemPerCPU has added some. */
+		granted.cpus_per_task = o->cpus_per_task;
 #define MU_ENV(name, kind, condition, value) \
 	if (condition)                       \
 		e->put(e->arg, #name, AS_##kind(value));

@@ -3,6 +3,11 @@
 
 #include <string.h>
 
+#include "proto/layout/released_request.h"
+#include "proto/value/hostlist.h"
+
+enum { NAMED_NODES_MAX = 1 << 20 };
+
 #define MAX(a, b) ((a) > (b) ? (a) : (b))
 
 static uint64_t product(uint64_t a, uint64_t b)
@@ -22,6 +27,17 @@ uint64_t mu_gpu_count(Mu__GresAsk *const *gres, size_t count)
 uint64_t mu_spec_tasks(const Mu__JobSpec *spec, uint32_t nodes)
 {
 	return spec->has_ntasks ? spec->ntasks : (uint64_t)MAX(nodes, 1) * MAX(spec->ntasks_per_node, 1);
+}
+
+uint32_t mu_spec_named_nodes(const Mu__JobSpec *spec)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	char **names;
+	size_t count;
+
+	if (!spec->nodes_required || mu_hostlist_expand(spec->nodes_required, NAMED_NODES_MAX, &arena, &names, &count, NULL))
+		return 0;
+	return (uint32_t)count;
 }
 
 /* ---- nodes and tasks of a job ---- */
@@ -178,6 +194,23 @@ int mu_job_counts(const Mu__JobSpec *s, uint32_t node_cpus_max, struct mu_job_co
 	return 0;
 }
 
+void mu_job_counts_raise(const Mu__JobSpec *s, uint32_t nodes, struct mu_job_counts *w)
+{
+	if (w->tasks_by_gpus)
+		w->ntasks = s->n_gres_job ? w->ntasks : w->ntasks / w->nodes_min * nodes;
+	else if (!s->has_ntasks)
+		w->ntasks = (uint32_t)mu_spec_tasks(s, nodes);
+	w->nodes_min = nodes;
+}
+
+void mu_job_counts_name_nodes(const Mu__JobSpec *s, uint32_t named, struct mu_job_counts *w)
+{
+	if (named <= w->nodes_min || (w->nodes_max && named > w->nodes_max))
+		return;
+	mu_job_counts_raise(s, named, w);
+	w->ntasks = MAX(w->ntasks, named);
+}
+
 /* ---- totals ---- */
 
 uint64_t mu_request_gpus(const struct mu_request *r)
@@ -241,10 +274,45 @@ static struct mu_request job_request(const Mu__JobRow *job)
 	return r;
 }
 
+Mu__JobRow mu_job_as_requested(const Mu__JobRow *job)
+{
+	static const Mu__JobSpec empty = MU__JOB_SPEC__INIT;
+	Mu__JobRow row = *job;
+
+	row.spec = job->spec ? job->spec : (Mu__JobSpec *)&empty;
+	row.node_count = row.nodes_estimate = 0;
+	const Mu__AdmittedRequest *size = row.spec->requested;
+
+	if (!size) {
+		mu_released_restore_request(&row);
+		return row;
+	}
+	row.ntasks = size->tasks;
+	row.cpus_total = size->cpus < UINT32_MAX ? (uint32_t)size->cpus : UINT32_MAX;
+	row.billing = size->billing;
+	return row;
+}
+
+uint64_t mu_job_billing(const Mu__JobRow *job, bool allocated)
+{
+	if (!allocated && job->spec && job->spec->requested)
+		return job->spec->requested->billing;
+	return job->billing || job->start_pos ? job->billing : job->cpus_total;
+}
+
+uint64_t mu_job_mem_gpu_mib(const Mu__JobRow *job)
+{
+	if (job->spec && job->spec->mem_gpu_mib)
+		return job->spec->mem_gpu_mib;
+	return job->mem_cpu_mib || job->mem_node_mib ? 0 : job->run_mem_gpu_mib;
+}
+
 uint64_t mu_job_mem_mib(const Mu__JobRow *job, bool allocated)
 {
 	struct mu_request r = job_request(job);
 	uint64_t mib = 0;
+	if (!allocated && job->spec && job->spec->requested && job->spec->requested->mem_mib)
+		return job->spec->requested->mem_mib;
 	/* A request without an amount of its own, such as --mem=0, is what the nodes gave. */
 	if (!job->n_alloc || (!allocated && (job->mem_cpu_mib || job->mem_node_mib)))
 		return mu_request_mem_mib(&r, job->cpus_total);

@@ -14,6 +14,8 @@
 uint64_t mu_gpu_count(Mu__GresAsk *const *gres, size_t count);
 /* --ntasks, or else the tasks that NODES nodes bring. */
 uint64_t mu_spec_tasks(const Mu__JobSpec *spec, uint32_t nodes);
+/* The number of names in --nodelist; 0 if that is absent or malformed. */
+uint32_t mu_spec_named_nodes(const Mu__JobSpec *spec);
 
 enum { MU_GPU_TYPES_MAX = 4 }; /* in the total of a job, --gpus */
 
@@ -29,6 +31,10 @@ int mu_job_counts(const Mu__JobSpec *s, uint32_t node_cpus_max, struct mu_job_co
 		  struct mu_err *err);
 /* Only the part of it that concerns GPUs, for W that has its nodes and tasks. */
 int mu_job_counts_by_gpus(const Mu__JobSpec *s, struct mu_job_counts *w, struct mu_err *err);
+/* The job has at least NODES, which is more than W says. Tasks that S does not count follow. */
+void mu_job_counts_raise(const Mu__JobSpec *s, uint32_t nodes, struct mu_job_counts *w);
+/* The job's --nodelist has NAMED nodes. If that is more than it may have, it gets some of them. */
+void mu_job_counts_name_nodes(const Mu__JobSpec *s, uint32_t named, struct mu_job_counts *w);
 
 /* Of the three counts of GPUs, and of the three amounts of memory, the first that is not 0 applies. */
 struct mu_request {
@@ -49,6 +55,12 @@ struct mu_request mu_spec_request(const Mu__JobSpec *spec, uint32_t nodes, uint3
 
 /* The nodes that JOB has, or else the fewest that it needs. */
 uint32_t mu_job_nodes(const Mu__JobRow *job);
+/* A shallow copy of JOB with the nodes, tasks, CPUs and billing that it requested. */
+Mu__JobRow mu_job_as_requested(const Mu__JobRow *job);
+/* The billing units that JOB requests or, with ALLOCATED, holds. */
+uint64_t mu_job_billing(const Mu__JobRow *job, bool allocated);
+/* Its memory per GPU, by option or by default; 0 if its memory does not follow its GPUs. */
+uint64_t mu_job_mem_gpu_mib(const Mu__JobRow *job);
 /* The memory that JOB requests or, with ALLOCATED, holds. */
 uint64_t mu_job_mem_mib(const Mu__JobRow *job, bool allocated);
 /* Likewise adds its generic resources to SUM, as gres/NAME and gres/NAME:TYPE. */

@@ -250,6 +250,13 @@ enum sch_level {
 	SCH_LEVEL_STEP_ENDS = 6,
 	/* SLURM_TOPOLOGY_ADDR names switches and blocks, and --open-mode=append reaches a job's steps. */
 	SCH_LEVEL_TOPOLOGY_VARIABLES = 6,
+	/* A new job is resolved in each of its partitions, and keeps what it requested. The submit filter sees derived
+	 * counts. Lists of TRES have billing weights and GPU types. */
+	SCH_LEVEL_RESOLVED_REQUESTS = 6,
+	/* A job that takes whole nodes gets none with more CPUs than its partition's MaxCPUsPerNode. */
+	SCH_LEVEL_EXCLUSIVE_CPU_LIMIT = 6,
+	/* An update is checked only for what it changes, as the job's owner, and reports the tasks that refuse it. */
+	SCH_LEVEL_UPDATE_CHECKS = 6,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000, SCH_LEVEL_6_FIELD = 2000 };

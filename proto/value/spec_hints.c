@@ -49,6 +49,8 @@ static void convert_hint(Mu__JobSpec *s, const char *name, char *value)
 		const char *colon = value ? strrchr(value, ':') : NULL;
 		s->has_gpus_per_socket = value != NULL;
 		s->gpus_per_socket = count_in(colon ? colon + 1 : value, UINT32_MAX);
+	} else if (strcmp(name, "gpus-per-node") == 0) {
+		s->has_gpus_by_node = s->gpus_by_node = value != NULL;
 	} else if (strcmp(name, "oom-kill-step") == 0) {
 		s->has_oom_kill_step = value != NULL;
 		s->oom_kill_step = value && strcmp(value, "0") != 0;

@@ -5,6 +5,7 @@
 #include "sched/apply/admit.h"
 #include "sched/apply/answers.h"
 #include "sched/job/evolve_job.h"
+#include "sched/job/evolve_update.h"
 #include "sched/record/handlers.h"
 #include "sched/state/account.h"
 #include "sched/state/array.h"
@@ -39,12 +40,14 @@ size_t sch_job_refusals(const struct sch_state *st, const Mu__Event *event, stru
 			Mu__JobVerdict ***ret_verdicts)
 {
 	*ret_verdicts = NULL;
-	if (!sch_event_lists_jobs(event))
+	bool is_update = event->kind_case == MU__EVENT__KIND_JOB_UPDATE;
+
+	if (!is_update && !sch_event_lists_jobs(event))
 		return 0;
 	struct mu_event_jobs names = mu_event_jobs(event);
 	size_t name_count = names.n_job + names.n_some, count = 0;
 
-	if (name_count < 2)
+	if (!is_update && name_count < 2)
 		return 0;
 	/* A request that is sent again would be refused because of its own effect. */
 	if (sch__answer_find(st, event->request) || sch__work_of_request(st, event->request))
@@ -58,6 +61,8 @@ size_t sch_job_refusals(const struct sch_state *st, const Mu__Event *event, stru
 			    .event = event,
 			    .author = &author,
 			    .arena = arena};
+	if (is_update)
+		return sch__job_update_refusals(&ev, ret_verdicts);
 	Mu__JobVerdict **verdicts = mu_arena_alloc(arena, name_count * sizeof(Mu__JobVerdict *));
 
 	/* Plain jobs that accept a signal must not hide that no array task does. */

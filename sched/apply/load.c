@@ -260,23 +260,8 @@ static int order_nodes(struct sch_state *st, struct mu_err *err)
 void sch__load_shape(struct sch_state *st, struct sch_job *j)
 {
 	Mu__JobSpec *spec = sch__spec_open(j->spec, &st->scratch->event);
-	struct sch_want w = {.nodes_min = j->nodes_min,
-			     .nodes_max = j->nodes_max,
-			     .ntasks = j->ntasks,
-			     .cpus_per_task = j->cpus_per_task,
-			     .own_spec = spec->has_core_spec || spec->has_thread_spec,
-			     .tasks_follow_nodes = spec->tasks_follow_nodes,
-			     .exclusive = spec->exclusive};
-	w.exclusive = w.exclusive || w.own_spec;
-	struct mu_job_counts counts = {.nodes_min = j->nodes_min};
-	mu_job_counts_by_gpus(spec, &counts, NULL); /* Only what follows from the spec alone: it was admitted. */
-	w.job_gpus = counts.job_gpus;
-	w.tasks_by_gpus = counts.tasks_by_gpus;
-	if (sch__grows(spec, &w)) /* The row has what the last attempt came to. */
-		w.ntasks = (uint32_t)mu_spec_tasks(spec, j->nodes_min);
-	sch__mem_asked(spec, &w.mem_kind, &w.mem_mib);
-	if (w.mem_kind == SCH_MEM_CPU)
-		w.mem_mib = j->mem_cpu_mib;
+	struct sch_want w = {0};
+	sch__want_size_of(j, spec, &w);
 	j->shape = sch__shape(st, spec, &w);
 }
 

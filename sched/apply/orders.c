@@ -1,4 +1,5 @@
 /* sched/apply/orders.c: what should exist on a node, from State alone: applying it twice changes nothing. */
+#include "proto/layout/released_request.h"
 #include "proto/layout/job_env.h"
 #include "proto/config/cpu_bind.h"
 #include "proto/config/keys.h"
@@ -181,6 +182,14 @@ static char *counts(const struct sch_job *j, bool tasks, struct mu_arena *arena)
 	return mu_arena_strdup(arena, (const char *)text.data);
 }
 
+static void drop_unused_default(const struct sch_job *j, const Mu__JobSpec *spec, uint64_t *mem_cpu_mib,
+				uint64_t *mem_node_mib)
+{
+	if (j->run && j->run->alloc_count)
+		mu_released_drop_unused_default(spec, j->run->alloc[0].cpus, j->run->alloc[0].mem_mib, mem_cpu_mib,
+						mem_node_mib);
+}
+
 /* What the processes of one component of a heterogeneous job are told of the others: it stays the same for as
  * long as the attempt lasts. */
 static void components(const struct sch_state *st, const struct sch_job *j, Mu__AttemptOrder *o,
@@ -207,6 +216,7 @@ static void components(const struct sch_state *st, const struct sch_job *j, Mu__
 		SCH_SET(c, cpus_per_task, m->shape->cpus_given ? m->cpus_per_task : 0);
 		SCH_SET(c, mem_cpu_mib, m->mem_cpu_mib);
 		SCH_SET(c, mem_node_mib, m->mem_node_mib);
+		drop_unused_default(m, spec, &c->mem_cpu_mib, &c->mem_node_mib);
 		SCH_SET(c, nodes, m->run->alloc_count);
 		c->cpus_per_node = counts(m, false, arena);
 		c->tasks_per_node = counts(m, true, arena);
@@ -242,6 +252,7 @@ static void job_part(const struct sch_state *st, const struct sch_job *j, Mu__At
 	SCH_SET(o, cpus_per_task, j->cpus_per_task);
 	SCH_SET(o, mem_cpu_mib, j->mem_cpu_mib);
 	SCH_SET(o, mem_node_mib, j->mem_node_mib);
+	drop_unused_default(j, o->spec, &o->mem_cpu_mib, &o->mem_node_mib);
 	if (j->array) {
 		SCH_SET(o, array_job, j->array->id);
 		o->has_array_task = true;

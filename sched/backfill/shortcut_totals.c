@@ -6,7 +6,7 @@
 #include "sched/backfill/memo.h"
 #include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/quota_order.h"
-#include "sched/needs/gpus.h"
+#include "sched/select/need.h"
 #include "sched/state/partition.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
@@ -38,7 +38,7 @@ struct sch_totals {
 	uint32_t epoch;
 	struct sch_amounts largest;
 	bool oversubscribed;
-	bool gpu_memory; /* DefMemPerGPU replaces the default memory of jobs with GPUs */
+	struct sch_gpu_defaults gpu_defaults;
 };
 
 static void forget_sums(struct sch_totals *totals)
@@ -59,8 +59,7 @@ static struct sch_totals *totals_of(struct sch_cycle *c, struct sch_queue *q)
 		q->totals = mu_arena_alloc(c->arena, sizeof(*q->totals));
 		q->totals->largest = sch__largest_node(c->st, &q->part->nodes);
 		q->totals->oversubscribed = sch__share_most_in(c->st, q->part->row->conf->name) > 1;
-		q->totals->gpu_memory =
-		    sch__job_default(c->st, q->part, MU_PARTITION_EXTRA_DefMemPerGPU) != 0;
+		q->totals->gpu_defaults = sch__gpu_defaults(c->st, q->part);
 	}
 	if (q->totals->epoch != epoch)
 		forget_sums(q->totals);
@@ -261,12 +260,11 @@ static struct sch_minimum rough_minimum(struct sch_cycle *c, struct sch_queue *q
 {
 	const struct sch_totals *totals = totals_of(c, q);
 	struct sch_need need = {.shape = s, .memory = c->st->config.memory};
-	bool has_gpus = s->node_gpus || s->task_gpus || s->job_gpus;
-	bool has_default = s->mem_kind == SCH_MEM_NONE || s->mem_kind == SCH_MEM_GPU;
+	struct sch_resolved resolved;
 
 	need.exclusive = s->exclusive && !totals->oversubscribed;
-	if (!(has_gpus && has_default && totals->gpu_memory))
-		sch__part_mem(c->st, q->part, s->mem_kind, s->mem_mib, &need.mem_kind, &need.mem_mib);
+	sch__resolve_with(c->st, s, q->part, totals->gpu_defaults, &resolved);
+	sch__need_amounts(&resolved, &need);
 	return sch__minimum(&need, &totals->largest);
 }
 

@@ -1,4 +1,5 @@
 /* sched/job/evolve_attempt.c: the life of an attempt: its start, its steps, what becomes of the job. */
+#include "sched/needs/resolved.h"
 #include "sched/job/errand.h"
 #include "sched/fault/resume.h"
 #include "sched/job/imex.h"
@@ -475,6 +476,21 @@ static int64_t limit_at_start(const struct sch_ev *ev, const struct sch_job *j, 
 	return limit;
 }
 
+/* Steps, the environment and the commands read these from the job's row. */
+static void store_granted(const struct sch_state *st, struct sch_job *j, const struct sch_part *p)
+{
+	struct sch_resolved resolved;
+
+	if (!j->shape->by_partition)
+		return;
+	sch__resolve_in(st, j->shape, p, &resolved);
+	j->cpus_per_task = (uint32_t)resolved.granted.cpus_per_task;
+	j->mem_cpu_mib = resolved.granted.mem_cpu_mib;
+	j->mem_node_mib = resolved.granted.mem_node_mib;
+	j->run->whole_nodes = sch__part_is_exclusive(p);
+	j->run->mem_gpu_mib = resolved.requested.mem_gpu_mib ? 0 : resolved.granted.mem_gpu_mib;
+}
+
 /* Everything has been checked: ALLOC (taken over) fits, the job waits, P is one of its partitions. */
 void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part *p, const struct sch_resv *in,
 		    struct sch_alloc *alloc, uint32_t count, bool exclusive, int64_t shorter_sec,
@@ -508,6 +524,7 @@ void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part 
 	sch__job_set_resv(st, j, in ? in->row->name : NULL);
 	run->resv_end_usec = sch__resv_job_end(st, in);
 	sch__str_set(st, &j->partition, p->row->conf->name);
+	store_granted(st, j, p);
 	j->time_limit_sec = shorter_sec ? shorter_sec : limit_at_start(ev, j, p);
 	sch__reason(st, j, REASON_None, NULL);
 	sch__run_name_nodes(ev, run);

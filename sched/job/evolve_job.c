@@ -2,6 +2,7 @@
 
 #include <assert.h>
 
+#include "proto/config/keys.h"
 #include "proto/value/cron.h"
 #include "sched/fault/resume.h"
 #include "sched/policy/account_change.h"
@@ -22,6 +23,7 @@
 #include "sched/state/account.h"
 #include "sched/state/account_quota.h"
 #include "sched/state/array.h"
+#include "sched/state/demand.h"
 #include "sched/state/depend_index.h"
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
@@ -31,6 +33,7 @@
 #include "sched/state/partition.h"
 #include "sched/state/queue.h"
 #include "sched/state/resv.h"
+#include "sched/needs/resolved.h"
 #include "sched/needs/shape.h"
 #include "sched/job/targets.h"
 #include "sched/state/work.h"
@@ -48,6 +51,23 @@ bool sch__may_stop(const struct sch_state *st, const Mu__Author *a, const struct
 
 /* ---- submission ---- */
 
+static Mu__AdmittedRequest admitted_request(const struct sch_state *st, const Mu__JobSpec *spec, const struct sch_want *w)
+{
+	Mu__AdmittedRequest size = MU__ADMITTED_REQUEST__INIT;
+	struct sch_demand demand;
+	bool takes_all_memory = (w->mem_kind == SCH_MEM_NODE || w->mem_kind == SCH_MEM_CPU) && !w->mem_mib && !w->mem_node_mib;
+
+	sch__demand_spec(st, spec, w, SCH_DEMAND_REQUESTED, &demand);
+	SCH_SET(&size, tasks, w->ntasks);
+	SCH_SET(&size, cpus, (uint64_t)demand.v[SCH_TRES_CPU]);
+	SCH_SET(&size, mem_mib, takes_all_memory ? 0 : (uint64_t)demand.v[SCH_TRES_MEM]);
+	SCH_SET(&size, billing, (uint64_t)demand.v[SCH_TRES_BILLING]);
+	SCH_SET(&size, whole_nodes, sch__part_is_exclusive(w->part[0]));
+	SCH_SET(&size, no_requeue, !mu_conf_JobRequeue(sch__conf(st)) && !spec->retries);
+	SCH_SET(&size, limit_cut, w->limit_cut);
+	return size;
+}
+
 void sch__job_apply(struct sch_state *st, struct sch_job *j, Mu__JobSpec *spec, const struct sch_want *w)
 {
 	char *parts[SCH_PARTS_PER_JOB];
@@ -62,6 +82,11 @@ void sch__job_apply(struct sch_state *st, struct sch_job *j, Mu__JobSpec *spec, 
 	if (!w->own_spec)
 		spec->has_core_spec = spec->has_thread_spec = 0; /* Not for jobs to say. */
 	SCH_SET(spec, tasks_follow_nodes, w->tasks_follow_nodes);
+	SCH_SET(spec, qos_granted, w->qos_granted);
+	Mu__AdmittedRequest requested;
+	if (w->by_partition)
+		requested = admitted_request(st, spec, w);
+	spec->requested = w->by_partition ? &requested : NULL;
 	struct sch_shape *shape = sch__shape(st, spec, w);
 	struct sch_spec *packed = sch__spec(st, spec);
 	sch__shape_drop(st, &j->shape);
@@ -72,6 +97,7 @@ void sch__job_apply(struct sch_state *st, struct sch_job *j, Mu__JobSpec *spec, 
 	j->limit_given = spec->has_time_limit_sec;
 	j->borrow_choice = sch__borrow_choice(spec);
 	j->several_qos = spec->qos && strchr(spec->qos, ',');
+	j->qos_granted = spec->qos_granted;
 	j->wait_nodes = spec->wait_all_nodes;
 	sch__job_set_wishes(st, j, spec);
 	sch__str_set(st, &j->partition, parts[0]);
@@ -83,12 +109,13 @@ void sch__job_apply(struct sch_state *st, struct sch_job *j, Mu__JobSpec *spec, 
 	j->nodes_max = w->nodes_max;
 	j->nodes_estimate = w->nodes_estimate;
 	j->ntasks = w->ntasks;
-	j->cpus_per_task = w->cpus_per_task;
+	j->cpus_per_task = w->row_cpus_per_task;
 	j->cpus_total = w->cpus_total;
 	j->mem_node_mib = w->mem_node_mib;
 	j->mem_cpu_mib = w->mem_cpu_mib;
 	spec->n_partition = 0;
 	spec->partition = NULL;
+	spec->requested = NULL;
 }
 
 /* The reason that follows from priority and begin time alone; the rest is decided. */

@@ -1,6 +1,6 @@
 /* sched/job/evolve_update.c: scontrol update JobId=: which fields of a job may change when, and by whom. The
- * rules are a table by field; a field without a row may change while the job waits, and is judged as a new
- * request would be. */
+ * rules are a table by field; a field without a row may change while the job waits, and
+ * update_scope.c decides what is then checked. */
 #include "sched/job/depend.h"
 #include "sched/job/depend_cycle.h"
 #include "proto/schema/field_numbers.h"
@@ -10,8 +10,8 @@
 #include "sched/record/handlers.h"
 #include "sched/job/evolve_job.h"
 #include "sched/job/evolve_update.h"
-#include "sched/job/resolve.h"
 #include "sched/job/shrink.h"
+#include "sched/job/update_scope.h"
 #include "sched/policy/catalog.h"
 #include "sched/policy/gpu_idle_check.h"
 #include "sched/policy/limit.h"
@@ -89,6 +89,8 @@ static const uint8_t rules[] = {
     [PB_JobSpec_output_idle] = HANG_LIMIT | NEVER,
     [PB_JobSpec_start_timeout] = HANG_LIMIT | NEVER,
     [PB_JobSpec_progress_idle] = HANG_LIMIT,
+    [PB_JobSpec_requested] = NEVER,
+    [PB_JobSpec_qos_granted] = NEVER,
     [PB_JobSpec_borrow] = PLAIN | SHARED,
     [PB_JobSpec_notice] = RUNS | PLAIN,
     [PB_JobSpec_notice_count] = RUNS | PLAIN,
@@ -109,7 +111,10 @@ struct change {
 	Mu__JobSpec spec;    /* fields that change, with what follows from the job itself */
 	Mu__JobSpec *merged; /* the job's spec afterwards */
 	struct sch_want want;
+	uint32_t *placing; /* the fields among them that are not PLAIN */
+	size_t placing_count;
 	uint32_t tasks; /* how many jobs it is about */
+	bool is_trial;	/* outside of an event, where no work may be charged */
 	bool resolved; /* WANT is filled */
 	bool *keep;    /* of a job that runs: the nodes that it does not give back; NULL: all */
 };
@@ -182,12 +187,11 @@ static int check_hang_limits(struct sch_ev *ev, const struct sch_job *j, const s
 	return sch__gpu_idle_check(ev->st, &spec, err);
 }
 
-static int check_fields(struct sch_ev *ev, const struct sch_job *j, struct change *c, bool *ret_plain,
-			struct mu_err *err)
+static int check_fields(struct sch_ev *ev, const struct sch_job *j, struct change *c, struct mu_err *err)
 {
 	const ProtobufCMessageDescriptor *d = c->spec.base.descriptor;
 	bool has_hang_limit = false;
-	*ret_plain = true;
+	c->placing = mu_arena_alloc(ev->arena, d->n_fields * sizeof(c->placing[0]));
 	for (unsigned i = 0; i < d->n_fields; i++) {
 		const ProtobufCFieldDescriptor *f = &d->fields[i];
 		if (!changes(c, f) || !is_known_field(ev->st, f->id))
@@ -203,7 +207,8 @@ static int check_fields(struct sch_ev *ev, const struct sch_job *j, struct chang
 			rule |= RUNS;
 		if (j->state != JOB_PENDING && !(rule & RUNS))
 			return sch__refuse(err, MU_ENOTPENDING);
-		*ret_plain = *ret_plain && rule & PLAIN;
+		if (!(rule & PLAIN))
+			c->placing[c->placing_count++] = f->id;
 		has_hang_limit = has_hang_limit || rule & HANG_LIMIT;
 	}
 	return has_hang_limit ? check_hang_limits(ev, j, c, err) : 0;
@@ -271,7 +276,7 @@ static int check_values(struct sch_ev *ev, const struct sch_job *j, const struct
 	if (mu__job_spec__get_packed_size(c->merged) > SCH_SPEC_BYTES_MAX)
 		return mu_fail(err, MU_ELIMIT, "The job's options take more than %u bytes",
 			       SCH_SPEC_BYTES_MAX);
-	return u->dependency && *u->dependency ? check_depends(ev, j, u, err) : 0;
+	return u->dependency && *u->dependency && !c->is_trial ? check_depends(ev, j, u, err) : 0;
 }
 
 /* The moment from which J's limit counts, if it runs from now on. */
@@ -364,9 +369,9 @@ static int check_shrink(struct sch_ev *ev, const struct sch_job *j, struct chang
 }
 
 /* Into another account, QOS or partition a job gets only as a new one would. */
-static int check_move(struct sch_ev *ev, const struct sch_job *j, const struct change *c,
-		      const Mu__Author *owner, struct mu_err *err)
+static int check_move(struct sch_ev *ev, const struct sch_job *j, const struct change *c, struct mu_err *err)
 {
+	Mu__Author owner = sch__update_owner(ev, j);
 	struct sch_want w = c->want;
 	bool moves = w.assoc != j->assoc || !sch__same(w.qos, sch__text(j->qos)) ||
 		     w.part_count != j->shape->part_count;
@@ -376,7 +381,7 @@ static int check_move(struct sch_ev *ev, const struct sch_job *j, const struct c
 		return 0;
 	w.tasks = c->tasks;
 	sch__count_submit(ev->st, j, -1); /* It is not in its own way. */
-	int rc = sch__limit_submit(ev->st, c->merged, &w, owner, err);
+	int rc = sch__limit_submit(ev->st, c->merged, &w, &owner, err);
 	sch__count_submit(ev->st, j, 1);
 	return rc;
 }
@@ -399,9 +404,21 @@ static int check_running_qos(struct sch_ev *ev, const struct sch_job *j, const s
 	return sch__account_resolve(ev->st, &spec, &owner, &want, err);
 }
 
+/* A time limit that only stood for a limit of the QOS or account is derived again, unless the update sets one. */
+static void forget_cut_limit(const struct sch_job *j, struct change *c)
+{
+	Mu__AdmittedRequest *requested = c->merged->requested;
+	bool sets_limit = changes_field(c, PB_JobSpec_time_limit_sec);
+
+	if (!requested || !requested->limit_cut || !(sets_limit || (j->state == JOB_PENDING && c->placing_count)))
+		return;
+	SCH_SET(requested, limit_cut, false);
+	if (!sets_limit)
+		SCH_SET(c->merged, time_limit_sec, 0);
+}
+
 static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct mu_err *err)
 {
-	bool plain;
 	if (!sch__may_act(ev, j))
 		return sch__refuse(err, MU_EPERM);
 	if (mu_job_state_ended(j->state) || j->state == JOB_COMPLETING)
@@ -415,22 +432,22 @@ static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct 
 	if (cleared(c->asked, PB_JobSpec_time_limit_sec) && !ev->author->operator_)
 		return sch__refuse(err, MU_EPERM); /* No limit is a longer one. */
 	rc = check_rights(ev, j, &c->spec, err);
-	rc = rc ? rc : check_fields(ev, j, c, &plain, err);
+	rc = rc ? rc : check_fields(ev, j, c, err);
 	rc = rc ? rc : check_values(ev, j, c, err);
+	if (!rc)
+		forget_cut_limit(j, c);
 	if (!rc && changes_field(c, PB_JobSpec_wckey))
 		rc = sch__wckey_resolve(ev->st, sch__text(j->who->user), c->merged->wckey, ev->arena, (const char **)&c->merged->wckey, err);
 	if (!rc && j->state != JOB_PENDING && changes_field(c, PB_JobSpec_qos))
 		return check_running_qos(ev, j, c, err);
-	if (rc || j->state != JOB_PENDING || plain)
+	if (rc || j->state != JOB_PENDING || !c->placing_count)
 		return rc;
 	if (j->het_count && sch__names_several_qos(ev->st, &c->spec))
 		return sch__refuse(err, MU_EQOS);
-	Mu__Author owner = *ev->author;
-	owner.uid = ev->author->operator_ ? ev->author->uid : j->who->uid;
-	owner.user = (char *)sch__text(j->who->user); /* Whose account it is. */
+	struct sch_update update = {.job = j, .merged = c->merged, .field = c->placing, .field_count = c->placing_count};
 	c->resolved = true;
-	rc = sch__resolve(ev->st, c->merged, &owner, ev->arena, &c->want, err);
-	return rc ? rc : check_move(ev, j, c, &owner, err);
+	rc = sch__resolve_update(ev, &update, &c->want, err);
+	return rc ? rc : check_move(ev, j, c, err);
 }
 
 static void set_limit(struct sch_ev *ev, struct sch_job *j, int64_t limit_sec)
@@ -610,11 +627,26 @@ static void act(struct sch_ev *ev, struct sch_job *j, struct change *c)
 		sch__shrink(ev, j, c->keep);
 }
 
-static int update_one(struct sch_ev *ev, struct sch_target *t, struct mu_err *err)
+static struct change change_of(const struct sch_ev *ev, const struct sch_target *t)
 {
 	const Mu__JobUpdate *u = ev->event->job_update;
-	struct change c = {
+	return (struct change){
 	    .asked = u, .spec = *u->spec, .tasks = t->part.total ? t->part.total : sch__job_size(t->job)};
+}
+
+static int try_one(struct sch_ev *ev, struct sch_target *t, struct mu_err *err)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena own = {0};
+	struct sch_ev trial = *ev;
+	struct change c = change_of(ev, t);
+	c.is_trial = true;
+	trial.arena = &own;
+	return check(&trial, t->job, &c, err);
+}
+
+static int update_one(struct sch_ev *ev, struct sch_target *t, struct mu_err *err)
+{
+	struct change c = change_of(ev, t);
 	struct mu_arena own = {0}, *was = ev->arena;
 	ev->arena = &own; /* There may be very many. */
 	int rc = check(ev, t->job, &c, err);
@@ -673,6 +705,16 @@ static struct sch_job_request request_of(struct sch_ev *ev)
 	some[0]->tasks = u->tasks;
 	request.names = (struct mu_event_jobs){.some = some, .n_some = 1};
 	return request;
+}
+
+size_t sch__job_update_refusals(struct sch_ev *ev, Mu__JobVerdict ***ret)
+{
+	const Mu__JobUpdate *u = ev->event->job_update;
+	if (!u->spec || asks_nothing(u) || !sch__array(ev->st, u->job) || !sch__since(ev->st, SCH_LEVEL_UPDATE_CHECKS))
+		return 0;
+	struct sch_job_request request = request_of(ev);
+	request.apply = try_one;
+	return sch__request_refusals(ev, &request, ret);
 }
 
 bool sch__job_update_slice(struct sch_ev *ev, Mu__WorkRow *row)

@@ -5,6 +5,7 @@
 
 #include <assert.h>
 
+#include "proto/base/min_max.h"
 #include "proto/layout/request.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/spec_hints.h"
@@ -20,6 +21,7 @@
 #include "sched/state/array.h"
 #include "sched/needs/features.h"
 #include "sched/needs/gpus.h"
+#include "sched/needs/released_resolved.h"
 #include "sched/state/licence.h"
 #include "sched/state/partition.h"
 #include "sched/state/resv.h"
@@ -28,6 +30,11 @@
 #define LIMIT_SEC_MAX (INT64_C(60) * UINT32_MAX)
 
 /* ---- partitions ---- */
+
+static bool checks(const struct sch_scope *scope, unsigned any)
+{
+	return (scope->checks & any) != 0;
+}
 
 static bool group_allowed(const Mu__PartitionConf *c, const Mu__Author *a)
 {
@@ -70,23 +77,38 @@ static bool host_allowed(const Mu__PartitionConf *c, const char *host, struct mu
 	return false;
 }
 
-static int part_open(const struct sch_state *st, const struct sch_part *p, const Mu__JobSpec *spec,
-		     const Mu__Author *author, const char *account, const char *qos, struct mu_arena *arena)
+static int part_takes_jobs(const struct sch_state *st, const struct sch_part *p, const Mu__JobSpec *spec,
+			   const Mu__Author *owner, const struct sch_scope *scope, struct mu_arena *arena)
 {
 	const Mu__PartitionConf *c = p->row->conf;
-	if (c->req_resv && !(spec->reservation && *spec->reservation))
-		return MU_EPERM;
 	if (!host_allowed(c, spec->submit_host, arena))
 		return MU_EPERM;
 	if (p->state == SCH_PART_DRAIN || p->state == SCH_PART_INACTIVE)
 		return MU_EPARTDOWN;
-	if (c->root_only && author->uid != 0)
+	if (c->root_only && owner->uid != 0 && !scope->by_root)
 		return MU_EPERM;
-	if (c->disable_root_jobs && author->uid == 0)
+	if (c->disable_root_jobs && owner->uid == 0)
 		return sch__since(st, SCH_LEVEL_NEVER_RUNS) ? MU_EUSER : MU_EPERM;
-	if (!group_allowed(c, author))
-		return MU_EGROUPPART;
-	return sch__part_admits(st, p, account, qos);
+	return group_allowed(c, owner) ? 0 : MU_EGROUPPART;
+}
+
+static int part_open(const struct sch_state *st, const struct sch_part *p, const Mu__JobSpec *spec,
+		     const Mu__Author *owner, const struct sch_scope *scope, const struct sch_want *w,
+		     struct mu_arena *arena)
+{
+	bool enters = checks(scope, SCH_CHECK_PARTITION);
+	if (p->row->conf->req_resv && !(spec->reservation && *spec->reservation) &&
+	    checks(scope, SCH_CHECK_PARTITION | SCH_CHECK_RESERVATION))
+		return MU_EPERM;
+	int rc = enters ? part_takes_jobs(st, p, spec, owner, scope, arena) : 0;
+	if (rc)
+		return rc;
+	if ((enters || !sch__same(w->account, sch__text(scope->job->account))) &&
+	    !sch__part_admits_account(st, p, w->account))
+		return MU_EACCOUNT;
+	if ((enters || !sch__same(w->qos, sch__text(scope->job->qos))) && !sch__part_admits_qos(p, w->qos))
+		return MU_EQOS;
+	return 0;
 }
 
 /* Alternate= stands in for a partition that takes no jobs. */
@@ -103,8 +125,8 @@ static struct sch_part *stand_in(const struct sch_state *st, struct sch_part *p)
 	return p;
 }
 
-static int find_parts(const struct sch_state *st, const Mu__JobSpec *spec, struct sch_want *ret,
-		      struct mu_err *err)
+static int find_parts(const struct sch_state *st, const Mu__JobSpec *spec, const struct sch_scope *scope,
+		      struct sch_want *ret, struct mu_err *err)
 {
 	if (spec->n_partition > SCH_PARTS_PER_JOB)
 		return mu_fail(err, MU_EPARTITION, "A job may name at most %u partitions", SCH_PARTS_PER_JOB);
@@ -113,7 +135,8 @@ static int find_parts(const struct sch_state *st, const Mu__JobSpec *spec, struc
 		if (!p)
 			return sch__refuse(err, MU_EPARTITION);
 		bool twice = false;
-		p = stand_in(st, p);
+		if (checks(scope, SCH_CHECK_PARTITION))
+			p = stand_in(st, p);
 		for (uint32_t k = 0; k < ret->part_count; k++)
 			twice = twice || ret->part[k] == p;
 		if (!twice)
@@ -147,59 +170,49 @@ int64_t sch__allowed_limit(const struct sch_state *st, const struct sch_part *p,
 
 /* ---- memory ---- */
 
-void sch__mem_asked(const Mu__JobSpec *spec, enum sch_mem_kind *ret_kind, uint64_t *ret_mib)
-{
-	*ret_kind = spec->has_mem_cpu_mib    ? SCH_MEM_CPU
-		    : spec->has_mem_node_mib ? SCH_MEM_NODE
-		    : spec->has_mem_gpu_mib  ? SCH_MEM_GPU
-					     : SCH_MEM_NONE;
-	*ret_mib = spec->has_mem_cpu_mib    ? spec->mem_cpu_mib
-		   : spec->has_mem_node_mib ? spec->mem_node_mib
-					    : spec->mem_gpu_mib;
-}
-
-/* More memory per CPU than MaxMemPerCPU becomes more CPUs per task, as people know it. */
-static int want_mem(const struct sch_state *st, const Mu__JobSpec *spec, struct sch_want *ret,
+/* One partition whose bounds allow the memory is enough. */
+static int want_mem(const struct sch_state *st, const Mu__JobSpec *spec, struct mu_arena *arena, struct sch_want *w,
 		    struct mu_err *err)
 {
-	const Mu__PartitionConf *c = ret->part[0]->row->conf;
-	uint64_t max_cpu = c->max_mem_cpu_mib ? c->max_mem_cpu_mib : sch__conf(st)->max_mem_cpu_mib;
-	uint64_t max_node = c->max_mem_node_mib ? c->max_mem_node_mib : sch__conf(st)->max_mem_node_mib;
-	sch__mem_asked(spec, &ret->mem_kind, &ret->mem_mib);
-	if (ret->mem_mib > UINT64_C(1) << 40)
+	struct sch_shape shape;
+	struct sch_resolved resolved = {.exceeds_memory = true};
+	sch__mem_asked(spec, &w->mem_kind, &w->mem_mib);
+	if (w->mem_mib > UINT64_C(1) << 40)
 		return sch__refuse(err, MU_EMEMORY);
-	if (ret->mem_kind == SCH_MEM_NODE && max_node && ret->mem_mib > max_node)
+	if (!w->by_partition)
+		return sch__released_resolve_first(st, w) ? sch__refuse(err, MU_EMEMORY) : 0;
+	sch__shape_in(arena, spec, w, &shape);
+	for (uint32_t i = 0; i < w->part_count && resolved.exceeds_memory; i++)
+		sch__resolve_in(st, &shape, w->part[i], &resolved);
+	if (resolved.exceeds_memory)
 		return sch__refuse(err, MU_EMEMORY);
-	if (ret->mem_kind == SCH_MEM_CPU && max_cpu && ret->mem_mib > max_cpu) {
-		uint64_t factor = (ret->mem_mib + max_cpu - 1) / max_cpu;
-		if (factor * ret->cpus_per_task > SCH_CPUS_PER_NODE)
-			return sch__refuse(err, MU_EMEMORY);
-		ret->cpus_per_task *= (uint32_t)factor;
-		ret->mem_mib = (ret->mem_mib + factor - 1) / factor;
-	}
-	enum sch_mem_kind kind;
-	uint64_t mib;
-	sch__part_mem(st, ret->part[0], ret->mem_kind, ret->mem_mib, &kind, &mib);
-	ret->mem_node_mib = kind == SCH_MEM_NODE ? mib : 0;
-	ret->mem_cpu_mib = kind == SCH_MEM_CPU ? mib : 0;
+	/* As in Slurm, the row of a pending job does not show the defaults for GPUs. */
+	sch__resolve_with(st, &shape, w->part[0], (struct sch_gpu_defaults){0}, &resolved);
+	w->row_cpus_per_task = (uint32_t)resolved.granted.cpus_per_task;
+	w->mem_cpu_mib = resolved.granted.mem_cpu_mib;
+	w->mem_node_mib = resolved.granted.mem_node_mib;
 	return 0;
 }
 
 /* ---- counts ---- */
 
-static int want_counts(const struct sch_state *st, const Mu__JobSpec *spec, struct sch_want *ret,
+static void set_counts(struct sch_want *w, const struct mu_job_counts *counts)
+{
+	w->nodes_min = counts->nodes_min;
+	w->nodes_max = counts->nodes_max;
+	w->ntasks = counts->ntasks;
+	w->job_gpus = counts->job_gpus;
+	w->tasks_by_gpus = counts->tasks_by_gpus;
+}
+
+static int want_counts(const struct sch_state *st, const Mu__JobSpec *spec, struct mu_job_counts *ret,
 		       struct mu_err *err)
 {
-	struct mu_job_counts counts = {0};
 	if (spec->n_gres_job > 1 && !sch__since(st, SCH_LEVEL_GPU_TYPES))
 		return mu_fail(err, MU_EGRES, "%s: --gpus takes one type and a count", mu_strerror(MU_EGRES));
-	int rc = mu_job_counts(spec, SCH_CPUS_PER_NODE, &counts, err);
-	ret->nodes_min = counts.nodes_min;
-	ret->nodes_max = counts.nodes_max;
-	ret->ntasks = counts.ntasks;
-	ret->cpus_per_task = spec->has_cpus_per_task ? spec->cpus_per_task : 1;
-	ret->job_gpus = counts.job_gpus;
-	ret->tasks_by_gpus = counts.tasks_by_gpus;
+	int rc = mu_job_counts(spec, SCH_CPUS_PER_NODE, ret, err);
+	if (rc == MU_ENODECOUNT && spec->ntasks_per_node && ret->ntasks && sch__since(st, SCH_LEVEL_ALLOCATIONS))
+		return sch__refuse(err, MU_ENODECONFIG); /* The node count is valid, but too low for the tasks. */
 	return rc;
 }
 
@@ -285,19 +298,8 @@ static int plain_features(const struct sch_state *st, const char *option, const 
 		   : 0;
 }
 
-/* The job has at least NODES, more than was thought: tasks that nobody counted follow. */
-static void more_nodes(const struct sch_state *st, const Mu__JobSpec *spec, uint32_t nodes,
-		       struct sch_want *w)
-{
-	if (w->tasks_by_gpus)
-		w->ntasks = spec->n_gres_job ? w->ntasks : w->ntasks / w->nodes_min * nodes;
-	else if (!spec->has_ntasks)
-		w->ntasks = (uint32_t)mu_spec_tasks(spec, nodes);
-	w->nodes_min = nodes;
-}
-
 /* Nodes that --constraint counts are nodes of the job. */
-static int want_features(const struct sch_state *st, const Mu__JobSpec *spec, struct sch_want *ret,
+static int want_features(const struct sch_state *st, const Mu__JobSpec *spec, struct mu_job_counts *ret,
 			 struct mu_err *err)
 {
 	struct sch_features kind;
@@ -316,7 +318,7 @@ static int want_features(const struct sch_state *st, const Mu__JobSpec *spec, st
 		return 0;
 	if (ret->nodes_max && ret->nodes_max < kind.nodes)
 		return sch__refuse(err, sch__since(st, SCH_LEVEL_NEVER_RUNS) ? MU_ENODECONFIG : MU_ENODECOUNT);
-	more_nodes(st, spec, kind.nodes, ret);
+	mu_job_counts_raise(spec, kind.nodes, ret);
 	return 0;
 }
 
@@ -358,15 +360,12 @@ int sch__rights(const Mu__JobSpec *spec, const Mu__Author *author, struct mu_err
 
 /* Nodes that are named with --nodelist. Of more names than it may have nodes, a job gets some. */
 static int want_named_nodes(const struct sch_state *st, const Mu__JobSpec *spec, uint32_t named,
-			    struct sch_want *w, struct mu_err *err)
+			    struct mu_job_counts *w, struct mu_err *err)
 {
 	bool refined = sch__since(st, SCH_LEVEL_ALLOCATIONS);
-	if (named > w->nodes_min) {
-		if (w->nodes_max && named > w->nodes_max)
-			return refined ? 0 : sch__refuse(err, MU_ENODECOUNT);
-		more_nodes(st, spec, named, w);
-		w->ntasks = w->ntasks < named ? named : w->ntasks;
-	}
+	if (!refined && named > w->nodes_min && w->nodes_max && named > w->nodes_max)
+		return sch__refuse(err, MU_ENODECOUNT);
+	mu_job_counts_name_nodes(spec, named, w);
 	if (refined && named && spec->ntasks_per_node && !spec->has_ntasks && !spec->has_nodes_min &&
 	    !w->tasks_by_gpus && !w->nodes_max)
 		w->nodes_max = w->nodes_min;
@@ -395,21 +394,30 @@ static int check_node_lists(const struct sch_state *st, const Mu__JobSpec *spec,
 
 /* ---- size against limits and nodes ---- */
 
-int sch__part_limits(const struct sch_state *st, const struct sch_part *p, const Mu__JobSpec *spec,
-		     const struct sch_want *w, const Mu__Author *author)
+static int part_limits(const struct sch_state *st, const struct sch_part *p, const Mu__JobSpec *spec,
+		       const struct sch_want *w, const Mu__Author *author, const struct sch_scope *scope)
 {
 	const Mu__PartitionConf *c = p->row->conf;
 	int64_t max = c->has_max_time_sec ? c->max_time_sec : -1;
 	int64_t limit = sch__allowed_limit(st, p, spec, false);
+	bool checks_time = checks(scope, SCH_CHECK_TIME | SCH_CHECK_ACCOUNT) && !scope->limit_granted;
 	if (author->operator_ && author->uid == 0 && !sch__since(st, SCH_LEVEL_COMMANDS))
 		return 0;
-	if (max >= 0 && (limit < 0 || limit > max) && !sch__want_flag(st, w, QOS_PartitionTimeLimit))
+	if (checks_time && max >= 0 && (limit < 0 || limit > max) && !sch__want_flag(st, w, QOS_PartitionTimeLimit))
 		return MU_ETIMELIMIT;
+	if (!checks(scope, SCH_CHECK_SIZE | SCH_CHECK_ACCOUNT))
+		return 0;
 	if ((c->has_max_nodes && w->nodes_min > c->max_nodes &&
 	     !sch__want_flag(st, w, QOS_PartitionMaxNodes)) ||
 	    (w->nodes_max && w->nodes_max < c->min_nodes && !sch__want_flag(st, w, QOS_PartitionMinNodes)))
 		return MU_ENODECOUNT;
 	return 0;
+}
+
+int sch__part_limits(const struct sch_state *st, const struct sch_part *p, const Mu__JobSpec *spec,
+		     const struct sch_want *w, const Mu__Author *author)
+{
+	return part_limits(st, p, spec, w, author, &(struct sch_scope){.checks = SCH_CHECK_ALL});
 }
 
 /* Also sets *RET_NODES, unless that is NULL, to the nodes that the job needs where it fits. */
@@ -442,8 +450,10 @@ static int refuse_nodes(const struct sch_state *st, const struct sch_shape *s, c
 			bool for_memory, struct mu_err *err)
 {
 	uint32_t tasks = s->tasks_per_node < s->ntasks ? s->tasks_per_node : s->ntasks;
-	uint64_t cpus = (uint64_t)(s->overcommit || !tasks ? 1 : tasks) * s->cpus_per_task;
-	uint64_t mib = s->mem_kind == SCH_MEM_NODE || s->mem_kind == SCH_MEM_CPU ? s->mem_mib : 0;
+	uint64_t cpus = (uint64_t)(s->overcommit || !tasks ? 1 : tasks) * w->row_cpus_per_task;
+	uint64_t mib = s->mem_kind == SCH_MEM_NODE ? s->mem_mib : 0;
+	if (s->mem_kind == SCH_MEM_CPU)
+		mib = w->mem_cpu_mib;
 	bool has_cpus = false, has_memory = false;
 	for (uint32_t i = 0; i < w->part_count; i++) {
 		const struct mu_bits *nodes = &w->part[i]->nodes;
@@ -529,7 +539,7 @@ static int check_reservation_size(const struct sch_state *st, const Mu__JobSpec 
 	for (const char *name = spec->reservation; *name;) {
 		size_t len = strcspn(name, ",");
 		const struct sch_resv *r = sch__resv(st, mu_arena_printf(arena, "%.*s", (int)len, name));
-		if (!sch__resv_confines(st, r) || !r->row->active || fits_reservation(st, r, &shape, w, arena))
+		if (!r || !sch__resv_confines(st, r) || !r->row->active || fits_reservation(st, r, &shape, w, arena))
 			return 0;
 		name += len;
 		name += strspn(name, ",");
@@ -540,7 +550,7 @@ static int check_reservation_size(const struct sch_state *st, const Mu__JobSpec 
 /* EnforcePartLimits: NO takes a job beyond a partition's limits and lets it wait with the reason; ANY needs
  * one partition that takes it; ALL needs every one. What no node could ever give is refused in any case. */
 static int judge(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *author,
-		 struct mu_arena *arena, struct sch_want *w, struct mu_err *err)
+		 const struct sch_scope *scope, struct mu_arena *arena, struct sch_want *w, struct mu_err *err)
 {
 	int first = 0;
 	uint32_t bad = 0;
@@ -549,10 +559,10 @@ static int judge(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__
 	for (uint32_t i = 0; i < w->part_count; i++) {
 		struct mu_err why = {0};
 		const struct sch_part *p = w->part[i];
-		int rc = part_open(st, p, spec, author, w->account, w->qos, arena);
+		int rc = part_open(st, p, spec, author, scope, w, arena);
 		if (!rc && st->config.enforce != SCH_ENFORCE_NO)
-			rc = sch__part_limits(st, p, spec, w, author);
-		if (!rc)
+			rc = part_limits(st, p, spec, w, author, scope);
+		if (!rc && checks(scope, SCH_CHECK_SIZE))
 			rc = part_size(st, p, &shape, w, arena, i == bad ? &w->nodes_estimate : NULL, &why);
 		if (rc == MU_ENODECOUNT && shape.nodes_min > mu_bits_count(&p->nodes) &&
 		    (st->config.enforce == SCH_ENFORCE_NO || !sch__since(st, SCH_LEVEL_COMMANDS)))
@@ -573,66 +583,126 @@ static int judge(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__
 	return refused ? sch__refuse(err, first) : 0;
 }
 
-static int resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *author,
-		   struct mu_arena *arena, struct sch_want *ret, struct mu_err *err)
+/* The order of the refusals is part of what a log folds to. */
+static int want_size(const struct sch_state *st, const Mu__JobSpec *spec, const struct sch_scope *scope,
+		     struct mu_arena *arena, struct sch_want *w, struct mu_err *err)
 {
-	struct sch_want w = {.qos = spec->qos && *spec->qos ? spec->qos : "normal",
-			     .exclusive = spec->exclusive,
-			     .own_spec =
-				 st->config.spec_usage && (spec->has_core_spec || spec->has_thread_spec)};
-	w.exclusive = w.exclusive || w.own_spec;
-	int rc = find_parts(st, spec, &w, err);
-	if (!rc)
-		rc = want_tasks(st, spec, &w, err);
-	if (!rc)
-		rc = want_counts(st, spec, &w, err);
-	if (rc == MU_ENODECOUNT && spec->ntasks_per_node && w.ntasks && sch__since(st, SCH_LEVEL_ALLOCATIONS))
-		rc = sch__refuse(err, MU_ENODECONFIG); /* The node count is valid, but too low for the tasks. */
-	if (!rc)
+	struct mu_job_counts counts = {0};
+	uint32_t required = 0;
+	w->by_partition = sch__since(st, SCH_LEVEL_RESOLVED_REQUESTS);
+	w->own_spec = st->config.spec_usage && (spec->has_core_spec || spec->has_thread_spec);
+	w->exclusive = spec->exclusive || w->own_spec;
+	w->cpus_per_task = spec->has_cpus_per_task ? spec->cpus_per_task : 1;
+	int rc = want_counts(st, spec, &counts, err);
+	set_counts(w, &counts);
+	if (!rc && checks(scope, SCH_CHECK_DEADLINE))
 		rc = want_times(st, spec, err);
 	if (!rc)
-		rc = want_mem(st, spec, &w, err);
+		rc = want_mem(st, spec, arena, w, err);
 	if (!rc)
 		rc = all_gres(st, spec, err);
 	if (!rc)
-		rc = want_features(st, spec, &w, err);
-	uint32_t required = 0;
+		rc = want_features(st, spec, &counts, err);
 	if (!rc)
 		rc = check_node_lists(st, spec, arena, &required, err);
+	if (!rc)
+		rc = want_named_nodes(st, spec, required, &counts, err);
 	if (rc)
 		return rc;
-	rc = want_named_nodes(st, spec, required, &w, err);
-	w.tasks_follow_nodes = sch__since(st, SCH_LEVEL_ALLOCATIONS) && w.job_gpus && !spec->has_ntasks &&
-			       !w.tasks_by_gpus && !w.nodes_max;
-	if (!rc)
-		rc = sch__segment_check(st, spec, &w, err);
-	if (!rc)
-		rc = sch__account_resolve(st, spec, author, &w, err);
-	if (!rc)
-		rc = sch__wckey_resolve(st, author->user, spec->wckey, arena, &w.wckey, err);
-	if (!rc && spec->licenses && *spec->licenses)
-		rc = sch__lic_check(st, spec->licenses, err);
-	if (!rc && spec->reservation && *spec->reservation) {
-		struct sch_resv_asker who = {.user = author->user,
-					     .account = w.account,
-					     .assoc = w.assoc,
-					     .gid = author->gid,
-					     .group_count = (uint32_t)author->n_groups,
-					     .groups = author->groups};
-		rc = sch__resv_check(st, spec->reservation, &who, err);
+	set_counts(w, &counts);
+	w->tasks_follow_nodes = sch__since(st, SCH_LEVEL_ALLOCATIONS) && w->job_gpus && !spec->has_ntasks &&
+				!w->tasks_by_gpus && !w->nodes_max;
+	struct mu_request request = mu_spec_request(spec, w->nodes_min, w->ntasks);
+	request.cpus_per_task = w->row_cpus_per_task;
+	request.job_gpus = w->job_gpus;
+	w->cpus_total = (uint32_t)MU_MIN(mu_request_cpus(&request), UINT32_MAX);
+	return sch__segment_check(st, spec, w, err);
+}
+
+void sch__want_size_of(const struct sch_job *j, const Mu__JobSpec *spec, struct sch_want *w)
+{
+	struct mu_job_counts counts = {.nodes_min = j->nodes_min};
+	mu_job_counts_by_gpus(spec, &counts, NULL); /* Only what follows from the spec alone: it was admitted. */
+	w->job_gpus = counts.job_gpus;
+	w->tasks_by_gpus = counts.tasks_by_gpus;
+	w->tasks_follow_nodes = spec->tasks_follow_nodes;
+	w->nodes_min = j->nodes_min;
+	w->nodes_max = j->nodes_max;
+	w->nodes_estimate = j->nodes_estimate;
+	/* The row has the tasks that the last attempt came to. */
+	w->ntasks = sch__grows(spec, w) ? (uint32_t)mu_spec_tasks(spec, j->nodes_min) : j->ntasks;
+	w->by_partition = spec->requested != NULL;
+	w->own_spec = spec->has_core_spec || spec->has_thread_spec;
+	w->exclusive = spec->exclusive || w->own_spec;
+	w->cpus_total = j->cpus_total;
+	w->cpus_per_task = w->row_cpus_per_task = j->cpus_per_task;
+	w->mem_cpu_mib = j->mem_cpu_mib;
+	w->mem_node_mib = j->mem_node_mib;
+	sch__mem_asked(spec, &w->mem_kind, &w->mem_mib);
+	if (w->by_partition)
+		w->cpus_per_task = spec->has_cpus_per_task ? spec->cpus_per_task : 1;
+	else if (w->mem_kind == SCH_MEM_CPU)
+		w->mem_mib = j->mem_cpu_mib;
+}
+
+static const char *copy_of(const struct sch_str *text, struct mu_arena *arena)
+{
+	return text ? mu_arena_strdup(arena, text->text) : NULL;
+}
+
+static int want_account(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *author,
+			const struct sch_scope *scope, struct mu_arena *arena, struct sch_want *w, struct mu_err *err)
+{
+	if (checks(scope, SCH_CHECK_ACCOUNT))
+		return sch__account_resolve(st, spec, author, w, err);
+	w->account = copy_of(scope->job->account, arena);
+	w->qos = copy_of(scope->job->qos, arena);
+	w->assoc = scope->job->assoc;
+	return 0;
+}
+
+static int check_reservation(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *author,
+			     const struct sch_want *w, struct mu_err *err)
+{
+	struct sch_resv_asker who = {.user = author->user,
+				     .account = w->account,
+				     .assoc = w->assoc,
+				     .gid = author->gid,
+				     .group_count = (uint32_t)author->n_groups,
+				     .groups = author->groups};
+	return spec->reservation && *spec->reservation ? sch__resv_check(st, spec->reservation, &who, err) : 0;
+}
+
+static int resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *author,
+		   const struct sch_scope *scope, struct mu_arena *arena, struct sch_want *ret, struct mu_err *err)
+{
+	struct sch_want w = {.qos = spec->qos && *spec->qos ? spec->qos : "normal", .qos_granted = scope->qos_granted};
+	int rc = find_parts(st, spec, scope, &w, err);
+	if (!rc && !scope->job)
+		rc = want_tasks(st, spec, &w, err);
+	if (rc)
+		return rc;
+	if (checks(scope, SCH_CHECK_SIZE)) {
+		rc = want_size(st, spec, scope, arena, &w, err);
+	} else {
+		sch__want_size_of(scope->job, spec, &w);
+		rc = checks(scope, SCH_CHECK_DEADLINE) ? want_times(st, spec, err) : 0;
 	}
 	if (!rc)
-		rc = judge(st, spec, author, arena, &w, err);
+		rc = want_account(st, spec, author, scope, arena, &w, err);
+	if (!rc && !scope->job)
+		rc = sch__wckey_resolve(st, author->user, spec->wckey, arena, &w.wckey, err);
+	if (!rc && checks(scope, SCH_CHECK_LICENSES) && spec->licenses && *spec->licenses)
+		rc = sch__lic_check(st, spec->licenses, err);
+	if (!rc && checks(scope, SCH_CHECK_RESERVATION))
+		rc = check_reservation(st, spec, author, &w, err);
 	if (!rc)
+		rc = judge(st, spec, author, scope, arena, &w, err);
+	if (!rc && checks(scope, SCH_CHECK_SIZE))
 		rc = check_reservation_size(st, spec, &w, arena, err);
 	if (rc)
 		return rc;
 	w.time_limit_sec = sch__allowed_limit(st, w.part[0], spec, sch__want_flag(st, &w, QOS_PartitionTimeLimit));
-	struct mu_request request = mu_spec_request(spec, w.nodes_min, w.ntasks);
-	request.cpus_per_task = w.cpus_per_task;
-	request.job_gpus = w.job_gpus;
-	uint64_t cpus = mu_request_cpus(&request);
-	w.cpus_total = cpus > UINT32_MAX ? UINT32_MAX : (uint32_t)cpus;
 	sch__limit_time(st, spec, &w);
 	*ret = w;
 	return 0;
@@ -652,7 +722,8 @@ static void add_partitions(struct sch_want *to, const struct sch_want *from)
 /* The association must have each QOS of the list. The job begins in the first that a partition admits, which also
  * gives it its default time limit. */
 static int resolve_qos_list(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *author,
-			    struct mu_arena *arena, struct sch_want *ret, struct mu_err *err)
+			    const struct sch_scope *scope, struct mu_arena *arena, struct sch_want *ret,
+			    struct mu_err *err)
 {
 	struct sch_qos_choice choice = sch__qos_choice(st, spec);
 	struct sch_want first = {0}, other;
@@ -662,7 +733,7 @@ static int resolve_qos_list(const struct sch_state *st, const Mu__JobSpec *spec,
 		return sch__refuse(err, MU_EQOS);
 	for (uint32_t i = 0; i < choice.count; i++) {
 		one.qos = choice.qos[i]->row->name;
-		if (sch__resolve(st, &one, author, arena, &other, &why))
+		if (sch__resolve_within(st, &one, author, scope, arena, &other, &why))
 			continue;
 		if (first.part_count)
 			add_partitions(&first, &other);
@@ -670,7 +741,7 @@ static int resolve_qos_list(const struct sch_state *st, const Mu__JobSpec *spec,
 			first = other;
 	}
 	if (!first.part_count) /* For the error. */
-		return sch__resolve(st, &one, author, arena, ret, err);
+		return sch__resolve_within(st, &one, author, scope, arena, ret, err);
 	for (uint32_t i = 0; i < choice.count; i++) {
 		one.qos = choice.qos[i]->row->name;
 		other = first;
@@ -684,22 +755,22 @@ static int resolve_qos_list(const struct sch_state *st, const Mu__JobSpec *spec,
 
 /* One partition that takes the job is enough. It must not wait in the others: a pass knows no groups or
  * hosts. */
-int sch__resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *author,
-		 struct mu_arena *arena, struct sch_want *ret, struct mu_err *err)
+int sch__resolve_within(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *author,
+			const struct sch_scope *scope, struct mu_arena *arena, struct sch_want *ret, struct mu_err *err)
 {
-	if (sch__names_several_qos(st, spec))
-		return resolve_qos_list(st, spec, author, arena, ret, err);
+	if (checks(scope, SCH_CHECK_ACCOUNT) && sch__names_several_qos(st, spec))
+		return resolve_qos_list(st, spec, author, scope, arena, ret, err);
 	char *open[SCH_PARTS_PER_JOB];
 	Mu__JobSpec typed = mu_spec_from_hints(spec);
-	int rc = resolve(st, &typed, author, arena, ret, err);
-	if (rc || ret->part_count == 1)
+	int rc = resolve(st, &typed, author, scope, arena, ret, err);
+	if (rc || ret->part_count == 1 || !checks(scope, SCH_CHECK_ACCOUNT))
 		return rc;
 	Mu__JobSpec fewer = *spec;
 	fewer.partition = open;
 	fewer.n_partition = 0;
 	for (uint32_t i = 0; i < ret->part_count; i++) {
 		char *name = ret->part[i]->row->conf->name;
-		if (!part_open(st, ret->part[i], spec, author, ret->account, ret->qos, arena) &&
+		if (!part_open(st, ret->part[i], spec, author, scope, ret, arena) &&
 		    (!st->accounts.policy.associations ||
 		     sch__assoc_for(st, ret->account, author->user, name)))
 			open[fewer.n_partition++] = name;
@@ -707,5 +778,11 @@ int sch__resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__
 	if (!fewer.n_partition)
 		return sch__refuse(err, MU_EACCOUNT);
 	/* Defaults are those of the first, which may be another now. Each round has fewer, so this ends. */
-	return fewer.n_partition < ret->part_count ? sch__resolve(st, &fewer, author, arena, ret, err) : 0;
+	return fewer.n_partition < ret->part_count ? sch__resolve_within(st, &fewer, author, scope, arena, ret, err) : 0;
+}
+
+int sch__resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *author,
+		 struct mu_arena *arena, struct sch_want *ret, struct mu_err *err)
+{
+	return sch__resolve_within(st, spec, author, &(struct sch_scope){.checks = SCH_CHECK_ALL}, arena, ret, err);
 }

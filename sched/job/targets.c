@@ -5,7 +5,7 @@
 #include "sched/state/het_lookup.h"
 #include "sched/state/work.h"
 
-enum { TASKS_PER_UNIT = 64 };
+enum { TASKS_PER_UNIT = 64, REFUSALS_BUDGET = 10 * SCH_WORK_PER_ENTRY };
 /* WorkRow.phase: how far the name in hand has come. */
 enum { PHASE_NEW, PHASE_PARTS, PHASE_SINGLES };
 
@@ -425,4 +425,27 @@ int sch__request_check(struct sch_ev *ev, const struct sch_job_request *request,
 	}
 	*err = t.refusal;
 	return err->code;
+}
+
+size_t sch__request_refusals(struct sch_ev *ev, const struct sch_job_request *request, Mu__JobVerdict ***ret)
+{
+	MU_CLEANUP(targets_done) struct targets t = {.ev = ev, .request = request, .budget = REFUSALS_BUDGET};
+	size_t count = 0;
+
+	(void)add_all(&t);
+	if (t.count < 2)
+		return 0;
+	*ret = mu_arena_alloc(ev->arena, t.count * sizeof(Mu__JobVerdict *));
+	for (size_t i = 0; i < t.count; i++) {
+		Mu__JobVerdict verdict = MU__JOB_VERDICT__INIT;
+		struct mu_err err = {0};
+
+		if (!request->apply(ev, &t.v[i], &err))
+			continue;
+		SCH_SET(&verdict, job, t.v[i].job->id);
+		SCH_SET(&verdict, code, err.code);
+		verdict.text = mu_arena_strdup(ev->arena, err.text);
+		(*ret)[count++] = mu_arena_dup(ev->arena, &verdict, sizeof verdict);
+	}
+	return count;
 }

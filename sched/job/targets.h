@@ -7,6 +7,7 @@
 #define SCHED_JOB_TARGETS_H
 
 #include "proto/schema/event_type.h"
+#include "proto/schema/wire.pb-c.h"
 #include "proto/value/array.h"
 #include "sched/record/state.h"
 
@@ -42,6 +43,10 @@ bool sch__request_names_a_job(struct sch_ev *ev, const struct sch_job_request *r
 int sch__request_check(struct sch_ev *ev, const struct sch_job_request *request,
 		       int (*check)(struct sch_ev *ev, struct sch_job *j, struct mu_err *err),
 		       struct mu_err *err);
+/* A verdict, in the event's arena, for each record that REQUEST refuses, whose function must change nothing. Returns their
+ * number, which is 0 if it names only one. Of a very large array only the first thousands of records are tried, those of
+ * single tasks first. */
+size_t sch__request_refusals(struct sch_ev *ev, const struct sch_job_request *request, Mu__JobVerdict ***ret);
 
 /* The record that T stands for, split off where it is a part of one; NULL when that cannot be. */
 struct sch_job *sch__target_narrow(struct sch_ev *ev, struct sch_target *t, struct mu_err *err);

@@ -1,6 +1,5 @@
-/* sched/needs/gpus.c: the defaults that go with GPUs, and which devices of a node go best together. Pure. */
+/* sched/needs/gpus.c: which devices of a node go best together. Pure. */
 #include "sched/needs/gpus.h"
-#include "proto/config/job_defaults.h"
 #include "sched/record/state.h"
 
 #include <assert.h>
@@ -10,13 +9,6 @@ bool sch__grows(const Mu__JobSpec *spec, const struct sch_want *w)
 {
 	return w->tasks_follow_nodes ||
 	       (!spec->has_ntasks && !w->tasks_by_gpus && spec->nodes_max > spec->nodes_min);
-}
-
-/* ---- defaults ---- */
-
-uint64_t sch__job_default(const struct sch_state *st, const struct sch_part *p, enum mu_partition_extra key)
-{
-	return mu_job_default(sch__conf(st), p->row->conf, key);
 }
 
 /* ---- which devices ---- */

@@ -16,7 +16,5 @@ void sch__near_cpus(const struct sch_node *n, const char *cores, struct mu_bits 
  * choose. */
 bool sch__units_choose(const struct sch_node *n, const struct sch_room *r, uint32_t entry, uint64_t count,
 		       uint64_t cpus, uint32_t *ret);
-/* NAME=N among the partition's words, else in its or the configuration's JobDefaults; 0: nowhere. */
-uint64_t sch__job_default(const struct sch_state *st, const struct sch_part *p, enum mu_partition_extra key);
 
 #endif

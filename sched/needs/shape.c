@@ -46,6 +46,7 @@ static void set_numbers(const Mu__JobSpec *given, const struct sch_want *w, stru
 	ret->mem_kind = w->mem_kind;
 	ret->mem_mib = w->mem_kind == SCH_MEM_NONE ? 0 : w->mem_mib;
 	ret->tmp_mib = spec->tmp_mib;
+	ret->by_partition = w->by_partition;
 	ret->exclusive = w->exclusive;
 	ret->overcommit = spec->overcommit;
 	ret->contiguous = spec->contiguous;

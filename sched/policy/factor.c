@@ -78,7 +78,7 @@ void sch__factors(const struct sch_state *st, const struct sch_job *j, const str
 	const struct sch_qos *q = sch__qos(st, sch__text(j->qos));
 	struct sch_demand d;
 	memset(ret, 0, sizeof(*ret));
-	sch__demand_waiting(st, j, part, &d);
+	sch__demand_requested(st, j, part, &d);
 	ret->factor[SCH_W_AGE] = mu_fixed_ratio(age_usec(st, j), (uint64_t)p->max_age_usec);
 	if (a)
 		ret->factor[SCH_W_ASSOC] = normal(sch__since(st, SCH_LEVEL_CATALOG) ? a->priority : a->row->priority,

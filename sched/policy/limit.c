@@ -822,7 +822,7 @@ int sch__limit_submit(const struct sch_state *st, const Mu__JobSpec *spec, const
 	uint32_t reason = REASON_None;
 	if (!st->accounts.policy.limits)
 		return 0;
-	sch__demand_spec(st, spec, w, &d);
+	sch__demand_spec(st, spec, w, SCH_DEMAND_REQUESTED, &d);
 	for (uint32_t i = 0; i < w->part_count && !reason; i++) {
 		struct asked q = {.st = st,
 				  .d = &d,
@@ -869,7 +869,7 @@ void sch__limit_time(const struct sch_state *st, const Mu__JobSpec *spec, struct
 	    !st->accounts.policy.limits)
 		return;
 	cut_to(w, sch__limit_wall(st, w->assoc, w->qos, w->part[0]));
-	sch__demand_spec(st, spec, w, &d);
+	sch__demand_spec(st, spec, w, SCH_DEMAND_GRANTED, &d);
 	uint32_t n = sch__spots(st, w->assoc, w->qos, w->part[0]->row->conf->qos, NULL, NULL, v);
 	for (uint32_t i = 0; i < n; i++)
 		for (uint32_t k = 0; k < v[i].caps->count; k++) {
@@ -893,7 +893,7 @@ uint32_t sch__access_lost(const struct sch_state *st, const struct sch_job *j, c
 	int rc = sch__part_admits(st, p, sch__text(j->account), sch__text(j->qos));
 	if (rc)
 		return rc == MU_EQOS ? REASON_QOSNotAllowed : REASON_AccountNotAllowed;
-	const struct sch_assoc *a = st->accounts.policy.qos && j->qos ? sch__assoc(st, j->assoc) : NULL;
+	const struct sch_assoc *a = st->accounts.policy.qos && j->qos && !j->qos_granted ? sch__assoc(st, j->assoc) : NULL;
 	a = sch__qos_list_owner(st, a);
 	return a && !listed(a->row->qos, a->row->n_qos, j->qos->text) ? REASON_InvalidQOS : REASON_None;
 }
@@ -937,7 +937,7 @@ int sch__account_resolve(const struct sch_state *st, const Mu__JobSpec *spec, co
 			       mu_strerror(MU_EQOS), w->qos);
 	if (spec->qos && *spec->qos && p->associations && !sch__qos(st, w->qos))
 		return sch__refuse(err, MU_EQOS);
-	if (p->qos && allowed && !listed(allowed->row->qos, allowed->row->n_qos, w->qos))
+	if (p->qos && allowed && !w->qos_granted && !listed(allowed->row->qos, allowed->row->n_qos, w->qos))
 		return sch__refuse(err, MU_EQOS);
 	if (sch__want_flag(st, w, QOS_RequiresReservation) && !(spec->reservation && *spec->reservation))
 		return mu_fail(err, MU_EQOS,

@@ -40,6 +40,7 @@ struct sch_shape {
 	enum sch_mem_kind mem_kind;
 	uint32_t tasks_per_gpu;
 	bool exclusive, overcommit, contiguous, spread;
+	bool by_partition;	 /* CPUs and memory are as asked, and each partition resolves them */
 	bool fewest;		 /* of a range of nodes the least, not the most */
 	bool grows;		 /* tasks follow from the number of nodes */
 	bool cpus_given;	 /* the job names its CPUs per task */
@@ -166,6 +167,7 @@ struct sch_run {
 	uint32_t pending_signal, signal_flags, signal_step, signal_uid;
 	bool signal_has_step, backfilled;
 	bool preferred; /* as in JobRow */
+	bool whole_nodes; /* JobRow.run_whole_nodes */
 	bool stopped;	/* the whole job was sent SIGSTOP, and no SIGCONT since */
 	uint64_t signal_seq, signal_pos;
 	Mu__RunSignal **earlier_signal; /* as in JobRow */
@@ -181,6 +183,7 @@ struct sch_run {
 	uint32_t usage_factor_milli;	      /* with part_qos and billing: as it was at the start */
 	struct sch_str *part_qos;
 	uint64_t billing;
+	uint64_t mem_gpu_mib; /* JobRow.run_mem_gpu_mib */
 	uint64_t start_pos;
 	int64_t start_late_usec;
 	int64_t start_moved_usec;
@@ -226,6 +229,7 @@ struct sch_job {
 	bool limit_given : 1;	/* the spec names a time limit */
 	bool limit_granted : 1; /* as in JobRow */
 	bool several_qos : 1;	/* the spec has a list of QOS; see sched/policy/qos_choice.h */
+	bool qos_granted : 1;	/* as in JobSpec */
 	bool wait_nodes : 1;	/* --wait-all-nodes */
 	bool depend_any : 1;	/* one dependency is enough */
 	bool plan_claim : 1;	/* jobs give way to its plan: nobody may push it */
@@ -283,10 +287,13 @@ struct sch_want {
 	uint32_t part_count;
 	int64_t time_limit_sec;
 	uint32_t nodes_min, nodes_max, ntasks, cpus_per_task, cpus_total;
-	uint64_t mem_node_mib, mem_cpu_mib; /* as the first partition makes it, for rows */
+	uint32_t row_cpus_per_task;	    /* these three as the first partition makes them, for rows */
+	uint64_t mem_node_mib, mem_cpu_mib;
 	enum sch_mem_kind mem_kind;	    /* as asked */
 	uint64_t mem_mib;
 	bool exclusive, own_spec;
+	bool by_partition; /* as in sch_shape */
+	bool qos_granted;  /* as in JobSpec */
 	bool limit_cut; /* it names no time, and has what its QOS or account allows as if it had named that */
 	const char *qos, *account, *wckey;
 	uint32_t assoc;

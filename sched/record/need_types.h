@@ -23,7 +23,7 @@ struct sch_need { /* a shape in one partition */
 	uint32_t max_nodes;	 /* of the partition; 0: no bound */
 	uint32_t min_nodes;	 /* likewise, where it binds the job */
 	uint32_t tasks_per_core; /* 0: as its threads allow */
-	uint32_t node_gpus, task_gpus, cpus_per_gpu;
+	uint32_t cpus_per_task, node_gpus, task_gpus, cpus_per_gpu;
 	uint32_t switches;		    /* leaf switches at most; 0: any */
 	bool near;			    /* only CPUs near its devices */
 	bool careful;			    /* company matters: see sch__fit_in */
@@ -47,6 +47,7 @@ struct sch_need { /* a shape in one partition */
 	const struct sch_topology *topology; /* of PART */
 	uint32_t cpu_cap;    /* CPUs of one node that jobs of its partition may have at most */
 	uint32_t socket_cap; /* and of one socket; UINT32_MAX: any, as above */
+	bool needs_all_cpus; /* it can use a node only if CPU_CAP allows all its CPUs */
 	uint32_t share_full; /* so many like it may have a CPU; 1: it does not share */
 	uint32_t share;	     /* and so many are put up with by this look */
 };

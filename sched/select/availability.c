@@ -96,7 +96,7 @@ static int64_t least_share(int64_t total, uint32_t nodes_max, int64_t most_each)
 static struct sch_amounts amounts_for(const struct sch_need *need, int64_t nodes, int64_t tasks, int64_t gpus)
 {
 	const struct sch_shape *s = need->shape;
-	int64_t task_cpus = product(s->overcommit ? nodes : tasks, s->cpus_per_task);
+	int64_t task_cpus = product(s->overcommit ? nodes : tasks, need->cpus_per_task);
 	struct sch_amounts sum = {.cpus = larger(task_cpus, product(nodes, s->mincpus)), .gpus = gpus};
 
 	if (!s->overcommit)
@@ -131,7 +131,7 @@ struct sch_minimum sch__minimum(const struct sch_need *need, const struct sch_am
 	int64_t node_gpus = gpus_asked(s->ask, s->ask_count);
 	int64_t task_gpus = node_gpus ? 0 : gpus_asked(s->task_ask, s->task_ask_count);
 	int64_t tasks = larger(s->ntasks, least.nodes);
-	int64_t most_tasks = s->overcommit ? tasks : largest->cpus / larger(s->cpus_per_task, 1);
+	int64_t most_tasks = s->overcommit ? tasks : largest->cpus / larger(need->cpus_per_task, 1);
 
 	if (s->tasks_per_node)
 		most_tasks = smaller(most_tasks, s->tasks_per_node);

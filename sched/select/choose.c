@@ -588,7 +588,7 @@ static bool fill(struct search *c, bool constrained, uint32_t *hint)
 		return best_of_all(c, by_room);
 	if (c->need->emptiest)
 		return best_of_all(c, by_idle);
-	if (!c->fixed && s->ntasks == 1 && s->cpus_per_task == 1 && c->goal.want == 1 &&
+	if (!c->fixed && s->ntasks == 1 && c->need->cpus_per_task == 1 && c->goal.want == 1 &&
 	    c->o->st->config.serial_at_end)
 		return last(c);
 	if (!c->fixed && c->goal.min <= 1 && c->goal.want <= 1) {

@@ -37,9 +37,9 @@ static uint32_t tasks_paid_for(const struct sch_need *need, const struct sch_pic
 	    cpus < sch__core_cpus(need, p->node))
 		cpus = sch__core_cpus(need, p->node);
 	if (!sch__need_since(need, SCH_LEVEL_ALLOCATIONS) || need->shape->overcommit ||
-	    cpus <= need->shape->cpus_per_task)
+	    cpus <= need->cpus_per_task)
 		return 1;
-	cpus /= need->shape->cpus_per_task;
+	cpus /= need->cpus_per_task;
 	return cpus < p->tasks ? (uint32_t)cpus : p->tasks;
 }
 
@@ -110,7 +110,7 @@ static void keep_within_node_limit(struct sch_division *c)
 	cpus = fitting(cpus, limit->mem_mib, need->mem_kind == SCH_MEM_CPU ? need->mem_mib : 0);
 	gpus = fitting(gpus, limit->mem_mib, need->mem_kind == SCH_MEM_GPU ? need->mem_mib : 0);
 	gpus = fitting(gpus, cpus, need->cpus_per_gpu);
-	uint32_t tasks = fitting(UINT32_MAX, cpus, need->shape->overcommit ? 0 : need->shape->cpus_per_task);
+	uint32_t tasks = fitting(UINT32_MAX, cpus, need->shape->overcommit ? 0 : need->cpus_per_task);
 	tasks = fitting(tasks, gpus, need->task_gpus);
 	gpus = fitting(gpus, tasks, need->tasks_per_gpu);
 	tasks = c->goal.each ? UINT32_MAX : fitting(tasks, (uint64_t)gpus * need->tasks_per_gpu, 1);
@@ -142,7 +142,7 @@ static uint64_t all_tasks_of(const struct sch_division *c)
 static struct sch_pick bound_gpus_by_cpus(const struct sch_division *c, struct sch_pick p)
 {
 	uint64_t cpus = c->need->by_core ? p.idle / p.node->tpc * sch__core_cpus(c->need, p.node) : p.idle;
-	uint64_t tasks = all_tasks_of(c), fit = cpus / c->need->shape->cpus_per_task;
+	uint64_t tasks = all_tasks_of(c), fit = cpus / c->need->cpus_per_task;
 	if (tasks % c->goal.gpus == 0)
 		p.gpus = fitting(p.gpus, fit, tasks / c->goal.gpus);
 	else if (c->goal.gpus % tasks == 0)
@@ -176,9 +176,9 @@ static struct sch_pick bound_gpus_evenly(const struct sch_division *c, struct sc
 	const struct sch_shape *s = c->need->shape;
 	const struct sch_node *n = p.node;
 	uint32_t part = (c->goal.gpus + c->count - 1) / c->count;
-	bool one_core = all_tasks_of(c) * s->cpus_per_task <= (uint64_t)c->count * sch__core_cpus(c->need, n);
+	bool one_core = all_tasks_of(c) * c->need->cpus_per_task <= (uint64_t)c->count * sch__core_cpus(c->need, n);
 	bool equal_tasks = s->tasks_per_node || all_tasks_of(c) == c->count;
-	if (!sch__has_sockets(n) || !(one_core || (s->cpus_per_task > 1 && equal_tasks)))
+	if (!sch__has_sockets(n) || !(one_core || (c->need->cpus_per_task > 1 && equal_tasks)))
 		return p;
 	struct sch_gres_room none[SCH_GRES_PER_NODE] = {0};
 	struct sch_ask ask = {.name = s->gpu_name, .type = s->job_gpu_type};
@@ -238,7 +238,7 @@ static void keep_tasks_near_gpus(struct sch_division *c)
  * some slack, which an even division takes from the fullest nodes. */
 static void leave_cores_for_later(struct sch_division *c)
 {
-	uint32_t each = c->need->shape->cpus_per_task, left = c->goal.tasks;
+	uint32_t each = c->need->cpus_per_task, left = c->goal.tasks;
 	uint64_t later_cpus = 0;
 	for (uint32_t i = 0; i < c->count; i++)
 		later_cpus += least(each, sch__core_cpus(c->need, c->pick[i].node));
@@ -323,7 +323,7 @@ static bool has_plain_wide_tasks(const struct sch_division *c)
 {
 	const struct sch_shape *s = c->need->shape;
 
-	return s->cpus_per_task != 1 && !s->job_gpus && !s->mincpus && !s->overcommit;
+	return c->need->cpus_per_task != 1 && !s->job_gpus && !s->mincpus && !s->overcommit;
 }
 
 enum method { NEXT_RULE, FILL_FIRST_NODES, DIVIDE_EVENLY };
@@ -452,7 +452,7 @@ void sch__add_optional_cpus(const struct sch_need *need, const struct sch_overla
 			continue;
 		struct sch_pick room = sch__fit_in(need, o, pick[i].node);
 		uint64_t possible = by_gpus ? sch__use_gpus(need, &room) : room.tasks;
-		uint32_t each = by_gpus ? need->cpus_per_gpu : s->cpus_per_task;
+		uint32_t each = by_gpus ? need->cpus_per_gpu : need->cpus_per_task;
 		pick[i].optional_cpus = (uint32_t)(possible < most ? possible : most) * each;
 	}
 }

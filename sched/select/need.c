@@ -3,7 +3,6 @@
 
 #include "proto/config/line_keys.h"
 #include "proto/layout/layout.h"
-#include "sched/needs/gpus.h"
 #include "sched/select/gpu_select.h"
 #include "sched/state/partition.h"
 #include "sched/state/share.h"
@@ -33,8 +32,7 @@ static void need_blocks(const struct sch_state *st, struct sch_need *need)
 	need->careful = need->careful || need->blocks_guarded;
 }
 
-/* What GPUs bring along: by the job, else by the partition, else by the configuration. */
-static void need_gpus(const struct sch_state *st, const struct sch_part *p, struct sch_need *ret)
+static void need_gpus(struct sch_need *ret)
 {
 	const struct sch_shape *s = ret->shape;
 	ret->node_gpus = (uint32_t)s->node_gpus;
@@ -45,32 +43,16 @@ static void need_gpus(const struct sch_state *st, const struct sch_part *p, stru
 		ret->tasks_per_gpu = s->tasks_per_gpu;
 	ret->socket_gpus =
 	    sch__need_since(ret, SCH_LEVEL_ALLOCATIONS) && !ret->exclusive ? s->socket_gpus : 0;
-	ret->cpus_per_gpu = s->cpus_per_gpu;
-	if (!ret->cpus_per_gpu && !s->cpus_given)
-		ret->cpus_per_gpu = (uint32_t)sch__job_default(st, p, MU_PARTITION_EXTRA_DefCpuPerGPU);
-	bool unset =
-	    s->mem_kind == SCH_MEM_NONE || (s->mem_kind == SCH_MEM_GPU && ret->mem_kind != SCH_MEM_GPU);
-	uint64_t mem = unset ? sch__job_default(st, p, MU_PARTITION_EXTRA_DefMemPerGPU) : 0;
-	if (mem) {
-		ret->mem_kind = SCH_MEM_GPU;
-		ret->mem_mib = mem;
-	}
 }
 
-/* MaxMemPerCPU and MaxMemPerNode bound memory in whatever form it is asked for; more of it brings more CPUs.
- * As in Slurm, MaxMemPerNode does not apply to --mem-per-gpu. */
-static void need_mem_bounds(const struct sch_state *st, const Mu__PartitionConf *c, struct sch_need *ret)
+void sch__need_amounts(const struct sch_resolved *resolved, struct sch_need *need)
 {
-	bool own = c->max_mem_cpu_mib || c->max_mem_node_mib;
-	ret->max_mem_cpu = own ? c->max_mem_cpu_mib : sch__conf(st)->max_mem_cpu_mib;
-	ret->max_mem_node = own ? c->max_mem_node_mib : sch__conf(st)->max_mem_node_mib;
-	if (sch__need_since(ret, SCH_LEVEL_TASK_LAYOUT) && ret->mem_kind == SCH_MEM_GPU)
-		ret->max_mem_node = 0;
-	if (ret->mem_kind != SCH_MEM_GPU || !ret->max_mem_cpu)
-		return;
-	uint64_t cpus = (ret->mem_mib + ret->max_mem_cpu - 1) / ret->max_mem_cpu;
-	if (cpus > ret->cpus_per_gpu)
-		ret->cpus_per_gpu = (uint32_t)(cpus < SCH_CPUS_PER_NODE ? cpus : SCH_CPUS_PER_NODE);
+	need->cpus_per_task = (uint32_t)resolved->granted.cpus_per_task;
+	need->cpus_per_gpu = (uint32_t)resolved->granted.cpus_per_gpu;
+	need->mem_kind = resolved->mem_kind;
+	need->mem_mib = resolved->mem_mib;
+	need->max_mem_cpu = resolved->max_mem_cpu;
+	need->max_mem_node = resolved->max_mem_node;
 }
 
 static bool alternates_sockets(const struct sch_state *st, const struct sch_need *need)
@@ -112,18 +94,19 @@ void sch__need(const struct sch_state *st, const struct sch_shape *shape, const 
 	ret->careful = c->max_cpus_node || c->max_cpus_socket || sch__personal(st);
 	ret->share = ret->share_full = sch__share_most(p, shape);
 	bool whole = shape->exclusive || st->config.linear;
-	ret->exclusive = (whole && ret->share == 1) ||
-			 (c->oversubscribe && strcasecmp(c->oversubscribe, "EXCLUSIVE") == 0);
+	ret->exclusive = (whole && ret->share == 1) || sch__part_is_exclusive(p);
 	ret->tasks_per_core = shape->tasks_per_core ? shape->tasks_per_core : st->config.one_task_per_core;
-	sch__part_mem(st, p, shape->mem_kind, shape->mem_mib, &ret->mem_kind, &ret->mem_mib);
+	ret->needs_all_cpus = (shape->exclusive || ret->exclusive) && !st->config.linear &&
+			      sch__since(st, SCH_LEVEL_EXCLUSIVE_CPU_LIMIT);
+	struct sch_resolved resolved;
+	sch__resolve_in(st, shape, p, &resolved);
+	sch__need_amounts(&resolved, ret);
 	ret->level = st->cluster->level;
 	ret->cyclic =
 	    sch__need_since(ret, SCH_LEVEL_ALLOCATIONS) && !ret->exclusive && alternates_sockets(st, ret);
-	need_gpus(st, p, ret);
+	need_gpus(ret);
 	sch__shares_need(st, ret);
 	ret->topology = sch__topology(st, p);
 	if (ret->topology->blocks && sch__since(st, SCH_LEVEL_BLOCKS))
 		need_blocks(st, ret);
-	if (shape->mem_kind != SCH_MEM_NONE)
-		need_mem_bounds(st, c, ret);
 }

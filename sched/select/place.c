@@ -196,7 +196,7 @@ static const struct sch_ask *socket_ask(const struct sch_need *need, const struc
 static uint32_t sockets_used(const struct sch_need *need, const struct sch_node *n, uint32_t tasks)
 {
 	const struct sch_shape *s = need->shape;
-	uint64_t cpus = (uint64_t)(s->overcommit ? 1 : tasks) * s->cpus_per_task;
+	uint64_t cpus = (uint64_t)(s->overcommit ? 1 : tasks) * need->cpus_per_task;
 	uint64_t each = usable_cpus(need, n, sch__socket_cpus(n)), count = (cpus + each - 1) / each;
 	return count < s->sockets ? s->sockets : count > n->row->sockets ? n->row->sockets : (uint32_t)count;
 }
@@ -223,7 +223,7 @@ static uint64_t exclusive_gpu_mem(const struct sch_need *need, const struct sch_
 /* CPUs that one task brings, with those of its GPUs. */
 static uint32_t task_cpus(const struct sch_need *need)
 {
-	uint32_t own = need->shape->cpus_per_task;
+	uint32_t own = need->cpus_per_task;
 	uint64_t more = need->node_gpus ? 0 : (uint64_t)need->task_gpus * need->cpus_per_gpu;
 	return more > own ? (uint32_t)(more < SCH_CPUS_PER_NODE ? more : SCH_CPUS_PER_NODE) : own;
 }
@@ -245,7 +245,7 @@ static bool spreads_tasks(const struct sch_need *need, const struct sch_node *n)
 {
 	const struct sch_shape *s = need->shape;
 	return s->tasks_per_socket && need->cyclic && !s->overcommit && !need->socket_gpus && sch__has_sockets(n) &&
-	       s->cpus_per_task <= usable_cpus(need, n, sch__socket_cpus(n));
+	       need->cpus_per_task <= usable_cpus(need, n, sch__socket_cpus(n));
 }
 
 /* Of TASKS those that stay where there is memory for CPUS: it goes with CPUs that no task uses as well. */
@@ -313,7 +313,7 @@ static uint64_t units_of(const struct sch_need *need, const struct sch_pick *pic
 {
 	const struct sch_shape *s = need->shape;
 	uint32_t tasks = pick->tasks, step = sch__step_of(need, pick->node), tpc = pick->node->tpc;
-	uint64_t cpus = (uint64_t)(s->overcommit ? tasks > 0 : tasks) * s->cpus_per_task;
+	uint64_t cpus = (uint64_t)(s->overcommit ? tasks > 0 : tasks) * need->cpus_per_task;
 	uint64_t gpu_cpus = gpus_on(need, pick) * need->cpus_per_gpu;
 	uint64_t least = least_cpus(need, pick->node), units = cpus < least ? least : cpus;
 	units = units < gpu_cpus ? gpu_cpus : units;
@@ -394,7 +394,7 @@ static uint64_t find_steps(const struct cpu_search *c, uint32_t from, uint32_t e
 static uint64_t take_in_turn(const struct cpu_search *c, uint64_t units)
 {
 	uint32_t width = sch__socket_cpus(c->node), usable = (uint32_t)usable_cpus(c->need, c->node, c->step);
-	uint64_t each = (c->need->shape->cpus_per_task + usable - 1) / usable;
+	uint64_t each = (c->need->cpus_per_task + usable - 1) / usable;
 	if (c->by_single_steps)
 		each = 1;
 	for (uint64_t before = 0; units && units != before;) {
@@ -415,7 +415,7 @@ static uint64_t cut_loaded(const struct sch_need *need, const struct sch_pick *p
 	const struct sch_node *n = pick->node;
 	struct cpu_search c = {
 	    .need = need, .node = n, .room = r, .step = sch__step_of(need, n), .load = load, .taken = ret};
-	c.fill_sockets = sch__need_since(need, SCH_LEVEL_TASK_LAYOUT) && need->shape->cpus_per_task > 1 &&
+	c.fill_sockets = sch__need_since(need, SCH_LEVEL_TASK_LAYOUT) && need->cpus_per_task > 1 &&
 			 !gpus_on(need, pick) && !need->shape->socket_spread &&
 			 !need->shape->tasks_per_socket;
 	bool first = mu_bits_next(near, 0) != UINT32_MAX && !need->shape->anywhere &&
@@ -826,11 +826,11 @@ static uint32_t socket_tasks(const struct sch_need *need, const struct sch_node 
 	sch__sockets_free(n, r, ask, ask ? need->socket_gpus : 0, &sockets);
 	if (ask) {
 		uint32_t free = sch__sockets_cpus(&sockets, s->sockets, sockets_affordable(need, n, r, cpus));
-		fit = usable_cpus(need, n, free) / s->cpus_per_task;
+		fit = usable_cpus(need, n, free) / need->cpus_per_task;
 		return fit < tasks && !(fit && s->overcommit) ? (uint32_t)fit : tasks;
 	}
 	for (uint32_t i = 0; i < sockets.count; i++) {
-		uint64_t here = usable_cpus(need, n, sockets.cpus[i]) / s->cpus_per_task;
+		uint64_t here = usable_cpus(need, n, sockets.cpus[i]) / need->cpus_per_task;
 		fit += here < s->tasks_per_socket ? here : s->tasks_per_socket;
 	}
 	return fit < tasks ? (uint32_t)fit : tasks;
@@ -858,6 +858,8 @@ static struct sch_pick fit(const struct sch_need *need, struct sch_node *n, cons
 		return p;
 	uint32_t cpus = cpus_free(need, n, r), end = cpus_given(need, n), each = task_cpus(need);
 	p.idle = end > r->cpus ? end - r->cpus : 0;
+	if (need->needs_all_cpus && end > need->cpu_cap)
+		return p;
 	if (cpus == 0 || cpus < least_cpus(need, n) || cpus < each || !gres_fits(need, n, r) ||
 	    (uint64_t)need->node_gpus * need->cpus_per_gpu > cpus)
 		return p;

@@ -1,9 +1,7 @@
 /* sched/state/demand.c: what a job holds or would hold, as numbers by trackable resource, and what it is billed for
  * that. Who counts them is tally.c, who bounds them limit.c. */
 
-#include <stdlib.h>
-
-#include "proto/config/line_keys.h"
+#include "sched/needs/released_resolved.h"
 #include "sched/state/account.h"
 #include "sched/state/demand.h"
 #include "sched/state/licence.h"
@@ -56,67 +54,25 @@ static void want_licences(const struct sch_state *st, struct sch_demand *d, cons
 	}
 }
 
-/* "0.25" in parts of which ONE, a power of ten, make a whole. */
-static uint64_t decimal(const char *text, uint64_t one, const char **ret_end)
-{
-	char *end;
-	uint64_t v = strtoull(text, &end, 10) * one, place = one / 10;
-	if (*end == '.')
-		for (end++; *end >= '0' && *end <= '9'; end++, place /= 10)
-			v += (uint64_t)(*end - '0') * place;
-	*ret_end = end;
-	return v;
-}
+struct billed_demand {
+	const struct sch_state *st;
+	const struct sch_demand *demand;
+};
 
-/* Whether the resource NAME is billed on top of the others; of the rest the dearest alone is. */
-static bool adds_up(const struct sch_state *st, const char *name)
+static uint64_t billed_amount(const void *arg, const char *name)
 {
-	const struct sch_policy *p = &st->accounts.policy;
-	return p->bill == SCH_BILL_SUM || strncmp(name, SCH_TRES_LICENCE, strlen(SCH_TRES_LICENCE)) == 0 ||
-	       (p->bill == SCH_BILL_MAX_AND_GRES && strncmp(name, "gres/", 5) == 0);
-}
-
-/* TRESBillingWeights=CPU=1.0,Mem=0.25G,GRES/gpu=2.0 of the partition; without them a job is billed its CPUs.
- */
-static uint64_t billing(const struct sch_state *st, const struct sch_part *p, const struct sch_demand *d)
-{
-	const char *text = p ? mu_partition_TRESBillingWeights(p->row->conf) : NULL;
-	uint64_t sum = 0, most = 0, discount = 0, one = 1000000000;
-	if (!text || !*text)
-		return (uint64_t)d->v[SCH_TRES_CPU];
-	while (*text) {
-		char name[128];
-		size_t n = strcspn(text, ","), k = strcspn(text, "=,");
-		const char *end;
-		if (k < n && k < sizeof(name)) {
-			for (size_t i = 0; i < k; i++)
-				name[i] = (char)(text[i] >= 'A' && text[i] <= 'Z' ? text[i] + 32 : text[i]);
-			name[k] = 0;
-			uint32_t tres = sch__tres_known(st, name);
-			bool negative = text[k + 1] == '-' && sch__since(st, SCH_LEVEL_ACCOUNTING);
-			uint64_t weight = decimal(text + k + 1 + negative, one, &end);
-			uint64_t unit = tres != SCH_TRES_MEM	     ? 1
-					: *end == 'G' || *end == 'g' ? 1024
-					: *end == 'T' || *end == 't' ? 1024 * 1024
-								     : 1;
-			uint64_t cost =
-			    tres < SCH_TRES_MAX ? mu_fixed_muldiv(weight, (uint64_t)d->v[tres], unit) : 0;
-			if (negative)
-				discount = mu_fixed_add(discount, adds_up(st, name) ? cost : 0);
-			else if (adds_up(st, name))
-				sum = mu_fixed_add(sum, cost);
-			else if (cost > most)
-				most = cost;
-		}
-		text += n + (text[n] == ',');
-	}
-	sum = mu_fixed_add(sum, most);
-	return sum > discount ? (sum - discount) / one : 0;
+	const struct billed_demand *b = arg;
+	uint32_t tres = strcmp(name, "cpu") == 0 ? SCH_TRES_CPU : sch__tres_known(b->st, name);
+	return tres < SCH_TRES_MAX ? (uint64_t)b->demand->v[tres] : 0;
 }
 
 static void bill(const struct sch_state *st, const struct sch_part *p, struct sch_demand *d)
 {
-	d->v[SCH_TRES_BILLING] = (int64_t)(billing(st, p, d) & INT64_MAX);
+	struct mu_billed billed = {.mode = st->accounts.policy.bill,
+				   .discounts = sch__since(st, SCH_LEVEL_ACCOUNTING),
+				   .amount = billed_amount,
+				   .arg = &(struct billed_demand){st, d}};
+	d->v[SCH_TRES_BILLING] = (int64_t)(mu_billing(p ? p->row->conf : NULL, &billed) & INT64_MAX);
 	d->node[SCH_TRES_BILLING] = d->v[SCH_TRES_BILLING];
 }
 
@@ -159,24 +115,39 @@ static void demand_request(const struct sch_state *st, const struct sch_shape *s
 		want_gres(st, ret, "gpu", sch__text(s->job_gpu_type), s->job_gpus, per_node(s->job_gpus, spread));
 }
 
-void sch__demand_waiting(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
-			 struct sch_demand *ret)
+static struct mu_request request_in(const struct sch_state *st, const struct sch_shape *shape, const struct sch_part *p,
+				    enum sch_demand_of of)
+{
+	struct sch_resolved resolved;
+	if (of == SCH_DEMAND_GRANTED) {
+		sch__resolve_in(st, shape, p, &resolved);
+		return resolved.granted;
+	}
+	sch__resolve_with(st, shape, p, (struct sch_gpu_defaults){0}, &resolved);
+	return resolved.requested;
+}
+
+static void demand_pending(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
+			   enum sch_demand_of of, struct sch_demand *ret)
 {
 	static const struct sch_shape none;
 	const struct sch_shape *shape = j->shape ? j->shape : &none;
-	struct mu_request r = sch__shape_request(shape);
-	r.nodes = j->nodes_min ? j->nodes_min : 1;
-	r.tasks = j->ntasks;
-	r.cpus_per_task = j->cpus_per_task;
-	r.mem_cpu_mib = j->mem_cpu_mib;
-	r.mem_node_mib = j->mem_node_mib;
-	if (!sch__since(st, SCH_LEVEL_REQUESTS)) {
-		r.cpus_per_gpu = 0;
-		r.overcommit = false;
-	}
+	struct mu_request r = p && shape->by_partition ? request_in(st, shape, p, of) : sch__released_request(st, j);
 	demand_request(st, shape, r, j->nodes_estimate, ret);
 	want_licences(st, ret, sch__text(sch__rare(j)->licenses));
 	bill(st, p, ret);
+}
+
+void sch__demand_waiting(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
+			 struct sch_demand *ret)
+{
+	demand_pending(st, j, p, SCH_DEMAND_GRANTED, ret);
+}
+
+void sch__demand_requested(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
+			   struct sch_demand *ret)
+{
+	demand_pending(st, j, p, SCH_DEMAND_REQUESTED, ret);
 }
 
 /* The least that a request for all memory of a node comes to. */
@@ -196,7 +167,7 @@ static uint64_t smallest_node_mib(const struct sch_state *st, const struct sch_w
 }
 
 void sch__demand_spec(const struct sch_state *st, const Mu__JobSpec *spec, const struct sch_want *w,
-		      struct sch_demand *ret)
+		      enum sch_demand_of of, struct sch_demand *ret)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	struct sch_shape shape;
@@ -204,6 +175,8 @@ void sch__demand_spec(const struct sch_state *st, const Mu__JobSpec *spec, const
 	struct mu_request r = sch__shape_request(&shape);
 	r.mem_cpu_mib = w->mem_cpu_mib;
 	r.mem_node_mib = w->mem_node_mib;
+	if (w->by_partition)
+		r = request_in(st, &shape, w->part[0], of);
 	if ((w->mem_kind == SCH_MEM_NODE || w->mem_kind == SCH_MEM_CPU) && !w->mem_mib && !w->mem_node_mib &&
 	    sch__since(st, SCH_LEVEL_REQUESTS))
 		r.mem_node_mib = smallest_node_mib(st, w);

@@ -4,6 +4,12 @@
 
 #include "sched/record/state.h"
 
+/* The members of struct sch_resolved. */
+enum sch_demand_of { SCH_DEMAND_REQUESTED, SCH_DEMAND_GRANTED };
+
+/* What the pending J requests in P, and the least that it would get there. */
+void sch__demand_requested(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
+			   struct sch_demand *ret);
 void sch__demand_waiting(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
 			 struct sch_demand *ret);
 void sch__demand_rows(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
@@ -14,8 +20,8 @@ void sch__demand_running(const struct sch_state *st, const struct sch_job *j, st
 
 /* Gives numbers to the devices of the running J, limited or not: a limit may come while they are held. */
 void sch__demand_know(struct sch_state *st, const struct sch_job *j);
-/* Of a job that is not in State yet. */
+/* Of a job that is not in State yet, in its first partition. */
 void sch__demand_spec(const struct sch_state *st, const Mu__JobSpec *spec, const struct sch_want *w,
-		      struct sch_demand *ret);
+		      enum sch_demand_of of, struct sch_demand *ret);
 
 #endif

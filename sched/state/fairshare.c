@@ -179,9 +179,7 @@ void sch__policy(struct sch_state *st)
 	}
 	read_maxima(st);
 	p->no_normal_tres = mu_conf_PriorityFlags_NO_NORMAL_ALL(c) || mu_conf_PriorityFlags_NO_NORMAL_TRES(c);
-	p->bill = mu_conf_PriorityFlags_MAX_TRES_GRES(c) ? SCH_BILL_MAX_AND_GRES
-		  : mu_conf_PriorityFlags_MAX_TRES(c)	? SCH_BILL_MAX
-							: SCH_BILL_SUM;
+	p->bill = mu_billing_mode(c);
 	read_licences(st, mu_conf_AccountingStorageTRES(c));
 	sch__limits_timed(st);
 }

@@ -1,4 +1,4 @@
-/* sched/state/partition.c: access lists, defaults and reference counts of partitions. */
+/* sched/state/partition.c: access lists and reference counts of partitions. */
 #include "sched/record/state.h"
 
 #include "sched/state/account.h"
@@ -23,46 +23,26 @@ static bool names_account(const struct sch_state *st, char *const *list, size_t 
 	return a || sch__listed(list, count, account);
 }
 
+bool sch__part_admits_account(const struct sch_state *st, const struct sch_part *p, const char *account)
+{
+	const Mu__PartitionConf *c = p->row->conf;
+	return c->n_allow_accounts ? names_account(st, c->allow_accounts, c->n_allow_accounts, account)
+				   : !names_account(st, c->deny_accounts, c->n_deny_accounts, account);
+}
+
+bool sch__part_admits_qos(const struct sch_part *p, const char *qos)
+{
+	const Mu__PartitionConf *c = p->row->conf;
+	return c->n_allow_qos ? sch__listed(c->allow_qos, c->n_allow_qos, qos)
+			      : !sch__listed(c->deny_qos, c->n_deny_qos, qos);
+}
+
 int sch__part_admits(const struct sch_state *st, const struct sch_part *p, const char *account,
 		     const char *qos)
 {
-	const Mu__PartitionConf *c = p->row->conf;
-	if (c->n_allow_accounts ? !names_account(st, c->allow_accounts, c->n_allow_accounts, account)
-				: names_account(st, c->deny_accounts, c->n_deny_accounts, account))
+	if (!sch__part_admits_account(st, p, account))
 		return MU_EACCOUNT;
-	if (c->n_allow_qos ? !sch__listed(c->allow_qos, c->n_allow_qos, qos)
-			   : sch__listed(c->deny_qos, c->n_deny_qos, qos))
-		return MU_EQOS;
-	return 0;
-}
-
-void sch__part_mem(const struct sch_state *st, const struct sch_part *p, enum sch_mem_kind kind, uint64_t mib,
-		   enum sch_mem_kind *ret_kind, uint64_t *ret_mib)
-{
-	const Mu__PartitionConf *c = p->row->conf;
-	const Mu__Config *g = sch__conf(st);
-	/* No job goes without a bound: 0 per CPU is all of the node, and 0 per GPU is the default. */
-	if (!mib && kind != SCH_MEM_NONE && sch__since(st, SCH_LEVEL_REQUESTS))
-		kind = kind == SCH_MEM_GPU ? SCH_MEM_NONE : SCH_MEM_NODE;
-	*ret_kind = kind;
-	*ret_mib = mib;
-	uint64_t max = c->max_mem_node_mib ? c->max_mem_node_mib : g->max_mem_node_mib;
-	if (kind == SCH_MEM_NODE && mib == 0 && max)
-		*ret_mib = max;
-	if (kind != SCH_MEM_NONE)
-		return;
-	bool own = c->def_mem_cpu_mib || c->def_mem_node_mib;
-	uint64_t cpu = own ? c->def_mem_cpu_mib : g->def_mem_cpu_mib;
-	uint64_t node = own ? c->def_mem_node_mib : g->def_mem_node_mib;
-	if (!cpu && !node && !max)
-		cpu = c->max_mem_cpu_mib ? c->max_mem_cpu_mib : g->max_mem_cpu_mib;
-	if (cpu) {
-		*ret_kind = SCH_MEM_CPU;
-		*ret_mib = cpu;
-	} else if (node || st->config.memory) {
-		*ret_kind = SCH_MEM_NODE;
-		*ret_mib = node ? node : max;
-	}
+	return sch__part_admits_qos(p, qos) ? 0 : MU_EQOS;
 }
 
 void sch__part_refs(struct sch_state *st, const struct sch_job *j, int sign)

@@ -7,8 +7,8 @@
 /* 0, or MU_EACCOUNT or MU_EQOS where the lists of P shut that one out. */
 int sch__part_admits(const struct sch_state *st, const struct sch_part *p, const char *account,
 		     const char *qos);
-void sch__part_mem(const struct sch_state *st, const struct sch_part *p, enum sch_mem_kind kind, uint64_t mib,
-		   enum sch_mem_kind *ret_kind, uint64_t *ret_mib);
+bool sch__part_admits_account(const struct sch_state *st, const struct sch_part *p, const char *account);
+bool sch__part_admits_qos(const struct sch_part *p, const char *qos);
 void sch__job_part_refs(struct sch_state *st, const struct sch_job *j, int sign);
 void sch__job_split_refs(struct sch_state *st, const struct sch_job *j); /* J was counted with another */
 bool sch__listed(char *const *list, size_t count, const char *word);

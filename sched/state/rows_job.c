@@ -135,6 +135,8 @@ static void run_row(const struct sch_run *run, Mu__JobRow *row, struct mu_arena 
 	SCH_SET(row, start_pos, run->start_pos);
 	SCH_SET(row, resv_end_usec, run->resv_end_usec);
 	SCH_SET(row, billing, run->billing);
+	SCH_SET(row, run_whole_nodes, run->whole_nodes);
+	SCH_SET(row, run_mem_gpu_mib, run->mem_gpu_mib);
 	SCH_SET(row, usage_factor_milli, run->usage_factor_milli);
 	row->part_qos = (char *)sch__text(run->part_qos);
 	SCH_SET(row, finished_late, run->finished_late);
@@ -402,6 +404,8 @@ static int load_run(struct sch_state *st, struct sch_job *j, const Mu__JobRow *r
 	run->start_pos = row->start_pos;
 	run->resv_end_usec = row->resv_end_usec;
 	run->billing = row->billing;
+	run->whole_nodes = row->run_whole_nodes;
+	run->mem_gpu_mib = row->run_mem_gpu_mib;
 	run->usage_factor_milli = row->usage_factor_milli;
 	run->part_qos = sch__str(st, row->part_qos);
 	run->finished_late = row->finished_late;
@@ -576,6 +580,7 @@ int sch__job_load(struct sch_state *st, const Mu__JobRow *row, struct mu_err *er
 	j->spec = load_spec(st, row, before->spec);
 	j->limit_given = row->spec->has_time_limit_sec;
 	j->borrow_choice = sch__borrow_choice(row->spec);
+	j->qos_granted = row->spec->qos_granted;
 	j->several_qos = row->spec->qos && strchr(row->spec->qos, ',');
 	j->wait_nodes = row->spec->wait_all_nodes;
 	sch__job_set_time_bounds(st, j, row->spec);

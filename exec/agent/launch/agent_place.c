@@ -12,7 +12,6 @@
 #include "proto/layout/near.h"
 #include "proto/layout/step_cpus.h"
 #include "proto/layout/step_gres.h"
-#include "proto/value/spec_hints.h"
 #include "proto/value/states.h"
 #include "proto/value/units.h"
 
@@ -221,9 +220,8 @@ static Mu__AttemptOrder inherited_job(const struct agent_placing *p, Mu__JobSpec
 	job.spec = spec;
 	if (job.n_het) /* The variables may be another component's. */
 		return job;
-	if (mu_spec_hint(spec, "gpus"))
-		spec->gres_job = lower_gpus(p, "SLURM_GPUS=", spec->gres_job, spec->n_gres_job);
-	if (mu_spec_hint(spec, "gpus-per-node"))
+	spec->gres_job = lower_gpus(p, "SLURM_GPUS=", spec->gres_job, spec->n_gres_job);
+	if (spec->gpus_by_node)
 		spec->gres = lower_gpus(p, "SLURM_GPUS_PER_NODE=", spec->gres, spec->n_gres);
 	return job;
 }
@@ -253,6 +251,30 @@ static bool inherit_free_gres(const struct agent_placing *p, uint32_t node, uint
 	return true;
 }
 
+/* Replaces the last entry of PART, which names no type, by one for each type of the job's devices that it has. */
+static void name_types(const struct agent_placing *p, const Mu__AllocNode *n, Mu__StepPart *part)
+{
+	const Mu__GresGot *any = part->gres[--part->n_gres];
+	size_t next = 0;
+
+	/* find_units lists the units in the order of the job's entries. */
+	for (size_t g = 0; g < n->n_gres; g++) {
+		const Mu__GresGot *have = n->gres[g];
+		size_t first = next;
+
+		for (size_t i = 0; i < have->n_index && next < any->n_index && strcmp(have->name, any->name) == 0; i++)
+			if (have->index[i] == any->index[next])
+				next++;
+		if (next == first)
+			continue;
+		Mu__GresGot *got = part->gres[part->n_gres++] = mu_arena_dup(p->arena, any, sizeof *got);
+
+		got->type = have->type;
+		got->index += first;
+		got->count = got->n_index = next - first;
+	}
+}
+
 /* The devices of PART, whose tasks are known; SHARE of those that are counted for the step as a whole. */
 static int place_gres(struct agent_placing *p, uint32_t node, uint32_t share, Mu__StepPart *part,
 		      struct mu_err *err)
@@ -268,7 +290,7 @@ static int place_gres(struct agent_placing *p, uint32_t node, uint32_t share, Mu
 		return 0;
 	Mu__GresGot **inherited = part->gres;
 	size_t count = inherits ? part->n_gres : 0;
-	part->gres = mu_arena_alloc(p->arena, (p->ask->n_gres + count) * sizeof *part->gres);
+	part->gres = mu_arena_alloc(p->arena, (p->ask->n_gres * (n->n_gres + 1) + count) * sizeof *part->gres);
 	part->n_gres = 0;
 	for (size_t g = 0; g < count; g++)
 		if (!asks_for(p, inherited[g]->name))
@@ -293,6 +315,8 @@ static int place_gres(struct agent_placing *p, uint32_t node, uint32_t share, Mu
 		got->has_count = 1;
 		got->count = got->n_index = want;
 		got->index = mu_arena_dup(p->arena, index, want * sizeof *index);
+		if (p->names_gpu_types && !ask->type && strcmp(ask->name, "gpu") == 0)
+			name_types(p, n, part);
 	}
 	return 0;
 }
@@ -799,12 +823,30 @@ static int fill_parts(struct agent_placing *p, struct room *room, uint32_t count
 	return 0;
 }
 
+/* If MaxMemPerCPU has turned the job's memory into more CPUs per task, tasks of the job's size get them too. */
+static void inherit_added_cpus(struct agent_placing *p)
+{
+	const Mu__AttemptOrder *job = p->t->order;
+	bool has_added_cpus = job->spec->has_cpus_per_task && job->cpus_per_task > job->spec->cpus_per_task;
+	bool has_job_memory = !mu_step_has_own_memory(p->ask) || p->ask->mem_cpu_mib == job->mem_cpu_mib;
+
+	if (!has_added_cpus || !has_job_memory || p->ask->cpus_per_task != job->spec->cpus_per_task)
+		return;
+	if (p->ask->ntasks > job->ntasks) /* Then the script divides the CPUs itself. */
+		return;
+	Mu__StepAsk *ask = mu_arena_dup(p->arena, p->ask, sizeof *ask);
+
+	ask->cpus_per_task = job->cpus_per_task;
+	p->ask = ask;
+}
+
 /* What the step leaves open of threads and of CPUs for each GPU is as in its job. */
 static void inherit(struct agent_placing *p)
 {
 	const Mu__StepAsk *ask = p->ask;
 	const Mu__JobSpec *job = p->t->order->spec;
 	bool whole_cores = p->t->order->alloc[p->t->order->node_index]->threads_per_core > 1;
+	inherit_added_cpus(p);
 	p->threads = ask->threads_per_core;
 	if (!p->threads && ask->inherit_request && whole_cores)
 		p->threads = job->threads_per_core;

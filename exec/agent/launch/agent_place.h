@@ -10,6 +10,7 @@ struct agent_placing {
 	struct mu_arena *arena;
 	bool exact, overlap, busy; /* busy: waiting may help */
 	bool pack;		   /* CR_Pack_Nodes */
+	bool names_gpu_types;	   /* also of GPUs that were requested without one */
 	uint32_t tasks, node_tasks_max, steps_max;
 	uint32_t threads;			   /* of each core that its tasks use; 0: all */
 	uint32_t cpus_per_gpu;			   /* 0: its CPUs do not follow its GPUs */

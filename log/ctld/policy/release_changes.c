@@ -37,6 +37,11 @@ static bool has_job_size_limit(const Mu__PartitionConf *partition)
 	       (partition->has_max_time_sec && partition->max_time_sec >= 0);
 }
 
+static bool has_cpu_limit(const Mu__PartitionConf *partition)
+{
+	return partition->has_max_cpus_node;
+}
+
 static bool has_cpu_limit_of_zero(const Mu__PartitionConf *partition)
 {
 	return (partition->has_max_cpus_node && !partition->max_cpus_node) ||

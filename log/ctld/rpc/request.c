@@ -437,6 +437,7 @@ static void lead_one(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 	}
 	if (!is_split)
 		req->refusal_count = sch_job_refusals(c->st, event, &req->arena, &req->refusals);
+	req->refusals_of_tasks = event->kind_case == MU__EVENT__KIND_JOB_UPDATE;
 	propose_or_wait(c, req, event);
 }
 

@@ -54,6 +54,7 @@ struct ctl_req {
 	/* For the reply: the named jobs that refuse a request which others accept. In arena. */
 	Mu__JobVerdict **refusals;
 	size_t refusal_count;
+	bool refusals_of_tasks; /* they are of an update, and are also sent if all tasks refuse it */
 };
 
 struct ctl_req *ctl_req_new(void);

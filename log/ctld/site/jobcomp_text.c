@@ -76,7 +76,7 @@ static void put_tres(struct mu_buf *out, const Mu__JobRow *job)
 	mu_job_gres(job, ran, &arena, &gres);
 	mu_mem_display(mib, 0, memory);
 	mu_buf_printf(out, "Tres=cpu=%u%s%s,node=%u,billing=%" PRIu64, job->cpus_total, mib ? ",mem=" : "",
-		      mib ? memory : "", mu_job_nodes(job), job->billing ? job->billing : job->cpus_total);
+		      mib ? memory : "", mu_job_nodes(job), mu_job_billing(job, ran));
 	mu_buf_str(out, gres.count ? "," : "");
 	mu_tres_print(&gres, MU_TRES_BY_NAME, false, out);
 }

@@ -1,0 +1,163 @@
+/* sched/needs/resolved.c: see resolved.h. */
+#include "sched/needs/resolved.h"
+
+#include <strings.h>
+
+#include "proto/base/min_max.h"
+#include "proto/config/job_defaults.h"
+#include "sched/needs/released_resolved.h"
+#include "sched/needs/shape.h"
+
+/* A default or a maximum is given per CPU or per node. */
+struct memory_setting {
+	uint64_t cpu_mib, node_mib;
+};
+
+/* A partition's setting replaces the cluster's, also if that is of the other kind. */
+static struct memory_setting setting_in_effect(struct memory_setting partition, struct memory_setting cluster)
+{
+	return partition.cpu_mib || partition.node_mib ? partition : cluster;
+}
+
+static struct memory_setting default_memory(const Mu__Config *cluster, const Mu__PartitionConf *part)
+{
+	return setting_in_effect(
+	    (struct memory_setting){part->def_mem_cpu_mib, part->def_mem_node_mib},
+	    (struct memory_setting){cluster->def_mem_cpu_mib, cluster->def_mem_node_mib});
+}
+
+static struct memory_setting max_memory(const Mu__Config *cluster, const Mu__PartitionConf *part)
+{
+	return setting_in_effect(
+	    (struct memory_setting){part->max_mem_cpu_mib, part->max_mem_node_mib},
+	    (struct memory_setting){cluster->max_mem_cpu_mib, cluster->max_mem_node_mib});
+}
+
+void sch__mem_asked(const Mu__JobSpec *spec, enum sch_mem_kind *ret_kind, uint64_t *ret_mib)
+{
+	*ret_kind = spec->has_mem_gpu_mib ? SCH_MEM_GPU : SCH_MEM_NONE;
+	*ret_mib = spec->mem_gpu_mib;
+	if (spec->has_mem_cpu_mib) {
+		*ret_kind = SCH_MEM_CPU;
+		*ret_mib = spec->mem_cpu_mib;
+	} else if (spec->has_mem_node_mib) {
+		*ret_kind = SCH_MEM_NODE;
+		*ret_mib = spec->mem_node_mib;
+	}
+}
+
+bool sch__part_is_exclusive(const struct sch_part *part)
+{
+	const char *oversubscribe = part->row->conf->oversubscribe;
+
+	return oversubscribe && strcasecmp(oversubscribe, "EXCLUSIVE") == 0;
+}
+
+static bool has_gpus(const struct sch_shape *shape)
+{
+	return shape->node_gpus || shape->task_gpus || shape->job_gpus;
+}
+
+/* --mem-per-gpu=0 asks for the default. */
+static bool names_memory(const struct sch_shape *shape)
+{
+	return shape->mem_kind == SCH_MEM_GPU ? shape->mem_mib > 0 : shape->mem_kind != SCH_MEM_NONE;
+}
+
+static void grant_memory(struct sch_resolved *r, enum sch_mem_kind kind, uint64_t mib)
+{
+	r->mem_kind = kind;
+	r->mem_mib = mib;
+	r->granted.mem_cpu_mib = kind == SCH_MEM_CPU ? mib : 0;
+	r->granted.mem_node_mib = kind == SCH_MEM_NODE ? mib : 0;
+	r->granted.mem_gpu_mib = kind == SCH_MEM_GPU ? mib : 0;
+}
+
+/* Without a default a job gets the maximum, and without that all memory of its nodes, if memory is allocated at all. */
+static void grant_default_memory(const struct sch_state *st, struct memory_setting preset,
+				 struct memory_setting max, struct sch_resolved *r)
+{
+	if (preset.cpu_mib)
+		grant_memory(r, SCH_MEM_CPU, preset.cpu_mib);
+	else if (preset.node_mib)
+		grant_memory(r, SCH_MEM_NODE, preset.node_mib);
+	else if (max.cpu_mib && !max.node_mib)
+		grant_memory(r, SCH_MEM_CPU, max.cpu_mib);
+	else if (st->config.memory)
+		grant_memory(r, SCH_MEM_NODE, max.node_mib);
+	else
+		grant_memory(r, SCH_MEM_NONE, 0);
+}
+
+/* More memory than MaxMemPerCPU allows becomes more CPUs per task. If the memory is per node, and the tasks or threads
+ * that share it are not known yet, node selection adds the CPUs. */
+static void add_cpus_for_memory(const struct sch_shape *shape, uint64_t max_cpu_mib, struct sch_resolved *r)
+{
+	uint64_t factor = (r->mem_mib + max_cpu_mib - 1) / max_cpu_mib;
+	uint64_t cpus = r->granted.cpus_per_task;
+	bool has_one_task_per_node = shape->ntasks <= shape->nodes_min && shape->tasks_per_node <= 1;
+
+	r->max_mem_cpu = max_cpu_mib;
+	if (r->mem_kind == SCH_MEM_CPU && factor > 1) {
+		cpus *= factor;
+		grant_memory(r, SCH_MEM_CPU, (r->mem_mib + factor - 1) / factor);
+		r->exceeds_memory = cpus > SCH_CPUS_PER_NODE;
+	} else if (r->mem_kind == SCH_MEM_NODE && has_one_task_per_node && !shape->threads &&
+		   !r->granted.cpus_per_gpu) {
+		cpus = MU_MAX(cpus, factor);
+	}
+	r->granted.cpus_per_task = MU_MIN(cpus, SCH_CPUS_PER_NODE + 1);
+}
+
+struct sch_gpu_defaults sch__gpu_defaults(const struct sch_state *st, const struct sch_part *part)
+{
+	const Mu__PartitionConf *conf = part->row->conf;
+
+	return (struct sch_gpu_defaults){
+	    .cpus = (uint32_t)mu_job_default(sch__conf(st), conf, MU_PARTITION_EXTRA_DefCpuPerGPU),
+	    .mem_mib = mu_job_default(sch__conf(st), conf, MU_PARTITION_EXTRA_DefMemPerGPU)};
+}
+
+void sch__resolve_with(const struct sch_state *st, const struct sch_shape *shape, const struct sch_part *part,
+		       struct sch_gpu_defaults gpu_defaults, struct sch_resolved *ret)
+{
+	struct memory_setting max = max_memory(sch__conf(st), part->row->conf);
+
+	*ret = (struct sch_resolved){.granted = sch__shape_request(shape)};
+	if (!shape->by_partition) {
+		sch__released_resolve(st, shape, part, gpu_defaults, ret);
+		return;
+	}
+	/* 1. The memory that the job names, where 0 is all that it may have of a node; or else the default. */
+	if (!names_memory(shape))
+		grant_default_memory(st, default_memory(sch__conf(st), part->row->conf), max, ret);
+	else if (shape->mem_mib)
+		grant_memory(ret, shape->mem_kind, shape->mem_mib);
+	else
+		grant_memory(ret, SCH_MEM_NODE, max.node_mib);
+	ret->requested = ret->granted;
+
+	/* 2. What GPUs bring along, unless the job says otherwise. */
+	if (has_gpus(shape) && !shape->cpus_per_gpu && !shape->cpus_given)
+		ret->granted.cpus_per_gpu = gpu_defaults.cpus;
+	if (has_gpus(shape) && !names_memory(shape) && gpu_defaults.mem_mib)
+		grant_memory(ret, SCH_MEM_GPU, gpu_defaults.mem_mib);
+
+	/* 3. The bounds. As in Slurm, they do not apply to memory per GPU. */
+	if (ret->mem_kind == SCH_MEM_GPU)
+		return;
+	if (max.cpu_mib)
+		add_cpus_for_memory(shape, max.cpu_mib, ret);
+	if (max.node_mib && names_memory(shape)) {
+		ret->max_mem_node = max.node_mib;
+		ret->exceeds_memory = ret->mem_kind == SCH_MEM_NODE && ret->mem_mib > max.node_mib;
+	}
+}
+
+void sch__resolve_in(const struct sch_state *st, const struct sch_shape *shape, const struct sch_part *part,
+		     struct sch_resolved *ret)
+{
+	struct sch_gpu_defaults none = {0};
+
+	sch__resolve_with(st, shape, part, has_gpus(shape) ? sch__gpu_defaults(st, part) : none, ret);
+}
