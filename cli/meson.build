@@ -72,6 +72,8 @@ cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'step/srun_exclude.c', 'step/srun_io.c', 'step/srun_part.c', 'step/srun_pmi.c', 'step/srun_site.c',
     'submit/allocate.c', 'submit/foreign.c', 'submit/option_check.c', 'submit/refusal.c', 'submit/salloc.c',
     'submit/sbatch.c', 'submit/script_hints.c', 'submit/spank.c', 'submit/step_request.c', 'submit/x11.c',
+    'submit/nearest_request.c', 'submit/request_part.c', 'submit/trial.c',
+    'format/names.c',
     'wrappers/bjobs.c', 'wrappers/bkill.c', 'wrappers/bsub.c', 'wrappers/jobs.c', 'wrappers/lsf_dependency.c',
     'wrappers/lsf_resources.c', 'wrappers/options.c', 'wrappers/pbs_resources.c', 'wrappers/qdel.c', 'wrappers/qstat.c',
     'wrappers/qstat_queues.c', 'wrappers/qsub.c', 'wrappers/submission.c',

@@ -23,6 +23,7 @@
 #include "cli/step/srun_exclude.h"
 #include "cli/step/srun_site.h"
 #include "cli/submit/environment.h"
+#include "cli/submit/nearest_request.h"
 #include "cli/submit/option_check.h"
 #include "cli/submit/refusal.h"
 #include "cli/step/sbcast.h"
@@ -806,8 +807,14 @@ static int run_alone(struct srun *s, Mu__JobSpec *spec, int argc, char **argv)
 		job.name = (char *)base_name(s->args->words[0]);
 	if (cli_spec_surroundings(s->cli, "srun", argc, argv, &job, &err))
 		return cli_report_refusal(s->cli, &job, err.code, err.text, false);
-	if (cli_args_has(s->args, OPT_test_only))
-		return cli_allocate_test(s->cli, &job, 0);
+	struct cli_part request = {*s->args, job};
+
+	if (cli_args_has(s->args, OPT_test_only)) {
+		rc = cli_allocate_test(s->cli, &job, 0);
+		if (rc)
+			cli_print_nearest_request(s->cli, &request, 1, NULL);
+		return rc;
+	}
 	if (cli_allocate(s->cli, s->args, &job, NULL, 0, true, &a, &rc) == 0) {
 		s->job = a.job;
 		s->own_job = mu_arena_dup(&s->cli->arena, spec, sizeof *spec);
@@ -816,6 +823,8 @@ static int run_alone(struct srun *s, Mu__JobSpec *spec, int argc, char **argv)
 		rc = run_step(s, spec, argc, argv);
 		cli_allocation_release(s->cli, &a, s->signal ? s->signal << 8 : rc);
 	}
+	if (!a.job.job)
+		cli_print_nearest_request(s->cli, &request, 1, NULL);
 	cli_allocation_done(s->cli, &a);
 	return rc;
 }

@@ -14,6 +14,7 @@
 #include "cli/step/srun_site.h"
 #include "cli/submit/het.h"
 #include "cli/submit/option_check.h"
+#include "cli/submit/nearest_request.h"
 #include "cli/submit/refusal.h"
 #include "cli/submit/spec.h"
 #include "cli/submit/step_request.h"
@@ -572,6 +573,8 @@ static int run_alone(struct het *h, struct cli_part *parts, size_t count, int ar
 	if (cli_args_has(s->args, OPT_test_only)) {
 		for (size_t i = 0; i < count && !rc; i++)
 			rc = cli_allocate_test(c, &job[i], (uint32_t)i);
+		if (rc)
+			cli_print_nearest_request(c, parts, count, NULL);
 		return rc;
 	}
 	for (size_t i = 1; i < count; i++)
@@ -587,6 +590,8 @@ static int run_alone(struct het *h, struct cli_part *parts, size_t count, int ar
 		}
 		cli_allocation_release(c, &a, s->signal ? s->signal << 8 : rc);
 	}
+	if (!a.job.job)
+		cli_print_nearest_request(c, parts, count, NULL);
 	cli_allocation_done(c, &a);
 	return rc;
 }

@@ -16,6 +16,7 @@
 #include "cli/submit/allocate.h"
 #include "cli/submit/environment.h"
 #include "cli/submit/het.h"
+#include "cli/submit/nearest_request.h"
 #include "cli/submit/option_check.h"
 #include "cli/submit/refusal.h"
 #include "cli/submit/salloc.h"
@@ -325,6 +326,8 @@ int cli_salloc(struct cli *c, int argc, char **argv)
 	if (cli_allocate(c, first, spec, cli_parts_others(c, parts, count), count - 1,
 			 !cli_args_has(first, OPT_no_shell), &s.a, &rc) == 0)
 		rc = forward_displays(&s, parts) ? work(&s, !first->word_count) : 1;
+	if (!s.a.job.job)
+		cli_print_nearest_request(c, parts, count, NULL);
 	cli_allocation_done(c, &s.a);
 	return rc;
 }

@@ -17,6 +17,7 @@
 #include "cli/submit/environment.h"
 #include "cli/submit/foreign.h"
 #include "cli/submit/het.h"
+#include "cli/submit/nearest_request.h"
 #include "cli/submit/option_check.h"
 #include "cli/submit/refusal.h"
 #include "cli/submit/sbatch.h"
@@ -273,8 +274,13 @@ static int submit(struct cli *c, const struct cli_args *args, struct cli_part *p
 	struct mu_err err = {0};
 	bool test_only = cli_args_has(args, OPT_test_only);
 
-	if (test_only && count > 1)
-		return cli_allocate_test_het(c, parts, count);
+	if (test_only && count > 1) {
+		int rc = cli_allocate_test_het(c, parts, count);
+
+		if (rc)
+			cli_print_nearest_request(c, parts, count, NULL);
+		return rc;
+	}
 	cli_image_export(c, args, cli_setenv, NULL);
 	if (cli_image_ask(c, args, &spec->image, &spec->container, &err) ||
 	    make_environment(c, args, spec, &env, &err)) {
@@ -307,6 +313,8 @@ static int submit(struct cli *c, const struct cli_args *args, struct cli_part *p
 	if (reply->code) {
 		cli_report_refusal(c, spec, reply->code, reply->text, test_only);
 		explain_unknown(c, &ask, reply->code);
+		if (!s->wrapped) /* The options of PBS and LSF have other names. */
+			cli_print_nearest_request(c, parts, count, &ask);
 		return cli_error_exit_code();
 	}
 	if (ask.token && !test_only && !reply->token_checked)

@@ -1,0 +1,102 @@
+/* cli/submit/trial.c: see trial.h. */
+#include "cli/submit/trial.h"
+
+#include "cli/client/ask.h"
+#include "cli/client/door.h"
+#include "cli/submit/spec.h"
+#include "proto/schema/fields.h"
+
+enum { TRIALS_MAX = 300, TRIALS_MSEC = 3000 };
+
+static int make_spec(struct cli *c, const struct cli_args *args, Mu__JobSpec *spec)
+{
+	struct mu_err err = {0};
+
+	mu__job_spec__init(spec);
+	if (cli_spec_make(args, &c->arena, spec, &err) ||
+	    cli_spec_hosts(args, c->command == MU_SRUN, &c->arena, spec, &err))
+		return MU_EINVAL;
+	return cli_spec_job(c, args, spec, &err);
+}
+
+/* Until end_silence, the messages of the option parser and of the submit filter go to SINK. */
+static void begin_silence(struct cli *c, struct cli_result *sink)
+{
+	c->result = sink;
+}
+
+static void end_silence(struct cli *c)
+{
+	mu_buf_free(&c->result->messages);
+	c->result = NULL;
+}
+
+void trials_init(struct trials *t, struct cli *c, const struct cli_part *job, const Mu__SubmitAsk *submission)
+{
+	struct cli_result sink = {0};
+
+	*t = (struct trials){.cli = c,
+			     .job = job,
+			     .submission = submission,
+			     .original = request_read(&job->args, &c->arena),
+			     .must_start = cli_args_has(&job->args, OPT_test_only),
+			     .deadline_msec = cli_mono_msec() + TRIALS_MSEC};
+	begin_silence(c, &sink);
+	t->exhausted = make_spec(c, &job->args, &t->from_options) != 0;
+	end_silence(c);
+}
+
+/* The command has added what no option gives, such as the working directory. */
+static void add_surroundings(const struct trials *t, Mu__JobSpec *spec)
+{
+	MU_FIELD_EACH (field, &spec->base) {
+		if (!mu_field_count(&t->from_options.base, field) && !mu_field_count(&spec->base, field))
+			mu_field_copy(&spec->base, &t->job->spec.base, field);
+	}
+	spec->batch = spec->batch && t->submission;
+}
+
+static enum trial_result ask_controllers(struct trials *t, Mu__JobSpec *spec)
+{
+	Mu__Request request = MU__REQUEST__INIT;
+	Mu__SubmitAsk ask = MU__SUBMIT_ASK__INIT;
+	Mu__Reply *reply = NULL;
+	struct mu_err err = {0};
+	int64_t left_msec = t->deadline_msec - cli_mono_msec();
+
+	ask.spec = spec;
+	ask.has_test_only = ask.test_only = true;
+	if (t->submission && spec->batch) {
+		ask.blob = t->submission->blob;
+		ask.n_blob = t->submission->n_blob;
+	}
+	request.ask_case = MU__REQUEST__ASK_SUBMIT;
+	request.submit = &ask;
+	t->exhausted = ++t->asked > TRIALS_MAX || left_msec <= 0 ||
+		       cli_ask_within(t->cli, &request, (unsigned)left_msec, &reply, &err) ||
+		       cli_controllers_are_away(reply->code);
+	if (t->exhausted)
+		return TRIAL_REFUSED;
+	if (!reply->code || (reply->code == MU_ENODEUNAVAIL && !t->must_start))
+		return TRIAL_ACCEPTED;
+	t->code = reply->code;
+	return TRIAL_REFUSED;
+}
+
+enum trial_result trials_ask(struct trials *t, const struct request *r)
+{
+	if (t->exhausted)
+		return TRIAL_REFUSED;
+	struct cli_args args = request_apply(&t->job->args, &t->original, r, &t->cli->arena);
+	enum trial_result result = TRIAL_INVALID;
+	struct cli_result sink = {0};
+	Mu__JobSpec spec;
+
+	begin_silence(t->cli, &sink);
+	if (make_spec(t->cli, &args, &spec) == 0) {
+		add_surroundings(t, &spec);
+		result = ask_controllers(t, &spec);
+	}
+	end_silence(t->cli);
+	return result;
+}
