@@ -40,6 +40,7 @@
 #include "cli/import/import.h"
 #include "cli/key.h"
 #include "cli/muster.h"
+#include "cli/tunnel/commands.h"
 #include "log/auth/auth.h"
 #include "log/auth/auth_store.h"
 #include "log/client/progress.h"
@@ -452,6 +453,10 @@ static const struct command {
      "wait for a job state", JOBS, .run = muster_wait},
     {"logs", "[-f] JOB",
      "print a job's output, across its restarts", JOBS, .run = muster_logs},
+    {"ssh-proxy", "JOB [--node NODE] [--idle TIME] [--authorized-keys FILE] [SRUN_OPTION...]",
+     "connect ssh, scp or an editor to a job, as a ProxyCommand", JOBS, .run = muster_ssh_proxy},
+    {"forward", "JOB [LOCAL_PORT:]PORT [--node NODE] [--allow USERS]",
+     "forward a port of a job, such as a notebook's, to this host", JOBS, .run = muster_forward},
     {"forecast", "[JOBS] [--days N] [--json] | --score [--from TIME] [--json]",
      "estimate start times from past run times, or score earlier estimates", JOBS, .run = muster_forecast},
     {"events", "[--from @POS|TIME] [--kind K] [--user U] [--job N] [--node X] [--follow] [--json[=2]]",
@@ -622,6 +627,8 @@ int cli_muster(struct cli *c, int argc, char **argv)
 		cli_completion(muster_verb, stdout);
 		return 0;
 	}
+	if (args.word_count && strcmp(args.words[0], "tunnel-end") == 0)
+		return muster_tunnel_end(c, args.word_count - 1, args.words + 1);
 	if (args.word_count)
 		cli_error(c, "unknown command \"%s\"; see muster --help", args.words[0]);
 	else

@@ -78,8 +78,10 @@ static const char *find_entry(const char *from, const char *verb)
 
 	for (const char *at = strstr(from, start); at; at = strstr(at + 1, start)) {
 		const char *name = at + strlen(start);
+		MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 
-		if (begins(name, verb) && strchr(" \n", name[strlen(verb)]))
+		unescape(name, &text);
+		if (begins((char *)text.data, verb) && strchr(" ", text.data[strlen(verb)]))
 			return name - strlen(".B ");
 	}
 	return NULL;
@@ -145,4 +147,21 @@ void cli_verb_examples(const char *verb, FILE *out)
 				fprintf(out, "  %s\n", (const char *)text.data);
 			}
 		}
+}
+
+void cli_verb_syntax(const char *verb, struct mu_buf *out)
+{
+	mu_buf_add(out, "", 0);
+	for (const char *entry = find_entry(cli_muster_manual, verb); entry;
+	     entry = find_entry(entry, verb)) {
+		const char *name = entry + strlen(".B ");
+
+		unescape(name + strcspn(name, " \n"), out);
+		for (const char *line = entry; !ends_entry(line); line = next_line(line))
+			if (begins(line, ".TP") && begins(next_line(line), "\\fB\\-")) {
+				mu_buf_str(out, " ");
+				unescape(next_line(line), out);
+			}
+		mu_buf_str(out, "\n");
+	}
 }

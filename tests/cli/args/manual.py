@@ -98,7 +98,7 @@ class Manual(unittest.TestCase):
                 output = muster("--help") if name == "muster" else muster(name, "--help")
                 listed = "|".join(re.findall(r"^  (\S+)", re.split(r"\nCommands:\n|<COMMAND> values are:\n", output)[1], re.M)).split("|")
                 section = self.pages[name].split(f".SH {heading.upper()}\n")[1].split(".SH ")[0]
-                documented = set(re.findall(r"^\.B (\w+)", section, re.M))
+                documented = set(re.findall(r"^\.B ([\w-]+)", section.replace("\\-", "-"), re.M))
                 self.assertTrue(documented)
                 self.assertEqual(documented - set(listed), set())
 

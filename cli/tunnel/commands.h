@@ -1,0 +1,17 @@
+/* cli/tunnel/commands.h: the commands that reach into a running job. muster(1) describes the first two. */
+#ifndef CLI_TUNNEL_COMMANDS_H
+#define CLI_TUNNEL_COMMANDS_H
+
+#include "cli/client/cli.h"
+
+int muster_ssh_proxy(struct cli *c, size_t count, char **words);
+int muster_forward(struct cli *c, size_t count, char **words);
+
+/* What those two run in the job:
+ *
+ *   tunnel-end ssh 0          runs an sshd for each connection of a link (link.h) on its standard streams
+ *   tunnel-end forward PORT   connects each of them to PORT
+ *   tunnel-end hold SECONDS   is the batch script of a job, and exits when that has had no step for so long */
+int muster_tunnel_end(struct cli *c, size_t count, char **words);
+
+#endif

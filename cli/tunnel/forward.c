@@ -1,0 +1,207 @@
+/* cli/tunnel/forward.c: muster forward, which makes a port in the user's job a port on this host's loopback. */
+#include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "cli/args/words.h"
+#include "cli/client/active_config.h"
+#include "cli/client/ask.h"
+#include "cli/client/message.h"
+#include "cli/client/people.h"
+#include "cli/tunnel/commands.h"
+#include "cli/tunnel/job.h"
+#include "cli/tunnel/step.h"
+#include "cli/tunnel/tcp_table.h"
+#include "proto/config/conf.h"
+
+enum { LISTENERS = 2, PORT_TRIES = 200, FIRST_USER_PORT = 1024, WARNING_PAUSE_MSEC = 10000 };
+
+struct forward {
+	struct cli *cli;
+	int64_t port, local_port; /* the latter is 0 until it is given or chosen */
+	uint32_t *allowed;	  /* the users who may connect */
+	size_t allowed_count;
+	int listener[LISTENERS]; /* IPv4 and IPv6; -1: none */
+	int64_t warned_msec;
+};
+
+static int parse_ports(struct forward *f, const char *text, struct mu_err *err)
+{
+	char *port = mu_arena_strdup(&f->cli->arena, text),
+	     *local = strchr(port, ':') ? strsep(&port, ":") : NULL;
+
+	if (mu_number_parse("port", port, 1, UINT16_MAX, &f->port, NULL) ||
+	    (local && mu_number_parse("port", local, 1, UINT16_MAX, &f->local_port, NULL)))
+		return mu_fail(err, MU_EINVAL,
+			       "\"%s\" is not PORT or LOCAL_PORT:PORT, with numbers from 1 to 65535", text);
+	return 0;
+}
+
+static int parse_users(struct forward *f, const char *list, struct mu_err *err)
+{
+	size_t count = 0;
+	char **names = list ? cli_split(&f->cli->arena, list, &count) : NULL;
+
+	f->allowed = mu_arena_alloc(&f->cli->arena, (count + 1) * sizeof *f->allowed);
+	f->allowed[f->allowed_count++] = getuid();
+	for (size_t i = 0; i < count; i++)
+		if (cli_user_id(names[i], &f->allowed[f->allowed_count++], NULL))
+			return mu_fail(err, MU_EUSER, "--allow: this host has no user \"%s\"", names[i]);
+	return 0;
+}
+
+static int check_enabled(struct cli *c, struct mu_err *err)
+{
+	const Mu__ConfigRow *active = NULL;
+	int code = muster_held_config(c, &active, err);
+
+	if (code || !mu_conf_LaunchParameters_disable_port_forward(active->config))
+		return code;
+	return mu_fail(err, MU_EDISABLED,
+		       "forward is turned off on this cluster by LaunchParameters=disable_port_forward");
+}
+
+/* Returns the socket, or a negated errno value. */
+static int listen_at(const struct sockaddr *address, socklen_t len)
+{
+	int fd = socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), on = 1;
+
+	if (fd < 0)
+		return -errno;
+	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+	if (bind(fd, address, len) == 0 && listen(fd, SOMAXCONN) == 0)
+		return fd;
+	int cause = errno;
+
+	close(fd);
+	return -cause;
+}
+
+static void close_listeners(struct forward *f)
+{
+	for (size_t i = 0; i < LISTENERS; i++) {
+		if (f->listener[i] >= 0)
+			close(f->listener[i]);
+		f->listener[i] = -1;
+	}
+}
+
+/* Takes the port on both addresses of localhost, or another user's server could get the connections to one of them.
+ * Returns 0 or an errno value. */
+static int listen_on_port(struct forward *f, uint16_t port)
+{
+	struct sockaddr_in v4 = {
+	    .sin_family = AF_INET, .sin_port = htons(port), .sin_addr = {htonl(INADDR_LOOPBACK)}};
+	struct sockaddr_in6 v6 = {
+	    .sin6_family = AF_INET6, .sin6_port = htons(port), .sin6_addr = in6addr_loopback};
+
+	f->listener[0] = listen_at((struct sockaddr *)&v4, sizeof v4);
+	if (f->listener[0] < 0)
+		return -f->listener[0];
+	f->listener[1] = listen_at((struct sockaddr *)&v6, sizeof v6);
+	if (f->listener[1] != -EADDRINUSE)
+		return 0;
+	close_listeners(f);
+	return EADDRINUSE;
+}
+
+static int open_listeners(struct forward *f, struct mu_err *err)
+{
+	int64_t port = f->local_port ? f->local_port : f->port;
+	int cause = listen_on_port(f, (uint16_t)port);
+
+	for (int i = 0; cause && !f->local_port && i < PORT_TRIES; i++) {
+		port = port < FIRST_USER_PORT || port == UINT16_MAX ? FIRST_USER_PORT : port + 1;
+		cause = listen_on_port(f, (uint16_t)port);
+	}
+	if (cause)
+		return mu_fail(err, MU_EIO,
+			       "cannot listen on localhost:%d: %s; choose a port with LOCAL_PORT:%d",
+			       (int)port, strerror(cause), (int)f->port);
+	f->local_port = port;
+	return 0;
+}
+
+static bool may_connect(struct forward *f, int fd)
+{
+	uint32_t uid;
+
+	if (!tcp_peer_uid(fd, &uid))
+		return false;
+	for (size_t i = 0; i < f->allowed_count; i++)
+		if (f->allowed[i] == uid)
+			return true;
+	if (!f->warned_msec || cli_mono_msec() - f->warned_msec >= WARNING_PAUSE_MSEC) {
+		cli_warning(f->cli, "refused a connection from user %s; --allow admits other users",
+			    cli_user_name(&f->cli->arena, uid));
+		f->warned_msec = cli_mono_msec();
+	}
+	return false;
+}
+
+static void accept_client(struct forward *f, int listener, struct tunnel_link *link)
+{
+	int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC), on = 1;
+
+	if (fd < 0)
+		return;
+	if (!may_connect(f, fd)) {
+		close(fd);
+		return;
+	}
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+	tunnel_link_open(link, fd, fd, (struct mu_view){(const uint8_t *)"", 0});
+}
+
+static void serve(struct forward *f, struct tunnel_step *step)
+{
+	for (;;) {
+		struct pollfd watched[LISTENERS];
+
+		for (size_t i = 0; i < LISTENERS; i++)
+			watched[i] =
+			    (struct pollfd){tunnel_link_is_full(step->link) ? -1 : f->listener[i], POLLIN, 0};
+		if (!tunnel_step_run_once(step, watched, LISTENERS))
+			return;
+		for (size_t i = 0; i < LISTENERS; i++)
+			if (watched[i].revents && !tunnel_link_is_full(step->link))
+				accept_client(f, f->listener[i], step->link);
+	}
+}
+
+int muster_forward(struct cli *c, size_t count, char **words)
+{
+	const char *node = NULL, *users = NULL;
+	const struct muster_word options[] = {{"node", MUSTER_VALUE, &node}, {"allow", MUSTER_VALUE, &users}};
+	int left = muster_words(c, count, words, options, sizeof options / sizeof *options);
+	struct forward f = {.cli = c, .listener = {-1, -1}};
+	struct cli_job job = {0};
+	struct tunnel_step step;
+	struct mu_err err = {0};
+
+	if (left != 2) {
+		if (left >= 0)
+			cli_error(
+			    c, "usage: muster forward JOB [LOCAL_PORT:]PORT [--node NODE] [--allow USERS]");
+		return 1;
+	}
+	if (parse_ports(&f, words[1], &err) || parse_users(&f, users, &err) || check_enabled(c, &err) ||
+	    tunnel_job_find(c, words[0], &job.job, &err) || open_listeners(&f, &err) ||
+	    tunnel_job_await(c, &job, -1, &err) ||
+	    tunnel_step_start(c, &job, node, "forward", f.port, &step, &err)) {
+		close_listeners(&f);
+		cli_error(c, "%s", err.text);
+		return 1;
+	}
+	printf("Forwarding localhost:%d to port %d of job %u on %s\n", (int)f.local_port, (int)f.port,
+	       job.job, step.node);
+	(void)fflush(stdout);
+	serve(&f, &step);
+	tunnel_step_done(&step);
+	close_listeners(&f);
+	cli_error(c, "the connection to job %u has ended", job.job);
+	return 1;
+}

@@ -1,0 +1,224 @@
+/* cli/tunnel/job.c: see job.h. */
+#include "cli/tunnel/job.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/args/option.h"
+#include "cli/client/ask.h"
+#include "cli/client/message.h"
+#include "cli/format/array.h"
+#include "cli/submit/srun_image.h"
+#include "log/os/spawn.h"
+#include "proto/base/hash.h"
+#include "proto/value/states.h"
+
+enum { UNTIL_STARTED = 2, ROUND_MSEC = 1000, LISTED_MAX = 10, EARLIER_JOBS_MAX = 1000 };
+
+static bool is_active(const Mu__JobRow *job)
+{
+	return job->state == JOB_PENDING || job->state == JOB_RUNNING || job->state == JOB_SUSPENDED;
+}
+
+static int list_own_jobs(struct cli *c, Mu__JobRow ***ret, size_t *ret_count, struct mu_err *err)
+{
+	Mu__Query query = MU__QUERY__INIT;
+	uint32_t uid = getuid(), states[] = {JOB_PENDING, JOB_RUNNING, JOB_SUSPENDED};
+
+	query.has_what = query.has_slim = query.slim = true;
+	query.what = MU__WHAT__WHAT_JOBS;
+	query.uid = &uid;
+	query.n_uid = 1;
+	query.state = states;
+	query.n_state = sizeof states / sizeof *states;
+	return cli_query_all(c, &query, &mu__job_row__descriptor, (void ***)ret, ret_count, err);
+}
+
+static bool parse_id(struct cli *c, const char *text, struct cli_job_id *ret)
+{
+	return strspn(text, "0123456789_+") == strlen(text) &&
+	       cli_job_id_parse(&c->arena, text, ret, NULL) == 0;
+}
+
+static int fail_ambiguous(const char *text, Mu__JobRow **jobs, size_t count, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+
+	for (size_t i = 0; i < count && i < LISTED_MAX; i++) {
+		mu_buf_str(&list, i ? ", " : "");
+		cli_job_name(jobs[i], &list);
+	}
+	return mu_fail(err, MU_EINVAL, "\"%s\" names several of your jobs; give one ID: %s%s", text,
+		       (char *)list.data, count > LISTED_MAX ? ", ..." : "");
+}
+
+int tunnel_job_find(struct cli *c, const char *text, uint32_t *ret_job, struct mu_err *err)
+{
+	struct cli_job_id id = {0};
+	bool by_id = parse_id(c, text, &id);
+	Mu__JobRow **jobs;
+	size_t count, matches = 0, started = 0;
+	int code = list_own_jobs(c, &jobs, &count, err);
+
+	if (code)
+		return code;
+	for (size_t i = 0; i < count; i++) {
+		Mu__JobRow *job = jobs[i];
+		const char *name = job->spec && job->spec->name ? job->spec->name : "";
+		/* The ID of a heterogeneous job stands for its first component, and so does its name. */
+		bool is_later_component = job->het_offset && !id.has_component && id.job != job->id;
+
+		if (is_later_component || (by_id ? !cli_id_names(&id, job) : strcmp(name, text) != 0))
+			continue;
+		jobs[matches++] = job;
+		if (job->state != JOB_PENDING) { /* These go to the front. */
+			jobs[matches - 1] = jobs[started];
+			jobs[started++] = job;
+		}
+	}
+	if (!matches)
+		return mu_fail(err, by_id ? MU_ENOENT : MU_EJOBID,
+			       "you have no running or pending job %s \"%s\"; squeue --me lists your jobs",
+			       by_id ? "with the ID" : "named", text);
+	if (started ? started > 1 : matches > 1)
+		return fail_ambiguous(text, jobs, started ? started : matches, err);
+	if (jobs[0]->n_array_run)
+		return mu_fail(err, MU_EPENDING, "array task \"%s\" has not started; connect when it runs",
+			       text);
+	*ret_job = jobs[0]->id;
+	return 0;
+}
+
+/* ---- a new job ---- */
+
+char *tunnel_node_script(struct cli *c, const char *mode, int64_t number)
+{
+	char path[PATH_MAX] = "";
+
+	if (readlink("/proc/self/exe", path, sizeof path - 1) < 0 || strchr(path, '\''))
+		path[0] = 0;
+	return mu_arena_printf(&c->arena,
+			       "m='%s'; test -x \"$m\" || m=muster; exec \"$m\" tunnel-end %s %" PRId64, path,
+			       mode, number);
+}
+
+int tunnel_job_check_options(struct cli *c, char **options, size_t count, struct mu_err *err)
+{
+	static const int own[] = {OPT_job_name, OPT_test_only, OPT_container, OPT_clusters, OPT_uid, OPT_gid};
+	struct cli_args args = {0};
+	int code = cli_args_words(&args, MU_SRUN, CLI_LINE, options, count, false, &c->arena, err);
+
+	/* An unknown option may be a SPANK plugin's, which only sbatch can tell. */
+	if (code)
+		return code == MU_ESYNTAX ? 0 : code;
+	if (args.word_count)
+		return mu_fail(err, MU_EINVAL,
+			       "unexpected argument \"%s\"; give one job, and then only options",
+			       args.words[0]);
+	for (size_t i = 0; i < args.count; i++) {
+		const struct mu_option *option = args.given[i].option;
+		bool applies = (option->commands & MU_SBATCH) && !cli_image_option(option);
+
+		for (size_t k = 0; k < sizeof own / sizeof *own; k++)
+			applies = applies && option->id != own[k];
+		if (!applies)
+			return mu_fail(err, MU_EINVAL,
+				       "--%s does not apply to a job for SSH sessions; omit it",
+				       option->name);
+	}
+	return 0;
+}
+
+/* The key of sbatch --token for the job that follows job PREVIOUS of the same name. */
+static char *make_token(struct cli *c, const char *name, const char *script, uint32_t previous)
+{
+	const char *text = mu_arena_printf(&c->arena, "%s\n%s", name, script);
+	struct mu_hash hash;
+	char digits[2 * MU_HASH_BYTES + 1];
+
+	mu_hash_bytes(text, strlen(text), &hash);
+	mu_hash_print(&hash, digits);
+	return mu_arena_printf(&c->arena, "--token=ssh-proxy-%.16s-%u", digits, previous);
+}
+
+static int run_sbatch(struct cli *c, const char *name, char **options, size_t count, int64_t idle_sec,
+		      uint32_t previous, uint32_t *ret_job, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf output = {0};
+	char *script = tunnel_node_script(c, "hold", idle_sec);
+	char *fixed[] = {"sbatch",
+			 "--parsable",
+			 "--no-requeue",
+			 "--output=/dev/null",
+			 mu_arena_printf(&c->arena, "--job-name=%s", name),
+			 mu_arena_printf(&c->arena, "--wrap=%s", script),
+			 make_token(c, name, script, previous)};
+	char **argv = mu_arena_alloc(&c->arena, sizeof fixed + (count + 1) * sizeof *argv);
+	int status = 0;
+
+	memcpy(argv, fixed, sizeof fixed);
+	memcpy(argv + sizeof fixed / sizeof *fixed, options, count * sizeof *argv);
+	int code = spawn_run(
+	    &(struct spawn){.argv = argv, .program = "/proc/self/exe", .fd = {SPAWN_NULL, SPAWN_OUTPUT}},
+	    &output, &status);
+
+	if (code)
+		return mu_fail(err, MU_EIO, "cannot run sbatch: %s", strerror(-code));
+	*ret_job = (uint32_t)strtoul((char *)output.data, NULL, 10);
+	return status || !*ret_job ? mu_fail(err, MU_EINVAL, "job \"%s\" was not submitted", name) : 0;
+}
+
+/* A token gives all callers one job, but is remembered after that job has ended. The next token is then derived from
+ * that job's ID, so all callers follow the same chain. */
+int tunnel_job_allocate(struct cli *c, const char *name, char **options, size_t count, int64_t idle_sec,
+			uint32_t *ret_job, struct mu_err *err)
+{
+	int64_t looked_usec = c->now_usec;
+	uint32_t previous = 0;
+
+	for (int i = 0; i < EARLIER_JOBS_MAX; i++) {
+		struct cli_job job = {0};
+		int code = run_sbatch(c, name, options, count, idle_sec, previous, &job.job, err);
+
+		if (code)
+			return code;
+		code = cli_job_ask(c, &job, UNTIL_STARTED, 0, err);
+		if (code && code != MU_EJOBID)
+			return code;
+		if (!code && (is_active(job.row) || job.row->submit_usec > looked_usec)) {
+			*ret_job = job.job;
+			return 0;
+		}
+		previous = job.job;
+	}
+	return mu_fail(err, MU_ELIMIT, "you had %d jobs named \"%s\" within a day; choose another name",
+		       EARLIER_JOBS_MAX, name);
+}
+
+int tunnel_job_await(struct cli *c, struct cli_job *job, int client_fd, struct mu_err *err)
+{
+	struct pollfd client = {.fd = client_fd, .events = POLLRDHUP};
+
+	for (bool told = false;;) {
+		int code = cli_job_ask(c, job, UNTIL_STARTED, ROUND_MSEC, err);
+
+		if (code && !cli_controllers_are_away(code))
+			return code;
+		if (!code && !is_active(job->row))
+			return mu_fail(err, MU_EALREADYDONE,
+				       "job %u has ended; muster why %u gives the cause", job->job, job->job);
+		if (!code && job->row->state != JOB_PENDING)
+			return 0;
+		if (!told)
+			cli_say(c, "waiting for job %u to start; muster why %u tells when it will", job->job,
+				job->job);
+		told = true;
+		if (poll(&client, 1, code ? ROUND_MSEC : 0) > 0)
+			return mu_fail(err, MU_ECONNECT, "the client has left; job %u stays in the queue",
+				       job->job);
+	}
+}

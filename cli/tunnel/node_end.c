@@ -1,0 +1,161 @@
+/* cli/tunnel/node_end.c: muster tunnel-end, which runs in the job as its user. See commands.h. */
+#include <errno.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "cli/client/ask.h"
+#include "cli/client/conf.h"
+#include "cli/client/door.h"
+#include "cli/client/message.h"
+#include "cli/step/srun.h"
+#include "cli/tunnel/commands.h"
+#include "cli/tunnel/link.h"
+#include "cli/tunnel/sshd.h"
+#include "cli/tunnel/tcp_table.h"
+#include "log/os/files.h"
+#include "proto/schema/pb.h"
+#include "proto/value/states.h"
+
+enum { LOOK_MSEC = 1000, REPEAT_PAUSE_MSEC = 10000 };
+
+struct node_end {
+	struct cli *cli;
+	const char *node;
+	char *sshd; /* NULL: connections go to the port */
+	uint16_t port;
+	int64_t reported_msec;
+};
+
+static int open_connection(void *arg, struct mu_view request)
+{
+	struct node_end *end = arg;
+	struct mu_err err = {0};
+	int fd = end->sshd ? sshd_start(end->sshd, request, &end->cli->arena, &err)
+			   : tcp_connect_own_server(end->port, &err);
+
+	if (fd < 0 && (!end->reported_msec || cli_mono_msec() - end->reported_msec >= REPEAT_PAUSE_MSEC)) {
+		cli_error(end->cli, "%s: %s", end->node, err.text);
+		end->reported_msec = cli_mono_msec();
+	}
+	return fd;
+}
+
+static int serve_link(struct node_end *end)
+{
+	sigaction(SIGPIPE, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);
+	if (files_write_fd(STDOUT_FILENO, TUNNEL_GREETING, strlen(TUNNEL_GREETING)))
+		return 1;
+	struct tunnel_link *link = tunnel_link_new(STDIN_FILENO, STDOUT_FILENO, open_connection, end);
+
+	while (tunnel_link_run_once(link, NULL, 0))
+		;
+	tunnel_link_free(link);
+	return 0;
+}
+
+/* The end of the step would kill what a session has left running, such as tmux or an editor's server. So this process
+ * adopts them, and waits for them. */
+static int serve_ssh(struct node_end *end)
+{
+	int64_t seen_msec = cli_mono_msec() + 2 * (int64_t)LOOK_MSEC;
+
+	end->sshd = sshd_find(&end->cli->arena);
+	if (!end->sshd) {
+		cli_error(
+		    end->cli,
+		    "%s has no sshd in /usr/sbin or in the job's PATH; OpenSSH's server must be installed "
+		    "there, but need not run",
+		    end->node);
+		return 1;
+	}
+	if (!sshd_can_open_terminals())
+		cli_warning(end->cli,
+			    "sessions on %s get no terminal; its /dev/pts needs the usual mount option gid=5",
+			    end->node);
+	(void)prctl(PR_SET_CHILD_SUBREAPER, 1);
+	sigaction(SIGCHLD, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);
+	int code = serve_link(end);
+
+	while (wait(NULL) >= 0 || errno == EINTR)
+		;
+	sigaction(SIGCHLD, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
+	/* Even the shortest connection lasts until hold_job has seen its step. */
+	int64_t left_msec = seen_msec - cli_mono_msec();
+
+	if (left_msec > 0)
+		(void)poll(NULL, 0, (int)left_msec);
+	return code;
+}
+
+/* Asks this node's agent, which knows the steps on all nodes. Without an answer, the job counts as used. */
+static bool has_steps(const struct cli *parent, uint32_t job_id, const char *node)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0};
+	struct cli c = cli_child(parent, parent->name, parent->command);
+	struct cli_job job = {.job = job_id, .first = {.node = node}};
+	Mu__UsageAsk ask = MU__USAGE_ASK__INIT;
+	Mu__UsageReply *reply = NULL;
+	struct mu_err err = {0};
+
+	c.conf = parent->conf;
+	c.conf_result = parent->conf_result;
+	ask.has_job = true;
+	ask.job = job_id;
+	mu_pb_pack(&ask.base, &body);
+	bool found = cli_job_door(&c, &job, &err) ||
+		     cli_door_look(&c, &job, &job.first, (struct mu_view){body.data, body.len}, &reply, &err);
+
+	for (size_t i = 0; !found && i < reply->n_step; i++) {
+		const Mu__StepRow *step = reply->step[i]->step;
+
+		found = step && step->state == JOB_RUNNING && step->step != MU_STEP_BATCH &&
+			step->step != MU_STEP_EXTERN;
+	}
+	cli_done(&c);
+	return found;
+}
+
+/* Looks are counted instead of time, so that a suspension does not use up IDLE_SEC. */
+static int hold_job(struct node_end *end, int64_t idle_sec)
+{
+	const char *text = getenv("SLURM_JOB_ID");
+	struct mu_err err = {0};
+	int64_t job;
+
+	if (mu_number_parse("SLURM_JOB_ID", text ? text : "", 1, UINT32_MAX, &job, &err) ||
+	    cli_conf_load(end->cli, &err)) {
+		cli_error(end->cli, "%s", err.text);
+		return 1;
+	}
+	if (idle_sec < 0)
+		return pause();
+	for (int64_t idle_msec = 0; idle_msec < idle_sec * 1000;) {
+		(void)poll(NULL, 0, LOOK_MSEC);
+		idle_msec = has_steps(end->cli, (uint32_t)job, end->node) ? 0 : idle_msec + LOOK_MSEC;
+	}
+	return 0;
+}
+
+int muster_tunnel_end(struct cli *c, size_t count, char **words)
+{
+	struct node_end end = {.cli = c, .node = getenv("SLURMD_NODENAME")};
+	int64_t number = 0;
+	bool is_valid =
+	    end.node && count == 2 && mu_number_parse("", words[1], -1, INT32_MAX, &number, NULL) == 0;
+
+	if (is_valid && strcmp(words[0], "ssh") == 0)
+		return serve_ssh(&end);
+	if (is_valid && strcmp(words[0], "hold") == 0)
+		return hold_job(&end, number);
+	if (is_valid && strcmp(words[0], "forward") == 0) {
+		end.port = (uint16_t)number;
+		(void)srun_raise_file_limit();
+		return serve_link(&end);
+	}
+	cli_error(c, "tunnel-end is started in a job by muster ssh-proxy and muster forward");
+	return 1;
+}
