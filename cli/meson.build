@@ -73,7 +73,7 @@ cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'submit/allocate.c', 'submit/foreign.c', 'submit/option_check.c', 'submit/refusal.c', 'submit/salloc.c',
     'submit/sbatch.c', 'submit/script_hints.c', 'submit/spank.c', 'submit/step_request.c', 'submit/x11.c',
     'submit/nearest_request.c', 'submit/request_part.c', 'submit/trial.c',
-    'format/names.c',
+    'completion/candidates.c', 'completion/completion.c', 'completion/shell_words.c', 'format/names.c',
     'tunnel/forward.c', 'tunnel/job.c', 'tunnel/link.c', 'tunnel/node_end.c', 'tunnel/ssh_keys.c', 'tunnel/ssh_proxy.c',
     'tunnel/sshd.c', 'tunnel/step.c', 'tunnel/tcp_table.c',
     'wrappers/bjobs.c', 'wrappers/bkill.c', 'wrappers/bsub.c', 'wrappers/jobs.c', 'wrappers/lsf_dependency.c',

@@ -20,6 +20,7 @@
 #include "cli/client/message.h"
 #include "cli/doctor/doctor.h"
 #include "cli/client/quorum.h"
+#include "cli/completion/completion.h"
 #include "cli/controller.h"
 #include "cli/format/dump.h"
 #include "cli/format/model.h"
@@ -624,9 +625,11 @@ int cli_muster(struct cli *c, int argc, char **argv)
 	}
 	if (args.word_count == 2 && strcmp(args.words[0], "completion") == 0 &&
 	    strcmp(args.words[1], "bash") == 0) {
-		cli_completion(muster_verb, stdout);
+		cli_completion_script(stdout);
 		return 0;
 	}
+	if (args.word_count == 4 && strcmp(args.words[0], "completion") == 0 && strcmp(args.words[1], "line") == 0)
+		return cli_complete_line(c, muster_verb, args.words[2], args.words[3]);
 	if (args.word_count && strcmp(args.words[0], "tunnel-end") == 0)
 		return muster_tunnel_end(c, args.word_count - 1, args.words + 1);
 	if (args.word_count)

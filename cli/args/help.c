@@ -1,4 +1,4 @@
-/* cli/args/help.c: help, usage, version, manual pages and completions, all from the registries. */
+/* cli/args/help.c: help, usage, version and manual pages, all from the registries. */
 #include <ctype.h>
 #include <string.h>
 
@@ -308,41 +308,4 @@ void cli_man(unsigned command, const char *prose, FILE *out)
 	cli_man_tables(command, out);
 	man_exit_status(command, out);
 	fputs(prose + head, out);
-}
-
-/* muster's first word is one of its commands; everything else may be a file. */
-static void complete_words(uint32_t command, const char *(*verb)(size_t i), FILE *out)
-{
-	fputs("\t*) ", out);
-	if (command == MU_MUSTER) {
-		fputs("if [ \"$COMP_CWORD\" = 1 ]; then COMPREPLY=($(compgen -W \"", out);
-		for (size_t i = 0; verb(i); i++)
-			fprintf(out, "%s ", verb(i));
-		fputs("\" -- \"$word\")); return; fi\n\t\t", out);
-	}
-	fputs("COMPREPLY=($(compgen -f -- \"$word\")) ;;\n", out);
-}
-
-void cli_completion(const char *(*verb)(size_t i), FILE *out)
-{
-	fputs("# Completion of Muster's commands for bash; generated from the registry of options.\n", out);
-	for (size_t k = 0; k < sizeof about / sizeof *about; k++) {
-		const char *name = mu_command_name(about[k].command);
-
-		fprintf(out,
-			"_muster_%s()\n{\n\tlocal word=\"${COMP_WORDS[COMP_CWORD]}\"\n\tCOMPREPLY=()\n\tcase "
-			"\"$word\" in\n"
-			"\t-*) COMPREPLY=($(compgen -W \"",
-			name);
-		for (int i = 0; i < OPT_COUNT; i++) {
-			const struct mu_option *o = &mu_options[i];
-
-			if (!(o->commands & about[k].command) || o->kind == MU_KIND_REFUSED)
-				continue;
-			fprintf(out, "--%s%s ", o->name, o->arg == MU_ARG_NEEDED ? "=" : "");
-		}
-		fputs("\" -- \"$word\")) ;;\n", out);
-		complete_words(about[k].command, verb, out);
-		fprintf(out, "\tesac\n}\ncomplete -o nospace -F _muster_%s %s\n", name, name);
-	}
 }

@@ -15,8 +15,6 @@ void cli_version(FILE *out);
 void cli_muster_version(FILE *out);
 /* Writes a manual page. The generated sections go before the EXAMPLES section of PROSE. */
 void cli_man(unsigned command, const char *prose, FILE *out);
-/* VERB gives the name of muster's command I, or NULL after the last. */
-void cli_completion(const char *(*verb)(size_t i), FILE *out);
 /* Whether one of OF_PLUGINS (see struct cli_plugin_args) takes the place of the built-in option O. */
 bool cli_option_replaced(const struct mu_option *o, const struct mu_option *of_plugins);
 

@@ -116,6 +116,21 @@ static bool is_absent(const struct mgr *m, const char *word)
 	return false;
 }
 
+void mgr_syntax(struct mu_buf *out)
+{
+	for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++)
+		for (const char *name = verbs[i].names; *name; name += strspn(name, " ")) {
+			int len = (int)strcspn(name, " ");
+
+			mu_buf_printf(out, "%.*s\n", len, name);
+			for (size_t k = 0; k < sizeof entities / sizeof *entities; k++)
+				if (entities[k].verbs >> verbs[i].v & 1)
+					mu_buf_printf(out, "%.*s %.*s\n", len, name, (int)strcspn(entities[k].names, " "),
+						      entities[k].names);
+			name += len;
+		}
+}
+
 static void print_commands(FILE *out)
 {
 	fputs("\n  Valid <COMMAND> values are:\n", out);

@@ -279,6 +279,8 @@ int mgr_read_import(struct mgr *m, const char *dump, const char *qos_file, const
 		    struct mu_buf *undefined, struct mu_err *err);
 
 int cli_sacctmgr(struct cli *c, int argc, char **argv);
+/* For shell completion: appends a line for each verb, and for each entity that it takes. */
+void mgr_syntax(struct mu_buf *out);
 /* Whether Event= asks for events of TYPE, which is "Node" or "Cluster". */
 bool mgr_lists_events(const struct mgr *m, const char *type);
 

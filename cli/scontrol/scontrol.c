@@ -461,6 +461,13 @@ static const struct scontrol_absent absent[] = {
     {"checkpoint", "jobs are not checkpointed; requeue restarts a job from the beginning"},
 };
 
+void scontrol_syntax(struct mu_buf *out)
+{
+	for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++)
+		mu_buf_printf(out, "%s %s\n", verbs[i].name, verbs[i].args);
+	scontrol_show_syntax(out);
+}
+
 static void print_commands(FILE *out)
 {
 	fputs("\n    Valid <COMMAND> values are:\n", out);

@@ -24,6 +24,10 @@ bool scontrol_is_absent(struct scontrol *s, const char *verb, const struct scont
 /* With -v, prints the time of the answer and its COUNT records. */
 void scontrol_say_loaded(const struct scontrol *s, size_t count);
 
+/* For shell completion: these append a line with the syntax of each command, or of each form of show. */
+void scontrol_syntax(struct mu_buf *out);
+void scontrol_show_syntax(struct mu_buf *out);
+
 /* "show ENTITY [NAME...]": exit code. */
 int scontrol_show(struct scontrol *s, char **words, size_t count);
 /* One line per controller; 1 when none answers. */

@@ -132,6 +132,12 @@ static const struct scontrol_absent absent[] = {
     {"layouts", "Muster has no layouts; use show topology for the network topology"},
 };
 
+void scontrol_show_syntax(struct mu_buf *out)
+{
+	for (size_t i = 0; i < sizeof entities / sizeof *entities; i++)
+		mu_buf_printf(out, "show %s\n", entities[i].name);
+}
+
 int scontrol_show(struct scontrol *s, char **words, size_t count)
 {
 	const char *what = words[0], *equals = strchr(what, '=');
