@@ -257,6 +257,8 @@ enum sch_level {
 	SCH_LEVEL_EXCLUSIVE_CPU_LIMIT = 6,
 	/* An update is checked only for what it changes, as the job's owner, and reports the tasks that refuse it. */
 	SCH_LEVEL_UPDATE_CHECKS = 6,
+	/* A stateless node of slurmd -Z that enrolls a new key takes the definition of its new agent. */
+	SCH_LEVEL_NEW_DEFINITION = 6,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000, SCH_LEVEL_6_FIELD = 2000 };

@@ -36,6 +36,7 @@
 #include "sched/policy/config_history.h"
 #include "sched/policy/enroll.h"
 #include "sched/record/handlers.h"
+#include "sched/apply/evolve_cluster.h"
 #include "sched/apply/evolve_node.h"
 #include "sched/apply/evolve_resv.h"
 #include "sched/policy/dynamic_nodes.h"
@@ -62,14 +63,8 @@ static bool name_fits(const char *name)
 	return name && *name && strlen(name) <= SCH_KEY_MAX;
 }
 
-/* SEEN is NULL if the names are known to differ. */
-static int check_node(const struct sch_state *st, uint32_t level, const Mu__NodeConf *c, size_t order,
-		      struct mu_map *seen, struct mu_err *err)
+int sch__node_check_hardware(uint32_t level, const Mu__NodeConf *c, struct mu_err *err)
 {
-	const struct sch_node *old = sch__node_near(st, c->name, order);
-	if (!name_fits(c->name) || (seen && mu_map_put_str(seen, c->name, (void *)c)))
-		return mu_fail(err, MU_EINVAL, "Node name \"%s\" is empty, too long, or given twice",
-			       c->name ? c->name : "");
 	if (c->cpus > SCH_CPUS_PER_NODE || c->sockets > SCH_CPUS_PER_NODE || c->threads_per_core > 64 ||
 	    c->cores_per_socket > SCH_CPUS_PER_NODE || c->n_gres > SCH_GRES_PER_NODE ||
 	    c->core_spec_count > SCH_CPUS_PER_NODE)
@@ -82,6 +77,20 @@ static int check_node(const struct sch_state *st, uint32_t level, const Mu__Node
 			return mu_fail(err, MU_EGRES,
 				       "Node %s: a gres entry without a name, or with more than %u units",
 				       c->name, SCH_CPUS_PER_NODE);
+	return 0;
+}
+
+/* SEEN is NULL if the names are known to differ. */
+static int check_node(const struct sch_state *st, uint32_t level, const Mu__NodeConf *c, size_t order,
+		      struct mu_map *seen, struct mu_err *err)
+{
+	const struct sch_node *old = sch__node_near(st, c->name, order);
+	if (!name_fits(c->name) || (seen && mu_map_put_str(seen, c->name, (void *)c)))
+		return mu_fail(err, MU_EINVAL, "Node name \"%s\" is empty, too long, or given twice",
+			       c->name ? c->name : "");
+	int rc = sch__node_check_hardware(level, c, err);
+	if (rc)
+		return rc;
 	if (old && old->hold_count && !sch__inventory_same(st, old, c))
 		return mu_fail(err, MU_EBUSY, "Node %s has jobs; drain it before changing its CPUs or gres",
 			       c->name);
@@ -164,6 +173,18 @@ static void set_order(struct sch_state *st, struct sch_node *n, uint32_t order)
 	SCH_SET(n->row, order, order);
 }
 
+/* N must be in no class. */
+static void set_definition(struct sch_state *st, struct sch_node *n, const Mu__NodeConf *c)
+{
+	Mu__NodeConf *conf = sch__copy_message(&c->base);
+	if (n->row->conf)
+		mu__node_conf__free_unpacked(n->row->conf, NULL);
+	n->row->conf = conf;
+	n->inventory_level = 0;
+	sch__inventory_set(st, n, NULL);
+	sch__touch(st, &n->rec);
+}
+
 /* Sets *DEFERRED if the node's labels are left to a later slice. */
 static struct sch_node *set_node(struct sch_state *st, const Mu__NodeConf *c, uint32_t order, bool *deferred)
 {
@@ -178,7 +199,6 @@ static struct sch_node *set_node(struct sch_state *st, const Mu__NodeConf *c, ui
 		return n;
 	}
 	sch__work_spend(st, SCH_COST_CHANGE);
-	Mu__NodeConf *conf = sch__copy_message(&c->base);
 	if (n)
 		sch__node_unclass(st, n);
 	if (!n) {
@@ -193,13 +213,8 @@ static struct sch_node *set_node(struct sch_state *st, const Mu__NodeConf *c, ui
 	if (n->row->base_state == NODE_FUTURE && n->row->conf && sch__same(n->row->conf->state, "FUTURE") &&
 	    !sch__same(c->state, "FUTURE") && sch__since(st, SCH_LEVEL_DYNAMIC_NODES))
 		n->row->base_state = NODE_UNKNOWN;
-	if (n->row->conf)
-		mu__node_conf__free_unpacked(n->row->conf, NULL);
-	n->row->conf = conf;
-	n->inventory_level = 0;
 	set_order(st, n, order);
-	sch__inventory_set(st, n, NULL);
-	sch__touch(st, &n->rec);
+	set_definition(st, n, c);
 	return n;
 }
 
@@ -772,6 +787,16 @@ static void update_members(struct sch_ev *ev, const struct sch_part *p, const st
 		set_part(ev->st, &conf, p->order);
 }
 
+static void derive_from_nodes(struct sch_ev *ev)
+{
+	sch__rank_all(ev->st);
+	sch__policy(ev->st);
+	sch__order_again(ev->st);
+	sch__errands_config(ev);
+	sch__power_configure(ev);
+	sch__pass_restart(ev->st);
+}
+
 int sch__evolve_nodes_changed(struct sch_ev *ev)
 {
 	struct sch_state *st = ev->st;
@@ -798,13 +823,47 @@ int sch__evolve_nodes_changed(struct sch_ev *ev)
 		sch__node_key_set(ev, change.create[0]->name, event->public_key);
 	for (uint32_t i = 0; i < st->part_count; i++)
 		update_members(ev, st->part[i], &change);
-	sch__rank_all(st);
-	sch__policy(st);
-	sch__order_again(st);
-	sch__errands_config(ev);
-	sch__power_configure(ev);
-	sch__pass_restart(st);
+	derive_from_nodes(ev);
 	return 0;
+}
+
+/* Whether the partition gets a node with this definition through ALL or a NodeSet. */
+static bool selects_node(struct sch_ev *ev, const struct sch_part *p, Mu__NodeConf *node)
+{
+	Mu__PartitionConf empty = *p->row->conf;
+	empty.n_node = 0;
+	mu_partition_extend(sch__conf(ev->st), &empty, &node, 1, ev->arena);
+	return empty.n_node > 0;
+}
+
+static void update_membership(struct sch_ev *ev, const struct sch_part *p, Mu__NodeConf *old, Mu__NodeConf *new)
+{
+	Mu__PartitionConf conf = *p->row->conf;
+	bool is_member = selects_node(ev, p, new);
+	size_t kept = 0;
+	if (is_member == selects_node(ev, p, old))
+		return;
+	mu_partition_extend(sch__conf(ev->st), &conf, &new, 1, ev->arena);
+	for (size_t i = 0; i < conf.n_node; i++)
+		if (is_member || !sch__same(conf.node[i], new->name))
+			conf.node[kept++] = conf.node[i];
+	conf.n_node = kept;
+	set_part(ev->st, &conf, p->order);
+}
+
+void sch__node_redefine(struct sch_ev *ev, struct sch_node *n, Mu__NodeConf *conf)
+{
+	struct sch_state *st = ev->st;
+	Mu__NodeConf moved = *n->row->conf;
+	/* Most nodes return with only a new address, which their registration records at no cost for the other nodes. */
+	moved.addr = conf->addr;
+	if (sch__same_but_labels(&moved, conf, &st->scratch->row) && sch__same_labels(&moved, conf))
+		return;
+	for (uint32_t i = 0; i < st->part_count; i++)
+		update_membership(ev, st->part[i], n->row->conf, conf);
+	sch__node_unclass(st, n);
+	set_definition(st, n, conf);
+	derive_from_nodes(ev);
 }
 
 int sch__evolve_completions_logged(struct sch_ev *ev)

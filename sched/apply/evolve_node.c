@@ -17,6 +17,7 @@
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/evolve_job.h"
 #include "sched/apply/boots.h"
+#include "sched/apply/evolve_cluster.h"
 #include "sched/apply/evolve_node.h"
 #include "sched/fault/drain.h"
 #include "sched/fault/node_record.h"
@@ -906,11 +907,20 @@ int sch__evolve_node_enrolled(struct sch_ev *ev)
 	bool replaces_agent = sch__enroll_replaces_agent(st, e);
 	if (!rc && replaces_agent)
 		rc = sch__enroll_check_replacement(st, ev->event, ev->now, &ev->err);
+	Mu__NodeConf *definition = NULL;
+	if (!rc)
+		rc = sch__dynamic_redefinition(st, e, ev->arena, &definition, &ev->err);
+	if (!rc && definition)
+		rc = sch__node_check_hardware(sch_level(st), definition, &ev->err);
 	if (rc)
 		return rc;
+	struct sch_node *n = sch__node(st, e->node);
 	if (replaces_agent)
-		await_new_agent(ev, sch__node(st, e->node));
-	sch__refusal_clear(st, sch__node(st, e->node));
+		await_new_agent(ev, n);
+	/* Jobs that wait for the node to boot were placed by its present definition. */
+	if (definition && !n->hold_count)
+		sch__node_redefine(ev, n, definition);
+	sch__refusal_clear(st, n);
 	if (e->remove)
 		sch__node_key_drop(st, e->node);
 	else

@@ -95,6 +95,12 @@ static int check_agent(const struct sch_state *st, const Mu__Event *event, const
 	return 0;
 }
 
+/* scontrol create requires one of these states. */
+static bool is_defined_ahead(const Mu__NodeConf *conf)
+{
+	return sch__same(conf->state, "FUTURE") || sch__same(conf->state, "CLOUD");
+}
+
 static int check_create(const struct sch_state *st, const Mu__Event *event, struct mu_arena *arena,
 			struct sch_node_change *ret, struct mu_err *err)
 {
@@ -108,7 +114,7 @@ static int check_create(const struct sch_state *st, const Mu__Event *event, stru
 	if (rc || !added->n_node)
 		return rc ? rc : sch__refuse(err, MU_ENODENAME);
 	for (size_t i = 0; i < added->n_node && !change->has_public_key; i++)
-		if (!sch__same(added->node[i]->state, "FUTURE") && !sch__same(added->node[i]->state, "CLOUD"))
+		if (!is_defined_ahead(added->node[i]))
 			return mu_fail(err, MU_EINVAL, "Invalid node state specified");
 	rc = check_names(st, added, err);
 	if (!rc && change->has_public_key)
@@ -116,6 +122,30 @@ static int check_create(const struct sch_state *st, const Mu__Event *event, stru
 	ret->create = added->node;
 	ret->create_count = added->n_node;
 	return rc ? rc : check_count(st, added->n_node, err);
+}
+
+int sch__dynamic_redefinition(const struct sch_state *st, const Mu__NodeEnrolled *e, struct mu_arena *arena,
+			      Mu__NodeConf **ret, struct mu_err *err)
+{
+	const struct sch_node *n = sch__node(st, e->node);
+	Mu__NodeConf *given = e->definition;
+	Mu__Config folded = MU__CONFIG__INIT, *expanded = NULL;
+
+	*ret = NULL;
+	if (!given || e->remove || !sch__since(st, SCH_LEVEL_NEW_DEFINITION) || !sch_nodes_are_stateless(st))
+		return 0;
+	if (!n || !(n->row->flags & NODE_FLAG_DYNAMIC_NORM) || is_defined_ahead(n->row->conf))
+		return 0;
+	folded.node = &given;
+	folded.n_node = 1;
+	int rc = mu_conf_expand(&folded, SCH_NODES_MAX, arena, &expanded, err);
+
+	if (rc)
+		return rc;
+	if (expanded->n_node != 1 || !sch__same(expanded->node[0]->name, e->node))
+		return mu_fail(err, MU_ENODENAME, "The definition is not that of node %s", e->node);
+	*ret = expanded->node[0];
+	return 0;
 }
 
 /* ---- deleting ---- */

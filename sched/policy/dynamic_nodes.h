@@ -20,6 +20,11 @@ int sch__dynamic_check(const struct sch_state *st, const Mu__Event *event, struc
 		       struct sch_node_change *ret, struct mu_err *err);
 int sch__dynamic_admit(const struct sch_state *st, const Mu__Event *event, struct mu_err *err);
 
+/* The definition, in ARENA, that the node of E gets with its new key, or NULL if it keeps its own. Only a stateless node
+ * that an agent has created gets one; what an administrator has defined stays. Returns 0, or the fault of the definition. */
+int sch__dynamic_redefinition(const struct sch_state *st, const Mu__NodeEnrolled *e, struct mu_arena *arena,
+			      Mu__NodeConf **ret, struct mu_err *err);
+
 /* Adds the dynamic nodes to CONFIG, which is expanded and about to be applied. Returns the number of its own nodes,
  * which come first. A dynamic node that CONFIG defines is left to that definition. */
 size_t sch__dynamic_keep(struct sch_ev *ev, Mu__Config *config);

@@ -231,6 +231,42 @@ def test_stateless_dynamic_node(t):
     head.run("srun true", user=USER).ok()
 
 
+@test(sizes="ci full", seconds=180, prolog=False)
+def test_stateless_node_takes_new_definition(t):
+    """A node of slurmd -Z grows and shrinks, and changes partitions. One that an administrator has defined stays as it is."""
+    lines = HEAD + STATELESS + ("MaxNodeCount=2", "GresTypes=bandwidth", "SlurmdParameters=config_overrides", "NodeSet=fast Feature=fast",
+                                "NodeSet=slow Feature=slow", "PartitionName=quick Nodes=fast", "PartitionName=cheap Nodes=slow")
+    site, runs = Site(t), shared_directory(t) / "runs"
+    head, pod = site.host("head"), site.host("pod")
+    for host in (head, pod):
+        host.configure(*lines)
+    head.run("slurmctld").ok()
+
+    def return_with(options, *expected):
+        power_off(pod)
+        boot(pod, "-Z " + options)
+        shown = "sinfo -h -N -t idle,alloc,mix -n %s -o %%R,%%c,%%m,%%f,%%G" % ("made" if "-N made" in options else "pod")
+        wait_until("the node as %s" % (expected,), 60, lambda: sorted(head.run(shown + " -r").ok().out.split()) == list(expected))
+
+    return_with("--conf 'CPUs=1 RealMemory=1000 Feature=slow'", "cheap,1,1000,slow,(null)", "debug,1,1000,slow,(null)")
+    submit_endless(head, runs, "pod")
+    wait_runs(runs, ["1:0"])
+    return_with("--conf 'CPUs=2 RealMemory=2000 Feature=fast Gres=bandwidth:4'",
+                "debug,2,2000,fast,bandwidth:4", "quick,2,2000,fast,bandwidth:4")
+    wait_runs(runs, ["1:0", "1:1"])
+    head.run("scancel 1 && srun -p quick -c2 --mem=2000 --gres=bandwidth:4 true").ok()
+
+    return_with("--conf 'CPUs=1 RealMemory=500'", "debug,1,500,(null),(null)")
+    head.run("srun --mem=600 true").refused("emory")
+    head.run("scontrol reconfigure").ok()
+    head.stop("slurmctld")
+    head.run("slurmctld").ok()
+    equal(head.run("sinfo -h -N -o %R,%c,%m").ok().out, "debug,1,500\n", "the node after a reconfiguration and a restart")
+
+    head.run("scontrol create NodeName=made CPUs=1 RealMemory=300 State=FUTURE").ok()
+    return_with("-N made --conf 'CPUs=1 RealMemory=700'", "debug,1,300,(null),(null)")
+
+
 @test(prolog=False)
 def test_pause_of_the_controller_displaces_no_node(t):
     """A request for the node's name is the first thing that the controller sees after a pause of five heartbeats."""

@@ -166,14 +166,19 @@ static bool may_replace_key(struct ctl *c, const struct ctl_req *req)
 	       sch_node_may_be_replaced(c->st, node, req->author->host, ctl_now_usec(c));
 }
 
-static Mu__NodeEnrolled *new_enrollment(struct ctl_req *req)
+static Mu__NodeEnrolled *new_enrollment(const struct ctl *c, struct ctl_req *req)
 {
+	const Mu__EnrollAsk *ask = req->request->enroll;
 	Mu__NodeEnrolled *enrollment = mu_arena_alloc(&req->arena, sizeof *enrollment);
 
 	mu__node_enrolled__init(enrollment);
-	enrollment->node = req->request->enroll->node;
+	enrollment->node = ask->node;
 	enrollment->has_public_key = enrollment->has_automatic = enrollment->automatic = true;
-	enrollment->public_key = req->request->enroll->public_key;
+	enrollment->public_key = ask->public_key;
+	if (ask->create && sch_nodes_are_stateless(c->st) && sch_level(c->st) >= SCH_LEVEL_NEW_DEFINITION) {
+		ask->create->name = ask->node;
+		enrollment->definition = ask->create;
+	}
 	return enrollment;
 }
 
@@ -216,7 +221,7 @@ static Mu__NodeEnrolled *enrollment_of(struct ctl *c, struct ctl_req *req)
 		 mu_list_has(mu_conf_MusterNodeEnrollment(sch_config(c->st)), "manual"))
 		refuse_node(c, req, MU__NODE_PROBLEM__PROBLEM_NOT_ENROLLED);
 	else
-		return new_enrollment(req);
+		return new_enrollment(c, req);
 	return NULL;
 }
 
