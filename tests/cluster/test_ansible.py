@@ -16,6 +16,9 @@ from test_packaged_site import roles, submit, wait_completed
 
 # Each task notes its start, and so shows if it is started twice.
 LONG_JOB = """-N2 -o long.out --wrap 'srun sh -c "hostname >>starts; until [ -e gate ]; do sleep 1; done"; srun echo after'"""
+PROGRAM = '#!/bin/sh\necho "$(basename "$0") $(hostname)" >>/home/programs\n'
+# Stands for a job that starts between the role's question and the activation.
+BLIND_PLAN = '#!/bin/sh\n[ "$*" = "reconfigure --plan" ] || exec /usr/bin/scontrol "$@"\n'
 
 
 def version_of(packages):
@@ -71,21 +74,89 @@ def reconfigure(site, play):
     login, before = site["login"], daemons(site)
     play.groups["muster_nodes"].append("n3")
     play.variables["muster_partitions"] = ["PartitionName=debug Nodes=ALL Default=YES", "PartitionName=short Nodes=n3 MaxTime=10"]
+    play.run("--limit", "n3").refused("line for n3", "--limit muster_controllers,n3")
     play.run("--limit", "muster_controllers,n3").ok()
     equal(login.run("srun -p short hostname && sinfo -h -p short -o %l", user="ann").ok().out, "n3\n10:00\n", "the new node and partition")
     equal({name: pids for name, pids in daemons(site).items() if name[0] != "n3"}, before, "the other daemons")
 
-    installed = site["head1"].path("/etc/slurm/slurm.conf").read_text()
-    play.variables["muster_config"] = "DefMemPerCPU=100\nNoSuchKey=1\n"
-    play.run("--limit", "muster_controllers").refused("NoSuchKey")
-    equal(site["head1"].path("/etc/slurm/slurm.conf").read_text(), installed, "the file after a refused change")
-
-    play.variables.update(muster_config="DefMemPerCPU=100\nMusterMetrics=:9341\n", muster_backup_timer=True,
-                          muster_config_files={"cgroup.conf": "ConstrainCores=no\n"})
+    config = "DefMemPerCPU=100\nMusterMetrics=:9341\nProlog=/etc/slurm/prolog-*.sh\nHealthCheckProgram=/etc/slurm/health.sh\n" \
+             "HealthCheckInterval=5\nsrunprolog = /etc/slurm/srun.sh\nResvProlog=/etc/slurm/secret.sh\n# Epilog=/etc/slurm/secret.sh\n"
+    files = dict.fromkeys(["prolog-1.sh", "prolog-2.sh", "health.sh", "srun.sh", "secret.sh", "library.sh"], PROGRAM)
+    play.variables.update(muster_config=config, muster_config_files={"cgroup.conf": "ConstrainCores=no\n", **files},
+                          muster_node_files=["library.sh"], muster_backup_timer=True, muster_backup_dir="/home/100% safe")
+    play.run("--limit", "muster_controllers").refused("The nodes need", "prolog-1.sh", "n1")
+    site.dir.joinpath("home/programs").touch()
+    site.dir.joinpath("home/programs").chmod(0o666)
     play.run().ok()
     for name in CONTROLLERS:
         check(site[name].run("ss -Hltn sport 9341 && systemctl -q is-active muster-backup.timer").ok().out, "%s has no metrics", name)
     check("ConstrainCores=no" in site["n1"].run("cat /run/slurm/conf/cgroup.conf").ok().out, "the node lacks the new file")
+    site["head2"].run("systemctl start muster-backup.service && ls '/home/100% safe'/muster-*/BACKUP").ok()
+
+
+def files_of(site, *names):
+    return [{path.name: path.read_text() for path in site[name].path("/etc/slurm").iterdir()} for name in names]
+
+
+def check_programs(site):
+    """Each host has the programs that it runs, and no others."""
+    site["login"].run("srun -p short true", user="ann").ok()
+    expected = {"prolog-1.sh n3", "prolog-2.sh n3", "srun.sh login", "health.sh n1", "health.sh n2", "health.sh n3"}
+    wait_until("the programs", 60, lambda: set(site.dir.joinpath("home/programs").read_text().splitlines()) == expected)
+    equal([sorted(files) for files in files_of(site, "n1", "login")],
+          [["health.sh", "library.sh", "prolog-1.sh", "prolog-2.sh", "srun.sh"], ["srun.sh"]], "the files on a node and a login host")
+
+
+def refuse_files(site, play):
+    """A job runs in the partition debug. No refused file stays on a controller."""
+    before, sound = files_of(site, *CONTROLLERS), dict(play.variables)
+
+    def refused(message, **changes):
+        play.variables.update(changes)
+        result = play.run("--limit", "muster_controllers").refused(message)
+        equal(files_of(site, *CONTROLLERS), before, "the files after a refused change")
+        play.variables.update(sound)
+        return result.out
+
+    refused("CRLF", muster_config_files={**sound["muster_config_files"], "health.sh": PROGRAM.replace("\n", "\r\n")})
+    refused("NoSuchKey", muster_config="NoSuchKey=1\n")
+    without_debug = {"muster_partitions": ["PartitionName=short Nodes=ALL Default=YES"],
+                     "muster_config_files": {**sound["muster_config_files"], "new.conf": "#\n"}}
+    check("Install the files" not in refused("Partition debug has jobs", **without_debug), "the refused files were installed")
+    for name in CONTROLLERS:
+        site[name].path("/usr/local/bin/scontrol").write_text(BLIND_PLAN)
+        site[name].run("chmod +x /usr/local/bin/scontrol").ok()
+    check("Install the files" in refused("Partition debug has jobs", **without_debug), "the files were refused too early for this test")
+    for name in CONTROLLERS:
+        site[name].path("/usr/local/bin/scontrol").unlink()
+
+
+def reinstall_controller(site, play):
+    """The first controller, from which the others got their keys, loses everything of Muster and MUNGE."""
+    site["head1"].run("systemctl stop musterd munge && apt-get -qy purge 'muster-*' munge && rm -rf /etc/muster /etc/slurm /etc/munge "
+                      "/var/lib/muster /var/lib/muster-ansible", timeout=300).ok()
+    wait_until("the loss of head1", 60, lambda: roles(site["login"])["head1"] == "down", 1)
+    play.run("--limit", "head1").ok()
+    equal(sorted(roles(site["login"]).values()), ["follower", "follower", "leader"], "the roles after the reinstallation")
+
+
+def find_faults(site, play):
+    """The run fails for hosts that it did not touch, until they are repaired or drained."""
+    login = site["login"]
+    play.variables["muster_wait_seconds"] = 4
+    site["n1"].run("mv /etc/slurm/prolog-1.sh /root && install -m 644 /root/prolog-1.sh /etc/slurm").ok()
+    site["n2"].run("systemctl stop muster-agent && rm -r /etc/muster/keys && systemctl --no-block start muster-agent").ok()
+    site["head2"].run("systemctl stop musterd").ok()
+    wait_until("the refusal of n2", 120, lambda: "Wrong node key" in login.run("scontrol show node n2").out, 1)
+    play.run("--limit", "n3").refused("Controller head2 is down", "on n1: Prolog: /etc/slurm/prolog-1.sh is not executable", "Node n2 is",
+                                      "muster node remove n2")
+
+    # The run repairs head2 and n1, and removes a program.
+    login.run("scontrol update NodeName=n2 State=DRAIN Reason=repair").ok()
+    play.variables.update(muster_node_files=[], muster_wait_seconds=300)
+    result = play.run("--limit", "!n2").ok()
+    check("were not checked: n2" in " ".join(result.err.split()), "the run does not mention the drained node: %s", result.err)
+    check("library.sh" not in files_of(site, "n1")[0], "a file that the inventory no longer has is still on n1")
 
 
 def keep_quorum(site, play):
@@ -98,7 +169,7 @@ def keep_quorum(site, play):
     equal([site[name].pids("musterd") for name in CONTROLLERS[:2]], before, "the remaining controllers")
 
 
-@test(sizes="full", build="plain", seconds=900, host="network", prolog=False)
+@test(sizes="full", build="plain", seconds=1500, host="network", prolog=False)
 def test_ansible_role(t):
     if not release_build.available():
         raise Skip("the released commit is not in the git history")
@@ -115,10 +186,15 @@ def test_ansible_role(t):
         upgrade(site, play, new)
         t.say("upgraded")
         reconfigure(site, play)
+        check_programs(site)
+        refuse_files(site, play)
+        reinstall_controller(site, play)
         play.check_unchanged()
+        t.say("changed")
         site.home("ann", "gate").touch()
         wait_completed(login, job)
         equal(sorted(site.home("ann", "starts").read_text().split()), ["n1", "n2"], "the tasks of the job that ran all the while")
         equal(site.home("ann", "long.out").read_text(), "after\nafter\n", "its output")
         wait_idle(login, ["n1", "n2", "n3", "n3"])
+        find_faults(site, play)
         keep_quorum(site, play)

@@ -20,8 +20,11 @@ muster_config: ""
 muster_slurmctld_parameters: []
 muster_partitions:
   - PartitionName=debug Nodes=ALL Default=YES
-# Other files beside slurm.conf, from name to text, such as gres.conf.
+# Other files beside slurm.conf, from name to text, such as gres.conf. One that begins with #! is executable. A program that the
+# configuration names, as in Prolog=/etc/slurm/prolog.sh, is also installed on the hosts that run it.
 muster_config_files: {}
+# Further names in muster_config_files that the nodes need in /etc/slurm, such as a file that the prolog reads.
+muster_node_files: []
 muster_key_dir: /etc/muster/keys
 
 # For each node or group of nodes: its line without NodeName. `slurmd -C` prints one.
@@ -37,7 +40,7 @@ muster_web_options: ""
 
 # Enables muster-backup.timer on the controllers.
 muster_backup_timer: false
-# Receives a backup on one controller before each upgrade.
+# Receives the timer's backups, and a backup on one controller before each upgrade.
 muster_backup_dir: /var/backups/muster
 # How long to wait for a controller to catch up, or for a node to register.
 muster_wait_seconds: 300

@@ -31,6 +31,34 @@
     stamp: "{{ muster__files | to_json(sort_keys=true) | hash('sha256') }}"
   register: muster__activation
   changed_when: muster__activation.stdout != ''
+  failed_when: false
+  run_once: true
+
+# A job that started after the check can still make the cluster refuse the files.
+- name: Bring back the previous files if the new ones were refused
+  ansible.builtin.shell: |
+    set -e
+    {% if muster__activation.rc != 0 %}
+    if [ -e previous/slurm.conf ]; then
+      cp -p previous/* /etc/slurm
+      for name in $(ls installed); do
+        [ -e "previous/$name" ] || rm -f "/etc/slurm/$name"
+      done
+      rm -rf installed && mv previous installed
+      echo restored
+    fi
+    {% endif %}
+    rm -rf previous
+  args:
+    chdir: "{{ muster__state_dir }}"
+  register: muster__restore
+  changed_when: muster__restore.stdout != ''
+  when: not ansible_check_mode
+
+- name: Report why they were refused
+  ansible.builtin.fail:
+    msg: "{{ muster__activation.stderr }}"
+  when: not ansible_check_mode and muster__activation.rc != 0
   run_once: true
 
 - name: Find the controllers that were started with other settings
@@ -58,9 +86,5 @@
     mode: "0644"
   when: muster__restart_plan is changed
 
-- name: Enable the backup timer
-  ansible.builtin.systemd:
-    name: muster-backup.timer
-    state: started
-    enabled: true
-  when: muster_backup_timer | bool
+- name: Set up the backup timer
+  ansible.builtin.import_tasks: backup.yml

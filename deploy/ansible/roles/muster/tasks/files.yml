@@ -1,10 +1,5 @@
 ---
-- name: Compose the files
-  ansible.builtin.set_fact:
-    muster__files: "{{ muster_config_files | combine({'slurm.conf': lookup('ansible.builtin.template', 'slurm.conf.j2')}) }}"
-  run_once: true
-
-- name: Compare them with the installed ones
+- name: Compare the files with the installed ones
   ansible.builtin.copy:
     content: "{{ muster__files[item] }}"
     dest: /etc/slurm/{{ item }}
@@ -19,7 +14,7 @@
     recurse: true
   register: muster__found
 
-# A file that musterd refuses never reaches /etc/slurm, where it would keep a controller from starting.
+# A file that is refused never reaches /etc/slurm, where it could keep a controller from starting.
 - name: Replace the files
   when: not ansible_check_mode and (muster__file_plan is changed or former | sort != muster__files | sort)
   vars:
@@ -43,9 +38,26 @@
       ansible.builtin.command: musterd -t -f {{ muster__state_dir }}/new/slurm.conf
       changed_when: false
 
+    # The cluster also refuses what does not fit its jobs. If it is down, the new files may be what it needs to start.
+    - name: Ask the cluster whether it would accept them
+      ansible.builtin.shell: if scontrol ping >/dev/null 2>&1; then scontrol reconfigure --plan >/dev/null; fi
+      environment:
+        SLURM_CONF: "{{ muster__state_dir }}/new/slurm.conf"
+      changed_when: false
+      throttle: 1
+      when: not muster__is_new
+
+    # The directory previous keeps what the files replace, until they are active.
     - name: Install the files, and remove those that the inventory no longer has
       ansible.builtin.shell: |
         set -e
+        if [ ! -d previous ]; then
+          rm -rf saved && mkdir saved
+          for name in {{ former | union(muster__files | list) | map('quote') | join(' ') }}; do
+            [ ! -e "/etc/slurm/$name" ] || cp -p "/etc/slurm/$name" saved
+          done
+          mv saved previous
+        fi
         {% for name in former | difference(muster__files | list) %}
         rm -f /etc/slurm/{{ name | quote }}
         {% endfor %}

@@ -4,8 +4,18 @@
 - name: Join one controller
   when:
     - inventory_hostname == muster__turn
-    - muster__name not in (muster__list.stdout | from_json).controllers | map(attribute='name')
+    - member | length == 0 or is_reinstalled | bool
+  vars:
+    member: "{{ (muster__list.stdout | from_json).controllers | selectattr('name', 'eq', muster__name) | list }}"
+    # A member without the cluster's key has lost its disk. One that answers is never removed.
+    is_reinstalled: "{{ inventory_hostname in muster__keyless_controllers and member | map(attribute='role') | list == ['down'] }}"
   block:
+    - name: Remove the member that was lost with the disk of {{ muster__turn }}
+      ansible.builtin.command: muster controller remove {{ muster__name }}
+      changed_when: true
+      delegate_to: "{{ muster__source }}"
+      when: is_reinstalled | bool
+
     - name: Get a join token for {{ muster__turn }}
       ansible.builtin.command: muster controller token --ttl {{ [[muster_wait_seconds | int, 60] | max, 86400] | min }}
       register: muster__token

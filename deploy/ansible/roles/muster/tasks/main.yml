@@ -20,14 +20,23 @@
 - name: Set up MUNGE
   ansible.builtin.import_tasks: munge.yml
 
-- name: Set up the controllers
+- name: Write the configuration
+  ansible.builtin.import_tasks: files.yml
   when: muster__is_controller
   any_errors_fatal: true
-  block:
-    - name: Write the configuration
-      ansible.builtin.import_tasks: files.yml
-    - name: Start the controllers and activate the configuration
-      ansible.builtin.import_tasks: controllers.yml
+
+- name: Send the site's programs to the other hosts
+  ansible.builtin.import_tasks: programs.yml
+  when: not muster__is_controller
+
+- name: Start the controllers and activate the configuration
+  ansible.builtin.import_tasks: controllers.yml
+  when: muster__is_controller
+  any_errors_fatal: true
+
+- name: Remove old programs from the other hosts
+  ansible.builtin.import_tasks: old_programs.yml
+  when: not muster__is_controller
 
 - name: Run the agent
   ansible.builtin.include_tasks: daemon.yml
@@ -47,19 +56,22 @@
     muster__options: SACKD_OPTIONS="--conf-server {{ muster__conf_servers }}"
     muster__stamp: "{{ muster__conf_servers }}"
 
-# A drained node passes. One that has never registered is unknown, and a silent one has an asterisk.
-- name: Wait until the host reaches the cluster, and its node has registered
-  ansible.builtin.command: sinfo --noheader --all --format=%T {{ '--nodes=' ~ muster__name if muster__is_node else '' }}
+- name: Wait until the other hosts reach the cluster
+  ansible.builtin.command: sinfo --noheader --summarize
   register: muster__sinfo
-  until: muster__sinfo.rc == 0 and not (muster__is_node and muster__sinfo.stdout is search('unknown|inval|[*]'))
+  until: muster__sinfo.rc == 0
   retries: "{{ muster__retries }}"
   delay: 2
   changed_when: false
-  when: muster__is_node or not muster__is_controller
+  when: not muster__is_controller and not muster__is_node
 
 - name: Serve the web page
   ansible.builtin.import_tasks: web.yml
   when: muster__is_web
+
+- name: Check the cluster
+  ansible.builtin.import_tasks: check.yml
+  when: not ansible_check_mode
 
 - name: Adopt the release
   ansible.builtin.import_tasks: adopt.yml

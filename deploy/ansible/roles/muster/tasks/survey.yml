@@ -16,10 +16,23 @@
       remedy: muster_config has a key that the role writes; use the variable for it in defaults/main.yml.
     - holds: "{{ groups.muster_nodes | default([]) | map('extract', hostvars) | map(attribute='muster_node', default='') is all }}"
       remedy: Set muster_node in the inventory for every host of muster_nodes, for example to CPUs=32 RealMemory=250000.
+    - holds: "{{ muster_config_files | reject('match', '[A-Za-z0-9_][A-Za-z0-9_.+-]*$') | list | length == 0 }}"
+      remedy: A name in muster_config_files has a directory or an unusual character; use letters, digits and _ . + -
+    - holds: "{{ damaged_scripts | length == 0 }}"
+      remedy: >-
+        In muster_config_files, {{ damaged_scripts | join(', ') }} cannot run, because of CRLF line ends or a byte order mark;
+        save it as plain Unix text.
+    - holds: "{{ muster_node_files is subset(muster_config_files | list) }}"
+      remedy: >-
+        muster_node_files has {{ muster_node_files | difference(muster_config_files | list) | join(', ') }}; add it to muster_config_files.
+    - holds: "{{ muster_backup_dir is match('/') }}"
+      remedy: muster_backup_dir is {{ muster_backup_dir }}; give an absolute path.
     - holds: "{{ (muster_web_tls_certificate | length > 0) == (muster_web_tls_key | length > 0) }}"
       remedy: Set both muster_web_tls_certificate and muster_web_tls_key, or neither.
   vars:
     controllers: "{{ groups.muster_controllers | default([]) }}"
+    damage: '\ufeff#!|#!.*\r'
+    damaged_scripts: "{{ muster_config_files | dict2items | selectattr('value', 'match', damage) | map(attribute='key') | list }}"
   loop_control:
     label: variables
   run_once: true
@@ -59,12 +72,15 @@
   ansible.builtin.set_fact:
     muster__is_new: "{{ with_key | length == 0 }}"
     muster__source: "{{ (installed + with_key) | map(attribute='item') | first | default(groups.muster_controllers[0]) }}"
+    muster__reachable_controllers: "{{ reachable | map(attribute='item') | list }}"
+    muster__keyless_controllers: "{{ reachable | rejectattr('rc', 'eq', 0) | map(attribute='item') | list }}"
     muster__installed_controllers: "{{ installed | map(attribute='item') | list }}"
     muster__starting_controllers: "{{ with_key | map(attribute='item') | list or groups.muster_controllers[:1] }}"
     muster__version: "{{ muster_version or installed | map(attribute='stdout') | first | default('') }}"
     muster__conf_servers: "{{ lookup('ansible.builtin.template', 'conf-servers.j2').split() | join(',') }}"
   vars:
-    with_key: "{{ muster__survey.results | selectattr('rc', 'defined') | selectattr('rc', 'eq', 0) | list }}"
+    reachable: "{{ muster__survey.results | selectattr('rc', 'defined') | list }}"
+    with_key: "{{ reachable | selectattr('rc', 'eq', 0) | list }}"
     installed: "{{ with_key | selectattr('stdout') | list }}"
   run_once: true
 
@@ -77,6 +93,25 @@
     quiet: true
   when: muster__is_new
   run_once: true
+
+- name: Compose the files
+  ansible.builtin.set_fact:
+    muster__files: "{{ muster_config_files | combine({'slurm.conf': lookup('ansible.builtin.template', 'slurm.conf.j2')}) }}"
+  run_once: true
+
+- name: Find the programs that other hosts run
+  ansible.builtin.set_fact:
+    muster__login_programs: "{{ lookup('ansible.builtin.template', 'programs.j2', template_vars=login).split() | unique }}"
+    muster__node_programs: >-
+      {{ (lookup('ansible.builtin.template', 'programs.j2', template_vars=node).split() + muster_node_files) | unique }}
+  vars:
+    login: {program_keys: "{{ muster__login_keys }}"}
+    node: {program_keys: "{{ muster__login_keys + muster__node_keys }}"}
+  run_once: true
+
+- name: Check that --limit leaves out no host that the change needs
+  ansible.builtin.include_tasks: limit.yml
+  when: not muster__is_new and ansible_limit is defined
 
 - name: Make the role's directory
   ansible.builtin.file:

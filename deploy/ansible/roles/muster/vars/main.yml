@@ -3,10 +3,18 @@ muster__name: "{{ inventory_hostname_short }}"
 muster__is_controller: "{{ 'muster_controllers' in group_names }}"
 muster__is_node: "{{ 'muster_nodes' in group_names }}"
 muster__is_web: "{{ 'muster_web' in group_names }}"
+muster__has_controllers: "{{ groups.muster_controllers | intersect(ansible_play_hosts) | length > 0 }}"
 muster__uses_apt: "{{ muster_package_manager == 'apt' }}"
 muster__options_dir: "{{ '/etc/default' if muster__uses_apt else '/etc/sysconfig' }}"
 muster__retries: "{{ muster_wait_seconds | int // 2 }}"
 muster__ports: "{{ muster_config | regex_findall('(?im)^ *SlurmctldPort *= *([0-9]+)') }}"
+
+# The keys whose programs run wherever srun runs, and those whose programs agents run. Any other file stays on the controllers,
+# because it may hold a secret.
+muster__login_keys: [SrunProlog, SrunEpilog]
+muster__node_keys: [Prolog, Epilog, TaskProlog, TaskEpilog, PrologSlurmctld, EpilogSlurmctld, HealthCheckProgram, UnkillableStepProgram,
+                    FenceProgram, RebootProgram, MailProg]
+muster__programs: "{{ muster__node_programs if muster__is_node else muster__login_programs }}"
 
 # It holds the files to check, and a stamp for each daemon with the settings that it was started with. Unlike a handler,
 # a stamp outlasts an interrupted run.
