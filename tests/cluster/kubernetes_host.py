@@ -41,7 +41,7 @@ cni = {bin_dir = "/usr/lib/cni", conf_dir = "/srv/cni"}
 """,
     "/srv/cni/pods.conflist": json.dumps({"cniVersion": "0.4.0", "name": "pods", "plugins": [{
         "type": "bridge", "bridge": "pods", "isDefaultGateway": True, "ipam": {"type": "host-local", "subnet": PODS}}]}),
-    "/srv/Corefile": ".:53 {\n kubernetes cluster.local {\n  kubeconfig %s test\n }\n}\n" % KUBECONFIG,
+    "/srv/Corefile": ".:53 {\n kubernetes cluster.local in-addr.arpa {\n  kubeconfig %s test\n }\n}\n" % KUBECONFIG,
 }
 CONTROL_PLANE = [
     "containerd --config /srv/containerd.toml",
@@ -50,7 +50,8 @@ CONTROL_PLANE = [
     "--advertise-address %s --service-cluster-ip-range %s --service-account-issuer test --service-account-key-file /srv/accounts.key "
     "--service-account-signing-key-file /srv/accounts.key --kubelet-preferred-address-types InternalIP" % (ADDRESS, SERVICES)]
 CLIENTS = [
-    "kube-controller-manager --kubeconfig %s --leader-elect=false --secure-port 0 --node-monitor-grace-period 5m" % KUBECONFIG,
+    "kube-controller-manager --kubeconfig %s --leader-elect=false --secure-port 0 --node-monitor-grace-period 5m "
+    "--root-ca-file /srv/pki/apiserver.crt" % KUBECONFIG,
     "kube-scheduler --kubeconfig %s --leader-elect=false --secure-port 0" % KUBECONFIG,
     "kubelet --kubeconfig %s --config /srv/kubelet.json --root-dir /srv/kubelet --node-ip %s" % (KUBECONFIG, ADDRESS),
     "kube-proxy --kubeconfig %s --conntrack-max-per-core 0 --oom-score-adj 0 --cluster-cidr %s" % (KUBECONFIG, PODS),

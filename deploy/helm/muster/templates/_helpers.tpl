@@ -1,3 +1,8 @@
+{{/*
+`helm upgrade --reuse-values` does not read this chart's values.yaml, so the templates must also work without the values that
+a release has added. That is what the forms (.Values.a).b and `default` are for.
+*/}}
+
 {{/* The selector of a component. The argument is (list $ COMPONENT). */}}
 {{- define "muster.selector" -}}
 app.kubernetes.io/name: muster
@@ -22,6 +27,11 @@ labels:
 {{- end }}
 {{- with regexFind "(?im)^ *(ClusterName|SlurmctldHost|SlurmctldPort|SlurmctldParameters|SlurmUser|StateSaveLocation|MusterKeyDir|MusterMetrics) *=" .Values.config }}
 {{- fail (printf "config has %s, which the chart writes; remove it (for SlurmctldParameters there is the value slurmctldParameters)" .) }}
+{{- end }}
+{{- range $name, $text := .Values.configFiles }}
+{{- if regexMatch "^(\ufeff#!|#!.*\r)" $text }}
+{{- fail (printf "%s in configFiles cannot run, because of CRLF line ends or a byte order mark; save it as plain Unix text" $name) }}
+{{- end }}
 {{- end -}}
 slurm.conf: |
   ClusterName={{ .Release.Name }}
@@ -52,6 +62,36 @@ imagePullPolicy: {{ .Values.imagePullPolicy }}
 - {name: config, mountPath: /etc/slurm}
 - {name: users, mountPath: /var/lib/extrausers}
 - {name: munge, mountPath: /run/munge}
+{{- if include "muster.sssdSecret" . }}
+- {name: muster-sssd-pipes, mountPath: /var/lib/sss/pipes}
+{{- end }}
+{{- end }}
+
+{{/* The name of the Secret with sssd.conf, or nothing without SSSD. */}}
+{{- define "muster.sssdSecret" -}}
+{{- if (.Values.sssd).existingSecret }}
+{{- .Values.sssd.existingSecret }}
+{{- else if (.Values.sssd).config }}
+{{- .Release.Name }}-sssd
+{{- end }}
+{{- end }}
+
+{{/*
+The fields of a pod's spec that the values give, and the search domain in which the names of the nodes resolve.
+The argument is (list $ FIELDS).
+*/}}
+{{- define "muster.podFields" -}}
+{{- $root := first . }}
+{{- $fields := deepCopy (last . | default dict) }}
+{{- $dns := $fields.dnsConfig | default dict }}
+{{- $domain := printf "%s-node.%s.svc.%s" $root.Release.Name $root.Release.Namespace ($root.Values.clusterDomain | default "cluster.local") }}
+{{- $_ := set $dns "searches" (append ($dns.searches | default list) $domain | uniq) }}
+{{- set $fields "dnsConfig" $dns | toYaml }}
+{{- end }}
+
+{{/* An annotation that replaces a pod when sssd.conf changes. */}}
+{{- define "muster.sssdStamp" -}}
+{{- with (.Values.sssd).config }}muster/sssd: {{ sha256sum . | quote }}{{ end }}
 {{- end }}
 
 {{- define "muster.homeVolume" -}}
@@ -62,7 +102,7 @@ imagePullPolicy: {{ .Values.imagePullPolicy }}
 
 {{/*
 What all pods have in common. It ends in the list of volumes, which the caller may continue.
-Users' programs run in these pods, so they get no token of Kubernetes, and only the sidecar sees the MUNGE key.
+Users' programs run in these pods, so they get no token of Kubernetes, and only the sidecars see the MUNGE key and sssd.conf.
 */}}
 {{- define "muster.pod" -}}
 automountServiceAccountToken: false
@@ -86,9 +126,33 @@ initContainers:
     volumeMounts:
       - {name: munge, mountPath: /run/munge}
       - {name: munge-key, mountPath: /keys}
+  {{- if include "muster.sssdSecret" . }}
+  - name: sssd
+    {{- include "muster.container" . | nindent 4 }}
+    restartPolicy: Always
+    args: [sh, -c, {{ .Files.Get "files/sssd" | toJson }}]
+    resources:
+      requests: {cpu: 10m, memory: 64Mi}
+    startupProbe:
+      exec:
+        command: [test, -S, /var/lib/sss/pipes/nss]
+      periodSeconds: 2
+      timeoutSeconds: 10
+      failureThreshold: 60
+    volumeMounts:
+      - {name: muster-sssd-pipes, mountPath: /var/lib/sss/pipes}
+      - {name: muster-sssd, mountPath: /etc/sssd/secret}
+  {{- end }}
 volumes:
+  {{- with include "muster.sssdSecret" . }}
+  - name: muster-sssd
+    secret: {secretName: {{ . }}, defaultMode: 256}
+  - name: muster-sssd-pipes
+    emptyDir: {}
+  {{- end }}
+  # All files are executable. With a list of items for the programs alone, a running pod would not get files that are added later.
   - name: config
-    configMap: {name: {{ .Release.Name }}-config}
+    configMap: {name: {{ .Release.Name }}-config, defaultMode: 493}
   - name: users
     configMap: {name: {{ .Release.Name }}-users}
   - name: munge

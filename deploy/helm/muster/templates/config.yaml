@@ -12,12 +12,29 @@ metadata:
 data:
   passwd: |
     {{- range .Values.users }}
-    {{ .name }}:x:{{ int .uid }}:{{ int .uid }}::/home/{{ .name }}:/bin/bash
+    {{ .name }}:*:{{ int .uid }}:{{ int .uid }}::/home/{{ .name }}:/bin/bash
     {{- end }}
   group: |
     {{- range .Values.users }}
     {{ .name }}:x:{{ int .uid }}:
     {{- end }}
+  {{- range $user := .Values.users }}
+  {{- with .sshKeys }}
+  {{ $user.name }}.keys: {{ printf "%s\n" (join "\n" .) | toJson }}
+  {{- end }}
+  {{- end }}
+{{- with (.Values.sssd).config }}
+{{- if $.Values.sssd.existingSecret }}
+{{- fail "sssd has both config and existingSecret; remove one of them" }}
+{{- end }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- include "muster.metadata" (list $ "sssd") | nindent 2 }}
+data:
+  sssd.conf: {{ trimPrefix "\ufeff" . | replace "\r\n" "\n" | b64enc }}
+{{- end }}
 {{- if not .Values.existingSecret }}
 ---
 # Like the controllers' volumes, it outlasts `helm uninstall`.
@@ -31,6 +48,7 @@ metadata:
 data:
   munge.key: {{ get $kept "munge.key" | default (randBytes 128) }}
   cluster.pem: {{ get $kept "cluster.pem" | default (genPrivateKey "ed25519" | b64enc) }}
+  ssh_host_key: {{ get $kept "ssh_host_key" | default (genPrivateKey "ecdsa" | b64enc) }}
 {{- end }}
 {{- if not .Values.home.existingClaim }}
 ---

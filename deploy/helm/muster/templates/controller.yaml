@@ -52,10 +52,9 @@ spec:
         {{- include "muster.selector" $id | nindent 8 }}
       annotations:
         muster/config: {{ include "muster.files" . | sha256sum | quote }}
+        {{- include "muster.sssdStamp" . | nindent 8 }}
     spec:
-      {{- with omit .Values.controller.pod "affinity" }}
-      {{- toYaml . | nindent 6 }}
-      {{- end }}
+      {{- include "muster.podFields" (list . (omit .Values.controller.pod "affinity")) | nindent 6 }}
       affinity:
         {{- with .Values.controller.pod.affinity }}
         {{- toYaml . | nindent 8 }}
@@ -94,12 +93,18 @@ spec:
             {{- include "muster.mounts" . | nindent 12 }}
             - {name: cluster-key, mountPath: /keys}
             - {name: state, mountPath: /var/lib/muster}
+            {{- range .Values.controller.volumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       {{- include "muster.pod" . | nindent 6 }}
         - name: cluster-key
           secret:
             secretName: {{ include "muster.secretName" . }}
             defaultMode: 256
             items: [{key: cluster.pem, path: cluster.pem}]
+        {{- range .Values.controller.volumes }}
+        - {{ toJson . }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: state

@@ -22,6 +22,10 @@ spec:
     metadata:
       labels:
         {{- include "muster.selector" $id | nindent 8 }}
+      {{- with include "muster.sssdStamp" . }}
+      annotations:
+        {{ . }}
+      {{- end }}
     spec:
       {{- with .Values.web.pod }}
       {{- toYaml . | nindent 6 }}
