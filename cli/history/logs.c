@@ -1,13 +1,10 @@
 /* cli/history/logs.c: see logs.h. */
 #include "cli/history/logs.h"
 
-#include <errno.h>
-#include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
-#include <sys/stat.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "cli/args/filter.h"
 #include "cli/args/words.h"
@@ -16,135 +13,175 @@
 #include "cli/client/people.h"
 #include "cli/format/array.h"
 #include "cli/format/column.h"
-#include "cli/history/life.h"
-#include "cli/history/runs.h"
-#include "proto/base/printable.h"
+#include "cli/history/output_file.h"
+#include "proto/base/hash.h"
+#include "proto/base/map.h"
 #include "proto/value/states.h"
+#include "proto/value/units.h"
 
-enum { TAIL_BYTES = 256, CHUNK_BYTES = 65536, READ_EVERY_NSEC = 250000000, ASK_EVERY_MSEC = 2000 };
+enum { READ_EVERY_NSEC = 250000000, ASK_EVERY_MSEC = 2000, SETTLE_MSEC = 10000, ERRORS_MAX = 10 };
 
-struct output_file {
-	struct output_file *next;
-	const char *path, *node;
-	FILE *to;
-	uint32_t owner;	       /* of the job */
-	const char *not_owned; /* the trouble with a file of somebody else */
-	bool masks;	       /* another user must not send escape sequences to the caller's terminal */
-	off_t printed;
-	uint8_t tail[TAIL_BYTES]; /* the last bytes printed, which show whether the file was begun anew */
-	size_t tail_len;
-	const char *trouble; /* why the last try to read it failed; NULL if it did not */
-	bool is_hopeless;    /* waiting will not end the trouble */
+struct followed_file {
+	struct followed_file *next;
+	struct output_file file;
+	uint32_t job;	     /* the first that wrote it */
+	int64_t active_msec; /* when a run that writes it was last seen in the queue */
 };
 
 struct logs {
 	struct cli *cli;
 	const char *word;
 	struct cli_job_id asked;
-	uint32_t job;
-	bool has_own_record; /* a pending task may still share the record of its array */
+	uint32_t queried; /* the ID of the job or array, until the one task asked for has its own */
+	int64_t last_lines;
 	bool ended;
-	uint32_t attempt; /* the last one whose files are known */
-	struct output_file *files;
+	int64_t updated_msec;
+	struct mu_hash queue_hash; /* of the runs that were in the queue at the last update */
+	struct output_sink out, err;
+	struct followed_file *files, **files_end;
+	struct mu_map by_path;
 	struct mu_arena arena;
 };
 
-static void add_file(struct logs *l, const Mu__JobRow *run, ProtobufCBinaryData pattern, FILE *to)
+static bool is_one_task(const struct cli_job_id *id)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf path = {0};
-	struct output_file **at = &l->files;
-
-	cli_job_path(run, pattern, cli_job_output(run), &path);
-	for (; *at; at = &(*at)->next)
-		if (strcmp((*at)->path, (char *)path.data) == 0)
-			return;
-	*at = mu_arena_alloc(&l->arena, sizeof **at);
-	**at =
-	    (struct output_file){.path = mu_arena_strdup(&l->arena, (char *)path.data),
-				 .node = mu_arena_strdup(&l->arena, run->batch_host ? run->batch_host : "?"),
-				 .to = to,
-				 .owner = run->uid,
-				 .masks = run->uid != getuid() && isatty(fileno(to))};
-	(*at)->not_owned = mu_arena_printf(
-	    &l->arena, "it does not belong to the job's owner; to see it, run this command as %s",
-	    cli_user_name(&l->arena, run->uid));
+	return id->has_task && id->tasks && !id->tasks[strspn(id->tasks, "0123456789")];
 }
 
-static int check_job(const struct logs *l, const Mu__JobRow *job, struct mu_err *err)
+/* The lines of several tasks are labelled, those of a file that tasks share with the array's ID. */
+static void note_file(struct logs *l, const Mu__JobRow *run, ProtobufCBinaryData pattern,
+		      struct output_sink *sink)
 {
-	if (!l->asked.has_task && job->array_job == job->id)
-		return mu_fail(err, MU_EINVAL, "Job %s is an array; name one of its tasks, as in %u_%u",
-			       l->word, job->id, cli_job_first_task(job));
-	if (!cli_job_spec(job)->batch)
+	MU_CLEANUP(mu_buf_free) struct mu_buf path = {0};
+
+	cli_job_path(run, pattern, cli_job_output(run), &path);
+	struct followed_file *f = mu_map_get_str(&l->by_path, (char *)path.data);
+
+	if (!f) {
+		f = *l->files_end = mu_arena_alloc(&l->arena, sizeof *f);
+		l->files_end = &f->next;
+		mu_map_put_str(&l->by_path, (char *)path.data, f);
+		f->job = run->id;
+		f->active_msec = l->updated_msec;
+		f->file = (struct output_file){
+		    .path = mu_arena_strdup(&l->arena, (char *)path.data),
+		    .node = mu_arena_strdup(&l->arena, run->batch_host ? run->batch_host : "?"),
+		    .sink = sink,
+		    .owner = run->uid,
+		    .last_lines = l->last_lines};
+		if (run->array_job == l->asked.job && !is_one_task(&l->asked))
+			f->file.label = mu_arena_printf(&l->arena, "%u_%u", run->array_job, run->array_task);
+	}
+	if (f->file.label && f->job != run->id && strchr(f->file.label, '_'))
+		f->file.label = mu_arena_printf(&l->arena, "%u", run->array_job);
+	if (!mu_job_state_ended(run->state))
+		f->active_msec = l->updated_msec;
+}
+
+static int note_run(struct logs *l, const Mu__JobRow *job, struct mu_err *err)
+{
+	const Mu__JobSpec *spec = cli_job_spec(job);
+
+	if (!spec->batch)
 		return mu_fail(err, MU_EINVAL, "Job %s has no batch script, so it has no output file",
 			       l->word);
-	if (!cli_job_spec(job)->work_dir.len)
+	if (!spec->work_dir.len)
 		return mu_fail(err, MU_EPERM, "The output path of job %s is not recorded, or is private",
 			       l->word);
+	if (!job->start_usec || job->state == JOB_PENDING)
+		return 0;
+	note_file(l, job, spec->std_out, &l->out);
+	if (spec->std_err.len)
+		note_file(l, job, spec->std_err, &l->err);
 	return 0;
 }
 
-static int add_runs(struct logs *l, struct mu_err *err)
+static bool is_asked_for(const struct logs *l, const Mu__JobRow *job)
 {
-	struct job_run *runs = NULL;
-	size_t count = 0;
-	int rc = runs_fetch(l->cli, l->job, &runs, &count, err);
-
-	for (size_t i = 0; !rc && i < count; i++) {
-		const Mu__JobRow *run = runs[i].record->job;
-		const Mu__JobSpec *spec = cli_job_spec(run);
-
-		rc = check_job(l, run, err);
-		if (!rc)
-			add_file(l, run, spec->std_out, stdout);
-		if (!rc && spec->std_err.len)
-			add_file(l, run, spec->std_err, stderr);
-		l->attempt = MAX(l->attempt, run->attempt);
-	}
-	return rc;
+	if (l->asked.has_task)
+		return cli_id_names(&l->asked, job);
+	return job->id == l->asked.job || job->array_job == l->asked.job;
 }
 
-/* *RET is NULL if the job has left the queue. */
-static int find_in_queue(struct logs *l, const Mu__JobRow **ret, struct mu_err *err)
+static int by_task_and_run(const void *left, const void *right)
 {
+	const Mu__JobRow *a = *(const Mu__JobRow *const *)left, *b = *(const Mu__JobRow *const *)right;
+
+	if (a->array_task != b->array_task)
+		return a->array_task < b->array_task ? -1 : 1;
+	return (a->restarts > b->restarts) - (a->restarts < b->restarts);
+}
+
+/* The rows of the jobs asked for, from the queue or from the accounting records of all their runs. */
+static int fetch(struct logs *l, Mu__What what, const Mu__JobRow ***ret, size_t *ret_count,
+		 struct mu_err *err)
+{
+	bool is_history = what == MU__WHAT__WHAT_ACCT;
 	Mu__Query query = MU__QUERY__INIT;
+	size_t row_count = 0, count = 0;
+	int64_t id_cycle = 0;
 	void **rows = NULL;
-	size_t count = 0;
 
 	query.has_what = true;
-	query.what = MU__WHAT__WHAT_JOBS;
-	cli_filter_job(l->cli, &query, l->has_own_record ? l->job : l->asked.job);
-	int rc = cli_query_all(l->cli, &query, &mu__job_row__descriptor, &rows, &count, err);
+	query.what = what;
+	query.has_duplicates = query.duplicates = is_history;
+	cli_filter_job(l->cli, &query, l->queried);
+	int rc =
+	    cli_query_all(l->cli, &query, is_history ? &mu__hist_row__descriptor : &mu__job_row__descriptor,
+			  &rows, &row_count, err);
 
 	if (rc && rc != MU_EJOBID)
 		return rc;
-	*ret = NULL;
-	for (size_t i = 0; !rc && i < count; i++) {
-		const Mu__JobRow *job = rows[i];
+	const Mu__JobRow **jobs =
+	    (const Mu__JobRow **)mu_arena_alloc(&l->cli->arena, (row_count + 1) * sizeof(void *));
 
-		if (l->has_own_record ? job->id == l->job : cli_id_names(&l->asked, job))
-			*ret = job;
+	for (size_t i = 0; !rc && i < row_count; i++) {
+		const Mu__JobRow *job = is_history ? ((Mu__HistRow *)rows[i])->job : rows[i];
+
+		if (!job || !is_asked_for(l, job) || job->id_cycle < id_cycle)
+			continue;
+		if (job->id_cycle > id_cycle) /* Those so far belong to an earlier job with this ID. */
+			count = 0;
+		id_cycle = job->id_cycle;
+		jobs[count++] = job;
 	}
+	qsort((void *)jobs, count, sizeof(void *), by_task_and_run);
+	*ret = jobs;
+	*ret_count = count;
 	return 0;
 }
 
-/* Finds out whether the job has ended, and the files of its new runs. */
+/* Finds out whether the jobs have ended, and the files of their new runs. */
 static int update(struct logs *l, struct mu_err *err)
 {
-	const Mu__JobRow *job = NULL;
-	int rc = find_in_queue(l, &job, err);
+	const Mu__JobRow **queued = NULL, **runs = NULL;
+	size_t queued_count = 0, run_count = 0;
+	struct mu_hasher hasher;
+	struct mu_hash hash;
+	bool ended = true;
+	int rc = fetch(l, MU__WHAT__WHAT_JOBS, &queued, &queued_count, err);
 
-	if (!rc && job)
-		rc = check_job(l, job, err);
+	mu_hasher_init(&hasher);
+	for (size_t i = 0; !rc && i < queued_count; i++) {
+		const uint32_t run[] = {queued[i]->id, queued[i]->attempt};
+
+		mu_hasher_add(&hasher, run, sizeof run);
+		ended = ended && mu_job_state_ended(queued[i]->state);
+	}
+	if (queued_count == 1 && queued[0]->has_array_task && is_one_task(&l->asked))
+		l->queried = queued[0]->id;
+	mu_hasher_done(&hasher, &hash);
+	if (!rc && (ended || memcmp(&hash, &l->queue_hash, sizeof hash) != 0))
+		rc = fetch(l, MU__WHAT__WHAT_ACCT, &runs, &run_count, err);
 	if (rc)
 		return rc;
-	if (job && !l->has_own_record) {
-		l->job = job->id;
-		l->has_own_record = job->has_array_task;
-	}
-	if (!job || job->attempt != l->attempt)
-		rc = add_runs(l, err);
-	l->ended = !rc && (!job || mu_job_state_ended(job->state));
+	l->updated_msec = cli_mono_msec();
+	l->queue_hash = hash;
+	l->ended = ended;
+	for (size_t i = 0; !rc && i < run_count; i++)
+		rc = note_run(l, runs[i], err);
+	for (size_t i = 0; !rc && i < queued_count; i++)
+		rc = note_run(l, queued[i], err);
 	return rc;
 }
 
@@ -162,101 +199,20 @@ static int update_again(struct logs *l, struct mu_err *err)
 	return rc == MU_ECONNECT || rc == MU_ETIMEOUT || rc == MU_ENOQUORUM ? 0 : rc;
 }
 
-static bool still_has_tail(const struct output_file *f, int fd)
-{
-	uint8_t now[TAIL_BYTES];
-	ssize_t len = pread(fd, now, f->tail_len, f->printed - (off_t)f->tail_len);
-
-	return len < 0 || ((size_t)len == f->tail_len && memcmp(now, f->tail, f->tail_len) == 0);
-}
-
-/* Returns NULL, or why FD cannot be read. */
-static const char *print_from(const struct cli *c, struct output_file *f, int fd)
-{
-	uint8_t chunk[CHUNK_BYTES];
-	struct stat st;
-
-	if (fstat(fd, &st))
-		return strerror(errno);
-	if (!still_has_tail(f, fd)) {
-		cli_say(c, "%s was truncated; showing it from its start", f->path);
-		f->printed = 0;
-		f->tail_len = 0;
-	}
-	while (f->printed < st.st_size) {
-		ssize_t len = pread(fd, chunk, sizeof chunk, f->printed);
-
-		if (len < 0)
-			return strerror(errno);
-		if (len == 0)
-			break;
-		f->printed += len;
-		f->tail_len = MIN((size_t)len, sizeof f->tail);
-		memcpy(f->tail, chunk + len - f->tail_len, f->tail_len);
-		size_t shown = f->masks ? mu_mask_unprintable(chunk, (size_t)len, true) : (size_t)len;
-
-		if (fwrite(chunk, shown, 1, f->to) != 1)
-			break;
-	}
-	(void)fflush(f->to);
-	return NULL;
-}
-
-/* Returns NULL, or why the file PINNED must not be opened. The job's owner has chosen it. Merely opening a device
- * can act on it, and the caller may be able to read files that the owner cannot. */
-static const char *refusal(const struct output_file *f, int pinned)
-{
-	bool may_have_more_rights = f->owner != geteuid() && f->owner != 0;
-	struct stat st;
-
-	if (fstat(pinned, &st) || !S_ISREG(st.st_mode))
-		return "it is not a regular file";
-	if (may_have_more_rights && st.st_uid != f->owner)
-		return f->not_owned;
-	return NULL;
-}
-
-/* Returns -1 after noting the trouble. The file that is checked is the one that is opened, whatever becomes of its
- * path in between. */
-static int open_output(struct output_file *f)
-{
-	int pinned = open(f->path, O_PATH | O_CLOEXEC), fd = -1;
-	char again[32];
-
-	f->trouble = pinned >= 0 ? refusal(f, pinned) : NULL;
-	f->is_hopeless = f->trouble != NULL;
-	if (pinned >= 0 && !f->trouble) {
-		snprintf(again, sizeof again, "/proc/self/fd/%d", pinned);
-		fd = open(again, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-	}
-	if (fd < 0 && !f->trouble) {
-		f->is_hopeless = errno == EACCES;
-		f->trouble = strerror(errno);
-	}
-	if (pinned >= 0)
-		close(pinned);
-	return fd;
-}
-
-/* Each file is opened anew, because only that shows what another host has written over NFS. */
+/* The files of runs that are over are left alone until the end: an array may have thousands. */
 static void print_news(const struct logs *l)
 {
-	for (struct output_file *f = l->files; f; f = f->next) {
-		int fd = open_output(f);
-
-		if (fd < 0)
-			continue;
-		f->trouble = print_from(l->cli, f, fd);
-		close(fd);
-	}
+	for (struct followed_file *f = l->files; f; f = f->next)
+		if (l->ended || l->updated_msec - f->active_msec < SETTLE_MSEC)
+			output_file_print(l->cli, &f->file);
 }
 
 static bool is_worth_following(const struct logs *l)
 {
 	if (l->ended || ferror(stdout))
 		return false;
-	for (const struct output_file *f = l->files; f; f = f->next)
-		if (!f->is_hopeless)
+	for (const struct followed_file *f = l->files; f; f = f->next)
+		if (!f->file.is_hopeless)
 			return true;
 	return l->files == NULL;
 }
@@ -266,6 +222,7 @@ static int follow_job(struct logs *l, struct mu_err *err)
 	int64_t asked_msec = cli_mono_msec();
 	int rc = 0;
 
+	l->last_lines = OUTPUT_ALL_LINES;
 	while (!rc && is_worth_following(l)) {
 		nanosleep(&(struct timespec){.tv_nsec = READ_EVERY_NSEC}, NULL);
 		if (cli_mono_msec() - asked_msec >= ASK_EVERY_MSEC) {
@@ -277,9 +234,9 @@ static int follow_job(struct logs *l, struct mu_err *err)
 	return rc;
 }
 
-static int report_trouble(const struct logs *l)
+static int report_trouble(struct logs *l)
 {
-	int code = ferror(stdout) ? 1 : 0;
+	size_t count = 0;
 
 	if (!l->files) {
 		cli_error(l->cli,
@@ -288,49 +245,75 @@ static int report_trouble(const struct logs *l)
 			  l->word);
 		return 1;
 	}
-	for (const struct output_file *f = l->files; f; f = f->next) {
-		if (!f->trouble)
+	for (const struct followed_file *followed = l->files; followed; followed = followed->next) {
+		const struct output_file *f = &followed->file;
+
+		if (!f->trouble || ++count > ERRORS_MAX)
 			continue;
-		cli_error(l->cli, "cannot read %s, the job's output on node %s: %s", f->path, f->node,
-			  f->trouble);
-		code = 1;
+		cli_error(l->cli, "cannot read %s, the job's output on node %s: %s%s%s", f->path, f->node,
+			  f->trouble, f->is_foreign ? "; to see it, run this command as " : "",
+			  f->is_foreign ? cli_user_name(&l->arena, f->owner) : "");
 	}
-	return code;
+	if (count > ERRORS_MAX)
+		cli_error(l->cli, "cannot read %zu more files", count - ERRORS_MAX);
+	return count || ferror(stdout) ? 1 : 0;
+}
+
+static int read_arguments(struct logs *l, const char *tail, struct mu_err *err)
+{
+	if (tail && mu_number_parse("--tail", tail, 0, INT32_MAX, &l->last_lines, err))
+		return MU_EINVAL;
+	if (cli_job_id_parse(&l->cli->arena, l->word, &l->asked, NULL))
+		return mu_fail(err, MU_EJOBID, "Invalid job id specified: %s", l->word);
+	if (l->asked.has_component && cli_component(l->cli, &l->asked, &l->asked.job, err))
+		return mu_wrap(err, "%s", l->word);
+	l->queried = l->asked.job;
+	return 0;
 }
 
 int muster_logs(struct cli *c, size_t count, char **words)
 {
-	static char long_form[] = "--follow";
-	const char *follow = NULL;
-	const struct muster_word list[] = {{"follow", MUSTER_FLAG, &follow}};
+	static char long_follow[] = "--follow", long_tail[] = "--tail";
+	const char *follow = NULL, *tail = NULL;
+	const struct muster_word list[] = {{"follow", MUSTER_FLAG, &follow}, {"tail", MUSTER_VALUE, &tail}};
 	struct mu_err err = {0};
 
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < count; i++) {
 		if (strcmp(words[i], "-f") == 0)
-			words[i] = long_form;
+			words[i] = long_follow;
+		else if (strcmp(words[i], "-n") == 0)
+			words[i] = long_tail;
+	}
 	int left = muster_words(c, count, words, list, sizeof list / sizeof *list);
 
 	if (left < 0)
 		return 1;
 	if (left != 1) {
-		cli_error(c, "usage: muster logs [-f] JOB");
+		cli_error(c, "usage: muster logs [-f] [--tail N] JOB");
 		return 1;
 	}
-	struct logs l = {.cli = c, .word = words[0]};
+	struct logs l = {.cli = c,
+			 .word = words[0],
+			 .last_lines = OUTPUT_ALL_LINES,
+			 .out.stream = stdout,
+			 .err.stream = stderr};
 
-	if (life_id(c, l.word, false, &l.job) || cli_job_id_parse(&c->arena, l.word, &l.asked, NULL))
-		return 1;
-	l.has_own_record = !l.asked.has_task;
-	int rc = update(&l, &err);
+	l.files_end = &l.files;
+	int rc = read_arguments(&l, tail, &err);
 
+	if (!rc)
+		rc = update(&l, &err);
 	if (!rc)
 		print_news(&l);
 	if (!rc && follow)
 		rc = follow_job(&l, &err);
+	output_sink_end_line(&l.out);
+	output_sink_end_line(&l.err);
 	if (rc)
 		cli_error(c, "%s", err.text);
 	int code = rc ? 1 : report_trouble(&l);
 
+	mu_map_clear(&l.by_path);
 	mu_arena_free(&l.arena);
 	return code;
 }

@@ -1,4 +1,4 @@
-/* cli/history/logs.h: muster logs, which prints the output files of all runs of a batch job.
+/* cli/history/logs.h: muster logs, which prints the output files of all runs of a batch job or array.
  * The command itself opens the files, so it has the caller's rights and sees the caller's file systems. */
 #ifndef CLI_HISTORY_LOGS_H
 #define CLI_HISTORY_LOGS_H

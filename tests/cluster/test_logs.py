@@ -35,7 +35,7 @@ def test_logs_follow(t):
     job = c.sbatch("-H", "-a", "3-4", "-o", "out.%a", c.script(RUNS), user=USER)
     task = "%d_3" % job
     c.run("muster", "logs", task, user=USER).refused("has not started")
-    c.run("muster", "logs", job, user=USER).refused("is an array", task)
+    c.run("muster", "logs", job, user=USER).refused("has not started")
     c.run("muster", "logs", "999").refused("unknown")
     with concurrent.futures.ThreadPoolExecutor() as pool:
         follower = pool.submit(c.run, "sh", "-c", "muster logs -f %s >seen" % task, user=USER, timeout=100)
@@ -48,6 +48,54 @@ def test_logs_follow(t):
     equal(re.findall(r"task.*", c.read("seen")), ["task 3 run 1", "task 3 run 2"], "what was followed")
     equal(c.run("muster", "logs", task, user=USER).ok().out, "task 3 run 2\n", "what is left")
     c.run("scancel", job).ok()
+
+
+@test(sizes="ci full", prolog=False)
+def test_logs_tail(t):
+    c = t.cluster(controllers=1, nodes=1)
+    job = c.sbatch("-o", "out", "--wrap", "seq 30000; until [ -e go ]; do sleep 0.2; done; seq 3; printf open", user=USER)
+    lines = c.wait_text("out", "30000\n").splitlines(True)
+    for count in (0, 1, 20000, 30000, 99999):
+        said = c.run("muster", "logs", "--tail", count, job, user=USER).ok()
+        equal(said.out, "".join(lines[-count:] if count else []), "%d lines" % count)
+    for value in ("-1", "many"):
+        c.run("muster", "logs", "--tail=" + value, job).refused("--tail", value)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        follower = pool.submit(c.run, "sh", "-c", "muster logs -f -n 2 %d >seen" % job, user=USER)
+        c.wait_text("seen", "30000")
+        c.script("", "go")
+        follower.result().ok()
+    equal(c.read("seen"), "29999\n30000\n1\n2\n3\nopen", "what was followed")
+    equal(c.run("muster", "logs", "--tail=2", job).ok().out, "3\nopen", "the tail without a last newline")
+
+
+@test(sizes="ci full", prolog=False)
+def test_logs_array(t):
+    """The tasks run one after another, so the follower must find each new file."""
+    c = t.cluster(controllers=1, nodes=1)
+    script = c.script("#!/bin/sh\necho first $SLURM_ARRAY_TASK_ID; echo bad >&2; printf '0%%\\r9%%'\n")
+    job = c.sbatch("-H", "-a", "2,9-10%1", "-e", "err.%a", script, user=USER)
+
+    def labelled(text, *tasks):
+        return "".join(text.format(label="%d_%d: " % (job, task), task=task) for task in tasks)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        follower = pool.submit(c.run, "muster", "logs", "-f", job, user=USER)
+        c.run("scontrol", "release", job).ok()
+        followed = follower.result().ok()
+    whole = "{label}first {task}\n{label}0%\n{label}9%\n"  # c.run reads a carriage return as a newline
+    equal(sorted(followed.out.splitlines()), sorted(labelled(whole, 2, 9, 10).splitlines()), "what was followed")
+    said = c.run("muster", "logs", job, user=USER).ok()
+    equal((said.out, said.err), (labelled(whole, 2, 9, 10), labelled("{label}bad\n", 2, 9, 10)), "the array's output")
+    equal(c.run("muster", "logs", "--tail=1", "%d_[9-10]" % job).ok().out, labelled("{label}0%\n{label}9%\n", 9, 10),
+          "the tails of some tasks")
+    equal(c.run("muster", "logs", "%d_10" % job).ok().out, "first 10\n0%\n9%", "one task")
+    os.unlink(os.path.join(c.home, "slurm-%d_9.out" % job))
+    said = c.run("muster", "logs", job, user=USER)
+    said.refused("slurm-%d_9.out" % job, "No such file")
+    equal(said.out, labelled(whole, 2, 10), "the other tasks' output")
+    shared = c.sbatch("-a", "1-2", "-o", "shared", "--open-mode=append", "--wrap", "echo line", user=USER)
+    c.wait_idle()
+    equal(c.run("muster", "logs", shared).ok().out, "%d: line\n" % shared * 2, "a file that the tasks share")
 
 
 @test(prolog=False)
