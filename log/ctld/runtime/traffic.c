@@ -152,7 +152,7 @@ static char *type_name(uint64_t type, struct mu_arena *arena)
 {
 	const ProtobufCFieldDescriptor *field =
 	    protobuf_c_message_descriptor_get_field(&mu__request__descriptor, (unsigned)type);
-	char *name = type >= QUERY_TYPES_FROM
+	char *name = !field && type >= QUERY_TYPES_FROM
 			 ? mu_arena_printf(arena, "REQUEST_%s_INFO",
 					   query_kind(type - QUERY_TYPES_FROM)->name + strlen("WHAT_"))
 			 : mu_arena_printf(arena, "REQUEST_%s", field ? field->name : "unknown");
