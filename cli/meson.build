@@ -11,7 +11,7 @@ cli_lib = static_library('mu_cli', model_omissions, files(
     'args/filter.c', 'args/help.c', 'args/list_value.c', 'args/man_tables.c', 'args/option.c', 'args/roff.c', 'args/settings.c',
     'args/words.c',
     'client/active_config.c', 'client/adopted.c', 'client/ask.c', 'client/caller.c', 'client/conf.c', 'client/door.c',
-    'client/filter_messages.c', 'client/generation.c', 'client/host.c', 'client/message.c', 'client/pages.c',
+    'client/filter_messages.c', 'client/generation.c', 'client/gpu_use.c', 'client/host.c', 'client/message.c', 'client/pages.c',
     'client/people.c', 'client/query_fields.c', 'client/quorum.c', 'client/safe_text.c', 'client/statistics.c',
     'client/steps.c',
     'format/array.c', 'format/clusters.c', 'format/column_acct.c', 'format/column_common.c', 'format/column_job.c',
@@ -47,7 +47,7 @@ muster_manual = custom_target('muster_manual', input: 'man/muster.man', output: 
     'import json, sys; print("const char cli_muster_manual[] =", json.dumps(open(sys.argv[1], encoding="ascii").read()), ";")', '@INPUT@'])
 # The other commands, and the actions of client/host.h.
 cli_local_lib = static_library('mu_cli_local', muster_manual, files(
-    'adopt.c', 'bench.c', 'controller.c', 'controller_host.c', 'key.c', 'main.c', 'muster.c', 'sackd.c',
+    'adopt.c', 'bench.c', 'controller.c', 'controller_host.c', 'key.c', 'main.c', 'muster.c', 'sackd.c', 'web_link.c',
     'accounting/report_columns.c', 'accounting/report_command.c', 'accounting/report_jobs.c',
     'accounting/seff.c', 'accounting/sreport.c', 'accounting/suggest.c',
     'args/identity.c', 'args/man_conf.c', 'args/prompt.c', 'args/verb_help.c',

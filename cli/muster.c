@@ -34,6 +34,7 @@
 #include "cli/history/life.h"
 #include "cli/history/logview.h"
 #include "cli/history/slice.h"
+#include "cli/web_link.h"
 #include "cli/history/suspects.h"
 #include "cli/history/undo.h"
 #include "cli/history/verify.h"
@@ -452,8 +453,10 @@ static const struct command {
      "explain when a job starts, and why it waits", JOBS, .run = muster_why},
     {"wait", "JOB [--state STATE] [--timeout SECONDS] [--json]",
      "wait for a job state", JOBS, .run = muster_wait},
-    {"logs", "[-f] JOB",
-     "print a job's output, across its restarts", JOBS, .run = muster_logs},
+    {"logs", "[-f] [--tail N] JOB",
+     "print the output of a job or array, across its restarts", JOBS, .run = muster_logs},
+    {"web", "[JOB] [--url URL] [--lifespan SECONDS]",
+     "print a link that logs you in to the web page", JOBS, .run = muster_web},
     {"ssh-proxy", "JOB [--node NODE] [--idle TIME] [--authorized-keys FILE] [SRUN_OPTION...]",
      "connect ssh, scp or an editor to a job, as a ProxyCommand", JOBS, .run = muster_ssh_proxy},
     {"forward", "JOB [LOCAL_PORT:]PORT [--node NODE] [--allow USERS]",

@@ -12,7 +12,7 @@ wire_lib = static_library('mu_wire',
     'os/clock.c', 'os/diag.c', 'os/pidfile.c', 'os/rmtree.c', 'os/safe_open.c',
     'net/cipher.c', 'net/metrics.c', 'net/secure.c', 'net/stream.c', 'net/stream_secure.c', 'net/wire.c', 'net/x11_link.c',
     'os/daemon.c', 'os/files.c', 'os/fds.c', 'os/log_queue.c', 'os/nss.c', 'os/offload.c', 'os/spawn.c', 'os/thread.c', 'os/trusted_path.c',
-    'auth/auth_discover.c', 'auth/auth_rotation.c', 'auth/auth_store.c', 'auth/user_cache.c',
+    'auth/auth_discover.c', 'auth/auth_rotation.c', 'auth/auth_store.c', 'auth/auth_box.c', 'auth/user_cache.c',
     'auth/auth.c', 'auth/auth_join.c', 'auth/auth_keys.c', 'auth/auth_munge.c', 'auth/auth_seen.c', 'auth/auth_session.c', 'auth/auth_token.c', 'auth/auth_user.c',
   ),
   dependencies: [base_dep, pb_dep, sodium_dep, munge_dep], include_directories: root_inc, c_args: separable)
@@ -20,7 +20,7 @@ wire_dep = declare_dependency(link_with: wire_lib, dependencies: [base_dep, pb_d
   include_directories: root_inc)
 # Enrollment and configless operation, for the agent, the commands and the controller.
 client_lib = static_library('mu_client', files('client/client.c', 'client/conf_fetch.c', 'client/conf_files.c', 'client/node_line.c', 'client/output_path.c', 'client/srv.c',
-    'client/progress.c', 'client/restore.c', 'client/filter_program.c', 'client/plugin_file.c', 'client/plugstack.c'),
+    'client/output_ticket.c', 'client/progress.c', 'client/restore.c', 'client/filter_program.c', 'client/plugin_file.c', 'client/plugstack.c'),
   dependencies: [proto_dep, wire_dep], include_directories: root_inc,
   c_args: separable + '-DMU_ARCH_LIBDIR="/usr/lib/@0@-linux-gnu"'.format(host_machine.cpu_family()))
 client_dep = declare_dependency(link_with: client_lib, dependencies: [proto_dep, wire_dep])

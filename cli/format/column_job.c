@@ -4,7 +4,7 @@
 
 #include "cli/format/array.h"
 #include "cli/format/column.h"
-#include "proto/value/pattern.h"
+#include "proto/value/job_path.h"
 #include "proto/value/states.h"
 
 void cli_put_bytes(struct mu_buf *out, ProtobufCBinaryData bytes, const char *none)
@@ -138,37 +138,12 @@ const char *cli_job_reservation(const Mu__JobRow *j)
 	return asked && *asked ? asked : j->reservation;
 }
 
-static void put_path(const Mu__JobRow *j, ProtobufCBinaryData pattern, const char *none, bool several_tasks,
-		     struct mu_buf *out)
-{
-	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0}, dir = {0};
-	const Mu__JobSpec *s = cli_job_spec(j);
-	/* A requeued job still has the host and the name of its last run. */
-	bool has_run = j->state != JOB_PENDING && j->start_usec;
-	const char *name = has_run && j->name_at_start ? j->name_at_start : s->name;
-	const char *host = j->batch_host_name ? j->batch_host_name : j->batch_host;
-	struct mu_pattern_words words = {.job = j->id,
-					 .step = MU_STEP_BATCH,
-					 .user = j->user ? j->user : "",
-					 .job_name = name ? name : "",
-					 .node = has_run ? host : NULL,
-					 .has_array = true,
-					 .array_job = cli_job_family(j),
-					 .array_task = j->has_array_task ? j->array_task : UINT32_MAX - 1,
-					 .several_tasks = several_tasks};
-
-	cli_put_bytes(&text, pattern, none);
-	cli_put_bytes(&dir, s->work_dir, "");
-	if (text.len)
-		mu_pattern_expand((char *)text.data, dir.len ? (char *)dir.data : NULL, &words, out);
-}
-
 void cli_job_path(const Mu__JobRow *j, ProtobufCBinaryData pattern, const char *none, struct mu_buf *out)
 {
-	put_path(j, pattern, none, false, out);
+	mu_job_path(j, pattern, none, false, out);
 }
 
 void cli_job_path_known(const Mu__JobRow *j, ProtobufCBinaryData pattern, struct mu_buf *out)
 {
-	put_path(j, pattern, cli_job_output(j), j->array_job && !j->has_array_task, out);
+	mu_job_path(j, pattern, cli_job_output(j), j->array_job && !j->has_array_task, out);
 }

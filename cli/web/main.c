@@ -17,6 +17,7 @@
 #include "cli/web/command.h"
 #include "cli/web/admission.h"
 #include "cli/web/deadline.h"
+#include "cli/web/login.h"
 #include "cli/web/memory.h"
 #include "cli/web/openapi.h"
 #include "cli/web/routes.h"
@@ -39,7 +40,11 @@ enum {
 	MAX_MEMORY,
 	RATE,
 	OPENAPI,
-	SIGN_ON
+	SIGN_ON,
+	OIDC_ISSUER,
+	OIDC_CLIENT,
+	OIDC_SCOPE,
+	OIDC_ORIGIN
 };
 
 static const char default_address[] = "127.0.0.1:6820";
@@ -50,6 +55,10 @@ static const char usage[] =
     "  -u, --user=USER          change to this user after opening the sockets and files\n"
     "      --tls-cert=FILE      serve HTTPS with this certificate chain (PEM)\n"
     "      --tls-key=FILE       and this private key (PEM)\n"
+    "      --oidc-issuer=URL    log users in at this OpenID Connect provider\n"
+    "      --oidc-client=ID     as this public client\n"
+    "      --oidc-scope=WORDS   with these scopes (default \"openid profile\")\n"
+    "      --oidc-origin=URL    the host of its token endpoint, if that is not the issuer's\n"
     "      --sign-on=HEADER     log users in with the token that a proxy passes in HEADER\n"
     "      --static=DIR         serve the page from DIR; can be repeated\n"
     "      --max-connections=N  open connections for each address listened on (default 512)\n"
@@ -67,6 +76,10 @@ static const struct option long_options[] = {
     {"user", required_argument, NULL, 'u'},
     {"tls-cert", required_argument, NULL, TLS_CERT},
     {"tls-key", required_argument, NULL, TLS_KEY},
+    {"oidc-issuer", required_argument, NULL, OIDC_ISSUER},
+    {"oidc-client", required_argument, NULL, OIDC_CLIENT},
+    {"oidc-scope", required_argument, NULL, OIDC_SCOPE},
+    {"oidc-origin", required_argument, NULL, OIDC_ORIGIN},
     {"sign-on", required_argument, NULL, SIGN_ON},
     {"static", required_argument, NULL, STATIC_DIR},
     {"max-connections", required_argument, NULL, MAX_CONNECTIONS},
@@ -86,6 +99,7 @@ struct settings {
 	const char *user;
 	bool has_static_dir;
 	struct web_server_options server;
+	struct web_provider provider;
 	struct web_limits limits;
 	unsigned memory_mib;
 	struct web_listeners listeners;
@@ -134,6 +148,18 @@ static int take_option(struct settings *s, int option, const char *value, struct
 			    "Invalid --sign-on: \"%.64s\"; expected a header name such as Authorization",
 			    value);
 		s->server.sign_on_header = value;
+		return 0;
+	case OIDC_ISSUER:
+		s->provider.issuer = value;
+		return 0;
+	case OIDC_CLIENT:
+		s->provider.client_id = value;
+		return 0;
+	case OIDC_SCOPE:
+		s->provider.scope = value;
+		return 0;
+	case OIDC_ORIGIN:
+		s->provider.origin = value;
 		return 0;
 	case STATIC_DIR:
 		s->has_static_dir = true;
@@ -227,6 +253,8 @@ static int prepare(struct settings *s, char **addresses, int count, struct mu_er
 
 	if (!s->server.tls_cert != !s->server.tls_key)
 		return mu_fail(err, MU_EINVAL, "--tls-cert and --tls-key must be given together");
+	if (web_login_set_provider(&s->provider, err))
+		return MU_EINVAL;
 	int code = web_upstream_open(err);
 	for (int i = 0; !code && i < (count ? count : 1); i++)
 		code = web_listeners_add(&s->listeners, count ? addresses[i] : default_address, err);

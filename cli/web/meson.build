@@ -10,7 +10,7 @@ web_exe = executable('muster-web', web_body_sources, files(
     'openapi.c', 'settings_routes.c', 'upstream.c', 'admission.c', 'read_routes.c', 'events.c', 'muster_routes.c',
     'views/common.c', 'views/job_json.c', 'views/chart.c', 'views/timeline.c', 'views/plan.c', 'views/queue.c', 'views/history.c',
     'views/entry.c', 'views/usage.c', 'views/audit.c', 'views/cluster.c', 'views/whatif_summary.c', 'views/whatif.c', 'views/view_routes.c',
-    'views/nodes.c', 'views/run.c', 'views/usage_tree.c', 'views/faults.c', 'views/quotas.c', 'routes.c',
+    'views/nodes.c', 'views/run.c', 'views/output.c', 'views/gpu_use.c', 'login.c', 'views/usage_tree.c', 'views/faults.c', 'views/quotas.c', 'routes.c',
     'static_files.c', 'listener.c', 'deadline.c', 'server.c', 'main.c',
   ),
   dependencies: [web_schemas_dep, cli_shared_dep, req_client_dep, microhttpd_dep, jansson_dep, threads_dep], include_directories: root_inc,

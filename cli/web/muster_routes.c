@@ -3,6 +3,7 @@
 
 #include "cli/format/model.h"
 #include "cli/web/events.h"
+#include "cli/web/login.h"
 
 static int whoami(struct web_request *r)
 {
@@ -30,6 +31,12 @@ static const struct web_param event_params[] = {
 const struct web_route web_muster_routes[] = {
     {"GET", "/muster/v1/whoami", "muster_v1_get_whoami", "The user of the token",
      .reply_schema = "whoami_reply", .handle = whoami},
+    {"GET", "/muster/v1/provider", "muster_v1_get_provider",
+     "The OpenID Connect provider of the page, if it has one", .reply_schema = "login_provider",
+     .flags = WEB_PUBLIC, .handle = web_login_describe_provider},
+    {"POST", "/muster/v1/login", "muster_v1_post_login",
+     "Exchange the token of a login link for an ordinary one", .reply_schema = "login_reply",
+     .handle = web_login_with_link},
     {"GET", "/muster/v1/why/{job_id}", "muster_v1_get_why", "Why a job waits, or waited",
      .reply_schema = "why_reply", .params = why_params, .flags = WEB_AT, .command = "muster why {} --json=2",
      .missing = MU_EJOBID},

@@ -13,6 +13,7 @@
 #include "cli/web/command.h"
 #include "cli/web/admission.h"
 #include "cli/web/deadline.h"
+#include "cli/web/login.h"
 #include "cli/web/memory.h"
 #include "cli/web/reply.h"
 #include "cli/web/routes.h"
@@ -24,7 +25,7 @@ enum { STREAM_BLOCK = 32 << 10, THREAD_STACK = 8 << 20 };
 
 static const char content_policy[] =
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; font-src 'self'; "
-    "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+    "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; connect-src 'self'";
 
 /* The HTTP side of a request. */
 struct exchange {
@@ -194,7 +195,8 @@ static enum MHD_Result queue(struct exchange *x, struct MHD_Connection *connecti
 	const char *const headers[][2] = {
 	    {"Content-Type", type},
 	    {"Cache-Control", r->route ? "no-store" : "no-cache"},
-	    {"Content-Security-Policy", content_policy},
+	    {"Content-Security-Policy",
+	     mu_arena_printf(&x->request->arena, "%s%s", content_policy, web_login_origins())},
 	    {"X-Content-Type-Options", "nosniff"},
 	    {"Referrer-Policy", "no-referrer"},
 	    {"WWW-Authenticate", status == 401 ? challenge : NULL},

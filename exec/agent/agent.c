@@ -52,6 +52,8 @@
 #include "exec/agent/runtime/feature_version.h"
 #include "exec/agent/runtime/herd.h"
 #include "exec/agent/host_check.h"
+#include "exec/agent/output_reader.h"
+#include "exec/agent/output_requests.h"
 #include "exec/agent/prog_end.h"
 #include "exec/agent/runtime/kernel_check.h"
 #include "exec/agent/runtime/listener.h"
@@ -114,7 +116,7 @@ static void usage(FILE *to)
 		    "  -V, --version    print the version and exit\n");
 }
 
-enum { EMULATE = 256, WATCH_GPUS, CONF_SERVER, AUTHINFO, DYNAMIC_CONF, EXTRA, INSTANCE_ID, INSTANCE_TYPE, RELOAD };
+enum { EMULATE = 256, WATCH_GPUS, CONF_SERVER, AUTHINFO, DYNAMIC_CONF, EXTRA, INSTANCE_ID, INSTANCE_TYPE, RELOAD, READ_OUTPUT };
 
 static const char *reload_pid;
 
@@ -181,6 +183,7 @@ static void read_options(struct agent *a, int argc, char **argv)
 					      {"reload", required_argument, NULL, RELOAD},
 					      {"systemd", no_argument, NULL, 'D'},
 					      {"watch-gpus", required_argument, NULL, WATCH_GPUS},
+					      {OUTPUT_READER_OPTION, no_argument, NULL, READ_OUTPUT},
 					      {"help", no_argument, NULL, 'h'},
 					      {"version", no_argument, NULL, 'V'},
 					      {0}};
@@ -218,6 +221,8 @@ static void read_options(struct agent *a, int argc, char **argv)
 			break;
 		case WATCH_GPUS: /* the agent started itself: exec/hardware/gpu.h */
 			exit(exe_gpu_watch(optarg, EXE_GPU_FD));
+		case READ_OUTPUT:
+			output_reader_run();
 		case 'h':
 			usage(stdout);
 			exit(0);
@@ -419,7 +424,7 @@ static void reap(struct agent *a)
 	for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
 		struct agent_attempt *t;
 		if (agent_gpu_reaped(a, pid) || agent_reboot_reaped(pid, status) || host_check_reaped(pid) ||
-		    agent_prog_reaped(a, pid, status))
+		    output_requests_reaped(pid) || agent_prog_reaped(a, pid, status))
 			continue;
 		struct agent_step *s = step_of_pid(a, pid, &t);
 		if (!s)

@@ -217,6 +217,7 @@ static void ask_poll(struct agent *a)
 	beat.has_load_centi = beat.has_free_mem_mib = 1;
 	exe_inventory_beat(&beat.load_centi, &beat.free_mem_mib);
 	agent_gpu_beat(a, &arena, &beat);
+	run_gpus_describe(a, &beat);
 	site_files_report_stall(a, &beat);
 	agent_prog_report_stall(a, &arena, &beat);
 	beat.release = describe_release(a, &arena);

@@ -29,6 +29,7 @@
 #include "exec/agent/launch/progress_file.h"
 #include "exec/agent/launch/agent_x11.h"
 #include "exec/agent/agent_step.h"
+#include "exec/agent/output_requests.h"
 #include "exec/agent/runtime/feature_version.h"
 #include "exec/agent/runtime/run_failure.h"
 #include "exec/agent/agent_waiting.h"
@@ -765,11 +766,15 @@ static bool take_request(struct agent *a, struct agent_client *c, const struct s
 		return agent_handshake_take(a, c, f);
 	if (f->kind != STREAM_STEP_ASK && f->kind != STREAM_HOLD && f->kind != STREAM_USAGE_ASK &&
 	    f->kind != STREAM_ATTACH && f->kind != STREAM_LEAD && f->kind != STREAM_LIMIT && f->kind != STREAM_NOTIFY &&
-	    f->kind != STREAM_X11 && f->kind != STREAM_CALLER)
+	    f->kind != STREAM_X11 && f->kind != STREAM_CALLER && f->kind != STREAM_OUTPUT_ASK)
 		return false;
 	int whole = stream_join(&c->ask, f);
 	if (whole == 0)
 		return true;
+	if (whole == 1 && f->kind == STREAM_OUTPUT_ASK) {
+		output_requests_take(a, c);
+		return false;
+	}
 	if (whole == 1 && f->kind == STREAM_ATTACH) {
 		agent_attach_take(a, c);
 		return false;

@@ -138,6 +138,7 @@ struct auth_who {
 	 * look them up, and check that the token's user may act as AS_USER. */
 	const char *token_user, *as_user;
 	bool unprivileged; /* the token's issuer may not vouch for root, SlurmUser or a system account */
+	bool is_login_link; /* the token is good only for getting another */
 	enum mu_credential credential;
 	char host[64];		      /* address without port; "localhost" on the Unix socket */
 	struct mu_hash request;	      /* of the request's envelope: the reply's signature names it */

@@ -243,6 +243,7 @@ static int check(const struct auth_keys *keys, const char *text, int64_t now_use
 	if (check_times(claims, now_usec, err) || (from_provider && check_scope(jwt, claims, err)))
 		return MU_EAUTH;
 	who->unprivileged = from_provider && !jwt->allow_root;
+	who->is_login_link = is_own && json_object_get(claims, "login");
 	/* Another issuer may mean something else by "uid". */
 	const json_t *uid = json_object_get(claims, "uid");
 	if (!is_own || !json_is_integer(uid))
@@ -267,7 +268,7 @@ void auth_jwt_issue(const struct auth_jwt *jwt, const uint8_t secret[64],
 	pthread_rwlock_rdlock(&auth__token_keys_lock);
 	struct mu_view key = jwt->checker.shared_key;
 	struct mu_hash own_key;
-	bool is_own = !key.len;
+	bool is_own = !key.len || claims->link_serial;
 
 	auth__token_key(secret, &own_key);
 	if (is_own)
@@ -275,11 +276,12 @@ void auth_jwt_issue(const struct auth_jwt *jwt, const uint8_t secret[64],
 	if (jwt_new(&token) || jwt_add_grant_int(token, "exp", claims->expires_sec) ||
 	    jwt_add_grant_int(token, "iat", claims->issued_sec) ||
 	    (is_own && jwt_add_grant_int(token, "uid", claims->uid)) ||
+	    (claims->link_serial && jwt_add_grant_int(token, "login", claims->link_serial)) ||
 	    jwt_set_alg(token, JWT_ALG_HS256, key.data, (int)key.len))
 		abort();
 	pthread_rwlock_unlock(&auth__token_keys_lock);
 	/* This fails for a name that is not UTF-8, which only a token with a uid can do without. */
-	if (!is_own || strlen(claims->user) <= SHORT_NAME_MAX)
+	if (!is_own || (!claims->link_serial && strlen(claims->user) <= SHORT_NAME_MAX))
 		(void)jwt_add_grant(token, "sun", claims->user);
 	char *text = jwt_encode_str(token);
 	if (!text)

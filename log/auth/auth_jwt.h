@@ -44,6 +44,8 @@ struct auth_jwt_claims {
 	uint32_t uid;
 	const char *user;
 	int64_t issued_sec, expires_sec;
+	/* Not 0 for a login link. That is signed with the cluster's own key, so that no other software accepts it. */
+	int64_t link_serial;
 };
 
 /* Appends a token to OUT, signed with the shared key if there is one, else with the key derived from SECRET. */

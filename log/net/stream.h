@@ -58,6 +58,8 @@ enum stream_kind {
 	STREAM_LIMIT = 26,	   /* scontrol -> agent: Mu__StepLimitAsk; answered by GRANTED or REFUSED */
 	STREAM_SECURE = 27,	   /* client and agent over TCP: the handshake of log/net/stream_secure.h */
 	STREAM_NOTIFY = 33,	   /* scontrol -> agent: Mu__NotifyAsk; answered by GRANTED (empty) or REFUSED */
+	STREAM_OUTPUT_ASK = 40,	   /* muster-web -> agent: a ticket of log/client/output_ticket.h */
+	STREAM_OUTPUT = 41,	   /* its answer, unless that is REFUSED; last message */
 	STREAM_CALLER = 47,	   /* PAM module -> agent: u32 job, client port and server port of a TCP connection;
 				      GRANTED (empty) if a process of the job has it, else REFUSED */
 	STREAM_X11 = 48,	   /* srun, salloc -> agent: u32 job; answered by GRANTED (empty) or REFUSED */

@@ -259,6 +259,8 @@ enum sch_level {
 	SCH_LEVEL_UPDATE_CHECKS = 6,
 	/* A stateless node of slurmd -Z that enrolls a new key takes the definition of its new agent. */
 	SCH_LEVEL_NEW_DEFINITION = 6,
+	/* Nodes read a job's output for its owner's web page. */
+	SCH_LEVEL_WEB_OUTPUT = 6,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000, SCH_LEVEL_6_FIELD = 2000 };

@@ -123,6 +123,8 @@ ROWS = [
     Row("muster wait {preempted} --json"),
     Row("muster logs {done}"),
     Row("muster logs {job}"),
+    Row("muster logs --tail 3 {job}"),
+    Row("muster web {job}"),
     Row("muster forecast", "id", LEADS),
     Row("muster forecast --json", "id", LEADS),
     Row("muster forecast --score"),

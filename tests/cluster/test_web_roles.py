@@ -38,6 +38,7 @@ COMMANDS = {
 }
 VERSIONS = ["v0.0.%d" % number for number in range(40, 46)]
 RECONFIGURE = SLURM + "reconfigure"
+OUTPUT = MUSTER + "output/{job_id}"
 ADMINS = ("admin",) + ROOT
 MANAGERS = ("coordinator",) + STAFF
 LINK = {"account": ACCOUNT, "user": USERS["colleague"], "partition": "debug"}
@@ -141,7 +142,7 @@ def check_bad_tokens(site):
             reply = rest.Client(site.url, token).request(method, site.target(path), {} if "requestBody" in operation else None)
             site.document.check_reply(method, path, reply)
             if operation.get("security") == []:
-                check(path.startswith("/openapi"), "%s needs no token", path)
+                check(path.startswith("/openapi") or path == MUSTER + "provider", "%s needs no token", path)
                 reply.ok()
             else:
                 equal(reply.refused(401, message)["error_number"], 1007, "the error number of " + reply.what)
@@ -161,7 +162,7 @@ def read(site, role, path, *query):
     target = site.target(path, *query)
     reply = site.clients[role].get(target)
     problems = site.document.reply_problems("GET", path, reply)
-    if reply.status not in ((200,) if role == "root" else (200, 403, 404)):
+    if reply.status not in ((200,) if role == "root" and path != OUTPUT else (200, 403, 404)):
         problems.append("%s, as %s: status %d: %s" % (target, role, reply.status, reply.json["errors"]))
     return target, reply.text, problems
 
@@ -184,7 +185,8 @@ def check_reads(site):
                 count += 1
     scripts = SLURMDB + "jobs?show_batch_script=true&step=%d" % site.scene.names["job"]
     equal({role for role in USERS if "# hiddenscript" in site.clients[role].get(scripts).text}, {"owner", "root"}, "readers of a script")
-    for route, text, readers in (("script/{job_id}", "# hiddenscript", {"owner", *ROOT}), ("run/{job_id}", '"has_script"', set(LEADS))):
+    for route, text, readers in (("script/{job_id}", "# hiddenscript", {"owner", *ROOT}), ("run/{job_id}", '"has_script"', set(LEADS)),
+                                 ("output/{job_id}", '"base64"', {"owner"})):
         equal({role for role in USERS if text in site.clients[role].get(site.target(MUSTER + route)).text}, readers, "readers of " + route)
     check(not problems, "%d problems:\n%s", len(problems), "\n".join(sorted(problems)[:60]))
     return count

@@ -105,7 +105,7 @@ LAYERS = {
     "cli": COMMAND + "cli/*",
     "cli/drmaa": COMMAND + "cli/client cli/args cli/format cli/submit",
     "cli/web/core": COMMAND + "cli/client cli/args",
-    "cli/web/views": COMMAND + "cli/* <jansson.h>",
+    "cli/web/views": COMMAND + "cli/* <jansson.h> <sodium>",
     "cli/web": COMMAND + "cli/* <jansson.h> <microhttpd.h>",
 }
 ORDER = list(LAYERS)

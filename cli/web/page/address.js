@@ -12,10 +12,10 @@ function decode(text) {
 }
 
 export function current() {
-  const fragment = location.hash.replace(/^#token=/, "#/?token=").slice(1);
+  const fragment = location.hash.replace(/^#(token|login)=/, "#/?$1=").slice(1);
   const [path, ...query] = fragment.split("?");
   const [, view, argument] = path.split("/");
-  return { path, view: view || "timeline", argument: decode(argument || ""), params: new URLSearchParams(query.join("?")) };
+  return { path, view: view || "", argument: decode(argument || ""), params: new URLSearchParams(query.join("?")) };
 }
 
 /** @param {string} path @param {Params} params */
@@ -36,7 +36,7 @@ export const linkTo = (path, params = {}) => format(path, { at: current().params
  */
 export function linkWith(changes) {
   const { path, params } = current();
-  return format(path || "/timeline", { ...Object.fromEntries(params), ...changes });
+  return format(path || "/", { ...Object.fromEntries(params), ...changes });
 }
 
 /**

@@ -1,6 +1,7 @@
-// Requests to muster-web, and the token that they carry. The token lasts as long as the browser tab.
+// Requests to muster-web.
 
-const TOKEN_KEY = "muster-token";
+import { currentToken } from "./session.js";
+
 const THROTTLE_MSEC = 60000;
 
 export class ApiError extends Error {
@@ -15,18 +16,6 @@ export class ApiError extends Error {
   get isTransient() {
     return this.status === 0 || this.status === 429 || this.status >= 502;
   }
-}
-
-export const hasToken = () => sessionStorage.getItem(TOKEN_KEY) !== null;
-export const forgetToken = () => sessionStorage.removeItem(TOKEN_KEY);
-
-/**
- * Also takes the whole line that `scontrol token` prints.
- * @param {string} text
- */
-export function setToken(text) {
-  // A header cannot hold other characters. The server rejects the result with a message.
-  sessionStorage.setItem(TOKEN_KEY, text.trim().replace(/^(export\s+)?SLURM_JWT=/, "").replace(/[^!-~]/g, "?"));
 }
 
 /**
@@ -46,11 +35,12 @@ export function queryString(params) {
  * @param {string} path below /muster/v1/, or below the server's root if it starts with a slash
  * @param {Params} params
  * @param {object} [body]
+ * @param {string} [token] by default the user's
  * @returns {Promise<any>} the reply; the caller declares its type
  */
-export async function request(method, path, params = {}, body = undefined) {
+export async function request(method, path, params = {}, body = undefined, token = undefined) {
   const url = path.startsWith("/") ? `.${path}?${queryString({ ...params, additions: "true" })}` : `muster/v1/${path}?${queryString(params)}`;
-  const headers = { "X-SLURM-USER-TOKEN": sessionStorage.getItem(TOKEN_KEY) || "", "X-Muster-Page": "1", "Content-Type": "application/json" };
+  const headers = { "X-SLURM-USER-TOKEN": token || await currentToken(), "X-Muster-Page": "1", "Content-Type": "application/json" };
   const response = await fetch(url, { method, headers, body: JSON.stringify(body), cache: "no-store", redirect: "manual" }).catch(() => {
     throw new ApiError(0, "muster-web does not answer.");
   });

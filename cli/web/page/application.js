@@ -15,12 +15,12 @@ const POLL_MSEC = 2000;
 const IDLE_FACTOR = 4;
 
 class Application {
-  /** @param {ClusterReply} cluster @param {() => void} logOut */
-  constructor(cluster, logOut) {
+  /** @param {ClusterReply} cluster @param {(cause: "logged out" | "refused") => void} end */
+  constructor(cluster, end) {
     this.cluster = cluster;
-    this.logOut = logOut;
+    this.end = end;
     this.startUsec = cluster.history_start_usec || cluster.meta.as_of.now_usec;
-    this.header = createHeader(cluster, logOut);
+    this.header = createHeader(cluster, () => end("logged out"));
     this.timeBar = createTimeBar();
     this.banner = h("div", { id: "banner", role: "status" });
     this.problem = h("div", { id: "problem" });
@@ -109,7 +109,7 @@ class Application {
     const isTransient = error instanceof ApiError && error.isTransient;
     this.needsRetry = isTransient;
     if (error instanceof ApiError && error.status === 401) {
-      this.logOut();
+      this.end("refused");
     } else if (isTransient && this.loadedHash === location.hash) {
       update(this.banner, h("p", { class: "notice warn" }, `${error.message} Showing the last data received; retrying.`));
     } else {
@@ -121,6 +121,6 @@ class Application {
 
 /**
  * Resolves when the user logs out or the token stops working.
- * @param {ClusterReply} cluster
+ * @param {ClusterReply} cluster @returns {Promise<"logged out" | "refused">}
  */
-export const runApplication = (cluster) => new Promise((resolve) => new Application(cluster, () => resolve(undefined)).start());
+export const runApplication = (cluster) => new Promise((resolve) => new Application(cluster, resolve).start());

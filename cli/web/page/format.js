@@ -42,6 +42,12 @@ export const exitStatus = (end) => (end.signal ? `signal ${end.signal}` : `exit 
 /** @param {number} mib */
 export const memory = (mib) => (mib >= 1024 ? `${count(Math.round(mib / 102.4) / 10)} GiB` : `${mib} MiB`);
 
+/** @param {number} bytes */
+export function byteSize(bytes) {
+  if (bytes < 1024) return plural(bytes, "byte");
+  return bytes < 1024 * 1024 ? `${Math.round(bytes / 1024)} KiB` : memory(Math.round(bytes / 104857.6) / 10);
+}
+
 /** @param {number} usec */
 export function clock(usec) {
   const date = new Date(usec / 1000);

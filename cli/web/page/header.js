@@ -1,8 +1,8 @@
 // The top row: the cluster's name, the navigation, the search for a job or node, and the user.
 
 import { linkTo } from "./address.js";
-import { hasToken } from "./api.js";
 import { mayOpen } from "./rights.js";
+import { hasToken } from "./session.js";
 import { button, h, update } from "./ui/dom.js";
 import { toggleTheme } from "./ui/theme.js";
 

@@ -1,25 +1,35 @@
 // The login form.
 
-import { setToken } from "./api.js";
-import { h } from "./ui/dom.js";
+import { get } from "./api.js";
+import { beginLogin } from "./provider.js";
+import { setToken } from "./session.js";
+import { button, h, update } from "./ui/dom.js";
 
 /**
- * Resolves when the user has entered a token.
- * @param {string} problem why the last one did not work
+ * Resolves when the user has entered a token. The other ways to log in load the page anew.
+ * @param {string} problem why the last login did not work
  */
-export function askForToken(problem) {
+export async function askForLogin(problem) {
+  /** @type {ProviderReply} */
+  const provider = await get("provider").catch(() => ({}));
+  const alert = h("div", {});
+  const report = (/** @type {string} */ text) => update(alert, text && h("p", { class: "notice bad", role: "alert" }, text));
   const input = h("input", { id: "token", type: "password", required: true, autocomplete: "off" });
+  const toProvider = provider.issuer && button(`Log in at ${new URL(provider.issuer).host}`,
+    () => beginLogin(provider).catch((error) => report(error.message)), { id: "provider", class: "primary" });
   const form = h("form", { class: "card login" },
     h("div", { class: "brand" }, h("img", { src: "icon.svg", alt: "" }), "Muster"),
     h("h1", {}, "Log in"),
-    h("p", {}, "Run this on a login host, and paste what it prints:"),
-    h("pre", {}, "scontrol token lifespan=28800"),
-    h("label", { class: "field" }, "Token", input),
-    problem && h("p", { class: "notice bad", role: "alert" }, problem),
-    h("button", { class: "primary" }, "Log in"));
+    alert,
+    toProvider,
+    h("p", {}, provider.issuer ? "Or run" : "Run", " this on a login host, and open the link that it prints:"),
+    h("pre", {}, "muster web"),
+    h("label", { class: "field" }, "Or paste the output of scontrol token", input),
+    h("button", {}, "Log in with the token"));
+  report(problem);
   document.title = "Log in · Muster";
   document.body.replaceChildren(h("main", {}, form));
-  input.focus();
+  (toProvider || input).focus();
   return new Promise((resolve) => form.addEventListener("submit", (event) => {
     event.preventDefault();
     setToken(input.value);

@@ -1,37 +1,59 @@
 // Starts the page: logs in, then shows the application until the token is refused or the user logs out.
 
-import { current, linkWith } from "./address.js";
-import { ApiError, forgetToken, get, hasToken, setToken } from "./api.js";
+import { current, linkTo, linkWith } from "./address.js";
+import { ApiError, get, request } from "./api.js";
 import { runApplication } from "./application.js";
-import { askForToken } from "./login.js";
+import { askForLogin } from "./login.js";
+import { finishLogin } from "./provider.js";
 import { loadRights } from "./rights.js";
+import { asHeader, forgetToken, hasToken, joinOtherTabs, logOut, setToken, storeLogin } from "./session.js";
 import { applyStoredTheme } from "./ui/theme.js";
 
-/** A login link must not stay in the address bar or the history. Returns whether there was one. */
-function takeTokenFromAddress() {
-  const token = current().params.get("token");
-  if (token === null) return false;
-  setToken(token);
-  history.replaceState(null, "", linkWith({ token: null }));
-  return true;
+const addressHasLogin = () => current().params.has("token") || current().params.has("login");
+
+/** Takes a token, a login link or the provider's answer. None of them may stay in the address bar or the history. */
+async function logInFromAddress() {
+  const [token, link] = [current().params.get("token"), current().params.get("login")];
+  if (addressHasLogin()) history.replaceState(null, "", linkWith({ token: null, login: null }));
+  if (token !== null) setToken(token);
+  if (link !== null) storeLogin({ token: (await request("POST", "login", {}, undefined, asHeader(link) || "?").catch(explainLink)).token });
+  const login = await finishLogin();
+  if (login) storeLogin(login);
+}
+
+/** @param {ApiError} error */
+function explainLink(error) {
+  throw error.status === 401 ? new Error("This login link has been used or has expired. Run muster web for a new one.") : error;
+}
+
+/**
+ * The first attempt needs no token of the page's own: a proxy may add one.
+ * @param {Error} error @param {string} earlier what went wrong with the login in the address
+ */
+function describeFailure(error, earlier) {
+  if (!(error instanceof ApiError) || error.status !== 401 || error.isProxyToken) return error.message;
+  return earlier || (hasToken() ? `Your login is not accepted: ${error.message}` : "");
 }
 
 async function main() {
   applyStoredTheme();
-  takeTokenFromAddress();
-  addEventListener("hashchange", () => takeTokenFromAddress() && location.reload());
+  addEventListener("hashchange", () => addressHasLogin() && location.reload());
+  let problem = await logInFromAddress().then(() => "", (error) => error.message);
+  await joinOtherTabs();
   for (;;) {
     /** @type {ClusterReply | Error} */
     const cluster = await loadRights().then(() => get("cluster", { history: "true" })).catch((error) => error);
     if (!(cluster instanceof Error)) {
-      await runApplication(cluster);
-      forgetToken();
+      // Generated data has no jobs of the visitor.
+      if (!current().view) history.replaceState(null, "", linkTo(cluster.generated ? "/timeline" : "/jobs", Object.fromEntries(current().params)));
+      if (await runApplication(cluster) === "logged out") await logOut();
       location.reload();
       return;
     }
-    // The first attempt needs no token of the page's own: a proxy may add one.
-    const lacksToken = cluster instanceof ApiError && cluster.status === 401 && !cluster.isProxyToken && !hasToken();
-    await askForToken(lacksToken ? "" : cluster.message);
+    const message = describeFailure(cluster, problem);
+    if (cluster instanceof ApiError && cluster.status === 401) forgetToken();
+    await askForLogin(message);
+    problem = "";
   }
 }
 

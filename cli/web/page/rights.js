@@ -5,7 +5,7 @@ import { get } from "./api.js";
 const OPERATOR_VIEWS = ["whatif", "audit"];
 
 /** `accounts` are those that the user coordinates. */
-export const me = { user: "", isSuperuser: false, isOperator: false, accounts: new Set() };
+export const me = { user: "", isSuperuser: false, isAdministrator: false, isOperator: false, accounts: new Set() };
 
 export async function loadRights() {
   const { user, superuser } = await get("whoami");
@@ -16,6 +16,7 @@ export async function loadRights() {
   });
   me.user = user;
   me.isSuperuser = superuser;
+  me.isAdministrator = superuser || users.some((record) => record.administrator_level.includes("Administrator"));
   me.isOperator = superuser || users.some((record) => record.administrator_level.some((level) => /^(Operator|Administrator)$/.test(level)));
   me.accounts = new Set(users.flatMap((record) => record.coordinators.map(({ name }) => name)));
 }
@@ -33,4 +34,11 @@ export function allowedActions(job) {
   if (!job.waiting) return ["Cancel"];
   if (job.priority) return ["Hold", "Cancel"];
   return me.isOperator || !job.held_by_admin ? ["Release", "Cancel"] : ["Cancel"];
+}
+
+/** @param {NodeReply["node"]} node @returns {NodeAction[]} */
+export function allowedNodeActions({ state }) {
+  const words = state.split("+");
+  if (!me.isAdministrator || words.includes("FUTURE")) return [];
+  return words.some((word) => ["DRAIN", "DOWN", "FAIL"].includes(word)) ? ["Resume"] : ["Drain"];
 }

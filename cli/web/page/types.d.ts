@@ -15,11 +15,13 @@ interface Controller {
 interface ControllersReply extends Reply { has_leader: boolean; problem: string; controllers: Controller[] }
 interface DiagReply extends Reply { statistics: Record<string, number> }
 
+interface CurrentGpuUse { measured: number; percent: number; idle: number; idle_sec: number }
 interface JobLabel { job_id: number; id: string; name: string; user: string; account: string; state: string }
 interface Job extends JobLabel {
   reason: string; partition: string; priority: number; node_count: number; cpus: number; gpus: number; nodes: string;
   submit_usec: number; start_usec: number | null; end_usec: number | null; planned_start_usec: number | null;
   elapsed_sec: number; limit_sec: number | null; waiting: boolean; held_by_admin: boolean; restarts: number; borrowing?: boolean;
+  gpu_use?: CurrentGpuUse;
 }
 interface QueueReply extends Reply {
   total: number; offset: number; running: number; pending: number; reasons: { reason: string; count: number }[]; jobs: Job[];
@@ -40,11 +42,15 @@ interface StateChange {
   pos: number; time_usec: number; event: string; user: string; state: string; detail: string; count: number; last_time_usec: number;
 }
 interface Changes { change_count: number; changes: StateChange[] }
-interface JobReply extends Reply, Changes { job: Job; qos: string; exit_code: number; signal: number; memory_mib: number; imported: boolean }
+interface JobReply extends Reply, Changes {
+  job: Job; qos: string; exit_code: number; signal: number; memory_mib: number; imported: boolean;
+  deadline?: { usec: number; cause: "time_limit" | "reservation" | "preemption" | "reclaim" };
+}
 interface NodeReply extends Reply, Changes {
   node: {
     name: string; state: string; reason: string; cpus: number; cpus_allocated: number; memory_mib: number;
     memory_allocated_mib: number; gres: string; gres_used: string; gpus: number; gpus_free: number; suspect: string;
+    gpu_use?: CurrentGpuUse;
   };
 }
 
@@ -84,6 +90,17 @@ interface RunDetails {
 }
 interface RunReply extends Reply { stdout: string; stderr: string; has_script: boolean; run: RunDetails | null }
 interface ScriptReply extends Reply { script: string; truncated: boolean }
+interface OutputReply extends Reply { run: number; node: string; path: string; size: number; offset: number; base64: string }
+interface OutputPiece extends OutputReply { bytes: Uint8Array }
+/** A `run` of null is the latest, whichever that becomes. */
+interface OutputSource { job: number; run: number | null; isStderr: boolean }
+interface OutputTarget { job: number; run: number | null; hasStderr: boolean; hasEnded: boolean; isPast: boolean }
+interface OutputSink { write(bytes: Uint8Array): void; mark(text: string): void }
+
+interface ProviderReply { issuer?: string; client_id?: string; scope?: string }
+interface ProviderLogin { issuer: string; clientId: string; tokenUrl: string; revocationUrl?: string; refreshToken: string; renewMsec: number }
+interface Login { token: string; provider?: ProviderLogin }
+interface LoginAttempt { state: string; nonce: string; verifier: string; hash: string; sendsIssuer: boolean; provider: ProviderLogin }
 
 interface EventId { pos: number; time_usec: number; cycle: number | null }
 interface Obstacle {
@@ -145,6 +162,7 @@ interface WhatIfReply extends Reply {
 type Params = Record<string, string | number | null | undefined>;
 type Child = Node | string | number | null | undefined | false | Child[];
 type JobAction = "Cancel" | "Hold" | "Release";
+type NodeAction = "Drain" | "Resume";
 interface Column<T> { label: Child; cell: (row: T) => Child; kind?: "number" | "wide" | "text" }
 interface Period { from: number; to: number }
 

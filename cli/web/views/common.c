@@ -93,7 +93,7 @@ Mu__Query view_query_usage_without_jobs(struct web_request *r, struct view_perio
 }
 
 /* Takes 12, 12_3 and 12+1. */
-static int read_job_id(struct web_request *r, uint32_t *ret)
+int view_job_id(struct web_request *r, uint32_t *ret)
 {
 	struct cli_job_id id;
 	int64_t number = 0;
@@ -114,7 +114,7 @@ const Mu__JobRow *view_find_job(struct web_request *r, bool slim)
 	size_t count = 0;
 	uint32_t id = 0;
 
-	if (read_job_id(r, &id))
+	if (view_job_id(r, &id))
 		return NULL;
 	query.job = &id;
 	query.n_job = 1;

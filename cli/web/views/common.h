@@ -25,6 +25,8 @@ void view_query_active_jobs(struct web_request *r, Mu__Query *query);
 /* A usage query that counts no job, for its rows about the cluster and its reservations. */
 Mu__Query view_query_usage_without_jobs(struct web_request *r, struct view_period period);
 
+/* The job in the path, which may be a task or a component. */
+int view_job_id(struct web_request *r, uint32_t *ret);
 /* The latest record of the job in the path; NULL with r->err set. SLIM is as in a query. */
 const Mu__JobRow *view_find_job(struct web_request *r, bool slim);
 

@@ -99,6 +99,54 @@ static void write_changes(struct mu_json *j, struct changes changes, bool fold)
 	json_array_end(j);
 }
 
+/* Only the queue knows whether a job borrows. *RET is NULL unless job ID is running. */
+static int find_running(struct web_request *r, uint32_t id, const Mu__JobRow **ret)
+{
+	Mu__Query query = view_query(MU__WHAT__WHAT_JOBS);
+	Mu__JobRow **rows = NULL;
+	struct mu_err err = {0};
+	size_t count = 0;
+
+	query.job = &id;
+	query.n_job = 1;
+	query.has_slim = query.slim = query.has_with_quotas = query.with_quotas = true;
+	int code = cli_query_all(&r->cli, &query, &mu__job_row__descriptor, (void ***)&rows, &count, &err);
+
+	if (code && code != MU_EJOBID)
+		return mu_fail(&r->err, code, "%s", err.text);
+	*ret = NULL;
+	for (size_t i = 0; !code && i < count; i++)
+		if (rows[i]->id == id && rows[i]->state == JOB_RUNNING)
+			*ret = rows[i];
+	return 0;
+}
+
+/* Writes the earliest time at which something will end the running JOB, if there is one. */
+static void write_deadline(struct mu_json *j, const Mu__JobRow *job, int64_t now_usec)
+{
+	const struct {
+		const char *cause;
+		int64_t usec;
+	} ends[] = {
+	    {"time_limit", job->time_limit_sec > 0 ? cli_job_end_planned(job, now_usec) : 0},
+	    {"reservation", job->resv_end_usec},
+	    {job->reclaimed_for ? "reclaim" : "preemption", job->preempt_end_usec},
+	    {"reclaim",
+	     job->reclaim_usec ? job->reclaim_usec + job->reclaim_grace_sec * INT64_C(1000000) : 0},
+	};
+	size_t first = 0;
+
+	for (size_t i = 1; i < sizeof ends / sizeof *ends; i++)
+		if (ends[i].usec && (!ends[first].usec || ends[i].usec < ends[first].usec))
+			first = i;
+	if (!ends[first].usec)
+		return;
+	json_object(j, "deadline");
+	json_number(j, "usec", ends[first].usec);
+	json_text(j, "cause", ends[first].cause);
+	json_object_end(j);
+}
+
 int view_job(struct web_request *r)
 {
 	Mu__Query life = view_query(MU__WHAT__WHAT_MOMENTS);
@@ -114,12 +162,19 @@ int view_job(struct web_request *r)
 	life.job = &id;
 	life.n_job = 1;
 	life.has_slim = life.slim = 1;
-	if (read_changes(r, &life, &changes))
+	const Mu__JobRow *running = NULL;
+	if (read_changes(r, &life, &changes) || (job->state == JOB_RUNNING && find_running(r, id, &running)))
 		return r->err.code;
+	present.has_borrowing = running && running->has_borrowing;
+	present.borrowing = running && running->borrowing;
+	struct view_gpu_use use = view_gpu_use_of_jobs(r, &id, running && view_job_gpus(job) ? 1 : 0);
 	struct mu_json j = view_reply(r);
 	json_object(&j, "job");
 	view_job_summary(&j, &present, r->cli.now_usec);
+	view_gpu_use_json(&j, &use, id, NULL);
 	json_object_end(&j);
+	if (running)
+		write_deadline(&j, running, r->cli.now_usec);
 	json_text(&j, "qos", job->qos);
 	json_bool(&j, "imported", job->imported != NULL);
 	json_number(&j, "signal", cli_job_exit_signal(job));
@@ -146,8 +201,9 @@ int view_node(struct web_request *r)
 		return mu_fail(&r->err, MU_ENODENAME, "Node %.64s not found", name);
 	if (read_changes(r, &life, &changes))
 		return r->err.code;
+	struct view_gpu_use use = view_gpu_use_of_nodes(r, nodes, 1);
 	struct mu_json j = view_reply(r);
-	view_node_json(&j, "node", nodes[0]);
+	view_node_json(&j, "node", nodes[0], &use);
 	write_changes(&j, changes, web_query_flag(r, "fold"));
 	return 0;
 }

@@ -2,6 +2,7 @@
 #include "cli/web/views/nodes.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "cli/client/ask.h"
 #include "cli/format/column.h"
@@ -45,7 +46,8 @@ static uint64_t free_gpus(const Mu__NodeRow *node)
 	return count > shared ? count - shared : 0;
 }
 
-void view_node_json(struct mu_json *j, const char *name, const Mu__NodeRow *node)
+void view_node_json(struct mu_json *j, const char *name, const Mu__NodeRow *node,
+		    const struct view_gpu_use *use)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf gres = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf gres_used = {0};
@@ -67,6 +69,7 @@ void view_node_json(struct mu_json *j, const char *name, const Mu__NodeRow *node
 	json_text(j, "gres_used", (const char *)gres_used.data);
 	json_unsigned(j, "gpus", chart_node_gpus(node));
 	json_unsigned(j, "gpus_free", free_gpus(node));
+	view_gpu_use_json(j, use, 0, node->name);
 	json_object_end(j);
 }
 
@@ -154,13 +157,14 @@ int view_nodes(struct web_request *r)
 		    (!state_count || has_any_state(nodes[i], states, state_count)))
 			nodes[total++] = nodes[i];
 	size_t first = (size_t)offset < total ? (size_t)offset : 0;
+	struct view_gpu_use use = view_gpu_use_of_nodes(r, nodes + first, MIN(total - first, PAGE_NODES));
 	struct mu_json j = view_reply(r);
 	json_unsigned(&j, "total", total);
 	json_unsigned(&j, "offset", first);
 	view_json_elements(&j, "partitions", &partitions);
 	json_array(&j, "nodes");
 	for (size_t i = first; i < total && i < first + PAGE_NODES; i++)
-		view_node_json(&j, NULL, nodes[i]);
+		view_node_json(&j, NULL, nodes[i], &use);
 	json_array_end(&j);
 	return 0;
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #include "cli/args/filter.h"
 #include "cli/client/ask.h"
@@ -11,6 +12,7 @@
 #include "cli/format/array.h"
 #include "cli/format/column.h"
 #include "cli/web/views/common.h"
+#include "cli/web/views/gpu_use.h"
 #include "cli/web/views/job_json.h"
 #include "proto/base/map.h"
 #include "proto/schema/pb.h"
@@ -153,6 +155,7 @@ static int make_query(struct web_request *r, Mu__Query *query)
 	query->user = view_list(r, "user", &query->n_user);
 	query->account = view_list(r, "account", &query->n_account);
 	query->partition = view_list(r, "partition", &query->n_partition);
+	query->node = view_list(r, "node", &query->n_node);
 	query->has_slim = query->slim = query->has_skip_hidden = 1;
 	query->skip_hidden = !query->n_partition;
 	query->has_with_quotas = query->with_quotas = 1;
@@ -180,16 +183,34 @@ static void write_reasons(struct mu_json *j, const struct mu_map *reasons)
 	json_array_end(j);
 }
 
+static struct view_gpu_use find_gpu_use(struct queue *q, const struct entry *entries, size_t count)
+{
+	uint32_t ids[LIMIT_MAX] = {0};
+	size_t asked = 0;
+
+	for (size_t i = 0; i < count && !q->ended; i++) {
+		const Mu__JobRow *job = unpack_job(q, entries[i].row);
+
+		if (job->state == JOB_RUNNING && view_job_gpus(job))
+			ids[asked++] = job->id;
+	}
+	return view_gpu_use_of_jobs(q->request, ids, asked);
+}
+
 static void write_page(struct queue *q, size_t offset, size_t limit)
 {
 	struct entry *entries = (struct entry *)q->entries.data;
 	size_t count = q->entries.len / sizeof *entries;
-	struct mu_json j = view_reply(q->request);
 
 	if (count)
 		qsort(entries, count, sizeof *entries, compare_entries);
 	if (offset >= count) /* the queue has shrunk: show its last page */
 		offset = count ? (count - 1) / limit * limit : 0;
+	struct view_gpu_use use = {0};
+
+	if (count)
+		use = find_gpu_use(q, entries + offset, MIN(count - offset, limit));
+	struct mu_json j = view_reply(q->request);
 	json_unsigned(&j, "total", count);
 	json_unsigned(&j, "offset", offset);
 	json_unsigned(&j, "running", q->running);
@@ -199,6 +220,7 @@ static void write_page(struct queue *q, size_t offset, size_t limit)
 	for (size_t i = offset; i < count && i < offset + limit; i++) {
 		json_object(&j, NULL);
 		view_job_summary(&j, unpack_job(q, entries[i].row), q->request->cli.now_usec);
+		view_gpu_use_json(&j, &use, entries[i].id, NULL);
 		json_object_end(&j);
 	}
 	json_array_end(&j);

@@ -7,6 +7,7 @@
 #include "cli/web/views/faults.h"
 #include "cli/web/views/history.h"
 #include "cli/web/views/nodes.h"
+#include "cli/web/views/output.h"
 #include "cli/web/views/plan.h"
 #include "cli/web/views/queue.h"
 #include "cli/web/views/quotas.h"
@@ -27,6 +28,7 @@ static const struct web_param queue_params[] = {
     {"user", WEB_TEXT, NULL, "User names"},
     {"account", WEB_TEXT, NULL, "Account names"},
     {"partition", WEB_TEXT, NULL, "Partition names"},
+    {"node", WEB_TEXT, NULL, "Node names"},
     {"state", WEB_TEXT, NULL, "Job states, or all; by default those that squeue lists"},
     {"reason", WEB_TEXT, NULL, "Only jobs that are pending for this reason"},
     {"search", WEB_TEXT, NULL, "A job ID, or part of a job name"},
@@ -46,6 +48,13 @@ static const struct web_param ended_params[] = {
 
 static const struct web_param run_params[] = {
     {"run", WEB_TEXT, NULL, "The number of the run, from 1; by default the latest"},
+    {0},
+};
+
+static const struct web_param output_params[] = {
+    {"run", WEB_TEXT, NULL, "The number of the run, from 1; by default the latest"},
+    {"stderr", WEB_FLAG, NULL, "Read the file of standard error"},
+    {"offset", WEB_TEXT, NULL, "The first byte, by default 0; a negative one counts from the end"},
     {0},
 };
 
@@ -133,6 +142,9 @@ const struct web_route web_view_routes[] = {
      .handle = view_run},
     {"GET", "/muster/v1/script/{job_id}", "muster_v1_get_script", "A job's batch script, up to 256 KiB",
      .reply_schema = "view_script_reply", .flags = WEB_AT, .missing = MU_EJOBID, .handle = view_script},
+    {"GET", "/muster/v1/output/{job_id}", "muster_v1_get_output",
+     "Up to 128 KiB of a job's output, for its owner", .reply_schema = "view_output_reply",
+     .params = output_params, .missing = MU_EJOBID, .handle = view_output},
     {"GET", "/muster/v1/nodes", "muster_v1_get_nodes", "One page of the nodes",
      .reply_schema = "view_nodes_reply", .params = nodes_params, .flags = WEB_AT, .handle = view_nodes},
     {"GET", "/muster/v1/node/{node_name}", "muster_v1_get_node", "A node and its changes of state",

@@ -82,6 +82,30 @@ void run_gpus_sample(struct agent *a, const struct gpu_reading *by_unit)
 			sample_run(a, t, by_unit);
 }
 
+static void describe_run(const struct agent_attempt *t, Mu__NodeBeat *beat)
+{
+	const Mu__GpuMeter *m = t->record->gpu_meter;
+
+	for (size_t i = 0; i < m->usage->n_gpu; i++) {
+		for (size_t k = 0; k < beat->n_gpu; k++) {
+			Mu__GpuUse *use = beat->gpu[k];
+
+			if (use->index != m->usage->gpu[i]->index)
+				continue;
+			use->has_job = use->has_idle_sec = true;
+			use->job = t->order->job;
+			use->idle_sec = i < m->n_gpu_idle_for_sec ? m->gpu_idle_for_sec[i] : 0;
+		}
+	}
+}
+
+void run_gpus_describe(const struct agent *a, Mu__NodeBeat *beat)
+{
+	for (const struct agent_attempt *t = a->attempt; t; t = t->next)
+		if (t->phase == EXE_RUNNING && !t->order->suspended && t->record->gpu_meter)
+			describe_run(t, beat);
+}
+
 /* USAGE may be NULL: a node without GPUs also reports the signs of a hang. */
 static Mu__NodeGpuUsage *with_signs(const struct agent_attempt *t, Mu__NodeGpuUsage *usage,
 				    struct mu_arena *arena)

@@ -10,6 +10,8 @@
 Mu__GpuMeter *run_gpus_meter(struct agent_attempt *t);
 /* Takes a sample. BY_UNIT has an element for each unit of the inventory. */
 void run_gpus_sample(struct agent *a, const struct gpu_reading *by_unit);
+/* Adds to the samples in BEAT which job holds each GPU, and for how long it has left it idle. */
+void run_gpus_describe(const struct agent *a, Mu__NodeBeat *beat);
 /* T's figures, from ARENA; NULL if nothing was sampled. */
 Mu__NodeGpuUsage *run_gpus_usage(const struct agent_attempt *t, struct mu_arena *arena);
 /* Appends what is due to REPORT->steps, at most one element for each run. */

@@ -393,6 +393,10 @@ static void on_request(void *arg, struct wire_call *call, const struct wire_peer
 		ctl_req_fail(c, req, err.code, err.text);
 		return;
 	}
+	if (req->who.is_login_link && !ctl_token_link_allows(req->request)) {
+		ctl_req_fail(c, req, MU_EAUTH, "the token is that of a login link; open the link in a browser");
+		return;
+	}
 	struct waiting *w = mu_arena_alloc(&req->arena, sizeof *w);
 	*w = (struct waiting){c, req};
 	if (req->who.token_user || req->who.as_user)

@@ -16,13 +16,16 @@
 #include "log/ctld/rpc/job_owner.h"
 #include "log/ctld/rpc/enroll.h"
 #include "log/ctld/rpc/gauges.h"
+#include "log/ctld/rpc/gpu_use.h"
 #include "log/ctld/rpc/join.h"
 #include "log/ctld/rpc/log_quota.h"
 #include "log/ctld/rpc/member.h"
 #include "log/ctld/rpc/node_identity.h"
+#include "log/ctld/rpc/output.h"
 #include "log/ctld/rpc/poll.h"
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/rpc/resolve.h"
+#include "log/ctld/rpc/token.h"
 #include "log/ctld/rpc/wait.h"
 #include "log/ctld/runtime/denied.h"
 #include "log/ctld/runtime/generation.h"
@@ -769,6 +772,9 @@ static void lead(struct ctl *c, struct ctl_req *req)
 	case MU__REQUEST__ASK_REPORT:
 		lead_report(c, req, &event);
 		return;
+	case MU__REQUEST__ASK_LOGIN:
+		ctl_token_login(c, req);
+		return;
 	case MU__REQUEST__ASK_MEMBER:
 		ctl_member(c, req);
 		return;
@@ -831,6 +837,15 @@ void ctl_req_dispatch(struct ctl *c, struct ctl_req *req)
 		return;
 	case MU__REQUEST__ASK_DIGEST:
 		ctl_digest_ask(c, req);
+		return;
+	case MU__REQUEST__ASK_OUTPUT:
+		ctl_output_ask(c, req);
+		return;
+	case MU__REQUEST__ASK_GPU_USE: /* Lists must not wait for an election because of it. */
+		if (c->role != LOG_LEADER && c->leader && !req->peer && !req->maybe_in_log)
+			forward(c, req);
+		else
+			ctl_gpu_use(c, req);
 		return;
 	case MU__REQUEST__ASK_DIAG:
 		ctl_diag_ask(c, req);

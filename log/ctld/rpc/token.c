@@ -14,7 +14,7 @@
 #include "proto/base/credential.h"
 #include "proto/value/units.h"
 
-enum { DEFAULT_SEC = 1800, MAX_SEC = 365 * 86400 };
+enum { DEFAULT_SEC = 1800, LOGIN_DEFAULT_SEC = 12 * 3600, LINK_SEC = 120, MAX_SEC = 365 * 86400 };
 
 /* ---- issuing ---- */
 
@@ -50,8 +50,8 @@ static int check_right(struct ctl *c, struct ctl_req *req, uint32_t uid, struct 
 }
 
 /* slurm.conf(5): max_token_lifespan does not apply to SlurmUser. It also shortens the default. */
-static int choose_lifespan(struct ctl *c, struct ctl_req *req, int64_t asked_sec, int64_t *ret_sec,
-			   struct mu_err *err)
+static int choose_lifespan(struct ctl *c, struct ctl_req *req, int64_t asked_sec, int64_t default_sec,
+			   int64_t *ret_sec, struct mu_err *err)
 {
 	const char *text =
 	    req->author->operator_ ? NULL : parameter(c, req, MU_WORD_AuthAltParameters_max_token_lifespan);
@@ -67,7 +67,7 @@ static int choose_lifespan(struct ctl *c, struct ctl_req *req, int64_t asked_sec
 			       "A lifespan of %lld s exceeds this cluster's max_token_lifespan; use "
 			       "lifespan=%lld or less",
 			       (long long)asked_sec, (long long)max_sec);
-	*ret_sec = asked_sec ? asked_sec : MIN(DEFAULT_SEC, max_sec);
+	*ret_sec = asked_sec ? asked_sec : MIN(default_sec, max_sec);
 	return 0;
 }
 
@@ -82,6 +82,21 @@ static int find_name(struct ctl_req *req, uint32_t uid, const char **ret, struct
 	return code && code != MU_EUSER ? MU_ENOTREADY : code;
 }
 
+/* If it returns false, it has refused and freed REQ. */
+static bool spend_quota(struct ctl *c, struct ctl_req *req)
+{
+	if (req->author->operator_)
+		return true;
+	uint64_t owner = ctl_quota_owner(req->author->uid, false);
+
+	if (ctl_quota_wait_msec(CTL_QUOTA_TOKENS, owner, ctl_mono_msec())) {
+		ctl_req_over_quota(c, req, CTL_QUOTA_TOKENS, owner);
+		return false;
+	}
+	ctl_quota_spend(CTL_QUOTA_TOKENS, owner, 1, ctl_mono_msec());
+	return true;
+}
+
 static void issue(struct ctl *c, struct ctl_req *req, const char *arg, ctl_audit_fn *audit)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf token = {0};
@@ -93,7 +108,7 @@ static void issue(struct ctl *c, struct ctl_req *req, const char *arg, ctl_audit
 	claims.uid = *end == ' ' ? (uint32_t)strtoul(end + 1, &end, 10) : req->author->uid;
 	int code = check_right(c, req, claims.uid, &err);
 	if (!code)
-		code = choose_lifespan(c, req, *end ? -1 : sec, &sec, &err);
+		code = choose_lifespan(c, req, *end ? -1 : sec, DEFAULT_SEC, &sec, &err);
 	if (!code)
 		code = find_name(req, claims.uid, &claims.user, &err);
 	if (c->keys.tokens && claims.uid != req->author->uid && code != MU_ENOTREADY)
@@ -102,15 +117,8 @@ static void issue(struct ctl *c, struct ctl_req *req, const char *arg, ctl_audit
 		ctl_req_fail(c, req, code, err.text);
 		return;
 	}
-	if (!req->author->operator_) {
-		uint64_t owner = ctl_quota_owner(req->author->uid, false);
-
-		if (ctl_quota_wait_msec(CTL_QUOTA_TOKENS, owner, ctl_mono_msec())) {
-			ctl_req_over_quota(c, req, CTL_QUOTA_TOKENS, owner);
-			return;
-		}
-		ctl_quota_spend(CTL_QUOTA_TOKENS, owner, 1, ctl_mono_msec());
-	}
+	if (!spend_quota(c, req))
+		return;
 	claims.expires_sec = claims.issued_sec + sec;
 	auth_jwt_issue(ctl_tokens_keys(), c->keys.cluster_secret, &claims, &token);
 	diag_info("Issued a token for uid %u with a lifespan of %lld s, requested by %s.", claims.uid,
@@ -139,6 +147,100 @@ void ctl_token_answer(struct ctl *c, struct ctl_req *req, ctl_audit_fn *audit)
 				     !!author->operator_, author->user);
 	reply.caller = req->author;
 	ctl_req_answer(c, req, &reply);
+}
+
+/* ---- login links ---- */
+
+enum { LINKS_MAX = 4096, USER_LINKS_MAX = 8 };
+
+/* Those that have not been used. A free entry has expired. */
+static struct link {
+	struct mu_hash token;
+	uint32_t uid;
+	int64_t expires_msec, lifespan_sec;
+} links[LINKS_MAX];
+static int64_t last_link_serial;
+
+/* A free entry, unless UID has its share or all are taken: then the one that expires first. */
+static struct link *place_for_link(uint32_t uid)
+{
+	struct link *oldest = &links[0], *oldest_own = NULL;
+	int64_t now_msec = ctl_mono_msec();
+	unsigned own = 0;
+
+	for (struct link *link = links; link < links + LINKS_MAX; link++) {
+		if (link->expires_msec < oldest->expires_msec)
+			oldest = link;
+		if (link->uid != uid || link->expires_msec <= now_msec)
+			continue;
+		own++;
+		if (!oldest_own || link->expires_msec < oldest_own->expires_msec)
+			oldest_own = link;
+	}
+	return own < USER_LINKS_MAX ? oldest : oldest_own;
+}
+
+static void issue_link(struct ctl *c, struct ctl_req *req, struct auth_jwt_claims claims)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf token = {0};
+	struct link link = {.uid = claims.uid, .expires_msec = ctl_mono_msec() + (int64_t)LINK_SEC * 1000};
+	struct mu_err err = {0};
+
+	if (check_right(c, req, claims.uid, &err) ||
+	    choose_lifespan(c, req, req->request->login->lifespan_sec, LOGIN_DEFAULT_SEC, &link.lifespan_sec,
+			    &err)) {
+		ctl_req_fail(c, req, err.code, err.text);
+		return;
+	}
+	if (!spend_quota(c, req))
+		return;
+	claims.link_serial = last_link_serial = MAX(last_link_serial + 1, ctl_now_usec(c));
+	claims.expires_sec = claims.issued_sec + LINK_SEC;
+	auth_jwt_issue(ctl_tokens_keys(), c->keys.cluster_secret, &claims, &token);
+	mu_hash_bytes(token.data, token.len, &link.token);
+	*place_for_link(link.uid) = link;
+	ctl_req_fail(c, req, 0, (const char *)token.data);
+}
+
+static void redeem_link(struct ctl *c, struct ctl_req *req, struct auth_jwt_claims claims)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf token = {0};
+	const char *text = req->request->login->link_token;
+	struct link *link = links;
+	struct mu_hash hash;
+
+	mu_hash_bytes(text, strlen(text), &hash);
+	while (link < links + LINKS_MAX && memcmp(&link->token, &hash, sizeof hash) != 0)
+		link++;
+	if (link == links + LINKS_MAX || link->expires_msec <= ctl_mono_msec() || link->uid != claims.uid) {
+		ctl_req_fail(c, req, MU_EAUTH,
+			     "This login link has been used or has expired; run muster web for a new one");
+		return;
+	}
+	claims.expires_sec = claims.issued_sec + link->lifespan_sec;
+	auth_jwt_issue(ctl_tokens_keys(), c->keys.cluster_secret, &claims, &token);
+	diag_info("Issued a token for uid %u with a lifespan of %lld s, for a login link.", claims.uid,
+		  (long long)link->lifespan_sec);
+	*link = (struct link){0};
+	ctl_req_fail(c, req, 0, (const char *)token.data);
+}
+
+void ctl_token_login(struct ctl *c, struct ctl_req *req)
+{
+	struct auth_jwt_claims claims = {
+	    .uid = req->author->uid, .user = req->author->user, .issued_sec = ctl_now_usec(c) / 1000000};
+
+	if (req->request->login->link_token)
+		redeem_link(c, req, claims);
+	else
+		issue_link(c, req, claims);
+}
+
+bool ctl_token_link_allows(const Mu__Request *request)
+{
+	if (request->ask_case == MU__REQUEST__ASK_CONTROL)
+		return request->control->verb && strcmp(request->control->verb, "whoami") == 0;
+	return request->ask_case == MU__REQUEST__ASK_LOGIN;
 }
 
 /* ---- the user of a request ---- */

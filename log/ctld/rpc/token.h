@@ -16,6 +16,13 @@ typedef void ctl_audit_fn(struct ctl *c, struct ctl_req *req, bool denied);
  * AUDIT is called for a token for another user. */
 void ctl_token_answer(struct ctl *c, struct ctl_req *req, ctl_audit_fn *audit);
 
+/* Answers a LoginAsk, on the leader's core thread. A link works once and only briefly. Only this controller
+ * knows it, so it also stops working when another one takes the lead. */
+void ctl_token_login(struct ctl *c, struct ctl_req *req);
+
+/* Whether the token of a login link is good for REQUEST. Any thread. */
+bool ctl_token_link_allows(const Mu__Request *request);
+
 /* Turns the user names of a request with a token into req->who.uid, and calls NEXT with ARG, perhaps on the user
  * cache's thread. Otherwise it refuses the request. Does not block. */
 void ctl_token_identify(struct ctl *c, struct ctl_req *req, void (*next)(void *arg), void *arg);

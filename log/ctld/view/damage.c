@@ -112,6 +112,7 @@ bool ctl_history_is_needed(const Mu__Request *request)
 		return !request->log->wait_only;
 	case MU__REQUEST__ASK_RECEIPT:
 	case MU__REQUEST__ASK_RESTORE:
+	case MU__REQUEST__ASK_OUTPUT:
 	case MU__REQUEST__ASK_ANALYSIS:
 		return true;
 	default:

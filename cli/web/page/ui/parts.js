@@ -19,6 +19,8 @@ export function badge(state) {
   return h("span", { class: `badge ${tone ? tone[1] : ""}` }, state);
 }
 
+export const borrowingNote = () => h("span", { class: "muted", title: "Its account is above its quota, so it can be reclaimed" }, " borrowing");
+
 /**
  * One line of limited width, with the whole text as its tooltip.
  * @param {string} text

@@ -27,7 +27,7 @@ const VIEWS = new Map(Object.entries({
 
 /** @param {string} name @param {string} argument @returns {View} */
 export function openView(name, argument) {
-  const create = VIEWS.get(name);
+  const create = VIEWS.get(name || "jobs");
   if (!mayOpen(name)) return { title: "For operators", element: errorState(new ApiError(403, "This view is for operators."), false), load: async () => {} };
   if (create) return create(argument);
   return { title: "No such page", element: h("div", { class: "card" }, emptyState("No such page", "Choose a view above.")), load: async () => {} };

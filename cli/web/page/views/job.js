@@ -2,14 +2,44 @@
 
 import { get } from "../api.js";
 import { SECOND, dateTime, duration, exitStatus, memory, plural } from "../format.js";
-import { mayReadScript } from "../rights.js";
+import { OutputPanel } from "../output/panel.js";
+import { mayReadScript, me } from "../rights.js";
 import { actionButtons } from "../ui/actions.js";
 import { stateChangesCard } from "../ui/changes.js";
 import { h, update } from "../ui/dom.js";
+import { gpuUse } from "../ui/gpu_use.js";
 import { entryLink, nodesLink } from "../ui/links.js";
 import { badge, card, facts, heading } from "../ui/parts.js";
 import { gpuCard, runsCard, stepsCard } from "./job_runs.js";
 import { obstaclesCard, stoppedNotice, waitCard } from "./job_wait.js";
+
+/** A slow explanation is asked for less often, so that it keeps a controller busy a fifth of the time at most. */
+const IDLE_FACTOR = 4;
+
+const DEADLINE_CAUSES = {
+  time_limit: "at its time limit", reservation: "with its reservation", preemption: "because it is preempted",
+  reclaim: "because what it has borrowed is reclaimed",
+};
+
+/** @param {JobReply} reply */
+function endsBy({ deadline, meta }) {
+  if (!deadline) return null;
+  const left = deadline.usec - meta.as_of.now_usec;
+  return [dateTime(deadline.usec), h("div", { class: "muted" }, left > 0 && `in ${duration(left)}, `, DEADLINE_CAUSES[deadline.cause])];
+}
+
+/** @param {JobReply} reply */
+function notices({ job, deadline }) {
+  const isLeaving = deadline && (deadline.cause === "reclaim" || deadline.cause === "preemption");
+  const use = job.gpu_use;
+  return [
+    deadline && isLeaving && h("p", { id: "leaving", class: "notice bad" }, `It must end by ${dateTime(deadline.usec)}, ${DEADLINE_CAUSES[deadline.cause]}.`),
+    job.borrowing && !isLeaving && h("p", { id: "borrowing", class: "notice warn" },
+      "It is borrowing, so it can be ended early for a job that is within its own account's quota."),
+    use && use.idle > 0 && h("p", { id: "idle", class: "notice warn" },
+      `${use.idle} of its ${plural(job.gpus, "GPU")} ${use.idle === 1 ? "has" : "have"} been idle for ${duration(use.idle_sec * SECOND)}.`),
+  ];
+}
 
 /** @param {WhyReply} why */
 function decision({ started_by: event, job }) {
@@ -48,7 +78,9 @@ function summaryCard(reply, why) {
     ["Planned start", why && why.expected_start_usec && dateTime(why.expected_start_usec)],
     ["Planned nodes", why && why.expected_nodes && nodesLink(why.expected_nodes)],
     ["Started", job.start_usec && dateTime(job.start_usec)],
-    ["Started by", why ? decision(why) : "Slurm; the record is imported"],
+    ["Ends by", endsBy(reply)],
+    ["GPU use", job.gpu_use && gpuUse(job.gpu_use)],
+    ["Started by", reply.imported ? "Slurm; the record is imported" : why && decision(why)],
     ["Nodes", job.nodes && nodesLink(job.nodes)],
     ["Ran", wasRequeued ? allRuns(why) : job.start_usec && duration(job.elapsed_sec * SECOND)],
     ["Lost work", why && lostWork(why)],
@@ -59,7 +91,7 @@ function summaryCard(reply, why) {
 }
 
 /** @param {RunReply} files @param {ScriptReply | Error | null} source */
-const filesCard = ({ stdout, stderr }, source) => (stdout || source) && h("div", { id: "files" }, card(source ? "Output and script" : "Output",
+const filesCard = ({ stdout, stderr }, source) => (stdout || source) && h("div", { id: "files" }, card(source ? "Files and script" : "Files",
   facts([["Standard output", stdout], ["Standard error", stderr !== stdout && stderr]]),
   source instanceof Error ? h("p", { class: "muted" }, `The script is not available: ${source.message}`) : source && [
     h("pre", { class: "script", tabindex: 0 }, source.script),
@@ -67,45 +99,109 @@ const filesCard = ({ stdout, stderr }, source) => (stdout || source) && h("div",
   ]));
 
 /**
- * A job that was imported from Slurm has no explanation, and is the same at every moment.
- * @param {string} id @param {string | null} at @returns {Promise<{reply: JobReply, why: WhyReply | null}>}
+ * A job that was imported from Slurm is the same at every moment.
+ * @param {string} id @param {string | null} at @returns {Promise<JobReply>}
  */
-async function loadJob(id, at) {
-  /** @type {WhyReply | Error} */
-  const why = await get(`why/${encodeURIComponent(id)}`, { at }).catch((error) => error);
-  if (!(why instanceof Error)) return { reply: await get(`job/${why.job.job_id}`, { at, fold: "true" }), why };
+const loadJob = (id, at) => get(`job/${encodeURIComponent(id)}`, { at, fold: "true" }).catch(async (error) => {
   /** @type {JobReply | null} */
-  const reply = await get(`job/${encodeURIComponent(id)}`).catch(() => null);
-  if (reply && reply.imported) return { reply, why: null };
-  throw why;
+  const reply = at && !error.isTransient ? await get(`job/${encodeURIComponent(id)}`).catch(() => null) : null;
+  return reply && reply.imported ? reply : Promise.reject(error);
+});
+
+/**
+ * Falls back to the latest run.
+ * @param {JobReply} reply @param {string | null} at @param {number | null} run @returns {Promise<RunReply>}
+ */
+const loadRun = (reply, at, run) => get(`run/${reply.job.job_id}`, { at: reply.imported ? null : at, run })
+  .catch((error) => (run && !error.isTransient ? loadRun(reply, at, null) : Promise.reject(error)));
+
+/** Loads `why` beside the rest of the page, which does not wait for it. */
+class Explanation {
+  /** @param {string} id @param {() => void} redraw */
+  constructor(id, redraw) {
+    this.id = id;
+    this.redraw = redraw;
+    /** @type {string | null} */
+    this.at = null;
+    /** @type {WhyReply | null} */
+    this.reply = null;
+    /** @type {Error | null} */
+    this.error = null;
+    this.isLoading = false;
+    this.nextMsec = 0;
+  }
+
+  /** @param {string | null} at */
+  async refresh(at) {
+    if (at !== this.at) Object.assign(this, { at, reply: null, error: null, nextMsec: 0 });
+    const began = performance.now();
+    if (this.isLoading || began < this.nextMsec) return;
+    this.isLoading = true;
+    const result = await get(`why/${encodeURIComponent(this.id)}`, { at }).catch((error) => error);
+    this.isLoading = false;
+    if (at !== this.at) {
+      this.refresh(this.at);
+      return;
+    }
+    this.nextMsec = performance.now() + IDLE_FACTOR * (performance.now() - began);
+    this.error = result instanceof Error ? result : null;
+    if (!this.error) this.reply = result;
+    this.redraw();
+  }
+
+  /** @param {Job} job */
+  placeholder(job) {
+    if (this.error) return h("p", { class: "notice warn" }, `The explanation is not available: ${this.error.message}`);
+    return !this.reply && job.waiting && card("Why it does not start", h("p", { class: "muted" }, "Asking the scheduler…"));
+  }
+}
+
+/** @param {Job} job @param {RunReply} details @param {number | null} run @param {boolean} isPast @returns {OutputTarget | null} */
+function outputTarget(job, { stdout, stderr, run: shown }, run, isPast) {
+  if (job.user !== me.user || !stdout || !shown) return null;
+  const hasEnded = job.end_usec !== null && job.state !== "COMPLETING";
+  return { job: job.job_id, run: isPast || run === shown.number ? shown.number : null, hasStderr: stderr !== stdout, hasEnded, isPast };
 }
 
 /** @param {string} id as the commands take it, such as 12 or 12_3 @returns {View} */
 export function jobView(id) {
-  const element = h("div", { class: "view" }, heading(`Job ${id}`));
+  const above = h("div", { class: "view" }, heading(`Job ${id}`));
+  const below = h("div", { class: "view" });
+  const output = new OutputPanel();
   /** @type {Map<string, ScriptReply | Error>} A script never changes, so it is loaded once. */
   const scripts = new Map();
+  let draw = () => {};
+  const explanation = new Explanation(id, () => draw());
   return {
     title: `Job ${id}`,
-    element,
+    element: h("div", { class: "view" }, above, output.element, below),
     async load({ at, usec }, params) {
-      const { reply, why } = await loadJob(id, at);
+      const run = Number(params.get("run")) || null;
+      const reply = await loadJob(id, at);
       const { job } = reply;
-      const chosen = Number(params.get("run"));
-      /** @type {RunReply} */
-      const details = await get(`run/${job.job_id}`, { at: why && at, run: why && why.runs.some(({ run }) => run === chosen) ? chosen : null });
+      if (!reply.imported) explanation.refresh(at);
+      const details = await loadRun(reply, at, run);
       const key = `${job.job_id} ${job.submit_usec}`;
       if (details.has_script && mayReadScript(job) && !scripts.has(key)) {
         scripts.set(key, await get(`script/${job.job_id}`, { at }).catch((error) => (error.isTransient ? Promise.reject(error) : error)));
       }
-      update(element,
-        h("div", { class: "title-row" },
-          heading([`Job ${job.id} `, h("span", { id: "job-name", class: "light" }, job.name), " ", badge(job.state)]), actionButtons(job)),
-        why && [stoppedNotice(why), runsCard(why, details.run), obstaclesCard(why)],
-        summaryCard(reply, why),
-        details.run && [gpuCard(details.run, params), stepsCard(details.run, usec)],
-        filesCard(details, scripts.get(key) || null),
-        why && [waitCard(why), stateChangesCard(reply, job.job_id)]);
+      draw = () => {
+        const why = explanation.reply;
+        update(above,
+          h("div", { class: "title-row" },
+            heading([`Job ${job.id} `, h("span", { id: "job-name", class: "light" }, job.name), " ", badge(job.state)]), actionButtons(job)),
+          notices(reply),
+          !reply.imported && explanation.placeholder(job),
+          why && [stoppedNotice(why), runsCard(why, details.run), job.waiting && obstaclesCard(why)],
+          summaryCard(reply, why));
+        update(below,
+          details.run && [gpuCard(details.run, params), stepsCard(details.run, usec)],
+          filesCard(details, scripts.get(key) || null),
+          why && waitCard(why),
+          !reply.imported && stateChangesCard(reply, job.job_id));
+      };
+      draw();
+      output.show(reply.imported ? null : outputTarget(job, details, run, at !== null));
     },
   };
 }

@@ -35,7 +35,7 @@ const gpuChart = ({ node, index, series, interval_sec: width }, seconds) => svg(
 export function gpuCard({ number, gpus, elapsed_sec: elapsed }, params) {
   const wanted = Number(params.get("offset"));
   const offset = wanted in gpus ? wanted : 0;
-  const axis = h("div", { class: "ends" }, h("span", {}, "Start"), h("span", {}, duration(elapsed * SECOND)));
+  const axis = h("div", { class: "ends" }, h("span", {}, "Start"), h("span", { hidden: true }, " to "), h("span", {}, duration(elapsed * SECOND)));
   return gpus.length > 0 && h("div", { id: "gpus" }, card(`GPU use in run ${number}`,
     legend([[swatch("series-1"), "Utilization, 0 to 100%"], [swatch("series-other", "hatched"), "Not measured, or not yet reported"]]),
     table([

@@ -6,19 +6,24 @@ import { me } from "../rights.js";
 import { actionButtons } from "../ui/actions.js";
 import { h, update } from "../ui/dom.js";
 import { createFilters, periodField, selectedPeriod } from "../ui/filters.js";
+import { gpuUseColumn } from "../ui/gpu_use.js";
 import { jobLink, nodesLink } from "../ui/links.js";
-import { badge, card, clipped, emptyState, heading, pager, table } from "../ui/parts.js";
+import { badge, borrowingNote, card, clipped, emptyState, heading, pager, table } from "../ui/parts.js";
 
 const ACTIVE_PAGE_SIZE = 25;
 const ENDED_PAGE_SIZE = 100;
+
+/** @param {Job} job */
+const restartsNote = (job) => job.restarts > 0 && h("span", { class: "muted" }, ` ${plural(job.restarts, "restart")}`);
 
 /** @param {Job[]} jobs @param {Column<Job>} last */
 const jobTable = (jobs, last) => table([
   { label: "Job", cell: (job) => jobLink(job.job_id, job.id) },
   { label: "Name", cell: (job) => clipped(job.name) },
-  { label: "State", cell: (job) => [badge(job.state), job.restarts > 0 && h("span", { class: "muted" }, ` ${plural(job.restarts, "restart")}`)] },
+  { label: "State", cell: (job) => [badge(job.state), job.borrowing && borrowingNote(), restartsNote(job)] },
   { label: "Nodes or reason", cell: (job) => (job.nodes ? nodesLink(job.nodes) : job.reason || NONE), kind: "text" },
   { label: "GPUs", cell: (job) => (job.gpus ? count(job.gpus) : NONE), kind: "number" },
+  ...gpuUseColumn(jobs),
   { label: "Ran", cell: (job) => (job.start_usec ? duration(job.elapsed_sec * SECOND) : NONE), kind: "number" },
   { label: "Submitted", cell: (job) => dateTime(job.submit_usec) },
   last,

@@ -3,8 +3,10 @@
 import { linkTo } from "../address.js";
 import { getIfAllowed } from "../api.js";
 import { MINUTE, NONE, SECOND, count, dateTime, duration, memory } from "../format.js";
+import { nodeButtons } from "../ui/actions.js";
 import { h, update } from "../ui/dom.js";
 import { createFilters } from "../ui/filters.js";
+import { gpuUseColumn } from "../ui/gpu_use.js";
 import { nodesLink } from "../ui/links.js";
 import { badge, card, emptyState, heading, pager, table } from "../ui/parts.js";
 import { limitsCard, loadLimits } from "./limits.js";
@@ -55,11 +57,13 @@ export const nodeTable = (nodes) => table([
   { label: "Node", cell: (node) => nodesLink(node.name) },
   { label: "State", cell: (node) => badge(node.state) },
   { label: "Free GPUs", cell: freeGpus, kind: "number" },
+  ...gpuUseColumn(nodes),
   { label: "Reason", cell: (node) => node.reason || (node.suspect && `suspect: ${node.suspect}`) || NONE, kind: "text" },
   { label: "CPUs allocated", cell: (node) => `${count(node.cpus_allocated)} of ${count(node.cpus)}`, kind: "number" },
   { label: "Memory allocated", cell: (node) => `${memory(node.memory_allocated_mib)} of ${memory(node.memory_mib)}`, kind: "number" },
   { label: "Devices", cell: (node) => node.gres || NONE },
   { label: "Devices allocated", cell: (node) => (node.gres ? node.gres_used : NONE) },
+  { label: "", cell: nodeButtons },
 ], nodes);
 
 /** @returns {View} */

@@ -5,8 +5,9 @@ import { get } from "../api.js";
 import { NONE, SECOND, count, dateTime, duration } from "../format.js";
 import { h, update } from "../ui/dom.js";
 import { createFilters } from "../ui/filters.js";
+import { gpuUseColumn } from "../ui/gpu_use.js";
 import { jobLink, nodesLink } from "../ui/links.js";
-import { badge, clipped, emptyState, heading, pager, table } from "../ui/parts.js";
+import { badge, borrowingNote, clipped, emptyState, heading, pager, table } from "../ui/parts.js";
 
 const PAGE_SIZE = 100;
 const FILTERS = ["search", "user", "account", "partition", "state", "reason"];
@@ -17,8 +18,6 @@ function sortable(label, key, sort) {
   return h("a", { href: linkWith({ sort: sort === `-${key}` ? key : `-${key}`, offset: null }), title: "Sort" }, label + arrow);
 }
 
-const borrowingNote = () => h("span", { class: "muted", title: "Its account is above its quota, so it can be reclaimed" }, " borrowing");
-
 /** @param {QueueReply} queue @param {string | null} sort */
 function jobTable({ jobs, meta }, sort) {
   return table([
@@ -27,10 +26,11 @@ function jobTable({ jobs, meta }, sort) {
     { label: "User", cell: (job) => job.user },
     { label: "Account", cell: (job) => job.account || NONE },
     { label: "Partition", cell: (job) => job.partition },
-    { label: sortable("State", "state", sort), cell: (job) => h("span", {}, badge(job.state), job.borrowing && borrowingNote()) },
+    { label: sortable("State", "state", sort), cell: (job) => h("span", { class: "job-state" }, badge(job.state), job.borrowing && borrowingNote()) },
     { label: "Nodes or reason", cell: (job) => (job.nodes ? nodesLink(job.nodes) : job.reason), kind: "text" },
     { label: sortable("CPUs", "cpus", sort), cell: (job) => count(job.cpus), kind: "number" },
     { label: "GPUs", cell: (job) => (job.gpus ? count(job.gpus) : NONE), kind: "number" },
+    ...gpuUseColumn(jobs),
     { label: sortable("Priority", "priority", sort), cell: (job) => count(job.priority), kind: "number" },
     { label: sortable("Submitted", "submit", sort), cell: (job) => `${duration(meta.as_of.now_usec - job.submit_usec)} ago`, kind: "number" },
     { label: "Ran", cell: (job) => (job.start_usec ? duration(job.elapsed_sec * SECOND) : NONE), kind: "number" },

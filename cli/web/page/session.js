@@ -1,0 +1,94 @@
+// Where the browser keeps the user's token. No cookie is used: other sites could make the browser send one, and a
+// notebook on another port of the same host would get it.
+//
+// A login from a link or a provider is stored until it expires. A pasted token may be valid for a year, so it is kept
+// only while tabs are open, and a new tab gets it from the others.
+
+import { renewLogin, revokeLogin } from "./provider.js";
+
+const TAB_KEY = "muster-token";
+/** Several clusters may be behind one host name. */
+const SHARED_KEY = `muster-login ${new URL(".", location.href).pathname}`;
+const HANDOVER_MSEC = 200;
+
+const tabs = new BroadcastChannel(SHARED_KEY);
+
+/** @returns {Login | null} */
+export function storedLogin() {
+  try {
+    return JSON.parse(localStorage.getItem(SHARED_KEY) || "null");
+  } catch (error) {
+    return null;
+  }
+}
+
+export const hasToken = () => sessionStorage.getItem(TAB_KEY) !== null || storedLogin() !== null;
+
+/** @param {Login} login */
+export function storeLogin(login) {
+  sessionStorage.removeItem(TAB_KEY);
+  localStorage.setItem(SHARED_KEY, JSON.stringify(login));
+  tabs.postMessage({ kind: "changed" });
+}
+
+/**
+ * A header cannot hold other characters. The server rejects the result with a message.
+ * @param {string} text
+ */
+export const asHeader = (text) => text.replace(/[^!-~]/g, "?");
+
+/**
+ * Also takes the whole line that `scontrol token` prints.
+ * @param {string} text
+ */
+export const setToken = (text) => sessionStorage.setItem(TAB_KEY, asHeader(text.trim().replace(/^(export\s+)?SLURM_JWT=/, "")));
+
+/** Forgets the token that this tab uses. */
+export function forgetToken() {
+  if (sessionStorage.getItem(TAB_KEY) === null) localStorage.removeItem(SHARED_KEY);
+  sessionStorage.removeItem(TAB_KEY);
+}
+
+/** In all tabs. */
+export async function logOut() {
+  const login = storedLogin();
+  localStorage.removeItem(SHARED_KEY);
+  sessionStorage.removeItem(TAB_KEY);
+  tabs.postMessage({ kind: "logged out" });
+  if (login && login.provider) await revokeLogin(login.provider);
+}
+
+/** A refresh token may be good for one use only, so one tab renews for all. */
+const renewIfDue = () => navigator.locks.request(SHARED_KEY, async () => {
+  const login = storedLogin();
+  if (!login || !login.provider || Date.now() < login.provider.renewMsec) return;
+  const renewed = await renewLogin(login.token, login.provider);
+  const current = storedLogin();
+  if (current && current.token === login.token) localStorage.setItem(SHARED_KEY, JSON.stringify(renewed));
+});
+
+/** Empty if there is none. */
+export async function currentToken() {
+  const pasted = sessionStorage.getItem(TAB_KEY);
+  if (pasted !== null) return pasted;
+  const before = storedLogin();
+  if (before && before.provider && Date.now() >= before.provider.renewMsec) await renewIfDue();
+  const login = storedLogin();
+  return login ? login.token : "";
+}
+
+/** Answers the other tabs from now on, and takes a pasted token from them if this tab has none. */
+export async function joinOtherTabs() {
+  let isWaiting = !hasToken();
+  tabs.addEventListener("message", ({ data }) => {
+    const pasted = sessionStorage.getItem(TAB_KEY);
+    if (data.kind === "wanted" && pasted !== null) tabs.postMessage({ kind: "token", token: pasted });
+    if (data.kind === "token" && isWaiting) setToken(data.token);
+    if (data.kind === "logged out") sessionStorage.removeItem(TAB_KEY);
+    if (data.kind === "logged out" || (data.kind === "changed" && pasted === null)) location.reload();
+  });
+  if (!isWaiting) return;
+  tabs.postMessage({ kind: "wanted" });
+  await new Promise((resolve) => setTimeout(resolve, HANDOVER_MSEC));
+  isWaiting = false;
+}

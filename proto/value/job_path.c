@@ -1,0 +1,35 @@
+/* proto/value/job_path.c: see job_path.h. */
+#include "proto/value/job_path.h"
+
+#include "proto/value/pattern.h"
+#include "proto/value/states.h"
+
+void mu_job_path(const Mu__JobRow *job, ProtobufCBinaryData pattern, const char *fallback, bool several_tasks,
+		 struct mu_buf *out)
+{
+	static const Mu__JobSpec no_spec = MU__JOB_SPEC__INIT;
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0}, dir = {0};
+	const Mu__JobSpec *spec = job->spec ? job->spec : &no_spec;
+	/* A requeued job still has the host and the name of its last run. */
+	bool has_run = job->state != JOB_PENDING && job->start_usec;
+	const char *name = has_run && job->name_at_start ? job->name_at_start : spec->name;
+	const char *host = job->batch_host_name ? job->batch_host_name : job->batch_host;
+	struct mu_pattern_words words = {.job = job->id,
+					 .step = MU_STEP_BATCH,
+					 .user = job->user ? job->user : "",
+					 .job_name = name ? name : "",
+					 .node = has_run ? host : NULL,
+					 .has_array = true,
+					 .array_job = job->array_job ? job->array_job : job->id,
+					 .array_task = job->has_array_task ? job->array_task : UINT32_MAX - 1,
+					 .several_tasks = several_tasks};
+
+	if (pattern.len)
+		mu_buf_add(&text, pattern.data, pattern.len);
+	else
+		mu_buf_str(&text, fallback);
+	if (spec->work_dir.len)
+		mu_buf_add(&dir, spec->work_dir.data, spec->work_dir.len);
+	if (text.len)
+		mu_pattern_expand((char *)text.data, (char *)dir.data, &words, out);
+}
