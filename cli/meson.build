@@ -47,7 +47,7 @@ muster_manual = custom_target('muster_manual', input: 'man/muster.man', output: 
     'import json, sys; print("const char cli_muster_manual[] =", json.dumps(open(sys.argv[1], encoding="ascii").read()), ";")', '@INPUT@'])
 # The other commands, and the actions of client/host.h.
 cli_local_lib = static_library('mu_cli_local', muster_manual, files(
-    'adopt.c', 'bench.c', 'controller.c', 'controller_host.c', 'key.c', 'main.c', 'muster.c', 'sackd.c', 'web_link.c',
+    'adopt.c', 'backup.c', 'bench.c', 'controller.c', 'controller_host.c', 'key.c', 'main.c', 'muster.c', 'sackd.c', 'web_link.c',
     'accounting/report_columns.c', 'accounting/report_command.c', 'accounting/report_jobs.c',
     'accounting/seff.c', 'accounting/sreport.c', 'accounting/suggest.c',
     'args/identity.c', 'args/man_conf.c', 'args/prompt.c', 'args/verb_help.c',

@@ -10,6 +10,7 @@
 #include "cli/args/help.h"
 #include "cli/args/man_conf.h"
 #include "cli/args/verb_help.h"
+#include "cli/backup.h"
 #include "cli/bench.h"
 #include "cli/client/active_config.h"
 #include "cli/client/adopted.h"
@@ -100,39 +101,6 @@ static int key_make(struct cli *c, size_t count, char **words)
 		printf("%s: private key, for the controllers only\n"
 		       "%s: public key, for all compute and login nodes\n",
 		       secret, public);
-	return 0;
-}
-
-/* ---- backup ---- */
-
-enum { BACKUP_MSEC = 3600 * 1000 };
-
-static int backup(struct cli *c, size_t count, char **words)
-{
-	Mu__Request request = MU__REQUEST__INIT;
-	Mu__ControlAsk ask = MU__CONTROL_ASK__INIT;
-	Mu__Reply *reply = NULL;
-	struct mu_err err = {0};
-	char here[4096];
-
-	if (count != 1 || !*words[0])
-		return usage(c, "backup DIR");
-	ask.verb = (char *)"backup";
-	ask.arg = words[0];
-	if (*words[0] != '/' && getcwd(here, sizeof here))
-		ask.arg = mu_arena_printf(&c->arena, "%s/%s", here, words[0]);
-	request.ask_case = MU__REQUEST__ASK_CONTROL;
-	request.control = &ask;
-	progress_begin("Writing the backup");
-	int rc = cli_ask_within(c, &request, BACKUP_MSEC, &reply, &err);
-	progress_end();
-	if (rc)
-		return say(c, &err);
-	if (reply->code) {
-		cli_error(c, "%s", reply->text ? reply->text : mu_strerror(reply->code));
-		return 1;
-	}
-	printf("%s\n", reply->text);
 	return 0;
 }
 
@@ -471,7 +439,7 @@ static const struct command {
      "list administrative actions, or verify recorded scheduling decisions", HISTORY, .run = muster_audit},
     {"undo", "@POS[.N]|--last --plan | --apply [--force] [--to @POS] [--running] [--json]",
      "revert an administrative action or a cancellation", HISTORY, .run = muster_undo},
-    {"doctor", "[--name NAME] [--json] [--nodes[=LIST]] [--install] [--gpu-test NODE]",
+    {"doctor", "[--name NAME] [--json] [--nodes[=LIST]] [--install] [--gpu-test NODE] | --acceptance [NODES] [--user NAME] [--wait SECONDS]",
      "check this host and its cluster, and print the fix for each fault", HEALTH, .run = muster_doctor},
     {"suspects", "[--from TIME] [--to TIME] [--alpha P] [--burst SPAN] [--json]",
      "list nodes and GPUs on which jobs fail more often than chance", HEALTH, .run = muster_suspects},
@@ -497,10 +465,10 @@ static const struct command {
      "manage node keys", ADMINISTRATION, .run = node},
     {"key", "make DIR [NODE] | rotate",
      "generate a key pair, or replace the cluster's", ADMINISTRATION, .run = key_make},
-    {"backup", "DIR",
-     "back up the local controller to DIR", ADMINISTRATION, .run = backup},
-    {"restore", "BACKUP DIR --name NAME",
-     "restore a controller's state from a backup", ADMINISTRATION, .run = NULL, .own_help = true},
+    {"backup", "DIR [--keys]",
+     "back up the local controller to DIR", ADMINISTRATION, .run = muster_backup},
+    {"restore", "BACKUP DIR --name NAME | BACKUP --keys",
+     "restore a controller's state or keys from a backup", ADMINISTRATION, .run = NULL, .own_help = true},
     {"archive", "export|import FILE ...",
      "export history to a signed file, or import one", ADMINISTRATION, .run = NULL, .own_help = true},
     {"import", "slurm [--into DIR --conf FILE] [--accounts FILE] [--qos FILE] [--jobs FILE]... | slurm --queue|--return [--plan] | slurm --export-command",

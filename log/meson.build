@@ -19,7 +19,7 @@ wire_lib = static_library('mu_wire',
 wire_dep = declare_dependency(link_with: wire_lib, dependencies: [base_dep, pb_dep, sodium_dep, munge_dep],
   include_directories: root_inc)
 # Enrollment and configless operation, for the agent, the commands and the controller.
-client_lib = static_library('mu_client', files('client/client.c', 'client/conf_fetch.c', 'client/conf_files.c', 'client/node_line.c', 'client/output_path.c', 'client/srv.c',
+client_lib = static_library('mu_client', files('client/client.c', 'client/conf_fetch.c', 'client/conf_files.c', 'client/key_archive.c', 'client/node_line.c', 'client/output_path.c', 'client/srv.c',
     'client/output_ticket.c', 'client/progress.c', 'client/restore.c', 'client/filter_program.c', 'client/plugin_file.c', 'client/plugstack.c'),
   dependencies: [proto_dep, wire_dep], include_directories: root_inc,
   c_args: separable + '-DMU_ARCH_LIBDIR="/usr/lib/@0@-linux-gnu"'.format(host_machine.cpu_family()))

@@ -18,7 +18,8 @@ groups:
           summary: "Controller {{ $labels.instance }} reports {{ $labels.condition }}"
           description: muster doctor gives the details and the remedy.
       - alert: MusterWarning
-        expr: muster_condition{level="warning", condition!="adoption_due"} == 1
+        # The conditions that are left out have alerts of their own.
+        expr: muster_condition{level="warning", condition!~"adoption_due|upgrade_unfinished|node_suspect"} == 1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -51,6 +52,32 @@ groups:
         annotations:
           summary: "Controller {{ $labels.instance }} is low on disk space"
           description: As leader it refuses submissions. Free space in StateSaveLocation.
+      - alert: MusterBackupOld
+        # A backup of any controller will do. The look back covers the time in which that controller is down.
+        expr: time() - max by (job) (max_over_time(muster_last_backup_timestamp_seconds[2d])) > 2 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has had no backup for two days"
+          description: Enable muster-backup.timer on a controller, or see journalctl -u muster-backup for the cause.
+      - alert: MusterMixedVersions
+        # The leader knows of agents of an earlier release. Controllers before 0.5.0 have no muster_build_info.
+        expr: >-
+          max by (job) (muster_condition{condition="upgrade_unfinished"}) == 1
+          or count by (job) (count by (job, version) (muster_build_info)) > 1
+          or count by (job) (muster_build_info) < count by (job) (muster_quorum)
+        for: 6h
+        labels: {severity: warning}
+        annotations:
+          summary: "The daemons of {{ $labels.job }} run different versions"
+          description: Finish the upgrade. muster doctor --nodes and muster adopt --plan name the daemons that are behind.
+      - alert: MusterAdoptionDue
+        expr: max by (job) (muster_condition{condition="adoption_due"}) == 1
+        for: 1d
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.job }} is upgraded, but still behaves as the earlier release"
+          description: Read muster adopt --plan, then run muster adopt --apply.
   - name: muster-workload
     rules:
       - alert: MusterNodeDown
@@ -60,6 +87,30 @@ groups:
         annotations:
           summary: "Node {{ $labels.node }} is down"
           description: sinfo -R gives the reason.
+      - alert: MusterNodeDrained
+        # Temporary drains, and those for a reboot or a power-down, end by themselves.
+        expr: max by (job, node, kind) (muster_node_drain{kind!~"temporary|power|administrator"}) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node }} is drained ({{ $labels.kind }})"
+          description: sinfo -R gives the reason. Repair the node, and resume it.
+      - alert: MusterNodeDrained
+        # A site's health check that calls scontrol looks like an administrator.
+        expr: max by (job, node, kind) (muster_node_drain{kind="administrator"}) == 1
+        for: 10m
+        labels: {severity: info}
+        annotations:
+          summary: "Node {{ $labels.node }} is drained ({{ $labels.kind }})"
+          description: sinfo -R gives the reason, and who set it.
+      - alert: MusterNodeSuspect
+        # A suspicion ends ten minutes after the last failure, or with a success.
+        expr: max by (job, node, reason) (muster_node_suspect) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Jobs fail on node {{ $labels.node }}: {{ $labels.reason }}"
+          description: muster doctor names a job that failed there. See the log file of the node's agent.
       - alert: MusterGpuFault
         expr: max by (job, node, gpu) (muster_gpu_fault) == 1
         labels: {severity: warning}
@@ -67,12 +118,17 @@ groups:
           summary: "GPU {{ $labels.gpu }} of {{ $labels.node }} has a fault"
           description: "scontrol -d show node {{ $labels.node }} names it."
       - alert: MusterGpuIdle
-        expr: max by (job, node, gpu) (muster_gpu_utilization_ratio) < 0.05
+        # The second half applies if PrivateData hides the jobs.
+        expr: >-
+          max by (job, node, gpu, job_id, user) (muster_gpu_job) and on (job, node, gpu) (muster_gpu_utilization_ratio < 0.05)
+          or (max by (job, node, gpu) (muster_gpu_utilization_ratio) < 0.05 unless on (job, node, gpu) muster_gpu_job)
         for: 2h
         labels: {severity: info}
         annotations:
           summary: "GPU {{ $labels.gpu }} of {{ $labels.node }} is allocated but idle"
-          description: "squeue -w {{ $labels.node }} lists the node's jobs."
+          description: >-
+            {{ if $labels.job_id }}Job {{ $labels.job_id }} of {{ $labels.user }} has it; see sstat --gpus -j {{ $labels.job_id }}.
+            {{- else }}squeue -w {{ $labels.node }} lists the node's jobs.{{ end }}
       - alert: MusterLongWait
         expr: max by (job, partition) (muster_partition_wait_max_seconds) > 2 * 86400
         labels: {severity: info}

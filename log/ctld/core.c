@@ -421,7 +421,7 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_member_housekeeping(c);
 	ctl_generation_housekeeping(c);
 	ctl_disk_housekeeping(c);
-	ctl_drain_health_check(c->st);
+	ctl_drain_health_check(c->leader_ready ? c->st : NULL);
 	ctl_heap_housekeeping(c->st);
 	keep_time(c);
 	ctl_links_housekeeping(c);

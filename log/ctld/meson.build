@@ -14,7 +14,7 @@ musterd_exe = executable('musterd', files(
     'site/power.c', 'site/program.c',
     'site/jobcomp.c', 'site/jobcomp_file.c', 'site/jobcomp_text.c',
     '../shared/backup_files.c', '../shared/state_dir.c', 'view/damage.c', 'storage/open.c', 'storage/reclaim.c', 'storage/repair.c', 'storage/scrub.c',
-    'view/backup.c', 'view/base.c', 'view/keep.c', 'view/project.c', 'view/read.c', 'view/snapshot.c',
+    'view/backup.c', 'view/backup_room.c', 'view/base.c', 'view/keep.c', 'view/project.c', 'view/read.c', 'view/snapshot.c',
     'rpc/asked.c', 'rpc/edge.c', 'rpc/follow.c', 'rpc/follow_log.c', 'rpc/gauges.c', 'rpc/member.c', 'rpc/poll.c',
     'rpc/blobs.c', 'rpc/request.c', 'rpc/resolve.c',
     'rpc/join.c', 'rpc/voters.c', 'runtime/quorum.c', 'runtime/tie_breaker.c',

@@ -209,14 +209,25 @@ class Site:
             shutil.copy(package, self.dir / "packages")
         run("ip", "link", "add", "site", "type", "bridge")
         run("ip", "link", "set", "site", "up")
-        base = self.prepare_base(root)
-        addresses = {name: NETWORK + str(11 + i) for i, name in enumerate(names)}
+        self.lower = "%s:%s" % (self.prepare_base(root), root)
+        self.addresses = {name: NETWORK + str(11 + i) for i, name in enumerate(names)}
         for name in names:
-            host = self.hosts[name] = self.host_class(self, name, "%s:%s" % (base, root), addresses[name])
-            host.path("/etc/hostname").write_text(name + "\n")
-            host.path("/etc/hosts").write_text("127.0.0.1 localhost\n127.0.1.1 %s\n" % name
-                                               + "".join("%s %s\n" % (addresses[other], other) for other in names if other != name))
-            host.boot()
+            self.create_host(name)
+
+    def create_host(self, name):
+        host = self.hosts[name] = self.host_class(self, name, self.lower, self.addresses[name])
+        others = "".join("%s %s\n" % (address, other) for other, address in self.addresses.items() if other != name)
+        host.path("/etc/hostname").write_text(name + "\n")
+        host.path("/etc/hosts").write_text("127.0.0.1 localhost\n127.0.1.1 %s\n" % name + others)
+        host.boot()
+        return host
+
+    def replace_host(self, name):
+        """A new host takes the name and the address. Nothing of the old one's disk remains."""
+        self[name].power_off()
+        run("umount", self[name].root)
+        shutil.rmtree(self.dir / name)
+        return self.create_host(name)
 
     def __getitem__(self, name):
         return self.hosts[name]

@@ -23,6 +23,9 @@ PartitionName=debug Nodes=ALL Default=YES
 # The hosts have no systemd. This acts as musterd.service does, except that it does not restart a daemon that exits.
 SYSTEMCTL = """#!/bin/sh
 set -a
+if [ "$1 $2" = "restart munge" ]; then
+    start-stop-daemon --stop --quiet --retry 30 --name munged && exec setpriv --reuid munge --regid munge --clear-groups munged
+fi
 [ "$2" = musterd ] || exit 5
 [ ! -e /etc/default/slurmctld ] || . /etc/default/slurmctld
 case $1 in
@@ -94,6 +97,13 @@ class ManualSite(Site):
         for name in names:
             self[name].boot()
             self[name].run("rm -r /var/lib/muster/" + name).ok()
+
+    def reinstall(self, name):
+        """The new host has the programs and a MUNGE key of its own, as after the installation of the packages."""
+        host = self.replace_host(name)
+        host.run(INSTALL + "mungekey --force --keyfile /etc/munge/munge.key\nchown munge: /etc/munge/munge.key").ok()
+        host.run("systemctl restart munge").ok()
+        return host
 
     def log(self, name):
         return self[name].path(LOG).read_text(errors="replace")

@@ -225,6 +225,7 @@ def test_adoption_is_refused_until_all_is_ready(t):
     check("(feature version held)" in c.run("muster", "controller", "list").ok().out, "the list does not show the hold")
     reconfigure(c).ok()
     wait_until("doctor's reminder", 60, lambda: "an adoption is due" in c.run("muster", "doctor").out)
+    check('"supported_level"' in c.run("muster", "controller", "list", "--json").ok().out, "rotate-backups cannot see that it is due")
     time.sleep(2)  # Releasing the hold raised the version within a second in 0.4.0.
     c.run("muster", "adopt", "--apply", user=USER).refused("only root and SlurmUser")
     c.run("muster", "adopt").refused("--apply")

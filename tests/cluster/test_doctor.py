@@ -34,7 +34,8 @@ def findings(host, user=None, prefix=""):
 
 
 def problems(host, user=None):
-    return [f for f in findings(host, user) if f["status"] in ("warning", "fault")]
+    """Without the fault of a site that configures no nodes."""
+    return [f for f in findings(host, user) if f["status"] in ("warning", "fault") and "the cluster has none" not in f["message"]]
 
 
 def wait_without_problems(host, user=None):
@@ -366,8 +367,8 @@ def test_doctor_on_local_cluster(t):
         check(all(re.match(r"(ok|skipped) +[a-z-]+ +\S", line) for line in lines[:-1]), "doctor printed %s", lines)
         check(re.fullmatch(r"0 faults, 0 warnings, \d+ skipped", lines[-1]), "its summary is %r", lines[-1])
     c.run("scontrol", "update", "NodeName=n1", "State=DRAIN", "Reason=fan").ok()
-    check(re.search(r"^warning nodes +n1: drained \(fan\)\n +fix: .*RESUME$", c.run("muster", "doctor").ok().out, re.M),
-          "no warning of the drained node")
+    out = wait_until("the fault", 30, lambda: (done := c.run("muster", "doctor")).code == 1 and done.out)
+    check(re.search(r"^warning nodes +n1: drained \(fan\)\n +fix: .*RESUME$", out, re.M), "no warning of the drained node")
     done = c.run("muster", "doctor", "--jsn").refused("--jsn", "usage: muster doctor")
     equal(done.code, 2, "the exit code for an invalid argument")
     for text in ("", "\0", "ClusterName=a\x1b[31m\nSlurmctldHost=(", "include /dev/null/x\n"):

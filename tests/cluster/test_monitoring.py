@@ -10,6 +10,7 @@ import urllib.parse
 
 from harness import USER, check, equal, local, test, wait_until
 from test_gpus import cards
+from test_node_rules import lock_directory_under_job
 
 MONITORING = pathlib.Path(__file__).resolve().parents[2] / "deploy" / "monitoring"
 
@@ -119,6 +120,7 @@ def test_prometheus(t):
                 'muster_node_memory_bytes{node="n1",state="allocated"}': 50 << 20, 'muster_node_gpus{node="n1",state="allocated"}': 2,
                 'muster_gpu_utilization_ratio{node="n1",gpu="0"}': 0, 'muster_gpu_utilization_ratio{node="n1",gpu="1"}': 0.37,
                 'muster_gpu_memory_used_bytes{node="n1",gpu="1"}': 512 << 20, 'muster_gpu_fault{node="n2",gpu="0"}': 0,
+                'muster_gpu_job{node="n1",gpu="1",job_id="1",user="%s"}' % USER: 1, 'muster_node_drain{node="n2",kind="gpu"}': 1,
                 'muster_gpu_fault{node="n2",gpu="1"}': 1, 'muster_quorum': 1, 'muster_voters{state="reachable"}': 3})
             starts = [series(port).get('muster_job_wait_seconds_count{partition="debug"}', 0) for port in ports.values()]
             equal(sum(map(int, starts)), 2, "starts")
@@ -142,6 +144,51 @@ def test_prometheus(t):
         finally:
             prometheus.kill()
     c.run("scancel", "-p", "debug").ok()
+
+
+@test(build="plain", prolog=False)
+def test_alert_rules(t):
+    promtool("test", "rules", pathlib.Path(__file__).with_name("alert_tests.yml"))
+
+
+@test(sizes="ci full", prolog=False)
+def test_no_usable_node(t):
+    """Each cause is a fault for doctor, /readyz and the metrics, and none for the replica. A busy node is usable."""
+    port, = local.free_ports(1)
+    c = t.cluster(controllers=1, nodes=2, settings={"MusterMetrics": "127.0.0.1:%d" % port})
+    condition = 'muster_condition{condition="no_nodes",level="fault"}'
+
+    def change(words, causes=None, **metrics):
+        c.run("scontrol", "update", *words.split()).ok()
+        text = "no node can run jobs; %s" % causes if causes else "ok"
+        wait_until("%r from /readyz" % text, 30, lambda: get(port, "/readyz") == (503 if causes else 200, text + "\n"))
+        expect(port, {condition: int(bool(causes)), **metrics})
+        equal(get(port, "/readyz/replica"), (200, "ok\n"), "the replica's readiness")
+        done = c.run("muster", "doctor")
+        equal((done.code, done.out.count("no node can run jobs")), (1, 1) if causes else (0, 0), "doctor's result")
+    job = c.sbatch("-w", "n2", "--exclusive", "-o", "busy", "--wrap", "echo running; exec sleep 600")
+    c.wait_text("busy", "running")
+    change("NodeName=n1 State=DRAIN Reason=fan", **{'muster_node_drain{node="n1",kind="administrator"}': 1})
+    change("NodeName=n2 State=DRAIN Reason=fan", "drained: 2")
+    c.run("scancel", job).ok()
+    c.wait_ended(job)
+    change("NodeName=n1 State=DOWN Reason=power", "down: 1, drained: 1")
+    change("NodeName=n2 State=RESUME", **{'muster_node_drain{node="n2",kind="administrator"}': None})
+    change("PartitionName=debug State=DOWN", "down: 1, in no partition that is up: 1")
+    change("PartitionName=debug State=UP")
+
+
+@test(sizes="ci full", prolog=False)
+def test_suspect_node_is_reported_once(t):
+    c = t.cluster(nodes=2, cpus=1, gpus=0, settings={"MusterMetrics": t.dir + "/%n.metrics", "KillWait": "1"})
+    lock_directory_under_job(c)
+    c.sbatch("-o", "out/%j", "--wrap", "true", user=USER)
+    condition = 'muster_condition{condition="node_suspect",level="warning"}'
+    expect("%s/%s.metrics" % (t.dir, c.leader()),
+           {'muster_node_suspect{node="n2",reason="cannot write to the output directory"}': 1, condition: 1})
+    equal(sum(int(series("%s/%s.metrics" % (t.dir, name))[condition]) for name in c.controllers()), 1, "the controllers that warn")
+    equal(c.run("muster", "doctor").out.count("jobs failed there"), 1, "how often doctor reports the suspicion")
+    c.run("scancel", "-u", USER).ok()
 
 
 @test(build="plain", prolog=False)
@@ -180,7 +227,7 @@ def test_metrics_addresses(t):
     held = {'muster_partition_pending_jobs{partition="debug",reason="JobHeldUser"}': 1,
             'muster_partition_wait_max_seconds{partition="debug"}': 0}
     expect(port, held)
-    check("muster_account" not in get(port, "/metrics")[1], "accounts are shown on a TCP port")
+    check(not re.search("muster_account|muster_gpu_job", get(port, "/metrics")[1]), "accounts or jobs are shown on a TCP port")
     change_address(os.path.join(c.dir, "run", "%n.metrics"))
     path = os.path.join(c.dir, "run", "c1.metrics")
     expect(path, held)

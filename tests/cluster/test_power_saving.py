@@ -108,7 +108,8 @@ def test_power_cycle_with_failovers(t):
     report = c.run("sreport", "-n", "-P", "-t", "sec", "cluster", "util", "start=now-1hour", "end=now+1hour", "format=down,planneddown")
     down, planned_down = map(int, report.ok().out.strip().split("|"))
     check(down == 0 and planned_down > 0, "sreport counts powered-down time as planned down: %s", report.out)
-    check("not responding" not in c.run("muster", "doctor").out, "muster doctor takes nodes that are off for failed")
+    check(not any(text in c.run("muster", "doctor").out for text in ("not responding", "no node")),
+          "muster doctor takes nodes that are off for failed")
     for nodes in ("n2", "n[2-3]"):
         events = c.run("muster", "events", "--node", nodes).ok().out
         check("start job %d " % job in events and "ResumeProgram node n[1-2]" in events, "events that name n2 in a list: %s", events)

@@ -9,7 +9,7 @@ from manual_site import HEADS, NODES, ManualSite
 COVERED = set()
 
 
-def procedure(*titles, listed=HEADS, joined=HEADS[1:]):
+def procedure(*titles, listed=HEADS, joined=HEADS[1:], sizes="full"):
     """Makes a test of SCENARIO(site, section...). It must run all commands of those sections; then a new job must run."""
     def make_test(scenario):
         def run(t):
@@ -26,7 +26,7 @@ def procedure(*titles, listed=HEADS, joined=HEADS[1:]):
             equal({line for section in sections for block in section.blocks for line in block} - site.executed, set(), "commands not run")
         run.__name__ = "test_procedure_" + scenario.__name__
         COVERED.update(titles)
-        return test(sizes="full", build="plain", seconds=400, prolog=False)(run)
+        return test(sizes=sizes, build="plain", seconds=400, prolog=False)(run)
     return make_test
 
 
@@ -94,9 +94,63 @@ def restore(site, backup, section):
     site.type("head2", *backup.blocks[0])
     later = [site.run_job() for _ in range(5)]
     site.lose(*HEADS)
-    site.type("head1", *section.blocks[0])
+    site.type("head1", *section.blocks[0], *section.blocks[1])
     site.add("head2", "head3")
     equal(set(later) & set(site.job_names()), set(), "jobs from after the backup")
+
+
+@procedure("Backup", "Restore", listed=["head1"], joined=(), sizes="ci full")
+def restore_on_new_hosts(site, backup, section):
+    """Only the backup and the users' homes survive."""
+    files = "/etc/slurm/* /etc/muster/keys /etc/muster/keys/* /etc/munge/munge.key /opt/site /opt/site/* " \
+            "/var/lib/muster/head1/jwt_hs256.key"
+    describe = "stat -c '%%N %%U %%G %%a' %s && cat %s 2>/dev/null | cksum" % (files, files)
+    site["head1"].run("""set -e
+        install -d -m 750 -g slurm /opt/site && echo JobRequeue=1 >/opt/site/more.conf && ln -s /opt/site/more.conf /etc/slurm/more.conf
+        install -m 750 -o slurm /bin/true '/etc/slurm/a program'
+        echo Include /etc/slurm/more.conf >>/etc/slurm/slurm.conf
+        head -c 32 /dev/urandom | install -m 600 -o slurm -g slurm /dev/stdin /var/lib/muster/head1/jwt_hs256.key""").ok()
+    queued = site["n1"].run("sbatch --parsable -H -o queued --wrap 'echo from the backup'", user="ann").ok().out.strip()
+    before = site["head1"].run(describe).ok().out
+    site["head1"].run("setpriv --reuid slurm --regid slurm --clear-groups muster backup /srv/backup/own --keys").refused("run this as root")
+    site.type("head1", *backup.blocks[0])
+    equal(site["head1"].run("cd /srv/backup && stat -c '%n %U %a' */files.tar.gz && ls").ok().out,
+          "muster-monday/files.tar.gz root 600\nmuster-monday\n", "the backups")
+
+    head, *nodes = [site.reinstall(name) for name in ["head1"] + NODES]
+    head.run("test -e /etc/slurm/slurm.conf -o -e /etc/muster -o -e /var/lib/muster").refused()
+    head.run(section.blocks[1][0]).refused("--keys")
+    head.run("cp -a /srv/backup/muster-monday /srv/copy && chown slurm /srv/copy/files.tar.gz && muster restore /srv/copy --keys"
+             ).refused("another account can write")
+    head.run("chown root /srv/copy/files.tar.gz && truncate -s -9 /srv/copy/files.tar.gz && muster restore /srv/copy --keys"
+             ).refused("no file was replaced")
+    head.run("rm /srv/copy/files.tar.gz && muster restore /srv/copy --keys").refused("has no keys")
+    head.run("test -e /etc/slurm/slurm.conf").refused()
+    site.type("head1", *section.blocks[0], *section.blocks[1])
+    equal(head.run(describe).ok().out, before, "the files with their owners and modes")
+    for node in nodes:
+        node.path("/etc/munge/munge.key").write_bytes(head.path("/etc/munge/munge.key").read_bytes())
+        node.path("/etc/slurm/slurm.conf").write_text(site.conf + "JobRequeue=1\n")
+        site.type("head1", section.quoted("muster node remove"), NODE=node.name)
+        node.run("systemctl restart munge && muster-agent").ok()
+    head.run(section.quoted("scontrol update").replace("NODES", "n[1-2]"))
+    equal(head.run("squeue -h -o %i:%u:%T").ok().out, queued + ":ann:PENDING\n", "the queue")
+    site["n1"].run("scontrol release " + queued, user="ann").ok()
+    wait_until("the output of the queued job", 60, lambda: site.home("ann", "queued").read_text() == "from the backup\n")
+
+
+@procedure("Lost key", listed=["head1"], joined=())
+def lost_key(site, section):
+    head = site["head1"]
+    site.service("stop", "head1")
+    head.run("rm -r /etc/muster/keys && systemctl start musterd").refused("cluster.secret is missing")
+    site.type("head1", *section.blocks[0], section.quoted("systemctl start"))
+    for name in NODES:
+        site.type(name, section.quoted("rm -f /etc/muster/keys/cluster.pub"))
+        site[name].stop("muster-agent")
+        site[name].run("muster-agent").ok()
+    site.run_job()
+    head.run("muster verify").ok()
 
 
 @procedure("Move all controllers")

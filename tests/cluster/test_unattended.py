@@ -406,6 +406,9 @@ def test_backup_rotation(t):
     equal([kept[0], kept[2:]], ["muster-20200103T000000Z", ["muster-by-hand"]], "what is kept beside the new backup")
     head.run("chown root /var/lib/backup && " + rotate + "1").refused("Permission denied")
     equal(head.run("ls /var/lib/backup").ok().out.split(), kept, "the backups after a failure")
+    head.run("test -e /var/lib/backup/%s/files.tar.gz" % kept[1]).ok()
+    head.run("MUSTER_BACKUP_KEYS=1 " + rotate + "1").refused("MUSTER_BACKUP_KEYS")
+    head.run("MUSTER_BACKUP_KEYS=no %s 1 && test ! -e /var/lib/plain/*/files.tar.gz" % rotate.replace("lib/backup", "lib/plain")).ok()
     head.run("muster restore /var/lib/backup/%s /var/lib/restored --name head" % kept[1]).ok()
 
 

@@ -1,5 +1,6 @@
 /* tests/growth/call_rows.c: the rows of what the core thread computes without an event. */
 #include "sched/drain_status.h"
+#include "sched/service_status.h"
 #include "tests/growth/growth.h"
 
 enum { SLICE_STEPS = 30000 }; /* as the controllers have it */
@@ -83,6 +84,7 @@ static void count_nodes(struct site *s)
 	sch_counts(s->log.st, &counts);
 	sch_node_silence(s->log.st, &silence);
 	(void)sch_drain_status(s->log.st);
+	(void)sch_has_usable_node(s->log.st, (uint32_t[SCH_UNUSABLE_CAUSES]){0});
 	site_end(s);
 }
 

@@ -11,6 +11,7 @@
 #include "log/net/metrics_server.h"
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
+#include "proto/schema/version.h"
 
 enum { STALLED_MSEC = 10000 };
 
@@ -55,6 +56,9 @@ static void fill(void *arg, struct mu_buf *out)
 	mu_buf_add(out, endpoint.text.data, endpoint.text.len);
 	pthread_mutex_unlock(&endpoint.lock);
 	print_conditions(out);
+	metrics_family(out, "muster_build_info", METRICS_GAUGE, "1 for the version of this controller.");
+	metrics_i64(out, "muster_build_info", (const char *const[]){"version", MU_VERSION, NULL}, 1);
+	ctl_samples_print_backup_time(out);
 	ctl_samples_print_waits(status.parts & CTL_BY_PARTITION, out);
 	if (status.leads && ctl_workload_print(c->view, status.parts, ctl_now_usec(c), out, &err))
 		diag_error("Cannot compute the metrics by partition, account and node: %s", err.text);
@@ -111,6 +115,7 @@ void ctl_metrics_open(struct ctl *c)
 
 	if (!*configured)
 		return;
+	ctl_samples_load_backup_time(c->state_dir);
 	endpoint.on_unix_socket = *address == '/';
 	endpoint.status = (struct status){.msec = ctl_mono_msec()};
 	if (metrics_open(address, &(struct metrics_source){fill, trouble, c}, &endpoint.server, &err))
@@ -139,11 +144,14 @@ static unsigned public_parts(const struct ctl *c)
 	const Mu__Config *config = sch_founded(c->st) ? sch_config(c->st) : c->conf;
 
 	if (endpoint.on_unix_socket)
-		return CTL_BY_PARTITION | CTL_BY_ACCOUNT | CTL_BY_NODE;
+		return CTL_BY_PARTITION | CTL_BY_ACCOUNT | CTL_BY_NODE | CTL_BY_JOB;
 	bool accounts_hidden = mu_conf_PrivateData_accounts(config) || mu_conf_PrivateData_jobs(config) ||
 			       mu_conf_PrivateData_usage(config);
+	bool jobs_hidden =
+	    accounts_hidden || mu_conf_PrivateData_users(config) || mu_conf_PrivateData_nodes(config);
 
-	return (mu_conf_PrivateData_partitions(config) ? 0 : CTL_BY_PARTITION) |
+	return (jobs_hidden ? 0 : CTL_BY_JOB) |
+	       (mu_conf_PrivateData_partitions(config) ? 0 : CTL_BY_PARTITION) |
 	       (accounts_hidden ? 0 : CTL_BY_ACCOUNT) | (mu_conf_PrivateData_nodes(config) ? 0 : CTL_BY_NODE);
 }
 

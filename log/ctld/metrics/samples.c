@@ -6,6 +6,7 @@
 
 #include "log/net/metrics.h"
 #include "log/os/clock.h"
+#include "log/shared/state_dir.h"
 #include "proto/base/map.h"
 
 enum { GPUS_MAX = 256, BUCKETS = 9 };
@@ -31,6 +32,7 @@ struct waits {
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct mu_map gpus_by_node, waits_by_partition;
 static struct waits all_waits;
+static _Atomic int64_t backup_sec;
 
 static void *allocate(size_t bytes)
 {
@@ -116,4 +118,19 @@ void ctl_samples_print_waits(bool by_partition, struct mu_buf *out)
 		print_histogram(w, mu_arena_printf(&arena, "%.*s", (int)key.len, (const char *)key.data),
 				out);
 	pthread_mutex_unlock(&lock);
+}
+
+void ctl_samples_load_backup_time(const char *state_dir)
+{
+	struct mu_err note = {0};
+
+	if (state_note_read(state_dir, STATE_LAST_BACKUP, &note))
+		backup_sec = strtoll(note.text, NULL, 10);
+}
+
+void ctl_samples_print_backup_time(struct mu_buf *out)
+{
+	metrics_family(out, "muster_last_backup_timestamp_seconds", METRICS_GAUGE,
+		       "When this controller last completed a backup; 0 if never.");
+	metrics_i64(out, "muster_last_backup_timestamp_seconds", NULL, backup_sec);
 }

@@ -1,5 +1,5 @@
-/* log/ctld/metrics/samples.h: measurements that are kept for the metrics only and never logged: the nodes' GPU use, and how
- * long the jobs that this controller started had waited. Any thread. */
+/* log/ctld/metrics/samples.h: measurements that are kept for the metrics only and never logged: the nodes' GPU use, how
+ * long the jobs that this controller started had waited, and the time of its last backup. Any thread. */
 #ifndef LOG_CTLD_METRICS_SAMPLES_H
 #define LOG_CTLD_METRICS_SAMPLES_H
 
@@ -17,5 +17,9 @@ void ctl_samples_get_gpus(const char *node, struct mu_arena *arena, Mu__NodeBeat
 void ctl_samples_add_wait(const char *partition, int64_t wait_usec);
 /* Appends the histogram of waits. Without BY_PARTITION it is one for the cluster. */
 void ctl_samples_print_waits(bool by_partition, struct mu_buf *out);
+
+/* Reads the time from STATE_DIR, and so blocks. */
+void ctl_samples_load_backup_time(const char *state_dir);
+void ctl_samples_print_backup_time(struct mu_buf *out);
 
 #endif

@@ -7,6 +7,7 @@
 #include "log/net/metrics.h"
 #include "proto/base/map.h"
 #include "proto/schema/pb.h"
+#include "proto/value/power.h"
 #include "proto/value/quota_use.h"
 #include "proto/value/states.h"
 #include "query/read/rows.h"
@@ -28,6 +29,8 @@ enum family {
 	QUOTAS_OMITTED,
 	NODE_STATE,
 	NODE_POWER,
+	NODE_DRAIN,
+	NODE_SUSPECT,
 	NODE_CPUS,
 	NODE_MEMORY,
 	NODE_GPUS,
@@ -35,6 +38,7 @@ enum family {
 	GPU_FAULT,
 	GPU_UTILIZATION,
 	GPU_MEMORY,
+	GPU_JOB,
 	FAMILIES
 };
 
@@ -43,6 +47,7 @@ static const struct {
 	enum ctl_workload_part part;
 	bool in_millionths;
 	const char *help;
+	const char *third_label, *fourth_label;
 } families[FAMILIES] = {
     [PARTITION_JOBS] = {"muster_partition_jobs", "partition", "state", CTL_BY_PARTITION, false,
 			"Jobs and array tasks that have not ended."},
@@ -75,6 +80,10 @@ static const struct {
     [NODE_STATE] = {"muster_node_state", "node", "state", CTL_BY_NODE, false, "1 for the node's state."},
     [NODE_POWER] = {"muster_node_power", "node", "state", CTL_BY_NODE, false,
 		    "1 for the power state of a node that is not up."},
+    [NODE_DRAIN] = {"muster_node_drain", "node", "kind", CTL_BY_NODE, false,
+		    "1 for a drained or draining node, with the kind of its reason."},
+    [NODE_SUSPECT] = {"muster_node_suspect", "node", "reason", CTL_BY_NODE, false,
+		      "1 for a node that is chosen last because jobs failed there."},
     [NODE_CPUS] = {"muster_node_cpus", "node", "state", CTL_BY_NODE, false, "CPUs of the node."},
     [NODE_MEMORY] = {"muster_node_memory_bytes", "node", "state", CTL_BY_NODE, false, "Memory of the node."},
     [NODE_GPUS] = {"muster_node_gpus", "node", "state", CTL_BY_NODE, false, "GPUs of the node."},
@@ -85,10 +94,13 @@ static const struct {
 			 "Utilization of an allocated GPU, from 0 to 1."},
     [GPU_MEMORY] = {"muster_gpu_memory_used_bytes", "node", "gpu", CTL_BY_NODE, false,
 		    "Memory in use on an allocated GPU."},
+    [GPU_JOB] = {"muster_gpu_job", "node", "gpu", CTL_BY_JOB, false,
+		 "1 for each running job that has the GPU.", "job_id", "user"},
 };
 
 /* Each has five series. */
 enum { QUOTAS_MAX = 1000 };
+enum { LABELS = 4 };
 
 struct capacity {
 	int64_t total, allocated;
@@ -101,7 +113,7 @@ struct node {
 
 struct workload {
 	struct mu_arena arena;
-	struct mu_map series[FAMILIES]; /* the two label values, each with its NUL -> int64_t */
+	struct mu_map series[FAMILIES]; /* the label values, each with its NUL -> int64_t */
 	struct mu_map nodes;		/* name -> struct node */
 	struct mu_buf key;
 	int64_t now_usec;
@@ -116,18 +128,23 @@ static void workload_done(struct workload *w)
 	mu_arena_free(&w->arena);
 }
 
-/* The value of a series, which begins at 0. */
-static int64_t *value(struct workload *w, enum family family, const char *first, const char *second)
+/* The value of a series, which begins at 0. Labels that the family does not have are "". */
+static int64_t *series_value(struct workload *w, enum family family, const char *const labels[LABELS])
 {
 	mu_buf_reset(&w->key);
-	mu_buf_add(&w->key, first, strlen(first) + 1);
-	mu_buf_add(&w->key, second, strlen(second) + 1);
+	for (size_t i = 0; i < LABELS; i++)
+		mu_buf_add(&w->key, labels[i], strlen(labels[i]) + 1);
 	int64_t *found = mu_map_get(&w->series[family], w->key.data, w->key.len);
 
 	if (!found)
 		mu_map_put(&w->series[family], w->key.data, w->key.len,
 			   found = mu_arena_alloc(&w->arena, sizeof *found));
 	return found;
+}
+
+static int64_t *value(struct workload *w, enum family family, const char *first, const char *second)
+{
+	return series_value(w, family, (const char *const[]){first, second, "", ""});
 }
 
 static bool is_gpu(const char *gres_name)
@@ -153,6 +170,27 @@ static void add_pending(struct workload *w, const Mu__JobRow *j, const char *par
 		*longest = w->now_usec - j->eligible_usec;
 }
 
+static void add_gpu_job(struct workload *w, const Mu__JobRow *j, const char *node, uint32_t index)
+{
+	char gpu[12], id[12];
+
+	snprintf(gpu, sizeof gpu, "%u", index);
+	snprintf(id, sizeof id, "%u", j->id);
+	*series_value(w, GPU_JOB, (const char *const[]){node, gpu, id, j->user ? j->user : ""}) = 1;
+}
+
+static void add_job_gpus(struct workload *w, const Mu__JobRow *j, const Mu__AllocNode *alloc)
+{
+	for (size_t g = 0; alloc->node && g < alloc->n_gres; g++) {
+		const Mu__GresGot *got = alloc->gres[g];
+
+		for (size_t i = 0; is_gpu(got->name) && i < got->n_index; i++)
+			add_gpu_job(w, j, alloc->node, got->index[i]);
+		for (size_t i = 0; i < got->n_share; i++)
+			add_gpu_job(w, j, alloc->node, got->share[i]->gpu);
+	}
+}
+
 static void add_job(struct workload *w, const ProtobufCMessage *row)
 {
 	const Mu__JobRow *j = (const Mu__JobRow *)row;
@@ -174,6 +212,8 @@ static void add_job(struct workload *w, const ProtobufCMessage *row)
 	int64_t *gpus = value(w, ACCOUNT_GPUS, account, "");
 
 	*value(w, ACCOUNT_CPUS, account, "") += j->cpus_total;
+	for (size_t i = 0; i < j->n_alloc; i++)
+		add_job_gpus(w, j, j->alloc[i]);
 	for (size_t i = 0; i < j->n_alloc; i++)
 		for (size_t g = 0; g < j->alloc[i]->n_gres; g++)
 			*gpus +=
@@ -243,6 +283,28 @@ static const char *power_state(const Mu__NodeRow *n)
 	return n->flags & NODE_FLAG_REBOOT_ISSUED ? "rebooting" : NULL;
 }
 
+static bool has_gpu_fault(const Mu__NodeRow *n)
+{
+	for (size_t g = 0; g < n->n_gres; g++)
+		for (size_t i = 0; i < n->gres[g]->n_unit; i++)
+			if (n->gres[g]->unit[i]->fault && *n->gres[g]->unit[i]->fault)
+				return true;
+	return n->gpu_hold_bytes > 0;
+}
+
+static const char *drain_kind(const Mu__NodeRow *n)
+{
+	if (n->flags & NODE_FLAG_INVALID_REG || n->reason_kind == MU__REASON_KIND__INVALID)
+		return "invalid";
+	if (has_gpu_fault(n))
+		return "gpu";
+	if (n->resting)
+		return "temporary";
+	if (n->power_marks & MU_POWER_DRAINED)
+		return "power";
+	return n->auto_drain_usec ? "automatic" : "administrator";
+}
+
 static void add_node(struct workload *w, const ProtobufCMessage *row)
 {
 	const Mu__NodeRow *n = (const Mu__NodeRow *)row;
@@ -256,6 +318,11 @@ static void add_node(struct workload *w, const ProtobufCMessage *row)
 
 	mu_map_put_str(&w->nodes, n->name, mu_arena_dup(&w->arena, &node, sizeof node));
 	*value(w, NODE_STATE, n->name, state) = 1;
+	if (n->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL))
+		*value(w, NODE_DRAIN, n->name, drain_kind(n)) = 1;
+	/* The reason is one of a fixed set of texts. Before feature version 6 there is none. */
+	if (node.available && n->suspect_until_usec > w->now_usec)
+		*value(w, NODE_SUSPECT, n->name, n->suspect_reason ? n->suspect_reason : "jobs failed") = 1;
 	if (power_state(n))
 		*value(w, NODE_POWER, n->name, power_state(n)) = 1;
 	*value(w, NODE_LOAD, n->name, "") = n->load_centi * INT64_C(10000);
@@ -366,10 +433,19 @@ int ctl_workload_print(struct view *view, unsigned parts, int64_t now_usec, stru
 			continue;
 		metrics_family(out, families[i].name, METRICS_GAUGE, families[i].help);
 		while ((found = mu_map_seek(&w.series[i], key.data, key.len, 1, &key.data, &key.len))) {
-			const char *first = (const char *)key.data;
-			const char *labels[] = {families[i].first_label, first, families[i].second_label,
-						first + strlen(first) + 1, NULL};
+			const char *labels[] = {families[i].first_label,
+						NULL,
+						families[i].second_label,
+						NULL,
+						families[i].third_label,
+						NULL,
+						families[i].fourth_label,
+						NULL,
+						NULL};
+			const char *text = (const char *)key.data;
 
+			for (size_t k = 0; k < LABELS; k++, text += strlen(text) + 1)
+				labels[2 * k + 1] = text;
 			(families[i].in_millionths ? metrics_micro : metrics_i64)(out, families[i].name,
 										  labels, *found);
 		}

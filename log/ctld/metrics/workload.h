@@ -8,7 +8,7 @@
 #include "query/store/view.h"
 
 /* Which names may appear as labels. */
-enum ctl_workload_part { CTL_BY_PARTITION = 1, CTL_BY_ACCOUNT = 2, CTL_BY_NODE = 4 };
+enum ctl_workload_part { CTL_BY_PARTITION = 1, CTL_BY_ACCOUNT = 2, CTL_BY_NODE = 4, CTL_BY_JOB = 8 };
 
 /* Appends the families of PARTS to OUT. Waits are measured up to NOW_USEC. 0, or the error of a query; OUT is then unchanged. */
 int ctl_workload_print(struct view *view, unsigned parts, int64_t now_usec, struct mu_buf *out,

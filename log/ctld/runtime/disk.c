@@ -20,7 +20,7 @@ static void reserve_path(const struct ctl *c, char *out, size_t cap)
 	(void)snprintf(out, cap, "%s/reserve", c->state_dir);
 }
 
-static uint64_t low_mark(const struct statvfs *fs)
+uint64_t ctl_disk_low_mark(const struct statvfs *fs)
 {
 	uint64_t mark = (uint64_t)fs->f_blocks * fs->f_frsize / 20;
 
@@ -34,7 +34,7 @@ void ctl_disk_reserve(struct ctl *c)
 	struct statvfs fs;
 
 	/* It must not take back the room that was just made. */
-	if (statvfs(c->state_dir, &fs) || (uint64_t)fs.f_bavail * fs.f_frsize < low_mark(&fs) + 2 * DISK_RESERVE_BYTES)
+	if (statvfs(c->state_dir, &fs) || (uint64_t)fs.f_bavail * fs.f_frsize < ctl_disk_low_mark(&fs) + 2 * DISK_RESERVE_BYTES)
 		return;
 	reserve_path(c, path, sizeof path);
 	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
@@ -59,7 +59,7 @@ void ctl_disk_housekeeping(struct ctl *c)
 		return;
 	free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
 	ctl_quota_set_room(CTL_QUOTA_LOG_BYTES, (int64_t)(free_bytes / 2));
-	mark = low_mark(&fs);
+	mark = ctl_disk_low_mark(&fs);
 	low = c->disk_low ? free_bytes < mark + mark / 4 : free_bytes < mark;
 	reserve_path(c, path, sizeof path);
 	if (low && !c->disk_low) {

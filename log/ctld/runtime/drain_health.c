@@ -23,7 +23,14 @@ void ctl_drain_health_check(const struct sch_state *state)
 	static int64_t due_usec;
 	int64_t now = clock_mono_usec();
 
-	if (!state || now < due_usec)
+	if (!state) {
+		ctl_health_clear(MU_HEALTH_GPU_OUTAGE);
+		ctl_health_clear(MU_HEALTH_DRAIN_LIMIT);
+		ctl_health_clear(MU_HEALTH_NODE_SUSPECT);
+		ctl_health_clear(MU_HEALTH_TEMPORARY_DRAIN);
+		return;
+	}
+	if (now < due_usec)
 		return;
 	due_usec = now + 1000000;
 	check_gpus(state);

@@ -4,7 +4,7 @@
 
 #include "sched/sched.h"
 
-/* Does its work at most once a second. */
+/* Does its work at most once a second. STATE is NULL unless this controller leads, so that only one reports. */
 void ctl_drain_health_check(const struct sch_state *state);
 
 #endif

@@ -59,7 +59,8 @@ static int check_may_create_key(const struct ctl *c, const char *key_dir, struct
 		return mu_fail(
 		    err, MU_ENOENT,
 		    "%s holds a cluster's state, but its key %s/cluster.secret is missing. Restore that "
-		    "file (mode 0600) from another controller or from your copy, or correct MusterKeyDir. "
+		    "file (mode 0600) from another controller or with muster restore BACKUP --keys, or "
+		    "correct MusterKeyDir. "
 		    "With a new key, every node and controller would reject this one.",
 		    c->state_dir, key_dir);
 	if (c->self != c->conf->controller[0])
@@ -97,8 +98,8 @@ static int create_key(const struct ctl *c, const char *key_dir, struct mu_err *e
 	if (rc)
 		(void)unlink(marker);
 	else
-		diag_info("Created the cluster key %s/cluster.secret. Keep a copy of it: backups do not "
-			  "include it.",
+		diag_info("Created the cluster key %s/cluster.secret. Keep a copy of it: backups include "
+			  "it only with muster backup --keys.",
 			  key_dir);
 	return rc;
 }

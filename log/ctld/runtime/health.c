@@ -29,21 +29,36 @@ static char texts[MU_HEALTH_COUNT][TEXT_BYTES] = {[MU_HEALTH_THREAD_STALLED] =
 static atomic_bool raised[MU_HEALTH_COUNT];
 static _Atomic int64_t core_ran_usec;
 
-void ctl_health_raise(enum ctl_health condition, const char *format, ...)
+__attribute__((format(printf, 3, 0))) static void raise_condition(enum ctl_health condition, bool is_error,
+								  const char *format, va_list args)
 {
 	char text[TEXT_BYTES];
-	va_list args;
 
-	va_start(args, format);
 	(void)vsnprintf(text, sizeof text, format, args);
-	va_end(args);
 	pthread_mutex_lock(&text_lock);
 	memcpy(texts[condition], text, strlen(text) + 1);
 	pthread_mutex_unlock(&text_lock);
 	if (!atomic_exchange(&raised[condition], true))
-		diag(ctl_health_is_fault(condition) ? DIAG_ERROR : DIAG_INFO,
-		     "Condition %s: %s. To fix it: %s.", table[condition].name, text,
-		     table[condition].remedy);
+		diag(is_error ? DIAG_ERROR : DIAG_INFO, "Condition %s: %s. To fix it: %s.",
+		     table[condition].name, text, table[condition].remedy);
+}
+
+void ctl_health_raise(enum ctl_health condition, const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	raise_condition(condition, ctl_health_is_fault(condition), format, args);
+	va_end(args);
+}
+
+void ctl_health_raise_expected(enum ctl_health condition, const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	raise_condition(condition, false, format, args);
+	va_end(args);
 }
 
 void ctl_health_clear(enum ctl_health condition)

@@ -19,6 +19,9 @@ enum ctl_health {
  * contain users' data. It is shown after "controller NAME: ", and has no final period. */
 void ctl_health_raise(enum ctl_health condition, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* The same for a fault that every new cluster has at first. It is not logged as an error. */
+void ctl_health_raise_expected(enum ctl_health condition, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 /* Cheap if the condition is not raised. */
 void ctl_health_clear(enum ctl_health condition);
 bool ctl_health_is_raised(enum ctl_health condition);

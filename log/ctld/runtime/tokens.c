@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "log/client/key_archive.h"
 #include "log/ctld/runtime/health.h"
 #include "log/os/diag.h"
 #include "log/os/thread.h"
@@ -192,7 +193,7 @@ void ctl_tokens_load(struct ctl *c)
 	/* slurm.conf(5): with jwks, no shared key is loaded by default. */
 	shared_file.is_optional = !shared_file.path && !jwks_file.path;
 	if (shared_file.is_optional)
-		shared_file.path = mu_arena_printf(&keys.arena, "%s/jwt_hs256.key", c->state_dir);
+		shared_file.path = mu_arena_printf(&keys.arena, "%s/" KEY_ARCHIVE_JWT_KEY, c->state_dir);
 	load_file(&shared_file, false);
 	load_file(&jwks_file, false);
 	keys.user_claim = mu_conf_word_text(c->conf, MU_WORD_AuthAltParameters_userclaimfield, &keys.arena);

@@ -3,7 +3,7 @@
  *
  * DIR/view is the view at one position, DIR/raft the log with what follows it, DIR/BACKUP a few lines that say so:
  * "muster-backup 1", then cluster, controller, position, digest, chain and time_usec, a word and its value each, then the hash
- * of each file. Keys are not in it. The core thread touches no file. */
+ * of each file. The command adds the keys (log/client/key_archive.h). The core thread touches no file. */
 #include "log/ctld/runtime/ctld.h"
 
 #include <errno.h>
@@ -13,13 +13,16 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "log/ctld/metrics/samples.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/view/backup.h"
+#include "log/ctld/view/backup_room.h"
 #include "log/ctld/view/damage.h"
 #include "log/ctld/view/project.h"
 #include "log/ctld/view/read.h"
 #include "log/ctld/view/workers.h"
+#include "log/os/clock.h"
 #include "log/os/diag.h"
 #include "log/os/files.h"
 #include "log/os/rmtree.h"
@@ -160,6 +163,17 @@ static int explain_mkdir(const struct ctl *c, struct backup *b, int error)
 		       strerror(error), error == EEXIST ? "a new" : "another");
 }
 
+static void note_success(const struct ctl *c)
+{
+	struct mu_err err = {0};
+	char text[24];
+
+	(void)snprintf(text, sizeof text, "%lld\n", (long long)(clock_wall_usec() / 1000000));
+	if (state_note_write(c->state_dir, STATE_LAST_BACKUP, text, &err))
+		diag_error("The metrics will not show this backup: %s", err.text);
+	ctl_samples_load_backup_time(c->state_dir);
+}
+
 /* Task thread. */
 static void write_backup(struct ctl *c, void *arg)
 {
@@ -170,11 +184,13 @@ static void write_backup(struct ctl *c, void *arg)
 	} else if (is_in_live_data(c, b->dir)) {
 		(void)rmdir(b->dir);
 		b->code = mu_fail(&b->err, MU_EINVAL, "%s is inside the controller's own data. Specify a directory outside StateSaveLocation.", b->dir);
-	} else if ((b->code = copy_all(c, b))) {
+	} else if ((b->code = ctl_backup_check_room(c->state_dir, b->dir, &b->err)) || (b->code = copy_all(c, b))) {
 		(void)rmtree(b->dir);
 		(void)mu_wrap(&b->err, "No backup was written%s",
 			      b->code == MU_ECORRUPT ? ", because the data is damaged (see muster doctor)" : "");
 		diag_error("%s", b->err.text);
+	} else if (!b->req->request->control->is_scratch) {
+		note_success(c);
 	}
 	ctl_post(c, answer, b);
 }

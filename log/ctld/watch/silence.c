@@ -14,6 +14,7 @@
 #include "proto/base/credential.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_fields.h"
+#include "sched/service_status.h"
 
 enum { COUNT_MSEC = 250, GAP_MSEC = 1000, OUTAGE_NODES_MIN = 2, MOVE_HEARTBEATS = 3, HOLD_HEARTBEATS = 2 };
 
@@ -28,6 +29,7 @@ static struct watch {
 	bool blocks;	   /* the scheduler waits for it */
 	struct sch_silence nodes;
 	int64_t counted_msec;
+	uint64_t usable_checked_pos;
 	bool holding, confirmed;
 	int64_t held_msec;
 	unsigned peers;
@@ -169,11 +171,49 @@ static void update_hold(struct ctl *c)
 				 nodes->working_silent, nodes->working, (long long)(left_msec / 1000));
 	else
 		ctl_health_clear(MU_HEALTH_NODES_SILENT);
-	/* Beside nodes that can be powered up, a single failure is no outage. */
-	if (!watch.holding && !nodes->usable &&
-	    nodes->unreachable >= (nodes->powered_down ? OUTAGE_NODES_MIN : 1))
-		ctl_health_raise(MU_HEALTH_NO_NODES, "no node%s can run jobs; not responding: %u",
-				 nodes->powered_down ? " that is powered up" : "", nodes->unreachable);
+}
+
+static void raise_no_nodes(const uint32_t count[SCH_UNUSABLE_CAUSES])
+{
+	static const char *const cause[SCH_UNUSABLE_CAUSES] = {
+	    [SCH_UNUSABLE_UNREGISTERED] = "not registered",
+	    [SCH_UNUSABLE_SILENT] = "not responding",
+	    [SCH_UNUSABLE_INVALID] = "invalid",
+	    [SCH_UNUSABLE_DOWN] = "down",
+	    [SCH_UNUSABLE_DRAINED] = "drained",
+	    [SCH_UNUSABLE_NO_PARTITION] = "in no partition that is up",
+	    [SCH_UNUSABLE_NOT_READY] = "not ready",
+	};
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	uint32_t total = 0;
+
+	for (size_t i = 0; i < SCH_UNUSABLE_CAUSES; i++) {
+		total += count[i];
+		if (count[i])
+			mu_buf_printf(&text, "%s%s: %u", text.len ? ", " : "", cause[i], count[i]);
+	}
+	bool is_new_cluster = total == count[SCH_UNUSABLE_UNREGISTERED];
+
+	(is_new_cluster ? ctl_health_raise_expected
+			: ctl_health_raise)(MU_HEALTH_NO_NODES, "no node can run jobs; %s",
+					    total ? (char *)text.data : "the cluster has none");
+}
+
+static void check_usable_nodes(const struct ctl *c)
+{
+	const struct sch_silence *nodes = &watch.nodes;
+	uint32_t count[SCH_UNUSABLE_CAUSES];
+
+	watch.usable_checked_pos = sch_pos(c->st);
+	if (watch.holding || !sch_founded(c->st)) /* NODES_SILENT says more. */
+		ctl_health_clear(MU_HEALTH_NO_NODES);
+	else if (!sch_has_usable_node(c->st, count))
+		raise_no_nodes(count);
+	else if (!nodes->usable &&
+		 nodes->unreachable >= OUTAGE_NODES_MIN) /* A single failure is no outage. */
+		ctl_health_raise(MU_HEALTH_NO_NODES,
+				 "no node that is powered up can run jobs; not responding: %u",
+				 nodes->unreachable);
 	else
 		ctl_health_clear(MU_HEALTH_NO_NODES);
 }
@@ -192,6 +232,9 @@ void ctl_silence_housekeeping(struct ctl *c)
 		sch_node_silence(c->st, &watch.nodes);
 		note_lost_peers(c);
 		update_hold(c);
+		check_usable_nodes(c);
+	} else if (ctl_health_is_raised(MU_HEALTH_NO_NODES) && sch_pos(c->st) != watch.usable_checked_pos) {
+		check_usable_nodes(c); /* Whoever has seen a node return must not see the fault. */
 	}
 	(void)ctl_silence_settle(c);
 }

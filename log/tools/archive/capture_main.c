@@ -144,10 +144,11 @@ static int leave_word(const char *what, const char *path, const char *file, stru
 	Mu__Config *conf = NULL;
 	int code = ctl_load_conf(ctl_conf_path(file), &arena, &conf, err);
 
-	return code ? code
-		    : ctl_here_control(conf, "taken",
-				       mu_arena_printf(&arena, "Capture of %s to %s", what, path), ASK_MSEC,
-				       &arena, err);
+	Mu__ControlAsk ask = MU__CONTROL_ASK__INIT;
+
+	ask.verb = "taken";
+	ask.arg = mu_arena_printf(&arena, "Capture of %s to %s", what, path);
+	return code ? code : ctl_here_control(conf, &ask, ASK_MSEC, &arena, err);
 }
 
 static int write_file(const char *path, const struct mu_buf *bytes, struct mu_err *err)

@@ -78,7 +78,12 @@ static int ask_backup(const char *dir, const char *file, struct mu_arena *arena,
 	if (!code && (mkdir(place, 0700) || (!geteuid() && chown(place, slurm_uid, (gid_t)-1))))
 		code = mu_fail(err, MU_EIO, "cannot create %s: %s", place, strerror(errno));
 	*ret = mu_arena_printf(arena, "%s/all", place);
-	return code ? code : ctl_here_control(conf, "backup", *ret, BACKUP_MSEC, arena, err);
+	Mu__ControlAsk ask = MU__CONTROL_ASK__INIT;
+
+	ask.verb = "backup";
+	ask.arg = (char *)*ret;
+	ask.has_is_scratch = ask.is_scratch = true;
+	return code ? code : ctl_here_control(conf, &ask, BACKUP_MSEC, arena, err);
 }
 
 /* ---- daemons ---- */

@@ -11,7 +11,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "log/client/key_archive.h"
 #include "log/client/progress.h"
+#include "log/os/files.h"
 #include "log/os/rmtree.h"
 #include "log/raft/replica.h"
 #include "log/shared/address.h"
@@ -23,9 +25,12 @@
 
 static const char USAGE[] =
     "Usage: muster restore BACKUP DIR --name NAME [-f FILE]\n"
+    "       muster restore BACKUP --keys\n"
     "Create DIR, a controller's StateSaveLocation, from the output of `muster backup`.\n"
     "Start musterd to get a single-controller cluster, then add the others with\n"
-    "`muster controller join`. Backups do not contain the cluster's keys.\n"
+    "`muster controller join`.\n"
+    "  --keys       put back the keys and configuration of `muster backup --keys`;\n"
+    "               on a new host, do this first\n"
     "  --name NAME  controller name in the configuration\n"
     "  -f FILE      configuration file\n"
     "  --discard-damaged-history\n"
@@ -40,7 +45,7 @@ static int die(const struct mu_err *err)
 	return 1;
 }
 
-/* DIR may be a mount point, or hold the empty directories of a musterd that could not start. */
+/* DIR may be a mount point, or hold the empty directories of a musterd that could not start, or a key that --keys put there. */
 static int check_empty(const char *dir, struct mu_err *err)
 {
 	DIR *d = opendir(dir);
@@ -51,6 +56,7 @@ static int check_empty(const char *dir, struct mu_err *err)
 		bool ours = !strcmp(name, STATE_VIEW) || !strcmp(name, STATE_REPLICA);
 
 		if (!strcmp(name, ".") || !strcmp(name, "..") || !strcmp(name, "lost+found") || !strcmp(name, STAGING) ||
+		    !strcmp(name, KEY_ARCHIVE_JWT_KEY) ||
 		    (ours && !unlinkat(dirfd(d), name, AT_REMOVEDIR)))
 			continue;
 		code = mu_fail(err, MU_EEXIST, "%s is not empty (it contains %s); move its contents elsewhere first", dir, name);
@@ -150,6 +156,36 @@ static int restore_into(const char *backup, const char *dir, const char *text, s
 	return code;
 }
 
+static int restore_keys(const char *backup, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf names = {0};
+
+	if (access(backup, X_OK))
+		return mu_fail(err, MU_EIO, "cannot read %s: %s", backup, strerror(errno));
+	if (key_archive_unpack(backup, &names, err))
+		return err->code;
+	printf("%srestored these files; any that they replaced are kept as NAME.~N~\n"
+	       "restart munge if its key is among them\n",
+	       names.len ? (char *)names.data : "");
+	return 0;
+}
+
+/* --keys puts the default key for tokens into the directory of controller SOURCE, which need not be DIR. */
+static int copy_token_key(const Mu__Config *conf, const char *source, const char *dir, struct mu_arena *arena,
+			  struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf key = {0};
+	const char *from = STATE_PATH(mu_conf_path(mu_conf_StateSaveLocation(conf), source, arena), KEY_ARCHIVE_JWT_KEY);
+
+	if (files_read(AT_FDCWD, from, O_NOFOLLOW | O_NONBLOCK, 1 << 16, &key))
+		return 0;
+	int rc = files_create(STATE_PATH(dir, KEY_ARCHIVE_JWT_KEY), 0600, (struct mu_view){key.data, key.len});
+
+	if (rc && rc != -EEXIST)
+		return mu_fail(err, MU_EIO, "the state is restored, but %s cannot be copied to %s: %s", from, dir, strerror(-rc));
+	return 0;
+}
+
 static int restore(const char *backup, const char *dir, const char *name, const char *file, bool discard, struct mu_arena *arena,
 		   struct mu_err *err)
 {
@@ -163,7 +199,11 @@ static int restore(const char *backup, const char *dir, const char *name, const 
 		return mu_fail(err, code, "%s is not a complete backup: the BACKUP file is missing", backup);
 	if (strncmp(text, "muster-backup 1\n", 16))
 		return mu_fail(err, MU_EVERSION, "%s has an unsupported backup format version", backup);
+	bool has_keys = access(STATE_PATH(backup, KEY_ARCHIVE_NAME), F_OK) == 0;
+
 	code = ctl_load_conf(ctl_conf_path(file), arena, &conf, err);
+	if (code == MU_ENOENT && has_keys)
+		return mu_wrap(err, "first run muster restore %s --keys", backup);
 	if (code)
 		return code;
 	for (size_t i = 0; i < conf->n_controller; i++)
@@ -179,6 +219,8 @@ static int restore(const char *backup, const char *dir, const char *name, const 
 	if (!code)
 		code = restore_into(backup, dir, text, &salvage, arena, err);
 	progress_pause();
+	if (!code && has_keys)
+		code = copy_token_key(conf, value_of(text, "controller", arena), dir, arena, err);
 	if (!code)
 		printf("%s contains cluster %s at position %s with digest %s, and the later log entries\n"
 		       "start musterd %s on it; add other controllers with `muster controller join`\n",
@@ -190,11 +232,12 @@ static int restore(const char *backup, const char *dir, const char *name, const 
 int restore_main(int argc, char **argv)
 {
 	static const struct option longs[] = {
-	    {"name", 1, NULL, 'n'}, {"discard-damaged-history", 0, NULL, 'd'}, {"help", 0, NULL, 'h'}, {NULL, 0, NULL, 0}};
+	    {"name", 1, NULL, 'n'}, {"discard-damaged-history", 0, NULL, 'd'}, {"keys", 0, NULL, 'k'},
+	    {"help", 0, NULL, 'h'}, {NULL, 0, NULL, 0}};
 	const char *name = NULL, *file = NULL;
 	struct mu_arena arena = {0};
 	struct mu_err err = {0};
-	bool discard = false;
+	bool discard = false, keys = false;
 	int o;
 
 	while ((o = getopt_long(argc, argv, "f:h", longs, NULL)) != -1) {
@@ -210,10 +253,14 @@ int restore_main(int argc, char **argv)
 			name = optarg;
 		else if (o == 'd')
 			discard = true;
+		else if (o == 'k')
+			keys = true;
 		else
 			file = optarg;
 	}
-	if (argc - optind != 2 || !name) {
+	if (keys && argc - optind == 1 && !name && !file && !discard)
+		return restore_keys(argv[optind], &err) ? die(&err) : 0;
+	if (argc - optind != 2 || !name || keys) {
 		fputs(USAGE, stderr);
 		return 1;
 	}

@@ -20,11 +20,10 @@ const char *ctl_here_socket(const Mu__Config *conf, const char *name, struct mu_
 		    : NULL;
 }
 
-int ctl_here_control(const Mu__Config *conf, const char *verb, const char *arg, unsigned msec,
+int ctl_here_control(const Mu__Config *conf, Mu__ControlAsk *control, unsigned msec,
 		     struct mu_arena *arena, struct mu_err *err)
 {
 	Mu__Request r = MU__REQUEST__INIT;
-	Mu__ControlAsk control = MU__CONTROL_ASK__INIT;
 	const char *path = ctl_here_socket(conf, NULL, arena);
 	Mu__Reply *reply;
 
@@ -32,9 +31,7 @@ int ctl_here_control(const Mu__Config *conf, const char *verb, const char *arg, 
 		return mu_fail(err, MU_ECONNECT,
 			       "no controller is running on this host: run this command on a controller, or "
 			       "use --from DIR");
-	control.verb = (char *)verb;
-	control.arg = (char *)arg;
 	r.ask_case = MU__REQUEST__ASK_CONTROL;
-	r.control = &control;
+	r.control = control;
 	return client_request_socket(path, &r, msec, arena, &reply, err);
 }

@@ -1,0 +1,314 @@
+/* log/client/key_archive.c: see key_archive.h. */
+#include "log/client/key_archive.h"
+
+#include <dirent.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "log/client/conf_files.h"
+#include "log/os/files.h"
+#include "log/os/safe_open.h"
+#include "log/os/spawn.h"
+#include "proto/base/map.h"
+
+enum { BYTES_MAX = 64 << 20, LINKS_MAX = 40, DEPTH_MAX = 32 };
+
+static const char *const beside_conf[] = {"job_submit.lua", "oci.conf", "job_container.conf",
+					  "plugstack.conf"};
+static const char *const unit_settings[] = {"/etc/default/slurmctld", "/etc/sysconfig/slurmctld",
+					    "/etc/default/musterd", "/etc/default/muster-backup",
+					    "/etc/sysconfig/muster-backup"};
+
+struct file_list {
+	struct mu_arena arena;
+	struct mu_map paths; /* sorted, so a directory precedes its files */
+	const char *conf_dir;
+	uint64_t bytes;
+	struct mu_err err; /* the first failure */
+};
+
+static void file_list_done(struct file_list *list)
+{
+	mu_map_clear(&list->paths);
+	mu_arena_free(&list->arena);
+}
+
+static void close_fd(const int *fd)
+{
+	if (*fd >= 0)
+		close(*fd);
+}
+
+static void note_unreadable(struct file_list *list, const char *path, int error)
+{
+	if (!list->err.code)
+		(void)mu_fail(&list->err, MU_EIO, "cannot read %s: %s%s", path, safe_open_error(error),
+			      error == EACCES ? "; run this as root" : "");
+}
+
+/* Adds one name, which may be that of a link. Returns its mode, or 0 if it is missing. */
+static mode_t add_entry(struct file_list *list, const char *path)
+{
+	struct stat st;
+
+	if (lstat(path, &st) || (S_ISREG(st.st_mode) && access(path, R_OK))) {
+		note_unreadable(list, path, errno);
+		return 0;
+	}
+	if (!S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode) && !S_ISLNK(st.st_mode))
+		return 0;
+	if (!mu_map_put_str(&list->paths, path, list) && S_ISREG(st.st_mode))
+		list->bytes += (uint64_t)st.st_size;
+	if (list->bytes > BYTES_MAX && !list->err.code)
+		(void)mu_fail(&list->err, MU_ELIMIT,
+			      "with %s, the keys and configuration exceed %d MiB; move large files elsewhere",
+			      path, BYTES_MAX >> 20);
+	return st.st_mode;
+}
+
+/* Adds PATH, if it exists, with every directory and link on the way to it. Returns its real path, or NULL. */
+static const char *add_path(struct file_list *list, const char *path)
+{
+	MU_CLEANUP(close_fd) int fd = safe_open(path, O_PATH, 0);
+	char target[PATH_MAX] = "";
+
+	if (fd < 0) {
+		if (errno != ENOENT)
+			note_unreadable(list, path, errno);
+		return NULL;
+	}
+	const char *start = *path != '/' && getcwd(target, sizeof target) ? target : "";
+	char *rest = mu_arena_printf(&list->arena, "%s/%s", start, path);
+	const char *done = "";
+
+	for (unsigned links = 0; rest && links <= LINKS_MAX;) {
+		const char *name = strsep(&rest, "/");
+
+		if (strcmp(name, "..") == 0 && *done)
+			done = mu_arena_printf(&list->arena, "%.*s", (int)(strrchr(done, '/') - done), done);
+		if (!*name || strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
+			continue;
+		const char *next = mu_arena_printf(&list->arena, "%s/%s", done, name);
+		ssize_t len = S_ISLNK(add_entry(list, next)) ? readlink(next, target, sizeof target) : 0;
+
+		if (len <= 0) {
+			done = next;
+			continue;
+		}
+		links++;
+		rest = mu_arena_printf(&list->arena, "%.*s/%s", (int)len, target, rest ? rest : "");
+		if (*target == '/')
+			done = "";
+	}
+	return done;
+}
+
+/* Links below DIR are stored, but not followed. */
+static void add_below(struct file_list *list, const char *dir, unsigned depth)
+{
+	struct dirent **entries;
+	int count = scandir(dir, &entries, NULL, NULL);
+
+	if (count < 0) {
+		note_unreadable(list, dir, errno);
+		return;
+	}
+	for (int i = 0; i < count; i++) {
+		const char *name = entries[i]->d_name,
+			   *path = mu_arena_printf(&list->arena, "%s/%s", dir, name);
+		bool is_child = strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
+
+		if (is_child && S_ISDIR(add_entry(list, path)) && depth < DEPTH_MAX)
+			add_below(list, path, depth + 1);
+		free(entries[i]);
+	}
+	free((void *)entries);
+}
+
+static void add_tree(struct file_list *list, const char *dir)
+{
+	const char *real = add_path(list, dir);
+
+	if (real)
+		add_below(list, real, 0);
+}
+
+static const char *beside(struct file_list *list, const char *name)
+{
+	return *name == '/' ? name : mu_arena_printf(&list->arena, "%s/%s", list->conf_dir, name);
+}
+
+/* The parser calls this for included files, gres.conf and the like. */
+static int read_and_add(void *arg, const char *name, struct mu_arena *arena, const char **ret_text,
+			struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	const char *path = beside(arg, name);
+	int rc = files_read(AT_FDCWD, path, 0, BYTES_MAX, &text);
+
+	if (rc)
+		return mu_fail(err, rc == -ENOENT ? MU_ENOENT : MU_EIO, "cannot read %s: %s", path,
+			       strerror(-rc));
+	(void)add_path(arg, path);
+	*ret_text = mu_arena_strdup(arena, (char *)text.data);
+	return 0;
+}
+
+static void add_keys(struct file_list *list, const Mu__Config *config)
+{
+	struct mu_arena *arena = &list->arena;
+	const char *key_dir = mu_conf_MusterKeyDir(config);
+	const char *secret = mu_arena_printf(arena, "%s/cluster.secret", key_dir);
+	const char *named[] = {mu_conf_word_text(config, MU_WORD_AuthAltParameters_jwt_key, arena),
+			       mu_conf_word_text(config, MU_WORD_AuthAltParameters_jwks, arena)};
+
+	if (!add_path(list, secret) && !list->err.code)
+		(void)mu_fail(&list->err, MU_ENOENT, "%s does not exist; run this on a controller", secret);
+	add_tree(list, key_dir);
+	for (size_t i = 0; i < sizeof named / sizeof *named; i++)
+		if (named[i] && *named[i])
+			(void)add_path(list, named[i]);
+	for (size_t i = 0; i < config->n_controller; i++) {
+		const char *state_dir =
+		    mu_conf_path(mu_conf_StateSaveLocation(config), config->controller[i]->name, arena);
+
+		(void)add_path(list, mu_arena_printf(arena, "%s/" KEY_ARCHIVE_JWT_KEY, state_dir));
+	}
+	(void)add_path(list, "/etc/munge/munge.key");
+}
+
+static int collect(struct file_list *list, const char *conf_path, struct mu_err *err)
+{
+	const char *lasting = conf_files_lasting_path(conf_path, &list->arena), *text = NULL;
+	Mu__Config *config = NULL;
+
+	if (!lasting)
+		return mu_fail(err, MU_EIO, "cannot read %s: %s", conf_path, strerror(errno));
+	list->conf_dir = dirname(mu_arena_strdup(&list->arena, lasting));
+	if (read_and_add(list, lasting, &list->arena, &text, err) ||
+	    mu_conf_parse_local(lasting, text, read_and_add, NULL, list, &list->arena, &config, err))
+		return err->code;
+	(void)add_path(list, conf_path);
+	/* Any other directory may hold much that is not Muster's. */
+	if (strncmp(list->conf_dir, "/etc/", strlen("/etc/")) == 0)
+		add_tree(list, list->conf_dir);
+	for (size_t i = 0; i < sizeof beside_conf / sizeof *beside_conf; i++)
+		(void)add_path(list, beside(list, beside_conf[i]));
+	for (size_t i = 0; i < sizeof unit_settings / sizeof *unit_settings; i++)
+		(void)add_path(list, unit_settings[i]);
+	add_keys(list, config);
+	*err = list->err;
+	return err->code;
+}
+
+/* INPUT is read from its start. With OUTPUT negative, the standard output goes to TEXT, as the errors always do. */
+static int run_tar(char *const *argv, int input, int output, struct mu_buf *text, struct mu_err *err)
+{
+	/* Without the caller's environment, TAR_OPTIONS and GZIP have no effect. */
+	char *const env[] = {"PATH=/usr/bin:/bin", "LC_ALL=C", NULL};
+	struct spawn tar = {
+	    .argv = argv,
+	    .env = env,
+	    .fd = {SPAWN_FD(input), output < 0 ? SPAWN_OUTPUT : SPAWN_FD(output), SPAWN_OUTPUT}};
+	int status = 0, rc = lseek(input, 0, SEEK_SET) ? -errno : spawn_run(&tar, text, &status);
+
+	if (rc)
+		return mu_fail(err, MU_EIO, "cannot run tar: %s; install tar and gzip", strerror(-rc));
+	if (!status)
+		return 0;
+	const char *message = (char *)text->data + strspn((char *)text->data, "\n");
+
+	return mu_fail(err, MU_EIO, "%.*s", (int)strcspn(message, "\n"), message);
+}
+
+int key_archive_pack(const char *conf_path, struct mu_buf *out, struct mu_err *err)
+{
+	MU_CLEANUP(file_list_done) struct file_list list = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf names = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf messages = {0};
+	MU_CLEANUP(close_fd) int input = memfd_create("names", MFD_CLOEXEC);
+	MU_CLEANUP(close_fd) int output = memfd_create("archive", MFD_CLOEXEC);
+	char *const argv[] = {"tar",	"-czf", "-", "-C", "/", "--acls", "--no-recursion",
+			      "--null", "-T",	"-", NULL};
+	struct mu_view path = {0};
+
+	if (collect(&list, conf_path, err))
+		return err->code;
+	while (mu_map_seek(&list.paths, path.data, path.len, 1, &path.data, &path.len)) {
+		mu_buf_add(&names, path.data + 1, path.len - 1);
+		mu_buf_add(&names, "", 1);
+	}
+	if (input < 0 || output < 0 || files_write_fd(input, names.data, names.len))
+		return mu_fail(err, MU_EIO, "cannot create a file in memory: %s", strerror(errno));
+	if (run_tar(argv, input, output, &messages, err))
+		return err->code;
+	int rc = lseek(output, 0, SEEK_SET) ? -errno : files_read_fd(output, 2 * (size_t)BYTES_MAX, out);
+
+	return rc ? mu_fail(err, MU_EIO, "cannot read the output of tar: %s", strerror(-rc)) : 0;
+}
+
+int key_archive_store(const char *backup, struct mu_view archive, struct mu_err *err)
+{
+	static const char temporary[] = KEY_ARCHIVE_NAME ".tmp";
+	MU_CLEANUP(close_fd) int dir = safe_open(backup, O_RDONLY | O_DIRECTORY, 0);
+
+	if (dir < 0)
+		return mu_fail(err, MU_EIO, "cannot open %s on this host: %s", backup,
+			       safe_open_error(errno));
+	int rc = files_write(dir, temporary, O_CREAT | O_EXCL | O_SYNC, 0600, archive.data, archive.len);
+
+	if (!rc && (renameat(dir, temporary, dir, KEY_ARCHIVE_NAME) || (fsync(dir) && errno != EINVAL)))
+		rc = -errno;
+	if (!rc)
+		return 0;
+	(void)unlinkat(dir, temporary, 0);
+	return mu_fail(err, MU_EIO, "cannot write %s/" KEY_ARCHIVE_NAME ": %s", backup, strerror(-rc));
+}
+
+int key_archive_unpack(const char *backup, struct mu_buf *names, struct mu_err *err)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	const char *path = mu_arena_printf(&arena, "%s/" KEY_ARCHIVE_NAME, backup);
+	MU_CLEANUP(close_fd) int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	char *const verify[] = {"tar", "-tzf", "-", NULL};
+	char *const extract[] = {
+	    "tar", "-xpzf", "-", "-C", "/", "--acls", "--no-overwrite-dir", "--backup=numbered", NULL};
+	struct stat st;
+
+	if (fd < 0 && errno == ENOENT)
+		return mu_fail(
+		    err, MU_ENOENT,
+		    "%s has no keys, because it was made without --keys; use another backup, or see "
+		    "\"Lost key\" in backup-and-recovery.md",
+		    backup);
+	if (fd < 0 || fstat(fd, &st))
+		return mu_fail(err, MU_EIO, "cannot read %s: %s", path, strerror(errno));
+	if ((st.st_uid && st.st_uid != geteuid()) || st.st_mode & (S_IWGRP | S_IWOTH))
+		return mu_fail(
+		    err, MU_EPERM,
+		    "another account can write %s, and so choose the files that are replaced; check it "
+		    "with tar -tvf, then give it to root with mode 600",
+		    path);
+	MU_CLEANUP(close_fd) int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+
+	if (run_tar(verify, fd, null, &text, err))
+		return mu_wrap(err, "%s cannot be verified, so no file was replaced", path);
+	if (run_tar(extract, fd, -1, &text, err))
+		return mu_wrap(err, "not all files of %s were restored", path);
+	mu_buf_reset(&text);
+	if (run_tar(verify, fd, -1, &text, err))
+		return err->code;
+	char *rest = (char *)text.data;
+
+	for (const char *name; (name = strsep(&rest, "\n"));)
+		if (*name && name[strlen(name) - 1] != '/')
+			mu_buf_printf(names, "/%s\n", name);
+	return 0;
+}

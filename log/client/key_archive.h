@@ -1,0 +1,26 @@
+/* log/client/key_archive.h: the keys and configuration of a controller's host, as a tar file in a backup.
+ *
+ * The files never pass through a controller. The caller reads them with its own rights, and only the caller can read
+ * the archive. Each file keeps its path, owner and mode, and so do the directories above it. All functions block, and
+ * need GNU tar and gzip. */
+#ifndef LOG_CLIENT_KEY_ARCHIVE_H
+#define LOG_CLIENT_KEY_ARCHIVE_H
+
+#include "proto/base/buf.h"
+#include "proto/base/err.h"
+
+#define KEY_ARCHIVE_NAME "files.tar.gz"
+/* The default key for tokens, in a StateSaveLocation. */
+#define KEY_ARCHIVE_JWT_KEY "jwt_hs256.key"
+
+/* Appends to OUT an archive of the configuration at CONF_PATH and of its keys. Fails if one of them cannot be read. */
+int key_archive_pack(const char *conf_path, struct mu_buf *out, struct mu_err *err);
+
+/* Stores ARCHIVE durably in the directory BACKUP, which may belong to another account. */
+int key_archive_store(const char *backup, struct mu_view archive, struct mu_err *err);
+
+/* Verifies the archive of BACKUP, puts its files back, and appends their paths to NAMES, one a line. A file that is
+ * replaced is kept as NAME.~N~. Refuses an archive that an account other than root and the caller could have written. */
+int key_archive_unpack(const char *backup, struct mu_buf *names, struct mu_err *err);
+
+#endif
