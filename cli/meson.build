@@ -54,6 +54,8 @@ cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'client/history_exec.c', 'client/session.c', 'client/x11_display.c',
     'doctor/child.c', 'doctor/cluster.c', 'doctor/config.c', 'doctor/credentials.c', 'doctor/daemons.c',
     'doctor/doctor.c', 'doctor/files.c', 'doctor/hardware.c', 'doctor/health.c', 'doctor/logins.c', 'doctor/network.c',
+    'doctor/acceptance.c', 'doctor/node_findings.c', 'doctor/node_probe.c', 'doctor/node_test.c', 'doctor/peer_probe.c',
+    'doctor/peer_test.c', 'doctor/test_job.c', 'doctor/test_workers.c',
     'doctor/gpu_probe.c', 'doctor/gpu_test.c', 'doctor/query.c', 'doctor/quotas.c', 'doctor/remote.c', 'doctor/report.c', 'doctor/slurmdbd.c', 'doctor/submit_filter.c',
     'history/diff.c', 'history/logs.c', 'history/output_file.c', 'history/logview.c', 'history/slice.c',
     'history/undo.c', 'history/undo_accounts.c', 'history/undo_cancel.c', 'history/undo_common.c', 'history/undo_depend.c',

@@ -114,7 +114,7 @@ struct access_result {
 	int error;
 };
 
-static bool become_user(uid_t uid)
+bool child_become_user(uid_t uid)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 
@@ -131,7 +131,7 @@ static void access_task(void *arg, size_t index, void *result)
 	const struct access_query *query = arg;
 	struct access_result *r = result;
 
-	r->error = !become_user(query->uid) ? -1 : access(query->path, query->mode) ? errno : 0;
+	r->error = !child_become_user(query->uid) ? -1 : access(query->path, query->mode) ? errno : 0;
 	r->done = true;
 }
 

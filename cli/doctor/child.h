@@ -27,4 +27,7 @@ int child_run_program(char *const *argv, unsigned limit_msec, struct mu_arena *a
  * the caller is neither root nor that user. */
 int child_access_as(uid_t uid, const char *path, int mode, struct mu_arena *arena);
 
+/* Gives this process the IDs and groups of UID for good. */
+bool child_become_user(uid_t uid);
+
 #endif

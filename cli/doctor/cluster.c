@@ -247,8 +247,7 @@ static void check_versions(struct doctor *d)
 
 /* ---- node states ---- */
 
-/* NULL for a node that is in service. */
-static const char *describe_state(struct doctor *d, const Mu__NodeRow *node)
+const char *doctor_describe_state(struct doctor *d, const Mu__NodeRow *node)
 {
 	const char *state = NULL;
 
@@ -300,7 +299,7 @@ static size_t report_groups(struct doctor *d)
 	size_t groups = 0, omitted = 0;
 
 	for (size_t i = 0; i < d->nodes; i++)
-		label[i] = describe_state(d, d->node[i]);
+		label[i] = doctor_describe_state(d, d->node[i]);
 	for (size_t i = 0; i < d->nodes; i++) {
 		const char *shared = label[i];
 		size_t count = 0;

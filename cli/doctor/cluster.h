@@ -14,6 +14,8 @@ void doctor_check_cluster(struct doctor *d);
 const char *doctor_join_remedy(struct doctor *d, const char *name);
 /* True if the node's agent has registered and still sends heartbeats. */
 bool doctor_node_responds(const Mu__NodeRow *node);
+/* The state and reason of a node that is out of service; otherwise NULL. */
+const char *doctor_describe_state(struct doctor *d, const Mu__NodeRow *node);
 /* NAMES as a host list such as "n[1-3]", cut if it is long. */
 const char *doctor_fold_names(struct doctor *d, const char *const *names, size_t count);
 

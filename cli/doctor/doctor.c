@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "cli/client/message.h"
+#include "cli/doctor/acceptance.h"
 #include "cli/doctor/cluster.h"
 #include "cli/doctor/config.h"
 #include "cli/doctor/credentials.h"
@@ -17,11 +18,14 @@
 #include "cli/doctor/health.h"
 #include "cli/doctor/logins.h"
 #include "cli/doctor/network.h"
+#include "cli/doctor/node_probe.h"
+#include "cli/doctor/peer_probe.h"
 #include "cli/doctor/query.h"
 #include "cli/doctor/quotas.h"
 #include "cli/doctor/remote.h"
 #include "cli/doctor/slurmdbd.h"
 #include "cli/doctor/submit_filter.h"
+#include "cli/doctor/test_workers.h"
 
 enum { EXIT_USAGE = 2 };
 
@@ -56,7 +60,8 @@ static bool parse_options(struct doctor *d, size_t count, char **words, struct o
 		} else {
 			cli_error(d->cli,
 				  "invalid argument \"%s\"; usage: muster doctor [--name NAME] [--json] "
-				  "[--nodes[=LIST]] [--install] [--gpu-test NODE [SRUN_OPTION...]]",
+				  "[--nodes[=LIST]] [--install] [--gpu-test NODE [SRUN_OPTION...]] "
+				  "[" ACCEPTANCE_USAGE "]",
 				  words[i]);
 			return false;
 		}
@@ -154,6 +159,15 @@ int muster_doctor(struct cli *c, size_t count, char **words)
 	host[strcspn(host, ".")] = 0;
 	if (count && strcmp(words[0], "--" GPU_PROBE_WORD) == 0)
 		return gpu_probe_run(count - 1, words + 1);
+	if (count && strcmp(words[0], "--" NODE_PROBE_WORD) == 0)
+		return node_probe_run(count - 1, words + 1);
+	if (count && strcmp(words[0], "--" PEER_PROBE_WORD) == 0)
+		return peer_probe_run(count - 1, words + 1);
+	if (count && strcmp(words[0], "--" TEST_WORKER_WORD) == 0)
+		return test_worker_main(&d, count - 1, words + 1);
+	for (size_t i = 0; i < count; i++)
+		if (strcmp(words[i], "--acceptance") == 0 || value_after(words[i], "--acceptance="))
+			return doctor_acceptance(&d, count, words);
 	size_t own = 0;
 
 	while (own < count && strcmp(words[own], "--gpu-test") != 0)

@@ -9,17 +9,23 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/doctor/child.h"
 #include "log/os/clock.h"
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 #include "proto/value/gpu_monitor.h"
 
-enum { WORK_USEC = 4000000, CALLS = 9, BUS_BYTES = 32, FILES = 4 };
+enum { WORK_USEC = 4000000, REACH_MSEC = 60000, CALLS = 10, BUS_BYTES = 32, FILES = 4 };
 
-/* CUDA's driver API and HIP have these with the same arguments. */
+static const char *const gpu_variables[] = {"CUDA_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVICES",
+					    "HIP_VISIBLE_DEVICES", "GPU_DEVICE_ORDINAL", "ZE_AFFINITY_MASK"};
+
+/* CUDA's driver API and HIP have these with the same arguments. HIP has deprecated contexts, so only CUDA has
+ * the two calls for them, and only HIP has set_device. */
 struct runtime {
 	int (*init)(unsigned flags);
 	int (*count)(int *ret);
@@ -30,6 +36,7 @@ struct runtime {
 	int (*allocate)(unsigned long long *ret, size_t bytes);
 	int (*fill)(unsigned long long memory, unsigned char value, size_t bytes);
 	int (*synchronize)(void);
+	int (*set_device)(int ordinal);
 };
 
 static const struct library {
@@ -39,16 +46,18 @@ static const struct library {
 	  {"cuInit", "cuDeviceGetCount", "cuDeviceGet", "cuDeviceGetPCIBusId", "cuDevicePrimaryCtxRetain",
 	   "cuCtxSetCurrent", "cuMemAlloc_v2", "cuMemsetD8_v2", "cuCtxSynchronize"}},
   hip = {{"libamdhip64.so", "libamdhip64.so.7", "libamdhip64.so.6", "libamdhip64.so.5"},
-	 {"hipInit", "hipGetDeviceCount", "hipDeviceGet", "hipDeviceGetPCIBusId", "hipDevicePrimaryCtxRetain",
-	  "hipCtxSetCurrent", "hipMalloc", "hipMemsetD8", "hipDeviceSynchronize"}};
+	 {"hipInit", "hipGetDeviceCount", "hipDeviceGet", "hipDeviceGetPCIBusId", NULL, NULL, "hipMalloc",
+	  "hipMemsetD8", "hipDeviceSynchronize", "hipSetDevice"}};
 
 static bool load(const struct library *library, struct runtime *ret)
 {
-	void *handle = NULL, *found[CALLS];
+	void *handle = NULL, *found[CALLS] = {0};
 
 	for (size_t i = 0; i < FILES && library->file[i] && !handle; i++)
 		handle = dlopen(library->file[i], RTLD_NOW);
 	for (size_t i = 0; i < CALLS; i++) {
+		if (!library->call[i])
+			continue;
 		found[i] = handle ? dlsym(handle, library->call[i]) : NULL;
 		if (!found[i])
 			return false;
@@ -57,19 +66,62 @@ static bool load(const struct library *library, struct runtime *ret)
 	return true;
 }
 
+static int open_gpu(const struct runtime *r, int ordinal, int *ret_device)
+{
+	void *context = NULL;
+	int code = r->device(ret_device, ordinal);
+
+	if (code)
+		return code;
+	if (r->set_device)
+		return r->set_device(ordinal);
+	code = r->retain_context(&context, *ret_device);
+	return code ? code : r->set_context(context);
+}
+
+/* In a child, because a library reads the variables only once. RESULT is one more than the number of GPUs. */
+static void count_reachable(void *library, size_t index, void *result)
+{
+	struct runtime r;
+	int count = 0, opened = 0, device = 0;
+
+	(void)index;
+	for (size_t i = 0; i < sizeof gpu_variables / sizeof *gpu_variables; i++)
+		(void)unsetenv(gpu_variables[i]);
+	if (!load(library, &r))
+		return;
+	if (r.init(0) || r.count(&count))
+		count = 0;
+	for (int i = 0; i < count; i++)
+		opened += open_gpu(&r, i, &device) == 0;
+	*(int *)result = opened + 1;
+}
+
+static int count_listed(void)
+{
+	int most = 0;
+
+	for (size_t i = 0; i < sizeof gpu_variables / sizeof *gpu_variables; i++) {
+		const char *list = getenv(gpu_variables[i]);
+		int count = list && *list;
+
+		for (; list && *list; list++)
+			count += *list == ',';
+		most = MAX(most, count);
+	}
+	return most;
+}
+
 static int work(const struct runtime *r, int *ret_count, char bus[BUS_BYTES])
 {
 	const size_t bytes = (size_t)GPU_PROBE_MIB << 20;
 	unsigned long long memory = 0;
-	void *context = NULL;
 	int device = 0, code = r->init(0);
 
 	*ret_count = 0;
 	code = code ? code : r->count(ret_count);
-	code = code ? code : r->device(&device, 0);
+	code = code ? code : open_gpu(r, 0, &device);
 	code = code ? code : r->bus(bus, BUS_BYTES, device);
-	code = code ? code : r->retain_context(&context, device);
-	code = code ? code : r->set_context(context);
 	code = code ? code : r->allocate(&memory, bytes);
 	for (int64_t end = clock_mono_usec() + WORK_USEC; !code && clock_mono_usec() < end;) {
 		code = r->fill(memory, 1, bytes);
@@ -156,7 +208,9 @@ int gpu_probe_run(size_t count, char **files)
 	char *opened = mu_arena_alloc(&arena, count + 1), bus[BUS_BYTES] = "-";
 	char **paths = (char **)mu_arena_alloc(&arena, (count + 1) * sizeof *paths);
 	struct runtime runtime;
-	int visible = -1, code = 0;
+	const struct library *library = count && is_amd(files[0]) ? &hip : &cuda;
+	const char *tasks = getenv("SLURM_NTASKS");
+	int visible = -1, reached = -1, code = 0;
 
 	for (size_t i = 0; i < count; i++) {
 		paths[i] = mu_arena_printf(&arena, "%s%s", root ? root : "", files[i]);
@@ -166,13 +220,17 @@ int gpu_probe_run(size_t count, char **files)
 		if (fd >= 0)
 			close(fd);
 	}
-	if (own && count && load(is_amd(files[0]) ? &hip : &cuda, &runtime))
+	/* The tasks of one step share their devices. */
+	if (tasks && strcmp(tasks, "1") == 0)
+		reached += *(int *)child_run_tasks(count_reachable, (void *)library, 1, sizeof(int),
+						   REACH_MSEC, &arena);
+	if (own && count && load(library, &runtime))
 		code = work(&runtime, &visible, bus);
 	if (!job)
 		job = "0";
 	if (!own)
 		own = "-1";
-	printf(GPU_PROBE_WORD " %s %s %s %d %s %d %s\n", job, own, opened, visible, bus, code,
-	       held_by_monitor(count, paths, &arena));
+	printf(GPU_PROBE_WORD " %s %s %s %d %s %d %s %d %d\n", job, own, opened, visible, bus, code,
+	       held_by_monitor(count, paths, &arena), reached, count_listed());
 	return 0;
 }

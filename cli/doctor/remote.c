@@ -5,66 +5,25 @@
 
 #include "cli/client/ask.h"
 #include "cli/doctor/cluster.h"
+#include "cli/doctor/node_findings.h"
 #include "log/os/clock.h"
-#include "proto/base/hash.h"
 #include "proto/base/map.h"
 #include "proto/schema/pb.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
 #include "proto/value/states.h"
 
-enum { LIMIT_USEC = 60000000, PAUSE_MSEC = 500, REQUEST_MSEC = 5000, GROUPS_SHOWN = 200 };
-
-struct member {
-	const char *node;
-	struct member *next;
-};
-
-/* The nodes that have the same finding. */
-struct group {
-	Mu__NodeFinding finding;
-	struct member *members;
-	size_t count;
-	struct group *next;
-};
+enum { LIMIT_USEC = 60000000, PAUSE_MSEC = 500, REQUEST_MSEC = 5000 };
 
 struct survey {
 	struct doctor *d;
 	uint64_t id;
 	const char **waiting;
 	size_t waiting_count, answered_count;
-	struct mu_map answered, group_by_text;
-	struct group *first, *last;
+	struct mu_map answered;
+	struct node_findings findings;
 	bool has_refused[CLI_CONTROLLERS_MAX];
 };
-
-static char *copy_text(struct survey *s, const char *text)
-{
-	return mu_arena_strdup(s->d->arena, text ? text : "");
-}
-
-static void add_finding(struct survey *s, const char *node, const Mu__NodeFinding *finding)
-{
-	struct mu_arena *arena = s->d->arena;
-	const char *text = finding->text ? finding->text : "";
-	struct mu_hash key;
-
-	mu_hash_bytes(text, strlen(text), &key);
-	struct group *group = mu_map_get(&s->group_by_text, key.b, sizeof key.b);
-
-	if (!group) {
-		group = mu_arena_alloc(arena, sizeof *group);
-		group->finding.check = copy_text(s, finding->check);
-		group->finding.status = copy_text(s, finding->status);
-		group->finding.text = copy_text(s, text);
-		group->finding.fix = copy_text(s, finding->fix);
-		mu_map_put(&s->group_by_text, key.b, sizeof key.b, group);
-		*(s->last ? &s->last->next : &s->first) = group;
-		s->last = group;
-	}
-	group->members = mu_arena_dup(arena, &(struct member){node, group->members}, sizeof(struct member));
-	group->count++;
-}
 
 static void take_checks(struct survey *s, const Mu__Reply *reply)
 {
@@ -72,13 +31,13 @@ static void take_checks(struct survey *s, const Mu__Reply *reply)
 
 	for (size_t i = 0; i < reply->n_node_check; i++) {
 		const Mu__NodeCheck *check = reply->node_check[i];
-		const char *node = copy_text(s, check->node);
+		const char *node = mu_arena_strdup(s->d->arena, check->node ? check->node : "");
 
 		if (mu_map_put_str(&s->answered, node, s))
 			continue;
 		s->answered_count++;
 		for (size_t k = 0; k < check->n_finding; k++)
-			add_finding(s, node, check->finding[k]);
+			node_findings_add(&s->findings, node, check->finding[k]);
 	}
 	for (size_t i = 0; i < s->waiting_count; i++)
 		if (!mu_map_get_str(&s->answered, s->waiting[i]))
@@ -174,32 +133,9 @@ static bool choose_nodes(struct survey *s, const char *list)
 	return is_valid && !wanted.count;
 }
 
-static void report_groups(struct survey *s)
-{
-	struct doctor *d = s->d;
-	size_t shown = 0;
-
-	for (const struct group *group = s->first; group; group = group->next) {
-		if (shown++ == GROUPS_SHOWN) {
-			report_warning(&d->report, CHECK_NODES, "%zu more findings of nodes are left out",
-				       s->group_by_text.count - GROUPS_SHOWN);
-			report_fix(&d->report, "name fewer nodes with --nodes=LIST");
-			return;
-		}
-		MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
-		const char **names = (const char **)mu_arena_alloc(d->arena, group->count * sizeof *names);
-		size_t count = 0;
-
-		for (const struct member *member = group->members; member; member = member->next)
-			names[count++] = member->node;
-		mu_hostlist_fold_sorted(names, count, &list);
-		report_from_nodes(&d->report, (char *)list.data, &group->finding);
-	}
-}
-
 void doctor_check_remote_nodes(struct doctor *d, const char *list)
 {
-	struct survey s = {.d = d, .id = (uint64_t)clock_wall_usec()};
+	struct survey s = {.d = d, .id = (uint64_t)clock_wall_usec(), .findings = {.arena = d->arena}};
 
 	if (!d->has_nodes) {
 		report_skip(&d->report, CHECK_NODES, "the nodes' hosts: no controller listed them");
@@ -217,10 +153,9 @@ void doctor_check_remote_nodes(struct doctor *d, const char *list)
 		report_fix(&d->report,
 			   "run muster doctor there; an agent before version 0.4.0 cannot answer");
 	}
-	report_groups(&s);
+	node_findings_report(&s.findings, &d->report);
 	if (s.answered_count)
 		report_ok(&d->report, CHECK_NODE_HOSTS, "the hosts of %zu node%s were checked",
 			  s.answered_count, s.answered_count == 1 ? "" : "s");
 	mu_map_clear(&s.answered);
-	mu_map_clear(&s.group_by_text);
 }

@@ -43,11 +43,16 @@ static const char *const check_name[CHECK_COUNT] = {
     [CHECK_QUOTAS] = "quotas",
     [CHECK_HEALTH] = "health",
     [CHECK_GPU_DETECTION] = "detection",
-    [CHECK_GPU_JOBS] = "test-jobs",
+    [CHECK_TEST_JOBS] = "test-jobs",
     [CHECK_GPU_ISOLATION] = "isolation",
     [CHECK_GPU_NUMBERING] = "numbering",
     [CHECK_GPU_ACCOUNTING] = "accounting",
     [CHECK_GPU_MONITOR] = "monitor",
+    [CHECK_CPUS] = "cpus",
+    [CHECK_MEMORY] = "memory",
+    [CHECK_WORK_DIR] = "directory",
+    [CHECK_PEERS] = "network",
+    [CHECK_CLEANUP] = "cleanup",
 };
 static const char *const status_name[STATUS_COUNT] = {"ok", "skipped", "warning", "fault"};
 
@@ -146,21 +151,34 @@ static bool is_shown(const struct doctor_report *r, const struct doctor_finding 
 	return true;
 }
 
+__attribute__((format(printf, 4, 5))) static void
+add_with_status(struct doctor_report *r, enum doctor_check check, enum status status, const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	add(r, check, status, format, args);
+	va_end(args);
+}
+
 void report_from_nodes(struct doctor_report *r, const char *nodes, const Mu__NodeFinding *finding)
 {
 	enum doctor_check check = CHECK_NODES;
-	bool is_fault = strcmp(finding->status, status_name[STATUS_WARNING]) != 0;
+	enum status status = STATUS_FAULT;
 
 	for (unsigned i = 0; i < CHECK_COUNT; i++)
 		if (strcmp(check_name[i], finding->check) == 0)
 			check = i;
-	(is_fault ? report_fault : report_warning)(r, check, "on %.*s%s: %s", NODE_LIST_BYTES, nodes,
-						   strlen(nodes) > NODE_LIST_BYTES ? "..." : "",
-						   finding->text);
-	report_fix(r, "%s", finding->fix);
+	for (unsigned i = 0; i < STATUS_COUNT; i++)
+		if (strcmp(status_name[i], finding->status) == 0)
+			status = i;
+	add_with_status(r, check, status, "on %.*s%s: %s", NODE_LIST_BYTES, nodes,
+			strlen(nodes) > NODE_LIST_BYTES ? "..." : "", finding->text);
+	if (status >= STATUS_WARNING)
+		report_fix(r, "%s", finding->fix);
 }
 
-int report_write_for_agent(const struct doctor_report *r, const char *node)
+static int write_findings(const struct doctor_report *r, const char *node, enum status least)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
 	Mu__NodeCheck check = MU__NODE_CHECK__INIT;
@@ -173,7 +191,7 @@ int report_write_for_agent(const struct doctor_report *r, const char *node)
 		    f->check == CHECK_QUORUM || f->check == CHECK_HEALTH || f->check == CHECK_NODES;
 		Mu__NodeFinding finding = MU__NODE_FINDING__INIT, *list[] = {&finding};
 
-		if (is_of_cluster || f->status < STATUS_WARNING || !is_shown(r, f))
+		if (is_of_cluster || f->status < least || !is_shown(r, f))
 			continue;
 		finding.check = (char *)check_name[f->check];
 		finding.status = (char *)status_name[f->status];
@@ -185,6 +203,16 @@ int report_write_for_agent(const struct doctor_report *r, const char *node)
 		check.n_finding = 0;
 	}
 	return fwrite(bytes.data, 1, bytes.len, stdout) != bytes.len || fflush(stdout);
+}
+
+int report_write_for_agent(const struct doctor_report *r, const char *node)
+{
+	return write_findings(r, node, STATUS_WARNING);
+}
+
+int report_write_all(const struct doctor_report *r, const char *node)
+{
+	return write_findings(r, node, STATUS_OK);
 }
 
 static void print_finding(const struct doctor_finding *f, struct mu_json *j)

@@ -29,11 +29,16 @@ enum doctor_check {
 	CHECK_NODE_HOSTS,
 	CHECK_QUOTAS,
 	CHECK_GPU_DETECTION,
-	CHECK_GPU_JOBS,
+	CHECK_TEST_JOBS,
 	CHECK_GPU_ISOLATION,
 	CHECK_GPU_NUMBERING,
 	CHECK_GPU_ACCOUNTING,
 	CHECK_GPU_MONITOR,
+	CHECK_CPUS,
+	CHECK_MEMORY,
+	CHECK_WORK_DIR,
+	CHECK_PEERS,
+	CHECK_CLEANUP,
 	CHECK_COUNT
 };
 
@@ -59,11 +64,14 @@ void report_fault(struct doctor_report *r, enum doctor_check check, const char *
 /* Sets the remedy of the last finding. */
 void report_fix(struct doctor_report *r, const char *format, ...) REPORT_FORMAT(2);
 
-/* Adds FINDING, a warning or fault that the nodes of the host list NODES have sent. Its texts must not be NULL. */
+/* Adds FINDING, which the nodes of the host list NODES have sent. Its texts must not be NULL. */
 void report_from_nodes(struct doctor_report *r, const char *nodes, const Mu__NodeFinding *finding);
 
 /* Writes the warnings and faults that concern only this host to standard output, as a NodeCheck of NODE. */
 int report_write_for_agent(const struct doctor_report *r, const char *node);
+
+/* The same for all findings. */
+int report_write_all(const struct doctor_report *r, const char *node);
 
 /* Prints the findings to standard output. Returns the exit code: 1 if there is a fault, else 0. */
 int report_print(const struct doctor_report *r, struct cli *c, bool json);

@@ -77,7 +77,7 @@ def test_gpu_doctor(t):
 @test(prolog=False)
 def test_gpu_probe_finds_hip(t):
     """Debian's run-time package of HIP has the library only under a name with a version."""
-    calls = "hipInit hipDeviceGet hipDeviceGetPCIBusId hipDevicePrimaryCtxRetain hipCtxSetCurrent " \
+    calls = "hipInit hipDeviceGet hipDeviceGetPCIBusId hipSetDevice " \
             "hipMalloc hipMemsetD8 hipDeviceSynchronize"
     source = "int hipGetDeviceCount(int *count) { *count = 3; return 7; }"
     source += "".join("int %s() { return 0; }" % name for name in calls.split())

@@ -1,4 +1,4 @@
-/* tests/exec/fake_cuda.c: the CUDA calls of muster doctor --gpu-test, for the cards of deploy/local-cluster --nvml.
+/* tests/exec/fake_cuda.c: the CUDA calls of muster doctor's test jobs, for the cards of deploy/local-cluster --nvml.
  * Like CUDA it numbers the cards that it can open. FAKE_CUDA plants a fault: "init" fails, the "order" is reversed,
  * or its work stays "unseen" by the fake NVML. */
 #include <stdbool.h>
@@ -9,7 +9,7 @@
 
 enum { CARDS = 8, FIRST_BUS = 16, INVALID_VALUE = 1, NO_DEVICE = 100, SYSTEM_NOT_READY = 802 };
 
-static int visible, first_card;
+static int visible, first_card, usable[CARDS], *shown;
 
 static bool has_fault(const char *name)
 {
@@ -21,7 +21,7 @@ static bool has_fault(const char *name)
 int cuInit(unsigned flags)
 {
 	const char *list = getenv("CUDA_VISIBLE_DEVICES");
-	int usable[CARDS], count = 0;
+	int count = 0;
 	char path[4096];
 
 	for (int i = 0; i < CARDS; i++) {
@@ -36,7 +36,8 @@ int cuInit(unsigned flags)
 	if (flags || first < 0 || first >= count)
 		return NO_DEVICE;
 	visible = list && !strchr(list, ',') ? 1 : count;
-	first_card = usable[first];
+	shown = usable + first;
+	first_card = *shown;
 	return has_fault("init") ? SYSTEM_NOT_READY : 0;
 }
 
@@ -48,8 +49,10 @@ int cuDeviceGetCount(int *count)
 
 int cuDeviceGet(int *device, int ordinal)
 {
-	*device = first_card;
-	return ordinal ? INVALID_VALUE : 0;
+	if (ordinal < 0 || ordinal >= visible)
+		return INVALID_VALUE;
+	*device = shown[ordinal];
+	return 0;
 }
 
 int cuDeviceGetPCIBusId(char *bus, int size, int device)
@@ -61,7 +64,7 @@ int cuDeviceGetPCIBusId(char *bus, int size, int device)
 int cuDevicePrimaryCtxRetain(void **context, int device)
 {
 	*context = &first_card;
-	return device == first_card ? 0 : INVALID_VALUE;
+	return device >= 0 && device < CARDS ? 0 : INVALID_VALUE;
 }
 
 int cuCtxSetCurrent(void *context)

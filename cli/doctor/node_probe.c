@@ -1,0 +1,150 @@
+/* cli/doctor/node_probe.c: see node_probe.h. */
+#include "cli/doctor/node_probe.h"
+
+#include <sched.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "cli/doctor/child.h"
+#include "log/os/clock.h"
+#include "log/os/files.h"
+#include "log/os/spawn.h"
+
+enum { CPUS_MAX = 8192, DIRECTORY_MSEC = 20000, CLEANUP_TRIES = 50, PAUSE_MSEC = 100, MIB = 1 << 20 };
+
+/* The name tells the process from another that has taken its ID. It ends by itself if nobody kills it. */
+static char *const leftover[] = {"muster-doctor-leftover", "300", NULL};
+
+static const char *variable(const char *name)
+{
+	const char *value = getenv(name);
+
+	return value ? value : "0";
+}
+
+/* A binding alone is no limit, so the task first asks for every CPU. */
+static void probe_cpus(void)
+{
+	cpu_set_t set[CPUS_MAX / CPU_SETSIZE];
+
+	memset(set, 0xff, sizeof set);
+	(void)sched_setaffinity(0, sizeof set, set);
+	if (sched_getaffinity(0, sizeof set, set) == 0)
+		printf(NODE_PROBE_WORD " cpus %d %ld %ld\n", CPU_COUNT_S(sizeof set, set),
+		       strtol(variable("SLURM_JOB_CPUS_PER_NODE"), NULL, 10), sysconf(_SC_NPROCESSORS_ONLN));
+}
+
+struct creation {
+	bool done;
+	int error;
+};
+
+static void create_file(void *path, size_t index, void *result)
+{
+	(void)index;
+	*(struct creation *)result =
+	    (struct creation){true, -files_write(AT_FDCWD, path, O_CREAT | O_EXCL, 0600, "\n", 1)};
+}
+
+static void probe_directory(const char *dir, struct mu_arena *arena)
+{
+	char *path = mu_arena_printf(arena, "%s/%s", dir, variable("SLURMD_NODENAME"));
+	const struct creation *c = child_run_tasks(create_file, path, 1, sizeof *c, DIRECTORY_MSEC, arena);
+
+	printf(NODE_PROBE_WORD " directory %d\n", c->done ? c->error : ETIMEDOUT);
+}
+
+/* A line of /proc/self/cgroup is ID:CONTROLLERS:PATH. With cgroup v2, CONTROLLERS is empty. */
+static const char *find_job_cgroup(struct mu_arena *arena)
+{
+	char text[4096], *rest = text;
+
+	(void)files_read_start("/proc/self/cgroup", text, sizeof text);
+	for (char *line; (line = strsep(&rest, "\n"));) {
+		(void)strsep(&line, ":");
+		const char *controllers = strsep(&line, ":");
+		char *job = line ? strstr(line, "/job_") : NULL;
+
+		if (!job || (*controllers && strcmp(controllers, "freezer") != 0))
+			continue;
+		*strchrnul(job + 1, '/') = 0;
+		const char *path = mu_arena_printf(arena, "/sys/fs/cgroup%s%s%s", *controllers ? "/" : "",
+						   controllers, line);
+
+		if (access(path, F_OK) == 0)
+			return path;
+	}
+	return "-";
+}
+
+static void probe_first(const char *dir, struct mu_arena *arena)
+{
+	struct spawn daemon = {.argv = leftover,
+			       .program = "sleep",
+			       .fd = {SPAWN_NULL, SPAWN_NULL, SPAWN_NULL},
+			       .isolation = SPAWN_SESSION};
+	pid_t pid = 0;
+
+	probe_cpus();
+	if (*dir == '/')
+		probe_directory(dir, arena);
+	printf(NODE_PROBE_WORD " cgroup %s\n", find_job_cgroup(arena));
+	printf(NODE_PROBE_WORD " process %d\n", spawn_start(&daemon, &pid) ? 0 : pid);
+}
+
+static bool is_leftover(pid_t pid, struct mu_arena *arena)
+{
+	char name[64];
+
+	(void)files_read_start(mu_arena_printf(arena, "/proc/%d/cmdline", pid), name, sizeof name);
+	return pid > 0 && strcmp(name, leftover[0]) == 0;
+}
+
+static void probe_leftovers(pid_t pid, const char *cgroup, struct mu_arena *arena)
+{
+	bool has_process = true, has_cgroup = true;
+
+	for (unsigned i = 0; i < CLEANUP_TRIES && (has_process || has_cgroup); i++) {
+		if (i)
+			clock_sleep_msec(PAUSE_MSEC);
+		has_process = is_leftover(pid, arena);
+		has_cgroup = *cgroup == '/' && access(cgroup, F_OK) == 0;
+	}
+	if (has_process)
+		(void)kill(pid, SIGKILL);
+	printf(NODE_PROBE_WORD " process %s\n", has_process ? "left" : "gone");
+	printf(NODE_PROBE_WORD " cgroup %s\n", has_cgroup ? "left" : "gone");
+}
+
+static void probe_memory(unsigned long within_mib, unsigned long beyond_mib)
+{
+	for (unsigned long filled = 1; filled <= beyond_mib; filled++) {
+		if (mmap(NULL, MIB, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1,
+			 0) == MAP_FAILED)
+			return;
+		if (filled == within_mib || filled == beyond_mib)
+			printf(NODE_PROBE_WORD " %s %lu\n", filled == within_mib ? "within" : "beyond",
+			       filled);
+	}
+}
+
+int node_probe_run(size_t count, char **words)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+
+	setlinebuf(stdout); /* The task is meant to be killed. */
+	printf(NODE_PROBE_WORD " job %s\n", variable("SLURM_JOB_ID"));
+	if (count == 2 && strcmp(words[0], "first") == 0) {
+		probe_first(words[1], &arena);
+		return 0;
+	}
+	if (count != 5 || strcmp(words[0], "second") != 0)
+		return 1;
+	probe_leftovers((pid_t)strtol(words[1], NULL, 10), words[2], &arena);
+	probe_memory(strtoul(words[3], NULL, 10), strtoul(words[4], NULL, 10));
+	return 0;
+}
