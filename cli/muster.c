@@ -43,6 +43,7 @@
 #include "cli/import/import.h"
 #include "cli/key.h"
 #include "cli/muster.h"
+#include "cli/queue/gpus.h"
 #include "cli/tunnel/commands.h"
 #include "log/auth/auth.h"
 #include "log/auth/auth_store.h"
@@ -429,6 +430,8 @@ static const struct command {
      "connect ssh, scp or an editor to a job, as a ProxyCommand", JOBS, .run = muster_ssh_proxy},
     {"forward", "JOB [LOCAL_PORT:]PORT [--node NODE] [--allow USERS]",
      "forward a port of a job, such as a notebook's, to this host", JOBS, .run = muster_forward},
+    {"gpus", "[--partition NAME] [--account NAME] [--qos NAME] [--time LIMIT] [--all] [--json]",
+     "show free GPUs, the largest request that can start now, and who holds the rest", JOBS, .run = muster_gpus},
     {"forecast", "[JOBS] [--days N] [--json] | --score [--from TIME] [--json]",
      "estimate start times from past run times, or score earlier estimates", JOBS, .run = muster_forecast},
     {"events", "[--from @POS|TIME] [--kind K] [--user U] [--job N] [--node X] [--follow] [--json[=2]]",

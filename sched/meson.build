@@ -14,6 +14,8 @@ sched_src = files(
     'policy/borrowing.c', 'policy/quota_ledger.c', 'policy/quota_setup.c', 'policy/subset_sum.c', 'explain/quota_start.c', 'state/account_quota.c',
     'explain/blockers.c', 'explain/candidates.c', 'explain/dependency.c', 'explain/estimate.c', 'explain/idle.c', 'explain/simulate.c',
     'explain/copy.c', 'explain/describe.c', 'explain/explain.c', 'explain/filter_context.c', 'explain/help.c', 'explain/node_obstacles.c',
+    'backfill/preview.c', 'explain/block_need.c', 'explain/change_trial.c', 'explain/choices.c', 'explain/gpu_offers.c', 'explain/gpus.c',
+    'explain/imagined.c', 'explain/job_options.c', 'explain/order.c', 'explain/start.c',
     'explain/obstacles.c', 'explain/quotas.c', 'explain/test_only.c', 'explain/wait.c', 'explain/whatif.c',
     'fault/drain.c', 'fault/launch.c', 'fault/node_loss.c', 'fault/requeue.c', 'fault/resume.c',
     'fault/blame.c', 'fault/node_record.c', 'fault/node_rules.c', 'fault/quick_failure.c', 'fault/trials.c',

@@ -237,14 +237,6 @@ int sch_explain_share(const struct sch_state *st, uint32_t index, struct mu_aren
 /* The parts of a waiting job's priority in its partition number INDEX, as of sch_now_usec; MU_ENOENT when it does not
  * wait or has no such partition. */
 int sch_explain_priority(const struct sch_state *st, uint32_t id, uint32_t index, struct mu_arena *arena, Mu__PriorityRow **ret);
-/* What keeps a waiting job from starting: holders, those before it, limit, dependencies, expected start;
- * MU_ENOENT when it does not wait. Looks at all jobs and nodes: for readers, on a State of their own. */
-int sch_explain_wait(const struct sch_state *st, uint32_t id, struct mu_arena *arena, Mu__WaitRow **ret);
-/* Fills RET->help: the smallest changes of what a waiting job asks for, one thing each, with which it would
- * start by BY_USEC (at or before sch_now_usec: at once). Found by deciding again over copies of ST, bounded by
- * the rows copied. MU_ENOENT when it does not wait. */
-int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, struct mu_arena *arena,
-		     Mu__WhyRow *ret);
 /* The living jobs that would stand otherwise, all decided now, were CONFIG folded in first. 0, or the code and sentence with which
  * evolve refuses CONFIG. */
 int sch_explain_config(const struct sch_state *st, const Mu__Config *config, struct mu_arena *arena,

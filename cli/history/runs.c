@@ -12,6 +12,7 @@
 #include "cli/format/gpu_lag.h"
 #include "cli/format/job_value.h"
 #include "proto/value/states.h"
+#include "proto/value/why_obstacle.h"
 
 /* Tasks that were killed because the run had ended are no cause. Only steps that began from SINCE_USEC on count. */
 static const Mu__StepRow *first_failed_step(const Mu__HistRow *record, int64_t since_usec)
@@ -60,7 +61,39 @@ static enum mu_run_cause root_cause(enum mu_run_cause cause, const Mu__JobRow *j
 	return cause == MU_RUN_COMPLETED && job->preempt_end_usec ? MU_RUN_PREEMPTION : cause;
 }
 
-static void put_cause(const struct job_run *run, struct mu_arena *arena, struct mu_buf *out)
+/* Other things than the job's own limit end a run as TIMEOUT. */
+static void put_timeout(const Mu__JobRow *job, struct mu_buf *out)
+{
+	enum { LAUNCH_SEC = 30 }; /* by which the clocks of the controller and the node may differ */
+	int64_t limit_end_usec = job->start_usec + job->suspended_usec + job->time_limit_sec * 1000000;
+	bool is_early =
+	    job->time_limit_sec < 0 || job->end_usec + LAUNCH_SEC * INT64_C(1000000) < limit_end_usec;
+	char limit[32];
+
+	mu_span_print(job->time_limit_sec, 0, limit);
+	if (job->resv_end_usec && job->resv_end_usec <= job->end_usec &&
+	    (job->time_limit_sec < 0 || job->resv_end_usec < limit_end_usec))
+		mu_buf_printf(out, "was stopped before its time limit, because its reservation %s ended",
+			      job->reservation ? job->reservation : "?");
+	else if (is_early && !job->resize_usec && !job->imported && !job->end_detail && job->spec &&
+		 job->spec->batch)
+		mu_buf_str(out, "was stopped before its time limit, as happens when an account or QOS has "
+				"used up its minutes");
+	else if (job->limit_granted)
+		mu_buf_printf(out, "reached its time limit, which an operator had set to %s", limit);
+	else
+		mu_buf_str(out, "reached its time limit");
+}
+
+static bool ran_on(const Mu__JobRow *job, const char *node)
+{
+	for (size_t i = 0; i < job->n_alloc; i++)
+		if (job->alloc[i]->node && strcmp(job->alloc[i]->node, node) == 0)
+			return true;
+	return false;
+}
+
+static void put_cause(struct job_run *run, struct mu_arena *arena, struct mu_buf *out)
 {
 	const Mu__JobRow *job = run->record->job;
 
@@ -70,8 +103,14 @@ static void put_cause(const struct job_run *run, struct mu_arena *arena, struct 
 			      job->end_detail ? job->end_detail : "see the agent's log on its node");
 		return;
 	}
-	mu_buf_str(out, mu_run_cause_text(mu_run_end_state(run->state, job->preempt_end_usec),
-					  last_fault(job), run->node, arena));
+	if (run->cause == MU_RUN_TIME_LIMIT)
+		put_timeout(job, out);
+	else
+		mu_buf_str(out, mu_run_cause_text(mu_run_end_state(run->state, job->preempt_end_usec),
+						  last_fault(job), run->node, arena));
+	run->cause_len = out->len;
+	if (job->het_count && run->node && job->n_alloc && !ran_on(job, run->node))
+		mu_buf_str(out, ", under another component of the job");
 	if (run->cause == MU_RUN_PREEMPTION) {
 		if (job->preempted_by)
 			mu_buf_printf(out, " by job %u", job->preempted_by);
@@ -337,6 +376,23 @@ int runs_fetch(struct cli *c, uint32_t job_id, struct job_run **ret, size_t *ret
 	*ret = runs;
 	*ret_count = count;
 	return 0;
+}
+
+void runs_name_author(struct job_run *runs, size_t count, const Mu__Moment *end, struct mu_arena *arena)
+{
+	const char *who = end->user ? end->user : "another user";
+
+	for (struct job_run *run = runs; end->job && mu_why_is_request(end) && run < runs + count; run++) {
+		const char *rest = run->text + run->cause_len;
+
+		if (run->number != end->job->restarts + 1)
+			continue;
+		if (end->event == MU__EVENT__KIND_NODE_UPDATE && run->cause == MU_RUN_NODE_FAULT && run->node)
+			run->text =
+			    mu_arena_printf(arena, "node %s was taken down by %s%s", run->node, who, rest);
+		if (end->event == MU__EVENT__KIND_JOB_REQUEUE && run->cause == MU_RUN_REQUEUED)
+			run->text = mu_arena_printf(arena, "requeued on request by %s%s", who, rest);
+	}
 }
 
 void run_print(const struct job_run *run, FILE *out)

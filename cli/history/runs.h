@@ -3,6 +3,7 @@
 #define CLI_HISTORY_RUNS_H
 
 #include "cli/client/cli.h"
+#include "proto/schema/why.pb-c.h"
 #include "proto/value/json.h"
 #include "proto/value/run_cause.h"
 
@@ -20,6 +21,7 @@ struct job_run {
 	int64_t lost_sec;	 /* of those, what its end has lost: all since its last checkpoint */
 	double cpu_sec, gpu_sec; /* as in whole_run */
 	const char *text;	 /* all this in one line */
+	size_t cause_len;	 /* of the first words of TEXT, which name the cause */
 };
 
 /* A run that shrank has a record for each of its sizes. */
@@ -39,6 +41,9 @@ struct job_run run_describe(const Mu__HistRow *record, struct mu_arena *arena);
 
 /* The whole runs of the latest job with this ID, the oldest first, in the arena of C. Blocks. */
 int runs_fetch(struct cli *c, uint32_t job_id, struct job_run **ret, size_t *ret_count, struct mu_err *err);
+
+/* END is one of WhyRow.run_end. Puts the person who made that request into the text of its run. */
+void runs_name_author(struct job_run *runs, size_t count, const Mu__Moment *end, struct mu_arena *arena);
 
 void run_print(const struct job_run *run, FILE *out);
 

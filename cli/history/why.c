@@ -19,6 +19,7 @@
 #include "cli/format/array.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
+#include "proto/value/why_order.h"
 #include "proto/value/why_quota.h"
 
 static bool has_old_text(struct cli *c)
@@ -78,14 +79,19 @@ static void print_longest_period(struct cli *c, const Mu__WhyRow *why)
 
 	for (size_t i = 0; i < why->n_span; i++) {
 		const Mu__WaitSpan *s = why->span[i];
+		bool counts = s->wait || (why->periods_left_out && s->reason);
 
-		if (s->wait && (!longest || s->to_usec - s->from_usec > longest->to_usec - longest->from_usec))
+		if (counts && (!longest || s->to_usec - s->from_usec > longest->to_usec - longest->from_usec))
 			longest = s;
 	}
-	if (!longest)
+	/* What a failed dependency was like while it was open would only mislead. */
+	if (!longest || (why->failed_dependency && longest->reason == REASON_Dependency))
 		return;
 	mu_date_print(longest->from_usec, &cli_zone, from);
-	print_cause(c, mu_arena_printf(&c->arena, "The longest period began at %s: ", from), longest->wait);
+	if (longest->wait)
+		print_cause(c, mu_arena_printf(&c->arena, "The longest period began at %s. The answer then: ", from), longest->wait);
+	else
+		fprintf(c->out, "The longest period began at %s. The queue was long then, so its cause takes --verbose.\n", from);
 }
 
 static void print_life(struct cli *c, const Mu__WhyRow *why, bool verbose)
@@ -142,7 +148,13 @@ static void print_borrowing(const struct cli *c, const Mu__JobRow *job)
 		fputs((char *)text.data, c->out);
 }
 
-static void print_head(struct cli *c, const Mu__WhyRow *why, bool verbose, bool stop_is_told)
+/* True if the line of the last run says how the job ended. */
+static bool run_tells_end(const Mu__JobRow *j, const struct job_run *runs, size_t count)
+{
+	return count && runs[count - 1].number == j->restarts + 1 && runs[count - 1].cause != MU_RUN_ACTIVE;
+}
+
+static void print_head(struct cli *c, const Mu__WhyRow *why, bool verbose, bool stop_is_told, bool end_is_told)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf stop = {0};
 	struct mu_buf id MU_CLEANUP(mu_buf_free) = {0}, by MU_CLEANUP(mu_buf_free) = {0};
@@ -165,6 +177,9 @@ static void print_head(struct cli *c, const Mu__WhyRow *why, bool verbose, bool 
 		       j->node_list ? j->node_list : "");
 	fprintf(c->out, "%s.\n", j->start_usec && j->backfilled && !verbose ? ", by backfill" : "");
 	print_borrowing(c, j);
+	if (j->het_count && !has_old_text(c))
+		fprintf(c->out, "It is one of the %u components of heterogeneous job %u; muster why %u+%u shows another.\n",
+			j->het_count, j->het_job, j->het_job, (j->het_offset + 1) % j->het_count);
 	if (j->state == JOB_RUNNING && j->system_comment && !j->fault && !cli_predates(c, SCH_LEVEL_GPU_STATES))
 		fprintf(c->out, "Note: %s\n", j->system_comment);
 	if (!has_old_text(c))
@@ -176,8 +191,8 @@ static void print_head(struct cli *c, const Mu__WhyRow *why, bool verbose, bool 
 		fprintf(c->out, "Its start was %s%s.\n", (char *)by.data, j->backfilled ? ", by backfill" : "");
 	}
 	bool run_tells_more = j->fault || (j->attempt && !j->start_usec);
-	bool stop_tells_all = stop.len && j->has_canceller;
-	if ((run_tells_more || stop_tells_all) && !has_old_text(c))
+	bool stop_tells_all = stop.len && (j->has_canceller || why->failed_dependency);
+	if ((run_tells_more || stop_tells_all || end_is_told) && !has_old_text(c))
 		return;
 	bool launch = j->reason == REASON_JobLaunchFailure || j->reason == REASON_Prolog;
 	if (j->end_detail || launch)
@@ -290,8 +305,21 @@ static void print_order(struct cli *c, uint32_t id, const Mu__Before *b)
 			"it first with any priority. ", id);
 	else if (!has_old_text(c) && did_not_fit(b->wait))
 		fprintf(c->out, "Job %u could not have started then with any priority. ", id);
-	fprintf(c->out, "It was ahead of job %u in the queue: %s.\n", id,
+	fprintf(c->out, "It was ahead of job %u in the queue: %s", id,
 		equal ? "at equal priority, the lower job id goes first" : "its priority was higher");
+	if (!equal && b->order && b->order->first != id && b->order->factor && !has_old_text(c))
+		fprintf(c->out, ", mainly by %s", why_factor_name(b->order->factor));
+	fprintf(c->out, ".\n");
+}
+
+/* For two jobs that are both pending. */
+static void print_pending_order(const struct cli *c, uint32_t id, uint32_t other, const Mu__QueueOrder *order)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf because = {0};
+
+	why_print_because(order, &because);
+	fprintf(c->out, "Job %u is pending too. Job %u goes before job %u %s.\n", other, order->first,
+		order->first == id ? other : id, (const char *)because.data);
 }
 
 static void print_before(struct cli *c, uint32_t id, const Mu__Before *b, bool verbose)
@@ -308,7 +336,13 @@ static void print_before(struct cli *c, uint32_t id, const Mu__Before *b, bool v
 		fprintf(c->out, ", %s", (char *)by.data);
 	}
 	fprintf(c->out, ". ");
-	switch (b->rule) {
+	bool by_quota = b->order && b->order->first == other && b->order->factor == MU__ORDER_FACTOR__ORDER_QUOTA &&
+			b->rule != MU__BEFORE_RULE__BEFORE_NOT_ELIGIBLE;
+
+	switch (by_quota ? 0 : b->rule) {
+	case 0:
+		fprintf(c->out, "It was within a quota, and so ahead of job %u regardless of priority.\n", id);
+		break;
 	case MU__BEFORE_RULE__BEFORE_ABSENT:
 		fprintf(c->out, "Job %u was not pending at that time.\n", id);
 		break;
@@ -387,7 +421,11 @@ static void print_change(struct cli *c, const Mu__WhyRow *why, const Mu__Help *h
 		fprintf(c->out, "  scontrol release %u%s", id,
 			last_reason(why) == REASON_JobHeldAdmin ? " (by an operator or administrator)" : "");
 	else if (h->update && !has_old_text(c))
-		fprintf(c->out, "  scontrol update JobId=%u %s (instead of %s)", id, h->update, amount(c, h->what, h->from));
+		fprintf(c->out, "  scontrol update JobId=%u %s (instead of %s)", id, h->update, h->from && *h->from ? amount(c, h->what, h->from) : "none");
+	else if (h->to && strcmp(h->to, "yes") == 0 && h->what[0] == '-')
+		fprintf(c->out, "  with %s", h->what);
+	else if (h->to && !*h->to && h->from && strcmp(h->from, "yes") == 0 && !has_old_text(c))
+		fprintf(c->out, "  without %s", h->what);
 	else if (h->to && !*h->to)
 		fprintf(c->out, "  without %s=%s", h->what, amount(c, h->what, h->from));
 	else
@@ -437,6 +475,8 @@ static void print_help(struct cli *c, const Mu__WhyRow *why, bool verbose)
 		print_change(c, why, why->help[i]);
 	if (!has_old_text(c))
 		print_tried(c, why);
+	if (why->help_cut)
+		fprintf(c->out, "Not every change could be tried in full, so others may help too.\n");
 }
 
 /* ---- the command ---- */
@@ -445,7 +485,7 @@ static void print_text(struct cli *c, const Mu__WhyRow *why, const struct job_ru
 {
 	if (has_old_text(c)) {
 		verbose = true;
-		print_head(c, why, true, false);
+		print_head(c, why, true, false, false);
 		if (why->wait)
 			print_wait(c, "", why->wait, true);
 	} else if (why->wait && !verbose) {
@@ -458,7 +498,8 @@ static void print_text(struct cli *c, const Mu__WhyRow *why, const struct job_ru
 		if (why->wait)
 			print_summary(c, why->job, why->wait);
 		print_runs(c, runs, run_count);
-		print_head(c, why, verbose, !verbose && run_names_canceller(why->job, runs, run_count));
+		print_head(c, why, verbose, !verbose && run_names_canceller(why->job, runs, run_count),
+			   !verbose && run_tells_end(why->job, runs, run_count));
 		print_expediting(c, why->job);
 		if (why->wait)
 			print_wait(c, "", why->wait, true);
@@ -508,11 +549,13 @@ static void name_root_holder(struct cli *c, const Mu__WaitRow *wait)
 {
 	for (size_t i = 0; wait && i < wait->n_obstacle; i++) {
 		Mu__WaitJob *root = wait->obstacle[i]->root;
+		Mu__Query ask = MU__QUERY__INIT;
 		const Mu__WhyRow *why;
 
+		ask.has_no_periods = ask.no_periods = true;
 		if (!root || root->state != JOB_PENDING || root->priority)
 			continue;
-		if (!why_fetch(c, root->job, NULL, &why, &(struct mu_err){0}) && why->wait && why->wait->held_by &&
+		if (!why_fetch(c, root->job, &ask, &why, &(struct mu_err){0}) && why->wait && why->wait->held_by &&
 		    mu_why_is_request(why->wait->held_by))
 			root->held_by = why->wait->held_by->user;
 		return;
@@ -562,7 +605,10 @@ int muster_why(struct cli *c, size_t count, char **words)
 	if (before) {
 		ask.has_before = 1;
 		ask.before = other;
+		ask.has_before_may_wait = ask.before_may_wait = true;
 	}
+	ask.has_all_periods = ask.all_periods = verbose || (!json && has_old_text(c));
+	ask.has_no_periods = ask.no_periods = !ask.all_periods && !json;
 	struct job_run *runs = NULL;
 	size_t run_count = 0;
 	if (fetch(c, words[0], id, &ask, &why, &err) ||
@@ -571,6 +617,8 @@ int muster_why(struct cli *c, size_t count, char **words)
 		return 1;
 	}
 	name_root_holder(c, why->wait);
+	for (size_t i = 0; i < why->n_run_end; i++)
+		runs_name_author(runs, run_count, why->run_end[i], &c->arena);
 	if (json) {
 		struct cli_model m = {0};
 		cli_model_begin(c, &m);
@@ -588,6 +636,8 @@ int muster_why(struct cli *c, size_t count, char **words)
 		return 1;
 	}
 	print_text(c, why, runs, run_count, verbose != NULL);
+	if (why->order)
+		print_pending_order(c, why->job->id, other, why->order);
 	cli_as_of(c);
 	return 0;
 }

@@ -16,6 +16,7 @@
 #include "proto/value/quota_use.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
+#include "proto/value/why_blocks.h"
 #include "proto/value/why_idle.h"
 
 int why_fetch(struct cli *c, uint32_t job, Mu__Query *ask, const Mu__WhyRow **ret, struct mu_err *err)
@@ -96,6 +97,14 @@ static void print_suspension(const Mu__WhyRow *why, bool by_person, struct mu_bu
 		mu_buf_printf(out, "; that job may run until %s", until);
 }
 
+static void print_failed_dependency(const Mu__WaitItem *item, struct mu_buf *out)
+{
+	mu_buf_printf(out, " because its dependency %s can never be satisfied",
+		      item->item ? item->item : "?");
+	if (item->has_state)
+		mu_buf_printf(out, ": job %u ended as %s", item->job, mu_job_state_long(item->state));
+}
+
 void why_stop(const Mu__WhyRow *why, struct mu_buf *out)
 {
 	const Mu__Moment *by = why->stopped_by;
@@ -113,6 +122,8 @@ void why_stop(const Mu__WhyRow *why, struct mu_buf *out)
 		mu_buf_printf(out, " by %s", by->user ? by->user : "another user");
 	if (suspended)
 		print_suspension(why, by_person, out);
+	else if (!by_person && why->failed_dependency)
+		print_failed_dependency(why->failed_dependency, out);
 	else if (!by_person && why->job->reason)
 		mu_buf_printf(out, " with the reason %s", mu_job_reason_word(why->job->reason));
 	mu_buf_str(out, ".");
@@ -150,6 +161,14 @@ static void put_enum(struct mu_json *j, const char *name, const ProtobufCEnumDes
 	for (char *p = word; *p; p++)
 		*p = (char)tolower((unsigned char)*p);
 	json_text(j, name, word);
+}
+
+static void put_factor(struct mu_json *j, const Mu__QueueOrder *order)
+{
+	if (order)
+		put_enum(j, "factor", &mu__order_factor__descriptor, (int)order->factor);
+	else
+		json_null(j, "factor");
 }
 
 static void put_blocker(struct mu_json *j, const Mu__WaitJob *job)
@@ -213,6 +232,7 @@ static void put_obstacle(struct mu_json *j, const Mu__WaitRow *wait, const Mu__O
 		put_blocker(j, o->job[i]);
 	json_array_end(j);
 	json_number(j, "job_count", o->job_count);
+	put_factor(j, o->order);
 	number_or_null(j, "depends_on", o->item && o->item->job, o->item ? o->item->job : 0);
 	number_or_null(j, "root_job", o->root, o->root ? o->root->job : 0);
 	json_object_end(j);
@@ -373,6 +393,7 @@ static void put_before(struct mu_json *j, const Mu__Before *b)
 	put_event(j, "started_by", b->start);
 	number_or_null(j, "priority", b->mine, b->mine ? b->mine->priority : 0);
 	number_or_null(j, "other_priority", b->theirs, b->theirs ? b->theirs->priority : 0);
+	put_factor(j, b->order);
 	put_obstacles(j, b->wait);
 	json_object_end(j);
 }
@@ -381,6 +402,10 @@ static void put_idle(struct mu_json *j, const Mu__WaitRow *wait)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 
+	if (wait && wait->blocks) {
+		mu_why_blocks(wait, &text);
+		mu_buf_str(&text, wait->n_idle ? " " : "");
+	}
 	if (wait)
 		mu_why_idle(wait, &text);
 	text_or_null(j, "idle_text", (char *)text.data);
@@ -429,6 +454,7 @@ void why_json(struct mu_json *j, const Mu__WhyRow *why, int64_t now_usec)
 	text_or_null(j, "last_failure", wait ? wait->last_failure : NULL);
 	put_time(j, "expected_start_usec", start_usec);
 	text_or_null(j, "expected_nodes", nodes);
+	json_bool(j, "estimated", wait && mu_why_is_estimate(wait));
 	put_idle(j, wait);
 	why_stop(why, &stop);
 	text_or_null(j, "stopped", (char *)stop.data);
@@ -436,6 +462,12 @@ void why_json(struct mu_json *j, const Mu__WhyRow *why, int64_t now_usec)
 	put_event(j, "started_by", why->start);
 	if (why->before)
 		put_before(j, why->before);
+	if (why->order) {
+		json_object(j, "order");
+		json_number(j, "first_job_id", why->order->first);
+		put_factor(j, why->order);
+		json_object_end(j);
+	}
 	if (!why->has_help_tried)
 		return;
 	json_array(j, "what_would_help");

@@ -19,6 +19,7 @@
 #include "cli/format/array.h"
 #include "cli/submit/refusal.h"
 #include "cli/submit/spec.h"
+#include "cli/submit/wait_cause.h"
 #include "proto/layout/released_request.h"
 #include "proto/base/map.h"
 #include "proto/layout/job_env.h"
@@ -219,7 +220,7 @@ static void say_gave_up(const struct cli *c, const Mu__JobRow *job, bool waited)
 static int wait_start(struct cli *c, const struct cli_args *args, struct cli_allocation *a, bool told)
 {
 	int64_t began = cli_mono_msec(), give_up = patience(args);
-	uint32_t notices = 0;
+	uint32_t notices = 0, told_reason = REASON_None;
 	bool booting = false;
 
 	for (;;) {
@@ -259,6 +260,7 @@ static int wait_start(struct cli *c, const struct cli_args *args, struct cli_all
 		if (!told)
 			say_queued(c, a->job.job);
 		told = true;
+		cli_say_wait_cause(c, a->job.row, &told_reason);
 	}
 	if (told && !c->quiet)
 		cli_say(c, "job %u has been allocated resources", a->job.job);

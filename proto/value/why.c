@@ -2,19 +2,46 @@
 #include "proto/value/why.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "proto/value/states.h"
+#include "proto/value/why_blocks.h"
 #include "proto/value/why_idle.h"
+#include "proto/value/why_order.h"
 #include "proto/value/why_phrases.h"
 #include "proto/value/why_quota.h"
 
 #define KIND(name) MU__OBSTACLE_KIND__OBSTACLE_##name
 
-static void print_demand(const Mu__WaitRow *w, struct mu_buf *out)
+static void print_components(const Mu__WaitRow *w, struct mu_buf *out)
 {
-	char mem[24], span[32];
+	enum { COMPONENTS_MAX = 8 };
+
+	mu_buf_printf(out, "It is a heterogeneous job, whose %zu components start together", w->n_component);
+	for (size_t i = 0; i < w->n_component && i < COMPONENTS_MAX; i++) {
+		const Mu__WaitJob *c = w->component[i];
+
+		mu_buf_printf(out, "%scomponent %zu requests %u node%s with %u CPU%s", i ? "; " : ": ", i, c->nodes,
+			      why_plural(c->nodes), c->cpus, why_plural(c->cpus));
+		if (c->gpus)
+			mu_buf_printf(out, " and %" PRIu64 " GPU%s", c->gpus, why_plural(c->gpus));
+		if (c->partition)
+			mu_buf_printf(out, " in partition %s", c->partition);
+	}
+	mu_buf_str(out, ".\n");
+}
+
+static void print_demand(const Mu__WaitRow *w, bool is_0_2, struct mu_buf *out)
+{
+	char mem[24], span[32], type[64] = "";
+	if (w->n_component) {
+		print_components(w, out);
+		return;
+	}
+	if (w->gpu_type)
+		snprintf(type, sizeof type, "%.60s ", w->gpu_type);
 	mu_buf_printf(out, "It requests %u node%s with %u CPU%s", w->nodes, why_plural(w->nodes), w->cpus,
 		      why_plural(w->cpus));
 	if (w->all_memory) {
@@ -25,12 +52,15 @@ static void print_demand(const Mu__WaitRow *w, struct mu_buf *out)
 		mu_buf_printf(out, ", %s of memory per %s", mem, w->mem_per_gpu ? "GPU" : unit);
 	}
 	if (w->gpus)
-		mu_buf_printf(out, ", %" PRIu64 " GPU%s", w->gpus, why_plural(w->gpus));
-	if (w->devices)
-		mu_buf_printf(out, ", %" PRIu64 " %s per node", w->devices,
-			      w->device ? w->device : "devices");
+		mu_buf_printf(out, ", %" PRIu64 " %sGPU%s", w->gpus, w->devices ? "" : type, why_plural(w->gpus));
+	if (w->devices && w->device && strcmp(w->device, "gpu") == 0 && !is_0_2)
+		mu_buf_printf(out, ", %" PRIu64 " %sGPU%s per node", w->devices, type, why_plural(w->devices));
+	else if (w->devices)
+		mu_buf_printf(out, ", %" PRIu64 " %s%s per node", w->devices, type, w->device ? w->device : "devices");
 	mu_span_print(w->time_limit_sec, 0, span);
 	mu_buf_printf(out, w->time_limit_sec < 0 ? " without a time limit" : " for %s", span);
+	if (w->limit_granted)
+		mu_buf_str(out, " (set by an operator)");
 	if (w->partition_count > 1)
 		mu_buf_printf(out, " in one of %u partitions", w->partition_count);
 	else if (w->partition)
@@ -80,7 +110,7 @@ static void print_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const st
 /* True if WAIT's start_usec allows for all of its obstacles. */
 static bool has_start(const Mu__WaitRow *w)
 {
-	return w->start_usec && !w->never && !w->start_unknown && (w->planned || w->reason == REASON_Resources || w->reason == REASON_Priority);
+	return w->start_usec && !w->never && !w->start_unknown && (w->planned || w->start_estimated || w->reason == REASON_Resources || w->reason == REASON_Priority);
 }
 
 /* A plan counts from the decision, and a run from its launch, so the two differ a little. */
@@ -98,6 +128,15 @@ int64_t mu_why_start(const Mu__WaitRow *w, const char **ret_nodes)
 	if (has_start(w) && (agree || !w->simulated))
 		return w->start_usec;
 	return w->simulated_usec;
+}
+
+bool mu_why_is_estimate(const Mu__WaitRow *w)
+{
+	const char *nodes;
+
+	if (!mu_why_start(w, &nodes))
+		return false;
+	return w->simulated ? w->jobs_left_out > 0 : !w->planned;
 }
 
 static bool waits_for_kept_nodes(const Mu__WaitRow *w)
@@ -169,7 +208,7 @@ static void summarize_holders(const Mu__WaitRow *w, const Mu__Obstacle *o, const
 		mu_buf_str(out, ", and is behind ");
 		why_print_ids(queue, out);
 		mu_buf_str(out, ".");
-		why_print_tier(queue, out);
+		why_print_order(queue, out);
 		return;
 	}
 	why_print_until(w, o->until_usec, zone, out);
@@ -306,8 +345,12 @@ static bool summarize(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct 
 	} else if (o->kind == KIND(PRIORITY)) {
 		mu_buf_str(out, "waits behind ");
 		why_print_ids(o, out);
-		mu_buf_printf(out, ", which need%s the same resources first.", o->job_count == 1 ? "s" : "");
-		why_print_tier(o, out);
+		if (o->for_limit || o->for_quota)
+			mu_buf_printf(out, ", which waits for room under the same %s, and which it would delay.",
+				      o->for_limit ? "limit" : "quota");
+		else
+			mu_buf_printf(out, ", which need%s the same resources first.", o->job_count == 1 ? "s" : "");
+		why_print_order(o, out);
 	} else {
 		return false;
 	}
@@ -320,10 +363,17 @@ void mu_why_cause(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_bu
 	Mu__Obstacle only = mu_why_only_obstacle(w);
 	const Mu__Obstacle *o = cause_of(w, &only);
 
+	if (w->n_component && names_component(o))
+		mu_buf_printf(out, "For component %u: ", o->component);
 	if (summarize(w, o, zone, &clause))
 		mu_buf_printf(out, "It %s", (const char *)clause.data);
 	else
 		mu_why_obstacle(w, o, zone, out);
+	for (size_t i = 0; i < w->n_idle; i++)
+		if (w->idle[i]->cause == MU__IDLE_CAUSE__IDLE_TOPOLOGY && w->idle[i]->name && o->kind != KIND(SWITCHES)) {
+			mu_buf_printf(out, " Enough nodes are idle, but not in the places that %s needs.", w->idle[i]->name);
+			break;
+		}
 }
 
 void mu_why_summary(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
@@ -332,7 +382,7 @@ void mu_why_summary(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_
 	int64_t start_usec = mu_why_start(w, &nodes);
 
 	if (start_usec) {
-		mu_buf_printf(out, "is expected to start %s", start_usec > w->now_usec ? "at " : "now");
+		mu_buf_printf(out, "is %s to start %s", mu_why_is_estimate(w) ? "estimated" : "expected", start_usec > w->now_usec ? "at " : "now");
 		if (start_usec > w->now_usec)
 			why_print_clock(w, start_usec, zone, out);
 		if (nodes)
@@ -364,10 +414,10 @@ void mu_why_responsive(const Mu__PriorityRow *factors, struct mu_buf *out)
 }
 
 /* Returns the number of obstacles. */
-static size_t print_introduction(const Mu__WaitRow *w, struct mu_buf *out)
+static size_t print_introduction(const Mu__WaitRow *w, bool is_0_2, struct mu_buf *out)
 {
 	size_t count = w->n_obstacle ? w->n_obstacle : 1;
-	print_demand(w, out);
+	print_demand(w, is_0_2, out);
 	if (w->last_failure)
 		mu_buf_printf(out, "Its last launch failed: %s\n", w->last_failure);
 	mu_buf_printf(out, "%s%zu obstacle%s:\n",
@@ -378,6 +428,10 @@ static size_t print_introduction(const Mu__WaitRow *w, struct mu_buf *out)
 
 static void print_idle(const Mu__WaitRow *w, struct mu_buf *out)
 {
+	if (w->blocks) {
+		mu_why_blocks(w, out);
+		mu_buf_str(out, "\n");
+	}
 	mu_why_idle(w, out);
 	if (w->n_idle)
 		mu_buf_str(out, "\n");
@@ -391,10 +445,28 @@ static void print_policy(const Mu__WaitRow *w, struct mu_buf *out)
 	mu_buf_str(out, "\n");
 }
 
+/* Says where the bound on the controller's work has made the answer less than exact. */
+static void print_accuracy(const Mu__WaitRow *w, struct mu_buf *out)
+{
+	const char *nodes;
+	bool has_start_time = mu_why_start(w, &nodes) != 0;
+
+	if (w->jobs_left_out && !w->never) {
+		mu_buf_printf(out, "The queue is long, so %u pending jobs were not examined", w->jobs_left_out);
+		if (w->ahead_left_out && !w->planned)
+			mu_buf_printf(out, "; about %u of them are ahead of it", w->ahead_left_out);
+		mu_buf_str(out, ".\n");
+	}
+	if (w->search_cut)
+		mu_buf_str(out, "The search was cut short, so some of the jobs that it names may not be in its way.\n");
+	if (has_start_time && !w->simulated && !w->planned)
+		mu_buf_str(out, "Its start could not be simulated, and is only estimated from the jobs ahead.\n");
+}
+
 static void print_fully(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
 {
 	Mu__Obstacle only = mu_why_only_obstacle(w);
-	size_t count = print_introduction(w, out);
+	size_t count = print_introduction(w, false, out);
 
 	for (size_t i = 0; i < count; i++)
 		print_obstacle(w, w->n_obstacle ? w->obstacle[i] : &only, zone, out);
@@ -402,6 +474,7 @@ static void print_fully(const Mu__WaitRow *w, const struct mu_zone *zone, struct
 	print_policy(w, out);
 	print_preemption(w, zone, out);
 	print_start(w, zone, out);
+	print_accuracy(w, out);
 }
 
 /* ---- the brief text ---- */
@@ -423,15 +496,25 @@ bool mu_why_has_certain_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	return o->kind == KIND(HOLD) || o->kind == KIND(PARTITION_STATE) || o->kind == KIND(ACCESS);
 }
 
+const char *mu_why_certain_remedy(const Mu__WaitRow *w)
+{
+	Mu__Obstacle only = mu_why_only_obstacle(w);
+	const Mu__Obstacle *o = cause_of(w, &only);
+
+	bool is_worth_telling = w->never || o->reason == REASON_AccountQuota || mu_why_has_certain_remedy(w, o);
+
+	return is_worth_telling ? mu_why_remedy(w, o) : NULL;
+}
+
 static void print_cause_details(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
 {
 	why_print_nodes(o, BRIEF_ITEMS, zone, out);
 	if (!o->item)
 		why_print_jobs(o, BRIEF_ITEMS, zone, out);
-	if (o->kind == KIND(RESOURCES) && o->name && o->nodes_free)
+	if (o->kind == KIND(RESOURCES) && o->name && o->nodes_free && !w->blocks)
 		mu_buf_printf(out, "The rules of %s limit which free resources it can get.\n", o->name);
-	if (mu_why_has_certain_remedy(w, o) && mu_why_remedy(w, o))
-		mu_buf_printf(out, "What helps: %s\n", mu_why_remedy(w, o));
+	if (mu_why_certain_remedy(w))
+		mu_buf_printf(out, "What helps: %s\n", mu_why_certain_remedy(w));
 }
 
 static void print_further_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
@@ -470,7 +553,10 @@ static void print_briefly(const Mu__WaitRow *w, const struct mu_zone *zone, stru
 	}
 	if (others > BRIEF_OBSTACLES)
 		mu_buf_printf(out, "It has %zu more obstacle%s.\n", others - BRIEF_OBSTACLES, why_plural(others - BRIEF_OBSTACLES));
-	print_demand(w, out);
+	if (w->earlier_tasks)
+		mu_buf_printf(out, "%u earlier task%s of its array %s first.\n", w->earlier_tasks, why_plural(w->earlier_tasks),
+			      w->earlier_tasks == 1 ? "starts" : "start");
+	print_demand(w, false, out);
 	print_idle(w, out);
 	if (w->last_failure)
 		mu_buf_printf(out, "Its last launch failed: %s\n", w->last_failure);
@@ -485,6 +571,7 @@ static void print_briefly(const Mu__WaitRow *w, const struct mu_zone *zone, stru
 	} else if (!start_usec && !w->simulated && !w->never && !w->start_unknown) {
 		mu_buf_str(out, "The scheduler has not planned it yet, and its start could not be simulated.\n");
 	}
+	print_accuracy(w, out);
 }
 
 void mu_why_print(const Mu__WaitRow *w, const struct mu_zone *zone, bool verbose, struct mu_buf *out)
@@ -501,7 +588,7 @@ static void forget_job_details(Mu__WaitJob *const *jobs, size_t count)
 {
 	for (size_t i = 0; i < count; i++) {
 		jobs[i]->id = NULL;
-		jobs[i]->in_grace = jobs[i]->higher_tier = false;
+		jobs[i]->in_grace = jobs[i]->higher_tier = jobs[i]->has_factor = false;
 		jobs[i]->gpus = 0;
 	}
 }
@@ -537,6 +624,8 @@ static void print_obstacle_0_2(const Mu__WaitRow *w, Mu__Obstacle *o, const stru
 {
 	forget_job_details(o->job, o->n_job);
 	o->root = NULL;
+	o->order = NULL;
+	o->queued_count = 0;
 	o->restart_delay = false;
 	if (o->limit)
 		o->limit->unit = NULL;
@@ -561,8 +650,11 @@ void mu_why_print_0_2(Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf 
 	w->gpus = 0;
 	w->options = NULL;
 	w->held_by = NULL;
+	w->gpu_type = NULL;
+	w->n_component = 0;
+	w->limit_granted = false;
 	forget_job_details(w->victim, w->n_victim);
-	size_t count = print_introduction(w, out);
+	size_t count = print_introduction(w, true, out);
 
 	for (size_t i = 0; i < count; i++)
 		print_obstacle_0_2(w, w->n_obstacle ? w->obstacle[i] : &only, zone, out);

@@ -21,6 +21,11 @@ static const char *const phrases[][2] = {
     [MU__IDLE_CAUSE__IDLE_AVOIDED] =
 	{"is suspect, and is avoided because this job or its array has just failed there",
 	 "are suspect, and are avoided because this job or its array has just failed there"},
+    [MU__IDLE_CAUSE__IDLE_TOPOLOGY] = {"suits it, but is in the wrong place for",
+				       "suit it, but are in the wrong places for"},
+    [MU__IDLE_CAUSE__IDLE_BLOCK_IN_USE] =
+	{"is in a block that it cannot share with the jobs there (--exclusive=topo)",
+	 "are in blocks that it cannot share with the jobs there (--exclusive=topo)"},
 };
 
 /* True if GROUP would be enough for the job, but pending jobs without a plan are ahead of it. */
@@ -45,6 +50,8 @@ static void print_group(const Mu__WaitRow *w, const Mu__IdleNodes *group, struct
 	mu_buf_printf(out, "%u %s", group->count, phrase);
 	if (group->name)
 		mu_buf_printf(out, " %s", group->name);
+	if (group->node_list && group->cause == MU__IDLE_CAUSE__IDLE_OUT_OF_SERVICE)
+		mu_buf_printf(out, " (%.100s)", group->node_list);
 }
 
 static const char *partition_of(const Mu__IdleNodes *group)

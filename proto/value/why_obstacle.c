@@ -7,6 +7,7 @@
 #include "proto/base/credential.h"
 #include "proto/schema/event_type.h"
 #include "proto/value/states.h"
+#include "proto/value/why_order.h"
 #include "proto/value/why_phrases.h"
 #include "proto/value/why_quota.h"
 
@@ -62,7 +63,7 @@ static void print_busy(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_bu
 	mu_buf_str(out, ", held by ");
 	why_print_ids(o, out);
 	mu_buf_str(out, ".");
-	if (o->name && o->nodes_free)
+	if (o->name && o->nodes_free && !w->blocks)
 		mu_buf_printf(out, " The rules of %s limit which free resources it can get.", o->name);
 	if (o->has_component || w->partition_count > 1 || !o->has_node_count)
 		return;
@@ -84,6 +85,15 @@ static void print_down(const Mu__Obstacle *o, struct mu_buf *out)
 	else
 		mu_buf_printf(out, "Of %" PRId64 " nodes that it may use, %u %s out of service: %s.",
 			      o->allowed, o->node_count, o->node_count == 1 ? "is" : "are", o->node_list);
+}
+
+static void print_jobs_ahead(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	const char *where = o->for_limit ? "under the same limit" : "on the same nodes";
+
+	mu_buf_printf(out, "%u pending job%s first %s.", o->job_count, o->job_count == 1 ? " goes" : "s go",
+		      o->for_quota ? "under the same quota" : where);
+	why_print_order(o, out);
 }
 
 static void print_kept(const Mu__Obstacle *o, struct mu_buf *out)
@@ -193,7 +203,7 @@ static void print_limit(const Mu__Obstacle *o, struct mu_buf *out)
 	mu_buf_str(out, "; ");
 	if (!alone && l->has_used) {
 		print_amount(l, l->used, out);
-		mu_buf_str(out, " is used and ");
+		mu_buf_str(out, l->unit && l->used != 1 ? " are used and " : " is used and ");
 	}
 	mu_buf_str(out, alone ? "this job alone requests " : "this job would add ");
 	print_amount(l, l->wanted, out);
@@ -370,9 +380,11 @@ void mu_why_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct m
 		break;
 	case KIND(LIMIT):
 		print_limit(o, out);
+		why_print_queued(o, out);
 		break;
 	case KIND(QUOTA):
 		why_print_quota_obstacle(o, out);
+		why_print_queued(o, out);
 		break;
 	case KIND(CONSTRAINTS):
 		print_constraints(o, out);
@@ -402,9 +414,7 @@ void mu_why_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct m
 		mu_buf_str(out, ".");
 		break;
 	case KIND(PRIORITY):
-		mu_buf_printf(out, "%u pending job%s first on the same nodes.", o->job_count,
-			      o->job_count == 1 ? " goes" : "s go");
-		why_print_tier(o, out);
+		print_jobs_ahead(o, out);
 		break;
 	default:
 		mu_buf_str(out,
@@ -421,6 +431,8 @@ const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 			   ? "A request within the limit, another QOS or account, or a change of the limit."
 			   : mu_why_help(o->reason);
 	case KIND(PRIORITY):
+		if (o->for_limit || o->for_quota)
+			return "A time limit that expires before that job can start.";
 		if (why_is_behind_higher_tier(o))
 			return "A partition with that PriorityTier, or a request small enough to backfill.";
 		return mu_why_help(o->reason);

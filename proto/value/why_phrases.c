@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/value/states.h"
+#include "proto/value/why_order.h"
 
 const char *why_plural(uint64_t n)
 {
@@ -50,7 +51,9 @@ void why_print_ids(const Mu__Obstacle *o, struct mu_buf *out)
 	size_t named = o->n_job < 2 ? o->n_job : 2;
 
 	if (!named) {
-		mu_buf_printf(out, "%u other job%s", o->job_count, why_plural(o->job_count));
+		mu_buf_printf(out, "%s%u other job%s",
+			      o->may_have_more && !o->queued_count ? "at least " : "", o->job_count,
+			      why_plural(o->job_count));
 		return;
 	}
 	mu_buf_printf(out, "job%s ", why_plural(o->job_count));
@@ -60,7 +63,8 @@ void why_print_ids(const Mu__Obstacle *o, struct mu_buf *out)
 		why_print_id(o->job[i], out);
 	}
 	if (o->job_count > named)
-		mu_buf_printf(out, " and %zu more", o->job_count - named);
+		mu_buf_printf(out, " and %s%zu more", o->may_have_more && !o->queued_count ? "at least " : "",
+			      o->job_count - named);
 }
 
 static void print_holding(const Mu__WaitJob *j, struct mu_buf *out)
@@ -98,8 +102,8 @@ static void print_release(const Mu__WaitJob *j, const struct mu_zone *zone, stru
 	}
 }
 
-static void print_job(const Mu__WaitJob *j, bool with_priority, const struct mu_zone *zone,
-		      struct mu_buf *out)
+static void print_job(const Mu__Obstacle *o, const Mu__WaitJob *j, bool with_priority,
+		      const struct mu_zone *zone, struct mu_buf *out)
 {
 	mu_buf_str(out, "      job ");
 	why_print_id(j, out);
@@ -111,6 +115,8 @@ static void print_job(const Mu__WaitJob *j, bool with_priority, const struct mu_
 			mu_buf_str(out, "pending");
 		if (j->higher_tier && j->partition)
 			mu_buf_printf(out, ", in partition %s", j->partition);
+		if (j->has_factor && o->order && j->factor != o->order->factor)
+			mu_buf_printf(out, ", ahead by %s", why_factor_name(j->factor));
 		if (j->plan_usec) {
 			mu_buf_str(out, ", expected at ");
 			why_print_date(j->plan_usec, zone, out);
@@ -127,7 +133,7 @@ void why_print_jobs(const Mu__Obstacle *o, size_t most, const struct mu_zone *zo
 	size_t named = o->n_job < most ? o->n_job : most;
 
 	for (size_t i = 0; i < named; i++)
-		print_job(o->job[i], most == SIZE_MAX, zone, out);
+		print_job(o, o->job[i], most == SIZE_MAX, zone, out);
 	if (o->job_count <= named)
 		return;
 	if (named)
@@ -185,11 +191,4 @@ bool why_is_behind_higher_tier(const Mu__Obstacle *o)
 		if (o->job[i]->higher_tier)
 			return true;
 	return false;
-}
-
-void why_print_tier(const Mu__Obstacle *o, struct mu_buf *out)
-{
-	if (why_is_behind_higher_tier(o))
-		mu_buf_str(out,
-			   " A partition with a higher PriorityTier goes first, whatever the priorities.");
 }

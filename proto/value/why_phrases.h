@@ -28,7 +28,5 @@ void why_print_jobs(const Mu__Obstacle *o, size_t most, const struct mu_zone *zo
 void why_print_lacking(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_buf *out);
 /* One line for each of the first MOST nodes that are out of service. */
 void why_print_nodes(const Mu__Obstacle *o, size_t most, const struct mu_zone *zone, struct mu_buf *out);
-/* A sentence that says so; else nothing. */
-void why_print_tier(const Mu__Obstacle *o, struct mu_buf *out);
 
 #endif

@@ -1,13 +1,47 @@
 /* proto/value/why_quota.c: see why_quota.h. */
 #include "proto/value/why_quota.h"
 
-#include "proto/value/quota_use.h"
+#include <inttypes.h>
+#include <string.h>
+
 #include "proto/value/states.h"
+
+/* "8 GPUs", or for a count that is not the FIRST of its sentence only the number. */
+static void print_tres(const char *before, const Mu__QuotaUse *use, int64_t amount, bool first,
+		       struct mu_buf *out)
+{
+	static const char *const units[][2] = {{"cpu", "CPU"}, {"node", "node"}, {"gres/gpu", "GPU"}};
+	static const char typed_gpu[] = "gres/gpu:";
+	const char *tres = use->tres ? use->tres : "?", *plural = why_plural((uint64_t)amount);
+	char memory[32];
+
+	if (strcmp(tres, "mem") == 0 && amount > 0) {
+		mu_mem_print((uint64_t)amount, 0, memory);
+		mu_buf_printf(out, "%s%s%s", before, memory, first ? " of memory" : "");
+		return;
+	}
+	mu_buf_printf(out, "%s%" PRId64, before, amount);
+	if (!first)
+		return;
+	for (size_t i = 0; i < sizeof units / sizeof *units; i++)
+		if (strcmp(tres, units[i][0]) == 0) {
+			mu_buf_printf(out, " %s%s", units[i][1], plural);
+			return;
+		}
+	if (strncmp(tres, typed_gpu, strlen(typed_gpu)) == 0)
+		mu_buf_printf(out, " %s GPU%s", tres + strlen(typed_gpu), plural);
+	else
+		mu_buf_printf(out, " of %s", tres);
+}
 
 static void print_amount(const char *before, const Mu__QuotaUse *use, int64_t amount, struct mu_buf *out)
 {
-	mu_buf_str(out, before);
-	mu_quota_print_amount(use->tres ? use->tres : "?", amount, out);
+	print_tres(before, use, amount, true, out);
+}
+
+static void print_number(const char *before, const Mu__QuotaUse *use, int64_t amount, struct mu_buf *out)
+{
+	print_tres(before, use, amount, false, out);
 }
 
 void why_print_owner(const char *account, struct mu_buf *out)
@@ -18,13 +52,13 @@ void why_print_owner(const char *account, struct mu_buf *out)
 		mu_buf_str(out, "another account");
 }
 
-/* "vision has a quota of gres/gpu=4" */
+/* "vision has a quota of 4 GPUs" */
 static void print_quota(const Mu__QuotaUse *use, struct mu_buf *out)
 {
 	mu_buf_printf(out, "%s", use->account ? use->account : "?");
 	print_amount(" has a quota of ", use, use->quota, out);
 	if (use->effective < use->quota)
-		print_amount(", cut to fit its parent's to ", use, use->effective, out);
+		print_number(", which the quota of its parent account cuts to ", use, use->effective, out);
 }
 
 /* ---- obstacles ---- */
@@ -38,13 +72,13 @@ static void print_own_quota(const Mu__Obstacle *o, const Mu__QuotaUse *use, stru
 	} else if (o->n_quota > 1) {
 		mu_buf_str(out, ". Account ");
 		print_quota(o->quota[1], out);
-		print_amount(", but those of the accounts below it leave ", use, use->effective, out);
+		print_number(", but those of the accounts below it leave ", use, use->effective, out);
 	} else {
 		print_amount(". Its account has no quota, and the quotas of others leave ", use,
 			     use->effective, out);
 	}
 	if (use->pinned)
-		print_amount("; other jobs that do not borrow use ", use, use->pinned, out);
+		print_number("; other jobs that do not borrow use ", use, use->pinned, out);
 	mu_buf_str(out, ".");
 }
 
@@ -53,10 +87,10 @@ static void print_borrow_limit(const Mu__Obstacle *o, const Mu__QuotaUse *use, s
 	print_amount("It needs ", use, o->requested, out);
 	mu_buf_str(out, ". Account ");
 	print_quota(use, out);
-	print_amount(", and may borrow ", use, use->borrow_limit, out);
+	print_number(", and may borrow ", use, use->borrow_limit, out);
 	mu_buf_str(out, " (BorrowTRES)");
 	if (use->used)
-		print_amount("; its jobs use ", use, use->used, out);
+		print_number("; its jobs use ", use, use->used, out);
 	mu_buf_str(out, ".");
 }
 
@@ -89,7 +123,8 @@ void why_print_quota_obstacle(const Mu__Obstacle *o, struct mu_buf *out)
 const char *why_quota_remedy(const Mu__Obstacle *o)
 {
 	if (o->reason == REASON_AccountQuota && !o->job_count)
-		return "scontrol update Borrow=yes, with which the job can be preempted, or a request that "
+		return "--borrow=yes or scontrol update Borrow=yes, with which the job can be preempted, or "
+		       "a request that "
 		       "fits the quota.";
 	if (o->reason == REASON_AccountBorrowLimit && !o->job_count)
 		return "A smaller request, or a higher QuotaTRES or BorrowTRES.";
@@ -106,11 +141,11 @@ static void print_figures(Mu__QuotaUse *const *uses, size_t count, struct mu_buf
 		mu_buf_str(out, "Account ");
 		print_quota(use, out);
 		if (use->has_used)
-			print_amount("; it uses ", use, use->used, out);
+			print_number("; it uses ", use, use->used, out);
 		if (use->borrowed)
-			print_amount(", of which it has borrowed ", use, use->borrowed, out);
+			print_number(", of which it has borrowed ", use, use->borrowed, out);
 		if (use->lent)
-			print_amount(", and has lent ", use, use->lent, out);
+			print_number(", and has lent ", use, use->lent, out);
 		mu_buf_str(out, ".\n");
 	}
 }
@@ -133,6 +168,47 @@ static void print_victim(const Mu__WaitRow *w, const Mu__WaitJob *victim, const 
 	mu_buf_str(out, "\n");
 }
 
+static void print_reclaim_bars(const Mu__WaitRow *w, struct mu_buf *out)
+{
+	static const struct {
+		Mu__ReclaimBar bar;
+		const char *text;
+	} bars[] = {
+	    {MU__RECLAIM_BAR__RECLAIM_NOT_BORROWED, "hold no more than their account's quota covers"},
+	    {MU__RECLAIM_BAR__RECLAIM_REFUSES, "do not borrow (--borrow=no, srun or salloc)"},
+	    {MU__RECLAIM_BAR__RECLAIM_OWN_ACCOUNT, "count under the same quota"},
+	    {MU__RECLAIM_BAR__RECLAIM_WITHOUT_QUOTA, "use nothing that has a quota, or run in a reservation"},
+	};
+	size_t count = 0;
+
+	if (!w->reclaim_bars)
+		return;
+	mu_buf_str(out, "It cannot reclaim what it needs, because ");
+	for (size_t i = 0; i < sizeof bars / sizeof *bars; i++)
+		if (w->reclaim_bars & bars[i].bar)
+			mu_buf_printf(out, "%s %s", count++ ? ", and others" : "jobs in its way",
+				      bars[i].text);
+	if (!count)
+		mu_buf_str(out, "the jobs in its way hold more than their accounts have borrowed");
+	mu_buf_str(out, ".");
+	for (size_t i = 0; i < w->n_away; i++)
+		mu_buf_printf(out, "%s%s",
+			      i ? ", " : " Quotas do not make up for nodes that are out of service: ",
+			      w->away[i]->name);
+	if (w->n_away && w->away_count > w->n_away)
+		mu_buf_printf(out, " and %zu more", w->away_count - w->n_away);
+	mu_buf_str(out, w->n_away ? ".\n" : "\n");
+}
+
+/* Whether an obstacle has given the figures of the job's quota already. */
+static bool has_told_figures(const Mu__WaitRow *w)
+{
+	for (size_t i = 0; i < w->n_obstacle; i++)
+		if (w->obstacle[i]->n_quota && w->obstacle[i]->reason != REASON_AccountLendLimit)
+			return true;
+	return false;
+}
+
 void why_print_quota_standing(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
 {
 	if (w->would_borrow && w->within_quota_of)
@@ -145,7 +221,9 @@ void why_print_quota_standing(const Mu__WaitRow *w, const struct mu_zone *zone, 
 		mu_buf_printf(out,
 			      "It is within the quota of account %s, and so goes before jobs that borrow.\n",
 			      w->within_quota_of);
-	print_figures(w->quota, w->n_quota, out);
+	print_reclaim_bars(w, out);
+	if (!has_told_figures(w))
+		print_figures(w->quota, w->n_quota, out);
 	if (!w->reclaims)
 		return;
 	mu_buf_printf(out,

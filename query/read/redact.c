@@ -131,8 +131,12 @@ static void redact_obstacle(const struct query_rights *r, const Mu__JobRow *job,
 
 	redact_limit(r, job, &o->limit);
 	o->n_quota = query_redact_quotas(r, o->quota, o->n_quota);
-	if (r->hidden & VIEW_PRIVATE_JOBS)
+	if (r->hidden & VIEW_PRIVATE_JOBS) {
 		o->n_job = keep_visible(r, o->job, o->n_job);
+		o->n_queued = keep_visible(r, o->queued, o->n_queued);
+	}
+	if (o->order && !(o->n_job && o->job[0]->job == o->order->first))
+		o->order->has_first = o->order->has_first_priority = 0;
 	if (o->n_job < named) { /* These tell where and how long the hidden jobs run. */
 		o->held_nodes = NULL;
 		o->has_until_usec = 0;
@@ -168,6 +172,8 @@ static void redact_wait(const struct query_rights *r, const Mu__JobRow *job, Mu_
 
 	if (hides_room)
 		wait->has_would_borrow = 0;
+	if (r->hidden & (VIEW_PRIVATE_USAGE | VIEW_PRIVATE_JOBS)) /* They tell what others have borrowed. */
+		wait->has_reclaim_bars = 0;
 	if (wait->within_quota_of && (hides_room || !query_sees_association(r, wait->within_quota_of, NULL)))
 		wait->within_quota_of = NULL;
 	for (size_t i = 0; i < wait->n_obstacle; i++)

@@ -10,6 +10,7 @@
 #include "proto/value/states.h"
 #include "query/read/acct.h"
 #include "query/read/dependency.h"
+#include "query/read/gpus.h"
 #include "query/read/job_walk.h"
 #include "query/read/members.h"
 #include "query/read/moment.h"
@@ -458,6 +459,8 @@ static int answer_what(struct answer *a)
 		return answer_usage(a);
 	case MU__WHAT__WHAT_WHY:
 		return answer_why(a);
+	case MU__WHAT__WHAT_GPUS:
+		return answer_gpus(a);
 	case MU__WHAT__WHAT_QUOTAS:
 		return answer_quotas(a);
 	case MU__WHAT__WHAT_CRONTAB:
@@ -522,6 +525,7 @@ static void tell_kept(const struct answer *a, Mu__Rows *ret)
 struct query_caller query_caller_of(const Mu__Author *author)
 {
 	return (struct query_caller){.uid = author->uid,
+				     .gid = author->gid,
 				     .operator = author->operator_,
 				     .user = author->user,
 				     .groups = author->groups,
@@ -538,6 +542,7 @@ static bool reads_history(const Mu__Query *q)
 	case MU__WHAT__WHAT_CONFIG:
 	case MU__WHAT__WHAT_CLUSTER:
 	case MU__WHAT__WHAT_RESERVATIONS:
+	case MU__WHAT__WHAT_GPUS:
 		return false;
 	case MU__WHAT__WHAT_SHARES:
 	case MU__WHAT__WHAT_PRIORITY:

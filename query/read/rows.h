@@ -12,6 +12,7 @@ struct query_caller {
 	const char *user; /* the name of UID; borrowed; NULL: unknown */
 	const uint32_t *groups; /* borrowed */
 	size_t group_count;
+	uint32_t gid;
 };
 
 /* The caller who is AUTHOR; borrows from it. */

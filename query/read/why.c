@@ -3,6 +3,9 @@
  *
  * A slim answer has the spans alone: neither what began them nor what they were for.
  *
+ * The present is an excerpt (queue_excerpt.h). A past State has to be read whole, so periods that are over are explained
+ * only as far as the steps of one answer reach, unless the query asks for all.
+ *
  * Past States belong to one reader at a time, so no two are held at once. */
 #include "query/read/answer.h"
 
@@ -13,10 +16,14 @@
 #include "query/read/private.h"
 #include "query/read/why.h"
 #include "query/read/quotas.h"
+#include "query/read/queue_excerpt.h"
+#include "query/store/ckpt.h"
 #include "query/store/past.h"
-#include "sched/expected_start.h"
+#include "proto/value/depend.h"
+#include "sched/why.h"
 
-enum { LIFE_MAX = 20000, SPANS_EXPLAINED = 6 };
+enum { LIFE_MAX = 20000, SPANS_EXPLAINED = 6, RUN_ENDS_MAX = 32 };
+enum { STEPS_PER_PAST_ROW = 60, STEPS_PER_PAST_ENTRY = 400 };
 
 struct why {
 	struct answer *a;
@@ -26,15 +33,38 @@ struct why {
 	size_t count;
 	bool waits;	/* at the answer's moment */
 	uint32_t array; /* the row in which a task of an array waited with others; 0: none */
+	bool has_present; /* the answer's moment is now, and its rows are in memory */
+	struct queue_excerpt present;
+	int64_t steps_left;
 };
+
+static void why_done(struct why *w)
+{
+	queue_excerpt_done(&w->present);
+}
 
 /* ---- the State of a moment ---- */
 
 typedef int (*with_state)(struct why *w, const struct sch_state *st, void *arg);
 
+static int at_present(struct why *w, with_state fn, void *arg)
+{
+	if (!w->present.state) {
+		int code = queue_excerpt_load(&w->a->source.live, w->id, w->a->query->before, &w->present, w->a->err);
+
+		if (code)
+			return code;
+		w->steps_left -= w->present.steps;
+	}
+	return fn(w, w->present.state, arg);
+}
+
 static int at_state(struct why *w, uint64_t pos, with_state fn, void *arg)
 {
 	struct view_past *past;
+
+	if (w->has_present && pos == w->a->source.pos)
+		return at_present(w, fn, arg);
 	int code = view__past_get(w->a->source.v, pos, &past, w->a->err);
 
 	if (code)
@@ -46,10 +76,10 @@ static int at_state(struct why *w, uint64_t pos, with_state fn, void *arg)
 
 static int explain(struct why *w, const struct sch_state *st, void *arg)
 {
-	int code = sch_explain_wait(st, w->id, w->a->arena, arg);
+	int code = sch_explain_wait(st, w->id, &w->steps_left, w->a->arena, arg);
 
 	if (code == MU_ENOENT && w->array)
-		code = sch_explain_wait(st, w->array, w->a->arena, arg);
+		code = sch_explain_wait(st, w->array, &w->steps_left, w->a->arena, arg);
 
 	return code == MU_ENOENT ? 0 : code;
 }
@@ -64,7 +94,16 @@ static int explain_present(struct why *w, const struct sch_state *st, void *arg)
 		w->row.wait->has_task = true;
 		w->row.wait->task = w->a->query->task;
 	}
-	sch_explain_start(st, w->a->arena, w->row.wait);
+	w->row.wait->jobs_left_out = w->present.left_out;
+	w->row.wait->has_jobs_left_out = w->present.left_out > 0;
+	w->row.wait->ahead_left_out = w->present.ahead_left_out;
+	w->row.wait->has_ahead_left_out = w->present.ahead_left_out > 0;
+	/* The advice matters more than the start to whoever asks for it. */
+	int64_t for_help = w->a->query->has_help_by_usec && w->steps_left > 0 ? w->steps_left * 3 / 4 : 0;
+
+	w->steps_left -= for_help;
+	sch_explain_start(st, &w->steps_left, w->a->arena, w->row.wait);
+	w->steps_left += for_help;
 	return 0;
 }
 
@@ -111,6 +150,28 @@ static int hide_dependency(struct answer *a, Mu__Obstacle *o)
 	return code;
 }
 
+/* A job that has ended may have left the state. */
+static int find_parent_state(struct answer *a, Mu__WaitItem *item)
+{
+	Mu__JobRow *parent = NULL;
+	int code = item->job ? answer_find_job(a, item->job, &parent) : 0;
+
+	item->has_state = parent && mu_job_state_ended(parent->state) && !parent->array_job &&
+			  answer_may_see(a, parent->uid, parent->account);
+	item->state = item->has_state ? parent->state : 0;
+	return code;
+}
+
+static int complete_dependencies(struct answer *a, const Mu__WaitRow *wait)
+{
+	int code = 0;
+
+	for (size_t i = 0; wait && i < wait->n_item && code == 0; i++)
+		if (wait->item[i]->never && !wait->item[i]->has_state)
+			code = find_parent_state(a, wait->item[i]);
+	return code;
+}
+
 static int hide_private(struct answer *a, Mu__WaitRow *wait)
 {
 	int code = 0;
@@ -119,6 +180,8 @@ static int hide_private(struct answer *a, Mu__WaitRow *wait)
 		return 0;
 	if (answer_hides(a, VIEW_PRIVATE_NODES | VIEW_PRIVATE_PARTITIONS))
 		wait->n_idle = 0;
+	if (wait->blocks && answer_hides(a, VIEW_PRIVATE_NODES | VIEW_PRIVATE_PARTITIONS))
+		wait->blocks->n_block = wait->blocks->has_block_count = 0;
 	for (size_t i = 0; i < wait->n_idle && answer_hides(a, VIEW_PRIVATE_RESERVATIONS | VIEW_PRIVATE_JOBS); i++)
 		wait->idle[i]->node_list = NULL;
 	for (size_t i = 0; i < wait->n_obstacle && code == 0 && answer_hides(a, VIEW_PRIVATE_JOBS); i++)
@@ -201,14 +264,31 @@ static int causes(struct why *w)
 	return code;
 }
 
+/* Takes the cost of the State at POS from the steps, if they are enough. What a job waited for longest is worth applying
+ * the entries since a checkpoint, whose cost does not depend on the queue. */
+static int afford_state(struct why *w, uint64_t pos, bool is_main_cause, bool *ret)
+{
+	uint64_t rows = 0, entries = 0;
+	int code = view__ckpt_distance(w->a->source.v, pos, &rows, &entries, w->a->err);
+	int64_t row_steps = (int64_t)rows * STEPS_PER_PAST_ROW, entry_steps = (int64_t)entries * STEPS_PER_PAST_ENTRY;
+
+	if (w->a->query->all_periods)
+		w->steps_left = SCH_WHY_STEPS + row_steps + entry_steps;
+	*ret = row_steps + (is_main_cause ? 0 : entry_steps) < w->steps_left * 2 / 3 || w->a->query->all_periods;
+	if (*ret)
+		w->steps_left -= row_steps + entry_steps;
+	return code;
+}
+
 /* The longest spans that are over, each by the State that the decision left. What lasts is explained by the
  * answer's own moment. */
 static int explain_spans(struct why *w)
 {
 	int code = 0;
 
-	for (int n = 0; n < SPANS_EXPLAINED && code == 0; n++) {
+	for (int n = 0; n < (w->a->query->no_periods ? !w->waits : SPANS_EXPLAINED) && code == 0; n++) {
 		Mu__WaitSpan *best = NULL;
+		bool is_affordable = false;
 		for (size_t i = 0; i < w->row.n_span; i++) {
 			Mu__WaitSpan *s = w->row.span[i];
 			if (!s->wait && s->reason && s->has_to_usec && s->to_usec > s->from_usec &&
@@ -217,6 +297,11 @@ static int explain_spans(struct why *w)
 		}
 		if (!best)
 			break;
+		code = afford_state(w, best->by->pos, n == 0 && !w->waits, &is_affordable);
+		if (code || !is_affordable) {
+			w->row.has_periods_left_out = w->row.periods_left_out = n == 0;
+			break;
+		}
 		code = at_state(w, best->by->pos, explain, &best->wait);
 		if (code == MU_ENOENT || (code == 0 && !best->wait)) {
 			/* The archive no longer goes back so far: the span stands without its explanation. */
@@ -331,6 +416,58 @@ static int find_stop(struct why *w)
 	return code == 0 && suspended && w->row.job->preempted_by ? find_resume_time(w) : code;
 }
 
+/* With --kill-on-invalid-dep, the job is cancelled for the first item that can never be satisfied. */
+static int find_failed_dependency(struct why *w)
+{
+	const Mu__JobRow *job = w->row.job;
+	const char *failed = job->depend_state ? strchr(job->depend_state, 'x') : NULL;
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	struct mu_depends list;
+
+	if (!failed || job->state != JOB_CANCELLED || job->has_canceller || !job->spec || !job->spec->dependency ||
+	    mu_depends_parse(job->spec->dependency, w->a->arena, &list, NULL) || list.count != strlen(job->depend_state))
+		return 0;
+	const struct mu_depend *depend = &list.item[failed - job->depend_state];
+	Mu__WaitItem *item = w->row.failed_dependency = mu_arena_alloc(w->a->arena, sizeof *item);
+
+	mu__wait_item__init(item);
+	mu_depend_print(depend, &text);
+	item->item = mu_arena_strdup(w->a->arena, (const char *)text.data);
+	item->has_job = true;
+	item->job = depend->job;
+	return find_parent_state(w->a, item);
+}
+
+/* ---- who ended its runs ---- */
+
+static bool has_allocation(const Mu__Moment *moment)
+{
+	return moment->job && (moment->job->state == JOB_RUNNING || moment->job->state == JOB_SUSPENDED);
+}
+
+static int find_run_ends(struct why *w)
+{
+	size_t looked_at = 0;
+	int code = 0;
+
+	w->row.run_end = mu_arena_alloc(w->a->arena, RUN_ENDS_MAX * sizeof(void *));
+	for (size_t i = w->count; i-- > 1 && looked_at < RUN_ENDS_MAX && code == 0;) {
+		if (!has_allocation(w->life[i - 1]) || has_allocation(w->life[i]))
+			continue;
+		Mu__Moment *end = mu_arena_dup(w->a->arena, w->life[i], sizeof *end);
+		Mu__JobRow run = MU__JOB_ROW__INIT;
+
+		looked_at++;
+		code = answer_cause(w->a, end, w->id, NULL, false);
+		run.has_restarts = true;
+		run.restarts = w->life[i - 1]->job->restarts;
+		end->job = mu_arena_dup(w->a->arena, &run, sizeof run);
+		if (end->event == MU__EVENT__KIND_NODE_UPDATE || end->event == MU__EVENT__KIND_JOB_REQUEUE)
+			w->row.run_end[w->row.n_run_end++] = end;
+	}
+	return code;
+}
+
 /* ---- before ---- */
 
 struct before {
@@ -343,8 +480,9 @@ static int both(struct why *w, const struct sch_state *st, void *arg)
 {
 	struct before *b = arg;
 
-	(void)sch_explain_wait(st, w->id, w->a->arena, &b->row->wait);
-	(void)sch_explain_wait(st, b->other, w->a->arena, &b->theirs);
+	(void)sch_explain_wait(st, w->id, &(int64_t){SCH_WHY_STEPS / 2}, w->a->arena, &b->row->wait);
+	(void)sch_explain_wait(st, b->other, &(int64_t){0}, w->a->arena, &b->theirs);
+	b->row->order = sch_explain_order(st, w->id, b->other, w->a->arena);
 	(void)sch_explain_priority(st, w->id, 0, w->a->arena, &b->row->mine);
 	(void)sch_explain_priority(st, b->other, 0, w->a->arena, &b->row->theirs);
 	return 0;
@@ -372,6 +510,16 @@ static uint32_t rule_of(const struct before *b)
 	return MU__BEFORE_RULE__BEFORE_GAP;
 }
 
+static int compare_pending(struct why *w, const struct sch_state *st, void *arg)
+{
+	uint32_t other = *(uint32_t *)arg;
+
+	w->row.order = sch_explain_order(st, w->id, other, w->a->arena);
+	if (w->row.order)
+		return 0;
+	return mu_fail(w->a->err, MU_EPENDING, "job %u has not started, and the two jobs are not both in the queue", other);
+}
+
 static int say_before(struct why *w, uint32_t other)
 {
 	struct before b = {.other = other};
@@ -385,6 +533,8 @@ static int say_before(struct why *w, uint32_t other)
 	if (code)
 		return code;
 	start = last_start(life, count);
+	if (w->a->query->before_may_wait && job->state == JOB_PENDING && (w->waits || !start))
+		return at_state(w, w->a->source.pos, compare_pending, &other);
 	if (!start)
 		return mu_fail(w->a->err, MU_EPENDING, "job %u has not started", other);
 	code = answer_cause(w->a, start, other, NULL, false);
@@ -410,7 +560,9 @@ static int find_help(struct why *w, const struct sch_state *st, void *arg)
 {
 	int64_t by = w->a->query->help_by_usec;
 
-	return sch_explain_help(st, w->id, by ? by : sch_now_usec(st), w->a->arena, &w->row);
+	if (w->steps_left < SCH_WHY_STEPS / 4) /* The cluster is so large that loading it has taken the rest. */
+		w->steps_left = SCH_WHY_STEPS / 4;
+	return sch_explain_help(st, w->id, by ? by : sch_now_usec(st), &w->steps_left, w->a->arena, &w->row);
 }
 
 /* The State to decide over again: at the moment asked for, where that has passed; as it is, where the job waits; as it
@@ -490,13 +642,15 @@ static int describe_quota(struct why *w)
 
 int answer_why(struct answer *a)
 {
-	struct why w = {.a = a};
+	MU_CLEANUP(why_done) struct why w = {.a = a, .steps_left = SCH_WHY_STEPS};
 	uint8_t key[4] = {0};
 	int code;
 
 	if (a->query->n_job != 1)
 		return mu_fail(a->err, MU_EINVAL, "exactly one job ID is required");
 	w.id = a->query->job[0];
+	/* While a batch is being stored, the rows in memory may be a moment away from the answer's position. */
+	w.has_present = !a->source.past && !a->source.v->read_only && a->source.live.pos;
 	mu__why_row__init(&w.row);
 	code = need_job(a, w.id, &w.row.job);
 	if (code == 0)
@@ -512,16 +666,22 @@ int answer_why(struct answer *a)
 		code = causes(&w);
 	if (code == 0 && w.waits)
 		code = at_state(&w, a->source.pos, explain_present, NULL);
+	if (code == 0)
+		code = complete_dependencies(a, w.row.wait);
+	if (code == 0 && a->query->has_help_by_usec)
+		code = say_help(&w);
 	if (code == 0 && !a->query->slim)
 		code = explain_spans(&w);
 	if (code == 0 && !a->query->slim)
 		code = name_holders(&w);
 	if (code == 0 && !a->query->slim)
 		code = find_stop(&w);
+	if (code == 0 && !a->query->slim)
+		code = find_failed_dependency(&w);
+	if (code == 0 && !a->query->slim)
+		code = find_run_ends(&w);
 	if (code == 0 && a->query->before)
 		code = say_before(&w, a->query->before);
-	if (code == 0 && a->query->has_help_by_usec)
-		code = say_help(&w);
 	if (code == 0)
 		code = hide_private(a, w.row.wait);
 	for (size_t i = 0; code == 0 && i < w.row.n_span; i++)

@@ -441,6 +441,21 @@ int view__ckpt_before(struct view *v, uint64_t pos, uint64_t *ret_pos, uint64_t 
 	return code;
 }
 
+int view__ckpt_distance(struct view *v, uint64_t pos, uint64_t *ret_rows, uint64_t *ret_entries,
+			struct mu_err *err)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	struct ckpt_ref *chain;
+	size_t n;
+	int code = chain_find(v, pos, &arena, &chain, &n, err);
+
+	*ret_entries = pos - (n ? chain[0].pos : 0);
+	*ret_rows = 0;
+	for (size_t i = 0; i < n; i++)
+		*ret_rows += chain[i].rows;
+	return code;
+}
+
 void view__ckpt_cut(struct view *v, rocksdb_writebatch_t *wb, uint64_t base)
 {
 	uint8_t from[10] = {0}, to[10];

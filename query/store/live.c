@@ -55,6 +55,34 @@ struct live_term live_number(enum live_attribute attribute, uint32_t value)
 	return (struct live_term){value, attribute};
 }
 
+enum live_wait live_wait_of(const struct pick_job *job)
+{
+	if (job->state != JOB_PENDING || !job->priority)
+		return LIVE_NOT_QUEUED;
+	switch (job->reason) {
+	case REASON_BeginTime:
+	case REASON_Dependency:
+	case REASON_DependencyNeverSatisfied:
+		return LIVE_NOT_QUEUED;
+	case REASON_None:
+	case REASON_Priority:
+	case REASON_Resources:
+		return LIVE_WAITS_FOR_NODES;
+	default:
+		return LIVE_WAITS_OTHERWISE;
+	}
+}
+
+struct live_term live_queue_term(enum live_wait wait, uint32_t priority)
+{
+	enum { SIGNIFICANT_BITS = 8 };
+	int bits = 32 - __builtin_clz(priority | 1);
+	int dropped = bits > SIGNIFICANT_BITS ? bits - SIGNIFICANT_BITS : 0;
+
+	return (struct live_term){(uint64_t)wait << 32 | (UINT32_MAX - (priority >> dropped << dropped)),
+				  LIVE_QUEUE};
+}
+
 static struct mu_view index_key(uint8_t out[INDEX_KEY_BYTES], struct live_term t, uint32_t block)
 {
 	out[0] = (uint8_t)t.attribute;
@@ -161,6 +189,10 @@ static void job_terms(const struct pick_job *job, struct mu_buf *out)
 		add_term(out, live_number(LIVE_STATE, JOB_CONFIGURING));
 	if (job->array_job)
 		add_term(out, live_number(LIVE_ARRAY, job->array_job));
+	if (job->state == JOB_PENDING && job->is_planned)
+		add_term(out, live_number(LIVE_PLANNED, 1));
+	if (live_wait_of(job) != LIVE_NOT_QUEUED)
+		add_term(out, live_queue_term(live_wait_of(job), job->priority));
 }
 
 /* Marks the terms of TERMS that OTHERS lacks. */
@@ -388,7 +420,20 @@ static uint32_t seek(const struct live *l, const struct live_filter *filter, str
 	return first;
 }
 
+bool live_next_term(const struct live *l, struct live_term *term)
+{
+	uint8_t key[INDEX_KEY_BYTES];
+	struct tree_item item;
+
+	if (!tree_first(&l->jobs, index_key(key, *term, 0), &item) || item.key.data[0] != term->attribute)
+		return false;
+	term->value = mu_get_be64(item.key.data + 1);
+	return true;
+}
+
 struct block_walk {
+	const struct live *live;
+	uint32_t after;
 	uint32_t block;
 	uint64_t jobs; /* not visited yet */
 	live_sink sink;
@@ -413,29 +458,38 @@ static int visit_block_row(void *arg, const struct tree_item *item)
 }
 
 /* One walk from the first job to the last passes at most a block's rows, and is cheaper than a search for each. */
-static int visit_jobs(const struct live *l, uint32_t block, uint64_t jobs, uint32_t after, live_sink sink,
-		      void *arg, struct mu_err *err)
+static int visit_jobs(void *arg, uint32_t first_id, uint64_t jobs)
 {
-	struct block_walk w = {block, jobs, sink, arg, err, 0};
+	struct block_walk *w = arg;
 	uint8_t first[5] = {SCH_ROW_JOB};
 
-	if (block == after / BLOCK_JOBS)
-		w.jobs &= ~UINT64_C(1) << after % BLOCK_JOBS;
-	if (!w.jobs)
+	w->block = first_id / BLOCK_JOBS;
+	w->jobs = jobs;
+	if (w->block == w->after / BLOCK_JOBS)
+		w->jobs &= ~UINT64_C(1) << w->after % BLOCK_JOBS;
+	if (!w->jobs)
 		return 0;
-	mu_put_be32(first + 1, block * BLOCK_JOBS + (uint32_t)__builtin_ctzll(w.jobs));
-	(void)tree_walk(&l->rows, (struct mu_view){first, sizeof first}, visit_block_row, &w);
-	return w.code;
+	mu_put_be32(first + 1, first_id + (uint32_t)__builtin_ctzll(w->jobs));
+	(void)tree_walk(&w->live->rows, (struct mu_view){first, sizeof first}, visit_block_row, w);
+	return w->code;
+}
+
+int live_each_job(const struct live *l, const struct live_filter *filters, size_t count, uint32_t after,
+		  live_sink sink, void *arg, struct mu_err *err)
+{
+	struct block_walk w = {.live = l, .after = after, .sink = sink, .arg = arg, .err = err};
+
+	return live_each_block(l, filters, count, after, visit_jobs, &w);
 }
 
 /* A leapfrog join: each filter in turn moves on to its next block, until all have the same one. The cost
  * follows the filter with the fewest blocks. */
-int live_each_job(const struct live *l, const struct live_filter *filters, size_t count, uint32_t after,
-		  live_sink sink, void *arg, struct mu_err *err)
+int live_each_block(const struct live *l, const struct live_filter *filters, size_t count, uint32_t from_id,
+		    live_block_sink sink, void *arg)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	struct cursor **cursors = (struct cursor **)mu_arena_alloc(&arena, count * sizeof(struct cursor *));
-	uint32_t block = after / BLOCK_JOBS;
+	uint32_t block = from_id / BLOCK_JOBS;
 	uint64_t common = UINT64_MAX;
 	size_t agreed = 0;
 
@@ -452,7 +506,7 @@ int live_each_job(const struct live *l, const struct live_filter *filters, size_
 		block = next;
 		if (agreed < count)
 			continue;
-		int code = visit_jobs(l, block++, common, after, sink, arg, err);
+		int code = sink(arg, block++ * BLOCK_JOBS, common);
 		if (code)
 			return code;
 		common = UINT64_MAX;

@@ -29,7 +29,9 @@ enum live_attribute {
 	LIVE_STATE,
 	LIVE_NAME,
 	LIVE_NODE,
-	LIVE_ARRAY, /* the ID of the job's array */
+	LIVE_ARRAY,   /* the ID of the job's array */
+	LIVE_PLANNED, /* 1: the job is pending, and has a planned start */
+	LIVE_QUEUE,   /* see live_queue_term */
 };
 
 /* The jobs that have one value of one attribute. */
@@ -39,6 +41,13 @@ struct live_term {
 };
 struct live_term live_text(enum live_attribute attribute, struct mu_view value);
 struct live_term live_number(enum live_attribute attribute, uint32_t value);
+
+/* The jobs in the queues are indexed by what they wait for, and by classes of priorities that differ by less than 1%. */
+enum live_wait { LIVE_NOT_QUEUED, LIVE_WAITS_FOR_NODES, LIVE_WAITS_OTHERWISE };
+struct pick_job;
+enum live_wait live_wait_of(const struct pick_job *job);
+/* Of the terms of one WAIT, those of higher priorities have lower values. */
+struct live_term live_queue_term(enum live_wait wait, uint32_t priority);
 
 /* Jobs that match any of the terms. */
 struct live_filter {
@@ -66,5 +75,11 @@ int live_each(const struct live *l, uint8_t kind, struct mu_view prefix, struct 
 /* The jobs above ID AFTER that match all filters, of which there is at least one, in order of ID. */
 int live_each_job(const struct live *l, const struct live_filter *filters, size_t count, uint32_t after,
 		  live_sink sink, void *arg, struct mu_err *err);
+/* The same without reading their rows: SINK gets 64 jobs at a time, as a bit for each ID from FIRST_ID on. */
+typedef int (*live_block_sink)(void *arg, uint32_t first_id, uint64_t jobs);
+int live_each_block(const struct live *l, const struct live_filter *filters, size_t count, uint32_t from_id,
+		    live_block_sink sink, void *arg);
+/* Raises the value of TERM to the first that some job has. False if there is none. */
+bool live_next_term(const struct live *l, struct live_term *term);
 
 #endif

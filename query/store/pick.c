@@ -82,6 +82,15 @@ void pick_job_head(struct mu_view row, uint32_t last, struct pick_job *ret)
 		case PB_JobRow_state:
 			ret->state = (uint32_t)f.value;
 			break;
+		case PB_JobRow_reason:
+			ret->reason = (uint32_t)f.value;
+			break;
+		case PB_JobRow_priority:
+			ret->priority = (uint32_t)f.value;
+			break;
+		case PB_JobRow_plan_start_usec:
+			ret->is_planned = f.value != 0;
+			break;
 		case PB_JobRow_attempt:
 			ret->attempt = (uint32_t)f.value;
 			break;

@@ -46,6 +46,8 @@ struct pick_job {
 	bool special_exit;
 	bool expediting;
 	uint32_t errands; /* proto/value/errand.h */
+	uint32_t reason, priority;
+	bool is_planned;
 };
 void pick_job(struct mu_view row, struct pick_job *ret);
 /* The same of the fields up to number LAST only, which come first in a row. */

@@ -406,7 +406,7 @@ static void count_jobs(struct sch_state *st)
 	struct mu_buf *row = &st->scratch->row;
 
 	for (struct sch_job *j = sch__packed_seek(&st->jobs, NULL, 0, false, &walk); j; j = sch__packed_next(&walk)) {
-		if (!j->rec.counted) {
+		if (!j->rec.counted && !st->is_excerpt) {
 			mu_buf_reset(row);
 			sch__rec_pack(st, &j->rec, row);
 			count_job(st, j, (struct mu_view){row->data, row->len});
@@ -421,7 +421,7 @@ static void count_rows(struct sch_state *st)
 	for (uint8_t kind = SCH_ROW_CLUSTER; kind < SCH_ROW_KINDS; kind++)
 		if (kind == SCH_ROW_JOB)
 			count_jobs(st);
-		else if (kind != SCH_ROW_ANSWER)
+		else if (kind != SCH_ROW_ANSWER && !st->is_excerpt)
 			sch_rows(st, kind, count_row, st);
 }
 

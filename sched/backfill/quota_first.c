@@ -35,21 +35,23 @@ struct candidate {
 
 /* ---- one job ---- */
 
-static void list_partitions(struct candidate *candidate)
+uint32_t sch__partitions_by_tier(const struct sch_state *st, const struct sch_job *job,
+				 const struct sch_part *ret[SCH_PARTS_PER_JOB])
 {
-	const struct sch_shape *shape = candidate->job->shape;
+	uint32_t count = 0;
 
-	for (uint32_t i = 0; i < shape->part_count; i++) {
-		const struct sch_part *part = sch__part(candidate->c->st, shape->part[i]->text);
-		uint32_t at = candidate->part_count;
+	for (uint32_t i = 0; i < job->shape->part_count; i++) {
+		const struct sch_part *part = sch__part(st, job->shape->part[i]->text);
+		uint32_t at = count;
 
 		if (!part)
 			continue;
-		for (; at > 0 && sch__tier(candidate->part[at - 1]) < sch__tier(part); at--)
-			candidate->part[at] = candidate->part[at - 1];
-		candidate->part[at] = part;
-		candidate->part_count++;
+		for (; at > 0 && sch__tier(ret[at - 1]) < sch__tier(part); at--)
+			ret[at] = ret[at - 1];
+		ret[at] = part;
+		count++;
 	}
+	return count;
 }
 
 static bool lacks_only_room(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
@@ -104,7 +106,7 @@ static enum result serve(struct sch_cycle *c, const struct sch_job *job, enum sc
 
 	if (sch__rare(job)->resv_want)
 		return MISSED;
-	list_partitions(&candidate);
+	candidate.part_count = sch__partitions_by_tier(c->st, job, candidate.part);
 	while (!sch__all_started(c, job) && !is_used_up(c) && try_each_option(&candidate, false))
 		;
 	uint32_t claims = sch__cycle_plans(c, job).claims;
@@ -117,20 +119,20 @@ static enum result serve(struct sch_cycle *c, const struct sch_job *job, enum sc
 	return candidate.has_searched ? SEARCHED_IN_VAIN : MISSED;
 }
 
-int64_t sch__preview_within_quota(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
-				  struct sch_pick *pick, uint32_t *ret_count)
+struct sch_preview sch__preview_within_quota(struct sch_cycle *c, const struct sch_job *job,
+					     const struct sch_part *part)
 {
 	struct sch_quota_option option[SCH_QUOTA_OPTIONS_MAX];
 	size_t count = sch__ledger_options(c->ledger, job, part, option);
-	int64_t start = 0;
+	struct sch_preview preview = {0};
 
-	for (size_t k = 0; k < count && !start; k++) {
+	for (size_t k = 0; k < count && !preview.start_usec; k++) {
 		struct sch_rights rights = sch__job_rights(c->st, c->ledger, job, part, &option[k]);
 
 		if (rights.goes_first)
-			start = sch__preview_start(c, sch__queue_of(c, part), &rights, job, pick, ret_count);
+			preview = sch__preview_start(c, sch__queue_of(c, part), &rights, job);
 	}
-	return start;
+	return preview;
 }
 
 /* ---- all jobs ---- */

@@ -6,7 +6,7 @@
 #ifndef SCHED_BACKFILL_QUOTA_FIRST_H
 #define SCHED_BACKFILL_QUOTA_FIRST_H
 
-#include "sched/backfill/cycle.h"
+#include "sched/backfill/preview.h"
 
 /* False if the slice must end here: it is used up, or it ends running jobs. That changes what their accounts may reclaim,
  * which only the next slice sees. */
@@ -14,7 +14,10 @@ bool sch__serve_within_quotas(struct sch_cycle *c);
 /* False if the account of JOB has no room for any job. */
 bool sch__may_go_first(const struct sch_cycle *c, const struct sch_job *job);
 /* As sch__preview_start, with the rights that its quota gives JOB, which need not be queued. */
-int64_t sch__preview_within_quota(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
-				  struct sch_pick *pick, uint32_t *ret_count);
+struct sch_preview sch__preview_within_quota(struct sch_cycle *c, const struct sch_job *job,
+					     const struct sch_part *part);
+/* The partitions of JOB in the order in which it tries them. Returns their number. */
+uint32_t sch__partitions_by_tier(const struct sch_state *st, const struct sch_job *job,
+				 const struct sch_part *ret[SCH_PARTS_PER_JOB]);
 
 #endif

@@ -139,13 +139,14 @@ static void find_room(struct sch_cycle *c, struct waiter *waiter)
 		waiter->room_usec = 0;
 }
 
-bool sch__delays_quota_waiter(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
-			      const struct sch_quota_load *load, int64_t end_usec)
+const struct sch_job *sch__delays_quota_waiter(struct sch_cycle *c, const struct sch_job *job,
+					       const struct sch_part *part, const struct sch_quota_load *load,
+					       int64_t end_usec)
 {
 	const struct sch_quota_holder *leaf = load->leaf;
 
 	if (!leaf || !leaf->guarantees)
-		return false;
+		return NULL;
 	struct waiter *waiter =
 	    SCH_MEMO(c, struct waiter, SCH_ASK_QUOTA_WAITER, leaf->index, c->load_version);
 
@@ -156,9 +157,9 @@ bool sch__delays_quota_waiter(struct sch_cycle *c, const struct sch_job *job, co
 			find_room(c, waiter);
 	}
 	if (!waiter->room_usec || end_usec <= waiter->room_usec)
-		return false;
+		return NULL;
 	bool is_ahead = waiter->job->queue_key < sch__het_leader(c->st, job)->queue_key &&
 			sch__tier(sch__first_part(c->st, waiter->job)) >= sch__tier(part);
 
-	return is_ahead && lacks_room(c, waiter, load);
+	return is_ahead && lacks_room(c, waiter, load) ? waiter->job : NULL;
 }

@@ -9,8 +9,9 @@
 
 #include "sched/backfill/cycle.h"
 
-/* Whether JOB, if it held LOAD in PART until END_USEC, would delay the waiter of its quota. */
-bool sch__delays_quota_waiter(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
-			      const struct sch_quota_load *load, int64_t end_usec);
+/* The waiter of its quota if JOB would delay it by holding LOAD in PART until END_USEC; else NULL. */
+const struct sch_job *sch__delays_quota_waiter(struct sch_cycle *c, const struct sch_job *job,
+					       const struct sch_part *part, const struct sch_quota_load *load,
+					       int64_t end_usec);
 
 #endif

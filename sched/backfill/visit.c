@@ -222,17 +222,30 @@ static bool starts_in_later_partition(struct visit *v)
 	return false;
 }
 
+static bool may_preempt_lower_jobs(const struct visit *v)
+{
+	struct sch_cycle *c = v->c;
+	const struct sch_request *request = v->p.request;
+
+	if (v->p.resv || !v->scope->rights.victims ||
+	    !sch__may_preempt(c, v->q, v->p.job, SCH_LOWER_JOBS, &request->least))
+		return false;
+	return c->st->config.backfill || !(v->q->blocked || mu_bits_intersects(&request->nodes, &c->awaited));
+}
+
+static bool find_lower_victims(struct visit *v, struct sch_victims *ret)
+{
+	return find_victims(v, false, ret) &&
+	       (!ret->gone_usec || sch__preempts_in(v->c->st, v->p.job, v->q->part));
+}
+
 /* By PreemptType. True if the job has started, as when its victims are suspended. Otherwise it may have new claims. */
 static bool preempt(struct visit *v)
 {
 	struct sch_cycle *c = v->c;
 	const struct sch_job *job = v->p.job;
-	const struct sch_request *request = v->p.request;
 
-	if (v->p.resv || !v->scope->rights.victims ||
-	    !sch__may_preempt(c, v->q, job, SCH_LOWER_JOBS, &request->least))
-		return false;
-	if (!c->st->config.backfill && (v->q->blocked || mu_bits_intersects(&request->nodes, &c->awaited)))
+	if (!may_preempt_lower_jobs(v))
 		return false;
 	enum sch_preemption last = SCH_CLAIMED;
 
@@ -240,8 +253,7 @@ static bool preempt(struct visit *v)
 	     last == SCH_CLAIMED && claims < sch__plans_wanted(c, job); claims++) {
 		struct sch_victims victims;
 
-		if (!find_victims(v, false, &victims) ||
-		    (victims.gone_usec && !sch__preempts_in(c->st, job, v->q->part)))
+		if (!find_lower_victims(v, &victims))
 			break;
 		last = starts_in_later_partition(v) ? SCH_STARTED : preempt_victims(v, &victims);
 	}
@@ -299,18 +311,31 @@ bool sch__reclaim(struct sch_cycle *c, struct sch_queue *q, const struct sch_rig
 	return find_borrowing_victims(&v, &victims) && preempt_victims(&v, &victims) != SCH_NO_PREEMPTION;
 }
 
-int64_t sch__preview_start(struct sch_cycle *c, struct sch_queue *q, const struct sch_rights *rights,
-			   const struct sch_job *job, struct sch_pick *pick, uint32_t *ret_count)
+static uint32_t reason_beside_nodes(const struct visit *v)
+{
+	if (v->obstacle)
+		return v->obstacle;
+	return v->p.request->reason ? v->p.request->reason : v->p.reason;
+}
+
+struct sch_preview sch__preview_start(struct sch_cycle *c, struct sch_queue *q,
+				      const struct sch_rights *rights, const struct sch_job *job)
 {
 	struct sch_scope scope = {*rights, .nodes = &c->available};
 	struct visit v = {.c = c, .q = q, .scope = &scope, .p.job = job};
 	struct sch_victims victims = {0};
+	enum sch_outcome outcome = place(&v);
+	struct sch_preview waits = {.reason = reason_beside_nodes(&v)};
+	bool starts = outcome == SCH_FITS;
 
-	if (place(&v) != SCH_FITS && !find_borrowing_victims(&v, &victims))
-		return 0;
-	memcpy(pick, v.p.pick, v.p.count * sizeof(*pick));
-	*ret_count = v.p.count;
-	return victims.gone_usec ? victims.gone_usec : c->now_usec;
+	if (!starts && rights->victims == SCH_BORROWING_JOBS)
+		starts = find_borrowing_victims(&v, &victims);
+	else if (outcome == SCH_NO_ROOM && !v.obstacle)
+		starts = may_preempt_lower_jobs(&v) && find_lower_victims(&v, &victims);
+	if (!starts)
+		return waits;
+	return (struct sch_preview){victims.gone_usec ? victims.gone_usec : c->now_usec, outcome != SCH_FITS,
+				    v.p.pick, .count = v.p.count};
 }
 
 /* ---- a job that does not start ---- */

@@ -3,7 +3,7 @@
 #ifndef SCHED_BACKFILL_VISIT_H
 #define SCHED_BACKFILL_VISIT_H
 
-#include "sched/backfill/cycle.h"
+#include "sched/backfill/preview.h"
 
 /* Visits the head of Q. False if the slice has ended while tasks of an array could still start. */
 bool sch__visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job);
@@ -14,9 +14,10 @@ bool sch__start_if_fits(struct sch_cycle *c, struct sch_queue *q, const struct s
 /* Preempts borrowing jobs for JOB, or for one more of its tasks. True if that gets a claim or starts. */
 bool sch__reclaim(struct sch_cycle *c, struct sch_queue *q, const struct sch_rights *rights,
 		  const struct sch_job *job);
-/* When one of those two would start JOB, which is not heterogeneous, and on which nodes; 0 if neither would. */
-int64_t sch__preview_start(struct sch_cycle *c, struct sch_queue *q, const struct sch_rights *rights,
-			   const struct sch_job *job, struct sch_pick *pick, uint32_t *ret_count);
+/* What one of those two, or a visit, would do with JOB, which is not heterogeneous. Takes nothing. The result has no reason
+ * if the job only lacks nodes. */
+struct sch_preview sch__preview_start(struct sch_cycle *c, struct sch_queue *q,
+				      const struct sch_rights *rights, const struct sch_job *job);
 
 /* Starts the jobs that resume after a fault, where they fit. */
 void sch__start_expedited_jobs(struct sch_cycle *c);

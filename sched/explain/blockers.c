@@ -1,8 +1,11 @@
 /* sched/explain/blockers.c: see blockers.h. */
 #include "sched/explain/blockers.h"
 
+#include "sched/backfill/preview.h"
 #include "sched/backfill/responsive_plans.h"
+#include "sched/backfill/victim_list.h"
 #include "sched/job/preempt.h"
+#include "sched/policy/borrowing.h"
 #include "sched/record/intern.h"
 #include "sched/select/choose.h"
 #include "sched/select/filter.h"
@@ -13,8 +16,7 @@
 #include "sched/state/queue.h"
 #include "sched/state/room.h"
 
-/* The work of one search. Past it, the jobs that have not been ruled out count as blockers. */
-enum { STEPS_MAX = 4000000, STEPS_PER_SPAN = 32, STEPS_PER_ALLOCATION = 128 };
+enum { STEPS_PER_SPAN = 4, STEPS_PER_ALLOCATION = 16, STEPS_PER_RIVAL = 30, STEPS_PER_TRIAL = 10 };
 
 struct sch_view sch__trial_view(const struct sch_trial *t, enum sch_plans_seen plans, const char *licenses)
 {
@@ -90,6 +92,7 @@ static uint32_t choose_nodes(struct sch_trial *t, const struct sch_view *view)
 	struct taken *last = NULL;
 	bool fits = true;
 
+	t->steps += STEPS_PER_TRIAL + t->st->node_count / 8;
 	mu_bits_copy(&barred, &t->barred);
 	for (uint32_t k = 0; k < t->other_count && fits; k++) {
 		MU_CLEANUP(mu_bits_free) struct mu_bits avoided = {0};
@@ -132,6 +135,7 @@ static void set_allocation_removed(struct sch_trial *t, const struct sch_job *j,
 	else
 		sch__room_take(room, a->node, a, a->node->room.exclusive);
 	sch__line_lift(&t->line, a->node, j, removed);
+	t->steps += STEPS_PER_SPAN;
 }
 
 static void set_removed(struct sch_trial *t, struct sch_job *j, bool removed)
@@ -173,7 +177,7 @@ static void add_holders(const struct sch_trial *t, const struct sch_node *n, str
  * their halves, so a few blockers among n jobs cost O(log n) trials each. */
 static void put_back_harmless(struct sch_trial *t, struct sch_job **jobs, size_t count)
 {
-	uint64_t until_steps = t->steps + STEPS_MAX;
+	uint64_t until_steps = t->steps + t->search_steps;
 
 	for (size_t size = count; count && t->steps < until_steps;) {
 		size = size < count ? size : count;
@@ -189,6 +193,7 @@ static void put_back_harmless(struct sch_trial *t, struct sch_job **jobs, size_t
 		else
 			size /= 2;
 	}
+	t->is_cut = t->is_cut || count > 0;
 }
 
 static bool find_on(struct sch_trial *t, const struct mu_bits *nodes, struct mu_map *ret)
@@ -213,34 +218,52 @@ static bool find_on(struct sch_trial *t, const struct mu_bits *nodes, struct mu_
 	return true;
 }
 
-/* Takes out the jobs that it may preempt now, since it does not wait for their end. If it then fits, something else
- * has kept the scheduler from preempting them, and they stay. A suspension frees only CPUs, so it counts only where
- * nothing else is needed. */
-static void remove_preemptable(struct sch_trial *t)
+/* A suspension frees only CPUs, so it counts only where nothing else is needed. */
+static bool is_of_use(const struct sch_trial *t, const struct sch_victim *v)
 {
-	MU_CLEANUP(mu_map_clear) struct mu_map holders = {0};
 	const struct sch_shape *shape = t->job->shape;
 	bool only_cpus =
 	    !t->c.request.need.memory && !shape->ask_count && !shape->task_ask_count && !shape->job_gpus;
-	size_t count = 0;
-	uint32_t rank;
 
-	for (uint32_t r = mu_bits_next(&t->all_nodes, 0); r != UINT32_MAX;
-	     r = mu_bits_next(&t->all_nodes, r + 1))
-		add_holders(t, t->st->by_rank[r], &holders);
-	struct sch_job **jobs = sch__by_release_time(&holders, t->arena);
+	if (v->reclaims)
+		return sch__overdraft(t->cycle->ledger, &t->rights.standing, &v->load) == 0;
+	return v->how != SCH_PREEMPT_SUSPEND || (only_cpus && !sch__preempt_exempt(t->st, v->job));
+}
 
-	for (size_t i = 0; i < holders.count; i++) {
-		enum sch_preempt_how how =
-		    sch__preempt_way(t->st, jobs[i], &t->released, t->c.request.need.part, &rank);
+static void add_victims(const struct sch_trial *t, enum sch_victim_kind kind, struct mu_map *ret)
+{
+	const struct sch_victim_list *list =
+	    sch__victim_list(t->cycle, &t->released, t->c.request.need.part, kind);
 
-		if (how != SCH_PREEMPT_OFF && (how != SCH_PREEMPT_SUSPEND || only_cpus) &&
-		    !sch__preempt_exempt(t->st, jobs[i]))
-			jobs[count++] = jobs[i];
+	for (uint32_t i = 0; list && i < list->count; i++) {
+		const struct sch_victim *v = &list->v[i];
+
+		if (!sch__victim_holds_any(v, &t->all_nodes) || !is_of_use(t, v))
+			continue;
+		for (const struct sch_held *held = v->held; held < v->held + v->held_count; held++)
+			if (!mu_map_get_u64(&t->removed, held->job->id))
+				mu_map_put_u64(ret, held->job->id, held->job);
 	}
-	remove_first(t, jobs, count, count);
-	if (t->job->reason == REASON_Resources && sch__trial_fit(t))
-		remove_first(t, jobs, count, 0);
+}
+
+/* Takes out the jobs that its rights let it preempt or reclaim now, since it does not wait for their end. If it then fits,
+ * something else has kept the scheduler from taking them, and they stay. */
+static void remove_victims(struct sch_trial *t)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map victims = {0};
+	bool reclaims = t->rights.victims == SCH_BORROWING_JOBS;
+
+	if (reclaims)
+		add_victims(t, SCH_BORROWING_JOBS, &victims);
+	if (t->st->config.preempt_by != SCH_BY_NOTHING && !sch__rare(t->job)->resv_want)
+		add_victims(t, SCH_LOWER_JOBS, &victims);
+	struct sch_job **jobs = sch__by_release_time(&victims, t->arena);
+	bool was_free_to =
+	    t->job->reason == REASON_Resources || (reclaims && t->job->reason == REASON_Priority);
+
+	remove_first(t, jobs, victims.count, victims.count);
+	if (was_free_to && victims.count && sch__trial_fit(t))
+		remove_first(t, jobs, victims.count, 0);
 }
 
 bool sch__running_blockers(struct sch_trial *t, struct mu_map *ret)
@@ -251,8 +274,8 @@ bool sch__running_blockers(struct sch_trial *t, struct mu_map *ret)
 		return true;
 	size_t removed = t->removed.count;
 
-	if (t->st->config.preempt_by != SCH_BY_NOTHING && !t->job->plan_claim)
-		remove_preemptable(t);
+	if (t->rights.victims && !t->job->plan_claim)
+		remove_victims(t);
 	/* A plan does not count on preemption. */
 	for (uint32_t k = 0; k <= t->other_count && t->removed.count == removed; k++) {
 		const struct sch_job *j = k < t->other_count ? t->others[k].job : t->job;
@@ -275,6 +298,7 @@ struct rival {
 	const struct sch_cached_plan *plans; /* NULL: none */
 	int64_t length_usec;
 	bool ahead, feasible;
+	bool goes_first; /* it is within a quota, and so starts whatever is planned */
 };
 
 struct contest {
@@ -295,6 +319,7 @@ static struct rival *rival_new(struct sch_trial *t, const struct sch_job *j, con
 
 	r->job = j;
 	r->length_usec = sch__length(sch__job_limit_in(j, part));
+	r->goes_first = !j->het_offset && sch__best_rights(t->cycle, j, part).goes_first;
 	sch__candidates_init(t->st, j, part, t->arena, &r->c);
 	mu_bits_copy(&up, &t->st->usable);
 	mu_bits_or(&up, &t->all_nodes);
@@ -303,7 +328,7 @@ static struct rival *rival_new(struct sch_trial *t, const struct sch_job *j, con
 							   &r->c.request.nodes, &r->c.request.required);
 	if (j->plan_start_usec && r->feasible && sch__waits(t->st, j) && !t->replanned)
 		r->plans = sch__cached_plans(t->st, j, t->arena);
-	t->steps += t->st->node_count + STEPS_PER_SPAN;
+	t->steps += t->st->node_count / 8 + STEPS_PER_RIVAL;
 	return r;
 }
 
@@ -371,6 +396,8 @@ static bool start_now(struct sch_trial *t, const struct rival *r)
 	struct sch_search search = {&need, &r->c.request.least, &r->c.request.nodes, &r->c.request.required,
 				    &view};
 
+	if (r->goes_first)
+		view.plans = SCH_SEE_CLAIMS;
 	need.packing = !t->st->config.first_fit && sch__since(t->st, SCH_LEVEL_TASK_LAYOUT);
 	count_started(t, 1);
 	uint32_t count =
@@ -378,7 +405,7 @@ static bool start_now(struct sch_trial *t, const struct rival *r)
 
 	count_started(t, -1);
 	if (count)
-		add_plan(t, r, t->from_usec, t->pick, count, false);
+		add_plan(t, r, t->from_usec, t->pick, count, r->goes_first);
 	return count > 0;
 }
 
@@ -498,6 +525,8 @@ static bool job_starts(const struct contest *c)
 	    sch__trial_view(t, is_new ? SCH_SEE_AHEAD : SCH_SEE_UNLESS_OUTRANKED,
 			    t->with_licenses ? sch__text(sch__rare(t->job)->licenses) : NULL);
 
+	if (t->rights.goes_first)
+		view.plans = SCH_SEE_CLAIMS;
 	return choose_nodes(t, &view) > 0;
 }
 
@@ -522,7 +551,7 @@ static bool admit_harmless(struct contest *c, bool *harmless, size_t count)
 struct sch_job_list sch__pending_blockers(struct sch_trial *t, const struct sch_job *const *jobs,
 					  size_t count, size_t ahead)
 {
-	struct contest c = {.t = t, .jobs = jobs, .ahead = ahead, .until_steps = t->steps + STEPS_MAX};
+	struct contest c = {.t = t, .jobs = jobs, .ahead = ahead, .until_steps = t->steps + t->search_steps};
 	bool *harmless = mu_arena_alloc(t->arena, count + 1);
 	struct sch_job_list list = {0};
 	uint64_t key = 0;
@@ -541,6 +570,7 @@ struct sch_job_list sch__pending_blockers(struct sch_trial *t, const struct sch_
 	/* A job that was let in can move another out of the way. */
 	while (admit_harmless(&c, harmless, count))
 		;
+	t->is_cut = t->is_cut || t->steps >= c.until_steps;
 	for (size_t i = 0; i < count; i++)
 		if (!harmless[i] && (i < ahead || t->steps < c.until_steps))
 			sch__job_list_append(&list, jobs[i], t->arena);

@@ -4,6 +4,7 @@
 #ifndef SCHED_EXPLAIN_BLOCKERS_H
 #define SCHED_EXPLAIN_BLOCKERS_H
 
+#include "sched/backfill/cycle.h"
 #include "sched/explain/candidates.h"
 #include "sched/select/place.h"
 
@@ -37,7 +38,12 @@ struct sch_trial {
 	bool replanned;		 /* a reservation was taken out, which drops all plans */
 	struct mu_bits started;	 /* the nodes of pending jobs that start in the trial */
 	struct sch_job released; /* the job with the priority that it has when it is not held */
+	struct sch_cycle *cycle;
+	struct sch_rights rights; /* of that */
 	uint64_t steps;
+	uint64_t
+	    search_steps; /* for one search; past them, the jobs that have not been ruled out count as blockers */
+	bool is_cut;	  /* that has happened */
 };
 
 /* The view of the job of the trial, as if it were not held. */
@@ -54,7 +60,7 @@ void sch__trial_remove(struct sch_trial *t, struct sch_job *j);
 bool sch__running_blockers(struct sch_trial *t, struct mu_map *ret);
 
 /* Of the COUNT pending JOBS, those without which the job starts, and with any of which it does not. The first AHEAD
- * of them are before it in the queue; the others only keep their planned starts. */
+ * of them are served before it; the others only keep their planned starts. */
 struct sch_job_list sch__pending_blockers(struct sch_trial *t, const struct sch_job *const *jobs,
 					  size_t count, size_t ahead);
 

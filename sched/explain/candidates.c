@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "sched/backfill/limit_line.h"
 #include "sched/select/filter.h"
 #include "sched/select/place.h"
 #include "sched/state/part_limits.h"
@@ -88,7 +89,7 @@ const struct sch_job **sch__jobs_ahead(const struct sch_state *st, const struct 
 	for (uint32_t i = 0; i < st->part_count; i++) {
 		const struct sch_part *p = st->part[i];
 
-		if (sch__tier(p) < tier || !mu_bits_intersects(&p->nodes, nodes))
+		if (sch__tier(p) < tier || (nodes && !mu_bits_intersects(&p->nodes, nodes)))
 			continue;
 		for (const struct sch_job *j = mu_map_next_u64(&p->queue, 0, &key);
 		     j && (sch__tier(p) > tier || key < position);
@@ -111,6 +112,19 @@ const struct sch_job **sch__jobs_ahead(const struct sch_state *st, const struct 
 bool sch__waits_for_nodes(const struct sch_job *j)
 {
 	return j->reason == REASON_Resources || j->reason == REASON_Priority || j->reason == REASON_None;
+}
+
+bool sch__waits_for_other_jobs(const struct sch_state *st, const struct sch_job *j)
+{
+	struct sch_limit_needs needs;
+
+	if (sch__waits_for_nodes(j))
+		return true;
+	sch__limit_needs(st, j, sch__first_part(st, j), NULL, &needs);
+	for (size_t i = 0; i < needs.count; i++)
+		if (needs.limit[i].reason == j->reason)
+			return true;
+	return false;
 }
 
 /* ---- what is lacking ---- */

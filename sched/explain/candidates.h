@@ -19,12 +19,14 @@ void sch__candidates_init(const struct sch_state *st, const struct sch_job *j, c
 void sch__candidates_done(struct sch_candidates *c);
 
 /* The jobs that the scheduler visits before the queue key POSITION of PART, in that order, of the partitions that have
- * some of NODES. */
+ * some of NODES, or with NULL of all. */
 const struct sch_job **sch__jobs_ahead(const struct sch_state *st, const struct sch_part *part,
 				       uint64_t position, const struct mu_bits *nodes, struct mu_arena *arena,
 				       size_t *ret_count);
 /* True if the scheduler has found nothing but other jobs in the way of the pending job J. */
 bool sch__waits_for_nodes(const struct sch_job *j);
+/* The same, or J waits for a limit that the end of other jobs relieves. */
+bool sch__waits_for_other_jobs(const struct sch_state *st, const struct sch_job *j);
 
 /* Counts N in RET's nodes_free, or in the short_ field of the resource that it lacks for one task. */
 void sch__count_shortage(const struct sch_need *need, struct sch_node *n, Mu__Obstacle *ret);

@@ -1,39 +1,67 @@
-/* sched/explain/copy.c: see copy.h. */
+/* sched/explain/copy.c: see copy.h and sched/why.h. */
 #include "sched/explain/copy.h"
 
 #include "proto/base/credential.h"
 #include "proto/schema/pb.h"
+#include "sched/why.h"
 
 enum { SETTLE_SLICES_MAX = 256, SLICE_STEPS = 1000000 };
 
 struct copying {
 	struct sch_state *to;
 	struct mu_err *err;
-	uint64_t rows;
 };
 
 static int copy_row(void *arg, const struct sch_key *key, const uint8_t *row, size_t len)
 {
 	struct copying *c = arg;
-	c->rows++;
 	/* Decisions look at neither. */
 	if (key->kind == SCH_ROW_ANSWER || key->kind == SCH_ROW_STEP)
 		return 0;
 	return sch_load_row(c->to, key->kind, row, len, c->err);
 }
 
-struct sch_state *sch__copy(const struct sch_state *st, uint64_t *rows)
+void sch_begin_excerpt(struct sch_state *st)
+{
+	st->is_excerpt = true;
+	sch_digest_on_demand(st);
+}
+
+int64_t sch_load_steps(const struct sch_state *st)
+{
+	enum { PER_STATE = 1500, PER_NODE = 80, PER_JOB = 40, PER_ALLOCATION = 30, PER_ACCOUNTING_ROW = 30 };
+	const struct sch_accounts *accounts = &st->accounts;
+	size_t accounting_rows = accounts->assoc.count + accounts->user.count + accounts->account.count;
+	int64_t steps =
+	    PER_STATE + (int64_t)(st->jobs.count * PER_JOB + accounting_rows * PER_ACCOUNTING_ROW);
+
+	for (uint32_t r = 0; r < st->node_count; r++)
+		steps += PER_NODE + (int64_t)st->by_rank[r]->hold_count * PER_ALLOCATION;
+	return steps;
+}
+
+struct sch_state *sch__copy(const struct sch_state *st)
 {
 	struct mu_err err = {0};
 	struct copying c = {.to = sch_state_new(), .err = &err};
 	int rc = 0;
+	sch_begin_excerpt(c.to);
 	for (uint8_t kind = SCH_ROW_CLUSTER; kind < SCH_ROW_KINDS && !rc; kind++)
 		if (kind != SCH_ROW_ANSWER && kind != SCH_ROW_STEP)
 			rc = sch_rows(st, kind, copy_row, &c);
 	if (!rc)
 		rc = sch_load_done(c.to, &err);
-	*rows += c.rows;
 	return rc ? sch_state_free(c.to) : c.to;
+}
+
+struct sch_state *sch__copy_within(const struct sch_state *st, int64_t *steps_left)
+{
+	int64_t steps = sch_load_steps(st) * 3 / 2; /* The rows are packed first. */
+
+	if (steps > *steps_left / 2)
+		return NULL;
+	*steps_left -= steps;
+	return sch__copy(st);
 }
 
 int sch__copy_apply(struct sch_state *st, Mu__Event *event, int64_t time_usec, struct sch_changes *changes,

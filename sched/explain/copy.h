@@ -4,8 +4,10 @@
 
 #include "sched/record/state.h"
 
-/* A copy without answers and steps, which the caller frees; NULL if it does not load. Adds the rows copied to *ROWS. */
-struct sch_state *sch__copy(const struct sch_state *st, uint64_t *rows);
+/* A copy without answers, steps and a digest, which the caller frees; NULL if it does not load. */
+struct sch_state *sch__copy(const struct sch_state *st);
+/* The same if that takes at most half of *STEPS_LEFT, from which it subtracts its work; else NULL. */
+struct sch_state *sch__copy_within(const struct sch_state *st, int64_t *steps_left);
 /* Applies EVENT as an entry of that time. CHANGES keeps what it changed, for the caller to reset. */
 int sch__copy_apply(struct sch_state *st, Mu__Event *event, int64_t time_usec, struct sch_changes *changes,
 		    struct sch_verdict *verdict, struct mu_err *err);

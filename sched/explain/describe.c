@@ -88,8 +88,7 @@ void sch__job_list_append(struct sch_job_list *list, const struct sch_job *pendi
 		list->job[list->named++] = sch__describe_job(pending, arena);
 }
 
-/* When J releases its resources at the latest; 0: unknown. */
-static int64_t release_time(const struct sch_job *j, int64_t now_usec)
+int64_t sch__release_time(const struct sch_job *j, int64_t now_usec)
 {
 	if (j->state == JOB_COMPLETING)
 		return now_usec;
@@ -100,6 +99,8 @@ static int64_t release_time(const struct sch_job *j, int64_t now_usec)
 
 	if (j->run->reclaim.due_usec)
 		grace = j->run->reclaim.due_usec + j->run->reclaim.grace_sec * SCH_USEC;
+	if (j->run->resv_end_usec && (!limit || j->run->resv_end_usec < limit))
+		limit = j->run->resv_end_usec;
 	return grace && (!limit || grace < limit) ? grace : limit;
 }
 
@@ -129,7 +130,7 @@ Mu__WaitJob *sch__describe_holder(const struct sch_state *st, const struct sch_j
 	row->has_mem_mib = row->mem_mib != 0;
 	row->has_devices = row->devices != 0;
 	row->node_list = sch__describe_nodes(st, &nodes, arena);
-	SCH_SET(row, until_usec, release_time(j, st->cluster->now_usec));
+	SCH_SET(row, until_usec, sch__release_time(j, st->cluster->now_usec));
 	SCH_SET(row, in_grace, j->state == JOB_RUNNING && j->run->preempt_end_usec);
 	SCH_SET(row, reclaim_usec, j->run->reclaim.due_usec);
 	return row;
@@ -138,7 +139,7 @@ Mu__WaitJob *sch__describe_holder(const struct sch_state *st, const struct sch_j
 static int by_release_time(const void *a, const void *b)
 {
 	const struct sch_job *x = *(const struct sch_job *const *)a, *y = *(const struct sch_job *const *)b;
-	int64_t s = release_time(x, 1), t = release_time(y, 1);
+	int64_t s = sch__release_time(x, 1), t = sch__release_time(y, 1);
 
 	s = s ? s : INT64_MAX;
 	t = t ? t : INT64_MAX;
@@ -166,7 +167,7 @@ struct sch_job_list sch__describe_holders(const struct sch_state *st, struct mu_
 
 	mu_map_clear(jobs);
 	if (list.count)
-		list.until_usec = release_time(sorted[list.count - 1], st->cluster->now_usec);
+		list.until_usec = sch__release_time(sorted[list.count - 1], st->cluster->now_usec);
 	for (; list.named < list.count && list.named < SCH_DESCRIBE_JOBS_MAX; list.named++)
 		list.job[list.named] = sch__describe_holder(st, sorted[list.named], only, arena);
 	return list;
@@ -181,7 +182,7 @@ struct sch_job_list sch__holders_on(const struct sch_state *st, const struct sch
 		for (uint32_t i = 0; i < st->by_rank[r]->hold_count; i++) {
 			struct sch_job *j = st->by_rank[r]->hold[i].job;
 			/* Plans count from the time of the decision that started the job. */
-			int64_t end = release_time(j, st->cluster->now_usec) - j->run->start_late_usec;
+			int64_t end = sch__release_time(j, st->cluster->now_usec) - j->run->start_late_usec;
 
 			if (j != except && (!until_usec || (end > 0 && end <= until_usec)))
 				mu_map_put_u64(&jobs, j->id, j);

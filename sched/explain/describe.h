@@ -14,6 +14,8 @@ char *sch__describe_text(const char *text, struct mu_arena *arena);
 char *sch__describe_nodes(const struct sch_state *st, const struct mu_bits *nodes, struct mu_arena *arena);
 Mu__WaitNode *sch__describe_node(const struct sch_node *n, struct mu_arena *arena);
 Mu__WaitJob *sch__describe_job(const struct sch_job *j, struct mu_arena *arena);
+/* When J, which has an allocation, releases it at the latest; 0: unknown. */
+int64_t sch__release_time(const struct sch_job *j, int64_t now_usec);
 /* J, which has an allocation, with what it holds on the nodes ONLY (NULL: on all). */
 Mu__WaitJob *sch__describe_holder(const struct sch_state *st, const struct sch_job *j,
 				  const struct mu_bits *only, struct mu_arena *arena);

@@ -1,569 +1,523 @@
-/* sched/explain/help.c: what would have let a waiting job start sooner: the smallest change of one thing that it asks
- * for. Each candidate is tried the way it would happen: State is copied, the change is folded into the copy
- * as an update by the job's owner, and passes are decided and folded until nothing is left to decide. What
- * scontrol cannot update is tried as a new submission, and is named by its sbatch option. */
+/* sched/explain/help.c: the smallest change of one option that would let a pending job start sooner.
+ *
+ * It goes through the fields of the job that users can set (job_options.h), and the type of each says what to try: a
+ * smaller number, the other value of a switch, or doing without. So a new option needs no code here. What the owner cannot
+ * change with scontrol update is tried as a new submission, and is named by its sbatch option. */
+#include <inttypes.h>
+#include <sys/param.h>
 
-#include "proto/base/credential.h"
-#include "proto/config/keys.h"
 #include "proto/schema/field_numbers.h"
 #include "proto/schema/fields.h"
-#include "proto/schema/pb.h"
-#include "proto/schema/why.pb-c.h"
 #include "proto/value/units.h"
-#include "sched/explain/copy.h"
-#include "sched/explain/simulate.h"
-#include "sched/record/intern.h"
-#include "sched/record/merge.h"
-#include "sched/state/depend_index.h"
+#include "sched/explain/change_trial.h"
+#include "sched/explain/choices.h"
+#include "sched/explain/job_options.h"
+#include "sched/state/array.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
-#include "sched/state/update_rights.h"
+#include "sched/why.h"
 
-/* Rows copied for one answer: some seconds of a reader's time. A candidate costs as many as State has. */
-enum { HELP_ROWS_MAX = 2000000, HELP_LIST_MAX = 32 };
-
-/* ---- one candidate ---- */
-
-/* How a change is made. */
-enum method { BY_UPDATE, BY_START_NOW, BY_RELEASE, BY_RESUBMISSION };
+/* After a value that is refused, such as a number of nodes that is no multiple of --segment, so many larger ones are tried. */
+enum { HELP_LIST_MAX = 32, REFUSALS_MAX = 72, MINUTE_SEC = 60, STEPS_PER_FIELD = 20 };
 
 struct search {
-	const struct sch_state *st;
-	const struct sch_job *j;
-	const Mu__JobSpec *spec;
-	struct mu_arena *arena;
-	int64_t by_usec;
-	uint64_t rows;
-	int64_t steps_left; /* for simulations */
-	size_t entry;	    /* which of the job's GRES is being changed */
-	enum method method;
+	struct sch_change_trials t;
+	struct sch_job_option o; /* that is being changed */
+	size_t entry;		 /* and which of its GRES */
 	Mu__WhyRow *ret;
-	/* The last that helped: */
-	int64_t start_usec;
-	char *nodes;
-	bool decided;
 };
 
-/* When the plans in ST let job ID start; 0: they do not say. */
-static int64_t estimated_start(struct search *s, const struct sch_state *st, uint32_t id)
+/* ---- names and results ---- */
+
+static char *number_text(const struct search *s, uint64_t number)
 {
-	Mu__WaitRow *wait = NULL;
-	/* A limit, a dependency or a hold gives no moment. */
-	if (sch_explain_wait(st, id, s->arena, &wait) || wait->limit || wait->start_unknown ||
-	    (wait->reason != REASON_Resources && wait->reason != REASON_Priority))
-		return 0;
-	s->nodes = wait->start_nodes;
-	return wait->start_usec;
+	return mu_arena_printf(s->t.arena, "%" PRIu64, number);
 }
 
-/* When job ID starts in ST, which this changes; 0: not in time. */
-static int64_t start_in(struct search *s, struct sch_state *st, uint32_t id)
+static bool is_gres_list(const ProtobufCFieldDescriptor *field)
 {
-	int64_t now_usec = st->cluster->now_usec, slice = SCH_SIMULATION_STEPS;
-	int64_t start = sch__simulate_start(st, id, NULL, now_usec, &slice);
-	s->decided = start != 0;
-	s->nodes = NULL;
-	if (!start && s->by_usec > now_usec) {
-		int64_t estimate = estimated_start(s, st, id);
-		start = sch__simulate_start(st, id, NULL, s->by_usec, &s->steps_left);
-		if (!start && s->steps_left <= 0) /* The simulation may have passed the estimate already. */
-			return estimate > st->cluster->now_usec ? estimate : 0;
-	}
-	const struct sch_job *j = sch__job(st, id);
-	bool runs = j && j->state == JOB_RUNNING;
-	s->nodes = runs ? mu_arena_strdup(s->arena, sch__text(j->run->node_list)) : NULL;
-	return start;
+	return field->descriptor == &mu__gres_ask__descriptor;
 }
 
-static const Mu__Author *owner_of(const struct search *s)
+static const Mu__GresAsk *gres_entry(const struct search *s)
 {
-	const struct sch_person *who = s->j->who;
-	Mu__Author *a = mu_arena_alloc(s->arena, sizeof(*a));
-	mu__author__init(a);
-	SCH_SET(a, uid, who->uid);
-	a->has_uid = 1;
-	SCH_SET(a, gid, who->gid);
-	a->user = (char *)sch__text(who->user);
-	a->group = (char *)sch__text(who->group);
-	a->groups = (uint32_t *)who->groups;
-	a->n_groups = who->group_count;
-	a->verifier = mu_credential_name(MU_CREDENTIAL_SOCKET);
-	return a;
+	return mu_field_pointer(&s->t.spec.base, s->o.field, s->entry);
 }
 
-/* Cancels the job and submits it again with CHANGE, without the field CLEAR. Returns the new ID; 0: refused. */
-static uint32_t resubmit(struct search *s, struct sch_state *st, Mu__JobSpec *change, uint32_t clear,
-			 struct sch_changes *changes)
+static char *name_of(const struct search *s, const struct sch_job_change *change)
 {
-	Mu__Event event = MU__EVENT__INIT;
-	Mu__JobSignal cancel = MU__JOB_SIGNAL__INIT;
-	Mu__Submitted submitted = MU__SUBMITTED__INIT;
-	Mu__JobSpec spec = *s->spec;
-	struct sch_verdict verdict = {0};
-	uint32_t id = s->j->id;
-	cancel.job = &id;
-	cancel.n_job = 1;
-	event.author = (Mu__Author *)owner_of(s);
-	event.kind_case = MU__EVENT__KIND_JOB_SIGNAL;
-	event.job_signal = &cancel;
-	if (s->j->het_count || sch__copy_fold(st, &event, changes, NULL))
-		return 0;
-	sch__merge(&spec.base, &change->base);
-	if (clear)
-		mu_field_clear(&spec.base, protobuf_c_message_descriptor_get_field(spec.base.descriptor, clear));
-	if (sch__depend(s->j) == SCH_DEPEND_MET)
-		spec.dependency = NULL;
-	spec.has_hold = spec.hold = !s->j->priority;
-	submitted.spec = &spec;
-	submitted.has_job_key = true;
-	submitted.job_key = (ProtobufCBinaryData){sizeof(s->j->job_key), (uint8_t *)s->j->job_key};
-	event.kind_case = MU__EVENT__KIND_SUBMITTED;
-	event.submitted = &submitted;
-	int rc = sch__copy_apply(st, &event, st->cluster->now_usec, changes, &verdict, &(struct mu_err){0});
-	return rc || verdict.code ? 0 : verdict.job;
+	bool is_gres = is_gres_list(s->o.field);
+
+	if (change->method != SCH_BY_RESUBMISSION)
+		return mu_arena_strdup(s->t.arena, is_gres ? gres_entry(s)->name : s->o.name);
+	if (is_gres && !sch__same(gres_entry(s)->name, "gpu"))
+		return mu_arena_strdup(s->t.arena, "--tres-per-task");
+	return mu_arena_printf(s->t.arena, "--%s", s->o.option->name);
 }
 
-/* The same as an update, which keeps the ID. */
-static uint32_t update(struct search *s, struct sch_state *st, Mu__JobSpec *change, uint32_t clear,
-		       struct sch_changes *changes)
-{
-	Mu__Event event = MU__EVENT__INIT;
-	Mu__JobUpdate asked = MU__JOB_UPDATE__INIT;
-	SCH_SET(&asked, job, s->j->id);
-	asked.spec = change;
-	asked.clear = &clear;
-	asked.n_clear = clear ? 1 : 0;
-	asked.has_begin_now = asked.begin_now = s->method == BY_START_NOW;
-	event.author = (Mu__Author *)owner_of(s);
-	event.kind_case = MU__EVENT__KIND_JOB_UPDATE;
-	event.job_update = &asked;
-	if (sch_admit(st, &event, &(struct mu_err){0}) || sch__copy_fold(st, &event, changes, NULL))
-		return 0;
-	return s->j->id;
-}
-
-/* Releases the job as its owner, or as root if the owner may not. */
-static uint32_t release(struct search *s, struct sch_state *st, struct sch_changes *changes)
-{
-	Mu__Event event = MU__EVENT__INIT;
-	Mu__JobHold asked = MU__JOB_HOLD__INIT;
-	Mu__Author author = *owner_of(s);
-	uint32_t id = s->j->id;
-
-	if (s->j->held_by_admin) {
-		author.uid = 0;
-		author.user = (char *)"root";
-	}
-	asked.job = &id;
-	asked.n_job = 1;
-	SCH_SET(&asked, release, true);
-	event.author = &author;
-	event.kind_case = MU__EVENT__KIND_JOB_HOLD;
-	event.job_hold = &asked;
-	return sch__copy_fold(st, &event, changes, NULL) ? 0 : id;
-}
-
-/* True when the job, changed by CHANGE (NULL: not at all) and without the field CLEAR, starts in time. */
-static bool helps(struct search *s, Mu__JobSpec *change, uint32_t clear)
-{
-	struct sch_changes changes = {0};
-	struct sch_state *st = s->rows > HELP_ROWS_MAX ? NULL : sch__copy(s->st, &s->rows);
-	uint32_t id = s->j->id;
-	if (!st)
-		return false;
-	s->ret->help_tried++;
-	if (s->method == BY_RELEASE)
-		id = release(s, st, &changes);
-	else if (change)
-		id = (s->method == BY_RESUBMISSION ? resubmit : update)(s, st, change, clear, &changes);
-	int64_t start = id ? start_in(s, st, id) : 0;
-	sch_changes_free(&changes);
-	sch_state_free(st);
-	bool yes = start && (s->decided || start <= s->by_usec);
-	if (yes)
-		s->start_usec = start;
-	return yes;
-}
-
-/* Lists WHAT among the things that were tried, unless the work allowed is used up. */
-static void note_tried(struct search *s, const char *what)
+static void note_tried(struct search *s, char *name)
 {
 	Mu__WhyRow *ret = s->ret;
-	size_t count = ret->n_help_tried_what;
-	bool repeated = count && strcmp(ret->help_tried_what[count - 1], what) == 0;
-	if (!repeated && count < HELP_LIST_MAX && s->rows <= HELP_ROWS_MAX)
-		ret->help_tried_what[ret->n_help_tried_what++] = mu_arena_strdup(s->arena, what);
+
+	for (size_t i = 0; i < ret->n_help_tried_what; i++)
+		if (strcmp(ret->help_tried_what[i], name) == 0)
+			return;
+	if (ret->n_help_tried_what < HELP_LIST_MAX)
+		ret->help_tried_what[ret->n_help_tried_what++] = name;
 }
 
-static void print_gres(const Mu__JobSpec *change, struct mu_buf *out)
+static void print_gres(const Mu__JobSpec *set, struct mu_buf *out)
 {
-	for (size_t i = 0; i < change->n_gres; i++) {
-		const Mu__GresAsk *ask = change->gres[i];
+	for (size_t i = 0; i < set->n_gres; i++) {
+		const Mu__GresAsk *ask = set->gres[i];
 
-		mu_buf_printf(out, "%s%s%s%s:%llu", i ? "," : " Gres=", ask->name, ask->type ? ":" : "",
-			      ask->type ? ask->type : "", (unsigned long long)(ask->has_count ? ask->count : 1));
+		mu_buf_printf(out, "%s%s%s%s:%" PRIu64, i ? "," : "", ask->name, ask->type ? ":" : "",
+			      ask->type ? ask->type : "", ask->has_count ? ask->count : 1);
 	}
 }
 
-/* CHANGE as scontrol update takes it; NULL if it is made in another way. */
-static char *update_words(const struct search *s, const Mu__JobSpec *change)
+static bool is_span(const struct search *s)
+{
+	return s->o.option && s->o.option->kind == MU_KIND_SPAN;
+}
+
+/* CHANGE, which gives the option the value TO, as scontrol update takes it; NULL if it is made in another way. */
+static char *update_words(const struct search *s, const struct sch_job_change *change, const char *to)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf words = {0};
-	const struct {
-		const char *key;
-		uint64_t value;
-	} numbers[] = {{"NumNodes", change->nodes_min},		 {"NumTasks", change->ntasks},
-		       {"TasksPerNode", change->ntasks_per_node}, {"CPUsPerTask", change->cpus_per_task},
-		       {"MinMemoryNode", change->mem_node_mib},	 {"MinMemoryCPU", change->mem_cpu_mib}};
-	char limit[32];
+	const ProtobufCFieldDescriptor *field = s->o.field;
+	char span[32];
 
-	mu_span_print(change->time_limit_sec, 0, limit);
-	if (change->has_time_limit_sec)
-		mu_buf_printf(&words, " TimeLimit=%s", limit);
-	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
-		if (numbers[i].value)
-			mu_buf_printf(&words, " %s=%llu", numbers[i].key, (unsigned long long)numbers[i].value);
-	print_gres(change, &words);
-	if (change->n_partition)
-		mu_buf_printf(&words, " Partition=%s", change->partition[0]);
-	if (change->qos)
-		mu_buf_printf(&words, " QOS=%s", change->qos);
-	return words.len && s->method == BY_UPDATE ? mu_arena_strdup(s->arena, (const char *)words.data + 1)
-						   : NULL;
-}
-
-/* The word for scontrol update that removes the option WHAT, which is FIELD; NULL as above. */
-static char *removal_word(const struct search *s, const char *what, uint32_t field)
-{
-	if (s->method != BY_UPDATE)
+	if (change->method == SCH_BY_RELEASE || change->method == SCH_BY_RESUBMISSION)
 		return NULL;
-	return mu_arena_printf(s->arena, "%s=%s", what, field == PB_JobSpec_contiguous ? "no" : "");
-}
-
-static void found(struct search *s, const char *what, char *from, char *to, char *words)
-{
-	Mu__Help *h = mu_arena_alloc(s->arena, sizeof(*h));
-	mu__help__init(h);
-	h->what = mu_arena_strdup(s->arena, what);
-	h->from = from;
-	h->to = to;
-	h->update = words;
-	SCH_SET(h, start_usec, s->start_usec);
-	SCH_SET(h, decided, s->decided);
-	h->nodes = s->nodes;
-	if (s->ret->n_help < HELP_LIST_MAX)
-		s->ret->help[s->ret->n_help++] = h;
-}
-
-/* ---- the largest number below the present one that helps ---- */
-
-typedef void (*number_fn)(const struct search *s, Mu__JobSpec *change, uint64_t value);
-
-static void set_limit(const struct search *s, Mu__JobSpec *change, uint64_t value)
-{
-	change->has_time_limit_sec = 1;
-	change->time_limit_sec = (int64_t)value * 60;
-}
-
-static void set_nodes(const struct search *s, Mu__JobSpec *change, uint64_t value)
-{
-	change->has_nodes_min = change->has_nodes_max = 1;
-	change->nodes_min = change->nodes_max = (uint32_t)value;
-	if (s->spec->has_ntasks && s->spec->ntasks_per_node) {
-		change->has_ntasks = 1;
-		change->ntasks = (uint32_t)value * s->spec->ntasks_per_node;
-	}
-}
-
-static void set_tasks(const struct search *s, Mu__JobSpec *change, uint64_t value)
-{
-	change->has_ntasks = 1;
-	change->ntasks = (uint32_t)value;
-}
-
-static void set_task_cpus(const struct search *s, Mu__JobSpec *change, uint64_t value)
-{
-	change->has_cpus_per_task = 1;
-	change->cpus_per_task = (uint32_t)value;
-}
-
-static void set_memory(const struct search *s, Mu__JobSpec *change, uint64_t value)
-{
-	if (s->j->mem_cpu_mib) {
-		change->has_mem_cpu_mib = 1;
-		change->mem_cpu_mib = value;
+	mu_buf_printf(&words, "%s=", s->o.key);
+	if (is_gres_list(field)) {
+		print_gres(&change->set, &words);
+	} else if (field->type == PROTOBUF_C_TYPE_BOOL) {
+		mu_buf_str(&words, *to ? to : "no");
+	} else if (is_span(s) && *to) {
+		mu_span_print(*(int64_t *)mu_field_at(&change->set.base, field, 0), 0, span);
+		mu_buf_str(&words, span);
 	} else {
-		change->has_mem_node_mib = 1;
-		change->mem_node_mib = value;
+		mu_buf_str(&words, to);
 	}
+	if (change->set.has_ntasks && field->id != PB_JobSpec_ntasks)
+		mu_buf_printf(&words, " NumTasks=%u", change->set.ntasks);
+	return mu_arena_strdup(s->t.arena, (const char *)words.data);
 }
 
-static void set_node_tasks(const struct search *s, Mu__JobSpec *change, uint64_t value)
+static Mu__Help *add_help(struct search *s, const char *what, struct sch_change_result result)
 {
-	SCH_SET(change, ntasks_per_node, (uint32_t)value);
-	if (s->spec->has_ntasks)
-		SCH_SET(change, ntasks, (uint32_t)value * s->j->nodes_min);
+	Mu__Help *help = mu_arena_alloc(s->t.arena, sizeof(*help));
+
+	mu__help__init(help);
+	help->what = mu_arena_strdup(s->t.arena, what);
+	SCH_SET(help, start_usec, result.start_usec);
+	SCH_SET(help, decided, result.start_usec <= s->t.st->cluster->now_usec);
+	help->nodes = result.nodes;
+	if (s->ret->n_help < HELP_LIST_MAX)
+		s->ret->help[s->ret->n_help++] = help;
+	return help;
 }
 
-static void set_gpu_cpus(const struct search *s, Mu__JobSpec *change, uint64_t value)
+/* Adds CHANGE to the advice if it has helped. TO is empty if it removes the option. */
+static bool advise(struct search *s, const struct sch_job_change *change, struct sch_change_result result,
+		   const char *from, const char *to)
 {
-	SCH_SET(change, cpus_per_gpu, (uint32_t)value);
-}
-
-static void set_gpu_memory(const struct search *s, Mu__JobSpec *change, uint64_t value)
-{
-	SCH_SET(change, mem_gpu_mib, value);
-}
-
-/* A copy of LIST in which the entry that is being changed has that count. */
-static Mu__GresAsk **with_count(const struct search *s, Mu__GresAsk **list, size_t count, uint64_t value)
-{
-	Mu__GresAsk **copy = mu_arena_dup(s->arena, list, count * sizeof(void *));
-	copy[s->entry] = mu_arena_dup(s->arena, list[s->entry], sizeof(Mu__GresAsk));
-	SCH_SET(copy[s->entry], count, value);
-	return copy;
-}
-
-static void set_node_devices(const struct search *s, Mu__JobSpec *change, uint64_t value)
-{
-	change->n_gres = s->spec->n_gres;
-	change->gres = with_count(s, s->spec->gres, change->n_gres, value);
-}
-
-static void set_job_devices(const struct search *s, Mu__JobSpec *change, uint64_t value)
-{
-	change->n_gres_job = s->spec->n_gres_job;
-	change->gres_job = with_count(s, s->spec->gres_job, change->n_gres_job, value);
-}
-
-static void set_task_devices(const struct search *s, Mu__JobSpec *change, uint64_t value)
-{
-	change->n_gres_task = s->spec->n_gres_task;
-	change->gres_task = with_count(s, s->spec->gres_task, change->n_gres_task, value);
-}
-
-static bool number_helps(struct search *s, number_fn set, uint64_t value)
-{
-	Mu__JobSpec change = MU__JOB_SPEC__INIT;
-	set(s, &change, value);
-	return helps(s, &change, 0);
-}
-
-/* Fewer is never worse, so halves find it: LEAST is tried first. */
-static bool largest(struct search *s, number_fn set, uint64_t least, uint64_t present, uint64_t *ret)
-{
-	if (present <= least || !number_helps(s, set, least))
+	if (result.verdict == SCH_CHANGE_HELPS)
+		result = sch__confirm_change(&s->t, change, result);
+	if (result.verdict != SCH_CHANGE_HELPS)
 		return false;
-	uint64_t good = least, bad = present;
-	int64_t start = s->start_usec;
-	char *nodes = s->nodes;
-	bool decided = s->decided;
-	while (bad - good > (good >> 6) + 1 || (good < 64 && bad - good > 1)) {
-		uint64_t middle = good + (bad - good) / 2;
-		if (number_helps(s, set, middle)) {
-			good = middle;
-			start = s->start_usec;
-			nodes = s->nodes;
-			decided = s->decided;
-		} else {
-			bad = middle;
-		}
-	}
-	s->start_usec = start;
-	s->nodes = nodes;
-	s->decided = decided;
-	*ret = good;
+	Mu__Help *help = add_help(s, name_of(s, change), result);
+
+	help->from = mu_arena_strdup(s->t.arena, from);
+	help->to = mu_arena_strdup(s->t.arena, to);
+	help->update = update_words(s, change, to);
 	return true;
 }
 
-static void try_number(struct search *s, const char *what, number_fn set, uint64_t least, uint64_t present)
+/* ---- one change ---- */
+
+static struct sch_job_change no_change(void)
 {
-	Mu__JobSpec change = MU__JOB_SPEC__INIT;
-	uint64_t value;
-	if (present > least)
-		note_tried(s, what);
-	if (!largest(s, set, least, present, &value))
-		return;
-	set(s, &change, value);
-	found(s, what, mu_arena_printf(s->arena, "%llu", (unsigned long long)present),
-	      mu_arena_printf(s->arena, "%llu", (unsigned long long)value), update_words(s, &change));
+	return (struct sch_job_change){.set = MU__JOB_SPEC__INIT};
+}
+
+static bool is_throttled(const struct sch_job *job)
+{
+	return job->array && job->array->throttle && job->array->active >= job->array->throttle;
+}
+
+/* A new array would start merely because none of its tasks runs yet. */
+static bool may_resubmit(const struct search *s)
+{
+	return s->o.option && !s->t.job->het_count && !is_throttled(s->t.job);
+}
+
+/* Chooses how CHANGE is made, unless it says so, and tries it. */
+static struct sch_change_result try_change(struct search *s, struct sch_job_change *change)
+{
+	if (*s->t.steps_left <= 0) {
+		s->t.is_cut = true;
+		return (struct sch_change_result){.verdict = SCH_CHANGE_IRRELEVANT};
+	}
+	bool has_key = s->o.key && (!change->clear || s->o.key_can_clear);
+
+	if (change->method == SCH_BY_UPDATE && !(has_key && sch__owner_may_update(&s->t, change)))
+		change->method = SCH_BY_RESUBMISSION;
+	if (change->method == SCH_BY_RESUBMISSION && !may_resubmit(s))
+		return (struct sch_change_result){.verdict = SCH_CHANGE_IRRELEVANT};
+	struct sch_change_result result = sch__try_change(&s->t, change);
+	bool only_adds =
+	    s->o.field->type == PROTOBUF_C_TYPE_BOOL && !mu_field_count(&s->t.spec.base, s->o.field);
+
+	if (result.verdict == SCH_CHANGE_HELPS || (result.verdict == SCH_CHANGE_FAILS && !only_adds))
+		note_tried(s, name_of(s, change));
+	return result;
+}
+
+static void try_without(struct search *s, enum sch_change_method method, const char *from, const char *to)
+{
+	struct sch_job_change change = no_change();
+
+	change.method = method;
+	change.clear = s->o.field->id;
+	struct sch_change_result result = try_change(s, &change);
+
+	advise(s, &change, result, from, to);
+}
+
+/* ---- numbers ---- */
+
+/* Gives CHANGE the job's list of GRES, and returns the entry that may be changed. */
+static Mu__GresAsk *copy_gres_entry(const struct search *s, struct sch_job_change *change)
+{
+	const ProtobufCMessage *spec = &s->t.spec.base;
+	size_t count = mu_field_count(spec, s->o.field);
+	Mu__GresAsk **list =
+	    mu_arena_dup(s->t.arena, mu_field_at(spec, s->o.field, 0), count * sizeof(void *));
+
+	list[s->entry] = mu_arena_dup(s->t.arena, list[s->entry], sizeof(Mu__GresAsk));
+	mu_field_set(&change->set.base, s->o.field, (const void *)list, count);
+	return list[s->entry];
+}
+
+/* Times count in minutes. */
+static struct sch_job_change with_number(const struct search *s, uint64_t number)
+{
+	const ProtobufCFieldDescriptor *field = s->o.field;
+	const Mu__JobSpec *spec = &s->t.spec;
+	struct sch_job_change change = no_change();
+	uint64_t wide = is_span(s) ? number * MINUTE_SEC : number;
+	uint32_t narrow = (uint32_t)number;
+
+	if (is_gres_list(field)) {
+		Mu__GresAsk *ask = copy_gres_entry(s, &change);
+
+		SCH_SET(ask, count, number);
+	} else if (field->type == PROTOBUF_C_TYPE_UINT32) {
+		mu_field_set(&change.set.base, field, &narrow, 1);
+	} else {
+		mu_field_set(&change.set.base, field, &wide, 1);
+	}
+	if (field->id == PB_JobSpec_nodes_min)
+		SCH_SET(&change.set, nodes_max, narrow);
+	if (field->id == PB_JobSpec_nodes_min && spec->has_ntasks && spec->ntasks_per_node)
+		SCH_SET(&change.set, ntasks, narrow * spec->ntasks_per_node);
+	if (field->id == PB_JobSpec_ntasks_per_node && spec->has_ntasks)
+		SCH_SET(&change.set, ntasks, narrow * s->t.job->nodes_min);
+	return change;
+}
+
+struct number_trial {
+	uint64_t number;
+	struct sch_job_change change;
+	struct sch_change_result result;
+};
+
+/* Tries the first number from FROM on and below BELOW that is not refused. */
+static struct number_trial try_from(struct search *s, uint64_t from, uint64_t below)
+{
+	struct number_trial trial = {.number = from};
+
+	for (uint64_t number = from; number < below && number < from + REFUSALS_MAX; number++) {
+		trial.number = number;
+		trial.change = with_number(s, number);
+		trial.result = try_change(s, &trial.change);
+		if (trial.result.verdict != SCH_CHANGE_REFUSED)
+			break;
+	}
+	return trial;
+}
+
+/* Finds the largest number below PRESENT that helps, to within a 64th. Less is never worse, so LEAST is tried first. */
+static bool try_smaller(struct search *s, uint64_t least, uint64_t present)
+{
+	struct number_trial good = try_from(s, least, present);
+
+	for (uint64_t bad = present;
+	     good.result.verdict == SCH_CHANGE_HELPS && bad - good.number > good.number / 64 + 1;) {
+		uint64_t middle = good.number + (bad - good.number) / 2;
+		struct number_trial trial = try_from(s, middle, bad);
+
+		if (trial.result.verdict == SCH_CHANGE_HELPS)
+			good = trial;
+		else
+			bad = middle;
+	}
+	return advise(s, &good.change, good.result, number_text(s, present), number_text(s, good.number));
 }
 
 /* What the job takes of a node's memory. Without an amount, that is all of it. */
-static uint64_t node_memory(const struct search *s)
+static uint64_t node_memory_mib(const struct search *s)
 {
-	const struct mu_bits *nodes = &sch__first_part(s->st, s->j)->nodes;
+	const struct sch_state *st = s->t.st;
+	const struct mu_bits *nodes = &sch__first_part(st, s->t.job)->nodes;
 	uint64_t most_mib = 0;
 
-	if (s->j->mem_node_mib || s->spec->mem_gpu_mib || !s->st->config.memory)
-		return s->j->mem_node_mib;
+	if (s->t.job->mem_cpu_mib || s->t.spec.mem_gpu_mib)
+		return 0;
+	if (s->t.job->mem_node_mib || !st->config.memory)
+		return s->t.job->mem_node_mib;
 	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1))
-		if (s->st->by_rank[r]->row->real_memory_mib > most_mib)
-			most_mib = s->st->by_rank[r]->row->real_memory_mib;
+		most_mib = MAX(most_mib, st->by_rank[r]->row->real_memory_mib);
 	return most_mib;
 }
 
-static void try_numbers(struct search *s)
+/* Includes the defaults that the job has got. */
+static uint64_t present_number(const struct search *s)
 {
-	const struct sch_job *j = s->j;
-	int64_t limit = sch__job_limit_in(j, sch__first_part(s->st, j));
-	/* A year stands for no limit. */
-	try_number(s, "TimeLimit", set_limit, 1,
-		   limit < 0 ? (uint64_t)SCH_NO_LIMIT_SEC / 60 : (uint64_t)(limit + 59) / 60);
-	try_number(s, "Nodes", set_nodes, 1, j->nodes_min);
-	if (s->spec->ntasks > 1)
-		try_number(s, "Tasks", set_tasks, j->nodes_min > 0 ? j->nodes_min : 1, s->spec->ntasks);
-	if (s->spec->cpus_per_task > 1)
-		try_number(s, "CPUs/Task", set_task_cpus, 1, s->spec->cpus_per_task);
-	try_number(s, j->mem_cpu_mib ? "MinMemoryCPU" : "MinMemoryNode", set_memory, 1,
-		   j->mem_cpu_mib ? j->mem_cpu_mib : node_memory(s));
-	if (sch__owner_may_update_all(s->st))
-		try_number(s, "TasksPerNode", set_node_tasks, 1, s->spec->ntasks_per_node);
-	for (s->entry = 0; s->entry < s->spec->n_gres; s->entry++)
-		try_number(s, s->spec->gres[s->entry]->name, set_node_devices, 1, s->spec->gres[s->entry]->count);
-}
+	const struct sch_job *job = s->t.job;
+	const void *value = mu_field_at(&s->t.spec.base, s->o.field, 0);
+	int64_t limit_sec = sch__job_limit_in(job, sch__first_part(s->t.st, job));
 
-/* ---- without an option ---- */
-
-/* VALUE is what the job has now, or NULL. */
-static void try_without(struct search *s, const char *what, uint32_t field, const char *value)
-{
-	Mu__JobSpec change = MU__JOB_SPEC__INIT;
-	if (!value || !*value)
-		return;
-	note_tried(s, what);
-	if (helps(s, &change, field))
-		found(s, what, mu_arena_strdup(s->arena, value), mu_arena_strdup(s->arena, ""),
-		      removal_word(s, what, field));
-}
-
-static void try_fewer_options(struct search *s)
-{
-	const Mu__JobSpec *spec = s->spec;
-	try_without(s, "Features", PB_JobSpec_features, spec->features);
-	try_without(s, "ReservationName", PB_JobSpec_reservation, spec->reservation);
-	try_without(s, "ReqNodeList", PB_JobSpec_nodes_required, spec->nodes_required);
-	try_without(s, "ExcNodeList", PB_JobSpec_nodes_excluded, spec->nodes_excluded);
-	try_without(s, "Licenses", PB_JobSpec_licenses, spec->licenses);
-	try_without(s, "Contiguous", PB_JobSpec_contiguous, spec->contiguous ? "yes" : NULL);
-}
-
-static void try_resubmissions(struct search *s)
-{
-	const Mu__JobSpec *spec = s->spec;
-	s->method = BY_RESUBMISSION;
-	for (s->entry = 0; s->entry < spec->n_gres_job; s->entry++)
-		try_number(s, "--gpus", set_job_devices, spec->nodes_min ? spec->nodes_min : 1, spec->gres_job[s->entry]->count);
-	for (s->entry = 0; s->entry < spec->n_gres_task; s->entry++) {
-		const Mu__GresAsk *ask = spec->gres_task[s->entry];
-		try_number(s, sch__same(ask->name, "gpu") ? "--gpus-per-task" : "--tres-per-task", set_task_devices, 1,
-			   ask->count);
+	switch (s->o.field->id) {
+	case PB_JobSpec_time_limit_sec:
+		return (uint64_t)howmany(limit_sec < 0 ? SCH_NO_LIMIT_SEC : limit_sec, MINUTE_SEC);
+	case PB_JobSpec_nodes_min:
+		return job->nodes_min;
+	case PB_JobSpec_mem_node_mib:
+		return node_memory_mib(s);
+	case PB_JobSpec_mem_cpu_mib:
+		return job->mem_cpu_mib;
+	default:
+		break;
 	}
-	if (!sch__owner_may_update_all(s->st))
-		try_number(s, "--ntasks-per-node", set_node_tasks, 1, spec->ntasks_per_node);
-	try_number(s, "--cpus-per-gpu", set_gpu_cpus, 1, spec->cpus_per_gpu);
-	try_number(s, "--mem-per-gpu", set_gpu_memory, 1, spec->mem_gpu_mib);
-	try_without(s, "--exclusive", PB_JobSpec_exclusive, spec->exclusive ? "yes" : NULL);
-	try_without(s, "--exclusive", PB_JobSpec_exclusive_user, spec->exclusive_user ? "user" : NULL);
-	try_without(s, "--exclusive", PB_JobSpec_exclusive_topo, spec->exclusive_topo ? "topo" : NULL);
-	if (spec->switches)
-		try_without(s, "--switches", PB_JobSpec_switches, mu_arena_printf(s->arena, "%u", spec->switches));
-	s->method = BY_UPDATE;
+	if (s->o.field->type == PROTOBUF_C_TYPE_UINT32)
+		return *(const uint32_t *)value;
+	return is_span(s) ? howmany(*(const uint64_t *)value, MINUTE_SEC) : *(const uint64_t *)value;
 }
 
-/* ---- what keeps it from being eligible ---- */
-
-static void try_begin_time(struct search *s)
+/* Every job has these in some amount. */
+static bool is_essential(uint32_t field)
 {
-	Mu__JobSpec change = MU__JOB_SPEC__INIT;
-	/* While a dependency is open, the eligible time does not show the begin time. */
-	int64_t begin_usec = sch__depend(s->j) == SCH_DEPEND_MET ? s->j->eligible_usec : s->spec->begin_usec;
+	return field == PB_JobSpec_time_limit_sec || field == PB_JobSpec_nodes_min ||
+	       field == PB_JobSpec_ntasks || field == PB_JobSpec_cpus_per_task ||
+	       field == PB_JobSpec_mem_node_mib || field == PB_JobSpec_mem_cpu_mib;
+}
 
-	if (begin_usec <= s->st->cluster->now_usec)
+static void try_number(struct search *s)
+{
+	uint64_t present = present_number(s);
+	uint64_t least = s->o.field->id == PB_JobSpec_ntasks ? MAX(s->t.job->nodes_min, 1) : 1;
+
+	if (present && !try_smaller(s, least, present) && !is_essential(s->o.field->id))
+		try_without(s, SCH_BY_UPDATE, number_text(s, present), "");
+}
+
+/* Fewer devices, and devices of any type. */
+static void try_gres(struct search *s)
+{
+	const Mu__GresAsk *ask = gres_entry(s);
+	uint64_t count = ask->has_count ? ask->count : 1;
+	struct sch_job_change change = no_change();
+
+	try_smaller(s, s->o.field->id == PB_JobSpec_gres_job ? MAX(s->t.spec.nodes_min, 1) : 1, count);
+	if (!ask->type)
 		return;
-	note_tried(s, "StartTime");
-	s->method = BY_START_NOW;
-	if (helps(s, &change, 0))
-		found(s, "StartTime", mu_arena_printf(s->arena, "%lld", (long long)(begin_usec / SCH_USEC)),
-		      mu_arena_strdup(s->arena, "now"), mu_arena_strdup(s->arena, "StartTime=now"));
-	s->method = BY_UPDATE;
+	copy_gres_entry(s, &change)->type = NULL;
+	struct sch_change_result result = try_change(s, &change);
+
+	advise(s, &change, result, mu_arena_printf(s->t.arena, "%s:%" PRIu64, ask->type, count),
+	       number_text(s, count));
 }
 
-static void try_eligibility(struct search *s)
-{
-	s->method = BY_RELEASE;
-	try_without(s, "Hold", PB_JobSpec_hold, s->j->priority ? NULL : "yes");
-	s->method = BY_UPDATE;
-	try_begin_time(s);
-	if (sch__depend(s->j) != SCH_DEPEND_MET)
-		try_without(s, "Dependency", PB_JobSpec_dependency, s->spec->dependency);
-}
+/* ---- switches and names ---- */
 
-/* ---- another partition, another QOS ---- */
-
-static void try_partitions(struct search *s)
+static const char *word_of_switch(const ProtobufCFieldDescriptor *field)
 {
-	const struct sch_part *own = sch__first_part(s->st, s->j);
-	for (uint32_t i = 0; i < s->st->part_count; i++) {
-		const struct sch_part *p = s->st->part[i];
-		Mu__JobSpec change = MU__JOB_SPEC__INIT;
-		char *name = p->row->conf->name;
-		if (p == own || p->state != SCH_PART_UP)
-			continue;
-		note_tried(s, "Partition");
-		change.partition = &name;
-		change.n_partition = 1;
-		if (helps(s, &change, 0))
-			found(s, "Partition", mu_arena_strdup(s->arena, own->row->conf->name),
-			      mu_arena_strdup(s->arena, name), update_words(s, &change));
+	switch (field->id) {
+	case PB_JobSpec_exclusive_user:
+		return "user";
+	case PB_JobSpec_exclusive_topo:
+		return "topo";
+	case PB_JobSpec_near_gpus:
+		return "enforce-binding";
+	default:
+		return "yes";
 	}
 }
 
-static void try_qos(struct search *s)
+static void try_switch(struct search *s)
 {
+	protobuf_c_boolean other = !*(protobuf_c_boolean *)mu_field_at(&s->t.spec.base, s->o.field, 0);
+	bool is_flag = s->o.option && s->o.option->kind == MU_KIND_ON;
+	struct sch_job_change change = no_change();
+
+	if (!s->o.key) {
+		if (!other)
+			try_without(s, SCH_BY_RESUBMISSION, word_of_switch(s->o.field), "");
+		return;
+	}
+	mu_field_set(&change.set.base, s->o.field, &other, 1);
+	struct sch_change_result result = try_change(s, &change);
+
+	if (other)
+		advise(s, &change, result, "no", "yes");
+	else
+		advise(s, &change, result, "yes", is_flag ? "" : "no");
+}
+
+/* Gives the option the value NAME in place of PRESENT, which may be NULL. */
+static void try_name(struct search *s, const char *present, const char *name)
+{
+	struct sch_job_change change = no_change();
+
+	if (sch__same(present, name))
+		return;
+	mu_field_set(&change.set.base, s->o.field, (const void *)&name, 1);
+	struct sch_change_result result = try_change(s, &change);
+
+	advise(s, &change, result, present ? present : "", name);
+}
+
+static void select_field(struct search *s, uint32_t number)
+{
+	sch__job_option(protobuf_c_message_descriptor_get_field(&mu__job_spec__descriptor, number),
+			s->t.arena, &s->o);
+}
+
+static void try_other_names(struct search *s)
+{
+	const struct sch_state *st = s->t.st;
+	const struct sch_job *job = s->t.job;
 	const uint8_t *key = NULL;
 	size_t len = 0;
-	const struct mu_map *all = &s->st->accounts.qos;
-	if (!s->st->accounts.policy.qos)
+
+	select_field(s, PB_JobSpec_partition);
+	for (uint32_t i = 0; i < st->part_count; i++)
+		if (st->part[i]->state == SCH_PART_UP)
+			try_name(s, sch__first_part(st, job)->row->conf->name, st->part[i]->row->conf->name);
+	select_field(s, PB_JobSpec_qos);
+	for (const struct sch_qos *qos;
+	     st->accounts.policy.qos &&
+	     (qos = mu_map_seek(&st->accounts.qos, key, len, key != NULL, &key, &len));)
+		try_name(s, sch__text(job->qos), qos->row->name);
+	select_field(s, PB_JobSpec_account);
+	for (const char **account = sch__accounts_of(st, s->t.owner.user, s->t.arena); *account; account++)
+		try_name(s, sch__text(job->account), *account);
+	select_field(s, PB_JobSpec_reservation);
+	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r))
+		if (sch__resv_is_offered(st, r, s->t.by_usec))
+			try_name(s, s->t.spec.reservation, r->row->name);
+}
+
+/* ---- all options ---- */
+
+static void try_throttle(struct search *s)
+{
+	const struct sch_array *array = s->t.job->array;
+	struct sch_job_change change = no_change();
+
+	if (!is_throttled(s->t.job))
 		return;
-	for (const struct sch_qos *q = mu_map_seek(all, NULL, 0, 0, &key, &len); q;
-	     q = mu_map_seek(all, key, len, 1, &key, &len)) {
-		Mu__JobSpec change = MU__JOB_SPEC__INIT;
-		if (sch__same(q->row->name, sch__text(s->j->qos)))
-			continue;
-		note_tried(s, "QOS");
-		change.qos = q->row->name;
-		if (helps(s, &change, 0))
-			found(s, "QOS", mu_arena_strdup(s->arena, sch__text(s->j->qos)),
-			      mu_arena_strdup(s->arena, q->row->name), update_words(s, &change));
+	select_field(s, PB_JobSpec_array);
+	s->o.name = s->o.key = "ArrayTaskThrottle";
+	change.throttle = array->active + 1;
+	struct sch_change_result result = try_change(s, &change);
+
+	advise(s, &change, result, number_text(s, array->throttle), number_text(s, change.throttle));
+}
+
+/* False unless the field has a way of its own to be changed. */
+static bool try_special_field(struct search *s)
+{
+	const Mu__JobSpec *spec = &s->t.spec;
+
+	switch (s->o.field->id) {
+	case PB_JobSpec_hold:
+		s->o.name = "Hold";
+		if (spec->hold)
+			try_without(s, SCH_BY_RELEASE, "yes", "");
+		return true;
+	case PB_JobSpec_begin_usec:
+		s->o.name = s->o.key = "StartTime";
+		if (spec->begin_usec)
+			try_without(s, SCH_BY_START_NOW,
+				    number_text(s, (uint64_t)spec->begin_usec / SCH_USEC), "now");
+		return true;
+	case PB_JobSpec_account:
+	case PB_JobSpec_qos:
+	case PB_JobSpec_partition:
+		return true; /* See try_other_names. */
+	default:
+		return false;
 	}
 }
 
-int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, struct mu_arena *arena,
-		     Mu__WhyRow *ret)
+static void try_field(struct search *s)
 {
-	const struct sch_job *j = sch__job(st, id);
-	struct search s = {.st = st, .j = j, .arena = arena, .by_usec = by_usec, .ret = ret};
-	if (!j || j->state != JOB_PENDING || !sch__first_part(st, j))
+	const ProtobufCFieldDescriptor *field = s->o.field;
+	const ProtobufCMessage *spec = &s->t.spec.base;
+	size_t count = mu_field_count(spec, field);
+
+	if (is_gres_list(field)) {
+		for (s->entry = 0; s->entry < count; s->entry++)
+			try_gres(s);
+	} else if (field->label == PROTOBUF_C_LABEL_REPEATED || try_special_field(s)) {
+		return;
+	} else if (field->type == PROTOBUF_C_TYPE_BOOL) {
+		try_switch(s);
+	} else if (field->type == PROTOBUF_C_TYPE_UINT32 || field->type == PROTOBUF_C_TYPE_UINT64 ||
+		   is_span(s)) {
+		try_number(s);
+	} else if (field->type == PROTOBUF_C_TYPE_STRING && count) {
+		try_without(s, SCH_BY_UPDATE, mu_field_pointer(spec, field, 0), "");
+	} else if (field->type == PROTOBUF_C_TYPE_SINT32 && count) {
+		try_without(s, SCH_BY_UPDATE,
+			    mu_arena_printf(s->t.arena, "%d", *(int32_t *)mu_field_at(spec, field, 0)), "");
+	}
+}
+
+int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, int64_t *steps_left,
+		     struct mu_arena *arena, Mu__WhyRow *ret)
+{
+	const struct sch_job *job = sch__job(st, id);
+	struct search s = {.ret = ret};
+
+	if (!job || job->state != JOB_PENDING || !sch__first_part(st, job))
 		return MU_ENOENT;
-	s.spec = sch__spec_open(j->spec, arena);
-	ret->help = mu_arena_alloc(arena, HELP_LIST_MAX * sizeof(ret->help[0]));
-	ret->n_help = 0;
-	ret->help_tried_what = mu_arena_alloc(arena, HELP_LIST_MAX * sizeof(ret->help_tried_what[0]));
-	s.steps_left = 4 * (int64_t)SCH_SIMULATION_STEPS;
-	ret->has_help_tried = ret->has_help_pos = ret->has_help_by_usec = 1;
-	ret->help_tried = 0;
+	sch__change_trials_init(st, job, MAX(by_usec, st->cluster->now_usec), steps_left, arena, &s.t);
+	ret->help = mu_arena_alloc(arena, HELP_LIST_MAX * sizeof(void *));
+	ret->help_tried_what = mu_arena_alloc(arena, HELP_LIST_MAX * sizeof(void *));
+	ret->n_help = ret->n_help_tried_what = 0;
+	struct sch_change_result unchanged = sch__try_no_change(&s.t);
+
+	if (unchanged.verdict == SCH_CHANGE_HELPS) {
+		add_help(&s, "nothing", unchanged);
+	} else {
+		MU_FIELD_EACH (field, &s.t.spec.base) {
+			*steps_left -= STEPS_PER_FIELD;
+			if (sch__job_option(field, arena, &s.o))
+				try_field(&s);
+		}
+		try_throttle(&s);
+		try_other_names(&s);
+	}
+	ret->has_help_tried = ret->has_help_pos = ret->has_help_by_usec = true;
+	ret->help_tried = s.t.count;
 	ret->help_pos = st->cluster->entries;
 	ret->help_by_usec = by_usec;
-	if (helps(&s, NULL, 0)) {
-		found(&s, "nothing", NULL, NULL, NULL);
-		return 0;
-	}
-	try_eligibility(&s);
-	try_numbers(&s);
-	try_fewer_options(&s);
-	try_resubmissions(&s);
-	try_partitions(&s);
-	try_qos(&s);
+	SCH_SET(ret, help_cut, s.t.is_cut);
 	return 0;
 }

@@ -1,9 +1,12 @@
 /* sched/explain/idle.c: see idle.h. */
 #include "sched/explain/idle.h"
 
+#include "sched/explain/block_need.h"
 #include "sched/explain/candidates.h"
 #include "sched/needs/features.h"
 #include "sched/record/intern.h"
+#include "sched/select/choose.h"
+#include "sched/select/company.h"
 #include "sched/select/filter.h"
 #include "sched/select/place.h"
 #include "sched/state/het_lookup.h"
@@ -12,12 +15,14 @@
 #include "sched/state/suspects.h"
 
 #define CAUSE(name) MU__IDLE_CAUSE__IDLE_##name
-enum { CAUSES = CAUSE(AVOIDED) + 1 };
+enum { CAUSES = CAUSE(BLOCK_IN_USE) + 1 };
 
 struct survey {
 	const struct sch_state *st;
 	const struct sch_job *job;
 	struct sch_candidates c;
+	struct sch_overlay rooms;
+	const char *arrangement;	  /* the rule that the idle nodes do not meet */
 	struct mu_bits unreserved, kept;  /* by rank */
 	struct mu_bits tested, too_small; /* by rank; see is_too_small_alone */
 };
@@ -88,7 +93,32 @@ static Mu__IdleCause cause_of(struct survey *s, struct sch_node *n)
 		return CAUSE(OUT_OF_SERVICE);
 	if (!mu_bits_test(&s->unreserved, n->rank))
 		return CAUSE(RESERVED);
+	if (s->c.request.need.blocks_guarded && !sch__fit_in(&s->c.request.need, &s->rooms, n).tasks)
+		return CAUSE(BLOCK_IN_USE);
 	return mu_bits_test(&s->kept, n->rank) ? CAUSE(KEPT) : CAUSE(SUITABLE);
+}
+
+/* The rule of topology without which the node selection would find NODES enough, and with which it does not; or NULL. */
+static const char *unmet_arrangement(const struct survey *s, const struct mu_bits *nodes,
+				     struct mu_arena *arena)
+{
+	const struct sch_request *request = &s->c.request;
+	struct sch_pick *pick = mu_arena_reserve(arena, (s->st->node_count + 1) * sizeof(*pick));
+	struct sch_shape shape = *request->need.shape;
+	struct sch_need anywhere = request->need;
+	uint64_t steps = 0;
+
+	shape.contiguous = anywhere.by_blocks = false;
+	anywhere.segment = anywhere.switches = 0;
+	anywhere.shape = &shape;
+	if (sch__choose(&request->need, &s->rooms, nodes, &request->required, NULL, &steps, pick) ||
+	    !sch__choose(&anywhere, &s->rooms, nodes, &request->required, NULL, &steps, pick))
+		return NULL;
+	if (request->need.shape->contiguous)
+		return "--contiguous";
+	if (request->need.segment)
+		return "--segment";
+	return request->need.by_blocks ? "the block topology" : "--switches";
 }
 
 static Mu__IdleNodes *describe_group(const struct survey *s, Mu__IdleCause cause, const struct mu_bits *nodes,
@@ -105,6 +135,8 @@ static Mu__IdleNodes *describe_group(const struct survey *s, Mu__IdleCause cause
 		row->name = sch__describe_text(s->job->shape->features->text, arena);
 	if (cause == CAUSE(OUTSIDE_RESERVATION))
 		row->name = sch__describe_text(s->c.resv->row->name, arena);
+	if (cause == CAUSE(TOPOLOGY))
+		row->name = sch__describe_text(s->arrangement, arena);
 	return row;
 }
 
@@ -119,10 +151,19 @@ static void survey_partition(const struct sch_state *st, const struct sch_job *j
 	mu_bits_copy(&s.unreserved, &part->nodes);
 	(void)sch__resv_mask(st, s.c.resv, now_usec, until_usec, &s.unreserved);
 	find_kept(&s, until_usec, arena);
+	sch__overlay_init(&s.rooms, st, arena);
+	if (!ret->blocks)
+		ret->blocks = sch__describe_blocks(st, &s.c, ret->nodes, &s.unreserved, arena);
 	for (uint32_t r = mu_bits_next(&part->nodes, 0); r != UINT32_MAX;
 	     r = mu_bits_next(&part->nodes, r + 1))
 		if (!st->by_rank[r]->hold_count && st->by_rank[r]->row->base_state != NODE_FUTURE)
 			mu_bits_set(&groups[cause_of(&s, st->by_rank[r])], r);
+	s.arrangement = unmet_arrangement(&s, &groups[CAUSE(SUITABLE)], arena);
+	if (s.arrangement) {
+		groups[CAUSE(TOPOLOGY)] = groups[CAUSE(SUITABLE)];
+		groups[CAUSE(SUITABLE)] = (struct mu_bits){0};
+	}
+	sch__overlay_free(&s.rooms);
 	for (int i = 1; i <= CAUSES; i++) {
 		Mu__IdleCause cause = (Mu__IdleCause)(i % CAUSES); /* The suitable ones come last. */
 
@@ -178,6 +219,10 @@ static char *describe_options(const struct sch_job *j, struct mu_arena *arena)
 		mu_buf_str(&text, " --exclusive");
 	if (j->shape->contiguous)
 		mu_buf_str(&text, " --contiguous");
+	if (j->shape->own_blocks)
+		mu_buf_str(&text, " --exclusive=topo");
+	if (j->shape->segment)
+		mu_buf_printf(&text, " --segment=%u", j->shape->segment);
 	return text.len ? mu_arena_strdup(arena, (const char *)text.data + 1) : NULL;
 }
 

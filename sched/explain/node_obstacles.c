@@ -5,7 +5,13 @@
  * next test as if that obstacle had been removed. So removing everything that is named lets the job start. */
 #include "sched/explain/node_obstacles.h"
 
+#include <sys/param.h>
+
 #include "sched/backfill/limit_guard.h"
+#include "sched/backfill/preview.h"
+#include "sched/backfill/quota_order.h"
+#include "sched/explain/order.h"
+#include "sched/explain/quotas.h"
 #include "sched/explain/blockers.h"
 #include "proto/config/keys.h"
 #include "sched/policy/priority.h"
@@ -27,6 +33,9 @@
 #include "sched/state/room.h"
 #include "sched/state/topology.h"
 
+/* One search for blockers gets a part of the steps that are left, but never too few to find any. */
+enum { PARTS_OF_STEPS = 6, SEARCH_STEPS_MIN = 10000, STEPS_PER_JOB_AHEAD = 8, STEPS_PER_NODE = 10 };
+
 Mu__Obstacle *sch__obstacle_add(struct sch_obstacles *o, Mu__ObstacleKind kind, uint32_t reason, bool never)
 {
 	Mu__Obstacle *row = mu_arena_alloc(o->arena, sizeof(*row));
@@ -47,6 +56,31 @@ void sch__obstacle_set_jobs(Mu__Obstacle *obstacle, struct sch_job_list jobs)
 	obstacle->job = jobs.job;
 	obstacle->n_job = jobs.named;
 	SCH_SET(obstacle, job_count, jobs.count);
+}
+
+void sch__obstacle_set_queued(const struct sch_obstacles *o, Mu__Obstacle *obstacle,
+			      bool (*counts)(const void *arg, const struct sch_job *ahead), const void *arg)
+{
+	const struct sch_part *part = o->part ? o->part : sch__first_part(o->st, o->job);
+	struct sch_job_list list = {0};
+	uint32_t tasks = 0;
+	size_t count = 0;
+
+	if (!part || !o->job->queued)
+		return;
+	const struct sch_job **ahead =
+	    sch__jobs_ahead(o->st, part, o->job->queue_key, NULL, o->arena, &count);
+
+	for (size_t i = 0; i < count; i++) {
+		if (ahead[i] == o->job || !counts(arg, ahead[i]))
+			continue;
+		sch__job_list_append(&list, ahead[i], o->arena);
+		tasks += sch__job_size(ahead[i]);
+	}
+	*o->steps_left -= (int64_t)count * STEPS_PER_JOB_AHEAD;
+	obstacle->queued = list.job;
+	obstacle->n_queued = list.named;
+	SCH_SET(obstacle, queued_count, tasks);
 }
 
 struct search {
@@ -415,38 +449,110 @@ static const struct sch_job *ahead_at_limit(struct search *s, const struct sch_j
 	return planned_at_limit(s, &limits, &needs);
 }
 
+/* The job ahead that waits for room in the same quota, if this one would delay it; else NULL. */
+static const struct sch_job *ahead_at_quota(const struct search *s, const struct sch_demand *demand)
+{
+	struct sch_cycle *cycle = s->o->cycle;
+	struct sch_quota_load load;
+
+	if (!cycle->ledger || !demand || s->t.c.resv)
+		return NULL;
+	sch__ledger_load(cycle->ledger, s->t.job, demand, &load);
+	return sch__delays_quota_waiter(cycle, s->t.job, s->o->part, &load, s->t.until_usec);
+}
+
+/* Puts the jobs that the scheduler serves before this one into RET, in that order: those within a quota by their
+ * standing, then the others of QUEUE. Notes them in LISTED, and returns their number. */
+static size_t list_served_before(const struct search *s, const struct sch_job **queue, size_t queued,
+				 const struct sch_job **ret, struct mu_map *listed)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map first = {0};
+	const struct sch_state *st = s->t.st;
+	uint64_t own_key = queue_position(s);
+	enum sch_standing_kind own_kind = s->t.rights.standing.kind;
+	const uint8_t *key = NULL;
+	size_t count = 0, len = 0;
+	uint64_t order = 0;
+
+	for (const struct sch_job *j;
+	     st->accounts.quotas &&
+	     (j = mu_map_seek(&st->accounts.quotas->queued, key, len, key != NULL, &key, &len));) {
+		const struct sch_part *part = sch__plan_part(st, j);
+
+		*s->o->steps_left -= STEPS_PER_JOB_AHEAD;
+		if (!part || !competes(s, j) || !mu_bits_intersects(&part->nodes, &s->t.all_nodes))
+			continue;
+		enum sch_standing_kind kind = sch__best_rights(s->o->cycle, j, part).standing.kind;
+
+		if (kind < own_kind || (kind == own_kind && s->t.rights.goes_first && j->queue_key < own_key))
+			mu_map_put_u64(&first, (uint64_t)kind << 32 | j->id, (void *)j);
+	}
+	for (const struct sch_job *j; (j = mu_map_next_u64(&first, order + 1, &order));) {
+		mu_map_put_u64(listed, j->id, listed);
+		ret[count++] = j;
+	}
+	for (size_t i = 0; i < queued && !s->t.rights.goes_first; i++)
+		if (competes(s, queue[i]) && !mu_map_put_u64(listed, queue[i]->id, listed))
+			ret[count++] = queue[i];
+	return count;
+}
+
+static Mu__Obstacle *add_jobs_ahead(struct search *s, struct sch_job_list list)
+{
+	Mu__Obstacle *row =
+	    sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_PRIORITY, REASON_Priority, false);
+	struct sch_job own = s->t.released;
+
+	own.queue_key = queue_position(s);
+	sch__obstacle_set_jobs(row, list);
+	for (size_t i = list.named; i-- > 0;) {
+		const struct sch_job *first = sch__job(s->t.st, list.job[i]->job);
+		const struct sch_part *part = sch__plan_part(s->t.st, first);
+
+		if (!part)
+			continue;
+		row->order = sch__describe_order(s->o->cycle, (struct sch_contender){first, part},
+						 (struct sch_contender){&own, s->o->part}, s->o->arena);
+		list.job[i]->has_factor = true;
+		list.job[i]->factor = row->order->factor;
+		SCH_SET(list.job[i], higher_tier, row->order->factor == MU__ORDER_FACTOR__ORDER_TIER);
+	}
+	return row;
+}
+
 static void test_pending_jobs(struct search *s, const struct sch_demand *demand)
 {
-	MU_CLEANUP(mu_map_clear) struct mu_map planned_ahead = {0};
+	MU_CLEANUP(mu_map_clear) struct mu_map listed = {0};
+	const struct sch_state *st = s->t.st;
 	uint64_t id = 0;
-	size_t queued, ahead = 0;
+	size_t queued;
 	const struct sch_job **queue =
-	    sch__jobs_ahead(s->t.st, s->o->part, queue_position(s), &s->t.all_nodes, s->o->arena, &queued);
-	const struct sch_job **jobs =
-	    mu_arena_alloc(s->o->arena, (queued + s->t.st->plans.count + 1) * sizeof(void *));
+	    sch__jobs_ahead(st, s->o->part, queue_position(s), &s->t.all_nodes, s->o->arena, &queued);
+	const struct sch_job **jobs = mu_arena_alloc(s->o->arena, (st->jobs.count + 1) * sizeof(void *));
+	size_t ahead = list_served_before(s, queue, queued, jobs, &listed), count = ahead;
 
-	for (size_t i = 0; i < queued; i++) {
-		if (competes(s, queue[i]))
-			jobs[ahead++] = queue[i];
-		if (queue[i]->plan_start_usec)
-			mu_map_put_u64(&planned_ahead, queue[i]->id, s);
-	}
-	size_t count = ahead;
-
-	for (const struct sch_job *j = mu_map_next_u64(&s->t.st->plans, 0, &id); j;
-	     j = mu_map_next_u64(&s->t.st->plans, id + 1, &id))
-		if (j->queued && !sch__het_same(j, s->t.job) && !mu_map_get_u64(&planned_ahead, j->id))
+	for (const struct sch_job *j; (j = mu_map_next_u64(&st->plans, id + 1, &id));)
+		if (j->queued && !sch__het_same(j, s->t.job) && !mu_map_get_u64(&listed, j->id) &&
+		    (j->plan_claim || !s->t.rights.goes_first))
 			jobs[count++] = j;
 	struct sch_job_list list = sch__pending_blockers(&s->t, jobs, count, ahead);
 
-	const struct sch_job *at_limit = list.count ? NULL : ahead_at_limit(s, queue, queued, demand);
+	*s->o->steps_left -= (int64_t)queued * STEPS_PER_JOB_AHEAD;
+	if (list.count) {
+		add_jobs_ahead(s, list);
+		return;
+	}
+	const struct sch_job *at_quota = ahead_at_quota(s, demand);
+	const struct sch_job *at_limit =
+	    at_quota || s->t.rights.goes_first ? NULL : ahead_at_limit(s, queue, queued, demand);
 
-	if (at_limit)
-		sch__job_list_append(&list, at_limit, s->o->arena);
-	if (list.count)
-		sch__obstacle_set_jobs(
-		    sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_PRIORITY, REASON_Priority, false),
-		    list);
+	if (!at_quota && !at_limit)
+		return;
+	sch__job_list_append(&list, at_quota ? at_quota : at_limit, s->o->arena);
+	Mu__Obstacle *row = add_jobs_ahead(s, list);
+
+	SCH_SET(row, for_quota, at_quota != NULL);
+	SCH_SET(row, for_limit, at_limit != NULL);
 }
 
 /* Names the jobs that keep nodes in order to resume, unless the job can do without those nodes. */
@@ -553,6 +659,11 @@ static bool test_running_jobs(struct search *s)
 	bool explained = sch__running_blockers(&s->t, &blockers);
 
 	nodes_of_jobs(s->t.st, &blockers, &held);
+	if (s->t.rights.victims == SCH_BORROWING_JOBS && !s->t.job->plan_claim &&
+	    sch__waits(s->t.st, s->t.job))
+		SCH_SET(s->o->wait, reclaim_bars,
+			s->o->wait->reclaim_bars |
+			    sch__reclaim_bars(s->o->cycle->ledger, &s->t.rights.standing, &blockers));
 	struct sch_job_list holders =
 	    explained ? sch__describe_holders(s->t.st, &blockers, &s->t.all_nodes, s->o->arena)
 		      : sch__holders_on(s->t.st, s->t.job, &s->t.all_nodes, 0, s->o->arena);
@@ -677,8 +788,8 @@ static struct sch_job_list license_users(struct search *s, const struct sch_lic_
 	struct mu_map needed = {0};
 	uint64_t id = 0;
 
-	for (struct sch_job *j = sch__job_from(s->t.st, 0, &id); j; j = sch__job_from(s->t.st, id + 1, &id))
-		if (sch__lives(j) && sch__lic_of(j, ask) && !mu_map_get_u64(&s->t.removed, j->id))
+	for (struct sch_job *j; (j = mu_map_next_u64(&s->t.st->living, id + 1, &id));)
+		if (sch__lic_of(j, ask) && !mu_map_get_u64(&s->t.removed, j->id))
 			mu_map_put_u64(&holders, j->id, j);
 	struct sch_job **sorted = sch__by_release_time(&holders, s->o->arena);
 
@@ -749,13 +860,16 @@ bool sch__node_obstacles(struct sch_obstacles *o, struct sch_demand *ret_demand)
 {
 	const struct sch_state *st = o->st;
 	int64_t now = st->cluster->now_usec;
-	struct search s = {.o = o,
-			   .t = {.st = st,
-				 .arena = o->arena,
-				 .with_licenses = true,
-				 .job = o->job,
-				 .from_usec = now,
-				 .until_usec = now + sch__least_length(o->job, o->part)}};
+	struct search s = {
+	    .o = o,
+	    .t = {.st = st,
+		  .arena = o->arena,
+		  .cycle = o->cycle,
+		  .search_steps = (uint64_t)MAX(*o->steps_left / PARTS_OF_STEPS, SEARCH_STEPS_MIN),
+		  .with_licenses = true,
+		  .job = o->job,
+		  .from_usec = now,
+		  .until_usec = now + sch__least_length(o->job, o->part)}};
 	struct sch_lic_ask *licenses;
 	uint32_t license_count = sch__lic_parse(sch__text(sch__rare(o->job)->licenses), o->arena, &licenses);
 	bool fits = false;
@@ -769,6 +883,8 @@ bool sch__node_obstacles(struct sch_obstacles *o, struct sch_demand *ret_demand)
 	if (!o->job->priority)
 		s.t.released.priority =
 		    sch__priority_plain(st, o->job, sch__spec_open(o->job->spec, o->arena));
+	s.t.rights = sch__best_rights(
+	    o->cycle, o->job->het_offset ? sch__het_leader(st, o->job) : &s.t.released, o->part);
 	join_components(&s);
 	test_own_reservation(&s);
 	for (uint32_t i = 0; i < license_count; i++)
@@ -784,6 +900,8 @@ bool sch__node_obstacles(struct sch_obstacles *o, struct sch_demand *ret_demand)
 		/* What runs now says nothing about a reservation that is still to come. */
 		fits = s.t.from_usec == now && test_not_busy(&s, ret_demand);
 	}
+	*o->steps_left -= (int64_t)s.t.steps + st->node_count * STEPS_PER_NODE;
+	SCH_SET(o->wait, search_cut, o->wait->search_cut || s.t.is_cut);
 	mu_bits_free(&s.t.all_nodes);
 	mu_bits_free(&s.t.barred);
 	mu_map_clear(&s.t.removed);

@@ -1,6 +1,9 @@
 /* sched/explain/obstacles.c: see obstacles.h. The obstacles that concern nodes are in node_obstacles.c. */
 #include "sched/explain/obstacles.h"
 
+#include "sched/backfill/limit_line.h"
+#include "sched/backfill/preview.h"
+#include "sched/backfill/setup.h"
 #include "sched/job/depend.h"
 #include "sched/explain/dependency.h"
 #include "sched/explain/node_obstacles.h"
@@ -16,7 +19,7 @@
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 
-enum { DEPENDENCIES_MAX = 32, LIMITS_MAX = 32, ROOT_STEPS_MAX = 1000000 };
+enum { DEPENDENCIES_MAX = 32, LIMITS_MAX = 32, ROOT_STEPS_MAX = 100000, STEPS_PER_RUNNING_JOB = 4 };
 
 #define KIND(name) MU__OBSTACLE_KIND__OBSTACLE_##name
 
@@ -87,6 +90,7 @@ static void add_dependencies(struct sch_obstacles *o)
 		}
 		named++;
 	}
+	*o->steps_left -= ROOT_STEPS_MAX - steps_left;
 }
 
 static void add_begin_time(struct sch_obstacles *o)
@@ -210,6 +214,37 @@ static void add_suspended(const struct sch_state *st, const struct sch_blame *b,
 			mu_map_put_u64(ret, j->id, j);
 }
 
+struct shared_limit {
+	const struct sch_state *st;
+	const struct sch_headroom *limit;
+};
+
+static bool needs_limit(const void *arg, const struct sch_job *ahead)
+{
+	const struct shared_limit *shared = arg;
+	struct sch_limit_needs needs;
+
+	sch__limit_needs(shared->st, ahead, sch__first_part(shared->st, ahead), NULL, &needs);
+	for (size_t i = 0; i < needs.count; i++)
+		if (needs.limit[i].tally == shared->limit->tally &&
+		    needs.limit[i].tres == shared->limit->tres)
+			return ahead->reason == needs.limit[i].reason ||
+			       sch__waits_for_other_jobs(shared->st, ahead);
+	return false;
+}
+
+/* A limit goes to the jobs under it in the order of the queue. */
+static void add_jobs_ahead_at_limit(const struct sch_obstacles *o, const struct sch_blame *b,
+				    Mu__Obstacle *row)
+{
+	struct sch_limit_needs needs;
+
+	sch__limit_needs(o->st, o->job, o->part, NULL, &needs);
+	for (const struct sch_headroom *limit = needs.limit; limit < needs.limit + needs.count; limit++)
+		if (limit->reason == b->reason && limit->cap == b->limit && !row->queued_count)
+			sch__obstacle_set_queued(o, row, needs_limit, &(struct shared_limit){o->st, limit});
+}
+
 static void add_limit(struct sch_obstacles *o, const struct sch_blame *b)
 {
 	Mu__Obstacle *row = sch__obstacle_add(o, KIND(LIMIT), b->reason, b->never);
@@ -235,8 +270,11 @@ static void add_limit(struct sch_obstacles *o, const struct sch_blame *b)
 	     j = mu_map_seek(&o->st->running, key, len, 1, &key, &len))
 		if (j->tallied && sch__limit_counts(o->st, j, b))
 			mu_map_put_u64(&counted, j->id, j);
-	if (!b->never)
+	if (!b->never) {
 		add_suspended(o->st, b, &counted);
+		add_jobs_ahead_at_limit(o, b, row);
+		*o->steps_left -= (int64_t)o->st->running.count * STEPS_PER_RUNNING_JOB;
+	}
 	sch__obstacle_set_jobs(row, sch__describe_holders(o->st, &counted, NULL, o->arena));
 }
 
@@ -326,14 +364,18 @@ static void order_components(const struct sch_state *st, const struct sch_job *j
 	}
 }
 
-void sch__obstacles(const struct sch_state *st, const struct sch_job *j, struct mu_arena *arena,
-		    Mu__WaitRow *ret)
+void sch__obstacles(const struct sch_state *st, const struct sch_job *j, int64_t *steps_left,
+		    struct mu_arena *arena, Mu__WaitRow *ret)
 {
-	struct sch_obstacles o = {.st = st, .arena = arena};
+	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
+	struct sch_cycle cycle;
+	struct sch_obstacles o = {
+	    .st = st, .arena = arena, .cycle = &cycle, .steps_left = steps_left, .wait = ret};
 	MU_CLEANUP(mu_map_clear) struct mu_map components = {0};
 	uint64_t key = 0;
 	bool never = false;
 
+	sch__preview_open(&cycle, st, &scratch);
 	order_components(st, j, arena, &components);
 	o.earlier = mu_arena_alloc(arena, sch__het_size(j) * sizeof(*o.earlier));
 	for (o.job = mu_map_next_u64(&components, 0, &key); o.job;
@@ -343,6 +385,8 @@ void sch__obstacles(const struct sch_state *st, const struct sch_job *j, struct 
 	}
 	for (uint32_t k = 0; k < o.earlier_count; k++)
 		sch__candidates_done(&o.earlier[k].c);
+	*steps_left -= (int64_t)cycle.steps;
+	sch__cycle_close(&cycle);
 	o.job = j;
 	o.part = NULL;
 	if (!o.list.len)

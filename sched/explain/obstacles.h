@@ -6,8 +6,9 @@
 #include "sched/record/state.h"
 
 /* Fills RET's obstacle and never, for all components and partitions of J. The scheduler stops at the first obstacle
- * and records it as the job's reason; this looks for all of them. Memory is ARENA's. */
-void sch__obstacles(const struct sch_state *st, const struct sch_job *j, struct mu_arena *arena,
-		    Mu__WaitRow *ret);
+ * and records it as the job's reason; this looks for all of them. Memory is ARENA's. Subtracts its work from
+ * *STEPS_LEFT. */
+void sch__obstacles(const struct sch_state *st, const struct sch_job *j, int64_t *steps_left,
+		    struct mu_arena *arena, Mu__WaitRow *ret);
 
 #endif

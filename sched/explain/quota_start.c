@@ -4,8 +4,6 @@
 #include <stdlib.h>
 
 #include "proto/base/map_walk.h"
-#include "sched/backfill/charges.h"
-#include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/quota_first.h"
 #include "sched/backfill/setup.h"
 
@@ -73,12 +71,11 @@ int64_t sch__start_within_quota(const struct sch_state *st, const struct sch_job
 {
 	struct sch_cycle c;
 
-	sch__cycle_open(&c, st, UINT32_MAX, arena);
-	sch__plan_bounds_open(&c);
-	sch__charge_resuming_jobs(&c);
-	sch__charge_all_claims(&c);
-	int64_t start = sch__preview_within_quota(&c, job, part, pick, ret_count);
+	sch__preview_open(&c, st, arena);
+	struct sch_preview preview = sch__preview_within_quota(&c, job, part);
 
 	sch__cycle_close(&c);
-	return start;
+	for (*ret_count = 0; *ret_count < preview.count; (*ret_count)++)
+		pick[*ret_count] = preview.pick[*ret_count];
+	return preview.start_usec;
 }

@@ -149,6 +149,19 @@ static Mu__Obstacle *add_obstacle(const struct refusal *r, uint32_t t, size_t qu
 	return row;
 }
 
+struct shared_quota {
+	const struct refusal *refusal;
+	const struct sch_quota_holder *holder;
+};
+
+static bool waits_for_quota(const void *arg, const struct sch_job *ahead)
+{
+	const struct shared_quota *shared = arg;
+
+	return ahead->reason == shared->refusal->reason &&
+	       sch__holder_is_below(sch__ledger_home(shared->refusal->ledger, ahead), shared->holder);
+}
+
 /* HOLDER has no room for TRES T. Unless the request or the quota changes, it will have none if NEVER is set. */
 static void add_full_quota(const struct refusal *r, const struct sch_quota_holder *holder, uint32_t t,
 			   bool never)
@@ -170,6 +183,9 @@ static void add_full_quota(const struct refusal *r, const struct sch_quota_holde
 			mu_map_put_u64(&users, other->job->id, other->job);
 	}
 	sch__obstacle_set_jobs(row, sch__describe_holders(r->ledger->st, &users, NULL, r->ledger->arena));
+	if (!never)
+		sch__obstacle_set_queued(r->obstacles, row, waits_for_quota,
+					 &(struct shared_quota){r, holder});
 }
 
 static bool explain_own_quota(const struct refusal *r)
@@ -260,6 +276,35 @@ void sch__quota_obstacles(struct sch_obstacles *o)
 }
 
 /* ---- the job's standing ---- */
+
+static Mu__ReclaimBar reclaim_bar(struct sch_ledger *ledger, const struct sch_job_standing *standing,
+				  const struct sch_job *running)
+{
+	struct sch_quota_load load;
+
+	sch__running_load(ledger, running, &load);
+	if (!load.leaf)
+		return MU__RECLAIM_BAR__RECLAIM_WITHOUT_QUOTA;
+	if (load.pinned)
+		return MU__RECLAIM_BAR__RECLAIM_REFUSES;
+	if (sch__overdraft(ledger, standing, &load) != SCH_NOT_BORROWED)
+		return MU__RECLAIM_BAR__RECLAIM_TOO_MUCH;
+	if (sch__holder_is_below(load.leaf, standing->holder))
+		return MU__RECLAIM_BAR__RECLAIM_OWN_ACCOUNT;
+	return MU__RECLAIM_BAR__RECLAIM_NOT_BORROWED;
+}
+
+uint32_t sch__reclaim_bars(struct sch_ledger *ledger, const struct sch_job_standing *standing,
+			   const struct mu_map *blockers)
+{
+	uint32_t bars = 0;
+	uint64_t id = 0;
+
+	for (const struct sch_job *job; (job = mu_map_next_u64(blockers, id + 1, &id));)
+		if (job->state == JOB_RUNNING && !job->run->preempt_end_usec && !job->run->reclaim.due_usec)
+			bars |= reclaim_bar(ledger, standing, job);
+	return bars;
+}
 
 static void describe_victims(const struct sch_ledger *ledger, const struct sch_job *job, Mu__WaitRow *ret)
 {

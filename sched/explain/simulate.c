@@ -1,19 +1,16 @@
-/* sched/explain/simulate.c: see simulate.h and sched/expected_start.h.
+/* sched/explain/simulate.c: see simulate.h.
  *
  * This file plays the leader and the agents. It applies the events that they would log, so limits, dependencies,
  * priorities and preemption act exactly as they do in the cluster. */
 #include "sched/explain/simulate.h"
 
 #include "proto/base/credential.h"
-#include "sched/expected_start.h"
 #include "sched/explain/copy.h"
-#include "sched/explain/describe.h"
 #include "sched/policy/factor.h"
 #include "sched/record/intern.h"
-#include "sched/state/array.h"
 
 /* Applying events is not counted by the scheduler, so it is charged at these rates. */
-enum { STEPS_PER_EVENT = 500, STEPS_PER_CHANGE = 100, STEPS_PER_ROW = 500, STEPS_PER_SLICE = 1000000 };
+enum { STEPS_PER_EVENT = 60, STEPS_PER_CHANGE = 20, STEPS_PER_SLICE = 20000 };
 enum { STEPS_PER_ASSOCIATION = 20 }; /* when fair share is recalculated */
 
 struct simulation {
@@ -231,49 +228,4 @@ int64_t sch__simulate_start(struct sch_state *copy, uint32_t id, const uint32_t 
 	mu_arena_free(&s.arena);
 	*steps_left = s.steps_left;
 	return s.started ? s.now_usec : 0;
-}
-
-/* True if only a person can remove one of the obstacles that apply to all of the job's partitions. */
-static bool needs_action(const Mu__WaitRow *wait)
-{
-	for (size_t i = 0; i < wait->n_obstacle; i++) {
-		const Mu__Obstacle *o = wait->obstacle[i];
-
-		if (o->kind == MU__OBSTACLE_KIND__OBSTACLE_HOLD ||
-		    (o->kind == MU__OBSTACLE_KIND__OBSTACLE_PARTITION_STATE && wait->partition_count == 1))
-			return true;
-	}
-	return wait->never;
-}
-
-void sch_explain_start(const struct sch_state *st, struct mu_arena *arena, Mu__WaitRow *wait)
-{
-	int64_t steps_left =
-	    SCH_SIMULATION_STEPS - (int64_t)(st->jobs.count + st->node_count) * STEPS_PER_ROW;
-	uint64_t rows = 0;
-
-	const uint32_t *task = wait->has_task ? &wait->task : NULL;
-	const struct sch_array *array = sch__job(st, wait->job)->array;
-	uint32_t array_id = array ? array->id : 0;
-
-	if (task) /* The plan is that of the next task. */
-		wait->start_usec = 0;
-	if (needs_action(wait)) {
-		SCH_SET(wait, simulated, true);
-		return;
-	}
-	struct sch_state *copy = steps_left > SCH_SIMULATION_STEPS / 2 ? sch__copy(st, &rows) : NULL;
-
-	if (!copy)
-		return;
-	int64_t start_usec = sch__simulate_start(copy, wait->job, task, INT64_MAX, &steps_left);
-	const struct sch_job *j = sch__job(copy, wait->job);
-
-	if (start_usec && task && sch__array(copy, array_id))
-		j = sch__array_task(copy, sch__array(copy, array_id), *task);
-	SCH_SET(wait, simulated, start_usec || steps_left > 0);
-	SCH_SET(wait, simulated_usec, start_usec);
-	if (start_usec && j && j->state == JOB_RUNNING)
-		wait->simulated_nodes = sch__describe_text(sch__text(j->run->node_list), arena);
-	sch_state_free(copy);
 }

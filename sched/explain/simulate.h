@@ -5,9 +5,6 @@
 
 #include "sched/record/state.h"
 
-/* The work allowed for one answer, in the scheduler's counted steps. */
-enum { SCH_SIMULATION_STEPS = 20000000 };
-
 /* Changes COPY until job ID starts; of a record with several tasks, that with the index *TASK, or for NULL the next.
  * Returns that time, or 0 if it does not start by UNTIL_USEC.
  * Subtracts its work from *STEPS_LEFT; if that is then not positive, a result of 0 means "unknown". */

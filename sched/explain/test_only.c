@@ -7,22 +7,20 @@
 #include "sched/backfill/limit_line.h"
 #include "sched/backfill/request.h"
 #include "sched/backfill/responsive_plans.h"
+#include "sched/explain/imagined.h"
 #include "sched/explain/quota_start.h"
 #include "sched/fault/end_record.h"
 #include "sched/job/depend.h"
 #include "sched/job/resolve.h"
 #include "sched/policy/limit.h"
-#include "sched/policy/priority.h"
 #include "sched/select/filter.h"
 #include "sched/select/line_search.h"
 #include "sched/select/place.h"
 #include "sched/state/account_quota.h"
 #include "sched/state/job_ids.h"
-#include "sched/state/precedence.h"
 #include "sched/state/plan.h"
 #include "sched/state/resv.h"
 #include "sched/state/topology.h"
-#include "sched/needs/shape.h"
 
 struct answer {
 	int64_t start_usec;
@@ -44,59 +42,6 @@ static int64_t opens(const struct sch_state *st, const struct sch_resv *in, int6
 			return at;
 	}
 	return 0;
-}
-
-/* The job as it would be in the state, as far as its priority and its request depend on that. */
-struct imagined {
-	struct sch_job job;
-	struct sch_job_rare rare;
-	struct sch_person who;
-	struct sch_shape shape;
-};
-
-static struct sch_str *text_in(struct mu_arena *arena, const char *text)
-{
-	if (!text || !*text)
-		return NULL;
-	size_t len = strlen(text);
-	struct sch_str *s = mu_arena_alloc(arena, sizeof(*s) + len + 1);
-	s->len = (uint32_t)len;
-	memcpy(s->text, text, len);
-	return s;
-}
-
-static void imagine(const struct sch_state *st, const Mu__Event *event, const struct sch_want *want,
-		    struct mu_arena *arena, struct imagined *ret)
-{
-	const Mu__JobSpec *spec = event->submitted->spec;
-	int64_t now = st->cluster->now_usec;
-	*ret = (struct imagined){.who = {.uid = event->author->uid, .user = text_in(arena, event->author->user)}};
-	sch__shape_in(arena, spec, want, &ret->shape);
-	ret->rare.licenses = text_in(arena, spec->licenses);
-	ret->shape.first = want->part[0];
-	ret->shape.part_count = want->part_count;
-	ret->job = (struct sch_job){.id = sch__job_ids_find(st, 1),
-				    .id_cycle = st->cluster->id_cycle,
-				    .who = &ret->who,
-				    .shape = &ret->shape,
-				    .assoc = want->assoc,
-				    .account = text_in(arena, want->account),
-				    .qos = text_in(arena, want->qos),
-				    .rare = &ret->rare,
-				    .nodes_min = want->nodes_min,
-				    .nodes_max = want->nodes_max,
-				    .nodes_estimate = want->nodes_estimate,
-				    .ntasks = want->ntasks,
-				    .cpus_per_task = want->cpus_per_task,
-				    .mem_node_mib = want->mem_node_mib,
-				    .mem_cpu_mib = want->mem_cpu_mib,
-				    .time_limit_sec = want->time_limit_sec,
-				    .limit_given = spec->has_time_limit_sec,
-				    .submit_usec = now,
-				    .eligible_usec = spec->begin_usec > now ? spec->begin_usec : now};
-	ret->job.priority = sch__priority(st, &ret->job, spec, event->author->operator_);
-	ret->job.borrow_choice = sch__borrow_choice(spec);
-	ret->job.queue_key = sch__queue_key(st, &ret->job);
 }
 
 /* The limits beside the plans that would be ahead of JOB in P. */
@@ -182,12 +127,12 @@ static int ask_in(const struct sch_state *st, const Mu__Event *event, const stru
 {
 	const Mu__JobSpec *spec = event->submitted->spec;
 	struct sch_want want;
-	struct imagined imagined;
+	struct sch_imagined imagined;
 	struct answer best = {0};
 	int rc = sch__resolve(st, spec, event->author, arena, &want, err);
 	if (rc)
 		return rc;
-	imagine(st, event, &want, arena, &imagined);
+	sch__imagine(st, spec, event->author, &want, arena, &imagined);
 	struct sch_pick *pick = mu_arena_alloc(arena, (st->node_count + 1) * sizeof(*pick));
 	const char **names = mu_arena_alloc(arena, (st->node_count + 1) * sizeof(*names));
 	struct sch_overlay rooms;

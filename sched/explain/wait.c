@@ -12,14 +12,16 @@
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
 #include "sched/needs/shape.h"
+#include "sched/why.h"
 
-enum { AHEAD_MAX = 8 };
+enum { AHEAD_MAX = 8, STEPS_PER_LOOK = 10 };
 
 struct wait {
 	const struct sch_state *st;
 	const struct sch_job *j;
 	const struct sch_part *part;
 	struct mu_arena *arena;
+	int64_t *steps_left;
 	struct sch_candidates c;
 	struct mu_bits start; /* by rank: where it would start */
 	Mu__WaitRow *row;
@@ -48,6 +50,8 @@ static void say_demand(struct wait *w)
 		SCH_SET(w->row, devices, j->shape->ask[0].count);
 		w->row->device = sch__describe_text(j->shape->ask[0].name->text, w->arena);
 	}
+	if (j->shape)
+		w->row->gpu_type = sch__describe_text(sch__text(j->shape->ask_count ? j->shape->ask[0].type : j->shape->job_gpu_type), w->arena);
 }
 
 static void say_away(struct wait *w, const struct sch_node *n)
@@ -120,11 +124,13 @@ static void say_start(struct wait *w)
 		const struct sch_part *part = sch__part(st, w->j->shape->part[i]->text);
 		if (!part || (part == w->part ? w->row->planned : is_barred_from(w, part)))
 			continue;
-		int64_t at = sch__estimate_start(st, w->j, part, w->arena, pick, &count);
-		if (!at || (w->row->start_usec && w->row->start_usec <= at))
+		int64_t allowed = *w->steps_left / 3, steps_left = allowed;
+		struct sch_estimate found = sch__estimate_start(st, w->j, part, 0, &steps_left, w->arena);
+		*w->steps_left -= allowed - steps_left;
+		if (!found.start_usec || (w->row->start_usec && w->row->start_usec <= found.start_usec))
 			continue;
 		SCH_SET(w->row, planned, 0);
-		start_at(w, at, pick, count);
+		start_at(w, found.start_usec, found.pick, found.count);
 	}
 }
 
@@ -284,16 +290,17 @@ static void copy_from_obstacles(struct wait *w)
 	}
 }
 
-static void mark_higher_tiers(const struct sch_state *st, Mu__Obstacle *o)
+static void list_components(struct wait *w)
 {
-	if (o->kind != MU__OBSTACLE_KIND__OBSTACLE_PRIORITY)
-		return;
-	const struct sch_part *own = sch__part(st, o->partition);
-
-	for (size_t i = 0; i < o->n_job; i++) {
-		const struct sch_part *theirs = sch__plan_part(st, sch__job(st, o->job[i]->job));
-
-		SCH_SET(o->job[i], higher_tier, theirs && sch__tier(theirs) > sch__tier(own));
+	Mu__WaitRow *row = w->row;
+	row->component = mu_arena_alloc(w->arena, sch__het_size(w->j) * sizeof(row->component[0]));
+	for (uint32_t k = 0; k < w->j->het_count; k++) {
+		const struct sch_job *component = sch__het_part(w->st, w->j, k);
+		if (!component)
+			continue;
+		struct mu_request request = sch__shape_request(component->shape);
+		Mu__WaitJob *described = row->component[row->n_component++] = sch__describe_job(component, w->arena);
+		SCH_SET(described, gpus, mu_request_gpus(&request));
 	}
 }
 
@@ -346,11 +353,12 @@ static void look_at_preemption(struct wait *w)
 			SCH_SET(w->row, exempt_usec, v->run->preempt_eligible_usec);
 }
 
-int sch_explain_wait(const struct sch_state *st, uint32_t id, struct mu_arena *arena, Mu__WaitRow **ret)
+int sch_explain_wait(const struct sch_state *st, uint32_t id, int64_t *steps_left, struct mu_arena *arena,
+		     Mu__WaitRow **ret)
 {
 	const struct sch_job *j = sch__job(st, id),
 			     *cause = j && j->reason_of ? sch__job(st, j->reason_of) : j;
-	struct wait w = {.st = st, .j = cause, .arena = arena};
+	struct wait w = {.st = st, .j = cause, .arena = arena, .steps_left = steps_left};
 	if (!cause || j->state != JOB_PENDING)
 		return MU_ENOENT;
 	Mu__WaitRow *row = w.row = mu_arena_alloc(arena, sizeof(*row));
@@ -371,14 +379,15 @@ int sch_explain_wait(const struct sch_state *st, uint32_t id, struct mu_arena *a
 	SCH_SET(row, priority, j->priority);
 	SCH_SET(row, time_limit_sec, j->time_limit_sec);
 	SCH_SET(row, held_by_admin, j->held_by_admin);
+	SCH_SET(row, limit_granted, j->limit_granted);
 	say_demand(&w);
+	list_components(&w);
 	if (j->launch_failures && j->run)
 		row->last_failure = sch__describe_text(sch__text(j->run->end_detail), arena);
-	sch__obstacles(st, j, arena, row);
+	sch__obstacles(st, j, steps_left, arena, row);
+	*steps_left -= (int64_t)(st->node_count + st->jobs.count) * STEPS_PER_LOOK;
 	if (w.part)
 		look_at_partition(&w);
-	for (size_t i = 0; i < row->n_obstacle; i++)
-		mark_higher_tiers(st, row->obstacle[i]);
 	copy_from_obstacles(&w);
 	if (w.part) {
 		sch__describe_idle(st, j, arena, row);

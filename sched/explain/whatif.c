@@ -84,10 +84,10 @@ static Mu__PlanRow *row_of(const struct sch_job *a, const struct sch_job *b, str
 int sch_explain_config(const struct sch_state *st, const Mu__Config *config, struct mu_arena *arena,
 		       Mu__PlanRow ***ret, size_t *ret_count, struct mu_err *err)
 {
-	uint64_t rows = 0, id = 0;
+	uint64_t id = 0;
 	size_t n = 0;
 	struct sch_changes changes = {0};
-	struct sch_state *a = sch__copy(st, &rows), *b = sch__copy(st, &rows);
+	struct sch_state *a = sch__copy(st), *b = sch__copy(st);
 	int rc = a && b ? configure(b, config, &changes, err)
 			: mu_fail(err, MU_ECORRUPT, "Cannot copy the cluster state");
 	*ret_count = 0;

@@ -153,7 +153,10 @@ static void make_key(const Mu__JobSpec *spec, const struct sch_shape *numbers, s
 
 void sch__shape_in(struct mu_arena *arena, const Mu__JobSpec *spec, const struct sch_want *w, struct sch_shape *ret)
 {
+	struct mu_hash key;
 	set_numbers(spec, w, ret);
+	make_key(spec, ret, &key);
+	ret->key = key;
 	set_texts(NULL, arena, spec, ret);
 }
 

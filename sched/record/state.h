@@ -183,6 +183,7 @@ struct sch_state {
 	uint64_t pass_basis; /* basis of the pass that last began */
 	size_t bytes;	     /* allocated outside the pools */
 	bool loading;
+	bool is_excerpt; /* it may lack pending and ended jobs; see sched/why.h */
 	bool imagined; /* a simulation: no node is there that could run programs */
 	bool tries_policy; /* a what-if: MusterSchedulerPolicy acts at any feature version */
 

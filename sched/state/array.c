@@ -496,9 +496,13 @@ int sch__array_check_loaded(struct sch_state *st, struct mu_err *err)
 {
 	uint64_t id = 0;
 	for (struct sch_array *a = mu_map_next_u64(&st->arrays, 0, &id); a;
-	     a = mu_map_next_u64(&st->arrays, id + 1, &id))
-		if (!a->last_id || (uint64_t)a->done + a->failed + a->waiting + a->active != a->tasks.total)
+	     a = mu_map_next_u64(&st->arrays, id + 1, &id)) {
+		uint64_t counted = (uint64_t)a->done + a->failed + a->waiting + a->active;
+		if (st->is_excerpt && counted < a->tasks.total) /* The tasks that it lacks count as completed. */
+			a->done += a->tasks.total - (uint32_t)counted;
+		else if (!a->last_id || counted != a->tasks.total)
 			return mu_fail(err, MU_ECORRUPT, "array row %u does not count its tasks", a->id);
+	}
 	return 0;
 }
 

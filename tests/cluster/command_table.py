@@ -119,6 +119,8 @@ ROWS = [
     Row("muster why {own} --what-would-help"),
     Row("muster why {pending}", "user", LEADS),
     Row("muster why {preempted} --json", "id", STAFF),
+    Row("muster gpus"),
+    Row("muster gpus --json"),
     Row("muster wait {done} --json"),
     Row("muster wait {preempted} --json"),
     Row("muster logs {done}"),

@@ -178,7 +178,7 @@ def test_quota_displays(t):
     equal({job["job_id"]: job["borrowing"] for job in api.get(MUSTER + "queue").ok()["jobs"]},
           {covered: False, borrower: True}, "the queue")
     check_why(c, covered, "It is not borrowing")
-    check_why(c, borrower, "It is borrowing", "it uses gres/gpu=3, of which it has borrowed gres/gpu=2")
+    check_why(c, borrower, "It is borrowing", "it uses 3, of which it has borrowed 2")
     check_limits_are_explained(c)
 
     owner = gpu_job(c, "rival", 2)
@@ -197,7 +197,7 @@ def test_quota_displays(t):
     change(c, "modify account sub set QuotaTRES=gres/gpu=1")
     job = gpu_job(c, "own", 1, "--borrow=no")
     wait_for_field(c, job, "Reason", "AccountQuota")
-    check_why(c, job, "Account own has a quota of gres/gpu=1, but those of the accounts below it leave gres/gpu=0")
+    check_why(c, job, "Account own has a quota of 1 GPU, but those of the accounts below it leave 0")
     c.run("scancel", job).ok()
 
     equal(doctor_on_quotas(c)[0], "ok", "doctor's verdict on quotas that fit")

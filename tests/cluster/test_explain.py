@@ -88,7 +88,7 @@ def test_obstacles(t):
           answer["job"]["start_usec"] - answer["job"]["submit_usec"], "the sum of the causes")
     place = "@%d" % answer["started_by"]["pos"]
     has(c.run("muster", "events", "--from", place, "--to", place, user=USER).ok().out, "start job %d (%s, wrap) NodeList=n" % (job, USER))
-    has(c.run("muster", "why", job).ok().out, "It failed to launch: ", "/proc/none/out")
+    has(c.run("muster", "why", job).ok().out, "failed to launch", "/proc/none/out")
     c.run("muster", "why", job, "--json=3").refused("expected 1 or 2")
 
 

@@ -62,6 +62,7 @@ LISTING(PRIORITY)
 LISTING(RESERVATIONS)
 LISTING(TRIGGERS)
 LISTING(CATALOG)
+LISTING(GPUS)
 
 static void one_job(struct site *s)
 {
@@ -253,6 +254,8 @@ const struct growth_row *growth_query_rows(Mu__What what)
 		RETURN_ROWS(ROW("the last one", recent_actions, FLAT));
 	case MU__WHAT__WHAT_WHY: /* This and the next run the scheduler on a copy of the state, on a reader's thread. */
 		RETURN_ROWS(ROW("muster why", why_waiting, EVERY_SIZE));
+	case MU__WHAT__WHAT_GPUS:
+		RETURN_ROWS(ROW("muster gpus", list_GPUS, EVERY_SIZE));
 	case MU__WHAT__WHAT_PLAN:
 		RETURN_ROWS(ROW("scontrol reconfigure --plan", plan_configuration, EVERY_SIZE));
 	case MU__WHAT__WHAT_USAGE:

@@ -12,7 +12,7 @@
 #include "query/store/pick.h"
 #include "sched/partial.h"
 #include "sched/quota_report.h"
-#include "sched/expected_start.h"
+#include "sched/why.h"
 
 struct sch_state {
 	struct mu_map rows; /* kind, key -> struct row */
@@ -320,19 +320,39 @@ int sch_explain_priority(const struct sch_state *st, uint32_t id, uint32_t index
 	return MU_ENOENT;
 }
 
-int sch_explain_wait(const struct sch_state *st, uint32_t id, struct mu_arena *arena, Mu__WaitRow **ret)
+int sch_explain_wait(const struct sch_state *st, uint32_t id, int64_t *steps_left, struct mu_arena *arena, Mu__WaitRow **ret)
 {
 	return MU_ENOENT;
 }
 
-void sch_explain_start(const struct sch_state *st, struct mu_arena *arena, Mu__WaitRow *wait)
+void sch_explain_start(const struct sch_state *st, int64_t *steps_left, struct mu_arena *arena, Mu__WaitRow *wait)
 {
 }
 
-int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, struct mu_arena *arena,
+int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, int64_t *steps_left, struct mu_arena *arena,
 		     Mu__WhyRow *ret)
 {
 	return MU_ENOENT;
+}
+
+Mu__QueueOrder *sch_explain_order(const struct sch_state *st, uint32_t id, uint32_t other_id, struct mu_arena *arena)
+{
+	return NULL;
+}
+
+int sch_explain_gpus(const struct sch_state *st, const Mu__Author *user, const Mu__Query *query, int64_t *steps_left,
+		     struct mu_arena *arena, Mu__GpusRow *ret, struct mu_err *err)
+{
+	return 0;
+}
+
+void sch_begin_excerpt(struct sch_state *st)
+{
+}
+
+int64_t sch_load_steps(const struct sch_state *st)
+{
+	return 0;
 }
 
 int sch_explain_config(const struct sch_state *st, const Mu__Config *config, struct mu_arena *arena,

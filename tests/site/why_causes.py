@@ -169,7 +169,7 @@ def maintenance(site):
 def drained_nodes(site):
     site.lines.append("node n[1-2] drain reason=fan")
     site.own("-N4")
-    return ["has no expected start", "2 are out of service: n[1-2]", "fan", "2 are out of service; 3 suit it"], "Nodes"
+    return ["has no expected start", "2 are out of service: n[1-2]", "fan", "2 are out of service (n[1-2]); 3 suit it"], "Nodes"
 
 
 def closed_partition(site):
@@ -188,7 +188,7 @@ def user_limit(site):
     site.lines.append("qos normal MaxJobsPerUser=20 MaxTRESPerUser=gres/gpu=16")
     site.own("-N4 --gres=gpu:3")
     site.own("-N5 --gres=gpu:1")
-    return ["of QOS normal for ", "is 16 GPUs; 12 is used and this job would add 5."], "Nodes"
+    return ["of QOS normal for ", "is 16 GPUs; 12 are used and this job would add 5."], "Nodes"
 
 
 CAUSES = [queue, feature, own_reservation, other_reservation, scattered_gpus, exclusive, tier, limit, singleton, chain, held_root,

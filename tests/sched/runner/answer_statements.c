@@ -75,7 +75,7 @@ static const char *check_job(struct story *s, const Mu__WaitJob *named)
 	if (job->state != JOB_RUNNING)
 		return NULL;
 	int64_t end_usec = job->start_usec + job->suspended_usec + job->time_limit_sec * 1000000;
-	bool ends_early = named->in_grace || job->resv_end_usec;
+	bool ends_early = named->in_grace || named->reclaim_usec || job->resv_end_usec;
 
 	if (named->until_usec && named->until_usec != end_usec && !ends_early)
 		return "a job ends at another time";

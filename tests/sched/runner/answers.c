@@ -9,7 +9,7 @@
 
 #include "proto/value/states.h"
 #include "proto/value/why.h"
-#include "sched/expected_start.h"
+#include "sched/why.h"
 #include "tests/sched/runner/agents.h"
 
 #define SECOND INT64_C(1000000)
@@ -101,7 +101,7 @@ struct trial {
 };
 
 /* The word of `update` that follows HELP; NULL if it needs a new submission. */
-static char *update_word(struct story *s, const Mu__JobRow *job, const Mu__Help *help)
+static char *update_word(struct story *s, const Mu__Help *help)
 {
 	static const char *const prefixes[][2] = {
 	    {"TimeLimit", "-t"},
@@ -121,17 +121,21 @@ static char *update_word(struct story *s, const Mu__JobRow *job, const Mu__Help 
 	    {"ExcNodeList", "clear=nodes_excluded"},
 	    {"Licenses", "clear=licenses"},
 	    {"Contiguous", "clear=contiguous"},
+	    {"Account", "-A"},
+	    {"Borrow", "--borrow="},
+	    {"Nice", "clear=nice"},
+	    {"TimeMin", "--time-min="},
+	    {"ArrayTaskThrottle", "throttle="},
 	};
 
+	if (strcmp(help->what, "ReservationName") == 0 && *help->to)
+		return mu_arena_printf(&s->arena, "--reservation=%s", help->to);
 	for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
 		if (strcmp(help->what, prefixes[i][0]) == 0)
 			return mu_arena_printf(&s->arena, "%s%s", prefixes[i][1], help->to);
-	if (help->what[0] == '-')
+	if (!help->update || strncmp(help->update, "Gres=", strlen("Gres=")) != 0)
 		return NULL;
-	const char *type = job->spec->gres[0]->type;
-
-	return mu_arena_printf(&s->arena, "--gres=%s%s%s:%s", help->what, type ? ":" : "", type ? type : "",
-			       help->to);
+	return mu_arena_printf(&s->arena, "--gres=%s", help->update + strlen("Gres="));
 }
 
 static bool follow_advice(struct story *s, const void *arg)
@@ -141,7 +145,7 @@ static bool follow_advice(struct story *s, const void *arg)
 	const Mu__JobRow *job = sch_job(s->h.st, id);
 	bool is_release = strcmp(trial->help->what, "Hold") == 0;
 	char *word[] = {(char *)(is_release ? "release" : "update"), mu_arena_printf(&s->arena, "%u", id),
-			is_release ? (char *)"user=root" : update_word(s, job, trial->help),
+			is_release ? (char *)"user=root" : update_word(s, trial->help),
 			mu_arena_printf(&s->arena, "user=%s", job->user)};
 	size_t count = is_release ? 3 : 4;
 	size_t first = s->h.count;
@@ -165,14 +169,14 @@ static bool ask(struct story *s, uint32_t id, struct answer *ret)
 	int64_t by_usec = s->h.now_usec;
 
 	mu__why_row__init(&ret->why);
-	if (sch_explain_wait(s->h.st, id, &s->arena, &ret->why.wait))
+	if (sch_explain_wait(s->h.st, id, WHY_STEPS, &s->arena, &ret->why.wait))
 		return wrong(s, "job %u does not wait", id);
-	sch_explain_start(s->h.st, &s->arena, ret->why.wait);
+	sch_explain_start(s->h.st, WHY_STEPS, &s->arena, ret->why.wait);
 	ret->start_usec = mu_why_start(ret->why.wait, &nodes);
 	ret->text = answer_text(s, ret->why.wait);
 	if (id % 4 == 0 && ret->start_usec)
 		by_usec += (ret->start_usec - by_usec) / 2;
-	(void)sch_explain_help(s->h.st, id, by_usec, &s->arena, &ret->why);
+	(void)sch_explain_help(s->h.st, id, by_usec, WHY_STEPS, &s->arena, &ret->why);
 	printf("count waits 1\ncount reason %s 1\n", mu_job_reason_word(ret->why.wait->reason));
 	return true;
 }

@@ -5,6 +5,9 @@
 #include "proto/schema/why.pb-c.h"
 #include "tests/sched/runner/story.h"
 
+/* The steps of one answer, for each function of sched/why.h. */
+#define WHY_STEPS (&(int64_t){SCH_WHY_STEPS})
+
 /* Works in child processes, so the scenario goes on as if the line were absent. Prints "count NAME N" lines. */
 bool act_answers(struct story *s, char **word);
 

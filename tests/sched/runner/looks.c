@@ -7,7 +7,7 @@
 #include "proto/value/states.h"
 #include "proto/value/why.h"
 #include "sched/drain_status.h"
-#include "sched/expected_start.h"
+#include "sched/why.h"
 #include "tests/sched/runner/answers.h"
 #include "tests/sched/runner/quota_words.h"
 #include "tests/sched/runner/story.h"
@@ -207,9 +207,9 @@ static char *explanation(struct story *s, uint32_t id)
 	Mu__WaitRow *wait = NULL;
 	struct mu_buf out MU_CLEANUP(mu_buf_free) = {0};
 	const Mu__JobRow *j = sch_job(s->h.st, id);
-	if (!j || sch_explain_wait(s->h.st, id, &s->arena, &wait))
+	if (!j || sch_explain_wait(s->h.st, id, WHY_STEPS, &s->arena, &wait))
 		return NULL;
-	sch_explain_start(s->h.st, &s->arena, wait);
+	sch_explain_start(s->h.st, WHY_STEPS, &s->arena, wait);
 	mu_why_summary(wait, &zone, &out);
 	mu_buf_str(&out, "\n");
 	mu_why_print(wait, &zone, true, &out);
@@ -246,7 +246,7 @@ static bool has_why(struct story *s, const Mu__JobRow *j)
 	Mu__WaitRow *wait = NULL;
 	if (j->state != JOB_PENDING)
 		return true;
-	if (sch_explain_wait(s->h.st, j->id, &s->arena, &wait) || wait->reason != j->reason)
+	if (sch_explain_wait(s->h.st, j->id, WHY_STEPS, &s->arena, &wait) || wait->reason != j->reason)
 		return wrong(s, "job %u waits and nothing says why", j->id);
 	const char *word = mu_job_reason_word(j->reason);
 	if (!mu_why_meaning(j->reason) || !mu_why_help(j->reason))
@@ -278,7 +278,7 @@ static bool expect_help(struct story *s, char **word)
 {
 	Mu__WhyRow why = MU__WHY_ROW__INIT;
 	int64_t by = s->start_usec + strtoll(word[1], NULL, 10) * 1000000;
-	if (sch_explain_help(s->h.st, (uint32_t)strtoul(word[0], NULL, 10), by, &s->arena, &why))
+	if (sch_explain_help(s->h.st, (uint32_t)strtoul(word[0], NULL, 10), by, WHY_STEPS, &s->arena, &why))
 		return wrong(s, "job %s does not wait", word[0]);
 	char **w = word + 2;
 	for (size_t i = 0; i < why.n_help; i++) {
@@ -496,9 +496,9 @@ static bool show_answer(struct story *s, uint32_t id)
 {
 	Mu__WhyRow why = MU__WHY_ROW__INIT;
 
-	if (sch_explain_wait(s->h.st, id, &s->arena, &why.wait) || sch_explain_help(s->h.st, id, 0, &s->arena, &why))
+	if (sch_explain_wait(s->h.st, id, WHY_STEPS, &s->arena, &why.wait) || sch_explain_help(s->h.st, id, 0, WHY_STEPS, &s->arena, &why))
 		return wrong(s, "job %u does not wait", id);
-	sch_explain_start(s->h.st, &s->arena, why.wait);
+	sch_explain_start(s->h.st, WHY_STEPS, &s->arena, why.wait);
 	fputs(answer_text(s, why.wait), stdout);
 	for (size_t i = 0; i < why.n_help; i++)
 		printf("advice %s %s\n", why.help[i]->what, why.help[i]->to ? why.help[i]->to : "");

@@ -1,0 +1,32 @@
+/* cli/submit/wait_cause.c: see wait_cause.h. */
+#include "cli/submit/wait_cause.h"
+
+#include <unistd.h>
+
+#include "cli/client/message.h"
+#include "cli/client/people.h"
+#include "cli/history/why_json.h"
+#include "proto/value/states.h"
+#include "proto/value/why.h"
+
+void cli_say_wait_cause(struct cli *c, const Mu__JobRow *job, uint32_t *told_reason)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	uint32_t reason = job->reason == REASON_Priority ? REASON_Resources : job->reason;
+	Mu__Query query = MU__QUERY__INIT;
+	const Mu__WhyRow *why;
+
+	if (job->state != JOB_PENDING || reason == REASON_None || reason == *told_reason || c->quiet ||
+	    !isatty(STDERR_FILENO))
+		return;
+	*told_reason = reason;
+	query.has_no_periods = query.no_periods = true;
+	if (why_fetch(c, job->id, &query, &why, &(struct mu_err){0}) || !why->wait)
+		return;
+	why_summary(why->job, why->wait, &text);
+	cli_say(c, "%s", (const char *)text.data);
+	const char *remedy = mu_why_certain_remedy(why->wait);
+
+	if (remedy)
+		cli_say(c, "What helps: %s", remedy);
+}

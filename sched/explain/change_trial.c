@@ -1,0 +1,325 @@
+/* sched/explain/change_trial.c: see change_trial.h. */
+#include "sched/explain/change_trial.h"
+
+#include "proto/base/credential.h"
+#include "proto/schema/fields.h"
+#include "proto/value/spec_hints.h"
+#include "sched/explain/copy.h"
+#include "sched/explain/describe.h"
+#include "sched/explain/estimate.h"
+#include "sched/explain/simulate.h"
+#include "sched/job/resolve.h"
+#include "sched/policy/limit.h"
+#include "sched/record/intern.h"
+#include "sched/record/merge.h"
+#include "sched/state/account_quota.h"
+#include "sched/state/array.h"
+#include "sched/state/depend_index.h"
+#include "sched/why.h"
+
+/* One simulation or estimate gets at most this part of the steps that are left for them. */
+enum { STEPS_PER_RESOLVE = 100, PARTS_OF_STEPS = 3 };
+
+/* ---- the changed job ---- */
+
+static Mu__JobSpec changed_spec(const struct sch_change_trials *t, const struct sch_job_change *change)
+{
+	Mu__JobSpec spec = t->spec, set = change->set;
+
+	sch__merge(&spec.base, &set.base);
+	if (change->clear)
+		mu_field_clear(&spec.base,
+			       protobuf_c_message_descriptor_get_field(spec.base.descriptor, change->clear));
+	return spec;
+}
+
+/* False if a job with SPEC would be refused. */
+static bool imagine(const struct sch_change_trials *t, const Mu__JobSpec *spec, enum sch_change_method method,
+		    struct mu_arena *arena, struct sch_imagined *ret)
+{
+	struct sch_want want;
+	struct mu_err err = {0};
+
+	*t->steps_left -= STEPS_PER_RESOLVE + t->st->node_count / 8;
+	if (sch__resolve(t->st, spec, &t->owner, arena, &want, &err))
+		return false;
+	bool moves = want.assoc != t->job->assoc || !sch__same(want.qos, sch__text(t->job->qos));
+
+	want.tasks = 1;
+	if (moves && sch__limit_submit(t->st, spec, &want, &t->owner, &err))
+		return false;
+	sch__imagine(t->st, spec, &t->owner, &want, arena, ret);
+	if (method != SCH_BY_RESUBMISSION)
+		sch__imagine_as_update(t->st, spec, t->job, ret);
+	ret->job.id = t->job->id; /* The plan of the old job is not in its way. */
+	return true;
+}
+
+static bool is_eligible(const struct sch_change_trials *t, const Mu__JobSpec *spec)
+{
+	return !spec->hold && !spec->dependency && spec->begin_usec <= t->st->cluster->now_usec;
+}
+
+static bool same_text(const struct sch_str *a, const struct sch_str *b)
+{
+	return sch__same(sch__text(a), sch__text(b));
+}
+
+/* Whether the scheduler could tell the job with SPEC from the unchanged one. */
+static bool makes_a_difference(const struct sch_change_trials *t, const Mu__JobSpec *spec,
+			       const struct sch_imagined *changed)
+{
+	const struct sch_job *a = &t->unchanged.job, *b = &changed->job;
+
+	if (!a->shape || memcmp(&a->shape->key, &b->shape->key, sizeof(a->shape->key)) != 0)
+		return true;
+	bool same_times =
+	    a->time_limit_sec == b->time_limit_sec && a->rare->time_min_sec == b->rare->time_min_sec;
+	bool same_rights = a->assoc == b->assoc && same_text(a->qos, b->qos) && spec->nice == t->spec.nice &&
+			   (!t->st->accounts.quotas || spec->borrow == t->spec.borrow);
+	bool same_wishes = same_text(a->rare->licenses, b->rare->licenses) &&
+			   same_text(a->rare->resv_want, b->rare->resv_want);
+	bool same_waits = spec->hold == t->spec.hold && spec->dependency == t->spec.dependency &&
+			  spec->begin_usec == t->spec.begin_usec;
+
+	return !(same_times && same_rights && same_wishes && same_waits);
+}
+
+void sch__change_trials_init(const struct sch_state *st, const struct sch_job *job, int64_t by_usec,
+			     int64_t *steps_left, struct mu_arena *arena, struct sch_change_trials *ret)
+{
+	const struct sch_person *who = job->who;
+	Mu__JobSpec *spec = &ret->spec;
+
+	*ret = (struct sch_change_trials){.st = st,
+					  .job = job,
+					  .by_usec = by_usec,
+					  .arena = arena,
+					  .steps_left = steps_left,
+					  .reserve = *steps_left / 4,
+					  .spec = mu_spec_from_hints(sch__spec_open(job->spec, arena)),
+					  .owner = MU__AUTHOR__INIT};
+	ret->owner.has_uid = true;
+	ret->owner.uid = who->uid;
+	SCH_SET(&ret->owner, gid, who->gid);
+	ret->owner.user = (char *)sch__text(who->user);
+	ret->owner.group = (char *)sch__text(who->group);
+	ret->owner.groups = (uint32_t *)who->groups;
+	ret->owner.n_groups = who->group_count;
+	ret->owner.verifier = mu_credential_name(MU_CREDENTIAL_SOCKET);
+	SCH_SET(spec, hold, !job->priority);
+	spec->has_priority = false;
+	spec->n_hint = 0;				 /* They would bring back what is removed. */
+	spec->account = (char *)sch__text(job->account); /* The user may have another default by now. */
+	if (sch__depend(job) ==
+	    SCH_DEPEND_MET) { /* Until then the eligible time does not show the begin time. */
+		spec->dependency = NULL;
+		SCH_SET(spec, begin_usec, job->eligible_usec);
+	}
+	if (spec->begin_usec <= st->cluster->now_usec)
+		SCH_SET(spec, begin_usec, 0);
+	if (st->accounts.quotas) {
+		spec->has_borrow = true;
+		spec->borrow = !sch__refuses_to_borrow(st, job);
+	}
+	(void)imagine(ret, spec, SCH_BY_UPDATE, arena, &ret->unchanged);
+}
+
+/* ---- events ---- */
+
+static Mu__Event update_event(const struct sch_change_trials *t, const struct sch_job_change *change)
+{
+	struct sch_job_change *copy = mu_arena_dup(t->arena, change, sizeof(*change));
+	Mu__JobUpdate *update = mu_arena_alloc(t->arena, sizeof(*update));
+	Mu__Event event = MU__EVENT__INIT;
+
+	mu__job_update__init(update);
+	SCH_SET(update, job, t->job->id);
+	SCH_SET(update, begin_now, change->method == SCH_BY_START_NOW);
+	SCH_SET(update, array_throttle, change->throttle);
+	update->spec = &copy->set;
+	update->clear = &copy->clear;
+	update->n_clear = change->clear && !update->begin_now;
+	event.author = mu_arena_dup(t->arena, &t->owner, sizeof(t->owner));
+	event.kind_case = MU__EVENT__KIND_JOB_UPDATE;
+	event.job_update = update;
+	return event;
+}
+
+bool sch__owner_may_update(const struct sch_change_trials *t, const struct sch_job_change *change)
+{
+	Mu__Event event = update_event(t, change);
+
+	return sch_admit(t->st, &event, &(struct mu_err){0}) != MU_EPERM;
+}
+
+/* These three change COPY, and return the ID that the job has afterwards; 0: it was refused. */
+
+static uint32_t update(const struct sch_change_trials *t, const struct sch_job_change *change,
+		       struct sch_state *copy, struct sch_changes *changes)
+{
+	Mu__Event event = update_event(t, change);
+
+	if (sch_admit(copy, &event, &(struct mu_err){0}) || sch__copy_fold(copy, &event, changes, NULL))
+		return 0;
+	return t->job->id;
+}
+
+/* As its owner, or as root if the owner may not. */
+static uint32_t release(const struct sch_change_trials *t, struct sch_state *copy,
+			struct sch_changes *changes)
+{
+	Mu__Event event = MU__EVENT__INIT;
+	Mu__JobHold hold = MU__JOB_HOLD__INIT;
+	Mu__Author author = t->owner;
+	uint32_t id = t->job->id;
+
+	if (t->job->held_by_admin) {
+		author.uid = 0;
+		author.user = (char *)"root";
+	}
+	hold.job = &id;
+	hold.n_job = 1;
+	SCH_SET(&hold, release, true);
+	event.author = &author;
+	event.kind_case = MU__EVENT__KIND_JOB_HOLD;
+	event.job_hold = &hold;
+	return sch__copy_fold(copy, &event, changes, NULL) ? 0 : id;
+}
+
+static uint32_t resubmit(const struct sch_change_trials *t, const struct sch_job_change *change,
+			 struct sch_state *copy, struct sch_changes *changes)
+{
+	Mu__Event event = MU__EVENT__INIT;
+	Mu__JobSignal cancel = MU__JOB_SIGNAL__INIT;
+	Mu__Submitted submitted = MU__SUBMITTED__INIT;
+	Mu__JobSpec spec = changed_spec(t, change);
+	Mu__Author author = t->owner;
+	struct sch_verdict verdict = {0};
+	uint32_t id = t->job->id;
+
+	cancel.job = &id;
+	cancel.n_job = 1;
+	event.author = &author;
+	event.kind_case = MU__EVENT__KIND_JOB_SIGNAL;
+	event.job_signal = &cancel;
+	if (t->job->het_count || sch__copy_fold(copy, &event, changes, NULL))
+		return 0;
+	submitted.spec = &spec;
+	submitted.has_job_key = true;
+	submitted.job_key = (ProtobufCBinaryData){sizeof(t->job->job_key), (uint8_t *)t->job->job_key};
+	event.kind_case = MU__EVENT__KIND_SUBMITTED;
+	event.submitted = &submitted;
+	if (sch_admit(copy, &event, &(struct mu_err){0}))
+		return 0;
+	int rc =
+	    sch__copy_apply(copy, &event, copy->cluster->now_usec, changes, &verdict, &(struct mu_err){0});
+
+	return rc || verdict.code ? 0 : verdict.job;
+}
+
+/* ---- trials ---- */
+
+static int64_t steps_for_one(const struct sch_change_trials *t)
+{
+	return (*t->steps_left - t->reserve) / PARTS_OF_STEPS;
+}
+
+/* CHANGE may be NULL. False if that is too much work. */
+static bool simulate(const struct sch_change_trials *t, const struct sch_job_change *change,
+		     struct sch_change_result *ret)
+{
+	MU_CLEANUP(sch_changes_free) struct sch_changes changes = {0};
+	int64_t allowed = steps_for_one(t), steps_left = allowed;
+	struct sch_state *copy = sch__copy_within(t->st, &steps_left);
+	uint32_t id = t->job->id;
+
+	if (!copy)
+		return false;
+	if (change && change->method == SCH_BY_RELEASE)
+		id = release(t, copy, &changes);
+	else if (change && change->method == SCH_BY_RESUBMISSION)
+		id = resubmit(t, change, copy, &changes);
+	else if (change)
+		id = update(t, change, copy, &changes);
+	int64_t start_usec = id ? sch__simulate_start(copy, id, NULL, t->by_usec, &steps_left) : 0;
+	const struct sch_job *job = sch__job(copy, id);
+	bool is_known = start_usec || !id || steps_left > 0;
+
+	if (is_known)
+		*ret = (struct sch_change_result){.verdict = start_usec ? SCH_CHANGE_HELPS : SCH_CHANGE_FAILS,
+						  start_usec,
+						  .is_simulated = true};
+	if (start_usec && job && job->state == JOB_RUNNING)
+		ret->nodes = sch__describe_text(sch__text(job->run->node_list), t->arena);
+	sch_state_free(copy);
+	*t->steps_left -= allowed - steps_left;
+	return is_known;
+}
+
+static struct sch_change_result estimate(const struct sch_change_trials *t, const struct sch_job *job)
+{
+	int64_t allowed = steps_for_one(t), steps_left = allowed;
+	struct sch_estimate found = {0};
+
+	if (allowed > 0)
+		found = sch__estimate_start(t->st, job, job->shape->first, 0, &steps_left, t->arena);
+	*t->steps_left -= allowed - steps_left;
+	if (!found.start_usec || found.start_usec > t->by_usec)
+		return (struct sch_change_result){.verdict = SCH_CHANGE_FAILS};
+	return (struct sch_change_result){.verdict = SCH_CHANGE_HELPS, found.start_usec};
+}
+
+struct sch_change_result sch__try_change(struct sch_change_trials *t, const struct sch_job_change *change)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
+	struct sch_change_result result = {.verdict = SCH_CHANGE_FAILS};
+	Mu__JobSpec spec = changed_spec(t, change);
+	struct sch_start_now now = {0};
+	struct sch_imagined changed;
+	struct sch_array array;
+
+	if (!imagine(t, &spec, change->method, &scratch, &changed))
+		return (struct sch_change_result){.verdict = SCH_CHANGE_REFUSED};
+	if (!change->throttle && !makes_a_difference(t, &spec, &changed))
+		return (struct sch_change_result){.verdict = SCH_CHANGE_IRRELEVANT};
+	if (change->throttle) {
+		array = *t->job->array;
+		array.throttle = change->throttle;
+		changed.job.array = &array;
+	}
+	t->count++;
+	if (is_eligible(t, &spec) && !t->job->het_count)
+		now = sch__try_start(t->st, &changed.job, t->steps_left, t->arena);
+	if (now.start_usec && now.start_usec <= t->by_usec)
+		return (struct sch_change_result){.verdict = SCH_CHANGE_HELPS, now.start_usec, now.nodes};
+	bool needs_simulation = t->job->het_count || t->by_usec > t->st->cluster->now_usec;
+
+	if (!needs_simulation || simulate(t, change, &result))
+		return result;
+	t->is_cut = true;
+	if (now.reason == REASON_Resources || now.reason == REASON_Priority)
+		return estimate(t, &changed.job);
+	return result;
+}
+
+struct sch_change_result sch__try_no_change(struct sch_change_trials *t)
+{
+	struct sch_change_result result = {.verdict = SCH_CHANGE_FAILS};
+	int64_t planned_usec = t->job->plan_start_usec;
+	bool may_start = t->by_usec > t->st->cluster->now_usec || t->job->reason == REASON_None ||
+			 (planned_usec && planned_usec <= t->by_usec + 1);
+
+	t->count++;
+	if (may_start && !simulate(t, NULL, &result) && planned_usec && planned_usec <= t->by_usec)
+		result = (struct sch_change_result){.verdict = SCH_CHANGE_HELPS, planned_usec};
+	return result;
+}
+
+struct sch_change_result sch__confirm_change(struct sch_change_trials *t, const struct sch_job_change *change,
+					     struct sch_change_result result)
+{
+	if (!result.is_simulated)
+		(void)simulate(t, change, &result);
+	return result;
+}

@@ -1,0 +1,44 @@
+/* sched/why.h: the answers of muster why and muster gpus. For readers only, on a state of their own. Rows are in ARENA.
+ *
+ * Work is counted in steps, each of which takes about 0.1 microseconds. The functions subtract theirs from *STEPS_LEFT.
+ * When that runs out they give what they have, and say in their row that it is incomplete. Whatever is left, they look
+ * once at each node and job of the state, so a long queue must be cut to an excerpt first. */
+#ifndef SCHED_WHY_H
+#define SCHED_WHY_H
+
+#include "sched/sched.h"
+
+/* For one answer, including the states that it loads. */
+enum { SCH_WHY_STEPS = 600000 };
+
+/* Call this before rows are loaded into ST. It may then lack pending and ended jobs, and keeps no digest. A
+ * heterogeneous job must be complete, and a job of an array needs its ArrayRow. */
+void sch_begin_excerpt(struct sch_state *st);
+/* What it costs to load and free a state like ST. */
+int64_t sch_load_steps(const struct sch_state *st);
+
+/* What keeps job ID from starting, and its planned or estimated start. MU_ENOENT if it is not pending. */
+int sch_explain_wait(const struct sch_state *st, uint32_t id, int64_t *steps_left, struct mu_arena *arena,
+		     Mu__WaitRow **ret);
+
+/* Adds to WAIT, which is the result of sch_explain_wait for ST, when the job starts if every job runs to its time limit and
+ * none is submitted. It runs the scheduler forward on a copy of ST, or else estimates. For an excerpt, set jobs_left_out
+ * and ahead_left_out first. */
+void sch_explain_start(const struct sch_state *st, int64_t *steps_left, struct mu_arena *arena,
+		       Mu__WaitRow *wait);
+
+/* Fills the help_ fields of RET with the smallest changes, of one option each, with which job ID would start by BY_USEC.
+ * A time up to sch_now_usec means at once. MU_ENOENT if the job is not pending. */
+int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, int64_t *steps_left,
+		     struct mu_arena *arena, Mu__WhyRow *ret);
+
+/* Which of two jobs the scheduler serves first, and why. NULL unless both are in the queue. */
+Mu__QueueOrder *sch_explain_order(const struct sch_state *st, uint32_t id, uint32_t other_id,
+				  struct mu_arena *arena);
+
+/* The GPUs by type, with all their holders, and the largest requests that USER could start now. The partition, account,
+ * qos and time_limit_sec of QUERY narrow the requests. 0, or an error that names an unknown partition. */
+int sch_explain_gpus(const struct sch_state *st, const Mu__Author *user, const Mu__Query *query,
+		     int64_t *steps_left, struct mu_arena *arena, Mu__GpusRow *ret, struct mu_err *err);
+
+#endif
