@@ -16,7 +16,7 @@ sched_src = files(
     'explain/copy.c', 'explain/describe.c', 'explain/explain.c', 'explain/filter_context.c', 'explain/help.c', 'explain/node_obstacles.c',
     'backfill/preview.c', 'explain/block_need.c', 'explain/change_trial.c', 'explain/choices.c', 'explain/gpu_offers.c', 'explain/gpus.c',
     'explain/imagined.c', 'explain/job_options.c', 'explain/order.c', 'explain/start.c',
-    'explain/obstacles.c', 'explain/quotas.c', 'explain/test_only.c', 'explain/wait.c', 'explain/whatif.c',
+    'explain/obstacles.c', 'explain/quota_totals.c', 'explain/quotas.c', 'explain/test_only.c', 'explain/wait.c', 'explain/whatif.c',
     'fault/drain.c', 'fault/launch.c', 'fault/node_loss.c', 'fault/requeue.c', 'fault/resume.c',
     'fault/blame.c', 'fault/node_record.c', 'fault/node_rules.c', 'fault/quick_failure.c', 'fault/trials.c',
     'fault/cleanup.c', 'fault/restart.c', 'fault/released_drain.c', 'fault/released_launch.c',

@@ -261,6 +261,10 @@ enum sch_level {
 	SCH_LEVEL_NEW_DEFINITION = 6,
 	/* Nodes read a job's output for its owner's web page. */
 	SCH_LEVEL_WEB_OUTPUT = 6,
+	/* sdiag counts each task of an array as submitted, and a job as failed only if a node has failed it. */
+	SCH_LEVEL_JOB_COUNTERS = 6,
+	/* sreport has a line for each TRES with a price, and acctasparent leaves out the parent's own jobs. */
+	SCH_LEVEL_REPORT_LINES = 6,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000, SCH_LEVEL_6_FIELD = 2000 };

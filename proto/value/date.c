@@ -11,12 +11,13 @@
 
 struct date {
 	const char *p; /* What is still to be read. */
-	int has_now, has_day, has_year, has_time, has_offset;
+	int has_now, has_day, has_year, has_time, has_offset, has_zone;
 	int day_shift; /* -1 yesterday, 1 tomorrow. */
 	int named_day; /* The day came as a word. */
 	int year, month, day;
 	int hour, minute, second;
 	int64_t offset_sec;
+	int zone_sec; /* east of UTC */
 };
 
 static const struct {
@@ -147,7 +148,31 @@ static int read_word(struct date *d)
 	return 0;
 }
 
-/* HH:MM[:SS][ ][AM|PM] */
+/* ISO 8601: Z, or [+-]HH[[:]MM], after a whole date and a time. */
+static int read_zone(struct date *d)
+{
+	int sign = *d->p == '-' ? -1 : 1, minutes = 0;
+
+	if (*d->p == 'Z' || *d->p == 'z') {
+		d->p++;
+		return d->has_zone = 1;
+	}
+	if (*d->p != '+' && *d->p != '-')
+		return 1;
+	size_t digits = digits_at(++d->p);
+	if (digits != 2 && digits != 4)
+		return 0;
+	int hours = number_of(d->p, 2);
+	d->p += 2;
+	if (digits == 2 && *d->p == ':' && digits_at(++d->p) != 2)
+		return 0;
+	take(d, 2, &minutes);
+	d->has_zone = 1;
+	d->zone_sec = sign * (hours * 3600 + minutes * 60);
+	return hours < 24 && minutes < 60;
+}
+
+/* HH:MM[:SS[.FRACTION]][ ][AM|PM] */
 static int read_time(struct date *d)
 {
 	if (d->has_time || d->has_now || !take(d, 2, &d->hour) || *d->p++ != ':' || !take(d, 2, &d->minute))
@@ -156,6 +181,8 @@ static int read_time(struct date *d)
 		d->p++;
 		if (!take(d, 2, &d->second))
 			return 0;
+		if (d->has_year && *d->p == '.' && is_digit(d->p[1]))
+			d->p += 1 + digits_at(d->p + 1);
 	}
 	const char *half = d->p;
 	while (*half == ' ')
@@ -167,7 +194,7 @@ static int read_time(struct date *d)
 		d->p = half + 2;
 	}
 	d->has_time = 1;
-	return d->hour < 24 && d->minute < 60 && d->second < 60;
+	return d->hour < 24 && d->minute < 60 && d->second < 60 && (!d->has_year || read_zone(d));
 }
 
 /* MM/DD[/YY[YY]] and MM.DD[.YY[YY]] */
@@ -232,6 +259,8 @@ static int read_date(struct date *d)
 			d->p++;
 		else if (parts && (*d->p == 'T' || *d->p == 't') && is_digit(d->p[1]))
 			d->p++;
+		else if (parts && d->p[0] == 'T' && d->p[1] == '-')
+			d->p += 2;
 		else if (parts && d->p == before)
 			return 0; /* Nothing stands between two parts. */
 		if (!(is_digit(*d->p) ? read_digits(d) : read_word(d)))
@@ -271,6 +300,9 @@ static int64_t resolve(const struct date *d, int64_t now_sec, int future, const 
 {
 	if (d->has_now)
 		return now_sec + d->offset_sec;
+	if (d->has_zone)
+		return day_number(d->year, d->month, d->day) * DAY_SEC + d->hour * 3600 + d->minute * 60 + d->second -
+		       d->zone_sec;
 	struct tm tm;
 	zone->breakdown(zone->arg, now_sec, &tm);
 	tm.tm_hour = d->hour;

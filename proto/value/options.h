@@ -78,6 +78,8 @@ struct mu_option {
 	bool from_job;	 /* srun reads its variable inside a job too; other variables there only describe the job */
 	bool het_shared; /* later components of a heterogeneous job inherit it */
 	bool also_hint;	 /* its text is kept in JobSpec.hint too */
+	/* Commands in which Slurm 24.11 lacks it. There, an abbreviation that also fits another option means that one. */
+	unsigned added_to;
 };
 
 enum mu_option_id {

@@ -16,6 +16,7 @@
 #include "query/read/moment.h"
 #include "query/read/plan.h"
 #include "query/read/private.h"
+#include "query/read/quota_usage.h"
 #include "query/read/quotas.h"
 #include "query/read/recurring.h"
 #include "query/read/redact.h"
@@ -455,8 +456,11 @@ static int answer_what(struct answer *a)
 		return answer_acts(a);
 	case MU__WHAT__WHAT_PLAN:
 		return answer_plan(a);
-	case MU__WHAT__WHAT_USAGE:
-		return answer_usage(a);
+	case MU__WHAT__WHAT_USAGE: {
+		int code = answer_usage(a);
+
+		return code || !a->query->with_quotas || a->query->after_key.len ? code : answer_quota_usage(a);
+	}
 	case MU__WHAT__WHAT_WHY:
 		return answer_why(a);
 	case MU__WHAT__WHAT_GPUS:

@@ -29,6 +29,7 @@
 #include "query/read/reserved_cpus.h"
 #include "query/read/rollup_walk.h"
 #include "query/read/usage.h"
+#include "query/read/usage_row.h"
 
 enum { GROUPS_MAX = 1000000, NODE_LIFE_PAGE = 1000, RESV_LIFE_MAX = 100000, JOB_LIFE_MAX = 20000 };
 enum { SERIES_BORDERS_MAX = 128, SERIES_VALUES_PER_GROUP = 16 /* take about the memory of a group */ };
@@ -99,30 +100,9 @@ static Mu__UsageRow *row_new(struct usage *u, uint32_t kind)
 	return r;
 }
 
-static void add_to(struct usage *u, Mu__TresCount ***list, size_t *count, const char *tres, int64_t amount)
-{
-	if (!amount)
-		return;
-	for (size_t i = 0; i < *count; i++)
-		if ((*list)[i]->name[0] == tres[0] && strcmp((*list)[i]->name, tres) == 0) {
-			(*list)[i]->count += amount;
-			return;
-		}
-	Mu__TresCount **v = mu_arena_alloc(u->a->arena, (*count + 1) * sizeof *v);
-	Mu__TresCount *t = mu_arena_alloc(u->a->arena, sizeof *t);
-	if (*count)
-		memcpy(v, *list, *count * sizeof *v);
-	mu__tres_count__init(t);
-	t->name = mu_arena_strdup(u->a->arena, tres);
-	t->has_count = 1;
-	t->count = amount;
-	v[(*count)++] = t;
-	*list = v;
-}
-
 static void add(struct usage *u, Mu__UsageRow *r, const char *tres, int64_t amount)
 {
-	add_to(u, &r->used, &r->n_used, tres, amount);
+	usage_add(u->a->arena, &r->used, &r->n_used, tres, amount);
 }
 
 /* "gres/NAME", and "gres/NAME:TYPE" where there is a type. */
@@ -132,11 +112,11 @@ static void add_gres(struct usage *u, Mu__TresCount ***list, size_t *count, cons
 	char text[300];
 
 	snprintf(text, sizeof text, "gres/%s", name ? name : "?");
-	add_to(u, list, count, text, amount);
+	usage_add(u->a->arena, list, count, text, amount);
 	if (!type || !*type)
 		return;
 	snprintf(text, sizeof text, "gres/%s:%s", name ? name : "?", type);
-	add_to(u, list, count, text, amount);
+	usage_add(u->a->arena, list, count, text, amount);
 }
 
 static void add_alloc(struct usage *u, Mu__UsageRow *r, const Mu__AllocNode *n, int64_t sec)
@@ -533,6 +513,14 @@ static void add_job_energy(struct usage *u, Mu__UsageRow *r, const Mu__JobRow *j
 	}
 }
 
+/* The job has run within the window. */
+static void count_job(const struct usage *u, Mu__UsageRow *r, int64_t start_sec, bool began)
+{
+	r->jobs += began;
+	r->earlier_jobs += start_sec < u->from;
+	r->has_earlier_jobs = r->earlier_jobs != 0;
+}
+
 static int take_job(struct answer *a, struct mu_view hist_row)
 {
 	struct usage *u = a->each_arg;
@@ -564,7 +552,7 @@ static int take_job(struct answer *a, struct mu_view hist_row)
 			gpus += device_gpu_count(j->alloc[i]);
 		}
 		Mu__UsageRow *r = row_of(u, j, cpus ? cpus : j->cpus_total);
-		r->jobs += began;
+		count_job(u, r, floor_sec(j->start_usec), began);
 		for (size_t i = 0; i < j->n_alloc && sec; i++) {
 			const char *name = j->alloc[i]->node;
 			add_alloc(u, r, j->alloc[i], sec);
@@ -579,6 +567,30 @@ static int take_job(struct answer *a, struct mu_view hist_row)
 	}
 	mu_arena_free(&arena);
 	return code ? code : check_groups(u);
+}
+
+const Mu__UsageRow *usage_of_one_second(const Mu__JobRow *j, struct mu_arena *arena)
+{
+	struct usage u = {.a = &(struct answer){.arena = arena}};
+	Mu__UsageRow *r = row_new(&u, 0);
+	int64_t cpus = 0;
+
+	for (size_t i = 0; i < j->n_alloc; i++) {
+		add_alloc(&u, r, j->alloc[i], 1);
+		cpus += j->alloc[i]->cpus;
+	}
+	add(&u, r, "billing", j->billing ? (int64_t)j->billing : cpus);
+	return r;
+}
+
+int usage_held_sec(struct answer *a, const Mu__JobRow *j, int64_t from_sec, int64_t to_sec, int64_t *ret_sec)
+{
+	struct usage u = {.a = a};
+	int code = job_stills(&u, j);
+
+	if (!code)
+		*ret_sec = held_sec(&u, j, from_sec, to_sec);
+	return code;
 }
 
 /* ---- jobs in roll-ups: take_run must add what take_job would, in the same order ---- */
@@ -667,7 +679,7 @@ static void run_held(struct usage *u, Mu__UsageRow *r, struct rollup_reader *rea
 	add_to_series(u, r, &job, cpus, gpus);
 	add(u, r, "billing", sec * run->billing);
 	for (size_t i = 0; idle && i < idle->n_unused; i++)
-		add_to(u, &r->unused, &r->n_unused, idle->unused[i]->name, idle->unused[i]->count);
+		usage_add(u->a->arena, &r->unused, &r->n_unused, idle->unused[i]->name, idle->unused[i]->count);
 }
 
 static void add_run_energy(struct usage *u, Mu__UsageRow *r, struct rollup_reader *reader, struct rollup_run run)
@@ -693,7 +705,7 @@ static int take_run(struct answer *a, struct rollup_reader *reader, struct rollu
 	if (!sec && !began)
 		return 0;
 	Mu__UsageRow *r = owner_row(u, run->group);
-	r->jobs += began;
+	count_job(u, r, run->start_sec, began);
 	struct rollup_run unread = *run;
 	if (sec)
 		run_held(u, r, reader, run, sec, arena);
@@ -874,21 +886,6 @@ static int reservations(struct usage *u)
 
 /* ---- the answer ---- */
 
-static int send(struct answer *a, const Mu__UsageRow *r)
-{
-	if (r->node && answer_hides(a, VIEW_PRIVATE_NODES))
-		return 0;
-	uint8_t key[1] = {0};
-	size_t len = protobuf_c_message_get_packed_size(&r->base);
-	uint8_t *room = mu_arena_alloc(a->arena, len ? len : 1);
-
-	protobuf_c_message_pack(&r->base, room);
-	answer_add(a, room, len, key, sizeof key);
-	return a->bytes > ANSWER_PAGE_MAX
-		   ? mu_fail(a->err, MU_ELIMIT, "the result is too large; specify a shorter period")
-		   : 0;
-}
-
 static int send_all(struct usage *u)
 {
 	Mu__UsageRow *away = row_new(u, 4);
@@ -898,7 +895,7 @@ static int send_all(struct usage *u)
 
 	for (Mu__UsageRow *r = mu_map_seek(&u->group, NULL, 0, 0, &key, &len); r && !code;
 	     r = mu_map_seek(&u->group, key, len, 1, &key, &len))
-		code = send(u->a, r);
+		code = usage_send(u->a, r);
 	key = NULL;
 	for (struct node *n = mu_map_seek(&u->node, NULL, 0, 0, &key, &len); n && !code;
 	     n = mu_map_seek(&u->node, key, len, 1, &key, &len)) {
@@ -907,19 +904,19 @@ static int send_all(struct usage *u)
 			if (n->away->used[i]->count > 0)
 				add(u, away, n->away->used[i]->name, n->away->used[i]->count);
 		if (!n->went || n->known)
-			code = send(u->a, n->use);
+			code = usage_send(u->a, n->use);
 	}
 	key = NULL;
 	for (Mu__UsageRow *r = mu_map_seek(&u->resv, NULL, 0, 0, &key, &len); r && !code;
 	     r = mu_map_seek(&u->resv, key, len, 1, &key, &len))
-		code = send(u->a, r);
+		code = usage_send(u->a, r);
 	for (Mu__UsageRow *r = mu_map_seek(&u->device, NULL, 0, 0, &key, &len); r && !code;
 	     r = mu_map_seek(&u->device, key, len, 1, &key, &len))
-		code = send(u->a, r);
-	code = code ? code : send(u->a, u->total);
-	code = code ? code : send(u->a, away);
-	code = code ? code : send(u->a, u->maint);
-	return code ? code : send(u->a, u->waited);
+		code = usage_send(u->a, r);
+	code = code ? code : usage_send(u->a, u->total);
+	code = code ? code : usage_send(u->a, away);
+	code = code ? code : usage_send(u->a, u->maint);
+	return code ? code : usage_send(u->a, u->waited);
 }
 
 /* The cluster's row tells from when to when there is history, so that a client need not ask about other times. Job

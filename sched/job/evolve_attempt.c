@@ -88,11 +88,15 @@ static void count_run_time(const struct sch_state *st, struct sch_job *j)
 
 static void count_end(struct sch_state *st, uint32_t state)
 {
-	if (state == JOB_COMPLETED)
+	/* sdiag(1): a job has failed only if the system failed it. */
+	bool as_slurm = sch__since(st, SCH_LEVEL_JOB_COUNTERS);
+	bool script_failed = state == JOB_FAILED || state == JOB_OUT_OF_MEMORY;
+
+	if (state == JOB_COMPLETED || (as_slurm && script_failed))
 		st->cluster->jobs_completed++;
 	else if (state == JOB_CANCELLED)
 		st->cluster->jobs_cancelled++;
-	else
+	else if (!as_slurm || state == JOB_NODE_FAIL || state == JOB_BOOT_FAIL)
 		st->cluster->jobs_failed++;
 }
 

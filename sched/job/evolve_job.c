@@ -222,7 +222,7 @@ int sch__evolve_submitted(struct sch_ev *ev)
 		sch__queue_in(st, j);
 		sch__due_set(st, j);
 		sch__touch(st, &j->rec);
-		st->cluster->jobs_submitted++;
+		st->cluster->jobs_submitted += sch__since(st, SCH_LEVEL_JOB_COUNTERS) ? sch__job_size(j) : 1;
 		sch__depend_apart(ev, j, s->resolved, s->n_resolved);
 	}
 	for (uint32_t k = 0; k <= s->n_component; k++) {

@@ -199,7 +199,7 @@ static int64_t at_least_0(int64_t value)
 	return value > 0 ? value : 0;
 }
 
-static int64_t borrowed(const struct sch_ledger_entry *entry)
+int64_t sch__borrowed(const struct sch_ledger_entry *entry)
 {
 	return at_least_0(entry->used - entry->quota);
 }
@@ -219,7 +219,7 @@ static void find_lent(const struct sch_ledger *ledger, uint32_t t, int64_t *lent
 		const struct sch_quota_holder *holder = tree->holder[i];
 		const struct sch_ledger_entry *entry = &sch__ledger_at(ledger, holder)[t];
 
-		sch__ledger_row(ledger, wanted, holder->parent)[t] += borrowed(entry);
+		sch__ledger_row(ledger, wanted, holder->parent)[t] += sch__borrowed(entry);
 		if (holder->guarantees)
 			sch__ledger_row(ledger, offered, holder->parent)[t] += lendable(entry);
 		else /* What nobody owns is used first. */
@@ -231,7 +231,7 @@ static void find_lent(const struct sch_ledger *ledger, uint32_t t, int64_t *lent
 		int64_t all = sch__ledger_row(ledger, offered, parent)[t];
 		int64_t taken = at_least_0(sch__ledger_row(ledger, wanted, parent)[t] +
 					   sch__ledger_row(ledger, lent, parent)[t] -
-					   borrowed(&sch__ledger_at(ledger, parent)[t]));
+					   sch__borrowed(&sch__ledger_at(ledger, parent)[t]));
 
 		if (taken < all)
 			own = (int64_t)mu_fixed_muldiv((uint64_t)own, (uint64_t)taken, (uint64_t)all);
@@ -239,15 +239,28 @@ static void find_lent(const struct sch_ledger *ledger, uint32_t t, int64_t *lent
 	}
 }
 
+struct sch_lending sch__lending_new(const struct sch_ledger *ledger)
+{
+	return (struct sch_lending){sch__ledger_table(ledger), sch__ledger_table(ledger),
+				    sch__ledger_table(ledger)};
+}
+
+void sch__lending_update(const struct sch_ledger *ledger, struct sch_lending *lending)
+{
+	for (size_t i = 0; i < (size_t)ledger->tree->holder_count * ledger->tree->tres_count; i++)
+		lending->wanted[i] = lending->offered[i] = 0;
+	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
+		find_lent(ledger, t, lending->lent, lending->wanted, lending->offered);
+}
+
 static int64_t *lent_table(struct sch_ledger *ledger)
 {
 	if (ledger->lent)
 		return ledger->lent;
-	int64_t *wanted = sch__ledger_table(ledger), *offered = sch__ledger_table(ledger);
+	struct sch_lending lending = sch__lending_new(ledger);
 
-	ledger->lent = sch__ledger_table(ledger);
-	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
-		find_lent(ledger, t, ledger->lent, wanted, offered);
+	sch__lending_update(ledger, &lending);
+	ledger->lent = lending.lent;
 	return ledger->lent;
 }
 
@@ -282,7 +295,7 @@ size_t sch__quota_uses(struct sch_ledger *ledger, const struct sch_assoc *assoc,
 		SCH_SET(&use, quota, holder->item[t].quota);
 		SCH_SET(&use, effective, entry->quota);
 		SCH_SET(&use, used, entry->used);
-		SCH_SET(&use, borrowed, borrowed(entry));
+		SCH_SET(&use, borrowed, sch__borrowed(entry));
 		SCH_SET(&use, lent, sch__ledger_row(ledger, lent_table(ledger), holder)[t]);
 		if (holder->parent == ledger->tree->holder[0])
 			SCH_SET(&use, excess, excess(ledger, t));

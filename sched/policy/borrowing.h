@@ -30,6 +30,17 @@ bool sch__is_borrowing(struct sch_ledger *ledger, const struct sch_job *job);
  * ARENA. The state must have quotas. */
 size_t sch__victims_to_spare(const struct sch_state *st, struct mu_arena *arena, struct sch_job ***ret);
 
+/* The use of ENTRY above its effective quota. */
+int64_t sch__borrowed(const struct sch_ledger_entry *entry);
+
+/* Tables of the ledger: what each holder has lent, and what its children want and offer. */
+struct sch_lending {
+	int64_t *lent, *wanted, *offered;
+};
+struct sch_lending sch__lending_new(const struct sch_ledger *ledger);
+/* Computes them from the ledger's present use. Allocates nothing. */
+void sch__lending_update(const struct sch_ledger *ledger, struct sch_lending *lending);
+
 /* One element for each TRES of which the account of ASSOC has a quota, by name, in the ledger's arena. Returns their number.
  * "borrowed" is the use above the effective quota. "lent" is the part of the unused quota that others use: siblings lend
  * first, in proportion to what they may lend. LEDGER may be NULL. */

@@ -67,6 +67,16 @@ struct sch_quota_holder *sch__quota_home(const struct sch_quota_tree *tree, cons
 	return leaf_of(nearest_holder(tree, assoc));
 }
 
+struct sch_quota_holder *sch__quota_leaf(const struct sch_quota_tree *tree, const struct sch_assoc *assoc,
+					 uint32_t uses)
+{
+	struct sch_quota_holder *holder = nearest_holder(tree, assoc);
+
+	while (!(holder->names & uses)) /* The root names them all. */
+		holder = holder->parent;
+	return leaf_of(holder);
+}
+
 bool sch__holder_is_below(const struct sch_quota_holder *holder, const struct sch_quota_holder *top)
 {
 	while (holder && holder != top)
@@ -110,13 +120,8 @@ void sch__quota_load(const struct sch_state *st, const struct sch_job *job, cons
 		if (ret->amount[t] > 0)
 			ret->uses |= UINT32_C(1) << t;
 	}
-	if (!ret->uses)
-		return;
-	struct sch_quota_holder *holder = nearest_holder(tree, assoc);
-
-	while (!(holder->names & ret->uses)) /* The root names them all. */
-		holder = holder->parent;
-	ret->leaf = leaf_of(holder);
+	if (ret->uses)
+		ret->leaf = sch__quota_leaf(tree, assoc, ret->uses);
 }
 
 static void count(const struct sch_quota_tree *tree, const struct sch_quota_load *load, int sign)

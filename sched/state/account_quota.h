@@ -76,6 +76,9 @@ size_t sch__quota_holder_size(const struct sch_quota_tree *tree);
 
 /* The leaf for the jobs of ASSOC, which may be NULL, if they use a TRES that its nearest holder names. */
 struct sch_quota_holder *sch__quota_home(const struct sch_quota_tree *tree, const struct sch_assoc *assoc);
+/* The same if they use the TRES of the mask USES, which is not empty. */
+struct sch_quota_holder *sch__quota_leaf(const struct sch_quota_tree *tree, const struct sch_assoc *assoc,
+					 uint32_t uses);
 /* Whether HOLDER is TOP or lies below it. */
 bool sch__holder_is_below(const struct sch_quota_holder *holder, const struct sch_quota_holder *top);
 

@@ -11,8 +11,8 @@
 #include "proto/schema/rows.pb-c.h"
 #include "query/store/pick.h"
 #include "sched/partial.h"
-#include "sched/quota_report.h"
 #include "sched/why.h"
+#include "sched/quota_totals.h"
 
 struct sch_state {
 	struct mu_map rows; /* kind, key -> struct row */
@@ -308,6 +308,35 @@ size_t sch_quota_report_all(struct sch_ledger *ledger, Mu__QuotaUse ***ret)
 enum sch_quota_standing sch_quota_report_job(struct sch_ledger *ledger, uint32_t id)
 {
 	return SCH_QUOTA_NOT_COUNTED;
+}
+
+struct sch_quota_totals *sch_quota_totals_new(struct sch_ledger *ledger)
+{
+	return NULL;
+}
+
+const struct sch_quota_load *sch_quota_totals_load(struct sch_quota_totals *totals, const char *account,
+						   Mu__TresCount *const *held, size_t count)
+{
+	return NULL;
+}
+
+bool sch_quota_totals_is_uncovered(const struct sch_quota_totals *totals, const char *account, const char *tres)
+{
+	return false;
+}
+
+void sch_quota_totals_hold(struct sch_quota_totals *totals, const struct sch_quota_load *load, int sign)
+{
+}
+
+void sch_quota_totals_advance(struct sch_quota_totals *totals, int64_t sec)
+{
+}
+
+size_t sch_quota_totals_get(const struct sch_quota_totals *totals, Mu__QuotaUse **ret)
+{
+	return 0;
 }
 
 bool sch_partial_needs_owner_jobs(const struct sch_state *st)
