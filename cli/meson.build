@@ -23,7 +23,7 @@ cli_lib = static_library('mu_cli', model_omissions, files(
     'history/analysis.c', 'history/event_stream.c', 'history/event_text.c', 'history/events.c',
     'history/filter_changes.c', 'history/forecast.c', 'history/life.c', 'history/node_events.c', 'history/settings.c',
     'history/runs.c', 'history/trail.c', 'history/why.c', 'history/why_array.c', 'history/why_json.c',
-    'accounting/report_sums.c', 'history/exact_tail.c', 'history/interruptions.c', 'history/period.c',
+    'accounting/report_sums.c', 'accounting/step_pauses.c', 'history/exact_tail.c', 'history/interruptions.c', 'history/period.c',
     'history/suspect_stats.c', 'history/suspects.c',
     'queue/gpus.c',
     'queue/scancel.c', 'queue/sdiag.c', 'queue/sdiag_rpc.c', 'queue/squeue.c', 'queue/squeue_steps.c',
@@ -50,6 +50,8 @@ muster_manual = custom_target('muster_manual', input: 'man/muster.man', output: 
 cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'adopt.c', 'backup.c', 'bench.c', 'controller.c', 'controller_host.c', 'key.c', 'main.c', 'muster.c', 'sackd.c', 'web_link.c',
     'accounting/report_columns.c', 'accounting/report_command.c', 'accounting/report_jobs.c',
+    'accounting/report_accounts.c', 'accounting/report_names.c', 'accounting/report_prices.c',
+    'accounting/report_quotas.c', 'accounting/report_tree.c', 'accounting/report_tres.c', 'accounting/report_format.c',
     'accounting/seff.c', 'accounting/sreport.c', 'accounting/suggest.c',
     'args/identity.c', 'args/man_conf.c', 'args/prompt.c', 'args/verb_help.c',
     'client/history_exec.c', 'client/session.c', 'client/x11_display.c',

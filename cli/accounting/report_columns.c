@@ -15,9 +15,12 @@ void report_put_amount(const struct cli_report *r, int64_t amount, struct mu_buf
 	int64_t by = r->unit == U_MINUTES || r->unit == U_MIN_PER  ? 60
 		     : r->unit == U_HOURS || r->unit == U_HOUR_PER ? 3600
 								   : 1;
+	int64_t whole = amount / by, twice_rest = 2 * (amount % by);
+	bool rounds_up = twice_rest > by ||
+			 (twice_rest == by && whole % 2); /* As in Slurm, halves go to the even number. */
 
 	if (r->unit != U_PERCENT)
-		mu_buf_printf(out, "%" PRId64, (amount + by / 2) / by);
+		mu_buf_printf(out, "%" PRId64, rounds_up ? whole + 1 : whole);
 	if (r->unit == U_PERCENT)
 		mu_buf_printf(out, "%.2f%%", part);
 	else if (r->unit >= U_SEC_PER)
@@ -46,6 +49,10 @@ AMOUNT(planned_down)
 AMOUNT(idle)
 AMOUNT(planned)
 AMOUNT(overcommitted)
+AMOUNT(quota)
+AMOUNT(borrowed)
+AMOUNT(lent)
+AMOUNT(lost)
 #define KEY(name, which)                                                             \
 	GET(name)                                                                    \
 	{                                                                            \
@@ -93,7 +100,27 @@ GET(jobs)
 }
 GET(cost)
 {
-	report_cost_print(c->report->cost, out);
+	mu_buf_printf(out, "%" PRId64 ".%02d", c->report->cost / 100, (int)(c->report->cost % 100));
+}
+static void put_wait(const struct cli_report *r, int64_t sec, struct mu_buf *out)
+{
+	char span[32];
+
+	if (!r->waits)
+		return;
+	mu_span_print(sec, false, span);
+	if (r->is_model)
+		mu_buf_printf(out, "%" PRId64, sec);
+	else
+		mu_buf_str(out, span);
+}
+GET(wait_median)
+{
+	put_wait(c->report, c->report->wait_median_sec, out);
+}
+GET(wait_95)
+{
+	put_wait(c->report, c->report->wait_95_sec, out);
 }
 GET(reported)
 {
@@ -101,9 +128,9 @@ GET(reported)
 }
 GET(tres_count)
 {
-	int64_t sec = (c->report->end_usec - c->report->start_usec) / 1000000;
-
-	mu_buf_printf(out, "%" PRId64, sec > 0 ? c->report->total / sec : 0);
+	if (c->report->period_sec > 0)
+		mu_buf_printf(out, "%" PRId64,
+			      (c->report->total + c->report->period_sec / 2) / c->report->period_sec);
 }
 GET(energy)
 {

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/accounting/sacct.h"
+#include "cli/accounting/step_pauses.h"
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
@@ -416,6 +417,10 @@ static int list(struct sacct *s)
 		row->job = cli_job_named(&s->cli->arena, row->job, s->id, s->ids);
 		if (!row->job || beside_named(s, row->job))
 			continue;
+		if (!s->jobs_only && !scripts && step_pauses_fill(s->cli, row, &err)) {
+			cli_error(s->cli, "The steps of job %u include their suspended time: %s", row->job->id, err.text);
+			rc = 1;
+		}
 		if (json)
 			put_model(s, row, model);
 		else if (scripts)
@@ -766,6 +771,18 @@ int cli_sacct(struct cli *c, int argc, char **argv)
 		const struct cli_columns columns = cli_acct_columns_sorted(&c->arena);
 
 		cli_table_names(&columns, c->out);
+		return 0;
+	}
+	if (cli_args_has(&args, OPT_helpstate)) {
+#define MU_JOB_STATE(name, number, compact, word, ...) fputs(word "\n", c->out);
+#include "proto/value/states.def"
+#undef MU_JOB_STATE
+		return 0;
+	}
+	if (cli_args_has(&args, OPT_helpreason)) {
+#define MU_JOB_REASON(name, number, word) fputs(word "\n", c->out);
+#include "proto/value/states.def"
+#undef MU_JOB_REASON
 		return 0;
 	}
 	return cli_each_cluster(c, &args, run);

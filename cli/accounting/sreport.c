@@ -6,11 +6,16 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 
+#include "cli/accounting/report_accounts.h"
 #include "cli/accounting/report_columns.h"
-#include "cli/accounting/report_jobs.h"
+#include "cli/accounting/report_format.h"
+#include "cli/accounting/report_quotas.h"
+#include "cli/accounting/report_tres.h"
 #include "cli/args/help.h"
 #include "cli/args/filter.h"
+#include "cli/client/adopted.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/clusters.h"
@@ -19,7 +24,8 @@
 #include "proto/base/map.h"
 #include "proto/value/states.h"
 
-enum { TOP_DEFAULT = 10, TREE_DEPTH = 64 };
+enum { TOP_DEFAULT = 10 };
+#define HOUR_USEC (INT64_C(3600) * 1000000)
 
 static const struct {
 	const char *word;
@@ -35,9 +41,6 @@ static const struct {
 
 /* ---- the request ---- */
 
-enum kind { K_CLUSTER, K_TREE, K_GROUPS, K_TOP, K_SIZES, K_NODES, K_DEVICES, K_RESERVATION };
-#define BIT(key) (1u << (key))
-enum { GPUS_BY_DEFAULT = 1 << 16, WCKEY_FIRST = 1 << 17, TRAITS = GPUS_BY_DEFAULT | WCKEY_FIRST }; /* beside the keys */
 static const struct {
 	const char *family, *report;
 	enum kind kind;
@@ -46,16 +49,21 @@ static const struct {
 } reports[] = {
     {"cluster", "Utilization", K_CLUSTER, 0, "Cluster Utilization",
      "cluster,allocated,down,planneddown,idle,planned,reported", "allocated, down, idle and planned time"},
-    {"cluster", "AccountUtilizationByUser", K_TREE, BIT(BY_ACCOUNT) | BIT(BY_USER),
+    {"cluster", "AccountUtilizationByUser", K_TREE, BIT(BY_ACCOUNT) | BIT(BY_USER) | WITH_ZEROS,
      "Cluster/Account/User Utilization", "cluster,accounts,login,proper,used,energy",
      "usage by account, then user"},
-    {"cluster", "UserUtilizationByAccount", K_GROUPS, BIT(BY_ACCOUNT) | BIT(BY_USER),
+    {"cluster", "AccountUtilizationByQOS", K_TREE, BIT(BY_ACCOUNT) | BIT(BY_QOS) | WITH_ZEROS,
+     "Cluster/Account/QOS Utilization", "cluster,accounts,qos,used,energy", "usage by account and QOS"},
+    {"cluster", "QuotaUtilization", K_QUOTAS, 0, "Cluster/Quota Utilization",
+     "cluster,accounts,tresname,quota,used,borrowed,lent,lost,jobs,waitmedian,wait95",
+     "quota, use, borrowing, lending, losses and waits by account"},
+    {"cluster", "UserUtilizationByAccount", K_GROUPS, BIT(BY_ACCOUNT) | BIT(BY_USER) | BY_CPU_TIME | WITH_ZEROS,
      "Cluster/User/Account Utilization", "cluster,login,proper,accounts,used,energy",
      "usage by user and account"},
-    {"cluster", "UserUtilizationByWCKey", K_GROUPS, BIT(BY_USER) | BIT(BY_WCKEY),
-     "Cluster/User/WCKey Utilization", "cluster,login,proper,wckey%15,used", "usage by user and WCKey"},
-    {"cluster", "WCKeyUtilizationByUser", K_GROUPS, BIT(BY_USER) | BIT(BY_WCKEY) | WCKEY_FIRST,
-     "Cluster/WCKey/User Utilization", "cluster,wckey%15,login,proper,used", "usage by WCKey and user"},
+    {"cluster", "UserUtilizationByWCKey", K_GROUPS, BIT(BY_USER) | BIT(BY_WCKEY) | BY_CPU_TIME | WITH_ZEROS,
+     "Cluster/User/WCKey Utilization", "cluster,login,proper,wckey,used", "usage by user and WCKey"},
+    {"cluster", "WCKeyUtilizationByUser", K_GROUPS, BIT(BY_USER) | BIT(BY_WCKEY) | WCKEY_FIRST | WITH_ZEROS,
+     "Cluster/WCKey/User Utilization", "cluster,wckey,login,proper,used", "usage by WCKey and user"},
     {"cluster", "UtilizationByPartition", K_GROUPS, BIT(BY_PARTITION), "Cluster/Partition Utilization",
      "cluster,partition,jobs,used", "usage by partition"},
     {"cluster", "UtilizationByQOS", K_GROUPS, BIT(BY_QOS), "Cluster/QOS Utilization",
@@ -76,41 +84,8 @@ static const struct {
      "usage by job size and WCKey"},
     {"reservation", "Utilization", K_RESERVATION, 0, "Reservation Utilization",
      "cluster,name%9,start,end,tresname,allocated%20,idle%20", "allocated and idle time per reservation"},
-    {"user", "TopUsage", K_TOP, BIT(BY_ACCOUNT) | BIT(BY_USER), "Top ALL Users",
+    {"user", "TopUsage", K_TOP, BIT(BY_ACCOUNT) | BIT(BY_USER) | WITH_ZEROS, "Top ALL Users",
      "cluster,login,proper,accounts,used,energy", "users with the highest usage"},
-};
-
-struct sreport {
-	struct cli *cli;
-	const struct cli_args *args;
-	enum kind kind;
-	unsigned keys, traits;
-	const char *title, *format_text;
-	int64_t from, to;
-	bool from_given, to_given;
-	enum report_unit unit;
-	const char *unit_heading, *grouping, *names, *prices_path;
-	struct report_filter filter;
-	struct report_jobs jobs;
-	Mu__Query scope;
-	struct report_sums sums;
-	struct report_price *price;
-	size_t prices;
-	uint32_t *border;
-	bool individual;   /* grouping=individual */
-	uint32_t *job_size; /* then, once the rows are loaded: the CPUs of each size column */
-	size_t sizes;
-	const char *numbers; /* the columns that are numbers in JSON */
-	unsigned top;
-	bool print_jobs, group, tree, flat, as_parent, format_given;
-	const char *top_accounts; /* SizesByAccount: the accounts whose sub-accounts are added up */
-	struct cli_column *column;
-	struct cli_format format;
-	struct cli_acct_style style;
-	struct report_rows rows;
-	int64_t cluster_joules;
-	struct mu_buf out;
-	struct mu_json *model; /* takes the lines instead; NULL: text */
 };
 
 void report_print_help(FILE *out)
@@ -120,7 +95,7 @@ void report_print_help(FILE *out)
 		cli_help_entry(out, reports[i].family, reports[i].report, reports[i].help);
 	fputs("\nReport arguments (the default period is yesterday):\n"
 	      "  start=TIME end=TIME format=FIELDS prices=FILE\n"
-	      "  users=LIST accounts=LIST wckeys=LIST partitions=LIST clusters=LIST\n"
+	      "  users=LIST accounts=LIST wckeys=LIST partitions=LIST qos=LIST clusters=LIST\n"
 	      "  cluster: tree                 job: grouping=N,N,...|individual printjobcount flatview acctasparent\n"
 	      "                                     jobs=LIST nodes=LIST gid=LIST\n"
 	      "  reservation: names=LIST nodes=LIST\n"
@@ -130,6 +105,12 @@ void report_print_help(FILE *out)
 
 static int read_report(struct sreport *s, const char *family, const char *report, struct mu_err *err)
 {
+	static const char *const initials[][2] = {
+	    {"UA", "UserUtilizationByAccount"}, {"UW", "UserUtilizationByWCKey"}, {"WU", "WCKeyUtilizationByUser"}};
+
+	for (size_t i = 0; i < sizeof initials / sizeof *initials; i++)
+		if (strcasecmp(report, initials[i][0]) == 0)
+			report = initials[i][1];
 	for (size_t i = 0; i < sizeof reports / sizeof *reports; i++) {
 		if (strncasecmp(reports[i].family, family, strlen(family)) != 0 ||
 		    strncasecmp(reports[i].report, report, strlen(report)) != 0)
@@ -138,12 +119,20 @@ static int read_report(struct sreport *s, const char *family, const char *report
 		s->keys = reports[i].keys & ~(unsigned)TRAITS;
 		s->traits = reports[i].keys & TRAITS;
 		s->title = reports[i].title;
-		s->format_text = reports[i].format;
+		s->default_format = reports[i].format;
 		return 0;
 	}
 	return mu_fail(err, MU_EINVAL, "Not valid report %s %s", family, report);
 }
 
+/* A list that is given again gets longer. */
+static void extend_list(struct sreport *s, const char **list, const char *value)
+{
+	value = cli_unquote(&s->cli->arena, value);
+	*list = *list && **list ? mu_arena_printf(&s->cli->arena, "%s,%s", *list, value) : value;
+}
+
+/* As in Slurm, a word that is no flag names users or reservations. */
 static int read_flag(struct sreport *s, const char *word, size_t len, struct mu_err *err)
 {
 	if (strncasecmp(word, "printjobcount", len) == 0 && len > 1)
@@ -156,7 +145,13 @@ static int read_flag(struct sreport *s, const char *word, size_t len, struct mu_
 		s->flat = true;
 	else if (strncasecmp(word, "acctasparent", len) == 0)
 		s->as_parent = true;
-	else if (strncasecmp(word, "all_clusters", len) != 0)
+	else if (len > strlen("al") && strncasecmp(word, "all_clusters", len) == 0)
+		return 0;
+	else if (s->keys & BIT(BY_USER))
+		extend_list(s, &s->filter.users, word);
+	else if (s->kind == K_RESERVATION)
+		extend_list(s, &s->names, word);
+	else
 		return mu_fail(err, MU_EINVAL, "Unknown condition: %s", word);
 	return 0;
 }
@@ -171,7 +166,7 @@ static int read_key(struct sreport *s, char *word, struct mu_err *err)
 		const char **into;
 	} words[] = {{"users", &s->filter.users},     {"accounts", &s->filter.accounts},     {"wckeys", &s->filter.wckeys},
 		     {"grouping", &s->grouping},      {"partitions", &s->filter.partitions}, {"names", &s->names},
-		     {"prices", &s->prices_path},     {"format", &s->format_text}};
+		     {"prices", &s->prices_path},     {"format", &s->format_text},        {"qos", &s->filter.qos}};
 
 	if (!equal)
 		return read_flag(s, word, len, err);
@@ -192,8 +187,10 @@ static int read_key(struct sreport *s, char *word, struct mu_err *err)
 		return 0;
 	for (size_t i = 0; i < sizeof words / sizeof *words; i++)
 		if (len && strncasecmp(word, words[i].name, len) == 0) {
-			*words[i].into = value;
-			s->format_given = s->format_given || words[i].into == &s->format_text;
+			if (words[i].into == &s->grouping || words[i].into == &s->prices_path)
+				*words[i].into = value;
+			else
+				extend_list(s, words[i].into, value);
 			return 0;
 		}
 	if (s->kind == K_SIZES && strncasecmp(word, "jobs", len) == 0)
@@ -207,44 +204,48 @@ static int read_key(struct sreport *s, char *word, struct mu_err *err)
 	return 0;
 }
 
-static bool is_tres(const char *name)
+static int check_qos(const struct sreport *s, struct mu_err *err)
 {
-	static const char *const plain[] = {"cpu", "mem", "node", "billing", "energy"};
+	struct report_names known = {0};
+	size_t count;
+	char **words = cli_split(&s->cli->arena, s->filter.qos, &count);
+	int rc = report_qos_names(s->cli, &s->rows, &known, err);
 
-	for (size_t i = 0; i < sizeof plain / sizeof *plain; i++)
-		if (strcasecmp(plain[i], name) == 0)
-			return true;
-	return strncasecmp(name, "gres/", 5) == 0;
+	for (size_t i = 0; !rc && i < count; i++)
+		if (!report_names_find(&known, words[i]))
+			return mu_fail(err, MU_EINVAL, "Invalid QOS in qos=: %s; valid names are %s", words[i],
+				       report_names_text(&known, &s->cli->arena));
+	return rc;
 }
 
-static bool of_nodes(const struct sreport *s)
+/* Refuses what the report cannot honour. */
+static int check_conditions(const struct sreport *s, struct mu_err *err)
 {
-	return s->kind == K_CLUSTER || s->kind == K_NODES || s->kind == K_DEVICES || s->kind == K_RESERVATION;
-}
+	const struct report_filter *f = &s->filter;
 
-/* -T ALL: whatever the rows have. */
-static int all_tres(struct sreport *s, struct mu_err *err)
-{
-	MU_CLEANUP(mu_map_clear) struct mu_map seen = {0};
-
-	if (strcasecmp(s->sums.tres[0], "all") != 0)
-		return 0;
-	s->sums.tres = mu_arena_alloc(&s->cli->arena, REPORT_TRES_MAX * sizeof *s->sums.tres);
-	s->sums.tres[0] = (char *)"cpu";
-	mu_map_put_str(&seen, "cpu", s);
-	for (size_t i = 0; i < s->rows.count; i++)
-		for (size_t k = 0; k < s->rows.row[i]->n_used; k++) {
-			char *name = s->rows.row[i]->used[k]->name;
-			if ((of_nodes(s) && s->rows.row[i]->kind == ROW_JOBS) ||
-			    mu_map_put_str(&seen, name, s))
-				continue;
-			if (s->sums.tress == REPORT_TRES_MAX)
-				return mu_fail(err, MU_ELIMIT,
-					       "Cannot report more than %d TRES: select some with -T",
-					       REPORT_TRES_MAX);
-			s->sums.tres[s->sums.tress++] = name;
-		}
+	if (s->kind == K_QUOTAS && (f->users || f->wckeys || f->partitions || f->qos || s->prices_path))
+		return mu_fail(err, MU_EINVAL, "QuotaUtilization is about whole accounts: it takes no users=, wckeys=, "
+					       "partitions=, qos= or prices=");
+	if (of_nodes(s) && f->qos)
+		return mu_fail(err, MU_EINVAL, "This report has no jobs to select with qos=: use cluster AccountUtilizationByQOS");
+	for (size_t i = 0; of_nodes(s) && shows_cost(s) && i < s->prices.count; i++)
+		if (*s->prices.price[i].qos)
+			return mu_fail(err, MU_EINVAL, "%s, line %zu: a report by node or device cannot use a price for a QOS",
+				       s->prices_path, s->prices.price[i].line);
 	return 0;
+}
+
+/* In job reports, Slurm takes user IDs too. */
+static const char *name_users(struct sreport *s, const char *list)
+{
+	size_t count;
+	char **words = cli_split(&s->cli->arena, list, &count);
+	int64_t uid;
+
+	for (size_t i = 0; i < count; i++)
+		if (!mu_number_parse("users", words[i], 0, UINT32_MAX, &uid, NULL))
+			extend_list(s, &list, cli_user_name(&s->cli->arena, (uint32_t)uid));
+	return list;
 }
 
 static int read_options(struct sreport *s, struct mu_err *err)
@@ -253,6 +254,7 @@ static int read_options(struct sreport *s, struct mu_err *err)
 	bool plain = cli_args_has(s->args, OPT_mgr_parsable), bare = cli_args_has(s->args, OPT_mgr_parsable2);
 
 	tres = tres ? tres : getenv("SREPORT_TRES");
+	s->tres_given = tres != NULL;
 	s->unit = U_MINUTES;
 	s->unit_heading = "Minutes";
 	for (size_t i = 0; unit && i < sizeof units / sizeof *units; i++)
@@ -273,20 +275,17 @@ static int read_options(struct sreport *s, struct mu_err *err)
 				 &s->sums.tress);
 	if (!s->sums.tress || s->sums.tress > REPORT_TRES_MAX)
 		return mu_fail(err, MU_EINVAL, "Between 1 and %d resources can be reported at once", REPORT_TRES_MAX);
-	for (size_t i = 0; i < s->sums.tress; i++)
-		if (!is_tres(s->sums.tres[i]) && strcasecmp(tres, "all") != 0)
-			return mu_fail(
-			    err, MU_EINVAL,
-			    "Invalid TRES: %s (cpu, mem, node, billing, energy, gres/NAME[:TYPE], or ALL)",
-			    s->sums.tres[i]);
 	for (size_t i = 0; i < s->sums.tress && of_nodes(s); i++)
 		if (strcasecmp(s->sums.tres[i], "billing") == 0)
 			return mu_fail(err, MU_EINVAL,
 				       "The billing TRES applies to jobs, not nodes: use cluster "
 				       "AccountUtilizationByUser");
+	for (size_t i = 0; i < s->args->count; i++) /* The last of the two counts. */
+		if (s->args->given[i].option->id == OPT_mgr_parsable || s->args->given[i].option->id == OPT_mgr_parsable2)
+			bare = s->args->given[i].option->id == OPT_mgr_parsable2;
 	if (plain || bare)
 		s->style = (struct cli_acct_style){.delimiter = "|", .trail = !bare};
-	return s->prices_path ? report_prices_read(s->cli, s->prices_path, &s->price, &s->prices, err) : 0;
+	return s->prices_path ? report_prices_read(s->cli, s->prices_path, &s->prices, err) : 0;
 }
 
 /* grouping=50,250: below 50, from 50, from 250. */
@@ -312,109 +311,31 @@ static int read_sizes(struct sreport *s, struct mu_err *err)
 	return 0;
 }
 
-/* Wide enough for the sum of all lines. */
-static int used_width(const struct sreport *s)
+/* People write 23:59 or 23:59:59 for the end of a day. */
+static int64_t through_last_minute(int64_t usec)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
-	size_t width = 8;
+	struct tm tm;
 
-	for (size_t t = 0; t < s->sums.tress; t++) {
-		int64_t sum = report_total(&s->rows, ROW_JOBS, s->sums.tres[t]);
+	cli_zone.breakdown(cli_zone.arg, usec / 1000000, &tm);
+	bool is_last = tm.tm_hour == 23 && tm.tm_min == 59 && (tm.tm_sec == 0 || tm.tm_sec == 59);
 
-		mu_buf_reset(&text);
-		report_put_amount(&(struct cli_report){.unit = s->unit, .total = sum}, sum, &text);
-		width = text.len > width ? text.len : width;
-	}
-	return (int)width;
+	return is_last ? usec + (60 - tm.tm_sec) * INT64_C(1000000) : usec;
 }
 
-#define NUMBERS                                                                                              \
-	"used,energy,jobs,unused,cost,allocated,down,planneddown,idle,planned,reported,trescount,totaltime," \
-	"overcommitted,trestime,totalcount," \
-	"reservationid,share,size0,size1,size2,size3,size4,size5,size6,size7,size8,size9"
-
-static const char *size_heading(const struct sreport *s, size_t n)
-{
-	const char *of = strcasecmp(s->sums.tres[0], "cpu") == 0 ? "CPUs" : "TRES";
-	uint32_t from = n ? s->border[n - 1] : 0;
-
-	if (s->individual)
-		return mu_arena_printf(&s->cli->arena, "%u %s", s->job_size[n], of);
-	if (n + 1 == s->sizes)
-		return mu_arena_printf(&s->cli->arena, ">= %u %s", from, of);
-	return mu_arena_printf(&s->cli->arena, "%u-%u %s", from, s->border[n] - 1, of);
-}
-
-/* The table of columns, with one for each size. */
-static struct cli_columns make_columns(struct sreport *s)
-{
-	struct mu_arena *arena = &s->cli->arena;
-	size_t count = report_column_count, first = 0;
-
-	s->column = mu_arena_alloc(arena, (count + s->sizes) * sizeof *s->column);
-	memcpy(s->column, report_columns, count * sizeof *s->column);
-	s->numbers = NUMBERS;
-	while (strcmp(s->column[first].name, "Size0") != 0)
-		first++;
-	for (size_t n = 0; n < s->sizes && n <= CLI_ITEMS_MAX; n++) {
-		struct cli_column *column = &s->column[n < REPORT_SIZES ? first + n : count++];
-
-		*column = report_columns[first];
-		column->name = mu_arena_printf(arena, "Size%zu", n);
-		column->heading = size_heading(s, n);
-		s->numbers = mu_arena_printf(arena, "%s,size%zu", s->numbers, n);
-	}
-	return (struct cli_columns){s->column, count};
-}
-
-/* The columns, of which those of sizes have their headings from grouping=. */
-static int read_format(struct sreport *s, struct mu_err *err)
-{
-	struct cli_columns set = make_columns(s);
-	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
-	bool named = s->sums.tress > 1 || strcasecmp(s->sums.tres[0], "cpu") != 0;
-
-	for (size_t i = 0; i < report_column_count; i++) {
-		if (strcasecmp(s->column[i].name, "Used") == 0)
-			s->column[i].width = used_width(s);
-		if (strcasecmp(s->column[i].name, "WCKey") == 0 && s->kind == K_SIZES)
-			s->column[i].heading = "Wckey";
-	}
-	if (s->format_given)
-		return cli_format_acct(&set, s->format_text, &s->cli->arena, &s->format, err);
-	if (s->tree && s->kind == K_TREE) /* Only on the left does a depth show. */
-		s->format_text = "cluster,accounts%-20,login,proper,used,energy";
-	mu_buf_str(&text, s->format_text);
-	if (s->kind == K_SIZES) {
-		mu_buf_reset(&text);
-		mu_buf_printf(&text, "cluster,%s", s->format_text);
-		if (s->keys == (BIT(BY_ACCOUNT) | BIT(BY_WCKEY)) && cli_model_wanted(s->args))
-			mu_buf_str(&text, ",wckey");
-		for (size_t i = 0; i < s->sizes; i++)
-			mu_buf_printf(&text, ",size%zu", i);
-		mu_buf_str(&text, ",totalcount,share");
-	} else if (named && s->kind != K_RESERVATION) {
-		const char *amounts = strstr(s->format_text, s->kind == K_CLUSTER ? ",allocated" : ",used");
-		const char *energy = strstr(amounts, ",energy");
-
-		mu_buf_reset(&text);
-		mu_buf_printf(&text, "%.*s,tresname%.*s", (int)(amounts - s->format_text), s->format_text,
-			      (int)(energy ? (size_t)(energy - amounts) : strlen(amounts)), amounts);
-	}
-	if (s->prices_path && s->kind != K_CLUSTER && s->kind != K_RESERVATION)
-		mu_buf_str(&text, ",cost");
-	return cli_format_acct(&set, mu_arena_strdup(&s->cli->arena, (char *)text.data), &s->cli->arena, &s->format, err);
-}
-
-/* Yesterday, unless told otherwise; a start alone goes to the present. */
+/* Yesterday, unless told otherwise; a start alone goes to the present. As in Slurm, an end that is not after the start
+ * gives one hour. */
 static int read_window(struct sreport *s, struct mu_err *err)
 {
 	int64_t now = cli_now_usec();
 
 	if (!s->from_given)
 		mu_date_parse("yesterday", now, 0, &cli_zone, &s->from, NULL);
-	if (!s->to_given)
+	if (s->to_given)
+		s->to = through_last_minute(s->to);
+	else
 		mu_date_parse("midnight", now, 0, &cli_zone, &s->to, NULL);
+	if (s->to <= s->from && s->to_given && s->from < now)
+		s->to = s->from + HOUR_USEC;
 	if (s->to <= s->from && s->from < now)
 		s->to = now;
 	return s->to > s->from ? 0 : mu_fail(err, MU_EINVAL, "The report's End= is earlier than its Start=");
@@ -450,30 +371,49 @@ static void line(struct sreport *s, struct cli_report *r, const char *tres, int6
 	r->total = total;
 	r->cluster_joules = s->cluster_joules;
 	r->unit = s->unit;
+	r->is_model = s->model != NULL;
 	if (s->model)
 		model_line(s, &cell);
 	else
 		cli_acct_row(&s->format, &s->style, &cell, &s->out);
 }
 
-/* A line for each TRES of which the group had any. */
-static void group_lines(struct sreport *s, const struct report_group *g, int depth, bool named)
+/* A line for each TRES. */
+static void group_lines(void *arg, const struct report_group *g, int depth)
 {
+	struct sreport *s = arg;
+
 	for (size_t t = 0; t < s->sums.tress; t++) {
-		struct cli_report r = {.depth = depth, .used = g->used[t], .unused = g->unused[t], .cost = g->cost, .jobs = g->jobs,
-				       .joules = g->joules};
-		for (int k = 0; k < REPORT_KEYS; k++)
-			r.key[k] = !named && k != BY_ACCOUNT ? "" : g->key[k];
-		if (g->used[t])
+		struct cli_report r = {.depth = s->tree ? depth : 0, .used = g->used[t], .unused = g->unused[t], .cost = g->cost[t],
+				       .jobs = g->jobs, .joules = g->joules};
+
+		memcpy(r.key, g->key, sizeof r.key);
+		if (g->used[t] || (g->cpu_sec && (s->traits & WITH_ZEROS)))
 			line(s, &r, s->sums.tres[t], report_total(&s->rows, ROW_CLUSTER, s->sums.tres[t]));
 	}
+}
+
+static void quota_line(void *arg, struct cli_report *r)
+{
+	struct sreport *s = arg;
+
+	r->depth = s->tree ? r->depth : 0;
+	line(s, r, r->tres, report_total(&s->rows, ROW_CLUSTER, r->tres));
+}
+
+/* The part of the period in which the cluster had nodes. */
+static int64_t reported_sec(const struct sreport *s)
+{
+	int64_t first_usec = s->rows.clusters ? s->rows.cluster[0]->capacity_from_usec : 0;
+
+	return MIN(s->to, s->rows.last_usec) / 1000000 - MAX(s->from, first_usec) / 1000000;
 }
 
 static void print_cluster(struct sreport *s)
 {
 	for (size_t t = 0; t < s->sums.tress; t++) {
 		const char *tres = s->sums.tres[t];
-		struct cli_report r = {.joules = s->cluster_joules};
+		struct cli_report r = {.joules = s->cluster_joules, .period_sec = reported_sec(s)};
 		int64_t total = report_total(&s->rows, ROW_CLUSTER, tres), planned = report_total(&s->rows, ROW_WAITED, tres), free;
 		r.allocated = report_total(&s->rows, ROW_NODE, tres);
 		r.down = report_total(&s->rows, ROW_DOWN, tres);
@@ -490,50 +430,19 @@ static void print_cluster(struct sreport *s)
 	}
 }
 
-static void add_group(const struct sreport *s, struct report_group *sum, const struct report_group *g)
+/* users= leaves only the lines of those users, and if it is empty, only those of accounts. */
+static void print_tree(struct sreport *s)
 {
-	for (size_t t = 0; t < s->sums.tress; t++) {
-		sum->used[t] += g->used[t];
-		sum->unused[t] += g->unused[t];
-	}
-	sum->jobs += g->jobs;
-	sum->joules += g->joules;
-	sum->cost += g->cost;
-}
+	struct report_accounts report = {.sums = &s->sums, .tree = &s->account_tree, .accounts = s->top_accounts,
+					 .keys = s->keys, .print = group_lines, .arg = s};
 
-/* An account with all below it, then its own users, then the accounts below. */
-static void print_tree(struct sreport *s, const char *account, int depth, const struct report_group *v, size_t n)
-{
-	struct report_group sum = {.key = {[BY_ACCOUNT] = account}};
-	int indent = s->tree ? depth : 0;
-
-	for (size_t i = 0; i < n; i++)
-		if (report_below(&s->rows, v[i].key[BY_ACCOUNT], account))
-			add_group(s, &sum, &v[i]);
-	group_lines(s, &sum, indent, false);
-	for (size_t i = 0; i < n; i++)
-		if (strcmp(v[i].key[BY_ACCOUNT], account) == 0)
-			group_lines(s, &v[i], indent, true);
-	for (size_t i = 0; depth < TREE_DEPTH && i < s->rows.assocs; i++) {
-		const Mu__AssocRow *a = s->rows.assoc[i];
-		const char *parent = a->account && !a->user ? report_parent(&s->rows, a->account) : NULL;
-		if (parent && strcmp(parent, account) == 0)
-			print_tree(s, a->account, depth + 1, v, n);
-	}
-}
-
-/* What accounts used that are no more stands below root. */
-static void print_removed(struct sreport *s, const struct report_group *v, size_t n)
-{
-	MU_CLEANUP(mu_map_clear) struct mu_map seen = {0};
-
-	mu_map_put_str(&seen, "root", s);
-	for (size_t i = 0; i < s->rows.assocs; i++)
-		if (s->rows.assoc[i]->account && !s->rows.assoc[i]->user)
-			mu_map_put_str(&seen, s->rows.assoc[i]->account, s);
-	for (size_t i = 0; i < n; i++)
-		if (!mu_map_put_str(&seen, v[i].key[BY_ACCOUNT], s))
-			print_tree(s, v[i].key[BY_ACCOUNT], 1, v, n);
+	report.without_users = s->filter.users && !*s->filter.users;
+	if (report.without_users)
+		s->filter.users = NULL;
+	report.without_totals = s->filter.users && (s->keys & BIT(BY_USER));
+	if (s->filter.qos)
+		report.keys |= BIT(BY_QOS);
+	report_print_accounts(&report, &s->cli->arena);
 }
 
 static int by_user(const void *a, const void *b)
@@ -560,48 +469,97 @@ static int by_use(const void *a, const void *b)
 	return x->used[0] != y->used[0] ? (x->used[0] > y->used[0] ? -1 : 1) : by_user(a, b);
 }
 
+static int by_cpu_time(const void *a, const void *b)
+{
+	const struct report_group *x = a, *y = b;
+
+	if (x->cpu_sec != y->cpu_sec)
+		return x->cpu_sec > y->cpu_sec ? -1 : 1;
+	return by_user(a, b);
+}
+
 static void print_groups(struct sreport *s)
 {
 	bool by_key = s->traits & WCKEY_FIRST;
 	size_t n;
 	struct report_group *v = report_groups(&s->sums, s->keys, &s->cli->arena, &n);
 
-	if (n && (s->keys & BIT(BY_USER)))
+	if (n && (s->traits & BY_CPU_TIME))
+		qsort(v, n, sizeof *v, by_cpu_time);
+	else if (n && (s->keys & BIT(BY_USER)))
 		qsort(v, n, sizeof *v, by_key ? by_wckey : by_user);
 	for (size_t i = 0; i < n; i++) {
 		if (by_key && (i == 0 || strcmp(v[i - 1].key[BY_WCKEY], v[i].key[BY_WCKEY]) != 0)) {
 			struct report_group sum = {.key = {[BY_WCKEY] = v[i].key[BY_WCKEY]}};
 			for (size_t k = i; k < n && strcmp(v[k].key[BY_WCKEY], v[i].key[BY_WCKEY]) == 0; k++)
-				add_group(s, &sum, &v[k]);
-			group_lines(s, &sum, 0, true);
+				report_add_group(&s->sums, &sum, &v[k]);
+			group_lines(s, &sum, 0);
 		}
-		group_lines(s, &v[i], 0, true);
+		group_lines(s, &v[i], 0);
 	}
+}
+
+static int by_user_and_tree(const void *a, const void *b, void *tree)
+{
+	const struct report_group *x = a, *y = b;
+	int d = strcmp(x->key[BY_USER], y->key[BY_USER]);
+
+	return d ? d : report_tree_compare(report_tree_find(tree, x->key[BY_ACCOUNT]), report_tree_find(tree, y->key[BY_ACCOUNT]));
+}
+
+/* Adds up the N groups of V by user, in place, and lists each one's accounts. Returns how many are left. */
+static size_t merge_users(struct sreport *s, struct report_group *v, size_t n)
+{
+	size_t kept = 0;
+
+	qsort_r(v, n, sizeof *v, by_user_and_tree, &s->account_tree);
+	for (size_t i = 0; i < n; i++) {
+		struct report_group *last = kept ? &v[kept - 1] : NULL;
+
+		if (!last || strcmp(last->key[BY_USER], v[i].key[BY_USER]) != 0) {
+			v[kept++] = v[i];
+			continue;
+		}
+		last->key[BY_ACCOUNT] = mu_arena_printf(&s->cli->arena, "%s, %s", last->key[BY_ACCOUNT], v[i].key[BY_ACCOUNT]);
+		report_add_group(&s->sums, last, &v[i]);
+	}
+	return kept;
 }
 
 static void print_top(struct sreport *s)
 {
 	size_t n;
-	struct report_group *v = report_groups(&s->sums, s->group ? BIT(BY_USER) : s->keys, &s->cli->arena, &n);
+	struct report_group *v = report_groups(&s->sums, s->keys, &s->cli->arena, &n);
 
+	if (n && s->group)
+		n = merge_users(s, v, n);
 	if (n)
 		qsort(v, n, sizeof *v, by_use);
 	for (size_t i = 0; i < n && i < s->top; i++)
-		group_lines(s, &v[i], 0, true);
+		group_lines(s, &v[i], 0);
 }
 
 /* The line of SizesByAccount that counts the jobs of ACCOUNT, or NULL. */
-static const char *line_account(const struct sreport *s, const char *account)
+static const char *line_account(const struct sreport *s, const char *name)
 {
-	const char *below = account;
+	const struct report_account *account = report_tree_find(&s->account_tree, name);
+	const struct report_account *top = report_tree_top(account, s->top_accounts);
 
-	for (int depth = 0; account && depth < TREE_DEPTH; depth++) {
-		if (cli_names_account(s->top_accounts, account))
-			return s->as_parent ? below : account;
-		below = account;
-		account = report_parent(&s->rows, account);
-	}
-	return NULL;
+	if (!top || !s->as_parent)
+		return top ? top->name : NULL;
+	if (account == top)
+		return s->keeps_parents ? top->name : NULL;
+	while (account->parent != top)
+		account = account->parent;
+	return account->name;
+}
+
+static int by_account(const void *a, const void *b)
+{
+	const struct report_group *x = a, *y = b;
+	int d = strcmp(x->key[BY_ACCOUNT], y->key[BY_ACCOUNT]);
+
+	return d ? d : strcmp(x->key[BY_WCKEY], y->key[BY_WCKEY]);
 }
 
 /* Adds up the N groups of V by line_account, in place. Returns how many are left. */
@@ -615,18 +573,28 @@ static size_t merge_accounts(const struct sreport *s, struct report_group *v, si
 
 		if (!account)
 			continue;
-		while (k < kept && strcmp(v[k].key[BY_ACCOUNT], account) != 0)
+		while (k < kept && (strcmp(v[k].key[BY_ACCOUNT], account) != 0 || strcmp(v[k].key[BY_WCKEY], v[i].key[BY_WCKEY]) != 0))
 			k++;
 		if (k == kept) {
 			v[kept] = v[i];
 			v[kept++].key[BY_ACCOUNT] = account;
 			continue;
 		}
-		add_group(s, &v[k], &v[i]);
+		report_add_group(&s->sums, &v[k], &v[i]);
 		for (size_t size = 0; size < s->sizes; size++)
 			v[k].size[size] += v[i].size[size];
 	}
+	if (kept)
+		qsort(v, kept, sizeof *v, by_account);
 	return kept;
+}
+
+static bool names_wckey(const struct cli_format *format)
+{
+	for (size_t i = 0; i < format->count; i++)
+		if (strcmp(format->item[i].column->name, "WCKey") == 0)
+			return true;
+	return false;
 }
 
 static void print_sizes(struct sreport *s)
@@ -635,17 +603,18 @@ static void print_sizes(struct sreport *s)
 	struct report_group *v = report_groups(&s->sums, s->keys, &s->cli->arena, &n);
 	int64_t sum = 0;
 
+	s->keeps_parents = s->as_parent && cli_predates(s->cli, SCH_LEVEL_REPORT_LINES);
 	if (s->top_accounts)
 		n = merge_accounts(s, v, n);
 	/* Despite its heading, "% of cluster" is a share of the listed lines. */
 	for (size_t i = 0; i < n; i++)
 		sum += report_sum_sizes(v[i].size, s->sizes);
 	for (size_t i = 0; i < n; i++) {
-		struct cli_report r = {.counts_jobs = s->print_jobs, .cost = v[i].cost, .jobs = v[i].jobs, .joules = v[i].joules};
+		struct cli_report r = {.counts_jobs = s->print_jobs, .cost = v[i].cost[0], .jobs = v[i].jobs, .joules = v[i].joules};
 		memcpy(r.key, v[i].key, sizeof r.key);
 		r.size = v[i].size;
 		r.sizes = s->sizes;
-		if (s->keys == (BIT(BY_ACCOUNT) | BIT(BY_WCKEY)) && !s->format_given && !s->model)
+		if (s->keys == (BIT(BY_ACCOUNT) | BIT(BY_WCKEY)) && !names_wckey(&s->format))
 			r.key[BY_ACCOUNT] = mu_arena_printf(&s->cli->arena, "%s:%s", r.key[BY_ACCOUNT], r.key[BY_WCKEY]);
 		line(s, &r, s->sums.tres[0], sum);
 	}
@@ -676,7 +645,7 @@ static void print_nodes(struct sreport *s)
 	     g = mu_map_seek(&sums, key, len, 1, &key, &len))
 		for (size_t t = 0; t < s->sums.tress; t++) {
 			struct cli_report r = {
-			    .node = g->key[0], .used = g->used[t], .unused = g->unused[t], .cost = g->cost, .joules = g->joules};
+			    .node = g->key[0], .used = g->used[t], .unused = g->unused[t], .cost = g->cost[t], .joules = g->joules};
 			if (r.used || s->kind == K_NODES)
 				line(s, &r, s->sums.tres[t], total[t]);
 		}
@@ -723,6 +692,7 @@ static void print_reservations(struct sreport *s)
 					       .joules = held_in(s, u->reservation, "energy")};
 			r.reservation_id = last->definition ? last->definition->id : 0;
 			r.assocs = cli_reservation_assocs(last->definition, s->rows.assoc, s->rows.assocs, &s->cli->arena);
+			r.period_sec = (MIN(MIN(end, s->to), s->rows.last_usec) - MAX(u->start_usec, s->from)) / 1000000;
 			r.used = r.allocated;
 			r.idle = total > r.allocated ? total - r.allocated : 0;
 			line(s, &r, s->sums.tres[t], total);
@@ -740,7 +710,7 @@ static void rule(void)
 static void print_title(const struct sreport *s)
 {
 	char from[32], to[32], title[64];
-	bool only_cpu = s->sums.tress == 1 && strcasecmp(s->sums.tres[0], "cpu") == 0 && s->kind != K_RESERVATION;
+	bool only_cpu = !names_tres(s) && s->kind != K_RESERVATION;
 
 	if (cli_args_has(s->args, OPT_report_noheader))
 		return;
@@ -766,17 +736,16 @@ static void print_title(const struct sreport *s)
 
 static void print_lines(struct sreport *s)
 {
-	struct report_group *v;
-	size_t n;
-
 	switch (s->kind) {
 	case K_CLUSTER:
 		print_cluster(s);
 		break;
 	case K_TREE:
-		v = report_groups(&s->sums, s->keys, &s->cli->arena, &n);
-		print_tree(s, "root", 0, v, n);
-		print_removed(s, v, n);
+		print_tree(s);
+		break;
+	case K_QUOTAS:
+		report_print_quotas(&(struct report_quotas){&s->sums, &s->account_tree, s->top_accounts, quota_line, s},
+				    &s->cli->arena);
 		break;
 	case K_GROUPS:
 		print_groups(s);
@@ -810,16 +779,20 @@ static int prepare(struct sreport *s, struct mu_err *err)
 	if (!rc)
 		rc = read_options(s, err);
 	if (!rc)
+		rc = check_conditions(s, err);
+	if (!rc)
 		rc = read_sizes(s, err);
 	if (!rc)
 		rc = read_window(s, err);
 	if (!rc)
-		rc = read_format(s, err);
+		rc = report_read_format(s, err);
 	if (!rc)
 		rc = cli_check_clusters(s->cli, args, err);
 	if (!rc)
 		rc = cli_take_at(s->cli, args, err);
-	if (s->kind == K_SIZES && s->keys == BIT(BY_ACCOUNT) && !s->flat) {
+	if (s->kind == K_SIZES && s->filter.users)
+		s->filter.users = name_users(s, s->filter.users);
+	if (s->kind == K_TREE || s->kind == K_QUOTAS || (s->kind == K_SIZES && (s->keys & BIT(BY_ACCOUNT)) && !s->flat)) {
 		s->top_accounts = s->filter.accounts ? s->filter.accounts : "root";
 		s->filter.accounts = NULL;
 	}
@@ -829,11 +802,10 @@ static int prepare(struct sreport *s, struct mu_err *err)
 	return rc;
 }
 
-/* -T ALL lists resources in the order of the rows, so it gets the same rows from every version. */
+/* Costs are rounded by QOS, so that every report gives the same bill. */
 static bool needs_all_groups(const struct sreport *s)
 {
-	return (s->keys & (BIT(BY_PARTITION) | BIT(BY_QOS))) || s->filter.partitions ||
-	       strcasecmp(s->sums.tres[0], "all") == 0;
+	return (s->keys & (BIT(BY_PARTITION) | BIT(BY_QOS))) || s->filter.partitions || s->filter.qos || s->prices_path;
 }
 
 static unsigned detail_needed(const struct sreport *s)
@@ -870,6 +842,7 @@ static int load(struct sreport *s, struct mu_err *err)
 	Mu__Query *asked = mu_arena_dup(&s->cli->arena, &s->scope, sizeof s->scope);
 
 	asked->has_lists_wckeys = asked->lists_wckeys = (s->keys & BIT(BY_WCKEY)) != 0;
+	asked->has_with_quotas = asked->with_quotas = s->kind == K_QUOTAS;
 	if (s->kind == K_RESERVATION) /* nodes= selects reservations, each with all of its jobs. */
 		asked->n_node = 0;
 	if (s->kind == K_SIZES && !needs_all_groups(s)) {
@@ -877,25 +850,60 @@ static int load(struct sreport *s, struct mu_err *err)
 		asked->n_size_border = s->sums.borders;
 	}
 	if (!rc)
-		rc = report_rows_load(s->cli, asked, s->price, s->prices, detail_needed(s), &s->rows, err);
+		rc = report_rows_load(s->cli, asked, s->prices.from_usec, s->prices.count, detail_needed(s), &s->rows, err);
 	s->cluster_joules = report_total(&s->rows, ROW_CLUSTER, "energy");
+	if (!rc && s->kind == K_QUOTAS)
+		rc = report_quotas_check(&s->rows, err);
+	if (!rc && s->filter.qos)
+		rc = check_qos(s, err);
+	if (!rc && (s->top_accounts || s->group))
+		rc = report_tree_load(s->cli, &s->rows, &s->account_tree, err);
+	if (!rc && s->prices_path)
+		rc = report_prices_check(s->cli, &s->prices, &s->rows, err);
+	if (!rc && s->prices_path)
+		report_prices_apply(&s->prices, &s->rows, &s->cli->arena);
 	if (!rc && s->individual)
 		find_job_sizes(s);
 	return rc;
 }
 
+/* Imported jobs can be older than the first record of the nodes. */
+static void warn_of_missing_capacity(const struct sreport *s)
+{
+	const Mu__UsageRow *cluster = s->rows.clusters ? s->rows.cluster[0] : NULL;
+	bool needs_capacity = s->kind == K_CLUSTER || (s->unit >= U_PERCENT && s->kind != K_SIZES && s->kind != K_RESERVATION);
+	char since[32];
+
+	if (!needs_capacity || !cluster || cluster->start_usec >= cluster->capacity_from_usec ||
+	    s->from >= cluster->capacity_from_usec || !report_total(&s->rows, ROW_JOBS, "cpu"))
+		return;
+	mu_date_print(cluster->capacity_from_usec, &cli_zone, since);
+	cli_warning(s->cli, "the cluster's capacity is known only from %s on, so Reported, Idle and percentages do not cover "
+			    "earlier jobs", since);
+}
+
+static void sreport_done(struct sreport *s)
+{
+	report_tree_done(&s->account_tree);
+	mu_buf_free(&s->out);
+}
+
 int report_run(struct cli *c, const struct cli_args *args, bool first)
 {
-	struct sreport s = {.cli = c, .args = args, .top = TOP_DEFAULT};
+	MU_CLEANUP(sreport_done) struct sreport s = {.cli = c, .args = args, .top = TOP_DEFAULT};
 	struct mu_err err = {0};
 
 	if (prepare(&s, &err) || load(&s, &err) ||
-	    all_tres(&s, &err) || read_format(&s, &err)) { /* Again, for the widths that the rows need. */
+	    report_choose_tres(&s, &err) || report_read_format(&s, &err)) { /* Again, for the widths that the rows need. */
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
 	if (first && s.kind == K_SIZES && s.sums.tress > 1)
 		cli_warning(c, "a job report shows one TRES, here %s; run a report for each of the others", s.sums.tres[0]);
+	if (!c->quiet && shows_cost(&s) && s.tres_given)
+		report_warn_of_missing_costs(&s);
+	if (!c->quiet)
+		warn_of_missing_capacity(&s);
 	if (cli_model_wanted(args))
 		s.model = cli_model_list(c, "report");
 	if (first && !s.model)
@@ -904,6 +912,5 @@ int report_run(struct cli *c, const struct cli_args *args, bool first)
 		cli_acct_heading(&s.format, &s.style, &s.out);
 	print_lines(&s);
 	fwrite(s.out.data ? (char *)s.out.data : "", 1, s.out.len, stdout);
-	mu_buf_free(&s.out);
 	return 0;
 }

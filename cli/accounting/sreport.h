@@ -9,7 +9,7 @@
 #include "cli/args/option.h"
 #include "proto/schema/why.pb-c.h"
 
-enum { REPORT_SIZES = 10 /* that format= can name */, REPORT_TRES_MAX = 64, REPORT_PRICES_MAX = 10000 };
+enum { REPORT_SIZES = 10 /* that format= can name */, REPORT_TRES_MAX = 64 };
 enum report_unit { U_SECONDS, U_MINUTES, U_HOURS, U_PERCENT, U_SEC_PER, U_MIN_PER, U_HOUR_PER };
 /* What jobs are grouped by; several together. */
 enum report_key { BY_ACCOUNT, BY_USER, BY_WCKEY, BY_PARTITION, BY_QOS, BY_RESERVATION, REPORT_KEYS };
@@ -21,10 +21,9 @@ enum report_row {
 	ROW_WAITED,
 	ROW_RESERVATION,
 	ROW_MAINT,
-	ROW_DEVICE
+	ROW_DEVICE,
+	ROW_QUOTA
 }; /* UsageRow.kind */
-
-typedef __int128 report_cost; /* millionths of the currency times 3,600: exact */
 
 /* One line; which members count depends on the report. */
 struct cli_report {
@@ -41,33 +40,25 @@ struct cli_report {
 	uint32_t reservation_id;
 	int64_t start_usec, end_usec;
 	uint64_t flags, jobs;
-	report_cost cost;
+	int64_t cost; /* hundredths */
+	int64_t quota, borrowed, lent, lost;
+	size_t waits; /* how many the next two are of */
+	int64_t wait_median_sec, wait_95_sec;
+	int64_t period_sec; /* in which TOTAL was there; 0: the line is not about capacity */
+	bool is_model;	    /* it becomes JSON or YAML */
 	enum report_unit unit;
 	bool counts_jobs; /* sizes count jobs */
 };
-
-/* A price from a moment on, until the next line of the same TRES. */
-struct report_price {
-	int64_t from_usec;
-	const char *tres;
-	int64_t micro; /* millionths, for a TRES-hour */
-};
-/* Reads PATH: lines of "DATE TRES PRICE", in any order; # begins a remark. RET lies in the arena, by time. 0, or a
- * sentence with the line's number. */
-int report_prices_read(struct cli *c, const char *path, struct report_price **ret, size_t *ret_count,
-		       struct mu_err *err);
-/* The price of TRES at USEC in millionths; 0 before the first. */
-int64_t report_price_at(const struct report_price *price, size_t count, const char *tres, int64_t usec);
-void report_cost_print(report_cost cost, struct mu_buf *out); /* "12.34", rounded */
 
 enum report_detail {
 	REPORT_DEVICES = 1, /* a row for each device */
 	REPORT_SHAPES = 2,  /* job rows are split by partition, QOS and size, which makes many more */
 };
-/* Rows of a window. With prices it is asked for in pieces, so that each has one price. */
+/* Rows of a window. It is asked for in pieces. */
 struct report_rows {
 	Mu__UsageRow **row;
-	report_cost *cost;
+	int64_t *from_usec; /* of each row's piece */
+	int64_t **cost;	    /* of each element of each row's `used`; NULL without prices */
 	size_t count, cap;
 	Mu__AssocRow **assoc;
 	size_t assocs;
@@ -77,20 +68,19 @@ struct report_rows {
 	Mu__UsageRow **cluster; /* the rows of kind ROW_CLUSTER again: every line of a report needs their sum */
 	size_t clusters;
 };
-/* SCOPE has the period, and the job and node filters. */
-int report_rows_load(struct cli *c, const Mu__Query *scope, const struct report_price *price,
-		     size_t prices, unsigned detail, struct report_rows *ret, struct mu_err *err);
+/* SCOPE has the period, and the job and node filters. No piece reaches across one of the COUNT times of CUT_USEC. */
+int report_rows_load(struct cli *c, const Mu__Query *scope, const int64_t *cut_usec, size_t count, unsigned detail,
+		     struct report_rows *ret, struct mu_err *err);
 
 struct report_group {
 	const char *key[REPORT_KEYS];
-	int64_t used[REPORT_TRES_MAX], unused[REPORT_TRES_MAX];
+	int64_t used[REPORT_TRES_MAX], unused[REPORT_TRES_MAX], cost[REPORT_TRES_MAX];
 	int64_t *size; /* from report_groups: one more than there are borders */
 	uint64_t jobs;
-	int64_t joules;
-	report_cost cost;
+	int64_t joules, cpu_sec;
 };
 struct report_filter {
-	const char *users, *accounts, *wckeys, *partitions;
+	const char *users, *accounts, *wckeys, *partitions, *qos;
 };
 struct report_sums {
 	const struct report_rows *rows;
@@ -100,8 +90,10 @@ struct report_sums {
 	const uint32_t *border; /* of sizes: CPUs from which the next begins */
 	size_t borders;
 	bool count_jobs;
+	bool whole_cost; /* each TRES gets the cost of all */
 };
 void report_count_row(const struct report_sums *s, struct report_group *g, size_t index); /* adds it to G */
+void report_add_group(const struct report_sums *s, struct report_group *sum, const struct report_group *g);
 /* Jobs grouped by KEYS (bits 1 << enum report_key), each group once, sorted by its names. In the arena. */
 struct report_group *report_groups(const struct report_sums *s, unsigned keys, struct mu_arena *arena,
 				   size_t *ret_count);
@@ -110,9 +102,7 @@ bool report_row_wanted(const struct report_filter *f, const Mu__UsageRow *u);
 /* Of rows of KIND. */
 int64_t report_total(const struct report_rows *r, enum report_row kind, const char *tres);
 int64_t report_used(const Mu__UsageRow *r, const char *tres);
-/* The account above; NULL above root. */
-const char *report_parent(const struct report_rows *r, const char *account);
-bool report_below(const struct report_rows *r, const char *account, const char *above);
+int64_t report_amount(Mu__TresCount *const *list, size_t count, const char *tres);
 
 /* Prints the report that ARGS name, with its heading if FIRST. Returns the exit code. */
 int report_run(struct cli *c, const struct cli_args *args, bool first);

@@ -8,4 +8,7 @@
  * ARENA, or is VALUE itself if OPTION takes no such list or VALUE has no item. VALUE may be NULL. */
 const char *cli_list_value(const struct mu_option *option, const char *value, struct mu_arena *arena);
 
+/* Programs that build their own arguments write "-n 2" as one word, and Slurm accepts such blanks before a number. */
+const char *cli_skip_blanks(const char *text);
+
 #endif

@@ -58,14 +58,16 @@ static const struct mu_option *by_alias(unsigned command, const char *name, size
 	return NULL;
 }
 
-/* NAME of length LEN, whole or a unique beginning. Aliases and refused options make no beginning ambiguous. */
+/* NAME of length LEN, whole or a unique beginning. Aliases, refused options and those that Slurm lacks make no
+ * beginning of another option ambiguous. */
 static int by_name(const struct mu_option *of_plugins, unsigned command, const char *name, size_t len,
 		   const struct mu_option **ret, struct mu_err *err)
 {
 	const struct mu_option *found = by_alias(command, name, len, true),
 			       *fallback = by_alias(command, name, len, false);
 	struct mu_buf list MU_CLEANUP(mu_buf_free) = {0};
-	int matches = 0;
+	const struct mu_option *not_added = NULL;
+	int matches = 0, matches_not_added = 0;
 
 	if (found) {
 		*ret = found;
@@ -90,6 +92,14 @@ static int by_name(const struct mu_option *of_plugins, unsigned command, const c
 		mu_buf_printf(&list, " '--%s'", o->name);
 		found = o;
 		matches++;
+		if (!(o->added_to & command)) {
+			not_added = o;
+			matches_not_added++;
+		}
+	}
+	if (matches_not_added == 1) {
+		*ret = not_added;
+		return 0;
 	}
 	if (matches == 0 && !fallback)
 		return mu_fail_cause(err, MU_ESYNTAX, MU_CAUSE_UNKNOWN_OPTION, "unrecognized option '--%.*s'", (int)len, name);
@@ -396,7 +406,7 @@ int cli_field_set(ProtobufCMessage *message, const struct mu_option *o, const ch
 		return put_hosts(message, f, what, value, arena, err);
 	case MU_KIND_NUMBER:
 	case MU_KIND_COUNT:
-		if (mu_number_parse(what, value, o->kind == MU_KIND_NUMBER, INT32_MAX, &number, NULL))
+		if (mu_number_parse(what, cli_skip_blanks(value), o->kind == MU_KIND_NUMBER, INT32_MAX, &number, NULL))
 			return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_NUMBER, "Invalid numeric value \"%s\" for %s.", value, what);
 		break;
 	case MU_KIND_SPAN:
@@ -406,7 +416,7 @@ int cli_field_set(ProtobufCMessage *message, const struct mu_option *o, const ch
 		rc = mu_date_parse(value, cli_now_usec(), 1, &cli_zone, &number, err);
 		break;
 	case MU_KIND_MEMORY:
-		rc = mu_mem_parse(value, &size, err);
+		rc = mu_mem_parse(cli_skip_blanks(value), &size, err);
 		number = (int64_t)size;
 		break;
 	case MU_KIND_ON:

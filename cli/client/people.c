@@ -305,7 +305,7 @@ static const char *read_step(const char *p, uint32_t *ret)
 int cli_job_id_parse(struct mu_arena *arena, const char *text, struct cli_job_id *ret, struct mu_err *err)
 {
 	struct cli_job_id id = {0};
-	const char *p = read_u32(text, &id.job);
+	const char *p = read_u32(text + strspn(text, " \t\n"), &id.job);
 
 	if (!p || id.job == 0)
 		goto bad;
@@ -330,7 +330,7 @@ int cli_job_id_parse(struct mu_arena *arena, const char *text, struct cli_job_id
 		if (!p)
 			goto bad;
 	}
-	if (*p)
+	if (p[strspn(p, " \t\n\r")])
 		goto bad;
 	/* To a controller, an invalid list names an unknown job, which scancel does not report. */
 	if (id.has_task && !mu_array_listed(id.tasks))

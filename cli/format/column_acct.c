@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <strings.h>
 
 #include "cli/client/people.h"
@@ -88,7 +89,9 @@ static int64_t elapsed(const struct cli_cell *c)
 		end = c->to_usec && c->to_usec < c->now_usec ? c->to_usec : c->now_usec;
 	if (!is_step(c) && !c->from_usec && !c->to_usec)
 		return cli_job_elapsed_sec(c->job, c->now_usec);
-	return end > start ? cli_between_sec(start, end) : 0;
+	int64_t sec = end > start ? cli_between_sec(start, end) : 0;
+
+	return is_step(c) && !c->from_usec && !c->to_usec ? MAX(sec - c->step->suspended_sec, 0) : sec;
 }
 
 static bool started(const struct cli_cell *c)
@@ -234,7 +237,7 @@ GET(eligible)
 }
 GET(suspended)
 {
-	put_span(out, is_step(c) ? 0 : cli_job_suspended_sec(c->job, c->now_usec));
+	put_span(out, is_step(c) ? c->step->suspended_sec : cli_job_suspended_sec(c->job, c->now_usec));
 }
 GET(db_index)
 {

@@ -137,7 +137,8 @@ void cli_model_step_times(struct mu_json *j, const Mu__StepRow *step, int64_t no
 	const Mu__Usage *usage = step->usage;
 
 	json_number(j, "elapsed",
-		    cli_between_sec(step->start_usec, step->end_usec ? step->end_usec : now_usec));
+		    cli_between_sec(step->start_usec, step->end_usec ? step->end_usec : now_usec) -
+			step->suspended_sec);
 	when(j, "start", step->start_usec);
 	when(j, "end", step->end_usec);
 	put_cpu_time(j, usage ? usage->user_cpu_usec : 0, usage ? usage->sys_cpu_usec : 0);
@@ -430,13 +431,14 @@ void cli_model_history(struct mu_json *j, struct cli *c, const Mu__HistRow *row)
 	json_text(j, "script", script);
 	json_text(j, "block", "");
 	json_array(j, "steps");
-	/* Suspensions are recorded for the job, so they are known only for the steps that last as long as it does. */
+	/* Of an imported job, suspensions are known only for the steps that last as long as it does. */
 	for (size_t i = 0; i < row->n_step; i++) {
 		Mu__StepRow step = *row->step[i];
 
 		step.state = cli_step_accounting_state(job, &step);
 		put_step(j, c, job, &step,
-			 step.step >= MU_STEP_BATCH ? cli_job_suspended_sec(job, c->now_usec) : 0,
+			 step.step >= MU_STEP_BATCH ? cli_job_suspended_sec(job, c->now_usec)
+						    : step.suspended_sec,
 			 c->gathers_energy);
 	}
 	json_array_end(j);

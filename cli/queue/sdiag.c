@@ -1,6 +1,7 @@
 /* cli/queue/sdiag.c: what the controllers count. */
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "cli/client/ask.h"
@@ -131,6 +132,34 @@ static void print_exits(const struct cli *c, const Mu__DiagReply *diag, bool bac
 	fputc('\n', c->out);
 }
 
+/* The figures are those of put_passes and put_exits_and_sizes. */
+static void print_backfill_cycles(const struct cli *c, const Mu__DiagReply *diag)
+{
+	int64_t cycles = (int64_t)metric(diag, "muster_passes_total"), all = MAX(cycles, 1);
+	int64_t depth = (int64_t)metric(diag, "muster_pass_backfill_depth");
+	int64_t mean_depth = (int64_t)metric(diag, "muster_pass_steps_total") / all;
+	const struct {
+		const char *label;
+		int64_t value;
+	} lines[] = {{"Last cycle:", usec(diag, "muster_pass_seconds")},
+		     {"Max cycle: ", usec(diag, "muster_pass_max_seconds")},
+		     {"Mean cycle:", usec(diag, "muster_pass_seconds_total") / all},
+		     {"Last depth cycle:", depth},
+		     {"Last depth cycle (try sched):", depth},
+		     {"Depth Mean:", mean_depth},
+		     {"Depth Mean (try depth):", mean_depth},
+		     {"Last queue length:", (int64_t)metric(diag, "muster_pass_queue_depth")},
+		     {"Queue length mean:", (int64_t)metric(diag, "muster_pass_queue_depth_total") / all},
+		     {"Last table size:", depth},
+		     {"Mean table size:", (int64_t)metric(diag, "muster_pass_backfill_depth_total") / all}};
+
+	fprintf(c->out, "\tTotal cycles: %" PRId64 "\n", cycles);
+	put_date(c, "\tLast cycle when:", c->now_usec); /* A cycle follows every change. */
+	for (size_t i = 0; i < sizeof lines / sizeof *lines; i++)
+		fprintf(c->out, "\t%s %" PRId64 "\n", lines[i].label, lines[i].value);
+	fputc('\n', c->out);
+}
+
 /* Passes are those of the leader. */
 static void print_passes(const struct cli *c, const Mu__ClusterRow *row, const Mu__DiagReply *diag)
 {
@@ -153,13 +182,7 @@ static void print_passes(const struct cli *c, const Mu__ClusterRow *row, const M
 	       "\n\tTotal backfilled heterogeneous job components: %" PRIu64 "\n",
 	       row->jobs_backfilled, since_reset(diag, "jobs_backfilled", row->jobs_backfilled), row->het_backfilled);
 	/* One pass starts jobs in order and behind those that wait: its figures are those of both. */
-	fprintf(c->out, "\tTotal cycles: %" PRIu64 "\n\tLast cycle: %" PRId64 "\n\tMax cycle:  %" PRId64
-	       "\n\tMean cycle: %" PRId64 "\n\tLast depth cycle: %" PRId64 "\n\tLast queue length: %" PRId64
-	       "\n\n",
-	       (uint64_t)cycles, usec(diag, "muster_pass_seconds"), usec(diag, "muster_pass_max_seconds"),
-	       usec(diag, "muster_pass_seconds_total") / all,
-	       (int64_t)metric(diag, "muster_pass_backfill_depth"),
-	       (int64_t)metric(diag, "muster_pass_queue_depth"));
+	print_backfill_cycles(c, diag);
 	print_exits(c, diag, true);
 	fputs("Controller statistics:\n", c->out);
 }
@@ -180,6 +203,25 @@ static int load_cluster(struct cli *c, Mu__ClusterRow **ret, struct mu_err *err)
 		return mu_fail(err, MU_ENOTREADY, "The cluster has no history yet");
 	*ret = rows[0];
 	return 0;
+}
+
+/* When the counters began: at the last reset, or with the cluster, whose first QOS is as old as it is. */
+static int64_t since_usec(struct cli *c, const Mu__ClusterRow *row, const Mu__DiagReply *diag)
+{
+	Mu__Query ask = MU__QUERY__INIT;
+	int64_t oldest_usec = row->leader_since_usec;
+	void **rows;
+	size_t count;
+
+	if (diag && baseline(diag, "time_usec") > 0)
+		return (int64_t)baseline(diag, "time_usec");
+	ask.has_what = 1;
+	ask.what = MU__WHAT__WHAT_QOS;
+	if (cli_query_all(c, &ask, &mu__qos_row__descriptor, &rows, &count, NULL))
+		return oldest_usec;
+	for (size_t i = 0; i < count; i++)
+		oldest_usec = MIN(oldest_usec, ((const Mu__QosRow *)rows[i])->created_usec);
+	return oldest_usec;
 }
 
 /* The sum of NAME over its labels that have LABEL (NULL: all of them). */
@@ -251,12 +293,13 @@ static int print_json(struct cli *c, const Mu__ClusterRow *row, const Mu__DiagRe
 {
 	struct cli_model m = {0};
 	struct mu_json *j = &m.json;
+	int64_t since = since_usec(c, row, diag);
 
 	cli_model_begin_as(c, &m, "diag_reply");
 	json_object(j, "statistics");
 	json_number(j, "parts_packed", 1);
 	when(j, "req_time", c->now_usec);
-	when(j, "req_time_start", (int64_t)baseline(diag, "time_usec"));
+	when(j, "req_time_start", since);
 	json_number(j, "server_thread_count", (int64_t)metric(diag, "muster_requests_waiting"));
 	json_number(j, "agent_queue_size", 0);
 	json_number(j, "agent_count", 0);
@@ -310,20 +353,17 @@ static int reset(struct cli *c)
 }
 
 /* DIAG is NULL with --at. */
-static void print_text(const struct cli *c, const Mu__ClusterRow *row, const Mu__DiagReply *diag)
+static void print_text(struct cli *c, const Mu__ClusterRow *row, const Mu__DiagReply *diag)
 {
-	int64_t now_usec = diag ? cli_now_usec() : c->now_usec, reset_usec = diag ? (int64_t)baseline(diag, "time_usec") : 0;
+	int64_t now_usec = diag ? cli_now_usec() : c->now_usec;
 
 	fprintf(c->out, STARS);
 	put_date(c, "sdiag output at", now_usec);
-	if (reset_usec)
-		put_date(c, "Data since", reset_usec);
-	else
-		fprintf(c->out, "Data since      the creation of the cluster\n");
+	put_date(c, "Data since", since_usec(c, row, diag));
 	fprintf(c->out, STARS);
 	/* Agents poll and there is no accounting daemon, so no request waits to be sent to either. */
 	if (diag)
-		fprintf(c->out, "Server thread count:  %" PRId64 "\nAgent queue size:     0\nAgent count:          0\n"
+		fprintf(c->out, "Server thread count:  %" PRId64 "\nRPC queue enabled:    0\nAgent queue size:     0\nAgent count:          0\n"
 		       "Agent thread count:   0\nDBD Agent queue size: 0\n\n",
 		       (int64_t)metric(diag, "muster_requests_waiting"));
 	fprintf(c->out, "Jobs submitted: %" PRIu64 "\nJobs started:   %" PRIu64 "\nJobs completed: %" PRIu64

@@ -57,25 +57,19 @@ static bool is_word(const char *word, const char *a, const char *b)
 	return strcasecmp(word, a) == 0 || (b && strcasecmp(word, b) == 0);
 }
 
+static const char *const state_words[] = {
+    "alloc", "allocated", "all", "cloud", "comp", "completing", "down", "drain",
+    "drained", "draining", "drng", "error", "fail", "failing", "future", "futr",
+    "idle", "inval", "maint", "mix", "mixed", "no_respond", "npc", "perfctrs",
+    "planned", "plnd", "power_down", "powering_down", "powered_down", "powering_up", "power_up", "reboot",
+    "reboot_requested", "reboot_issued", "resv", "reserved", "unk", "unknown", "blocked", "reboot^",
+    "suspect",
+};
+
 static bool known_state(const char *w)
 {
-	static const char *const words[] = {"alloc",	     "allocated",    "all",
-					    "cloud",	     "comp",	     "completing",
-					    "down",	     "drain",	     "drained",
-					    "draining",	     "drng",	     "error",
-					    "fail",	     "failing",	     "future",
-					    "futr",	     "idle",	     "inval",
-					    "maint",	     "mix",	     "mixed",
-					    "no_respond",    "npc",	     "perfctrs",
-					    "planned",	     "plnd",	     "power_down",
-					    "powering_down", "powered_down", "powering_up",
-					    "power_up",	     "reboot",	     "reboot_requested",
-					    "reboot_issued", "resv",	     "reserved",
-					    "unk",	     "unknown",	     "blocked",
-					    "reboot^", "suspect"};
-
-	for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
-		if (strcasecmp(words[i], w) == 0)
+	for (size_t i = 0; i < sizeof state_words / sizeof *state_words; i++) {
+		if (strcasecmp(state_words[i], w) == 0)
 			return true;
 	}
 	return false;
@@ -678,6 +672,11 @@ int cli_sinfo(struct cli *c, int argc, char **argv)
 		return rc;
 	if (cli_args_has(&args, OPT_list_helpformat) || cli_args_has(&args, OPT_list_helpFormat)) {
 		cli_table_names(&cli_node_columns, stdout);
+		return 0;
+	}
+	if (cli_args_has(&args, OPT_helpstate)) {
+		for (size_t i = 0; i < sizeof state_words / sizeof *state_words; i++)
+			puts(state_words[i]);
 		return 0;
 	}
 	return cli_each_cluster(c, &args, run);

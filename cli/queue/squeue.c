@@ -1,4 +1,5 @@
 /* cli/queue/squeue.c: lists jobs and steps. */
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -790,6 +791,18 @@ static int run(struct cli *c, const struct cli_args *args, bool first)
 	}
 }
 
+static void print_states(FILE *out)
+{
+	static const char words[] =
+#define MU_JOB_STATE(name, number, compact, word, ...) word "\n"
+#include "proto/value/states.def"
+#undef MU_JOB_STATE
+	    ;
+
+	for (const char *p = words; *p; p++)
+		fputc(tolower((unsigned char)*p), out);
+}
+
 int cli_squeue(struct cli *c, int argc, char **argv)
 {
 	struct cli_args args = {0};
@@ -800,6 +813,10 @@ int cli_squeue(struct cli *c, int argc, char **argv)
 	if (cli_args_has(&args, OPT_list_helpformat) || cli_args_has(&args, OPT_list_helpFormat)) {
 		cli_table_names(cli_args_has(&args, OPT_steps) ? &cli_step_columns : &cli_job_columns,
 				c->out);
+		return 0;
+	}
+	if (cli_args_has(&args, OPT_helpstate)) {
+		print_states(c->out);
 		return 0;
 	}
 	return cli_each_cluster(c, &args, run);

@@ -88,6 +88,7 @@ static const struct {
     {V_VERSION, "version", 1, "", "print the version"},
     {V_HELP, "help", 1, "", "print this help"},
     {V_RECONFIGURE, "reconfigure", 3, "", "ignored: there is no accounting daemon"},
+    {V_ROLLUP, "rollup", 2, "[START [END]]", "ignored: reports are always up to date"},
     {V_ASSOCIATIONS, "associations", 2, "", "same as show associations"},
     {V_ARCHIVE, "archive", 2, "dump [directory=DIR] | load file=FILE",
      "export the cluster's history, or import it into the history server"},
@@ -263,6 +264,7 @@ static int run(struct mgr *m, char **words, size_t n)
 		print_commands(m->cli->out);
 		return 0;
 	case V_RECONFIGURE: /* Accounts are part of the log: there is no second daemon to tell. */
+	case V_ROLLUP:
 	case V_MODE:
 	case V_END:
 		return 0;

@@ -82,6 +82,7 @@ static const char *date(struct listing *l, int64_t usec)
 /* Scripts test these keys before they use sacct or sacctmgr. The controllers do slurmdbd's work. */
 static void add_accounting(struct listing *l)
 {
+	static const char *const with_gpus[] = {"gres/gpumem", "gres/gpuutil"};
 	const Mu__Config *c = l->config;
 	const char *tres = mu_conf_AccountingStorageTRES(NULL);
 	char *added = mu_arena_strdup(l->arena, mu_conf_AccountingStorageTRES(l->config));
@@ -89,6 +90,9 @@ static void add_accounting(struct listing *l)
 	for (const char *word; (word = strsep(&added, ","));)
 		if (*word && !mu_list_has(tres, word))
 			tres = mu_arena_printf(l->arena, "%s,%s", tres, word);
+	for (size_t i = 0; i < sizeof with_gpus / sizeof *with_gpus && mu_list_has(tres, "gres/gpu"); i++)
+		if (!mu_list_has(tres, with_gpus[i]))
+			tres = mu_arena_printf(l->arena, "%s,%s", tres, with_gpus[i]);
 	set(l, "AccountingStorageTRES", tres);
 	set(l, "AccountingStorageType", "accounting_storage/slurmdbd");
 	set(l, "AccountingStorageHost", c->n_controller ? c->controller[0]->addr : NULL);
