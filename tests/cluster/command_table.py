@@ -72,6 +72,8 @@ ROWS = [
     Row("sreport -P cluster WCKeyUtilizationByUser " + WINDOW, "user", STAFF),
     Row("sreport --json user TopUsage " + WINDOW, "user", OWNER),
     Row("sreport -P job SizesByAccountAndWCKey " + WINDOW, "account", STAFF),
+    Row("sreport -P cluster AccountUtilizationByQOS " + WINDOW, "account", OWNER),
+    Row("sreport -P cluster QuotaUtilization " + WINDOW, "account", ("coordinator",) + STAFF),
     Row("sreport -P cluster Utilization " + WINDOW),
     Row("sreport -P reservation Utilization " + WINDOW),
     Row("sacctmgr -P show user", "user", OWNER),

@@ -203,7 +203,8 @@ class Slurm(Cluster):
             conf.write("CgroupPlugin=%s\n" % self.cgroup_plugin)
         if self.rest:
             local.write(DIR + "/jwt.key", os.urandom(32).hex(), 0o600)
-        local.write(DIR + "/slurmdbd.conf", SLURMDBD_CONF + (JWT_CONF + "\n" if self.rest else ""), 0o600)
+        more = "".join(line + "\n" for line in self.directives["dbd-conf"])
+        local.write(DIR + "/slurmdbd.conf", SLURMDBD_CONF + more + (JWT_CONF + "\n" if self.rest else ""), 0o600)
         local.write("/run/munge/key", os.urandom(64).hex(), 0o600)
         self.launch("munged", "--foreground", "--force", "--key-file=/run/munge/key", "--seed-file=/run/munge/seed")
         ran = self.run("mariadb-install-db", *DATABASE, "--auth-root-authentication-method=normal", "--skip-test-db")
