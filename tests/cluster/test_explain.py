@@ -161,8 +161,8 @@ def test_undo_scancel(t):
     equal(queue("-t", "PD", "-n", "first,second,het,waits"), was, "the restored queue")
     equal(sorted(c.run("squeue", "-h", "-r", "-n", "sweep", "-o", "%K").ok().out.split()), list("123456789"), "the array's tasks")
     again = c.run("squeue", "-h", "-t", "PD", "-n", "sweep", "-o", "%F").ok().out.strip()
-    equal(re.findall(r"(after[a-z]+):(\d+)", c.run("squeue", "-h", "-n", "last", "-o", "%E").ok().out),
-          [("afterany", str(array)), ("afterok", again)], "the dependency on an array that was partly cancelled")
+    equal(re.findall(r"(after[a-z]+):(\d+(?:_\d+)?)", c.run("squeue", "-h", "-n", "last", "-o", "%E").ok().out),
+          [("afterok", "%d_1" % array), ("afterok", again)], "the dependency on an array that was partly cancelled")
     has(c.run("muster", "undo", place, "--apply", user=USER).out, "job %d was already resubmitted" % first,
         "_[2-9] was already resubmitted")
     wait_until("the record of who asked", 30,
