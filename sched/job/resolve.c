@@ -36,17 +36,6 @@ static bool checks(const struct sch_scope *scope, unsigned any)
 	return (scope->checks & any) != 0;
 }
 
-static bool group_allowed(const Mu__PartitionConf *c, const Mu__Author *a)
-{
-	if (!c->n_allow_groups || a->operator_ || a->uid == 0 ||
-	    sch__listed(c->allow_groups, c->n_allow_groups, a->group))
-		return true;
-	for (size_t i = 0; i < a->n_group_name; i++)
-		if (sch__listed(c->allow_groups, c->n_allow_groups, a->group_name[i]))
-			return true;
-	return false;
-}
-
 void sch__keep_allowed_groups(const struct sch_state *st, Mu__Author *a)
 {
 	size_t kept = 0;
@@ -89,7 +78,7 @@ static int part_takes_jobs(const struct sch_state *st, const struct sch_part *p,
 		return MU_EPERM;
 	if (c->disable_root_jobs && owner->uid == 0)
 		return sch__since(st, SCH_LEVEL_NEVER_RUNS) ? MU_EUSER : MU_EPERM;
-	return group_allowed(c, owner) ? 0 : MU_EGROUPPART;
+	return sch__part_allows_groups(c, owner) ? 0 : MU_EGROUPPART;
 }
 
 static int part_open(const struct sch_state *st, const struct sch_part *p, const Mu__JobSpec *spec,
