@@ -148,7 +148,7 @@ def check_logins(b, c, url, link):
     b.click("#log-out")
     b.wait_for("h1", "Log in")
     b.driver.get(login_link(c, "--lifespan=1"))
-    b.wait_for("[role=alert]", "token has expired")
+    b.wait_for("[role=alert]", "Your login has expired")
 
 
 def check_layout_of_login(b, name="login"):

@@ -6,7 +6,7 @@ import { runApplication } from "./application.js";
 import { askForLogin } from "./login.js";
 import { finishLogin } from "./provider.js";
 import { loadRights } from "./rights.js";
-import { asHeader, forgetToken, hasToken, joinOtherTabs, logOut, setToken, storeLogin } from "./session.js";
+import { asHeader, forgetToken, hasToken, joinOtherTabs, loginHasExpired, logOut, setToken, storeLogin } from "./session.js";
 import { applyStoredTheme } from "./ui/theme.js";
 
 const addressHasLogin = () => current().params.has("token") || current().params.has("login");
@@ -32,6 +32,7 @@ function explainLink(error) {
  */
 function describeFailure(error, earlier) {
   if (!(error instanceof ApiError) || error.status !== 401 || error.isProxyToken) return error.message;
+  if (!earlier && loginHasExpired()) return "Your login has expired.";
   return earlier || (hasToken() ? `Your login is not accepted: ${error.message}` : "");
 }
 

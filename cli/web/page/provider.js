@@ -17,7 +17,7 @@ const base64url = (bytes) => btoa(String.fromCharCode(...bytes)).replace(/\+/g, 
 const randomText = () => base64url(crypto.getRandomValues(new Uint8Array(32)));
 
 /** @param {string} token */
-function claimsOf(token) {
+export function claimsOf(token) {
   const binary = atob(token.split(".")[1].replace(/-/g, "+").replace(/_/g, "/"));
   return JSON.parse(new TextDecoder().decode(Uint8Array.from(binary, (character) => character.charCodeAt(0))));
 }

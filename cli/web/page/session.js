@@ -4,7 +4,7 @@
 // A login from a link or a provider is stored until it expires. A pasted token may be valid for a year, so it is kept
 // only while tabs are open, and a new tab gets it from the others.
 
-import { renewLogin, revokeLogin } from "./provider.js";
+import { claimsOf, renewLogin, revokeLogin } from "./provider.js";
 
 const TAB_KEY = "muster-token";
 /** Several clusters may be behind one host name. */
@@ -14,7 +14,7 @@ const HANDOVER_MSEC = 200;
 const tabs = new BroadcastChannel(SHARED_KEY);
 
 /** @returns {Login | null} */
-export function storedLogin() {
+function storedLogin() {
   try {
     return JSON.parse(localStorage.getItem(SHARED_KEY) || "null");
   } catch (error) {
@@ -23,6 +23,12 @@ export function storedLogin() {
 }
 
 export const hasToken = () => sessionStorage.getItem(TAB_KEY) !== null || storedLogin() !== null;
+
+/** Only to word a refusal: the browser's clock may be wrong. */
+export function loginHasExpired() {
+  const login = storedLogin();
+  return sessionStorage.getItem(TAB_KEY) === null && login !== null && 1000 * claimsOf(login.token).exp <= Date.now();
+}
 
 /** @param {Login} login */
 export function storeLogin(login) {
