@@ -125,7 +125,7 @@ static void print_link(struct cli *c, const struct sandbox *s, int64_t first_use
 		printf("No web page: %s\n", err.text);
 		return;
 	}
-	printf("Timeline: http://%s/#/timeline?from=%" PRId64 "&to=%" PRId64 "&token=%s\n"
+	printf("Timeline: http://%s/#/?from=%" PRId64 "&to=%" PRId64 "&token=%s\n"
 	       "          The link logs in for a day; scontrol token makes another token.\n",
 	       address, from, to, reply->text);
 }

@@ -36,6 +36,15 @@ function describeFailure(error, earlier) {
   return earlier || (hasToken() ? `Your login is not accepted: ${error.message}` : "");
 }
 
+/**
+ * Generated data has no jobs of the visitor, and an address with a period is meant for the timeline.
+ * @param {ClusterReply} cluster
+ */
+function chooseFirstView({ generated }) {
+  const { params } = current();
+  history.replaceState(null, "", linkTo(generated || params.has("from") ? "/timeline" : "/jobs", Object.fromEntries(params)));
+}
+
 async function main() {
   applyStoredTheme();
   addEventListener("hashchange", () => addressHasLogin() && location.reload());
@@ -45,8 +54,7 @@ async function main() {
     /** @type {ClusterReply | Error} */
     const cluster = await loadRights().then(() => get("cluster", { history: "true" })).catch((error) => error);
     if (!(cluster instanceof Error)) {
-      // Generated data has no jobs of the visitor.
-      if (!current().view) history.replaceState(null, "", linkTo(cluster.generated ? "/timeline" : "/jobs", Object.fromEntries(current().params)));
+      if (!current().view) chooseFirstView(cluster);
       if (await runApplication(cluster) === "logged out") await logOut();
       location.reload();
       return;
