@@ -90,6 +90,24 @@ static bool parse_options(struct acceptance *a, size_t count, char **words)
 	return false;
 }
 
+/* The jobs get the environment, and their user could read root's secrets in it. */
+static void keep_public_variables(struct mu_arena *arena)
+{
+	static const char *const names[] = {"PATH",	  "LD_LIBRARY_PATH",   "LANG",	     "TZ",
+					    "SLURM_CONF", "SLURM_CONF_SERVER", "MUSTER_CONF"};
+	const char *value[sizeof names / sizeof *names];
+
+	for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+		const char *old = getenv(names[i]);
+
+		value[i] = old ? mu_arena_strdup(arena, old) : NULL;
+	}
+	(void)clearenv();
+	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+		if (value[i])
+			(void)setenv(names[i], value[i], 1);
+}
+
 static bool switch_user(struct acceptance *a)
 {
 	const struct passwd *user = nss_user(a->user, a->d->arena);
@@ -104,7 +122,7 @@ static bool switch_user(struct acceptance *a)
 		cli_error(a->d->cli, "only root can run the test as %s; leave out --user", user->pw_name);
 		return false;
 	}
-	(void)unsetenv("SLURM_JWT");
+	keep_public_variables(a->d->arena);
 	(void)setenv("HOME", user->pw_dir, 1);
 	(void)setenv("USER", user->pw_name, 1);
 	(void)setenv("LOGNAME", user->pw_name, 1);

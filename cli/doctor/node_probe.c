@@ -26,16 +26,45 @@ static const char *variable(const char *name)
 	return value ? value : "0";
 }
 
-/* A binding alone is no limit, so the task first asks for every CPU. */
-static void probe_cpus(void)
+/* Without the kernel's topology, every CPU is a core. */
+static long count_cores(const cpu_set_t *set, size_t bytes, struct mu_arena *arena)
 {
-	cpu_set_t set[CPUS_MAX / CPU_SETSIZE];
+	bool *seen = mu_arena_alloc(arena, CPUS_MAX * sizeof *seen);
+	long cores = 0;
+
+	for (size_t cpu = 0; cpu < CPUS_MAX; cpu++) {
+		char siblings[64];
+
+		if (!CPU_ISSET_S(cpu, bytes, set))
+			continue;
+		(void)files_read_start(
+		    mu_arena_printf(arena, "/sys/devices/system/cpu/cpu%zu/topology/thread_siblings_list",
+				    cpu),
+		    siblings, sizeof siblings);
+		size_t first = *siblings ? strtoul(siblings, NULL, 10) % CPUS_MAX : cpu;
+
+		cores += !seen[first];
+		seen[first] = true;
+	}
+	return cores;
+}
+
+/* A binding alone is no limit, so the task first asks for every CPU. */
+static void probe_cpus(struct mu_arena *arena)
+{
+	cpu_set_t set[CPUS_MAX / CPU_SETSIZE], host[CPUS_MAX / CPU_SETSIZE] = {0};
+	long online = sysconf(_SC_NPROCESSORS_ONLN);
 
 	memset(set, 0xff, sizeof set);
 	(void)sched_setaffinity(0, sizeof set, set);
-	if (sched_getaffinity(0, sizeof set, set) == 0)
-		printf(NODE_PROBE_WORD " cpus %d %ld %ld\n", CPU_COUNT_S(sizeof set, set),
-		       strtol(variable("SLURM_JOB_CPUS_PER_NODE"), NULL, 10), sysconf(_SC_NPROCESSORS_ONLN));
+	if (sched_getaffinity(0, sizeof set, set))
+		return;
+	for (long cpu = 0; cpu < online; cpu++)
+		CPU_SET_S((size_t)cpu, sizeof host, host);
+	printf(NODE_PROBE_WORD " cpus %ld %ld %d %ld %ld %ld\n",
+	       strtol(variable("SLURM_JOB_CPUS_PER_NODE"), NULL, 10),
+	       strtol(variable("SLURM_CPUS_ON_NODE"), NULL, 10), CPU_COUNT_S(sizeof set, set),
+	       count_cores(set, sizeof set, arena), online, count_cores(host, sizeof host, arena));
 }
 
 struct creation {
@@ -89,7 +118,7 @@ static void probe_first(const char *dir, struct mu_arena *arena)
 			       .isolation = SPAWN_SESSION};
 	pid_t pid = 0;
 
-	probe_cpus();
+	probe_cpus(arena);
 	if (*dir == '/')
 		probe_directory(dir, arena);
 	printf(NODE_PROBE_WORD " cgroup %s\n", find_job_cgroup(arena));

@@ -1,9 +1,10 @@
 /* cli/doctor/node_probe.h: the tasks with which the acceptance test examines one node. They print lines of the form
  * "node-probe KEY VALUE".
  *
- * "first DIR" prints the keys job, cpus (the number that it can bind itself to, the number allocated and the number
- * online), directory (the errno of creating a file with the node's name in DIR), cgroup (the job's directory, or "-")
- * and process. The last is the ID of a process that it leaves behind for the node to kill.
+ * "first DIR" prints the keys job, cpus (those of the job and of the step, the threads and cores that it can bind
+ * itself to, and the threads and cores of the host), directory (the errno of creating a file with the node's name in DIR),
+ * cgroup (the job's directory, or "-") and process. The last is the ID of a process that it leaves behind
+ * for the node to kill.
  *
  * "second PROCESS CGROUP WITHIN BEYOND" prints job, and for process and cgroup whether they are "left" or "gone". It
  * then fills memory. It prints the key within after WITHIN MiB, and beyond after BEYOND MiB. */

@@ -55,26 +55,26 @@ static bool run_probe(struct node_test *t, const char *const *words, const char 
 
 static void check_cpus(struct node_test *t, const char *numbers)
 {
-	const Mu__NodeRow *node = t->node;
 	char *rest = (char *)(numbers ? numbers : "");
-	long usable = strtol(rest, &rest, 10), allocated = strtol(rest, &rest, 10),
-	     online = strtol(rest, &rest, 10);
-	/* CPUs may count cores, and a job then has all threads of each. */
-	long threads = (long)node->sockets * node->cores_per_socket * node->threads_per_core;
-	long most = allocated * MAX(threads / MAX(node->cpus, 1), 1);
+	long allocated = strtol(rest, &rest, 10), of_step = strtol(rest, &rest, 10);
+	long threads = strtol(rest, &rest, 10), cores = strtol(rest, &rest, 10);
+	long host_threads = strtol(rest, &rest, 10), host_cores = strtol(rest, &rest, 10);
+	/* A CPU may then be a core, and a job has all threads of it. */
+	bool counts_cores = t->node->cpus <= host_cores;
+	long usable = counts_cores ? cores : threads;
 
-	if (!allocated || most >= online) {
+	if (!allocated || allocated >= (counts_cores ? host_cores : host_threads)) {
 		report_skip(t->report, CHECK_CPUS,
 			    "the job has all CPUs of the host, so no limit can be seen");
-	} else if (usable > most) {
+	} else if (usable > allocated) {
 		report_fault(t->report, CHECK_CPUS, "a job with %ld of the CPUs can run on %ld", allocated,
 			     usable);
 		report_fix(t->report,
 			   "set ConstrainCores=yes in cgroup.conf, and restart muster-agent; the node needs "
 			   "writable cgroups");
-	} else if (usable < allocated) {
+	} else if (threads < MIN(allocated, of_step)) {
 		report_fault(t->report, CHECK_CPUS, "a job with %ld of the CPUs can run on only %ld",
-			     allocated, usable);
+			     allocated, threads);
 		report_fix(t->report,
 			   "make the NodeName line match slurmd -C, and let muster-agent use all CPUs");
 	} else {

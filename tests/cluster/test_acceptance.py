@@ -90,13 +90,26 @@ def need_two_cpus():
 def test_acceptance_passes(t):
     need_two_cpus()
     c = gpu_cluster(t, 2)
-    done = c.run("muster", "doctor", "--json", "--acceptance", "--user", USER, env=libraries(c), timeout=240).ok()
+    done = accept(c).ok()
     passed = "detection test-jobs isolation numbering accounting cpus memory directory cleanup".split()
     expect(done, "ok", *((name, r"^on n\[1-2\]: ") for name in passed))
     expect(done, "skipped", ("monitor", "a job of root"), ("network", "reach each other by address"))
     expect(done, "warning")
-    equal(set(c.run("sacct", "-aXnP", "-o", "User").ok().out.split()), {USER}, "the users of the jobs")
     check_nothing_left(c)
+
+
+@test(sizes="ci full", build="plain", prolog=False)
+def test_acceptance_with_whole_cores(t):
+    """A job of one task is given both threads of a core."""
+    c = t.cluster(controllers=1, nodes=1, gpus=0, settings={"SelectTypeParameters": "CR_Core_Memory"})
+    conf = pathlib.Path(c.dir, "muster.conf")
+    conf.write_text(conf.read_text().replace("CPUs=4", "Sockets=1 CoresPerSocket=2 ThreadsPerCore=2"))
+    c.run("scontrol", "reconfigure").ok()
+    c.stop("n1")
+    c.start("n1")
+    c.wait_idle()
+    equal(srun(c, "n1", "-n1", "printenv", "SLURM_JOB_CPUS_PER_NODE").ok().out, "2\n", "the job's CPUs")
+    expect(accept(c), "fault")
 
 
 @test(sizes="ci full", build="plain", prolog=False, seconds=240)
@@ -159,18 +172,21 @@ def test_acceptance_node_faults(t):
     check_nothing_left(c)
 
 
-@test(sizes="ci full", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_acceptance_bad_input_and_interrupt(t):
     """The signal comes while one job waits for a busy node and another runs."""
     hold = pathlib.Path(t.dir, "hold")
-    local.write(t.dir + "/task-prolog", "#!/bin/sh\nwhile [ -e %s ]; do sleep 0.1; done\n" % hold, 0o755)
+    script = "#!/bin/sh\nenv >%s/c/home/env.$(id -un)\nwhile [ -e %s ]; do sleep 0.1; done\n" % (t.dir, hold)
+    local.write(t.dir + "/task-prolog", script, 0o755)
     c = t.cluster(controllers=1, nodes=2, settings={"TaskProlog": t.dir + "/task-prolog"})
     for words, text in (("--wait", "0"), "--wait"), (("--wait=1m",), "1m"), (("--user", "no-one"), "no-one"), (("n1", "n2"), "usage"), (
             ("--user", "root"), "only root"):
         equal(c.run("muster", "doctor", "--acceptance", *words, user=USER).refused(text).code, 2, "the exit code")
     expect(accept(c, "n[1,9]"), "fault", ("test-jobs", "no node n9"))
     expect(accept(c, "n1", "-p", "typo"), "fault", ("test-jobs", "did not run: .*partition"), ("test-jobs", "no node completed"))
-    check(any("cannot load libcuda" in text for _, text in findings(accept(c, "n1").ok(), "skipped")), "the missing library is not named")
+    done = c.run("muster", "doctor", "--json", "--acceptance", "n1", "--user", USER, env={"SECRET": "of root"}).ok()
+    check(any("cannot load libcuda" in text for _, text in findings(done, "skipped")), "the missing library is not named")
+    check("of root" not in c.read("env." + USER), "the user's jobs have root's environment")
 
     busy = c.sbatch("-w", "n2", "--exclusive", "-o", "busy", "--wrap", "echo running; exec sleep 600")
     c.wait_text("busy", "running")

@@ -223,6 +223,7 @@ def test_adoption_is_refused_until_all_is_ready(t):
     reconfigure(c, "SlurmctldParameters=hold_feature_version").ok()
     refused("hold_feature_version")
     check("(feature version held)" in c.run("muster", "controller", "list").ok().out, "the list does not show the hold")
+    check('"holds_level":true' in c.run("muster", "controller", "list", "--json").out.replace(" ", ""), "rotate-backups cannot see it")
     reconfigure(c).ok()
     wait_until("doctor's reminder", 60, lambda: "an adoption is due" in c.run("muster", "doctor").out)
     check('"supported_level"' in c.run("muster", "controller", "list", "--json").ok().out, "rotate-backups cannot see that it is due")
