@@ -12,7 +12,6 @@
 #include "proto/base/text_file.h"
 #include "proto/schema/import_limits.h"
 #include "proto/value/array.h"
-#include "proto/schema/import_limits.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 #include "proto/value/tres.h"

@@ -6,6 +6,7 @@
 #include "sched/record/numbered.h"
 #include "sched/recurring.h"
 #include "sched/recurring/crontab.h"
+#include "sched/state/account.h"
 #include "sched/state/partition.h"
 #include "sched/state/resv.h"
 
@@ -49,6 +50,9 @@ size_t sch_cron_access_changes(const struct sch_state *st, const Mu__Author *own
 
 	if (!sch__since(st, SCH_LEVEL_CRON_ACCESS))
 		return 0;
+	Mu__Author user = *owner;
+
+	user.operator_ = sch__admin_level(st, owner) > 0; /* as at the installation */
 	size_t pending_count = sch__crontab_pending(st, owner->uid, pending);
 
 	for (size_t i = 0; i < pending_count; i++) {
@@ -56,7 +60,7 @@ size_t sch_cron_access_changes(const struct sch_state *st, const Mu__Author *own
 		bool is_held_for_access = !j->priority && j->reason == REASON_PartitionConfig;
 		bool may_change = release ? is_held_for_access : j->priority != 0;
 
-		if (may_change && has_access(st, j, owner) == release)
+		if (may_change && has_access(st, j, &user) == release)
 			ret[count++] = j->id;
 	}
 	return count;
