@@ -60,12 +60,15 @@ static int64_t place(struct estimate *e, const struct sch_job *job, const struct
 static void place_tasks(struct estimate *e, const struct sch_job *job, const struct sch_part *part,
 			uint32_t tasks)
 {
+	/* Only the jobs that wait for the same thing say how fast the job's own queue moves. */
+	bool waits_alike = sch__waits_for_nodes(e->job) ? sch__waits_for_nodes(job) : job->reason == e->job->reason;
+	uint64_t step_limit = waits_alike ? e->step_limit : e->step_limit / 4;
 	uint32_t placed = sch__plan_count(job);
 
-	while (placed < tasks && e->steps < e->step_limit && place(e, job, part, true))
+	while (placed < tasks && e->steps < step_limit && place(e, job, part, true))
 		placed++;
-	if (!sch__waits_for_nodes(e->job) && job->reason != e->job->reason)
-		return; /* Only the jobs at the same limit say how fast that lets them through. */
+	if (!waits_alike)
+		return;
 	e->placed += placed;
 	if (placed < tasks && e->steps >= e->step_limit)
 		e->unplaced += tasks - placed;

@@ -11,6 +11,7 @@
 
 /* Applying events is not counted by the scheduler, so it is charged at these rates. */
 enum { STEPS_PER_EVENT = 60, STEPS_PER_CHANGE = 20, STEPS_PER_SLICE = 20000 };
+enum { STEPS_PER_JOB = 4 };	     /* in each cycle and tick */
 enum { STEPS_PER_ASSOCIATION = 20 }; /* when fair share is recalculated */
 
 struct simulation {
@@ -51,7 +52,7 @@ static void tick(struct simulation *s)
 		s->steps_left -= (int64_t)s->st->accounts.tree_count * STEPS_PER_ASSOCIATION;
 	event.kind_case = MU__EVENT__KIND_TICK;
 	event.tick = &(Mu__Tick)MU__TICK__INIT;
-	s->steps_left -= (int64_t)s->st->jobs.count;
+	s->steps_left -= (int64_t)s->st->jobs.count * STEPS_PER_JOB;
 	(void)apply(s, &event, NULL);
 }
 
@@ -155,7 +156,7 @@ static bool decide(struct simulation *s)
 
 	if (!sch_wants_decide(s->st))
 		return false;
-	s->steps_left -= (int64_t)s->st->jobs.count + s->st->node_count;
+	s->steps_left -= (int64_t)s->st->jobs.count * STEPS_PER_JOB + s->st->node_count;
 	if (sch_decide(s->st, STEPS_PER_SLICE, &s->arena, &event) || !event)
 		return false;
 	s->steps_left -= event->decided->steps;

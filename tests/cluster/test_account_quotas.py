@@ -144,12 +144,12 @@ def three_teams(t, web=False, **settings):
 
 def check_limits_are_explained(c):
     for account, gpus, option, setting, reason, parts in (
-            ("own", 2, "--borrow=no", None, "AccountQuota", ("can never start", "Account own has a quota of gres/gpu=1", "Borrow=yes")),
-            ("none", 1, "--no-requeue", None, "AccountQuota", ("has no quota, and the quotas of others leave gres/gpu=0",)),
+            ("own", 2, "--borrow=no", None, "AccountQuota", ("can never start", "Account own has a quota of 1 GPU", "Borrow=yes")),
+            ("none", 1, "--no-requeue", None, "AccountQuota", ("has no quota, and the quotas of others leave 0 GPUs",)),
             ("own", 1, "--requeue", "own set BorrowTRES=gres/gpu=", "AccountBorrowLimit",
-             ("may borrow gres/gpu=2 (BorrowTRES); its jobs use gres/gpu=3",)),
+             ("may borrow 2 (BorrowTRES); its jobs use 3",)),
             ("none", 1, "--requeue", "rival set LendTRES=gres/gpu=", "AccountLendLimit",
-             ("LendTRES keeps resources idle: gres/gpu=1 for account rival",))):
+             ("LendTRES keeps resources idle: 1 GPU for account rival",))):
         if setting:
             change(c, f"modify account {setting}{2 if account == 'own' else 1}")
         job = gpu_job(c, account, gpus, option)

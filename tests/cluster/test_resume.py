@@ -72,7 +72,7 @@ def test_resume(t):
     check(len(notices) == 3 and all(cause in line for cause, line in zip(causes, notices)), "the output: %s", c.read("out"))
     equal(c.read("step.out").split(), ["1", "2", "3", "4"], "the output of a step")
     why = c.run("muster", "why", job, user=USER).ok().out
-    causes.append("task 1 of step 1 failed first, on n4 with exit code 7")
+    causes[2:] = ["node n1 was taken down by root", "task 1 of step 1 failed first, on n4 with exit code 7"]
     check(all(cause in line for cause, line in zip(causes, why.splitlines())), "why: %s", why)
     recorded = runs(c, job)
     equal([(run["cause"], run["node"], run["gpu"], (run["first_failed_task"] or {}).get("node")) for run in recorded],

@@ -46,7 +46,7 @@ def test_two_causes(t):
     c.run("scancel", cancelled, user=USER).ok()
     set_down(c, "n3")
     wait_until("both runs in the report", 60, lambda: causes(c) == [("n1", "gpu_fault", 1), ("n3", "node_fault", 1)])
-    check(runs(c, lost)[0]["text"].startswith("node n3 failed; during the run: GPU 0 of node n2"), "%s", runs(c, lost))
+    check(runs(c, lost)[0]["text"].startswith("node n3 was taken down by root; during the run: GPU 0 of node n2"), "%s", runs(c, lost))
     wait_until("measured use", 60, lambda: live(c, hung)[0]["mean_percent"])
     break_gpu(c, "n4")
     wait_for_output(c, "c", "run 1")

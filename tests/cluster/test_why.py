@@ -160,7 +160,7 @@ def test_why_cancelled_with_parent(t):
     child = c.sbatch("-d", "afterok:%d" % parent, "--kill-on-invalid-dep=yes", "--wrap", "true", user=USER)
     c.run("scancel", parent).ok()
     c.wait_ended(child)
-    for job, ending in ((parent, " by root."), (child, " with the reason DependencyNeverSatisfied.")):
+    for job, ending in ((parent, " by root."), (child, " can never be satisfied: job %d ended as CANCELLED." % parent)):
         sentence = json.loads(c.run("muster", "why", job, "--json=2").ok().out)["stopped"]
         check(sentence.endswith(ending), "job %d: %r does not end with %r", job, sentence, ending)
 

@@ -42,8 +42,8 @@ def test_causes_of_ends(t):
 @test(sizes="ci full", prolog=False)
 def test_long_queue(t):
     c = t.cluster(controllers=1, nodes=1, cpus=2, settings={"KillWait": "1", "SchedulerParameters": "bf_max_job_test=20"})
-    c.run("scontrol", "update", "PartitionName=debug", "DefaultTime=10").ok()
-    holder = c.sbatch("-c2", *SLEEP)
+    c.run("scontrol", "update", "PartitionName=debug", "DefaultTime=1").ok()
+    holder = c.sbatch("-c2", "-t10", *SLEEP)
     wait_running(c, holder)
     c.run("muster", "bench", "submit", "-c", 4, "-n", 3000, "--run").ok()
     last = c.sbatch(*SLEEP)
@@ -53,10 +53,10 @@ def test_long_queue(t):
     has(said, "is estimated to start", "held by job %d" % holder, "and at least", "because it was submitted earlier")
     left_out, ahead = map(int, re.search(r"so (\d+) pending jobs were not examined; about (\d+) of them are ahead", said).groups())
     check(2000 < ahead <= left_out < 3000, "of 3,000 jobs ahead, %d and %d are left out", ahead, left_out)
-    # Two jobs of ten minutes run at a time.
+    # Two jobs of one minute run at a time.
     start, first = (json.loads(why(c, job, "--json=2")) for job in (last, holder + 1))
     hours = (start["expected_start_usec"] - first["expected_start_usec"]) / 3600e6
-    check(start["estimated"] and 225 < hours < 275, "the estimate is %.0f hours, not about 250", hours)
+    check(start["estimated"] and 22 < hours < 28, "the estimate is %.0f hours, not about 25", hours)
     has(why(c, child), "job %d is pending with the reason Priority" % (last - 5))
     has(why(c, last, "--before", last - 1000), "Job %d goes before job %d because it was submitted earlier" % (last - 1000, last))
     c.run("scancel", "-u", "root").ok()
