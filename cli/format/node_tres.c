@@ -80,13 +80,15 @@ static char *tres_text(struct cli *c, struct cli_tres_settings settings, struct 
 struct node_sum {
 	struct mu_tres tres;
 	uint64_t billing;
-	bool is_in_partition;
+	bool has_weights;
 };
 
 static void bill_members(struct cli_tres_settings settings, const Mu__PartitionConf *partition,
 			 const struct mu_map *sums)
 {
-	for (size_t i = 0; partition && i < partition->n_node; i++) {
+	if (!partition || !mu_partition_TRESBillingWeights(partition))
+		return;
+	for (size_t i = 0; i < partition->n_node; i++) {
 		struct node_sum *sum = mu_map_get_str(sums, partition->node[i]);
 
 		if (!sum)
@@ -94,7 +96,7 @@ static void bill_members(struct cli_tres_settings settings, const Mu__PartitionC
 		uint64_t billing = billing_of(settings, partition, &sum->tres);
 
 		sum->billing = MU_MAX(sum->billing, billing);
-		sum->is_in_partition = true;
+		sum->has_weights = true;
 	}
 }
 
@@ -121,7 +123,7 @@ void cli_nodes_set_tres(struct cli *c, Mu__NodeRow **nodes, size_t count, Mu__Pa
 
 		mu_tres_add(&all, &arena, "cpu", cli_node_cpus(nodes[i]));
 		mu_tres_add(&all, &arena, "billing",
-			    sum->is_in_partition ? sum->billing : cli_node_cpus(nodes[i]));
+			    sum->has_weights ? sum->billing : cli_node_cpus(nodes[i]));
 		add_memory_and_gres(nodes[i], false, &arena, &all);
 		nodes[i]->tres = tres_text(c, settings, &all);
 		mu_tres_add(&used, &arena, "cpu", nodes[i]->alloc_cpus);

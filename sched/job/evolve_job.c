@@ -57,7 +57,7 @@ static Mu__AdmittedRequest admitted_request(const struct sch_state *st, const Mu
 	struct sch_demand demand;
 	bool takes_all_memory = (w->mem_kind == SCH_MEM_NODE || w->mem_kind == SCH_MEM_CPU) && !w->mem_mib && !w->mem_node_mib;
 
-	sch__demand_spec(st, spec, w, SCH_DEMAND_REQUESTED, &demand);
+	sch__demand_spec(st, spec, w, SCH_DEMAND_SHOWN, &demand);
 	SCH_SET(&size, tasks, w->ntasks);
 	SCH_SET(&size, cpus, (uint64_t)demand.v[SCH_TRES_CPU]);
 	SCH_SET(&size, mem_mib, takes_all_memory ? 0 : (uint64_t)demand.v[SCH_TRES_MEM]);

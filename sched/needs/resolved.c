@@ -73,15 +73,16 @@ static void grant_memory(struct sch_resolved *r, enum sch_mem_kind kind, uint64_
 	r->granted.mem_gpu_mib = kind == SCH_MEM_GPU ? mib : 0;
 }
 
-/* Without a default a job gets the maximum, and without that all memory of its nodes, if memory is allocated at all. */
+/* Without a default a job gets the maximum, and without that all memory of its nodes, if memory is allocated at all. For
+ * all CPUs of a node, the maximum per CPU could be more than the node has. */
 static void grant_default_memory(const struct sch_state *st, struct memory_setting preset,
-				 struct memory_setting max, struct sch_resolved *r)
+				 struct memory_setting max, bool has_whole_nodes, struct sch_resolved *r)
 {
 	if (preset.cpu_mib)
 		grant_memory(r, SCH_MEM_CPU, preset.cpu_mib);
 	else if (preset.node_mib)
 		grant_memory(r, SCH_MEM_NODE, preset.node_mib);
-	else if (max.cpu_mib && !max.node_mib)
+	else if (max.cpu_mib && !max.node_mib && !has_whole_nodes)
 		grant_memory(r, SCH_MEM_CPU, max.cpu_mib);
 	else if (st->config.memory)
 		grant_memory(r, SCH_MEM_NODE, max.node_mib);
@@ -128,9 +129,12 @@ void sch__resolve_with(const struct sch_state *st, const struct sch_shape *shape
 		sch__released_resolve(st, shape, part, gpu_defaults, ret);
 		return;
 	}
+	bool has_whole_nodes = shape->exclusive || sch__part_is_exclusive(part);
+
 	/* 1. The memory that the job names, where 0 is all that it may have of a node; or else the default. */
 	if (!names_memory(shape))
-		grant_default_memory(st, default_memory(sch__conf(st), part->row->conf), max, ret);
+		grant_default_memory(st, default_memory(sch__conf(st), part->row->conf), max, has_whole_nodes,
+				     ret);
 	else if (shape->mem_mib)
 		grant_memory(ret, shape->mem_kind, shape->mem_mib);
 	else

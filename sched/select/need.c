@@ -98,6 +98,8 @@ void sch__need(const struct sch_state *st, const struct sch_shape *shape, const 
 	ret->tasks_per_core = shape->tasks_per_core ? shape->tasks_per_core : st->config.one_task_per_core;
 	ret->needs_all_cpus = (shape->exclusive || ret->exclusive) && !st->config.linear &&
 			      sch__since(st, SCH_LEVEL_EXCLUSIVE_CPU_LIMIT);
+	if (ret->needs_all_cpus) /* As in Slurm, MaxCPUsPerSocket does not bind such a job. */
+		ret->socket_cap = UINT32_MAX;
 	struct sch_resolved resolved;
 	sch__resolve_in(st, shape, p, &resolved);
 	sch__need_amounts(&resolved, ret);

@@ -166,6 +166,12 @@ static uint64_t smallest_node_mib(const struct sch_state *st, const struct sch_w
 	return least == UINT64_MAX ? 0 : least;
 }
 
+static uint64_t first_node_mib(const struct sch_state *st, const struct sch_part *p)
+{
+	uint32_t rank = mu_bits_next(&p->nodes, 0);
+	return rank == UINT32_MAX ? 0 : st->by_rank[rank]->row->real_memory_mib;
+}
+
 void sch__demand_spec(const struct sch_state *st, const Mu__JobSpec *spec, const struct sch_want *w,
 		      enum sch_demand_of of, struct sch_demand *ret)
 {
@@ -180,6 +186,8 @@ void sch__demand_spec(const struct sch_state *st, const Mu__JobSpec *spec, const
 	if ((w->mem_kind == SCH_MEM_NODE || w->mem_kind == SCH_MEM_CPU) && !w->mem_mib && !w->mem_node_mib &&
 	    sch__since(st, SCH_LEVEL_REQUESTS))
 		r.mem_node_mib = smallest_node_mib(st, w);
+	if (of == SCH_DEMAND_SHOWN && st->config.memory && !r.mem_cpu_mib && !r.mem_node_mib && !r.mem_gpu_mib)
+		r.mem_node_mib = first_node_mib(st, w->part[0]);
 	demand_request(st, &shape, r, w->nodes_estimate, ret);
 	want_licences(st, ret, spec->licenses);
 	bill(st, w->part[0], ret);

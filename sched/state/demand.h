@@ -4,8 +4,8 @@
 
 #include "sched/record/state.h"
 
-/* The members of struct sch_resolved. */
-enum sch_demand_of { SCH_DEMAND_REQUESTED, SCH_DEMAND_GRANTED };
+/* The members of struct sch_resolved. SHOWN is REQUESTED with the memory of a whole node, if no default applies. */
+enum sch_demand_of { SCH_DEMAND_REQUESTED, SCH_DEMAND_GRANTED, SCH_DEMAND_SHOWN };
 
 /* What the pending J requests in P, and the least that it would get there. */
 void sch__demand_requested(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
