@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "proto/value/states.h"
-#include "proto/value/why_order.h"
+#include "proto/value/why_factor.h"
 
 const char *why_plural(uint64_t n)
 {

@@ -156,7 +156,7 @@ const struct sch_job *sch__delays_quota_waiter(struct sch_cycle *c, const struct
 		if (waiter->job)
 			find_room(c, waiter);
 	}
-	if (!waiter->room_usec || end_usec <= waiter->room_usec)
+	if (!waiter->job || !waiter->room_usec || end_usec <= waiter->room_usec)
 		return NULL;
 	bool is_ahead = waiter->job->queue_key < sch__het_leader(c->st, job)->queue_key &&
 			sch__tier(sch__first_part(c->st, waiter->job)) >= sch__tier(part);

@@ -2,8 +2,8 @@
 #include "sched/explain/block_need.h"
 
 #include <stdlib.h>
-#include <sys/param.h>
 
+#include "proto/base/min_max.h"
 #include "sched/select/company.h"
 
 static void count_nodes(const struct sch_overlay *rooms, const struct sch_request *request,
@@ -51,7 +51,7 @@ static uint32_t base_blocks_for(const struct sch_topology *topology, uint32_t no
 {
 	for (uint32_t i = 0; i < topology->block_size_count; i++)
 		if (topology->block_size[i] >= node_count)
-			return topology->block_size[i] / MAX(topology->block_size[0], 1);
+			return topology->block_size[i] / MU_MAX(topology->block_size[0], 1);
 	return topology->block_size_count ? 0 : 1;
 }
 
@@ -77,9 +77,9 @@ Mu__BlockNeed *sch__describe_blocks(const struct sch_state *st, const struct sch
 	char **names = block_names(topology, arena);
 
 	sch__overlay_init(&rooms, st, arena);
-	for (uint32_t first = 0, step = MAX(row->base_blocks, 1); first < topology->switch_count;
+	for (uint32_t first = 0, step = MU_MAX(row->base_blocks, 1); first < topology->switch_count;
 	     first += step) {
-		uint32_t last = MIN(first + step, topology->switch_count) - 1;
+		uint32_t last = MU_MIN(first + step, topology->switch_count) - 1;
 		Mu__BlockNodes nodes = MU__BLOCK_NODES__INIT;
 
 		for (uint32_t i = first; i <= last; i++)
@@ -93,6 +93,6 @@ Mu__BlockNeed *sch__describe_blocks(const struct sch_state *st, const struct sch
 	sch__overlay_free(&rooms);
 	qsort((void *)row->block, row->n_block, sizeof(void *), most_free_first);
 	SCH_SET(row, block_count, (uint32_t)row->n_block);
-	row->n_block = MIN(row->n_block, SCH_DESCRIBE_NODES_MAX);
+	row->n_block = MU_MIN(row->n_block, SCH_DESCRIBE_NODES_MAX);
 	return row;
 }

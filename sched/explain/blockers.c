@@ -582,3 +582,32 @@ struct sch_job_list sch__pending_blockers(struct sch_trial *t, const struct sch_
 	mu_map_clear(&c.present);
 	return list;
 }
+
+static Mu__ReclaimBar reclaim_bar(struct sch_ledger *ledger, const struct sch_job_standing *standing,
+				  const struct sch_job *running)
+{
+	struct sch_quota_load load;
+
+	sch__running_load(ledger, running, &load);
+	if (!load.leaf)
+		return MU__RECLAIM_BAR__RECLAIM_WITHOUT_QUOTA;
+	if (load.pinned)
+		return MU__RECLAIM_BAR__RECLAIM_REFUSES;
+	if (sch__overdraft(ledger, standing, &load) != SCH_NOT_BORROWED)
+		return MU__RECLAIM_BAR__RECLAIM_TOO_MUCH;
+	if (sch__holder_is_below(load.leaf, standing->holder))
+		return MU__RECLAIM_BAR__RECLAIM_OWN_ACCOUNT;
+	return MU__RECLAIM_BAR__RECLAIM_NOT_BORROWED;
+}
+
+uint32_t sch__reclaim_bars(struct sch_ledger *ledger, const struct sch_job_standing *standing,
+			   const struct mu_map *blockers)
+{
+	uint32_t bars = 0;
+	uint64_t id = 0;
+
+	for (const struct sch_job *job; (job = mu_map_next_u64(blockers, id + 1, &id));)
+		if (job->state == JOB_RUNNING && !job->run->preempt_end_usec && !job->run->reclaim.due_usec)
+			bars |= reclaim_bar(ledger, standing, job);
+	return bars;
+}

@@ -64,4 +64,8 @@ bool sch__running_blockers(struct sch_trial *t, struct mu_map *ret);
 struct sch_job_list sch__pending_blockers(struct sch_trial *t, const struct sch_job *const *jobs,
 					  size_t count, size_t ahead);
 
+/* The sum of the ReclaimBar that keep a job with STANDING from taking the running jobs BLOCKERS, which are by ID. */
+uint32_t sch__reclaim_bars(struct sch_ledger *ledger, const struct sch_job_standing *standing,
+			   const struct mu_map *blockers);
+
 #endif

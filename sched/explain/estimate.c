@@ -1,8 +1,7 @@
 /* sched/explain/estimate.c: see estimate.h. */
 #include "sched/explain/estimate.h"
 
-#include <sys/param.h>
-
+#include "proto/base/min_max.h"
 #include "sched/backfill/limit_line.h"
 #include "sched/record/intern.h"
 #include "sched/select/place.h"
@@ -38,8 +37,8 @@ static int64_t place(struct estimate *e, const struct sch_job *job, const struct
 	sch__candidates_init(line->st, job, part, line->arena, &c);
 	sch__limit_needs(line->st, job, part, NULL, &needs);
 	struct sch_view view = sch__view(line->st, job, part, c.resv);
-	struct sch_start_search search = {line,	      &c.request, &view, sch__switch_moment(line->st, job),
-					  &e->limits, .needs = &needs};
+	struct sch_start_search search = {
+	    line, &c.request, &view, sch__switch_moment(line->st, job), &e->limits, .needs = &needs};
 
 	view.own = beside_own_plan ? SCH_OWN_ALL : SCH_OWN_NONE;
 	e->steps += STEPS_PER_JOB + line->st->node_count / 16;
@@ -50,8 +49,9 @@ static int64_t place(struct estimate *e, const struct sch_job *job, const struct
 		sch__line_plan(line, &(struct sch_plan_draft){job, &c.request.need, at, range.length_usec,
 							      e->pick, e->count, .starts_now = true});
 	if (at && needs.count)
-		sch__limit_line_add(&e->limits,
-				    &(struct sch_limit_hold){job, part, NULL, at, .until_usec = at + range.length_usec});
+		sch__limit_line_add(
+		    &e->limits,
+		    &(struct sch_limit_hold){job, part, NULL, at, .until_usec = at + range.length_usec});
 	sch__candidates_done(&c);
 	return e->count ? at : 0;
 }
@@ -61,7 +61,8 @@ static void place_tasks(struct estimate *e, const struct sch_job *job, const str
 			uint32_t tasks)
 {
 	/* Only the jobs that wait for the same thing say how fast the job's own queue moves. */
-	bool waits_alike = sch__waits_for_nodes(e->job) ? sch__waits_for_nodes(job) : job->reason == e->job->reason;
+	bool waits_alike =
+	    sch__waits_for_nodes(e->job) ? sch__waits_for_nodes(job) : job->reason == e->job->reason;
 	uint64_t step_limit = waits_alike ? e->step_limit : e->step_limit / 4;
 	uint32_t placed = sch__plan_count(job);
 
@@ -86,7 +87,7 @@ static void place_unplanned(struct estimate *e, const struct sch_job *leader)
 		uint32_t tasks = sch__job_size(job);
 
 		if (job->array && job->array->throttle)
-			tasks = MIN(tasks, job->array->throttle);
+			tasks = MU_MIN(tasks, job->array->throttle);
 		place_tasks(e, job, part, tasks);
 	}
 }
@@ -99,7 +100,7 @@ int64_t sch__extrapolate_start(const struct sch_state *st, int64_t start_usec, u
 	if (!start_usec || placed < SAMPLE_MIN)
 		return 0;
 	uint64_t wait_sec =
-	    (uint64_t)MIN((start_usec - now_usec) / SCH_USEC, SCH_NO_LIMIT_SEC) * ahead / placed;
+	    (uint64_t)MU_MIN((start_usec - now_usec) / SCH_USEC, SCH_NO_LIMIT_SEC) * ahead / placed;
 
 	return wait_sec < SCH_NO_LIMIT_SEC ? now_usec + (int64_t)wait_sec * SCH_USEC : 0;
 }
@@ -109,8 +110,9 @@ struct sch_estimate sch__estimate_start(const struct sch_state *st, const struct
 					int64_t *steps_left, struct mu_arena *arena)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
-	struct estimate e = {.job = job, .pick = mu_arena_alloc(arena, (st->node_count + 1) * sizeof(*e.pick)),
-			     .step_limit = (uint64_t)MAX(*steps_left, 0)};
+	struct estimate e = {.job = job,
+			     .pick = mu_arena_alloc(arena, (st->node_count + 1) * sizeof(*e.pick)),
+			     .step_limit = (uint64_t)MU_MAX(*steps_left, 0)};
 	struct sch_rank rank = sch__rank(st, job, part);
 	struct sch_overlay rooms;
 	size_t count;

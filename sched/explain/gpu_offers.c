@@ -5,8 +5,8 @@
 #include "sched/explain/gpu_offers.h"
 
 #include <inttypes.h>
-#include <sys/param.h>
 
+#include "proto/base/min_max.h"
 #include "proto/value/units.h"
 #include "sched/explain/choices.h"
 #include "sched/explain/imagined.h"
@@ -165,8 +165,8 @@ static uint64_t memory_per_gpu_mib(const struct search *s, const struct sch_part
 			continue;
 		uint64_t each_mib = (n->row->real_memory_mib - taken_mib) / unused;
 
-		if (each_mib * MAX(n->gpus, 1) * LEAST_PART_OF_SHARE >= n->row->real_memory_mib)
-			least_mib = MIN(least_mib, each_mib);
+		if (each_mib * MU_MAX(n->gpus, 1) * LEAST_PART_OF_SHARE >= n->row->real_memory_mib)
+			least_mib = MU_MIN(least_mib, each_mib);
 	}
 	if (!st->config.memory || least_mib == UINT64_MAX)
 		return 0;
@@ -183,8 +183,8 @@ static int64_t time_limit_sec(const struct search *s, const struct terms *terms)
 	if (s->in->query->time_limit_sec)
 		return limit_sec;
 	if (conf->has_max_time_sec && conf->max_time_sec > 0)
-		limit_sec = MIN(limit_sec, conf->max_time_sec);
-	return wall_sec > 0 ? MIN(limit_sec, wall_sec) : limit_sec;
+		limit_sec = MU_MIN(limit_sec, conf->max_time_sec);
+	return wall_sec > 0 ? MU_MIN(limit_sec, wall_sec) : limit_sec;
 }
 
 /* Adds TERMS if the user may submit on them. A job without a request for memory may take all of a node's, so they are
@@ -331,9 +331,9 @@ static uint32_t most_gpus(const struct search *s, Mu__OfferKind kind, const stru
 		if (!st->by_rank[r]->usable || s->in->unused[r] == UINT32_MAX)
 			continue;
 		sum += kind == OFFER(PREEMPTING) ? st->by_rank[r]->gpus : s->in->unused[r];
-		largest = MAX(largest, s->in->unused[r]);
+		largest = MU_MAX(largest, s->in->unused[r]);
 	}
-	return kind == OFFER(ONE_NODE) ? largest : MIN(sum, s->type->total);
+	return kind == OFFER(ONE_NODE) ? largest : MU_MIN(sum, s->type->total);
 }
 
 /* Adds an offer of that KIND if it has more GPUs than those before. */

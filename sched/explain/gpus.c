@@ -1,7 +1,7 @@
 /* sched/explain/gpus.c: the GPUs by type, and who holds them; see sch_explain_gpus in sched/why.h. */
 #include <stdlib.h>
-#include <sys/param.h>
 
+#include "proto/base/min_max.h"
 #include "sched/explain/describe.h"
 #include "sched/explain/gpu_offers.h"
 #include "sched/state/resv.h"
@@ -58,7 +58,7 @@ static void count_node(struct census *c, const struct sch_node *n, bool is_reser
 		}
 	if (!total)
 		return;
-	uint32_t unused = c->unused[n->rank] = total - MIN(used, total);
+	uint32_t unused = c->unused[n->rank] = total - MU_MIN(used, total);
 
 	type->total += total;
 	type->used += total - unused;
@@ -130,7 +130,7 @@ static Mu__GpuHolder *holder_of(struct census *c, const struct sch_job *job)
 static void append_job(Mu__GpuHolder *holder, uint32_t id, struct mu_arena *arena)
 {
 	if (!(holder->n_job & (holder->n_job - 1))) {
-		uint32_t *longer = mu_arena_alloc(arena, MAX(2 * holder->n_job, 1) * sizeof(*longer));
+		uint32_t *longer = mu_arena_alloc(arena, MU_MAX(2 * holder->n_job, 1) * sizeof(*longer));
 
 		for (size_t i = 0; i < holder->n_job; i++)
 			longer[i] = holder->job[i];

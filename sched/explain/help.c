@@ -4,8 +4,8 @@
  * smaller number, the other value of a switch, or doing without. So a new option needs no code here. What the owner cannot
  * change with scontrol update is tried as a new submission, and is named by its sbatch option. */
 #include <inttypes.h>
-#include <sys/param.h>
 
+#include "proto/base/min_max.h"
 #include "proto/schema/field_numbers.h"
 #include "proto/schema/fields.h"
 #include "proto/value/units.h"
@@ -280,8 +280,13 @@ static uint64_t node_memory_mib(const struct search *s)
 	if (s->t.job->mem_node_mib || !st->config.memory)
 		return s->t.job->mem_node_mib;
 	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1))
-		most_mib = MAX(most_mib, st->by_rank[r]->row->real_memory_mib);
+		most_mib = MU_MAX(most_mib, st->by_rank[r]->row->real_memory_mib);
 	return most_mib;
+}
+
+static uint64_t divide_up(uint64_t amount, uint64_t unit)
+{
+	return (amount + unit - 1) / unit;
 }
 
 /* Includes the defaults that the job has got. */
@@ -293,7 +298,7 @@ static uint64_t present_number(const struct search *s)
 
 	switch (s->o.field->id) {
 	case PB_JobSpec_time_limit_sec:
-		return (uint64_t)howmany(limit_sec < 0 ? SCH_NO_LIMIT_SEC : limit_sec, MINUTE_SEC);
+		return divide_up(limit_sec < 0 ? SCH_NO_LIMIT_SEC : limit_sec, MINUTE_SEC);
 	case PB_JobSpec_nodes_min:
 		return job->nodes_min;
 	case PB_JobSpec_mem_node_mib:
@@ -305,7 +310,7 @@ static uint64_t present_number(const struct search *s)
 	}
 	if (s->o.field->type == PROTOBUF_C_TYPE_UINT32)
 		return *(const uint32_t *)value;
-	return is_span(s) ? howmany(*(const uint64_t *)value, MINUTE_SEC) : *(const uint64_t *)value;
+	return is_span(s) ? divide_up(*(const uint64_t *)value, MINUTE_SEC) : *(const uint64_t *)value;
 }
 
 /* Every job has these in some amount. */
@@ -319,7 +324,7 @@ static bool is_essential(uint32_t field)
 static void try_number(struct search *s)
 {
 	uint64_t present = present_number(s);
-	uint64_t least = s->o.field->id == PB_JobSpec_ntasks ? MAX(s->t.job->nodes_min, 1) : 1;
+	uint64_t least = s->o.field->id == PB_JobSpec_ntasks ? MU_MAX(s->t.job->nodes_min, 1) : 1;
 
 	if (present && !try_smaller(s, least, present) && !is_essential(s->o.field->id))
 		try_without(s, SCH_BY_UPDATE, number_text(s, present), "");
@@ -332,7 +337,7 @@ static void try_gres(struct search *s)
 	uint64_t count = ask->has_count ? ask->count : 1;
 	struct sch_job_change change = no_change();
 
-	try_smaller(s, s->o.field->id == PB_JobSpec_gres_job ? MAX(s->t.spec.nodes_min, 1) : 1, count);
+	try_smaller(s, s->o.field->id == PB_JobSpec_gres_job ? MU_MAX(s->t.spec.nodes_min, 1) : 1, count);
 	if (!ask->type)
 		return;
 	copy_gres_entry(s, &change)->type = NULL;
@@ -497,7 +502,7 @@ int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, i
 
 	if (!job || job->state != JOB_PENDING || !sch__first_part(st, job))
 		return MU_ENOENT;
-	sch__change_trials_init(st, job, MAX(by_usec, st->cluster->now_usec), steps_left, arena, &s.t);
+	sch__change_trials_init(st, job, MU_MAX(by_usec, st->cluster->now_usec), steps_left, arena, &s.t);
 	ret->help = mu_arena_alloc(arena, HELP_LIST_MAX * sizeof(void *));
 	ret->help_tried_what = mu_arena_alloc(arena, HELP_LIST_MAX * sizeof(void *));
 	ret->n_help = ret->n_help_tried_what = 0;

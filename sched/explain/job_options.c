@@ -15,10 +15,10 @@ static const struct update_key {
 #define UPDATE(keys, how, argument)           \
 	{keys, sizeof #argument > sizeof "0", \
 	 _Generic(argument, int               \
-		  : argument, default : 0),   \
+		  : (argument), default : 0), \
 	 _Generic(argument, int               \
 		  : NULL, default             \
-		  : argument)},
+		  : (argument))},
 #define NONE
 #define MU_JOB_FIELD(id, type, value, reads, show, update, column, json, ...) update
 #include "proto/value/job_fields.def"

@@ -5,13 +5,11 @@
  * next test as if that obstacle had been removed. So removing everything that is named lets the job start. */
 #include "sched/explain/node_obstacles.h"
 
-#include <sys/param.h>
-
+#include "proto/base/min_max.h"
 #include "sched/backfill/limit_guard.h"
 #include "sched/backfill/preview.h"
 #include "sched/backfill/quota_order.h"
 #include "sched/explain/order.h"
-#include "sched/explain/quotas.h"
 #include "sched/explain/blockers.h"
 #include "proto/config/keys.h"
 #include "sched/policy/priority.h"
@@ -865,7 +863,7 @@ bool sch__node_obstacles(struct sch_obstacles *o, struct sch_demand *ret_demand)
 	    .t = {.st = st,
 		  .arena = o->arena,
 		  .cycle = o->cycle,
-		  .search_steps = (uint64_t)MAX(*o->steps_left / PARTS_OF_STEPS, SEARCH_STEPS_MIN),
+		  .search_steps = (uint64_t)MU_MAX(*o->steps_left / PARTS_OF_STEPS, SEARCH_STEPS_MIN),
 		  .with_licenses = true,
 		  .job = o->job,
 		  .from_usec = now,

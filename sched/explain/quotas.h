@@ -7,10 +7,6 @@
 /* Adds the quota or the limit on borrowing or lending that keeps O's job from starting, if there is one. */
 void sch__quota_obstacles(struct sch_obstacles *o);
 
-/* The sum of the ReclaimBar that keep a job with STANDING from taking the running jobs BLOCKERS, which are by ID. */
-uint32_t sch__reclaim_bars(struct sch_ledger *ledger, const struct sch_job_standing *standing,
-			   const struct mu_map *blockers);
-
 /* Fills in whether JOB is within a quota in PART, whom it reclaims, and for whom its last run was reclaimed. */
 void sch__describe_quota(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part,
 			 struct mu_arena *arena, Mu__WaitRow *ret);
