@@ -231,7 +231,8 @@ void whatif_sum(struct whatif_run *r, struct mu_arena *arena, struct whatif_grou
 	list_of(&accounts, arena, &ret->account, &ret->accounts);
 	list_of(&users, arena, &ret->user, &ret->users);
 	list_of(&shapes, arena, &ret->shape, &ret->shapes);
-	ret->demand = demand_of_halves(r->w);
+	if (!r->rules.coordinator) /* It counts the jobs of all accounts. */
+		ret->demand = demand_of_halves(r->w);
 }
 
 bool whatif_moves_starts(const struct whatif_run *r, const struct whatif_groups *g)
@@ -691,7 +692,8 @@ void whatif_json(const struct whatif_run *r, const struct whatif_groups *g, bool
 		json_object_end(&j);
 	}
 	json_unsigned(&j, "replays", g->replays);
-	demand_json(&j, &g->demand);
+	if (!r->rules.coordinator)
+		demand_json(&j, &g->demand);
 	json_unsigned(&j, "slices", f->slices);
 	json_unsigned(&j, "equal", f->equal);
 	json_unsigned(&j, "own_slices", f->own);
