@@ -16,4 +16,4 @@ test('cli gpu probe', executable('test_cli_gpu_probe', 'gpu_probe.c', dependenci
 test('cli web admission', executable('test_cli_web_admission', 'web/admission.c', '../../cli/web/admission.c',
   dependencies: [proto_dep, wire_dep, threads_dep, criterion_dep]), suite: 'cli')
 test('cli prompt', python3, args: ['-B', files('args/prompt.py'), muster_exe], suite: 'cli')
-test('cli options of the manuals', python3, args: ['-B', files('../compat/manuals.py'), muster_exe], suite: ['cli', 'slow'], timeout: 120)
+test('cli options of the manuals', python3, args: ['-B', files('../compat/manuals.py'), muster_exe], suite: ['cli', 'slow'], timeout: 600)

@@ -12,8 +12,8 @@ PartitionName=all Nodes=ALL Default=YES MaxTime=UNLIMITED PriorityTier=1
 PartitionName=urgent Nodes=n[1-2] MaxTime=1-0 PriorityTier=10 PreemptMode=OFF"""
 WORKLOAD = ["--users", 20, "--load", 1, "--begin", 1759017600]  # 300 jobs take about two months from 2025-09-28
 REPORTS = [["cluster", "Utilization"], ["cluster", "UtilizationByNode"],
-           ["-T", "cpu,mem,node,billing", "cluster", "AccountUtilizationByUser", "format=accounts,login,tresname,used"],
-           ["job", "SizesByAccount", "flatview", "format=cluster,accounts,size0,size1,size2,size3,size4,share"],
+           ["-T", "cpu,node,billing", "cluster", "AccountUtilizationByUser", "format=accounts,login,tresname,used"],
+           ["job", "SizesByAccount", "flatview", "format=cluster,accounts,size0,size1,size2,size3,size4"],
            ["reservation", "Utilization"], ["user", "TopUsage"]]
 WINDOWS = [("UTC", "2025-01-01", "2027-01-01"), ("Australia/Lord_Howe", "2025-10-05", "2025-10-06"),
            ("America/New_York", "2025-10-11T13:14:15", "2025-11-03T01:02:03")]

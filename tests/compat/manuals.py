@@ -58,8 +58,10 @@ def abbreviation_problems(muster):
         for option in sorted(set(options) - {"--autocomplete"}):  # Only completion scripts use that.
             beginnings = [option[:length] for length in range(3, len(option))]
             short = next((word for word in beginnings if sum(other.startswith(word) for other in options) == 1), None)
-            whole = answer(muster, command, option) if short else ""
-            if short and "unrecognized option" not in whole and (said := answer(muster, command, short)) != whole:
+            if not short or "'%s'" % option in (said := answer(muster, command, short)) and "ambiguous" not in said:
+                continue
+            whole = answer(muster, command, option)
+            if "unrecognized option" not in whole and said != whole:
                 yield "%s %s is not %s; see added_to in proto/value/options.h: %s" % (command, short, option, said.split("\n")[0])
 
 
