@@ -71,7 +71,7 @@ ROWS = [
     Row("sreport -P cluster AccountUtilizationByUser all_clusters " + WINDOW, "user", OWNER),  # by the history server
     Row("sreport -P cluster WCKeyUtilizationByUser " + WINDOW, "user", STAFF),
     Row("sreport --json user TopUsage " + WINDOW, "user", OWNER),
-    Row("sreport -P job SizesByAccountAndWCKey " + WINDOW, "account", STAFF),
+    Row("sreport -P job SizesByAccountAndWCKey flatview " + WINDOW, "account", STAFF),
     Row("sreport -P cluster AccountUtilizationByQOS " + WINDOW, "account", OWNER),
     Row("sreport -P cluster QuotaUtilization " + WINDOW, "account", ("coordinator",) + STAFF),
     Row("sreport -P cluster Utilization " + WINDOW),
