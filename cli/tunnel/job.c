@@ -10,6 +10,7 @@
 
 #include "cli/args/option.h"
 #include "cli/client/ask.h"
+#include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/format/array.h"
 #include "cli/submit/srun_image.h"
@@ -101,9 +102,13 @@ char *tunnel_node_script(struct cli *c, const char *mode, int64_t number)
 
 	if (readlink("/proc/self/exe", path, sizeof path - 1) < 0 || strchr(path, '\''))
 		path[0] = 0;
-	return mu_arena_printf(&c->arena,
-			       "m='%s'; test -x \"$m\" || m=muster; exec \"$m\" tunnel-end %s %" PRId64, path,
-			       mode, number);
+	/* The node may have the command in another place, or that of an earlier release. */
+	return mu_arena_printf(
+	    &c->arena,
+	    "m='%s'; test -x \"$m\" || m=muster; "
+	    "\"$m\" ssh-proxy --help >/dev/null 2>&1 && exec \"$m\" tunnel-end %s %" PRId64 "; "
+	    "echo \"$SLURMD_NODENAME needs the muster command of release 0.5.0 or later\" >&2; exit 1",
+	    path, mode, number);
 }
 
 int tunnel_job_check_options(struct cli *c, char **options, size_t count, struct mu_err *err)
@@ -113,8 +118,10 @@ int tunnel_job_check_options(struct cli *c, char **options, size_t count, struct
 	int code = cli_args_words(&args, MU_SRUN, CLI_LINE, options, count, false, &c->arena, err);
 
 	/* An unknown option may be a SPANK plugin's, which only sbatch can tell. */
+	if (code == MU_ESYNTAX && cli_conf_load(c, NULL) == 0 && c->conf.spank.on)
+		return 0;
 	if (code)
-		return code == MU_ESYNTAX ? 0 : code;
+		return code;
 	if (args.word_count)
 		return mu_fail(err, MU_EINVAL,
 			       "unexpected argument \"%s\"; give one job, and then only options",

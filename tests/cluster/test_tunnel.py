@@ -229,6 +229,7 @@ def test_ssh_proxy_allocates(t):
     ssh(c, "dev", "true", proxy="--pty").refused("--pty does not apply")
     ssh(c, "dev", "true", proxy="--gpus=1 bash").refused('unexpected argument "bash"')
     ssh(c, "dev", "true", proxy="--gpus=1 --idle=soon").refused('--idle: "soon" is no time span')
+    ssh(c, "dev", "true", proxy="--array=1-3").refused("unrecognized option '--array")
     ssh(c, "77", "true", proxy="--gpus=1").refused('with the ID "77"')
     blocker = c.sbatch("--gpus=2", "--wrap", "sleep 600")
     options = "--gpus 1 -t 10 --idle=0:08"
@@ -251,6 +252,11 @@ def test_ssh_proxy_allocates(t):
     twin = start_job(c, "-J", "twin"), start_job(c, "-J", "twin")
     ssh(c, "twin", "true", proxy=options).refused("give one ID: %d, %d" % twin)
 
+    # The node lacks the caller's muster, and has one without these commands in its PATH.
+    c.script("#!/bin/sh\nexit 1\n", "muster")
+    old = start_job(c, "--export=PATH=%s:/usr/bin:/bin" % c.home)
+    c.run("sh", "-c", 'cp "$(command -v muster)" copy && exec 5<copy && rm copy && exec /proc/self/fd/5 forward %d 7000' % old,
+          user=USER).refused("n1 needs the muster command of release 0.5.0 or later")
     mount_terminals(t, "mode=600")
     check("sessions on n1 get no terminal" in ssh(c, twin[0], "true").ok().err, "nothing is said about terminals")
     passwd = pathlib.Path(t.dir, "passwd")
