@@ -12,7 +12,7 @@
 #include "cli/client/people.h"
 #include "proto/base/map.h"
 
-enum { PRICES_MAX = 10000, FILE_BYTES_MAX = 1 << 20, WORDS_MAX = 4 };
+enum { PRICES_MAX = 10000, FILE_BYTES_MAX = 1 << 20, WORDS_MAX = 4, NO_PRICE = -1 };
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 typedef __int128 exact_cost; /* millionths of the currency times 3,600 */
@@ -164,10 +164,10 @@ static bool is_type_of(const char *tres, const char *general)
 	return strncasecmp(tres, general, len) == 0 && tres[len] == ':';
 }
 
-/* A price for the QOS goes before one for all, and then one for the type before the general one. 0 if there is none. */
+/* A price for the QOS goes before one for all, and then one for the type before the general one. NO_PRICE if there is none. */
 static int64_t price_at(const struct report_prices *prices, const char *tres, const char *qos, int64_t usec)
 {
-	int64_t micro = 0;
+	int64_t micro = NO_PRICE;
 	int best_rank = 0;
 
 	for (size_t i = 0; i < prices->count && prices->price[i].from_usec <= usec; i++) {
@@ -205,7 +205,7 @@ static int64_t charge(struct pricing *p, const Mu__UsageRow *row, const char *tr
 	int64_t micro = price_at(p->prices, tres, row->qos ? row->qos : "", usec);
 	exact_cost before, after;
 
-	if (!micro || amount <= 0)
+	if (micro <= 0 || amount <= 0)
 		return 0;
 	mu_buf_reset(&p->key);
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
@@ -242,6 +242,31 @@ static int64_t *price_row(struct pricing *p, const Mu__UsageRow *row, int64_t us
 		cost[k] += charge(p, row, general, untyped, usec);
 	}
 	return cost;
+}
+
+/* Whether the file has a price for the TRES or any of its types, at any time. */
+static bool is_priced(const struct report_prices *prices, const char *tres)
+{
+	size_t len = strcspn(tres, ":");
+
+	for (size_t i = 0; i < prices->count; i++)
+		if (strcspn(prices->price[i].tres, ":") == len &&
+		    strncasecmp(prices->price[i].tres, tres, len) == 0)
+			return true;
+	return false;
+}
+
+bool report_prices_lack(const struct report_prices *prices, const Mu__UsageRow *row, size_t index,
+			int64_t usec)
+{
+	const char *tres = row->used[index]->name;
+	int64_t own = row->used[index]->count;
+
+	for (size_t t = 0; t < row->n_used; t++)
+		if (is_type_of(row->used[t]->name, tres))
+			own -= row->used[t]->count;
+	return own > 0 && is_priced(prices, tres) &&
+	       price_at(prices, tres, row->qos ? row->qos : "", usec) == NO_PRICE;
 }
 
 void report_prices_apply(const struct report_prices *prices, struct report_rows *rows, struct mu_arena *arena)

@@ -30,6 +30,11 @@ int report_prices_read(struct cli *c, const char *path, struct report_prices *re
 int report_prices_check(struct cli *c, const struct report_prices *prices, const struct report_rows *rows,
 			struct mu_err *err);
 
+/* Whether element INDEX of ROW's `used` has no price at USEC, although the file prices that TRES at another time, in
+ * another QOS or for another type. */
+bool report_prices_lack(const struct report_prices *prices, const Mu__UsageRow *row, size_t index,
+			int64_t usec);
+
 /* Fills in ROWS->cost. The cost of gres/NAME includes that of each of its types, as its usage does. */
 void report_prices_apply(const struct report_prices *prices, struct report_rows *rows,
 			 struct mu_arena *arena);

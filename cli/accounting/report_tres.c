@@ -110,3 +110,22 @@ void report_warn_of_missing_costs(const struct sreport *s)
 				    costly.name[i]);
 	}
 }
+
+void report_warn_of_missing_prices(const struct sreport *s)
+{
+	struct report_names names = {0};
+
+	for (size_t i = 0; i < s->rows.count; i++) {
+		const Mu__UsageRow *u = s->rows.row[i];
+		bool counts = s->kind == K_NODES ? u->kind == ROW_NODE : report_row_wanted(&s->filter, u);
+
+		for (size_t k = 0; counts && k < u->n_used; k++)
+			if (report_prices_lack(&s->prices, u, k, s->rows.from_usec[i]))
+				report_names_add(&names, u->used[k]->name, &s->cli->arena);
+	}
+	for (size_t i = 0; i < names.count; i++)
+		cli_warning(s->cli,
+			    "some use of %s in this period has no price in %s, and costs nothing; add a "
+			    "price, or 0 if it is free",
+			    names.name[i], s->prices_path);
+}

@@ -8,5 +8,7 @@
 int report_choose_tres(struct sreport *s, struct mu_err *err);
 /* Warns of each TRES that has a cost and no line. */
 void report_warn_of_missing_costs(const struct sreport *s);
+/* Warns of each TRES of which only a part has a price. */
+void report_warn_of_missing_prices(const struct sreport *s);
 
 #endif

@@ -371,6 +371,16 @@ static bool shows(const struct sacct *s, const char *column)
 	return false;
 }
 
+static bool shows_run_time(const struct sacct *s)
+{
+	static const char *const columns[] = {"Elapsed", "ElapsedRaw", "Suspended", "CPUTime", "CPUTimeRAW"};
+
+	for (size_t i = 0; i < sizeof columns / sizeof *columns; i++)
+		if (shows(s, columns[i]))
+			return true;
+	return false;
+}
+
 static int list(struct sacct *s)
 {
 	struct mu_buf out MU_CLEANUP(mu_buf_free) = {0};
@@ -380,6 +390,7 @@ static int list(struct sacct *s)
 	size_t count;
 	bool json = cli_model_wanted(s->args), env = cli_args_has(s->args, OPT_env_vars),
 	     scripts = env || cli_args_has(s->args, OPT_batch_script);
+	bool needs_pauses = !s->jobs_only && !scripts && (json || shows_run_time(s));
 	int rc = s->ids && whole_hetjob(s) > 0 ? widen(s, &err) : 0;
 
 	if (rc) {
@@ -417,10 +428,8 @@ static int list(struct sacct *s)
 		row->job = cli_job_named(&s->cli->arena, row->job, s->id, s->ids);
 		if (!row->job || beside_named(s, row->job))
 			continue;
-		if (!s->jobs_only && !scripts && step_pauses_fill(s->cli, row, &err)) {
-			cli_error(s->cli, "The steps of job %u include their suspended time: %s", row->job->id, err.text);
-			rc = 1;
-		}
+		if (needs_pauses && step_pauses_fill(s->cli, row, &err))
+			cli_warning(s->cli, "The steps of job %u include their suspended time: %s", row->job->id, err.text);
 		if (json)
 			put_model(s, row, model);
 		else if (scripts)

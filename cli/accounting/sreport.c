@@ -902,6 +902,8 @@ int report_run(struct cli *c, const struct cli_args *args, bool first)
 		cli_warning(c, "a job report shows one TRES, here %s; run a report for each of the others", s.sums.tres[0]);
 	if (!c->quiet && shows_cost(&s) && s.tres_given)
 		report_warn_of_missing_costs(&s);
+	if (!c->quiet && shows_cost(&s))
+		report_warn_of_missing_prices(&s);
 	if (!c->quiet)
 		warn_of_missing_capacity(&s);
 	if (cli_model_wanted(args))

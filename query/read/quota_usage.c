@@ -448,11 +448,10 @@ static int note_account(void *arg, struct mu_view key, struct mu_view row, struc
 
 /* The figures come from other users' jobs, so PrivateData=jobs hides them too. A command adds up the accounts below each
  * one, so it must see all of those: members of an account do not. */
-static bool may_see(const struct answer *a, const char *account)
+static bool sees_all(const struct answer *a)
 {
 	return !answer_hides(a, VIEW_PRIVATE_USAGE | VIEW_PRIVATE_JOBS | VIEW_PRIVATE_ACCOUNTS |
-				    VIEW_PRIVATE_USERS) ||
-	       query_coordinates(&a->rights, account);
+				    VIEW_PRIVATE_USERS);
 }
 
 static int send_row(struct answer *a, Mu__UsageRow *row)
@@ -472,7 +471,7 @@ static int send_rows(struct report *r)
 	     !code && (account = mu_map_seek(&r->accounts, key, len, key != NULL, &key, &len));) {
 		account->row.wait_sec = (uint32_t *)account->waits.data;
 		account->row.n_wait_sec = account->waits.len / sizeof(uint32_t);
-		if (may_see(r->answer, account->row.account))
+		if (sees_all(r->answer) || query_coordinates(&r->answer->rights, account->row.account))
 			code = send_row(r->answer, &account->row);
 	}
 	return code;
@@ -485,6 +484,9 @@ int answer_quota_usage(struct answer *a)
 			   .from_sec = a->query->from_usec / SEC,
 			   .to_sec = MIN(a->query->to_usec, a->source.now_usec) / SEC};
 	const struct mu_view all = {0};
+
+	if (!sees_all(a) && !a->rights.coordinated.count)
+		return send_rows(&r);
 	int code = source_each(&a->source, SCH_ROW_ACCOUNT, all, all, note_account, &r, a->err);
 
 	if (!code)
