@@ -7,6 +7,7 @@
 #include "cli/client/active_config.h"
 #include "cli/format/imported.h"
 #include "proto/config/conf.h"
+#include "proto/layout/released_request.h"
 #include "proto/layout/request.h"
 #include "proto/value/gpu_usage.h"
 #include "proto/value/states.h"
@@ -16,9 +17,28 @@ uint32_t cli_job_node_count(const Mu__JobRow *j)
 	return mu_job_nodes(j);
 }
 
+/* J's row with the size that was requested, which a start overwrites. */
+static Mu__JobRow as_requested(const Mu__JobRow *j)
+{
+	Mu__JobRow row = *j;
+
+	row.spec = (Mu__JobSpec *)cli_job_spec(j);
+	row.node_count = row.nodes_estimate = 0;
+	const Mu__AdmittedRequest *size = row.spec->requested;
+
+	if (!size) {
+		mu_released_restore_request(&row);
+		return row;
+	}
+	row.ntasks = size->tasks;
+	row.cpus_total = size->cpus < UINT32_MAX ? (uint32_t)size->cpus : UINT32_MAX;
+	row.billing = size->billing;
+	return row;
+}
+
 uint64_t cli_job_requested_cpus(const Mu__JobRow *j)
 {
-	return j->imported ? cli_imported_request(j, "cpu") : mu_job_as_requested(j).cpus_total;
+	return j->imported ? cli_imported_request(j, "cpu") : as_requested(j).cpus_total;
 }
 
 uint64_t cli_job_memory(const Mu__JobRow *j, bool held)
@@ -27,7 +47,7 @@ uint64_t cli_job_memory(const Mu__JobRow *j, bool held)
 		return mu_job_mem_mib(j, true);
 	if (j->imported)
 		return cli_imported_request(j, "mem");
-	Mu__JobRow requested = mu_job_as_requested(j);
+	Mu__JobRow requested = as_requested(j);
 
 	return mu_job_mem_mib(&requested, false);
 }
@@ -78,7 +98,7 @@ static void put_job_tres(const Mu__JobRow *job, bool held, const char *tracked, 
 		cli_imported_tres(job, held, acct, out);
 		return;
 	}
-	Mu__JobRow j = held ? *job : mu_job_as_requested(job);
+	Mu__JobRow j = held ? *job : as_requested(job);
 	uint64_t mib = mu_job_mem_mib(&j, held), billing = mu_job_billing(&j, held);
 
 	mu_job_gres(&j, held, &arena, &devices);

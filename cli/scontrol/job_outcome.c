@@ -293,8 +293,18 @@ int job_outcome_report_tasks(const struct job_outcome *outcome, const struct cli
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map verdicts = {0};
 	struct job_outcome by_task = *outcome;
+	size_t count = reply->n_verdict;
 
-	for (size_t i = 0; i < reply->n_verdict; i++)
+	if (!reply->verdict[count - 1]->job) {
+		count--;
+		scontrol_complain(outcome->scontrol,
+				  "scontrol: warning: job %u has too many started tasks to list all that refuse the update; "
+				  "check them with squeue -r\n",
+				  id->job);
+	}
+	if (!count)
+		return job_outcome_report(outcome, id, reply->code, reply->text);
+	for (size_t i = 0; i < count; i++)
 		mu_map_put_u64(&verdicts, reply->verdict[i]->job, reply->verdict[i]);
 	by_task.task_verdicts = &verdicts;
 	if (report_array(&by_task, id, reply->code, reply->text) > 0)

@@ -46,7 +46,7 @@ uint32_t job_outcome_nodes_before(const struct job_outcome *outcome, const struc
 int job_outcome_report(const struct job_outcome *outcome, const struct cli_job_id *id, int code,
 		       const char *text);
 
-/* The same for an update of an array, of whose records REPLY lists at least one that refused it. */
+/* The same for an update of an array, if REPLY has verdicts on its records. */
 int job_outcome_report_tasks(const struct job_outcome *outcome, const struct cli_job_id *id, const Mu__Reply *reply);
 
 /* The same for a request with several names, of which REPLY lists those that were refused. Call it for each name in

@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "proto/layout/released_request.h"
 #include "proto/value/hostlist.h"
 
 enum { NAMED_NODES_MAX = 1 << 20 };
@@ -272,25 +271,6 @@ static struct mu_request job_request(const Mu__JobRow *job)
 	r.mem_cpu_mib = job->mem_cpu_mib;
 	r.mem_node_mib = job->whole_node_mib ? job->whole_node_mib : job->mem_node_mib;
 	return r;
-}
-
-Mu__JobRow mu_job_as_requested(const Mu__JobRow *job)
-{
-	static const Mu__JobSpec empty = MU__JOB_SPEC__INIT;
-	Mu__JobRow row = *job;
-
-	row.spec = job->spec ? job->spec : (Mu__JobSpec *)&empty;
-	row.node_count = row.nodes_estimate = 0;
-	const Mu__AdmittedRequest *size = row.spec->requested;
-
-	if (!size) {
-		mu_released_restore_request(&row);
-		return row;
-	}
-	row.ntasks = size->tasks;
-	row.cpus_total = size->cpus < UINT32_MAX ? (uint32_t)size->cpus : UINT32_MAX;
-	row.billing = size->billing;
-	return row;
 }
 
 uint64_t mu_job_billing(const Mu__JobRow *job, bool allocated)

@@ -55,8 +55,6 @@ struct mu_request mu_spec_request(const Mu__JobSpec *spec, uint32_t nodes, uint3
 
 /* The nodes that JOB has, or else the fewest that it needs. */
 uint32_t mu_job_nodes(const Mu__JobRow *job);
-/* A shallow copy of JOB with the nodes, tasks, CPUs and billing that it requested. */
-Mu__JobRow mu_job_as_requested(const Mu__JobRow *job);
 /* The billing units that JOB requests or, with ALLOCATED, holds. */
 uint64_t mu_job_billing(const Mu__JobRow *job, bool allocated);
 /* Its memory per GPU, by option or by default; 0 if its memory does not follow its GPUs. */

@@ -114,7 +114,7 @@ struct change {
 	uint32_t *placing; /* the fields among them that are not PLAIN */
 	size_t placing_count;
 	uint32_t tasks; /* how many jobs it is about */
-	bool is_trial;	/* outside of an event, where no work may be charged */
+	bool is_trial;	/* outside of an event, where nothing may be charged or counted */
 	bool resolved; /* WANT is filled */
 	bool *keep;    /* of a job that runs: the nodes that it does not give back; NULL: all */
 };
@@ -447,7 +447,7 @@ static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct 
 	struct sch_update update = {.job = j, .merged = c->merged, .field = c->placing, .field_count = c->placing_count};
 	c->resolved = true;
 	rc = sch__resolve_update(ev, &update, &c->want, err);
-	return rc ? rc : check_move(ev, j, c, err);
+	return rc || c->is_trial ? rc : check_move(ev, j, c, err);
 }
 
 static void set_limit(struct sch_ev *ev, struct sch_job *j, int64_t limit_sec)
@@ -714,6 +714,7 @@ size_t sch__job_update_refusals(struct sch_ev *ev, Mu__JobVerdict ***ret)
 		return 0;
 	struct sch_job_request request = request_of(ev);
 	request.apply = try_one;
+	request.extra_cost = 0;
 	return sch__request_refusals(ev, &request, ret);
 }
 

@@ -5,7 +5,7 @@
 #include "sched/state/het_lookup.h"
 #include "sched/state/work.h"
 
-enum { TASKS_PER_UNIT = 64, REFUSALS_BUDGET = 10 * SCH_WORK_PER_ENTRY };
+enum { TASKS_PER_UNIT = 64 };
 /* WorkRow.phase: how far the name in hand has come. */
 enum { PHASE_NEW, PHASE_PARTS, PHASE_SINGLES };
 
@@ -429,13 +429,14 @@ int sch__request_check(struct sch_ev *ev, const struct sch_job_request *request,
 
 size_t sch__request_refusals(struct sch_ev *ev, const struct sch_job_request *request, Mu__JobVerdict ***ret)
 {
-	MU_CLEANUP(targets_done) struct targets t = {.ev = ev, .request = request, .budget = REFUSALS_BUDGET};
+	MU_CLEANUP(targets_done) struct targets t = {.ev = ev, .request = request, .budget = SCH_WORK_PER_ENTRY};
 	size_t count = 0;
 
-	(void)add_all(&t);
+	bool is_complete = add_all(&t);
+
 	if (t.count < 2)
 		return 0;
-	*ret = mu_arena_alloc(ev->arena, t.count * sizeof(Mu__JobVerdict *));
+	*ret = mu_arena_alloc(ev->arena, (t.count + 1) * sizeof(Mu__JobVerdict *));
 	for (size_t i = 0; i < t.count; i++) {
 		Mu__JobVerdict verdict = MU__JOB_VERDICT__INIT;
 		struct mu_err err = {0};
@@ -447,5 +448,7 @@ size_t sch__request_refusals(struct sch_ev *ev, const struct sch_job_request *re
 		verdict.text = mu_arena_strdup(ev->arena, err.text);
 		(*ret)[count++] = mu_arena_dup(ev->arena, &verdict, sizeof verdict);
 	}
+	if (!is_complete)
+		(*ret)[count++] = mu_arena_dup(ev->arena, &(Mu__JobVerdict)MU__JOB_VERDICT__INIT, sizeof(Mu__JobVerdict));
 	return count;
 }

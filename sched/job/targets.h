@@ -44,8 +44,8 @@ int sch__request_check(struct sch_ev *ev, const struct sch_job_request *request,
 		       int (*check)(struct sch_ev *ev, struct sch_job *j, struct mu_err *err),
 		       struct mu_err *err);
 /* A verdict, in the event's arena, for each record that REQUEST refuses, whose function must change nothing. Returns their
- * number, which is 0 if it names only one. Of a very large array only the first thousands of records are tried, those of
- * single tasks first. */
+ * number, which is 0 if it names only one. It tries as many as one entry's budget allows, those of single tasks first.
+ * If that is not all, a last verdict without a job says so. */
 size_t sch__request_refusals(struct sch_ev *ev, const struct sch_job_request *request, Mu__JobVerdict ***ret);
 
 /* The record that T stands for, split off where it is a part of one; NULL when that cannot be. */
