@@ -6,7 +6,8 @@
 #include "cli/submit/spec.h"
 #include "proto/schema/fields.h"
 
-enum { TRIALS_MAX = 300, TRIALS_MSEC = 3000 };
+/* Admission refuses a request cheaply. Only one that passes it costs the leader a search for its start time. */
+enum { TRIALS_MAX = 150, ACCEPTED_MAX = 32, TRIALS_MSEC = 3000 };
 
 static int make_spec(struct cli *c, const struct cli_args *args, Mu__JobSpec *spec)
 {
@@ -72,13 +73,15 @@ static enum trial_result ask_controllers(struct trials *t, Mu__JobSpec *spec)
 	}
 	request.ask_case = MU__REQUEST__ASK_SUBMIT;
 	request.submit = &ask;
-	t->exhausted = ++t->asked > TRIALS_MAX || left_msec <= 0 ||
+	t->exhausted = ++t->asked > TRIALS_MAX || t->accepted == ACCEPTED_MAX || left_msec <= 0 ||
 		       cli_ask_within(t->cli, &request, (unsigned)left_msec, &reply, &err) ||
 		       cli_controllers_are_away(reply->code);
 	if (t->exhausted)
 		return TRIAL_REFUSED;
-	if (!reply->code || (reply->code == MU_ENODEUNAVAIL && !t->must_start))
+	if (!reply->code || (reply->code == MU_ENODEUNAVAIL && !t->must_start)) {
+		t->accepted++;
 		return TRIAL_ACCEPTED;
+	}
 	t->code = reply->code;
 	return TRIAL_REFUSED;
 }
