@@ -179,7 +179,12 @@ static int run_sbatch(struct cli *c, const char *name, char **options, size_t co
 	return status || !*ret_job ? mu_fail(err, MU_EINVAL, "job \"%s\" was not submitted", name) : 0;
 }
 
-/* A token gives all callers one job, but is remembered after that job has ended. The next token is then derived from
+static bool is_active_as(const Mu__JobRow *job, const char *name)
+{
+	return is_active(job) && job->spec && job->spec->name && strcmp(job->spec->name, name) == 0;
+}
+
+/* A token gives all callers one job, but is remembered after that job has ended or was renamed. The next token is then derived from
  * that job's ID, so all callers follow the same chain. */
 int tunnel_job_allocate(struct cli *c, const char *name, char **options, size_t count, int64_t idle_sec,
 			uint32_t *ret_job, struct mu_err *err)
@@ -196,7 +201,7 @@ int tunnel_job_allocate(struct cli *c, const char *name, char **options, size_t 
 		code = cli_job_ask(c, &job, UNTIL_STARTED, 0, err);
 		if (code && code != MU_EJOBID)
 			return code;
-		if (!code && (is_active(job.row) || job.row->submit_usec > looked_usec)) {
+		if (!code && (is_active_as(job.row, name) || job.row->submit_usec > looked_usec)) {
 			*ret_job = job.job;
 			return 0;
 		}

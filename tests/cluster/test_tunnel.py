@@ -249,6 +249,13 @@ def test_ssh_proxy_allocates(t):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         again = set(pool.map(lambda _: ssh(c, "dev", "echo $SLURM_JOB_ID", proxy=options).ok().out, range(3)))
     equal(again, {"%d\n" % (blocker + 2)}, "the job of the next connections")
+    # An open step keeps the job from ending while it has another name.
+    keeper = Background(c, "keeper", "ssh", *through("muster ssh-proxy %n " + options), "dev.job", "echo job $SLURM_JOB_ID ready; cat")
+    renamed = int(re.search(r"job (\d+) ready", keeper.wait_text("ready"))[1])
+    c.run("scontrol", "update", "JobId=%d" % renamed, "JobName=kept", user=USER).ok()
+    equal(ssh(c, "dev", "echo $SLURM_JOB_ID", proxy=options).ok().out, "%d\n" % (renamed + 1), "the job after the last one was renamed")
+    keeper.stop()
+    c.run("scancel", renamed, renamed + 1).ok()
     twin = start_job(c, "-J", "twin"), start_job(c, "-J", "twin")
     ssh(c, "twin", "true", proxy=options).refused("give one ID: %d, %d" % twin)
 
