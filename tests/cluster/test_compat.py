@@ -30,3 +30,12 @@ def test_compat_allocation(t):
     ran = subprocess.run([COMPAT / "allocation/run"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     check(ran.returncode == 0, "%s", ran.stdout[-20000:])
     t.say("%s", ran.stdout.splitlines()[-1])
+
+
+@test(sizes="ci full", build="plain", seconds=1200, prolog=False)
+def test_compat_generated(t):
+    sample = [] if os.environ["MUSTER_TEST_SIZE"] == "full" else ["--sample", os.environ["MUSTER_TEST_SEED"]]
+    ran = subprocess.run([COMPAT / "generated/run", *sample], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                         text=True)
+    check(ran.returncode == 0, "%s", ran.stdout[-20000:])
+    t.say("%s", ran.stdout.splitlines()[-1])

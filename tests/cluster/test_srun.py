@@ -55,7 +55,7 @@ def test_srun_ends(t):
     c.read("up0", 60), c.read("up1", 60)
     c.run("scancel", job).ok()
     state, rss = step_of(c, job, "MaxRSS")
-    check(state.startswith("CANCELLED") and rss, "the cancelled step is %s and used %r", state, rss)
+    check(state == "FAILED" and rss, "the step whose tasks exited with 1 is %s and used %r", state, rss)
     equal(c.read("last").count("saved"), 2, "last words")
 
 

@@ -1,9 +1,9 @@
-"""Turns what commands and tasks print into facts: a flat dictionary of short texts, which do not depend on timing or on the case's place."""
+"""Turns what commands and tasks print into facts: short texts by name, which depend neither on timing nor on the case's place."""
 import re
 
-RECORD = ("JobState ExitCode DerivedExitCode Requeue Restarts TimeLimit Partition QOS NodeList ExcNodeList NumNodes NumCPUs NumTasks CPUs/Task "
-          "ReqTRES AllocTRES MinCPUsNode MinMemoryNode MinMemoryCPU OverSubscribe TresPerJob TresPerNode TresPerTask CpusPerTres MemPerTres "
-          "Comment").split()
+RECORD = ("JobState ExitCode DerivedExitCode Requeue Restarts TimeLimit Partition QOS NodeList ExcNodeList NumNodes NumCPUs NumTasks "
+          "CPUs/Task ReqTRES AllocTRES MinCPUsNode MinMemoryNode MinMemoryCPU OverSubscribe TresPerJob TresPerNode TresPerTask "
+          "CpusPerTres MemPerTres Comment").split()
 FINAL_RECORD = ("JobState", "Reason", "ExitCode", "DerivedExitCode", "Restarts")
 ACCOUNTING = ("JobID", "State", "ExitCode", "NodeList", "NTasks", "AllocTRES", "ReqTRES", "Timelimit", "Partition", "QOS")
 # Variables whose values are process IDs, ports and times. Only their presence is compared.
@@ -25,7 +25,8 @@ def of_record(stage, text):
     found = {f"{stage}.{name}": fields[name] for name in (FINAL_RECORD if stage == "end" else RECORD) if name in fields}
     if stage == "job":
         rows = [(len(numbers(cpus)), memory, len(numbers(",".join(re.findall(r"IDX:([^)]*)", gres)))))
-                for names, cpus, memory, gres in re.findall(r" Nodes=(\S+) CPU_IDs=(\S+) Mem=(\d+) GRES=(\S*)", text) for _ in numbers(names)]
+                for names, cpus, memory, gres in re.findall(r" Nodes=(\S+) CPU_IDs=(\S+) Mem=(\d+) GRES=(\S*)", text)
+                for _ in numbers(names)]
         found.update((f"job.{name}", " ".join(map(str, values))) for name, values in zip(("cpus", "memory", "gpus"), zip(*rows)))
     return found
 

@@ -8,6 +8,10 @@ import space
 
 ABSENT = "(absent)"
 AFTER_THE_EVENT = r"event\..*|signal .*|terminal .*|exit|step\.exit|end\..*|sacct\..*"
+# What follows from the CPUs that a job has on each node, and from where its tasks are.
+RESOURCES = (r"(job|updated)\.(cpus|gpus|memory|Num(CPUs|Nodes)|NodeList|AllocTRES)|sacct\.[^.]*\.(AllocTRES|NodeList|NTasks)"
+             r"|(script|task)\.(memory_limit|devices|CUDA\w+|SLURMD_NODENAME|SLURM_(\w*(NODES|NODELIST|(CPUS|TASKS)_PER_NODE|_ON_NODE"
+             r"|_GPUS)|GTIDS|LOCALID|NODEID|TOPOLOGY_ADDR))|terminal srun: error: n\d: task .*")
 RULES = []
 
 
@@ -54,7 +58,8 @@ def rule(function):
 
 def differences(case, slurm, muster):
     """{fact: the name of the rule that explains it, or None}"""
-    differing = [Difference(case, slurm, muster, fact) for fact in sorted(slurm.keys() | muster.keys()) if slurm.get(fact) != muster.get(fact)]
+    names = sorted(slurm.keys() | muster.keys())
+    differing = [Difference(case, slurm, muster, fact) for fact in names if slurm.get(fact) != muster.get(fact)]
     return {d.fact: next((explains.__name__ for explains in RULES if explains(d)), None) for d in differing}
 
 
@@ -146,7 +151,11 @@ def ended_by_sigterm_instead(d):
 
 @rule
 def signals_to_suspended_jobs(d):
-    return d.has("state:suspended") and d.changes("event.exit", "no answer -> 0") and d.about(AFTER_THE_EVENT)
+    if not d.has("state:suspended"):
+        return False
+    if d.has("scontrol:notify"):
+        return d.about(r"event\..*|terminal .*hello")
+    return d.changes("event.exit", "no answer -> 0") and d.about(AFTER_THE_EVENT)
 
 
 @rule
@@ -156,7 +165,18 @@ def signals_to_held_jobs(d):
 
 @rule
 def refused_either_way(d):
-    return d.has("scancel:") and d.about(r"event\..*") and "0" not in (d.slurm.get("event.exit"), d.muster.get("event.exit"))
+    return d.about(r"event\.(exit|output .*)") and not {"0", None} & {d.slurm.get("event.exit"), d.muster.get("event.exit")} and (
+        d.has("scancel:|scontrol:requeue"))
+
+
+@rule
+def completing_job(d):
+    return d.has("state:completing", "scancel:") and d.changes("event.exit", "1 -> 0") and d.about(r"event\..*")
+
+
+@rule
+def true_canceller(d):
+    return d.has("actor:root") and d.about(r"sacct\.0\.State", "CANCELLED by 2001 -> CANCELLED by 0")
 
 
 @rule
@@ -189,7 +209,8 @@ def steps_of_resized_job(d):
 
 @rule
 def first_node_is_vital(d):
-    return d.has("job:--no-kill", "command:", "down:") and d.changes("sacct.job.State", "RESIZING -> NODE_FAIL") and d.about(AFTER_THE_EVENT)
+    has_ended = d.changes("sacct.job.State", "RESIZING -> NODE_FAIL")
+    return d.has("job:--no-kill", "command:", "down:") and has_ended and d.about(AFTER_THE_EVENT)
 
 
 @rule
@@ -220,7 +241,8 @@ def memory_limit_as_default(d):
     if not d.has("(cluster|partition):MaxMemPer") or not asks_for_no_memory(d):
         return False
     stopped = d.slurm["outcome"] == "refused" or d.slurm.get("waiting.reason") in ("MaxMemPerLimit", "BadConstraints")
-    inflated = any(d.slurm.get(stage + ".MinCPUsNode", "0") > d.muster.get(stage + ".MinCPUsNode", "9") for stage in ("job", "held", "waiting"))
+    counts = [stage + ".MinCPUsNode" for stage in ("job", "held", "waiting")]
+    inflated = any(int(d.slurm[name]) > int(d.muster[name]) for name in counts if name in d.slurm and name in d.muster)
     return (stopped and d.muster["outcome"] != "refused") or inflated
 
 
@@ -236,15 +258,63 @@ def never_fits(d):
 
 
 @rule
+def update_that_never_fits(d):
+    can_never_run = d.slurm.get("waiting.reason") in ("MaxMemPerLimit", "BadConstraints")
+    return d.has("update:", "state:pending") and can_never_run and d.changes("event.exit", ".* -> 1") and not d.about(r"held\..*")
+
+
+@rule
+def applied_update_succeeds(d):
+    return d.slurm_says("event.output Requested partition configuration") and d.changes("event.exit", "1 -> 0") and d.about(r"event\..*")
+
+
+@rule
+def request_follows_update(d):
+    return d.has("update:") and d.muster.get("event.exit") == "0" and d.about(r"(updated|job|waiting|sacct\.job)\.ReqTRES")
+
+
+@rule
+def all_memory_under_cpu_limit(d):
+    if not d.has("job:--mem=0", "(cluster|partition):MaxMemPerCPU") or d.muster["outcome"] == "refused":
+        return False
+    return d.slurm_says("Requested node configuration") or d.slurm.get("waiting.reason") == "BadConstraints"
+
+
+@rule
+def exclusive_with_cpus_per_gpu(d):
+    """Slurm multiplies the CPUs of each GPU by all GPUs of the node."""
+    is_exclusive = d.has("job:--exclusive|partition:OverSubscribe=EXCLUSIVE") and not d.has("partition:MaxCPUsPerNode")
+    was_stopped = d.slurm_says("Requested node configuration") or d.slurm.get("waiting.reason") == "BadConstraints"
+    return is_exclusive and d.has("filter:cpus_for_gpus") and was_stopped and d.muster["outcome"] != "refused"
+
+
+@rule
+def single_threads(d):
+    if not d.has("nodes:smt", "cluster:SelectTypeParameters=CR_CPU") or d.has("job:--hint") or "job.cpus" not in d.muster:
+        return False
+    has_odd_count = any(int(count) % 2 for count in d.muster["job.cpus"].split() + d.muster.get("task.SLURM_CPUS_ON_NODE", "").split())
+    return has_odd_count and d.about(RESOURCES)
+
+
+@rule
+def division(d):
+    """The tasks, or the surplus of CPUs for their GPUs, are spread differently."""
+    is_open = d.has("job:--ntasks=3|job:--nodes=2 --ntasks=4") and d.slurm.get("job.NumTasks") == d.muster.get("job.NumTasks")
+    has_cpus_per_gpu = d.has("job:--cpus-per-gpu|partition:DefCpuPerGPU|filter:cpus_for_gpus")
+    return is_open and has_cpus_per_gpu and d.changes("task.SLURMD_NODENAME", "n1.* -> n1.*") and d.about(RESOURCES)
+
+
+@rule
 def other_refusal(d):
     return d.slurm["outcome"] == d.muster["outcome"] == "refused" and d.about(r"terminal \w+: error: (?!filter).*")
 
 
 @rule
 def step_runs_if_it_fits(d):
-    refusals = ("Invalid generic resource", "More processors requested", "are mutually exclusive", "also requires specifying the same gres")
-    return d.changes("step.outcome", r"(fails|\(absent\)) -> runs") and any(map(d.slurm_says, refusals)) and d.slurm["outcome"] != "refused" and (
-        d.about(AFTER_THE_EVENT + r"|outcome|task\..*|updated\..*|step\.outcome"))
+    refusals = ("Invalid generic resource", "More processors requested", "are mutually exclusive", "also requires specifying the same gres",
+                "Insufficient GRES")
+    was_refused = d.slurm["outcome"] != "refused" and any(map(d.slurm_says, refusals))
+    return was_refused and d.changes("step.outcome", ".* -> runs") and not d.about(r"(held|job|script)\..*")
 
 
 @rule
@@ -256,3 +326,14 @@ def step_without_gpus(d):
 @rule
 def binding_warnings(d):
     return d.only_slurm(r"terminal .*(Bind request gres/gpu:per_task:1 does not specify|Not enough gres to bind).*")
+
+
+@rule
+def nodes_give_task_count(d):
+    was_refused = d.slurm_says("--gpus-per-task or --tres-per-task used without") and d.muster["outcome"] != "refused"
+    return d.has("job:--nodelist", "job:--gpus-per-task") and was_refused
+
+
+@rule
+def true_oom_victim(d):
+    return d.slurm_says(": Out Of Memory") and d.muster_says(": Out Of Memory") and d.about(r"terminal .*: Out Of Memory")

@@ -13,7 +13,8 @@ memory_limit() {
 	path=${path#"$CGROUP_SUBTREE"}
 	while [[ $path == *job_* ]]; do
 		for file in "memory$path/memory.limit_in_bytes" "$path/memory.max"; do
-			[[ -e /sys/fs/cgroup/$file ]] && read -r bytes <"/sys/fs/cgroup/$file" && [[ $bytes != max ]] || continue
+			read -r bytes 2>/dev/null <"/sys/fs/cgroup/$file" || continue
+			[[ $bytes != max ]] || continue
 			if [[ $lowest == none ]] || ((bytes >> 20 < lowest)); then
 				lowest=$((bytes >> 20))
 			fi

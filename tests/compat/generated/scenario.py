@@ -170,6 +170,7 @@ class Scenario:
             return is_stuck or state not in ACTIVE
 
         self.wait("starts", is_decided)
+        self.facts.pop("never.starts", None)  # The outcome and the reason say that.
         if self.read("notes"):
             return "runs"
         if seen[-1][0] == "PENDING":
@@ -376,9 +377,10 @@ def add_accounting(cluster, scenarios):
 
     def all_have_ended():
         rows.clear()
-        for line in cluster.run("sacct", "-DnP", "--noconvert", "-j", ",".join(by_job), "-o", ",".join(facts.ACCOUNTING)).stdout.splitlines():
+        ran = cluster.run("sacct", "-DnP", "--noconvert", "-j", ",".join(by_job), "-o", ",".join(facts.ACCOUNTING))
+        for line in ran.stdout.splitlines():
             rows.setdefault(re.match(r"\d+", line)[0], []).append(line)
-        return len(rows) == len(by_job) and not any(re.search(r"\|(RUNNING|PENDING)\|", line) for lines in rows.values() for line in lines)
+        return len(rows) == len(by_job) and not re.search(r"\|(RUNNING|PENDING)\|", ran.stdout)
 
     with contextlib.suppress(harness.Failed):  # What is missing or still runs is a fact.
         harness.wait_until("the accounting records", 20, lambda: not by_job or all_have_ended(), 1)

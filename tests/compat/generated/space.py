@@ -32,12 +32,13 @@ SITE_GROUPS = [
     group("nodes", "smt"),
     group("topology", "tree", "block"),
 ]
-JOB_SIZE = group("job", "--nodes=2", "--ntasks=2", "--ntasks=3", "--nodes=2 --ntasks=4", "--nodes=2 --ntasks-per-node=2", "--nodelist=n1,n2")
+JOB_SIZE = group("job", "--nodes=2", "--ntasks=2", "--ntasks=3", "--nodes=2 --ntasks=4", "--nodes=2 --ntasks-per-node=2",
+                 "--nodelist=n1,n2")
 JOB_GPUS = group("job", "--gres=gpu:1", "--gpus=2", "--gpus-per-node=a:2", "--gpus-per-task=1")
 QOS_LIMITS = group("qos", "MaxTRESPerJob=cpu=8", "MaxTRESPerUser=gres/gpu=4", "MaxTRESPerNode=mem=1000", "MaxWall=40", "GrpTRES=billing=20")
 EVENTS = (
-    group("update", "TimeLimit=10", "TimeLimit=50", "NumNodes=2", "NumTasks=4", "CPUsPerTask=2", "MinMemoryNode=320", "Gres=gpu:2", "QOS=spare",
-          "Partition=spare", "ExcNodeList=n1")
+    group("update", "TimeLimit=10", "TimeLimit=50", "NumNodes=2", "NumTasks=4", "CPUsPerTask=2", "MinMemoryNode=320", "Gres=gpu:2",
+          "QOS=spare", "Partition=spare", "ExcNodeList=n1")
     + group("scontrol", "notify JOB hello", "hold JOB", "requeue JOB")
     + group("scancel", "JOB", "JOB.0", "--signal=KILL JOB", "--signal=TERM JOB", "--signal=USR1 JOB", "--signal=USR1 --batch JOB",
             "--signal=USR1 --full JOB")
