@@ -13,6 +13,7 @@ RESOURCES = (r"(job|updated)\.(cpus|gpus|memory|Num(CPUs|Nodes)|NodeList|AllocTR
              r"|(script|task)\.(memory_limit|devices|CUDA\w+|SLURMD_NODENAME|SLURM_(\w*(NODES|NODELIST|(CPUS|TASKS)_PER_NODE|_ON_NODE"
              r"|_GPUS)|GTIDS|LOCALID|NODEID|TOPOLOGY_ADDR))|terminal srun: error: n\d: task .*")
 RULES = []
+WHOLE_CASE_RULES = set()
 
 
 class Difference(NamedTuple):
@@ -54,6 +55,12 @@ class Difference(NamedTuple):
 def rule(function):
     RULES.append(function)
     return function
+
+
+def rule_for_whole_case(function):
+    """The systems give the job different fates or sizes, so the rest of the case is not compared. The summary counts those apart."""
+    WHOLE_CASE_RULES.add(function.__name__)
+    return rule(function)
 
 
 def differences(case, slurm, muster):
@@ -236,7 +243,7 @@ def asks_for_no_memory(d):
     return not d.has("job:--mem(=|-per-cpu)") and not has_default
 
 
-@rule
+@rule_for_whole_case
 def memory_limit_as_default(d):
     if not d.has("(cluster|partition):MaxMemPer") or not asks_for_no_memory(d):
         return False
@@ -246,18 +253,18 @@ def memory_limit_as_default(d):
     return (stopped and d.muster["outcome"] != "refused") or inflated
 
 
-@rule
+@rule_for_whole_case
 def all_memory_within_limit(d):
     return d.has("job:--mem=0", "partition:MaxMemPerNode") and d.muster["outcome"] != "refused" and (
         d.slurm.get("waiting.reason") == "MaxMemPerLimit" or d.slurm_says("Memory required by task") or d.slurm_says("QOSMaxMemoryPerNode"))
 
 
-@rule
+@rule_for_whole_case
 def never_fits(d):
     return d.muster["outcome"] == "refused" and d.slurm.get("waiting.reason") in ("MaxMemPerLimit", "BadConstraints")
 
 
-@rule
+@rule_for_whole_case
 def update_that_never_fits(d):
     can_never_run = d.slurm.get("waiting.reason") in ("MaxMemPerLimit", "BadConstraints")
     return d.has("update:", "state:pending") and can_never_run and d.changes("event.exit", ".* -> 1") and not d.about(r"held\..*")
@@ -273,14 +280,14 @@ def request_follows_update(d):
     return d.has("update:") and d.muster.get("event.exit") == "0" and d.about(r"(updated|job|waiting|sacct\.job)\.ReqTRES")
 
 
-@rule
+@rule_for_whole_case
 def all_memory_under_cpu_limit(d):
     if not d.has("job:--mem=0", "(cluster|partition):MaxMemPerCPU") or d.muster["outcome"] == "refused":
         return False
     return d.slurm_says("Requested node configuration") or d.slurm.get("waiting.reason") == "BadConstraints"
 
 
-@rule
+@rule_for_whole_case
 def exclusive_with_cpus_per_gpu(d):
     """Slurm multiplies the CPUs of each GPU by all GPUs of the node."""
     is_exclusive = d.has("job:--exclusive|partition:OverSubscribe=EXCLUSIVE") and not d.has("partition:MaxCPUsPerNode")
@@ -328,7 +335,7 @@ def binding_warnings(d):
     return d.only_slurm(r"terminal .*(Bind request gres/gpu:per_task:1 does not specify|Not enough gres to bind).*")
 
 
-@rule
+@rule_for_whole_case
 def nodes_give_task_count(d):
     was_refused = d.slurm_says("--gpus-per-task or --tres-per-task used without") and d.muster["outcome"] != "refused"
     return d.has("job:--nodelist", "job:--gpus-per-task") and was_refused
