@@ -70,6 +70,7 @@ struct io {
 	int64_t term_msec;    /* when a SIGTERM that was held back is forwarded; 0: never */
 	int64_t continued_msec; /* when SIGCONT last came; 0: never */
 	struct mu_map failed_nodes; /* of the job; each is reported once */
+	bool has_failed_node; /* one of the step's own */
 	unsigned interrupts;
 	int64_t wait_sec;
 	int step_code, step_signal;
@@ -347,14 +348,6 @@ static bool ran_out_of_memory(const struct io *io)
 	return io->cause == END_OOM;
 }
 
-static bool has_failed_node(const struct srun *s)
-{
-	for (size_t i = 0; i < s->conns; i++)
-		if (s->conn[i].node_failed)
-			return true;
-	return false;
-}
-
 static int exit_code(struct io *io)
 {
 	int highest = 0;
@@ -391,7 +384,7 @@ static int exit_code(struct io *io)
 	}
 	if (io->cause == END_OOM)
 		io->srun->signal = io->step_signal;
-	if (has_failed_node(io->srun) || (oom && io->srun->granted->step_ends_adopted))
+	if (io->has_failed_node || (oom && io->srun->granted->step_ends_adopted))
 		return 1;
 	return highest ? highest : io->output_lost || io->cause == END_OOM;
 }
@@ -699,6 +692,7 @@ static void take_node_failure(struct io *io, struct mu_view name)
 		if (strcmp(io->srun->conn[i].node, node) != 0)
 			continue;
 		io->srun->conn[i].node_failed = true;
+		io->has_failed_node = true;
 		io->give_up_msec = cli_mono_msec() + (io->cli->conf.kill_wait_sec + 5) * (int64_t)SECOND_MSEC;
 		cli_error(io->cli, "Node failure on %s", node);
 	}

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "exec/agent/job_notices.h"
 #include "exec/agent/job_signals.h"
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/absent_holder.h"

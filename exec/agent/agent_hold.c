@@ -13,6 +13,7 @@
 #include "exec/agent/absent_holder.h"
 #include "exec/agent/agent_attempt.h"
 #include "exec/agent/agent_hold.h"
+#include "exec/agent/job_notices.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/client.h"
@@ -67,32 +68,6 @@ void agent_tell_preempted(struct agent_attempt *t)
 		agent_tell_job(t, text);
 }
 
-static void tell_holders(struct agent *a, const struct agent_attempt *t, uint16_t channel, const char *text)
-{
-	for (struct agent_client *h = a->client; h; h = h->next) {
-		if (h->kind != AGENT_HOLDS || h->dead || h->job != t->order->job || h->out.len > STREAM_MAX)
-			continue;
-		stream_put(&h->out, STREAM_TEXT, channel, text, strlen(text));
-		agent_client_flush(h);
-	}
-}
-
-void agent_tell_node_failed(struct agent *a, struct agent_attempt *t, const char *node)
-{
-	char text[MU_ERR_TEXT];
-
-	if (agent_predates(a, SCH_LEVEL_STEP_ENDS))
-		return;
-	(void)snprintf(text, sizeof text, "error: Node failure on %s", node);
-	tell_holders(a, t, 0, text);
-	for (struct agent_step *s = t->step; s; s = s->next) {
-		if (s->ended || s->lead || s->order->step == MU_STEP_BATCH)
-			continue;
-		stream_put(&s->out, EXE_SHEPHERD_NODE_FAILED, 0, node, strlen(node));
-		agent_step_flush(s);
-	}
-}
-
 void agent_hold_notify(struct agent *a, struct agent_client *c)
 {
 	enum { TEXT_MAX = 900 };
@@ -109,7 +84,7 @@ void agent_hold_notify(struct agent *a, struct agent_client *c)
 
 	if (!holder_prints)
 		agent_tell_job(t, text);
-	tell_holders(a, t, holder_prints ? STREAM_TEXT_FOR_SRUN : 0, text);
+	agent_tell_holders(a, t, holder_prints ? STREAM_TEXT_FOR_SRUN : 0, text);
 	agent_send(c, STREAM_GRANTED, &done.base);
 }
 

@@ -16,8 +16,6 @@ int64_t agent_hold_due(const struct agent_attempt *t);
 void agent_hold_lost(struct agent *a, struct agent_client *c);			/* its connection ended */
 void agent_hold_over(struct agent *a, struct agent_attempt *t, uint32_t cause); /* tells T's holders */
 void agent_tell_preempted(struct agent_attempt *t);
-/* Tells T's salloc, and the srun of each of its steps on this node. */
-void agent_tell_node_failed(struct agent *a, struct agent_attempt *t, const char *node);
 /* Answers C's STREAM_NOTIFY: the text goes to the job's batch script, or else to its holders and steps. */
 void agent_hold_notify(struct agent *a, struct agent_client *c);
 /* A lead with its parts; ORDER lies in ARENA, which the step takes over. */

@@ -8,7 +8,8 @@ void shep_say(struct shep_step *s, const char *format, ...) __attribute__((forma
 void shep_say_line(struct shep_step *s, const char *line); /* without a prefix */
 /* "*** STEP ... CANCELLED AT", at most once, for a step whose tasks are about to get SIGTERM or SIGKILL. */
 void shep_say_cancelled(struct shep_step *s);
-void shep_notify(struct shep_step *s, enum stream_notice notice, struct mu_view payload); /* srun and each sattach */
+/* Tells srun and each sattach. */
+void shep_notify(struct shep_step *s, enum stream_notice notice, struct mu_view payload);
 /* Begins the end: TERM, KillWait, KILL. The first cause stays. AT_ONCE: KILL now. */
 void shep_end(struct shep_step *s, uint32_t cause, uint32_t by_uid, bool at_once);
 /* A task has asked, through PMI or PMIx, for the end of the whole step with EXIT_CODE. */

@@ -166,9 +166,9 @@ struct sch_run {
 	int32_t exit_code, exit_signal, derived_code, derived_signal;
 	uint32_t pending_signal, signal_flags, signal_step, signal_uid;
 	bool signal_has_step, backfilled;
-	bool preferred; /* as in JobRow */
+	bool preferred;	  /* as in JobRow */
 	bool whole_nodes; /* JobRow.run_whole_nodes */
-	bool stopped;	/* the whole job was sent SIGSTOP, and no SIGCONT since */
+	bool stopped;	  /* the whole job was sent SIGSTOP, and no SIGCONT since */
 	uint64_t signal_seq, signal_pos;
 	Mu__RunSignal **earlier_signal; /* as in JobRow */
 	uint32_t earlier_signal_count;
@@ -287,9 +287,9 @@ struct sch_want {
 	uint32_t part_count;
 	int64_t time_limit_sec;
 	uint32_t nodes_min, nodes_max, ntasks, cpus_per_task, cpus_total;
-	uint32_t row_cpus_per_task;	    /* these three as the first partition makes them, for rows */
+	uint32_t row_cpus_per_task; /* these three as the first partition makes them, for rows */
 	uint64_t mem_node_mib, mem_cpu_mib;
-	enum sch_mem_kind mem_kind;	    /* as asked */
+	enum sch_mem_kind mem_kind; /* as asked */
 	uint64_t mem_mib;
 	bool exclusive, own_spec;
 	bool by_partition; /* as in sch_shape */

@@ -1,0 +1,38 @@
+/* exec/agent/job_notices.c: see job_notices.h. */
+#include "exec/agent/job_notices.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "exec/agent/launch/agent_launch.h"
+#include "exec/agent/runtime/client.h"
+#include "exec/agent/runtime/feature_version.h"
+#include "exec/agent/runtime/herd.h"
+#include "exec/common/shepherd.h"
+#include "proto/value/states.h"
+
+void agent_tell_holders(struct agent *a, const struct agent_attempt *t, uint16_t channel, const char *text)
+{
+	for (struct agent_client *h = a->client; h; h = h->next) {
+		if (h->kind != AGENT_HOLDS || h->dead || h->job != t->order->job || h->out.len > STREAM_MAX)
+			continue;
+		stream_put(&h->out, STREAM_TEXT, channel, text, strlen(text));
+		agent_client_flush(h);
+	}
+}
+
+void agent_tell_node_failed(struct agent *a, struct agent_attempt *t, const char *node)
+{
+	char text[MU_ERR_TEXT];
+
+	if (agent_predates(a, SCH_LEVEL_STEP_ENDS))
+		return;
+	(void)snprintf(text, sizeof text, "error: Node failure on %s", node);
+	agent_tell_holders(a, t, 0, text);
+	for (struct agent_step *s = t->step; s; s = s->next) {
+		if (s->ended || s->lead || s->order->step == MU_STEP_BATCH)
+			continue;
+		stream_put(&s->out, EXE_SHEPHERD_NODE_FAILED, 0, node, strlen(node));
+		agent_step_flush(s);
+	}
+}

@@ -1,0 +1,12 @@
+/* exec/agent/job_notices.h: messages for the salloc and srun commands of a run. */
+#ifndef EXEC_AGENT_JOB_NOTICES_H
+#define EXEC_AGENT_JOB_NOTICES_H
+
+#include "exec/agent/runtime/agent.h"
+
+/* Sends TEXT to the commands that hold T's allocation. CHANNEL is 0 or STREAM_TEXT_FOR_SRUN. */
+void agent_tell_holders(struct agent *a, const struct agent_attempt *t, uint16_t channel, const char *text);
+/* Tells T's salloc, and the srun of each of its steps on this node. */
+void agent_tell_node_failed(struct agent *a, struct agent_attempt *t, const char *node);
+
+#endif
