@@ -79,19 +79,15 @@ static void print_longest_period(struct cli *c, const Mu__WhyRow *why)
 
 	for (size_t i = 0; i < why->n_span; i++) {
 		const Mu__WaitSpan *s = why->span[i];
-		bool counts = s->wait || (why->periods_left_out && s->reason);
 
-		if (counts && (!longest || s->to_usec - s->from_usec > longest->to_usec - longest->from_usec))
+		if (s->wait && (!longest || s->to_usec - s->from_usec > longest->to_usec - longest->from_usec))
 			longest = s;
 	}
 	/* What a failed dependency was like while it was open would only mislead. */
 	if (!longest || (why->failed_dependency && longest->reason == REASON_Dependency))
 		return;
 	mu_date_print(longest->from_usec, &cli_zone, from);
-	if (longest->wait)
-		print_cause(c, mu_arena_printf(&c->arena, "The longest period began at %s. The answer then: ", from), longest->wait);
-	else
-		fprintf(c->out, "The longest period began at %s. The queue was long then, so its cause takes --verbose.\n", from);
+	print_cause(c, mu_arena_printf(&c->arena, "The longest period began at %s. The answer then: ", from), longest->wait);
 }
 
 static void print_life(struct cli *c, const Mu__WhyRow *why, bool verbose)

@@ -455,6 +455,7 @@ void why_json(struct mu_json *j, const Mu__WhyRow *why, int64_t now_usec)
 	put_time(j, "expected_start_usec", start_usec);
 	text_or_null(j, "expected_nodes", nodes);
 	json_bool(j, "estimated", wait && mu_why_is_estimate(wait));
+	json_bool(j, "incomplete", why->periods_left_out || why->help_cut);
 	put_idle(j, wait);
 	why_stop(why, &stop);
 	text_or_null(j, "stopped", (char *)stop.data);

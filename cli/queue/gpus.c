@@ -109,6 +109,9 @@ static struct utilization utilization_of(const Mu__GpuHolder *holder, const stru
 		sum.percent += use->percent * use->measured;
 	}
 	sum.percent /= MAX(sum.measured, 1);
+	/* A job is measured as a whole, and may hold GPUs of other types too. */
+	sum.measured = MIN(sum.measured, holder->gpus);
+	sum.idle = MIN(sum.idle, holder->gpus);
 	return sum;
 }
 

@@ -4,7 +4,7 @@
  * A slim answer has the spans alone: neither what began them nor what they were for.
  *
  * The present is an excerpt (queue_excerpt.h). A past State has to be read whole, so periods that are over are explained
- * only as far as the steps of one answer reach, unless the query asks for all.
+ * only as far as the steps of one answer reach, unless the query asks for all or the job no longer waits.
  *
  * Past States belong to one reader at a time, so no two are held at once. */
 #include "query/read/answer.h"
@@ -264,19 +264,23 @@ static int causes(struct why *w)
 	return code;
 }
 
-/* Takes the cost of the State at POS from the steps, if they are enough. What a job waited for longest is worth applying
- * the entries since a checkpoint, whose cost does not depend on the queue. */
+/* Takes the cost of the State at POS from the steps, if they are enough. What a job that no longer waits has waited for
+ * longest is the whole answer, so that is a query of the history and costs what --at does. */
 static int afford_state(struct why *w, uint64_t pos, bool is_main_cause, bool *ret)
 {
 	uint64_t rows = 0, entries = 0;
-	int code = view__ckpt_distance(w->a->source.v, pos, &rows, &entries, w->a->err);
-	int64_t row_steps = (int64_t)rows * STEPS_PER_PAST_ROW, entry_steps = (int64_t)entries * STEPS_PER_PAST_ENTRY;
 
-	if (w->a->query->all_periods)
-		w->steps_left = SCH_WHY_STEPS + row_steps + entry_steps;
-	*ret = row_steps + (is_main_cause ? 0 : entry_steps) < w->steps_left * 2 / 3 || w->a->query->all_periods;
+	if (is_main_cause || w->a->query->all_periods) {
+		w->steps_left = w->a->query->all_periods ? SCH_WHY_STEPS : SCH_WHY_STEPS / 2;
+		*ret = true;
+		return 0;
+	}
+	int code = view__ckpt_distance(w->a->source.v, pos, &rows, &entries, w->a->err);
+	int64_t steps = (int64_t)rows * STEPS_PER_PAST_ROW + (int64_t)entries * STEPS_PER_PAST_ENTRY;
+
+	*ret = steps < w->steps_left * 2 / 3;
 	if (*ret)
-		w->steps_left -= row_steps + entry_steps;
+		w->steps_left -= steps;
 	return code;
 }
 
@@ -299,7 +303,7 @@ static int explain_spans(struct why *w)
 			break;
 		code = afford_state(w, best->by->pos, n == 0 && !w->waits, &is_affordable);
 		if (code || !is_affordable) {
-			w->row.has_periods_left_out = w->row.periods_left_out = n == 0;
+			w->row.has_periods_left_out = w->row.periods_left_out = true;
 			break;
 		}
 		code = at_state(w, best->by->pos, explain, &best->wait);

@@ -43,6 +43,7 @@ def measure(bench: benchlib.Bench, cluster: Cluster, what: str, questions: list[
         most_ms = max(most_ms, (cpu_nanoseconds(cluster) - before) / 1e6)
     failures = [result for result in results if result]
     bench.row(what + ", controller's CPU", mean_ms, "ms", most_ms=most_ms, target=TARGET_MS, failed=len(failures))
+    check(mean_ms <= TARGET_MS, "%s takes %.0f ms", what, mean_ms)
     check(not failures, "%d of %d requests failed: %s", len(failures), len(results), failures[:1])
 
 
