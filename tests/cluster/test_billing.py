@@ -42,7 +42,7 @@ def table(c, *words, **options):
 @test(prolog=False)
 def test_closing_a_month(t):
     """The manual's commands, on the history that its figures are of."""
-    page = pathlib.Path(TOP, "deploy/docs/accounting.md").read_text(encoding="utf-8")
+    page = pathlib.Path(TOP, "deploy/docs/routine.md").read_text(encoding="utf-8")
     section = page.split("## Closing a month's bill")[1].split("\n## ")[0]
     c = cluster_with_history(t)
     write(c, "prices", re.search(r"^```text\n(.*?)^```$", section, re.M | re.S)[1])
