@@ -69,7 +69,7 @@ static bool ask_controller(struct survey *s, unsigned index)
 
 	if (is_answered && reply->code && !reply->retry_msec) {
 		s->has_refused[index] = true;
-		report_fault(&s->d->report, CHECK_NODES, "controller %s does not check its nodes: %s",
+		report_fault(&s->d->report, CHECK_NODE_HOSTS, "controller %s does not check its nodes: %s",
 			     s->d->controller[index].name,
 			     reply->text ? reply->text : mu_strerror(reply->code));
 		report_fix(&s->d->report,
@@ -148,7 +148,7 @@ void doctor_check_remote_nodes(struct doctor *d, const char *list)
 		return;
 	}
 	if (collect(&s) && s.waiting_count) {
-		report_fault(&d->report, CHECK_NODES, "%s: not checked: no answer within a minute",
+		report_fault(&d->report, CHECK_NODE_HOSTS, "%s: not checked: no answer within a minute",
 			     doctor_fold_names(d, s.waiting, s.waiting_count));
 		report_fix(&d->report,
 			   "run muster doctor there; an agent before version 0.4.0 cannot answer");

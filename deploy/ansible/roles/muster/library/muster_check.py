@@ -65,10 +65,10 @@ def check_nodes(module: AnsibleModule) -> tuple[list[str], list[str], list[str]]
     return problems, working, excused
 
 
-def run_doctor(module: AnsibleModule, nodes: list[str]) -> list[str]:
+def run_doctor(module: AnsibleModule, nodes: list[str], with_health: bool) -> list[str]:
     """The faults of this host and of the hosts of NODES. A fault that has just been repaired takes a few seconds to clear."""
-    # check_nodes has judged the nodes' states. Without a working node, the cluster's health would only repeat that.
-    ignored = {"nodes"} if nodes else {"nodes", "health"}
+    # check_nodes has judged the nodes' states.
+    ignored = {"nodes"} if with_health else {"nodes", "health"}
     options = []
     if nodes:
         _, folded, _ = module.run_command(["scontrol", "show", "hostlistsorted", "/dev/stdin"], data=",".join(nodes), check_rc=True)
@@ -93,7 +93,9 @@ def check_cluster(module: AnsibleModule) -> tuple[list[str], list[str]]:
         except NoAnswer as error:
             problems, working, excused = [str(error)], [], []
         if not problems or time.monotonic() >= deadline:
-            return problems + run_doctor(module, working), excused
+            # The cluster's health would only repeat those problems, or say that an inventory without nodes has none.
+            with_health = bool(working) or (bool(excused) and not problems)
+            return problems + run_doctor(module, working, with_health), excused
         time.sleep(PAUSE_SECONDS)
 
 
@@ -101,7 +103,7 @@ def main() -> None:
     names = {"type": "list", "elements": "str", "default": []}
     module = AnsibleModule({"controllers": names, "nodes": names, "wait_seconds": {"type": "int", "default": 0}})
     try:
-        problems, excused = check_cluster(module) if module.params["controllers"] else (run_doctor(module, []), [])
+        problems, excused = check_cluster(module) if module.params["controllers"] else (run_doctor(module, [], False), [])
     except NoAnswer as error:
         problems, excused = [str(error)], []
     if excused:
