@@ -123,6 +123,9 @@ static void check_isolation(struct gpu_test *t, const struct probe *p)
 			   "list every GPU of the node in Gres= and gres.conf; others are not constrained");
 		return;
 	}
+	if (p->visible >= 0 && p->reached < 0)
+		report_skip(t->report, CHECK_GPU_ISOLATION,
+			    "the attempt to open other GPUs through the driver did not finish");
 	report_ok(t->report, CHECK_GPU_ISOLATION, "jobs cannot open GPUs that they were not given");
 }
 

@@ -139,6 +139,9 @@ static void check_leftovers(struct node_test *t, const struct test_run *first, c
 	} else if (strcmp(value(t, first, "process"), "0") == 0) {
 		report_skip(t->report, CHECK_CLEANUP,
 			    "the job could not start sleep as a background process");
+	} else if (!cgroup || *cgroup != '/') {
+		report_skip(t->report, CHECK_CLEANUP,
+			    "the job left no process, but its cgroup was not found");
 	} else {
 		report_ok(t->report, CHECK_CLEANUP,
 			  "a job that ends leaves no process or cgroup, and frees its node");
