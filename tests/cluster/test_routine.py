@@ -102,12 +102,13 @@ def test_routine_users(t):
     original = pathlib.Path("/etc/group").read_text()
 
     def synchronize(members):
-        pathlib.Path("/etc/group").write_text(original + ("vision:x:54322:%s\n" % members if members else ""))
+        pathlib.Path("/etc/group").write_text(original + ("vision:x:54322:%s\n" % members if members is not None else ""))
         follow(c, blocks("Users from LDAP")[0])
         return c.run("sacctmgr", "-nP", "show", "assoc", "account=vision", "format=user").ok().out.split()
 
     equal(synchronize("daemon," + USER), ["daemon", USER], "the users")
     c.run("srun", "true", user=USER).ok()
     equal(synchronize(None), ["daemon", USER], "the users while the group is unknown")
+    equal(synchronize(""), ["daemon", USER], "the users while the group shows no members")
     equal(synchronize("daemon,bin"), ["bin", "daemon"], "the users after a change")
     c.run("sbatch", "--wrap", "true", user=USER).refused("Invalid account")
