@@ -176,8 +176,8 @@ static void check_controller_key(struct doctor *d, const struct doctor_role *rol
 {
 	const char *path = key_path(d, "cluster.secret");
 	const char *state = mu_conf_path(mu_conf_StateSaveLocation(d->config), role->name, d->arena);
-	static const char remedy[] = "restore cluster.secret from another controller, with mode 600, or run "
-				     "muster restore BACKUP --keys";
+	static const char remedy[] = "restore cluster.secret from another controller, with mode 600, or from "
+				     "files.tar.gz of a backup";
 	uint8_t derived[PUBLIC_BYTES];
 
 	if (!is_missing(path)) {

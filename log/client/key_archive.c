@@ -278,8 +278,16 @@ int key_archive_unpack(const char *backup, struct mu_buf *names, struct mu_err *
 	const char *path = mu_arena_printf(&arena, "%s/" KEY_ARCHIVE_NAME, backup);
 	MU_CLEANUP(close_fd) int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	char *const verify[] = {"tar", "-tzf", "-", NULL};
-	char *const extract[] = {
-	    "tar", "-xpzf", "-", "-C", "/", "--acls", "--no-overwrite-dir", "--backup=numbered", NULL};
+	char *const extract[] = {"tar",
+				 "-xpzf",
+				 "-",
+				 "-C",
+				 "/",
+				 "--acls",
+				 "--no-overwrite-dir",
+				 "--keep-directory-symlink",
+				 "--backup=numbered",
+				 NULL};
 	struct stat st;
 
 	if (fd < 0 && errno == ENOENT)

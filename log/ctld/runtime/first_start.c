@@ -59,7 +59,7 @@ static int check_may_create_key(const struct ctl *c, const char *key_dir, struct
 		return mu_fail(
 		    err, MU_ENOENT,
 		    "%s holds a cluster's state, but its key %s/cluster.secret is missing. Restore that "
-		    "file (mode 0600) from another controller or with muster restore BACKUP --keys, or "
+		    "file (mode 0600) from another controller or from files.tar.gz of a backup, or "
 		    "correct MusterKeyDir. "
 		    "With a new key, every node and controller would reject this one.",
 		    c->state_dir, key_dir);
