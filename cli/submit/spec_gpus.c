@@ -191,14 +191,6 @@ static uint64_t tasks_given(const Mu__JobSpec *spec)
 	return spec->nodes_min == spec->nodes_max ? (uint64_t)spec->nodes_min * spec->ntasks_per_node : 0;
 }
 
-/* The number of nodes that -N fixes or, without that, --nodelist names; 0 if neither does. */
-static uint32_t nodes_given(const Mu__JobSpec *spec)
-{
-	if (spec->has_nodes_min)
-		return spec->nodes_min == spec->nodes_max ? spec->nodes_min : 0;
-	return mu_spec_named_nodes(spec);
-}
-
 static const char *task_problem(const struct gpu_counts *n, const Mu__JobSpec *spec)
 {
 	if (spec->ntasks_per_gpu && !n->job && !n->node && spec->ntasks % spec->ntasks_per_gpu)
@@ -220,7 +212,8 @@ static const char *task_problem(const struct gpu_counts *n, const Mu__JobSpec *s
 	if (n->node_given && spec->ntasks_per_node && n->node / n->task != spec->ntasks_per_node)
 		return "Failed to validate job spec. Based on --gres=gpu/--gpus-per-node and --gpus-per-task "
 		       "requested number of tasks per node differ from --ntasks-per-node.";
-	if (n->job || n->node || spec->has_ntasks || spec->ntasks_per_node || nodes_given(spec))
+	if (n->job || n->node || spec->has_ntasks || spec->ntasks_per_node ||
+	    (spec->has_nodes_min && spec->nodes_min == spec->nodes_max))
 		return NULL;
 	return "Failed to validate job spec. --gpus-per-task or --tres-per-task used without either "
 	       "--gpus or -n/--ntasks is not allowed.";
@@ -273,7 +266,7 @@ int cli_spec_job_gpus(const struct cli *c, Mu__JobSpec *spec, struct mu_err *err
 	}
 	if (n.task && !n.job && !n.node && !spec->has_ntasks && !spec->ntasks_per_node) {
 		spec->has_ntasks = 1;
-		spec->ntasks = nodes_given(spec);
+		spec->ntasks = spec->nodes_min;
 	}
 	return 0;
 }
