@@ -40,7 +40,11 @@ static int find_url(struct cli *c, const char **url, struct mu_err *err)
 
 	if (rc)
 		return rc;
-	*url = mu_conf_MusterWebURL(active->config);
+	/* There is no default, because any user of this host could listen on it and take the link. */
+	*url = mu_conf_stored(active->config, MU_KEY_MusterWebURL);
+	if (!*url)
+		return mu_fail(err, MU_ENOENT,
+			       "The page's address is not configured (MusterWebURL); give it with --url");
 	return check_url("MusterWebURL", *url, err);
 }
 

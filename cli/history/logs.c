@@ -19,7 +19,13 @@
 #include "proto/value/states.h"
 #include "proto/value/units.h"
 
-enum { READ_EVERY_NSEC = 250000000, ASK_EVERY_MSEC = 2000, SETTLE_MSEC = 10000, ERRORS_MAX = 10 };
+enum {
+	READ_EVERY_NSEC = 250000000,
+	ASK_EVERY_MSEC = 2000,
+	SETTLE_MSEC = 10000,
+	ERRORS_MAX = 10,
+	OVERLAP_USEC = 60000000
+};
 
 struct followed_file {
 	struct followed_file *next;
@@ -36,6 +42,7 @@ struct logs {
 	int64_t last_lines;
 	bool ended;
 	int64_t updated_msec;
+	int64_t known_usec;	   /* the runs that had ended by this time of the cluster are known */
 	struct mu_hash queue_hash; /* of the runs that were in the queue at the last update */
 	struct output_sink out, err;
 	struct followed_file *files, **files_end;
@@ -113,7 +120,7 @@ static int by_task_and_run(const void *left, const void *right)
 }
 
 /* The rows of the jobs asked for, from the queue or from the accounting records of all their runs. */
-static int fetch(struct logs *l, Mu__What what, const Mu__JobRow ***ret, size_t *ret_count,
+static int fetch(struct logs *l, Mu__What what, int64_t from_usec, const Mu__JobRow ***ret, size_t *ret_count,
 		 struct mu_err *err)
 {
 	bool is_history = what == MU__WHAT__WHAT_ACCT;
@@ -125,6 +132,8 @@ static int fetch(struct logs *l, Mu__What what, const Mu__JobRow ***ret, size_t 
 	query.has_what = true;
 	query.what = what;
 	query.has_duplicates = query.duplicates = is_history;
+	query.has_from_usec = from_usec > 0;
+	query.from_usec = MAX(from_usec, 0);
 	cli_filter_job(l->cli, &query, l->queried);
 	int rc =
 	    cli_query_all(l->cli, &query, is_history ? &mu__hist_row__descriptor : &mu__job_row__descriptor,
@@ -159,7 +168,7 @@ static int update(struct logs *l, struct mu_err *err)
 	struct mu_hasher hasher;
 	struct mu_hash hash;
 	bool ended = true;
-	int rc = fetch(l, MU__WHAT__WHAT_JOBS, &queued, &queued_count, err);
+	int rc = fetch(l, MU__WHAT__WHAT_JOBS, 0, &queued, &queued_count, err);
 
 	mu_hasher_init(&hasher);
 	for (size_t i = 0; !rc && i < queued_count; i++) {
@@ -172,11 +181,12 @@ static int update(struct logs *l, struct mu_err *err)
 		l->queried = queued[0]->id;
 	mu_hasher_done(&hasher, &hash);
 	if (!rc && (ended || memcmp(&hash, &l->queue_hash, sizeof hash) != 0))
-		rc = fetch(l, MU__WHAT__WHAT_ACCT, &runs, &run_count, err);
+		rc = fetch(l, MU__WHAT__WHAT_ACCT, ended ? 0 : l->known_usec, &runs, &run_count, err);
 	if (rc)
 		return rc;
 	l->updated_msec = cli_mono_msec();
 	l->queue_hash = hash;
+	l->known_usec = l->cli->now_usec - OVERLAP_USEC;
 	l->ended = ended;
 	for (size_t i = 0; !rc && i < run_count; i++)
 		rc = note_run(l, runs[i], err);

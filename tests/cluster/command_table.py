@@ -128,7 +128,7 @@ ROWS = [
     Row("muster logs {done}"),
     Row("muster logs {job}"),
     Row("muster logs --tail 3 {job}"),
-    Row("muster web {job}"),
+    Row("muster web --url https://muster.example.org"),
     Row("muster forecast", "id", LEADS),
     Row("muster forecast --json", "id", LEADS),
     Row("muster forecast --score"),

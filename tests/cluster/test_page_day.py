@@ -36,8 +36,8 @@ TEXTS = [
 ]
 
 
-def login_link(c, *words):
-    return c.run("muster", "web", *words, user=USER, env={"MUSTER_WEB_URL": local.web_url(c.c)}).ok().out.strip()
+def login_link(c, *words, user=USER):
+    return c.run("muster", "web", *words, user=user, env={"MUSTER_WEB_URL": local.web_url(c.c)}).ok().out.strip()
 
 
 def say(c, run, content):
@@ -129,6 +129,13 @@ def check_page_before_why(b, job):
     b.wait_for("#runs", "Run 1", "Run 2")
 
 
+def decline_link_of_other_user(b, c):
+    in_new_tab(b, login_link(c, user="games"))
+    b.wait_for("dialog", "You are logged in as " + USER, "this link is for games")
+    b.click("dialog button")
+    b.wait_for("#user", USER)
+
+
 def check_logins(b, c, url, link):
     first = b.driver.current_window_handle
     in_new_tab(b, url + "/#/queue")
@@ -179,6 +186,7 @@ def test_page_day(t):
     equal(b.texts("[data-node]"), [], "a user's actions on nodes")
     make_administrator(b, c)
     drain_and_resume(b, c)
+    decline_link_of_other_user(b, c)
     check_logins(b, c, url, link)
     equal(b.console_errors(), [], "errors in the browser's console")
 

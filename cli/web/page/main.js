@@ -7,6 +7,7 @@ import { askForLogin } from "./login.js";
 import { finishLogin } from "./provider.js";
 import { loadRights } from "./rights.js";
 import { asHeader, forgetToken, hasToken, joinOtherTabs, loginHasExpired, logOut, setToken, storeLogin } from "./session.js";
+import { ask } from "./ui/actions.js";
 import { applyStoredTheme } from "./ui/theme.js";
 
 const addressHasLogin = () => current().params.has("token") || current().params.has("login");
@@ -16,9 +17,23 @@ async function logInFromAddress() {
   const [token, link] = [current().params.get("token"), current().params.get("login")];
   if (addressHasLogin()) history.replaceState(null, "", linkWith({ token: null, login: null }));
   if (token !== null) setToken(token);
-  if (link !== null) storeLogin({ token: (await request("POST", "login", {}, undefined, asHeader(link) || "?").catch(explainLink)).token });
+  if (link !== null) await logInWithLink(asHeader(link) || "?").catch(explainLink);
   const login = await finishLogin();
   if (login) storeLogin(login);
+}
+
+/**
+ * Another site could open its own link here, so a change of user needs consent.
+ * @param {string} link its token
+ */
+async function logInWithLink(link) {
+  const { user } = await request("GET", "whoami", {}, undefined, link);
+  const present = hasToken() ? await get("whoami").catch(() => null) : null;
+  if (present && present.user !== user) {
+    const choices = [`Stay ${present.user}`, `Log in as ${user}`];
+    if (await ask("Change the user?", `You are logged in as ${present.user}, but this link is for ${user}.`, choices) !== choices[1]) return;
+  }
+  storeLogin({ token: (await request("POST", "login", {}, undefined, link)).token });
 }
 
 /** @param {ApiError} error */

@@ -84,20 +84,45 @@ static int search_records(struct ctl *c, struct ctl_req *req, struct search *s, 
 	return 0;
 }
 
+/* By the first record alone, so that a stranger cannot make the controller read a whole array. */
+static bool is_foreign(struct ctl *c, struct ctl_req *req)
+{
+	struct query_caller caller = query_caller_of(req->author);
+	Mu__Query query = MU__QUERY__INIT;
+	Mu__Rows rows = MU__ROWS__INIT;
+	struct mu_err ignored = {0};
+
+	query.has_what = query.has_slim = query.slim = query.has_page_bytes = true;
+	query.what = MU__WHAT__WHAT_ACCT;
+	query.page_bytes = 1;
+	query.job = &req->request->output->job;
+	query.n_job = 1;
+	if (query_rows(c->view, &query, &caller, &req->arena, &rows, &ignored) || !rows.n_row)
+		return false;
+	const Mu__JobRow *job = unpack_job((struct mu_view){rows.row[0].data, rows.row[0].len}, &req->arena);
+
+	return job && job->uid != req->author->uid;
+}
+
+static int refuse_stranger(uint32_t id, struct mu_err *err)
+{
+	return mu_fail(err, MU_EPERM, "Only the owner of job %u can read its output here", id);
+}
+
 /* The record of the run that REQ names, if its sender owns the job. */
 static int find_run(struct ctl *c, struct ctl_req *req, const Mu__JobRow **ret, struct mu_err *err)
 {
 	const Mu__OutputAsk *ask = req->request->output;
 	struct search found = {.ask = ask};
 	uint32_t id = ask->job;
-	int code = search_records(c, req, &found, err);
+	int code = is_foreign(c, req) ? refuse_stranger(id, err) : search_records(c, req, &found, err);
 
 	if (code)
 		return code;
 	if (!found.has_job)
 		return mu_fail(err, MU_EJOBID, "%s", mu_strerror(MU_EJOBID));
 	if (found.uid != req->author->uid)
-		return mu_fail(err, MU_EPERM, "Only the owner of job %u can read its output here", id);
+		return refuse_stranger(id, err);
 	const Mu__JobRow *run = found.run.len ? unpack_job(found.run, &req->arena) : NULL;
 
 	if (!run && ask->run)

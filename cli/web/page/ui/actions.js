@@ -35,7 +35,7 @@ function showDialog(dialog) {
  * Resolves to the chosen label; to "" after Escape. The first choice has the focus.
  * @param {string} title @param {string} text @param {string[]} choices @returns {Promise<string>}
  */
-function ask(title, text, choices) {
+export function ask(title, text, choices) {
   const dialog = h("dialog", { class: "card", "aria-label": title }, h("h2", {}, title), h("p", {}, text));
   dialog.append(h("div", { class: "actions" }, choices.map((label, i) => button(label, () => dialog.close(label), { class: i > 0 && "primary" }))));
   return showDialog(dialog);
