@@ -5,6 +5,8 @@
  * scales with the machine, the optimization level and sanitizers. An event over its allowance is applied
  * again to two other copies of the state, each beside a new timing of the unit, and its cheapest run counts. */
 #include <inttypes.h>
+#include <malloc.h>
+#include <stdlib.h>
 #include <sys/param.h>
 
 #include "proto/schema/event_type.h"
@@ -17,6 +19,8 @@ enum {
 	CALIBRATION_UNITS = 200,
 	CALIBRATION_RUNS = 5,
 	SUSPECT_PERCENT = 50, /* of the allowance; a cheaper event is not measured again */
+	WARM_BYTES = 8 << 20,
+	PAGE_BYTES = 4096,
 };
 
 struct cost {
@@ -59,6 +63,19 @@ static int64_t calibrate_unit_nsec(void)
 	return MAX(least_nsec / CALIBRATION_UNITS, 1);
 }
 
+/* In a virtual machine, the first use of a page can cost many times the work that is done on it. That is not the
+ * event's cost, so this leaves used pages at the end of the heap. */
+static void warm_heap(void)
+{
+	(void)mallopt(M_MMAP_THRESHOLD, 2 * WARM_BYTES);
+	(void)mallopt(M_TRIM_THRESHOLD, 4 * WARM_BYTES);
+	volatile char *memory = malloc(WARM_BYTES);
+
+	for (size_t i = 0; memory && i < WARM_BYTES; i += PAGE_BYTES)
+		memory[i] = 1;
+	free((void *)memory);
+}
+
 /* Admits and applies LOGGED, which must be the next entry of ST. Returns its cost in units. */
 static int64_t measure_units(struct sch_state *st, const struct h_event *logged)
 {
@@ -68,6 +85,8 @@ static int64_t measure_units(struct sch_state *st, const struct h_event *logged)
 	    (Mu__Event *)mu_pb_unpack(&mu__event__descriptor, logged->bytes, logged->len, &arena);
 	struct sch_verdict verdict;
 	struct mu_err err = {0};
+
+	warm_heap();
 	int64_t start_nsec = check_cpu_nsec();
 
 	sch_admit(st, event, &err);
