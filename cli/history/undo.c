@@ -517,17 +517,21 @@ static int take_event(void *arg, const Mu__EventRow *row, struct mu_err *err)
 	return 0;
 }
 
-/* Fills in the event, and says what it did in *RET_SUMMARY. */
+/* Fills in the event, and says what it did in *RET_SUMMARY, unless that is NULL. */
 static int fetch(struct undo *u, const char **ret_summary, struct mu_err *err)
 {
 	struct fetching f = {.u = u};
-	struct event_stream s = {.cli = u->c, .from = u->pos, .to = u->pos, .event = take_event, .arg = &f};
+	struct event_stream s = {.cli = u->c, .from = u->pos, .to = u->pos, .event = take_event, .arg = &f,
+				 .without_names = !ret_summary};
 
 	u->c->exact_text = true;
 	int rc = event_stream_page(&s, err);
 	u->old_controller = s.raw;
 	u->event = f.event.len ? (Mu__Event *)mu_pb_unpack(&mu__event__descriptor, f.event.data, f.event.len, &u->c->arena) : NULL;
-	*ret_summary = undo_taken(u, &f.summary);
+	const char *summary = undo_taken(u, &f.summary);
+
+	if (ret_summary)
+		*ret_summary = summary;
 	mu_buf_free(&f.event);
 	if (rc || u->event)
 		return rc;
@@ -607,7 +611,7 @@ static int make_plan(struct undo *u, const char *position, const char *to, const
 	if (!rc && to && u->to_pos < u->pos)
 		rc = mu_fail(err, MU_EINVAL, "--to is earlier than @%" PRIu64, u->pos);
 	if (!rc)
-		rc = fetch(u, ret_summary, err);
+		rc = fetch(u, NULL, err);
 	if (!rc)
 		rc = undo_find_command(u, err);
 	if (!rc) /* the command's first event */

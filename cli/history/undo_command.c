@@ -14,8 +14,8 @@
 #include "proto/schema/pb.h"
 #include "proto/value/signals.h"
 
-/* After a part, scancel waits for the controller. */
-enum { NEXT_PART_USEC = 15000000 };
+/* After a part, scancel waits for the controller. That is usually short, and reading less of the log costs less. */
+enum { NEXT_PART_USEC = 15000000, SHORT_LOOK_USEC = 250000 };
 
 bool undo_is_cancellation(const Mu__Event *e)
 {
@@ -119,21 +119,25 @@ static int take_cancellation(void *arg, const Mu__EventRow *row, struct mu_err *
 
 static int find_first_cancellation(struct undo *u, struct mu_err *err)
 {
-	struct request first = {.pos = u->pos, .part = u->n, .time_usec = u->time_usec};
+	struct request first = {u->pos, u->n, u->time_usec, *u->event->job_signal};
+	int64_t span_usec = SHORT_LOOK_USEC;
 
-	for (;;) {
+	while (!(first.counts.flags & MU_SIGNAL_FIRST_PART)) {
 		struct look_back l = {.uid = u->event->author->uid, .target = first, .first = first};
 		struct event_stream stream = {
 		    .cli = u->c, .to = first.pos, .event = take_cancellation, .arg = &l};
 
 		undo_select_signals(&stream);
-		int rc = read_since(&stream, first.time_usec - NEXT_PART_USEC, err);
+		int rc = read_since(&stream, first.time_usec - span_usec, err);
 
 		if (rc)
 			return rc;
-		if (l.first.pos == first.pos && l.first.part == first.part)
+		if (l.first.pos != first.pos || l.first.part != first.part)
+			first = l.first;
+		else if (span_usec < NEXT_PART_USEC)
+			span_usec = NEXT_PART_USEC;
+		else
 			break;
-		first = l.first;
 	}
 	u->pos = first.pos;
 	u->n = first.part;
@@ -458,7 +462,7 @@ static int find_last_since(struct undo *u, int64_t from_usec, struct mu_err *err
 
 int undo_find_last(struct undo *u, struct mu_err *err)
 {
-	static const int64_t spans_sec[] = {60, 600, 3600, 86400};
+	static const int64_t spans_sec[] = {4, 15, 60, 600, 3600, 86400};
 	int64_t now_usec = cli_now_usec();
 
 	for (size_t i = 0; i < sizeof spans_sec / sizeof *spans_sec; i++) {
