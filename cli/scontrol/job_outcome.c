@@ -289,16 +289,31 @@ int job_outcome_report(const struct job_outcome *outcome, const struct cli_job_i
 	return 1;
 }
 
-int job_outcome_report_tasks(const struct job_outcome *outcome, const struct cli_job_id *id, const Mu__Reply *reply)
+/* As in slurmrestd, tasks that have ended are no error while others take the update. */
+static int report_first_refusal(const struct job_outcome *outcome, const struct cli_job_id *id,
+				const Mu__Reply *reply)
+{
+	for (size_t i = 0; i < reply->n_verdict; i++)
+		if (reply->verdict[i]->job && reply->verdict[i]->code != MU_EALREADYDONE)
+			return job_outcome_report(outcome, id, reply->verdict[i]->code,
+						  reply->verdict[i]->text);
+	return job_outcome_report(outcome, id, reply->code, reply->text);
+}
+
+int job_outcome_report_tasks(const struct job_outcome *outcome, const struct cli_job_id *id,
+			     const Mu__Reply *reply)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map verdicts = {0};
 	struct job_outcome by_task = *outcome;
 	size_t count = reply->n_verdict;
 
+	if (outcome->scontrol->cli->result)
+		return report_first_refusal(outcome, id, reply);
 	if (!reply->verdict[count - 1]->job) {
 		count--;
 		scontrol_complain(outcome->scontrol,
-				  "scontrol: warning: job %u has too many started tasks to list all that refuse the update; "
+				  "scontrol: warning: job %u has too many started tasks to list all that "
+				  "refuse the update; "
 				  "check them with squeue -r\n",
 				  id->job);
 	}
