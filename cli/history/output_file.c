@@ -26,6 +26,10 @@ static void put_labelled(const struct output_file *f, const uint8_t *text, size_
 {
 	struct output_sink *sink = f->sink;
 
+	if (len && sink->other->open_line) {
+		output_sink_end_line(sink->other);
+		(void)fflush(sink->other->stream);
+	}
 	if (len && sink->open_line != f)
 		output_sink_end_line(sink);
 	for (size_t i = 0; i < len; i++) {

@@ -13,6 +13,7 @@ struct output_file;
 /* Where several files are printed. */
 struct output_sink {
 	FILE *stream;
+	struct output_sink *other;	     /* may be on the same terminal, or in the same file */
 	const struct output_file *open_line; /* whose labelled line is not finished; or NULL */
 	bool after_return;		     /* the last byte of that line is a carriage return */
 };
