@@ -13,12 +13,61 @@ static const struct muster_word *word_named(const struct muster_word *list, size
 	return NULL;
 }
 
+const char *muster_long_option(char letter)
+{
+	/* The letters are those of sbatch and tail. */
+	static const struct {
+		char letter;
+		const char *name;
+	} letters[] = {{'A', "--account"}, {'f', "--follow"}, {'n', "--tail"}, {'p', "--partition"}, {'q', "--qos"}, {'t', "--time"}};
+
+	for (size_t i = 0; i < sizeof letters / sizeof *letters; i++)
+		if (letters[i].letter == letter)
+			return letters[i].name;
+	return NULL;
+}
+
+static const struct muster_word *word_of_letter(const struct muster_word *list, size_t n, char letter)
+{
+	const char *name = muster_long_option(letter);
+
+	return name ? word_named(list, n, name + 2, strlen(name + 2)) : NULL;
+}
+
+/* Reads words[*AT], such as "-fn1", and moves *AT to the next word if that is its value. */
+static int read_letters(struct cli *c, size_t count, char **words, size_t *at, const struct muster_word *list, size_t n)
+{
+	for (const char *letter = words[*at] + 1; *letter; letter++) {
+		const struct muster_word *m = word_of_letter(list, n, *letter);
+
+		if (!m) {
+			cli_error(c, "unrecognized option '%s'", words[*at]);
+			return -1;
+		}
+		*m->value = "";
+		if (m->kind != MUSTER_VALUE)
+			continue;
+		if (!letter[1] && *at + 1 == count) {
+			cli_error(c, "option '-%c' requires an argument", *letter);
+			return -1;
+		}
+		*m->value = letter[1] ? letter + 1 : words[++*at];
+		break;
+	}
+	return 0;
+}
+
 int muster_words(struct cli *c, size_t count, char **words, const struct muster_word *list, size_t n)
 {
 	int left = 0;
 
 	for (size_t i = 0; i < count; i++) {
 		const char *w = words[i], *equal = strchr(w, '=');
+		if (w[0] == '-' && word_of_letter(list, n, w[1])) {
+			if (read_letters(c, count, words, &i, list, n))
+				return -1;
+			continue;
+		}
 		if (strncmp(w, "--", 2) != 0 || !w[2]) {
 			words[left++] = words[i];
 			continue;

@@ -10,6 +10,8 @@ struct muster_word {
 	enum { MUSTER_FLAG, MUSTER_VALUE, MUSTER_MAYBE } kind; /* MAYBE: a value only behind '=' */
 	const char **value;				       /* "" for a flag given */
 };
+/* The long option for which LETTER stands, in every verb that has that option; or NULL. */
+const char *muster_long_option(char letter);
 /* Takes the options out of WORDS; what is left over is moved to the front, its number is returned; -1 with a
  * sentence printed. */
 int muster_words(struct cli *c, size_t count, char **words, const struct muster_word *list, size_t n);

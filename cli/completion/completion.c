@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/args/verb_help.h"
+#include "cli/args/words.h"
 #include "cli/client/people.h"
 #include "cli/completion/candidates.h"
 #include "cli/completion/shell_words.h"
@@ -200,6 +201,14 @@ static const char *metavar_of(struct mu_arena *arena, const char *synopsis, cons
 	return search.metavar;
 }
 
+/* The long option with a value for which WORD, such as "-p", stands in SYNOPSIS; or WORD itself. */
+static const char *spelled_out(struct mu_arena *arena, const char *synopsis, const char *word)
+{
+	const char *name = word[0] == '-' && word[1] && !word[2] ? muster_long_option(word[1]) : NULL;
+
+	return name && metavar_of(arena, synopsis, name) ? name : word;
+}
+
 static void add_long_option(void *arg, const char *option, const char *metavar)
 {
 	if (option[1] == '-')
@@ -317,6 +326,8 @@ static bool complete_verb_option(struct candidates *to, const char *synopsis, st
 
 	if (equals)
 		option = mu_arena_printf(arena, "%.*s", (int)(equals - to->word), to->word);
+	else
+		option = spelled_out(arena, synopsis, option);
 	const char *metavar = metavar_of(arena, synopsis, option);
 
 	if (metavar) {
@@ -342,10 +353,12 @@ static void complete_verb(struct candidates *to, const char *verb, struct words 
 
 	cli_verb_syntax(verb, &syntax);
 	const char *synopsis = (char *)syntax.data;
+
+	to->is_submission = strcmp(verb, "gpus") == 0; /* Its options describe a request of the caller. */
 	bool is_option = complete_verb_option(to, synopsis, before);
 
 	for (size_t i = 0; i < before.count; i++)
-		if (metavar_of(arena, synopsis, before.word[i]))
+		if (metavar_of(arena, synopsis, spelled_out(arena, synopsis, before.word[i])))
 			i++;
 		else if (before.word[i][0] != '-')
 			arguments.word[arguments.count++] = before.word[i];

@@ -283,17 +283,9 @@ static int read_arguments(struct logs *l, const char *tail, struct mu_err *err)
 
 int muster_logs(struct cli *c, size_t count, char **words)
 {
-	static char long_follow[] = "--follow", long_tail[] = "--tail";
 	const char *follow = NULL, *tail = NULL;
 	const struct muster_word list[] = {{"follow", MUSTER_FLAG, &follow}, {"tail", MUSTER_VALUE, &tail}};
 	struct mu_err err = {0};
-
-	for (size_t i = 0; i < count; i++) {
-		if (strcmp(words[i], "-f") == 0)
-			words[i] = long_follow;
-		else if (strcmp(words[i], "-n") == 0)
-			words[i] = long_tail;
-	}
 	int left = muster_words(c, count, words, list, sizeof list / sizeof *list);
 
 	if (left < 0)
@@ -308,6 +300,8 @@ int muster_logs(struct cli *c, size_t count, char **words)
 			 .out.stream = stdout,
 			 .err.stream = stderr};
 
+	l.out.other = &l.err;
+	l.err.other = &l.out;
 	l.files_end = &l.files;
 	int rc = read_arguments(&l, tail, &err);
 

@@ -322,19 +322,6 @@ static int fetch(struct cli *c, struct options *o, const Mu__GpusRow **ret, stru
 	return rc;
 }
 
-/* The letters are those of sbatch. */
-static void spell_out(struct cli *c, size_t count, char **words)
-{
-	static const char *const names[][2] = {
-	    {"-p", "--partition"}, {"-A", "--account"}, {"-q", "--qos"}, {"-t", "--time"}};
-
-	for (size_t i = 0; i < count; i++)
-		for (size_t k = 0; k < sizeof names / sizeof *names; k++)
-			if (strncmp(words[i], names[k][0], 2) == 0)
-				words[i] = mu_arena_printf(&c->arena, "%s%s%s", names[k][1],
-							   words[i][2] ? "=" : "", words[i] + 2);
-}
-
 int muster_gpus(struct cli *c, size_t count, char **words)
 {
 	struct options o = {0};
@@ -348,7 +335,6 @@ int muster_gpus(struct cli *c, size_t count, char **words)
 	const Mu__GpusRow *row = NULL;
 	struct mu_err err = {0};
 
-	spell_out(c, count, words);
 	int left = muster_words(c, count, words, list, sizeof list / sizeof *list);
 
 	if (left > 0)

@@ -62,6 +62,7 @@ def test_bash_completion(t):
         ("muster forward 1 80 --", "--allow --help --node"),
         ("muster events --node ", "n1 n2"),
         ("muster ssh-proxy dev -A ", "speech vision"),
+        ("muster gpus -A ", "speech vision"),
         ("scontrol show node ", "n1 n2"),
         ("scontrol update NodeName=", "n1 n2"),
         ("sacctmgr modify qos ", "high normal single vip"),

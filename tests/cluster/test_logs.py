@@ -67,6 +67,9 @@ def test_logs_tail(t):
         follower.result().ok()
     equal(c.read("seen"), "29999\n30000\n1\n2\n3\nopen", "what was followed")
     equal(c.run("muster", "logs", "--tail=2", job).ok().out, "3\nopen", "the tail without a last newline")
+    for words in (["-n2"], ["-fn", "2"]):
+        equal(c.run("muster", "logs", *words, job).ok().out, "3\nopen", "the tail with %s" % words)
+    c.run("muster", "logs", "-fx", job).refused("unrecognized option '-fx'")
 
 
 @test(sizes="ci full", prolog=False)
@@ -88,6 +91,7 @@ def test_logs_array(t):
     equal((said.out, said.err), (labelled(whole, 2, 9, 10), labelled("{label}bad\n", 2, 9, 10)), "the array's output")
     equal(c.run("muster", "logs", "--tail=1", "%d_[9-10]" % job).ok().out, labelled("{label}0%\n{label}9%\n", 9, 10),
           "the tails of some tasks")
+    equal(c.run("sh", "-c", "muster logs %d 2>&1" % job).ok().out, labelled(whole + "{label}bad\n", 2, 9, 10), "both streams in one file")
     equal(c.run("muster", "logs", "%d_10" % job).ok().out, "first 10\n0%\n9%", "one task")
     os.unlink(os.path.join(c.home, "slurm-%d_9.out" % job))
     said = c.run("muster", "logs", job, user=USER)
