@@ -25,7 +25,8 @@ esac
 """
 JOIN_PLAY = [{
     "hosts": "muster_controllers", "gather_facts": False,
-    "vars": {"muster__source": "head1", "muster__list": {"stdout": json.dumps({"controllers": [{"name": "head1"}]})}},
+    "vars": {"muster__source": "head1", "muster__keyless_controllers": [],
+             "muster__list": {"stdout": json.dumps({"controllers": [{"name": "head1"}]})}},
     "tasks": [{"ansible.builtin.command": "echo logged"},
               {"ansible.builtin.include_role": {"name": "muster", "tasks_from": "join_all.yml"}}]}]
 
