@@ -62,15 +62,17 @@ static bool take_over(struct agent_attempt *t, const Mu__AttemptOrder *order)
 	return true;
 }
 
-/* A job with --no-kill shrinks when one of its nodes fails. BEFORE lists the nodes that it had. */
-static void tell_failed_nodes(struct agent *a, struct agent_attempt *t, const char *before)
+/* A job with --no-kill shrinks when one of its nodes fails. BEFORE lists the nodes that it had. LAST_FAILED is the node
+ * that failed last; if the job was without it already, it has given the others back by choice. */
+static void tell_failed_nodes(struct agent *a, struct agent_attempt *t, const char *before, const char *last_failed)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	char **names, **left;
 	size_t count = 0, left_count = 0, next = 0;
 
 	if (!before || mu_hostlist_expand(before, STEP_NODES_MAX, &arena, &names, &count, NULL) || !t->order->node_list ||
-	    mu_hostlist_expand(t->order->node_list, STEP_NODES_MAX, &arena, &left, &left_count, NULL))
+	    mu_hostlist_expand(t->order->node_list, STEP_NODES_MAX, &arena, &left, &left_count, NULL) ||
+	    !has_node(names, count, last_failed))
 		return;
 	for (size_t i = 0; i < count; i++) { /* The nodes that are left keep their order. */
 		if (next < left_count && strcmp(names[i], left[next]) == 0)
@@ -89,8 +91,8 @@ void agent_resize_follow(struct agent *a, struct agent_attempt *t, const Mu__Att
 		return;
 	agent_attempt_save(t, false);
 	diag_info("job %u: resized to %zu of %zu nodes", order->job, order->n_alloc, had);
-	if (t->order->spec->no_kill)
-		tell_failed_nodes(a, t, before);
+	if (order->failed_node)
+		tell_failed_nodes(a, t, before, order->failed_node);
 	for (struct agent_step *s = t->step; s; s = s->next) {
 		bool goes_on = s->order->no_kill && t->order->spec->no_kill;
 		if (s->ended || s->lead || s->order->step == MU_STEP_BATCH || goes_on || all_stay(s, order))

@@ -355,6 +355,8 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 			SCH_SET(o, end_by_uid, j->cancelled_by);
 		if (o->end_cause == END_NODE_FAIL && h->attempt == j->attempt)
 			o->failed_node = (char *)sch__text(j->run->failed_node);
+	} else if (j->run->resizes && sch__since(st, SCH_LEVEL_STEP_ENDS)) {
+		o->failed_node = (char *)sch__text(j->run->failed_node);
 	}
 	if (!current) /* Lost with the node, or given back: only its end is ordered. */
 		return o;

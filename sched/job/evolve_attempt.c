@@ -140,6 +140,7 @@ void sch__job_ending_alone(struct sch_ev *ev, struct sch_job *j, struct sch_run_
 	sch__reclaim_withdraw(ev->st, j);
 	if (j->state == JOB_SUSPENDED) /* What it has left is held until its nodes have ended it. */
 		j->run->suspended_usec += ev->now - j->run->suspend_usec;
+	sch__shrink_forget_failure(ev->st, j);
 	sch__end_store(ev->st, j, end);
 	j->end_usec = ev->now;
 	j->end_pos = ev->at->pos;

@@ -153,6 +153,16 @@ bool sch__shrink_failed(struct sch_ev *ev, struct sch_job *j, const struct sch_a
 	keep[a - j->run->alloc] = false;
 	sch__str_set(ev->st, &j->run->note,
 		     mu_arena_printf(ev->arena, "goes on without node %s, which failed", a->name->text));
+	if (sch__since(ev->st, SCH_LEVEL_STEP_ENDS)) /* The other nodes tell the job's commands. */
+		sch__str_set(ev->st, &j->run->failed_node, a->name->text);
 	sch__shrink(ev, j, keep);
 	return true;
+}
+
+void sch__shrink_forget_failure(struct sch_state *st, struct sch_job *j)
+{
+	const char *node = sch__text(j->run->failed_node);
+
+	if (node && j->run->resizes && sch__since(st, SCH_LEVEL_STEP_ENDS) && place_of(j, node) < 0)
+		sch__str_drop(st, &j->run->failed_node);
 }

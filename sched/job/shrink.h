@@ -11,5 +11,7 @@ int sch__shrink_check(struct sch_ev *ev, const struct sch_job *j, uint32_t count
 void sch__shrink(struct sch_ev *ev, struct sch_job *j, const bool *keep);
 /* The node of A has failed. True when J goes on without it, as --no-kill asks: A has moved to what J left. */
 bool sch__shrink_failed(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a);
+/* J is about to end. A failed node that it has outlived is not the cause. */
+void sch__shrink_forget_failure(struct sch_state *st, struct sch_job *j);
 
 #endif

@@ -59,6 +59,22 @@ def test_update(t):
     check("Requested node configuration is not available" in c.run("sbatch", "-N9", "--wrap", "true").err, "a job of nine nodes is taken")
 
 
+@test(build="plain", sizes="ci full")
+def test_update_shrink_is_no_failure(t):
+    c = t.cluster(controllers=1, nodes=3)
+    script = c.script("""#!/bin/bash
+shrink() {
+    srun --no-kill -N2 -n2 -w "$1" bash -c '[ $SLURM_PROCID = 0 ] && exec scontrol update "$@"; exec sleep 100' - "${@:2}"
+}
+shrink n1,n3 NodeName=n3 State=DOWN Reason=test
+shrink n1,n2 JobId=$SLURM_JOB_ID NumNodes=1
+exit 0
+""")
+    done = c.run("salloc", "-N3", "--no-kill", "bash", script)
+    check(done.code == 0 and "n2: task 1: Terminated" in done.err, "the second step did not lose n2: %s", done.err)
+    equal(set(re.findall(r"Node failure on (\w+)", done.err)), {"n3"}, "the nodes that are reported as failed")
+
+
 @test(build="plain")
 def test_update_nodes(t):
     c = t.cluster(controllers=1, nodes=2)
