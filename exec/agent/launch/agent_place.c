@@ -708,7 +708,9 @@ static int place_cpus(struct agent_placing *p, uint32_t node, struct mu_bits *fr
 	part->cpus = all < n->cpus ? mu_bits_count(&got) : (uint32_t)want;
 	part->has_mem_mib = 1;
 	part->mem_mib = mu_request_mem_mib(&size, want);
-	if (!mu_step_has_own_memory(p->ask) && part->mem_mib > n->mem_mib)
+	/* CPUs that the step gets without asking bring only as much memory as the job has. */
+	bool request_fits = mu_request_mem_mib(&size, mu_request_cpus(&size)) <= n->mem_mib;
+	if ((!mu_step_has_own_memory(p->ask) || request_fits) && part->mem_mib > n->mem_mib)
 		part->mem_mib = n->mem_mib;
 	mu_bits_free(&got);
 	return 0;
