@@ -20,7 +20,6 @@
 #include "cli/submit/refusal.h"
 #include "cli/submit/spec.h"
 #include "cli/submit/wait_cause.h"
-#include "proto/layout/released_request.h"
 #include "proto/base/map.h"
 #include "proto/layout/job_env.h"
 #include "proto/layout/layout.h"
@@ -528,8 +527,14 @@ void cli_allocation_export(struct cli *c, const Mu__JobSpec *spec, const Mu__Job
 {
 	const struct cli_conf *conf = &c->conf;
 	char cwd[4096];
+	Mu__JobSpec admitted = *spec;
+
+	if (row->spec) { /* A submit filter may have set the memory. */
+		admitted.has_mem_cpu_mib = row->spec->has_mem_cpu_mib;
+		admitted.has_mem_node_mib = row->spec->has_mem_node_mib;
+	}
 	Mu__AttemptOrder job = {.job = row->id,
-				.spec = (Mu__JobSpec *)spec,
+				.spec = &admitted,
 				.uid = row->uid,
 				.gid = row->gid,
 				.user = row->user,
@@ -553,8 +558,5 @@ void cli_allocation_export(struct cli *c, const Mu__JobSpec *spec, const Mu__Job
 				 .pack = mu_layout_packs(conf->select),
 				 .put = cli_export_variable};
 
-	if (row->n_alloc)
-		mu_released_drop_unused_default(row->spec ? row->spec : spec, row->alloc[0]->cpus, row->alloc[0]->mem_mib,
-						&job.mem_cpu_mib, &job.mem_node_mib);
 	mu_job_variables(&job, &env, &c->arena);
 }

@@ -45,8 +45,12 @@ void mu_job_variables(const Mu__AttemptOrder *o, const struct mu_job_env *e, str
 	const Mu__JobSpec typed = mu_spec_from_hints(o->spec), *spec = &typed;
 	Mu__JobSpec granted = typed;
 	const char *plane_size, *distribution = mu_distribution_name(spec->distribution, arena, &plane_size);
+	/* As in Slurm, only a batch job is told of the default memory. */
+	bool shows_memory =
+	    e->of == MU_ENV_BATCH || spec->batch || spec->has_mem_cpu_mib || spec->has_mem_node_mib;
 
-	if (o->cpus_per_task > MU_MAX(spec->cpus_per_task, 1)) /* MaxMemPerCPU has added some. */
+	/* MaxMemPerCPU may have added some. Slurm's salloc does not count those. */
+	if (o->cpus_per_task > MU_MAX(spec->cpus_per_task, 1) && e->of != MU_ENV_SALLOC)
 		granted.cpus_per_task = o->cpus_per_task;
 #define MU_ENV(name, kind, condition, value) \
 	if (condition)                       \
