@@ -103,8 +103,7 @@ static void add_cpus_for_memory(const struct sch_shape *shape, uint64_t max_cpu_
 		cpus *= factor;
 		grant_memory(r, SCH_MEM_CPU, (r->mem_mib + factor - 1) / factor);
 		r->exceeds_memory = cpus > SCH_CPUS_PER_NODE;
-	} else if (r->mem_kind == SCH_MEM_NODE && has_one_task_per_node && !shape->threads &&
-		   !r->granted.cpus_per_gpu) {
+	} else if (r->mem_kind == SCH_MEM_NODE && has_one_task_per_node && !shape->threads) {
 		cpus = MU_MAX(cpus, factor);
 	}
 	r->granted.cpus_per_task = MU_MIN(cpus, SCH_CPUS_PER_NODE + 1);
