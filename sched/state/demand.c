@@ -186,6 +186,8 @@ void sch__demand_spec(const struct sch_state *st, const Mu__JobSpec *spec, const
 	if ((w->mem_kind == SCH_MEM_NODE || w->mem_kind == SCH_MEM_CPU) && !w->mem_mib && !w->mem_node_mib &&
 	    sch__since(st, SCH_LEVEL_REQUESTS))
 		r.mem_node_mib = smallest_node_mib(st, w);
+	if (of == SCH_DEMAND_SHOWN)
+		r.total_cpus = spec->total_cpus;
 	if (of == SCH_DEMAND_SHOWN && st->config.memory && !r.mem_cpu_mib && !r.mem_node_mib && !r.mem_gpu_mib)
 		r.mem_node_mib = first_node_mib(st, w->part[0]);
 	demand_request(st, &shape, r, w->nodes_estimate, ret);
