@@ -6,6 +6,7 @@
 
 #include "cli/args/filter.h"
 #include "cli/format/job_request.h"
+#include "proto/layout/request.h"
 #include "proto/schema/released_text.h"
 #include "proto/value/depend.h"
 #include "proto/value/states.h"
@@ -236,11 +237,28 @@ bool job_shows_node_range(const Mu__JobRow *job)
 	return job->state == JOB_PENDING && (spec->nodes_max || !estimated);
 }
 
+/* With --gpus-per-task, a task has the CPUs of its GPUs. */
+static uint64_t task_cpus(const Mu__JobRow *job, uint32_t cpus_per_gpu)
+{
+	const Mu__JobSpec *spec = cli_job_spec(job);
+	uint64_t for_gpus = mu_gpu_count(spec->gres_task, spec->n_gres_task) * cpus_per_gpu;
+	uint64_t own = job->cpus_per_task ? job->cpus_per_task : 1;
+
+	return for_gpus > own ? for_gpus : own;
+}
+
+uint64_t job_cpus_per_task(const Mu__JobRow *job)
+{
+	const Mu__JobSpec *spec = cli_job_spec(job);
+
+	return task_cpus(job, spec->cpus_per_gpu ? spec->cpus_per_gpu : job->default_cpus_per_gpu);
+}
+
 uint64_t job_min_cpus(const Mu__JobRow *job)
 {
 	const Mu__JobSpec *spec = cli_job_spec(job);
-	uint64_t for_tasks = (uint64_t)(job->cpus_per_task ? job->cpus_per_task : 1) *
-			     (spec->ntasks_per_node ? spec->ntasks_per_node : 1);
+	uint64_t for_tasks =
+	    task_cpus(job, spec->cpus_per_gpu) * (spec->ntasks_per_node ? spec->ntasks_per_node : 1);
 	uint32_t given = spec->total_cpus ? spec->mincpus_given : spec->mincpus;
 
 	return given > for_tasks ? given : for_tasks;
@@ -315,7 +333,8 @@ const char *job_oversubscribe(const Mu__JobRow *job)
 	for (size_t i = 0; i < job->n_alloc; i++)
 		if (job->alloc[i]->share && *job->alloc[i]->share)
 			return "YES";
-	bool by_partition = job->n_alloc ? job->run_whole_nodes : spec->requested && spec->requested->whole_nodes;
+	bool by_partition =
+	    job->n_alloc ? job->run_whole_nodes : spec->requested && spec->requested->whole_nodes;
 
 	if (spec->exclusive || by_partition)
 		return "NO";

@@ -17,6 +17,7 @@
 #define EXIT_SIGNAL_OF(number) ((int32_t)(255 & (number)))
 
 /* What groups of rows read. */
+#define JOB_READS_TASK_CPUS "cpus_per_task spec.cpus_per_gpu spec.gres_task"
 #define JOB_READS_ELAPSED "start_usec end_usec suspend_usec suspended_usec resize_usec resize_suspended_usec"
 #define JOB_READS_GRES "spec.gres spec.hint"
 #define JOB_READS_MEMORY "mem_cpu_mib mem_node_mib run_mem_gpu_mib spec.mem_gpu_mib"
@@ -24,8 +25,9 @@
 #define JOB_READS_PATH "batch_host batch_host_name name_at_start start_usec user spec.name spec.work_dir"
 #define JOB_READS_FEATURES "spec.features spec.prefer preferred start_usec"
 #define JOB_READS_REASON "reason reason_detail exit_signal"
-#define JOB_READS_SHARING \
-	"spec.requested run_whole_nodes alloc spec.exclusive spec.exclusive_user spec.exclusive_topo spec.oversubscribe spec.hint"
+#define JOB_READS_SHARING                                                                              \
+	"spec.requested run_whole_nodes alloc spec.exclusive spec.exclusive_user spec.exclusive_topo " \
+	"spec.oversubscribe spec.hint"
 #define JOB_READS_START "start_usec plan_start_usec plan_detail eligible_usec"
 #define JOB_READS_STATE "errands resume_phase special_exit stopped"
 
@@ -59,6 +61,7 @@ int64_t job_delay_boot_sec(const Mu__JobSpec *spec);
 
 void job_put_partitions(const struct cli_cell *cell, struct mu_buf *out);
 uint32_t job_max_nodes(const Mu__JobRow *job);
+uint64_t job_cpus_per_task(const Mu__JobRow *job);
 uint64_t job_min_cpus(const Mu__JobRow *job);
 void job_put_layout(const Mu__JobSpec *spec, struct mu_buf *out); /* "2:*:*" */
 void job_put_tres_allocated(const Mu__JobRow *job, struct mu_buf *out);
