@@ -110,12 +110,15 @@ static void put_job_tres(const Mu__JobRow *job, bool held, const char *tracked, 
 	mu_buf_str(&mem, mib ? ",mem=" : "");
 	if (mib)
 		cli_put_mem(acct ? acct : &(struct cli_cell){0}, &mem, mib);
+	const char *billed = billing ? mu_arena_printf(&arena, "billing=%" PRIu64, billing) : "";
+	const char *comma = billing ? "," : "";
+
 	if (acct)
-		mu_buf_printf(out, "billing=%" PRIu64 ",cpu=%u%s%s,node=%u", billing, j.cpus_total, (char *)gres.data,
+		mu_buf_printf(out, "%s%scpu=%u%s%s,node=%u", billed, comma, j.cpus_total, (char *)gres.data,
 			      (char *)mem.data, mu_job_nodes(&j));
 	else
-		mu_buf_printf(out, "cpu=%u%s,node=%u,billing=%" PRIu64 "%s", j.cpus_total, (char *)mem.data,
-			      mu_job_nodes(&j), billing, (char *)gres.data);
+		mu_buf_printf(out, "cpu=%u%s,node=%u%s%s%s", j.cpus_total, (char *)mem.data, mu_job_nodes(&j), comma,
+			      billed, (char *)gres.data);
 }
 
 void cli_job_tres(const Mu__JobRow *j, bool held, const struct cli_cell *acct, struct mu_buf *out)
