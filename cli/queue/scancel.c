@@ -24,7 +24,7 @@
 #include "proto/value/states.h"
 
 enum { BATCH_ONLY = 1, FULL = 2 };
-enum { EXIT_ACCESS_DENIED = 210, EXIT_HET_COMPONENT = 60 /* as Slurm */ };
+enum { EXIT_ACCESS_DENIED = 210, EXIT_NO_SCRIPT = 217, EXIT_HET_COMPONENT = 60 /* as Slurm */ };
 
 /* The IDs of the command line that have one job number. */
 struct id_link {
@@ -539,6 +539,30 @@ static void send_until_started(struct scancel *s, struct victims v)
 	}
 }
 
+/* The controllers accept a signal for the batch shell of a job that has none. */
+static void report_missing_scripts(struct scancel *s, const struct victims *v)
+{
+	Mu__Query query = MU__QUERY__INIT;
+	void **rows;
+	size_t count;
+
+	query.has_what = query.has_slim = query.slim = 1;
+	query.what = MU__WHAT__WHAT_JOBS;
+	query.job = v->job;
+	query.n_job = v->count;
+	cli_job_fields_add(&query, "spec.batch", &s->cli->arena);
+	if (cli_query_all(s->cli, &query, &mu__job_row__descriptor, &rows, &count, &(struct mu_err){0}))
+		return;
+	for (size_t i = 0; i < count; i++) {
+		const Mu__JobRow *row = rows[i];
+
+		if (row->state != JOB_RUNNING || row->het_offset || (row->spec && row->spec->batch))
+			continue;
+		cli_error(s->cli, "Kill job error on job id %u: Job script not specified", row->id);
+		s->exit_code = EXIT_NO_SCRIPT;
+	}
+}
+
 static void by_ids(struct scancel *s)
 {
 	struct victims v = room_for(s, s->ids);
@@ -563,6 +587,8 @@ static void by_ids(struct scancel *s)
 			v.job[v.count++] = job;
 	}
 	send_until_started(s, v);
+	if (s->flags == BATCH_ONLY && s->signal && v.count && !s->exit_code)
+		report_missing_scripts(s, &v);
 }
 
 /* A step of a task is known by the task's own number. */
