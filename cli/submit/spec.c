@@ -806,11 +806,13 @@ int cli_spec_job(struct cli *c, const struct cli_args *args, Mu__JobSpec *spec, 
 	    spec->ntasks > (uint64_t)spec->nodes_max * spec->ntasks_per_node)
 		cli_spec_drop_ntasks_per_node(c, spec);
 	/* As in Slurm, a number of nodes with one thread per core means one task on each node. */
-	if (spec->threads_per_core == 1 && spec->has_nodes_min && spec->nodes_min == spec->nodes_max &&
+	uint32_t nodes = spec->has_nodes_min ? spec->nodes_min : mu_spec_named_nodes(spec);
+
+	if (spec->threads_per_core == 1 && nodes && (!spec->has_nodes_min || nodes == spec->nodes_max) &&
 	    !mu_spec_counts_tasks(spec) && !spec->n_gres_task && !spec->sockets_per_node && !spec->cores_per_socket &&
 	    !spec->ntasks_per_socket) {
 		spec->has_ntasks = 1;
-		spec->ntasks = spec->nodes_min;
+		spec->ntasks = nodes;
 	}
 	return cli_spec_job_gpus(c, spec, err);
 }
