@@ -31,7 +31,8 @@ struct desc_counts desc_counts(const struct desc *d)
 	bool nodes_by_tasks = spec->ntasks_per_node && spec->has_ntasks;
 	/* sbatch leaves the tasks open unless it needs their number for the CPUs. */
 	bool tasks_by_nodes =
-	    spec->ntasks_per_node && (!spec->batch || (spec->has_nodes_min && spec->has_cpus_per_task));
+	    spec->ntasks_per_node &&
+	    (!spec->batch || (spec->has_nodes_min && (spec->has_cpus_per_task || spec->n_gres_task)));
 
 	mu_job_counts_name_nodes(spec, named, &counts);
 	if (!spec->has_nodes_min && (named || nodes_by_gpus || nodes_by_tasks || tasks_by_nodes))
