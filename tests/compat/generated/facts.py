@@ -1,4 +1,5 @@
 """Turns what commands and tasks print into facts: short texts by name, which depend neither on timing nor on the case's place."""
+import os
 import re
 
 RECORD = ("JobState ExitCode DerivedExitCode Requeue Restarts TimeLimit Partition QOS NodeList ExcNodeList NumNodes NumCPUs NumTasks "
@@ -59,6 +60,8 @@ def of_reports(source, texts):
         values = [report.get(name, "-") for report in reports]
         if VOLATILE.fullmatch(name):
             values = ["set"]
+        elif name == "SLURM_PRIO_PROCESS":  # The test itself may run under nice.
+            values = [value if value == "-" else str(int(value) - os.nice(0)) for value in values]
         elif name in GPU_LISTS:
             values = [f"{len(numbers(value))}*" for value in values]
         found[f"{source}.{name}"] = values[0] if len(set(values)) == 1 else " ".join(values)
