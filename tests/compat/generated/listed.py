@@ -87,7 +87,14 @@ def cpu_bind_variables(d):
 
 @rule
 def distribution_variable(d):
-    return d.about(r"task\.SLURM_DISTRIBUTION", "block -> cyclic")
+    return (d.about(r"task\.SLURM_DISTRIBUTION", "block -> cyclic") or d.only_muster(r"task\.SLURM_DISTRIBUTION") and d.has("command:srun")
+            or d.about(r"task\.SLURM_JOB_GPUS", r"(\d\*) -> \1 .*") and len(set(d.muster["job.gpus"].split())) > 1)
+
+
+@rule
+def binding_of_own_gpus(d):
+    return d.has("job:--gpus-per-task", "step:--(gres|gpus)") and (
+        d.only_slurm(r"task\.SLURM_TRES_BIND") or d.about(r"task\.SLURM_TRES_PER_TASK", r"(cpu=\d+),gres/gpu=1 -> \1"))
 
 
 @rule
@@ -112,6 +119,17 @@ def exit_code_of_ended_job(d):
 @rule
 def reason_after_cancel(d):
     return d.about(r"end\.Reason", r".* -> None") and d.slurm.get("end.JobState") == "CANCELLED" and d.slurm["outcome"] != "runs"
+
+
+@rule
+def reason_of_finished_job(d):
+    return d.about(r"end\.Reason", r"(JobHeld(User|Admin)|PartitionConfig) -> None") and d.slurm.get("end.JobState") == "COMPLETED"
+
+
+@rule
+def memory_beside_gpu_default(d):
+    return d.has("partition:DefMemPerGPU") and d.only_muster(r"(job|waiting|updated)\.MinMemory(CPU|Node)") and (
+        d.has("job:--mem(=|-per-cpu)|filter:default_memory") and d.fact.partition(".")[0] + ".MemPerTres" in d.slurm)
 
 
 @rule
@@ -233,6 +251,11 @@ def running_job_qos(d):
 
 
 @rule
+def limit_of_new_qos(d):
+    return d.has("update:QOS", "state:pending") and d.about(r"(updated|job)\.TimeLimit|sacct\.job\.Timelimit", "(UNLIMITED|01:00:00) -> 00:25:00")
+
+
+@rule
 def pending_size(d):
     return d.about(r"(held|waiting|updated)\.NumNodes", r"(\d) -> \1-\1")
 
@@ -277,7 +300,9 @@ def applied_update_succeeds(d):
 
 @rule
 def request_follows_update(d):
-    return d.has("update:") and d.muster.get("event.exit") == "0" and d.about(r"(updated|job|waiting|sacct\.job)\.ReqTRES")
+    follows_cpus = d.has("update:CPUsPerTask") and d.about(
+        r"updated\.NumCPUs|(updated|job)\.(MinCPUsNode|TresPerTask)|(script|task)\.SLURM_(CPUS|TRES)_PER_TASK")
+    return d.has("update:") and d.muster.get("event.exit") == "0" and (follows_cpus or d.about(r"(updated|job|waiting|sacct\.job)\.ReqTRES"))
 
 
 @rule_for_whole_case
@@ -325,6 +350,14 @@ def step_runs_if_it_fits(d):
 
 
 @rule
+def step_memory_within_job(d):
+    if not d.has("step:--mem-per-cpu") or not d.about(r"sacct\.0\.AllocTRES", r"(.*mem=)\d+(M.*) -> \1\d+\2"):
+        return False
+    in_slurm, in_muster = map(int, re.findall(r"mem=(\d+)", d.change))
+    return in_slurm > in_muster == sum(map(int, d.muster["job.memory"].split()))
+
+
+@rule
 def step_without_gpus(d):
     keeps_gpus = d.has("step:--gres=none") and d.changes("task.CUDA_VISIBLE_DEVICES", r".* -> \(absent\)")
     return keeps_gpus and d.about(r"task\.(CUDA\w+|SLURM_(\w*GPUS\w*|CPUS_ON_NODE)|devices|memory_limit)|sacct\.0\.AllocTRES")
@@ -333,12 +366,6 @@ def step_without_gpus(d):
 @rule
 def binding_warnings(d):
     return d.only_slurm(r"terminal .*(Bind request gres/gpu:per_task:1 does not specify|Not enough gres to bind).*")
-
-
-@rule_for_whole_case
-def nodes_give_task_count(d):
-    was_refused = d.slurm_says("--gpus-per-task or --tres-per-task used without") and d.muster["outcome"] != "refused"
-    return d.has("job:--nodelist", "job:--gpus-per-task") and was_refused
 
 
 @rule
