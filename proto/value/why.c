@@ -77,6 +77,8 @@ static void print_obstacle_head(const Mu__WaitRow *w, const Mu__Obstacle *o, boo
 		mu_buf_printf(out, " of component %u", o->component);
 	if (o->partition && w->partition_count > 1)
 		mu_buf_printf(out, " in partition %s", o->partition);
+	if (o->qos)
+		mu_buf_printf(out, " with QOS %s", o->qos);
 	mu_buf_str(out, o->never ? " (never): " : ": ");
 }
 
@@ -196,6 +198,17 @@ static const Mu__Obstacle *queue_after(const Mu__WaitRow *w, const Mu__Obstacle 
 	return NULL;
 }
 
+static void print_block_holder(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	for (size_t i = 0; i < o->n_job; i++)
+		if (o->job[i]->own_blocks) {
+			mu_buf_str(out, " Job ");
+			why_print_id(o->job[i], out);
+			mu_buf_str(out, " has --exclusive=topo, and so holds every node of its block.");
+			return;
+		}
+}
+
 static void summarize_holders(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
 {
 	const Mu__Obstacle *queue = queue_after(w, o);
@@ -208,7 +221,9 @@ static void summarize_holders(const Mu__WaitRow *w, const Mu__Obstacle *o, const
 		mu_buf_str(out, ", and is behind ");
 		why_print_ids(queue, out);
 		mu_buf_str(out, ".");
+		mu_why_shared_limit(queue, out);
 		why_print_order(queue, out);
+		print_block_holder(o, out);
 		return;
 	}
 	why_print_until(w, o->until_usec, zone, out);
@@ -217,6 +232,7 @@ static void summarize_holders(const Mu__WaitRow *w, const Mu__Obstacle *o, const
 	if (w->exempt_usec && w->exempt_usec == o->until_usec)
 		mu_buf_str(out, ", when the exemption from preemption ends");
 	mu_buf_str(out, ".");
+	print_block_holder(o, out);
 }
 
 static bool same_partition(const Mu__Obstacle *a, const Mu__Obstacle *b)
@@ -325,13 +341,86 @@ static const Mu__Obstacle *main_obstacle(const Mu__WaitRow *w)
 	return first;
 }
 
+static bool differs(const char *a, const char *b)
+{
+	return a && b && strcmp(a, b) != 0;
+}
+
+/* When O ends, if that is known; else 0. */
+static int64_t lifted_at(const Mu__WaitRow *w, const Mu__Obstacle *o)
+{
+	if (queue_after(w, o) || o->queued_count)
+		return 0;
+	if (o->kind == KIND(OWN_RESERVATION))
+		return o->from_usec;
+	return o->lifted_usec ? o->lifted_usec : o->until_usec;
+}
+
+/* How well O explains a start at START_USEC: the later it ends up to then, the better. 0: not at all. */
+static int64_t relevance(const Mu__WaitRow *w, const Mu__Obstacle *o, int64_t start_usec)
+{
+	int64_t end_usec = lifted_at(w, o);
+
+	if (o->never || is_bypassed(w, o) || differs(o->partition, w->simulated_partition) || differs(o->qos, w->simulated_qos))
+		return 0;
+	if (!end_usec) /* It may be the last, but one that is known to be so is better. */
+		return start_usec - SAME_START_USEC;
+	if (end_usec > start_usec + SAME_START_USEC)
+		return 0;
+	return end_usec > start_usec - SAME_START_USEC ? start_usec : end_usec;
+}
+
+/* The obstacle that ends last before the start; of equals, BEST. */
+static const Mu__Obstacle *lifted_last(const Mu__WaitRow *w, const Mu__Obstacle *best, int64_t start_usec)
+{
+	for (size_t i = 0; i < w->n_obstacle; i++) {
+		const Mu__Obstacle *o = w->obstacle[i];
+
+		if (!w->simulated_partition && differs(o->partition, best->partition))
+			continue;
+		if (relevance(w, o, start_usec) > relevance(w, best, start_usec))
+			best = o;
+	}
+	return best;
+}
+
+/* True if time alone does not remove O. */
+static bool has_no_end(const Mu__Obstacle *o)
+{
+	if (o->kind == KIND(HOLD) || o->kind == KIND(PARTITION_STATE) || o->kind == KIND(NODES_DOWN))
+		return true;
+	if (o->kind == KIND(DEPENDENCY))
+		return o->root_never || (o->root && o->root->state == JOB_PENDING && !o->root->priority);
+	if (o->kind == KIND(QUOTA))
+		return !o->job_count;
+	if (o->kind == KIND(LIMIT))
+		return !o->lifted_usec && o->n_job && !o->job[o->n_job - 1]->until_usec;
+	return held_until(o) == INT64_MAX;
+}
+
+static const Mu__Obstacle *without_end(const Mu__WaitRow *w, const Mu__Obstacle *best)
+{
+	for (size_t i = 0; i < w->n_obstacle && !has_no_end(best); i++)
+		if (!w->obstacle[i]->never && has_no_end(w->obstacle[i]) && !differs(w->obstacle[i]->partition, best->partition))
+			return w->obstacle[i];
+	return best;
+}
+
 /* The obstacle that the summary is about. ONLY is the result of mu_why_only_obstacle. */
 static const Mu__Obstacle *cause_of(const Mu__WaitRow *w, const Mu__Obstacle *only)
 {
 	const Mu__Obstacle *o = main_obstacle(w);
+	const char *nodes;
+	int64_t start_usec = mu_why_start(w, &nodes);
 
+	if (w->later_obstacle)
+		return w->later_obstacle;
 	o = o ? held_longest(w, o) : only;
-	return o->kind == KIND(RESOURCES) ? decisive_holders(w, o) : o;
+	if (o->kind == KIND(RESOURCES))
+		o = decisive_holders(w, o);
+	if (w->never)
+		return o;
+	return start_usec ? lifted_last(w, o, start_usec) : without_end(w, o);
 }
 
 /* Appends "waits for ...", or returns false if O needs a sentence of its own. */
@@ -345,11 +434,12 @@ static bool summarize(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct 
 	} else if (o->kind == KIND(PRIORITY)) {
 		mu_buf_str(out, "waits behind ");
 		why_print_ids(o, out);
-		if (o->for_limit || o->for_quota)
+		if (o->for_limit || o->for_quota || (o->other_limit && o->job_count == 1))
 			mu_buf_printf(out, ", which waits for room under the same %s, and which it would delay.",
-				      o->for_limit ? "limit" : "quota");
+				      o->for_quota ? "quota" : "limit");
 		else
 			mu_buf_printf(out, ", which need%s the same resources first.", o->job_count == 1 ? "s" : "");
+		mu_why_shared_limit(o, out);
 		why_print_order(o, out);
 	} else {
 		return false;
@@ -357,18 +447,38 @@ static bool summarize(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct 
 	return true;
 }
 
-void mu_why_cause(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
+static void print_sentence(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf clause = {0};
+
+	if (summarize(w, o, zone, &clause))
+		mu_buf_printf(out, "It %s", (const char *)clause.data);
+	else
+		mu_why_obstacle(w, o, zone, out);
+}
+
+/* O in brief, and for a limit on one type of GPU what keeps the job from the other types. */
+static void print_sentences(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
+{
+	print_sentence(w, o, zone, out);
+	if (!o->other_gpus)
+		return;
+	mu_buf_str(out, " It accepts GPUs of any type, but cannot get the others either. ");
+	print_sentence(w, o->other_gpus, zone, out);
+}
+
+void mu_why_cause(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
+{
 	Mu__Obstacle only = mu_why_only_obstacle(w);
 	const Mu__Obstacle *o = cause_of(w, &only);
 
 	if (w->n_component && names_component(o))
 		mu_buf_printf(out, "For component %u: ", o->component);
-	if (summarize(w, o, zone, &clause))
-		mu_buf_printf(out, "It %s", (const char *)clause.data);
-	else
-		mu_why_obstacle(w, o, zone, out);
+	if (o->qos)
+		mu_buf_printf(out, "With QOS %s: ", o->qos);
+	if (o == w->later_obstacle)
+		mu_buf_str(out, "When its other obstacles end, it runs into a reservation. ");
+	print_sentences(w, o, zone, out);
 	for (size_t i = 0; i < w->n_idle; i++)
 		if (w->idle[i]->cause == MU__IDLE_CAUSE__IDLE_TOPOLOGY && w->idle[i]->name && o->kind != KIND(SWITCHES)) {
 			mu_buf_printf(out, " Enough nodes are idle, but not in the places that %s needs.", w->idle[i]->name);
@@ -426,13 +536,14 @@ static size_t print_introduction(const Mu__WaitRow *w, bool is_0_2, struct mu_bu
 	return count;
 }
 
-static void print_idle(const Mu__WaitRow *w, struct mu_buf *out)
+static void print_idle(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
 {
 	if (w->blocks) {
 		mu_why_blocks(w, out);
 		mu_buf_str(out, "\n");
 	}
 	mu_why_idle(w, out);
+	mu_why_idle_reservations(w, zone, out);
 	if (w->n_idle)
 		mu_buf_str(out, "\n");
 }
@@ -470,7 +581,7 @@ static void print_fully(const Mu__WaitRow *w, const struct mu_zone *zone, struct
 
 	for (size_t i = 0; i < count; i++)
 		print_obstacle(w, w->n_obstacle ? w->obstacle[i] : &only, zone, out);
-	print_idle(w, out);
+	print_idle(w, zone, out);
 	print_policy(w, out);
 	print_preemption(w, zone, out);
 	print_start(w, zone, out);
@@ -492,7 +603,7 @@ bool mu_why_has_certain_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	if (o->kind == KIND(QUOTA))
 		return why_quota_remedy(o) != NULL;
 	if (o->kind == KIND(DEPENDENCY))
-		return o->never || (o->root && !o->root->priority);
+		return o->never || o->root_never || (o->root && !o->root->priority);
 	return o->kind == KIND(HOLD) || o->kind == KIND(PARTITION_STATE) || o->kind == KIND(ACCESS);
 }
 
@@ -519,19 +630,19 @@ static void print_cause_details(const Mu__WaitRow *w, const Mu__Obstacle *o, con
 
 static void print_further_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf clause = {0};
-
 	mu_buf_str(out, "Also");
 	if (names_component(o))
 		mu_buf_printf(out, " for component %u", o->component);
 	if (o->partition && w->partition_count > 1)
 		mu_buf_printf(out, " in partition %s", o->partition);
+	if (o->qos)
+		mu_buf_printf(out, " with QOS %s", o->qos);
 	mu_buf_str(out, o->never ? ", permanently: " : ": ");
-	if (summarize(w, o, zone, &clause))
-		mu_buf_printf(out, "It %s", (const char *)clause.data);
-	else
-		mu_why_obstacle(w, o, zone, out);
+	print_sentences(w, o, zone, out);
 	mu_buf_str(out, "\n");
+	why_print_nodes(o, BRIEF_ITEMS, zone, out);
+	if (o->kind == KIND(LIMIT) || o->kind == KIND(QUOTA))
+		why_print_jobs(o, BRIEF_ITEMS, zone, out);
 }
 
 static void print_briefly(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
@@ -557,7 +668,7 @@ static void print_briefly(const Mu__WaitRow *w, const struct mu_zone *zone, stru
 		mu_buf_printf(out, "%u earlier task%s of its array %s first.\n", w->earlier_tasks, why_plural(w->earlier_tasks),
 			      w->earlier_tasks == 1 ? "starts" : "start");
 	print_demand(w, false, out);
-	print_idle(w, out);
+	print_idle(w, zone, out);
 	if (w->last_failure)
 		mu_buf_printf(out, "Its last launch failed: %s\n", w->last_failure);
 	print_policy(w, out);
@@ -627,8 +738,11 @@ static void print_obstacle_0_2(const Mu__WaitRow *w, Mu__Obstacle *o, const stru
 	o->order = NULL;
 	o->queued_count = 0;
 	o->restart_delay = false;
+	o->other_limit = NULL;
+	o->root_never = false;
+	o->qos = NULL;
 	if (o->limit)
-		o->limit->unit = NULL;
+		o->limit->unit = o->limit->partition = NULL;
 	if (o->item) { /* The sentence then names the job by its number. */
 		o->n_job = 0;
 		o->job_count = 0;

@@ -23,6 +23,7 @@ static const char *const phrases[][2] = {
 	 "are suspect, and are avoided because this job or its array has just failed there"},
     [MU__IDLE_CAUSE__IDLE_TOPOLOGY] = {"suits it, but is in the wrong place for",
 				       "suit it, but are in the wrong places for"},
+    [MU__IDLE_CAUSE__IDLE_GPU_TYPE] = {"has no GPUs of type", "have no GPUs of type"},
     [MU__IDLE_CAUSE__IDLE_BLOCK_IN_USE] =
 	{"is in a block that it cannot share with the jobs there (--exclusive=topo)",
 	 "are in blocks that it cannot share with the jobs there (--exclusive=topo)"},
@@ -74,4 +75,41 @@ void mu_why_idle(const Mu__WaitRow *w, struct mu_buf *out)
 			mu_buf_str(out, i + 1 < end ? "; " : ".");
 		}
 	}
+}
+
+static bool is_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *reservation)
+{
+	for (size_t i = 0; i < w->n_obstacle; i++)
+		if (w->obstacle[i]->kind == reservation->kind && w->obstacle[i]->name &&
+		    strcmp(w->obstacle[i]->name, reservation->name) == 0)
+			return true;
+	return false;
+}
+
+static void print_reservation(const Mu__WaitRow *w, const Mu__Obstacle *r, const struct mu_zone *zone,
+			      struct mu_buf *out)
+{
+	if (!is_obstacle(w, r)) {
+		mu_buf_printf(out, " %s %s keeps %.100s",
+			      r->maintenance ? "Maintenance reservation" : "Reservation", r->name,
+			      r->node_list ? r->node_list : "nodes");
+		if (r->from_usec > w->now_usec) {
+			mu_buf_str(out, " from ");
+			why_print_clock(w, r->from_usec, zone, out);
+		}
+		why_print_until(w, r->until_usec, zone, out);
+		mu_buf_str(out, r->from_usec > w->now_usec
+				    ? ", and the job would not finish before it begins."
+				    : ".");
+	}
+	if (r->open_to_job)
+		mu_buf_printf(out, " The job may use that reservation with --reservation=%s.", r->name);
+}
+
+void mu_why_idle_reservations(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
+{
+	for (size_t i = 0; i < w->n_idle; i++)
+		for (size_t k = 0; k < w->idle[i]->n_reservation; k++)
+			if (w->idle[i]->reservation[k]->name) /* PrivateData can hide it. */
+				print_reservation(w, w->idle[i]->reservation[k], zone, out);
 }

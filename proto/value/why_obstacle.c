@@ -93,6 +93,7 @@ static void print_jobs_ahead(const Mu__Obstacle *o, struct mu_buf *out)
 
 	mu_buf_printf(out, "%u pending job%s first %s.", o->job_count, o->job_count == 1 ? " goes" : "s go",
 		      o->for_quota ? "under the same quota" : where);
+	mu_why_shared_limit(o, out);
 	why_print_order(o, out);
 }
 
@@ -187,9 +188,9 @@ static void print_amount(const Mu__WaitLimit *l, int64_t value, struct mu_buf *o
 		mu_buf_printf(out, "%" PRId64, value);
 }
 
-static void print_limit(const Mu__Obstacle *o, struct mu_buf *out)
+/* "The limit GrpJobs of QOS long is 2 jobs" */
+static void print_limit_value(const Mu__WaitLimit *l, struct mu_buf *out)
 {
-	const Mu__WaitLimit *l = o->limit;
 	mu_buf_printf(out, "The limit %s%s%s of %s %s", l->name, l->tres ? " of " : "",
 		      l->tres ? l->tres : "", l->owner_kind, l->owner ? l->owner : "?");
 	if (l->whose)
@@ -198,18 +199,51 @@ static void print_limit(const Mu__Obstacle *o, struct mu_buf *out)
 	print_amount(l, l->limit, out);
 	if (l->unit)
 		mu_buf_printf(out, " %s%s", l->unit, why_plural((uint64_t)l->limit));
-	bool alone = l->of_job ||
-		     (o->never && l->wanted > l->limit && !(l->used >= l->limit && strstr(l->name, "Mins")));
+}
+
+static void print_partition_qos(const Mu__WaitLimit *l, struct mu_buf *out)
+{
+	if (!l->partition)
+		return;
+	mu_buf_printf(out, " That is the QOS of partition %s", l->partition);
+	if (l->overridden_qos)
+		mu_buf_printf(out, ", whose limits override those of the job's QOS %s", l->overridden_qos);
+	mu_buf_str(out, ".");
+}
+
+void mu_why_shared_limit(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	if (!o->other_limit)
+		return;
+	mu_buf_str(out, " ");
+	print_limit_value(o->other_limit, out);
+	if (o->other_limit->has_used) {
+		mu_buf_str(out, ", with ");
+		print_amount(o->other_limit, o->other_limit->used, out);
+		mu_buf_str(out, " in use");
+	}
+	mu_buf_str(out, ", and both jobs count toward it.");
+	print_partition_qos(o->other_limit, out);
+}
+
+/* JOB is "this job" or "that job". */
+static void print_limit(const Mu__WaitLimit *l, bool never, const char *job, bool is_component,
+			struct mu_buf *out)
+{
+	print_limit_value(l, out);
+	bool alone =
+	    l->of_job || (never && l->wanted > l->limit && !(l->used >= l->limit && strstr(l->name, "Mins")));
 	mu_buf_str(out, "; ");
 	if (!alone && l->has_used) {
 		print_amount(l, l->used, out);
 		mu_buf_str(out, l->unit && l->used != 1 ? " are used and " : " is used and ");
 	}
-	mu_buf_str(out, alone ? "this job alone requests " : "this job would add ");
+	mu_buf_printf(out, alone ? "%s alone requests " : "%s would add ", job);
 	print_amount(l, l->wanted, out);
-	if (o->has_component && !alone)
+	if (is_component && !alone)
 		mu_buf_str(out, " beside its other components");
 	mu_buf_str(out, ".");
+	print_partition_qos(l, out);
 }
 
 static bool is_hold(uint32_t reason)
@@ -242,8 +276,15 @@ static void print_root(const Mu__Obstacle *o, struct mu_buf *out)
 	} else if (!root->priority) {
 		mu_buf_printf(out, " is held%s%s.", root->held_by ? " by " : "",
 			      root->held_by ? root->held_by : "");
+	} else if (o->other_limit) {
+		mu_buf_str(out, o->root_never ? " can never start as things are. " : " waits for a limit. ");
+		print_limit(o->other_limit, o->root_never, "that job", false, out);
 	} else {
-		mu_buf_printf(out, " is pending with the reason %s.", mu_job_reason_word(root->reason));
+		mu_buf_printf(out, " is pending with the reason %s", mu_job_reason_word(root->reason));
+		if (mu_why_meaning(root->reason))
+			mu_buf_printf(out, ", which means: %s", mu_why_meaning(root->reason));
+		else
+			mu_buf_str(out, ".");
 	}
 }
 
@@ -379,7 +420,7 @@ void mu_why_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct m
 				      o->reason == REASON_AccountNotAllowed ? "account" : "QOS", o->name);
 		break;
 	case KIND(LIMIT):
-		print_limit(o, out);
+		print_limit(o->limit, o->never, "this job", o->has_component, out);
 		why_print_queued(o, out);
 		break;
 	case KIND(QUOTA):
@@ -439,6 +480,9 @@ const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	case KIND(DEPENDENCY):
 		if (o->never)
 			return mu_why_help(REASON_DependencyNeverSatisfied);
+		if (o->root_never)
+			return "A request of that job within the limit, a change of the limit, or scontrol "
+			       "update Dependency= to remove the dependency.";
 		if (o->root && o->root->state == JOB_PENDING && o->root->reason == REASON_JobHeldAdmin)
 			return "scontrol release of the held job by an operator or administrator, or "
 			       "scontrol "

@@ -22,5 +22,7 @@ const char *mu_why_remedy(const Mu__WaitRow *wait, const Mu__Obstacle *obstacle)
 Mu__Obstacle mu_why_only_obstacle(const Mu__WaitRow *wait);
 /* True if a person asked for the change of MOMENT, and not a node or the scheduler. */
 bool mu_why_is_request(const Mu__Moment *moment);
+/* Appends a space and a sentence about the limit that the job shares with the job ahead in O, if there is one. */
+void mu_why_shared_limit(const Mu__Obstacle *o, struct mu_buf *out);
 
 #endif

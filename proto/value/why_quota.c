@@ -74,8 +74,8 @@ static void print_own_quota(const Mu__Obstacle *o, const Mu__QuotaUse *use, stru
 		print_quota(o->quota[1], out);
 		print_number(", but those of the accounts below it leave ", use, use->effective, out);
 	} else {
-		print_amount(". Its account has no quota, and the quotas of others leave ", use,
-			     use->effective, out);
+		mu_buf_printf(out, ". Its account has no quota of %s", use->tres ? use->tres : "that");
+		print_amount(", and the quotas of others leave ", use, use->effective, out);
 	}
 	if (use->pinned)
 		print_number("; other jobs that do not borrow use ", use, use->pinned, out);
@@ -96,8 +96,16 @@ static void print_borrow_limit(const Mu__Obstacle *o, const Mu__QuotaUse *use, s
 
 static void print_lend_limits(const Mu__Obstacle *o, struct mu_buf *out)
 {
-	print_amount("It would have to borrow ", o->quota[0], o->requested, out);
-	mu_buf_str(out, ", but LendTRES keeps resources idle");
+	print_amount("It needs ", o->quota[0], o->requested, out);
+	if (o->has_to_borrow) {
+		print_number(" and would have to borrow ", o->quota[0], o->to_borrow, out);
+		print_number(o->borrowable ? ", but can borrow only " : ", but can borrow ", o->quota[0],
+			     o->borrowable, out);
+		mu_buf_str(out, " now, because");
+	} else {
+		mu_buf_str(out, " and would have to borrow, but");
+	}
+	mu_buf_str(out, " LendTRES keeps resources idle");
 	for (size_t i = 0; i < o->n_quota; i++) {
 		const Mu__QuotaUse *use = o->quota[i];
 

@@ -115,6 +115,8 @@ static void redact_limit(const struct query_rights *r, const Mu__JobRow *job, Mu
 
 	if (!l)
 		return;
+	if (r->hidden & VIEW_PRIVATE_PARTITIONS)
+		l->partition = l->overridden_qos = NULL;
 	bool of_qos = l->owner_kind && strcmp(l->owner_kind, "QOS") == 0;
 	if (!acts_for_owner(r, job) &&
 	    r->hidden & (VIEW_PRIVATE_ACCOUNTS | VIEW_PRIVATE_USERS | VIEW_PRIVATE_USAGE))
@@ -130,6 +132,11 @@ static void redact_obstacle(const struct query_rights *r, const Mu__JobRow *job,
 	size_t named = o->n_job;
 
 	redact_limit(r, job, &o->limit);
+	redact_limit(r, job, &o->other_limit);
+	if (o->other_gpus)
+		redact_obstacle(r, job, o->other_gpus);
+	if (r->hidden & (VIEW_PRIVATE_USAGE | VIEW_PRIVATE_ACCOUNTS))
+		o->has_to_borrow = o->has_borrowable = 0;
 	o->n_quota = query_redact_quotas(r, o->quota, o->n_quota);
 	if (r->hidden & VIEW_PRIVATE_JOBS) {
 		o->n_job = keep_visible(r, o->job, o->n_job);
@@ -139,7 +146,7 @@ static void redact_obstacle(const struct query_rights *r, const Mu__JobRow *job,
 		o->order->has_first = o->order->has_first_priority = 0;
 	if (o->n_job < named) { /* These tell where and how long the hidden jobs run. */
 		o->held_nodes = NULL;
-		o->has_until_usec = 0;
+		o->has_until_usec = o->has_lifted_usec = 0;
 		if (o->kind == MU__OBSTACLE_KIND__OBSTACLE_KEPT_NODES)
 			o->node_list = NULL;
 	}
@@ -178,6 +185,11 @@ static void redact_wait(const struct query_rights *r, const Mu__JobRow *job, Mu_
 		wait->within_quota_of = NULL;
 	for (size_t i = 0; i < wait->n_obstacle; i++)
 		redact_obstacle(r, job, wait->obstacle[i]);
+	if (wait->later_obstacle)
+		redact_obstacle(r, job, wait->later_obstacle);
+	for (size_t i = 0; i < wait->n_idle; i++)
+		for (size_t k = 0; k < wait->idle[i]->n_reservation; k++)
+			redact_obstacle(r, job, wait->idle[i]->reservation[k]);
 	if (r->hidden & VIEW_PRIVATE_JOBS) {
 		wait->n_holder = keep_visible(r, wait->holder, wait->n_holder);
 		wait->n_ahead = keep_visible(r, wait->ahead, wait->n_ahead);

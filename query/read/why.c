@@ -145,6 +145,12 @@ static int hide_dependency(struct answer *a, Mu__Obstacle *o)
 		o->item->has_state = 0; /* wait->item has the same objects */
 	if (!parent || !root)
 		o->root = NULL;
+	if (!parent)
+		o->has_lifted_usec = 0;
+	if (!o->root) {
+		o->other_limit = NULL;
+		o->has_root_never = 0;
+	}
 	if (!o->root || !failed)
 		o->failed = NULL;
 	return code;
@@ -182,8 +188,11 @@ static int hide_private(struct answer *a, Mu__WaitRow *wait)
 		wait->n_idle = 0;
 	if (wait->blocks && answer_hides(a, VIEW_PRIVATE_NODES | VIEW_PRIVATE_PARTITIONS))
 		wait->blocks->n_block = wait->blocks->has_block_count = 0;
-	for (size_t i = 0; i < wait->n_idle && answer_hides(a, VIEW_PRIVATE_RESERVATIONS | VIEW_PRIVATE_JOBS); i++)
+	for (size_t i = 0; i < wait->n_idle && answer_hides(a, VIEW_PRIVATE_RESERVATIONS | VIEW_PRIVATE_JOBS); i++) {
 		wait->idle[i]->node_list = NULL;
+		for (size_t k = 0; k < wait->idle[i]->n_reservation; k++)
+			wait->idle[i]->reservation[k]->node_list = NULL;
+	}
 	for (size_t i = 0; i < wait->n_obstacle && code == 0 && answer_hides(a, VIEW_PRIVATE_JOBS); i++)
 		if (wait->obstacle[i]->item)
 			code = hide_dependency(a, wait->obstacle[i]);

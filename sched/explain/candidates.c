@@ -50,8 +50,9 @@ void sch__candidates_init(const struct sch_state *st, const struct sch_job *j, c
 		r->code = sch__feasible(st, &r->need, part, &r->nodes, &r->required);
 	}
 	uint32_t named = mu_bits_count(&r->required);
-	bool others_useless =
-	    named && (j->shape->ntasks <= named || (j->shape->nodes_max && j->shape->nodes_max <= named));
+	bool spreads_gpus = j->shape->grows && j->shape->job_gpus;
+	bool others_useless = named && ((j->shape->ntasks <= named && !spreads_gpus) ||
+					(j->shape->nodes_max && j->shape->nodes_max <= named));
 	if (!r->code && others_useless && !sch__feasible(st, &r->need, part, &r->required, &r->required))
 		mu_bits_and(&r->nodes, &r->required);
 }
@@ -59,6 +60,22 @@ void sch__candidates_init(const struct sch_state *st, const struct sch_job *j, c
 void sch__candidates_done(struct sch_candidates *c)
 {
 	sch__request_done(&c->request);
+}
+
+const char *sch__requested_gpu_type(const struct sch_job *j)
+{
+	for (uint32_t i = 0; i < j->shape->ask_count; i++)
+		if (sch__same(j->shape->ask[i].name->text, "gpu") && j->shape->ask[i].type)
+			return j->shape->ask[i].type->text;
+	return j->shape->job_gpu_type ? j->shape->job_gpu_type->text : NULL;
+}
+
+bool sch__has_gpu_type(const struct sch_node *n, const char *type)
+{
+	for (size_t g = 0; g < n->row->n_gres; g++)
+		if (sch__same(n->row->gres[g]->name, "gpu") && sch__same(n->row->gres[g]->type, type))
+			return true;
+	return false;
 }
 
 /* ---- the jobs ahead ---- */

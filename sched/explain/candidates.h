@@ -18,6 +18,10 @@ void sch__candidates_init(const struct sch_state *st, const struct sch_job *j, c
 			  struct mu_arena *arena, struct sch_candidates *ret);
 void sch__candidates_done(struct sch_candidates *c);
 
+/* NULL if J takes any type, or no GPUs. */
+const char *sch__requested_gpu_type(const struct sch_job *j);
+bool sch__has_gpu_type(const struct sch_node *n, const char *type);
+
 /* The jobs that the scheduler visits before the queue key POSITION of PART, in that order, of the partitions that have
  * some of NODES, or with NULL of all. */
 const struct sch_job **sch__jobs_ahead(const struct sch_state *st, const struct sch_part *part,

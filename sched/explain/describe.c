@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/value/hostlist.h"
+#include "proto/value/states.h"
 #include "sched/record/intern.h"
 #include "sched/state/gpu_hold.h"
 #include "sched/state/array.h"
@@ -40,6 +41,36 @@ Mu__WaitNode *sch__describe_node(const struct sch_node *n, struct mu_arena *aren
 	row->reason = sch__describe_text(shown.reason, arena);
 	row->reason_user = sch__describe_text(shown.reason_user, arena);
 	SCH_SET(row, reason_usec, shown.reason_usec);
+	return row;
+}
+
+Mu__Obstacle *sch__describe_reservation(const struct sch_state *st, const struct sch_resv *r,
+					const struct sch_job *j, const struct mu_bits *nodes,
+					int64_t after_usec, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits reserved = {0};
+	Mu__Obstacle *row = mu_arena_alloc(arena, sizeof(*row));
+	struct sch_resv_asker who;
+	int64_t from, until;
+
+	mu__obstacle__init(row);
+	sch__resv_asker(j, &who);
+	SCH_SET(row, kind, MU__OBSTACLE_KIND__OBSTACLE_RESERVATION);
+	SCH_SET(row, reason, REASON_ReqNodeNotAvail);
+	row->name = sch__describe_text(r->row->name, arena);
+	SCH_SET(row, maintenance, sch__resv_flag(r, RESV_FLAG_MAINT));
+	SCH_SET(row, open_to_job, sch__resv_open_to(st, r, &who));
+	for (uint32_t k = 0; k < SCH_RESV_TIMES_MAX && row->until_usec <= after_usec &&
+			     sch__resv_time(r, st->cluster->now_usec, k, &from, &until);
+	     k++) {
+		SCH_SET(row, from_usec, from);
+		SCH_SET(row, until_usec, until);
+	}
+	if (nodes) {
+		mu_bits_copy(&reserved, nodes);
+		mu_bits_and(&reserved, &r->nodes);
+		row->node_list = sch__describe_nodes(st, &reserved, arena);
+	}
 	return row;
 }
 
@@ -133,6 +164,7 @@ Mu__WaitJob *sch__describe_holder(const struct sch_state *st, const struct sch_j
 	SCH_SET(row, until_usec, sch__release_time(j, st->cluster->now_usec));
 	SCH_SET(row, in_grace, j->state == JOB_RUNNING && j->run->preempt_end_usec);
 	SCH_SET(row, reclaim_usec, j->run->reclaim.due_usec);
+	SCH_SET(row, own_blocks, j->shape && j->shape->own_blocks);
 	return row;
 }
 

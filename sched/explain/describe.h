@@ -4,6 +4,7 @@
 
 #include "proto/schema/why.pb-c.h"
 #include "sched/record/state.h"
+#include "sched/state/resv.h"
 
 /* The most that one list names. Counts are always complete. */
 enum { SCH_DESCRIBE_JOBS_MAX = 12, SCH_DESCRIBE_NODES_MAX = 8 };
@@ -14,6 +15,10 @@ char *sch__describe_text(const char *text, struct mu_arena *arena);
 char *sch__describe_nodes(const struct sch_state *st, const struct mu_bits *nodes, struct mu_arena *arena);
 Mu__WaitNode *sch__describe_node(const struct sch_node *n, struct mu_arena *arena);
 Mu__WaitJob *sch__describe_job(const struct sch_job *j, struct mu_arena *arena);
+/* R as an obstacle of J on NODES (NULL: on none), with its first period that ends after AFTER_USEC. */
+Mu__Obstacle *sch__describe_reservation(const struct sch_state *st, const struct sch_resv *r,
+					const struct sch_job *j, const struct mu_bits *nodes,
+					int64_t after_usec, struct mu_arena *arena);
 /* When J, which has an allocation, releases it at the latest; 0: unknown. */
 int64_t sch__release_time(const struct sch_job *j, int64_t now_usec);
 /* J, which has an allocation, with what it holds on the nodes ONLY (NULL: on all). */

@@ -4,6 +4,7 @@
 #include "sched/explain/block_need.h"
 #include "sched/explain/candidates.h"
 #include "sched/needs/features.h"
+#include "sched/policy/qos_choice.h"
 #include "sched/record/intern.h"
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
@@ -15,7 +16,7 @@
 #include "sched/state/suspects.h"
 
 #define CAUSE(name) MU__IDLE_CAUSE__IDLE_##name
-enum { CAUSES = CAUSE(BLOCK_IN_USE) + 1 };
+enum { CAUSES = CAUSE(GPU_TYPE) + 1 };
 
 struct survey {
 	const struct sch_state *st;
@@ -79,6 +80,9 @@ static Mu__IdleCause cause_of(struct survey *s, struct sch_node *n)
 
 	if (!serves && features && !sch__features_match(features->text, n, SCH_ANY_CHOICE))
 		return CAUSE(FEATURE);
+	if (!serves && sch__requested_gpu_type(s->job) &&
+	    !sch__has_gpu_type(n, sch__requested_gpu_type(s->job)))
+		return CAUSE(GPU_TYPE);
 	if (!serves)
 		return CAUSE(TOO_SMALL);
 	if (s->c.confined && !mu_bits_test(&s->c.resv->nodes, n->rank))
@@ -121,6 +125,22 @@ static const char *unmet_arrangement(const struct survey *s, const struct mu_bit
 	return request->need.by_blocks ? "the block topology" : "--switches";
 }
 
+static void name_reservations(const struct survey *s, const struct mu_bits *nodes, struct mu_arena *arena,
+			      Mu__IdleNodes *row)
+{
+	enum { RESERVATIONS_MAX = 4 };
+	int64_t now_usec = s->st->cluster->now_usec;
+	int64_t until_usec = now_usec + sch__least_length(s->job, s->c.request.need.part);
+
+	row->reservation = mu_arena_alloc(arena, RESERVATIONS_MAX * sizeof(void *));
+	for (const struct sch_resv *r = sch__resv_next(s->st, NULL);
+	     r && row->n_reservation < RESERVATIONS_MAX; r = sch__resv_next(s->st, r))
+		if (mu_bits_intersects(&r->nodes, nodes) &&
+		    sch__resv_bars(r, s->c.resv, now_usec, now_usec, until_usec))
+			row->reservation[row->n_reservation++] =
+			    sch__describe_reservation(s->st, r, s->job, nodes, now_usec, arena);
+}
+
 static Mu__IdleNodes *describe_group(const struct survey *s, Mu__IdleCause cause, const struct mu_bits *nodes,
 				     struct mu_arena *arena)
 {
@@ -135,6 +155,10 @@ static Mu__IdleNodes *describe_group(const struct survey *s, Mu__IdleCause cause
 		row->name = sch__describe_text(s->job->shape->features->text, arena);
 	if (cause == CAUSE(OUTSIDE_RESERVATION))
 		row->name = sch__describe_text(s->c.resv->row->name, arena);
+	if (cause == CAUSE(GPU_TYPE))
+		row->name = sch__describe_text(sch__requested_gpu_type(s->job), arena);
+	if (cause == CAUSE(RESERVED))
+		name_reservations(s, nodes, arena, row);
 	if (cause == CAUSE(TOPOLOGY))
 		row->name = sch__describe_text(s->arrangement, arena);
 	return row;
@@ -200,7 +224,7 @@ static bool waits_for_nodes_of(const Mu__WaitRow *wait, const struct sch_part *p
 	return false;
 }
 
-static char *describe_options(const struct sch_job *j, struct mu_arena *arena)
+static char *describe_options(const struct sch_state *st, const struct sch_job *j, struct mu_arena *arena)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 	const struct {
@@ -215,6 +239,10 @@ static char *describe_options(const struct sch_job *j, struct mu_arena *arena)
 	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
 		if (options[i].value && *options[i].value->text)
 			mu_buf_printf(&text, " --%s=%.200s", options[i].name, options[i].value->text);
+	const Mu__JobSpec *spec = sch__spec_open(j->spec, arena);
+
+	if (sch__names_several_qos(st, spec))
+		mu_buf_printf(&text, " --qos=%.200s", spec->qos);
 	if (j->shape->exclusive)
 		mu_buf_str(&text, " --exclusive");
 	if (j->shape->contiguous)
@@ -229,7 +257,7 @@ static char *describe_options(const struct sch_job *j, struct mu_arena *arena)
 void sch__describe_idle(const struct sch_state *st, const struct sch_job *j, struct mu_arena *arena,
 			Mu__WaitRow *ret)
 {
-	ret->options = describe_options(j, arena);
+	ret->options = describe_options(st, j, arena);
 	ret->idle = mu_arena_alloc(arena, (size_t)j->shape->part_count * CAUSES * sizeof(void *));
 	/* Whether a node suits a heterogeneous job depends on the component. */
 	for (uint32_t i = 0; i < j->shape->part_count && !j->het_count; i++) {

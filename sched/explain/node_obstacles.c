@@ -245,21 +245,16 @@ static void test_in_service(struct search *s)
 static Mu__Obstacle *add_reservation(struct search *s, const struct sch_resv *r, Mu__ObstacleKind kind,
 				     bool never)
 {
-	struct sch_resv_asker who;
+	const Mu__Obstacle *found =
+	    sch__describe_reservation(s->t.st, r, s->t.job, NULL, s->t.from_usec, s->o->arena);
 	Mu__Obstacle *row = sch__obstacle_add(
 	    s->o, kind, sch__rare(s->t.job)->resv_want ? REASON_Reservation : REASON_ReqNodeNotAvail, never);
-	int64_t from, until;
 
-	sch__resv_asker(s->t.job, &who);
-	row->name = sch__describe_text(r->row->name, s->o->arena);
-	SCH_SET(row, maintenance, sch__resv_flag(r, RESV_FLAG_MAINT));
-	SCH_SET(row, open_to_job, sch__resv_open_to(s->t.st, r, &who));
-	for (uint32_t k = 0; k < SCH_RESV_TIMES_MAX && row->until_usec <= s->t.from_usec &&
-			     sch__resv_time(r, s->t.st->cluster->now_usec, k, &from, &until);
-	     k++) {
-		SCH_SET(row, from_usec, from);
-		SCH_SET(row, until_usec, until);
-	}
+	row->name = found->name;
+	SCH_SET(row, maintenance, found->maintenance);
+	SCH_SET(row, open_to_job, found->open_to_job);
+	SCH_SET(row, from_usec, found->from_usec);
+	SCH_SET(row, until_usec, found->until_usec);
 	return row;
 }
 
@@ -874,6 +869,10 @@ bool sch__node_obstacles(struct sch_obstacles *o, struct sch_demand *ret_demand)
 
 	s.t.pick = mu_arena_alloc(o->arena, (st->node_count + 1) * sizeof(s.t.pick[0]));
 	sch__candidates_init(st, o->job, o->part, o->arena, &s.t.c);
+	if (o->only && !s.t.c.request.code) {
+		mu_bits_and(&s.t.c.request.nodes, o->only);
+		s.t.c.request.code = suffice(&s, &s.t.c.request.nodes) ? 0 : MU_ENODECOUNT;
+	}
 	sch__overlay_init(&s.t.rooms, st, o->arena);
 	sch__line_init(&s.t.line, &s.t.rooms, o->arena, &s.t.steps);
 	sch__line_load_resvs(&s.t.line, INT64_MAX);

@@ -9,6 +9,7 @@ struct sch_obstacles {
 	const struct sch_state *st;
 	const struct sch_job *job;   /* one component */
 	const struct sch_part *part; /* NULL: all of its partitions */
+	const struct mu_bits *only;  /* the nodes to consider; NULL: all */
 	struct mu_arena *arena;
 	struct sch_cycle *cycle; /* from sch__preview_open: its rights and victims */
 	int64_t *steps_left;

@@ -9,7 +9,9 @@
 #include "sched/explain/node_obstacles.h"
 #include "sched/explain/quotas.h"
 #include "sched/policy/limit.h"
+#include "sched/policy/qos_choice.h"
 #include "sched/record/intern.h"
+#include "sched/state/account.h"
 #include "sched/state/array.h"
 #include "sched/state/demand.h"
 #include "sched/state/depend_int.h"
@@ -22,6 +24,101 @@
 enum { DEPENDENCIES_MAX = 32, LIMITS_MAX = 32, ROOT_STEPS_MAX = 100000, STEPS_PER_RUNNING_JOB = 4 };
 
 #define KIND(name) MU__OBSTACLE_KIND__OBSTACLE_##name
+
+/* ---- limits ---- */
+
+/* NULL if TRES, which may be NULL, is no type of GPU. */
+static const char *gpu_type_of(const char *tres)
+{
+	static const char prefix[] = "gres/gpu:";
+
+	return tres && strncmp(tres, prefix, strlen(prefix)) == 0 ? tres + strlen(prefix) : NULL;
+}
+
+/* What the values of B count; NULL for time, memory and billing, which are printed in other ways. */
+static char *unit_of(const struct sch_blame *b, struct mu_arena *arena)
+{
+	static const char *const units[][2] = {{"cpu", "CPU"}, {"node", "node"}, {"gres/gpu", "GPU"}};
+	const char *suffix = strstr(b->name, "Mins") ? "-minute" : "";
+
+	if (!b->tres || !*b->tres)
+		return strstr(b->name, "Jobs") ? mu_arena_strdup(arena, "job") : NULL;
+	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++)
+		if (strcmp(b->tres, units[i][0]) == 0)
+			return mu_arena_printf(arena, "%s%s", units[i][1], suffix);
+	if (gpu_type_of(b->tres))
+		return mu_arena_printf(arena, "%s GPU%s", gpu_type_of(b->tres), suffix);
+	return *suffix ? mu_arena_printf(arena, "%s%s", b->tres, suffix) : NULL;
+}
+
+/* B is a limit of J in PART. */
+static Mu__WaitLimit *describe_limit(const struct sch_obstacles *o, const struct sch_job *j,
+				     const struct sch_part *part, const struct sch_blame *b)
+{
+	Mu__WaitLimit *l = mu_arena_alloc(o->arena, sizeof(*l));
+
+	mu__wait_limit__init(l);
+	l->name = mu_arena_printf(o->arena, "%.*s", (int)strcspn(b->name, " "), b->name);
+	l->owner_kind = sch__describe_text(b->kind == 'A' ? "association" : "QOS", o->arena);
+	l->owner = sch__describe_text(b->owner, o->arena);
+	l->whose = sch__describe_text(b->whose, o->arena);
+	l->tres = sch__describe_text(b->tres, o->arena);
+	l->unit = unit_of(b, o->arena);
+	l->has_limit = l->has_used = l->has_wanted = 1;
+	l->limit = b->limit;
+	l->used = b->used;
+	l->wanted = b->wanted;
+	SCH_SET(l, of_job, b->of_job);
+	SCH_SET(l, seconds, b->seconds);
+	if (b->kind == 'A' || !sch__same(b->owner, part->row->conf->qos) ||
+	    sch__same(b->owner, sch__text(j->qos)))
+		return l;
+	l->partition = sch__describe_text(part->row->conf->name, o->arena);
+	if (!sch__job_flag(o->st, j, QOS_OverPartQOS))
+		l->overridden_qos = sch__describe_text(sch__text(j->qos), o->arena);
+	return l;
+}
+
+/* Finds the limit for which the pending job J waits. False if its reason is no limit. */
+static bool find_awaited_limit(const struct sch_state *st, const struct sch_job *j, struct sch_blame *ret)
+{
+	const struct sch_part *part = sch__first_part(st, j);
+	struct sch_blame blame[LIMITS_MAX];
+	struct sch_demand demand;
+
+	if (!part || j->state != JOB_PENDING)
+		return false;
+	sch__demand_waiting(st, j, part, &demand);
+	size_t count = sch__limit_blame(st, j, part, &demand, blame, LIMITS_MAX);
+
+	for (size_t i = 0; i < count; i++)
+		if (blame[i].reason == j->reason) {
+			*ret = blame[i];
+			return true;
+		}
+	return false;
+}
+
+/* When enough of HOLDERS (by ID) have ended to leave room for the job under B; 0: unknown. */
+static int64_t limit_lifted_at(const struct sch_obstacles *o, const struct sch_blame *b,
+			       const struct mu_map *holders)
+{
+	struct sch_job **sorted = sch__by_release_time(holders, o->arena);
+	uint32_t tres = b->tres ? sch__tres_known(o->st, b->tres) : SCH_TRES_MAX;
+	int64_t lacking = b->used + b->wanted - b->limit;
+
+	if (b->seconds || strstr(b->name, "Mins") || strstr(b->name, "Wall"))
+		return 0;
+	for (size_t i = 0; i < holders->count; i++) {
+		struct sch_demand held;
+
+		sch__demand_running(o->st, sorted[i], &held);
+		lacking -= tres < SCH_TRES_MAX ? held.v[tres] : 1;
+		if (lacking <= 0)
+			return sch__release_time(sorted[i], o->st->cluster->now_usec);
+	}
+	return 0;
+}
 
 /* ---- of the job as a whole ---- */
 
@@ -52,6 +149,21 @@ static Mu__WaitItem *describe_dependency(struct sch_obstacles *o, const struct m
 	row->state = parent ? parent->state : 0;
 	SCH_SET(row, never, never);
 	return row;
+}
+
+/* The limits of other users' jobs may be private. */
+static void describe_root_limit(const struct sch_obstacles *o, Mu__Obstacle *row)
+{
+	const struct sch_job *root = row->root ? sch__job(o->st, row->root->job) : NULL;
+	struct sch_blame blame;
+
+	if (!root || root->who->uid != o->job->who->uid || !find_awaited_limit(o->st, root, &blame))
+		return;
+	bool has_choice = root->shape->part_count > 1 ||
+			  sch__names_several_qos(o->st, sch__spec_open(root->spec, o->arena));
+
+	row->other_limit = describe_limit(o, root, sch__first_part(o->st, root), &blame);
+	SCH_SET(row, root_never, blame.never && !has_choice);
 }
 
 static void add_dependencies(struct sch_obstacles *o)
@@ -87,7 +199,11 @@ static void add_dependencies(struct sch_obstacles *o)
 			bool stuck = sch__describe_root(o->st, parent, &steps_left, o->arena, row);
 
 			SCH_SET(row, never, stuck && !row->alternative);
+			describe_root_limit(o, row);
 		}
+		if (parent && parent->state == JOB_RUNNING && !parent->array && !failed &&
+		    d.item[i].kind != MU_DEPEND_AFTER && d.item[i].kind != MU_DEPEND_SINGLETON)
+			SCH_SET(row, lifted_usec, sch__release_time(parent, o->st->cluster->now_usec));
 		named++;
 	}
 	*o->steps_left -= ROOT_STEPS_MAX - steps_left;
@@ -181,20 +297,6 @@ static void add_partition_rules(struct sch_obstacles *o)
 		add_bound(o, KIND(PARTITION_NODES), REASON_PartitionNodeLimit, c->min_nodes, j->nodes_max);
 }
 
-/* What the values of B count; NULL for time, memory and billing, which are printed in other ways. */
-static char *unit_of(const struct sch_blame *b, struct mu_arena *arena)
-{
-	static const char *const units[][2] = {{"cpu", "CPU"}, {"node", "node"}, {"gres/gpu", "GPU"}};
-	const char *suffix = strstr(b->name, "Mins") ? "-minute" : "";
-
-	if (!b->tres || !*b->tres)
-		return strstr(b->name, "Jobs") ? mu_arena_strdup(arena, "job") : NULL;
-	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++)
-		if (strcmp(b->tres, units[i][0]) == 0)
-			return mu_arena_printf(arena, "%s%s", units[i][1], suffix);
-	return *suffix ? mu_arena_printf(arena, "%s%s", b->tres, suffix) : NULL;
-}
-
 /* Adds the suspended jobs that count under B to RET, by ID. They are found through the nodes that they keep. */
 static void add_suspended(const struct sch_state *st, const struct sch_blame *b, struct mu_map *ret)
 {
@@ -245,27 +347,79 @@ static void add_jobs_ahead_at_limit(const struct sch_obstacles *o, const struct 
 			sch__obstacle_set_queued(o, row, needs_limit, &(struct shared_limit){o->st, limit});
 }
 
+/* If the limit ROW is on one type of GPU and the job takes any, says what keeps it from the others. */
+static void describe_other_gpus(const struct sch_obstacles *o, Mu__Obstacle *row)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits others = {0};
+	const char *type = gpu_type_of(row->limit->tres);
+	Mu__Obstacle **found;
+
+	if (!type || sch__requested_gpu_type(o->job) || o->job->het_count)
+		return;
+	for (uint32_t r = 0; r < o->st->node_count; r++)
+		if (!sch__has_gpu_type(o->st->by_rank[r], type))
+			mu_bits_set(&others, r);
+	if (!sch__obstacles_within(o->st, o->job, o->part, &others, o->steps_left, o->arena, &found))
+		return;
+	row->other_gpus = found[0];
+	SCH_SET(row, never, false);
+}
+
+/* The limit that the job shares with AHEAD, and under which there is no room for both; else NULL. */
+static Mu__WaitLimit *describe_shared_limit(const struct sch_obstacles *o, const struct sch_job *ahead,
+					    bool is_known)
+{
+	struct sch_limit_needs needs;
+	struct sch_blame blame;
+
+	if (find_awaited_limit(o->st, ahead, &blame)) {
+		sch__limit_needs(o->st, o->job, o->part, NULL, &needs);
+		for (const struct sch_headroom *limit = needs.limit; limit < needs.limit + needs.count;
+		     limit++)
+			if (limit->reason == blame.reason && limit->cap == blame.limit &&
+			    needs_limit(&(struct shared_limit){o->st, limit}, ahead))
+				return describe_limit(o, o->job, o->part, &blame);
+	}
+	if (!is_known || !sch__first_part(o->st, ahead))
+		return NULL;
+	struct sch_demand both, theirs;
+	struct sch_blame all[LIMITS_MAX];
+
+	sch__demand_waiting(o->st, o->job, o->part, &both);
+	sch__demand_waiting(o->st, ahead, sch__first_part(o->st, ahead), &theirs);
+	for (uint32_t t = 0; t < o->st->accounts.tres_count; t++)
+		both.v[t] += theirs.v[t];
+	size_t count = sch__limit_blame(o->st, o->job, o->part, &both, all, LIMITS_MAX);
+
+	sch__limit_needs(o->st, o->job, o->part, NULL, &needs);
+	for (size_t i = 0; i < count; i++)
+		for (const struct sch_headroom *limit = needs.limit; limit < needs.limit + needs.count;
+		     limit++)
+			if (limit->reason == all[i].reason && limit->cap == all[i].limit &&
+			    needs_limit(&(struct shared_limit){o->st, limit}, ahead))
+				return describe_limit(o, o->job, o->part, &all[i]);
+	return NULL;
+}
+
+/* If the last obstacle is a job ahead, names the limit for which the two compete. */
+static void name_shared_limit(const struct sch_obstacles *o)
+{
+	size_t count = o->list.len / sizeof(void *);
+	Mu__Obstacle *row = count ? ((Mu__Obstacle **)o->list.data)[count - 1] : NULL;
+
+	if (row && row->kind == KIND(PRIORITY) && row->n_job && !row->other_limit && !row->for_quota)
+		row->other_limit =
+		    describe_shared_limit(o, sch__job(o->st, row->job[0]->job), row->for_limit);
+}
+
 static void add_limit(struct sch_obstacles *o, const struct sch_blame *b)
 {
 	Mu__Obstacle *row = sch__obstacle_add(o, KIND(LIMIT), b->reason, b->never);
-	Mu__WaitLimit *l = row->limit = mu_arena_alloc(o->arena, sizeof(*l));
 	struct mu_map counted = {0};
 	const uint8_t *key = NULL;
 	size_t len = 0;
 
-	mu__wait_limit__init(l);
-	l->name = mu_arena_printf(o->arena, "%.*s", (int)strcspn(b->name, " "), b->name);
-	l->owner_kind = sch__describe_text(b->kind == 'A' ? "association" : "QOS", o->arena);
-	l->owner = sch__describe_text(b->owner, o->arena);
-	l->whose = sch__describe_text(b->whose, o->arena);
-	l->tres = sch__describe_text(b->tres, o->arena);
-	l->unit = unit_of(b, o->arena);
-	l->has_limit = l->has_used = l->has_wanted = 1;
-	l->limit = b->limit;
-	l->used = b->used;
-	l->wanted = b->wanted;
-	SCH_SET(l, of_job, b->of_job);
-	SCH_SET(l, seconds, b->seconds);
+	row->limit = describe_limit(o, o->job, o->part, b);
 	for (struct sch_job *j = b->never ? NULL : mu_map_seek(&o->st->running, NULL, 0, 0, &key, &len); j;
 	     j = mu_map_seek(&o->st->running, key, len, 1, &key, &len))
 		if (j->tallied && sch__limit_counts(o->st, j, b))
@@ -273,9 +427,11 @@ static void add_limit(struct sch_obstacles *o, const struct sch_blame *b)
 	if (!b->never) {
 		add_suspended(o->st, b, &counted);
 		add_jobs_ahead_at_limit(o, b, row);
+		SCH_SET(row, lifted_usec, limit_lifted_at(o, b, &counted));
 		*o->steps_left -= (int64_t)o->st->running.count * STEPS_PER_RUNNING_JOB;
 	}
 	sch__obstacle_set_jobs(row, sch__describe_holders(o->st, &counted, NULL, o->arena));
+	describe_other_gpus(o, row);
 }
 
 /* Whole cores and nodes can be more than the job asked for, and limits count them. ALLOCATED may be NULL. */
@@ -316,6 +472,69 @@ static bool never_since(const struct sch_obstacles *o, size_t offset)
 	return false;
 }
 
+static bool is_same_limit(const Mu__WaitLimit *a, const Mu__WaitLimit *b)
+{
+	return sch__same(a->name, b->name) && sch__same(a->owner_kind, b->owner_kind) &&
+	       sch__same(a->owner, b->owner) && sch__same(a->whose, b->whose) && sch__same(a->tres, b->tres);
+}
+
+/* Marks the limits from index FIRST on as those of QOS. One that another QOS has too, from index ALL on, is listed
+ * once and without a mark. */
+static void mark_limits(struct sch_obstacles *o, size_t all, size_t first, const char *qos)
+{
+	Mu__Obstacle **list = (Mu__Obstacle **)o->list.data;
+	size_t kept = first;
+
+	for (size_t i = first; i < o->list.len / sizeof(void *); i++) {
+		size_t k = all;
+
+		while (k < first && !is_same_limit(list[k]->limit, list[i]->limit))
+			k++;
+		if (k < first) {
+			list[k]->qos = NULL;
+			continue;
+		}
+		list[i]->qos = sch__describe_text(qos, o->arena);
+		list[kept++] = list[i];
+	}
+	o->list.len = kept * sizeof(void *);
+}
+
+/* Adds the limits with each QOS that the job names. True if it can meet them with one. */
+static bool add_limits_of_each_qos(struct sch_obstacles *o, const struct sch_demand *allocated)
+{
+	const struct sch_job *job = o->job;
+	const Mu__JobSpec *spec = sch__spec_open(job->spec, o->arena);
+	size_t all = o->list.len;
+	bool possible = false;
+
+	if (!sch__names_several_qos(o->st, spec)) {
+		add_limits(o, allocated);
+		return !never_since(o, all);
+	}
+	struct sch_qos_choice choice = sch__qos_choice(o->st, spec);
+
+	for (uint32_t i = 0; i < choice.count; i++) {
+		const char *name = choice.qos[i]->row->name;
+		struct sch_job moved = *job;
+		size_t first = o->list.len;
+
+		moved.qos = mu_arena_alloc(o->arena, sizeof(*moved.qos) + strlen(name) + 1);
+		moved.qos->len = (uint32_t)strlen(name);
+		memcpy(moved.qos->text, name, moved.qos->len + 1);
+		if (!sch__same(name, sch__text(job->qos))) {
+			if (sch__access_lost(o->st, &moved, o->part))
+				continue;
+			o->job = &moved;
+		}
+		add_limits(o, allocated);
+		o->job = job;
+		possible = possible || !never_since(o, first);
+		mark_limits(o, all / sizeof(void *), first / sizeof(void *), name);
+	}
+	return possible;
+}
+
 /* True if the component can never start. */
 static bool add_component(struct sch_obstacles *o)
 {
@@ -341,8 +560,12 @@ static bool add_component(struct sch_obstacles *o)
 			continue;
 		offset = o->list.len;
 		add_partition_rules(o);
-		add_limits(o, sch__node_obstacles(o, &allocated) ? &allocated : NULL);
-		possible = possible || !never_since(o, offset);
+		bool fits = sch__node_obstacles(o, &allocated);
+		bool is_barred = never_since(o, offset);
+
+		name_shared_limit(o);
+		if (add_limits_of_each_qos(o, fits ? &allocated : NULL) && !is_barred)
+			possible = true;
 	}
 	return never || !possible;
 }
@@ -401,4 +624,34 @@ void sch__obstacles(const struct sch_state *st, const struct sch_job *j, int64_t
 			if (((Mu__Obstacle **)o.list.data)[i]->never == permanent)
 				ret->obstacle[at++] = ((Mu__Obstacle **)o.list.data)[i];
 	mu_buf_free(&o.list);
+}
+
+size_t sch__obstacles_within(const struct sch_state *st, const struct sch_job *j, const struct sch_part *part,
+			     const struct mu_bits *nodes, int64_t *steps_left, struct mu_arena *arena,
+			     Mu__Obstacle ***ret)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
+	Mu__WaitRow unused = MU__WAIT_ROW__INIT;
+	struct sch_demand allocated;
+	struct sch_cycle cycle;
+	struct sch_obstacles o = {.st = st,
+				  .job = j,
+				  .part = part,
+				  .only = nodes,
+				  .arena = arena,
+				  .cycle = &cycle,
+				  .steps_left = steps_left,
+				  .wait = &unused,
+				  .is_last = true};
+
+	sch__preview_open(&cycle, st, &scratch);
+	sch__node_obstacles(&o, &allocated);
+	name_shared_limit(&o);
+	*steps_left -= (int64_t)cycle.steps;
+	sch__cycle_close(&cycle);
+	size_t count = never_since(&o, 0) ? 0 : o.list.len / sizeof(void *);
+
+	*ret = count ? mu_arena_dup(arena, o.list.data, o.list.len) : NULL;
+	mu_buf_free(&o.list);
+	return count;
 }

@@ -11,4 +11,10 @@
 void sch__obstacles(const struct sch_state *st, const struct sch_job *j, int64_t *steps_left,
 		    struct mu_arena *arena, Mu__WaitRow *ret);
 
+/* The obstacles of nodes and licenses that J, which is not heterogeneous, has in PART if it gets only NODES. Returns
+ * their number, which is 0 if those nodes can never run it. */
+size_t sch__obstacles_within(const struct sch_state *st, const struct sch_job *j, const struct sch_part *part,
+			     const struct mu_bits *nodes, int64_t *steps_left, struct mu_arena *arena,
+			     Mu__Obstacle ***ret);
+
 #endif

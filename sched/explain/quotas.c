@@ -2,6 +2,7 @@
 #include "sched/explain/quotas.h"
 
 #include "proto/base/map_walk.h"
+#include "proto/base/min_max.h"
 #include "sched/policy/borrowing.h"
 #include "sched/quota_report.h"
 #include "sched/record/intern.h"
@@ -227,6 +228,25 @@ static bool withholds(const struct refusal *r, const struct sch_quota_holder *ho
 	return entry->kept > entry->kept_below && !sch__holder_is_below(r->load.leaf, holder);
 }
 
+/* Sets how much of TRES T the job would borrow, and how much of that is to be had. */
+static void describe_loan(const struct refusal *r, uint32_t t, Mu__Obstacle *row)
+{
+	const struct sch_ledger_entry *own = &sch__ledger_at(r->ledger, r->load.leaf)[t];
+	const struct sch_ledger_entry *all = &r->ledger->entry[t];
+	bool has_quota = r->load.leaf->guarantees && sch__has_tres(r->load.leaf->names, t);
+	int64_t covered = has_quota ? MU_MAX(own->quota - own->used, 0) : 0;
+
+	sch__ledger_add(r->ledger, &r->load, 1);
+	int64_t lacking = all->used + all->kept - all->quota;
+
+	sch__ledger_add(r->ledger, &r->load, -1);
+	if (covered >= r->load.amount[t] || lacking <= 0)
+		return;
+	row->has_to_borrow = row->has_borrowable = true;
+	row->to_borrow = r->load.amount[t] - covered;
+	row->borrowable = MU_MAX(row->to_borrow - lacking, 0);
+}
+
 static bool explain_lend_limits(const struct refusal *r)
 {
 	const struct sch_quota_tree *tree = r->ledger->tree;
@@ -236,8 +256,10 @@ static bool explain_lend_limits(const struct refusal *r)
 		for (uint32_t i = 0; i < tree->holder_count && r->load.amount[t]; i++) {
 			if (!withholds(r, tree->holder[i], t))
 				continue;
-			if (!row)
+			if (!row) {
 				row = add_obstacle(r, t, SCH_DESCRIBE_NODES_MAX, false);
+				describe_loan(r, t, row);
+			}
 			if (row->n_quota < SCH_DESCRIBE_NODES_MAX)
 				row->quota[row->n_quota++] = describe_use(r->ledger, tree->holder[i], t);
 		}

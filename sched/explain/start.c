@@ -1,7 +1,13 @@
 /* sched/explain/start.c: the expected start of a pending job; see sch_explain_start in sched/why.h. */
+#include <stdlib.h>
+
+#include "sched/explain/candidates.h"
 #include "sched/explain/copy.h"
 #include "sched/explain/estimate.h"
+#include "sched/explain/obstacles.h"
 #include "sched/explain/simulate.h"
+#include "sched/record/intern.h"
+#include "sched/select/filter.h"
 #include "sched/state/array.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
@@ -67,8 +73,11 @@ static void simulate(const struct sch_state *st, const struct sch_job *job, int6
 	/* The job may be waiting for one that is left out. */
 	SCH_SET(wait, simulated, start_usec || (*steps_left > 0 && !wait->jobs_left_out));
 	SCH_SET(wait, simulated_usec, start_usec);
-	if (start_usec && started && started->state == JOB_RUNNING)
+	if (start_usec && started && started->state == JOB_RUNNING) {
 		wait->simulated_nodes = sch__describe_text(sch__text(started->run->node_list), arena);
+		wait->simulated_partition = sch__describe_text(sch__text(started->partition), arena);
+		wait->simulated_qos = sch__describe_text(sch__text(started->qos), arena);
+	}
 	sch_state_free(copy);
 }
 
@@ -124,6 +133,120 @@ static void allow_for_left_out(const struct sch_state *st, Mu__WaitRow *wait)
 			SCH_SET(wait->obstacle[i], may_have_more, true);
 }
 
+/* ---- obstacles that fit the start ---- */
+
+/* A plan counts from the decision, and a run from its launch. */
+enum { SAME_TIME_USEC = 5000000 };
+
+struct expected {
+	const struct sch_state *st;
+	const struct sch_job *job;
+	const struct sch_part *part;
+	struct mu_bits nodes;
+	int64_t start_usec;
+	struct mu_arena *arena;
+};
+
+/* True if O names running jobs that the job will not wait for: they end later, or hold other nodes. */
+static bool misses_start(const struct expected *e, const Mu__Obstacle *o)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits held = {0};
+
+	if (o->kind != KIND(RESOURCES) || !sch__same(o->partition, e->part->row->conf->name))
+		return false;
+	if (!o->until_usec || o->until_usec > e->start_usec + SAME_TIME_USEC)
+		return true;
+	if (!o->held_nodes || sch__name_bits(e->st, o->held_nodes, e->arena, &held, &(struct mu_err){0}))
+		return false;
+	return !mu_bits_intersects(&held, &e->nodes);
+}
+
+static bool any_misses_start(const struct expected *e, Mu__Obstacle *const *list, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (misses_start(e, list[i]))
+			return true;
+	return false;
+}
+
+/* Whether sch__obstacles_within finds obstacles of this kind. */
+static bool concerns_nodes(const Mu__Obstacle *o)
+{
+	return o->partition && o->kind != KIND(LIMIT) && o->kind != KIND(ACCESS) &&
+	       o->kind != KIND(PARTITION_STATE) && o->kind != KIND(PARTITION_TIME) &&
+	       o->kind != KIND(PARTITION_NODES);
+}
+
+/* Of the ways to make room for the job, the obstacles describe one. If it starts by another, they are replaced. */
+static void move_obstacles_to_start(const struct expected *e, int64_t *steps_left, Mu__WaitRow *wait)
+{
+	Mu__Obstacle **found;
+	size_t kept = 0;
+
+	if (!any_misses_start(e, wait->obstacle, wait->n_obstacle))
+		return;
+	size_t count = sch__obstacles_within(e->st, e->job, e->part, &e->nodes, steps_left, e->arena, &found);
+
+	if (!count || any_misses_start(e, found, count))
+		return;
+	Mu__Obstacle **list = mu_arena_alloc(e->arena, (wait->n_obstacle + count) * sizeof(void *));
+
+	for (size_t i = 0; i < wait->n_obstacle; i++)
+		if (!concerns_nodes(wait->obstacle[i]) ||
+		    !sch__same(wait->obstacle[i]->partition, e->part->row->conf->name))
+			list[kept++] = wait->obstacle[i];
+	for (size_t i = 0; i < count; i++) {
+		found[i]->has_node_count = false; /* It would count only the expected nodes. */
+		list[kept++] = found[i];
+	}
+	wait->obstacle = list;
+	wait->n_obstacle = kept;
+}
+
+static bool has_obstacle_until(const Mu__WaitRow *wait, int64_t usec)
+{
+	for (size_t i = 0; i < wait->n_obstacle; i++)
+		if (llabs(wait->obstacle[i]->until_usec - usec) <= SAME_TIME_USEC)
+			return true;
+	return false;
+}
+
+/* A reservation that is not in the way now can be so by the time that the other obstacles end. */
+static void find_later_reservation(const struct expected *e, Mu__WaitRow *wait)
+{
+	if (sch__rare(e->job)->resv_want || has_obstacle_until(wait, e->start_usec))
+		return;
+	for (const struct sch_resv *r = sch__resv_next(e->st, NULL); r; r = sch__resv_next(e->st, r)) {
+		if (!mu_bits_intersects(&r->nodes, &e->nodes))
+			continue;
+		Mu__Obstacle *row = sch__describe_reservation(e->st, r, e->job, &e->nodes,
+							      e->start_usec - SAME_TIME_USEC, e->arena);
+
+		if (llabs(row->until_usec - e->start_usec) <= SAME_TIME_USEC)
+			wait->later_obstacle = row;
+	}
+}
+
+static void explain_expected_start(const struct sch_state *st, const struct sch_job *job, int64_t *steps_left,
+				   struct mu_arena *arena, Mu__WaitRow *wait)
+{
+	struct expected e = {.st = st, .job = job, .start_usec = wait->simulated_usec, .arena = arena};
+	const char *nodes = wait->simulated_nodes;
+
+	e.part = wait->simulated_partition ? sch__part(st, wait->simulated_partition) : NULL;
+	if (!wait->simulated && wait->planned) {
+		e.start_usec = wait->start_usec;
+		e.part = sch__plan_part(st, job);
+		nodes = wait->start_nodes;
+	}
+	if (nodes && e.part && !job->het_count &&
+	    !sch__name_bits(st, nodes, arena, &e.nodes, &(struct mu_err){0})) {
+		move_obstacles_to_start(&e, steps_left, wait);
+		find_later_reservation(&e, wait);
+	}
+	mu_bits_free(&e.nodes);
+}
+
 void sch_explain_start(const struct sch_state *st, int64_t *steps_left, struct mu_arena *arena,
 		       Mu__WaitRow *wait)
 {
@@ -152,4 +275,5 @@ void sch_explain_start(const struct sch_state *st, int64_t *steps_left, struct m
 		*wait = estimated;
 	if (lacks_jobs_ahead)
 		allow_for_left_out(st, wait);
+	explain_expected_start(st, job, steps_left, arena, wait);
 }

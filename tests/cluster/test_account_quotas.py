@@ -145,7 +145,7 @@ def three_teams(t, web=False, **settings):
 def check_limits_are_explained(c):
     for account, gpus, option, setting, reason, parts in (
             ("own", 2, "--borrow=no", None, "AccountQuota", ("can never start", "Account own has a quota of 1 GPU", "Borrow=yes")),
-            ("none", 1, "--no-requeue", None, "AccountQuota", ("has no quota, and the quotas of others leave 0 GPUs",)),
+            ("none", 1, "--no-requeue", None, "AccountQuota", ("has no quota of gres/gpu, and the quotas of others leave 0 GPUs",)),
             ("own", 1, "--requeue", "own set BorrowTRES=gres/gpu=", "AccountBorrowLimit",
              ("may borrow 2 (BorrowTRES); its jobs use 3",)),
             ("none", 1, "--requeue", "rival set LendTRES=gres/gpu=", "AccountLendLimit",
