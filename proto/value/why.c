@@ -740,6 +740,7 @@ static void print_obstacle_0_2(const Mu__WaitRow *w, Mu__Obstacle *o, const stru
 	o->restart_delay = false;
 	o->other_limit = NULL;
 	o->root_never = false;
+	o->lifted_usec = 0;
 	o->qos = NULL;
 	if (o->limit)
 		o->limit->unit = o->limit->partition = NULL;

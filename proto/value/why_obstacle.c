@@ -396,6 +396,11 @@ void mu_why_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct m
 		break;
 	case KIND(DEPENDENCY):
 		print_dependency(o, out);
+		if (o->lifted_usec > w->now_usec) {
+			mu_buf_str(out, " That job may run");
+			why_print_until(w, o->lifted_usec, zone, out);
+			mu_buf_str(out, ".");
+		}
 		break;
 	case KIND(CLEANUP):
 		mu_buf_printf(out, "Its previous run has not been cleaned up on %s.", o->node_list);
