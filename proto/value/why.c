@@ -581,6 +581,8 @@ static void print_fully(const Mu__WaitRow *w, const struct mu_zone *zone, struct
 
 	for (size_t i = 0; i < count; i++)
 		print_obstacle(w, w->n_obstacle ? w->obstacle[i] : &only, zone, out);
+	if (w->on_expected_nodes)
+		mu_buf_str(out, "These are the obstacles on its expected nodes. An early end of other jobs could start it elsewhere.\n");
 	print_idle(w, zone, out);
 	print_policy(w, out);
 	print_preemption(w, zone, out);

@@ -201,6 +201,7 @@ static void move_obstacles_to_start(const struct expected *e, int64_t *steps_lef
 	}
 	wait->obstacle = list;
 	wait->n_obstacle = kept;
+	SCH_SET(wait, on_expected_nodes, true);
 }
 
 static bool has_obstacle_until(const Mu__WaitRow *wait, int64_t usec)

@@ -4,7 +4,8 @@
 
 Each seed makes a small cluster with a random set of obstacles and distractions. Everything that is named is removed,
 and the job must run. A job that "can never start" must still wait two days after its other obstacles were removed.
-Then each named obstacle and job in turn is left in place while all others are removed, and the job must still wait."""
+Then each named obstacle and job in turn is left in place while all others are removed, and the job must still wait.
+That does not hold for the few answers that cover only the expected nodes, since the job may then fit on others."""
 import collections
 import os
 import random
@@ -141,6 +142,7 @@ def main():
     print("seeds %d to %d" % (first, first + count - 1))
     cases = {str(seed): (workload if seed % 5 else packed_workload)(seed) for seed in range(first, first + count)}
     seen, checks, lasting, needed = collections.Counter(), {}, {}, {}
+    on_expected_nodes = []
     with tempfile.TemporaryDirectory() as folder:
         texts = run(program, folder, {seed: lines + ["show why %d" % job] for seed, (lines, job) in cases.items()})
         for seed, (lines, job) in cases.items():
@@ -148,7 +150,9 @@ def main():
             seen.update(reason for reason, _ in obstacles)
             note = ["# " + line for line in texts[seed].splitlines()]
             checks[seed] = lines + note + after([line for reason, text in obstacles for line in removal(reason, text, job)], job, "RUNNING")
-            for n, others in enumerate(all_but_one(obstacles, job)):
+            if "obstacles on its expected nodes" in texts[seed]:
+                on_expected_nodes.append(seed)
+            for n, others in enumerate([] if seed in on_expected_nodes else all_but_one(obstacles, job)):
                 needed["%s-%d" % (seed, n)] = lines + note + after(others, job, "PENDING")
             assert ("can never start" in texts[seed]) == ("(never)" in texts[seed]), texts[seed]
             if "can never start" in texts[seed]:
@@ -159,6 +163,8 @@ def main():
         run(program, folder, needed)
     print("each of %d named obstacles and jobs kept its job waiting" % len(needed))
     print("%d jobs started, %d of them only after a permanent obstacle was removed; %s" % (len(checks), len(lasting), dict(seen)))
+    print("%d answers covered only the expected nodes" % len(on_expected_nodes))
+    assert count < 100 or len(on_expected_nodes) <= count // 20, on_expected_nodes
     missing = {"Resources", "Priority", "Licenses", "ReqNodeNotAvail", "Dependency", "BeginTime", "JobHeldUser", "PartitionDown",
                "PartitionTimeLimit", "AssocGrpCpuLimit"} - set(seen)
     assert count < 100 or not missing, "the seeds never produced %s" % missing
