@@ -333,7 +333,7 @@ static void set_time_zone(struct site *s)
 }
 
 const struct growth_row growth_time_zone_set[] = {
-    {"another offset", set_time_zone, SCH_ROW_RECURRING, FLAT, FLAT},
+    {"another offset", set_time_zone, SCH_ROW_RECURRING, RESERVATIONS, FLAT},
     {0},
 };
 
