@@ -194,7 +194,8 @@ void cli_job_derive_gpu_defaults(Mu__JobRow *job, const struct cli_gpu_defaults 
 {
 	const Mu__JobSpec *spec = cli_job_spec(job);
 
-	if (!defaults->active || !defaults->active->config || !job->partition || !(holds_gpus(job) || waits_for_gpus(job)))
+	if (!defaults->active || !defaults->active->config || !job->partition ||
+	    !(holds_gpus(job) || waits_for_gpus(job)))
 		return;
 	const Mu__Config *config = defaults->active->config;
 

@@ -279,7 +279,8 @@ static void restore_job(struct undo *u, const struct job *j)
 	back->has_component = back->component = j->is->het_job != 0;
 	back->clear = mu_arena_alloc(&u->c->arena, mu__job_spec__descriptor.n_fields * sizeof *back->clear);
 	MU_FIELD_EACH (f, &back->spec->base)
-		if (f->id != PB_JobSpec_array && f->id != PB_JobSpec_requested && f->id != PB_JobSpec_qos_granted)
+		if (f->id != PB_JobSpec_array && f->id != PB_JobSpec_requested &&
+		    f->id != PB_JobSpec_qos_granted)
 			restore_field(u, j, f, back, &text);
 	if (j->event->job_update->begin_now)
 		restore_begin(u, j, back, &text);

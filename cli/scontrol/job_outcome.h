@@ -47,7 +47,8 @@ int job_outcome_report(const struct job_outcome *outcome, const struct cli_job_i
 		       const char *text);
 
 /* The same for an update of an array, if REPLY has verdicts on its records. */
-int job_outcome_report_tasks(const struct job_outcome *outcome, const struct cli_job_id *id, const Mu__Reply *reply);
+int job_outcome_report_tasks(const struct job_outcome *outcome, const struct cli_job_id *id,
+			     const Mu__Reply *reply);
 
 /* The same for a request with several names, of which REPLY lists those that were refused. Call it for each name in
  * the request's order. NUMBER is the job that stood for ID there. */

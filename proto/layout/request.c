@@ -34,7 +34,8 @@ uint32_t mu_spec_named_nodes(const Mu__JobSpec *spec)
 	char **names;
 	size_t count;
 
-	if (!spec->nodes_required || mu_hostlist_expand(spec->nodes_required, NAMED_NODES_MAX, &arena, &names, &count, NULL))
+	if (!spec->nodes_required ||
+	    mu_hostlist_expand(spec->nodes_required, NAMED_NODES_MAX, &arena, &names, &count, NULL))
 		return 0;
 	return (uint32_t)count;
 }

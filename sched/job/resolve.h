@@ -12,9 +12,10 @@ int sch__resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__
 
 /* What is checked of a request. The rest stays as the job has it. */
 enum {
-	SCH_CHECK_PARTITION = 1, /* whether the partitions take new jobs of its owner; needs SIZE and ACCOUNT */
-	SCH_CHECK_ACCOUNT = 2,	 /* the association and the QOS */
-	SCH_CHECK_SIZE = 4,	 /* all that it asks of nodes */
+	SCH_CHECK_PARTITION =
+	    1,		       /* whether the partitions take new jobs of its owner; needs SIZE and ACCOUNT */
+	SCH_CHECK_ACCOUNT = 2, /* the association and the QOS */
+	SCH_CHECK_SIZE = 4,    /* all that it asks of nodes */
 	SCH_CHECK_TIME = 8,
 	SCH_CHECK_DEADLINE = 16,
 	SCH_CHECK_LICENSES = 32,
@@ -29,7 +30,8 @@ struct sch_scope {
 };
 /* AUTHOR is the job's owner, but an operator if the one who asks is. */
 int sch__resolve_within(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *author,
-			const struct sch_scope *scope, struct mu_arena *arena, struct sch_want *ret, struct mu_err *err);
+			const struct sch_scope *scope, struct mu_arena *arena, struct sch_want *ret,
+			struct mu_err *err);
 /* Sets the size in W to that with which J, whose options are SPEC, was admitted. */
 void sch__want_size_of(const struct sch_job *j, const Mu__JobSpec *spec, struct sch_want *w);
 

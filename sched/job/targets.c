@@ -429,7 +429,8 @@ int sch__request_check(struct sch_ev *ev, const struct sch_job_request *request,
 
 size_t sch__request_refusals(struct sch_ev *ev, const struct sch_job_request *request, Mu__JobVerdict ***ret)
 {
-	MU_CLEANUP(targets_done) struct targets t = {.ev = ev, .request = request, .budget = SCH_WORK_PER_ENTRY};
+	MU_CLEANUP(targets_done)
+	struct targets t = {.ev = ev, .request = request, .budget = SCH_WORK_PER_ENTRY};
 	size_t count = 0;
 
 	bool is_complete = add_all(&t);
@@ -449,6 +450,7 @@ size_t sch__request_refusals(struct sch_ev *ev, const struct sch_job_request *re
 		(*ret)[count++] = mu_arena_dup(ev->arena, &verdict, sizeof verdict);
 	}
 	if (!is_complete)
-		(*ret)[count++] = mu_arena_dup(ev->arena, &(Mu__JobVerdict)MU__JOB_VERDICT__INIT, sizeof(Mu__JobVerdict));
+		(*ret)[count++] =
+		    mu_arena_dup(ev->arena, &(Mu__JobVerdict)MU__JOB_VERDICT__INIT, sizeof(Mu__JobVerdict));
 	return count;
 }

@@ -113,7 +113,7 @@ struct sch_policy {
 	bool no_normal_tres;
 	bool wckeys, track_wckeys; /* jobs must use one of their user's WCKeys; they get the default one */
 	bool flags;		   /* some QOS has any */
-	enum mu_billing_mode bill;		   /* PriorityFlags=MAX_TRES, MAX_TRES_GRES */
+	enum mu_billing_mode bill; /* PriorityFlags=MAX_TRES, MAX_TRES_GRES */
 	uint32_t licences; /* a bit for each resource that is a licence and named in AccountingStorageTRES */
 	uint64_t weight[SCH_WEIGHTS];
 	uint64_t tres_weight[SCH_TRES_MAX];

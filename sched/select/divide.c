@@ -176,7 +176,8 @@ static struct sch_pick bound_gpus_evenly(const struct sch_division *c, struct sc
 	const struct sch_shape *s = c->need->shape;
 	const struct sch_node *n = p.node;
 	uint32_t part = (c->goal.gpus + c->count - 1) / c->count;
-	bool one_core = all_tasks_of(c) * c->need->cpus_per_task <= (uint64_t)c->count * sch__core_cpus(c->need, n);
+	bool one_core =
+	    all_tasks_of(c) * c->need->cpus_per_task <= (uint64_t)c->count * sch__core_cpus(c->need, n);
 	bool equal_tasks = s->tasks_per_node || all_tasks_of(c) == c->count;
 	if (!sch__has_sockets(n) || !(one_core || (c->need->cpus_per_task > 1 && equal_tasks)))
 		return p;

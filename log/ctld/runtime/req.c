@@ -103,7 +103,8 @@ void ctl_req_answer(struct ctl *c, struct ctl_req *req, const Mu__Reply *reply)
 		noted.text = mu_arena_printf(&req->arena, "%s and nodes, then run muster adopt", reply->text);
 	if (req->user_message_count)
 		add_user_messages(req, &noted);
-	bool explains_refusal = req->refusal_count && req->refusals_of_tasks && reply->code == req->refusals[0]->code;
+	bool explains_refusal =
+	    req->refusal_count && req->refusals_of_tasks && reply->code == req->refusals[0]->code;
 	if (explains_refusal ||
 	    (req->refusal_count && (!reply->code || (reply->code == MU_ENOTREADY && reply->has_work_left)))) {
 		noted.verdict = req->refusals;
