@@ -166,4 +166,5 @@ def bench_undo_plan(bench):
     check(planned == count, "the plan restores %d of %d jobs", planned, count)
     before = cpu_nanoseconds(cluster)
     seconds = commands.median_seconds(5, "muster", "undo", "--last", "--plan")
-    bench.row("undo --plan of %d cancelled jobs" % count, seconds, "s", controllers_cpu_s=(cpu_nanoseconds(cluster) - before) / 5e9, target=1)
+    bench.row("undo --plan of %d cancelled jobs" % count, seconds, "s",
+              controllers_cpu_s=(cpu_nanoseconds(cluster) - before) / 5e9, target=1)

@@ -187,7 +187,8 @@ def test_import_page(t):
 
 @test(sizes="ci full", prolog=False)
 def test_import_after_a_purge(t):
-    c = t.cluster(controllers=1, nodes=1, settings={"MusterKeepJobs": "0-00:00:03", "PriorityDecayHalfLife": "0", "PriorityUsageResetPeriod": "NONE"})
+    c = t.cluster(controllers=1, nodes=1, settings={"MusterKeepJobs": "0-00:00:03", "PriorityDecayHalfLife": "0",
+                                                    "PriorityUsageResetPeriod": "NONE"})
     now = int(time.time())
     c.run("sacctmgr", "-i", "add", "account", "lab").ok()
     export = HEADER + record(41, Submit=now - 3600) + record("41.batch", Submit=now - 3600)
@@ -195,7 +196,8 @@ def test_import_after_a_purge(t):
     equal(raw_usage(c)["lab", ""], 100, "usage of the job")
     wait_until("the purge", 60, lambda: not sacct(c, "JobID"), 0.5)
     said = import_jobs(c, export + record(42, Submit=now - 3600)).ok().out
-    check("1 records added, 0 already present" in said and "1 records are left out, because MusterKeepJobs" in said, "the import said %s", said)
+    check("1 records added, 0 already present" in said and "1 records are left out, because MusterKeepJobs" in said,
+          "the import said %s", said)
     equal(raw_usage(c)["lab", ""], 200, "usage after the second import")
 
 

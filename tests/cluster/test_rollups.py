@@ -21,7 +21,8 @@ WINDOWS = [("UTC", "2025-01-01", "2027-01-01"), ("Australia/Lord_Howe", "2025-10
 
 def all_reports(server, build):
     """The lines are sorted, because earlier releases order accounts differently."""
-    return {(*report, zone): sorted(server.sreport(build, "-nP", "-t", "Seconds", *report, "start=" + start, "end=" + end, zone=zone).splitlines())
+    return {(*report, zone): sorted(server.sreport(build, "-nP", "-t", "Seconds", *report, "start=" + start, "end=" + end,
+                                                   zone=zone).splitlines())
             for report in REPORTS for zone, start, end in WINDOWS}
 
 

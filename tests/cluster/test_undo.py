@@ -169,8 +169,9 @@ def test_undo_of_part_of_an_array(t):
 def coordinated_cluster(t, private):
     """USER coordinates dept, which has the account team with OTHER. The account secret is somebody else's."""
     c = t.cluster(controllers=1, nodes=1, settings={"PrivateData": private, "AccountingStorageEnforce": "associations,limits"})
-    for change in ("add account dept QuotaTRES=cpu=4", "add account team Parent=dept", "add account secret", "add user %s Account=dept" % USER,
-                   "add user %s Account=team,secret" % OTHER, "add coordinator Account=dept Names=" + USER):
+    for change in ("add account dept QuotaTRES=cpu=4", "add account team Parent=dept", "add account secret",
+                   "add user %s Account=dept" % USER, "add user %s Account=team,secret" % OTHER,
+                   "add coordinator Account=dept Names=" + USER):
         c.run("sacctmgr", "-i", *change.split()).ok()
     return c
 
@@ -182,7 +183,8 @@ def test_history_of_a_coordinator(t):
     def team():
         return c.run("sacctmgr", "-nP", "show", "assoc", "account=team", "format=user,maxjobs,quotatres").ok().out
     was = team()
-    for change in ("modify account team set QuotaTRES=cpu=1", "add user %s Account=team" % USER, "modify user %s account=team set MaxJobs=2" % OTHER):
+    for change in ("modify account team set QuotaTRES=cpu=1", "add user %s Account=team" % USER,
+                   "modify user %s account=team set MaxJobs=2" % OTHER):
         c.run("sacctmgr", "-i", *change.split(), user=USER).ok()
         check(team() != was, "%s changed nothing", change)
         undo_last(c, user=USER)

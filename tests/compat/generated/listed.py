@@ -252,7 +252,8 @@ def running_job_qos(d):
 
 @rule
 def limit_of_new_qos(d):
-    return d.has("update:QOS", "state:pending") and d.about(r"(updated|job)\.TimeLimit|sacct\.job\.Timelimit", "(UNLIMITED|01:00:00) -> 00:25:00")
+    return d.has("update:QOS", "state:pending") and d.about(
+        r"(updated|job)\.TimeLimit|sacct\.job\.Timelimit", "(UNLIMITED|01:00:00) -> 00:25:00")
 
 
 @rule
@@ -302,7 +303,8 @@ def applied_update_succeeds(d):
 def request_follows_update(d):
     follows_cpus = d.has("update:CPUsPerTask") and d.about(
         r"updated\.NumCPUs|(updated|job)\.(MinCPUsNode|TresPerTask)|(script|task)\.SLURM_(CPUS|TRES)_PER_TASK")
-    return d.has("update:") and d.muster.get("event.exit") == "0" and (follows_cpus or d.about(r"(updated|job|waiting|sacct\.job)\.ReqTRES"))
+    return d.has("update:") and d.muster.get("event.exit") == "0" and (
+        follows_cpus or d.about(r"(updated|job|waiting|sacct\.job)\.ReqTRES"))
 
 
 @rule_for_whole_case
