@@ -253,9 +253,11 @@ def test_waiting_commands_take_little_memory(t):
     check(most < 16 * count, "%d waiting commands take %d KiB", count, most)
     c.run("scancel", job).ok()
     equal([wire.one(reply_of(peer), 1) for peer in peers], [0] * count, "the codes of the answers")
+    peak = max(before + most, anonymous_kib(c))
     for peer in peers:
         peer.close()
-    wait_until("the memory's return", 60, lambda: anonymous_kib(c) - before < most * 2 // 3, 0.5)
+    # A new controller also grows for other reasons, so compare with the peak and not with the first reading.
+    wait_until("the return of 1 KiB for each command", 60, lambda: peak - anonymous_kib(c) > count, 0.5)
 
 
 @test(build="plain", prolog=False)
