@@ -159,6 +159,9 @@ def test_gpu_energy_interruptions(t):
     finish(c)
     equal(dict(table(c, "sacct", "-DX", "-j", job, "-o", "State,ConsumedEnergyRaw")), {"RESIZING": "", "COMPLETED": "54426"},
           "the records of both sizes")
+    # A report ends before the second of the log's last entry, and the last record may lie wholly within that second.
+    time.sleep(1)
+    c.run("scontrol", "update", "NodeName=n2", "Comment=later").ok()
     equal(report(c, "-t", "seconds", "-T", "energy", "cluster", "UtilizationByNode", "format=used"), [("4426",), ("50000",)], "by node")
     check("GPU Energy: 0.015 kWh (some GPUs were not measured)" in c.run("seff", job).ok().out, "seff hides the unreadable GPU")
     c.check_history()
