@@ -176,3 +176,16 @@ def test_joining_hides_former_members(t):
     c.check_equal()
     for advice in ("its disk was replaced", "was a data directory copied", "has no quorum"):
         check(advice not in storage.logged(c, "c2").split("is waiting for")[-1], "c2 logged: %s", advice)
+
+
+@test(sizes="ci full", build="plain", prolog=False)
+def test_transfer_to_a_repairing_controller(t):
+    """A transfer suspends the leader's lease, which the repair needs. Repeated attempts must not hold the repair up."""
+    c = t.cluster(controllers=3, nodes=1)
+    name = next(name for name in c.controllers() if name != c.leader())
+    c.stop(name)
+    shutil.rmtree(storage.state(c, name) / "raft/raft")
+    c.start(name)
+    storage.wait_logged(c, name, "until it has caught up")
+    wait_until(name + " as the leader", 40, lambda: c.run("muster", "controller", "transfer", name) and c.leader(60) == name)
+    run_job(c)

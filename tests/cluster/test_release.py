@@ -53,8 +53,10 @@ def upgrade(c, name, build):
     check(os.path.samefile("/proc/%d/exe" % local.child_of(c.c, name), program), "%s does not run %s", name, program)
 
     def leads():
-        c.run("muster", "controller", "transfer", name)
-        return c.leader(60) == name
+        asked = c.run("muster", "controller", "transfer", name)
+        if c.leader(60) != name:
+            raise local.Trouble(asked.err + c.run("muster", "controller", "list").out)
+        return True
     if name in c.controllers():
         wait_until(name + " after its upgrade", 60, lambda: wire.digest(c.socket(name))[0])
         c.check_equal()

@@ -3,6 +3,7 @@ import shutil
 
 import release_build
 import release_data
+import storage
 from harness import Skip, equal, local, test, wait_until
 from release_data import check_answers, check_results, gate, open_gate, submit
 from test_release import check_commands, upgrade
@@ -68,7 +69,9 @@ def check_rollback(t, version, controllers):
         for name, part in (("c2", "view"), ("c3", "raft/raft")):
             c.stop(name)
             shutil.rmtree("%s/state/%s/%s" % (c.dir, name, part))
+            before = storage.logged(c, name).count("has rebuilt its")
             c.start(name)
+            storage.wait_logged(c, name, "has rebuilt its", before)
             c.check_equal(90)
     check_not_adopted(c, level)
     answers = release_data.record_answers(c, finished + [requeued])
