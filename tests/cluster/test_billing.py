@@ -119,13 +119,10 @@ def test_prices_and_waits(t):
 
 
 def let_seconds_pass(c, count):
-    """By the controller's clock, which only log entries move."""
+    """A report ends at the log's last entry, so this adds one."""
     until = int(time.time()) + count
-
-    def has_passed():
-        c.run("scontrol", "update", "NodeName=n1", "Comment=%f" % time.time()).ok()
-        return json.loads(c.run("sinfo", "--json").ok().out)["meta"]["as_of"]["now_usec"] >= until * 10**6
-    wait_until("%d seconds" % count, 60, has_passed, 0.3)
+    wait_until("%d seconds" % count, 60, lambda: time.time() >= until)
+    c.run("scontrol", "update", "NodeName=n1", "Comment=%d" % until).ok()
     return until
 
 
