@@ -192,6 +192,8 @@ static const char *account_of_change(const Mu__AccountsChange *change)
 	switch (change->kind_case) {
 	case MU__ACCOUNTS_CHANGE__KIND_ACCOUNT:
 		return change->account->name;
+	case MU__ACCOUNTS_CHANGE__KIND_USER:
+		return change->user->default_account;
 	case MU__ACCOUNTS_CHANGE__KIND_ASSOC:
 		return change->assoc->account;
 	case MU__ACCOUNTS_CHANGE__KIND_REMOVE:
@@ -201,10 +203,10 @@ static const char *account_of_change(const Mu__AccountsChange *change)
 	}
 }
 
-/* sacctmgr creates a user together with the first association. */
+/* sacctmgr creates a user together with the first association, and then sets the default account. */
 static bool is_new_user(const Mu__AccountsChange *change)
 {
-	return change->kind_case == MU__ACCOUNTS_CHANGE__KIND_USER && change->user->create;
+	return change->kind_case == MU__ACCOUNTS_CHANGE__KIND_USER && change->user->create && !change->user->default_account;
 }
 
 bool query_coordinates_changes(const struct query_rights *r, const Mu__AccountsChanged *changed)
