@@ -1,9 +1,10 @@
-/* cli/client/account_request.h: how many changes of accounts fit into one request. */
+/* cli/client/account_request.h: one request that changes accounts: its size, its dry run, and sending it. */
 #ifndef CLI_CLIENT_ACCOUNT_REQUEST_H
 #define CLI_CLIENT_ACCOUNT_REQUEST_H
 
 #include <stdbool.h>
 
+#include "cli/client/cli.h"
 #include "proto/schema/account.pb-c.h"
 
 /* The controllers take one more, which a dry run needs. */
@@ -14,5 +15,9 @@ static inline bool mgr_moves_account(const Mu__AccountsChange *c)
 {
 	return c->kind_case == MU__ACCOUNTS_CHANGE__KIND_ASSOC && c->assoc->parent && !c->assoc->create;
 }
+
+/* Both block, and return 0 or the controller's error. The check changes nothing, and needs at least one change. */
+int account_request_send(struct cli *c, Mu__AccountsChanged *changed, struct mu_err *err);
+int account_request_check(struct cli *c, const Mu__AccountsChanged *changed, struct mu_err *err);
 
 #endif

@@ -457,12 +457,6 @@ static enum caller_level level_needed(const struct undo_step *step)
 
 	if (e->kind_case == MU__EVENT__KIND_NODE_UPDATE || e->kind_case == MU__EVENT__KIND_PARTITION_UPDATE)
 		return CALLER_ADMINISTRATOR;
-	for (size_t i = 0; e->kind_case == MU__EVENT__KIND_ACCOUNTS_CHANGED && i < e->accounts_changed->n_change; i++) {
-		const Mu__AccountsChange *change = e->accounts_changed->change[i];
-
-		if (change->kind_case == MU__ACCOUNTS_CHANGE__KIND_USER && change->user->has_admin)
-			return CALLER_ADMINISTRATOR;
-	}
 	return CALLER_USER;
 }
 

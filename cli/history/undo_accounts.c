@@ -347,6 +347,8 @@ static void take_away(struct back *b, enum kind k, const ProtobufCMessage *did)
 		return; /* It goes with its account. */
 	if (k == ASSOC && is_user_removed(b, ((const Mu__AssocPut *)did)->user))
 		return; /* It went with its user. */
+	if (k == USER && b->u->level == CALLER_USER)
+		return; /* A coordinator can remove only the user's associations. */
 	if (k == ASSOC)
 		r->assoc = blank(b, k, did);
 	else
@@ -421,6 +423,28 @@ static void bring_back(struct back *b)
 	UNDO_CANNOT(b->u, "the usage of deleted entities cannot be restored");
 }
 
+/* Asks the controller whether it would take the first request. The others build on it, so they are refused with it. */
+static int withdraw_if_refused(struct undo *u, struct mu_err *err)
+{
+	struct mu_err refusal = {0};
+	size_t first = 0;
+
+	while (first < u->steps && !u->step[first].request)
+		first++;
+	if (first == u->steps || !account_request_check(u->c, u->step[first].request->event->event->accounts_changed, &refusal))
+		return 0;
+	if (refusal.code == MU_ECONNECT || refusal.code == MU_ETIMEOUT)
+		return mu_fail(err, refusal.code, "%s", refusal.text);
+	for (struct undo_step *step = u->step + first; step < u->step + u->steps; step++) {
+		if (!step->request)
+			continue;
+		step->text = mu_arena_printf(&u->c->arena, "%s: %s", step->text, refusal.text);
+		step->request = NULL;
+		u->cannot++;
+	}
+	return 0;
+}
+
 int undo_accounts(struct undo *u, struct mu_err *err)
 {
 	MU_CLEANUP(back_free) struct back b = {.u = u};
@@ -447,5 +471,5 @@ int undo_accounts(struct undo *u, struct mu_err *err)
 			one_change(&b, did->change[i]);
 	}
 	flush(&b);
-	return 0;
+	return withdraw_if_refused(u, err);
 }

@@ -325,25 +325,14 @@ bool mgr_confirm_all(struct mgr *m)
 
 /* ---- sending ---- */
 
-static int send_changes(struct mgr *m, Mu__AccountsChange **change, size_t count, struct mu_err *err)
+static Mu__AccountsChanged request_of(const struct mgr *m, size_t first, size_t count)
 {
-	Mu__Request request = MU__REQUEST__INIT;
-	Mu__EventAsk ask = MU__EVENT_ASK__INIT;
-	Mu__Event event = MU__EVENT__INIT;
 	Mu__AccountsChanged changed = MU__ACCOUNTS_CHANGED__INIT;
-	Mu__Reply *reply;
 
-	changed.change = change;
+	changed.change = m->change + first;
 	changed.n_change = count;
 	changed.line = (char *)m->line;
-	event.kind_case = MU__EVENT__KIND_ACCOUNTS_CHANGED;
-	event.accounts_changed = &changed;
-	ask.event = &event;
-	request.ask_case = MU__REQUEST__ASK_EVENT;
-	request.event = &ask;
-	int rc = cli_ask(m->cli, &request, &reply, err);
-
-	return rc ? rc : mu_reply_error(reply, err);
+	return changed;
 }
 
 /* The user whose association C adds, changes or removes, or NULL. */
@@ -401,17 +390,11 @@ bool mgr_fits_one_request(const struct mgr *m)
 	return request_size(m, 0) == m->changes;
 }
 
-/* Every version refuses the dry run's own change as unknown, but only after it has checked those before it. */
 static int check_changes(struct mgr *m, size_t first, size_t count, struct mu_err *err)
 {
-	Mu__AccountsChange **change = mu_arena_alloc(&m->cli->arena, (count + 1) * sizeof *change);
+	Mu__AccountsChanged changed = request_of(m, first, count);
 
-	memcpy(change, m->change + first, count * sizeof *change);
-	change[count] = MGR_NEW(m, Mu__AccountsChange, MU__ACCOUNTS_CHANGE__INIT);
-	change[count]->kind_case = MU__ACCOUNTS_CHANGE__KIND_DRY_RUN;
-	int rc = send_changes(m, change, count + 1, err);
-
-	return rc && err->cause == MU_CAUSE_UNKNOWN_CHANGE ? 0 : rc;
+	return account_request_check(m->cli, &changed, err);
 }
 
 /* The controller has refused COUNT changes from FIRST on. If they come from a file, finds the line by bisection. */
@@ -454,7 +437,8 @@ static int send_all(struct mgr *m, struct mu_err *err)
 {
 	for (size_t done = 0, count; done < m->changes; done += count) {
 		count = request_size(m, done);
-		int rc = send_changes(m, m->change + done, count, err);
+		Mu__AccountsChanged changed = request_of(m, done, count);
+		int rc = account_request_send(m->cli, &changed, err);
 
 		if (rc && done)
 			mgr_print_remaining(m, done, count, rc);

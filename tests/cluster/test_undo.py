@@ -207,6 +207,29 @@ def test_history_of_a_coordinator(t):
 
 
 @test(prolog=False)
+def test_coordinator_and_new_users(t):
+    c = coordinated_cluster(t, "accounts,users")
+
+    def members():
+        return c.run("sacctmgr", "-nP", "show", "assoc", "account=team", "format=user").ok().out.split()
+
+    def last_act():
+        return c.run("muster", "audit", "acts", user=USER).ok().out.splitlines()[-1]
+    for name, author in (("lp", None), ("uucp", USER)):
+        c.run("sacctmgr", "-i", "add", "user", name, "account=team", user=author).ok()
+        check(name in members(), "%s was not added", name)
+        has(last_act(), name)
+        c.run("muster", "undo", last_act().split()[0], "--apply", user=USER).ok()
+        equal(members(), [OTHER], "the members after the undo")
+    c.run("sacctmgr", "-i", "add", "user", "mail", "account=team,secret", "defaultaccount=secret").ok()
+    check("secret" not in last_act(), "the coordinator sees %s", last_act())
+    c.run("sacctmgr", "-i", "modify", "account", "team", "set", "description=changed").ok()
+    planned = c.run("muster", "undo", last_act().split()[0], "--plan", user=USER)
+    equal((planned.code, "would:" in planned.out), (1, False), "the exit code, and whether a step is promised")
+    has(planned.out, "cannot: account team", "only an operator can change the description")
+
+
+@test(prolog=False)
 def test_whatif_of_a_coordinator(t):
     c = coordinated_cluster(t, "jobs")
     jobs = [c.sbatch("-A", account, "--wrap", "sleep 1", user=OTHER) for account in ("team", "team", "secret")]
