@@ -206,7 +206,8 @@ static const char *account_of_change(const Mu__AccountsChange *change)
 /* sacctmgr creates a user together with the first association, and then sets the default account. */
 static bool is_new_user(const Mu__AccountsChange *change)
 {
-	return change->kind_case == MU__ACCOUNTS_CHANGE__KIND_USER && change->user->create && !change->user->default_account;
+	return change->kind_case == MU__ACCOUNTS_CHANGE__KIND_USER && change->user->create &&
+	       !change->user->default_account;
 }
 
 bool query_coordinates_changes(const struct query_rights *r, const Mu__AccountsChanged *changed)
