@@ -17,9 +17,10 @@ void sch_begin_excerpt(struct sch_state *st);
 /* What it costs to load and free a state like ST. */
 int64_t sch_load_steps(const struct sch_state *st);
 
-/* What keeps job ID from starting, and its planned or estimated start. MU_ENOENT if it is not pending. */
-int sch_explain_wait(const struct sch_state *st, uint32_t id, int64_t *steps_left, struct mu_arena *arena,
-		     Mu__WaitRow **ret);
+/* What keeps job ID from starting, and its planned or estimated start. MU_ENOENT if it is not pending. Of a record
+ * with several tasks, it explains the one with the index *TASK, or for NULL the next. */
+int sch_explain_wait(const struct sch_state *st, uint32_t id, const uint32_t *task, int64_t *steps_left,
+		     struct mu_arena *arena, Mu__WaitRow **ret);
 
 /* Adds to WAIT, which is the result of sch_explain_wait for ST, when the job starts if every job runs to its time limit and
  * none is submitted. It runs the scheduler forward on a copy of ST, or else estimates. For an excerpt, set jobs_left_out

@@ -47,9 +47,14 @@ static void print_demand(const Mu__WaitRow *w, bool is_0_2, struct mu_buf *out)
 	if (w->all_memory) {
 		mu_buf_str(out, " and all memory of each node");
 	} else if (w->mem_mib) {
-		const char *unit = w->mem_per_cpu ? "CPU" : "node";
+		const char *unit = "node";
+
+		if (w->mem_per_gpu)
+			unit = "GPU";
+		else if (w->mem_per_cpu)
+			unit = "CPU";
 		mu_mem_print(w->mem_mib, 0, mem);
-		mu_buf_printf(out, ", %s of memory per %s", mem, w->mem_per_gpu ? "GPU" : unit);
+		mu_buf_printf(out, ", %s of memory per %s", mem, unit);
 	}
 	if (w->gpus)
 		mu_buf_printf(out, ", %" PRIu64 " %sGPU%s", w->gpus, w->devices ? "" : type, why_plural(w->gpus));
@@ -79,6 +84,8 @@ static void print_obstacle_head(const Mu__WaitRow *w, const Mu__Obstacle *o, boo
 		mu_buf_printf(out, " in partition %s", o->partition);
 	if (o->qos)
 		mu_buf_printf(out, " with QOS %s", o->qos);
+	if (o->gpu_type)
+		mu_buf_printf(out, " with %s GPUs", o->gpu_type);
 	mu_buf_str(out, o->never ? " (never): " : ": ");
 }
 
@@ -99,10 +106,13 @@ static bool names_component(const Mu__Obstacle *o)
 	return o->has_component && !of_all;
 }
 
+static void print_root_cause(const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out);
+
 static void print_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
 {
 	print_obstacle_head(w, o, names_component(o), out);
 	mu_why_obstacle(w, o, zone, out);
+	print_root_cause(o, zone, out);
 	mu_buf_str(out, "\n");
 	print_obstacle_details(w, o, SIZE_MAX, zone, out);
 }
@@ -198,15 +208,22 @@ static const Mu__Obstacle *queue_after(const Mu__WaitRow *w, const Mu__Obstacle 
 	return NULL;
 }
 
-static void print_block_holder(const Mu__Obstacle *o, struct mu_buf *out)
+/* The first of the jobs of O that shares its blocks with no other; NULL if there is none. */
+static const Mu__WaitJob *block_holder(const Mu__Obstacle *o)
 {
 	for (size_t i = 0; i < o->n_job; i++)
-		if (o->job[i]->own_blocks) {
-			mu_buf_str(out, " Job ");
-			why_print_id(o->job[i], out);
-			mu_buf_str(out, " has --exclusive=topo, and so holds every node of its block.");
-			return;
-		}
+		if (o->job[i]->own_blocks)
+			return o->job[i];
+	return NULL;
+}
+
+static void print_block_holder(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	if (!block_holder(o))
+		return;
+	mu_buf_str(out, " Job ");
+	why_print_id(block_holder(o), out);
+	mu_buf_str(out, " has --exclusive=topo, and so holds every node of its block.");
 }
 
 static void summarize_holders(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
@@ -384,13 +401,23 @@ static const Mu__Obstacle *lifted_last(const Mu__WaitRow *w, const Mu__Obstacle 
 	return best;
 }
 
+static bool has_no_end(const Mu__Obstacle *o);
+
+static bool root_has_no_end(const Mu__Obstacle *o)
+{
+	for (size_t i = 0; o->root_wait && i < o->root_wait->n_obstacle; i++)
+		if (has_no_end(o->root_wait->obstacle[i]))
+			return true;
+	return o->root && o->root->state == JOB_PENDING && !o->root->priority;
+}
+
 /* True if time alone does not remove O. */
 static bool has_no_end(const Mu__Obstacle *o)
 {
 	if (o->kind == KIND(HOLD) || o->kind == KIND(PARTITION_STATE) || o->kind == KIND(NODES_DOWN))
 		return true;
 	if (o->kind == KIND(DEPENDENCY))
-		return o->root_never || (o->root && o->root->state == JOB_PENDING && !o->root->priority);
+		return o->root_never || root_has_no_end(o);
 	if (o->kind == KIND(QUOTA))
 		return !o->job_count;
 	if (o->kind == KIND(LIMIT))
@@ -461,6 +488,7 @@ static void print_sentence(const Mu__WaitRow *w, const Mu__Obstacle *o, const st
 static void print_sentences(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
 {
 	print_sentence(w, o, zone, out);
+	print_root_cause(o, zone, out);
 	if (!o->other_gpus)
 		return;
 	mu_buf_str(out, " It accepts GPUs of any type, but cannot get the others either. ");
@@ -476,6 +504,8 @@ void mu_why_cause(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_bu
 		mu_buf_printf(out, "For component %u: ", o->component);
 	if (o->qos)
 		mu_buf_printf(out, "With QOS %s: ", o->qos);
+	if (o->gpu_type)
+		mu_buf_printf(out, "It accepts GPUs of any type. With %s GPUs: ", o->gpu_type);
 	if (o == w->later_obstacle)
 		mu_buf_str(out, "When its other obstacles end, it runs into a reservation. ");
 	print_sentences(w, o, zone, out);
@@ -492,14 +522,23 @@ void mu_why_summary(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_
 	int64_t start_usec = mu_why_start(w, &nodes);
 
 	if (start_usec) {
-		mu_buf_printf(out, "is %s to start %s", mu_why_is_estimate(w) ? "estimated" : "expected", start_usec > w->now_usec ? "at " : "now");
-		if (start_usec > w->now_usec)
+		mu_buf_printf(out, "is %s to start ", mu_why_is_estimate(w) ? "estimated" : "expected");
+		if (start_usec > w->now_usec) {
+			mu_buf_str(out, "at ");
 			why_print_clock(w, start_usec, zone, out);
+		} else {
+			mu_buf_str(out, "now");
+		}
 		if (nodes)
 			mu_buf_printf(out, " on %s", nodes);
 		mu_buf_str(out, ". ");
 	} else {
 		mu_buf_str(out, w->never ? "can never start as things are. " : "has no expected start. ");
+	}
+	if (w->missed_deadline_usec) {
+		mu_buf_str(out, "It cannot start in time to finish by its deadline, ");
+		why_print_clock(w, w->missed_deadline_usec, zone, out);
+		mu_buf_str(out, ", and so will be cancelled unless other jobs end early. ");
 	}
 	mu_why_cause(w, zone, out);
 }
@@ -609,12 +648,21 @@ bool mu_why_has_certain_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	return o->kind == KIND(HOLD) || o->kind == KIND(PARTITION_STATE) || o->kind == KIND(ACCESS);
 }
 
+/* True if --borrow=yes removes O, and nothing else is known to be in the way then. */
+static bool borrowing_helps(const Mu__WaitRow *w, const Mu__Obstacle *o)
+{
+	for (size_t i = 0; i < w->n_obstacle; i++)
+		if (w->obstacle[i]->reason != REASON_AccountQuota && !w->obstacle[i]->gpu_type)
+			return false;
+	return o->reason == REASON_AccountQuota;
+}
+
 const char *mu_why_certain_remedy(const Mu__WaitRow *w)
 {
 	Mu__Obstacle only = mu_why_only_obstacle(w);
 	const Mu__Obstacle *o = cause_of(w, &only);
 
-	bool is_worth_telling = w->never || o->reason == REASON_AccountQuota || mu_why_has_certain_remedy(w, o);
+	bool is_worth_telling = w->never || borrowing_helps(w, o) || mu_why_has_certain_remedy(w, o);
 
 	return is_worth_telling ? mu_why_remedy(w, o) : NULL;
 }
@@ -624,13 +672,13 @@ static void print_cause_details(const Mu__WaitRow *w, const Mu__Obstacle *o, con
 	why_print_nodes(o, BRIEF_ITEMS, zone, out);
 	if (!o->item)
 		why_print_jobs(o, BRIEF_ITEMS, zone, out);
-	if (o->kind == KIND(RESOURCES) && o->name && o->nodes_free && !w->blocks)
+	if (o->kind == KIND(RESOURCES) && o->name && o->nodes_free && !w->blocks && !block_holder(o))
 		mu_buf_printf(out, "The rules of %s limit which free resources it can get.\n", o->name);
 	if (mu_why_certain_remedy(w))
 		mu_buf_printf(out, "What helps: %s\n", mu_why_certain_remedy(w));
 }
 
-static void print_further_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
+static void print_further_head(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_buf *out)
 {
 	mu_buf_str(out, "Also");
 	if (names_component(o))
@@ -639,12 +687,61 @@ static void print_further_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, 
 		mu_buf_printf(out, " in partition %s", o->partition);
 	if (o->qos)
 		mu_buf_printf(out, " with QOS %s", o->qos);
+	if (o->gpu_type)
+		mu_buf_printf(out, " with %s GPUs", o->gpu_type);
 	mu_buf_str(out, o->never ? ", permanently: " : ": ");
+}
+
+static void print_further_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
+{
+	print_further_head(w, o, out);
 	print_sentences(w, o, zone, out);
 	mu_buf_str(out, "\n");
 	why_print_nodes(o, BRIEF_ITEMS, zone, out);
 	if (o->kind == KIND(LIMIT) || o->kind == KIND(QUOTA))
 		why_print_jobs(o, BRIEF_ITEMS, zone, out);
+}
+
+/* True if O will end, but in a partition that the job can never use anyway. */
+static bool is_moot(const Mu__WaitRow *w, const Mu__Obstacle *o)
+{
+	for (size_t i = 0; i < w->n_obstacle && !w->never && !o->never; i++)
+		if (w->obstacle[i]->never && !w->obstacle[i]->qos && same_partition(w->obstacle[i], o))
+			return true;
+	return false;
+}
+
+/* True if obstacle I needs a sentence beside that about CAUSE. */
+static bool is_further(const Mu__WaitRow *w, size_t i, const Mu__Obstacle *cause)
+{
+	const Mu__Obstacle *o = w->obstacle[i];
+	bool told = o == cause || (i && queue_after(w, w->obstacle[i - 1]) == o);
+
+	return !told && !is_moot(w, o);
+}
+
+/* Appends what keeps the job at the end of the dependency O from starting. */
+static void print_root_cause(const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
+{
+	const Mu__WaitRow *w = o->root_wait;
+	size_t others = 0;
+
+	if (!o->root || !w)
+		return;
+	Mu__Obstacle only = mu_why_only_obstacle(w);
+	const Mu__Obstacle *cause = cause_of(w, &only);
+
+	mu_buf_str(out, " The answer for job ");
+	why_print_id(o->root, out);
+	mu_buf_str(out, ": ");
+	mu_why_cause(w, zone, out);
+	for (size_t i = 0; i < w->n_obstacle; i++) {
+		if (!is_further(w, i, cause) || others++ >= BRIEF_ITEMS)
+			continue;
+		mu_buf_str(out, " ");
+		print_further_head(w, w->obstacle[i], out);
+		print_sentences(w, w->obstacle[i], zone, out);
+	}
 }
 
 static void print_briefly(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
@@ -657,13 +754,9 @@ static void print_briefly(const Mu__WaitRow *w, const struct mu_zone *zone, stru
 	print_cause_details(w, cause, zone, out);
 	if (queue)
 		why_print_jobs(queue, BRIEF_ITEMS, zone, out);
-	for (size_t i = 0; i < w->n_obstacle; i++) {
-		const Mu__Obstacle *o = w->obstacle[i];
-		bool told = o == cause || (i && queue_after(w, w->obstacle[i - 1]) == o);
-
-		if (!told && others++ < BRIEF_OBSTACLES)
-			print_further_obstacle(w, o, zone, out);
-	}
+	for (size_t i = 0; i < w->n_obstacle; i++)
+		if (is_further(w, i, cause) && others++ < BRIEF_OBSTACLES)
+			print_further_obstacle(w, w->obstacle[i], zone, out);
 	if (others > BRIEF_OBSTACLES)
 		mu_buf_printf(out, "It has %zu more obstacle%s.\n", others - BRIEF_OBSTACLES, why_plural(others - BRIEF_OBSTACLES));
 	if (w->earlier_tasks)
@@ -701,7 +794,7 @@ static void forget_job_details(Mu__WaitJob *const *jobs, size_t count)
 {
 	for (size_t i = 0; i < count; i++) {
 		jobs[i]->id = NULL;
-		jobs[i]->in_grace = jobs[i]->higher_tier = jobs[i]->has_factor = false;
+		jobs[i]->in_grace = jobs[i]->gives_way = jobs[i]->higher_tier = jobs[i]->has_factor = false;
 		jobs[i]->gpus = 0;
 	}
 }
@@ -743,7 +836,8 @@ static void print_obstacle_0_2(const Mu__WaitRow *w, Mu__Obstacle *o, const stru
 	o->other_limit = NULL;
 	o->root_never = false;
 	o->lifted_usec = 0;
-	o->qos = NULL;
+	o->qos = o->gpu_type = NULL;
+	o->whole_array = false;
 	if (o->limit)
 		o->limit->unit = o->limit->partition = NULL;
 	if (o->item) { /* The sentence then names the job by its number. */

@@ -26,6 +26,8 @@ static const struct factor {
     [FACTOR(NICE)] = {"nice value", "it has a lower --nice value"},
     [FACTOR(SITE)] = {"site factor", "an operator has given it a higher SiteFactor"},
     [FACTOR(RESPONSIVE)] = {"responsive policy", "the responsive policy favors short jobs and long waits"},
+    [FACTOR(LATER_QUOTA)] = {"quota",
+			     "it will be within its account's quota by then, whatever the priorities"},
 };
 
 /* A later controller may know more factors. */

@@ -226,9 +226,7 @@ void mu_why_shared_limit(const Mu__Obstacle *o, struct mu_buf *out)
 	print_partition_qos(o->other_limit, out);
 }
 
-/* JOB is "this job" or "that job". */
-static void print_limit(const Mu__WaitLimit *l, bool never, const char *job, bool is_component,
-			struct mu_buf *out)
+static void print_limit(const Mu__WaitLimit *l, bool never, bool is_component, struct mu_buf *out)
 {
 	print_limit_value(l, out);
 	bool alone =
@@ -238,7 +236,12 @@ static void print_limit(const Mu__WaitLimit *l, bool never, const char *job, boo
 		print_amount(l, l->used, out);
 		mu_buf_str(out, l->unit && l->used != 1 ? " are used and " : " is used and ");
 	}
-	mu_buf_printf(out, alone ? "%s alone requests " : "%s would add ", job);
+	if (!alone)
+		mu_buf_str(out, "this job would add ");
+	else if (l->wanted >= 0 && l->wanted < l->limit)
+		mu_buf_str(out, "that is a minimum, and this job requests only ");
+	else
+		mu_buf_str(out, "this job alone requests ");
 	print_amount(l, l->wanted, out);
 	if (is_component && !alone)
 		mu_buf_str(out, " beside its other components");
@@ -276,12 +279,11 @@ static void print_root(const Mu__Obstacle *o, struct mu_buf *out)
 	} else if (!root->priority) {
 		mu_buf_printf(out, " is held%s%s.", root->held_by ? " by " : "",
 			      root->held_by ? root->held_by : "");
-	} else if (o->other_limit) {
-		mu_buf_str(out, o->root_never ? " can never start as things are. " : " waits for a limit. ");
-		print_limit(o->other_limit, o->root_never, "that job", false, out);
+	} else if (o->root_never) {
+		mu_buf_str(out, " can never start as things are.");
 	} else {
 		mu_buf_printf(out, " is pending with the reason %s", mu_job_reason_word(root->reason));
-		if (mu_why_meaning(root->reason))
+		if (!o->root_wait && mu_why_meaning(root->reason))
 			mu_buf_printf(out, ", which means: %s", mu_why_meaning(root->reason));
 		else
 			mu_buf_str(out, ".");
@@ -316,6 +318,8 @@ static void print_hold(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct
 static void print_dependency(const Mu__Obstacle *o, struct mu_buf *out)
 {
 	mu_buf_printf(out, "It depends on %s%s", o->item->item, o->alternative ? " (or an alternative)" : "");
+	if (o->whole_array)
+		mu_buf_str(out, " (the whole array)");
 	if (o->item->never)
 		mu_buf_str(out, ", which can never be satisfied");
 	if (root_is_parent(o)) {
@@ -397,10 +401,12 @@ void mu_why_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct m
 	case KIND(DEPENDENCY):
 		print_dependency(o, out);
 		if (o->lifted_usec > w->now_usec) {
-			mu_buf_str(out, " That job may run");
+			mu_buf_str(out,
+				   o->until_usec ? " The delay after its start lasts" : " That job may run");
 			why_print_until(w, o->lifted_usec, zone, out);
 			mu_buf_str(out, ".");
 		}
+		why_print_queued(o, out);
 		break;
 	case KIND(CLEANUP):
 		mu_buf_printf(out, "Its previous run has not been cleaned up on %s.", o->node_list);
@@ -425,7 +431,7 @@ void mu_why_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct m
 				      o->reason == REASON_AccountNotAllowed ? "account" : "QOS", o->name);
 		break;
 	case KIND(LIMIT):
-		print_limit(o->limit, o->never, "this job", o->has_component, out);
+		print_limit(o->limit, o->never, o->has_component, out);
 		why_print_queued(o, out);
 		break;
 	case KIND(QUOTA):
@@ -486,7 +492,7 @@ const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 		if (o->never)
 			return mu_why_help(REASON_DependencyNeverSatisfied);
 		if (o->root_never)
-			return "A request of that job within the limit, a change of the limit, or scontrol "
+			return "A change of that job's request or of the configuration, or scontrol "
 			       "update Dependency= to remove the dependency.";
 		if (o->root && o->root->state == JOB_PENDING && o->root->reason == REASON_JobHeldAdmin)
 			return "scontrol release of the held job by an operator or administrator, or "

@@ -28,9 +28,16 @@ void why_print_queued(const Mu__Obstacle *o, struct mu_buf *out)
 
 	if (!o->queued_count)
 		return;
-	mu_buf_printf(out, " %s%u pending job%s ahead of it under the same %s",
-		      o->may_have_more ? "At least " : "", o->queued_count,
-		      o->queued_count == 1 ? " is" : "s are", o->limit ? "limit" : "quota");
+	if (o->may_have_more)
+		mu_buf_str(out, " At least");
+	mu_buf_printf(out, " %u pending %s ahead of it ", o->queued_count,
+		      o->queued_count == 1 ? "job is" : "jobs are");
+	if (o->item)
+		mu_buf_str(out, "with the same name");
+	else if (o->limit)
+		mu_buf_str(out, "under the same limit");
+	else
+		mu_buf_str(out, "under the same quota");
 	for (size_t i = 0; i < named; i++) {
 		mu_buf_str(out, i ? ", " : ": ");
 		why_print_id(o->queued[i], out);

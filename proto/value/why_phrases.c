@@ -100,6 +100,8 @@ static void print_release(const Mu__WaitJob *j, const struct mu_zone *zone, stru
 	} else {
 		mu_buf_str(out, ", without a time limit");
 	}
+	if (j->gives_way)
+		mu_buf_str(out, ", but it will be preempted for this job");
 }
 
 static void print_job(const Mu__Obstacle *o, const Mu__WaitJob *j, bool with_priority,
@@ -150,6 +152,10 @@ void why_print_lacking(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_bu
 	char mem[24];
 
 	mu_mem_print(amount, 0, mem);
+	if (o->resource && strcmp(o->resource, "block") == 0) {
+		mu_buf_str(out, "whole blocks for itself");
+		return;
+	}
 	if (!o->resource)
 		mu_buf_str(out, "resources");
 	else if (strcmp(o->resource, "mem") == 0)

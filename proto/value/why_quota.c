@@ -141,21 +141,17 @@ const char *why_quota_remedy(const Mu__Obstacle *o)
 
 /* ---- the job's standing ---- */
 
-static void print_figures(Mu__QuotaUse *const *uses, size_t count, struct mu_buf *out)
+static void print_figures(const Mu__QuotaUse *use, struct mu_buf *out)
 {
-	for (size_t i = 0; i < count; i++) {
-		const Mu__QuotaUse *use = uses[i];
-
-		mu_buf_str(out, "Account ");
-		print_quota(use, out);
-		if (use->has_used)
-			print_number("; it uses ", use, use->used, out);
-		if (use->borrowed)
-			print_number(", of which it has borrowed ", use, use->borrowed, out);
-		if (use->lent)
-			print_number(", and has lent ", use, use->lent, out);
-		mu_buf_str(out, ".\n");
-	}
+	mu_buf_str(out, "Account ");
+	print_quota(use, out);
+	if (use->has_used)
+		print_number("; it uses ", use, use->used, out);
+	if (use->borrowed)
+		print_number(", of which it has borrowed ", use, use->borrowed, out);
+	if (use->lent)
+		print_number(", and has lent ", use, use->lent, out);
+	mu_buf_str(out, ".\n");
 }
 
 static void print_victim(const Mu__WaitRow *w, const Mu__WaitJob *victim, const struct mu_zone *zone,
@@ -208,12 +204,22 @@ static void print_reclaim_bars(const Mu__WaitRow *w, struct mu_buf *out)
 	mu_buf_str(out, w->n_away ? ".\n" : "\n");
 }
 
-/* Whether an obstacle has given the figures of the job's quota already. */
-static bool has_told_figures(const Mu__WaitRow *w)
+static bool is_same_quota(const Mu__QuotaUse *a, const Mu__QuotaUse *b)
 {
-	for (size_t i = 0; i < w->n_obstacle; i++)
-		if (w->obstacle[i]->n_quota && w->obstacle[i]->reason != REASON_AccountLendLimit)
-			return true;
+	return a->account && b->account && a->tres && b->tres && strcmp(a->account, b->account) == 0 &&
+	       strcmp(a->tres, b->tres) == 0;
+}
+
+/* Whether an obstacle has given the figures of USE already. */
+static bool has_told_figures(const Mu__WaitRow *w, const Mu__QuotaUse *use)
+{
+	for (size_t i = 0; i < w->n_obstacle; i++) {
+		const Mu__Obstacle *o = w->obstacle[i];
+
+		for (size_t k = 0; k < o->n_quota && o->reason != REASON_AccountLendLimit; k++)
+			if (is_same_quota(o->quota[k], use))
+				return true;
+	}
 	return false;
 }
 
@@ -223,15 +229,23 @@ void why_print_quota_standing(const Mu__WaitRow *w, const struct mu_zone *zone, 
 		mu_buf_printf(out, "It would borrow from other accounts below %s, which can reclaim it.\n",
 			      w->within_quota_of);
 	else if (w->would_borrow)
-		mu_buf_str(out, "It would be borrowing: jobs within their account's quota go first, and can "
-				"reclaim it.\n");
+		mu_buf_str(out,
+			   "It would be borrowing if it started now: jobs within their account's quota go "
+			   "first, and can reclaim it.\n");
+	else if (w->within_quota_of && w->in_place_of_own)
+		mu_buf_printf(
+		    out,
+		    "It does not borrow, and fits the quota of account %s only in place of that account's "
+		    "jobs that may borrow. It can reclaim only what those hold beyond the quota.\n",
+		    w->within_quota_of);
 	else if (w->within_quota_of)
 		mu_buf_printf(out,
 			      "It is within the quota of account %s, and so goes before jobs that borrow.\n",
 			      w->within_quota_of);
 	print_reclaim_bars(w, out);
-	if (!has_told_figures(w))
-		print_figures(w->quota, w->n_quota, out);
+	for (size_t i = 0; i < w->n_quota; i++)
+		if (!has_told_figures(w, w->quota[i]))
+			print_figures(w->quota[i], out);
 	if (!w->reclaims)
 		return;
 	mu_buf_printf(out,
@@ -261,6 +275,6 @@ void mu_why_borrowing(const Mu__JobRow *job, const struct mu_zone *zone, struct 
 		mu_buf_str(out, "It is borrowing, so a job within its account's quota can reclaim it.\n");
 	else if (job->has_borrowing)
 		mu_buf_str(out, "It is not borrowing, so it cannot be reclaimed now.\n");
-	if (job->has_borrowing)
-		print_figures(job->quota, job->n_quota, out);
+	for (size_t i = 0; job->has_borrowing && i < job->n_quota; i++)
+		print_figures(job->quota[i], out);
 }

@@ -125,6 +125,18 @@ static void redact_limit(const struct query_rights *r, const Mu__JobRow *job, Mu
 		l->has_used = 0;
 }
 
+static void redact_wait(const struct query_rights *r, const Mu__JobRow *job, Mu__WaitRow *wait);
+
+/* The caller learns as much as from a question about the root itself. */
+static void redact_root_wait(const struct query_rights *r, Mu__Obstacle *o)
+{
+	Mu__JobRow root = MU__JOB_ROW__INIT;
+
+	root.uid = query_is_caller(r, o->root->user) ? r->caller.uid : UINT32_MAX;
+	root.account = o->root->account;
+	redact_wait(r, &root, o->root_wait);
+}
+
 static void redact_obstacle(const struct query_rights *r, const Mu__JobRow *job, Mu__Obstacle *o)
 {
 	bool reservation = o->kind == MU__OBSTACLE_KIND__OBSTACLE_RESERVATION ||
@@ -133,6 +145,8 @@ static void redact_obstacle(const struct query_rights *r, const Mu__JobRow *job,
 
 	redact_limit(r, job, &o->limit);
 	redact_limit(r, job, &o->other_limit);
+	if (o->root_wait)
+		redact_root_wait(r, o);
 	if (o->other_gpus)
 		redact_obstacle(r, job, o->other_gpus);
 	if (r->hidden & (VIEW_PRIVATE_USAGE | VIEW_PRIVATE_ACCOUNTS))
@@ -183,6 +197,8 @@ static void redact_wait(const struct query_rights *r, const Mu__JobRow *job, Mu_
 		wait->has_reclaim_bars = 0;
 	if (wait->within_quota_of && (hides_room || !query_sees_association(r, wait->within_quota_of, NULL)))
 		wait->within_quota_of = NULL;
+	if (!wait->within_quota_of)
+		wait->has_in_place_of_own = 0;
 	for (size_t i = 0; i < wait->n_obstacle; i++)
 		redact_obstacle(r, job, wait->obstacle[i]);
 	if (wait->later_obstacle)

@@ -76,10 +76,13 @@ static int at_state(struct why *w, uint64_t pos, with_state fn, void *arg)
 
 static int explain(struct why *w, const struct sch_state *st, void *arg)
 {
-	int code = sch_explain_wait(st, w->id, &w->steps_left, w->a->arena, arg);
+	const uint32_t *task = w->a->query->has_task ? &w->a->query->task : NULL;
+	int code = sch_explain_wait(st, w->id, task, &w->steps_left, w->a->arena, arg);
 
+	if (!task && w->row.job && !w->row.job->n_array_run)
+		task = &w->row.job->array_task;
 	if (code == MU_ENOENT && w->array)
-		code = sch_explain_wait(st, w->array, &w->steps_left, w->a->arena, arg);
+		code = sch_explain_wait(st, w->array, task, &w->steps_left, w->a->arena, arg);
 
 	return code == MU_ENOENT ? 0 : code;
 }
@@ -146,9 +149,9 @@ static int hide_dependency(struct answer *a, Mu__Obstacle *o)
 	if (!parent || !root)
 		o->root = NULL;
 	if (!parent)
-		o->has_lifted_usec = 0;
+		o->has_lifted_usec = o->has_until_usec = o->has_whole_array = 0;
 	if (!o->root) {
-		o->other_limit = NULL;
+		o->root_wait = NULL;
 		o->has_root_never = 0;
 	}
 	if (!o->root || !failed)
@@ -196,6 +199,8 @@ static int hide_private(struct answer *a, Mu__WaitRow *wait)
 	for (size_t i = 0; i < wait->n_obstacle && code == 0 && answer_hides(a, VIEW_PRIVATE_JOBS); i++)
 		if (wait->obstacle[i]->item)
 			code = hide_dependency(a, wait->obstacle[i]);
+	for (size_t i = 0; i < wait->n_obstacle && code == 0; i++)
+		code = hide_private(a, wait->obstacle[i]->root_wait);
 	return code;
 }
 
@@ -493,8 +498,8 @@ static int both(struct why *w, const struct sch_state *st, void *arg)
 {
 	struct before *b = arg;
 
-	(void)sch_explain_wait(st, w->id, &(int64_t){SCH_WHY_STEPS / 2}, w->a->arena, &b->row->wait);
-	(void)sch_explain_wait(st, b->other, &(int64_t){0}, w->a->arena, &b->theirs);
+	(void)sch_explain_wait(st, w->id, NULL, &(int64_t){SCH_WHY_STEPS / 2}, w->a->arena, &b->row->wait);
+	(void)sch_explain_wait(st, b->other, NULL, &(int64_t){0}, w->a->arena, &b->theirs);
 	b->row->order = sch_explain_order(st, w->id, b->other, w->a->arena);
 	(void)sch_explain_priority(st, w->id, 0, w->a->arena, &b->row->mine);
 	(void)sch_explain_priority(st, b->other, 0, w->a->arena, &b->row->theirs);

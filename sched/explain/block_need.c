@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/base/min_max.h"
+#include "sched/select/blocks.h"
 #include "sched/select/company.h"
 
 static void count_nodes(const struct sch_overlay *rooms, const struct sch_request *request,
@@ -13,6 +14,8 @@ static void count_nodes(const struct sch_overlay *rooms, const struct sch_reques
 	for (uint32_t r = mu_bits_next(block, 0); r != UINT32_MAX; r = mu_bits_next(block, r + 1)) {
 		struct sch_node *n = rooms->st->by_rank[r];
 
+		if (n->hold_count && n->row->base_state != NODE_DOWN)
+			SCH_SET(row, in_use, row->in_use + 1);
 		if (!mu_bits_test(&request->nodes, r))
 			continue;
 		row->suitable++;
@@ -21,6 +24,14 @@ static void count_nodes(const struct sch_overlay *rooms, const struct sch_reques
 		else if (mu_bits_test(unreserved, r) && sch__fit_in(&request->need, rooms, n).tasks)
 			row->free++;
 	}
+}
+
+/* How many of FREE nodes, which lie where one segment may, make up segments of the job. */
+static uint32_t nodes_in_segments(const Mu__BlockNeed *need, uint32_t free)
+{
+	uint32_t segments = free / need->segment;
+
+	return (need->spread ? MU_MIN(segments, 1) : segments) * need->segment;
 }
 
 /* By the index of the block. */
@@ -43,6 +54,8 @@ static int most_free_first(const void *a, const void *b)
 
 	if (x->free != y->free)
 		return x->free > y->free ? -1 : 1;
+	if (x->in_use != y->in_use)
+		return x->in_use < y->in_use ? -1 : 1;
 	return strcmp(x->name, y->name);
 }
 
@@ -63,7 +76,7 @@ Mu__BlockNeed *sch__describe_blocks(const struct sch_state *st, const struct sch
 	const struct sch_topology *topology = need->topology;
 	struct sch_overlay rooms;
 
-	if (!need->by_blocks || node_count < 2)
+	if (!(need->by_blocks && node_count > 1) && !(need->own_blocks && need->blocks_guarded))
 		return NULL;
 	Mu__BlockNeed *row = mu_arena_alloc(arena, sizeof(*row));
 
@@ -73,17 +86,31 @@ Mu__BlockNeed *sch__describe_blocks(const struct sch_state *st, const struct sch
 	SCH_SET(row, spread, need->shape->spread_segments);
 	SCH_SET(row, consolidate, need->shape->consolidate_segments);
 	SCH_SET(row, base_blocks, base_blocks_for(topology, need->segment ? need->segment : node_count));
+	SCH_SET(row, nodes, node_count);
+	SCH_SET(row, exclusive, need->own_blocks);
+	SCH_SET(row, exclusive_partition, need->own_blocks && !need->shape->own_blocks);
+	if (row->consolidate && row->segment)
+		SCH_SET(row, group_blocks,
+			sch__consolidated_span(topology, row->segment, row->spread, node_count));
+	uint32_t unit = MU_MAX(row->base_blocks, 1), step = MU_MAX(row->group_blocks, unit);
+
 	row->block = mu_arena_alloc(arena, (topology->switch_count + 1) * sizeof(void *));
 	char **names = block_names(topology, arena);
 
 	sch__overlay_init(&rooms, st, arena);
-	for (uint32_t first = 0, step = MU_MAX(row->base_blocks, 1); first < topology->switch_count;
-	     first += step) {
+	for (uint32_t first = 0; first < topology->switch_count; first += step) {
 		uint32_t last = MU_MIN(first + step, topology->switch_count) - 1;
 		Mu__BlockNodes nodes = MU__BLOCK_NODES__INIT;
 
-		for (uint32_t i = first; i <= last; i++)
-			count_nodes(&rooms, &c->request, &topology->switches[i].nodes, unreserved, &nodes);
+		for (uint32_t from = first; from <= last; from += unit) {
+			uint32_t free_before = nodes.free;
+
+			for (uint32_t i = from; i < from + unit && i <= last; i++)
+				count_nodes(&rooms, &c->request, &topology->switches[i].nodes, unreserved,
+					    &nodes);
+			if (row->group_blocks)
+				nodes.free = free_before + nodes_in_segments(row, nodes.free - free_before);
+		}
 		if (!nodes.suitable || !names[first] || !names[last])
 			continue;
 		nodes.name = first == last ? names[first]

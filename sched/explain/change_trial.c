@@ -242,7 +242,7 @@ static bool simulate(const struct sch_change_trials *t, const struct sch_job_cha
 		id = resubmit(t, change, copy, &changes);
 	else if (change)
 		id = update(t, change, copy, &changes);
-	int64_t start_usec = id ? sch__simulate_start(copy, id, NULL, t->by_usec, &steps_left) : 0;
+	int64_t start_usec = id ? sch__simulate_start(copy, id, NULL, t->by_usec, &steps_left, NULL) : 0;
 	const struct sch_job *job = sch__job(copy, id);
 	bool is_known = start_usec || !id || steps_left > 0;
 

@@ -82,8 +82,12 @@ static char *options_of(const struct search *s, const struct request *r)
 		mu_buf_printf(&text, " -q %s", terms->qos);
 	if (terms->reservation)
 		mu_buf_printf(&text, " --reservation=%s", terms->reservation);
-	mu_buf_printf(&text, "%s --gpus=%s%s%u", r->on_one_node ? " -N1" : "", type ? type : "",
-		      type ? ":" : "", r->gpus);
+	if (r->on_one_node)
+		mu_buf_str(&text, " -N1");
+	if (type)
+		mu_buf_printf(&text, " --gpus=%s:%u", type, r->gpus);
+	else
+		mu_buf_printf(&text, " --gpus=%u", r->gpus);
 	if (terms->mem_gpu_mib) {
 		mu_mem_print(terms->mem_gpu_mib, 0, value);
 		mu_buf_printf(&text, " --mem-per-gpu=%s", value);

@@ -162,7 +162,11 @@ static int largest_first(const void *a, const void *b)
 		return x->gpus > y->gpus ? -1 : 1;
 	if (x->uid != y->uid)
 		return x->uid < y->uid ? -1 : 1;
-	return strcmp(x->account ? x->account : "", y->account ? y->account : "");
+	if (!x->account)
+		return y->account ? -1 : 0;
+	if (!y->account)
+		return 1;
+	return strcmp(x->account, y->account);
 }
 
 static void list_holders(struct census *c)

@@ -12,7 +12,9 @@
 #include "sched/explain/change_trial.h"
 #include "sched/explain/choices.h"
 #include "sched/explain/job_options.h"
+#include "sched/policy/limit.h"
 #include "sched/state/array.h"
+#include "sched/state/demand.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 #include "sched/why.h"
@@ -71,8 +73,12 @@ static void print_gres(const Mu__JobSpec *set, struct mu_buf *out)
 	for (size_t i = 0; i < set->n_gres; i++) {
 		const Mu__GresAsk *ask = set->gres[i];
 
-		mu_buf_printf(out, "%s%s%s%s:%" PRIu64, i ? "," : "", ask->name, ask->type ? ":" : "",
-			      ask->type ? ask->type : "", ask->has_count ? ask->count : 1);
+		if (i)
+			mu_buf_str(out, ",");
+		mu_buf_str(out, ask->name);
+		if (ask->type)
+			mu_buf_printf(out, ":%s", ask->type);
+		mu_buf_printf(out, ":%" PRIu64, ask->has_count ? ask->count : 1);
 	}
 }
 
@@ -268,6 +274,34 @@ static bool try_smaller(struct search *s, uint64_t least, uint64_t present)
 	return advise(s, &good.change, good.result, number_text(s, present), number_text(s, good.number));
 }
 
+static uint64_t divide_up(uint64_t amount, uint64_t unit)
+{
+	return (amount + unit - 1) / unit;
+}
+
+/* Tries as much more than PRESENT as a minimum that the job misses would need. */
+static bool try_larger(struct search *s, uint64_t present)
+{
+	enum { LIMITS_MAX = 32 };
+	const struct sch_part *part = sch__first_part(s->t.st, s->t.job);
+	struct sch_blame blame[LIMITS_MAX];
+	struct sch_demand demand;
+
+	sch__demand_waiting(s->t.st, s->t.job, part, &demand);
+	size_t count = sch__limit_blame(s->t.st, s->t.job, part, &demand, blame, LIMITS_MAX);
+
+	for (const struct sch_blame *b = blame; b < blame + count; b++) {
+		if (!b->of_job || b->wanted <= 0 || b->wanted >= b->limit)
+			continue;
+		uint64_t number = divide_up(present * (uint64_t)b->limit, (uint64_t)b->wanted);
+		struct number_trial trial = try_from(s, number, number + 1);
+
+		return advise(s, &trial.change, trial.result, number_text(s, present),
+			      number_text(s, number));
+	}
+	return false;
+}
+
 /* What the job takes of a node's memory. Without an amount, that is all of it. */
 static uint64_t node_memory_mib(const struct search *s)
 {
@@ -282,11 +316,6 @@ static uint64_t node_memory_mib(const struct search *s)
 	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1))
 		most_mib = MU_MAX(most_mib, st->by_rank[r]->row->real_memory_mib);
 	return most_mib;
-}
-
-static uint64_t divide_up(uint64_t amount, uint64_t unit)
-{
-	return (amount + unit - 1) / unit;
 }
 
 /* Includes the defaults that the job has got. */
@@ -326,7 +355,9 @@ static void try_number(struct search *s)
 	uint64_t present = present_number(s);
 	uint64_t least = s->o.field->id == PB_JobSpec_ntasks ? MU_MAX(s->t.job->nodes_min, 1) : 1;
 
-	if (present && !try_smaller(s, least, present) && !is_essential(s->o.field->id))
+	if (!present || try_smaller(s, least, present) || try_larger(s, present))
+		return;
+	if (!is_essential(s->o.field->id))
 		try_without(s, SCH_BY_UPDATE, number_text(s, present), "");
 }
 
@@ -337,7 +368,9 @@ static void try_gres(struct search *s)
 	uint64_t count = ask->has_count ? ask->count : 1;
 	struct sch_job_change change = no_change();
 
-	try_smaller(s, s->o.field->id == PB_JobSpec_gres_job ? MU_MAX(s->t.spec.nodes_min, 1) : 1, count);
+	if (!try_smaller(s, s->o.field->id == PB_JobSpec_gres_job ? MU_MAX(s->t.spec.nodes_min, 1) : 1,
+			 count))
+		try_larger(s, count);
 	if (!ask->type)
 		return;
 	copy_gres_entry(s, &change)->type = NULL;

@@ -12,15 +12,17 @@
 #include "sched/select/place.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
+#include "sched/state/queue.h"
 #include "sched/state/recovery.h"
 #include "sched/state/suspects.h"
 
 #define CAUSE(name) MU__IDLE_CAUSE__IDLE_##name
-enum { CAUSES = CAUSE(GPU_TYPE) + 1 };
+enum { CAUSES = CAUSE(OVER_QUOTA) + 1 };
 
 struct survey {
 	const struct sch_state *st;
 	const struct sch_job *job;
+	const Mu__WaitRow *wait;
 	struct sch_candidates c;
 	struct sch_overlay rooms;
 	const char *arrangement;	  /* the rule that the idle nodes do not meet */
@@ -72,6 +74,18 @@ static bool is_too_small_alone(struct survey *s, const struct sch_node *n)
 	return too_small;
 }
 
+static bool is_over_quota(const struct survey *s, const struct sch_node *n)
+{
+	for (size_t i = 0; i < s->wait->n_obstacle; i++) {
+		const Mu__Obstacle *o = s->wait->obstacle[i];
+
+		if (o->kind == MU__OBSTACLE_KIND__OBSTACLE_QUOTA && o->gpu_type &&
+		    sch__has_gpu_type(n, o->gpu_type))
+			return true;
+	}
+	return false;
+}
+
 /* A node that does not suit the job counts as that, whatever its state. */
 static Mu__IdleCause cause_of(struct survey *s, struct sch_node *n)
 {
@@ -97,32 +111,51 @@ static Mu__IdleCause cause_of(struct survey *s, struct sch_node *n)
 		return CAUSE(OUT_OF_SERVICE);
 	if (!mu_bits_test(&s->unreserved, n->rank))
 		return CAUSE(RESERVED);
+	if (is_over_quota(s, n))
+		return CAUSE(OVER_QUOTA);
 	if (s->c.request.need.blocks_guarded && !sch__fit_in(&s->c.request.need, &s->rooms, n).tasks)
 		return CAUSE(BLOCK_IN_USE);
 	return mu_bits_test(&s->kept, n->rank) ? CAUSE(KEPT) : CAUSE(SUITABLE);
 }
 
-/* The rule of topology without which the node selection would find NODES enough, and with which it does not; or NULL. */
+static bool are_enough(const struct survey *s, const struct sch_need *need, const struct mu_bits *nodes,
+		       struct sch_pick *pick)
+{
+	uint64_t steps = 0;
+
+	return sch__choose(need, &s->rooms, nodes, &s->c.request.required, NULL, &steps, pick) > 0;
+}
+
+/* The rule of topology that keeps NODES from being enough, or NULL. The rules are dropped one by one, the narrowest first. */
 static const char *unmet_arrangement(const struct survey *s, const struct mu_bits *nodes,
 				     struct mu_arena *arena)
 {
-	const struct sch_request *request = &s->c.request;
 	struct sch_pick *pick = mu_arena_reserve(arena, (s->st->node_count + 1) * sizeof(*pick));
-	struct sch_shape shape = *request->need.shape;
-	struct sch_need anywhere = request->need;
-	uint64_t steps = 0;
+	struct sch_need need = s->c.request.need;
+	struct sch_shape shape = *need.shape;
+	const struct {
+		bool *applies;
+		const char *name;
+	} rules[] = {{&shape.contiguous, "--contiguous"},
+		     {&shape.consolidate_segments, "--consolidate-segments"},
+		     {&shape.spread_segments, "--spread-segments"}};
+	const char *name = need.by_blocks ? "the block topology" : "--switches";
 
-	shape.contiguous = anywhere.by_blocks = false;
-	anywhere.segment = anywhere.switches = 0;
-	anywhere.shape = &shape;
-	if (sch__choose(&request->need, &s->rooms, nodes, &request->required, NULL, &steps, pick) ||
-	    !sch__choose(&anywhere, &s->rooms, nodes, &request->required, NULL, &steps, pick))
+	if (are_enough(s, &need, nodes, pick))
 		return NULL;
-	if (request->need.shape->contiguous)
-		return "--contiguous";
-	if (request->need.segment)
-		return "--segment";
-	return request->need.by_blocks ? "the block topology" : "--switches";
+	need.shape = &shape;
+	for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
+		if (!*rules[i].applies)
+			continue;
+		*rules[i].applies = false;
+		if (are_enough(s, &need, nodes, pick))
+			return rules[i].name;
+	}
+	if (need.segment)
+		name = "--segment";
+	need.by_blocks = false;
+	need.segment = need.switches = 0;
+	return are_enough(s, &need, nodes, pick) ? name : NULL;
 }
 
 static void name_reservations(const struct survey *s, const struct mu_bits *nodes, struct mu_arena *arena,
@@ -168,7 +201,7 @@ static void survey_partition(const struct sch_state *st, const struct sch_job *j
 			     struct mu_arena *arena, Mu__WaitRow *ret)
 {
 	int64_t now_usec = st->cluster->now_usec, until_usec = now_usec + sch__least_length(j, part);
-	struct survey s = {.st = st, .job = j};
+	struct survey s = {.st = st, .job = j, .wait = ret};
 	struct mu_bits groups[CAUSES] = {0};
 
 	sch__candidates_init(st, j, part, arena, &s.c);
@@ -251,7 +284,38 @@ static char *describe_options(const struct sch_state *st, const struct sch_job *
 		mu_buf_str(&text, " --exclusive=topo");
 	if (j->shape->segment)
 		mu_buf_printf(&text, " --segment=%u", j->shape->segment);
+	if (j->shape->spread_segments)
+		mu_buf_str(&text, " --spread-segments");
+	if (j->shape->consolidate_segments)
+		mu_buf_str(&text, " --consolidate-segments");
 	return text.len ? mu_arena_strdup(arena, (const char *)text.data + 1) : NULL;
+}
+
+/* Describes the blocks for the first component of J that waits for running jobs. */
+static void describe_component_blocks(const struct sch_state *st, const struct sch_job *j,
+				      struct mu_arena *arena, Mu__WaitRow *ret)
+{
+	for (size_t i = 0; i < ret->n_obstacle && !ret->blocks; i++) {
+		MU_CLEANUP(mu_bits_free) struct mu_bits unreserved = {0};
+		const Mu__Obstacle *o = ret->obstacle[i];
+		const struct sch_job *component = sch__het_part(st, j, o->component);
+		const struct sch_part *part = component ? sch__first_part(st, component) : NULL;
+		int64_t now_usec = st->cluster->now_usec;
+		struct sch_candidates c;
+
+		if (o->kind != MU__OBSTACLE_KIND__OBSTACLE_RESOURCES || !part)
+			continue;
+		sch__candidates_init(st, component, part, arena, &c);
+		mu_bits_copy(&unreserved, &part->nodes);
+		(void)sch__resv_mask(st, c.resv, now_usec, now_usec + sch__least_length(component, part),
+				     &unreserved);
+		ret->blocks = sch__describe_blocks(st, &c, component->nodes_min, &unreserved, arena);
+		if (ret->blocks) {
+			ret->blocks->has_component = true;
+			ret->blocks->component = o->component;
+		}
+		sch__candidates_done(&c);
+	}
 }
 
 void sch__describe_idle(const struct sch_state *st, const struct sch_job *j, struct mu_arena *arena,
@@ -259,6 +323,8 @@ void sch__describe_idle(const struct sch_state *st, const struct sch_job *j, str
 {
 	ret->options = describe_options(st, j, arena);
 	ret->idle = mu_arena_alloc(arena, (size_t)j->shape->part_count * CAUSES * sizeof(void *));
+	if (j->het_count)
+		describe_component_blocks(st, j, arena, ret);
 	/* Whether a node suits a heterogeneous job depends on the component. */
 	for (uint32_t i = 0; i < j->shape->part_count && !j->het_count; i++) {
 		const struct sch_part *part = sch__part(st, j->shape->part[i]->text);

@@ -631,6 +631,8 @@ static void describe_held(struct search *s, const struct mu_bits *held, Mu__Obst
 		row->resource = NULL;
 		SCH_SET(row, requested, 0);
 	}
+	if (need->own_blocks && need->blocks_guarded)
+		row->resource = mu_arena_strdup(s->o->arena, "block");
 	if (row->resource)
 		return;
 	row->held_nodes = sch__describe_nodes(s->t.st, &nodes, s->o->arena);

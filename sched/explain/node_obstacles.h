@@ -8,6 +8,7 @@
 struct sch_obstacles {
 	const struct sch_state *st;
 	const struct sch_job *job;   /* one component */
+	const uint32_t *task;	     /* as for sch_explain_wait */
 	const struct sch_part *part; /* NULL: all of its partitions */
 	const struct mu_bits *only;  /* the nodes to consider; NULL: all */
 	struct mu_arena *arena;

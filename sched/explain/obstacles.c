@@ -151,19 +151,32 @@ static Mu__WaitItem *describe_dependency(struct sch_obstacles *o, const struct m
 	return row;
 }
 
-/* The limits of other users' jobs may be private. */
-static void describe_root_limit(const struct sch_obstacles *o, Mu__Obstacle *row)
+/* When the running job PARENT meets ITEM at the latest; 0: unknown. */
+static int64_t dependency_met_at(const struct sch_state *st, const struct mu_depend *item,
+				 const struct sch_job *parent)
 {
-	const struct sch_job *root = row->root ? sch__job(o->st, row->root->job) : NULL;
-	struct sch_blame blame;
+	const struct sch_array *array = sch__array(st, item->job);
 
-	if (!root || root->who->uid != o->job->who->uid || !find_awaited_limit(o->st, root, &blame))
+	if (item->kind == MU_DEPEND_SINGLETON)
+		return 0;
+	if (item->kind != MU_DEPEND_AFTER)
+		return sch__release_time(parent, st->cluster->now_usec);
+	int64_t start_usec = array && !item->has_task ? array->last_start_usec : parent->start_usec;
+
+	return start_usec + (int64_t)item->minutes * 60 * SCH_USEC;
+}
+
+static void name_parent(const struct sch_obstacles *o, const struct mu_depend *item,
+			struct sch_job_task parent, Mu__Obstacle *row)
+{
+	struct sch_job_list list = {0};
+
+	if (!parent.job->array && parent.job->id == item->job)
 		return;
-	bool has_choice = root->shape->part_count > 1 ||
-			  sch__names_several_qos(o->st, sch__spec_open(root->spec, o->arena));
-
-	row->other_limit = describe_limit(o, root, sch__first_part(o->st, root), &blame);
-	SCH_SET(row, root_never, blame.never && !has_choice);
+	sch__job_list_append(&list, parent.job, o->arena);
+	list.job[0] = sch__describe_task(parent, o->arena);
+	sch__obstacle_set_jobs(row, list);
+	SCH_SET(row, whole_array, parent.job->array && !parent.has_task && item->kind != MU_DEPEND_SINGLETON);
 }
 
 static void add_dependencies(struct sch_obstacles *o)
@@ -185,25 +198,24 @@ static void add_dependencies(struct sch_obstacles *o)
 			continue;
 		Mu__Obstacle *row = sch__obstacle_add(
 		    o, KIND(DEPENDENCY), never ? REASON_DependencyNeverSatisfied : REASON_Dependency, never);
-		const struct sch_job *parent = sch__awaited_job(o->st, j, &d.item[i]);
+		struct sch_job_task parent = sch__awaited_job(o->st, sch__job_task(j, o->task), &d.item[i]);
 
-		row->item = describe_dependency(o, &d.item[i], parent, failed);
-		if (parent && (parent->array || parent->id != d.item[i].job)) {
-			struct sch_job_list list = {0};
-
-			sch__job_list_append(&list, parent, o->arena);
-			sch__obstacle_set_jobs(row, list);
-		}
+		row->item = describe_dependency(o, &d.item[i], parent.job, failed);
 		SCH_SET(row, alternative, j->depend_any && d.count > 1);
-		if (parent && parent->state == JOB_PENDING && !failed) {
+		if (parent.job)
+			name_parent(o, &d.item[i], parent, row);
+		if (row->n_job && d.item[i].kind == MU_DEPEND_SINGLETON)
+			sch__describe_namesakes(o->st, j, &steps_left, o->arena, row);
+		if (parent.job && parent.job->state == JOB_PENDING && !failed) {
 			bool stuck = sch__describe_root(o->st, parent, &steps_left, o->arena, row);
 
 			SCH_SET(row, never, stuck && !row->alternative);
-			describe_root_limit(o, row);
 		}
-		if (parent && parent->state == JOB_RUNNING && !parent->array && !failed &&
-		    d.item[i].kind != MU_DEPEND_AFTER && d.item[i].kind != MU_DEPEND_SINGLETON)
-			SCH_SET(row, lifted_usec, sch__release_time(parent, o->st->cluster->now_usec));
+		if (parent.job && parent.job->state == JOB_RUNNING && !failed) {
+			SCH_SET(row, lifted_usec, dependency_met_at(o->st, &d.item[i], parent.job));
+			if (d.item[i].kind == MU_DEPEND_AFTER)
+				SCH_SET(row, until_usec, row->lifted_usec);
+		}
 		named++;
 	}
 	*o->steps_left -= ROOT_STEPS_MAX - steps_left;
@@ -535,11 +547,37 @@ static bool add_limits_of_each_qos(struct sch_obstacles *o, const struct sch_dem
 	return possible;
 }
 
+/* As sch__node_obstacles, but on the nodes of CHOICE if those can run the job. */
+static bool add_node_obstacles(struct sch_obstacles *o, const struct sch_gpu_choice *choice,
+			       struct sch_demand *ret_demand)
+{
+	size_t offset = o->list.len;
+
+	if (!choice->type)
+		return sch__node_obstacles(o, ret_demand);
+	o->only = &choice->nodes;
+	bool fits = sch__node_obstacles(o, ret_demand);
+
+	o->only = NULL;
+	if (never_since(o, offset)) {
+		o->list.len = offset;
+		return sch__node_obstacles(o, ret_demand);
+	}
+	for (; offset < o->list.len; offset += sizeof(void *)) {
+		Mu__Obstacle *row = *(Mu__Obstacle **)(o->list.data + offset);
+
+		if (row->kind != KIND(LICENSES))
+			row->gpu_type = choice->type;
+	}
+	return fits;
+}
+
 /* True if the component can never start. */
 static bool add_component(struct sch_obstacles *o)
 {
 	const struct sch_shape *shape = o->job->shape;
 	size_t offset = o->list.len;
+	struct sch_gpu_choice choice = {0};
 	bool possible = false;
 
 	o->part = NULL;
@@ -550,7 +588,7 @@ static bool add_component(struct sch_obstacles *o)
 	add_throttle(o);
 	if (sch__below_threshold(o->st, o->job))
 		sch__obstacle_add(o, KIND(OTHER), REASON_QOSUsageThreshold, false);
-	sch__quota_obstacles(o);
+	sch__quota_obstacles(o, &choice);
 	bool never = never_since(o, offset);
 	for (uint32_t i = 0; shape && i < shape->part_count; i++) {
 		struct sch_demand allocated;
@@ -560,13 +598,14 @@ static bool add_component(struct sch_obstacles *o)
 			continue;
 		offset = o->list.len;
 		add_partition_rules(o);
-		bool fits = sch__node_obstacles(o, &allocated);
+		bool fits = add_node_obstacles(o, &choice, &allocated);
 		bool is_barred = never_since(o, offset);
 
 		name_shared_limit(o);
 		if (add_limits_of_each_qos(o, fits ? &allocated : NULL) && !is_barred)
 			possible = true;
 	}
+	mu_bits_free(&choice.nodes);
 	return never || !possible;
 }
 
@@ -587,13 +626,13 @@ static void order_components(const struct sch_state *st, const struct sch_job *j
 	}
 }
 
-void sch__obstacles(const struct sch_state *st, const struct sch_job *j, int64_t *steps_left,
-		    struct mu_arena *arena, Mu__WaitRow *ret)
+void sch__obstacles(const struct sch_state *st, const struct sch_job *j, const uint32_t *task,
+		    int64_t *steps_left, struct mu_arena *arena, Mu__WaitRow *ret)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
 	struct sch_cycle cycle;
 	struct sch_obstacles o = {
-	    .st = st, .arena = arena, .cycle = &cycle, .steps_left = steps_left, .wait = ret};
+	    .st = st, .task = task, .arena = arena, .cycle = &cycle, .steps_left = steps_left, .wait = ret};
 	MU_CLEANUP(mu_map_clear) struct mu_map components = {0};
 	uint64_t key = 0;
 	bool never = false;

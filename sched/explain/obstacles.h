@@ -7,9 +7,9 @@
 
 /* Fills RET's obstacle and never, for all components and partitions of J. The scheduler stops at the first obstacle
  * and records it as the job's reason; this looks for all of them. Memory is ARENA's. Subtracts its work from
- * *STEPS_LEFT. */
-void sch__obstacles(const struct sch_state *st, const struct sch_job *j, int64_t *steps_left,
-		    struct mu_arena *arena, Mu__WaitRow *ret);
+ * *STEPS_LEFT. TASK is as for sch_explain_wait. */
+void sch__obstacles(const struct sch_state *st, const struct sch_job *j, const uint32_t *task,
+		    int64_t *steps_left, struct mu_arena *arena, Mu__WaitRow *ret);
 
 /* The obstacles of nodes and licenses that J, which is not heterogeneous, has in PART if it gets only NODES. Returns
  * their number, which is 0 if those nodes can never run it. */

@@ -3,10 +3,12 @@
 
 #include "proto/base/map_walk.h"
 #include "proto/base/min_max.h"
+#include "sched/explain/candidates.h"
 #include "sched/policy/borrowing.h"
 #include "sched/quota_report.h"
 #include "sched/record/intern.h"
 #include "sched/state/account.h"
+#include "sched/state/demand.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/queue.h"
 
@@ -138,6 +140,7 @@ struct refusal {
 	struct sch_quota_load load;
 	struct sch_obstacles *obstacles;
 	uint32_t reason;
+	char *gpu_type; /* that LOAD is for, if the job takes any */
 };
 
 static Mu__Obstacle *add_obstacle(const struct refusal *r, uint32_t t, size_t quota_count, bool never)
@@ -146,6 +149,8 @@ static Mu__Obstacle *add_obstacle(const struct refusal *r, uint32_t t, size_t qu
 	    sch__obstacle_add(r->obstacles, MU__OBSTACLE_KIND__OBSTACLE_QUOTA, r->reason, never);
 
 	SCH_SET(row, requested, r->load.amount[t]);
+	row->gpu_type = r->gpu_type;
+	row->has_component = false; /* The load is that of all components. */
 	row->quota = mu_arena_alloc(r->ledger->arena, quota_count * sizeof(void *));
 	return row;
 }
@@ -163,9 +168,23 @@ static bool waits_for_quota(const void *arg, const struct sch_job *ahead)
 	       sch__holder_is_below(sch__ledger_home(shared->refusal->ledger, ahead), shared->holder);
 }
 
-/* HOLDER has no room for TRES T. Unless the request or the quota changes, it will have none if NEVER is set. */
+/* When USERS, which are by ID, have given back LACKING of TRES T; 0: unknown. */
+static int64_t room_at(const struct sch_ledger *ledger, const struct mu_map *users, uint32_t t,
+		       int64_t lacking)
+{
+	struct sch_job **sorted = sch__by_release_time(users, ledger->arena);
+
+	for (size_t i = 0; i < users->count; i++) {
+		lacking -= sch__quota_holding(ledger->tree, sorted[i])->load.amount[t];
+		if (lacking <= 0)
+			return sch__release_time(sorted[i], ledger->st->cluster->now_usec);
+	}
+	return 0;
+}
+
+/* HOLDER has too little of TRES T, by LACKING. Unless the request or the quota changes, that stays so if NEVER is set. */
 static void add_full_quota(const struct refusal *r, const struct sch_quota_holder *holder, uint32_t t,
-			   bool never)
+			   int64_t lacking, bool never)
 {
 	/* In another partition, the job may need another amount. */
 	Mu__Obstacle *row = add_obstacle(r, t, 2, never && r->obstacles->job->shape->part_count == 1);
@@ -183,6 +202,7 @@ static void add_full_quota(const struct refusal *r, const struct sch_quota_holde
 		if (counts && other->load.amount[t] && sch__holder_is_below(other->load.leaf, holder))
 			mu_map_put_u64(&users, other->job->id, other->job);
 	}
+	SCH_SET(row, lifted_usec, room_at(r->ledger, &users, t, lacking));
 	sch__obstacle_set_jobs(row, sch__describe_holders(r->ledger->st, &users, NULL, r->ledger->arena));
 	if (!never)
 		sch__obstacle_set_queued(r->obstacles, row, waits_for_quota,
@@ -198,7 +218,8 @@ static bool explain_own_quota(const struct refusal *r)
 		int64_t amount = r->load.amount[t];
 
 		if (sch__has_tres(leaf->names & r->load.uses, t) && entry->pinned + amount > entry->quota) {
-			add_full_quota(r, leaf, t, leaf->guarantees && amount > leaf->item[t].quota);
+			add_full_quota(r, leaf, t, entry->pinned + amount - entry->quota,
+				       leaf->guarantees && amount > leaf->item[t].quota);
 			return true;
 		}
 	}
@@ -213,7 +234,8 @@ static bool explain_borrow_limit(const struct refusal *r)
 			int64_t amount = r->load.amount[t], limit = holder->item[t].borrow_limit;
 
 			if (amount && limit >= 0 && entry->used + amount > entry->quota + limit) {
-				add_full_quota(r, holder, t, amount > holder->item[t].quota + limit);
+				add_full_quota(r, holder, t, entry->used + amount - entry->quota - limit,
+					       amount > holder->item[t].quota + limit);
 				return true;
 			}
 		}
@@ -280,14 +302,111 @@ static bool explain_refusal(const struct refusal *r)
 	}
 }
 
-void sch__quota_obstacles(struct sch_obstacles *o)
+/* The nodes that could run the job, in any of its partitions. */
+static void find_suitable_nodes(const struct sch_obstacles *o, struct mu_bits *ret)
+{
+	for (uint32_t i = 0; i < o->job->shape->part_count; i++) {
+		const struct sch_part *part = sch__part(o->st, o->job->shape->part[i]->text);
+		struct sch_candidates c;
+
+		if (!part)
+			continue;
+		sch__candidates_init(o->st, o->job, part, o->arena, &c);
+		mu_bits_or(ret, &c.request.nodes);
+		sch__candidates_done(&c);
+	}
+}
+
+/* Adds the obstacle that the job has in PART if its GPUS are of the type T. False if there is none. */
+static bool explain_gpu_type(struct refusal *r, const struct sch_part *part, uint32_t t, int64_t gpus)
+{
+	const struct sch_job *job = r->obstacles->job;
+	uint32_t tres = r->ledger->tree->tres[t];
+	struct sch_demand demand;
+
+	sch__demand_waiting(r->ledger->st, job, part, &demand);
+	demand.v[tres] = gpus;
+	sch__ledger_load(r->ledger, job, &demand, &r->load);
+	r->gpu_type =
+	    sch__describe_text(strchr(r->ledger->st->accounts.tres_name[tres], ':') + 1, r->ledger->arena);
+	r->reason = sch__ledger_refusal(r->ledger, &r->load, job->reason == REASON_AccountLendLimit);
+	return explain_refusal(r);
+}
+
+/* For a job that takes GPUs of any type, adds an obstacle for each type that the quotas refuse it. False if there is none. */
+static bool explain_gpu_types(struct sch_obstacles *o, struct sch_ledger *ledger, const struct sch_part *part,
+			      struct sch_gpu_choice *ret)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits suitable = {0}, untyped MU_CLEANUP(mu_bits_free) = {0};
+	struct refusal r = {.ledger = ledger, .obstacles = o};
+	int64_t gpus = sch__gpus_of_any_type(o->job);
+	size_t first = o->list.len / sizeof(void *), allowed_types = 0;
+	char *allowed_type = NULL;
+
+	if (!gpus || !ledger->gpu_types || sch__rare(o->job)->resv_want)
+		return false;
+	find_suitable_nodes(o, &suitable);
+	mu_bits_copy(&untyped, &suitable);
+	for (uint32_t t = 0; t < ledger->tree->tres_count; t++) {
+		if (!sch__has_tres(ledger->gpu_types, t) ||
+		    !mu_bits_intersects(&ledger->type_nodes[t], &suitable))
+			continue;
+		mu_bits_andnot(&untyped, &ledger->type_nodes[t]);
+		if (explain_gpu_type(&r, part, t, gpus))
+			continue;
+		mu_bits_or(&ret->nodes, &ledger->type_nodes[t]);
+		allowed_type = r.gpu_type;
+		allowed_types++;
+	}
+	Mu__Obstacle **list = (Mu__Obstacle **)o->list.data;
+	size_t end = o->list.len / sizeof(void *);
+
+	/* A quota of all GPUs, or of another TRES, refuses each type for the same cause. */
+	for (size_t i = first; i < end; i++)
+		if (!strchr(list[i]->quota[0]->tres, ':')) {
+			o->list.len = first * sizeof(void *);
+			return false;
+		}
+	if (first == end)
+		return false;
+	mu_bits_or(&ret->nodes, &untyped);
+	if (allowed_types > 1 || mu_bits_count(&untyped))
+		allowed_type = mu_arena_strdup(o->arena, "other");
+	ret->type = allowed_type;
+	bool never = !allowed_type;
+
+	for (size_t i = first; i < end; i++)
+		never = never && list[i]->never;
+	for (size_t i = first; i < end; i++) {
+		SCH_SET(list[i], never, never);
+		if (!allowed_type && end - first == 1) /* It has no choice. */
+			list[i]->gpu_type = NULL;
+	}
+	return true;
+}
+
+static bool has_quota_obstacle(const struct sch_obstacles *o)
+{
+	Mu__Obstacle *const *list = (Mu__Obstacle *const *)o->list.data;
+
+	for (size_t i = 0; i < o->list.len / sizeof(void *); i++)
+		if (list[i]->kind == MU__OBSTACLE_KIND__OBSTACLE_QUOTA)
+			return true;
+	return false;
+}
+
+void sch__quota_obstacles(struct sch_obstacles *o, struct sch_gpu_choice *ret_choice)
 {
 	const struct sch_job *job = o->job;
 	const struct sch_part *part = sch__first_part(o->st, job);
 	struct refusal r = {.obstacles = o, .reason = job->reason};
 	bool is_recorded = sch__is_quota_reason(job->reason);
 
+	if (has_quota_obstacle(o)) /* of another component */
+		return;
 	r.ledger = part ? sch__ledger_open(o->st, o->arena) : NULL;
+	if (r.ledger && explain_gpu_types(o, r.ledger, part, ret_choice))
+		return;
 	if (r.ledger)
 		best_standing(r.ledger, job, part, &r.load);
 	if (r.load.leaf && !is_recorded && !sch__rare(job)->resv_want)
@@ -339,7 +458,10 @@ void sch__describe_quota(const struct sch_state *st, const struct sch_job *job, 
 
 	if (!load.leaf || sch__rare(job)->resv_want)
 		return;
-	ret->n_quota = describe_nearest(ledger, load.leaf, &ret->quota);
+	/* The account may have a quota only of other types of GPU. */
+	ret->n_quota = describe_nearest(
+	    ledger, load.leaf->guarantees ? load.leaf : sch__ledger_home(ledger, job), &ret->quota);
+	SCH_SET(ret, in_place_of_own, standing.kind == SCH_IN_PLACE_OF_OWN);
 	if (standing.kind < SCH_WITHIN_SHARE)
 		ret->within_quota_of = account_of(ledger, standing.holder);
 	SCH_SET(ret, would_borrow, !load.pinned && standing.kind != SCH_WITHIN_OWN_QUOTA);

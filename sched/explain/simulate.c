@@ -6,8 +6,10 @@
 
 #include "proto/base/credential.h"
 #include "sched/explain/copy.h"
+#include "sched/explain/dependency.h"
 #include "sched/policy/factor.h"
 #include "sched/record/intern.h"
+#include "sched/state/array.h"
 
 /* Applying events is not counted by the scheduler, so it is charged at these rates. */
 enum { STEPS_PER_EVENT = 60, STEPS_PER_CHANGE = 20, STEPS_PER_SLICE = 20000 };
@@ -17,7 +19,8 @@ enum { STEPS_PER_ASSOCIATION = 20 }; /* when fair share is recalculated */
 struct simulation {
 	struct sch_state *st;
 	uint32_t id;
-	const uint32_t *task; /* may be NULL */
+	uint32_t array, task; /* array is 0 outside arrays */
+	struct mu_buf *ends;  /* may be NULL */
 	int64_t now_usec, steps_left;
 	int64_t next_end_usec; /* of a running job; INT64_MAX: none has a limit */
 	bool started;
@@ -85,6 +88,10 @@ static void watch_run(struct simulation *s, const struct sch_node *n, const stru
 	SCH_SET(&report, batch, first_node);
 	SCH_SET(&report, released, true);
 	mu_buf_add(reports, &report, sizeof(report));
+	struct sch_simulated_end end = {j->id, j->array ? j->array->id : 0, j->task, n->rank, s->now_usec};
+
+	if (s->ends)
+		mu_buf_add(s->ends, &end, sizeof(end));
 }
 
 static bool end_runs(struct simulation *s)
@@ -139,15 +146,24 @@ static bool finish_errands(struct simulation *s)
 
 /* ---- the leader ---- */
 
+/* A task can move to another record while it waits. */
+static const struct sch_job *own_job(const struct simulation *s)
+{
+	const struct sch_array *array = s->array ? sch__array(s->st, s->array) : NULL;
+
+	return array ? sch__array_task(s->st, array, s->task) : sch__job(s->st, s->id);
+}
+
 /* The start of a heterogeneous job includes those of its further components. */
 static bool starts_job(const struct simulation *s, const Mu__Start *start)
 {
 	for (size_t i = 0; i < start->n_with; i++)
 		if (start->with[i]->job == s->id)
 			return true;
-	bool is_other_task = s->task && start->has_task_index && start->task_index != *s->task;
+	const struct sch_job *job = own_job(s);
+	bool is_other_task = s->array && start->has_task_index && start->task_index != s->task;
 
-	return start->job == s->id && !is_other_task;
+	return job && start->job == job->id && !is_other_task;
 }
 
 static bool decide(struct simulation *s)
@@ -188,7 +204,7 @@ static bool act(struct simulation *s)
 static bool has_future(const struct simulation *s)
 {
 	const struct sch_state *st = s->st;
-	const struct sch_job *j = sch__job(st, s->id);
+	const struct sch_job *j = own_job(s);
 	bool timers = st->begins.count || st->due.count || st->resvs.count || st->switch_waits.count ||
 		      st->resumes.count || st->keepers.count || st->verdicts.count || st->exempts.count;
 
@@ -210,11 +226,14 @@ static bool advance(struct simulation *s, int64_t until_usec)
 }
 
 int64_t sch__simulate_start(struct sch_state *copy, uint32_t id, const uint32_t *task, int64_t until_usec,
-			    int64_t *steps_left)
+			    int64_t *steps_left, struct mu_buf *ends)
 {
+	struct sch_job_task own = sch__job_task(sch__job(copy, id), task);
 	struct simulation s = {.st = copy,
 			       .id = id,
-			       .task = task,
+			       .array = own.has_task ? own.job->array->id : 0,
+			       .task = own.task,
+			       .ends = ends,
 			       .now_usec = copy->cluster->now_usec,
 			       .steps_left = *steps_left};
 	Mu__Config *config = (Mu__Config *)sch__conf(copy);

@@ -5,10 +5,18 @@
 
 #include "sched/record/state.h"
 
+/* A run has given back a node. */
+struct sch_simulated_end {
+	uint32_t job, array, task; /* array is 0 outside arrays */
+	uint32_t node_rank;
+	int64_t usec;
+};
+
 /* Changes COPY until job ID starts; of a record with several tasks, that with the index *TASK, or for NULL the next.
  * Returns that time, or 0 if it does not start by UNTIL_USEC.
- * Subtracts its work from *STEPS_LEFT; if that is then not positive, a result of 0 means "unknown". */
+ * Subtracts its work from *STEPS_LEFT; if that is then not positive, a result of 0 means "unknown".
+ * Appends each struct sch_simulated_end to ENDS, which may be NULL. */
 int64_t sch__simulate_start(struct sch_state *copy, uint32_t id, const uint32_t *task, int64_t until_usec,
-			    int64_t *steps_left);
+			    int64_t *steps_left, struct mu_buf *ends);
 
 #endif

@@ -3,9 +3,12 @@
 
 #include "sched/explain/candidates.h"
 #include "sched/explain/copy.h"
+#include "sched/explain/dependency.h"
 #include "sched/explain/estimate.h"
 #include "sched/explain/obstacles.h"
 #include "sched/explain/simulate.h"
+#include "sched/explain/simulated_order.h"
+#include "sched/job/depend.h"
 #include "sched/record/intern.h"
 #include "sched/select/filter.h"
 #include "sched/state/array.h"
@@ -57,19 +60,20 @@ static bool is_too_far(const struct sch_state *st, const Mu__WaitRow *wait, int6
 	return steps > steps_left;
 }
 
-static void simulate(const struct sch_state *st, const struct sch_job *job, int64_t *steps_left,
-		     struct mu_arena *arena, Mu__WaitRow *wait)
+/* Returns the state at the job's start, which the caller frees, or NULL. */
+static struct sch_state *simulate(const struct sch_state *st, const struct sch_job *job, int64_t *steps_left,
+				  struct mu_buf *ends, struct mu_arena *arena, Mu__WaitRow *wait)
 {
-	const uint32_t *task = wait->has_task && job->array ? &wait->task : NULL;
+	struct sch_job_task own = sch__job_task(job, wait->has_task ? &wait->task : NULL);
 	struct sch_state *copy = is_too_far(st, wait, *steps_left) ? NULL : sch__copy_within(st, steps_left);
 
 	if (!copy)
-		return;
-	int64_t start_usec = sch__simulate_start(copy, job->id, task, INT64_MAX, steps_left);
+		return NULL;
+	int64_t start_usec = sch__simulate_start(copy, job->id, &own.task, INT64_MAX, steps_left, ends);
 	const struct sch_job *started = sch__job(copy, job->id);
 
-	if (start_usec && task && sch__array(copy, job->array->id))
-		started = sch__array_task(copy, sch__array(copy, job->array->id), *task);
+	if (start_usec && own.has_task && sch__array(copy, job->array->id))
+		started = sch__array_task(copy, sch__array(copy, job->array->id), own.task);
 	/* The job may be waiting for one that is left out. */
 	SCH_SET(wait, simulated, start_usec || (*steps_left > 0 && !wait->jobs_left_out));
 	SCH_SET(wait, simulated_usec, start_usec);
@@ -78,7 +82,9 @@ static void simulate(const struct sch_state *st, const struct sch_job *job, int6
 		wait->simulated_partition = sch__describe_text(sch__text(started->partition), arena);
 		wait->simulated_qos = sch__describe_text(sch__text(started->qos), arena);
 	}
-	sch_state_free(copy);
+	if (!start_usec && started && started->state == JOB_DEADLINE)
+		SCH_SET(wait, missed_deadline_usec, sch__rare(job)->deadline_usec);
+	return copy;
 }
 
 /* Whether an estimate allows for all obstacles. */
@@ -152,7 +158,7 @@ static bool misses_start(const struct expected *e, const Mu__Obstacle *o)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits held = {0};
 
-	if (o->kind != KIND(RESOURCES) || !sch__same(o->partition, e->part->row->conf->name))
+	if (o->kind != KIND(RESOURCES) || o->gpu_type || !sch__same(o->partition, e->part->row->conf->name))
 		return false;
 	if (!o->until_usec || o->until_usec > e->start_usec + SAME_TIME_USEC)
 		return true;
@@ -254,7 +260,10 @@ void sch_explain_start(const struct sch_state *st, int64_t *steps_left, struct m
 	const struct sch_job *job = sch__job(st, wait->job);
 
 	if (wait->has_task) { /* The start so far is that of the next task. */
-		SCH_SET(wait, earlier_tasks, count_earlier_tasks(job, wait->task));
+		/* With aftercorr, each task waits for another one, and so they start in any order. */
+		bool is_in_order = sch__depend(job) == SCH_DEPEND_MET;
+
+		SCH_SET(wait, earlier_tasks, is_in_order ? count_earlier_tasks(job, wait->task) : 0);
 		SCH_SET(wait, planned, wait->earlier_tasks < sch__plan_count(job));
 		SCH_SET(wait, start_usec,
 			wait->planned ? sch__task_plan(job, wait->earlier_tasks).start_usec : 0);
@@ -270,11 +279,17 @@ void sch_explain_start(const struct sch_state *st, int64_t *steps_left, struct m
 		estimate(st, job, steps_left, arena, &estimated);
 	bool lacks_jobs_ahead = wait->ahead_left_out && !wait->planned;
 
-	if (!lacks_jobs_ahead)
-		simulate(st, job, steps_left, arena, wait);
+	MU_CLEANUP(mu_buf_free) struct mu_buf ends = {0};
+	struct sch_state *future =
+	    lacks_jobs_ahead ? NULL : simulate(st, job, steps_left, &ends, arena, wait);
+
 	if (!wait->simulated)
 		*wait = estimated;
 	if (lacks_jobs_ahead)
 		allow_for_left_out(st, wait);
 	explain_expected_start(st, job, steps_left, arena, wait);
+	if (future) {
+		sch__follow_simulated_order(st, future, &ends, steps_left, arena, wait);
+		sch_state_free(future);
+	}
 }

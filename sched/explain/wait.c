@@ -353,8 +353,8 @@ static void look_at_preemption(struct wait *w)
 			SCH_SET(w->row, exempt_usec, v->run->preempt_eligible_usec);
 }
 
-int sch_explain_wait(const struct sch_state *st, uint32_t id, int64_t *steps_left, struct mu_arena *arena,
-		     Mu__WaitRow **ret)
+static int explain_job(const struct sch_state *st, uint32_t id, const uint32_t *task, int64_t *steps_left,
+		       struct mu_arena *arena, Mu__WaitRow **ret)
 {
 	const struct sch_job *j = sch__job(st, id),
 			     *cause = j && j->reason_of ? sch__job(st, j->reason_of) : j;
@@ -384,7 +384,7 @@ int sch_explain_wait(const struct sch_state *st, uint32_t id, int64_t *steps_lef
 	list_components(&w);
 	if (j->launch_failures && j->run)
 		row->last_failure = sch__describe_text(sch__text(j->run->end_detail), arena);
-	sch__obstacles(st, j, steps_left, arena, row);
+	sch__obstacles(st, j, task, steps_left, arena, row);
 	*steps_left -= (int64_t)(st->node_count + st->jobs.count) * STEPS_PER_LOOK;
 	if (w.part)
 		look_at_partition(&w);
@@ -402,4 +402,35 @@ int sch_explain_wait(const struct sch_state *st, uint32_t id, int64_t *steps_lef
 	mu_bits_free(&w.start);
 	*ret = row;
 	return 0;
+}
+
+/* Explains the pending jobs at the end of the first dependencies, each with a part of the steps. */
+static void explain_roots(const struct sch_state *st, int64_t *steps_left, struct mu_arena *arena, Mu__WaitRow *wait)
+{
+	enum { ROOTS_MAX = 3, PARTS_OF_STEPS = 4 };
+	int64_t least_steps = (int64_t)(st->node_count + st->jobs.count) * STEPS_PER_LOOK;
+	unsigned count = 0;
+
+	for (size_t i = 0; i < wait->n_obstacle && count < ROOTS_MAX; i++) {
+		Mu__Obstacle *o = wait->obstacle[i];
+		int64_t allowed = *steps_left / PARTS_OF_STEPS, own_steps_left = allowed;
+
+		if (!o->root || !o->root->priority || o->root->reason == REASON_DependencyNeverSatisfied)
+			continue;
+		if (allowed < least_steps || explain_job(st, o->root->job, NULL, &own_steps_left, arena, &o->root_wait))
+			continue;
+		*steps_left -= allowed - own_steps_left;
+		SCH_SET(o, root_never, o->root_wait->never);
+		count++;
+	}
+}
+
+int sch_explain_wait(const struct sch_state *st, uint32_t id, const uint32_t *task, int64_t *steps_left,
+		     struct mu_arena *arena, Mu__WaitRow **ret)
+{
+	int code = explain_job(st, id, task, steps_left, arena, ret);
+
+	if (code == 0)
+		explain_roots(st, steps_left, arena, *ret);
+	return code;
 }

@@ -399,8 +399,7 @@ static bool names_gpu_type(const struct sch_ask *ask, uint32_t count)
 	return false;
 }
 
-/* The GPUs that JOB asks for, if it takes any type; else 0. */
-static int64_t gpus_of_any_type(const struct sch_job *job)
+int64_t sch__gpus_of_any_type(const struct sch_job *job)
 {
 	const struct sch_shape *shape = job->shape;
 	struct mu_request request = sch__shape_request(shape);
@@ -417,7 +416,7 @@ static int64_t gpus_of_any_type(const struct sch_job *job)
 static size_t options_by_gpu_type(const struct sch_ledger *ledger, const struct sch_job *job,
 				  const struct sch_part *part, struct sch_quota_option *ret)
 {
-	int64_t gpus = ledger->gpu_types ? gpus_of_any_type(job) : 0;
+	int64_t gpus = ledger->gpu_types ? sch__gpus_of_any_type(job) : 0;
 	uint32_t owned = 0;
 	size_t count = 0;
 

@@ -74,6 +74,9 @@ void sch__ledger_estimate(struct sch_ledger *ledger, const struct sch_job *job, 
 void sch__load_merge(const struct sch_ledger *ledger, struct sch_quota_load *sum,
 		     const struct sch_quota_load *more);
 
+/* The GPUs that JOB asks for, if it takes any type; else 0. */
+int64_t sch__gpus_of_any_type(const struct sch_job *job);
+
 /* One way in which a pending job, with all its components, can count under the quotas. */
 struct sch_quota_option {
 	struct sch_quota_load load;

@@ -28,6 +28,9 @@ struct sch_block_request {
 uint32_t sch__blocks_choose(const struct sch_topology *t, const struct sch_block_request *request,
 			    struct sch_pick *pick, uint32_t count, uint64_t *steps);
 
+/* How many neighboring base blocks hold the consolidated segments of a job with so many NODES. */
+uint32_t sch__consolidated_span(const struct sch_topology *t, uint32_t segment, bool spread, uint32_t nodes);
+
 /* 0, or the reason why SPEC's --segment can never be met with the nodes of WANT. */
 int sch__segment_check(const struct sch_state *st, const Mu__JobSpec *spec, const struct sch_want *want,
 		       struct mu_err *err);

@@ -349,7 +349,8 @@ int sch_explain_priority(const struct sch_state *st, uint32_t id, uint32_t index
 	return MU_ENOENT;
 }
 
-int sch_explain_wait(const struct sch_state *st, uint32_t id, int64_t *steps_left, struct mu_arena *arena, Mu__WaitRow **ret)
+int sch_explain_wait(const struct sch_state *st, uint32_t id, const uint32_t *task, int64_t *steps_left, struct mu_arena *arena,
+		     Mu__WaitRow **ret)
 {
 	return MU_ENOENT;
 }

@@ -97,6 +97,8 @@ static const char *check_kind(struct story *s, const Mu__WaitRow *wait, const Mu
 	case KIND(LIMIT):
 		if (o->has_component) /* The other components count too. */
 			return NULL;
+		if (o->limit->of_job) /* It may be a minimum. */
+			return o->limit->wanted == o->limit->limit ? "a limit is met" : NULL;
 		return o->limit->used + o->limit->wanted <= o->limit->limit ? "a limit is not reached" : NULL;
 	case KIND(LICENSES):
 		return o->used + o->requested <= o->allowed && !o->n_job ? "the licenses are free" : NULL;

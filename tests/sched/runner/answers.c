@@ -7,6 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "proto/value/array.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
 #include "sched/why.h"
@@ -22,6 +23,7 @@ struct answer {
 	Mu__WhyRow why;
 	int64_t start_usec; /* 0: none is given */
 	const char *text;
+	uint32_t array, task; /* of a record whose tasks aftercorr will tell apart; else 0 */
 };
 
 typedef bool (*branch_fn)(struct story *s, const void *arg);
@@ -70,6 +72,20 @@ static int64_t real_start(const struct story *s, size_t first, uint32_t job)
 			if (job >= start->job && job <= start->job + start->n_with)
 				return entry->time_usec;
 		}
+	}
+	return 0;
+}
+
+/* The answer about a record is about its first task, and aftercorr moves that to a new record. The task must not have
+ * been purged. */
+static int64_t first_task_start(const struct story *s, const struct answer *answer)
+{
+	for (uint32_t id = answer->array; id < sch_cluster(s->h.st)->next_job_id; id++) {
+		const Mu__JobRow *job = sch_job(s->h.st, id);
+
+		if (job && job->array_job == answer->array && !job->n_array_run &&
+		    job->array_task == answer->task)
+			return job->state == JOB_PENDING ? 0 : job->start_usec;
 	}
 	return 0;
 }
@@ -157,10 +173,27 @@ static bool follow_advice(struct story *s, const void *arg)
 	if (!story_run_words(s, word, count) || !elapse_until(s, trial->help->start_usec))
 		return report(s, trial->answer, what);
 	puts("count advice-followed 1");
-	return check_start(s, trial->answer, what, trial->help->start_usec, real_start(s, first, id));
+	int64_t real_usec =
+	    trial->answer->array ? first_task_start(s, trial->answer) : real_start(s, first, id);
+
+	return check_start(s, trial->answer, what, trial->help->start_usec, real_usec);
 }
 
 /* ---- answers ---- */
+
+static uint32_t first_task(const Mu__JobRow *job)
+{
+	struct mu_tasks tasks = {0};
+	struct mu_runs runs = {0};
+
+	(void)mu_tasks_parse(job->spec->array, UINT32_MAX, &tasks, NULL);
+	(void)mu_runs_unpack(job->array_run, job->n_array_run, tasks.total, &runs);
+	uint32_t index = mu_tasks_index(&tasks, mu_runs_next(&runs, 0));
+
+	mu_runs_free(&runs);
+	mu_tasks_free(&tasks);
+	return index;
+}
 
 /* Every fourth job asks what would halve its wait, and the rest what would start them now. */
 static bool ask(struct story *s, uint32_t id, struct answer *ret)
@@ -169,11 +202,16 @@ static bool ask(struct story *s, uint32_t id, struct answer *ret)
 	int64_t by_usec = s->h.now_usec;
 
 	mu__why_row__init(&ret->why);
-	if (sch_explain_wait(s->h.st, id, WHY_STEPS, &s->arena, &ret->why.wait))
+	if (sch_explain_wait(s->h.st, id, NULL, WHY_STEPS, &s->arena, &ret->why.wait))
 		return wrong(s, "job %u does not wait", id);
 	sch_explain_start(s->h.st, WHY_STEPS, &s->arena, ret->why.wait);
 	ret->start_usec = mu_why_start(ret->why.wait, &nodes);
 	ret->text = answer_text(s, ret->why.wait);
+	const Mu__JobRow *job = sch_job(s->h.st, id);
+	bool splits = job->n_array_run && job->spec->dependency && strstr(job->spec->dependency, "aftercorr");
+
+	ret->array = splits ? job->array_job : 0;
+	ret->task = splits ? first_task(job) : 0;
 	if (id % 4 == 0 && ret->start_usec)
 		by_usec += (ret->start_usec - by_usec) / 2;
 	(void)sch_explain_help(s->h.st, id, by_usec, WHY_STEPS, &s->arena, &ret->why);
@@ -193,12 +231,25 @@ static bool check_present(struct story *s, const struct answer *answer)
 	return ok;
 }
 
+static bool check_first_task(struct story *s, const void *arg)
+{
+	const struct answer *answer = arg;
+
+	return elapse_until(s, answer->start_usec) &&
+	       check_start(s, answer, "expected start of the first task", answer->start_usec,
+			   first_task_start(s, answer));
+}
+
 static bool check_future(struct story *s, const struct answer *answers, size_t count)
 {
 	int64_t until_usec = s->h.now_usec;
 	size_t first = s->h.count;
 	bool ok = true;
 
+	for (size_t i = 0; i < count; i++)
+		if (answers[i].array && answers[i].why.wait->simulated_usec &&
+		    !branch(s, check_first_task, &answers[i]))
+			ok = false;
 	for (size_t i = 0; i < count; i++)
 		if (answers[i].why.wait->simulated)
 			until_usec =
@@ -209,6 +260,8 @@ static bool check_future(struct story *s, const struct answer *answers, size_t c
 	for (size_t i = 0; i < count; i++) {
 		const struct answer *answer = &answers[i];
 
+		if (answer->array)
+			continue;
 		if (!answer->why.wait->simulated)
 			puts("count starts-too-far-to-simulate 1");
 		else if (check_start(s, answer, "expected start", answer->start_usec,

@@ -207,7 +207,7 @@ static char *explanation(struct story *s, uint32_t id)
 	Mu__WaitRow *wait = NULL;
 	struct mu_buf out MU_CLEANUP(mu_buf_free) = {0};
 	const Mu__JobRow *j = sch_job(s->h.st, id);
-	if (!j || sch_explain_wait(s->h.st, id, WHY_STEPS, &s->arena, &wait))
+	if (!j || sch_explain_wait(s->h.st, id, NULL, WHY_STEPS, &s->arena, &wait))
 		return NULL;
 	sch_explain_start(s->h.st, WHY_STEPS, &s->arena, wait);
 	mu_why_summary(wait, &zone, &out);
@@ -246,7 +246,7 @@ static bool has_why(struct story *s, const Mu__JobRow *j)
 	Mu__WaitRow *wait = NULL;
 	if (j->state != JOB_PENDING)
 		return true;
-	if (sch_explain_wait(s->h.st, j->id, WHY_STEPS, &s->arena, &wait) || wait->reason != j->reason)
+	if (sch_explain_wait(s->h.st, j->id, NULL, WHY_STEPS, &s->arena, &wait) || wait->reason != j->reason)
 		return wrong(s, "job %u waits and nothing says why", j->id);
 	const char *word = mu_job_reason_word(j->reason);
 	if (!mu_why_meaning(j->reason) || !mu_why_help(j->reason))
@@ -496,7 +496,7 @@ static bool show_answer(struct story *s, uint32_t id)
 {
 	Mu__WhyRow why = MU__WHY_ROW__INIT;
 
-	if (sch_explain_wait(s->h.st, id, WHY_STEPS, &s->arena, &why.wait) || sch_explain_help(s->h.st, id, 0, WHY_STEPS, &s->arena, &why))
+	if (sch_explain_wait(s->h.st, id, NULL, WHY_STEPS, &s->arena, &why.wait) || sch_explain_help(s->h.st, id, 0, WHY_STEPS, &s->arena, &why))
 		return wrong(s, "job %u does not wait", id);
 	sch_explain_start(s->h.st, WHY_STEPS, &s->arena, why.wait);
 	fputs(answer_text(s, why.wait), stdout);
