@@ -108,7 +108,7 @@ Mu__BlockNeed *sch__describe_blocks(const struct sch_state *st, const struct sch
 			for (uint32_t i = from; i < from + unit && i <= last; i++)
 				count_nodes(&rooms, &c->request, &topology->switches[i].nodes, unreserved,
 					    &nodes);
-			if (row->group_blocks)
+			if (row->consolidate && row->segment)
 				nodes.free = free_before + nodes_in_segments(row, nodes.free - free_before);
 		}
 		if (!nodes.suitable || !names[first] || !names[last])
