@@ -227,15 +227,24 @@ static int run_tar(char *const *argv, int input, int output, struct mu_buf *text
 	return mu_fail(err, MU_EIO, "%.*s", (int)strcspn(message, "\n"), message);
 }
 
+/* NAMES are paths relative to the root directory, each followed by a zero byte. */
+static int write_archive(const struct mu_buf *names, int output, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf messages = {0};
+	MU_CLEANUP(close_fd) int input = memfd_create("names", MFD_CLOEXEC);
+	char *const argv[] = {"tar",	"-czf", "-", "-C", "/", "--acls", "--no-recursion",
+			      "--null", "-T",	"-", NULL};
+
+	if (input < 0 || output < 0 || files_write_fd(input, names->data, names->len))
+		return mu_fail(err, MU_EIO, "cannot create a temporary file: %s", strerror(errno));
+	return run_tar(argv, input, output, &messages, err);
+}
+
 int key_archive_pack(const char *conf_path, struct mu_buf *out, struct mu_err *err)
 {
 	MU_CLEANUP(file_list_done) struct file_list list = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf names = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf messages = {0};
-	MU_CLEANUP(close_fd) int input = memfd_create("names", MFD_CLOEXEC);
 	MU_CLEANUP(close_fd) int output = memfd_create("archive", MFD_CLOEXEC);
-	char *const argv[] = {"tar",	"-czf", "-", "-C", "/", "--acls", "--no-recursion",
-			      "--null", "-T",	"-", NULL};
 	struct mu_view path = {0};
 
 	if (collect(&list, conf_path, err))
@@ -244,9 +253,7 @@ int key_archive_pack(const char *conf_path, struct mu_buf *out, struct mu_err *e
 		mu_buf_add(&names, path.data + 1, path.len - 1);
 		mu_buf_add(&names, "", 1);
 	}
-	if (input < 0 || output < 0 || files_write_fd(input, names.data, names.len))
-		return mu_fail(err, MU_EIO, "cannot create a file in memory: %s", strerror(errno));
-	if (run_tar(argv, input, output, &messages, err))
+	if (write_archive(&names, output, err))
 		return err->code;
 	int rc = lseek(output, 0, SEEK_SET) ? -errno : files_read_fd(output, 2 * (size_t)BYTES_MAX, out);
 
@@ -271,23 +278,46 @@ int key_archive_store(const char *backup, struct mu_view archive, struct mu_err 
 	return mu_fail(err, MU_EIO, "cannot write %s/" KEY_ARCHIVE_NAME ": %s", backup, strerror(-rc));
 }
 
-int key_archive_unpack(const char *backup, struct mu_buf *names, struct mu_err *err)
+/* Copies beside the files would do harm: a Prolog with a wildcard runs them, and a StateSaveLocation must be empty. */
+static int save_replaced(const struct mu_buf *existing, struct mu_buf *report, struct mu_err *err)
 {
+	char path[] = "/var/tmp/muster-replaced-XXXXXX.tar.gz";
+	MU_CLEANUP(close_fd) int fd = mkostemps(path, sizeof ".tar.gz" - 1, O_CLOEXEC);
+
+	if (write_archive(existing, fd, err)) {
+		(void)unlink(path);
+		return mu_wrap(err, "the present files cannot be saved in /var/tmp, so no file was replaced");
+	}
+	mu_buf_printf(report, "the files that were there before are saved in %s; keep it secret\n", path);
+	return 0;
+}
+
+/* Appends the paths of the files in LISTING to REPORT, and those that exist to EXISTING, for write_archive(). */
+static void list_files(char *listing, struct mu_buf *report, struct mu_buf *existing)
+{
+	for (const char *name; (name = strsep(&listing, "\n"));) {
+		char path[PATH_MAX];
+		struct stat st;
+
+		if (!*name || name[strlen(name) - 1] == '/')
+			continue;
+		(void)snprintf(path, sizeof path, "/%s", name);
+		mu_buf_printf(report, "restored %s\n", path);
+		if (lstat(path, &st) == 0)
+			mu_buf_add(existing, name, strlen(name) + 1);
+	}
+}
+
+int key_archive_unpack(const char *backup, struct mu_buf *report, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf existing = {0};
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 	const char *path = mu_arena_printf(&arena, "%s/" KEY_ARCHIVE_NAME, backup);
 	MU_CLEANUP(close_fd) int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-	char *const verify[] = {"tar", "-tzf", "-", NULL};
-	char *const extract[] = {"tar",
-				 "-xpzf",
-				 "-",
-				 "-C",
-				 "/",
-				 "--acls",
-				 "--no-overwrite-dir",
-				 "--keep-directory-symlink",
-				 "--backup=numbered",
-				 NULL};
+	char *const list[] = {"tar", "-tzf", "-", "--quoting-style=literal", NULL};
+	char *const extract[] = {
+	    "tar", "-xpzf", "-", "-C", "/", "--acls", "--no-overwrite-dir", "--keep-directory-symlink", NULL};
 	struct stat st;
 
 	if (fd < 0 && errno == ENOENT)
@@ -306,17 +336,16 @@ int key_archive_unpack(const char *backup, struct mu_buf *names, struct mu_err *
 		    path);
 	MU_CLEANUP(close_fd) int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
 
-	if (run_tar(verify, fd, null, &text, err))
+	if (run_tar(list, fd, null, &text, err))
 		return mu_wrap(err, "%s cannot be verified, so no file was replaced", path);
+	mu_buf_reset(&text);
+	if (run_tar(list, fd, -1, &text, err))
+		return err->code;
+	list_files((char *)text.data, report, &existing);
+	if (existing.len && save_replaced(&existing, report, err))
+		return err->code;
+	mu_buf_reset(&text);
 	if (run_tar(extract, fd, -1, &text, err))
 		return mu_wrap(err, "not all files of %s were restored", path);
-	mu_buf_reset(&text);
-	if (run_tar(verify, fd, -1, &text, err))
-		return err->code;
-	char *rest = (char *)text.data;
-
-	for (const char *name; (name = strsep(&rest, "\n"));)
-		if (*name && name[strlen(name) - 1] != '/')
-			mu_buf_printf(names, "/%s\n", name);
 	return 0;
 }

@@ -19,8 +19,9 @@ int key_archive_pack(const char *conf_path, struct mu_buf *out, struct mu_err *e
 /* Stores ARCHIVE durably in the directory BACKUP, which may belong to another account. */
 int key_archive_store(const char *backup, struct mu_view archive, struct mu_err *err);
 
-/* Verifies the archive of BACKUP, puts its files back, and appends their paths to NAMES, one a line. A file that is
- * replaced is kept as NAME.~N~. Refuses an archive that an account other than root and the caller could have written. */
-int key_archive_unpack(const char *backup, struct mu_buf *names, struct mu_err *err);
+/* Verifies the archive of BACKUP, puts its files back, and appends lines for the user to REPORT. The files that
+ * it replaces are first saved in a new archive in /var/tmp. Refuses an archive that an account other than root and the
+ * caller could have written. */
+int key_archive_unpack(const char *backup, struct mu_buf *report, struct mu_err *err);
 
 #endif

@@ -126,8 +126,11 @@ def restore_on_new_hosts(site, backup, section):
              ).refused("no file was replaced")
     head.run("rm /srv/copy/files.tar.gz && muster restore /srv/copy --keys").refused("has no keys")
     head.run("test -e /etc/slurm/slurm.conf").refused()
+    head.run("mkdir -p /etc/slurm && echo JobRequeue=0 >/etc/slurm/slurm.conf").ok()
     site.type("head1", *section.blocks[0], *section.blocks[1])
     equal(head.run(describe).ok().out, before, "the files with their owners and modes")
+    saved = head.run("cd /var/tmp && stat -c %a muster-replaced-* && tar -xOf muster-replaced-* etc/slurm/slurm.conf").ok().out
+    equal(saved, "600\nJobRequeue=0\n", "the mode of the archive of replaced files, and the former configuration in it")
     for node in nodes:
         node.path("/etc/munge/munge.key").write_bytes(head.path("/etc/munge/munge.key").read_bytes())
         node.path("/etc/slurm/slurm.conf").write_text(site.conf + "JobRequeue=1\n")

@@ -158,15 +158,13 @@ static int restore_into(const char *backup, const char *dir, const char *text, s
 
 static int restore_keys(const char *backup, struct mu_err *err)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf names = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf report = {0};
 
 	if (access(backup, X_OK))
 		return mu_fail(err, MU_EIO, "cannot read %s: %s", backup, strerror(errno));
-	if (key_archive_unpack(backup, &names, err))
+	if (key_archive_unpack(backup, &report, err))
 		return err->code;
-	printf("%srestored these files; any that they replaced are kept as NAME.~N~\n"
-	       "restart munge if its key is among them\n",
-	       names.len ? (char *)names.data : "");
+	printf("%srestart munge if its key was restored\n", report.len ? (char *)report.data : "");
 	return 0;
 }
 
