@@ -131,7 +131,10 @@ static void access_task(void *arg, size_t index, void *result)
 	const struct access_query *query = arg;
 	struct access_result *r = result;
 
-	r->error = !child_become_user(query->uid) ? -1 : access(query->path, query->mode) ? errno : 0;
+	if (!child_become_user(query->uid))
+		r->error = -1;
+	else
+		r->error = access(query->path, query->mode) ? errno : 0;
 	r->done = true;
 }
 
