@@ -263,7 +263,7 @@ def test_quota_privacy(t):
     c.run("scancel", "-u", USER).ok()
 
 
-@test(sizes="full", build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_quota_page(t):
     c, _, _ = three_teams(t, web=True)
     b = open_browser(t, c, "/shares")

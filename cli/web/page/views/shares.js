@@ -72,7 +72,7 @@ async function quotasOf(at, shares) {
     if (!places.has(account)) places.set(account, places.size);
   }
   /** @type {{quotas: Quota[]}} */
-  const { quotas } = await get("/muster/v1/quotas", { at }).catch((error) => (error.status === 400 ? { quotas: [] } : Promise.reject(error)));
+  const { quotas } = await get("quotas", { at }).catch((error) => (error.status === 400 ? { quotas: [] } : Promise.reject(error)));
   return quotas.filter(({ account }) => places.has(account)).sort((a, b) => Number(places.get(a.account)) - Number(places.get(b.account)));
 }
 
