@@ -13,6 +13,7 @@
 #include "cli/format/array.h"
 #include "cli/scontrol/job_outcome.h"
 #include "cli/scontrol/scontrol.h"
+#include "cli/scontrol/update_parts.h"
 #include "cli/submit/spec.h"
 #include "proto/schema/fields.h"
 #include "proto/schema/reply.h"
@@ -289,7 +290,7 @@ static int update_one(const struct job_outcome *outcome, Mu__JobUpdate *u, const
 	ask.event = &e;
 	request.ask_case = MU__REQUEST__ASK_EVENT;
 	request.event = &ask;
-	if (cli_component(s->cli, id, &u->job, &err) || cli_ask(s->cli, &request, &reply, &err))
+	if (cli_component(s->cli, id, &u->job, &err) || update_parts_ask(outcome, id, &request, &reply, &err))
 		return job_outcome_report(outcome, id, err.code, err.text);
 	if (reply->n_verdict)
 		return job_outcome_report_tasks(outcome, id, reply);

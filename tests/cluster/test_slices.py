@@ -98,3 +98,23 @@ def test_released_command_reports_what_is_left(t):
     local.link_programs(c.c["build"], c.dir)
     stop.unlink()
     wait_until("the rest", 120, lambda: states(c, array) == {"CANCELLED": TASKS})
+
+
+@test(sizes="ci full", prolog=False, seconds=240)
+def test_update_names_all_refusing_tasks(t):
+    """Each task has a record of its own, as a started one has. There are more than one request can check."""
+    c = t.cluster(controllers=1, nodes=1, settings={"MaxArraySize": str(TASKS)})
+    array = c.sbatch("-H", "-t30", "-a", "0-%d" % (TASKS - 1), "--wrap", "true", user=USER)
+    c.run("scontrol", "hold", *["%d_%d" % (array, task) for task in range(TASKS)], user=USER, timeout=120).ok()
+    short = "7,100-1299,2400-2499"
+    c.run("scontrol", "update", "jobid=%d_[%s]" % (array, short), "timelimit=10", user=USER, timeout=120).ok()
+
+    def shown(field):
+        return collections.Counter(c.run("squeue", "-h", "-r", "-j", array, "-o", field).ok().out.split())
+
+    equal(shown("%l"), {"10:00": 1301, "30:00": 1199}, "the limits after an update of some tasks")
+    partial = c.run("scontrol", "update", "jobid=%d" % array, "timemin=20", "comment=taken", user=USER, timeout=120).refused()
+    equal([line.partition(":")[0] for line in partial.err.splitlines()], ["%d_%s" % (array, short)], "the tasks that refused")
+    equal(shown("%l,%k"), {"10:00,(null)": 1301, "30:00,taken": 1199}, "the tasks after an update that only some accept")
+    c.run("scontrol", "update", "jobid=%d" % array, "timelimit+=1", timeout=120).ok()
+    equal(shown("%l"), {"11:00": 1301, "31:00": 1199}, "the limits after each task was reached once")
