@@ -125,7 +125,7 @@ static void print_model(struct cli *c, const Mu__JobRow *current, const Mu__JobR
 	json_number(j, "job_id", job->id);
 	json_text(j, "user", job->user);
 	json_text(j, "state", mu_job_state_long(current->state));
-	json_number(j, "exit_code", current->exit_code);
+	json_number(j, "exit_code", cli_job_exit_code(current));
 	json_number(j, "nodes", job->node_count);
 	json_number(j, "cpus", cpus_of(job));
 	json_number(j, "wall_sec", sum->wall_sec);
@@ -196,7 +196,7 @@ static void print(struct cli *c, const Mu__JobRow *current, const Mu__JobRow *j,
 		printf("Array Job ID: %u_%u\n", j->array_job, j->array_task);
 	printf("Cluster: %s\nUser/Group: %s/%s\nState: %s (exit code %d)\n", c->conf.cluster,
 	       j->user ? j->user : "?", j->group ? j->group : "?", mu_job_state_long(current->state),
-	       current->exit_code);
+	       cli_job_exit_code(current));
 	if (sum->run_count == 1 && !current->start_usec)
 		printf("The job was requeued. These figures are of its last run.\n");
 	if (j->node_count > 1)

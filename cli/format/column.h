@@ -81,6 +81,12 @@ int64_t cli_job_end(const Mu__JobRow *job);
 /* The signal of JOB's exit code as accounts have it: 0 for a job that the cluster ended, whose steps tell
  * what they were sent. */
 int32_t cli_job_exit_signal(const Mu__JobRow *job);
+/* In accounting, 0 for a job that was cancelled, timed out or was preempted. */
+int32_t cli_job_exit_code(const Mu__JobRow *job);
+/* In accounting, a job that was cancelled has not kept its last reason. */
+const char *cli_job_accounting_reason(const Mu__JobRow *job);
+/* 0 if some task has an exit code: as in Slurm, a status is a code or a signal, and the code ranks higher. */
+int32_t cli_step_exit_signal(const Mu__StepRow *step);
 /* A step that a signal or its job's time limit has ended counts as cancelled. */
 uint32_t cli_step_accounting_state(const Mu__JobRow *job, const Mu__StepRow *step);
 /* "Resources", or "ReqNodeNotAvail, UnavailableNodes:n1". */

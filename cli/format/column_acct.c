@@ -308,7 +308,7 @@ uint32_t cli_step_accounting_state(const Mu__JobRow *job, const Mu__StepRow *ste
 	if (job->imported || !mu_job_state_ended(step->state) || step->state == JOB_COMPLETED ||
 	    step->state == JOB_OUT_OF_MEMORY || has_own_timeout)
 		return step->state;
-	if (step->exit_signal)
+	if (cli_step_exit_signal(step))
 		return JOB_CANCELLED;
 	if (step->exit_code || step->state == JOB_FAILED)
 		return JOB_FAILED;
@@ -328,22 +328,45 @@ GET(state)
 		mu_buf_printf(out, " by %u", c->step->cancelled_by);
 }
 
+int32_t cli_step_exit_signal(const Mu__StepRow *step)
+{
+	return step->exit_code ? 0 : step->exit_signal;
+}
+
+static uint32_t final_state(const Mu__JobRow *j)
+{
+	return j->state == JOB_COMPLETING ? j->end_state : j->state;
+}
+
+/* Slurm closes the record of such a job before its script ends. The batch step has the script's status. */
+static bool was_ended_by_cluster(const Mu__JobRow *j)
+{
+	uint32_t state = final_state(j);
+
+	return state == JOB_CANCELLED || state == JOB_TIMEOUT || state == JOB_PREEMPTED || state == JOB_DEADLINE;
+}
+
+int32_t cli_job_exit_code(const Mu__JobRow *j)
+{
+	return !j->imported && was_ended_by_cluster(j) ? 0 : j->exit_code;
+}
+
 int32_t cli_job_exit_signal(const Mu__JobRow *j)
 {
-	uint32_t state = j->state == JOB_COMPLETING ? j->end_state : j->state;
+	return !j->imported && (was_ended_by_cluster(j) || final_state(j) == JOB_NODE_FAIL) ? 0 : j->exit_signal;
+}
 
-	if (j->imported)
-		return j->exit_signal;
-	return state == JOB_CANCELLED || state == JOB_TIMEOUT || state == JOB_PREEMPTED ||
-			       state == JOB_DEADLINE || state == JOB_NODE_FAIL
-		       ? 0
-		       : j->exit_signal;
+const char *cli_job_accounting_reason(const Mu__JobRow *j)
+{
+	bool was_cancelled = !j->imported && j->state == JOB_CANCELLED && j->has_canceller;
+
+	return mu_job_reason_word(was_cancelled ? REASON_None : j->reason);
 }
 
 GET(exit_code)
 {
-	int32_t code = is_step(c) ? c->step->exit_code : c->job->exit_code;
-	int32_t signal = is_step(c) ? c->step->exit_signal : cli_job_exit_signal(c->job);
+	int32_t code = is_step(c) ? c->step->exit_code : cli_job_exit_code(c->job);
+	int32_t signal = is_step(c) ? cli_step_exit_signal(c->step) : cli_job_exit_signal(c->job);
 
 	mu_buf_printf(out, "%d:%d", code, signal);
 }
@@ -388,7 +411,7 @@ GET(node_list)
 GET(reason)
 {
 	if (!is_step(c))
-		mu_buf_str(out, mu_job_reason_word(c->job->reason));
+		mu_buf_str(out, cli_job_accounting_reason(c->job));
 }
 
 GET(planned)

@@ -156,7 +156,7 @@ void cli_model_step_state(struct mu_json *j, const Mu__StepRow *step)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 
-	exit_code(j, "exit_code", step->exit_code, step->exit_signal);
+	exit_code(j, "exit_code", step->exit_code, cli_step_exit_signal(step));
 	state(j, "state", step->state);
 	json_text(j, "kill_request_user",
 		  step->has_canceller ? cli_user_name(&arena, step->cancelled_by) : "");
@@ -301,9 +301,9 @@ static void put_outcome(struct mu_json *j, const Mu__JobRow *job)
 
 	json_object(j, "state");
 	state(j, "current", job_accounting_state(job));
-	json_text(j, "reason", mu_job_reason_word(job->reason));
+	json_text(j, "reason", cli_job_accounting_reason(job));
 	json_object_end(j);
-	exit_code(j, "exit_code", job->exit_code, cli_job_exit_signal(job));
+	exit_code(j, "exit_code", cli_job_exit_code(job), cli_job_exit_signal(job));
 	json_text(j, "kill_request_user", job->has_canceller ? cli_user_name(&arena, job->cancelled_by) : "");
 	if (job->imported)
 		json_bool(j, "imported", true);

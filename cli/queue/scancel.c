@@ -24,7 +24,7 @@
 #include "proto/value/states.h"
 
 enum { BATCH_ONLY = 1, FULL = 2 };
-enum { EXIT_ACCESS_DENIED = 210, EXIT_NO_SCRIPT = 217, EXIT_HET_COMPONENT = 60 /* as Slurm */ };
+enum { EXIT_ACCESS_DENIED = 210, EXIT_NO_SCRIPT = 217, EXIT_WRONG_USER = 218, EXIT_HET_COMPONENT = 60 /* as Slurm */ };
 
 /* The IDs of the command line that have one job number. */
 struct id_link {
@@ -107,13 +107,19 @@ static void complain(struct scancel *s, uint32_t job, bool has_step, uint32_t st
 	bool gone = code == MU_EALREADYDONE || code == MU_EJOBID;
 	bool checks_ids = s->ask || (gone && (s->filtered || s->signal_given) && !cli_caller() &&
 				     !cli_predates(s->cli, SCH_LEVEL_COMMAND_RESULTS));
+	bool checks_step = has_step && !cli_caller() && !cli_predates(s->cli, SCH_LEVEL_STEP_ENDS);
 	/* Slurm looks such jobs up first, and an ID of the command line that names no active one is an error. */
-	bool looked_up = checks_ids && s->ids;
+	bool looked_up = (checks_ids || checks_step) && s->ids;
 	/* Otherwise a job that is over already is no failure, and is told only to those who watch. */
 	bool over = gone && !looked_up && (code == MU_EALREADYDONE || !has_step);
 
 	if (code == MU_EPENDING && has_step && !s->signal) /* As in Slurm, there is nothing to cancel. */
 		return;
+	if (code == MU_EPERM && checks_step) {
+		cli_error(s->cli, "Kill job error on job step id %u: %s", job, mu_strerror(MU_EUSER));
+		s->exit_code = EXIT_WRONG_USER;
+		return;
+	}
 	if (gone && looked_up) {
 		code = MU_EJOBID;
 		text = NULL;
@@ -155,6 +161,8 @@ static int ask_kill(struct scancel *s, const struct victims *v, bool has_step, u
 	what.flags = s->flags;
 	if (cancels)
 		what.flags |= s->has_cancelled ? MU_SIGNAL_LATER_PART : MU_SIGNAL_FIRST_PART;
+	if (cancels && s->signal_given && !cli_caller())
+		what.flags |= MU_SIGNAL_KILL_NAMED;
 	what.has_step = has_step;
 	what.step = step;
 	what.has_cron = what.cron = cli_args_has(s->args, OPT_cron);

@@ -11,6 +11,7 @@
 #include "cli/client/query_fields.h"
 #include "cli/format/array.h"
 #include "cli/format/column.h"
+#include "cli/format/job_field.h"
 #include "proto/value/states.h"
 
 enum { DETAILED_IDS_MAX = 100, KINDS_MAX = 32 };
@@ -26,7 +27,9 @@ struct job_outcome job_outcome_prepare(struct scontrol *s, enum job_action actio
 		return outcome;
 	query.has_what = query.has_slim = query.slim = 1;
 	query.what = MU__WHAT__WHAT_JOBS;
-	cli_job_fields_add(&query, "priority node_count requeue_after start_usec spec.batch", &s->cli->arena);
+	cli_job_fields_add(
+	    &query, "priority node_count requeue_after start_usec spec.batch spec.requeue spec.requested",
+	    &s->cli->arena);
 	for (size_t i = 0; i < count; i++)
 		cli_filter_id(s->cli, &query, &ids[i]);
 	outcome.has_rows = !cli_query_all(s->cli, &query, &mu__job_row__descriptor, &outcome.rows,
@@ -61,6 +64,11 @@ static bool is_about_state(int code)
 	return code == MU_EALREADYDONE || code == MU_EPENDING || code == MU_ENOTSUSPENDED;
 }
 
+static bool allows_requeue(const Mu__JobRow *job)
+{
+	return cli_job_field_get(JOB_FIELD_requeue, &(struct cli_cell){.job = job}, NULL) != 0;
+}
+
 /* JOB is NULL if its row is not known. The result is TEXT itself unless Slurm has words for the case. */
 static const char *wording(const struct job_outcome *outcome, const Mu__JobRow *job, int code,
 			   const char *text)
@@ -74,7 +82,8 @@ static const char *wording(const struct job_outcome *outcome, const Mu__JobRow *
 		return "Job has already finished";
 	if (code == MU_EDISABLED && outcome->action == JOB_ACTION_TOP && is_held)
 		return "Job is in held state, pending scheduler release";
-	if (code == MU_EPENDING && outcome->action == JOB_ACTION_REQUEUE && is_interactive)
+	if ((code == MU_EPENDING || code == MU_EDISABLED) && outcome->action == JOB_ACTION_REQUEUE &&
+	    is_interactive && allows_requeue(job))
 		return "Only batch jobs are accepted or processed";
 	bool is_standard = code == MU_EJOBID || (code == MU_EPERM && !is_edit(outcome->action));
 

@@ -357,7 +357,7 @@ static int exit_code(struct io *io)
 		const struct ended *e = &io->task[i];
 		int code = e->signal ? 128 + e->signal : e->code;
 
-		killed = killed || e->signal == SIGKILL || e->signal == SIGTERM;
+		killed = killed || (!e->oom && (e->signal == SIGKILL || e->signal == SIGTERM));
 		if (code > highest)
 			io->srun->signal = e->signal;
 		highest = code > highest ? code : highest;
@@ -366,7 +366,7 @@ static int exit_code(struct io *io)
 		highest = io->abort_code;
 		io->srun->signal = 0;
 	}
-	if (killed && !oom && !io->abort_told && !io->task_aborted && !io->srun->joins)
+	if (killed && !io->abort_told && !io->task_aborted && !io->srun->joins)
 		cli_say(io->cli, "Force Terminated StepId=%u.%u", io->srun->job.job, io->srun->granted->step);
 	if (io->detail)
 		cli_error(io->cli, "%s", io->detail);

@@ -147,7 +147,7 @@ static bool select_job(void *arg, const Mu__JobRow *job, const char **ret_script
 	    [CPUS] = job->cpus_total,
 	    [NODES] = job->node_count,
 	    [MINUTES] = job->time_limit_sec < 0 ? INT64_MAX : job->time_limit_sec / 60,
-	    [WAIT_STATUS] = (uint8_t)job->exit_code << 8 | (uint8_t)cli_job_exit_signal(job),
+	    [WAIT_STATUS] = (uint8_t)cli_job_exit_code(job) << 8 | (uint8_t)cli_job_exit_signal(job),
 	    [SUBMIT_USEC] = job->submit_usec - job->submit_usec % USEC_PER_SEC,
 	};
 	bool by_its_scheduler = job->backfilled ? f->backfilled : f->in_order;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "exec/agent/runtime/attempt_record.h"
+#include "exec/agent/runtime/feature_version.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
@@ -90,21 +91,42 @@ static uint32_t release_code(const Mu__StepEnd *end)
 	return (uint32_t)end->exit_code;
 }
 
+/* The holder is then told to go before its step has ended, and so releases nothing. */
+static bool is_ended_by_cluster(const struct agent_attempt *t)
+{
+	uint32_t cause = t->record->end_cause;
+
+	return cause == END_CANCEL || cause == END_TIME_LIMIT || cause == END_PREEMPT ||
+	       cause == END_DEADLINE;
+}
+
 void absent_holder_note_result(struct agent_attempt *t)
 {
 	Mu__AttemptRecord *record = t->record;
+	bool runs = t->phase == EXE_RUNNING;
 
-	if (t->phase != EXE_RUNNING || record->has_srun_code || !is_made_by_srun(t->order->spec))
+	if (!(runs || is_ended_by_cluster(t)) || record->has_srun_code || !is_made_by_srun(t->order->spec))
 		return;
 	for (const struct agent_step *s = t->step; s; s = s->next) {
-		if (!s->ended || s->order->is_part || s->end->srun_lost || s->end->cause == END_TIME_LIMIT ||
-		    !is_own_step(t->order->spec, s->order))
+		if (!s->ended || s->order->is_part || s->end->srun_lost ||
+		    (runs && s->end->cause == END_TIME_LIMIT) || !is_own_step(t->order->spec, s->order))
 			continue;
 		record->has_srun_code = true;
 		record->srun_code = release_code(s->end);
 		agent_attempt_save(t, false);
 		return;
 	}
+}
+
+void absent_holder_describe_end(const struct agent *a, struct agent_attempt *t, Mu__AttemptEnded *ended)
+{
+	if (!is_ended_by_cluster(t) || agent_predates(a, SCH_LEVEL_STEP_ENDS))
+		return;
+	absent_holder_note_result(t);
+	if (!t->record->has_srun_code)
+		return;
+	ended->exit_code = (int32_t)(t->record->srun_code & 0xff);
+	ended->exit_signal = (int32_t)(t->record->srun_code >> 8);
 }
 
 bool absent_holder_ends_job(struct agent_attempt *t, int64_t now_boot_usec, uint32_t *ret_cause)

@@ -211,6 +211,7 @@ static Mu__AttemptEnded *describe_end(struct agent *a, struct agent_attempt *t)
 		e->exit_signal = t->record->release_code >> 8;
 	if (!batch && e->exit_signal == EXE_OOM_SIGNAL)
 		e->cause = END_OOM;
+	absent_holder_describe_end(a, t, e);
 	if (!e->detail && t->record->ended)
 		e->detail = t->record->ended->detail;
 	e->drain = t->record->drain;

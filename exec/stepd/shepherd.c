@@ -151,7 +151,9 @@ static void judge_memory(struct shep_step *s, const Mu__Usage *usage, Mu__StepEn
 		 "Detected %u oom_kill event%s in StepId=%u.%s. Some of the step tasks have been OOM Killed.",
 		 usage->oom_kills, usage->oom_kills == 1 ? "" : "s", s->order->job, s->word);
 	shep_oom_name(s, usage->oom_kills);
-	if (end->cause == END_NONE) {
+	/* A step that has lost a task is often cancelled for that, as by srun --wait. */
+	bool lost_task = end->cause == END_CANCEL && s->oom_seen && s->order->step < MU_STEP_BATCH;
+	if (end->cause == END_NONE || lost_task) {
 		end->cause = END_OOM;
 		end->exit_code = 0;
 		end->exit_signal = EXE_OOM_SIGNAL;

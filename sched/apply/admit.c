@@ -256,7 +256,11 @@ static int admit_signal(const struct sch_state *st, Mu__Event *e, struct mu_err 
 {
 	const Mu__JobSignal *s = e->job_signal;
 	const struct sch_job *j = s->n_job == 1 && !s->n_some ? sch__job(st, s->job[0]) : NULL;
-	return j && j->het_offset && j->state == JOB_PENDING ? sch__refuse(err, MU_EHETPART) : admit_jobs(st, e, err);
+	if (j && j->het_offset && j->state == JOB_PENDING)
+		return sch__refuse(err, MU_EHETPART);
+	bool is_foreign = j && !j->array && !sch__may_stop(st, e->author, j);
+	int by_state = is_foreign ? sch__signal_refusal_by_state(st, s, j) : 0;
+	return by_state ? sch__refuse(err, by_state) : admit_jobs(st, e, err);
 }
 
 /* Slurm refuses these changes to all but operators, so a site's submit filter may rely on that. */

@@ -233,7 +233,10 @@ void sch__job_end_waiting_alone(struct sch_ev *ev, struct sch_job *j, uint32_t s
 	j->end_usec = ev->now;
 	j->end_pos = ev->at->pos;
 	sch__plan_clear(st, j);
-	sch__reason(st, j, end_reason(j), NULL);
+	if (state == JOB_CANCELLED && sch__since(st, SCH_LEVEL_STEP_ENDS)) /* It keeps its last reason. */
+		j->reason_of = 0;
+	else
+		sch__reason(st, j, end_reason(j), NULL);
 	sch__job_set_state(st, j, state);
 	sch__errand_mail(ev, j, MU__ERRAND__ERRAND_MAIL_END);
 	sch__errands_add(ev, j, sch__mail_array_ended(ev, j));

@@ -4,6 +4,7 @@
 
 #include "proto/config/keys.h"
 #include "proto/value/cron.h"
+#include "proto/value/signals.h"
 #include "sched/fault/resume.h"
 #include "sched/policy/account_change.h"
 #include "sched/job/depend.h"
@@ -333,9 +334,23 @@ int sch__evolve_cron_table_set(struct sch_ev *ev)
 
 enum { SIGNAL_CONT = 18, SIGNAL_STOP = 19 }; /* Linux's numbers, fixed so that a log replays anywhere */
 
+int sch__signal_refusal_by_state(const struct sch_state *st, const Mu__JobSignal *s, const struct sch_job *j)
+{
+	bool is_over = mu_job_state_ended(j->state) || (j->state == JOB_COMPLETING && !j->requeue_after);
+
+	if (!sch__since(st, SCH_LEVEL_STEP_ENDS))
+		return 0;
+	if (is_over && (s->signal || s->has_step || s->flags & MU_SIGNAL_KILL_NAMED))
+		return MU_EALREADYDONE;
+	return j->state == JOB_PENDING && s->has_step && !s->signal ? MU_EPENDING : 0;
+}
+
 static int check_signal(struct sch_ev *ev, struct sch_job *j, struct mu_err *err)
 {
 	const Mu__JobSignal *s = ev->event->job_signal;
+	int by_state = sch__signal_refusal_by_state(ev->st, s, j);
+	if (by_state)
+		return sch__refuse(err, by_state);
 	if (!sch__may_stop(ev->st, ev->author, j))
 		return sch__refuse(err, MU_EPERM);
 	if (mu_job_state_ended(j->state))
@@ -475,8 +490,11 @@ static int check_requeue(struct sch_ev *ev, struct sch_job *j, struct mu_err *er
 		return sch__refuse(err, MU_EPERM);
 	if (sch__cron_recurs(ev->st, j))
 		return 0;
-	if (j->state == JOB_PENDING)
-		return sch__refuse(err, MU_EPENDING);
+	if (j->state == JOB_PENDING) {
+		bool never = sch__since(ev->st, SCH_LEVEL_STEP_ENDS) && !sch__job_requeues(ev->st, j);
+
+		return sch__refuse(err, never ? MU_EDISABLED : MU_EPENDING);
+	}
 	if (ev->event->job_requeue->incomplete && j->state == JOB_COMPLETED)
 		return sch__refuse(err, MU_EALREADYDONE);
 	if (j->held_by_admin && !ev->author->operator_)
@@ -511,6 +529,9 @@ static void act_requeue(struct sch_ev *ev, struct sch_job *j)
 	bool hold = ev->event->job_requeue->hold || special || j->state == JOB_SUSPENDED;
 	struct sch_run_end end = sch__end_decide(ev->st, j, hold ? SCH_END_REQUEST_HOLD : SCH_END_REQUEST);
 	j->special_exit = special;
+	/* Only operators suspend jobs, and the owner must not get round that. */
+	if (j->state == JOB_SUSPENDED && sch__since(ev->st, SCH_LEVEL_STEP_ENDS))
+		sch__job_rank(ev, j, 0, true);
 	sch__v4_note_cause(ev->st, j, end.cause);
 	if (j->run)
 		j->run->system_requeues = 0;
@@ -519,8 +540,10 @@ static void act_requeue(struct sch_ev *ev, struct sch_job *j)
 		sch__job_settle(ev, j);
 		return;
 	}
-	end.state = j->end_state; /* The run is over, and keeps its result. */
-	if (ended)		  /* There is nothing to wait for. */
+	/* A run that has its record, or is being requeued for another cause, keeps its result. */
+	if (ended || j->requeue_after || !sch__since(ev->st, SCH_LEVEL_STEP_ENDS))
+		end.state = j->end_state;
+	if (ended) /* There is nothing to wait for. */
 		end.requeue = j->requeue_after;
 	sch__end_store(ev->st, j, end);
 	if (ended)

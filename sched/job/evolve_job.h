@@ -11,6 +11,9 @@ bool sch__may_act(const struct sch_ev *ev, const struct sch_job *j); /* its owne
 /* Coordinators of its account may cancel, hold and requeue it too. They may not change it: its files are
  * opened with its owner's rights. */
 bool sch__may_stop(const struct sch_state *st, const Mu__Author *a, const struct sch_job *j);
+/* The code with which J's state refuses a signal or the cancellation of a step, or 0. As in Slurm, it is the answer to
+ * every user. */
+int sch__signal_refusal_by_state(const struct sch_state *st, const Mu__JobSignal *s, const struct sch_job *j);
 void sch__job_renice(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *spec);
 struct sch_resv;
 /* R is about to be removed. Many jobs that ask for it follow in slices of WORK_FORGET_RESERVATION. */

@@ -178,7 +178,7 @@ int view_job(struct web_request *r)
 	json_text(&j, "qos", job->qos);
 	json_bool(&j, "imported", job->imported != NULL);
 	json_number(&j, "signal", cli_job_exit_signal(job));
-	json_number(&j, "exit_code", job->exit_code);
+	json_number(&j, "exit_code", cli_job_exit_code(job));
 	json_unsigned(&j, "memory_mib", cli_job_memory(job, job->state != JOB_PENDING));
 	write_changes(&j, changes, web_query_flag(r, "fold"));
 	return 0;

@@ -48,7 +48,7 @@ static void write_step(struct mu_json *j, const Mu__JobRow *job, const Mu__StepR
 	json_number(j, "start_usec", step->start_usec);
 	view_json_time(j, "end_usec", step->end_usec);
 	json_number(j, "exit_code", step->exit_code);
-	json_number(j, "signal", step->exit_signal);
+	json_number(j, "signal", cli_step_exit_signal(step));
 	view_json_time(j, "max_rss_kib", peak_kib(step));
 	json_object_end(j);
 }

@@ -11,7 +11,7 @@ AFTER_THE_EVENT = r"event\..*|signal .*|terminal .*|exit|step\.exit|end\..*|sacc
 # What follows from the CPUs that a job has on each node, and from where its tasks are.
 RESOURCES = (r"(job|updated)\.(cpus|gpus|memory|Num(CPUs|Nodes)|NodeList|AllocTRES)|sacct\.[^.]*\.(AllocTRES|NodeList|NTasks)"
              r"|(script|task)\.(memory_limit|devices|CUDA\w+|SLURMD_NODENAME|SLURM_(\w*(NODES|NODELIST|(CPUS|TASKS)_PER_NODE|_ON_NODE"
-             r"|_GPUS)|GTIDS|LOCALID|NODEID|TOPOLOGY_ADDR))|terminal srun: error: n\d: task .*")
+             r"|_GPUS)|GTIDS|LOCALID|NODEID|TOPOLOGY_ADDR))|terminal \w+: error: (n\d: task .*|Node failure on n\d)")
 RULES = []
 WHOLE_CASE_RULES = set()
 
@@ -112,13 +112,9 @@ def exit_codes_above_128(d):
 
 @rule
 def exit_code_of_ended_job(d):
-    was_ended = re.match("CANCELLED|TIMEOUT|PREEMPTED|REQUEUED", d.slurm.get("sacct.job.State", ""))
-    return was_ended and d.about(r"sacct\.job\.ExitCode|end\.ExitCode", r"0:0 -> (1|143|137):0")
-
-
-@rule
-def reason_after_cancel(d):
-    return d.about(r"end\.Reason", r".* -> None") and d.slurm.get("end.JobState") == "CANCELLED" and d.slurm["outcome"] != "runs"
+    state = d.slurm.get("sacct.job.State")
+    return (state == "REQUEUED" and d.about(r"(sacct\.job|end)\.ExitCode", r"0:0 -> (1|143|137):0")
+            or state == "PREEMPTED" and d.has("grace:") and d.about(r"end\.ExitCode", r"0:(0|15) -> (0:15|0:0|143:0)"))
 
 
 @rule
@@ -133,9 +129,9 @@ def memory_beside_gpu_default(d):
 
 
 @rule
-def code_and_signal(d):
-    return (d.about(r"sacct\.0\.ExitCode|end\.DerivedExitCode", r"(3:0|0:(9|15)) -> 3:(9|15)")
-            or d.about(r"sacct\.0\.State", "FAILED -> CANCELLED.*") and d.changes("sacct.0.ExitCode", "3:0 -> 3:(9|15)"))
+def code_of_failed_task(d):
+    return (d.about(r"sacct\.0\.ExitCode|end\.DerivedExitCode", r"0:(9|15) -> 3:0")
+            or d.about(r"sacct\.0\.State", "CANCELLED.* -> FAILED") and d.changes("sacct.0.ExitCode", "0:(9|15) -> 3:0"))
 
 
 @rule
@@ -152,7 +148,7 @@ def explanations(d):
 
 @rule
 def late_notices(d):
-    return d.about(r"terminal (srun: Force Terminated (StepId=JOB\.0|JobId=JOB)|salloc: Job allocation JOB has been revoked\.)")
+    return d.about(r"terminal (srun: Force Terminated JobId=JOB|salloc: Job allocation JOB has been revoked\.)")
 
 
 @rule
@@ -171,7 +167,7 @@ def ended_by_sigterm_instead(d):
     return (d.about(r"exit|step\.exit|end\.(Reason|\w*ExitCode)|sacct\..*\.ExitCode", r".*\b(9|137)\b.* -> (.*\b(15|143)\b.*|0:0)")
             or d.about(r"sacct\.(0|batch)\.State", r"CANCELLED.* -> (CANCELLED|FAILED)")
             or d.only_slurm(r"terminal .*(: Killed|forcing job termination)") or d.only_muster(r"terminal .*: Terminated")
-            or d.about(r"terminal .*(CANCELLED AT|Job step aborted|Terminating StepId).*"))
+            or d.about(r"terminal .*(CANCELLED AT|Job step aborted|Terminat(ing|ed) StepId).*"))
 
 
 @rule
@@ -189,25 +185,13 @@ def signals_to_held_jobs(d):
 
 
 @rule
-def refused_either_way(d):
-    return d.about(r"event\.(exit|output .*)") and not {"0", None} & {d.slurm.get("event.exit"), d.muster.get("event.exit")} and (
-        d.has("scancel:|scontrol:requeue"))
-
-
-@rule
-def completing_job(d):
-    return d.has("state:completing", "scancel:") and d.changes("event.exit", "1 -> 0") and d.about(r"event\..*")
+def full_signal_without_script(d):
+    return d.has("command:", "scancel:--signal=USR1 --full") and (d.only_slurm("never.signal arrives") or d.only_muster(r"signal task.*"))
 
 
 @rule
 def true_canceller(d):
     return d.has("actor:root") and d.about(r"sacct\.0\.State", "CANCELLED by 2001 -> CANCELLED by 0")
-
-
-@rule
-def step_that_does_not_run(d):
-    return d.has(r"scancel:JOB\.0", "state:(pending|completing|finished)") and d.about(r"event\..*") and (
-        d.muster.get("event.exit") == "0" or d.has("actor:bob"))
 
 
 @rule
@@ -220,7 +204,7 @@ def node_that_is_set_down(d):
     """Slurm stops listening to the node at once."""
     if not d.slurm_says("Node failure on"):
         return False
-    return (d.about(r"terminal .*(: Terminated|: Killed|STEP JOB.0 ON|Job step aborted|Terminating StepId).*")
+    return (d.about(r"terminal .*(: Terminated|: Killed|STEP JOB.0 ON|Job step aborted|Terminat(ing|ed) StepId).*")
             or d.about(r"end\.(DerivedExitCode|ExitCode|Reason)|sacct\.job#2\.ExitCode", r".*\b(9|126)\b.* -> .*")
             or d.only_muster(r"sacct\.(0|batch|extern)\.ExitCode")
             or d.about(r"sacct\.(batch|extern)\.State", "CANCELLED -> (FAILED|COMPLETED)"))
@@ -236,6 +220,28 @@ def steps_of_resized_job(d):
 def first_node_is_vital(d):
     has_ended = d.changes("sacct.job.State", "RESIZING -> NODE_FAIL")
     return d.has("job:--no-kill", "command:", "down:") and has_ended and d.about(AFTER_THE_EVENT)
+
+
+@rule
+def job_without_its_script(d):
+    hangs = d.slurm.get("end.JobState") == "RUNNING" and d.slurm.get("sacct.batch.State") == "CANCELLED"
+    has_failed = d.changes("sacct.job.State", "RESIZING -> NODE_FAIL")
+    return d.has("job:--no-kill", "down:first") and hangs and has_failed and (d.about(AFTER_THE_EVENT) or d.only_slurm(r"never\..*"))
+
+
+@rule
+def limit_of_requeued_run(d):
+    return d.has("state:(completing|finished)", "scontrol:requeue") and d.about(r"sacct\.job\.Timelimit", "Partition_Limit -> .*")
+
+
+@rule
+def true_oom_victim(d):
+    """Slurm has one line for all tasks of the node."""
+    nodes = [found[1] for fact in d.slurm if (found := re.fullmatch(r"terminal srun: error: (n\d): task \d+: Out Of Memory", fact))]
+    if not nodes or not d.muster_says(": Out Of Memory"):
+        return False
+    return d.about(r"terminal .*: Out Of Memory") or d.only_muster(
+        rf"terminal srun: (error: {nodes[0]}: task \d+: (Terminated|Killed)|Force Terminated StepId.*)")
 
 
 @rule
@@ -368,8 +374,3 @@ def step_without_gpus(d):
 @rule
 def binding_warnings(d):
     return d.only_slurm(r"terminal .*(Bind request gres/gpu:per_task:1 does not specify|Not enough gres to bind).*")
-
-
-@rule
-def true_oom_victim(d):
-    return d.slurm_says(": Out Of Memory") and d.muster_says(": Out Of Memory") and d.about(r"terminal .*: Out Of Memory")
