@@ -50,7 +50,7 @@ muster_manual = custom_target('muster_manual', input: 'man/muster.man', output: 
 # The other commands, and the actions of client/host.h.
 cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'adopt.c', 'backup.c', 'bench.c', 'controller.c', 'controller_host.c', 'key.c', 'main.c', 'muster.c', 'sackd.c', 'web_link.c',
-    'accounting/report_columns.c', 'accounting/report_command.c', 'accounting/report_jobs.c',
+    'accounting/report_columns.c', 'accounting/report_command.c', 'accounting/report_idle.c', 'accounting/report_jobs.c',
     'accounting/report_accounts.c', 'accounting/report_names.c', 'accounting/report_prices.c',
     'accounting/report_quotas.c', 'accounting/report_tree.c', 'accounting/report_tres.c', 'accounting/report_format.c',
     'accounting/seff.c', 'accounting/sreport.c', 'accounting/suggest.c',

@@ -20,9 +20,14 @@ static int used_width(const struct sreport *s)
 {
 	int64_t most = 0;
 
-	for (size_t t = 0; t < s->sums.tress; t++)
-		most = MAX(most, report_total(&s->rows, s->kind == K_QUOTAS ? ROW_QUOTA : ROW_JOBS,
-					      s->sums.tres[t]));
+	for (size_t t = 0; t < s->sums.tress; t++) {
+		int64_t sum =
+		    report_total(&s->rows, s->kind == K_QUOTAS ? ROW_QUOTA : ROW_JOBS, s->sums.tres[t]);
+
+		if (s->filter.payers != PAYERS_NONE)
+			sum += report_total(&s->rows, ROW_IDLE_CHARGE, s->sums.tres[t]);
+		most = MAX(most, sum);
+	}
 	for (size_t i = 0; i < s->rows.count; i++) /* Each row has a piece of the period. */
 		for (size_t k = 0; k < s->rows.row[i]->n_quota; k++)
 			most = MAX(most,

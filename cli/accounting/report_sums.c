@@ -163,7 +163,10 @@ static bool listed(const char *list, const char *word)
 
 bool report_row_wanted(const struct report_filter *f, const Mu__UsageRow *u)
 {
-	return u->kind == ROW_JOBS && listed(f->users, key_of(u, BY_USER)) &&
+	bool pays = f->payers == PAYERS_ALL || (f->payers == PAYERS_USERS && *key_of(u, BY_USER));
+	bool counts = u->kind == ROW_JOBS || (u->kind == ROW_IDLE_CHARGE && pays);
+
+	return counts && listed(f->users, key_of(u, BY_USER)) &&
 	       (!f->accounts || cli_names_account(f->accounts, key_of(u, BY_ACCOUNT))) &&
 	       (!f->qos || cli_names_account(f->qos, key_of(u, BY_QOS))) &&
 	       listed(f->wckeys, key_of(u, BY_WCKEY)) && listed(f->partitions, key_of(u, BY_PARTITION));

@@ -11,6 +11,7 @@
 #include "cli/accounting/report_accounts.h"
 #include "cli/accounting/report_columns.h"
 #include "cli/accounting/report_format.h"
+#include "cli/accounting/report_idle.h"
 #include "cli/accounting/report_quotas.h"
 #include "cli/accounting/report_tres.h"
 #include "cli/args/help.h"
@@ -415,7 +416,7 @@ static void print_cluster(struct sreport *s)
 		const char *tres = s->sums.tres[t];
 		struct cli_report r = {.joules = s->cluster_joules, .period_sec = reported_sec(s)};
 		int64_t total = report_total(&s->rows, ROW_CLUSTER, tres), planned = report_total(&s->rows, ROW_WAITED, tres), free;
-		r.allocated = report_total(&s->rows, ROW_NODE, tres);
+		r.allocated = report_total(&s->rows, ROW_NODE, tres) + report_total(&s->rows, ROW_RESERVED_IDLE, tres);
 		r.down = report_total(&s->rows, ROW_DOWN, tres);
 		int64_t maint = report_total(&s->rows, ROW_MAINT, tres);
 		r.planned_down = maint > 0 ? maint : 0; /* Jobs that share may hold more than there is. */
@@ -796,6 +797,7 @@ static int prepare(struct sreport *s, struct mu_err *err)
 		s->top_accounts = s->filter.accounts ? s->filter.accounts : "root";
 		s->filter.accounts = NULL;
 	}
+	s->filter.payers = report_idle_payers(s);
 	s->sums.rows = &s->rows;
 	s->sums.filter = &s->filter;
 	s->sums.count_jobs = s->print_jobs;
@@ -906,6 +908,8 @@ int report_run(struct cli *c, const struct cli_args *args, bool first)
 		report_warn_of_missing_prices(&s);
 	if (!c->quiet)
 		warn_of_missing_capacity(&s);
+	if (!c->quiet)
+		report_warn_of_idle_time(&s);
 	if (cli_model_wanted(args))
 		s.model = cli_model_list(c, "report");
 	if (first && !s.model)

@@ -22,7 +22,9 @@ enum report_row {
 	ROW_RESERVATION,
 	ROW_MAINT,
 	ROW_DEVICE,
-	ROW_QUOTA
+	ROW_QUOTA,
+	ROW_IDLE_CHARGE,
+	ROW_RESERVED_IDLE
 }; /* UsageRow.kind */
 
 /* One line; which members count depends on the report. */
@@ -79,8 +81,11 @@ struct report_group {
 	uint64_t jobs;
 	int64_t joules, cpu_sec;
 };
+/* Whose charges for idle reservations count beside the jobs. */
+enum report_payers { PAYERS_NONE, PAYERS_USERS, PAYERS_ALL };
 struct report_filter {
 	const char *users, *accounts, *wckeys, *partitions, *qos;
+	enum report_payers payers;
 };
 struct report_sums {
 	const struct report_rows *rows;
@@ -97,7 +102,7 @@ void report_add_group(const struct report_sums *s, struct report_group *sum, con
 /* Jobs grouped by KEYS (bits 1 << enum report_key), each group once, sorted by its names. In the arena. */
 struct report_group *report_groups(const struct report_sums *s, unsigned keys, struct mu_arena *arena,
 				   size_t *ret_count);
-/* Whether U is a row of jobs that F selects. */
+/* Whether U is a row of jobs, or a charge for idle time, that F selects. */
 bool report_row_wanted(const struct report_filter *f, const Mu__UsageRow *u);
 /* Of rows of KIND. */
 int64_t report_total(const struct report_rows *r, enum report_row kind, const char *tres);

@@ -1,18 +1,9 @@
 /* cli/client/reservation_assocs.c: see reservation_assocs.h. */
 #include "cli/client/reservation_assocs.h"
 
-#include <string.h>
-
 #include "log/os/nss.h"
 #include "proto/base/buf.h"
-
-static bool contains(char *const *names, size_t count, const char *name)
-{
-	for (size_t i = 0; name && i < count; i++)
-		if (strcmp(names[i], name) == 0)
-			return true;
-	return false;
-}
+#include "proto/value/reservation_assoc.h"
 
 static bool in_groups(const Mu__ReservationRow *r, const char *user)
 {
@@ -32,13 +23,9 @@ static bool is_listed(const Mu__ReservationRow *r, const Mu__AssocRow *assoc)
 {
 	bool of_user = assoc->user && *assoc->user;
 
-	if (r->n_account && contains(r->account, r->n_account, assoc->account) == !!r->deny_accounts)
-		return false;
 	if (r->n_gid)
-		return of_user && in_groups(r, assoc->user);
-	if (r->n_user && !r->deny_users)
-		return contains(r->user, r->n_user, assoc->user);
-	return !of_user && r->n_account && !r->deny_accounts;
+		return of_user && mu_reservation_admits_account(r, assoc) && in_groups(r, assoc->user);
+	return mu_reservation_names_assoc(r, assoc);
 }
 
 const char *cli_reservation_assocs(const Mu__ReservationRow *r, Mu__AssocRow *const *assocs, size_t count,

@@ -172,20 +172,20 @@ static void add_usage(struct listing *l, const void *owner, const Mu__UsageRow *
 static void count_jobs(struct listing *l, const Mu__UsageRow *row)
 {
 	struct mgr *m = l->m;
-	const Mu__MemberRecord *member = mgr_member(m, m->local, row->user);
+	const Mu__MemberRecord *member = row->wckey ? mgr_member(m, m->local, row->user) : NULL;
 	const struct mgr_assoc *a = mgr_assoc(m, m->local, row->account, row->user, row->partition);
 
 	a = a ? a : mgr_assoc(m, m->local, row->account, row->user, NULL);
 	for (a = a ? a : mgr_assoc(m, m->local, row->account, NULL, NULL); a; a = a->parent)
 		add_usage(l, a, row);
-	for (size_t i = 0; row->wckey && i < member->n_wckey; i++)
+	for (size_t i = 0; member && i < member->n_wckey; i++)
 		if (strcasecmp(member->wckey[i]->name, row->wckey + (*row->wckey == '*')) == 0)
 			add_usage(l, member->wckey[i], row);
 }
 
 static int load_usage(struct listing *l, struct mu_err *err)
 {
-	enum { KIND_JOBS = 1 };
+	enum { KIND_JOBS = 1, KIND_IDLE_CHARGE = 10 };
 	const struct cli_result *asked = l->m->cli->result;
 	Mu__Query ask = MU__QUERY__INIT;
 	void **rows = NULL;
@@ -200,7 +200,7 @@ static int load_usage(struct listing *l, struct mu_err *err)
 	int rc = cli_query_all(l->m->cli, &ask, &mu__usage_row__descriptor, &rows, &count, err);
 
 	for (size_t i = 0; !rc && i < count; i++)
-		if (((Mu__UsageRow *)rows[i])->kind == KIND_JOBS)
+		if (((Mu__UsageRow *)rows[i])->kind == KIND_JOBS || ((Mu__UsageRow *)rows[i])->kind == KIND_IDLE_CHARGE)
 			count_jobs(l, rows[i]);
 	return rc;
 }

@@ -265,6 +265,8 @@ enum sch_level {
 	SCH_LEVEL_JOB_COUNTERS = 6,
 	/* sreport has a line for each TRES with a price, and acctasparent leaves out the parent's own jobs. */
 	SCH_LEVEL_REPORT_LINES = 6,
+	/* Reports charge the idle time of a reservation to those whom it names. */
+	SCH_LEVEL_IDLE_RESERVATIONS = 6,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000, SCH_LEVEL_6_FIELD = 2000 };

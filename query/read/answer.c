@@ -65,6 +65,14 @@ bool answer_any_number(const uint32_t *numbers, size_t count, uint32_t value)
 	return count == 0;
 }
 
+bool answer_filters_jobs(const struct answer *a)
+{
+	const Mu__Query *q = a->query;
+
+	return q->n_job || q->n_user || q->n_uid || q->n_partition || q->n_account || q->n_qos || q->n_name ||
+	       q->n_node || a->hidden.count;
+}
+
 bool answer_may_see(const struct answer *a, uint32_t uid, const char *account)
 {
 	return query_sees_job(&a->rights, uid,

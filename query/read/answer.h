@@ -43,6 +43,7 @@ void answer_add(struct answer *a, uint8_t *row, size_t len, const void *key, siz
 /* True when the job passes every filter but those of time, and the caller may see it. WITH_STATE false leaves
  * the states filter out. */
 bool answer_wants_job(const struct answer *a, const struct pick_job *job, bool with_state);
+bool answer_filters_jobs(const struct answer *a); /* by anything but time, state and the caller's rights */
 bool answer_may_see(const struct answer *a, uint32_t uid, const char *account); /* a job; ACCOUNT may be NULL */
 /* Job ID without its secrets, from the state or else from history; NULL where neither has it. 0 or a database
  * error. */

@@ -257,8 +257,8 @@ int answer_resv_lives(struct answer *a, size_t max, answer_resv_sink sink, void 
 			continue;
 		if (max-- == 0)
 			return mu_fail(a->err, MU_ELIMIT, "too many reservation changes in the archive");
-		code = sink(arg, (const char *)key.data + 1, (int64_t)mu_get_be64(value.data),
-			    (struct mu_view){value.data + 8, value.len - 8});
+		code = sink(arg, (const char *)key.data + 1, mu_get_be64(key.data + key.len - 8),
+			    (int64_t)mu_get_be64(value.data), (struct mu_view){value.data + 8, value.len - 8});
 	}
 	return code ? code : view__scan_end(&scan, "reading reservation history", a->err);
 }

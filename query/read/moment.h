@@ -12,7 +12,7 @@ int answer_life(struct answer *a, uint32_t job, const char *node, uint64_t after
 		Mu__Moment ***ret, size_t *ret_count);
 /* Tells SINK what each reservation became and when, by name, then in order of time, up to the answer's own moment; an
  * empty row: it went. A non-zero return ends the walk and is returned. */
-typedef int (*answer_resv_sink)(void *arg, const char *name, int64_t usec, struct mu_view row);
+typedef int (*answer_resv_sink)(void *arg, const char *name, uint64_t pos, int64_t usec, struct mu_view row);
 int answer_resv_lives(struct answer *a, size_t max, answer_resv_sink sink, void *arg);
 /* Tells SINK the name of each node that there was up to the answer's moment, once or more, with an empty row.
  */

@@ -82,8 +82,7 @@ static int add_qos(void *arg, struct mu_view key, struct mu_view row, struct mu_
 	return answer_plain(arg, key, row);
 }
 
-/* SINK gets each row's key followed by a NUL and the position of the deletion. */
-static int each_deleted(struct answer *a, uint8_t kind, source_sink sink)
+int answer_each_deleted(struct answer *a, uint8_t kind, source_sink sink, void *arg)
 {
 	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf from = {0};
@@ -102,7 +101,7 @@ static int each_deleted(struct answer *a, uint8_t kind, source_sink sink)
 		struct mu_view key = view__scan_key(&scan);
 
 		if (key.len > sizeof head + VIEW_DELETED_TAIL && mu_get_be64(key.data + key.len - 8) <= a->source.pos)
-			code = sink(a, (struct mu_view){key.data + sizeof head, key.len - sizeof head},
+			code = sink(arg, (struct mu_view){key.data + sizeof head, key.len - sizeof head},
 				    view__scan_value(&scan), a->err);
 	}
 	return code ? code : view__scan_end(&scan, "reading deleted records", a->err);
@@ -111,7 +110,7 @@ static int each_deleted(struct answer *a, uint8_t kind, source_sink sink)
 static int each_row(struct answer *a, uint8_t kind, source_sink sink)
 {
 	if (a->query->deleted)
-		return each_deleted(a, kind, sink);
+		return answer_each_deleted(a, kind, sink, a);
 	return source_each(&a->source, kind, (struct mu_view){0}, answer_page_key(a), sink, a, a->err);
 }
 

@@ -8,5 +8,8 @@
 bool answer_hides(const struct answer *a, unsigned private_bit);
 int answer_people(struct answer *a); /* accounts, users and associations */
 int answer_reservations(struct answer *a);
+/* Walks the deleted rows of KIND after the query's page key, whoever asks. SINK gets each row's key followed by a NUL and
+ * the position of the deletion. */
+int answer_each_deleted(struct answer *a, uint8_t kind, source_sink sink, void *arg);
 
 #endif

@@ -84,19 +84,6 @@ static struct account *account_named(struct report *r, const char *name)
 }
 
 /* An empty answer to QUERY with an operator's rights. It borrows the source of A. */
-static struct answer unrestricted(const struct answer *a, const Mu__Query *query, struct mu_arena *arena)
-{
-	static const struct query_caller operator_caller = {.operator= true };
-
-	return (struct answer){.source = a->source,
-			       .query = query,
-			       .caller = &operator_caller,
-			       .rights = {.caller = operator_caller},
-			       .arena = arena,
-			       .err = a->err,
-			       .limit = SIZE_MAX};
-}
-
 static Mu__Query window_query(const struct report *r)
 {
 	Mu__Query query = MU__QUERY__INIT;
@@ -191,7 +178,7 @@ static int read_jobs(struct report *r)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const Mu__Query query = window_query(r);
-	struct answer all = unrestricted(r->answer, &query, &arena);
+	struct answer all = usage_unrestricted(r->answer, &query, &arena);
 
 	all.each = take_record;
 	all.each_arg = r;
@@ -210,7 +197,7 @@ static int count_loss(struct report *r, const struct reclaimed_run *run)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	Mu__Query query = MU__QUERY__INIT;
-	struct answer records = unrestricted(r->answer, &query, &arena);
+	struct answer records = usage_unrestricted(r->answer, &query, &arena);
 	uint32_t id = run->job;
 	size_t count = 0;
 
@@ -282,7 +269,7 @@ static int read_changes(struct report *r)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const Mu__Query query = window_query(r);
-	struct answer acts = unrestricted(r->answer, &query, &arena);
+	struct answer acts = usage_unrestricted(r->answer, &query, &arena);
 
 	if (view__kept_usec(acts.source.v, MU_KEEP_ACTS) > query.from_usec)
 		return mu_fail(
@@ -388,7 +375,7 @@ static void play(struct report *r, struct sch_ledger *ledger, int64_t from_sec, 
 static int play_part(struct report *r, uint64_t pos, int64_t from_sec, int64_t to_sec, bool *ret_has_quotas)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	struct answer then = unrestricted(r->answer, r->answer->query, &arena);
+	struct answer then = usage_unrestricted(r->answer, r->answer->query, &arena);
 	struct quotas quotas;
 	bool is_past = pos != then.source.pos;
 	int code = 0;
@@ -482,7 +469,7 @@ int answer_quota_usage(struct answer *a)
 	MU_CLEANUP(report_done)
 	struct report r = {.answer = a,
 			   .from_sec = a->query->from_usec / SEC,
-			   .to_sec = MIN(a->query->to_usec, a->source.now_usec) / SEC};
+			   .to_sec = MIN(a->query->to_usec, usage_known_until_usec(a)) / SEC};
 	const struct mu_view all = {0};
 
 	if (!sees_all(a) && !a->rights.coordinated.count)

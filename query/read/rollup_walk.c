@@ -179,10 +179,8 @@ int rollup_build_next(struct view *v, const struct rollup_ops *ops, uint32_t *da
 bool rollup_serves(const struct answer *a)
 {
 	const Mu__Query *q = a->query;
-	bool filtered = q->n_job || q->n_user || q->n_uid || q->n_partition || q->n_account || q->n_qos ||
-			q->n_name || q->n_node || a->hidden.count;
 
-	return !a->source.past && !filtered && q->from_usec % SEC == 0 && q->to_usec > 0;
+	return !a->source.past && !answer_filters_jobs(a) && q->from_usec % SEC == 0 && q->to_usec > 0;
 }
 
 /* A query builds what it would have to read anyway. Today's roll-up is soon outdated, so a window that holds only

@@ -13,6 +13,7 @@ struct query_caller {
 	const uint32_t *groups; /* borrowed */
 	size_t group_count;
 	uint32_t gid;
+	int64_t clock_usec; /* when the caller asked, if the view was up to date then; otherwise 0 */
 };
 
 /* The caller who is AUTHOR; borrows from it. */

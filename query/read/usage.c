@@ -16,9 +16,10 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "proto/value/gpu_usage.h"
-#include "proto/value/hostlist.h"
+#include "proto/schema/level.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 #include "proto/value/usage.h"
@@ -26,98 +27,17 @@
 #include "query/read/device_use.h"
 #include "query/read/moment.h"
 #include "query/read/private.h"
-#include "query/read/reserved_cpus.h"
+#include "query/read/reserved_idle.h"
 #include "query/read/rollup_walk.h"
 #include "query/read/usage.h"
+#include "query/read/usage_reservations.h"
 #include "query/read/usage_row.h"
+#include "query/read/usage_sums.h"
 
-enum { GROUPS_MAX = 1000000, NODE_LIFE_PAGE = 1000, RESV_LIFE_MAX = 100000, JOB_LIFE_MAX = 20000 };
+enum { GROUPS_MAX = 1000000, NODE_LIFE_PAGE = 1000, JOB_LIFE_MAX = 20000 };
 enum { SERIES_BORDERS_MAX = 128, SERIES_VALUES_PER_GROUP = 16 /* take about the memory of a group */ };
 
-#define SEC INT64_C(1000000)
-
-struct down {
-	int64_t from, to; /* seconds */
-};
-struct maint { /* a time in which it is kept for maintenance, and not down */
-	struct maint *next;
-	struct down span;
-};
-struct node {
-	char *name;
-	int64_t known; /* seconds of the window in which it was there */
-	struct down *down;
-	size_t downs;
-	struct maint *maint, *off; /* off: powered down */
-	bool went;
-	Mu__NodeRow *row;
-	Mu__UsageRow *use;    /* what jobs held of it */
-	Mu__UsageRow *away;   /* what was down of it, and no job held */
-};
-struct still {
-	int64_t from, to; /* microseconds; to 0: it lasts */
-};
-struct usage {
-	struct answer *a;
-	int64_t from, to; /* seconds */
-	struct mu_map device;		 /* node/index */
-	struct mu_map group, node, resv; /* resv: name and start */
-	Mu__UsageRow *total;		 /* what the cluster reports */
-	Mu__UsageRow *others; /* what is not shown to the caller */
-	Mu__UsageRow *waited; /* what eligible jobs asked for while they waited */
-	Mu__UsageRow *maint;  /* what was kept for maintenance, and no job held */
-	struct still *still;  /* when the job that is looked at was suspended */
-	size_t stills;
-	size_t groups;
-	struct mu_map owner; /* group text of a roll-up -> struct owner */
-	bool by_device;      /* the answer has a row for each device */
-};
-
-static int64_t floor_sec(int64_t usec)
-{
-	return usec / SEC;
-}
-
-/* Seconds of [BEGIN, END) microseconds within [FROM, TO) seconds; END 0: it lasts. */
-static int64_t overlap(int64_t begin, int64_t end, int64_t from, int64_t to)
-{
-	int64_t x = floor_sec(begin), y = end ? floor_sec(end) : to;
-
-	x = x > from ? x : from;
-	y = y < to ? y : to;
-	return y > x ? y - x : 0;
-}
-
 /* ---- sums ---- */
-
-static Mu__UsageRow *row_new(struct usage *u, uint32_t kind)
-{
-	Mu__UsageRow *r = mu_arena_alloc(u->a->arena, sizeof *r);
-
-	mu__usage_row__init(r);
-	r->has_kind = 1;
-	r->kind = kind;
-	return r;
-}
-
-static void add(struct usage *u, Mu__UsageRow *r, const char *tres, int64_t amount)
-{
-	usage_add(u->a->arena, &r->used, &r->n_used, tres, amount);
-}
-
-/* "gres/NAME", and "gres/NAME:TYPE" where there is a type. */
-static void add_gres(struct usage *u, Mu__TresCount ***list, size_t *count, const char *name, const char *type,
-		     int64_t amount)
-{
-	char text[300];
-
-	snprintf(text, sizeof text, "gres/%s", name ? name : "?");
-	usage_add(u->a->arena, list, count, text, amount);
-	if (!type || !*type)
-		return;
-	snprintf(text, sizeof text, "gres/%s:%s", name ? name : "?", type);
-	usage_add(u->a->arena, list, count, text, amount);
-}
 
 static void add_alloc(struct usage *u, Mu__UsageRow *r, const Mu__AllocNode *n, int64_t sec)
 {
@@ -125,13 +45,8 @@ static void add_alloc(struct usage *u, Mu__UsageRow *r, const Mu__AllocNode *n, 
 	add(u, r, "mem", sec * (int64_t)n->mem_mib);
 	add(u, r, "node", sec);
 	for (size_t i = 0; i < n->n_gres; i++)
-		add_gres(u, &r->used, &r->n_used, n->gres[i]->name, n->gres[i]->type,
+		usage_add_gres(u->a->arena, &r->used, &r->n_used, n->gres[i]->name, n->gres[i]->type,
 			 sec * (int64_t)n->gres[i]->count);
-}
-
-static char *copy(struct usage *u, const char *text)
-{
-	return mu_arena_strdup(u->a->arena, text ? text : "");
 }
 
 /* The number of CPUs under which the query counts a job of CPUS. */
@@ -272,19 +187,6 @@ static bool is_down(const Mu__NodeRow *n)
 	       (n->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL));
 }
 
-/* All that a node of SIZE has, for SEC seconds. */
-static void add_whole(struct usage *u, Mu__UsageRow *r, const Mu__NodeRow *size, int64_t sec)
-{
-	if (!size || !size->cpus || !sec)
-		return;
-	add(u, r, "cpu", sec * size->cpus);
-	add(u, r, "mem", sec * (int64_t)size->real_memory_mib);
-	add(u, r, "node", sec);
-	for (size_t i = 0; i < size->n_gres; i++)
-		add_gres(u, &r->used, &r->n_used, size->gres[i]->name, size->gres[i]->type,
-			 sec * (int64_t)size->gres[i]->count);
-}
-
 /* N was as FACE says for SEC seconds of the window. Faces that an older program kept have no size. */
 static void node_was(struct usage *u, struct node *n, const Mu__NodeRow *face, bool down, int64_t sec)
 {
@@ -396,11 +298,27 @@ static int add_node(void *arg, struct mu_view key, struct mu_view row, struct mu
 	return 0;
 }
 
+/* What a job holds in its reservation is not idle. */
+static void reservation_held(struct usage *u, const struct node *n, const Mu__JobRow *j, const Mu__AllocNode *alloc)
+{
+	struct reserved_time run = {floor_sec(j->start_usec), j->end_usec ? floor_sec(j->end_usec) : u->to};
+
+	reserved_idle_add_job(&u->idle, j->reservation, n->name, alloc, run, 1);
+	for (const struct still *still = u->still; u->stills && still < u->still + u->stills; still++) {
+		struct reserved_time suspended = {MAX(floor_sec(still->from), run.from),
+						  still->to ? MIN(floor_sec(still->to), run.to) : run.to};
+
+		reserved_idle_add_job(&u->idle, j->reservation, n->name, alloc, suspended, -1);
+	}
+}
+
 static void node_held(struct usage *u, struct node *n, const Mu__JobRow *j, const Mu__AllocNode *alloc, int64_t sec)
 {
 	if (!n)
 		return;
 	add_alloc(u, n->use, alloc, sec);
+	if (u->idle.spans && j->reservation && *j->reservation)
+		reservation_held(u, n, j, alloc);
 	for (const struct maint *m = n->maint; m; m = m->next)
 		add_alloc(u, u->maint, alloc, -held_sec(u, j, m->span.from, m->span.to));
 	for (size_t i = 0; i < n->downs; i++) {
@@ -442,8 +360,8 @@ static void count_device(struct usage *u, const struct device *d, int64_t held, 
 		r->node = copy(u, name);
 		mu_map_put_str(&u->device, name, r);
 	}
-	add_gres(u, &r->used, &r->n_used, d->kind->name, d->kind->type, held);
-	add_gres(u, &r->unused, &r->n_unused, d->kind->name, d->kind->type, unused);
+	usage_add_gres(u->a->arena, &r->used, &r->n_used, d->kind->name, d->kind->type, held);
+	usage_add_gres(u->a->arena, &r->unused, &r->n_unused, d->kind->name, d->kind->type, unused);
 }
 
 /* Counts into R what the job held of devices in SEC seconds while no step had them. Sorts ROW's steps. */
@@ -470,7 +388,7 @@ static void unused_devices(struct usage *u, Mu__UsageRow *r, const Mu__HistRow *
 				if (unused < 0)
 					unused = batch && !asked && !device_idle_in_script(row, &d) ? 0 : each * (sec - used_sec(u, row, &d));
 				if (unused)
-					add_gres(u, &r->unused, &r->n_unused, got->name, got->type, unused);
+					usage_add_gres(u->a->arena, &r->unused, &r->n_unused, got->name, got->type, unused);
 				if (u->by_device && !j->imported) /* Slurm does not say which devices. */
 					count_device(u, &d, each * sec, unused);
 			}
@@ -598,6 +516,7 @@ int usage_held_sec(struct answer *a, const Mu__JobRow *j, int64_t from_sec, int6
 /* What a group text of a roll-up means for this query. */
 struct owner {
 	bool visible;
+	char *reservation;
 	Mu__UsageRow *row; /* NULL until a job counts in it */
 };
 
@@ -623,6 +542,7 @@ static struct owner *owner_of(struct usage *u, struct rollup_text *group)
 
 		rollup_group_job(group->bytes, &job, &spec);
 		owner->visible = answer_may_see(u->a, job.uid, job.account);
+		owner->reservation = copy(u, job.reservation);
 		mu_map_put(&u->owner, key.data, key.len, owner);
 	}
 	return group->resolved;
@@ -656,9 +576,10 @@ static void run_held(struct usage *u, Mu__UsageRow *r, struct rollup_reader *rea
 	const Mu__UsageRow *idle = message_of(run->unused, &mu__usage_row__descriptor, arena);
 	Mu__AllocNode alloc = MU__ALLOC_NODE__INIT;
 	struct rollup_node node;
-	Mu__JobRow job; /* node_held and add_to_series read only its times */
+	Mu__JobRow job; /* node_held and add_to_series read only its times and its reservation */
 	int64_t cpus = 0, gpus = 0;
 
+	job.reservation = owner_of(u, run->group)->reservation;
 	job.start_usec = run->start_sec * SEC;
 	job.end_usec = run->end_sec * SEC;
 	u->stills = 0;
@@ -740,150 +661,6 @@ static int take_jobs(struct answer *a)
 	return code ? code : answer_acct_living(a);
 }
 
-/* ---- reservations ---- */
-
-/* What a reservation keeps of one node of it: all, or the CPUs that are named. */
-static void keep_node(struct usage *u, Mu__UsageRow *r, const struct node *n, uint64_t cpus, int64_t sec)
-{
-	if (!cpus) {
-		add_whole(u, r, n->row, sec);
-		return;
-	}
-	add(u, r, "cpu", sec * (int64_t)cpus);
-	add(u, r, "node", sec);
-}
-
-/* Takes out of FREE what TAKEN has of its beginning, or else what lies from TAKEN on. */
-static void clip(struct down *free, struct down taken)
-{
-	if (taken.from <= free->from && taken.to > free->from)
-		free->from = taken.to;
-	else if (taken.from > free->from && taken.from < free->to)
-		free->to = taken.from;
-}
-
-/* N is kept for maintenance from FROM to TO, seconds. What is down, or kept by another, counts there. */
-static void keep_for_maint(struct usage *u, struct node *n, int64_t from, int64_t to)
-{
-	from = from > u->from ? from : u->from;
-	to = to < u->to ? to : u->to;
-	while (from < to) {
-		struct down free = {from, to};
-		for (size_t i = 0; i < n->downs; i++)
-			clip(&free, n->down[i]);
-		for (const struct maint *m = n->maint; m; m = m->next)
-			clip(&free, m->span);
-		for (const struct maint *m = n->off; m; m = m->next)
-			clip(&free, m->span);
-		if (free.from > from) {
-			from = free.from;
-			continue;
-		}
-		n->maint = mu_arena_dup(u->a->arena, &(struct maint){n->maint, free}, sizeof *n->maint);
-		keep_node(u, u->maint, n, 0, free.to - free.from);
-		from = free.to;
-	}
-}
-
-/* V as it stood from BEGIN to END (0: still), as one row for each of its times within the window. */
-static int keep_span(struct usage *u, const Mu__ReservationRow *v, int64_t begin_usec, int64_t end_usec)
-{
-	int64_t from = v->start_usec > begin_usec ? v->start_usec : begin_usec;
-	int64_t to = end_usec && end_usec < v->end_usec ? end_usec : v->end_usec;
-	int64_t sec = to > from ? overlap(from, to, u->from, u->to) : 0;
-	char **names, key[300];
-	size_t count = 0;
-
-	if (!sec || !v->nodes || mu_hostlist_expand(v->nodes, ANSWER_HOSTS_MAX, u->a->arena, &names, &count, NULL))
-		return 0;
-	int len = snprintf(key, sizeof key, "%.200s%c%lld", v->name, 1, (long long)v->start_usec);
-	Mu__UsageRow *r = mu_map_get(&u->resv, key, (size_t)len);
-	if (!r) {
-		r = row_new(u, 6);
-		mu_map_put(&u->resv, key, (size_t)len, r);
-		r->reservation = copy(u, v->name);
-		r->has_start_usec = r->has_end_usec = r->has_flags = 1;
-		r->start_usec = v->start_usec;
-	}
-	r->end_usec = to;
-	r->flags = v->flags;
-	r->definition = (Mu__ReservationRow *)v;
-	r->nodes = copy(u, v->nodes);
-	r->has_cpus = 1;
-	r->cpus = 0;
-	for (size_t i = 0; i < count; i++) {
-		struct node *n = mu_map_get_str(&u->node, names[i]);
-		uint64_t cpus = reserved_cpu_count(v, names[i]);
-		if (n) {
-			keep_node(u, r, n, cpus, sec);
-			r->cpus += cpus ? (uint32_t)cpus : n->row ? n->row->cpus : 0;
-		}
-		if (n && (v->flags & RESV_FLAG_MAINT) && !v->n_cores)
-			keep_for_maint(u, n, floor_sec(from), floor_sec(to));
-	}
-	return 0;
-}
-
-struct resv_life {
-	struct usage *u;
-	const Mu__ReservationRow *is; /* since */
-	int64_t since;
-	struct mu_map seen;
-};
-
-static void life_ends(struct resv_life *l, int64_t usec)
-{
-	if (l->is)
-		keep_span(l->u, l->is, l->since, usec);
-	l->is = NULL;
-}
-
-static int resv_moment(void *arg, const char *name, int64_t usec, struct mu_view row)
-{
-	struct resv_life *l = arg;
-
-	if (l->is && strcmp(l->is->name, name) != 0)
-		life_ends(l, 0);
-	life_ends(l, usec);
-	mu_map_put_str(&l->seen, name, l);
-	l->is = row.len ? (Mu__ReservationRow *)mu_pb_unpack(&mu__reservation_row__descriptor, row.data, row.len,
-							     l->u->a->arena)
-			: NULL;
-	if (l->is && !l->is->name)
-		l->is = NULL;
-	l->since = usec;
-	return 0;
-}
-
-/* One that was there before lives were kept is taken as it is now. */
-static int resv_now(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
-{
-	struct resv_life *l = arg;
-	const Mu__ReservationRow *v;
-
-	(void)err;
-	if (mu_map_get(&l->seen, key.data, key.len))
-		return 0;
-	v = (Mu__ReservationRow *)mu_pb_unpack(&mu__reservation_row__descriptor, row.data, row.len, l->u->a->arena);
-	return v && v->name ? keep_span(l->u, v, 0, 0) : 0;
-}
-
-static int reservations(struct usage *u)
-{
-	struct resv_life l = {.u = u};
-	struct mu_view none = {0};
-	int code;
-
-	if (answer_hides(u->a, VIEW_PRIVATE_RESERVATIONS))
-		return 0;
-	code = answer_resv_lives(u->a, RESV_LIFE_MAX, resv_moment, &l);
-	life_ends(&l, 0);
-	if (!code)
-		code = source_each(&u->a->source, SCH_ROW_RESERVATION, none, none, resv_now, &l, u->a->err);
-	mu_map_clear(&l.seen);
-	return code;
-}
-
 /* ---- the answer ---- */
 
 static int send_all(struct usage *u)
@@ -936,11 +713,60 @@ static int note_first_record(struct usage *u)
 	return view__scan_end(&scan, "reading history", u->a->err);
 }
 
+static void usage_done(struct usage *u)
+{
+	mu_map_clear(&u->group);
+	mu_map_clear(&u->owner);
+	mu_map_clear(&u->device);
+	mu_map_clear(&u->node);
+	mu_map_clear(&u->resv);
+	reserved_idle_done(&u->idle);
+}
+
+/* Begins the sums of A's window, which ends at UNTIL_USEC at the latest, with the nodes and reservations. */
+static int take_capacity(struct usage *u, struct answer *a, int64_t until_usec, bool counts_idle)
+{
+	const uint8_t *key = NULL;
+	size_t len = 0;
+
+	*u = (struct usage){.a = a, .by_device = a->query->devices, .counts_idle = counts_idle, .idle = {.answer = a}};
+	u->from = floor_sec(a->query->from_usec);
+	u->to = floor_sec(MIN(a->query->to_usec, until_usec));
+	u->total = row_new(u, 3);
+	u->total->has_start_usec = u->total->has_end_usec = 1;
+	u->total->start_usec = u->total->end_usec = until_usec;
+	u->waited = row_new(u, 5);
+	u->maint = row_new(u, 7);
+	u->others = row_new(u, 0);
+	a->each = take_job;
+	a->each_arg = u;
+	int code = source_each(&a->source, SCH_ROW_NODE, (struct mu_view){0}, (struct mu_view){0}, add_node, u, a->err);
+
+	if (!code)
+		code = answer_node_names(a, add_node, u);
+	for (struct node *n = mu_map_seek(&u->node, NULL, 0, 0, &key, &len); n && !code;
+	     n = mu_map_seek(&u->node, key, len, 1, &key, &len))
+		code = node_life(u, n);
+	return code ? code : usage_take_reservations(u);
+}
+
+/* The caller's charges depend on jobs and reservations that are hidden from them, so these are read once more. */
+static int send_idle_of_hidden(struct answer *a, int64_t until_usec)
+{
+	struct answer all = usage_unrestricted(a, a->query, a->arena);
+	MU_CLEANUP(usage_done) struct usage u = {0};
+	int code = take_capacity(&u, &all, until_usec, true);
+
+	if (!code && u.idle.spans)
+		code = take_jobs(&all);
+	return code ? code : reserved_idle_send(&u.idle, a);
+}
+
 int answer_usage(struct answer *a)
 {
-	struct usage u = {.a = a, .by_device = a->query->devices};
+	MU_CLEANUP(usage_done) struct usage u = {0};
 	Mu__Query query = *a->query;
-	int code;
+	uint32_t feature_version = 0;
 
 	if (!a->query->from_usec || !a->query->to_usec || a->query->to_usec <= a->query->from_usec)
 		return mu_fail(a->err, MU_EINVAL,
@@ -950,42 +776,27 @@ int answer_usage(struct answer *a)
 			       a->query->n_series_border_sec, SERIES_BORDERS_MAX);
 	if (a->query->after_key.len)
 		return 0; /* one page */
-	u.from = floor_sec(a->query->from_usec);
-	u.to = floor_sec(a->query->to_usec < a->source.now_usec ? a->query->to_usec : a->source.now_usec);
-	u.total = row_new(&u, 3);
-	u.total->has_start_usec = u.total->has_end_usec = 1;
-	u.total->start_usec = u.total->end_usec = a->source.now_usec;
-	u.waited = row_new(&u, 5);
-	u.maint = row_new(&u, 7);
-	u.others = row_new(&u, 0);
+	int code = view_feature_version(a->source.v, &feature_version, a->err);
+
+	if (code && code != MU_ENOENT)
+		return code;
+	int64_t until_usec = usage_known_until_usec(a);
+	bool charges_idle = feature_version >= SCH_LEVEL_IDLE_RESERVATIONS && !answer_filters_jobs(a);
+	bool sees_all = !answer_hides(a, VIEW_PRIVATE_JOBS | VIEW_PRIVATE_RESERVATIONS);
+
 	query.has_duplicates = query.duplicates = 1;
 	query.n_state = 0;
 	const Mu__Query *asked = a->query;
 	a->query = &query;
-	a->each = take_job;
-	a->each_arg = &u;
-	code = source_each(&a->source, SCH_ROW_NODE, (struct mu_view){0}, (struct mu_view){0}, add_node, &u,
-			   a->err);
-	if (!code)
-		code = answer_node_names(a, add_node, &u);
-	const uint8_t *key = NULL;
-	size_t len = 0;
-	for (struct node *n = mu_map_seek(&u.node, NULL, 0, 0, &key, &len); n && !code;
-	     n = mu_map_seek(&u.node, key, len, 1, &key, &len))
-		code = node_life(&u, n);
-	if (!code)
-		code = reservations(&u);
+	code = take_capacity(&u, a, until_usec, charges_idle && sees_all);
 	if (!code)
 		code = take_jobs(a);
 	if (!code)
 		code = note_first_record(&u);
 	if (!code)
 		code = send_all(&u);
+	if (!code && charges_idle)
+		code = sees_all ? reserved_idle_send(&u.idle, a) : send_idle_of_hidden(a, until_usec);
 	a->query = asked;
-	mu_map_clear(&u.group);
-	mu_map_clear(&u.owner);
-	mu_map_clear(&u.device);
-	mu_map_clear(&u.node);
-	mu_map_clear(&u.resv);
 	return code;
 }

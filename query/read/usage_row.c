@@ -1,6 +1,7 @@
 /* query/read/usage_row.c: see usage_row.h. */
 #include "query/read/usage_row.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "query/read/private.h"
@@ -25,6 +26,40 @@ void usage_add(struct mu_arena *arena, Mu__TresCount ***list, size_t *count, con
 	t->count = amount;
 	v[(*count)++] = t;
 	*list = v;
+}
+
+void usage_add_gres(struct mu_arena *arena, Mu__TresCount ***list, size_t *count, const char *name,
+		    const char *type, int64_t amount)
+{
+	char text[300];
+
+	snprintf(text, sizeof text, "gres/%s", name ? name : "?");
+	usage_add(arena, list, count, text, amount);
+	if (!type || !*type)
+		return;
+	snprintf(text, sizeof text, "gres/%s:%s", name ? name : "?", type);
+	usage_add(arena, list, count, text, amount);
+}
+
+struct answer usage_unrestricted(const struct answer *a, const Mu__Query *query, struct mu_arena *arena)
+{
+	static const struct query_caller operator_caller = {.operator= true };
+
+	return (struct answer){.source = a->source,
+			       .query = query,
+			       .caller = &operator_caller,
+			       .rights = {.caller = operator_caller},
+			       .arena = arena,
+			       .err = a->err,
+			       .limit = SIZE_MAX};
+}
+
+int64_t usage_known_until_usec(const struct answer *a)
+{
+	const Mu__Query *query = a->query;
+	bool is_over = !(query->at && *query->at) && query->to_usec <= a->caller->clock_usec;
+
+	return is_over && query->to_usec > a->source.now_usec ? query->to_usec : a->source.now_usec;
 }
 
 int usage_send(struct answer *a, const Mu__UsageRow *r)

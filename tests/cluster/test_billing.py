@@ -118,11 +118,9 @@ def test_prices_and_waits(t):
     check_refusals(c)
 
 
-def let_seconds_pass(c, count):
-    """A report ends at the log's last entry, so this adds one."""
+def let_seconds_pass(count):
     until = int(time.time()) + count
     wait_until("%d seconds" % count, 60, lambda: time.time() >= until)
-    c.run("scontrol", "update", "NodeName=n1", "Comment=%d" % until).ok()
     return until
 
 
@@ -166,22 +164,22 @@ def test_quota_report(t):
     for words in ("account dept QuotaTRES=gres/gpu=4", "account vision parent=dept", "account speech QuotaTRES=gres/gpu=2",
                   "account guests", "user root account=vision,speech,guests"):
         c.run("sacctmgr", "-i", "add", *words.split()).ok()
-    begin = let_seconds_pass(c, 1)
+    begin = let_seconds_pass(1)
     script = 'echo checkpoint >>"$MUSTER_PROGRESS"; sleep 600'
     borrowers = [c.sbatch("-A", "speech", "--gres=gpu:2", "--wrap", script) for _ in range(3)]
     c.sbatch("-A", "guests", "--gres=gpu:2", "--borrow=no", "--wrap", "sleep 600")
     wait_for_running(c, "guests", "speech", "speech", "speech")
     wait_until("the checkpoints", 60, lambda: all(runs(c, job)[0]["checkpoint_sec"] for job in borrowers))
-    let_seconds_pass(c, 3)
+    let_seconds_pass(3)
     c.sbatch("-A", "vision", "--gres=gpu:2", "--wrap", "sleep 600")
     wait_for_running(c, "guests", "speech", "speech", "vision")
-    let_seconds_pass(c, 2)
+    let_seconds_pass(2)
     c.run("sacctmgr", "-i", "modify", "account", "speech", "set", "QuotaTRES=gres/gpu=3").ok()
-    let_seconds_pass(c, 2)
+    let_seconds_pass(2)
     c.run("scancel", "-t", "pending", "-u", "root").ok()
     c.run("scancel", "-u", "root").ok()
     wait_until("an empty queue", 60, lambda: not c.run("squeue", "-h").ok().out)
-    end = let_seconds_pass(c, 1)
+    end = let_seconds_pass(1)
 
     epoch = {"SLURM_TIME_FORMAT": "%s"}
     raised = int(c.run("sacctmgr", "-nP", "show", "transaction", "format=time", env=epoch).ok().out.split()[-1])

@@ -34,7 +34,8 @@ def check_usage(client, start, end):
             seconds = span["job"]["gpus"] * (min((span["to_usec"] or 2**62) // 10**6, end) - max(span["from_usec"] // 10**6, start))
             held[span["job"]["account"]] += seconds
             idle += seconds if span["job"]["name"] == "notebook" else 0
-    equal({row["account"]: row["gpu_sec"] for row in usage["accounts"]}, dict(held), "GPU seconds by account")
+    equal({row["account"]: row["gpu_sec"] for row in usage["accounts"]}, dict(held, root=0),
+          "GPU seconds by account")  # Root is charged for the CPUs of its reservation.
     equal((usage["allocated"]["idle_gpu_sec"], idle > 0), (idle, True), "GPU seconds of sessions without steps")
     labels = {(span["kind"], span["label"]) for span in spans if span["kind"] != "job"}
     check({("down", "power supply"), ("drained", "ECC errors on GPU 3"), ("reserved", "firmware")} <= labels, "the timeline has %s", labels)

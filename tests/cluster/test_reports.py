@@ -29,7 +29,7 @@ def reserved(c):
     row = amounts(c, "reservation", "utilization", "format=name,allocated,idle,totaltime")[0]
     equal(row[:2], ["show", str(used)], "the use of the reservation")
     check(int(row[1]) + int(row[2]) == int(row[3]) > used, "allocated and idle are not the whole: %s", row)
-    equal(dict(amounts(c, "cluster", "UtilizationByReservation", "format=reservation,used"))["show"], str(used), "the use by reservation")
+    equal(dict(amounts(c, "cluster", "UtilizationByReservation", "format=reservation,used"))["show"], row[3], "the charge with idle time")
     return job
 
 

@@ -123,7 +123,8 @@ static void add_jobs(struct report *report, struct mu_arena *arena, const Mu__Us
 		return;
 	usage_sum_add(&report->allocated, row);
 	usage_sum_add(find_sum(&report->accounts, arena, row->account, NULL), row);
-	usage_sum_add(find_sum(&report->users, arena, row->account, row->user), row);
+	if (row->user)
+		usage_sum_add(find_sum(&report->users, arena, row->account, row->user), row);
 	if (row->n_cpu_series != report->intervals || row->n_gpu_series != report->intervals)
 		report->intervals = 0; /* Controllers before 0.4.0 give no series. */
 	for (size_t i = 0; i < report->intervals; i++) {
@@ -137,7 +138,7 @@ static void add_rows(struct report *report, struct mu_arena *arena, const struct
 	for (size_t i = 0; i < rows->count; i++) {
 		const Mu__UsageRow *row = rows->row[i];
 
-		if (row->kind == VIEW_USAGE_JOBS) {
+		if (row->kind == VIEW_USAGE_JOBS || row->kind == ROW_IDLE_CHARGE) {
 			add_jobs(report, arena, row);
 		} else if (row->kind == VIEW_USAGE_DOWN) {
 			usage_sum_add(&report->down, row);

@@ -85,7 +85,9 @@ const struct usage_branch *usage_tree_add(struct usage_tree *tree, const Mu__Usa
 
 	mu_buf_add(&key, account, strlen(account) + 1);
 	mu_buf_str(&key, name);
-	struct usage_branch *user = mu_map_get(&tree->users, key.data, key.len);
+	/* An account can be charged for the idle time of a reservation itself. */
+	struct usage_branch *user =
+	    row->user ? mu_map_get(&tree->users, key.data, key.len) : usage_tree_account(tree, account);
 
 	if (!user) {
 		user = new_branch(tree, account, name);

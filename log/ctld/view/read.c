@@ -91,6 +91,8 @@ static void answer_query(struct ctl *c, struct ctl_req *req)
 
 	if (!has_preview && !ctl_project_wait(c, req->pos, READ_WAIT_MSEC) && age < READ_WAIT_MSEC)
 		age = READ_WAIT_MSEC;
+	if (!age && !c->follow)
+		caller.clock_usec = ctl_now_usec(c);
 	if (query->what == MU__WHAT__WHAT_EVENTS)
 		code = query_events(c->view, query, &caller, &req->arena, &rows, &err);
 	else
