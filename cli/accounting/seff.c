@@ -74,7 +74,7 @@ static uint32_t cpus_of(const Mu__JobRow *job)
 	uint32_t cpus = 0;
 
 	for (size_t i = 0; i < job->n_alloc; i++)
-		cpus += job->alloc[i]->cpus;
+		cpus += job->alloc[i]->cpus - job->alloc[i]->idle_cpus;
 	return cpus ? cpus : job->cpus_total;
 }
 

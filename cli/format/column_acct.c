@@ -759,7 +759,9 @@ static void put_time_limit(const struct cli_cell *c, struct mu_buf *out, bool mi
 
 	if (is_step(c))
 		return;
-	if (!SPEC->has_time_limit_sec && (!c->job->start_usec || c->job->imported))
+	bool has_limit = SPEC->has_time_limit_sec || (SPEC->requested && SPEC->requested->default_time);
+
+	if (!has_limit && (!c->job->start_usec || c->job->imported))
 		mu_buf_str(out, "Partition_Limit");
 	else if (sec <= 0)
 		mu_buf_str(out, "UNLIMITED");

@@ -166,7 +166,9 @@ static bool waits_for_gpus(const Mu__JobRow *job)
 	const Mu__JobSpec *spec = cli_job_spec(job);
 	struct mu_request request = mu_spec_request(spec, job->nodes_min, job->ntasks);
 
-	return job->state == JOB_PENDING && job->priority && spec->requested && mu_request_gpus(&request);
+	bool never_ran = job->state == JOB_PENDING || (!job->n_alloc && !job->start_pos);
+
+	return never_ran && job->priority && spec->requested && mu_request_gpus(&request);
 }
 
 static bool holds_gpus(const Mu__JobRow *job)
@@ -211,6 +213,18 @@ void cli_job_derive_gpu_defaults(Mu__JobRow *job, const struct cli_gpu_defaults 
 	}
 }
 
+/* A waiting job's row has the default per CPU or node, which DefMemPerGPU replaces at its start. */
+static void show_default_gpu_memory(Mu__JobRow *job)
+{
+	const Mu__JobSpec *spec = cli_job_spec(job);
+
+	if (!job->default_mem_gpu_mib || !waits_for_gpus(job) || spec->has_mem_cpu_mib ||
+	    spec->has_mem_node_mib)
+		return;
+	job->mem_cpu_mib = job->mem_node_mib = 0;
+	job->run_mem_gpu_mib = job->default_mem_gpu_mib;
+}
+
 static void derive_layout(Mu__AllocNode *share, const Mu__NodeRow *node)
 {
 	if (!node)
@@ -244,6 +258,7 @@ void cli_jobs_derive(struct cli *c, Mu__JobRow **jobs, size_t count, bool layout
 	for (size_t i = 0; i < count; i++) {
 		cli_job_derive_memory(jobs[i], &smallest);
 		cli_job_derive_gpu_defaults(jobs[i], &defaults);
+		show_default_gpu_memory(jobs[i]);
 		for (size_t k = 0; allocations && k < jobs[i]->n_alloc; k++) {
 			const Mu__NodeRow *node = mu_map_get_str(&nodes, jobs[i]->alloc[k]->node);
 

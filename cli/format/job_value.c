@@ -261,7 +261,19 @@ uint64_t job_min_cpus(const Mu__JobRow *job)
 	    task_cpus(job, spec->cpus_per_gpu) * (spec->ntasks_per_node ? spec->ntasks_per_node : 1);
 	uint32_t given = spec->total_cpus ? spec->mincpus_given : spec->mincpus;
 
+	if (spec->requested && spec->requested->node_cpus)
+		for_tasks = spec->requested->node_cpus;
 	return given > for_tasks ? given : for_tasks;
+}
+
+/* As in Slurm, this counts the CPUs that MaxMemPerCPU adds only for --mem-per-cpu. */
+void job_put_tres_per_task(const Mu__JobRow *job, struct mu_buf *out)
+{
+	Mu__JobSpec spec = *cli_job_spec(job);
+
+	if (spec.cpus_per_task && spec.mem_cpu_mib && job->cpus_per_task > spec.cpus_per_task)
+		spec.cpus_per_task = job->cpus_per_task;
+	cli_put_tres_per_task(&spec, out);
 }
 
 void job_put_layout(const Mu__JobSpec *spec, struct mu_buf *out)

@@ -17,7 +17,7 @@
 #define EXIT_SIGNAL_OF(number) ((int32_t)(255 & (number)))
 
 /* What groups of rows read. */
-#define JOB_READS_TASK_CPUS "cpus_per_task spec.cpus_per_gpu spec.gres_task"
+#define JOB_READS_TASK_CPUS "cpus_per_task spec.cpus_per_gpu spec.gres_task spec.requested"
 #define JOB_READS_ELAPSED "start_usec end_usec suspend_usec suspended_usec resize_usec resize_suspended_usec"
 #define JOB_READS_GRES "spec.gres spec.hint"
 #define JOB_READS_MEMORY "mem_cpu_mib mem_node_mib run_mem_gpu_mib spec.mem_gpu_mib"
@@ -63,6 +63,7 @@ void job_put_partitions(const struct cli_cell *cell, struct mu_buf *out);
 uint32_t job_max_nodes(const Mu__JobRow *job);
 uint64_t job_cpus_per_task(const Mu__JobRow *job);
 uint64_t job_min_cpus(const Mu__JobRow *job);
+void job_put_tres_per_task(const Mu__JobRow *job, struct mu_buf *out);
 void job_put_layout(const Mu__JobSpec *spec, struct mu_buf *out); /* "2:*:*" */
 void job_put_tres_allocated(const Mu__JobRow *job, struct mu_buf *out);
 /* "gpu:a100:4" over all nodes; NONE if the job has nodes but no GRES. */

@@ -27,7 +27,7 @@ static void fill(const Mu__JobRow *j, bool csh, struct mu_buf *out)
 	if (!each)
 		abort();
 	for (size_t i = 0; i < j->n_alloc; i++)
-		each[i] = j->alloc[i]->cpus;
+		each[i] = j->alloc[i]->cpus - j->alloc[i]->idle_cpus;
 	mu_buf_str(&cpus, "");
 	mu_counts_print(each, j->n_alloc, &cpus);
 	free(each);

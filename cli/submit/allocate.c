@@ -529,7 +529,9 @@ void cli_allocation_export(struct cli *c, const Mu__JobSpec *spec, const Mu__Job
 	char cwd[4096];
 	Mu__JobSpec admitted = *spec;
 
-	if (row->spec) { /* A submit filter may have set the memory. */
+	if (row->spec) { /* A submit filter or the partition may have set these. */
+		admitted.exclusive = row->spec->exclusive;
+		admitted.requested = row->spec->requested;
 		admitted.has_mem_cpu_mib = row->spec->has_mem_cpu_mib;
 		admitted.has_mem_node_mib = row->spec->has_mem_node_mib;
 	}

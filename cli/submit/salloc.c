@@ -321,6 +321,8 @@ int cli_salloc(struct cli *c, int argc, char **argv)
 		rc = cli_spec_surroundings(c, "salloc", argc, argv, &parts[i].spec, &err);
 	if (rc)
 		return cli_report_refusal(c, spec, err.code, err.text, false);
+	for (size_t i = 0; i < count; i++)
+		parts[i].spec.has_by_salloc = parts[i].spec.by_salloc = true;
 	s.spec = spec;
 	s.components = count;
 	if (cli_allocate(c, first, spec, cli_parts_others(c, parts, count), count - 1,

@@ -186,9 +186,10 @@ void cli_allocation_threads(struct cli *c, const Mu__JobSpec *spec, Mu__JobRow *
 	Mu__NodeRow **nodes;
 	size_t count;
 
-	if (!spec->threads_per_core || (c->conf.select && (strcasestr(c->conf.select, "CR_CPU") ||
-							   strcasestr(c->conf.select, "CR_Socket"))))
+	if (!spec->threads_per_core || (c->conf.select && strcasestr(c->conf.select, "CR_Socket")))
 		return;
+	if (c->conf.select && strcasestr(c->conf.select, "CR_CPU") && !(row->spec && row->spec->requested))
+		return; /* Earlier feature versions give such a job single threads. */
 	ask.has_what = 1;
 	ask.what = MU__WHAT__WHAT_NODES;
 	if (mu_hostlist_expand(row->node_list, NODES_MAX, &c->arena, &ask.node, &ask.n_node, NULL) ||

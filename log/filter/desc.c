@@ -296,6 +296,11 @@ static struct value get_num_tasks(struct desc *d, const struct field *f)
 	return desc_counts(d).num_tasks;
 }
 
+static struct value get_cpus_per_task(struct desc *d, const struct field *f)
+{
+	return desc_counts(d).cpus_per_task;
+}
+
 static struct value get_min_cpus(struct desc *d, const struct field *f)
 {
 	if (d->update)
@@ -602,6 +607,7 @@ static const struct field fields[] = {
     UNSET("cpu_freq_gov", U32),
     UNSET("cpu_freq_max", U32),
     UNSET("cpu_freq_min", U32),
+    {"cpus_per_task", get_cpus_per_task, set_member, .type = U16, .member = "cpus_per_task"},
     GRES("cpus_per_tres", GRES_CPUS, "cpus_per_gpu"),
     CONTEXT("cron_job", PLAIN, CRON_JOB),
     CONTEXT("default_account", TEXT, DEFAULT_ACCOUNT),

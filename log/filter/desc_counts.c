@@ -12,6 +12,8 @@ static struct desc_counts given_counts(const Mu__JobSpec *spec)
 	return (struct desc_counts){.min_nodes = value_optional(spec->has_nodes_min, spec->nodes_min),
 				    .max_nodes = value_optional(spec->has_nodes_max, spec->nodes_max),
 				    .num_tasks = value_optional(spec->has_ntasks, spec->ntasks),
+				    .cpus_per_task =
+					value_optional(spec->has_cpus_per_task, spec->cpus_per_task),
 				    .min_cpus = spec->overcommit ? MU_MAX(spec->nodes_min, 1)
 								 : tasks * MU_MAX(spec->cpus_per_task, 1)};
 }
@@ -29,10 +31,11 @@ struct desc_counts desc_counts(const struct desc *d)
 	bool nodes_by_gpus =
 	    mu_gpu_count(spec->gres_job, spec->n_gres_job) && mu_gpu_count(spec->gres, spec->n_gres);
 	bool nodes_by_tasks = spec->ntasks_per_node && spec->has_ntasks;
-	/* sbatch leaves the tasks open unless it needs their number for the CPUs. */
+	/* sbatch and salloc leave the tasks open unless they need their number for the CPUs. */
+	bool is_srun = !spec->batch && !spec->by_salloc;
 	bool tasks_by_nodes =
 	    spec->ntasks_per_node &&
-	    (!spec->batch || (spec->has_nodes_min && (spec->has_cpus_per_task || spec->n_gres_task)));
+	    (is_srun || (spec->has_nodes_min && (spec->has_cpus_per_task || spec->n_gres_task)));
 
 	mu_job_counts_name_nodes(spec, named, &counts);
 	if (!spec->has_nodes_min && (named || nodes_by_gpus || nodes_by_tasks || tasks_by_nodes))
@@ -41,6 +44,10 @@ struct desc_counts desc_counts(const struct desc *d)
 		result.max_nodes = value_number(counts.nodes_max);
 	if (counts.tasks_by_gpus || tasks_by_nodes)
 		result.num_tasks = value_number(counts.ntasks);
+	uint64_t gpu_cpus = mu_gpu_count(spec->gres_task, spec->n_gres_task) * spec->cpus_per_gpu;
+
+	if (gpu_cpus && !spec->has_cpus_per_task)
+		result.cpus_per_task = value_number((double)gpu_cpus);
 	/* As in Slurm, nodes and tasks that follow from GPUs add no CPUs here. */
 	uint32_t nodes = nodes_by_gpus ? MU_MAX(spec->nodes_min, 1) : counts.nodes_min;
 	uint32_t tasks =

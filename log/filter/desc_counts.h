@@ -6,7 +6,7 @@
 #include "log/filter/desc.h"
 
 struct desc_counts {
-	struct value min_nodes, max_nodes, num_tasks; /* nil: not set */
+	struct value min_nodes, max_nodes, num_tasks, cpus_per_task; /* nil: not set */
 	uint64_t min_cpus;
 };
 

@@ -176,6 +176,7 @@ int gres_field_set(Mu__JobSpec *spec, enum gres_field field, const char *text, s
 		set_per_socket(spec, gpus, arena);
 		break;
 	case GRES_CPUS:
+		spec->has_cpus_per_gpu_added = spec->cpus_per_gpu_added = gpus && !spec->cpus_per_gpu;
 		spec->has_cpus_per_gpu = gpus != NULL;
 		spec->cpus_per_gpu = !gpus			? 0
 				     : gpus->count < UINT32_MAX ? (uint32_t)gpus->count

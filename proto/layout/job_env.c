@@ -40,9 +40,21 @@ static const char *tres_bind(struct mu_arena *arena, const Mu__JobSpec *spec)
 	return mu_tres_bind_of(&options, arena);
 }
 
+/* Only the user's own options become variables, which steps inherit. */
+static Mu__JobSpec as_submitted(const Mu__JobSpec *given)
+{
+	Mu__JobSpec spec = mu_spec_from_hints(given);
+
+	if (spec.requested && spec.requested->cpus_per_task_added)
+		spec.has_cpus_per_task = false;
+	if (spec.cpus_per_gpu_added)
+		spec.has_cpus_per_gpu = false;
+	return spec;
+}
+
 void mu_job_variables(const Mu__AttemptOrder *o, const struct mu_job_env *e, struct mu_arena *arena)
 {
-	const Mu__JobSpec typed = mu_spec_from_hints(o->spec), *spec = &typed;
+	const Mu__JobSpec typed = as_submitted(o->spec), *spec = &typed;
 	Mu__JobSpec granted = typed;
 	const char *plane_size, *distribution = mu_distribution_name(spec->distribution, arena, &plane_size);
 	/* As in Slurm, only a batch job is told of the default memory. */

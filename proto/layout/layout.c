@@ -342,7 +342,8 @@ static bool tasks_are_placed(const Mu__JobSpec *spec)
 	if (spec->distribution && !mu_distribution_parse(spec->distribution, &how, NULL) &&
 	    (how.pack || how.nodes == MU_SPREAD_PLANE || how.nodes == MU_SPREAD_ARBITRARY))
 		return true;
-	return (spec->n_gres_task && !spec->exclusive) || spec->ntasks_per_gpu;
+	bool has_whole_nodes = spec->exclusive || (spec->requested && spec->requested->whole_nodes);
+	return (spec->n_gres_task && !has_whole_nodes) || spec->ntasks_per_gpu;
 }
 
 const char *mu_alloc_tasks(Mu__AllocNode *const *alloc, size_t nodes, const Mu__JobSpec *spec, bool pack,

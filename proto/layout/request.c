@@ -292,7 +292,10 @@ uint64_t mu_job_mem_mib(const Mu__JobRow *job, bool allocated)
 {
 	struct mu_request r = job_request(job);
 	uint64_t mib = 0;
-	if (!allocated && job->spec && job->spec->requested && job->spec->requested->mem_mib)
+	bool has_all_memory = job->n_alloc && job->spec && !job->mem_cpu_mib && !job->mem_node_mib &&
+			      (job->spec->has_mem_node_mib || job->spec->has_mem_cpu_mib);
+	if (!allocated && !has_all_memory && job->spec && job->spec->requested &&
+	    job->spec->requested->mem_mib)
 		return job->spec->requested->mem_mib;
 	/* A request without an amount of its own, such as --mem=0, is what the nodes gave. */
 	if (!job->n_alloc || (!allocated && (job->mem_cpu_mib || job->mem_node_mib)))
@@ -383,7 +386,7 @@ struct mu_request mu_step_request(const Mu__StepAsk *ask, const Mu__AttemptOrder
 			       .mem_node_mib = ask->mem_mib,
 			       .mem_gpu_mib = ask->mem_gpu_mib};
 
-	if (ask->inherit_request && !r.cpus_per_gpu && !ask->has_cpus_per_task)
+	if (ask->inherit_request && !r.cpus_per_gpu && !ask->has_cpus_per_task && !spec->cpus_per_gpu_added)
 		r.cpus_per_gpu = spec->cpus_per_gpu;
 	if (!ask->inherit_request || mu_step_has_own_memory(ask))
 		return r;

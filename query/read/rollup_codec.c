@@ -85,7 +85,7 @@ static void put_regular(struct rollup_writer *w, const Mu__JobRow *j, const Mu__
 	put_number(&w->run, wait_sec > 0 ? (uint64_t)wait_sec : 0);
 	put_number(&w->run, j->cpus_total);
 	for (size_t i = 0; i < j->n_alloc; i++)
-		cpus += j->alloc[i]->cpus;
+		cpus += j->alloc[i]->cpus - j->alloc[i]->idle_cpus;
 	put_group(w, j, cpus ? cpus : j->cpus_total);
 	if (!j->start_usec)
 		return;

@@ -466,7 +466,7 @@ static int take_job(struct answer *a, struct mu_view hist_row)
 		uint32_t cpus = 0;
 		int64_t gpus = 0;
 		for (size_t i = 0; i < j->n_alloc; i++) {
-			cpus += j->alloc[i]->cpus;
+			cpus += j->alloc[i]->cpus - j->alloc[i]->idle_cpus;
 			gpus += device_gpu_count(j->alloc[i]);
 		}
 		Mu__UsageRow *r = row_of(u, j, cpus ? cpus : j->cpus_total);
@@ -495,7 +495,7 @@ const Mu__UsageRow *usage_of_one_second(const Mu__JobRow *j, struct mu_arena *ar
 
 	for (size_t i = 0; i < j->n_alloc; i++) {
 		add_alloc(&u, r, j->alloc[i], 1);
-		cpus += j->alloc[i]->cpus;
+		cpus += j->alloc[i]->cpus - j->alloc[i]->idle_cpus;
 	}
 	add(&u, r, "billing", j->billing ? (int64_t)j->billing : cpus);
 	return r;

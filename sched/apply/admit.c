@@ -17,6 +17,7 @@
 #include "sched/policy/qos_choice.h"
 #include "sched/record/handlers.h"
 #include "sched/record/require_level.h"
+#include "sched/job/released_refusals.h"
 #include "sched/job/evolve_job.h"
 #include "sched/apply/evolve_node.h"
 #include "sched/apply/evolve_resv.h"
@@ -158,6 +159,8 @@ static int admit_submitted(const struct sch_state *st, Mu__Event *e, struct mu_e
 	if (qos && *qos && !sch__qos(st, qos) && !sch__names_several_qos(st, e->submitted->spec))
 		return sch__refuse(err, MU_EQOS);
 	int rc = sch__submission_check(st, e->submitted, e->author, &arena, &want, err);
+	if ((rc == MU_EMEMORY || rc == MU_ENODECONFIG) && sch__restate_refused(st, e->submitted, e->author))
+		rc = sch__submission_check(st, e->submitted, e->author, &arena, &want, err);
 	mu_arena_free(&arena);
 	return rc;
 }

@@ -6,6 +6,7 @@
 #include "proto/layout/layout.h"
 #include "proto/layout/near.h"
 #include "proto/value/power.h"
+#include "sched/needs/resolved.h"
 #include "sched/fault/requeue.h"
 #include "sched/fault/restart.h"
 #include "sched/fault/resume.h"
@@ -57,14 +58,21 @@ static Mu__NodeAddr *peer(const struct sch_state *st, const struct sch_alloc *a,
 	return p;
 }
 
+static bool has_whole_cores(const struct sch_state *st, const struct sch_job *j)
+{
+	return st->config.by_core || (j->shape && sch__charges_threads(st, j->shape));
+}
+
 /* The step manager divides the CPUs of all nodes by socket and core. A CPU counts as a core unless jobs are
  * allocated whole cores. */
-static void add_cpu_layout(const struct sch_state *st, const struct sch_node *n, Mu__AllocNode *row)
+static void add_cpu_layout(const struct sch_state *st, const struct sch_job *j, const struct sch_node *n, Mu__AllocNode *row)
 {
 	if (!n)
 		return;
-	SCH_SET(row, cores_per_socket, n->row->cores_per_socket * (st->config.by_core ? 1 : n->tpc));
-	SCH_SET(row, threads_per_core, st->config.by_core ? n->tpc : 1);
+	bool by_core = has_whole_cores(st, j);
+	SCH_SET(row, cores_per_socket, n->row->cores_per_socket * (by_core ? 1 : n->tpc));
+	SCH_SET(row, threads_per_core, by_core ? n->tpc : 1);
+	SCH_SET(row, charges_threads, by_core && !st->config.by_core);
 }
 
 /* The step manager gives a step the cores near its GPUs. */
@@ -113,7 +121,8 @@ static void merge_gres(Mu__AllocNode *row, struct mu_arena *arena)
 	row->n_gres = kept;
 }
 
-static Mu__AllocNode *order_alloc(const struct sch_state *st, const struct sch_alloc *a, struct mu_arena *arena)
+static Mu__AllocNode *order_alloc(const struct sch_state *st, const struct sch_job *j, const struct sch_alloc *a,
+				  struct mu_arena *arena)
 {
 	Mu__AllocNode *row = sch__alloc_row(a, arena);
 	SCH_SET(row, attempt, 0);
@@ -124,7 +133,7 @@ static Mu__AllocNode *order_alloc(const struct sch_state *st, const struct sch_a
 	SCH_SET(row, ready, 0);
 	SCH_SET(row, confirmed, 0);
 	SCH_SET(row, killed_tasks, 0);
-	add_cpu_layout(st, sch__node(st, row->node), row);
+	add_cpu_layout(st, j, sch__node(st, row->node), row);
 	merge_gres(row, arena);
 	return row;
 }
@@ -136,7 +145,7 @@ static void whole_allocation(const struct sch_state *st, const struct sch_job *j
 	o->alloc = mu_arena_alloc(arena, (count + 1) * sizeof(o->alloc[0]));
 	o->peer = mu_arena_alloc(arena, (count + 1) * sizeof(o->peer[0]));
 	for (uint32_t i = 0; i < count; i++) {
-		o->alloc[i] = order_alloc(st, &j->run->alloc[i], arena);
+		o->alloc[i] = order_alloc(st, j, &j->run->alloc[i], arena);
 		o->peer[i] = peer(st, &j->run->alloc[i], arena);
 	}
 	o->n_alloc = o->n_peer = count;
@@ -150,10 +159,11 @@ static void folded_allocation(const struct sch_state *st, const struct sch_job *
 	struct mu_buf rows MU_CLEANUP(mu_buf_free) = {0}, repeats MU_CLEANUP(mu_buf_free) = {0};
 	Mu__AllocNode *last = NULL;
 	uint32_t *repeat = NULL;
+	bool by_core = has_whole_cores(st, j);
 	for (uint32_t i = 0; i < j->run->alloc_count; i++) {
 		const struct sch_alloc *a = &j->run->alloc[i];
 		/* A node that has released its share is not looked up, which would cost most of the time. */
-		uint32_t threads = !st->config.by_core ? 1 : a->node ? a->node->tpc : last ? last->threads_per_core : 1;
+		uint32_t threads = !by_core ? 1 : a->node ? a->node->tpc : last ? last->threads_per_core : 1;
 		if (!last || last->cpus != a->cpus || last->tasks != a->tasks || last->threads_per_core != threads) {
 			last = mu_arena_alloc(arena, sizeof(*last));
 			mu__alloc_node__init(last);
@@ -386,7 +396,7 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 		allocation_part(st, j, n, o, arena);
 	SCH_SET(o, wait_nodes, o->batch_host && (j->errands & SCH_ERRAND(READY)));
 	SCH_SET(o, node_index, (uint32_t)(a - j->run->alloc));
-	o->here = o->n_alloc_repeat ? order_alloc(st, a, arena) : o->alloc[a - j->run->alloc];
+	o->here = o->n_alloc_repeat ? order_alloc(st, j, a, arena) : o->alloc[a - j->run->alloc];
 	return o;
 }
 

@@ -32,6 +32,7 @@ static struct sch_alloc amounts_of(const Mu__AllocNode *row, struct mu_arena *ar
 {
 	struct sch_alloc a = {.name = text_in(arena, ""), .cpus = row->cpus, .mem_mib = row->mem_mib};
 
+	a.idle_cpus = (uint16_t)row->idle_cpus;
 	a.got = mu_arena_alloc(arena, row->n_gres * sizeof(a.got[0]));
 	for (; a.got_count < row->n_gres; a.got_count++) {
 		const Mu__GresGot *got = row->gres[a.got_count];

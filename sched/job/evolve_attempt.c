@@ -292,7 +292,7 @@ static void finish_requeued(struct sch_ev *ev, struct sch_job *j, uint32_t state
 	j->cpus_total = 0;
 	j->ntasks = j->shape->grows ? 0 : j->ntasks;
 	for (uint32_t i = 0; i < j->run->alloc_count; i++) {
-		j->cpus_total += j->run->alloc[i].cpus;
+		j->cpus_total += j->run->alloc[i].cpus - j->run->alloc[i].idle_cpus;
 		j->ntasks += j->shape->grows ? j->run->alloc[i].tasks : 0;
 	}
 	forget_interrupted(st, j->run);
@@ -548,7 +548,7 @@ void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part 
 	}
 	for (uint32_t i = 0; i < count; i++) {
 		alloc[i].attempt = j->attempt;
-		j->cpus_total += alloc[i].cpus;
+		j->cpus_total += alloc[i].cpus - alloc[i].idle_cpus;
 		j->ntasks += j->shape->grows ? alloc[i].tasks : 0;
 		sch__hold_add(st, j, &alloc[i]);
 	}

@@ -52,20 +52,23 @@ bool sch__may_stop(const struct sch_state *st, const Mu__Author *a, const struct
 
 /* ---- submission ---- */
 
-static Mu__AdmittedRequest admitted_request(const struct sch_state *st, const Mu__JobSpec *spec, const struct sch_want *w)
+static Mu__AdmittedRequest admitted_request(const struct sch_state *st, const Mu__JobSpec *spec, const struct sch_want *w,
+					    bool is_update)
 {
 	Mu__AdmittedRequest size = MU__ADMITTED_REQUEST__INIT;
 	struct sch_demand demand;
-	bool takes_all_memory = (w->mem_kind == SCH_MEM_NODE || w->mem_kind == SCH_MEM_CPU) && !w->mem_mib && !w->mem_node_mib;
 
 	sch__demand_spec(st, spec, w, SCH_DEMAND_SHOWN, &demand);
 	SCH_SET(&size, tasks, w->ntasks);
 	SCH_SET(&size, cpus, (uint64_t)demand.v[SCH_TRES_CPU]);
-	SCH_SET(&size, mem_mib, takes_all_memory ? 0 : (uint64_t)demand.v[SCH_TRES_MEM]);
+	SCH_SET(&size, mem_mib, (uint64_t)demand.v[SCH_TRES_MEM]);
 	SCH_SET(&size, billing, (uint64_t)demand.v[SCH_TRES_BILLING]);
 	SCH_SET(&size, whole_nodes, sch__part_is_exclusive(w->part[0]));
 	SCH_SET(&size, no_requeue, !mu_conf_JobRequeue(sch__conf(st)) && !spec->retries);
 	SCH_SET(&size, limit_cut, w->limit_cut);
+	SCH_SET(&size, node_cpus, w->node_cpus);
+	SCH_SET(&size, default_time, !spec->has_time_limit_sec && w->part[0]->row->conf->has_default_time_sec);
+	SCH_SET(&size, cpus_per_task_added, is_update && spec->requested && spec->requested->cpus_per_task_added);
 	return size;
 }
 
@@ -86,7 +89,7 @@ void sch__job_apply(struct sch_state *st, struct sch_job *j, Mu__JobSpec *spec, 
 	SCH_SET(spec, qos_granted, w->qos_granted);
 	Mu__AdmittedRequest requested;
 	if (w->by_partition)
-		requested = admitted_request(st, spec, w);
+		requested = admitted_request(st, spec, w, j->spec != NULL);
 	spec->requested = w->by_partition ? &requested : NULL;
 	struct sch_shape *shape = sch__shape(st, spec, w);
 	struct sch_spec *packed = sch__spec(st, spec);

@@ -3,6 +3,8 @@
  * update_scope.c decides what is then checked. */
 #include "sched/job/depend.h"
 #include "sched/job/depend_cycle.h"
+#include "proto/base/min_max.h"
+#include "proto/layout/request.h"
 #include "proto/schema/field_numbers.h"
 #include "proto/schema/fields.h"
 #include "sched/fault/resume.h"
@@ -417,6 +419,36 @@ static void forget_cut_limit(const struct sch_job *j, struct change *c)
 		SCH_SET(c->merged, time_limit_sec, 0);
 }
 
+/* As in Slurm, a job takes the DefaultTime with which it was submitted to another partition. */
+static void keep_default_time(const struct sch_job *j, struct change *c)
+{
+	const Mu__AdmittedRequest *requested = c->merged->requested;
+
+	if (requested && requested->default_time && !c->merged->has_time_limit_sec && changes_field(c, PB_JobSpec_partition))
+		SCH_SET(c->merged, time_limit_sec, j->time_limit_sec);
+}
+
+/* New GPUs for each node, beside the job's other counts of GPUs. As in Slurm, they cannot join --gpus. With
+ * --gpus-per-task they decide the tasks of a node, which only an operator may change in this way. */
+static int check_node_gpus(const struct sch_ev *ev, const struct sch_job *j, struct change *c, struct mu_err *err)
+{
+	Mu__JobSpec *spec = c->merged;
+	uint64_t node = mu_gpu_count(c->spec.gres, c->spec.n_gres), task = mu_gpu_count(spec->gres_task, spec->n_gres_task);
+
+	if (!node || !sch__since(ev->st, SCH_LEVEL_UPDATE_CHECKS))
+		return 0;
+	if (spec->n_gres_job && !c->spec.n_gres_job && j->shape->job_gpus)
+		return sch__refuse(err, MU_EGRES);
+	if (!task || node % task || node > UINT32_MAX || spec->ntasks_per_node || j->shape->node_gpus)
+		return 0;
+	if (!ev->author->operator_)
+		return sch__refuse(err, MU_EPERM);
+	SCH_SET(spec, ntasks_per_node, (uint32_t)(node / task));
+	if (spec->has_nodes_min && spec->ntasks == spec->nodes_min)
+		SCH_SET(spec, ntasks, (uint32_t)MU_MIN(node / task * spec->nodes_min, UINT32_MAX));
+	return 0;
+}
+
 static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct mu_err *err)
 {
 	if (!sch__may_act(ev, j))
@@ -428,6 +460,8 @@ static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct 
 	rc = rc ? rc : relative(ev, j, c, old, err);
 	if (rc)
 		return rc;
+	if (j->state != JOB_PENDING && c->spec.ntasks == j->ntasks && sch__since(ev->st, SCH_LEVEL_UPDATE_CHECKS))
+		SCH_SET(&c->spec, ntasks, 0); /* It has that many already. */
 	merge(ev, c, old);
 	if (cleared(c->asked, PB_JobSpec_time_limit_sec) && !ev->author->operator_)
 		return sch__refuse(err, MU_EPERM); /* No limit is a longer one. */
@@ -444,6 +478,12 @@ static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct 
 		return rc;
 	if (j->het_count && sch__names_several_qos(ev->st, &c->spec))
 		return sch__refuse(err, MU_EQOS);
+	rc = check_node_gpus(ev, j, c, err);
+	if (rc)
+		return rc;
+	if (c->merged->requested && c->spec.has_cpus_per_task && !old->has_cpus_per_task)
+		SCH_SET(c->merged->requested, cpus_per_task_added, true);
+	keep_default_time(j, c);
 	struct sch_update update = {.job = j, .merged = c->merged, .field = c->placing, .field_count = c->placing_count};
 	c->resolved = true;
 	rc = sch__resolve_update(ev, &update, &c->want, err);
@@ -592,14 +632,26 @@ static void keep_borrow_choice(const struct sch_state *st, const struct sch_job 
 	merged->borrow = !sch__refuses_to_borrow(st, j);
 }
 
-/* A time limit that an operator sets may exceed MaxTime. The owner cannot take it to another partition. */
+static bool changes_terms_of_limit(const struct sch_ev *ev, const struct sch_job *j, const struct change *c)
+{
+	int64_t limit_sec = c->spec.time_limit_sec;
+	bool is_longer = c->spec.has_time_limit_sec && j->time_limit_sec >= 0 && (limit_sec < 0 || limit_sec > j->time_limit_sec);
+
+	if (changes_field(c, PB_JobSpec_partition))
+		return true;
+	return sch__since(ev->st, SCH_LEVEL_UPDATE_CHECKS) &&
+	       (is_longer || changes_field(c, PB_JobSpec_qos) || changes_field(c, PB_JobSpec_account));
+}
+
+/* A time limit that an operator sets may exceed MaxTime and MaxWall. The owner cannot extend it, nor take it to another
+ * partition, QOS or account. */
 static void note_granted_limit(const struct sch_ev *ev, struct sch_job *j, const struct change *c)
 {
 	if (!sch__since(ev->st, SCH_LEVEL_NEVER_RUNS))
 		return;
 	if (ev->author->operator_ && changes_field(c, PB_JobSpec_time_limit_sec))
 		j->limit_granted = c->spec.has_time_limit_sec;
-	else if (!ev->author->operator_ && changes_field(c, PB_JobSpec_partition))
+	else if (!ev->author->operator_ && changes_terms_of_limit(ev, j, c))
 		j->limit_granted = false;
 }
 

@@ -178,6 +178,7 @@ static int want_mem(const struct sch_state *st, const Mu__JobSpec *spec, struct 
 	/* As in Slurm, the row of a pending job does not show the defaults for GPUs. */
 	sch__resolve_with(st, &shape, w->part[0], (struct sch_gpu_defaults){0}, &resolved);
 	w->row_cpus_per_task = (uint32_t)resolved.granted.cpus_per_task;
+	w->node_cpus = resolved.shown_node_cpus;
 	w->mem_cpu_mib = resolved.granted.mem_cpu_mib;
 	w->mem_node_mib = resolved.granted.mem_node_mib;
 	return 0;
@@ -441,6 +442,7 @@ static int refuse_nodes(const struct sch_state *st, const struct sch_shape *s, c
 	uint32_t tasks = s->tasks_per_node < s->ntasks ? s->tasks_per_node : s->ntasks;
 	uint64_t cpus = (uint64_t)(s->overcommit || !tasks ? 1 : tasks) * w->row_cpus_per_task;
 	uint64_t mib = s->mem_kind == SCH_MEM_NODE ? s->mem_mib : 0;
+	cpus = w->row_cpus_per_task > w->cpus_per_task ? MU_MAX(cpus, w->node_cpus) : cpus;
 	if (s->mem_kind == SCH_MEM_CPU)
 		mib = w->mem_cpu_mib;
 	bool has_cpus = false, has_memory = false;
@@ -486,6 +488,25 @@ static bool may_wait_for_nodes(const struct sch_state *st, const struct sch_part
 		if (sch__features_name_inactive(spec->features, st->by_rank[r]))
 			return !sch__part_size(st, p, &any_features, w, arena, NULL);
 	return st->config.enforce == SCH_ENFORCE_NO && lacks_only_nodes(st, p, shape, arena);
+}
+
+/* As in Slurm, a held job may exceed MaxCPUsPerNode, or need too many CPUs for its memory per node or for all GPUs of
+ * a whole node. An update can still make it fit. */
+static bool may_wait_for_update(const struct sch_state *st, const struct sch_part *p, const Mu__JobSpec *spec,
+				const struct sch_shape *shape, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0}, required = {0};
+	struct sch_need need;
+	if (!spec->hold || !shape->by_partition)
+		return false;
+	sch__need(st, shape, p, 0, &need);
+	need.cpu_cap = UINT32_MAX;
+	need.needs_all_cpus = false;
+	if (need.mem_kind == SCH_MEM_NODE) {
+		need.cpus_per_task = shape->cpus_per_task;
+		need.max_mem_cpu = 0;
+	}
+	return !sch__filter(st, &need, p, arena, &nodes, &required, NULL) && !sch__feasible(st, &need, p, &nodes, &required);
 }
 
 /* A job above MaxNodes waits for that limit, even if the partition does not have so many nodes. */
@@ -562,6 +583,8 @@ static int judge(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__
 			rc = 0;
 		if (rc == MU_ENODECONFIG && may_wait_for_max_nodes(st, p, &shape, w, arena))
 			rc = 0;
+		if ((rc == MU_ENODECONFIG || rc == MU_EMEMORY) && may_wait_for_update(st, p, spec, &shape, arena))
+			rc = 0;
 		if (rc && !first)
 			first = rc;
 		bad += rc != 0;
@@ -598,7 +621,12 @@ static int want_size(const struct sch_state *st, const Mu__JobSpec *spec, const 
 		rc = want_named_nodes(st, spec, required, &counts, err);
 	if (rc)
 		return rc;
+	bool has_more_nodes = counts.nodes_min > w->nodes_min;
 	set_counts(w, &counts);
+	/* The CPUs that memory adds to a task depend on the tasks of a node. */
+	rc = w->by_partition && has_more_nodes ? want_mem(st, spec, arena, w, err) : 0;
+	if (rc)
+		return rc;
 	w->tasks_follow_nodes = sch__since(st, SCH_LEVEL_ALLOCATIONS) && w->job_gpus && !spec->has_ntasks &&
 				!w->tasks_by_gpus && !w->nodes_max;
 	struct mu_request request = mu_spec_request(spec, w->nodes_min, w->ntasks);
@@ -624,6 +652,7 @@ void sch__want_size_of(const struct sch_job *j, const Mu__JobSpec *spec, struct 
 	w->own_spec = spec->has_core_spec || spec->has_thread_spec;
 	w->exclusive = spec->exclusive || w->own_spec;
 	w->cpus_total = j->cpus_total;
+	w->node_cpus = spec->requested ? spec->requested->node_cpus : 0;
 	w->cpus_per_task = w->row_cpus_per_task = j->cpus_per_task;
 	w->mem_cpu_mib = j->mem_cpu_mib;
 	w->mem_node_mib = j->mem_node_mib;

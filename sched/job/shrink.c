@@ -54,6 +54,11 @@ static int keep_named(struct sch_ev *ev, const struct sch_job *j, const char *no
 int sch__shrink_check(struct sch_ev *ev, const struct sch_job *j, uint32_t count, const char *nodes,
 		      bool **ret_keep, struct mu_err *err)
 {
+	bool names_only_count = !nodes && j->state != JOB_COMPLETING && sch__since(ev->st, SCH_LEVEL_UPDATE_CHECKS);
+	if (names_only_count && count > j->run->alloc_count)
+		return sch__refuse(err, MU_ENOTSUPPORTED);
+	if (names_only_count && count == j->run->alloc_count && j->state == JOB_SUSPENDED)
+		return 0; /* Nothing changes. */
 	if (j->state != JOB_RUNNING)
 		return sch__refuse(err, j->state == JOB_SUSPENDED ? MU_ESUSPENDED : MU_EALREADYDONE);
 	if (j->errands & SCH_ERRANDS_BEFORE)
@@ -114,7 +119,7 @@ void sch__shrink(struct sch_ev *ev, struct sch_job *j, const bool *keep)
 			continue;
 		}
 		alloc[kept++] = run->alloc[i];
-		j->cpus_total += run->alloc[i].cpus;
+		j->cpus_total += run->alloc[i].cpus - run->alloc[i].idle_cpus;
 		tasks += run->alloc[i].tasks;
 	}
 	sch__free(st, run->alloc, old * sizeof(run->alloc[0]));
@@ -147,7 +152,7 @@ bool sch__shrink_failed(struct sch_ev *ev, struct sch_job *j, const struct sch_a
 	struct mu_err why = {0};
 	bool *keep;
 	if (sch__is_left(j, a) || a == &j->run->alloc[0] ||
-	    !sch__spec_open(j->spec, ev->arena)->no_kill ||
+	    !sch__spec_open(j->spec, ev->arena)->no_kill || j->state != JOB_RUNNING ||
 	    sch__shrink_check(ev, j, j->run->alloc_count, NULL, &keep, &why))
 		return false;
 	keep[a - j->run->alloc] = false;

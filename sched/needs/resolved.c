@@ -90,23 +90,90 @@ static void grant_default_memory(const struct sch_state *st, struct memory_setti
 		grant_memory(r, SCH_MEM_NONE, 0);
 }
 
-/* More memory than MaxMemPerCPU allows becomes more CPUs per task. If the memory is per node, and the tasks or threads
- * that share it are not known yet, node selection adds the CPUs. */
-static void add_cpus_for_memory(const struct sch_shape *shape, uint64_t max_cpu_mib, struct sch_resolved *r)
+static uint64_t divide_up(uint64_t total, uint64_t each)
 {
-	uint64_t factor = (r->mem_mib + max_cpu_mib - 1) / max_cpu_mib;
-	uint64_t cpus = r->granted.cpus_per_task;
-	bool has_one_task_per_node = shape->ntasks <= shape->nodes_min && shape->tasks_per_node <= 1;
+	return (total + each - 1) / each;
+}
 
-	r->max_mem_cpu = max_cpu_mib;
-	if (r->mem_kind == SCH_MEM_CPU && factor > 1) {
-		cpus *= factor;
-		grant_memory(r, SCH_MEM_CPU, (r->mem_mib + factor - 1) / factor);
-		r->exceeds_memory = cpus > SCH_CPUS_PER_NODE;
-	} else if (r->mem_kind == SCH_MEM_NODE && has_one_task_per_node && !shape->threads) {
-		cpus = MU_MAX(cpus, factor);
+uint64_t sch__smallest_node_mib(const struct sch_state *st, const struct sch_part *part)
+{
+	uint64_t least = UINT64_MAX;
+
+	for (uint32_t r = mu_bits_next(&part->nodes, 0); r != UINT32_MAX;
+	     r = mu_bits_next(&part->nodes, r + 1)) {
+		const Mu__NodeRow *row = st->by_rank[r]->row;
+		uint64_t kept = row->conf ? row->conf->mem_spec_limit_mib : 0;
+
+		least = MU_MIN(least, row->real_memory_mib > kept ? row->real_memory_mib - kept : 0);
 	}
-	r->granted.cpus_per_task = MU_MIN(cpus, SCH_CPUS_PER_NODE + 1);
+	return least;
+}
+
+/* The memory that the job needs on a node, if that is given per node. --mem=0 counts as the smallest node's. */
+static uint64_t node_memory(const struct sch_state *st, const struct sch_shape *shape,
+			    const struct sch_part *part, const struct sch_resolved *r)
+{
+	if (r->mem_kind != SCH_MEM_NODE || r->mem_mib || !names_memory(shape))
+		return r->granted.mem_node_mib;
+	uint64_t mib = sch__smallest_node_mib(st, part);
+
+	return mib == UINT64_MAX ? 0 : mib;
+}
+
+static uint64_t tasks_of_node(const struct sch_shape *shape)
+{
+	if (shape->overcommit)
+		return 1;
+	return shape->tasks_per_node ? shape->tasks_per_node
+				     : divide_up(MU_MAX(shape->ntasks, 1), MU_MAX(shape->nodes_min, 1));
+}
+
+static uint32_t bounded_cpus(uint64_t cpus)
+{
+	return (uint32_t)MU_MIN(cpus, SCH_CPUS_PER_NODE + 1);
+}
+
+/* More memory per CPU than MaxMemPerCPU allows becomes more CPUs per task, with less memory for each. */
+static void add_cpus_for_cpu_memory(const struct sch_shape *shape, struct sch_resolved *r)
+{
+	uint64_t factor = divide_up(r->mem_mib, r->max_mem_cpu), asked = r->granted.cpus_per_task;
+
+	if (factor <= 1)
+		return;
+	grant_memory(r, SCH_MEM_CPU, divide_up(r->mem_mib, factor));
+	r->granted.cpus_per_task = bounded_cpus(asked * factor);
+	r->exceeds_memory = r->granted.cpus_per_task > SCH_CPUS_PER_NODE;
+	/* Slurm raises MinCPUsNode only for a job that leaves its number of tasks open. */
+	if (tasks_of_node(shape) > 1 || shape->task_gpus)
+		r->shown_node_cpus = bounded_cpus(asked * MU_MAX(shape->tasks_per_node, 1));
+}
+
+/* The CPUs that NODE_MIB needs under MaxMemPerCPU are divided among a node's tasks, rounding up. */
+static void add_cpus_for_node_memory(const struct sch_shape *shape, uint64_t node_mib, struct sch_resolved *r)
+{
+	uint64_t needed = divide_up(node_mib, r->max_mem_cpu), tasks = tasks_of_node(shape);
+	uint64_t asked = r->granted.cpus_per_task, each = divide_up(needed, tasks);
+
+	if (needed <= MU_MAX(asked * MU_MAX(shape->tasks_per_node, 1), shape->mincpus))
+		return;
+	r->shown_node_cpus = bounded_cpus(MU_MAX(each * tasks, asked));
+	if (each <= asked)
+		return;
+	r->granted.cpus_per_task = bounded_cpus(each);
+	r->node_cpus = r->shown_node_cpus;
+}
+
+bool sch__charges_threads(const struct sch_state *st, const struct sch_shape *shape)
+{
+	return shape->by_partition && shape->threads && !st->config.by_core && !st->config.by_socket;
+}
+
+bool sch__has_only_cpu_memory_limit(const struct sch_state *st, const struct sch_part *part)
+{
+	struct memory_setting preset = default_memory(sch__conf(st), part->row->conf);
+	struct memory_setting max = max_memory(sch__conf(st), part->row->conf);
+
+	return max.cpu_mib && !max.node_mib && !preset.cpu_mib && !preset.node_mib;
 }
 
 struct sch_gpu_defaults sch__gpu_defaults(const struct sch_state *st, const struct sch_part *part)
@@ -130,14 +197,14 @@ void sch__resolve_with(const struct sch_state *st, const struct sch_shape *shape
 	}
 	bool has_whole_nodes = shape->exclusive || sch__part_is_exclusive(part);
 
-	/* 1. The memory that the job names, where 0 is all that it may have of a node; or else the default. */
+	/* 1. The memory that the job names, where 0 is all of a node's; or else the default. */
 	if (!names_memory(shape))
 		grant_default_memory(st, default_memory(sch__conf(st), part->row->conf), max, has_whole_nodes,
 				     ret);
 	else if (shape->mem_mib)
 		grant_memory(ret, shape->mem_kind, shape->mem_mib);
 	else
-		grant_memory(ret, SCH_MEM_NODE, max.node_mib);
+		grant_memory(ret, SCH_MEM_NODE, 0);
 	ret->requested = ret->granted;
 
 	/* 2. What GPUs bring along, unless the job says otherwise. */
@@ -149,11 +216,14 @@ void sch__resolve_with(const struct sch_state *st, const struct sch_shape *shape
 	/* 3. The bounds. As in Slurm, they do not apply to memory per GPU. */
 	if (ret->mem_kind == SCH_MEM_GPU)
 		return;
-	if (max.cpu_mib)
-		add_cpus_for_memory(shape, max.cpu_mib, ret);
+	ret->max_mem_cpu = max.cpu_mib;
+	if (max.cpu_mib && ret->mem_kind == SCH_MEM_CPU)
+		add_cpus_for_cpu_memory(shape, ret);
+	else if (max.cpu_mib)
+		add_cpus_for_node_memory(shape, node_memory(st, shape, part, ret), ret);
 	if (max.node_mib && names_memory(shape)) {
 		ret->max_mem_node = max.node_mib;
-		ret->exceeds_memory = ret->mem_kind == SCH_MEM_NODE && ret->mem_mib > max.node_mib;
+		ret->exceeds_memory = node_memory(st, shape, part, ret) > max.node_mib;
 	}
 }
 

@@ -18,7 +18,9 @@ struct sch_resolved {
 	enum sch_mem_kind mem_kind;	    /* of GRANTED */
 	uint64_t mem_mib;		    /* SCH_MEM_NODE with 0: all memory */
 	uint64_t max_mem_cpu, max_mem_node; /* MiB, for node selection; 0: no bound */
-	bool exceeds_memory;		    /* no node can make up for these bounds */
+	uint32_t node_cpus;	  /* the fewest on a node, if MaxMemPerCPU has enlarged its tasks; else 0 */
+	uint32_t shown_node_cpus; /* MinCPUsNode, if MaxMemPerCPU has a say in it; else 0 */
+	bool exceeds_memory;	  /* no node can make up for these bounds */
 };
 
 void sch__resolve_in(const struct sch_state *st, const struct sch_shape *shape, const struct sch_part *part,
@@ -32,6 +34,15 @@ struct sch_gpu_defaults {
 struct sch_gpu_defaults sch__gpu_defaults(const struct sch_state *st, const struct sch_part *part);
 void sch__resolve_with(const struct sch_state *st, const struct sch_shape *shape, const struct sch_part *part,
 		       struct sch_gpu_defaults gpu_defaults, struct sch_resolved *ret);
+
+/* The least that a request for all memory of a node comes to in PART; UINT64_MAX if that has no nodes. */
+uint64_t sch__smallest_node_mib(const struct sch_state *st, const struct sch_part *part);
+
+/* Whether the job gets whole cores although CPUs are allocated singly (CR_CPU), because it limits its threads per core. */
+bool sch__charges_threads(const struct sch_state *st, const struct sch_shape *shape);
+
+/* MaxMemPerCPU applies in PART, and there is no default memory per CPU or node. */
+bool sch__has_only_cpu_memory_limit(const struct sch_state *st, const struct sch_part *part);
 
 /* OverSubscribe=EXCLUSIVE */
 bool sch__part_is_exclusive(const struct sch_part *part);

@@ -111,6 +111,12 @@ static bool first(struct asked *q, uint32_t limit, uint32_t tres)
 	return true;
 }
 
+/* MaxWall holds back a job that names a longer limit, unless an operator has set that. */
+static bool max_wall_applies(const struct sch_state *st, const struct sch_job *j)
+{
+	return j->limit_given && !(j->limit_granted && sch__since(st, SCH_LEVEL_UPDATE_CHECKS));
+}
+
 static int64_t seconds(const struct asked *q)
 {
 	return q->limit_sec < 0 ? SCH_UNLIMITED_SEC : q->limit_sec;
@@ -290,7 +296,7 @@ uint32_t sch__limit_start(const struct sch_state *st, const struct sch_job *j, c
 {
 	struct sch_spot v[SCH_SPOTS];
 	struct asked q = {
-	    .st = st, .d = d, .limit_sec = limit_sec, .limit_given = j->limit_given, .extra = extra};
+	    .st = st, .d = d, .limit_sec = limit_sec, .limit_given = max_wall_applies(st, j), .extra = extra};
 	if (!st->accounts.policy.limits)
 		return REASON_None;
 	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), p->row->conf->qos, sch__text(j->who->user),
@@ -398,7 +404,7 @@ int64_t sch__limit_nodes(const struct sch_state *st, const struct sch_job *j, co
 	struct sch_spot v[SCH_SPOTS];
 	struct sch_demand d;
 	struct asked q = {
-	    .st = st, .d = &d, .limit_sec = j->time_limit_sec, .limit_given = j->limit_given, .extra = extra};
+	    .st = st, .d = &d, .limit_sec = j->time_limit_sec, .limit_given = max_wall_applies(st, j), .extra = extra};
 	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), p->row->conf->qos, sch__text(j->who->user),
 				sch__text(j->account), v);
 	sch__demand_waiting(st, j, p, &d);
@@ -685,7 +691,7 @@ size_t sch__limit_blame(const struct sch_state *st, const struct sch_job *j, con
 	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), p->row->conf->qos, sch__text(j->who->user),
 				sch__text(j->account), v);
 	while (count < max) {
-		struct asked q = {.st = st, .d = d, .limit_sec = j->time_limit_sec, .limit_given = j->limit_given, .extra = &extra};
+		struct asked q = {.st = st, .d = d, .limit_sec = j->time_limit_sec, .limit_given = max_wall_applies(st, j), .extra = &extra};
 		ask_at(&q, sch__text(j->qos), v);
 		uint32_t reason = look(&q, v, n);
 		if (!reason)

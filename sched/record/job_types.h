@@ -97,6 +97,7 @@ struct sch_alloc {
 			      them alone */
 	struct sch_str *share_name;
 	uint16_t imex_channel; /* of its segment; 0: that of the job */
+	uint16_t idle_cpus;    /* as in AllocNode */
 	bool released, lost;
 	bool confirmed; /* the node has reported the end of the run */
 	bool ready;	/* of a job that waits for all its nodes */
@@ -287,6 +288,7 @@ struct sch_want {
 	uint32_t part_count;
 	int64_t time_limit_sec;
 	uint32_t nodes_min, nodes_max, ntasks, cpus_per_task, cpus_total;
+	uint32_t node_cpus;	    /* as in AdmittedRequest */
 	uint32_t row_cpus_per_task; /* these three as the first partition makes them, for rows */
 	uint64_t mem_node_mib, mem_cpu_mib;
 	enum sch_mem_kind mem_kind; /* as asked */

@@ -19,9 +19,11 @@ struct sch_need { /* a shape in one partition */
 	enum sch_mem_kind mem_kind;
 	uint64_t mem_mib; /* SCH_MEM_NODE with 0: all memory */
 	bool exclusive, by_core, by_socket, memory;
-	bool emptiest;		 /* the nodes with the most idle CPUs come first */
-	uint32_t max_nodes;	 /* of the partition; 0: no bound */
-	uint32_t min_nodes;	 /* likewise, where it binds the job */
+	bool charges_threads; /* BY_CORE only because of --threads-per-core: idle threads are not charged */
+	uint32_t node_cpus;   /* as in struct sch_resolved */
+	bool emptiest;	      /* the nodes with the most idle CPUs come first */
+	uint32_t max_nodes;   /* of the partition; 0: no bound */
+	uint32_t min_nodes;   /* likewise, where it binds the job */
 	uint32_t tasks_per_core; /* 0: as its threads allow */
 	uint32_t cpus_per_task, node_gpus, task_gpus, cpus_per_gpu;
 	uint32_t switches;		    /* leaf switches at most; 0: any */

@@ -33,9 +33,13 @@ static uint32_t tasks_paid_for(const struct sch_need *need, const struct sch_pic
 {
 	uint64_t cpus = (uint64_t)(need->node_gpus ? need->node_gpus : p->gpus) * need->cpus_per_gpu;
 	cpus = cpus > need->shape->mincpus ? cpus : need->shape->mincpus;
+	/* Where CPUs are allocated singly, tasks still fill a core on each node first. */
+	uint32_t core = need->shape->by_partition && !need->by_core && !need->by_socket
+			    ? p->node->tpc
+			    : sch__core_cpus(need, p->node);
 	if (sch__need_since(need, SCH_LEVEL_TASK_LAYOUT) && !need->tasks_per_core && !need->cpus_per_gpu &&
-	    cpus < sch__core_cpus(need, p->node))
-		cpus = sch__core_cpus(need, p->node);
+	    cpus < core)
+		cpus = core;
 	if (!sch__need_since(need, SCH_LEVEL_ALLOCATIONS) || need->shape->overcommit ||
 	    cpus <= need->cpus_per_task)
 		return 1;

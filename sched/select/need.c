@@ -51,6 +51,7 @@ void sch__need_amounts(const struct sch_resolved *resolved, struct sch_need *nee
 	need->cpus_per_gpu = (uint32_t)resolved->granted.cpus_per_gpu;
 	need->mem_kind = resolved->mem_kind;
 	need->mem_mib = resolved->mem_mib;
+	need->node_cpus = resolved->node_cpus;
 	need->max_mem_cpu = resolved->max_mem_cpu;
 	need->max_mem_node = resolved->max_mem_node;
 }
@@ -91,6 +92,8 @@ void sch__need(const struct sch_state *st, const struct sch_shape *shape, const 
 				 .part = p,
 				 .cpu_cap = cpu_limit(st, c->has_max_cpus_node, c->max_cpus_node),
 				 .socket_cap = cpu_limit(st, c->has_max_cpus_socket, c->max_cpus_socket)};
+	ret->charges_threads = sch__charges_threads(st, shape);
+	ret->by_core = ret->by_core || ret->charges_threads;
 	ret->careful = c->max_cpus_node || c->max_cpus_socket || sch__personal(st);
 	ret->share = ret->share_full = sch__share_most(p, shape);
 	bool whole = shape->exclusive || st->config.linear;

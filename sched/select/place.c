@@ -71,18 +71,21 @@ uint32_t sch__core_cpus(const struct sch_need *need, const struct sch_node *n)
 	return need->by_core ? cpus_per_core(need, n) : 1;
 }
 
-/* The fewest CPUs that it has on N. Who asks for all memory needs no more than all CPUs. */
+/* The fewest CPUs that it has on N. A job that names no memory, or is from an earlier feature version, needs no more
+ * than all CPUs for all memory. */
 static uint64_t least_cpus(const struct sch_need *need, const struct sch_node *n)
 {
+	uint32_t least = need->node_cpus > need->shape->mincpus ? need->node_cpus : need->shape->mincpus;
 	if (need->mem_kind != SCH_MEM_NODE || !need->max_mem_cpu)
 		return need->shape->mincpus;
+	bool is_strict = need->shape->by_partition && need->shape->mem_kind != SCH_MEM_NONE;
 	uint64_t cpus =
 	    ((need->mem_mib ? need->mem_mib : mem_end(n)) + need->max_mem_cpu - 1) / need->max_mem_cpu;
-	if (!need->mem_mib && cpus > cpus_given(need, n))
+	if (!need->mem_mib && !is_strict && cpus > cpus_given(need, n))
 		cpus = cpus_given(need, n);
 	cpus = (cpus * cpus_per_core(need, n) + n->tpc - 1) /
 	       n->tpc; /* Threads that it leaves idle are its too. */
-	return cpus > need->shape->mincpus ? cpus : need->shape->mincpus;
+	return cpus > least ? cpus : least;
 }
 
 uint32_t sch__step_of(const struct sch_need *need, const struct sch_node *n)
@@ -211,12 +214,18 @@ static uint64_t gpus_on(const struct sch_need *need, const struct sch_pick *pick
 				 : pick->gpus;
 }
 
+static uint64_t all_gpus(const struct sch_node *n)
+{
+	uint64_t count = 0;
+	for (size_t g = 0; g < n->row->n_gres; g++)
+		count += sch__same(n->row->gres[g]->name, "gpu") ? n->row->gres[g]->count : 0;
+	return count;
+}
+
 /* An exclusive job has all GPUs of N, and the memory for each. A default gives no more than the node has. */
 static uint64_t exclusive_gpu_mem(const struct sch_need *need, const struct sch_node *n)
 {
-	uint64_t mib = 0;
-	for (size_t g = 0; g < n->row->n_gres; g++)
-		mib += sch__same(n->row->gres[g]->name, "gpu") ? n->row->gres[g]->count * need->mem_mib : 0;
+	uint64_t mib = all_gpus(n) * need->mem_mib;
 	return need->shape->mem_kind == SCH_MEM_NONE && mib > mem_end(n) ? mem_end(n) : mib;
 }
 
@@ -276,7 +285,8 @@ static void mem_fits(const struct sch_need *need, const struct sch_node *n, cons
 	if (used > end) {
 		tasks = 0;
 	} else if (need->mem_kind == SCH_MEM_NODE) {
-		tasks = (mib ? mib <= left : used == 0) ? tasks : 0;
+		bool may_have_all = used == 0 && (!need->max_mem_node || end <= need->max_mem_node);
+		tasks = (mib ? mib <= left : may_have_all) ? tasks : 0;
 	} else if (need->mem_kind == SCH_MEM_GPU && sch__need_since(need, SCH_LEVEL_ALLOCATIONS) &&
 		   need->exclusive) {
 		tasks = exclusive_gpu_mem(need, n) <= left ? tasks : 0;
@@ -724,6 +734,8 @@ static Mu__AllocNode *cut(const struct sch_need *need, const struct sch_pick *pi
 	row->cpu_list = mu_arena_alloc(arena, len + 1);
 	mu_bits_print(&cpu, row->cpu_list, len + 1);
 	SCH_SET(row, cpus, mu_bits_count(&cpu));
+	if (need->charges_threads && !need->exclusive)
+		SCH_SET(row, idle_cpus, row->cpus - (uint32_t)usable_cpus(need, pick->node, row->cpus));
 	SCH_SET(row, tasks, pick->tasks);
 	SCH_SET(row, mem_mib, sch__use_mem(need, pick, row->cpus));
 	if (need->share_full > 1)
@@ -860,6 +872,8 @@ static struct sch_pick fit(const struct sch_need *need, struct sch_node *n, cons
 	p.idle = end > r->cpus ? end - r->cpus : 0;
 	if (need->needs_all_cpus && end > need->cpu_cap)
 		return p;
+	if (need->needs_all_cpus && s->by_partition && need->cpus_per_gpu && all_gpus(n) * need->cpus_per_gpu > end)
+		return p; /* It gets all GPUs, and needs the CPUs of each. */
 	if (cpus == 0 || cpus < least_cpus(need, n) || cpus < each || !gres_fits(need, n, r) ||
 	    (uint64_t)need->node_gpus * need->cpus_per_gpu > cpus)
 		return p;

@@ -155,13 +155,8 @@ static uint64_t smallest_node_mib(const struct sch_state *st, const struct sch_w
 {
 	uint64_t least = UINT64_MAX;
 	for (uint32_t i = 0; i < w->part_count; i++) {
-		const struct mu_bits *nodes = &w->part[i]->nodes;
-		for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1)) {
-			const Mu__NodeRow *row = st->by_rank[r]->row;
-			uint64_t kept = row->conf ? row->conf->mem_spec_limit_mib : 0;
-			uint64_t mib = row->real_memory_mib > kept ? row->real_memory_mib - kept : 0;
-			least = mib < least ? mib : least;
-		}
+		uint64_t mib = sch__smallest_node_mib(st, w->part[i]);
+		least = mib < least ? mib : least;
 	}
 	return least == UINT64_MAX ? 0 : least;
 }
@@ -214,7 +209,7 @@ void sch__demand_rows(const struct sch_state *st, const struct sch_job *j, const
 	memset(ret, 0, sizeof(*ret));
 	ret->rows = rows;
 	for (size_t i = 0; i < count; i++) {
-		add_node(ret, rows[i]->cpus, rows[i]->mem_mib);
+		add_node(ret, rows[i]->cpus - rows[i]->idle_cpus, rows[i]->mem_mib);
 		for (size_t g = 0; g < rows[i]->n_gres; g++)
 			want_gres(st, ret, rows[i]->gres[g]->name, rows[i]->gres[g]->type,
 				  (int64_t)rows[i]->gres[g]->count, (int64_t)rows[i]->gres[g]->count);
@@ -229,7 +224,7 @@ static void demand_allocs(const struct sch_state *st, const struct sch_alloc *a,
 	memset(ret, 0, sizeof(*ret));
 	ret->allocs = a;
 	for (uint32_t i = 0; i < count; i++) {
-		add_node(ret, a[i].cpus, a[i].mem_mib);
+		add_node(ret, a[i].cpus - a[i].idle_cpus, a[i].mem_mib);
 		for (uint32_t g = 0; g < a[i].got_count; g++)
 			want_gres(st, ret, sch__text(a[i].got[g].name), sch__text(a[i].got[g].type),
 				  (int64_t)a[i].got[g].count, (int64_t)a[i].got[g].count);

@@ -411,6 +411,7 @@ int sch__alloc_from_row(struct sch_state *st, const Mu__AllocNode *row, const ch
 	ret->name = sch__str(st, name && *name ? name : "?");
 	ret->mem_mib = row->mem_mib;
 	ret->cpus = row->cpus;
+	ret->idle_cpus = row->idle_cpus < row->cpus ? (uint16_t)row->idle_cpus : 0;
 	ret->tasks = row->tasks;
 	ret->attempt = row->attempt;
 	ret->released = row->released;

@@ -51,6 +51,7 @@ Mu__AllocNode *sch__alloc_row(const struct sch_alloc *a, struct mu_arena *arena)
 	row->cpu_list = mu_arena_alloc(arena, len + 1);
 	mu_bits_print(&a->cpu, row->cpu_list, len + 1);
 	SCH_SET(row, cpus, a->cpus);
+	SCH_SET(row, idle_cpus, a->idle_cpus);
 	SCH_SET(row, mem_mib, a->mem_mib);
 	SCH_SET(row, tasks, a->tasks);
 	SCH_SET(row, released, a->released);

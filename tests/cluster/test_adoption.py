@@ -95,6 +95,28 @@ def test_adoption_from_0_3(t):
                                "REST replies", "Results of commands"}, "the changes of 0.4.0 that the plan lists")
 
 
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_step_memory_before_adoption(t):
+    """Under DefMemPerGPU, 0.4.0 gave a step only DefMemPerCPU, which killed it. An upgrade alone corrects that."""
+    def step_memory():
+        job = c.sbatch("-p", "gpu", "--gres=gpu:1", "-c1", "-o", "/dev/null", "--wrap", "srun true", user=USER)
+        c.wait_ended(job)
+        tres = wait_until("the step's record", 20, lambda: c.run("sacct", "-nP", "-j", "%d.0" % job, "-o", "AllocTRES").ok().out)
+        return re.search(r"mem=(\w+)", tres)[1]
+
+    c, new = start_release(t, "0.4.0", gpus=1)
+    reconfigure(c, "PartitionName=gpu Nodes=n1 DefMemPerGPU=1500").ok()
+    level = level_of(c, "c1")
+    equal(step_memory(), "256M", "the memory of a step under 0.4.0")
+    local.link_programs(new, c.dir)
+    for name in ("n1", "c1"):
+        upgrade(c, name, new)
+        c.wait_registered()
+    c.c["build"] = new
+    equal(step_memory(), "1500M", "the memory of a step after the upgrade")
+    equal(level_of(c, "c1"), level, "the feature version")
+
+
 def observe_0_2(c):
     held = c.sbatch("--hold", "--array=1-3", "--wrap", "true", user=USER)
     meet = "srun -n1 --exact --mem=50 sh -c 'touch %d.$0; for i in $(seq 30); do [ -e %d.$1 ] && exit; sleep 0.1; done; echo alone' "

@@ -53,7 +53,7 @@ def test_update(t):
     row = shown(c, "job", job)
     check(row["Comment"] == "runs" and row["TimeLimit"].startswith("02:0"), "the running job reads %s, %s", row["Comment"], row["TimeLimit"])
     done = update("NumNodes=2")
-    check(done.code == 1 and "a job that runs gets no more" in done.err, "a running job is given nodes: %r", done.err)
+    check(done.code == 1 and "Requested operation not supported" in done.err, "a running job is given nodes: %r", done.err)
     c.run("scancel", job).ok()
     # More nodes than there are.
     check("Requested node configuration is not available" in c.run("sbatch", "-N9", "--wrap", "true").err, "a job of nine nodes is taken")

@@ -461,7 +461,7 @@ int agent_launch_batch(struct agent *a, struct agent_attempt *t, enum mu_failure
 	o->n_task = 1;
 	o->name = mu_arena_strdup(&arena, "batch");
 	o->has_cpus_count = o->has_mem_mib = 1;
-	o->cpus_count = job->here->cpus;
+	o->cpus_count = job->here->charges_threads ? mu_usable_cpus(job->here, spec->threads_per_core) : job->here->cpus;
 	o->mem_mib = job->here->mem_mib;
 	spool_pool_before_launch(t);
 	struct agent_step *step;
@@ -677,7 +677,7 @@ bool agent_extern_row(const struct agent *a, struct agent_attempt *t, bool over,
 	ret->tasks = ret->node_count = (uint32_t)o->n_alloc;
 	ret->node_list = o->node_list;
 	for (size_t i = 0; i < o->n_alloc; i++)
-		ret->cpus += o->alloc[i]->cpus;
+		ret->cpus += o->alloc[i]->cpus - o->alloc[i]->idle_cpus;
 	if (!over)
 		return true;
 	ret->has_end_usec = ret->has_exit_code = ret->has_exit_signal = 1;

@@ -705,7 +705,7 @@ static int place_cpus(struct agent_placing *p, uint32_t node, struct mu_bits *fr
 	part->cpu_list = mu_arena_strdup(p->arena, text);
 	part->has_cpus = 1;
 	/* Threads that it leaves idle count for the step, but not the rest of a core that it does not fill. */
-	part->cpus = all < n->cpus ? mu_bits_count(&got) : (uint32_t)want;
+	part->cpus = all < n->cpus && !n->charges_threads ? mu_bits_count(&got) : (uint32_t)want;
 	part->has_mem_mib = 1;
 	part->mem_mib = mu_request_mem_mib(&size, want);
 	/* CPUs that the step gets without asking bring only as much memory as the job has. */

@@ -124,8 +124,10 @@ def reason_of_finished_job(d):
 
 @rule
 def memory_beside_gpu_default(d):
+    if d.has("job:--mem-per-gpu", "update:MinMemoryNode", "state:pending") and d.slurm.get("job.memory") == d.muster.get("job.memory"):
+        return d.about(r"(job|waiting|updated)\.(MemPerTres|MinMemoryNode)")
     return d.has("partition:DefMemPerGPU") and d.only_muster(r"(job|waiting|updated)\.MinMemory(CPU|Node)") and (
-        d.has("job:--mem(=|-per-cpu)|filter:default_memory") and d.fact.partition(".")[0] + ".MemPerTres" in d.slurm)
+        d.has("job:--mem(=|-per-cpu)|filter:default_memory|update:MinMemoryNode") and d.fact.partition(".")[0] + ".MemPerTres" in d.slurm)
 
 
 @rule
@@ -257,9 +259,15 @@ def running_job_qos(d):
 
 
 @rule
+def qos_after_account_is_barred(d):
+    was_refused = d.slurm_says("event.output Invalid account") and d.changes("event.exit", "1 -> 0")
+    return d.has("update:QOS", "meanwhile:AllowAccounts") and was_refused and d.about(r"event\..*|.*[._]QOS")
+
+
+@rule
 def limit_of_new_qos(d):
     return d.has("update:QOS", "state:pending") and d.about(
-        r"(updated|job)\.TimeLimit|sacct\.job\.Timelimit", "(UNLIMITED|01:00:00) -> 00:25:00")
+        r"(updated|waiting|job)\.TimeLimit|sacct\.job\.Timelimit", "(UNLIMITED|01:00:00|00:40:00) -> 00:25:00")
 
 
 @rule
@@ -270,7 +278,12 @@ def pending_size(d):
 def asks_for_no_memory(d):
     """Slurm's record then has the memory of the whole node, which it checks against the limits."""
     has_default = d.has("(cluster|partition):DefMemPer(CPU|Node)|filter:default_memory") and not d.has("job:--mem-per-gpu")
-    return not d.has("job:--mem(=|-per-cpu)") and not has_default
+    has_gpu_default = d.has("partition:DefMemPerGPU", "cluster:DefMemPerNode") and not d.has("filter:default_memory")
+    return not d.has("job:--mem(=|-per-cpu)") and (has_gpu_default or not has_default)
+
+
+def most(facts, field):
+    return max((int(facts.get(f"{stage}.{field}", 0)) for stage in ("held", "updated", "waiting", "job")))
 
 
 @rule_for_whole_case
@@ -278,20 +291,16 @@ def memory_limit_as_default(d):
     if not d.has("(cluster|partition):MaxMemPer") or not asks_for_no_memory(d):
         return False
     stopped = d.slurm["outcome"] == "refused" or d.slurm.get("waiting.reason") in ("MaxMemPerLimit", "BadConstraints")
-    counts = [stage + ".MinCPUsNode" for stage in ("job", "held", "waiting")]
-    inflated = any(int(d.slurm[name]) > int(d.muster[name]) for name in counts if name in d.slurm and name in d.muster)
+    inflated = any(most(d.slurm, field) > most(d.muster, field) > 0 for field in ("MinCPUsNode", "CPUs/Task")) or (
+        d.changes("job.CPUs/Task", "[2-9] -> 1"))
     return (stopped and d.muster["outcome"] != "refused") or inflated
 
 
 @rule_for_whole_case
-def all_memory_within_limit(d):
-    return d.has("job:--mem=0", "partition:MaxMemPerNode") and d.muster["outcome"] != "refused" and (
-        d.slurm.get("waiting.reason") == "MaxMemPerLimit" or d.slurm_says("Memory required by task") or d.slurm_says("QOSMaxMemoryPerNode"))
-
-
-@rule_for_whole_case
 def never_fits(d):
-    return d.muster["outcome"] == "refused" and d.slurm.get("waiting.reason") in ("MaxMemPerLimit", "BadConstraints")
+    if d.muster["outcome"] != "refused" or not d.has("partition:MaxMemPerNode"):
+        return False
+    return d.slurm.get("waiting.reason") == "MaxMemPerLimit" or (d.has("state:pending") and "held.JobState" in d.slurm)
 
 
 @rule_for_whole_case
@@ -308,24 +317,64 @@ def applied_update_succeeds(d):
 @rule
 def request_follows_update(d):
     follows_cpus = d.has("update:CPUsPerTask") and d.about(
-        r"updated\.NumCPUs|(updated|job)\.(MinCPUsNode|TresPerTask)|(script|task)\.SLURM_(CPUS|TRES)_PER_TASK")
+        r"updated\.CPUs/Task|(updated|waiting|job)\.(MinCPUsNode|TresPerTask)")
+    follows_gpus = d.has("update:Gres", "job:--gpus-per-task") and d.about(r"updated\.Num(CPUs|Tasks)|(script|task)\.SLURM_NTASKS_PER_NODE")
     return d.has("update:") and d.muster.get("event.exit") == "0" and (
-        follows_cpus or d.about(r"(updated|job|waiting|sacct\.job)\.ReqTRES"))
+        follows_cpus or follows_gpus or d.about(r"(updated|job|waiting|sacct\.job)\.ReqTRES"))
 
 
-@rule_for_whole_case
-def all_memory_under_cpu_limit(d):
-    if not d.has("job:--mem=0", "(cluster|partition):MaxMemPerCPU") or d.muster["outcome"] == "refused":
+@rule
+def pending_cpus(d):
+    """Slurm's NumCPUs contradicts the rest of its record."""
+    stage = d.fact.partition(".")[0]
+    if not d.about(r"(held|updated|waiting)\.NumCPUs", r"\d+ -> \d+") or d.slurm[stage + ".AllocTRES"] != "(null)":
         return False
-    return d.slurm_says("Requested node configuration") or d.slurm.get("waiting.reason") == "BadConstraints"
+    gpus = re.search(r"gres/gpu=(\d+)", d.muster[stage + ".ReqTRES"])
+    each = re.fullmatch(r"gres/gpu:(\d+)", d.slurm.get(stage + ".CpusPerTres", ""))
+    for_tasks = int(d.slurm[stage + ".NumTasks"]) * int(d.slurm[stage + ".CPUs/Task"])
+    return int(d.muster[d.fact]) == max(for_tasks, int(gpus[1]) * int(each[1]) if gpus and each else 0)
+
+
+def lacks_cpus_for_tasks(facts, stage):
+    cpus, tasks, each = (int(facts.get(f"{stage}.{field}", 0)) for field in ("NumCPUs", "NumTasks", "CPUs/Task"))
+    return cpus < tasks * each
 
 
 @rule_for_whole_case
-def exclusive_with_cpus_per_gpu(d):
-    """Slurm multiplies the CPUs of each GPU by all GPUs of the node."""
-    is_exclusive = d.has("job:--exclusive|partition:OverSubscribe=EXCLUSIVE") and not d.has("partition:MaxCPUsPerNode")
-    was_stopped = d.slurm_says("Requested node configuration") or d.slurm.get("waiting.reason") == "BadConstraints"
-    return is_exclusive and d.has("filter:cpus_for_gpus") and was_stopped and d.muster["outcome"] != "refused"
+def cpus_for_every_task(d):
+    if d.changes("job.CPUs/Task", "1 -> 2") and d.has("job:--cpus-per-task=2|update:CPUsPerTask", "(cluster|partition):MaxMemPerCPU"):
+        return True
+    has_other_result = d.slurm["outcome"] != d.muster["outcome"] or d.slurm.get("job.cpus") != d.muster.get("job.cpus")
+    return d.has("update:(CPUsPerTask|NumTasks)") and lacks_cpus_for_tasks(d.slurm, "updated") and has_other_result
+
+
+@rule_for_whole_case
+def added_cpus_beside_gpus(d):
+    """Slurm waits on idle nodes, or refuses without saying that a node has too few CPUs."""
+    if not d.has("(cluster|partition):MaxMemPerCPU", "job:--(gres|gpus)") or d.has("partition:MaxCPUsPerNode"):
+        return False
+    asked = 2 if d.has("job:--cpus-per-task") else 1
+    has_added_cpus = most(d.muster, "CPUs/Task") > asked or (most(d.muster, "MinCPUsNode") > asked and not d.has("job:.*-per-node=2"))
+    was_refused = d.slurm_says("Requested node configuration") and not d.slurm_says("CPU count per node")
+    waits = d.slurm.get("waiting.reason") in ("Resources", "BadConstraints")
+    can_run = d.muster["outcome"] != "refused" and d.muster.get("waiting.reason") not in ("Resources", "BadConstraints")
+    return has_added_cpus and (was_refused or waits) and can_run
+
+
+@rule_for_whole_case
+def tasks_follow_node_count(d):
+    return d.has("job:--nodes=2$", "job:--cpus-per-task", "job:--gpus-per-task") and d.slurm_says("used without either") and (
+        d.muster["outcome"] != "refused")
+
+
+@rule
+def defaults_of_waiting_job(d):
+    return d.slurm.get("waiting.reason") == "BadConstraints" and d.only_muster(r"(waiting|updated)\.(Mem|Cpus)PerTres")
+
+
+@rule
+def unlimited_stays_unlimited(d):
+    return d.about(r"(job|updated)\.TimeLimit|sacct\.job(#2)?\.Timelimit", "365-00:00:00 -> UNLIMITED")
 
 
 @rule
@@ -333,27 +382,77 @@ def single_threads(d):
     if not d.has("nodes:smt", "cluster:SelectTypeParameters=CR_CPU") or d.has("job:--hint") or "job.cpus" not in d.muster:
         return False
     has_odd_count = any(int(count) % 2 for count in d.muster["job.cpus"].split() + d.muster.get("task.SLURM_CPUS_ON_NODE", "").split())
-    return has_odd_count and d.about(RESOURCES)
+    has_fewer_tasks = d.changes("task.SLURM_NTASKS", ".*") and not d.has("job:.*--ntasks|step:.*--ntasks")
+    return has_odd_count and (d.about(RESOURCES) or has_fewer_tasks and d.about(r"task\.SLURM_(\w*TASKS|NPROCS|PROCID)|.*task \d.*"))
 
 
 @rule
 def division(d):
     """The tasks, or the surplus of CPUs for their GPUs, are spread differently."""
+    if d.about(r"script\.SLURM_TASKS_PER_NODE", r"2\(x2\) -> 3,1") and has_cpus_per_gpu(d) and d.slurm.get("job.cpus") == "6 6":
+        return True
     is_open = d.has("job:--ntasks=3|job:--nodes=2 --ntasks=4") and d.slurm.get("job.NumTasks") == d.muster.get("job.NumTasks")
-    has_cpus_per_gpu = d.has("job:--cpus-per-gpu|partition:DefCpuPerGPU|filter:cpus_for_gpus")
-    return is_open and has_cpus_per_gpu and d.changes("task.SLURMD_NODENAME", "n1.* -> n1.*") and d.about(RESOURCES)
+    return is_open and has_cpus_per_gpu(d) and d.changes("task.SLURMD_NODENAME", "n1.* -> n1.*") and d.about(RESOURCES)
+
+
+def has_cpus_per_gpu(d):
+    return d.has("job:--cpus-per-gpu|partition:DefCpuPerGPU|filter:cpus_for_gpus")
+
+
+@rule_for_whole_case
+def tasks_beyond_cpus_of_gpus(d):
+    """Slurm gives a node only the tasks for which its GPU has CPUs, unless --nodes is given."""
+    if not has_cpus_per_gpu(d) or not d.has("job:--ntasks=3", "job:--gres=gpu:1") or d.muster["outcome"] == "refused":
+        return False
+    needs_more = d.slurm_says("Requested node configuration") or d.slurm.get("waiting.reason", "").startswith("QOS")
+    return (needs_more and d.slurm["outcome"] != d.muster["outcome"]) or d.changes("job.NumNodes", "2 -> 1")
+
+
+@rule
+def surplus_cpus(d):
+    has_surplus = d.changes("job.cpus", "6 6 -> 6 2")
+    return d.has("partition:DefCpuPerGPU=2", "job:--gpus-per-task=1") and has_surplus and d.about(RESOURCES)
+
+
+@rule_for_whole_case
+def refused_update_changes_nothing(d):
+    was_refused = d.slurm.get("event.exit") == d.muster.get("event.exit") == "1"
+    return was_refused and d.changes("updated.TresPerNode", r".*gpu:2 -> .*") and not d.about(r"held\..*|event\..*")
 
 
 @rule
 def other_refusal(d):
+    if d.slurm.get("step.outcome") == d.muster.get("step.outcome") == "fails" and d.has("step:--mem-per-cpu"):
+        return d.only_slurm("terminal .*More processors requested.*") or d.only_muster("terminal .*Memory required by task.*")
     return d.slurm["outcome"] == d.muster["outcome"] == "refused" and d.about(r"terminal \w+: error: (?!filter).*")
+
+
+@rule_for_whole_case
+def step_that_never_fits(d):
+    return "never.step starts" in d.slurm and d.muster_says("Memory required by task") and not d.about(r"(held|job|script)\..*")
+
+
+@rule
+def cpus_of_step_as_recorded(d):
+    return d.has("job:--cpus-per-gpu", "job:--gpus-per-task", "step:--gpus-per-node") and d.about(r"task\.SLURM_CPUS_ON_NODE") and (
+        d.slurm.get("sacct.0.AllocTRES") == d.muster.get("sacct.0.AllocTRES"))
+
+
+@rule
+def memory_for_every_thread(d):
+    has_whole_cores = d.has("nodes:smt", "cluster:SelectTypeParameters=CR_CPU", "job:--hint")
+    if not has_whole_cores or not d.about(r"task\.memory_limit|sacct\.0\.AllocTRES"):
+        return False
+    amounts = re.fullmatch(r"(.*mem=)(\d+)(M.*) -> \1(\d+)\3", d.other("sacct.0.AllocTRES").change)
+    return bool(amounts) and int(amounts[2]) < int(amounts[4])
 
 
 @rule
 def step_runs_if_it_fits(d):
     refusals = ("Invalid generic resource", "More processors requested", "are mutually exclusive", "also requires specifying the same gres",
-                "Insufficient GRES")
-    was_refused = d.slurm["outcome"] != "refused" and any(map(d.slurm_says, refusals))
+                "Insufficient GRES", "Unable to create step for job JOB: Unspecified error")
+    lacks_own_memory = d.slurm_says("Memory required by task") and not d.has("step:--mem")
+    was_refused = d.slurm["outcome"] != "refused" and (any(map(d.slurm_says, refusals)) or lacks_own_memory)
     return was_refused and d.changes("step.outcome", ".* -> runs") and not d.about(r"(held|job|script)\..*")
 
 
