@@ -225,6 +225,8 @@ class Scenario:
         if not self.submit():
             return "refused"
         if self.state == "pending":
+            if self.command != "sbatch":  # It may not have looked at its job yet.
+                self.wait("client sees the hold", lambda: "in held state" in self.read("terminal") or self.client_has_ended())
             self.record("held")
             self.event()
             if self.job_state() == "PENDING":
