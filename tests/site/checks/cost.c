@@ -3,7 +3,7 @@
  *
  * The allowance is counted in units of a fixed piece of work, which is timed in the same process. So it
  * scales with the machine, the optimization level and sanitizers. An event over its allowance is applied
- * again to two other copies of the state, each beside a new timing of the unit, and its cheapest run counts. */
+ * again to other copies of the state, each beside a new timing of the unit, and its cheapest run counts. */
 #include <inttypes.h>
 #include <malloc.h>
 #include <stdlib.h>
@@ -19,6 +19,7 @@ enum {
 	CALIBRATION_UNITS = 200,
 	CALIBRATION_RUNS = 5,
 	SUSPECT_PERCENT = 50, /* of the allowance; a cheaper event is not measured again */
+	COPIES_MAX = 8,
 	WARM_BYTES = 8 << 20,
 	PAGE_BYTES = 4096,
 };
@@ -96,24 +97,30 @@ static int64_t measure_units(struct sch_state *st, const struct h_event *logged)
 	return nsec / calibrate_unit_nsec();
 }
 
-/* The least cost of the last entry on two states that have yet to apply it. */
-static int64_t measure_again(struct story *s, struct cost *cost)
+/* The least cost of the last entry on states that have yet to apply it. Stops at one within ALLOWANCE. Other processes
+ * and the host only ever add to a measurement, and can do so for several in a row. */
+static int64_t measure_again(struct story *s, struct cost *cost, int64_t allowance)
 {
 	MU_CLEANUP(sch_changes_free) struct sch_changes changes = {0};
 	const struct h_event *last = &s->h.event[s->h.count - 1];
 	struct sch_verdict verdict;
 	struct mu_err err = {0};
+	int64_t least = INT64_MAX;
 
 	if (!cost->follower)
 		cost->follower = sch_state_new();
 	for (const struct h_event *e = &s->h.event[sch_pos(cost->follower)]; e < last; e++)
 		h_apply_logged(cost->follower, e, &changes, &verdict);
-	struct sch_state *copy = h_copy(cost->follower, &err);
-	int64_t on_copy = copy ? measure_units(copy, last) : INT64_MAX;
+	for (int i = 0; i < COPIES_MAX && least > allowance; i++) {
+		struct sch_state *copy = h_copy(cost->follower, &err);
+		int64_t units = copy ? measure_units(copy, last) : INT64_MAX;
+
+		least = MIN(least, units);
+		sch_state_free(copy);
+	}
 	int64_t on_follower = measure_units(cost->follower, last);
 
-	sch_state_free(copy);
-	return MIN(on_copy, on_follower);
+	return MIN(least, on_follower);
 }
 
 static const char *kind_name(const Mu__Event *event)
@@ -141,7 +148,7 @@ static void after(struct story *s, void *self, const struct check_entry *entry)
 	if (worst_percent && percent < 4 * worst_percent)
 		return;
 	if (percent > SUSPECT_PERCENT) {
-		int64_t again = 100 * measure_again(s, cost) / allowance;
+		int64_t again = 100 * measure_again(s, cost, allowance) / allowance;
 
 		percent = MIN(percent, again);
 	}
