@@ -825,14 +825,14 @@ static int fill_parts(struct agent_placing *p, struct room *room, uint32_t count
 	return 0;
 }
 
-/* If MaxMemPerCPU has turned the job's memory into more CPUs per task, tasks of the job's size get them too. */
+/* If MaxMemPerCPU has turned the job's memory per CPU into more CPUs per task, tasks of the job's size get them too. */
 static void inherit_added_cpus(struct agent_placing *p)
 {
 	const Mu__AttemptOrder *job = p->t->order;
 	bool has_added_cpus = job->spec->has_cpus_per_task && job->cpus_per_task > job->spec->cpus_per_task;
 	bool has_job_memory = !mu_step_has_own_memory(p->ask) || p->ask->mem_cpu_mib == job->mem_cpu_mib;
 
-	if (!has_added_cpus || !has_job_memory || p->ask->cpus_per_task != job->spec->cpus_per_task)
+	if (!has_added_cpus || !job->mem_cpu_mib || !has_job_memory || p->ask->cpus_per_task != job->spec->cpus_per_task)
 		return;
 	if (p->ask->ntasks > job->ntasks) /* Then the script divides the CPUs itself. */
 		return;

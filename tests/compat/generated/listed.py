@@ -304,6 +304,12 @@ def never_fits(d):
 
 
 @rule_for_whole_case
+def memory_of_usable_threads(d):
+    has_idle_threads = d.has("nodes:smt", "job:--hint", "job:--mem-per-cpu=200", "partition:MaxMemPerNode")
+    return has_idle_threads and d.slurm.get("waiting.reason") == "MaxMemPerLimit" and set(d.muster.get("job.memory", "").split()) == {"800"}
+
+
+@rule_for_whole_case
 def update_that_never_fits(d):
     can_never_run = d.slurm.get("waiting.reason") in ("MaxMemPerLimit", "BadConstraints")
     return d.has("update:", "state:pending") and can_never_run and d.changes("event.exit", ".* -> 1") and not d.about(r"held\..*")
