@@ -149,12 +149,17 @@ def check_logins(b, c, url, link):
     check_layout_of_login(b)
     b.type("#token", rest.token_of(c, USER), b.keys.ENTER)
     b.wait_for("#user", USER)
-    in_new_tab(b, url)
+    b.script("""const post = BroadcastChannel.prototype.postMessage;
+                BroadcastChannel.prototype.postMessage = function (data) { setTimeout(() => post.call(this, data), 1000); };""")
+    in_new_tab(b, url)  # The first tab answers late, as a busy one would.
     b.wait_for("#user", USER)
     equal(b.script("return [Object.keys(localStorage), document.cookie]"), [[], ""], "what is stored of a pasted token")
     b.click("#log-out")
     b.wait_for("h1", "Log in")
     b.driver.get(login_link(c, "--lifespan=1"))
+    b.wait_for("[role=alert]", "Your login has expired")
+    b.driver.switch_to.window(first)  # Only one tab finds the expired token, but all must name the cause.
+    b.driver.refresh()
     b.wait_for("[role=alert]", "Your login has expired")
 
 

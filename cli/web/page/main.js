@@ -6,7 +6,7 @@ import { runApplication } from "./application.js";
 import { askForLogin } from "./login.js";
 import { finishLogin } from "./provider.js";
 import { loadRights } from "./rights.js";
-import { asHeader, forgetToken, hasToken, joinOtherTabs, loginHasExpired, logOut, setToken, storeLogin } from "./session.js";
+import { asHeader, forgetToken, hasToken, heldToken, joinOtherTabs, loginHasExpired, logOut, setToken, storeLogin } from "./session.js";
 import { ask } from "./ui/actions.js";
 import { applyStoredTheme } from "./ui/theme.js";
 
@@ -66,6 +66,7 @@ async function main() {
   let problem = await logInFromAddress().then(() => "", (error) => error.message);
   await joinOtherTabs();
   for (;;) {
+    const token = heldToken();
     /** @type {ClusterReply | Error} */
     const cluster = await loadRights().then(() => get("cluster", { history: "true" })).catch((error) => error);
     if (!(cluster instanceof Error)) {
@@ -75,7 +76,7 @@ async function main() {
       return;
     }
     const message = describeFailure(cluster, problem);
-    if (cluster instanceof ApiError && cluster.status === 401) forgetToken();
+    if (cluster instanceof ApiError && cluster.status === 401) forgetToken(token);
     await askForLogin(message);
     problem = "";
   }

@@ -9,6 +9,8 @@ import { claimsOf, renewLogin, revokeLogin } from "./provider.js";
 const TAB_KEY = "muster-token";
 /** Several clusters may be behind one host name. */
 const SHARED_KEY = `muster-login ${new URL(".", location.href).pathname}`;
+/** Takes the place of an expired login, so that every tab can name the cause, and not only the first to be refused. */
+const EXPIRED_KEY = `${SHARED_KEY} expired`;
 const HANDOVER_MSEC = 200;
 
 const tabs = new BroadcastChannel(SHARED_KEY);
@@ -24,16 +26,25 @@ function storedLogin() {
 
 export const hasToken = () => sessionStorage.getItem(TAB_KEY) !== null || storedLogin() !== null;
 
+/** The token that this tab would use, without renewing it. Empty if there is none. */
+export function heldToken() {
+  const [pasted, login] = [sessionStorage.getItem(TAB_KEY), storedLogin()];
+  if (pasted !== null) return pasted;
+  return login ? login.token : "";
+}
+
 /** Only to word a refusal: the browser's clock may be wrong. */
 export function loginHasExpired() {
   const login = storedLogin();
-  return sessionStorage.getItem(TAB_KEY) === null && login !== null && 1000 * claimsOf(login.token).exp <= Date.now();
+  if (sessionStorage.getItem(TAB_KEY) !== null) return false;
+  return login ? 1000 * claimsOf(login.token).exp <= Date.now() : localStorage.getItem(EXPIRED_KEY) !== null;
 }
 
 /** @param {Login} login */
 export function storeLogin(login) {
   sessionStorage.removeItem(TAB_KEY);
   localStorage.setItem(SHARED_KEY, JSON.stringify(login));
+  localStorage.removeItem(EXPIRED_KEY);
   tabs.postMessage({ kind: "changed" });
 }
 
@@ -49,8 +60,13 @@ export const asHeader = (text) => text.replace(/[^!-~]/g, "?");
  */
 export const setToken = (text) => sessionStorage.setItem(TAB_KEY, asHeader(text.trim().replace(/^(export\s+)?SLURM_JWT=/, "")));
 
-/** Forgets the token that this tab uses. */
-export function forgetToken() {
+/**
+ * Keeps a token that has come from another tab since the refused request was sent.
+ * @param {string} refused
+ */
+export function forgetToken(refused) {
+  if (heldToken() !== refused) return;
+  if (loginHasExpired()) localStorage.setItem(EXPIRED_KEY, "");
   if (sessionStorage.getItem(TAB_KEY) === null) localStorage.removeItem(SHARED_KEY);
   sessionStorage.removeItem(TAB_KEY);
 }
@@ -59,6 +75,7 @@ export function forgetToken() {
 export async function logOut() {
   const login = storedLogin();
   localStorage.removeItem(SHARED_KEY);
+  localStorage.removeItem(EXPIRED_KEY);
   sessionStorage.removeItem(TAB_KEY);
   tabs.postMessage({ kind: "logged out" });
   if (login && login.provider) await revokeLogin(login.provider);
@@ -75,26 +92,27 @@ const renewIfDue = () => navigator.locks.request(SHARED_KEY, async () => {
 
 /** Empty if there is none. */
 export async function currentToken() {
-  const pasted = sessionStorage.getItem(TAB_KEY);
-  if (pasted !== null) return pasted;
-  const before = storedLogin();
-  if (before && before.provider && Date.now() >= before.provider.renewMsec) await renewIfDue();
-  const login = storedLogin();
-  return login ? login.token : "";
+  const login = sessionStorage.getItem(TAB_KEY) === null && storedLogin();
+  if (login && login.provider && Date.now() >= login.provider.renewMsec) await renewIfDue();
+  return heldToken();
 }
 
-/** Answers the other tabs from now on, and takes a pasted token from them if this tab has none. */
+/** Answers the other tabs from now on, and takes a pasted token from them if this tab has none. A late answer reloads the page. */
 export async function joinOtherTabs() {
+  const asker = Math.random();
   let isWaiting = !hasToken();
   tabs.addEventListener("message", ({ data }) => {
     const pasted = sessionStorage.getItem(TAB_KEY);
-    if (data.kind === "wanted" && pasted !== null) tabs.postMessage({ kind: "token", token: pasted });
-    if (data.kind === "token" && isWaiting) setToken(data.token);
+    if (data.kind === "wanted" && pasted !== null) tabs.postMessage({ kind: "token", token: pasted, asker: data.asker });
+    if (data.kind === "token" && data.asker === asker && !hasToken()) {
+      setToken(data.token);
+      if (!isWaiting) location.reload();
+    }
     if (data.kind === "logged out") sessionStorage.removeItem(TAB_KEY);
     if (data.kind === "logged out" || (data.kind === "changed" && pasted === null)) location.reload();
   });
   if (!isWaiting) return;
-  tabs.postMessage({ kind: "wanted" });
+  tabs.postMessage({ kind: "wanted", asker });
   await new Promise((resolve) => setTimeout(resolve, HANDOVER_MSEC));
   isWaiting = false;
 }
