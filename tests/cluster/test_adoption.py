@@ -119,8 +119,9 @@ def test_step_memory_before_adoption(t):
 
 def observe_0_2(c):
     held = c.sbatch("--hold", "--array=1-3", "--wrap", "true", user=USER)
-    meet = "srun -n1 --exact --mem=50 sh -c 'touch %d.$0; for i in $(seq 30); do [ -e %d.$1 ] && exit; sleep 0.1; done; echo alone' "
-    meet %= (held, held)
+    # A step ends when the other has started, or when the other's srun says that it must wait.
+    meet = ("srun -n1 --exact --mem=50 sh -c 'touch %d.$0; until [ -e %d.$1 ]; do "
+            "grep -q disabled out.$SLURM_JOB_ID && exec echo alone; sleep 0.1; done' " % (held, held))
     seen = {
         "statistics": type(json.loads(c.run("sacctmgr", "--json", "show", "stats").ok().out)["statistics"]),
         "pending": rest.Client(rest.serve(c), rest.token_of(c, USER)).get(rest.MUSTER + "queue").ok()["pending"],

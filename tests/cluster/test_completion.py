@@ -19,8 +19,8 @@ bind '"\C-n": insert-completions'
 
 
 class Shell(Terminal):
-    def __init__(self, c):
-        super().__init__(c, "bash", "--rcfile", c.script(BASHRC, "bashrc"), "-i", env={"TERM": "dumb", "INPUTRC": "/dev/null"})
+    def __init__(self, c, *prefix):
+        super().__init__(c, *prefix, "bash", "--rcfile", c.script(BASHRC, "bashrc"), "-i", env={"TERM": "dumb", "INPUTRC": "/dev/null"})
         c.test.before_down.append(self.process.kill)
         self.read_until(PROMPT)
 
@@ -45,7 +45,7 @@ def test_bash_completion(t):
     foreign = c.sbatch("--hold", "-J", "foreign", "--wrap", "true")
     jobs = [str(job), str(second)]
     c.script("", "train.sh")
-    shell = Shell(c)
+    shell = Shell(c, "env", "--block-signal=ALRM")  # Otherwise a completion gives up when the host stalls for 2 s.
     offers = [
         ("sbatch -p ", "debug short theirs wide"),
         ("salloc --account=", "speech vision"),
@@ -105,6 +105,9 @@ def test_bash_completion(t):
         offered = c.run("muster", "completion", "line", "muster %s --" % verb, "--").ok().out.split()
         equal(set(re.findall(r"--[a-z-]+", usage)) - set(offered), set(), "the options of %s that are not offered" % verb)
 
+    shell.type("exit\n")
+    shell.finish()
+    shell = Shell(c)
     controller = local.child_of(c.c, "c1")
     os.kill(controller, signal.SIGSTOP)
     try:

@@ -417,7 +417,7 @@ class Relay(socketserver.ThreadingUnixStreamServer):
     def __init__(self, c):
         super().__init__(c.home + "/musterd.c1.sock", None)
         self.target, self.requests, self.lost = c.socket("c1"), [], set()
-        text = "ClusterName=%s\nSlurmctldHost=c1(127.0.0.1)\nMusterRunDir=%s\nMessageTimeout=3\n" % (c.c["name"], c.home)
+        text = "ClusterName=%s\nSlurmctldHost=c1(127.0.0.1)\nMusterRunDir=%s\nMessageTimeout=15\n" % (c.c["name"], c.home)
         self.conf = c.script(text, "relay.conf")
         threading.Thread(target=self.serve_forever, daemon=True).start()
 

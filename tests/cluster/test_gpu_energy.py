@@ -175,7 +175,7 @@ def test_gpu_energy_runs(t):
     job = start(c, "--gres=gpu:1")
     set_counters(c, "n1", OLD + 300, None)
     c.run("scontrol", "requeuehold", job).ok()
-    c.wait_idle()
+    wait_until("the requeue", 60, lambda: c.run("squeue", "-hj", job, "-o", "%t").ok().out.strip() in ("PD", "RH"))
     equal(consumed(c, job, "-D"), ["300", ""], "the first run, and the job that waits")
     set_counters(c, "n1", OLD + 5000, None)
     c.run("scontrol", "release", job).ok()

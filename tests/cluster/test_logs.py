@@ -98,7 +98,7 @@ def test_logs_array(t):
     said.refused("slurm-%d_9.out" % job, "No such file")
     equal(said.out, labelled(whole, 2, 10), "the other tasks' output")
     shared = c.sbatch("-a", "1-2", "-o", "shared", "--open-mode=append", "--wrap", "echo line", user=USER)
-    c.wait_idle()
+    wait_until("an empty queue", 60, lambda: not c.run("squeue", "-h").ok().out)
     equal(c.run("muster", "logs", shared).ok().out, "%d: line\n" % shared * 2, "a file that the tasks share")
 
 

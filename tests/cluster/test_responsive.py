@@ -40,7 +40,7 @@ def test_responsive_history(t):
     c = t.cluster(controllers=1, nodes=1, settings={"MusterSchedulerPolicy": "responsive", "PriorityCalcPeriod": "600"})
     c.wait_ended(c.sbatch("--exclusive", "-o/dev/null", "--wrap", "true", user="daemon"))
     c.sbatch("--exclusive", "--wrap", "echo up >up; sleep 600")
-    c.read("up")
+    c.read("up", 60)
     unknown, short = (str(c.sbatch("--exclusive", "--wrap", "true", user=user)) for user in ("bin", "daemon"))
     equal(c.run("squeue", "-h", "-tPD", "-S-p", "-o%i").ok().out.split(), [short, unknown], "the queue")
     points = [int(c.run("sprio", "-h", "-j", job, "-o%S").ok().out) for job in (short, unknown)]

@@ -208,7 +208,7 @@ def test_restart_under_streams(t):
         command.finish()
     for command in commands + [het]:
         command.check_exit()
-    c.wait_idle()
+    wait_until("an empty queue", 60, lambda: not c.run("squeue", "-h").ok().out)
     equal({command.name: record(c, command.job) for command in commands + [het]},
           {command.name: command.expected_record() for command in commands + [het]}, "the jobs' records")
 

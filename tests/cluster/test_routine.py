@@ -28,6 +28,7 @@ def rebooting_cluster(t, nodes):
     """Its RebootProgram leaves a file with the node's name, upon which serve_reboots boots the node."""
     c = t.cluster(controllers=1, nodes=nodes, settings={"RebootProgram": '"touch %s/reboot.$SLURMD_NODENAME"' % t.dir})
     for name in c.c["nodes"]:
+        c.wait_logged(name, "registered " + name)
         c.kill(name)
         boot(c, name)
     for name in c.c["nodes"]:

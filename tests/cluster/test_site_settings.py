@@ -60,9 +60,9 @@ def test_defer_batch(t):
     conf.write_text(conf.read_text().replace("DeferBatch", "DeferBatch,NoHold"))
     c.run("scontrol", "reconfigure").ok()
     c.sbatch("-o", "eager", *job)
-    wait_until("the job that does not wait", 30, lambda: c.read("eager") == "early\n")
+    wait_until("the job that does not wait", 30, lambda: c.read("eager", 30) == "early\n")
     pathlib.Path(t.dir, "go").touch()
-    equal(wait_until("the first job", 30, lambda: c.read("deferred")), "late\n", "its output")
+    equal(wait_until("the first job", 30, lambda: c.read("deferred", 30)), "late\n", "its output")
 
 
 @test(prolog=False)

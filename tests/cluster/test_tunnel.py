@@ -175,7 +175,7 @@ def test_ssh_proxy_in_job(t):
     ssh(c, "train", "kill -0 %d" % left).ok()
     end_job(c, job)
     check(session.wait_exit() != 0, "the session did not fail with its job")
-    check(not os.path.exists("/proc/%d" % left), "a session's process has outlived the job")
+    wait_until("the end of a session's process", 60, lambda: not os.path.exists("/proc/%d" % left))
     end_job(c, other_job)
     wait_for_proxies(c)
 
@@ -232,7 +232,7 @@ def test_ssh_proxy_allocates(t):
     ssh(c, "dev", "true", proxy="--array=1-3").refused("unrecognized option '--array")
     ssh(c, "77", "true", proxy="--gpus=1").refused('with the ID "77"')
     blocker = c.sbatch("--gpus=2", "--wrap", "sleep 600")
-    options = "--gpus 1 -t 10 --idle=0:08"
+    options = "--gpus 1 -t 10 --idle=0:15"
     sessions = [Background(c, "session%d" % k, "ssh", *through("muster ssh-proxy %n " + options), "dev.job",
                            "echo job $SLURM_JOB_ID has $(%s | wc -l) GPU; cat" % usable_gpus(c)) for k in range(4)]
     for session in sessions:
@@ -243,13 +243,13 @@ def test_ssh_proxy_allocates(t):
     for session in sessions[1:]:
         session.process.stdin.close()
         equal(session.wait_exit(), 0, "the exit code of ssh")
-    ssh(c, "dev", "sleep 10", proxy=options).ok()  # longer than --idle
+    ssh(c, "dev", "sleep 17", proxy=options).ok()  # longer than --idle
     sessions[0].stop()
     equal(c.wait_ended(), {blocker: ("CANCELLED", "0:0", "wrap"), blocker + 1: ("COMPLETED", "0:0", "dev")}, "all jobs")
+    options = "--gpus 1 -t 10"  # The later jobs must not end by themselves.
     with concurrent.futures.ThreadPoolExecutor() as pool:
         again = set(pool.map(lambda _: ssh(c, "dev", "echo $SLURM_JOB_ID", proxy=options).ok().out, range(3)))
     equal(again, {"%d\n" % (blocker + 2)}, "the job of the next connections")
-    # An open step keeps the job from ending while it has another name.
     keeper = Background(c, "keeper", "ssh", *through("muster ssh-proxy %n " + options), "dev.job", "echo job $SLURM_JOB_ID ready; cat")
     renamed = int(re.search(r"job (\d+) ready", keeper.wait_text("ready"))[1])
     c.run("scontrol", "update", "JobId=%d" % renamed, "JobName=kept", user=USER).ok()

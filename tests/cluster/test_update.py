@@ -64,7 +64,8 @@ def test_update_shrink_is_no_failure(t):
     c = t.cluster(controllers=1, nodes=3)
     script = c.script("""#!/bin/bash
 shrink() {
-    srun --no-kill -N2 -n2 -w "$1" bash -c '[ $SLURM_PROCID = 0 ] && exec scontrol update "$@"; exec sleep 100' - "${@:2}"
+    srun --no-kill -N2 -n2 -w "$1" bash -c '[ $SLURM_PROCID = 1 ] && touch up.$SLURM_STEP_ID && exec sleep 100
+        until [ -e up.$SLURM_STEP_ID ]; do sleep 0.1; done; exec scontrol update "$@"' - "${@:2}"
 }
 shrink n1,n3 NodeName=n3 State=DOWN Reason=test
 shrink n1,n2 JobId=$SLURM_JOB_ID NumNodes=1

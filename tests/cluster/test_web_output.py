@@ -118,7 +118,7 @@ def test_web_output(t):
     output(client, job).refused(404, "has not started")
     c.run("scontrol", "release", job).ok()
     array = c.sbatch("-a", "4-5", "--wrap", "echo task $SLURM_ARRAY_TASK_ID", user=USER)
-    c.wait_idle()
+    wait_until("an empty queue", 60, lambda: not c.run("squeue", "-h").ok().out)
     equal([data(output(client, name)) for name in (job, "%d_4" % array, "%d_5" % array)], [b"hello\n", b"task 4\n", b"task 5\n"],
           "the output")
     for user in (OTHER, None):

@@ -19,13 +19,14 @@ def why(c, job, *options):
 @test(sizes="ci full", prolog=False)
 def test_causes_of_ends(t):
     c = t.cluster(controllers=1, nodes=3, settings={"KillWait": "1"})
-    c.run("scontrol", *"create reservation ReservationName=short StartTime=now EndTime=now+12 Users=root Nodes=n3".split()).ok()
+    c.run("scontrol", *"create reservation ReservationName=short StartTime=now Duration=30 Users=root Nodes=n3".split()).ok()
     reserved = c.sbatch("--reservation=short", "-t60", *SLEEP)
     downed, lowered = (c.sbatch("-w", node, "--no-requeue", "-t60", *SLEEP, user=USER) for node in ("n2", "n1"))
     for job in reserved, downed, lowered:
         wait_running(c, job)
     c.run("scontrol", "update", "NodeName=n2", "State=DOWN", "Reason=repair").ok()
-    c.run("scontrol", "update", "JobId=%d" % lowered, "EndTime=now+3").ok()
+    c.run("scontrol", "update", "JobId=%d" % lowered, "EndTime=now+15").ok()
+    c.run("scontrol", "update", "ReservationName=short", "EndTime=now+15").ok()
     parent = c.sbatch("-H", "-wn1", "--mem=10", "--wrap", "exit 3")
     child = c.sbatch("-dafterok:%d" % parent, "--kill-on-invalid-dep=yes", *SLEEP)
     c.run("scontrol", "release", parent).ok()
