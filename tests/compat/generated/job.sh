@@ -20,5 +20,5 @@ while kill -0 $! 2>/dev/null; do
 done
 [[ $(<notes) =~ exited\ with\ ([0-9]+) ]]
 code=${BASH_REMATCH[1]}
-until [[ $terminated ]] || read -r -t 0.5 -u 3; do :; done
+until [[ $terminated ]] || has_order script; do :; done
 exit "$code"

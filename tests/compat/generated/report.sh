@@ -24,7 +24,7 @@ memory_limit() {
 	echo "memory_limit=$lowest"
 }
 
-# report NAME: writes what this process was given, and opens descriptor 3 for the scenario's orders.
+# report NAME: writes what this process was given, and opens descriptor 3, on which the scenario announces an order.
 report() {
 	local name device count=0
 	for device in /tmp/cluster/dev/all-gpu?; do
@@ -39,4 +39,12 @@ report() {
 	} >"$1.report"
 	mkfifo "$1.orders"
 	exec 3<>"$1.orders"
+}
+
+# has_order NAME: whether the scenario has written an order to NAME.order. Otherwise it waits a moment, so that traps can run. The order
+# itself does not come through the pipe, because a read that times out can lose the part of a line that it has read.
+has_order() {
+	[[ -s $1.order ]] && return
+	read -r -t 0.5 -u 3
+	return 1
 }

@@ -95,17 +95,20 @@ class Scenario:
             fifo = os.open(self.directory / (name + ".orders"), os.O_WRONLY | os.O_NONBLOCK)
         except OSError:
             return False
-        with contextlib.suppress(BrokenPipeError):
-            os.write(fifo, text.encode())
+        if text:
+            with open(self.directory / (name + ".order"), "a") as orders:
+                orders.write(text)
+            with contextlib.suppress(BrokenPipeError):
+                os.write(fifo, b"\n")
         os.close(fifo)
         return True
 
     # Conditions
 
     def wait(self, what, condition, seconds=PATIENCE_SEC):
-        pause, deadline = 0.03, time.monotonic() + seconds * harness.SLOW
+        pause, deadline = 0.03, harness.Deadline(seconds)
         while not condition():
-            if time.monotonic() > deadline:
+            if deadline.remaining() <= 0:
                 self.facts["never." + what] = "yes"
                 return False
             time.sleep(pause)

@@ -7,8 +7,8 @@ ulimit -c 0
 report "task$SLURM_PROCID"
 echo "task $SLURM_PROCID runs"
 note "task $SLURM_PROCID of $SLURM_STEP_NUM_TASKS is ready"
-# The time limit lets traps run.
-until read -r -t 1 -u 3 order argument; do :; done
+until has_order "task$SLURM_PROCID"; do :; done
+read -r order argument <"task$SLURM_PROCID.order"
 case $order in
 exit) exit "$argument" ;;
 signal) kill -s "$argument" $$ ;;
