@@ -107,7 +107,7 @@ void reserved_idle_add_job(struct reserved_idle *idle, const char *reservation, 
 	snprintf(key, sizeof key, "%s\n%s", node, reservation);
 	for (const struct kept *kept = mu_map_get_str(&idle->kept, key); kept; kept = kept->next) {
 		struct reserved_time both = {MAX(time.from, kept->time.from), MIN(time.to, kept->time.to)};
-		int64_t held[RESOURCES] = {[CPUS] = alloc->cpus};
+		int64_t held[RESOURCES] = {[CPUS] = alloc->cpus - alloc->idle_cpus};
 
 		if (both.from >= both.to)
 			continue;

@@ -64,7 +64,7 @@ static void put_node(struct rollup_writer *w, const Mu__AllocNode *node)
 	Mu__AllocNode gres = MU__ALLOC_NODE__INIT;
 
 	put_text(w, node->node, node->node ? strlen(node->node) : 0);
-	put_number(&w->run, node->cpus);
+	put_number(&w->run, node->cpus - node->idle_cpus);
 	put_number(&w->run, node->mem_mib);
 	gres.gres = node->gres;
 	gres.n_gres = node->n_gres;

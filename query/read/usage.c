@@ -41,7 +41,7 @@ enum { SERIES_BORDERS_MAX = 128, SERIES_VALUES_PER_GROUP = 16 /* take about the 
 
 static void add_alloc(struct usage *u, Mu__UsageRow *r, const Mu__AllocNode *n, int64_t sec)
 {
-	add(u, r, "cpu", sec * n->cpus);
+	add(u, r, "cpu", sec * (n->cpus - n->idle_cpus));
 	add(u, r, "mem", sec * (int64_t)n->mem_mib);
 	add(u, r, "node", sec);
 	for (size_t i = 0; i < n->n_gres; i++)

@@ -11,8 +11,18 @@
 #include "query/read/moment.h"
 #include "query/read/private.h"
 #include "query/read/reserved_cpus.h"
+#include "query/store/keep.h"
 
-enum { RESV_LIFE_MAX = 100000 };
+enum { RESV_LIFE_MAX = 100000, IDLE_NODES_MAX = 1000000 };
+
+/* A span whose idle time is counted once all times of maintenance are known. */
+struct idle_span {
+	const Mu__ReservationRow *reservation;
+	struct reserved_change change;
+	struct down time;
+	char **nodes;
+	size_t node_count;
+};
 
 /* What a reservation keeps of one node of it: all, or the CPUs that are named. */
 static void keep_node(struct usage *u, Mu__UsageRow *r, const struct node *n, uint64_t cpus, int64_t sec)
@@ -62,20 +72,51 @@ static void keep_for_maint(struct usage *u, struct node *n, struct down time)
 	}
 }
 
-/* A reserved node can be idle only while it is up. */
-static void keep_while_up(struct usage *u, const struct node *n, struct down time)
+/* A reserved node can be idle only while it is up, and outside the times of TAKEN. */
+static void keep_while_up(struct usage *u, const struct node *n, struct down time, const struct maint *taken)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf up = {0};
 
-	for (struct down free; (free = first_free(n, time, NULL)).from < time.to; time.from = free.to)
+	for (struct down free; (free = first_free(n, time, taken)).from < time.to; time.from = free.to)
 		mu_buf_add(&up, &(struct reserved_time){free.from, free.to}, sizeof(struct reserved_time));
 	reserved_idle_add_node(&u->idle, n->name, n->row, (const struct reserved_time *)up.data,
 			       up.len / sizeof(struct reserved_time));
 }
 
-/* V as it stood from CHANGE to END (0: still), as one row for each of its times within the window. */
+/* Nobody pays for a reserved node that another reservation has taken for maintenance. Purged jobs would look like idle
+ * time, so the count begins where job records and node states are complete. */
+static int count_idle(struct usage *u, const struct idle_span *spans, size_t count)
+{
+	struct view *view = u->a->source.v;
+	int64_t kept_usec = MAX(view__kept_usec(view, MU_KEEP_JOBS), view__kept_usec(view, MU_KEEP_NODES));
+	size_t total = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		const struct idle_span *span = &spans[i];
+		struct down time = {MAX(span->time.from, floor_sec(kept_usec)), span->time.to};
+		bool is_maintenance = span->reservation->flags & RESV_FLAG_MAINT;
+
+		total += span->node_count;
+		if (total > IDLE_NODES_MAX)
+			return mu_fail(u->a->err, MU_ELIMIT,
+				       "the reservations of this period name more than %d nodes in all; "
+				       "specify a shorter period",
+				       IDLE_NODES_MAX);
+		reserved_idle_add_span(&u->idle, span->reservation, span->change);
+		for (size_t k = 0; k < span->node_count; k++) {
+			const struct node *n = mu_map_get_str(&u->node, span->nodes[k]);
+
+			if (n && n->row)
+				keep_while_up(u, n, time, is_maintenance ? NULL : n->maint);
+		}
+	}
+	return 0;
+}
+
+/* V as it stood from CHANGE to END (0: still), as one row for each of its times within the window. Appends a struct
+ * idle_span to IDLE_SPANS if it can be idle. */
 static int keep_span(struct usage *u, const Mu__ReservationRow *v, struct reserved_change change,
-		     int64_t end_usec)
+		     int64_t end_usec, struct mu_buf *idle_spans)
 {
 	int64_t from = MAX(v->start_usec, change.usec);
 	int64_t to = end_usec && end_usec < v->end_usec ? end_usec : v->end_usec;
@@ -102,11 +143,12 @@ static int keep_span(struct usage *u, const Mu__ReservationRow *v, struct reserv
 	r->has_cpus = 1;
 	r->cpus = 0;
 	struct down time = {MAX(floor_sec(from), u->from), MIN(floor_sec(to), u->to)};
-	bool counts_idle = u->counts_idle && !(v->flags & RESV_FLAG_TIME_FLOAT);
+	struct idle_span span = {v, change, time, names, count};
 
-	if (counts_idle)
-		reserved_idle_add_span(
-		    &u->idle, v, change.pos ? change : (struct reserved_change){u->a->source.pos, from});
+	if (!change.pos)
+		span.change = (struct reserved_change){u->a->source.pos, from};
+	if (u->counts_idle && !(v->flags & RESV_FLAG_TIME_FLOAT))
+		mu_buf_add(idle_spans, &span, sizeof span);
 	for (size_t i = 0; i < count; i++) {
 		struct node *n = mu_map_get_str(&u->node, names[i]);
 		uint64_t cpus = reserved_cpu_count(v, names[i]);
@@ -116,8 +158,6 @@ static int keep_span(struct usage *u, const Mu__ReservationRow *v, struct reserv
 		}
 		if (n && (v->flags & RESV_FLAG_MAINT) && !v->n_cores)
 			keep_for_maint(u, n, time);
-		if (n && n->row && counts_idle)
-			keep_while_up(u, n, time);
 	}
 	return 0;
 }
@@ -127,12 +167,13 @@ struct resv_life {
 	const Mu__ReservationRow *is; /* since */
 	struct reserved_change since;
 	struct mu_map seen;
+	struct mu_buf idle_spans;
 };
 
 static void life_ends(struct resv_life *l, int64_t usec)
 {
 	if (l->is)
-		keep_span(l->u, l->is, l->since, usec);
+		keep_span(l->u, l->is, l->since, usec, &l->idle_spans);
 	l->is = NULL;
 }
 
@@ -164,7 +205,7 @@ static int resv_now(void *arg, struct mu_view key, struct mu_view row, struct mu
 		return 0;
 	v = (Mu__ReservationRow *)mu_pb_unpack(&mu__reservation_row__descriptor, row.data, row.len,
 					       l->u->a->arena);
-	return v && v->name ? keep_span(l->u, v, (struct reserved_change){0}, 0) : 0;
+	return v && v->name ? keep_span(l->u, v, (struct reserved_change){0}, 0, &l->idle_spans) : 0;
 }
 
 int usage_take_reservations(struct usage *u)
@@ -179,6 +220,10 @@ int usage_take_reservations(struct usage *u)
 	life_ends(&l, 0);
 	if (!code)
 		code = source_each(&u->a->source, SCH_ROW_RESERVATION, none, none, resv_now, &l, u->a->err);
+	if (!code)
+		code = count_idle(u, (const struct idle_span *)l.idle_spans.data,
+				  l.idle_spans.len / sizeof(struct idle_span));
+	mu_buf_free(&l.idle_spans);
 	mu_map_clear(&l.seen);
 	return code;
 }

@@ -2,6 +2,7 @@
 
 Slurm 24.11 with slurmdbd gave the payers of each kind of reservation below. The amounts are arithmetic."""
 import collections
+import pathlib
 
 import rest
 from harness import USER, check, equal, test, wait_until
@@ -171,3 +172,35 @@ def test_report_reaches_the_end_of_its_period(t):
     equal(amounts(c, "cluster", "Utilization", *period, "format=reported"), {(): CPUS * SECONDS}, "the capacity")
     c.run("scancel", job).ok()
     c.wait_ended(job)
+
+
+@test(sizes="ci full", prolog=False)
+def test_time_that_is_not_charged(t):
+    """Nodes under maintenance, threads that a job may not use, and a period whose jobs have been purged."""
+    c = t.cluster(controllers=1, nodes=2, cpus=CPUS, settings={"SelectTypeParameters": "CR_CPU", "KillWait": "1"})
+    conf = pathlib.Path(c.dir, "muster.conf")
+    conf.write_text(conf.read_text().replace("CPUs=4", "Sockets=1 CoresPerSocket=2 ThreadsPerCore=2"))
+    c.run("scontrol", "reconfigure").ok()
+    for node in ("n1", "n2"):
+        c.stop(node)
+        c.start(node)
+    c.wait_registered()
+    c.run("sacctmgr", "-i", "add", "account", "team,ops").ok()
+    reserve(c, "standing", "n1", "accounts=team")
+    reserve(c, "repair", "n1", "accounts=ops flags=maint")
+    job = start_job(c, "-w", "n2", "-n2", "--hint=nomultithread")
+    equal(c.run("sinfo", "-hn", "n2", "-o%C").ok().out, "4/0/0/4\n", "the CPUs that the job holds")
+    end = let_seconds_pass(SECONDS + 1)
+
+    def charges(*period):
+        return amounts(c, "cluster", "AccountUtilizationByUser", *period, "format=account,login,used")
+    period = ("start=uts%d" % (end - SECONDS), "end=uts%d" % end)
+    equal(charges(*period), {("root", ""): 6 * SECONDS, ("root", "root"): 2 * SECONDS, ("ops", ""): 4 * SECONDS}, "the CPU seconds")
+    c.run("scancel", job).ok()
+    c.wait_ended(job)
+    recorded = int(c.run("sacct", "-nXj", job, "-o", "cputimeraw").ok().out)
+    equal(charges("start=now-2days", "end=now+2days")["root", "root"], recorded, "the CPU seconds of the finished job")
+    conf.write_text(conf.read_text() + "PurgeJobAfter=0-00:00:01\n")
+    c.run("scontrol", "reconfigure").ok()
+    wait_until("the purge", 90, lambda: ("root", "root") not in charges(*period), 0.5)
+    wait_until("the end of the idle charges", 30, lambda: not charges(*period), 0.5)
