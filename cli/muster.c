@@ -606,7 +606,9 @@ int cli_muster(struct cli *c, int argc, char **argv)
 		return cli_complete_line(c, muster_verb, args.words[2], args.words[3]);
 	if (args.word_count && strcmp(args.words[0], "tunnel-end") == 0)
 		return muster_tunnel_end(c, args.word_count - 1, args.words + 1);
-	if (args.word_count)
+	if (args.word_count && strcmp(args.words[0], "completion") == 0)
+		cli_error(c, "usage: muster completion bash; no other shell is supported");
+	else if (args.word_count)
 		cli_error(c, "unknown command \"%s\"; see muster --help", args.words[0]);
 	else
 		cli_error(c, "no command given; see muster --help");

@@ -250,7 +250,7 @@ static int report_trouble(struct logs *l)
 
 	if (!l->files) {
 		cli_error(l->cli,
-			  l->ended ? "Job %s ended before it ran, or is unknown"
+			  l->ended ? "Job %s ended before it ran, or is unknown or hidden from you"
 				   : "Job %s has not started; muster logs -f waits for it",
 			  l->word);
 		return 1;
