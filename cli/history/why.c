@@ -318,27 +318,9 @@ static void print_pending_order(const struct cli *c, uint32_t id, uint32_t other
 		order->first == id ? other : id, (const char *)because.data);
 }
 
-static void print_before(struct cli *c, uint32_t id, const Mu__Before *b, bool verbose)
+static void print_rule(struct cli *c, uint32_t id, const Mu__Before *b)
 {
-	struct mu_buf by MU_CLEANUP(mu_buf_free) = {0};
-	const char *nodes = b->start->job->node_list;
-	uint32_t other = b->other->id;
-	char when[32];
-
-	mu_date_print(b->start->time_usec, &cli_zone, when);
-	fprintf(c->out, "Job %u started at %s%s%s", other, when, nodes ? " on " : "", nodes ? nodes : "");
-	if (verbose) {
-		life_cause(b->start, &by);
-		fprintf(c->out, ", %s", (char *)by.data);
-	}
-	fprintf(c->out, ". ");
-	bool by_quota = b->order && b->order->first == other && b->order->factor == MU__ORDER_FACTOR__ORDER_QUOTA &&
-			b->rule != MU__BEFORE_RULE__BEFORE_NOT_ELIGIBLE;
-
-	switch (by_quota ? 0 : b->rule) {
-	case 0:
-		fprintf(c->out, "It was within a quota, and so ahead of job %u regardless of priority.\n", id);
-		break;
+	switch (b->rule) {
 	case MU__BEFORE_RULE__BEFORE_ABSENT:
 		fprintf(c->out, "Job %u was not pending at that time.\n", id);
 		break;
@@ -356,6 +338,29 @@ static void print_before(struct cli *c, uint32_t id, const Mu__Before *b, bool v
 	default:
 		print_order(c, id, b);
 	}
+}
+
+static void print_before(struct cli *c, uint32_t id, const Mu__Before *b, bool verbose)
+{
+	struct mu_buf by MU_CLEANUP(mu_buf_free) = {0};
+	const char *nodes = b->start->job->node_list;
+	uint32_t other = b->other->id;
+	char when[32];
+
+	mu_date_print(b->start->time_usec, &cli_zone, when);
+	fprintf(c->out, "Job %u started at %s%s%s", other, when, nodes ? " on " : "", nodes ? nodes : "");
+	if (verbose) {
+		life_cause(b->start, &by);
+		fprintf(c->out, ", %s", (char *)by.data);
+	}
+	fprintf(c->out, ". ");
+	bool by_quota = b->order && b->order->first == other && b->order->factor == MU__ORDER_FACTOR__ORDER_QUOTA &&
+			b->rule != MU__BEFORE_RULE__BEFORE_NOT_ELIGIBLE;
+
+	if (by_quota)
+		fprintf(c->out, "It was within a quota, and so ahead of job %u regardless of priority.\n", id);
+	else
+		print_rule(c, id, b);
 	/* Under priority/basic, the numbers only encode the order of submission. */
 	if (verbose || (b->theirs && !b->theirs->basic)) {
 		print_factors(c, mu_arena_printf(&c->arena, "Job %u", other), b->theirs);
@@ -603,7 +608,7 @@ int muster_why(struct cli *c, size_t count, char **words)
 		ask.before = other;
 		ask.has_before_may_wait = ask.before_may_wait = true;
 	}
-	ask.has_all_periods = ask.all_periods = verbose || (!json && has_old_text(c));
+	ask.has_all_periods = ask.all_periods = verbose || (json ? cli_predates(c, SCH_LEVEL_BOUNDED_WHY) : has_old_text(c));
 	ask.has_no_periods = ask.no_periods = !ask.all_periods && !json;
 	struct job_run *runs = NULL;
 	size_t run_count = 0;

@@ -20,6 +20,7 @@ static const struct web_param why_params[] = {
     {"before", WEB_TEXT, "--before=", "Also explain why this other job started first"},
     {"what_would_help", WEB_FLAG, "--what-would-help",
      "Also look for changes that would start the job sooner"},
+    {"verbose", WEB_FLAG, "--verbose", "Explain the longest past periods, however long that takes"},
     {0},
 };
 

@@ -267,6 +267,10 @@ enum sch_level {
 	SCH_LEVEL_REPORT_LINES = 6,
 	/* Reports charge the idle time of a reservation to those whom it names. */
 	SCH_LEVEL_IDLE_RESERVATIONS = 6,
+	/* Coordinators get the events and administrative actions of their accounts, and can run whatif for them. */
+	SCH_LEVEL_COORDINATOR_HISTORY = 6,
+	/* The JSON of muster why explains past periods only as far as that is cheap, unless it is verbose. */
+	SCH_LEVEL_BOUNDED_WHY = 6,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000, SCH_LEVEL_6_FIELD = 2000 };

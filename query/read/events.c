@@ -72,7 +72,8 @@ static uint32_t family_of(const Mu__JobRow *j)
 
 static bool is_callers(const struct reader *r, const Mu__JobRow *j)
 {
-	return j->uid == r->a->caller->uid || query_coordinates(&r->a->rights, j->account);
+	return j->uid == r->a->caller->uid ||
+	       (r->a->rights.has_coordinator_history && query_coordinates(&r->a->rights, j->account));
 }
 
 /* True if the caller gets what the event says of job ID, whose names then go with the event. */
@@ -213,7 +214,8 @@ static bool keep_own(struct reader *r, Mu__EventRow *row)
 
 static bool keep_accounts(struct reader *r, Mu__EventRow *row)
 {
-	return keep_own(r, row) || query_coordinates_changes(&r->a->rights, row->event->accounts_changed);
+	return keep_own(r, row) || (r->a->rights.has_coordinator_history &&
+				    query_coordinates_changes(&r->a->rights, row->event->accounts_changed));
 }
 
 /* Looking jobs up is most of the work. It is needless if the caller gets the whole event, and wants no names. */
@@ -271,7 +273,7 @@ static bool keep_submission(struct reader *r, Mu__EventRow *row)
 	}
 	if (needs_no_jobs(r, row))
 		return true;
-	if (!own && !r->a->rights.coordinated.count && !(r->chosen && r->chosen->submit_pos == row->pos))
+	if (!own && !r->a->rights.has_coordinator_history && !(r->chosen && r->chosen->submit_pos == row->pos))
 		return false;
 	if (!row->code)
 		row->submitted = s->moved ? s->moved->job : submitted_job(r, row->pos, uid);

@@ -84,6 +84,11 @@ static bool needs_memberships(const Mu__Query *query)
 	       query->what == MU__WHAT__WHAT_WHY || query->with_quotas;
 }
 
+static bool is_history(const Mu__Query *query)
+{
+	return query->what == MU__WHAT__WHAT_EVENTS || query->what == MU__WHAT__WHAT_ACTS;
+}
+
 static int load(struct source *now, const Mu__Query *query, struct loader *l, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf row = {0};
@@ -98,9 +103,7 @@ static int load(struct source *now, const Mu__Query *query, struct loader *l, st
 		r->hidden = 0;
 		r->hides_wckeys = false;
 	}
-	bool is_history = query->what == MU__WHAT__WHAT_EVENTS || query->what == MU__WHAT__WHAT_ACTS;
-
-	if (r->caller.operator||(!r->hidden && !is_history))
+	if (r->caller.operator||(!r->hidden && !is_history(query)))
 		return 0;
 	code = source_each(now, SCH_ROW_ACCOUNT, all, all, note_coordinated, l, err);
 	if (!code && (r->coordinated.count || l->led_by_users.count || needs_memberships(query)))
@@ -126,6 +129,15 @@ static int show_wckeys_before_adoption(struct view *v, const Mu__Query *query, s
 	return code == MU_ENOENT ? 0 : code;
 }
 
+static int grant_history_after_adoption(struct view *v, struct query_rights *rights, struct mu_err *err)
+{
+	uint32_t feature_version = 0;
+	int code = view_feature_version(v, &feature_version, err);
+
+	rights->has_coordinator_history = !code && feature_version >= SCH_LEVEL_COORDINATOR_HISTORY;
+	return code;
+}
+
 int query_rights_load(struct view *v, const struct live *preview, const Mu__Query *query,
 		      const struct query_caller *caller, struct mu_arena *arena, struct query_rights *ret,
 		      struct mu_err *err)
@@ -147,6 +159,8 @@ int query_rights_load(struct view *v, const struct live *preview, const Mu__Quer
 		return code;
 	code = load(&now, query, &(struct loader){.rights = ret, .arena = arena}, err);
 	source_close(&now);
+	if (!code && is_history(query) && ret->coordinated.count)
+		code = grant_history_after_adoption(v, ret, err);
 	return code;
 }
 

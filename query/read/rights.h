@@ -13,6 +13,8 @@ struct query_rights {
 	struct query_caller caller; /* .operator includes AdminLevel */
 	unsigned hidden;	    /* enum view_private: what is private for this caller */
 	bool hides_wckeys;	    /* as in Slurm, only operators list WCKeys, whatever PrivateData says */
+	/* For events and actions: the caller coordinates an account, and the cluster has adopted that right. */
+	bool has_coordinator_history;
 	/* Sets of account names. They are filled only as far as the query needs them. */
 	struct mu_map coordinated; /* with their sub-accounts */
 	struct mu_map member;	   /* in which the caller has an association */

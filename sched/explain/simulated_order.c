@@ -14,9 +14,6 @@
 
 #define KIND(name) MU__OBSTACLE_KIND__OBSTACLE_##name
 
-/* A plan counts from the decision, and a run from its launch. */
-enum { SAME_TIME_USEC = 5000000 };
-
 static bool is_at_start(const Mu__WaitRow *wait, int64_t usec)
 {
 	return llabs(usec - wait->simulated_usec) <= SAME_TIME_USEC;

@@ -7,6 +7,9 @@
 
 #include "sched/explain/describe.h"
 
+/* A plan counts from the decision, and a run from its launch. */
+enum { SAME_TIME_USEC = 5000000 };
+
 /* WAIT explains a job of ST. FUTURE and ENDS are the results of sch__simulate_start for it. */
 void sch__follow_simulated_order(const struct sch_state *st, const struct sch_state *future,
 				 const struct mu_buf *ends, int64_t *steps_left, struct mu_arena *arena,

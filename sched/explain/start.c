@@ -141,9 +141,6 @@ static void allow_for_left_out(const struct sch_state *st, Mu__WaitRow *wait)
 
 /* ---- obstacles that fit the start ---- */
 
-/* A plan counts from the decision, and a run from its launch. */
-enum { SAME_TIME_USEC = 5000000 };
-
 struct expected {
 	const struct sch_state *st;
 	const struct sch_job *job;

@@ -44,6 +44,7 @@ def measure(bench: benchlib.Bench, cluster: Cluster, what: str, questions: list[
     failures = [result for result in results if result]
     bench.row(what + ", controller's CPU", mean_ms, "ms", most_ms=most_ms, target=TARGET_MS, failed=len(failures))
     check(mean_ms <= TARGET_MS, "%s takes %.0f ms", what, mean_ms)
+    check(most_ms <= TARGET_MS, "%s takes up to %.0f ms", what, most_ms)
     check(not failures, "%d of %d requests failed: %s", len(failures), len(results), failures[:1])
 
 

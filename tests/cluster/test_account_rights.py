@@ -122,3 +122,24 @@ def test_account_rights_follow_the_adoption(t):
     as_coordinator(c, "modify user daemon set defaultaccount=lab").refused("only an operator can change")
     equal(default_account(c), "chem\n", "the other user's default account")
     wait_until("the denial in the audit trail", 30, lambda: "denied" in c.run("muster", "audit", "acts", "--who", USER).out)
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_history_of_coordinators_follows_the_adoption(t):
+    c, new = released_cluster(t, "0.4.0")
+    for line in ("add account lab", "add user daemon,%s account=lab" % USER, "add coordinator account=lab names=" + USER):
+        c.run("sacctmgr", "-i", *line.split()).ok()
+    install(c, new)
+    job = c.sbatch("-H", "-A", "lab", "-J", "of-lab", "--wrap", "true", user="daemon")
+    c.run("sacctmgr", "-i", "modify", "account", "lab", "set", "MaxJobs=71").ok()
+
+    def seen():
+        events = c.run("muster", "events", "--from", "@1", user=USER).ok().out
+        return [text for text in ("of-lab", "MaxJobs=71") if text in events]
+    equal(seen(), [], "the events before the adoption")
+    c.run("muster", "audit", "acts", user=USER).refused("muster adopt")
+    c.run("muster", "whatif", "--from", "-1hour", user=USER).refused("muster adopt")
+    check("History for coordinators" in adopt(c), "the adoption does not name the rights")
+    equal(seen(), ["of-lab", "MaxJobs=71"], "the events after the adoption")
+    check("MaxJobs=71" in c.run("muster", "audit", "acts", user=USER).ok().out, "the coordinator does not get the action")
+    c.run("scancel", job).ok()

@@ -8,7 +8,7 @@ import release_build
 import rest
 from harness import TOP, USER, Skip, check, equal, local, test, wait_until
 from test_clusters import Follower
-from test_compatibility import reconfigure
+from test_compatibility import install, reconfigure, released_cluster
 from test_release import upgrade
 from test_upgrade import adopt, level_of
 
@@ -263,3 +263,25 @@ def test_adoption_is_refused_until_all_is_ready(t):
     c.start("n3")
     equal(c.run("srun", "-w", "n3", "echo", "ran", user=USER).ok().out, "ran\n", "a job on the old agent")
     check(os.path.samefile("/proc/%d/exe" % local.child_of(c.c, "n3"), local.find_program(old, "muster-agent")), "n3 is not old")
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_adoption_bounds_the_json_of_why(t):
+    """With so many jobs, a past state costs more than one answer may."""
+    c, new = released_cluster(t, "0.4.0", settings={"AuthAltTypes": "auth/jwt"})
+    install(c, new)
+    c.c["build"] = new  # for muster-web
+    c.run("muster", "bench", "submit", "-c", 4, "-n", 7000, timeout=300).ok()
+    job = c.sbatch("--hold", "--begin=now+1day", "--wrap", "true")
+    c.run("scontrol", "release", job).ok()
+    wait_until("the next period", 60, lambda: c.run("squeue", "-hj", job, "-o%r").out == "BeginTime\n")
+    client = rest.Client(rest.serve(c), rest.token_of(c))
+
+    def first_period(query=""):
+        why = client.get("%swhy/%d%s" % (rest.MUSTER, job, query)).ok()
+        return why["incomplete"], "JobHeldUser" in [obstacle["reason"] for obstacle in why["periods"][0]["obstacles"]]
+    equal(first_period(), (False, True), "the answer before the adoption")
+    check("Past periods of why" in adopt(c), "the adoption does not name the change")
+    equal(first_period(), (True, False), "the answer after the adoption")
+    equal(first_period("?verbose=true"), (False, True), "the verbose answer")
+    c.run("scancel", "-u", "root").ok()

@@ -113,7 +113,7 @@ interface WhyReply extends Reply {
   job: { job_id: number; backfilled: boolean }; never: boolean; obstacles: Obstacle[]; last_failure: string | null;
   summary: string | null; idle_text?: string | null; stopped?: string | null; policy: string | null; utc_offset_sec: number;
   expected_start_usec: number | null; expected_nodes: string | null; causes: Cause[]; waited_usec: number;
-  periods: WaitPeriod[]; started_by: EventId | null; runs: Run[];
+  periods: WaitPeriod[]; started_by: EventId | null; runs: Run[]; estimated: boolean; incomplete: boolean;
 }
 
 interface EventChange {

@@ -313,13 +313,20 @@ static int find(const struct ctl_req *req, struct run **ret, struct mu_err *err)
 	return mu_fail(err, MU_ENOENT, "The controller no longer has this analysis; run the command again");
 }
 
-static bool is_coordinator(struct ctl *c, struct ctl_req *req, const struct query_caller *caller)
+static int check_coordinator(struct ctl *c, struct ctl_req *req, const struct query_caller *caller, struct mu_err *err)
 {
 	MU_CLEANUP(query_rights_done) struct query_rights rights = {0};
-	struct mu_err err = {0};
 
-	return !query_rights_load_coordinated(c->view, caller, &req->arena, &rights, &err) &&
-	       rights.coordinated.count;
+	if (strcmp(req->request->analysis->verb, "whatif") != 0 ||
+	    query_rights_load_coordinated(c->view, caller, &req->arena, &rights, err) || !rights.coordinated.count)
+		return mu_fail(err, MU_EPERM,
+			       "Access/permission denied: only operators and administrators can analyze the "
+			       "cluster's history; coordinators can run whatif for their accounts");
+	if (!rights.has_coordinator_history)
+		return mu_fail(err, MU_EPERM,
+			       "Access/permission denied: coordinators can run whatif once an administrator has "
+			       "run muster adopt");
+	return 0;
 }
 
 void ctl_analysis(struct ctl *c, void *arg)
@@ -334,10 +341,8 @@ void ctl_analysis(struct ctl *c, void *arg)
 	bool is_operator = query_admin_level(c->view, &caller) >= QUERY_OPERATOR;
 
 	/* A request without a verb finds only the caller's own analysis. */
-	if (verb && !is_operator && !(strcmp(verb, "whatif") == 0 && is_coordinator(c, req, &caller))) {
-		ctl_req_fail(c, req, MU_EPERM,
-			     "Access/permission denied: only operators and administrators can analyze the "
-			     "cluster's history; coordinators can run whatif for their accounts");
+	if (verb && !is_operator && check_coordinator(c, req, &caller, &err)) {
+		ctl_req_fail(c, req, MU_EPERM, err.text);
 		return;
 	}
 	pthread_mutex_lock(&lock);

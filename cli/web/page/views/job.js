@@ -75,7 +75,7 @@ function summaryCard(reply, why) {
     ["Size", size.filter(Boolean).join(", ")],
     ["Time limit", job.limit_sec ? duration(job.limit_sec * SECOND) : "None"],
     ["Submitted", dateTime(job.submit_usec)],
-    ["Planned start", why && why.expected_start_usec && dateTime(why.expected_start_usec)],
+    ["Planned start", why && why.expected_start_usec && `${dateTime(why.expected_start_usec)}${why.estimated ? " (estimated)" : ""}`],
     ["Planned nodes", why && why.expected_nodes && nodesLink(why.expected_nodes)],
     ["Started", job.start_usec && dateTime(job.start_usec)],
     ["Ends by", endsBy(reply)],

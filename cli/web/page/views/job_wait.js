@@ -48,7 +48,7 @@ export function obstaclesCard(why) {
 }
 
 /** @param {WhyReply} why */
-export function waitCard({ causes, periods, waited_usec: total, meta }) {
+export function waitCard({ job, causes, periods, waited_usec: total, incomplete, meta }) {
   if (!total || !periods.length) return card("Wait by cause", emptyState("It did not wait"));
   const palette = new Palette();
   const end = (/** @type {WaitPeriod} */ period) => period.to_usec || meta.as_of.now_usec;
@@ -83,5 +83,7 @@ export function waitCard({ causes, periods, waited_usec: total, meta }) {
           return moment ? h("a", { href: linkWith({ at: moment.at }), title: "See the obstacles at that moment" }, dateTime(moment.usec)) : NONE;
         },
       },
-    ], causes.filter((cause) => cause.usec > 0))));
+    ], causes.filter((cause) => cause.usec > 0))),
+    incomplete && h("p", { id: "incomplete", class: "muted" },
+      `Some past periods were not examined, so blocking jobs may be missing. To examine them, run: muster why ${job.job_id} --verbose`));
 }
