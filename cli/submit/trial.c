@@ -1,13 +1,18 @@
 /* cli/submit/trial.c: see trial.h. */
 #include "cli/submit/trial.h"
 
+#include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/door.h"
 #include "cli/submit/spec.h"
+#include "proto/base/min_max.h"
+#include "proto/config/rate_limit.h"
 #include "proto/schema/fields.h"
 
-/* Admission refuses a request cheaply. Only one that passes it costs the leader a search for its start time. */
-enum { TRIALS_MAX = 150, ACCEPTED_MAX = 32, TRIALS_MSEC = 3000 };
+/* An accepted trial costs the leader a search for its start time if the job must start, or if the leader is of 0.4.0. */
+enum { TRIALS_MAX = 150, ACCEPTED_MAX = 32 };
+/* All trials together may take this part of MessageTimeout. */
+enum { TIMEOUT_PERCENT = 30 };
 
 static int make_spec(struct cli *c, const struct cli_args *args, Mu__JobSpec *spec)
 {
@@ -32,8 +37,24 @@ static void end_silence(struct cli *c)
 	c->result = NULL;
 }
 
+/* Under rl_enable, most of the user's tokens are left for the corrected submission. */
+static unsigned trials_allowed(struct cli *c)
+{
+	enum { PART_OF_BUCKET = 3 };
+	const Mu__ConfigRow *active = NULL;
+	struct mu_rate_limit limit = {0};
+	struct mu_err err = {0};
+
+	if (muster_held_config(c, &active, &err))
+		return 0;
+	if (mu_rate_limit_parse(active->config, &limit, &err) || !limit.enabled)
+		return TRIALS_MAX;
+	return (unsigned)MU_MIN(limit.bucket_size / PART_OF_BUCKET, TRIALS_MAX);
+}
+
 void trials_init(struct trials *t, struct cli *c, const struct cli_part *job, const Mu__SubmitAsk *submission)
 {
+	int64_t limit_msec = (int64_t)c->conf.message_timeout_sec * 1000 * TIMEOUT_PERCENT / 100;
 	struct cli_result sink = {0};
 
 	*t = (struct trials){.cli = c,
@@ -41,7 +62,8 @@ void trials_init(struct trials *t, struct cli *c, const struct cli_part *job, co
 			     .submission = submission,
 			     .original = request_read(&job->args, &c->arena),
 			     .must_start = cli_args_has(&job->args, OPT_test_only),
-			     .deadline_msec = cli_mono_msec() + TRIALS_MSEC};
+			     .left = trials_allowed(c),
+			     .deadline_msec = cli_mono_msec() + limit_msec};
 	begin_silence(c, &sink);
 	t->exhausted = make_spec(c, &job->args, &t->from_options) != 0;
 	end_silence(c);
@@ -67,17 +89,19 @@ static enum trial_result ask_controllers(struct trials *t, Mu__JobSpec *spec)
 
 	ask.spec = spec;
 	ask.has_test_only = ask.test_only = true;
+	ask.has_without_start = ask.without_start = !t->must_start;
 	if (t->submission && spec->batch) {
 		ask.blob = t->submission->blob;
 		ask.n_blob = t->submission->n_blob;
 	}
 	request.ask_case = MU__REQUEST__ASK_SUBMIT;
 	request.submit = &ask;
-	t->exhausted = ++t->asked > TRIALS_MAX || t->accepted == ACCEPTED_MAX || left_msec <= 0 ||
+	t->exhausted = !t->left || t->accepted == ACCEPTED_MAX || left_msec <= 0 ||
 		       cli_ask_within(t->cli, &request, (unsigned)left_msec, &reply, &err) ||
 		       cli_controllers_are_away(reply->code);
 	if (t->exhausted)
 		return TRIAL_REFUSED;
+	t->left--;
 	if (!reply->code || (reply->code == MU_ENODEUNAVAIL && !t->must_start)) {
 		t->accepted++;
 		return TRIAL_ACCEPTED;

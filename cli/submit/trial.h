@@ -20,7 +20,7 @@ struct trials {
 	Mu__JobSpec from_options; /* what the original options alone make */
 	bool must_start; /* as with --test-only, a job whose nodes are all out of service is refused */
 	int64_t deadline_msec;
-	unsigned asked, accepted;
+	unsigned left, accepted;
 	bool exhausted; /* every further trial counts as refused */
 	int code;	/* of the last refusal */
 };

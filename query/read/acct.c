@@ -568,6 +568,11 @@ static int by_id(struct answer *a, struct mu_view after)
 	MU_CLEANUP(living_done) struct living w = {.a = a, .steps = {.a = a}};
 	uint32_t *ids, cut;
 	size_t n = 0;
+
+	if (a->query->exact_job && a->query->n_job == 1) {
+		a->limit = SIZE_MAX; /* The runs of a job stay together. */
+		return one_job(&w, a->query->job[0]);
+	}
 	int code = answer_ids(a, after.len == 4 ? mu_get_be32(after.data) : 0, true, &ids, &n, &cut);
 
 	for (size_t i = 0; i < n && code == 0; i++) {

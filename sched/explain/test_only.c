@@ -180,6 +180,8 @@ static int ask_in(const struct sch_state *st, const Mu__Event *event, const stru
 		int64_t first = limits_open > from ? opens(st, in, limits_open, least_usec) : from;
 		if (!first)
 			continue;
+		if (!ret)
+			return 0;
 		struct sch_start_range range = {first, INT64_MAX, sch__resv_length(st, in, first, length)};
 		ask_part(&line, sch__spec_requeues(st, spec, false), &limits, &needs, want.part[i], in, &range, pick, &a);
 		if (!a.count || (best.count && a.start_usec >= best.start_usec))
@@ -221,10 +223,12 @@ int sch_test_only(const struct sch_state *st, const Mu__Event *event, struct mu_
 	bool found = false;
 	sch__refuse(&why, MU_ERESERVATION);
 	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r)) {
-		Mu__Reply one = *ret;
+		Mu__Reply one = ret ? *ret : (Mu__Reply)MU__REPLY__INIT;
 		if (!strstr(list, mu_arena_printf(arena, ",%s,", r->row->name)) ||
-		    ask_in(st, event, r, ready, arena, &one, &why))
+		    ask_in(st, event, r, ready, arena, ret ? &one : NULL, &why))
 			continue;
+		if (!ret)
+			return 0;
 		if (!found || one.start_usec < ret->start_usec)
 			*ret = one;
 		found = true;

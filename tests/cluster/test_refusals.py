@@ -56,11 +56,13 @@ CASES = [
     ("-x n[2-3]", "with --exclude=n2"),
     ("--extra-node-info=9:9", "without --extra-node-info"),
 ]
+# The search for advice stops after a part of this time.
+PATIENT = {"MessageTimeout": "100"}
 COMMANDS = {"sbatch": ["--wrap", "true"], "srun": ["true"], "salloc": ["true"]}
 
 
 def make_site(t):
-    c = t.cluster(controllers=1, nodes=2, settings={"DefMemPerCPU": "32"})
+    c = t.cluster(controllers=1, nodes=2, settings={"DefMemPerCPU": "32", **PATIENT})
     with open(os.path.join(c.dir, "muster.conf"), "a") as conf:
         conf.write(SETTINGS)
     c.run("scontrol", "reconfigure").ok()
@@ -126,7 +128,17 @@ def test_refusal_advice(t):
 @test(sizes="ci full")
 def test_refusal_advice_is_private(t):
     """Names that PrivateData hides are not offered, although the job would be accepted with them."""
-    c = t.cluster(controllers=1, nodes=2, settings={"PrivateData": "nodes,partitions"})
+    c = t.cluster(controllers=1, nodes=2, settings={"PrivateData": "nodes,partitions", **PATIENT})
     c.run("scontrol", "update", "NodeName=n1", "AvailableFeatures=fast", "ActiveFeatures=fast").ok()
     for options, line in (("-p debgu", "without --partition"), ("-w n9", "without --nodelist"), ("-C fats", "without --constraint")):
         equal(advice(c, "sbatch", options), line, "the advice for " + options)
+
+
+@test(sizes="ci full")
+def test_refusal_advice_leaves_tokens(t):
+    """The bucket is never refilled, and a search without a limit would empty it."""
+    limit = "rl_enable,rl_bucket_size=30,rl_refill_period=3600"
+    c = t.cluster(controllers=1, nodes=2, settings={"SlurmctldParameters": limit, **PATIENT})
+    code, output = Terminal(c, "sbatch", "-N4", "--gpus=16", "--gpus-per-node=4", "--mem=64G", "--wrap", "true").finish()
+    check(code and "submission failed" in output, "the job was not refused: %s", output)
+    c.run("scancel", c.sbatch("--hold", "--wrap", "true", user=USER)).ok()

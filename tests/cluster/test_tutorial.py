@@ -5,6 +5,7 @@ import time
 
 from harness import SLOW, TOP, USER, check, equal, test
 from terminal import Terminal
+from test_refusals import PATIENT
 from test_tunnel import Background, give_accounts, wait_for_proxies
 
 BLOCK = re.compile(r"(?:`([^`\n]+)`:\n\n```(?:sh|text)|^```console)\n(.*?)^```$", re.M | re.S)
@@ -60,7 +61,7 @@ def test_tutorial(t):
 def test_tutorial_day(t):
     """The user has a shell and a home only in the test's mount namespace."""
     home = give_accounts(t)
-    c = t.cluster(controllers=1, nodes=2)
+    c = t.cluster(controllers=1, nodes=2, settings=PATIENT)
     c.run("mkdir", "-m700", home / ".ssh", user=USER).ok()
     for name, content in examples(sections()[1]):
         if name:

@@ -38,7 +38,7 @@ static void consider_record(struct search *s, struct mu_view row, struct mu_aren
 {
 	const Mu__JobRow *job = unpack_job(row, scratch);
 
-	if (!job || job->id != s->ask->job || job->id_cycle < s->id_cycle)
+	if (!job || job->id_cycle < s->id_cycle)
 		return;
 	if (job->id_cycle > s->id_cycle)
 		*s = (struct search){.ask = s->ask, .id_cycle = job->id_cycle};
@@ -52,61 +52,25 @@ static void consider_record(struct search *s, struct mu_view row, struct mu_aren
 	s->run = (struct mu_view){mu_arena_dup(kept, row.data, row.len), row.len};
 }
 
-/* The ID of an array also selects all its tasks, so only one page is held at a time. */
 static int search_records(struct ctl *c, struct ctl_req *req, struct search *s, struct mu_err *err)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
 	struct query_caller caller = query_caller_of(req->author);
 	Mu__Query query = MU__QUERY__INIT;
+	Mu__Rows rows = MU__ROWS__INIT;
 	uint32_t id = s->ask->job;
 
-	query.has_what = query.has_duplicates = query.duplicates = true;
+	query.has_what = query.has_duplicates = query.duplicates = query.has_exact_job = query.exact_job =
+	    true;
 	query.what = MU__WHAT__WHAT_ACCT;
 	query.job = &id;
 	query.n_job = 1;
-	do {
-		Mu__Rows rows = MU__ROWS__INIT;
+	int code = query_rows(c->view, &query, &caller, &scratch, &rows, err);
 
-		mu_arena_reset(&scratch);
-		int code = query_rows(c->view, &query, &caller, &scratch, &rows, err);
-
-		if (code)
-			return code;
-		for (size_t i = 0; i < rows.n_row; i++)
-			consider_record(s, (struct mu_view){rows.row[i].data, rows.row[i].len}, &scratch,
-					&req->arena);
-		query.has_after_key = rows.has_next_key;
-		query.after_key.len = rows.next_key.len;
-		if (rows.has_next_key)
-			query.after_key.data =
-			    mu_arena_dup(&req->arena, rows.next_key.data, rows.next_key.len);
-	} while (query.has_after_key);
-	return 0;
-}
-
-/* By the first record alone, so that a stranger cannot make the controller read a whole array. */
-static bool is_foreign(struct ctl *c, struct ctl_req *req)
-{
-	struct query_caller caller = query_caller_of(req->author);
-	Mu__Query query = MU__QUERY__INIT;
-	Mu__Rows rows = MU__ROWS__INIT;
-	struct mu_err ignored = {0};
-
-	query.has_what = query.has_slim = query.slim = query.has_page_bytes = true;
-	query.what = MU__WHAT__WHAT_ACCT;
-	query.page_bytes = 1;
-	query.job = &req->request->output->job;
-	query.n_job = 1;
-	if (query_rows(c->view, &query, &caller, &req->arena, &rows, &ignored) || !rows.n_row)
-		return false;
-	const Mu__JobRow *job = unpack_job((struct mu_view){rows.row[0].data, rows.row[0].len}, &req->arena);
-
-	return job && job->uid != req->author->uid;
-}
-
-static int refuse_stranger(uint32_t id, struct mu_err *err)
-{
-	return mu_fail(err, MU_EPERM, "Only the owner of job %u can read its output here", id);
+	for (size_t i = 0; i < rows.n_row && !code; i++)
+		consider_record(s, (struct mu_view){rows.row[i].data, rows.row[i].len}, &scratch,
+				&req->arena);
+	return code;
 }
 
 /* The record of the run that REQ names, if its sender owns the job. */
@@ -115,14 +79,14 @@ static int find_run(struct ctl *c, struct ctl_req *req, const Mu__JobRow **ret, 
 	const Mu__OutputAsk *ask = req->request->output;
 	struct search found = {.ask = ask};
 	uint32_t id = ask->job;
-	int code = is_foreign(c, req) ? refuse_stranger(id, err) : search_records(c, req, &found, err);
+	int code = search_records(c, req, &found, err);
 
 	if (code)
 		return code;
 	if (!found.has_job)
 		return mu_fail(err, MU_EJOBID, "%s", mu_strerror(MU_EJOBID));
 	if (found.uid != req->author->uid)
-		return refuse_stranger(id, err);
+		return mu_fail(err, MU_EPERM, "Only the owner of job %u can read its output here", id);
 	const Mu__JobRow *run = found.run.len ? unpack_job(found.run, &req->arena) : NULL;
 
 	if (!run && ask->run)

@@ -410,7 +410,8 @@ static void lead_submit(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 		Mu__Reply reply = MU__REPLY__INIT;
 
 		/* A move only asks whether the job would be accepted. */
-		code = ask->moved ? 0 : sch_test_only(c->st, event, &req->arena, &reply, &err);
+		if (!ask->moved)
+			code = sch_test_only(c->st, event, &req->arena, ask->without_start ? NULL : &reply, &err);
 		if (code)
 			refuse(c, req, code, &err);
 		else
