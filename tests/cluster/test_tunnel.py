@@ -219,6 +219,16 @@ def test_ssh_proxy_for_editors(t):
     wait_for_proxies(c)
 
 
+def check_idle_job_ends(c):
+    """A session outlasts --idle. That time also runs until the first step starts, so a slow machine needs a longer one."""
+    for seconds in (4, 15, 40):
+        ran = ssh(c, "brief", "sleep %d; echo $SLURM_JOB_ID" % (seconds + 2), proxy="--gpus=1 --idle=0:%02d" % seconds)
+        if not ran.code:
+            break
+    job = int(ran.ok().out)
+    equal(c.wait_ended(job)[job], ("COMPLETED", "0:0", "brief"), "the idle job")
+
+
 @test(sizes="ci full")
 def test_ssh_proxy_allocates(t):
     """Connections that arrive together share one new job, which ends when it has been idle."""
@@ -232,7 +242,7 @@ def test_ssh_proxy_allocates(t):
     ssh(c, "dev", "true", proxy="--array=1-3").refused("unrecognized option '--array")
     ssh(c, "77", "true", proxy="--gpus=1").refused('with the ID "77"')
     blocker = c.sbatch("--gpus=2", "--wrap", "sleep 600")
-    options = "--gpus 1 -t 10 --idle=0:15"
+    options = "--gpus 1 -t 30"
     sessions = [Background(c, "session%d" % k, "ssh", *through("muster ssh-proxy %n " + options), "dev.job",
                            "echo job $SLURM_JOB_ID has $(%s | wc -l) GPU; cat" % usable_gpus(c)) for k in range(4)]
     for session in sessions:
@@ -243,10 +253,9 @@ def test_ssh_proxy_allocates(t):
     for session in sessions[1:]:
         session.process.stdin.close()
         equal(session.wait_exit(), 0, "the exit code of ssh")
-    ssh(c, "dev", "sleep 17", proxy=options).ok()  # longer than --idle
     sessions[0].stop()
-    equal(c.wait_ended(), {blocker: ("CANCELLED", "0:0", "wrap"), blocker + 1: ("COMPLETED", "0:0", "dev")}, "all jobs")
-    options = "--gpus 1 -t 10"  # The later jobs must not end by themselves.
+    end_job(c, blocker + 1)
+    equal(sorted(c.states()), [blocker, blocker + 1], "all jobs")
     with concurrent.futures.ThreadPoolExecutor() as pool:
         again = set(pool.map(lambda _: ssh(c, "dev", "echo $SLURM_JOB_ID", proxy=options).ok().out, range(3)))
     equal(again, {"%d\n" % (blocker + 2)}, "the job of the next connections")
@@ -256,6 +265,7 @@ def test_ssh_proxy_allocates(t):
     equal(ssh(c, "dev", "echo $SLURM_JOB_ID", proxy=options).ok().out, "%d\n" % (renamed + 1), "the job after the last one was renamed")
     keeper.stop()
     c.run("scancel", renamed, renamed + 1).ok()
+    check_idle_job_ends(c)
     twin = start_job(c, "-J", "twin"), start_job(c, "-J", "twin")
     ssh(c, "twin", "true", proxy=options).refused("give one ID: %d, %d" % twin)
 
