@@ -44,7 +44,7 @@ static void put_labelled(const struct output_file *f, const uint8_t *text, size_
 /* Another user must not send escape sequences to the caller's terminal. */
 static void put(const struct output_file *f, uint8_t *text, size_t len)
 {
-	if (f->owner != getuid() && isatty(fileno(f->sink->stream)))
+	if (!f->is_callers && isatty(fileno(f->sink->stream)))
 		len = mu_mask_unprintable(text, len, true);
 	if (f->label)
 		put_labelled(f, text, len);
@@ -98,6 +98,7 @@ static const char *print_from(const struct cli *c, struct output_file *f, int fd
 
 	if (fstat(fd, &st))
 		return strerror(errno);
+	f->is_callers = f->owner == getuid() && st.st_uid == getuid();
 	if (f->last_lines != OUTPUT_ALL_LINES) {
 		off_t start = start_of_last_lines(fd, st.st_size, f->last_lines);
 

@@ -33,6 +33,7 @@ struct output_file {
 	const char *trouble; /* why the last try to read it failed; NULL if it did not */
 	bool is_hopeless;    /* waiting will not end the trouble */
 	bool is_foreign;     /* the trouble is that somebody else owns it */
+	bool is_callers;     /* the caller owns both the job and the file */
 };
 
 /* Opens the file anew, because only that shows what another host has written over NFS. */

@@ -25,7 +25,7 @@ static void hide_holders(struct answer *a, Mu__GpuType *type)
 	type->n_holder = kept;
 }
 
-/* The offers stay, because sbatch --test-only tells anybody as much. */
+/* The offers stay, because sbatch --test-only tells anybody as much. So does the count of reserved GPUs, which sinfo shows. */
 static void hide_private(struct answer *a, Mu__GpuType *type)
 {
 	hide_holders(a, type);
@@ -56,7 +56,9 @@ int answer_gpus(struct answer *a)
 	int64_t steps_left = SCH_WHY_STEPS; /* On a large cluster, loading alone would leave nothing. */
 
 	if (!code)
-		code = sch_explain_gpus(excerpt.state, &user, a->query, &steps_left, a->arena, &row, a->err);
+		code =
+		    sch_explain_gpus(excerpt.state, &user, a->query, answer_hides(a, VIEW_PRIVATE_PARTITIONS),
+				     &steps_left, a->arena, &row, a->err);
 	if (code)
 		return code;
 	for (size_t i = 0; i < row.n_type; i++)

@@ -75,7 +75,8 @@ static char *options_of(const struct search *s, const struct request *r)
 	const char *type = s->type->type;
 	char value[32];
 
-	mu_buf_printf(&text, "-p %s", terms->part->row->conf->name);
+	if (!s->in->only_default_partition)
+		mu_buf_printf(&text, " -p %s", terms->part->row->conf->name);
 	if (terms->account)
 		mu_buf_printf(&text, " -A %s", terms->account);
 	if (terms->qos)
@@ -96,7 +97,7 @@ static char *options_of(const struct search *s, const struct request *r)
 	mu_buf_printf(&text, " -t %s", value);
 	if (s->in->st->accounts.quotas && !terms->reservation)
 		mu_buf_printf(&text, " --borrow=%s", r->borrows ? "yes" : "no");
-	return mu_arena_strdup(s->in->arena, (const char *)text.data);
+	return mu_arena_strdup(s->in->arena, (const char *)text.data + strlen(" "));
 }
 
 static bool has_steps(struct search *s)
@@ -261,6 +262,8 @@ static bool is_wanted(const struct search *s, const struct sch_part *part)
 {
 	const Mu__Query *query = s->in->query;
 
+	if (s->in->only_default_partition)
+		return part->row->conf->is_default;
 	for (size_t i = 0; i < query->n_partition; i++)
 		if (strcmp(query->partition[i], part->row->conf->name) == 0)
 			return true;

@@ -13,6 +13,7 @@ struct sch_offer_search {
 	const uint32_t *unused; /* by rank: how many GPUs of the type no job holds; UINT32_MAX: it has none */
 	int64_t *steps_left;
 	struct mu_arena *arena;
+	bool only_default_partition; /* and the offers do not name it */
 };
 
 /* Fills in the offers of TYPE, which has its counts, or says why there is none. False if the steps ran out first. */

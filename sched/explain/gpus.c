@@ -229,7 +229,8 @@ static void list_types(const struct sch_state *st, const struct mu_bits *nodes, 
 }
 
 int sch_explain_gpus(const struct sch_state *st, const Mu__Author *user, const Mu__Query *query,
-		     int64_t *steps_left, struct mu_arena *arena, Mu__GpusRow *ret, struct mu_err *err)
+		     bool hides_partitions, int64_t *steps_left, struct mu_arena *arena, Mu__GpusRow *ret,
+		     struct mu_err *err)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 	int rc = select_nodes(st, query, &nodes, err);
@@ -245,7 +246,10 @@ int sch_explain_gpus(const struct sch_state *st, const Mu__Author *user, const M
 		count_nodes(&c, &nodes);
 		list_holders(&c);
 		struct sch_offer_search search = {
-		    st, user, query, ret->time_limit_sec, c.unused, &own_steps_left, arena};
+		    st,	      user,
+		    query,    ret->time_limit_sec,
+		    c.unused, &own_steps_left,
+		    arena,    .only_default_partition = hides_partitions && !query->n_partition};
 
 		if (!sch__find_gpu_offers(&search, c.type))
 			SCH_SET(ret, search_cut, true);

@@ -7,6 +7,7 @@ import re
 
 from harness import USER, check, equal, local, test, wait_until
 from test_cgroups import EAT
+from terminal import Terminal
 from test_control_characters import on_terminal
 from test_gpus import cluster, shown
 from test_resume import ENABLED, break_gpu, runs
@@ -121,6 +122,11 @@ def test_logs_paths(t):
         output.write("\x1b[2J\n")
     check("\x1b[2J" in c.run("muster", "logs", job).ok().out, "a pipe does not get the exact bytes")
     check("?[2J" in on_terminal(c, "muster", "logs", str(job)), "another user's escape sequence reaches a terminal")
+    check("\x1b[2J" in Terminal(c, "muster", "logs", job).finish()[1], "the owner's own escape sequence is masked")
+    owner = os.stat(path).st_uid
+    os.chown(path, 0, -1)
+    check("?[2J" in Terminal(c, "muster", "logs", job).finish()[1], "an escape sequence in another user's file reaches a terminal")
+    os.chown(path, owner, -1)
     os.chmod(path, 0o600)
     c.run("muster", "logs", job, user="daemon", cwd="/").refused("batch-first.out", "Permission denied")
     os.unlink(path)

@@ -130,10 +130,11 @@ def check_page_before_why(b, job):
 
 
 def decline_link_of_other_user(b, c):
-    in_new_tab(b, login_link(c, user="games"))
-    b.wait_for("dialog", "You are logged in as " + USER, "this link is for games")
-    b.click("dialog button")
-    b.wait_for("#user", USER)
+    for link in (login_link(c, user="games"), local.web_url(c.c) + "/#token=" + rest.token_of(c, "games")):
+        in_new_tab(b, link)
+        b.wait_for("dialog", "You are logged in as " + USER, "this link is for games")
+        b.click("dialog button")
+        b.wait_for("#user", USER)
 
 
 def check_logins(b, c, url, link):

@@ -370,7 +370,7 @@ Mu__QueueOrder *sch_explain_order(const struct sch_state *st, uint32_t id, uint3
 	return NULL;
 }
 
-int sch_explain_gpus(const struct sch_state *st, const Mu__Author *user, const Mu__Query *query, int64_t *steps_left,
+int sch_explain_gpus(const struct sch_state *st, const Mu__Author *user, const Mu__Query *query, bool hides_partitions, int64_t *steps_left,
 		     struct mu_arena *arena, Mu__GpusRow *ret, struct mu_err *err)
 {
 	return 0;

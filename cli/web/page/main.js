@@ -6,7 +6,9 @@ import { runApplication } from "./application.js";
 import { askForLogin } from "./login.js";
 import { finishLogin } from "./provider.js";
 import { loadRights } from "./rights.js";
-import { asHeader, forgetToken, hasToken, heldToken, joinOtherTabs, loginHasExpired, logOut, setToken, storeLogin } from "./session.js";
+import {
+  asHeader, forgetToken, hasStoredLogin, hasToken, heldToken, joinOtherTabs, loginHasExpired, logOut, readToken, setToken, storeLogin,
+} from "./session.js";
 import { ask } from "./ui/actions.js";
 import { applyStoredTheme } from "./ui/theme.js";
 
@@ -16,7 +18,7 @@ const addressHasLogin = () => current().params.has("token") || current().params.
 async function logInFromAddress() {
   const [token, link] = [current().params.get("token"), current().params.get("login")];
   if (addressHasLogin()) history.replaceState(null, "", linkWith({ token: null, login: null }));
-  if (token !== null) setToken(token);
+  if (token !== null && (!hasStoredLogin() || await mayBecomeUserOf(readToken(token) || "?"))) setToken(token);
   if (link !== null) await logInWithLink(asHeader(link) || "?").catch(explainLink);
   const login = await finishLogin();
   if (login) storeLogin(login);
@@ -24,16 +26,19 @@ async function logInFromAddress() {
 
 /**
  * Another site could open its own link here, so a change of user needs consent.
- * @param {string} link its token
+ * @param {string} token
  */
-async function logInWithLink(link) {
-  const { user } = await request("GET", "whoami", {}, undefined, link);
+async function mayBecomeUserOf(token) {
+  const { user } = await request("GET", "whoami", {}, undefined, token);
   const present = hasToken() ? await get("whoami").catch(() => null) : null;
-  if (present && present.user !== user) {
-    const choices = [`Stay ${present.user}`, `Log in as ${user}`];
-    if (await ask("Change the user?", `You are logged in as ${present.user}, but this link is for ${user}.`, choices) !== choices[1]) return;
-  }
-  storeLogin({ token: (await request("POST", "login", {}, undefined, link)).token });
+  if (!present || present.user === user) return true;
+  const choices = [`Stay ${present.user}`, `Log in as ${user}`];
+  return await ask("Change the user?", `You are logged in as ${present.user}, but this link is for ${user}.`, choices) === choices[1];
+}
+
+/** @param {string} link its token */
+async function logInWithLink(link) {
+  if (await mayBecomeUserOf(link)) storeLogin({ token: (await request("POST", "login", {}, undefined, link)).token });
 }
 
 /** @param {ApiError} error */

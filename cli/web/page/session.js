@@ -24,7 +24,8 @@ function storedLogin() {
   }
 }
 
-export const hasToken = () => sessionStorage.getItem(TAB_KEY) !== null || storedLogin() !== null;
+export const hasStoredLogin = () => storedLogin() !== null;
+export const hasToken = () => sessionStorage.getItem(TAB_KEY) !== null || hasStoredLogin();
 
 /** The token that this tab would use, without renewing it. Empty if there is none. */
 export function heldToken() {
@@ -58,7 +59,10 @@ export const asHeader = (text) => text.replace(/[^!-~]/g, "?");
  * Also takes the whole line that `scontrol token` prints.
  * @param {string} text
  */
-export const setToken = (text) => sessionStorage.setItem(TAB_KEY, asHeader(text.trim().replace(/^(export\s+)?SLURM_JWT=/, "")));
+export const readToken = (text) => asHeader(text.trim().replace(/^(export\s+)?SLURM_JWT=/, ""));
+
+/** @param {string} text as for readToken */
+export const setToken = (text) => sessionStorage.setItem(TAB_KEY, readToken(text));
 
 /**
  * Keeps a token that has come from another tab since the refused request was sent.
