@@ -40,7 +40,8 @@ Mu__QueueOrder *sch_explain_order(const struct sch_state *st, uint32_t id, uint3
 /* The GPUs by type, with all their holders, and the largest requests that USER could start now. The partition, account,
  * qos and time_limit_sec of QUERY narrow the requests. With HIDES_PARTITIONS, they name no partition that QUERY does not.
  * 0, or an error that names an unknown partition. */
-int sch_explain_gpus(const struct sch_state *st, const Mu__Author *user, const Mu__Query *query, bool hides_partitions,
-		     int64_t *steps_left, struct mu_arena *arena, Mu__GpusRow *ret, struct mu_err *err);
+int sch_explain_gpus(const struct sch_state *st, const Mu__Author *user, const Mu__Query *query,
+		     bool hides_partitions, int64_t *steps_left, struct mu_arena *arena, Mu__GpusRow *ret,
+		     struct mu_err *err);
 
 #endif

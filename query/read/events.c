@@ -273,7 +273,8 @@ static bool keep_submission(struct reader *r, Mu__EventRow *row)
 	}
 	if (needs_no_jobs(r, row))
 		return true;
-	if (!own && !r->a->rights.has_coordinator_history && !(r->chosen && r->chosen->submit_pos == row->pos))
+	if (!own && !r->a->rights.has_coordinator_history &&
+	    !(r->chosen && r->chosen->submit_pos == row->pos))
 		return false;
 	if (!row->code)
 		row->submitted = s->moved ? s->moved->job : submitted_job(r, row->pos, uid);

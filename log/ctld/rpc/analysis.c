@@ -313,19 +313,22 @@ static int find(const struct ctl_req *req, struct run **ret, struct mu_err *err)
 	return mu_fail(err, MU_ENOENT, "The controller no longer has this analysis; run the command again");
 }
 
-static int check_coordinator(struct ctl *c, struct ctl_req *req, const struct query_caller *caller, struct mu_err *err)
+static int check_coordinator(struct ctl *c, struct ctl_req *req, const struct query_caller *caller,
+			     struct mu_err *err)
 {
 	MU_CLEANUP(query_rights_done) struct query_rights rights = {0};
 
 	if (strcmp(req->request->analysis->verb, "whatif") != 0 ||
-	    query_rights_load_coordinated(c->view, caller, &req->arena, &rights, err) || !rights.coordinated.count)
+	    query_rights_load_coordinated(c->view, caller, &req->arena, &rights, err) ||
+	    !rights.coordinated.count)
 		return mu_fail(err, MU_EPERM,
 			       "Access/permission denied: only operators and administrators can analyze the "
 			       "cluster's history; coordinators can run whatif for their accounts");
 	if (!rights.has_coordinator_history)
-		return mu_fail(err, MU_EPERM,
-			       "Access/permission denied: coordinators can run whatif once an administrator has "
-			       "run muster adopt");
+		return mu_fail(
+		    err, MU_EPERM,
+		    "Access/permission denied: coordinators can run whatif once an administrator has "
+		    "run muster adopt");
 	return 0;
 }
 
