@@ -167,6 +167,14 @@ bool srun_exclude_silent(struct srun *s, Mu__StepAsk *ask)
 	return ask->n_nodes_excluded > before;
 }
 
+/* Fetches the job's row, which an srun on the job's first node has not needed so far. */
+static bool controller_has_started(struct srun *s)
+{
+	struct mu_err ignored = {0};
+
+	return !cli_job_fetch(s->cli, &s->job, &ignored) && s->job.row && s->job.row->state == JOB_RUNNING;
+}
+
 int srun_ask_first_node(struct srun *s, const Mu__StepAsk *ask, int *ret_fd, struct stream_reader *ret_reader,
 			Mu__StepGranted **ret, struct mu_err *err)
 {
@@ -175,12 +183,14 @@ int srun_ask_first_node(struct srun *s, const Mu__StepAsk *ask, int *ret_fd, str
 	struct silence silence = {0};
 	for (unsigned tries = 1;; tries++) {
 		int rc = srun_send_ask(s, ask, &s->job.first, ret_fd, ret_reader, ret, err);
+		if (rc == MU_EJOBID && !s->job.row && !controller_has_started(s))
+			return rc;
 		if (rc == CLI_NODE_STARTING) {
 			was_starting = true;
 			answered_try = tries;
 		} else if (rc == MU_ECONNECT && wait_for_agent(s, s->job.first.node, &silence)) {
 			answered_try = tries;
-		} else if (rc != MU_EJOBID || !s->job.row || tries - answered_try > UNKNOWN_JOB_TRIES) {
+		} else if (rc != MU_EJOBID || tries - answered_try > UNKNOWN_JOB_TRIES) {
 			return rc == MU_EALREADYDONE && was_starting ? fail_job_over(err) : rc;
 		} else if (tries % TRIES_PER_JOB_CHECK == 0 && job_is_over(s)) {
 			return was_starting
