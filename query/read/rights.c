@@ -212,6 +212,10 @@ static const char *account_of_change(const Mu__AccountsChange *change)
 		return change->assoc->account;
 	case MU__ACCOUNTS_CHANGE__KIND_REMOVE:
 		return change->remove->assoc ? change->remove->assoc->account : change->remove->account;
+	case MU__ACCOUNTS_CHANGE__KIND_CATALOG: /* The same for another cluster. */
+		if (change->catalog->assoc)
+			return change->catalog->assoc->account;
+		return change->catalog->member ? change->catalog->member->default_account : NULL;
 	default:
 		return NULL;
 	}

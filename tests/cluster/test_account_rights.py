@@ -39,6 +39,9 @@ def test_coordinator_stays_within_own_accounts(t):
     equal(c.run("sacctmgr", "-nP", "show", "association").ok().out, before, "the associations")
     equal(default_account(c), "chem\n", "the other user's default account")
     as_coordinator(c, "modify account lab set fairshare=5").ok()
+    c.run("sacctmgr", "-i", "add", "user", "student", "account=lab").ok()
+    acts = c.run("muster", "audit", "acts", user=USER).ok().out
+    check("student" in acts and "chem" not in acts, "with two clusters, the coordinator sees %s", acts)
     as_coordinator(c, "add account class parent=lab").ok()
     # These take several requests, so some default accounts follow in another request than their users.
     as_coordinator(c, "add user %s account=class" % ",".join("student%d" % number for number in range(400))).ok()

@@ -45,6 +45,7 @@ def test_bash_completion(t):
     foreign = c.sbatch("--hold", "-J", "foreign", "--wrap", "true")
     jobs = [str(job), str(second)]
     c.script("", "train.sh")
+    c.run("muster", "completion", "zsh").refused("muster completion bash")
     shell = Shell(c, "env", "--block-signal=ALRM")  # Otherwise a completion gives up when the host stalls for 2 s.
     offers = [
         ("sbatch -p ", "debug short theirs wide"),
