@@ -415,7 +415,7 @@ static bool is_release(const Mu__Help *h)
 
 static void print_change(struct cli *c, const Mu__WhyRow *why, const Mu__Help *h)
 {
-	uint32_t id = why->job->id;
+	uint32_t id = h->job ? h->job : why->job->id;
 	char start[32];
 
 	if (is_release(h))
@@ -432,8 +432,14 @@ static void print_change(struct cli *c, const Mu__WhyRow *why, const Mu__Help *h
 	else
 		fprintf(c->out, "  %s=%s instead of %s", h->what, amount(c, h->what, h->to), amount(c, h->what, h->from));
 	mu_date_print(h->start_usec, &cli_zone, start);
-	fprintf(c->out, ": starts at %s%s%s%s\n", start, h->nodes ? " on " : "", h->nodes ? h->nodes : "",
+	fprintf(c->out, ": starts at %s%s%s%s", start, h->nodes ? " on " : "", h->nodes ? h->nodes : "",
 		h->decided ? "" : " (estimated)");
+	if (h->own_account_victims && !has_old_text(c))
+		fprintf(c->out, ", and preempts %u running job%s of the same account", h->own_account_victims,
+			h->own_account_victims == 1 ? "" : "s");
+	else if (h->preempts && !has_old_text(c))
+		fprintf(c->out, ", by preempting running jobs");
+	fprintf(c->out, "\n");
 }
 
 static void print_tried(const struct cli *c, const Mu__WhyRow *why)
@@ -461,7 +467,10 @@ static void print_help(struct cli *c, const Mu__WhyRow *why, bool verbose)
 	bool is_held = reason == REASON_JobHeldUser || reason == REASON_JobHeldAdmin;
 	bool advises_release = why->wait && why->n_help && is_release(why->help[0]);
 
-	if (is_held && (!advises_release || has_old_text(c)))
+	if (reason == REASON_JobHeldAdmin && !advises_release && !has_old_text(c))
+		fprintf(c->out, "The job cannot start while it is held: an operator or administrator must run scontrol release %u first.\n",
+			why->job->id);
+	else if (is_held && (!advises_release || has_old_text(c)))
 		fprintf(c->out, "The job cannot start while it is held: run scontrol release %u first.\n",
 		       why->job->id);
 	fprintf(c->out, "To start by %s", by);

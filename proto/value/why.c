@@ -232,8 +232,7 @@ static void summarize_holders(const Mu__WaitRow *w, const Mu__Obstacle *o, const
 
 	mu_buf_str(out, "waits for ");
 	why_print_lacking(w, o, out);
-	mu_buf_str(out, ", held by ");
-	why_print_ids(o, out);
+	why_print_holders(o, out);
 	if (queue) { /* The end of the holders would be mistaken for its start. */
 		mu_buf_str(out, ", and is behind ");
 		why_print_ids(queue, out);
@@ -838,8 +837,11 @@ static void print_obstacle_0_2(const Mu__WaitRow *w, Mu__Obstacle *o, const stru
 	o->lifted_usec = 0;
 	o->qos = o->gpu_type = NULL;
 	o->whole_array = false;
-	if (o->limit)
+	o->arrangement = NULL;
+	if (o->limit) {
 		o->limit->unit = o->limit->partition = NULL;
+		o->limit->set_aside = 0;
+	}
 	if (o->item) { /* The sentence then names the job by its number. */
 		o->n_job = 0;
 		o->job_count = 0;

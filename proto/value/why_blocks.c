@@ -57,6 +57,15 @@ static void print_block(const Mu__BlockNeed *need, const Mu__BlockNodes *block, 
 		mu_buf_printf(out, " (other jobs use %u node%s)", block->in_use, why_plural(block->in_use));
 }
 
+/* True if the job can never start because of where its nodes lie. */
+static bool has_unsuitable_blocks(const Mu__WaitRow *w)
+{
+	for (size_t i = 0; i < w->n_obstacle && w->never; i++)
+		if (w->obstacle[i]->arrangement)
+			return true;
+	return false;
+}
+
 void mu_why_blocks(const Mu__WaitRow *w, struct mu_buf *out)
 {
 	const Mu__BlockNeed *need = w->blocks;
@@ -69,7 +78,9 @@ void mu_why_blocks(const Mu__WaitRow *w, struct mu_buf *out)
 		print_exclusive(need, out);
 	if (!need->n_block)
 		return;
-	if (need->has_component)
+	if (has_unsuitable_blocks(w))
+		mu_buf_str(out, " Suitable nodes: ");
+	else if (need->has_component)
 		mu_buf_str(out, " Nodes with room for it, before the other components get theirs: ");
 	else if (need->group_blocks)
 		mu_buf_str(out, " Nodes with room for whole segments: ");
@@ -78,7 +89,11 @@ void mu_why_blocks(const Mu__WaitRow *w, struct mu_buf *out)
 	for (size_t i = 0; i < need->n_block; i++) {
 		if (i)
 			mu_buf_str(out, ", ");
-		print_block(need, need->block[i], out);
+		if (has_unsuitable_blocks(w))
+			mu_buf_printf(out, "%s has %u", need->block[i]->name ? need->block[i]->name : "?",
+				      need->block[i]->suitable);
+		else
+			print_block(need, need->block[i], out);
 	}
 	if (need->block_count > need->n_block)
 		mu_buf_printf(out, ", and the other %zu have no more", need->block_count - need->n_block);

@@ -60,8 +60,7 @@ static void print_busy(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_bu
 {
 	mu_buf_str(out, "It needs ");
 	why_print_lacking(w, o, out);
-	mu_buf_str(out, ", held by ");
-	why_print_ids(o, out);
+	why_print_holders(o, out);
 	mu_buf_str(out, ".");
 	if (o->name && o->nodes_free && !w->blocks)
 		mu_buf_printf(out, " The rules of %s limit which free resources it can get.", o->name);
@@ -115,6 +114,11 @@ static void print_constraints(const Mu__Obstacle *o, struct mu_buf *out)
 	if (o->reason == REASON_Resources)
 		mu_buf_str(out,
 			   "The available nodes cannot hold all of its components at once, even when idle.");
+	else if (o->arrangement && o->has_node_count)
+		mu_buf_printf(out,
+			      "The %u suitable nodes of %s %s would be enough, but are not in the places "
+			      "that %s needs.",
+			      o->node_count, place, name, o->arrangement);
 	else if (!o->has_node_count)
 		mu_buf_printf(out, "The nodes of %s %s cannot run it, even when idle.", place, name);
 	else if (!o->node_count)
@@ -220,10 +224,25 @@ void mu_why_shared_limit(const Mu__Obstacle *o, struct mu_buf *out)
 	if (o->other_limit->has_used) {
 		mu_buf_str(out, ", with ");
 		print_amount(o->other_limit, o->other_limit->used, out);
-		mu_buf_str(out, " in use");
+		mu_buf_str(out, o->other_limit->set_aside ? " used or set aside" : " in use");
 	}
 	mu_buf_str(out, ", and both jobs count toward it.");
 	print_partition_qos(o->other_limit, out);
+}
+
+static void print_limit_use(const Mu__WaitLimit *l, struct mu_buf *out)
+{
+	int64_t used = l->used - l->set_aside;
+
+	print_amount(l, used, out);
+	mu_buf_str(out, l->unit && used != 1 ? " are used" : " is used");
+	if (l->set_aside) {
+		mu_buf_str(out, ", ");
+		print_amount(l, l->set_aside, out);
+		mu_buf_printf(out, " %s set aside for the time limits of running jobs,",
+			      l->unit && l->set_aside != 1 ? "are" : "is");
+	}
+	mu_buf_str(out, " and ");
 }
 
 static void print_limit(const Mu__WaitLimit *l, bool never, bool is_component, struct mu_buf *out)
@@ -232,10 +251,8 @@ static void print_limit(const Mu__WaitLimit *l, bool never, bool is_component, s
 	bool alone =
 	    l->of_job || (never && l->wanted > l->limit && !(l->used >= l->limit && strstr(l->name, "Mins")));
 	mu_buf_str(out, "; ");
-	if (!alone && l->has_used) {
-		print_amount(l, l->used, out);
-		mu_buf_str(out, l->unit && l->used != 1 ? " are used and " : " is used and ");
-	}
+	if (!alone && l->has_used)
+		print_limit_use(l, out);
 	if (!alone)
 		mu_buf_str(out, "this job would add ");
 	else if (l->wanted >= 0 && l->wanted < l->limit)
@@ -474,6 +491,17 @@ void mu_why_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct m
 	}
 }
 
+static const char *arrangement_remedy(const Mu__WaitRow *w)
+{
+	if (!w->blocks)
+		return "Fewer nodes, other nodes, or a request without that rule.";
+	if (w->blocks->spread || w->blocks->consolidate)
+		return "A new submission with other segment options, or fewer nodes.";
+	if (w->blocks->segment)
+		return "A new submission with a smaller --segment, or fewer nodes.";
+	return "A new submission with --segment, which lets the job span blocks, or fewer nodes.";
+}
+
 const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 {
 	bool ends_in_time = o->from_usec > w->now_usec;
@@ -516,6 +544,8 @@ const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	case KIND(NODES_DOWN):
 		return "The return of those nodes, or a request for other nodes.";
 	case KIND(CONSTRAINTS):
+		if (o->arrangement)
+			return arrangement_remedy(w);
 		return mu_why_help(o->name || o->reason == REASON_Resources ? REASON_BadConstraints
 									    : o->reason);
 	case KIND(RESERVATION):

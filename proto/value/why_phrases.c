@@ -172,6 +172,34 @@ void why_print_lacking(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_bu
 		mu_buf_printf(out, " on %s", o->held_nodes);
 }
 
+/* True if the jobs of O are known to hold less than the job needs on their nodes. */
+static bool hold_only_a_part(const Mu__Obstacle *o)
+{
+	uint64_t held = 0;
+
+	if (!o->resource || !o->n_job || o->n_job < o->job_count)
+		return false;
+	for (size_t i = 0; i < o->n_job; i++) {
+		const Mu__WaitJob *j = o->job[i];
+
+		if (j->own_blocks)
+			return false;
+		if (strcmp(o->resource, "cpu") == 0)
+			held += j->cpus;
+		else if (strcmp(o->resource, "mem") == 0)
+			held += j->mem_mib;
+		else if (strcmp(o->resource, "gpu") == 0)
+			held += j->gpus;
+	}
+	return held && held < (uint64_t)o->requested;
+}
+
+void why_print_holders(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	mu_buf_str(out, hold_only_a_part(o) ? ", partly held by " : ", held by ");
+	why_print_ids(o, out);
+}
+
 void why_print_nodes(const Mu__Obstacle *o, size_t most, const struct mu_zone *zone, struct mu_buf *out)
 {
 	char state[128];

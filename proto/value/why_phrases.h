@@ -26,6 +26,8 @@ void why_print_ids(const Mu__Obstacle *o, struct mu_buf *out);
 void why_print_jobs(const Mu__Obstacle *o, size_t most, const struct mu_zone *zone, struct mu_buf *out);
 /* "8 GPUs on n1" */
 void why_print_lacking(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_buf *out);
+/* ", held by job 3", to follow why_print_lacking. */
+void why_print_holders(const Mu__Obstacle *o, struct mu_buf *out);
 /* One line for each of the first MOST nodes that are out of service. */
 void why_print_nodes(const Mu__Obstacle *o, size_t most, const struct mu_zone *zone, struct mu_buf *out);
 

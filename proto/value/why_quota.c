@@ -204,6 +204,22 @@ static void print_reclaim_bars(const Mu__WaitRow *w, struct mu_buf *out)
 	mu_buf_str(out, w->n_away ? ".\n" : "\n");
 }
 
+/* An account that has lent resources gets them back only for a job that fits the rest of its quota. */
+static void print_too_large_to_reclaim(const Mu__WaitRow *w, struct mu_buf *out)
+{
+	for (size_t i = 0; i < w->n_quota && w->would_borrow && !w->within_quota_of; i++) {
+		const Mu__QuotaUse *use = w->quota[i];
+		int64_t left = use->effective - use->used;
+
+		if (!use->has_used || !use->lent || left <= 0 || use->needed <= left)
+			continue;
+		print_amount("It cannot reclaim what is lent, because it needs ", use, use->needed, out);
+		print_number(" and the quota has only ", use, left, out);
+		mu_buf_str(out, " left.\n");
+		return;
+	}
+}
+
 static bool is_same_quota(const Mu__QuotaUse *a, const Mu__QuotaUse *b)
 {
 	return a->account && b->account && a->tres && b->tres && strcmp(a->account, b->account) == 0 &&
@@ -246,6 +262,7 @@ void why_print_quota_standing(const Mu__WaitRow *w, const struct mu_zone *zone, 
 	for (size_t i = 0; i < w->n_quota; i++)
 		if (!has_told_figures(w, w->quota[i]))
 			print_figures(w->quota[i], out);
+	print_too_large_to_reclaim(w, out);
 	if (!w->reclaims)
 		return;
 	mu_buf_printf(out,

@@ -122,7 +122,7 @@ static void redact_limit(const struct query_rights *r, const Mu__JobRow *job, Mu
 	    r->hidden & (VIEW_PRIVATE_ACCOUNTS | VIEW_PRIVATE_USERS | VIEW_PRIVATE_USAGE))
 		*limit = NULL;
 	else if (!query_sees_usage(r, of_qos ? NULL : l->owner, l->whose))
-		l->has_used = 0;
+		l->has_used = l->has_set_aside = 0;
 }
 
 static void redact_wait(const struct query_rights *r, const Mu__JobRow *job, Mu__WaitRow *wait);
@@ -240,6 +240,8 @@ static void redact_why(const struct query_rights *r, void *row)
 		redact_moment(r, why->span[i]->by);
 		redact_wait(r, why->job, why->span[i]->wait);
 	}
+	for (size_t i = 0; i < why->n_help && r->hidden & VIEW_PRIVATE_JOBS; i++)
+		why->help[i]->has_own_account_victims = 0;
 	if (why->before) {
 		redact_job(r, why->before->other);
 		redact_moment(r, why->before->start);

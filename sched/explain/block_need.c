@@ -19,7 +19,9 @@ static void count_nodes(const struct sch_overlay *rooms, const struct sch_reques
 		if (!mu_bits_test(&request->nodes, r))
 			continue;
 		row->suitable++;
-		if (!n->usable)
+		if (!unreserved)
+			row->free++;
+		else if (!n->usable)
 			row->out_of_service++;
 		else if (mu_bits_test(unreserved, r) && sch__fit_in(&request->need, rooms, n).tasks)
 			row->free++;

@@ -4,7 +4,8 @@
 
 #include "sched/explain/candidates.h"
 
-/* NULL unless blocks restrict which NODE_COUNT of the candidates C go together. Only UNRESERVED nodes count as free. */
+/* NULL unless blocks restrict which NODE_COUNT of the candidates C go together. Only UNRESERVED nodes count as free.
+ * If that is NULL, all suitable nodes do, whatever their state. */
 Mu__BlockNeed *sch__describe_blocks(const struct sch_state *st, const struct sch_candidates *c,
 				    uint32_t node_count, const struct mu_bits *unreserved,
 				    struct mu_arena *arena);

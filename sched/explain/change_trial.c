@@ -225,6 +225,24 @@ static int64_t steps_for_one(const struct sch_change_trials *t)
 	return (*t->steps_left - t->reserve) / PARTS_OF_STEPS;
 }
 
+/* Notes the jobs that run now, and that in FUTURE have given way to the job ID. */
+static void count_victims(const struct sch_change_trials *t, const struct sch_state *future, uint32_t id,
+			  struct sch_change_result *ret)
+{
+	uint32_t leader_id = id - t->job->het_offset;
+	uint64_t key = 0;
+
+	for (const struct sch_job *j; (j = mu_map_next_u64(&t->st->living, key + 1, &key));) {
+		const struct sch_job *then = sch__job(future, j->id);
+
+		if (!then || !then->run || then->run->preempted_by != leader_id)
+			continue;
+		ret->preempts = true;
+		if (j->account && same_text(j->account, t->job->account))
+			ret->own_account_victims++;
+	}
+}
+
 /* CHANGE may be NULL. False if that is too much work. */
 static bool simulate(const struct sch_change_trials *t, const struct sch_job_change *change,
 		     struct sch_change_result *ret)
@@ -252,6 +270,8 @@ static bool simulate(const struct sch_change_trials *t, const struct sch_job_cha
 						  .is_simulated = true};
 	if (start_usec && job && job->state == JOB_RUNNING)
 		ret->nodes = sch__describe_text(sch__text(job->run->node_list), t->arena);
+	if (start_usec)
+		count_victims(t, copy, id, ret);
 	sch_state_free(copy);
 	*t->steps_left -= allowed - steps_left;
 	return is_known;
@@ -292,7 +312,8 @@ struct sch_change_result sch__try_change(struct sch_change_trials *t, const stru
 	if (is_eligible(t, &spec) && !t->job->het_count)
 		now = sch__try_start(t->st, &changed.job, t->steps_left, t->arena);
 	if (now.start_usec && now.start_usec <= t->by_usec)
-		return (struct sch_change_result){.verdict = SCH_CHANGE_HELPS, now.start_usec, now.nodes};
+		return (struct sch_change_result){
+		    .verdict = SCH_CHANGE_HELPS, now.start_usec, now.nodes, .preempts = now.preempts};
 	bool needs_simulation = t->job->het_count || t->by_usec > t->st->cluster->now_usec;
 
 	if (!needs_simulation || simulate(t, change, &result))

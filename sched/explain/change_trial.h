@@ -29,6 +29,8 @@ struct sch_change_result {
 	int64_t start_usec; /* these three: if it helps */
 	char *nodes;
 	bool is_simulated;
+	bool preempts;
+	uint32_t own_account_victims; /* only a simulation counts them */
 };
 
 struct sch_change_trials {

@@ -9,12 +9,14 @@
 #include "proto/schema/field_numbers.h"
 #include "proto/schema/fields.h"
 #include "proto/value/units.h"
+#include "sched/explain/candidates.h"
 #include "sched/explain/change_trial.h"
 #include "sched/explain/choices.h"
 #include "sched/explain/job_options.h"
 #include "sched/policy/limit.h"
 #include "sched/state/array.h"
 #include "sched/state/demand.h"
+#include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 #include "sched/why.h"
@@ -26,6 +28,8 @@ struct search {
 	struct sch_change_trials t;
 	struct sch_job_option o; /* that is being changed */
 	size_t entry;		 /* and which of its GRES */
+	uint32_t
+	    leader_id; /* set while the first component is tried in place of the one that was asked about */
 	Mu__WhyRow *ret;
 };
 
@@ -121,9 +125,20 @@ static Mu__Help *add_help(struct search *s, const char *what, struct sch_change_
 	SCH_SET(help, start_usec, result.start_usec);
 	SCH_SET(help, decided, result.start_usec <= s->t.st->cluster->now_usec);
 	help->nodes = result.nodes;
+	SCH_SET(help, preempts, result.preempts);
+	SCH_SET(help, own_account_victims, result.own_account_victims);
+	SCH_SET(help, job, s->leader_id);
 	if (s->ret->n_help < HELP_LIST_MAX)
 		s->ret->help[s->ret->n_help++] = help;
 	return help;
+}
+
+static bool is_advised(const struct search *s, const char *what, const char *to)
+{
+	for (size_t i = 0; i < s->ret->n_help; i++)
+		if (sch__same(s->ret->help[i]->what, what) && sch__same(s->ret->help[i]->to, to))
+			return true;
+	return false;
 }
 
 /* Adds CHANGE to the advice if it has helped. TO is empty if it removes the option. */
@@ -134,6 +149,8 @@ static bool advise(struct search *s, const struct sch_job_change *change, struct
 		result = sch__confirm_change(&s->t, change, result);
 	if (result.verdict != SCH_CHANGE_HELPS)
 		return false;
+	if (s->leader_id && is_advised(s, name_of(s, change), to))
+		return true;
 	Mu__Help *help = add_help(s, name_of(s, change), result);
 
 	help->from = mu_arena_strdup(s->t.arena, from);
@@ -257,7 +274,7 @@ static struct number_trial try_from(struct search *s, uint64_t from, uint64_t be
 }
 
 /* Finds the largest number below PRESENT that helps, to within a 64th. Less is never worse, so LEAST is tried first. */
-static bool try_smaller(struct search *s, uint64_t least, uint64_t present)
+static struct number_trial largest_below(struct search *s, uint64_t least, uint64_t present)
 {
 	struct number_trial good = try_from(s, least, present);
 
@@ -271,7 +288,33 @@ static bool try_smaller(struct search *s, uint64_t least, uint64_t present)
 		else
 			bad = middle;
 	}
+	return good;
+}
+
+static bool try_smaller(struct search *s, uint64_t least, uint64_t present)
+{
+	struct number_trial good = largest_below(s, least, present);
+
 	return advise(s, &good.change, good.result, number_text(s, present), number_text(s, good.number));
+}
+
+/* Without --segment, a job in blocks is like one segment of all its nodes. */
+static void try_segments(struct search *s)
+{
+	const struct sch_job *job = s->t.job;
+	struct sch_candidates c;
+
+	if (job->nodes_min < 2)
+		return;
+	sch__candidates_init(s->t.st, job, sch__first_part(s->t.st, job), s->t.arena, &c);
+	bool by_blocks = c.request.need.by_blocks;
+
+	sch__candidates_done(&c);
+	if (!by_blocks)
+		return;
+	struct number_trial good = largest_below(s, 1, job->nodes_min);
+
+	advise(s, &good.change, good.result, "none", number_text(s, good.number));
 }
 
 static uint64_t divide_up(uint64_t amount, uint64_t unit)
@@ -494,6 +537,10 @@ static bool try_special_field(struct search *s)
 			try_without(s, SCH_BY_START_NOW,
 				    number_text(s, (uint64_t)spec->begin_usec / SCH_USEC), "now");
 		return true;
+	case PB_JobSpec_segment:
+		if (!spec->segment)
+			try_segments(s);
+		return !spec->segment;
 	case PB_JobSpec_account:
 	case PB_JobSpec_qos:
 	case PB_JobSpec_partition:
@@ -527,6 +574,33 @@ static void try_field(struct search *s)
 	}
 }
 
+static void try_all_options(struct search *s)
+{
+	MU_FIELD_EACH (field, &s->t.spec.base) {
+		*s->t.steps_left -= STEPS_PER_FIELD;
+		if (sch__job_option(field, s->t.arena, &s->o))
+			try_field(s);
+	}
+	try_throttle(s);
+	try_other_names(s);
+}
+
+/* What the components of a heterogeneous job share, such as Borrow, is changed through the first. */
+static void try_options_of_leader(struct search *own)
+{
+	const struct sch_state *st = own->t.st;
+	const struct sch_job *leader = own->t.job->het_offset ? sch__het_leader(st, own->t.job) : NULL;
+
+	if (!leader || leader->state != JOB_PENDING || !sch__first_part(st, leader))
+		return;
+	struct search s = {.leader_id = leader->id, .ret = own->ret};
+
+	sch__change_trials_init(st, leader, own->t.by_usec, own->t.steps_left, own->t.arena, &s.t);
+	try_all_options(&s);
+	own->t.count += s.t.count;
+	own->t.is_cut = own->t.is_cut || s.t.is_cut;
+}
+
 int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, int64_t *steps_left,
 		     struct mu_arena *arena, Mu__WhyRow *ret)
 {
@@ -544,13 +618,8 @@ int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, i
 	if (unchanged.verdict == SCH_CHANGE_HELPS) {
 		add_help(&s, "nothing", unchanged);
 	} else {
-		MU_FIELD_EACH (field, &s.t.spec.base) {
-			*steps_left -= STEPS_PER_FIELD;
-			if (sch__job_option(field, arena, &s.o))
-				try_field(&s);
-		}
-		try_throttle(&s);
-		try_other_names(&s);
+		try_all_options(&s);
+		try_options_of_leader(&s);
 	}
 	ret->has_help_tried = ret->has_help_pos = ret->has_help_by_usec = true;
 	ret->help_tried = s.t.count;

@@ -1,6 +1,8 @@
 /* sched/explain/idle.c: see idle.h. */
 #include "sched/explain/idle.h"
 
+#include "proto/base/min_max.h"
+#include "sched/explain/arrangement.h"
 #include "sched/explain/block_need.h"
 #include "sched/explain/candidates.h"
 #include "sched/needs/features.h"
@@ -118,44 +120,28 @@ static Mu__IdleCause cause_of(struct survey *s, struct sch_node *n)
 	return mu_bits_test(&s->kept, n->rank) ? CAUSE(KEPT) : CAUSE(SUITABLE);
 }
 
-static bool are_enough(const struct survey *s, const struct sch_need *need, const struct mu_bits *nodes,
-		       struct sch_pick *pick)
+struct idle_nodes {
+	const struct survey *survey;
+	const struct mu_bits *nodes;
+	struct sch_pick *pick;
+};
+
+static bool are_enough(const void *arg, const struct sch_need *need)
 {
+	const struct idle_nodes *idle = arg;
+	const struct survey *s = idle->survey;
 	uint64_t steps = 0;
 
-	return sch__choose(need, &s->rooms, nodes, &s->c.request.required, NULL, &steps, pick) > 0;
+	return sch__choose(need, &s->rooms, idle->nodes, &s->c.request.required, NULL, &steps, idle->pick) >
+	       0;
 }
 
-/* The rule of topology that keeps NODES from being enough, or NULL. The rules are dropped one by one, the narrowest first. */
 static const char *unmet_arrangement(const struct survey *s, const struct mu_bits *nodes,
 				     struct mu_arena *arena)
 {
 	struct sch_pick *pick = mu_arena_reserve(arena, (s->st->node_count + 1) * sizeof(*pick));
-	struct sch_need need = s->c.request.need;
-	struct sch_shape shape = *need.shape;
-	const struct {
-		bool *applies;
-		const char *name;
-	} rules[] = {{&shape.contiguous, "--contiguous"},
-		     {&shape.consolidate_segments, "--consolidate-segments"},
-		     {&shape.spread_segments, "--spread-segments"}};
-	const char *name = need.by_blocks ? "the block topology" : "--switches";
 
-	if (are_enough(s, &need, nodes, pick))
-		return NULL;
-	need.shape = &shape;
-	for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
-		if (!*rules[i].applies)
-			continue;
-		*rules[i].applies = false;
-		if (are_enough(s, &need, nodes, pick))
-			return rules[i].name;
-	}
-	if (need.segment)
-		name = "--segment";
-	need.by_blocks = false;
-	need.segment = need.switches = 0;
-	return are_enough(s, &need, nodes, pick) ? name : NULL;
+	return sch__unmet_arrangement(&s->c.request.need, are_enough, &(struct idle_nodes){s, nodes, pick});
 }
 
 static void name_reservations(const struct survey *s, const struct mu_bits *nodes, struct mu_arena *arena,
@@ -318,11 +304,36 @@ static void describe_component_blocks(const struct sch_state *st, const struct s
 	}
 }
 
+/* Describes the blocks if they are why J can never start. */
+static void describe_unsuitable_blocks(const struct sch_state *st, const struct sch_job *j,
+				       struct mu_arena *arena, Mu__WaitRow *ret)
+{
+	for (size_t i = 0; i < ret->n_obstacle && ret->never && !ret->blocks; i++) {
+		const Mu__Obstacle *o = ret->obstacle[i];
+		struct sch_candidates c;
+
+		if (!o->arrangement)
+			continue;
+		const struct sch_job *own = j->het_count ? sch__het_part(st, j, o->component) : j;
+
+		sch__candidates_init(st, own, sch__part(st, o->partition), arena, &c);
+		if (!own->shape->contiguous)
+			ret->blocks = sch__describe_blocks(
+			    st, &c, MU_MAX(own->nodes_min, own->nodes_estimate), NULL, arena);
+		if (ret->blocks) {
+			ret->blocks->has_component = o->has_component;
+			ret->blocks->component = o->component;
+		}
+		sch__candidates_done(&c);
+	}
+}
+
 void sch__describe_idle(const struct sch_state *st, const struct sch_job *j, struct mu_arena *arena,
 			Mu__WaitRow *ret)
 {
 	ret->options = describe_options(st, j, arena);
 	ret->idle = mu_arena_alloc(arena, (size_t)j->shape->part_count * CAUSES * sizeof(void *));
+	describe_unsuitable_blocks(st, j, arena, ret);
 	if (j->het_count)
 		describe_component_blocks(st, j, arena, ret);
 	/* Whether a node suits a heterogeneous job depends on the component. */

@@ -9,6 +9,7 @@
 #include "sched/backfill/limit_guard.h"
 #include "sched/backfill/preview.h"
 #include "sched/backfill/quota_order.h"
+#include "sched/explain/arrangement.h"
 #include "sched/explain/order.h"
 #include "sched/explain/blockers.h"
 #include "proto/config/keys.h"
@@ -841,6 +842,13 @@ static uint32_t constraints_reason(const struct search *s)
 	return REASON_PartitionNodeLimit;
 }
 
+static bool suffice_when_idle(const void *arg, const struct sch_need *need)
+{
+	const struct search *s = arg;
+
+	return !sch__feasible(s->t.st, need, s->o->part, &s->t.c.request.nodes, &s->t.c.request.required);
+}
+
 static void add_constraints(struct search *s)
 {
 	uint32_t reason = constraints_reason(s);
@@ -849,6 +857,9 @@ static void add_constraints(struct search *s)
 	row->has_node_count = 1;
 	row->node_count = mu_bits_count(&s->t.c.request.nodes);
 	row->name = s->t.c.confined ? sch__describe_text(s->t.c.resv->row->name, s->o->arena) : NULL;
+	if (row->node_count)
+		row->arrangement = sch__describe_text(
+		    sch__unmet_arrangement(&s->t.c.request.need, suffice_when_idle, s), s->o->arena);
 }
 
 bool sch__node_obstacles(struct sch_obstacles *o, struct sch_demand *ret_demand)

@@ -68,6 +68,7 @@ static Mu__WaitLimit *describe_limit(const struct sch_obstacles *o, const struct
 	l->limit = b->limit;
 	l->used = b->used;
 	l->wanted = b->wanted;
+	SCH_SET(l, set_aside, b->set_aside);
 	SCH_SET(l, of_job, b->of_job);
 	SCH_SET(l, seconds, b->seconds);
 	if (b->kind == 'A' || !sch__same(b->owner, part->row->conf->qos) ||

@@ -461,6 +461,10 @@ void sch__describe_quota(const struct sch_state *st, const struct sch_job *job, 
 	/* The account may have a quota only of other types of GPU. */
 	ret->n_quota = describe_nearest(
 	    ledger, load.leaf->guarantees ? load.leaf : sch__ledger_home(ledger, job), &ret->quota);
+	for (size_t i = 0; i < ret->n_quota; i++)
+		for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
+			if (sch__same(ret->quota[i]->tres, st->accounts.tres_name[ledger->tree->tres[t]]))
+				SCH_SET(ret->quota[i], needed, load.amount[t]);
 	SCH_SET(ret, in_place_of_own, standing.kind == SCH_IN_PLACE_OF_OWN);
 	if (standing.kind < SCH_WITHIN_SHARE)
 		ret->within_quota_of = account_of(ledger, standing.holder);

@@ -88,7 +88,8 @@ static void watch_run(struct simulation *s, const struct sch_node *n, const stru
 	SCH_SET(&report, batch, first_node);
 	SCH_SET(&report, released, true);
 	mu_buf_add(reports, &report, sizeof(report));
-	struct sch_simulated_end end = {j->id, j->array ? j->array->id : 0, j->task, n->rank, s->now_usec};
+	struct sch_simulated_end end = {
+	    j->id, j->array ? j->array->id : 0, j->task, n->rank, s->now_usec, j->start_usec};
 
 	if (s->ends)
 		mu_buf_add(s->ends, &end, sizeof(end));

@@ -10,6 +10,7 @@ struct sch_simulated_end {
 	uint32_t job, array, task; /* array is 0 outside arrays */
 	uint32_t node_rank;
 	int64_t usec;
+	int64_t start_usec; /* of the job's latest run */
 };
 
 /* Changes COPY until job ID starts; of a record with several tasks, that with the index *TASK, or for NULL the next.

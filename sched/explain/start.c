@@ -8,6 +8,7 @@
 #include "sched/explain/obstacles.h"
 #include "sched/explain/simulate.h"
 #include "sched/explain/simulated_order.h"
+#include "sched/explain/simulated_starts.h"
 #include "sched/job/depend.h"
 #include "sched/record/intern.h"
 #include "sched/select/filter.h"
@@ -287,6 +288,7 @@ void sch_explain_start(const struct sch_state *st, int64_t *steps_left, struct m
 	explain_expected_start(st, job, steps_left, arena, wait);
 	if (future) {
 		sch__follow_simulated_order(st, future, &ends, steps_left, arena, wait);
+		sch__use_simulated_starts(st, future, &ends, wait);
 		sch_state_free(future);
 	}
 }

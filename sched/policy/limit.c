@@ -658,7 +658,8 @@ static void describe_limit(struct asked q, uint32_t reason, struct sch_blame *re
 		return;
 	/* "safe" also counts what the running jobs may still use, and every second of this job. */
 	uint32_t tres = q.cap.tres == SCH_TRES_MAX ? SCH_TRES_WALL : q.cap.tres;
-	ret->used += (sch__tally_ahead(q.spot->tally, tres, q.st->cluster->limits_usec) + 59) / 60;
+	ret->set_aside = (sch__tally_ahead(q.spot->tally, tres, q.st->cluster->limits_usec) + 59) / 60;
+	ret->used += ret->set_aside;
 	if (q.d->v[tres] % 60 * (seconds(&q) % 60) % 60)
 		ret->wanted++;
 }

@@ -36,6 +36,7 @@ struct sch_blame {
 	uint32_t id; /* of the association or QOS */
 	const char *name, *owner, *whose, *tres; /* name: sacctmgr's words for it, the first is to be shown */
 	int64_t limit, used, wanted;
+	int64_t set_aside; /* of used: what running jobs may still use */
 	uint32_t reason;
 	bool of_job, seconds;
 	bool never; /* the job would exceed it even if nothing else ran */

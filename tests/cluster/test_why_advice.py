@@ -68,6 +68,7 @@ def test_why_task_and_root(t):
     has(why("%d_9" % array), "Job %d_9 is expected to start" % array)
     held = c.sbatch("--begin=now+1hour", "--wrap", "true", user=USER)
     c.run("scontrol", "hold", held, user=OPERATOR).ok()
+    has(why(held, "--what-would-help"), "an operator or administrator must run scontrol release %d first" % held)
     job = c.sbatch("-dafterok:%d" % held, "--wrap", "true", user=USER)
     has(why(job), "afterok:%d, and job %d is held by %s." % (held, held, OPERATOR), "release of the held job by an operator")
     job = c.sbatch("-dafterok:%d?afterok:%d_1" % (held, array), "-t5", "--mem=10", "--wrap", "true", user=USER)

@@ -158,9 +158,11 @@ static bool follow_advice(struct story *s, const void *arg)
 {
 	const struct trial *trial = arg;
 	uint32_t id = trial->answer->why.wait->job;
+	uint32_t changed_id = trial->help->job ? trial->help->job : id;
 	const Mu__JobRow *job = sch_job(s->h.st, id);
 	bool is_release = strcmp(trial->help->what, "Hold") == 0;
-	char *word[] = {(char *)(is_release ? "release" : "update"), mu_arena_printf(&s->arena, "%u", id),
+	char *word[] = {(char *)(is_release ? "release" : "update"),
+			mu_arena_printf(&s->arena, "%u", changed_id),
 			is_release ? (char *)"user=root" : update_word(s, trial->help),
 			mu_arena_printf(&s->arena, "user=%s", job->user)};
 	size_t count = is_release ? 3 : 4;

@@ -285,6 +285,8 @@ static bool expect_help(struct story *s, char **word)
 		const Mu__Help *h = why.help[i];
 		const char *have =
 		    h->to ? mu_arena_printf(&s->arena, "%s:%s->%s", h->what, h->from, h->to) : h->what;
+		if (h->own_account_victims)
+			have = mu_arena_printf(&s->arena, "%s,own_victims=%u", have, h->own_account_victims);
 		if (!*w || strcmp(*w, have) != 0)
 			return wrong(s, "%s would help, not %s", have, *w ? *w : "nothing more");
 		w++;
