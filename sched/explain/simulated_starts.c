@@ -4,10 +4,8 @@
 #include <stdlib.h>
 
 #include "sched/explain/simulate.h"
+#include "sched/explain/simulated_order.h"
 #include "sched/state/array.h"
-
-/* A plan counts from the decision, and a run from its launch. */
-enum { SAME_TIME_USEC = 5000000 };
 
 struct starts {
 	const struct sch_state *st;
