@@ -314,8 +314,8 @@ static void mend_lists(struct back *b)
 		}
 }
 
-/* Removing an account or user also removes the associations that it has been given since. */
-static void warn_of_associations(struct back *b, enum kind k, const char *name)
+/* Removing a user also removes the associations that they have been given since. */
+static void warn_of_associations(struct back *b, const char *user)
 {
 	const uint8_t *key = NULL;
 	size_t len = 0;
@@ -323,8 +323,7 @@ static void warn_of_associations(struct back *b, enum kind k, const char *name)
 	for (const ProtobufCMessage *row; (row = mu_map_seek(&b->rows[UNDO_NOW], key, len, key != NULL, &key, &len));) {
 		const Mu__AssocRow *a = (const Mu__AssocRow *)row;
 
-		if (row->descriptor != kinds[ASSOC].row || !undo_same(k == USER ? a->user : a->account, name) ||
-		    row_at(b, UNDO_AFTER, ASSOC, row))
+		if (row->descriptor != kinds[ASSOC].row || !undo_same(a->user, user) || row_at(b, UNDO_AFTER, ASSOC, row))
 			continue;
 		undo_warn(b->u, mu_arena_printf(&b->u->c->arena, "this removes %s, which was added later", title(b, ASSOC, row)));
 	}
@@ -353,8 +352,8 @@ static void take_away(struct back *b, enum kind k, const ProtobufCMessage *did)
 		r->assoc = blank(b, k, did);
 	else
 		*name[k] = (char *)undo_text_of(did, mu_field_named(did, "name"));
-	if (k == ACCOUNT || k == USER)
-		warn_of_associations(b, k, *name[k]);
+	if (k == USER)
+		warn_of_associations(b, r->user);
 	mu_map_del_str(&b->rows[UNDO_NOW], title(b, k, did));
 	add(b, MU__ACCOUNTS_CHANGE__KIND_REMOVE, r, title(b, k, did), "removed");
 }

@@ -221,8 +221,11 @@ def test_undo_warns(t):
         equal(c.run(*show.split()).ok().out, original, "the value after --force")
     c.run("sacctmgr", "-i", "add", "account", "new").ok()
     place = last_act(c)
-    c.run("sacctmgr", "-i", "add", "user", USER, "account=new").ok()
-    has(c.run("muster", "undo", place, "--plan").ok().out, "this removes association new %s, which was added later" % USER)
+    c.run("sacctmgr", "-i", "add", "user", "student", "account=new").ok()
+    of_user = last_act(c)
+    has(c.run("muster", "undo", place, "--plan").out, "cannot: account new: removed", "still has users")
+    c.run("sacctmgr", "-i", "add", "user", "student", "account=lab").ok()
+    has(c.run("muster", "undo", of_user, "--plan").ok().out, "this removes association lab student, which was added later")
 
 
 @test(seconds=600)
