@@ -160,8 +160,14 @@ struct gathering {
 static int gather_step(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
 {
 	const struct gathering *g = arg;
+	uint8_t full[1 + STEP_KEY] = {SCH_ROW_STEP};
 
-	if (key.len == STEP_KEY)
+	if (key.len != STEP_KEY)
+		return 0;
+	memcpy(full + 1, key.data, STEP_KEY);
+	/* The batch may have changed the row before it removed it. The record then has the later version. */
+	const struct view_pending_row *pending = mu_map_get(&g->b->pending.map, full, sizeof full);
+	if (!pending || !pending->gone || !mu_map_get_u64(g->steps, mu_get_be32(key.data + 8)))
 		step_put(g->b, g->steps, mu_get_be32(key.data + 8), row, true);
 	return 0;
 }

@@ -67,12 +67,26 @@ static int check_steps(struct sch_ev *ev, const struct sch_job *j, uint32_t atte
 	return 0;
 }
 
+/* The job already runs again, while a node that was set down still ends the run before. The node does not repeat these
+ * rows when it reports the end of that run. */
+static int store_steps_of_earlier_run(struct sch_ev *ev, struct sch_job *j, const Mu__StepsReported *r)
+{
+	int rc = check_steps(ev, j, r->attempt, r->n_step);
+	for (size_t i = 0; i < r->n_step && !rc; i++)
+		if (mu_job_state_ended(r->step[i]->state))
+			sch__step_put(ev->st, j, r->attempt, r->step[i]);
+	return rc;
+}
+
 int sch__evolve_steps_reported(struct sch_ev *ev)
 {
 	const Mu__StepsReported *r = ev->event->steps_reported;
 	struct sch_job *j = sch__job(ev->st, r->job);
 	struct sch_node *n = sch__node(ev->st, ev->author->node);
 	ev->job = r->job;
+	if (j && n && r->n_step && r->attempt < j->attempt && sch__since(ev->st, SCH_LEVEL_STEP_ENDS) &&
+	    sch__alloc_on(j, r->attempt, n))
+		return store_steps_of_earlier_run(ev, j, r);
 	if (!j || !r->attempt || r->attempt != j->attempt || !j->run)
 		return sch__refuse(&ev->err, MU_EJOBID);
 	bool is_about_run = r->checkpoint_sec || (r->gpu_usage && sch__since(ev->st, SCH_LEVEL_GPU_USAGE));

@@ -32,6 +32,8 @@ test('query kills', executable('test_query_kills', 'store/kills.c', dependencies
   args: ['--tap'], protocol: 'tap', timeout: 300)
 test('key prefixes', executable('test_prefixes', 'store/prefixes.c', 'real.c', 'fake_log.c', dependencies: [query_dep, sched_dep, criterion_dep]),
   args: ['--tap'], protocol: 'tap')
+test('late steps', executable('test_late_steps', 'store/late_steps.c', 'real.c', 'fake_log.c',
+  dependencies: [query_dep, wire_dep, sched_dep, criterion_dep]), args: ['--tap'], protocol: 'tap')
 test('checkpoints', executable('test_checkpoints', 'store/checkpoints.c', 'real.c', 'fake_log.c', dependencies: [query_dep, sched_dep, criterion_dep]),
   args: ['--tap'], protocol: 'tap', timeout: 600)
 test('previews', executable('test_preview', 'read/preview.c', 'real.c', 'fake_log.c', dependencies: [query_dep, sched_dep, criterion_dep]),

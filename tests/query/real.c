@@ -282,17 +282,22 @@ void real_steps(struct real *r, uint32_t job, uint32_t step, uint32_t state)
 {
 	const Mu__JobRow *row = sch_job(r->log.st, job);
 
-	if (!row || !row->batch_host)
-		return;
+	if (row && row->batch_host)
+		real_step_of_run(r, job, row->attempt, row->batch_host, step, state);
+}
+
+void real_step_of_run(struct real *r, uint32_t job, uint32_t attempt, const char *node, uint32_t step,
+		      uint32_t state)
+{
 	Mu__Event *e = event(r, MU__EVENT__KIND_STEPS_REPORTED, 0);
 	Mu__StepsReported *s = e->steps_reported = mu_arena_alloc(&r->arena, sizeof *s);
 	Mu__StepRow *told = mu_arena_alloc(&r->arena, sizeof *told),
 		    **steps = mu_arena_alloc(&r->arena, sizeof *steps);
-	e->author->node = mu_arena_strdup(&r->arena, row->batch_host);
+	e->author->node = mu_arena_strdup(&r->arena, node);
 	mu__steps_reported__init(s);
 	mu__step_row__init(told);
 	SET(s, job, job);
-	SET(s, attempt, row->attempt);
+	SET(s, attempt, attempt);
 	SET(told, step, step);
 	SET(told, state, state);
 	told->name = "srun";

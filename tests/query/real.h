@@ -30,6 +30,8 @@ void real_kill(struct real *r, uint32_t job);
 void real_requeue(struct real *r, uint32_t job);
 void real_shrink(struct real *r, uint32_t job); /* to one node, where it runs on more */
 void real_steps(struct real *r, uint32_t job, uint32_t step, uint32_t state);
+void real_step_of_run(struct real *r, uint32_t job, uint32_t attempt, const char *node, uint32_t step,
+		      uint32_t state);
 void real_node_state(struct real *r, unsigned node, const char *state); /* as scontrol update State= */
 void real_tick(struct real *r, int64_t seconds);
 
