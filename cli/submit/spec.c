@@ -805,14 +805,15 @@ int cli_spec_job(struct cli *c, const struct cli_args *args, Mu__JobSpec *spec, 
 	if (c->command == MU_SRUN && spec->ntasks_per_node && spec->nodes_max &&
 	    spec->ntasks > (uint64_t)spec->nodes_max * spec->ntasks_per_node)
 		cli_spec_drop_ntasks_per_node(c, spec);
-	/* As in Slurm, a number of nodes with one thread per core means one task on each node. */
+	/* As in Slurm, sbatch and salloc count one task for each of a number of nodes with one thread per core. */
 	uint32_t nodes = spec->has_nodes_min ? spec->nodes_min : mu_spec_named_nodes(spec);
-	/* For sbatch and salloc, that is also the count which --gpus-per-task needs. */
-	bool needs_count = !spec->has_nodes_min && !spec->n_gres && c->command != MU_SRUN;
+	/* That is also the count which --gpus-per-task needs. */
+	bool needs_count = !spec->has_nodes_min && !spec->n_gres;
 
-	if (spec->threads_per_core == 1 && nodes && (!spec->has_nodes_min || nodes == spec->nodes_max) &&
-	    !mu_spec_counts_tasks(spec) && (!spec->n_gres_task || needs_count) && !spec->sockets_per_node &&
-	    !spec->cores_per_socket && !spec->ntasks_per_socket) {
+	if (c->command != MU_SRUN && spec->threads_per_core == 1 && nodes &&
+	    (!spec->has_nodes_min || nodes == spec->nodes_max) && !mu_spec_counts_tasks(spec) &&
+	    (!spec->n_gres_task || needs_count) && !spec->sockets_per_node && !spec->cores_per_socket &&
+	    !spec->ntasks_per_socket) {
 		spec->has_ntasks = 1;
 		spec->ntasks = nodes;
 	}

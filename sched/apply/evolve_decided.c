@@ -137,10 +137,11 @@ static bool company_fits(const struct begins *g, const struct begin *b)
 		struct sch_company c;
 		const struct sch_overlay *o = g->several ? &g->rooms : &state;
 		const struct sch_alloc *a = &b->a[i];
+		uint64_t charged = a->cpus - a->idle_cpus;
 		sch__company(need, o, a->node, &c);
 		ok = sch__welcome(need, &c) &&
 		     (need->exclusive ||
-		      ((need->cpu_cap == UINT32_MAX || c.part_cpus + (uint64_t)a->cpus <= need->cpu_cap) &&
+		      ((need->cpu_cap == UINT32_MAX || c.part_cpus + charged <= need->cpu_cap) &&
 		       sch__sockets_keep(need, o, a->node, &a->cpu)));
 	}
 	return ok;

@@ -419,12 +419,22 @@ static void forget_cut_limit(const struct sch_job *j, struct change *c)
 		SCH_SET(c->merged, time_limit_sec, 0);
 }
 
-/* As in Slurm, a job takes the DefaultTime with which it was submitted to another partition. */
-static void keep_default_time(const struct sch_job *j, struct change *c)
+static bool has_max_wall_as_limit(const struct sch_state *st, const struct sch_job *j)
+{
+	const struct sch_part *part = sch__first_part(st, j);
+
+	return part && j->time_limit_sec >= 0 &&
+	       j->time_limit_sec == sch__limit_wall(st, j->assoc, sch__text(j->qos), part);
+}
+
+/* As in Slurm, a job takes the DefaultTime or MaxWall with which it was submitted to another partition. */
+static void keep_default_time(const struct sch_state *st, const struct sch_job *j, struct change *c)
 {
 	const Mu__AdmittedRequest *requested = c->merged->requested;
 
-	if (requested && requested->default_time && !c->merged->has_time_limit_sec && changes_field(c, PB_JobSpec_partition))
+	if (!requested || c->merged->has_time_limit_sec || !changes_field(c, PB_JobSpec_partition))
+		return;
+	if (requested->default_time || (!changes_field(c, PB_JobSpec_qos) && has_max_wall_as_limit(st, j)))
 		SCH_SET(c->merged, time_limit_sec, j->time_limit_sec);
 }
 
@@ -483,7 +493,7 @@ static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct 
 		return rc;
 	if (c->merged->requested && c->spec.has_cpus_per_task && !old->has_cpus_per_task)
 		SCH_SET(c->merged->requested, cpus_per_task_added, true);
-	keep_default_time(j, c);
+	keep_default_time(ev->st, j, c);
 	struct sch_update update = {.job = j, .merged = c->merged, .field = c->placing, .field_count = c->placing_count};
 	c->resolved = true;
 	rc = sch__resolve_update(ev, &update, &c->want, err);

@@ -263,10 +263,8 @@ struct sch_pick sch__fit_in(const struct sch_need *need, const struct sch_overla
 	if (!sch__welcome(need, &c))
 		return (struct sch_pick){.node = n};
 	struct sch_need rest = *need;
-	rest.cpu_cap = sch__cpu_cap(need, n);
+	rest.cpu_cap = sch__cpu_cap(need, n, c.part_cpus);
 	rest.socket_cap = UINT32_MAX;
-	if (rest.cpu_cap != UINT32_MAX)
-		rest.cpu_cap = rest.cpu_cap > c.part_cpus ? rest.cpu_cap - c.part_cpus : 0;
 	struct sch_pick p = sch__fit(&rest, n, sch__overlay_see(o, n));
 	if (p.tasks && by_sockets(need, n) && (!o->line || o->from_usec <= o->line->now_usec))
 		keep_to_sockets(need, o->line ? o->line->rooms : o, &p);

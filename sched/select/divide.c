@@ -28,7 +28,8 @@ static bool deal_gpus(struct sch_division *c)
 	return !gpus;
 }
 
-/* The tasks for which the node gives CPUs in any case, because of --mincpus, its GPUs or the threads of a core. */
+/* The tasks for which the node gives CPUs in any case, because of --mincpus, its GPUs, its memory or the threads
+ * of a core. */
 static uint32_t tasks_paid_for(const struct sch_need *need, const struct sch_pick *p)
 {
 	uint64_t cpus = (uint64_t)(need->node_gpus ? need->node_gpus : p->gpus) * need->cpus_per_gpu;
@@ -40,6 +41,8 @@ static uint32_t tasks_paid_for(const struct sch_need *need, const struct sch_pic
 	if (sch__need_since(need, SCH_LEVEL_TASK_LAYOUT) && !need->tasks_per_core && !need->cpus_per_gpu &&
 	    cpus < core)
 		cpus = core;
+	uint64_t for_memory = sch__tasks_for_memory(need, p->node) * need->cpus_per_task;
+	cpus = cpus > for_memory ? cpus : for_memory;
 	if (!sch__need_since(need, SCH_LEVEL_ALLOCATIONS) || need->shape->overcommit ||
 	    cpus <= need->cpus_per_task)
 		return 1;
@@ -328,7 +331,8 @@ static bool has_plain_wide_tasks(const struct sch_division *c)
 {
 	const struct sch_shape *s = c->need->shape;
 
-	return c->need->cpus_per_task != 1 && !s->job_gpus && !s->mincpus && !s->overcommit;
+	return c->need->cpus_per_task != 1 && !s->job_gpus && !s->mincpus && !s->overcommit &&
+	       (!c->count || sch__tasks_for_memory(c->need, c->pick[0].node) <= 1);
 }
 
 enum method { NEXT_RULE, FILL_FIRST_NODES, DIVIDE_EVENLY };

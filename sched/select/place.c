@@ -88,6 +88,14 @@ static uint64_t least_cpus(const struct sch_need *need, const struct sch_node *n
 	return cpus > least ? cpus : least;
 }
 
+uint64_t sch__tasks_for_memory(const struct sch_need *need, const struct sch_node *n)
+{
+	uint64_t cpus = least_cpus(need, n);
+	if (!need->shape->by_partition || cpus <= need->shape->mincpus)
+		return 0;
+	return (cpus + need->cpus_per_task - 1) / need->cpus_per_task;
+}
+
 uint32_t sch__step_of(const struct sch_need *need, const struct sch_node *n)
 {
 	if (!need->by_socket)
@@ -101,13 +109,23 @@ uint32_t sch__socket_cpus(const struct sch_node *n)
 	return cpus && cpus < n->row->cpus ? cpus : n->row->cpus;
 }
 
-uint32_t sch__cpu_cap(const struct sch_need *need, const struct sch_node *n)
+static uint32_t rest_of_cap(uint32_t cap, uint32_t held)
+{
+	if (cap == UINT32_MAX)
+		return cap;
+	return cap > held ? cap - held : 0;
+}
+
+uint32_t sch__cpu_cap(const struct sch_need *need, const struct sch_node *n, uint32_t held)
 {
 	uint32_t each = sch__socket_cpus(n), step = sch__step_of(need, n);
+	uint32_t of_node = rest_of_cap(need->cpu_cap, held);
 	if (need->socket_cap >= each)
-		return need->cpu_cap;
-	uint64_t all = (uint64_t)(need->socket_cap / step * step) * (n->row->cpus / each);
-	return all < need->cpu_cap ? (uint32_t)all : need->cpu_cap;
+		return of_node;
+	uint32_t of_sockets = rest_of_cap(need->socket_cap / step * step * (n->row->cpus / each), held);
+	if (need->charges_threads) /* The limit of a socket counts idle threads too. */
+		of_sockets = of_sockets / n->tpc * cpus_per_core(need, n);
+	return of_sockets < of_node ? of_sockets : of_node;
 }
 
 static bool block_free(const struct sch_need *need, const struct sch_node *n, const struct sch_room *r,
@@ -146,10 +164,13 @@ static uint32_t all_cpus_free(const struct sch_need *need, const struct sch_node
 static uint32_t cpus_free(const struct sch_need *need, const struct sch_node *n, const struct sch_room *r)
 {
 	uint32_t free = all_cpus_free(need, n, r), step = sch__step_of(need, n), tpc = n->tpc;
-	uint32_t cap = sch__cpu_cap(need, n);
+	uint32_t cap = sch__cpu_cap(need, n, 0);
 	if (cap == UINT32_MAX)
 		return free;
-	cap = need->by_core || need->by_socket ? cap / step * (step / tpc) * cpus_per_core(need, n) : cap;
+	if (need->charges_threads)
+		cap -= cap % cpus_per_core(need, n);
+	else if (need->by_core || need->by_socket)
+		cap = cap / step * (step / tpc) * cpus_per_core(need, n);
 	return free < cap ? free : cap;
 }
 

@@ -56,8 +56,8 @@ Mu__AllocNode *sch__cut(const struct sch_need *need, const struct sch_pick *pick
 /* CPUs that are given out together: a CPU, a core or a socket. */
 uint32_t sch__step_of(const struct sch_need *need, const struct sch_node *n);
 uint32_t sch__socket_cpus(const struct sch_node *n); /* CPUs of one socket */
-/* CPUs of N that all jobs of the need's partition may have together; UINT32_MAX: any. */
-uint32_t sch__cpu_cap(const struct sch_need *need, const struct sch_node *n);
+/* CPUs of N that the job may be charged for, if other jobs of its partition hold HELD; UINT32_MAX: any. */
+uint32_t sch__cpu_cap(const struct sch_need *need, const struct sch_node *n, uint32_t held);
 /* CPUs that sch__cut would take, and the most that it might of N, however the tasks are dealt out. */
 uint32_t sch__use_cpus(const struct sch_need *need, const struct sch_pick *pick);
 uint32_t sch__use_most(const struct sch_need *need, struct sch_node *n);
@@ -69,5 +69,7 @@ void sch__use(const struct sch_need *need, const struct sch_pick *pick, const st
 
 /* The usable CPUs that come with one core of N; 1 unless whole cores are allocated. */
 uint32_t sch__core_cpus(const struct sch_need *need, const struct sch_node *n);
+/* The tasks that cover the CPUs which the job needs on N for its memory under MaxMemPerCPU; 0 if it needs none. */
+uint64_t sch__tasks_for_memory(const struct sch_need *need, const struct sch_node *n);
 
 #endif
