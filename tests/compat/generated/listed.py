@@ -125,7 +125,7 @@ def reason_of_finished_job(d):
 @rule
 def memory_beside_gpu_default(d):
     if d.has("job:--mem-per-gpu", "update:MinMemoryNode", "state:pending") and d.slurm.get("job.memory") == d.muster.get("job.memory"):
-        return d.about(r"(job|waiting|updated)\.(MemPerTres|MinMemoryNode)")
+        return d.about(r"(job|waiting|updated)\.(MemPerTres|MinMemoryNode)") or d.only_slurm(r"script\.SLURM_MEM_PER_GPU")
     return d.has("partition:DefMemPerGPU") and d.only_muster(r"(job|waiting|updated)\.MinMemory(CPU|Node)") and (
         d.has("job:--mem(=|-per-cpu)|filter:default_memory|update:MinMemoryNode") and d.fact.partition(".")[0] + ".MemPerTres" in d.slurm)
 
@@ -248,7 +248,7 @@ def true_oom_victim(d):
 
 @rule
 def restart_at_once(d):
-    return d.has("down:") and d.about(r"sacct\.\w+#2\.NodeList", "n1 -> n2")
+    return d.has("down:|happens:preemption") and d.about(r"sacct\.\w+#2\.NodeList", "n1 -> n2")
 
 
 # Requests
@@ -267,12 +267,13 @@ def qos_after_account_is_barred(d):
 @rule
 def limit_of_new_qos(d):
     return d.has("update:QOS", "state:pending") and d.about(
-        r"(updated|waiting|job)\.TimeLimit|sacct\.job\.Timelimit", "(UNLIMITED|01:00:00|00:40:00) -> 00:25:00")
+        r"(updated|waiting|job)\.TimeLimit|sacct\.job\.Timelimit", "(UNLIMITED|Partition_Limit|01:00:00|00:40:00) -> 00:25:00")
 
 
 @rule
 def pending_size(d):
-    return d.about(r"(held|waiting|updated)\.NumNodes", r"(\d) -> \1-\1")
+    needs_two = d.about(r"(held|updated)\.NumNodes", "1 -> 2") and d.has("job:--hint") and d.slurm.get("job.NumNodes") == "2"
+    return needs_two or d.about(r"(held|waiting|updated)\.NumNodes", r"(\d) -> \1-\1")
 
 
 def asks_for_no_memory(d):
@@ -290,6 +291,8 @@ def most(facts, field):
 def memory_limit_as_default(d):
     if not d.has("(cluster|partition):MaxMemPer") or not asks_for_no_memory(d):
         return False
+    if d.has("update:MinMemoryNode") and d.changes("held.MinMemoryNode", "0 -> 1000M") and d.about(r"held\.(MinMemoryNode|ReqTRES)"):
+        return True
     stopped = d.slurm["outcome"] == "refused" or d.slurm.get("waiting.reason") in ("MaxMemPerLimit", "BadConstraints")
     inflated = any(most(d.slurm, field) > most(d.muster, field) > 0 for field in ("MinCPUsNode", "CPUs/Task")) or (
         d.changes("job.CPUs/Task", "[2-9] -> 1"))
@@ -301,6 +304,26 @@ def never_fits(d):
     if d.muster["outcome"] != "refused" or not d.has("partition:MaxMemPerNode"):
         return False
     return d.slurm.get("waiting.reason") == "MaxMemPerLimit" or (d.has("state:pending") and "held.JobState" in d.slurm)
+
+
+def amounts(facts, fact):
+    return [int(amount) for amount in facts.get(fact, "").split()]
+
+
+@rule_for_whole_case
+def memory_limits_bind_every_node(d):
+    if d.has("partition:MaxMemPerNode=1000", "job:--mem-per-cpu") and d.changes("job.memory", ".*"):
+        return max(amounts(d.slurm, "job.memory"), default=0) > 1000 >= max(amounts(d.muster, "job.memory"), default=0)
+    if not d.has("(cluster|partition):MaxMemPerCPU", "job:--mem=0") or d.slurm.get("job.cpus") == d.muster.get("job.cpus"):
+        return False
+    limit = 150 if d.has("partition:MaxMemPerCPU") else 250
+    return any(memory > cpus * limit for memory, cpus in zip(amounts(d.slurm, "job.memory"), amounts(d.slurm, "job.cpus")))
+
+
+@rule_for_whole_case
+def too_few_cpus_for_memory(d):
+    can_never_run = d.slurm.get("waiting.reason") == "Resources" and int(d.slurm["waiting.MinCPUsNode"]) > 6
+    return d.has("partition:MaxCPUsPerNode=6", "(cluster|partition):MaxMemPerCPU") and can_never_run and d.muster["outcome"] == "refused"
 
 
 @rule_for_whole_case
@@ -335,10 +358,18 @@ def pending_cpus(d):
     stage = d.fact.partition(".")[0]
     if not d.about(r"(held|updated|waiting)\.NumCPUs", r"\d+ -> \d+") or d.slurm[stage + ".AllocTRES"] != "(null)":
         return False
+    if not d.slurm[stage + ".NumTasks"].isdigit():
+        return False
     gpus = re.search(r"gres/gpu=(\d+)", d.muster[stage + ".ReqTRES"])
     each = re.fullmatch(r"gres/gpu:(\d+)", d.slurm.get(stage + ".CpusPerTres", ""))
     for_tasks = int(d.slurm[stage + ".NumTasks"]) * int(d.slurm[stage + ".CPUs/Task"])
     return int(d.muster[d.fact]) == max(for_tasks, int(gpus[1]) * int(each[1]) if gpus and each else 0)
+
+
+@rule
+def counts_of_cancelled_job(d):
+    was_cancelled = d.has("state:finished") and d.slurm["outcome"] == "waits" and d.slurm.get("updated.NumTasks") == "N/A"
+    return was_cancelled and d.about(r"updated\.Num(CPUs|Tasks)") and d.muster[d.fact] == d.muster.get(d.fact.replace("updated", "waiting"))
 
 
 def lacks_cpus_for_tasks(facts, stage):
@@ -416,8 +447,8 @@ def tasks_beyond_cpus_of_gpus(d):
 
 @rule
 def surplus_cpus(d):
-    has_surplus = d.changes("job.cpus", "6 6 -> 6 2")
-    return d.has("partition:DefCpuPerGPU=2", "job:--gpus-per-task=1") and has_surplus and d.about(RESOURCES)
+    has_surplus = d.changes("job.cpus", "6 6 -> (6 2|4 4)") and d.slurm["job.gpus"] == "3 1"
+    return d.has("partition:DefCpuPerGPU=2|job:--cpus-per-gpu=2", "job:--gpus-per-task=1") and has_surplus and d.about(RESOURCES)
 
 
 @rule_for_whole_case
@@ -440,8 +471,14 @@ def step_that_never_fits(d):
 
 @rule
 def cpus_of_step_as_recorded(d):
-    return d.has("job:--cpus-per-gpu", "job:--gpus-per-task", "step:--gpus-per-node") and d.about(r"task\.SLURM_CPUS_ON_NODE") and (
+    return d.has("job:--cpus-per-gpu", "job:--gpus(-per-task|=)", "step:--gpus-per-node") and d.about(r"task\.SLURM_CPUS_ON_NODE") and (
         d.slurm.get("sacct.0.AllocTRES") == d.muster.get("sacct.0.AllocTRES"))
+
+
+@rule
+def tasks_follow_their_cpus(d):
+    is_crowded = d.slurm.get("task.SLURM_JOB_CPUS_PER_NODE") == "3,1" and d.changes("task.SLURM_STEP_TASKS_PER_NODE", "1,3 -> 3,1")
+    return is_crowded and d.about(r"task\..*|terminal .*") and d.about(RESOURCES)
 
 
 @rule
@@ -459,7 +496,16 @@ def step_runs_if_it_fits(d):
                 "Insufficient GRES", "Unable to create step for job JOB: Unspecified error")
     lacks_own_memory = d.slurm_says("Memory required by task") and not d.has("step:--mem")
     was_refused = d.slurm["outcome"] != "refused" and (any(map(d.slurm_says, refusals)) or lacks_own_memory)
-    return was_refused and d.changes("step.outcome", ".* -> runs") and not d.about(r"(held|job|script)\..*")
+    # The job of an srun ends with its step, and so before its record is read.
+    compared = r"(held|job|script)\..*" if "job.JobState" in d.slurm else r"(held|script)\..*"
+    return was_refused and d.changes("step.outcome", ".* -> runs") and not d.about(compared)
+
+
+@rule
+def step_keeps_requested_memory(d):
+    has_added_cpus = d.has("command:srun", "job:--cpus-per-task=2", "job:--mem-per-cpu=200", "partition:MaxMemPerCPU")
+    return has_added_cpus and d.changes("task.SLURM_CPUS_PER_TASK", "2 -> 4") and d.about(
+        r"task\.(SLURM_CPUS_(ON_NODE|PER_TASK)|memory_limit)|sacct\.0\.AllocTRES")
 
 
 @rule
