@@ -1,6 +1,7 @@
 /* sched/select/place.c: how much of a node a job could have, and which parts of it: the lowest free devices, then
  * the cores nearest to them, then the lowest free ones of each socket in turn. Nothing here depends on time or on other jobs: only
  * on what the overlay says is taken. */
+#include "proto/base/min_max.h"
 #include "proto/layout/layout.h"
 #include "proto/config/conf_gres.h"
 #include "sched/gres/gpu_shares.h"
@@ -109,23 +110,17 @@ uint32_t sch__socket_cpus(const struct sch_node *n)
 	return cpus && cpus < n->row->cpus ? cpus : n->row->cpus;
 }
 
-static uint32_t rest_of_cap(uint32_t cap, uint32_t held)
-{
-	if (cap == UINT32_MAX)
-		return cap;
-	return cap > held ? cap - held : 0;
-}
-
 uint32_t sch__cpu_cap(const struct sch_need *need, const struct sch_node *n, uint32_t held)
 {
 	uint32_t each = sch__socket_cpus(n), step = sch__step_of(need, n);
-	uint32_t of_node = rest_of_cap(need->cpu_cap, held);
+	uint32_t of_node = need->cpu_cap == UINT32_MAX ? UINT32_MAX : need->cpu_cap - MU_MIN(held, need->cpu_cap);
 	if (need->socket_cap >= each)
 		return of_node;
-	uint32_t of_sockets = rest_of_cap(need->socket_cap / step * step * (n->row->cpus / each), held);
+	uint32_t of_sockets = need->socket_cap / step * step * (n->row->cpus / each);
+	of_sockets -= MU_MIN(held, of_sockets);
 	if (need->charges_threads) /* The limit of a socket counts idle threads too. */
 		of_sockets = of_sockets / n->tpc * cpus_per_core(need, n);
-	return of_sockets < of_node ? of_sockets : of_node;
+	return MU_MIN(of_sockets, of_node);
 }
 
 static bool block_free(const struct sch_need *need, const struct sch_node *n, const struct sch_room *r,
