@@ -58,6 +58,7 @@ class Events:
 
     def __init__(self, lines):
         self.next, self.jobs, self.accounts, self.parents, self.running, self.spans, self.last = 1, {}, {}, {}, {}, [], 0
+        self.reservations, self.states = [], []
         for line in lines:
             e = json.loads(line)
             self.last = self.now = e["time_usec"] // 1000000
@@ -77,7 +78,11 @@ class Events:
     def submitted(self, e, event):
         user, text = event["author"]["user"], e["spec"].get("array")
         self.jobs[self.next] = {"user": user, "account": self.accounts[user], "left": int(text.split("%")[0].split("-")[1]) + 1 if text else 1}
+        self.jobs[self.next]["reservation"] = e["spec"].get("reservation")
         self.next += 1
+
+    def reservation_changed(self, e, _):
+        self.reservations.append(e["row"])
 
     def decided(self, e, _):
         for start in e.get("start", []):
@@ -99,6 +104,7 @@ class Events:
         self.over(e["job"])
 
     def node_update(self, e, _):
+        self.states += [(self.now, node, e["state"]) for node in e["node"] if e.get("state")]
         if e.get("state") == "DOWN":
             for job in [job for job, span in self.running.items() if set(span["held"]) & set(e["node"])]:
                 self.over(job)
@@ -111,6 +117,32 @@ class Events:
             for node, cpus in span["held"].items() if seconds > 0 else ():
                 name = key(span, node)
                 sums[name] = sums.get(name, 0) + seconds * cpus
+        return sums
+
+    def times_up(self, node, begin, end):
+        changes = [(0, "RESUME")] + [(at, state) for at, name, state in self.states if name == node] + [(end, None)]
+        times = [(max(at, begin), min(until, end)) for (at, state), (until, _) in zip(changes, changes[1:]) if state == "RESUME"]
+        return [(first, last) for first, last in times if first < last]
+
+    def idle(self, begin, end):
+        """(reservation, its idle CPU seconds). Each has one node and one user."""
+        for row in self.reservations:
+            node, seconds = row["nodes"], 0
+            own = [span for span in self.spans if span["reservation"] == row["name"]]
+            period = max(begin, row["start_usec"] // 1000000), min(end, row["end_usec"] // 1000000, self.last)
+            for first, last in self.times_up(node, *period):
+                held = sum(max(min(span["end"], last) - max(span["begin"], first), 0) * span["held"][node] for span in own)
+                seconds += 16 * (last - first) - held
+            if seconds:
+                yield row, seconds
+
+    def charged(self, begin, end, key):
+        """The same as used(), with the idle time of reservations. That has no partition, and is not counted by node."""
+        sums = self.used(begin, end, key)
+        for row, seconds in self.idle(begin, end):
+            name = key({"user": row["user"][0], "account": self.accounts[row["user"][0]], "partition": ""}, None)
+            if name is not None:
+                sums[name] = sums.get(name, 0) + seconds
         return sums
 
     def above(self, account):
@@ -137,6 +169,10 @@ def second(day, zone):
 def reports(t, name, events):
     """Every grouping, in every window."""
     lengths = set()
+    # The events do not say which reservations were refused because their node was busy.
+    accepted = good(run(t, "cli/muster", "sreport", "-M", name, "-nP", "reservation", "utilization", "start=2025-09-01",
+                        "end=2027-01-01", "format=name")).split()
+    events.reservations = [row for row in events.reservations if row["name"] in accepted]
     for zone, first, last in windows():
         begin, end = second(first, zone), second(last, zone)
         lengths.add((end - begin) / 3600)
@@ -147,15 +183,16 @@ def reports(t, name, events):
         for words, column, key in ((["cluster", "UserUtilizationByAccount"], "login", lambda s, n: s["user"]), (["cluster", "UtilizationByPartition"], "partition", lambda s, n: s["partition"]),
                                    (["cluster", "UtilizationByNode"], "nodename", lambda s, n: n), (["user", "top", "topcount=1000"], "login", lambda s, n: s["user"])):
             said = {key: int(used) for key, used in table(*words, "format=%s,used" % column) if int(used)}
-            equal(said, events.used(begin, end, key), "sreport %s in %s from %s to %s" % (" ".join(words), zone, first, last))
+            equal(said, events.charged(begin, end, key), "sreport %s in %s from %s to %s" % (" ".join(words), zone, first, last))
         tree = {}
-        for account, used in events.used(begin, end, lambda s, n: s["account"]).items():
+        for account, used in events.charged(begin, end, lambda s, n: s["account"]).items():
             for each in events.above(account):
                 tree[each] = tree.get(each, 0) + used
         said = {account: int(used) for account, login, used in table("cluster", "AccountUtilizationByUser", "format=accounts,login,used") if not login and int(used)}
         equal(said, tree, "the accounts' use in %s from %s to %s" % (zone, first, last))
         whole = [int(n) for n in table("cluster", "utilization", "format=allocated,down,idle,planned,reported")[0]]
-        equal(whole[0], sum(events.used(begin, end, lambda s, n: n).values()), "the allocated part in %s from %s" % (zone, first))
+        reserved = sum(seconds for row, seconds in events.idle(begin, end) if not row.get("flags"))  # The only flag is IGNORE_JOBS.
+        equal(whole[0] - reserved, sum(events.used(begin, end, lambda s, n: n).values()), "the allocated part in %s from %s" % (zone, first))
         equal(sum(whole[:4]), whole[4], "the parts of the whole")
     check({25, 23.5} <= lengths, "no day is longer or shorter: %s", lengths)
 
