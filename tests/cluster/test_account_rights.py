@@ -41,7 +41,7 @@ def test_coordinator_stays_within_own_accounts(t):
     as_coordinator(c, "modify account lab set fairshare=5").ok()
     c.run("sacctmgr", "-i", "add", "user", "student", "account=lab").ok()
     acts = c.run("muster", "audit", "acts", user=USER).ok().out
-    check("student" in acts and "chem" not in acts, "with two clusters, the coordinator sees %s", acts)
+    check("lab/student" in acts and "chem/daemon" not in acts, "with two clusters, the coordinator sees %s", acts)
     as_coordinator(c, "add account class parent=lab").ok()
     # These take several requests, so some default accounts follow in another request than their users.
     as_coordinator(c, "add user %s account=class" % ",".join("student%d" % number for number in range(400))).ok()
