@@ -98,10 +98,14 @@ static uint64_t divide_up(uint64_t total, uint64_t each)
 uint64_t sch__smallest_node_mib(const struct sch_state *st, const struct sch_part *part)
 {
 	uint64_t least = UINT64_MAX;
+	const uint8_t *key = NULL;
+	size_t len = 0;
 
-	for (uint32_t r = mu_bits_next(&part->nodes, 0); r != UINT32_MAX;
-	     r = mu_bits_next(&part->nodes, r + 1)) {
-		const Mu__NodeRow *row = st->by_rank[r]->row;
+	/* The nodes of a class have the same memory. */
+	for (const struct sch_class *c; (c = mu_map_seek(&st->classes, key, len, key != NULL, &key, &len));) {
+		if (!mu_bits_intersects(&c->nodes, &part->nodes))
+			continue;
+		const Mu__NodeRow *row = c->sample->row;
 		uint64_t kept = row->conf ? row->conf->mem_spec_limit_mib : 0;
 
 		least = MU_MIN(least, row->real_memory_mib > kept ? row->real_memory_mib - kept : 0);
