@@ -255,7 +255,8 @@ def restart_at_once(d):
 
 @rule
 def running_job_qos(d):
-    return d.has("update:QOS", "actor:root") and d.changes("event.exit", "1 -> 0") and d.about(r"event\..*|.*\.QOS")
+    has_started = d.has("update:QOS", "actor:root") and not d.has("state:pending")
+    return has_started and d.changes("event.exit", "1 -> 0") and d.about(r"event\..*|.*\.QOS")
 
 
 @rule
@@ -455,6 +456,16 @@ def surplus_cpus(d):
 def refused_update_changes_nothing(d):
     was_refused = d.slurm.get("event.exit") == d.muster.get("event.exit") == "1"
     return was_refused and d.changes("updated.TresPerNode", r".*gpu:2 -> .*") and not d.about(r"held\..*|event\..*")
+
+
+@rule
+def other_obstacle(d):
+    """A held job escapes the check at its submission. What it would have been given does not matter, because it never starts."""
+    is_exclusive = d.has("partition:MaxCPUsPerNode", "job:--exclusive|partition:OverSubscribe=EXCLUSIVE|filter:whole_nodes")
+    if not is_exclusive or not d.changes("waiting.reason", "(QOSMaxMemoryPerNode|PartitionConfig) -> BadConstraints"):
+        return False
+    warns_at_release = d.fact.startswith("event.failed scontrol release") and d.fact not in d.muster
+    return warns_at_release or d.about(r"waiting\.reason|end\.Reason|(updated|waiting)\.(CPUs/Task|MinCPUsNode|NumCPUs)")
 
 
 @rule
