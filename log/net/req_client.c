@@ -38,7 +38,8 @@ enum {
 	REQUEST_ID_BYTES = 4,
 	URL_BYTES = 160,
 	CONNECT_MSEC = 1000,
-	DIAL_MSEC = 3000,      /* for an address that has just accepted a connection */
+	DIAL_MSEC = 3000, /* for an address that has just accepted a connection */
+	DIAL_STEP_MSEC = 500,
 	REDIAL_MSEC = 1 << 30, /* half of the random delays below this are negative: no delay */
 	PAUSE_MIN_MSEC = 50,   /* between rounds over all addresses; doubles */
 	PAUSE_MAX_MSEC = 500,
@@ -272,6 +273,28 @@ static bool format_tcp_url(const struct sockaddr_storage *peer, char ret_url[URL
 	return true;
 }
 
+/* Waits in steps, so that a pause of this process uses up one step and not the dial's whole time. */
+static bool wait_for_dial(struct req_client *c)
+{
+	for (int waited_msec = 0; waited_msec < DIAL_MSEC; waited_msec += DIAL_STEP_MSEC)
+		if (wait_for_events(c, CONNECTED | DISCONNECTED, deadline_within(DIAL_STEP_MSEC, INT64_MAX)))
+			return true;
+	return false;
+}
+
+static int create_dialer(const struct req_client *c, const char *url, nng_dialer *ret_dialer)
+{
+#ifdef __SANITIZE_ADDRESS__
+	/* nng 1.5.2 loses the dialer's transport if the dial succeeds at the instant it is given up. */
+	__lsan_disable();
+#endif
+	int rv = nng_dialer_create(ret_dialer, c->socket, url);
+#ifdef __SANITIZE_ADDRESS__
+	__lsan_enable();
+#endif
+	return rv;
+}
+
 static int connect_current(struct req_client *c, int64_t deadline_usec, struct mu_err *err)
 {
 	const char *address = c->addresses[c->current];
@@ -291,7 +314,7 @@ static int connect_current(struct req_client *c, int64_t deadline_usec, struct m
 		wire_client_single_round(c->plain, true);
 		return 0;
 	}
-	int rv = nng_dialer_create(&dialer, c->socket, peer.ss_family == AF_UNIX ? address : url);
+	int rv = create_dialer(c, peer.ss_family == AF_UNIX ? address : url, &dialer);
 	if (!rv) {
 		pthread_mutex_lock(&c->lock);
 		c->dialer = dialer;
@@ -305,7 +328,7 @@ static int connect_current(struct req_client *c, int64_t deadline_usec, struct m
 		rv = nng_dialer_start(dialer, NNG_FLAG_NONBLOCK);
 	if (rv)
 		return mu_fail(err, MU_ECONNECT, "cannot connect to %s: %s", address, nng_strerror(rv));
-	if (!wait_for_events(c, CONNECTED | DISCONNECTED, deadline_within(DIAL_MSEC, INT64_MAX)))
+	if (!wait_for_dial(c))
 		return mu_fail(err, MU_ETIMEOUT, "%s is not responding", address);
 	return 0;
 }

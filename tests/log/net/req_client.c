@@ -5,6 +5,7 @@
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
+#include <sys/wait.h>
 
 #include "log/net/req_client.h"
 #include "log/net/stream.h"
@@ -201,6 +202,50 @@ Test(req_client, errors)
 		req_client_free(c);
 	}
 	stop(&silent);
+}
+
+/* Accepts the parent's probe and its dial, stops the parent during the dial, and then echoes one request of 3 bytes. */
+static bool serve_with_pause(int listener)
+{
+	static const uint8_t greeting[] = {0, 'S', 'P', 0, 0, 0x31, 0, 0};
+	uint8_t request[8 + 4 + 3]; /* length, request ID, body */
+	int probe = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
+
+	if (send(probe, greeting, sizeof greeting, MSG_NOSIGNAL) != sizeof greeting)
+		return false;
+	int dial = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
+	if (recv(dial, request, sizeof greeting, MSG_WAITALL) != sizeof greeting)
+		return false;
+	clock_sleep_msec(50); /* The client now waits for the greeting. */
+	if (kill(getppid(), SIGSTOP))
+		return false;
+	clock_sleep_msec(3200); /* Longer than a dial may take. */
+	(void)kill(getppid(), SIGCONT);
+	clock_sleep_msec(50);
+	return send(dial, greeting, sizeof greeting, MSG_NOSIGNAL) == sizeof greeting &&
+	       recv(dial, request, sizeof request, MSG_WAITALL) == sizeof request &&
+	       send(dial, request, sizeof request, MSG_NOSIGNAL) == sizeof request;
+}
+
+/* nng can lose the descriptor of a dial that is given up just as it succeeds, which is likely right after a pause. */
+Test(req_client, pause_of_the_client_does_not_end_its_dial)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
+	struct server s = {0};
+	int listener, status;
+
+	choose_url(&s);
+	cr_assert_eq(stream_listen(s.url, 0, &listener, NULL), 0);
+	pid_t server = fork();
+	cr_assert_geq(server, 0);
+	if (server == 0)
+		_exit(!serve_with_pause(listener));
+	close(listener);
+	struct req_client *c = client_of(&s, NULL);
+	cr_expect_eq(req_client_request(c, view("who"), 30000, &out, NULL), 0);
+	cr_assert_eq(waitpid(server, &status, 0), server);
+	cr_expect_eq(status, 0, "the client gave up the dial instead of sending its request");
+	req_client_free(c);
 }
 
 static int open_descriptors(void)
