@@ -192,3 +192,17 @@ def test_ansible_role_with_dnf(t):
         equal(site["solo"].run("srun hostname", user="ann").ok().out, "solo\n", "a user's job")
         site["solo"].run("rpm -q muster-web && systemctl is-active muster-web").ok()
         play.check_unchanged()
+
+        # A health check drains with scontrol, as an administrator would.
+        health = "#!/bin/sh\nscontrol update NodeName=solo State=DRAIN Reason=unhealthy\n"
+        play.variables.update(muster_config="HealthCheckProgram=/etc/slurm/health.sh\nHealthCheckInterval=1\n", muster_wait_seconds=30,
+                              muster_config_files={"health.sh": health}, muster_backup_timer=True, muster_backup_dir="/mnt/absent/muster")
+        play.run().refused("/mnt/absent, the parent of muster_backup_dir")
+        play.variables["muster_backup_dir"] = "/var/backups/muster"
+        play.run().refused("Node solo is", "unhealthy")
+
+        # Only the backups survive a reinstallation.
+        site["solo"].run("systemctl start muster-backup.service && systemctl stop musterd muster-agent && "
+                         "rm -rf /etc/muster /var/lib/muster /var/lib/muster-ansible", timeout=300).ok()
+        play.run().refused("belong to an earlier cluster", "solo:/var/backups/muster/muster-")
+        check(not site["solo"].path("/etc/muster").exists(), "the role has made a new key")

@@ -1,7 +1,8 @@
 #!/usr/bin/python
 """An Ansible module that runs as root on a controller, changes nothing, and fails with every reason why the cluster does not work.
 
-It checks its own host. With `controllers` and `nodes` it also checks these, after waiting up to `wait_seconds` for them to come up."""
+It checks its own host. With `controllers` and `nodes` it also checks these, after waiting up to `wait_seconds` for them to come up.
+`run_seconds` says how long ago the playbook started."""
 from __future__ import annotations
 
 import json
@@ -43,8 +44,8 @@ def check_controllers(module: AnsibleModule) -> list[str]:
     return problems
 
 
-def check_nodes(module: AnsibleModule) -> tuple[list[str], list[str], list[str]]:
-    """Returns the problems, the nodes that work, and the nodes that are out of service on purpose."""
+def check_nodes(module: AnsibleModule, run_start: float) -> tuple[list[str], list[str], list[str]]:
+    """Returns the problems, the nodes that work, and the nodes that are out of service on purpose, each with its reason."""
     rows = {row["name"]: row for row in query(module, "nodes", "scontrol", "--all", "show", "nodes")}
     problems, working, excused = [], [], []
     for name in module.params["nodes"]:
@@ -54,8 +55,10 @@ def check_nodes(module: AnsibleModule) -> tuple[list[str], list[str], list[str]]
         row = rows[name]
         state = set(row["state"])
         is_manual = row["reason"] and row["reason_set_by_user"] not in AUTOMATIC_AUTHORS
-        if state & WITHOUT_AGENT or (state & OUT_OF_SERVICE and is_manual):
-            excused.append(name)
+        # A health check drains as root too, and this run may be what it objects to.
+        is_earlier = row["reason_changed_at"]["number"] < run_start
+        if state & WITHOUT_AGENT or (state & OUT_OF_SERVICE and is_manual and is_earlier):
+            excused.append("%s (%s)" % (name, row["reason"] or "+".join(row["state"])))
         elif state & NOT_WORKING:
             cause = row["reason"] or "no controller hears its agent"
             problems.append("Node %s is %s: %s. Run muster doctor on it, or to go on without it: scontrol update NodeName=%s "
@@ -86,9 +89,10 @@ def run_doctor(module: AnsibleModule, nodes: list[str], with_health: bool) -> li
 def check_cluster(module: AnsibleModule) -> tuple[list[str], list[str]]:
     """Returns the problems, and the nodes that are out of service on purpose."""
     deadline = time.monotonic() + module.params["wait_seconds"]
+    run_start = time.time() - module.params["run_seconds"]
     while True:
         try:
-            problems, working, excused = check_nodes(module)
+            problems, working, excused = check_nodes(module, run_start)
             problems = check_controllers(module) + problems
         except NoAnswer as error:
             problems, working, excused = [str(error)], [], []
@@ -101,13 +105,14 @@ def check_cluster(module: AnsibleModule) -> tuple[list[str], list[str]]:
 
 def main() -> None:
     names = {"type": "list", "elements": "str", "default": []}
-    module = AnsibleModule({"controllers": names, "nodes": names, "wait_seconds": {"type": "int", "default": 0}})
+    seconds = {"type": "int", "default": 0}
+    module = AnsibleModule({"controllers": names, "nodes": names, "wait_seconds": seconds, "run_seconds": seconds})
     try:
         problems, excused = check_cluster(module) if module.params["controllers"] else (run_doctor(module, [], False), [])
     except NoAnswer as error:
         problems, excused = [str(error)], []
     if excused:
-        module.warn("These nodes are drained, down or powered off on purpose, and were not checked: " + ", ".join(excused))
+        module.warn("These nodes are powered off, or were drained or down before this run, and were not checked: " + ", ".join(excused))
     if len(problems) > SHOWN_PROBLEMS:
         problems[SHOWN_PROBLEMS:] = ["There are %d more problems." % (len(problems) - SHOWN_PROBLEMS)]
     if problems:

@@ -1,4 +1,13 @@
 ---
+# A missing parent may be a file system that is not mounted.
+- name: Check the parent of the directory for the backups
+  ansible.builtin.shell: |
+    parent=$(dirname {{ muster_backup_dir | quote }})
+    [ -d "$parent" ] || { echo "$parent, the parent of muster_backup_dir, does not exist; create or mount it" >&2; exit 1; }
+  changed_when: false
+  check_mode: false
+  when: muster_backup_timer | bool
+
 - name: Make the directory for the backups
   ansible.builtin.file:
     path: "{{ muster_backup_dir }}"

@@ -5,6 +5,7 @@
     controllers: "{{ groups.muster_controllers | map('extract', hostvars, 'inventory_hostname_short') | list }}"
     nodes: "{{ groups.muster_nodes | default([]) | map('extract', hostvars, 'inventory_hostname_short') | list }}"
     wait_seconds: "{{ muster_wait_seconds }}"
+    run_seconds: "{{ (now().timestamp() - muster__started | float) | int }}"
   delegate_to: "{{ muster__source }}"
   run_once: true
   any_errors_fatal: true

@@ -70,6 +70,7 @@
 # The source is the controller from which the others get the keys. A reinstalled first controller must not be it.
 - name: Choose the source of the keys, and the version
   ansible.builtin.set_fact:
+    muster__started: "{{ now().timestamp() }}"
     muster__is_new: "{{ with_key | length == 0 }}"
     muster__source: "{{ (installed + with_key) | map(attribute='item') | first | default(groups.muster_controllers[0]) }}"
     muster__reachable_controllers: "{{ reachable | map(attribute='item') | list }}"
@@ -91,6 +92,33 @@
       No reachable controller has a cluster key. A new cluster needs all controllers, but this run lacks
       {{ groups.muster_controllers | difference(ansible_play_hosts) | join(', ') }}.
     quiet: true
+  when: muster__is_new
+  run_once: true
+
+# A few nodes are enough to tell, and --limit may leave all of them out.
+- name: Look for the remains of a cluster whose controllers have all been reinstalled
+  ansible.builtin.shell: |
+    for file in {{ muster_key_dir | quote }}/cluster.pub {{ muster_backup_dir | quote }}/*/BACKUP; do
+      [ ! -e "$file" ] || { echo {{ item | quote }}:"$file"; break; }
+    done
+  delegate_to: "{{ item }}"
+  loop: "{{ groups.muster_controllers | union((groups.muster_nodes | default([]))[:5]) }}"
+  register: muster__remains
+  changed_when: false
+  check_mode: false
+  ignore_unreachable: true
+  when: muster__is_new and inventory_hostname == ansible_play_hosts[0]
+
+- name: Refuse to replace that cluster with an empty one
+  ansible.builtin.assert:
+    that: remains | length == 0
+    fail_msg: >-
+      No controller has a cluster key, but these files belong to an earlier cluster: {{ remains | join(', ') }}.
+      To get it back, run muster restore on the first controller, as backup-and-recovery.md describes.
+      To start an empty cluster, move the backups away and remove {{ muster_key_dir }} on all hosts.
+    quiet: true
+  vars:
+    remains: "{{ muster__remains.results | map(attribute='stdout', default='') | select | list }}"
   when: muster__is_new
   run_once: true
 
