@@ -4,13 +4,15 @@ image: ""
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Ends this helm upgrade with muster adopt --apply. Until then, an upgraded cluster keeps its old behavior and can go back.
-adopt: false
+# If this is the chart's version, such as 0.5.0, helm upgrade ends with muster adopt --apply. Until then, an upgraded cluster keeps
+# its old behavior and can go back.
+adopt: ""
 
 # A Secret with munge.key, cluster.pem and, for SSH, ssh_host_key. Without one, the chart makes them once and keeps them.
 existingSecret: ""
 
 # Lines of slurm.conf. The chart writes the cluster's name, the controllers, and what dynamic nodes and the probes need.
+# Your value replaces all lines below, so keep MaxNodeCount and a partition.
 config: |
   MaxNodeCount=1024
   SlurmdTimeout=60

@@ -1,4 +1,8 @@
-{{- if .Values.adopt }}
+{{- /* The value names a release, so that --reuse-values does not adopt the next one too. */}}
+{{- if and .Values.adopt (semverCompare (printf "> %s" .Chart.Version) .Values.adopt) }}
+{{- fail (printf "adopt is %s, but this chart is of release %s; correct the value" .Values.adopt .Chart.Version) }}
+{{- end }}
+{{- if eq .Values.adopt .Chart.Version }}
 {{- $id := list . "adopt" }}
 apiVersion: batch/v1
 kind: Job
