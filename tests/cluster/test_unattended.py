@@ -409,7 +409,17 @@ def test_backup_rotation(t):
     head.run("test -e /var/lib/backup/%s/files.tar.gz" % kept[1]).ok()
     head.run("MUSTER_BACKUP_KEYS=1 " + rotate + "1").refused("MUSTER_BACKUP_KEYS")
     head.run("MUSTER_BACKUP_KEYS=no %s 1 && test ! -e /var/lib/plain/*/files.tar.gz" % rotate.replace("lib/backup", "lib/plain")).ok()
+    for words in ("--keys", "/var/lib/restored --name head"):
+        head.run("muster restore /var/lib/backup " + words).refused("name the directory of one backup")
     head.run("muster restore /var/lib/backup/%s /var/lib/restored --name head" % kept[1]).ok()
+
+    # While the keys cannot be saved, the backups do not pile up, and the last one with keys stays.
+    head.run("cd /var/lib/backup && chown slurm . && mv %s muster-20200105T000000Z && cp -a muster-20200105T000000Z muster-20200106T000000Z && "
+             "rm muster-20200106T000000Z/files.tar.gz && truncate -s 65M /etc/slurm/large" % kept[1]).ok()
+    head.run(rotate + "1").refused("lacks the keys")
+    with_keys, newest, by_hand = head.run("ls /var/lib/backup").ok().out.split()
+    equal([with_keys, by_hand], ["muster-20200105T000000Z", "muster-by-hand"], "what is kept beside a backup without keys")
+    head.run("cd /var/lib/backup/%s && test -e BACKUP && test ! -e files.tar.gz" % newest).ok()
 
 
 @test(prolog=False)

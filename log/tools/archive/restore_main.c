@@ -156,13 +156,28 @@ static int restore_into(const char *backup, const char *dir, const char *text, s
 	return code;
 }
 
+/* Reads the file BACKUP, which marks a complete backup. */
+static int read_backup_note(const char *backup, struct mu_arena *arena, const char **ret_text, struct mu_err *err)
+{
+	if (access(backup, X_OK))
+		return mu_fail(err, MU_EIO, "cannot read %s: %s", backup, strerror(errno));
+	int code = ctl_read_file(mu_arena_printf(arena, "%s/BACKUP", backup), arena, ret_text, err);
+
+	if (code == MU_ENOENT)
+		return mu_fail(err, code, "%s is not a complete backup: the BACKUP file is missing; name the directory of one backup, "
+			       "which has that file", backup);
+	if (!code && strncmp(*ret_text, "muster-backup 1\n", 16))
+		return mu_fail(err, MU_EVERSION, "%s has an unsupported backup format version", backup);
+	return code;
+}
+
 static int restore_keys(const char *backup, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf report = {0};
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const char *text = NULL;
 
-	if (access(backup, X_OK))
-		return mu_fail(err, MU_EIO, "cannot read %s: %s", backup, strerror(errno));
-	if (key_archive_unpack(backup, &report, err))
+	if (read_backup_note(backup, &arena, &text, err) || key_archive_unpack(backup, &report, err))
 		return err->code;
 	printf("%srestart munge if its key was restored\n", report.len ? (char *)report.data : "");
 	return 0;
@@ -191,12 +206,10 @@ static int restore(const char *backup, const char *dir, const char *name, const 
 	char address[64];
 	Mu__Config *conf = NULL;
 	const char *text = NULL;
-	int code = ctl_read_file(mu_arena_printf(arena, "%s/BACKUP", backup), arena, &text, err);
+	int code = read_backup_note(backup, arena, &text, err);
 
 	if (code)
-		return mu_fail(err, code, "%s is not a complete backup: the BACKUP file is missing", backup);
-	if (strncmp(text, "muster-backup 1\n", 16))
-		return mu_fail(err, MU_EVERSION, "%s has an unsupported backup format version", backup);
+		return code;
 	bool has_keys = access(STATE_PATH(backup, KEY_ARCHIVE_NAME), F_OK) == 0;
 
 	code = ctl_load_conf(ctl_conf_path(file), arena, &conf, err);
