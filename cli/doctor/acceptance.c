@@ -74,6 +74,8 @@ static bool parse_options(struct acceptance *a, size_t count, char **words)
 			a->user = value;
 		else if ((value = take_value("--wait", count, words, &i)))
 			wait = value;
+		else if (!a->node_list && !a->jobs.option_count && *words[i] != '-')
+			a->node_list = words[i];
 		else
 			words[a->jobs.option_count++] = words[i];
 	}
@@ -331,9 +333,9 @@ static void run_tests(struct acceptance *a)
 	node_findings_report(&findings, &d->report);
 	for (size_t i = 0; i < a->nodes; i++)
 		has_tested |= a->node[i].runs_jobs;
-	if (!has_tested) {
+	if (!has_tested && !report_has_fault(&d->report)) {
 		report_fault(&d->report, CHECK_TEST_JOBS, "no node completed the test");
-		report_fix(&d->report, "name nodes that are idle and in service; see sinfo");
+		report_fix(&d->report, "see the reasons in the lines that say skipped");
 	}
 	if (getuid() == 0)
 		report_skip(&d->report, CHECK_USERS,

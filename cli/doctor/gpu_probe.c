@@ -119,13 +119,18 @@ static int work(const struct runtime *r, int *ret_count, char bus[BUS_BYTES])
 	int device = 0, code = r->init(0);
 
 	*ret_count = 0;
-	code = code ? code : r->count(ret_count);
-	code = code ? code : open_gpu(r, 0, &device);
-	code = code ? code : r->bus(bus, BUS_BYTES, device);
-	code = code ? code : r->allocate(&memory, bytes);
+	if (!code)
+		code = r->count(ret_count);
+	if (!code)
+		code = open_gpu(r, 0, &device);
+	if (!code)
+		code = r->bus(bus, BUS_BYTES, device);
+	if (!code)
+		code = r->allocate(&memory, bytes);
 	for (int64_t end = clock_mono_usec() + WORK_USEC; !code && clock_mono_usec() < end;) {
 		code = r->fill(memory, 1, bytes);
-		code = code ? code : r->synchronize();
+		if (!code)
+			code = r->synchronize();
 	}
 	return code;
 }

@@ -233,6 +233,14 @@ static void print_finding(const struct doctor_finding *f, struct mu_json *j)
 		printf("%21s fix: %s\n", "", f->fix);
 }
 
+bool report_has_fault(const struct doctor_report *r)
+{
+	for (const struct doctor_finding *f = r->first; f; f = f->next)
+		if (f->status == STATUS_FAULT)
+			return true;
+	return false;
+}
+
 int report_print(const struct doctor_report *r, struct cli *c, bool json)
 {
 	struct mu_json *j = json ? cli_model_list(c, "checks") : NULL;

@@ -64,6 +64,8 @@ void report_fault(struct doctor_report *r, enum doctor_check check, const char *
 /* Sets the remedy of the last finding. */
 void report_fix(struct doctor_report *r, const char *format, ...) REPORT_FORMAT(2);
 
+bool report_has_fault(const struct doctor_report *r);
+
 /* Adds FINDING, which the nodes of the host list NODES have sent. Its texts must not be NULL. */
 void report_from_nodes(struct doctor_report *r, const char *nodes, const Mu__NodeFinding *finding);
 

@@ -149,10 +149,9 @@ void test_job_report_failure(struct test_jobs *jobs, const struct test_run *run,
 
 	if (job && !job->attempt && jobs->is_acceptance) {
 		report_skip(report, CHECK_TEST_JOBS,
-			    "%s did not start within %u s, so its checks are missing; try again when the "
-			    "node is idle, "
-			    "or raise --wait",
-			    what, jobs->wait_sec);
+			    "%s did not start within %u s, so its checks are missing; see muster why %u, "
+			    "and then try again or raise --wait",
+			    what, jobs->wait_sec, job->id);
 		return;
 	}
 	report_fault(report, CHECK_TEST_JOBS, "%s did not run: %s", what, run->message);
@@ -161,10 +160,13 @@ void test_job_report_failure(struct test_jobs *jobs, const struct test_run *run,
 		    report,
 		    "see muster why %u, and run muster doctor on the node; muster must be installed there",
 		    job->id);
+	else if (job)
+		report_fix(report, "see muster why %u for what the job waited for, and then try again",
+			   job->id);
 	else
 		report_fix(report,
-			   "wait until the node is idle, and add the options that srun needs, such as "
-			   "-p PARTITION or -A ACCOUNT");
+			   "the job was not accepted; correct the options for srun, such as -p PARTITION or "
+			   "-A ACCOUNT, or run muster doctor if the message is about the controllers");
 }
 
 const Mu__JobRow *test_job_wait_released(struct test_jobs *jobs, uint32_t id)

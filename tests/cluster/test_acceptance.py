@@ -183,13 +183,21 @@ def test_acceptance_bad_input_and_interrupt(t):
             ("--user", "root"), "only root"):
         equal(c.run("muster", "doctor", "--acceptance", *words, user=USER).refused(text).code, 2, "the exit code")
     expect(accept(c, "n[1,9]"), "fault", ("test-jobs", "no node n9"))
-    expect(accept(c, "n1", "-p", "typo"), "fault", ("test-jobs", "did not run: .*partition"), ("test-jobs", "no node completed"))
+    expect(accept(c, "--wait", "20", "n9"), "fault", ("test-jobs", "no node n9"))
+    for words, text in (("-p", "typo"), "partition"), (("--bogus",), "--bogus"):
+        done = accept(c, "n1", *words)
+        expect(done, "fault", ("test-jobs", "did not run: .*" + text))
+        check("correct the options for srun" in done.out, "the remedy does not fit: %s", done.out)
     done = c.run("muster", "doctor", "--json", "--acceptance", "n1", "--user", USER, env={"SECRET": "of root"}).ok()
     check(any("cannot load libcuda" in text for _, text in findings(done, "skipped")), "the missing library is not named")
     check("of root" not in c.read("env." + USER), "the user's jobs have root's environment")
 
     busy = c.sbatch("-w", "n2", "--exclusive", "-o", "busy", "--wrap", "echo running; exec sleep 600")
     c.wait_text("busy", "running")
+    done = accept(c, "n2", "--wait", "2")
+    expect(done, "fault", ("test-jobs", "no node completed"))
+    waited = re.search(r"see muster why (\d+)", done.out)[1]
+    check("waited" in c.run("muster", "why", waited, user=USER).ok().out.lower(), "muster why does not explain the skipped job")
     hold.touch()
     for number in signal.SIGINT, signal.SIGTERM:
         with subprocess.Popen(["muster", "doctor", "--acceptance", "--user", USER], env=local.environment(c.c), cwd=c.home, text=True,
