@@ -37,8 +37,8 @@ def rebooting_cluster(t, nodes):
     return c
 
 
-def follow_with_reboots(t, c, text, on_request=lambda name: None):
-    """Returns the nodes in the order of their reboots."""
+def follow_with_reboots(t, c, text, on_request=lambda name: None, code=0):
+    """Returns the nodes in the order of their reboots. The commands must exit with CODE."""
     results, booted = [], []
     reader = threading.Thread(target=lambda: results.append(c.run("bash", "-e", "-c", text, timeout=120)))
     reader.start()
@@ -52,7 +52,7 @@ def follow_with_reboots(t, c, text, on_request=lambda name: None):
                 boot(c, name)
         return not reader.is_alive()
     wait_until("the end of the commands", 120, serve)
-    results[0].ok()
+    equal(results[0].code, code, "the exit code after " + results[0].out + results[0].err)
     return booted
 
 
@@ -85,6 +85,21 @@ def test_routine_reboot(t):
 
 
 @test(sizes="ci full", build="plain", prolog=False)
+def test_routine_reboot_stops_at_a_broken_node(t):
+    """n1 was drained before, and n2 comes back without its GPUs."""
+    c = rebooting_cluster(t, 4)
+    c.run("scontrol", "update", "NodeName=n1", "State=DRAIN", "Reason=repair").ok()
+
+    def remove_gpus(name):
+        if name == "n2":
+            for device in pathlib.Path(c.dir, "dev").glob("n2-gpu*"):
+                device.unlink()
+    loop = blocks("A rolling reboot")[0].replace("+ 600", "+ 3")
+    equal(sorted(follow_with_reboots(t, c, loop, remove_gpus, code=1)), ["n2", "n3"], "the reboots")
+    equal(sorted(c.run("sinfo", "-h", "-R", "-N", "-o", "%N").ok().out.split()), ["n1", "n2"], "the nodes that are out of service")
+
+
+@test(sizes="ci full", build="plain", prolog=False)
 def test_routine_driver_upgrade(t):
     c = rebooting_cluster(t, 2)
     job = c.sbatch("-w", "n1", "--wrap", "until sinfo -R | grep -q driver; do sleep 0.1; done; sleep 1; echo finished")
@@ -113,3 +128,10 @@ def test_routine_users(t):
     equal(synchronize(""), ["daemon", USER], "the users while the group shows no members")
     equal(synchronize("daemon,bin"), ["bin", "daemon"], "the users after a change")
     c.run("sbatch", "--wrap", "true", user=USER).refused("Invalid account")
+
+    # The primary group of the user sys has the same name, and lists only others.
+    c.run("sacctmgr", "-i", "add", "account", "sys").ok()
+    c.run("sacctmgr", "-i", "add", "user", "sys,daemon", "account=sys").ok()
+    pathlib.Path("/etc/group").write_text(re.sub(r"(?m)^(sys:x:3:).*$", r"\1bin", original))
+    follow(c, blocks("Users from LDAP")[0].replace("account=vision", "account=sys"))
+    equal(c.run("sacctmgr", "-nP", "show", "assoc", "account=sys", "format=user").ok().out.split(), ["bin", "sys"], "with a primary group")
