@@ -19,7 +19,7 @@ Version: 1
 Release: 1
 Summary: What the host has
 License: none
-Provides: /bin/sh, libc.so.6(GLIBC_2.34)(64bit), libmunge.so.2()(64bit), libpam.so.0()(64bit), munge, shadow-utils, util-linux
+Provides: /bin/sh, libc.so.6(GLIBC_2.34)(64bit), libmunge.so.2()(64bit), libpam.so.0()(64bit), gzip, munge, shadow-utils, tar, util-linux
 %description
 %files
 """
@@ -55,7 +55,7 @@ def in_root(work, arch, script):
 def build(arch):
     """The build's directory. It has the packages in files/, with a later release of them in files/new/."""
     options = "" if os.environ["MUSTER_TEST_COUNTS"] == "long" else "noopt"
-    with cached("portable-" + arch, debs.source_digest(options)) as (work, stale):
+    with cached("portable-" + arch, debs.source_digest(options) + HOST_SPEC) as (work, stale):
         if stale:
             run(TOP + "/deploy/build-packages", "--portable", "--arch", arch, "--work-dir", work, "%s.out" % work,
                 env=dict(os.environ, DEB_BUILD_OPTIONS=options))
