@@ -384,7 +384,7 @@ int replica_transfer_begin(struct log_replica *r, uint64_t to)
 
 int log_replica_transfer(struct log_replica *r, uint64_t to, log_proposed cb, void *arg, struct mu_err *err)
 {
-	const struct raft_server *s;
+	const struct raft_server *s = NULL;
 	int rv = check_idle_leader(r, err);
 	if (!rv && to)
 		rv = member_of(r, to, &s, err);
