@@ -154,7 +154,10 @@ static int keep_span(struct usage *u, const Mu__ReservationRow *v, struct reserv
 		uint64_t cpus = reserved_cpu_count(v, names[i]);
 		if (n) {
 			keep_node(u, r, n, cpus, sec);
-			r->cpus += cpus ? (uint32_t)cpus : n->row ? n->row->cpus : 0;
+			if (cpus)
+				r->cpus += (uint32_t)cpus;
+			else if (n->row)
+				r->cpus += n->row->cpus;
 		}
 		if (n && (v->flags & RESV_FLAG_MAINT) && !v->n_cores)
 			keep_for_maint(u, n, time);

@@ -163,7 +163,11 @@ static void folded_allocation(const struct sch_state *st, const struct sch_job *
 	for (uint32_t i = 0; i < j->run->alloc_count; i++) {
 		const struct sch_alloc *a = &j->run->alloc[i];
 		/* A node that has released its share is not looked up, which would cost most of the time. */
-		uint32_t threads = !by_core ? 1 : a->node ? a->node->tpc : last ? last->threads_per_core : 1;
+		uint32_t threads = 1;
+		if (by_core && a->node)
+			threads = a->node->tpc;
+		else if (by_core && last)
+			threads = last->threads_per_core;
 		if (!last || last->cpus != a->cpus || last->tasks != a->tasks || last->threads_per_core != threads) {
 			last = mu_arena_alloc(arena, sizeof(*last));
 			mu__alloc_node__init(last);

@@ -206,7 +206,9 @@ static int64_t length_of(const struct sch_sim_job *mine, const struct sch_job *j
 {
 	int64_t limit = j->time_limit_sec >= 0 ? j->time_limit_sec * SCH_USEC : INT64_MAX;
 	int64_t left_usec = mine->run_usec - mine->saved_usec;
-	return left_usec < limit ? left_usec : limit > 0 ? limit : 1;
+	if (left_usec < limit)
+		return left_usec;
+	return limit > 0 ? limit : 1;
 }
 
 static int64_t next_checkpoint_usec(const struct sch_sim *s, uint32_t index)
