@@ -45,6 +45,7 @@ struct sreport {
 	bool print_jobs, group, tree, flat, as_parent;
 	bool keeps_parents;	  /* with as_parent: their own jobs have a line too */
 	const char *top_accounts; /* where accounts= includes sub-accounts, in place of the filter's */
+	bool without_users;	  /* an empty users=: all usage counts, but only accounts get lines */
 	struct cli_column *column;
 	struct cli_format format;
 	struct cli_acct_style style;

@@ -437,9 +437,7 @@ static void print_tree(struct sreport *s)
 	struct report_accounts report = {.sums = &s->sums, .tree = &s->account_tree, .accounts = s->top_accounts,
 					 .keys = s->keys, .print = group_lines, .arg = s};
 
-	report.without_users = s->filter.users && !*s->filter.users;
-	if (report.without_users)
-		s->filter.users = NULL;
+	report.without_users = s->without_users;
 	report.without_totals = s->filter.users && (s->keys & BIT(BY_USER));
 	if (s->filter.qos)
 		report.keys |= BIT(BY_QOS);
@@ -798,6 +796,9 @@ static int prepare(struct sreport *s, struct mu_err *err)
 		s->filter.accounts = NULL;
 	}
 	s->filter.payers = report_idle_payers(s);
+	s->without_users = s->kind == K_TREE && s->filter.users && !*s->filter.users;
+	if (s->without_users)
+		s->filter.users = NULL;
 	s->sums.rows = &s->rows;
 	s->sums.filter = &s->filter;
 	s->sums.count_jobs = s->print_jobs;

@@ -69,8 +69,9 @@ def check_costs(c):
     said = c.run("sreport", "-T", "gres/gpu", *words, env=UTC).ok().err
     check("the cost of cpu is not in this report" in said, "a report without the CPUs says %r", said)
     partial = write(c, "partial", "2025-01-04 cpu 1\n2025-01-01 gres/gpu:h100 3\n")
-    said = c.run("sreport", "user", "top", *JANUARY, "prices=" + partial, env=UTC).ok().err
-    equal(sorted(re.findall(r"some use of (\S+) in this period has no price", said)), ["cpu", "gres/gpu:a100"], "use without a price")
+    for words in ("user", "top"), ("cluster", "AccountUtilizationByUser", "users="):
+        said = c.run("sreport", *words, *JANUARY, "prices=" + partial, env=UTC).ok().err
+        equal(sorted(re.findall(r"some use of (\S+) in this period has no price", said)), ["cpu", "gres/gpu:a100"], "use without a price")
     typed_for_qos = write(c, "typed", "2025-01-01 gres/gpu 0.25 scavenger\n2025-01-01 gres/gpu:h100 0.5 scavenger\n")
     equal(table(c, "cluster", "UtilizationByQOS", *JANUARY, "prices=" + typed_for_qos, "format=qos,cost"),
           [["normal", "0.00"], ["scavenger", "20.00"]], "a price for a type in a QOS")
