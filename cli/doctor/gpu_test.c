@@ -18,6 +18,7 @@ struct gpu_test {
 	size_t count;
 	char *file[GPUS_MAX];	   /* by GPU index */
 	const char *pci[GPUS_MAX]; /* NULL without AutoDetect */
+	bool opens_no_gpu;	   /* the job with one GPU could not open it */
 };
 
 /* A line of gpu_probe.h. */
@@ -123,6 +124,10 @@ static void check_isolation(struct gpu_test *t, const struct probe *p)
 			   "list every GPU of the node in Gres= and gres.conf; others are not constrained");
 		return;
 	}
+	if (p->index >= 0 && p->opened[p->index] == 'n')
+		t->opens_no_gpu = true;
+	if (t->opens_no_gpu)
+		return;
 	if (p->visible >= 0 && p->reached < 0)
 		report_skip(t->report, CHECK_GPU_ISOLATION,
 			    "the attempt to open other GPUs through the driver did not finish");
@@ -169,7 +174,9 @@ static bool check_numbering(struct gpu_test *t, const struct probe *p)
 	if (p->opened[p->index] == 'n') {
 		report_fault(t->report, CHECK_GPU_DETECTION, "a task cannot open its GPU, %s",
 			     t->file[p->index]);
-		report_fix(t->report, "check that the file exists, and its permissions");
+		report_fix(
+		    t->report,
+		    "check that the file exists, its permissions, and that the GPU's driver is loaded");
 	} else if (p->visible < 0 && t->jobs->is_acceptance) {
 		check_variables(t, p);
 	} else if (p->visible < 0) {
@@ -237,6 +244,9 @@ void gpu_test_run(struct test_jobs *jobs, const Mu__NodeRow *node)
 	if (!check_detection(&t, node) || !run_job(&t, 1, probe))
 		return;
 	check_isolation(&t, probe);
+	if (t.opens_no_gpu)
+		report_skip(t.report, CHECK_GPU_ISOLATION,
+			    "a job cannot open even its own GPU, so nothing shows that others are hidden");
 	check_monitor(&t, probe);
 	bool worked = check_numbering(&t, probe);
 
