@@ -81,6 +81,7 @@ torch.save = slow_save
 saver = lightning.pytorch.callbacks.ModelCheckpoint("saved", save_last=True)
 trainer = lightning.Trainer(callbacks=[Progress(), saver], plugins=[ReportingIO()], max_epochs=2, logger=False, enable_progress_bar=False)
 trainer.fit(Model(), torch.utils.data.DataLoader(torch.ones(10, 2)), ckpt_path="last")
+os._exit(0)  # On a busy machine, unloading PyTorch can take longer than the test's short limit.
 """
 # The script's limits, 30 times as fast. The start needs more, because importing PyTorch does not speed up.
 FAST_CLOCK = ("--any-gpu-idle=0:10", "--idle-progress=0:16")
