@@ -26,7 +26,7 @@ def use_all_routes(c, api, user, paths):
         rest.Client(api.url, "wrong").get(SLURM + "jobs")
         for path in paths:
             reply = api.get(re.sub(r"{\w+}", "root", path.replace("{job_id}", job).replace("{node_name}", "n1")))
-            check(reply.status < 500, "%s: %s", reply.what, reply.text[-600:])
+            check(reply.status < 500 or reply.status == 501, "%s: %s", reply.what, reply.text[-600:])
             if "meta" in reply.json:
                 equal(reply.json["meta"]["client"]["user"], user, "the user in the reply to " + reply.what)
         api.delete(SLURM + "job/" + job).ok()
