@@ -205,7 +205,7 @@ def lone_damage(site, _section, lost_quorum):
     later = site.run_job()
     site.service("stop", "head1")
     head.run("rm %s/view/MANIFEST-* && systemctl start musterd" % state).refused("muster controller recover")
-    head.run("mv {0}/view /var/lib/muster/old && cp -r {1}/view {0}/view".format(state, backup.split()[-1])).ok()
+    head.run("mv {0}/view /var/lib/muster/old && cp -r {1}/view {0}/view".format(state, backup.split()[2])).ok()
     site.type("head1", *lost_quorum.blocks[0])
     check(later in site.job_names(), "the job from after the backup is lost")
 
