@@ -254,7 +254,8 @@ def test_training_reclaimed(t):
     c.check_history()
 
 
-@test(sizes="full", build="plain", seconds=900)
+# On shared CPUs, the start and the exit of PyTorch take longer than the shortened limits.
+@test(sizes="full", build="plain", seconds=900, prolog=False, own_cpus=2)
 def test_training_hangs(t):
     """Muster's limits end a failed rendezvous and a stuck rank. They end no slow loading, checkpoint, evaluation or upload."""
     c = start_cluster(t, nodes=4, controllers=1)
