@@ -123,8 +123,6 @@ static int parse(char *text, struct log_identity *ret)
 	memset(&self, 0, sizeof self);
 	if (strncmp(text, "muster-replica ", 15))
 		return MU_ECORRUPT;
-	if (strncmp(text + 15, "1\n", 2))
-		return MU_EVERSION;
 	char *sum = strstr(text, "\nsum ");
 	if (!sum)
 		return MU_ECORRUPT;
@@ -136,6 +134,9 @@ static int parse(char *text, struct log_identity *ret)
 	mu_hash_bytes(text, (size_t)(sum - text), &have);
 	if (memcmp(&want, &have, sizeof want))
 		return MU_ECORRUPT;
+	/* Only now is the version known to be undamaged. A later format must therefore keep the last line. */
+	if (strncmp(text + 15, "1\n", 2))
+		return MU_EVERSION;
 	*sum = 0;
 	char *save, *line = strtok_r(text + 17, "\n", &save);
 	for (; line; line = strtok_r(NULL, "\n", &save))

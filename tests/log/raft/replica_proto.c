@@ -12,6 +12,7 @@
 #include "log/raft/identity.h"
 #include "log/raft/rpc.h"
 #include "log/net/secure.h"
+#include "proto/base/hash.h"
 #include "proto/base/seed.h"
 #include "tests/check.h"
 
@@ -238,9 +239,19 @@ static void identities(void)
 	for (ssize_t at = 0; at < n; at++) {
 		char wrong = (char)(text[at] ^ 2);
 		CHECK(pwrite(fd, &wrong, 1, at) == 1);
-		CHECK(log_identity_open(dir, &again, &lock, &empty, &err) != 0);
+		CHECK(log_identity_open(dir, &again, &lock, &empty, &err) == MU_ECORRUPT);
 		CHECK(pwrite(fd, &text[at], 1, at) == 1);
 	}
+	/* An intact file of another version is no damage. */
+	struct mu_hash sum;
+	char hex[2 * MU_HASH_BYTES + 1];
+	const size_t body = (size_t)n - strlen("sum \n") - 2 * MU_HASH_BYTES;
+	text[strlen("muster-replica ")] = '2';
+	mu_hash_bytes(text, body, &sum);
+	mu_hash_print(&sum, hex);
+	memcpy(text + body + strlen("sum "), hex, 2 * MU_HASH_BYTES);
+	CHECK(pwrite(fd, text, (size_t)n, 0) == n);
+	CHECK(log_identity_open(dir, &again, &lock, &empty, &err) == MU_EVERSION);
 	close(fd);
 	unlink(path);
 	CHECK(log_identity_open(dir, &again, &lock, &empty, &err) == MU_ECORRUPT);
