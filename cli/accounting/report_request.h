@@ -44,8 +44,8 @@ struct sreport {
 	unsigned top;
 	bool print_jobs, group, tree, flat, as_parent;
 	bool keeps_parents;	  /* with as_parent: their own jobs have a line too */
-	const char *top_accounts; /* where accounts= includes sub-accounts, in place of the filter's */
 	bool without_users;	  /* an empty users=: all usage counts, but only accounts get lines */
+	const char *top_accounts; /* where accounts= includes sub-accounts, in place of the filter's */
 	struct cli_column *column;
 	struct cli_format format;
 	struct cli_acct_style style;

@@ -414,7 +414,8 @@ def test_backup_rotation(t):
     head.run("muster restore /var/lib/backup/%s /var/lib/restored --name head" % kept[1]).ok()
 
     # While the keys cannot be saved, the backups do not pile up, and the last one with keys stays.
-    head.run("cd /var/lib/backup && chown slurm . && mv %s muster-20200105T000000Z && cp -a muster-20200105T000000Z muster-20200106T000000Z && "
+    head.run("cd /var/lib/backup && chown slurm . && mv %s muster-20200105T000000Z && "
+             "cp -a muster-20200105T000000Z muster-20200106T000000Z && "
              "rm muster-20200106T000000Z/files.tar.gz && truncate -s 65M /etc/slurm/large" % kept[1]).ok()
     head.run(rotate + "1").refused("lacks the keys")
     with_keys, newest, by_hand = head.run("ls /var/lib/backup").ok().out.split()
