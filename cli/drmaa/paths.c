@@ -91,8 +91,10 @@ static int read_file(const struct reader *r, enum dr_attribute attribute, const 
 
 	if (path[host_len] == ':')
 		path += host_len + 1;
-	if (below(path, DRMAA_PLACEHOLDER_WD))
-		path = below(path, DRMAA_PLACEHOLDER_WD);
+	const char *relative = below(path, DRMAA_PLACEHOLDER_WD);
+
+	if (relative)
+		path = relative;
 	else if (!*path)
 		return refuse(r, attribute, "give [HOST]:PATH");
 	if (resolve(r, attribute, &path))

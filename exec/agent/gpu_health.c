@@ -245,10 +245,13 @@ static struct exe_unit *subject_of(struct agent *a, const Mu__GpuReport *cards, 
 static void take_faults(struct agent *a, struct gpu_health *health, const Mu__GpuReport *cards,
 			const Mu__GpuReport *report)
 {
-	for (size_t i = 0; i < 2 * report->n_fault; i++) {
-		const Mu__GpuFault *f = report->fault[i % report->n_fault];
+	const size_t count = report->n_fault;
+
+	for (size_t i = 0; i < 2 * count; i++) {
+		bool is_first_pass = i < count;
+		const Mu__GpuFault *f = report->fault[is_first_pass ? i : i - count];
 		struct exe_unit *u = subject_of(a, cards, f);
-		if (!u || (i < report->n_fault) != (bool)f->has_xid)
+		if (!u || is_first_pass != (bool)f->has_xid)
 			continue;
 		struct gpu_health *h = &health[u - a->inventory.unit];
 		if (f->has_xid)
