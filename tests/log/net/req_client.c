@@ -222,9 +222,11 @@ static bool serve_with_pause(int listener)
 	clock_sleep_msec(3200); /* Longer than a dial may take. */
 	(void)kill(getppid(), SIGCONT);
 	clock_sleep_msec(50);
+	/* The client closes first, because it can miss a reply if the connection ends right behind it. */
 	return send(dial, greeting, sizeof greeting, MSG_NOSIGNAL) == sizeof greeting &&
 	       recv(dial, request, sizeof request, MSG_WAITALL) == sizeof request &&
-	       send(dial, request, sizeof request, MSG_NOSIGNAL) == sizeof request;
+	       send(dial, request, sizeof request, MSG_NOSIGNAL) == sizeof request &&
+	       recv(dial, request, 1, 0) == 0;
 }
 
 /* nng can lose the descriptor of a dial that is given up just as it succeeds, which is likely right after a pause. */
@@ -243,9 +245,9 @@ Test(req_client, pause_of_the_client_does_not_end_its_dial)
 	close(listener);
 	struct req_client *c = client_of(&s, NULL);
 	cr_expect_eq(req_client_request(c, view("who"), 30000, &out, NULL), 0);
+	req_client_free(c);
 	cr_assert_eq(waitpid(server, &status, 0), server);
 	cr_expect_eq(status, 0, "the client gave up the dial instead of sending its request");
-	req_client_free(c);
 }
 
 static int open_descriptors(void)
