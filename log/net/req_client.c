@@ -282,8 +282,12 @@ static bool wait_for_dial(struct req_client *c)
 	return false;
 }
 
+/* The lock avoids a race in nng 1.5.2 between two threads that create the process's first dialers. */
 static int create_dialer(const struct req_client *c, const char *url, nng_dialer *ret_dialer)
 {
+	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+
+	pthread_mutex_lock(&lock);
 #ifdef __SANITIZE_ADDRESS__
 	/* nng 1.5.2 loses the dialer's transport if the dial succeeds at the instant it is given up. */
 	__lsan_disable();
@@ -292,6 +296,7 @@ static int create_dialer(const struct req_client *c, const char *url, nng_dialer
 #ifdef __SANITIZE_ADDRESS__
 	__lsan_enable();
 #endif
+	pthread_mutex_unlock(&lock);
 	return rv;
 }
 
