@@ -39,6 +39,7 @@ static void imagine_shape(const Mu__JobSpec *spec, const struct sch_want *want, 
 			  struct sch_shape *ret)
 {
 	sch__shape_in(arena, spec, want, ret);
+	sch__shape_key(spec, want, &ret->key);
 	ret->first = want->part[0];
 	ret->part_count = want->part_count;
 	ret->part = mu_arena_alloc(arena, want->part_count * sizeof(void *));

@@ -153,11 +153,15 @@ static void make_key(const Mu__JobSpec *spec, const struct sch_shape *numbers, s
 
 void sch__shape_in(struct mu_arena *arena, const Mu__JobSpec *spec, const struct sch_want *w, struct sch_shape *ret)
 {
-	struct mu_hash key;
 	set_numbers(spec, w, ret);
-	make_key(spec, ret, &key);
-	ret->key = key;
 	set_texts(NULL, arena, spec, ret);
+}
+
+void sch__shape_key(const Mu__JobSpec *spec, const struct sch_want *w, struct mu_hash *ret)
+{
+	struct sch_shape numbers;
+	set_numbers(spec, w, &numbers);
+	make_key(spec, &numbers, ret);
 }
 
 struct mu_request sch__shape_request(const struct sch_shape *s)
