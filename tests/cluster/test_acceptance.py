@@ -143,6 +143,22 @@ def test_acceptance_gpu_faults(t):
 
 
 @test(sizes="ci full", build="plain", prolog=False, seconds=240)
+def test_acceptance_without_access_to_gpus(t):
+    """A job that can open no GPU at all is no evidence of isolation."""
+    c = gpu_cluster(t, 1)
+    files = [pathlib.Path(local.gpu_root(c.c, "n1"), "dev/nvidia%d" % index) for index in range(2)]
+    for file in files:
+        file.chmod(0o600)
+    srun(c, "n1", "--gpus=2", "cat", files[0]).refused("Permission denied")
+
+    done = accept(c)
+    expect(done, "fault", *(("detection", "cannot open its GPU, /dev/" + file.name) for file in files))
+    check("even its own GPU" in dict(findings(done, "skipped")).get("isolation", ""), "isolation is not skipped: %s", done.out)
+    check("isolation" not in dict(findings(done, "ok")), "isolation has passed: %s", done.out)
+    check_nothing_left(c)
+
+
+@test(sizes="ci full", build="plain", prolog=False, seconds=240)
 def test_acceptance_node_faults(t):
     need_two_cpus()
     release = pathlib.Path(t.dir, "release")
