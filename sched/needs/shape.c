@@ -128,26 +128,45 @@ static void set_texts(struct sch_state *st, struct mu_arena *arena, const Mu__Jo
 		sch__features_kind(spec->features, &s->feature_kind);
 }
 
+/* An absent text and an empty one give different keys. */
+static void add_text(struct mu_buf *buf, const char *text)
+{
+	uint8_t is_present = text != NULL;
+	mu_buf_add(buf, &is_present, sizeof(is_present));
+	if (text)
+		mu_buf_add(buf, text, strlen(text) + 1);
+}
+
+static void add_number(struct mu_buf *buf, uint32_t number)
+{
+	mu_buf_add(buf, &number, sizeof(number));
+}
+
+static void add_gres(struct mu_buf *buf, Mu__GresAsk *const *list, size_t count)
+{
+	add_number(buf, (uint32_t)count);
+	for (size_t i = 0; i < count; i++) {
+		add_number(buf, (uint32_t)mu__gres_ask__get_packed_size(list[i]));
+		mu_pb_pack(&list[i]->base, buf);
+	}
+}
+
 /* Hashes NUMBERS, the partitions and what set_texts reads. The key is never stored. */
 static void make_key(const Mu__JobSpec *spec, const struct sch_shape *numbers, struct mu_hash *ret)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf buf = {0};
-	Mu__JobSpec texts = MU__JOB_SPEC__INIT;
-	texts.n_partition = spec->n_partition;
-	texts.partition = spec->partition;
-	texts.n_gres = spec->n_gres;
-	texts.gres = spec->gres;
-	texts.n_gres_task = spec->n_gres_task;
-	texts.gres_task = spec->gres_task;
-	texts.n_gres_job = numbers->job_gpus ? spec->n_gres_job : 0;
-	texts.gres_job = spec->gres_job;
-	texts.features = spec->features;
-	texts.prefer = spec->prefer;
-	texts.batch_features = spec->batch_features;
-	texts.nodes_required = spec->nodes_required;
-	texts.nodes_excluded = spec->nodes_excluded;
 	mu_buf_add(&buf, numbers, sizeof(*numbers));
-	mu_pb_pack(&texts.base, &buf);
+	add_number(&buf, (uint32_t)spec->n_partition);
+	for (size_t i = 0; i < spec->n_partition; i++)
+		add_text(&buf, spec->partition[i]);
+	add_gres(&buf, spec->gres, spec->n_gres);
+	add_gres(&buf, spec->gres_task, spec->n_gres_task);
+	add_gres(&buf, spec->gres_job, numbers->job_gpus ? spec->n_gres_job : 0);
+	add_text(&buf, spec->features);
+	add_text(&buf, spec->prefer);
+	add_text(&buf, spec->batch_features);
+	add_text(&buf, spec->nodes_required);
+	add_text(&buf, spec->nodes_excluded);
 	mu_hash_bytes(buf.data, buf.len, ret);
 }
 
