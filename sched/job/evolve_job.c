@@ -203,7 +203,7 @@ static struct sch_job *create(struct sch_ev *ev, Mu__JobSpec *spec, const struct
 	j->priority = sch__priority(st, j, spec, a->operator_ || sch__filter_changed(s, offset, "priority"));
 	if (!j->priority && spec->begin_usec <= ev->now)
 		j->eligible_usec = 0;
-	sch__name_index(st, j, true);
+	sch__name_index_add(st, j, spec->name);
 	sch__jobs_add(st, j);
 	sch__depend_new(ev, j, spec, s->resolved, s->n_resolved);
 	sch__waiting_reason(ev, j);

@@ -281,22 +281,26 @@ void sch__name_index_twin(struct sch_state *st, struct sch_job *j)
 	sch__packed_put(&st->named, key, j);
 }
 
+void sch__name_index_add(struct sch_state *st, struct sch_job *j, const char *name)
+{
+	struct mu_hash hash;
+	if (!name)
+		name = "";
+	mu_hash_bytes(name, strlen(name), &hash);
+	j->name_key = mu_get_be64(hash.b);
+	sch__name_index_twin(st, j);
+}
+
 void sch__name_index(struct sch_state *st, struct sch_job *j, bool in)
 {
 	uint8_t key[20];
 	if (in) {
-		struct mu_arena arena = {0};
-		struct mu_hash hash;
-		const char *name = sch__spec_open(j->spec, &arena)->name;
-		mu_hash_bytes(name ? name : "", name ? strlen(name) : 0, &hash);
-		j->name_key = mu_get_be64(hash.b);
-		mu_arena_free(&arena);
+		MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+		sch__name_index_add(st, j, sch__spec_open(j->spec, &arena)->name);
+		return;
 	}
 	sch__depend_name_key(key, j, j->id_offset + sch__job_kin(j), j->id);
-	if (in)
-		sch__packed_put(&st->named, key, j);
-	else
-		sch__packed_remove(&st->named, key);
+	sch__packed_remove(&st->named, key);
 }
 
 /* ---- letters ---- */

@@ -62,6 +62,8 @@ void sch__depend_due(struct sch_state *st, struct sch_job *j, int64_t due_usec);
 void sch__depend_row_as_stored(const struct sch_job *j, Mu__JobRow *row, struct mu_arena *arena);
 
 void sch__name_index_twin(struct sch_state *st, struct sch_job *j); /* in, its name known already */
+/* NAME is the name in the job's spec, or NULL if it has none. Unlike sch__name_index, this does not decode the spec. */
+void sch__name_index_add(struct sch_state *st, struct sch_job *j, const char *name);
 void sch__name_index(struct sch_state *st, struct sch_job *j, bool in);
 
 #endif
