@@ -1,5 +1,14 @@
 /* sched/backfill/visit.h: what a cycle does with one job: it starts the job, preempts for it, or gives it a reason and a
- * plan. */
+ * plan.
+ *
+ * 1. It builds the job's request (request.h), which describes what the job may use in the partition.
+ * 2. It tries to start the job (placement.h). A preemptible job may also start on nodes that are planned for a job that
+ *    can preempt it (gap_fill.h).
+ * 3. If the job does not fit, it looks for running jobs to preempt (victims.h), and gives the job a claim if it finds
+ *    them. The search treats jobs that have already been preempted as gone (leaving.h), and takes from each account at
+ *    most what that has borrowed (sched/policy/borrowing.h).
+ * 4. If that fails too, sch__visit keeps, improves or makes the job's plan (planning.h), within the bounds on the number
+ *    of plans (plan_bounds.h). */
 #ifndef SCHED_BACKFILL_VISIT_H
 #define SCHED_BACKFILL_VISIT_H
 
