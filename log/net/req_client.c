@@ -183,13 +183,17 @@ static unsigned wait_for_events(struct req_client *c, unsigned wanted, int64_t d
 
 /* ---- connecting ---- */
 
+/* nng initializes itself when the first socket is opened. The lock orders that before its use by other threads. */
 static int open_socket(struct req_client *c, struct mu_err *err)
 {
+	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 	sigset_t all, before;
 
 	(void)sigfillset(&all);
 	(void)pthread_sigmask(SIG_SETMASK, &all, &before); /* nng's threads inherit the mask */
+	pthread_mutex_lock(&lock);
 	int rv = nng_req0_open(&c->socket);
+	pthread_mutex_unlock(&lock);
 	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 	if (rv)
 		return mu_fail(err, MU_ECONNECT, "cannot open an nng socket: %s", nng_strerror(rv));
@@ -282,12 +286,8 @@ static bool wait_for_dial(struct req_client *c)
 	return false;
 }
 
-/* The lock avoids a race in nng 1.5.2 between two threads that create the process's first dialers. */
 static int create_dialer(const struct req_client *c, const char *url, nng_dialer *ret_dialer)
 {
-	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-
-	pthread_mutex_lock(&lock);
 #ifdef __SANITIZE_ADDRESS__
 	/* nng 1.5.2 loses the dialer's transport if the dial succeeds at the instant it is given up. */
 	__lsan_disable();
@@ -296,7 +296,6 @@ static int create_dialer(const struct req_client *c, const char *url, nng_dialer
 #ifdef __SANITIZE_ADDRESS__
 	__lsan_enable();
 #endif
-	pthread_mutex_unlock(&lock);
 	return rv;
 }
 
