@@ -16,6 +16,7 @@ COMMITS = {
 }
 FIRST, PREVIOUS = "0.1.0", "0.4.0"
 TOP = pathlib.Path(__file__).resolve().parents[2]
+CACHE = pathlib.Path(os.environ.get("MUSTER_TEST_CACHE", "/var/cache/muster-tests")).resolve()
 GIT = ["git", "-c", "safe.directory=%s" % TOP, "-C", str(TOP)]
 # muster-pmix is left out: that of 0.1.0 lets MPI programs delete files in /tmp.
 TARGETS = ["log/ctld/musterd", "log/ctld/muster-history", "exec/muster-agent", "exec/muster-shepherd", "cli/muster"]
@@ -41,11 +42,10 @@ def reuse_objects(unless):
 
 
 def cache_directory():
-    cache = pathlib.Path(os.environ.get("MUSTER_TEST_CACHE", "/var/cache/muster-tests")).resolve()
-    run("mkdir", "-p", cache)
-    if cache.stat().st_uid != os.geteuid() or cache.stat().st_mode & 0o022:
-        raise RuntimeError("other users can write to %s: set MUSTER_TEST_CACHE to a directory of your own" % cache)
-    return cache
+    run("mkdir", "-p", CACHE)
+    if CACHE.stat().st_uid != os.geteuid() or CACHE.stat().st_mode & 0o022:
+        raise RuntimeError("other users can write to %s: set MUSTER_TEST_CACHE to a directory of your own" % CACHE)
+    return CACHE
 
 
 def build_in(version, name, options, targets):

@@ -7,6 +7,8 @@ import subprocess
 
 import release_build
 import rest
+from compat import slurm_root
+from driver import isolation
 from harness import TOP, USER, Skip, check, equal, local, test, wait_until
 from plain_hosts import Site
 from test_first_start import HEAD, N1
@@ -367,9 +369,11 @@ def test_spank_old_agent(t):
     check(c.run("scontrol", "update", "nodename=n1", "state=resume").code, "the old node was resumed")
 
 
-@test(sizes="full", build="plain", seconds=1800, prolog=False)
+@test(sizes="full", build="plain", seconds=1800, host="network", prolog=False)
 def test_spank_live(t):
     """One binary, compiled against Debian's header, on a running Slurm and on Muster."""
+    slurm_root.find()
+    isolation.enter_private_network()
     ran = subprocess.run([TOP + "/tests/compat/run", "--only", "spank", "--seed", "1"], stdin=subprocess.DEVNULL,
                          capture_output=True, text=True)
     check(ran.returncode == 0, "%s", (ran.stdout + ran.stderr)[-20000:])

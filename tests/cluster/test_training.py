@@ -8,12 +8,16 @@ import shutil
 import signal
 import subprocess
 
+import portable
+from driver import isolation
 from harness import TOP, USER, Skip, check, equal, local, test, wait_until
+from release_build import CACHE
 from test_gpu_usage import use, wait_current
 from test_gpus import shown
 from test_resume import ENABLED, break_gpu, runs
 
-PREFIX = "/var/cache/muster-tests/pytorch"
+PACKAGES = "pytorch-cpu lightning"
+PREFIX = str(CACHE / "pytorch")
 PYTHON = PREFIX + "/bin/python"
 STEPS, STRIDE = 120, 17
 # The example, which waits before the step that the file "gate" names.
@@ -149,15 +153,18 @@ def hang_rank(c, job, ranks):
 
 
 def install_pytorch():
-    if os.path.exists(PREFIX + "/bin/torchrun"):
-        return
-    if not shutil.which("micromamba"):
-        raise Skip("micromamba is needed")
-    subprocess.run(["micromamba", "create", "-qy", "-p", PREFIX, "-c", "conda-forge", "pytorch-cpu", "lightning"], check=True)
+    """This needs the host's network."""
+    with portable.cached("pytorch", PACKAGES) as (prefix, stale):
+        if not stale:
+            return
+        if not shutil.which("micromamba"):
+            raise Skip("micromamba is needed")
+        portable.run("micromamba", "create", "-y", "-p", prefix, "--override-channels", "-c", "conda-forge", *PACKAGES.split())
 
 
 def start_cluster(t, nodes=3, **options):
     install_pytorch()
+    isolation.enter_private_network()
     c = t.cluster(nodes=nodes, gpus=0, nvml=1, settings={**SETTINGS, "JobContainerType": "job_container/tmpfs"}, start=False, **options)
     # The OpenMP library of a killed rank leaves a file in /dev/shm.
     local.write(c.dir + "/job_container.conf", "".join(
@@ -175,7 +182,7 @@ def causes(c, job):
     return [run["cause"] for run in runs(c, job)]
 
 
-@test(sizes="full", build="plain", seconds=900)
+@test(sizes="full", build="plain", seconds=900, host="network")
 def test_training(t):
     script = pathlib.Path(TOP, "deploy/examples/train.sbatch").read_text()
     check(script in pathlib.Path(TOP, "deploy/docs/training.md").read_text(), "the page shows another script")
@@ -217,7 +224,7 @@ def test_training(t):
     c.check_history()
 
 
-@test(sizes="full", build="plain", seconds=900)
+@test(sizes="full", build="plain", seconds=900, host="network")
 def test_training_reclaimed(t):
     """A borrowing job saves a checkpoint, gives its GPUs back while the leader fails, and resumes when the owner is done."""
     c = start_cluster(t)
@@ -255,7 +262,7 @@ def test_training_reclaimed(t):
 
 
 # On shared CPUs, the start and the exit of PyTorch take longer than the shortened limits.
-@test(sizes="full", build="plain", seconds=900, prolog=False, own_cpus=2)
+@test(sizes="full", build="plain", seconds=900, host="network", prolog=False, own_cpus=2)
 def test_training_hangs(t):
     """Muster's limits end a failed rendezvous and a stuck rank. They end no slow loading, checkpoint, evaluation or upload."""
     c = start_cluster(t, nodes=4, controllers=1)
@@ -278,7 +285,7 @@ def test_training_hangs(t):
     c.check_history()
 
 
-@test(sizes="full", build="plain", seconds=900)
+@test(sizes="full", build="plain", seconds=900, host="network")
 def test_training_stalling_node(t):
     """Every rank on n2 sticks, while the other GPUs spin. The restart avoids that node."""
     c = start_cluster(t, nodes=5, controllers=1)
@@ -294,7 +301,7 @@ def test_training_stalling_node(t):
     equal((causes(c, job), first_steps(c)), (["hang", "completed"], [0, 10]), "the runs and their first steps")
 
 
-@test(sizes="full", build="plain", seconds=900)
+@test(sizes="full", build="plain", seconds=900, host="network")
 def test_training_timeouts(t):
     """PyTorch's own time-outs, made short, end a failed rendezvous and a stuck rank before Muster's limits do."""
     c = start_cluster(t, nodes=4, controllers=1)
@@ -307,7 +314,7 @@ def test_training_timeouts(t):
         check(text in output, "%r is not in the output: %s", text, output)
 
 
-@test(sizes="full", build="plain", seconds=900)
+@test(sizes="full", build="plain", seconds=900, host="network")
 def test_training_lightning(t):
     """The page's lines for Lightning: a stuck run resumes from its checkpoint, and a slow checkpoint is no hang."""
     c = start_cluster(t, nodes=1, controllers=1)
@@ -321,7 +328,7 @@ def test_training_lightning(t):
     check(runs(c, job)[0]["checkpoint_sec"] and os.path.exists(c.home + "/slow"), "no checkpoint was reported, or none was slow")
 
 
-@test(sizes="full", build="plain", seconds=900)
+@test(sizes="full", build="plain", seconds=900, host="network")
 def test_training_before_maintenance(t):
     """After a GPU fault, the restart asks only for the time that is left, and so fits before a maintenance."""
     c = start_cluster(t)
@@ -344,10 +351,11 @@ def test_training_before_maintenance(t):
     c.check_history()
 
 
-@test(sizes="full", build="plain", seconds=900)
+@test(sizes="full", build="plain", seconds=900, host="network")
 def test_training_on_trial_cluster(t):
     """The example as it stands, on a cluster with the defaults of local-cluster. With -t 2 it is warned, saves and resumes."""
     install_pytorch()
+    isolation.enter_private_network()
     tool, trial, home = os.path.join(TOP, "deploy/local-cluster"), t.dir + "/trial", t.dir + "/home"
     shutil.copytree(os.path.join(TOP, "deploy/examples"), home)
     subprocess.run([tool, "up", trial], check=True, stdout=subprocess.DEVNULL)

@@ -71,6 +71,13 @@ def make_private_network():
     mount("/run/hosts", "/etc/hosts", flags=MS_BIND)
 
 
+def enter_private_network():
+    """Gives the usual private network to a test that has used the host's network for its downloads."""
+    if libc.unshare(CLONE_NEWNET):
+        raise OSError(ctypes.get_errno(), "cannot create a network namespace")
+    make_private_network()
+
+
 def fork(function):
     """Starts a child that exits with FUNCTION's result, and gets SIGTERM if its parent dies. Returns its process ID."""
     sys.stdout.flush()
