@@ -95,6 +95,7 @@
   when: muster__is_new
   run_once: true
 
+# Each controller looks for itself, because it may have its own muster_backup_dir.
 # A few nodes are enough to tell, and --limit may leave all of them out.
 - name: Look for the remains of a cluster whose controllers have all been reinstalled
   ansible.builtin.shell: |
@@ -102,12 +103,14 @@
       [ ! -e "$file" ] || { echo {{ item | quote }}:"$file"; break; }
     done
   delegate_to: "{{ item }}"
-  loop: "{{ groups.muster_controllers | union((groups.muster_nodes | default([]))[:5]) }}"
+  loop: "{{ [inventory_hostname] | union(nodes if inventory_hostname == groups.muster_controllers[0] else []) }}"
+  vars:
+    nodes: "{{ (groups.muster_nodes | default([]))[:5] }}"
   register: muster__remains
   changed_when: false
   check_mode: false
   ignore_unreachable: true
-  when: muster__is_new and inventory_hostname == ansible_play_hosts[0]
+  when: muster__is_new and muster__is_controller
 
 - name: Refuse to replace that cluster with an empty one
   ansible.builtin.assert:
@@ -118,7 +121,8 @@
       To start an empty cluster, move the backups away and remove {{ muster_key_dir }} on all hosts.
     quiet: true
   vars:
-    remains: "{{ muster__remains.results | map(attribute='stdout', default='') | select | list }}"
+    results: "{{ groups.muster_controllers | map('extract', hostvars, ['muster__remains', 'results']) | flatten }}"
+    remains: "{{ results | map(attribute='stdout', default='') | select | unique | list }}"
   when: muster__is_new
   run_once: true
 
