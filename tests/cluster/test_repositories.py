@@ -199,6 +199,7 @@ def test_ansible_role_with_dnf(t):
                               muster_config_files={"health.sh": health}, muster_backup_timer=True, muster_backup_dir="/mnt/absent/muster")
         play.run().refused("/mnt/absent, the parent of muster_backup_dir")
         play.variables["muster_backup_dir"] = "/var/backups/muster"
+        site["solo"].run("rm -rf /var/backups").ok()  # RHEL has no such directory.
         play.run().refused("Node solo is", "unhealthy")
 
         # Only the backups survive a reinstallation.

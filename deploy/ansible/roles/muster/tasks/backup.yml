@@ -1,12 +1,6 @@
 ---
-# A missing parent may be a file system that is not mounted.
-- name: Check the parent of the directory for the backups
-  ansible.builtin.shell: |
-    parent=$(dirname {{ muster_backup_dir | quote }})
-    [ -d "$parent" ] || { echo "$parent, the parent of muster_backup_dir, does not exist; create or mount it" >&2; exit 1; }
-  changed_when: false
-  check_mode: false
-  when: muster_backup_timer | bool
+- name: Check the place for the backups
+  ansible.builtin.import_tasks: backup_parent.yml
 
 - name: Make the directory for the backups
   ansible.builtin.file:

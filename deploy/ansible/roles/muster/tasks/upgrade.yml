@@ -18,6 +18,9 @@
     - muster__installed_controllers | intersect(ansible_play_hosts) | map('extract', hostvars, 'muster__package_plan')
       | selectattr('changed') | list | length > 0
   block:
+    - name: Check the place for the backups
+      ansible.builtin.import_tasks: backup_parent.yml
+
     - name: Make the directory for the backup
       ansible.builtin.file:
         path: "{{ muster_backup_dir }}"
