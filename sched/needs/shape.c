@@ -128,7 +128,7 @@ static void set_texts(struct sch_state *st, struct mu_arena *arena, const Mu__Jo
 		sch__features_kind(spec->features, &s->feature_kind);
 }
 
-/* An absent text and an empty one give different keys. */
+/* An absent text and an empty one give different keys. Old logs rely on that, because an update compares keys. */
 static void add_text(struct mu_buf *buf, const char *text)
 {
 	uint8_t is_present = text != NULL;
