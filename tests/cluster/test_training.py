@@ -351,7 +351,7 @@ def test_training_before_maintenance(t):
     c.check_history()
 
 
-@test(sizes="full", build="plain", seconds=900, host="network")
+@test(sizes="full", build="plain", seconds=900, host="network", prolog=False)
 def test_training_on_trial_cluster(t):
     """The example as it stands, on a cluster with the defaults of local-cluster. With -t 2 it is warned, saves and resumes."""
     install_pytorch()
