@@ -157,3 +157,12 @@ def test_stopped_start_leaves_no_daemon(t):
         up.terminate()
         equal(up.communicate()[1], "local-cluster: interrupted\n", "the message")
     equal(processes(where), "", "processes after SIGTERM")
+
+
+@test(build="plain", prolog=False)
+def test_local_cluster_leaves_ports_to_examples(t):
+    """A daemon on the port of an example would make that example fail."""
+    highest = max(node["port"] for node in local.plan(t.dir + "/c", nodes=100)["nodes"].values())
+    for file, pattern in ("examples/train.sbatch", r"MASTER_PORT=\$\(\((\d+)"), ("docs/tutorial.md", r"Forwarding localhost:(\d+)"):
+        port = int(re.search(pattern, pathlib.Path(TOP, "deploy", file).read_text())[1])
+        check(highest < port, "a node has port %d, but those of %s begin at %d", highest, file, port)
