@@ -50,6 +50,7 @@
 #include "exec/agent/runtime/blob_cache.h"
 #include "exec/agent/runtime/herd.h"
 #include "exec/agent/runtime/ledger.h"
+#include "exec/agent/runtime/feature_version.h"
 #include "exec/agent/runtime/run_failure.h"
 #include "exec/agent/step_kill.h"
 #include "exec/cgroup/cgroup_base.h"
@@ -589,6 +590,9 @@ void agent_attempt_prolog_ended(struct agent *a, struct agent_attempt *t, bool g
 	t->record->prologed = true;
 	if (!good)
 		t->record->drain = "Prolog error";
+	/* If the run is ending for another cause, only this code tells the controllers what the drain is for. */
+	if (!good && !t->record->failure && !agent_predates(a, SCH_LEVEL_NODE_RULES))
+		run_failure_set(t, MU_FAILURE_PROLOG);
 	agent_attempt_save(t, false);
 	if (t->phase != EXE_STARTING)
 		agent_attempt_settle(a, t);

@@ -94,8 +94,9 @@ void sch__cleanup_reported(struct sch_ev *ev, struct sch_job *j, const struct sc
 			   const Mu__AttemptEnded *report, bool has_ended_run)
 {
 	bool asks_for_drain = report->drain && *report->drain;
-	bool is_prolog =
-	    report->cause == END_LAUNCH_FAILED && (!report->failure || report->failure == MU_FAILURE_PROLOG);
+	bool launch_failed = report->cause == END_LAUNCH_FAILED;
+	bool is_prolog = report->failure == MU_FAILURE_PROLOG || (launch_failed && !report->failure);
+	bool is_weighed = has_ended_run && launch_failed;
 	bool ran_epilog = report->released && report->cause != END_NO_SUCH_ATTEMPT;
 	struct sch_failure unfit = {.evidence = SCH_EVIDENCE_UNFIT,
 				    .drain_reason = report->drain,
@@ -109,7 +110,7 @@ void sch__cleanup_reported(struct sch_ev *ev, struct sch_job *j, const struct sc
 		epilog_failed(ev, j, a, report->drain);
 	else if (asks_for_drain && !is_prolog)
 		sch__blame_failure(ev, j, a->node, &unfit);
-	else if (asks_for_drain && !has_ended_run)
+	else if (asks_for_drain && !is_weighed)
 		sch__launch_failed_too(ev, j, a->node, report);
 	if (!ran_epilog || !sch__recorded_next(ev->st, NULL))
 		return;

@@ -402,3 +402,19 @@ def test_srun_prolog_fails(t):
     equal(ran.out, "", "the step's output")
     ran = c.run("srun", "--epilog=" + bad, "-G1", "--mem-per-gpu=400", "sh", "-c", "squeue -h -o %m -j $SLURM_JOB_ID", user=USER).ok()
     check(ran.out == "400M\n" and "srun epilog failed status=3" in ran.err, "a step whose epilog fails: %r %r", ran.out, ran.err)
+
+
+@test(prolog=False)
+def test_prolog_fails_after_the_run_has_ended(t):
+    """That is still a failure of the Prolog, so the drain is a temporary one."""
+    local.write(t.dir + "/prolog", "#!/bin/sh\ncd %s\ntouch began\nuntil [ -e release ]; do sleep 0.1; done\nexit 1\n" % t.dir, 0o755)
+    c = t.cluster(controllers=1, nodes=2, settings={"Prolog": t.dir + "/prolog"})
+    job = c.sbatch("-w", "n1", "--wrap", "true", user=USER)
+    wait_until("the Prolog", 30, lambda: os.path.exists(t.dir + "/began"))
+    c.run("scancel", job).ok()
+    wait_until("the cancellation on the node", 30, lambda: "terminating" in c.read(c.dir + "/log/n1.log"))
+    local.write(t.dir + "/release", "")
+    wait_until("the drain", 30, lambda: "Prolog error" in c.run("sinfo", "-hR").out)
+    equal(c.wait_ended(job)[job][0].split()[0], "CANCELLED", "the job's state")
+    node = c.run("scontrol", "show", "node", "n1").ok().out
+    check("ResumeAfterTime=2" in node, "the drain does not end by itself: %s", node)
