@@ -67,10 +67,13 @@ class Workload:
         self.submit("short", options, draw.random() < 0.7, insist=False, parents=parents)
 
     def usable_nodes(self, also_harmed=()):
-        """The nodes that must take new jobs. An expedited job that loses one of its nodes keeps the other one free."""
+        """The nodes that must take new jobs. An expedited job that loses one of its nodes keeps the other one free.
+
+        If only one node is then left, the waiting jobs of two nodes fill it with their backfill reservations."""
         harmed = self.bed.excuses.lost | self.bed.excuses.broken | set(also_harmed)
         kept = self.expedited_pair if self.expedited_pair & harmed else set()
-        return [node for node in self.bed.nodes if node not in harmed | kept]
+        usable = [node for node in self.bed.nodes if node not in harmed | kept]
+        return [] if kept - harmed and len(usable) < 2 else usable
 
     def probe(self, nodes, when):
         names = [self.submit("probe-" + node, ["-w", node]) for node in nodes]
