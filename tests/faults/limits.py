@@ -14,6 +14,8 @@ DURATIONS = {0.2: 22, 2: 26, 6: 20, 12: 12, 22: 16, 46: 1.2, 66: 0.5}
 LASTING = 12
 # How long a check waits for what must happen. A loaded machine only makes a run slower.
 PATIENCE = 75
+# How long an agent keeps an allocation for which no srun or salloc has asked (AGENT_CLAIM_USEC).
+UNCLAIMED = 60
 # How long after a repair a job may wait beside an idle node.
 AFTER_REPAIR = 300
 

@@ -156,6 +156,10 @@ class Rounds:
             yield from checks.gpus_freed(observe.gpus_in_use(bed), work.long_jobs_gpus())
         self.check_outcomes()
         bed.eventually(self.nodes_in_service, 1)
+        # A command that gave up without a quorum may have left an allocation, which can start as late as now.
+        started = {mark.name for mark in work.marks()}
+        if any(session.result and session.name not in started for session in work.sessions):
+            bed.busy_until = max(bed.busy_until, now() + limits.UNCLAIMED)
         work.replace_long_jobs(self.draw)
         bed.sleep(0.5)
         bed.eventually(work_goes_on, 1)
