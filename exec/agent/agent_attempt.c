@@ -591,7 +591,7 @@ void agent_attempt_prolog_ended(struct agent *a, struct agent_attempt *t, bool g
 	if (!good)
 		t->record->drain = "Prolog error";
 	/* If the run is ending for another cause, only this code tells the controllers what the drain is for. */
-	if (!good && !t->record->failure && !agent_predates(a, SCH_LEVEL_NODE_RULES))
+	if (!good && !agent_predates(a, SCH_LEVEL_NODE_RULES))
 		run_failure_set(t, MU_FAILURE_PROLOG);
 	agent_attempt_save(t, false);
 	if (t->phase != EXE_STARTING)
