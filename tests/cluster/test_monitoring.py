@@ -146,7 +146,7 @@ def test_prometheus(t):
     c.run("scancel", "-p", "debug").ok()
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_alert_rules(t):
     promtool("test", "rules", pathlib.Path(__file__).with_name("alert_tests.yml"))
 
