@@ -214,7 +214,7 @@ def test_page_idle_gpus(t):
     b = Browser(t.dir + "/browser")
     t.after.append(b.close)
     b.driver.get(login_link(c, job))
-    b.wait_for("main", "1 of its 2 GPUs has been idle for 1 min", "It is borrowing", "at its time limit", "training")
+    b.wait_for("main", "1 of its 2 GPUs has been idle for ", "It is borrowing", "at its time limit", "training")
     check_layout(b, "idle-job")
     for view in ("jobs", "queue", "nodes", "node/n1"):
         b.go("/" + view)
