@@ -30,6 +30,7 @@
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/fairshare.h"
+#include "sched/state/gpu_hold.h"
 #include "sched/state/inventory.h"
 #include "sched/state/room.h"
 #include "sched/state/topology.h"
@@ -342,6 +343,7 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 	n->row->registered_pos = ev->at->pos;
 	uint32_t cpus = n->row->cpus;
 	sch__node_unclass(ev->st, n);
+	bool was_faulty = sch__gpu_fault_lasts(n->row);
 	const char *fault = sch__inventory_faults(ev, n, said);
 	sch__policy_node(ev->st, n, -1);
 	sch__inventory_set(ev->st, n, said);
@@ -356,7 +358,7 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 							: mu_released_reason_is_fault(n->row, r->fault)))
 		sch__reason_set_author(ev->st, n->row, FAULT_AUTHOR, false);
 	if (sch__since(ev->st, SCH_LEVEL_GPU_STATES))
-		sch__gpus_registered(ev, n, r, fault);
+		sch__gpus_registered(ev, n, r, fault, was_faulty);
 	else if (fault)
 		drain_for_gpus_at_once(ev, n, fault);
 	release_unstarted(ev, n, r);

@@ -37,7 +37,7 @@ static void note_waiting_jobs(struct sch_ev *ev, const struct sch_node *n, const
 }
 
 void sch__gpus_registered(struct sch_ev *ev, struct sch_node *n, const Mu__NodeRegistered *r,
-			  const char *broken)
+			  const char *broken, bool was_faulty)
 {
 	Mu__NodeRow *row = n->row;
 	const char *wait =
@@ -49,6 +49,9 @@ void sch__gpus_registered(struct sch_ev *ev, struct sch_node *n, const Mu__NodeR
 	sch__replace(&row->gpu_wait, wait);
 	SCH_SET(row, gpu_wait_drains, drains);
 	note_waiting_jobs(ev, n, r);
+	/* After a common fault has ended, the next one has its own start time and is judged again. */
+	if (row->gpu_fault_is_common && !was_faulty && (broken || drains))
+		sch__gpu_fault_clear(ev, n);
 	if (broken) {
 		sch__gpu_fault_set(ev, n, broken);
 		sch__gpu_faults_registered(ev, n, false);

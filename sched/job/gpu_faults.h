@@ -11,9 +11,10 @@
 
 #include "sched/record/state.h"
 
-/* N has registered with R. BROKEN describes its newly broken GPUs, or is NULL. */
+/* N has registered with R. BROKEN describes its newly broken GPUs, or is NULL.
+ * WAS_FAULTY is whether its previous registration reported a fault. */
 void sch__gpus_registered(struct sch_ev *ev, struct sch_node *n, const Mu__NodeRegistered *r,
-			  const char *broken);
+			  const char *broken, bool was_faulty);
 /* An operator has set the state of N. If it was RESUMED, a fault that is over no longer drains it. */
 void sch__gpu_fault_follow_update(struct sch_ev *ev, struct sch_node *n, bool resumed);
 /* For each Tick. */
