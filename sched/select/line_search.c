@@ -1,6 +1,7 @@
 /* sched/select/line_search.c: see line_search.h. */
 #include "sched/select/line_search.h"
 
+#include "proto/base/min_max.h"
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
 #include "sched/select/gpu_types.h"
@@ -107,24 +108,22 @@ static int64_t next_change(const struct sweep *w)
 	return w->heap_count ? w->memory->heap[0].at_usec : INT64_MAX;
 }
 
-static int64_t lower_bound(struct sweep *w, uint32_t rank)
+static int64_t first_gap(struct sweep *w, struct sch_gaps *gaps, uint32_t rank, int64_t length_usec)
 {
-	int64_t from = w->range->from_usec;
-
-	if (!w->gaps)
-		return from;
-	if (!w->gaps[rank].first_usec)
-		sch__gaps_update(w->line, w->size_class, w->line->st->by_rank[rank], &w->gaps[rank]);
-	int64_t first = sch__first_gap(&w->gaps[rank], w->range->length_usec);
-
-	return first > from ? first : from;
+	if (!gaps[rank].first_usec)
+		sch__gaps_update(w->line, w->size_class, w->line->st->by_rank[rank], &gaps[rank]);
+	return sch__first_gap(&gaps[rank], length_usec);
 }
 
+/* The range must not be empty. */
 static void collect_nodes(struct sweep *w)
 {
 	const struct sch_search *search = w->search;
 	const struct mu_bits *nodes = search->nodes, *required = search->required;
 	bool only_required = w->required_missing >= search->least->nodes_max;
+	/* The loop runs for every node and plan. These copies can stay in registers. */
+	struct sch_start_range range = *w->range;
+	struct sch_gaps *gaps = w->gaps;
 
 	for (uint32_t i = 0; i < nodes->words; i++) {
 		uint64_t rest = nodes->word[i];
@@ -133,11 +132,11 @@ static void collect_nodes(struct sweep *w)
 			rest &= i < required->words ? required->word[i] : 0;
 		for (; rest; rest &= rest - 1) {
 			uint32_t rank = i * 64 + (uint32_t)__builtin_ctzll(rest);
-			int64_t at = lower_bound(w, rank);
+			int64_t at = gaps ? first_gap(w, gaps, rank, range.length_usec) : range.from_usec;
 
-			if (at < w->range->before_usec)
+			if (at < range.before_usec)
 				w->memory->heap[w->heap_count++] =
-				    (struct cursor){.at_usec = at, .rank = rank};
+				    (struct cursor){.at_usec = MU_MAX(at, range.from_usec), .rank = rank};
 		}
 	}
 	*w->line->steps += 1 + (w->line->st->node_count + 4 * w->heap_count) / NODES_PER_STEP;
