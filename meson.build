@@ -9,6 +9,9 @@ add_project_arguments('-D_GNU_SOURCE', '-Wstrict-prototypes', '-Wmissing-prototy
   '-Wno-unused-parameter', '-Wvla', '-Werror=implicit-function-declaration', '-fno-strict-aliasing',
   '-include', meson.current_source_dir() / 'proto/base/banned.h', language: 'c')
 
+# The static libraries are position-independent. Without this, gcc inlines none of their global functions.
+add_project_arguments('-fno-semantic-interposition', language: 'c')
+
 cc = meson.get_compiler('c')
 # Debian 13's gcc 14.2 at -O2 inverts the condition of `r == 0 || r == 25 ? r : 14` when it uses the bt instruction.
 if cc.get_id() == 'gcc' and cc.version().version_compare('>=13') and host_machine.cpu_family() == 'x86_64'
