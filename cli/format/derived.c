@@ -200,6 +200,8 @@ void cli_job_derive_gpu_defaults(Mu__JobRow *job, const struct cli_gpu_defaults 
 	    !(holds_gpus(job) || waits_for_gpus(job)))
 		return;
 	const Mu__Config *config = defaults->active->config;
+	uint64_t cpus = mu_cluster_job_default(config, MU_PARTITION_EXTRA_DefCpuPerGPU);
+	uint64_t mem_mib = mu_cluster_job_default(config, MU_PARTITION_EXTRA_DefMemPerGPU);
 
 	for (size_t i = 0; i < defaults->partition_count; i++) {
 		const Mu__PartitionConf *partition = ((Mu__PartitionRow *)defaults->partitions[i])->conf;
@@ -208,8 +210,9 @@ void cli_job_derive_gpu_defaults(Mu__JobRow *job, const struct cli_gpu_defaults 
 			continue;
 		if (!spec->has_cpus_per_task)
 			job->default_cpus_per_gpu =
-			    (uint32_t)mu_job_default(config, partition, MU_PARTITION_EXTRA_DefCpuPerGPU);
-		job->default_mem_gpu_mib = mu_job_default(config, partition, MU_PARTITION_EXTRA_DefMemPerGPU);
+			    (uint32_t)mu_job_default(partition, MU_PARTITION_EXTRA_DefCpuPerGPU, cpus);
+		job->default_mem_gpu_mib =
+		    mu_job_default(partition, MU_PARTITION_EXTRA_DefMemPerGPU, mem_mib);
 	}
 }
 

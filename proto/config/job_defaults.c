@@ -24,12 +24,17 @@ static uint64_t in_list(const char *list, const char *name)
 	return 0;
 }
 
-uint64_t mu_job_default(const Mu__Config *g, const Mu__PartitionConf *c, enum mu_partition_extra key)
+uint64_t mu_job_default(const Mu__PartitionConf *c, enum mu_partition_extra key, uint64_t cluster_default)
 {
-	const char *name = mu_partition_extra_name(key), *own = mu_partition_extra(c, key);
-	uint64_t n = own ? digits(own) : in_list(mu_partition_JobDefaults(c), name);
-	if (n)
-		return n;
-	own = mu_conf_stored_by_name(g, name);
+	const char *own = mu_partition_extra(c, key);
+	uint64_t n = own ? digits(own) : in_list(mu_partition_JobDefaults(c), mu_partition_extra_name(key));
+
+	return n ? n : cluster_default;
+}
+
+uint64_t mu_cluster_job_default(const Mu__Config *g, enum mu_partition_extra key)
+{
+	const char *name = mu_partition_extra_name(key), *own = mu_conf_stored_by_name(g, name);
+
 	return own && digits(own) ? digits(own) : in_list(mu_conf_stored(g, MU_KEY_JobDefaults), name);
 }

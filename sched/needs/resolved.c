@@ -185,8 +185,9 @@ struct sch_gpu_defaults sch__gpu_defaults(const struct sch_state *st, const stru
 	const Mu__PartitionConf *conf = part->row->conf;
 
 	return (struct sch_gpu_defaults){
-	    .cpus = (uint32_t)mu_job_default(sch__conf(st), conf, MU_PARTITION_EXTRA_DefCpuPerGPU),
-	    .mem_mib = mu_job_default(sch__conf(st), conf, MU_PARTITION_EXTRA_DefMemPerGPU)};
+	    .cpus =
+		(uint32_t)mu_job_default(conf, MU_PARTITION_EXTRA_DefCpuPerGPU, st->config.def_cpus_per_gpu),
+	    .mem_mib = mu_job_default(conf, MU_PARTITION_EXTRA_DefMemPerGPU, st->config.def_mem_gpu_mib)};
 }
 
 void sch__resolve_with(const struct sch_state *st, const struct sch_shape *shape, const struct sch_part *part,

@@ -1,6 +1,6 @@
 /* sched/needs/resolved.h: what a partition's defaults and bounds make of a job's request.
  *
- * This is the only code that reads DefMemPer*, MaxMemPer*, DefCpuPerGPU and JobDefaults. Admission, limits, billing and
+ * This is the only code that uses DefMemPer*, MaxMemPer*, DefCpuPerGPU and JobDefaults. Admission, limits, billing and
  * node selection read its result. The start of a job copies the result into the job's row, from which steps, the
  * environment and the commands take it. */
 #ifndef SCHED_NEEDS_RESOLVED_H

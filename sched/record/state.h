@@ -53,6 +53,7 @@ struct sch_config_rec {
 	bool power_programs;	    /* SuspendProgram and ResumeProgram are both set */
 	uint32_t max_powered_nodes; /* SlurmctldParameters; 0: no limit */
 	uint32_t reg_mem_percent;   /* node_reg_mem_percent; 0: not given */
+	uint64_t def_cpus_per_gpu, def_mem_gpu_mib; /* for partitions without their own; 0: not given */
 };
 
 /* See sched/state/resv_summary.h. */

@@ -6,6 +6,7 @@
 
 #include "proto/config/conf.h"
 #include "proto/config/imex.h"
+#include "proto/config/job_defaults.h"
 #include "sched/gres/gpu_shares.h"
 #include "sched/state/gpu_hold.h"
 #include "sched/state/cluster.h"
@@ -343,6 +344,8 @@ void sch__config_derive(struct sch_state *st)
 	st->config.power_programs = *mu_conf_SuspendProgram(c) && *mu_conf_ResumeProgram(c);
 	st->config.max_powered_nodes = (uint32_t)mu_conf_SlurmctldParameters_max_powered_nodes(c);
 	st->config.reg_mem_percent = (uint32_t)mu_conf_SlurmctldParameters_node_reg_mem_percent(c);
+	st->config.def_cpus_per_gpu = mu_cluster_job_default(c, MU_PARTITION_EXTRA_DefCpuPerGPU);
+	st->config.def_mem_gpu_mib = mu_cluster_job_default(c, MU_PARTITION_EXTRA_DefMemPerGPU);
 	st->config.imex_channels = mu_imex_channel_count(c) != 0;
 	st->config.linear = contains(mu_conf_SelectType(c), "linear");
 	st->config.by_socket = contains(c->select_type_parameters, "CR_SOCKET");
