@@ -62,6 +62,8 @@ def outcomes(marks, runs, excuses):
         start, end = (marked.get((event, run.name, run.restarts)) for event in ("start", "end"))
         is_last = run is last[run.name]
         lost = run.nodes & excuses.may_lose(start)
+        if start and excuses.is_forgotten(start) and run.nodes & (excuses.broken | excuses.failing):
+            start = None  # A restore discarded that start. A later run has the same number, and its launch may have failed.
         if run.state == "COMPLETED":
             if not end:
                 yield Violation(2, what + " without reaching the end of its script")
