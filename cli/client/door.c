@@ -122,6 +122,20 @@ int cli_job_check_started(const Mu__JobRow *row, struct mu_err *err)
 	return mu_fail(err, code, "%s", mu_strerror(code));
 }
 
+bool cli_job_is_gone(const struct cli_job *j, int code, const char *node)
+{
+	if (code) /* With MU_EPERM, the ID now belongs to another user's job. */
+		return code == MU_EJOBID || code == MU_ESTALE || code == MU_EPERM;
+	if (cli_job_check_started(j->row, NULL))
+		return true;
+	if (!node)
+		return false;
+	for (size_t i = 0; i < j->row->n_alloc; i++)
+		if (j->row->alloc[i]->node && strcmp(j->row->alloc[i]->node, node) == 0)
+			return false;
+	return true;
+}
+
 static int find_address(struct cli *c, struct cli_door *door, struct mu_err *err)
 {
 	Mu__Query query = MU__QUERY__INIT;
@@ -308,10 +322,7 @@ static bool keeps_waiting(struct cli *c, struct call *k, int code)
 		return false;
 	int rc = cli_job_ask(c, &job, 2, 0, &err);
 
-	for (size_t i = 0; !rc && i < job.row->n_alloc; i++)
-		if (job.row->alloc[i]->node && strcmp(job.row->alloc[i]->node, k->door->node) == 0)
-			return job.row->state == JOB_RUNNING || job.row->state == JOB_SUSPENDED;
-	return cli_controllers_are_away(rc);
+	return rc ? cli_controllers_are_away(rc) : !cli_job_is_gone(&job, rc, k->door->node);
 }
 
 /* The link of release 0.1.0: only the request is authenticated. */

@@ -57,5 +57,8 @@ int cli_door_look(struct cli *c, const struct cli_job *j, const struct cli_door 
 
 /* 0 if the job of ROW is running or suspended. Otherwise MU_EPENDING or MU_EALREADYDONE, with Slurm's text. */
 int cli_job_check_started(const Mu__JobRow *row, struct mu_err *err);
+/* Interprets CODE, the result of cli_job_ask for J. True if J no longer runs on NODE, or anywhere if NODE is NULL.
+ * That includes a job that was requeued, purged or lost in a restore. False if the controllers gave no answer. */
+bool cli_job_is_gone(const struct cli_job *j, int code, const char *node);
 
 #endif

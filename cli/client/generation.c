@@ -36,6 +36,12 @@ static bool has_survived(const struct cli *c, const Mu__JobRow *job, uint64_t ge
 	       (job->restarts || (uint64_t)job->submit_usec < generation);
 }
 
+/* A heterogeneous job is waited for and cancelled by its leader's ID, so that is the ID to keep checking. */
+static bool is_later_component(const struct cli *c, const Mu__JobRow *job)
+{
+	return job->het_offset && job->het_job == c->own_job.id;
+}
+
 static void check_wait(struct cli *c, uint32_t id, Mu__Reply *reply)
 {
 	const Mu__JobRow *job = reply->answer_case == MU__REPLY__ANSWER_JOB_ROW ? reply->job_row : NULL;
@@ -45,7 +51,7 @@ static void check_wait(struct cli *c, uint32_t id, Mu__Reply *reply)
 		return;
 	if (id == c->own_job.id && generation != c->own_job.generation && !has_survived(c, job, generation))
 		refuse(reply, "The cluster was restored to a state that does not have this job");
-	else if (job)
+	else if (job && !is_later_component(c, job))
 		c->own_job = (struct cli_own_job){id, job->submit_pos, generation};
 }
 

@@ -267,9 +267,7 @@ static bool job_has_ended(struct cli *c, uint32_t id)
 	struct mu_err err = {0};
 	int code = cli_job_ask(c, &job, 2, 0, &err);
 
-	if (code)
-		return code == MU_EJOBID || code == MU_ESTALE;
-	return cli_job_check_started(job.row, &err) != 0;
+	return cli_job_is_gone(&job, code, NULL);
 }
 
 bool cli_session_await(struct cli *c, struct cli_session *s, int stop_fd)

@@ -36,11 +36,12 @@ int srun_send_ask(struct srun *s, const Mu__StepAsk *ask, const struct cli_door 
 			    ret_fd, ret_reader, ret, err);
 }
 
-static bool job_is_over(struct srun *s)
+static bool job_is_over(struct srun *s, const char *node)
 {
 	struct mu_err err = {0};
-	return cli_job_fetch(s->cli, &s->job, &err) == 0 && s->job.row->state != JOB_RUNNING &&
-	       s->job.row->state != JOB_SUSPENDED;
+	int rc = cli_job_fetch(s->cli, &s->job, &err);
+
+	return cli_job_is_gone(&s->job, rc, node);
 }
 
 static int fail_job_over(struct mu_err *err)
@@ -56,14 +57,7 @@ static bool job_runs_on(struct srun *s, const char *node)
 	struct mu_err err = {0};
 	int rc = cli_job_ask(s->cli, &s->job, 2, 0, &err);
 
-	if (rc)
-		return rc != MU_EJOBID && rc != MU_EPERM && rc != MU_EALREADYDONE;
-	const Mu__JobRow *job = s->job.row;
-
-	for (size_t i = 0; i < job->n_alloc; i++)
-		if (job->alloc[i]->node && strcmp(job->alloc[i]->node, node) == 0)
-			return job->state == JOB_RUNNING || job->state == JOB_SUSPENDED;
-	return false;
+	return !cli_job_is_gone(&s->job, rc, node);
 }
 
 static bool controllers_hear(struct srun *s, const char *node)
@@ -192,7 +186,7 @@ int srun_ask_first_node(struct srun *s, const Mu__StepAsk *ask, int *ret_fd, str
 			answered_try = tries;
 		} else if (rc != MU_EJOBID || tries - answered_try > UNKNOWN_JOB_TRIES) {
 			return rc == MU_EALREADYDONE && was_starting ? fail_job_over(err) : rc;
-		} else if (tries % TRIES_PER_JOB_CHECK == 0 && job_is_over(s)) {
+		} else if (tries % TRIES_PER_JOB_CHECK == 0 && job_is_over(s, s->job.first.node)) {
 			return was_starting
 				   ? fail_job_over(err)
 				   : mu_fail(err, MU_EALREADYDONE, "%s", mu_strerror(MU_EALREADYDONE));
@@ -225,7 +219,7 @@ static int ask_node(struct srun *s, const Mu__StepAsk *ask, struct srun_conn *re
 			   wait_for_agent(s, part->node, &silence)) {
 			answered_try = tries;
 		} else if (rc == MU_EJOBID) {
-			if (tries % TRIES_PER_JOB_CHECK == 0 && job_is_over(s))
+			if (tries % TRIES_PER_JOB_CHECK == 0 && job_is_over(s, part->node))
 				return fail_job_over(err);
 			if (tries - answered_try > UNKNOWN_JOB_TRIES)
 				return rc;

@@ -291,12 +291,21 @@ static int ask_hold(struct cli *c, struct cli_allocation *a, bool hold, struct m
 	return 0;
 }
 
-/* The node knows nothing of it, or no more: does it still run? */
-static bool is_over(struct cli *c, struct cli_allocation *a)
+/* Asks the controllers whether the job has left its first node. CAUSE gets their error, if any. */
+static bool is_over(struct cli *c, struct cli_allocation *a, struct mu_err *cause)
 {
-	struct mu_err err = {0};
+	int rc = cli_job_ask(c, &a->job, 2, 0, cause);
 
-	return cli_job_ask(c, &a->job, 2, 0, &err) == 0 && a->job.row->state != JOB_RUNNING;
+	return cli_job_is_gone(&a->job, rc, a->job.first.node);
+}
+
+static int fail_job_over(int agent_code, const struct mu_err *cause, struct mu_err *err)
+{
+	if (cause->code == MU_ESTALE)
+		return mu_fail(err, MU_ESTALE, "%s", cause->text);
+	if (agent_code == MU_ECONNECT)
+		return mu_fail(err, MU_ECONNECT, "the job ended while its agent did not respond");
+	return mu_fail(err, MU_EALREADYDONE, "%s", mu_strerror(MU_EALREADYDONE));
 }
 
 /* The first node's agent has the order and holds the allocation. Its prolog may take as long as it likes. */
@@ -310,18 +319,18 @@ static int wait_ready(struct cli *c, struct cli_allocation *a, bool hold, struct
 		rc = ask_hold(c, a, hold, err);
 		if (rc == 0)
 			return 0;
-		if (rc == MU_EJOBID && told && is_over(c, a))
-			return mu_fail(err, MU_EALREADYDONE, "%s", mu_strerror(MU_EALREADYDONE));
+		struct mu_err cause = {0};
+
+		if ((rc == MU_ECONNECT || (rc == MU_EJOBID && told)) && is_over(c, a, &cause))
+			return fail_job_over(rc, &cause, err);
 		tries -= rc > 0 && tries > 5;
-		if (rc == MU_ECONNECT && is_over(c, a))
-			return mu_fail(err, MU_ECONNECT, "the job ended while its agent did not respond");
 		if (rc == MU_ECONNECT && !was_silent && !c->quiet)
 			cli_say(c, "The agent on %s is not responding; waiting for it", a->job.first.node);
 		was_silent = was_silent || rc == MU_ECONNECT;
 		if ((rc < 0 && rc != MU_EJOBID && rc != MU_ECONNECT) || tries == READY_TRIES ||
 		    interrupted(a))
 			return rc < 0 ? rc : mu_fail(err, MU_ENODEBUSY, "%s", mu_strerror(MU_ENODEBUSY));
-		if (tries > 4 && !told && is_salloc(c) && !c->quiet && !is_over(c, a))
+		if (tries > 4 && !told && is_salloc(c) && !c->quiet && !is_over(c, a, &cause))
 			cli_say(c, "Waiting for resource configuration");
 		told = told || tries > 4;
 		pause_msec(msec);

@@ -45,6 +45,15 @@ def logged(c, name, text):
         return text in file.read()
 
 
+def spawn(t, c, name, *words):
+    """Starts a command whose output goes to the file NAME, and waits for its first output."""
+    with open(os.path.join(c.home, name), "w") as output:
+        child = subprocess.Popen(words, env=local.environment(c.c), cwd=c.home, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+    t.before_down.append(lambda: (child.kill(), child.wait()))
+    wait_until("output of " + name, 30, lambda: c.read(name))
+    return child
+
+
 @test()
 def test_restore(t):
     c = t.cluster(controllers=1, nodes=1, cpus=8)
@@ -183,23 +192,17 @@ def test_clients_across_a_restore(t):
     c = t.cluster(controllers=1, nodes=1, settings={"AuthAltTypes": "auth/jwt", "MessageTimeout": "60"})
     api, events = rest.Client(rest.serve(c), rest.token_of(c)), rest.MUSTER + "events"
 
-    def spawn(name, *words):
-        with open(os.path.join(c.home, name), "w") as output:
-            child = subprocess.Popen(words, env=local.environment(c.c), cwd=c.home, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
-        t.before_down.append(lambda: (child.kill(), child.wait()))
-        wait_until("output of " + name, 30, lambda: c.read(name))
-        return child
-
     def first_id(last_id=None):
         stream = rest.Stream(api, events + "?from=@1", last_id)
         next(iter(stream))
         stream.close()
         return stream.last_id
 
-    kept = spawn("kept", "sbatch", "-WH", "--wrap", "exit 7")
+    kept = spawn(t, c, "kept", "sbatch", "-WH", "--wrap", "exit 7")
     saved = backup(c, "backup")
-    lost = {"sbatch": spawn("sbatch", "sbatch", "-WH", "--wrap", "true"), "srun": spawn("srun", "srun", "-H", "true"),
-            "tail": spawn("tail", "muster", "log", "tail", "-f"), "events": spawn("events", "muster", "events", "--from", "@1", "--follow")}
+    lost = {"sbatch": spawn(t, c, "sbatch", "sbatch", "-WH", "--wrap", "true"), "srun": spawn(t, c, "srun", "srun", "-H", "true"),
+            "tail": spawn(t, c, "tail", "muster", "log", "tail", "-f"),
+            "events": spawn(t, c, "events", "muster", "events", "--from", "@1", "--follow")}
     old_id = first_id()
     for child in (kept, *lost.values()):
         child.send_signal(signal.SIGSTOP)
@@ -217,6 +220,81 @@ def test_clients_across_a_restore(t):
     equal(kept.wait(60), 7, "the exit code of sbatch --wait for a job in the backup")
     api.get(events, {"Last-Event-ID": old_id}).refused(400, "before a restore")
     check(first_id(first_id()) != first_id(), "the new stream cannot be resumed")
+
+
+def discard_unstarted_allocations(t, agent_returns):
+    """A restore discards jobs whose commands wait for the agent on n2. The jobs that get their IDs are not affected."""
+    c = t.cluster(controllers=1, nodes=2, cpus=8, settings={"SlurmdTimeout": "600"})
+    saved = backup(c, "backup")
+    c.kill("n2")
+    commands = {"salloc": ("salloc", "-wn2"), "srun": ("srun", "-wn2"), "second-node": ("srun", "-N2")}
+    children = {name: spawn(t, c, name, *words, "--mem=16", "sleep", "600") for name, words in commands.items()}
+    for name, child in children.items():
+        wait_until(name + " to wait for n2", 30, lambda: "The agent on n2 is not responding" in c.read(name))
+        child.send_signal(signal.SIGSTOP)
+    restore(c, saved)
+    heir = Job(c, "heir", "-wn1")
+    equal(heir.id, 1, "the first job ID after the restore")
+    if agent_returns:
+        c.start("n2")
+    for child in children.values():
+        child.send_signal(signal.SIGCONT)
+    for name, child in children.items():
+        wait_until("the exit of " + name, 45, lambda: child.poll() is not None)
+        message = "Unable to create step" if name == "second-node" else "was restored"
+        check(child.returncode == 1 and message in c.read(name), "%s: exit code %d: %s", name, child.returncode, c.read(name))
+    heir.completes_once()
+
+
+@test(prolog=False)
+def test_discarded_allocation_with_absent_agent(t):
+    discard_unstarted_allocations(t, agent_returns=False)
+
+
+@test(prolog=False)
+def test_discarded_allocation_with_returned_agent(t):
+    discard_unstarted_allocations(t, agent_returns=True)
+
+
+@test(prolog=False)
+def test_allocation_moves_in_a_restore(t):
+    """The job is pending in the backup, and then starts on a different node from the one that salloc waits for."""
+    c = t.cluster(controllers=1, nodes=2, settings={"SlurmdTimeout": "600"})
+
+    def start_without(node):
+        c.run("scontrol", "update", "nodename=" + node, "state=drain", "reason=test").ok()
+        c.run("scontrol", "release", 1).ok()
+        wait_until("the job's start", 30, lambda: c.run("squeue", "-ho", "%T").out.strip() == "RUNNING")
+
+    child = spawn(t, c, "salloc", "salloc", "-H", "sleep", "600")
+    saved = backup(c, "backup")
+    c.kill("n2")
+    start_without("n1")
+    wait_until("salloc to wait for n2", 30, lambda: "The agent on n2 is not responding" in c.read("salloc"))
+    child.send_signal(signal.SIGSTOP)
+    restore(c, saved)
+    start_without("n2")
+    child.send_signal(signal.SIGCONT)
+    equal(child.wait(45), 1, "the exit code of salloc")
+    check("its first node n2 cannot be used" in c.read("salloc"), "salloc does not name the node: %s", c.read("salloc"))
+    wait_until("the release of n1", 30, lambda: not c.run("squeue", "-h").ok().out)
+
+
+@test(prolog=False)
+def test_discarded_allocation_with_components(t):
+    """salloc cannot report its result to the agent. It does not mistake the job that gets its ID for its own."""
+    c = t.cluster(controllers=1, nodes=2, settings={"SlurmdTimeout": "600"})
+    saved = backup(c, "backup")
+    script = "echo > started; until [ -e gate ]; do sleep 0.1; done; exit 7"
+    child = spawn(t, c, "salloc", "salloc", "-wn2", ":", "-wn1", "sh", "-c", script)
+    c.read("started", 30)
+    c.kill("n2")
+    restore(c, saved)
+    heir = Job(c, "heir", "-wn1")
+    equal(heir.id, 1, "the first job ID after the restore")
+    c.script("", "gate")
+    equal(child.wait(45), 7, "the exit code of salloc")
+    heir.completes_once()
 
 
 @test(build="plain", prolog=False)
