@@ -1,4 +1,4 @@
-/* sched/backfill/memo.h: the one store for answers that a slice may need again.
+/* sched/backfill/memo.h: the general store for answers that a slice may need again.
  *
  * The key of an answer is its whole question: everything that it depends on, other than the state. While the shortcuts
  * are off (sch_set_shortcuts), each look-up finds a new, empty record. */

@@ -14,7 +14,7 @@
 #include "sched/state/resv_index.h"
 #include "sched/state/share.h"
 
-enum { NODES_PER_STEP = 8 };
+enum { NODES_PER_STEP = 8, MINIMUM_SLOTS = 256 };
 
 /* What is free on the nodes that have enough for one size class. */
 struct sum {
@@ -33,12 +33,19 @@ struct size_class {
 	struct mu_map in_gaps; /* beside those that do not yield; by QOS, and then likewise */
 };
 
+/* The rough minimum of one shape in the partition. */
+struct minimum_slot {
+	const struct sch_shape *shape;
+	struct sch_minimum least;
+};
+
 struct sch_totals {
 	struct size_class by_class[SCH_SIZE_CLASSES];
 	uint32_t epoch;
 	struct sch_amounts largest;
 	bool oversubscribed;
 	struct sch_gpu_defaults gpu_defaults;
+	struct minimum_slot *minimums; /* MINIMUM_SLOTS of them, indexed by the ID of the shape */
 };
 
 static void forget_sums(struct sch_totals *totals)
@@ -268,6 +275,22 @@ static struct sch_minimum rough_minimum(struct sch_cycle *c, struct sch_queue *q
 	return sch__minimum(&need, &totals->largest);
 }
 
+/* The minimum depends only on the shape, the partition and the state, which do not change during a slice. The pointer is
+ * valid until the next call. The table has a fixed size, so that a queue of unique shapes needs no allocation per job. */
+static const struct sch_minimum *cached_minimum(struct sch_cycle *c, struct sch_queue *q,
+						const struct sch_shape *shape)
+{
+	struct sch_totals *totals = totals_of(c, q);
+
+	if (!totals->minimums)
+		totals->minimums = mu_arena_alloc(c->arena, MINIMUM_SLOTS * sizeof(*totals->minimums));
+	struct minimum_slot *slot = &totals->minimums[shape->id % MINIMUM_SLOTS];
+
+	if (slot->shape != shape)
+		*slot = (struct minimum_slot){shape, rough_minimum(c, q, shape)};
+	return &slot->least;
+}
+
 static bool may_be_ruled_out(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
 {
 	bool is_deep = q->passed >= SCH_FULL_VISITS || c->st->scratch->shortcuts == SCH_SHORTCUTS_EAGER;
@@ -287,11 +310,11 @@ bool sch__totals_rule_out(struct sch_cycle *c, struct sch_queue *q, const struct
 	bool shortens = sch__job_limit_may(job, q->part, sch__rare(job)->time_min_sec);
 	int64_t length_usec =
 	    sch__length(shortens ? sch__rare(job)->time_min_sec : sch__job_limit_in(job, q->part));
-	struct sch_minimum least = rough_minimum(c, q, job->shape);
+	const struct sch_minimum *least = cached_minimum(c, q, job->shape);
 	struct sch_quota_load load;
 
-	if (!sch__may_fit_now(c, q, job, &least, length_usec) && !sch__may_fill_gap(c, q, job, &least) &&
-	    !sch__may_preempt(c, q, job, SCH_LOWER_JOBS, &least))
+	if (!sch__may_fit_now(c, q, job, least, length_usec) && !sch__may_fill_gap(c, q, job, least) &&
+	    !sch__may_preempt(c, q, job, SCH_LOWER_JOBS, least))
 		return true;
 	if (!c->ledger || c->ledger->gpu_types) /* Then only its nodes tell under which quota it counts. */
 		return false;
