@@ -36,6 +36,7 @@ test('sched contract next level', sched_contract_next, suite: ['sched', 'ci'])
 # Recorded streams of events fold to the same digest for ever. A folder per State level.
 sched_logs = run_command('sh', '-c', 'ls ' + meson.project_source_root() / 'tests/logs' + '/*/*.log', check: true).stdout().strip().split('\n')
 test('sched recorded logs', scenario, args: ['--replay'] + sched_logs, suite: 'sched')
+test('sched released logs', find_program('python3'), args: ['-B', files('apply/released_logs.py'), 'replay', scenario], suite: 'sched', timeout: 300)
 # Changed decisions need a new planner version.
 sched_decisions = executable('sched_decisions', 'backfill/decisions.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc)
 foreach check : ['captures', 'decisions']

@@ -76,12 +76,21 @@ static int replay_capture(const char *path)
 	return equal;
 }
 
+/* The last digest alone says nothing about the jobs that have left the state by then. */
+static unsigned long long sum_of_digests(const struct harness *h)
+{
+	uint64_t sum = 0;
+	for (size_t i = 0; i < h->count; i++)
+		sum += mu_get_be64(h->event[i].digest.b);
+	return sum;
+}
+
 bool story_replay(const char *path)
 {
 	int captured = replay_capture(path);
 	if (captured >= 0)
 		return captured;
-	static uint8_t bytes[256 * 1024];
+	static uint8_t bytes[4 * 1024 * 1024];
 	uint8_t head[12];
 	struct mu_hash want, have;
 	struct harness h;
@@ -97,7 +106,8 @@ bool story_replay(const char *path)
 	ok = ok && fread(want.b, 1, sizeof(want.b), f) == sizeof(want.b);
 	sch_digest(h.st, &have);
 	ok = ok && memcmp(&want, &have, sizeof(want)) == 0;
-	printf("%s %s: %zu events\n", ok ? "ok" : "FAILED", path, h.count);
+	printf("%s %s: %zu events, sum of digests %016llx\n", ok ? "ok" : "FAILED", path, h.count,
+	       sum_of_digests(&h));
 	if (f)
 		fclose(f);
 	h_close(&h);
