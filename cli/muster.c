@@ -52,6 +52,7 @@
 #include "proto/config/conf.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/conf_print.h"
+#include "proto/config/extra_keys.h"
 #include "proto/schema/reply.h"
 #include "proto/schema/version.h"
 
@@ -351,6 +352,8 @@ static int config_diff(struct cli *c, const Mu__ConfigRow *held, bool json)
 	/* An earlier release stored less of the same file. That is no difference until the rest can act. */
 	if (is_same_file && cli_predates(c, MU_LEVEL))
 		mine = held->config;
+	if (cli_predates(c, SCH_LEVEL_EXTRA_KEYS))
+		mine->extra = NULL;
 	b = sorted_lines(c, mu_conf_fold(mine, &c->arena), &nb);
 	struct mu_json *j = json ? cli_model_list(c, "differences") : NULL;
 	while (i < na || k < nb) {
@@ -385,6 +388,10 @@ int muster_config(struct cli *c, size_t count, char **words)
 		return cli_model_messages(c, "configurations", (void *[]){(void *)held}, 1);
 	if (count == 2) {
 		const char *value = mu_conf_stored_by_name(held->config, words[1]);
+		int key = mu_conf_find_key(words[1]);
+
+		if (!value && key >= 0)
+			value = mu_conf_extra_shown(held->config, key);
 
 		if (!value) {
 			cli_error(c, "The configuration has no key %s", words[1]);

@@ -17,6 +17,7 @@
 #include "log/net/stream.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/conf_print.h"
+#include "proto/config/extra_keys.h"
 #include "proto/config/keys.h"
 #include "proto/schema/pb.h"
 
@@ -385,6 +386,13 @@ static void compare_keys(const Mu__Config *file, const Mu__Config *active, struc
 			if (strcmp(file->key[i]->key, active->key[k]->key) == 0 &&
 			    !same_message(&file->key[i]->base, &active->key[k]->base))
 				add_difference(diff, file->key[i]->key, NULL);
+	for (int key = 0; key < MU_CONF_KEYS && active->extra; key++) {
+		const char *ours = mu_conf_extra_shown(file, key);
+		const char *theirs = mu_conf_extra_shown(active, key);
+
+		if (strcmp(ours ? ours : "", theirs ? theirs : "") != 0)
+			add_difference(diff, mu_conf_keys[key].name, NULL);
+	}
 }
 
 /* An added or removed line shifts the rest of its list, so only the first difference of each is named. */

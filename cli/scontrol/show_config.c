@@ -18,6 +18,7 @@
 #include "proto/config/conf_cgroup.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/conf_print.h"
+#include "proto/config/extra_keys.h"
 #include "proto/config/keys.h"
 #include "proto/schema/version.h"
 
@@ -253,8 +254,11 @@ static uint32_t content_hash(struct listing *l, const Mu__Config *config)
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 	struct mu_hash hash;
 	uint32_t start;
+	Mu__Config comparable = *config;
 
-	mu_conf_print(mu_conf_fold(config, l->arena), &text, &text, &text);
+	if (!l->config->extra) /* The cluster has not stored these keys. */
+		comparable.extra = NULL;
+	mu_conf_print(mu_conf_fold(&comparable, l->arena), &text, &text, &text);
 	mu_hash_bytes(text.data, text.len, &hash);
 	memcpy(&start, hash.b, sizeof start);
 	return start;
@@ -316,9 +320,13 @@ static void collect(struct listing *l)
 {
 	const Mu__Config *c = l->config;
 	char *name = mu_arena_strdup(l->arena, c->cluster_name ? c->cluster_name : "");
+	size_t stored = c->n_key + (c->extra ? c->extra->n_key : 0);
 
 	l->setting =
-	    mu_arena_alloc(l->arena, (c->n_key + c->n_controller + ADDED_KEYS_MAX) * sizeof *l->setting);
+	    mu_arena_alloc(l->arena, (stored + c->n_controller + ADDED_KEYS_MAX) * sizeof *l->setting);
+	for (int i = 0; i < MU_CONF_KEYS; i++)
+		if (mu_conf_extra_shown(c, i))
+			set(l, mu_conf_keys[i].name, mu_conf_extra_shown(c, i));
 	for (size_t i = 0; i < c->n_key; i++)
 		if (c->key[i]->key)
 			set(l, c->key[i]->key, c->key[i]->value)->section =

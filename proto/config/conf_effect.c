@@ -48,7 +48,6 @@ static const struct {
     {"PriorityFlags", "INCR_ONLY", "priorities can also fall"},
     {"PrioritySiteFactorPlugin", NULL, "the site factor is not computed"},
     {"PrologFlags", "RunInJob", "prologs and epilogs run outside the job's cgroup"},
-    {"PrologTimeout,EpilogTimeout", NULL, "PrologEpilogTimeout applies instead"},
     {"RestrictedCoresPerGPU", NULL, "jobs without GPUs can use all cores"},
     {"SlurmctldPrimaryOffProg,SlurmctldPrimaryOnProg", NULL, "the program is not run"},
     {"SallocDefaultCommand", NULL, "salloc starts a local shell; see LaunchParameters=use_interactive_step"},

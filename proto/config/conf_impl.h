@@ -74,6 +74,7 @@ struct conf {
 	struct mu_hasher hash;
 	struct conf__lines nodes, partitions, sets, downs, switches;
 	const char **value;	 /* by row of confkeys.def; NULL: not written */
+	const char *unused_value[MU_CONF_KEYS]; /* of the GONE keys */
 	struct mu_map notes;	 /* sentences given already */
 	struct mu_map node_at;	 /* name to index + 1 */
 	struct mu_map switch_at; /* name to its Mu__SwitchConf */

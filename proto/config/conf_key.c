@@ -6,6 +6,7 @@
 
 #include "proto/base/bits.h"
 #include "proto/config/conf_fields.h"
+#include "proto/config/extra_keys.h"
 #include "proto/config/rate_limit.h"
 #include "proto/config/conf_cgroup.h"
 #include "proto/config/conf_effect.h"
@@ -242,6 +243,18 @@ static int read_value(struct conf *c, const struct mu_conf_key_row *key, const c
 	}
 }
 
+/* A release that ignored KEY took any value for it, so a wrong one must not stop an upgraded cluster. */
+static int read_or_ignore(struct conf *c, const struct mu_conf_key_row *key, const char *value, const char **ret)
+{
+	struct mu_err cause = {0};
+	struct conf trial = {.arena = c->arena, .err = &cause};
+	if (!read_value(&trial, key, value, ret))
+		return read_value(c, key, value, ret);
+	conf__note(c, key->name, mu_arena_printf(c->arena, "ignored: %s", cause.text));
+	*ret = NULL;
+	return 0;
+}
+
 /* ---- controllers ---- */
 
 static int bad_host(struct conf *c, const char *value)
@@ -450,7 +463,7 @@ static int take_key(struct conf *c, const struct conf__pair *pair, enum mu_conf_
 		key = &mu_conf_keys[row];
 	}
 	const char *value;
-	int rc = read_value(c, key, pair->value, &value);
+	int rc = key->since ? read_or_ignore(c, key, pair->value, &value) : read_value(c, key, pair->value, &value);
 	if (rc)
 		return rc;
 	struct mu_err inner = {0};
@@ -462,8 +475,10 @@ static int take_key(struct conf *c, const struct conf__pair *pair, enum mu_conf_
 	}
 	if (value && strcmp(value, key->fallback) != 0 && (key->use == CONF_GONE || key->use == CONF_KEPT))
 		conf__report_ignored(c, key->name, value, key->use == CONF_GONE ? key->note : "");
-	if (key->use == CONF_GONE)
+	if (key->use == CONF_GONE) {
+		c->unused_value[row] = key->traits & CONF_SECRET ? NULL : value;
 		return 0;
+	}
 	if (c->value[row] && value && strcmp(c->value[row], value)) {
 		if (!(key->traits & CONF_REPEATS) || !*c->value[row])
 			conf__note(c, key->name,
@@ -717,7 +732,7 @@ static void list_keys(struct conf *c)
 	config->key = mu_arena_alloc(c->arena, (MU_CONF_KEYS + c->programs) * sizeof(*config->key));
 	for (int i = 0; i < MU_CONF_KEYS; i++) {
 		if (mu_conf_keys[i].use == CONF_GONE || mu_conf_keys[i].use == CONF_HOST || mu_conf_keys[i].use == CONF_ALIAS ||
-		    (mu_conf_keys[i].use == CONF_CGROUP && !c->value[i]))
+		    mu_conf_keys[i].since || (mu_conf_keys[i].use == CONF_CGROUP && !c->value[i]))
 			continue;
 		Mu__KeyValue *pair = mu_arena_alloc(c->arena, sizeof(*pair));
 		mu__key_value__init(pair);
@@ -727,6 +742,24 @@ static void list_keys(struct conf *c)
 	}
 	for (size_t i = 0; i < c->programs; i++)
 		config->key[config->n_key++] = c->program[i];
+}
+
+static void list_extra_keys(struct conf *c)
+{
+	Mu__KeyList *list = mu_arena_alloc(c->arena, sizeof(*list));
+	mu__key_list__init(list);
+	list->key = mu_arena_alloc(c->arena, MU_CONF_KEYS * sizeof(*list->key));
+	for (int i = 0; i < MU_CONF_KEYS; i++) {
+		const char *value = mu_conf_keys[i].since ? c->value[i] : c->unused_value[i];
+		if (!value || !strcmp(value, mu_conf_keys[i].fallback))
+			continue;
+		Mu__KeyValue *pair = mu_arena_alloc(c->arena, sizeof(*pair));
+		mu__key_value__init(pair);
+		pair->key = (char *)mu_conf_keys[i].name;
+		pair->value = (char *)value;
+		list->key[list->n_key++] = pair;
+	}
+	c->config->extra = list;
 }
 
 /* Names the keys of cgroup.conf that are set and change nothing. */
@@ -762,6 +795,7 @@ int conf__finish_keys(struct conf *c)
 	settle_exit_codes(c, MU_KEY_RequeueExit);
 	settle_exit_codes(c, MU_KEY_RequeueExitHold);
 	list_keys(c);
+	list_extra_keys(c);
 	fill_fields(c);
 	for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++) {
 		int rc = conf__recover(c, checks[i](c));
@@ -795,4 +829,7 @@ void conf__print_keys(const Mu__Config *config, bool cgroup, struct mu_buf *out)
 		mu_buf_printf(out, "%s=%s%.*s%s\n", mu_conf_keys[row].name, quoted ? "\"" : "", (int)len, pair->value,
 			      quoted ? "\"" : "");
 	}
+	for (int i = 0; i < MU_CONF_KEYS && !cgroup; i++)
+		if (mu_conf_extra_shown(config, i))
+			mu_buf_printf(out, "%s=%s\n", mu_conf_keys[i].name, mu_conf_extra_shown(config, i));
 }

@@ -6,11 +6,14 @@
 #include <string.h>
 #include <strings.h>
 
+#include "proto/schema/level.h"
+
 #define UNSET "(null)"
+#define CONF_SINCE(rule) CONF_USED, .since = (rule)
 
 const struct mu_conf_key_row mu_conf_keys[] = {
-#define MU_CONF_KEY(name, kind, low, high, words, unit, fallback, use, note, traits) \
-	{#name, words, unit, fallback, note, low, high, CONF_##kind, CONF_##use, traits},
+#define MU_CONF_KEY(name, kind, low, high, words, unit, fallback, use, note, flags) \
+	{#name, words, unit, fallback, note, low, high, CONF_##kind, CONF_##use, .traits = (flags)},
 #include "proto/config/confkeys.def"
 };
 

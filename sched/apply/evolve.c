@@ -68,6 +68,20 @@ static int check_version(const Mu__Event *event, const struct event_kind *kind, 
 	return 0;
 }
 
+/* A founding event has the fields of its own feature version. Releases up to 0.5.0 took none of theirs out of it. */
+static void strip_event(const struct sch_state *st, Mu__Event *e, bool has_unknown_fields)
+{
+	uint32_t level = st->cluster->level;
+	if (!level) {
+		level = SCH_LEVEL_EXTRA_KEYS - 1;
+		if (e->kind_case == MU__EVENT__KIND_FOUNDED && e->founded->level > level)
+			level = e->founded->level;
+	}
+	uint32_t first_unknown = mu_first_unknown_field(level);
+	if (has_unknown_fields || first_unknown != UINT32_MAX)
+		sch__strip(st, first_unknown, &e->base);
+}
+
 static void answer_again(const struct sch_answer *a, struct sch_verdict *ret)
 {
 	ret->code = a->code;
@@ -148,8 +162,8 @@ int sch_evolve(struct sch_state *st, const struct sch_at *at, const uint8_t *eve
 	const struct event_kind *kind = e ? kind_of(e->kind_case) : NULL;
 	if (e && check_version(e, kind, err))
 		return MU_EVERSION;
-	if (e && (unknown || !sch__since(st, SCH_LEVEL_FIELDS_OF_6)))
-		sch__strip(st, &e->base);
+	if (e)
+		strip_event(st, e, unknown);
 	int64_t before = st->cluster->now_usec;
 	mu_arena_reset(&st->scratch->read);
 	if (at->time_usec > before)

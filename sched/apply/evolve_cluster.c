@@ -930,6 +930,17 @@ static void enable_ignored_settings(struct sch_state *st)
 		sch__priorities_reset(st);
 }
 
+static void add_extra_keys(struct sch_state *st, const Mu__KeyList *keys)
+{
+	Mu__Config *config = st->config.row->config;
+
+	if (!keys || config->extra)
+		return;
+	config->extra = sch__copy_message(&keys->base);
+	sch__touch(st, &st->config.rec);
+	sch__config_derive(st);
+}
+
 int sch__evolve_level_raised(struct sch_ev *ev)
 {
 	const Mu__LevelRaised *l = ev->event->level_raised;
@@ -951,6 +962,8 @@ int sch__evolve_level_raised(struct sch_ev *ev)
 	sch__order_again(ev->st);
 	if (sch__since(ev->st, SCH_LEVEL_ALL_SETTINGS))
 		enable_ignored_settings(ev->st);
+	if (sch__since(ev->st, SCH_LEVEL_EXTRA_KEYS))
+		add_extra_keys(ev->st, l->extra_keys);
 	sch__pass_restart(ev->st);
 	if (other_rules)
 		sch__due_follow_level(ev->st);

@@ -151,10 +151,8 @@ static unsigned hint_rule(const Mu__JobSpec *spec)
 /* An update can clear a field by its number, also one that the release of the cluster's feature version lacks. */
 static bool is_known_field(const struct sch_state *st, uint32_t field)
 {
-	if (field >= SCH_LEVEL_6_FIELD)
-		return sch__since(st, SCH_LEVEL_FIELDS_OF_6);
-	if (field >= SCH_LEVEL_5_FIELD)
-		return sch__since(st, SCH_LEVEL_NEW_FIELDS);
+	if (field >= mu_first_unknown_field(st->cluster->level))
+		return false;
 	return field < SCH_SPEC_LEVEL_4_FIELD || sch__since(st, SCH_LEVEL_REQUESTS);
 }
 

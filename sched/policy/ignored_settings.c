@@ -257,6 +257,8 @@ const char *sch_keep_ignored_settings(const struct sch_state *st, uint32_t level
 	bool enabled =
 	    level >= SCH_LEVEL_ALL_SETTINGS || mu_conf_SlurmctldParameters_enable_ignored_settings(config);
 
+	if (!config->extra) /* Commands before 0.6.0 do not send these keys, and must not remove them. */
+		config->extra = active->extra;
 	if (level < SCH_LEVEL_ZERO_VALUES)
 		keep_cpu_limits(config, arena);
 	if (mu_conf_is_current(active) || enabled) {

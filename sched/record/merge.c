@@ -17,18 +17,15 @@ void sch__merge(ProtobufCMessage *into, const ProtobufCMessage *from)
 
 /* Leaves out fields that this program does not know: every replica must make the same bytes, whatever its
  * version. A new field of a spec is therefore switched on by the level. */
-void sch__strip(const struct sch_state *st, ProtobufCMessage *m)
+void sch__strip(const struct sch_state *st, uint32_t first_unknown, ProtobufCMessage *m)
 {
 	bool old_spec = m->descriptor == &mu__job_spec__descriptor && !sch__since(st, SCH_LEVEL_REQUESTS);
-	bool before_level_5 = st->cluster->level > 0 && !sch__since(st, SCH_LEVEL_NEW_FIELDS);
-	bool before_level_6 = st->cluster->level > 0 && !sch__since(st, SCH_LEVEL_FIELDS_OF_6);
 	m->n_unknown_fields = 0;
 	m->unknown_fields = NULL;
 	MU_FIELD_EACH(f, m) {
-		if ((old_spec && f->id >= SCH_SPEC_LEVEL_4_FIELD) || (before_level_5 && f->id >= SCH_LEVEL_5_FIELD) ||
-		    (before_level_6 && f->id >= SCH_LEVEL_6_FIELD))
+		if ((old_spec && f->id >= SCH_SPEC_LEVEL_4_FIELD) || f->id >= first_unknown)
 			mu_field_clear(m, f);
 		for (size_t i = 0; f->type == PROTOBUF_C_TYPE_MESSAGE && i < mu_field_count(m, f); i++)
-			sch__strip(st, mu_field_pointer(m, f, i));
+			sch__strip(st, first_unknown, mu_field_pointer(m, f, i));
 	}
 }

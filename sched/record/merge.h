@@ -5,6 +5,6 @@
 #include "sched/record/state.h"
 
 void sch__merge(ProtobufCMessage *into, const ProtobufCMessage *from);
-void sch__strip(const struct sch_state *st, ProtobufCMessage *m);
+void sch__strip(const struct sch_state *st, uint32_t first_unknown, ProtobufCMessage *m);
 
 #endif

@@ -139,6 +139,7 @@ static void thin_config(Mu__ConfigRow *row)
 	if (!c)
 		return;
 	c->n_controller = c->n_node = c->n_partition = 0; /* Rows of their own say it. */
+	c->extra = NULL; /* No decision depends on these keys, and they name hosts and users. */
 	for (size_t i = 0; i < c->n_key; i++)
 		if (c->key[i]->key)
 			c->key[kept++] = c->key[i];

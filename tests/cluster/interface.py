@@ -144,9 +144,10 @@ def parse_limits(_, text):
 def parse_keys(_, text):
     macros = dict(re.findall(r'^#define (\w+) "(.*)"', text, re.M))
     for _, (key, kind, _, _, words, _, _, use, note, *_) in rows(text, "MU_CONF_KEY"):
-        acts = use in ("USED", "HOST", "ALIAS") or (use == "CGROUP" and not note)
+        was_ignored = use.startswith("SINCE")  # A wrong value of such a key causes only a warning.
+        acts = was_ignored or use in ("USED", "HOST", "ALIAS") or (use == "CGROUP" and not note)
         yield "key " + key, kind.lower() if acts else IGNORED
-        if kind == "TEXT" or words == "-*":
+        if kind == "TEXT" or words == "-*" or was_ignored:
             yield "key %s value %s" % (key, ANY), ""
         for word in macros.get(words, words).split() if use != "ALIAS" else ():
             yield "key %s value %s" % (key, word.lstrip("-").partition(">")[0].lower().replace("*", "UNKNOWN")), ""

@@ -3,6 +3,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "log/ctld/commit/own_event.h"
 #include "log/ctld/policy/release_changes.h"
@@ -197,9 +198,31 @@ static void survey_daemons(struct ctl *c, struct survey *s)
 
 /* ---- the plan ---- */
 
+static bool has_same_source(const Mu__Config *a, const Mu__Config *b)
+{
+	return a->source_hash.len && a->source_hash.len == b->source_hash.len &&
+	       memcmp(a->source_hash.data, b->source_hash.data, a->source_hash.len) == 0;
+}
+
+/* The extra keys that the cluster will have. Releases before 0.6.0 did not store them, so they come from the leader's file
+ * if that is the active one, and otherwise from the administrator's FILE. */
+static Mu__KeyList *adopted_extra_keys(const struct ctl *c, const Mu__Config *file)
+{
+	const Mu__Config *active = sch_config(c->st);
+
+	if (active->extra)
+		return active->extra;
+	if (has_same_source(active, c->conf) || !file->extra)
+		return c->conf->extra;
+	return file->extra;
+}
+
 static void list_changes(struct ctl *c, const Mu__Config *file, struct survey *s, Mu__Adoption *plan)
 {
-	s->facts.config = sch_config(c->st);
+	Mu__Config *config = mu_arena_dup(s->arena, sch_config(c->st), sizeof *config);
+
+	config->extra = adopted_extra_keys(c, file);
+	s->facts.config = config;
 	s->facts.file = file;
 	s->facts.ignored_settings = sch_ignored_settings(c->st, s->arena);
 	s->facts.has_delegated_rights = sch_has_delegated_rights(c->st);
@@ -267,6 +290,7 @@ void ctl_adoption_raise(struct ctl *c, struct ctl_req *req)
 			propose_replica_level(c, row->voter[i]->replica, MU_LEVEL);
 	raised.has_level = true;
 	raised.level = MU_LEVEL;
+	raised.extra_keys = adopted_extra_keys(c, req->request->reconfigure->config);
 	event.kind_case = MU__EVENT__KIND_LEVEL_RAISED;
 	event.level_raised = &raised;
 	author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);

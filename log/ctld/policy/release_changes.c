@@ -5,6 +5,7 @@
 
 #include "log/shared/setup.h"
 #include "proto/config/energy.h"
+#include "proto/config/extra_keys.h"
 #include "proto/config/keys.h"
 #include "proto/schema/level.h"
 #include "proto/schema/version.h"
@@ -13,13 +14,15 @@ enum time { AT_ADOPTION, AT_ONCE };
 
 struct change {
 	const char *topic, *text;
-	uint32_t feature_version;
+	uint32_t feature_version; /* only in the row that begins a release */
 	enum time time;
 	bool applies;
 };
 
 static bool is_set(const Mu__Config *config, enum mu_conf_key key)
 {
+	if (mu_conf_keys[key].since)
+		return mu_conf_extra_shown(config, key) != NULL;
 	return strcmp(mu_conf_text(config, key), mu_conf_text(NULL, key)) != 0;
 }
 
@@ -86,29 +89,27 @@ static bool file_changes_priority_type(const struct release_facts *facts)
 static void select_changes(const struct release_facts *facts, uint32_t feature_version, enum time time,
 			   struct mu_buf *out)
 {
-	const struct change changes[] = {
-#define MU_RELEASE(...)
-#define MU_CHANGE(topic, version, when, condition, page, text) {topic, text, version, when, condition},
-#include "log/ctld/policy/release_changes.def"
-#undef MU_RELEASE
-#undef MU_CHANGE
+	const struct change rows[] = {
+#define MU_RELEASE(version, ...) {.feature_version = (version)},
+#define MU_NOTE(topic, condition, page, text) {topic, text, 0, AT_ADOPTION, condition},
+#define MU_AT_ONCE(topic, condition, page, text) {topic, text, 0, AT_ONCE, condition},
+#include "proto/schema/rules.def"
 	};
 
-	for (size_t i = 0; i < sizeof changes / sizeof *changes; i++)
-		if (changes[i].applies && changes[i].time == time &&
-		    feature_version < changes[i].feature_version)
-			mu_buf_add(out, &changes[i], sizeof changes[i]);
+	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+		if (rows[i].feature_version && rows[i].feature_version <= feature_version)
+			return;
+		if (rows[i].applies && rows[i].time == time)
+			mu_buf_add(out, &rows[i], sizeof rows[i]);
+	}
 }
 
 const char *release_of_feature_version(uint32_t feature_version)
 {
-#define MU_RELEASE(version, release)      \
+#define MU_RELEASE(version, release, ...) \
 	if (feature_version == (version)) \
 		return release;
-#define MU_CHANGE(...)
-#include "log/ctld/policy/release_changes.def"
-#undef MU_RELEASE
-#undef MU_CHANGE
+#include "proto/schema/rules.def"
 	return MU_VERSION;
 }
 

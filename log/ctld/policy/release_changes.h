@@ -1,4 +1,4 @@
-/* log/ctld/policy/release_changes.h: tells an administrator which rows of release_changes.def concern a cluster. */
+/* log/ctld/policy/release_changes.h: tells an administrator which rows of rules.def concern a cluster. */
 #ifndef LOG_CTLD_POLICY_RELEASE_CHANGES_H
 #define LOG_CTLD_POLICY_RELEASE_CHANGES_H
 

@@ -1,0 +1,16 @@
+/* proto/config/extra_keys.h: the keys that have no effect, or that have one only from a certain feature version. Pure.
+ *
+ * Config.extra holds those that the file sets, except CONF_SECRET ones. A release that begins to honor a key therefore
+ * finds it in the cluster's state. Below SCH_LEVEL_EXTRA_KEYS the state has none, and adoption takes them from the file. */
+#ifndef PROTO_CONFIG_EXTRA_KEYS_H
+#define PROTO_CONFIG_EXTRA_KEYS_H
+
+#include "proto/config/keys.h"
+
+/* The value of a SINCE key, borrowed. NULL if it is unset or does not act at FEATURE_VERSION, and for all other keys. */
+const char *mu_conf_extra(const Mu__Config *config, enum mu_conf_key key, uint32_t feature_version);
+
+/* The same for display: the value if this release can honor the key. */
+const char *mu_conf_extra_shown(const Mu__Config *config, enum mu_conf_key key);
+
+#endif

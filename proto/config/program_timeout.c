@@ -1,0 +1,43 @@
+/* proto/config/program_timeout.c: see program_timeout.h. */
+#include "proto/config/program_timeout.h"
+
+#include <stdlib.h>
+
+#include "proto/config/extra_keys.h"
+
+enum { NO_LIMIT_SEC = 65534 }; /* what Slurm shows for an unset limit */
+
+static int64_t timeout_sec(const Mu__Config *config, enum mu_conf_key key, uint32_t feature_version)
+{
+	const char *own = mu_conf_extra(config, key, feature_version);
+	int64_t sec = own ? strtoll(own, NULL, 10) : mu_conf_PrologEpilogTimeout(config);
+
+	return sec > 0 && sec < NO_LIMIT_SEC ? sec : -1;
+}
+
+static const char *timeout_key(const Mu__Config *config, enum mu_conf_key key, uint32_t feature_version)
+{
+	if (!mu_conf_extra(config, key, feature_version))
+		key = MU_KEY_PrologEpilogTimeout;
+	return mu_conf_keys[key].name;
+}
+
+int64_t mu_prolog_timeout_sec(const Mu__Config *config, uint32_t feature_version)
+{
+	return timeout_sec(config, MU_KEY_PrologTimeout, feature_version);
+}
+
+int64_t mu_epilog_timeout_sec(const Mu__Config *config, uint32_t feature_version)
+{
+	return timeout_sec(config, MU_KEY_EpilogTimeout, feature_version);
+}
+
+const char *mu_prolog_timeout_key(const Mu__Config *config, uint32_t feature_version)
+{
+	return timeout_key(config, MU_KEY_PrologTimeout, feature_version);
+}
+
+const char *mu_epilog_timeout_key(const Mu__Config *config, uint32_t feature_version)
+{
+	return timeout_key(config, MU_KEY_EpilogTimeout, feature_version);
+}
