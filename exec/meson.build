@@ -15,6 +15,7 @@ exec_lib = static_library('mu_exec', files(
     'hardware/amd_energy.c', 'hardware/gpu_energy.c', 'hardware/gpu_meter.c', 'hardware/gpu_names.c', 'hardware/gres.c', 'hardware/xid.c',
     'common/extern_step.c', 'common/private_mounts.c', 'cgroup/cgroup_join.c', 'cgroup/cgroup_label.c',
     'oci/bundle.c',
+    'run/machine.c', 'run/order.c', 'run/released_record.c',
     'agent/runtime/env.c', 'agent/runtime/herd.c', 'agent/runtime/orders.c',
   ),
   dependencies: [base_dep, proto_dep, exec_pb_dep, wire_dep, hwloc_dep, dl_dep], include_directories: root_inc)

@@ -5,6 +5,7 @@
 #include "proto/config/keys.h"
 #include "proto/layout/layout.h"
 #include "proto/layout/near.h"
+#include "proto/schema/run_rules.h"
 #include "proto/value/power.h"
 #include "sched/needs/resolved.h"
 #include "sched/fault/requeue.h"
@@ -242,6 +243,7 @@ static void job_part(const struct sch_state *st, const struct sch_job *j, Mu__At
 		     struct mu_arena *arena)
 {
 	o->spec = sch__spec_open(j->spec, arena);
+	o->rules = mu_run_rules_new(st->cluster->level, arena);
 	SCH_SET(o, uid, j->who->uid);
 	SCH_SET(o, gid, j->who->gid);
 	o->user = (char *)sch__text(j->who->user);
