@@ -70,6 +70,22 @@ struct sch_run_end sch__end_decide(const struct sch_state *st, const struct sch_
 	return sch__run_end(cause, &facts);
 }
 
+bool sch__in_grace_time(const struct sch_state *st, const struct sch_job *j)
+{
+	return sch__lives(j) && j->run->preempt_end_usec && sch__since(st, SCH_LEVEL_FIRST_CAUSE);
+}
+
+enum sch_end_cause sch__prevailing_cause(const struct sch_state *st, const struct sch_job *j,
+					 enum sch_end_cause cause)
+{
+	bool is_requested =
+	    cause == SCH_END_CANCELLED || cause == SCH_END_REQUEST || cause == SCH_END_REQUEST_HOLD;
+
+	if (is_requested || !sch__in_grace_time(st, j))
+		return cause;
+	return j->run->preempt_how == SCH_PREEMPT_REQUEUE ? SCH_END_PREEMPT_REQUEUE : SCH_END_PREEMPT_CANCEL;
+}
+
 enum sch_end_cause sch__end_cause(const struct sch_job *j)
 {
 	return j->run && sch__end_cause_known(j->run->end_cause) ? j->run->end_cause : SCH_END_UNKNOWN;

@@ -20,6 +20,14 @@ struct sch_end_facts sch__end_facts(const struct sch_state *st, const struct sch
 struct sch_run_end sch__end_decide(const struct sch_state *st, const struct sch_job *j,
 				   enum sch_end_cause cause);
 
+/* Whether J has been signalled for a preemption, which is then the result of its run. */
+bool sch__in_grace_time(const struct sch_state *st, const struct sch_job *j);
+
+/* The cause with which the run of J ends if CAUSE arises now. As in Slurm, only scancel and scontrol requeue replace a
+ * preemption. */
+enum sch_end_cause sch__prevailing_cause(const struct sch_state *st, const struct sch_job *j,
+					 enum sch_end_cause cause);
+
 /* The stored cause of the last run of J, or SCH_END_UNKNOWN. */
 enum sch_end_cause sch__end_cause(const struct sch_job *j);
 

@@ -27,7 +27,7 @@ bool sch__reports_loss(const struct sch_state *st, const Mu__AttemptEnded *repor
 
 void sch__loss_record(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n)
 {
-	if (!sch__since(ev->st, SCH_LEVEL_BLAME))
+	if (!sch__since(ev->st, SCH_LEVEL_BLAME) || sch__in_grace_time(ev->st, j))
 		return;
 	sch__str_set(ev->st, &j->run->failed_node, n->row->name);
 	/* Commands up to 0.2.0 take the node's name from this text. */

@@ -124,7 +124,7 @@ static uint32_t end_reason(const struct sch_job *j)
 
 void sch__job_ending(struct sch_ev *ev, struct sch_job *j, enum sch_end_cause cause)
 {
-	sch__job_ending_as(ev, j, sch__end_decide(ev->st, j, cause));
+	sch__job_ending_as(ev, j, sch__end_decide(ev->st, j, sch__prevailing_cause(ev->st, j, cause)));
 }
 
 void sch__job_ending_as(struct sch_ev *ev, struct sch_job *j, struct sch_run_end end)
@@ -581,8 +581,9 @@ void sch__job_node_failed(struct sch_ev *ev, struct sch_job *j, const struct sch
 	j->run->open--;
 	sch__touch(ev->st, &j->rec);
 	if (sch__lives(j)) {
-		sch__str_set(ev->st, &j->run->end_detail,
-			     mu_arena_printf(ev->arena, "node %s failed", n->row->name));
+		if (!sch__in_grace_time(ev->st, j))
+			sch__str_set(ev->st, &j->run->end_detail,
+				     mu_arena_printf(ev->arena, "node %s failed", n->row->name));
 		sch__loss_record(ev, j, n);
 		sch__job_ending(ev, j, SCH_END_NODE_LOST);
 	} else {

@@ -247,7 +247,7 @@ static void script_ended(struct sch_ev *ev, struct sch_job *j, struct sch_node *
 		end = sch__v4_discarded_end(cause);
 	record_exit(ev, j, e, end.state);
 	sch__launch_succeeded(ev, j, n, e);
-	if (cause == SCH_END_COMPLETED) {
+	if (cause == SCH_END_COMPLETED && !sch__in_grace_time(ev->st, j)) {
 		j->launch_failures = 0;
 	} else if (j->run->preempt_end_usec) { /* Warned, it went by itself. */
 		sch__preempt_end(ev, j);
