@@ -399,6 +399,11 @@ static bool add_job_event(struct builder *b, const Mu__Event *e)
 			add_job(b, "record a checkpoint of", e->steps_reported->job, NULL, true);
 		add_steps(b, e->steps_reported->job, e->steps_reported->step, e->steps_reported->n_step);
 		break;
+	case MU__EVENT__KIND_TIME_LIMIT_REACHED:
+		settings_add_message(
+		    add_job(b, "report the time limit of", e->time_limit_reached->job, NULL, true),
+		    e->time_limit_reached, "job attempt");
+		break;
 	case MU__EVENT__KIND_ERRAND_DONE:
 		add_node_task(b, e->errand_done);
 		break;

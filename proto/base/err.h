@@ -33,6 +33,7 @@ enum mu_cause {
 	MU_CAUSE_ARRAY_SYNTAX,	  /* the text is not a list of indexes and ranges */
 	MU_CAUSE_KEY_TAKEN,	  /* the name of a stateless node belongs to an agent with another key */
 	MU_CAUSE_NOT_ADOPTED,	  /* the request needs a later feature version; the controller adds the remedy */
+	MU_CAUSE_OUTDATED_BASIS,  /* the state changed after the leader had added an outcome; it tries again */
 };
 
 enum { MU_ERR_TEXT = 512 };

@@ -496,3 +496,19 @@ const struct growth_row growth_errand_done[] = {
     {"a mail", report_mail, SCH_ROW_JOB, FLAT, FLAT},
     {0},
 };
+
+static void report_time_limit(struct site *s)
+{
+	Mu__Event *event = request_new(s, MU__EVENT__KIND_TIME_LIMIT_REACHED, by_node(s, NODE_OF_STEPS));
+
+	event->time_limit_reached->node = event->author->node;
+	SET(event->time_limit_reached, job, s->job_with_steps);
+	SET(event->time_limit_reached, attempt, 1);
+	SET(event->time_limit_reached, time_limit_sec, sch_job(s->log.st, s->job_with_steps)->time_limit_sec);
+	site_measure(s, event);
+}
+
+const struct growth_row growth_time_limit_reached[] = {
+    {"the job with the steps", report_time_limit, SCH_ROW_JOB, FLAT, FLAT},
+    {0},
+};

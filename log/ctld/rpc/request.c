@@ -545,7 +545,10 @@ static void lead_report(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 			ctl_req_fail(c, req, MU_EPERM, "A node can report only its own actions.");
 			return;
 		}
-	if (ask->n_ended + ask->n_steps + ask->n_errand > CTL_BATCH_EVENTS / 2) {
+	/* An older controller would stop at this event. Applying it checks the node. */
+	if (sch_level(c->st) < mu_event_type(MU__EVENT__KIND_TIME_LIMIT_REACHED).level)
+		ask->n_time_limit = 0;
+	if (ask->n_ended + ask->n_steps + ask->n_errand + ask->n_time_limit > CTL_BATCH_EVENTS / 2) {
 		ctl_req_fail(c, req, MU_ELIMIT, "The node report contains too many completions.");
 		return;
 	}
@@ -567,6 +570,11 @@ static void lead_report(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 	for (size_t i = 0; i < ask->n_errand; i++) {
 		event->kind_case = MU__EVENT__KIND_ERRAND_DONE;
 		event->errand_done = ask->errand[i];
+		propose_or_wait(c, req, event);
+	}
+	for (size_t i = 0; i < ask->n_time_limit; i++) {
+		event->kind_case = MU__EVENT__KIND_TIME_LIMIT_REACHED;
+		event->time_limit_reached = ask->time_limit[i];
 		propose_or_wait(c, req, event);
 	}
 	if (--req->parts_left == 0) {

@@ -117,3 +117,30 @@ bool act_checkpoint(struct story *s, char **word)
 	e->author->node = mu_arena_strdup(&s->arena, job->batch_host);
 	return story_ask(s, e);
 }
+
+static int64_t seconds(char **word, const char *key)
+{
+	const char *value = story_value(word, key);
+
+	return value ? strtoll(value, NULL, 10) : 0;
+}
+
+bool act_time_limit(struct story *s, char **word)
+{
+	const Mu__JobRow *job = sch_job(s->h.st, story_job(s, word[0]));
+
+	if (!job || !word[1])
+		return false;
+	Mu__Event *e = story_event(s, MU__EVENT__KIND_TIME_LIMIT_REACHED);
+	Mu__TimeLimitReached *report = e->time_limit_reached =
+	    NEW(s, Mu__TimeLimitReached, mu__time_limit_reached__init);
+
+	SET(report, job, job->id);
+	SET(report, attempt, job->attempt);
+	SET(report, time_limit_sec, seconds(word, "limit"));
+	SET(report, over_time_sec, (uint32_t)seconds(word, "over"));
+	SET(report, suspended_usec, seconds(word, "suspended") * 1000000);
+	e->author = story_author(s, word);
+	e->author->node = report->node = mu_arena_strdup(&s->arena, word[1]);
+	return story_ask(s, e);
+}

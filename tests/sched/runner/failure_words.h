@@ -11,4 +11,6 @@ void story_node_health(struct story *s, char **word, Mu__NodeRegistered *registr
 bool act_step(struct story *s, char **word);
 bool act_checkpoint(struct story *s, char **word);
 
+bool act_time_limit(struct story *s, char **word);
+
 #endif

@@ -897,6 +897,7 @@ static const struct {
     {"end", act_end, false},
     {"report", act_report, false},
     {"errand", act_errand, false},
+    {"timelimit", act_time_limit, false},
     {"node", act_node, false},
     {"cancel", act_signal, false},
     {"signal", act_signal, false},

@@ -17,6 +17,7 @@ const TITLES = new Map(Object.entries({
   node_update: "Node changed",
   nodes_heard: "Contact with nodes changed",
   tick: "A timer expired",
+  time_limit_reached: "The time limit was reached",
 }));
 
 /** @param {string} kind empty if the log entry is purged */
