@@ -308,7 +308,7 @@ uint32_t cli_step_accounting_state(const Mu__JobRow *job, const Mu__StepRow *ste
 	if (job->imported || !mu_job_state_ended(step->state) || step->state == JOB_COMPLETED ||
 	    step->state == JOB_OUT_OF_MEMORY || has_own_timeout)
 		return step->state;
-	if (cli_step_exit_signal(step))
+	if (cli_step_exit_signal(step) || step->interrupted)
 		return JOB_CANCELLED;
 	if (step->exit_code || step->state == JOB_FAILED)
 		return JOB_FAILED;

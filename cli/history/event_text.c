@@ -210,7 +210,7 @@ static void add_end(struct builder *b, const Mu__AttemptEnded *m)
 	add_steps(b, m->job, m->step, m->n_step);
 	struct settings *s = add_job(b, m->batch ? "end" : "clean up", m->job, NULL, true);
 
-	settings_add_message(s, m, "job attempt batch step released failure launch_usec gpu_fault");
+	settings_add_message(s, m, "job attempt batch step released failure launch_usec gpu_fault outcome");
 	if (m->gpu_fault)
 		settings_add(s, "Fault", mu_run_fault_text(m->gpu_fault, s->arena));
 	if (m->failure)

@@ -4,6 +4,7 @@
 #include "proto/base/credential.h"
 #include "proto/schema/pb.h"
 #include "sched/why.h"
+#include "sched/outcome.h"
 
 enum { SETTLE_SLICES_MAX = 256, SLICE_STEPS = 1000000 };
 
@@ -69,6 +70,7 @@ int sch__copy_apply(struct sch_state *st, Mu__Event *event, int64_t time_usec, s
 {
 	struct sch_at at = {.pos = st->cluster->entries + 1, .time_usec = time_usec};
 	struct mu_buf bytes MU_CLEANUP(mu_buf_free) = {0};
+	sch_add_outcome(st, event, &st->scratch->read);
 	mu_pb_pack(&event->base, &bytes);
 	int rc = sch_evolve(st, &at, bytes.data, bytes.len, verdict, changes, err);
 	sch_entry_done(st, at.pos, at.time_usec, changes);

@@ -109,7 +109,7 @@ static bool last_step_failed_on_any(const struct sch_state *st, const struct sch
 	return failed.count > 0;
 }
 
-static bool last_step_failed(const struct sch_state *st, const struct sch_job *j, const struct sch_alloc *a)
+bool sch__last_step_failed(const struct sch_state *st, const struct sch_job *j, const struct sch_alloc *a)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map nodes = {0};
 
@@ -133,7 +133,7 @@ bool sch__loss_would_revise(struct sch_ev *ev, const struct sch_job *j, const st
 	if (is_cleared(j, a) || !is_provisional(ev->st, j))
 		return false;
 	return j->end_state != JOB_COMPLETED ||
-	       (!sch__spec_open(j->spec, ev->arena)->no_kill && last_step_failed(ev->st, j, a));
+	       (!sch__spec_open(j->spec, ev->arena)->no_kill && sch__last_step_failed(ev->st, j, a));
 }
 
 void sch__loss_revise_end_as(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a,

@@ -20,6 +20,9 @@ void sch__loss_record(struct sch_ev *ev, struct sch_job *j, const struct sch_nod
 void sch__loss_note_killed_tasks(const struct sch_state *st, struct sch_alloc *a,
 				 const Mu__AttemptEnded *report);
 
+/* Whether the last step of J that had tasks on the node of A has failed or was cut off. */
+bool sch__last_step_failed(const struct sch_state *st, const struct sch_job *j, const struct sch_alloc *a);
+
 /* The node of A has failed. If that explains the provisional end of J, all its components end as NODE_FAIL. */
 void sch__loss_revise_end(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a);
 /* The same for another CAUSE whose state is NODE_FAIL. */

@@ -4,6 +4,7 @@
 #include "proto/config/keys.h"
 #include "sched/fault/drain.h"
 #include "sched/fault/node_loss.h"
+#include "sched/fault/node_rules.h"
 #include "sched/fault/resume.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/node/gpu_fault_row.h"
@@ -63,11 +64,26 @@ static bool check_may_have_drained(const Mu__Config *config, const struct sch_no
 	return !n->row->reason_uid || sch__same(n->row->reason_user, mu_conf_SlurmUser(config));
 }
 
+/* Such a drain is about the run that the Prolog was for, and says nothing of the node's other jobs. */
+static bool prolog_has_drained(const struct sch_state *st, const struct sch_node *n)
+{
+	for (size_t i = 0; i < n->row->n_failure && sch__since(st, SCH_LEVEL_FIRST_CAUSE); i++) {
+		const Mu__NodeFailure *record = n->row->failure[i];
+
+		if (record->evidence == SCH_EVIDENCE_PROLOG && record->drained &&
+		    record->usec >= n->row->reason_usec)
+			return true;
+	}
+	return false;
+}
+
 /* Why N was found unfit after J had failed, or NULL. Only a node that is out of service counts, so the limits on
  * automatic drains also bound a job that makes the checks fail. A drain from before the failure explains nothing. */
-static const char *failed_check(const Mu__Config *config, const struct sch_job *j, const struct sch_node *n,
+static const char *failed_check(const struct sch_state *st, const struct sch_job *j, const struct sch_node *n,
 				const Mu__AttemptEnded *report)
 {
+	const Mu__Config *config = sch__conf(st);
+
 	if (j->end_state != JOB_FAILED || report->cause == END_LAUNCH_FAILED ||
 	    !(n->row->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL)))
 		return NULL;
@@ -75,7 +91,7 @@ static const char *failed_check(const Mu__Config *config, const struct sch_job *
 		return report->drain;
 	if (!*mu_conf_Epilog(config) && !*mu_conf_HealthCheckProgram(config))
 		return NULL;
-	if (sch__resume_is_checking(j) && check_may_have_drained(config, n) &&
+	if (sch__resume_is_checking(j) && check_may_have_drained(config, n) && !prolog_has_drained(st, n) &&
 	    n->row->reason_usec >= j->end_usec - REPORT_DELAY_SEC * SCH_USEC)
 		return n->row->reason;
 	return NULL;
@@ -104,7 +120,7 @@ void sch__hardware_judge_report(struct sch_ev *ev, struct sch_job *j, struct sch
 {
 	if (!sch__since(ev->st, SCH_LEVEL_RESUME) || j->state != JOB_COMPLETING)
 		return;
-	const char *unfit = failed_check(sch__conf(ev->st), j, n, report);
+	const char *unfit = failed_check(ev->st, j, n, report);
 
 	if (report->gpu_fault && !has_fault_on(j, n))
 		take_gpu_fault(ev, j, n, report->gpu_fault);

@@ -7,19 +7,20 @@
 #include "sched/state/digest.h"
 #include "sched/state/queue.h"
 
-static Mu__StepRow *stored_row(struct sch_ev *ev, const struct sch_job *j, uint32_t attempt, uint32_t step)
+Mu__StepRow *sch__step_row(const struct sch_state *st, const struct sch_job *j, uint32_t attempt,
+			   uint32_t step, struct mu_arena *arena)
 {
 	uint8_t key[12];
 
 	sch__step_key(key, j->id, attempt, step);
-	const struct sch_step *s = mu_map_get(&ev->st->steps, key, sizeof key);
+	const struct sch_step *s = mu_map_get(&st->steps, key, sizeof key);
 
-	return s ? (Mu__StepRow *)mu_pb_unpack(&mu__step_row__descriptor, s->bytes, s->len, ev->arena) : NULL;
+	return s ? (Mu__StepRow *)mu_pb_unpack(&mu__step_row__descriptor, s->bytes, s->len, arena) : NULL;
 }
 
 static void merge_part(struct sch_ev *ev, struct sch_job *j, uint32_t attempt, const Mu__StepRow *part)
 {
-	Mu__StepRow *row = stored_row(ev, j, attempt, part->step);
+	Mu__StepRow *row = sch__step_row(ev->st, j, attempt, part->step, ev->arena);
 
 	if (!row || !row->srun_lost)
 		return;
@@ -43,7 +44,7 @@ void sch__steps_store(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnd
 		const Mu__StepRow *row = report->step[i];
 		/* A node repeats the rows of an early report. */
 		const Mu__StepRow *old =
-		    row->srun_lost ? stored_row(ev, j, report->attempt, row->step) : NULL;
+		    row->srun_lost ? sch__step_row(ev->st, j, report->attempt, row->step, ev->arena) : NULL;
 
 		if (!old || !old->result_of_parts)
 			sch__step_put(ev->st, j, report->attempt, row);

@@ -10,4 +10,8 @@
 
 void sch__steps_store(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnded *report);
 
+/* A copy of the stored row in ARENA, or NULL. */
+Mu__StepRow *sch__step_row(const struct sch_state *st, const struct sch_job *j, uint32_t attempt,
+			   uint32_t step, struct mu_arena *arena);
+
 #endif

@@ -7,6 +7,7 @@
 #include "proto/base/credential.h"
 #include "proto/config/conf.h"
 #include "sched/state/array.h"
+#include "sched/outcome.h"
 
 /* Ticks in a row after which nothing has started and nobody ran: nothing will. A year of them every five
  * minutes. */
@@ -476,6 +477,7 @@ static int end(struct sch_sim *s, uint32_t index, struct mu_err *err)
 		SCH_SET(a, cause, over ? (uint32_t)END_TIME_LIMIT : 0u);
 		SCH_SET(a, exit_code, over ? 0 : s->job[index].exit_code);
 		SCH_SET(a, released, true);
+		sch_add_outcome(s->st, e, &s->arena);
 		if (fold(s, e, n++, &v, err))
 			return mu_fail(err, MU_ECORRUPT,
 				       "the completion of job %u was rejected when applied: %s",

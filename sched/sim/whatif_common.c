@@ -5,6 +5,7 @@
 #include "sched/sim/whatif_lockstep.h"
 #include "sched/state/array.h"
 #include "sched/state/checkpoint.h"
+#include "sched/outcome.h"
 
 /* Slices at one moment of the other history's own; a pass over all that wait ends long before. */
 enum { OWN_SLICES_MAX = 4096, EVENTS_MAX = 4096 };
@@ -174,6 +175,7 @@ int whatif__own_entry(struct sch_whatif *w, Mu__Event *const *e, size_t count, s
 	int rc = 0;
 	for (size_t i = 0; i < count && !rc; i++) {
 		struct sch_verdict v = {0};
+		sch_add_outcome(w->b, e[i], &w->event);
 		rc = whatif__fold(w, w->b, (uint32_t)i, whatif__packed(w, e[i]), &v, err);
 	}
 	if (rc)

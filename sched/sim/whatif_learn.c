@@ -75,6 +75,11 @@ static void node_spoke(struct sch_whatif *w, const struct sch_state *st, const s
 		return;
 	while (node < a->node_count && strcmp(a->node[node], x->node) != 0)
 		node++;
+	/* A script that ended before its node knew the cause has not finished its work. */
+	if (x->outcome && x->outcome->batch_state == JOB_TIMEOUT)
+		SCH_SET(x, cause, END_TIME_LIMIT);
+	if (x->outcome && x->outcome->batch_state == JOB_PREEMPTED)
+		SCH_SET(x, cause, END_PREEMPT);
 	bool cut = x->cause == END_NODE_FAIL || x->cause == END_NO_SUCH_ATTEMPT || x->cause == END_PREEMPT ||
 		   x->cause == END_DEADLINE ||
 		   (j && j->attempt == x->attempt &&

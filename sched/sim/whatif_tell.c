@@ -1,6 +1,7 @@
 /* sched/sim/whatif_tell.c: what the other history has instead of an event of the real one: see whatif.h.
  * Ids are given out in the order of events, so that a submission refused, or tasks of arrays started in
  * another order, shift them: jobs are named by what they are, not by their numbers. */
+#include "sched/outcome.h"
 #include "sched/sim/whatif_int.h"
 #include "proto/base/credential.h"
 #include "proto/schema/event_type.h"
@@ -205,6 +206,12 @@ static bool translate_run(struct translation *t, Mu__Event *e)
 		t->changed = true;
 	}
 	*job = id;
+	if (e->kind_case == MU__EVENT__KIND_ATTEMPT_ENDED && whatif__different(t->w)) {
+		if (t->real->cause == MU_CAUSE_OUTDATED_BASIS) /* The log has it again. */
+			return false;
+		sch_add_outcome(t->w->b, e, &t->w->event);
+		t->changed = true;
+	}
 	return true;
 }
 

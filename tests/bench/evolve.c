@@ -14,6 +14,7 @@
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 #include "sched/sched.h"
+#include "sched/outcome.h"
 
 #define SET(row, field, v)              \
 	do {                            \
@@ -359,6 +360,8 @@ static void end_job(struct bench *b, uint32_t id)
 	SET(&a, released, 1);
 	e.kind_case = MU__EVENT__KIND_ATTEMPT_ENDED;
 	e.attempt_ended = &a;
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	sch_add_outcome(b->st, &e, &arena);
 	e.author = &by;
 	apply(b, &e);
 }

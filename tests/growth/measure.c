@@ -13,6 +13,7 @@
 #include "query/read/rows.h"
 #include "tests/growth/meter.h"
 #include "tests/growth/requests.h"
+#include "sched/outcome.h"
 
 enum { CONTINUATIONS_MAX = 10000, SOON_USEC = 1000, STORE_BATCH = 256 };
 
@@ -101,6 +102,8 @@ static void measure_one_entry(struct site *s, Mu__Event *const *events, size_t c
 	for (size_t i = 0; i < count; i++)
 		if (sch_admit(s->log.st, events[i], &err))
 			site_fail("%s was refused: %s", mu_event_type(events[i]->kind_case).name, err.text);
+	for (size_t i = 0; i < count; i++)
+		sch_add_outcome(s->log.st, events[i], &s->arena);
 	site_log(s, events, count);
 	site_end(s);
 	const struct view_entry *entry = &s->log.v[s->log.count - 1].e;

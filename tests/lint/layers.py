@@ -39,6 +39,7 @@ LAYERS = {
     "sched/node": "proto/* sched sched/record sched/needs sched/state",
     "sched/fault": "proto/* sched sched/record sched/state sched/node sched/select",
     "sched/job": "proto/* sched/*",
+    "sched/released": "proto/* sched/*",
     "sched/apply": "proto/* sched/*",
     "sched/backfill": "proto/* sched/*",
     "sched/explain": "proto/* sched/*",

@@ -11,6 +11,7 @@
 #include "proto/value/states.h"
 #include "sched/policy/quota_ledger.h"
 #include "sched/select/timeline_update.h"
+#include "sched/outcome.h"
 
 bool h_fail(struct harness *h, const char *format, ...)
 {
@@ -577,7 +578,12 @@ int h_apply_bytes(struct harness *h, const uint8_t *bytes, size_t len)
 int h_apply(struct harness *h, const Mu__Event *event)
 {
 	struct mu_buf buf = {0};
-	mu_pb_pack(&event->base, &buf);
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	Mu__Event logged = *event;
+	if (logged.kind_case == MU__EVENT__KIND_ATTEMPT_ENDED)
+		logged.attempt_ended = mu_arena_dup(&arena, event->attempt_ended, sizeof *event->attempt_ended);
+	sch_add_outcome(h->st, &logged, &arena);
+	mu_pb_pack(&logged.base, &buf);
 	int rc = h_apply_bytes(h, buf.data, buf.len);
 	mu_buf_free(&buf);
 	return rc;

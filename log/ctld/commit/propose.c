@@ -133,6 +133,8 @@ static void part_settled(struct ctl *c, struct ctl_req *req, int code, const str
 {
 	if (code)
 		req->code = code;
+	else if (verdict->cause == MU_CAUSE_OUTDATED_BASIS) /* It starts again, and gets a new outcome. */
+		req->code = MU_EUNKNOWN;
 	else if (!req->verdict.code)
 		req->verdict = *verdict;
 	if (pos)

@@ -51,6 +51,7 @@
 #include "sched/job_refusals.h"
 #include "sched/config_source.h"
 #include "sched/ignored_settings.h"
+#include "sched/outcome.h"
 
 static void wait_for_leader(struct ctl *c, struct ctl_req *req)
 {
@@ -564,6 +565,7 @@ static void lead_report(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 	for (size_t i = 0; i < ask->n_ended; i++) {
 		event->kind_case = MU__EVENT__KIND_ATTEMPT_ENDED;
 		event->attempt_ended = ask->ended[i];
+		sch_add_outcome(c->st, event, &req->arena);
 		ctl_log_quota_count_steps(c, ask->ended[i]->job, ask->ended[i]->step, ask->ended[i]->n_step);
 		propose_or_wait(c, req, event);
 	}

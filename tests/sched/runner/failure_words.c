@@ -6,6 +6,7 @@
 
 #include "proto/value/failure.h"
 #include "proto/value/states.h"
+#include "sched/job/step_parts.h"
 
 static uint32_t failure_code(const char *name)
 {
@@ -26,6 +27,12 @@ void story_failure(char **word, Mu__AttemptEnded *report)
 	const char *failure = story_value(word, "failure"), *path = story_value(word, "path");
 	const char *launch = story_value(word, "launch"), *checkpoint = story_value(word, "checkpoint");
 
+	if (story_value(word, "killed")) {
+		static Mu__StepRow part = MU__STEP_ROW__INIT, *parts[] = {&part};
+
+		report->part = parts;
+		report->n_part = 1;
+	}
 	report->has_checkpoint_sec = checkpoint != NULL;
 	report->checkpoint_sec = checkpoint ? (uint32_t)strtoul(checkpoint, NULL, 10) : 0;
 	report->has_failure = failure != NULL;
@@ -143,4 +150,12 @@ bool act_time_limit(struct story *s, char **word)
 	e->author = story_author(s, word);
 	e->author->node = report->node = mu_arena_strdup(&s->arena, word[1]);
 	return story_ask(s, e);
+}
+
+const char *story_batch_state(struct story *s, const Mu__JobRow *job)
+{
+	const Mu__StepRow *step =
+	    sch__step_row(s->h.st, sch__job(s->h.st, job->id), job->attempt, MU_STEP_BATCH, &s->arena);
+
+	return step ? mu_job_state_long(step->state) : "none";
 }

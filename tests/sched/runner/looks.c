@@ -8,6 +8,7 @@
 #include "proto/value/why.h"
 #include "sched/drain_status.h"
 #include "sched/why.h"
+#include "tests/sched/runner/failure_words.h"
 #include "tests/sched/runner/answers.h"
 #include "tests/sched/runner/quota_words.h"
 #include "tests/sched/runner/story.h"
@@ -82,6 +83,8 @@ static const char *job_value(struct story *s, const Mu__JobRow *j, const char *k
 		return devices(s, a);
 	if (strncmp(key, "released@", 9) == 0)
 		return a->released ? "yes" : a->lost ? "lost" : "no";
+	if (strcmp(key, "batchstep") == 0)
+		return story_batch_state(s, j);
 	if (strcmp(key, "borrowing") == 0)
 		return story_is_borrowing(s, j->id) ? "yes" : "no";
 	const struct {
