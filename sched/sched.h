@@ -75,6 +75,7 @@ struct sch_changes {
 	size_t count, cap;
 	bool keep_rows;	    /* set by who wants the rows too: evolve packs each for the digest anyway */
 	struct mu_buf rows; /* older versions of a row among them */
+	struct mu_buf interim; /* with KEEP_ROWS: see sched/interim_rows.h */
 };
 void sch_changes_reset(struct sch_changes *c); /* KEEP_ROWS stays */
 void sch_changes_free(struct sch_changes *c);

@@ -2,25 +2,7 @@
 #include "log/shared/entry_fold.h"
 
 #include "log/entry/entry.h"
-
-/* The rows that changed, as ST has them now, in ARENA. */
-static int pack_rows(const struct sch_state *st, const struct sch_changes *changes, struct mu_arena *arena, struct view_entry *ret)
-{
-	struct view_row *rows = mu_arena_alloc(arena, (changes->count + 1) * sizeof *rows);
-	int code = 0;
-
-	for (size_t i = 0; i < changes->count && !code; i++) {
-		MU_CLEANUP(mu_buf_free) struct mu_buf row = {0};
-
-		if (!changes->v[i].gone)
-			code = sch_changes_row(st, changes, i, &row);
-		rows[i] = (struct view_row){.key = changes->v[i].key, .gone = changes->v[i].gone,
-					    .row = {row.len ? mu_arena_dup(arena, row.data, row.len) : NULL, row.len}};
-	}
-	ret->rows = rows;
-	ret->row_count = changes->count;
-	return code;
-}
+#include "query/store/entry_rows.h"
 
 int ctl_entry_fold(struct sch_state *st, struct mu_hash *chain, uint64_t pos, struct mu_view raw, struct mu_arena *arena,
 		   struct view_entry *ret, struct mu_err *err)
@@ -51,7 +33,7 @@ int ctl_entry_fold(struct sch_state *st, struct mu_hash *chain, uint64_t pos, st
 	*ret = (struct view_entry){.pos = pos, .time_usec = entry.time_usec, .header = {raw.data, LOG_ENTRY_HEADER}, .parts = parts,
 				   .part_count = n, .chain = *chain};
 	if (!code)
-		code = pack_rows(st, &changes, arena, ret);
+		code = view_entry_set_rows(ret, st, &changes, arena);
 	sch_digest(st, &ret->digest);
 	sch_changes_free(&changes);
 	return code;

@@ -91,12 +91,12 @@ static int apply_history(struct view_batch *b, const struct view_entry *entry, u
 			 struct mu_err *err)
 {
 	/* History looks at the rows as they were before this entry, so it comes before they are replaced. */
-	int code = view__hist(b, entry, highest_job, err);
+	int code = view__moments(b, entry, err);
 
 	if (code == 0)
-		code = view__imported(b, entry, err);
+		code = view__hist(b, entry, highest_job, err);
 	if (code == 0)
-		code = view__moments(b, entry, err);
+		code = view__imported(b, entry, err);
 	if (code == 0)
 		code = view__deleted(b, entry, err);
 	if (code)

@@ -6,7 +6,9 @@
  * or, for a job that ended while it waited, a bit and the restarts before. What a run had until it gave nodes back is
  * a record as well, with another bit and how often it had done so; its steps are in the run's last record. So folding the same entries again
  * writes the same records. Steps reported after the end are merged into the record. All these numbers count
- * from the job's run_base, which keeps apart the jobs that share an ID. */
+ * from the job's run_base, which keeps apart the jobs that share an ID.
+ *
+ * An entry's interim rows count like rows that came before it, so records do not depend on which events share an entry. */
 #include "query/store/store.h"
 
 #include <assert.h>
@@ -22,6 +24,7 @@
 #include "query/store/longest_job.h"
 #include "query/store/pick.h"
 #include "query/store/rollup.h"
+#include "sched/interim_rows.h"
 
 /* Fields of a row that a record overrides, see proto/schema/rows.proto; in protobuf the last value of a field
  * counts. */
@@ -636,21 +639,43 @@ uint32_t view__hist_highest_job(struct view *v)
 	return highest;
 }
 
+/* Gives the interim rows of an entry, and then the rows that it has left. */
+struct row_walk {
+	const struct view_entry *entry;
+	struct mu_view interim;
+	size_t next;
+	struct view_row row;
+};
+
+static const struct view_row *next_row(struct row_walk *w, uint8_t kind)
+{
+	while (sch_interim_next(&w->interim, &w->row.key, &w->row.row))
+		if (w->row.key.kind == kind)
+			return &w->row;
+	while (w->next < w->entry->row_count) {
+		const struct view_row *row = &w->entry->rows[w->next++];
+
+		if (row->key.kind == kind && !row->gone)
+			return row;
+	}
+	return NULL;
+}
+
 int view__hist(struct view_batch *b, const struct view_entry *entry, uint32_t highest_job, struct mu_err *err)
 {
+	const struct row_walk start = {.entry = entry, .interim = entry->interim};
+	const struct view_row *row;
 	int code = 0;
 
-	for (size_t i = 0; i < entry->row_count; i++) {
-		const struct view_row *row = &entry->rows[i];
-		if (row->key.kind == SCH_ROW_STEP)
-			view__pending_put(b, SCH_ROW_STEP, row->key.bytes, row->key.len, row->row, row->gone);
+	for (struct row_walk w = start; (row = next_row(&w, SCH_ROW_STEP));)
+		view__pending_put(b, SCH_ROW_STEP, row->key.bytes, row->key.len, row->row, false);
+	for (struct row_walk w = start; code == 0 && (row = next_row(&w, SCH_ROW_JOB));) {
+		code = hist_job(b, entry, row, highest_job, err);
+		if (row == &w.row) /* The job's next row is compared with this one. */
+			view__pending_put(b, SCH_ROW_JOB, row->key.bytes, row->key.len, row->row, false);
 	}
-	for (size_t i = 0; i < entry->row_count && code == 0; i++)
-		if (entry->rows[i].key.kind == SCH_ROW_JOB && !entry->rows[i].gone)
-			code = hist_job(b, entry, &entry->rows[i], highest_job, err);
-	for (size_t i = 0; i < entry->row_count && code == 0; i++)
-		if (entry->rows[i].key.kind == SCH_ROW_STEP && !entry->rows[i].gone)
-			code = hist_step(b, entry, &entry->rows[i], err);
+	for (struct row_walk w = start; code == 0 && (row = next_row(&w, SCH_ROW_STEP));)
+		code = hist_step(b, entry, row, err);
 	for (size_t i = 0; i < entry->row_count && code == 0; i++)
 		if (entry->rows[i].key.kind == SCH_ROW_CATALOG && !entry->rows[i].gone)
 			code = hist_edit(b, entry, &entry->rows[i], err);

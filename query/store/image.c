@@ -4,6 +4,7 @@
 #include "query/store/archive.h"
 #include "query/store/batch.h"
 #include "query/store/ckpt.h"
+#include "query/store/entry_rows.h"
 #include "query/store/hist.h"
 #include "query/store/image.h"
 #include "query/store/live_view.h"
@@ -466,11 +467,10 @@ int view__fill_from(struct view *v, const struct sch_state *st, const struct vie
 }
 
 /* Folds ENTRY's events into the State of the history being filled in and packs the rows that they changed. */
-static int fill_fold(struct view *v, struct view_entry *entry, struct collect *c, struct mu_err *err)
+static int fill_fold(struct view *v, struct view_entry *entry, struct mu_arena *arena, struct mu_err *err)
 {
 	struct sch_at at = {.pos = entry->pos, .time_usec = entry->time_usec};
-	struct sch_changes changes = {0};
-	struct mu_buf row = {0};
+	struct sch_changes changes = {.keep_rows = true};
 	int code = 0;
 
 	for (size_t i = 0; i < entry->part_count && code == 0; i++) {
@@ -483,27 +483,17 @@ static int fill_fold(struct view *v, struct view_entry *entry, struct collect *c
 	}
 	if (code == 0)
 		sch_entry_done(v->fill_state, entry->pos, entry->time_usec, &changes);
-	for (size_t i = 0; i < changes.count && code == 0; i++) {
-		mu_buf_reset(&row);
-		if (!changes.v[i].gone)
-			code = sch_row_pack(v->fill_state, &changes.v[i].key, &row);
-		if (code == 0)
-			code = collect_row(c, &changes.v[i].key, row.data, row.len);
-		if (code == 0)
-			c->rows[c->count - 1].gone = changes.v[i].gone;
-	}
+	if (code == 0)
+		code = view_entry_set_rows(entry, v->fill_state, &changes, arena);
 	sch_digest(v->fill_state, &entry->digest);
-	mu_buf_free(&row);
 	sch_changes_free(&changes);
-	entry->rows = c->rows;
-	entry->row_count = c->count;
 	return code;
 }
 
 static int fill_entry(struct view *v, uint64_t pos, struct mu_view raw, const struct mu_hash *chain,
 		      struct mu_err *err)
 {
-	MU_CLEANUP(collect_done) struct collect c = {0};
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	MU_CLEANUP(view__batch_done) struct view_batch b = {0};
 	struct view_entry entry = {.pos = pos, .chain = *chain};
 	int code;
@@ -514,7 +504,7 @@ static int fill_entry(struct view *v, uint64_t pos, struct mu_view raw, const st
 		return mu_fail(err, MU_EINVAL,
 			       "fetched history is out of order: received entry %llu, expected %llu",
 			       (unsigned long long)pos, (unsigned long long)v->fill.tip.pos + 1);
-	code = view__entry_split(raw, &c.arena, &entry, err);
+	code = view__entry_split(raw, &arena, &entry, err);
 	if (code)
 		return code;
 	view__batch_begin(&b, v, &v->fill);
@@ -522,7 +512,7 @@ static int fill_entry(struct view *v, uint64_t pos, struct mu_view raw, const st
 	if (code == 0 && !v->fill_state)
 		code = load_line(v, &v->fill, &v->fill_state, err);
 	if (code == 0)
-		code = fill_fold(v, &entry, &c, err);
+		code = fill_fold(v, &entry, &arena, err);
 	if (code == 0) {
 		/* Again, now that the digest is known. */
 		view__batch_done(&b);

@@ -6,6 +6,7 @@
 #include "query/store/batch.h"
 #include "query/store/moment_index.h"
 #include "query/store/pick.h"
+#include "sched/interim_rows.h"
 
 static bool among(uint32_t number, const uint32_t *list, size_t count)
 {
@@ -178,6 +179,32 @@ static int job_moment(struct view_batch *b, const struct view_entry *entry, cons
 	mu_put_be64(key + 5, entry->pos);
 	put(b, key, sizeof key, entry, &buffers->is);
 	return 0;
+}
+
+void view__moments_of_purged(struct view_batch *b, const struct view_entry *entry)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map purged = {0};
+	MU_CLEANUP(job_buffers_done) struct job_buffers buffers = {0};
+	uint8_t key[JOB_KEY_BYTES] = {VIEW_JOB_MOMENT_INDEX};
+	struct mu_view row, before;
+	struct sch_key job;
+
+	for (size_t i = 0; entry->interim.len && i < entry->row_count; i++)
+		if (entry->rows[i].key.kind == SCH_ROW_JOB && entry->rows[i].gone)
+			mu_map_put(&purged, entry->rows[i].key.bytes, 4, b);
+	for (struct mu_view rest = entry->interim; sch_interim_next(&rest, &job, &row);) {
+		if (job.kind != SCH_ROW_JOB || !mu_map_get(&purged, job.bytes, 4))
+			continue;
+		mu_buf_reset(&buffers.was);
+		mu_buf_reset(&buffers.is);
+		if (view__row(b, SCH_ROW_JOB, job.bytes, 4, &buffers.hold, &before, &b->read_error) > 0)
+			(void)job_face(before, &buffers.was);
+		(void)job_face(row, &buffers.is);
+		memcpy(key + 1, job.bytes, 4);
+		mu_put_be64(key + 5, entry->pos);
+		if (!same(&buffers.was, &buffers.is))
+			put(b, key, sizeof key, entry, &buffers.is);
+	}
 }
 
 size_t view__moment_name_key(uint8_t *out, uint8_t kind, const void *name, size_t len, uint64_t pos)
@@ -419,6 +446,7 @@ int view__moments(struct view_batch *b, const struct view_entry *entry, struct m
 	MU_CLEANUP(job_buffers_done) struct job_buffers buffers = {0};
 	int code = 0;
 
+	view__moments_of_purged(b, entry);
 	for (size_t i = 0; i < entry->row_count && code == 0; i++) {
 		const struct view_row *row = &entry->rows[i];
 		if (row->key.kind == SCH_ROW_RESERVATION && entry->header.data)

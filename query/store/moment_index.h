@@ -5,6 +5,8 @@
 #include "query/store/store.h"
 
 int view__moments(struct view_batch *b, const struct view_entry *entry, struct mu_err *err);
+/* The part of that which notes the last change of the jobs that ENTRY has also purged. */
+void view__moments_of_purged(struct view_batch *b, const struct view_entry *entry);
 
 enum {
 	JOB_KEY_BYTES = 1 + 4 + 8,

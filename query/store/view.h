@@ -53,6 +53,7 @@ struct view_entry {
 	struct mu_hash digest;
 	const struct view_row *rows;
 	size_t row_count;
+	struct mu_view interim; /* sched/interim_rows.h */
 };
 /* Applies COUNT consecutive entries in one batch (no sync). Entries at or below the applied position
  * are skipped. A job row in an ended state (and a requeued attempt) is also written to history with its

@@ -173,6 +173,7 @@ int sch_evolve(struct sch_state *st, const struct sch_at *at, const uint8_t *eve
 	sch__outage_note_gap(st, before);
 	struct sch_ev ev = {
 	    .st = st, .at = at, .now = st->cluster->now_usec, .event = e, .arena = &st->scratch->event};
+	ev.changes = changes;
 	ev.author = e && e->author ? e->author : &nobody;
 	if (e && e->author)
 		e->author->operator_ = sch__operates(st, e); /* Operators are rows, too. */

@@ -45,7 +45,7 @@ static void purge(struct sch_ev *ev)
 {
 	int64_t before = ev->now - sch__min_job_age(ev->st);
 	for (uint32_t i = 0; i < SCH_PURGE_PER_TICK; i++)
-		if (!sch__purge_oldest(ev->st, before))
+		if (!sch__purge_oldest(ev, before))
 			return;
 }
 

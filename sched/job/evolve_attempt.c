@@ -40,6 +40,7 @@
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
 #include "sched/record/job_rare.h"
+#include "sched/state/interim.h"
 #include "sched/state/job_ids.h"
 #include "sched/state/partition.h"
 #include "sched/state/plan.h"
@@ -178,6 +179,7 @@ static bool wait_for_next_run(struct sch_ev *ev, struct sch_job *j)
 			  (j->reason == REASON_Prolog || j->reason == REASON_JobLaunchFailure);
 	if (!sch__cron_recurs(ev->st, j) || unlaunched || !sch__first_part(ev->st, j))
 		return false;
+	sch__interim_save(ev, &j->rec);
 	if (!j->requeue_after)
 		count_end(ev->st, j->end_state);
 	sch__end_clear_requeue(ev->st, j);
@@ -200,6 +202,7 @@ void sch__job_over(struct sch_ev *ev, struct sch_job *j)
 	if (j->requeue_after && sch__first_part(st, j)) {
 		/* RequeueExit. Until now the run counted as failed, so that a lost node could be blamed. */
 		bool by_code = sch__requeued_by_code(st, j);
+		sch__interim_save(ev, &j->rec);
 		sch__job_wait_again(ev, j);
 		if (by_code)
 			j->end_state = JOB_REQUEUED;
@@ -226,6 +229,8 @@ void sch__job_end_waiting_alone(struct sch_ev *ev, struct sch_job *j, uint32_t s
 {
 	struct sch_state *st = ev->st;
 	assert(j->state == JOB_PENDING);
+	if (j->restarts)
+		sch__interim_save(ev, &j->rec);
 	sch__cron_disable(ev, j);
 	sch__queue_out(st, j);
 	sch__due_clear(st, j);
@@ -505,6 +510,8 @@ void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part 
 		    int64_t from_usec)
 {
 	struct sch_state *st = ev->st;
+	if (j->restarts)
+		sch__interim_save(ev, &j->rec);
 	sch__queue_out(st, j);
 	sch__due_clear(st, j);
 	if (j->priority == SCH_PRIORITY_FIRST) {
@@ -537,7 +544,7 @@ void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part 
 	sch__reason(st, j, REASON_None, NULL);
 	sch__run_name_nodes(ev, run);
 	run->preferred = sch__since(st, SCH_LEVEL_PREFERRED) && has_preferred_nodes(j);
-	sch__steps_drop(st, j->id, j->attempt);
+	sch__steps_drop(ev, j->id, j->attempt);
 	if (j->shape->grows)
 		j->ntasks = 0;
 	if (j->array) {

@@ -37,6 +37,7 @@
 #include "sched/needs/resolved.h"
 #include "sched/needs/shape.h"
 #include "sched/job/targets.h"
+#include "sched/state/interim.h"
 #include "sched/state/work.h"
 
 bool sch__may_act(const struct sch_ev *ev, const struct sch_job *j)
@@ -531,6 +532,8 @@ static void act_requeue(struct sch_ev *ev, struct sch_job *j)
 	}
 	bool hold = ev->event->job_requeue->hold || special || j->state == JOB_SUSPENDED;
 	struct sch_run_end end = sch__end_decide(ev->st, j, hold ? SCH_END_REQUEST_HOLD : SCH_END_REQUEST);
+	if (ended)
+		sch__interim_save(ev, &j->rec);
 	j->special_exit = special;
 	/* Only operators suspend jobs, and the owner must not get round that. */
 	if (j->state == JOB_SUSPENDED && sch__since(ev->st, SCH_LEVEL_STEP_ENDS))

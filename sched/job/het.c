@@ -19,6 +19,7 @@
 #include "sched/state/array.h"
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
+#include "sched/state/interim.h"
 #include "sched/state/queue.h"
 
 /* ---- submission ---- */
@@ -119,6 +120,7 @@ void sch__het_ending(struct sch_ev *ev, struct sch_job *j)
 			m->cancelled_by = j->cancelled_by;
 			sch__job_ending_alone(ev, m, end);
 		} else if (end.requeue) {
+			sch__interim_save(ev, &m->rec);
 			end.state = m->end_state;
 			sch__end_store(ev->st, m, end);
 		} else {

@@ -11,6 +11,7 @@
 #include "sched/job/shrink.h"
 #include "sched/state/digest.h"
 #include "sched/record/intern.h"
+#include "sched/state/interim.h"
 #include "sched/state/queue.h"
 #include "sched/state/recovery.h"
 #include "sched/state/room.h"
@@ -107,6 +108,7 @@ void sch__shrink(struct sch_ev *ev, struct sch_job *j, const bool *keep)
 		kept += keep[i];
 	if (kept == old)
 		return;
+	sch__interim_save(ev, &j->rec);
 	unsigned known_hangs = sch__hang_kinds(st, j);
 	sch__due_clear(st, j); /* It was counted with all that it had. */
 	sch__job_count(st, j, -1);

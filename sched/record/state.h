@@ -218,6 +218,7 @@ struct sch_ev {
 	struct sch_job **parent; /* whose children are still to be looked at */
 	uint32_t parent_count, parent_cap;
 	bool parents_busy;
+	struct sch_changes *changes; /* of the entry; may be NULL */
 };
 
 /* The reason of a node that was given up for its silence. */

@@ -207,6 +207,7 @@ void sch_digest_walk(const struct sch_state *st, struct mu_hash *ret)
 void sch_changes_reset(struct sch_changes *c)
 {
 	c->count = 0;
+	mu_buf_free(&c->interim);
 	if (c->rows.cap > SCH_CHANGES_KEPT)
 		mu_buf_free(&c->rows); /* after a new configuration, say */
 	else
@@ -226,6 +227,7 @@ int sch_changes_row(const struct sch_state *st, const struct sch_changes *c, siz
 void sch_changes_free(struct sch_changes *c)
 {
 	free(c->v);
+	mu_buf_free(&c->interim);
 	mu_buf_free(&c->rows);
 	memset(c, 0, sizeof(*c));
 }

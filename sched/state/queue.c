@@ -16,6 +16,7 @@
 #include "sched/state/errand_index.h"
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
+#include "sched/state/interim.h"
 #include "sched/state/job_ids.h"
 #include "sched/state/licence.h"
 #include "sched/state/plan.h"
@@ -414,15 +415,18 @@ void sch__tomb_shrink(struct sch_state *st, const struct sch_job *j, uint32_t ta
 		st->tomb_tasks -= tasks;
 }
 
-bool sch__purge_oldest(struct sch_state *st, int64_t ended_until_usec)
+bool sch__purge_oldest(struct sch_ev *ev, int64_t ended_until_usec)
 {
+	struct sch_state *st = ev->st;
 	struct sch_job *j = mu_map_seek(&st->tombs, NULL, 0, 0, NULL, NULL);
 	if (!j || j->end_usec > ended_until_usec || !sch__work_left(st) ||
 	    sch__work_about(st, MU__WORK_KIND__WORK_DEPENDENTS, j->id))
 		return false;
+	if (sch__interim_save(ev, &j->rec))
+		sch__interim_save_unchanged_steps(ev, j->id);
 	sch__tomb_out(st, j);
 	sch__errand_index(st, j, false); /* A mail that no node could send so far is dropped. */
-	sch__steps_drop(st, j->id, UINT32_MAX);
+	sch__steps_drop(ev, j->id, UINT32_MAX);
 	sch__job_id_release(st, j);
 	sch__jobs_remove(st, j);
 	st->job_tasks -= sch__job_size(j);
@@ -445,7 +449,7 @@ void sch__jobs_make_room(struct sch_ev *ev)
 	/* A bounded number, so that one submission does not pay for all that a smaller MaxJobCount asks for.
 	 * What ended just now may still be in this event's hands. */
 	for (int i = 0; i < PURGE_PER_SUBMISSION && max && ev->st->job_tasks > max; i++)
-		if (!sch__purge_oldest(ev->st, ev->now - 1))
+		if (!sch__purge_oldest(ev, ev->now - 1))
 			return;
 }
 
@@ -477,8 +481,9 @@ void sch__step_key(uint8_t key[12], uint32_t job, uint32_t attempt, uint32_t ste
 }
 
 /* Forgets steps of attempts below ATTEMPT_BELOW. */
-void sch__steps_drop(struct sch_state *st, uint32_t job, uint32_t attempt_below)
+void sch__steps_drop(struct sch_ev *ev, uint32_t job, uint32_t attempt_below)
 {
+	struct sch_state *st = ev->st;
 	uint8_t key[12];
 	sch__step_key(key, job, 0, 0);
 	for (;;) {
@@ -488,6 +493,7 @@ void sch__steps_drop(struct sch_state *st, uint32_t job, uint32_t attempt_below)
 		uint8_t own[12];
 		sch__step_key(own, s->job, s->attempt, s->step);
 		mu_map_del(&st->steps, own, sizeof(own));
+		sch__interim_save(ev, &s->rec);
 		sch__gone(st, &s->rec);
 		sch__work_spend(st, SCH_COST_VISIT);
 	}

@@ -29,14 +29,14 @@ void sch__tomb_out(struct sch_state *st, struct sch_job *j);
 void sch__tomb_shrink(struct sch_state *st, const struct sch_job *j, uint32_t tasks);
 /* Forgets the job that ended longest ago, when that is not after ENDED_UNTIL_USEC and nothing refers to it.
  * Its steps are charged to the budget of the event, and without a budget nothing is forgotten. */
-bool sch__purge_oldest(struct sch_state *st, int64_t ended_until_usec);
+bool sch__purge_oldest(struct sch_ev *ev, int64_t ended_until_usec);
 /* MaxJobCount bounds the jobs in State; those that have ended make room for new ones before MinJobAge is
  * over. */
 bool sch__jobs_full(const struct sch_state *st, uint32_t tasks); /* for TASKS more */
 void sch__jobs_make_room(struct sch_ev *ev);
 void sch__job_count(struct sch_state *st, const struct sch_job *j, int sign);
 struct sch_part *sch__first_part(const struct sch_state *st, const struct sch_job *j);
-void sch__steps_drop(struct sch_state *st, uint32_t job, uint32_t attempt_below);
+void sch__steps_drop(struct sch_ev *ev, uint32_t job, uint32_t attempt_below);
 void sch__exempt_out(struct sch_state *st, struct sch_job *j);
 int64_t sch__line_end_usec(const struct sch_job *j); /* when running J is counted to be gone */
 void sch__step_key(uint8_t key[12], uint32_t job, uint32_t attempt, uint32_t step);

@@ -13,6 +13,7 @@
 #include "proto/schema/pb.h"
 #include "proto/schema/rows.pb-c.h"
 #include "proto/value/states.h"
+#include "query/store/entry_rows.h"
 
 static void put_le(uint8_t *p, uint64_t v, int bytes)
 {
@@ -58,7 +59,7 @@ static void chain_next(struct mu_hash *chain, const struct view_entry *e)
 
 void fake_log_add(struct fake_log *log, int64_t time_usec, const struct view_part *parts, size_t count)
 {
-	struct sch_changes changes = {0};
+	struct sch_changes changes = {.keep_rows = true};
 
 	if (log->count == log->cap) {
 		log->cap = log->cap ? 2 * log->cap : 256;
@@ -93,20 +94,8 @@ void fake_log_add(struct fake_log *log, int64_t time_usec, const struct view_par
 		}
 	sch_entry_done(log->st, f->e.pos, time_usec, &changes);
 	sch_digest(log->st, &f->e.digest);
-	struct view_row *rows = mu_arena_alloc(&f->arena, (changes.count + 1) * sizeof *rows);
-	for (size_t i = 0; i < changes.count; i++) {
-		struct mu_buf row = {0};
-		rows[i].key = changes.v[i].key;
-		rows[i].gone = changes.v[i].gone;
-		if (!rows[i].gone) {
-			int code = sch_row_pack(log->st, &rows[i].key, &row);
-			assert(code == 0);
-			rows[i].row = (struct mu_view){mu_arena_dup(&f->arena, row.data, row.len), row.len};
-		}
-		mu_buf_free(&row);
-	}
-	f->e.rows = rows;
-	f->e.row_count = changes.count;
+	int code = view_entry_set_rows(&f->e, log->st, &changes, &f->arena);
+	assert(code == 0);
 	sch_changes_free(&changes);
 	log->count++;
 }

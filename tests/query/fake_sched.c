@@ -212,6 +212,11 @@ void sch_changes_reset(struct sch_changes *c)
 	c->count = 0;
 }
 
+int sch_changes_row(const struct sch_state *st, const struct sch_changes *c, size_t i, struct mu_buf *out)
+{
+	return sch_row_pack(st, &c->v[i].key, out);
+}
+
 void sch_changes_free(struct sch_changes *c)
 {
 	free(c->v);

@@ -38,3 +38,5 @@ test('checkpoints', executable('test_checkpoints', 'store/checkpoints.c', 'real.
   args: ['--tap'], protocol: 'tap', timeout: 600)
 test('previews', executable('test_preview', 'read/preview.c', 'real.c', 'fake_log.c', dependencies: [query_dep, sched_dep, criterion_dep]),
   args: ['--tap'], protocol: 'tap')
+test('shared entries', executable('test_shared_entries', 'store/shared_entries.c', 'real.c', 'fake_log.c',
+  dependencies: [query_dep, wire_dep, sched_dep, criterion_dep]), args: ['--tap'], protocol: 'tap', timeout: 120)

@@ -372,6 +372,9 @@ void ctl_project_push(struct ctl *c, uint64_t pos, const struct log_entry *entry
 				   changes->v[i].key.kind);
 		end[i] = rows.len;
 	}
+	size_t interim_at = rows.len;
+	if (changes->interim.len)
+		mu_buf_add(&rows, changes->interim.data, changes->interim.len);
 	total = sizeof *it + entry->part_count * sizeof(struct view_part) + changes->count * sizeof(struct view_row) + entry->raw_len +
 		rows.len;
 	it = malloc(total);
@@ -412,6 +415,7 @@ void ctl_project_push(struct ctl *c, uint64_t pos, const struct log_entry *entry
 		.chain = c->chain,
 		.rows = out,
 		.row_count = changes->count,
+		.interim = {p + interim_at, changes->interim.len},
 	};
 	sch_digest(c->st, &it->entry.digest);
 	push(c->project, it);
