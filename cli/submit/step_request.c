@@ -171,6 +171,8 @@ void cli_step_of_allocation(Mu__JobSpec *spec, const Mu__JobRow *row)
 	spec->has_nodes_max = 0;
 	spec->nodes_min = row->node_count;
 	spec->nodes_required = spec->nodes_excluded = NULL;
+	spec->has_time_limit_sec = 0; /* A copy of the job's limit would not follow scontrol update. */
+	spec->time_limit_sec = 0;
 	spec->has_mem_node_mib = spec->has_mem_cpu_mib = spec->has_mem_gpu_mib = spec->has_cpus_per_gpu = 0;
 	spec->mem_node_mib = spec->mem_cpu_mib = spec->mem_gpu_mib = spec->cpus_per_gpu = 0;
 	if (mu_gpu_count(spec->gres, spec->n_gres))
