@@ -292,32 +292,53 @@ static int save_replaced(const struct mu_buf *existing, struct mu_buf *report, s
 	return 0;
 }
 
-/* Appends the paths of the files in LISTING to REPORT, and those that exist to EXISTING, for write_archive(). */
-static void list_files(char *listing, struct mu_buf *report, struct mu_buf *existing)
+/* Appends the paths of the files in LISTING to REPORT, and those that exist to EXISTING, for write_archive().
+ * EXCLUSIONS gets a line with an option of tar for each directory that exists. */
+static void list_files(char *listing, struct mu_buf *report, struct mu_buf *existing, struct mu_buf *exclusions)
 {
 	for (const char *name; (name = strsep(&listing, "\n"));) {
 		char path[PATH_MAX];
 		struct stat st;
 
-		if (!*name || name[strlen(name) - 1] == '/')
+		if (!*name)
 			continue;
 		(void)snprintf(path, sizeof path, "/%s", name);
+		if (name[strlen(name) - 1] == '/') {
+			if (stat(path, &st) == 0)
+				mu_buf_printf(exclusions, "--exclude=%.*s\n", (int)strlen(name) - 1, name);
+			continue;
+		}
 		mu_buf_printf(report, "restored %s\n", path);
 		if (lstat(path, &st) == 0)
 			mu_buf_add(existing, name, strlen(name) + 1);
 	}
 }
 
+/* Even with --no-overwrite-dir, tar 1.34 sets a directory that exists to mode 700 for a moment. So it must not see them.
+ * With --no-recursion, an exclusion leaves out only the directory itself. */
+static int extract(int archive, struct mu_buf *exclusions, struct mu_err *err)
+{
+	static char *const command[] = {"tar", "-xpzf", "-", "-C", "/", "--acls", "--no-recursion", "--anchored", "--no-wildcards"};
+	MU_CLEANUP(mu_buf_free) struct mu_buf argv = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf messages = {0};
+	char *rest = (char *)exclusions->data, *const end = NULL;
+
+	mu_buf_add(&argv, (const void *)command, sizeof command);
+	for (char *option; (option = strsep(&rest, "\n")) && *option;)
+		mu_buf_add(&argv, (const void *)&option, sizeof option);
+	mu_buf_add(&argv, (const void *)&end, sizeof end);
+	return run_tar((char **)argv.data, archive, -1, &messages, err);
+}
+
 int key_archive_unpack(const char *backup, struct mu_buf *report, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf existing = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf exclusions = {0};
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 	const char *path = mu_arena_printf(&arena, "%s/" KEY_ARCHIVE_NAME, backup);
 	MU_CLEANUP(close_fd) int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	char *const list[] = {"tar", "-tzf", "-", "--quoting-style=literal", NULL};
-	char *const extract[] = {
-	    "tar", "-xpzf", "-", "-C", "/", "--acls", "--no-overwrite-dir", "--keep-directory-symlink", NULL};
 	struct stat st;
 
 	if (fd < 0 && errno == ENOENT)
@@ -341,11 +362,10 @@ int key_archive_unpack(const char *backup, struct mu_buf *report, struct mu_err 
 	mu_buf_reset(&text);
 	if (run_tar(list, fd, -1, &text, err))
 		return err->code;
-	list_files((char *)text.data, report, &existing);
+	list_files((char *)text.data, report, &existing, &exclusions);
 	if (existing.len && save_replaced(&existing, report, err))
 		return err->code;
-	mu_buf_reset(&text);
-	if (run_tar(extract, fd, -1, &text, err))
+	if (extract(fd, &exclusions, err))
 		return mu_wrap(err, "not all files of %s were restored", path);
 	return 0;
 }

@@ -146,7 +146,7 @@ static int restore_into(const char *backup, const char *dir, const char *text, s
 		code = mu_fail(err, MU_EIO, "cannot create %s: %s", staging, strerror(errno));
 	if (!code)
 		code = build(from, text, s, arena, err);
-	if (!code && (chmod("..", 0700) || syncfs(fd)))
+	if (!code && syncfs(fd))
 		code = mu_fail(err, MU_EIO, "cannot complete %s: %s", dir, strerror(errno));
 	if (fd >= 0)
 		close(fd);
