@@ -53,7 +53,7 @@ static bool has_imported_jobs(struct cli *c)
 	query.has_what = 1;
 	query.what = MU__WHAT__WHAT_CLUSTER;
 	return cli_query_all(c, &query, &mu__cluster_row__descriptor, &rows, &count, &(struct mu_err){0}) == 0 && count &&
-	       ((Mu__ClusterRow *)rows[0])->imports;
+	       ((Mu__ClusterRow *)rows[0])->imported_max_id;
 }
 
 static void add_user_name(struct cli *c, Mu__Query *query, char *name, struct mu_err *err)

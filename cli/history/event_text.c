@@ -467,6 +467,10 @@ static void add_cluster_event(struct builder *b, const Mu__Event *e)
 		add_with(b, "refuse", "node", e->node_refused->node, e->node_refused, "node last_start_usec");
 		break;
 	case MU__EVENT__KIND_JOBS_IMPORTED:
+		if (!e->jobs_imported->n_run) {
+			add(b, "skip", "job IDs", mu_arena_printf(b->arena, "below %u", e->jobs_imported->next_job_id));
+			break;
+		}
 		add(b, "import", "history",
 		    mu_arena_printf(b->arena, "%zu records from Slurm", e->jobs_imported->n_run));
 		break;

@@ -124,7 +124,7 @@ static void add_below(struct file_list *list, const char *dir, unsigned depth)
 			   *path = mu_arena_printf(&list->arena, "%s/%s", dir, name);
 		bool is_child = strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
 
-		if (is_child && S_ISDIR(add_entry(list, path)) && depth < DEPTH_MAX)
+		if (is_child && strcmp(name, KEY_ARCHIVE_SKIP_MARK) != 0 && S_ISDIR(add_entry(list, path)) && depth < DEPTH_MAX)
 			add_below(list, path, depth + 1);
 		free(entries[i]);
 	}

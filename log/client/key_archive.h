@@ -9,6 +9,9 @@
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
 
+/* In MusterKeyDir, but never stored: a restore must not put an older one back. See log/ctld/commit/id_skip.h. */
+#define KEY_ARCHIVE_SKIP_MARK "job-ids.skipped"
+
 #define KEY_ARCHIVE_NAME "files.tar.gz"
 /* The default key for tokens, in a StateSaveLocation. */
 #define KEY_ARCHIVE_JWT_KEY "jwt_hs256.key"

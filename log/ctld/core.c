@@ -6,6 +6,7 @@
 
 #include "log/client/conf_files.h"
 #include "log/ctld/commit/decide.h"
+#include "log/ctld/commit/id_skip.h"
 #include "log/ctld/commit/pass.h"
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/commit/unfinished.h"
@@ -264,6 +265,7 @@ void ctl_elected(struct ctl *c, uint64_t pos)
 	}
 	c->leader_ready = true;
 	ctl_generation_elected(c, pos);
+	ctl_id_skip_housekeeping(c);
 	diag_info("Controller %s is ready to lead at position %llu.", c->opt.name, (unsigned long long)pos);
 }
 
@@ -420,6 +422,7 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_clock_housekeeping(c);
 	ctl_member_housekeeping(c);
 	ctl_generation_housekeeping(c);
+	ctl_id_skip_housekeeping(c);
 	ctl_disk_housekeeping(c);
 	ctl_drain_health_check(c->leader_ready ? c->st : NULL);
 	ctl_heap_housekeeping(c->st);

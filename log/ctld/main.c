@@ -16,6 +16,7 @@
 #include "log/auth/auth_rotation.h"
 #include "log/client/conf_files.h"
 #include "log/ctld/check.h"
+#include "log/ctld/commit/id_skip.h"
 #include "log/ctld/commit/pass.h"
 #include "log/ctld/core.h"
 #include "log/ctld/rpc/edge.h"
@@ -578,6 +579,7 @@ int main(int argc, char **argv)
 	if (!c->opt.follower) {
 		ctl_tokens_load(c);
 		ctl_own_config_read(c);
+		ctl_id_skip_open(c);
 	}
 	drop_privilege(c);
 	diag_start_queues();

@@ -9,7 +9,7 @@ musterd_exe = executable('musterd', files(
     'runtime/pacing.c', 'runtime/quota.c', 'runtime/req_quota.c', 'rpc/log_quota.c', 'rpc/wait.c',
     'runtime/traffic.c', 'view/workers.c',
     '../net/metrics_server.c', 'metrics/endpoint.c', 'metrics/samples.c', 'metrics/workload.c',
-    'commit/decide.c', 'commit/pass.c', 'commit/propose.c', 'commit/split.c', 'commit/unfinished.c',
+    'commit/decide.c', 'commit/id_skip.c', 'commit/pass.c', 'commit/propose.c', 'commit/split.c', 'commit/unfinished.c',
     'policy/adoption.c', 'policy/level_hold.c', 'policy/release_changes.c', 'policy/remote_admin.c',
     'site/power.c', 'site/program.c',
     'site/jobcomp.c', 'site/jobcomp_file.c', 'site/jobcomp_text.c',

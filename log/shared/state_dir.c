@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "log/os/clock.h"
 #include "log/os/files.h"
 #include "log/os/rmtree.h"
 #include "log/raft/identity.h"
@@ -206,4 +207,20 @@ int state_save_identity(const char *dir, const char *name, struct mu_err *err)
 int state_restore_identity(const char *dir, const char *name, struct mu_err *err)
 {
 	return copy_identity(dir, name, false, err);
+}
+
+int state_note_ids_lost(const char *dir, struct mu_err *err)
+{
+	int64_t since_usec = clock_wall_usec(); /* if the view is still to be rebuilt from the log */
+	struct mu_hash chain, digest;
+	struct view *v = NULL;
+	char text[32];
+
+	if (state_note_read(dir, STATE_IDS_LOST, NULL))
+		return 0;
+	if (view_open(STATE_PATH(dir, STATE_VIEW), true, &v, NULL) == 0 && view_pos(v))
+		view_tip(v, &chain, &digest, &since_usec);
+	view_close(v);
+	(void)snprintf(text, sizeof text, "%lld\n", (long long)since_usec);
+	return state_note_write(dir, STATE_IDS_LOST, text, err);
 }

@@ -22,6 +22,7 @@
 #define STATE_LOG_FLOOR "raft/raft/FLOOR" /* with the previous note: the two numbers of log_replica_floor */
 #define STATE_VIEW_LOST "view-lost"	  /* from setting it aside until its replacement is complete */
 #define STATE_LAST_BACKUP "last-backup"	  /* the Unix time of this controller's last backup */
+#define STATE_IDS_LOST "raft/job-ids-lost" /* job IDs issued after this time, in microseconds, are still to be skipped */
 #define STATE_LOG_LOST "raft/log-lost"
 #define STATE_VIEW_FETCHED \
 	"view/FETCHED" /* the position of the last snapshot fetched, which the log need not reach */
@@ -34,6 +35,8 @@ int state_note_write(const char *dir, const char *note, const char *text, struct
 /* Whether the note exists. If so, RET (may be NULL) gets its text and MU_ECORRUPT. */
 bool state_note_read(const char *dir, const char *note, struct mu_err *ret);
 void state_note_remove(const char *dir, const char *note);
+/* Writes STATE_IDS_LOST with the time of the last entry in the view, unless it exists. */
+int state_note_ids_lost(const char *dir, struct mu_err *err);
 
 /* Move the part into STATE_ASIDE, and write its "lost" note with WHY. One copy of each part is kept there. An
  * unfinished replacement is deleted instead, because the earlier copy holds more. */

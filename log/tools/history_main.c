@@ -29,6 +29,7 @@
 #include "log/tools/archive/salvage.h"
 #include "log/tools/whatif/whatif.h"
 #include "log/os/diag.h"
+#include "log/shared/state_dir.h"
 #include "proto/config/conf.h"
 #include "proto/value/units.h"
 #include "proto/schema/version.h"
@@ -341,6 +342,8 @@ static int recover(const struct args *a, const Mu__Config *conf)
 	for (unsigned tries = 0;; tries++) { /* a killed controller's threads may need a moment to let go of its lock */
 		int code = salvage_run(&salvage, &err);
 
+		if (!code)
+			code = state_note_ids_lost(a->dir, &err);
 		if (!code)
 			code = log_replica_recover(raft, name, address, &err);
 		if (!code)

@@ -24,10 +24,13 @@ def backup(c, name):
     return path
 
 
-def restore(c, path):
+def restore(c, path, reuse_ids=False):
+    """With REUSE_IDS, it acts as if the lost jobs had outnumbered the IDs that a restore skips."""
     c.kill("c1")
     shutil.rmtree(state(c))
     c.run("muster", "restore", path, state(c), "--name", "c1").ok()
+    if reuse_ids:
+        os.unlink(state(c) + "/raft/job-ids-lost")
     c.start("c1")
 
 
@@ -68,7 +71,7 @@ def test_restore(t):
     later, unreported = Job(c, "later"), Job(c, "unreported")
     c.kill("n1")
     unreported.let_finish()
-    restore(c, saved)
+    restore(c, saved, reuse_ids=True)
     # The node comes back with one running and one finished job whose IDs now belong to others.
     heirs = [Job(c, "heir%d" % n, "--no-requeue", wait=False) for n in range(2)]
     equal([job.id for job in heirs], [later.id, unreported.id], "job IDs after the restore")
@@ -117,6 +120,7 @@ def test_recover_behind(t):
     c.run("muster", "controller", "recover", state(c), "--i-have-lost-the-others").ok()
     c.start("c1")
     new = Job(c, "new")
+    check(new.id > lost.id, "job ID %d was issued again", new.id)
     check(not lost.first_run_is_alive(), "a job that the survivor lacks still runs")
     c.stop("c1")
     c.start("c2")
@@ -162,7 +166,10 @@ def revert_directories(t, controllers, outgrow):
 @test(prolog=False)
 def test_old_copy_of_one_controller(t):
     """It is noticed although the log is longer than before when the node returns."""
-    check(logged(revert_directories(t, 1, 400), "c1", "it is an older copy"), "the controller does not report it")
+    c = revert_directories(t, 1, 400)
+    check(logged(c, "c1", "it is an older copy"), "the controller does not report it")
+    c.wait_logged("c1", "Job IDs continue at")
+    check(c.sbatch("-H", "--wrap", "true") > 100000, "no job IDs were skipped")
 
 
 @test(sizes="full", prolog=False)
@@ -206,7 +213,7 @@ def test_clients_across_a_restore(t):
     old_id = first_id()
     for child in (kept, *lost.values()):
         child.send_signal(signal.SIGSTOP)
-    restore(c, saved)
+    restore(c, saved, reuse_ids=True)
     heirs = [Job(c, "heir%d" % n) for n in range(2)]
     equal([job.id for job in heirs], [2, 3], "job IDs after the restore")
     lengthen_log(c, 30)
@@ -232,7 +239,7 @@ def discard_unstarted_allocations(t, agent_returns):
     for name, child in children.items():
         wait_until(name + " to wait for n2", 30, lambda: "The agent on n2 is not responding" in c.read(name))
         child.send_signal(signal.SIGSTOP)
-    restore(c, saved)
+    restore(c, saved, reuse_ids=True)
     heir = Job(c, "heir", "-wn1")
     equal(heir.id, 1, "the first job ID after the restore")
     if agent_returns:
@@ -289,7 +296,7 @@ def test_discarded_allocation_with_components(t):
     child = spawn(t, c, "salloc", "salloc", "-wn2", ":", "-wn1", "sh", "-c", script)
     c.read("started", 30)
     c.kill("n2")
-    restore(c, saved)
+    restore(c, saved, reuse_ids=True)
     heir = Job(c, "heir", "-wn1")
     equal(heir.id, 1, "the first job ID after the restore")
     c.script("", "gate")

@@ -1,7 +1,8 @@
 """A restore harms neither the results of the jobs that it forgets nor the other users of its host."""
-from harness import equal, test
+from harness import check, equal, test
 from test_dynamic import start_head
 from test_first_start import HEAD, N1
+from test_generations import backup, restore
 
 
 @test(prolog=False)
@@ -17,3 +18,37 @@ def test_restore_changes_no_mode(t):
     head.run("muster restore /var/lib/backup --keys && muster restore /var/lib/backup /var/lib/state --name head").ok()
     equal(head.run(describe).ok().out, before, "the directories that existed")
     equal(head.run("cd /etc/slurm/site*/kept/lost && stat -c %a . && cat file").ok().out, "751\ntext\n", "the restored directory")
+
+
+def run_job(c, text):
+    job = c.sbatch("--wrap", "echo " + text)
+    c.wait_ended(job)
+    return job
+
+
+@test(prolog=False)
+def test_restore_skips_job_ids(t):
+    """The same backup twice, an older one, and the newer one again."""
+    c = t.cluster(controllers=1, nodes=1)
+    older = backup(c, "older")
+    jobs = [run_job(c, "0")]
+    newer = backup(c, "newer")
+    jobs.append(run_job(c, "1"))
+    for saved in (newer, newer, older, newer):
+        restore(c, saved)
+        jobs.append(run_job(c, str(len(jobs))))
+        check(100000 <= jobs[-1] - jobs[-2] < 200000, "the job IDs are %s", jobs)
+    equal([int(c.read("slurm-%d.out" % job)) for job in jobs], list(range(len(jobs))), "the jobs' output")
+    check("skip job IDs" in c.run("muster", "events", "--from", "@1").ok().out, "muster events does not show the skip")
+    c.stop("c1")
+    c.start("c1")
+    equal(run_job(c, "last"), jobs[-1] + 1, "the job ID after a restart")
+
+
+@test(prolog=False)
+def test_restore_with_few_job_ids(t):
+    c = t.cluster(controllers=1, nodes=1, settings={"FirstJobId": "100", "MaxJobId": "200"})
+    saved = backup(c, "backup")
+    for expected in (150, 175):
+        restore(c, saved)
+        equal(run_job(c, "text"), expected, "the first job ID after the restore")

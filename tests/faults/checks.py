@@ -18,6 +18,10 @@ def records(jobs, marks, runs, excuses):
     for job in jobs:
         if job.id not in ids[job.name] and not excuses.is_forgotten(job.time):
             yield Violation(1, "the acknowledged job %d (%s) is lost" % (job.id, job.name))
+    holders = {}
+    for job in jobs:
+        if holders.setdefault(job.id, job.name) != job.name:
+            yield Violation(1, "the job ID %d was issued to both %s and %s" % (job.id, holders[job.id], job.name))
     for name in (name for name in ids if len(ids[name]) > 1):
         yield Violation(1, "one submission of %s made the jobs %s" % (name, sorted(ids[name])))
     recorded = {(run.name, run.restarts, node) for run in runs for node in run.nodes}

@@ -37,7 +37,7 @@ class Fault:
 
 
 class Job(typing.NamedTuple):
-    """An acknowledged submission. Its name is unique; its ID may be issued again after a restore."""
+    """An acknowledged submission. Its name is unique."""
     name: str
     id: int
     requeue: bool

@@ -20,6 +20,7 @@ static struct {
 	uint64_t process;
 	uint64_t
 	    alone_from_pos; /* no other process can have reported this position or a later one; 0: unknown */
+	int64_t reverted_usec;
 	bool was_elected;
 	_Atomic bool has_had_leader;
 	int64_t superseded_msec, old_agent_msec;
@@ -96,6 +97,23 @@ static bool is_other_cluster(const Mu__LogPosition *seen)
 		memcmp(seen->cluster_id.data, own.cluster_id, own.cluster_id_len) != 0);
 }
 
+int64_t ctl_generation_take_reverted_usec(void)
+{
+	int64_t usec = own.reverted_usec;
+
+	own.reverted_usec = 0;
+	return usec;
+}
+
+static int64_t time_of_entry(const struct ctl *c, uint64_t pos)
+{
+	struct mu_hash chain, digest;
+	bool has_digest;
+	int64_t usec;
+
+	return view_mark(c->view, pos, &chain, &digest, &has_digest, &usec, NULL) ? sch_now_usec(c->st) : usec;
+}
+
 /* A single controller notices an old copy of its directory even after the log has regained its length. */
 static void advance_if_reverted(struct ctl *c, const char *node, const Mu__LogPosition *seen)
 {
@@ -103,6 +121,7 @@ static void advance_if_reverted(struct ctl *c, const char *node, const Mu__LogPo
 	    seen->process == own.process || seen->pos < own.alone_from_pos || !is_alone(c))
 		return;
 	log_generation_advance(c->replica);
+	own.reverted_usec = time_of_entry(c, own.alone_from_pos - 1);
 	refresh(c);
 	diag_error("Node %s has seen log position %" PRIu64 ", but the log in %s ended at %" PRIu64
 		   ": it is an older copy, and later changes are lost. Continuing as generation %" PRIu64 ".",

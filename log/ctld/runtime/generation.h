@@ -18,6 +18,8 @@ enum ctl_generation_verdict {
 /* This controller leads, and POS is its first entry. */
 void ctl_generation_elected(struct ctl *c, uint64_t pos);
 void ctl_generation_housekeeping(struct ctl *c);
+/* If this controller has found that its directory is an old copy, returns the time of that copy, once. Otherwise 0. */
+int64_t ctl_generation_take_reverted_usec(void);
 /* With CTL_GENERATION_REFUSE, RET_REFUSAL is the reply to REQ. */
 enum ctl_generation_verdict ctl_generation_check(struct ctl *c, struct ctl_req *req, Mu__Reply *ret_refusal);
 /* The value of Reply.origin, or NULL while this is no member of a cluster. Any thread. */

@@ -118,7 +118,9 @@ static int build(const char *backup, const char *text, struct salvage *s, struct
 			       why.text);
 	if (code)
 		return mu_fail(err, code, "%s", why.text);
-	code = log_replica_recover(STATE_REPLICA, s->name, s->address, err);
+	code = state_note_ids_lost(".", err);
+	if (!code)
+		code = log_replica_recover(STATE_REPLICA, s->name, s->address, err);
 	(void)mkdir(STATE_VIEW, 0700);
 	if (!code && (rename(STATE_VIEW, "../" STATE_VIEW) || rename(STATE_REPLICA, "../" STATE_REPLICA)))
 		code = mu_fail(err, MU_EIO, "cannot move the restored files into place: %s", strerror(errno));

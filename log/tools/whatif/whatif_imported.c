@@ -18,7 +18,7 @@ static int has_imports(struct view *v, bool *ret, struct mu_err *err)
 	if (!code && rows.n_row)
 		cluster = (Mu__ClusterRow *)mu_pb_unpack(&mu__cluster_row__descriptor, rows.row[0].data,
 							 rows.row[0].len, &arena);
-	*ret = cluster && cluster->imports;
+	*ret = cluster && cluster->imported_max_id;
 	return code;
 }
 

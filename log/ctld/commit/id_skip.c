@@ -1,0 +1,125 @@
+/* log/ctld/commit/id_skip.c: see id_skip.h. */
+#include "log/ctld/commit/id_skip.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "log/client/key_archive.h"
+#include "log/ctld/commit/own_event.h"
+#include "log/ctld/runtime/generation.h"
+#include "log/os/diag.h"
+#include "log/os/files.h"
+#include "log/shared/state_dir.h"
+#include "proto/config/conf.h"
+#include "proto/schema/level.h"
+
+enum { MARGIN_IDS = 100000, USEC_PER_ID = 100000, MARK_BYTES = 48 };
+
+/* The next job ID at some time. */
+struct counter {
+	uint32_t next_id;
+	int64_t time_usec;
+};
+
+static struct {
+	int64_t lost_since_usec; /* 0: no skip is due */
+	struct counter mark;
+	int mark_fd;
+	uint64_t term, serial; /* of the proposed event; 0: none */
+} skip = {.mark_fd = -1};
+
+void ctl_id_skip_open(const struct ctl *c)
+{
+	const char *path = STATE_PATH(mu_conf_MusterKeyDir(c->conf), KEY_ARCHIVE_SKIP_MARK);
+	char text[MARK_BYTES] = "", *rest;
+	struct mu_err note = {0};
+
+	if (!state_note_read(c->state_dir, STATE_IDS_LOST, &note))
+		return;
+	skip.lost_since_usec = MAX(strtoll(note.text, NULL, 10), 1);
+	skip.mark_fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0644);
+	if (skip.mark_fd < 0 || pread(skip.mark_fd, text, sizeof text - 1, 0) < 0)
+		diag_info("Cannot use %s: %m. If you restore this state again, raise FirstJobId above all IDs in use.", path);
+	skip.mark.next_id = (uint32_t)strtoul(text, &rest, 10);
+	skip.mark.time_usec = strtoll(rest, NULL, 10);
+}
+
+static void write_mark(struct counter mark)
+{
+	char text[MARK_BYTES];
+	int len = snprintf(text, sizeof text, "%" PRIu32 " %" PRId64 "\n", mark.next_id, mark.time_usec);
+
+	if (skip.mark_fd < 0)
+		return;
+	if (files_write_fd(skip.mark_fd, text, (size_t)len) || ftruncate(skip.mark_fd, len) || fsync(skip.mark_fd))
+		diag_error("Cannot write " KEY_ARCHIVE_SKIP_MARK " in MusterKeyDir: %m. If you restore this state again, "
+			   "raise FirstJobId above all IDs in use.");
+	close(skip.mark_fd);
+	skip.mark_fd = -1;
+}
+
+/* An ID above those that were issued since THEN. Half of the IDs up to MaxJobId always remain. */
+static uint32_t first_unused_id(const struct sch_state *st, struct counter then)
+{
+	int64_t lost_usec = MAX(sch_now_usec(st) - then.time_usec, 0);
+	int64_t left = (int64_t)mu_conf_MaxJobId(sch_config(st)) - then.next_id;
+
+	if (left < 0)
+		return 0;
+	return then.next_id + (uint32_t)MIN(MARGIN_IDS + lost_usec / USEC_PER_ID, left / 2);
+}
+
+/* An import without records only moves the counter, and earlier releases can apply it. */
+static void propose(struct ctl *c)
+{
+	const Mu__ClusterRow *cluster = sch_cluster(c->st);
+	uint32_t next_id = first_unused_id(c->st, (struct counter){cluster->next_job_id, skip.lost_since_usec});
+	Mu__JobsImported import = MU__JOBS_IMPORTED__INIT;
+	Mu__Event event = MU__EVENT__INIT;
+
+	if (skip.mark.time_usec >= skip.lost_since_usec)
+		next_id = MAX(next_id, first_unused_id(c->st, skip.mark));
+	next_id = MAX(next_id, cluster->next_job_id);
+	write_mark((struct counter){next_id, sch_now_usec(c->st)});
+	skip.term = c->term;
+	skip.serial = cluster->imports + 1;
+	import.has_serial = import.has_next_job_id = true;
+	import.serial = skip.serial;
+	import.next_job_id = next_id;
+	event.kind_case = MU__EVENT__KIND_JOBS_IMPORTED;
+	event.jobs_imported = &import;
+	ctl_propose_own(c, &event);
+	diag_info("Job IDs continue at %u, because lost jobs may have had those from %u on.", next_id, cluster->next_job_id);
+}
+
+static void finish(const struct ctl *c)
+{
+	state_note_remove(c->state_dir, STATE_IDS_LOST);
+	skip.lost_since_usec = 0;
+	skip.term = skip.serial = 0;
+}
+
+void ctl_id_skip_housekeeping(struct ctl *c)
+{
+	if (!skip.lost_since_usec)
+		skip.lost_since_usec = ctl_generation_take_reverted_usec();
+	if (!skip.lost_since_usec)
+		return;
+	if (skip.serial && sch_cluster(c->st)->imports >= skip.serial) {
+		finish(c);
+		return;
+	}
+	if (!c->leader_ready || skip.term == c->term)
+		return;
+	if (sch_level(c->st) >= SCH_LEVEL_IMPORT) {
+		propose(c);
+		return;
+	}
+	diag_error("Job IDs from %u on are issued again, because feature version %u cannot skip them. Raise FirstJobId "
+		   "above the IDs of the lost jobs, and run scontrol reconfigure.",
+		   sch_cluster(c->st)->next_job_id, sch_level(c->st));
+	finish(c);
+}

@@ -1,0 +1,16 @@
+/* log/ctld/commit/id_skip.h: after a restore or recovery, skips the job IDs that the lost part of the log may have issued.
+ *
+ * Those jobs have left files such as slurm-ID.out. Nothing records how many there were, so the leader skips a margin and an
+ * allowance for the time that was lost. It notes where it went on in KEY_ARCHIVE_SKIP_MARK in MusterKeyDir, which outlives
+ * the state: "ID TIME_USEC". A later restore of an earlier state then skips the IDs of this one too. Core thread. */
+#ifndef LOG_CTLD_COMMIT_ID_SKIP_H
+#define LOG_CTLD_COMMIT_ID_SKIP_H
+
+#include "log/ctld/runtime/ctld.h"
+
+/* At the start, before root's rights are dropped: looks for the note STATE_IDS_LOST. */
+void ctl_id_skip_open(const struct ctl *c);
+/* Proposes a skip that is due, and removes the note once it is applied. A new leader calls this before it admits a request. */
+void ctl_id_skip_housekeeping(struct ctl *c);
+
+#endif
