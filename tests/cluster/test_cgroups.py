@@ -127,9 +127,10 @@ def test_later_mounts_reach_a_private_namespace(t):
     c.wait_idle()
 
 
-# Stand-ins for systemd's commands. The test of the packages uses the real ones.
+# Stand-ins for the commands of systemd 249, whose scopes have no OOMPolicy. The test of the packages uses the real ones.
 SYSTEMD_RUN = """#!/bin/sh
 [ -e {dir}/refuse ] && {{ echo "Failed to start transient scope unit: Access denied"; exit 1; }}
+case "$*" in *OOMPolicy*) echo "Unknown assignment: OOMPolicy=continue"; exit 1;; esac
 case " $* " in *" --scope "*" --property=Delegate=yes "*) ;; *) exit 1;; esac
 for mount in {mounts}; do
     find $mount/{scope} -depth -type d -delete 2>/dev/null  # systemd removes a scope that has no processes.
@@ -139,7 +140,12 @@ for group in . {slice}; do echo +memory +cpuset +pids >/sys/fs/cgroup/$group/cgr
 while [ "$1" != /bin/sh ]; do shift; done
 exec "$@"
 """
-SYSTEMCTL = "#!/bin/sh\nset -- {mounts}\nif [ -d $1/{scope} ]; then echo /{scope}; else echo; fi\n"
+SYSTEMCTL = """#!/bin/sh
+case "$*" in
+*ControlGroup*) set -- {mounts}; if [ -d $1/{scope} ]; then echo /{scope}; else echo; fi;;
+*Before*) echo shutdown.target muster-agent.service;;
+esac
+"""
 
 
 @test()

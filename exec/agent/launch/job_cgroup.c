@@ -22,7 +22,7 @@ static int64_t prune_boot_usec; /* 0: no job of this agent has left a user's cgr
 /* An agent that does not know the feature version yet must create nothing, so this does not use agent_predates. */
 static bool wants_slurm_layout(const struct agent *a)
 {
-	return a->scope.slurm_path[0] && !a->cgroup_fault && !a->scope.slurm_has_failed &&
+	return a->scope.slurm_path[0] && !a->cgroup_fault && !job_scope_slurm_has_failed(&a->scope) &&
 	       a->feature_version >= SCH_LEVEL_CGROUP_LAYOUT &&
 	       strcmp(mu_conf_MusterCgroupLayout(a->live), "slurm") == 0;
 }

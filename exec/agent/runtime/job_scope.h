@@ -16,8 +16,8 @@
  *   slurm/uid_UID/job_ID/step_N/                   cgroup v1
  *   system.slice/slurmstepd.scope/job_ID/step_N/   cgroup v2
  *
- * Slurm may use the same directories at the same time. So, like Slurm, the agent takes slurmstepd.scope as it finds it,
- * and never ends it. */
+ * Slurm may use the same directories at the same time. So, like Slurm, the agent shares a slurmstepd.scope that it finds,
+ * and never ends it. No job starts in a scope that systemd would stop after an OOM kill. */
 #ifndef EXEC_JOB_SCOPE_H
 #define EXEC_JOB_SCOPE_H
 
@@ -30,7 +30,8 @@ struct job_scope {
 	char node_path[EXE_CGROUP_PATH];   /* the parent of new jobs' cgroups */
 	char daemon_path[EXE_CGROUP_PATH]; /* the cgroup of step daemons; "": there is no scope */
 	char slurm_path[EXE_CGROUP_PATH];  /* the top of Slurm's layout; "": the node has no cgroups */
-	bool slurm_is_open, slurm_has_failed;
+	bool slurm_is_open;
+	int64_t slurm_retry_usec; /* monotonic; 0: the last try to open it did not fail */
 };
 
 /* Finds or starts the scope. Blocks for up to SystemdTimeout. If systemd fails, this logs the reason and uses
@@ -49,9 +50,10 @@ void job_scope_name_slurm(struct job_scope *scope, const struct exe_cgroup_host 
 			  const char *node, bool emulated);
 
 /* Creates slurm_path unless it is there, with systemd if job_scope_open has used that. Blocks for up to SystemdTimeout.
- * The first failure is logged, and all later calls then return false at once. */
+ * A failure is logged. For a minute or more, job_scope_slurm_has_failed is then true, and this returns false at once. */
 bool job_scope_open_slurm(struct job_scope *scope, const struct exe_cgroup_host *host,
 			  const Mu__Config *config);
+bool job_scope_slurm_has_failed(const struct job_scope *scope);
 
 /* For a node without jobs: removes its empty cgroups and lets the scope end. */
 void job_scope_close(const struct job_scope *scope, const struct exe_cgroup_host *host);
