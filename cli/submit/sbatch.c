@@ -185,7 +185,7 @@ static int exit_of(const Mu__JobRow *row)
 	return row->exit_code ? row->exit_code : row->state == JOB_COMPLETED ? 0 : 1;
 }
 
-/* The highest of all tasks of array JOB, which has ended. */
+/* From the records of JOB, which has ended. Of an array, the highest of all tasks. */
 static int highest_exit(struct cli *c, uint32_t job)
 {
 	Mu__Query query = MU__QUERY__INIT;
@@ -204,13 +204,16 @@ static int highest_exit(struct cli *c, uint32_t job)
 	while (cli_controllers_are_away(rc = cli_query_all(c, &query, &mu__hist_row__descriptor, &rows, &count, &err)) &&
 	       cli_mono_msec() < until_msec)
 		nanosleep(&(struct timespec){.tv_sec = 1}, NULL);
+	if (!rc && !count)
+		rc = mu_fail(&err, MU_EJOBID, "%s", mu_strerror(MU_EJOBID));
 	if (rc) {
-		cli_error(c, "reading the exit codes of the tasks of job %u: %s", job, err.text);
+		cli_error(c, "reading the exit code of job %u: %s", job, err.text);
 		return 1;
 	}
 	for (size_t i = 0; i < count; i++) {
 		const Mu__HistRow *row = rows[i];
-		int code = row->job ? exit_of(row->job) : 0;
+		bool is_meant = row->job && (row->job->id == job || row->job->array_job == job);
+		int code = is_meant ? exit_of(row->job) : 0;
 
 		highest = code > highest ? code : highest;
 	}
@@ -247,6 +250,8 @@ static int wait_for(struct cli *c, uint32_t job)
 			continue;
 		}
 		lost_msec = 0;
+		if (reply->code == MU_EJOBID) /* It has been purged already. */
+			return highest_exit(c, job);
 		if (reply->code) {
 			cli_error(c, "waiting for job %u: %s", job,
 				  reply->text ? reply->text : mu_strerror(reply->code));
