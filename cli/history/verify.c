@@ -216,7 +216,7 @@ static int run_checks(struct cli *c, char *dir)
 		int (*run)(struct cli *c, char *dir);
 		bool needs_cluster;
 	} checks[] = {{"Hash chain", check_chain, false},
-		      {"State digests", check_state, false},
+		      {"State digests and job records", check_state, false},
 		      {"Scheduling decisions", check_decisions, false},
 		      {"Agreement of the controllers", check_replicas, true}};
 	unsigned passed = 0, failed = 0, skipped = 0;

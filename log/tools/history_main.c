@@ -163,6 +163,7 @@ static int replay(struct args *a)
 		json_unsigned(&j, "voided", r.voided);
 		json_unsigned(&j, "passed_over", r.passed);
 		json_unsigned(&j, "digests_checked", r.digests_checked);
+		json_unsigned(&j, "records_missing", r.records.missing);
 		fputs(json_line_end(&j), stdout);
 	} else {
 		printf("pos %llu digest %s chain %s\n"
@@ -174,6 +175,15 @@ static int replay(struct args *a)
 	}
 	if (r.passed && !a->json)
 		printf("skipped %llu positions, as the controllers did\n", (unsigned long long)r.passed);
+	if (r.records.missing) {
+		(void)mu_fail(&err, MU_ENOENT,
+			      "job records are missing: %llu, the first of job %u. A controller restores those that an earlier "
+			      "release dropped when it starts; if some are still missing once it has logged that, replace it",
+			      (unsigned long long)r.records.missing, r.records.first_job);
+		return die(&err);
+	}
+	if (!a->json)
+		printf("every finished job has its record\n");
 	return 0;
 }
 

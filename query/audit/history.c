@@ -1,9 +1,12 @@
 /* query/audit/history.c: replay and dump of an archive. */
 #include "query/audit/history.h"
 
+#include <sys/param.h>
+
 #include "query/store/archive.h"
 #include "query/store/store.h"
 #include "proto/value/json.h"
+#include "query/store/entry_rows.h"
 
 enum { PROGRESS_EVERY = 1024 };
 
@@ -50,6 +53,7 @@ static int begin(struct view *v, uint64_t from, struct sch_state **ret, struct m
 struct watcher {
 	hist_event event; /* NULL: nobody looks */
 	void *arg;
+	enum { RECORDS_IGNORE, RECORDS_COUNT, RECORDS_RESTORE } records;
 };
 
 static int fold_event(struct sch_state *st, const struct sch_at *at, struct mu_view bytes,
@@ -120,7 +124,7 @@ static int replay_pos(struct view *v, struct sch_state *st, uint64_t pos, struct
 {
 	MU_CLEANUP(view__archived_done) struct view_archived a = {0};
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	struct view_entry entry = {0};
+	struct view_entry entry = {.pos = pos};
 
 	mu_buf_reset(raw);
 	int code = view__archived(v, pos, &a, err);
@@ -130,6 +134,12 @@ static int replay_pos(struct view *v, struct sch_state *st, uint64_t pos, struct
 		code = view__entry_split((struct mu_view){raw->data, raw->len}, &arena, &entry, err);
 	if (code == 0)
 		code = replay_entry(st, &a, &entry, w, changes, r, err);
+	/* Only an entry with interim rows can have lost a record to an earlier release. */
+	bool checks_records = w->records == RECORDS_COUNT || (w->records == RECORDS_RESTORE && changes->interim.len);
+	if (code == 0 && checks_records)
+		code = view_entry_set_rows(&entry, st, changes, &arena);
+	if (code == 0 && checks_records)
+		code = view_records_check(v, &entry, w->records == RECORDS_RESTORE, &r->records, err);
 	sch_changes_reset(changes);
 	/* Here a missing or malformed entry is damage. */
 	return code == MU_ENOENT || code == MU_EPROTO ? MU_ECORRUPT : code;
@@ -139,7 +149,7 @@ static int walk(struct view *v, uint64_t from, uint64_t to, const struct watcher
 		void *arg, struct hist_replay *ret, uint64_t *ret_bad, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf raw = {0};
-	struct sch_changes changes = {0};
+	struct sch_changes changes = {.keep_rows = w->records != RECORDS_IGNORE};
 	struct sch_state *st = NULL;
 
 	*ret = (struct hist_replay){0};
@@ -168,13 +178,52 @@ static int walk(struct view *v, uint64_t from, uint64_t to, const struct watcher
 int hist_replay(struct view *v, uint64_t from, uint64_t to, hist_progress progress, void *arg,
 		struct hist_replay *ret, uint64_t *ret_bad, struct mu_err *err)
 {
-	return walk(v, from, to, &(struct watcher){0}, progress, arg, ret, ret_bad, err);
+	return walk(v, from, to, &(struct watcher){.records = RECORDS_COUNT}, progress, arg, ret, ret_bad, err);
+}
+
+enum { RESTORE_STOPPED = 1 };
+
+struct restoration {
+	struct view *view;
+	const _Atomic bool *stop;
+	struct mu_err *err;
+};
+
+static int save_progress(void *arg, uint64_t pos, uint64_t to)
+{
+	const struct restoration *r = arg;
+	int code = view_records_checked(r->view, pos, r->err);
+
+	return code == 0 && *r->stop ? RESTORE_STOPPED : code;
+}
+
+int hist_restore_records(struct view *v, const _Atomic bool *stop, uint64_t *ret_restored, struct mu_err *err)
+{
+	const struct watcher restorer = {.records = RECORDS_RESTORE};
+	uint64_t from, to, bad;
+	int code = 0;
+
+	*ret_restored = 0;
+	while (code == 0 && !*stop && !view_backfill_next(v) && view_records_unchecked(v, &from, &to)) {
+		uint64_t first = view_archive_first(v);
+		struct hist_replay r = {0};
+
+		if (first)
+			code = walk(v, MAX(from, first), to, &restorer, save_progress, &(struct restoration){v, stop, err}, &r,
+				    &bad, err);
+		*ret_restored += r.records.missing;
+		if (code == 0)
+			code = view_records_checked(v, to, err);
+		else if (code == RESTORE_STOPPED || view_archive_first(v) != first) /* Retention can overtake the replay. */
+			code = 0;
+	}
+	return code;
 }
 
 int hist_walk(struct view *v, uint64_t from, uint64_t to, hist_event event, void *arg,
 	      struct hist_replay *ret, uint64_t *ret_bad, struct mu_err *err)
 {
-	return walk(v, from, to, &(struct watcher){event, arg}, NULL, NULL, ret, ret_bad, err);
+	return walk(v, from, to, &(struct watcher){event, arg, RECORDS_IGNORE}, NULL, NULL, ret, ret_bad, err);
 }
 
 int hist_entries(struct view *v, uint64_t from, uint64_t to, hist_entry entry, void *arg, struct mu_err *err)

@@ -7,6 +7,7 @@
 #define QUERY_HISTORY_H
 
 #include "query/audit/dump.h"
+#include "query/store/lost_records.h"
 #include "query/store/store.h"
 #include "query/store/view.h"
 
@@ -19,6 +20,7 @@ struct hist_replay {
 	uint64_t digests_checked;     /* positions at which a recorded digest was there to compare with */
 	struct mu_hash chain, digest; /* at LAST: recomputed from the entries, not read */
 	int64_t time_usec;
+	struct view_record_count records; /* that these entries should have left; hist_walk does not count them */
 };
 /* Tells how far a replay has come, every 1,024 entries; a non-zero return ends it and is returned. May be
  * NULL. */
@@ -35,6 +37,10 @@ void hist_observe(void (*observer)(uint64_t done, uint64_t total));
  * MU_ENOENT (FROM is not in the archive). Blocks: some 10 us an event. RET is filled as far as it got. */
 int hist_replay(struct view *v, uint64_t from, uint64_t to, hist_progress progress, void *arg,
 		struct hist_replay *ret, uint64_t *ret_bad, struct mu_err *err);
+
+/* Replays the retained entries that an earlier release has applied, and writes the job records that it dropped. Returns
+ * soon after *STOP is set, and goes on from there at the next call. RET_RESTORED is set on failure too. */
+int hist_restore_records(struct view *v, const _Atomic bool *stop, uint64_t *ret_restored, struct mu_err *err);
 
 /* Sees each event of a walk twice: before it is folded (VERDICT NULL) and after. STATE is as it is then.
  * Borrowed for the call. A non-zero return ends the walk and is returned. */

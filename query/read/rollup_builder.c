@@ -12,6 +12,7 @@ enum { INTERVAL_SEC = 300 };
 
 struct rollup_builder {
 	struct view *view;
+	rollup_prepare_fn prepare;
 	rollup_report_fn report;
 	pthread_t thread;
 	pthread_mutex_t lock;
@@ -51,6 +52,7 @@ static void *run(void *arg)
 	struct rollup_builder *b = arg;
 
 	while (!b->stop) {
+		b->prepare(b->view, &b->stop);
 		build_missing(b);
 		wait_for_next_pass(b);
 	}
@@ -64,7 +66,7 @@ static void builder_free(struct rollup_builder *b)
 	free(b);
 }
 
-struct rollup_builder *rollup_builder_start(struct view *v, rollup_report_fn report)
+struct rollup_builder *rollup_builder_start(struct view *v, rollup_prepare_fn prepare, rollup_report_fn report)
 {
 	struct rollup_builder *b = calloc(1, sizeof *b);
 	pthread_condattr_t monotonic;
@@ -73,6 +75,7 @@ struct rollup_builder *rollup_builder_start(struct view *v, rollup_report_fn rep
 	if (!b)
 		return NULL;
 	b->view = v;
+	b->prepare = prepare;
 	b->report = report;
 	pthread_mutex_init(&b->lock, NULL);
 	pthread_condattr_init(&monotonic);

@@ -15,6 +15,7 @@
 #include "query/store/hist.h"
 #include "query/store/imported.h"
 #include "query/store/live_view.h"
+#include "query/store/lost_records.h"
 #include "query/store/moment_index.h"
 #include "query/store/rollup.h"
 
@@ -154,6 +155,7 @@ static int apply_batch(struct view *v, const struct view_entry *entries, size_t 
 	put_rows(&b, merged);
 	view__blob_write_stamps(&b);
 	view__rollup_applied(v, b.wb, tip.pos);
+	view__records_applied(v, b.wb, tip.pos);
 	return view__batch_write(&b, &tip, err);
 }
 

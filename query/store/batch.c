@@ -53,6 +53,8 @@ int view__row(struct view_batch *b, uint8_t kind, const void *key, size_t len, s
 		*ret = row->bytes;
 		return row->gone ? 0 : 1;
 	}
+	if (kind != VIEW_PENDING_HIST && b->replay) /* The stored rows are of a later time. */
+		return 0;
 	if (kind != VIEW_PENDING_HIST && !b->line->shadow && live_holds(kind))
 		return live_get(&b->v->live, kind, (struct mu_view){key, len}, ret);
 	mu_buf_reset(hold);

@@ -22,6 +22,7 @@
 #include "query/store/completions.h"
 #include "query/store/hist.h"
 #include "query/store/longest_job.h"
+#include "query/store/lost_records.h"
 #include "query/store/pick.h"
 #include "query/store/rollup.h"
 #include "sched/interim_rows.h"
@@ -362,6 +363,21 @@ static void keep_replaced(struct view_batch *b, const struct record *r, struct m
 	view__put(b->v, b->wb, VIEW_HIST, key, sizeof key, value.data, value.len);
 }
 
+/* In a replay: whether the record R, which is not stored, ought to be. Counts it if so. */
+static bool count_if_lost(struct view_batch *b, const struct view_entry *entry, const struct record *r)
+{
+	struct pick_job face;
+
+	if (!r->job_row.len)
+		return false;
+	(void)record_job(b, r, entry, &face);
+	if (face.end_usec < b->v->kept_usec[MU_KEEP_JOBS])
+		return false;
+	if (b->replay->missing++ == 0)
+		b->replay->first_job = r->job;
+	return true;
+}
+
 /* Puts the record together. One that a later entry has written already (history is being filled in below it)
  * keeps its job and its steps; what comes from below is only added. So the order in which entries reach the
  * view does not matter. */
@@ -382,6 +398,8 @@ static int record_write(struct view_batch *b, const struct view_entry *entry, co
 	int code = r->is_unstored && !is_in_batch(b, key) ? 0 : old_read(b, key, &old, err);
 	if (code || (!old.row.len && !r->job_row.len && !r->steps_only))
 		return code;
+	if (b->replay && !is_in_batch(b, key) && (old.job.len || !count_if_lost(b, entry, r)))
+		return 0;
 	bool below = old.row.len && old.last > entry->pos;
 	/* A step may come to a record that a later entry made; it does not make it older. */
 	bool older = r->job_row.len ? old.job.len && old.first < entry->pos : old.row.len > 0;
@@ -399,7 +417,8 @@ static int record_write(struct view_batch *b, const struct view_entry *entry, co
 		keep_replaced(b, r, record_job(b, r, entry, &(struct pick_job){0}), entry->pos);
 	if (!below)
 		steps_old(b, old.row, &steps);
-	if (r->attempt)
+	bool steps_are_purged = b->replay && face.end_usec < b->v->kept_usec[MU_KEEP_STEPS];
+	if (r->attempt && !steps_are_purged)
 		code = steps_gather(b, r->job, r->attempt, &steps, err);
 	if (code)
 		return code;
@@ -519,7 +538,7 @@ static int hist_step(struct view_batch *b, const struct view_entry *entry, const
 	struct mu_view old;
 	uint8_t full[1 + 8] = {VIEW_PENDING_HIST};
 
-	if (row->key.len != STEP_KEY)
+	if (row->key.len != STEP_KEY || b->replay)
 		return 0;
 	uint32_t attempt = mu_get_be32(row->key.bytes + 4);
 	struct record r = {.job = mu_get_be32(row->key.bytes), .record = attempt, .attempt = attempt};

@@ -14,6 +14,7 @@
  *          "life"    -> i64, the longest time from submission to end of any job in history
  *          "copy"    -> u64, position of a full checkpoint that is not complete yet
  *          "cut"     -> Mu__Cut
+ *          "records_pos" -> u64, position up to which no job record was dropped (lost_records.h)
  *          "flush"   -> u64, written by release 0.4.0; not read
  *   rows   kind, key -> row; kind | 0x80 for the rows of the history being filled in
  *   hist   u32 job, u32 record -> u64 pos, u8 flags, HistRow
@@ -130,6 +131,7 @@ struct view {
 	struct view_tip fill_to; /* pos 0: nothing is being filled in */
 	struct sch_state *fill_state;
 	int64_t life_usec;
+	uint64_t records_pos, records_unchecked_pos; /* the entries after the first, up to the second, may lack records */
 
 	pthread_mutex_t lock; /* tip as readers see it, and what follows */
 	pthread_cond_t moved;
@@ -190,6 +192,7 @@ struct view_batch {
 	rocksdb_writebatch_t *wb;
 	struct view_pending pending;
 	int64_t life_usec;
+	struct view_record_count *replay; /* not NULL: the entry is an old one, and only missing records are written */
 	int64_t stale_day; /* 1 + the day whose roll-up the batch invalidated last */
 	struct mu_err read_error; /* set by a failed read while building; the batch is then never written */
 };

@@ -7,6 +7,7 @@
 #include "query/store/keep.h"
 #include "query/store/live_view.h"
 #include "query/store/longest_job.h"
+#include "query/store/lost_records.h"
 #include "query/store/past.h"
 #include "query/store/rollup.h"
 #include "query/store/store.h"
@@ -313,6 +314,8 @@ static int load_tips(struct view *v, struct mu_err *err)
 		code = view__fill_open(v, err);
 	if (code == 0)
 		code = view__rollup_open(v, err);
+	if (code == 0)
+		code = view__records_open(v, err);
 	view__seen(v);
 	return code;
 }

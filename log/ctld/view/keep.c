@@ -10,6 +10,7 @@
 #include "log/ctld/view/keep.h"
 #include "log/ctld/view/workers.h"
 #include "log/os/diag.h"
+#include "query/audit/history.h"
 
 enum {
 	LOOK_MSEC = 500, /* how often the configuration is asked */
@@ -91,6 +92,20 @@ void ctl_keep_housekeeping(struct ctl *c)
 	ctl_read_task(c, work, k);
 }
 
+static void restore_records(struct view *v, const _Atomic bool *stop)
+{
+	struct mu_err err = {0};
+	uint64_t from, to, restored = 0;
+
+	if (view_backfill_next(v) || !view_records_unchecked(v, &from, &to))
+		return;
+	diag_info("Replaying the log up to position %llu, to find job records that an earlier release dropped.",
+		  (unsigned long long)to);
+	if (hist_restore_records(v, stop, &restored, &err))
+		diag_error("Cannot restore all job records from the log: %s. Run muster verify on this controller.", err.text);
+	diag_info("Job records restored from the log: %llu.", (unsigned long long)restored);
+}
+
 static void log_rollups(unsigned days, const char *error)
 {
 	if (days)
@@ -101,7 +116,7 @@ static void log_rollups(unsigned days, const char *error)
 
 struct rollup_builder *ctl_rollups_start(struct view *v)
 {
-	struct rollup_builder *b = rollup_builder_start(v, log_rollups);
+	struct rollup_builder *b = rollup_builder_start(v, restore_records, log_rollups);
 
 	if (!b)
 		log_rollups(0, "no thread could be started");

@@ -222,6 +222,7 @@ static void check_kept(struct view *v, const struct real *r)
 	view_tip(v, &chain, &digest, NULL);
 	OK(view_verify(v, 0, 0, &bad, &err));
 	OK(hist_replay(v, 0, 0, NULL, NULL, &replay, &bad, &err));
+	assert(replay.records.missing == 0); /* Purged records are not missing. */
 	CHECK(replay.last == view_pos(v) && replay.first == view_archive_first(v));
 	CHECK(memcmp(replay.digest.b, digest.b, sizeof digest.b) == 0);
 	CHECK(memcmp(replay.chain.b, chain.b, sizeof chain.b) == 0);

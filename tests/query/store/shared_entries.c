@@ -6,6 +6,7 @@
 #include "proto/base/seed.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
+#include "query/audit/history.h"
 #include "query/store/hist.h"
 #include "tests/query/real.h"
 
@@ -141,4 +142,58 @@ Test(shared_entries, give_the_same_records)
 		fake_log_done(&shared);
 		real_close(&apart);
 	}
+}
+
+/* The database that release 0.5.0 would have written. */
+static struct database released_database_of(struct fake_log *log)
+{
+	for (size_t i = 0; i < log->count; i++)
+		log->v[i].e.interim.len = 0;
+	struct database d = database_of(log);
+	rocksdb_writebatch_t *wb = rocksdb_writebatch_create();
+
+	view__del(d.view, wb, VIEW_META, "records_pos", strlen("records_pos"));
+	cr_assert_eq(view__write(d.view, wb, "testing", NULL), 0);
+	rocksdb_writebatch_destroy(wb);
+	view_close(d.view);
+	cr_assert_eq(view_open(d.dir, false, &d.view, NULL), 0);
+	return d;
+}
+
+static uint64_t count_missing(struct view *v)
+{
+	struct hist_replay replay;
+	uint64_t bad;
+
+	cr_assert_eq(hist_replay(v, 0, 0, NULL, NULL, &replay, &bad, NULL), 0);
+	return replay.records.missing;
+}
+
+Test(shared_entries, dropped_records_come_back)
+{
+	const _Atomic bool stop = false;
+	uint64_t total = 0;
+
+	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+		struct fake_log shared;
+		struct real apart;
+		uint64_t restored, from, to;
+
+		make_logs(seed, &apart, &shared);
+		MU_CLEANUP(database_done) struct database expected = database_of(&apart.log);
+		MU_CLEANUP(database_done) struct database released = released_database_of(&shared);
+		MU_CLEANUP(database_done) struct database upgraded = released_database_of(&shared);
+
+		cr_assert_eq(hist_restore_records(upgraded.view, &stop, &restored, NULL), 0);
+		cr_expect_eq(compare(upgraded.view, expected.view, released.view), restored);
+		cr_expect_eq(count_missing(released.view), restored);
+		cr_expect_eq(count_missing(upgraded.view), 0);
+		view_close(upgraded.view);
+		cr_assert_eq(view_open(upgraded.dir, false, &upgraded.view, NULL), 0);
+		cr_expect_not(view_records_unchecked(upgraded.view, &from, &to), "a restart would replay the log again");
+		total += restored;
+		fake_log_done(&shared);
+		real_close(&apart);
+	}
+	cr_expect_gt(total, 0, "no record was dropped");
 }
