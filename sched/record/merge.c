@@ -23,7 +23,9 @@ void sch__strip(const struct sch_state *st, uint32_t first_unknown, ProtobufCMes
 	m->n_unknown_fields = 0;
 	m->unknown_fields = NULL;
 	MU_FIELD_EACH(f, m) {
-		if ((old_spec && f->id >= SCH_SPEC_LEVEL_4_FIELD) || f->id >= first_unknown)
+		bool is_later = (old_spec && f->id >= SCH_SPEC_LEVEL_4_FIELD) || f->id >= first_unknown;
+		/* The members of a oneof share their place, so clearing an absent one would clear another. */
+		if (is_later && mu_field_count(m, f))
 			mu_field_clear(m, f);
 		for (size_t i = 0; f->type == PROTOBUF_C_TYPE_MESSAGE && i < mu_field_count(m, f); i++)
 			sch__strip(st, first_unknown, mu_field_pointer(m, f, i));
