@@ -1,6 +1,6 @@
 # A slow user directory, a wrong clock, another boot and a timely SIGKILL, preloaded into one daemon; a sanitizer's runtime would have to come before them.
 if get_option('b_sanitize') == 'none'
-  foreach name : ['slow_directory', 'skew', 'boot', 'kill_at_write']
+  foreach name : ['slow_directory', 'skew', 'boot', 'kill_at_write', 'kill_at_record']
     shared_library(name, name + '.c', dependencies: cc.find_library('dl', required: false))
   endforeach
   # A musterd that dies at an event of the test's choice.

@@ -63,12 +63,8 @@ def test_progress_pause(t):
     job = c.sbatch("--mem=50", "--idle-progress=0:03", "-o", "out", "--wrap", script, user=USER)
     c.wait_text("out", "began")
     path = pathlib.Path(c.dir, "spool/n1/job_%d_1/progress" % job)
-    wait_until("the first reading", 60, lambda: not any(path.read_bytes())
+    wait_until("the saved pause", 60, lambda: not any(path.read_bytes())
                and "record GPU use" in c.run("muster", "events", "--job", job).out)
-    # The agent empties the file before it saves what it has read, but reads again only afterwards.
-    with path.open("a") as file:
-        file.write("progress\n")
-    wait_until("the saved pause", 60, lambda: not any(path.read_bytes()))
     c.kill("n1")
     release(c, "away")
     c.wait_text("out", "written")

@@ -136,12 +136,42 @@ static void parse_lines(const uint8_t *text, size_t len, struct progress_news *n
 	}
 }
 
-static int take_lines(int fd, bool takes_open_line, struct progress_news *news)
+struct take_request {
+	struct progress_lines stored;
+	bool takes_open_line;
+	bool has_reported; /* The run's record already says that the job reports. */
+};
+
+static int erase_lines(int fd, const struct progress_lines *lines)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	struct mu_hash hash;
+
+	if (!lines->len)
+		return 0;
+	uint8_t *text = mu_arena_alloc(&arena, lines->len);
+	ssize_t got = pread(fd, text, lines->len, lines->offset);
+
+	if (got < 0)
+		return MU_EIO;
+	mu_hash_bytes(text, (size_t)got, &hash);
+	if (memcmp(hash.b, lines->hash.b, sizeof hash.b) != 0)
+		return 0;
+	memset(text, 0, lines->len);
+	return pwrite(fd, text, lines->len, lines->offset) < 0 ? MU_EIO : 0;
+}
+
+static bool changes_record(const struct take_request *request, const struct progress_news *news)
+{
+	return news->has_pause || news->has_checkpoint || (news->has_report && !request->has_reported);
+}
+
+static int take_lines(int fd, const struct take_request *request, struct progress_news *news)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	struct stat st;
 
-	if (fstat(fd, &st) || !S_ISREG(st.st_mode))
+	if (fstat(fd, &st) || !S_ISREG(st.st_mode) || erase_lines(fd, &request->stored))
 		return MU_EIO;
 	off_t offset = MAX(st.st_size - READ_MAX_BYTES, 0);
 	size_t room = (size_t)(st.st_size - offset) + TRUNCATE_BYTES; /* The job may be writing. */
@@ -159,30 +189,37 @@ static int take_lines(int fd, bool takes_open_line, struct progress_news *news)
 	bool is_large = len >= TRUNCATE_BYTES || st.st_blocks * S_BLKSIZE > (blkcnt_t)READ_MAX_BYTES;
 	bool truncates = offset || (is_large && end == len);
 
-	if (truncates && ftruncate(fd, 0))
-		return MU_EIO;
 	while (offset && start < MIN(end, LINE_MAX_BYTES) &&
 	       !ends_line(text[start])) /* The read began inside a line. */
 		start++;
 	while (start < len && !text[start])
 		start++;
-	if (takes_open_line && start == end)
+	if (request->takes_open_line && start == end)
 		end = len;
 	news->has_open_line = end < len;
-	if (start >= end)
+	struct progress_lines lines = {.offset = offset + (off_t)start, .len = MAX(end, start) - start};
+	bool is_flooded = offset && request->stored.len; /* Such a file must not grow for ever. */
+
+	parse_lines(text + start, lines.len, news);
+	mu_hash_bytes(text + start, lines.len, &lines.hash);
+	/* Parsing takes time, in which the job may have written a line that truncation would lose. */
+	bool has_grown = truncates && lseek(fd, 0, SEEK_END) > offset + got;
+
+	if (!is_flooded && (changes_record(request, news) || has_grown)) {
+		news->kept = lines;
 		return 0;
-	if (!truncates && pwrite(fd, mu_arena_alloc(&arena, end - start), end - start, (off_t)start) < 0)
-		return MU_EIO;
-	parse_lines(text + start, end - start, news);
-	return 0;
+	}
+	if (truncates)
+		return ftruncate(fd, 0) ? MU_EIO : 0;
+	return erase_lines(fd, &lines);
 }
 
-static int take_file(const char *path, const void *takes_open_line, struct mu_buf *out, struct mu_err *err)
+static int take_file(const char *path, const void *request, struct mu_buf *out, struct mu_err *err)
 {
 	struct progress_news news = {0};
 	/* Without O_NONBLOCK, a lease of the owner would block the call. */
 	int fd = open(path, O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-	int code = fd < 0 ? MU_EIO : take_lines(fd, *(const bool *)takes_open_line, &news);
+	int code = fd < 0 ? MU_EIO : take_lines(fd, request, &news);
 
 	(void)err;
 	if (fd >= 0)
@@ -191,17 +228,18 @@ static int take_file(const char *path, const void *takes_open_line, struct mu_bu
 	return code;
 }
 
-int progress_file_take(const struct agent_attempt *t, bool takes_open_line, unsigned wait_msec,
-		       struct progress_news *ret)
+int progress_file_take(const struct agent_attempt *t, const struct progress_lines *stored,
+		       bool takes_open_line, unsigned wait_msec, struct progress_news *ret)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
 	char path[PATH_BYTES];
 
 	path_of(t, path);
+	struct take_request take = {*stored, takes_open_line, t->record->progress != NULL};
 	struct offload request = {.work = take_file,
 				  .name = path,
-				  .data = &takes_open_line,
-				  .data_bytes = sizeof takes_open_line,
+				  .data = &take,
+				  .data_bytes = sizeof take,
 				  .wait_msec = wait_msec};
 	int code = offload_call(&request, &out, NULL);
 

@@ -7,6 +7,7 @@
  * This is a regular file, so a write waits for no reader. It belongs to the user, but lies in the run's spool directory,
  * where the user cannot replace it. The agent overwrites what it has read with NUL bytes. That loses no line that is
  * appended meanwhile, and tells a restarted agent where to go on. A file that has grown large is truncated.
+ * Lines that change the run's record stay in the file until the agent has stored them, so a crash loses none.
  *
  * The owner of a file can keep it locked, so only a helper thread opens it. Call these functions on the main thread. */
 #ifndef EXEC_AGENT_LAUNCH_PROGRESS_FILE_H
@@ -15,8 +16,16 @@
 #include <sys/stat.h>
 
 #include "exec/agent/runtime/agent.h"
+#include "proto/base/hash.h"
 
 enum { PROGRESS_PAUSE_MAX_MINUTES = 10080, PROGRESS_BAD_LINES_MAX = 3 };
+
+/* Part of the file. The hash shows whether the job has overwritten it since. */
+struct progress_lines {
+	off_t offset;
+	size_t len; /* 0: none */
+	struct mu_hash hash;
+};
 
 /* What the new lines say. */
 struct progress_news {
@@ -27,6 +36,7 @@ struct progress_news {
 	uint32_t pause_sec; /* of the last pause */
 	unsigned bad_lines;
 	char bad_line[PROGRESS_BAD_LINES_MAX][48]; /* the printable beginnings of the first ones */
+	struct progress_lines kept; /* left in the file until the caller has stored this news */
 };
 
 /* Creates the file of T unless it exists. Returns its path from ARENA, or NULL before the cluster has adopted reports. */
@@ -38,9 +48,10 @@ bool progress_file_is_unused(int dir, const char *name);
 /* False if T has no file, or nothing is in it. */
 bool progress_file_stat(const struct agent_attempt *t, struct stat *ret);
 
-/* Takes the new lines out of the file. With TAKES_OPEN_LINE, a line that is alone needs no newline. Returns 0, MU_EIO,
- * or MU_EBUSY if that takes longer than WAIT_MSEC. A repeated call then gets the result. */
-int progress_file_take(const struct agent_attempt *t, bool takes_open_line, unsigned wait_msec,
-		       struct progress_news *ret);
+/* Erases STORED, the lines that the previous call kept, and takes the new ones. With TAKES_OPEN_LINE, a line that is
+ * alone needs no newline. Returns 0, MU_EIO, or MU_EBUSY if that takes longer than WAIT_MSEC. A repeated call then
+ * gets the result. */
+int progress_file_take(const struct agent_attempt *t, const struct progress_lines *stored,
+		       bool takes_open_line, unsigned wait_msec, struct progress_news *ret);
 
 #endif

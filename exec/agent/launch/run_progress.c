@@ -16,6 +16,7 @@ struct run_progress {
 	struct stat seen; /* the file just before it was last read */
 	bool is_reading;  /* the helper thread's result is still to be taken */
 	bool has_open_line;
+	struct progress_lines stored; /* in the record, but not yet erased from the file */
 	unsigned bad_lines;
 	uint32_t sent_checkpoint_sec; /* on its way to the controllers; 0: none */
 	int64_t log_again_boot_usec;
@@ -77,7 +78,7 @@ static bool must_read(struct agent_attempt *t)
 {
 	struct stat st;
 
-	if (t->progress && t->progress->is_reading)
+	if (t->progress && (t->progress->is_reading || t->progress->stored.len))
 		return true;
 	if (!progress_file_stat(t, &st))
 		return false;
@@ -88,21 +89,33 @@ static bool must_read(struct agent_attempt *t)
 	return has_changed || p->has_open_line;
 }
 
-/* True if there was a report. What the job has written counts as one for as long as it cannot be read. */
-static bool take_reports(struct agent_attempt *t, unsigned wait_msec)
+static bool read_once(struct agent_attempt *t, unsigned wait_msec)
 {
 	struct progress_news news = {0};
 
 	if (!must_read(t))
 		return false;
-	int code = progress_file_take(t, t->progress->has_open_line, wait_msec, &news);
+	bool takes_open_line = t->progress->has_open_line && !t->progress->stored.len;
+	int code = progress_file_take(t, &t->progress->stored, takes_open_line, wait_msec, &news);
 
 	t->progress->is_reading = code != 0;
 	if (code)
 		return true;
 	t->progress->has_open_line = news.has_open_line;
 	apply_news(t, &news);
+	t->progress->stored = news.kept;
 	return news.has_report;
+}
+
+/* True if there was a report. What the job has written counts as one for as long as it cannot be read. */
+static bool take_reports(struct agent_attempt *t, unsigned wait_msec)
+{
+	bool has_report = read_once(t, wait_msec);
+	bool must_erase = t->progress && t->progress->stored.len && !t->progress->is_reading;
+
+	if (must_erase && read_once(t, wait_msec))
+		return true;
+	return has_report;
 }
 
 bool run_progress_poll(struct agent_attempt *t)
