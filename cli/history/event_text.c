@@ -395,6 +395,8 @@ static bool add_job_event(struct builder *b, const Mu__Event *e)
 	case MU__EVENT__KIND_STEPS_REPORTED:
 		if (e->steps_reported->gpu_usage)
 			add_job(b, "record GPU use of", e->steps_reported->job, NULL, true);
+		if (e->steps_reported->run_phase)
+			add_job(b, "record the phase of", e->steps_reported->job, NULL, true);
 		if (e->steps_reported->checkpoint_sec)
 			add_job(b, "record a checkpoint of", e->steps_reported->job, NULL, true);
 		add_steps(b, e->steps_reported->job, e->steps_reported->step, e->steps_reported->n_step);

@@ -16,6 +16,7 @@
 #include "cli/history/why.h"
 #include "cli/history/why_array.h"
 #include "cli/history/why_json.h"
+#include "cli/history/why_phases.h"
 #include "cli/format/array.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
@@ -172,6 +173,8 @@ static void print_head(struct cli *c, const Mu__WhyRow *why, bool verbose, bool 
 		fprintf(c->out, ", started %s%s%s", when, j->node_list ? " on " : "",
 		       j->node_list ? j->node_list : "");
 	fprintf(c->out, "%s.\n", j->start_usec && j->backfilled && !verbose ? ", by backfill" : "");
+	if (!has_old_text(c))
+		why_print_phases(c, why);
 	print_borrowing(c, j);
 	if (j->het_count && !has_old_text(c))
 		fprintf(c->out, "It is one of the %u components of heterogeneous job %u; muster why %u+%u shows another.\n",
@@ -635,6 +638,7 @@ int muster_why(struct cli *c, size_t count, char **words)
 		if (version == 2) {
 			why_json(&m.json, why, c->now_usec);
 			put_runs(&m.json, runs, run_count);
+			why_put_phases(&m.json, why);
 		} else {
 			cli_dump_members(&m.json, &why->base);
 		}

@@ -52,7 +52,7 @@ static void redact_node(const struct query_rights *r, void *row)
 {
 	Mu__NodeRow *node = row;
 
-	node->n_job = node->n_failed_job = node->n_failure = 0;
+	node->n_job = node->n_failed_job = node->n_failure = node->n_run_phase = 0;
 	node->has_suspect_job = 0;
 	node->has_auto_drain_uid = node->has_failure_uid = node->has_drain_withheld_job = 0;
 }

@@ -13,6 +13,7 @@
 #include "proto/value/states.h"
 #include "proto/schema/why.pb-c.h"
 #include "query/read/moment.h"
+#include "query/read/phase_nodes.h"
 #include "query/read/private.h"
 #include "query/read/why.h"
 #include "query/read/quotas.h"
@@ -679,6 +680,8 @@ int answer_why(struct answer *a)
 		make_spans(&w);
 	if (code == 0 && w.row.job->state == JOB_RUNNING && !a->query->slim)
 		code = describe_quota(&w);
+	if (code == 0 && !a->query->slim)
+		code = answer_phase_nodes(a, &w.row);
 	past_put(a); /* what the answer's own moment tells is read */
 	if (code == 0 && !a->query->slim)
 		code = causes(&w);

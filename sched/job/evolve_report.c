@@ -12,6 +12,7 @@
 #include "sched/state/digest.h"
 #include "sched/state/queue.h"
 #include "sched/state/room.h"
+#include "sched/state/run_phases.h"
 
 /* The steps with a number of at least FROM, but no more than STOP. */
 static uint64_t count_steps(const struct sch_state *st, uint32_t job, uint32_t attempt, uint32_t from,
@@ -79,6 +80,11 @@ int sch__evolve_steps_reported(struct sch_ev *ev)
 	struct sch_job *j = sch__job(ev->st, r->job);
 	struct sch_node *n = sch__node(ev->st, ev->author->node);
 	ev->job = r->job;
+	if (r->run_phase) {
+		if (j && n && sch__alloc_on(j, r->attempt, n))
+			sch__run_phase_record(ev->st, n, j, r, ev->now);
+		return 0;
+	}
 	if (j && n && r->n_step && r->attempt < j->attempt && sch__since(ev->st, SCH_LEVEL_STEP_ENDS) &&
 	    sch__alloc_on(j, r->attempt, n))
 		return store_steps_of_earlier_run(ev, j, r);

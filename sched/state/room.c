@@ -6,6 +6,7 @@
 #include "sched/state/digest.h"
 #include "sched/record/intern.h"
 #include "sched/state/room.h"
+#include "sched/state/run_phases.h"
 #include "sched/state/share.h"
 #include "sched/record/state.h"
 
@@ -321,6 +322,7 @@ void sch__hold_end(struct sch_state *st, struct sch_job *j, struct sch_alloc *a)
 	memmove(&n->hold[i], &n->hold[i + 1], (n->hold_count - i - 1) * sizeof(n->hold[0]));
 	n->hold_count--;
 	sch__room_give(&n->room, n, a, n->room.exclusive);
+	sch__run_phase_forget(n, j->id, a->attempt);
 	a->released = true;
 	a->node = NULL;
 	n->row->last_busy_usec = st->cluster->now_usec;

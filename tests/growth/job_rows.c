@@ -470,7 +470,17 @@ static void report_wide_step(struct site *s)
 	site_measure(s, request_step(s, s->wide_job, s->size[SIZE_NODES] / 2 + 1, 0));
 }
 
+static void report_wide_phase(struct site *s)
+{
+	Mu__Event *event = request_step(s, s->wide_job, s->size[SIZE_NODES] / 2 + 1, 0);
+
+	event->steps_reported->n_step = 0;
+	SET(event->steps_reported, run_phase, MU__RUN_PHASE__RUN_PROLOG);
+	site_measure(s, event);
+}
+
 const struct growth_row growth_steps_reported[] = {
+    {"a phase of the wide job", report_wide_phase, SCH_ROW_NODE, FLAT, FLAT},
     {"one more step", report_step, SCH_ROW_STEP, FLAT, FLAT},
     {"a step of the wide job", report_wide_step, SCH_ROW_STEP, FLAT, FLAT},
     {0},

@@ -132,6 +132,24 @@ static int64_t seconds(char **word, const char *key)
 	return value ? strtoll(value, NULL, 10) : 0;
 }
 
+bool act_phase(struct story *s, char **word)
+{
+	const Mu__JobRow *job = sch_job(s->h.st, story_job(s, word[0]));
+
+	if (!job || !word[1] || !word[2])
+		return wrong(s, "phase needs a job, a node and a number");
+	Mu__Event *e = story_event(s, MU__EVENT__KIND_STEPS_REPORTED);
+	Mu__StepsReported *report = e->steps_reported = NEW(s, Mu__StepsReported, mu__steps_reported__init);
+
+	SET(report, job, job->id);
+	SET(report, attempt, job->attempt);
+	SET(report, run_phase, (uint32_t)strtoul(word[2], NULL, 10));
+	SET(report, run_phase_since_usec, job->start_usec + seconds(word, "since") * 1000000);
+	e->author = story_author(s, word);
+	e->author->node = word[1];
+	return story_ask(s, e);
+}
+
 bool act_time_limit(struct story *s, char **word)
 {
 	const Mu__JobRow *job = sch_job(s->h.st, story_job(s, word[0]));

@@ -10,6 +10,8 @@ void story_failure(char **word, Mu__AttemptEnded *report);
 void story_node_health(struct story *s, char **word, Mu__NodeRegistered *registration);
 bool act_step(struct story *s, char **word);
 bool act_checkpoint(struct story *s, char **word);
+/* phase JOB NODE NUMBER [since=SEC] */
+bool act_phase(struct story *s, char **word);
 
 bool act_time_limit(struct story *s, char **word);
 

@@ -141,6 +141,20 @@ static const char *job_value(struct story *s, const Mu__JobRow *j, const char *k
 	return NULL;
 }
 
+/* "JOB:PHASE@SEC,...", with the seconds from the job's start. */
+static const char *run_phases(struct story *s, const Mu__NodeRow *n)
+{
+	const char *text = "";
+
+	for (size_t i = 0; i < n->n_run_phase; i++) {
+		const Mu__NodeRunPhase *run = n->run_phase[i];
+		long long sec = (run->since_usec - sch_job(s->h.st, run->job)->start_usec) / 1000000;
+
+		text = mu_arena_printf(&s->arena, "%s,%u:%u@%lld", text, run->job, run->phase, sec);
+	}
+	return *text ? text + 1 : "none";
+}
+
 static const char *node_value(struct story *s, const Mu__NodeRow *n, const char *key)
 {
 	char *state = mu_arena_alloc(&s->arena, 128);
@@ -157,6 +171,7 @@ static const char *node_value(struct story *s, const Mu__NodeRow *n, const char 
 		 {"cpulist", n->alloc_cpu_list ? n->alloc_cpu_list : "none"},
 		 {"mem", mu_arena_printf(&s->arena, "%llu", (unsigned long long)n->alloc_mem_mib)},
 		 {"jobs", mu_arena_printf(&s->arena, "%zu", n->n_job)},
+		 {"phases", run_phases(s, n)},
 		 {"by", n->reason_user ? n->reason_user : "none"}};
 	for (size_t i = 0; i < sizeof(v) / sizeof(v[0]); i++)
 		if (strcmp(v[i].key, key) == 0)

@@ -905,6 +905,7 @@ static const struct {
     {"release", act_release, false},
     {"requeue", act_requeue, false},
     {"step", act_step, false},
+    {"phase", act_phase, false},
     {"checkpoint", act_checkpoint, false},
     {"update", act_update, false},
     {"part", act_part, false},

@@ -1,0 +1,61 @@
+/* cli/history/why_phases.c: see why_phases.h. */
+#include "cli/history/why_phases.h"
+
+#include "cli/client/ask.h"
+#include "cli/format/dump.h"
+#include "cli/history/life.h"
+
+static const struct phase_text {
+	const char *name, *meaning;
+} PHASES[] = {
+    {"unknown", "this command is older than the node's agent"},
+    [MU__RUN_PHASE__RUN_ACCEPTED] = {"accepted", "the node has received the job"},
+    [MU__RUN_PHASE__RUN_PROLOG] = {"prolog", "the Prolog has not ended"},
+    [MU__RUN_PHASE__RUN_WAITING] =
+	{"waiting", "its other nodes, PrologSlurmctld, script, user, GPUs or files are not ready"},
+    [MU__RUN_PHASE__RUN_RUNNING] = {"running", "the job has started there"},
+    [MU__RUN_PHASE__RUN_STOPPING] = {"stopping", "its processes have not all exited"},
+    [MU__RUN_PHASE__RUN_CLEANING] = {"cleaning", "its cgroup and GPUs are being freed"},
+    [MU__RUN_PHASE__RUN_EPILOG] = {"epilog", "the Epilog has not ended"},
+    [MU__RUN_PHASE__RUN_CHECKING] = {"checking", "the HealthCheckProgram has not ended"},
+    [MU__RUN_PHASE__RUN_REMOVING] = {"removing", "its private directories and images are being removed"},
+};
+
+static const struct phase_text *text_of(uint32_t phase)
+{
+	return &PHASES[phase < sizeof PHASES / sizeof *PHASES ? phase : 0];
+}
+
+void why_print_phases(const struct cli *c, const Mu__WhyRow *why)
+{
+	for (size_t i = 0; i < why->n_run_phase; i++) {
+		const Mu__PhaseNodes *group = why->run_phase[i];
+		const struct phase_text *text = text_of(group->phase);
+		char since[32];
+
+		if (!group->node_list || !group->longest_node)
+			continue;
+		mu_date_print(group->since_usec, &cli_zone, since);
+		fprintf(c->out, "Phase on %s: %s since %s", group->node_list, text->name, since);
+		if (group->node_count > 1)
+			fprintf(c->out, " (first on %s)", group->longest_node);
+		fprintf(c->out, "; %s.\n", text->meaning);
+	}
+}
+
+void why_put_phases(struct mu_json *json, const Mu__WhyRow *why)
+{
+	json_array(json, "phases");
+	for (size_t i = 0; i < why->n_run_phase; i++) {
+		const Mu__PhaseNodes *group = why->run_phase[i];
+
+		json_object(json, NULL);
+		json_text(json, "phase", text_of(group->phase)->name);
+		json_text(json, "nodes", group->node_list);
+		json_number(json, "node_count", group->node_count);
+		json_number(json, "since_usec", group->since_usec);
+		json_text(json, "first_node", group->longest_node);
+		json_object_end(json);
+	}
+	json_array_end(json);
+}

@@ -1,0 +1,12 @@
+/* cli/history/why_phases.h: what muster why says of the phases of a job's run on its nodes. */
+#ifndef CLI_HISTORY_WHY_PHASES_H
+#define CLI_HISTORY_WHY_PHASES_H
+
+#include "cli/history/why_json.h"
+
+/* Prints one line for each phase. */
+void why_print_phases(const struct cli *c, const Mu__WhyRow *why);
+/* Adds the member "phases". */
+void why_put_phases(struct mu_json *json, const Mu__WhyRow *why);
+
+#endif
