@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "exec/agent/runtime/attempt_record.h"
-#include "exec/agent/runtime/feature_version.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
@@ -47,7 +46,7 @@ static bool was_held(const struct agent_attempt *t)
 
 void absent_holder_expect(const struct agent *a, struct agent_attempt *t)
 {
-	if (t->phase == EXE_ENDING || t->phase == EXE_ENDED || !was_held(t))
+	if (t->record->ending || !was_held(t))
 		return;
 	t->absent_since_boot_usec = exe_boot_usec();
 	t->absent_until_boot_usec = t->absent_since_boot_usec + absent_holder_grace_usec(a);
@@ -103,7 +102,7 @@ static bool is_ended_by_cluster(const struct agent_attempt *t)
 void absent_holder_note_result(struct agent_attempt *t)
 {
 	Mu__AttemptRecord *record = t->record;
-	bool runs = t->phase == EXE_RUNNING;
+	bool runs = run_is_running(t->record);
 
 	if (!(runs || is_ended_by_cluster(t)) || record->has_srun_code || !is_made_by_srun(t->order->spec))
 		return;
@@ -118,9 +117,9 @@ void absent_holder_note_result(struct agent_attempt *t)
 	}
 }
 
-void absent_holder_describe_end(const struct agent *a, struct agent_attempt *t, Mu__AttemptEnded *ended)
+void absent_holder_describe_end(struct agent_attempt *t, Mu__AttemptEnded *ended)
 {
-	if (!is_ended_by_cluster(t) || agent_predates(a, SCH_LEVEL_STEP_ENDS))
+	if (!is_ended_by_cluster(t) || !t->order->rules->srun_gives_exit_status)
 		return;
 	absent_holder_note_result(t);
 	if (!t->record->has_srun_code)
@@ -133,11 +132,11 @@ bool absent_holder_ends_job(struct agent_attempt *t, int64_t now_boot_usec, uint
 {
 	Mu__AttemptRecord *record = t->record;
 
-	if (t->phase != EXE_RUNNING || !t->absent_until_boot_usec)
+	if (!run_is_running(t->record) || !t->absent_until_boot_usec)
 		return false;
 	absent_holder_note_result(t);
 	if (record->has_srun_code) {
-		bool at_time_limit = t->deadline_boot_usec && now_boot_usec >= t->deadline_boot_usec;
+		bool at_time_limit = now_boot_usec >= run_deadline_usec(record);
 
 		if (now_boot_usec < t->absent_since_boot_usec + RETURN_USEC && !at_time_limit)
 			return false;

@@ -15,7 +15,7 @@ void absent_holder_expect(const struct agent *a, struct agent_attempt *t);
 /* If the step of the srun that made the allocation has ended, saves its result. Call it before steps are dropped. */
 void absent_holder_note_result(struct agent_attempt *t);
 /* If srun made the allocation, and the cluster has ended it, gives ENDED the exit status of that srun's step. */
-void absent_holder_describe_end(const struct agent *a, struct agent_attempt *t, Mu__AttemptEnded *ended);
+void absent_holder_describe_end(struct agent_attempt *t, Mu__AttemptEnded *ended);
 /* Whether T must end now. If so, RET_CAUSE gets an enum mu_end_cause, and T's record the exit code. */
 bool absent_holder_ends_job(struct agent_attempt *t, int64_t now_boot_usec, uint32_t *ret_cause);
 

@@ -23,7 +23,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "exec/agent/agent_attempt.h"
 #include "exec/agent/agent_cluster.h"
 #include "exec/agent/agent_config.h"
 #include "exec/agent/agent_enroll.h"
@@ -54,7 +53,8 @@
 #include "exec/agent/host_check.h"
 #include "exec/agent/output_reader.h"
 #include "exec/agent/output_requests.h"
-#include "exec/agent/prog_end.h"
+#include "exec/agent/run_driver.h"
+#include "exec/agent/run_programs.h"
 #include "exec/agent/runtime/kernel_check.h"
 #include "exec/agent/runtime/listener.h"
 #include "exec/agent/timeouts.h"
@@ -431,7 +431,7 @@ static void reap(struct agent *a)
 			continue;
 		s->pid = 0;
 		if (!s->ended)
-			agent_attempt_step_ended(a, t, s);
+			agent_step_read_end(a, t, s);
 	}
 }
 
@@ -505,7 +505,7 @@ static void serve_control(struct agent *a, struct agent_attempt *t, struct agent
 	if (!over && s->control < 0 && s->pid < 0)
 		over = !exe_herd_find(t->dir, s->order->step, &s->control);
 	if (over && !s->ended)
-		agent_attempt_step_ended(a, t, s);
+		agent_step_read_end(a, t, s);
 }
 
 static void retry_controls(struct agent *a)
@@ -518,7 +518,7 @@ static void retry_controls(struct agent *a)
 
 static int timeout_msec(struct agent *a)
 {
-	int64_t now = exe_boot_usec(), due = agent_attempts_due(a), other = agent_cluster_due(a);
+	int64_t now = exe_boot_usec(), due = run_driver_due(a), other = agent_cluster_due(a);
 	due = other < due ? other : due;
 	other = agent_enroll_due(a);
 	due = other < due ? other : due;
@@ -611,7 +611,7 @@ static void turn(struct agent *a, struct slots *p)
 	agent_timeouts_extend(a);
 	agent_timeouts_check_opening(a);
 	agent_look_turn(a);
-	agent_attempts_timer(a);
+	run_driver_turn(a);
 	agent_prog_timer(a);
 	agent_shm_timer(a);
 	agent_gpu_timer(a);

@@ -21,7 +21,6 @@
 #include <unistd.h>
 
 #include "exec/agent/runtime/agent.h"
-#include "exec/agent/agent_attempt.h"
 #include "exec/agent/agent_cluster.h"
 #include "exec/agent/agent_config.h"
 #include "exec/agent/agent_dynamic.h"
@@ -46,9 +45,15 @@
 #include "exec/agent/agent_recover.h"
 #include "exec/agent/runtime/agent_wait.h"
 #include "exec/agent/resync.h"
+#include "exec/agent/run_driver.h"
+#include "exec/agent/run_orders.h"
+#include "exec/agent/run_report.h"
+#include "exec/agent/run_start.h"
+#include "exec/agent/run_table.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/blob_cache.h"
 #include "exec/agent/runtime/ledger.h"
+#include "exec/agent/runtime/run_request.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/open_mark.h"
 #include "exec/common/spool.h"
@@ -92,7 +97,7 @@ static void ask(struct agent_link *l, Mu__Request *r, unsigned timeout_msec)
 static bool unordered_alive(const struct agent *a)
 {
 	for (const struct agent_attempt *t = a->attempt; t; t = t->next)
-		if (t->discarded || (t->phase == EXE_ENDING && t->record->end_cause == END_NO_SUCH_ATTEMPT))
+		if (t->discarded || (run_is_ending(t->record) && t->record->end_cause == END_NO_SUCH_ATTEMPT))
 			return true;
 	return false;
 }
@@ -104,10 +109,10 @@ static bool old_ends_untold(const struct agent *a)
 	if (a->registered && !a->register_ordered)
 		return false;
 	for (const struct agent_attempt *t = a->attempt; t; t = t->next) {
-		bool final = t->phase == EXE_ENDED;
+		bool final = run_has_ended(t->record);
 		const Mu__AttemptEnded *e = final ? t->record->ended : t->early;
-		if (e && !(final ? t->record->acknowledged : t->early_told) &&
-		    !(t->of_old_boot && e->cause == END_NODE_FAIL))
+		if (e && !(final ? t->record->acknowledged : t->early_delivery == AGENT_CONFIRMED) &&
+		    !(t->facts.has_rebooted && e->cause == END_NODE_FAIL))
 			return true;
 	}
 	return false;
@@ -120,7 +125,7 @@ static bool waits_for_health_check(const struct agent *a)
 	if (a->first_check != FIRST_CHECK_PENDING || a->register_early)
 		return false;
 	for (const struct agent_attempt *t = a->attempt; t; t = t->next)
-		if (t->phase != EXE_ENDED && !t->of_old_boot)
+		if (!run_has_ended(t->record) && !t->facts.has_rebooted)
 			return false;
 	return true;
 }
@@ -184,7 +189,7 @@ static void ask_register(struct agent *a, struct agent_link *link)
 	node.seen_pos = a->seen_pos;
 	node.held = mu_arena_alloc(&arena, (a->attempt_count + 1) * sizeof *node.held);
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
-		if (t->phase == EXE_ENDED)
+		if (run_has_ended(t->record))
 			continue;
 		Mu__HeldAttempt *h = mu_arena_alloc(&arena, sizeof *h);
 		mu__held_attempt__init(h);
@@ -270,7 +275,7 @@ static void follow_orders(struct agent *a, const Mu__OrderSet *set, const Mu__Lo
 	resync_runs(a, set);
 	agent_strays_end(a, true);
 	job_cgroup_prepare(a);
-	agent_apply(a, set);
+	run_orders_apply(a, set);
 }
 
 static void take_orders(struct agent *a, const Mu__OrderSet *set, const Mu__LogPosition *origin)
@@ -452,7 +457,7 @@ static Mu__AttemptEnded *fitting_part(Mu__AttemptEnded *e, size_t *used_bytes, s
 /* A drain is reported once, since an operator may resume the node before the final report. */
 static Mu__AttemptEnded *without_repeated_drain(const struct agent_attempt *t, Mu__AttemptEnded *e, struct mu_arena *arena)
 {
-	if (!t->early || !t->early_told || !t->early->drain || !e->drain || strcmp(t->early->drain, e->drain) != 0)
+	if (!t->early || t->early_delivery != AGENT_CONFIRMED || !t->early->drain || !e->drain || strcmp(t->early->drain, e->drain) != 0)
 		return e;
 	Mu__AttemptEnded *copy = mu_arena_dup(arena, e, sizeof *e);
 	copy->drain = NULL;
@@ -463,15 +468,15 @@ static void put_ended(struct agent *a, Mu__ReportAsk *report, size_t *used_bytes
 {
 	for (struct agent_attempt *t = a->attempt;
 	     t && report->n_ended < AGENT_REPORT_BATCH && *used_bytes < REPORT_ROW_BYTES; t = t->next)
-		if (t->phase == EXE_ENDED && !t->record->acknowledged && !t->discarded) {
+		if (run_has_ended(t->record) && !t->record->acknowledged && !t->discarded) {
 			Mu__AttemptEnded *e = fitting_part(t->record->ended, used_bytes, arena);
 			report->ended[report->n_ended++] = without_repeated_drain(t, e, arena);
 			t->ended_rows_sent = e == t->record->ended ? 0 : e->n_step;
 			t->report_sent = true;
-		} else if (t->phase == EXE_ENDING && t->early && !t->early_told && !t->discarded) {
+		} else if (run_is_ending(t->record) && t->early && t->early_delivery != AGENT_CONFIRMED && !t->discarded) {
 			/* The final report repeats these rows, and has those that did not fit. */
 			report->ended[report->n_ended++] = fitting_part(t->early, used_bytes, arena);
-			t->early_sent = true;
+			t->early_delivery = AGENT_SENT;
 		}
 }
 
@@ -496,7 +501,7 @@ static Mu__StepsReported *steps_of(struct agent *a, struct agent_attempt *t, siz
 	for (struct agent_step *s = t->step; s; s = s->next)
 		cap += step_is_news(a, t, s);
 	Mu__StepRow *outer = mu_arena_alloc(arena, sizeof *outer);
-	if (t->extern_told || t->phase != EXE_RUNNING || !agent_extern_row(a, t, false, outer))
+	if (t->extern_told || !run_is_running(t->record) || !agent_extern_row(a, t, false, outer))
 		outer = NULL;
 	if (cap == 0 || *used_bytes >= REPORT_ROW_BYTES)
 		return NULL;
@@ -536,7 +541,7 @@ static void ask_report(struct agent *a)
 	if (now - a->steps_told_usec >= AGENT_STEP_REPORT_USEC)
 		for (struct agent_attempt *t = a->attempt;
 		     t && report.n_ended + report.n_steps < AGENT_REPORT_BATCH; t = t->next) {
-			Mu__StepsReported *s = t->phase == EXE_ENDED || t->discarded ? NULL : steps_of(a, t, &used_bytes, &arena);
+			Mu__StepsReported *s = run_has_ended(t->record) || t->discarded ? NULL : steps_of(a, t, &used_bytes, &arena);
 			if (s)
 				report.steps[report.n_steps++] = s;
 		}
@@ -545,7 +550,8 @@ static void ask_report(struct agent *a)
 	run_progress_report(a, &report, &arena);
 	run_gpus_report(a, &report, &arena);
 	agent_errands_report(a, &report, &arena);
-	if (report.n_ended == 0 && report.n_steps == 0 && report.n_errand == 0 &&
+	run_report_limits(a, &report, &arena);
+	if (report.n_ended == 0 && report.n_steps == 0 && report.n_errand == 0 && report.n_time_limit == 0 &&
 	    !(report.fenced = agent_lost_report(a)))
 		return;
 	report.has_boot_id = report.has_agent_start_usec = true;
@@ -600,7 +606,7 @@ static void keep_slow_ends(struct agent *a, int64_t now)
 	if (agent_link_idle(a->report_link) || now - a->report_asked_usec < AGENT_REPORT_SLOW_USEC)
 		return;
 	for (struct agent_attempt *t = a->attempt; t; t = t->next)
-		if (t->phase == EXE_ENDED && !t->record->acknowledged)
+		if (run_has_ended(t->record) && !t->record->acknowledged)
 			keep_end(t);
 }
 
@@ -628,7 +634,7 @@ static void take_report_answer(struct agent *a)
 		settle_steps(t, done);
 		run_gpus_reported(t, done);
 		run_progress_reported(t, done);
-		agent_steps_prune(t);
+		run_table_prune_steps(t);
 		if (t->report_sent && done && t->ended_rows_sent) {
 			t->record->ended->step += t->ended_rows_sent;
 			t->record->ended->n_step -= t->ended_rows_sent;
@@ -640,8 +646,8 @@ static void take_report_answer(struct agent *a)
 			keep_end(t);
 		}
 		t->report_sent = false;
-		t->early_told = t->early_told || (t->early_sent && done);
-		t->early_sent = false;
+		if (t->early_delivery == AGENT_SENT)
+			t->early_delivery = done ? AGENT_CONFIRMED : AGENT_UNSENT;
 	}
 }
 
@@ -655,10 +661,7 @@ static void ask_blob(struct agent *a)
 	 * pass. */
 	a->blob_for = NULL;
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
-		if (t->wants_script || t->wants_env)
-			agent_attempt_blobs(a, t); /* what it wants may have come for another one */
-		if ((t->wants_script || t->wants_env) &&
-		    (!a->blob_for || t->blob_failures <= a->blob_for->blob_failures))
+		if (run_needs_blob(a, t) && (!a->blob_for || t->blob_failures <= a->blob_for->blob_failures))
 			a->blob_for = t;
 	}
 	struct agent_attempt *t = a->blob_for;
@@ -692,7 +695,7 @@ static void blob_failed(struct agent *a, struct agent_attempt *t, const char *te
 		return;
 	snprintf(detail, sizeof detail, "cannot fetch the %s: %s", a->blob_is_env ? "environment" : "script",
 		 text);
-	agent_attempt_fail(a, t, MU_FAILURE_FETCH, detail);
+	run_request_failure(t, MU_FAILURE_FETCH, detail);
 }
 
 /* The environment came with the script. */
@@ -743,7 +746,7 @@ static void take_blob_answer(struct agent *a)
 	}
 	struct agent_attempt *t = a->blob_for;
 	a->blob_for = NULL;
-	if (!t || !(a->blob_is_env ? t->wants_env : t->wants_script))
+	if (!t || t->record->ending || !(a->blob_is_env ? t->wants_env : t->wants_script))
 		return; /* ended meanwhile */
 	struct mu_buf *b = a->blob_is_env ? &t->env : &t->script;
 	const Mu__BlobReply *got = code == 0 && reply->code == 0 ? reply->blob : NULL;
@@ -772,7 +775,8 @@ static void take_blob_answer(struct agent *a)
 		t->wants_env = false;
 	else
 		t->wants_script = false;
-	agent_attempt_blobs(a, t);
+	agent_attempt_continue(t, RUN_PHASE(WAITING));
+	run_advance(a, t);
 }
 
 /* ---- the turn ---- */
@@ -783,7 +787,7 @@ static bool may_report(const struct agent *a)
 	if (a->looked)
 		return true;
 	for (const struct agent_attempt *t = a->attempt; t; t = t->next)
-		if (t->of_old_boot)
+		if (t->facts.has_rebooted)
 			return false;
 	return !ledger_is_resyncing();
 }
@@ -824,11 +828,11 @@ int64_t agent_cluster_due(struct agent *a)
 	if (agent_link_idle(a->report_link) && a->report_again_usec > now && a->report_again_usec < due)
 		due = a->report_again_usec;
 	for (struct agent_attempt *t = a->attempt; t; t = t->next)
-		if (t->phase == EXE_ENDED && !t->record->acknowledged && !t->end_on_disk &&
+		if (run_has_ended(t->record) && !t->record->acknowledged && !t->end_on_disk &&
 		    !agent_link_idle(a->report_link) && a->report_asked_usec + AGENT_REPORT_SLOW_USEC < due)
 			due = a->report_asked_usec + AGENT_REPORT_SLOW_USEC;
 	for (struct agent_attempt *t = a->attempt; t; t = t->next)
-		if (t->steps_changed && t->phase != EXE_ENDED && now + AGENT_STEP_REPORT_USEC < due)
+		if (t->steps_changed && !run_has_ended(t->record) && now + AGENT_STEP_REPORT_USEC < due)
 			due = now + AGENT_STEP_REPORT_USEC;
 	return due;
 }

@@ -12,9 +12,10 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "exec/agent/agent_attempt.h"
 #include "exec/agent/munge_check.h"
+#include "exec/agent/run_driver.h"
 #include "exec/agent/runtime/agent_wait.h"
+#include "exec/agent/runtime/run_request.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "log/auth/auth_discover.h"
@@ -256,10 +257,11 @@ static void end_jobs(struct agent *a)
 {
 	for (struct agent_attempt *t = a->attempt, *next; t; t = next) {
 		next = t->next;
-		if (t->phase == EXE_ENDING || t->phase == EXE_ENDED)
+		if (t->record->ending)
 			continue;
 		diag_error("job %u: ending it, because node %s has another key now", t->order->job, a->node);
-		agent_attempt_end(a, t, END_NO_SUCH_ATTEMPT, 0, true);
+		run_request_kill(t, END_NO_SUCH_ATTEMPT, NULL);
+		run_advance(a, t);
 	}
 }
 

@@ -25,6 +25,7 @@
 #include "exec/agent/launch/agent_prog.h"
 #include "exec/agent/launch/run_energy.h"
 #include "exec/agent/launch/run_gpus.h"
+#include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/feature_version.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
@@ -148,7 +149,7 @@ static bool is_held(const struct agent *a, const struct exe_unit *u)
 static bool has_jobs(const struct agent *a)
 {
 	for (const struct agent_attempt *t = a->attempt; t; t = t->next)
-		if (t->phase != EXE_ENDED && !t->of_old_boot)
+		if (!run_has_ended(t->record) && !t->facts.has_rebooted)
 			return true;
 	return false;
 }
@@ -444,7 +445,7 @@ static bool wants_watching(const struct agent *a, const struct exe_unit *u)
 {
 	bool wanted = gpu_in_use(a, u);
 	for (const struct agent_attempt *t = a->attempt; t && !wanted; t = t->next) {
-		bool before_start = t->phase == EXE_STARTING && t->gpu_start_boot_usec;
+		bool before_start = run_is_starting(t->record) && t->gpu_start_boot_usec;
 		bool after_end = t->waits_for_gpus && !t->gpus_checked;
 		wanted = (before_start || after_end) && gpu_job_holds(t, u);
 	}
@@ -511,7 +512,7 @@ bool agent_gpu_reaped(struct agent *a, pid_t pid)
 	gpu_process_close(pid == g->scan.pid ? &g->scan : &g->monitor);
 	for (struct agent_attempt *t = a->attempt; t; t = t->next)
 		if (t->waits_for_gpus)
-			t->force_boot_usec = exe_boot_usec();
+			agent_attempt_continue(t, RUN_PHASE(CLEANING));
 	return true;
 }
 
@@ -557,7 +558,7 @@ bool agent_gpu_release(struct agent *a, struct agent_attempt *t)
 	bool watched = holds_watched(a, t);
 	if (watched || check)
 		gpu_process_stop(&g->monitor, false);
-	bool epilog = !t->record->epiloged && mu_conf_stored(a->live, MU_KEY_Epilog);
+	bool epilog = mu_conf_stored(a->live, MU_KEY_Epilog) != NULL;
 	if (epilog)
 		interrupt_scan(a);
 	t->waits_for_gpus = (epilog && is_stopping(&g->scan)) || ((watched || check) && is_stopping(&g->monitor));

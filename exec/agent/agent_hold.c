@@ -11,13 +11,12 @@
 
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/absent_holder.h"
-#include "exec/agent/agent_attempt.h"
 #include "exec/agent/agent_hold.h"
 #include "exec/agent/job_notices.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/client.h"
-#include "exec/agent/runtime/feature_version.h"
+#include "exec/agent/runtime/run_request.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
@@ -80,7 +79,7 @@ void agent_hold_notify(struct agent *a, struct agent_client *c)
 	if (!t)
 		return;
 	const char *text = mu_arena_printf(&arena, "%.*s", TEXT_MAX, ask->text);
-	bool holder_prints = !t->order->spec->batch && t->record->claimed && !agent_predates(a, SCH_LEVEL_STEP_ENDS);
+	bool holder_prints = !t->order->spec->batch && t->record->claimed && t->order->rules->holder_prints_notices;
 
 	if (!holder_prints)
 		agent_tell_job(t, text);
@@ -164,7 +163,7 @@ void agent_lead_recover(struct agent *a, struct agent_attempt *t, int dir, const
 		return;
 	}
 	struct agent_step *s = agent_lead_add(t, r->order, arena, r->part, r->n_part);
-	s->unled_boot_usec = exe_boot_usec() + (t->record->ending || t->of_old_boot ? 0 : AGENT_HOLD_GRACE_USEC);
+	s->unled_boot_usec = exe_boot_usec() + (t->record->ending || t->facts.has_rebooted ? 0 : AGENT_HOLD_GRACE_USEC);
 	if (r->order->step < MU_STEP_BATCH && r->order->step >= t->record->next_step) {
 		t->record->has_next_step = 1;
 		t->record->next_step = r->order->step + 1;
@@ -196,7 +195,7 @@ static Mu__StepEnd *new_end(struct agent_step *s, int exit_code, int exit_signal
 /* The end is saved, because srun does not repeat it once it is acknowledged. */
 static void end_lead(struct agent_attempt *t, struct agent_step *s, Mu__StepEnd *end)
 {
-	agent_end_with_job(t, end);
+	agent_end_with_job(t, s->order, end);
 	set_ended(t, s, end);
 	agent_attempt_save_step(t, s->order->step);
 	agent_lead_save(t, s);
@@ -218,7 +217,7 @@ void agent_leads_end(struct agent *a, struct agent_attempt *t, uint32_t cause, b
 		if (!s->lead || s->ended)
 			continue;
 		if (at_once || s->unled_boot_usec || !exe_cause_is_everywhere(cause))
-			end_without_srun(t, s, 15, cause == END_NONE ? END_JOB_OVER : cause, t->end_by_uid);
+			end_without_srun(t, s, 15, cause == END_NONE ? END_JOB_OVER : cause, t->record->end_by_uid);
 		else
 			s->unled_boot_usec =
 			    exe_boot_usec() + (int64_t)a->kill_wait_sec * 1000000 + EXE_LAST_WORDS_USEC;
@@ -246,7 +245,7 @@ bool agent_hold_lead(struct agent *a, struct agent_client *c)
 	struct agent_step *s = t ? lead_of(t, ask->step) : NULL;
 	if (!t)
 		return false;
-	if (!s || !s->unled_boot_usec || t->phase == EXE_ENDING) {
+	if (!s || !s->unled_boot_usec || run_is_ending(t->record)) {
 		agent_refuse(c, MU_EJOBID, false,
 			     "the step is not waiting for srun to reconnect on this node");
 		return false;
@@ -260,16 +259,11 @@ bool agent_hold_lead(struct agent *a, struct agent_client *c)
 	return true;
 }
 
-void agent_hold_timer(struct agent *a, struct agent_attempt *t, int64_t now_boot_usec)
+void agent_hold_timer(struct agent_attempt *t, int64_t now_boot_usec)
 {
-	bool some = false;
 	for (struct agent_step *s = t->step; s; s = s->next)
-		if (s->lead && !s->ended && s->unled_boot_usec && now_boot_usec >= s->unled_boot_usec) {
+		if (s->lead && !s->ended && s->unled_boot_usec && now_boot_usec >= s->unled_boot_usec)
 			end_without_srun(t, s, 9, END_CANCEL, t->order->uid);
-			some = true;
-		}
-	if (some)
-		agent_attempt_settle(a, t);
 }
 
 int64_t agent_hold_due(const struct agent_attempt *t)
@@ -283,16 +277,16 @@ int64_t agent_hold_due(const struct agent_attempt *t)
 
 /* ---- what holders say ---- */
 
-static void release(struct agent *a, struct agent_attempt *t, const struct stream_frame *f)
+static void release(struct agent_attempt *t, const struct stream_frame *f)
 {
 	uint32_t code;
 	if (stream_get_u32(f, &code))
 		return;
-	if (t->phase == EXE_RUNNING) {
+	if (run_is_running(t->record)) {
 		t->record->has_release_code = 1;
 		t->record->release_code = code & 0xffff;
 	}
-	agent_attempt_end(a, t, END_NONE, t->order->uid, false);
+	run_request_end(t, END_NONE);
 }
 
 static void step_done(struct agent_attempt *t, struct agent_step *s, const struct stream_frame *f)
@@ -328,14 +322,11 @@ void agent_hold_frame(struct agent *a, struct agent_client *c, const struct stre
 	struct agent_attempt *t = agent_attempt_find(a, c->job, c->attempt);
 	struct agent_step *s = t && c->kind == AGENT_LEADS ? lead_of(t, c->step) : NULL;
 	if (t && c->kind == AGENT_HOLDS && f->kind == STREAM_RELEASE)
-		release(a, t, f);
+		release(t, f);
 	else if (s && f->kind == STREAM_STEP_DONE)
 		step_done(t, s, f);
-	if (c->kind == AGENT_LEADS && f->kind == STREAM_STEP_DONE) {
+	if (c->kind == AGENT_LEADS && f->kind == STREAM_STEP_DONE)
 		tell_over(c, END_NONE);
-		if (t)
-			agent_attempt_settle(a, t);
-	}
 }
 
 /* A holder may reconnect before its former connection is seen to be closed. */
@@ -351,11 +342,9 @@ void agent_hold_lost(struct agent *a, struct agent_client *c)
 {
 	struct agent_attempt *t = agent_attempt_find(a, c->job, c->attempt);
 	struct agent_step *s = t && c->kind == AGENT_LEADS ? lead_of(t, c->step) : NULL;
-	if (s) {
+	if (s)
 		end_without_srun(t, s, 9, END_CANCEL, t->order->uid);
-		agent_attempt_settle(a, t);
-	}
-	if (!t || c->kind != AGENT_HOLDS || t->phase != EXE_RUNNING || has_other_holder(a, c))
+	if (!t || c->kind != AGENT_HOLDS || !run_is_running(t->record) || has_other_holder(a, c))
 		return;
 	/* A process of this host is gone for good; a connection to another host may come again. */
 	t->unheld_boot_usec = exe_boot_usec() + (c->remote ? absent_holder_grace_usec(a) : 0);

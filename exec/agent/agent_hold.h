@@ -11,7 +11,7 @@ void agent_hold_frame(struct agent *a, struct agent_client *c, const struct stre
 /* C, whose STREAM_LEAD is in c->ask, leads its step again; true when C stays. */
 bool agent_hold_lead(struct agent *a, struct agent_client *c);
 /* Ends leads of T that nobody leads any more. */
-void agent_hold_timer(struct agent *a, struct agent_attempt *t, int64_t now_boot_usec);
+void agent_hold_timer(struct agent_attempt *t, int64_t now_boot_usec);
 int64_t agent_hold_due(const struct agent_attempt *t);
 void agent_hold_lost(struct agent *a, struct agent_client *c);			/* its connection ended */
 void agent_hold_over(struct agent *a, struct agent_attempt *t, uint32_t cause); /* tells T's holders */

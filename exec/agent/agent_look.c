@@ -35,9 +35,9 @@ static void list_steps(struct agent *a, struct agent_client *c, struct mu_arena 
 	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
 	Mu__UsageReply reply = MU__USAGE_REPLY__INIT;
 	for (const struct agent_attempt *t = a->attempt; t; t = t->next) {
-		if (t->phase == EXE_ENDED)
+		if (run_has_ended(t->record))
 			continue;
-		if (t->phase != EXE_ENDING && agent_extern_usage(a, t, arena))
+		if (!run_is_ending(t->record) && agent_extern_usage(a, t, arena))
 			list_step(&list, t->order->job, MU_STEP_EXTERN, arena);
 		for (const struct agent_step *s = t->step; s; s = s->next)
 			if (!s->ended && !s->lead)

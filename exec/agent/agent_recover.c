@@ -11,15 +11,13 @@
 
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/absent_holder.h"
-#include "exec/agent/agent_attempt.h"
-#include "exec/agent/agent_extern.h"
 #include "exec/agent/agent_hold.h"
-#include "exec/agent/launch/agent_mail.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/launch/job_cgroup.h"
 #include "exec/agent/launch/spool_pool.h"
 #include "exec/agent/agent_recover.h"
-#include "exec/agent/agent_suspend.h"
+#include "exec/agent/run_orders.h"
+#include "exec/agent/run_table.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/checked_file.h"
 #include "exec/agent/runtime/herd.h"
@@ -27,9 +25,11 @@
 #include "exec/cgroup/cgroup_join.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
+#include "exec/run/released_record.h"
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
+#include "proto/value/spec_hints.h"
 #include "proto/value/states.h"
 
 enum { STRAY_KILL_MSEC = 5000 };
@@ -41,45 +41,6 @@ static void close_fd(int *fd)
 }
 
 /* ---- steps ---- */
-
-static void unlink_step(const struct agent_attempt *t, uint32_t step)
-{
-	static const char *const ending[] = {"order", "sock", "end"};
-	char word[16], path[4200];
-	exe_step_word(step, word);
-	for (size_t i = 0; i < sizeof ending / sizeof *ending; i++) {
-		snprintf(path, sizeof path, "%s/step_%s.%s", t->dir, word, ending[i]);
-		unlink(path);
-	}
-}
-
-void agent_steps_prune(struct agent_attempt *t)
-{
-	/* The rows in the report of the attempt's end are the steps' own memory. */
-	if (t->phase == EXE_ENDED || (t->early && !t->early_told))
-		return;
-	agent_mail_note_steps(t);
-	absent_holder_note_result(t);
-	for (struct agent_step **at = &t->step; *at;) {
-		struct agent_step *s = *at;
-		if (!s->ended || !s->told_end || s->order->step == MU_STEP_BATCH || s->pid > 0) {
-			at = &s->next;
-			continue;
-		}
-		*at = s->next;
-		if (s->end && s->end->exit_code > t->codes.derived) { /* The epilog and the mails need it. */
-			t->record->has_derived_code = true;
-			t->record->derived_code = t->codes.derived = s->end->exit_code;
-			agent_attempt_save(t, false);
-		}
-		agent_attempt_save_step(t, s->order->step);
-		if (s->lead)
-			agent_lead_forget(t, s);
-		else
-			unlink_step(t, s->order->step);
-		agent_step_free(s);
-	}
-}
 
 static bool file_there(int dir, const char *word, const char *ending)
 {
@@ -159,32 +120,6 @@ static void recover_steps(struct agent *a, struct agent_attempt *t)
 
 /* ---- attempts ---- */
 
-/* Ends go on being ends: the batch script's that came while no agent was there, and those that had begun. */
-static void resume(struct agent *a, struct agent_attempt *t)
-{
-	for (struct agent_step *s = t->step; s && t->phase == EXE_RUNNING; s = s->next)
-		if (s->order->step == MU_STEP_BATCH && s->ended) {
-			agent_attempt_end(a, t, s->end->cause, s->end->by_uid,
-					  s->end->cause == END_SHEPHERD_LOST);
-			return;
-		}
-	if (t->phase == EXE_ENDING)
-		agent_attempt_end(a, t, t->record->end_cause, 0, false);
-	else if (agent_job_has_timed_out(t))
-		agent_attempt_end(a, t, END_TIME_LIMIT, 0, false);
-	agent_attempt_settle(a, t);
-}
-
-/* True if the batch script exited by itself before the node went down. A shutdown ends it by a signal. */
-static bool script_finished(const struct agent_attempt *t)
-{
-	for (const struct agent_step *s = t->step; s; s = s->next)
-		if (s->order->step == MU_STEP_BATCH && s->ended)
-			return s->end->cause == END_NONE && !s->end->exit_signal &&
-			       s->end->exit_code != 128 + SIGTERM && s->end->exit_code != 128 + SIGKILL;
-	return false;
-}
-
 /* job_ID_ATTEMPT exactly: the spool may hold other directories, such as job_scripts. */
 static bool parse_run_name(const char *name, Mu__AttemptOrder *ret)
 {
@@ -197,15 +132,6 @@ static bool parse_run_name(const char *name, Mu__AttemptOrder *ret)
 	ret->job = (uint32_t)strtoul(strchr(name, '_') + 1, NULL, 10);
 	ret->attempt = (uint32_t)strtoul(strrchr(name, '_') + 1, NULL, 10);
 	return true;
-}
-
-/* A script that was launched must not be launched again because the files of its step are gone. */
-static bool script_is_lost(const struct agent_attempt *t, int dir)
-{
-	for (const struct agent_step *s = t->step; s; s = s->next)
-		if (s->order->step == MU_STEP_BATCH)
-			return false;
-	return t->record->launched || file_there(dir, "batch", "sock") || file_there(dir, "batch", "end");
 }
 
 static void recover_attempt(struct agent *a, const char *name, const Mu__AttemptOrder *named)
@@ -231,34 +157,19 @@ static void recover_attempt(struct agent *a, const char *name, const Mu__Attempt
 		mu_arena_free(&arena);
 		return;
 	}
-	struct agent_attempt *t = agent_attempt_add(a, r, arena);
+	*r->order->spec = mu_spec_from_hints(r->order->spec);
+	struct agent_attempt *t = run_table_add(a, r, arena);
 	job_cgroup_recover(a, t);
-	t->group_made = true;
-	bool same_boot = r->boot_id.len == 16 && memcmp(r->boot_id.data, a->inventory.boot_id, 16) == 0;
-	t->of_old_boot = !same_boot;
+	t->facts.has_rebooted = r->boot_id.len != 16 || memcmp(r->boot_id.data, a->inventory.boot_id, 16) != 0;
+	t->facts.order_is_new = true;
+	/* This holds only if its step is not found. */
+	if (file_there(dir, "batch", "sock") || file_there(dir, "batch", "end"))
+		t->facts.script = RUN_SCRIPT_LOST;
 	recover_steps(a, t);
-	if (r->ended && r->ended->has_released) {
-		t->phase = EXE_ENDED;
-	} else if (!same_boot) {
-		t->phase = EXE_ENDING;
-		r->has_end_cause = 1;
-		r->end_cause = script_finished(t) ? r->end_cause : END_NODE_FAIL;
-	} else if (r->ending) {
-		t->phase = EXE_ENDING;
-	} else if (script_is_lost(t, dir)) {
-		agent_attempt_end(a, t, END_NODE_FAIL, 0, true);
-	} else if (t->step || (!(t->order->batch_host && t->order->spec->batch) &&
-			       !t->order->wait_nodes && !t->order->node_groups && exe_cgroup_exists(&a->host, t->cgroup) &&
-			       (r->prologed || !mu_conf_stored(a->live, MU_KEY_Prolog)))) {
-		t->phase = EXE_RUNNING;
+	run_record_upgrade(r, t->step != NULL, exe_cgroup_exists(&a->host, t->cgroup));
+	if (run_is_running(r) && !t->facts.has_rebooted)
 		agent_group_adopt(a, t);
-		agent_extern_open(a, t);
-		agent_suspend_apply(a, t);
-	} else {
-		agent_attempt_begin(a, t);
-	}
 	absent_holder_expect(a, t);
-	resume(a, t);
 }
 
 /* ---- groups without a record ---- */
@@ -290,7 +201,7 @@ static void end_stray(void *arg, const char *path, const char *name)
 	    exe_cgroup_remove(&s->a->host, path, &err)) {
 		diag_error("%s", err.text);
 		if (is_run) /* Its resources stay allocated until it is gone. */
-			agent_attempt_lost(s->a, &named);
+			run_orders_end_lost(s->a, &named);
 	}
 }
 
@@ -305,7 +216,7 @@ static void end_stray_child(void *arg, const char *name)
 void agent_strays_end(struct agent *a, bool spare_ordered)
 {
 	struct strays s = {.a = a, .path = a->scope.node_path, .spare_ordered = spare_ordered};
-	struct strays outside_scope = {.a = a, .path = a->scope.root_path}; /* agent_attempt_lost does not look there. */
+	struct strays outside_scope = {.a = a, .path = a->scope.root_path}; /* run_orders_end_lost does not look there. */
 	if (a->has_recovered && !a->has_strays)
 		return;
 	a->has_strays = false;

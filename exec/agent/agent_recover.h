@@ -4,11 +4,10 @@
 
 #include "exec/agent/runtime/agent.h"
 
-void agent_steps_prune(struct agent_attempt *t); /* drops steps that are over and told */
-
+/* Loads the runs in the spool. Their state machines go on in the first turn of the loop. */
 void agent_recover(struct agent *a);
 /* Kills the cgroups that an earlier agent left without a record. SPARE_ORDERED leaves those that the ledger lists to
- * agent_attempt_lost, which reports the loss first. */
+ * run_orders_end_lost, which reports the loss first. */
 void agent_strays_end(struct agent *a, bool spare_ordered);
 
 #endif

@@ -38,30 +38,6 @@ static bool all_stay(const struct agent_step *s, const Mu__AttemptOrder *order)
 	return true;
 }
 
-/* The rest of T's order stays as it was taken up. */
-static bool take_over(struct agent_attempt *t, const Mu__AttemptOrder *order)
-{
-	MU_CLEANUP(mu_buf_free) struct mu_buf copy = {0};
-	Mu__AttemptOrder *mine = t->record->order;
-	mu_pb_pack(&order->base, &copy);
-	const Mu__AttemptOrder *now = (const Mu__AttemptOrder *)mu_pb_unpack(&mu__attempt_order__descriptor,
-									     copy.data, copy.len, &t->arena);
-	if (!now)
-		return false;
-	mine->alloc = now->alloc;
-	mine->n_alloc = now->n_alloc;
-	mine->alloc_repeat = now->alloc_repeat;
-	mine->n_alloc_repeat = now->n_alloc_repeat;
-	mine->peer = now->peer;
-	mine->n_peer = now->n_peer;
-	mine->node_list = now->node_list;
-	mine->has_node_index = now->has_node_index;
-	mine->node_index = now->node_index;
-	mine->has_ntasks = now->has_ntasks;
-	mine->ntasks = now->ntasks;
-	return true;
-}
-
 /* A job with --no-kill shrinks when one of its nodes fails. BEFORE lists the nodes that it had. LAST_FAILED is the node
  * that failed last; if the job was without it already, it has given the others back by choice. */
 static void tell_failed_nodes(struct agent *a, struct agent_attempt *t, const char *before, const char *last_failed)
@@ -82,17 +58,14 @@ static void tell_failed_nodes(struct agent *a, struct agent_attempt *t, const ch
 	}
 }
 
-void agent_resize_follow(struct agent *a, struct agent_attempt *t, const Mu__AttemptOrder *order)
+void agent_resize_follow(struct agent *a, struct agent_attempt *t, const Mu__AttemptOrder *before)
 {
-	size_t had = t->order->n_alloc;
-	const char *before = t->order->node_list;
-	if (order->phase != MU__PHASE__PHASE_RUN || t->phase == EXE_ENDING || t->phase == EXE_ENDED ||
-	    order->n_alloc == 0 || order->n_alloc >= had || !take_over(t, order))
+	const Mu__AttemptOrder *order = t->order;
+	if (order->phase != MU__PHASE__PHASE_RUN || t->record->ending)
 		return;
-	agent_attempt_save(t, false);
-	diag_info("job %u: resized to %zu of %zu nodes", order->job, order->n_alloc, had);
+	diag_info("job %u: resized to %zu of %zu nodes", order->job, order->n_alloc, before->n_alloc);
 	if (order->failed_node)
-		tell_failed_nodes(a, t, before, order->failed_node);
+		tell_failed_nodes(a, t, before->node_list, order->failed_node);
 	for (struct agent_step *s = t->step; s; s = s->next) {
 		bool goes_on = s->order->no_kill && t->order->spec->no_kill;
 		if (s->ended || s->lead || s->order->step == MU_STEP_BATCH || goes_on || all_stay(s, order))

@@ -4,7 +4,7 @@
 
 #include "exec/agent/runtime/agent.h"
 
-/* Follows what ORDER says of the nodes that T has left. */
-void agent_resize_follow(struct agent *a, struct agent_attempt *t, const Mu__AttemptOrder *order);
+/* The order of T now has fewer nodes than it had BEFORE. */
+void agent_resize_follow(struct agent *a, struct agent_attempt *t, const Mu__AttemptOrder *before);
 
 #endif

@@ -30,7 +30,6 @@
 #include "exec/agent/launch/agent_x11.h"
 #include "exec/agent/agent_step.h"
 #include "exec/agent/output_requests.h"
-#include "exec/agent/runtime/feature_version.h"
 #include "exec/agent/runtime/run_failure.h"
 #include "exec/agent/agent_waiting.h"
 #include "exec/agent/launch/site_files.h"
@@ -232,7 +231,7 @@ static void put_program(struct agent *a, Mu__StepOrder *o, const struct agent_pl
 	o->label = ask->label;
 	o->unbuffered = ask->unbuffered || ask->pty;
 	o->kill_on_bad_exit = kills_on_bad_exit(a, ask);
-	o->has_no_kill = o->no_kill = ask->no_kill && !agent_predates(a, SCH_LEVEL_STEP_ENDS);
+	o->has_no_kill = o->no_kill = ask->no_kill && p->t->order->rules->step_survives_node;
 	o->has_multi_prog = ask->has_multi_prog;
 	o->multi_prog = ask->multi_prog;
 	o->open_append = ask->open_append;
@@ -280,7 +279,7 @@ static Mu__StepOrder *order_for(struct agent *a, struct agent_attempt *t, struct
 	o->has_cpus_per_task = ask->has_cpus_per_task;
 	o->cpus_per_task = ask->cpus_per_task;
 	o->overlap = p->overlap;
-	o->gres_counted = ask->n_gres > 0 || (ask->inherit_request && !agent_predates(a, SCH_LEVEL_INHERITED_GPUS));
+	o->gres_counted = ask->n_gres > 0 || (ask->inherit_request && p->t->order->rules->counts_inherited_gpus);
 	if (ask->has_oom_kill_step)
 		o->oom_kill_step = ask->oom_kill_step;
 	o->has_resv_ports = o->has_first_port = p->part[0]->port_count > 0;
@@ -363,7 +362,7 @@ static Mu__StepGranted *describe_grant(const struct agent *a, const struct agent
 	m.has_std_err = path_for_srun(p, o, &p->ask->std_err, &m.std_err);
 	m.has_kill_on_bad_exit = m.has_wait_sec = 1;
 	m.kill_on_bad_exit = kills_on_bad_exit(a, p->ask);
-	m.has_step_ends_adopted = m.step_ends_adopted = !agent_predates(a, SCH_LEVEL_STEP_ENDS);
+	m.has_step_ends_adopted = m.step_ends_adopted = p->t->order->rules->srun_ends_as_in_slurm;
 	m.wait_sec = (uint32_t)mu_conf_WaitTime(a->live);
 	m.setting = mu_conf_step_settings(a->live, p->arena, &m.n_setting);
 	m.node = mu_arena_alloc(p->arena, n * sizeof *m.node);
@@ -577,7 +576,7 @@ static bool user_known(const struct agent *a, struct agent_attempt *t, struct ag
 		code = site_files_for_step(a, ask->container, &err);
 	c->waits_for_user = code == MU_EBUSY && exe_boot_usec() - c->since_usec < USER_CACHE_WAIT_MSEC * INT64_C(1000);
 	if (c->waits_for_user)
-		t->user_retry_boot_usec = exe_boot_usec() + EXE_ENV_RETRY_USEC;
+		t->step_retry_boot_usec = exe_boot_usec() + EXE_ENV_RETRY_USEC;
 	else if (code)
 		agent_refuse(c, code, code == MU_EBUSY, err.text);
 	return code == 0;
@@ -592,7 +591,7 @@ static struct agent_placing new_placing(const struct agent *a, const struct agen
 	    .arena = arena,
 	    .overlap = ask->overlap,
 	    .pack = mu_layout_packs(mu_conf_SelectTypeParameters(a->live)),
-	    .names_gpu_types = !agent_predates(a, SCH_LEVEL_RESOLVED_REQUESTS),
+	    .names_gpu_types = t->order->rules->names_gpu_types,
 	    .exact = ask->exact || ask->exclusive || ask->has_cpus_per_task,
 	    .node_tasks_max = (uint32_t)mu_conf_MaxTasksPerNode(a->live),
 	    .steps_max = (uint32_t)mu_conf_MaxStepCount(a->live)};

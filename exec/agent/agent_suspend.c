@@ -7,10 +7,8 @@
 #include <string.h>
 
 #include "exec/agent/runtime/agent.h"
-#include "exec/agent/agent_attempt.h"
-#include "exec/agent/agent_limit.h"
 #include "exec/agent/agent_suspend.h"
-#include "exec/agent/runtime/attempt_record.h"
+#include "exec/cgroup/cgroup_join.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
 #include "log/os/files.h"
@@ -54,39 +52,28 @@ static void resume(struct agent *a, struct agent_attempt *t)
 void agent_suspend_apply(struct agent *a, struct agent_attempt *t)
 {
 	t->freeze_boot_usec = 0;
-	if (!t->order->suspended || t->phase != EXE_RUNNING)
+	if (!run_is_running(t->record))
 		return;
-	freeze(a, t, true);
-	agent_limit_steps(t);
+	t->is_suspended = t->order->suspended;
+	if (t->order->suspended || t->order->suspended_usec)
+		freeze(a, t, t->is_suspended);
 }
 
-void agent_suspend_follow(struct agent *a, struct agent_attempt *t, const Mu__AttemptOrder *order)
+void agent_suspend_follow(struct agent *a, struct agent_attempt *t)
 {
-	Mu__AttemptOrder *mine = t->record->order;
-	bool stands = order->suspended, stood = mine->suspended;
-	if (order->phase != MU__PHASE__PHASE_RUN || t->phase == EXE_ENDING || t->phase == EXE_ENDED ||
-	    (stands == stood && order->suspended_usec == mine->suspended_usec))
+	if (t->is_suspended == (bool)t->order->suspended)
 		return;
-	mine->has_suspended = mine->has_suspended_usec = 1;
-	mine->suspended = stands;
-	mine->suspended_usec = order->suspended_usec;
-	agent_attempt_save(t, false);
-	if (t->phase != EXE_RUNNING)
-		return;
-	if (stands && !stood)
+	t->is_suspended = t->order->suspended;
+	if (t->is_suspended)
 		suspend(a, t);
-	else if (stood && !stands)
+	else
 		resume(a, t);
-	agent_attempt_limits(t);
-	agent_limit_steps(t);
-	if (stands != stood)
-		diag_info("job %u: %s", t->order->job, stands ? "suspended" : "resumed");
+	diag_info("job %u: %s", t->order->job, t->is_suspended ? "suspended" : "resumed");
 }
 
 void agent_suspend_over(struct agent *a, struct agent_attempt *t)
 {
-	if (!t->record->order->suspended)
-		return;
-	t->record->order->suspended = false;
-	freeze(a, t, false);
+	bool may_be_frozen = t->is_suspended || t->order->suspended || t->order->suspended_usec;
+	if (may_be_frozen && exe_cgroup_exists(&a->host, t->cgroup))
+		freeze(a, t, false);
 }

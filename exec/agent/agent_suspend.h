@@ -4,8 +4,8 @@
 
 #include "exec/agent/runtime/agent.h"
 
-/* Follows what ORDER says of T's standing still. */
-void agent_suspend_follow(struct agent *a, struct agent_attempt *t, const Mu__AttemptOrder *order);
+/* Suspends or resumes T, if its order has changed in that respect. */
+void agent_suspend_follow(struct agent *a, struct agent_attempt *t);
 /* Stops the processes of T where it is suspended: again after they were launched, or found. */
 void agent_suspend_apply(struct agent *a, struct agent_attempt *t);
 void agent_suspend_over(struct agent *a,

@@ -15,7 +15,7 @@ bool agent_waiting_may_start(struct agent_attempt *t, uint32_t step)
 	for (const struct agent_waiting *w = t->waiting; w; w = w->next, count++)
 		if (w->step == step)
 			return !w->cancelled;
-	if (t->phase == EXE_STARTING && count < AGENT_STEPS_MAX) {
+	if (run_is_starting(t->record) && count < AGENT_STEPS_MAX) {
 		struct agent_waiting *w = mu_arena_alloc(&t->arena, sizeof(*w));
 		*w = (struct agent_waiting){.next = t->waiting, .step = step};
 		t->waiting = w;

@@ -36,14 +36,14 @@ struct exe_unit *gpu_unit_of(struct agent *a, const Mu__GpuCard *card)
 
 bool gpu_job_holds(const struct agent_attempt *t, const struct exe_unit *u)
 {
-	const Mu__AllocNode *here = t->phase == EXE_ENDED || t->of_old_boot ? NULL : t->order->here;
+	const Mu__AllocNode *here = run_has_ended(t->record) || t->facts.has_rebooted ? NULL : t->order->here;
 	return here && exe_unit_is_among(u, here->gres, here->n_gres);
 }
 
 bool gpu_in_use(const struct agent *a, const struct exe_unit *u)
 {
 	for (const struct agent_attempt *t = a->attempt; t; t = t->next)
-		if ((t->phase == EXE_RUNNING || t->steps_live) && gpu_job_holds(t, u))
+		if ((run_is_running(t->record) || t->steps_live) && gpu_job_holds(t, u))
 			return true;
 	return false;
 }
@@ -76,7 +76,7 @@ void gpu_health_warn_unmeasured(struct agent *a)
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
 		const char *option = option_needing_gpus(t->order);
 
-		if (!option || t->phase != EXE_RUNNING || !t->steps_live || t->order->suspended)
+		if (!option || !run_is_running(t->record) || !t->steps_live || t->order->suspended)
 			continue;
 		if (t->order->n_het && !t->order->here->n_gres) /* Another component may have GPUs. */
 			continue;

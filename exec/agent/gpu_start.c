@@ -2,7 +2,6 @@
 #include "exec/agent/gpu_start.h"
 
 #include "exec/agent/agent_gpu.h"
-#include "exec/agent/runtime/feature_version.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
@@ -48,7 +47,7 @@ enum gpu_start gpu_start_check(struct agent *a, struct agent_attempt *t, char **
 	const struct gpu_health *health = agent_gpu_health(a);
 	int64_t now_usec = exe_boot_usec();
 
-	if (!health || agent_predates(a, SCH_LEVEL_GPU_STATES))
+	if (!health || !t->order->rules->waits_for_gpus)
 		return GPU_START_NOW;
 	struct survey survey = survey_gpus(a, t, health);
 	bool awaited_before = t->awaits_gpus;
@@ -70,6 +69,6 @@ enum gpu_start gpu_start_check(struct agent *a, struct agent_attempt *t, char **
 		diag_info("job %u waits for GPU %u: %s", t->order->job, survey.index, survey.trouble);
 		a->gpu.changed = true;
 	}
-	t->user_retry_boot_usec = now_usec + RETRY_USEC;
+	t->facts.work.retry_usec = now_usec + RETRY_USEC;
 	return GPU_START_LATER;
 }

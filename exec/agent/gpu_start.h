@@ -9,7 +9,7 @@
 
 enum gpu_start {
 	GPU_START_NOW,
-	GPU_START_LATER,    /* t->user_retry_boot_usec says when to ask again */
+	GPU_START_LATER,    /* t->facts.work.retry_usec says when to ask again */
 	GPU_START_ELSEWHERE /* waiting is in vain, and the job can be requeued */
 };
 

@@ -6,7 +6,6 @@
 
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/runtime/client.h"
-#include "exec/agent/runtime/feature_version.h"
 #include "exec/agent/runtime/herd.h"
 #include "exec/common/shepherd.h"
 #include "proto/value/states.h"
@@ -25,7 +24,7 @@ void agent_tell_node_failed(struct agent *a, struct agent_attempt *t, const char
 {
 	char text[MU_ERR_TEXT];
 
-	if (agent_predates(a, SCH_LEVEL_STEP_ENDS))
+	if (!t->order->rules->names_failed_nodes)
 		return;
 	(void)snprintf(text, sizeof text, "error: Node failure on %s", node);
 	agent_tell_holders(a, t, 0, text);

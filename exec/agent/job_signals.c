@@ -5,7 +5,6 @@
 
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/runtime/attempt_record.h"
-#include "exec/agent/runtime/feature_version.h"
 #include "exec/agent/runtime/herd.h"
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
@@ -22,11 +21,14 @@ static bool is_meant(const struct agent_step *s, const Mu__RunSignal *sent)
 	return (sent->flags & MU_SIGNAL_FULL) || ((sent->flags & MU_SIGNAL_BATCH_ONLY) ? batch : !batch);
 }
 
-void job_signals_warn_steps(struct agent_attempt *t, uint32_t number, bool batch)
+/* Sends SIGCONT and then NUMBER to the batch script alone, or else to the other steps. */
+static void warn_steps(struct agent_attempt *t, uint32_t number, bool batch)
 {
+	bool preempts = t->order->preempted && t->order->rules->grace_signal_preempts && !batch;
+
 	for (struct agent_step *s = t->step; s; s = s->next)
 		if (!s->ended && !s->lead && (s->order->step == MU_STEP_BATCH) == batch) {
-			exe_herd_put_signal(&s->out, SIGCONT, batch);
+			exe_herd_put_signal_for(&s->out, SIGCONT, batch, preempts ? END_PREEMPT : END_NONE, 0);
 			exe_herd_put_signal(&s->out, number, batch);
 			agent_step_flush(s);
 		}
@@ -35,9 +37,8 @@ void job_signals_warn_steps(struct agent_attempt *t, uint32_t number, bool batch
 void job_signals_warn(struct agent_attempt *t)
 {
 	const Mu__JobSpec *spec = t->order->spec;
-	job_signals_warn_steps(t, spec->signal_number, spec->signal_batch);
+	warn_steps(t, spec->signal_number, spec->signal_batch);
 	diag_info("job %u: signal %u, as requested with --signal", t->order->job, spec->signal_number);
-	t->warn_boot_usec = 0;
 	t->record->has_warned = 1;
 	t->record->warned = true;
 	agent_attempt_save(t, false);
@@ -49,16 +50,24 @@ bool job_signals_owes_warning(const struct agent *a, const struct agent_attempt 
 	       !t->record->warned;
 }
 
-void job_signals_deliver(const struct agent *a, struct agent_attempt *t, const Mu__RunSignal *sent)
+void job_signals_begin_grace(const struct agent *a, struct agent_attempt *t)
 {
-	uint32_t by_uid = agent_predates(a, SCH_LEVEL_STEP_ENDS) ? t->order->uid : sent->uid;
+	if (job_signals_owes_warning(a, t))
+		job_signals_warn(t);
+	else
+		warn_steps(t, SIGTERM, false);
+}
+
+void job_signals_deliver(struct agent_attempt *t, const Mu__RunSignal *sent)
+{
+	uint32_t by_uid = t->order->rules->names_step_canceller ? sent->uid : t->order->uid;
 
 	for (struct agent_step *s = t->step; s; s = s->next) {
 		if (!is_meant(s, sent))
 			continue;
 		/* Without a signal's number a step is to end: at once, as in Slurm, if it alone is named. */
 		if (sent->number == 0 && sent->has_step)
-			exe_herd_put_signal(&s->out, SIGKILL, false);
+			exe_herd_put_signal_for(&s->out, SIGKILL, false, END_CANCEL, by_uid);
 		if (sent->number == 0)
 			exe_herd_put_end(&s->out, END_CANCEL, by_uid, sent->has_step);
 		else

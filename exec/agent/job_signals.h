@@ -8,9 +8,9 @@
 void job_signals_warn(struct agent_attempt *t);
 /* Whether a preemption must send that signal first. */
 bool job_signals_owes_warning(const struct agent *a, const struct agent_attempt *t);
-/* Sends SIGCONT and then NUMBER to the batch script alone, or else to the other steps. */
-void job_signals_warn_steps(struct agent_attempt *t, uint32_t number, bool batch);
+/* Sends the signal with which a preemption's GraceTime begins. */
+void job_signals_begin_grace(const struct agent *a, struct agent_attempt *t);
 /* Sends SENT to the steps that it is meant for. */
-void job_signals_deliver(const struct agent *a, struct agent_attempt *t, const Mu__RunSignal *sent);
+void job_signals_deliver(struct agent_attempt *t, const Mu__RunSignal *sent);
 
 #endif

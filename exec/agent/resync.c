@@ -4,12 +4,14 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "exec/agent/agent_attempt.h"
 #include "exec/agent/agent_enroll.h"
 #include "exec/agent/launch/agent_errand.h"
+#include "exec/agent/run_driver.h"
+#include "exec/agent/run_table.h"
 #include "exec/agent/runtime/agent_link.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/ledger.h"
+#include "exec/agent/runtime/run_request.h"
 #include "log/os/diag.h"
 #include "proto/value/states.h"
 
@@ -21,7 +23,7 @@ static bool same_bytes(ProtobufCBinaryData x, ProtobufCBinaryData y)
 static bool has_running_jobs(const struct agent *a)
 {
 	for (const struct agent_attempt *t = a->attempt; t; t = t->next)
-		if (t->phase != EXE_ENDED && !t->of_old_boot)
+		if (!run_has_ended(t->record) && !t->facts.has_rebooted)
 			return true;
 	return false;
 }
@@ -107,12 +109,13 @@ static const Mu__AttemptOrder *find_same_run(const Mu__OrderSet *set, const Mu__
 static void keep_run(struct agent_attempt *t, const Mu__AttemptOrder *order)
 {
 	t->record->acknowledged = false;
-	t->early_told = t->ready_told = t->extern_told = false;
+	t->early_delivery = AGENT_UNSENT;
+	t->ready_told = t->extern_told = false;
 	for (struct agent_step *s = t->step; s; s = s->next)
 		if (!s->order->is_part)
 			s->told_start = false;
 	if (t->record->signal_seq > order->signal_seq)
-		t->record->signal_seq = order->signal_seq;
+		t->record->signal_seq = t->record->order->signal_seq = order->signal_seq;
 	t->record->pos = ledger_position()->pos;
 	agent_attempt_save(t, false);
 	ledger_add(order->job, order->attempt, order->start_usec);
@@ -129,7 +132,8 @@ static void compare_run(struct agent *a, struct agent_attempt *t, const Mu__Orde
 	diag_error("job %u run %u of uid %u is not in the controllers' log; discarding it", t->order->job,
 		   t->order->attempt, t->order->uid);
 	t->discarded = true;
-	agent_attempt_end(a, t, END_NODE_FAIL, 0, true);
+	run_request_kill(t, END_NODE_FAIL, NULL);
+	run_advance(a, t);
 }
 
 void resync_runs(struct agent *a, const Mu__OrderSet *set)
@@ -140,7 +144,7 @@ void resync_runs(struct agent *a, const Mu__OrderSet *set)
 		next = t->next;
 		if (!a->looked && !t->discarded)
 			compare_run(a, t, set);
-		if (t->discarded && t->phase == EXE_ENDED)
-			agent_attempt_forget(a, t);
+		if (t->discarded && run_has_ended(t->record))
+			run_table_forget(a, t);
 	}
 }

@@ -4,9 +4,10 @@
 #include <signal.h>
 
 #include "exec/agent/absent_holder.h"
-#include "exec/agent/agent_attempt.h"
 #include "exec/agent/agent_gpu.h"
 #include "exec/agent/launch/agent_prog.h"
+#include "exec/agent/run_driver.h"
+#include "exec/agent/runtime/run_request.h"
 #include "exec/agent/step_kill.h"
 #include "exec/common/open_mark.h"
 #include "exec/common/spool.h"
@@ -29,7 +30,7 @@ static void skip_pause(struct agent *a, int64_t pause_usec)
 		postpone(&t->unheld_boot_usec, pause_usec);
 		postpone(&t->absent_until_boot_usec, pause_usec);
 		postpone(&t->unkillable_boot_usec, pause_usec);
-		postpone(&t->force_boot_usec, pause_usec);
+		postpone(&t->facts.kill_usec, pause_usec);
 		postpone(&t->site_deadline_boot_usec, pause_usec);
 		postpone(&t->blob_since_usec, pause_usec);
 		for (struct agent_step *s = t->step; s; s = s->next)
@@ -58,7 +59,7 @@ static bool has_running_part(const struct agent_attempt *t, const struct agent_s
  * alive. It may be stopped, or of an older release. */
 static void extend_reconnects(const struct agent *a, struct agent_attempt *t, bool cut_off, int64_t now)
 {
-	if (t->absent_until_boot_usec && (cut_off || t->steps_live || t->phase == EXE_STARTING))
+	if (t->absent_until_boot_usec && (cut_off || t->steps_live || run_is_starting(t->record)))
 		t->absent_until_boot_usec = now + absent_holder_grace_usec(a);
 	for (struct agent_step *s = t->step; s; s = s->next)
 		if (s->unled_boot_usec && (cut_off || has_running_part(t, s)))
@@ -77,9 +78,9 @@ void agent_timeouts_extend(struct agent *a)
 
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
 		/* salloc learns of its allocation from a controller, and can claim it once the Prolog has run. */
-		if (t->unheld_boot_usec && !t->record->claimed && (cut_off || t->phase == EXE_STARTING))
+		if (t->unheld_boot_usec && !t->record->claimed && (cut_off || run_is_starting(t->record)))
 			t->unheld_boot_usec = now + AGENT_CLAIM_USEC;
-		if (t->phase == EXE_STARTING || t->phase == EXE_RUNNING)
+		if (!t->record->ending)
 			extend_reconnects(a, t, cut_off, now);
 		if (t->blob_since_usec && cut_off)
 			t->blob_since_usec = now;
@@ -94,11 +95,12 @@ static void check_opening(struct agent *a, struct agent_attempt *t, struct agent
 	    now - mark.since_boot_usec < OPEN_LIMIT_SEC * INT64_C(1000000) ||
 	    !exe_open_mark_remove(a->spool_dir, t->name))
 		return;
-	kill(mark.pid, SIGKILL);
 	batch->killed = true;
-	agent_attempt_fail(a, t, MU_FAILURE_SITE_TIMEOUT,
+	run_request_failure(t, MU_FAILURE_SITE_TIMEOUT,
 			   mu_arena_printf(&t->arena, "cannot open its input or output within %d s%s",
 					   OPEN_LIMIT_SEC, step_kill_output_mount(t)));
+	run_advance(a, t);
+	kill(mark.pid, SIGKILL);
 }
 
 void agent_timeouts_check_opening(struct agent *a)
@@ -110,7 +112,7 @@ void agent_timeouts_check_opening(struct agent *a)
 		return;
 	due_usec = now + OPEN_CHECK_USEC;
 	for (struct agent_attempt *t = a->attempt; t; t = t->next)
-		for (struct agent_step *s = t->step; s && t->phase == EXE_RUNNING; s = s->next)
+		for (struct agent_step *s = t->step; s && run_is_running(t->record); s = s->next)
 			if (s->order->step == MU_STEP_BATCH && !s->ended)
 				check_opening(a, t, s, now);
 }

@@ -28,7 +28,8 @@ enum { EXE_FD_CONTROL = 3, EXE_FD_LOCK = 4, EXE_FD_STREAM = 5, EXE_FD_PMIX = 3 /
 
 enum exe_shepherd_kind {
 	EXE_SHEPHERD_SIGNAL =
-	    64, /* u32 signal, u32 1: the tasks alone (batch shell), 0: every process of the step */
+	    64, /* u32 signal, u32 1: the tasks alone (batch shell), 0: every process of the step;
+		 * optionally u32 cause and u32 uid as for END, which step daemons up to 0.5.0 ignore */
 	EXE_SHEPHERD_END = 65,	  /* u32 cause, u32 uid, u32 1: KILL at once: TERM, KillWait, KILL */
 	EXE_SHEPHERD_LIMIT = 66,  /* u64 seconds from the step's start, 0: no limit */
 	EXE_SHEPHERD_ASK = 67,	  /* answered with */

@@ -174,6 +174,7 @@ static void finish(struct shep_step *s)
 	end.attempt = s->order->attempt;
 	step_status(s, &end.exit_code, &end.exit_signal);
 	end.cause = s->cause;
+	end.has_interrupted = end.interrupted = s->interrupted;
 	judge_memory(s, &usage, &end);
 	if (s->files_failed && end.exit_code == 0 && end.exit_signal == 0)
 		end.exit_signal = IO_STATUS_SIGNAL;

@@ -4,15 +4,18 @@
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "exec/stepd/shepherd_common.h"
+#include "exec/common/shepherd.h"
 #include "exec/stepd/shepherd_step.h"
 #include "exec/common/spool.h"
 #include "exec/stepd/shepherd_watch.h"
+#include "log/os/files.h"
 #include "proto/base/map.h"
 #include "proto/value/states.h"
 
@@ -103,6 +106,20 @@ void shep_fail(struct shep_step *s, uint32_t cause, const char *detail)
 		snprintf(s->detail, sizeof s->detail, "%s", detail);
 }
 
+/* Whether the task is alive, and catches or ignores SIGTERM. */
+static bool can_answer_sigterm(const struct shep_task *t)
+{
+	char path[64], status[16384];
+	snprintf(path, sizeof path, "/proc/%d/status", t->pid);
+	if (t->ended || files_read_start(path, status, sizeof status) <= 0 || strstr(status, "\nState:\tZ"))
+		return false;
+	const char *caught = strstr(status, "\nSigCgt:"), *ignored = strstr(status, "\nSigIgn:");
+	if (!caught || !ignored)
+		return true;
+	uint64_t mask = strtoull(strchr(caught, ':') + 1, NULL, 16) | strtoull(strchr(ignored, ':') + 1, NULL, 16);
+	return mask >> (SIGTERM - 1) & 1;
+}
+
 void shep_end(struct shep_step *s, uint32_t cause, uint32_t by_uid, bool at_once)
 {
 	if (s->phase >= SHEP_CLEARING)
@@ -118,6 +135,9 @@ void shep_end(struct shep_step *s, uint32_t cause, uint32_t by_uid, bool at_once
 		s->kill_boot_usec = exe_boot_usec() + (int64_t)s->order->kill_wait_sec * 1000000;
 		exe_cgroup_freeze(&s->host, s->order->cgroup, false, NULL);
 		exe_cgroup_signal(&s->host, s->order->cgroup, SIGCONT);
+		/* A script can exit just before the signal, because its steps have died first. */
+		s->interrupted =
+		    s->order->step == MU_STEP_BATCH && exe_cause_is_everywhere(cause) && !can_answer_sigterm(&s->task[0]);
 		shep_signal(s, SIGTERM, false);
 	}
 	if (at_once) {

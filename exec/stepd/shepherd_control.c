@@ -151,11 +151,15 @@ static void take_watch(struct shep_step *s, struct shep_peer *p, struct mu_view 
 
 static void take_frame(struct shep_step *s, struct shep_peer *p, const struct stream_frame *f)
 {
-	uint32_t w[3] = {0};
-	for (size_t i = 0; i < 3 && f->payload.len >= 4 * (i + 1); i++)
+	uint32_t w[4] = {0};
+	for (size_t i = 0; i < 4 && f->payload.len >= 4 * (i + 1); i++)
 		w[i] = mu_get_be32(f->payload.data + 4 * i);
 	switch (f->kind) {
 	case EXE_SHEPHERD_SIGNAL:
+		if (s->phase == SHEP_RUNNING && s->cause == END_NONE) {
+			s->cause = w[2];
+			s->by_uid = w[3];
+		}
 		if (w[0] == SIGTERM || w[0] == SIGKILL)
 			shep_say_cancelled(s);
 		if (w[0] > 0 && w[0] <= (uint32_t)SIGRTMAX && s->phase <= SHEP_ENDING)

@@ -186,6 +186,7 @@ struct shep_step {
 	const char *failure_path;
 	bool signalled;	     /* its tasks have been sent a signal */
 	bool killed;	     /* they have been sent SIGKILL */
+	bool interrupted;    /* as in StepEnd */
 	bool has_said_end;   /* the line "*** ... CANCELLED AT" */
 	bool task_started;   /* one of them executed its program before that */
 	bool tasks_running;  /* agents are sent EXE_SHEPHERD_STARTED */

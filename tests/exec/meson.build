@@ -4,7 +4,7 @@ exec_agent = executable('test_exec_agent', 'agent/agent.c', 'agent/fakectl.c', d
 test('exec cgroup', exec_cgroup, suite: 'root', timeout: 60)
 test('exec shepherd', exec_shepherd, args: [shepherd_exe], suite: 'root', timeout: 120)
 test('exec agent', exec_agent, args: [agent_exe], suite: 'root', timeout: 300)
-test('exec orders', executable('test_exec_orders', 'agent/orders.c', dependencies: [exec_dep], include_directories: root_inc))
+test('exec run machine', executable('test_exec_run_machine', 'run/machine.c', dependencies: [exec_dep, criterion_dep]), timeout: 120)
 test('exec oci', executable('test_exec_oci', 'oci/config.c', dependencies: [oci_dep, criterion_dep]))
 test('exec cpus', executable('test_exec_cpus', 'hardware/cpus.c', dependencies: [exec_dep, criterion_dep]))
 test('exec gpu meter', executable('test_exec_gpu_meter', 'hardware/gpu_meter.c', dependencies: [exec_dep, criterion_dep]))

@@ -136,7 +136,6 @@ CYCLES = {
     "log/ctld/rpc": "asked member request resolve",
     "exec/stepd": "shepherd_common shepherd_flow shepherd_pmi shepherd_pmix shepherd_watch",
     "exec/agent/launch": "agent_container agent_errand agent_launch agent_mail agent_private agent_prog agent_spare",
-    "exec/agent": "agent_attempt agent_hold agent_limit agent_suspend",
     "cli/step": "sbcast srun srun_het",
     "cli/sacctmgr": "sacctmgr_json sacctmgr_list",
 }

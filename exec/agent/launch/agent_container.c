@@ -215,7 +215,7 @@ void agent_container_clear(struct agent *a, struct agent_attempt *t, const struc
 	if (agent_prog_clear(a, t, a->shepherd, t->dir, word, &err))
 		diag_error("%s step %s: container: %s", t->name, word, err.text);
 	else
-		t->clearing++;
+		t->cleaners++;
 }
 
 bool agent_images_remove(struct agent *a, struct agent_attempt *t)
@@ -227,8 +227,9 @@ bool agent_images_remove(struct agent *a, struct agent_attempt *t)
 	if (t->images_removed || (readlink(path, target, sizeof target - 1) < 0 && errno != EINVAL))
 		return false;
 	t->images_removed = true;
-	t->prog_running = agent_prog_remove(a, t, target[0] ? dirname(target) : path, &err) == 0;
-	if (!t->prog_running)
+	if (agent_prog_remove(a, t, target[0] ? dirname(target) : path, &err))
 		diag_error("%s: %s", t->name, err.text);
-	return t->prog_running;
+	else
+		t->cleaners++;
+	return t->cleaners > 0;
 }

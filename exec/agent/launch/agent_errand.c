@@ -134,7 +134,7 @@ void agent_errands_apply(struct agent *a, const Mu__OrderSet *set)
 /* A job that begins on all its nodes at once waits for the word of all but the first. */
 static bool is_ready(const struct agent_attempt *t)
 {
-	return t->phase == EXE_RUNNING && !t->order->batch_host && t->order->spec->wait_all_nodes &&
+	return run_is_running(t->record) && !t->order->batch_host && t->order->spec->wait_all_nodes &&
 	       !t->ready_told;
 }
 

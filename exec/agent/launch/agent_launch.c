@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -134,7 +135,6 @@ int agent_group_make(struct agent *a, struct agent_attempt *t, struct mu_err *er
 		return mu_fail(err, MU_EINVAL, "the launch request has no resource allocation for this node");
 	int code = agent_limits(a, here, here->mem_mib, here->cpu_list, here->gres, here->n_gres, &arena,
 				&limits, err);
-	t->group_made = true;
 	limits.pids_max = a->pids_max;
 	if (a->fence_devices && a->host.mount[EXE_CPUSET][0])
 		limits.mems = exe_gpu_numa_mems(&a->inventory, here->gres, here->n_gres, &arena);
@@ -145,24 +145,13 @@ int agent_group_make(struct agent *a, struct agent_attempt *t, struct mu_err *er
 	return job_cgroup_make(a, t, &limits, err);
 }
 
-/* Until it has run MORE seconds longer than its limit; 0: it has none, or stands still. */
-static int64_t left_sec(const struct agent_attempt *t, int64_t more)
-{
-	int64_t limit = t->order->time_limit_sec;
-	if (!t->order->has_time_limit_sec || limit <= 0 || t->order->suspended)
-		return 0;
-	int64_t gone = (exe_boot_usec() - t->record->begin_mono_usec - t->order->suspended_usec) / 1000000;
-	return gone < limit + more ? limit + more - gone : 1;
-}
-
-int64_t agent_limit_left_sec(const struct agent_attempt *t)
-{
-	return left_sec(t, 0);
-}
-
 int64_t agent_time_left_sec(const struct agent_attempt *t)
 {
-	return t->order->over_time_sec == UINT32_MAX ? 0 : left_sec(t, t->order->over_time_sec);
+	int64_t deadline_usec = run_deadline_usec(t->record);
+	if (t->order->rules->controllers_enforce_limit || deadline_usec == RUN_NEVER)
+		return 0;
+	/* Rounded up, and a second more, so that an agent which is there stores the cause first. */
+	return MAX(deadline_usec - exe_boot_usec(), 0) / 1000000 + 2;
 }
 
 int64_t agent_step_age_usec(const Mu__StepOrder *o)
@@ -171,36 +160,19 @@ int64_t agent_step_age_usec(const Mu__StepOrder *o)
 	return age_usec > 0 ? age_usec : 0;
 }
 
-/* Whether the job had used up its time AGO_USEC ago. */
-static bool was_out_of_time(const struct agent_attempt *t, int64_t ago_usec)
+void agent_end_with_job(const struct agent_attempt *t, const Mu__StepOrder *step, Mu__StepEnd *end)
 {
-	int64_t ran_usec = exe_boot_usec() - t->record->begin_mono_usec - t->order->suspended_usec - ago_usec;
-	return agent_time_left_sec(t) && ran_usec / 1000000 >= t->order->time_limit_sec + t->order->over_time_sec;
-}
+	const Mu__AttemptRecord *record = t->record;
+	bool is_script = step->step == MU_STEP_BATCH;
+	bool has_failed = end->exit_code || end->exit_signal;
+	bool may_be_effect = end->cause == END_CANCEL || (end->cause == END_NONE && (has_failed || is_script));
 
-bool agent_job_has_timed_out(const struct agent_attempt *t)
-{
-	for (const struct agent_step *s = t->step; s && t->phase == EXE_RUNNING; s = s->next)
-		if (s->ended && s->end->cause == END_TIME_LIMIT)
-			return was_out_of_time(t, 0);
-	return false;
-}
-
-void agent_end_with_job(const struct agent_attempt *t, Mu__StepEnd *end)
-{
-	if (end->cause == END_NONE ? !end->exit_code && !end->exit_signal : end->cause != END_CANCEL)
+	if (!may_be_effect || !exe_cause_is_everywhere(record->end_cause))
 		return;
-	if (t->record->ending && exe_cause_is_everywhere(t->record->end_cause)) {
-		end->cause = t->record->end_cause;
-		end->by_uid = t->end_by_uid;
-	} else if (was_out_of_time(t, exe_wall_usec() - end->end_usec)) {
-		end->cause = END_TIME_LIMIT;
-	}
-}
-
-static bool kills_step_on_oom(const struct agent *a)
-{
-	return agent_predates(a, SCH_LEVEL_NODE_DEFAULTS) || mu_conf_TaskPluginParam_OOMKillStep(a->live);
+	if (end->cause == END_NONE)
+		end->has_interrupted = end->interrupted = true;
+	end->cause = record->end_cause;
+	end->by_uid = record->end_by_uid;
 }
 
 void agent_env_words(const struct agent *a, struct exe_env_words *ret)
@@ -285,13 +257,13 @@ Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt
 	o->attempt = job->attempt;
 	o->step = step;
 	o->node = (char *)a->node;
-	o->host_name = agent_predates(a, SCH_LEVEL_HOST_IN_FILE_NAMES) ? NULL : a->host_name;
+	o->host_name = job->rules->names_files_by_host ? a->host_name : NULL;
 	o->node_index = job->node_index;
 	o->cgroup = mu_arena_printf(arena, "%s/step_%s", t->cgroup, word);
 	if (a->scope.daemon_path[0] && !job_scope_is_stopped(&a->scope))
 		o->daemon_cgroup = mu_arena_strdup(arena, a->scope.daemon_path);
 	o->has_oom_kill_step = 1;
-	o->oom_kill_step = kills_step_on_oom(a);
+	o->oom_kill_step = !job->rules->step_survives_oom || mu_conf_TaskPluginParam_OOMKillStep(a->live);
 	if (job->spec->has_oom_kill_step && step != MU_STEP_EXTERN)
 		o->oom_kill_step = job->spec->oom_kill_step;
 	o->uid = job->uid;
@@ -506,7 +478,7 @@ int agent_launch_step(struct agent *a, struct agent_attempt *t, Mu__StepOrder *o
 	plugin_host_order(a, t, order, &arena);
 	if (mu_conf_PrologFlags_X11(a->live))
 		agent_x11_environment(t, order, &arena);
-	if (mu_conf_UsePAM(a->live) && !agent_predates(a, SCH_LEVEL_NODE_DEFAULTS))
+	if (mu_conf_UsePAM(a->live) && t->order->rules->may_use_pam)
 		order->pam_helper =
 		    mu_arena_printf(&arena, "%.*s/muster-pam", (int)(strrchr(a->shepherd, '/') - a->shepherd), a->shepherd);
 	exe_step_word(order->step, word);
@@ -587,12 +559,12 @@ void agent_step_read_end(struct agent *a, struct agent_attempt *t, struct agent_
 		Mu__StepEnd *lost = mu_arena_alloc(&s->arena, sizeof *lost);
 		mu__step_end__init(lost);
 		lost->cause = s->killed && t->record->end_cause ? t->record->end_cause : END_SHEPHERD_LOST;
-		lost->by_uid = t->end_by_uid;
+		lost->by_uid = t->record->end_by_uid;
 		lost->failure = MU_FAILURE_STEP_DAEMON_KILLED;
 		lost->exit_signal = 9;
 		lost->start_usec = s->order->start_usec;
 		lost->end_usec = exe_wall_usec();
-		lost->span_usec = t->of_old_boot ? 0 : agent_step_age_usec(s->order);
+		lost->span_usec = t->facts.has_rebooted ? 0 : agent_step_age_usec(s->order);
 		lost->detail = mu_arena_printf(&s->arena, "muster-shepherd for step %s was killed", word);
 		if (s->order->step == MU_STEP_BATCH && s->pid >= 0 && !s->killed && !s->told_start &&
 		    never_started(dir, word)) {
@@ -613,13 +585,15 @@ void agent_step_read_end(struct agent *a, struct agent_attempt *t, struct agent_
 	run_failure_step_ended(t, s->end);
 	if (s->order->is_part)
 		run_failure_part_ended(t, s->order->step, s->end);
-	if (code == 0 && s->pid >= 0 && s->order->step != MU_STEP_BATCH)
-		agent_end_with_job(t, s->end);
+	/* The status that a new agent finds in the spool may be older than the job's end. */
+	if (code == 0 && a->has_recovered)
+		agent_end_with_job(t, s->order, s->end);
 	if (code == 0)
 		agent_spare_keep(t, s);
 	if (s->control >= 0)
 		close(s->control);
 	s->control = -1;
+	diag_debug("job %u step %u ended: %d:%d", t->order->job, s->order->step, s->end->exit_code, s->end->exit_signal);
 	s->ended = true;
 	t->steps_live--;
 	t->steps_changed = true;
@@ -681,7 +655,7 @@ bool agent_extern_row(const struct agent *a, struct agent_attempt *t, bool over,
 	if (!over)
 		return true;
 	ret->has_end_usec = ret->has_exit_code = ret->has_exit_signal = 1;
-	ret->end_usec = steady_end_usec(ret->start_usec, t->of_old_boot ? 0 : exe_boot_usec() - t->record->begin_mono_usec,
+	ret->end_usec = steady_end_usec(ret->start_usec, t->facts.has_rebooted ? 0 : exe_boot_usec() - t->record->begin_mono_usec,
 					exe_wall_usec());
 	ret->usage = t->record->extern_usage;
 	ret->state = JOB_COMPLETED;
@@ -730,6 +704,8 @@ void agent_step_row(const struct agent *a, const struct agent_step *s, Mu__StepR
 	ret->usage = e->usage;
 	ret->detail = e->detail;
 	ret->first_failure = e->first_failure;
+	/* Tasks often exit with an error when the signal has killed their peers. */
+	ret->has_interrupted = ret->interrupted = e->interrupted || (exe_cause_is_everywhere(e->cause) && e->exit_signal);
 	ret->has_srun_lost = ret->srun_lost = s->lead && e->srun_lost;
 	if (e->cause == END_CANCEL) {
 		ret->has_has_canceller = ret->has_cancelled_by = 1;

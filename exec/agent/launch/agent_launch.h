@@ -39,14 +39,10 @@ int agent_limits(struct agent *a, const Mu__AllocNode *here, uint64_t memory_mib
 /* TaskProlog and TaskEpilog with srun's own, which may be empty. */
 void agent_task_programs(const struct agent *a, Mu__StepOrder *o, ProtobufCBinaryData prolog,
 			 ProtobufCBinaryData epilog, struct mu_arena *arena);
-/* Until its time limit, and until it is ended for it, OverTimeLimit later. 0: never, or not while suspended; at
- * least 1 otherwise. */
-int64_t agent_limit_left_sec(const struct agent_attempt *t);
+/* After how many seconds a step daemon enforces the job's time limit in place of an absent agent. 0: never. */
 int64_t agent_time_left_sec(const struct agent_attempt *t);
-/* Whether T still runs although its time limit has ended a step, which happens while the agent is away. */
-bool agent_job_has_timed_out(const struct agent_attempt *t);
 /* A step may feel its job's end through its srun before it is told: END, just come, gets the job's cause then. */
-void agent_end_with_job(const struct agent_attempt *t, Mu__StepEnd *end);
+void agent_end_with_job(const struct agent_attempt *t, const Mu__StepOrder *step, Mu__StepEnd *end);
 
 /* Prepares the cgroup of a job that an earlier agent started for the steps that this agent starts. */
 void agent_group_adopt(struct agent *a, const struct agent_attempt *t);

@@ -155,7 +155,7 @@ static int64_t next_percent(const struct agent_attempt *t, enum mail_kind *ret_k
 int64_t agent_mail_due(const struct agent_attempt *t)
 {
 	enum mail_kind kind;
-	return t->phase == EXE_RUNNING || t->phase == EXE_ENDING ? next_percent(t, &kind) : INT64_MAX;
+	return run_is_running(t->record) || run_is_ending(t->record) ? next_percent(t, &kind) : INT64_MAX;
 }
 
 void agent_mail_timer(struct agent *a, struct agent_attempt *t, int64_t now_boot_usec)

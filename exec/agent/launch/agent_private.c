@@ -194,12 +194,13 @@ static int make_job_dir(const char *job_dir, const void *agent, struct mu_buf *o
 int agent_private_make(struct agent *a, struct agent_attempt *t, struct mu_err *err)
 {
 	char path[4096];
-	if (!a->private_base[0] || t->private_made)
+	if (!a->private_base[0] || t->private_dirs >= PRIVATE_MADE)
 		return 0;
 	snprintf(path, sizeof path, "%s/%s", a->private_base, t->name);
 	int code = offload_call(&(struct offload){.work = make_job_dir, .name = path, .data = a}, NULL, err);
-	t->private_pending = code == MU_EBUSY;
-	t->private_made = code == 0;
+	t->private_dirs = code ? PRIVATE_UNMADE : PRIVATE_MADE;
+	if (code == MU_EBUSY)
+		t->private_dirs = PRIVATE_MAKING;
 	return code;
 }
 
@@ -236,20 +237,18 @@ bool agent_private_remove(struct agent *a, struct agent_attempt *t)
 	char path[4096];
 	struct mu_err err = {0};
 	snprintf(path, sizeof path, "%s/%s", a->private_base, t->name);
-	if (!a->private_base[0] || t->private_removed)
+	if (!a->private_base[0] || t->private_dirs == PRIVATE_REMOVED)
 		return false;
-	if (t->private_pending && agent_private_make(a, t, NULL) == MU_EBUSY)
+	if (t->private_dirs == PRIVATE_MAKING && agent_private_make(a, t, NULL) == MU_EBUSY)
 		return true;
 	int code = offload_call(&(struct offload){.work = unmount_job_dir, .name = path}, NULL, NULL);
-	t->private_made = true; /* Nothing is to be created from here on. */
-	t->private_pending = code == MU_EBUSY;
-	t->private_removed = !t->private_pending;
+	t->private_dirs = code == MU_EBUSY ? PRIVATE_MADE : PRIVATE_REMOVED;
 	if (code)
-		return t->private_pending;
+		return code == MU_EBUSY;
 	if (agent_prog_remove(a, t, path, &err)) {
 		diag_error("%s: %s", t->name, err.text);
 		return false;
 	}
-	t->prog_running = true;
+	t->cleaners++;
 	return true;
 }

@@ -483,7 +483,7 @@ static bool state_matches(const struct agent *a)
 	const char *states = mu_conf_HealthCheckNodeState(a->live);
 	uint32_t used = 0;
 	for (const struct agent_attempt *t = a->attempt; t; t = t->next)
-		used += t->order->here && t->phase != EXE_ENDED ? t->order->here->cpus : 0;
+		used += t->order->here && !run_has_ended(t->record) ? t->order->here->cpus : 0;
 	const char *now = used == 0 ? "IDLE" : used < a->inventory.cpus ? "MIXED" : "ALLOC";
 	return strstr(states, "ANY") || strstr(states, now) || (strcmp(states, "CYCLE") == 0) ||
 	       (strstr(states, "START_ONLY") && !a->health_done);
@@ -513,7 +513,7 @@ static bool plugin_holds_ended_job(struct agent *a, const struct agent_prog *p, 
 	if (p->kind != AGENT_PROLOG || !p->files->in_plugins || p->late || now - p->start_boot_usec < PLUGIN_GRACE_USEC)
 		return false;
 	const struct agent_attempt *t = agent_attempt_find(a, p->job, p->attempt);
-	return t && t->phase == EXE_ENDING;
+	return t && run_is_ending(t->record);
 }
 
 void agent_prog_timer(struct agent *a)

@@ -95,7 +95,7 @@ static size_t sweep(const struct agent_shm *w, bool remove)
 static bool is_here(const struct agent *a, uint32_t uid)
 {
 	for (const struct agent_attempt *t = a->attempt; t; t = t->next)
-		if (t->order->uid == uid && t->phase != EXE_ENDED)
+		if (t->order->uid == uid && !run_has_ended(t->record))
 			return true;
 	DIR *d = opendir("/proc");
 	bool found = !d;
@@ -137,7 +137,7 @@ void agent_shm_after(struct agent *a, const struct agent_attempt *t)
 	/* The kernel's stamps lag behind the clock by a tick. */
 	struct agent_shm job = {NULL, t->order->uid, t->record->begin_usec - 20000, exe_wall_usec()};
 	struct agent_shm **at = &a->shm;
-	if (job.uid == 0 || t->of_old_boot ||
+	if (job.uid == 0 || t->facts.has_rebooted ||
 	    !mu_conf_MusterRemoveIPC(a->live))
 		return;
 	while (*at && (*at)->uid != job.uid)

@@ -63,7 +63,7 @@ static bool is_worth_keeping(const struct agent_attempt *t, const struct agent_s
 
 void agent_spare_keep(struct agent_attempt *t, struct agent_step *s)
 {
-	if (!s->stays || s->control < 0 || s->pid <= 0 || s->out.len || t->phase != EXE_RUNNING || !is_worth_keeping(t, s))
+	if (!s->stays || s->control < 0 || s->pid <= 0 || s->out.len || !run_is_running(t->record) || !is_worth_keeping(t, s))
 		return;
 	bool for_job = agent_spare_next(s) == EXE_NEXT_JOB;
 	struct agent_spare **list = for_job ? &job_spares : &t->spare;
@@ -163,7 +163,7 @@ static int64_t first_due(const struct agent_spare *p)
 
 void agent_spare_timer(struct agent_attempt *t, int64_t now_boot_usec)
 {
-	drop_due(&t->spare, t->phase == EXE_RUNNING ? now_boot_usec : INT64_MAX);
+	drop_due(&t->spare, run_is_running(t->record) ? now_boot_usec : INT64_MAX);
 }
 
 int64_t agent_spare_due(const struct agent_attempt *t)

@@ -36,7 +36,7 @@ static bool has_limits(const struct agent_attempt *t)
 
 static bool is_watched(const struct agent_attempt *t)
 {
-	bool goes_on = t->phase == EXE_RUNNING && !t->order->suspended && !t->order->wait_nodes;
+	bool goes_on = run_is_running(t->record) && !t->order->suspended && !t->order->wait_nodes;
 
 	return goes_on && (t->record->hang_watch || watches_output(t) || limit_sec(t, MU_HANG_ANY_GPU));
 }
@@ -168,7 +168,7 @@ void hang_watch_timer(struct agent *a)
 		return;
 	next_tick_boot_usec = now + TICK_USEC;
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
-		if (t->phase != EXE_RUNNING)
+		if (!run_is_running(t->record))
 			continue;
 		if (run_progress_poll(t) && has_limits(t))
 			end_silence(t);

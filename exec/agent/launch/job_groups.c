@@ -15,17 +15,6 @@ void job_groups_reset_cache(const struct agent *a)
 	user_cache_reset((unsigned)mu_conf_GroupUpdateTime(a->live), reads_groups);
 }
 
-void job_groups_follow(struct agent_attempt *t, const Mu__AttemptOrder *order)
-{
-	Mu__AttemptOrder *own = t->record->order;
-
-	own->has_gid = order->has_gid;
-	own->gid = order->gid;
-	own->group = mu_arena_strdup(&t->arena, order->group);
-	own->groups = mu_arena_dup(&t->arena, order->groups, order->n_groups * sizeof *order->groups);
-	own->n_groups = order->n_groups;
-}
-
 bool job_groups_resolve(const struct agent *a, struct agent_attempt *t)
 {
 	Mu__AttemptOrder *order = t->record->order;
@@ -43,7 +32,7 @@ bool job_groups_resolve(const struct agent *a, struct agent_attempt *t)
 	int code = user_cache_get_for_job(&job, &t->arena, &user);
 
 	if (code == MU_EBUSY) {
-		t->user_retry_boot_usec = exe_boot_usec() + EXE_ENV_RETRY_USEC;
+		t->facts.work.retry_usec = exe_boot_usec() + EXE_ENV_RETRY_USEC;
 		return false;
 	}
 	if (code) {

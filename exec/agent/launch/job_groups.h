@@ -4,9 +4,6 @@
 
 #include "exec/agent/runtime/agent.h"
 
-/* Takes the groups from a later ORDER, for a job that was told to wait. */
-void job_groups_follow(struct agent_attempt *t, const Mu__AttemptOrder *order);
-
 /* With disable_send_gids, takes them from this node's name service. False while the job waits for that; its retry
  * timer is then set. If the look-up fails, the controller's list stays. */
 bool job_groups_resolve(const struct agent *a, struct agent_attempt *t);

@@ -9,7 +9,6 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "exec/agent/runtime/feature_version.h"
 #include "log/os/diag.h"
 #include "log/os/offload.h"
 #include "proto/value/units.h"
@@ -35,7 +34,7 @@ const char *progress_file_make(const struct agent *a, const struct agent_attempt
 	char path[PATH_BYTES];
 	struct stat st;
 
-	if (agent_predates(a, SCH_LEVEL_PROGRESS))
+	if (!t->order->rules->has_progress_file)
 		return NULL;
 	path_of(t, path);
 	bool exists = lstat(path, &st) == 0;

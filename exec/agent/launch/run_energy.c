@@ -52,6 +52,6 @@ static void charge_run(struct agent_attempt *t, const struct unit_energy *readin
 void run_energy_charge(struct agent *a, const struct unit_energy *readings, size_t count)
 {
 	for (struct agent_attempt *t = a->attempt; t && count; t = t->next)
-		if ((t->phase == EXE_RUNNING || t->phase == EXE_ENDING) && !t->of_old_boot)
+		if ((run_is_running(t->record) || run_is_ending(t->record)) && !t->facts.has_rebooted)
 			charge_run(t, readings, count);
 }

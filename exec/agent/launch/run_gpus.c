@@ -78,7 +78,7 @@ static void sample_run(struct agent *a, struct agent_attempt *t, const struct gp
 void run_gpus_sample(struct agent *a, const struct gpu_reading *by_unit)
 {
 	for (struct agent_attempt *t = a->attempt; t; t = t->next)
-		if (t->phase == EXE_RUNNING && run_gpus_meter(t))
+		if (run_is_running(t->record) && run_gpus_meter(t))
 			sample_run(a, t, by_unit);
 }
 
@@ -102,7 +102,7 @@ static void describe_run(const struct agent_attempt *t, Mu__NodeBeat *beat)
 void run_gpus_describe(const struct agent *a, Mu__NodeBeat *beat)
 {
 	for (const struct agent_attempt *t = a->attempt; t; t = t->next)
-		if (t->phase == EXE_RUNNING && !t->order->suspended && t->record->gpu_meter)
+		if (run_is_running(t->record) && !t->order->suspended && t->record->gpu_meter)
 			describe_run(t, beat);
 }
 
@@ -159,7 +159,7 @@ void run_gpus_report(struct agent *a, Mu__ReportAsk *report, struct mu_arena *ar
 		const Mu__GpuMeter *m = t->record->gpu_meter;
 		const Mu__HangWatch *watch = t->record->hang_watch;
 
-		if (!t->order->report_gpu_usage || t->phase != EXE_RUNNING || t->discarded ||
+		if (!t->order->report_gpu_usage || !run_is_running(t->record) || t->discarded ||
 		    hang_watch_delays_report(a, t))
 			continue;
 		if ((m && m->unconfirmed) || (watch && watch->unconfirmed)) {

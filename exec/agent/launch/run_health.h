@@ -4,11 +4,9 @@
 
 #include "exec/agent/runtime/agent.h"
 
-/* Starts HealthCheckProgram, once, if the script of a job with automatic resume has failed. True if it runs now. */
-bool run_health_start(struct agent *a, struct agent_attempt *t);
-
-/* That check has ended. T is NULL for a periodic one. */
-void run_health_ended(struct agent *a, struct agent_attempt *t, bool passed);
+/* HealthCheckProgram has ended after the failure of a run. Returns whether the node may stay in service. */
+bool run_health_judge(struct agent *a, bool passed);
+void run_health_periodic_ended(struct agent *a, bool passed);
 
 /* The fault of one of the GPUs of T, in its arena; or NULL. */
 Mu__RunFault *run_health_gpu_fault(struct agent *a, struct agent_attempt *t);

@@ -128,7 +128,7 @@ bool run_progress_poll(struct agent_attempt *t)
 void run_progress_describe_end(struct agent_attempt *t, Mu__AttemptEnded *end)
 {
 	/* After a reboot, the time of an unread checkpoint is unknown. */
-	if (!t->of_old_boot) {
+	if (!t->facts.has_rebooted) {
 		if (t->progress && t->progress->is_reading) /* That read may have missed the last lines. */
 			(void)take_reports(t, POLL_WAIT_MSEC);
 		(void)take_reports(t, END_WAIT_MSEC);
@@ -146,7 +146,7 @@ void run_progress_report(struct agent *a, Mu__ReportAsk *report, struct mu_arena
 		const Mu__RunProgress *saved = t->record->progress;
 
 		if (!saved || saved->checkpoint_sec == saved->logged_checkpoint_sec ||
-		    t->phase != EXE_RUNNING || t->discarded)
+		    !run_is_running(t->record) || t->discarded)
 			continue;
 		if (exe_boot_usec() < progress_of(t)->log_again_boot_usec)
 			continue;

@@ -35,14 +35,14 @@ int site_files_for_job(struct agent *a, struct agent_attempt *t, enum mu_failure
 		*ret_failure = MU_FAILURE_SITE_TIMEOUT;
 		return err->code = MU_ETIMEOUT;
 	}
-	t->user_retry_boot_usec = now + RETRY_USEC;
+	t->facts.work.retry_usec = now + RETRY_USEC;
 	return MU_EBUSY;
 }
 
 void site_files_report_stall(const struct agent *a, Mu__NodeBeat *beat)
 {
 	for (const struct agent_attempt *t = a->attempt; t; t = t->next) {
-		if (t->phase != EXE_STARTING || !t->site_deadline_boot_usec || !t->user_retry_boot_usec ||
+		if (!run_is_starting(t->record) || !t->site_deadline_boot_usec || !t->facts.work.retry_usec ||
 		    t->site_deadline_boot_usec - exe_boot_usec() > WAIT_LIMIT_USEC - STALL_USEC)
 			continue;
 		beat->stall = "a job waits for the file server of BasePath, oci.conf or muster-shepherd";

@@ -2,7 +2,7 @@
  *   agent.c          options, configuration, start, the loop
  *   agent_link.c     threads that ask controllers
  *   agent_cluster.c  registering, polling, reports, configuration: what is said to controllers
- *   agent_attempt.c  attempts: start, end, signal, forget
+ *   run_driver.c     runs the state machine of each run (exec/run/machine.h); the other run_*.c are its actions
  *   agent_launch.c   limits, script and order of a step; its shepherd
  *   agent_spare.c    shepherds that wait for another step
  *   agent_suspend.c  attempts that stand still
@@ -37,6 +37,7 @@
 #include "exec/hardware/inventory.h"
 #include "exec/agent/runtime/orders.h"
 #include "exec/common/shepherd.pb-c.h"
+#include "exec/run/machine.h"
 #include "log/auth/auth.h"
 #include "log/net/stream.h"
 #include "proto/value/failure.h"
@@ -103,42 +104,41 @@ struct agent_codes {
 	int32_t exit_code, exit_signal, derived;
 };
 
+enum agent_delivery { AGENT_UNSENT, AGENT_SENT, AGENT_CONFIRMED }; /* of a report to the controllers */
+
 struct agent_attempt {
 	struct agent_attempt *next;
 	struct mu_arena arena;
 	Mu__AttemptRecord *record;
 	const Mu__AttemptOrder *order; /* record->order */
-	enum exe_phase phase;
+	struct run_facts facts;
 	char name[32];	/* job_<id>_<attempt> */
 	char dir[4096]; /* of the spool */
 	char cgroup[EXE_CGROUP_PATH]; /* see job_cgroup.h */
-	bool group_made, wants_script, wants_env, end_at_once;
+	bool wants_script, wants_env;
 	struct mu_buf script, env; /* blobs so far */
 	struct agent_step *step;
-	int64_t user_retry_boot_usec; /* when to ask the user cache or a file server again; 0: nothing waits */
+	int64_t step_retry_boot_usec; /* when a new step asks the user cache or a file server again; 0: none waits */
 	int64_t site_deadline_boot_usec; /* see site_files.c; 0: it has not had to wait */
 	struct agent_spare *spare; /* shepherds that wait for another step */
 	struct agent_waiting *waiting; /* see agent_waiting.h; in ARENA */
 	size_t steps_live;
 	uint32_t saved_step;	      /* next_step as the record on disk has it */
 	int64_t replace_boot_usec;    /* until then the record is overwritten in place; 0: it is replaced */
-	int64_t deadline_boot_usec;   /* of an allocation without a batch script here; 0: none */
-	int64_t warn_boot_usec;	      /* when --signal is due; 0: not any more */
 	int64_t freeze_boot_usec;     /* when the time to handle SIGTSTP ends; 0: it does not run */
 	int64_t unkillable_boot_usec; /* what lives past this moment survives SIGKILL; 0: not ending */
-	int64_t force_boot_usec;      /* an end that did not come by itself is forced from here on */
 	int64_t unheld_boot_usec;     /* its holder was lost: it ends at this moment; 0: not so */
 	int64_t absent_since_boot_usec, absent_until_boot_usec; /* see absent_holder.h; until is 0 if none is awaited */
 	int64_t blob_since_usec;
+	int64_t limit_sent_usec; /* the last facts.limit_report_usec that has gone into a report */
+	bool is_suspended;	 /* by this agent */
 	int64_t gpu_check_boot_usec; /* when to check that --gpu-idle can work; 0: not set yet */
 	struct run_progress *progress; /* see run_progress.h; in ARENA, or NULL */
 	bool hang_watched;	     /* by this agent process */
 	const char *failed_task;     /* names the first one, for the mail; in ARENA, or NULL */
 	const char *failed_later;    /* likewise, the first one of the last step that failed */
 	int64_t failure_noted_usec;  /* the end of that step */
-	int64_t report_boot_usec; /* a failed launch is not reported before then; see run_failure.h */
 	uint32_t blob_failures;
-	uint32_t end_by_uid; /* who ended it */
 	struct agent_codes codes; /* as far as this node knows them */
 	bool steps_changed, report_sent, extern_told;
 	bool reuses;	  /* see burst_allows_reuse */
@@ -149,21 +149,20 @@ struct agent_attempt {
 	bool keeps_cgroups; /* these two: see cgroup_pool.h */
 	struct mu_hash cgroup_kind;
 	bool discarded;   /* a restored log does not have it: see resync.h */
-	bool of_old_boot; /* found in the spool of a node that was off since */
 	bool end_on_disk; /* forced there, for nobody else had it */
-	bool private_pending, private_made, private_removed, images_removed;
+	enum { PRIVATE_UNMADE, PRIVATE_MAKING, PRIVATE_MADE, PRIVATE_REMOVED } private_dirs;
+	bool images_removed;
 	bool forced; /* the agent itself has sent SIGKILL to its processes */
 	int64_t gpu_start_boot_usec; /* since when its start has waited for its GPUs; 0: it has not */
 	bool awaits_gpus;	     /* one of them is known not to be healthy */
 	bool waits_for_gpus;	     /* its epilog starts when the agent has let go of them */
 	bool gpus_checked;	     /* a monitor has had its GPUs at its end, or none can */
 	bool gpu_usage_sent;	     /* a report with the present signs of a hang is on its way */
-	bool prog_running;	     /* its prolog or epilog */
-	unsigned clearing;	     /* programs that take away what containers left */
+	unsigned cleaners;	     /* programs that remove its directories, or what its containers left */
 	Mu__AttemptEnded *early;     /* its end, while something of it is still there; in ARENA */
 	size_t ended_rows_sent;	     /* step rows of its final report that are on their way ahead of it */
-	bool early_sent, early_told; /* on its way; a controller has it */
-	bool ready_sent, ready_told; /* likewise that this node is ready, where the job waits for all */
+	enum agent_delivery early_delivery;
+	bool ready_sent, ready_told; /* that this node is ready, where the job waits for all */
 	struct agent_errand *errand; /* not an attempt: only how an errand's program is shown its job */
 };
 

@@ -3,12 +3,15 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "log/auth/auth.h"
 #include "log/os/clock.h"
 
 static int64_t base_usec; /* this clock minus clock_boot_usec() */
 static int64_t birth_offset_usec;
+/* The cluster's time minus clock_boot_usec(), by the last two replies; 0: unknown. A delay makes it too small. */
+static int64_t cluster_offset_usec[2];
 static bool started, checked;
 static char fault[128];
 
@@ -32,6 +35,13 @@ int64_t agent_clock_birth_usec(void)
 	return agent_clock_usec() + birth_offset_usec;
 }
 
+int64_t agent_clock_age_usec(int64_t cluster_usec)
+{
+	int64_t offset_usec = MAX(cluster_offset_usec[0], cluster_offset_usec[1]);
+
+	return offset_usec ? clock_boot_usec() + offset_usec - cluster_usec : 0;
+}
+
 void agent_clock_learn(const Mu__Reply *reply, int64_t sent_usec)
 {
 	const int64_t window_usec = AUTH_WINDOW_SEC * INT64_C(1000000);
@@ -39,6 +49,10 @@ void agent_clock_learn(const Mu__Reply *reply, int64_t sent_usec)
 
 	if (reply->has_log_usec)
 		birth_offset_usec = reply->log_usec - agent_clock_usec();
+	if (reply->has_cluster_usec) {
+		cluster_offset_usec[1] = cluster_offset_usec[0];
+		cluster_offset_usec[0] = reply->cluster_usec - boot_usec;
+	}
 	/* After a pause of either side, the reply's times are old. */
 	if (!reply->has_cluster_usec || boot_usec - sent_usec > window_usec / 4)
 		return;

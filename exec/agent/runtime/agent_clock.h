@@ -19,4 +19,7 @@ void agent_clock_learn(const Mu__Reply *reply, int64_t sent_usec);
 /* Why the node should get no new jobs: MUNGE would reject their commands. NULL if the wall clock is close enough. */
 const char *agent_clock_fault(void);
 
+/* How long ago the cluster's time was CLUSTER_USEC, or 0 if no controller has told its time. */
+int64_t agent_clock_age_usec(int64_t cluster_usec);
+
 #endif

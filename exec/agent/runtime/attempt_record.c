@@ -27,6 +27,12 @@ struct agent_attempt *agent_attempt_find(struct agent *a, uint32_t job, uint32_t
 	return NULL;
 }
 
+void agent_attempt_continue(struct agent_attempt *t, Mu__RunPhase phase)
+{
+	if (t->record->phase == phase)
+		t->facts.work.retry_usec = exe_boot_usec();
+}
+
 static bool overwrite(struct agent_attempt *t, int parent, const char *dir)
 {
 	char path[sizeof t->dir + sizeof "/attempt"];
@@ -69,7 +75,7 @@ void agent_attempt_save_timer(struct agent_attempt *t, int64_t now_boot_usec)
 	if (!t->replace_boot_usec || now_boot_usec < t->replace_boot_usec)
 		return;
 	t->replace_boot_usec = 0;
-	if (t->phase != EXE_ENDED) /* An end that no controller takes is synced. */
+	if (!run_has_ended(t->record)) /* An end that no controller takes is synced. */
 		agent_attempt_save(t, false);
 }
 

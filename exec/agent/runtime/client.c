@@ -65,7 +65,7 @@ struct agent_attempt *agent_step_admit(struct agent *a, struct agent_client *c, 
 	struct agent_attempt *t = agent_attempt_find(a, job, 0);
 	if (refuse_clear_text(a, c))
 		return NULL;
-	if (t && t->phase == EXE_ENDED)
+	if (t && run_has_ended(t->record))
 		t = NULL;
 	if (!t) {
 		agent_refuse(c, MU_EJOBID, false, mu_strerror(MU_EJOBID));
@@ -89,9 +89,9 @@ struct agent_attempt *agent_step_admit(struct agent *a, struct agent_client *c, 
 		agent_refuse(c, MU_EPERM, false, mu_strerror(MU_EPERM));
 	else if (!to_start)
 		return t;
-	else if (t->phase == EXE_ENDING)
+	else if (run_is_ending(t->record))
 		agent_refuse(c, MU_EALREADYDONE, false, mu_strerror(MU_EALREADYDONE));
-	else if (t->phase == EXE_STARTING)
+	else if (run_is_starting(t->record))
 		agent_refuse(c, MU_ENOTREADY, true, mu_strerror(MU_ENOTREADY));
 	else if (t->steps_live >= AGENT_STEPS_MAX)
 		agent_refuse(c, MU_ENODEBUSY, true, mu_strerror(MU_ENODEBUSY));

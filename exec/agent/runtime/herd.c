@@ -210,6 +210,15 @@ void exe_herd_put_signal(struct mu_buf *out, uint32_t signal_number, bool tasks_
 {
 	put_words(out, EXE_SHEPHERD_SIGNAL, signal_number, tasks_only, 0);
 }
+void exe_herd_put_signal_for(struct mu_buf *out, uint32_t signal_number, bool tasks_only, uint32_t cause, uint32_t by_uid)
+{
+	uint8_t payload[16];
+	mu_put_be32(payload, signal_number);
+	mu_put_be32(payload + 4, tasks_only);
+	mu_put_be32(payload + 8, cause);
+	mu_put_be32(payload + 12, by_uid);
+	stream_put(out, EXE_SHEPHERD_SIGNAL, 0, payload, sizeof payload);
+}
 void exe_herd_put_end(struct mu_buf *out, uint32_t cause, uint32_t by_uid, bool at_once)
 {
 	put_words(out, EXE_SHEPHERD_END, cause, by_uid, at_once);

@@ -32,6 +32,8 @@ bool exe_herd_find(const char *dir, uint32_t step, int *ret_control);
 
 /* Frames for the control connection (exec/common/shepherd.h), appended to OUT. */
 void exe_herd_put_signal(struct mu_buf *out, uint32_t signal_number, bool tasks_only);
+/* Unless CAUSE is END_NONE, it becomes the step's result, however its tasks react. */
+void exe_herd_put_signal_for(struct mu_buf *out, uint32_t signal_number, bool tasks_only, uint32_t cause, uint32_t by_uid);
 void exe_herd_put_end(struct mu_buf *out, uint32_t cause, uint32_t by_uid, bool at_once);
 void exe_herd_put_limit(struct mu_buf *out, int64_t seconds); /* 0 or less: none */
 

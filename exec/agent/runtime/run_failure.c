@@ -102,9 +102,9 @@ void run_failure_pace(struct agent_attempt *t)
 	series.last_usec = now;
 	series.count++;
 	if (is_array_prolog || (may_be_either && (series.count > 1 || t->order->has_array_task)))
-		t->report_boot_usec = series.user_since_usec + COMPARE_USEC;
+		t->facts.hold_usec = series.user_since_usec + COMPARE_USEC;
 	else if (series.count > QUICK_FAILURES)
-		t->report_boot_usec = now + PAUSE_USEC;
+		t->facts.hold_usec = now + PAUSE_USEC;
 }
 
 void run_failure_describe(const struct agent_attempt *t, const Mu__StepEnd *batch, Mu__AttemptEnded *report)

@@ -12,7 +12,7 @@ void run_failure_step_ended(struct agent_attempt *t, const Mu__StepEnd *end);
 /* Keeps the status of this node's part of STEP unless it ended well, in case its srun cannot report it. */
 void run_failure_part_ended(struct agent_attempt *t, uint32_t step, const Mu__StepEnd *end);
 
-/* Called when a launch has failed. If others have failed just before it, sets t->report_boot_usec. The run keeps
+/* Called when a launch has failed. If others have failed just before it, sets t->facts.hold_usec. The run keeps
  * its resources until then, so that a broken node cannot work through the queue. */
 void run_failure_pace(struct agent_attempt *t);
 

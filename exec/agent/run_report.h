@@ -1,0 +1,14 @@
+/* exec/agent/run_report.h: composes what a node reports about the end of a run. Main thread only. */
+#ifndef EXEC_AGENT_RUN_REPORT_H
+#define EXEC_AGENT_RUN_REPORT_H
+
+#include "exec/agent/runtime/agent.h"
+
+/* Reports how T ended, while it still holds its resources. A later call reports only a new drain. */
+void run_report_early(struct agent *a, struct agent_attempt *t);
+/* Puts the report that releases those resources into the record of T. */
+void run_report_final(struct agent *a, struct agent_attempt *t);
+/* Adds the runs to REPORT for which RUN_DO_REPORT_LIMIT was asked. */
+void run_report_limits(struct agent *a, Mu__ReportAsk *report, struct mu_arena *arena);
+
+#endif
