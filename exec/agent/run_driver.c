@@ -22,6 +22,7 @@
 #include "exec/agent/runtime/run_request.h"
 #include "exec/cgroup/cgroup_base.h"
 #include "exec/common/spool.h"
+#include "log/os/diag.h"
 #include "proto/config/conf.h"
 #include "proto/value/states.h"
 
@@ -97,6 +98,16 @@ static void (*const actions[])(struct agent *a, struct agent_attempt *t) = {
     [RUN_DO_KILL] = run_do_kill,
 };
 
+static void take_record(struct agent_attempt *t, const Mu__AttemptRecord *next)
+{
+	if (next->ending && !t->record->ending)
+		diag_info("job %u run %u: terminating: %s", t->order->job, t->order->attempt,
+			  mu_end_cause_word(next->end_cause));
+	if (next->phase != t->record->phase)
+		t->facts.work = (struct run_work){0};
+	*t->record = *next;
+}
+
 static void advance(struct agent *a, struct agent_attempt *t, int64_t now_usec)
 {
 	bool is_stored = true;
@@ -109,9 +120,7 @@ static void advance(struct agent *a, struct agent_attempt *t, int64_t now_usec)
 		observe(a, t);
 		run_next(t->record, &t->facts, now_usec, &plan);
 		if (plan.has_changed) {
-			if (plan.record.phase != t->record->phase)
-				t->facts.work = (struct run_work){0};
-			*t->record = plan.record;
+			take_record(t, &plan.record);
 			is_stored = false;
 			continue;
 		}

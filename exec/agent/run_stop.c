@@ -67,8 +67,6 @@ void run_do_stop(struct agent *a, struct agent_attempt *t)
 	int64_t wait_sec = record->end_at_once ? 0 : a->kill_wait_sec;
 
 	assert(run_is_ending(record));
-	diag_info("job %u run %u: terminating: %s", t->order->job, t->order->attempt,
-		  mu_end_cause_word(record->end_cause));
 	if (failed_to_start(t))
 		run_failure_pace(t);
 	if (record->end_cause == END_PREEMPT && job_signals_owes_warning(a, t))
