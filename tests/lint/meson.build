@@ -18,4 +18,5 @@ endforeach
 # tests/run also fails on the warnings of its own build, but sees them only when a file is compiled.
 test('lint werror', python, args: ['-B', files('linters.py'), build_root, 'werror'], suite: ['lint', 'plain', 'full'], timeout: 300)
 test('lint config keys', python, args: ['-B', files('config_keys.py')], kwargs: lint_options)
+test('lint rules', python, args: ['-B', files('rules.py')], kwargs: lint_options)
 test('lint docs', python, args: ['-B', files('../../deploy/update-docs'), '--check'], kwargs: lint_options)
