@@ -392,7 +392,6 @@ int muster_config(struct cli *c, size_t count, char **words)
 
 		if (!value && key >= 0)
 			value = mu_conf_extra_shown(held->config, key);
-
 		if (!value) {
 			cli_error(c, "The configuration has no key %s", words[1]);
 			return 1;

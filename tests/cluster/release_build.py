@@ -13,8 +13,9 @@ COMMITS = {
     "0.2.0": "d6a3122173293210313934a30e8b311013e6f451",
     "0.3.0": "e56af74421fb5cfc10781c9805d1f08c0eaa1729",
     "0.4.0": "a757f9bdf723bdb11a1bcc273e8fa93270a6db80",
+    "0.5.0": "a2eeb36dd53b1ede96fc38ea89a3afa48e263641",
 }
-FIRST, PREVIOUS = "0.1.0", "0.4.0"
+FIRST, PREVIOUS = "0.1.0", "0.5.0"
 TOP = pathlib.Path(__file__).resolve().parents[2]
 CACHE = pathlib.Path(os.environ.get("MUSTER_TEST_CACHE", "/var/cache/muster-tests")).resolve()
 GIT = ["git", "-c", "safe.directory=%s" % TOP, "-C", str(TOP)]

@@ -1,4 +1,4 @@
-"""python3 tests/cluster/release_record.py DIR: records the fixture of the latest release in the new directory DIR.
+"""python3 tests/cluster/release_record.py DIR: records the fixture of the latest release in the directory DIR.
 
 Run it as root, with the tree built in build/. See tests/logs/release-0.1.0/README.md."""
 import ctypes
@@ -90,7 +90,9 @@ def main():
     if len(sys.argv) != 2:
         sys.exit(__doc__)
     into = pathlib.Path(sys.argv[1]).resolve()
-    into.mkdir()
+    if (into / "data.tar.xz").exists():
+        sys.exit("%s has a fixture already, which must not be recorded again" % into)
+    into.mkdir(exist_ok=True)
     hide_host(release_build.build(release_build.PREVIOUS))
     owner = types.SimpleNamespace(dir="/tmp", clusters=[], say=print)
     try:

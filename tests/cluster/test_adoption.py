@@ -2,6 +2,7 @@
 import json
 import os
 import re
+import subprocess
 import time
 
 import release_build
@@ -60,6 +61,55 @@ def output_of(c, *options, script="#!/bin/sh\n"):
     job = c.sbatch("-o", "out.%j", *options, c.script(script), user=USER)
     c.wait_ended(job)
     return c.read("out.%d" % job)
+
+
+def shown_setting(c, key):
+    return re.findall(r"^%s += (.*)" % key, c.run("scontrol", "show", "config").ok().out, re.M)
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_adoption_from_0_5(t):
+    """Release 0.5.0 neither honored nor stored PrologTimeout. The key needs no reconfiguration, and an old scontrol keeps it."""
+    prolog = os.path.join(t.dir, "prolog")
+    local.write(prolog, "#!/bin/sh\nsleep $SLURM_JOB_NAME\n")
+    os.chmod(prolog, 0o755)
+    c, new = start_release(t, "0.5.0", gpus=0, settings={"Prolog": prolog, "PrologTimeout": "1", "EpilogTimeout": "soon",
+                                                         "AccountingStorageHost": "database", "AccountingStoragePass": "hunter2"})
+    local.link_programs(c.c["build"], t.dir)
+    install(c, new)
+    c.wait_registered()
+    equal(output_of(c, "-J", "3", script="#!/bin/sh\necho ran\n"), "ran\n", "the output after a slow Prolog, before the adoption")
+    equal((shown_setting(c, "PrologTimeout"), shown_setting(c, "HASH_VAL")), ([], ["Match"]), "the configuration before the adoption")
+    check("PrologTimeout" in c.run("muster", "adopt", "--plan").ok().out, "the plan does not name the key")
+    check("Evidence against nodes" not in topics(c), "the plan lists a change of 0.5.0")
+
+    adopt(c)
+    c.run("muster", "config", "diff").ok()
+    stored = c.run("muster", "config", "get").ok().out
+    check("database" in stored and "hunter2" not in stored, "the ignored keys are stored wrongly: %s", stored)
+    job = c.sbatch("-J", "600", "--wrap", "true")
+    c.wait_logged("n1", "took longer than PrologTimeout")
+    c.run("scancel", job).ok()
+    c.run(t.dir + "/bin/scontrol", "reconfigure").ok()
+    equal((shown_setting(c, "PrologTimeout"), shown_setting(c, "EpilogTimeout")), (["1"], []), "the keys after an old scontrol")
+    reconfigure(c, "PrologTimeout=").ok()
+    equal(shown_setting(c, "PrologTimeout"), [], "the key after its removal")
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_adoption_of_a_key_that_was_added_later(t):
+    """The leader started with another file than the active one."""
+    c, new = start_release(t, "0.5.0", gpus=0)
+    install(c, new)
+    c.wait_registered()
+    check("EpilogTimeout" not in c.run("muster", "adopt", "--plan").ok().out, "the plan names a key that is not set")
+    reconfigure(c, "EpilogTimeout=90").ok()
+    equal(shown_setting(c, "EpilogTimeout"), [], "the key before the adoption")
+    check("EpilogTimeout" in adopt(c), "the adoption does not name the key")
+    c.stop("c1")
+    c.start("c1")
+    c.leader(60)
+    equal(c.run("muster", "config", "get", "EpilogTimeout").ok().out, "90\n", "the key after a restart")
 
 
 def observe_0_3(c):
@@ -246,10 +296,8 @@ def test_adoption_is_refused_until_all_is_ready(t):
     reconfigure(c, "SlurmctldParameters=hold_feature_version").ok()
     refused("hold_feature_version")
     check("(feature version held)" in c.run("muster", "controller", "list").ok().out, "the list does not show the hold")
-    check('"holds_level":true' in c.run("muster", "controller", "list", "--json").out.replace(" ", ""), "rotate-backups cannot see it")
     reconfigure(c).ok()
     wait_until("doctor's reminder", 60, lambda: "an adoption is due" in c.run("muster", "doctor").out)
-    check('"supported_level"' in c.run("muster", "controller", "list", "--json").ok().out, "rotate-backups cannot see that it is due")
     time.sleep(2)  # Releasing the hold raised the version within a second in 0.4.0.
     c.run("muster", "adopt", "--apply", user=USER).refused("only root and SlurmUser")
     c.run("muster", "adopt").refused("--apply")
@@ -285,3 +333,18 @@ def test_adoption_bounds_the_json_of_why(t):
     equal(first_period(), (True, False), "the answer after the adoption")
     equal(first_period("?verbose=true"), (False, True), "the verbose answer")
     c.run("scancel", "-u", "root").ok()
+
+
+@test(prolog=False)
+def test_backup_keys_follow_the_feature_version(t):
+    """A cluster from 0.5.0 has the keys in the timer's backups also while it has not adopted a later release."""
+    stand_ins = {"scontrol": "echo 'SlurmUser = root(0)'",
+                 "muster": 'if [ "$1" = backup ]; then mkdir "$2" && touch "$2/BACKUP" && echo "with:$3"; else echo "$MEMBERS"; fi'}
+    for name, body in stand_ins.items():
+        local.write(os.path.join(t.dir, name), "#!/bin/sh\n%s\n" % body)
+        os.chmod(os.path.join(t.dir, name), 0o755)
+    for level, expected in ((5, "with:"), (6, "with:--keys"), (10, "with:--keys")):
+        members = json.dumps([{"level": 0}, {"level": level, "supported_level": level + 1}])
+        output = subprocess.check_output([TOP + "/deploy/rotate-backups", "%s/backups-%d" % (t.dir, level), "1"], text=True,
+                                         env={"PATH": t.dir + ":/usr/bin:/bin", "MEMBERS": members})
+        equal(output.split()[0], expected, "the backup at feature version %d" % level)

@@ -178,7 +178,7 @@ def test_release_upgrade_0_2(t):
     check_upgrade(t, "0.2.0")
 
 
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+@test(sizes="full", build="plain", seconds=900, prolog=False)
 def test_release_upgrade_0_3(t):
     check_upgrade(t, "0.3.0")
 
@@ -186,6 +186,11 @@ def test_release_upgrade_0_3(t):
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_release_upgrade_0_4(t):
     check_upgrade(t, "0.4.0")
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_release_upgrade_0_5(t):
+    check_upgrade(t, "0.5.0")
 
 
 @test(seconds=240)
@@ -206,3 +211,8 @@ def test_release_fixture_0_3(t):
 @test(seconds=240, prolog=False)
 def test_release_fixture_0_4(t):
     check_fixture(t, "0.4.0")
+
+
+@test(seconds=240, prolog=False)
+def test_release_fixture_0_5(t):
+    check_fixture(t, "0.5.0")

@@ -110,7 +110,7 @@ def test_interactive_upgrade_0_1(t):
     check_upgrade(t, "0.1.0")
 
 
-@test(sizes="ci full", build="plain", seconds=600, prolog=False)
+@test(sizes="full", build="plain", seconds=600, prolog=False)
 def test_interactive_upgrade_0_2(t):
     check_upgrade(t, "0.2.0")
 
@@ -126,6 +126,11 @@ def test_interactive_upgrade_0_4(t):
 
 
 @test(sizes="ci full", build="plain", seconds=600, prolog=False)
+def test_interactive_upgrade_0_5(t):
+    check_upgrade(t, "0.5.0")
+
+
+@test(sizes="full", build="plain", seconds=600, prolog=False)
 def test_interactive_going_back_0_3(t):
     check_going_back(t, "0.3.0")
 
@@ -136,9 +141,14 @@ def test_interactive_going_back_0_4(t):
 
 
 @test(sizes="ci full", build="plain", seconds=600, prolog=False)
+def test_interactive_going_back_0_5(t):
+    check_going_back(t, "0.5.0")
+
+
+@test(sizes="ci full", build="plain", seconds=600, prolog=False)
 def test_interactive_job_of_an_old_agent_ends(t):
     """An old agent does not end the job of an old srun, so the cancellation that the controller has postponed takes effect."""
-    c, new = released_cluster(t, release_build.PREVIOUS)
+    c, new = released_cluster(t, "0.4.0")
     command = Command(c, "job", "srun", "-wn1", GPU, *SHELL)
     command.wait_started()
     wait_steps_recorded(c, [command])

@@ -40,7 +40,8 @@ def check_not_adopted(c, level):
 def check_rollback(t, version, controllers):
     if not release_build.available():
         raise Skip("the released commit is not in the git history")
-    c = t.cluster(controllers=controllers, cpus=8, gpus=0, settings=release_data.SETTINGS, start=False)
+    settings = {**release_data.SETTINGS, "PrologTimeout": "600", "FastSchedule": "1"}  # The releases did not store these two.
+    c = t.cluster(controllers=controllers, cpus=8, gpus=0, settings=settings, start=False)
     new, old = c.c["build"], release_build.build(version)
     c.c["build"] = old
     for controller in c.c["controllers"].values():
@@ -99,6 +100,11 @@ def test_rollback(t):
 
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_rollback_0_4(t):
+    check_rollback(t, "0.4.0", 3)
+
+
+@test(sizes="full", build="plain", seconds=900, prolog=False)
 def test_rollback_0_3(t):
     check_rollback(t, "0.3.0", 3)
 
