@@ -23,10 +23,10 @@ def as_user(command):
 
 
 def install_unit():
-    """Installs the shipped unit, and reloads systemd as a package does."""
+    """Installs and enables the shipped unit, as a package does. That reloads systemd."""
     text = read(TOP + "/deploy/systemd/muster-agent.service.in").replace("@SBINDIR@", DIRECTORY + "/bin")
     write("/etc/systemd/system/muster-agent.service", text + "\n")
-    sh("systemctl daemon-reload")
+    sh("systemctl enable muster-agent")
 
 
 def start_agent():
@@ -48,6 +48,7 @@ def start_beside_slurm():
     conf = CONF.replace("SlurmUser=slurm", "SlurmUser=root").replace("RealMemory=2000", "RealMemory=2000 Gres=gpu:2")
     write("/etc/slurm/slurm.conf", conf.replace("SelectTypeParameters=CR_CPU_Memory\n", "") + "\n".join(lines) + "\n")
     write("/etc/slurm/gres.conf", gres)
+    write("/etc/slurm/cgroup.conf", "SystemdTimeout=300000\n")  # A reload is slow under emulation.
     start_foreign_scope()
     install_unit()
     saved["slurm"] = sorted(exporters.processes(SCOPE))
@@ -142,7 +143,7 @@ def enforced_wrong_policy_is_avoided():
         exceed_memory()
     check("the scope has OOMPolicy=stop" in sh("journalctl -b -u muster-agent"), "the agent does not report the policy")
     sh("rm -r /etc/systemd/system/slurmstepd.scope.d && systemctl daemon-reload")
-    wait_until("a job in the scope", 60, lambda: exporters.SCOPE in sh("srun --mem=50 cat /proc/self/cgroup"), 15)
+    wait_until("a job in the scope", 90, lambda: exporters.SCOPE in sh("srun --mem=50 cat /proc/self/cgroup"), 15)
 
 
 if __name__ == "__main__":

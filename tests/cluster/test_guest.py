@@ -24,9 +24,9 @@ def test_guest_v2(t):
     t.say("%d passed, %d skipped", verdicts.count("PASS"), verdicts.count("SKIP"))
 
 
-@test(sizes="full", build="plain", seconds=1200, host="network", prolog=False, own_cpus=1)
+@test(sizes="full", build="plain", seconds=1900, host="network", prolog=False, own_cpus=1)
 def test_exporters_under_systemd(t):
     line = ""
-    for line in guest.lines(["python3", "-B", "tests/cluster/exporters_site.py"], 1100, systemd=True):
+    for line in guest.lines(["python3", "-B", "tests/cluster/exporters_site.py"], 1800, systemd=True):
         print("    guest| " + line, flush=True)
     equal(line, guest.ENDED + "0", "the guest's last line")

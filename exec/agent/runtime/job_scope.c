@@ -21,7 +21,7 @@
 
 enum { UNIT_NAME = 160, OUTPUT_BYTES = 256, RETRY_MSEC = 100, START_TRIES = 20 };
 /* A try blocks the agent, so the pause after a failed one is at least PAUSE_FACTOR times as long as it took. */
-enum { PAUSE_USEC = 60000000, PAUSE_FACTOR = 20 };
+enum { PAUSE_USEC = 60000000, PAUSE_FACTOR = 10 };
 #define STARTED "scope started"
 #define AGENT_UNIT "muster-agent.service"
 
