@@ -470,7 +470,8 @@ static void add_cluster_event(struct builder *b, const Mu__Event *e)
 		break;
 	case MU__EVENT__KIND_JOBS_IMPORTED:
 		if (!e->jobs_imported->n_run) {
-			add(b, "skip", "job IDs", mu_arena_printf(b->arena, "below %u", e->jobs_imported->next_job_id));
+			add(b, "skip", "job IDs",
+			    mu_arena_printf(b->arena, "below %u", e->jobs_imported->next_job_id));
 			break;
 		}
 		add(b, "import", "history",

@@ -124,7 +124,8 @@ static void add_below(struct file_list *list, const char *dir, unsigned depth)
 			   *path = mu_arena_printf(&list->arena, "%s/%s", dir, name);
 		bool is_child = strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
 
-		if (is_child && strcmp(name, KEY_ARCHIVE_SKIP_MARK) != 0 && S_ISDIR(add_entry(list, path)) && depth < DEPTH_MAX)
+		if (is_child && strcmp(name, KEY_ARCHIVE_SKIP_MARK) != 0 && S_ISDIR(add_entry(list, path)) &&
+		    depth < DEPTH_MAX)
 			add_below(list, path, depth + 1);
 		free(entries[i]);
 	}
@@ -294,7 +295,8 @@ static int save_replaced(const struct mu_buf *existing, struct mu_buf *report, s
 
 /* Appends the paths of the files in LISTING to REPORT, and those that exist to EXISTING, for write_archive().
  * EXCLUSIONS gets a line with an option of tar for each directory that exists. */
-static void list_files(char *listing, struct mu_buf *report, struct mu_buf *existing, struct mu_buf *exclusions)
+static void list_files(char *listing, struct mu_buf *report, struct mu_buf *existing,
+		       struct mu_buf *exclusions)
 {
 	for (const char *name; (name = strsep(&listing, "\n"));) {
 		char path[PATH_MAX];
@@ -318,7 +320,8 @@ static void list_files(char *listing, struct mu_buf *report, struct mu_buf *exis
  * With --no-recursion, an exclusion leaves out only the directory itself. */
 static int extract(int archive, struct mu_buf *exclusions, struct mu_err *err)
 {
-	static char *const command[] = {"tar", "-xpzf", "-", "-C", "/", "--acls", "--no-recursion", "--anchored", "--no-wildcards"};
+	static char *const command[] = {
+	    "tar", "-xpzf", "-", "-C", "/", "--acls", "--no-recursion", "--anchored", "--no-wildcards"};
 	MU_CLEANUP(mu_buf_free) struct mu_buf argv = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf messages = {0};
 	char *rest = (char *)exclusions->data, *const end = NULL;

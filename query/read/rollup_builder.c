@@ -66,7 +66,8 @@ static void builder_free(struct rollup_builder *b)
 	free(b);
 }
 
-struct rollup_builder *rollup_builder_start(struct view *v, rollup_prepare_fn prepare, rollup_report_fn report)
+struct rollup_builder *rollup_builder_start(struct view *v, rollup_prepare_fn prepare,
+					    rollup_report_fn report)
 {
 	struct rollup_builder *b = calloc(1, sizeof *b);
 	pthread_condattr_t monotonic;

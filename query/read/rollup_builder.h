@@ -14,7 +14,8 @@ typedef void (*rollup_report_fn)(unsigned days, const char *error);
 typedef void (*rollup_prepare_fn)(struct view *v, const _Atomic bool *stop);
 
 /* NULL if no thread can be started; queries then build what they need. V must outlive the builder. */
-struct rollup_builder *rollup_builder_start(struct view *v, rollup_prepare_fn prepare, rollup_report_fn report);
+struct rollup_builder *rollup_builder_start(struct view *v, rollup_prepare_fn prepare,
+					    rollup_report_fn report);
 /* Waits for the day that is being built. Accepts and returns NULL. */
 struct rollup_builder *rollup_builder_stop(struct rollup_builder *b);
 

@@ -10,8 +10,8 @@ static struct mu_view copy_of(const struct mu_buf *bytes, struct mu_arena *arena
 	return (struct mu_view){mu_arena_dup(arena, bytes->data, bytes->len), bytes->len};
 }
 
-int view_entry_set_rows(struct view_entry *entry, const struct sch_state *st, const struct sch_changes *changes,
-			struct mu_arena *arena)
+int view_entry_set_rows(struct view_entry *entry, const struct sch_state *st,
+			const struct sch_changes *changes, struct mu_arena *arena)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf row = {0};
 	struct view_row *rows = mu_arena_reserve(arena, (changes->count + 1) * sizeof *rows);

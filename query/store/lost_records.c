@@ -8,8 +8,8 @@
 
 static const char POSITION_KEY[] = "records_pos";
 
-static int check_locked(struct view *v, const struct view_entry *entry, bool restore, struct view_record_count *count,
-			struct mu_err *err)
+static int check_locked(struct view *v, const struct view_entry *entry, bool restore,
+			struct view_record_count *count, struct mu_err *err)
 {
 	MU_CLEANUP(view__batch_done) struct view_batch b = {0};
 	struct view_tip tip = v->now.tip;
@@ -26,8 +26,8 @@ static int check_locked(struct view *v, const struct view_entry *entry, bool res
 	return view__batch_write(&b, &tip, err);
 }
 
-int view_records_check(struct view *v, const struct view_entry *entry, bool restore, struct view_record_count *count,
-		       struct mu_err *err)
+int view_records_check(struct view *v, const struct view_entry *entry, bool restore,
+		       struct view_record_count *count, struct mu_err *err)
 {
 	pthread_mutex_lock(&v->writer);
 	int code = check_locked(v, entry, restore, count, err);

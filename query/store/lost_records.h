@@ -14,8 +14,8 @@ struct view_record_count {
 
 /* Adds to COUNT the records that ENTRY writes, and that V neither has nor has purged. With RESTORE they are written,
  * beside the writer. Any thread. Returns 0 or an error of the database. */
-int view_records_check(struct view *v, const struct view_entry *entry, bool restore, struct view_record_count *count,
-		       struct mu_err *err);
+int view_records_check(struct view *v, const struct view_entry *entry, bool restore,
+		       struct view_record_count *count, struct mu_err *err);
 
 /* The positions that an earlier release may have applied, and that have not been checked since. False if there are none. */
 bool view_records_unchecked(struct view *v, uint64_t *ret_from, uint64_t *ret_to);

@@ -15,7 +15,8 @@ static bool has_changed(const struct sch_changes *changes, const struct sch_rec 
 	const struct sch_key *noted = &changes->v[rec->change].key;
 
 	sch__rec_key(rec, &key);
-	return noted->kind == key.kind && noted->len == key.len && memcmp(noted->bytes, key.bytes, key.len) == 0;
+	return noted->kind == key.kind && noted->len == key.len &&
+	       memcmp(noted->bytes, key.bytes, key.len) == 0;
 }
 
 static void save(const struct sch_ev *ev, const struct sch_rec *rec)

@@ -54,7 +54,8 @@ static int show(char *unit, char *property, int64_t deadline_usec, char ret[OUTP
 }
 
 /* systemd-run moves itself into the new scope and then executes the command, which stays there. */
-static int try_start(char *unit, char *description, bool has_oom_policy, int64_t deadline_usec, struct mu_err *err)
+static int try_start(char *unit, char *description, bool has_oom_policy, int64_t deadline_usec,
+		     struct mu_err *err)
 {
 	static char keep_alive[] = "echo " STARTED "; exec sleep infinity >/dev/null 2>&1";
 	static char before_agent[] = "--property=Before=" AGENT_UNIT;
@@ -131,7 +132,8 @@ static void repair_scope(const char *unit, bool has_oom_policy, int64_t deadline
 static int check_scope(char *unit, bool may_repair, int64_t deadline_usec, struct mu_err *err)
 {
 	char policy[OUTPUT_BYTES], before[OUTPUT_BYTES];
-	if (show(unit, "OOMPolicy", deadline_usec, policy, err) || show(unit, "Before", deadline_usec, before, err))
+	if (show(unit, "OOMPolicy", deadline_usec, policy, err) ||
+	    show(unit, "Before", deadline_usec, before, err))
 		return MU_EIO;
 	if (may_repair && (stops_at_oom(policy) || !strstr(before, AGENT_UNIT))) {
 		repair_scope(unit, policy[0] != 0, deadline_usec);
@@ -140,10 +142,11 @@ static int check_scope(char *unit, bool may_repair, int64_t deadline_usec, struc
 	}
 	if (!stops_at_oom(policy))
 		return 0;
-	return mu_fail(err, MU_EIO,
-		       "the scope has OOMPolicy=%s, so one job that exceeds its memory would end all jobs in it; "
-		       "remove that setting (see systemctl cat %s), or stop the scope when it has no jobs",
-		       policy, unit);
+	return mu_fail(
+	    err, MU_EIO,
+	    "the scope has OOMPolicy=%s, so one job that exceeds its memory would end all jobs in it; "
+	    "remove that setting (see systemctl cat %s), or stop the scope when it has no jobs",
+	    policy, unit);
 }
 
 /* Sets SCOPE's paths if UNIT is running. 0, MU_ENOENT if it is not, or MU_EIO. */
@@ -297,8 +300,9 @@ bool job_scope_open_slurm(struct job_scope *scope, const struct exe_cgroup_host 
 		return true;
 	int64_t now_usec = clock_mono_usec();
 	scope->slurm_retry_usec = now_usec + MAX(PAUSE_USEC, (now_usec - began_usec) * PAUSE_FACTOR);
-	diag_error("cannot set up cgroup %s: %s; meanwhile new jobs run below %s, where exporters do not find them",
-		   scope->slurm_path, err.text, scope->node_path);
+	diag_error(
+	    "cannot set up cgroup %s: %s; meanwhile new jobs run below %s, where exporters do not find them",
+	    scope->slurm_path, err.text, scope->node_path);
 	return false;
 }
 

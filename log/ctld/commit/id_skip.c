@@ -42,7 +42,9 @@ void ctl_id_skip_open(const struct ctl *c)
 	skip.lost_since_usec = MAX(strtoll(note.text, NULL, 10), 1);
 	skip.mark_fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0644);
 	if (skip.mark_fd < 0 || pread(skip.mark_fd, text, sizeof text - 1, 0) < 0)
-		diag_info("Cannot use %s: %m. If you restore this state again, raise FirstJobId above all IDs in use.", path);
+		diag_info("Cannot use %s: %m. If you restore this state again, raise FirstJobId above all "
+			  "IDs in use.",
+			  path);
 	skip.mark.next_id = (uint32_t)strtoul(text, &rest, 10);
 	skip.mark.time_usec = strtoll(rest, NULL, 10);
 }
@@ -54,8 +56,10 @@ static void write_mark(struct counter mark)
 
 	if (skip.mark_fd < 0)
 		return;
-	if (files_write_fd(skip.mark_fd, text, (size_t)len) || ftruncate(skip.mark_fd, len) || fsync(skip.mark_fd))
-		diag_error("Cannot write " KEY_ARCHIVE_SKIP_MARK " in MusterKeyDir: %m. If you restore this state again, "
+	if (files_write_fd(skip.mark_fd, text, (size_t)len) || ftruncate(skip.mark_fd, len) ||
+	    fsync(skip.mark_fd))
+		diag_error("Cannot write " KEY_ARCHIVE_SKIP_MARK
+			   " in MusterKeyDir: %m. If you restore this state again, "
 			   "raise FirstJobId above all IDs in use.");
 	close(skip.mark_fd);
 	skip.mark_fd = -1;
@@ -76,7 +80,8 @@ static uint32_t first_unused_id(const struct sch_state *st, struct counter then)
 static void propose(struct ctl *c)
 {
 	const Mu__ClusterRow *cluster = sch_cluster(c->st);
-	uint32_t next_id = first_unused_id(c->st, (struct counter){cluster->next_job_id, skip.lost_since_usec});
+	uint32_t next_id =
+	    first_unused_id(c->st, (struct counter){cluster->next_job_id, skip.lost_since_usec});
 	Mu__JobsImported import = MU__JOBS_IMPORTED__INIT;
 	Mu__Event event = MU__EVENT__INIT;
 
@@ -92,7 +97,8 @@ static void propose(struct ctl *c)
 	event.kind_case = MU__EVENT__KIND_JOBS_IMPORTED;
 	event.jobs_imported = &import;
 	ctl_propose_own(c, &event);
-	diag_info("Job IDs continue at %u, because lost jobs may have had those from %u on.", next_id, cluster->next_job_id);
+	diag_info("Job IDs continue at %u, because lost jobs may have had those from %u on.", next_id,
+		  cluster->next_job_id);
 }
 
 static void finish(const struct ctl *c)
@@ -118,7 +124,8 @@ void ctl_id_skip_housekeeping(struct ctl *c)
 		propose(c);
 		return;
 	}
-	diag_error("Job IDs from %u on are issued again, because feature version %u cannot skip them. Raise FirstJobId "
+	diag_error("Job IDs from %u on are issued again, because feature version %u cannot skip them. Raise "
+		   "FirstJobId "
 		   "above the IDs of the lost jobs, and run scontrol reconfigure.",
 		   sch_cluster(c->st)->next_job_id, sch_level(c->st));
 	finish(c);

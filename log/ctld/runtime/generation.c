@@ -111,7 +111,8 @@ static int64_t time_of_entry(const struct ctl *c, uint64_t pos)
 	bool has_digest;
 	int64_t usec;
 
-	return view_mark(c->view, pos, &chain, &digest, &has_digest, &usec, NULL) ? sch_now_usec(c->st) : usec;
+	return view_mark(c->view, pos, &chain, &digest, &has_digest, &usec, NULL) ? sch_now_usec(c->st)
+										  : usec;
 }
 
 /* A single controller notices an old copy of its directory even after the log has regained its length. */

@@ -33,7 +33,8 @@ static void act(struct real *r, struct mu_seed *seed)
 		break;
 	case 5:
 	case 6:
-		real_steps(r, job, (uint32_t)mu_seed_below(seed, 3), mu_seed_below(seed, 2) ? JOB_RUNNING : JOB_FAILED);
+		real_steps(r, job, (uint32_t)mu_seed_below(seed, 3),
+			   mu_seed_below(seed, 2) ? JOB_RUNNING : JOB_FAILED);
 		break;
 	case 7:
 		real_tick(r, MIN_JOB_AGE_SEC + 1);
@@ -60,7 +61,8 @@ static void make_logs(uint64_t number, struct real *apart, struct fake_log *shar
 		bool is_last = i + 1 == apart->log.count || apart->log.v[i + 1].e.time_usec != e->time_usec;
 
 		mu_buf_add(&parts, e->parts, e->part_count * sizeof *e->parts);
-		fake_log_add(shared, e->time_usec, (struct view_part *)parts.data, is_last ? parts.len / sizeof *e->parts : 0);
+		fake_log_add(shared, e->time_usec, (struct view_part *)parts.data,
+			     is_last ? parts.len / sizeof *e->parts : 0);
 		if (is_last)
 			mu_buf_reset(&parts);
 	}
@@ -95,15 +97,17 @@ static const char *describe(struct view *v, struct mu_view key, struct mu_arena 
 
 	if (view__get(v, NULL, VIEW_HIST, key.data, key.len, &value, NULL))
 		return "";
-	const Mu__HistRow *row = (Mu__HistRow *)mu_pb_unpack(&mu__hist_row__descriptor, value.data + VIEW_HIST_HEAD,
-							     value.len - VIEW_HIST_HEAD, arena);
+	const Mu__HistRow *row = (Mu__HistRow *)mu_pb_unpack(
+	    &mu__hist_row__descriptor, value.data + VIEW_HIST_HEAD, value.len - VIEW_HIST_HEAD, arena);
 	const Mu__JobRow *j = row->job;
-	const char *text = mu_arena_printf(arena, "job %u restart %u %s exit %d from %" PRId64 " to %" PRId64 " flags %u",
-					   j->id, j->restarts, mu_job_state_long(j->state), j->exit_code, j->start_usec,
-					   j->end_usec, value.data[VIEW_HIST_HEAD - 1]);
+	const char *text =
+	    mu_arena_printf(arena, "job %u restart %u %s exit %d from %" PRId64 " to %" PRId64 " flags %u",
+			    j->id, j->restarts, mu_job_state_long(j->state), j->exit_code, j->start_usec,
+			    j->end_usec, value.data[VIEW_HIST_HEAD - 1]);
 
 	for (size_t i = 0; i < row->n_step; i++)
-		text = mu_arena_printf(arena, "%s, step %u %s", text, row->step[i]->step, mu_job_state_long(row->step[i]->state));
+		text = mu_arena_printf(arena, "%s, step %u %s", text, row->step[i]->step,
+				       mu_job_state_long(row->step[i]->state));
 	return text;
 }
 
@@ -190,7 +194,8 @@ Test(shared_entries, dropped_records_come_back)
 		cr_expect_eq(count_missing(upgraded.view), 0);
 		view_close(upgraded.view);
 		cr_assert_eq(view_open(upgraded.dir, false, &upgraded.view, NULL), 0);
-		cr_expect_not(view_records_unchecked(upgraded.view, &from, &to), "a restart would replay the log again");
+		cr_expect_not(view_records_unchecked(upgraded.view, &from, &to),
+			      "a restart would replay the log again");
 		total += restored;
 		fake_log_done(&shared);
 		real_close(&apart);
