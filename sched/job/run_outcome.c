@@ -216,6 +216,8 @@ static void judge_timed_out(const struct inquiry *q, Mu__RunOutcome *outcome)
 		return;
 	if (cause != SCH_END_TIME_LIMIT && (end_usec >= signal_usec || may_follow_signal(q, signal_usec)))
 		return;
+	if (cause == SCH_END_TIME_LIMIT && end_usec < signal_usec) /* Its order was late. */
+		end_usec = signal_usec;
 	set_effect(outcome, MU__RUN_OUTCOME__EFFECT__CORRECTED, cause);
 	SCH_SET(outcome, end_usec, end_usec);
 }
@@ -295,7 +297,7 @@ static uint32_t imposed_state(const struct inquiry *q, const Mu__RunOutcome *out
 	if (sch__lives(j))
 		return j->run->preempt_end_usec ? JOB_PREEMPTED : 0;
 	if (outcome->effect != MU__RUN_OUTCOME__EFFECT__NONE)
-		return 0;
+		return outcome->cause == SCH_END_TIME_LIMIT ? JOB_TIMEOUT : 0;
 	/* The second case is a hang, or the failed launch of another node. */
 	return j->end_state == JOB_REQUEUED || has_result_of_script(j) ? JOB_CANCELLED : j->end_state;
 }
@@ -318,7 +320,7 @@ static void judge_batch_step(const struct inquiry *q, Mu__RunOutcome *outcome)
 		return;
 	SCH_SET(outcome, batch_state, state);
 	/* As in Slurm, a script that exits in its grace time is shown with its own status. */
-	SCH_SET(outcome, batch_interrupted, outcome->effect == MU__RUN_OUTCOME__EFFECT__NONE);
+	SCH_SET(outcome, batch_interrupted, outcome->effect != MU__RUN_OUTCOME__EFFECT__SCRIPT_ENDED);
 }
 
 void sch_add_outcome(const struct sch_state *st, Mu__Event *event, struct mu_arena *arena)
