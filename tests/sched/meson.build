@@ -63,3 +63,7 @@ test('sched packed map', executable('test_packed_map', 'record/packed_map.c', de
 test('sched answer table', executable('test_answer_table', 'record/answer_table.c', dependencies: [sched_dep, criterion_dep]), suite: 'sched')
 test('sched shared rows', executable('test_shared_rows', 'apply/shared_rows.c', dependencies: [sched_dep, criterion_dep]), suite: 'sched')
 test('sched ignored settings', executable('test_ignored_settings', 'policy/ignored_settings.c', dependencies: [sched_dep, sim_dep, criterion_dep]), suite: 'sched')
+# The nodes' state machine and the controllers together, against planted outcomes.
+simulate_runs = executable('simulate_runs', '../runs/controller.c', '../runs/main.c', '../runs/node.c', '../runs/plants.c', '../runs/processes.c',
+  dependencies: sched_test_deps + [exec_dep])
+test('simulated runs', simulate_runs, suite: ['sched', 'seeds'], timeout: 3600)
