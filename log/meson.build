@@ -37,6 +37,10 @@ wire_server_lib = static_library('mu_wire_server', files('net/wire_server.c'),
   dependencies: [wire_dep, threads_dep], include_directories: root_inc)
 wire_server_dep = declare_dependency(link_with: wire_server_lib, dependencies: [wire_dep, threads_dep])
 
+if with_controller or with_node
+  subdir('program')
+endif
+
 # The daemons' client. It is a library of its own, so that commands and the step daemon do not link nng.
 if with_controller or with_node
   req_client_lib = static_library('mu_req_client', files('net/req_client.c'), dependencies: [wire_dep, nng_dep, threads_dep])

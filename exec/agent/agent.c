@@ -31,7 +31,6 @@
 #include "exec/agent/agent_gpu.h"
 #include "exec/agent/gpu_memory.h"
 #include "exec/agent/launch/agent_launch.h"
-#include "exec/agent/launch/agent_reboot.h"
 #include "exec/agent/launch/plugin_host.h"
 #include "exec/agent/runtime/agent_link.h"
 #include "exec/agent/agent_look.h"
@@ -423,8 +422,8 @@ static void reap(struct agent *a)
 	int status;
 	for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
 		struct agent_attempt *t;
-		if (agent_gpu_reaped(a, pid) || agent_reboot_reaped(pid, status) || host_check_reaped(pid) ||
-		    output_requests_reaped(pid) || agent_prog_reaped(a, pid, status))
+		if (agent_gpu_reaped(a, pid) || host_check_reaped(pid) ||
+		    output_requests_reaped(pid) || agent_prog_reaped(a, pid))
 			continue;
 		struct agent_step *s = step_of_pid(a, pid, &t);
 		if (!s)
@@ -763,6 +762,7 @@ static void start(struct agent *a)
 		  MU_VERSION, a->node, a->cluster, a->inventory.cpus, a->emulate ? " (emulated)" : "",
 		  describe_groups(a), a->spool);
 	agent_fence_node(a);
+	program_store_init(a);
 	plugin_host_restart(a);
 	agent_recover(a);
 	agent_extern_publish(a);

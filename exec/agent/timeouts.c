@@ -5,7 +5,6 @@
 
 #include "exec/agent/absent_holder.h"
 #include "exec/agent/agent_gpu.h"
-#include "exec/agent/launch/agent_prog.h"
 #include "exec/agent/run_driver.h"
 #include "exec/agent/runtime/run_request.h"
 #include "exec/agent/step_kill.h"
@@ -35,10 +34,6 @@ static void skip_pause(struct agent *a, int64_t pause_usec)
 		postpone(&t->blob_since_usec, pause_usec);
 		for (struct agent_step *s = t->step; s; s = s->next)
 			postpone(&s->unled_boot_usec, pause_usec);
-	}
-	for (struct agent_prog *p = a->prog; p; p = p->next) {
-		postpone(&p->start_boot_usec, pause_usec);
-		postpone(&p->deadline_boot_usec, pause_usec);
 	}
 	for (struct agent_client *c = a->client; c; c = c->next) {
 		postpone(&c->since_usec, pause_usec);

@@ -12,11 +12,12 @@
 #include "exec/spank/step.h"
 #include "exec/spank/worker.h"
 #include "exec/stepd/shepherd.h"
+#include "log/os/clock.h"
 #include "log/os/diag.h"
 #include "log/os/files.h"
 #include "proto/schema/pb.h"
 
-enum { ORDER_BYTES_MAX = 16 << 20, SPOOL_CHECK_MSEC = 10000 };
+enum { ORDER_BYTES_MAX = 16 << 20, SPOOL_CHECK_MSEC = 10000, READY_POLL_MSEC = 10, REPORT_DELAY_SEC = 2 };
 
 static const Mu__StepOrder *order;
 
@@ -113,7 +114,7 @@ static void stop_extern(void)
 
 static void start_extern(struct worker *prolog)
 {
-	stop_extern(); /* A restarted agent repeats an unfinished prolog. */
+	stop_extern(); /* The unfinished prolog of release 0.5.0 or earlier is repeated. */
 	if (mkfifo(fifo_path(), 0600) == 0)
 		extern_fifo = open(fifo_path(), O_RDWR | O_CLOEXEC);
 	pid_t pid = extern_fifo < 0 ? -1 : fork();
@@ -199,6 +200,27 @@ static struct worker run_job_script(void (*body)(struct worker *w))
 	return w;
 }
 
+static bool read_slurmd_report(struct exe_plugin_report *report)
+{
+	return pread(EXE_FD_AGENT, report, sizeof *report, 0) == sizeof *report;
+}
+
+/* Plugins prepare the node in the slurmd context. If that has not succeeded, this reports why and returns false. */
+static bool await_slurmd(void)
+{
+	int64_t deadline_usec = clock_mono_usec() + (order->spank->timeout_sec + REPORT_DELAY_SEC) * INT64_C(1000000);
+	struct exe_plugin_report slurmd = {0}, report = {.failure = MU_FAILURE_PLUGIN_LOAD, .complete = true};
+
+	while (read_slurmd_report(&slurmd) && !slurmd.complete && clock_mono_usec() < deadline_usec)
+		clock_sleep_msec(READY_POLL_MSEC);
+	close(EXE_FD_AGENT);
+	if (slurmd.complete && !slurmd.failure)
+		return true;
+	(void)snprintf(report.text, sizeof report.text, "slurmd context: %.300s", slurmd.complete ? slurmd.text : "muster-spank has not started");
+	send_report(&report);
+	return false;
+}
+
 static int serve_agent(const char *mode)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf packed = {0};
@@ -221,9 +243,10 @@ static int serve_agent(const char *mode)
 		while (supervise_daemon())
 			;
 	} else if (strcmp(mode, "--epilog") == 0) {
+		close(EXE_FD_AGENT);
 		stop_extern();
 		send_report(run_job_script(run_epilog).report);
-	} else {
+	} else if (strcmp(mode, "--prolog") == 0 || await_slurmd()) {
 		struct worker w = run_job_script(run_prolog);
 
 		if (order->spank->extern_step && !w.report->failure)

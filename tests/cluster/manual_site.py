@@ -53,7 +53,7 @@ class ManualSite(Site):
         self.sections, self.executed, self.values = manual_pages.sections(), set(), {}
         build, programs = pathlib.Path(local.find_build()), self.dir / "packages/bin"
         programs.mkdir()
-        for name in ("musterd", "muster-history", "muster-agent", "muster-shepherd", "muster"):
+        for name in ("musterd", "muster-history", "muster-agent", "muster-program", "muster-shepherd", "muster"):
             shutil.copy(local.find_program(build, name), programs)
         for name in local.COMMANDS:
             (programs / name).symlink_to("muster")

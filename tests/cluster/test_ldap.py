@@ -50,7 +50,7 @@ class Cluster:
     def __init__(self, site, files):
         self.site, self.head, self.node = site, site["head"], site["node"]
         self.server = ldap_site.Server(site["ldap"], files, entries())
-        for program in ("muster", "musterd", "muster-agent", "muster-shepherd"):
+        for program in ("muster", "musterd", "muster-agent", "muster-program", "muster-shepherd"):
             shutil.copy(local.find_program(local.find_build(), program), site.dir / "packages")
         for host in (self.head, self.node):
             host.run("mkdir -p /etc/slurm /var/log/slurm").ok()

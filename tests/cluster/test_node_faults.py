@@ -9,6 +9,7 @@ import subprocess
 import time
 
 import inject
+from gated_program import parent_of
 from harness import USER, check, equal, local, test, wait_until
 from test_hangs import finishes, program, reasons, release, runs_a_step, start_job, text_of, wait_logged
 from test_steps import settle
@@ -78,13 +79,15 @@ def test_mail_in_background(t):
 
 @test(prolog=False)
 def test_paused_node(t):
-    """The agent and a Prolog stand still for longer than PrologEpilogTimeout, as on a suspended host."""
+    """The agent, a Prolog and its supervisor stand still for longer than PrologEpilogTimeout, as on a suspended host."""
     prolog = program(t.dir + "/prolog", "echo $$ >%s/pid; kill -STOP $$; sleep 0.3" % t.dir)
     c = t.cluster(controllers=1, nodes=1, gpus=0, settings={"Prolog": prolog, "PrologEpilogTimeout": "4"})
     job = c.sbatch("--mem=64", "-o", "out", "--wrap", "echo ran", user=USER)
     pid = wait_until("the Prolog", 30, lambda: int(text_of(t.dir + "/pid")), 0.02)
     with inject.paused(c, "n1"):
+        os.kill(parent_of(pid), signal.SIGSTOP)
         time.sleep(5)  # The length of the fault.
+        os.kill(parent_of(pid), signal.SIGCONT)
         os.kill(pid, signal.SIGCONT)
     equal((settle(c, job, 20), c.read("out"), reasons(c)), (("COMPLETED", "0:0"), "ran\n", ""), "the job and the drained nodes")
 

@@ -12,7 +12,7 @@ from load import Load
 from release_build import reuse_objects
 from test_kills import FAST
 
-PROGRAMS = ["log/ctld/musterd", "log/ctld/muster-history", "exec/muster-agent", "exec/muster-shepherd"]
+PROGRAMS = ["log/ctld/musterd", "log/ctld/muster-history", "log/program/muster-program", "exec/muster-agent", "exec/muster-shepherd"]
 
 
 def own_level():

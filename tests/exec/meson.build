@@ -22,4 +22,4 @@ test('exec gpus', executable('test_exec_gpus', 'hardware/gpus.c', dependencies: 
   depends: fake_nvml, env: {'LD_LIBRARY_PATH': meson.current_build_dir() / 'nvml'})
 # On a machine with NVIDIA cards the same is looked at on them; elsewhere it is skipped.
 test('exec real gpu', find_program('real_gpu'), args: [meson.project_build_root()], suite: 'root', timeout: 300, is_parallel: false,
-  depends: [agent_exe, shepherd_exe])
+  depends: [agent_exe, program_exe, shepherd_exe])

@@ -16,9 +16,9 @@ TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))
 
 # Lowest first. A folder may use itself and the earlier folders that its row names; "a/*" is a and everything below it.
 # <names> are the prefixes of the library headers that it may include.
-NODE = "proto/* log/os log/net log/auth log/client "
+NODE = "proto/* log/os log/program log/net log/auth log/client "
 SERVER = "proto/* sched query/* log/os log/net log/auth log/client log/entry log/raft log/shared "
-CONTROLLER = SERVER + "log/filter log/ctld/* <uv.h>"
+CONTROLLER = SERVER + "log/filter log/program log/ctld/* <uv.h>"
 TOOL = SERVER + "sched/sim log/tools/*"
 COMMAND = "proto/* log/os log/net log/auth log/client log/entry "
 LAYERS = {
@@ -49,6 +49,7 @@ LAYERS = {
     "query/read": "proto/* sched query/store",
     "query/audit": "proto/* sched query/store",
     "log/os": "proto/base <uv.h>",
+    "log/program": "proto/base log/os",
     "log/net": "proto/base log/os <sodium> <nng/> <microhttpd.h>",
     "log/auth": "proto/base log/* <sodium> <munge.h> <jwt.h> <jansson.h>",
     "log/client": "proto/* log/*",

@@ -1,7 +1,7 @@
 /* exec/agent/launch/agent_errand.c: what this node does for jobs beside running them, which need not be jobs of its own:
  * PrologSlurmctld, EpilogSlurmctld, mails about jobs that never ran. Owns the errands from the order to the
- * report that a controller has taken. They are kept in memory only: another agent process runs what is still
- * ordered again, so a program may run twice, and is never left out. */
+ * report that a controller has taken. Until an errand is no longer ordered, its program's record keeps a restarted
+ * agent from running it again. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +19,7 @@ struct agent_errand {
 	struct agent_errand *next;
 	struct mu_arena arena;
 	Mu__ErrandOrder *order; /* a copy */
+	const char *name;	/* of its program's record */
 	bool ordered;		/* in the last orders */
 	bool running, done, sent, told;
 	Mu__ErrandDone report;
@@ -41,9 +42,16 @@ static struct agent_errand *add(struct agent *a, const Mu__ErrandOrder *order)
 	    (Mu__ErrandOrder *)mu_pb_unpack(&mu__errand_order__descriptor, copy.data, copy.len, &e->arena);
 	if (!e->order || !e->order->job || !e->order->job->spec)
 		abort(); /* It was packed from one that has them. */
+	e->name = mu_arena_printf(&e->arena, "job_%u_%u_%u_%lld_%u", order->job->job, order->job->attempt, order->job->restarts,
+				  (long long)order->job->submit_usec, (unsigned)order->errand);
 	e->next = a->errand;
 	a->errand = e;
 	return e;
+}
+
+const char *agent_errand_name(const struct agent_errand *e)
+{
+	return e->name;
 }
 
 static void ended(struct agent *a, struct agent_errand *e, int exit_code, int exit_signal, const char *detail)
@@ -83,9 +91,7 @@ static void begin(struct agent *a, struct agent_errand *e)
 		const char *program =
 		    mu_conf_text(a->live, prolog ? MU_KEY_PrologSlurmctld : MU_KEY_EpilogSlurmctld);
 		diag_info("job %u: %s", e->order->job->job, program);
-		code = *program ? agent_prog_start(a, prolog ? AGENT_PROLOG_CTLD : AGENT_EPILOG_CTLD, &shown,
-						   program, &e->running, &err)
-				: 0;
+		code = agent_prog_start(a, prolog ? AGENT_PROLOG_CTLD : AGENT_EPILOG_CTLD, &shown, program, &e->running, &err);
 	} else {
 		code = agent_mail_errand(a, &shown, e->order, &e->arena, &e->running, &err);
 	}
@@ -104,6 +110,7 @@ static void prune(struct agent *a)
 			continue;
 		}
 		*at = e->next;
+		program_store_remove_of_node(a, e->name);
 		mu_arena_free(&e->arena);
 		free(e);
 	}

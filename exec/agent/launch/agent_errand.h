@@ -6,6 +6,8 @@
 #include "exec/agent/runtime/agent.h"
 
 void agent_errands_apply(struct agent *a, const Mu__OrderSet *set);
+/* The name of the record of E's program. */
+const char *agent_errand_name(const struct agent_errand *e);
 /* The program of E has ended. DETAIL, where it failed, is copied. */
 void agent_errand_ended(struct agent *a, struct agent_errand *e, int exit_code, int exit_signal,
 			const char *detail);

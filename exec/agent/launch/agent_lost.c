@@ -1,5 +1,6 @@
 /* exec/agent/launch/agent_lost.c: FenceProgram, which this node runs for others that were lost. Owns each from its order
- * until it is ordered no more. In memory only: another agent process runs what is still ordered again. */
+ * until it is ordered no more. A restarted agent takes the result of the earlier call from its record. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,6 +18,7 @@ struct agent_lost {
 	bool ordered;	       /* in the last orders */
 	int64_t due_boot_usec; /* when it waits no longer */
 	Mu__NodeFenced word;
+	char name[240]; /* of the program's record */
 	char node[];
 };
 
@@ -36,6 +38,7 @@ static struct agent_lost *find_or_add(struct agent *a, const Mu__FenceOrder *o)
 	l->word.how = "FenceProgram";
 	l->word.has_lost_usec = 1;
 	l->word.lost_usec = o->lost_usec;
+	snprintf(l->name, sizeof l->name, "fence_%lld_%.200s", (long long)o->lost_usec, o->node);
 	l->next = a->lost;
 	return a->lost = l;
 }
@@ -53,6 +56,7 @@ void agent_lost_apply(struct agent *a, const Mu__OrderSet *set)
 			continue;
 		}
 		*at = l->next;
+		program_store_remove_of_node(a, l->name);
 		free(l);
 	}
 }
@@ -71,7 +75,9 @@ void agent_lost_start(struct agent *a)
 		if (!l->ordered || l->phase != LOST_WAITS || exe_boot_usec() < l->due_boot_usec)
 			continue;
 		diag_info("node %s is not responding; running FenceProgram", l->node);
-		if (agent_prog_fence(a, l, l->node, &running, &err))
+		if (l->due_boot_usec) /* The last call has failed. */
+			program_store_remove_of_node(a, l->name);
+		if (agent_prog_fence(a, l, l->name, l->node, &running, &err))
 			diag_error("%s", err.text);
 		if (running)
 			l->phase = LOST_RUNS;

@@ -1,7 +1,7 @@
 /* exec/agent/launch/agent_mail.c: what a job's owner is told by mail. The agent of the job's first node runs MailProg, for
  * what it sees of the job: that it began, how it ended, how much of its time is gone. Each mail is noted in
- * the attempt's record once its program runs, so a restarted agent sends what is still due; between the two a
- * mail may be sent twice, never lost. The controllers order the other mails (sched/job/mail.h) of
+ * the attempt's record once its program runs, so a restarted agent sends what is still due; between the two, the
+ * program's own record prevents a second mail. The controllers order the other mails (sched/job/mail.h) of
  * any node, as errands: agent_errand.c. */
 #include <signal.h>
 #include <string.h>

@@ -1,69 +1,62 @@
-/* exec/agent/launch/agent_prog.c: the site's own programs on a node: prolog, epilog, health check, what is called when
- * processes survive. Each runs as the agent's user in a process group of its own, beside the loop, for as
- * long as PrologEpilogTimeout lets it. Owns: their processes. Leaves to agent_attempt.c: what their ends
- * mean. An agent that ends takes them along; the next one runs a prolog or an epilog that had not ended
- * again. */
+/* exec/agent/launch/agent_prog.c: the site's programs on a node. Each runs under a muster-program of its own, which outlives
+ * the agent (log/program/record.h). This file says what to run, follows the programs, and passes their results to
+ * agent.prog_finished. */
+#include "exec/agent/launch/agent_prog.h"
+
 #include <errno.h>
-#include <fcntl.h>
-#include <glob.h>
-#include <grp.h>
-#include <limits.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/prctl.h>
+#include <sys/param.h>
 #include <sys/wait.h>
-#include <unistd.h>
 
-#include "exec/agent/runtime/agent.h"
 #include "exec/agent/launch/agent_errand.h"
 #include "exec/agent/launch/agent_launch.h"
-#include "exec/agent/launch/agent_prog.h"
 #include "exec/agent/launch/plugin_host.h"
 #include "exec/agent/runtime/attempt_record.h"
-#include "exec/common/oom_score.h"
 #include "exec/common/spool.h"
 #include "log/os/daemon.h"
 #include "log/os/diag.h"
-#include "log/os/fds.h"
-#include "log/os/nss.h"
 #include "proto/base/printable.h"
 #include "proto/config/conf.h"
+#include "proto/config/program_timeout.h"
 #include "proto/value/states.h"
 
 static const struct {
 	const char *word, *context;
-	enum mu_conf_key key; /* of prologs and epilogs */
+	enum mu_conf_key key;	  /* of prologs and epilogs */
+	uint32_t fixed_limit_sec; /* 0: the configuration decides */
 } kind_row[] = {[AGENT_PROLOG] = {"Prolog", "prolog_slurmd", MU_KEY_Prolog},
 		[AGENT_EPILOG] = {"Epilog", "epilog_slurmd", MU_KEY_Epilog},
-		[AGENT_HEALTH] = {"HealthCheckProgram", "health_check"},
+		[AGENT_HEALTH] = {"HealthCheckProgram", "health_check", .fixed_limit_sec = HEALTH_LIMIT_SEC},
 		[AGENT_UNKILLABLE] = {"UnkillableStepProgram", "unkillable_step"},
 		[AGENT_MAIL] = {"MailProg", "mail"},
 		[AGENT_REMOVE] = {"directory cleanup", "remove"},
-		[AGENT_CLEAR] = {"container", "clear"},
-		[AGENT_FENCE] = {"FenceProgram", "fence"},
+		[AGENT_CLEAR] = {"container", "clear", .fixed_limit_sec = CLEAR_LIMIT_SEC},
+		[AGENT_FENCE] = {"FenceProgram", "fence", .fixed_limit_sec = FENCE_LIMIT_SEC},
 		[AGENT_PROLOG_CTLD] = {"PrologSlurmctld", "prolog_slurmctld", MU_KEY_PrologSlurmctld},
-		[AGENT_EPILOG_CTLD] = {"EpilogSlurmctld", "epilog_slurmctld", MU_KEY_EpilogSlurmctld}};
+		[AGENT_EPILOG_CTLD] = {"EpilogSlurmctld", "epilog_slurmctld", MU_KEY_EpilogSlurmctld},
+		[AGENT_REBOOT] = {"RebootProgram", "reboot"}};
 
 enum {
-	ABANDON_USEC = 3000000, /* after SIGKILL */
+	CHECK_USEC = 250000, /* the supervisor of an earlier agent sends no SIGCHLD */
 	STUCK_USEC = 60000000,
 	HUNG_FILE_SEC = 5,
 	LONG_RUN_SEC = 600,
-	PLUGIN_GRACE_USEC = 5000000,  /* before job_prolog is killed because its job has ended */
-	PLUGIN_REPORT_USEC = 3000000, /* to name the plugin that has exceeded the limit */
+	NO_LIMIT_SEC = 65534,
+	PLUGIN_GRACE_USEC = 5000000, /* before job_prolog is killed because its job has ended */
+	ARGUMENTS_MAX = 3,
 	STUCK_MAX = 32 /* of one kind */
 };
 
-/* What the patterns match. The first child fills this in, under its time limit, because the files may hang. */
-struct agent_prog_files {
-	struct exe_plugin_report plugins;
-	bool in_plugins;
-	struct mu_err err;
-	size_t count;
-	char path[FILES_MAX][PATH_MAX];
+struct request {
+	enum agent_prog_kind kind;
+	const struct agent_attempt *t; /* NULL: it is for the node */
+	const char *name;	       /* of its record; default: that of the errand or the kind */
+	const char *pattern;
+	const char *argument[ARGUMENTS_MAX];
+	const struct mail *mail;
+	struct agent_lost *lost;
 };
 
 static bool is_prolog_or_epilog(enum agent_prog_kind kind)
@@ -83,170 +76,115 @@ static void put_unkillable_step(struct program_env *env, const struct agent_atte
 	program_env_number(env, "SLURM_STEP_ID", found ? found->order->step : MU_STEP_EXTERN);
 }
 
-static void make_env(const struct agent *a, const struct agent_attempt *t, struct agent_prog *p)
+static void make_env(const struct agent *a, const struct agent_attempt *t, enum agent_prog_kind kind, struct program_env *env)
 {
-	p->env.arena = &p->arena;
-	program_env_node(&p->env, a, kind_row[p->kind].context);
+	program_env_node(env, a, kind_row[kind].context);
 	if (!t)
 		return;
 	struct exe_env_words node;
 	agent_env_words(a, &node);
 	if (t->order->here || t->errand)
-		program_env_job(&p->env, &node, t->order);
-	if (is_prolog_or_epilog(p->kind) && t->order->spec && mu_conf_MusterSpank(a->live))
-		program_env_plugins(&p->env, t->order->spec);
-	if (p->kind == AGENT_EPILOG) {
+		program_env_job(env, &node, t->order);
+	if (is_prolog_or_epilog(kind) && t->order->spec && mu_conf_MusterSpank(a->live))
+		program_env_plugins(env, t->order->spec);
+	if (kind == AGENT_EPILOG) {
 		uint32_t state = program_end_state(t->order, t->record->end_cause, t->codes);
-		program_env_end(&p->env, t->order, program_exit_codes(t->codes, state));
-	} else if (p->kind == AGENT_EPILOG_CTLD) {
-		agent_errand_env(t->errand, &p->env);
-	} else if (p->kind == AGENT_UNKILLABLE) {
-		put_unkillable_step(&p->env, t);
+		program_env_end(env, t->order, program_exit_codes(t->codes, state));
+	} else if (kind == AGENT_EPILOG_CTLD) {
+		agent_errand_env(t->errand, env);
+	} else if (kind == AGENT_UNKILLABLE) {
+		put_unkillable_step(env, t);
 	}
-}
-
-/* PATTERN names a file, or with *, ? or [ any number of them, which run in reverse order of their
- * names, as slurm.conf(5) says. */
-static int find_files(struct agent_prog *p, const char *pattern, struct mu_err *err)
-{
-	struct agent_prog_files *f = p->files;
-	glob_t found = {0};
-	if (!strpbrk(pattern, "*?[\\")) {
-		if (access(pattern, F_OK))
-			return mu_fail(err, MU_ENOENT, "%s=%s: no such file", kind_row[p->kind].word, pattern);
-		if (f->count < FILES_MAX)
-			snprintf(f->path[f->count++], PATH_MAX, "%s", pattern);
-		return 0;
-	}
-	int code = glob(pattern, 0, NULL, &found);
-	if (code && code != GLOB_NOMATCH)
-		return mu_fail(err, MU_EIO, "%s=%s: cannot expand the path", kind_row[p->kind].word, pattern);
-	for (size_t i = 0; code == 0 && i < found.gl_pathc && f->count < FILES_MAX; i++)
-		snprintf(f->path[f->count++], PATH_MAX, "%s", found.gl_pathv[found.gl_pathc - 1 - i]);
-	globfree(&found);
-	/* A node does not count as fenced unless a program has run. */
-	if (code && (p->kind == AGENT_FENCE || !strpbrk(pattern, "*?[")))
-		return mu_fail(err, MU_ENOENT, "%s=%s: no such file", kind_row[p->kind].word, pattern);
-	return 0;
 }
 
 /* Prologs and epilogs may be configured on several lines; a relative path starts at slurm.conf's directory. */
-static void list_patterns(const struct agent *a, struct agent_prog *p, const char *pattern)
+static void list_patterns(const struct agent *a, const struct request *r, Mu__ProgramOrder *o, struct mu_arena *arena)
 {
-	if (!is_prolog_or_epilog(p->kind)) {
-		p->pattern[0] = mu_arena_strdup(&p->arena, pattern);
+	o->path = (char **)mu_arena_alloc(arena, PROGRAM_FILES_MAX * sizeof *o->path);
+	if (!is_prolog_or_epilog(r->kind)) {
+		o->path[o->n_path++] = (char *)r->pattern;
 		return;
 	}
 	int dir_len = (int)(strrchr(a->conf_path, '/') - a->conf_path) + 1;
-	for (size_t i = 0; i < FILES_MAX && (pattern = mu_conf_program(a->live, kind_row[p->kind].key, i)); i++)
-		p->pattern[i] = mu_arena_printf(&p->arena, "%.*s%s", *pattern == '/' ? 0 : dir_len, a->conf_path, pattern);
+	const char *pattern;
+	while (o->n_path < PROGRAM_FILES_MAX && (pattern = mu_conf_program(a->live, kind_row[r->kind].key, o->n_path)))
+		o->path[o->n_path++] = mu_arena_printf(arena, "%.*s%s", *pattern == '/' ? 0 : dir_len, a->conf_path, pattern);
 }
 
-static const char *current_file(const struct agent_prog *p)
+/* 0: none. */
+static uint32_t limit_sec(const struct agent *a, enum agent_prog_kind kind)
 {
-	if (p->files->in_plugins || !p->pattern[0])
-		return "(SPANK plugins)";
-	return p->at < p->files->count ? p->files->path[p->at] : p->pattern[0];
+	int64_t sec = kind_row[kind].fixed_limit_sec;
+	if (kind == AGENT_PROLOG)
+		sec = mu_prolog_timeout_sec(a->live, a->feature_version);
+	else if (kind == AGENT_EPILOG)
+		sec = mu_epilog_timeout_sec(a->live, a->feature_version);
+	else if (kind == AGENT_MAIL || kind == AGENT_UNKILLABLE)
+		sec = mu_conf_PrologEpilogTimeout(a->live);
+	return sec <= 0 || sec >= NO_LIMIT_SEC ? 0 : (uint32_t)sec;
 }
 
-/* In the child, so that a slow user directory does not hold up the agent. */
-static bool become_user(const struct agent_prog *p)
+static const char *limit_name(const struct agent *a, struct agent_prog *p)
 {
-	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	const struct passwd *found = nss_user(p->user, &arena);
-	if (!found) {
-		mu_fail(&p->files->err, MU_ENOENT, "%s: SlurmUser %s does not exist on this node",
-			kind_row[p->kind].word, p->user);
-		return false;
+	if (kind_row[p->kind].fixed_limit_sec)
+		return mu_arena_printf(&p->arena, "%u s", p->program.status.limit_sec);
+	if (p->kind == AGENT_PROLOG || p->kind == AGENT_PROLOG_CTLD)
+		return mu_prolog_timeout_key(a->live, a->feature_version);
+	if (p->kind == AGENT_EPILOG || p->kind == AGENT_EPILOG_CTLD)
+		return mu_epilog_timeout_key(a->live, a->feature_version);
+	return "PrologEpilogTimeout";
+}
+
+static bool has_plugins(const struct agent *a, enum agent_prog_kind kind)
+{
+	return (kind == AGENT_PROLOG || kind == AGENT_EPILOG) && mu_conf_MusterSpank(a->live);
+}
+
+static void add_mail(const struct mail *mail, struct program_env *env, Mu__ProgramOrder *o)
+{
+	o->argument[1] = mu_mask_string(mail_compose(mail, env));
+	const char *body = mail_body(mail, env->arena);
+	o->has_input = body != NULL;
+	o->input = (ProtobufCBinaryData){body ? strlen(body) : 0, (uint8_t *)body};
+	for (size_t i = 0; i < env->count; i++)
+		mu_mask_string(env->entry[i]);
+}
+
+static Mu__ProgramOrder make_order(struct agent *a, const struct request *r, struct mu_arena *arena)
+{
+	Mu__ProgramOrder o = MU__PROGRAM_ORDER__INIT;
+	struct program_env env = {.arena = arena};
+
+	o.name = (char *)kind_row[r->kind].word;
+	o.has_expand = o.expand = o.has_reset_oom_score = o.reset_oom_score = o.has_limit_sec = true;
+	o.limit_sec = limit_sec(a, r->kind);
+	/* A node does not count as fenced unless a program has run. */
+	o.has_needs_match = o.needs_match = r->kind == AGENT_FENCE;
+	/* These may do their work in the background. */
+	o.has_keep_group = o.keep_group = r->kind == AGENT_MAIL || r->kind == AGENT_REBOOT;
+	/* The programs that Slurm's controller runs are SlurmUser's, who may drain nodes and requeue jobs. */
+	if (r->kind == AGENT_PROLOG_CTLD || r->kind == AGENT_EPILOG_CTLD)
+		o.user = (char *)mu_conf_SlurmUser(a->live);
+	list_patterns(a, r, &o, arena);
+	o.argument = (char **)mu_arena_dup(arena, (const void *)r->argument, sizeof r->argument);
+	while (o.n_argument < ARGUMENTS_MAX && o.argument[o.n_argument])
+		o.n_argument++;
+	make_env(a, r->t, r->kind, &env);
+	if (r->mail)
+		add_mail(r->mail, &env, &o);
+	o.env = env.entry;
+	o.n_env = env.count;
+	if (has_plugins(a, r->kind)) {
+		Mu__StepOrder *step = agent_order_new(a, r->t, MU_STEP_EXTERN, arena);
+		if (r->kind == AGENT_PROLOG)
+			plugin_host_retry(a);
+		plugin_host_order(a, r->t, step, arena);
+		o.hook = plugin_host_hook(step, r->kind == AGENT_EPILOG, o.limit_sec, arena);
 	}
-	return found->pw_uid == getuid() ||
-	       !(initgroups(found->pw_name, found->pw_gid) || setgid(found->pw_gid) || setuid(found->pw_uid));
+	return o;
 }
 
-/* ---- running ---- */
-
-static void set_input(const char *text)
-{
-	int fd[2];
-
-	if (pipe2(fd, O_CLOEXEC) == 0 && write(fd[1], text, strlen(text)) >= 0)
-		dup2(fd[0], STDIN_FILENO);
-}
-
-static void child(struct agent_prog *p)
-{
-	sigset_t none;
-	struct sigaction normal = {.sa_handler = SIG_DFL};
-	for (int n = 1; n < NSIG; n++)
-		sigaction(n, &normal, NULL);
-	sigemptyset(&none);
-	sigprocmask(SIG_SETMASK, &none, NULL);
-	setsid();
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	exe_oom_score_reset();
-	int null_fd = open("/dev/null", O_RDWR | O_CLOEXEC);
-	for (int fd = 0; fd < 3 && null_fd >= 0; fd++)
-		dup2(null_fd, fd);
-	if (p->input)
-		set_input(p->input);
-	fds_close_range(3, ~0U, 0); /* A child that hangs must not hold the agent's lock and sockets. */
-	if (p->at == 0 && p->spank) {
-		p->files->in_plugins = true;
-		plugin_host_job_script(p->spank, p->kind == AGENT_EPILOG, p->env.entry, &p->files->plugins);
-		p->files->in_plugins = false;
-	}
-	for (size_t i = 0; p->at == 0 && p->pattern[i]; i++)
-		if (find_files(p, p->pattern[i], &p->files->err))
-			_exit(1);
-	if (p->files->count == 0)
-		_exit(0);
-	if ((p->user && !become_user(p)) || chdir("/"))
-		_exit(126);
-	p->argv[0] = p->files->path[p->at];
-	execve(p->argv[0], p->argv, p->env.entry);
-	_exit(127);
-}
-
-static int64_t limit_usec(const struct agent *a, enum agent_prog_kind kind)
-{
-	int64_t sec = mu_conf_PrologEpilogTimeout(a->live);
-	if (kind == AGENT_HEALTH)
-		sec = HEALTH_LIMIT_SEC;
-	if (kind == AGENT_FENCE)
-		sec = FENCE_LIMIT_SEC;
-	if (kind == AGENT_CLEAR)
-		sec = CLEAR_LIMIT_SEC;
-	if (kind == AGENT_REMOVE || kind == AGENT_PROLOG_CTLD || kind == AGENT_EPILOG_CTLD)
-		return 0;
-	return sec <= 0 || sec >= 65534 ? 0 : sec * 1000000;
-}
-
-static int start_file(const struct agent *a, struct agent_prog *p, struct mu_err *err)
-{
-	int64_t limit = limit_usec(a, p->kind);
-	if (limit && p->spank && p->at == 0) {
-		if (p->spank->spank->timeout_sec > limit / 1000000)
-			p->spank->spank->timeout_sec = (uint32_t)(limit / 1000000);
-		limit += PLUGIN_REPORT_USEC;
-	}
-	p->deadline_boot_usec = limit ? exe_boot_usec() + limit : 0;
-	p->start_boot_usec = exe_boot_usec();
-	p->late = false;
-	p->pid = fork();
-	if (p->pid == 0)
-		child(p);
-	if (p->pid < 0)
-		return mu_fail(err, MU_EIO, "%s cannot be started: %s", current_file(p), strerror(errno));
-	return 0;
-}
-
-static void prog_free(struct agent_prog *p)
-{
-	if (p->files != MAP_FAILED)
-		munmap(p->files, sizeof *p->files);
-	mu_arena_free(&p->arena);
-	free(p);
-}
+/* ---- starting ---- */
 
 /* Other programs are bounded by the jobs that wait for them. */
 static size_t count_stuck(const struct agent *a, enum agent_prog_kind kind)
@@ -259,62 +197,85 @@ static size_t count_stuck(const struct agent *a, enum agent_prog_kind kind)
 	return count;
 }
 
-static struct agent_prog *prog_new(struct agent *a, enum agent_prog_kind kind, const struct agent_attempt *t,
-				   const char *pattern, struct mu_err *err)
+static enum program_turn turn_of(const struct agent *a, enum agent_prog_kind kind)
 {
-	if (count_stuck(a, kind) >= STUCK_MAX) {
-		mu_fail(err, MU_ELIMIT, "%s is not run, because %d earlier runs hang", kind_row[kind].word, STUCK_MAX);
-		return NULL;
-	}
-	struct agent_prog *p = a->prog_count < PROGS_MAX ? calloc(1, sizeof *p) : NULL;
-	if (!p) {
-		mu_fail(err, MU_ELIMIT, "%s: too many programs are running (%zu)", kind_row[kind].word,
-			a->prog_count);
-		return NULL;
-	}
-	p->kind = kind;
-	p->job = t ? t->order->job : 0;
-	p->attempt = t ? t->order->attempt : 0;
-	p->errand = t ? t->errand : NULL;
-	list_patterns(a, p, pattern);
-	p->files = mmap(NULL, sizeof *p->files, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	if (p->files == MAP_FAILED) {
-		mu_fail(err, MU_EIO, "%s cannot be started: %s", kind_row[kind].word, strerror(errno));
-		prog_free(p);
-		return NULL;
-	}
-	make_env(a, t, p);
-	if (t && (kind == AGENT_PROLOG || kind == AGENT_EPILOG) && mu_conf_MusterSpank(a->live)) {
-		if (kind == AGENT_PROLOG)
-			plugin_host_retry(a);
-		p->spank = agent_order_new(a, t, MU_STEP_EXTERN, &p->arena);
-		plugin_host_order(a, t, p->spank, &p->arena);
-	}
-	return p;
+	if ((kind == AGENT_PROLOG || kind == AGENT_EPILOG) && mu_conf_PrologFlags_Serial(a->live))
+		return PROGRAM_TURN_SERIAL;
+	return kind == AGENT_HEALTH ? PROGRAM_TURN_HEALTH : PROGRAM_TURN_NONE;
 }
 
-/* With PrologFlags=Serial, one Prolog or Epilog runs at a time. */
-static bool must_wait(const struct agent *a, const struct agent_prog *p)
+static int launch(struct agent *a, const struct request *r, struct agent_prog *p, struct mu_err *err)
 {
-	if ((p->kind != AGENT_PROLOG && p->kind != AGENT_EPILOG) || !mu_conf_PrologFlags_Serial(a->live))
-		return false;
-	for (const struct agent_prog *other = a->prog; other; other = other->next)
-		if ((other->kind == AGENT_PROLOG || other->kind == AGENT_EPILOG) && other->pid && !other->abandoned)
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const char *word = kind_row[r->kind].word;
+
+	if (count_stuck(a, r->kind) >= STUCK_MAX)
+		return mu_fail(err, MU_ELIMIT, "%s is not run, because %d earlier runs hang", word, STUCK_MAX);
+	if (a->prog_count >= PROGS_MAX)
+		return mu_fail(err, MU_ELIMIT, "%s: too many programs are running (%zu)", word, a->prog_count);
+	Mu__ProgramOrder order = make_order(a, r, &arena);
+	int hook_fd = order.hook ? plugin_host_report_fd() : -1;
+	int rc = program_store_start(a, &p->place, &order, turn_of(a, r->kind), hook_fd, &p->program);
+	if (rc)
+		return mu_fail(err, MU_EIO, "%s cannot be started: " PROGRAM_SUPERVISOR ": %s", word, strerror(-rc));
+	p->check_boot_usec = exe_boot_usec() + CHECK_USEC;
+	return 0;
+}
+
+/* The agent's own clean-ups and the periodic health check are meant to run again, but never beside an earlier call. */
+static bool is_repeatable(const struct agent_prog *p)
+{
+	return p->kind == AGENT_REMOVE || p->kind == AGENT_CLEAR || (p->kind == AGENT_HEALTH && !p->job);
+}
+
+static bool is_followed(const struct agent *a, const struct agent_prog *wanted)
+{
+	for (const struct agent_prog *p = a->prog; p; p = p->next)
+		if (p->job == wanted->job && !p->abandoned && strcmp(p->place.in_run_dir, wanted->place.in_run_dir) == 0)
 			return true;
 	return false;
 }
 
-/* Takes P over. */
-static int prog_run(struct agent *a, struct agent_prog *p, bool *ret_running, struct mu_err *err)
+/* Opens P's record if the program was started before. Otherwise starts it, if there is anything to run. */
+static int attach_or_launch(struct agent *a, const struct request *r, struct agent_prog *p, struct mu_err *err)
 {
-	bool has_work = p->pattern[0] || p->spank;
-	int code = has_work && !must_wait(a, p) ? start_file(a, p, err) : 0;
-	if (code || !has_work) {
-		prog_free(p);
-		return code;
+	int rc = program_store_find(a, &p->place, &p->program);
+
+	if (rc && rc != -ENOENT)
+		return mu_fail(err, MU_EIO, "%s: cannot open %s/%s: %s", kind_row[r->kind].word, a->spool, p->place.in_spool,
+			       strerror(-rc));
+	if (rc == 0 && (p->program.state == PROGRAM_ACTIVE || !is_repeatable(p)))
+		return 0;
+	if (rc == 0) {
+		program_close(&p->program);
+		program_store_remove(a, &p->place);
 	}
-	p->next = a->prog;
-	a->prog = p;
+	bool has_work = (r->pattern && *r->pattern) || has_plugins(a, r->kind);
+	return has_work ? launch(a, r, p, err) : 0;
+}
+
+static int start(struct agent *a, const struct request *r, bool *ret_running, struct mu_err *err)
+{
+	struct agent_prog p = {.kind = r->kind, .lost = r->lost, .program.fd = -1, .start_boot_usec = exe_boot_usec()};
+
+	if (r->t) {
+		p.job = r->t->order->job;
+		p.attempt = r->t->order->attempt;
+		p.errand = r->t->errand;
+	}
+	if (p.errand)
+		p.place = program_store_place(NULL, agent_errand_name(p.errand));
+	else
+		p.place = program_store_place(r->t, r->name ? r->name : kind_row[r->kind].context);
+	*ret_running = !is_repeatable(&p) && is_followed(a, &p);
+	int code = *ret_running ? 0 : attach_or_launch(a, r, &p, err);
+	if (p.program.fd < 0)
+		return code;
+	p.next = a->prog;
+	a->prog = malloc(sizeof p);
+	if (!a->prog)
+		abort();
+	*a->prog = p;
 	a->prog_count++;
 	*ret_running = true;
 	return 0;
@@ -323,156 +284,167 @@ static int prog_run(struct agent *a, struct agent_prog *p, bool *ret_running, st
 int agent_prog_start(struct agent *a, enum agent_prog_kind kind, const struct agent_attempt *t,
 		     const char *pattern, bool *ret_running, struct mu_err *err)
 {
-	struct agent_prog *p = prog_new(a, kind, t, pattern, err);
-	*ret_running = false;
-	/* The programs that Slurm's controller runs are SlurmUser's, who may drain nodes and requeue jobs. */
-	if (p && (kind == AGENT_PROLOG_CTLD || kind == AGENT_EPILOG_CTLD))
-		p->user = mu_arena_strdup(&p->arena, mu_conf_SlurmUser(a->live));
-	return p ? prog_run(a, p, ret_running, err) : err->code;
+	return start(a, &(struct request){.kind = kind, .t = t, .pattern = pattern}, ret_running, err);
 }
 
 int agent_prog_mail(struct agent *a, const struct agent_attempt *t, const struct mail *mail, const char *to,
 		    bool *ret_running, struct mu_err *err)
 {
-	struct agent_prog *p = prog_new(a, AGENT_MAIL, t, mu_conf_MailProg(a->live), err);
-	*ret_running = false;
-	if (!p)
-		return err->code;
-	p->argv[1] = "-s";
-	p->argv[2] = mu_mask_string(mail_compose(mail, &p->env));
-	p->argv[3] = mu_arena_strdup(&p->arena, to);
-	p->input = mail_body(mail, &p->arena);
-	for (size_t i = 0; i < p->env.count; i++)
-		mu_mask_string(p->env.entry[i]);
-	return prog_run(a, p, ret_running, err);
+	char name[32];
+	struct request r = {AGENT_MAIL, t, name, mu_conf_MailProg(a->live), {"-s", "", to}, .mail = mail};
+	snprintf(name, sizeof name, "mail_%u", (unsigned)mail->kind);
+	return start(a, &r, ret_running, err);
 }
 
 int agent_prog_remove(struct agent *a, const struct agent_attempt *t, const char *path, struct mu_err *err)
 {
-	struct agent_prog *p = prog_new(a, AGENT_REMOVE, t, a->shepherd, err);
+	char name[2 * MU_HASH_BYTES + 1];
+	struct request r = {AGENT_REMOVE, t, name, a->shepherd, .argument = {"--remove", path}};
+	struct mu_hash hash;
 	bool running;
-	if (!p)
-		return err->code;
-	p->argv[1] = "--remove";
-	p->argv[2] = mu_arena_strdup(&p->arena, path);
-	return prog_run(a, p, &running, err);
+	mu_hash_bytes(path, strlen(path), &hash);
+	mu_hash_print(&hash, name);
+	return start(a, &r, &running, err);
 }
 
 int agent_prog_clear(struct agent *a, const struct agent_attempt *t, const char *program, const char *dir,
 		     const char *step, struct mu_err *err)
 {
-	struct agent_prog *p = prog_new(a, AGENT_CLEAR, t, program, err);
+	char name[32];
+	struct request r = {AGENT_CLEAR, t, name, program, .argument = {dir, step, "clear"}};
 	bool running;
-	if (!p)
-		return err->code;
-	p->argv[1] = mu_arena_strdup(&p->arena, dir);
-	p->argv[2] = mu_arena_strdup(&p->arena, step);
-	p->argv[3] = "clear";
-	return prog_run(a, p, &running, err);
+	snprintf(name, sizeof name, "clear_%s", step);
+	return start(a, &r, &running, err);
 }
 
-int agent_prog_fence(struct agent *a, struct agent_lost *l, const char *node, bool *ret_running,
+int agent_prog_fence(struct agent *a, struct agent_lost *l, const char *name, const char *node, bool *ret_running,
 		     struct mu_err *err)
 {
-	struct agent_prog *p = prog_new(a, AGENT_FENCE, NULL, mu_conf_FenceProgram(a->live), err);
-	*ret_running = false;
-	if (!p)
-		return err->code;
-	p->lost = l;
-	p->argv[1] = mu_arena_strdup(&p->arena, node);
-	return prog_run(a, p, ret_running, err);
+	struct request r = {AGENT_FENCE, NULL, name, mu_conf_FenceProgram(a->live), {node}, .lost = l};
+	return start(a, &r, ret_running, err);
+}
+
+int agent_prog_reboot(struct agent *a, const char *name, const char *command, struct mu_err *err)
+{
+	struct request r = {AGENT_REBOOT, NULL, name, "/bin/sh", .argument = {"-c", command}};
+	bool running;
+	return start(a, &r, &running, err);
 }
 
 /* ---- ending ---- */
 
-static void finish(struct agent *a, struct agent_prog *p, int status)
+/* Such as "Prolog=/etc/prolog". */
+static const char *title(const struct agent_prog *p, struct mu_arena *arena)
 {
-	char detail[MU_ERR_TEXT];
-	const char *word = kind_row[p->kind].word, *file = current_file(p);
-	bool fixed_limit = p->kind == AGENT_HEALTH || p->kind == AGENT_FENCE || p->kind == AGENT_CLEAR;
-	if (p->files->err.code)
-		snprintf(detail, sizeof detail, "%s", p->files->err.text);
-	else if (p->late && p->files->in_plugins)
-		snprintf(detail, sizeof detail, "the SPANK plugins of the %s were interrupted", word);
-	else if (p->late && fixed_limit)
-		snprintf(detail, sizeof detail, "%s=%.300s took longer than %d s", word, file,
-			 (int)(limit_usec(a, p->kind) / 1000000));
-	else if (p->late)
-		snprintf(detail, sizeof detail, "%s=%.300s took longer than PrologEpilogTimeout", word, file);
-	else if (WIFEXITED(status))
-		snprintf(detail, sizeof detail, "%s=%.300s failed with exit code %d", word, file, WEXITSTATUS(status));
-	else
-		snprintf(detail, sizeof detail, "%s=%.300s was killed by signal %d", word, file, WTERMSIG(status));
-	a->gpu.suspect = a->gpu.suspect || p->late; /* It may have hung in the driver. */
-	bool good = status == 0 && !p->files->err.code;
-	enum mu_failure of_plugins = good ? p->files->plugins.failure : MU_FAILURE_NONE;
-	p->job_at_fault = of_plugins == MU_FAILURE_PLUGIN || (p->late && p->files->in_plugins);
-	a->prog_finished(a, p, good && !of_plugins, status, of_plugins ? p->files->plugins.text : detail);
+	const struct program_status *s = &p->program.status;
+	bool in_plugins = s->stage == PROGRAM_STAGE_HOOK || !s->file[0];
+	if (p->kind == AGENT_REBOOT)
+		return kind_row[p->kind].word;
+	return mu_arena_printf(arena, "%s=%s", kind_row[p->kind].word, in_plugins ? "(SPANK plugins)" : s->file);
 }
 
-/* Starts the programs whose turn has come, the oldest first. */
-static void start_waiting(struct agent *a)
+static const char *describe_end(const struct agent *a, struct agent_prog *p)
 {
-	for (size_t left = a->prog_count; left > 0; left--) {
-		struct agent_prog **oldest = NULL;
-		for (struct agent_prog **at = &a->prog; *at; at = &(*at)->next)
-			if (!(*at)->pid)
-				oldest = at;
-		if (!oldest || must_wait(a, *oldest))
-			return;
-		struct agent_prog *p = *oldest;
-		if (start_file(a, p, &p->files->err) == 0)
-			continue;
-		*oldest = p->next;
-		a->prog_count--;
-		finish(a, p, 0);
-		prog_free(p);
+	const struct program_status *s = &p->program.status;
+	struct mu_arena *arena = &p->arena;
+	const char *word = kind_row[p->kind].word, *what = title(p, arena);
+
+	if (p->program.state == PROGRAM_REBOOTED)
+		return mu_arena_printf(arena, "%s was cut off by a reboot", what);
+	if (p->program.state == PROGRAM_LOST)
+		return mu_arena_printf(arena, "%s has no result, because its " PROGRAM_SUPERVISOR " was killed", what);
+	if (s->fault == PROGRAM_FAULT_USER)
+		return mu_arena_printf(arena, "%s: SlurmUser %s does not exist on this node", word, mu_conf_SlurmUser(a->live));
+	if (s->fault == PROGRAM_FAULT_MISSING)
+		return mu_arena_printf(arena, "%s: %s", what, s->fault_text);
+	if (s->timed_out_in == PROGRAM_STAGE_HOOK)
+		return mu_arena_printf(arena, "the SPANK plugins of the %s were interrupted", word);
+	if (s->timed_out_in)
+		return mu_arena_printf(arena, "%s took longer than %s", what, limit_name(a, p));
+	if (WIFSIGNALED(s->wait_status))
+		return mu_arena_printf(arena, "%s was killed by signal %d", what, WTERMSIG(s->wait_status));
+	return mu_arena_printf(arena, "%s failed with exit code %d%s%s", what, WEXITSTATUS(s->wait_status),
+			       s->fault ? ": " : "", s->fault_text);
+}
+
+static void finish(struct agent *a, struct agent_prog *p)
+{
+	const struct program_status *s = &p->program.status;
+	struct exe_plugin_report plugins = {0};
+	const char *detail = describe_end(a, p);
+	bool good = program_succeeded(&p->program);
+
+	if (is_repeatable(p))
+		program_store_remove(a, &p->place);
+	if (p->kind == AGENT_REBOOT) {
+		if (!good && WIFEXITED(s->wait_status))
+			diag_error("%s", detail);
+		return;
 	}
+	/* That is no verdict on the node. */
+	if (p->program.state == PROGRAM_REBOOTED && p->job && !p->errand) {
+		diag_info("job %u: %s, and is not run again", p->job, detail);
+		a->prog_finished(a, p, true, 0, detail);
+		return;
+	}
+	if (good)
+		plugin_host_result(s, &plugins);
+	a->gpu.suspect = a->gpu.suspect || s->timed_out_in; /* It may have hung in the driver. */
+	p->job_at_fault = plugins.failure == MU_FAILURE_PLUGIN || s->timed_out_in == PROGRAM_STAGE_HOOK;
+	a->prog_finished(a, p, good && !plugins.failure, s->wait_status, plugins.failure ? plugins.text : detail);
 }
 
-bool agent_prog_reaped(struct agent *a, pid_t pid, int status)
+/* May free P, and add programs at the start of the list. */
+static void check(struct agent *a, struct agent_prog *p)
 {
-	struct agent_prog **at = &a->prog, *p;
-	while (*at && (*at)->pid != pid)
+	program_check(&p->program);
+	if (p->program.status.start_boot_usec)
+		p->start_boot_usec = p->program.status.start_boot_usec;
+	if (p->program.state == PROGRAM_ACTIVE) {
+		p->check_boot_usec = (exe_boot_usec() / CHECK_USEC + 1) * CHECK_USEC; /* all in the same turn */
+		return;
+	}
+	bool was_finished = p->abandoned;
+	p->abandoned = true;
+	p->check_boot_usec = INT64_MAX;
+	program_close(&p->program);
+	if (!was_finished)
+		finish(a, p);
+	if (p->program.status.has_survivors && p->program.pid)
+		return;
+	struct agent_prog **at = &a->prog;
+	while (*at != p)
 		at = &(*at)->next;
-	p = *at;
-	if (!p)
-		return false;
-	if (p->kind != AGENT_MAIL)  /* A mailer may deliver in the background. */
-		kill(-pid, SIGKILL); /* what it left in its group */
-	if (status == 0 && !p->abandoned && ++p->at < p->files->count && start_file(a, p, &p->files->err) == 0)
-		return true;
 	*at = p->next;
 	a->prog_count--;
-	start_waiting(a);
-	if (!p->abandoned)
-		finish(a, p, status);
-	prog_free(p);
-	return true;
+	mu_arena_free(&p->arena);
+	free(p);
 }
 
-static void time_out(struct agent *a, struct agent_prog *p)
+bool agent_prog_reaped(struct agent *a, pid_t pid)
 {
-	p->abandoned = p->late;
-	p->late = true;
-	p->deadline_boot_usec = p->abandoned ? 0 : exe_boot_usec() + ABANDON_USEC;
-	kill(-p->pid, SIGKILL);
-	kill(p->pid, SIGKILL);
-	if (p->abandoned)
-		finish(a, p, W_EXITCODE(0, SIGKILL));
+	for (struct agent_prog *p = a->prog; p; p = p->next)
+		if (p->program.pid == pid) {
+			p->program.pid = 0;
+			check(a, p);
+			return true;
+		}
+	return false;
 }
 
 void agent_prog_report_stall(const struct agent *a, struct mu_arena *arena, Mu__NodeBeat *beat)
 {
 	for (const struct agent_prog *p = a->prog; p && !beat->stall_blocks_jobs; p = p->next) {
 		long long sec = (exe_boot_usec() - p->start_boot_usec) / 1000000;
+		enum program_stage stage = p->abandoned ? p->program.status.timed_out_in : p->program.status.stage;
 		bool awaited = is_prolog_or_epilog(p->kind);
-		bool unopened = p->files->count == 0 && !p->files->in_plugins;
-		if (!p->pid || (unopened ? sec < HUNG_FILE_SEC : !awaited || sec < LONG_RUN_SEC))
+		bool unopened = stage == PROGRAM_STAGE_OPENING;
+		bool stalled = unopened ? sec >= HUNG_FILE_SEC : awaited && sec >= LONG_RUN_SEC;
+		if (!stalled || stage == PROGRAM_STAGE_NEW || stage == PROGRAM_STAGE_ENDED)
 			continue;
-		beat->stall = mu_arena_printf(arena, "%s=%s has %s for %lld s", kind_row[p->kind].word, current_file(p),
+		beat->stall = mu_arena_printf(arena, "%s has %s for %lld s", title(p, arena),
 					      unopened ? "waited for its file server" : "run", sec);
-		beat->has_stall_blocks_jobs = beat->stall_blocks_jobs = awaited && !p->abandoned && !p->files->in_plugins;
+		beat->has_stall_blocks_jobs = beat->stall_blocks_jobs = awaited && !p->abandoned && stage != PROGRAM_STAGE_HOOK;
 	}
 }
 
@@ -510,7 +482,7 @@ static void check_health(struct agent *a, int64_t now)
 
 static bool plugin_holds_ended_job(struct agent *a, const struct agent_prog *p, int64_t now)
 {
-	if (p->kind != AGENT_PROLOG || !p->files->in_plugins || p->late || now - p->start_boot_usec < PLUGIN_GRACE_USEC)
+	if (p->kind != AGENT_PROLOG || p->program.status.stage != PROGRAM_STAGE_HOOK || now - p->start_boot_usec < PLUGIN_GRACE_USEC)
 		return false;
 	const struct agent_attempt *t = agent_attempt_find(a, p->job, p->attempt);
 	return t && run_is_ending(t->record);
@@ -519,10 +491,15 @@ static bool plugin_holds_ended_job(struct agent *a, const struct agent_prog *p, 
 void agent_prog_timer(struct agent *a)
 {
 	int64_t now = exe_boot_usec();
-	for (struct agent_prog *p = a->prog; p; p = p->next)
-		if ((p->deadline_boot_usec && now >= p->deadline_boot_usec) || plugin_holds_ended_job(a, p, now))
-			time_out(a, p);
-	start_waiting(a);
+	for (struct agent_prog *p = a->prog, *next; p; p = next) {
+		next = p->next;
+		if (now < p->check_boot_usec)
+			continue;
+		if (plugin_holds_ended_job(a, p, now))
+			program_interrupt_hook(&p->program);
+		check(a, p);
+	}
+	program_store_sweep(a);
 	check_health(a, now);
 	if (a->first_check == FIRST_CHECK_PENDING && a->looked && !a->health_running) {
 		a->first_check = FIRST_CHECK_ENDED;
@@ -537,8 +514,7 @@ int64_t agent_prog_due(struct agent *a)
 	int64_t due = INT64_MAX;
 	const char *program = mu_conf_stored(a->live, MU_KEY_HealthCheckProgram);
 	for (const struct agent_prog *p = a->prog; p; p = p->next)
-		if (p->deadline_boot_usec && p->deadline_boot_usec < due)
-			due = p->deadline_boot_usec;
+		due = MIN(due, p->check_boot_usec);
 	if (program && program[0] && a->looked && !a->health_running && a->health_boot_usec < due &&
 	    (!a->health_done || mu_conf_HealthCheckInterval(a->live)))
 		due = a->health_boot_usec;

@@ -7,7 +7,4 @@
 /* Runs it at most once for each reboot, also across restarts of the agent. The program outlives the agent. */
 void agent_reboot_apply(struct agent *a, const Mu__OrderSet *set);
 
-/* Logs a failure of the program. False if PID is another process. */
-bool agent_reboot_reaped(pid_t pid, int status);
-
 #endif

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "log/client/plugstack.h"
-#include "log/os/clock.h"
 #include "log/os/diag.h"
 #include "log/os/files.h"
 #include "log/os/spawn.h"
@@ -18,12 +17,17 @@
 #include "proto/schema/pb.h"
 #include "proto/value/spank_env.h"
 
-enum { EXIT_WAIT_MSEC = 5000, READY_POLL_MSEC = 10, REPORT_DELAY_SEC = 2 };
+enum {
+	EXIT_WAIT_MSEC = 5000,
+	REPORT_SEC = 3 /* to name the plugin that has exceeded the limit */
+};
+
+_Static_assert(sizeof(struct exe_plugin_report) < PROGRAM_OUTPUT_BYTES, "a record must hold the report");
 
 static struct {
-	int fd;
-	struct exe_plugin_report *report; /* shared with the agent's children; NULL: it was not started */
-} slurmd = {.fd = -1};
+	int fd, report_fd;
+	struct exe_plugin_report *report; /* mapped from REPORT_FD; NULL: it was not started */
+} slurmd = {.fd = -1, .report_fd = -1};
 
 static Mu__SpankOrder *node_order(const struct agent *a, struct mu_arena *arena)
 {
@@ -145,6 +149,7 @@ static void start_slurmd(const struct agent *a)
 
 	close(pair[1]);
 	slurmd.fd = pair[0];
+	slurmd.report_fd = fcntl(output, F_DUPFD_CLOEXEC, 0);
 	slurmd.report = report == MAP_FAILED ? NULL : report;
 	if (rc && slurmd.report)
 		fail(slurmd.report, argv[0], strerror(-rc));
@@ -163,7 +168,8 @@ void plugin_host_restart(const struct agent *a)
 	close_fd(&slurmd.fd);
 	if (slurmd.report)
 		munmap(slurmd.report, sizeof *slurmd.report);
-	slurmd.fd = -1;
+	close_fd(&slurmd.report_fd);
+	slurmd.fd = slurmd.report_fd = -1;
 	slurmd.report = NULL;
 	if (mu_conf_MusterSpank(a->live))
 		start_slurmd(a);
@@ -181,40 +187,37 @@ void plugin_host_stop(void)
 		(void)poll(&(struct pollfd){slurmd.fd, POLLIN, 0}, 1, EXIT_WAIT_MSEC);
 }
 
-/* Plugins prepare the node there. Returns why that has not succeeded, or NULL. */
-static const char *await_slurmd(uint32_t timeout_sec)
+int plugin_host_report_fd(void)
 {
-	int64_t deadline_usec = clock_mono_usec() + (timeout_sec + REPORT_DELAY_SEC) * INT64_C(1000000);
-
-	while (slurmd.report && !slurmd.report->complete && clock_mono_usec() < deadline_usec)
-		clock_sleep_msec(READY_POLL_MSEC);
-	if (!slurmd.report || !slurmd.report->complete)
-		return "muster-spank has not started";
-	return slurmd.report->failure ? slurmd.report->text : NULL;
+	return slurmd.report_fd;
 }
 
-void plugin_host_job_script(const Mu__StepOrder *order, bool epilog, char *const *env,
-			    struct exe_plugin_report *ret)
+Mu__ProgramHook *plugin_host_hook(Mu__StepOrder *order, bool epilog, uint32_t limit_sec, struct mu_arena *arena)
 {
-	if (access(order->spank->stack, F_OK) && errno == ENOENT)
-		return;
-	const char *unready = epilog ? NULL : await_slurmd(order->spank->timeout_sec);
+	MU_CLEANUP(mu_buf_free) struct mu_buf packed = {0};
+	Mu__ProgramHook hook = MU__PROGRAM_HOOK__INIT;
 
-	if (unready) {
-		fail(ret, "slurmd context", unready);
-		return;
-	}
-	MU_CLEANUP(mu_buf_free) struct mu_buf output = {0};
-	MU_CLEANUP(close_fd) int input = open_order(order);
-	char *argv[] = {order->spank->program, epilog ? "--epilog" : "--prolog", NULL};
-	struct spawn helper = {
-	    .argv = argv, .env = env, .dir = "/", .fd = {SPAWN_FD(input), [EXE_FD_REPORT] = SPAWN_OUTPUT}};
-	int rc = input < 0 ? -errno : spawn_run(&helper, &output, NULL);
+	if (limit_sec && order->spank->timeout_sec > limit_sec)
+		order->spank->timeout_sec = limit_sec;
+	mu_pb_pack(&order->base, &packed);
+	hook.path = order->spank->program;
+	hook.argument = epilog ? "--epilog" : "--prolog-when-ready";
+	hook.only_if_exists = order->spank->stack;
+	hook.has_input = hook.has_extra_sec = true;
+	hook.input = (ProtobufCBinaryData){packed.len, mu_arena_dup(arena, packed.data, packed.len)};
+	hook.extra_sec = REPORT_SEC;
+	return mu_arena_dup(arena, &hook, sizeof hook);
+}
 
-	if (!rc && output.len == sizeof *ret)
-		memcpy(ret, output.data, sizeof *ret);
+void plugin_host_result(const struct program_status *status, struct exe_plugin_report *ret)
+{
+	if (!status->hook_ran)
+		return;
+	if (status->hook_error)
+		fail(ret, "muster-spank", strerror(status->hook_error));
+	else if (status->output_bytes != sizeof *ret)
+		fail(ret, "muster-spank", "exited without a result");
 	else
-		fail(ret, argv[0], rc ? strerror(-rc) : "exited without a result");
-	if (!rc) /* The site's script, which this process becomes, must not find a child. */
-		(void)wait(NULL);
+		memcpy(ret, status->output, sizeof *ret);
+	ret->text[sizeof ret->text - 1] = 0;
 }

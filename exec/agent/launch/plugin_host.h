@@ -5,6 +5,7 @@
 
 #include "exec/agent/runtime/agent.h"
 #include "exec/common/plugin_report.h"
+#include "log/program/program.h"
 
 /* With MusterSpank, sets ORDER->spank for a step of T. */
 void plugin_host_order(const struct agent *a, const struct agent_attempt *t, Mu__StepOrder *order,
@@ -22,8 +23,10 @@ void plugin_host_retry(const struct agent *a);
 /* Calls slurmd_exit, and waits a few seconds for it. */
 void plugin_host_stop(void);
 
-/* Runs job_prolog or job_epilog with ENV. It blocks, so call it in a child of the agent. */
-void plugin_host_job_script(const Mu__StepOrder *order, bool epilog, char *const *env,
-			    struct exe_plugin_report *ret);
+/* The hook that runs job_prolog or job_epilog within LIMIT_SEC (0: no limit), and the descriptor that it needs, or -1. */
+Mu__ProgramHook *plugin_host_hook(Mu__StepOrder *order, bool epilog, uint32_t limit_sec, struct mu_arena *arena);
+int plugin_host_report_fd(void);
+/* Fills in RET if that hook has run. */
+void plugin_host_result(const struct program_status *status, struct exe_plugin_report *ret);
 
 #endif
