@@ -41,6 +41,7 @@
 #include "log/ctld/site/filter_pool.h"
 #include "log/ctld/site/jobcomp.h"
 #include "log/ctld/site/power.h"
+#include "log/ctld/site/program_notes.h"
 #include "log/ctld/site/reservations.h"
 #include "log/ctld/site/time_zone.h"
 #include "log/ctld/site/triggers.h"
@@ -266,6 +267,7 @@ void ctl_elected(struct ctl *c, uint64_t pos)
 	c->leader_ready = true;
 	ctl_generation_elected(c, pos);
 	ctl_id_skip_housekeeping(c);
+	ctl_notes_elected(c);
 	diag_info("Controller %s is ready to lead at position %llu.", c->opt.name, (unsigned long long)pos);
 }
 
@@ -430,7 +432,8 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_links_housekeeping(c);
 	ctl_identity_housekeeping();
 	ctl_progress_housekeeping(c);
-	ctl_peer_status_housekeeping(c);
+	ctl_notes_housekeeping(c);
+	ctl_peer_status_housekeeping(c, ctl_notes_describe);
 	ctl_silence_housekeeping(c);
 	ctl_node_stalls_housekeeping(c);
 	ctl_srun_cancel_housekeeping(c);
@@ -440,7 +443,6 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_time_zone_housekeeping(c);
 	ctl_cron_access_housekeeping(c);
 	ctl_triggers_housekeeping(c);
-	ctl_reservations_housekeeping(c);
 	ctl_adoption_housekeeping(c);
 	ctl_filter_pool_housekeeping(c);
 	if (c->waiting)

@@ -1,6 +1,6 @@
 # musterd: the only program that sees log, sched and query together.
 sysconfdir_arg = '-DMU_SYSCONFDIR="@0@"'.format(get_option('prefix') / get_option('sysconfdir'))
-musterd_deps = [filter_pb_dep, auth_jwt_dep, microhttpd_dep, client_dep, sched_dep, query_dep, replica_dep, wire_dep, wire_server_dep, proto_dep, uv_dep, threads_dep]
+musterd_deps = [filter_pb_dep, program_dep, auth_jwt_dep, microhttpd_dep, client_dep, sched_dep, query_dep, replica_dep, wire_dep, wire_server_dep, proto_dep, uv_dep, threads_dep]
 musterd_exe = executable('musterd', files(
     '../shared/entry_fold.c', '../shared/setup.c',
     '../shared/address.c',
@@ -11,7 +11,7 @@ musterd_exe = executable('musterd', files(
     '../net/metrics_server.c', 'metrics/endpoint.c', 'metrics/samples.c', 'metrics/workload.c',
     'commit/decide.c', 'commit/id_skip.c', 'commit/pass.c', 'commit/propose.c', 'commit/split.c', 'commit/unfinished.c',
     'policy/adoption.c', 'policy/level_hold.c', 'policy/release_changes.c', 'policy/remote_admin.c',
-    'site/power.c', 'site/program.c',
+    'site/power.c', 'site/program.c', 'site/program_notes.c',
     'site/jobcomp.c', 'site/jobcomp_file.c', 'site/jobcomp_text.c',
     '../shared/backup_files.c', '../shared/state_dir.c', 'view/damage.c', 'storage/open.c', 'storage/reclaim.c', 'storage/repair.c', 'storage/scrub.c',
     'view/backup.c', 'view/backup_room.c', 'view/base.c', 'view/keep.c', 'view/project.c', 'view/read.c', 'view/snapshot.c',

@@ -35,8 +35,7 @@ int program_init(const char *other_path, const uint8_t *boot_id)
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const char *path = spawn_find(PROGRAM_SUPERVISOR, ":../libexec/muster/:../log/program/:../../log/program/", &arena);
 
-	if (boot_id)
-		set_boot(boot_id);
+	set_boot(boot_id);
 	if (!path && !other_path)
 		return -ENOENT;
 	supervisor_fd = open(path ? path : other_path, O_PATH | O_CLOEXEC);

@@ -29,7 +29,7 @@ struct program {
 };
 
 /* Opens the supervisor, so that a change of the installed release does not affect this daemon. It is looked for near the
- * running program, then at OTHER_PATH (may be NULL). BOOT_ID is NULL if no record outlasts a reboot. */
+ * running program, then at OTHER_PATH (may be NULL). BOOT_ID has PROGRAM_BOOT_ID_BYTES bytes. */
 int program_init(const char *other_path, const uint8_t *boot_id);
 
 /* Creates a directory for records if it is missing, and returns its descriptor. -EPERM if others may write to it. */

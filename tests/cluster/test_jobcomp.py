@@ -56,7 +56,7 @@ def test_jobcomp_script_failover(t):
     os.chmod(script, 0o755)
     counts = under_failover(t, {"JobCompType": "jobcomp/script", "JobCompLoc": script},
                             lambda: [(int(job), state) for job, state in map(str.split, lines_of(path))])
-    check(sum(counts.values()) - len(counts) <= 2 * 16, "more than a batch was repeated: %s", counts)
+    equal(max(counts.values()), 1, "the most calls for one job")
 
 
 def held_back(c, cause):

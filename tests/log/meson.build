@@ -56,8 +56,8 @@ test('vopr', vopr_exe, env: crashes_env, timeout: 1800, suite: ['log', 'seeds'])
 test('vopr-careless-nodes-fail', vopr_exe, args: ['careless'], env: crashes_env, timeout: 1800, suite: ['log', 'slow'])
 test('ctld post', executable('test_ctld_post', 'ctld/post.c', 'ctld/busy_replica.c', '../../log/ctld/runtime/post.c',
   dependencies: [proto_dep, uv_dep, threads_dep, criterion_dep]), suite: 'log')
-test('ctld program', executable('test_ctld_program', 'ctld/program.c', 'ctld/busy_replica.c', '../../log/ctld/site/program.c',
-  '../../log/ctld/runtime/post.c', dependencies: [wire_dep, proto_dep, uv_dep, threads_dep, criterion_dep]), suite: 'log')
+test('ctld program', executable('test_ctld_program', 'ctld/program.c', '../../log/ctld/site/program.c',
+  dependencies: [program_dep, proto_dep, uv_dep, threads_dep, criterion_dep]), depends: program_exe, suite: 'log')
 foreach name : ['files', 'offload', 'spawn']
   test('os ' + name, executable('test_os_' + name, 'os' / name + '.c', dependencies: [wire_dep, threads_dep, criterion_dep]), suite: 'log')
 endforeach

@@ -9,7 +9,7 @@
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/site/jobcomp_file.h"
 #include "log/ctld/site/jobcomp_text.h"
-#include "log/ctld/site/program.h"
+#include "log/ctld/site/program_notes.h"
 #include "log/ctld/view/workers.h"
 #include "log/os/diag.h"
 #include "proto/base/credential.h"
@@ -89,7 +89,7 @@ static void finish_batch(struct ctl *c, void *arg)
 		empty_pos = batch.view_pos;
 	retry_msec = !error ? 0 : !retry_msec || batch.delivered ? RETRY_MSEC_MIN : 2 * retry_msec;
 	retry_msec = retry_msec < RETRY_MSEC_MAX ? retry_msec : RETRY_MSEC_MAX;
-	due_msec = ctl_mono_msec() + (error ? retry_msec : batch.count == batch.max ? 0 : PAUSE_MSEC);
+	due_msec = ctl_mono_msec() + (error ? retry_msec : batch.delivered == batch.max ? 0 : PAUSE_MSEC);
 	mu_arena_free(&batch.arena);
 	busy = false;
 }
@@ -131,17 +131,56 @@ static void on_script_done(struct ctl *c, const struct ctl_program_result *resul
 	ctl_post(c, run_next_script, arg);
 }
 
+enum delivery { DELIVERY_DUE, DELIVERY_UNKNOWN, DELIVERY_DONE };
+
+/* An earlier leader, or this controller before its restart, may have started the script for RECORD. */
+static enum delivery delivery_of(struct ctl *c, const struct view_completion *record)
+{
+	const Mu__ProgramNote *notes;
+
+	if (record->job->imported)
+		return DELIVERY_DONE;
+	if (record->at.pos > ctl_notes_inherited_pos())
+		return DELIVERY_DUE;
+	size_t count = ctl_notes_list(c, CTL_PROGRAM_COMPLETION, &batch.arena, &notes);
+
+	for (size_t i = 0; i < count; i++) {
+		if (notes[i].first != record->at.pos || notes[i].last != record->at.key)
+			continue;
+		if (!notes[i].ended)
+			return DELIVERY_UNKNOWN;
+		if (notes[i].has_exit_code && notes[i].exit_code != EX_TEMPFAIL)
+			return DELIVERY_DONE;
+	}
+	return ctl_notes_complete(c, CTL_NOTES_PATIENCE_SEC) ? DELIVERY_DUE : DELIVERY_UNKNOWN;
+}
+
+static bool is_in_log(struct ctl *c, struct ctl_program_key key)
+{
+	const Mu__ClusterRow *row = sch_cluster(c->st);
+
+	if (key.kind != CTL_PROGRAM_COMPLETION || sch_pos(c->st) < key.first)
+		return false;
+	if (row->completion_pos == key.first)
+		return row->completion_key > key.last;
+	return !row->completion_pos || row->completion_pos > key.first;
+}
+
 static void run_next_script(struct ctl *c, void *arg)
 {
-	while (batch.delivered < batch.count && batch.record[batch.delivered].job->imported)
+	enum delivery next = DELIVERY_DONE;
+
+	while (batch.delivered < batch.count && (next = delivery_of(c, &batch.record[batch.delivered])) == DELIVERY_DONE)
 		batch.delivered++;
-	if (batch.err.code || batch.delivered == batch.count || !is_leading(c) || c->term != batch.term) {
+	if (batch.err.code || next != DELIVERY_DUE || !is_leading(c) || c->term != batch.term) {
 		finish_batch(c, arg);
 		return;
 	}
 	const Mu__JobRow *job = batch.record[batch.delivered].job;
 	const Mu__JobRow *first = job->het_offset ? sch_job(c->st, job->het_job) : NULL;
-	struct ctl_program script = {.name = "JobCompLoc",
+	struct view_cursor at = batch.record[batch.delivered].at;
+	struct ctl_program script = {.key = {CTL_PROGRAM_COMPLETION, at.pos, at.key},
+.name = "JobCompLoc",
 				     .argv = (const char *const[]){batch.path, NULL},
 				     .env = jobcomp_environment(job, first, batch.cluster, &batch.arena),
 				     .limit_sec = SCRIPT_LIMIT_SEC,
@@ -195,6 +234,7 @@ static void start_batch(struct ctl *c, struct view_cursor from)
 
 void ctl_jobcomp_housekeeping(struct ctl *c)
 {
+	ctl_programs_forget(c, is_in_log);
 	if (busy || !is_leading(c) || !sch_cluster(c->st)->completion_pos ||
 	    !mu_jobcomp_type(sch_config(c->st)))
 		return;

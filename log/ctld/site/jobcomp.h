@@ -2,7 +2,8 @@
  *
  * The cluster state has a cursor into the records (query/store/completions.h). The leader reads a batch from there,
  * delivers it, and logs the new cursor. It starts no batch until that is committed, so a change of leader can
- * repeat at most one batch, and never skips a record. A failed delivery is tried again until it succeeds. */
+ * repeat at most one batch, and never skips a record. A script is repeated only if its host is lost (program_notes.h).
+ * A failed delivery is tried again until it succeeds. */
 #ifndef LOG_CTLD_SITE_JOBCOMP_H
 #define LOG_CTLD_SITE_JOBCOMP_H
 

@@ -1,14 +1,16 @@
 /* log/ctld/site/power.c: see power.h.
  *
- * The power programs run at least once: their event is logged when they have exited, so a new leader repeats
- * one whose end is not in the log. RebootProgram runs at most once: its event is logged first. */
+ * The event of a power program is logged when it has exited; program_notes.h says what a new leader does until then.
+ * RebootProgram runs at most once: its event is logged first. */
 #include "log/ctld/site/power.h"
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "log/ctld/commit/propose.h"
-#include "log/ctld/site/program.h"
+#include "log/ctld/runtime/post.h"
+#include "log/ctld/site/program_notes.h"
 #include "log/os/diag.h"
 #include "proto/base/credential.h"
 #include "proto/config/conf.h"
@@ -24,7 +26,11 @@ enum {
 	RUNNING_MAX = CTL_PROGRAMS_MAX / 2,
 	LIMIT_SEC = 3600,
 	LOGGED_LIST_BYTES = 4096,
+	REVIEW_MSEC = 500,
 };
+
+/* By the number of the bit MU_POWER_RUN_*. */
+static const enum ctl_program_kind kinds[PROGRAMS] = {CTL_PROGRAM_RESUME, CTL_PROGRAM_SUSPEND, CTL_PROGRAM_RESUME_FAIL, CTL_PROGRAM_OTHER};
 
 /* One run of a program, for the nodes that were marked in (after_pos, until_pos]. */
 struct batch {
@@ -38,6 +44,8 @@ struct batch {
 static struct {
 	uint64_t term;
 	uint64_t started_pos[PROGRAMS]; /* in this term, nodes marked up to there have their batch */
+	bool inherits[PROGRAMS]; /* nodes that were marked before this term may be left */
+	int64_t review_msec;
 	unsigned running;
 	struct batch *reboot; /* proposed, and not run yet */
 } power;
@@ -57,14 +65,18 @@ static void batch_free(struct batch *b)
 	free(b);
 }
 
-static struct batch *batch_new(struct ctl *c, uint32_t program, uint64_t after_pos)
+static struct batch *batch_new(struct ctl *c, uint32_t program, uint64_t after_pos, uint64_t until_pos)
 {
 	struct batch *b = calloc(1, sizeof *b);
 
 	if (!b)
 		abort();
-	*b = (struct batch){.program = program, .after_pos = after_pos, .until_pos = sch_pos(c->st)};
-	b->count = sch_power_nodes(c->st, program, after_pos, &b->arena, &b->node);
+	*b = (struct batch){.program = program, .after_pos = after_pos, .until_pos = until_pos};
+	size_t marked = sch_power_nodes(c->st, program, after_pos, &b->arena, &b->node);
+
+	for (size_t i = 0; i < marked; i++)
+		if (sch_node(c->st, b->node[i])->power_pos <= until_pos)
+			b->node[b->count++] = b->node[i];
 	b->list = fold_names(&b->arena, b->node, b->count);
 	return b;
 }
@@ -169,7 +181,8 @@ static bool start_batch(struct ctl *c, struct batch *b)
 	MU_CLEANUP(mu_buf_free) struct mu_buf file = {0};
 	enum mu_conf_key id = mu_power_program_key(b->program);
 	const char *key = mu_conf_keys[id].name, *path = mu_conf_text(sch_config(c->st), id);
-	struct ctl_program program = {.name = key,
+	struct ctl_program program = {.key = {kinds[__builtin_ctz(b->program)], b->after_pos, b->until_pos},
+.name = key,
 				      .argv = (const char *[]){path, b->list, NULL},
 				      .limit_sec = LIMIT_SEC,
 				      .done = on_exit_of_program,
@@ -229,7 +242,7 @@ static void start_due(struct ctl *c, unsigned index)
 	if (power.started_pos[index] >= sch_cluster(c->st)->power_run_pos || power.running >= RUNNING_MAX ||
 	    (program == MU_POWER_RUN_REBOOT && power.reboot))
 		return;
-	struct batch *b = batch_new(c, program, power.started_pos[index]);
+	struct batch *b = batch_new(c, program, power.started_pos[index], sch_pos(c->st));
 	uint64_t until_pos = b->until_pos;
 
 	if (!b->count) {
@@ -244,18 +257,94 @@ static void start_due(struct ctl *c, unsigned index)
 	power.started_pos[index] = until_pos;
 }
 
+/* ---- after a change of leader ---- */
+
+static bool has_marked_nodes(struct ctl *c, unsigned index, uint64_t after_pos, uint64_t until_pos)
+{
+	struct batch *b = batch_new(c, 1u << index, after_pos, until_pos);
+	bool found = b->count > 0;
+
+	batch_free(b);
+	return found;
+}
+
+static bool is_in_log(struct ctl *c, struct ctl_program_key key)
+{
+	for (unsigned i = 0; i < PROGRAMS; i++)
+		if (kinds[i] == key.kind)
+			return sch_pos(c->st) >= key.last && !has_marked_nodes(c, i, key.first, key.last);
+	return false;
+}
+
+/* A ResumeProgram that never started must still have time to boot its nodes. */
+static int64_t patience_sec(const struct ctl *c, unsigned index)
+{
+	if (kinds[index] != CTL_PROGRAM_RESUME)
+		return CTL_NOTES_PATIENCE_SEC;
+	return MIN(CTL_NOTES_PATIENCE_SEC, mu_conf_ResumeTimeout(sch_config(c->st)) / 2);
+}
+
+/* Walks the positions before this term. Each range of them has a program that some controller has started, or gets one. */
+static void review_inherited(struct ctl *c, unsigned index)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const Mu__ProgramNote *notes;
+	size_t count = ctl_notes_list(c, kinds[index], &arena, &notes);
+	bool complete = ctl_notes_complete(c, patience_sec(c, index));
+
+	power.inherits[index] = false;
+	for (uint64_t after_pos = 0, until_pos; after_pos < ctl_notes_inherited_pos(); after_pos = until_pos) {
+		const Mu__ProgramNote *started = NULL;
+
+		until_pos = ctl_notes_inherited_pos();
+		for (size_t i = 0; i < count; i++) {
+			if (notes[i].first > after_pos)
+				until_pos = MIN(until_pos, notes[i].first);
+			else if (notes[i].last > after_pos)
+				started = &notes[i];
+		}
+		if (started)
+			until_pos = MIN(until_pos, started->last);
+		struct batch *b = batch_new(c, 1u << index, after_pos, until_pos);
+		bool is_due = b->count && !started && complete && power.running < RUNNING_MAX;
+
+		if (b->count)
+			power.inherits[index] = true;
+		if (b->count && started && started->ended)
+			log_batch(c, b, started->failure);
+		if (!is_due || !start_batch(c, b))
+			batch_free(b);
+	}
+}
+
+static void begin_term(const struct ctl *c)
+{
+	power.term = c->term;
+	batch_free(power.reboot);
+	power.reboot = NULL;
+	for (unsigned i = 0; i < PROGRAMS; i++) {
+		power.inherits[i] = kinds[i] != CTL_PROGRAM_OTHER;
+		power.started_pos[i] = power.inherits[i] ? ctl_notes_inherited_pos() : 0;
+	}
+}
+
 void ctl_power_housekeeping(struct ctl *c)
 {
-	if (power.term != c->term) {
-		power.term = c->term;
-		memset(power.started_pos, 0, sizeof power.started_pos);
-		batch_free(power.reboot);
-		power.reboot = NULL;
+	bool reviews = ctl_mono_msec() >= power.review_msec;
+
+	if (reviews) {
+		power.review_msec = ctl_mono_msec() + REVIEW_MSEC;
+		ctl_programs_forget(c, is_in_log);
 	}
 	if (!c->leader_ready || c->suspect)
 		return;
+	if (power.term != c->term)
+		begin_term(c);
 	if (power.reboot)
 		continue_reboot(c);
-	for (unsigned i = 0; i < PROGRAMS; i++)
+	for (unsigned i = 0; i < PROGRAMS; i++) {
+		if (reviews && power.inherits[i])
+			review_inherited(c, i);
 		start_due(c, i);
+	}
 }

@@ -11,19 +11,10 @@
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 
-enum { LIMIT_SEC = 300, CALLS_MAX = 4096 };
-
-struct call {
-	enum mu_conf_key program;
-	char reservation[SCH_KEY_MAX + 1];
-};
+enum { LIMIT_SEC = 300 };
 
 static uint64_t term;	     /* for which ACTIVE is valid */
 static struct mu_map active; /* name -> the time at which it is due to end */
-/* They run one at a time, so that a reservation's epilog ends before the next prolog begins. */
-static struct call calls[CALLS_MAX];
-static size_t first_call, call_count;
-static bool running;
 
 /* Returns when the reservation is due to end, or 0 if it is not active. PACKED is its row. */
 static int64_t due_usec(const uint8_t *packed, size_t len, int64_t *ret_start_usec)
@@ -69,18 +60,19 @@ void ctl_reservations_before_entry(struct ctl *c)
 	}
 }
 
-static void enqueue(const struct ctl *c, enum mu_conf_key program, const struct sch_key *key)
+/* They run one at a time, so that a reservation's epilog ends before the next prolog begins. */
+static void enqueue(struct ctl *c, enum mu_conf_key id, const struct sch_key *key)
 {
-	struct call call = {.program = program};
+	char reservation[SCH_KEY_MAX + 1] = "";
+	const char *argv[] = {mu_conf_text(sch_config(c->st), id), reservation, NULL};
+	struct ctl_program program = {.key.kind = CTL_PROGRAM_QUEUED, .name = mu_conf_keys[id].name, .argv = argv, .limit_sec = LIMIT_SEC};
+	struct mu_err err = {0};
 
-	if (!mu_conf_is_current(sch_config(c->st)) || !*mu_conf_text(sch_config(c->st), program))
+	if (!mu_conf_is_current(sch_config(c->st)) || !*argv[0])
 		return;
-	memcpy(call.reservation, key->bytes, key->len);
-	if (call_count < CALLS_MAX)
-		calls[(first_call + call_count++) % CALLS_MAX] = call;
-	else
-		diag_error("%s is not run for %s: %d earlier calls are waiting", mu_conf_keys[program].name,
-			   call.reservation, CALLS_MAX);
+	memcpy(reservation, key->bytes, key->len);
+	if (ctl_program_start(c, &program, &err))
+		diag_error("%s is not run for %s: %s", program.name, reservation, err.text);
 }
 
 static void follow(struct ctl *c, const struct sch_key *key, int64_t now_usec)
@@ -105,29 +97,4 @@ void ctl_reservations_after_entry(struct ctl *c, int64_t entry_usec)
 	for (size_t i = 0; term && i < c->changes.count; i++)
 		if (c->changes.v[i].key.kind == SCH_ROW_RESERVATION)
 			follow(c, &c->changes.v[i].key, entry_usec);
-}
-
-static void on_done(struct ctl *c, const struct ctl_program_result *result, void *arg)
-{
-	running = false;
-}
-
-void ctl_reservations_housekeeping(struct ctl *c)
-{
-	if (running || !call_count)
-		return;
-	const struct call *call = &calls[first_call];
-	const char *argv[] = {mu_conf_text(sch_config(c->st), call->program), call->reservation, NULL};
-	struct ctl_program program = {
-	    .name = mu_conf_keys[call->program].name, .argv = argv, .limit_sec = LIMIT_SEC, .done = on_done};
-	struct mu_err err = {0};
-	int code = ctl_program_start(c, &program, &err);
-
-	if (code == MU_ELIMIT)
-		return;
-	if (code)
-		diag_error("%s is not run for %s: %s", program.name, call->reservation, err.text);
-	running = code == 0;
-	first_call = (first_call + 1) % CALLS_MAX;
-	call_count--;
 }

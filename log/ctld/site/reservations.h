@@ -11,7 +11,4 @@
 void ctl_reservations_before_entry(struct ctl *c);
 void ctl_reservations_after_entry(struct ctl *c, int64_t entry_usec);
 
-/* Starts the programs that are due. */
-void ctl_reservations_housekeeping(struct ctl *c);
-
 #endif

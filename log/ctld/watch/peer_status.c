@@ -19,7 +19,7 @@ static struct received {
 	const Mu__PeerStatus *status;
 } received[LOG_MEMBERS_MAX];
 
-void ctl_peer_status_housekeeping(struct ctl *c)
+void ctl_peer_status_housekeeping(struct ctl *c, ctl_peer_status_fn describe)
 {
 	static int64_t sent_msec;
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -42,6 +42,7 @@ void ctl_peer_status_housekeeping(struct ctl *c)
 	ctl_node_clocks_median(&clocks);
 	status.node_clocks = &clocks;
 	ctl_links_describe(&status);
+	describe(c, &arena, &status);
 	status.has_serves_old_history_server = true;
 	status.serves_old_history_server = ctl_releases_serves_old_history_server();
 	mu_pb_pack(&status.base, &bytes);

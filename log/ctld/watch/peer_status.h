@@ -4,7 +4,10 @@
 
 #include "log/ctld/runtime/ctld.h"
 
-void ctl_peer_status_housekeeping(struct ctl *c);
+/* Adds what a higher module has to tell. */
+typedef void (*ctl_peer_status_fn)(struct ctl *c, struct mu_arena *arena, Mu__PeerStatus *status);
+
+void ctl_peer_status_housekeeping(struct ctl *c, ctl_peer_status_fn describe);
 void ctl_peer_status_receive(struct ctl *c, uint64_t from, struct mu_view bytes);
 /* What controller ID has sent within the last seconds, or NULL. Releases up to 0.2.0 send nothing. */
 const Mu__PeerStatus *ctl_peer_status(const struct ctl *c, uint64_t id);

@@ -2,28 +2,38 @@
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "log/ctld/runtime/post.h"
 #include "log/ctld/site/program.h"
 
+static char run_dir[] = "/tmp/muster-programs.XXXXXX";
 static struct ctl ctl;
 static struct ctl_program_result last;
 static unsigned finished;
 
 static void set_up(void)
 {
-	ctl.run_dir = "/tmp";
+	ctl.run_dir = mkdtemp(run_dir);
 	ctl.opt.conf_path = "/etc/example.conf";
 	uv_loop_init(&ctl.loop);
-	ctl_post_init(&ctl);
+	ctl_programs_open(&ctl, 1);
 }
 
-TestSuite(program, .init = set_up, .timeout = 60);
+static void tear_down(void)
+{
+	char path[sizeof run_dir + sizeof "/musterd..programs"];
+
+	(void)snprintf(path, sizeof path, "%s/musterd..programs", run_dir);
+	rmdir(path);
+	rmdir(run_dir);
+}
+
+TestSuite(program, .init = set_up, .fini = tear_down, .timeout = 60);
 
 static void on_done(struct ctl *c, const struct ctl_program_result *result, void *arg)
 {
