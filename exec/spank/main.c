@@ -208,7 +208,8 @@ static bool read_slurmd_report(struct exe_plugin_report *report)
 /* Plugins prepare the node in the slurmd context. If that has not succeeded, this reports why and returns false. */
 static bool await_slurmd(void)
 {
-	int64_t deadline_usec = clock_mono_usec() + (order->spank->timeout_sec + REPORT_DELAY_SEC) * INT64_C(1000000);
+	int64_t deadline_usec =
+	    clock_mono_usec() + (order->spank->timeout_sec + REPORT_DELAY_SEC) * INT64_C(1000000);
 	struct exe_plugin_report slurmd = {0}, report = {.failure = MU_FAILURE_PLUGIN_LOAD, .complete = true};
 
 	while (read_slurmd_report(&slurmd) && !slurmd.complete && clock_mono_usec() < deadline_usec)
@@ -216,7 +217,8 @@ static bool await_slurmd(void)
 	close(EXE_FD_AGENT);
 	if (slurmd.complete && !slurmd.failure)
 		return true;
-	(void)snprintf(report.text, sizeof report.text, "slurmd context: %.300s", slurmd.complete ? slurmd.text : "muster-spank has not started");
+	(void)snprintf(report.text, sizeof report.text, "slurmd context: %.300s",
+		       slurmd.complete ? slurmd.text : "muster-spank has not started");
 	send_report(&report);
 	return false;
 }

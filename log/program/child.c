@@ -63,7 +63,8 @@ static void run_hook(const Mu__ProgramHook *hook, char *const *env, struct progr
 		return;
 	struct spawn helper = {.argv = (char *[]){hook->path, hook->argument, NULL},
 			       .env = env,
-			       .fd = {SPAWN_FD(open_input(hook->input, status)), SPAWN_INHERIT, SPAWN_INHERIT, SPAWN_OUTPUT, SPAWN_FD(PROGRAM_FD_HOOK)}};
+			       .fd = {SPAWN_FD(open_input(hook->input, status)), SPAWN_INHERIT, SPAWN_INHERIT,
+				      SPAWN_OUTPUT, SPAWN_FD(PROGRAM_FD_HOOK)}};
 
 	(void)fcntl(PROGRAM_FD_HOOK, F_SETFD, FD_CLOEXEC);
 	status->hook_error = -spawn_run(&helper, &report, NULL);
@@ -111,10 +112,12 @@ static void become_user(const Mu__ProgramOrder *order, struct program_status *st
 	const struct passwd *user = nss_user(order->user, &arena);
 
 	if (!user)
-		fail(status, PROGRAM_FAULT_USER, mu_arena_printf(&arena, "user %s does not exist", order->user));
+		fail(status, PROGRAM_FAULT_USER,
+		     mu_arena_printf(&arena, "user %s does not exist", order->user));
 	gid_t gid = order->has_gid ? order->gid : user->pw_gid;
 
-	if (user->pw_uid != getuid() && (initgroups(user->pw_name, gid) || setgid(gid) || setuid(user->pw_uid)))
+	if (user->pw_uid != getuid() &&
+	    (initgroups(user->pw_name, gid) || setgid(gid) || setuid(user->pw_uid)))
 		fail(status, PROGRAM_FAULT_SYSTEM, strerror(errno));
 }
 

@@ -16,6 +16,7 @@ struct child_shared {
 };
 
 /* Becomes file number INDEX. The first child also runs the hook and lists the files. OUTPUT_FD may be -1. */
-_Noreturn void child_run(const Mu__ProgramOrder *order, size_t index, int output_fd, struct child_shared *shared);
+_Noreturn void child_run(const Mu__ProgramOrder *order, size_t index, int output_fd,
+			 struct child_shared *shared);
 
 #endif

@@ -37,7 +37,8 @@ static bool store_status(void)
 
 	if (memcmp(&now, &stored, sizeof now) == 0)
 		return true;
-	if (pwrite(PROGRAM_FD_RECORD, &now, sizeof now, offsetof(struct program_record, status)) != sizeof now)
+	if (pwrite(PROGRAM_FD_RECORD, &now, sizeof now, offsetof(struct program_record, status)) !=
+	    sizeof now)
 		return false;
 	stored = now;
 	return true;
@@ -105,7 +106,8 @@ static bool hook_is_interrupted(void)
 {
 	struct program_header header;
 
-	return status->stage == PROGRAM_STAGE_HOOK && pread(PROGRAM_FD_RECORD, &header, sizeof header, 0) == sizeof header && header.interrupt_hook;
+	return status->stage == PROGRAM_STAGE_HOOK &&
+	       pread(PROGRAM_FD_RECORD, &header, sizeof header, 0) == sizeof header && header.interrupt_hook;
 }
 
 /* The output is a file and not a pipe, so that background processes can outlive this one. Only its start takes memory. */
@@ -114,7 +116,8 @@ static void discard_excess_output(void)
 	struct stat st;
 
 	if (output_fd >= 0 && fstat(output_fd, &st) == 0 && st.st_size > KEPT_OUTPUT_BYTES)
-		(void)fallocate(output_fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, KEPT_OUTPUT_BYTES, st.st_size);
+		(void)fallocate(output_fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, KEPT_OUTPUT_BYTES,
+				st.st_size);
 }
 
 static void supervise(int64_t limit_usec)
@@ -187,7 +190,9 @@ static bool claim(void)
 	if (shared == MAP_FAILED)
 		return false;
 	status = &shared->status;
-	if (pread(PROGRAM_FD_RECORD, status, sizeof *status, offsetof(struct program_record, status)) != sizeof *status || status->stage != PROGRAM_STAGE_NEW)
+	if (pread(PROGRAM_FD_RECORD, status, sizeof *status, offsetof(struct program_record, status)) !=
+		sizeof *status ||
+	    status->stage != PROGRAM_STAGE_NEW)
 		return false;
 	status->stage = PROGRAM_STAGE_OPENING;
 	status->start_boot_usec = clock_boot_usec();

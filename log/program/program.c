@@ -33,7 +33,8 @@ static void set_boot(const uint8_t *boot_id)
 int program_init(const char *other_path, const uint8_t *boot_id)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	const char *path = spawn_find(PROGRAM_SUPERVISOR, ":../libexec/muster/:../log/program/:../../log/program/", &arena);
+	const char *path =
+	    spawn_find(PROGRAM_SUPERVISOR, ":../libexec/muster/:../log/program/:../../log/program/", &arena);
 
 	set_boot(boot_id);
 	if (!path && !other_path)
@@ -74,13 +75,16 @@ int program_create(int dir, const char *name, const Mu__ProgramOrder *order, str
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
 	size_t order_bytes = mu__program_order__get_packed_size(order);
-	struct program_record record = {.header = {.magic = PROGRAM_MAGIC, .order_bytes = (uint32_t)order_bytes}};
-	int fd = name ? openat(dir, name, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600) : memfd_create("program", MFD_CLOEXEC);
+	struct program_record record = {
+	    .header = {.magic = PROGRAM_MAGIC, .order_bytes = (uint32_t)order_bytes}};
+	int fd = name ? openat(dir, name, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600)
+		      : memfd_create("program", MFD_CLOEXEC);
 
 	if (fd < 0)
 		return -errno;
 	memcpy(record.header.boot_id, this_boot, sizeof this_boot);
-	(void)snprintf(record.status.file, sizeof record.status.file, "%s", order->n_path ? order->path[0] : "");
+	(void)snprintf(record.status.file, sizeof record.status.file, "%s",
+		       order->n_path ? order->path[0] : "");
 	mu_buf_add(&bytes, &record, sizeof record);
 	mu__program_order__pack(order, mu_buf_grow(&bytes, order_bytes));
 	int rc = files_write_fd(fd, bytes.data, bytes.len);
@@ -147,7 +151,8 @@ static enum program_state state_without_supervisor(const struct program_record *
 {
 	const struct program_status *s = &record->status;
 	bool rebooted = memcmp(record->header.boot_id, this_boot, sizeof this_boot) != 0;
-	bool was_terminated = s->wait_status && !s->timed_out_in && (s->got_sigterm || WIFSIGNALED(s->wait_status));
+	bool was_terminated =
+	    s->wait_status && !s->timed_out_in && (s->got_sigterm || WIFSIGNALED(s->wait_status));
 
 	if (s->stage == PROGRAM_STAGE_NEW)
 		return PROGRAM_UNSTARTED;

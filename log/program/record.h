@@ -62,13 +62,14 @@ struct program_status {
 	int32_t hook_error; /* an errno value, if the hook could not be run */
 	uint32_t output_bytes;
 	uint8_t stage, fault;
-	uint8_t timed_out_in; /* a stage; 0: it has not timed out */
+	uint8_t timed_out_in;  /* a stage; 0: it has not timed out */
 	uint8_t has_survivors; /* of SIGKILL. The supervisor stays until they are gone */
 	uint8_t got_sigterm;   /* as every process does at a shutdown */
 	uint8_t hook_ran;
 	uint8_t unused[6];
 	char file[PROGRAM_TEXT_BYTES], fault_text[PROGRAM_TEXT_BYTES];
-	char output[PROGRAM_OUTPUT_BYTES]; /* the hook's report, or with keep_output the start of the output */
+	char
+	    output[PROGRAM_OUTPUT_BYTES]; /* the hook's report, or with keep_output the start of the output */
 };
 
 struct program_record {

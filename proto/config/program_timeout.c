@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/config/extra_keys.h"
+#include "proto/schema/level.h"
 
 enum { NO_LIMIT_SEC = 65534 }; /* what Slurm shows for an unset limit */
 
@@ -30,6 +31,16 @@ int64_t mu_prolog_timeout_sec(const Mu__Config *config, uint32_t feature_version
 int64_t mu_epilog_timeout_sec(const Mu__Config *config, uint32_t feature_version)
 {
 	return timeout_sec(config, MU_KEY_EpilogTimeout, feature_version);
+}
+
+int64_t mu_slurmctld_program_timeout_sec(const Mu__Config *config, enum mu_conf_key program,
+					 uint32_t feature_version)
+{
+	if (feature_version < SCH_LEVEL_PROGRAM_TIMEOUTS)
+		return -1;
+	if (program == MU_KEY_PrologSlurmctld)
+		return mu_prolog_timeout_sec(config, feature_version);
+	return mu_epilog_timeout_sec(config, feature_version);
 }
 
 const char *mu_prolog_timeout_key(const Mu__Config *config, uint32_t feature_version)

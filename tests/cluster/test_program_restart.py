@@ -137,6 +137,15 @@ def test_program_epilog_timeout(t):
 
 
 @test(prolog=False)
+def test_program_slurmctld_timeout(t):
+    path, processes = with_children(t)
+    c = cluster(t, EpilogSlurmctld=path, PrologEpilogTimeout=2)
+    job = submit(c)
+    wait_gone(processes())
+    completes(c, job)
+
+
+@test(prolog=False)
 def test_program_leaves_daemon(t):
     """As in Slurm, a program that exits takes its process group along, but not a process that has left the group."""
     daemon = GatedProgram(t, "daemon")

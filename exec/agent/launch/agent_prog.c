@@ -119,6 +119,8 @@ static uint32_t limit_sec(const struct agent *a, enum agent_prog_kind kind)
 		sec = mu_prolog_timeout_sec(a->live, a->feature_version);
 	else if (kind == AGENT_EPILOG)
 		sec = mu_epilog_timeout_sec(a->live, a->feature_version);
+	else if (kind == AGENT_PROLOG_CTLD || kind == AGENT_EPILOG_CTLD)
+		sec = mu_slurmctld_program_timeout_sec(a->live, kind_row[kind].key, a->feature_version);
 	else if (kind == AGENT_MAIL || kind == AGENT_UNKILLABLE)
 		sec = mu_conf_PrologEpilogTimeout(a->live);
 	return sec <= 0 || sec >= NO_LIMIT_SEC ? 0 : (uint32_t)sec;

@@ -36,8 +36,8 @@ int agent_prog_remove(struct agent *a, const struct agent_attempt *t, const char
 int agent_prog_clear(struct agent *a, const struct agent_attempt *t, const char *program, const char *dir,
 		     const char *step, struct mu_err *err);
 /* Runs FenceProgram NODE, once for the record NAME; agent_lost_ended is called for L when that is over. */
-int agent_prog_fence(struct agent *a, struct agent_lost *l, const char *name, const char *node, bool *ret_running,
-		     struct mu_err *err);
+int agent_prog_fence(struct agent *a, struct agent_lost *l, const char *name, const char *node,
+		     bool *ret_running, struct mu_err *err);
 /* Runs COMMAND with the shell, once for the record NAME. */
 int agent_prog_reboot(struct agent *a, const char *name, const char *command, struct mu_err *err);
 bool agent_prog_reaped(struct agent *a, pid_t pid); /* false: it was none of these */
@@ -60,7 +60,8 @@ struct agent_prog {
 	struct program_place place;
 	bool job_at_fault; /* it failed only because a plugin crashed or hung */
 	int64_t start_boot_usec, check_boot_usec;
-	bool abandoned;		     /* its end has been acted on; it stays listed while something of it survives SIGKILL */
+	bool
+	    abandoned; /* its end has been acted on; it stays listed while something of it survives SIGKILL */
 	struct agent_errand *errand; /* it is one; NULL: not so */
 	struct agent_lost *lost;     /* whom it fences */
 };

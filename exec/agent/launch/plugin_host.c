@@ -192,7 +192,8 @@ int plugin_host_report_fd(void)
 	return slurmd.report_fd;
 }
 
-Mu__ProgramHook *plugin_host_hook(Mu__StepOrder *order, bool epilog, uint32_t limit_sec, struct mu_arena *arena)
+Mu__ProgramHook *plugin_host_hook(Mu__StepOrder *order, bool epilog, uint32_t limit_sec,
+				  struct mu_arena *arena)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf packed = {0};
 	Mu__ProgramHook hook = MU__PROGRAM_HOOK__INIT;

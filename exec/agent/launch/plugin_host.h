@@ -24,7 +24,8 @@ void plugin_host_retry(const struct agent *a);
 void plugin_host_stop(void);
 
 /* The hook that runs job_prolog or job_epilog within LIMIT_SEC (0: no limit), and the descriptor that it needs, or -1. */
-Mu__ProgramHook *plugin_host_hook(Mu__StepOrder *order, bool epilog, uint32_t limit_sec, struct mu_arena *arena);
+Mu__ProgramHook *plugin_host_hook(Mu__StepOrder *order, bool epilog, uint32_t limit_sec,
+				  struct mu_arena *arena);
 int plugin_host_report_fd(void);
 /* Fills in RET if that hook has run. */
 void plugin_host_result(const struct program_status *status, struct exe_plugin_report *ret);

@@ -16,7 +16,8 @@
 
 enum { SWEEP_EVERY_SEC = 3600, STALE_SEC = 24 * 3600 };
 
-static const char *const turn_file[PROGRAM_TURN_COUNT] = {[PROGRAM_TURN_SERIAL] = "serial.lock", [PROGRAM_TURN_HEALTH] = "health.lock"};
+static const char *const turn_file[PROGRAM_TURN_COUNT] = {
+    [PROGRAM_TURN_SERIAL] = "serial.lock", [PROGRAM_TURN_HEALTH] = "health.lock"};
 static int run_dir = -1;
 
 static void open_run_dir(const struct agent *a, bool create)
@@ -30,18 +31,21 @@ static void open_run_dir(const struct agent *a, bool create)
 
 static int open_turn(const struct agent *a, enum program_turn turn)
 {
-	return turn ? openat(a->spool_dir, turn_file[turn], O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600) : -1;
+	return turn ? openat(a->spool_dir, turn_file[turn], O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600)
+		    : -1;
 }
 
 void program_store_init(const struct agent *a)
 {
 	char path[sizeof a->shepherd + sizeof PROGRAM_SUPERVISOR + 1];
 
-	(void)snprintf(path, sizeof path, "%.*s/" PROGRAM_SUPERVISOR, (int)(strrchr(a->shepherd, '/') - a->shepherd), a->shepherd);
+	(void)snprintf(path, sizeof path, "%.*s/" PROGRAM_SUPERVISOR,
+		       (int)(strrchr(a->shepherd, '/') - a->shepherd), a->shepherd);
 	int rc = program_init(path, a->inventory.boot_id);
 
 	if (rc)
-		diag_error("%s: %s; no site program can run until it is installed and the agent is restarted", path, strerror(-rc));
+		diag_error("%s: %s; no site program can run until it is installed and the agent is restarted",
+			   path, strerror(-rc));
 	open_run_dir(a, false);
 }
 
@@ -52,7 +56,8 @@ struct program_place program_store_place(const struct agent_attempt *t, const ch
 	if (t) {
 		(void)snprintf(place.in_spool, sizeof place.in_spool, "%s/program_%s", t->name, name);
 		/* It outlasts the run, and a job ID may be used again. */
-		(void)snprintf(place.in_run_dir, sizeof place.in_run_dir, "%s_%lld_%s", t->name, (long long)t->order->submit_usec, name);
+		(void)snprintf(place.in_run_dir, sizeof place.in_run_dir, "%s_%lld_%s", t->name,
+			       (long long)t->order->submit_usec, name);
 	} else {
 		(void)snprintf(place.in_spool, sizeof place.in_spool, NODE_DIR "/%s", name);
 		(void)snprintf(place.in_run_dir, sizeof place.in_run_dir, "%s", name);
@@ -85,7 +90,8 @@ int program_store_find(const struct agent *a, const struct program_place *place,
 	return rc == -ENOENT ? find_in(run_dir, place->in_run_dir, ret) : rc;
 }
 
-static int create(const struct agent *a, const struct program_place *place, const Mu__ProgramOrder *order, struct program *ret)
+static int create(const struct agent *a, const struct program_place *place, const Mu__ProgramOrder *order,
+		  struct program *ret)
 {
 	int rc = program_create(a->spool_dir, place->in_spool, order, ret);
 
@@ -96,12 +102,14 @@ static int create(const struct agent *a, const struct program_place *place, cons
 	open_run_dir(a, true);
 	if (run_dir >= 0 && program_create(run_dir, place->in_run_dir, order, ret) == 0)
 		return 0;
-	diag_error("cannot write %s/%s: %s; a restart of the agent may repeat this %s", a->spool, place->in_spool, strerror(-rc), order->name);
+	diag_error("cannot write %s/%s: %s; a restart of the agent may repeat this %s", a->spool,
+		   place->in_spool, strerror(-rc), order->name);
 	return program_create(-1, NULL, order, ret);
 }
 
-int program_store_start(const struct agent *a, const struct program_place *place, const Mu__ProgramOrder *order,
-			enum program_turn turn, int hook_fd, struct program *ret)
+int program_store_start(const struct agent *a, const struct program_place *place,
+			const Mu__ProgramOrder *order, enum program_turn turn, int hook_fd,
+			struct program *ret)
 {
 	char label[sizeof a->spool + sizeof place->in_spool];
 	Mu__ProgramOrder stored = *order;
@@ -142,7 +150,8 @@ static bool is_stale(int dir, const char *name)
 	struct program p;
 	struct stat st;
 
-	if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) || exe_wall_usec() / 1000000 - st.st_mtime < STALE_SEC || program_open(dir, name, &p))
+	if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) ||
+	    exe_wall_usec() / 1000000 - st.st_mtime < STALE_SEC || program_open(dir, name, &p))
 		return false;
 	program_close(&p);
 	return p.state != PROGRAM_ACTIVE;

@@ -26,8 +26,9 @@ struct program_place program_store_place(const struct agent_attempt *t, const ch
 int program_store_find(const struct agent *a, const struct program_place *place, struct program *ret);
 
 /* Stores ORDER and starts it. 0 or a negated errno value. */
-int program_store_start(const struct agent *a, const struct program_place *place, const Mu__ProgramOrder *order,
-			enum program_turn turn, int hook_fd, struct program *ret);
+int program_store_start(const struct agent *a, const struct program_place *place,
+			const Mu__ProgramOrder *order, enum program_turn turn, int hook_fd,
+			struct program *ret);
 
 void program_store_remove(const struct agent *a, const struct program_place *place);
 void program_store_remove_of_node(const struct agent *a, const char *name);

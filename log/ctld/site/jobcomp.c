@@ -170,7 +170,8 @@ static void run_next_script(struct ctl *c, void *arg)
 {
 	enum delivery next = DELIVERY_DONE;
 
-	while (batch.delivered < batch.count && (next = delivery_of(c, &batch.record[batch.delivered])) == DELIVERY_DONE)
+	while (batch.delivered < batch.count &&
+	       (next = delivery_of(c, &batch.record[batch.delivered])) == DELIVERY_DONE)
 		batch.delivered++;
 	if (batch.err.code || next != DELIVERY_DUE || !is_leading(c) || c->term != batch.term) {
 		finish_batch(c, arg);
@@ -180,7 +181,7 @@ static void run_next_script(struct ctl *c, void *arg)
 	const Mu__JobRow *first = job->het_offset ? sch_job(c->st, job->het_job) : NULL;
 	struct view_cursor at = batch.record[batch.delivered].at;
 	struct ctl_program script = {.key = {CTL_PROGRAM_COMPLETION, at.pos, at.key},
-.name = "JobCompLoc",
+				     .name = "JobCompLoc",
 				     .argv = (const char *const[]){batch.path, NULL},
 				     .env = jobcomp_environment(job, first, batch.cluster, &batch.arena),
 				     .limit_sec = SCRIPT_LIMIT_SEC,

@@ -30,7 +30,8 @@ enum {
 };
 
 /* By the number of the bit MU_POWER_RUN_*. */
-static const enum ctl_program_kind kinds[PROGRAMS] = {CTL_PROGRAM_RESUME, CTL_PROGRAM_SUSPEND, CTL_PROGRAM_RESUME_FAIL, CTL_PROGRAM_OTHER};
+static const enum ctl_program_kind kinds[PROGRAMS] = {CTL_PROGRAM_RESUME, CTL_PROGRAM_SUSPEND,
+						      CTL_PROGRAM_RESUME_FAIL, CTL_PROGRAM_OTHER};
 
 /* One run of a program, for the nodes that were marked in (after_pos, until_pos]. */
 struct batch {
@@ -44,7 +45,7 @@ struct batch {
 static struct {
 	uint64_t term;
 	uint64_t started_pos[PROGRAMS]; /* in this term, nodes marked up to there have their batch */
-	bool inherits[PROGRAMS]; /* nodes that were marked before this term may be left */
+	bool inherits[PROGRAMS];	/* nodes that were marked before this term may be left */
 	int64_t review_msec;
 	unsigned running;
 	struct batch *reboot; /* proposed, and not run yet */
@@ -182,7 +183,7 @@ static bool start_batch(struct ctl *c, struct batch *b)
 	enum mu_conf_key id = mu_power_program_key(b->program);
 	const char *key = mu_conf_keys[id].name, *path = mu_conf_text(sch_config(c->st), id);
 	struct ctl_program program = {.key = {kinds[__builtin_ctz(b->program)], b->after_pos, b->until_pos},
-.name = key,
+				      .name = key,
 				      .argv = (const char *[]){path, b->list, NULL},
 				      .limit_sec = LIMIT_SEC,
 				      .done = on_exit_of_program,
@@ -293,7 +294,8 @@ static void review_inherited(struct ctl *c, unsigned index)
 	bool complete = ctl_notes_complete(c, patience_sec(c, index));
 
 	power.inherits[index] = false;
-	for (uint64_t after_pos = 0, until_pos; after_pos < ctl_notes_inherited_pos(); after_pos = until_pos) {
+	for (uint64_t after_pos = 0, until_pos; after_pos < ctl_notes_inherited_pos();
+	     after_pos = until_pos) {
 		const Mu__ProgramNote *started = NULL;
 
 		until_pos = ctl_notes_inherited_pos();

@@ -64,7 +64,8 @@ static struct run *add_run(uint64_t log_id, struct ctl_program_key key, const Mu
 	r->key = key;
 	r->log_id = log_id;
 	r->program.fd = -1;
-	(void)snprintf(r->name, sizeof r->name, "%" PRIx64 "_%x_%" PRIx64 "_%" PRIx64, log_id, key.kind, key.first, key.last);
+	(void)snprintf(r->name, sizeof r->name, "%" PRIx64 "_%x_%" PRIx64 "_%" PRIx64, log_id, key.kind,
+		       key.first, key.last);
 	(void)snprintf(r->title, sizeof r->title, "%s %s", order->name, order->path[0]);
 	if (!is_logged(key.kind))
 		site.last_serial = MAX(site.last_serial, key.first);
@@ -119,9 +120,11 @@ static void describe_result(struct run *r)
 	result->timed_out = s->timed_out_in != 0;
 	result->wait_status = s->wait_status;
 	if (r->error)
-		(void)snprintf(result->text, size, "could not be run: " PROGRAM_SUPERVISOR ": %s", strerror(r->error));
+		(void)snprintf(result->text, size, "could not be run: " PROGRAM_SUPERVISOR ": %s",
+			       strerror(r->error));
 	else if (r->program.state != PROGRAM_ENDED)
-		(void)snprintf(result->text, size, "has no result, because its " PROGRAM_SUPERVISOR " was killed");
+		(void)snprintf(result->text, size,
+			       "has no result, because its " PROGRAM_SUPERVISOR " was killed");
 	else if (s->fault)
 		(void)snprintf(result->text, size, "could not be run: %.128s", s->fault_text);
 	else if (result->timed_out)
@@ -150,7 +153,8 @@ static void check(struct ctl *c, struct run *r)
 	remove_file(r->name);
 	r->phase = RUN_ENDED;
 	if (!r->result.ok)
-		diag_error("%s %s%s%s", r->title, r->result.text, *r->result.output ? ": " : ".", r->result.output);
+		diag_error("%s %s%s%s", r->title, r->result.text, *r->result.output ? ": " : ".",
+			   r->result.output);
 	if (!is_logged(r->key.kind))
 		forget(r);
 	if (r->done && !c->closing)
@@ -188,7 +192,8 @@ void ctl_programs_list(struct mu_arena *arena, struct mu_buf *out)
 	for (const struct run *r = site.runs; r; r = r->next) {
 		Mu__ProgramNote note = MU__PROGRAM_NOTE__INIT;
 
-		if (r->log_id != site.log_id || r->key.kind == CTL_PROGRAM_OTHER || r->phase == RUN_QUEUED || r->phase == RUN_FORGOTTEN)
+		if (r->log_id != site.log_id || r->key.kind == CTL_PROGRAM_OTHER || r->phase == RUN_QUEUED ||
+		    r->phase == RUN_FORGOTTEN)
 			continue;
 		note.has_kind = note.has_first = note.has_last = true;
 		note.kind = r->key.kind;
@@ -242,7 +247,8 @@ static size_t count_words(const char *const *words)
 }
 
 /* Leaves room for one more variable. */
-static void set_env(const struct ctl *c, const char *const *given, Mu__ProgramOrder *o, struct mu_arena *arena)
+static void set_env(const struct ctl *c, const char *const *given, Mu__ProgramOrder *o,
+		    struct mu_arena *arena)
 {
 	char dir[PATH_MAX];
 	const char *conf = c->opt.conf_path;
@@ -263,7 +269,8 @@ static void set_env(const struct ctl *c, const char *const *given, Mu__ProgramOr
 		o->env[o->n_env++] = mu_arena_printf(arena, "SLURM_CONF=%s", conf);
 }
 
-static Mu__ProgramOrder make_order(const struct ctl *c, const struct ctl_program *program, struct mu_arena *arena)
+static Mu__ProgramOrder make_order(const struct ctl *c, const struct ctl_program *program,
+				   struct mu_arena *arena)
 {
 	Mu__ProgramOrder o = MU__PROGRAM_ORDER__INIT;
 
@@ -286,17 +293,21 @@ static Mu__ProgramOrder make_order(const struct ctl *c, const struct ctl_program
 }
 
 /* 0 or a negated errno value. */
-static int store(struct run *r, const struct ctl_program *program, Mu__ProgramOrder *o, struct mu_arena *arena)
+static int store(struct run *r, const struct ctl_program *program, Mu__ProgramOrder *o,
+		 struct mu_arena *arena)
 {
 	if (site.dir < 0)
 		site.dir = program_open_dir(site.path);
 	if (program->file_variable) {
 		const char *name = mu_arena_printf(arena, "%s" FILE_ENDING, r->name);
-		int rc = site.dir < 0 ? site.dir : files_write(site.dir, name, O_CREAT | O_TRUNC, 0600, program->file.data, program->file.len);
+		int rc = site.dir < 0 ? site.dir
+				      : files_write(site.dir, name, O_CREAT | O_TRUNC, 0600,
+						    program->file.data, program->file.len);
 
 		if (rc)
 			return rc;
-		o->env[o->n_env++] = mu_arena_printf(arena, "%s=%s/%s", program->file_variable, site.path, name);
+		o->env[o->n_env++] =
+		    mu_arena_printf(arena, "%s=%s/%s", program->file_variable, site.path, name);
 	}
 	int rc = site.dir < 0 ? site.dir : program_create(site.dir, r->name, o, &r->program);
 
@@ -311,10 +322,12 @@ static int make_room(const struct ctl_program *program, struct ctl_program_key k
 	unsigned started = 0, queued = 0;
 
 	for (struct run *r = site.runs; r; r = r->next) {
-		bool same = r->log_id == site.log_id && r->key.kind == key.kind && r->key.first == key.first && r->key.last == key.last;
+		bool same = r->log_id == site.log_id && r->key.kind == key.kind &&
+			    r->key.first == key.first && r->key.last == key.last;
 
 		if (same && r->phase == RUN_STARTED)
-			return mu_fail(err, MU_ELIMIT, "%s must wait: the same call is still running", program->name);
+			return mu_fail(err, MU_ELIMIT, "%s must wait: the same call is still running",
+				       program->name);
 		if (same && r->phase == RUN_ENDED)
 			forget(r);
 		if (r->phase == RUN_STARTED && !r->recovered)
@@ -325,7 +338,8 @@ static int make_room(const struct ctl_program *program, struct ctl_program_key k
 	if (key.kind == CTL_PROGRAM_QUEUED && queued >= QUEUED_MAX)
 		return mu_fail(err, MU_ELIMIT, "%d earlier calls are waiting", QUEUED_MAX);
 	if (key.kind != CTL_PROGRAM_QUEUED && started >= CTL_PROGRAMS_MAX)
-		return mu_fail(err, MU_ELIMIT, "%s must wait: %d site programs are running", program->name, CTL_PROGRAMS_MAX);
+		return mu_fail(err, MU_ELIMIT, "%s must wait: %d site programs are running", program->name,
+			       CTL_PROGRAMS_MAX);
 	return 0;
 }
 
@@ -335,9 +349,11 @@ int ctl_program_start(struct ctl *c, const struct ctl_program *program, struct m
 	struct ctl_program_key key = program->key;
 
 	if (program->argv[0][0] != '/')
-		return mu_fail(err, MU_EINVAL, "%s=%s must be an absolute path", program->name, program->argv[0]);
+		return mu_fail(err, MU_EINVAL, "%s=%s must be an absolute path", program->name,
+			       program->argv[0]);
 	if (program->as_user && !ctl_program_can_run_as(program->uid))
-		return mu_fail(err, MU_EINVAL, "%s cannot run as uid %u, because SlurmUser is not root", program->name, program->uid);
+		return mu_fail(err, MU_EINVAL, "%s cannot run as uid %u, because SlurmUser is not root",
+			       program->name, program->uid);
 	if (!is_logged(key.kind))
 		key.first = site.last_serial + 1;
 	int code = make_room(program, key, err);
@@ -397,7 +413,8 @@ void ctl_programs_open(struct ctl *c, uint64_t log_id)
 	site.timer.data = c;
 	(void)files_read_start("/proc/sys/kernel/random/boot_id", boot_id, sizeof boot_id);
 	if (program_init(NULL, (const uint8_t *)boot_id))
-		diag_error(PROGRAM_SUPERVISOR " was not found. No site program can run until it is installed and musterd is restarted.");
+		diag_error(PROGRAM_SUPERVISOR " was not found. No site program can run until it is installed "
+					      "and musterd is restarted.");
 	(void)snprintf(site.path, sizeof site.path, "%s/musterd.%s.programs", c->run_dir, c->opt.name);
 	DIR *dir = opendir(site.path);
 

@@ -47,8 +47,9 @@ struct ctl_program {
 	const char *const *argv; /* NULL-terminated; argv[0] is an absolute path */
 	/* "NAME=value", NULL-terminated; may be NULL. PATH and SLURM_CONF are added unless they are given. */
 	const char *const *env;
-	struct mu_view input;	   /* standard input */
-	const char *file_variable; /* if set, it names a file of SlurmUser that holds FILE while the program runs */
+	struct mu_view input; /* standard input */
+	const char
+	    *file_variable; /* if set, it names a file of SlurmUser that holds FILE while the program runs */
 	struct mu_view file;
 	/* By default the program runs as musterd does, which is SlurmUser. Another user gets GID and that
 	 * user's supplementary groups; see ctl_program_can_run_as. */

@@ -66,14 +66,16 @@ void ctl_notes_describe(struct ctl *c, struct mu_arena *arena, Mu__PeerStatus *s
 
 	ctl_programs_list(arena, &own);
 	status->n_program = copy_notes(&own, arena, &notes);
-	status->program = (Mu__ProgramNote **)mu_arena_alloc(arena, (status->n_program + 1) * sizeof(Mu__ProgramNote *));
+	status->program =
+	    (Mu__ProgramNote **)mu_arena_alloc(arena, (status->n_program + 1) * sizeof(Mu__ProgramNote *));
 	for (size_t i = 0; i < status->n_program; i++)
 		status->program[i] = &notes[i];
 	status->has_program_term = true;
 	status->program_term = c->term;
 }
 
-size_t ctl_notes_list(struct ctl *c, enum ctl_program_kind kind, struct mu_arena *arena, const Mu__ProgramNote **ret)
+size_t ctl_notes_list(struct ctl *c, enum ctl_program_kind kind, struct mu_arena *arena,
+		      const Mu__ProgramNote **ret)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf all = {0};
 	Mu__ProgramNote *notes;

@@ -23,6 +23,7 @@ uint64_t ctl_notes_inherited_pos(void);
 bool ctl_notes_complete(struct ctl *c, int64_t patience_sec);
 
 /* The programs of KIND on all controllers. They are valid until the loop goes on. */
-size_t ctl_notes_list(struct ctl *c, enum ctl_program_kind kind, struct mu_arena *arena, const Mu__ProgramNote **ret);
+size_t ctl_notes_list(struct ctl *c, enum ctl_program_kind kind, struct mu_arena *arena,
+		      const Mu__ProgramNote **ret);
 
 #endif

@@ -65,7 +65,10 @@ static void enqueue(struct ctl *c, enum mu_conf_key id, const struct sch_key *ke
 {
 	char reservation[SCH_KEY_MAX + 1] = "";
 	const char *argv[] = {mu_conf_text(sch_config(c->st), id), reservation, NULL};
-	struct ctl_program program = {.key.kind = CTL_PROGRAM_QUEUED, .name = mu_conf_keys[id].name, .argv = argv, .limit_sec = LIMIT_SEC};
+	struct ctl_program program = {.key.kind = CTL_PROGRAM_QUEUED,
+				      .name = mu_conf_keys[id].name,
+				      .argv = argv,
+				      .limit_sec = LIMIT_SEC};
 	struct mu_err err = {0};
 
 	if (!mu_conf_is_current(sch_config(c->st)) || !*argv[0])
