@@ -6,6 +6,7 @@ from harness import USER, Skip, equal, local, test, wait_until
 from interactive import GPU, Command, check_gpus_are_free, check_records, make_cluster, over_tcp, wait_steps_recorded
 
 SHELL = ("sh", "-c", "TASK")
+SRUN_EXITS_WITHOUT_AGENT = ("0.1.0", "0.2.0", "0.3.0", "0.4.0")
 
 
 def released_cluster(t, version):
@@ -72,7 +73,10 @@ def check_upgrade(t, version):
     for command in in_gap:
         command.finish()
     for command in (command for command in in_gap if command.tasks == 1):
-        command.check_exit()
+        if version in SRUN_EXITS_WITHOUT_AGENT:
+            command.check_exit()
+        else:
+            c.wait_text(command.err, "Waiting for the agent", 60)
     install(c, new, "n1")
     check_records(c, in_gap)
     equal(c.wait_ended(dead.job)[dead.job][0], "CANCELLED", "the job whose salloc has died")
