@@ -14,10 +14,6 @@ timeout 60
 file job
   #!/bin/sh
   [ "$SLURM_ARRAY_TASK_ID" = 0 ] || srun -Q ${SLURM_HET_SIZE:+--het-group=0,1} flock -s /tmp/work/lock true
-  code=$?
-  # A cancellation reaches the step first. The script must not end by itself before its own signal comes.
-  [ ! -e /tmp/work/linger ] || flock -s /tmp/work/lock true
-  exit $code
 file epilog
   #!/bin/sh
   [ ! -e /tmp/work/linger ] || flock -s /tmp/work/lock true
