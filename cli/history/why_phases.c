@@ -13,7 +13,7 @@ static const struct phase_text {
     [MU__RUN_PHASE__RUN_PROLOG] = {"prolog", "the Prolog has not ended"},
     [MU__RUN_PHASE__RUN_WAITING] =
 	{"waiting", "its other nodes, PrologSlurmctld, script, user, GPUs or files are not ready"},
-    [MU__RUN_PHASE__RUN_RUNNING] = {"running", "the job has started there"},
+    [MU__RUN_PHASE__RUN_RUNNING] = {"running", "its processes can run there"},
     [MU__RUN_PHASE__RUN_STOPPING] = {"stopping", "its processes have not all exited"},
     [MU__RUN_PHASE__RUN_CLEANING] = {"cleaning", "its cgroup and GPUs are being freed"},
     [MU__RUN_PHASE__RUN_EPILOG] = {"epilog", "the Epilog has not ended"},
