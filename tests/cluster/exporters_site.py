@@ -34,8 +34,8 @@ def start_agent():
 
 
 def start_foreign_scope(*options):
-    scope = subprocess.Popen(["systemd-run", "--scope", "--quiet", "--unit=slurmstepd.scope", "-pDelegate=yes", *options, "sh", "-c", SLURM],
-                             stdout=subprocess.PIPE)
+    scope = subprocess.Popen(["systemd-run", "--scope", "--quiet", "--unit=slurmstepd.scope", "-pDelegate=yes", *options,
+                              "sh", "-c", SLURM], stdout=subprocess.PIPE)
     equal(scope.stdout.readline(), b"ready\n", "the output of the scope's process")
 
 

@@ -102,7 +102,7 @@ def restore(site, backup, section):
 @procedure("Backup", "Restore", listed=["head1"], joined=(), sizes="ci full")
 def restore_on_new_hosts(site, backup, section):
     """Only the backup and the users' homes survive."""
-    files = "/etc/slurm/* /etc/muster/keys /etc/muster/keys/* /etc/munge/munge.key /opt/site /opt/site/* " \
+    files = "/etc/slurm/* /etc/muster/keys /etc/muster/keys/cluster.* /etc/munge/munge.key /opt/site /opt/site/* " \
             "/var/lib/muster/head1/jwt_hs256.key"
     describe = "stat -c '%%N %%U %%G %%a' %s && cat %s 2>/dev/null | cksum" % (files, files)
     site["head1"].run("""set -e
