@@ -40,7 +40,6 @@
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
 #include "sched/record/job_rare.h"
-#include "sched/state/interim.h"
 #include "sched/state/job_ids.h"
 #include "sched/state/partition.h"
 #include "sched/state/plan.h"

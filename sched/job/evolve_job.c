@@ -37,7 +37,6 @@
 #include "sched/needs/resolved.h"
 #include "sched/needs/shape.h"
 #include "sched/job/targets.h"
-#include "sched/state/interim.h"
 #include "sched/state/work.h"
 
 bool sch__may_act(const struct sch_ev *ev, const struct sch_job *j)

@@ -19,7 +19,6 @@
 #include "sched/state/array.h"
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
-#include "sched/state/interim.h"
 #include "sched/state/queue.h"
 
 /* ---- submission ---- */

@@ -11,7 +11,6 @@
 #include "sched/job/shrink.h"
 #include "sched/state/digest.h"
 #include "sched/record/intern.h"
-#include "sched/state/interim.h"
 #include "sched/state/queue.h"
 #include "sched/state/recovery.h"
 #include "sched/state/room.h"

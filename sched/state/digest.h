@@ -14,4 +14,11 @@ void sch__flush(struct sch_state *st, bool entry_done, struct sch_changes *chang
 void sch__note(struct sch_changes *changes, uint32_t *at, const struct sch_key *key, bool gone,
 	       const struct mu_buf *row);
 
+/* Call this before a transition removes the job or step REC, or overwrites what the record of a run needs.
+ * It saves the row (sched/interim_rows.h) if this entry has changed it, and returns whether it did. */
+bool sch__interim_save(const struct sch_ev *ev, const struct sch_rec *rec);
+
+/* Saves the other steps of JOB too, so that a replay can write the whole record from this entry alone. */
+void sch__interim_save_unchanged_steps(const struct sch_ev *ev, uint32_t job);
+
 #endif

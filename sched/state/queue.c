@@ -16,7 +16,6 @@
 #include "sched/state/errand_index.h"
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
-#include "sched/state/interim.h"
 #include "sched/state/job_ids.h"
 #include "sched/state/licence.h"
 #include "sched/state/plan.h"
