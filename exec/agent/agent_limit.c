@@ -57,6 +57,7 @@ void agent_limit_take(struct agent *a, struct agent_client *c)
 			continue;
 		found = true;
 		agent_limit_own(s->order, ask->time_limit_sec);
+		s->order->has_limit_was_updated = s->order->limit_was_updated = true;
 		if (!s->order->is_part)
 			s->told_start = s->asked_start = false;
 		if (s->lead) {

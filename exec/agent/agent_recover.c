@@ -167,7 +167,7 @@ static void recover_attempt(struct agent *a, const char *name, const Mu__Attempt
 		t->facts.script = RUN_SCRIPT_LOST;
 	recover_steps(a, t);
 	run_record_upgrade(r, t->step != NULL, exe_cgroup_exists(&a->host, t->cgroup));
-	if (run_is_running(r) && !t->facts.has_rebooted)
+	if ((run_is_running(r) || t->steps_live) && !t->facts.has_rebooted)
 		agent_group_adopt(a, t);
 	absent_holder_expect(a, t);
 }

@@ -8,6 +8,7 @@
 
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/agent_suspend.h"
+#include "exec/agent/runtime/attempt_record.h"
 #include "exec/cgroup/cgroup_join.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
@@ -52,28 +53,26 @@ static void resume(struct agent *a, struct agent_attempt *t)
 void agent_suspend_apply(struct agent *a, struct agent_attempt *t)
 {
 	t->freeze_boot_usec = 0;
-	if (!run_is_running(t->record))
-		return;
-	t->is_suspended = t->order->suspended;
-	if (t->order->suspended || t->order->suspended_usec)
-		freeze(a, t, t->is_suspended);
+	if (run_is_running(t->record) && t->record->suspended)
+		freeze(a, t, true);
 }
 
 void agent_suspend_follow(struct agent *a, struct agent_attempt *t)
 {
-	if (t->is_suspended == (bool)t->order->suspended)
+	if (t->record->suspended == t->order->suspended)
 		return;
-	t->is_suspended = t->order->suspended;
-	if (t->is_suspended)
+	if (t->order->suspended)
 		suspend(a, t);
 	else
 		resume(a, t);
-	diag_info("job %u: %s", t->order->job, t->is_suspended ? "suspended" : "resumed");
+	t->record->has_suspended = t->record->suspended = t->order->suspended;
+	agent_attempt_save(t, false);
+	diag_info("job %u: %s", t->order->job, t->order->suspended ? "suspended" : "resumed");
 }
 
 void agent_suspend_over(struct agent *a, struct agent_attempt *t)
 {
-	bool may_be_frozen = t->is_suspended || t->order->suspended || t->order->suspended_usec;
+	bool may_be_frozen = t->record->suspended || t->order->suspended || t->order->suspended_usec;
 	if (may_be_frozen && exe_cgroup_exists(&a->host, t->cgroup))
 		freeze(a, t, false);
 }

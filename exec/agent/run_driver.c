@@ -30,6 +30,16 @@ enum { DECISIONS_MAX = 64 }; /* for one run in one turn; its whole life takes ab
 
 /* ---- observing ---- */
 
+/* Looking up keys is slow, and most runs are in a phase that needs none. */
+static bool needs_configuration(const struct agent_attempt *t)
+{
+	Mu__RunPhase phase = t->record->phase;
+
+	if (phase == RUN_PHASE(CLEANING) || phase == RUN_PHASE(EPILOG))
+		return t->facts.work.state >= RUN_WORK_DONE;
+	return phase == RUN_PHASE(ACCEPTED) || phase == RUN_PHASE(CHECKING);
+}
+
 /* SPANK plugins run with the Prolog and the Epilog, even if no such program is configured. */
 static void observe_configuration(const struct agent *a, struct run_facts *facts)
 {
@@ -50,8 +60,9 @@ static void observe_script(const struct agent_step *s, struct run_facts *facts)
 /* The srun of a heterogeneous step reports one cause for all components, which can have different limits. */
 static bool hit_job_limit(const struct agent_attempt *t, const struct agent_step *s)
 {
-	return s->ended && s->end->cause == END_TIME_LIMIT && !s->order->own_limit_sec &&
-	       !(s->lead && t->order->n_het);
+	bool has_other_limit = s->order->own_limit_sec || s->order->limit_was_updated || (s->lead && t->order->n_het);
+
+	return s->ended && s->end->cause == END_TIME_LIMIT && !has_other_limit;
 }
 
 static void observe(const struct agent *a, struct agent_attempt *t)
@@ -60,9 +71,7 @@ static void observe(const struct agent *a, struct agent_attempt *t)
 	int32_t derived = MAX(t->record->derived_code, t->order->derived_code);
 	bool knows_all_steps = t->order->batch_host && !t->order->het_offset;
 
-	/* Looking up keys is slow, and most runs are in a phase that needs none. */
-	if (t->record->phase == RUN_PHASE(ACCEPTED) ||
-	    (t->record->ending && facts->work.state >= RUN_WORK_DONE))
+	if (needs_configuration(t))
 		observe_configuration(a, facts);
 	facts->has_live_steps = t->steps_live > 0;
 	for (const struct agent_step *s = t->step; s; s = s->next) {

@@ -103,13 +103,13 @@ static void store_order(struct agent *a, struct agent_attempt *t, const Mu__Atte
 	hang_watch_follow(t, order);
 	if (!run_order_update(t->record->order, &latest, &t->arena))
 		return;
-	agent_attempt_save(t, false);
 	t->facts.order_is_new = true;
 	agent_waiting_follow(t, order);
 	if (order->batch_host && order->reclaimed_for && !before.reclaimed_for)
 		announce_reclaim(t);
 	if (t->order->n_alloc < before.n_alloc)
 		agent_resize_follow(a, t, &before);
+	agent_attempt_save(t, false); /* last, so that the next agent sees the same changes after a crash */
 }
 
 static void drop_unordered(struct agent *a, struct agent_attempt *t)

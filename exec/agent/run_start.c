@@ -118,6 +118,7 @@ void run_do_adopt(struct agent *a, struct agent_attempt *t)
 {
 	agent_extern_open(a, t);
 	agent_suspend_apply(a, t);
+	agent_suspend_follow(a, t);
 	agent_mail_begin(a, t);
 	t->facts.work.state = RUN_WORK_DONE;
 }

@@ -17,8 +17,8 @@
 enum {
 	LIMIT_REPORT_SEC =
 	    2, /* A report is repeated, because it may be lost or cross a change of the limit. */
-	/* An older order has waited out an outage or a clock step, and neither is the job's time. */
-	ORDER_AGE_MAX_SEC = 300,
+	/* A longer delay is an outage or a clock step, which must not use up the job's time. */
+	ORDER_AGE_MAX_SEC = 30,
 };
 
 static const struct {
@@ -332,9 +332,12 @@ static void in_epilog(struct decision *d)
 	pass_epilog(d);
 }
 
+/* The record of an earlier release does not say whether a check is needed. */
 static void in_checking(struct decision *d)
 {
-	if (!pursue_work(d))
+	bool is_needless = d->facts->work.state == RUN_WORK_NOT_BEGUN && !needs_health_check(d);
+
+	if (!is_needless && !pursue_work(d))
 		return;
 	if (d->facts->work.state == RUN_WORK_FAILED)
 		d->record->drain = "HealthCheckProgram error";
@@ -379,8 +382,8 @@ void run_accept(Mu__AttemptRecord *record, int64_t age_usec, int64_t now_usec)
 {
 	record->has_begin_mono_usec = record->has_start_boot_usec = record->has_signal_seq = true;
 	record->begin_mono_usec = record->start_boot_usec = now_usec;
-	if (age_usec > 0 && age_usec <= ORDER_AGE_MAX_SEC * USEC)
-		record->start_boot_usec -= age_usec;
+	if (age_usec > 0 && record->order->rules && record->order->rules->controllers_enforce_limit)
+		record->start_boot_usec -= MIN(age_usec, ORDER_AGE_MAX_SEC * USEC);
 	record->signal_seq = record->order->signal_seq;
 	set_phase(record, record->ending ? RUN_PHASE(STOPPING) : RUN_PHASE(ACCEPTED), now_usec);
 }

@@ -38,7 +38,7 @@ static Mu__RunPhase phase_by_flags(const Mu__AttemptRecord *record, bool has_ste
 	if (record->health_checked)
 		return RUN_PHASE(REMOVING);
 	if (record->ending && !awaits_prolog)
-		return record->epiloged ? RUN_PHASE(REMOVING) : RUN_PHASE(STOPPING);
+		return record->epiloged ? RUN_PHASE(CHECKING) : RUN_PHASE(STOPPING);
 	if (record->ending)
 		return RUN_PHASE(PROLOG);
 	if (record->launched || is_in_use || (has_steps && !record->has_phase))
@@ -63,13 +63,11 @@ void run_record_upgrade(Mu__AttemptRecord *record, bool has_steps, bool has_cgro
 	if (!record->has_start_boot_usec) {
 		record->has_start_boot_usec = true;
 		record->start_boot_usec = record->begin_mono_usec;
+		record->has_suspended = record->suspended = record->order->suspended;
 	}
 	Mu__RunPhase least = phase_by_flags(record, has_steps, has_cgroup);
-	/* The flags do not tell a run in its health check from one that needs none. */
-	bool is_checking =
-	    record->phase == RUN_PHASE(CHECKING) && !record->health_checked && !has_final_report(record);
 
-	if (!record->has_phase || (record->phase < least && !is_checking)) {
+	if (!record->has_phase || record->phase < least) {
 		record->has_phase = record->has_phase_since_boot_usec = true;
 		record->phase = least;
 		record->phase_since_boot_usec = record->begin_mono_usec;

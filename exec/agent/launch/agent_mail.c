@@ -146,7 +146,7 @@ static int64_t next_percent(const struct agent_attempt *t, enum mail_kind *ret_k
 	for (enum mail_kind kind = MAIL_PERCENT_50; kind <= MAIL_PERCENT_100 && limit > 0; kind++)
 		if (is_due(t, kind)) {
 			*ret_kind = kind;
-			return t->record->begin_mono_usec + t->order->suspended_usec +
+			return t->record->start_boot_usec + t->order->suspended_usec +
 			       limit * 10000 * percent[kind];
 		}
 	return INT64_MAX;
@@ -160,7 +160,7 @@ int64_t agent_mail_due(const struct agent_attempt *t)
 
 void agent_mail_timer(struct agent *a, struct agent_attempt *t, int64_t now_boot_usec)
 {
-	int64_t run_usec = now_boot_usec - t->record->begin_mono_usec - t->order->suspended_usec;
+	int64_t run_usec = now_boot_usec - t->record->start_boot_usec - t->order->suspended_usec;
 	enum mail_kind kind = MAIL_PERCENT_50;
 	while (now_boot_usec >= next_percent(t, &kind))
 		send_if_due(a, t, kind, (struct mail){.state = JOB_RUNNING, .run_usec = run_usec});

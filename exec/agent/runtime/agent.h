@@ -131,7 +131,6 @@ struct agent_attempt {
 	int64_t absent_since_boot_usec, absent_until_boot_usec; /* see absent_holder.h; until is 0 if none is awaited */
 	int64_t blob_since_usec;
 	int64_t limit_sent_usec; /* the last facts.limit_report_usec that has gone into a report */
-	bool is_suspended;	 /* by this agent */
 	int64_t gpu_check_boot_usec; /* when to check that --gpu-idle can work; 0: not set yet */
 	struct phase_report *phase_report; /* launch/phase_report.c */
 	struct run_progress *progress; /* see run_progress.h; in ARENA, or NULL */

@@ -133,6 +133,7 @@ void run_failure_describe(const struct agent_attempt *t, const Mu__StepEnd *batc
 		report->failure_path = batch->failure_path;
 		report->has_launch_usec = 1;
 		report->launch_usec = batch->start_usec - t->record->begin_usec;
+		report->launch_usec += t->record->begin_mono_usec - t->record->start_boot_usec;
 	}
 	/* Below feature version 4, only an exit status keeps the node from being drained. */
 	if (report->cause == END_LAUNCH_FAILED && (blame == MU_BLAME_JOB || blame == MU_BLAME_JOB_OR_NODE) &&

@@ -440,7 +440,7 @@ Test(machine, a_late_order_has_the_same_deadline)
 {
 	static const struct {
 		int64_t age_sec, left_sec;
-	} rows[] = {{0, 40}, {12, 28}, {50, -10}, {-5, 40}, {7200, 40}};
+	} rows[] = {{0, 40}, {12, 28}, {50, 10}, {-5, 40}, {7200, 10}};
 	struct node n;
 
 	begin(&n, (struct trial){.feature_version = 7});
@@ -465,12 +465,12 @@ Test(machine, released_records_get_their_phase)
 	    {{.prologed = true, .drain = "Prolog error"}, RUN_PHASE(STOPPING), END_LAUNCH_FAILED},
 	    {{.launched = true}, RUN_PHASE(RUNNING), END_NONE},
 	    {{.launched = true, .ending = true, .end_cause = END_CANCEL}, RUN_PHASE(STOPPING), END_CANCEL},
-	    {{.ending = true, .epiloged = true}, RUN_PHASE(REMOVING), END_NONE},
+	    {{.ending = true, .epiloged = true}, RUN_PHASE(CHECKING), END_NONE},
 	    {{.has_phase = true, .phase = RUN_PHASE(PROLOG), .prologed = true, .launched = true},
 	     RUN_PHASE(RUNNING),
 	     END_NONE},
 	    {{.has_phase = true, .phase = RUN_PHASE(EPILOG), .ending = true, .epiloged = true},
-	     RUN_PHASE(REMOVING),
+	     RUN_PHASE(CHECKING),
 	     END_NONE},
 	    {{.has_phase = true, .phase = 99, .launched = true}, RUN_PHASE(RUNNING), END_NONE},
 	};
