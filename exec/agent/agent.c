@@ -816,9 +816,6 @@ int main(int argc, char **argv)
 	if (a.attempt_count == 0)
 		remove_groups(&a);
 	write_pid(&a, &a.conf_arena, false);
-	agent_link_free(a.poll_link);
-	agent_link_free(a.report_link);
-	agent_link_free(a.blob_link);
 	free(p.fd);
 	agent_reload_finish(argv);
 	return 0;

@@ -23,7 +23,7 @@ struct agent_link {
 	struct auth_node_link auth;
 	char node[256];
 	int wake_fd;
-	enum { LINK_IDLE, LINK_ASKED, LINK_ANSWERED, LINK_STOP } state;
+	enum { LINK_IDLE, LINK_ASKED, LINK_ANSWERED } state;
 	unsigned timeout_msec;
 	bool polls;
 	size_t followed; /* the last polled_address that it has turned to */
@@ -33,11 +33,9 @@ struct agent_link {
 	struct mu_buf body, reply;
 	int code;
 	struct mu_err err;
-	struct agent_link *next_abandoned;
 };
 
 /* Links whose request was under way when the agent stopped. They stay allocated until the process ends. */
-static struct agent_link *volatile abandoned;
 
 /* Where the last poll was served. The other links follow, instead of each waiting for a failed controller. */
 static size_t polled_address;
@@ -68,7 +66,7 @@ static void *run(void *arg)
 {
 	struct agent_link *l = arg;
 	pthread_mutex_lock(&l->lock);
-	while (l->state != LINK_STOP) {
+	for (;;) {
 		if (l->state != LINK_ASKED) {
 			pthread_cond_wait(&l->work, &l->lock);
 			continue;
@@ -84,13 +82,11 @@ static void *run(void *arg)
 		pthread_mutex_lock(&l->lock);
 		l->code = code;
 		l->err = err;
-		if (l->state == LINK_ASKED)
-			l->state = LINK_ANSWERED;
+		l->state = LINK_ANSWERED;
 		uint64_t one = 1;
 		if (write(l->wake_fd, &one, sizeof one) < 0 && errno != EAGAIN)
 			diag_error("cannot wake the event loop: %s", strerror(errno));
 	}
-	pthread_mutex_unlock(&l->lock);
 	return NULL;
 }
 
@@ -109,30 +105,6 @@ struct agent_link *agent_link_new(const char *const *addresses, size_t count, co
 	if (pthread_create(&l->thread, NULL, run, l))
 		abort();
 	return l;
-}
-
-struct agent_link *agent_link_free(struct agent_link *l)
-{
-	if (!l)
-		return NULL;
-	/* A request under way may take as long as its time-out; the process ends, so nobody waits for it. */
-	pthread_mutex_lock(&l->lock);
-	bool busy = l->state == LINK_ASKED;
-	l->state = LINK_STOP;
-	pthread_cond_signal(&l->work);
-	pthread_mutex_unlock(&l->lock);
-	if (busy) {
-		pthread_detach(l->thread);
-		l->next_abandoned = abandoned;
-		abandoned = l;
-		return NULL;
-	}
-	pthread_join(l->thread, NULL);
-	req_client_free(l->client);
-	mu_buf_free(&l->body);
-	mu_buf_free(&l->reply);
-	free(l);
-	return NULL;
 }
 
 bool agent_link_idle(struct agent_link *l)

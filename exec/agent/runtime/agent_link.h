@@ -4,9 +4,9 @@
 
 #include "exec/agent/runtime/agent.h"
 
+/* A link lasts as long as the process, because closing its socket can block in nng. */
 struct agent_link *agent_link_new(const char *const *addresses, size_t count, const struct auth_keys *keys,
 				  const char *node, int wake_fd);
-struct agent_link *agent_link_free(struct agent_link *l);
 bool agent_link_idle(struct agent_link *l);
 /* Hands REQUEST over (only when idle). Its answer comes by agent_link_take after WAKE_FD was written. A controller
  * that has not answered within PATIENCE_MSEC is left for the next. */
