@@ -267,7 +267,8 @@ static void take_step_end(struct io *io, struct srun_conn *c, const struct strea
 	if (!m)
 		return;
 	was_step_ended = was_step_ended || m->cause != END_NONE;
-	if (is_abort(m->cause)) /* A node of 0.4.0 sends no notice. */
+	/* A node of 0.4.0 sends no notice. A later one sends none for the signal of a grace time, which aborts nothing. */
+	if (is_abort(m->cause) && !(m->cause == END_PREEMPT && io->srun->granted->step_ends_adopted))
 		say_aborted(io);
 	c->start_failed = m->start_failed;
 	c->tasks_started = m->tasks_started;
