@@ -216,7 +216,7 @@ static void put_program(struct agent *a, Mu__StepOrder *o, const struct agent_pl
 {
 	const Mu__StepAsk *ask = p->ask;
 	struct exe_env_words words;
-	agent_env_words(a, &words);
+	agent_env_words(a, p->t->order->rules, &words);
 	words.ask = ask;
 	words.progress_file = progress_file_make(a, p->t, p->arena);
 	words.cpu_bind_type = p->cpu_bind_type;

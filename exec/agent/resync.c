@@ -109,8 +109,8 @@ static const Mu__AttemptOrder *find_same_run(const Mu__OrderSet *set, const Mu__
 static void keep_run(struct agent_attempt *t, const Mu__AttemptOrder *order)
 {
 	t->record->acknowledged = false;
-	t->early_delivery = AGENT_UNSENT;
-	t->ready_told = t->extern_told = false;
+	t->early_delivery = t->ready_delivery = AGENT_UNSENT;
+	t->extern_told = false;
 	for (struct agent_step *s = t->step; s; s = s->next)
 		if (!s->order->is_part)
 			s->told_start = false;

@@ -27,6 +27,8 @@ Mu__RunRules *mu_run_rules_new(uint32_t feature_version, struct mu_arena *arena)
 	RULE(srun_ends_as_in_slurm, SCH_LEVEL_STEP_ENDS);
 	RULE(controllers_enforce_limit, SCH_LEVEL_RUN_END_OWNER);
 	RULE(grace_signal_preempts, SCH_LEVEL_RUN_END_OWNER);
+	RULE(omits_nvidia_variable, SCH_LEVEL_NO_NVIDIA_VARIABLE);
+	RULE(exports_open_mode, SCH_LEVEL_TOPOLOGY_VARIABLES);
 #undef RULE
 	return rules;
 }

@@ -104,7 +104,7 @@ static void describe_script(struct world *w, const struct part *part, Mu__Attemp
 
 	SET(report, exit_code, end->exit_code);
 	SET(report, exit_signal, end->exit_signal);
-	SET(report, launch_usec, end->start_usec - part->record.begin_mono_usec);
+	SET(report, launch_usec, end->start_usec - part->record.start_boot_usec);
 	SET(report, span_usec, end->end_usec - end->start_usec);
 	SET(rows[0], exit_code, end->exit_code);
 	SET(rows[0], end_usec, end->end_usec);

@@ -13,6 +13,7 @@
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
+#include "proto/schema/run_rules.h"
 #include "proto/value/states.h"
 
 struct agent_errand {
@@ -85,6 +86,8 @@ static void begin(struct agent *a, struct agent_errand *e)
 	struct agent_attempt shown = {.order = job, .errand = e};
 	bool prolog = e->order->errand == MU__ERRAND__ERRAND_PROLOG;
 	int code;
+	if (!job->rules)
+		job->rules = mu_run_rules_of_released_order(a->feature_version, &e->arena);
 	job->het = e->order->het;
 	job->n_het = e->order->n_het;
 	if (prolog || e->order->errand == MU__ERRAND__ERRAND_EPILOG) {
@@ -142,7 +145,7 @@ void agent_errands_apply(struct agent *a, const Mu__OrderSet *set)
 static bool is_ready(const struct agent_attempt *t)
 {
 	return run_is_running(t->record) && !t->order->batch_host && t->order->spec->wait_all_nodes &&
-	       !t->ready_told;
+	       t->ready_delivery != AGENT_CONFIRMED;
 }
 
 void agent_errands_report(struct agent *a, Mu__ReportAsk *report, struct mu_arena *arena)
@@ -170,7 +173,7 @@ void agent_errands_report(struct agent *a, Mu__ReportAsk *report, struct mu_aren
 		r->errand = MU__ERRAND__ERRAND_READY;
 		r->node = a->node;
 		report->errand[report->n_errand++] = r;
-		t->ready_sent = true;
+		t->ready_delivery = AGENT_SENT;
 	}
 }
 
@@ -187,8 +190,8 @@ void agent_errands_told(struct agent *a, bool done)
 		e->sent = false;
 	}
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
-		t->ready_told = t->ready_told || (t->ready_sent && done);
-		t->ready_sent = false;
+		if (t->ready_delivery == AGENT_SENT)
+			t->ready_delivery = done ? AGENT_CONFIRMED : AGENT_UNSENT;
 	}
 }
 

@@ -25,7 +25,6 @@
 #include "exec/agent/launch/progress_file.h"
 #include "exec/agent/launch/spool_pool.h"
 #include "exec/agent/runtime/agent_clock.h"
-#include "exec/agent/runtime/feature_version.h"
 #include "exec/agent/runtime/herd.h"
 #include "exec/agent/runtime/run_failure.h"
 #include "exec/common/shepherd.h"
@@ -175,7 +174,7 @@ void agent_end_with_job(const struct agent_attempt *t, const Mu__StepOrder *step
 	end->by_uid = record->end_by_uid;
 }
 
-void agent_env_words(const struct agent *a, struct exe_env_words *ret)
+void agent_env_words(const struct agent *a, const Mu__RunRules *rules, struct exe_env_words *ret)
 {
 	*ret = (struct exe_env_words){
 	    .inventory = (struct exe_inventory *)&a->inventory,
@@ -184,9 +183,9 @@ void agent_env_words(const struct agent *a, struct exe_env_words *ret)
 	    .node = a->node,
 	    .conf_path = a->conf_path,
 	    .oom_kill_step = mu_conf_TaskPluginParam_OOMKillStep(a->live),
-	    .nvidia_variable = agent_predates(a, SCH_LEVEL_NO_NVIDIA_VARIABLE) ||
+	    .nvidia_variable = !rules->omits_nvidia_variable ||
 			       mu_conf_SlurmctldParameters_compat_nvidia_variable(a->live),
-	    .exports_open_mode = !agent_predates(a, SCH_LEVEL_TOPOLOGY_VARIABLES),
+	    .exports_open_mode = rules->exports_open_mode,
 	    .pack = mu_layout_packs(mu_conf_SelectTypeParameters(a->live)),
 	    .mpi_params = mu_conf_stored(a->live, MU_KEY_MpiParams),
 	    .propagate = mu_conf_stored(a->live, MU_KEY_PropagateResourceLimits),
@@ -385,7 +384,7 @@ int agent_launch_batch(struct agent *a, struct agent_attempt *t, enum mu_failure
 	const Mu__AttemptOrder *job = t->order;
 	const Mu__JobSpec *spec = job->spec;
 	struct exe_env_words words;
-	agent_env_words(a, &words);
+	agent_env_words(a, job->rules, &words);
 	words.progress_file = progress_file_make(a, t, &arena);
 	struct exe_cgroup_limits limits;
 	MU_CLEANUP(mu_buf_free) struct mu_buf foreign_env = {0}, hosts = {0};

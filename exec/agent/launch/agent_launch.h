@@ -22,7 +22,7 @@ void agent_step_flush(struct agent_step *s);
 /* Writes a line to the output of the batch script, or else of every step. */
 void agent_tell_job(struct agent_attempt *t, const char *text);
 /* What this node and its configuration put into environments; borrows from A. */
-void agent_env_words(const struct agent *a, struct exe_env_words *ret);
+void agent_env_words(const struct agent *a, const Mu__RunRules *rules, struct exe_env_words *ret);
 /* RET borrows from S and A. */
 void agent_step_row(const struct agent *a, const struct agent_step *s, Mu__StepRow *ret);
 /* With PrologFlags=Contain an allocation has a step of its own as long as it lives. False: not here. */

@@ -2,7 +2,6 @@
 #include "exec/agent/launch/hang_watch.h"
 
 #include "exec/agent/runtime/attempt_record.h"
-#include "exec/agent/runtime/feature_version.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/launch/run_progress.h"
 #include "exec/common/shepherd.h"
@@ -219,7 +218,7 @@ bool hang_watch_delays_report(const struct agent *a, const struct agent_attempt 
 {
 	const Mu__HangWatch *w = t->record->hang_watch;
 
-	if (agent_predates(a, SCH_LEVEL_PROGRESS) || exe_boot_usec() >= outage_over_boot_usec)
+	if (!t->order->rules->has_progress_file || exe_boot_usec() >= outage_over_boot_usec)
 		return false;
 	return has_limits(t) && !(w && w->signs & MU_SIGNS_ALIVE);
 }

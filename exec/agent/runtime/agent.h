@@ -162,7 +162,7 @@ struct agent_attempt {
 	Mu__AttemptEnded *early;     /* its end, while something of it is still there; in ARENA */
 	size_t ended_rows_sent;	     /* step rows of its final report that are on their way ahead of it */
 	enum agent_delivery early_delivery;
-	bool ready_sent, ready_told; /* that this node is ready, where the job waits for all */
+	enum agent_delivery ready_delivery; /* that this node is ready, where the job waits for all */
 	struct agent_errand *errand; /* not an attempt: only how an errand's program is shown its job */
 };
 

@@ -26,7 +26,7 @@ struct exe_env_words {
 	bool pack;	   /* CR_Pack_Nodes */
 	bool oom_kill_step; /* TaskPluginParam=OOMKillStep */
 	bool nvidia_variable; /* NVIDIA_VISIBLE_DEVICES is set, as in release 0.3.0 */
-	bool exports_open_mode; /* the cluster has adopted SCH_LEVEL_TOPOLOGY_VARIABLES */
+	bool exports_open_mode; /* as in RunRules */
 	const Mu__StepAsk *ask;			   /* of a step; else NULL */
 	const char *cpu_bind_type, *cpu_bind_list; /* of a step; NULL: its tasks are not bound */
 	/* Filled by exe_env_build. */
