@@ -387,7 +387,7 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 	sch__resume_order(st, j, o);
 	sch__restart_order(st, j, n, o);
 	sch__topology_order(st, j, n, o, arena);
-	SCH_SET(o, report_phase, sch__since(st, SCH_LEVEL_RUN_END_OWNER));
+	SCH_SET(o, report_phase, sch__since(st, SCH_LEVEL_RUN_PHASES));
 	SCH_SET(o, report_gpu_usage, sch__since(st, SCH_LEVEL_GPU_USAGE));
 	o->has_imex_channel = st->config.imex_channels;
 	o->imex_channel = a->imex_channel ? a->imex_channel : j->run->imex_channel;
