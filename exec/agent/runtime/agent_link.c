@@ -35,8 +35,6 @@ struct agent_link {
 	struct mu_err err;
 };
 
-/* Links whose request was under way when the agent stopped. They stay allocated until the process ends. */
-
 /* Where the last poll was served. The other links follow, instead of each waiting for a failed controller. */
 static size_t polled_address;
 
