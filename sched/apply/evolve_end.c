@@ -10,6 +10,7 @@
 #include "sched/job/evolve_report.h"
 #include "sched/job/gpu_idle.h"
 #include "sched/job/hardware_fault.h"
+#include "sched/job/preempt.h"
 #include "sched/job/run_outcome.h"
 #include "sched/job/shrink.h"
 #include "sched/job/step_parts.h"
@@ -57,8 +58,13 @@ static bool outcome_fits(const struct sch_job *j, const Mu__AttemptEnded *e)
 		return outcome->basis->allocated && j->state == JOB_COMPLETING;
 	case MU__RUN_OUTCOME__EFFECT__FINISHED_LATE:
 		return sch__reports_script(j, e) && sch__job_interrupted(j);
-	default:
+	case MU__RUN_OUTCOME__EFFECT__SCRIPT_ENDED:
+	case MU__RUN_OUTCOME__EFFECT__STOPPED:
+	case MU__RUN_OUTCOME__EFFECT__NODE_FAILED:
+	case MU__RUN_OUTCOME__EFFECT__LAUNCH_FAILED:
 		return outcome->basis->allocated && sch__lives(j);
+	default:
+		return false;
 	}
 }
 
@@ -135,6 +141,8 @@ static void script_ended(struct sch_ev *ev, struct sch_job *j, struct sch_node *
 {
 	struct sch_run_end end = sch__end_decide(ev->st, j, e->outcome->cause);
 
+	if (j->run->preempt_end_usec && end.state != JOB_PREEMPTED)
+		sch__preempt_withdraw(ev->st, j);
 	store_exit(ev, j, e, end.state);
 	sch__launch_succeeded(ev, j, n, e);
 	if (end.cause == SCH_END_COMPLETED)

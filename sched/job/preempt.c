@@ -190,6 +190,23 @@ static void give_way_as_whole(struct sch_ev *ev, struct sch_job *j, const Mu__Pr
 		sch__preempt_end(ev, j);
 }
 
+void sch__preempt_withdraw(struct sch_state *st, struct sch_job *j)
+{
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+		struct sch_job *part = sch__het_part(st, j, k);
+
+		if (!part || !sch__lives(part) || !part->run->preempt_end_usec)
+			continue;
+		sch__due_clear(st, part);
+		part->run->preempt_usec = part->run->preempt_end_usec = 0;
+		part->run->preempted_by = part->run->preempt_how = 0;
+		sch__str_drop(st, &part->run->reclaim.account);
+		sch__str_drop(st, &part->run->end_detail);
+		sch__due_set(st, part);
+		sch__touch(st, &part->rec);
+	}
+}
+
 /* ---- reclaims ---- */
 
 void sch__reclaim_withdraw(struct sch_state *st, struct sch_job *j)

@@ -50,6 +50,9 @@ struct sch_reclaim_terms sch__reclaim_terms(const struct sch_state *st, const st
 /* Forgets a reclaim that still waits. J must be out of the indexes (sch__due_clear). */
 void sch__reclaim_withdraw(struct sch_state *st, struct sch_job *j);
 
+/* Forgets the grace time of all components of J, whose script had finished before it began. */
+void sch__preempt_withdraw(struct sch_state *st, struct sch_job *j);
+
 void sch__preempted(struct sch_ev *ev, const Mu__Preempt *p);
 void sch__preempt_end(struct sch_ev *ev, struct sch_job *j); /* its grace is over, or it had none */
 void sch__preempt_exempts_end(struct sch_ev *ev);	     /* those whose exemption is over */

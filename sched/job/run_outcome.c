@@ -183,12 +183,24 @@ static void set_effect(Mu__RunOutcome *outcome, Mu__RunOutcome__Effect effect, e
 	SCH_SET(outcome, cause, cause);
 }
 
+/* A job can be chosen for preemption while the report of its end is delayed. */
+static bool finished_before_grace_time(const struct inquiry *q)
+{
+	if (!q->job->run->preempt_end_usec || !sch__reports_script(q->job, q->report) || q->report->failure)
+		return false;
+	int64_t end_usec = latest_end_usec(q);
+
+	return ended_by_itself(q) && end_usec && end_usec < q->job->run->preempt_usec - CLOCK_ERROR_USEC;
+}
+
 /* The first node's report ends the run. Another node's does only if that node could not do its part, or has already
  * signalled its tasks at the time limit, as agents up to release 0.5.0 do. */
 static void judge_running(const struct inquiry *q, Mu__RunOutcome *outcome)
 {
 	const Mu__AttemptEnded *report = q->report;
-	enum sch_end_cause own = reported_cause(q), cause = sch__prevailing_cause(q->st, q->job, own);
+	enum sch_end_cause own = reported_cause(q);
+	enum sch_end_cause cause =
+	    finished_before_grace_time(q) ? own : sch__prevailing_cause(q->st, q->job, own);
 	bool exec_failed =
 	    report->batch && report->cause == END_NONE && report->failure == MU_FAILURE_TASK_START;
 
@@ -295,7 +307,7 @@ static uint32_t imposed_state(const struct inquiry *q, const Mu__RunOutcome *out
 	if (q->report->attempt != j->attempt)
 		return outcome->basis->lost ? JOB_NODE_FAIL : 0;
 	if (sch__lives(j))
-		return j->run->preempt_end_usec ? JOB_PREEMPTED : 0;
+		return j->run->preempt_end_usec && !finished_before_grace_time(q) ? JOB_PREEMPTED : 0;
 	if (outcome->effect != MU__RUN_OUTCOME__EFFECT__NONE)
 		return outcome->cause == SCH_END_TIME_LIMIT ? JOB_TIMEOUT : 0;
 	/* The second case is a hang, or the failed launch of another node. */
