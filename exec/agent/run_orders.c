@@ -100,9 +100,12 @@ static void store_order(struct agent *a, struct agent_attempt *t, const Mu__Atte
 
 	if (!latest.rules)
 		latest.rules = mu_run_rules_of_released_order(a->feature_version, scratch);
-	hang_watch_follow(t, order);
+	bool has_new_hang_limits = hang_watch_limits_differ(t, order);
+
 	if (!run_order_update(t->record->order, &latest, &t->arena))
 		return;
+	if (has_new_hang_limits)
+		hang_watch_restart(t);
 	t->facts.order_is_new = true;
 	agent_waiting_follow(t, order);
 	if (order->batch_host && order->reclaimed_for && !before.reclaimed_for)

@@ -181,37 +181,20 @@ int64_t hang_watch_due(const struct agent *a)
 	return a->attempt ? next_tick_boot_usec : INT64_MAX;
 }
 
-static Mu__HangLimit *copy_limit(const Mu__HangLimit *limit, struct mu_arena *arena)
+bool hang_watch_limits_differ(const struct agent_attempt *t, const Mu__AttemptOrder *order)
 {
-	Mu__HangLimit copy = MU__HANG_LIMIT__INIT;
-
-	if (!limit)
-		return NULL;
-	copy.has_sec = true;
-	copy.sec = limit->sec; /* Only the controllers need the rest. */
-	return mu_arena_dup(arena, &copy, sizeof copy);
+	if (!order->spec || order->phase != MU__PHASE__PHASE_RUN)
+		return false;
+	for (enum mu_hang_kind kind = 0; kind < MU_HANG_KINDS; kind++)
+		if (mu_hang_limit(order->spec, kind).sec != limit_sec(t, kind))
+			return true;
+	return false;
 }
 
-void hang_watch_follow(struct agent_attempt *t, const Mu__AttemptOrder *order)
+void hang_watch_restart(struct agent_attempt *t)
 {
-	Mu__JobSpec *spec = t->record->order->spec;
-	bool changed = false;
-
-	if (!order->spec || order->phase != MU__PHASE__PHASE_RUN)
-		return;
-	for (enum mu_hang_kind kind = 0; kind < MU_HANG_KINDS; kind++)
-		changed = changed || mu_hang_limit(order->spec, kind).sec != limit_sec(t, kind);
-	if (!changed)
-		return;
-	spec->has_gpu_idle_sec = order->spec->has_gpu_idle_sec;
-	spec->gpu_idle_sec = order->spec->gpu_idle_sec;
-	spec->any_gpu_idle = copy_limit(order->spec->any_gpu_idle, &t->arena);
-	spec->output_idle = copy_limit(order->spec->output_idle, &t->arena);
-	spec->start_timeout = copy_limit(order->spec->start_timeout, &t->arena);
-	spec->progress_idle = copy_limit(order->spec->progress_idle, &t->arena);
 	end_silence(t);
 	(void)update_signs(t);
-	agent_attempt_save(t, false);
 }
 
 bool hang_watch_delays_report(const struct agent *a, const struct agent_attempt *t)

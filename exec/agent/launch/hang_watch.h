@@ -15,8 +15,9 @@ void hang_watch_timer(struct agent *a);
 int64_t hang_watch_due(const struct agent *a);
 /* Takes the PAYLOAD of an EXE_SHEPHERD_OUTPUT frame from T's batch step. */
 void hang_watch_hear(struct agent_attempt *t, struct mu_view payload);
-/* Takes the limits of ORDER. After a change they count anew, so all nodes know them before any is reached. */
-void hang_watch_follow(struct agent_attempt *t, const Mu__AttemptOrder *order);
+bool hang_watch_limits_differ(const struct agent_attempt *t, const Mu__AttemptOrder *order);
+/* Changed limits count anew, so all nodes know them before any is reached. The caller saves the record. */
+void hang_watch_restart(struct agent_attempt *t);
 /* Whether the signs of T must wait. After an outage of the controllers, nodes that know the job to be alive report first. */
 bool hang_watch_delays_report(const struct agent *a, const struct agent_attempt *t);
 
