@@ -39,14 +39,12 @@ def run_case(case, plant, room, found):
         room.release()
 
 
-def run_cases(t, bed, job_count, helpers):
-    """Returns the cases, and the violations that they noticed themselves. Stops if one of the HELPERS fails."""
+def run_cases(t, bed, job_count):
+    """Returns the cases, and the violations that they noticed themselves."""
     cases, threads, found, room = [], [], [], threading.Semaphore(CASES_AT_ONCE)
     sec_per_job, submitted = max(SPREAD_SEC / job_count, 1 / JOBS_PER_SEC), 0
     for number in itertools.count():
-        if any(helper.troubles for helper in helpers):
-            bed.is_closed = True
-        if bed.is_closed or (submitted >= job_count and number >= len(PLANTS)):
+        if bed.has_failed() or (submitted >= job_count and number >= len(PLANTS)):
             break
         room.acquire()
         plant = choose_plant(t.draw, number, (job_count - submitted) * sec_per_job)
@@ -77,9 +75,10 @@ def run(t, job_count, has_controller_programs):
     bed = Testbed(t, has_controller_programs)
     c, faults = bed.cluster, Faults(bed)
     observers, dealers = Clients(t, 2, bed.observe), Clients(t, 2, faults.deal)
+    bed.helpers = [observers, dealers]
     try:
-        cases, found = run_cases(t, bed, job_count, (observers, dealers))
-        wait_until("every kind of fault", 300, lambda: dealers.troubles or faults.has_dealt_all())
+        cases, found = run_cases(t, bed, job_count)
+        wait_until("every kind of fault", 300, lambda: bed.has_failed() or faults.has_dealt_all())
     finally:
         bed.is_closed = True
         dealers.stop()
@@ -91,6 +90,7 @@ def run(t, job_count, has_controller_programs):
     listing = c.run("sacct", "-a", "-D", "-n", "-P", "-S", "1970-01-01", "-o", checks.FIELDS, timeout=300).ok().out
     c.script(listing, "records")
     found += checks.violations(jobs, checks.parse_records(listing), bed.marks, has_controller_programs)
+    found += faults.violations
     report(t, jobs, faults, found)
     check(not found, "violations: %s", dict(collections.Counter(violation.kind for violation in found)))
     c.wait_idle()

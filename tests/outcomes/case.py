@@ -101,7 +101,7 @@ class Case:
         began, deadline, wakeup = time.monotonic(), Deadline(PATIENCE_SEC), self.bed.wakeups[self.name]
         while not condition():
             is_late = time.monotonic() - began > PATIENCE_SEC and deadline.remaining() <= 0
-            check(not is_late and not self.bed.is_closed, "waited in vain for %s", what)
+            check(not is_late and not self.bed.has_failed(), "waited in vain for %s", what)
             wakeup.wait(1)
             wakeup.clear()
 

@@ -1,16 +1,20 @@
 """Restarts and stalls, of one agent and one controller at a time. None lasts long enough for a node to be given up."""
 import collections
 import itertools
+import signal
+import subprocess
 import time
 
 import inject
 from harness import check, local
 
+from .checks import Violation
 from .testbed import NODES
 
 KINDS = ("TERM", "KILL", "stall")
 DECKS = (list(itertools.product(KINDS, NODES)),
          [*itertools.product(KINDS, ("leader", "follower")), ("stall", "all controllers"), *[("stutter", "followers")] * 2])
+EXIT_SEC = 20
 PAUSE_SEC = (3, 5)
 
 
@@ -19,6 +23,7 @@ class Faults:
         self.bed, self.cluster = bed, bed.cluster
         self.decks = ([], [])
         self.counts = collections.Counter()
+        self.violations = []
 
     def has_dealt_all(self):
         return all(self.counts[fault] for deck in DECKS for fault in deck)
@@ -41,13 +46,22 @@ class Faults:
                 time.sleep(0.3)
             time.sleep(0.02)
 
+    def terminate(self, name):
+        """A daemon that does not exit is a violation, but the run goes on."""
+        c = self.cluster
+        pid = local.signal_daemon(c.c, name, signal.SIGTERM, "down")
+        if not local.wait_gone(c.c, name, pid, EXIT_SEC):
+            threads = subprocess.run(["ps", "-L", "-o", "comm=,wchan:30=", "-p", str(pid)], capture_output=True, text=True).stdout
+            self.violations.append(Violation("no exit after SIGTERM", name, "its threads wait in:\n" + threads))
+        c.kill(name)
+
     def restart(self, name, kind, away_sec):
         c = self.cluster
         old = local.child_of(c.c, name)
         if kind == "KILL":
             c.kill(name)
         else:
-            c.stop(name)
+            self.terminate(name)
         check(old and not local.child_of(c.c, name), "%s of %s had no effect", kind, name)
         self.bed.restarts[name] += 1
         time.sleep(away_sec)

@@ -64,10 +64,14 @@ class Testbed:
         self.restarts = collections.Counter()  # by daemon
         self.away = set()  # the nodes, "leader" and so on that are stalled or stopped now
         self.is_closed = False
+        self.helpers = []  # the harness.Clients that observe it and deal the faults
         self.lanes = {NODES[:2]: queue.Queue(), NODES[2:]: queue.Queue()}
         for free in self.lanes.values():
             for lane in range(LANES):
                 free.put("--gres=lane:k%d:1" % lane)
+
+    def has_failed(self):
+        return self.is_closed or any(helper.troubles for helper in self.helpers)
 
     def read_journal(self):
         with open(self.cluster.home + "/journal", "rb") as journal:
