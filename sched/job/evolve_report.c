@@ -81,8 +81,8 @@ int sch__evolve_steps_reported(struct sch_ev *ev)
 	struct sch_node *n = sch__node(ev->st, ev->author->node);
 	ev->job = r->job;
 	if (r->run_phase) {
-		if (j && n && sch__alloc_on(j, r->attempt, n))
-			sch__run_phase_record(ev->st, n, j, r, ev->now);
+		if (j && n && sch__alloc_on(j, r->attempt, n) && sch__run_phase_record(n, j, r, ev->now))
+			sch__touch(ev->st, &n->rec);
 		return 0;
 	}
 	if (j && n && r->n_step && r->attempt < j->attempt && sch__since(ev->st, SCH_LEVEL_STEP_ENDS) &&

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "proto/base/min_max.h"
-#include "sched/state/digest.h"
 
 /* The length of the list if the run is not in it. */
 static size_t find_index(const Mu__NodeRow *row, uint32_t job, uint32_t attempt)
@@ -28,8 +27,8 @@ static void append_run(Mu__NodeRow *row, uint32_t job, uint32_t attempt)
 	row->run_phase[row->n_run_phase++] = sch__copy_message(&run.base);
 }
 
-void sch__run_phase_record(struct sch_state *st, struct sch_node *n, const struct sch_job *j,
-			   const Mu__StepsReported *report, int64_t now_usec)
+bool sch__run_phase_record(struct sch_node *n, const struct sch_job *j, const Mu__StepsReported *report,
+			   int64_t now_usec)
 {
 	size_t at = find_index(n->row, j->id, report->attempt);
 
@@ -38,14 +37,14 @@ void sch__run_phase_record(struct sch_state *st, struct sch_node *n, const struc
 	Mu__NodeRunPhase *run = n->row->run_phase[at];
 
 	if (report->run_phase <= run->phase)
-		return;
+		return false;
 	/* The node's clock may be wrong. */
 	int64_t earliest_usec = MU_MAX(run->since_usec, j->start_usec);
 	int64_t since_usec = MU_MAX(report->run_phase_since_usec, earliest_usec);
 
 	SCH_SET(run, phase, report->run_phase);
 	SCH_SET(run, since_usec, MU_MIN(since_usec, now_usec));
-	sch__touch(st, &n->rec);
+	return true;
 }
 
 void sch__run_phase_forget(struct sch_node *n, uint32_t job, uint32_t attempt)

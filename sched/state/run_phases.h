@@ -7,9 +7,10 @@
 
 #include "sched/record/state.h"
 
-/* The run of REPORT, which is one of J, must hold N. A report that a later one has overtaken changes nothing. */
-void sch__run_phase_record(struct sch_state *st, struct sch_node *n, const struct sch_job *j,
-			   const Mu__StepsReported *report, int64_t now_usec);
+/* The run of REPORT, which is one of J, must hold N. False if the report is repeated or overtaken; otherwise the
+ * caller touches N. */
+bool sch__run_phase_record(struct sch_node *n, const struct sch_job *j, const Mu__StepsReported *report,
+			   int64_t now_usec);
 /* The caller touches N. */
 void sch__run_phase_forget(struct sch_node *n, uint32_t job, uint32_t attempt);
 
