@@ -8,8 +8,9 @@ import time
 import uuid
 
 import inject
+import test_spank
 from gated_program import GatedProgram, is_alive, parent_of
-from harness import USER, check, equal, local, test, wait_until
+from harness import USER, Skip, check, equal, local, test, wait_until
 from test_hangs import program, reasons, wait_logged
 from test_steps import settle
 
@@ -277,3 +278,52 @@ def test_program_random_kills(t):
     calls = pathlib.Path(t.dir, "calls")
     wait_until("all calls", 30, lambda: len(set(calls.read_text().splitlines())) == 800)
     equal((len(calls.read_text().splitlines()), reasons(c)), (800, ""), "the number of calls and the drained nodes")
+
+
+@test(prolog=False)
+def test_program_key_removed(t):
+    """An Epilog that is running is still waited for, and its status counts."""
+    epilog = GatedProgram(t, "epilog", code=1)
+    c = cluster(t, Epilog=epilog)
+    submit(c)
+    epilog.wait_started()
+    conf = pathlib.Path(c.dir, "muster.conf")
+    conf.write_text(conf.read_text().replace("Epilog=", "#Epilog="))
+    c.run("scontrol", "reconfigure").ok()
+    survives_restarts(c, epilog)
+    wait_until("the drain", 30, lambda: "Epilog error" in reasons(c))
+
+
+@test(prolog=False)
+def test_program_spank_restart(t):
+    hooks = {name: GatedProgram(t, name) for name in ("job_prolog", "job_epilog")}
+    source = test_spank.PLUGIN + "#include <stdlib.h>\n"
+    for name, gated in hooks.items():
+        source += 'int slurm_spank_%s(spank_t s, int ac, char **av) { return system("%s"); }\n' % (name, gated)
+    c = cluster(t, start=False, MusterSpank="yes")
+    test_spank.plug(c, "required %s" % test_spank.build(t, "gated", source))
+    local.up(c.c)
+    job = submit(c)
+    for gated in hooks.values():
+        survives_restarts(c, gated)
+        gated.check_once()
+    completes(c, job)
+
+
+@test(prolog=False)
+def test_program_unkillable_restart(t):
+    if not os.path.isdir("/sys/fs/cgroup/freezer"):
+        raise Skip("under cgroup v2 SIGKILL ends frozen processes too")
+    called = GatedProgram(t, "called")
+    c = cluster(t, KillWait=1, UnkillableStepTimeout=1, UnkillableStepProgram=called)
+    job = c.sbatch("--mem=16", "-o", "out", "--wrap", "echo started; sleep 300")
+    c.wait_text("out", "started")
+    freezer = pathlib.Path("/sys/fs/cgroup/freezer/slurm_n1.%s/freezer.state" % c.c["name"])
+    freezer.write_text("FROZEN")
+    try:
+        c.run("scancel", job).ok()
+        survives_restarts(c, called)
+    finally:
+        freezer.write_text("THAWED")
+    equal(settle(c, job, 60)[0], "CANCELLED", "the job")
+    called.check_once()
