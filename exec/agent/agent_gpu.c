@@ -592,7 +592,7 @@ void agent_gpu_rescan(struct agent *a)
 static bool may_reset_gpus(const struct agent *a)
 {
 	for (const struct agent_prog *p = a->prog; p; p = p->next)
-		if ((p->kind == AGENT_PROLOG || p->kind == AGENT_EPILOG || p->kind == AGENT_HEALTH) && !p->abandoned &&
+		if ((p->kind == AGENT_PROLOG || p->kind == AGENT_EPILOG || p->kind == AGENT_HEALTH) && !p->finished &&
 		    exe_boot_usec() - p->start_boot_usec < RESET_LIMIT_USEC)
 			return true;
 	return false;

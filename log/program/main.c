@@ -183,6 +183,16 @@ static void run_files(void)
 		status->output_bytes = (uint32_t)len;
 }
 
+/* False if the host is shutting down by then. */
+static bool take_turn(void)
+{
+	sigset_t pending;
+
+	if (order->takes_turn)
+		(void)TEMP_FAILURE_RETRY(flock(PROGRAM_FD_TURN, LOCK_EX));
+	return sigpending(&pending) == 0 && !sigismember(&pending, SIGTERM);
+}
+
 /* Once this has succeeded, no daemon starts the program again. */
 static bool claim(void)
 {
@@ -214,9 +224,7 @@ int main(void)
 	close(PROGRAM_FD_SELF);
 	prctl(PR_SET_NAME, PROGRAM_SUPERVISOR);
 	prctl(PR_SET_CHILD_SUBREAPER, 1);
-	if (order->takes_turn)
-		(void)TEMP_FAILURE_RETRY(flock(PROGRAM_FD_TURN, LOCK_EX));
-	if (!claim())
+	if (!take_turn() || !claim())
 		return 1;
 	run_files();
 	status->stage = PROGRAM_STAGE_ENDED;

@@ -8,12 +8,21 @@
 
 enum { NO_LIMIT_SEC = 65534 }; /* what Slurm shows for an unset limit */
 
+static int64_t as_limit(int64_t sec)
+{
+	return sec > 0 && sec < NO_LIMIT_SEC ? sec : -1;
+}
+
+int64_t mu_program_timeout_sec(const Mu__Config *config)
+{
+	return as_limit(mu_conf_PrologEpilogTimeout(config));
+}
+
 static int64_t timeout_sec(const Mu__Config *config, enum mu_conf_key key, uint32_t feature_version)
 {
 	const char *own = mu_conf_extra(config, key, feature_version);
-	int64_t sec = own ? strtoll(own, NULL, 10) : mu_conf_PrologEpilogTimeout(config);
 
-	return sec > 0 && sec < NO_LIMIT_SEC ? sec : -1;
+	return own ? as_limit(strtoll(own, NULL, 10)) : mu_program_timeout_sec(config);
 }
 
 static const char *timeout_key(const Mu__Config *config, enum mu_conf_key key, uint32_t feature_version)

@@ -10,6 +10,7 @@
 #include "proto/schema/conf.pb-c.h"
 
 /* -1 if there is no limit. */
+int64_t mu_program_timeout_sec(const Mu__Config *config); /* PrologEpilogTimeout alone */
 int64_t mu_prolog_timeout_sec(const Mu__Config *config, uint32_t feature_version);
 int64_t mu_epilog_timeout_sec(const Mu__Config *config, uint32_t feature_version);
 

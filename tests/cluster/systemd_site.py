@@ -164,6 +164,22 @@ def restart():
     check_job_runs("long")
 
 
+def site_programs_survive_restart():
+    """One runs on the node and one on the controller."""
+    conf = read("/etc/slurm/slurm.conf") + "\n"
+    write("/usr/local/bin/gated", "#!/bin/sh\necho start >>/srv/calls; until [ -e /srv/gate ]; do sleep 2; done; echo end >>/srv/calls\n")
+    write("/etc/slurm/slurm.conf", conf + "Epilog=/usr/local/bin/gated\nResvProlog=/usr/local/bin/gated\n")
+    sh("chmod 755 /usr/local/bin/gated && install -m 666 /dev/null /srv/calls && scontrol reconfigure")
+    sh("sbatch --wrap true", "alice")
+    wait_for_output("xargs </srv/calls", "start")
+    sh("scontrol create reservationname=gated start=now duration=60 users=root nodes=ALL flags=ignore_jobs")
+    wait_for_output("xargs </srv/calls", "start start")
+    sh("systemctl restart slurmctld slurmd && touch /srv/gate")
+    wait_for_output("squeue -h -t completing | wc -l; xargs </srv/calls", "0\nstart start end end")
+    write("/etc/slurm/slurm.conf", conf)
+    sh("scontrol delete reservationname=gated && scontrol reconfigure")
+
+
 def upgrade():
     before = [unit(name, "MainPID") for name in UNITS]
     sh("dpkg -i %s/new/*.deb" % FILES)
@@ -289,7 +305,7 @@ def main():
         sys.exit("failed: " + ", ".join(saved["failed"]) if saved["failed"] else 0)
     run_stages(install, keep_auditor, start_without_configuration, start_with_bad_configuration, first_start,
                web_server_runs_unprivileged, task_is_in_delegated_cgroup, task_has_no_oom_protection, restart, upgrade,
-               script_survives_oom_kill, rotate_logs, fetch_configuration, prepare_reboot)
+               site_programs_survive_restart, script_survives_oom_kill, rotate_logs, fetch_configuration, prepare_reboot)
     write(SAVED, json.dumps(saved))
     print(REBOOTING, flush=True)
     sh("systemctl reboot")

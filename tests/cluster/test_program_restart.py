@@ -72,7 +72,8 @@ def test_program_prolog_restart_srun(t):
 def test_program_epilog_restart(t):
     """The next job gets the node only when the clean-up is over, so it keeps its file."""
     clean = GatedProgram(t, "clean")
-    epilog = program(t.dir + "/epilog", "[ $SLURM_JOB_ID != 1 ] || flock -n %s/lock sh -c '%s; rm -f %s/c/home/scratch'" % (t.dir, clean, t.dir))
+    epilog = program(t.dir + "/epilog", "[ $SLURM_JOB_ID != 1 ] || flock -n %s/lock sh -c '%s; rm -f %s/c/home/scratch'"
+                     % (t.dir, clean, t.dir))
     c = cluster(t, Epilog=epilog)
     first = submit(c, "--exclusive")
     clean.wait_started()
@@ -327,3 +328,22 @@ def test_program_unkillable_restart(t):
         freezer.write_text("THAWED")
     equal(settle(c, job, 60)[0], "CANCELLED", "the job")
     called.check_once()
+
+
+@test(prolog=False)
+def test_program_health_check_shared(t):
+    """Jobs that fail while a check runs share the next one, also across a restart."""
+    health = GatedProgram(t, "health")
+    health.release()
+    c = cluster(t, HealthCheckProgram=health)
+    completes(c, submit(c))
+    health.reset()
+    for _ in range(4):
+        job = c.sbatch("--mem=16", "--retries=1", "--wrap", '[ -n "$SLURM_RESTART_COUNT" ]')
+        wait_until("the job's check", 30, lambda: glob.glob(c.dir + "/**/job_%d_1/program_health_check" % job, recursive=True))
+        health.wait_started()
+    restart(c, c.kill)
+    health.release()
+    wait_until("the end of the first runs", 30, lambda: not glob.glob(c.dir + "/**/job_*_1", recursive=True))
+    completes(c, submit(c))
+    equal(health.events(), ["start", "end"] * 3, "the checks for the first job, for the others, and for the new agent")

@@ -102,12 +102,12 @@ def test_controller_programs(t):
     check(not os.path.exists(os.path.join(c.home, "began")), "the script began before the prolog had ended")
     c.kill("n1")
     c.start("n1")
-    wait_until("the prolog to begin again with its agent", 30, lambda: len(open(log).read().splitlines()) == 2)
+    c.wait_registered("n1")
     open(gate, "w").close()
     equal(settle(c, job), ("FAILED", "3:0"), "the job")
     wait_until("its epilogs", 30, lambda: not c.run("squeue", "-h").ok().out)
     lines = [line.split() for line in open(log).read().splitlines()]
-    equal(lines[1:], [["prolog", str(job), USER, "n[1-2]", "prolog_slurmctld", "root"], ["epilog", str(job), USER, "n[1-2]", "epilog_slurmctld", "root", "3:0"]],
+    equal(lines, [["prolog", str(job), USER, "n[1-2]", "prolog_slurmctld", "root"], ["epilog", str(job), USER, "n[1-2]", "epilog_slurmctld", "root", "3:0"]],
           "what the programs were told")
     again = c.sbatch("-J", "refused", "-o", "none", "--wrap", "true", user=USER)
     wait_until("it to wait again", 30, lambda: "Reason=BeginTime" in c.run("scontrol", "show", "job", again).ok().out and
@@ -255,7 +255,7 @@ def test_step_ends_during_prolog(t):
 
 @test()
 def test_slow_epilog(t):
-    """While the epilog runs the job is completing, with its end known; a restarted agent runs it again."""
+    """While the epilog runs the job is completing, with its end known; a restarted agent waits for it."""
     gate = os.path.join(t.dir, "gate")
     write(os.path.join(t.dir, "epilog"), "#!/bin/sh\necho $$ >>%s/begun\nwhile ! [ -e %s ]; do sleep 0.1; done\n" % (t.dir, gate))
     c = t.cluster(controllers=1, nodes=1, settings={"Epilog": t.dir + "/epilog"})
@@ -265,10 +265,11 @@ def test_slow_epilog(t):
     c.wait_text(t.dir + "/begun", "\n")
     c.kill("n1")
     c.start("n1")
-    wait_until("the epilog to begin again", 30, lambda: len(open(t.dir + "/begun").read().split()) >= 2)
+    c.wait_registered("n1")
     equal(c.run("squeue", "-h", "-t", "all", "-o", "%t").ok().out.split(), ["CG"], "the job")
     open(gate, "w").close()
     equal(settle(c, job), ("FAILED", "5:0"), "in the end")
+    equal(len(c.read(t.dir + "/begun").split()), 1, "the calls of the epilog")
 
 
 @test()

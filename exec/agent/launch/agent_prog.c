@@ -36,14 +36,13 @@ static const struct {
 		[AGENT_FENCE] = {"FenceProgram", "fence", .fixed_limit_sec = FENCE_LIMIT_SEC},
 		[AGENT_PROLOG_CTLD] = {"PrologSlurmctld", "prolog_slurmctld", MU_KEY_PrologSlurmctld},
 		[AGENT_EPILOG_CTLD] = {"EpilogSlurmctld", "epilog_slurmctld", MU_KEY_EpilogSlurmctld},
-		[AGENT_REBOOT] = {"RebootProgram", "reboot"}};
+		[AGENT_REBOOT] = {"RebootProgram"}};
 
 enum {
 	CHECK_USEC = 250000, /* the supervisor of an earlier agent sends no SIGCHLD */
 	STUCK_USEC = 60000000,
 	HUNG_FILE_SEC = 5,
 	LONG_RUN_SEC = 600,
-	NO_LIMIT_SEC = 65534,
 	PLUGIN_GRACE_USEC = 5000000, /* before job_prolog is killed because its job has ended */
 	ARGUMENTS_MAX = 3,
 	STUCK_MAX = 32 /* of one kind */
@@ -122,8 +121,8 @@ static uint32_t limit_sec(const struct agent *a, enum agent_prog_kind kind)
 	else if (kind == AGENT_PROLOG_CTLD || kind == AGENT_EPILOG_CTLD)
 		sec = mu_slurmctld_program_timeout_sec(a->live, kind_row[kind].key, a->feature_version);
 	else if (kind == AGENT_MAIL || kind == AGENT_UNKILLABLE)
-		sec = mu_conf_PrologEpilogTimeout(a->live);
-	return sec <= 0 || sec >= NO_LIMIT_SEC ? 0 : (uint32_t)sec;
+		sec = mu_program_timeout_sec(a->live);
+	return (uint32_t)MAX(sec, 0);
 }
 
 static const char *limit_name(const struct agent *a, struct agent_prog *p)
@@ -158,7 +157,9 @@ static Mu__ProgramOrder make_order(struct agent *a, const struct request *r, str
 	struct program_env env = {.arena = arena};
 
 	o.name = (char *)kind_row[r->kind].word;
-	o.has_expand = o.expand = o.has_reset_oom_score = o.reset_oom_score = o.has_limit_sec = true;
+	o.has_expand = o.expand = true;
+	o.has_reset_oom_score = o.reset_oom_score = true;
+	o.has_limit_sec = true;
 	o.limit_sec = limit_sec(a, r->kind);
 	/* A node does not count as fenced unless a program has run. */
 	o.has_needs_match = o.needs_match = r->kind == AGENT_FENCE;
@@ -195,7 +196,7 @@ static size_t count_stuck(const struct agent *a, enum agent_prog_kind kind)
 	int64_t old_usec = exe_boot_usec() - STUCK_USEC;
 	size_t count = 0;
 	for (const struct agent_prog *p = a->prog; p; p = p->next)
-		count += p->kind == kind && (p->abandoned || (unawaited && p->start_boot_usec < old_usec));
+		count += p->kind == kind && (p->finished || (unawaited && p->start_boot_usec < old_usec));
 	return count;
 }
 
@@ -233,8 +234,23 @@ static bool is_repeatable(const struct agent_prog *p)
 static bool is_followed(const struct agent *a, const struct agent_prog *wanted)
 {
 	for (const struct agent_prog *p = a->prog; p; p = p->next)
-		if (p->job == wanted->job && !p->abandoned && strcmp(p->place.in_run_dir, wanted->place.in_run_dir) == 0)
+		if (p->job == wanted->job && !p->finished && strcmp(p->place.in_run_dir, wanted->place.in_run_dir) == 0)
 			return true;
+	return false;
+}
+
+/* One check serves all runs that have ended before it starts, so that the queue of checks stays short. */
+static bool share_health_check(const struct agent *a, struct agent_prog *p)
+{
+	if (p->kind != AGENT_HEALTH || !p->job)
+		return false;
+	for (struct agent_prog *other = a->prog; other; other = other->next) {
+		if (other->kind != AGENT_HEALTH || !other->job)
+			continue;
+		program_check(&other->program);
+		if (other->program.state == PROGRAM_ACTIVE && other->program.status.stage == PROGRAM_STAGE_NEW)
+			return program_store_share(a, &other->place, &p->place, &p->program) == 0;
+	}
 	return false;
 }
 
@@ -246,14 +262,18 @@ static int attach_or_launch(struct agent *a, const struct request *r, struct age
 	if (rc && rc != -ENOENT)
 		return mu_fail(err, MU_EIO, "%s: cannot open %s/%s: %s", kind_row[r->kind].word, a->spool, p->place.in_spool,
 			       strerror(-rc));
-	if (rc == 0 && (p->program.state == PROGRAM_ACTIVE || !is_repeatable(p)))
+	/* What a node does for the cluster is repeated if the node fails, however soon it returns. */
+	bool runs_again = is_repeatable(p) || (p->program.state == PROGRAM_REBOOTED && (p->errand || p->lost));
+	if (rc == 0 && (p->program.state == PROGRAM_ACTIVE || !runs_again))
 		return 0;
 	if (rc == 0) {
 		program_close(&p->program);
 		program_store_remove(a, &p->place);
 	}
 	bool has_work = (r->pattern && *r->pattern) || has_plugins(a, r->kind);
-	return has_work ? launch(a, r, p, err) : 0;
+	if (!has_work || share_health_check(a, p))
+		return 0;
+	return launch(a, r, p, err);
 }
 
 static int start(struct agent *a, const struct request *r, bool *ret_running, struct mu_err *err)
@@ -384,7 +404,7 @@ static void finish(struct agent *a, struct agent_prog *p)
 		return;
 	}
 	/* That is no verdict on the node. */
-	if (p->program.state == PROGRAM_REBOOTED && p->job && !p->errand) {
+	if (p->program.state == PROGRAM_REBOOTED && p->job) {
 		diag_info("job %u: %s, and is not run again", p->job, detail);
 		a->prog_finished(a, p, true, 0, detail);
 		return;
@@ -406,8 +426,8 @@ static void check(struct agent *a, struct agent_prog *p)
 		p->check_boot_usec = (exe_boot_usec() / CHECK_USEC + 1) * CHECK_USEC; /* all in the same turn */
 		return;
 	}
-	bool was_finished = p->abandoned;
-	p->abandoned = true;
+	bool was_finished = p->finished;
+	p->finished = true;
 	p->check_boot_usec = INT64_MAX;
 	program_close(&p->program);
 	if (!was_finished)
@@ -438,7 +458,7 @@ void agent_prog_report_stall(const struct agent *a, struct mu_arena *arena, Mu__
 {
 	for (const struct agent_prog *p = a->prog; p && !beat->stall_blocks_jobs; p = p->next) {
 		long long sec = (exe_boot_usec() - p->start_boot_usec) / 1000000;
-		enum program_stage stage = p->abandoned ? p->program.status.timed_out_in : p->program.status.stage;
+		enum program_stage stage = p->finished ? p->program.status.timed_out_in : p->program.status.stage;
 		bool awaited = is_prolog_or_epilog(p->kind);
 		bool unopened = stage == PROGRAM_STAGE_OPENING;
 		bool stalled = unopened ? sec >= HUNG_FILE_SEC : awaited && sec >= LONG_RUN_SEC;
@@ -446,7 +466,7 @@ void agent_prog_report_stall(const struct agent *a, struct mu_arena *arena, Mu__
 			continue;
 		beat->stall = mu_arena_printf(arena, "%s has %s for %lld s", title(p, arena),
 					      unopened ? "waited for its file server" : "run", sec);
-		beat->has_stall_blocks_jobs = beat->stall_blocks_jobs = awaited && !p->abandoned && stage != PROGRAM_STAGE_HOOK;
+		beat->has_stall_blocks_jobs = beat->stall_blocks_jobs = awaited && !p->finished && stage != PROGRAM_STAGE_HOOK;
 	}
 }
 

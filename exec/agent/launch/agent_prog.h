@@ -60,8 +60,8 @@ struct agent_prog {
 	struct program_place place;
 	bool job_at_fault; /* it failed only because a plugin crashed or hung */
 	int64_t start_boot_usec, check_boot_usec;
-	bool
-	    abandoned; /* its end has been acted on; it stays listed while something of it survives SIGKILL */
+	/* Its end has been acted on. It stays listed while something of it survives SIGKILL. */
+	bool finished;
 	struct agent_errand *errand; /* it is one; NULL: not so */
 	struct agent_lost *lost;     /* whom it fences */
 };

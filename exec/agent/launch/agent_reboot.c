@@ -36,5 +36,6 @@ void agent_reboot_apply(struct agent *a, const Mu__OrderSet *set)
 	/* Through the shell, because sites write arguments: RebootProgram="/sbin/shutdown -r now". */
 	if (agent_prog_reboot(a, name, set->reboot_program, &err))
 		diag_error("%s", err.text);
-	(void)files_replace(path, 0600, (struct mu_view){(const uint8_t *)text, strlen(text)});
+	else
+		(void)files_replace(path, 0600, (struct mu_view){(const uint8_t *)text, strlen(text)});
 }

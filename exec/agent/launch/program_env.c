@@ -53,7 +53,8 @@ void program_env_node(struct program_env *env, const struct agent *a, const char
 	program_env_text(env, "PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin");
 	program_env_text(env, "SLURM_SCRIPT_CONTEXT", context);
 	program_env_text(env, "SLURMD_NODENAME", a->node);
-	program_env_text(env, "SLURM_CLUSTER_NAME", a->cluster);
+	if (context)
+		program_env_text(env, "SLURM_CLUSTER_NAME", a->cluster);
 	program_env_text(env, "SLURM_CONF", a->conf_path);
 }
 

@@ -16,7 +16,7 @@ struct program_env {
 void program_env_text(struct program_env *env, const char *name, const char *value);
 void program_env_number(struct program_env *env, const char *name, int64_t value);
 
-/* What every program gets. CONTEXT is its SLURM_SCRIPT_CONTEXT. */
+/* What every program gets. CONTEXT is its SLURM_SCRIPT_CONTEXT, or NULL for RebootProgram, which gets less. */
 void program_env_node(struct program_env *env, const struct agent *a, const char *context);
 
 /* The variables of Slurm's prologs, and those of the job's batch script. Nothing comes from the user's environment. */

@@ -77,6 +77,7 @@ static int find_in(int dir, const char *name, struct program *ret)
 		return rc;
 	if (found.state == PROGRAM_UNSTARTED) {
 		program_close(&found);
+		(void)unlinkat(dir, name, 0); /* It may be shared, so it must not be overwritten. */
 		return -ENOENT;
 	}
 	*ret = found;
@@ -128,6 +129,18 @@ int program_store_start(const struct agent *a, const struct program_place *place
 		program_close(&started);
 	else
 		*ret = started;
+	return rc;
+}
+
+int program_store_share(const struct agent *a, const struct program_place *from,
+			const struct program_place *to, struct program *ret)
+{
+	if (linkat(a->spool_dir, from->in_spool, a->spool_dir, to->in_spool, 0))
+		return -errno;
+	int rc = find_in(a->spool_dir, to->in_spool, ret);
+
+	if (rc)
+		(void)unlinkat(a->spool_dir, to->in_spool, 0);
 	return rc;
 }
 

@@ -30,6 +30,10 @@ int program_store_start(const struct agent *a, const struct program_place *place
 			const Mu__ProgramOrder *order, enum program_turn turn, int hook_fd,
 			struct program *ret);
 
+/* Makes the record at FROM that of TO as well, and opens it. 0 or a negated errno value. */
+int program_store_share(const struct agent *a, const struct program_place *from,
+			const struct program_place *to, struct program *ret);
+
 void program_store_remove(const struct agent *a, const struct program_place *place);
 void program_store_remove_of_node(const struct agent *a, const char *name);
 

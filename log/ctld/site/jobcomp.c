@@ -152,7 +152,7 @@ static enum delivery delivery_of(struct ctl *c, const struct view_completion *re
 		if (notes[i].has_exit_code && notes[i].exit_code != EX_TEMPFAIL)
 			return DELIVERY_DONE;
 	}
-	return ctl_notes_complete(c, CTL_NOTES_PATIENCE_SEC) ? DELIVERY_DUE : DELIVERY_UNKNOWN;
+	return ctl_notes_complete(c, CTL_PROGRAM_PATIENCE_SEC) ? DELIVERY_DUE : DELIVERY_UNKNOWN;
 }
 
 static bool is_in_log(struct ctl *c, struct ctl_program_key key)

@@ -281,8 +281,8 @@ static bool is_in_log(struct ctl *c, struct ctl_program_key key)
 static int64_t patience_sec(const struct ctl *c, unsigned index)
 {
 	if (kinds[index] != CTL_PROGRAM_RESUME)
-		return CTL_NOTES_PATIENCE_SEC;
-	return MIN(CTL_NOTES_PATIENCE_SEC, mu_conf_ResumeTimeout(sch_config(c->st)) / 2);
+		return CTL_PROGRAM_PATIENCE_SEC;
+	return MIN(CTL_PROGRAM_PATIENCE_SEC, mu_conf_ResumeTimeout(sch_config(c->st)) / 2);
 }
 
 /* Walks the positions before this term. Each range of them has a program that some controller has started, or gets one. */

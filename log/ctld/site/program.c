@@ -8,9 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "log/os/clock.h"
 #include "log/os/diag.h"
 #include "log/os/files.h"
 #include "log/program/program.h"
@@ -233,6 +235,8 @@ void ctl_programs_start_queued(void)
 
 	while (r && (r->key.kind != CTL_PROGRAM_QUEUED || r->phase == RUN_FORGOTTEN))
 		r = r->next;
+	if (r)
+		(void)futimens(site.dir, NULL); /* See was_long_away. */
 	if (r && r->phase == RUN_QUEUED)
 		launch(r);
 }
@@ -282,7 +286,9 @@ static Mu__ProgramOrder make_order(const struct ctl *c, const struct ctl_program
 	set_env(c, program->env, &o, arena);
 	o.has_input = program->input.len > 0;
 	o.input = (ProtobufCBinaryData){program->input.len, (uint8_t *)program->input.data};
-	o.has_limit_sec = o.has_keep_group = o.keep_group = o.has_keep_output = o.keep_output = true;
+	o.has_keep_group = o.keep_group = true;
+	o.has_keep_output = o.keep_output = true;
+	o.has_limit_sec = true;
 	o.limit_sec = program->limit_sec;
 	if (program->as_user && program->uid != geteuid()) {
 		o.user = mu_arena_printf(arena, "%u", program->uid);
@@ -373,7 +379,16 @@ int ctl_program_start(struct ctl *c, const struct ctl_program *program, struct m
 
 /* ---- after a restart ---- */
 
-static void recover(const char *name)
+/* Another leader may have run later programs meanwhile, such as the ResvEpilog of a ResvProlog that is queued here. */
+static bool was_long_away(void)
+{
+	struct stat st;
+
+	return fstat(site.dir, &st) == 0 &&
+	       clock_wall_usec() / 1000000 - st.st_mtime > CTL_PROGRAM_PATIENCE_SEC;
+}
+
+static void recover(const char *name, bool is_late)
 {
 	struct ctl_program_key key;
 	struct program found;
@@ -383,8 +398,12 @@ static void recover(const char *name)
 		return;
 	Mu__ProgramOrder *order = program_read_order(found.fd);
 	/* What the cluster state asks for is started by whoever leads now. */
-	bool is_void = found.state == PROGRAM_UNSTARTED && (is_logged(key.kind) || log_id != site.log_id);
+	bool is_void =
+	    found.state == PROGRAM_UNSTARTED && (is_logged(key.kind) || log_id != site.log_id || is_late);
 
+	if (is_void && !is_logged(key.kind) && order && order->name && order->n_argument)
+		diag_error("%s is not run for %s, because it was due long before this controller started.",
+			   order->name, order->argument[order->n_argument - 1]);
 	if (!order || !order->name || !order->n_path || is_void || found.state == PROGRAM_REBOOTED) {
 		program_close(&found);
 		remove_file(name);
@@ -421,8 +440,10 @@ void ctl_programs_open(struct ctl *c, uint64_t log_id)
 	if (!dir)
 		return;
 	site.dir = program_open_dir(site.path);
+	bool is_late = was_long_away();
+
 	for (const struct dirent *entry; site.dir >= 0 && (entry = readdir(dir));)
-		recover(entry->d_name);
+		recover(entry->d_name, is_late);
 	closedir(dir);
 	poll_soon();
 }

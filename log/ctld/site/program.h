@@ -11,7 +11,10 @@
 #include "log/ctld/runtime/ctld.h"
 #include "log/program/record.h"
 
-enum { CTL_PROGRAMS_MAX = 64 }; /* running at once */
+enum {
+	CTL_PROGRAMS_MAX = 64,	      /* running at once */
+	CTL_PROGRAM_PATIENCE_SEC = 60 /* a controller that is away for longer counts as lost */
+};
 
 /* The numbers are stored and sent. */
 enum ctl_program_kind {

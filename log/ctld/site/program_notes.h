@@ -9,8 +9,6 @@
 
 #include "log/ctld/site/program.h"
 
-enum { CTL_NOTES_PATIENCE_SEC = 60 };
-
 /* Call this when the controller becomes ready to lead. */
 void ctl_notes_elected(struct ctl *c);
 void ctl_notes_housekeeping(struct ctl *c);
