@@ -92,7 +92,8 @@ def test_adoption_from_0_5(t):
     c.run("scancel", job).ok()
     c.run(t.dir + "/bin/scontrol", "reconfigure").ok()
     equal((shown_setting(c, "PrologTimeout"), shown_setting(c, "EpilogTimeout")), (["1"], []), "the keys after an old scontrol")
-    reconfigure(c, "PrologTimeout=").ok()
+    local.write(c.dir + "/muster.conf", c.read("../muster.conf").replace("PrologTimeout=1\n", ""))
+    reconfigure(c).ok()
     equal(shown_setting(c, "PrologTimeout"), [], "the key after its removal")
 
 
@@ -103,6 +104,10 @@ def test_adoption_of_a_key_that_was_added_later(t):
     install(c, new)
     c.wait_registered()
     check("EpilogTimeout" not in c.run("muster", "adopt", "--plan").ok().out, "the plan names a key that is not set")
+    reconfigure(c, "EpilogTimeout=80").ok()
+    with open(c.dir + "/muster.conf", "a") as conf:
+        conf.write("EpilogTimeout=5\n")
+    c.run("muster", "adopt", "--apply").refused("EpilogTimeout=5", "scontrol reconfigure")
     reconfigure(c, "EpilogTimeout=90").ok()
     equal(shown_setting(c, "EpilogTimeout"), [], "the key before the adoption")
     check("EpilogTimeout" in adopt(c), "the adoption does not name the key")

@@ -13,6 +13,7 @@
 #include "log/ctld/watch/daemon_releases.h"
 #include "log/ctld/watch/peer_status.h"
 #include "log/os/diag.h"
+#include "proto/config/extra_keys.h"
 #include "proto/schema/version.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
@@ -204,24 +205,50 @@ static bool has_same_source(const Mu__Config *a, const Mu__Config *b)
 	       memcmp(a->source_hash.data, b->source_hash.data, a->source_hash.len) == 0;
 }
 
-/* The extra keys that the cluster will have. Releases before 0.6.0 did not store them, so they come from the leader's file
+/* Where the cluster gets its extra keys. Releases before 0.6.0 did not store them, so they come from the leader's file
  * if that is the active one, and otherwise from the administrator's FILE. */
-static Mu__KeyList *adopted_extra_keys(const struct ctl *c, const Mu__Config *file)
+static const Mu__Config *source_of_extra_keys(const struct ctl *c, const Mu__Config *file)
 {
 	const Mu__Config *active = sch_config(c->st);
 
 	if (active->extra)
-		return active->extra;
-	if (has_same_source(active, c->conf) || !file->extra)
-		return c->conf->extra;
-	return file->extra;
+		return active;
+	if (has_same_source(active, c->conf))
+		return c->conf;
+	return file;
+}
+
+/* A file that is not the active one may be out of date, so no key of it may begin to act. */
+static void survey_extra_keys(const struct ctl *c, const Mu__Config *file, struct survey *s)
+{
+	const Mu__Config *active = sch_config(c->st);
+	const Mu__Config *source = source_of_extra_keys(c, file);
+
+	if (!source->extra) {
+		add_obstacle(s, "this command is of an earlier release; run that of " MU_VERSION);
+		return;
+	}
+	if (source == active || has_same_source(source, active))
+		return;
+	for (int key = 0; key < MU_CONF_KEYS; key++) {
+		const char *value = mu_conf_extra_shown(source, key);
+
+		if (!value)
+			continue;
+		add_obstacle(
+		    s,
+		    "this host's file sets %s=%.80s, but is not the active configuration; run "
+		    "scontrol reconfigure if the file is right, or adopt on a host that has the active one",
+		    mu_conf_keys[key].name, value);
+		return;
+	}
 }
 
 static void list_changes(struct ctl *c, const Mu__Config *file, struct survey *s, Mu__Adoption *plan)
 {
 	Mu__Config *config = mu_arena_dup(s->arena, sch_config(c->st), sizeof *config);
 
-	config->extra = adopted_extra_keys(c, file);
+	config->extra = source_of_extra_keys(c, file)->extra;
 	s->facts.config = config;
 	s->facts.file = file;
 	s->facts.ignored_settings = sch_ignored_settings(c->st, s->arena);
@@ -244,6 +271,7 @@ Mu__Adoption *ctl_adoption_plan(struct ctl *c, const Mu__Config *file, struct mu
 		return plan;
 	*s = (struct survey){.arena = arena};
 	survey_daemons(c, s);
+	survey_extra_keys(c, file, s);
 	plan->undecided = s->awaited && !s->obstacle_count;
 	if (plan->undecided)
 		add_obstacle(s, "the leader has not heard from %s yet; try again", s->awaited);
@@ -290,7 +318,7 @@ void ctl_adoption_raise(struct ctl *c, struct ctl_req *req)
 			propose_replica_level(c, row->voter[i]->replica, MU_LEVEL);
 	raised.has_level = true;
 	raised.level = MU_LEVEL;
-	raised.extra_keys = adopted_extra_keys(c, req->request->reconfigure->config);
+	raised.extra_keys = source_of_extra_keys(c, req->request->reconfigure->config)->extra;
 	event.kind_case = MU__EVENT__KIND_LEVEL_RAISED;
 	event.level_raised = &raised;
 	author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
