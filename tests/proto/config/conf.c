@@ -565,6 +565,7 @@ static void print_again(const char *text, const char *gres)
 	cr_assert_eq(parse(&copy, (char *)out[0].data, &arena, &again, &err), 0, "%s\n%s%s", err.text,
 		     (char *)out[0].data, (char *)out[1].data);
 	c->has_source_hash = again->has_source_hash = 0;
+	c->extra = again->extra = NULL; /* Ignored keys are stored, but not written. */
 	for (size_t i = 0; i < c->n_partition && i < again->n_partition; i++)
 		c->partition[i]->nodes = again->partition[i]->nodes; /* A node set is written out. */
 	mu_pb_pack(&mu_conf_fold(c, &arena)->base, &was);
