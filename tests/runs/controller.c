@@ -179,7 +179,6 @@ static Mu__Config *configuration(struct world *w)
 
 void controller_found(struct world *w)
 {
-	static char *const names[NODES_MAX] = {"n0", "n1", "n2"};
 	Mu__Event *event = controller_event(w, MU__EVENT__KIND_FOUNDED, NULL);
 
 	w->st = sch_state_new();
@@ -189,7 +188,7 @@ void controller_found(struct world *w)
 	SET(event->founded, level, MU_LEVEL);
 	apply(w, event);
 	for (unsigned i = 0; i < w->node_count; i++) {
-		w->node[i].name = names[i];
+		w->node[i].name = mu_arena_printf(&w->arena, "n%u", i);
 		node_register(w, &w->node[i]);
 	}
 }
