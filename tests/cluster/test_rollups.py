@@ -46,34 +46,49 @@ def test_far_dates(t):
               "yearly|0|0|0|0|0|0\n", "a period after the cluster's history")
 
 
+def days_to_roll_up(server, directory, build):
+    """Counts them in a copy of the server's database."""
+    undisturbed = HistoryServer(directory, NODES)
+    undisturbed.copy(server.view)
+    with undisturbed.running(build):
+        return undisturbed.wait_for_rollups(60)
+
+
+def kill_at_write(server, write, build, release):
+    child = server.start(build, LD_PRELOAD=os.path.join(build, "tests/cluster/libkill_at_write.so"), MUSTER_KILL_AT_WRITE=str(write))
+    try:
+        equal(child.wait(60), -signal.SIGKILL, "the end of the server at write %d" % write)
+    finally:
+        child.kill()
+    for reader in (release, build):
+        server.run(reader, "log/ctld/muster-history", "log", "verify", server.dir)
+
+
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_rollups_of_released_database(t):
     if not release_build.available():
         raise Skip("the released commit is not in the git history")
     build, release = os.environ["MUSTER_BUILD"], release_build.build()
-    server, undisturbed = (HistoryServer(os.path.join(t.dir, name), NODES) for name in ("a", "b"))
+    server = HistoryServer(os.path.join(t.dir, "a"), NODES)
     server.generate(release, 300, *WORKLOAD, "--seed", t.seed)
     with server.running(release):
         expected = all_reports(server, release)
-    undisturbed.copy(server.view)
-    with undisturbed.running(build):
-        days = undisturbed.wait_for_rollups(60)
+    days = days_to_roll_up(server, os.path.join(t.dir, "b"), build)
 
     os.symlink(server.view, os.path.join(server.dir, "view"))  # where muster-history looks
 
-    # The first write stores the longest job duration, the second marks the database, and each further one stores a day.
-    for write in (1, 2, 2, 4, 6):
-        child = server.start(build, LD_PRELOAD=os.path.join(build, "tests/cluster/libkill_at_write.so"), MUSTER_KILL_AT_WRITE=str(write))
-        try:
-            equal(child.wait(60), -signal.SIGKILL, "the end of the server at write %d" % write)
-        finally:
-            child.kill()
-        for reader in (release, build):
-            server.run(reader, "log/ctld/muster-history", "log", "verify", server.dir)
+    # The first few writes store the longest job duration and the progress of the search for dropped records, and mark the
+    # database. Their number depends on the length of the log. Each further one stores a day.
+    for write in (1, 2, 2, 2, 2, 2, 2, 8):
+        kill_at_write(server, write, build, release)
+    left = days_to_roll_up(server, os.path.join(t.dir, "c"), build)
+    check(left < days, "no day was stored before the kills")
+    for write in (4, 6):
+        kill_at_write(server, write, build, release)
     with server.running(release):
         equal(all_reports(server, release), expected, "the released version's reports of a half-converted database")
     with server.running(build):
-        equal(server.wait_for_rollups(60), days - 3 - 5, "the days that were left to do")
+        equal(server.wait_for_rollups(60), left - 3 - 5, "the days that were left to do")
         equal(all_reports(server, build), expected, "the reports from roll-ups")
         equal(all_reports(server, release), expected, "the released command's reports from roll-ups")
     with server.running(release):
