@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "query/store/archive.h"
+#include "query/store/ckpt.h"
 #include "query/store/store.h"
 #include "proto/value/json.h"
 #include "query/store/entry_rows.h"
@@ -186,13 +187,15 @@ enum { RESTORE_STOPPED = 1 };
 struct restoration {
 	struct view *view;
 	const _Atomic bool *stop;
-	struct mu_err *err;
+	struct mu_err *err; /* NULL after the first failure */
+	int failure;
 };
 
+/* The stored position stays before a failure, so that a repaired archive is replayed from there. */
 static int save_progress(void *arg, uint64_t pos, uint64_t to)
 {
 	const struct restoration *r = arg;
-	int code = view_records_checked(r->view, pos, r->err);
+	int code = r->failure ? 0 : view_records_checked(r->view, pos, r->err);
 
 	return code == 0 && *r->stop ? RESTORE_STOPPED : code;
 }
@@ -200,24 +203,32 @@ static int save_progress(void *arg, uint64_t pos, uint64_t to)
 int hist_restore_records(struct view *v, const _Atomic bool *stop, uint64_t *ret_restored, struct mu_err *err)
 {
 	const struct watcher restorer = {.records = RECORDS_RESTORE};
-	uint64_t from, to, bad;
-	int code = 0;
+	struct restoration r = {.view = v, .stop = stop, .err = err};
+	uint64_t from, to;
 
 	*ret_restored = 0;
-	while (code == 0 && !*stop && !view_backfill_next(v) && view_records_unchecked(v, &from, &to)) {
-		uint64_t first = view_archive_first(v);
-		struct hist_replay r = {0};
+	if (!view_records_unchecked(v, &from, &to))
+		return 0;
+	while (from <= to && !*stop && !view_backfill_next(v)) {
+		uint64_t first = view_archive_first(v), bad = MAX(from, first);
+		struct hist_replay replay = {0};
+		int code = first ? walk(v, MAX(from, first), to, &restorer, save_progress, &r, &replay, &bad, r.err) : 0;
 
-		if (first)
-			code = walk(v, MAX(from, first), to, &restorer, save_progress, &(struct restoration){v, stop, err}, &r,
-				    &bad, err);
-		*ret_restored += r.records.missing;
+		*ret_restored += replay.records.missing;
 		if (code == 0)
-			code = view_records_checked(v, to, err);
-		else if (code == RESTORE_STOPPED || view_archive_first(v) != first) /* Retention can overtake the replay. */
-			code = 0;
+			return r.failure ? r.failure : view_records_checked(v, to, err);
+		if (code == RESTORE_STOPPED || view_archive_first(v) != first) /* Retention can overtake the replay. */
+			continue;
+		if (!r.failure)
+			r.failure = code;
+		r.err = NULL;
+		uint64_t checkpoint = view__ckpt_after(v, bad);
+
+		if (!checkpoint)
+			break;
+		from = checkpoint + 1;
 	}
-	return code;
+	return r.failure;
 }
 
 int hist_walk(struct view *v, uint64_t from, uint64_t to, hist_event event, void *arg,

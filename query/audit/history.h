@@ -39,7 +39,8 @@ int hist_replay(struct view *v, uint64_t from, uint64_t to, hist_progress progre
 		struct hist_replay *ret, uint64_t *ret_bad, struct mu_err *err);
 
 /* Replays the retained entries that an earlier release has applied, and writes the job records that it dropped. Returns
- * soon after *STOP is set, and goes on from there at the next call. RET_RESTORED is set on failure too. */
+ * soon after *STOP is set, and goes on from there at the next call. After an entry that cannot be replayed, it goes on at
+ * the next checkpoint, and returns the first error at the end. RET_RESTORED is set on failure too. */
 int hist_restore_records(struct view *v, const _Atomic bool *stop, uint64_t *ret_restored, struct mu_err *err);
 
 /* Sees each event of a walk twice: before it is folded (VERDICT NULL) and after. STATE is as it is then.

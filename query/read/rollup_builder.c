@@ -50,9 +50,11 @@ static void wait_for_next_pass(struct rollup_builder *b)
 static void *run(void *arg)
 {
 	struct rollup_builder *b = arg;
+	bool is_prepared = false;
 
 	while (!b->stop) {
-		b->prepare(b->view, &b->stop);
+		if (!is_prepared)
+			is_prepared = b->prepare(b->view, &b->stop);
 		build_missing(b);
 		wait_for_next_pass(b);
 	}

@@ -441,6 +441,16 @@ int view__ckpt_before(struct view *v, uint64_t pos, uint64_t *ret_pos, uint64_t 
 	return code;
 }
 
+uint64_t view__ckpt_after(struct view *v, uint64_t pos)
+{
+	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
+	struct ckpt_ref ref;
+	uint8_t key[10];
+
+	view__scan(v, NULL, VIEW_META, (struct mu_view){key, index_key(key, pos, CKPT_FULL)}, (struct mu_view){0}, &scan);
+	return ref_read(&scan, &ref) ? ref.pos : 0;
+}
+
 int view__ckpt_distance(struct view *v, uint64_t pos, uint64_t *ret_rows, uint64_t *ret_entries,
 			struct mu_err *err)
 {

@@ -18,6 +18,8 @@ int view__ckpt_now(struct view *v, struct view_line *line, struct mu_err *err);
 /* The newest complete checkpoint at or before POS (0: none) and the full set that it rests on. */
 int view__ckpt_before(struct view *v, uint64_t pos, uint64_t *ret_pos, uint64_t *ret_base,
 		      struct mu_err *err);
+/* The oldest checkpoint at or after POS; 0 if none can be found. */
+uint64_t view__ckpt_after(struct view *v, uint64_t pos);
 /* How many rows view_state_at reads from checkpoints for POS, and how many entries it then applies. */
 int view__ckpt_distance(struct view *v, uint64_t pos, uint64_t *ret_rows, uint64_t *ret_entries,
 			struct mu_err *err);

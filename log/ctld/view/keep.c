@@ -92,18 +92,24 @@ void ctl_keep_housekeeping(struct ctl *c)
 	ctl_read_task(c, work, k);
 }
 
-static void restore_records(struct view *v, const _Atomic bool *stop)
+/* What fails would fail again, so it is left for the next start. */
+static bool restore_records(struct view *v, const _Atomic bool *stop)
 {
 	struct mu_err err = {0};
 	uint64_t from, to, restored = 0;
 
-	if (view_backfill_next(v) || !view_records_unchecked(v, &from, &to))
-		return;
+	if (view_backfill_next(v))
+		return false;
+	if (!view_records_unchecked(v, &from, &to))
+		return true;
 	diag_info("Replaying the log up to position %llu, to find job records that an earlier release dropped.",
 		  (unsigned long long)to);
-	if (hist_restore_records(v, stop, &restored, &err))
+	int code = hist_restore_records(v, stop, &restored, &err);
+
+	if (code)
 		diag_error("Cannot restore all job records from the log: %s. Run muster verify on this controller.", err.text);
 	diag_info("Job records restored from the log: %llu.", (unsigned long long)restored);
+	return code != 0 && !view_backfill_next(v);
 }
 
 static void log_rollups(unsigned days, const char *error)

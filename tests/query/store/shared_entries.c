@@ -7,10 +7,11 @@
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 #include "query/audit/history.h"
+#include "query/store/ckpt.h"
 #include "query/store/hist.h"
 #include "tests/query/real.h"
 
-enum { SEEDS = 6, ACTIONS = 400, RECENT_JOBS = 3, MIN_JOB_AGE_SEC = 300 };
+enum { SEEDS = 6, ACTIONS = 400, RECENT_JOBS = 3, MIN_JOB_AGE_SEC = 300, CHECKPOINT_POS = 3 };
 
 static void act(struct real *r, struct mu_seed *seed)
 {
@@ -79,8 +80,11 @@ static struct database database_of(const struct fake_log *log)
 
 	cr_assert(mkdtemp(d.dir));
 	cr_assert_eq(view_open(d.dir, false, &d.view, NULL), 0);
-	for (size_t i = 0; i < log->count; i++)
+	for (size_t i = 0; i < log->count; i++) {
 		cr_assert_eq(view_apply(d.view, &log->v[i].e, 1, NULL), 0);
+		if (i + 1 >= CHECKPOINT_POS && !d.view->now.last_pos)
+			cr_assert_eq(view__ckpt_now(d.view, &d.view->now, NULL), 0);
+	}
 	return d;
 }
 
@@ -201,4 +205,30 @@ Test(shared_entries, dropped_records_come_back)
 		real_close(&apart);
 	}
 	cr_expect_gt(total, 0, "no record was dropped");
+}
+
+Test(shared_entries, records_come_back_after_a_bad_entry)
+{
+	const _Atomic bool stop = false;
+	struct fake_log shared;
+	struct real apart;
+	uint64_t restored, from, to;
+	uint8_t key[8];
+
+	make_logs(1, &apart, &shared);
+	MU_CLEANUP(database_done) struct database d = released_database_of(&shared);
+	rocksdb_writebatch_t *wb = rocksdb_writebatch_create();
+	uint64_t missing = count_missing(d.view);
+
+	cr_assert_gt(missing, 0);
+	mu_put_be64(key, CHECKPOINT_POS - 1);
+	view__del(d.view, wb, VIEW_ENTRY, key, sizeof key);
+	cr_assert_eq(view__write(d.view, wb, "testing", NULL), 0);
+	rocksdb_writebatch_destroy(wb);
+	cr_expect_eq(hist_restore_records(d.view, &stop, &restored, NULL), MU_ECORRUPT);
+	cr_expect_eq(restored, missing);
+	cr_expect(view_records_unchecked(d.view, &from, &to) && from < CHECKPOINT_POS,
+		  "a restart would not try the entry again");
+	fake_log_done(&shared);
+	real_close(&apart);
 }
