@@ -661,13 +661,24 @@ static int ask_within(struct cli *c, Mu__Request *request, int64_t birth_usec, u
 	return rc;
 }
 
+/* The leader admitted this submission, but a job that it depends on was purged before it was applied. The refusal is in the
+ * log under the request's ID. For a new ID, the leader finds that job in the history. */
+static bool missed_its_parent(const Mu__Request *request, const Mu__Reply *reply)
+{
+	return request->ask_case == MU__REQUEST__ASK_SUBMIT && reply->code == MU_EDEPENDENCY && reply->pos;
+}
+
 int cli_ask_within(struct cli *c, Mu__Request *request, unsigned timeout_msec, Mu__Reply **ret,
 		   struct mu_err *err)
 {
-	int rc = ask_within(c, request, cli_now_usec(), timeout_msec, ret, err);
+	enum { TRIES = 5 };
+	int rc, tries = 0;
 
-	if (!rc && (*ret)->has_log_usec) /* This host's clock is far from log time. */
-		rc = ask_within(c, request, (*ret)->log_usec, timeout_msec, ret, err);
+	do {
+		rc = ask_within(c, request, cli_now_usec(), timeout_msec, ret, err);
+		if (!rc && (*ret)->has_log_usec) /* This host's clock is far from log time. */
+			rc = ask_within(c, request, (*ret)->log_usec, timeout_msec, ret, err);
+	} while (!rc && missed_its_parent(request, *ret) && ++tries < TRIES);
 	if (!rc)
 		cli_generation_check(c, request, *ret);
 	if (!rc && feature_version_of_reply(*ret))

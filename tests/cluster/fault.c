@@ -4,12 +4,16 @@
  * with $MUSTER_FAULT_DECIDE when it is about to start a job of that name.
  * With $MUSTER_FAULT_SLOW it computes for 0.3 s over such an event. With $MUSTER_FORGE, it alters every decision that starts a job.
  * While the file $MUSTER_FAULT_NO_SLICES exists, unfinished work gets no Ticks.
- * While the file $MUSTER_FAULT_NO_WRITES exists, a write to the query database waits, and puts a byte into that file. */
+ * While the file $MUSTER_FAULT_NO_WRITES exists, a write to the query database waits, and puts a byte into that file.
+ * $MUSTER_FAULT_NO_PIECES does the same to an admitted submission with a large script.
+ * With $MUSTER_FAULT_GENERATION it dies as soon as it has begun a new generation. */
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "log/ctld/rpc/blobs.h"
+#include "log/raft/generation.h"
 #include "query/store/view.h"
 #include "sched/sched.h"
 
@@ -93,4 +97,26 @@ int64_t __wrap_sch_due_usec(const struct sch_state *st)
 	const char *path = getenv("MUSTER_FAULT_NO_SLICES");
 
 	return path && sch_work_count(st) && access(path, F_OK) == 0 ? 0 : __real_sch_due_usec(st);
+}
+
+bool __real_ctl_blobs_send_slice(struct ctl *c, struct ctl_req *req);
+bool __wrap_ctl_blobs_send_slice(struct ctl *c, struct ctl_req *req);
+
+bool __wrap_ctl_blobs_send_slice(struct ctl *c, struct ctl_req *req)
+{
+	const char *path = getenv("MUSTER_FAULT_NO_PIECES");
+
+	if (path && truncate(path, 1) == 0)
+		return false;
+	return __real_ctl_blobs_send_slice(c, req);
+}
+
+void __real_log_generation_advance(struct log_replica *r);
+void __wrap_log_generation_advance(struct log_replica *r);
+
+void __wrap_log_generation_advance(struct log_replica *r)
+{
+	__real_log_generation_advance(r);
+	if (getenv("MUSTER_FAULT_GENERATION"))
+		_exit(99);
 }

@@ -1,5 +1,8 @@
 """A job that is purged as soon as it has finished still has its record and its result."""
+import concurrent.futures
 import glob
+import os
+import pathlib
 import signal
 import time
 
@@ -24,6 +27,26 @@ def test_wait_for_a_purged_job(t):
     for code, child in waiting.items():
         child.send_signal(signal.SIGCONT)
         equal(child.wait(60), code, "the exit code of sbatch --wait")
+
+
+@test(build="plain", prolog=False)
+def test_parent_purged_during_submission(t):
+    c = t.cluster(controllers=1, nodes=1, settings={"MinJobAge": str(MIN_JOB_AGE), "MessageTimeout": "120"}, start=False)
+    stall = pathlib.Path(c.home, "no-pieces")
+    c.c["controllers"]["c1"].update(build=os.path.join(os.environ["MUSTER_BUILD"], "tests", "cluster"),
+                                    env={"MUSTER_FAULT_NO_PIECES": str(stall)})
+    local.up(c.c)
+    parent = c.sbatch("-H", "--wrap", "true")
+    stall.touch()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        submission = pool.submit(c.sbatch, "-d", "afterok:%d" % parent, c.script("#!/bin/sh\n" + "# padding\n" * 30000))
+        wait_until("the admission", 60, lambda: stall.stat().st_size)
+        c.run("scontrol", "release", parent).ok()
+        wait_until("the purge", 60, lambda: not c.run("squeue", "-h", "-t", "all").ok().out, 0.2)
+        stall.unlink()
+    child = submission.result()
+    c.wait_ended(child)
+    equal({job: row[0] for job, row in c.states().items()}, {parent: "COMPLETED", child: "COMPLETED"}, "the jobs")
 
 
 def fail_array(c, node, other):
