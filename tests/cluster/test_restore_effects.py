@@ -1,8 +1,11 @@
 """A restore harms neither the results of the jobs that it forgets nor the other users of its host."""
-from harness import check, equal, test
+import os
+import shutil
+
+from harness import check, equal, local, test, wait_until
 from test_dynamic import start_head
 from test_first_start import HEAD, N1
-from test_generations import backup, restore
+from test_generations import backup, lengthen_log, put_back, restore, state
 
 
 @test(prolog=False)
@@ -10,14 +13,20 @@ def test_restore_changes_no_mode(t):
     """A directory's ctime shows even a change that was undone."""
     _, head = start_head(t, *HEAD, N1, "StateSaveLocation=/var/lib/state")
     head.run("cd /etc/slurm && mkdir -p 'site[1]/kept' && mkdir -m 751 'site[1]/kept/lost' && echo text >'site[1]/kept/lost/file'").ok()
+    head.run("sbatch -H --wrap true && head -c 32 /dev/urandom | install -m 600 /dev/stdin /var/lib/state/jwt_hs256.key").ok()
     head.run("muster backup /var/lib/backup --keys").ok()
     head.stop("slurmctld")
-    head.run("rm -r /etc/slurm/site*/kept/lost /var/lib/state && mkdir -m 750 /var/lib/state").ok()
+    head.run("rm -r /etc/slurm/site*/kept/lost /var/lib/state && mkdir -m 755 /var/lib/state").ok()
     describe = "stat -c '%n %a %z' /etc /etc/muster /etc/slurm/site* && stat -c %a /var/lib/state"
     before = head.run(describe).ok().out
-    head.run("muster restore /var/lib/backup --keys && muster restore /var/lib/backup /var/lib/state --name head").ok()
+    head.run("umask 0; muster restore /var/lib/backup --keys && muster restore /var/lib/backup /var/lib/state --name head").ok()
     equal(head.run(describe).ok().out, before, "the directories that existed")
     equal(head.run("cd /etc/slurm/site*/kept/lost && stat -c %a . && cat file").ok().out, "751\ntext\n", "the restored directory")
+    equal(head.run("ls /var/lib/state").ok().out.split(), ["jwt_hs256.key", "raft", "view"], "the restored files")
+    exposed = "find /var/lib/state -mindepth 1 -maxdepth 1 -perm /077"
+    equal(head.run(exposed).ok().out, "", "what others can use after the restore")
+    head.run("slurmctld && sbatch -H --wrap true").ok()
+    equal(head.run(exposed).ok().out, "", "what others can use after the start")
 
 
 def run_job(c, text):
@@ -52,3 +61,39 @@ def test_restore_with_few_job_ids(t):
     for expected in (150, 175):
         restore(c, saved)
         equal(run_job(c, "text"), expected, "the first job ID after the restore")
+
+
+@test(build="plain", prolog=False)
+def test_old_copy_skips_job_ids(t):
+    """The skip survives a crash of the controller that has noticed the copy, and a later restore skips past it."""
+    c = t.cluster(controllers=1, nodes=1)
+    saved, copy = backup(c, "backup"), os.path.join(c.dir, "copy")
+
+    def revert(**faults):
+        c.stop("c1")
+        shutil.copytree(state(c), copy)
+        c.start("c1")
+        lengthen_log(c, 30)
+        lost = run_job(c, "lost")
+        c.stop("n1")
+        c.stop("c1")
+        put_back(c, copy)
+        shutil.rmtree(copy)
+        c.c["controllers"]["c1"].update(build=os.path.join(os.environ["MUSTER_BUILD"], "tests", "cluster"), env=faults)
+        c.start("c1")
+        c.leader(60)
+        process = local.child_of(c.c, "c1")
+        c.start("n1")
+        return lost, process
+
+    lost, process = revert(MUSTER_FAULT_GENERATION="1")
+    wait_until("the controller's crash", 60, lambda: local.child_of(c.c, "c1") != process)
+    c.kill("c1")
+    c.start("c1")
+    check(run_job(c, "new") > lost, "job ID %d was issued again", lost)
+
+    revert()
+    c.wait_logged("c1", "it is an older copy")
+    lost = wait_until("the second skip", 60, lambda: (job := c.sbatch("-H", "--wrap", "true")) > 200000 and job)
+    restore(c, saved)
+    check(run_job(c, "new") > lost + 50000, "the restore did not skip past job ID %d", lost)

@@ -1,9 +1,11 @@
 /* log/ctld/commit/id_skip.c: see id_skip.h. */
 #include "log/ctld/commit/id_skip.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
 
@@ -26,43 +28,46 @@ struct counter {
 
 static struct {
 	int64_t lost_since_usec; /* 0: no skip is due */
-	struct counter mark;
-	int mark_fd;
-	uint64_t term, serial; /* of the proposed event; 0: none */
+	int mark_fd;		 /* or a negative errno */
+	uint64_t term, serial;	 /* of the proposed event; 0: none */
 } skip = {.mark_fd = -1};
 
 void ctl_id_skip_open(const struct ctl *c)
 {
 	const char *path = STATE_PATH(mu_conf_MusterKeyDir(c->conf), KEY_ARCHIVE_SKIP_MARK);
-	char text[MARK_BYTES] = "", *rest;
+	int fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0644);
 	struct mu_err note = {0};
 
-	if (!state_note_read(c->state_dir, STATE_IDS_LOST, &note))
-		return;
-	skip.lost_since_usec = MAX(strtoll(note.text, NULL, 10), 1);
-	skip.mark_fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0644);
-	if (skip.mark_fd < 0 || pread(skip.mark_fd, text, sizeof text - 1, 0) < 0)
-		diag_info("Cannot use %s: %m. If you restore this state again, raise FirstJobId above all "
-			  "IDs in use.",
-			  path);
-	skip.mark.next_id = (uint32_t)strtoul(text, &rest, 10);
-	skip.mark.time_usec = strtoll(rest, NULL, 10);
+	skip.mark_fd = fd < 0 ? -errno : fd;
+	if (state_note_read(c->state_dir, STATE_IDS_LOST, &note))
+		skip.lost_since_usec = MAX(strtoll(note.text, NULL, 10), 1);
 }
 
-static void write_mark(struct counter mark)
+static struct counter read_mark(void)
+{
+	char text[MARK_BYTES] = "", *rest;
+	struct counter mark = {0};
+
+	if (skip.mark_fd < 0 || pread(skip.mark_fd, text, sizeof text - 1, 0) < 0)
+		return mark;
+	mark.next_id = (uint32_t)strtoul(text, &rest, 10);
+	mark.time_usec = strtoll(rest, NULL, 10);
+	return mark;
+}
+
+/* Returns 0 or a negative errno. */
+static int write_mark(struct counter mark)
 {
 	char text[MARK_BYTES];
 	int len = snprintf(text, sizeof text, "%" PRIu32 " %" PRId64 "\n", mark.next_id, mark.time_usec);
+	int fd = skip.mark_fd;
 
-	if (skip.mark_fd < 0)
-		return;
-	if (files_write_fd(skip.mark_fd, text, (size_t)len) || ftruncate(skip.mark_fd, len) ||
-	    fsync(skip.mark_fd))
-		diag_error("Cannot write " KEY_ARCHIVE_SKIP_MARK
-			   " in MusterKeyDir: %m. If you restore this state again, "
-			   "raise FirstJobId above all IDs in use.");
-	close(skip.mark_fd);
-	skip.mark_fd = -1;
+	if (fd < 0)
+		return fd;
+	if (lseek(fd, 0, SEEK_SET) || files_write_fd(fd, text, (size_t)len) || ftruncate(fd, len) ||
+	    fsync(fd))
+		return -errno;
+	return 0;
 }
 
 /* An ID above those that were issued since THEN. Half of the IDs up to MaxJobId always remain. */
@@ -84,11 +89,17 @@ static void propose(struct ctl *c)
 	    first_unused_id(c->st, (struct counter){cluster->next_job_id, skip.lost_since_usec});
 	Mu__JobsImported import = MU__JOBS_IMPORTED__INIT;
 	Mu__Event event = MU__EVENT__INIT;
+	struct counter mark = read_mark();
 
-	if (skip.mark.time_usec >= skip.lost_since_usec)
-		next_id = MAX(next_id, first_unused_id(c->st, skip.mark));
+	if (mark.time_usec >= skip.lost_since_usec)
+		next_id = MAX(next_id, first_unused_id(c->st, mark));
 	next_id = MAX(next_id, cluster->next_job_id);
-	write_mark((struct counter){next_id, sch_now_usec(c->st)});
+	int rc = write_mark((struct counter){next_id, sch_now_usec(c->st)});
+
+	if (rc)
+		diag_info("Cannot write %s/%s: %s. If you restore this state again, raise FirstJobId above "
+			  "all IDs in use.",
+			  mu_conf_MusterKeyDir(c->conf), KEY_ARCHIVE_SKIP_MARK, strerror(-rc));
 	skip.term = c->term;
 	skip.serial = cluster->imports + 1;
 	import.has_serial = import.has_next_job_id = true;

@@ -8,7 +8,8 @@
 
 #include "log/ctld/runtime/ctld.h"
 
-/* At the start, before root's rights are dropped: looks for the note STATE_IDS_LOST. */
+/* At the start, before root's rights are dropped: looks for the note STATE_IDS_LOST. It opens the mark in any case,
+ * because a node can show later that the directory is an old copy. */
 void ctl_id_skip_open(const struct ctl *c);
 /* Proposes a skip that is due, and removes the note once it is applied. A new leader calls this before it admits a request. */
 void ctl_id_skip_housekeeping(struct ctl *c);

@@ -2,6 +2,7 @@
 #include "log/ctld/runtime/generation.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "log/ctld/runtime/health.h"
@@ -10,6 +11,7 @@
 #include "log/os/diag.h"
 #include "log/raft/generation.h"
 #include "log/raft/identity.h"
+#include "log/shared/state_dir.h"
 
 enum { CLUSTER_ID_MAX = 64, REPORT_MSEC = 15000 };
 
@@ -115,14 +117,27 @@ static int64_t time_of_entry(const struct ctl *c, uint64_t pos)
 										  : usec;
 }
 
+/* This comes before the new generation, in which a restarted controller would not notice the loss again. */
+static void note_ids_lost(const struct ctl *c)
+{
+	struct mu_err err = {0};
+	char text[32];
+
+	own.reverted_usec = time_of_entry(c, own.alone_from_pos - 1);
+	(void)snprintf(text, sizeof text, "%" PRId64 "\n", own.reverted_usec);
+	if (state_note_write(c->state_dir, STATE_IDS_LOST, text, &err))
+		diag_error("If this controller stops before it has skipped job IDs, raise FirstJobId: %s.",
+			   err.text);
+}
+
 /* A single controller notices an old copy of its directory even after the log has regained its length. */
 static void advance_if_reverted(struct ctl *c, const char *node, const Mu__LogPosition *seen)
 {
 	if (!own.alone_from_pos || seen->generation != own.generation || !seen->process ||
 	    seen->process == own.process || seen->pos < own.alone_from_pos || !is_alone(c))
 		return;
+	note_ids_lost(c);
 	log_generation_advance(c->replica);
-	own.reverted_usec = time_of_entry(c, own.alone_from_pos - 1);
 	refresh(c);
 	diag_error("Node %s has seen log position %" PRIu64 ", but the log in %s ended at %" PRIu64
 		   ": it is an older copy, and later changes are lost. Continuing as generation %" PRIu64 ".",
