@@ -306,6 +306,8 @@ static uint32_t imposed_state(const struct inquiry *q, const Mu__RunOutcome *out
 
 	if (q->report->attempt != j->attempt)
 		return outcome->basis->lost ? JOB_NODE_FAIL : 0;
+	if (j->run->finished_late) /* Its first report has given the job the result of the script. */
+		return 0;
 	if (sch__lives(j))
 		return j->run->preempt_end_usec && !finished_before_grace_time(q) ? JOB_PREEMPTED : 0;
 	if (outcome->effect != MU__RUN_OUTCOME__EFFECT__NONE)
