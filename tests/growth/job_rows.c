@@ -437,7 +437,9 @@ static void end_wide_with(struct site *s, const char *drain)
 		events[i]->attempt_ended->batch = i == 0;
 		events[i]->attempt_ended->drain = (char *)drain;
 	}
-	site_measure_entry(s, events, half);
+	/* The other nodes end the run when the report of the first has been applied. */
+	site_measure(s, events[0]);
+	site_measure_entry(s, events + 1, half - 1);
 }
 
 static void end_wide(struct site *s)
