@@ -2,6 +2,7 @@
 import os
 import shutil
 import signal
+import time
 
 import inject
 from harness import USER, check, equal, local, test, wait_until
@@ -263,7 +264,7 @@ def test_srun_without_threads(t):
 
 @test(sizes="ci full", seconds=300, prolog=False)
 def test_time_limit_passes_while_the_agent_is_away(t):
-    """The step daemons enforce it, and the holders then release their jobs. A job that ended before the limit keeps its result."""
+    """The jobs run on, and time out when the agent is back. A job that ended before the limit keeps its result."""
     c = make_cluster(t)
     late = [Command(c, "srun", "srun", "-t1", "-wn1", GPU, *SHELL), Command(c, "wide", "srun", "-t1", "-N2", GPU, *SHELL, tasks=2),
             Command(c, "salloc", "salloc", "-t1", "-wn1", GPU, "srun", *SHELL)]
@@ -272,8 +273,8 @@ def test_time_limit_passes_while_the_agent_is_away(t):
         command.wait_started()
     c.stop("n1")
     early.finish()
-    for command in late:
-        wait_until("the time limit of " + command.name, 120, lambda: "Waiting for the agent" in command.err.read_text(), 0.5)
+    time.sleep(64)  # The length of the fault.
+    equal([command.name for command in late if "TIME LIMIT" in command.err.read_text()], [], "the jobs that were signalled")
     c.start("n1")
     ends = c.wait_ended(*(command.job for command in late))
     equal({command.name: ends[command.job][0] for command in late}, {command.name: "TIMEOUT" for command in late}, "the jobs' states")
