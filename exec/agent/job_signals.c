@@ -28,7 +28,8 @@ static void warn_steps(struct agent_attempt *t, uint32_t number, bool batch)
 
 	for (struct agent_step *s = t->step; s; s = s->next)
 		if (!s->ended && !s->lead && (s->order->step == MU_STEP_BATCH) == batch) {
-			exe_herd_put_signal_for(&s->out, SIGCONT, batch, preempts ? END_PREEMPT : END_NONE, 0);
+			exe_herd_put_signal_for(&s->out, SIGCONT, batch, preempts ? END_PREEMPT : END_NONE,
+						0);
 			exe_herd_put_signal(&s->out, number, batch);
 			agent_step_flush(s);
 		}

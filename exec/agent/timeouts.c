@@ -92,8 +92,8 @@ static void check_opening(struct agent *a, struct agent_attempt *t, struct agent
 		return;
 	batch->killed = true;
 	run_request_failure(t, MU_FAILURE_SITE_TIMEOUT,
-			   mu_arena_printf(&t->arena, "cannot open its input or output within %d s%s",
-					   OPEN_LIMIT_SEC, step_kill_output_mount(t)));
+			    mu_arena_printf(&t->arena, "cannot open its input or output within %d s%s",
+					    OPEN_LIMIT_SEC, step_kill_output_mount(t)));
 	run_advance(a, t);
 	kill(mark.pid, SIGKILL);
 }

@@ -116,7 +116,8 @@ static bool can_answer_sigterm(const struct shep_task *t)
 	const char *caught = strstr(status, "\nSigCgt:"), *ignored = strstr(status, "\nSigIgn:");
 	if (!caught || !ignored)
 		return true;
-	uint64_t mask = strtoull(strchr(caught, ':') + 1, NULL, 16) | strtoull(strchr(ignored, ':') + 1, NULL, 16);
+	uint64_t mask =
+	    strtoull(strchr(caught, ':') + 1, NULL, 16) | strtoull(strchr(ignored, ':') + 1, NULL, 16);
 	return mask >> (SIGTERM - 1) & 1;
 }
 
@@ -136,8 +137,8 @@ void shep_end(struct shep_step *s, uint32_t cause, uint32_t by_uid, bool at_once
 		exe_cgroup_freeze(&s->host, s->order->cgroup, false, NULL);
 		exe_cgroup_signal(&s->host, s->order->cgroup, SIGCONT);
 		/* A script can exit just before the signal, because its steps have died first. */
-		s->interrupted =
-		    s->order->step == MU_STEP_BATCH && exe_cause_is_everywhere(cause) && !can_answer_sigterm(&s->task[0]);
+		s->interrupted = s->order->step == MU_STEP_BATCH && exe_cause_is_everywhere(cause) &&
+				 !can_answer_sigterm(&s->task[0]);
 		shep_signal(s, SIGTERM, false);
 	}
 	if (at_once) {

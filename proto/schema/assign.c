@@ -18,9 +18,11 @@ static bool assign_bytes(ProtobufCBinaryData *to, const ProtobufCBinaryData *fro
 {
 	if (to->data && to->len == from->len && (!from->len || memcmp(to->data, from->data, from->len) == 0))
 		return false;
-	*to = (ProtobufCBinaryData){from->len, mu_arena_alloc(arena, from->len + 1)};
+	uint8_t *copy = mu_arena_alloc(arena, from->len + 1);
+
 	if (from->len)
-		memcpy(to->data, from->data, from->len);
+		memcpy(copy, from->data, from->len);
+	*to = (ProtobufCBinaryData){from->len, copy};
 	return true;
 }
 

@@ -265,6 +265,7 @@ ARCHIVES = {
     "mu_req_client": (["mu_base", "mu_wire"], ["nng_"]),
     "mu_client": (["mu_base", "mu_pb", "mu_proto", "mu_wire", "mu_envelope"], []),
     "mu_spank": (["mu_base", "mu_client"], []),
+    "mu_program": (["mu_base", "mu_wire"], ["protobuf_c_"]),
     "mu_envelope": ([], ["protobuf_c_"]),
     "mu_entry": (["mu_base"], []),
     "mu_replica": (["mu_base", "mu_entry", "mu_wire", "mu_envelope"], ["raft_", "uv_", "crypto_", "sodium_", "randombytes_", "protobuf_c_"]),
