@@ -216,18 +216,18 @@ static void judge_running(const struct inquiry *q, Mu__RunOutcome *outcome)
 		SCH_SET(outcome, end_usec, measured_end_usec(q));
 }
 
-/* While its first node was silent, the controllers may have timed out a job that had finished in time. */
+/* While its first node was silent, the controllers may have timed out a job whose script had already ended. */
 static void judge_timed_out(const struct inquiry *q, Mu__RunOutcome *outcome)
 {
 	enum sch_end_cause cause = reported_cause(q);
-	int64_t end_usec = measured_end_usec(q), signal_usec = deadline_usec(q);
+	int64_t end_usec = measured_end_usec(q), signal_usec = q->job->end_usec;
 
-	if (q->job->end_usec < signal_usec)
-		signal_usec = q->job->end_usec;
 	if (!end_usec || !ended_by_itself(q))
 		return;
 	if (cause != SCH_END_TIME_LIMIT && (end_usec >= signal_usec || may_follow_signal(q, signal_usec)))
 		return;
+	if (deadline_usec(q) < signal_usec)
+		signal_usec = deadline_usec(q);
 	if (cause == SCH_END_TIME_LIMIT && end_usec < signal_usec) /* Its order was late. */
 		end_usec = signal_usec;
 	set_effect(outcome, MU__RUN_OUTCOME__EFFECT__CORRECTED, cause);
