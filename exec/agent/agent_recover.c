@@ -170,6 +170,7 @@ static void recover_attempt(struct agent *a, const char *name, const Mu__Attempt
 	if ((run_is_running(r) || t->steps_live) && !t->facts.has_rebooted)
 		agent_group_adopt(a, t);
 	absent_holder_expect(a, t);
+	agent_attempt_defer_time_out(t);
 }
 
 /* ---- groups without a record ---- */

@@ -6,6 +6,7 @@
 #include "exec/agent/absent_holder.h"
 #include "exec/agent/agent_gpu.h"
 #include "exec/agent/run_driver.h"
+#include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/run_request.h"
 #include "exec/agent/step_kill.h"
 #include "exec/common/open_mark.h"
@@ -26,6 +27,7 @@ static void skip_pause(struct agent *a, int64_t pause_usec)
 	diag_info("the agent did not run for %lld s; its time-outs are extended",
 		  (long long)(pause_usec / 1000000));
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
+		agent_attempt_defer_time_out(t);
 		postpone(&t->unheld_boot_usec, pause_usec);
 		postpone(&t->absent_until_boot_usec, pause_usec);
 		postpone(&t->unkillable_boot_usec, pause_usec);

@@ -15,8 +15,8 @@
 #define TO(name) (1u << RUN_PHASE(name))
 
 enum {
-	LIMIT_REPORT_SEC =
-	    2, /* A report is repeated, because it may be lost or cross a change of the limit. */
+	/* A report is repeated, because it may be lost or cross a change of the limit. */
+	LIMIT_REPORT_SEC = 4,
 	/* A longer delay is an outage or a clock step, which must not use up the job's time. */
 	ORDER_AGE_MAX_SEC = 30,
 };

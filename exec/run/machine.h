@@ -80,7 +80,7 @@ struct run_facts {
 	struct run_cause request; /* a cause that has arisen on this node */
 	struct run_work work;
 	bool order_is_new;
-	int64_t limit_report_usec; /* of the last RUN_DO_REPORT_LIMIT, or 0 */
+	int64_t limit_report_usec; /* RUN_DO_REPORT_LIMIT waits until some seconds after this; may be 0 */
 	int64_t kill_usec;	   /* 0 before RUN_DO_STOP */
 	int64_t hold_usec;	   /* cleaning does not begin before this time */
 };

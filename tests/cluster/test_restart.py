@@ -268,15 +268,16 @@ def test_time_limit_passes_while_the_agent_is_away(t):
     c = make_cluster(t)
     late = [Command(c, "srun", "srun", "-t1", "-wn1", GPU, *SHELL), Command(c, "wide", "srun", "-t1", "-N2", GPU, *SHELL, tasks=2),
             Command(c, "salloc", "salloc", "-t1", "-wn1", GPU, "srun", *SHELL)]
-    early = Command(c, "early", "srun", "-t1", "-wn1", GPU, *SHELL, code=3)
-    for command in late + [early]:
+    early = [Command(c, "early", "srun", "-t1", "-wn1", GPU, *SHELL, code=3), Command(c, "early-wide", "srun", "-t1", "-N2", GPU, *SHELL, tasks=2)]
+    for command in late + early:
         command.wait_started()
     c.stop("n1")
-    early.finish()
+    for command in early:
+        command.finish()
     time.sleep(64)  # The length of the fault.
     equal([command.name for command in late if "TIME LIMIT" in command.err.read_text()], [], "the jobs that were signalled")
     c.start("n1")
     ends = c.wait_ended(*(command.job for command in late))
     equal({command.name: ends[command.job][0] for command in late}, {command.name: "TIMEOUT" for command in late}, "the jobs' states")
-    check_records(c, [early])
+    check_records(c, early)
     check_gpus_are_free(c)

@@ -33,6 +33,11 @@ void agent_attempt_continue(struct agent_attempt *t, Mu__RunPhase phase)
 		t->facts.work.retry_usec = exe_boot_usec();
 }
 
+void agent_attempt_defer_time_out(struct agent_attempt *t)
+{
+	t->facts.limit_report_usec = t->limit_sent_usec = exe_boot_usec();
+}
+
 static bool overwrite(struct agent_attempt *t, int parent, const char *dir)
 {
 	char path[sizeof t->dir + sizeof "/attempt"];

@@ -7,6 +7,8 @@
 struct agent_attempt *agent_attempt_find(struct agent *a, uint32_t job, uint32_t attempt);
 /* Something has happened for which the work of PHASE may be waiting. */
 void agent_attempt_continue(struct agent_attempt *t, Mu__RunPhase phase);
+/* After the agent was away, gives the commands that waited for it a moment to finish T before T times out. */
+void agent_attempt_defer_time_out(struct agent_attempt *t);
 void agent_attempt_save(struct agent_attempt *t, bool sync);
 /* Saves the record of a new run. For one second it is overwritten in place, so a short run costs no disk write. After
  * that the timer replaces the file, which makes file systems write it out, and so does every later save. */
