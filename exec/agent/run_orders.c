@@ -19,6 +19,7 @@
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/ledger.h"
 #include "exec/agent/runtime/run_request.h"
+#include "exec/cgroup/cgroup_join.h"
 #include "exec/common/spool.h"
 #include "exec/run/order.h"
 #include "log/os/diag.h"
@@ -54,6 +55,8 @@ void run_orders_end_lost(struct agent *a, const Mu__AttemptOrder *order)
 		   order->attempt);
 	run_set_end_detail(t, mu_arena_printf(&t->arena, "node %s no longer has the job", a->node));
 	job_cgroup_recover(a, t);
+	if (ledger_predates_restore(order) && !exe_cgroup_exists(&a->host, t->cgroup))
+		t->record->has_ended_before = t->record->ended_before = true;
 	/* If its tasks here were killed first, the script on another node would fail before the cause is known. */
 	if (order->n_alloc > 1 || order->n_het) {
 		run_report_early(a, t);

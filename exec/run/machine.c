@@ -314,7 +314,7 @@ static void in_cleaning(struct decision *d)
 {
 	if (!pursue_work(d))
 		return;
-	if (d->facts->has_epilog && d->record->end_cause != END_NO_SUCH_ATTEMPT)
+	if (d->facts->has_epilog && d->record->end_cause != END_NO_SUCH_ATTEMPT && !d->record->ended_before)
 		enter(d, RUN_PHASE(EPILOG));
 	else
 		pass_epilog(d);

@@ -55,6 +55,24 @@ def test_restore_skips_job_ids(t):
 
 
 @test(prolog=False)
+def test_restore_repeats_no_epilog(t):
+    c = t.cluster(controllers=1, nodes=1, start=False)
+    os.makedirs(c.home, exist_ok=True)
+    c.c["set"]["Epilog"] = c.script("#!/bin/sh\necho $SLURM_JOB_ID >>%s/epilogs\n" % c.home, "epilog")
+    local.up(c.c)
+    job = c.sbatch("--no-requeue", "--wrap", "touch began; until [ -e go ]; do sleep 0.1; done")
+    c.read("began", 60)
+    saved = backup(c, "backup")
+    c.script("", "go")
+    c.wait_ended(job)
+    wait_until("the removal of the run", 60, lambda: not os.path.exists("%s/spool/n1/job_%d_1" % (c.dir, job)))
+    restore(c, saved)
+    equal(c.wait_ended(job)[job][0], "NODE_FAIL", "the job that was running in the backup")
+    c.wait_idle()
+    equal(c.read("epilogs").split(), [str(job)], "the runs of the Epilog")
+
+
+@test(prolog=False)
 def test_restore_with_few_job_ids(t):
     c = t.cluster(controllers=1, nodes=1, settings={"FirstJobId": "100", "MaxJobId": "200"})
     saved = backup(c, "backup")

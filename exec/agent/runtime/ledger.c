@@ -20,6 +20,7 @@ static struct {
 	struct mu_buf runs;		 /* of uint64_t */
 	int64_t last_start_usec;	 /* no run that the node ever accepted has a later start */
 	int64_t unlisted_until_usec; /* runs with a start up to this may have started without being listed */
+	int64_t restored_until_usec; /* last_start_usec when this process began to follow another log */
 	uint64_t serial;
 	bool resyncing, changed;
 	bool has_new_runs; /* CHANGED covers everything else */
@@ -188,7 +189,13 @@ void ledger_begin_resync(const Mu__LogPosition *to)
 	mu_buf_reset(&ledger.runs);
 	if (ledger.unlisted_until_usec < ledger.last_start_usec)
 		ledger.unlisted_until_usec = ledger.last_start_usec;
+	ledger.restored_until_usec = ledger.last_start_usec;
 	ledger.resyncing = ledger.changed = true;
+}
+
+bool ledger_predates_restore(const Mu__AttemptOrder *order)
+{
+	return order->start_usec && order->start_usec <= ledger.restored_until_usec;
 }
 
 bool ledger_is_resyncing(void)

@@ -24,6 +24,8 @@ void ledger_advance(const Mu__LogPosition *origin, uint64_t pos);
 void ledger_begin_resync(const Mu__LogPosition *to);
 /* From then until the next registration, a held run may belong to the former log. */
 bool ledger_is_resyncing(void);
+/* Whether the run began before this agent saw the log go back. It may then have ended here long ago. */
+bool ledger_predates_restore(const Mu__AttemptOrder *order);
 void ledger_registered(const struct agent *a);
 
 /* Whether the node has been given another cluster.pub since its last registration. */
