@@ -455,7 +455,7 @@ static void act_hold(struct sch_ev *ev, struct sch_job *j)
 				    "The user is no longer in a group that may use the partition or reservation");
 		return;
 	}
-	if (j->hold_after && sch__since(ev->st, SCH_LEVEL_FIRST_CAUSE)) { /* It is still completing. */
+	if (j->hold_after && sch__since(ev->st, SCH_LEVEL_EARLY_RELEASE)) { /* It is still completing. */
 		j->hold_after = j->special_exit = false;
 		sch__touch(ev->st, &j->rec);
 	}

@@ -268,7 +268,8 @@ def test_time_limit_passes_while_the_agent_is_away(t):
     c = make_cluster(t)
     late = [Command(c, "srun", "srun", "-t1", "-wn1", GPU, *SHELL), Command(c, "wide", "srun", "-t1", "-N2", GPU, *SHELL, tasks=2),
             Command(c, "salloc", "salloc", "-t1", "-wn1", GPU, "srun", *SHELL)]
-    early = [Command(c, "early", "srun", "-t1", "-wn1", GPU, *SHELL, code=3), Command(c, "early-wide", "srun", "-t1", "-N2", GPU, *SHELL, tasks=2)]
+    early = [Command(c, "early", "srun", "-t1", "-wn1", GPU, *SHELL, code=3),
+             Command(c, "early-wide", "srun", "-t1", "-N2", GPU, *SHELL, tasks=2)]
     for command in late + early:
         command.wait_started()
     c.stop("n1")
