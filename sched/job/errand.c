@@ -1,6 +1,7 @@
 /* sched/job/errand.c: errands of jobs: when they are due, who does them, what follows. */
 #include "sched/job/errand.h"
 #include "proto/config/keys.h"
+#include "proto/schema/order_bounds.h"
 #include "sched/job/mail.h"
 #include "sched/record/handlers.h"
 #include "sched/job/evolve_attempt.h"
@@ -324,13 +325,13 @@ void sch__errands_config(struct sch_ev *ev)
 void sch__errand_orders(const struct sch_state *st, const struct sch_node *n, sch_errand_order make,
 			struct mu_arena *arena, Mu__OrderSet *set)
 {
-	set->errand = mu_arena_alloc(arena, SCH_ERRANDS_PER_SET * sizeof(set->errand[0]));
+	set->errand = mu_arena_alloc(arena, MU_ERRANDS_PER_SET * sizeof(set->errand[0]));
 	for (const struct sch_job *j = next_of(st, n->row->name, 0); j;
 	     j = next_of(st, n->row->name, j->id + 1)) {
 		for (uint32_t e = 0; e < 32; e++) {
 			if (!(j->errands & PROGRAMS & 1u << e))
 				continue;
-			if (set->n_errand == SCH_ERRANDS_PER_SET)
+			if (set->n_errand == MU_ERRANDS_PER_SET)
 				return;
 			set->errand[set->n_errand++] = make(st, j, (Mu__Errand)e, arena);
 		}

@@ -12,6 +12,7 @@
 #include "exec/agent/launch/agent_prog.h"
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
+#include "proto/schema/order_bounds.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/run_rules.h"
 #include "proto/value/states.h"
@@ -104,11 +105,20 @@ static void begin(struct agent *a, struct agent_errand *e)
 		ended(a, e, code ? 1 : 0, 0, code ? err.text : NULL);
 }
 
+/* Errands of older jobs can push E out of a full set, to which it then returns. */
+static bool may_be_left_out(const Mu__OrderSet *set, const struct agent_errand *e)
+{
+	if (set->n_errand < MU_ERRANDS_PER_SET)
+		return false;
+	const Mu__AttemptOrder *last = set->errand[set->n_errand - 1]->job;
+	return last && e->order->job->job >= last->job;
+}
+
 /* What is over and no longer ordered is forgotten. What runs goes on to its end in any case. */
-static void prune(struct agent *a)
+static void prune(struct agent *a, const Mu__OrderSet *set)
 {
 	for (struct agent_errand **at = &a->errand, *e; (e = *at);) {
-		if (e->ordered || e->running) {
+		if (e->ordered || e->running || may_be_left_out(set, e)) {
 			at = &e->next;
 			continue;
 		}
@@ -136,7 +146,7 @@ void agent_errands_apply(struct agent *a, const Mu__OrderSet *set)
 		if (!e->running && !e->done)
 			begin(a, e);
 	}
-	prune(a);
+	prune(a, set);
 }
 
 /* ---- reports ---- */
