@@ -382,6 +382,9 @@ static int authenticate(struct cli *c, struct call *k, struct mu_err *err)
 		return rc;
 	if (f.kind != STREAM_HELLO || f.payload.len != STREAM_NONCE)
 		return mu_fail(err, MU_EPROTO, "Protocol error: the node's reply is not from muster-agent");
+	/* A command on the node needs no key, but finds no Unix socket while a new agent replaces that. */
+	if (!k->job->has_key && cli_door_local(c, k->door->node))
+		return mu_fail(err, MU_ECONNECT, "The agent on %s is restarting; try again", k->door->node);
 	if (!k->job->has_key)
 		return mu_fail(err, MU_EPERM, "%s", mu_strerror(MU_EPERM));
 	return f.channel & STREAM_CAN_ENCRYPT && !k->clear_text ? encrypt_link(c, k, err)
