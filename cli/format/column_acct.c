@@ -298,6 +298,15 @@ GET(job_name)
 		text(out, is_step(c) ? c->step->name : SPEC->name);
 }
 
+/* Its srun gives up at the end of the job, so a first node that was away meanwhile never learns the cause from it. */
+static bool was_lost_with_job(const Mu__JobRow *job, const Mu__StepRow *step)
+{
+	uint32_t state = job->state == JOB_COMPLETING ? job->end_state : job->state;
+
+	return step->srun_lost && (state == JOB_CANCELLED || state == JOB_TIMEOUT || state == JOB_PREEMPTED ||
+				   state == JOB_REQUEUED || state == JOB_DEADLINE);
+}
+
 /* As in Slurm, the state of a step follows from its exit status, whatever has ended its job. */
 uint32_t cli_step_accounting_state(const Mu__JobRow *job, const Mu__StepRow *step)
 {
@@ -308,7 +317,7 @@ uint32_t cli_step_accounting_state(const Mu__JobRow *job, const Mu__StepRow *ste
 	if (job->imported || !mu_job_state_ended(step->state) || step->state == JOB_COMPLETED ||
 	    step->state == JOB_OUT_OF_MEMORY || has_own_timeout)
 		return step->state;
-	if (cli_step_exit_signal(step) || step->interrupted)
+	if (cli_step_exit_signal(step) || step->interrupted || was_lost_with_job(job, step))
 		return JOB_CANCELLED;
 	if (step->exit_code || step->state == JOB_FAILED)
 		return JOB_FAILED;

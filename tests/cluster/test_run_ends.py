@@ -122,6 +122,43 @@ def test_first_node_hears_last(t):
 
 
 @test(sizes="ci full", build="plain", prolog=False)
+def test_first_agent_is_away_at_the_end(t):
+    c = start(t, nodes=2)
+    job = submit_ranks(c, "job", "srun ./rank.sh")
+    c.wait_text("journal", "job ready")
+    c.stop("n1")
+    c.run("scancel", job).ok()
+    wait_until("the end of the script", 60, pathlib.Path(c.dir, "spool/n1/job_%d_1/step_batch.end" % job).exists)
+    c.start("n1")
+    wait_run_over(c, job)
+    c.wait_idle()
+    equal(records(c)["job"], [Run("CANCELLED", KILLED_STEPS)], "the record")
+
+
+@test(sizes="ci full", build="plain", prolog=False)
+def test_controller_prolog_behind_older_jobs(t):
+    """A node is told of 16 such programs at a time. Those of older jobs push out one that has begun."""
+    c = t.cluster(controllers=1, nodes=1, cpus=32, gpus=0, settings={"DefMemPerCPU": "16"}, start=False)
+    testbed.install_scripts(c)
+    program = "#!/bin/sh\ncd %s\necho $$ >>began.$SLURM_JOB_ID; %s\n" % (c.home, until("go.$SLURM_JOB_NAME"))
+    c.c["set"]["PrologSlurmctld"] = c.script(program, "prolog")
+    local.up(c.c)
+    older = [c.sbatch("-H", "-J", "older", "--wrap", "true", user=USER) for _ in range(17)]
+    job = c.sbatch("-J", "newer", "--wrap", "true", user=USER)
+    c.read("began.%d" % job, 60)
+    c.run("scontrol", "release", ",".join(map(str, older[1:]))).ok()
+    for other in older[1:]:
+        c.read("began.%d" % other, 60)
+    release(c, "go.newer")
+    time.sleep(CHANCE_SEC)
+    c.run("scontrol", "release", older[0]).ok()
+    c.read("began.%d" % older[0], 60)
+    release(c, "go.older")
+    c.wait_ended(job, *older)
+    equal(len(c.read("began.%d" % job).split()), 1, "the runs of PrologSlurmctld")
+
+
+@test(sizes="ci full", build="plain", prolog=False)
 def test_limit_raised_during_prolog(t):
     """No other job runs, because any later order would tell the node the limit again."""
     c = start(t, prolog="touch in-prolog; " + until("go"))
