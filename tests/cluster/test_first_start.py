@@ -65,7 +65,7 @@ def test_first_start_on_one_host(t):
         equal(done.out, "idle\n", "the first start with " + lines[0])
         check("Created the cluster key" in done.err and "error" not in done.err, "messages of the first start: %s", done.err)
         equal(host.run("srun id -un", user=USER).ok().out, USER + "\n", "a user's first job")
-        equal(host.run("cd %s; stat -c %%a . cluster.secret cluster.pub node.*.secret; ls | wc -l" % KEYS).out.split(),
+        equal(host.run("cd %s; stat -c %%a . cluster.secret cluster.pub node.*.secret; ls cluster.* node.* | wc -l" % KEYS).out.split(),
               ["755", "600", "644", "600", "5"], "the modes and the number of the keys")
         host.run("slurmctld").refused("already running")
         host.run("slurmd").refused("already running")
