@@ -101,9 +101,8 @@
 /* Kinds of licences that one job or reservation may ask for. */
 #define SCH_LICS_PER_JOB 64u
 
-/* Programs for jobs beside running them: what a node is told of at once, which its agent can run side by side;
- * nodes looked at one by one for who does it; how many find a node again in one event, as a Tick's other work. */
-#define SCH_ERRANDS_PER_SET 16u
+/* Programs for jobs beside running them: nodes looked at one by one for who does it; how many find a node again in
+ * one event, as a Tick's other work. */
 #define SCH_ERRAND_TRIES 64u
 #define SCH_ERRANDS_PLACED 1000u
 
