@@ -31,7 +31,6 @@ static const struct {
     {"FederationParameters", NULL, "there are no federations"},
     {"HealthCheckTimeout", NULL, "a health check may run for 60 seconds"},
     {"JobAcctGatherParams", "OverMemoryKill", "only ConstrainRAMSpace stops a job that exceeds its memory"},
-    {"JobAcctGatherParams", "NoShared,NoShare,UsePss", "memory use includes shared pages"},
     {"JobSubmitPlugins", NULL,
      "Muster does not have this plugin, so its rules do not run; write them in job_submit.lua"},
     {"LaunchParameters", "enable_nss_slurm", "nodes must look up users and groups themselves"},

@@ -29,6 +29,9 @@ Mu__RunRules *mu_run_rules_new(uint32_t feature_version, struct mu_arena *arena)
 	RULE(grace_signal_preempts, SCH_LEVEL_RUN_END_OWNER);
 	RULE(omits_nvidia_variable, SCH_LEVEL_NO_NVIDIA_VARIABLE);
 	RULE(exports_open_mode, SCH_LEVEL_TOPOLOGY_VARIABLES);
+	RULE(rotates_steps, SCH_LEVEL_STEP_ROTATION);
+	RULE(follows_gather_type, SCH_LEVEL_GATHER_TYPE);
+	RULE(ignores_lost_output, SCH_LEVEL_LOST_OUTPUT);
 #undef RULE
 	return rules;
 }
