@@ -56,6 +56,8 @@ struct sch_shape {
 	struct sch_str *gpu_name, *job_gpu_type;
 	struct sch_ask *gpu_type; /* JOB_GPUS by type, if they are of several; JOB_GPU_TYPE is NULL then */
 	uint32_t gpu_type_count;
+	struct sch_ask *total; /* of the whole job, other than GPUs: see sched/select/gres_totals.h */
+	uint32_t total_count;
 	uint32_t cpus_per_gpu;
 	struct sch_features feature_kind;
 	uint32_t switches; /* leaf switches at most; 0: any */

@@ -2,6 +2,7 @@
 #ifndef SCHED_RECORD_NEED_TYPES_H
 #define SCHED_RECORD_NEED_TYPES_H
 
+#include "proto/layout/request.h"
 #include "sched/record/job_types.h"
 #include "sched/record/node_types.h"
 
@@ -68,6 +69,7 @@ struct sch_pick {
 	/* Which GPUs; 0: any. For a total of several types, the count of each (sched/select/gpu_types.h). Otherwise, in
 	 * a plan where GPUs are shared, a bit for each of its GPUs, by index modulo 32. */
 	uint32_t gpu_set;
+	uint64_t total[MU_GRES_TOTALS_MAX]; /* its part of each of the shape's totals */
 };
 
 /* What one job takes of one node, in numbers. */
