@@ -1,5 +1,5 @@
 /* cli/history/event_text.h: an event as a list of changes, each an action on a named thing, and that list as text or
- * as JSON, version 2 (deploy/docs/history.md). Prints nothing and keeps no state. */
+ * as JSON, version 2 (see muster-events(1)). Prints nothing and keeps no state. */
 #ifndef CLI_HISTORY_EVENT_TEXT_H
 #define CLI_HISTORY_EVENT_TEXT_H
 

@@ -1,4 +1,4 @@
-/* cli/history/why_json.h: the explanation of a job as JSON, version 2 (deploy/docs/history.md). Prints nothing and
+/* cli/history/why_json.h: the explanation of a job as JSON, version 2 (see muster-why(1)). Prints nothing and
  * keeps no state. */
 #ifndef CLI_HISTORY_WHY_JSON_H
 #define CLI_HISTORY_WHY_JSON_H

@@ -1,5 +1,5 @@
 /* log/shared/state_dir.h: checks and repairs in a StateSaveLocation, for musterd and muster-history. In all
- * functions DIR is that directory. They block, and return 0 or a code. deploy/docs/formats.md lists the files. */
+ * functions DIR is that directory. They block, and return 0 or a code. deploy/docs/internals/formats.md lists the files. */
 #ifndef LOG_SHARED_STATE_DIR_H
 #define LOG_SHARED_STATE_DIR_H
 

@@ -1,7 +1,7 @@
 /* sched/backfill/decide.c: one slice of a scheduling cycle: from the state to a Decided event. Nothing else changes.
  *
  * schedule() has the phases. When a slice has used up its steps or bytes, its place goes into the event, and the next slice
- * goes on from the state alone. deploy/docs/architecture.md has the invariants.
+ * goes on from the state alone. deploy/docs/internals/architecture.md has the invariants.
  *
  * To find a start time, the cycle merges the free intervals of the nodes in order of time, and selects nodes only where enough
  * intervals overlap. It skips each node whose summary shows no gap before the job's present plan. A cycle therefore costs one

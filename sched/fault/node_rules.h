@@ -1,4 +1,4 @@
-/* sched/fault/node_rules.h: the rows of node_rules.def. deploy/docs/failures.md states the rules. */
+/* sched/fault/node_rules.h: the rows of node_rules.def. muster-faults(7) states the rules. */
 #ifndef SCHED_FAULT_NODE_RULES_H
 #define SCHED_FAULT_NODE_RULES_H
 
