@@ -8,7 +8,8 @@ import runpy
 
 HERE = pathlib.Path(__file__).resolve().parent
 USERS = {"alice": 2001, "bob": 2002, "carol": 2003, "dave": 2004}
-DIRECTIVES = ("nodes", "conf", "slurm-conf", "muster-conf", "dbd-conf", "file", "accounts", "rest", "mask", "shell", "ci", "timeout")
+DIRECTIVES = ("nodes", "conf", "slurm-conf", "muster-conf", "dbd-conf", "file", "accounts", "rest", "mask", "shell", "ci", "timeout",
+              "alone", "short")
 RESULT_LINE = re.compile(r"(\d+)([>!?]) ?(.*)")
 REASON = re.compile(r"(harmful|visible|better|harmless|24\.05) \w+: \S")
 # The exit code of a command that did not finish.
@@ -39,6 +40,7 @@ class CaseFile:
     name: str
     directives: dict
     cases: list
+    home: pathlib.Path = HERE
 
     def number(self, directive, default):
         return int(self.directives[directive][-1]) if self.directives[directive] else default
@@ -64,8 +66,8 @@ def read_text(path):
     return path.read_bytes().decode(errors="surrogateescape") if path.exists() else ""
 
 
-def names():
-    return sorted(path.stem for path in (HERE / "cases").iterdir() if path.suffix in (".txt", ".py"))
+def names(home=HERE):
+    return sorted(path.stem for path in (home / "cases").iterdir() if path.suffix in (".txt", ".py"))
 
 
 def statements(text):
@@ -89,9 +91,9 @@ def substitution(text, place):
         raise BadFile("%s: %s" % (place, error))
 
 
-def read_cases(name, seed=None):
+def read_cases(name, seed=None, home=HERE):
     """The cases of cases/NAME.txt, or those that generate(seed) of cases/NAME.py returns as text."""
-    path = HERE / "cases" / (name + ".txt")
+    path = home / "cases" / (name + ".txt")
     if path.exists():
         text = read_text(path)
     else:
@@ -118,7 +120,7 @@ def read_cases(name, seed=None):
             if word not in directives:
                 raise BadFile("%s: unknown directive %s; use one of %s" % (place, word, ", ".join(DIRECTIVES)))
             directives[word].append(substitution(rest, place) if word == "mask" else rest)
-    return CaseFile(name, directives, list(cases.values()))
+    return CaseFile(name, directives, list(cases.values()), home)
 
 
 # Results are {command number: [exit code, stdout, stderr]}. A command that succeeded silently may be left out.
@@ -144,9 +146,9 @@ def add_result_line(results, line, place):
         result[1 if parts[2] == ">" else 2] += parts[3] + "\n"
 
 
-def read_answers(name):
+def read_answers(name, home=HERE):
     """{case name: (digest of the case, results)}"""
-    path, answers, results = HERE / "answers" / (name + ".txt"), {}, None
+    path, answers, results = home / "answers" / (name + ".txt"), {}, None
     for number, line in statements(read_text(path)):
         if line.startswith("== "):
             _, case, digest = line.split()
@@ -156,18 +158,18 @@ def read_answers(name):
     return answers
 
 
-def write_answers(case_file, answers):
-    lines = ["# Slurm's answers. Written by tests/compat/run --record."]
+def write_answers(case_file, answers, program="tests/compat/run"):
+    lines = ["# Slurm's answers. Written by %s --record." % program]
     for case in case_file.cases:
         if case.name in answers:
             digest, results = answers[case.name]
             lines.append("== %s %s" % (case.name, digest))
             lines += [line for number in sorted(results) for line in result_lines(number, results[number])]
-    (HERE / "answers" / (case_file.name + ".txt")).write_text("\n".join(lines) + "\n", errors="surrogateescape")
+    (case_file.home / "answers" / (case_file.name + ".txt")).write_text("\n".join(lines) + "\n", errors="surrogateescape")
 
 
-def read_differences(name):
-    path, differences, results = HERE / "differences" / (name + ".txt"), [], None
+def read_differences(name, home=HERE):
+    path, differences, results = home / "differences" / (name + ".txt"), [], None
     for number, line in statements(read_text(path)):
         place = "%s:%d" % (path, number)
         if line.startswith("reason "):

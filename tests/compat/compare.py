@@ -28,7 +28,7 @@ def pins(case, expected, seen):
 class Comparison:
     def __init__(self, case_file):
         self.masks = case_file.directives["mask"]
-        self.own = casefile.read_differences(case_file.name)
+        self.own = casefile.read_differences(case_file.name, case_file.home)
 
     def masked(self, results):
         return substitute_results(self.masks, results)
