@@ -348,7 +348,7 @@ static void default_wait_all_nodes(const struct sch_state *st, Mu__SubmitAsk *as
 	bool waits = ask->spec->batch ? mu_conf_SchedulerParameters_sbatch_wait_nodes(config)
 				      : mu_conf_SchedulerParameters_salloc_wait_nodes(config);
 	bool must_wait = ask->spec->batch && sch_level(st) >= SCH_LEVEL_DEFER_BATCH && mu_conf_PrologFlags_DeferBatch(config) &&
-			 !mu_list_has(mu_conf_text(config, MU_KEY_PrologFlags), "NoHold");
+			 !mu_conf_word_given(config, MU_WORD_PrologFlags_NoHold);
 
 	for (size_t i = 0; i <= ask->n_component; i++) {
 		Mu__JobSpec *spec = i ? ask->component[i - 1] : ask->spec;
