@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cli/client/message.h"
+#include "log/os/path_refresh.h"
 #include "proto/base/printable.h"
 
 enum { CHUNK_BYTES = 65536 };
@@ -96,6 +97,8 @@ static const char *print_from(const struct cli *c, struct output_file *f, int fd
 	uint8_t chunk[CHUNK_BYTES];
 	struct stat st;
 
+	/* An open through /proc does not make every version of NFS fetch the size. */
+	(void)statx(fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_SIZE, &(struct statx){0});
 	if (fstat(fd, &st))
 		return strerror(errno);
 	f->is_callers = f->owner == getuid() && st.st_uid == getuid();
@@ -129,16 +132,15 @@ static const char *print_from(const struct cli *c, struct output_file *f, int fd
 	return NULL;
 }
 
-/* Returns NULL, or why the file PINNED must not be opened. The job's owner has chosen it. Merely opening a device
+/* Returns NULL, or why the file with ST must not be opened. The job's owner has chosen it. Merely opening a device
  * can act on it, and the caller may be able to read files that the owner cannot. */
-static const char *refusal(struct output_file *f, int pinned)
+static const char *refusal(struct output_file *f, const struct stat *st)
 {
 	bool may_have_more_rights = f->owner != geteuid() && f->owner != 0;
-	struct stat st;
 
-	if (fstat(pinned, &st) || !S_ISREG(st.st_mode))
+	if (!S_ISREG(st->st_mode))
 		return "it is not a regular file";
-	f->is_foreign = may_have_more_rights && st.st_uid != f->owner;
+	f->is_foreign = may_have_more_rights && st->st_uid != f->owner;
 	return f->is_foreign ? "it does not belong to the job's owner" : NULL;
 }
 
@@ -147,12 +149,14 @@ static const char *refusal(struct output_file *f, int pinned)
 static int open_output(struct output_file *f)
 {
 	int pinned = open(f->path, O_PATH | O_CLOEXEC), fd = -1;
+	struct stat st;
+	bool is_found = pinned >= 0 && fstat(pinned, &st) == 0;
 	char again[32];
 
 	f->is_foreign = false;
-	f->trouble = pinned >= 0 ? refusal(f, pinned) : NULL;
+	f->trouble = is_found ? refusal(f, &st) : NULL;
 	f->is_hopeless = f->trouble != NULL;
-	if (pinned >= 0 && !f->trouble) {
+	if (is_found && !f->trouble) {
 		snprintf(again, sizeof again, "/proc/self/fd/%d", pinned);
 		fd = open(again, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	}
@@ -167,6 +171,9 @@ static int open_output(struct output_file *f)
 
 void output_file_print(const struct cli *c, struct output_file *f)
 {
+	/* Until the file has been read, this host may remember that it was missing, or an earlier one of its name. */
+	if (!f->printed || f->trouble)
+		path_refresh(f->path);
 	int fd = open_output(f);
 
 	if (fd >= 0) {

@@ -15,6 +15,7 @@
 #include "log/client/output_ticket.h"
 #include "log/net/stream.h"
 #include "log/os/files.h"
+#include "log/os/path_refresh.h"
 #include "proto/schema/pb.h"
 
 enum { LIMIT_SEC = 10, ORDER_BYTES_MAX = 1 << 20 };
@@ -53,6 +54,7 @@ static int open_own_file(const char *path, uid_t owner, int *ret_fd, struct mu_e
 	char again[32];
 	struct stat st;
 
+	path_refresh(path);
 	if (lstat(path, &st))
 		return fail_with_errno(err);
 	if (S_ISLNK(st.st_mode) && st.st_uid != owner)

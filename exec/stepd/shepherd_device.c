@@ -5,17 +5,29 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
-#include <sys/sysmacros.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 enum { MEMORY_MAJOR = 1, NULL_MINOR = 3 };
 
-static bool is_filtered(const struct stat *st)
+/* A file's type never changes, so its server is not asked. That would fail if another host has removed the file. */
+static bool read_type(int fd, struct statx *ret)
 {
-	if (S_ISCHR(st->st_mode))
-		return st->st_rdev != makedev(MEMORY_MAJOR, NULL_MINOR);
-	return S_ISBLK(st->st_mode);
+	return statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_TYPE, ret) == 0;
+}
+
+mode_t shep_file_type(int fd)
+{
+	struct statx st;
+
+	return read_type(fd, &st) ? st.stx_mode & S_IFMT : 0;
+}
+
+static bool is_filtered(const struct statx *st)
+{
+	if (S_ISCHR(st->stx_mode))
+		return st->stx_rdev_major != MEMORY_MAJOR || st->stx_rdev_minor != NULL_MINOR;
+	return S_ISBLK(st->stx_mode);
 }
 
 /* The kernel is asked, because the filters of the job and of the site count too. access(2) applies them as open(2)
@@ -33,10 +45,10 @@ bool shep_device_allowed(const struct shep_step *s, int fd, int flags)
 	struct exe_cgroup_host host = s->host;
 	struct exe_cgroup_door cgroup;
 	struct mu_err err = {0};
-	struct stat st;
+	struct statx st;
 	int enter_errno, status = -1;
 
-	if (fstat(fd, &st))
+	if (!read_type(fd, &st))
 		return false;
 	if (!is_filtered(&st))
 		return true;

@@ -7,6 +7,9 @@
 
 #include "exec/stepd/shepherd_step.h"
 
+/* The S_IFMT bits of the file of FD, or 0 if they cannot be found out. */
+mode_t shep_file_type(int fd);
+
 /* Whether a process in the step's cgroup may open the file of FD, which may be an O_PATH descriptor, with the access
  * mode of FLAGS. True for anything but a device, and false if it cannot be found out. For a device it forks and waits.
  * The caller has the step daemon's own rights. */

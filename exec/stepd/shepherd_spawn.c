@@ -37,6 +37,7 @@
 #include "exec/stepd/shepherd_task.h"
 #include "exec/stepd/shepherd_user.h"
 #include "log/client/output_path.h"
+#include "log/os/path_refresh.h"
 #include "proto/value/multiprog.h"
 #include "proto/value/states.h"
 #include "exec/stepd/shepherd_bundle.h"
@@ -93,11 +94,16 @@ static int open_as_user(struct shep_step *s, const char *what, const char *path,
 	return code;
 }
 
-/* What PATH names for the user, as an O_PATH descriptor, or -1. */
+/* What PATH names for the user, as an O_PATH descriptor, or -1. The first task refreshes the node's view for all. */
 static int find_as_user(const struct shep_step *s, const char *path)
 {
-	int fd = shep_become(s->order, true) ? -1 : open(path, O_PATH | O_CLOEXEC);
+	int fd = -1;
 
+	if (shep_become(s->order, true) == 0) {
+		if (!s->tasks_live)
+			path_refresh(path);
+		fd = open(path, O_PATH | O_CLOEXEC);
+	}
 	(void)shep_become(s->order, false); /* open_as_user reports a failure. */
 	return fd;
 }
@@ -122,11 +128,11 @@ static int open_as_task(struct shep_step *s, const char *what, const char *path,
 	bool is_unstarted_script = s->order->step == MU_STEP_BATCH && !s->tasks_released;
 	bool marked = is_unstarted_script && exe_open_mark_set(s->dir);
 	int fd = find_as_user(s, path);
-	bool allowed = fd < 0 || shep_device_allowed(s, fd, flags);
-	struct stat st;
+	mode_t type = fd < 0 ? 0 : shep_file_type(fd);
+	bool allowed = !type || shep_device_allowed(s, fd, flags);
 
 	/* A named pipe may wait for its other end for any time. */
-	if (!allowed || (fd >= 0 && fstat(fd, &st) == 0 && S_ISFIFO(st.st_mode)))
+	if (!allowed || S_ISFIFO(type))
 		remove_open_mark(s, &marked);
 	if (fd >= 0)
 		close(fd);
@@ -528,6 +534,8 @@ static void child_run(struct shep_step *s, size_t index, struct shep_plan *p, co
 	if (stage >= 0)
 		child_fail(launch_fd, stage);
 	umask(o->has_umask ? o->umask : 022);
+	if (index == 0 && p->work_dir[0])
+		path_refresh(p->work_dir);
 	if (!o->container && p->work_dir[0] && chdir(p->work_dir)) {
 		dprintf(2, "slurmstepd: error: couldn't chdir to `%s': %s: going to /tmp instead\n",
 			p->work_dir, strerror(errno));

@@ -14,7 +14,7 @@
 #include <sys/statfs.h>
 #include <unistd.h>
 
-enum { LINKS_MAX = 16 };
+enum { LINKS_MAX = 16, STALE_RETRIES = 8 };
 
 static atomic_bool trusts_all_links;
 
@@ -115,12 +115,9 @@ void safe_open_trust_all_links(bool trust)
 	atomic_store(&trusts_all_links, trust);
 }
 
-int safe_open(const char *path, int flags, mode_t mode)
+static int open_checked(const char *path, int flags, mode_t mode)
 {
 	char pinned[32];
-
-	if (geteuid() != 0 || !*path || atomic_load(&trusts_all_links))
-		return open(path, flags | O_CLOEXEC, mode);
 	int fd = resolve(&(struct walk){.mode = mode}, AT_FDCWD, path, flags);
 
 	if (fd < 0)
@@ -128,6 +125,18 @@ int safe_open(const char *path, int flags, mode_t mode)
 	/* Not /proc/self: the thread may have a descriptor table of its own. */
 	(void)snprintf(pinned, sizeof pinned, "/proc/thread-self/fd/%d", fd);
 	return close_and_return(fd, open(pinned, (flags & ~(O_CREAT | O_NOFOLLOW)) | O_CLOEXEC, mode));
+}
+
+int safe_open(const char *path, int flags, mode_t mode)
+{
+	if (geteuid() != 0 || !*path || atomic_load(&trusts_all_links))
+		return open(path, flags | O_CLOEXEC, mode);
+	int fd = open_checked(path, flags, mode);
+
+	/* Another host has replaced a pinned component. Each failure takes one out of this host's cache. */
+	for (int tries = 0; fd < 0 && errno == ESTALE && tries < STALE_RETRIES; tries++)
+		fd = open_checked(path, flags, mode);
+	return fd;
 }
 
 const char *safe_open_error(int error)
