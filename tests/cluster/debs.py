@@ -31,9 +31,9 @@ def source_digest(options):
     return digest.hexdigest()
 
 
-def build():
-    """Returns a dictionary from each of NAMES to the path of its .deb file."""
-    reuse = reuse_objects(r"MU_\w*DIR") if os.environ.get("MUSTER_TEST_SIZE") == "ci" else {}
+def build(quick=False):
+    """Returns a dictionary from each of NAMES to the path of its .deb file. QUICK takes object files from the build, as CI does."""
+    reuse = reuse_objects(r"MU_\w*DIR") if quick or os.environ.get("MUSTER_TEST_SIZE") == "ci" else {}
     cache = cache_directory() / ("debs-" + hashlib.sha256(bytes(TOP)).hexdigest()[:8] + ("-ci" if reuse else ""))
     return build_tree(TOP, cache, source_digest(repr(reuse)), reuse)
 

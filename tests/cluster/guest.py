@@ -121,7 +121,7 @@ def copy_module(cache, name, directory):
     return False
 
 
-def make_disks(place, cache, command, systemd, files):
+def make_disks(place, cache, command, systemd, files, more_modules):
     """PLACE/initrd, which mounts everything and runs COMMAND, and PLACE/disk, which holds a copy of FILES."""
     os.makedirs(os.path.join(place, "content/upper"))
     if files:
@@ -129,7 +129,7 @@ def make_disks(place, cache, command, systemd, files):
     root = os.path.join(place, "root")
     os.mkdir(root)
     shutil.copy(shutil.which("busybox"), root)
-    modules = [name for name in MODULES if copy_module(cache, name, root)]
+    modules = [name for name in (*MODULES, *more_modules) if copy_module(cache, name, root)]
     variables = {name: value for name, value in os.environ.items() if name.startswith(HANDED_ON)}
     variables.update(PATH="/usr/sbin:/usr/bin", HOME="/root", LANG="C.UTF-8", MUSTER_SLOW="8")
     # Its own /tmp must not hide the sources or a build.
@@ -175,12 +175,12 @@ def wait_for_start(qemu):
     return messages + ["guest: the command did not start: the guest stopped, or did not boot within %d s" % BOOT_SEC]
 
 
-def boot(place, linux, seconds):
+def boot(place, linux, seconds, options):
     """Yields the lines of the console until the command ends or the guest stops."""
-    children = [subprocess.Popen([*VIRTIOFSD, "--socket-path=%s/files" % place], stderr=subprocess.DEVNULL)]
+    children = [subprocess.Popen([*VIRTIOFSD, "--socket-path=%s/files" % place], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)]
     try:
         wait_until("virtiofsd", 30, lambda: os.path.exists(place + "/files"))
-        children.insert(0, subprocess.Popen(["timeout", str(seconds), *QEMU, "-kernel", linux, "-append", kernel_options()], cwd=place,
+        children.insert(0, subprocess.Popen(["timeout", str(seconds), *QEMU, "-kernel", linux, "-append", kernel_options(), *options], cwd=place,
                                             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                                             errors="replace"))
         yield from wait_for_start(children[0])
@@ -196,10 +196,11 @@ def boot(place, linux, seconds):
             os.unlink(place + "/files")
 
 
-def lines(command, seconds, systemd=False, files=None):
+def lines(command, seconds, systemd=False, files=None, modules=(), options=()):
     """Boots the guest and yields the lines of its console. The last is ENDED and COMMAND's exit code, if that came within SECONDS.
 
-    The directory FILES appears as guest.FILES. If COMMAND prints REBOOTING and the guest then stops, it boots again from the same disk."""
+    The directory FILES appears as guest.FILES. If COMMAND prints REBOOTING and the guest then stops, it boots again from the same disk.
+    MODULES are further kernel modules, in the order of loading, and OPTIONS further options of QEMU."""
     for program in ["qemu-system-x86_64", "cpio", "busybox", "mkfs.ext4", VIRTIOFSD[0]] + ["/lib/systemd/systemd"] * systemd:
         if not shutil.which(program):
             raise Skip("no %s on this machine" % program)
@@ -209,11 +210,11 @@ def lines(command, seconds, systemd=False, files=None):
         fcntl.flock(lock, fcntl.LOCK_EX)  # Two guests may start at once.
         linux = kernel(cache)
     with tempfile.TemporaryDirectory(prefix="muster-guest-") as place:
-        make_disks(place, cache, command, systemd, files)
+        make_disks(place, cache, command, systemd, files, modules)
         again = True
         while again:
             again = False
-            for line in boot(place, linux, seconds):
+            for line in boot(place, linux, seconds, options):
                 again = (again or line == REBOOTING) and not line.startswith(ENDED)
                 yield line
 

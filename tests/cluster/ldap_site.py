@@ -57,9 +57,9 @@ def unpack(host, files):
     hosts.run("bash", "-c", 'set -o pipefail; tar -C "$0" -c . | tar -C "$1" -x --keep-directory-symlink', files, host.root)
 
 
-def user_entry(name, uid, gid, gecos="Test user"):
+def user_entry(name, uid, gid, gecos="Test user", home="/home/work", shell="/bin/sh"):
     return ("dn: uid={0},{1}\nobjectClass: account\nobjectClass: posixAccount\nuid: {0}\ncn: {0}\nuidNumber: {2}\ngidNumber: {3}\n"
-            "gecos: {4}\nhomeDirectory: /home/work\nloginShell: /bin/sh\n").format(name, BASE, uid, gid, gecos)
+            "gecos: {4}\nhomeDirectory: {5}\nloginShell: {6}\n").format(name, BASE, uid, gid, gecos, home, shell)
 
 
 def group_entry(name, gid, members=()):
