@@ -103,7 +103,7 @@ bin_from_wrappers = run_command('realpath', '--canonicalize-missing', '--no-syml
 foreach name : ['qsub', 'qstat', 'qdel', 'bsub', 'bjobs', 'bkill']
   install_symlink(name, install_dir: wrapper_dir, pointing_to: bin_from_wrappers / 'muster')
 endforeach
-install_man('man/muster-pbs.1', 'man/muster-lsf.1')
+subdir('man')
 
 # Manual pages and completions come from the registries; cli/man holds only the prose.
 if meson.can_run_host_binaries()
@@ -113,7 +113,6 @@ if meson.can_run_host_binaries()
   endforeach
   custom_target('man-muster.conf', input: 'man/muster.conf.man', output: 'muster.conf.5', capture: true,
     command: [muster_exe, 'man', 'muster.conf', '@INPUT@'], install: true, install_dir: get_option('mandir') / 'man5')
-  install_man('man/muster-ends.7', 'man/muster-sim.7', 'man/muster-containers.7')
   custom_target('completion', output: 'muster-completion', capture: true, command: [muster_exe, 'completion', 'bash'],
     install: true, install_dir: get_option('datadir') / 'bash-completion' / 'completions')
   # The shell looks for a file of the command's name.

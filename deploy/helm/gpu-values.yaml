@@ -1,6 +1,6 @@
 ---
 # A cluster for training: four hosts with eight NVIDIA GPUs each, two small nodes for other work, SSH and Prometheus.
-# It has not run on real GPUs; deploy/docs/kubernetes.md says what has.
+# It has not run on real GPUs; muster-kubernetes(7) says what has.
 #
 #     helm install lab deploy/helm/muster --wait -f deploy/helm/gpu-values.yaml
 image: registry.example.org/muster:1

@@ -36,7 +36,7 @@ def doctor():
 
 
 def documented(pattern):
-    lines = re.findall(r"^ {7}(%s.*)" % pattern, read(TOP + "/deploy/docs/logins.md"), re.M)
+    lines = re.findall(r"^ {7}(%s.*)" % pattern, read(TOP + "/deploy/docs/nodes.md"), re.M)
     check(lines, "the manual has no line like %s", pattern)
     return "\n".join(lines) + "\n"
 

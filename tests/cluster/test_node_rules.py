@@ -1,4 +1,4 @@
-"""The rules of deploy/docs/failures.md on real daemons, and where a suspicion shows."""
+"""The rules of muster-faults(7) on real daemons, and where a suspicion shows."""
 import json
 import os
 

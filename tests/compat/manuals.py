@@ -72,12 +72,13 @@ def problems(muster, command, option, listed):
     if ran.returncode and not refused:
         yield ran.stderr.strip()
     if option.startswith("--") and refused != ("`%s`" % option in listed.get("All", "") + listed.get(command, "")):
-        yield "is %s, but compatibility.md says otherwise" % ("refused" if refused else "accepted")
+        yield "is %s, but muster-slurm(7) says otherwise" % ("refused" if refused else "accepted")
 
 
 def check(muster):
-    page = (HERE.parents[1] / "deploy/docs/compatibility.md").read_text()
-    listed = dict(re.findall(r"^\| (\w+) \| (.*)", page.split("## Refused options")[1].split("\n## ")[0], re.M))
+    page = (HERE.parents[1] / "cli/man/muster-slurm.7").read_text()
+    page = re.sub(r"\\f[BR]", "`", page).replace("\\-", "-")
+    listed = dict(re.findall(r"^\.TP\n(\w+)\n(.*)", page.split(".SH REFUSED OPTIONS")[1].split("\n.SH ")[0], re.M))
     rows = [line.split() for path in RECORDED.parent.iterdir() for line in path.read_text().splitlines() if not line.startswith("#")]
     options = sorted({(command, option) for commands, *names in rows for command in commands.split(",") for option in names})
     assert {command for command, _ in options} == set(COMMANDS), "the lists in manuals/ do not name every command"

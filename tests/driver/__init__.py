@@ -1,1 +1,1 @@
-"""What tests/run and tests/cluster/run are made of. See deploy/docs/testing.md."""
+"""What tests/run and tests/cluster/run are made of. See deploy/docs/internals/testing.md."""

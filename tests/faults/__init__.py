@@ -1,1 +1,1 @@
-"""The fault campaign. deploy/docs/testing.md describes it."""
+"""The fault campaign. deploy/docs/internals/checkers.md describes it."""

@@ -1,4 +1,4 @@
-/* tests/growth/growth.h: the rows of the growth table. deploy/docs/internals/testing.md describes the test.
+/* tests/growth/growth.h: the rows of the growth table. deploy/docs/internals/checkers.md describes the test.
  *
  * Each event type FIELD of events.def needs an array growth_FIELD of at least one row, or the test does not link. */
 #ifndef TESTS_GROWTH_GROWTH_H

@@ -20,3 +20,4 @@ test('lint werror', python, args: ['-B', files('linters.py'), build_root, 'werro
 test('lint config keys', python, args: ['-B', files('config_keys.py')], kwargs: lint_options)
 test('lint rules', python, args: ['-B', files('rules.py')], kwargs: lint_options)
 test('lint docs', python, args: ['-B', files('../../deploy/update-docs'), '--check'], kwargs: lint_options)
+test('lint site', python, args: ['-B', files('../../deploy/build-site'), build_root], depends: muster_exe, kwargs: lint_options)

@@ -1,1 +1,1 @@
-"""Jobs with planted outcomes on real daemons, under restarts and stalls. See deploy/docs/testing.md."""
+"""Jobs with planted outcomes on real daemons, under restarts and stalls. See deploy/docs/internals/checkers.md."""

@@ -55,7 +55,7 @@ def exits(case):
 
 
 def array(case):
-    """Without --no-requeue, a task that fails at once may also be run again (failures.md)."""
+    """Without --no-requeue, a task that fails at once may also be run again by the rules of muster-faults(7)."""
     case.nodes = [case.draw.choice(case.nodes)]
     count, code = case.draw.randint(2, 10), draw_code(case)
     good = case.draw.choice((0, count - 1))

@@ -134,7 +134,7 @@ class Site:
 
     @property
     def similar_priority(self):
-        """The bound on the points of `responsive` (scheduling.md, Shorter waits)."""
+        """The bound on the points of `responsive` in muster-scheduling(7)."""
         return self.age_weight + (self.fairshare_weight or QOS_WEIGHT) // 10
 
     @functools.cached_property

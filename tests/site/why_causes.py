@@ -1,4 +1,4 @@
-"""Checks what muster why says about waits. See deploy/docs/history.md.
+"""Checks what muster why says about waits. See muster-why(1).
 
 A planted wait has a known cause, which the text must name. The waits of the generated sites arise by themselves. For both, the
 scenario command `answers` checks the statements, follows the advice and waits for the start."""

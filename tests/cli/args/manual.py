@@ -29,7 +29,7 @@ class Manual(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.pages = {path.stem: muster("man", path.stem, path) if path.suffix == ".man" else path.read_text()
-                     for path in (TOP / "cli/man").iterdir()}
+                     for path in (TOP / "cli/man").iterdir() if path.name != "meson.build"}
 
     def check_described(self, page, section, term):
         """TERM has an entry under a heading that ends in SECTION, and each such entry is a sentence of three words or more."""

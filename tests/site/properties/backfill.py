@@ -1,4 +1,4 @@
-"""Properties 1, 3 and 4, which one run shows. Each rule here is a sentence of deploy/docs/scheduling.md."""
+"""Properties 1, 3 and 4, which one run shows. Each rule here is a sentence of muster-scheduling(7)."""
 from layout import MINUTE
 from timeline import Timeline, level, limits_open, run_hold, within_limits
 
@@ -264,7 +264,7 @@ def idle_resources(site, step):
 
 
 def bound(site, job):
-    """How long JOB may wait while it is the first (scheduling.md, How long a job waits)."""
+    """How long JOB may wait while it is the first by the bound in muster-scheduling(7)."""
     rivals = [other for other in site.jobs if (other is not job or job.tasks > 1) and competes(site, job, other)]
     longest = max((other.time_limit for other in rivals), default=0)
     seconds = site.min_age + site.window + 2 * longest

@@ -1,4 +1,4 @@
-"""What the accounts of a site are promised, by deploy/docs/quotas.md. It counts amounts, and tries sets of nodes and victims by brute
+"""What the accounts of a site are promised, by muster-quotas(7). It counts amounts, and tries sets of nodes and victims by brute
 force. It never asks which job is the one that borrows."""
 import collections
 import itertools

@@ -1,4 +1,4 @@
-"""The rules of deploy/docs/quotas.md, judged by their outcomes: who waited, who was ended, and what each account kept.
+"""The rules of muster-quotas(7), judged by their outcomes: who waited, who was ended, and what each account kept.
 
 Each check yields the kind and a description of a violation. The order of the decisions within a step is unknown, so a decision is
 faulted only if it is wrong in every order."""

@@ -1,0 +1,1 @@
+"""What deploy/update-docs and deploy/build-site share."""
