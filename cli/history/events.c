@@ -207,7 +207,7 @@ static int print_events(struct events *v, struct mu_err *err)
 }
 
 /* The position that a query of that moment shows; 0 where it lies before the first that is kept. */
-static int pos_of(struct cli *c, int64_t usec, uint64_t *ret, struct mu_err *err)
+static int pos_at(struct cli *c, char *at, uint64_t *ret, struct mu_err *err)
 {
 	Mu__Request request = MU__REQUEST__INIT;
 	Mu__Query ask = MU__QUERY__INIT;
@@ -215,7 +215,7 @@ static int pos_of(struct cli *c, int64_t usec, uint64_t *ret, struct mu_err *err
 
 	ask.has_what = 1;
 	ask.what = MU__WHAT__WHAT_CLUSTER;
-	ask.at = mu_arena_printf(&c->arena, "=%" PRId64, usec);
+	ask.at = at;
 	request.ask_case = MU__REQUEST__ASK_QUERY;
 	request.query = &ask;
 	int rc = cli_ask(c, &request, &reply, err);
@@ -225,6 +225,16 @@ static int pos_of(struct cli *c, int64_t usec, uint64_t *ret, struct mu_err *err
 		return mu_reply_error(reply, err);
 	*ret = reply->code || reply->answer_case != MU__REPLY__ANSWER_ROWS ? 0 : reply->rows->pos;
 	return 0;
+}
+
+static int pos_of(struct cli *c, int64_t usec, uint64_t *ret, struct mu_err *err)
+{
+	return pos_at(c, mu_arena_printf(&c->arena, "=%" PRId64, usec), ret, err);
+}
+
+int muster_current_position(struct cli *c, uint64_t *ret, struct mu_err *err)
+{
+	return pos_at(c, NULL, ret, err);
 }
 
 int muster_place_at(struct cli *c, int64_t usec, uint64_t *ret, struct mu_err *err)
@@ -256,7 +266,7 @@ int muster_place(struct cli *c, const char *option, const char *text, bool first
 static int read_from(struct events *v, const char *from, struct mu_err *err)
 {
 	if (!from) {
-		int rc = v->follow ? muster_log_end(v->cli, &v->from, err) : 0;
+		int rc = v->follow ? muster_current_position(v->cli, &v->from, err) : 0;
 		v->from = v->follow ? v->from + 1 : v->causes ? v->cause[0].pos : 1;
 		return rc;
 	}

@@ -10,6 +10,8 @@ int muster_events(struct cli *c, size_t count, char **words);
 int muster_place(struct cli *c, const char *option, const char *text, bool first, uint64_t *ret,
 		 struct mu_err *err);
 int muster_wait(struct cli *c, size_t count, char **words);
+/* A position that includes every acknowledged change, also if the controller that answers lags behind. */
+int muster_current_position(struct cli *c, uint64_t *ret, struct mu_err *err);
 /* The first log position at or after a time. */
 int muster_place_at(struct cli *c, int64_t usec, uint64_t *ret, struct mu_err *err);
 

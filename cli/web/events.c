@@ -148,7 +148,7 @@ static int find_start(struct web_request *r, struct follower *f)
 		return resume(r, f);
 	if (from)
 		return muster_place(&r->cli, "from", from, true, &f->stream.from, &r->err);
-	int code = f->stream.to ? 0 : muster_log_end(&r->cli, &f->stream.from, &r->err);
+	int code = f->stream.to ? 0 : muster_current_position(&r->cli, &f->stream.from, &r->err);
 	f->stream.from++;
 	return code;
 }
