@@ -858,11 +858,12 @@ void agent_step_serve(struct agent *a, const struct pollfd *fd, size_t count)
 
 void agent_step_close(struct agent *a)
 {
-	while (a->client)
-		drop(a, a->client);
+	/* The listeners go first. A dropped srun reconnects at once, and an old one gives up if that connection breaks. */
 	if (a->listener >= 0)
 		close(a->listener);
 	if (a->tcp_listener >= 0)
 		close(a->tcp_listener);
 	a->listener = a->tcp_listener = -1;
+	while (a->client)
+		drop(a, a->client);
 }
