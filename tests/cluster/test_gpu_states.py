@@ -104,7 +104,8 @@ def test_gpu_start_waits(t):
     job = c.sbatch("--requeue=expedite", "--gpus=1", "-o", "moved", "--wrap", "echo on $SLURMD_NODENAME", user=USER)
     wait_until("the second run", 60, lambda: "on n2" in c.read("moved", 60))
     check("on n1" not in c.read("moved") and len(runs(c, job)) == 2, "the runs: %s", runs(c, job))
-    check("the node will be drained" in log_of(c), "the GPU was not overdue")
+    # The GPU's grace period begins at its first sample, which follows the start of the job's.
+    wait_until("the end of the GPU's grace period", 60, lambda: "the node will be drained" in log_of(c))
     change(c, "n1", lambda text: text.replace("state=2", "state=3"))
     wait_until("a healthy GPU", 60, lambda: "all GPUs are ready" in log_of(c).rpartition("will be drained")[2])
     drained(c, "n1", "gpu 0 not ready")
