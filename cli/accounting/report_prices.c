@@ -13,6 +13,7 @@
 #include "proto/base/map.h"
 
 enum { PRICES_MAX = 10000, FILE_BYTES_MAX = 1 << 20, WORDS_MAX = 4, NO_PRICE = -1 };
+#define EXAMPLE "2026-01-01 gres/gpu 0.90"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 typedef __int128 exact_cost; /* millionths of the currency times 3,600 */
@@ -43,21 +44,49 @@ static const char *lower_case(char *text)
 	return text;
 }
 
-static bool parse_line(char *line, struct report_price *ret)
+/* The commands read 01.07.2025, 01/07/25 and 010725 with the month first, but much of the world means the day. */
+static bool is_ambiguous_date(const char *text, int64_t usec)
+{
+	bool begins_with_year = strspn(text, "0123456789") == 4 && text[4] == '-';
+	struct tm date;
+
+	cli_zone.breakdown(cli_zone.arg, usec / 1000000, &date);
+	return isdigit((unsigned char)*text) && !begins_with_year && date.tm_mday <= 12 &&
+	       date.tm_mday != date.tm_mon + 1;
+}
+
+static int parse_line(char *line, struct report_price *ret, struct mu_err *err)
 {
 	char *word[WORDS_MAX + 1] = {NULL}, *rest = NULL;
 
 	word[0] = strtok_r(line, " \t", &rest);
 	for (size_t i = 1; i <= WORDS_MAX && word[i - 1]; i++)
 		word[i] = strtok_r(NULL, " \t", &rest);
+	if (strpbrk(word[0], ",;"))
+		return mu_fail(
+		    err, MU_ESYNTAX,
+		    "\"%.60s\" has a comma or semicolon; separate the fields by spaces, as in " EXAMPLE,
+		    word[0]);
 	if (!word[2] || word[WORDS_MAX])
-		return false;
+		return mu_fail(err, MU_ESYNTAX,
+			       "too %s fields; expected \"DATE TRES PRICE [QOS]\", such as " EXAMPLE,
+			       word[2] ? "many" : "few");
+	if (mu_date_parse(word[0], cli_now_usec(), 0, &cli_zone, &ret->from_usec, NULL))
+		return mu_fail(err, MU_ESYNTAX, "invalid date \"%.60s\"; write YYYY-MM-DD", word[0]);
+	if (is_ambiguous_date(word[0], ret->from_usec))
+		return mu_fail(err, MU_ESYNTAX,
+			       "the date \"%.60s\" could begin with the day or the month; write YYYY-MM-DD",
+			       word[0]);
+	if (!parse_amount(word[2], &ret->micro))
+		return mu_fail(err, MU_ESYNTAX,
+			       "invalid price \"%.60s\"; write only digits and a decimal point, with up to "
+			       "six decimals, as in 0.90",
+			       word[2]);
 	ret->tres = lower_case(word[1]);
 	ret->qos = word[3] ? lower_case(word[3]) : "";
 	if (strncmp(ret->qos, "qos=", 4) == 0 && ret->qos[4])
 		ret->qos += 4;
-	return parse_amount(word[2], &ret->micro) &&
-	       !mu_date_parse(word[0], cli_now_usec(), 0, &cli_zone, &ret->from_usec, NULL);
+	return 0;
 }
 
 static int by_time_and_names(const void *a, const void *b)
@@ -113,18 +142,13 @@ int report_prices_read(struct cli *c, const char *path, struct report_prices *re
 		if (prices.count == PRICES_MAX)
 			return mu_fail(err, MU_ELIMIT, "%s has more than the maximum of %d prices", path,
 				       PRICES_MAX);
-		if (!parse_line(line, price))
-			return mu_fail(
-			    err, MU_ESYNTAX,
-			    "%s, line %zu: invalid price; expected \"DATE TRES PRICE [QOS]\", such as "
-			    "2026-01-01 gres/gpu 0.90",
-			    path, number);
+		if (parse_line(line, price, err))
+			return mu_wrap(err, "%s, line %zu", path, number);
 		price->line = number;
 		prices.count++;
 	}
 	if (!prices.count)
-		return mu_fail(err, MU_EINVAL,
-			       "%s has no prices; write lines such as 2026-01-01 gres/gpu 0.90", path);
+		return mu_fail(err, MU_EINVAL, "%s has no prices; write lines such as " EXAMPLE, path);
 	rc = sort_prices(&prices, &c->arena, err);
 	if (!rc)
 		*ret = prices;

@@ -90,7 +90,10 @@ def check_refusals(c):
                           ("#\n2025-01-01 gres/gpu:h10 1", "line 2: unknown TRES gres/gpu:h10", "gres/gpu:h100"),
                           ("2025-01-01 cpu 1 scavanger", "unknown QOS scavanger; valid names are", "scavenger"),
                           ("2025-01-01 cpu 1\n2025-01-01 cpu 2", "lines 1 and 2: cpu has two prices"),
-                          ("2025-01-01 cpu 0,5", "line 1: invalid price"), ("# none", "has no prices")):
+                          ("01.07.2025 cpu 3", 'line 1: the date "01.07.2025" could begin with the day', "YYYY-MM-DD"),
+                          ("07/01/25 cpu 3", "the day or the month"), ("2025-13-01 cpu 3", 'invalid date "2025-13-01"'),
+                          ("2025-01-01,cpu,3", "separate the fields by spaces"), ("2025-01-01 cpu", "too few fields"),
+                          ("2025-01-01 cpu 0,5", 'line 1: invalid price "0,5"', "decimal point"), ("# none", "has no prices")):
         c.run("sreport", "user", "top", *JANUARY, "prices=" + write(c, "prices", text)).refused(*pieces)
     prices = "prices=" + write(c, "prices", "2025-01-01 cpu 1 scavenger")
     c.run("sreport", "cluster", "UtilizationByNode", prices).refused("cannot use a price for a QOS")
