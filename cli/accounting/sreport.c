@@ -276,11 +276,6 @@ static int read_options(struct sreport *s, struct mu_err *err)
 				 &s->sums.tress);
 	if (!s->sums.tress || s->sums.tress > REPORT_TRES_MAX)
 		return mu_fail(err, MU_EINVAL, "Between 1 and %d resources can be reported at once", REPORT_TRES_MAX);
-	for (size_t i = 0; i < s->sums.tress && of_nodes(s); i++)
-		if (strcasecmp(s->sums.tres[i], "billing") == 0)
-			return mu_fail(err, MU_EINVAL,
-				       "The billing TRES applies to jobs, not nodes: use cluster "
-				       "AccountUtilizationByUser");
 	for (size_t i = 0; i < s->args->count; i++) /* The last of the two counts. */
 		if (s->args->given[i].option->id == OPT_mgr_parsable || s->args->given[i].option->id == OPT_mgr_parsable2)
 			bare = s->args->given[i].option->id == OPT_mgr_parsable2;

@@ -193,8 +193,8 @@ static void node_was(struct usage *u, struct node *n, const Mu__NodeRow *face, b
 	const Mu__NodeRow *size = face->cpus ? face : n->row;
 
 	n->known += sec;
-	add_whole(u, u->total, size, sec);
-	add_whole(u, n->away, size, down ? sec : 0);
+	add_whole(u, u->total, n, size, sec);
+	add_whole(u, n->away, n, size, down ? sec : 0);
 }
 
 /* sreport(1): time in which a node is powered down counts as planned down. */
@@ -205,7 +205,7 @@ static void node_was_off(struct usage *u, struct node *n, const Mu__NodeRow *fac
 	if (span.from >= span.to)
 		return;
 	n->off = mu_arena_dup(u->a->arena, &(struct maint){n->off, span}, sizeof *n->off);
-	add_whole(u, u->maint, face->cpus ? face : n->row, span.to - span.from);
+	add_whole(u, u->maint, n, face->cpus ? face : n->row, span.to - span.from);
 }
 
 /* N was as moment M says until NEXT, which is NULL for its last. DOWNS is an array of struct down. */
@@ -312,21 +312,45 @@ static void reservation_held(struct usage *u, const struct node *n, const Mu__Jo
 	}
 }
 
-static void node_held(struct usage *u, struct node *n, const Mu__JobRow *j, const Mu__AllocNode *alloc, int64_t sec)
+/* The part of a job's billing and CPUs that is not yet assigned to a node. */
+struct unassigned {
+	int64_t billing, cpus;
+};
+
+/* A node's part of the billing follows its part of the CPUs. The parts add up to the whole. */
+static int64_t assign_billing(struct unassigned *rest, int64_t cpus)
 {
+	int64_t part = cpus < rest->cpus ? (int64_t)((__int128)rest->billing * cpus / rest->cpus) : rest->billing;
+
+	rest->billing -= part;
+	rest->cpus -= cpus;
+	return part;
+}
+
+static void add_billed_alloc(struct usage *u, Mu__UsageRow *r, const Mu__AllocNode *alloc, int64_t billing, int64_t sec)
+{
+	add_alloc(u, r, alloc, sec);
+	add(u, r, "billing", sec * billing);
+}
+
+static void node_held(struct usage *u, struct node *n, const Mu__JobRow *j, const Mu__AllocNode *alloc,
+		      struct unassigned *rest, int64_t sec)
+{
+	int64_t billing = assign_billing(rest, alloc->cpus - alloc->idle_cpus);
+
 	if (!n)
 		return;
-	add_alloc(u, n->use, alloc, sec);
+	add_billed_alloc(u, n->use, alloc, billing, sec);
 	if (u->idle.spans && j->reservation && *j->reservation)
 		reservation_held(u, n, j, alloc);
 	for (const struct maint *m = n->maint; m; m = m->next)
-		add_alloc(u, u->maint, alloc, -held_sec(u, j, m->span.from, m->span.to));
+		add_billed_alloc(u, u->maint, alloc, billing, -held_sec(u, j, m->span.from, m->span.to));
 	for (size_t i = 0; i < n->downs; i++) {
 		int64_t from = n->down[i].from > u->from ? n->down[i].from : u->from;
 		int64_t to = n->down[i].to < u->to ? n->down[i].to : u->to;
 		int64_t hidden = to > from ? held_sec(u, j, from, to) : 0;
 		if (hidden)
-			add_alloc(u, n->away, alloc, -hidden);
+			add_billed_alloc(u, n->away, alloc, billing, -hidden);
 	}
 }
 
@@ -470,14 +494,16 @@ static int take_job(struct answer *a, struct mu_view hist_row)
 			gpus += device_gpu_count(j->alloc[i]);
 		}
 		Mu__UsageRow *r = row_of(u, j, cpus ? cpus : j->cpus_total);
+		int64_t billing = j->billing ? (int64_t)j->billing : cpus;
+		struct unassigned rest = {billing, cpus};
 		count_job(u, r, floor_sec(j->start_usec), began);
 		for (size_t i = 0; i < j->n_alloc && sec; i++) {
 			const char *name = j->alloc[i]->node;
 			add_alloc(u, r, j->alloc[i], sec);
-			node_held(u, name ? mu_map_get_str(&u->node, name) : NULL, j, j->alloc[i], sec);
+			node_held(u, name ? mu_map_get_str(&u->node, name) : NULL, j, j->alloc[i], &rest, sec);
 		}
 		if (sec) {
-			add(u, r, "billing", sec * (int64_t)(j->billing ? j->billing : cpus));
+			add(u, r, "billing", sec * billing);
 			add_to_series(u, r, j, cpus, gpus);
 			unused_devices(u, r, row, sec);
 		}
@@ -578,6 +604,7 @@ static void run_held(struct usage *u, Mu__UsageRow *r, struct rollup_reader *rea
 	struct rollup_node node;
 	Mu__JobRow job; /* node_held and add_to_series read only its times and its reservation */
 	int64_t cpus = 0, gpus = 0;
+	struct unassigned rest = {run->billing, mu_get_be32(run->group->bytes.data)}; /* A group text begins with the CPUs. */
 
 	job.reservation = owner_of(u, run->group)->reservation;
 	job.start_usec = run->start_sec * SEC;
@@ -593,7 +620,7 @@ static void run_held(struct usage *u, Mu__UsageRow *r, struct rollup_reader *rea
 		if (!node.name->resolved && node.name->bytes.len)
 			node.name->resolved = mu_map_get(&u->node, node.name->bytes.data, node.name->bytes.len);
 		add_alloc(u, r, &alloc, sec);
-		node_held(u, node.name->resolved, &job, &alloc, sec);
+		node_held(u, node.name->resolved, &job, &alloc, &rest, sec);
 		cpus += alloc.cpus;
 		gpus += r->n_gpu_series ? device_gpu_count(&alloc) : 0;
 	}
@@ -721,6 +748,7 @@ static void usage_done(struct usage *u)
 	mu_map_clear(&u->node);
 	mu_map_clear(&u->resv);
 	reserved_idle_done(&u->idle);
+	node_billing_done(&u->billing);
 }
 
 /* Begins the sums of A's window, which ends at UNTIL_USEC at the latest, with the nodes and reservations. */
@@ -742,6 +770,8 @@ static int take_capacity(struct usage *u, struct answer *a, int64_t until_usec, 
 	a->each_arg = u;
 	int code = source_each(&a->source, SCH_ROW_NODE, (struct mu_view){0}, (struct mu_view){0}, add_node, u, a->err);
 
+	if (!code)
+		code = node_billing_load(&u->billing, a);
 	if (!code)
 		code = answer_node_names(a, add_node, u);
 	for (struct node *n = mu_map_seek(&u->node, NULL, 0, 0, &key, &len); n && !code;

@@ -28,7 +28,7 @@ struct idle_span {
 static void keep_node(struct usage *u, Mu__UsageRow *r, const struct node *n, uint64_t cpus, int64_t sec)
 {
 	if (!cpus) {
-		add_whole(u, r, n->row, sec);
+		add_whole(u, r, n, n->row, sec);
 		return;
 	}
 	add(u, r, "cpu", sec * (int64_t)cpus);

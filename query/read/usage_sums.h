@@ -2,6 +2,7 @@
 #ifndef QUERY_READ_USAGE_SUMS_H
 #define QUERY_READ_USAGE_SUMS_H
 
+#include "query/read/node_billing.h"
 #include "query/read/reserved_idle.h"
 #include "query/read/usage_row.h"
 
@@ -44,6 +45,7 @@ struct usage {
 	bool by_device;	     /* the answer has a row for each device */
 	bool counts_idle;    /* of reservations */
 	struct reserved_idle idle;
+	struct node_billing billing;
 };
 
 static inline int64_t floor_sec(int64_t usec)
@@ -81,14 +83,16 @@ static inline char *copy(struct usage *u, const char *text)
 	return mu_arena_strdup(u->a->arena, text ? text : "");
 }
 
-/* All that a node of SIZE has, for SEC seconds. */
-static inline void add_whole(struct usage *u, Mu__UsageRow *r, const Mu__NodeRow *size, int64_t sec)
+/* All that N has with this SIZE, for SEC seconds. */
+static inline void add_whole(struct usage *u, Mu__UsageRow *r, const struct node *n, const Mu__NodeRow *size,
+			     int64_t sec)
 {
 	if (!size || !size->cpus || !sec)
 		return;
 	add(u, r, "cpu", sec * size->cpus);
 	add(u, r, "mem", sec * (int64_t)size->real_memory_mib);
 	add(u, r, "node", sec);
+	add(u, r, "billing", sec * node_billing_of(&u->billing, n->name, size));
 	for (size_t i = 0; i < size->n_gres; i++)
 		usage_add_gres(u->a->arena, &r->used, &r->n_used, size->gres[i]->name, size->gres[i]->type,
 			       sec * (int64_t)size->gres[i]->count);
