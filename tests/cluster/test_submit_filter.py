@@ -30,7 +30,7 @@ local function note(name)
 end
 local rules = {
     route = function(d) d.partition = "gpu" d.time_limit = 9 slurm.log_user("routed") end,
-    refuse = function(d) slurm.log_user("not \\27[31mtoday") return slurm.ESLURM_INVALID_QOS end,
+    refuse = function(d) slurm.log_user("not \\27[31mtoday\\27[2J\\7") return slurm.ESLURM_INVALID_QOS end,
     unknown_code = function(d) return slurm.ESLURM_NOT_IN_ANY_TABLE end,
     loop = function(d) while true do end end,
     wait = function(d) os.execute("echo $$ >" .. HOME .. "/waiter; until [ -e " .. HOME .. "/go ]; do sleep 0.05; done") end,
@@ -175,7 +175,8 @@ def test_submit_filter_rules(t):
     check_rewriting(c)
     check_rest(c)
     equal(sbatch(c, "refuse").refused().err,
-          "sbatch: error: not ?[31mtoday\nsbatch: error: Batch job submission failed: Invalid qos specification\n", "a refusal")
+          "sbatch: error: not \x1b[31mtoday?[2J?\x1b[0m\n"
+          "sbatch: error: Batch job submission failed: Invalid qos specification\n", "a refusal")
     sbatch(c, "unknown_code").refused("Unspecified error")
     check("2 echo word" in c.run("srun", "-J", "argv", "echo", "word", user=USER).ok().err, "the command of srun")
     c.script("return 7", "part.lua")
