@@ -13,76 +13,34 @@
 
 #define ROWS(table) (sizeof(table) / sizeof *(table))
 
-/* What users lose where a key, or one of the WORDS of its list, is ignored. A row is consulted only then, so it has no
- * effect once the setting is implemented. KEYS and WORDS are separated by commas. */
-static const struct {
-	const char *keys, *words, *effect;
-} consequences[] = {
-    {"AccountingStorageEnforce", "nojobs,nosteps", "jobs and steps are recorded all the same"},
-    {"AcctGatherEnergyType", NULL,
-     "energy use is not recorded; for that of GPUs, use acct_gather_energy/gpu"},
-    {"AcctGatherFilesystemType,AcctGatherInterconnectType", NULL, "this traffic is not recorded"},
-    {"AcctGatherProfileType", NULL, "--profile writes no profiles"},
-    {"BcastParameters,SbcastParameters", NULL, "sbcast and srun --bcast use their built-in defaults"},
-    {"BurstBufferType", NULL, "burst buffer directives are not carried out"},
-    {"CliFilterPlugins", NULL, "the site's filters do not run, so their defaults and checks are lost"},
-    {"CpuFreqDef,GpuFreqDef", NULL, "clock frequencies are left as they are"},
-    {"FairShareDampeningFactor", NULL, "fair share always uses the Fair Tree algorithm"},
-    {"FederationParameters", NULL, "there are no federations"},
-    {"HealthCheckTimeout", NULL, "a health check may run for 60 seconds"},
-    {"JobAcctGatherParams", "OverMemoryKill", "only ConstrainRAMSpace stops a job that exceeds its memory"},
-    {"JobSubmitPlugins", NULL,
-     "Muster does not have this plugin, so its rules do not run; write them in job_submit.lua"},
-    {"LaunchParameters", "enable_nss_slurm", "nodes must look up users and groups themselves"},
-    {"LaunchParameters", "srun_exclusive_allocation", "srun --exclusive implies --exact"},
-    {"LicenseParameters", NULL, "jobs must give the server of a remote license"},
-    {"MCSParameters", NULL,
-     "security labels neither separate nor hide jobs and nodes; use ExclusiveUser and PrivateData"},
-    {"MCSPlugin", NULL, "jobs with different security labels share nodes"},
-    {"MetricsAuthUsers", NULL, "everyone who can reach MusterMetrics can read the metrics"},
-    {"NodeFeaturesPlugins", NULL, "nodes do not change their features for a job"},
-    {"PreemptParameters", "reclaim_licenses", "jobs are not preempted for their licenses"},
-    {"PreemptParameters", "suspend_grace_time", "the time between SIGTSTP and SIGSTOP is fixed"},
-    {"PriorityFlags", "DEPTH_OBLIVIOUS,NO_FAIR_TREE", "fair share always uses the Fair Tree algorithm"},
-    {"PriorityFlags", "INCR_ONLY", "priorities can also fall"},
-    {"PrioritySiteFactorPlugin", NULL, "the site factor is not computed"},
-    {"PrologFlags", "RunInJob", "prologs and epilogs run outside the job's cgroup"},
-    {"RestrictedCoresPerGPU", NULL, "jobs without GPUs can use all cores"},
-    {"SlurmctldPrimaryOffProg,SlurmctldPrimaryOnProg", NULL, "the program is not run"},
-    {"SallocDefaultCommand", NULL, "salloc starts a local shell; see LaunchParameters=use_interactive_step"},
-    {"SchedulerParameters", "allow_zero_lic", "jobs that ask for more licenses than exist are refused"},
-    {"SchedulerParameters", "bf_min_prio_reserve,bf_job_part_count_reserve",
-     "every pending job can reserve resources"},
-    {"SchedulerParameters", "disable_job_shrink", "users can shrink running jobs"},
-    {"SchedulerParameters", "extra_constraints", "--extra does not select nodes"},
-    {"SchedulerParameters", "ignore_prefer_validation,ignore_constraint_validation",
-     "unknown features are refused"},
-    {"SchedulerParameters", "max_array_tasks", "only MaxArraySize limits an array"},
-    {"SchedulerParameters", "max_script_size", "scripts can have up to 4 MiB"},
-    {"SchedulerParameters", "requeue_delay", "cred_expire in AuthInfo sets the delay"},
-    {"SchedulerParameters", "spec_cores_first", "the last cores are reserved for the system"},
-    {"SchedulerParameters", "time_min_as_soft_limit", "--time-min is not a soft limit"},
-    {"SchedulerParameters", "whole_hetjob,whole_pack", "a request for one component applies only to it"},
-    {"SelectTypeParameters", NULL, "resources are allocated without regard to this setting"},
-    {"SlurmctldParameters", "user_resv_delete", "only operators can delete reservations"},
-    {"SlurmdParameters", "l3cache_as_socket,numa_node_as_socket", "nodes report their physical sockets"},
-    {"SuspendTime", NULL, "for a node, that of its partitions or of the cluster applies"},
-    {"Topology", NULL, "name the node in topology.yaml, or give this key to slurmd --conf"},
-    {"VSizeFactor", NULL, "virtual memory is not limited"},
+static const struct ignored_row {
+	const char *keys, *words;
+	const char *effect; /* NULL if the setting only tunes Slurm */
+} ignored_rows[] = {
+#define MU_IGNORED_CHANGES(keys, words, effect) {keys, words, effect},
+#define MU_IGNORED_TUNES(keys, words) {keys, words, NULL},
+#include "proto/config/ignored.def"
+#undef MU_IGNORED_CHANGES
+#undef MU_IGNORED_TUNES
 };
 
-static const char *consequence(const char *key, const char *value)
+static const struct ignored_row *find_ignored(const char *key, const char *word)
 {
-	for (size_t i = 0; i < ROWS(consequences); i++) {
-		if (!conf__list_has(consequences[i].keys, key))
-			continue;
-		if (!consequences[i].words)
-			return consequences[i].effect;
-		for (const char *p = value; *p; p += strcspn(p, ","), p += *p == ',')
-			if (conf__list_has(consequences[i].words, p))
-				return consequences[i].effect;
+	for (size_t i = 0; i < ROWS(ignored_rows); i++) {
+		const struct ignored_row *row = &ignored_rows[i];
+
+		if (conf__list_has(row->keys, key) && (!row->words || conf__list_has(row->words, word)))
+			return row;
 	}
 	return NULL;
+}
+
+static bool has_rows_for_words(const char *key)
+{
+	for (size_t i = 0; i < ROWS(ignored_rows); i++)
+		if (ignored_rows[i].words && conf__list_has(ignored_rows[i].keys, key))
+			return true;
+	return false;
 }
 
 /* A value that selects the plugin which does nothing. */
@@ -93,30 +51,51 @@ static bool selects_nothing(const char *value)
 	return !*value || !strcasecmp(slash ? slash + 1 : value, "none") || !strcmp(value, "(null)");
 }
 
-void conf__report_ignored(struct conf *c, const char *key, const char *value, const char *reason)
+#define NOT_CLASSIFIED                                                                                \
+	"accepted, but without effect; Muster does not know this setting, so check its spelling and " \
+	"whether jobs depend on it"
+
+static void report_ignored_word(struct conf *c, const char *key, const char *word)
 {
-	const char *effect = consequence(key, value);
+	const struct ignored_row *row = find_ignored(key, word + strspn(word, " "));
+	const char *setting = mu_arena_printf(c->arena, "%s=%.80s", key, word);
 
-	if (selects_nothing(value))
-		return;
-	/* Other values are not repeated, since they may be passwords. */
-	if (effect)
-		conf__differs(c, mu_arena_printf(c->arena, "%s=%.80s", key, value), effect);
-	else if (*reason)
-		conf__note(c, key, reason);
-	else
-		conf__ignored(c, key);
-}
-
-static void report_ignored_word(struct conf *c, enum mu_conf_key key, const char *word)
-{
-	const char *name = mu_conf_keys[key].name, *effect = consequence(name, word);
-	const char *setting = mu_arena_printf(c->arena, "%s=%.80s", name, word);
-
-	if (effect)
-		conf__differs(c, setting, effect);
+	if (!row)
+		conf__note(c, setting, NOT_CLASSIFIED);
+	else if (row->effect)
+		conf__differs(c, setting, row->effect);
 	else
 		conf__ignored(c, setting);
+}
+
+bool conf__report_difference(struct conf *c, const char *key, const char *value)
+{
+	const struct ignored_row *row = find_ignored(key, value);
+
+	if (!row || !row->effect || selects_nothing(value))
+		return false;
+	conf__differs(c, mu_arena_printf(c->arena, "%s=%.80s", key, value), row->effect);
+	return true;
+}
+
+void conf__report_ignored(struct conf *c, const char *key, const char *value, const char *reason)
+{
+	if (selects_nothing(value))
+		return;
+	if (!*reason && has_rows_for_words(key)) {
+		for (char *rest = mu_arena_strdup(c->arena, value); rest && *rest;)
+			report_ignored_word(c, key, strsep(&rest, ","));
+		return;
+	}
+	if (conf__report_difference(c, key, value))
+		return;
+	/* Other values are not repeated, since they may be passwords. */
+	if (*reason)
+		conf__note(c, key, reason);
+	else if (find_ignored(key, value))
+		conf__ignored(c, key);
+	else
+		conf__note(c, key, NOT_CLASSIFIED);
 }
 
 /* Why the known option WORD, written as TEXT, does not act as written; NULL if it does. */
@@ -183,7 +162,7 @@ static void report_words(struct conf *c, enum mu_conf_key key)
 		if (problem)
 			conf__note(c, mu_conf_keys[key].name, problem);
 		else if (word < 0)
-			report_ignored_word(c, key, text);
+			report_ignored_word(c, mu_conf_keys[key].name, text);
 	}
 }
 
@@ -209,6 +188,19 @@ static void report_jobcomp(struct conf *c)
 			      "shared storage");
 }
 
+static void report_single_threads(struct conf *c)
+{
+	const char *parameters = c->config->select_type_parameters;
+
+	if (!conf__list_has(parameters, "CR_CPU") && !conf__list_has(parameters, "CR_CPU_MEMORY"))
+		return;
+	for (size_t i = 0; i < c->config->n_node; i++)
+		if (c->config->node[i]->threads_per_core > 1)
+			conf__differs(
+			    c, "SelectTypeParameters=CR_CPU",
+			    "jobs get single threads and can share a core; use CR_Core for whole cores");
+}
+
 void conf__report_effects(struct conf *c)
 {
 	const Mu__Config *config = c->config;
@@ -218,6 +210,7 @@ void conf__report_effects(struct conf *c)
 			report_words(c, mu_conf_words[i].key);
 	report_words(c, MU_KEY_JobSubmitPlugins);
 	report_jobcomp(c);
+	report_single_threads(c);
 	if (!mu_conf_gathers_energy(config))
 		conf__report_ignored(c, "AcctGatherEnergyType", mu_conf_AcctGatherEnergyType(config), "");
 	const char *interconnect = mu_conf_SwitchType(config);

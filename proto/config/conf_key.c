@@ -773,6 +773,8 @@ static void note_cgroup_keys(struct conf *c)
 		const char *disabled_by = mu_cgroup_conf_disabled_by(c->config, i);
 		if (!*mu_conf_keys[i].note && !disabled_by && i != MU_KEY_MemorySwappiness && !names_version)
 			continue;
+		if (conf__report_difference(c, mu_conf_keys[i].name, c->value[i]))
+			continue;
 		mu_buf_printf(&names, "%s%s", names.len ? ", " : "", mu_conf_keys[i].name);
 		if (disabled_by)
 			mu_buf_printf(&names, " (needs %s=yes)", disabled_by);

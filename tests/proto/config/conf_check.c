@@ -155,6 +155,14 @@ Test(conf_check, classified)
 	    {"SchedulerParameters=bf_continue,allow_zero_lic", MU_CONF_IGNORED, "=bf_continue"},
 	    {"PrologFlags=Contain,RunInJob", MU_CONF_DIFFERENCE, "PrologFlags=RunInJob"},
 	    {"PreemptMode=GANG", MU_CONF_DIFFERENCE, "no time slicing"},
+	    {"SchedulerParameters=bf_max_job_assoc=5", MU_CONF_DIFFERENCE, "use bf_max_job_user"},
+	    {"SchedulerParameters=bf_contineu", MU_CONF_WARNING, "check its spelling"},
+	    {"CompleteWait=32", MU_CONF_DIFFERENCE, "completing jobs"},
+	    {"ProctrackType=proctrack/linuxproc", MU_CONF_DIFFERENCE, "daemons that a job leaves"},
+	    {"AccountingStoreFlags=job_comment,no_stdio", MU_CONF_DIFFERENCE,
+	     "AccountingStoreFlags=no_stdio"},
+	    {"SelectTypeParameters=CR_CPU\nNodeName=n3 CPUs=2 ThreadsPerCore=2", MU_CONF_DIFFERENCE,
+	     "share a core"},
 	    {"TreeWidth=50", MU_CONF_IGNORED, "TreeWidth"},
 	    {"FastSchedule=1\nCacheGroups=0", MU_CONF_WARNING, "CacheGroups"},
 	    {"AuthType=auth/none", MU_CONF_ERROR, "run munged"},
@@ -228,6 +236,20 @@ Test(conf_check, getters)
 	run_done(&r);
 }
 
+Test(conf_check, every_ignored_key_is_classified)
+{
+	static const char classified[] =
+#define MU_IGNORED_CHANGES(keys, options, effect) keys ","
+#define MU_IGNORED_TUNES(keys, options) keys ","
+#include "proto/config/ignored.def"
+	    ;
+
+	for (size_t i = 0; i < MU_CONF_KEYS; i++)
+		if (mu_conf_keys[i].use == CONF_KEPT)
+			cr_expect(mu_list_has(classified, mu_conf_keys[i].name),
+				  "%s needs a row in ignored.def", mu_conf_keys[i].name);
+}
+
 /* However an option is written, it either acts or the checker names it. */
 Test(conf_check, agrees_with_the_getters)
 {
@@ -242,11 +264,12 @@ Test(conf_check, agrees_with_the_getters)
 		    mu_arena_printf(&r.arena, "%s=%s%s", mu_conf_keys[row->key].name, row->name, ending);
 		const Mu__Config *c = check(&r, line);
 		bool ignored = strstr(found(&r, MU_CONF_IGNORED), row->name);
+		bool differs = strstr(found(&r, MU_CONF_DIFFERENCE), row->name);
 
 		if (c && mu_conf_word_given(c, word))
 			cr_expect(!ignored, "%s acts, but is reported as ignored", line);
 		else if (c)
-			cr_expect(ignored || strstr(found(&r, MU_CONF_WARNING), row->name),
+			cr_expect(ignored || differs || strstr(found(&r, MU_CONF_WARNING), row->name),
 				  "%s is silently ignored", line);
 		if (row->kind != CONF_TEXT && !strcmp(ending, mu_conf_word_takes_number(row) ? "=1" : ""))
 			cr_expect(c && mu_conf_word_given(c, word), "%s does not act", line);
