@@ -89,7 +89,11 @@ static void finish_batch(struct ctl *c, void *arg)
 		empty_pos = batch.view_pos;
 	retry_msec = !error ? 0 : !retry_msec || batch.delivered ? RETRY_MSEC_MIN : 2 * retry_msec;
 	retry_msec = retry_msec < RETRY_MSEC_MAX ? retry_msec : RETRY_MSEC_MAX;
-	due_msec = ctl_mono_msec() + (error ? retry_msec : batch.delivered == batch.max ? 0 : PAUSE_MSEC);
+	due_msec = ctl_mono_msec();
+	if (error)
+		due_msec += retry_msec;
+	else if (batch.delivered != batch.max)
+		due_msec += PAUSE_MSEC;
 	mu_arena_free(&batch.arena);
 	busy = false;
 }
