@@ -121,7 +121,7 @@ static int64_t time_usec(struct converter *c, enum export_column column)
 	const char *p = field(c, column);
 	uint64_t sec = 0;
 
-	if (strcasecmp(p, "Unknown") == 0 || strcasecmp(p, "None") == 0 || (!*p && column == COLUMN_Eligible))
+	if (strcasecmp(p, "Unknown") == 0 || strcasecmp(p, "None") == 0)
 		return 0;
 	bool is_number = take_number(&p, UINT32_MAX, &sec) && !*p;
 	if (!is_number)
@@ -452,7 +452,9 @@ int convert_job(const struct export_record *record, struct convert_context *cont
 	if (mu_job_state_ended(o.state) || o.state == JOB_RESIZING)
 		SET(j, end_usec, time_usec(&c, COLUMN_End));
 	if (j->end_usec) {
-		SET(j, eligible_usec, time_usec(&c, COLUMN_Eligible));
+		/* sacct selects a job that never started by the time for which it was eligible. */
+		SET(j, eligible_usec,
+		    *field(&c, COLUMN_Eligible) ? time_usec(&c, COLUMN_Eligible) : j->submit_usec);
 		read_owner(&c, j);
 		read_texts(&c, j->spec);
 		read_time_limit(&c, j);
