@@ -66,7 +66,7 @@ cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'history/undo_command.c', 'history/undo_jobs.c', 'history/undo_reservation.c',
     'history/caller_level.c', 'history/verify.c',
     'import/convert.c', 'import/export_file.c', 'import/import.c', 'import/sandbox.c', 'import/spool.c',
-    'import/upload.c',
+    'import/upload.c', 'import/differences.c', 'import/filter_trial.c', 'import/job_request.c',
     'move/back.c', 'move/commands.c', 'move/depend.c', 'move/environment.c', 'move/forward.c', 'move/move.c',
     'move/crontabs.c', 'move/licenses.c', 'move/paths.c',
     'move/nodes.c', 'move/options.c', 'move/queue.c', 'move/reservations.c', 'move/submission.c',

@@ -6,7 +6,9 @@
 
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "cli/import/differences.h"
 #include "cli/import/export_file.h"
+#include "cli/import/filter_trial.h"
 #include "cli/import/sandbox.h"
 #include "cli/import/upload.h"
 #include "cli/move/move.h"
@@ -22,7 +24,8 @@ static const char usage[] =
     "is left out, so an import can be repeated.\n"
     "  --into DIR        import into a trial cluster in DIR, which needs no root and\n"
     "                    no nodes (default: this cluster, as an administrator)\n"
-    "  --conf FILE       the slurm.conf of a new trial cluster\n"
+    "  --conf FILE       the slurm.conf of a new trial cluster; the job_submit.lua\n"
+    "                    beside it is run on the imported jobs, with your rights\n"
     "  --accounts FILE   written by: sacctmgr dump CLUSTER file=FILE\n"
     "  --qos FILE        output of: sacctmgr -P show qos\n"
     "  --jobs FILE       output of the export command; - is standard input\n"
@@ -204,6 +207,12 @@ static int import(struct cli *c, const struct options *o, struct sandbox *sandbo
 		code = import_jobs(c, &s, err);
 	if (!code && (o->queue || move.back))
 		code = move_run(&move, err);
+	if (!code && o->conf) {
+		const Mu__Config *config = import_print_differences(o->conf, &c->arena);
+
+		if (config)
+			filter_trial_run(c, sandbox, o->conf, config, &s);
+	}
 	if (!code && o->into)
 		sandbox_describe(c, sandbox, first_usec, s.runs ? s.last_usec : now_usec);
 	return code;

@@ -8,6 +8,7 @@
 #include "log/client/conf_files.h"
 #include "log/client/filter_program.h"
 #include "log/client/plugin_file.h"
+#include "log/client/unread_files.h"
 #include "log/ctld/policy/release_changes.h"
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/runtime/tokens.h"
@@ -214,62 +215,6 @@ static void check_plugins(struct check *k, const Mu__Config *config)
 	}
 }
 
-/* The files of Slurm up to 26.05 that nothing reads. */
-static void check_unread_files(struct check *k)
-{
-	static const struct {
-		const char *name, *effect;
-	} files[] = {
-	    {"acct_gather.conf", NULL},
-	    {"burst_buffer.conf", NULL},
-	    {"burst_buffer.lua", NULL},
-	    {"cli_filter.lua", NULL},
-	    {"helpers.conf", NULL},
-	    {"jobcomp.lua", NULL},
-	    {"knl_generic.conf", NULL},
-	    {"mpi.conf", "jobs do not get PMIxEnv; export those variables in a TaskProlog"},
-	    {"namespace.yaml", "only job_container.conf gives jobs private directories"},
-	    {"nss_slurm.conf", NULL},
-	    {"resources.yaml", "jobs cannot request hierarchical resources; use Licenses"},
-	    {"rpc_queue.yaml", NULL},
-	    {"scrun.lua", NULL},
-	    {"slurm.jwks", NULL},
-	    {"slurm.key", NULL},
-	    {"slurmdbd.conf", NULL},
-	};
-
-	for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
-		if (access(path_beside(k, files[i].name, &k->arena), F_OK) != 0)
-			continue;
-		if (files[i].effect)
-			on_finding(k, MU_CONF_DIFFERENCE,
-				   mu_arena_printf(&k->arena, "%s: has no effect: %s", files[i].name,
-						   files[i].effect));
-		else
-			on_finding(k, MU_CONF_IGNORED, files[i].name);
-	}
-}
-
-/* Only agents parse this file. */
-static void check_container_keys(struct check *k)
-{
-	static const char *const ignored[] = {"InitScript",	    "CloneNSScript",	  "CloneNSEpilog",
-					      "CloneNSScript_Wait", "CloneNSEpilog_Wait", "EntireStepInNS"};
-	struct mu_err err = {0};
-	const char *text = NULL;
-
-	if (read_beside(k, "job_container.conf", &k->arena, &text, &err))
-		return;
-	for (char *rest = mu_arena_strdup(&k->arena, text), *line; (line = strsep(&rest, "\n"));) {
-		line[strcspn(line, "#")] = 0;
-		for (size_t i = 0; i < sizeof ignored / sizeof *ignored; i++)
-			if (strcasestr(line, mu_arena_printf(&k->arena, "%s=", ignored[i])))
-				on_finding(k, MU_CONF_DIFFERENCE,
-					   mu_arena_printf(&k->arena, "job_container.conf: %s has no effect",
-							   ignored[i]));
-	}
-}
-
 static void print_findings(struct check *k)
 {
 	static const struct {
@@ -305,8 +250,7 @@ int ctl_check_config(const char *path, const char *name)
 		check_controllers(&k, config);
 		check_nodes(&k, config);
 		check_plugins(&k, config);
-		check_container_keys(&k);
-		check_unread_files(&k);
+		unread_files_report(path, on_finding, &k);
 		release_changes_print_immediate(config, name, stderr);
 	}
 	print_findings(&k);

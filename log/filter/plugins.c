@@ -35,6 +35,7 @@ static void fail(struct run *r, const char *what, const struct mu_err *err)
 
 	channel_log(DIAG_ERROR, "%s (request of uid %u)", text, r->call->author->uid);
 	r->result->refusal = text;
+	r->result->has_failed = r->result->failed = true;
 	r->result->has_spent = r->result->spent = err->code == MU_ENOMEM;
 }
 

@@ -6,6 +6,7 @@
 #include "log/ctld/site/filter_call.h"
 #include "log/ctld/site/filter_pool.h"
 #include "proto/config/conf.h"
+#include "proto/config/sandbox.h"
 #include "proto/config/submit_plugins.h"
 #include "proto/schema/pb.h"
 #include "sched/bounds.h"
@@ -189,15 +190,59 @@ static int take_submission(const struct ctl *c, struct ctl_req *req, const Mu__S
 	return check_rights(c, &input, err);
 }
 
+/* ---- a trial, which runs the filter and submits nothing ---- */
+
+static enum ctl_filter_outcome finish_trial(struct ctl *c, struct ctl_req *req)
+{
+	const Mu__FilterOutput *output = (Mu__FilterOutput *)mu_pb_unpack(
+	    &mu__filter_output__descriptor, req->filter_result.data, req->filter_result.len, &req->arena);
+	Mu__Reply reply = MU__REPLY__INIT;
+
+	if (output->result->failed)
+		ctl_req_fail(c, req, MU_EFILTER, output->result->refusal);
+	else
+		ctl_req_answer(c, req, &reply);
+	return CTL_FILTER_TAKEN;
+}
+
+static enum ctl_filter_outcome start_trial(struct ctl *c, struct ctl_req *req, Mu__SubmitAsk *ask,
+					   void (*resume)(struct ctl *c, struct ctl_req *req))
+{
+	const Mu__Config *config = sch_config(c->st);
+	bool is_sandbox =
+	    config->n_controller == 1 && strcmp(config->controller[0]->name, FORK_CONTROLLER) == 0;
+	struct ctl_filter_input input = {.owner = ask->filter_trial->owner,
+					 .trial_plugins = ask->filter_trial->plugins,
+					 .spec = &ask->spec,
+					 .count = 1,
+					 .blob = ask->blob,
+					 .blob_count = ask->n_blob,
+					 .no_stored_blobs = true};
+
+	if (!is_sandbox || req->author->uid != c->slurm_uid) {
+		ctl_req_fail(c, req, MU_EPERM, "Only the owner of a trial cluster can try its submit filter");
+	} else if (!input.trial_plugins || !input.owner || !input.owner->user) {
+		ctl_req_fail(c, req, MU_EINVAL, "A trial of the submit filter needs the plugins and a user");
+	} else {
+		req->filter_input = mu_arena_dup(&req->arena, &input, sizeof input);
+		ctl_filter_pool_add(c, req, resume);
+	}
+	return CTL_FILTER_TAKEN;
+}
+
+/* ---- submissions and changes ---- */
+
 enum ctl_filter_outcome ctl_filter(struct ctl *c, struct ctl_req *req,
 				   void (*resume)(struct ctl *c, struct ctl_req *req))
 {
-	const Mu__SubmitAsk *ask = submission_of(req);
+	Mu__SubmitAsk *ask = submission_of(req);
 	Mu__Event *change = change_of(req);
 	struct mu_err err = {0};
 
 	if ((!ask && !change) || req->filter_applied == req->request)
 		return CTL_FILTER_PASSED;
+	if (ask && ask->filter_trial)
+		return req->filter_result.len ? finish_trial(c, req) : start_trial(c, req, ask, resume);
 	req->filtered = NULL;
 	if (change && change->kind_case == MU__EVENT__KIND_JOB_UPDATE)
 		change->job_update->filtered = NULL;

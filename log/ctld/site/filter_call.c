@@ -76,6 +76,8 @@ void ctl_filter_pack_call(struct ctl *c, struct ctl_req *req, struct mu_view las
 					   : NULL;
 	sch_filter_context(c->st, call.author, job ? job->user : call.author->user, &arena, &context);
 	call.plugins = (char *)mu_conf_JobSubmitPlugins(config);
+	if (input && input->trial_plugins)
+		call.plugins = input->trial_plugins;
 	call.cluster = config->cluster_name;
 	call.has_feature_version = true;
 	call.feature_version = sch_level(c->st);

@@ -14,6 +14,7 @@ struct ctl_filter_input {
 	Mu__Blob **blob;
 	size_t blob_count;
 	bool no_stored_blobs; /* nobody has checked that the owner may read those that the jobs name */
+	char *trial_plugins;  /* instead of JobSubmitPlugins, which a sandbox does not have */
 	ctl_fn again;	      /* resumes the request of a table */
 };
 

@@ -1,0 +1,56 @@
+/* See differences.h. */
+#include "cli/import/differences.h"
+
+#include <stdio.h>
+
+#include "cli/client/conf.h"
+#include "log/client/unread_files.h"
+#include "proto/base/printable.h"
+
+enum { FILE_BYTES_MAX = 64 << 20 };
+
+struct listing {
+	const char *path;
+	struct mu_arena *arena;
+	bool has_heading;
+};
+
+static void print_finding(void *arg, enum mu_conf_finding kind, const char *text)
+{
+	struct listing *listing = arg;
+
+	if (kind != MU_CONF_DIFFERENCE && kind != MU_CONF_ERROR)
+		return;
+	if (!listing->has_heading)
+		printf("Settings: users will notice these differences from Slurm\n");
+	listing->has_heading = true;
+	printf("          %s%s\n", kind == MU_CONF_ERROR ? "error: " : "",
+	       mu_mask_string(mu_arena_strdup(listing->arena, text)));
+}
+
+static int read_beside(void *arg, const char *name, struct mu_arena *arena, const char **ret_text,
+		       struct mu_err *err)
+{
+	const char *path = ((const struct listing *)arg)->path;
+	int directory_len = *name == '/' ? 0 : (int)(basename(path) - path);
+	size_t len;
+
+	return cli_read_file(mu_arena_printf(arena, "%.*s%s", directory_len, path, name), FILE_BYTES_MAX,
+			     arena, (char **)ret_text, &len, err);
+}
+
+const Mu__Config *import_print_differences(const char *path, struct mu_arena *arena)
+{
+	struct listing listing = {.path = path, .arena = arena};
+	struct mu_err err = {0};
+	const char *text;
+
+	if (read_beside(&listing, basename(path), arena, &text, &err)) {
+		print_finding(&listing, MU_CONF_ERROR, err.text);
+		return NULL;
+	}
+	const Mu__Config *config = mu_conf_check(path, text, read_beside, print_finding, &listing, arena);
+
+	unread_files_report(path, print_finding, &listing);
+	return config;
+}
