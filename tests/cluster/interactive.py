@@ -3,6 +3,7 @@ import contextlib
 import os
 import pathlib
 import pwd
+import re
 import signal
 import subprocess
 
@@ -90,8 +91,10 @@ def check_records(c, commands):
     for command in commands:
         command.check_exit()
     ends = c.wait_ended(*(command.job for command in commands))
-    equal({command.name: "%s|%s" % ends[command.job][:2] for command in commands},
-          {command.name: command.expected_record() for command in commands}, "the jobs' records")
+    for command in commands:
+        logged = [line for path in pathlib.Path(c.dir, "log").glob("n*.log") for line in path.read_text(errors="replace").splitlines()
+                  if re.search(r"\bjob %d\b" % command.job, line)]
+        equal("%s|%s" % ends[command.job][:2], command.expected_record(), "\n".join([*logged, "the record of " + command.name]))
 
 
 def wait_steps_recorded(c, commands):

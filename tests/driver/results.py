@@ -56,6 +56,6 @@ class Results:
         for name, lines in self.failures:
             for line in lines:
                 print("  | " + line[:400])
-            print("FAILED " + name)
+            print("FAILED " + name + (": " + lines[-1].strip()[:400] if lines else ""))
         print("%d passed, %d failed" % (self.passed, len(self.failures)), flush=True)
         return 1 if self.failures else 0
