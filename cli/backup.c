@@ -9,9 +9,10 @@
 #include "cli/client/message.h"
 #include "log/client/key_archive.h"
 #include "log/client/progress.h"
+#include "log/os/nss.h"
 #include "proto/schema/reply.h"
 
-enum { BACKUP_MSEC = 3600 * 1000 };
+enum { BACKUP_MSEC = 3600 * 1000, REPORT_MSEC = 10000 };
 
 static int write_state(struct cli *c, char *dir, struct mu_err *err)
 {
@@ -35,9 +36,24 @@ static int write_state(struct cli *c, char *dir, struct mu_err *err)
 	return 0;
 }
 
+/* For the controller's metrics. The backup is complete even if this fails, as it does with an earlier release. */
+static void report_keys(struct cli *c)
+{
+	Mu__Request request = MU__REQUEST__INIT;
+	Mu__ControlAsk ask = MU__CONTROL_ASK__INIT;
+	Mu__Reply *reply = NULL;
+	struct mu_err err = {0};
+
+	ask.verb = "keys-saved";
+	request.ask_case = MU__REQUEST__ASK_CONTROL;
+	request.control = &ask;
+	(void)cli_ask_within(c, &request, REPORT_MSEC, &reply, &err);
+}
+
 static int write_backup(struct cli *c, char *dir, bool with_keys, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf archive = {0};
+	uint32_t slurm_uid = 0;
 
 	if (!with_keys)
 		return write_state(c, dir, err);
@@ -45,9 +61,12 @@ static int write_backup(struct cli *c, char *dir, bool with_keys, struct mu_err 
 		return mu_wrap(err, "No backup was written");
 	if (write_state(c, dir, err))
 		return err->code;
-	if (key_archive_store(dir, (struct mu_view){archive.data, archive.len}, err))
+	if (c->conf.slurm_user)
+		(void)nss_user_id(c->conf.slurm_user, &slurm_uid);
+	if (key_archive_store(dir, slurm_uid, (struct mu_view){archive.data, archive.len}, err))
 		return mu_wrap(err, "The backup lacks the keys and the configuration");
 	printf("%s/" KEY_ARCHIVE_NAME " contains the keys and the configuration; keep it secret\n", dir);
+	report_keys(c);
 	return 0;
 }
 

@@ -60,6 +60,17 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has had no backup for two days"
           description: Enable muster-backup.timer on a controller, or see journalctl -u muster-backup for the cause.
+      - alert: MusterKeyBackupOld
+        # Remove this rule if you save the keys in another way. After an upgrade, the metric is 0 until the next daily backup.
+        expr: >-
+          time() - max by (job) (max_over_time(muster_last_key_backup_timestamp_seconds[2d])) > 2 * 86400
+          and time() - max by (job) (max_over_time(muster_last_backup_timestamp_seconds[2d])) <= 2 * 86400
+          and count by (job) (muster_last_key_backup_timestamp_seconds offset 26h)
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The backups of {{ $labels.job }} have lacked the keys for two days"
+          description: They cannot restore a lost host. Use muster backup --keys, or see journalctl -u muster-backup for the cause.
       - alert: MusterMixedVersions
         # The leader knows of agents of an earlier release. Controllers before 0.5.0 have no muster_build_info.
         expr: >-

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "log/client/conf_files.h"
+#include "log/os/file_user.h"
 #include "log/os/files.h"
 #include "log/os/safe_open.h"
 #include "log/os/spawn.h"
@@ -21,9 +22,10 @@ enum { BYTES_MAX = 64 << 20, LINKS_MAX = 40, DEPTH_MAX = 32 };
 
 static const char *const beside_conf[] = {"job_submit.lua", "oci.conf", "job_container.conf",
 					  "plugstack.conf"};
-static const char *const unit_settings[] = {"/etc/default/slurmctld", "/etc/sysconfig/slurmctld",
-					    "/etc/default/musterd", "/etc/default/muster-backup",
-					    "/etc/sysconfig/muster-backup"};
+static const char *const unit_settings[] = {"/etc/default/slurmctld",	    "/etc/sysconfig/slurmctld",
+					    "/etc/default/musterd",	    "/etc/default/muster-backup",
+					    "/etc/sysconfig/muster-backup", "/etc/default/muster-jwks",
+					    "/etc/sysconfig/muster-jwks"};
 
 struct file_list {
 	struct mu_arena arena;
@@ -261,7 +263,7 @@ int key_archive_pack(const char *conf_path, struct mu_buf *out, struct mu_err *e
 	return rc ? mu_fail(err, MU_EIO, "cannot read the output of tar: %s", strerror(-rc)) : 0;
 }
 
-int key_archive_store(const char *backup, struct mu_view archive, struct mu_err *err)
+static int store(const char *backup, struct mu_view archive, struct mu_err *err)
 {
 	static const char temporary[] = KEY_ARCHIVE_NAME ".tmp";
 	MU_CLEANUP(close_fd) int dir = safe_open(backup, O_RDONLY | O_DIRECTORY, 0);
@@ -277,6 +279,19 @@ int key_archive_store(const char *backup, struct mu_view archive, struct mu_err 
 		return 0;
 	(void)unlinkat(dir, temporary, 0);
 	return mu_fail(err, MU_EIO, "cannot write %s/" KEY_ARCHIVE_NAME ": %s", backup, strerror(-rc));
+}
+
+int key_archive_store(const char *backup, uid_t slurm_uid, struct mu_view archive, struct mu_err *err)
+{
+	/* Not the directory's owner, who may be anybody that can write to its parent. */
+	bool is_refused = geteuid() == 0 && access(backup, W_OK | X_OK) && errno == EACCES;
+	uid_t writer = is_refused ? slurm_uid : 0;
+
+	file_user_begin(writer);
+	int code = store(backup, archive, err);
+
+	file_user_end(writer);
+	return code;
 }
 
 /* Copies beside the files would do harm: a Prolog with a wildcard runs them, and a StateSaveLocation must be empty. */
@@ -333,15 +348,11 @@ static int extract(int archive, struct mu_buf *exclusions, struct mu_err *err)
 	return run_tar((char **)argv.data, archive, -1, &messages, err);
 }
 
-int key_archive_unpack(const char *backup, struct mu_buf *report, struct mu_err *err)
+/* Copies the archive PATH of BACKUP to the file COPY, in which its owner cannot change it any more. */
+static int copy_archive(const char *backup, const char *path, bool trust_owner, int copy, struct mu_err *err)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf existing = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf exclusions = {0};
-	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
-	const char *path = mu_arena_printf(&arena, "%s/" KEY_ARCHIVE_NAME, backup);
+	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
 	MU_CLEANUP(close_fd) int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-	char *const list[] = {"tar", "-tzf", "-", "--quoting-style=literal", NULL};
 	struct stat st;
 
 	if (fd < 0 && errno == ENOENT)
@@ -352,12 +363,42 @@ int key_archive_unpack(const char *backup, struct mu_buf *report, struct mu_err 
 		    backup);
 	if (fd < 0 || fstat(fd, &st))
 		return mu_fail(err, MU_EIO, "cannot read %s: %s", path, strerror(errno));
-	if ((st.st_uid && st.st_uid != geteuid()) || st.st_mode & (S_IWGRP | S_IWOTH))
+	if (st.st_mode & (S_IWGRP | S_IWOTH))
 		return mu_fail(
 		    err, MU_EPERM,
 		    "another account can write %s, and so choose the files that are replaced; check it "
-		    "with tar -tvf, then give it to root with mode 600",
+		    "with tar -tvf, then give it mode 600",
 		    path);
+	if (st.st_uid && st.st_uid != geteuid() && !trust_owner)
+		return mu_fail(
+		    err, MU_EPERM,
+		    "another account can write %s, and so choose the files that are replaced; check it "
+		    "with tar -tvf as its owner (uid %u), then add --trust-owner",
+		    path, st.st_uid);
+	int rc = files_read_fd(fd, 2 * (size_t)BYTES_MAX, &bytes);
+
+	if (!rc)
+		rc = files_write_fd(copy, bytes.data, bytes.len);
+	return rc ? mu_fail(err, MU_EIO, "cannot read %s: %s", path, strerror(-rc)) : 0;
+}
+
+int key_archive_unpack(const char *backup, bool trust_owner, struct mu_buf *report, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf existing = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf exclusions = {0};
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	const char *path = mu_arena_printf(&arena, "%s/" KEY_ARCHIVE_NAME, backup);
+	MU_CLEANUP(close_fd) int fd = memfd_create("archive", MFD_CLOEXEC);
+	char *const list[] = {"tar", "-tzf", "-", "--quoting-style=literal", NULL};
+	uid_t reader = file_user_for(backup);
+
+	file_user_begin(reader);
+	int code = copy_archive(backup, path, trust_owner, fd, err);
+
+	file_user_end(reader);
+	if (code)
+		return code;
 	MU_CLEANUP(close_fd) int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
 
 	if (run_tar(list, fd, null, &text, err))

@@ -10,20 +10,24 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "log/os/file_user.h"
 #include "log/os/files.h"
 #include "log/shared/state_dir.h"
 
 enum { CHUNK = 1 << 20, HEX_BYTES = 2 * MU_HASH_BYTES, LINE_HEAD = sizeof "\nfile " + HEX_BYTES };
 static const char *const PARTS[] = {STATE_VIEW, STATE_REPLICA, STATE_LOG};
 
-/* With TO NULL it only hashes. */
-static int copy_file(const char *from, const char *to, struct mu_hash *ret, struct mu_err *err)
+/* With TO NULL it only hashes. READER is as for file_user_begin. */
+static int copy_file(uid_t reader, const char *from, const char *to, struct mu_hash *ret, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf buffer = {0};
 	uint8_t *chunk = mu_buf_grow(&buffer, CHUNK);
 	struct mu_hasher hasher;
+
+	file_user_begin(reader);
 	int in = open(from, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 
+	file_user_end(reader);
 	if (in < 0)
 		return mu_fail(err, MU_EIO, "cannot read %s: %s", from, strerror(errno));
 	int out = to ? open(to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : -1, code = 0;
@@ -55,11 +59,16 @@ static int take_file(const char *backup, const char *to, const char *name, struc
 	char hex[HEX_BYTES + 1];
 	struct mu_hash hash;
 	struct stat st;
+	uid_t reader = file_user_for(backup);
 
-	if (lstat(source, &st) || !S_ISREG(st.st_mode))
+	file_user_begin(reader);
+	bool is_file = lstat(source, &st) == 0 && S_ISREG(st.st_mode);
+
+	file_user_end(reader);
+	if (!is_file)
 		return mu_fail(err, MU_EIO, "unexpected file in the backup: %s", source);
 	bool unshare = !to && st.st_nlink > 1;
-	int code = copy_file(source, to || unshare ? target : NULL, &hash, err);
+	int code = copy_file(reader, source, to || unshare ? target : NULL, &hash, err);
 	if (code)
 		return code;
 	if (unshare && rename(target, source))
@@ -79,8 +88,12 @@ static int take_part(const char *backup, const char *to, const char *part, struc
 {
 	const char *target = STATE_PATH(to ? to : backup, part);
 	struct dirent **files;
+	uid_t reader = file_user_for(backup);
+
+	file_user_begin(reader);
 	int count = scandir(STATE_PATH(backup, part), &files, is_file_name, alphasort), code = 0;
 
+	file_user_end(reader);
 	if (count < 0)
 		return mu_fail(err, MU_EIO, "cannot read %s/%s: %s", backup, part, strerror(errno));
 	if (to && mkdir(target, 0700))

@@ -22,6 +22,7 @@
 #define STATE_LOG_FLOOR "raft/raft/FLOOR" /* with the previous note: the two numbers of log_replica_floor */
 #define STATE_VIEW_LOST "view-lost"	  /* from setting it aside until its replacement is complete */
 #define STATE_LAST_BACKUP "last-backup"	  /* the Unix time of this controller's last backup */
+#define STATE_LAST_KEYS "last-key-backup" /* the same for a backup with the keys */
 #define STATE_IDS_LOST \
 	"raft/job-ids-lost" /* job IDs issued after this time, in microseconds, are still to be skipped */
 #define STATE_LOG_LOST "raft/log-lost"

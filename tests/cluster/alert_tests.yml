@@ -53,6 +53,22 @@ tests:
             exp_annotations:
               summary: muster has had no backup for two days
               description: Enable muster-backup.timer on a controller, or see journalctl -u muster-backup for the cause.
+  - name: the keys are no longer saved after the first day, and another cluster has just been upgraded
+    interval: 1h
+    input_series:
+      - {series: 'muster_last_backup_timestamp_seconds{job="muster", instance="c1"}', values: 0+3600x80}
+      - {series: 'muster_last_key_backup_timestamp_seconds{job="muster", instance="c1"}', values: 0x23 86400x56}
+      - {series: 'muster_last_backup_timestamp_seconds{job="upgraded", instance="c1"}', values: 0+3600x80}
+      - {series: 'muster_last_key_backup_timestamp_seconds{job="upgraded", instance="c1"}', values: _x60 0x20}
+    alert_rule_test:
+      - {eval_time: 71h, alertname: MusterKeyBackupOld}
+      - eval_time: 74h
+        alertname: MusterKeyBackupOld
+        exp_alerts:
+          - exp_labels: {job: muster, severity: warning}
+            exp_annotations:
+              summary: The backups of muster have lacked the keys for two days
+              description: They cannot restore a lost host. Use muster backup --keys, or see journalctl -u muster-backup for the cause.
   - name: upgrades
     interval: 5m
     input_series:

@@ -32,7 +32,7 @@ struct waits {
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct mu_map gpus_by_node, waits_by_partition;
 static struct waits all_waits;
-static _Atomic int64_t backup_sec;
+static _Atomic int64_t backup_sec, key_backup_sec;
 
 static void *allocate(size_t bytes)
 {
@@ -126,6 +126,8 @@ void ctl_samples_load_backup_time(const char *state_dir)
 
 	if (state_note_read(state_dir, STATE_LAST_BACKUP, &note))
 		backup_sec = strtoll(note.text, NULL, 10);
+	if (state_note_read(state_dir, STATE_LAST_KEYS, &note))
+		key_backup_sec = strtoll(note.text, NULL, 10);
 }
 
 void ctl_samples_print_backup_time(struct mu_buf *out)
@@ -133,4 +135,7 @@ void ctl_samples_print_backup_time(struct mu_buf *out)
 	metrics_family(out, "muster_last_backup_timestamp_seconds", METRICS_GAUGE,
 		       "When this controller last completed a backup; 0 if never.");
 	metrics_i64(out, "muster_last_backup_timestamp_seconds", NULL, backup_sec);
+	metrics_family(out, "muster_last_key_backup_timestamp_seconds", METRICS_GAUGE,
+		       "When this controller last completed a backup with the keys; 0 if never.");
+	metrics_i64(out, "muster_last_key_backup_timestamp_seconds", NULL, key_backup_sec);
 }

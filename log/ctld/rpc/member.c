@@ -293,6 +293,10 @@ void ctl_control(struct ctl *c, struct ctl_req *req)
 		ctl_node_checks_ask(c, req);
 		return;
 	}
+	if (req->author->operator_ && !strcmp(verb, "keys-saved")) { /* Its backup is in the audit trail already. */
+		ctl_backup_note_keys(c, req);
+		return;
+	}
 	ctl_asked(c, req, !req->author->operator_);
 	if (!req->author->operator_) {
 		ctl_req_fail(c, req, MU_EPERM, NULL);

@@ -163,13 +163,13 @@ static int explain_mkdir(const struct ctl *c, struct backup *b, int error)
 		       strerror(error), error == EEXIST ? "a new" : "another");
 }
 
-static void note_success(const struct ctl *c)
+static void note_success(const struct ctl *c, const char *note)
 {
 	struct mu_err err = {0};
 	char text[24];
 
 	(void)snprintf(text, sizeof text, "%lld\n", (long long)(clock_wall_usec() / 1000000));
-	if (state_note_write(c->state_dir, STATE_LAST_BACKUP, text, &err))
+	if (state_note_write(c->state_dir, note, text, &err))
 		diag_error("The metrics will not show this backup: %s", err.text);
 	ctl_samples_load_backup_time(c->state_dir);
 }
@@ -190,7 +190,7 @@ static void write_backup(struct ctl *c, void *arg)
 			      b->code == MU_ECORRUPT ? ", because the data is damaged (see muster doctor)" : "");
 		diag_error("%s", b->err.text);
 	} else if (!b->req->request->control->is_scratch) {
-		note_success(c);
+		note_success(c, STATE_LAST_BACKUP);
 	}
 	ctl_post(c, answer, b);
 }
@@ -230,4 +230,21 @@ static void start_backup(struct ctl *c, struct ctl_req *req)
 void ctl_backup(struct ctl *c, struct ctl_req *req)
 {
 	ctl_read_position(c, req, start_backup);
+}
+
+static void confirm_keys(struct ctl *c, void *req)
+{
+	ctl_req_fail(c, req, 0, NULL);
+}
+
+/* Task thread. */
+static void note_keys(struct ctl *c, void *req)
+{
+	note_success(c, STATE_LAST_KEYS);
+	ctl_post(c, confirm_keys, req);
+}
+
+void ctl_backup_note_keys(struct ctl *c, struct ctl_req *req)
+{
+	ctl_read_task(c, note_keys, req);
 }

@@ -6,5 +6,7 @@
 #include "log/ctld/runtime/req.h"
 
 void ctl_backup(struct ctl *c, struct ctl_req *req); /* backup.c; takes REQ */
+/* Records that the command has added the keys to a backup. Takes REQ. */
+void ctl_backup_note_keys(struct ctl *c, struct ctl_req *req);
 
 #endif

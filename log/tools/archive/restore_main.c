@@ -13,6 +13,7 @@
 
 #include "log/client/key_archive.h"
 #include "log/client/progress.h"
+#include "log/os/file_user.h"
 #include "log/os/files.h"
 #include "log/os/rmtree.h"
 #include "log/raft/replica.h"
@@ -25,12 +26,14 @@
 
 static const char USAGE[] =
     "Usage: muster restore BACKUP DIR --name NAME [-f FILE]\n"
-    "       muster restore BACKUP --keys\n"
+    "       muster restore BACKUP --keys [--trust-owner]\n"
     "Create DIR, a controller's StateSaveLocation, from the output of `muster backup`.\n"
     "Start musterd to get a single-controller cluster, then add the others with\n"
     "`muster controller join`.\n"
     "  --keys       put back the keys and configuration of `muster backup --keys`;\n"
     "               on a new host, do this first\n"
+    "  --trust-owner\n"
+    "               accept keys in a file that does not belong to root, as on NFS\n"
     "  --name NAME  controller name in the configuration\n"
     "  -f FILE      configuration file\n"
     "  --discard-damaged-history\n"
@@ -127,6 +130,18 @@ static int build(const char *backup, const char *text, struct salvage *s, struct
 	return code;
 }
 
+/* realpath(3) of NAME in BACKUP. False if there is no such file. */
+static bool find_in_backup(const char *backup, const char *name, char ret[PATH_MAX])
+{
+	uid_t reader = file_user_for(backup);
+
+	file_user_begin(reader);
+	bool found = realpath(STATE_PATH(backup, name), ret);
+
+	file_user_end(reader);
+	return found;
+}
+
 /* Nothing appears in DIR before it is verified. The work is done from inside a private directory, because the owner of
  * DIR could redirect paths through it. */
 static int restore_into(const char *backup, const char *dir, const char *text, struct salvage *s, struct mu_arena *arena,
@@ -136,7 +151,7 @@ static int restore_into(const char *backup, const char *dir, const char *text, s
 	bool created = mkdir(dir, 0700) == 0;
 	struct stat st;
 
-	if ((!created && errno != EEXIST) || !realpath(dir, to) || !realpath(backup, from))
+	if ((!created && errno != EEXIST) || !realpath(dir, to) || !find_in_backup(backup, ".", from))
 		return mu_fail(err, MU_EIO, "%s cannot be copied to %s: %s", backup, dir, strerror(errno));
 	const char *staging = STATE_PATH(to, STAGING);
 	int code = check_empty(to, err);
@@ -161,10 +176,15 @@ static int restore_into(const char *backup, const char *dir, const char *text, s
 /* Reads the file BACKUP, which marks a complete backup. */
 static int read_backup_note(const char *backup, struct mu_arena *arena, const char **ret_text, struct mu_err *err)
 {
-	if (access(backup, X_OK))
+	uid_t reader = file_user_for(backup);
+	char path[PATH_MAX];
+
+	if (!find_in_backup(backup, ".", path))
 		return mu_fail(err, MU_EIO, "cannot read %s: %s", backup, strerror(errno));
+	file_user_begin(reader);
 	int code = ctl_read_file(mu_arena_printf(arena, "%s/BACKUP", backup), arena, ret_text, err);
 
+	file_user_end(reader);
 	if (code == MU_ENOENT)
 		return mu_fail(err, code, "%s is not a complete backup: the BACKUP file is missing; name the directory of one backup, "
 			       "which has that file", backup);
@@ -173,13 +193,13 @@ static int read_backup_note(const char *backup, struct mu_arena *arena, const ch
 	return code;
 }
 
-static int restore_keys(const char *backup, struct mu_err *err)
+static int restore_keys(const char *backup, bool trust_owner, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf report = {0};
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const char *text = NULL;
 
-	if (read_backup_note(backup, &arena, &text, err) || key_archive_unpack(backup, &report, err))
+	if (read_backup_note(backup, &arena, &text, err) || key_archive_unpack(backup, trust_owner, &report, err))
 		return err->code;
 	printf("%srestart munge if its key was restored\n", report.len ? (char *)report.data : "");
 	return 0;
@@ -205,14 +225,14 @@ static int restore(const char *backup, const char *dir, const char *name, const 
 		   struct mu_err *err)
 {
 	const Mu__ControllerConf *self = NULL;
-	char address[64];
+	char address[64], archive[PATH_MAX];
 	Mu__Config *conf = NULL;
 	const char *text = NULL;
 	int code = read_backup_note(backup, arena, &text, err);
 
 	if (code)
 		return code;
-	bool has_keys = access(STATE_PATH(backup, KEY_ARCHIVE_NAME), F_OK) == 0;
+	bool has_keys = find_in_backup(backup, KEY_ARCHIVE_NAME, archive);
 
 	code = ctl_load_conf(ctl_conf_path(file), arena, &conf, err);
 	if (code == MU_ENOENT && has_keys)
@@ -246,11 +266,11 @@ int restore_main(int argc, char **argv)
 {
 	static const struct option longs[] = {
 	    {"name", 1, NULL, 'n'}, {"discard-damaged-history", 0, NULL, 'd'}, {"keys", 0, NULL, 'k'},
-	    {"help", 0, NULL, 'h'}, {NULL, 0, NULL, 0}};
+	    {"trust-owner", 0, NULL, 't'}, {"help", 0, NULL, 'h'}, {NULL, 0, NULL, 0}};
 	const char *name = NULL, *file = NULL;
 	struct mu_arena arena = {0};
 	struct mu_err err = {0};
-	bool discard = false, keys = false;
+	bool discard = false, keys = false, trust_owner = false;
 	int o;
 
 	while ((o = getopt_long(argc, argv, "f:h", longs, NULL)) != -1) {
@@ -268,12 +288,14 @@ int restore_main(int argc, char **argv)
 			discard = true;
 		else if (o == 'k')
 			keys = true;
+		else if (o == 't')
+			trust_owner = true;
 		else
 			file = optarg;
 	}
 	if (keys && argc - optind == 1 && !name && !file && !discard)
-		return restore_keys(argv[optind], &err) ? die(&err) : 0;
-	if (argc - optind != 2 || !name || keys) {
+		return restore_keys(argv[optind], trust_owner, &err) ? die(&err) : 0;
+	if (argc - optind != 2 || !name || keys || trust_owner) {
 		fputs(USAGE, stderr);
 		return 1;
 	}
