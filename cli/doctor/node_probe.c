@@ -7,11 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "cli/doctor/child.h"
 #include "log/os/clock.h"
 #include "log/os/files.h"
+#include "log/os/nss.h"
 #include "log/os/spawn.h"
 
 enum { CPUS_MAX = 8192, DIRECTORY_MSEC = 20000, CLEANUP_TRIES = 50, PAUSE_MSEC = 100, MIB = 1 << 20 };
@@ -87,6 +89,66 @@ static void probe_directory(const char *dir, struct mu_arena *arena)
 	printf(NODE_PROBE_WORD " directory %d\n", c->done ? c->error : ETIMEDOUT);
 }
 
+enum { NAME_BYTES = 256 };
+
+static void look_up_user(void *arena, size_t index, void *result)
+{
+	const struct passwd *user = nss_user_by_id(getuid(), arena);
+
+	(void)index;
+	(void)snprintf(result, NAME_BYTES, "%s", user ? user->pw_name : "");
+}
+
+static void look_up_group(void *arena, size_t index, void *result)
+{
+	const char *name = nss_group_name(getgid(), arena);
+
+	(void)index;
+	(void)snprintf(result, NAME_BYTES, "%s", name ? name : "");
+}
+
+static void probe_names(struct mu_arena *arena)
+{
+	const char *user = child_run_tasks(look_up_user, arena, 1, NAME_BYTES, DIRECTORY_MSEC, arena);
+	const char *group = child_run_tasks(look_up_group, arena, 1, NAME_BYTES, DIRECTORY_MSEC, arena);
+
+	printf(NODE_PROBE_WORD " user %s\n", *user ? user : "-");
+	printf(NODE_PROBE_WORD " group %s\n", *group ? group : "-");
+}
+
+struct scratch {
+	bool done;
+	int error;
+	unsigned long long free_mib;
+};
+
+static void measure_scratch(void *pattern, size_t index, void *result)
+{
+	struct scratch *scratch = result;
+	struct statvfs fs;
+	int fd = mkostemp(pattern, O_CLOEXEC);
+
+	(void)index;
+	if (fd < 0 || unlink(pattern) || fstatvfs(fd, &fs))
+		scratch->error = errno;
+	else if (fs.f_blocks == 0) /* a tmpfs without a limit */
+		scratch->free_mib = UINT32_MAX;
+	else
+		scratch->free_mib = (unsigned long long)fs.f_bavail * fs.f_frsize / MIB;
+	if (fd >= 0)
+		close(fd);
+	scratch->done = true;
+}
+
+static void probe_scratch(const char *key, const char *dir, struct mu_arena *arena)
+{
+	char *pattern = mu_arena_printf(arena, "%s/muster-acceptance.XXXXXX", dir);
+	const struct scratch *s =
+	    child_run_tasks(measure_scratch, pattern, 1, sizeof *s, DIRECTORY_MSEC, arena);
+
+	printf(NODE_PROBE_WORD " %s %d %llu %s\n", key, s->done ? s->error : ETIMEDOUT, s->free_mib, dir);
+}
+
 /* A line of /proc/self/cgroup is ID:CONTROLLERS:PATH. With cgroup v2, CONTROLLERS is empty. */
 static const char *find_job_cgroup(struct mu_arena *arena)
 {
@@ -116,9 +178,13 @@ static void probe_first(const char *dir, struct mu_arena *arena)
 			       .program = "sleep",
 			       .fd = {SPAWN_NULL, SPAWN_NULL, SPAWN_NULL},
 			       .isolation = SPAWN_SESSION};
+	const char *tmp = getenv("TMPDIR");
 	pid_t pid = 0;
 
 	probe_cpus(arena);
+	probe_names(arena);
+	probe_scratch("shm", "/dev/shm", arena);
+	probe_scratch("tmp", tmp && *tmp ? tmp : "/tmp", arena);
 	if (*dir == '/')
 		probe_directory(dir, arena);
 	printf(NODE_PROBE_WORD " cgroup %s\n", find_job_cgroup(arena));

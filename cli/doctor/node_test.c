@@ -12,10 +12,13 @@
 #include "cli/doctor/cluster.h"
 #include "cli/doctor/gpu_test.h"
 #include "cli/doctor/node_probe.h"
+#include "log/os/nss.h"
 #include "proto/config/keys.h"
 #include "proto/value/states.h"
 
 enum { JOB_MIB = 256, FILL_MIB_MAX = 4096 };
+/* Containers get a /dev/shm of 64 MiB by default. That is enough for small jobs, but not for data loaders or NCCL. */
+enum { SCRATCH_FAULT_MIB = 32, SCRATCH_WARNING_MIB = 256 };
 
 static const char PROBE_OPTION[] = "--" NODE_PROBE_WORD;
 
@@ -102,6 +105,67 @@ static void check_directory(struct node_test *t, const char *dir, const char *re
 		report_fix(
 		    t->report,
 		    "check the node's mount and its file server, and that the user has the same ID there");
+	}
+}
+
+/* KIND is "user" or "group". OWN_NAME is that of ID on this host. */
+static void check_name(struct node_test *t, const struct test_run *run, const char *kind, unsigned id,
+		       const char *own_name)
+{
+	const char *name = value(t, run, kind);
+
+	if (!name) /* an earlier release */
+		return;
+	if (strcmp(name, own_name) == 0) {
+		report_ok(t->report, CHECK_USERS,
+			  "a job's user and group have the same names as on this host");
+		return;
+	}
+	if (strcmp(name, "-") == 0)
+		report_fault(t->report, CHECK_USERS, "a job cannot resolve its %s %s (ID %u)", kind, own_name,
+			     id);
+	else
+		report_fault(t->report, CHECK_USERS, "the %s with ID %u is %s, but %s on this host", kind, id,
+			     name, own_name);
+	report_fix(t->report, "give all hosts the same accounts; check /etc/nsswitch.conf and the directory "
+			      "service, such as SSSD, on the node");
+}
+
+static void check_names(struct node_test *t, const struct test_run *run)
+{
+	if (getuid() == 0) /* Every host knows root. */
+		return;
+	const struct passwd *user = nss_user_by_id(getuid(), t->arena);
+	const char *group = nss_group_name(getgid(), t->arena);
+
+	if (user)
+		check_name(t, run, "user", user->pw_uid, user->pw_name);
+	if (group)
+		check_name(t, run, "group", getgid(), group);
+}
+
+static void check_scratch(struct node_test *t, const char *result)
+{
+	char *dir = NULL;
+
+	if (!result)
+		return;
+	int error = (int)strtol(result, &dir, 10);
+	unsigned long long free_mib = strtoull(dir, &dir, 10);
+
+	dir += strspn(dir, " ");
+	if (error) {
+		report_fault(t->report, CHECK_SCRATCH, "a job cannot create a file in %s: %s", dir,
+			     strerror(error));
+		report_fix(t->report, "make it a writable directory with mode 1777 and free space");
+	} else if (free_mib < SCRATCH_WARNING_MIB) {
+		(free_mib < SCRATCH_FAULT_MIB ? report_fault : report_warning)(
+		    t->report, CHECK_SCRATCH, "%s has only %llu MiB free", dir, free_mib);
+		report_fix(
+		    t->report,
+		    "remove old files there, or enlarge it; for a tmpfs: mount -o remount,size=50%% %s", dir);
+	} else {
+		report_ok(t->report, CHECK_SCRATCH, "jobs have room in /dev/shm and for temporary files");
 	}
 }
 
@@ -200,6 +264,9 @@ static bool run_jobs(struct node_test *t, const char *dir)
 		return false;
 	report_ok(t->report, CHECK_TEST_JOBS, "jobs run");
 	check_cpus(t, value(t, &first, "cpus"));
+	check_names(t, &first);
+	check_scratch(t, value(t, &first, "shm"));
+	check_scratch(t, value(t, &first, "tmp"));
 	check_directory(t, dir, value(t, &first, "directory"));
 	if (!wait_released(t, &first))
 		return false;

@@ -25,6 +25,7 @@ static const char *const check_name[CHECK_COUNT] = {
     [CHECK_USERS] = "users",
     [CHECK_MUNGE] = "munge",
     [CHECK_KEYS] = "keys",
+    [CHECK_PROVIDER] = "provider",
     [CHECK_DIRECTORIES] = "directories",
     [CHECK_PROGRAMS] = "programs",
     [CHECK_CGROUPS] = "cgroups",
@@ -51,6 +52,7 @@ static const char *const check_name[CHECK_COUNT] = {
     [CHECK_CPUS] = "cpus",
     [CHECK_MEMORY] = "memory",
     [CHECK_WORK_DIR] = "directory",
+    [CHECK_SCRATCH] = "scratch",
     [CHECK_PEERS] = "network",
     [CHECK_CLEANUP] = "cleanup",
 };

@@ -91,7 +91,7 @@ def test_acceptance_passes(t):
     need_two_cpus()
     c = gpu_cluster(t, 2)
     done = accept(c).ok()
-    passed = "detection test-jobs isolation numbering accounting cpus memory directory cleanup".split()
+    passed = "users detection test-jobs isolation numbering accounting cpus memory directory scratch cleanup".split()
     expect(done, "ok", *((name, r"^on n\[1-2\]: ") for name in passed))
     expect(done, "skipped", ("monitor", "a job of root"), ("network", "reach each other by address"))
     expect(done, "warning")
@@ -254,6 +254,24 @@ def test_acceptance_between_hosts(t):
         expect(run(), "fault", ("network", "n1 cannot resolve n2"), ("network", "n2 cannot reach n1 .*refused"),
                ("directory", "on n1: /home/ann is not shared"), ("directory", "on n2: .*Read-only"))
         equal(site["head1"].run("sinfo -h -R").ok().out, "", "the nodes that are drained or suspect")
+
+
+@test(sizes="ci full", build="plain", prolog=False, seconds=240)
+def test_acceptance_accounts_and_scratch(t):
+    site = ManualSite(t, ["head1"])
+    head, n1, n2 = (site[name] for name in ["head1", *NODES])
+    with site.logs_on_failure():
+        site.run_job()
+        n1.run("sed -i /^ann:/d /etc/passwd && mount -t tmpfs -o size=1m tmpfs /dev/shm").ok()
+        n2.run("sed -i s/^ann:/other:/ /etc/group && mount -t tmpfs -o size=64m tmpfs /dev/shm && "
+               "mount -t tmpfs -o mode=755 tmpfs /tmp").ok()
+        head.run("srun -w n1 whoami", user="ann").refused("cannot find name")
+        head.run("srun -w n1 fallocate -l 2M /dev/shm/file", user="ann").refused("No space")
+        head.run("srun -w n2 mktemp", user="ann").refused("Permission denied")
+        done = head.run("muster doctor --acceptance --json", user="ann", timeout=200)
+        expect(done, "fault", ("users", "on n1: a job cannot resolve its user ann"), ("users", "on n2: the group .* is other, but ann"),
+               ("scratch", "on n1: /dev/shm has only 1 MiB"), ("scratch", "on n2: a job cannot create a file in /tmp"))
+        check(("scratch", "on n2: /dev/shm has only 64 MiB free") in findings(done, "warning"), "no warning: %s", done.out)
 
 
 @test(sizes="ci full", build="plain", prolog=False)
