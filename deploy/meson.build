@@ -11,7 +11,8 @@ man8_dir = get_option('mandir') / 'man8'
 units = ['sackd.service']
 slurm_names = {}
 if with_controller
-  units += ['musterd.service', 'muster-follower.service', 'muster-web.service', 'muster-backup.service', 'muster-backup.timer']
+  units += ['musterd.service', 'muster-follower.service', 'muster-web.service', 'muster-backup.service', 'muster-backup.timer',
+    'muster-jwks.service', 'muster-jwks.timer']
   slurm_names += {'slurmctld': 'musterd'}
 endif
 if with_node

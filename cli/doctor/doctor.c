@@ -20,6 +20,7 @@
 #include "cli/doctor/network.h"
 #include "cli/doctor/node_probe.h"
 #include "cli/doctor/peer_probe.h"
+#include "cli/doctor/provider_keys.h"
 #include "cli/doctor/query.h"
 #include "cli/doctor/quotas.h"
 #include "cli/doctor/remote.h"
@@ -81,6 +82,7 @@ static void check_local_host(struct doctor *d)
 		return;
 	}
 	doctor_check_keys(d);
+	doctor_check_provider_keys(d);
 	doctor_check_directories(d);
 	doctor_check_programs(d);
 	doctor_check_submit_filter(d);

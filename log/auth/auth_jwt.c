@@ -9,6 +9,7 @@
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -195,6 +196,41 @@ static int check_scope(const struct auth_jwt *jwt, const json_t *claims, struct 
 	return 0;
 }
 
+static bool is_trusted_domain(const struct auth_jwt *jwt, const char *domain, struct mu_arena *arena)
+{
+	char *rest = mu_arena_strdup(arena, jwt->domains);
+
+	for (const char *trusted; (trusted = strsep(&rest, "|"));)
+		if (*trusted && strcasecmp(trusted, domain) == 0)
+			return true;
+	return false;
+}
+
+/* Shortens USER, the value of CLAIM, from NAME@DOMAIN to NAME. */
+static int remove_domain(const struct auth_jwt *jwt, const json_t *claims, const char *claim, char *user,
+			 struct mu_arena *arena, struct mu_err *err)
+{
+	char *at = strchr(user, '@');
+	const json_t *verified = json_object_get(claims, "email_verified");
+
+	/* Users can often enter any address (OpenID Connect Core 1.0, section 5.1). */
+	if (strcmp(claim, "email") == 0 && !json_is_true(verified) && !is_listed("true", verified))
+		return mu_fail(
+		    err, MU_EAUTH,
+		    "the identity provider has not verified the address %s (claim email_verified); "
+		    "verify it there, or have userclaimfield name another claim",
+		    user);
+	if (!at)
+		return 0;
+	if (at == user || !is_trusted_domain(jwt, at + 1, arena))
+		return mu_fail(err, MU_EAUTH,
+			       "%s is not a user of a trusted domain; log in with an account of %s "
+			       "(AuthAltParameters=jwks_domains)",
+			       user, jwt->domains);
+	*at = '\0';
+	return 0;
+}
+
 static int read_user(const struct auth_jwt *jwt, const json_t *claims, bool from_provider,
 		     struct mu_arena *arena, struct auth_who *who, struct mu_err *err)
 {
@@ -206,7 +242,12 @@ static int read_user(const struct auth_jwt *jwt, const json_t *claims, bool from
 		const char *user = json_string_value(json_object_get(claims, names[i]));
 
 		if (user && *user && strlen(user) < AUTH_NAME_BYTES) {
-			who->token_user = mu_arena_strdup(arena, user);
+			char *name = mu_arena_strdup(arena, user);
+
+			if (from_provider && jwt->domains &&
+			    remove_domain(jwt, claims, names[i], name, arena, err))
+				return MU_EAUTH;
+			who->token_user = name;
 			return 0;
 		}
 	}
@@ -236,6 +277,11 @@ static int check(const struct auth_keys *keys, const char *text, int64_t now_use
 	bool is_own = !from_provider && is_signed_by_cluster(keys->cluster_secret, &token);
 	bool is_signed = from_provider ? is_signed_by_provider(jwt, &token)
 				       : is_own || has_hs256_signature(&token, jwt->checker.shared_key);
+	if (!is_signed && from_provider)
+		return mu_fail(err, MU_EAUTH,
+			       AUTH__TOKEN_FOREIGN
+			       "; if the identity provider has a new key, try again in a "
+			       "minute, or ask the administrator to run muster doctor on the controllers");
 	if (!is_signed)
 		return mu_fail(err, MU_EAUTH, "%s", AUTH__TOKEN_FOREIGN);
 
@@ -421,20 +467,15 @@ static bool member_is(const json_t *object, const char *name, const char *value,
 	return text ? strcmp(text, value) == 0 : if_absent;
 }
 
-static int read_jwks(struct auth_jwt *jwt, const char *path, struct mu_err *err)
+int auth_jwt_add_jwks(struct auth_jwt *jwt, const char *source, struct mu_view text, struct mu_err *err)
 {
-	struct mu_view text = {0};
 	json_error_t error;
-	unsigned count = 0;
-	int code = read_key_file(path, S_IWOTH, &jwt->arena, &text, err);
-
-	if (code)
-		return code;
+	unsigned count = jwt->public_key_count;
 	size_t bom = text.len >= 3 && memcmp(text.data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
 	MU_CLEANUP(json_release)
 	json_t *set = json_loadb((const char *)text.data + bom, text.len - bom, 0, &error);
 	if (!set)
-		return mu_fail(err, MU_ESYNTAX, "%s, line %d: not JSON in UTF-8: %s", path, error.line,
+		return mu_fail(err, MU_ESYNTAX, "%s, line %d: not JSON in UTF-8: %s", source, error.line,
 			       error.text);
 	const json_t *list = json_object_get(set, "keys");
 	for (size_t i = 0; i < json_array_size(list); i++) {
@@ -444,7 +485,7 @@ static int read_jwks(struct auth_jwt *jwt, const char *path, struct mu_err *err)
 		    !member_is(key, "use", "sig", true))
 			continue;
 		if (count == AUTH_JWT_PUBLIC_KEYS_MAX)
-			return mu_fail(err, MU_ESYNTAX, "%s has more than %u RS256 keys", path, count);
+			return mu_fail(err, MU_ESYNTAX, "%s has more than %u RS256 keys", source, count);
 		jwt->public_key[count].id =
 		    mu_arena_strdup(&jwt->arena, json_string_value(json_object_get(key, "kid")));
 		jwt->public_key[count].pem = rsa_key_as_pem(key, &jwt->arena);
@@ -452,17 +493,22 @@ static int read_jwks(struct auth_jwt *jwt, const char *path, struct mu_err *err)
 			return mu_fail(
 			    err, MU_ESYNTAX,
 			    "%s: key %zu needs the members n and e in base64url, and at least 2048 bits",
-			    path, i + 1);
+			    source, i + 1);
 	}
+	if (count == jwt->public_key_count)
+		return mu_fail(err, MU_ESYNTAX, "%s has no RS256 key in its array \"keys\"", source);
 	jwt->public_key_count = count;
-	return count ? 0 : mu_fail(err, MU_ESYNTAX, "%s has no RS256 key in its array \"keys\"", path);
+	return 0;
 }
 
 int auth_jwt_load_jwks(struct auth_jwt *jwt, const char *path, struct mu_err *err)
 {
 	struct auth_jwt fresh = {0};
-	int code = read_jwks(&fresh, path, err);
+	struct mu_view text = {0};
+	int code = read_key_file(path, S_IWOTH, &fresh.arena, &text, err);
 
+	if (!code)
+		code = auth_jwt_add_jwks(&fresh, path, text, err);
 	if (!code) {
 		pthread_rwlock_wrlock(&auth__token_keys_lock);
 		memcpy(jwt->public_key, fresh.public_key, sizeof jwt->public_key);

@@ -19,8 +19,9 @@ struct auth_jwt {
 	const char *user_claim; /* may be NULL */
 	/* Rules for an identity provider's tokens. */
 	const char *audiences, *issuers; /* the accepted values, separated by '|'; NULL: any */
-	bool default_claims;		 /* "sun" and "username" come before user_claim */
-	bool allow_root;		 /* they may name root, SlurmUser and system accounts */
+	const char *domains; /* those that are removed from NAME@DOMAIN, in the same form; may be NULL */
+	bool default_claims; /* "sun" and "username" come before user_claim */
+	bool allow_root;     /* they may name root, SlurmUser and system accounts */
 	struct {
 		const char *id; /* "kid"; may be NULL */
 		const char *pem;
@@ -39,6 +40,9 @@ void auth_jwt_init(struct auth_jwt *jwt);
  * One thread may call them while others use the keys. On failure the keys stay as they were. */
 int auth_jwt_load_shared_key(struct auth_jwt *jwt, const char *path, bool is_reload, struct mu_err *err);
 int auth_jwt_load_jwks(struct auth_jwt *jwt, const char *path, struct mu_err *err);
+
+/* Adds the keys of the JWKS document TEXT to an object that no other thread uses. SOURCE names it in messages. */
+int auth_jwt_add_jwks(struct auth_jwt *jwt, const char *source, struct mu_view text, struct mu_err *err);
 
 struct auth_jwt_claims {
 	uint32_t uid;

@@ -19,6 +19,7 @@
 #include "log/ctld/commit/id_skip.h"
 #include "log/ctld/commit/pass.h"
 #include "log/ctld/core.h"
+#include "log/ctld/jwks_file.h"
 #include "log/ctld/rpc/edge.h"
 #include "log/ctld/rpc/follow.h"
 #include "log/ctld/metrics/endpoint.h"
@@ -68,6 +69,8 @@ static const char USAGE[] =
     "  --systemd      as -D; readiness is reported if NOTIFY_SOCKET is set\n"
     "  -t             validate the configuration, list what an upgrade needs, then exit\n"
     "  --reload       apply this controller's file to the running cluster, and exit\n"
+    "  --fetch-jwks   save the identity provider's keys in the jwks file, and exit\n"
+    "  --check-jwks   only compare them; the exit status is 2 if they differ\n"
     "  -v             log more detail; may be repeated\n"
     "  --new-cluster  let the next start bootstrap a cluster in an empty\n"
     "                 StateSaveLocation although the key has served one, and exit\n"
@@ -85,7 +88,7 @@ static const char USAGE[] =
     "  -h, --help     print this help and exit\n"
     "  -V, --version  print the version and exit\n";
 
-static bool only_request_cluster, only_reload;
+static bool only_request_cluster, only_reload, only_jwks, replace_jwks;
 
 /* -c and --new-cluster. The second only records the request, so that a service manager can start the daemon. */
 static void request_new_cluster(const struct ctl *c)
@@ -144,6 +147,8 @@ static void options(struct ctl *c, int argc, char **argv)
 					      {"no-scheduling", no_argument, NULL, 'S'},
 					      {"new-cluster", no_argument, NULL, 5},
 					      {"reload", no_argument, NULL, 6},
+					      {"fetch-jwks", no_argument, NULL, 7},
+					      {"check-jwks", no_argument, NULL, 8},
 					      {"systemd", no_argument, NULL, 'D'},
 					      {NULL, 0, NULL, 0}};
 	char *end;
@@ -187,6 +192,11 @@ static void options(struct ctl *c, int argc, char **argv)
 			break;
 		case 6:
 			only_reload = true;
+			break;
+		case 7:
+		case 8:
+			only_jwks = true;
+			replace_jwks = o == 7;
 			break;
 		case 'S':
 			c->opt.no_scheduling = true;
@@ -558,6 +568,8 @@ int main(int argc, char **argv)
 	options(c, argc, argv);
 	if (c->opt.check)
 		return ctl_check_config(ctl_conf_path(c->opt.conf_path), c->opt.name[0] ? c->opt.name : NULL);
+	if (only_jwks)
+		return (int)ctl_jwks_file_sync(ctl_conf_path(c->opt.conf_path), replace_jwks);
 	if (only_reload)
 		return ctl_own_config_reload(c);
 	if (c->opt.follower ? ctl_follow_setup(c, &err) : ctl_setup(c, &err)) {

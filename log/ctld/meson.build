@@ -26,7 +26,7 @@ musterd_exe = executable('musterd', files(
     'site/filter.c', 'site/filter_call.c', 'site/filter_pool.c', 'site/filter_process.c', 'site/lua_review.c',
     'watch/cluster_time.c', 'watch/daemon_releases.c', 'watch/node_clocks.c', 'watch/node_stalls.c', 'watch/srun_cancel.c',
     'watch/peer_status.c', 'watch/progress.c', 'watch/silence.c', 'watch/time_rule.c',
-    'check.c', 'core.c', 'main.c',
+    'check.c', 'core.c', 'jwks_file.c', 'main.c',
   ),
   dependencies: musterd_deps,
   include_directories: root_inc, c_args: sysconfdir_arg,

@@ -114,7 +114,7 @@ def start_without_configuration():
     for name in UNITS + ("sackd",):
         equal((unit(name, "SubState"), unit(name, "NRestarts")), ("dead", "0"), "state and automatic restarts of " + name)
     complaints = sh("systemd-analyze verify --man=no musterd.service muster-agent.service muster-follower.service sackd.service "
-                    "muster-web.service muster-backup.service muster-backup.timer 2>&1")
+                    "muster-web.service muster-backup.service muster-backup.timer muster-jwks.service muster-jwks.timer 2>&1")
     equal(complaints, "", "the output of systemd-analyze")
 
 

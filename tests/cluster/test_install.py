@@ -42,8 +42,8 @@ def test_installed(t):
         check(os.path.exists(os.path.join(prefix, name)), "%s is not installed", name)
     units = glob.glob(root + "/**/*.service", recursive=True)
     equal(sorted(os.path.basename(u) for u in units),
-          ["muster-agent.service", "muster-backup.service", "muster-follower.service", "muster-web.service", "musterd.service",
-           "sackd.service", "slurmctld.service", "slurmd.service"], "units")
+          ["muster-agent.service", "muster-backup.service", "muster-follower.service", "muster-jwks.service", "muster-web.service",
+           "musterd.service", "sackd.service", "slurmctld.service", "slurmd.service"], "units")
     for unit in units:
         with open(unit) as f:
             program = re.search(r"^ExecStart=[-@:+!]*(\S+)", f.read(), re.M).group(1)

@@ -22,7 +22,7 @@ export async function askForLogin(problem) {
     h("h1", {}, "Log in"),
     alert,
     toProvider,
-    h("p", {}, provider.issuer ? "Or run" : "Run", " this on a login host, and open the link that it prints:"),
+    h("p", {}, provider.issuer ? "If this cluster also issues its own tokens, you can run" : "Run", " this on a login host, and open the link that it prints:"),
     h("pre", {}, "muster web"),
     h("label", { class: "field" }, "Or paste the output of scontrol token", input),
     h("button", {}, "Log in with the token"));

@@ -60,23 +60,26 @@ function loginFrom({ id_token: token, refresh_token: refreshToken = "" }, provid
 /**
  * Leaves the page for the provider's.
  * @param {ProviderReply} settings
+ * @param {boolean} [withConsent]
  */
-export async function beginLogin({ issuer = "", client_id: clientId = "", scope = "" }) {
+export async function beginLogin(settings, withConsent = false) {
+  const { issuer = "", client_id: clientId = "", scope = "" } = settings;
   if (!isSecureContext) throw new Error("This login needs HTTPS. Open the page with https://, or through a tunnel to localhost.");
   const metadata = await call(`${issuer.replace(/\/$/, "")}/.well-known/openid-configuration`);
   if (metadata.issuer !== issuer) throw new Error(`The provider's issuer is "${metadata.issuer}", but --oidc-issuer is "${issuer}".`);
   const url = new URL(metadata.authorization_endpoint);
   if (url.protocol !== "https:" && url.origin !== new URL(issuer).origin) throw new Error("The provider's login page does not use HTTPS.");
+  const scopes = new Set(["openid", ...scope.split(/[\s,]+/).filter(Boolean)]);
   /** @type {LoginAttempt} */
   const attempt = {
     state: randomText(), nonce: randomText(), verifier: randomText(), hash: location.hash,
+    settings, mayNeedConsent: scopes.has("offline_access") && !withConsent,
     sendsIssuer: metadata.authorization_response_iss_parameter_supported === true,
     provider: { issuer, clientId, tokenUrl: metadata.token_endpoint, revocationUrl: metadata.revocation_endpoint, refreshToken: "", renewMsec: 0 },
   };
   const challenge = base64url(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(attempt.verifier))));
-  const scopes = new Set(["openid", ...scope.split(/[\s,]+/).filter(Boolean)]);
-  // After a logout, the provider's own session must not let the next person in. Section 11 has the rule for offline access.
-  const prompt = [localStorage.getItem(LOGGED_OUT_KEY) && "login", scopes.has("offline_access") && "consent"].filter(Boolean).join(" ");
+  // After a logout, the provider's own session must not let the next person in.
+  const prompt = [localStorage.getItem(LOGGED_OUT_KEY) && "login", withConsent && "consent"].filter(Boolean).join(" ");
   const query = {
     response_type: "code", client_id: clientId, redirect_uri: redirectUri(), scope: [...scopes].join(" "), state: attempt.state,
     nonce: attempt.nonce, code_challenge: challenge, code_challenge_method: "S256", prompt,
@@ -84,6 +87,17 @@ export async function beginLogin({ issuer = "", client_id: clientId = "", scope 
   for (const [name, value] of Object.entries(query)) if (value) url.searchParams.set(name, value);
   sessionStorage.setItem(ATTEMPT_KEY, JSON.stringify(attempt));
   location.assign(url.href);
+}
+
+/**
+ * Section 11 lets a provider demand prompt=consent for offline access. Most do not, and Entra ID refuses it beside
+ * prompt=login. So it is sent only after an attempt without it. The result never settles, because the page is left.
+ * @param {LoginAttempt} attempt
+ * @returns {Promise<never>}
+ */
+async function repeatWithConsent(attempt) {
+  await beginLogin(attempt.settings, true);
+  return new Promise(() => undefined);
 }
 
 /**
@@ -102,6 +116,7 @@ export async function finishLogin() {
   const { provider } = attempt;
   // RFC 9207
   if ((attempt.sendsIssuer || answer.has("iss")) && answer.get("iss") !== provider.issuer) throw new Error("The answer is from another provider.");
+  if (attempt.mayNeedConsent && ["consent_required", "invalid_request"].includes(answer.get("error") || "")) return repeatWithConsent(attempt);
   if (answer.has("error")) throw new Error(`The identity provider refuses: ${answer.get("error_description") || answer.get("error")}.`);
   const reply = await call(provider.tokenUrl, {
     grant_type: "authorization_code", code: answer.get("code") || "", redirect_uri: redirectUri(), client_id: provider.clientId,
@@ -109,7 +124,7 @@ export async function finishLogin() {
   });
   const login = loginFrom(reply, provider, { nonce: attempt.nonce });
   localStorage.removeItem(LOGGED_OUT_KEY);
-  return login;
+  return attempt.mayNeedConsent && !reply.refresh_token ? repeatWithConsent(attempt) : login;
 }
 
 /**

@@ -100,7 +100,10 @@ interface OutputSink { write(bytes: Uint8Array): void; mark(text: string): void 
 interface ProviderReply { issuer?: string; client_id?: string; scope?: string }
 interface ProviderLogin { issuer: string; clientId: string; tokenUrl: string; revocationUrl?: string; refreshToken: string; renewMsec: number }
 interface Login { token: string; provider?: ProviderLogin }
-interface LoginAttempt { state: string; nonce: string; verifier: string; hash: string; sendsIssuer: boolean; provider: ProviderLogin }
+interface LoginAttempt {
+  state: string; nonce: string; verifier: string; hash: string; sendsIssuer: boolean; provider: ProviderLogin;
+  settings: ProviderReply; mayNeedConsent: boolean;
+}
 
 interface EventId { pos: number; time_usec: number; cycle: number | null }
 interface Obstacle {

@@ -199,6 +199,7 @@ void ctl_tokens_load(struct ctl *c)
 	keys.user_claim = mu_conf_word_text(c->conf, MU_WORD_AuthAltParameters_userclaimfield, &keys.arena);
 	keys.audiences = mu_conf_word_text(c->conf, MU_WORD_AuthAltParameters_jwks_audience, &keys.arena);
 	keys.issuers = mu_conf_word_text(c->conf, MU_WORD_AuthAltParameters_jwks_issuer, &keys.arena);
+	keys.domains = mu_conf_word_text(c->conf, MU_WORD_AuthAltParameters_jwks_domains, &keys.arena);
 	keys.allow_root = mu_conf_AuthAltParameters_jwks_allow_root(c->conf);
 	keys.default_claims = mu_conf_AuthAltParameters_jwks_default_claims(c->conf);
 	system_accounts.allowed =
