@@ -77,6 +77,7 @@ def training_values(ssh_key):
         controller=dict(VALUES["controller"], **host_path("backups", "/srv/backups")),
         node=dict(VALUES["node"], memoryMiB=1500, conf="Feature=small", **host_path("pytorch", PYTORCH)),
         nodeSets={"gpu": {"replicas": 1, "memoryMiB": 600, "gpus": 1, "gpuResource": "example.com/gpu", "conf": "Feature=gpu"}},
+        backup={"enabled": True, "size": "1Gi"}, fetchJwks=True,
         login={"ssh": {"enabled": True, "config": "PasswordAuthentication yes"}})
 
 
@@ -153,7 +154,7 @@ def install(site):
     run(*release_build.GIT, "archive", "-o", host.path("/srv/released.tar"), release_build.COMMITS["0.4.0"], "deploy/helm/muster")
     host.path("/srv/values.json").write_text(json.dumps(VALUES))
     check_values(host)
-    site.add_volumes(4)
+    site.add_volumes(5)
     host.run("tar -xf released.tar && " + (HELM % "install").replace("./chart", "./deploy/helm/muster"), timeout=1000).ok()
 
 
@@ -218,6 +219,16 @@ def change_values(lab):
     lab.host.run(HELM % "upgrade" + " --set adopt=" + version, timeout=1000).ok()
     check("has adopted Muster" in lab.host.run("kubectl logs job/lab-adopt").ok().out, "the adoption did not run")
     lab.host.run("kubectl exec lab-controller-0 -c controller -- touch /srv/backups/written && test -e backups/written").ok()
+
+
+def check_sidecars(lab):
+    """Each controller writes a backup that can be restored. The configuration names no identity provider."""
+    def in_pod(command):
+        return lab.host.run("kubectl exec lab-controller-0 -c controller -- sh -c " + shlex.quote(command), timeout=120)
+    wait_until("three backups with keys", 300, lambda: len(in_pod("ls /var/backups/muster/*/*/files.tar.gz").out.split()) == 3, 2)
+    in_pod("cd /var/backups/muster/lab-controller-0/* && tar -xzOf files.tar.gz var/lib/muster/keys/cluster.secret | "
+           "cmp - /var/lib/muster/keys/cluster.secret && muster restore . /tmp/restored --name lab-controller-0").ok()
+    check("needs jwks" in lab.host.run("kubectl logs lab-controller-0 -c jwks").ok().out, "the keys are not fetched")
 
 
 def replace_nodes(lab):
@@ -314,6 +325,7 @@ def test_helm_chart(t):
         upgrade_chart(lab)
         lose_controller(lab)
         change_values(lab)
+        check_sidecars(lab)
         equal(lab.finish_job("kept", job), ["COMPLETED"], "the runs of the job")
         equal(len(lab.user("cat kept.starts").ok().out.splitlines()), 2, "its tasks")
         t.say("upgraded")

@@ -52,6 +52,20 @@ home:
   accessMode: ReadWriteMany
   size: 10Gi
 
+# Daily backups with the keys. Each controller writes into a directory of its own on this volume.
+backup:
+  enabled: false
+  # How many each controller keeps.
+  keep: 7
+  existingClaim: ""
+  storageClass: ""
+  accessMode: ReadWriteMany
+  size: 50Gi
+
+# For single sign-on: the controllers fetch the identity provider's keys every minute. `config` then needs AuthAltParameters with
+# jwks=/var/lib/muster/jwks.json and jwks_issuer.
+fetchJwks: false
+
 controller:
   # 1, 3 or 5. It is fixed at the installation.
   replicas: 3

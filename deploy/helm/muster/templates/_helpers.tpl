@@ -67,6 +67,19 @@ imagePullPolicy: {{ .Values.imagePullPolicy }}
 {{- end }}
 {{- end }}
 
+{{- define "muster.controllerMounts" -}}
+{{ include "muster.mounts" . }}
+- {name: cluster-key, mountPath: /keys}
+- {name: state, mountPath: /var/lib/muster}
+{{- if (.Values.backup).enabled }}
+- {name: muster-sockets, mountPath: /run/muster}
+- {name: muster-backups, mountPath: /var/backups/muster}
+{{- end }}
+{{- range .Values.controller.volumeMounts }}
+- {{ toJson . }}
+{{- end }}
+{{- end }}
+
 {{/* The name of the Secret with sssd.conf, or nothing without SSSD. */}}
 {{- define "muster.sssdSecret" -}}
 {{- if (.Values.sssd).existingSecret }}

@@ -90,13 +90,34 @@ spec:
             periodSeconds: 3
             timeoutSeconds: 5
           volumeMounts:
-            {{- include "muster.mounts" . | nindent 12 }}
-            - {name: cluster-key, mountPath: /keys}
-            - {name: state, mountPath: /var/lib/muster}
-            {{- range .Values.controller.volumeMounts }}
-            - {{ toJson . }}
-            {{- end }}
+            {{- include "muster.controllerMounts" . | nindent 12 }}
+        {{- if (.Values.backup).enabled }}
+        # Not a CronJob: only a command beside the controller may ask for a backup, and read the keys.
+        - name: backup
+          {{- include "muster.container" . | nindent 10 }}
+          args: [sh, -c, {{ .Files.Get "files/backup" | toJson }}, backup, {{ .Values.backup.keep | default 7 | int | quote }}]
+          resources:
+            requests: {cpu: 10m, memory: 16Mi}
+          volumeMounts:
+            {{- include "muster.controllerMounts" . | nindent 12 }}
+        {{- end }}
+        {{- if .Values.fetchJwks }}
+        - name: jwks
+          {{- include "muster.container" . | nindent 10 }}
+          args: [sh, -c, "while :; do musterd --fetch-jwks; sleep 60; done"]
+          resources:
+            requests: {cpu: 10m, memory: 32Mi}
+          volumeMounts:
+            {{- include "muster.controllerMounts" . | nindent 12 }}
+        {{- end }}
       {{- include "muster.pod" . | nindent 6 }}
+        {{- if (.Values.backup).enabled }}
+        - name: muster-sockets
+          emptyDir: {}
+        - name: muster-backups
+          persistentVolumeClaim:
+            claimName: {{ .Values.backup.existingClaim | default (printf "%s-backups" .Release.Name) }}
+        {{- end }}
         - name: cluster-key
           secret:
             secretName: {{ include "muster.secretName" . }}
@@ -115,3 +136,19 @@ spec:
         {{- end }}
         resources:
           requests: {storage: {{ .Values.controller.size }}}
+{{- if and (.Values.backup).enabled (not (.Values.backup).existingClaim) }}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  {{- include "muster.metadata" (list . "backups") | nindent 2 }}
+  annotations:
+    helm.sh/resource-policy: keep
+spec:
+  accessModes: [{{ .Values.backup.accessMode | default "ReadWriteMany" }}]
+  {{- with .Values.backup.storageClass }}
+  storageClassName: {{ . }}
+  {{- end }}
+  resources:
+    requests: {storage: {{ .Values.backup.size | default "50Gi" }}}
+{{- end }}
