@@ -5,6 +5,7 @@ import ssl
 import urllib.request
 
 import debs
+import jwt_signer
 import release_build
 import repositories
 import systemd_hosts
@@ -80,10 +81,12 @@ def reconfigure(site, play):
     equal({name: pids for name, pids in daemons(site).items() if name[0] != "n3"}, before, "the other daemons")
 
     config = "DefMemPerCPU=100\nMusterMetrics=:9341\nProlog=/etc/slurm/prolog-*.sh\nHealthCheckProgram=/etc/slurm/health.sh\n" \
-             "HealthCheckInterval=5\nsrunprolog = /etc/slurm/srun.sh\nResvProlog=/etc/slurm/secret.sh\n# Epilog=/etc/slurm/secret.sh\n"
-    files = dict.fromkeys(["prolog-1.sh", "prolog-2.sh", "health.sh", "srun.sh", "secret.sh", "library.sh"], PROGRAM)
+             "HealthCheckInterval=5\nsrunprolog = /etc/slurm/srun.sh\nResvProlog=/etc/slurm/secret.sh\n# Epilog=/etc/slurm/secret.sh\n" \
+             "PrologSlurmctld=/etc/slurm/slurm.sh\nTaskProlog=/etc/slurm/task.sh\n" + start_provider(site)
+    files = dict.fromkeys(["prolog-1.sh", "prolog-2.sh", "health.sh", "srun.sh", "secret.sh", "library.sh", "slurm.sh", "task.sh"], PROGRAM)
     play.variables.update(muster_config=config, muster_config_files={"cgroup.conf": "ConstrainCores=no\n", **files},
-                          muster_node_files=["library.sh"], muster_backup_timer=True, muster_backup_dir="/home/100% safe")
+                          muster_node_files=["library.sh"], muster_backup_timer=True, muster_backup_dir="/home/100% safe",
+                          muster_file_modes={"library.sh": "0600"}, muster_jwks_timer=True)
     play.run("--limit", "muster_controllers").refused("The nodes need", "prolog-1.sh", "n1")
     site.dir.joinpath("home/programs").touch()
     site.dir.joinpath("home/programs").chmod(0o666)
@@ -101,10 +104,31 @@ def files_of(site, *names):
 def check_programs(site):
     """Each host has the programs that it runs, and no others."""
     site["login"].run("srun -p short true", user="ann").ok()
-    expected = {"prolog-1.sh n3", "prolog-2.sh n3", "srun.sh login", "health.sh n1", "health.sh n2", "health.sh n3"}
+    expected = {"prolog-1.sh n3", "prolog-2.sh n3", "srun.sh login", "health.sh n1", "health.sh n2", "health.sh n3",
+                "slurm.sh n3", "task.sh n3"}
     wait_until("the programs", 60, lambda: set(site.dir.joinpath("home/programs").read_text().splitlines()) == expected)
     equal([sorted(files) for files in files_of(site, "n1", "login")],
-          [["health.sh", "library.sh", "prolog-1.sh", "prolog-2.sh", "srun.sh"], ["srun.sh"]], "the files on a node and a login host")
+          [["health.sh", "library.sh", "prolog-1.sh", "prolog-2.sh", "slurm.sh", "srun.sh", "task.sh"], ["srun.sh"]],
+          "the files on a node and a login host")
+    for host, user, names in (("n1", "ann", "srun task"), ("head1", "ann", "srun task"), ("head1", "slurm", "secret slurm srun task")):
+        found = site[host].run("cd / && runuser -u %s -- find /etc/slurm /var/lib/muster-ansible -name '*.sh' -size +0 -readable" % user)
+        equal(sorted(set(re.findall(r"([^/]+)\.sh", found.out))), names.split(), "the programs that %s can read on %s" % (user, host))
+
+
+def publish_provider_key(site):
+    """Gives the modulus of a new key."""
+    key = jwt_signer.make_rsa_key(str(site.dir / "provider.pem"))
+    site.dir.joinpath("home/keys").write_text(json.dumps({"keys": [key]}))
+    return key["n"]
+
+
+def start_provider(site):
+    """Each controller's host serves the provider's keys to itself. Gives the line for slurm.conf."""
+    publish_provider_key(site)
+    for name in CONTROLLERS:
+        site[name].run("systemd-run python3 -m http.server -b 127.0.0.1 -d /home 8080").ok()
+        wait_until("the provider", 60, lambda: site[name].run("curl -f http://127.0.0.1:8080/keys").code == 0, 1)
+    return "AuthAltParameters=jwks=/etc/muster/jwks.json,jwks_uri=http://127.0.0.1:8080/keys\n"
 
 
 def refuse_files(site, play):
@@ -187,7 +211,10 @@ def test_ansible_role(t):
         t.say("upgraded")
         reconfigure(site, play)
         check_programs(site)
+        key = publish_provider_key(site)
         refuse_files(site, play)
+        wait_until("the provider's new key", 180,
+                   lambda: all(key in site[name].path("/etc/muster/jwks.json").read_text() for name in CONTROLLERS), 1)
         reinstall_controller(site, play)
         play.check_unchanged()
         t.say("changed")

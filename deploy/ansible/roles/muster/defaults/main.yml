@@ -25,6 +25,9 @@ muster_partitions:
 muster_config_files: {}
 # Further names in muster_config_files that the nodes need in /etc/slurm, such as a file that the prolog reads.
 muster_node_files: []
+# Modes of such files, as in {bmc-password: "0600"}. The owner is root, and the group is that of slurm. Without an entry, only the
+# account that runs a program can read it, and everybody can read a file that no key names as a program.
+muster_file_modes: {}
 muster_key_dir: /etc/muster/keys
 
 # For each node or group of nodes: its line without NodeName. `slurmd -C` prints one.
@@ -37,6 +40,9 @@ muster_web_listen: 127.0.0.1:6820
 muster_web_tls_certificate: ""
 muster_web_tls_key: ""
 muster_web_options: ""
+
+# Enables muster-jwks.timer on the controllers, for single sign-on. They need curl.
+muster_jwks_timer: false
 
 # Enables muster-backup.timer on the controllers.
 muster_backup_timer: false

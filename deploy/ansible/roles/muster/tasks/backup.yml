@@ -1,13 +1,6 @@
 ---
-- name: Check the place for the backups
-  ansible.builtin.import_tasks: backup_parent.yml
-
-- name: Make the directory for the backups
-  ansible.builtin.file:
-    path: "{{ muster_backup_dir }}"
-    state: directory
-    owner: slurm
-    mode: "0700"
+- name: Prepare the place for the backups
+  ansible.builtin.import_tasks: backup_dir.yml
   when: muster_backup_timer | bool
 
 - name: Make the directory for the backup unit's settings

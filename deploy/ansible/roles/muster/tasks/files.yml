@@ -3,7 +3,8 @@
   ansible.builtin.copy:
     content: "{{ muster__files[item] }}"
     dest: /etc/slurm/{{ item }}
-    mode: "{{ '0755' if muster__files[item].startswith('#!') else '0644' }}"
+    mode: "{{ muster__modes[item] }}"
+    group: "{{ muster__slurm_group.stdout or omit }}"
   loop: "{{ muster__files | list }}"
   check_mode: true
   register: muster__file_plan
@@ -30,7 +31,8 @@
       ansible.builtin.copy:
         content: "{{ muster__files[item] }}"
         dest: "{{ muster__state_dir }}/new/{{ item }}"
-        mode: "{{ '0755' if muster__files[item].startswith('#!') else '0644' }}"
+        mode: "{{ muster__modes[item] }}"
+        group: "{{ muster__slurm_group.stdout or omit }}"
       loop: "{{ muster__files | list }}"
       changed_when: false
 

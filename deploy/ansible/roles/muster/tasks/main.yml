@@ -17,6 +17,13 @@
     use: "{{ muster_package_manager }}"
   when: inventory_hostname not in muster__installed_controllers
 
+- name: Find the group that may read SlurmUser's programs
+  ansible.builtin.command: id -g slurm
+  register: muster__slurm_group
+  changed_when: false
+  failed_when: false
+  check_mode: false
+
 - name: Set up MUNGE
   ansible.builtin.import_tasks: munge.yml
 
@@ -33,6 +40,10 @@
   ansible.builtin.import_tasks: controllers.yml
   when: muster__is_controller
   any_errors_fatal: true
+
+- name: Follow the identity provider's keys
+  ansible.builtin.import_tasks: jwks.yml
+  when: muster__is_controller and muster_jwks_timer | bool
 
 - name: Remove old programs from the other hosts
   ansible.builtin.import_tasks: old_programs.yml

@@ -11,5 +11,6 @@
   ansible.builtin.copy:
     content: "{{ muster__files[item] }}"
     dest: /etc/slurm/{{ item }}
-    mode: "{{ '0755' if muster__files[item].startswith('#!') else '0644' }}"
+    mode: "{{ muster__modes[item] }}"
+    group: "{{ muster__slurm_group.stdout or omit }}"
   loop: "{{ muster__programs }}"

@@ -25,6 +25,12 @@
     - holds: "{{ muster_node_files is subset(muster_config_files | list) }}"
       remedy: >-
         muster_node_files has {{ muster_node_files | difference(muster_config_files | list) | join(', ') }}; add it to muster_config_files.
+    - holds: "{{ muster_file_modes is subset(muster_config_files | list) }}"
+      remedy: >-
+        muster_file_modes has {{ muster_file_modes | list | difference(muster_config_files | list) | join(', ') }};
+        add it to muster_config_files.
+    - holds: "{{ muster_file_modes.values() | map('string') | reject('match', '0[0-7]{3}$') | list | length == 0 }}"
+      remedy: Write each mode in muster_file_modes with four digits and in quotes, as in "0600".
     - holds: "{{ muster_backup_dir is match('/') }}"
       remedy: muster_backup_dir is {{ muster_backup_dir }}; give an absolute path.
     - holds: "{{ (muster_web_tls_certificate | length > 0) == (muster_web_tls_key | length > 0) }}"
@@ -99,9 +105,14 @@
 # A few nodes are enough to tell, and --limit may leave all of them out.
 - name: Look for the remains of a cluster whose controllers have all been reinstalled
   ansible.builtin.shell: |
-    for file in {{ muster_key_dir | quote }}/cluster.pub {{ muster_backup_dir | quote }}/*/BACKUP; do
-      [ ! -e "$file" ] || { echo {{ item | quote }}:"$file"; break; }
-    done
+    backups={{ muster_backup_dir | quote }}
+    # NFS with root_squash shows the backups only to their owner, whose account this host may not have yet.
+    visible=$backups
+    until [ -e "$visible" ]; do visible=$(dirname "$visible"); done
+    {
+      ls -d {{ muster_key_dir | quote }}/cluster.pub "$backups"/*/BACKUP
+      setpriv $(stat -L -c '--reuid %u --regid %g' "$visible") --clear-groups sh -c 'ls -d "$0"/*/BACKUP' "$backups"
+    } 2>/dev/null | { ! read -r file || echo {{ item | quote }}:"$file"; }
   delegate_to: "{{ item }}"
   loop: "{{ [inventory_hostname] | union(nodes if inventory_hostname == groups.muster_controllers[0] else []) }}"
   vars:
@@ -131,8 +142,9 @@
     muster__files: "{{ muster_config_files | combine({'slurm.conf': lookup('ansible.builtin.template', 'slurm.conf.j2')}) }}"
   run_once: true
 
-- name: Find the programs that other hosts run
+- name: Find the programs that other hosts run, and who may read each file
   ansible.builtin.set_fact:
+    muster__modes: "{{ lookup('ansible.builtin.template', 'modes.j2') | from_yaml }}"
     muster__login_programs: "{{ lookup('ansible.builtin.template', 'programs.j2', template_vars=login).split() | unique }}"
     muster__node_programs: >-
       {{ (lookup('ansible.builtin.template', 'programs.j2', template_vars=node).split() + muster_node_files) | unique }}

@@ -18,21 +18,16 @@
     - muster__installed_controllers | intersect(ansible_play_hosts) | map('extract', hostvars, 'muster__package_plan')
       | selectattr('changed') | list | length > 0
   block:
-    - name: Check the place for the backups
-      ansible.builtin.import_tasks: backup_parent.yml
-
-    - name: Make the directory for the backup
-      ansible.builtin.file:
-        path: "{{ muster_backup_dir }}"
-        state: directory
-        owner: slurm
-        mode: "0700"
-      when: inventory_hostname == muster__source
+    - name: Prepare the place for the backups
+      ansible.builtin.import_tasks: backup_dir.yml
+      when: muster_backup_timer | bool or inventory_hostname == muster__source
 
     - name: Take a backup
-      ansible.builtin.command:
-        argv: [muster, backup, "{{ muster_backup_dir }}/before-{{ muster__version }}"]
-        creates: "{{ muster_backup_dir }}/before-{{ muster__version }}/BACKUP"
+      ansible.builtin.shell: |
+        backup={{ (muster_backup_dir ~ '/before-' ~ muster__version) | quote }}
+        {{ muster__as_slurm }} test -e "$backup/BACKUP" || muster backup "$backup"
+      register: muster__backup
+      changed_when: muster__backup.stdout != ''
       when: inventory_hostname == muster__source
 
     - name: Install the packages on one controller at a time

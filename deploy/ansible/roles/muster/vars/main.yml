@@ -6,6 +6,7 @@ muster__is_web: "{{ 'muster_web' in group_names }}"
 muster__has_controllers: "{{ groups.muster_controllers | intersect(ansible_play_hosts) | length > 0 }}"
 muster__uses_apt: "{{ muster_package_manager == 'apt' }}"
 muster__options_dir: "{{ '/etc/default' if muster__uses_apt else '/etc/sysconfig' }}"
+muster__as_slurm: setpriv --reuid slurm --regid "$(id -g slurm)" --init-groups
 muster__retries: "{{ muster_wait_seconds | int // 2 }}"
 muster__ports: "{{ muster_config | regex_findall('(?im)^ *SlurmctldPort *= *([0-9]+)') }}"
 
@@ -14,6 +15,10 @@ muster__ports: "{{ muster_config | regex_findall('(?im)^ *SlurmctldPort *= *([0-
 muster__login_keys: [SrunProlog, SrunEpilog]
 muster__node_keys: [Prolog, Epilog, TaskProlog, TaskEpilog, PrologSlurmctld, EpilogSlurmctld, HealthCheckProgram, UnkillableStepProgram,
                     FenceProgram, RebootProgram, MailProg]
+# The keys whose programs run as the job's user, and those whose programs may run as SlurmUser. The other programs run as root.
+muster__user_keys: "{{ muster__login_keys + ['TaskProlog', 'TaskEpilog'] }}"
+muster__slurm_keys: [PrologSlurmctld, EpilogSlurmctld, RebootProgram, SuspendProgram, ResumeProgram, ResumeFailProgram, ResvProlog,
+                     ResvEpilog, JobCompLoc]
 muster__programs: "{{ muster__node_programs if muster__is_node else muster__login_programs }}"
 
 # It holds the files to check, and a stamp for each daemon with the settings that it was started with. Unlike a handler,
