@@ -343,8 +343,10 @@ static bool next_number(const struct agent_attempt *t, const Mu__StepAsk *ask, u
 }
 
 /* Until the record is written the number stands in the name of the step's own file. */
-static void take_number(struct agent_attempt *t, uint32_t step)
+static void take_number(struct agent_attempt *t, const struct agent_placing *p, uint32_t step)
 {
+	t->record->has_next_step_node = 1;
+	t->record->next_step_node = p->next_node;
 	t->record->has_next_step = 1;
 	t->record->next_step = step + 1;
 }
@@ -453,7 +455,7 @@ static void start_here(struct agent *a, struct agent_attempt *t, struct agent_cl
 		return;
 	}
 	if (!is_part)
-		take_number(t, step);
+		take_number(t, p, step);
 	put_program(a, o, p);
 	o->has_is_part = 1;
 	o->is_part = is_part;
@@ -536,7 +538,7 @@ static bool grant_parts(struct agent *a, struct agent_attempt *t, struct agent_c
 		mu_arena_free(&arena);
 		return false;
 	}
-	take_number(t, step);
+	take_number(t, p, step);
 	agent_attempt_save(t, false); /* other nodes may have the step before this one has a file of it */
 	Mu__StepOrder *o = order_for(a, t, p, step);
 	p->whole->has_step = 1;

@@ -470,7 +470,8 @@ static bool choose_with(const struct agent_placing *p, struct room *room, uint32
 		units += add_units(p, room, i, now, taken);
 		chosen++;
 	}
-	for (uint32_t i = 0; i < o->n_alloc; i++) {
+	for (uint32_t turn = 0; turn < o->n_alloc; turn++) {
+		uint32_t i = (p->first_node + turn) % (uint32_t)o->n_alloc;
 		uint32_t n = tasks_in(p, now ? room[i].now : room[i].all),
 			 have = now ? room[i].units_now : room[i].units_all;
 		bool needed = fit < p->tasks || (units < want && chosen < p->tasks);
@@ -498,6 +499,16 @@ static bool choose(const struct agent_placing *p, struct room *room, uint32_t le
 	uint32_t want = units_in_all(p), even = want / least + (want % least != 0);
 	return choose_with(p, room, least, most, even, among) ||
 	       (even > 1 && choose_with(p, room, least, most, 1, among));
+}
+
+/* Begins after the last node of the previous step. If the nodes from there are too small, it begins at the first. */
+static bool choose_in_turn(const struct agent_placing *p, struct room *room, uint32_t least, uint32_t most,
+			   enum among among)
+{
+	struct agent_placing rotated = *p;
+	if (p->t->order->rules->rotates_steps && !p->ask->has_relative)
+		rotated.first_node = p->t->record->next_step_node;
+	return (rotated.first_node && choose(&rotated, room, least, most, among)) || choose(p, room, least, most, among);
 }
 
 /* Divides each type of the step's --gpus among the COUNT nodes, of which those with TASKS take part. */
@@ -807,6 +818,7 @@ static int fill_parts(struct agent_placing *p, struct room *room, uint32_t count
 			names[p->n_part] = part->node;
 			tasks[p->n_part] = layout.tasks_on[index];
 			p->part[p->n_part++] = part;
+			p->next_node = (i + 1) % count;
 		}
 		index++;
 	}
@@ -901,7 +913,7 @@ int agent_place(struct agent_placing *p, struct mu_err *err)
 			       least, o->job, candidates);
 	if (!choose(p, room, least, most, AMONG_ALL))
 		return mu_fail(err, lack, "%s", mu_strerror(lack));
-	if (!choose(p, room, least, most, AMONG_IDLE) && !choose(p, room, least, most, AMONG_FREE))
+	if (!choose_in_turn(p, room, least, most, AMONG_IDLE) && !choose_in_turn(p, room, least, most, AMONG_FREE))
 		return busy(p, err);
 	return fill_parts(p, room, count, err);
 }
