@@ -206,6 +206,7 @@ static Mu__StepGranted *new_granted(struct het *h, uint32_t step)
 	all->job = h->s->job.job;
 	all->step = step;
 	all->step_ends_adopted = (h->s->one_job ? h->s->granted : h->s->part[0].granted)->step_ends_adopted;
+	all->ignores_lost_output = (h->s->one_job ? h->s->granted : h->s->part[0].granted)->ignores_lost_output;
 	return all;
 }
 

@@ -89,7 +89,8 @@ static void reader_gone(struct io *io, const struct srun_sink *to, int cause)
 	if (to == &io->own[1] || cause == EBADF)
 		return;
 	if (cause != EPIPE) {
-		cli_error(io->cli, "Cannot write task output: %s", strerror(cause));
+		if (!io->output_lost)
+			cli_error(io->cli, "Cannot write task output: %s", strerror(cause));
 		io->output_lost = true;
 		return;
 	}
@@ -115,7 +116,7 @@ static void put_all(struct io *io, struct srun_sink *to, const uint8_t *data, si
 			continue;
 		}
 		if (n < 0) {
-			to->broken = true;
+			to->broken = errno != ENOSPC && errno != EDQUOT; /* Space may become free. */
 			reader_gone(io, to, errno);
 			return;
 		}
@@ -387,7 +388,9 @@ static int exit_code(struct io *io)
 		io->srun->signal = io->step_signal;
 	if (io->has_failed_node || (oom && io->srun->granted->step_ends_adopted))
 		return 1;
-	return highest ? highest : io->output_lost || io->cause == END_OOM;
+	bool fails_for_output = io->output_lost && !io->srun->granted->ignores_lost_output;
+
+	return highest ? highest : fails_for_output || io->cause == END_OOM;
 }
 
 /* ---- signals ---- */

@@ -365,6 +365,7 @@ static Mu__StepGranted *describe_grant(const struct agent *a, const struct agent
 	m.has_kill_on_bad_exit = m.has_wait_sec = 1;
 	m.kill_on_bad_exit = kills_on_bad_exit(a, p->ask);
 	m.has_step_ends_adopted = m.step_ends_adopted = p->t->order->rules->srun_ends_as_in_slurm;
+	m.has_ignores_lost_output = m.ignores_lost_output = p->t->order->rules->ignores_lost_output;
 	m.wait_sec = (uint32_t)mu_conf_WaitTime(a->live);
 	m.setting = mu_conf_step_settings(a->live, p->arena, &m.n_setting);
 	m.node = mu_arena_alloc(p->arena, n * sizeof *m.node);

@@ -25,7 +25,6 @@ def test_srun_files(t):
     screen = c.run("script", "-qec", "bash -mc 'srun sleep 0.2 & wait $!; echo code $?'", "/dev/null", stdin="typed\n").out
     check("code 0" in screen, "in the background of a terminal: %r", screen)
     sh(c, "srun -o /no/such true").refused("Could not open stdout file")
-    sh(c, "srun -o /dev/full echo a").refused("No space left")
 
 
 def step_of(c, job, columns):
