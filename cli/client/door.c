@@ -52,6 +52,9 @@ int cli_job_ask(struct cli *c, struct cli_job *j, uint32_t until, uint32_t wait_
 		memcpy(j->key, j->row->job_key.data, sizeof j->key);
 		j->has_key = true;
 		j->allows_clear_text = !reply->refuses_clear_text;
+	} else if (reply->operator_key.len == sizeof j->key) {
+		memcpy(j->key, reply->operator_key.data, sizeof j->key);
+		j->has_key = j->is_operator = true;
 	}
 	return 0;
 }
@@ -205,10 +208,10 @@ static int read_frame(const struct cli *c, int fd, struct stream_reader *reader,
 	}
 }
 
-static int connect_once(struct cli *c, const struct cli_door *door, bool *ret_remote, int *ret_fd,
+static int connect_once(struct cli *c, const struct cli_door *door, bool needs_tcp, bool *ret_remote, int *ret_fd,
 			struct mu_err *err)
 {
-	*ret_remote = !cli_door_local(c, door->node) && door->addr && door->port;
+	*ret_remote = (needs_tcp || !cli_door_local(c, door->node)) && door->addr && door->port;
 	struct stream_ports from = {0};
 
 	(void)mu_port_range_parse(c->conf.port_range, &from.first, &from.last);
@@ -225,14 +228,14 @@ bool cli_door_answers(struct cli *c, const struct cli_door *door)
 	bool remote;
 	int fd = -1;
 
-	if (connect_once(c, door, &remote, &fd, NULL))
+	if (connect_once(c, door, false, &remote, &fd, NULL))
 		return false;
 	close(fd);
 	return true;
 }
 
 /* An agent that is being restarted is back in a moment. */
-static int reach(struct cli *c, const struct cli_door *door, bool *ret_remote, int *ret_fd,
+static int reach(struct cli *c, const struct cli_door *door, bool needs_tcp, bool *ret_remote, int *ret_fd,
 		 struct mu_err *err)
 {
 	int rc = MU_ECONNECT;
@@ -240,7 +243,7 @@ static int reach(struct cli *c, const struct cli_door *door, bool *ret_remote, i
 	for (int tries = 0; tries < TRIES; tries++) {
 		int64_t since_msec = cli_mono_msec();
 
-		rc = connect_once(c, door, ret_remote, ret_fd, err);
+		rc = connect_once(c, door, needs_tcp, ret_remote, ret_fd, err);
 		/* A port that drops packets has used up the whole wait in one try. */
 		if (rc != MU_ECONNECT || cli_mono_msec() - since_msec > CONNECT_MSEC / 2 ||
 		    told_to_stop(c, AGAIN_MSEC))
@@ -396,8 +399,14 @@ static int exchange(struct cli *c, struct call *k, uint8_t wanted, const Protobu
 		    void **ret, struct mu_err *err)
 {
 	bool remote = false;
-	int rc = reach(c, k->door, &remote, &k->fd, err);
+	struct cli_door door = *k->door;
 
+	/* On the Unix socket, an agent knows only the job's owner and root. */
+	bool needs_tcp = k->job->is_operator && geteuid() != 0;
+	int rc = needs_tcp && !door.addr ? find_address(c, &door, err) : 0;
+
+	if (!rc)
+		rc = reach(c, &door, needs_tcp, &remote, &k->fd, err);
 	if (!rc && remote)
 		rc = authenticate(c, k, err);
 	if (rc)

@@ -207,7 +207,7 @@ static int collect(struct sstat *s, struct cli_job *j, struct mu_err *err)
 	Mu__UsageAsk ask = MU__USAGE_ASK__INIT;
 	struct mu_buf body MU_CLEANUP(mu_buf_free) = {0};
 	int rc = cli_job_ask(c, j, 2, 0, err);
-	size_t answered = 0;
+	size_t answered = 0, refused = 0;
 
 	if (rc)
 		return rc;
@@ -228,8 +228,13 @@ static int collect(struct sstat *s, struct cli_job *j, struct mu_err *err)
 			answered++;
 		} else if (rc != MU_EJOBID) {
 			cli_error(c, "%s: %s", door.node, err->text);
+			if (rc == MU_EPERM)
+				refused++;
 		}
 	}
+	if (refused && !answered)
+		return mu_fail(err, MU_EPERM,
+			       "The nodes of job %u answer only its owner; upgrade Muster there and on the controllers", j->job);
 	if (cli_job_check_started(j->row, err) || !answered)
 		return mu_fail(err, MU_EJOBID, "No steps running for job %u", j->job);
 	return 0;

@@ -773,6 +773,10 @@ static bool take_request(struct agent *a, struct agent_client *c, const struct s
 	int whole = stream_join(&c->ask, f);
 	if (whole == 0)
 		return true;
+	if (c->is_operator && f->kind != STREAM_USAGE_ASK && f->kind != STREAM_NOTIFY && f->kind != STREAM_LIMIT) {
+		agent_refuse(c, MU_EPERM, false, mu_strerror(MU_EPERM));
+		return false;
+	}
 	if (whole == 1 && f->kind == STREAM_OUTPUT_ASK) {
 		output_requests_take(a, c);
 		return false;

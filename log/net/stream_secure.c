@@ -33,18 +33,29 @@ void stream_handshake_free(struct stream_handshake **h)
 	*h = NULL;
 }
 
-/* The job key also makes the proofs of clear-text links, so the handshake gets a key of its own. */
-static struct mu_hash link_key(const uint8_t job_key[STREAM_KEY])
+static struct mu_hash derive_key(const char *label, const uint8_t job_key[STREAM_KEY])
 {
-	static const char label[] = "muster-step-link-1";
 	struct mu_hasher hasher;
 	struct mu_hash key;
 
 	mu_hasher_init(&hasher);
-	mu_hasher_add(&hasher, label, sizeof label - 1);
+	mu_hasher_add(&hasher, label, strlen(label));
 	mu_hasher_add(&hasher, job_key, STREAM_KEY);
 	mu_hasher_done(&hasher, &key);
 	return key;
+}
+
+/* The job key also makes the proofs of clear-text links, so the handshake gets a key of its own. */
+static struct mu_hash link_key(const uint8_t job_key[STREAM_KEY])
+{
+	return derive_key("muster-step-link-1", job_key);
+}
+
+void stream_operator_key(const uint8_t job_key[STREAM_KEY], uint8_t ret[STREAM_KEY])
+{
+	struct mu_hash key = derive_key("muster-operator-key-1", job_key);
+
+	memcpy(ret, key.b, STREAM_KEY);
 }
 
 struct stream_handshake *stream_secure_hello(const uint8_t job_key[STREAM_KEY], uint32_t job,

@@ -17,6 +17,10 @@
 
 #include "log/net/stream.h"
 
+/* The key that the controllers give to operators in place of JOB_KEY, which cannot be computed from it. With it, an agent
+ * reports the job's usage, passes on a message and changes a step's time limit, but starts and attaches nothing. */
+void stream_operator_key(const uint8_t job_key[STREAM_KEY], uint8_t ret[STREAM_KEY]);
+
 /* A handshake in progress. */
 struct stream_handshake;
 /* Wipes and frees *H, which may be NULL, and sets it to NULL. */

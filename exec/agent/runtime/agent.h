@@ -286,6 +286,7 @@ struct agent_client {
 	size_t out_sent;
 	struct stream_handshake *handshake; /* NULL: none is in progress */
 	uint32_t keyed_job;		    /* whose key the encryption is based on */
+	bool is_operator;		    /* it has only that job's stream_operator_key */
 	uint8_t nonce[STREAM_NONCE], proof[MU_HASH_BYTES];
 	bool has_proof;
 	bool waits_for_user; /* ASK is taken up again when the user directory has answered */

@@ -12,8 +12,16 @@ static bool take_hello(struct agent *a, struct agent_client *c, struct mu_view h
 	uint32_t job = stream_secure_job(hello);
 	const struct agent_attempt *t = job ? agent_attempt_find(a, job, 0) : NULL;
 
-	if (t && t->order->job_key.len == STREAM_KEY)
+	if (t && t->order->job_key.len == STREAM_KEY) {
+		uint8_t operator_key[STREAM_KEY];
+
 		c->handshake = stream_secure_take_hello(t->order->job_key.data, a->node, hello, &c->out);
+		c->is_operator = !c->handshake;
+		if (c->is_operator) {
+			stream_operator_key(t->order->job_key.data, operator_key);
+			c->handshake = stream_secure_take_hello(operator_key, a->node, hello, &c->out);
+		}
+	}
 	if (!c->handshake) {
 		int code = t ? MU_EPERM : MU_EJOBID;
 

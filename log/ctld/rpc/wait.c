@@ -10,6 +10,7 @@
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/view/read.h"
 #include "log/ctld/watch/progress.h"
+#include "log/net/stream_secure.h"
 #include "proto/config/conf.h"
 #include "proto/config/keys.h"
 #include "proto/value/errand.h"
@@ -115,12 +116,13 @@ static void answer(struct ctl *c, const struct wait *w)
 	const Mu__JobRow *job = waited_for(c, ask);
 	Mu__Reply reply = MU__REPLY__INIT;
 	Mu__JobRow copy;
+	uint8_t operator_key[STREAM_KEY];
 
 	if (atomic_load(&c->removed) || may_be_outdated(c, req, job)) {
 		ctl_req_fail(c, req, MU_ENOTREADY, NULL);
 		return;
 	}
-	if (job && !req->author->operator_ && job->uid != req->author->uid) {
+	if (job && !req->author->operator_ && !w->has_admin_level && job->uid != req->author->uid) {
 		ctl_req_fail(c, req, MU_EPERM, NULL);
 		return;
 	}
@@ -129,6 +131,11 @@ static void answer(struct ctl *c, const struct wait *w)
 	if (job) {
 		copy = *job;
 		copy.has_job_key = copy.has_job_key && ask->want_key && job->uid == req->author->uid;
+		if (ask->want_key && !copy.has_job_key && job->job_key.len == STREAM_KEY) {
+			stream_operator_key(job->job_key.data, operator_key);
+			reply.has_operator_key = true;
+			reply.operator_key = (ProtobufCBinaryData){sizeof operator_key, operator_key};
+		}
 		if (!w->has_admin_level && mu_conf_PrivateData_jobs(sch_config(c->st)))
 			query_redact_job(&copy);
 		reply.answer_case = MU__REPLY__ANSWER_JOB_ROW;
