@@ -429,8 +429,8 @@ static int notify(struct scontrol *s, const struct cli_job_id *id, char *text, s
 		return notify_waiting(s, &job, text, err);
 	if (job.row && cli_job_check_started(job.row, err))
 		return err->code;
-	if (!rc && job.row && job.row->errands & 1u << MU__ERRAND__ERRAND_BOOT)
-		return 0; /* It has no output yet. */
+	if (!rc && job.row && job.row->errands & 1u << MU__ERRAND__ERRAND_BOOT) /* A script has no output yet. */
+		return cli_job_spec(job.row)->batch ? 0 : notify_waiting(s, &job, text, err);
 	if (rc || (rc = cli_job_door(s->cli, &job, err)))
 		return rc;
 	ask.has_job = 1;

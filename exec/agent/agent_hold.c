@@ -81,6 +81,7 @@ void agent_hold_notify(struct agent *a, struct agent_client *c)
 	const char *text = mu_arena_printf(&arena, "%.*s", TEXT_MAX, ask->text);
 	bool holder_prints = !t->order->spec->batch && t->record->claimed && t->order->rules->holder_prints_notices;
 
+	agent_keep_early_notice(t, text);
 	if (!holder_prints)
 		agent_tell_job(t, text);
 	agent_tell_holders(a, t, holder_prints ? STREAM_TEXT_FOR_SRUN : 0, text);

@@ -15,6 +15,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "exec/agent/job_notices.h"
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/agent_attach.h"
 #include "exec/agent/agent_caller.h"
@@ -746,6 +747,7 @@ static bool take_hold(struct agent *a, struct agent_client *c)
 		return false;
 	}
 	agent_send(c, STREAM_GRANTED, &granted.base);
+	agent_tell_early_notices(a, t);
 	return true;
 }
 

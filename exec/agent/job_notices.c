@@ -20,6 +20,21 @@ void agent_tell_holders(struct agent *a, const struct agent_attempt *t, uint16_t
 	}
 }
 
+void agent_keep_early_notice(struct agent_attempt *t, const char *text)
+{
+	size_t used = strlen(t->early_notices);
+
+	if (!t->order->spec->batch && !t->record->claimed)
+		(void)snprintf(t->early_notices + used, sizeof t->early_notices - used, "%s\n", text);
+}
+
+void agent_tell_early_notices(struct agent *a, struct agent_attempt *t)
+{
+	for (char *rest = t->early_notices; rest && *rest;)
+		agent_tell_holders(a, t, STREAM_TEXT_FOR_SRUN, strsep(&rest, "\n"));
+	t->early_notices[0] = 0;
+}
+
 void agent_tell_node_failed(struct agent *a, struct agent_attempt *t, const char *node)
 {
 	char text[MU_ERR_TEXT];

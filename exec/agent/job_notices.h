@@ -8,5 +8,8 @@
 void agent_tell_holders(struct agent *a, const struct agent_attempt *t, uint16_t channel, const char *text);
 /* Tells T's salloc, and the srun of each of its steps on this node. */
 void agent_tell_node_failed(struct agent *a, struct agent_attempt *t, const char *node);
+/* An srun or salloc connects only after the Prolog. These keep a message that comes earlier, and deliver it then. */
+void agent_keep_early_notice(struct agent_attempt *t, const char *text);
+void agent_tell_early_notices(struct agent *a, struct agent_attempt *t);
 
 #endif

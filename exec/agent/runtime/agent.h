@@ -128,6 +128,7 @@ struct agent_attempt {
 	int64_t freeze_boot_usec;     /* when the time to handle SIGTSTP ends; 0: it does not run */
 	int64_t unkillable_boot_usec; /* what lives past this moment survives SIGKILL; 0: not ending */
 	int64_t unheld_boot_usec;     /* its holder was lost: it ends at this moment; 0: not so */
+	char early_notices[1024];     /* lines of scontrol notify for a holder that has yet to connect */
 	int64_t absent_since_boot_usec, absent_until_boot_usec; /* see absent_holder.h; until is 0 if none is awaited */
 	int64_t blob_since_usec;
 	int64_t limit_sent_usec; /* the last facts.limit_report_usec that has gone into a report */
