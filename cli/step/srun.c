@@ -346,6 +346,7 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 	cli_step_gres(args, spec, &s->cli->arena, ask);
 	ask->has_preserve_env = ask->preserve_env = cli_args_has(args, OPT_preserve_env);
 	ask->has_no_kill = ask->no_kill = s->no_kill = spec->no_kill;
+	ask->has_task_sharing = ask->task_sharing = spec->task_sharing;
 	ask->has_oom_kill_step = spec->has_oom_kill_step;
 	ask->oom_kill_step = spec->oom_kill_step;
 	ask->resv_ports = ports_requested(args);

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "exec/agent/job_notices.h"
+#include "exec/agent/launch/task_gpus.h"
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/agent_attach.h"
 #include "exec/agent/agent_caller.h"
@@ -449,6 +450,8 @@ static void start_here(struct agent *a, struct agent_attempt *t, struct agent_cl
 	put_part(o, part);
 	o->srun_addr = agent_client_address(a, c, &arena);
 	agent_bind_copy(o, &binding);
+	if (!p->ask->task_sharing && !t->order->spec->task_sharing)
+		task_gpus_confine(a, o, &arena);
 	agent_order_limits(o, &limits, &arena);
 	code = agent_container_order(a, t, o, p->ask->container, p->ask->image, p->ask->work_dir, &arena, &err);
 	if (code) {

@@ -561,6 +561,12 @@ void exe_cgroup_prune(const struct exe_cgroup_host *host, const char *path)
 	}
 }
 
+/* Cgroup v1 counts a kill only in the victim's own cgroup, which may be a task's. */
+static void add_oom_kills(void *arg, const char *mount, const char *path)
+{
+	*(uint32_t *)arg += (uint32_t)exe__cgroup_number(mount, path, "memory.oom_control", "oom_kill");
+}
+
 void exe_cgroup_usage(const struct exe_cgroup_host *host, const char *path, bool brief,
 		      struct exe_cgroup_usage *ret)
 {
@@ -571,4 +577,6 @@ void exe_cgroup_usage(const struct exe_cgroup_host *host, const char *path, bool
 		exe__v1_usage(host, path, brief, ret);
 	else
 		exe__v2_usage(host, path, brief, ret);
+	if (host->kind == EXE_CGROUP_V1 && host->mount[EXE_MEMORY][0])
+		walk(host->mount[EXE_MEMORY], path, 0, add_oom_kills, &ret->oom_kills);
 }

@@ -168,7 +168,7 @@ void exe_cgroup_children(const struct exe_cgroup_host *host, const char *path, e
 struct exe_cgroup_usage {
 	uint64_t user_usec, sys_usec, total_usec; /* the total is exact, its parts may be of whole ticks */
 	uint64_t memory_peak_bytes, memory_now_bytes;
-	uint32_t oom_kills; /* processes of this very group that the kernel killed for memory */
+	uint32_t oom_kills; /* processes in or below this group that the kernel killed for memory */
 };
 void exe_cgroup_usage(const struct exe_cgroup_host *host, const char *path, bool brief,
 		      struct exe_cgroup_usage *ret);

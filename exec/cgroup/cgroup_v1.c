@@ -252,7 +252,6 @@ void exe__v1_usage(const struct exe_cgroup_host *host, const char *path, bool br
 {
 	const char *cpu = host->mount[EXE_CPUACCT], *memory = host->mount[EXE_MEMORY];
 	ret->total_usec = exe__cgroup_number(cpu, path, "cpuacct.usage", NULL) / 1000;
-	ret->oom_kills = (uint32_t)exe__cgroup_number(memory, path, "memory.oom_control", "oom_kill");
 	if (brief)
 		return;
 	ret->user_usec = exe__cgroup_number(cpu, path, "cpuacct.usage_user", NULL) / 1000;

@@ -232,8 +232,5 @@ void exe__v2_usage(const struct exe_cgroup_host *host, const char *path, bool br
 		ret->memory_peak_bytes = exe__cgroup_number(memory, path, "memory.peak", NULL);
 		ret->memory_now_bytes = exe__cgroup_number(memory, path, "memory.current", NULL);
 	}
-	/* The local count: kills in a step's own group, not in those beside it. */
-	ret->oom_kills = oom_kills(memory, path, "memory.events.local");
-	if (ret->oom_kills == 0)
-		ret->oom_kills = oom_kills(memory, path, "memory.events");
+	ret->oom_kills = oom_kills(memory, path, "memory.events");
 }

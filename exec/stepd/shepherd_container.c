@@ -19,6 +19,7 @@
 #include "exec/oci/bundle.h"
 #include "exec/stepd/shepherd_bundle.h"
 #include "exec/stepd/shepherd_container.h"
+#include "exec/stepd/shepherd_group.h"
 #include "exec/stepd/shepherd_image.h"
 #include "exec/stepd/shepherd_pmi.h"
 #include "exec/stepd/shepherd_rootless.h"
@@ -479,7 +480,7 @@ bool shep_container_clearing(struct shep_step *s)
 	if (s->cleared || s->tasks_live)
 		return false;
 	s->cleared = true;
-	if (exe_cgroup_open(&s->host, s->order->cgroup, &s->door, &err))
+	if (shep_group_open(&s->host, s->order, &s->door, &err))
 		return false;
 	s->clear_boot_usec = exe_boot_usec() + CLEAR_SEC * 1000000LL;
 	pid_t pid = exe_cgroup_fork(&s->door, &enter_errno);

@@ -8,6 +8,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "exec/stepd/shepherd_group.h"
+
 enum { MEMORY_MAJOR = 1, NULL_MINOR = 3 };
 
 /* A file's type never changes, so its server is not asked. That would fail if another host has removed the file. */
@@ -53,7 +55,7 @@ bool shep_device_allowed(const struct shep_step *s, int fd, int flags)
 	if (!is_filtered(&st))
 		return true;
 	if ((!host.kind && exe_cgroup_probe_for(s->order->cgroup, &host, &err)) ||
-	    exe_cgroup_open(&host, s->order->cgroup, &cgroup, &err))
+	    shep_group_open(&host, s->order, &cgroup, &err))
 		return false;
 	pid_t pid = exe_cgroup_fork(&cgroup, &enter_errno);
 

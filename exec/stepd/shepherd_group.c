@@ -6,6 +6,7 @@
 
 #include "exec/cgroup/cgroup_base.h"
 #include "exec/cgroup/cgroup_reuse.h"
+#include "exec/cgroup/cgroup_task.h"
 #include "exec/stepd/shepherd_group.h"
 #include "exec/stepd/shepherd_step.h"
 
@@ -70,16 +71,47 @@ static int make(const struct shep_step *s, struct exe_cgroup_limits limits, stru
 	return exe_cgroup_make(&own, s->order->cgroup, &limits, err);
 }
 
+static struct exe_device *devices_of(Mu__DeviceRule *const *rule, size_t count, struct mu_arena *arena)
+{
+	struct exe_device *device = mu_arena_alloc(arena, (count + 1) * sizeof *device);
+	for (size_t i = 0; i < count; i++)
+		device[i] = (struct exe_device){rule[i]->block ? 'b' : 'c', rule[i]->major, rule[i]->minor};
+	return device;
+}
+
+bool shep_group_has_tasks(const Mu__StepOrder *o)
+{
+	return o->n_task_devices || (o->n_task > 1 && o->memory_measure == MU__MEMORY_MEASURE__MEMORY_CGROUP);
+}
+
+int shep_group_open(const struct exe_cgroup_host *host, const Mu__StepOrder *o, struct exe_cgroup_door *ret,
+		    struct mu_err *err)
+{
+	if (shep_group_has_tasks(o))
+		return exe_cgroup_open_beside_tasks(host, o->cgroup, ret, err);
+	return exe_cgroup_open(host, o->cgroup, ret, err);
+}
+
+int shep_group_make_task(struct shep_step *s, size_t index, struct mu_err *err)
+{
+	const Mu__StepOrder *o = s->order;
+	/* Runtimes size their heaps by the limit of their own cgroup, so it repeats the step's. */
+	struct exe_cgroup_limits limits = {.memory_bytes = o->memory_bytes, .swap_unlimited = true};
+	if (!shep_group_has_tasks(o))
+		return 0;
+	if (index < o->n_task_devices) {
+		limits.denied_count = o->task_devices[index]->n_denied_device;
+		limits.denied = devices_of(o->task_devices[index]->denied_device, limits.denied_count, &s->arena);
+	}
+	exe_cgroup_close(&s->door);
+	return exe_cgroup_task_make(&s->host, o->cgroup, o->task[index], &limits, &s->door, err);
+}
+
 int shep_group_make(struct shep_step *s, struct mu_err *err)
 {
 	const Mu__StepOrder *o = s->order;
 	if (take_kept(s))
 		return 0;
-	struct exe_device *denied = mu_arena_alloc(&s->arena, (o->n_denied_device + 1) * sizeof *denied);
-	for (size_t i = 0; i < o->n_denied_device; i++) {
-		const Mu__DeviceRule *r = o->denied_device[i];
-		denied[i] = (struct exe_device){r->block ? 'b' : 'c', r->major, r->minor};
-	}
 	struct exe_cgroup_limits limits = {.memory_bytes = o->memory_bytes,
 					   .memory_soft_bytes = o->memory_soft_bytes,
 					   .swap_bytes = o->swap_bytes,
@@ -90,12 +122,12 @@ int shep_group_make(struct shep_step *s, struct mu_err *err)
 					   .cpus = o->cpus && o->cpus[0] ? o->cpus : NULL,
 					   .pids_max = o->pids_max,
 					   .sparse = true,
-					   .denied = denied,
+					   .denied = devices_of(o->denied_device, o->n_denied_device, &s->arena),
 					   .denied_count = o->n_denied_device};
 	int code = s->host.kind ? 0 : exe_cgroup_probe_for(o->cgroup, &s->host, err);
 	if (code == 0)
 		code = make(s, limits, err);
-	return code ? code : exe_cgroup_open(&s->host, o->cgroup, &s->door, err);
+	return code ? code : shep_group_open(&s->host, o, &s->door, err);
 }
 
 void shep_group_full(struct shep_step *s)
@@ -133,7 +165,7 @@ void shep_group_over(struct shep_step *s, bool stays)
 		exe_cgroup_narrow(&s->host, path, &k->host);
 	/* One that was frozen may be so again by a job's last moments, and would stop the next step for ever.
 	 */
-	if (stays && !s->frozen && describe(s->order, k->limits) &&
+	if (stays && !s->frozen && !shep_group_has_tasks(s->order) && describe(s->order, k->limits) &&
 	    exe_cgroup_renew(&s->host, path, AS_NEW_BYTES, &k->oom_kills)) {
 		snprintf(k->path, sizeof k->path, "%s", path);
 		s->door = s->later;

@@ -48,7 +48,7 @@ static void read_messages(const struct shep_step *s, struct victim *v)
 	int fd = open("/dev/kmsg", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	if (fd < 0)
 		return;
-	snprintf(group, sizeof group, "/%s,task=", s->order->cgroup);
+	snprintf(group, sizeof group, "/%s%s", s->order->cgroup, shep_group_has_tasks(s->order) ? "/task_" : ",task=");
 	for (int i = 0; i < MESSAGES_MAX; i++) {
 		ssize_t n = read(fd, line, sizeof line - 1);
 		if (n < 0 && errno == EPIPE) /* some were overwritten */

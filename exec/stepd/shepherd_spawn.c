@@ -24,6 +24,7 @@
 #include "exec/stepd/shepherd_container.h"
 #include "exec/stepd/shepherd_control.h"
 #include "exec/stepd/shepherd_device.h"
+#include "exec/stepd/shepherd_group.h"
 #include "exec/stepd/shepherd_hooks.h"
 #include "exec/stepd/shepherd_image.h"
 #include "exec/stepd/shepherd_login.h"
@@ -574,7 +575,7 @@ static void child_run(struct shep_step *s, size_t index, struct shep_plan *p, co
 
 /* ---- starting ---- */
 
-enum { TASK_VARIABLES = 4 + SHEP_PMI_ENV }; /* that task_env may add */
+enum { TASK_VARIABLES = 8 + SHEP_PMI_ENV }; /* that task_env may add */
 
 static char **word_list(struct mu_arena *arena, const ProtobufCBinaryData *word, size_t count, size_t extra)
 {
@@ -650,6 +651,9 @@ static void task_gpus(struct shep_step *s, size_t local, char **env, size_t *use
 			    env, used,
 			    mu_arena_printf(&s->arena, "%s=%s", name[i], own.len ? (char *)own.data : ""));
 	}
+	/* A task that is confined counts only the GPUs that it can open. A task's epilog is not confined. */
+	for (size_t i = 0; local < o->n_task_devices && !s->task[local].ended && i < o->task_devices[local]->n_env; i++)
+		set_env(env, used, o->task_devices[local]->env[i]);
 }
 
 static void task_env(struct shep_step *s, struct shep_task *t, size_t local, char **env, size_t used)
@@ -702,7 +706,7 @@ int shep_epilog_start(struct shep_step *s, struct shep_task *t)
 	int enter_errno, report[2];
 	if (!p || pipe2(report, O_CLOEXEC | O_NONBLOCK))
 		return MU_EIO;
-	if (exe_cgroup_open(&s->host, o->cgroup, &s->door, &err)) {
+	if (shep_group_open(&s->host, o, &s->door, &err)) {
 		close(report[0]);
 		close(report[1]);
 		return MU_EIO;
@@ -760,6 +764,8 @@ static int start_task(struct shep_step *s, size_t index, struct shep_plan *p, st
 		code = label_file(s, &t->out, &f.out, err);
 	if (code == 0)
 		code = label_file(s, &t->err, &f.err, err);
+	if (code == 0)
+		code = shep_blame(s, MU_FAILURE_CONFINEMENT, shep_group_make_task(s, index, err));
 	if (code == 0 && pipe2(launch, O_CLOEXEC))
 		code = mu_fail(err, MU_EIO, "cannot create a pipe: %s", strerror(errno));
 	if (code) {

@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "exec/cgroup/cgroup_task.h"
 #include "exec/stepd/shepherd_group.h"
 #include "exec/stepd/shepherd_step.h"
 #include "exec/common/spool.h"
@@ -84,11 +85,43 @@ static void look_at_gpus(const struct shep_step *s, pid_t pid, struct shep_use *
 		}
 }
 
+/* STATUS is the text of /proc/PID/status. */
+static uint64_t resident_kib(const struct shep_step *s, pid_t pid, const char *status, uint64_t rss_pages)
+{
+	char rollup[512];
+	if (s->order->memory_measure == MU__MEMORY_MEASURE__MEMORY_UNSHARED)
+		return number_after(status, "RssAnon:");
+	if (s->order->memory_measure == MU__MEMORY_MEASURE__MEMORY_PSS &&
+	    shep_read_proc(pid, "smaps_rollup", rollup, sizeof rollup))
+		return number_after(rollup, "Pss:");
+	return rss_pages * (uint64_t)(sysconf(_SC_PAGESIZE) / 1024);
+}
+
+/* The kernel's peak of one process shows what lay between two samples, but includes all the pages that it shares. */
+static void note_process_peak(const struct shep_step *s, struct shep_task *t, uint64_t rss_kib)
+{
+	Mu__MemoryMeasure measure = s->order->memory_measure;
+	if (measure == MU__MEMORY_MEASURE__MEMORY_RSS || measure == MU__MEMORY_MEASURE__MEMORY_CGROUP)
+		t->peak.rss_kib = most(t->peak.rss_kib, rss_kib);
+}
+
+/* Replaces the sum over T's processes. Their peaks count only as far as T's cgroup was charged. */
+static void measure_cgroup(const struct shep_step *s, struct shep_task *t)
+{
+	char own[EXE_CGROUP_FILE];
+	exe_cgroup_task_path(s->order->cgroup, t->number, own);
+	struct exe_cgroup_memory memory =
+	    exe_cgroup_memory(&s->host, shep_group_has_tasks(s->order) ? own : s->order->cgroup);
+	t->now.rss_kib = memory.resident_bytes / 1024;
+	if (memory.peak_bytes && t->peak.rss_kib > memory.peak_bytes / 1024)
+		t->peak.rss_kib = memory.peak_bytes / 1024;
+}
+
 static void look_at(void *arg, pid_t pid)
 {
 	struct shep_step *s = arg;
 	uint64_t f[STAT_FIELDS + 1];
-	char status[2048];
+	char status[16384]; /* The list of groups comes before the memory. */
 	if (!read_stat(pid, f))
 		return;
 	const uint64_t tick = 1000000 / (uint64_t)sysconf(_SC_CLK_TCK);
@@ -96,7 +129,6 @@ static void look_at(void *arg, pid_t pid)
 	t->now.cpu_usec += (f[14] + f[15] + f[16] + f[17]) * tick;
 	t->now.pages += f[12] + f[13];
 	t->now.vm_kib += f[23] / 1024;
-	t->now.rss_kib += f[24] * (uint64_t)(sysconf(_SC_PAGESIZE) / 1024);
 	if (f[24] > t->largest_pages) {
 		t->largest_pages = f[24];
 		t->largest = pid;
@@ -104,7 +136,8 @@ static void look_at(void *arg, pid_t pid)
 	add_io(pid, &t->now);
 	look_at_gpus(s, pid, &t->now);
 	if (shep_read_proc(pid, "status", status, sizeof status)) {
-		t->peak.rss_kib = most(t->peak.rss_kib, number_after(status, "VmHWM:"));
+		t->now.rss_kib += resident_kib(s, pid, status, f[24]);
+		note_process_peak(s, t, number_after(status, "VmHWM:"));
 		t->peak.vm_kib = most(t->peak.vm_kib, number_after(status, "VmPeak:"));
 	}
 }
@@ -117,6 +150,8 @@ static void sample(struct shep_step *s)
 		exe_cgroup_each(&s->host, s->order->cgroup, look_at, s);
 	for (size_t i = 0; i < s->task_count; i++) {
 		struct shep_task *t = &s->task[i];
+		if (s->order->memory_measure == MU__MEMORY_MEASURE__MEMORY_CGROUP)
+			measure_cgroup(s, t);
 		t->peak.rss_kib = most(t->peak.rss_kib, t->now.rss_kib);
 		t->peak.vm_kib = most(t->peak.vm_kib, t->now.vm_kib);
 		t->peak.gpu_percent = most(t->peak.gpu_percent, t->now.gpu_percent);
@@ -184,7 +219,7 @@ pid_t shep_usage_wait(struct shep_step *s, int *ret_status)
 	t->done.pages += (uint64_t)u.ru_majflt;
 	t->done.read_bytes += io.read_bytes;
 	t->done.write_bytes += io.write_bytes;
-	t->peak.rss_kib = most(t->peak.rss_kib, (uint64_t)u.ru_maxrss);
+	note_process_peak(s, t, (uint64_t)u.ru_maxrss);
 	s->user_usec += usec(u.ru_utime);
 	s->sys_usec += usec(u.ru_stime);
 	return pid;

@@ -205,16 +205,22 @@ void agent_order_limits(Mu__StepOrder *o, const struct exe_cgroup_limits *limits
 	o->has_swappiness = limits->has_swappiness;
 	o->swappiness = limits->swappiness;
 	o->cpus = (char *)limits->cpus;
-	o->denied_device = mu_arena_alloc(arena, (limits->denied_count + 1) * sizeof *o->denied_device);
-	for (size_t i = 0; i < limits->denied_count; i++) {
-		Mu__DeviceRule *r = mu_arena_alloc(arena, sizeof *r);
+	o->denied_device = agent_device_rules(limits->denied, limits->denied_count, arena);
+	o->n_denied_device = limits->denied_count;
+}
+
+Mu__DeviceRule **agent_device_rules(const struct exe_device *device, size_t count, struct mu_arena *arena)
+{
+	Mu__DeviceRule **rule = mu_arena_alloc(arena, (count + 1) * sizeof *rule);
+	for (size_t i = 0; i < count; i++) {
+		Mu__DeviceRule *r = rule[i] = mu_arena_alloc(arena, sizeof *r);
 		mu__device_rule__init(r);
 		r->has_block = r->has_major = r->has_minor = 1;
-		r->block = limits->denied[i].kind == 'b';
-		r->major = limits->denied[i].major;
-		r->minor = limits->denied[i].minor;
-		o->denied_device[o->n_denied_device++] = r;
+		r->block = device[i].kind == 'b';
+		r->major = device[i].major;
+		r->minor = device[i].minor;
 	}
+	return rule;
 }
 
 void agent_order_sampling(Mu__StepOrder *o, const char *list)
@@ -239,6 +245,21 @@ static void order_nice(const struct agent *a, Mu__StepOrder *o)
 			long asked = strtol((char *)o->env[i].data + sizeof name - 1, NULL, 10);
 			o->nice = asked > o->nice && asked <= PRIO_MAX ? (int32_t)asked : o->nice;
 		}
+}
+
+static Mu__MemoryMeasure memory_measure(const struct agent *a, const struct agent_attempt *t)
+{
+	bool has_memory_cgroup = !exe_group_is_marked(t->cgroup) && a->host.mount[EXE_MEMORY][0];
+
+	if (!t->order->rules->follows_gather_type)
+		return MU__MEMORY_MEASURE__MEMORY_RSS;
+	if (strcmp(mu_conf_JobAcctGatherType(a->live), "jobacct_gather/cgroup") == 0)
+		return has_memory_cgroup ? MU__MEMORY_MEASURE__MEMORY_CGROUP : MU__MEMORY_MEASURE__MEMORY_PSS;
+	if (mu_conf_JobAcctGatherParams_UsePss(a->live))
+		return MU__MEMORY_MEASURE__MEMORY_PSS;
+	if (mu_conf_JobAcctGatherParams_NoShared(a->live) || mu_conf_JobAcctGatherParams_NoShare(a->live))
+		return MU__MEMORY_MEASURE__MEMORY_UNSHARED;
+	return MU__MEMORY_MEASURE__MEMORY_RSS;
 }
 
 /* What every step of the attempt shares. */
@@ -287,6 +308,8 @@ Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt
 	o->start_boot_usec = exe_boot_usec();
 	o->has_pids_max = 1;
 	o->pids_max = a->pids_max;
+	o->has_memory_measure = 1;
+	o->memory_measure = memory_measure(a, t);
 	agent_order_sampling(o, mu_conf_stored(a->live, MU_KEY_JobAcctGatherFrequency));
 	agent_order_sampling(o, job->spec ? job->spec->acctg_freq : NULL);
 	agent_private_order(a, t, o, arena);

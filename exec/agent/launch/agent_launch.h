@@ -28,6 +28,7 @@ void agent_step_row(const struct agent *a, const struct agent_step *s, Mu__StepR
 /* With PrologFlags=Contain an allocation has a step of its own as long as it lives. False: not here. */
 bool agent_extern_row(const struct agent *a, struct agent_attempt *t, bool over, Mu__StepRow *ret);
 void agent_order_limits(Mu__StepOrder *o, const struct exe_cgroup_limits *limits, struct mu_arena *arena);
+Mu__DeviceRule **agent_device_rules(const struct exe_device *device, size_t count, struct mu_arena *arena);
 /* LIST as JobAcctGatherFrequency has it; nothing changes where it is NULL or silent about tasks. */
 void agent_order_sampling(Mu__StepOrder *o, const char *list);
 Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt *t, uint32_t step,
