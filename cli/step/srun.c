@@ -347,6 +347,10 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 	ask->has_preserve_env = ask->preserve_env = cli_args_has(args, OPT_preserve_env);
 	ask->has_no_kill = ask->no_kill = s->no_kill = spec->no_kill;
 	ask->has_task_sharing = ask->task_sharing = spec->task_sharing;
+	const char *launcher = cli_args_value(args, OPT_external_launcher);
+
+	s->is_dispensable = launcher && strcmp(launcher, SRUN_SESSION_LAUNCHER) == 0;
+	ask->has_outlives_srun = ask->outlives_srun = s->is_dispensable;
 	ask->has_oom_kill_step = spec->has_oom_kill_step;
 	ask->oom_kill_step = spec->oom_kill_step;
 	ask->resv_ports = ports_requested(args);

@@ -6,6 +6,9 @@
 
 #include "cli/submit/allocate.h"
 
+/* The value of --external-launcher for a step of muster ssh-proxy, which outlives its srun. */
+#define SRUN_SESSION_LAUNCHER "ssh-proxy"
+
 struct srun;
 
 #define SRUN_NO_GROUP UINT32_MAX
@@ -38,6 +41,7 @@ struct srun {
 	struct srun_sink sink[2];
 	bool append;
 	bool no_kill; /* the step goes on without a node that fails */
+	bool is_dispensable; /* the step goes on without this srun, which therefore passes on no signal */
 	const struct cli_args *args;
 	struct cli_args all_args;   /* ARGS with all of the job's variables, also those that do not size the step */
 	const Mu__JobSpec *own_job; /* the request for srun's own allocation; NULL without one */

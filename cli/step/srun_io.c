@@ -96,7 +96,7 @@ static void reader_gone(struct io *io, const struct srun_sink *to, int cause)
 	}
 	if (io->srun->joins)
 		io->left = true;
-	else
+	else if (!io->srun->is_dispensable)
 		send_signal(io, SIGPIPE);
 }
 
@@ -565,7 +565,7 @@ static void take_signals(struct io *io)
 	while (read(io->signals, &info, sizeof info) == sizeof info) {
 		if (info.ssi_signo == SIGCONT)
 			io->continued_msec = cli_mono_msec();
-		else if (io->srun->joins)
+		else if (io->srun->joins || io->srun->is_dispensable)
 			io->left = io->left || info.ssi_signo != SIGWINCH;
 		else if (info.ssi_signo == SIGWINCH)
 			send_size(io);
@@ -930,7 +930,7 @@ static void tell_manager(const struct io *io, struct srun *s, int code)
 	Mu__StepEnded m = MU__STEP_ENDED__INIT;
 	struct mu_buf body MU_CLEANUP(mu_buf_free) = {0};
 
-	if (!s->manager)
+	if (!s->manager || io->left)
 		return;
 	m.has_exit_code = m.has_exit_signal = 1;
 	m.has_cause = 1;

@@ -11,6 +11,7 @@ int muster_forward(struct cli *c, size_t count, char **words);
  *
  *   tunnel-end ssh 0          runs an sshd for each connection of a link (link.h) on its standard streams
  *   tunnel-end forward PORT   connects each of them to PORT
+ *   tunnel-end session FILE   is run by that sshd for each session (session.h)
  *   tunnel-end hold SECONDS   is the batch script of a job, and exits when that has had no step for so long */
 int muster_tunnel_end(struct cli *c, size_t count, char **words);
 

@@ -14,8 +14,10 @@
 #include "cli/step/srun.h"
 #include "cli/tunnel/commands.h"
 #include "cli/tunnel/link.h"
+#include "cli/tunnel/session.h"
 #include "cli/tunnel/sshd.h"
 #include "cli/tunnel/tcp_table.h"
+#include "cli/tunnel/tmux_dir.h"
 #include "log/os/files.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
@@ -62,6 +64,7 @@ static int serve_link(struct node_end *end)
 static int serve_ssh(struct node_end *end)
 {
 	int64_t seen_msec = cli_mono_msec() + 2 * (int64_t)LOOK_MSEC;
+	struct mu_err err = {0};
 
 	end->sshd = sshd_find(&end->cli->arena);
 	if (!end->sshd) {
@@ -76,6 +79,9 @@ static int serve_ssh(struct node_end *end)
 		cli_warning(end->cli,
 			    "sessions on %s get no terminal; its /dev/pts needs the usual mount option gid=5",
 			    end->node);
+	if (tmux_dir_select(&err))
+		cli_warning(end->cli, "%s: %s; set TMUX_TMPDIR yourself, or tmux may join another job",
+			    end->node, err.text);
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1);
 	sigaction(SIGCHLD, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);
 	int code = serve_link(end);
@@ -91,29 +97,44 @@ static int serve_ssh(struct node_end *end)
 	return code;
 }
 
-/* Asks this node's agent, which knows the steps on all nodes. Without an answer, the job counts as used. */
-static bool has_steps(const struct cli *parent, uint32_t job_id, const char *node)
+/* Without an answer, the job counts as used. */
+static bool node_has_steps(struct cli *c, const struct cli_job *job, const struct cli_door *door)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0};
-	struct cli c = cli_child(parent, parent->name, parent->command);
-	struct cli_job job = {.job = job_id, .first = {.node = node}};
 	Mu__UsageAsk ask = MU__USAGE_ASK__INIT;
 	Mu__UsageReply *reply = NULL;
 	struct mu_err err = {0};
 
-	c.conf = parent->conf;
-	c.conf_result = parent->conf_result;
 	ask.has_job = true;
-	ask.job = job_id;
+	ask.job = job->job;
 	mu_pb_pack(&ask.base, &body);
-	bool found = cli_job_door(&c, &job, &err) ||
-		     cli_door_look(&c, &job, &job.first, (struct mu_view){body.data, body.len}, &reply, &err);
+	bool found = cli_door_look(c, job, door, (struct mu_view){body.data, body.len}, &reply, &err);
 
 	for (size_t i = 0; !found && i < reply->n_step; i++) {
 		const Mu__StepRow *step = reply->step[i]->step;
 
 		found = step && step->state == JOB_RUNNING && step->step != MU_STEP_BATCH &&
 			step->step != MU_STEP_EXTERN;
+	}
+	return found;
+}
+
+/* This node's agent knows the steps on all nodes, except those on other nodes that have outlived their srun. */
+static bool has_steps(const struct node_end *end, uint32_t job_id, bool asks_all_nodes)
+{
+	struct cli c = cli_child(end->cli, end->cli->name, end->cli->command);
+	struct cli_job job = {.job = job_id, .first = {.node = end->node}};
+	struct mu_err err = {0};
+
+	c.conf = end->cli->conf;
+	c.conf_result = end->cli->conf_result;
+	bool found = cli_job_door(&c, &job, &err) || node_has_steps(&c, &job, &job.first) ||
+		     (asks_all_nodes && cli_job_fetch(&c, &job, &err));
+
+	for (size_t i = 1; !found && asks_all_nodes && i < job.row->n_alloc; i++) {
+		struct cli_door door = {.node = job.row->alloc[i]->node};
+
+		found = cli_door_find(&c, &door, &err) || node_has_steps(&c, &job, &door);
 	}
 	cli_done(&c);
 	return found;
@@ -134,8 +155,10 @@ static int hold_job(struct node_end *end, int64_t idle_sec)
 	if (idle_sec < 0)
 		return pause();
 	for (int64_t idle_msec = 0; idle_msec < idle_sec * 1000;) {
+		bool is_last_look = idle_msec + LOOK_MSEC >= idle_sec * 1000;
+
 		(void)poll(NULL, 0, LOOK_MSEC);
-		idle_msec = has_steps(end->cli, (uint32_t)job, end->node) ? 0 : idle_msec + LOOK_MSEC;
+		idle_msec = has_steps(end, (uint32_t)job, is_last_look) ? 0 : idle_msec + LOOK_MSEC;
 	}
 	return 0;
 }
@@ -147,6 +170,8 @@ int muster_tunnel_end(struct cli *c, size_t count, char **words)
 	bool is_valid =
 	    end.node && count == 2 && mu_number_parse("", words[1], -1, INT32_MAX, &number, NULL) == 0;
 
+	if (count == 2 && strcmp(words[0], "session") == 0)
+		return session_run(c, words[1]);
 	if (is_valid && strcmp(words[0], "ssh") == 0)
 		return serve_ssh(&end);
 	if (is_valid && strcmp(words[0], "hold") == 0)

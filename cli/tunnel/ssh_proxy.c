@@ -7,8 +7,8 @@
 #include "cli/client/message.h"
 #include "cli/tunnel/commands.h"
 #include "cli/tunnel/job.h"
+#include "cli/tunnel/session.h"
 #include "cli/tunnel/ssh_keys.h"
-#include "cli/tunnel/sshd.h"
 #include "cli/tunnel/step.h"
 #include "proto/config/conf.h"
 
@@ -108,9 +108,8 @@ static int relay(struct tunnel_step *step, const struct cli_job *job, struct mu_
 {
 	bool is_open = true;
 
-	sshd_add_job_variables(setup);
-	/* ssh sends this when it exits. If the connection were not closed in order, srun would lose its reader and
-	 * send SIGPIPE to what the session has left running. */
+	session_add_job_variables(setup);
+	/* ssh sends this when it exits, perhaps before its last bytes have been passed on. */
 	sigaction(SIGHUP, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);
 	tunnel_link_open(step->link, STDIN_FILENO, STDOUT_FILENO, (struct mu_view){setup->data, setup->len});
 	while (is_open && tunnel_link_count(step->link))

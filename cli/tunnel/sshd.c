@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <fnmatch.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,11 +13,10 @@
 
 #include "cli/client/people.h"
 #include "cli/submit/environment.h"
+#include "cli/tunnel/session.h"
 #include "log/os/files.h"
 #include "log/os/nss.h"
 #include "log/os/spawn.h"
-
-enum { VARIABLES_MAX = 800 }; /* besides the essential ones; sshd ends a session that has 1,000 */
 
 /* The keys are in no directory whose modes could be checked. A client that has vanished is dropped after five minutes,
  * and one whose user is asked about the host key gets ten. */
@@ -35,7 +33,8 @@ static const char fixed_settings[] = "AuthenticationMethods publickey\n"
 				     "LogVerbose *:allowed_user():*\n" /* such as a locked account */
 				     "PrintMotd no\n"
 				     "AcceptEnv LANG LC_* COLORTERM\n"
-				     "Subsystem sftp internal-sftp\n";
+				     "SetEnv SHLVL=1\n" /* so only the session's own bash reads ~/.bashrc */
+				     "Subsystem sftp " SESSION_SFTP "\n";
 
 char *sshd_find(struct mu_arena *arena)
 {
@@ -62,69 +61,14 @@ bool sshd_can_open_terminals(void)
 	return works;
 }
 
-/* These describe the tunnel's one task in a step, and would make srun and mpirun start only one. */
-static const char *const step_variables[] = {
-    "SLURM_NTASKS=*",	       "SLURM_NPROCS=*",	"SLURM_NNODES=*",	 "SLURM_JOB_NUM_NODES=*",
-    "SLURM_*TASKS_PER_NODE=*", "SLURM_CPUS_PER_TASK=*", "SLURM_TRES_PER_TASK=*", "SLURM_JOB_NAME=*",
-    "SLURM_PROCID=*",	       "SLURM_LOCALID=*",	"SLURM_GTIDS=*",	 "SLURM_TASK_PID=*",
-    "SLURM_CPU_BIND*",	       "SLURM_MPI_TYPE=*",	"SLURM_DISTRIBUTION=*",	 "SLURM_EXPORT_ENV=*",
-    "SLURM_STEP_N*",	       "SLURM_UNBUFFEREDIO=*",	"SLURM_WORKING_DIR=*",	 NULL};
-/* These belong to the login that submitted the job. */
-static const char *const login_variables[] = {
-    "HOME=*",	     "USER=*",	       "LOGNAME=*",   "SHELL=*",    "MAIL=*",	"PWD=*",
-    "OLDPWD=*",	     "SHLVL=*",	       "_=*",	      "HOSTNAME=*", "TERM=*",	"TERM_PROGRAM*",
-    "SSH_*",	     "TMUX=*",	       "TMUX_PANE=*", "STY=*",	    "VSCODE_*", "XDG_RUNTIME_DIR=*",
-    "XDG_SESSION_*", "DBUS_SESSION_*", NULL};
-
-static bool is_among(const char *const *patterns, const char *variable)
+/* This process's directory in /proc, which may belong to another PID namespace. */
+static const char *own_directory(struct mu_arena *arena)
 {
-	for (; *patterns; patterns++)
-		if (fnmatch(*patterns, variable, 0) == 0)
-			return true;
-	return false;
-}
+	char pid[32] = "";
 
-void sshd_add_job_variables(struct mu_buf *setup)
-{
-	mu_buf_add(setup, "", 1);
-	for (char **variable = environ; *variable; variable++)
-		if (is_among(step_variables, *variable))
-			mu_buf_add(setup, *variable, strlen(*variable) + 1);
-}
-
-/* False for what a line of the configuration cannot hold. */
-static bool append_variable(struct mu_buf *out, const char *variable)
-{
-	if (variable[0] == '=' || !strchr(variable, '=') || strpbrk(variable, "\n\r"))
-		return false;
-	mu_buf_str(out, " \"");
-	for (; *variable; variable++) {
-		if (*variable == '"' || *variable == '\\')
-			mu_buf_str(out, "\\");
-		mu_buf_add(out, variable, 1);
-	}
-	mu_buf_str(out, "\"");
-	return true;
-}
-
-/* Only the first SetEnv line counts. If there are too many variables, those of the job and its GPUs are kept. */
-static void append_environment(const char *job_variables, const char *end, struct mu_buf *out)
-{
-	static const char *const essential[] = {"SLURM*", "*_VISIBLE_DEVICES=*", "*PATH=*", NULL};
-	size_t count = 0;
-
-	mu_buf_str(out, "SetEnv");
-	for (const char *variable = job_variables; variable < end; variable += strlen(variable) + 1)
-		append_variable(out, variable);
-	for (char **variable = environ; *variable; variable++) {
-		if (is_among(step_variables, *variable) || is_among(login_variables, *variable))
-			continue;
-		if (is_among(essential, *variable))
-			append_variable(out, *variable);
-		else if (count < VARIABLES_MAX && append_variable(out, *variable))
-			count++;
-	}
-	mu_buf_str(out, "\n");
+	if (readlink("/proc/self", pid, sizeof pid - 1) < 0)
+		return mu_arena_printf(arena, "/proc/%d", getpid());
+	return mu_arena_printf(arena, "/proc/%s", pid);
 }
 
 /* A path at which this user's processes can read DATA while this process lives. NULL with errno set on failure. */
@@ -135,11 +79,37 @@ static char *publish(const void *data, size_t len, struct mu_arena *arena)
 	if (fd < 0 || fchmod(fd, 0600) || files_write_fd(fd, data, len))
 		return NULL;
 	/* sshd closes the descriptors that it inherits. */
-	char pid[32] = "";
+	return mu_arena_printf(arena, "%s/fd/%d", own_directory(arena), fd);
+}
 
-	if (readlink("/proc/self", pid, sizeof pid - 1) < 0)
+/* sshd(8), AUTHORIZED_KEYS FILE FORMAT: a line without options begins with the key's type. */
+static bool has_options(const char *line)
+{
+	return strncmp(line, "ssh-", 4) != 0 && strncmp(line, "ecdsa-", 6) != 0 &&
+	       strncmp(line, "sk-", 3) != 0;
+}
+
+/* Makes each of KEYS start its sessions through session_run. ForceCommand would also free a key that is restricted to one
+ * command. */
+static char *publish_client_keys(const char *keys, struct mu_view job_variables, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf variables = {0}, lines = {0};
+
+	session_list_variables(job_variables, &variables);
+	const char *path = publish(variables.data, variables.len, arena), *self = own_directory(arena);
+
+	if (!path)
 		return NULL;
-	return mu_arena_printf(arena, "/proc/%s/fd/%d", pid, fd);
+	for (char *rest = mu_arena_strdup(arena, keys); rest;) {
+		const char *line = strsep(&rest, "\n");
+
+		line += strspn(line, " \t");
+		if (line[0] && line[0] != '#' && !strcasestr(line, "command=\""))
+			mu_buf_printf(&lines, "command=\"exec %s/exe tunnel-end session %s\"%c", self, path,
+				      has_options(line) ? ',' : ' ');
+		mu_buf_printf(&lines, "%s\n", line);
+	}
+	return publish(lines.data, lines.len, arena);
 }
 
 static char *publish_config(struct mu_view setup, struct mu_arena *arena)
@@ -150,8 +120,10 @@ static char *publish_config(struct mu_view setup, struct mu_arena *arena)
 	mu_buf_add(&padded, setup.data, setup.len);
 	mu_buf_add(&padded, "\0", 2);
 	const char *private = (char *)padded.data, *public = private + strlen(private) + 1;
+	size_t keys_len = strlen(private) + strlen(public) + 2;
+	struct mu_view job_variables = {padded.data + keys_len, padded.len - keys_len};
 	const char *host_key = publish(private, strlen(private), arena);
-	const char *client_keys = host_key ? publish(public, strlen(public), arena) : NULL;
+	const char *client_keys = host_key ? publish_client_keys(public, job_variables, arena) : NULL;
 
 	if (!client_keys)
 		return NULL;
@@ -162,7 +134,6 @@ static char *publish_config(struct mu_view setup, struct mu_arena *arena)
 	/* Only root's sshd could become another user. */
 	if (getuid() == 0)
 		mu_buf_printf(&config, "AllowUsers %s\n", cli_user_name(arena, 0));
-	append_environment(public + strlen(public) + 1, private + setup.len, &config);
 	return publish(config.data, config.len, arena);
 }
 

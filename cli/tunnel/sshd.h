@@ -15,10 +15,6 @@ char *sshd_find(struct mu_arena *arena);
 /* sshd gives each terminal to the group tty. Without privileges that works only if /dev/pts has done it already. */
 bool sshd_can_open_terminals(void);
 
-/* On the caller's host: appends to the keys of ssh_keys_collect a NUL byte and the job's values of the variables that a
- * step overwrites, each ended by a NUL byte. The process must have the job's environment. */
-void sshd_add_job_variables(struct mu_buf *setup);
-
 /* Starts the sshd at PATH with SETUP. Its sessions get this process's environment with the variables of SETUP.
  * Returns the socket for the client, or -1 with ERR set. The caller must outlive the server, and reap it. */
 int sshd_start(char *path, struct mu_view setup, struct mu_arena *arena, struct mu_err *err);

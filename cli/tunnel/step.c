@@ -177,6 +177,7 @@ int tunnel_step_start(struct cli *c, const struct cli_job *job, const char *node
 		      int64_t number, struct tunnel_step *ret, struct mu_err *err)
 {
 	struct tunnel_step step = {.node = choose_node(job->row, node)};
+	bool is_session = strcmp(mode, "ssh") == 0;
 
 	if (!step.node)
 		return mu_fail(err, MU_ENODENAME, "job %u has no node \"%s\"; its nodes are %s", job->job,
@@ -187,7 +188,7 @@ int tunnel_step_start(struct cli *c, const struct cli_job *job, const char *node
 			mu_arena_printf(&c->arena, "--job-name=%s", mode),
 			"--nodes=1",
 			"--ntasks=1",
-			"--external-launcher",
+			is_session ? "--external-launcher=" SRUN_SESSION_LAUNCHER : "--external-launcher",
 			"--export=ALL",
 			"--cpu-bind=none",
 			"--mpi=none",

@@ -1,7 +1,8 @@
 /* cli/tunnel/step.h: the step that is the node's end of a tunnel.
  *
  * An srun in a session of its own runs it, with all that the job has on that node. The step ends when its input is
- * closed and all processes that were started through it have ended, so it can outlast the command. */
+ * closed and all processes that were started through it have ended, so it can outlast the command. A step for ssh also
+ * outlasts its srun. */
 #ifndef CLI_TUNNEL_STEP_H
 #define CLI_TUNNEL_STEP_H
 

@@ -387,7 +387,7 @@ static void turn(struct shep_step *s, struct poll_set *p, struct slots *slot)
 	shep_overrun_check(s);
 	for (size_t i = 0; i < SHEP_CONTROLS; i++)
 		shep_peer_flush(&s->control[i]);
-	shep_peer_flush(&s->srun);
+	shep_flow_flush(s);
 	shep_peer_flush(&s->pmix);
 	shep_watch_turn(s, exe_boot_usec());
 }

@@ -334,7 +334,9 @@ static bool take_frame(struct shep_step *s, const struct stream_frame *f)
 static void srun_gone(struct shep_step *s, bool altered)
 {
 	shep_peer_close(&s->srun);
-	if (s->phase < SHEP_CLEARING) {
+	if (s->order->outlives_srun) {
+		shep_flow_input(s, &(struct stream_frame){.kind = STREAM_STDIN, .channel = STREAM_ALL});
+	} else if (s->phase < SHEP_CLEARING) {
 		shep_fail(s, END_CANCEL, altered ? "data from srun was altered in transit" : "srun disconnected");
 		shep_end(s, END_CANCEL, s->order->uid, false);
 	}
@@ -379,6 +381,13 @@ void shep_flow_open(struct shep_step *s, int fd)
 	/* The order comes from the agent. Going on without the keys would send clear text. */
 	if (s->order->has_link && stream_import(&s->srun.reader, &s->srun.out, link))
 		abort();
+}
+
+void shep_flow_flush(struct shep_step *s)
+{
+	bool was_connected = s->srun.fd >= 0;
+	if (!shep_peer_flush(&s->srun) && was_connected)
+		srun_gone(s, false);
 }
 
 void shep_flow_turn(struct shep_step *s)

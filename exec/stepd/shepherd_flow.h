@@ -16,6 +16,8 @@ void shep_flow_task_ended(struct shep_step *s, struct shep_task *t);
 void shep_flow_free(struct shep_step *s);
 bool shep_flow_drained(const struct shep_step *s);
 void shep_flow_turn(struct shep_step *s); /* frames that came with the request, and new credit */
+/* Sends what waits for srun. A failure means that srun has gone. */
+void shep_flow_flush(struct shep_step *s);
 
 /* Hands input to the tasks that it is for; an empty payload ends it. */
 void shep_flow_input(struct shep_step *s, const struct stream_frame *f);

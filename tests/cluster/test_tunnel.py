@@ -1,6 +1,6 @@
 """muster ssh-proxy and muster forward, with Debian's OpenSSH, rsync and Jupyter.
 
-/etc/passwd, /etc/nsswitch.conf and /dev/pts are replaced in the test's mount namespace only."""
+/etc/passwd, /etc/nsswitch.conf, /dev/pts and tmux's directory are replaced in the test's mount namespace only."""
 import concurrent.futures
 import hashlib
 import json
@@ -81,11 +81,21 @@ def mount_terminals(t, options):
     t.after.append(lambda: subprocess.run(["umount", "--lazy", "/dev/pts"], check=True))
 
 
+def hide_tmux_sockets(t):
+    uid = pwd.getpwnam(USER).pw_uid
+    sockets = "/tmp/tmux-%d" % uid
+    os.makedirs(sockets, 0o700, exist_ok=True)
+    os.chown(sockets, uid, -1)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "mode=700,uid=%d" % uid, "tmpfs", sockets], check=True)
+    t.after.append(lambda: subprocess.run(["umount", "--lazy", sockets], check=True))
+
+
 def give_accounts(t):
     """Returns USER's home. systemd's name service would tell sshd that the account is locked."""
     pathlib.Path(t.dir, "nsswitch.conf").write_text("passwd: files\ngroup: files\nshadow: files\nhosts: files\n")
     mount_over(t, t.dir + "/nsswitch.conf", "/etc/nsswitch.conf")
     mount_terminals(t, "gid=5,mode=620")
+    hide_tmux_sockets(t)
     return give_logins(t)
 
 
@@ -216,6 +226,76 @@ def test_ssh_proxy_for_editors(t):
     c.run(PYTHON, client, 7001, 20, 1 << 20, 7002, user=USER).ok()
     editor.stop()
     end_job(c, job)
+    wait_for_proxies(c)
+
+
+@test(sizes="ci full")
+def test_ssh_proxy_environment(t):
+    """A session has all that a step has: shell functions, values of several lines, and any number of variables."""
+    home = give_accounts(t)
+    passwd = pathlib.Path(t.dir, "passwd")
+    passwd.write_text(passwd.read_text().replace(":/bin/sh", ":/bin/bash"))
+    (home / ".bashrc").write_text("module from bashrc\n")
+    (home / ".profile").write_text("module from profile\n")
+    c = t.cluster(controllers=1, nodes=1)
+    make_key(c)
+    env = {"BASH_FUNC_module%%": '() { echo "module $*";\n}', "TWO_LINES": "a\nb", **{"MANY_%d" % k: "x" for k in range(1200)}}
+    job = c.sbatch("--wrap", "sleep 600", user=USER, env=env)
+    session = ssh(c, job, "module load; printenv TWO_LINES; env | grep -c ^MANY_").ok()
+    equal(session.out.splitlines(), ["module from bashrc", "module load", "a", "b", "1200"], "the output of a command")
+    check("not found" not in session.err, "a start-up file ran without the job's variables: %s", session.err)
+    login = c.run("ssh", *through("muster ssh-proxy %n"), "-tt", "%d.job" % job, stdin="exit\n", user=USER).ok()
+    check("module from profile" in login.out, "the login shell printed %r", login.out)
+    (home / ".bashrc").unlink()
+    key = make_key(c, name="restricted")
+    for options, expected in (("no-pty", "module load\n"), ('command="echo only this"', "only this\n")):
+        keys = c.script(options + " " + (home / "restricted.pub").read_text(), "keys")
+        equal(ssh(c, job, "module load", "-i", key, proxy="--authorized-keys " + keys).ok().out, expected, "a key with " + options)
+    end_job(c, job)
+    wait_for_proxies(c)
+
+
+@test(sizes="ci full")
+def test_ssh_proxy_tmux_for_each_job(t):
+    """Jobs on one node have their own tmux servers. A server that a job's script has started is that job's."""
+    give_accounts(t)
+    c = t.cluster(controllers=1, nodes=1, cpus=4, settings={"DefMemPerCPU": "256"})
+    make_key(c)
+    scripted = start_job(c, script="tmux new -d -s scripted; touch serves; sleep 600")
+    c.read("serves", 60)
+    jobs = [start_job(c), start_job(c)]
+    for job in jobs:
+        ssh(c, job, "tmux new -d -s in%d 'cat /proc/self/cgroup >%s/cgroup%d; sleep 600'" % (job, c.home, job)).ok()
+        cgroups = c.wait_text("cgroup%d" % job, "/job_", 60)
+        check("/job_%d/" % job in cgroups, "a window of job %d runs in %s", job, cgroups)
+    equal(ssh(c, jobs[0], "tmux ls -F '#S'").ok().out, "in%d\n" % jobs[0], "what a later connection finds")
+    equal(ssh(c, scripted, "tmux ls -F '#S'").ok().out, "scripted\n", "the script's sessions")
+    end_job(c, jobs[0])
+    equal(len(ssh(c, jobs[1], "ls -d $TMUX_TMPDIR/../muster-*").ok().out.split()), 1, "directories after the end of a job")
+    c.run("scancel", "-u", USER).ok()
+    c.wait_ended()
+    wait_for_proxies(c)
+
+
+@test(sizes="full")
+def test_ssh_proxy_outlives_login_host(t):
+    """What a session has left running goes on without the login host's processes, and keeps its job from being idle."""
+    give_accounts(t)
+    c = make_cluster(t, {"DefMemPerCPU": "256"}, cpus=4)
+    make_key(c)
+    idle_sec = 15
+    for name, node, number in (("a", "n1", signal.SIGTERM), ("b", "n1", signal.SIGKILL), ("c", "n2", signal.SIGTERM)):
+        work = "cd %s; nohup sh -c 'sleep %d; touch %s.done' >/dev/null 2>&1 & echo ready; cat" % (c.home, idle_sec + 5, name)
+        proxy = "muster ssh-proxy %%n --node %s -N2 --idle=0:%d" % (node, idle_sec)
+        session = Background(c, name, "ssh", *through(proxy), name + ".job", work, env=over_tcp(c))
+        session.wait_text("ready")
+        srun = session.process.pid
+        while not pathlib.Path("/proc/%d/cmdline" % srun).read_text().startswith("srun"):
+            srun = int(pathlib.Path("/proc/%d/task/%d/children" % (srun, srun)).read_text().split()[-1])
+        os.kill(srun, number)
+        check(session.wait_exit() != 0, "the connection has outlasted its srun")
+    equal({row[0] for row in c.wait_ended(seconds=90).values()}, {"COMPLETED"}, "the jobs once they were idle")
+    equal(sorted(path.stem for path in pathlib.Path(c.home).glob("*.done")), ["a", "b", "c"], "the work that was finished")
     wait_for_proxies(c)
 
 
