@@ -6,8 +6,8 @@ from harness import check, equal, test
 
 # The other files are about controllers and history, which know nothing of control groups.
 ON_NODES = ("attach bcast cgroup_paths cgroups confined containers daily ends gpus groups hello het layout lost mpi node power preempt prolog shapes srun "
-            "steps tools twelve update usage why").split()
-FILES = {"fast": ["twelve"], "ci": ["twelve"], "full": ["cgroups", "confined", "twelve", "usage"], "long": ON_NODES}
+            "steps task_cgroups tools twelve update usage why").split()
+FILES = {"fast": ["twelve"], "ci": ["twelve"], "full": ["cgroups", "confined", "task_cgroups", "twelve", "usage"], "long": ON_NODES}
 
 
 @test(sizes="ci full", build="plain", seconds=600, host="network", prolog=False, own_cpus=1)

@@ -1,5 +1,7 @@
 """srun as an ordinary user's scripts call it, on two nodes."""
+import os
 import re
+import subprocess
 
 from harness import USER, check, equal, test, wait_until
 
@@ -14,7 +16,7 @@ def said(c, line):
 
 @test()
 def test_srun_files(t):
-    """One file for all nodes loses nothing; labels in files; one task's output; /dev/stdout; a full disk."""
+    """One file for all nodes loses nothing; labels in files; one task's output; /dev/stdout."""
     c = t.cluster(controllers=1, nodes=2)
     both = "sh -c 'echo out; echo err >&2'"
     equal(said(c, "echo old >one; srun -Q -N2 -n4 -l -o one %s; cat one" % both), ["%d: %s" % (k, w) for k in range(4) for w in ("err", "out")], "one file")
@@ -25,6 +27,37 @@ def test_srun_files(t):
     screen = c.run("script", "-qec", "bash -mc 'srun sleep 0.2 & wait $!; echo code $?'", "/dev/null", stdin="typed\n").out
     check("code 0" in screen, "in the background of a terminal: %r", screen)
     sh(c, "srun -o /no/such true").refused("Could not open stdout file")
+
+
+@test()
+def test_srun_full_disk(t):
+    """Output is lost only while the disk is full. srun says so, and the job has the result of its tasks."""
+    c = t.cluster(controllers=1, nodes=1)
+    small = os.path.join(c.home, "small")
+    os.mkdir(small)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64k", "tmpfs", small], check=True)
+    t.before_down.append(lambda: subprocess.run(["umount", "--lazy", small], check=True))
+    sh(c, "cat /dev/zero >small/filler").refused("No space left")
+    task = "echo lost; until grep -q space errors; do sleep 0.1; done; rm small/filler; echo kept"
+    equal(said(c, "srun -o small/out sh -c '%s' 2>errors; cat small/out" % task), ["kept"], "the output")
+    equal(c.wait_ended(1)[1][:2], ("COMPLETED", "0:0"), "the job")
+
+
+@test()
+def test_steps_take_nodes_in_turn(t):
+    """The expected nodes are those of Slurm 24.11."""
+    c = t.cluster(controllers=1, nodes=3)
+
+    def nodes_of(*steps, before=""):
+        lines = ["srun --overlap %s printenv SLURM_STEP_NODELIST | uniq" % options for options in steps]
+        return c.run("salloc", "-N3", "sh", "-c", before + "\n".join(lines), user=USER).ok().out.split()
+
+    one = "-N1 -n1"
+    equal(nodes_of(*[one] * 4), ["n1", "n2", "n3", "n1"], "successive steps")
+    equal(nodes_of(one + " -w n2", one, one, one + " -r0"), ["n2", "n3", "n1", "n1"], "steps that name their node")
+    for count, expected in ((1, ["n2", "n3", "n2"]), (3, ["n1", "n2", "n3"])):
+        busy = "srun -N{0} -n{0} sh -c 'touch up{0}; sleep 600' >/dev/null 2>&1 & until [ -e up{0} ]; do sleep 0.1; done; trap 'kill $!; wait' EXIT; "
+        equal(nodes_of(*[one] * 3, before=busy.format(count)), expected, "steps beside one on %d nodes" % count)
 
 
 def step_of(c, job, columns):
