@@ -258,7 +258,7 @@ static int fill_nodes(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec,
 		rc = fill_hosts(s, ask, err);
 	if (rc)
 		return rc;
-	ask->has_relative = 1;
+	ask->has_relative = relative || cli_args_has(s->args, OPT_interactive_step); /* Else the nodes take turns. */
 	ask->relative = (uint32_t)first;
 	ask->has_overcommit = spec->has_overcommit;
 	ask->overcommit = spec->overcommit;
