@@ -122,7 +122,7 @@ static void answer(struct ctl *c, const struct wait *w)
 		ctl_req_fail(c, req, MU_ENOTREADY, NULL);
 		return;
 	}
-	if (job && !req->author->operator_ && !w->has_admin_level && job->uid != req->author->uid) {
+	if (job && !w->has_admin_level && job->uid != req->author->uid) {
 		ctl_req_fail(c, req, MU_EPERM, NULL);
 		return;
 	}
@@ -217,7 +217,7 @@ static void park(struct ctl *c, struct ctl_req *req)
 		ctl_req_fail(c, req, MU_ENOTREADY, NULL);
 		return;
 	}
-	if (job && !req->author->operator_ && job->uid != req->author->uid) {
+	if (job && !sch_is_operator(c->st, req->author) && job->uid != req->author->uid) {
 		ctl_req_fail(c, req, MU_EPERM, NULL);
 		return;
 	}
