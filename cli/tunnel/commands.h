@@ -9,7 +9,8 @@ int muster_forward(struct cli *c, size_t count, char **words);
 
 /* What those two run in the job:
  *
- *   tunnel-end ssh 0          runs an sshd for each connection of a link (link.h) on its standard streams
+ *   tunnel-end ssh FD         runs an sshd for each connection of a link (link.h) on its standard streams; unless FD is 0,
+ *                             it first reads the step's variables from there
  *   tunnel-end forward PORT   connects each of them to PORT
  *   tunnel-end session FILE   is run by that sshd for each session (session.h)
  *   tunnel-end hold SECONDS   is the batch script of a job, and exits when that has had no step for so long */

@@ -102,13 +102,18 @@ char *tunnel_node_script(struct cli *c, const char *mode, int64_t number)
 
 	if (readlink("/proc/self/exe", path, sizeof path - 1) < 0 || strchr(path, '\''))
 		path[0] = 0;
+	const char *run = mu_arena_printf(&c->arena, "exec \"$m\" tunnel-end %s %" PRId64, mode, number);
+
+	/* dash does not pass on variables with unusual names, such as bash's functions. So it stays, and offers what it got. */
+	if (strcmp(mode, "ssh") == 0)
+		run = "{ exec 3</proc/self/environ; \"$m\" tunnel-end ssh 3; exit; }";
 	/* The node may have the command in another place, or that of an earlier release. */
 	return mu_arena_printf(
 	    &c->arena,
 	    "m='%s'; test -x \"$m\" || m=muster; "
-	    "\"$m\" ssh-proxy --help >/dev/null 2>&1 && exec \"$m\" tunnel-end %s %" PRId64 "; "
+	    "\"$m\" ssh-proxy --help >/dev/null 2>&1 && %s; "
 	    "echo \"$SLURMD_NODENAME needs the muster command of release 0.5.0 or later\" >&2; exit 1",
-	    path, mode, number);
+	    path, run);
 }
 
 int tunnel_job_check_options(struct cli *c, char **options, size_t count, struct mu_err *err)

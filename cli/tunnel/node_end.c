@@ -172,8 +172,11 @@ int muster_tunnel_end(struct cli *c, size_t count, char **words)
 
 	if (count == 2 && strcmp(words[0], "session") == 0)
 		return session_run(c, words[1]);
-	if (is_valid && strcmp(words[0], "ssh") == 0)
+	if (is_valid && strcmp(words[0], "ssh") == 0) {
+		if (number > STDERR_FILENO)
+			session_read_step_variables((int)number, &c->arena);
 		return serve_ssh(&end);
+	}
 	if (is_valid && strcmp(words[0], "hold") == 0)
 		return hold_job(&end, number);
 	if (is_valid && strcmp(words[0], "forward") == 0) {

@@ -56,6 +56,25 @@ void session_list_variables(struct mu_view job_variables, struct mu_buf *out)
 	mu_buf_add(out, job_variables.data, job_variables.len);
 }
 
+static void set_variables(const struct mu_buf *list, struct mu_arena *arena)
+{
+	for (size_t at = 0; at < list->len; at += strlen((char *)list->data + at) + 1) {
+		char *value = mu_arena_strdup(arena, (char *)list->data + at), *name = strsep(&value, "=");
+
+		if (value)
+			setenv(name, value, 1);
+	}
+}
+
+void session_read_step_variables(int fd, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+
+	if (files_read_fd(fd, VARIABLES_BYTES_MAX, &list) == 0)
+		set_variables(&list, arena);
+	close(fd);
+}
+
 /* Returns 0 or a negated errno value. */
 static int take_variables(const char *path, struct mu_arena *arena)
 {
@@ -69,12 +88,7 @@ static int take_variables(const char *path, struct mu_arena *arena)
 			mu_buf_add(&list, *variable, strlen(*variable) + 1);
 	mu_buf_add(&list, stored.data, stored.len);
 	clearenv();
-	for (size_t at = 0; at < list.len; at += strlen((char *)list.data + at) + 1) {
-		char *value = mu_arena_strdup(arena, (char *)list.data + at), *name = strsep(&value, "=");
-
-		if (value)
-			setenv(name, value, 1);
-	}
+	set_variables(&list, arena);
 	unsetenv("SSH_ORIGINAL_COMMAND");
 	return 0;
 }

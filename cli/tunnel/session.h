@@ -14,6 +14,9 @@
  * step overwrites, each ended by a NUL byte. The process must have the job's environment. */
 void session_add_job_variables(struct mu_buf *setup);
 
+/* In the step: sets the variables that FD lists in the form of /proc/PID/environ, and closes it. */
+void session_read_step_variables(int fd, struct mu_arena *arena);
+
 /* In the step: appends the variables of a session to OUT, each ended by a NUL byte. They are this process's, with the
  * JOB_VARIABLES of session_add_job_variables. */
 void session_list_variables(struct mu_view job_variables, struct mu_buf *out);

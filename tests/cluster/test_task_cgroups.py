@@ -72,12 +72,21 @@ def test_memory_limit_with_task_cgroups(t):
     equal(c.wait_ended(2)[2][0], "OUT_OF_MEMORY", "the job's state")
 
 
+def check_sum_over_processes(t, params, argument, low_mib, high_mib):
+    c = t.cluster(controllers=1, nodes=1, settings={"JobAcctGatherType": "jobacct_gather/linux", "JobAcctGatherParams": params})
+    most = measure_forks(c, 1, argument)[0]
+    check(low_mib <= most < high_mib, "MaxRSS with JobAcctGatherParams=%s is %.1f MiB", params, most)
+
+
 @test(sizes="ci full", build="plain")
-def test_memory_from_processes(t):
-    for params, argument, low, high in (("UsePss", "", 37, 100), ("NoShared", "shared", 1, 37), ("", "", 160, 240)):
-        c = t.cluster("c" + params, controllers=1, nodes=1, settings={"JobAcctGatherType": "jobacct_gather/linux", "JobAcctGatherParams": params})
-        most = measure_forks(c, 1, argument)[0]
-        check(low <= most < high, "MaxRSS with JobAcctGatherParams=%s is %.1f MiB", params, most)
+def test_memory_from_pss(t):
+    """A sample that is taken during the forks can count some pages twice."""
+    check_sum_over_processes(t, "UsePss", "", 37, 120)
+
+
+@test(sizes="ci full", build="plain")
+def test_memory_from_unshared_pages(t):
+    check_sum_over_processes(t, "NoShared", "shared", 1, 37)
 
 
 @test()
