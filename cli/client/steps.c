@@ -89,7 +89,7 @@ static size_t sort_unique(struct cli_step *steps, size_t count)
 int cli_steps_load(struct cli *c, const Mu__Query *jobs, const struct cli_job_id *ids, size_t id_count,
 		   struct cli_step **ret, size_t *ret_count, struct mu_err *err)
 {
-	MU_CLEANUP(mu_map_clear) struct mu_map by_id = {0};
+	MU_CLEANUP(mu_map_clear) struct mu_map by_id = {0}, from_agent = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
 	uint32_t started[] = {JOB_RUNNING, JOB_SUSPENDED, JOB_COMPLETING};
 	Mu__Query job_query = *jobs, step_query = MU__QUERY__INIT;
@@ -121,12 +121,18 @@ int cli_steps_load(struct cli *c, const Mu__Query *jobs, const struct cli_job_id
 	for (size_t i = 0; i < job_count; i++) {
 		Mu__JobRow *job = job_rows[i];
 
-		if (!agents || !needs_agent(job, ids, id_count, step_rows, step_count) ||
-		    !add_from_agent(c, job, &list))
-			mu_map_put_u64(&by_id, job->id, job);
+		mu_map_put_u64(&by_id, job->id, job);
+		if (agents && needs_agent(job, ids, id_count, step_rows, step_count) &&
+		    add_from_agent(c, job, &list))
+			mu_map_put_u64(&from_agent, job->id, job);
 	}
-	for (size_t i = 0; i < step_count; i++)
-		add(&list, mu_map_get_u64(&by_id, ((Mu__StepRow *)step_rows[i])->job), step_rows[i]);
+	for (size_t i = 0; i < step_count; i++) {
+		const Mu__StepRow *step = step_rows[i];
+
+		/* An agent lists the extern step only while that has processes. */
+		if (step->step == MU_STEP_EXTERN || !mu_map_get_u64(&from_agent, step->job))
+			add(&list, mu_map_get_u64(&by_id, step->job), step);
+	}
 	*ret = mu_arena_alloc(&c->arena, list.len + sizeof **ret);
 	if (list.len)
 		memcpy(*ret, list.data, list.len);

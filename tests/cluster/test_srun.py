@@ -60,6 +60,17 @@ def test_steps_take_nodes_in_turn(t):
         equal(nodes_of(*[one] * 3, before=busy.format(count)), expected, "steps beside one on %d nodes" % count)
 
 
+@test()
+def test_squeue_in_job_lists_extern_step(t):
+    c = t.cluster(controllers=1, nodes=1, settings={"PrologFlags": "Contain"})
+    job = c.sbatch("--wrap", "sleep 600", user=USER)
+    squeue = ["squeue", "-hs", "-o", "%j"]
+    wait_until("the job's steps", 60, lambda: c.run(*squeue).ok().out.split() == ["batch", "extern"])
+    equal(c.run(*squeue, user=USER, env={"SLURM_JOB_ID": str(job)}).ok().out.split(), ["batch", "extern"], "the steps as the job sees them")
+    c.run("scancel", job).ok()
+    c.wait_ended(job)
+
+
 def step_of(c, job, columns):
     """The accounts of the job's first step, once it has ended."""
     def ended():
