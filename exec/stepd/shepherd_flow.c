@@ -92,8 +92,10 @@ static void emit(struct shep_step *s, struct shep_task *t, struct shep_flow *f)
 			stream_put(&s->srun.out, kind, (uint16_t)t->number, f->held.data, len);
 			stream_sent(&s->out_credit, (uint32_t)len);
 		}
-		if (len)
+		if (len) {
 			shep_watch_put(s, kind, (uint16_t)t->number, f->held.data, len, true);
+			shep_watch_remember(s, kind, (uint16_t)t->number, (struct mu_view){f->held.data, len});
+		}
 	}
 	f->due -= len;
 	s->cut = f->due ? f : NULL;

@@ -167,6 +167,7 @@ struct shep_step {
 	struct shep_peer pmix;		      /* muster-pmix */
 	struct mu_buf pmix_whole[PMI_CHANNELS], pmix_fresh[PMI_CHANNELS]; /* partial messages: from srun, from it */
 	struct shep_watch watch[SHEP_WATCHERS];
+	struct mu_buf recent; /* the last output, for a sattach that comes later: shepherd_watch.c */
 	bool srun_there;
 	struct stream_credit out_credit, in_credit;
 	uint64_t in_received,

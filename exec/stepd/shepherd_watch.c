@@ -1,9 +1,10 @@
 /* exec/stepd/shepherd_watch.c: sattachs: more terminals of a step that runs. The agent checks who asks and passes
- * the connection. Each gets what the tasks say from then on, against credit of its own, so nothing is lost
+ * the connection. Each gets the tasks' recent output and all that follows, against credit of its own, so nothing is lost
  * and nothing grows without bound; one that does not read holds the step up for SHEP_STALL_USEC at most. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <string.h>
 #include <sys/socket.h>
 
 #include "exec/stepd/shepherd_common.h"
@@ -12,7 +13,12 @@
 #include "exec/common/spool.h"
 #include "exec/stepd/shepherd_watch.h"
 
-enum { READ_BYTES = 16 * 1024 };
+enum { READ_BYTES = 16 * 1024, RECENT_BYTES = 8 * 1024 };
+
+/* In shep_step.recent, this precedes each piece of output. */
+struct piece {
+	uint16_t kind, task, len;
+};
 
 static size_t waiting(const struct shep_watch *w)
 {
@@ -22,6 +28,34 @@ static size_t waiting(const struct shep_watch *w)
 static uint32_t room_of(const struct shep_watch *w)
 {
 	return waiting(w) < SHEP_OUT_MAX ? stream_may_send(&w->out) : 0;
+}
+
+void shep_watch_remember(struct shep_step *s, uint8_t kind, uint16_t task, struct mu_view output)
+{
+	const uint8_t *start = output.data, *end = start + output.len;
+	size_t dropped = 0;
+	if (output.len > RECENT_BYTES) { /* What came before it would leave a gap. */
+		const uint8_t *newline = memchr(end - RECENT_BYTES, '\n', RECENT_BYTES - 1);
+		start = newline ? newline + 1 : end - RECENT_BYTES;
+		mu_buf_reset(&s->recent);
+	}
+	struct piece piece = {kind, task, (uint16_t)(end - start)}, old;
+	for (; dropped < s->recent.len && s->recent.len - dropped + piece.len > RECENT_BYTES; dropped += sizeof old + old.len)
+		memcpy(&old, s->recent.data + dropped, sizeof old);
+	if (dropped)
+		shep_buffer_drop(&s->recent, dropped);
+	mu_buf_add(&s->recent, &piece, sizeof piece);
+	mu_buf_add(&s->recent, start, piece.len);
+}
+
+static void send_recent(const struct shep_step *s, struct shep_watch *w)
+{
+	struct piece piece;
+	for (size_t at = 0; at < s->recent.len; at += sizeof piece + piece.len) {
+		memcpy(&piece, s->recent.data + at, sizeof piece);
+		stream_put(&w->peer.out, (uint8_t)piece.kind, piece.task, s->recent.data + at + sizeof piece, piece.len);
+		stream_sent(&w->out, piece.len);
+	}
 }
 
 void shep_watch_add(struct shep_step *s, int fd, struct mu_view link)
@@ -47,6 +81,7 @@ void shep_watch_add(struct shep_step *s, int fd, struct mu_view link)
 	*w = (struct shep_watch){.peer = refused};
 	stream_credit_init(&w->out, STREAM_CREDIT);
 	stream_credit_init(&w->in, STREAM_CREDIT);
+	send_recent(s, w);
 	for (size_t i = 0; i < s->task_count; i++)
 		if (s->task[i].ended)
 			shep_flow_put_end(s, &s->task[i], &w->peer.out);
@@ -157,6 +192,7 @@ int64_t shep_watch_due(const struct shep_step *s)
 void shep_watch_last(struct shep_step *s)
 {
 	int64_t until = exe_boot_usec() + SHEP_STALL_USEC;
+	mu_buf_free(&s->recent);
 	for (size_t i = 0; i < SHEP_WATCHERS; i++) {
 		struct shep_peer *p = &s->watch[i].peer;
 		for (int64_t now;

@@ -16,5 +16,7 @@ void shep_watch_read(struct shep_step *s, struct shep_watch *w);
 void shep_watch_turn(struct shep_step *s, int64_t now_boot_usec); /* grants, cuts off who stalls, writes */
 int64_t shep_watch_due(const struct shep_step *s);
 void shep_watch_last(struct shep_step *s); /* the step is over: what they have not read waits a little */
+/* Keeps the last few KiB of the output that has been sent, for a sattach that comes later. */
+void shep_watch_remember(struct shep_step *s, uint8_t kind, uint16_t task, struct mu_view output);
 
 #endif

@@ -31,7 +31,7 @@ class Client:
 
 
 def joined(c, client, step, word):
-    """What is said before a sattach is there is not for it: WORD is repeated until it comes."""
+    """WORD is repeated until the sattach prints something."""
     def heard():
         step.say(word)
         step.lines(1)
@@ -142,7 +142,19 @@ def test_attach_bytes(t):
     reader.join(60)
     equal(got["srun"][0], 0, "srun's exit code")
     check(got["srun"][1] == whole, "srun has %d bytes", len(got["srun"][1]))
-    check(first + got["sattach"][1] == whole, "sattach has %d bytes", len(got["sattach"][1]))
+    check(first + got["sattach"][1] == "%d\n" % job + whole, "sattach has %d bytes", len(got["sattach"][1]))
+
+
+@test()
+def test_attach_shows_recent_output(t):
+    """A late sattach begins with the last lines, without a gap."""
+    c = t.cluster(controllers=1, nodes=1)
+    step = Client(c, "srun", "sh", "-c", "seq 20000; read go; echo 20001")
+    step.lines(20000)
+    numbers = [int(line) for line in c.run("sattach", "1.0", stdin="go\n").ok().out.split()]
+    check(1 < len(numbers) < 2000, "sattach has printed %d lines", len(numbers))
+    equal(numbers, list(range(numbers[0], 20002)), "the lines")
+    equal(step.end()[0], 0, "srun's exit code")
 
 
 @test()
