@@ -19,8 +19,10 @@ while not os.path.exists("/tmp/cluster/measured-%s" % os.environ["SLURM_JOB_ID"]
 
 @contextlib.contextmanager
 def lasting_cache(site, host):
-    """Mounts the scratch directory at /mnt too, with a cache that does not expire, however slow the emulation is."""
-    site.output("mount -t nfs4 -o vers=4.2,nosharecache,actimeo=3600 storage:/scratch /mnt", host=host)
+    """Mounts the scratch directory at /mnt too. However slow the emulation is, cached names stay there, and attributes of files expire.
+
+    With the default options, that holds from about 3 to 30 s after the last use."""
+    site.output("mount -t nfs4 -o vers=4.2,nosharecache,actimeo=0,acdirmin=3600,acdirmax=3600 storage:/scratch /mnt", host=host)
     try:
         yield
     finally:
@@ -92,7 +94,7 @@ def user_spelling(site):
 
 
 def backup_to_nfs(site):
-    """The shipped unit saves the keys and removes old backups in a directory that root cannot enter."""
+    """The shipped unit saves the keys and rotates backups in a directory that root cannot enter. Root can restore from there."""
     site.output("install -d -m 700 -o %s /export/backups" % site.output("id -u slurm"), host="storage")
     site.run("ls /home/backups/", "root", login=False).refused("Permission denied")
     site.write("/etc/default/muster-backup", "MUSTER_BACKUP_DIR=/home/backups\nMUSTER_BACKUP_KEEP=1\n", hosts=["login"])
@@ -101,6 +103,9 @@ def backup_to_nfs(site):
         site.output("sleep 1; systemctl start muster-backup || { journalctl -o cat -u muster-backup; exit 1; }")
         kept += site.output("cd /export/backups; test -s */files.tar.gz; ls", host="storage").split()
     check(len(kept) == 2 and kept[0] != kept[1], "after two runs, the backups were in turn %s", kept)
+    site.output("muster restore /home/backups/{0} /var/tmp/{0} --name login".format(kept[1]))
+    site.output("mv /etc/muster/keys/cluster.secret /root; muster restore /home/backups/%s --keys --trust-owner; "
+                "cmp /etc/muster/keys/cluster.secret /root/cluster.secret" % kept[1])
 
 
 def shared_memory_counts_once(site):
