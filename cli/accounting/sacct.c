@@ -127,6 +127,19 @@ static bool names_wckey(const char *list, const char *wckey)
 	return false;
 }
 
+static int64_t comparable_limit(int64_t sec)
+{
+	return sec == MU_UNLIMITED_SEC ? INT64_MAX : sec;
+}
+
+/* sacct(1): --timelimit-min alone selects exactly that limit. */
+static bool time_limit_wanted(const struct sacct *s, int64_t sec)
+{
+	if (!s->limit[1])
+		return !s->limit[0] || sec == s->limit[0];
+	return comparable_limit(sec) >= comparable_limit(s->limit[0]) && comparable_limit(sec) <= comparable_limit(s->limit[1]);
+}
+
 static bool job_wanted(const struct sacct *s, const Mu__JobRow *j)
 {
 	const Mu__JobSpec *spec = cli_job_spec(j);
@@ -139,9 +152,7 @@ static bool job_wanted(const struct sacct *s, const Mu__JobRow *j)
 
 	if (!in_range(s->nodes, j->node_count) || !in_range(s->cpus, j->node_count ? j->cpus_total : 0))
 		return false;
-	if (s->limit[0] && (s->limit[1] ? j->time_limit_sec < s->limit[0] : j->time_limit_sec != s->limit[0]))
-		return false;
-	if (s->limit[1] && j->time_limit_sec > s->limit[1])
+	if (!time_limit_wanted(s, j->time_limit_sec))
 		return false;
 	if (wckeys && !names_wckey(wckeys, spec->wckey))
 		return false;
