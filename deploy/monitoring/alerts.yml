@@ -65,7 +65,7 @@ groups:
         expr: >-
           time() - max by (job) (max_over_time(muster_last_key_backup_timestamp_seconds[2d])) > 2 * 86400
           and time() - max by (job) (max_over_time(muster_last_backup_timestamp_seconds[2d])) <= 2 * 86400
-          and count by (job) (muster_last_key_backup_timestamp_seconds offset 26h)
+          and count by (job) (max_over_time(muster_last_key_backup_timestamp_seconds[1d] offset 26h))
         for: 1h
         labels: {severity: warning}
         annotations:
