@@ -135,7 +135,7 @@ CHECKS = {function.__name__: function for function in (
 
 
 def run(site, names):
-    """Returns the names of the checks that failed. The others still run, because a boot is expensive."""
+    """Returns a text for each check that failed. The others still run, because a boot is expensive."""
     failed = []
     for name in names:
         began = time.monotonic()
@@ -145,7 +145,7 @@ def run(site, names):
             print("    %s: passed in %.0f s" % (name, time.monotonic() - began), flush=True)
         except Failed as failure:
             print("    %s: failed: %s" % (name, failure), flush=True)
-            failed.append(name)
+            failed.append("%s: %s" % (name, failure))
             site.stop_neighbors()
             site.reset()
             site.start_neighbors()
