@@ -12,17 +12,21 @@ from normalise import normalise
 
 HERE = pathlib.Path(__file__).resolve().parent
 # All hosts see this directory, without the delays of NFS.
-SHARED = "/opt/shared"
+SHARED = "/tmp/cluster"
 AT_ONCE = 5
 WAIT_SEC = 300
 STORY_SEC = 900
 PROMPT = "PS1='$ '\n"
 PROFILE = "export FROM_PROFILE=yes\n" + PROMPT
-# Stories run side by side, so whether a job has to wait, and which node it gets, varies.
+# Stories run side by side, so whether a job has to wait, and which node it gets, varies. Some messages also race with others.
 MASKS = [(re.compile(pattern, re.M), replacement) for pattern, replacement in (
     (r"^(srun|salloc): job \S+ (queued and waiting for|has been allocated) resources\n", ""),
     (r"^salloc: (Pending job allocation \S+|Waiting for resource configuration|Nodes \S+ are ready for job)\n", ""),
     (r"^srun: Requested partition configuration not available now\n", ""),
+    (r"(srun|salloc): (Job \S+ (is expected to start|waits|is waiting)|What helps:).*\n", ""),
+    (r"(Relinquishing job allocation \S+\n)salloc: Job allocation \S+ has been revoked.\n", r"\1"),
+    (r"srun: Job step aborted: Waiting up to .*\n", ""),
+    (r"\[\d+\]( of task \d+ on )n[12]", r"[<pid>]\1<node>"),
     (r"(srun: error: | ON )n[12]\b", r"\1<node>"),
     (r"Detected \d+ oom_kill events?", "Detected <n> oom_kill events"),
 )]

@@ -2,7 +2,7 @@
 # Functions that every story can use, on top of tests/compat/helpers.sh. Most act on the job $J.
 
 # as USER COMMAND...
-as() { HOME=/ USER=$1 LOGNAME=$1 /opt/shared/setpriv --reuid "$1" --regid "$1" --init-groups "${@:2}"; }
+as() { HOME=/ USER=$1 LOGNAME=$1 /tmp/cluster/setpriv --reuid "$1" --regid "$1" --init-groups "${@:2}"; }
 export -f as
 
 # wait_for COMMAND...: repeats a command until it succeeds, with pauses that suit the emulated site.
@@ -38,15 +38,20 @@ find_job() {
 queue() { squeue -h -a -t all -j "$J" -o "$1"; }
 
 # has_ended FIELDS: accounting shows the end of the job and of its steps. Sets `rows`.
+# Until a step's own record arrives, Slurm shows it with the state of its job. So a result other than success must be seen twice.
 has_ended() {
+	local before=$rows
 	rows=$(sacct -n -P -j "$J" -o "End,JobID,$1")
-	[[ $rows && $rows != *Unknown\|* && $rows != *\|REQUEUED* ]]
+	[[ $rows && $rows != *Unknown\|* && $rows != *\|REQUEUED* ]] || return
+	[[ $rows = "$before" || ! $rows =~ CANCELLED|FAILED|TIMEOUT ]]
 }
 
 # record [FIELDS]: waits for the job's end, and prints its accounting records.
 record() {
-	local rows row
+	local rows='' row
 	[[ ${J-} ]] || find_job
+	[[ ${ENDED-} = "$J" ]] || wait_end "$J"
+	ENDED=$J
 	wait_for has_ended "${1-State,ExitCode}"
 	while read -r row; do echo "${row#*|}"; done <<<"$rows"
 }
@@ -55,7 +60,7 @@ record() {
 finish() { record State,ExitCode && cat out; }
 
 # batch SBATCH-ARGUMENTS...: runs a job to its end.
-batch() { submit -o out "$@" && finish; }
+batch() { submit -o out "$@" && sleep 5 && finish; }
 
 # start SBATCH-ARGUMENTS...: submits a job, and waits until it or a hook calls `stay`.
 start() { submit -o out "$@" && await up; }
