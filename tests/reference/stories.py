@@ -13,7 +13,7 @@ from normalise import normalise
 HERE = pathlib.Path(__file__).resolve().parent
 # All hosts see this directory, without the delays of NFS.
 SHARED = "/tmp/cluster"
-AT_ONCE = 5
+AT_ONCE = 6
 WAIT_SEC = 300
 STORY_SEC = 900
 PROMPT = "PS1='$ '\n"
@@ -28,6 +28,7 @@ MASKS = [(re.compile(pattern, re.M), replacement) for pattern, replacement in (
     (r"srun: Job step aborted: Waiting up to .*\n", ""),
     (r"\[\d+\]( of task \d+ on )n[12]", r"[<pid>]\1<node>"),
     (r"(srun: error: | ON )n[12]\b", r"\1<node>"),
+    (r"slurmstepd-n[12]:", "slurmstepd:"),
     (r"Detected \d+ oom_kill events?", "Detected <n> oom_kill events"),
 )]
 SCRIPT = """export FLAGS={shared}/flags/{name} WAIT_SECONDS={wait_sec} TERM=dumb

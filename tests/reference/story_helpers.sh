@@ -5,15 +5,16 @@
 as() { HOME=/ USER=$1 LOGNAME=$1 /tmp/cluster/setpriv --reuid "$1" --regid "$1" --init-groups "${@:2}"; }
 export -f as
 
-# wait_for COMMAND...: repeats a command until it succeeds, with pauses that suit the emulated site.
+# wait_for COMMAND...: repeats a command until it succeeds. The slower the site answers, the longer the pauses.
 wait_for() {
-	local end=$((SECONDS + WAIT_SECONDS))
+	local end=$((SECONDS + WAIT_SECONDS)) began=$SECONDS
 	until "$@" >/dev/null 2>&1; do
 		if ((SECONDS > end)); then
 			echo "gave up waiting for: $*" >&2
 			return 1
 		fi
-		sleep 3
+		sleep $((3 + 3 * (SECONDS - began)))
+		began=$SECONDS
 	done
 }
 
