@@ -13,7 +13,7 @@ RESOURCES = (r"(job|updated)\.(cpus|gpus|memory|Num(CPUs|Nodes)|NodeList|AllocTR
              r"|(script|task)\.(memory_limit|devices|CUDA\w+|SLURMD_NODENAME|SLURM_(\w*(NODES|NODELIST|(CPUS|TASKS)_PER_NODE|_ON_NODE"
              r"|_GPUS)|GTIDS|LOCALID|NODEID|TOPOLOGY_ADDR))|terminal \w+: error: (n\d: task .*|Node failure on n\d)")
 RULES = []
-WHOLE_CASE_RULES = set()
+CAUSES = []
 
 
 class Difference(NamedTuple):
@@ -57,16 +57,33 @@ def rule(function):
     return function
 
 
-def rule_for_whole_case(function):
-    """The systems give the job different fates or sizes, so the rest of the case is not compared. The summary counts those apart."""
-    WHOLE_CASE_RULES.add(function.__name__)
-    return rule(function)
+def cause(function):
+    """Says why the systems give a job different fates or sizes. That explains no fact: it only labels the case in expected.txt."""
+    CAUSES.append(function)
+    return function
+
+
+def causes(case, slurm, muster, facts):
+    return [applies.__name__ for applies in CAUSES if any(applies(Difference(case, slurm, muster, fact)) for fact in facts)]
+
+
+def comparable(slurm, muster):
+    """The names of the facts. If only one system reached a stage, `outcome` or `step.outcome` differs, and stands for the record of
+    Slurm and for the variables. What Muster's job held there is still compared."""
+    names = sorted(slurm.keys() | muster.keys())
+    if all(slurm.get(fact) == muster.get(fact) for fact in ("outcome", "step.outcome")):
+        return names
+    for stage in ("held.", "updated.", "waiting.", "job.", "script.", "task.", "end.", "sacct."):
+        if not any(fact.startswith(stage) for fact in muster):
+            names = [fact for fact in names if not fact.startswith(stage)]
+        elif not any(fact.startswith(stage) for fact in slurm):
+            names = [fact for fact in names if not fact.startswith(stage + "SLURM")]
+    return names
 
 
 def differences(case, slurm, muster):
     """{fact: the name of the rule that explains it, or None}"""
-    names = sorted(slurm.keys() | muster.keys())
-    differing = [Difference(case, slurm, muster, fact) for fact in names if slurm.get(fact) != muster.get(fact)]
+    differing = [Difference(case, slurm, muster, fact) for fact in comparable(slurm, muster) if slurm.get(fact) != muster.get(fact)]
     return {d.fact: next((explains.__name__ for explains in RULES if explains(d)), None) for d in differing}
 
 
@@ -288,7 +305,7 @@ def most(facts, field):
     return max((int(facts.get(f"{stage}.{field}", 0)) for stage in ("held", "updated", "waiting", "job")))
 
 
-@rule_for_whole_case
+@cause
 def memory_limit_as_default(d):
     if not d.has("(cluster|partition):MaxMemPer") or not asks_for_no_memory(d):
         return False
@@ -300,7 +317,7 @@ def memory_limit_as_default(d):
     return (stopped and d.muster["outcome"] != "refused") or inflated
 
 
-@rule_for_whole_case
+@cause
 def never_fits(d):
     if d.muster["outcome"] != "refused" or not d.has("partition:MaxMemPerNode"):
         return False
@@ -311,7 +328,7 @@ def amounts(facts, fact):
     return [int(amount) for amount in facts.get(fact, "").split()]
 
 
-@rule_for_whole_case
+@cause
 def memory_limits_bind_every_node(d):
     if d.has("partition:MaxMemPerNode=1000", "job:--mem-per-cpu") and d.changes("job.memory", ".*"):
         return max(amounts(d.slurm, "job.memory"), default=0) > 1000 >= max(amounts(d.muster, "job.memory"), default=0)
@@ -321,19 +338,19 @@ def memory_limits_bind_every_node(d):
     return any(memory > cpus * limit for memory, cpus in zip(amounts(d.slurm, "job.memory"), amounts(d.slurm, "job.cpus")))
 
 
-@rule_for_whole_case
+@cause
 def too_few_cpus_for_memory(d):
     can_never_run = d.slurm.get("waiting.reason") == "Resources" and int(d.slurm["waiting.MinCPUsNode"]) > 6
     return d.has("partition:MaxCPUsPerNode=6", "(cluster|partition):MaxMemPerCPU") and can_never_run and d.muster["outcome"] == "refused"
 
 
-@rule_for_whole_case
+@cause
 def memory_of_usable_threads(d):
     has_idle_threads = d.has("nodes:smt", "job:--hint", "job:--mem-per-cpu=200", "partition:MaxMemPerNode")
     return has_idle_threads and d.slurm.get("waiting.reason") == "MaxMemPerLimit" and set(d.muster.get("job.memory", "").split()) == {"800"}
 
 
-@rule_for_whole_case
+@cause
 def update_that_never_fits(d):
     can_never_run = d.slurm.get("waiting.reason") in ("MaxMemPerLimit", "BadConstraints")
     return d.has("update:", "state:pending") and can_never_run and d.changes("event.exit", ".* -> 1") and not d.about(r"held\..*")
@@ -374,11 +391,11 @@ def counts_of_cancelled_job(d):
 
 
 def lacks_cpus_for_tasks(facts, stage):
-    cpus, tasks, each = (int(facts.get(f"{stage}.{field}", 0)) for field in ("NumCPUs", "NumTasks", "CPUs/Task"))
+    cpus, tasks, each = (int(facts.get(f"{stage}.{field}", "0").replace("N/A", "0")) for field in ("NumCPUs", "NumTasks", "CPUs/Task"))
     return cpus < tasks * each
 
 
-@rule_for_whole_case
+@cause
 def cpus_for_every_task(d):
     if d.changes("job.CPUs/Task", "1 -> 2") and d.has("job:--cpus-per-task=2|update:CPUsPerTask", "(cluster|partition):MaxMemPerCPU"):
         return True
@@ -386,7 +403,7 @@ def cpus_for_every_task(d):
     return d.has("update:(CPUsPerTask|NumTasks)") and lacks_cpus_for_tasks(d.slurm, "updated") and has_other_result
 
 
-@rule_for_whole_case
+@cause
 def added_cpus_beside_gpus(d):
     """Slurm waits on idle nodes, or refuses without saying that a node has too few CPUs."""
     if not d.has("(cluster|partition):MaxMemPerCPU", "job:--(gres|gpus)") or d.has("partition:MaxCPUsPerNode"):
@@ -399,7 +416,7 @@ def added_cpus_beside_gpus(d):
     return has_added_cpus and (was_refused or waits) and can_run
 
 
-@rule_for_whole_case
+@cause
 def tasks_follow_node_count(d):
     return d.has("job:--nodes=2$", "job:--cpus-per-task", "job:--gpus-per-task") and d.slurm_says("used without either") and (
         d.muster["outcome"] != "refused")
@@ -437,7 +454,7 @@ def has_cpus_per_gpu(d):
     return d.has("job:--cpus-per-gpu|partition:DefCpuPerGPU|filter:cpus_for_gpus")
 
 
-@rule_for_whole_case
+@cause
 def tasks_beyond_cpus_of_gpus(d):
     """Slurm gives a node only the tasks for which its GPU has CPUs, unless --nodes is given."""
     if not has_cpus_per_gpu(d) or not d.has("job:--ntasks=3", "job:--gres=gpu:1") or d.muster["outcome"] == "refused":
@@ -452,7 +469,7 @@ def surplus_cpus(d):
     return d.has("partition:DefCpuPerGPU=2|job:--cpus-per-gpu=2", "job:--gpus-per-task=1") and has_surplus and d.about(RESOURCES)
 
 
-@rule_for_whole_case
+@cause
 def refused_update_changes_nothing(d):
     was_refused = d.slurm.get("event.exit") == d.muster.get("event.exit") == "1"
     return was_refused and d.changes("updated.TresPerNode", r".*gpu:2 -> .*") and not d.about(r"held\..*|event\..*")
@@ -475,7 +492,7 @@ def other_refusal(d):
     return d.slurm["outcome"] == d.muster["outcome"] == "refused" and d.about(r"terminal \w+: error: (?!filter).*")
 
 
-@rule_for_whole_case
+@cause
 def step_that_never_fits(d):
     return "never.step starts" in d.slurm and d.muster_says("Memory required by task") and not d.about(r"(held|job|script)\..*")
 
@@ -501,7 +518,7 @@ def memory_for_every_thread(d):
     return bool(amounts) and int(amounts[2]) < int(amounts[4])
 
 
-@rule
+@cause
 def step_runs_if_it_fits(d):
     refusals = ("Invalid generic resource", "More processors requested", "are mutually exclusive", "also requires specifying the same gres",
                 "Insufficient GRES", "Unable to create step for job JOB: Unspecified error")
