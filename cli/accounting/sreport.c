@@ -17,6 +17,7 @@
 #include "cli/args/help.h"
 #include "cli/args/filter.h"
 #include "cli/client/adopted.h"
+#include "cli/client/login_name.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/clusters.h"
@@ -784,6 +785,7 @@ static int prepare(struct sreport *s, struct mu_err *err)
 		rc = cli_check_clusters(s->cli, args, err);
 	if (!rc)
 		rc = cli_take_at(s->cli, args, err);
+	s->filter.users = cli_with_login_names(&s->cli->arena, s->filter.users);
 	if (s->kind == K_SIZES && s->filter.users)
 		s->filter.users = name_users(s, s->filter.users);
 	if (s->kind == K_TREE || s->kind == K_QUOTAS || (s->kind == K_SIZES && (s->keys & BIT(BY_ACCOUNT)) && !s->flat)) {

@@ -5,6 +5,7 @@
 #include "cli/accounting/sshare.h"
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
+#include "cli/client/login_name.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/column.h"
@@ -132,12 +133,10 @@ static const struct cli_column columns[] = {
 static const struct cli_columns set = {columns, sizeof columns / sizeof *columns};
 
 /* Accounts show always unless users alone are asked for; users: oneself, those named, or all. */
-static bool wanted(const struct cli *c, const struct cli_args *args, const Mu__ShareRow *s)
+static bool wanted(const struct cli_args *args, const char *users, const Mu__ShareRow *s)
 {
-	const char *accounts = cli_args_value(args, OPT_share_accounts),
-		   *users = cli_args_value(args, OPT_share_users);
+	const char *accounts = cli_args_value(args, OPT_share_accounts);
 
-	(void)c;
 	if (cli_args_has(args, OPT_share_quota) && !s->n_quota)
 		return false;
 	if (accounts && !cli_names_account(accounts, s->account))
@@ -155,10 +154,9 @@ static bool wanted(const struct cli *c, const struct cli_args *args, const Mu__S
 }
 
 /* Spares the controller the rows that wanted() leaves out. Earlier versions send them all the same. */
-static void narrow_query(struct cli *c, const struct cli_args *args, Mu__Query *ask)
+static void narrow_query(struct cli *c, const struct cli_args *args, const char *users, Mu__Query *ask)
 {
-	const char *accounts = cli_args_value(args, OPT_share_accounts),
-		   *users = cli_args_value(args, OPT_share_users);
+	const char *accounts = cli_args_value(args, OPT_share_accounts);
 
 	if (accounts)
 		ask->account = cli_split(&c->arena, accounts, &ask->n_account);
@@ -293,7 +291,7 @@ static const char *parent_of(void *const *rows, size_t at)
 	return "";
 }
 
-static int print_json(struct cli *c, const struct cli_args *args, void *const *rows, size_t n)
+static int print_json(struct cli *c, const struct cli_args *args, const char *users, void *const *rows, size_t n)
 {
 	struct cli_model m = {0};
 	int64_t total = 0;
@@ -305,7 +303,7 @@ static int print_json(struct cli *c, const struct cli_args *args, void *const *r
 		const Mu__ShareRow *s = rows[i];
 
 		total += s->depth && s->shares != 2147483647u ? s->shares : 0;
-		if (wanted(c, args, s))
+		if (wanted(args, users, s))
 			put_share(&m.json, c, s, parent_of(rows, i));
 	}
 	json_array_end(&m.json);
@@ -339,6 +337,7 @@ int cli_sshare(struct cli *c, int argc, char **argv)
 			fprintf(c->out, "%s%s", columns[i].name, i % 4 == 3 || i + 1 == set.count ? "\n" : " ");
 		return 0;
 	}
+	const char *users = cli_with_login_names(&c->arena, cli_args_value(&args, OPT_share_users));
 	const char *text = cli_args_value(&args, OPT_share_format);
 	if (!text && cli_args_has(&args, OPT_share_quota))
 		text = "Account,QuotaTRES,QuotaEffective,QuotaUsed,QuotaBorrowed,QuotaLent";
@@ -351,7 +350,7 @@ int cli_sshare(struct cli *c, int argc, char **argv)
 	ask.has_what = 1;
 	ask.what = MU__WHAT__WHAT_SHARES;
 	if (!cli_args_has(&args, OPT_share_explain) && !cli_model_wanted(&args)) /* These use the other rows too. */
-		narrow_query(c, &args, &ask);
+		narrow_query(c, &args, users, &ask);
 	rc = cli_format_acct(&set, text, &c->arena, &format, &err);
 	ask.has_with_quotas = ask.with_quotas =
 	    !rc && (cli_args_has(&args, OPT_share_quota) || shows_quotas(&format));
@@ -373,7 +372,7 @@ int cli_sshare(struct cli *c, int argc, char **argv)
 		style =
 		    (struct cli_acct_style){.delimiter = "|", .trail = cli_args_has(&args, OPT_mgr_parsable)};
 	if (cli_model_wanted(&args))
-		return print_json(c, &args, rows, n);
+		return print_json(c, &args, users, rows, n);
 	if (c->verbose)
 		say_asked(c, &args);
 	if (!cli_args_has(&args, OPT_mgr_noheader))
@@ -387,7 +386,7 @@ int cli_sshare(struct cli *c, int argc, char **argv)
 
 		while (indent && above[indent - 1] >= row.depth)
 			indent--;
-		if (!wanted(c, &args, &row))
+		if (!wanted(&args, users, &row))
 			continue;
 		row.account = mu_arena_printf(&c->arena, "%*s%s", indent, "", row.account);
 		cli_acct_row(&format, &style, &cell, &out);

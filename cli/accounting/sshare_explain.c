@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/login_name.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/array.h"
@@ -280,13 +281,14 @@ int cli_sshare_explain(struct cli *c, const struct cli_args *args, Mu__ShareRow 
 {
 	const char *user = cli_args_value(args, OPT_share_explain),
 		   *only = cli_args_value(args, OPT_share_accounts);
+	const char *login = cli_login_name(&c->arena, user);
 	struct account *v = mu_arena_alloc(&c->arena, (count + 1) * sizeof *v);
 	struct mu_err err = {0};
 	size_t n = 0;
 	int rc = 0;
 
 	for (size_t i = 0; i < count && !rc; i++) {
-		if (!rows[i]->user || strcmp(rows[i]->user, user) != 0 ||
+		if (!rows[i]->user || strcmp(rows[i]->user, login ? login : user) != 0 ||
 		    (only && !cli_in_list(only, rows[i]->account)))
 			continue;
 		v[n] = (struct account){.cli = c, .rows = rows, .at = i};

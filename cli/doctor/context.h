@@ -66,6 +66,8 @@ struct doctor {
 	size_t nodes;
 	Mu__NodeKeyRow **node_key;
 	size_t node_keys;
+	Mu__UserRow **user;
+	size_t users;
 	Mu__QuotaUse **quota;
 	size_t quotas;
 };

@@ -27,6 +27,7 @@
 #include "cli/doctor/slurmdbd.h"
 #include "cli/doctor/submit_filter.h"
 #include "cli/doctor/test_workers.h"
+#include "cli/doctor/user_names.h"
 
 enum { EXIT_USAGE = 2 };
 
@@ -111,6 +112,7 @@ static void run_checks(struct doctor *d)
 	doctor_check_cluster(d);
 	doctor_check_health(d);
 	doctor_check_quotas(d);
+	doctor_check_user_names(d);
 	check_local_host(d);
 	if (d->config && !d->agent_node)
 		doctor_check_node_addresses(d);

@@ -7,6 +7,7 @@
 
 #include "cli/args/words.h"
 #include "cli/client/ask.h"
+#include "cli/client/login_name.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/array.h"
@@ -383,7 +384,7 @@ int muster_acts(struct cli *c, size_t count, char **words)
 	if (read_when(c, "since", since, &query.from_usec) || read_when(c, "until", until, &query.to_usec))
 		return 1;
 	if (who)
-		query.user = cli_split(&c->arena, who, &query.n_user);
+		query.user = cli_split(&c->arena, cli_with_login_names(&c->arena, who), &query.n_user);
 	if (cli_query_all(c, &query, &mu__moment__descriptor, &rows, &n, &err)) {
 		cli_error(c, "%s", err.text);
 		return 1;

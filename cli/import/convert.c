@@ -7,6 +7,7 @@
 #include <strings.h>
 #include <time.h>
 
+#include "cli/client/login_name.h"
 #include "cli/client/people.h"
 #include "proto/base/printable.h"
 #include "proto/base/text_file.h"
@@ -324,6 +325,19 @@ static uint32_t uid_by_name(const struct converter *c)
 	return (uint32_t)(cached - 1);
 }
 
+/* slurmdbd keeps names in lower case, but the imported associations have login names. */
+static char *login_name(const struct converter *c, const char *name)
+{
+	const char *login = mu_map_get_str(&c->context->logins, name);
+
+	if (!login) {
+		login = cli_login_name(c->arena, name);
+		login = mu_arena_strdup(&c->context->names, login ? login : name);
+		mu_map_put_str(&c->context->logins, name, (void *)login);
+	}
+	return mu_arena_strdup(c->arena, login);
+}
+
 static void read_owner(struct converter *c, Mu__JobRow *j)
 {
 	if (!*field(c, COLUMN_UID) && !*field(c, COLUMN_User))
@@ -332,7 +346,9 @@ static void read_owner(struct converter *c, Mu__JobRow *j)
 	j->uid = *field(c, COLUMN_UID) || c->code ? number(c, COLUMN_UID) : uid_by_name(c);
 	j->gid = number(c, COLUMN_GID);
 	j->user = text(c, COLUMN_User);
-	if (!j->user)
+	if (j->user)
+		j->user = login_name(c, j->user);
+	else
 		j->user = mu_arena_printf(c->arena, "%u", j->uid);
 	j->group = text(c, COLUMN_Group);
 	j->account = text(c, COLUMN_Account);

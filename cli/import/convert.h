@@ -11,6 +11,8 @@ struct convert_context {
 	int64_t now_usec;   /* bounds the times */
 	bool local_times;   /* also accept dates, in this process's time zone */
 	struct mu_map uids; /* user name -> 1 + UID, for exports without that column; the caller clears it */
+	struct mu_map logins; /* user name -> login name, which is in NAMES; the caller clears both */
+	struct mu_arena names;
 };
 
 bool convert_is_step(const struct export_record *record);

@@ -36,6 +36,8 @@ static void reader_done(struct reader *r)
 {
 	mu_arena_free(&r->arena);
 	mu_map_clear(&r->context.uids);
+	mu_map_clear(&r->context.logins);
+	mu_arena_free(&r->context.names);
 	mu_buf_free(&r->job);
 	mu_buf_free(&r->steps);
 }

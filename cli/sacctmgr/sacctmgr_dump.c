@@ -130,7 +130,7 @@ static void user_out(struct mu_buf *out, struct mgr *m, const struct mgr_assoc *
 			MGR_PUSH(m, accounts, account_count, m->account[i]->name);
 	for (size_t i = 0; i < member->n_wckey; i++)
 		MGR_PUSH(m, wckeys, wckey_count, member->wckey[i]->name);
-	mu_buf_printf(out, "User - '%s'", name);
+	mu_buf_printf(out, strchr(name, '\'') ? "User - \"%s\"" : "User - '%s'", name);
 	text_out(out, "Partition", a->row->partition);
 	text_out(out, "DefaultAccount", mgr_default_account(m, a->cluster, name));
 	text_out(out, "DefaultWCKey", member->default_wckey);

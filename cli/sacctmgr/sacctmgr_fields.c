@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/client/login_name.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/sacctmgr/limits.h"
@@ -289,13 +290,17 @@ char *mgr_spelling(struct mgr *m, enum mgr_entity e, const char *name)
 {
 	const char *stored = mgr_stored_name(m, e, name);
 	char *lower = mgr_lower(m, name);
-	uint32_t uid;
 
 	if (stored && strcmp(stored, name) == 0)
 		return (char *)stored;
-	/* Jobs are matched by login name, which may have capitals. */
-	if (e == MGR_USER && strcmp(lower, name) != 0 && !cli_user_id(name, &uid, NULL))
-		return (char *)name;
+	if (e == MGR_USER) { /* Jobs are matched by login name, which may have capitals. */
+		const char *login = cli_login_name(&m->cli->arena, name);
+
+		if (!login && !stored && strcmp(lower, name) != 0)
+			login = cli_login_name(&m->cli->arena, lower);
+		if (login)
+			return (char *)login;
+	}
 	return stored ? (char *)stored : lower;
 }
 
@@ -373,6 +378,8 @@ void mgr_spell_names(struct mgr *m, enum mgr_entity e)
 		}
 		if (text.len)
 			w->value = mu_arena_strdup(&m->cli->arena, (char *)text.data);
+		if (w->field == F_ACTOR)
+			w->value = cli_with_login_names(&m->cli->arena, w->value);
 		sort_condition(m, w);
 	}
 }

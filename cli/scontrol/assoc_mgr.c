@@ -9,6 +9,7 @@
 #include "cli/args/filter.h"
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
+#include "cli/client/login_name.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/column.h"
@@ -658,6 +659,8 @@ static int read_filter(struct report *r, const char *word)
 	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
 		if (len && word[len] && strncasecmp(keys[i], word, len) == 0) {
 			*list[i] = word + len + 1;
+			if (list[i] == &r->only_users)
+				r->only_users = cli_with_login_names(&r->cli->arena, r->only_users);
 			return 0;
 		}
 	}

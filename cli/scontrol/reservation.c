@@ -482,28 +482,52 @@ static int list_value(struct change *c, const char *value, char sign, struct peo
 	return 0;
 }
 
+static bool has_user(const Mu__ReservationRow *row, const char *name)
+{
+	for (size_t i = 0; row && i < row->n_user; i++)
+		if (strcmp(row->user[i], name) == 0)
+			return true;
+	return false;
+}
+
+/* The list VALUE with the login name of each user or UID. Names that the reservation has stay as they are. */
+static const char *login_names(struct change *c, const char *value)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	struct mu_arena *a = &c->s->cli->arena;
+	size_t n;
+	char **words = cli_split(a, value, &n);
+	uint32_t uid;
+
+	for (size_t i = 0; i < n; i++) {
+		int sign = words[i][0] == '-' || words[i][0] == '+';
+		const char *name = words[i] + sign;
+
+		if (!has_user(c->old, name) && !cli_user_id(name, &uid, NULL))
+			name = cli_user_name(a, uid);
+		mu_buf_printf(&text, "%s%.*s%s", i ? "," : "", sign, words[i], name);
+	}
+	return n ? mu_arena_strdup(a, (const char *)text.data) : value;
+}
+
 /* Those that the reservation has already may have left the site since. */
-static int check_user(struct change *c, char **name)
+static int check_user(struct change *c, const char *name)
 {
 	uint32_t uid;
 
-	for (size_t i = 0; c->old && i < c->old->n_user; i++)
-		if (strcmp(c->old->user[i], *name) == 0)
-			return 0;
-	int rc = cli_user_id(*name, &uid, NULL) ? mu_fail(c->err, MU_EUSER, "%s", mu_strerror(MU_EUSER)) : 0;
-	if (!rc && !(*name)[strspn(*name, "0123456789")])
-		*name = (char *)cli_user_name(&c->s->cli->arena, uid);
-	return rc;
+	if (has_user(c->old, name) || !cli_user_id(name, &uid, NULL))
+		return 0;
+	return mu_fail(c->err, MU_EUSER, "%s", mu_strerror(MU_EUSER));
 }
 
 static int set_users(struct change *c, const char *value, char sign)
 {
 	const Mu__ReservationRow *had = c->old && !c->event->set_users ? c->old : c->row;
 	struct people list = {had->user, had->n_user, had->deny_users};
-	int rc = list_value(c, value, sign, &list);
+	int rc = list_value(c, login_names(c, value), sign, &list);
 
 	for (size_t i = 0; i < list.count && !rc; i++)
-		rc = check_user(c, &list.name[i]);
+		rc = check_user(c, list.name[i]);
 	c->event->has_set_users = c->event->set_users = c->row->has_deny_users = 1;
 	c->row->user = list.name;
 	c->row->n_user = list.count;

@@ -20,6 +20,7 @@
 #include "log/ctld/rpc/node_identity.h"
 #include "log/ctld/rpc/poll.h"
 #include "log/ctld/runtime/key_use.h"
+#include "log/ctld/site/user_names.h"
 #include "log/ctld/watch/links.h"
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/rpc/voters.h"
@@ -442,6 +443,7 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_power_housekeeping(c);
 	ctl_time_zone_housekeeping(c);
 	ctl_cron_access_housekeeping(c);
+	ctl_user_names_housekeeping(c);
 	ctl_triggers_housekeeping(c);
 	ctl_adoption_housekeeping(c);
 	ctl_filter_pool_housekeeping(c);

@@ -22,7 +22,7 @@ musterd_exe = executable('musterd', files(
     'runtime/first_start.c', 'runtime/generation.c', 'rpc/enroll.c', 'rpc/node_checks.c', 'runtime/own_config.c', 'rpc/read_config.c',
     'runtime/groups.c', 'runtime/tokens.c', 'rpc/token.c',
     'rpc/analysis.c', 'rpc/gpu_use.c', 'rpc/output.c', 'rpc/restore.c',
-    'rpc/crontab.c', 'rpc/job_owner.c', 'site/cron_access.c', 'site/reservations.c', 'site/time_zone.c', 'site/triggers.c',
+    'rpc/crontab.c', 'rpc/job_owner.c', 'site/cron_access.c', 'site/reservations.c', 'site/time_zone.c', 'site/triggers.c', 'site/user_names.c',
     'site/filter.c', 'site/filter_call.c', 'site/filter_pool.c', 'site/filter_process.c', 'site/lua_review.c',
     'watch/cluster_time.c', 'watch/daemon_releases.c', 'watch/node_clocks.c', 'watch/node_stalls.c', 'watch/srun_cancel.c',
     'watch/peer_status.c', 'watch/progress.c', 'watch/silence.c', 'watch/time_rule.c',

@@ -89,6 +89,15 @@ const struct passwd *nss_user_by_name(const char *name, struct mu_arena *arena)
 	return find_user(name, 0, arena);
 }
 
+const char *nss_login_name(const char *name, struct mu_arena *arena)
+{
+	const struct passwd *user = nss_user_by_name(name, arena);
+
+	if (user)
+		user = nss_user_by_id(user->pw_uid, arena);
+	return user && *user->pw_name ? user->pw_name : NULL;
+}
+
 const struct passwd *nss_user(const char *text, struct mu_arena *arena)
 {
 	const struct passwd *user = nss_user_by_name(text, arena);

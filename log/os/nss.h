@@ -14,6 +14,8 @@
 /* No text of the result is NULL. */
 const struct passwd *nss_user_by_id(uint32_t uid, struct mu_arena *arena);
 const struct passwd *nss_user_by_name(const char *name, struct mu_arena *arena);
+/* The name that the UID of NAME has. NAME may be an alias, or differ in case or domain. */
+const char *nss_login_name(const char *name, struct mu_arena *arena);
 /* TEXT is a name, or else a number. The uid of a number needs no entry. */
 const struct passwd *nss_user(const char *text, struct mu_arena *arena);
 bool nss_user_id(const char *text, uint32_t *ret_uid);

@@ -182,6 +182,12 @@ static bool spaced_name_good(struct outlook *o, const char *name)
 
 static bool user_name_good(struct outlook *o, const char *name)
 {
+	if (name && *name && sch__since(o->st, SCH_LEVEL_USER_NAMES)) {
+		char *plain = mu_arena_strdup(&o->arena, name);
+		for (char *p = plain + 1; (p = strchr(p, '\''));) /* At the start it would be read as a quote. */
+			*p = '_';
+		name = plain;
+	}
 	return sch__since(o->st, SCH_LEVEL_DIRECTORY) ? spaced_name_good(o, name) : name_good(name);
 }
 

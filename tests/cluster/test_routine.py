@@ -5,8 +5,8 @@ import re
 import threading
 
 from harness import TOP, USER, check, equal, local, test, wait_until
-from test_groups import bind_group_file
 from test_power_saving import boot
+from test_user_names import LOGIN, LOWER, UID, add_to_directory, bind_passwd_file
 
 PAGE = pathlib.Path(TOP, "deploy/docs/routine.md").read_text(encoding="utf-8")
 
@@ -112,7 +112,9 @@ def test_routine_driver_upgrade(t):
 
 @test(sizes="ci full", build="plain", prolog=False)
 def test_routine_users(t):
-    bind_group_file(t, "")
+    bind_passwd_file(t)
+    add_to_directory(t, UID, LOGIN, LOWER)
+    add_to_directory(t, UID + 1, "o'brien")
     c = t.cluster(controllers=1, nodes=1, settings={"AccountingStorageEnforce": "associations"})
     c.run("sacctmgr", "-i", "add", "account", "vision").ok()
     original = pathlib.Path("/etc/group").read_text()
@@ -126,6 +128,8 @@ def test_routine_users(t):
     c.run("srun", "true", user=USER).ok()
     equal(synchronize(None), ["daemon", USER], "the users while the group is unknown")
     equal(synchronize(""), ["daemon", USER], "the users while the group shows no members")
+    for run in ("first", "second"):
+        equal(sorted(synchronize(LOWER + ",o'brien")), [LOGIN, "o'brien"], "unusual names after the %s run" % run)
     equal(synchronize("daemon,bin"), ["bin", "daemon"], "the users after a change")
     c.run("sbatch", "--wrap", "true", user=USER).refused("Invalid account")
 

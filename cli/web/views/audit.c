@@ -18,7 +18,7 @@ int view_audit(struct web_request *r)
 	if (view_period(r, &period) || view_number(r, "offset", 0, INT32_MAX, &offset))
 		return r->err.code;
 	Mu__Query query = view_query_period(MU__WHAT__WHAT_ACTS, period);
-	query.user = view_list(r, "user", &query.n_user);
+	view_filter_users(r, &query);
 	if (cli_query_all(&r->cli, &query, &mu__moment__descriptor, (void ***)&rows, &count, &r->err))
 		return r->err.code;
 	uint64_t pos = r->cli.pos;

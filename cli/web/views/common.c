@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/login_name.h"
 #include "cli/client/people.h"
 #include "cli/format/array.h"
 #include "proto/value/states.h"
@@ -51,6 +52,14 @@ char **view_list(struct web_request *r, const char *name, size_t *ret_count)
 
 	*ret_count = 0;
 	return text ? cli_split(&r->arena, text, ret_count) : NULL;
+}
+
+void view_filter_users(struct web_request *r, Mu__Query *query)
+{
+	const char *text = cli_with_login_names(&r->arena, web_query(r, "user"));
+
+	if (text)
+		query->user = cli_split(&r->arena, text, &query->n_user);
 }
 
 Mu__Query view_query(Mu__What what)

@@ -17,6 +17,8 @@ int view_number(struct web_request *r, const char *name, int64_t min, int64_t ma
 int view_period(struct web_request *r, struct view_period *ret);
 /* The comma-separated words of parameter NAME, in the request's arena; none if it is absent. */
 char **view_list(struct web_request *r, const char *name, size_t *ret_count);
+/* Gives QUERY the users of the parameter "user", in any of their spellings. */
+void view_filter_users(struct web_request *r, Mu__Query *query);
 
 Mu__Query view_query(Mu__What what);
 Mu__Query view_query_period(Mu__What what, struct view_period period);

@@ -152,7 +152,7 @@ static int make_query(struct web_request *r, Mu__Query *query)
 	const char *states = web_query(r, "state");
 
 	*query = view_query(MU__WHAT__WHAT_JOBS);
-	query->user = view_list(r, "user", &query->n_user);
+	view_filter_users(r, query);
 	query->account = view_list(r, "account", &query->n_account);
 	query->partition = view_list(r, "partition", &query->n_partition);
 	query->node = view_list(r, "node", &query->n_node);

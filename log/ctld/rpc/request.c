@@ -34,6 +34,7 @@
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/site/filter.h"
 #include "log/ctld/site/triggers.h"
+#include "log/ctld/site/user_names.h"
 #include "log/ctld/view/workers.h"
 #include "log/ctld/watch/daemon_releases.h"
 #include "log/ctld/watch/srun_cancel.h"
@@ -689,6 +690,9 @@ static void lead_reconfigure(struct ctl *c, struct ctl_req *req, Mu__Event *even
 		lead_adoption(c, req, event);
 		return;
 	}
+	ctl_user_names_check_soon();
+	if (ask->config->earlier && sch_level(c->st) < SCH_LEVEL_LINE_SYNONYMS)
+		ask->config = ask->config->earlier;
 	set.config = mu_conf_fold(ask->config, &req->arena); /* an old client sends it at length */
 	if (sch_level(c->st) >= SCH_LEVEL_CONF_FILES) {
 		set.file = ask->file;
