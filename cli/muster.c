@@ -346,6 +346,8 @@ static int config_diff(struct cli *c, const Mu__ConfigRow *held, bool json)
 	    mu_conf_parse(path, text, read_companion, no_note, (void *)path, &c->arena, &mine, &err))
 		return say(c, &err);
 	a = sorted_lines(c, mu_conf_fold(held->config, &c->arena), &na);
+	if (mine->earlier && cli_predates(c, SCH_LEVEL_LINE_SYNONYMS))
+		mine = mine->earlier;
 	ProtobufCBinaryData active_hash = held->config->source_hash;
 	bool is_same_file = active_hash.len == mine->source_hash.len &&
 			    memcmp(active_hash.data, mine->source_hash.data, active_hash.len) == 0;

@@ -363,10 +363,11 @@ int scontrol_show_aliases(struct scontrol *s, char **words, size_t count)
 static void put_list(struct mu_buf *o, const char *allow, char *const *allowed, size_t n_allowed,
 		     const char *deny, char *const *denied, size_t n_denied)
 {
-	char *const *list = n_denied ? denied : allowed;
-	size_t n = n_denied ? n_denied : n_allowed;
+	bool denies = n_denied && !n_allowed;
+	char *const *list = denies ? denied : allowed;
+	size_t n = denies ? n_denied : n_allowed;
 
-	mu_buf_printf(o, "%s=", n_denied ? deny : allow);
+	mu_buf_printf(o, "%s=", denies ? deny : allow);
 	for (size_t i = 0; i < n; i++)
 		mu_buf_printf(o, "%s%s", i ? "," : "", list[i]);
 	if (!n)

@@ -326,6 +326,8 @@ int conf_files_read(const char *path, mu_conf_note note, void *arg, struct mu_ar
 	if (rc)
 		return rc;
 	request.config = mu_conf_fold(config, arena);
+	if (config->earlier)
+		request.config->earlier = mu_conf_fold(config->earlier, arena);
 	request.source = mu_arena_strdup(arena, path);
 	request.has_changed_usec = true;
 	request.changed_usec = r.set.changed_usec;

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "proto/base/min_max.h"
 #include "proto/config/conf_effect.h"
 #include "proto/config/conf_impl.h"
 #include "proto/config/conf_power.h"
@@ -255,6 +256,40 @@ static void note_twice(struct conf *c, const struct conf__line *line, int at)
 				   mu_arena_printf(c->arena, "given twice for %s; the last value is used", line->pair[0].value));
 }
 
+static const char *line_value(const struct conf__line *line, const char *key)
+{
+	for (int i = 0; i < line->count; i++)
+		if (!strcasecmp(line->pair[i].key, key))
+			return line->pair[i].value;
+	return NULL;
+}
+
+/* Whether another key gives the value of the key at AT, and counts instead of it in Slurm, in whichever order they stand.
+ * CPUS is the value of CPUs on the DEFAULT lines, or NULL. */
+static bool is_overruled(struct conf *c, const struct conf__line *line, int at, const char *cpus)
+{
+	static const struct {
+		const char *weaker, *stronger;
+	} synonyms[] = {{"Procs", "CPUs"},	    {"Sockets", "SocketsPerBoard"}, {"Features", "Feature"},
+			{"Shared", "OverSubscribe"}, {"PriorityTier", "Priority"},   {"PriorityJobFactor", "Priority"}};
+	const struct conf__pair *pair = &line->pair[at];
+	for (size_t i = 0; i < sizeof(synonyms) / sizeof(synonyms[0]) && !c->as_earlier; i++) {
+		if (strcasecmp(pair->key, synonyms[i].weaker))
+			continue;
+		const char *value = line_value(line, synonyms[i].stronger);
+		if (!value && !strcasecmp(pair->key, "Procs"))
+			value = cpus;
+		if (!value)
+			return false;
+		c->earlier_differs = true;
+		if (strcasecmp(value, pair->value))
+			conf__note(c, synonyms[i].weaker,
+				   mu_arena_printf(c->arena, "%s is ignored, because %s is set", pair->value, synonyms[i].stronger));
+		return true;
+	}
+	return false;
+}
+
 static int expand(struct conf *c, const char *what, const char *value, size_t max, char ***ret,
 		  size_t *ret_count)
 {
@@ -281,6 +316,30 @@ static int take_list(struct conf *c, const char *what, const char *value, size_t
 	if (rc)
 		*ret_count = 0;
 	return rc;
+}
+
+/* What the DEFAULT lines so far and a node's own line say. */
+struct node_keys {
+	Mu__NodeConf conf;
+	const char *cpus;	/* the value of CPUs; NULL: none */
+	bool sockets_per_board; /* CONF has its sockets from that key */
+};
+
+/* NodeConf has the sockets of one board, but Sockets and CPUs count those of the node. */
+static void divide_sockets(struct conf *c, const char *names, Mu__NodeConf *node)
+{
+	uint64_t socket_cpus = (uint64_t)MU_MAX(node->cores_per_socket, 1) * MU_MAX(node->threads_per_core, 1);
+	uint32_t sockets = node->sockets;
+	if (!node->has_sockets && node->cpus % socket_cpus == 0)
+		sockets = (uint32_t)(node->cpus / socket_cpus);
+	if (node->boards <= 1 || !sockets || c->as_earlier)
+		return;
+	if (sockets % node->boards) {
+		conf__note(c, names, mu_arena_printf(c->arena, "Boards is ignored, because it does not divide %u sockets", sockets));
+		node->boards = 1;
+	}
+	node->has_sockets = c->earlier_differs = true;
+	node->sockets = sockets / node->boards;
 }
 
 static int check_cpus(struct conf *c, const char *names, Mu__NodeConf *node)
@@ -387,9 +446,10 @@ static int node_word(struct conf *c, const struct conf__pair *pair, Mu__NodeConf
 	return take_list(c, w->name, pair->value, n->names, &n->port, &n->ports);
 }
 
-static int node_line(struct conf *c, const struct conf__line *line, Mu__NodeConf *base)
+static int node_line(struct conf *c, const struct conf__line *line, struct node_keys *base)
 {
-	Mu__NodeConf node = *base;
+	struct node_keys keys = *base;
+	Mu__NodeConf node = base->conf;
 	struct names n = {0};
 	bool is_base = !strcasecmp(line->pair[0].value, "DEFAULT");
 	int rc = is_base ? 0 : expand(c, "NodeName", line->pair[0].value, CONF__MAX_NODES, &n.name, &n.names);
@@ -398,14 +458,22 @@ static int node_line(struct conf *c, const struct conf__line *line, Mu__NodeConf
 				line->pair[0].value);
 	for (int i = 1; i < line->count && !rc; i++) {
 		note_twice(c, line, i);
-		rc = conf__recover(c, node_word(c, &line->pair[i], &node, &n));
+		if (!is_overruled(c, line, i, base->cpus))
+			rc = conf__recover(c, node_word(c, &line->pair[i], &node, &n));
 	}
 	if (rc)
 		return rc;
+	if (line_value(line, "CPUs"))
+		keys.cpus = line_value(line, "CPUs");
+	if (line_value(line, "Sockets") || line_value(line, "SocketsPerBoard"))
+		keys.sockets_per_board = line_value(line, "SocketsPerBoard") != NULL;
 	if (is_base) {
-		*base = node;
+		keys.conf = node;
+		*base = keys;
 		return 0;
 	}
+	if (!keys.sockets_per_board)
+		divide_sockets(c, line->pair[0].value, &node);
 	rc = conf__recover(c, check_cpus(c, line->pair[0].value, &node));
 	for (size_t i = 0; i < n.names && !rc; i++)
 		rc = add_node(c, &node, &n, i);
@@ -461,12 +529,11 @@ static int down_line(struct conf *c, const struct conf__line *line)
 
 int conf__finish_nodes(struct conf *c)
 {
-	Mu__NodeConf base;
+	struct node_keys base = {.conf = MU__NODE_CONF__INIT};
 	int rc = 0;
-	mu__node_conf__init(&base);
-	base.has_weight = 1;
-	base.weight = 1;
-	base.state = (char *)"UNKNOWN";
+	base.conf.has_weight = 1;
+	base.conf.weight = 1;
+	base.conf.state = (char *)"UNKNOWN";
 	for (struct conf__line *line = c->nodes.first; line && !rc; line = line->next) {
 		stand_at(c, line);
 		rc = conf__recover(c, node_line(c, line, &base));
@@ -479,14 +546,6 @@ int conf__finish_nodes(struct conf *c)
 }
 
 /* ---- node sets and partitions ---- */
-
-static const char *line_value(const struct conf__line *line, const char *key)
-{
-	for (int i = 0; i < line->count; i++)
-		if (!strcasecmp(line->pair[i].key, key))
-			return line->pair[i].value;
-	return NULL;
-}
 
 static void keep_set(struct conf *c, struct conf__line *line)
 {
@@ -704,7 +763,8 @@ static int part_line(struct conf *c, const struct conf__line *line, Mu__Partitio
 	int rc = 0;
 	for (int i = 1; i < line->count && !rc; i++) {
 		note_twice(c, line, i);
-		rc = conf__recover(c, part_word(c, &line->pair[i], &part));
+		if (!is_overruled(c, line, i, NULL))
+			rc = conf__recover(c, part_word(c, &line->pair[i], &part));
 	}
 	for (int i = 1; i < line->count; i++) /* These outrank an OverSubscribe that follows them. */
 		if (!strcasecmp(line->pair[i].key, "Exclusive") && mu_list_has("NODE,TOPO", line->pair[i].value))
@@ -831,7 +891,12 @@ static void print_words(const struct word *words, size_t count, const void *mess
 
 void conf__print_node(const Mu__NodeConf *node, struct mu_buf *out)
 {
-	print_words(node_words, NODE_WORDS, node, out);
+	Mu__NodeConf shown = *node;
+	bool by_board = node->has_sockets && node->boards > 1;
+	shown.has_sockets = node->has_sockets && !by_board;
+	print_words(node_words, NODE_WORDS, &shown, out);
+	if (by_board)
+		mu_buf_printf(out, " SocketsPerBoard=%u", node->sockets);
 }
 
 void conf__print_partition(const Mu__PartitionConf *part, struct mu_buf *out)

@@ -1,6 +1,7 @@
 /* sched/state/inventory.c: what a node has: the configuration where it says, else what the node said of itself; and
  * whether what it said is enough. */
 #include "proto/config/line_keys.h"
+#include "proto/base/min_max.h"
 #include "sched/gres/gpu_shares.h"
 #include "proto/config/keys.h"
 #include "sched/state/digest.h"
@@ -99,6 +100,10 @@ static void cpu_shape(const struct sch_state *st, Mu__NodeRow *row, const Mu__No
 						   : 1;
 	if ((cpus && cpus % threads) || counts_cores(st, c))
 		threads = 1;
+	/* Earlier releases stored the sockets of all boards if they followed from CPUs. */
+	if (c->boards > 1 && c->sockets && (uint64_t)c->boards * sockets <= cpus / threads / MU_MAX(c->cores_per_socket, 1) &&
+	    sch__since(st, SCH_LEVEL_LINE_SYNONYMS))
+		sockets *= c->boards;
 	if (cpus && cpus < sockets * threads)
 		sockets = 1;
 	SCH_SET(row, cpus, cpus);

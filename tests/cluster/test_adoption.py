@@ -117,6 +117,22 @@ def test_adoption_of_a_key_that_was_added_later(t):
     equal(c.run("muster", "config", "get", "EpilogTimeout").ok().out, "90\n", "the key after a restart")
 
 
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_adoption_of_synonyms(t):
+    def cpus():
+        return re.findall(r"CPUTot=(\d+)", c.run("scontrol", "show", "node", "kit").ok().out)
+
+    c, new = start_release(t, "0.5.0", gpus=0)
+    reconfigure(c, "NodeName=kit NodeAddr=127.0.0.1 CPUs=16 Sockets=2 CoresPerSocket=4 ThreadsPerCore=2 Procs=8").ok()
+    install(c, new)
+    check("Procs" in reconfigure(c, "KillWait=7").ok().err, "no warning names the key that is ignored")
+    equal(cpus(), ["8"], "the node before the adoption")
+    adopt(c)
+    c.run("scontrol", "reconfigure").ok()
+    equal(cpus(), ["16"], "the node after the adoption")
+    c.run("muster", "config", "diff").ok()
+
+
 def observe_0_3(c):
     held = c.sbatch("--hold", "--wrap", "true", user=USER)
     seen = {

@@ -70,6 +70,11 @@ static bool file_has_unread_yaml(const struct release_facts *facts)
 	return facts->file && facts->file->topology_name && !facts->config->topology_name;
 }
 
+static inline bool file_has_synonyms(const struct release_facts *facts)
+{
+	return facts->file && facts->file->earlier;
+}
+
 static bool file_changes_priority_type(const struct release_facts *facts)
 {
 	if (!facts->file || !facts->file->priority_type || !facts->config->priority_type)
