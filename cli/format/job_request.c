@@ -21,6 +21,15 @@ void cli_put_gres_requests(Mu__GresAsk *const *gres, size_t count, char separato
 		put_gres(gres[i], separator, from, out);
 }
 
+void cli_put_tres_per_job(const Mu__JobSpec *spec, struct mu_buf *out)
+{
+	size_t from = out->len;
+
+	cli_put_gres_requests(spec->gres_job, spec->n_gres_job, ':', out);
+	for (size_t i = 0; i < spec->n_gres_total; i++)
+		put_gres(spec->gres_total[i], ':', from, out);
+}
+
 void cli_put_tres_per_node(const Mu__JobSpec *spec, struct mu_buf *out)
 {
 	/* GPUs per socket are stored as the number per node that follows from them. */

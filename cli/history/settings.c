@@ -34,6 +34,7 @@ static const struct {
     {&mu__job_spec__descriptor, "nodes_excluded", "ExcNodeList"},
     {&mu__job_spec__descriptor, "deadline_usec", "Deadline"},
     {&mu__job_spec__descriptor, "gres_job", "TresPerJob"},
+    {&mu__job_spec__descriptor, "gres_total", "TresPerJob"},
     {&mu__job_spec__descriptor, "gres_task", "TresPerTask"},
     {&mu__job_spec__descriptor, "argv", "Arguments"},
     {&mu__partition_conf__descriptor, "is_default", "Default"},

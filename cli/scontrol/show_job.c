@@ -94,7 +94,7 @@ static void show_job(const struct scontrol *s, const Mu__JobRow *job, const char
 static bool has_gres(const Mu__JobRow *job)
 {
 	const Mu__JobSpec *spec = cli_job_spec(job);
-	bool found = spec->n_gres || spec->n_gres_job || spec->n_gres_task;
+	bool found = spec->n_gres || spec->n_gres_job || spec->n_gres_total || spec->n_gres_task;
 
 	for (size_t i = 0; i < job->n_alloc && !found; i++)
 		found = job->alloc[i]->n_gres;

@@ -165,11 +165,15 @@ static int set_gpu_hint(struct desc *d, const struct field *f, struct value v, s
 
 static struct value get_gres(struct desc *d, const struct field *f)
 {
-	return value_text(gres_field_get(d->spec, (enum gres_field)f->detail, d->arena));
+	const char *text = gres_field_get(d->spec, (enum gres_field)f->detail, d->arena);
+
+	return value_text(!text && f->detail == GRES_PER_JOB && is_cleared(d, "gres_total") ? "" : text);
 }
 
 static int set_gres(struct desc *d, const struct field *f, struct value v, struct mu_err *err)
 {
+	if (f->detail == GRES_PER_JOB)
+		set_cleared(d, "gres_total", false);
 	return gres_field_set(d->spec, (enum gres_field)f->detail,
 			      v.text ? mu_text_to_utf8(v.text, v.len, d->arena) : NULL, d->arena, err);
 }

@@ -41,6 +41,16 @@ static const char *list_text(struct gres_list list, struct mu_arena *arena)
 	return text;
 }
 
+static const char *per_job_text(const Mu__JobSpec *spec, struct mu_arena *arena)
+{
+	const char *gpus = list_text((struct gres_list){spec->gres_job, spec->n_gres_job}, arena);
+	const char *others = list_text((struct gres_list){spec->gres_total, spec->n_gres_total}, arena);
+
+	if (gpus && others)
+		return mu_arena_printf(arena, "%s,%s", gpus, others);
+	return gpus ? gpus : others;
+}
+
 /* "cpu=2,gres/gpu:a100=1" */
 static const char *per_task_text(const Mu__JobSpec *spec, struct mu_arena *arena)
 {
@@ -80,7 +90,7 @@ const char *gres_field_get(const Mu__JobSpec *spec, enum gres_field field, struc
 	case GRES_PER_NODE:
 		return list_text(per_socket ? without_gpus(per_node, arena) : per_node, arena);
 	case GRES_PER_JOB:
-		return list_text((struct gres_list){spec->gres_job, spec->n_gres_job}, arena);
+		return per_job_text(spec, arena);
 	case GRES_PER_TASK:
 		return per_task_text(spec, arena);
 	case GRES_PER_SOCKET:
@@ -167,6 +177,7 @@ int gres_field_set(Mu__JobSpec *spec, enum gres_field field, const char *text, s
 	case GRES_PER_JOB:
 		spec->gres_job = list.item;
 		spec->n_gres_job = list.count;
+		spec->n_gres_total = 0;
 		break;
 	case GRES_PER_TASK:
 		set_per_task(spec, list);

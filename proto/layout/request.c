@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "proto/layout/gres_totals.h"
 #include "proto/value/hostlist.h"
 
 enum { NAMED_NODES_MAX = 1 << 20 };
@@ -333,12 +334,15 @@ void mu_job_gres(const Mu__JobRow *job, bool allocated, struct mu_arena *arena, 
 		if (!r.node_gpus || !mu_gpu_count(&s->gres_task[i], 1))
 			add_gres(s->gres_task[i]->name, s->gres_task[i]->type,
 				 s->gres_task[i]->count * r.tasks, arena, sum);
-	if (!r.job_gpus || r.node_gpus || r.task_gpus)
-		return;
-	for (size_t i = 0; i < s->n_gres_job; i++)
+	bool has_gpu_total = r.job_gpus && !r.node_gpus && !r.task_gpus;
+	for (size_t i = 0; has_gpu_total && i < s->n_gres_job; i++)
 		add_gres("gpu", s->gres_job[i]->type, s->gres_job[i]->count, arena, sum);
-	if (!s->n_gres_job)
+	if (has_gpu_total && !s->n_gres_job)
 		add_gres("gpu", NULL, r.job_gpus, arena, sum);
+	for (size_t i = 0; i < s->n_gres_total; i++)
+		if (mu_gres_total_is_open(s, s->gres_total[i]))
+			add_gres(s->gres_total[i]->name, s->gres_total[i]->type, s->gres_total[i]->count,
+				 arena, sum);
 }
 
 /* ---- steps ---- */

@@ -6,6 +6,7 @@
 
 #include "proto/base/bits.h"
 #include "proto/base/buf.h"
+#include "proto/layout/gres_totals.h"
 #include "proto/layout/request.h"
 
 static bool matches(const Mu__GresAsk *ask, const Mu__GresGot *got)
@@ -185,6 +186,9 @@ static void take_requested(const Mu__AttemptOrder *job, uint32_t index, uint32_t
 			take(node, spec->gres_task[i], spec->gres_task[i]->count * node->tasks, taken);
 		gpus_counted = gpus_counted || is_gpu;
 	}
+	for (size_t i = 0; i < spec->n_gres_total; i++)
+		if (mu_gres_total_is_open(spec, spec->gres_total[i]))
+			take(node, spec->gres_total[i], spec->gres_total[i]->count, taken);
 	for (size_t i = 0; spec->n_gres_job > 1 && !gpus_counted && i < spec->n_gres_job; i++)
 		take(node, spec->gres_job[i], spec->gres_job[i]->count, taken);
 	if (total_gpus(spec))

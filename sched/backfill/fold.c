@@ -35,7 +35,7 @@ static int has_name(const void *name, const void *pick)
 static Mu__TaskPlan *fold_plan(const struct sch_plan *plan, struct mu_arena *arena)
 {
 	Mu__TaskPlan *row = mu_arena_reserve(arena, sizeof(*row));
-	uint32_t count = plan->count;
+	uint32_t count = plan->count, totals = plan->job->shape->total_count;
 	struct sch_pick *sorted = mu_arena_dup(arena, plan->pick, count * sizeof(*sorted));
 	bool same_tasks = true, same_gpus = true;
 	char **names;
@@ -53,6 +53,8 @@ static Mu__TaskPlan *fold_plan(const struct sch_plan *plan, struct mu_arena *are
 	row->tasks = mu_arena_alloc(arena, count * sizeof(row->tasks[0]));
 	row->gpus = mu_arena_alloc(arena, count * sizeof(row->gpus[0]));
 	row->gpu_set = mu_arena_alloc(arena, count * sizeof(row->gpu_set[0]));
+	if (totals)
+		row->gres_total = mu_arena_alloc(arena, sizeof(row->gres_total[0]) * count * totals);
 	for (uint32_t i = 0; i < count; i++) {
 		const struct sch_pick *pick = bsearch(names[i], sorted, count, sizeof(*sorted), has_name);
 		assert(pick);
@@ -61,6 +63,8 @@ static Mu__TaskPlan *fold_plan(const struct sch_plan *plan, struct mu_arena *are
 		row->gpu_set[i] = pick->gpu_set;
 		if (pick->gpu_set)
 			row->n_gpu_set = count;
+		for (uint32_t k = 0; k < totals; k++)
+			row->gres_total[row->n_gres_total++] = pick->total[k];
 		same_tasks = same_tasks && row->tasks[i] == row->tasks[0];
 		same_gpus = same_gpus && row->gpus[i] == row->gpus[0];
 	}
@@ -70,7 +74,8 @@ static Mu__TaskPlan *fold_plan(const struct sch_plan *plan, struct mu_arena *are
 	return row;
 }
 
-static Mu__PlanDetail *fold_detail(const struct sch_state *st, const struct sch_plan *first, struct mu_arena *arena)
+static Mu__PlanDetail *fold_detail(const struct sch_state *st, const struct sch_plan *first, const Mu__TaskPlan *row,
+				   struct mu_arena *arena)
 {
 	Mu__PlanDetail detail = MU__PLAN_DETAIL__INIT;
 	size_t count = 0;
@@ -79,7 +84,9 @@ static Mu__PlanDetail *fold_detail(const struct sch_state *st, const struct sch_
 		detail.partition = first->part->row->conf->name;
 	for (const struct sch_plan *plan = first->next; plan; plan = plan->next)
 		count++;
-	if (!count && !detail.partition)
+	detail.gres_total = row->gres_total;
+	detail.n_gres_total = row->n_gres_total;
+	if (!count && !detail.partition && !detail.n_gres_total)
 		return NULL;
 	detail.later = mu_arena_reserve(arena, count * sizeof(void *));
 	for (const struct sch_plan *plan = first->next; plan; plan = plan->next)
@@ -107,7 +114,7 @@ Mu__PlanSet *sch__fold_plans(const struct sch_state *st, const struct sch_job *j
 	set->n_gpus = row->n_gpus;
 	set->gpu_set = row->gpu_set;
 	set->n_gpu_set = row->n_gpu_set;
-	set->detail = fold_detail(st, first, arena);
+	set->detail = fold_detail(st, first, row, arena);
 	return set;
 }
 

@@ -203,6 +203,14 @@ static bool picks_match_request(const struct search *s, uint32_t count)
 		tasks += (int64_t)found[i].tasks - c->pick[i].tasks;
 		gpus += (int64_t)found[i].gpus - c->pick[i].gpus;
 	}
+	for (uint32_t k = 0; k < s->need.shape->total_count; k++) {
+		uint64_t planned = 0;
+
+		for (uint32_t i = 0; i < count; i++)
+			planned += c->pick[i].total[k];
+		if (planned != s->need.shape->total[k].count)
+			return false;
+	}
 	return !tasks && !gpus;
 }
 

@@ -9,6 +9,7 @@
 #include "sched/record/intern.h"
 #include "sched/select/choose.h"
 #include "sched/select/filter.h"
+#include "sched/select/gpu_types.h"
 #include "sched/select/line_search.h"
 #include "sched/state/array.h"
 #include "sched/state/het_lookup.h"
@@ -65,7 +66,7 @@ static bool start_component(struct sch_trial *t, const struct sch_view *view, st
 		struct sch_room *room = sch__overlay_own(&t->rooms, p->node, t->arena);
 		struct sch_pick fit = sch__fit(need, p->node, room);
 
-		if (fit.tasks < p->tasks || fit.gpus < p->gpus)
+		if (!sch__pick_fits(need, p, &fit))
 			return false;
 		struct taken now = {*last, p->node, sch__cut(need, p, room, t->arena), need->exclusive,
 				    sch__line_own_ends(&t->line, p->node)};
@@ -223,7 +224,7 @@ static bool is_of_use(const struct sch_trial *t, const struct sch_victim *v)
 {
 	const struct sch_shape *shape = t->job->shape;
 	bool only_cpus =
-	    !t->c.request.need.memory && !shape->ask_count && !shape->task_ask_count && !shape->job_gpus;
+	    !t->c.request.need.memory && !shape->ask_count && !shape->task_ask_count && !shape->job_gpus && !shape->total_count;
 
 	if (v->reclaims)
 		return sch__overdraft(t->cycle->ledger, &t->rights.standing, &v->load) == 0;

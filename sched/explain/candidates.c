@@ -5,6 +5,7 @@
 
 #include "sched/backfill/limit_line.h"
 #include "sched/select/filter.h"
+#include "sched/select/gpu_types.h"
 #include "sched/select/place.h"
 #include "sched/state/part_limits.h"
 #include "sched/state/plan.h"
@@ -153,7 +154,7 @@ static bool has_room(const struct sch_need *need, const struct sch_pick *want, c
 {
 	struct sch_pick got = sch__fit(need, want->node, room);
 
-	return got.tasks >= want->tasks && got.gpus >= want->gpus;
+	return sch__pick_fits(need, want, &got);
 }
 
 static enum shortage shortage_of(const struct sch_need *need, const struct sch_pick *want)
@@ -175,6 +176,10 @@ void sch__count_shortage(const struct sch_need *need, struct sch_node *n, Mu__Ob
 
 	if (need->shape->nodes_max == 1)
 		want.gpus = (uint32_t)need->shape->job_gpus;
+	bool has_one_node = need->shape->nodes_max == 1 || (need->shape->ntasks == 1 && !need->shape->grows);
+
+	for (uint32_t i = 0; has_one_node && i < need->shape->total_count; i++)
+		want.total[i] = need->shape->total[i].count;
 	enum shortage shortage = shortage_of(need, &want);
 
 	ret->nodes_free += shortage == SHORT_NOTHING;

@@ -306,7 +306,8 @@ static int relative(const struct sch_ev *ev, const struct sch_job *j, struct cha
 		s->has_time_limit_sec = 1;
 		s->time_limit_sec = (u->end_usec - counts_from(ev, j) + SCH_USEC - 1) / SCH_USEC;
 	}
-	if (u->has_cpus) {
+	/* As in Slurm, the job gets the CPUs of its tasks if both are counted. */
+	if (u->has_cpus && !(s->has_ntasks && sch__since(ev->st, SCH_LEVEL_SIZE_UPDATES))) {
 		uint32_t each = s->has_cpus_per_task ? s->cpus_per_task : now->cpus_per_task;
 		each = each ? each : 1;
 		if (!u->cpus || u->cpus % each || s->has_ntasks)
@@ -347,6 +348,8 @@ static void merge(struct sch_ev *ev, struct change *c, const Mu__JobSpec *old)
 		if (f)
 			mu_field_clear(&c->merged->base, f);
 	}
+	if (cleared(c->asked, PB_JobSpec_gres_job)) /* To a submit filter, both are tres_per_job. */
+		c->merged->n_gres_total = 0;
 	Mu__JobSpec given = c->spec;
 	if (given.n_hint)
 		merge_hints(ev, &given, old);

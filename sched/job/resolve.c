@@ -11,6 +11,7 @@
 #include "proto/value/spec_hints.h"
 #include "sched/job/resolve.h"
 #include "sched/gres/gpu_shares.h"
+#include "sched/job/total_check.h"
 #include "sched/policy/catalog.h"
 #include "sched/policy/limit.h"
 #include "sched/policy/qos_choice.h"
@@ -262,7 +263,8 @@ static int all_gres(const struct sch_state *st, const Mu__JobSpec *s, struct mu_
 	const struct {
 		Mu__GresAsk *const *list;
 		size_t count;
-	} v[] = {{s->gres, s->n_gres}, {s->gres_task, s->n_gres_task}, {s->gres_job, s->n_gres_job}};
+	} v[] = {{s->gres, s->n_gres}, {s->gres_task, s->n_gres_task}, {s->gres_job, s->n_gres_job},
+		 {s->gres_total, s->n_gres_total}};
 	int rc = 0;
 	for (size_t i = 0; i < sizeof(v) / sizeof(v[0]) && !rc; i++) {
 		rc = want_gres(st, v[i].list, v[i].count, err);
@@ -619,6 +621,8 @@ static int want_size(const struct sch_state *st, const Mu__JobSpec *spec, const 
 		rc = check_node_lists(st, spec, arena, &required, err);
 	if (!rc)
 		rc = want_named_nodes(st, spec, required, &counts, err);
+	if (!rc)
+		rc = sch__totals_check(st, spec, &counts, err);
 	if (rc)
 		return rc;
 	bool has_more_nodes = counts.nodes_min > w->nodes_min;

@@ -1,6 +1,7 @@
 /* sched/needs/shape.c: what a job needs of nodes, shared by all jobs that need the same. A pass tries each shape
  * once. */
 #include "proto/layout/layout.h"
+#include "proto/layout/gres_totals.h"
 #include "proto/value/spec_hints.h"
 #include "sched/needs/features.h"
 #include "sched/needs/gpus.h"
@@ -106,6 +107,17 @@ static struct sch_ask *copy_gres(struct sch_state *st, struct mu_arena *arena, M
 	return v;
 }
 
+static void set_totals(struct sch_state *st, struct mu_arena *arena, const Mu__JobSpec *spec, struct sch_shape *s)
+{
+	Mu__GresAsk *open[MU_GRES_TOTALS_MAX];
+	uint32_t count = 0;
+	for (size_t i = 0; i < spec->n_gres_total && count < MU_GRES_TOTALS_MAX; i++)
+		if (mu_gres_total_is_open(spec, spec->gres_total[i]))
+			open[count++] = spec->gres_total[i];
+	s->total_count = count;
+	s->total = count ? copy_gres(st, arena, open, count) : NULL;
+}
+
 static void set_texts(struct sch_state *st, struct mu_arena *arena, const Mu__JobSpec *spec, struct sch_shape *s)
 {
 	s->ask_count = (uint32_t)spec->n_gres;
@@ -119,6 +131,7 @@ static void set_texts(struct sch_state *st, struct mu_arena *arena, const Mu__Jo
 		s->gpu_type_count = (uint32_t)spec->n_gres_job;
 		s->gpu_type = copy_gres(st, arena, spec->gres_job, spec->n_gres_job);
 	}
+	set_totals(st, arena, spec, s);
 	s->features = copy_text(st, arena, spec->features);
 	s->prefer = copy_text(st, arena, spec->prefer);
 	s->batch = copy_text(st, arena, spec->batch_features);
@@ -167,6 +180,8 @@ static void make_key(const Mu__JobSpec *spec, const struct sch_shape *numbers, s
 	add_text(&buf, spec->batch_features);
 	add_text(&buf, spec->nodes_required);
 	add_text(&buf, spec->nodes_excluded);
+	if (spec->n_gres_total)
+		add_gres(&buf, spec->gres_total, spec->n_gres_total);
 	mu_hash_bytes(buf.data, buf.len, ret);
 }
 
@@ -276,6 +291,8 @@ void sch__shape_drop(struct sch_state *st, struct sch_shape **s)
 	asks_drop(st, old->task_ask, old->task_ask_count);
 	if (old->gpu_type_count)
 		asks_drop(st, old->gpu_type, old->gpu_type_count);
+	if (old->total_count)
+		asks_drop(st, old->total, old->total_count);
 	sch__str_drop(st, &old->gpu_name);
 	sch__str_drop(st, &old->job_gpu_type);
 	sch__str_drop(st, &old->features);

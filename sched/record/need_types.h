@@ -44,6 +44,7 @@ struct sch_need { /* a shape in one partition */
 	bool packing;	     /* it is about to start, and sch__pack may choose its nodes */
 	uint32_t
 	    packing_assoc; /* with PACKING: its association, if nodes of other quotas come last; else 0 */
+	bool totals_follow_tasks; /* in the first search of sched/select/gres_totals.h */
 	bool user_only;
 	uint32_t uid;
 	const struct sch_part *part;

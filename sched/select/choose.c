@@ -8,6 +8,7 @@
 #include "sched/select/company.h"
 #include "sched/select/divide.h"
 #include "sched/select/gpu_types.h"
+#include "sched/select/gres_totals.h"
 #include "sched/select/pack.h"
 #include "sched/select/place.h"
 #include "sched/needs/features.h"
@@ -248,6 +249,16 @@ static bool take_gpu_types(struct search *c)
 	c->count = sch__gpu_types_choose(c->need->shape, &c->goal, c->pick, c->fixed, c->count, c->steps);
 	c->fixed = c->count;
 	return keep_first(c);
+}
+
+/* The nodes that have the job's totals of other resources. */
+static bool take_totals(struct search *c)
+{
+	take_all(c);
+	uint32_t needed = sch__totals_choose(c->need->shape, &c->goal, c->pick, c->fixed, c->count);
+	c->fixed = c->count = needed;
+	keep_first(c); /* Further nodes may bring the tasks that these lack. */
+	return needed && needed <= c->goal.max;
 }
 
 /* Where the best by ORDER have too little together, the roomiest may still do. */
@@ -537,7 +548,8 @@ static bool last(struct search *c)
 static bool deal_out(struct search *c)
 {
 	qsort(c->pick, c->count, sizeof(c->pick[0]), by_rank);
-	return sch__divide(&(struct sch_division){c->need, c->o, c->goal, .pick = c->pick, .count = c->count});
+	return sch__divide(&(struct sch_division){c->need, c->o, c->goal, .pick = c->pick, .count = c->count}) &&
+	       sch__totals_divide(c->need->shape, c->pick, c->count);
 }
 
 /* Moves a job that has its nodes to better ones. Always true. */
@@ -581,6 +593,8 @@ static bool fill(struct search *c, bool constrained, uint32_t *hint)
 	    (!take_groups(c, s->features->text, &s->feature_kind) || c->count > c->goal.max))
 		return false;
 	if (s->gpu_type_count && !take_gpu_types(c))
+		return false;
+	if (s->total_count && !c->need->totals_follow_tasks && !take_totals(c))
 		return false;
 	if (c->need->segment || (c->need->by_blocks && c->goal.max > 1 && (s->spread || c->need->emptiest)))
 		return in_blocks(c);
@@ -626,7 +640,7 @@ static void prefer(struct search *c, struct mu_bits *some)
 	c->candidates = some;
 }
 
-static uint32_t choose_among(const struct sch_need *need, const struct sch_overlay *o,
+static uint32_t search_among(const struct sch_need *need, const struct sch_overlay *o,
 			     const struct mu_bits *candidates, const struct mu_bits *required, uint32_t *hint,
 			     uint64_t *steps, struct sch_pick *ret)
 {
@@ -660,6 +674,21 @@ static uint32_t choose_among(const struct sch_need *need, const struct sch_overl
 		ret[i].tasks = ret[i].gpus * need->tasks_per_gpu;
 	sch__add_optional_cpus(need, o, ret, count);
 	return count;
+}
+
+/* A job with totals of generic resources has the two searches of gres_totals.h. */
+static uint32_t choose_among(const struct sch_need *need, const struct sch_overlay *o,
+			     const struct mu_bits *candidates, const struct mu_bits *required, uint32_t *hint,
+			     uint64_t *steps, struct sch_pick *ret)
+{
+	if (!need->shape->total_count)
+		return search_among(need, o, candidates, required, hint, steps, ret);
+	struct sch_need proportional = *need;
+	proportional.totals_follow_tasks = true;
+	uint32_t count = search_among(&proportional, o, candidates, required, hint, steps, ret);
+	if (count || goal_of(need).max == 1)
+		return count;
+	return search_among(need, o, candidates, required, NULL, steps, ret);
 }
 
 /* The CANDIDATES below the switch TOP; for switch_count, those below none. */
@@ -786,7 +815,7 @@ int sch__possible(const struct sch_state *st, const struct sch_need *need, const
 	bool blocks = need->segment || (need->by_blocks && goal_of(need).max > 1);
 	bool listed = sch__need_since(need, SCH_LEVEL_TASK_LAYOUT) && s->arbitrary;
 	bool kinds = (s->features && s->feature_kind.groups) || s->gpu_type_count || prefer_replaces_constraint(need) ||
-		     (s->batch && sch__need_since(need, SCH_LEVEL_NEVER_RUNS));
+		     s->total_count || (s->batch && sch__need_since(need, SCH_LEVEL_NEVER_RUNS));
 	if (!s->contiguous && !need->topology->islands && !blocks && !listed && !kinds)
 		return 0;
 	struct sch_pick *pick = calloc(st->node_count + 1, sizeof(pick[0]));

@@ -28,6 +28,9 @@ uint32_t sch__pick_set_type_gpus(struct sch_pick *pick, uint32_t type, uint64_t 
 
 bool sch__pick_fits(const struct sch_need *need, const struct sch_pick *pick, const struct sch_pick *fit)
 {
+	for (uint32_t i = 0; i < need->shape->total_count; i++)
+		if (fit->total[i] < pick->total[i])
+			return false;
 	for (uint32_t type = 0; type < need->shape->gpu_type_count; type++)
 		if (sch__pick_type_gpus(fit, type) < sch__pick_type_gpus(pick, type))
 			return false;

@@ -11,7 +11,7 @@ uint32_t sch__pick_type_gpus(const struct sch_pick *pick, uint32_t type);
 /* Lowers COUNT to what a pick can hold, and returns that. */
 uint32_t sch__pick_set_type_gpus(struct sch_pick *pick, uint32_t type, uint64_t count);
 
-/* Whether a node that could give FIT has the tasks and GPUs of PICK. For any job. */
+/* Whether a node that could give FIT has the tasks and generic resources of PICK. For any job. */
 bool sch__pick_fits(const struct sch_need *need, const struct sch_pick *pick, const struct sch_pick *fit);
 
 /* Of COUNT picks, moves those behind the first FIXED that the job needs to the front. Returns how many picks it

@@ -8,6 +8,7 @@
 #include "sched/select/company.h"
 #include "sched/select/gpu_select.h"
 #include "sched/select/gpu_types.h"
+#include "sched/select/gres_totals.h"
 #include "sched/select/place.h"
 #include "sched/select/sockets.h"
 #include "sched/select/timeline.h"
@@ -72,13 +73,51 @@ uint32_t sch__core_cpus(const struct sch_need *need, const struct sch_node *n)
 	return need->by_core ? cpus_per_core(need, n) : 1;
 }
 
+/* Whether a task keeps other tasks off the further threads of its cores. */
+static bool has_cores_alone(const struct sch_need *need)
+{
+	return need->tasks_per_core == 1 && need->by_core && !need->shape->overcommit && !need->exclusive &&
+	       sch__need_since(need, SCH_LEVEL_CPUS_BY_CORE);
+}
+
+/* The CPUs of one task, with the threads that it leaves idle. */
+static uint32_t cpus_of_task(const struct sch_need *need, const struct sch_node *n)
+{
+	if (!has_cores_alone(need))
+		return need->cpus_per_task;
+	uint32_t threads = cpus_per_core(need, n);
+	return (need->cpus_per_task + threads - 1) / threads * threads;
+}
+
+/* What each of COUNT CPUs takes that a job requests apart from its tasks. As in Slurm, each stands for a task with a core
+ * of its own, as long as the node has more cores than that. */
+static uint32_t threads_per_cpu(const struct sch_need *need, const struct sch_node *n, uint64_t count)
+{
+	bool are_cores = has_cores_alone(need) && need->cpus_per_task == 1 && count < cpus_given(need, n) / n->tpc;
+	return are_cores ? cpus_per_core(need, n) : 1;
+}
+
+static uint32_t cpus_of_gpu(const struct sch_need *need, const struct sch_node *n)
+{
+	uint64_t gpus = need->node_gpus ? need->node_gpus : need->shape->job_gpus;
+	if (!need->cpus_per_gpu || need->task_gpus || need->socket_gpus)
+		return need->cpus_per_gpu;
+	return need->cpus_per_gpu * threads_per_cpu(need, n, gpus * need->cpus_per_gpu);
+}
+
+static uint32_t min_cpus(const struct sch_need *need, const struct sch_node *n)
+{
+	const struct sch_shape *s = need->shape;
+	return s->mincpus && s->ntasks <= s->nodes_min ? s->mincpus * threads_per_cpu(need, n, s->mincpus) : s->mincpus;
+}
+
 /* The fewest CPUs that it has on N. A job that names no memory, or is from an earlier feature version, needs no more
  * than all CPUs for all memory. */
 static uint64_t least_cpus(const struct sch_need *need, const struct sch_node *n)
 {
-	uint32_t least = need->node_cpus > need->shape->mincpus ? need->node_cpus : need->shape->mincpus;
 	if (need->mem_kind != SCH_MEM_NODE || !need->max_mem_cpu)
-		return need->shape->mincpus;
+		return min_cpus(need, n);
+	uint32_t least = MU_MAX(need->node_cpus, min_cpus(need, n));
 	bool is_strict = need->shape->by_partition && need->shape->mem_kind != SCH_MEM_NONE;
 	uint64_t cpus =
 	    ((need->mem_mib ? need->mem_mib : mem_end(n)) + need->max_mem_cpu - 1) / need->max_mem_cpu;
@@ -92,7 +131,7 @@ static uint64_t least_cpus(const struct sch_need *need, const struct sch_node *n
 uint64_t sch__tasks_for_memory(const struct sch_need *need, const struct sch_node *n)
 {
 	uint64_t cpus = least_cpus(need, n);
-	if (!need->shape->by_partition || cpus <= need->shape->mincpus)
+	if (!need->shape->by_partition || cpus <= min_cpus(need, n))
 		return 0;
 	return (cpus + need->cpus_per_task - 1) / need->cpus_per_task;
 }
@@ -246,9 +285,9 @@ static uint64_t exclusive_gpu_mem(const struct sch_need *need, const struct sch_
 }
 
 /* CPUs that one task brings, with those of its GPUs. */
-static uint32_t task_cpus(const struct sch_need *need)
+static uint32_t task_cpus(const struct sch_need *need, const struct sch_node *n)
 {
-	uint32_t own = need->cpus_per_task;
+	uint32_t own = cpus_of_task(need, n);
 	uint64_t more = need->node_gpus ? 0 : (uint64_t)need->task_gpus * need->cpus_per_gpu;
 	return more > own ? (uint32_t)(more < SCH_CPUS_PER_NODE ? more : SCH_CPUS_PER_NODE) : own;
 }
@@ -280,7 +319,7 @@ static uint64_t mem_tasks(const struct sch_need *need, const struct sch_node *n,
 	uint64_t cores = cpus / cpus_per_core(need, n);
 	if (need->exclusive && need->by_core)
 		return cores >= cpus_given(need, n) / n->tpc ? UINT64_MAX : 0;
-	if (cpus < need->shape->mincpus)
+	if (cpus < min_cpus(need, n))
 		return 0;
 	if (spreads_tasks(need, n) && need->by_core && tasks / need->shape->tasks_per_socket >= cores)
 		tasks = cores * need->shape->tasks_per_socket;
@@ -319,12 +358,12 @@ static void mem_fits(const struct sch_need *need, const struct sch_node *n, cons
 		if (need->by_core || need->by_socket)
 			cpus = cpus / sch__step_of(need, n) * (sch__step_of(need, n) / n->tpc) *
 			       cpus_per_core(need, n);
-		tasks = need->exclusive ? (cpus >= cpus_given(need, n) ? tasks : 0) : cpus / task_cpus(need);
+		tasks = need->exclusive ? (cpus >= cpus_given(need, n) ? tasks : 0) : cpus / task_cpus(need, n);
 		if (need->shape->overcommit && tasks)
 			tasks = UINT64_MAX;
 		tasks = mem_tasks(need, n, cpus, tasks);
 		if (need->cpus_per_gpu && !need->exclusive)
-			gpus = cpus / need->cpus_per_gpu;
+			gpus = cpus / cpus_of_gpu(need, n);
 		if (need->node_gpus > gpus)
 			tasks = 0;
 	}
@@ -339,8 +378,8 @@ static uint64_t units_of(const struct sch_need *need, const struct sch_pick *pic
 {
 	const struct sch_shape *s = need->shape;
 	uint32_t tasks = pick->tasks, step = sch__step_of(need, pick->node), tpc = pick->node->tpc;
-	uint64_t cpus = (uint64_t)(s->overcommit ? tasks > 0 : tasks) * need->cpus_per_task;
-	uint64_t gpu_cpus = gpus_on(need, pick) * need->cpus_per_gpu;
+	uint64_t cpus = (uint64_t)(s->overcommit ? tasks > 0 : tasks) * cpus_of_task(need, pick->node);
+	uint64_t gpu_cpus = gpus_on(need, pick) * cpus_of_gpu(need, pick->node);
 	uint64_t least = least_cpus(need, pick->node), units = cpus < least ? least : cpus;
 	units = units < gpu_cpus ? gpu_cpus : units;
 	if (need->exclusive)
@@ -608,6 +647,8 @@ static void share_gres(const struct sch_need *need, const struct sch_pick *pick,
 		share_one(need, &s->gpu_type[i], sch__pick_type_gpus(pick, i), n, r, taken);
 	if (s->job_gpus && !s->gpu_type_count)
 		share_one(need, &whole, pick->gpus, n, r, taken);
+	for (uint32_t i = 0; i < s->total_count; i++)
+		share_one(need, &s->total[i], pick->total[i], n, r, taken);
 	for (size_t g = 0; need->exclusive && g < n->row->n_gres; g++)
 		taken[g] = need->gpu_shares.enforced && sch__is_gpu_share(n, (uint32_t)g) ? 0 : n->row->gres[g]->count;
 	if (sch__needs_shares(need, n))
@@ -805,7 +846,7 @@ bool sch__cpus_reach(const struct sch_need *need, const struct sch_overlay *o, c
 	if (need->by_socket || need->shape->overcommit || room_now(o, n)->stack)
 		return true;
 	taken_at(o, n, &taken);
-	return all_cpus_free(need, n, &taken) / task_cpus(need) >= tasks;
+	return all_cpus_free(need, n, &taken) / task_cpus(need, n) >= tasks;
 }
 
 /* Also where no job is there: suspended ones keep theirs. */
@@ -884,14 +925,14 @@ static struct sch_pick fit(const struct sch_need *need, struct sch_node *n, cons
 	struct sch_pick p = {.node = n};
 	if (r->exclusive || (need->exclusive && (r->jobs || devices_held(n, r))))
 		return p;
-	uint32_t cpus = cpus_free(need, n, r), end = cpus_given(need, n), each = task_cpus(need);
+	uint32_t cpus = cpus_free(need, n, r), end = cpus_given(need, n), each = task_cpus(need, n);
 	p.idle = end > r->cpus ? end - r->cpus : 0;
 	if (need->needs_all_cpus && end > need->cpu_cap)
 		return p;
 	if (need->needs_all_cpus && s->by_partition && need->cpus_per_gpu && all_gpus(n) * need->cpus_per_gpu > end)
 		return p; /* It gets all GPUs, and needs the CPUs of each. */
 	if (cpus == 0 || cpus < least_cpus(need, n) || cpus < each || !gres_fits(need, n, r) ||
-	    (uint64_t)need->node_gpus * need->cpus_per_gpu > cpus)
+	    (uint64_t)need->node_gpus * cpus_of_gpu(need, n) > cpus)
 		return p;
 	uint32_t tasks = cpus / each;
 	if (s->overcommit && tasks) /* A node gives the CPUs of one task, however many run there. */
@@ -911,9 +952,13 @@ static struct sch_pick fit(const struct sch_need *need, struct sch_node *n, cons
 		p.tasks = sch__shares_tasks(need, n, r, p.tasks);
 	if (s->job_gpus) {
 		uint64_t free = job_gpus_free(s, r, &p);
-		uint32_t most = need->cpus_per_gpu ? cpus / need->cpus_per_gpu : UINT32_MAX;
+		uint32_t most = need->cpus_per_gpu ? cpus / cpus_of_gpu(need, n) : UINT32_MAX;
 		p.gpus = free < most ? (uint32_t)free : most;
 	}
+	for (uint32_t i = 0; i < s->total_count; i++)
+		p.total[i] = MU_MIN(gres_free(&s->total[i], n, r, NULL), s->total[i].count);
+	if (s->total_count)
+		p.tasks = sch__totals_tasks(need, &p);
 	if (p.tasks)
 		mem_fits(need, n, r, &p);
 	if (need->near && p.gpus > s->job_gpus) /* CPUs near the others are of no use. */

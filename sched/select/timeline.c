@@ -449,7 +449,7 @@ static bool has_choice_of_devices(const struct sch_need *need, const struct sch_
 {
 	const struct sch_shape *s = need->shape;
 
-	if (s->ask_count || s->task_ask_count || s->job_gpus)
+	if (s->ask_count || s->task_ask_count || s->job_gpus || s->total_count)
 		return n->sharing || n->row->n_gres > 1;
 	return n->sharing && need->exclusive;
 }
@@ -487,7 +487,7 @@ static void add_plan_spans(struct sch_line *line, struct sch_plan *plan, const s
 
 		if (has_choice_of_devices(need, n))
 			sch__use(need, pick, room_for_devices(line, plan, need, pick), line->arena, &s->use);
-		else if (i && same_use(pick - 1, pick))
+		else if (i && !need->shape->total_count && same_use(pick - 1, pick))
 			s->use = s[-1].use;
 		else
 			sch__use(need, pick, n->sharing ? &n->room : &empty, line->arena, &s->use);

@@ -111,6 +111,10 @@ static void demand_request(const struct sch_state *st, const struct sch_shape *s
 		int64_t all = (int64_t)s->gpu_type[i].count;
 		want_gres(st, ret, "gpu", sch__text(s->gpu_type[i].type), all, per_node(all, spread));
 	}
+	for (uint32_t i = 0; i < s->total_count; i++) {
+		int64_t all = (int64_t)s->total[i].count;
+		want_gres(st, ret, sch__text(s->total[i].name), sch__text(s->total[i].type), all, per_node(all, spread));
+	}
 	if (s->job_gpus && !s->gpu_type_count)
 		want_gres(st, ret, "gpu", sch__text(s->job_gpu_type), s->job_gpus, per_node(s->job_gpus, spread));
 }

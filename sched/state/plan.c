@@ -80,7 +80,7 @@ void sch__plan_set_detail(struct sch_state *st, struct sch_job *j, const Mu__Pla
 		mu__plan_detail__free_unpacked(j->rare->plan_detail, NULL);
 		j->rare->plan_detail = NULL;
 	}
-	if (detail && j->plan_start_usec > 0 && (detail->partition || detail->n_later))
+	if (detail && j->plan_start_usec > 0 && (detail->partition || detail->n_later || detail->n_gres_total))
 		sch__rare_own(st, j)->plan_detail = sch__copy_message(&detail->base);
 }
 
@@ -131,6 +131,8 @@ void sch__plan_advance(struct sch_state *st, struct sch_job *j)
 
 	rest.later++;
 	rest.n_later--;
+	rest.gres_total = next->gres_total;
+	rest.n_gres_total = next->n_gres_total;
 	j->rare->plan_detail = NULL;
 	sch__plan_set(st, j, next->start_usec, next->nodes, next->tasks, next->n_tasks, next->gpus, next->n_gpus);
 	sch__plan_set_gpus(st, j, next->gpu_set, next->n_gpu_set);
@@ -148,8 +150,10 @@ uint32_t sch__plan_count(const struct sch_job *j)
 
 Mu__TaskPlan sch__task_plan(const struct sch_job *j, uint32_t index)
 {
+	const Mu__PlanDetail *detail = sch__rare(j)->plan_detail;
+
 	if (index)
-		return *sch__rare(j)->plan_detail->later[index - 1];
+		return *detail->later[index - 1];
 	return (Mu__TaskPlan){.start_usec = j->plan_start_usec,
 			      .claim = j->plan_claim,
 			      .nodes = (char *)sch__text(sch__rare(j)->plan_nodes),
@@ -157,6 +161,8 @@ Mu__TaskPlan sch__task_plan(const struct sch_job *j, uint32_t index)
 			      .n_tasks = sch__rare(j)->plan_task_count,
 			      .gpus = sch__rare(j)->plan_gpus,
 			      .n_gpus = sch__rare(j)->plan_gpu_count,
+			      .gres_total = detail ? detail->gres_total : NULL,
+			      .n_gres_total = detail ? detail->n_gres_total : 0,
 			      .gpu_set = sch__rare(j)->plan_gpu_set,
 			      .n_gpu_set = sch__rare(j)->plan_gpu_set_count};
 }
@@ -289,6 +295,8 @@ uint32_t sch__task_plan_picks(const struct sch_state *st, const Mu__TaskPlan *pl
 		if (plan->n_gpus)
 			pick[i].gpus = plan->gpus[plan->n_gpus == 1 ? 0 : i];
 		pick[i].gpu_set = plan->n_gpu_set == count ? plan->gpu_set[i] : 0;
+		for (size_t k = 0; k < MU_GRES_TOTALS_MAX && (k + 1) * count <= plan->n_gres_total; k++)
+			pick[i].total[k] = plan->gres_total[i * (plan->n_gres_total / count) + k];
 		if (!pick[i].node)
 			return 0;
 	}

@@ -14,6 +14,7 @@
 #include "log/ctld/view/damage.h"
 #include "log/ctld/view/project.h"
 #include "log/ctld/view/workers.h"
+#include "proto/layout/gres_totals.h"
 #include "proto/layout/request.h"
 #include "proto/schema/level.h"
 #include "proto/value/array.h"
@@ -369,8 +370,13 @@ int ctl_resolve(struct ctl *c, struct ctl_req *req, Mu__Submitted *submitted, st
 	int code = 0;
 	bool asked = false;
 
-	for (size_t i = 0; i <= submitted->n_component; i++)
-		put_gpu_types_on_one_node(c, i ? submitted->component[i - 1] : submitted->spec, &req->arena);
+	for (size_t i = 0; i <= submitted->n_component; i++) {
+		Mu__JobSpec *spec = i ? submitted->component[i - 1] : submitted->spec;
+
+		if (sch_level(c->st) >= SCH_LEVEL_GRES_TOTALS)
+			mu_gres_totals_separate(spec, &req->arena);
+		put_gpu_types_on_one_node(c, spec, &req->arena);
+	}
 	submitted->n_resolved = 0;
 	for (struct ctl_past *p = req->past; p; p = p->next)
 		mu_map_put_u64(&r.past, p->id, p);

@@ -180,6 +180,13 @@ static bool set_gpus(struct story *s, Mu__JobSpec *j, const char *v)
 	       wrong(s, "%s", err.text);
 }
 
+/* What a submit filter requests with tres_per_job. */
+static bool set_gres_total(struct story *s, Mu__JobSpec *j, const char *v)
+{
+	struct mu_err err = {0};
+	return mu_gres_parse(v, &s->arena, &j->gres_total, &j->n_gres_total, &err) == 0 || wrong(s, "%s", err.text);
+}
+
 static bool set_gpus_per_task(struct story *s, Mu__JobSpec *j, const char *v)
 {
 	struct mu_err err = {0};
@@ -296,6 +303,7 @@ static const struct word_of words[] = {
     {"--reboot", NULL, set_reboot, false},
     {"--gpus", "-G", set_gpus, true},
     {"--gpus-per-task", NULL, set_gpus_per_task, true},
+    {"--gres-total", NULL, set_gres_total, true},
     {"--ntasks-per-gpu", NULL, set_per_gpu, true},
     {"--cpus-per-gpu", NULL, set_cpus_per_gpu, true},
     {"--mem-per-gpu", NULL, set_mem_gpu, true},
