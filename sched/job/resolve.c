@@ -6,6 +6,7 @@
 #include <assert.h>
 
 #include "proto/base/min_max.h"
+#include "proto/config/keys.h"
 #include "proto/layout/request.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/spec_hints.h"
@@ -273,7 +274,7 @@ static int all_gres(const struct sch_state *st, const Mu__JobSpec *s, struct mu_
 	return rc ? rc : sch__shares_check(st, s, err);
 }
 
-/* Features that are asked of single nodes. */
+/* Features that are asked of single nodes. If ST is NULL, no node needs to have them. */
 static int plain_features(const struct sch_state *st, const char *option, const char *expr,
 			  struct mu_err *err)
 {
@@ -295,7 +296,9 @@ static int want_features(const struct sch_state *st, const Mu__JobSpec *spec, st
 			 struct mu_err *err)
 {
 	struct sch_features kind;
-	int rc = plain_features(st, "prefer", spec->prefer, err);
+	bool may_prefer_any = sch__since(st, SCH_LEVEL_PREFER_ANY) &&
+			      mu_conf_SchedulerParameters_ignore_prefer_validation(sch__conf(st));
+	int rc = plain_features(may_prefer_any ? NULL : st, "prefer", spec->prefer, err);
 	if (!rc)
 		rc = plain_features(st, "batch", spec->batch_features, err);
 	if (!rc && spec->features && *spec->features)

@@ -11,6 +11,7 @@
 /* A default or a maximum is given per CPU or per node. */
 struct memory_setting {
 	uint64_t cpu_mib, node_mib;
+	bool is_zero; /* jobs hold no memory */
 };
 
 /* A partition's setting replaces the cluster's, also if that is of the other kind. */
@@ -19,18 +20,26 @@ static struct memory_setting setting_in_effect(struct memory_setting partition, 
 	return partition.cpu_mib || partition.node_mib ? partition : cluster;
 }
 
-static struct memory_setting default_memory(const Mu__Config *cluster, const Mu__PartitionConf *part)
+static struct memory_setting default_memory(const struct sch_state *st, const Mu__PartitionConf *part)
 {
+	const Mu__Config *cluster = sch__conf(st);
+
+	/* As in Slurm, DefMemPerCPU=0 is a setting too, and DefMemPerNode=0 is none. */
+	if (part->has_def_mem_cpu_mib && !part->def_mem_cpu_mib && !part->def_mem_node_mib &&
+	    sch__since(st, SCH_LEVEL_ZERO_DEFAULT_MEMORY))
+		return (struct memory_setting){.is_zero = true};
 	return setting_in_effect(
-	    (struct memory_setting){part->def_mem_cpu_mib, part->def_mem_node_mib},
-	    (struct memory_setting){cluster->def_mem_cpu_mib, cluster->def_mem_node_mib});
+	    (struct memory_setting){.cpu_mib = part->def_mem_cpu_mib, .node_mib = part->def_mem_node_mib},
+	    (struct memory_setting){.cpu_mib = cluster->def_mem_cpu_mib,
+				    .node_mib = cluster->def_mem_node_mib});
 }
 
 static struct memory_setting max_memory(const Mu__Config *cluster, const Mu__PartitionConf *part)
 {
 	return setting_in_effect(
-	    (struct memory_setting){part->max_mem_cpu_mib, part->max_mem_node_mib},
-	    (struct memory_setting){cluster->max_mem_cpu_mib, cluster->max_mem_node_mib});
+	    (struct memory_setting){.cpu_mib = part->max_mem_cpu_mib, .node_mib = part->max_mem_node_mib},
+	    (struct memory_setting){.cpu_mib = cluster->max_mem_cpu_mib,
+				    .node_mib = cluster->max_mem_node_mib});
 }
 
 void sch__mem_asked(const Mu__JobSpec *spec, enum sch_mem_kind *ret_kind, uint64_t *ret_mib)
@@ -84,7 +93,7 @@ static void grant_default_memory(const struct sch_state *st, struct memory_setti
 		grant_memory(r, SCH_MEM_NODE, preset.node_mib);
 	else if (max.cpu_mib && !max.node_mib && !has_whole_nodes)
 		grant_memory(r, SCH_MEM_CPU, max.cpu_mib);
-	else if (st->config.memory)
+	else if (st->config.memory && (max.node_mib || !preset.is_zero))
 		grant_memory(r, SCH_MEM_NODE, max.node_mib);
 	else
 		grant_memory(r, SCH_MEM_NONE, 0);
@@ -174,7 +183,7 @@ bool sch__charges_threads(const struct sch_state *st, const struct sch_shape *sh
 
 bool sch__has_only_cpu_memory_limit(const struct sch_state *st, const struct sch_part *part)
 {
-	struct memory_setting preset = default_memory(sch__conf(st), part->row->conf);
+	struct memory_setting preset = default_memory(st, part->row->conf);
 	struct memory_setting max = max_memory(sch__conf(st), part->row->conf);
 
 	return max.cpu_mib && !max.node_mib && !preset.cpu_mib && !preset.node_mib;
@@ -204,8 +213,7 @@ void sch__resolve_with(const struct sch_state *st, const struct sch_shape *shape
 
 	/* 1. The memory that the job names, where 0 is all of a node's; or else the default. */
 	if (!names_memory(shape))
-		grant_default_memory(st, default_memory(sch__conf(st), part->row->conf), max, has_whole_nodes,
-				     ret);
+		grant_default_memory(st, default_memory(st, part->row->conf), max, has_whole_nodes, ret);
 	else if (shape->mem_mib)
 		grant_memory(ret, shape->mem_kind, shape->mem_mib);
 	else
