@@ -32,6 +32,7 @@ Mu__RunRules *mu_run_rules_new(uint32_t feature_version, struct mu_arena *arena)
 	RULE(rotates_steps, SCH_LEVEL_STEP_ROTATION);
 	RULE(follows_gather_type, SCH_LEVEL_GATHER_TYPE);
 	RULE(ignores_lost_output, SCH_LEVEL_LOST_OUTPUT);
+	RULE(renews_environment, SCH_LEVEL_JOB_ENVIRONMENT);
 #undef RULE
 	return rules;
 }
