@@ -1,0 +1,52 @@
+"""The checks and stories of the reference site in tests/reference. A boot takes minutes, so each test does much with one."""
+import os
+import sys
+
+from harness import TOP, check, test
+
+sys.path += [os.path.join(TOP, "tests/reference"), os.path.join(TOP, "tests/compat")]
+import reference_site  # noqa: E402
+import site_checks  # noqa: E402
+import story_checks  # noqa: E402
+
+# The network is for downloading the kernel and the root. The guest has none.
+IN_GUEST = {"build": "plain", "host": "network", "prolog": False, "own_cpus": 1}
+SHORT_FORM = ["memory_limit", "recreated_output_directory", "follow_new_output", "user_spelling"]
+# What each check says about release 0.5.0.
+RELEASED_FAULTS = {"recreated_output_directory": "the output files", "follow_new_output": "No such file or directory",
+                   "user_spelling": "Invalid account", "backup_to_nfs": "lacks the keys", "shared_memory_counts_once": "gives a MaxRSS of",
+                   "memory_limit": "was harmed"}
+
+
+def expect_no_failure(site, failures):
+    if failures:
+        print(site.logs())
+    check(not failures, "%s", "\n".join(failures))
+
+
+@test(sizes="ci", seconds=900, **IN_GUEST)
+def test_reference_short(t):
+    with reference_site.start() as site:
+        expect_no_failure(site, site_checks.run(site, SHORT_FORM))
+        expect_no_failure(site, story_checks.compare_all(site, story_checks.choose(["shells", "environment"], short=True)))
+
+
+@test(sizes="full", seconds=900, **IN_GUEST)
+def test_reference_checks(t):
+    """The last check is the reboot, after which the others run again."""
+    names = list(site_checks.CHECKS)
+    with reference_site.start() as site:
+        expect_no_failure(site, site_checks.run(site, names + names[:-1]))
+
+
+@test(sizes="full", seconds=1800, **IN_GUEST)
+def test_reference_day(t):
+    with reference_site.start() as site:
+        expect_no_failure(site, story_checks.compare_all(site, story_checks.choose()))
+
+
+@test(sizes="full", seconds=900, **IN_GUEST)
+def test_reference_finds_faults(t):
+    with reference_site.start("0.5.0") as site:
+        for name, symptom in RELEASED_FAULTS.items():
+            check(symptom in "".join(site_checks.run(site, [name])), "%s did not find the fault of release 0.5.0", name)
