@@ -50,7 +50,8 @@ void sch__plans_changed(struct sch_cycle *c, const struct sch_job *job)
 	if (notes->is_replanned)
 		return;
 	for (const struct sch_plan *plan = sch__line_plans(c->line, job->id); plan; plan = plan->next)
-		bytes += BYTES_PER_PLAN + plan->count * (BYTES_PER_PLANNED_NODE + job->shape->total_count * sizeof(uint64_t));
+		bytes += BYTES_PER_PLAN +
+			 plan->count * (BYTES_PER_PLANNED_NODE + job->shape->total_count * sizeof(uint64_t));
 	notes->is_replanned = true;
 	sch__decision_add(c, &c->decision.replanned, (void *)job, bytes, 1);
 }

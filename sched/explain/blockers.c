@@ -223,8 +223,8 @@ static bool find_on(struct sch_trial *t, const struct mu_bits *nodes, struct mu_
 static bool is_of_use(const struct sch_trial *t, const struct sch_victim *v)
 {
 	const struct sch_shape *shape = t->job->shape;
-	bool only_cpus =
-	    !t->c.request.need.memory && !shape->ask_count && !shape->task_ask_count && !shape->job_gpus && !shape->total_count;
+	bool only_cpus = !t->c.request.need.memory && !shape->ask_count && !shape->task_ask_count &&
+			 !shape->job_gpus && !shape->total_count;
 
 	if (v->reclaims)
 		return sch__overdraft(t->cycle->ledger, &t->rights.standing, &v->load) == 0;
