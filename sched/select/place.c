@@ -9,6 +9,7 @@
 #include "sched/select/gpu_select.h"
 #include "sched/select/gpu_types.h"
 #include "sched/select/gres_totals.h"
+#include "sched/select/node_cpus.h"
 #include "sched/select/place.h"
 #include "sched/select/sockets.h"
 #include "sched/select/timeline.h"
@@ -29,30 +30,11 @@ static bool is_gpu(const struct sch_ask *ask)
 
 /* ---- one node ---- */
 
-/* How many CPUs of the node are the system's: its own say, or the job's. */
-static uint32_t spec_cpus(const struct sch_need *need, const struct sch_node *n)
-{
-	const struct sch_shape *s = need->shape;
-	uint32_t tpc = n->tpc;
-	uint64_t own = (uint64_t)s->spec_cores * tpc;
-	if (!s->own_spec)
-		return n->spec_cpus;
-	if (s->spec_threads)
-		own = (s->spec_threads + (uint64_t)tpc - 1) / tpc * tpc;
-	return own < n->row->cpus ? (uint32_t)own : n->row->cpus;
-}
-
 static bool is_spec(const struct sch_need *need, const struct sch_node *n, uint32_t cpu)
 {
 	if (need->shape->own_spec)
 		return cpu >= n->row->cpus - spec_cpus(need, n);
 	return mu_bits_test(&n->spec, cpu);
-}
-
-/* How many CPUs jobs may have. */
-static uint32_t cpus_given(const struct sch_need *need, const struct sch_node *n)
-{
-	return need->shape->own_spec ? n->row->cpus - spec_cpus(need, n) : n->cpu_end;
 }
 
 static uint64_t mem_end(const struct sch_node *n)
@@ -61,54 +43,9 @@ static uint64_t mem_end(const struct sch_node *n)
 	return n->row->real_memory_mib > spec ? n->row->real_memory_mib - spec : 0;
 }
 
-/* CPUs of one core that tasks of this shape use. */
-static uint32_t cpus_per_core(const struct sch_need *need, const struct sch_node *n)
-{
-	uint32_t tpc = n->tpc, threads = need->shape->threads;
-	return need->by_core && threads && threads < tpc ? threads : tpc;
-}
-
 uint32_t sch__core_cpus(const struct sch_need *need, const struct sch_node *n)
 {
 	return need->by_core ? cpus_per_core(need, n) : 1;
-}
-
-/* Whether a task keeps other tasks off the further threads of its cores. */
-static bool has_cores_alone(const struct sch_need *need)
-{
-	return need->tasks_per_core == 1 && need->by_core && !need->shape->overcommit && !need->exclusive &&
-	       sch__need_since(need, SCH_LEVEL_CPUS_BY_CORE);
-}
-
-/* The CPUs of one task, with the threads that it leaves idle. */
-static uint32_t cpus_of_task(const struct sch_need *need, const struct sch_node *n)
-{
-	if (!has_cores_alone(need))
-		return need->cpus_per_task;
-	uint32_t threads = cpus_per_core(need, n);
-	return (need->cpus_per_task + threads - 1) / threads * threads;
-}
-
-/* What each of COUNT CPUs takes that a job requests apart from its tasks. As in Slurm, each stands for a task with a core
- * of its own, as long as the node has more cores than that. */
-static uint32_t threads_per_cpu(const struct sch_need *need, const struct sch_node *n, uint64_t count)
-{
-	bool are_cores = has_cores_alone(need) && need->cpus_per_task == 1 && count < cpus_given(need, n) / n->tpc;
-	return are_cores ? cpus_per_core(need, n) : 1;
-}
-
-static uint32_t cpus_of_gpu(const struct sch_need *need, const struct sch_node *n)
-{
-	uint64_t gpus = need->node_gpus ? need->node_gpus : need->shape->job_gpus;
-	if (!need->cpus_per_gpu || need->task_gpus || need->socket_gpus)
-		return need->cpus_per_gpu;
-	return need->cpus_per_gpu * threads_per_cpu(need, n, gpus * need->cpus_per_gpu);
-}
-
-static uint32_t min_cpus(const struct sch_need *need, const struct sch_node *n)
-{
-	const struct sch_shape *s = need->shape;
-	return s->mincpus && s->ntasks <= s->nodes_min ? s->mincpus * threads_per_cpu(need, n, s->mincpus) : s->mincpus;
 }
 
 /* The fewest CPUs that it has on N. A job that names no memory, or is from an earlier feature version, needs no more
