@@ -70,7 +70,7 @@ static bool file_has_unread_yaml(const struct release_facts *facts)
 	return facts->file && facts->file->topology_name && !facts->config->topology_name;
 }
 
-static inline bool file_has_synonyms(const struct release_facts *facts)
+static bool file_has_synonyms(const struct release_facts *facts)
 {
 	return facts->file && facts->file->earlier;
 }
