@@ -12,6 +12,7 @@ import story_checks  # noqa: E402
 # The network is for downloading the kernel and the root. The guest has none.
 IN_GUEST = {"build": "plain", "host": "network", "prolog": False, "own_cpus": 1}
 SHORT_FORM = ["memory_limit", "recreated_output_directory", "follow_new_output", "user_spelling"]
+SHORT_STORIES = ["environment/modules-inherited", "environment/clean-and-resubmit"]
 # What each check says about release 0.5.0.
 RELEASED_FAULTS = {"recreated_output_directory": "the output files", "follow_new_output": "No such file or directory",
                    "user_spelling": "Invalid account", "backup_to_nfs": "lacks the keys", "shared_memory_counts_once": "gives a MaxRSS of",
@@ -28,7 +29,7 @@ def expect_no_failure(site, failures):
 def test_reference_short(t):
     with reference_site.start() as site:
         expect_no_failure(site, site_checks.run(site, SHORT_FORM))
-        expect_no_failure(site, story_checks.compare_all(site, story_checks.choose(["shells", "environment"], short=True)))
+        expect_no_failure(site, story_checks.compare_all(site, story_checks.choose(SHORT_STORIES)))
 
 
 @test(sizes="full", seconds=900, **IN_GUEST)
