@@ -123,9 +123,10 @@ def test_adoption_of_synonyms(t):
         return re.findall(r"CPUTot=(\d+)", c.run("scontrol", "show", "node", "kit").ok().out)
 
     c, new = start_release(t, "0.5.0", gpus=0)
-    reconfigure(c, "NodeName=kit NodeAddr=127.0.0.1 CPUs=16 Sockets=2 CoresPerSocket=4 ThreadsPerCore=2 Procs=8").ok()
+    node = "NodeName=kit NodeAddr=127.0.0.1 CPUs=16 Sockets=2 CoresPerSocket=4 ThreadsPerCore=2 Procs=8"
+    reconfigure(c, node).ok()
     install(c, new)
-    check("Procs" in reconfigure(c, "KillWait=7").ok().err, "no warning names the key that is ignored")
+    check("Procs" in reconfigure(c, node, "KillWait=7").ok().err, "no warning names the key that is ignored")
     equal(cpus(), ["8"], "the node before the adoption")
     adopt(c)
     c.run("scontrol", "reconfigure").ok()
