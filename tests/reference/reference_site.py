@@ -70,7 +70,8 @@ class Site:
             while True:
                 try:
                     out, err = child.communicate(timeout=max(deadline.remaining(), 0.1))
-                    return Result(["%s@%s:" % (user, host), script or "bash"], child.returncode, out, err, time.monotonic() - deadline.began)
+                    return Result(["%s@%s:" % (user, host), script or "bash"], child.returncode, out, err,
+                                  time.monotonic() - deadline.began)
                 except subprocess.TimeoutExpired as expired:
                     if deadline.remaining() <= 0:
                         child.kill()
@@ -166,8 +167,8 @@ class Site:
 
     def reset(self):
         """Removes what a test added to the site programs, ends all jobs but the neighbors', and resumes the nodes."""
-        self.output("for node in %s; do rm -f /disk/$node/root/etc/slurm/{%s}.d/*; done" % (" ".join(NODES), ",".join(site_files.SITE_PROGRAMS)),
-                    host="storage")
+        self.output("for node in %s; do rm -f /disk/$node/root/etc/slurm/{%s}.d/*; done"
+                    % (" ".join(NODES), ",".join(site_files.SITE_PROGRAMS)), host="storage")
         self.wait_for("jobs=$(squeue -ah -o '%F %u' | sed '/ neighbor$/d; s/ .*//'); echo $jobs; [ -z \"$jobs\" ] || scancel $jobs", "")
         self.output("for node in $(sinfo -ahN -t drain,down,fail -o %N | sort -u); do scontrol update nodename=$node state=resume; done")
         self.wait_for_nodes()

@@ -15,12 +15,13 @@ DPKG_OPTIONS = ["force-unsafe-io", "path-exclude=/usr/share/locale/*"]
 
 
 def bootstrap(name, suite, packages):
-    """Returns a disk image, which the guest reads faster than shared files. mmdebstrap starts no service, and its mounts stay in a namespace."""
+    """Returns a disk image, which the guest reads faster than shared files. mmdebstrap starts no service."""
     wanted = ",".join(COMMON + packages)
     with cached(name, suite + " " + wanted) as (path, stale):
         if stale:
-            run("unshare", "--mount", "--uts", "--pid", "--fork", "--mount-proc", "mmdebstrap", "--variant=essential", "--include=" + wanted,
-                *("--dpkgopt=" + option for option in DPKG_OPTIONS), suite, path, run(TOP + "/deploy/debian-mirrors").split()[0])
+            run("unshare", "--mount", "--uts", "--pid", "--fork", "--mount-proc", "mmdebstrap", "--variant=essential",
+                "--include=" + wanted, *("--dpkgopt=" + option for option in DPKG_OPTIONS), suite, path,
+                run(TOP + "/deploy/debian-mirrors").split()[0])
     with cached(name + ".img", suite + " " + wanted) as (image, stale):
         if stale:
             run("mkfs.ext4", "-q", "-O", "^has_journal,^metadata_csum", "-d", path, image, "2G")

@@ -31,7 +31,8 @@ def lasting_cache(site, host):
 
 def properties(site):
     """The site is what the other checks take it for."""
-    probe = "echo $(uname -n) $(stat -f -c %T . /sys/fs/cgroup) $(stat -c %a .) $CUDA_HOME $(nvidia-smi -L | wc -l) $(id -Gn | xargs -n1 | sort)"
+    probe = ("echo $(uname -n) $(stat -f -c %T . /sys/fs/cgroup) $(stat -c %a .) $CUDA_HOME $(nvidia-smi -L | wc -l) "
+             "$(id -Gn | xargs -n1 | sort)")
     ran = site.run("module load cuda && srun -N2 --gres=gpu:2 sh -c '%s'" % probe).ok()
     expected = [node + " nfs cgroup2fs 700 /opt/apps/cuda/12.4 2 alice chemistry physics" for node in NODES]
     equal(sorted(ran.out.splitlines()), expected, "what the tasks see")
@@ -131,7 +132,8 @@ def reboot(site):
 
 
 CHECKS = {function.__name__: function for function in (
-    properties, memory_limit, recreated_output_directory, follow_new_output, user_spelling, backup_to_nfs, shared_memory_counts_once, reboot)}
+    properties, memory_limit, recreated_output_directory, follow_new_output, user_spelling, backup_to_nfs, shared_memory_counts_once,
+    reboot)}
 
 
 def run(site, names):
