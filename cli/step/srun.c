@@ -21,6 +21,7 @@
 #include "cli/format/column.h"
 #include "cli/step/srun_binding.h"
 #include "cli/step/srun_exclude.h"
+#include "cli/step/srun_inherit.h"
 #include "cli/step/srun_site.h"
 #include "cli/submit/environment.h"
 #include "cli/submit/nearest_request.h"
@@ -167,9 +168,7 @@ static int fill_words(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec,
 	char *cwd = getcwd(NULL, 0);
 
 	srun_site_export_levels(s->cli);
-	/* Unlike sbatch, Slurm's srun ignores what follows a leading NONE. */
-	bool exports_none = spec->export && strncasecmp(spec->export, "NONE,", strlen("NONE,")) == 0;
-	int rc = cli_environment_make(s->cli, exports_none ? "NONE" : spec->export, environ, env, err);
+	int rc = srun_inherit_environment(s->cli, s->args, env, err);
 
 	cli_environment_limits(cli_propagate(s->args), env);
 	if (!rc && env->len > ENVIRONMENT_MAX)
@@ -896,6 +895,8 @@ int cli_srun(struct cli *c, int argc, char **argv)
 	}
 	join_plane(&args, &c->arena);
 	rc = check(&s, &err);
+	if (!rc)
+		srun_inherit_terminal(c, &args);
 	if (!rc)
 		rc = cli_prepare_job_options(c, &args, &err);
 	if (!rc)

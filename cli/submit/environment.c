@@ -8,6 +8,7 @@
 #include "cli/client/adopted.h"
 #include "cli/submit/environment.h"
 #include "cli/submit/spec.h"
+#include "proto/value/export_list.h"
 
 static void put(struct mu_buf *out, const char *text, size_t len)
 {
@@ -35,31 +36,6 @@ static bool is_token(const char *entry)
 	return strncmp(entry, "SLURM_JWT=", 10) == 0;
 }
 
-/* Puts one piece of --export, up to a comma outside quotes, into WORD. Quotes around the whole piece are removed,
- * and others belong to the value, unless DROPS_QUOTES. Returns what is behind the comma. */
-static const char *piece(const char *p, bool drops_quotes, struct mu_buf *word)
-{
-	const char *start = p;
-	char quote = 0;
-
-	mu_buf_reset(word);
-	mu_buf_add(word, "", 0);
-	for (; *p && (quote || *p != ','); p++) {
-		if (!quote && (*p == '"' || *p == '\''))
-			quote = *p;
-		else if (*p == quote)
-			quote = 0;
-		else if (drops_quotes)
-			mu_buf_add(word, p, 1);
-	}
-	size_t len = (size_t)(p - start);
-	size_t margin = len >= 2 && strchr("\"'", *start) && p[-1] == *start ? 1 : 0;
-
-	if (!drops_quotes)
-		mu_buf_add(word, start + margin, len - 2 * margin);
-	return *p ? p + 1 : p;
-}
-
 int cli_environment_make(struct cli *c, const char *export_text, char *const *list, struct mu_buf *out,
 			 struct mu_err *err)
 {
@@ -72,7 +48,7 @@ int cli_environment_make(struct cli *c, const char *export_text, char *const *li
 		const char *text, *equals;
 		size_t len;
 
-		p = piece(p, drops_quotes, &word);
+		p = mu_export_next(p, drops_quotes, &word);
 		text = (char *)word.data;
 		equals = strchr(text, '=');
 		len = equals ? (size_t)(equals - text) : strlen(text);

@@ -39,6 +39,7 @@
 #include "proto/config/imex.h"
 #include "proto/layout/layout.h"
 #include "proto/schema/pb.h"
+#include "proto/value/export_list.h"
 #include "proto/value/pattern.h"
 #include "proto/value/states.h"
 #include "proto/value/units.h"
@@ -185,6 +186,7 @@ void agent_env_words(const struct agent *a, const Mu__RunRules *rules, struct ex
 	    .oom_kill_step = mu_conf_TaskPluginParam_OOMKillStep(a->live),
 	    .nvidia_variable = !rules->omits_nvidia_variable ||
 			       mu_conf_SlurmctldParameters_compat_nvidia_variable(a->live),
+	    .drops_stale_gpus = rules->renews_environment,
 	    .exports_open_mode = rules->exports_open_mode,
 	    .pack = mu_layout_packs(mu_conf_SelectTypeParameters(a->live)),
 	    .mpi_params = mu_conf_stored(a->live, MU_KEY_MpiParams),
@@ -373,10 +375,21 @@ static void batch_files(struct agent *a, Mu__StepOrder *o, const Mu__JobSpec *sp
 	o->umask = spec->has_umask ? spec->umask : 022;
 }
 
-/* --get-user-env, which --export=NONE asks for too. */
-static void login_order(const struct agent *a, Mu__StepOrder *o, const Mu__JobSpec *spec)
+/* sbatch(1), --export: a job that leaves its submitter's environment behind gets that of a login. */
+static bool implies_login(const char *export, const Mu__RunRules *rules)
 {
-	const char *text = spec->export && strcasecmp(spec->export, "NONE") == 0 ? "" : NULL;
+	if (!export || !*export)
+		return false;
+	if (!rules->renews_environment)
+		return strcasecmp(export, "NONE") == 0;
+	return !mu_export_has(export, "ALL") && !mu_export_has(export, "NIL");
+}
+
+/* --get-user-env */
+static void login_order(const struct agent *a, Mu__StepOrder *o, const Mu__AttemptOrder *job)
+{
+	const Mu__JobSpec *spec = job->spec;
+	const char *text = implies_login(spec->export, job->rules) ? "" : NULL;
 	struct mu_login login;
 	if (spec->get_user_env)
 		text = spec->get_user_env;
@@ -446,7 +459,7 @@ int agent_launch_batch(struct agent *a, struct agent_attempt *t, enum mu_failure
 	for (size_t i = 0; i < spec->n_argv; i++)
 		o->argv[i + 1] = spec->argv[i];
 	o->n_argv = spec->n_argv + 1;
-	login_order(a, o, spec);
+	login_order(a, o, job);
 	words.ret_defaults = &o->login_defaults;
 	exe_env_build(job, &words, NULL, env, &arena, &o->env, &o->n_env);
 	batch_files(a, o, spec, &arena);

@@ -247,6 +247,24 @@ static void drop_gpus(struct env_list *l, const struct exe_env_words *w)
 	drop_shares(l);
 }
 
+/* Drops the variables by which this node names its GPUs. Their values come from another host or job. */
+static void drop_stale_gpus(struct env_list *l, const struct exe_inventory *inventory)
+{
+	uint32_t used = 0;
+
+	for (size_t i = 0; inventory && i < inventory->unit_count; i++)
+		if (strcmp(inventory->unit[i].name, "gpu") == 0)
+			used |= inventory->unit[i].env;
+	if (used & MU_GPU_ENV_NVIDIA)
+		drop(l, "CUDA_VISIBLE_DEVICES");
+	if (used & MU_GPU_ENV_AMD)
+		drop(l, "ROCR_VISIBLE_DEVICES");
+	if (used & MU_GPU_ENV_INTEL)
+		drop(l, "ZE_AFFINITY_MASK");
+	if (used & MU_GPU_ENV_OPENCL)
+		drop(l, "GPU_DEVICE_ORDINAL");
+}
+
 static const char *get_variable(void *arg, const char *name)
 {
 	return lookup(arg, name);
@@ -365,6 +383,8 @@ void exe_env_build(const Mu__AttemptOrder *o, const struct exe_env_words *words,
 	bool inherited = !w.gpus && (lookup(&l, "SLURM_JOB_GPUS") || lookup(&l, "SLURM_STEP_GPUS"));
 	if (inherited || (step && !w.step_gpus && (w.gpus || (w.ask && w.ask->n_gres))))
 		drop_gpus(&l, &w);
+	if (w.drops_stale_gpus && !w.gpus)
+		drop_stale_gpus(&l, w.inventory);
 	if (!step && lookup(&l, "SLURM_JOB_GPUS")) /* It was submitted from another job. */
 		drop_shares(&l);
 	/* What a surrounding job asked for must not size this job's steps. */

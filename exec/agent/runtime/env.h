@@ -26,6 +26,7 @@ struct exe_env_words {
 	bool pack;	   /* CR_Pack_Nodes */
 	bool oom_kill_step; /* TaskPluginParam=OOMKillStep */
 	bool nvidia_variable; /* NVIDIA_VISIBLE_DEVICES is set, as in release 0.3.0 */
+	bool drops_stale_gpus; /* on a node with GPUs, only an allocation sets CUDA_VISIBLE_DEVICES and its kin */
 	bool exports_open_mode; /* as in RunRules */
 	const Mu__StepAsk *ask;			   /* of a step; else NULL */
 	const char *cpu_bind_type, *cpu_bind_list; /* of a step; NULL: its tasks are not bound */

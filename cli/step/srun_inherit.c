@@ -1,0 +1,68 @@
+/* cli/step/srun_inherit.c: see srun_inherit.h. */
+#include "cli/step/srun_inherit.h"
+
+#include <errno.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "cli/client/adopted.h"
+#include "cli/client/message.h"
+#include "cli/submit/spec.h"
+#include "cli/submit/submitter.h"
+#include "proto/value/export_list.h"
+
+/* Appends the current environment, and those variables of the list EXPORT that it lacks. */
+static int add_missing(struct cli *c, const char *export, struct mu_buf *out, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf listed = {0};
+	int code = cli_environment_make(c, export, environ, &listed, err);
+
+	if (!code)
+		code = cli_environment_make(c, NULL, environ, out, err);
+	for (size_t at = 0; !code && at < listed.len; at += strlen((char *)listed.data + at) + 1) {
+		const char *entry = (char *)listed.data + at;
+		const char *prefix = mu_arena_printf(&c->arena, "%.*s", (int)strcspn(entry, "=") + 1, entry);
+
+		if (!cli_has_variable(out, prefix))
+			mu_buf_add(out, entry, strlen(entry) + 1);
+	}
+	return code;
+}
+
+int srun_inherit_environment(struct cli *c, const struct cli_args *args, struct mu_buf *out,
+			     struct mu_err *err)
+{
+	const char *export = cli_args_value(args, OPT_export);
+
+	/* Unlike sbatch, Slurm's srun ignores what follows a leading NONE. */
+	if (export && strncasecmp(export, "NONE,", strlen("NONE,")) == 0)
+		export = "NONE";
+	/* The list that a step inherits from sbatch must not undo what the script has set since. */
+	bool has_inherited_values = export && strchr(export, '=') && !cli_args_on_line(args, OPT_export);
+
+	if (has_inherited_values && mu_export_has(export, "ALL") &&
+	    !cli_predates(c, SCH_LEVEL_JOB_ENVIRONMENT))
+		return add_missing(c, export, out, err);
+	return cli_environment_make(c, export, environ, out, err);
+}
+
+void srun_inherit_terminal(struct cli *c, struct cli_args *args)
+{
+	struct winsize size;
+	size_t kept = 0;
+
+	if (!cli_args_has(args, OPT_pty) || ioctl(STDIN_FILENO, TIOCGWINSZ, &size) == 0)
+		return;
+	int error = errno;
+
+	if (cli_predates(c, SCH_LEVEL_TERMINALS))
+		return;
+	cli_error(c, "ioctl(TIOCGWINSZ): %s", strerror(error));
+	cli_error(c, "Not using a pseudo-terminal, disregarding --pty option");
+	for (size_t i = 0; i < args->count; i++)
+		if (args->given[i].option->id != OPT_pty)
+			args->given[kept++] = args->given[i];
+	args->count = kept;
+}
