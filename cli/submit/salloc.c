@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "cli/client/adopted.h"
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
@@ -156,8 +157,16 @@ static void end_command(struct salloc *s)
 		cli_signal_parse(g->value, &number, NULL);
 	if (!g && !s->terminal && !s->aborted)
 		return; /* it goes on: nobody asked for its end */
-	kill(-s->pid, g ? (int)number : SIGHUP);
-	kill(-s->pid, SIGCONT);
+	pid_t group = s->pid;
+
+	if (!g && !s->aborted && !cli_predates(s->cli, SCH_LEVEL_TERMINALS)) {
+		/* The user keeps the shell, and loses only the program in its foreground. */
+		group = tcgetpgrp(STDIN_FILENO);
+		if (group <= 1 || group == s->pid || group == getpgrp())
+			return;
+	}
+	kill(-group, g ? (int)number : SIGHUP);
+	kill(-group, SIGCONT);
 }
 
 static void say_over(struct salloc *s, uint32_t cause)
@@ -243,10 +252,18 @@ static int run_command(struct salloc *s)
 			end_command(s);
 		}
 	}
-	if (s->terminal)
-		tcsetpgrp(STDIN_FILENO, getpgrp());
+	if (s->terminal && tcsetpgrp(STDIN_FILENO, getpgrp()) && !s->aborted)
+		s->aborted = SIGHUP; /* The terminal is gone, and the command noticed that first. */
 	close(s->signals);
 	return WIFSIGNALED(status) ? WTERMSIG(status) << 8 : WEXITSTATUS(status);
+}
+
+/* The job's result, in the form of run_command. Closing the window is an ordinary way to end a session. */
+static int job_status(struct salloc *s, int command_status)
+{
+	if (s->aborted == SIGHUP && !cli_predates(s->cli, SCH_LEVEL_TERMINALS))
+		return 0;
+	return s->aborted ? s->aborted << 8 : command_status;
 }
 
 static int work(struct salloc *s, bool shell)
@@ -270,7 +287,7 @@ static int work(struct salloc *s, bool shell)
 		code = run_command(s);
 	if (!cli_session_is_over(s->a.session, NULL) && !s->cli->quiet)
 		cli_say(s->cli, "Relinquishing job allocation %u", s->a.job.job);
-	cli_allocation_release(s->cli, &s->a, s->aborted ? s->aborted << 8 : code);
+	cli_allocation_release(s->cli, &s->a, job_status(s, code));
 	if (s->aborted)
 		return 1;
 	/* salloc(1), RETURN VALUE: these signals are ordinary ways to leave a shell. */

@@ -94,7 +94,8 @@ def test_allocation_ends(t):
         holder.send_signal(number)
         holder.wait(30)
         state = settle(c, job)
-        check(state[0] in ("CANCELLED", "FAILED"), "after %s of salloc: %s", number, state)
+        expected = ("COMPLETED",) if number == signal.SIGHUP else ("CANCELLED", "FAILED")
+        check(state[0] in expected, "after %s of salloc: %s", number, state)
         if number == signal.SIGKILL:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(command, signal.SIGKILL)
