@@ -19,6 +19,7 @@
 #include "exec/cgroup/affinity.h"
 #include "exec/common/pattern.h"
 #include "exec/common/shepherd.h"
+#include "exec/stepd/exec_failure.h"
 #include "exec/stepd/shepherd_blame.h"
 #include "exec/stepd/shepherd_common.h"
 #include "exec/stepd/shepherd_container.h"
@@ -569,7 +570,7 @@ static void child_run(struct shep_step *s, size_t index, struct shep_plan *p, co
 		make_tmpdir(p);
 	shep_libpmi_replace_missing(s, p->env);
 	int error = exec_along_path(p);
-	child_say("execve(): ", p->argv[0], strerror(error));
+	exec_failure_report(p->argv[0], error);
 	_exit(error == ENOENT || error == EACCES ? error : 126);
 }
 
