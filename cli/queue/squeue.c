@@ -28,6 +28,7 @@
 #include "cli/queue/squeue_steps.h"
 #include "cli/queue/unknown_fields.h"
 #include "proto/schema/pb.h"
+#include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 
 #define FORMAT_SHORT "%.18i %.9P %.8j %.8u %.2t %.10M %.6D %R"
@@ -403,6 +404,25 @@ static void list_job(void *arg, const Mu__JobRow *j)
 	}
 }
 
+/* squeue(1), %N and %D: a completing job shows only the nodes that it has not yet returned. */
+static void omit_released_nodes(struct cli *c, Mu__JobRow *j, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+	const char **names = mu_arena_alloc(arena, (j->n_alloc + 1) * sizeof *names);
+	uint32_t count = 0;
+
+	for (size_t i = 0; i < j->n_alloc; i++) {
+		if (j->alloc[i]->released || !j->alloc[i]->node)
+			continue;
+		names[count++] = j->alloc[i]->node;
+	}
+	if (!count || count == j->n_alloc || cli_predates(c, SCH_LEVEL_COMPLETING_NODES))
+		return;
+	mu_hostlist_fold(names, count, &list);
+	j->node_list = mu_arena_strdup(arena, (char *)list.data);
+	j->node_count = count;
+}
+
 /* One row becomes its lines at once: of thousands of jobs their lines are kept, not the unpacked rows. */
 static void list_row(void *arg, struct mu_view row)
 {
@@ -418,6 +438,8 @@ static void list_row(void *arg, struct mu_view row)
 	j = cli_job_named(&l->scratch, j, q->id, q->ids);
 	if (!j || !wanted(q, j))
 		return;
+	if (j->state == JOB_COMPLETING)
+		omit_released_nodes(q->cli, j, &l->scratch);
 	if (q->smallest_nodes.count)
 		cli_job_derive_memory(j, &q->smallest_nodes);
 	cli_job_derive_gpu_defaults(j, &q->gpu_defaults);

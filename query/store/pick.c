@@ -307,11 +307,14 @@ size_t pick_job_fields(struct mu_view row, const struct pick_fields *fields, uin
 {
 	struct pick f;
 	size_t n = 0;
+	bool is_completing = false; /* Then squeue needs to know which nodes the job still holds. */
 
 	while (next_field(&row, &f) && f.number <= fields->job_last) {
+		if (f.number == PB_JobRow_state)
+			is_completing = f.value == JOB_COMPLETING;
 		if (f.number == PB_JobRow_spec && f.type == 2) {
 			n += spec_fields(&f, fields, out + n);
-		} else if (fields->job[f.number]) {
+		} else if (fields->job[f.number] || (is_completing && f.number == PB_JobRow_alloc)) {
 			memcpy(out + n, f.begin, (size_t)(f.end - f.begin));
 			n += (size_t)(f.end - f.begin);
 		}
