@@ -197,7 +197,10 @@ struct sch_requeue_plan sch__requeue_plan(struct sch_ev *ev, struct sch_job *j)
 void sch__requeue_apply(struct sch_ev *ev, struct sch_job *j, const struct sch_requeue_plan *plan)
 {
 	if (plan->hold_reason != REASON_None) {
-		sch__job_hold(ev->st, j, true, plan->hold_reason, plan->detail);
+		bool owner_may_release = plan->hold_reason == REASON_launch_failed_requeued_held &&
+					 sch__since(ev->st, SCH_LEVEL_OWNER_RELEASES);
+
+		sch__job_hold(ev->st, j, !owner_may_release, plan->hold_reason, plan->detail);
 		sch__resume_give_up(ev->st, j);
 		return;
 	}
