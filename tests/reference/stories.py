@@ -28,6 +28,8 @@ MASKS = [(re.compile(pattern, re.M), replacement) for pattern, replacement in (
     (r"srun: Job step aborted: Waiting up to .*\n", ""),
     (r"\[\d+\]( of task \d+ on )n[12]", r"[<pid>]\1<node>"),
     (r"(srun: error: | ON )n[12]\b", r"\1<node>"),
+    (r"srun: Force Terminated JobId=\S+", ""),
+    (r"\x07", ""),
     (r"slurmstepd-n[12]:", "slurmstepd:"),
     (r"Detected \d+ oom_kill events?", "Detected <n> oom_kill events"),
 )]

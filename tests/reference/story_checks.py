@@ -63,8 +63,10 @@ def compare_all(site, chosen, pins=False):
     for case_file, cases in chosen:
         missing = [case.name for case in cases if current_answer(case_file, case) is None]
         check(not missing, "%s has no current answer for %s: run tests/reference/day --record --new", case_file.name, ", ".join(missing))
-        stale = list(compare.Comparison(case_file).stale_rows(casefile.read_answers(case_file.name, case_file.home)))
-        check(not stale, "%s", "\n".join(stale))
+        if cases == case_file.cases:
+            failed += compare.Comparison(case_file).stale_rows(casefile.read_answers(case_file.name, case_file.home))
+    for stale_row in failed:
+        print(stale_row)
     for case_file, case, seen in run(site, chosen):
         comparison, answer = compare.Comparison(case_file), current_answer(case_file, case)
         verdict = comparison.judge(case, answer, seen)
