@@ -536,7 +536,7 @@ static void child_run(struct shep_step *s, size_t index, struct shep_plan *p, co
 	if (stage >= 0)
 		child_fail(launch_fd, stage);
 	umask(o->has_umask ? o->umask : 022);
-	if (index == 0 && p->work_dir[0])
+	if (p->work_dir[0])
 		path_refresh(p->work_dir);
 	if (!o->container && p->work_dir[0] && chdir(p->work_dir)) {
 		dprintf(2, "slurmstepd: error: couldn't chdir to `%s': %s: going to /tmp instead\n",
