@@ -11,13 +11,13 @@
 #include "proto/base/map.h"
 #include "proto/schema/pb.h"
 
-enum { RENAMES_AT_A_TIME = 32, PAUSE_MSEC = 3600 * 1000 };
+enum { LOOKUPS_AT_A_TIME = 100, RENAMES_AT_A_TIME = 32, PAUSE_MSEC = 3600 * 1000 };
 
 /* In both lists a NUL follows each name. */
 static struct {
-	struct mu_buf names;   /* that are being looked up, and an empty one */
+	struct mu_buf names;   /* that are being looked up */
 	struct mu_buf renames; /* pairs of a stored name and its login name */
-	size_t renamed_bytes;
+	size_t looked_up_bytes, renamed_bytes;
 	int64_t due_msec;
 } check;
 
@@ -176,21 +176,32 @@ static void list_names(const struct ctl *c)
 {
 	(void)sch_rows(c->st, SCH_ROW_USER, add_user, &check.names);
 	(void)sch_rows(c->st, SCH_ROW_RESERVATION, add_reservation_users, &check.names);
-	mu_buf_add(&check.names, "", 1);
+	check.looked_up_bytes = check.renamed_bytes = 0;
 	check.due_msec = ctl_mono_msec() + PAUSE_MSEC;
 }
 
+/* One call for all the names of a large site would take long enough to be reported as a hang. */
 static void look_up_names(void)
 {
+	MU_CLEANUP(mu_buf_free) struct mu_buf batch = {0}, found = {0};
+	size_t end = check.looked_up_bytes;
+
+	for (unsigned i = 0; i < LOOKUPS_AT_A_TIME && end < check.names.len; i++)
+		add_name(&batch, take_name(&check.names, &end));
+	mu_buf_add(&batch, "", 1);
 	const struct offload request = {.work = find_renames,
 					.name = "the user directory",
-					.data = check.names.data,
-					.data_bytes = check.names.len,
+					.data = batch.data,
+					.data_bytes = batch.len,
 					.wait_msec = 1,
 					.shares_descriptors = true};
 
-	check.renamed_bytes = 0;
-	if (offload_call(&request, &check.renames, NULL) != MU_EBUSY)
+	if (offload_call(&request, &found, NULL) == MU_EBUSY)
+		return;
+	if (found.len)
+		mu_buf_add(&check.renames, found.data, found.len);
+	check.looked_up_bytes = end;
+	if (end == check.names.len)
 		mu_buf_free(&check.names);
 }
 
