@@ -9,6 +9,10 @@
     if {{ muster__as_slurm }} test -d "$dir" -a -w "$dir"; then
       exit 0
     fi
+    if [ -L "${dir%/}" ] && [ "$(stat -c %u "${dir%/}")" != 0 ]; then
+      echo "$dir is a link that root does not own; set muster_backup_dir to the directory itself" >&2
+      exit 1
+    fi
     {% if muster_backup_timer | bool %}
     if [ "$parent" != /var/backups ] && [ ! -d "$parent" ] && ! {{ muster__as_slurm }} test -d "$parent"; then
       echo "$parent, the parent of muster_backup_dir, does not exist; create or mount it" >&2
