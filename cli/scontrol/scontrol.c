@@ -16,6 +16,7 @@
 #include "cli/client/people.h"
 #include "cli/format/model.h"
 #include "cli/args/prompt.h"
+#include "cli/client/adopted.h"
 #include "cli/history/life.h"
 #include "cli/scontrol/local_steps.h"
 #include "cli/scontrol/power.h"
@@ -146,6 +147,9 @@ int scontrol_reconfigure(struct scontrol *s)
 		cli_error(s->cli, "%s", err.text);
 		return 1;
 	}
+	/* A leader of the earlier release cannot make this choice. */
+	if (ask.config->earlier && cli_predates(s->cli, SCH_LEVEL_LINE_SYNONYMS))
+		ask.config = ask.config->earlier;
 	warn_removed_nodes(s->cli, ask.config, cli_args_has(s->args, OPT_reconfigure_plan));
 	warn_restart(s->cli, ask.config);
 	if (cli_args_has(s->args, OPT_reconfigure_plan))

@@ -111,7 +111,7 @@ static int run(struct conf *c, const char *text, Mu__Config **ret_config)
 	Mu__Config *earlier = NULL;
 	int rc = run_once(c, text, ret_config);
 	c->texts = NULL;
-	if (rc || !c->earlier_differs || c->is_argument)
+	if (rc || !c->earlier_differs)
 		return rc;
 	again.as_earlier = true;
 	again.note = NULL;
