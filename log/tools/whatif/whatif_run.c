@@ -82,11 +82,32 @@ static void print_warning(void *arg, const char *sentence)
 	progress_resume();
 }
 
-/* Other findings may depend on keys that the cluster has and file_with() lacks. */
-static void warn_if_ignored(void *arena, enum mu_conf_finding kind, const char *setting)
+static bool has_options(int key)
 {
-	if (kind == MU_CONF_IGNORED)
-		print_warning(NULL, mu_arena_printf(arena, "--set: accepted, but without effect: %s", setting));
+	for (int i = 0; i < MU_CONF_WORDS; i++)
+		if ((int)mu_conf_words[i].key == key)
+			return true;
+	return false;
+}
+
+/* The parser's own notes may depend on keys that the cluster has and file_with() lacks. */
+static void warn_if_ignored(const char *setting, struct mu_arena *arena)
+{
+	static const char warning[] = "--set: accepted, but without effect";
+	int key = mu_conf_find_key(mu_arena_printf(arena, "%.*s", (int)strcspn(setting, "="), setting));
+	Mu__Config *parsed;
+
+	if (key < 0 || mu_conf_parse_argument("--set", file_with(setting, arena), NULL, NULL, arena, &parsed, &(struct mu_err){0}))
+		return;
+	const struct mu_conf_key_row *row = &mu_conf_keys[key];
+
+	if (row->use == CONF_KEPT || row->use == CONF_GONE)
+		print_warning(NULL, mu_arena_printf(arena, "%s: %s", warning, row->name));
+	if (!has_options(key))
+		return;
+	for (char *rest = mu_arena_strdup(arena, mu_conf_text(parsed, key)), *word; (word = strsep(&rest, ","));)
+		if (*word && strcmp(word, row->fallback) != 0 && mu_conf_find_word(key, word) < 0)
+			print_warning(NULL, mu_arena_printf(arena, "%s: %s=%s", warning, row->name, word));
 }
 
 /* One key as the configuration file's reader understands it: parsed beside a file without it, whatever
@@ -435,7 +456,7 @@ static int read_settings(struct whatif_run *r, struct mu_err *err)
 		} else {
 			change->alter = alter;
 			if (!r->rules.seed)
-				(void)mu_conf_check("--set", file_with(word, &r->arena), NULL, warn_if_ignored, &r->arena, &r->arena);
+				warn_if_ignored(word, &r->arena);
 		}
 	}
 	return code;
