@@ -1,7 +1,7 @@
 """Backups with keys: on storage that refuses root, and in the metrics."""
 import time
 
-from harness import TOP, check, equal, test
+from harness import TOP, check, equal, test, wait_until
 from plain_hosts import Site
 from test_first_start import HEAD, N1
 from test_monitoring import series
@@ -51,8 +51,9 @@ def test_metric_of_backups_with_keys(t):
     equal(series(address).get(metric), "0", "the metric after a backup without keys")
     head.run("rm /etc/slurm/large && muster backup /var/lib/backup/whole --keys").ok()
     equal(head.run("stat -c %U:%a /var/lib/backup/whole/files.tar.gz").ok().out, "root:600\n", "the owner and mode of the keys")
+    # The controller reuses a page of metrics for a moment.
+    wait_until("the backup with keys in the metrics", 30, lambda: int(series(address)[metric]) >= began)
     saved = series(address)[metric]
-    check(int(saved) >= began, "the backup with keys is not counted")
     head.stop("slurmctld")
     head.run("slurmctld").ok()
     equal(series(address)[metric], saved, "the metric after a restart")

@@ -52,6 +52,7 @@ def test_links_are_encrypted(t):
     step = running_step(c)
     equal(host.run("sstat", "-nP", "-j", step, "-o", "NTasks").ok().out, "2\n", "sstat")
     sattach = host.start("sattach", step)
+    equal([sattach.stdout.readline() for _ in range(2)], ["marker-first\n"] * 2, "the earlier output")
     echo(sattach, "marker-attached", 2)
     equal([srun.stdout.readline() for _ in range(2)], ["marker-attached\n"] * 2, "srun's copy of the output")
     for node in ("n1", "n2"):

@@ -101,7 +101,7 @@ LAYERS = {
     "cli/accounting": COMMAND + "cli/*",
     "cli/sacctmgr": COMMAND + "cli/client cli/args cli/format",
     "cli/move": COMMAND + "cli/client cli/args cli/submit cli/scontrol cli/sacctmgr cli/recurring",
-    "cli/import": COMMAND + "cli/client cli/args cli/sacctmgr cli/move",
+    "cli/import": COMMAND + "cli/client cli/args cli/sacctmgr cli/submit cli/move",
     "cli/doctor": COMMAND + "cli/client cli/format",
     "cli/tunnel": COMMAND + "cli/client cli/args cli/format cli/submit cli/step",
     "cli/completion": COMMAND + "cli/client cli/args cli/format cli/scontrol cli/sacctmgr",
