@@ -64,7 +64,7 @@ static int parse_line(struct cli *c, char *line, struct report_price *ret, struc
 	word[0] = strtok_r(line, " \t", &rest);
 	for (size_t i = 1; i <= WORDS_MAX && word[i - 1]; i++)
 		word[i] = strtok_r(NULL, " \t", &rest);
-	if (strpbrk(word[0], ",;"))
+	if (word[0] && strpbrk(word[0], ",;"))
 		return mu_fail(
 		    err, MU_ESYNTAX,
 		    "\"%.60s\" has a comma or semicolon; separate the fields by spaces, as in " EXAMPLE,

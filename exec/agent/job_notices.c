@@ -30,8 +30,10 @@ void agent_keep_early_notice(struct agent_attempt *t, const char *text)
 
 void agent_tell_early_notices(struct agent *a, struct agent_attempt *t)
 {
-	for (char *rest = t->early_notices; rest && *rest;)
-		agent_tell_holders(a, t, STREAM_TEXT_FOR_SRUN, strsep(&rest, "\n"));
+	char *rest = NULL;
+
+	for (char *line = strtok_r(t->early_notices, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest))
+		agent_tell_holders(a, t, STREAM_TEXT_FOR_SRUN, line);
 	t->early_notices[0] = 0;
 }
 

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "proto/base/fixed.h"
 #include "proto/base/min_max.h"
 
 /* The unit in which parts of a request are compared. */
@@ -11,7 +12,7 @@
 /* SIZE times PART / ALL, rounded down, and at most SIZE. */
 static uint64_t proportion(uint64_t size, uint64_t part, uint64_t all)
 {
-	return part >= all ? size : (uint64_t)(__extension__(unsigned __int128) size * part / all);
+	return part >= all ? size : mu_fixed_muldiv(size, part, all);
 }
 
 uint32_t sch__totals_tasks(const struct sch_need *need, const struct sch_pick *offer)

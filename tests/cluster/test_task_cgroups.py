@@ -68,7 +68,8 @@ def test_memory_limit_with_task_cgroups(t):
     c.run("srun", "-n2", "--task-epilog", epilog, "--input=/dev/zero", "true", user=USER).ok()
     c.read("epilog.1")
     # Each dd keeps its buffer, because nobody reads from it.
-    c.run("srun", "-n2", "--mem=60", "--oom-kill-step", "sh", "-c", "dd if=/dev/zero bs=40M count=1 | sleep 600", user=USER).refused("oom_kill")
+    c.run("srun", "-n2", "--mem=60", "--oom-kill-step", "sh", "-c", "dd if=/dev/zero bs=40M count=1 | sleep 600",
+          user=USER).refused("oom_kill")
     equal(c.wait_ended(2)[2][0], "OUT_OF_MEMORY", "the job's state")
 
 

@@ -12,9 +12,10 @@ struct agent_placing {
 	bool pack;		   /* CR_Pack_Nodes */
 	bool names_gpu_types;	   /* also of GPUs that were requested without one */
 	uint32_t tasks, node_tasks_max, steps_max;
-	uint32_t first_node, next_node;		   /* where the search for nodes begins: this step's, and the next one's */
-	uint32_t threads;			   /* of each core that its tasks use; 0: all */
-	uint32_t cpus_per_gpu;			   /* 0: its CPUs do not follow its GPUs */
+	uint32_t first_node,
+	    next_node;	       /* where the search for nodes begins: this step's, and the next one's */
+	uint32_t threads;      /* of each core that its tasks use; 0: all */
+	uint32_t cpus_per_gpu; /* 0: its CPUs do not follow its GPUs */
 	const char *cpu_bind_type, *cpu_bind_list; /* from agent_bind, for the environment; NULL: none */
 	uint32_t spread;			   /* enum mu_spread */
 	uint64_t job_mem_mib;			   /* the job's, on the nodes of the parts */
