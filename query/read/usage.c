@@ -495,7 +495,7 @@ static int take_job(struct answer *a, struct mu_view hist_row)
 		}
 		Mu__UsageRow *r = row_of(u, j, cpus ? cpus : j->cpus_total);
 		int64_t billing = j->billing ? (int64_t)j->billing : cpus;
-		struct unassigned rest = {billing, cpus};
+		struct unassigned rest = {billing, cpus ? cpus : j->cpus_total};
 		count_job(u, r, floor_sec(j->start_usec), began);
 		for (size_t i = 0; i < j->n_alloc && sec; i++) {
 			const char *name = j->alloc[i]->node;
