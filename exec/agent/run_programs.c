@@ -63,6 +63,9 @@ static void run_program_finished(struct agent *a, struct agent_attempt *t, const
 {
 	Mu__RunPhase phase = t->record->phase;
 
+	/* Only the program's record shows the restart of a container, which keeps the host's boot ID. */
+	if (p->program.state == PROGRAM_REBOOTED)
+		t->facts.has_rebooted = true;
 	if (p->kind == AGENT_PROLOG && phase == RUN_PHASE(PROLOG)) {
 		if (p->job_at_fault)
 			run_request_failure(t, MU_FAILURE_PLUGIN, detail);

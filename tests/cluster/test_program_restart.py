@@ -196,6 +196,28 @@ def test_program_cut_off_by_reboot(t):
 
 
 @test(prolog=False)
+def test_program_cut_off_in_container(t):
+    """A container restarts with the host's boot ID and another first process. No script may follow half a Prolog."""
+    prolog = GatedProgram(t, "prolog")
+    c = cluster(t, Prolog=prolog)
+    job = c.sbatch("--mem=16", "--no-requeue", "-o", "out", "--wrap", "true", user=USER)
+    pid = prolog.wait_started()
+    c.kill("n1")
+    supervisor = parent_of(pid)
+    os.kill(supervisor, signal.SIGKILL)
+    os.killpg(pid, signal.SIGKILL)
+    wait_gone([pid, supervisor])
+    local.write(t.dir + "/stat", "1 (init) S" + " 7" * 49)
+    subprocess.run(["mount", "--bind", t.dir + "/stat", "/proc/1/stat"], check=True)
+    t.after.append(lambda: subprocess.run(["umount", "/proc/1/stat"], check=True))
+    c.start("n1")
+    equal(settle(c, job)[0], "NODE_FAIL", "the job's state")
+    equal(prolog.events(), ["start"], "the calls")
+    check(not os.path.exists(os.path.join(c.home, "out")), "the script has run")
+    equal(reasons(c), "", "drained nodes")
+
+
+@test(prolog=False)
 def test_program_serial_restart(t):
     both = GatedProgram(t, "both")
     c = cluster(t, Prolog=both, Epilog=both, PrologFlags="Serial")
