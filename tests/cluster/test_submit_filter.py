@@ -46,6 +46,7 @@ local rules = {
     count = function(d) local n = 0 for _ in pairs(slurm.jobs) do n = n + 1 end d.comment = n end,
     trusted = function(d) d.admin_comment = (d.admin_comment or "") .. "seen" end,
     whose = function(d) slurm.log_user("%s %s", d.user_name, tostring(d.cron_job)) end,
+    slots = function(d) d.tres_per_job = "gres/slot=3" d.partition = "slots" end,
     output = function(d) slurm.log_user("%s", d.std_out) end,
     argv = function(d) slurm.log_user("%d %s %s", d.argc, d.argv[0], d.argv[1]) end,
 }
@@ -393,6 +394,10 @@ def test_submit_filter_scrontab(t):
           {"whose": False, "route": True, "rewrite": False, "trusted": False}, "the jobs, and which were routed")
     check("echo added" in c.run("scontrol", "write", "batch_script", jobs["rewrite"], "-").ok().out, "the script is unchanged")
     equal([name for name, job in jobs.items() if "submit filter: partition" in history(c, job)], ["route"], "histories with the change")
+    configure(c, "GresTypes=gpu,slot", "NodeName=later NodeAddr=127.0.0.1 Port=1 CPUs=4 RealMemory=4000 Gres=slot:4",
+              "PartitionName=slots Nodes=later")
+    install("slots").ok()
+    check("TresPerJob=gres/slot:3" in c.run("scontrol", "show", "job").ok().out, "the entry lacks the filter's total")
 
 
 @test(build="plain", seconds=180)

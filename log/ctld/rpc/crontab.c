@@ -10,6 +10,8 @@
 #include "log/ctld/site/filter.h"
 #include "log/ctld/site/time_zone.h"
 #include "log/os/diag.h"
+#include "proto/layout/gres_totals.h"
+#include "proto/schema/level.h"
 #include "proto/schema/pieces.h"
 #include "proto/value/cron.h"
 #include "proto/value/token_text.h"
@@ -143,8 +145,11 @@ int ctl_crontab_prepare(struct ctl *c, struct ctl_req *req, Mu__Event *event, ct
 		return code;
 	set->text = ask->text;
 	set->entry = (Mu__CronEntry **)mu_arena_alloc(&req->arena, (ask->n_entry + 1) * sizeof(void *));
-	for (size_t i = 0; i < ask->n_entry; i++)
+	for (size_t i = 0; i < ask->n_entry; i++) {
+		if (sch_level(c->st) >= SCH_LEVEL_GRES_TOTALS)
+			mu_gres_totals_separate(jobs[i].spec, &req->arena);
 		set->entry[set->n_entry++] = make_entry(ask->entry[i], &jobs[i], &req->arena);
+	}
 	event->kind_case = MU__EVENT__KIND_CRON_TABLE_SET;
 	event->cron_table_set = set;
 	code = sch_admit(c->st, event, err);
