@@ -2,6 +2,7 @@
 #include "cli/step/srun_inherit.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/ioctl.h>
@@ -13,20 +14,22 @@
 #include "cli/submit/submitter.h"
 #include "proto/value/export_list.h"
 
-/* Appends the current environment, and those variables of the list EXPORT that it lacks. */
+/* Appends what the list EXPORT gives, but keeps the current value of a variable that is set. Only a value that
+ * differs makes this ask for the feature version, so that other steps need no controller. */
 static int add_missing(struct cli *c, const char *export, struct mu_buf *out, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf listed = {0};
 	int code = cli_environment_make(c, export, environ, &listed, err);
 
-	if (!code)
-		code = cli_environment_make(c, NULL, environ, out, err);
 	for (size_t at = 0; !code && at < listed.len; at += strlen((char *)listed.data + at) + 1) {
 		const char *entry = (char *)listed.data + at;
-		const char *prefix = mu_arena_printf(&c->arena, "%.*s", (int)strcspn(entry, "=") + 1, entry);
+		const char *name = mu_arena_printf(&c->arena, "%.*s", (int)strcspn(entry, "="), entry);
+		const char *value = getenv(name);
+		const char *current = value ? mu_arena_printf(&c->arena, "%s=%s", name, value) : entry;
 
-		if (!cli_has_variable(out, prefix))
-			mu_buf_add(out, entry, strlen(entry) + 1);
+		if (strcmp(current, entry) != 0 && !cli_predates(c, SCH_LEVEL_JOB_ENVIRONMENT))
+			entry = current;
+		mu_buf_add(out, entry, strlen(entry) + 1);
 	}
 	return code;
 }
@@ -42,8 +45,7 @@ int srun_inherit_environment(struct cli *c, const struct cli_args *args, struct 
 	/* The list that a step inherits from sbatch must not undo what the script has set since. */
 	bool has_inherited_values = export && strchr(export, '=') && !cli_args_on_line(args, OPT_export);
 
-	if (has_inherited_values && mu_export_has(export, "ALL") &&
-	    !cli_predates(c, SCH_LEVEL_JOB_ENVIRONMENT))
+	if (has_inherited_values && mu_export_has(export, "ALL"))
 		return add_missing(c, export, out, err);
 	return cli_environment_make(c, export, environ, out, err);
 }

@@ -410,3 +410,18 @@ def test_manager_away(t):
     c.wait_ended(job)
     equal(c.read("out").splitlines()[-1], "code 0", "srun's exit code")
     equal(c.run("sacct", "-nP", "-j", "%d.0" % job, "-o", "State,ExitCode").ok().out, "COMPLETED|0:0\n", "the step")
+
+
+@test(prolog=False)
+def test_step_with_exported_value_needs_no_controller(t):
+    c = t.cluster(controllers=1, nodes=1, settings={"MessageTimeout": "600"})
+    script = "echo >up; until [ -e go ]; do sleep 0.1; done; srun printenv SIZE >first; until [ -e back ]; do sleep 0.1; done"
+    job = c.sbatch("--export=ALL,SIZE=1", "-o", "out", "--wrap", script + "; SIZE=2 srun printenv SIZE")
+    c.read("up")
+    c.kill("c1")
+    c.script("", "go")
+    equal(c.read("first", 60), "1\n", "the value in a step during the outage")
+    c.start("c1")
+    c.script("", "back")
+    c.wait_ended(job)
+    equal(c.read("out"), "2\n", "the value that the script has set")
