@@ -103,7 +103,10 @@ def test_user_names_before_the_directory(t):
     sacctmgr(c, "add account lab")
     sacctmgr(c, "add user %s,%s account=lab" % (LOGIN, ALIAS))
     equal(members(c), [LOWER, ALIAS], "the users whom the directory lacks")
+    sacctmgr(c, "add account other")
+    sacctmgr(c, "add user bob account=other")
     add_to_directory(t, UID, LOGIN, LOWER, ALIAS)
+    add_to_directory(t, UID + 1, "ubuntu", "bob")
     c.run("scontrol", "reconfigure").ok()
     wait_until("the login name", 30, lambda: LOGIN in members(c))
     submit(c).ok()
@@ -112,6 +115,8 @@ def test_user_names_before_the_directory(t):
     check('sacctmgr delete user "%s"' % left in c.run("muster", "doctor").out, "the doctor does not name the second record")
     sacctmgr(c, "delete user " + left)
     equal(members(c), [LOGIN], "the users after the doctor's remedy")
+    equal(sacctmgr(c, "show assoc account=other format=user"), ["bob"], "a user whose UID a local account has too")
+    check('sacctmgr modify user "bob" set NewName="ubuntu"' in c.run("muster", "doctor").out, "the doctor does not name bob")
 
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
@@ -121,7 +126,7 @@ def test_user_names_of_0_5(t):
     c, new = start_release(t, "0.5.0", gpus=0, settings=ENFORCED)
     sacctmgr(c, "add account lab")
     sacctmgr(c, "add user %s account=lab" % LOWER)
-    reserve(c, "%s,%s" % (LOWER, ALIAS))
+    reserve(c, "%s,%s" % (LOWER, LOGIN))
     install(c, new)
     c.wait_registered()
     submit(c).refused("Invalid account")

@@ -2,6 +2,7 @@
 #include "log/ctld/site/user_names.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "log/ctld/commit/own_event.h"
 #include "log/ctld/runtime/post.h"
@@ -53,6 +54,23 @@ static int add_reservation_users(void *list, const struct sch_key *key, const ui
 	return 0;
 }
 
+/* Without the domain of NAME@DOMAIN or DOMAIN\NAME. */
+static char *bare_name(const char *name, struct mu_arena *arena)
+{
+	const char *backslash = strrchr(name, '\\');
+
+	if (backslash)
+		name = backslash + 1;
+	return mu_arena_printf(arena, "%.*s", (int)strcspn(name, "@"), name);
+}
+
+/* A login name that differs in more than case and domain may be a local account of this controller that
+ * shares the UID by accident. No other leader could undo that change. */
+static bool is_respelling(const char *name, const char *login, struct mu_arena *arena)
+{
+	return strcmp(login, name) != 0 && strcasecmp(bare_name(login, arena), bare_name(name, arena)) == 0;
+}
+
 /* Runs on a thread of its own. */
 static int find_renames(const char *what, const void *names, struct mu_buf *out, struct mu_err *err)
 {
@@ -65,7 +83,7 @@ static int find_renames(const char *what, const void *names, struct mu_buf *out,
 			continue;
 		const char *login = nss_login_name(name, &arena);
 
-		if (login && strcmp(login, name) != 0) {
+		if (login && is_respelling(name, login, &arena)) {
 			add_name(out, name);
 			add_name(out, login);
 		}
