@@ -209,10 +209,10 @@ static void print_cell(const struct sacct *s, const Mu__HistRow *row, const Mu__
 	cli_acct_row(&s->format, &s->style, &cell, out);
 }
 
-/* Batch and extern first, then by number, as Slurm lists them. */
+/* The steps with names come first, as Slurm lists them. */
 static int step_order(const Mu__StepRow *s)
 {
-	return s->step == MU_STEP_BATCH ? 0 : s->step == MU_STEP_EXTERN ? 1 : 2;
+	return mu_step_name(s->step) ? 0 : 1;
 }
 
 static int compare_steps(const void *a, const void *b)

@@ -291,14 +291,11 @@ static const char *read_u32(const char *p, uint32_t *ret)
 
 static const char *read_step(const char *p, uint32_t *ret)
 {
-	if (strcmp(p, "batch") == 0) {
-		*ret = MU_STEP_BATCH;
-		return p + 5;
-	}
-	if (strcmp(p, "extern") == 0) {
-		*ret = MU_STEP_EXTERN;
-		return p + 6;
-	}
+	for (uint32_t step = MU_STEP_INTERACTIVE; mu_step_name(step); step++)
+		if (strcmp(p, mu_step_name(step)) == 0) {
+			*ret = step;
+			return p + strlen(p);
+		}
 	return read_u32(p, ret);
 }
 

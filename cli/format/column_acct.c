@@ -268,14 +268,8 @@ GET(priority)
 
 static void put_step(const struct cli_cell *c, struct mu_buf *out)
 {
-	if (is_step(c) && c->step->step == MU_STEP_BATCH)
-		mu_buf_str(out, ".batch");
-	else if (is_step(c) && c->step->step == MU_STEP_EXTERN)
-		mu_buf_str(out, ".extern");
-	else if (is_step(c) && c->step->step == MU_IMPORT_STEP_INTERACTIVE)
-		mu_buf_str(out, ".interactive");
-	else if (is_step(c))
-		mu_buf_printf(out, ".%u", c->step->step);
+	if (is_step(c))
+		cli_put_step_suffix(c->step->step, out);
 }
 
 GET(job_id)

@@ -17,10 +17,8 @@ const Mu__StepRequest *cli_step_request(const Mu__StepRow *step)
 
 void cli_put_step_suffix(uint32_t step, struct mu_buf *out)
 {
-	if (step == MU_STEP_BATCH)
-		mu_buf_str(out, ".batch");
-	else if (step == MU_STEP_EXTERN)
-		mu_buf_str(out, ".extern");
+	if (mu_step_name(step))
+		mu_buf_printf(out, ".%s", mu_step_name(step));
 	else
 		mu_buf_printf(out, ".%u", step);
 }

@@ -134,7 +134,7 @@ static const char *number_word(const ProtobufCMessageDescriptor *type, const cha
 	if (strcmp(field, "shares") == 0 && n == INT32_MAX)
 		return "parent";
 	if (strcmp(field, "step") == 0)
-		return n == MU_STEP_BATCH ? "batch" : n == MU_STEP_EXTERN ? "extern" : NULL;
+		return mu_step_name((uint32_t)n);
 	return ends_with(field, "signal") && n > 0 ? cli_signal_name((int)n) : NULL;
 }
 

@@ -92,8 +92,8 @@ static void take_moment(struct trail *t, const Mu__Moment *m, const Mu__JobRow *
 
 static void step_word(uint32_t step, char out[16])
 {
-	if (step == MU_STEP_BATCH || step == MU_STEP_EXTERN)
-		snprintf(out, 16, "%s", step == MU_STEP_BATCH ? "batch" : "extern");
+	if (mu_step_name(step))
+		snprintf(out, 16, "%s", mu_step_name(step));
 	else
 		snprintf(out, 16, "%u", step);
 }

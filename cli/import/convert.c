@@ -589,21 +589,15 @@ static void read_step_resources(struct converter *c, Mu__StepRow *s)
 /* False for a later component of a heterogeneous step. */
 static bool read_step_id(struct converter *c, Mu__StepRow *s)
 {
-	static const struct {
-		const char *name;
-		uint32_t number;
-	} named[] = {{"batch", MU_STEP_BATCH},
-		     {"extern", MU_STEP_EXTERN},
-		     {"interactive", MU_IMPORT_STEP_INTERACTIVE}};
 	const char *p = field(c, COLUMN_JobIDRaw);
 	uint64_t job = 0, step = 0, component = 0;
 	bool valid = take_number(&p, UINT32_MAX, &job) && *p++ == '.';
 
 	SET(s, job, (uint32_t)job);
 	s->has_step = 1;
-	for (size_t i = 0; valid && i < sizeof named / sizeof *named; i++)
-		if (strcasecmp(p, named[i].name) == 0) {
-			s->step = named[i].number;
+	for (uint32_t named = MU_STEP_INTERACTIVE; valid && mu_step_name(named); named++)
+		if (strcasecmp(p, mu_step_name(named)) == 0) {
+			s->step = named;
 			return true;
 		}
 	valid = valid && take_number(&p, UINT32_MAX, &step);

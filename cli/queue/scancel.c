@@ -60,8 +60,8 @@ static const char *id_text(const struct scancel *s, uint32_t job, bool has_step,
 {
 	struct mu_arena *a = &s->cli->arena;
 
-	if (has_step && step == MU_STEP_BATCH)
-		return mu_arena_printf(a, "%u.batch", job);
+	if (has_step && mu_step_name(step))
+		return mu_arena_printf(a, "%u.%s", job, mu_step_name(step));
 	if (has_step)
 		return mu_arena_printf(a, "%u.%u", job, step);
 	if (s->ids == 1 && (s->id[0].has_component || s->id[0].job == job))

@@ -58,10 +58,10 @@ static void put_step(struct pids *p, uint32_t job, const Mu__StepUsage *u)
 
 	if (!u->step || (p->has_step && u->step->step != p->step))
 		return;
-	if (u->step->step < MU_STEP_EXTERN && u->step->step < MU_STEP_BATCH)
-		snprintf(step, sizeof step, "%u", u->step->step);
+	if (mu_step_name(u->step->step))
+		snprintf(step, sizeof step, "%s", mu_step_name(u->step->step));
 	else
-		snprintf(step, sizeof step, "%s", u->step->step == MU_STEP_BATCH ? "batch" : "extern");
+		snprintf(step, sizeof step, "%u", u->step->step);
 	for (size_t i = 0; i < u->n_process; i++, p->shown++) {
 		put_process(p, job, step, u, u->process[i]);
 		if (u->process[i] == p->wanted)

@@ -16,6 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "cli/client/adopted.h"
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/format/column.h"
@@ -382,6 +383,10 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 	ask->time_limit_sec = spec->time_limit_sec;
 	/* The name in the environment is the job's, not this step's. */
 	ask->name = cli_args_has(args, OPT_job_name) ? spec->name : NULL;
+	if (cli_args_has(args, OPT_interactive_step) && !cli_predates(s->cli, SCH_LEVEL_TERMINALS)) {
+		ask->has_interactive = ask->interactive = true;
+		ask->name = (char *)mu_step_name(MU_STEP_INTERACTIVE);
+	}
 	if (!ask->name && ask->multi_prog)
 		ask->name = (char *)base_name(s->args->words[0]);
 	rc = cli_image_ask(s->cli, args, &ask->image, &ask->container, err);

@@ -165,7 +165,7 @@ void agent_lead_recover(struct agent *a, struct agent_attempt *t, int dir, const
 	}
 	struct agent_step *s = agent_lead_add(t, r->order, arena, r->part, r->n_part);
 	s->unled_boot_usec = exe_boot_usec() + (t->record->ending || t->facts.has_rebooted ? 0 : AGENT_HOLD_GRACE_USEC);
-	if (r->order->step < MU_STEP_BATCH && r->order->step >= t->record->next_step) {
+	if (!mu_step_name(r->order->step) && r->order->step >= t->record->next_step) {
 		t->record->has_next_step = 1;
 		t->record->next_step = r->order->step + 1;
 	}

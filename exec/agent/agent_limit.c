@@ -10,6 +10,7 @@
 #include "exec/agent/agent_limit.h"
 #include "exec/agent/runtime/client.h"
 #include "exec/agent/runtime/herd.h"
+#include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
 
@@ -33,9 +34,10 @@ void agent_limit_steps(struct agent_attempt *t)
 static void save_order(const struct agent_attempt *t, const Mu__StepOrder *o)
 {
 	struct mu_err err = {0};
-	char name[40];
+	char name[40], word[16];
 	int dir = open(t->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	snprintf(name, sizeof name, "step_%u.order", o->step);
+	exe_step_word(o->step, word);
+	snprintf(name, sizeof name, "step_%s.order", word);
 	if (exe_spool_write_pb(dir, name, &o->base, false, &err))
 		diag_error("job %u step %u: %s", o->job, o->step, err.text);
 	if (dir >= 0)

@@ -72,7 +72,7 @@ static bool recover_step(struct agent *a, struct agent_attempt *t, int dir, cons
 		return false;
 	}
 	bool alive = exe_herd_find(t->dir, o->step, &control);
-	if (o->step < MU_STEP_BATCH && o->step >= t->record->next_step) {
+	if (!mu_step_name(o->step) && o->step >= t->record->next_step) {
 		t->record->has_next_step = 1;
 		t->record->next_step = o->step + 1;
 	}

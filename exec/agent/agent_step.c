@@ -337,17 +337,27 @@ static struct agent_step *step_of(struct agent_attempt *t, uint32_t step, bool l
 	return NULL;
 }
 
+static uint32_t free_number(const struct agent_attempt *t, const Mu__StepAsk *ask)
+{
+	return ask->interactive && !t->record->had_interactive_step ? MU_STEP_INTERACTIVE : t->record->next_step;
+}
+
 /* The number that a step will have: the next one, or the one that it must have in common with its parts in
  * other components of a heterogeneous job. False where that is given already. */
 static bool next_number(const struct agent_attempt *t, const Mu__StepAsk *ask, uint32_t *ret)
 {
-	*ret = ask->has_step ? ask->step : t->record->next_step;
-	return *ret >= t->record->next_step && *ret < MU_STEP_BATCH;
+	*ret = ask->has_step ? ask->step : free_number(t, ask);
+	return !ask->has_step || (*ret >= t->record->next_step && !mu_step_name(*ret));
 }
 
 /* Until the record is written the number stands in the name of the step's own file. */
 static void take_number(struct agent_attempt *t, const struct agent_placing *p, uint32_t step)
 {
+	if (step == MU_STEP_INTERACTIVE) {
+		t->record->has_had_interactive_step = t->record->had_interactive_step = true;
+		agent_attempt_save(t, false);
+		return;
+	}
 	t->record->has_next_step_node = 1;
 	t->record->next_step_node = p->next_node;
 	t->record->has_next_step = 1;
@@ -446,7 +456,7 @@ static void start_here(struct agent *a, struct agent_attempt *t, struct agent_cl
 		mu_arena_free(&arena);
 		return;
 	}
-	uint32_t step = is_part ? p->whole->step : t->record->next_step;
+	uint32_t step = is_part ? p->whole->step : free_number(t, p->ask);
 	Mu__StepOrder *o = order_for(a, t, p, step);
 	put_part(o, part);
 	o->srun_addr = agent_client_address(a, c, &arena);

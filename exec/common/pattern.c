@@ -8,10 +8,8 @@
 
 void exe_step_word(uint32_t step, char out[16])
 {
-	if (step == MU_STEP_BATCH)
-		snprintf(out, 16, "batch");
-	else if (step == MU_STEP_EXTERN)
-		snprintf(out, 16, "extern");
+	if (mu_step_name(step))
+		snprintf(out, 16, "%s", mu_step_name(step));
 	else
 		snprintf(out, 16, "%u", step);
 }

@@ -9,9 +9,6 @@ enum {
 	MU_IMPORT_EVENT_NODES = 200000,	   /* of all its runs together, each of which becomes an AllocNode */
 };
 
-/* The number of Slurm's ".interactive" step, which only imported records have. */
-#define MU_IMPORT_STEP_INTERACTIVE 4294967290u
-
 /* When an imported run began; 0 if it never did. After a resize, Slurm makes a new record whose submit time is that of
  * the resize, but whose start is still that of the job. Records of earlier releases have that start. */
 static inline int64_t mu_import_run_start_usec(int64_t submit_usec, int64_t start_usec)

@@ -36,8 +36,17 @@ enum mu_end_cause {
 };
 
 /* Step numbers with a meaning of their own (Slurm's values). */
+#define MU_STEP_INTERACTIVE 4294967290u /* runs like a numbered step, which the two below do not */
 #define MU_STEP_BATCH 4294967291u
 #define MU_STEP_EXTERN 4294967292u
+
+/* "batch" and so on; NULL for a step that is known by its number. */
+static inline const char *mu_step_name(uint32_t step)
+{
+	static const char *const names[] = {"interactive", "batch", "extern"};
+
+	return step >= MU_STEP_INTERACTIVE && step <= MU_STEP_EXTERN ? names[step - MU_STEP_INTERACTIVE] : NULL;
+}
 
 const char *mu_job_state_compact(uint32_t state); /* "PD"; "?" for a number that is no row */
 const char *mu_job_state_long(uint32_t state);    /* "PENDING" */

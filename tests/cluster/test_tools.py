@@ -107,6 +107,8 @@ def test_tools_interactive(t):
     equal(said.code, 3, "salloc's exit code is the shell's")
     here = c.run("salloc", "-n1", "sh", "-c", "echo here ${SLURMD_NODENAME:-only}", user=USER).ok()
     equal(here.out, "here only\n", "a command that was named runs where salloc does")
+    twice = c.run("salloc", "sh", "-c", "for i in 1 2; do srun --interactive printenv SLURM_STEP_ID; done", user=USER).ok()
+    equal(twice.out, "4294967290\n0\n", "only a job's first interactive step goes without a number")
 
 
 @test()

@@ -86,6 +86,6 @@ void agent_attempt_save_timer(struct agent_attempt *t, int64_t now_boot_usec)
 
 void agent_attempt_save_step(struct agent_attempt *t, uint32_t step)
 {
-	if (step < MU_STEP_BATCH && step >= t->saved_step)
+	if (!mu_step_name(step) && step >= t->saved_step)
 		agent_attempt_save(t, false);
 }
