@@ -383,10 +383,6 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 	ask->time_limit_sec = spec->time_limit_sec;
 	/* The name in the environment is the job's, not this step's. */
 	ask->name = cli_args_has(args, OPT_job_name) ? spec->name : NULL;
-	if (cli_args_has(args, OPT_interactive_step) && !cli_predates(s->cli, SCH_LEVEL_TERMINALS)) {
-		ask->has_interactive = ask->interactive = true;
-		ask->name = (char *)mu_step_name(MU_STEP_INTERACTIVE);
-	}
 	if (!ask->name && ask->multi_prog)
 		ask->name = (char *)base_name(s->args->words[0]);
 	rc = cli_image_ask(s->cli, args, &ask->image, &ask->container, err);
@@ -748,10 +744,23 @@ struct step {
 	Mu__StepAsk ask;
 };
 
+/* Whatever the job's size, the interactive step is one task on its first node. */
+static void make_interactive(Mu__StepAsk *ask)
+{
+	ask->has_interactive = ask->interactive = true;
+	ask->name = (char *)mu_step_name(MU_STEP_INTERACTIVE);
+	ask->has_ntasks = ask->has_nodes = ask->has_nodes_max = true;
+	ask->ntasks = ask->nodes = ask->nodes_max = 1;
+	ask->has_ntasks_per_node = false;
+	ask->ntasks_per_node = 0;
+}
+
 static int start_step(void *arg, struct mu_err *err)
 {
 	struct step *step = arg;
 
+	if (cli_args_has(step->s->args, OPT_interactive_step) && !cli_predates(step->s->cli, SCH_LEVEL_TERMINALS))
+		make_interactive(&step->ask);
 	if (srun_site_precedes_launch(step->s))
 		step->ask.has_as_parts = step->ask.as_parts = step->ask.has_one_component = step->ask.one_component = 1;
 	return ask_until_granted(step->s, &step->ask, err);

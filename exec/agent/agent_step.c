@@ -194,16 +194,36 @@ static bool begins(const ProtobufCBinaryData *b, const char *word)
 	return b->len >= strlen(word) && memcmp(b->data, word, strlen(word)) == 0;
 }
 
+static size_t find_variable(const ProtobufCBinaryData *env, size_t count, const char *prefix)
+{
+	size_t at = 0;
+	while (at < count && !begins(&env[at], prefix))
+		at++;
+	return at;
+}
+
+/* Gives the step srun's value of a variable. The interactive step also lacks it if srun does. */
+static void keep_variable(Mu__StepOrder *o, const Mu__StepAsk *ask, const char *prefix)
+{
+	size_t own = find_variable(o->env, o->n_env, prefix);
+	size_t given = find_variable(ask->env, ask->n_env, prefix);
+	if (own == o->n_env)
+		return;
+	if (given < ask->n_env)
+		o->env[own] = ask->env[given];
+	else if (ask->interactive)
+		o->env[own] = o->env[--o->n_env];
+}
+
 /* --preserve-env: what srun's own environment says of nodes and tasks stands. */
 static void preserve(Mu__StepOrder *o, const Mu__StepAsk *ask)
 {
 	static const char *const kept[] = {
 	    "SLURM_JOB_NUM_NODES=", "SLURM_NNODES=", "SLURM_NTASKS=", "SLURM_NPROCS="};
 	for (size_t k = 0; k < sizeof kept / sizeof *kept; k++)
-		for (size_t i = 0; i < ask->n_env; i++)
-			for (size_t e = 0; begins(&ask->env[i], kept[k]) && e < o->n_env; e++)
-				if (begins(&o->env[e], kept[k]))
-					o->env[e] = ask->env[i];
+		keep_variable(o, ask, kept[k]);
+	if (ask->interactive)
+		keep_variable(o, ask, "SLURM_TASKS_PER_NODE=");
 }
 
 static void join_env(const Mu__StepAsk *ask, struct mu_buf *out)
