@@ -9,12 +9,17 @@
 #include "log/auth/jwks_status.h"
 #include "log/os/spawn.h"
 #include "proto/config/conf.h"
+#include "proto/schema/level.h"
 
 enum { FETCH_MSEC = 15000 };
 
+/* It takes the proxy and the certificates from the same file as muster-jwks.service. */
+#define CHECK_SCRIPT \
+	"set -a; f=/etc/default/muster-jwks; [ ! -r $f ] || . $f; exec \"$0\" --check-jwks -f \"$1\""
+
 static void compare_keys(struct doctor *d, char *musterd)
 {
-	char *const argv[] = {musterd, "--check-jwks", "-f", (char *)d->conf_path, NULL};
+	char *const argv[] = {"/bin/sh", "-c", CHECK_SCRIPT, musterd, (char *)d->conf_path, NULL};
 	char *output = NULL;
 	int status = child_run_program(argv, FETCH_MSEC, d->arena, &output);
 	const char *line = status < 0 ? "timed out" : strsep(&output, "\n");
@@ -23,7 +28,11 @@ static void compare_keys(struct doctor *d, char *musterd)
 		report_ok(&d->report, CHECK_PROVIDER,
 			  "this controller has the identity provider's current keys");
 	} else if (status == JWKS_OUTDATED) {
-		report_fault(&d->report, CHECK_PROVIDER, "%s", line);
+		/* A fault would stop the upgrade of a site that has replaced its keys by hand so far. */
+		if (d->feature_version && d->feature_version < SCH_LEVEL_PROVIDER_KEYS)
+			report_warning(&d->report, CHECK_PROVIDER, "%s", line);
+		else
+			report_fault(&d->report, CHECK_PROVIDER, "%s", line);
 		report_fix(&d->report, "on each controller, run musterd --fetch-jwks and systemctl enable "
 				       "--now muster-jwks.timer");
 	} else {

@@ -2,12 +2,16 @@
 import json
 import os
 import pathlib
+import subprocess
 
 import rest
 from browser import Browser
 from harness import USER, check, equal, local, test, wait_until
 from mock_provider import DISCOVERY, Provider
+from test_adoption import start_release
+from test_compatibility import install
 from test_tokens import restart_with, submit_with, user_of
+from test_upgrade import adopt
 
 
 def parameters(t, issuer, more="userclaimfield=upn"):
@@ -36,6 +40,10 @@ def test_provider_changes_its_key(t):
     wait_until("the new key", 30, lambda: submit_with(c, provider.token()).code == 0)
     submit_with(c, old).refused("not issued by this cluster")
     equal(verdicts(c), ["ok"], "the doctor's verdict on current keys")
+    subprocess.run(["mount", "-t", "tmpfs", "tmpfs", "/etc/default"], check=True)
+    local.write("/etc/default/muster-jwks", "PATH=/nowhere\n")  # No proxy is used for the loopback.
+    equal(verdicts(c), ["warning"], "the doctor's verdict if the timer's variables hide curl")
+    subprocess.run(["umount", "/etc/default"], check=True)
 
     before, sound = (file.read_text(), file.stat().st_ino), provider.documents
     equal(c.run("musterd", "--fetch-jwks").ok().out, "", "the output without a change")
@@ -55,6 +63,20 @@ def test_provider_changes_its_key(t):
                                "userclaimfield=upn,jwks_uri=%s/keys?appid=1|%s/keys" % (provider.issuer, second.issuer)))
     c.run("musterd", "--fetch-jwks").ok()
     wait_until("the keys of both", 30, lambda: all(submit_with(c, each.token()).code == 0 for each in (provider, second)))
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_provider_keys_of_0_5(t):
+    """Outdated keys do not stop an upgrade."""
+    provider = Provider(t, USER)
+    local.write(t.dir + "/jwks.json", json.dumps(provider.documents["/keys"]), 0o644)
+    c, new = start_release(t, "0.5.0", settings={"AuthAltTypes": "auth/jwt", "AuthAltParameters": parameters(t, provider.issuer)})
+    provider.change_key()
+    install(c, new)
+    c.wait_registered()
+    equal(verdicts(c), ["warning"], "the doctor's verdict before the adoption")
+    adopt(c)
+    equal(verdicts(c), ["fault"], "the doctor's verdict after the adoption")
 
 
 @test(prolog=False)
