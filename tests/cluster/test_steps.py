@@ -420,7 +420,7 @@ def test_step_with_exported_value_needs_no_controller(t):
     c.read("up")
     c.kill("c1")
     c.script("", "go")
-    equal(c.read("first", 60), "1\n", "the value in a step during the outage")
+    c.wait_text("first", "1\n", 60)
     c.start("c1")
     c.script("", "back")
     c.wait_ended(job)
