@@ -9,7 +9,7 @@
 #include "sched/apply/keep_partitions.h"
 #include "sched/apply/node_labels.h"
 #include "sched/apply/removed.h"
-#include "sched/fault/quick_failure.h"
+#include "sched/fault/released/quick_failure.h"
 #include "sched/fault/resume.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/preempt.h"

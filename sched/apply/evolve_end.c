@@ -1,11 +1,11 @@
 /* sched/apply/evolve_end.c: applies AttemptEnded. It checks the basis of the leader's outcome (sched/job/run_outcome.h),
  * stores that outcome, and passes the report to the rules that judge the node. */
 #include "proto/config/conf.h"
-#include "sched/fault/cleanup.h"
-#include "sched/fault/evidence.h"
-#include "sched/fault/launch.h"
+#include "sched/fault/released/cleanup.h"
+#include "sched/fault/released/evidence.h"
+#include "sched/fault/released/launch.h"
 #include "sched/fault/node_loss.h"
-#include "sched/fault/quick_failure.h"
+#include "sched/fault/released/quick_failure.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/evolve_report.h"
 #include "sched/job/gpu_idle.h"

@@ -19,8 +19,8 @@
 #include "sched/apply/boots.h"
 #include "sched/apply/evolve_node.h"
 #include "sched/fault/drain.h"
-#include "sched/fault/node_record.h"
-#include "sched/fault/released_drain.h"
+#include "sched/fault/released/node_record.h"
+#include "sched/fault/released/v5_drain.h"
 #include "sched/node/power.h"
 #include "sched/node/power_programs.h"
 #include "sched/node/power_request.h"
@@ -537,8 +537,10 @@ static void update_state(struct sch_ev *ev, struct sch_node *n, const Mu__NodeUp
 {
 	const char *reason = u->reason && *u->reason ? u->reason : NULL;
 	uint32_t uid = u->has_reason_uid ? u->reason_uid : ev->author->uid;
-	if (reason || word != WORD_NONE)
+	if (reason || word != WORD_NONE) {
+		sch__record_clear(ev, n);
 		sch__drain_take_over(ev, n);
+	}
 	if (reason) {
 		sch__reason_set(ev->st, n->row, MU__REASON_KIND__OTHER, reason, u->has_reason_uid ? u->reason_user : ev->author->user);
 		SCH_SET(n->row, reason_uid, uid);

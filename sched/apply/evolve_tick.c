@@ -3,7 +3,7 @@
 #include "sched/apply/evolve_node.h"
 #include "sched/apply/evolve_resv.h"
 #include "sched/apply/fence.h"
-#include "sched/fault/quick_failure.h"
+#include "sched/fault/released/quick_failure.h"
 #include "sched/fault/resume.h"
 #include "sched/job/depend.h"
 #include "sched/job/errand.h"

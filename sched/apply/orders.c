@@ -9,7 +9,7 @@
 #include "proto/value/power.h"
 #include "sched/needs/resolved.h"
 #include "sched/fault/requeue.h"
-#include "sched/fault/restart.h"
+#include "sched/fault/released/restart.h"
 #include "sched/fault/resume.h"
 #include "sched/job/errand.h"
 #include "sched/apply/fence.h"

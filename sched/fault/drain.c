@@ -3,7 +3,6 @@
 
 #include "proto/config/conf.h"
 #include "sched/drain_status.h"
-#include "sched/fault/node_record.h"
 #include "sched/node/power.h"
 #include "sched/node/reason.h"
 #include "sched/state/cluster.h"
@@ -171,7 +170,6 @@ void sch__drain_take_over(struct sch_ev *ev, struct sch_node *n)
 	     rank = mu_bits_next(&st->drain_withheld, rank + 1))
 		sch__drain_set_withheld(st, st->by_rank[rank], 0, 0);
 	sch__drain_set_withheld(st, n, 0, 0);
-	sch__record_clear(ev, n);
 	sch__suspect_clear(st, n);
 	clear_auto_drain(n->row);
 	SCH_SET(n->row, failure_usec, 0);

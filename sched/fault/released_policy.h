@@ -7,16 +7,8 @@
 #include "sched/fault/run_end.h"
 #include "sched/record/state.h"
 
-/* Versions 2 and 3: drains N unless the job is to blame for the failed launch, and says how the run ends. */
-struct sch_run_end sch__v3_launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
-					 const Mu__AttemptEnded *report);
-
 /* Versions 2 and 3: as sch__requeue_plan. */
 struct sch_requeue_plan sch__v3_requeue_plan(struct sch_ev *ev, struct sch_job *j);
-
-/* Version 4: as sch__launch_failed, for the code FAILURE. Sets requeue_cause. */
-enum sch_end_cause sch__v4_launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
-					 const Mu__AttemptEnded *report, uint32_t failure);
 
 /* Version 4 stores only some causes, in JobRow.requeue_cause. At other versions this does nothing. */
 void sch__v4_note_cause(const struct sch_state *st, struct sch_job *j, enum sch_end_cause cause);

@@ -25,7 +25,7 @@
 #include "sched/job/shrink.h"
 #include "sched/fault/node_loss.h"
 #include "sched/fault/requeue.h"
-#include "sched/fault/restart.h"
+#include "sched/fault/released/restart.h"
 #include "sched/needs/features.h"
 #include "sched/node/power.h"
 #include "sched/policy/limit.h"

@@ -2,8 +2,8 @@
 #include "sched/job/evolve_report.h"
 
 #include "proto/config/conf_fields.h"
-#include "sched/fault/evidence.h"
-#include "sched/fault/launch.h"
+#include "sched/fault/released/evidence.h"
+#include "sched/fault/released/launch.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/gpu_idle.h"
 #include "sched/record/handlers.h"

@@ -4,7 +4,7 @@
 #include "proto/config/keys.h"
 #include "sched/fault/drain.h"
 #include "sched/fault/node_loss.h"
-#include "sched/fault/node_rules.h"
+#include "sched/fault/released/node_rules.h"
 #include "sched/fault/resume.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/node/gpu_fault_row.h"

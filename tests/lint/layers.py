@@ -38,6 +38,7 @@ LAYERS = {
     "sched/recurring": "proto/* sched sched/record sched/state",
     "sched/node": "proto/* sched sched/record sched/needs sched/state",
     "sched/fault": "proto/* sched sched/record sched/state sched/node sched/select",
+    "sched/fault/released": "proto/* sched sched/record sched/state sched/node sched/select sched/fault",
     "sched/job": "proto/* sched/*",
     "sched/released": "proto/* sched/*",
     "sched/apply": "proto/* sched/*",

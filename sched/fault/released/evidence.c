@@ -1,9 +1,9 @@
-/* sched/fault/evidence.c: see evidence.h. */
-#include "sched/fault/evidence.h"
+/* sched/fault/released/evidence.c: see evidence.h. */
+#include "sched/fault/released/evidence.h"
 
 #include "proto/schema/pb.h"
 #include "proto/value/failure.h"
-#include "sched/fault/node_record.h"
+#include "sched/fault/released/node_record.h"
 #include "sched/record/intern.h"
 #include "sched/state/array.h"
 #include "sched/state/cluster.h"

@@ -1,5 +1,5 @@
-/* sched/fault/released_drain.c: see released_drain.h. */
-#include "sched/fault/released_drain.h"
+/* sched/fault/released/v5_drain.c: see v5_drain.h. */
+#include "sched/fault/released/v5_drain.h"
 
 #include "proto/value/failure.h"
 #include "sched/state/queue.h"

@@ -1,6 +1,6 @@
-/* sched/fault/restart.h: steers a job that restarts after a hang or with --retries away from the node that stopped it. */
-#ifndef SCHED_FAULT_RESTART_H
-#define SCHED_FAULT_RESTART_H
+/* sched/fault/released/restart.h: steers a job that restarts after a hang or with --retries away from the node that stopped it. */
+#ifndef SCHED_FAULT_RELEASED_RESTART_H
+#define SCHED_FAULT_RELEASED_RESTART_H
 
 #include "sched/record/state.h"
 

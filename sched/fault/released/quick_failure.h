@@ -1,9 +1,9 @@
-/* sched/fault/quick_failure.h: tells a node on which the tasks of an array fail at once from an array that fails.
+/* sched/fault/released/quick_failure.h: tells a node on which the tasks of an array fail at once from an array that fails.
  *
  * When the tasks fail, their siblings on other nodes have only just started, if at all. So once the node is suspect,
  * a task that fails there stays COMPLETING, without its resources, until the siblings show whose fault it was. */
-#ifndef SCHED_FAULT_QUICK_FAILURE_H
-#define SCHED_FAULT_QUICK_FAILURE_H
+#ifndef SCHED_FAULT_RELEASED_QUICK_FAILURE_H
+#define SCHED_FAULT_RELEASED_QUICK_FAILURE_H
 
 #include "sched/record/state.h"
 

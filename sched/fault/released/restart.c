@@ -1,10 +1,10 @@
-/* sched/fault/restart.c: see restart.h. */
-#include "sched/fault/restart.h"
+/* sched/fault/released/restart.c: see restart.h. */
+#include "sched/fault/released/restart.h"
 
-#include "sched/fault/blame.h"
+#include "sched/fault/released/blame.h"
 #include "sched/fault/end_record.h"
-#include "sched/fault/evidence.h"
-#include "sched/fault/trials.h"
+#include "sched/fault/released/evidence.h"
+#include "sched/fault/released/trials.h"
 #include "sched/state/recovery.h"
 #include "sched/state/room.h"
 

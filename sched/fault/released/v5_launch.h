@@ -1,11 +1,11 @@
-/* sched/fault/released_launch.h: how feature versions 4 and 5 charge a failed launch to the job, the node or neither.
+/* sched/fault/released/v5_launch.h: how feature versions 4 and 5 charge a failed launch to the job, the node or neither.
  * Released logs replay through this code, so it never changes.
  *
  * A missing directory looks the same whether the user mistyped it or the node lost a mount, and so does a plugin that
  * crashes. Such a failure counts against the node only if the same works elsewhere (evidence.h), and the third such
  * failure drains the node temporarily. Without evidence the node is at most suspect (sched/state/suspects.h). */
-#ifndef SCHED_FAULT_RELEASED_LAUNCH_H
-#define SCHED_FAULT_RELEASED_LAUNCH_H
+#ifndef SCHED_FAULT_RELEASED_V5_LAUNCH_H
+#define SCHED_FAULT_RELEASED_V5_LAUNCH_H
 
 #include "sched/fault/run_end.h"
 #include "sched/record/state.h"

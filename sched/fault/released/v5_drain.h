@@ -1,7 +1,7 @@
-/* sched/fault/released_drain.h: how feature versions up to 5 drain and suspect nodes for the failures of jobs.
+/* sched/fault/released/v5_drain.h: how feature versions up to 5 drain and suspect nodes for the failures of jobs.
  * Released logs replay through this code, so it never changes. */
-#ifndef SCHED_FAULT_RELEASED_DRAIN_H
-#define SCHED_FAULT_RELEASED_DRAIN_H
+#ifndef SCHED_FAULT_RELEASED_V5_DRAIN_H
+#define SCHED_FAULT_RELEASED_V5_DRAIN_H
 
 #include "sched/fault/drain.h"
 

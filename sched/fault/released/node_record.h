@@ -1,11 +1,11 @@
-/* sched/fault/node_record.h: the recent failures on a node, and the suspicion that follows from them.
+/* sched/fault/released/node_record.h: the recent failures on a node, and the suspicion that follows from them.
  *
  * A node has one NodeFailure for each job or array and kind of evidence, and keeps a bounded number. After any change
  * to them, sch__record_review derives what the scheduler (sched/state/suspects.h) and the commands read. */
-#ifndef SCHED_FAULT_NODE_RECORD_H
-#define SCHED_FAULT_NODE_RECORD_H
+#ifndef SCHED_FAULT_RELEASED_NODE_RECORD_H
+#define SCHED_FAULT_RELEASED_NODE_RECORD_H
 
-#include "sched/fault/node_rules.h"
+#include "sched/fault/released/node_rules.h"
 #include "sched/record/state.h"
 
 #define SCH_VERDICT(name) MU__NODE_FAILURE__VERDICT__##name

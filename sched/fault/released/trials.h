@@ -1,10 +1,10 @@
-/* sched/fault/trials.h: the nodes on which a job has failed since it last worked.
+/* sched/fault/released/trials.h: the nodes on which a job has failed since it last worked.
  *
  * The job keeps this list itself, because hours in the queue can lie between two of its failures. */
-#ifndef SCHED_FAULT_TRIALS_H
-#define SCHED_FAULT_TRIALS_H
+#ifndef SCHED_FAULT_RELEASED_TRIALS_H
+#define SCHED_FAULT_RELEASED_TRIALS_H
 
-#include "sched/fault/node_rules.h"
+#include "sched/fault/released/node_rules.h"
 #include "sched/record/state.h"
 
 enum { SCH_TRIALS_MAX = 8 };

@@ -1,9 +1,9 @@
-/* sched/fault/quick_failure.c: see quick_failure.h. */
-#include "sched/fault/quick_failure.h"
+/* sched/fault/released/quick_failure.c: see quick_failure.h. */
+#include "sched/fault/released/quick_failure.h"
 
-#include "sched/fault/blame.h"
+#include "sched/fault/released/blame.h"
 #include "sched/fault/end_record.h"
-#include "sched/fault/evidence.h"
+#include "sched/fault/released/evidence.h"
 #include "sched/record/intern.h"
 #include "sched/record/recovery_row.h"
 #include "sched/state/array.h"

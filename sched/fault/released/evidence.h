@@ -1,9 +1,9 @@
-/* sched/fault/evidence.h: finds out whether what failed on one node works on another.
+/* sched/fault/released/evidence.h: finds out whether what failed on one node works on another.
  *
  * Each search visits a bounded number of jobs. Feature version 4 uses the series and sch__launches_elsewhere, so
  * released logs replay through them. */
-#ifndef SCHED_FAULT_EVIDENCE_H
-#define SCHED_FAULT_EVIDENCE_H
+#ifndef SCHED_FAULT_RELEASED_EVIDENCE_H
+#define SCHED_FAULT_RELEASED_EVIDENCE_H
 
 #include "sched/record/state.h"
 

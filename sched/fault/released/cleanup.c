@@ -1,11 +1,11 @@
-/* sched/fault/cleanup.c: see cleanup.h. */
-#include "sched/fault/cleanup.h"
+/* sched/fault/released/cleanup.c: see cleanup.h. */
+#include "sched/fault/released/cleanup.h"
 
 #include "proto/value/failure.h"
-#include "sched/fault/blame.h"
+#include "sched/fault/released/blame.h"
 #include "sched/fault/drain.h"
-#include "sched/fault/launch.h"
-#include "sched/fault/released_drain.h"
+#include "sched/fault/released/launch.h"
+#include "sched/fault/released/v5_drain.h"
 #include "sched/state/digest.h"
 #include "sched/state/room.h"
 

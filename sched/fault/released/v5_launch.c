@@ -1,11 +1,11 @@
-/* sched/fault/released_launch.c: see released_launch.h. */
-#include "sched/fault/released_launch.h"
+/* sched/fault/released/v5_launch.c: see v5_launch.h. */
+#include "sched/fault/released/v5_launch.h"
 
 #include "proto/value/failure.h"
-#include "sched/fault/released_drain.h"
-#include "sched/fault/evidence.h"
+#include "sched/fault/released/v5_drain.h"
+#include "sched/fault/released/evidence.h"
 #include "sched/fault/node_loss.h"
-#include "sched/fault/released_policy.h"
+#include "sched/fault/released/v4_launch.h"
 #include "sched/record/intern.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
@@ -25,14 +25,14 @@ enum {
 
 enum rule {
 #define SCH_LAUNCH_RULE(name, confirmed, otherwise) RULE_##name,
-#include "sched/fault/released_launch_rules.def"
+#include "sched/fault/released/v5_launch_rules.def"
 };
 
 static enum rule rule_of(uint32_t failure)
 {
 	static const enum rule rules[] = {
 #define SCH_LAUNCH_FAILURE(failure, rule) [MU_FAILURE_##failure] = RULE_##rule,
-#include "sched/fault/released_launch_rules.def"
+#include "sched/fault/released/v5_launch_rules.def"
 	};
 
 	return failure < sizeof rules / sizeof *rules ? rules[failure] : RULE_PASSING;

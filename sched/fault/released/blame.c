@@ -1,8 +1,8 @@
-/* sched/fault/blame.c: see blame.h. */
-#include "sched/fault/blame.h"
+/* sched/fault/released/blame.c: see blame.h. */
+#include "sched/fault/released/blame.h"
 
 #include "sched/fault/drain.h"
-#include "sched/fault/trials.h"
+#include "sched/fault/released/trials.h"
 #include "sched/state/array.h"
 #include "sched/state/digest.h"
 #include "sched/state/room.h"

@@ -1,12 +1,12 @@
-/* sched/fault/launch.c: see launch.h. */
-#include "sched/fault/launch.h"
+/* sched/fault/released/launch.c: see launch.h. */
+#include "sched/fault/released/launch.h"
 
 #include "proto/value/failure.h"
-#include "sched/fault/blame.h"
-#include "sched/fault/evidence.h"
+#include "sched/fault/released/blame.h"
+#include "sched/fault/released/evidence.h"
 #include "sched/fault/node_loss.h"
-#include "sched/fault/quick_failure.h"
-#include "sched/fault/released_launch.h"
+#include "sched/fault/released/quick_failure.h"
+#include "sched/fault/released/v5_launch.h"
 #include "sched/record/intern.h"
 #include "sched/state/queue.h"
 #include "sched/state/room.h"

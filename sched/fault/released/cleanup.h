@@ -1,7 +1,7 @@
-/* sched/fault/cleanup.h: weighs what a node finds when it cleans up after a run: a failed Epilog or health check,
+/* sched/fault/released/cleanup.h: weighs what a node finds when it cleans up after a run: a failed Epilog or health check,
  * processes that survive SIGKILL, or a spool directory that cannot be written. */
-#ifndef SCHED_FAULT_CLEANUP_H
-#define SCHED_FAULT_CLEANUP_H
+#ifndef SCHED_FAULT_RELEASED_CLEANUP_H
+#define SCHED_FAULT_RELEASED_CLEANUP_H
 
 #include "sched/record/state.h"
 

@@ -1,5 +1,5 @@
-/* sched/fault/node_record.c: see node_record.h. */
-#include "sched/fault/node_record.h"
+/* sched/fault/released/node_record.c: see node_record.h. */
+#include "sched/fault/released/node_record.h"
 
 #include <stdlib.h>
 

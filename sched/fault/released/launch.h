@@ -1,7 +1,7 @@
-/* sched/fault/launch.h: what becomes of a job whose launch fails or whose step cannot start, by node_rules.def.
- * Below feature version 6 each function passes its call on to released_launch.h. */
-#ifndef SCHED_FAULT_LAUNCH_H
-#define SCHED_FAULT_LAUNCH_H
+/* sched/fault/released/launch.h: what becomes of a job whose launch fails or whose step cannot start, by node_rules.def.
+ * Below feature version 6 each function passes its call on to v5_launch.h. */
+#ifndef SCHED_FAULT_RELEASED_LAUNCH_H
+#define SCHED_FAULT_RELEASED_LAUNCH_H
 
 #include "sched/fault/run_end.h"
 #include "sched/record/state.h"

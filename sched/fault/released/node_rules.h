@@ -1,6 +1,6 @@
-/* sched/fault/node_rules.h: the rows of node_rules.def. muster-faults(7) states the rules. */
-#ifndef SCHED_FAULT_NODE_RULES_H
-#define SCHED_FAULT_NODE_RULES_H
+/* sched/fault/released/node_rules.h: the rows of node_rules.def. muster-faults(7) states the rules. */
+#ifndef SCHED_FAULT_RELEASED_NODE_RULES_H
+#define SCHED_FAULT_RELEASED_NODE_RULES_H
 
 #include <stdint.h>
 
@@ -10,7 +10,7 @@ enum { SCH_LONGEST_AVOID_SEC = 240, SCH_REST_SEC = 240, SCH_SUSPECT_SEC = 600 };
 enum sch_evidence {
 	SCH_EVIDENCE_NONE,
 #define SCH_NODE_RULE(name, number, ...) SCH_EVIDENCE_##name = (number),
-#include "sched/fault/node_rules.def"
+#include "sched/fault/released/node_rules.def"
 };
 
 /* Each of the first three includes those before it. */

@@ -1,4 +1,4 @@
-/* sched/fault/blame.h: weighs the failures and successes on nodes by node_rules.def, from feature version 6.
+/* sched/fault/released/blame.h: weighs the failures and successes on nodes by node_rules.def, from feature version 6.
  *
  *     failure --> OPEN (suspect) -- the job then works elsewhere, and the node failed while others worked --> NODE
  *                   |-- it follows the job to other nodes --> JOB
@@ -7,10 +7,10 @@
  *
  * A passing fault of a user or of the site also lets a job fail here and then work there. So NODE needs more: a
  * similar job that started at the same moment on another node, or three such rounds in a row. */
-#ifndef SCHED_FAULT_BLAME_H
-#define SCHED_FAULT_BLAME_H
+#ifndef SCHED_FAULT_RELEASED_BLAME_H
+#define SCHED_FAULT_RELEASED_BLAME_H
 
-#include "sched/fault/node_record.h"
+#include "sched/fault/released/node_record.h"
 
 struct sch_failure {
 	enum sch_evidence evidence;

@@ -1,5 +1,5 @@
-/* sched/fault/trials.c: see trials.h. */
-#include "sched/fault/trials.h"
+/* sched/fault/released/trials.c: see trials.h. */
+#include "sched/fault/released/trials.h"
 
 #include "sched/record/recovery_row.h"
 #include "sched/select/filter.h"
