@@ -15,6 +15,9 @@ struct sch_drain_status {
 	    suspect; /* nodes whose drain ends by itself; nodes in service that are chosen last */
 	const char *temporary_node, *suspect_node; /* one of each, as NODE */
 	uint32_t suspect_job;
+
+	uint32_t nodes, by_programs; /* all nodes; those that a failed Prolog or Epilog has drained for good */
+	const char *by_programs_node;
 };
 
 /* Visits every node once. */

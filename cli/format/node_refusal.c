@@ -18,7 +18,8 @@ size_t cli_node_show_refusals(Mu__NodeRow *const *nodes, size_t count, struct mu
 			node->reason = mu_arena_printf(arena, "suspect: %s", node->suspect_reason);
 			node->reason_user = "slurm";
 			node->has_reason_usec = true;
-			node->reason_usec = node->n_failure ? node->failure[node->n_failure - 1]->usec : 0;
+			node->reason_usec = node->n_failure ? node->failure[node->n_failure - 1]->usec
+							    : node->suspect_since_usec;
 		} else if (has_reason) {
 			node->reason = mu_arena_printf(arena, "%s (%s)", node->refusal, node->reason);
 		} else {

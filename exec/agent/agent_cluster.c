@@ -26,6 +26,7 @@
 #include "exec/agent/agent_dynamic.h"
 #include "exec/agent/agent_enroll.h"
 #include "exec/agent/munge_check.h"
+#include "exec/agent/self_check.h"
 #include "exec/agent/agent_gpu.h"
 #include "exec/agent/host_check.h"
 #include "exec/agent/launch/agent_errand.h"
@@ -76,6 +77,7 @@ enum { SMALL_CLUSTER_NODES = 1000, QUICK_POLL_MSEC = 4000, QUICK_ANSWER_MSEC = 2
 /* The longest wait of a poll, and the time beyond it in which a controller must answer. */
 static unsigned poll_wait_msec, answer_msec;
 static bool clock_fault_sent, munge_fault_sent, slurm_job_sent;
+static bool self_check_changed; /* since the last registration */
 
 static void ask(struct agent_link *l, Mu__Request *r, unsigned timeout_msec)
 {
@@ -182,6 +184,10 @@ static void ask_register(struct agent *a, struct agent_link *link)
 	munge_fault_sent = munge_fault != NULL;
 	if (!node.fault)
 		node.fault = (char *)munge_fault;
+	if (self_check_fault())
+		node.fault = (char *)self_check_fault();
+	node.has_check_failed = node.check_failed = self_check_fault() != NULL;
+	self_check_changed = false;
 	node.has_slurm_job = node.slurm_job = slurm_job_sent = slurm_jobs_present(a->node);
 	if (!node.fault && node.slurm_job)
 		node.fault = "A Slurm job runs here; the node takes jobs when it has ended";
@@ -277,6 +283,9 @@ static void follow_orders(struct agent *a, const Mu__OrderSet *set, const Mu__Lo
 	agent_strays_end(a, true);
 	job_cgroup_prepare(a);
 	run_orders_apply(a, set);
+	if (set->suspect_since_usec > a->suspect_since_usec)
+		a->health_wanted = true;
+	a->suspect_since_usec = set->suspect_since_usec;
 }
 
 static void take_orders(struct agent *a, const Mu__OrderSet *set, const Mu__LogPosition *origin)
@@ -713,11 +722,11 @@ static void take_other(struct agent *a, struct agent_attempt *t, const Mu__BlobR
 	t->wants_env = false;
 }
 
-/* A GPU fault must not wait for the long poll, so its registration borrows the blob link. The controller
+/* A fault of a GPU or of the self-check must not wait for the long poll, so its registration borrows the blob link. The controller
  * refuses one from a node that has not seen the previous one. */
 static void register_gpus(struct agent *a)
 {
-	if (!a->gpu.changed || !a->registered || a->register_wanted || a->seen_pos < a->register_pos ||
+	if (!(a->gpu.changed || self_check_changed) || !a->registered || a->register_wanted || a->seen_pos < a->register_pos ||
 	    unordered_alive(a) || a->first_check != FIRST_CHECK_OVER)
 		return;
 	a->gpu.registering = true;
@@ -802,6 +811,8 @@ void agent_cluster_turn(struct agent *a)
 	take_blob_answer(a);
 	take_report_answer(a);
 	keep_slow_ends(a, now);
+	if (self_check_turn(a))
+		self_check_changed = true;
 	if (agent_link_idle(a->blob_link) && now >= a->blob_again_usec)
 		ask_blob(a);
 	if (agent_link_idle(a->blob_link) && now >= a->blob_again_usec)
@@ -837,7 +848,7 @@ int64_t agent_cluster_due(struct agent *a)
 	for (struct agent_attempt *t = a->attempt; t; t = t->next)
 		if (t->steps_changed && !run_has_ended(t->record) && now + AGENT_STEP_REPORT_USEC < due)
 			due = now + AGENT_STEP_REPORT_USEC;
-	return due;
+	return MIN(due, self_check_due());
 }
 
 void agent_config_follow(struct agent *a, const Mu__Config *config)

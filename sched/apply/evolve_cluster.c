@@ -9,6 +9,7 @@
 #include "sched/apply/keep_partitions.h"
 #include "sched/apply/node_labels.h"
 #include "sched/apply/removed.h"
+#include "sched/fault/released/adopt.h"
 #include "sched/fault/released/quick_failure.h"
 #include "sched/fault/resume.h"
 #include "sched/job/evolve_attempt.h"
@@ -955,6 +956,7 @@ int sch__evolve_level_raised(struct sch_ev *ev)
 	/* Jobs are counted, and their deadlines are due, by the same rules from this level on. */
 	bool other_rules = !sch__since(ev->st, SCH_LEVEL_ACCOUNTING);
 	struct consequences changed = {.partition_qos = other_rules, .tres = other_rules};
+	bool ends_released_faults = !sch__since(ev->st, SCH_LEVEL_NODE_VERDICTS) && l->level >= SCH_LEVEL_NODE_VERDICTS;
 	recount(ev->st, changed, -1);
 	c->level = l->level;
 	sch__policy(ev->st);
@@ -964,6 +966,8 @@ int sch__evolve_level_raised(struct sch_ev *ev)
 		enable_ignored_settings(ev->st);
 	if (sch__since(ev->st, SCH_LEVEL_EXTRA_KEYS))
 		add_extra_keys(ev->st, l->extra_keys);
+	if (ends_released_faults)
+		sch__released_faults_end(ev, sch__job_settle);
 	sch__pass_restart(ev->st);
 	if (other_rules)
 		sch__due_follow_level(ev->st);

@@ -1,11 +1,7 @@
 /* sched/apply/evolve_end.c: applies AttemptEnded. It checks the basis of the leader's outcome (sched/job/run_outcome.h),
- * stores that outcome, and passes the report to the rules that judge the node. */
-#include "proto/config/conf.h"
-#include "sched/fault/released/cleanup.h"
-#include "sched/fault/released/evidence.h"
-#include "sched/fault/released/launch.h"
+ * and stores that outcome with its verdicts on nodes (sched/fault/verdict.h). */
 #include "sched/fault/node_loss.h"
-#include "sched/fault/released/quick_failure.h"
+#include "sched/fault/node_verdict.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/evolve_report.h"
 #include "sched/job/gpu_idle.h"
@@ -16,6 +12,7 @@
 #include "sched/job/step_parts.h"
 #include "sched/record/handlers.h"
 #include "sched/record/intern.h"
+#include "sched/record/recovery_row.h"
 #include "sched/released/attempt_ended.h"
 #include "sched/state/checkpoint.h"
 #include "sched/state/cluster.h"
@@ -30,7 +27,7 @@ enum { LATE_REPORT_USEC = 3000000, OOM_SIGNAL = 125 };
 
 static bool basis_holds(const struct sch_state *st, const Mu__AttemptEnded *e)
 {
-	const Mu__RunBasis *then = e->outcome->basis;
+	const Mu__RunBasis *then = e->outcome ? e->outcome->basis : NULL; /* None: adoption has overtaken it. */
 	Mu__RunBasis now = sch__run_basis(st, e);
 
 	if (!then || then->attempt != now.attempt || then->start_usec != now.start_usec)
@@ -137,20 +134,18 @@ static void store_steps(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptE
 	sch__step_put(ev->st, j, e->attempt, row);
 }
 
-static void script_ended(struct sch_ev *ev, struct sch_job *j, struct sch_node *n, const Mu__AttemptEnded *e)
+static void script_ended(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnded *e)
 {
 	struct sch_run_end end = sch__end_decide(ev->st, j, e->outcome->cause);
 
 	if (j->run->preempt_end_usec && end.state != JOB_PREEMPTED)
 		sch__preempt_withdraw(ev->st, j);
 	store_exit(ev, j, e, end.state);
-	sch__launch_succeeded(ev, j, n, e);
 	if (end.cause == SCH_END_COMPLETED)
 		j->launch_failures = 0;
 	j->special_exit = end.cause == SCH_END_EXIT_CODE_HOLD;
 	sch__job_ending_as(ev, j, end);
 	store_end_time(ev, j, e->outcome->end_usec);
-	sch__quick_failure_weigh(ev, j, n, e);
 }
 
 static void node_failed(struct sch_ev *ev, struct sch_job *j, struct sch_node *n, const Mu__AttemptEnded *e)
@@ -168,12 +163,19 @@ static void launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_node 
 
 	store_exit(ev, j, e, JOB_FAILED);
 	facts.unstarted = !j->het_offset && (e->batch || j->errands & SCH_ERRAND(READY));
-	enum sch_end_cause cause = sch__launch_failed(ev, j, n, e);
-	bool may_be_held = facts.allowed || mu_conf_PrologFlags_ForceRequeueOnFail(sch__conf(ev->st));
+	struct sch_run_end end = sch__run_end(e->outcome->cause, &facts);
 
-	if (cause == SCH_END_PROLOG_HELD && facts.batch && facts.prolog_holds && !may_be_held)
-		cause = SCH_END_PROLOG_NO_REQUEUE;
-	sch__job_ending_as(ev, j, sch__run_end(cause, &facts));
+	sch__reason(ev->st, j, e->failure == MU_FAILURE_PROLOG ? REASON_Prolog : REASON_JobLaunchFailure, NULL);
+	if (!e->detail)
+		sch__str_set(ev->st, &j->run->end_detail, mu_failure_text(e->failure));
+	if (end.cause == SCH_END_LAUNCH_NODE)
+		sch__str_set(ev->st, &j->run->failed_node, n->row->name);
+	if (end.cause != SCH_END_LAUNCH_JOB && j->launch_failures < UINT8_MAX)
+		j->launch_failures++;
+	if (!facts.unstarted && end.requeue) /* MaxBatchRequeue bounds the runs of a script. */
+		j->run->system_requeues++;
+	j->run->recovery.unlaunched = true;
+	sch__job_ending_as(ev, j, end);
 }
 
 /* A component that has ended in another way keeps its result. */
@@ -217,7 +219,7 @@ static void store_outcome(struct sch_ev *ev, struct sch_job *j, struct sch_node 
 
 	switch (e->outcome->effect) {
 	case MU__RUN_OUTCOME__EFFECT__SCRIPT_ENDED:
-		script_ended(ev, j, n, e);
+		script_ended(ev, j, e);
 		break;
 	case MU__RUN_OUTCOME__EFFECT__STOPPED:
 		sch__job_ending(ev, j, e->outcome->cause);
@@ -226,10 +228,7 @@ static void store_outcome(struct sch_ev *ev, struct sch_job *j, struct sch_node 
 		node_failed(ev, j, n, e);
 		break;
 	case MU__RUN_OUTCOME__EFFECT__LAUNCH_FAILED:
-		if (e->cause == END_LAUNCH_FAILED)
-			launch_failed(ev, j, n, e);
-		else /* sch__launch_report has found the job at fault. */
-			script_ended(ev, j, n, e);
+		launch_failed(ev, j, n, e);
 		break;
 	case MU__RUN_OUTCOME__EFFECT__CORRECTED:
 		correct_cause(ev, j, e->outcome);
@@ -252,7 +251,7 @@ static void revise_failure(struct sch_ev *ev, struct sch_job *j, const struct sc
 	if (!e->outcome->node_cause || !sch__loss_would_revise(ev, j, a))
 		return;
 	sch__loss_revise_end_as(ev, j, a, e->outcome->node_cause);
-	if (e->outcome->node_cause != SCH_END_PROLOG_REQUEUED)
+	if (e->failure != MU_FAILURE_PROLOG)
 		return;
 	sch__reason(ev->st, j, REASON_Prolog, NULL);
 	sch__str_set(ev->st, &j->run->end_detail, e->detail);
@@ -264,10 +263,6 @@ static void confirm_end(struct sch_ev *ev, struct sch_job *j, struct sch_alloc *
 {
 	sch__loss_note_killed_tasks(ev->st, a, e);
 	revise_failure(ev, j, a, e);
-	if (e->failure == MU_FAILURE_STEP_START)
-		sch__step_start_failed(ev, j, a, e);
-	if (e->failure == MU_FAILURE_SPOOL && e->cause != END_LAUNCH_FAILED)
-		sch__spool_failed(ev, j, a->node);
 	a->confirmed = true;
 }
 
@@ -277,7 +272,8 @@ static void judge_node(struct sch_ev *ev, struct sch_job *j, struct sch_alloc *a
 
 	if (takes_part && !a->confirmed)
 		confirm_end(ev, j, a, e);
-	sch__cleanup_reported(ev, j, a, e, e->outcome->effect == MU__RUN_OUTCOME__EFFECT__LAUNCH_FAILED);
+	for (size_t i = 0; i < e->outcome->n_verdict; i++)
+		sch__verdict_store(ev, j, e->outcome->verdict[i]);
 	/* Nothing of the job has run on a node whose Prolog failed. */
 	if (takes_part && e->failure != MU_FAILURE_PROLOG)
 		sch__hardware_judge_report(ev, j, a->node, e);
@@ -287,7 +283,7 @@ int sch__evolve_attempt_ended(struct sch_ev *ev)
 {
 	const Mu__AttemptEnded *e = ev->event->attempt_ended;
 
-	if (!e->outcome)
+	if (!e->outcome && !sch__since(ev->st, SCH_LEVEL_NODE_VERDICTS))
 		return sch__v6_attempt_ended(ev);
 	struct sch_job *j = sch__job(ev->st, e->job);
 	struct sch_node *n = sch__node(ev->st, e->node);
@@ -305,15 +301,13 @@ int sch__evolve_attempt_ended(struct sch_ev *ev)
 	store_steps(ev, j, e);
 	if (is_current)
 		sch__checkpoint_record(ev->st, j, e->checkpoint_sec, ev->now);
-	if (e->outcome->effect == MU__RUN_OUTCOME__EFFECT__LAUNCH_FAILED)
-		e = sch__launch_report(ev, j, n, e);
+	if (e->outcome->trials && j->run)
+		sch__recovery_set_trials(&j->run->recovery, e->outcome->trials);
 	store_outcome(ev, j, n, e);
 	struct sch_alloc *a = sch__alloc_on(j, e->attempt, n);
 
 	if (!a)
 		return 0;
-	if (e->unreachable_node && sch__reports_script(j, e))
-		sch__step_blamed_node(ev, j, e);
 	if (is_current)
 		sch__gpu_usage_reported(ev, j, n, e->gpu_usage);
 	else if (e->attempt == j->attempt)

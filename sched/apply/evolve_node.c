@@ -19,6 +19,7 @@
 #include "sched/apply/boots.h"
 #include "sched/apply/evolve_node.h"
 #include "sched/fault/drain.h"
+#include "sched/fault/node_verdict.h"
 #include "sched/fault/released/node_record.h"
 #include "sched/fault/released/v5_drain.h"
 #include "sched/node/power.h"
@@ -227,7 +228,7 @@ static void registered_state(struct sch_ev *ev, struct sch_node *n, bool reboote
 		/* The drain of an ASAP reboot ends with the reboot, and so does its reason. */
 		if (!drained || (n->row->power_marks & MU_POWER_DRAINED && n->row->flags & NODE_FLAG_REBOOT_ISSUED))
 			set_reason(ev, n, MU__REASON_KIND__INVALID, too_little);
-	} else if (drained) {
+	} else if (drained || (n->row->power_marks & MU_POWER_DRAINED && sch__since(ev->st, SCH_LEVEL_NODE_VERDICTS))) {
 		n->row->flags &= ~(uint32_t)NODE_FLAG_INVALID_REG;
 	} else if (n->row->flags & NODE_FLAG_INVALID_REG) {
 		n->row->flags &= ~(uint32_t)(NODE_FLAG_INVALID_REG | NODE_FLAG_DRAIN);
@@ -249,6 +250,8 @@ static const char *invalid_reason(struct sch_ev *ev, const struct sch_node *n, c
 		drained = false; /* The rest would end, and the fault be forgotten. */
 	if (r->slurm_job && sch__since(ev->st, SCH_LEVEL_MOVES))
 		drained = false; /* Otherwise resuming the node would put jobs beside Slurm's. */
+	if (r->check_failed) /* Otherwise a resumed node would find its fault with a job. */
+		drained = false;
 	if (r->fault && *r->fault && !drained && sch__since(ev->st, SCH_LEVEL_NETWORK))
 		return mu_arena_printf(ev->arena, "%.200s", r->fault);
 	const char *unknown = drained ? NULL : sch__topology_unknown(ev->st, n, ev->arena);
@@ -413,7 +416,8 @@ int sch__evolve_nodes_heard(struct sch_ev *ev)
 			sch__node_heard(st, n, 0);
 	}
 	st->cluster->heard_usec = ev->now;
-	sch__v5_suspects_review(ev);
+	if (!sch__since(st, SCH_LEVEL_NODE_VERDICTS))
+		sch__v5_suspects_review(ev);
 	sch__drains_review(ev);
 	for (size_t i = 0; i < h->n_beat; i++) {
 		struct sch_node *n = sch__node(st, h->beat[i]->node);
@@ -538,7 +542,10 @@ static void update_state(struct sch_ev *ev, struct sch_node *n, const Mu__NodeUp
 	const char *reason = u->reason && *u->reason ? u->reason : NULL;
 	uint32_t uid = u->has_reason_uid ? u->reason_uid : ev->author->uid;
 	if (reason || word != WORD_NONE) {
-		sch__record_clear(ev, n);
+		if (sch__since(ev->st, SCH_LEVEL_NODE_VERDICTS))
+			sch__suspicion_end(ev->st, n);
+		else
+			sch__record_clear(ev, n);
 		sch__drain_take_over(ev, n);
 	}
 	if (reason) {
@@ -596,7 +603,10 @@ void sch__nodes_resume(struct sch_ev *ev)
 			return;
 		sch__work_spend(st, SCH_COST_CHANGE);
 		if (n->resume_key != n->row->resume_usec) {
-			sch__record_review(ev, n);
+			if (sch__since(st, SCH_LEVEL_NODE_VERDICTS))
+				sch__suspicion_end(st, n);
+			else
+				sch__record_review(ev, n);
 			continue;
 		}
 		if (n->row->resting) {

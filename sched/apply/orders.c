@@ -11,6 +11,7 @@
 #include "sched/fault/requeue.h"
 #include "sched/fault/released/restart.h"
 #include "sched/fault/resume.h"
+#include "sched/fault/verdict.h"
 #include "sched/job/errand.h"
 #include "sched/apply/fence.h"
 #include "sched/needs/gpus.h"
@@ -386,6 +387,8 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 	run_part(j, o);
 	sch__resume_order(st, j, o);
 	sch__restart_order(st, j, n, o);
+	if (sch__since(st, SCH_LEVEL_NODE_VERDICTS))
+		SCH_SET(o, check_health, sch__restarts_because_of(j, n));
 	sch__topology_order(st, j, n, o, arena);
 	SCH_SET(o, report_phase, sch__since(st, SCH_LEVEL_RUN_PHASES));
 	SCH_SET(o, report_gpu_usage, sch__since(st, SCH_LEVEL_GPU_USAGE));
@@ -521,6 +524,7 @@ static int order_set(const struct sch_state *st, const char *node, bool may_fold
 	sch__errand_orders(st, n, errand_order, arena, set);
 	sch__fence_orders(st, n, arena, set);
 	sch__reboot_order(st, n, set);
+	SCH_SET(set, suspect_since_usec, n->row->suspect_since_usec);
 	const Mu__Config *c = sch__conf(st);
 	set->has_config_hash = c->has_source_hash;
 	set->config_hash = st->config.row->has_file_hash ? st->config.row->file_hash : c->source_hash;

@@ -26,6 +26,7 @@ static void copy_reason(Mu__NodeRow *into, const Mu__NodeRow *from)
 	SCH_SET(into, resume_usec, from->resume_usec);
 	SCH_SET(into, auto_drain_usec, from->auto_drain_usec);
 	SCH_SET(into, auto_drain_uid, from->auto_drain_uid);
+	SCH_SET(into, auto_drain_cause, from->auto_drain_cause);
 	SCH_SET(into, resting, from->resting);
 	SCH_SET(into, rests, from->rests);
 }

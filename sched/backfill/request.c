@@ -59,7 +59,9 @@ void sch__request_init(const struct sch_state *st, const struct sch_shape *shape
 	ret->code = sch__filter(st, need, part, arena, &ret->nodes, &ret->required, NULL);
 	if (!ret->code)
 		ret->code = sch__feasible(st, need, part, &ret->nodes, &ret->required);
-	if (!ret->code && terms->avoiding_id)
+	if (sch__since(st, SCH_LEVEL_NODE_VERDICTS))
+		need->tried_by = (uint32_t)terms->avoiding_id;
+	else if (!ret->code && terms->avoiding_id)
 		avoid_nodes(st, (uint32_t)terms->avoiding_id, ret);
 	struct sch_amounts largest = sch__largest_node(st, &ret->nodes);
 

@@ -29,9 +29,13 @@ static bool is_auto_drained(const Mu__NodeRow *row)
 	return row->flags & NODE_FLAG_DRAIN && row->auto_drain_usec;
 }
 
-/* The drain of an ASAP request ends with the reboot or power-down, and a rest ends by itself. */
-static bool stays_drained(const Mu__NodeRow *row)
+/* The drain of an ASAP request ends with the reboot or power-down, a rest ends by itself, and the drain of an invalid node
+ * ends with its next valid registration. */
+static bool stays_drained(const struct sch_state *st, const Mu__NodeRow *row)
 {
+	if (row->flags & NODE_FLAG_INVALID_REG && sch__reason_is_invalid(row) &&
+	    sch__since(st, SCH_LEVEL_NODE_VERDICTS))
+		return false;
 	return row->flags & NODE_FLAG_DRAIN && !(row->power_marks & MU_POWER_DRAINED) && !row->resting;
 }
 
@@ -42,6 +46,7 @@ static void clear_auto_drain(Mu__NodeRow *row)
 	SCH_SET(row, resting, false);
 	SCH_SET(row, auto_drain_usec, 0);
 	SCH_SET(row, auto_drain_uid, 0);
+	SCH_SET(row, auto_drain_cause, MU__DRAIN_CAUSE__DRAIN_OTHER);
 }
 
 void sch__drain_set_withheld(struct sch_state *st, struct sch_node *n, int64_t usec, uint32_t job)
@@ -54,7 +59,7 @@ void sch__drain_set_withheld(struct sch_state *st, struct sch_node *n, int64_t u
 
 void sch__node_drain(struct sch_ev *ev, struct sch_node *n, const char *reason)
 {
-	if (stays_drained(n->row))
+	if (stays_drained(ev->st, n->row))
 		return;
 	if (n->row->power_marks & MU_POWER_DRAINED)
 		sch__power_mark(n, 0, MU_POWER_DRAINED);
@@ -80,8 +85,10 @@ static uint32_t cluster_limit(const struct sch_state *st)
 }
 
 static enum sch_drain_result check_limits(const struct sch_state *st, int64_t now, const struct sch_job *j,
-					  bool per_user)
+					  const struct sch_drain *drain)
 {
+	if (drain->passes_user_limit && drain->passes_cluster_limit)
+		return SCH_DRAINED;
 	const struct sch_part *part = sch__part(st, sch__text(j->partition));
 	uint32_t nodes = part ? part->row->total_nodes : st->node_count, all = 0, own = 0;
 
@@ -96,10 +103,18 @@ static enum sch_drain_result check_limits(const struct sch_state *st, int64_t no
 		       now - row->auto_drain_usec < USER_WINDOW_SEC * SCH_USEC &&
 		       (!part || mu_bits_test(&part->nodes, rank));
 	}
-	if (per_user && own >= share_of(mu_conf_MusterDrainUserPercent(sch__conf(st)), nodes,
+	if (!drain->passes_user_limit && own >= share_of(mu_conf_MusterDrainUserPercent(sch__conf(st)), nodes,
 					nodes > SMALL_PARTITION_NODES ? 2 : 1))
 		return SCH_DRAIN_USER_LIMIT;
-	return all >= cluster_limit(st) ? SCH_DRAIN_LIMIT : SCH_DRAINED;
+	return !drain->passes_cluster_limit && all >= cluster_limit(st) ? SCH_DRAIN_LIMIT : SCH_DRAINED;
+}
+
+enum sch_drain_result sch__drain_foresee(const struct sch_state *st, const struct sch_node *n,
+					 const struct sch_job *j, const struct sch_drain *drain)
+{
+	if (n->row->resting || stays_drained(st, n->row))
+		return SCH_DRAINED;
+	return check_limits(st, st->cluster->now_usec, j, drain);
 }
 
 enum sch_drain_result sch__drain_within_limits(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j,
@@ -113,10 +128,10 @@ enum sch_drain_result sch__drain_within_limits(struct sch_ev *ev, struct sch_nod
 	bool may_extend = row->resting && is_later && row->base_state != NODE_DOWN &&
 			  sch__since(ev->st, SCH_LEVEL_NODE_RULES);
 
-	if (is_temporary ? is_out && !may_extend : stays_drained(row))
+	if (is_temporary ? is_out && !may_extend : stays_drained(ev->st, row))
 		return SCH_DRAINED;
 	enum sch_drain_result result =
-	    row->resting ? SCH_DRAINED : check_limits(ev->st, ev->now, j, !drain->passes_user_limit);
+	    row->resting ? SCH_DRAINED : check_limits(ev->st, ev->now, j, drain);
 
 	if (result != SCH_DRAINED) {
 		sch__drain_set_withheld(ev->st, n, ev->now, j->id);
@@ -125,6 +140,7 @@ enum sch_drain_result sch__drain_within_limits(struct sch_ev *ev, struct sch_nod
 	sch__node_drain(ev, n, drain->reason);
 	row->has_auto_drain_uid = true;
 	row->auto_drain_uid = j->who->uid;
+	SCH_SET(row, auto_drain_cause, drain->cause);
 	if (is_temporary) {
 		SCH_SET(row, resting, true);
 		SCH_SET(row, resume_usec, drain->until_usec);
@@ -181,7 +197,9 @@ void sch__rest_end(struct sch_ev *ev, struct sch_node *n)
 	bool is_invalid = row->flags & NODE_FLAG_INVALID_REG;
 	bool has_own_reason = row->reason_usec == row->auto_drain_usec && row->base_state != NODE_DOWN;
 
-	if (!is_invalid)
+	if (row->power_marks & MU_POWER_DRAINED && sch__since(ev->st, SCH_LEVEL_NODE_VERDICTS))
+		has_own_reason = false; /* It stays drained for its reboot or power-down. */
+	else if (!is_invalid)
 		row->flags &= ~(uint32_t)NODE_FLAG_DRAIN;
 	if (has_own_reason && is_invalid && sch__since(ev->st, SCH_LEVEL_NODE_RULES))
 		sch__reason_set(ev->st, row, MU__REASON_KIND__INVALID,
@@ -211,18 +229,23 @@ static bool is_still_withheld(const struct sch_state *st, const Mu__NodeRow *row
 	const struct sch_job *j = sch__job(st, row->drain_withheld_job);
 
 	if (j)
-		return check_limits(st, now, j, true) != SCH_DRAINED;
+		return check_limits(st, now, j, &(struct sch_drain){0}) != SCH_DRAINED;
 	return mu_bits_next(&st->auto_drained, 0) != UINT32_MAX;
 }
 
 struct sch_drain_status sch_drain_status(const struct sch_state *st)
 {
-	struct sch_drain_status status = {0};
+	struct sch_drain_status status = {.nodes = st->node_count};
 
 	for (uint32_t i = 0; i < st->node_count; i++) {
 		const Mu__NodeRow *row = st->node[i]->row;
 
 		status.drained += is_auto_drained(row);
+		if (is_auto_drained(row) && (row->auto_drain_cause == MU__DRAIN_CAUSE__DRAIN_PROLOG ||
+					     row->auto_drain_cause == MU__DRAIN_CAUSE__DRAIN_EPILOG)) {
+			status.by_programs++;
+			status.by_programs_node = row->name;
+		}
 		if (is_auto_drained(row) && row->resting) {
 			status.temporary++;
 			status.temporary_node = row->name;

@@ -17,7 +17,8 @@ struct sch_drain {
 	const char *reason;
 	int64_t until_usec; /* it is a rest, which ends by itself then; 0: it lasts */
 	bool ends_with_job; /* it ends when no ended job has anything left on the node */
-	bool passes_user_limit;
+	bool passes_user_limit, passes_cluster_limit;
+	Mu__DrainCause cause;
 };
 
 /* Drains N whatever the limits say, for hardware that must not be used. */
@@ -26,6 +27,10 @@ void sch__node_drain(struct sch_ev *ev, struct sch_node *n, const char *reason);
 /* Drains N because of what happened to J there, if the limits allow it. */
 enum sch_drain_result sch__drain_within_limits(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j,
 					       const struct sch_drain *drain);
+
+/* What that would return for a lasting drain. Pure. */
+enum sch_drain_result sch__drain_foresee(const struct sch_state *st, const struct sch_node *n,
+					 const struct sch_job *j, const struct sch_drain *drain);
 
 /* Notes that a limit kept N from being drained for JOB at USEC; 0: it has not. */
 void sch__drain_set_withheld(struct sch_state *st, struct sch_node *n, int64_t usec, uint32_t job);

@@ -151,7 +151,7 @@ static void plan_after_interruption(struct sch_ev *ev, struct sch_job *j, const 
 			      mu_conf_SlurmctldParameters_max_expedited_requeues(c), plan);
 	else if (end->hold == SCH_HOLD_AFTER_HANGS)
 		count_against(ev, j, &run->recovery.hang_requeues, limit, plan);
-	if (end->hold == SCH_HOLD_PROLOG) {
+	if (end->hold == SCH_HOLD_PROLOG || end->hold == SCH_HOLD_LAUNCH) {
 		plan->hold_reason = REASON_launch_failed_requeued_held;
 	} else if (run->system_requeues > limit) {
 		plan->hold_reason = REASON_JobHeldAdmin;

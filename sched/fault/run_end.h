@@ -25,6 +25,7 @@ enum sch_end_hold {
 	SCH_HOLD_NONE,
 	SCH_HOLD_USER,	      /* the owner can release it */
 	SCH_HOLD_PROLOG,      /* only an operator can */
+	SCH_HOLD_LAUNCH,      /* likewise, and nohold_on_prolog_fail does not waive it */
 	SCH_HOLD_AFTER_HANGS, /* likewise, after more than MaxBatchRequeue such ends */
 };
 

@@ -147,7 +147,8 @@ void sch__job_ending_alone(struct sch_ev *ev, struct sch_job *j, struct sch_run_
 	sch__run_history_add(ev->st, j);
 	sch__job_set_state(ev->st, j, JOB_COMPLETING);
 	nodes_completing(ev->st, j);
-	sch__restart_weigh(ev, j);
+	if (!sch__since(ev->st, SCH_LEVEL_NODE_VERDICTS))
+		sch__restart_weigh(ev, j);
 	if (ev->st->plans.count)
 		sch__wake(ev->st); /* Plans counted on its limit. */
 }

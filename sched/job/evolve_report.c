@@ -103,7 +103,8 @@ int sch__evolve_steps_reported(struct sch_ev *ev)
 		return rc;
 	for (size_t i = 0; i < r->n_step; i++) {
 		const Mu__StepRow *row = r->step[i];
-		if (row->step == MU_STEP_BATCH && sch__step_runs_program(ev->st, row))
+		if (row->step == MU_STEP_BATCH && !sch__since(ev->st, SCH_LEVEL_NODE_VERDICTS) &&
+		    sch__step_runs_program(ev->st, row))
 			sch__launch_succeeded(ev, j, n, NULL);
 		if (row->step == MU_STEP_BATCH && has_final_batch_step(ev, j))
 			continue;

@@ -4,7 +4,6 @@
 #include "proto/config/keys.h"
 #include "sched/fault/drain.h"
 #include "sched/fault/node_loss.h"
-#include "sched/fault/released/node_rules.h"
 #include "sched/fault/resume.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/node/gpu_fault_row.h"
@@ -65,16 +64,9 @@ static bool check_may_have_drained(const Mu__Config *config, const struct sch_no
 }
 
 /* Such a drain is about the run that the Prolog was for, and says nothing of the node's other jobs. */
-static bool prolog_has_drained(const struct sch_state *st, const struct sch_node *n)
+static bool prolog_has_drained(const struct sch_node *n)
 {
-	for (size_t i = 0; i < n->row->n_failure && sch__since(st, SCH_LEVEL_FIRST_CAUSE); i++) {
-		const Mu__NodeFailure *record = n->row->failure[i];
-
-		if (record->evidence == SCH_EVIDENCE_PROLOG && record->drained &&
-		    record->usec >= n->row->reason_usec)
-			return true;
-	}
-	return false;
+	return n->row->auto_drain_cause == MU__DRAIN_CAUSE__DRAIN_PROLOG;
 }
 
 /* Why N was found unfit after J had failed, or NULL. Only a node that is out of service counts, so the limits on
@@ -91,7 +83,7 @@ static const char *failed_check(const struct sch_state *st, const struct sch_job
 		return report->drain;
 	if (!*mu_conf_Epilog(config) && !*mu_conf_HealthCheckProgram(config))
 		return NULL;
-	if (sch__resume_is_checking(j) && check_may_have_drained(config, n) && !prolog_has_drained(st, n) &&
+	if (sch__resume_is_checking(j) && check_may_have_drained(config, n) && !prolog_has_drained(n) &&
 	    n->row->reason_usec >= j->end_usec - REPORT_DELAY_SEC * SCH_USEC)
 		return n->row->reason;
 	return NULL;

@@ -3,6 +3,7 @@
 
 #include "proto/config/conf.h"
 #include "sched/fault/node_loss.h"
+#include "sched/fault/verdict.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/step_parts.h"
 #include "sched/outcome.h"
@@ -355,6 +356,7 @@ void sch_add_outcome(const struct sch_state *st, Mu__Event *event, struct mu_are
 		judge_run(&q, &outcome);
 		if (report->batch)
 			judge_batch_step(&q, &outcome);
+		sch__add_verdict(st, q.job, report, arena, &outcome);
 	}
 	report->outcome = mu_arena_dup(arena, &outcome, sizeof outcome);
 }

@@ -91,7 +91,7 @@ static void request_power_down(struct sch_ev *ev, struct sch_node *n, enum reque
 		sch__power_mark(n, MU_POWER_DRAINED, 0);
 	n->row->flags |= NODE_FLAG_POWER_DOWN;
 	if (request != DOWN) {
-		sch__power_drain(n);
+		sch__power_drain(ev->st, n);
 		if (!n->row->reason && !(replaces && request == DOWN_FORCE))
 			sch__node_set_reason(ev, n,
 					     request == DOWN_ASAP ? "POWER_DOWN_ASAP" : "POWER_DOWN_FORCE");

@@ -36,7 +36,7 @@ void sch__reboot_request(struct sch_ev *ev, struct sch_node *n, const Mu__NodeUp
 	else if (!n->row->reason)
 		sch__node_set_reason(ev, n, u->asap ? "Reboot ASAP" : "reboot requested");
 	if (u->asap)
-		sch__power_drain(n);
+		sch__power_drain(ev->st, n);
 	sch__replace(&n->row->next_state, u->next_state);
 }
 

@@ -47,9 +47,12 @@ void sch__power_run(struct sch_ev *ev, struct sch_node *n, uint32_t program)
 	SCH_SET(ev->st->cluster, power_run_pos, ev->at->pos);
 }
 
-void sch__power_drain(struct sch_node *n)
+void sch__power_drain(const struct sch_state *st, struct sch_node *n)
 {
-	if (!(n->row->flags & NODE_FLAG_DRAIN))
+	bool is_only_invalid = n->row->flags & NODE_FLAG_INVALID_REG && sch__reason_is_invalid(n->row);
+	bool drain_passes = (n->row->resting || is_only_invalid) && sch__since(st, SCH_LEVEL_NODE_VERDICTS);
+
+	if (!(n->row->flags & NODE_FLAG_DRAIN) || drain_passes)
 		sch__power_mark(n, MU_POWER_DRAINED, 0);
 	n->row->flags |= NODE_FLAG_DRAIN;
 }

@@ -27,7 +27,7 @@ void sch__power_enter(struct sch_ev *ev, struct sch_node *n, uint32_t phase);
 void sch__power_run(struct sch_ev *ev, struct sch_node *n, uint32_t program);
 
 /* Drains N for an ASAP request, unless it is drained already; and ends such a drain. */
-void sch__power_drain(struct sch_node *n);
+void sch__power_drain(const struct sch_state *st, struct sch_node *n);
 void sch__power_undrain(struct sch_node *n);
 
 /* Removes the reason of a node that is neither down nor drained. */

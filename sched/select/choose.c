@@ -13,6 +13,7 @@
 #include "sched/select/place.h"
 #include "sched/needs/features.h"
 #include "sched/record/state.h"
+#include "sched/state/suspects.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -762,30 +763,46 @@ static uint32_t choose_powered(const struct sch_need *need, const struct sch_ove
 	return sch__choose_awake(&awake, choose_least_shared(need, o, candidates, required, hint, steps, ret));
 }
 
-static bool any_is_suspect(const struct sch_pick *pick, uint32_t count)
+static bool any_is_among(const struct sch_pick *pick, uint32_t count, const struct mu_bits *nodes)
 {
 	for (uint32_t i = 0; i < count; i++)
-		if (pick[i].node->row->suspect_until_usec)
+		if (mu_bits_test(nodes, pick[i].node->rank))
 			return true;
 	return false;
 }
 
-/* Suspect nodes are taken only if the other candidates do not suffice. */
+static uint32_t choose_without(const struct mu_bits *last, const struct sch_need *need, const struct sch_overlay *o,
+			       const struct mu_bits *candidates, const struct mu_bits *required, uint64_t *steps,
+			       struct sch_pick *ret)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits excluded = {0};
+	MU_CLEANUP(mu_bits_free) struct mu_bits others = {0};
+
+	mu_bits_copy(&excluded, last);
+	mu_bits_andnot(&excluded, required);
+	mu_bits_copy(&others, candidates);
+	mu_bits_andnot(&others, &excluded);
+	return choose_powered(need, o, &others, required, NULL, steps, ret);
+}
+
+/* Suspect nodes are taken only if the other candidates do not suffice, and those that the job has tried come after them. */
 uint32_t sch__choose(const struct sch_need *need, const struct sch_overlay *o,
 		     const struct mu_bits *candidates, const struct mu_bits *required, uint32_t *hint,
 		     uint64_t *steps, struct sch_pick *ret)
 {
-	MU_CLEANUP(mu_bits_free) struct mu_bits suspect = {0};
-	MU_CLEANUP(mu_bits_free) struct mu_bits others = {0};
+	MU_CLEANUP(mu_bits_free) struct mu_bits tried = {0};
+	MU_CLEANUP(mu_bits_free) struct mu_bits both = {0};
 	uint32_t count = choose_powered(need, o, candidates, required, hint, steps, ret);
 
-	if (!any_is_suspect(ret, count))
+	if (need->tried_by)
+		sch__tried_nodes(o->st, need->tried_by, &tried);
+	if (!any_is_among(ret, count, &o->st->suspect) && !any_is_among(ret, count, &tried))
 		return count;
-	mu_bits_copy(&suspect, &o->st->suspect);
-	mu_bits_andnot(&suspect, required);
-	mu_bits_copy(&others, candidates);
-	mu_bits_andnot(&others, &suspect);
-	count = choose_powered(need, o, &others, required, NULL, steps, ret);
+	mu_bits_copy(&both, &o->st->suspect);
+	mu_bits_or(&both, &tried);
+	count = choose_without(&both, need, o, candidates, required, steps, ret);
+	if (!count && need->tried_by)
+		count = choose_without(&tried, need, o, candidates, required, steps, ret);
 	return count ? count : choose_powered(need, o, candidates, required, NULL, steps, ret);
 }
 

@@ -109,6 +109,8 @@ bool sch__failed_on(const struct sch_node *n, const struct sch_job *j)
 
 uint32_t sch__avoiding_id(const struct sch_state *st, const struct sch_job *j)
 {
+	if (sch__since(st, SCH_LEVEL_NODE_VERDICTS))
+		return j->run && j->run->recovery.trials ? j->id : 0;
 	if (!j->array && !j->run)
 		return 0;
 	for (uint32_t rank = mu_bits_next(&st->suspect, 0); rank != UINT32_MAX;
@@ -124,6 +126,19 @@ void sch__avoided_nodes(const struct sch_state *st, uint32_t id, struct mu_bits 
 	     rank = mu_bits_next(&st->suspect, rank + 1))
 		if (is_listed(st->by_rank[rank]->row, id))
 			mu_bits_set(nodes, rank);
+}
+
+void sch__tried_nodes(const struct sch_state *st, uint32_t id, struct mu_bits *nodes)
+{
+	const struct sch_job *j = sch__job(st, id);
+	const Mu__NodeTrials *trials = j && j->run ? j->run->recovery.trials : NULL;
+
+	for (size_t i = 0; trials && i < trials->n_trial; i++) {
+		const struct sch_node *n = trials->trial[i]->node ? sch__node(st, trials->trial[i]->node) : NULL;
+
+		if (n)
+			mu_bits_set(nodes, n->rank);
+	}
 }
 
 void sch__alternative_nodes(const struct sch_state *st, struct mu_bits *ret)

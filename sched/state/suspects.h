@@ -1,7 +1,8 @@
 /* sched/state/suspects.h: nodes that have failed jobs and may still be in service.
  *
- * Such a node is chosen last. The jobs that have just failed there, and the other tasks of their arrays, do not get it,
- * unless they cannot run without it. sched/fault/ decides which nodes are suspect. */
+ * Such a node is chosen last, and so are the nodes that a job has tried. Up to feature version 6, the jobs that have just
+ * failed on a node, and the other tasks of their arrays, avoid it: they do not get it unless they cannot run without it.
+ * sched/fault/ decides which nodes are suspect. */
 #ifndef SCHED_STATE_SUSPECTS_H
 #define SCHED_STATE_SUSPECTS_H
 
@@ -19,7 +20,9 @@ void sch__suspect_clear(struct sch_state *st, struct sch_node *n);
 
 /* Whether J, or a task of its array, is among the failures of N. */
 bool sch__failed_on(const struct sch_node *n, const struct sch_job *j);
-/* The ID under which J avoids some node, or 0. Visits the suspect nodes. */
+/* Sets the ranks of the nodes that the job ID has tried in NODES. */
+void sch__tried_nodes(const struct sch_state *st, uint32_t id, struct mu_bits *nodes);
+/* The ID under which J avoids or has tried some node, or 0. Visits the suspect nodes. */
 uint32_t sch__avoiding_id(const struct sch_state *st, const struct sch_job *j);
 /* Sets the ranks of the nodes that ID avoids in NODES. */
 void sch__avoided_nodes(const struct sch_state *st, uint32_t id, struct mu_bits *nodes);

@@ -617,7 +617,7 @@ void agent_step_read_end(struct agent *a, struct agent_attempt *t, struct agent_
 			diag_error("job %u step %s: %s", t->order->job, word, err.text);
 		agent_container_clear(a, t, s);
 	}
-	run_failure_step_ended(t, s->end);
+	run_failure_step_ended(a, t, s->end);
 	if (s->order->is_part)
 		run_failure_part_ended(t, s->order->step, s->end);
 	/* The status that a new agent finds in the spool may be older than the job's end. */

@@ -413,6 +413,7 @@ static void finish(struct agent *a, struct agent_prog *p)
 		plugin_host_result(s, &plugins);
 	a->gpu.suspect = a->gpu.suspect || s->timed_out_in; /* It may have hung in the driver. */
 	p->job_at_fault = plugins.failure == MU_FAILURE_PLUGIN || s->timed_out_in == PROGRAM_STAGE_HOOK;
+	p->lacks_plugin = plugins.failure == MU_FAILURE_PLUGIN_LOAD;
 	a->prog_finished(a, p, good && !plugins.failure, s->wait_status, plugins.failure ? plugins.text : detail);
 }
 
@@ -502,6 +503,19 @@ static void check_health(struct agent *a, int64_t now)
 		diag_error("%s", err.text);
 }
 
+/* Whatever HealthCheckInterval and HealthCheckNodeState say. */
+static void check_suspect_node(struct agent *a)
+{
+	const char *program = mu_conf_HealthCheckProgram(a->live);
+	struct mu_err err = {0};
+
+	if (!a->health_wanted || a->health_running)
+		return;
+	a->health_wanted = false;
+	if (*program && agent_prog_start(a, AGENT_HEALTH, NULL, program, &a->health_running, &err))
+		diag_error("%s", err.text);
+}
+
 static bool plugin_holds_ended_job(struct agent *a, const struct agent_prog *p, int64_t now)
 {
 	if (p->kind != AGENT_PROLOG || p->program.status.stage != PROGRAM_STAGE_HOOK || now - p->start_boot_usec < PLUGIN_GRACE_USEC)
@@ -523,6 +537,7 @@ void agent_prog_timer(struct agent *a)
 	}
 	program_store_sweep(a);
 	check_health(a, now);
+	check_suspect_node(a);
 	if (a->first_check == FIRST_CHECK_PENDING && a->looked && !a->health_running) {
 		a->first_check = FIRST_CHECK_ENDED;
 		a->register_wanted = a->register_ordered = true;
@@ -537,6 +552,8 @@ int64_t agent_prog_due(struct agent *a)
 	const char *program = mu_conf_stored(a->live, MU_KEY_HealthCheckProgram);
 	for (const struct agent_prog *p = a->prog; p; p = p->next)
 		due = MIN(due, p->check_boot_usec);
+	if (a->health_wanted && !a->health_running)
+		return exe_boot_usec();
 	if (program && program[0] && a->looked && !a->health_running && a->health_boot_usec < due &&
 	    (!a->health_done || mu_conf_HealthCheckInterval(a->live)))
 		due = a->health_boot_usec;

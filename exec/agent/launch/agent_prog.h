@@ -58,6 +58,7 @@ struct agent_prog {
 	uint32_t job, attempt;
 	struct program program;
 	struct program_place place;
+	bool lacks_plugin; /* it failed only because a required plugin could not be loaded */
 	bool job_at_fault; /* it failed only because a plugin crashed or hung */
 	int64_t start_boot_usec, check_boot_usec;
 	/* Its end has been acted on. It stays listed while something of it survives SIGKILL. */

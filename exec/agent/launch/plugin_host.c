@@ -181,6 +181,18 @@ void plugin_host_retry(const struct agent *a)
 		plugin_host_restart(a);
 }
 
+int plugin_host_check(const struct agent *a, struct mu_err *err)
+{
+	static bool is_loading;
+
+	if (!is_loading)
+		plugin_host_restart(a);
+	is_loading = slurmd.report && !slurmd.report->complete;
+	if (is_loading)
+		return MU_EBUSY;
+	return slurmd.report && slurmd.report->failure ? mu_fail(err, MU_EIO, "%.300s", slurmd.report->text) : 0;
+}
+
 void plugin_host_stop(void)
 {
 	if (slurmd.fd >= 0 && send(slurmd.fd, "", 1, MSG_NOSIGNAL) == 1)

@@ -20,6 +20,8 @@ bool plugin_host_misses_stack(const struct agent *a, const Mu__Config *active);
 /* Start the slurmd context anew: for a new configuration, or only if it has failed. */
 void plugin_host_restart(const struct agent *a);
 void plugin_host_retry(const struct agent *a);
+/* Starts it anew as a test. Returns MU_EBUSY until a later call has the result: 0, or MU_EIO. */
+int plugin_host_check(const struct agent *a, struct mu_err *err);
 /* Calls slurmd_exit, and waits a few seconds for it. */
 void plugin_host_stop(void);
 

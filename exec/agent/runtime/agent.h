@@ -144,6 +144,7 @@ struct agent_attempt {
 	bool steps_changed, report_sent, extern_told;
 	bool reuses;	  /* see burst_allows_reuse */
 	enum { TURN_NOT_ASKED, TURN_AWAITED, TURN_GIVEN } turn; /* see burst_awaits_turn */
+	uint32_t checked_failure; /* self_check.h has seen this failure of the record */
 	bool reuses_dir;  /* these two: see spool_pool.h */
 	int64_t script_ctime_nsec;
 	bool script_is_written;
@@ -241,6 +242,8 @@ struct agent {
 	enum { FIRST_CHECK_OVER, FIRST_CHECK_PENDING, FIRST_CHECK_ENDED, FIRST_CHECK_SENT } first_check;
 	bool register_early;	    /* OrderSet.register_early */
 	int64_t answered_boot_usec; /* when a controller last answered on the poll link */
+	int64_t suspect_since_usec; /* as in the last orders */
+	bool health_wanted;	    /* the node has become suspect since its last check */
 	int64_t health_boot_usec; /* when the next check is due */
 	int listener, tcp_listener, signal_fd, wake_fd;
 	char listen_fault[MU_ERR_TEXT]; /* why the TCP port is closed; "": it is open */

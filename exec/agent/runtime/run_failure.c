@@ -4,14 +4,16 @@
 #include <string.h>
 
 #include "exec/agent/runtime/attempt_record.h"
+#include "exec/agent/runtime/feature_version.h"
 #include "exec/common/spool.h"
 #include "proto/value/states.h"
 
 enum {
 	SERIES_GAP_USEC = 30000000,
-	/* By then the controllers know whether jobs that started together on other nodes are running. */
+	/* By then controllers at feature version 6 know whether jobs that started together on other nodes are running. */
 	COMPARE_USEC = 3 * AGENT_STEP_REPORT_USEC,
 	QUICK_FAILURES = 16,
+	QUICK_FAILURES_OF_JOBS = 1024, /* a mistyped array must fail quickly */
 	PAUSE_USEC = 5000000,
 	PARTS_MAX = 64,
 };
@@ -37,7 +39,7 @@ void run_failure_step_begins(struct agent_attempt *t, const char *node)
 		agent_attempt_save(t, false);
 }
 
-void run_failure_step_ended(struct agent_attempt *t, const Mu__StepEnd *end)
+void run_failure_step_ended(const struct agent *a, struct agent_attempt *t, const Mu__StepEnd *end)
 {
 	/* The end of the script can be heard before that of the step that made it fail. */
 	bool explains_end = end->failure == MU_FAILURE_STEP_START && t->record->ending &&
@@ -45,7 +47,7 @@ void run_failure_step_ended(struct agent_attempt *t, const Mu__StepEnd *end)
 
 	if (explains_end) {
 		run_failure_set(t, end->failure);
-		run_failure_pace(t);
+		run_failure_pace(a, t);
 	}
 	/* The agent itself kills step daemons that outlast the job's end. */
 	if (!end->failure || (t->record->ending && end->failure != MU_FAILURE_SHUTDOWN))
@@ -81,7 +83,7 @@ void run_failure_part_ended(struct agent_attempt *t, uint32_t step, const Mu__St
 	record->part[record->n_part++] = row;
 }
 
-void run_failure_pace(struct agent_attempt *t)
+void run_failure_pace(const struct agent *a, struct agent_attempt *t)
 {
 	static struct {
 		int64_t user_since_usec, last_usec;
@@ -101,9 +103,11 @@ void run_failure_pace(struct agent_attempt *t)
 	series.uid = t->order->uid;
 	series.last_usec = now;
 	series.count++;
-	if (is_array_prolog || (may_be_either && (series.count > 1 || t->order->has_array_task)))
+	bool is_compared = is_array_prolog || (may_be_either && (series.count > 1 || t->order->has_array_task));
+
+	if (is_compared && agent_predates(a, SCH_LEVEL_NODE_VERDICTS))
 		t->facts.hold_usec = series.user_since_usec + COMPARE_USEC;
-	else if (series.count > QUICK_FAILURES)
+	else if (series.count > (may_be_either ? QUICK_FAILURES_OF_JOBS : QUICK_FAILURES))
 		t->facts.hold_usec = now + PAUSE_USEC;
 }
 

@@ -6,6 +6,8 @@
 #include "sched/drain_status.h"
 #include "sched/gpu_status.h"
 
+enum { MANY_NODES_LEAST = 2, MANY_NODES_PERCENT = 10 };
+
 static void check_gpus(const struct sch_state *state)
 {
 	struct sch_gpu_status status = sch_gpu_status(state);
@@ -28,6 +30,7 @@ void ctl_drain_health_check(const struct sch_state *state)
 		ctl_health_clear(MU_HEALTH_DRAIN_LIMIT);
 		ctl_health_clear(MU_HEALTH_NODE_SUSPECT);
 		ctl_health_clear(MU_HEALTH_TEMPORARY_DRAIN);
+		ctl_health_clear(MU_HEALTH_PROGRAM_DRAINS);
 		return;
 	}
 	if (now < due_usec)
@@ -36,6 +39,11 @@ void ctl_drain_health_check(const struct sch_state *state)
 	check_gpus(state);
 	struct sch_drain_status status = sch_drain_status(state);
 
+	if (status.by_programs >= MANY_NODES_LEAST && 100 * status.by_programs >= MANY_NODES_PERCENT * status.nodes)
+		ctl_health_raise(MU_HEALTH_PROGRAM_DRAINS, "Prolog or Epilog has drained %u of %u nodes, such as %s",
+				 status.by_programs, status.nodes, status.by_programs_node);
+	else
+		ctl_health_clear(MU_HEALTH_PROGRAM_DRAINS);
 	if (status.withheld)
 		ctl_health_raise(MU_HEALTH_DRAIN_LIMIT,
 				 "automatic drains have reached their limit (drained: %u; failing but in "
@@ -46,8 +54,9 @@ void ctl_drain_health_check(const struct sch_state *state)
 	if (status.suspect)
 		ctl_health_raise(
 		    MU_HEALTH_NODE_SUSPECT,
-		    "nodes are chosen last because jobs failed there (%u, such as %s with job %u)",
-		    status.suspect, status.suspect_node, status.suspect_job);
+		    "nodes are chosen last because jobs failed there (%u, such as %s with job %u); to drain it: "
+		    "scontrol update nodename=%s state=drain reason=suspect",
+		    status.suspect, status.suspect_node, status.suspect_job, status.suspect_node);
 	else
 		ctl_health_clear(MU_HEALTH_NODE_SUSPECT);
 	if (status.temporary)
