@@ -164,8 +164,9 @@ static void launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_node 
 	store_exit(ev, j, e, JOB_FAILED);
 	facts.unstarted = !j->het_offset && (e->batch || j->errands & SCH_ERRAND(READY));
 	struct sch_run_end end = sch__run_end(e->outcome->cause, &facts);
+	bool is_prolog = e->failure == MU_FAILURE_PROLOG || end.cause == SCH_END_PROLOG_HELD;
 
-	sch__reason(ev->st, j, e->failure == MU_FAILURE_PROLOG ? REASON_Prolog : REASON_JobLaunchFailure, NULL);
+	sch__reason(ev->st, j, is_prolog ? REASON_Prolog : REASON_JobLaunchFailure, NULL);
 	if (!e->detail)
 		sch__str_set(ev->st, &j->run->end_detail, mu_failure_text(e->failure));
 	if (end.cause == SCH_END_LAUNCH_NODE)

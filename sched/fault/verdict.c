@@ -45,9 +45,19 @@ static Mu__NodeVerdict *add_verdict(const struct inquiry *q, const struct sch_no
 
 /* ---- drains ---- */
 
+/* Agents up to 0.2.0 send no code for a failed launch. */
+static uint32_t failure_code(const Mu__AttemptEnded *report)
+{
+	if (report->failure || report->cause != END_LAUNCH_FAILED)
+		return report->failure;
+	if (report->exit_code || report->exit_signal)
+		return MU_FAILURE_FILE;
+	return report->drain && *report->drain ? MU_FAILURE_PROLOG : MU_FAILURE_SYSTEM;
+}
+
 static bool prolog_has_failed(const Mu__AttemptEnded *report)
 {
-	return report->failure == MU_FAILURE_PROLOG;
+	return failure_code(report) == MU_FAILURE_PROLOG;
 }
 
 static bool differs_from_default(const struct sch_state *st, enum mu_conf_key key)
@@ -185,7 +195,7 @@ static enum mu_blame launch_blame(const Mu__AttemptEnded *report)
 {
 	if (report->failure == MU_FAILURE_PLUGIN && report->unstarted)
 		return MU_BLAME_JOB_OR_NODE;
-	return mu_failure_blame(report->failure);
+	return mu_failure_blame(failure_code(report));
 }
 
 /* The failure is the job's own. Its tries say nothing against nodes on which only its user has failed. */
@@ -246,7 +256,7 @@ static enum sch_end_cause launch_cause(const struct inquiry *q, bool is_drained)
 	add_trial(q, q->node, true);
 	if (prolog_has_failed(q->report))
 		return prolog_cause(q, is_drained);
-	count_failure(q, q->node, mu_failure_text(q->report->failure), false);
+	count_failure(q, q->node, mu_failure_text(failure_code(q->report)), false);
 	return blame == MU_BLAME_NODE ? SCH_END_LAUNCH_NODE : SCH_END_LAUNCH_NOBODY;
 }
 

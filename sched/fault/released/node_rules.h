@@ -1,4 +1,4 @@
-/* sched/fault/released/node_rules.h: the rows of node_rules.def. muster-faults(7) states the rules. */
+/* sched/fault/released/node_rules.h: the rows of node_rules.def. */
 #ifndef SCHED_FAULT_RELEASED_NODE_RULES_H
 #define SCHED_FAULT_RELEASED_NODE_RULES_H
 
