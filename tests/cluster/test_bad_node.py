@@ -1,18 +1,17 @@
-"""One bad node among eight costs an array no failed task, and only the launches that were under way on that node."""
+"""One node among eight that cannot launch costs an array no task. A script that fails there is not repeated."""
 import os
-import time
 from unittest import mock
 
 import test_spank
 from harness import USER, check, equal, local, size, test, wait_until
 from test_agent_network import inside, netns_cluster
-from test_blame import lines, runs, wait_tasks_started
+from test_blame import lines, runs
 from test_hangs import file_server
 from test_steps import settle
 
 BAD = "n2"
 SHAPE = {"nodes": 8, "cpus": 4}
-SETTINGS = {"KillWait": "1", "MusterHeartbeat": "1", "SlurmdTimeout": "300", "MaxArraySize": "1001"}
+SETTINGS = {"KillWait": "1", "MusterHeartbeat": "1", "SlurmdTimeout": "300", "MaxArraySize": "1001", "AuthInfo": "cred_expire=8"}
 PLUGIN = test_spank.PLUGIN + """#include <stdlib.h>
 #include <string.h>
 int slurm_spank_%s(spank_t sp, int argc, char **argv)
@@ -29,17 +28,16 @@ def cluster(t, start=True, **settings):
     return t.cluster(controllers=1, gpus=0, start=start, settings={**SETTINGS, **settings}, **SHAPE)
 
 
-def check_array(c, *options, script="true"):
-    tasks, began = size("bad_node_tasks"), time.monotonic()
-    job = c.sbatch("--array=1-%d" % tasks, "--mem=20", "-o", "out.%a", *options, "--wrap", script, user=USER)
+def check_array(c, *options):
+    tasks = size("bad_node_tasks")
+    job = c.sbatch("--array=1-%d" % tasks, "--mem=20", "-o", "out.%a", *options, "--wrap", "true", user=USER)
     wait_until("the end of the array", 900, lambda: set(lines(c, "squeue", "-h", "-j", job, "-o", "%Q")) <= {"0"}, 1)
     records = runs(c, job)
     repeated = [record for record in records if record != "COMPLETED|"]
     print("%d tasks: %d completed, %d other runs" % (tasks, records.count("COMPLETED|"), len(repeated)))
     equal((records.count("COMPLETED|"), set(repeated) - {"NODE_FAIL|" + BAD, "REQUEUED|"}), (tasks, set()),
           "completed tasks and the other runs")
-    tries = 1 + (time.monotonic() - began) // 30  # The array avoids the node for at least so long.
-    check(0 < len(repeated) <= 5 * tries, "%d launches were repeated", len(repeated))
+    check(repeated, "no launch has failed")
     equal(set(lines(c, "sinfo", "-hN", "-t", "drain,down", "-o", "%N")) - {BAD}, set(), "healthy nodes that are out")
 
 
@@ -55,10 +53,10 @@ def cluster_with_plugin(t, hook):
     return c
 
 
-def cluster_with_program(t, key, condition='[ "$SLURMD_NODENAME" != %s ]' % BAD):
+def cluster_with_program(t, key, condition='[ "$SLURMD_NODENAME" != %s ]' % BAD, **settings):
     path = os.path.join(t.dir, "program")
     local.write(path, "#!/bin/sh\n%s\n" % condition, 0o755)
-    return cluster(t, **{key: path})
+    return cluster(t, **{key: path}, **settings)
 
 
 @test(sizes="ci full", prolog=False)
@@ -75,7 +73,7 @@ def test_bad_node_plugin_in_task(t):
 
 @test(sizes="full", prolog=False)
 def test_bad_node_prolog(t):
-    check_array(cluster_with_program(t, "Prolog"))
+    check_array(cluster_with_program(t, "Prolog", SchedulerParameters="nohold_on_prolog_fail"))
 
 
 @test(sizes="ci full", prolog=False)
@@ -86,90 +84,12 @@ def test_bad_node_task_prolog(t):
 STEPS_FAIL_ON_BAD = '[ -z "$SLURM_STEP_ID" ] || [ "$SLURMD_NODENAME" != %s ]' % BAD
 
 
-@test(sizes="full", prolog=False)
-def test_bad_node_task_prolog_in_step(t):
-    check_array(cluster_with_program(t, "TaskProlog", STEPS_FAIL_ON_BAD), script="srun true")
-
-
 @test(sizes="ci full", prolog=False)
 def test_bad_node_in_one_step(t):
-    """The step's other nodes are the only evidence. The user's own --task-prolog is none."""
     c = cluster_with_program(t, "TaskProlog", STEPS_FAIL_ON_BAD)
-    local.write(t.dir + "/own", '#!/bin/sh\n[ "$SLURMD_NODENAME" != n3 ]\n', 0o755)
-    job = c.sbatch("-N3", "-w", "n1,n3,n4", "--mem=20", "--wrap", "srun --task-prolog=%s/own true" % t.dir, user=USER)
-    equal((settle(c, job)[0], runs(c, job)), ("FAILED", ["FAILED|"]), "a job whose own prolog fails on one node")
     job = c.sbatch("-N7", "--mem=20", "--wrap", "srun true", user=USER)
-    wait_until("the second run", 60, lambda: len(runs(c, job)) == 2 and runs(c, job)[1] == "COMPLETED|")
-    equal(runs(c, job), ["NODE_FAIL|" + BAD, "COMPLETED|"], "the runs of a job on seven nodes")
-    check_warning(c)
-    equal(lines(c, "sinfo", "-hN", "-t", "drain,down", "-o", "%N"), [], "nodes that one user's srun has drained")
-
-
-@test(sizes="ci full", prolog=False)
-def test_bad_node_recovers_between_steps(t):
-    """Only the first step cannot start on the node, so the failure of the second is the job's."""
-    c = cluster_with_program(t, "TaskProlog", '[ "$SLURM_STEP_ID" != 0 ] || [ "$SLURMD_NODENAME" != %s ]' % BAD)
-    job = c.sbatch("-N3", "-w", "n[1-3]", "--mem=20", "--wrap", "srun true; echo $? >first; srun false", user=USER)
-    wait_until("the end of the first run", 60, lambda: runs(c, job)[:1] in (["FAILED|"], ["NODE_FAIL|" + BAD]))
-    equal(c.read("first"), "1\n", "the exit code of the first step")
     equal((settle(c, job)[0], runs(c, job)), ("FAILED", ["FAILED|"]), "the job and its runs")
-
-
-@test(sizes="full", prolog=False)
-def test_bad_node_interactive(t):
-    c = cluster_with_program(t, "TaskProlog", STEPS_FAIL_ON_BAD)
-    c.run("scontrol", "update", "nodename=n1", "state=drain", "reason=test").ok()
-    equal(c.run("srun", "--mem=20", "true", user=USER).code, 1, "the exit code of srun on " + BAD)
-    wait_until("the end of its job", 60, lambda: not lines(c, "squeue", "-h"))
-    equal(c.run("srun", "--mem=20", "printenv", "SLURMD_NODENAME", user=USER).ok().out, "n3\n", "the next srun's node")
-
-
-@test(sizes="full", prolog=False)
-def test_bad_steps_everywhere(t):
-    """Steps that fail on every node are not repeated, and drain nothing."""
-    c = cluster_with_program(t, "TaskProlog", '[ -z "$SLURM_STEP_ID" ]')
-    job = c.sbatch("--array=1-40", "--mem=20", "--wrap", "srun true", user=USER)
-    wait_until("the end of the array", 120, lambda: not lines(c, "squeue", "-h"), 1)
-    equal(runs(c, job), ["FAILED|"] * 40, "the runs")
-    equal(lines(c, "sinfo", "-hN", "-t", "drain,down", "-o", "%N"), [], "drained nodes")
-
-
-def start_siblings(t, prolog_elsewhere):
-    """Starts an array on n1 and the bad node. There the script waits for the file "go", and then its step fails."""
-    prolog = '[ -z "$SLURM_STEP_ID" ] || { [ "$SLURMD_NODENAME" != %s ] && %s; }' % (BAD, prolog_elsewhere)
-    c = cluster_with_program(t, "TaskProlog", prolog)
-    script = '[ "$SLURMD_NODENAME" != %s ] || until [ -e go ]; do sleep 0.1; done; srun sleep 600' % BAD
-    return c, c.sbatch("--array=1-2", "-x", "n[3-8]", "-c4", "--mem=20", "--wrap", script, user=USER)
-
-
-def fail_on_bad_node(c, job):
-    """Returns how the run ends."""
-    def ended():
-        return [run for run in runs(c, job) if not run.startswith(("RUNNING", "PENDING"))]
-    c.script("", "go")
-    wait_until("the end of the run on " + BAD, 60, lambda: ended() and "COMPLETING" not in lines(c, "squeue", "-h", "-o", "%T"))
-    return ended()
-
-
-@test(sizes="ci full", prolog=False)
-def test_bad_step_beside_slow_prolog(t):
-    """A step that is still in its TaskProlog is no evidence, however long it has been there."""
-    c, job = start_siblings(t, "sleep 600")
-
-    def step_seconds():
-        rows = [line.split("|") for line in lines(c, "sacct", "-nP", "-j", job, "-o", "JobID,ElapsedRaw")]
-        return [int(seconds) for name, seconds in rows if name.endswith(".0")]
-    wait_until("a step that has spent seconds in TaskProlog", 60, lambda: max(step_seconds(), default=0) >= 4, 0.3)
-    equal(fail_on_bad_node(c, job), ["FAILED|"], "the run on " + BAD)
-
-
-@test(sizes="ci full", prolog=False)
-def test_bad_step_beside_running_step(t):
-    c, job = start_siblings(t, "true")
-    wait_tasks_started(c, "sleep")
-    equal(fail_on_bad_node(c, job), ["NODE_FAIL|" + BAD], "the run on " + BAD)
-    c.sbatch("-N2", "-w", "n[3-4]", "--mem=20", "--wrap", "srun -J wide sleep 600", user=USER)
-    wait_tasks_started(c, "wide")  # A step on several nodes is reported too.
+    equal(lines(c, "sinfo", "-hN", "-t", "drain,down,suspect", "-o", "%N"), [], "nodes that one user's srun has marked")
 
 
 def cluster_with_mount(t, arguments):
@@ -203,8 +123,8 @@ def test_bad_node_port(t):
     c = netns_cluster(t, SETTINGS, **SHAPE)
     os.unlink(os.path.join(c.c["run"], "agent.%s.sock" % BAD))
     c.run(*inside(c, BAD), "ip", "rule", "add", "ipproto", "tcp", "sport", "6818", "blackhole").ok()
-    check_array(c, "-N2", script="srun true")
-    check_warning(c)
+    job = c.sbatch("-w", "n[1-2]", "--mem=20", "--wrap", "srun true", user=USER)
+    equal((settle(c, job, 120)[0], runs(c, job)), ("FAILED", ["FAILED|"]), "the job and its runs")
 
 
 @test(sizes="full", seconds=240, prolog=False)

@@ -58,17 +58,19 @@ def signal_step(c, marker, number):
 
 @test(prolog=False)
 def test_bad_jobs_drain_little(t):
+    """The site has set a limit for each user."""
     prolog = os.path.join(t.dir, "prolog")
     with open(prolog, "w") as f:
         f.write('#!/bin/sh\n[ "$SLURM_JOB_NAME" != bad ]\n')
     os.chmod(prolog, 0o755)
-    c = cluster(t, Prolog=prolog, MaxBatchRequeue="1")
+    c = cluster(t, Prolog=prolog, AuthInfo="cred_expire=1", MusterDrainUserPercent="10")
     c.sbatch("--mem=50", "--wrap", "sleep 600", user=USER)
     for option, status in ("--container-image=x", "1:0"), ("--output=/nowhere/out", "0:53"):
         job = c.sbatch(option, "--array=1-8", "-c2", "--mem=50", "--wrap", "true", user=USER)
         wait_until("the end of the array", 60, lambda: drained(c) or not lines(c, "squeue", "-h", "-j", job), 0.3)
         equal(drained(c), [], "nodes drained by " + option)
-        equal(runs(c, job, "State,ExitCode"), ["FAILED|" + status] * 8, "runs with " + option)
+        equal([run for run in runs(c, job, "State,ExitCode") if not run.startswith("REQUEUED")], ["FAILED|" + status] * 8,
+              "runs with " + option)
     jobs = [c.sbatch("-Jbad", "-w", node, "--mem=50", "--wrap", "true", user=USER) for node in ("n1", "n2")]
     wait_until("the failed launches", 60, lambda: all("REQUEUED|" in runs(c, job) for job in jobs), 0.3)
     node, = drained(c)
@@ -102,25 +104,25 @@ def test_array_survives_node_without_file_system(t):
 
 @test(prolog=False)
 def test_node_without_file_system(t):
-    c = cluster_with_mount_on_n2(t, AuthInfo="cred_expire=0")
+    c = cluster_with_mount_on_n2(t, AuthInfo="cred_expire=8")
     first = c.sbatch("-w", "n1", "--exclusive", "--wrap", "sleep 600", user=USER)
     wait_tasks_started(c, "batch")
     job = c.sbatch("--array=1-12", "-c2", "--mem=50", "-o", "out.%a", "--wrap", "echo $SLURMD_NODENAME", user=USER)
-    wait_until("failed launches on n2", 60, lambda: runs(c, job).count("REQUEUED|") >= 3 or "FAILED|" in runs(c, job), 0.3)
+    wait_until("failed launches on n2", 60, lambda: runs(c, job).count("REQUEUED|") >= 36 or "FAILED|" in runs(c, job), 0.3)
     check("cannot write to the output directory" in lines(c, "sinfo", "-h", "-n", "n2", "-o", "%E")[0], "runs: %s", runs(c, job))
     c.run("scancel", first).ok()
     wait_gone(c, job)
     equal([c.read("out.%d" % task) for task in range(1, 13)], ["n1\n"] * 12, "the tasks' output")
-    equal(set(runs(c, job)) - {"NODE_FAIL|n2"}, {"REQUEUED|", "COMPLETED|"}, "their runs")
+    equal(set(runs(c, job)), {"REQUEUED|", "COMPLETED|"}, "their runs")
 
 
 @test(build="plain", prolog=False)
 def test_broken_step_daemon(t):
     c = cluster_with_mount_on_n2(t, "--bind /bin/false " + shlex.quote(local.find_program(local.find_build(), "muster-shepherd")),
-                                 AuthInfo="cred_expire=0")
+                                 AuthInfo="cred_expire=2")
     job = c.sbatch("--array=1-4", "--exclusive", "-o", "out.%a", "--wrap", "echo $SLURMD_NODENAME", user=USER)
     wait_gone(c, job)
-    equal(drained(c), ["n2"], "drained nodes")
+    equal((drained(c), "NODE_FAIL|n2" in runs(c, job)), ([], True), "drained nodes, and whether a launch has failed")
     equal([c.read("out.%d" % task) for task in range(1, 5)], ["n1\n"] * 4, "the tasks' output")
 
 

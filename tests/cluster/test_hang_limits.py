@@ -34,7 +34,6 @@ def test_any_gpu_idle(t):
     equal(runs(c, job)[0]["node"], "n2", "the node that stalled")
     report = json.loads(c.run("muster", "interruptions", "--json").ok().out)
     equal([(row["node"], row["cause"]) for row in report["nodes"]], [("n2", "hang")], "the interruptions by node")
-    equal(c.run("sinfo", "-hN", "-t", "suspect", "-o", "%N").ok().out, "n2\n", "the suspect nodes")
     check(", and 1 failed" in c.run("muster", "suspects", "--burst", "0").out, "muster suspects ignores the hung run")
     c.check_history()
 

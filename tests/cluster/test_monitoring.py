@@ -10,7 +10,7 @@ import urllib.parse
 
 from harness import USER, check, equal, local, test, wait_until
 from test_gpus import cards
-from test_node_rules import lock_directory_under_job
+from test_node_rules import lock_directory_under_job, submit_queue
 
 MONITORING = pathlib.Path(__file__).resolve().parents[2] / "deploy" / "monitoring"
 
@@ -182,7 +182,8 @@ def test_no_usable_node(t):
 def test_suspect_node_is_reported_once(t):
     c = t.cluster(nodes=2, cpus=1, gpus=0, settings={"MusterMetrics": t.dir + "/%n.metrics", "KillWait": "1"})
     lock_directory_under_job(c)
-    c.sbatch("-o", "out/%j", "--wrap", "true", user=USER)
+    submit_queue(c)
+    submit_queue(c)
     condition = 'muster_condition{condition="node_suspect",level="warning"}'
     expect("%s/%s.metrics" % (t.dir, c.leader()),
            {'muster_node_suspect{node="n2",reason="cannot write to the output directory"}': 1, condition: 1})

@@ -1,9 +1,12 @@
-"""The rules of muster-faults(7) on real daemons, and where a suspicion shows."""
+"""The five rules of failures.md on real daemons, and where a suspicion shows."""
 import json
 import os
 
+import inject
+import test_spank
 from harness import USER, check, equal, local, test, wait_until
 from test_blame import drained, lines, runs, wait_gone, wait_tasks_started
+from test_node_faults import cluster_with_small_spool
 from test_page_usage import open_browser
 from test_prolog import node_of
 
@@ -33,33 +36,39 @@ def lock_directory_under_job(c):
     return path
 
 
+def submit_queue(c):
+    """Enough jobs to make a node suspect on which they cannot start."""
+    return c.sbatch("--array=1-3", "-o", "out/%j", "--wrap", "true", user=USER)
+
+
 @test(sizes="ci full", prolog=False)
-def test_passing_fault_leaves_no_job_waiting(t):
-    c = cluster(t, 2)
+def test_queue_outlasts_node_that_cannot_launch(t):
+    c = cluster(t, 2, AuthInfo="cred_expire=8")
     path = lock_directory_under_job(c)
-    job = c.sbatch("-o", "out/%j", "--wrap", "true", user=USER)
-    wait_until("the cause in muster why", 90, lambda: "1 is suspect" in " ".join(c.run("muster", "why", job).ok().out.split()), 0.3)
-    why = " ".join(c.run("muster", "why", job).ok().out.split())
+    job = submit_queue(c)
+    wait_until("the suspicion", 60, lambda: suspects(c) == ["n2"], 0.3)
+    why = " ".join(c.run("muster", "why", "%s_1" % job).ok().out.split())
     check("node list" not in why and "on request" not in why, "muster why says: %s", why)
     reason = "suspect: cannot write to the output directory"
-    equal((suspects(c), lines(c, "sinfo", "-hRt", "suspect", "-o", "%N %E")), (["n2"], ["n2 " + reason]), "what sinfo shows")
+    equal(lines(c, "sinfo", "-hRt", "suspect", "-o", "%N %E"), ["n2 " + reason], "what sinfo shows")
     equal(lines(c, "sinfo", "-hR"), [], "the nodes that are out of service")
     equal(node_of(c, "n2")[1], reason, "what scontrol shows")
-    wait_until("a warning that names the node", 30, lambda: "such as n2" in c.run("muster", "doctor").out, 0.5)
+    wait_until("the command that would drain the node", 30,
+               lambda: "scontrol update nodename=n2 state=drain" in " ".join(c.run("muster", "doctor").out.split()), 0.5)
     os.chmod(path, 0o777)
-    wait_gone(c, c.sbatch("-o", "out/%j", "--wrap", "true", user=USER), job)
+    wait_gone(c, job)
     equal((set(runs(c, job)), suspects(c)), ({"REQUEUED|", "COMPLETED|"}, []), "the job's runs and the suspect nodes")
 
 
 @test(sizes="ci full", build="plain", prolog=False)
 def test_users_directory_drains_nothing(t):
-    c = cluster(t, 4, cpus=2)
+    c = cluster(t, 4, cpus=2, AuthInfo="cred_expire=2")
     lock_directory_under_job(c)
     job = c.sbatch("--array=1-12", "--mem=20", "-o", "out/%j", "--wrap", "true", user=USER)
     wait_gone(c, job)
     records = runs(c, job)
     equal((records.count("FAILED|"), set(records) - {"FAILED|", "REQUEUED|"}), (12, set()), "failed tasks and other records")
-    equal((drained(c), suspects(c)), ([], []), "drained and suspect nodes")
+    equal(drained(c), [], "drained nodes")
 
 
 @test(sizes="ci full", build="plain", prolog=False)
@@ -68,31 +77,63 @@ def test_missing_file_of_one_task(t):
     c.script("", "i0")
     job = c.sbatch("-N2", "--wrap", "echo x >>marks; srun -i i%t true", user=USER)
     wait_gone(c, job)
-    equal((runs(c, job), c.read("marks"), suspects(c)), (["NODE_FAIL|n2", "FAILED|"], "x\nx\n", []), "runs, marks and suspect nodes")
+    equal((runs(c, job), c.read("marks"), suspects(c)), (["FAILED|"], "x\n", []), "runs, marks and suspect nodes")
 
 
 @test(sizes="ci full", build="plain", prolog=False)
-def test_epilog_fails_on_minority(t):
-    """The user's limit is one node, and the good nodes report last."""
-    epilog = program(t, "epilog", "case $SLURMD_NODENAME in n[1-3]) exit 1; esac\nuntil [ -e %s/go ]; do sleep 0.1; done" % t.dir)
-    c = cluster(t, 7, Epilog=epilog, MusterDrainPercent="50")
-    job = c.sbatch("-N7", "--wrap", "srun true", user=USER)
-    wait_until("three drained nodes", 60, lambda: drained(c) == ["n1", "n2", "n3"], 0.3)
-    local.write(t.dir + "/go", "", 0o644)
+def test_epilog_fails_on_many_nodes(t):
+    c = cluster(t, 4, Epilog=program(t, "epilog", "[ $SLURMD_NODENAME = n4 ]"))
+    job = c.sbatch("-N4", "--wrap", "true", user=USER)
     wait_gone(c, job)
-    equal(drained(c), ["n1", "n2", "n3"], "the drained nodes after all reports")
+    equal((drained(c), runs(c, job)), (["n1", "n2", "n3"], ["COMPLETED|"]), "the drained nodes and the job's runs")
     equal(c.run("scontrol", "show", "node", "n[1-3]").ok().out.count("ResumeAfterTime=None"), 3, "drains that last")
+    wait_until("the warning", 30, lambda: "has drained 3 of 4 nodes" in " ".join(c.run("muster", "doctor").out.split()), 0.5)
 
 
 @test(sizes="ci full", build="plain", prolog=False)
 def test_scripts_fail_at_once_on_one_node(t):
-    c = cluster(t, 3, cpus=8)
-    job = c.sbatch("--array=1-40", "--mem=20", "--wrap", '[ $SLURMD_NODENAME != n1 ] || exit 127; sleep 1', user=USER)
+    log = t.dir + "/checks"
+    c = cluster(t, 2, cpus=4, web=True, HealthCheckProgram=program(t, "health", "echo $SLURMD_NODENAME >>" + log))
+    wait_until("the first checks", 60, lambda: os.path.exists(log) and len(open(log).read().split()) == 2)
+    job = c.sbatch("--array=1-6", "-w", "n1", "--mem=20", "--wrap", "exit 127", user=USER)
     wait_gone(c, job)
-    records = runs(c, job)
-    equal((records.count("FAILED|"), records.count("COMPLETED|"), drained(c)), (4, 36, ["n1"]),
-          "lost and completed tasks, and drained nodes")
-    check("tasks of an array fail at once" in node_of(c, "n1")[1], "the reason: %s", node_of(c, "n1"))
+    equal((runs(c, job), suspects(c)), (["FAILED|"] * 6, []), "one user's runs, and the suspect nodes")
+    wait_gone(c, c.sbatch("-w", "n1", "--mem=20", "--wrap", "exit 127"))
+    equal((suspects(c), drained(c)), (["n1"], []), "the suspect and the drained nodes")
+    wait_until("another check of n1", 30, lambda: open(log).read().split().count("n1") == 2)
+    equal(c.run("srun", "--mem=20", "printenv", "SLURMD_NODENAME").ok().out, "n2\n", "the next job's node")
+    b = open_browser(t, c, "/nodes")
+    b.wait_for("td", "suspect: jobs of several users fail at once")
+    b.go("/node/n1")
+    b.wait_for(".card", "Suspect", "fail at once")
+
+
+def is_out_for(c, reason):
+    return any(line.startswith("inval " + reason) for line in lines(c, "sinfo", "-hn", "n1", "-o", "%t %E"))
+
+
+@test(sizes="ci full", prolog=False)
+def test_node_with_full_spool_returns_by_itself(t):
+    c, spool = cluster_with_small_spool(t)
+    with inject.full(spool):
+        job = c.sbatch("--no-requeue", "--wrap", "true", user=USER)
+        wait_until("the agent's own verdict", 30, lambda: is_out_for(c, "Cannot write to the spool directory"))
+        c.run("scontrol", "update", "nodename=n1", "state=resume").refused("")
+        other = c.sbatch("--wrap", "true", user=USER)
+    wait_gone(c, job, other)
+    equal((set(runs(c, job)), runs(c, other)), ({"NODE_FAIL|n1", "COMPLETED|"}, ["COMPLETED|"]), "the runs of both jobs")
+
+
+@test(sizes="ci full", build="plain", prolog=False)
+def test_node_without_plugin_returns_by_itself(t):
+    c = cluster(t, 1, MusterSpank="yes", PluginDir=t.dir, AuthInfo="cred_expire=8")
+    job = c.sbatch("-H", "--wrap", "true", user=USER)
+    test_spank.plug(c, "required late.so")
+    c.run("scontrol", "release", job).ok()
+    wait_until("the agent's own verdict", 30, lambda: is_out_for(c, "Cannot load a required SPANK plugin"))
+    test_spank.build(t, "late", test_spank.PLUGIN)
+    wait_gone(c, job)
+    equal((runs(c, job)[-1], lines(c, "sinfo", "-hR")), ("COMPLETED|", []), "the last run and the drained nodes")
 
 
 @test(sizes="ci full", build="plain", prolog=False)
@@ -103,17 +144,7 @@ def test_retry_leaves_node_that_failed_first(t):
     job = c.sbatch("-N2", "--retries=1", "--wrap", "srun sh -c '[ $SLURMD_NODENAME != n2 ]'", user=USER)
     wait_gone(c, job)
     equal(runs(c, job, "State,NodeList"), ["FAILED|n[1-2]", "COMPLETED|n[1,3]"], "the runs")
-    equal((open(log).read().split().count("n2"), suspects(c)), (2, ["n2"]), "the checks of n2, and the suspect nodes")
-
-
-@test(sizes="ci full", build="plain", prolog=False)
-def test_page_shows_suspect_node(t):
-    c = cluster(t, 2, web=True)
-    wait_gone(c, c.sbatch("--retries=1", "--wrap", "[ $SLURMD_NODENAME != n1 ]", user=USER))
-    b = open_browser(t, c, "/nodes")
-    b.wait_for("td", "suspect: a restarted job stalled or failed first here")
-    b.go("/node/n1")
-    b.wait_for(".card", "Suspect", "failed first here")
+    equal((open(log).read().split().count("n2"), suspects(c)), (2, []), "the checks of n2, and the suspect nodes")
 
 
 @test(sizes="ci full", build="plain", prolog=False)

@@ -296,6 +296,7 @@ def test_unkillable(t):
         with open(where + "/freezer.state", "w") as f:
             f.write("THAWED")
     equal(settle(c, job, 60)[0], "CANCELLED", "when they are gone")
+    wait_until("the end of the drain", 60, lambda: node_of(c, "n1")[0] == "IDLE")
 
 
 @test()
@@ -407,7 +408,7 @@ def test_srun_prolog_fails(t):
 
 @test(prolog=False)
 def test_prolog_fails_after_the_run_has_ended(t):
-    """That is still a failure of the Prolog, so the drain is a temporary one."""
+    """That is still a failure of the Prolog, so the drain lasts."""
     local.write(t.dir + "/prolog", "#!/bin/sh\ncd %s\ntouch began\nuntil [ -e release ]; do sleep 0.1; done\nexit 1\n" % t.dir, 0o755)
     c = t.cluster(controllers=1, nodes=2, settings={"Prolog": t.dir + "/prolog"})
     job = c.sbatch("-w", "n1", "--wrap", "true", user=USER)
@@ -418,4 +419,4 @@ def test_prolog_fails_after_the_run_has_ended(t):
     wait_until("the drain", 30, lambda: "Prolog error" in c.run("sinfo", "-hR").out)
     equal(c.wait_ended(job)[job][0].split()[0], "CANCELLED", "the job's state")
     node = c.run("scontrol", "show", "node", "n1").ok().out
-    check("ResumeAfterTime=2" in node, "the drain does not end by itself: %s", node)
+    check("ResumeAfterTime=None" in node, "the drain ends by itself: %s", node)

@@ -106,12 +106,9 @@ class Rounds:
         return checks.nodes(states)
 
     def release_held_jobs(self, runs):
-        """A job is held if it fails too often on a broken node that the limit on automatic drains keeps in service."""
-        failures = collections.Counter(run.id for run in runs if run.state not in checks.ACTIVE and run.nodes & self.bed.excuses.broken)
-        for job in (job for job, count in failures.items() if count > limits.MAX_BATCH_REQUEUE):
-            self.bed.run("scontrol", "release", str(job))
-        if self.bed.excuses.failing:  # As in Slurm, a failed Prolog holds its job.
-            for job in {run.id for run in runs if run.state == "REQUEUED"}:
+        """As in Slurm, a failed Prolog holds its job."""
+        if self.bed.excuses.failing or self.bed.excuses.broken:
+            for job in {run.id for run in runs if run.state in ("REQUEUED", "NODE_FAIL")}:
                 self.bed.run("scontrol", "release", str(job))
 
     def clear_suspicions(self, runs):
@@ -122,9 +119,8 @@ class Rounds:
         older = {(mark.name, mark.restarts) for mark in self.work.marks() if mark.event == "ready" and mark.time < excuses.round_began}
         failed = {node for run in runs if run.state not in checks.ACTIVE | {"COMPLETED"} and (run.name, run.restarts) not in older
                   for node in run.nodes}
-        # So does one where PAM refused a user's array, if the array was cancelled before it had met three nodes.
-        reasons = self.bed.insist("sinfo", "-hN", "-o", "%N %E").splitlines()
-        refused = {line.split()[0] for line in reasons if line.endswith(" suspect: PAM refuses the session")}
+        # So does one where a user's mistake made launches fail, if the array was cancelled before it had met three nodes.
+        refused = set(self.bed.insist("sinfo", "-hN", "-t", "suspect", "-o", "%N").split())
         for node in sorted(excuses.broken | excuses.failing | refused | (excuses.lost & failed)):
             self.bed.insist("scontrol", "update", "nodename=" + node, "state=resume")
 

@@ -1,18 +1,13 @@
-"""Faults that make jobs fail at their start or end. Muster must find out by itself whose they are, and nobody resumes a node."""
+"""Faults that make jobs fail at their start or end. Only those of a site's program may drain a node."""
 import contextlib
 
 from harness import ENDED
 
 from .. import limits, observe
 from ..records import Violation, now
-from .jobs import states, wait_for_launch
+from .jobs import wait_for_launch
 
-TASKS, MOST_FAILED_TASKS = 100, 10
-
-
-def let_nodes_return(bed):
-    bed.insist("scancel", "--name=fault")
-    bed.busy_until = max(bed.busy_until, now() + limits.AFTER_REPAIR - limits.PATIENCE)
+TASKS = 30
 
 
 def lock_directory(bed, _fault):
@@ -40,6 +35,7 @@ def failing_program(bed, fault, key):
         yield
         return
     switch = bed.root / (key + ".fails")
+    bed.excuses.broken.update(bed.nodes)  # Any job may meet it, and its drain lasts.
     switch.touch()
     for node in fault.targets:
         bed.submit_unchecked("-w", node, "--wrap", "true")
@@ -47,7 +43,7 @@ def failing_program(bed, fault, key):
     yield
     bed.totals["failed site programs"] += len(switch.read_text().split())
     switch.unlink()
-    let_nodes_return(bed)
+    bed.insist("scancel", "--name=fault")
 
 
 def fail_prologs(bed, fault):
@@ -63,15 +59,14 @@ def fail_epilogs(bed, fault):
 
 
 def fail_scripts(bed, fault):
-    """On one node, the tasks of an array fail at once. That may cost only a few of them."""
+    """On one node, the tasks of an array fail at once. That is their result, and the node stays in service."""
     job = bed.submit_unchecked("--array=1-%d" % TASKS, "-c2", "--wrap", "[ $SLURMD_NODENAME != %s ] && sleep 0.3" % fault.target)
     yield
 
     def last_states():
         return bed.insist("sacct", "-anPX", "-j", job, "-o", "State").split()
     bed.expect("the end of job " + job, lambda: set(last_states()) <= set(ENDED))
-    lost = TASKS - last_states().count("COMPLETED")
-    bed.totals["scripts that failed at once"] += len(states(bed, job)) - TASKS + lost
-    if lost > MOST_FAILED_TASKS:
-        raise Violation(2, "%s has cost job %s %d of its %d tasks" % (fault.target, job, lost, TASKS))
-    let_nodes_return(bed)
+    bed.totals["scripts that failed at once"] += last_states().count("FAILED")
+    state, reason = observe.nodes(bed)[fault.target]
+    if state.startswith("drain") and "job %s" % job in reason:
+        raise Violation(2, "failing scripts have drained %s: %s" % (fault.target, reason))

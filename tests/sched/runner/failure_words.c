@@ -57,6 +57,8 @@ void story_node_health(struct story *s, char **word, Mu__NodeRegistered *registr
 	const char *fault = story_value(word, "unable"), *health = story_value(word, "health");
 
 	registration->fault = fault ? mu_arena_strdup(&s->arena, fault) : NULL;
+	if (story_value(word, "check"))
+		registration->has_check_failed = registration->check_failed = true;
 	const char *wait = story_value(word, "gpuwait"), *overdue = story_value(word, "gpuoverdue");
 
 	if (wait || overdue)

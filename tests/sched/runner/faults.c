@@ -115,7 +115,7 @@ static void strike(struct story *s, const Mu__AttemptOrder *order, const char *f
 
 	history->struck_attempt = order->attempt;
 	history->failure = failure;
-	history->may_be_held = history->may_be_held || is(failure, "PROLOG") || is(failure, "PORT");
+	history->may_be_held = history->may_be_held || is(failure, "PROLOG");
 }
 
 static void describe_failure(struct story *s, const char *failure, Mu__AttemptEnded *report)
@@ -170,9 +170,7 @@ static bool start_script(struct story *s, const char *host, const Mu__AttemptOrd
 	if (!peer)
 		return false;
 	strike(s, order, lacks_file ? "TASK_FILE" : present_failure(s, &agents_faults(s)->nodes, peer));
-	if (lacks_file)
-		history->file_failures++;
-	else
+	if (!lacks_file)
 		history->faulted_attempt = order->attempt;
 	history->before_script = false;
 	history->in_step = !is(history->failure, "PORT");
@@ -199,8 +197,10 @@ bool faults_launch(struct story *s, const char *node, const Mu__AttemptOrder *or
 	}
 	if (runs_script(order))
 		note_failed_host(history, node);
-	if (is_refusal(failure))
+	if (is(failure, "PROLOG"))
 		note_refusal(s, node);
+	if (!is(failure, "SCRIPT"))
+		history->unlaunched_attempt = order->attempt;
 	strike(s, order, failure);
 	describe_failure(s, failure, report);
 	return true;
@@ -237,13 +237,6 @@ int64_t faults_node_until_usec(struct story *s, const char *node)
 	const struct fault *fault = mu_map_get_str(&agents_faults(s)->nodes, node);
 
 	return fault ? fault->until_usec : 0;
-}
-
-bool faults_node_has_had(struct story *s, const char *node, const char *failure)
-{
-	const struct fault *fault = mu_map_get_str(&agents_faults(s)->nodes, node);
-
-	return fault && is(fault->failure, failure);
 }
 
 int64_t faults_node_refused_usec(struct story *s, const char *node)

@@ -16,14 +16,14 @@ struct job_history {
 	const char *failed_host;
 	uint32_t struck_attempt; /* the last run that any fault made fail */
 	const char *failure;	 /* that fault */
-	uint32_t file_failures;	 /* runs that TASK_FILE made fail */
-	bool may_be_held;	 /* it has met a fault for which a job can be held */
+	uint32_t unlaunched_attempt; /* the last run that some node could not launch */
+	bool may_be_held;	 /* a Prolog has failed for it */
 };
 
 struct faults {
 	struct mu_map nodes, users; /* name -> its last fault */
 	struct mu_map jobs;	    /* ID -> struct job_history */
-	struct mu_map refusals;	    /* node -> when its Prolog, its Epilog or a part of it last failed */
+	struct mu_map refusals;	    /* node -> when its Prolog or Epilog last failed */
 	bool launches_fail;
 };
 
@@ -44,7 +44,6 @@ bool faults_want_start_report(struct story *s, const Mu__AttemptOrder *order);
 const struct job_history *faults_job_history(struct story *s, uint32_t job); /* may be NULL */
 /* When the last fault of NODE ends or ended, or 0. */
 int64_t faults_node_until_usec(struct story *s, const char *node);
-bool faults_node_has_had(struct story *s, const char *node, const char *failure); /* as its last fault */
 int64_t faults_node_refused_usec(struct story *s, const char *node);		  /* 0: never */
 bool faults_any_user_is_faulty(struct story *s);				  /* or the whole site */
 void faults_close(struct faults *all);

@@ -1,9 +1,9 @@
 /* What a node's fault may cost, judged by what the simulated nodes really did (tests/sched/runner/faults.h):
  * 1. A batch job does not fail for good through it, if it may run again and healthy nodes could run it.
  *    A job that fails on several nodes in a row cannot be told from a faulty job, and is only counted.
- *    Nor can one whose task cannot start from one that lacks a file for that task.
+ *    So is one whose script has started and failed, since that is its result.
  * 2. No script runs twice against --no-requeue.
- * 3. A healthy node is drained only temporarily, and every temporary drain and suspicion ends. */
+ * 3. A healthy node is drained for good only by its Prolog or Epilog, and every temporary drain and suspicion ends. */
 #include "tests/sched/runner/faults.h"
 
 #include <string.h>
@@ -67,9 +67,11 @@ static bool could_run_elsewhere(struct story *s, const Mu__JobRow *job)
 	return count && count >= job->n_alloc;
 }
 
-/* Three nodes, or for the task of an array three launches on two. */
-static bool has_used_its_trials(const Mu__JobRow *job, const struct job_history *history)
+/* Three launches. Up to feature version 6: three nodes, or for the task of an array three launches on two. */
+static bool has_used_its_trials(const struct story *s, const Mu__JobRow *job, const struct job_history *history)
 {
+	if (sch_level(s->h.st) >= SCH_LEVEL_NODE_VERDICTS && job->attempt >= 3)
+		return true;
 	return history->failed_hosts >= 3 ||
 	       (job->array_job && history->failed_hosts == 2 && job->attempt >= 3);
 }
@@ -109,10 +111,12 @@ static void check_job(struct story *s, const Mu__JobRow *job)
 	else if (job->state == JOB_FAILED && history->before_script && !could_run_elsewhere(s, job))
 		check_count(s, "faults-without-another-node", 1);
 	else if (job->state == JOB_FAILED && history->before_script &&
-		 (has_used_its_trials(job, history) || array_meets_three_faulty_nodes(s, job)))
+		 (has_used_its_trials(s, job, history) || array_meets_three_faulty_nodes(s, job)))
 		check_count(s, "faults-on-several-nodes-in-a-row", 1);
 	else if (job->state == JOB_FAILED && history->in_step && sch_level(s->h.st) >= SCH_LEVEL_NODE_RULES)
 		check_count(s, "faults-that-look-like-a-missing-file", 1);
+	else if (job->state == JOB_FAILED && !history->before_script && sch_level(s->h.st) >= SCH_LEVEL_NODE_VERDICTS)
+		check_count(s, "faults-that-fail-a-script", 1);
 	else
 		check_fail(s, "job %u may run again, but fails for good through a node's fault", job->id);
 }
@@ -124,7 +128,7 @@ static void check_drain(struct story *s, const Mu__NodeRow *node)
 
 	if (!is_new || !node->has_auto_drain_uid)
 		return;
-	if (is_healthy && !node->resting)
+	if (is_healthy && !node->resting && !faults_node_refused_usec(s, node->name))
 		check_fail(s, "node %s is healthy, but is drained for good", node->name);
 	if (node->resting)
 		check_count(s, is_healthy ? "temporary-drains-of-healthy-nodes" : "temporary-drains", 1);

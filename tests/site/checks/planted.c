@@ -1,11 +1,9 @@
 /* What planted faults (tests/sched/runner/faults.h) may cost. It knows none of Muster's rules, and reads only the states
  * of jobs and nodes. It is for the sites of tests/site/run_faults, whose nodes are alike and whose only faults these are.
- * 1. A run fails or is repeated only if a fault struck it, or its script is meant to fail.
- * 2. A healthy node is drained only if the site's Prolog or Epilog, or a part of the node, has just failed there.
- * 3. Five minutes after the faults have passed, every node is in service, unless its own Epilog was broken.
- * 4. No healthy job waits for more than five minutes beside idle, healthy nodes that are enough for it.
- * 5. A node on which scripts fail at once costs an array at most ten tasks, if another task soon gets a healthy node.
- * 6. A user's missing file for one task runs the script at most three times. */
+ * 1. A node is drained if and only if its Prolog or Epilog has failed. Only a failed Prolog holds a job.
+ * 2. A run fails or is repeated only if a fault struck it, or its script is meant to fail. A script runs only once.
+ * 3. A node that has failed five launches in a row makes no further job fail, if healthy nodes could run that job.
+ * 4. No healthy job waits for more than five minutes beside idle, healthy nodes that are enough for it. */
 #include <string.h>
 #include <sys/param.h>
 
@@ -16,31 +14,22 @@
 
 #define SECOND INT64_C(1000000)
 
-enum {
-	NODES_MAX = 64,
-	PATIENCE_SEC = 300,
-	MEMORY_SEC = 600, /* for so long, a repaired node may be mistaken for a broken one */
-	SOON_SEC = 540,
-	TASKS_LOST_MAX = 10,
-	SMALL_ARRAY = 32, /* all its tasks can start on one node at once */
-	SCRIPT_RUNS_MAX = 3,
-};
+enum { NODES_MAX = 64, PATIENCE_SEC = 300, LAUNCHES_TO_KNOW = 5 };
 
 struct job {
 	int64_t waits_since_usec; /* beside idle nodes */
 	uint32_t nodes, state, judged_attempt;
-	bool is_held;
+	bool is_held, met_known_fault;
 	struct array *array; /* may be NULL */
 };
 
 struct array {
-	int64_t first_loss_usec, healthy_start_usec, last_start_usec;
-	uint32_t lost[NODES_MAX];
-	bool has_other_fault;
+	int64_t last_start_usec;
 };
 
 struct planted {
 	struct mu_map jobs, pending, arrays; /* by ID */
+	uint32_t failed_launches[NODES_MAX]; /* in a row, through the node's own fault */
 	bool was_drained[NODES_MAX];
 };
 
@@ -59,46 +48,42 @@ static const Mu__NodeRow *node_number(const struct story *s, uint32_t number)
 	return sch_node(s->h.st, name);
 }
 
-static void count_loss(struct story *s, struct array *array, const Mu__JobRow *row)
+static bool is_healthy(struct story *s, const Mu__NodeRow *node)
 {
-	uint32_t *lost = &array->lost[sch_node(s->h.st, row->batch_host)->order % NODES_MAX];
-	bool had_no_choice = !array->healthy_start_usec ||
-			     array->healthy_start_usec > array->first_loss_usec + SOON_SEC * SECOND;
-	struct sch_array_counts counts = {0};
-
-	sch_array_counts(s->h.st, row->array_job, &counts);
-	++*lost;
-	if (array->has_other_fault)
-		return;
-	if (had_no_choice &&
-	    (counts.tasks <= SMALL_ARRAY || s->h.now_usec > array->first_loss_usec + SOON_SEC * SECOND)) {
-		check_count(s, "tasks-lost-without-another-node", 1);
-		return;
-	}
-	check_peak(s, "tasks-lost", *lost);
-	if (*lost > TASKS_LOST_MAX)
-		check_fail(s, "a node on which scripts fail costs too many tasks: %u of array %u", *lost,
-			   row->array_job);
+	return !(node->flags & NODE_FLAG_DRAIN) && faults_node_until_usec(s, node->name) <= s->h.now_usec;
 }
 
-static void note_task(struct story *s, struct planted *p, const Mu__JobRow *row,
-		      const struct job_history *history)
+static uint32_t count_healthy_nodes(struct story *s, bool must_be_idle)
 {
-	struct array *array = entry_of(s, &p->arrays, row->array_job, sizeof *array);
-	const struct job_script *script = labels_script(s, row->array_job);
-	bool is_struck = history && history->struck_attempt == row->attempt;
-	bool by_script =
-	    is_struck && history->faulted_attempt == row->attempt && strcmp(history->failure, "SCRIPT") == 0;
+	uint32_t count = 0;
 
-	if ((is_struck && !by_script) || (script && script->exit_code))
-		array->has_other_fault = true;
-	if (by_script && !array->first_loss_usec)
-		array->first_loss_usec = s->h.now_usec;
-	if (row->state == JOB_RUNNING && !array->healthy_start_usec &&
-	    faults_node_until_usec(s, row->batch_host) <= s->h.now_usec)
-		array->healthy_start_usec = s->h.now_usec;
-	if (row->state == JOB_FAILED && by_script)
-		count_loss(s, array, row);
+	for (uint32_t number = 1; number <= s->nodes; number++)
+		if (is_healthy(s, node_number(s, number)) && !(must_be_idle && node_number(s, number)->alloc_cpus))
+			count++;
+	return count;
+}
+
+static void judge_launch(struct story *s, struct planted *p, struct job *job, const Mu__JobRow *row,
+			 const struct job_history *history)
+{
+	const Mu__NodeRow *host = history && history->failed_host ? sch_node(s->h.st, history->failed_host) : NULL;
+	bool by_node = host && history->faulted_attempt == row->attempt && history->before_script &&
+		       history->unlaunched_attempt == row->attempt;
+
+	if (!by_node) { /* Any other end of a run may interrupt a series. */
+		memset(p->failed_launches, 0, sizeof p->failed_launches);
+		return;
+	}
+	uint32_t *failed = &p->failed_launches[host->order % NODES_MAX];
+
+	if (row->attempt == 1)
+		job->met_known_fault = *failed >= LAUNCHES_TO_KNOW;
+	++*failed;
+	if (!job->met_known_fault || *failed <= LAUNCHES_TO_KNOW || history->failed_hosts > 1)
+		return;
+	check_count(s, "launches-on-known-bad-nodes", 1);
+	if (row->state == JOB_FAILED && count_healthy_nodes(s, false) >= row->nodes_min)
+		check_fail(s, "a node that cannot launch eats the queue: job %u", row->id);
 }
 
 static void note_job(struct story *s, struct planted *p, const Mu__JobRow *row)
@@ -115,21 +100,19 @@ static void note_job(struct story *s, struct planted *p, const Mu__JobRow *row)
 		if (!is_struck && row->state != result)
 			check_fail(s, "a healthy run is ended or repeated: job %u is %s", row->id,
 				   mu_job_state_long(row->state));
-		if (is_struck && strcmp(history->failure, "TASK_FILE") == 0 &&
-		    history->file_failures > SCRIPT_RUNS_MAX)
-			check_fail(s, "a missing file runs a script too often: job %u", row->id);
+		if (is_struck && history->unlaunched_attempt != row->attempt && row->state != JOB_FAILED)
+			check_fail(s, "a script's exit is not its result: job %u is %s", row->id,
+				   mu_job_state_long(row->state));
+		judge_launch(s, p, job, row, history);
 		check_count(s, is_struck ? "runs-struck" : "runs-healthy", 1);
 	}
 	if (row->array_job)
 		job->array = entry_of(s, &p->arrays, row->array_job, sizeof *job->array);
 	if (job->array && row->state == JOB_RUNNING && job->state != JOB_RUNNING)
 		job->array->last_start_usec = s->h.now_usec;
-	if (row->array_job && row->attempt && row->state != job->state)
-		note_task(s, p, row, history);
 	job->state = row->state;
 	job->nodes = row->nodes_min;
 	job->is_held = !row->priority;
-	/* Slurm holds a job after a failed Prolog, and after MaxBatchRequeue tries. */
 	if (row->state == JOB_PENDING && job->is_held && !(history && history->may_be_held))
 		check_fail(s, "a job is held without cause: job %u", row->id);
 	if (row->state == JOB_PENDING) {
@@ -140,69 +123,44 @@ static void note_job(struct story *s, struct planted *p, const Mu__JobRow *row)
 	}
 }
 
-static void note_node(struct story *s, struct planted *p, const Mu__NodeRow *node)
-{
-	bool is_drained = node->flags & NODE_FLAG_DRAIN,
-	     *was_drained = &p->was_drained[node->order % NODES_MAX];
-	int64_t until_usec = faults_node_until_usec(s, node->name);
-	bool is_faulty = until_usec && s->h.now_usec - until_usec < MEMORY_SEC * SECOND;
-	int64_t refused_usec = faults_node_refused_usec(s, node->name);
-
-	if (is_drained && !*was_drained) {
-		check_count(s, is_faulty ? "drains-of-faulty-nodes" : "drains-by-site-programs", 1);
-		if (!is_faulty && !(refused_usec && s->h.now_usec - refused_usec < PATIENCE_SEC * SECOND))
-			check_fail(s, "a healthy node is drained: %s", node->name);
-	}
-	*was_drained = is_drained;
-}
-
 static void after(struct story *s, void *self, const struct check_entry *entry)
 {
 	for (size_t i = 0; s->agents && i < s->h.changes.count; i++) {
 		const struct sch_key *key = &s->h.changes.v[i].key;
 		const Mu__JobRow *job =
 		    key->kind == SCH_ROW_JOB ? sch_job(s->h.st, mu_get_be32(key->bytes)) : NULL;
-		char name[SCH_KEY_MAX + 1];
 
 		if (job)
 			note_job(s, self, job);
-		if (key->kind != SCH_ROW_NODE)
-			continue;
-		(void)snprintf(name, sizeof name, "%.*s", key->len, key->bytes);
-		if (sch_node(s->h.st, name))
-			note_node(s, self, sch_node(s->h.st, name));
 	}
 }
 
-/* A node counts as idle even if Muster has drained it. Only one whose Epilog was broken may wait for an operator. */
-static uint32_t count_idle_nodes(struct story *s)
+static void check_drains(struct story *s, struct planted *p)
 {
-	uint32_t idle = 0;
-
 	for (uint32_t number = 1; number <= s->nodes; number++) {
 		const Mu__NodeRow *node = node_number(s, number);
-		int64_t failed_usec =
-		    MAX(faults_node_until_usec(s, node->name), faults_node_refused_usec(s, node->name));
 		bool is_drained = node->flags & NODE_FLAG_DRAIN;
+		bool has_verdict = faults_node_refused_usec(s, node->name) != 0;
 
-		if (is_drained && faults_node_has_had(s, node->name, "EPILOG"))
-			continue;
-		if (is_drained && s->h.now_usec - failed_usec > PATIENCE_SEC * SECOND)
-			check_fail(s, "a node stays out after the fault has passed: %s", node->name);
-		if (!node->alloc_cpus && faults_node_until_usec(s, node->name) <= s->h.now_usec)
-			idle++;
+		if (is_drained && !has_verdict)
+			check_fail(s, "a node is drained without the site's verdict: %s", node->name);
+		if (!is_drained && has_verdict)
+			check_fail(s, "the site's verdict is overruled: %s", node->name);
+		if (is_drained && !p->was_drained[number % NODES_MAX])
+			check_count(s, "drains-by-site-programs", 1);
+		p->was_drained[number % NODES_MAX] = is_drained;
 	}
-	return idle;
 }
 
 static void at_rest(struct story *s, void *self)
 {
 	struct planted *p = self;
-	uint32_t idle = count_idle_nodes(s);
+	uint32_t idle = count_healthy_nodes(s, true);
 	bool keeps_nodes =
 	    faults_any_user_is_faulty(s); /* Its jobs may have the first turn, or drain nodes. */
 	uint64_t id = 0;
 
+	check_drains(s, p);
 	for (const struct job *job = mu_map_next_u64(&p->pending, 0, &id); job;
 	     job = mu_map_next_u64(&p->pending, id + 1, &id))
 		if (!job->is_held && job->nodes > idle)
