@@ -173,7 +173,8 @@ static void launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_node 
 		sch__str_set(ev->st, &j->run->failed_node, n->row->name);
 	if (end.cause != SCH_END_LAUNCH_JOB && j->launch_failures < UINT8_MAX)
 		j->launch_failures++;
-	if (!facts.unstarted && end.requeue) /* MaxBatchRequeue bounds the runs of a script. */
+	/* MaxBatchRequeue bounds the runs of a script, and as in Slurm the nodes that one job drains. */
+	if (end.requeue && (!facts.unstarted || end.cause == SCH_END_PROLOG_HELD))
 		j->run->system_requeues++;
 	j->run->recovery.unlaunched = true;
 	sch__job_ending_as(ev, j, end);

@@ -149,7 +149,7 @@ def test_spank_loading(t):
     good.chmod(0o775)
     mark.rmdir()
     c.run("scontrol", "release", job).ok()
-    wait_until("the node to be drained", 60, lambda: c.run("sinfo", "-h", "-o", "%t").out == "drain\n")
+    wait_until("the node to be drained", 60, lambda: c.run("sinfo", "-h", "-o", "%t").out == "inval\n")
     check(not mark.exists() and not os.path.exists(c.home + "/ran"), "the node used the plugin, or ran the job without it")
     c.run("scancel", job).ok()
 
