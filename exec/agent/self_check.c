@@ -2,6 +2,7 @@
 #include "exec/agent/self_check.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
