@@ -5,7 +5,7 @@ import os
 import inject
 import test_spank
 from harness import USER, check, equal, local, test, wait_until
-from test_blame import drained, lines, runs, wait_gone, wait_tasks_started
+from test_blame import cluster_with_mount_on_n2, drained, lines, runs, wait_gone, wait_tasks_started
 from test_node_faults import cluster_with_small_spool
 from test_page_usage import open_browser
 from test_prolog import node_of
@@ -108,8 +108,8 @@ def test_scripts_fail_at_once_on_one_node(t):
     b.wait_for(".card", "Suspect", "fail at once")
 
 
-def is_out_for(c, reason):
-    return any(line.startswith("inval " + reason) for line in lines(c, "sinfo", "-hn", "n1", "-o", "%t %E"))
+def is_out_for(c, reason, node="n1"):
+    return any(line.startswith("inval " + reason) for line in lines(c, "sinfo", "-hn", node, "-o", "%t %E"))
 
 
 @test(sizes="ci full", prolog=False)
@@ -122,6 +122,22 @@ def test_node_with_full_spool_returns_by_itself(t):
         other = c.sbatch("--wrap", "true", user=USER)
     wait_gone(c, job, other)
     equal((set(runs(c, job)), runs(c, other)), ({"NODE_FAIL|n1", "COMPLETED|"}, ["COMPLETED|"]), "the runs of both jobs")
+
+
+@test(sizes="ci full", build="plain", prolog=False)
+def test_node_without_cgroups_returns_by_itself(t):
+    c = cluster_with_mount_on_n2(t, '--bind "$0" "$0"', AuthInfo="cred_expire=8")
+
+    def remount(mode):
+        """Only in the mount namespace of the agent."""
+        for path in lines(c, "findmnt", "-rn", "-t", "cgroup,cgroup2", "-o", "TARGET"):
+            c.run("nsenter", "--mount", "--target", c.pid("n2"), "mount", "-n", "-o", "remount,bind," + mode, path).ok()
+    remount("ro")
+    job = c.sbatch("-w", "n2", "--wrap", "true", user=USER)
+    wait_until("the agent's own verdict", 30, lambda: is_out_for(c, "Cannot create cgroups", "n2"))
+    remount("rw")
+    wait_gone(c, job)
+    equal((runs(c, job)[-1], lines(c, "sinfo", "-hR")), ("COMPLETED|", []), "the last run and the drained nodes")
 
 
 @test(sizes="ci full", build="plain", prolog=False)
