@@ -16,7 +16,8 @@ struct sch_drain_status {
 	const char *temporary_node, *suspect_node; /* one of each, as NODE */
 	uint32_t suspect_job;
 
-	uint32_t nodes, by_programs; /* all nodes; those that a failed Prolog or Epilog has drained for good */
+	uint32_t nodes,
+	    by_programs; /* all nodes; those that a failed Prolog or Epilog has drained for good */
 	const char *by_programs_node;
 };
 

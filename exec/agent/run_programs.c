@@ -71,7 +71,8 @@ static void run_program_finished(struct agent *a, struct agent_attempt *t, const
 		t->facts.has_rebooted = true;
 	if (p->kind == AGENT_PROLOG && phase == RUN_PHASE(PROLOG)) {
 		if (p->job_at_fault || lacks_plugin)
-			run_request_failure(t, lacks_plugin ? MU_FAILURE_PLUGIN_LOAD : MU_FAILURE_PLUGIN, detail);
+			run_request_failure(t, lacks_plugin ? MU_FAILURE_PLUGIN_LOAD : MU_FAILURE_PLUGIN,
+					    detail);
 		finish_work(t, good || p->job_at_fault || lacks_plugin, detail);
 	} else if (p->kind == AGENT_EPILOG && phase == RUN_PHASE(EPILOG)) {
 		bool never_ran = lacks_plugin && t->record->failure == MU_FAILURE_PLUGIN_LOAD;

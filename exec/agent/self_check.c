@@ -55,7 +55,9 @@ static struct check {
 } checks[] = {
     {.failure = MU_FAILURE_SPOOL, .run = check_spool, .title = "Cannot write to the spool directory"},
     {.failure = MU_FAILURE_CONFINEMENT, .run = check_cgroups, .title = "Cannot create cgroups"},
-    {.failure = MU_FAILURE_PLUGIN_LOAD, .run = plugin_host_check, .title = "Cannot load a required SPANK plugin"},
+    {.failure = MU_FAILURE_PLUGIN_LOAD,
+     .run = plugin_host_check,
+     .title = "Cannot load a required SPANK plugin"},
 };
 
 enum { CHECKS = sizeof checks / sizeof *checks };

@@ -10,7 +10,6 @@
 #include "sched/apply/node_labels.h"
 #include "sched/apply/removed.h"
 #include "sched/fault/released/adopt.h"
-#include "sched/fault/released/quick_failure.h"
 #include "sched/fault/resume.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/preempt.h"
@@ -946,6 +945,7 @@ int sch__evolve_level_raised(struct sch_ev *ev)
 {
 	const Mu__LevelRaised *l = ev->event->level_raised;
 	Mu__ClusterRow *c = ev->st->cluster;
+	uint32_t old_level = c->level;
 	if (l->level <= c->level || !sch_founded(ev->st))
 		return mu_fail(&ev->err, MU_EVOID, "The State is at level %u already", c->level);
 	for (size_t i = 0; i < c->n_voter; i++)
@@ -956,7 +956,6 @@ int sch__evolve_level_raised(struct sch_ev *ev)
 	/* Jobs are counted, and their deadlines are due, by the same rules from this level on. */
 	bool other_rules = !sch__since(ev->st, SCH_LEVEL_ACCOUNTING);
 	struct consequences changed = {.partition_qos = other_rules, .tres = other_rules};
-	bool ends_released_faults = !sch__since(ev->st, SCH_LEVEL_NODE_VERDICTS) && l->level >= SCH_LEVEL_NODE_VERDICTS;
 	recount(ev->st, changed, -1);
 	c->level = l->level;
 	sch__policy(ev->st);
@@ -966,8 +965,7 @@ int sch__evolve_level_raised(struct sch_ev *ev)
 		enable_ignored_settings(ev->st);
 	if (sch__since(ev->st, SCH_LEVEL_EXTRA_KEYS))
 		add_extra_keys(ev->st, l->extra_keys);
-	if (ends_released_faults)
-		sch__released_faults_end(ev, sch__job_settle);
+	sch__released_faults_end(ev, old_level, sch__job_settle);
 	sch__pass_restart(ev->st);
 	if (other_rules)
 		sch__due_follow_level(ev->st);

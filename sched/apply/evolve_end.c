@@ -27,7 +27,8 @@ enum { LATE_REPORT_USEC = 3000000, OOM_SIGNAL = 125 };
 
 static bool basis_holds(const struct sch_state *st, const Mu__AttemptEnded *e)
 {
-	const Mu__RunBasis *then = e->outcome ? e->outcome->basis : NULL; /* None: adoption has overtaken it. */
+	const Mu__RunBasis *then =
+	    e->outcome ? e->outcome->basis : NULL; /* None: adoption has overtaken it. */
 	Mu__RunBasis now = sch__run_basis(st, e);
 
 	if (!then || then->attempt != now.attempt || then->start_usec != now.start_usec)

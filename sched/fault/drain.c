@@ -104,7 +104,7 @@ static enum sch_drain_result check_limits(const struct sch_state *st, int64_t no
 		       (!part || mu_bits_test(&part->nodes, rank));
 	}
 	if (!drain->passes_user_limit && own >= share_of(mu_conf_MusterDrainUserPercent(sch__conf(st)), nodes,
-					nodes > SMALL_PARTITION_NODES ? 2 : 1))
+							 nodes > SMALL_PARTITION_NODES ? 2 : 1))
 		return SCH_DRAIN_USER_LIMIT;
 	return !drain->passes_cluster_limit && all >= cluster_limit(st) ? SCH_DRAIN_LIMIT : SCH_DRAINED;
 }
@@ -130,8 +130,7 @@ enum sch_drain_result sch__drain_within_limits(struct sch_ev *ev, struct sch_nod
 
 	if (is_temporary ? is_out && !may_extend : stays_drained(ev->st, row))
 		return SCH_DRAINED;
-	enum sch_drain_result result =
-	    row->resting ? SCH_DRAINED : check_limits(ev->st, ev->now, j, drain);
+	enum sch_drain_result result = row->resting ? SCH_DRAINED : check_limits(ev->st, ev->now, j, drain);
 
 	if (result != SCH_DRAINED) {
 		sch__drain_set_withheld(ev->st, n, ev->now, j->id);

@@ -49,7 +49,8 @@ static void extend_series(struct sch_ev *ev, struct sch_node *n, const struct sc
 	SCH_SET(row, failure_uid, j->who->uid);
 	SCH_SET(row, failure_usec, ev->now);
 	sch__touch(ev->st, &n->rec);
-	if (row->failures >= verdict->suspect_after && (row->failures_of_two_users || !verdict->needs_two_users))
+	if (row->failures >= verdict->suspect_after &&
+	    (row->failures_of_two_users || !verdict->needs_two_users))
 		suspect(ev, n, j, verdict->failure, verdict->suspect_sec);
 }
 

@@ -86,8 +86,10 @@ static bool judge_drain(const struct inquiry *q)
 	/* Slurm ignores the exit code of a health check, so that drain is Muster's own idea. */
 	bool is_own_idea = verdict->drain_cause == MU__DRAIN_CAUSE__DRAIN_OTHER;
 
-	SCH_SET(verdict, cluster_limit, is_own_idea || differs_from_default(q->st, MU_KEY_MusterDrainPercent));
-	SCH_SET(verdict, user_limit, is_own_idea || differs_from_default(q->st, MU_KEY_MusterDrainUserPercent));
+	SCH_SET(verdict, cluster_limit,
+		is_own_idea || differs_from_default(q->st, MU_KEY_MusterDrainPercent));
+	SCH_SET(verdict, user_limit,
+		is_own_idea || differs_from_default(q->st, MU_KEY_MusterDrainUserPercent));
 	SCH_SET(verdict, suspect_sec, SUSPECT_SEC);
 	struct sch_drain drain = {.passes_cluster_limit = !verdict->cluster_limit,
 				  .passes_user_limit = !verdict->user_limit};
@@ -242,7 +244,8 @@ static enum sch_end_cause prolog_cause(const struct inquiry *q, bool is_drained)
 
 	if (!is_drained)
 		return SCH_END_PROLOG_REQUEUED;
-	return facts.batch && facts.prolog_holds && !may_be_held ? SCH_END_PROLOG_NO_REQUEUE : SCH_END_PROLOG_HELD;
+	return facts.batch && facts.prolog_holds && !may_be_held ? SCH_END_PROLOG_NO_REQUEUE
+								 : SCH_END_PROLOG_HELD;
 }
 
 static enum sch_end_cause launch_cause(const struct inquiry *q, bool is_drained)
@@ -302,7 +305,8 @@ static const struct sch_node *origin_of_failure(const struct inquiry *q)
 		if (!step)
 			break;
 		name = first_failed_node(
-		    (Mu__StepRow *)mu_pb_unpack(&mu__step_row__descriptor, step->bytes, step->len, q->arena), name);
+		    (Mu__StepRow *)mu_pb_unpack(&mu__step_row__descriptor, step->bytes, step->len, q->arena),
+		    name);
 	}
 	for (size_t i = 0; i < q->report->n_step; i++)
 		name = first_failed_node(q->report->step[i], name);
@@ -323,7 +327,8 @@ static const char *origin_of_hang(const struct sch_job *j)
 bool sch__restarts_because_of(const struct sch_job *j, const struct sch_node *n)
 {
 	const Mu__NodeTrials *trials = j->run->recovery.trials;
-	bool is_retried = j->state == JOB_COMPLETING && j->requeue_after && sch__end_cause(j) == SCH_END_FAILED;
+	bool is_retried =
+	    j->state == JOB_COMPLETING && j->requeue_after && sch__end_cause(j) == SCH_END_FAILED;
 
 	if (is_retried && trials)
 		return sch__same(trials->trial[trials->n_trial - 1]->node, n->row->name);

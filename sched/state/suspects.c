@@ -134,7 +134,8 @@ void sch__tried_nodes(const struct sch_state *st, uint32_t id, struct mu_bits *n
 	const Mu__NodeTrials *trials = j && j->run ? j->run->recovery.trials : NULL;
 
 	for (size_t i = 0; trials && i < trials->n_trial; i++) {
-		const struct sch_node *n = trials->trial[i]->node ? sch__node(st, trials->trial[i]->node) : NULL;
+		const struct sch_node *n =
+		    trials->trial[i]->node ? sch__node(st, trials->trial[i]->node) : NULL;
 
 		if (n)
 			mu_bits_set(nodes, n->rank);

@@ -131,7 +131,7 @@ def test_node_without_cgroups_returns_by_itself(t):
     def remount(mode):
         """Only in the mount namespace of the agent."""
         for path in lines(c, "findmnt", "-rn", "-t", "cgroup,cgroup2", "-o", "TARGET"):
-            c.run("nsenter", "--mount", "--target", c.pid("n2"), "mount", "-n", "-o", "remount,bind," + mode, path).ok()
+            c.run("nsenter", "--mount", "--target", local.child_of(c.c, "n2"), "mount", "-n", "-o", "remount,bind," + mode, path).ok()
     remount("ro")
     job = c.sbatch("-w", "n2", "--wrap", "true", user=USER)
     wait_until("the agent's own verdict", 30, lambda: is_out_for(c, "Cannot create cgroups", "n2"))

@@ -190,7 +190,8 @@ int plugin_host_check(const struct agent *a, struct mu_err *err)
 	is_loading = slurmd.report && !slurmd.report->complete;
 	if (is_loading)
 		return MU_EBUSY;
-	return slurmd.report && slurmd.report->failure ? mu_fail(err, MU_EIO, "%.300s", slurmd.report->text) : 0;
+	return slurmd.report && slurmd.report->failure ? mu_fail(err, MU_EIO, "%.300s", slurmd.report->text)
+						       : 0;
 }
 
 void plugin_host_stop(void)

@@ -103,7 +103,8 @@ void run_failure_pace(const struct agent *a, struct agent_attempt *t)
 	series.uid = t->order->uid;
 	series.last_usec = now;
 	series.count++;
-	bool is_compared = is_array_prolog || (may_be_either && (series.count > 1 || t->order->has_array_task));
+	bool is_compared =
+	    is_array_prolog || (may_be_either && (series.count > 1 || t->order->has_array_task));
 
 	if (is_compared && agent_predates(a, SCH_LEVEL_NODE_VERDICTS))
 		t->facts.hold_usec = series.user_since_usec + COMPARE_USEC;

@@ -39,8 +39,10 @@ void ctl_drain_health_check(const struct sch_state *state)
 	check_gpus(state);
 	struct sch_drain_status status = sch_drain_status(state);
 
-	if (status.by_programs >= MANY_NODES_LEAST && 100 * status.by_programs >= MANY_NODES_PERCENT * status.nodes)
-		ctl_health_raise(MU_HEALTH_PROGRAM_DRAINS, "Prolog or Epilog has drained %u of %u nodes, such as %s",
+	if (status.by_programs >= MANY_NODES_LEAST &&
+	    100 * status.by_programs >= MANY_NODES_PERCENT * status.nodes)
+		ctl_health_raise(MU_HEALTH_PROGRAM_DRAINS,
+				 "Prolog or Epilog has drained %u of %u nodes, such as %s",
 				 status.by_programs, status.nodes, status.by_programs_node);
 	else
 		ctl_health_clear(MU_HEALTH_PROGRAM_DRAINS);
@@ -52,11 +54,12 @@ void ctl_drain_health_check(const struct sch_state *state)
 	else
 		ctl_health_clear(MU_HEALTH_DRAIN_LIMIT);
 	if (status.suspect)
-		ctl_health_raise(
-		    MU_HEALTH_NODE_SUSPECT,
-		    "nodes are chosen last because jobs failed there (%u, such as %s with job %u); to drain it: "
-		    "scontrol update nodename=%s state=drain reason=suspect",
-		    status.suspect, status.suspect_node, status.suspect_job, status.suspect_node);
+		ctl_health_raise(MU_HEALTH_NODE_SUSPECT,
+				 "nodes are chosen last because jobs failed there (%u, such as %s with job "
+				 "%u); to drain it: "
+				 "scontrol update nodename=%s state=drain reason=suspect",
+				 status.suspect, status.suspect_node, status.suspect_job,
+				 status.suspect_node);
 	else
 		ctl_health_clear(MU_HEALTH_NODE_SUSPECT);
 	if (status.temporary)

@@ -35,11 +35,14 @@ static void end_or_keep_rest(struct sch_ev *ev, struct sch_node *n)
 	SCH_SET(n->row, resume_usec, 0);
 }
 
-void sch__released_faults_end(struct sch_ev *ev, void (*settle)(struct sch_ev *ev, struct sch_job *j))
+void sch__released_faults_end(struct sch_ev *ev, uint32_t old_level,
+			      void (*settle)(struct sch_ev *ev, struct sch_job *j))
 {
 	struct sch_state *st = ev->st;
 	struct sch_job *j;
 
+	if (old_level >= SCH_LEVEL_NODE_VERDICTS || !sch__since(st, SCH_LEVEL_NODE_VERDICTS))
+		return;
 	for (uint32_t i = 0; i < st->node_count; i++) {
 		struct sch_node *n = st->node[i];
 		const Mu__NodeRow *row = n->row;

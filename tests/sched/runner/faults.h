@@ -14,10 +14,10 @@ struct job_history {
 	uint32_t reported_attempt;
 	uint32_t failed_hosts; /* launches that failed on another batch host than the one before */
 	const char *failed_host;
-	uint32_t struck_attempt; /* the last run that any fault made fail */
-	const char *failure;	 /* that fault */
+	uint32_t struck_attempt;     /* the last run that any fault made fail */
+	const char *failure;	     /* that fault */
 	uint32_t unlaunched_attempt; /* the last run that some node could not launch */
-	bool may_be_held;	 /* a Prolog has failed for it */
+	bool may_be_held;	     /* a Prolog has failed for it */
 };
 
 struct faults {
@@ -44,8 +44,8 @@ bool faults_want_start_report(struct story *s, const Mu__AttemptOrder *order);
 const struct job_history *faults_job_history(struct story *s, uint32_t job); /* may be NULL */
 /* When the last fault of NODE ends or ended, or 0. */
 int64_t faults_node_until_usec(struct story *s, const char *node);
-int64_t faults_node_refused_usec(struct story *s, const char *node);		  /* 0: never */
-bool faults_any_user_is_faulty(struct story *s);				  /* or the whole site */
+int64_t faults_node_refused_usec(struct story *s, const char *node); /* 0: never */
+bool faults_any_user_is_faulty(struct story *s);		     /* or the whole site */
 void faults_close(struct faults *all);
 
 #endif

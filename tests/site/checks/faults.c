@@ -68,7 +68,8 @@ static bool could_run_elsewhere(struct story *s, const Mu__JobRow *job)
 }
 
 /* Three launches. Up to feature version 6: three nodes, or for the task of an array three launches on two. */
-static bool has_used_its_trials(const struct story *s, const Mu__JobRow *job, const struct job_history *history)
+static bool has_used_its_trials(const struct story *s, const Mu__JobRow *job,
+				const struct job_history *history)
 {
 	if (sch_level(s->h.st) >= SCH_LEVEL_NODE_VERDICTS && job->attempt >= 3)
 		return true;
@@ -115,7 +116,8 @@ static void check_job(struct story *s, const Mu__JobRow *job)
 		check_count(s, "faults-on-several-nodes-in-a-row", 1);
 	else if (job->state == JOB_FAILED && history->in_step && sch_level(s->h.st) >= SCH_LEVEL_NODE_RULES)
 		check_count(s, "faults-that-look-like-a-missing-file", 1);
-	else if (job->state == JOB_FAILED && !history->before_script && sch_level(s->h.st) >= SCH_LEVEL_NODE_VERDICTS)
+	else if (job->state == JOB_FAILED && !history->before_script &&
+		 sch_level(s->h.st) >= SCH_LEVEL_NODE_VERDICTS)
 		check_count(s, "faults-that-fail-a-script", 1);
 	else
 		check_fail(s, "job %u may run again, but fails for good through a node's fault", job->id);

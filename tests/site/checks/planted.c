@@ -58,7 +58,8 @@ static uint32_t count_healthy_nodes(struct story *s, bool must_be_idle)
 	uint32_t count = 0;
 
 	for (uint32_t number = 1; number <= s->nodes; number++)
-		if (is_healthy(s, node_number(s, number)) && !(must_be_idle && node_number(s, number)->alloc_cpus))
+		if (is_healthy(s, node_number(s, number)) &&
+		    !(must_be_idle && node_number(s, number)->alloc_cpus))
 			count++;
 	return count;
 }
@@ -66,7 +67,8 @@ static uint32_t count_healthy_nodes(struct story *s, bool must_be_idle)
 static void judge_launch(struct story *s, struct planted *p, struct job *job, const Mu__JobRow *row,
 			 const struct job_history *history)
 {
-	const Mu__NodeRow *host = history && history->failed_host ? sch_node(s->h.st, history->failed_host) : NULL;
+	const Mu__NodeRow *host =
+	    history && history->failed_host ? sch_node(s->h.st, history->failed_host) : NULL;
 	bool by_node = host && history->faulted_attempt == row->attempt && history->before_script &&
 		       history->unlaunched_attempt == row->attempt;
 
