@@ -10,7 +10,6 @@
 #include "sched/apply/node_labels.h"
 #include "sched/apply/removed.h"
 #include "sched/fault/released/adopt.h"
-#include "sched/fault/resume.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/preempt.h"
 #include "sched/node/power.h"
