@@ -6,6 +6,7 @@
 
 #include "cli/args/filter.h"
 #include "cli/format/job_request.h"
+#include "proto/base/min_max.h"
 #include "proto/layout/request.h"
 #include "proto/schema/released_text.h"
 #include "proto/value/depend.h"
@@ -20,6 +21,29 @@ const char *job_borrowing(const Mu__JobRow *job)
 	if (!job->has_borrowing)
 		return NULL;
 	return job->borrowing ? "yes" : "no";
+}
+
+static bool can_report(const Mu__JobRow *job)
+{
+	return job->state == JOB_RUNNING || job->state == JOB_SUSPENDED;
+}
+
+int64_t job_progress_usec(const Mu__JobRow *job)
+{
+	int64_t latest_usec = 0;
+
+	for (size_t i = 0; can_report(job) && i < job->n_alloc; i++)
+		latest_usec = MU_MAX(latest_usec, job->alloc[i]->progress_usec);
+	return latest_usec;
+}
+
+int64_t job_pause_end_usec(const Mu__JobRow *job, int64_t now_usec)
+{
+	int64_t latest_usec = 0;
+
+	for (size_t i = 0; can_report(job) && i < job->n_alloc; i++)
+		latest_usec = MU_MAX(latest_usec, job->alloc[i]->pause_end_usec);
+	return latest_usec > now_usec ? latest_usec : 0;
 }
 
 uint32_t job_priority(const struct cli_cell *cell)

@@ -58,6 +58,9 @@ int64_t job_last_evaluation_usec(const Mu__JobRow *job);
 int64_t job_time_left_sec(const struct cli_cell *cell); /* -1: unlimited */
 int64_t job_run_before_suspend_sec(const Mu__JobRow *job);
 int64_t job_delay_boot_sec(const Mu__JobSpec *spec);
+/* Of a running or suspended job, over all its nodes: its last report to $MUSTER_PROGRESS, and the end of a current pause. */
+int64_t job_progress_usec(const Mu__JobRow *job);
+int64_t job_pause_end_usec(const Mu__JobRow *job, int64_t now_usec);
 
 void job_put_partitions(const struct cli_cell *cell, struct mu_buf *out);
 uint32_t job_max_nodes(const Mu__JobRow *job);

@@ -399,6 +399,8 @@ static bool add_job_event(struct builder *b, const Mu__Event *e)
 			add_job(b, "record the phase of", e->steps_reported->job, NULL, true);
 		if (e->steps_reported->checkpoint_sec)
 			add_job(b, "record a checkpoint of", e->steps_reported->job, NULL, true);
+		else if (e->steps_reported->has_pause_left_sec)
+			add_job(b, "record the progress of", e->steps_reported->job, NULL, true);
 		add_steps(b, e->steps_reported->job, e->steps_reported->step, e->steps_reported->n_step);
 		break;
 	case MU__EVENT__KIND_TIME_LIMIT_REACHED:

@@ -175,6 +175,7 @@ static void print_head(struct cli *c, const Mu__WhyRow *why, bool verbose, bool 
 	fprintf(c->out, "%s.\n", j->start_usec && j->backfilled && !verbose ? ", by backfill" : "");
 	if (!has_old_text(c))
 		why_print_phases(c, why);
+	why_print_progress(c, j);
 	print_borrowing(c, j);
 	if (j->het_count && !has_old_text(c))
 		fprintf(c->out, "It is one of the %u components of heterogeneous job %u; muster why %u+%u shows another.\n",
@@ -639,6 +640,7 @@ int muster_why(struct cli *c, size_t count, char **words)
 			why_json(&m.json, why, c->now_usec);
 			put_runs(&m.json, runs, run_count);
 			why_put_phases(&m.json, why);
+			why_put_progress(&m.json, why->job, c->now_usec);
 		} else {
 			cli_dump_members(&m.json, &why->base);
 		}

@@ -3,6 +3,7 @@
 
 #include "cli/client/ask.h"
 #include "cli/format/dump.h"
+#include "cli/format/job_value.h"
 #include "cli/history/life.h"
 
 static const struct phase_text {
@@ -41,6 +42,31 @@ void why_print_phases(const struct cli *c, const Mu__WhyRow *why)
 			fprintf(c->out, " (first on %s)", group->longest_node);
 		fprintf(c->out, "; %s.\n", text->meaning);
 	}
+}
+
+void why_print_progress(const struct cli *c, const Mu__JobRow *job)
+{
+	int64_t progress_usec = job_progress_usec(job), pause_end_usec = job_pause_end_usec(job, c->now_usec);
+	char when[32];
+
+	if (progress_usec) {
+		mu_date_print(progress_usec, &cli_zone, when);
+		fprintf(c->out, "Its last known progress was at %s.\n", when);
+	}
+	if (pause_end_usec) {
+		mu_date_print(pause_end_usec, &cli_zone, when);
+		fprintf(c->out, "It has announced a pause, so no hang limit applies until %s.\n", when);
+	}
+}
+
+void why_put_progress(struct mu_json *json, const Mu__JobRow *job, int64_t now_usec)
+{
+	int64_t progress_usec = job_progress_usec(job), pause_end_usec = job_pause_end_usec(job, now_usec);
+
+	if (progress_usec)
+		json_number(json, "last_progress_usec", progress_usec);
+	if (pause_end_usec)
+		json_number(json, "paused_until_usec", pause_end_usec);
 }
 
 void why_put_phases(struct mu_json *json, const Mu__WhyRow *why)

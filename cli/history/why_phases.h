@@ -1,4 +1,4 @@
-/* cli/history/why_phases.h: what muster why says of the phases of a job's run on its nodes. */
+/* cli/history/why_phases.h: what muster why says of the phases and the progress of a job's run on its nodes. */
 #ifndef CLI_HISTORY_WHY_PHASES_H
 #define CLI_HISTORY_WHY_PHASES_H
 
@@ -8,5 +8,8 @@
 void why_print_phases(const struct cli *c, const Mu__WhyRow *why);
 /* Adds the member "phases". */
 void why_put_phases(struct mu_json *json, const Mu__WhyRow *why);
+void why_print_progress(const struct cli *c, const Mu__JobRow *job);
+/* Adds the members "last_progress_usec" and "paused_until_usec", each only if the job has that time. */
+void why_put_progress(struct mu_json *json, const Mu__JobRow *job, int64_t now_usec);
 
 #endif

@@ -33,6 +33,7 @@ Mu__RunRules *mu_run_rules_new(uint32_t feature_version, struct mu_arena *arena)
 	RULE(follows_gather_type, SCH_LEVEL_GATHER_TYPE);
 	RULE(ignores_lost_output, SCH_LEVEL_LOST_OUTPUT);
 	RULE(renews_environment, SCH_LEVEL_JOB_ENVIRONMENT);
+	RULE(logs_progress, SCH_LEVEL_PROGRESS_COUNTS);
 #undef RULE
 	return rules;
 }

@@ -135,6 +135,8 @@ static Mu__AllocNode *order_alloc(const struct sch_state *st, const struct sch_j
 	SCH_SET(row, ready, 0);
 	SCH_SET(row, confirmed, 0);
 	SCH_SET(row, killed_tasks, 0);
+	SCH_SET(row, progress_usec, 0);
+	SCH_SET(row, pause_end_usec, 0);
 	add_cpu_layout(st, j, sch__node(st, row->node), row);
 	merge_gres(row, arena);
 	return row;

@@ -1,6 +1,7 @@
 /* sched/job/evolve_report.c: applies the nodes' reports of steps. */
 #include "sched/job/evolve_report.h"
 
+#include "proto/base/min_max.h"
 #include "proto/config/conf_fields.h"
 #include "sched/fault/released/evidence.h"
 #include "sched/fault/released/launch.h"
@@ -74,6 +75,18 @@ static bool has_final_batch_step(struct sch_ev *ev, const struct sch_job *j)
 	       sch__step_has_ended(ev, j->id, j->attempt, MU_STEP_BATCH);
 }
 
+/* For scontrol and muster why. Hang limits are timed on the nodes, and do not depend on this. */
+static void store_progress(struct sch_ev *ev, struct sch_job *j, struct sch_alloc *a,
+			   const Mu__StepsReported *r)
+{
+	if (!r->has_pause_left_sec || !sch__lives(j))
+		return;
+	if (r->has_progress_age_sec)
+		a->progress_usec = MU_MAX(ev->now - r->progress_age_sec * SCH_USEC, j->start_usec);
+	a->pause_end_usec = r->pause_left_sec ? ev->now + r->pause_left_sec * SCH_USEC : 0;
+	sch__touch(ev->st, &j->rec);
+}
+
 int sch__evolve_steps_reported(struct sch_ev *ev)
 {
 	const Mu__StepsReported *r = ev->event->steps_reported;
@@ -90,8 +103,11 @@ int sch__evolve_steps_reported(struct sch_ev *ev)
 		return store_steps_of_earlier_run(ev, j, r);
 	if (!j || !r->attempt || r->attempt != j->attempt || !j->run)
 		return sch__refuse(&ev->err, MU_EJOBID);
-	bool is_about_run = r->checkpoint_sec || (r->gpu_usage && sch__since(ev->st, SCH_LEVEL_GPU_USAGE));
-	if (is_about_run && n && sch__alloc_on(j, r->attempt, n)) {
+	bool is_about_run = r->checkpoint_sec || r->has_pause_left_sec ||
+			    (r->gpu_usage && sch__since(ev->st, SCH_LEVEL_GPU_USAGE));
+	struct sch_alloc *a = is_about_run && n ? sch__alloc_on(j, r->attempt, n) : NULL;
+	if (a) {
+		store_progress(ev, j, a, r);
 		sch__checkpoint_record(ev->st, j, r->checkpoint_sec, ev->now);
 		sch__gpu_usage_reported(ev, j, n, r->gpu_usage);
 		return 0;

@@ -105,6 +105,8 @@ struct sch_alloc {
 	bool ready;	/* of a job that waits for all its nodes */
 
 	bool killed_tasks; /* the node has reported that a fault of its own killed tasks */
+
+	int64_t progress_usec, pause_end_usec; /* as in AllocNode */
 };
 /* What a job has from its first start on. */
 /* InterruptedRun of rows.proto. START_USEC is 0 where there is none. */
@@ -119,7 +121,7 @@ struct sch_recovery {
 	Mu__ResumePhase phase;
 	int64_t keep_until_usec;
 	uint32_t expedited_requeues, hang_requeues, retries_used, step_requeues;
-	uint32_t reclaims;
+	uint32_t reclaims, forgiven_failures;
 	Mu__NodeTrials *trials; /* may be NULL */
 	int64_t verdict_usec;
 	bool unlaunched;

@@ -57,6 +57,7 @@ void sch__recovery_row(const struct sch_recovery *recovery, Mu__JobRow *row)
 	SCH_SET(row, expedited_requeues, recovery->expedited_requeues);
 	SCH_SET(row, hang_requeues, recovery->hang_requeues);
 	SCH_SET(row, retries_used, recovery->retries_used);
+	SCH_SET(row, forgiven_failures, recovery->forgiven_failures);
 	SCH_SET(row, step_requeues, recovery->step_requeues);
 	SCH_SET(row, reclaims, recovery->reclaims);
 	SCH_SET(row, verdict_usec, recovery->verdict_usec);
@@ -76,6 +77,7 @@ void sch__recovery_load(struct sch_state *st, struct sch_job *j, const Mu__JobRo
 	    .expedited_requeues = row->expedited_requeues,
 	    .hang_requeues = row->hang_requeues,
 	    .retries_used = row->retries_used,
+	    .forgiven_failures = row->forgiven_failures,
 	    .step_requeues = row->step_requeues,
 	    .reclaims = row->reclaims,
 	    .unlaunched = row->unlaunched,

@@ -4,6 +4,21 @@
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
 
+/* A job that reports a checkpoint in every run and then fails must still end some day. */
+enum { FORGIVEN_FAILURES_MAX = 1000 };
+
+static void forgive_failures(const struct sch_state *st, struct sch_job *j)
+{
+	struct sch_recovery *recovery = &j->run->recovery;
+	bool may_run_again = sch__lives(j) || j->requeue_after;
+
+	if (!sch__since(st, SCH_LEVEL_PROGRESS_COUNTS) || !may_run_again ||
+	    recovery->forgiven_failures >= FORGIVEN_FAILURES_MAX)
+		return;
+	recovery->forgiven_failures += recovery->retries_used + recovery->hang_requeues;
+	recovery->retries_used = recovery->hang_requeues = 0;
+}
+
 void sch__checkpoint_record(struct sch_state *st, const struct sch_job *j, uint32_t sec, int64_t now_usec)
 {
 	for (uint32_t k = 0; sec && k < sch__het_size(j); k++) {
@@ -20,6 +35,7 @@ void sch__checkpoint_record(struct sch_state *st, const struct sch_job *j, uint3
 		if (saved_sec <= part->run->checkpoint_sec)
 			continue;
 		part->run->checkpoint_sec = (uint32_t)saved_sec;
+		forgive_failures(st, part);
 		sch__touch(st, &part->rec);
 	}
 }

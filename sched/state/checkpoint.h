@@ -7,7 +7,7 @@
 #include "sched/record/state.h"
 
 /* Records a checkpoint after SEC of running in all components of J, unless a later one is known. One that lies in the
- * future counts as made at NOW_USEC. */
+ * future counts as made at NOW_USEC. From SCH_LEVEL_PROGRESS_COUNTS on, a new one restarts the counts of retries and hangs. */
 void sch__checkpoint_record(struct sch_state *st, const struct sch_job *j, uint32_t sec, int64_t now_usec);
 
 /* The time since which the work of J's run would be lost if it ended: its last checkpoint, or else its start. As in

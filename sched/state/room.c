@@ -421,6 +421,8 @@ int sch__alloc_from_row(struct sch_state *st, const Mu__AllocNode *row, const ch
 	ret->ready = row->ready;
 	ret->confirmed = row->confirmed;
 	ret->killed_tasks = row->killed_tasks;
+	ret->progress_usec = row->progress_usec;
+	ret->pause_end_usec = row->pause_end_usec;
 	ret->imex_channel = (uint16_t)row->imex_channel;
 	ret->parked = (uint8_t)(row->parked > 2 ? 0 : row->parked);
 	ret->share_name = sch__str(st, row->share);

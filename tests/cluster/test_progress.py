@@ -9,6 +9,7 @@ from test_containers import bundle, nothing_left, oci, runtime
 from test_gpu_usage import idle_for, use, wait_current
 from test_gpus import cluster, shown
 from test_hang_limits import QUICK, first_run_hung
+from test_logs import mailbox
 from test_page import log_in
 from test_resume import runs
 
@@ -186,6 +187,54 @@ def test_checkpoints(t):
     browser.wait_for("main", "Lost work", sentence)
     browser.go("/faults")
     browser.wait_for("#faults", "GPU-hours lost", "since the last checkpoints")
+
+
+@test(sizes="ci full", prolog=False)
+def test_checkpoints_forgive(t):
+    """The first three runs save their work. One retry and one restart after a hang last until a run does not."""
+    box, mail = mailbox(t)
+    c = t.cluster(controllers=1, nodes=1, settings={**QUICK, **mail, "MaxBatchRequeue": "1"})
+    save = "if [ ${SLURM_RESTART_COUNT:-0} -lt 3 ]; then %s; else %s; fi; " % (REPORT % "checkpoint", REPORT % "progress")
+    failing = c.sbatch("--mem=50", "--retries=1", "--mail-type=FAIL", "--wrap", save + "exit 1", user=USER)
+    hanging = c.sbatch("--mem=50", "--idle-progress=0:01", "--wrap", save + "sleep 900", user=USER)
+    equal((c.wait_ended(failing)[failing][0], causes(c, failing)), ("FAILED", ["failed"] * 4), "the job that fails")
+    wait_until("the hold", 90, lambda: shown(c, "job", hanging)["Priority"] == "0")
+    equal(causes(c, hanging), ["hang"] * 4, "the runs of the job that hangs")
+    wait_until("a mail for each failure", 60, lambda: box.read_text().count("Failed") == 4)
+    equal(box.read_text().count("no retries left"), 1, "the mails that call a failure the last")
+    c.check_history()
+
+
+@test(sizes="ci full", prolog=False)
+def test_progress_shown(t):
+    """scontrol and why show the last report, and a pause on the second node. A stream of reports makes few log entries."""
+    c = t.cluster(controllers=1, nodes=2)
+    second = "; ".join([until("pause"), REPORT % "pause 60", until("resume"), REPORT % "pause 0"])
+    script = "srun -N1 -wn2 sh -c '%s' & %s; %s" % (second, until("begin"), until("end", REPORT % "progress"))
+    job = c.sbatch("-N2", "--wrap", script, user=USER)
+
+    def seen():
+        fields = shown(c, "job", job)
+        return fields.get("LastProgress"), fields.get("PausedUntil")
+    wait_until("the start", 60, lambda: shown(c, "job", job)["JobState"] == "RUNNING")
+    equal(seen(), (None, None), "the times of a job that has not reported")
+    release(c, "begin")
+    wait_until("the first report", 60, lambda: seen()[0])
+    release(c, "pause")
+    wait_until("the pause", 60, lambda: seen()[1])
+    why = c.run("muster", "why", job, user=USER).ok().out
+    check("last known progress was at 2" in why and "no hang limit applies until " + seen()[1] in why, "muster why: %s", why)
+    times = json.loads(c.run("muster", "why", job, "--json=2", user=USER).ok().out)
+    check(3500 < (times["paused_until_usec"] - times["last_progress_usec"]) / 1e6 < 3700, "the pause is not an hour long: %s", times)
+    release(c, "resume")
+    wait_until("the end of the pause", 60, lambda: not seen()[1])
+    check("pause" not in c.run("muster", "why", job, user=USER).ok().out, "muster why still names the pause")
+    release(c, "end")
+    c.wait_ended(job)
+    entries, ran_sec = c.run("muster", "events", "--job", job).ok().out.count("record the progress"), runs(c, job)[0]["elapsed_sec"]
+    check(3 <= entries <= 3 + ran_sec // 60, "%d log entries in %d s", entries, ran_sec)
+    equal(seen(), (None, None), "the times of a job that has ended")
+    c.check_history()
 
 
 @test(sizes="full", prolog=False, seconds=240)

@@ -127,6 +127,9 @@ void agent_mail_end(struct agent *a, struct agent_attempt *t, const Mu__AttemptE
 	mail.failed_task = t->failed_task;
 	mail.failed_later = t->failed_later;
 	mail.requeued = requeued || job->requeued;
+	/* The order does not yet have the retries that this checkpoint gives back. */
+	mail.omits_retries = job->rules->logs_progress && t->record->progress && e->checkpoint_sec &&
+			     !t->record->progress->logged_checkpoint_sec;
 	if (mail.state == JOB_TIMEOUT) /* The controllers' clock may be ahead of the timer. */
 		for (enum mail_kind kind = MAIL_PERCENT_50; kind <= MAIL_PERCENT_100; kind++)
 			send_if_due(a, t, kind,

@@ -114,7 +114,7 @@ static void add_runs(const struct mail *mail, struct mu_buf *body)
 		      mail->ended_waiting ? job->restarts : job->restarts + 1, total);
 }
 
-/* SPEC is that of an order, which has the retries that were left when the run began. */
+/* SPEC is that of an order, which has the retries that were left before this failure. */
 static void add_retries(const Mu__JobSpec *spec, struct mu_buf *body)
 {
 	if (spec->retries)
@@ -133,7 +133,7 @@ char *mail_body(const struct mail *mail, struct mu_arena *arena)
 		return NULL;
 	if (mail->requeued && mail->kind != MAIL_REQUEUE)
 		mu_buf_str(&body, "Only this run has ended. The job was requeued, and will run again.\n");
-	if (!mail->requeued && mail->state == JOB_FAILED)
+	if (!mail->requeued && mail->state == JOB_FAILED && !mail->omits_retries)
 		add_retries(mail->job->spec, &body);
 	if (!mail->requeued)
 		add_runs(mail, &body);

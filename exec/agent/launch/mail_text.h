@@ -26,6 +26,7 @@ struct mail {
 	bool ended_waiting; /* CODES are those of its last run, if it had one */
 	int64_t run_usec;
 	bool requeued;		  /* the job will run again */
+	bool omits_retries;	  /* their number is not known */
 	const char *failed_task;  /* a sentence about the first one, or NULL */
 	const char *failed_later; /* likewise, of the last step that failed */
 };

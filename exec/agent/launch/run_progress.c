@@ -9,7 +9,14 @@
 #include "exec/common/spool.h"
 #include "proto/value/hang_limit.h"
 
-enum { USEC = 1000000, LOG_EVERY_USEC = 60 * USEC, POLL_WAIT_MSEC = 2, END_WAIT_MSEC = 200 };
+enum { USEC = 1000000, POLL_WAIT_MSEC = 2, END_WAIT_MSEC = 200 };
+/* The least times between two log entries from this node about one run. */
+enum { LOG_EVERY_USEC = 60 * USEC, OTHER_NODES_EVERY_USEC = 600 * USEC, PAUSE_EVERY_USEC = 10 * USEC };
+
+/* Times on CLOCK_BOOTTIME; 0: none. */
+struct activity {
+	int64_t report_usec, pause_end_usec;
+};
 
 /* What need not survive a restart of the agent. A run has it once its file is not empty. */
 struct run_progress {
@@ -18,8 +25,11 @@ struct run_progress {
 	bool has_open_line;
 	struct progress_lines stored; /* in the record, but not yet erased from the file */
 	unsigned bad_lines;
-	uint32_t sent_checkpoint_sec; /* on its way to the controllers; 0: none */
-	int64_t log_again_boot_usec;
+	int64_t report_boot_usec;
+	bool is_sending;	      /* the next two are on their way to the controllers */
+	uint32_t sent_checkpoint_sec; /* 0: none */
+	struct activity sent, logged;
+	int64_t checkpoint_again_boot_usec, activity_again_boot_usec, pause_again_boot_usec;
 };
 
 static struct run_progress *progress_of(struct agent_attempt *t)
@@ -54,6 +64,7 @@ static void apply_news(struct agent_attempt *t, const struct progress_news *news
 		tell_bad_line(t, news->bad_line[i]);
 	if (!news->has_report)
 		return;
+	t->progress->report_boot_usec = now;
 	if (is_first)
 		t->record->progress = mu_arena_dup(&t->arena, &blank, sizeof blank);
 	if (news->has_pause)
@@ -139,24 +150,72 @@ void run_progress_describe_end(struct agent_attempt *t, Mu__AttemptEnded *end)
 	end->has_checkpoint_sec = end->checkpoint_sec != 0;
 }
 
+static bool is_checkpoint_due(const struct agent_attempt *t, int64_t now)
+{
+	const Mu__RunProgress *saved = t->record->progress;
+
+	return saved->checkpoint_sec != saved->logged_checkpoint_sec &&
+	       now >= t->progress->checkpoint_again_boot_usec;
+}
+
+/* Whether one of them is in a pause, and the other is not. */
+static bool differ_in_pause(struct activity a, struct activity b, int64_t now)
+{
+	return (now < a.pause_end_usec) != (now < b.pause_end_usec);
+}
+
+static bool is_activity_due(const struct run_progress *p, struct activity latest, int64_t now)
+{
+	if (differ_in_pause(latest, p->logged, now) && now >= p->pause_again_boot_usec)
+		return true;
+	bool is_new =
+	    latest.report_usec != p->logged.report_usec || latest.pause_end_usec != p->logged.pause_end_usec;
+
+	return is_new && now >= p->activity_again_boot_usec;
+}
+
+/* Spans instead of times, because the node's clock may be wrong. */
+static void put_activity(struct activity latest, int64_t now, Mu__StepsReported *r)
+{
+	r->has_pause_left_sec = true;
+	r->pause_left_sec = (uint32_t)howmany(MAX(latest.pause_end_usec - now, 0), USEC);
+	r->has_progress_age_sec = latest.report_usec != 0;
+	r->progress_age_sec = (uint32_t)((now - latest.report_usec) / USEC);
+}
+
+/* NULL if nothing is due. */
+static Mu__StepsReported *make_report(struct agent_attempt *t, struct mu_arena *arena)
+{
+	struct run_progress *p = progress_of(t);
+	struct activity latest = {p->report_boot_usec, t->record->progress->pause_end_boot_usec};
+	Mu__StepsReported r = MU__STEPS_REPORTED__INIT;
+	int64_t now = exe_boot_usec();
+
+	r.has_checkpoint_sec = is_checkpoint_due(t, now);
+	if (!r.has_checkpoint_sec && !(t->order->rules->logs_progress && is_activity_due(p, latest, now)))
+		return NULL;
+	r.has_job = r.has_attempt = true;
+	r.job = t->order->job;
+	r.attempt = t->order->attempt;
+	r.checkpoint_sec = r.has_checkpoint_sec ? t->record->progress->checkpoint_sec : 0;
+	if (t->order->rules->logs_progress)
+		put_activity(latest, now, &r);
+	p->is_sending = true;
+	p->sent_checkpoint_sec = r.checkpoint_sec;
+	p->sent = latest;
+	return mu_arena_dup(arena, &r, sizeof r);
+}
+
 void run_progress_report(struct agent *a, Mu__ReportAsk *report, struct mu_arena *arena)
 {
 	for (struct agent_attempt *t = a->attempt;
 	     t && report->n_ended + report->n_steps < AGENT_REPORT_BATCH; t = t->next) {
-		const Mu__RunProgress *saved = t->record->progress;
-
-		if (!saved || saved->checkpoint_sec == saved->logged_checkpoint_sec ||
-		    !run_is_running(t->record) || t->discarded)
+		if (!t->record->progress || !run_is_running(t->record) || t->discarded)
 			continue;
-		if (exe_boot_usec() < progress_of(t)->log_again_boot_usec)
-			continue;
-		Mu__StepsReported r = MU__STEPS_REPORTED__INIT;
+		Mu__StepsReported *r = make_report(t, arena);
 
-		r.has_job = r.has_attempt = r.has_checkpoint_sec = true;
-		r.job = t->order->job;
-		r.attempt = t->order->attempt;
-		r.checkpoint_sec = t->progress->sent_checkpoint_sec = saved->checkpoint_sec;
-		report->steps[report->n_steps++] = mu_arena_dup(arena, &r, sizeof r);
+		if (r)
+			report->steps[report->n_steps++] = r;
 	}
 }
 
@@ -164,11 +223,19 @@ void run_progress_reported(struct agent_attempt *t, bool done)
 {
 	struct run_progress *p = t->progress;
 
-	if (!p || !p->sent_checkpoint_sec)
+	if (!p || !p->is_sending)
 		return;
-	if (done) {
+	p->is_sending = false;
+	if (!done)
+		return;
+	int64_t now = exe_boot_usec();
+
+	if (p->sent_checkpoint_sec) {
 		t->record->progress->logged_checkpoint_sec = p->sent_checkpoint_sec;
-		p->log_again_boot_usec = exe_boot_usec() + LOG_EVERY_USEC;
+		p->checkpoint_again_boot_usec = now + LOG_EVERY_USEC;
 	}
-	p->sent_checkpoint_sec = 0;
+	if (differ_in_pause(p->sent, p->logged, now))
+		p->pause_again_boot_usec = now + PAUSE_EVERY_USEC;
+	p->activity_again_boot_usec = now + (t->order->batch_host ? LOG_EVERY_USEC : OTHER_NODES_EVERY_USEC);
+	p->logged = p->sent;
 }

@@ -152,6 +152,24 @@ bool act_phase(struct story *s, char **word)
 	return story_ask(s, e);
 }
 
+bool act_progress(struct story *s, char **word)
+{
+	const Mu__JobRow *job = sch_job(s->h.st, story_job(s, word[0]));
+
+	if (!job || !word[1])
+		return wrong(s, "progress needs a job and a node");
+	Mu__Event *e = story_event(s, MU__EVENT__KIND_STEPS_REPORTED);
+	Mu__StepsReported *report = e->steps_reported = NEW(s, Mu__StepsReported, mu__steps_reported__init);
+
+	SET(report, job, job->id);
+	SET(report, attempt, job->attempt);
+	SET(report, progress_age_sec, (uint32_t)seconds(word, "age"));
+	SET(report, pause_left_sec, (uint32_t)seconds(word, "pause"));
+	e->author = story_author(s, word);
+	e->author->node = word[1];
+	return story_ask(s, e);
+}
+
 bool act_time_limit(struct story *s, char **word)
 {
 	const Mu__JobRow *job = sch_job(s->h.st, story_job(s, word[0]));

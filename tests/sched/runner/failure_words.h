@@ -13,6 +13,9 @@ bool act_checkpoint(struct story *s, char **word);
 /* phase JOB NODE NUMBER [since=SEC] */
 bool act_phase(struct story *s, char **word);
 
+/* progress JOB NODE [age=SEC] [pause=SEC] */
+bool act_progress(struct story *s, char **word);
+
 bool act_time_limit(struct story *s, char **word);
 
 /* The stored state of the batch step of the latest run, or "none". */

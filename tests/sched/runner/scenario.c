@@ -907,6 +907,7 @@ static const struct {
     {"step", act_step, false},
     {"phase", act_phase, false},
     {"checkpoint", act_checkpoint, false},
+    {"progress", act_progress, false},
     {"update", act_update, false},
     {"part", act_part, false},
     {"again", act_again, false},
