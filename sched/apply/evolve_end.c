@@ -2,6 +2,7 @@
  * and stores that outcome with its verdicts on nodes (sched/fault/verdict.h). */
 #include "sched/fault/node_loss.h"
 #include "sched/fault/node_verdict.h"
+#include "sched/fault/released/adopt.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/evolve_report.h"
 #include "sched/job/gpu_idle.h"
@@ -27,8 +28,7 @@ enum { LATE_REPORT_USEC = 3000000, OOM_SIGNAL = 125 };
 
 static bool basis_holds(const struct sch_state *st, const Mu__AttemptEnded *e)
 {
-	const Mu__RunBasis *then =
-	    e->outcome ? e->outcome->basis : NULL; /* None: adoption has overtaken it. */
+	const Mu__RunBasis *then = e->outcome->basis;
 	Mu__RunBasis now = sch__run_basis(st, e);
 
 	if (!then || then->attempt != now.attempt || then->start_usec != now.start_usec)
@@ -282,12 +282,22 @@ static void judge_node(struct sch_ev *ev, struct sch_job *j, struct sch_alloc *a
 		sch__hardware_judge_report(ev, j, a->node, e);
 }
 
+/* The adoption may have overtaken the report, and then what the released rules begin for it must be wound up too. */
+static int apply_without_outcome(struct sch_ev *ev)
+{
+	int code = sch__v6_attempt_ended(ev);
+
+	if (sch__since(ev->st, SCH_LEVEL_NODE_VERDICTS) && mu_bits_next(&ev->st->recorded, 0) != UINT32_MAX)
+		sch__released_faults_end(ev, SCH_LEVEL_NODE_RULES, sch__job_settle);
+	return code;
+}
+
 int sch__evolve_attempt_ended(struct sch_ev *ev)
 {
 	const Mu__AttemptEnded *e = ev->event->attempt_ended;
 
-	if (!e->outcome && !sch__since(ev->st, SCH_LEVEL_NODE_VERDICTS))
-		return sch__v6_attempt_ended(ev);
+	if (!e->outcome)
+		return apply_without_outcome(ev);
 	struct sch_job *j = sch__job(ev->st, e->job);
 	struct sch_node *n = sch__node(ev->st, e->node);
 
