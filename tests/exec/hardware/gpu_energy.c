@@ -116,6 +116,17 @@ Test(gpu_energy, amd)
 		cr_expect_eq(exe_amd_energy("", device, &mj), cases[i].mj != 0, "case %zu", i);
 		cr_expect_eq(mj, cases[i].mj, "case %zu", i);
 	}
+	/* Version 1.9: three 16-bit temperatures (ID 0, type 2), and then the energy (ID 7, type 6). */
+	uint8_t attributes[38] = {38, 0, 1, 9, 2};
+
+	mu_put_le64(attributes + 8, 2 << 24 | 2 << 20 | 3);
+	mu_put_le64(attributes + 22, 6 << 20 | 7 << 10 | 1);
+	mu_put_le64(attributes + 30, 5 << 16);
+	for (size_t size = 0; size <= sizeof attributes; size++) {
+		write_file("gpu_metrics", attributes, size);
+		cr_expect_eq(exe_amd_energy("", device, &mj) && mj == 5000, size == sizeof attributes,
+			     "%zu bytes", size);
+	}
 	cr_assert(mkdir("hwmon", 0700) == 0 && mkdir("hwmon/hwmon3", 0700) == 0);
 	write_file("hwmon/hwmon3/energy1_input", "2500000\n", 8);
 	cr_assert(exe_amd_energy("", device, &mj) && mj == 2500);
