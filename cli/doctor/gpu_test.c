@@ -4,20 +4,26 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "cli/doctor/gpu_probe.h"
 #include "cli/format/gpu_usage.h"
 
-enum { GPUS_MAX = 256 };
+enum {
+	GPUS_MAX = 256,
+	TASK_MIB = 1024 /* of the host's memory, for a task with a CUDA or HIP context */
+};
 
 struct gpu_test {
 	struct test_jobs *jobs;
 	struct doctor *d;
 	struct doctor_report *report;
 	size_t count;
+	uint64_t memory_mib;	   /* that jobs can have on the node */
 	char *file[GPUS_MAX];	   /* by GPU index */
 	const char *pci[GPUS_MAX]; /* NULL without AutoDetect */
+	bool has_run;		   /* the job with one GPU */
 	bool opens_no_gpu;	   /* the job with one GPU could not open it */
 };
 
@@ -77,12 +83,26 @@ static bool parse_probe(const struct gpu_test *t, char *line, struct probe *ret)
 	return ret->index < (long)t->count;
 }
 
+/* With --overcommit, a job has by default the memory of one CPU for all its tasks. A --mem of the caller comes later
+ * and wins. NULL if no option is needed, or one of the caller's would conflict. */
+static const char *memory_option(const struct gpu_test *t, size_t gpus)
+{
+	for (size_t i = 0; i < t->jobs->option_count; i++)
+		if (strncmp(t->jobs->options[i], "--mem-per-", strlen("--mem-per-")) == 0)
+			return NULL;
+	if (!gpus || !t->memory_mib)
+		return NULL;
+	return mu_arena_printf(t->d->arena, "--mem=%llu",
+			       (unsigned long long)MIN(gpus * TASK_MIB, t->memory_mib));
+}
+
 /* Runs a task for each of GPUS, or one without any, and fills an element of PROBE for each. */
 static bool run_job(struct gpu_test *t, size_t gpus, struct probe *probe)
 {
 	size_t tasks = gpus ? gpus : 1, count = 0;
 	const char *const options[] = {"--overcommit", mu_arena_printf(t->d->arena, "--ntasks=%zu", tasks),
-				       gpus ? "--gpus-per-task=1" : "--gres=none", NULL};
+				       gpus ? "--gpus-per-task=1" : "--gres=none", memory_option(t, gpus),
+				       NULL};
 	const char *words[1 + GPUS_MAX + 1] = {"--" GPU_PROBE_WORD};
 
 	memcpy((void *)(words + 1), (void *)t->file, t->count * sizeof *words);
@@ -94,12 +114,17 @@ static bool run_job(struct gpu_test *t, size_t gpus, struct probe *probe)
 			count++;
 	if (!run.code && count == tasks)
 		return true;
-	if (gpus)
-		test_job_report_failure(t->jobs, &run,
-					mu_arena_printf(t->d->arena, "a job with %zu of the GPUs", gpus));
-	else /* Many sites keep such jobs off their GPU nodes. */
+	if (!gpus) { /* Many sites keep such jobs off their GPU nodes. */
 		report_skip(t->report, CHECK_GPU_ISOLATION, "a job without GPUs did not run: %s",
 			    run.message);
+		return false;
+	}
+	const char *what = mu_arena_printf(t->d->arena, "a job with %zu of the GPUs", gpus);
+
+	if (!test_job_report_failure(t->jobs, &run, what) && !t->has_run) {
+		report_fault(t->report, CHECK_GPU_DETECTION, "nothing was computed on the GPUs");
+		report_fix(t->report, "try again when a GPU is free, or raise --wait");
+	}
 	return false;
 }
 
@@ -177,12 +202,11 @@ static bool check_numbering(struct gpu_test *t, const struct probe *p)
 		report_fix(
 		    t->report,
 		    "check that the file exists, its permissions, and that the GPU's driver is loaded");
-	} else if (p->visible < 0 && t->jobs->is_acceptance) {
-		check_variables(t, p);
 	} else if (p->visible < 0) {
 		report_fault(t->report, CHECK_GPU_DETECTION,
 			     "tasks cannot load libcuda.so.1 or libamdhip64.so");
 		report_fix(t->report, "install it on the node, or set LD_LIBRARY_PATH");
+		check_variables(t, p);
 	} else if (p->error) {
 		report_fault(t->report, CHECK_GPU_DETECTION, "GPU %ld cannot be used: CUDA or HIP error %ld",
 			     p->index, p->error);
@@ -241,8 +265,11 @@ void gpu_test_run(struct test_jobs *jobs, const Mu__NodeRow *node)
 	struct gpu_test t = {.jobs = jobs, .d = jobs->d, .report = &jobs->d->report};
 	struct probe probe[GPUS_MAX];
 
+	t.memory_mib = node->real_memory_mib -
+		       MIN(node->conf ? node->conf->mem_spec_limit_mib : 0, node->real_memory_mib);
 	if (!check_detection(&t, node) || !run_job(&t, 1, probe))
 		return;
+	t.has_run = true;
 	check_isolation(&t, probe);
 	if (t.opens_no_gpu)
 		report_skip(t.report, CHECK_GPU_ISOLATION,

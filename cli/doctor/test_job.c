@@ -135,7 +135,7 @@ static const Mu__JobRow *find_record(struct test_jobs *jobs, Mu__Query *query)
 	return rows[count - 1]->job;
 }
 
-void test_job_report_failure(struct test_jobs *jobs, const struct test_run *run, const char *what)
+bool test_job_report_failure(struct test_jobs *jobs, const struct test_run *run, const char *what)
 {
 	struct doctor_report *report = &jobs->d->report;
 	Mu__Query query = MU__QUERY__INIT;
@@ -152,10 +152,12 @@ void test_job_report_failure(struct test_jobs *jobs, const struct test_run *run,
 			    "%s did not start within %u s, so its checks are missing; see muster why %u, "
 			    "and then try again or raise --wait",
 			    what, jobs->wait_sec, job->id);
-		return;
+		return false;
 	}
 	report_fault(report, CHECK_TEST_JOBS, "%s did not run: %s", what, run->message);
-	if (job && job->attempt)
+	if (job && job->state == JOB_OUT_OF_MEMORY)
+		report_fix(report, "it ran out of memory; give it more with --mem");
+	else if (job && job->attempt)
 		report_fix(
 		    report,
 		    "see muster why %u, and run muster doctor on the node; muster must be installed there",
@@ -167,6 +169,7 @@ void test_job_report_failure(struct test_jobs *jobs, const struct test_run *run,
 		report_fix(report,
 			   "the job was not accepted; correct the options for srun, such as -p PARTITION or "
 			   "-A ACCOUNT, or run muster doctor if the message is about the controllers");
+	return true;
 }
 
 const Mu__JobRow *test_job_wait_released(struct test_jobs *jobs, uint32_t id)

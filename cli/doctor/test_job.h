@@ -39,8 +39,8 @@ struct test_run test_job_run(struct test_jobs *jobs, const char *const *options,
 const char *test_run_value(struct test_jobs *jobs, const struct test_run *run, const char *probe,
 			   const char *key);
 
-/* Reports that the last job, which WHAT describes, gave no result. */
-void test_job_report_failure(struct test_jobs *jobs, const struct test_run *run, const char *what);
+/* Reports that the last job, which WHAT describes, gave no result. False if it was only skipped. */
+bool test_job_report_failure(struct test_jobs *jobs, const struct test_run *run, const char *what);
 
 /* The final record of job ID, or NULL if its nodes do not release it in time. */
 const Mu__JobRow *test_job_wait_released(struct test_jobs *jobs, uint32_t id);

@@ -56,9 +56,9 @@ def srun(c, node, *words):
     return c.run("srun", "-w", node, "--mem=256", *words, user=USER, env=libraries(c))
 
 
-def gpu_cluster(t, nodes):
+def gpu_cluster(t, nodes, **settings):
     local.write(t.dir + "/task-prolog", TASK_PROLOG % t.dir, 0o755)
-    c = t.cluster(controllers=1, nodes=nodes, nvml=2, settings={"TaskProlog": t.dir + "/task-prolog"})
+    c = t.cluster(controllers=1, nodes=nodes, nvml=2, settings={"TaskProlog": t.dir + "/task-prolog", **settings})
     for node in c.c["nodes"]:
         os.chmod(local.gpu_root(c.c, node) + "/cards", 0o666)
     return c
@@ -89,7 +89,8 @@ def need_two_cpus():
 @test(sizes="ci full", prolog=False, seconds=240)
 def test_acceptance_passes(t):
     need_two_cpus()
-    c = gpu_cluster(t, 2)
+    c = gpu_cluster(t, 2, DefMemPerCPU="150")
+    local.write(local.gpu_root(c.c, "n1") + "/fault", "large")
     done = accept(c).ok()
     passed = "users detection test-jobs isolation numbering accounting cpus memory directory scratch cleanup".split()
     expect(done, "ok", *((name, r"^on n\[1-2\]: ") for name in passed))
@@ -204,8 +205,8 @@ def test_acceptance_bad_input_and_interrupt(t):
         done = accept(c, "n1", *words)
         expect(done, "fault", ("test-jobs", "did not run: .*" + text))
         check("correct the options for srun" in done.out, "the remedy does not fit: %s", done.out)
-    done = c.run("muster", "doctor", "--json", "--acceptance", "n1", "--user", USER, env={"SECRET": "of root"}).ok()
-    check(any("cannot load libcuda" in text for _, text in findings(done, "skipped")), "the missing library is not named")
+    done = c.run("muster", "doctor", "--json", "--acceptance", "n1", "--user", USER, env={"SECRET": "of root"})
+    expect(done, "fault", ("detection", "cannot load libcuda"))
     check("of root" not in c.read("env." + USER), "the user's jobs have root's environment")
 
     busy = c.sbatch("-w", "n2", "--exclusive", "-o", "busy", "--wrap", "echo running; exec sleep 600")

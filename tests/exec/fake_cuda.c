@@ -1,12 +1,13 @@
 /* tests/exec/fake_cuda.c: the CUDA calls of muster doctor's test jobs, for the cards of deploy/local-cluster --nvml.
  * Like CUDA it numbers the cards that it can open. FAKE_CUDA plants a fault: "init" fails, the "order" is reversed,
- * or its work stays "unseen" by the fake NVML. */
+ * or its work stays "unseen" by the fake NVML. A "large" context takes 100 MiB of the host's memory. */
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+enum { CONTEXT_BYTES = 100 << 20 };
 enum { CARDS = 8, FIRST_BUS = 16, INVALID_VALUE = 1, NO_DEVICE = 100, SYSTEM_NOT_READY = 802 };
 
 static int visible, first_card, usable[CARDS], *shown;
@@ -63,6 +64,10 @@ int cuDeviceGetPCIBusId(char *bus, int size, int device)
 
 int cuDevicePrimaryCtxRetain(void **context, int device)
 {
+	static char *volatile host_memory;
+
+	if (has_fault("large") && (host_memory = malloc(CONTEXT_BYTES)))
+		memset(host_memory, 1, CONTEXT_BYTES);
 	*context = &first_card;
 	return device >= 0 && device < CARDS ? 0 : INVALID_VALUE;
 }
