@@ -270,7 +270,7 @@ static int update_nodes(struct scontrol *s, const struct scontrol_pair *pairs, s
 		return 1;
 	}
 	/* Every site program has this variable. */
-	u.has_by_hand = u.by_hand = u.reason && !getenv("SLURM_SCRIPT_CONTEXT");
+	u.has_by_hand = u.by_hand = (u.reason || u.state) && !getenv("SLURM_SCRIPT_CONTEXT");
 	e.kind_case = MU__EVENT__KIND_NODE_UPDATE;
 	e.node_update = &u;
 	return send(s, &e, "slurm_update error");

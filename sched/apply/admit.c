@@ -17,6 +17,7 @@
 #include "sched/policy/qos_choice.h"
 #include "sched/record/handlers.h"
 #include "sched/record/require_level.h"
+#include "sched/job/gpu_faults.h"
 #include "sched/job/released_refusals.h"
 #include "sched/job/evolve_job.h"
 #include "sched/apply/evolve_node.h"
@@ -193,17 +194,19 @@ static int admit_partition(const struct sch_state *st, Mu__Event *e, struct mu_e
 }
 
 /* A node in service gives out all of its devices. */
-static int check_faults(const struct sch_node *n, struct mu_err *err)
+static int check_faults(const struct sch_state *st, const struct sch_node *n, struct mu_err *err)
 {
+	const char *remedy = sch__since(st, SCH_LEVEL_GPU_OVERRIDES) ? "scontrol update State=RESUME by hand"
+								     : "systemctl reload muster-agent on the node";
 	for (size_t g = 0; n && g < n->row->n_gres; g++) {
 		const Mu__GresHave *have = n->row->gres[g];
 		for (uint32_t u = 0; u < have->n_unit; u++)
 			if (have->unit[u]->fault && *have->unit[u]->fault)
 				return mu_fail(err, MU_EINVAL,
 					       "%s %u of node %s is at fault (%s): reset or replace it once its jobs "
-					       "have ended, then run systemctl reload muster-agent on the node",
+					       "have ended, then run %s",
 					       have->name, have->first_index + u, n->row->name,
-					       have->unit[u]->fault);
+					       have->unit[u]->fault, remedy);
 	}
 	return 0;
 }
@@ -212,8 +215,8 @@ static int admit_node(const struct sch_state *st, Mu__Event *e, struct mu_err *e
 {
 	const Mu__NodeUpdate *u = e->node_update;
 	bool returns = u->state && *u->state && mu_list_has("RESUME,UNDRAIN,IDLE", u->state);
-	for (size_t i = 0; returns && i < u->n_node; i++)
-		if (check_faults(sch__node(st, u->node[i]), err))
+	for (size_t i = 0; returns && !sch__gpus_are_overruled(st, u) && i < u->n_node; i++)
+		if (check_faults(st, sch__node(st, u->node[i]), err))
 			return MU_EINVAL;
 	if ((sch__is_power_request(u) || u->n_addr || u->n_hostname) &&
 	    sch__require_level(st, SCH_LEVEL_POWER, "Power saving, a reboot or NodeAddr", err))

@@ -584,6 +584,8 @@ static void update_state(struct sch_ev *ev, struct sch_node *n, const Mu__NodeUp
 	default:
 		break;
 	}
+	if (sch__gpus_are_overruled(ev->st, u))
+		sch__gpus_overrule(ev, n);
 	sch__gpu_fault_follow_update(ev, n, word == WORD_RESUME || word == WORD_UNDRAIN);
 	if (u->fenced)
 		sch__node_release_all(ev, n);

@@ -516,6 +516,7 @@ static int order_set(const struct sch_state *st, const char *node, bool may_fold
 	struct mu_hash hash;
 	mu__order_set__init(set);
 	set->has_register_early = set->register_early = may_register_early(st, n);
+	SCH_SET(set, gpu_resume_pos, n->row->gpu_resume_pos);
 	set->node = n->row->name;
 	set->attempt = mu_arena_alloc(arena, (n->hold_count + 1) * sizeof(set->attempt[0]));
 	for (uint32_t i = 0; i < n->hold_count; i++) {

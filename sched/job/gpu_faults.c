@@ -36,6 +36,20 @@ static void note_waiting_jobs(struct sch_ev *ev, const struct sch_node *n, const
 	}
 }
 
+/* Drops what N has reported of its GPUs. Its agent reports what is left once it has followed the resume. */
+static void forget_conditions(struct sch_ev *ev, struct sch_node *n)
+{
+	Mu__NodeRow *row = n->row;
+
+	for (size_t g = 0; g < row->n_gres; g++)
+		for (size_t u = 0; u < row->gres[g]->n_unit; u++)
+			sch__replace(&row->gres[g]->unit[u]->fault, NULL);
+	sch__replace(&row->gpu_wait, NULL);
+	SCH_SET(row, gpu_wait_usec, 0);
+	SCH_SET(row, gpu_wait_drains, false);
+	sch__gpu_fault_clear(ev, n);
+}
+
 void sch__gpus_registered(struct sch_ev *ev, struct sch_node *n, const Mu__NodeRegistered *r,
 			  const char *broken, bool was_faulty)
 {
@@ -44,6 +58,11 @@ void sch__gpus_registered(struct sch_ev *ev, struct sch_node *n, const Mu__NodeR
 	    sch__same(r->gpu_wait, NULL) ? NULL : mu_arena_printf(ev->arena, "%.300s", r->gpu_wait);
 	bool drains = wait && r->gpu_wait_drains, drained_before = row->gpu_wait_drains;
 
+	if (r->has_seen_pos && r->seen_pos < row->gpu_resume_pos) {
+		forget_conditions(ev, n);
+		return;
+	}
+	SCH_SET(row, gpu_resume_pos, 0);
 	if (!wait || !row->gpu_wait)
 		SCH_SET(row, gpu_wait_usec, wait ? ev->now : 0);
 	sch__replace(&row->gpu_wait, wait);
@@ -53,14 +72,28 @@ void sch__gpus_registered(struct sch_ev *ev, struct sch_node *n, const Mu__NodeR
 	if (row->gpu_fault_is_common && !was_faulty && (broken || drains))
 		sch__gpu_fault_clear(ev, n);
 	if (broken) {
-		sch__gpu_fault_set(ev, n, broken);
+		sch__gpu_fault_set(ev, n, broken, r->gpu_fault_job, r->gpu_fault_uid);
 		sch__gpu_faults_registered(ev, n, false);
 	} else if (drains && !drained_before) {
-		sch__gpu_fault_set(ev, n, wait);
+		sch__gpu_fault_set(ev, n, wait, r->gpu_fault_job, r->gpu_fault_uid);
 	} else if (row->gpu_fault) {
 		sch__gpu_review_at(ev->st, ev->now);
 	}
 	sch__node_changed(ev->st, n);
+}
+
+bool sch__gpus_are_overruled(const struct sch_state *st, const Mu__NodeUpdate *u)
+{
+	return sch__since(st, SCH_LEVEL_GPU_OVERRIDES) && u->state && mu_list_has("RESUME", u->state) &&
+	       u->by_hand;
+}
+
+void sch__gpus_overrule(struct sch_ev *ev, struct sch_node *n)
+{
+	if (!n->row->gpu_wait && !sch__gpu_fault_lasts(n->row))
+		return;
+	forget_conditions(ev, n);
+	SCH_SET(n->row, gpu_resume_pos, ev->at->pos);
 }
 
 void sch__gpu_fault_follow_update(struct sch_ev *ev, struct sch_node *n, bool resumed)
@@ -112,12 +145,28 @@ static bool has_lasted(struct sch_ev *ev, const struct sch_node *n, int64_t sec)
 	return usec <= ev->now;
 }
 
-static void drain(struct sch_ev *ev, struct sch_node *n)
+/* False if the drain limits prevent it. */
+static bool drain(struct sch_ev *ev, struct sch_node *n)
 {
+	Mu__NodeRow *row = n->row;
+	/* The limits need only the user of a job that has been purged, and then apply to the whole cluster. */
+	struct sch_person user = {.uid = row->gpu_fault_uid};
+	const struct sch_job purged = {.id = row->gpu_fault_job, .who = &user};
+	const struct sch_job *j = sch__job(ev->st, row->gpu_fault_job);
+	const struct sch_drain lasting = {.reason = row->gpu_fault};
+	uint32_t flags = row->flags;
+
 	/* The drain of an invalid node ends with its next valid registration, so this one replaces it. */
-	if (n->row->flags & NODE_FLAG_INVALID_REG && sch__reason_is_invalid(n->row))
-		n->row->flags &= ~(uint32_t)NODE_FLAG_DRAIN;
-	sch__node_drain(ev, n, n->row->gpu_fault);
+	if (row->flags & NODE_FLAG_INVALID_REG && sch__reason_is_invalid(row))
+		row->flags &= ~(uint32_t)NODE_FLAG_DRAIN;
+	if (!row->gpu_fault_job) {
+		sch__node_drain(ev, n, row->gpu_fault);
+		return true;
+	}
+	if (sch__drain_within_limits(ev, n, j ? j : &purged, &lasting) == SCH_DRAINED)
+		return true;
+	row->flags = flags;
+	return false;
 }
 
 static void review_node(struct sch_ev *ev, struct sch_node *n, bool is_common)
@@ -142,8 +191,8 @@ static void review_node(struct sch_ev *ev, struct sch_node *n, bool is_common)
 	if (!has_lasted(ev, n, DRAIN_AFTER_SEC) || (row->gpu_fault_is_common && sch__gpu_fault_lasts(row)))
 		return;
 	sch__work_spend(ev->st, SCH_COST_CHANGE);
-	if (!row->gpu_fault_is_common)
-		drain(ev, n);
+	if (!row->gpu_fault_is_common && !drain(ev, n) && sch__gpu_fault_lasts(row))
+		return;
 	sch__gpu_fault_clear(ev, n);
 }
 

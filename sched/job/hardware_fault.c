@@ -102,7 +102,7 @@ static void take_gpu_fault(struct sch_ev *ev, struct sch_job *j, struct sch_node
 	const char *reason = mu_arena_printf(ev->arena, "gpu %u: %s", fault->gpu, detail);
 
 	if (sch__since(ev->st, SCH_LEVEL_GPU_STATES))
-		sch__gpu_fault_set(ev, n, reason);
+		sch__gpu_fault_set(ev, n, reason, j->id, j->who->uid);
 	else
 		sch__node_drain(ev, n, reason);
 }

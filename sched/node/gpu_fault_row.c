@@ -11,7 +11,7 @@ void sch__gpu_review_at(struct sch_state *st, int64_t usec)
 		SCH_SET(st->cluster, gpu_review_usec, due_usec);
 }
 
-void sch__gpu_fault_set(struct sch_ev *ev, struct sch_node *n, const char *fault)
+void sch__gpu_fault_set(struct sch_ev *ev, struct sch_node *n, const char *fault, uint32_t job, uint32_t uid)
 {
 	Mu__NodeRow *row = n->row;
 
@@ -19,6 +19,8 @@ void sch__gpu_fault_set(struct sch_ev *ev, struct sch_node *n, const char *fault
 		sch__replace(&row->gpu_fault, fault);
 		SCH_SET(row, gpu_fault_usec, ev->now);
 		SCH_SET(row, gpu_fault_is_common, false);
+		SCH_SET(row, gpu_fault_job, sch__since(ev->st, SCH_LEVEL_GPU_OVERRIDES) ? job : 0);
+		SCH_SET(row, gpu_fault_uid, row->gpu_fault_job ? uid : 0);
 	}
 	SCH_SET(row, gpu_runs_judged, false);
 	sch__node_changed(ev->st, n);
@@ -29,6 +31,8 @@ void sch__gpu_fault_clear(struct sch_ev *ev, struct sch_node *n)
 {
 	sch__replace(&n->row->gpu_fault, NULL);
 	SCH_SET(n->row, gpu_fault_usec, 0);
+	SCH_SET(n->row, gpu_fault_job, 0);
+	SCH_SET(n->row, gpu_fault_uid, 0);
 	SCH_SET(n->row, gpu_fault_is_common, false);
 	SCH_SET(n->row, gpu_runs_judged, false);
 	sch__node_changed(ev->st, n);

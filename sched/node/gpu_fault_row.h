@@ -4,8 +4,9 @@
 
 #include "sched/record/state.h"
 
-/* N has reported FAULT, the reason for a drain. The text and time of an earlier one stay. */
-void sch__gpu_fault_set(struct sch_ev *ev, struct sch_node *n, const char *fault);
+/* N has reported FAULT, the reason for a drain. It arose under JOB of the user UID, or under none if JOB is 0.
+ * The text, time and job of an earlier one stay. */
+void sch__gpu_fault_set(struct sch_ev *ev, struct sch_node *n, const char *fault, uint32_t job, uint32_t uid);
 void sch__gpu_fault_clear(struct sch_ev *ev, struct sch_node *n);
 
 /* Asks for a review at the first whole second from USEC on. */

@@ -64,6 +64,10 @@ void story_node_health(struct story *s, char **word, Mu__NodeRegistered *registr
 	if (wait || overdue)
 		registration->gpu_wait = mu_arena_strdup(&s->arena, wait ? wait : overdue);
 	registration->has_gpu_wait_drains = registration->gpu_wait_drains = overdue != NULL;
+	if (story_value(word, "gpujob")) {
+		registration->has_gpu_fault_job = true;
+		registration->gpu_fault_job = (uint32_t)strtoul(story_value(word, "gpujob"), NULL, 10);
+	}
 	if (health && strcmp(health, "checking") == 0)
 		registration->has_health_checking = registration->health_checking = true;
 	if (health && strcmp(health, "checked") == 0)
