@@ -60,6 +60,7 @@
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "exec/hardware/gpu_numa.h"
+#include "exec/hardware/nvml_record.h"
 #include "log/auth/auth_rotation.h"
 #include "log/os/clock.h"
 #include "log/os/daemon.h"
@@ -89,6 +90,8 @@ static void usage(FILE *to)
 		    "  -c               kill the jobs in the spool directory and discard their state\n"
 		    "  -C               print this host's hardware as a NodeName line and exit\n"
 		    "  -G               print the devices detected for gres.conf and exit\n"
+		    "  --record-gpus SECONDS\n"
+		    "                   print the NVIDIA driver's answers for a bug report and exit\n"
 		    "  -f FILE          configuration file\n"
 		    "  --conf-server HOST[:PORT][,...]\n"
 		    "                   fetch the configuration from these controllers\n"
@@ -115,7 +118,7 @@ static void usage(FILE *to)
 		    "  -V, --version    print the version and exit\n");
 }
 
-enum { EMULATE = 256, WATCH_GPUS, CONF_SERVER, AUTHINFO, DYNAMIC_CONF, EXTRA, INSTANCE_ID, INSTANCE_TYPE, RELOAD, READ_OUTPUT };
+enum { EMULATE = 256, WATCH_GPUS, CONF_SERVER, AUTHINFO, DYNAMIC_CONF, EXTRA, INSTANCE_ID, INSTANCE_TYPE, RELOAD, READ_OUTPUT, RECORD_GPUS };
 
 static const char *reload_pid;
 
@@ -169,6 +172,21 @@ static void slurmd_option(struct agent *a, int option)
 	}
 }
 
+static int record_gpus(const char *seconds)
+{
+	enum { SECONDS_MAX = 7 * 86400 };
+	struct mu_err err = {0};
+	char *end;
+	unsigned long count = strtoul(seconds, &end, 10);
+	if (*seconds < '0' || *seconds > '9' || *end || count > SECONDS_MAX)
+		diag_fatal("--record-gpus %s: give a number of seconds from 0 to %d", seconds, SECONDS_MAX);
+	if (exe_nvml_record((unsigned)count, stdout, &err))
+		diag_fatal("%s", err.text);
+	if (fflush(stdout) || ferror(stdout))
+		diag_fatal("cannot write the recording: %s", strerror(errno));
+	return 0;
+}
+
 static void read_options(struct agent *a, int argc, char **argv)
 {
 	static const struct option longs[] = {{"emulate", no_argument, NULL, EMULATE},
@@ -179,6 +197,7 @@ static void read_options(struct agent *a, int argc, char **argv)
 					      {"extra", required_argument, NULL, EXTRA},
 					      {"instance-id", required_argument, NULL, INSTANCE_ID},
 					      {"instance-type", required_argument, NULL, INSTANCE_TYPE},
+					      {"record-gpus", required_argument, NULL, RECORD_GPUS},
 					      {"reload", required_argument, NULL, RELOAD},
 					      {"systemd", no_argument, NULL, 'D'},
 					      {"watch-gpus", required_argument, NULL, WATCH_GPUS},
@@ -220,6 +239,8 @@ static void read_options(struct agent *a, int argc, char **argv)
 			break;
 		case WATCH_GPUS: /* the agent started itself: exec/hardware/gpu.h */
 			exit(exe_gpu_watch(optarg, EXE_GPU_FD));
+		case RECORD_GPUS:
+			exit(record_gpus(optarg));
 		case READ_OUTPUT:
 			output_reader_run();
 		case 'h':

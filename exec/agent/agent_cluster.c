@@ -282,6 +282,7 @@ static void follow_orders(struct agent *a, const Mu__OrderSet *set, const Mu__Lo
 	resync_runs(a, set);
 	agent_strays_end(a, true);
 	job_cgroup_prepare(a);
+	agent_gpu_follow_resume(a, set->gpu_resume_pos);
 	run_orders_apply(a, set);
 	if (set->suspect_since_usec > a->suspect_since_usec)
 		a->health_wanted = true;

@@ -21,6 +21,7 @@
 
 #include "exec/agent/gpu_health.h"
 #include "exec/agent/gpu_process.h"
+#include "exec/agent/gpu_store.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/launch/agent_prog.h"
 #include "exec/agent/launch/run_energy.h"
@@ -31,7 +32,9 @@
 #include "exec/common/spool.h"
 #include "exec/hardware/gpu_energy.h"
 #include "exec/hardware/gres.h"
+#include "exec/hardware/kernel_xids.h"
 #include "log/os/diag.h"
+#include "proto/base/min_max.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_gres.h"
 #include "proto/schema/pb.h"
@@ -67,6 +70,8 @@ struct agent_gpu_state {
 	bool sampled;		   /* by the present monitor */
 	struct gpu_health health[EXE_GRES_UNITS_MAX];
 	struct gpu_wait wait;
+	struct gpu_store store;
+	bool is_restart; /* an agent has run before in this boot */
 	struct gpu_power power;
 	struct mu_buf saved_map, last_trouble;
 };
@@ -253,6 +258,24 @@ static void plan_scan(struct agent *a)
 	g->scan_due_usec = g->how || a->inventory.gres_trouble ? exe_boot_usec() + pause : INT64_MAX;
 }
 
+/* The first read gets what was logged before the agent started. That counts only from where an earlier agent stopped.
+ * True if there was an Xid of an idle GPU. */
+static bool read_kernel_log(struct agent *a)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf xids = {0};
+	struct agent_gpu_state *g = a->gpu.state;
+	bool idle = false;
+	if (g->log_fd >= 0)
+		exe_kernel_xids_read(g->log_fd, &xids);
+	const struct exe_xid_record *record = (const struct exe_xid_record *)xids.data;
+	for (size_t i = 0; i < xids.len / sizeof *record; i++) {
+		if (g->settled || (g->is_restart && record[i].sequence >= g->store.log_next))
+			idle = gpu_health_logged(a, g->health, &record[i]) || idle;
+		g->store.log_next = MU_MAX(g->store.log_next, record[i].sequence + 1);
+	}
+	return idle;
+}
+
 /* Rebuilds the inventory's GRES from the last scan. */
 static void refresh(struct agent *a)
 {
@@ -265,6 +288,7 @@ static void refresh(struct agent *a)
 	log_trouble(a);
 	if (a->conf->gpu_detect) {
 		gpu_health_scanned(a, g->health, g->found);
+		read_kernel_log(a);
 		save_map(a);
 		take_energy(a, g->found, g->found);
 	}
@@ -415,7 +439,7 @@ void agent_gpu_serve(struct agent *a)
 	struct agent_gpu_state *g = a->gpu.state;
 	struct epoll_event event[3];
 	epoll_wait(a->gpu.fd, event, 3, 0); /* Only resets the edges: all three are read. */
-	if (g->log_fd >= 0 && gpu_health_read_log(a, g->health, g->log_fd))
+	if (g->settled && read_kernel_log(a))
 		scan_soon(g);
 	read_monitor(a);
 	read_scan(a);
@@ -452,8 +476,20 @@ static bool wants_watching(const struct agent *a, const struct exe_unit *u)
 	return wanted && can_watch(a, u);
 }
 
+/* After an upgrade of the driver's packages no other monitor can start, so this one stays while it has work. */
+static bool monitor_is_irreplaceable(const struct agent *a)
+{
+	const struct agent_gpu_state *g = a->gpu.state;
+	for (size_t i = 0; g->monitor.pid && !g->monitor.stop_boot_usec && i < a->inventory.unit_count; i++)
+		if (g->is_watched[i] && g->health[i].driver == MU_GPU_VERSION_MISMATCH && gpu_in_use(a, &a->inventory.unit[i]))
+			return true;
+	return false;
+}
+
 static bool monitor_is_current(const struct agent *a)
 {
+	if (monitor_is_irreplaceable(a))
+		return true;
 	if (a->gpu.state->monitor.pid && (bool)a->gpu.state->watched->reads_energy != reads_energy(a))
 		return false;
 	for (size_t i = 0; i < a->inventory.unit_count; i++)
@@ -503,7 +539,7 @@ bool agent_gpu_reaped(struct agent *a, pid_t pid)
 			scan_soon(g); /* The driver may have been upgraded. */
 		}
 		for (size_t i = 0; i < a->inventory.unit_count; i++) {
-			if (g->is_watched[i] && (g->health[i].fault[0] || g->health[i].seen))
+			if (g->is_watched[i] && (g->health[i].fault[0] || g->health[i].present))
 				scan_soon(g);
 			g->health[i].monitored = false;
 		}
@@ -556,19 +592,29 @@ bool agent_gpu_release(struct agent *a, struct agent_attempt *t)
 		start_monitor(a);
 	}
 	bool watched = holds_watched(a, t);
-	if (watched || check)
+	if ((watched || check) && !monitor_is_irreplaceable(a))
 		gpu_process_stop(&g->monitor, false);
 	bool epilog = mu_conf_stored(a->live, MU_KEY_Epilog) != NULL;
 	if (epilog)
 		interrupt_scan(a);
 	t->waits_for_gpus = (epilog && is_stopping(&g->scan)) || ((watched || check) && is_stopping(&g->monitor));
 	t->gpus_checked = t->gpus_checked || watched || !t->waits_for_gpus;
+	if (!t->waits_for_gpus && (t->codes.exit_code || t->codes.exit_signal))
+		gpu_health_run_failed(a, g->health, t);
 	return !t->waits_for_gpus;
 }
 
 void agent_gpu_describe(const struct agent *a, Mu__NodeRegistered *registration)
 {
-	if (!a->gpu.state || !a->gpu.state->wait.text[0])
+	const struct gpu_health *h = agent_gpu_health(a);
+	for (size_t i = 0; h && i < a->inventory.unit_count; i++) {
+		if (!h[i].job || !(h[i].fault[0] || gpu_health_is_overdue(a, &h[i])))
+			continue;
+		registration->has_gpu_fault_job = registration->has_gpu_fault_uid = true;
+		registration->gpu_fault_job = h[i].job;
+		registration->gpu_fault_uid = h[i].uid;
+	}
+	if (!h || !a->gpu.state->wait.text[0])
 		return;
 	registration->gpu_wait = a->gpu.state->wait.text;
 	registration->has_gpu_wait_drains = registration->gpu_wait_drains = a->gpu.state->wait.drains;
@@ -577,6 +623,19 @@ void agent_gpu_describe(const struct agent *a, Mu__NodeRegistered *registration)
 const struct gpu_health *agent_gpu_health(const struct agent *a)
 {
 	return a->gpu.state && a->conf->gpu_detect ? a->gpu.state->health : NULL;
+}
+
+void agent_gpu_follow_resume(struct agent *a, uint64_t resume_pos)
+{
+	struct agent_gpu_state *g = a->gpu.state;
+	if (!agent_gpu_health(a) || !resume_pos || resume_pos == g->store.resume_pos)
+		return;
+	if (!g->settled)
+		refresh(a);
+	g->store.resume_pos = resume_pos;
+	gpu_health_resumed(a, g->health);
+	gpu_health_review(a, g->health, &g->wait);
+	gpu_store_save(a, &g->store, g->health);
 }
 
 void agent_gpu_rescan(struct agent *a)
@@ -620,8 +679,8 @@ int64_t agent_gpu_due(const struct agent *a)
 {
 	if (!a->gpu.state)
 		return INT64_MAX;
-	int64_t scan = scan_due(a), monitor = monitor_due(a);
-	return !a->gpu.state->settled ? 0 : scan < monitor ? scan : monitor;
+	int64_t scan = scan_due(a), monitor = monitor_due(a), review = gpu_health_due(a, a->gpu.state->health);
+	return a->gpu.state->settled ? MU_MIN(MU_MIN(scan, monitor), review) : 0;
 }
 
 static void scan_timer(struct agent *a)
@@ -664,6 +723,16 @@ void agent_gpu_skip_pause(struct agent *a, int64_t pause_usec)
 	a->gpu.state->monitor.heard_boot_usec += pause_usec;
 }
 
+static void review_health(struct agent *a)
+{
+	struct agent_gpu_state *g = a->gpu.state;
+	gpu_health_review(a, g->health, &g->wait);
+	if (a->registered && !a->register_wanted && !a->gpu.changed && !a->gpu.registering)
+		for (size_t i = 0; i < a->inventory.unit_count; i++)
+			g->health[i].registered = true;
+	gpu_store_save(a, &g->store, g->health);
+}
+
 void agent_gpu_timer(struct agent *a)
 {
 	struct agent_gpu_state *g = a->gpu.state;
@@ -672,9 +741,6 @@ void agent_gpu_timer(struct agent *a)
 		return;
 	if (!g->settled)
 		refresh(a);
-	if (a->registered && !a->register_wanted && !a->gpu.changed && !a->gpu.registering)
-		for (size_t i = 0; i < a->inventory.unit_count; i++)
-			g->health[i].registered = true;
 	/* A run whose GPUs have all vanished has no monitor, and --gpu-idle must still count. */
 	if (a->conf->gpu_detect && !g->monitor.pid && monitor_is_current(a)) {
 		memset(g->use, 0, sizeof g->use);
@@ -683,7 +749,7 @@ void agent_gpu_timer(struct agent *a)
 	check_silence(a, &g->scan);
 	check_silence(a, &g->monitor);
 	if (a->conf->gpu_detect)
-		gpu_health_review(a, g->health, &g->wait);
+		review_health(a);
 	if (exe_boot_usec() >= scan_due(a))
 		scan_timer(a);
 	if (exe_boot_usec() < monitor_due(a))
@@ -716,13 +782,9 @@ static void open_kernel_log(struct agent *a)
 {
 	struct agent_gpu_state *g = a->gpu.state;
 	struct epoll_event event = {.events = EPOLLIN | EPOLLET};
-	char path[4096];
-	snprintf(path, sizeof path, "%s/dev/kmsg", exe_gpu_root());
-	g->log_fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	g->log_fd = exe_kernel_xids_open();
 	if (g->log_fd < 0 || epoll_ctl(a->gpu.fd, EPOLL_CTL_ADD, g->log_fd, &event))
-		diag_info("%s: %s; Xid errors are noticed only on GPUs that jobs use", path, strerror(errno));
-	else
-		lseek(g->log_fd, 0, SEEK_END);
+		diag_info("%s/dev/kmsg: %s; Xid errors are noticed only on GPUs that jobs use", exe_gpu_root(), strerror(errno));
 }
 
 /* The child is waited for here, because the agent may fork into the background next. */
@@ -785,6 +847,8 @@ void agent_gpu_start(struct agent *a)
 		map->slot[i]->pinned = map->slot[i]->expected = !a->print_gres;
 	if (exe_gres_take(&a->inventory, a->conf, g->found, map, &err))
 		diag_fatal("%s", err.text);
+	if (a->conf->gpu_detect && !a->print_gres)
+		g->is_restart = gpu_store_load(a, &g->store, g->health);
 	if (a->print_gres)
 		log_trouble(a);
 	else if (exe_gpu_source_find(how) == &exe_gpu_nvml || (how && strcmp(how, EXE_GPU_ANY) == 0))
@@ -795,6 +859,8 @@ void agent_gpu_stop(struct agent *a)
 {
 	if (!a->gpu.state)
 		return;
+	if (a->conf->gpu_detect && a->gpu.state->settled)
+		gpu_store_save(a, &a->gpu.state->store, a->gpu.state->health);
 	gpu_process_stop(&a->gpu.state->scan, true);
 	gpu_process_stop(&a->gpu.state->monitor, true);
 }

@@ -9,6 +9,8 @@ void agent_gpu_start(struct agent *a);
 void agent_gpu_serve(struct agent *a); /* its descriptor has something */
 /* Makes the agent close the GPUs of T, whose steps are over. False: it has not yet; ask again. */
 bool agent_gpu_release(struct agent *a, struct agent_attempt *t);
+/* Takes OrderSet.gpu_resume_pos. */
+void agent_gpu_follow_resume(struct agent *a, uint64_t resume_pos);
 /* Scans as soon as possible, even while a prolog or an epilog runs. */
 void agent_gpu_rescan(struct agent *a);
 /* Says in REGISTRATION why GPUs are not ready or cannot be observed. The text is borrowed. */

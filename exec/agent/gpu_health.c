@@ -1,28 +1,31 @@
 /* exec/agent/gpu_health.c: see gpu_health.h. */
 #include "exec/agent/gpu_health.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/runtime/feature_version.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "exec/hardware/gres.h"
-#include "exec/hardware/xid.h"
 #include "log/os/diag.h"
+#include "proto/base/min_max.h"
 #include "proto/config/conf.h"
+#include "proto/config/extra_keys.h"
+#include "proto/layout/step_gres.h"
 #include "proto/value/hang_limit.h"
 #include "proto/value/states.h"
 
 enum {
 	FIRST_SAMPLE_USEC = 20000000,
-	GRACE_TIMEOUTS = 3, /* of MusterGpuTimeout */
-	LOG_RECORD_MAX = 8192,
-	LOG_READS_MAX = 65536 /* more records than the kernel's buffer usually holds */
+	GRACE_TIMEOUTS = 3,	  /* of MusterGpuTimeout */
+	INCIDENT_USEC = 2000000,  /* the signals of one memory error arrive within this time */
+	CONTAINED_USEC = 10000000 /* and the ECC count has caught up with its Xid after this time */
 };
+
+#define XID_EVENTS (MU_GPU_BIT(MU_GPU_UNKNOWN_XID) | MU_GPU_BIT(MU_GPU_XID) | MU_GPU_BIT(MU_GPU_HARDWARE_XID))
+#define ECC_EVENTS (MU_GPU_BIT(MU_GPU_ECC_ON_CARD) | MU_GPU_BIT(MU_GPU_ECC_ERROR))
 
 struct exe_unit *gpu_unit_of(struct agent *a, const Mu__GpuCard *card)
 {
@@ -95,221 +98,279 @@ void gpu_health_warn_unmeasured(struct agent *a)
 	}
 }
 
-/* ---- not ready, and cannot be observed ---- */
+/* ---- what follows from the conditions ---- */
 
-int64_t gpu_health_grace_usec(const struct agent *a)
+/* The last row of the table that is in SET. */
+static enum mu_gpu_condition gravest(uint32_t set)
 {
-	return GRACE_TIMEOUTS * mu_conf_MusterGpuTimeout(a->live) * INT64_C(1000000);
+	uint32_t condition = MU_GPU_CONDITION_COUNT - 1;
+
+	while (condition && !(set & MU_GPU_BIT(condition)))
+		condition--;
+	return condition;
 }
 
-enum mu_gpu_condition gpu_health_wait_condition(const struct gpu_health *h)
+static uint32_t conditions_in(enum mu_gpu_state state)
 {
-	if (h->driver)
-		return h->driver;
-	return mu_gpu_rule(h->seen)->state == MU_GPU_BROKEN ? MU_GPU_NONE : h->seen;
+	uint32_t set = 0;
+
+	for (uint32_t i = 0; i < MU_GPU_CONDITION_COUNT; i++)
+		if (mu_gpu_rule(i)->state == state)
+			set |= MU_GPU_BIT(i);
+	return set;
 }
-
-bool gpu_health_is_overdue(const struct agent *a, const struct gpu_health *h)
-{
-	if (h->unready_boot_usec)
-		return exe_boot_usec() - h->unready_boot_usec >= gpu_health_grace_usec(a);
-	return mu_gpu_rule(gpu_health_wait_condition(h))->drain == MU_GPU_DRAINS_AT_ONCE;
-}
-
-static void describe_wait(const struct exe_unit *u, const struct gpu_health *h, struct gpu_wait *ret)
-{
-	const struct mu_gpu_rule *rule = mu_gpu_rule(gpu_health_wait_condition(h));
-	char subject[32] = "gpus";
-
-	if (!h->driver)
-		snprintf(subject, sizeof subject, "gpu %u", u->index);
-	snprintf(ret->text, sizeof ret->text, "%s %s: %s; %s", subject, mu_gpu_state_text(rule->state),
-		 rule->text, rule->remedy);
-}
-
-void gpu_health_review(struct agent *a, struct gpu_health *health, struct gpu_wait *wait)
-{
-	struct gpu_wait now = {0};
-
-	for (size_t i = 0; i < a->inventory.unit_count && !agent_predates(a, SCH_LEVEL_GPU_STATES); i++) {
-		const struct exe_unit *u = &a->inventory.unit[i];
-		struct gpu_health *h = &health[i];
-		enum mu_gpu_condition condition =
-		    u->card && u->counted ? gpu_health_wait_condition(h) : MU_GPU_NONE;
-
-		if (mu_gpu_rule(condition)->drain != MU_GPU_DRAINS_AFTER_GRACE)
-			h->unready_boot_usec = 0;
-		else if (!h->unready_boot_usec)
-			h->unready_boot_usec = exe_boot_usec();
-		if (!condition || now.drains)
-			continue;
-		now.drains = gpu_health_is_overdue(a, h);
-		if (now.drains || !now.text[0])
-			describe_wait(u, h, &now);
-	}
-	if (now.drains == wait->drains && strcmp(now.text, wait->text) == 0)
-		return;
-	*wait = now;
-	a->gpu.changed = true;
-	if (now.text[0])
-		diag_error("%s; %s", now.text,
-			   now.drains ? "the node will be drained" : "new jobs wait meanwhile");
-	else
-		diag_info("all GPUs are ready and can be observed");
-}
-
-/* ---- broken ---- */
 
 /* Before SCH_LEVEL_GPU_STATES, every condition is a fault, except errors of NVML on a card that it still lists. */
-static bool is_fault(const struct agent *a, enum mu_gpu_condition condition)
+static uint32_t fault_conditions(const struct agent *a)
 {
 	if (agent_predates(a, SCH_LEVEL_GPU_STATES))
-		return condition && condition != MU_GPU_STARTING && condition != MU_GPU_DRIVER_ERROR;
-	return mu_gpu_rule(condition)->state == MU_GPU_BROKEN;
+		return ~(MU_GPU_BIT(MU_GPU_STARTING) | MU_GPU_BIT(MU_GPU_DRIVER_ERROR));
+	return conditions_in(MU_GPU_BROKEN);
 }
 
-static bool xid_is_fault(const struct agent *a, uint32_t xid)
+static uint32_t report_only(const struct agent *a)
 {
-	return exe_xid_drains(xid, mu_conf_stored(a->live, MU_KEY_MusterXidDrain),
-			      mu_conf_stored(a->live, MU_KEY_MusterXidIgnore));
+	uint32_t version = a->feature_version ? a->feature_version : SCH_LEVEL_GPU_OVERRIDES;
+
+	return mu_gpu_conditions_parse(mu_conf_extra(a->live, MU_KEY_MusterGpuReportOnly, version));
 }
 
-static void raise_fault(struct agent *a, struct gpu_health *h, struct exe_unit *u, const char *fault)
+static enum mu_gpu_condition xid_condition(const struct agent *a, uint32_t xid)
 {
-	char text[640];
-	if (h->fault[0] && !h->hang)
-		return;
-	h->hang = false;
-	h->xid = 0;
-	snprintf(h->fault, sizeof h->fault, "%s", fault);
+	return exe_xid_condition(xid, mu_conf_stored(a->live, MU_KEY_MusterXidDrain),
+				 mu_conf_stored(a->live, MU_KEY_MusterXidIgnore));
+}
+
+static uint32_t states_of(const struct gpu_health *h)
+{
+	return (h->present | MU_GPU_BIT(h->driver)) & ~MU_GPU_BIT(MU_GPU_NONE);
+}
+
+void gpu_health_text(const struct gpu_health *h, enum mu_gpu_condition condition, char text[GPU_TEXT_BYTES])
+{
+	if (MU_GPU_BIT(condition) & XID_EVENTS)
+		snprintf(text, GPU_TEXT_BYTES, "%s %u", mu_gpu_rule(condition)->text, h->xid);
+	else
+		snprintf(text, GPU_TEXT_BYTES, "%s", mu_gpu_rule(condition)->text);
+}
+
+/* TEXT replaces that of CAUSE unless it is NULL. */
+static void raise_fault(struct agent *a, struct gpu_health *h, struct exe_unit *u,
+			enum mu_gpu_condition cause, const char *text)
+{
+	char message[640];
+
+	h->cause = cause;
+	gpu_health_text(h, cause, h->fault);
+	if (text)
+		snprintf(h->fault, sizeof h->fault, "%s", text);
 	h->registered = false;
 	u->row->fault = h->fault;
 	a->gpu.changed = true;
-	snprintf(text, sizeof text, "GPU %u (%s) of node %s: %s", u->index, u->card->uuid, a->node, h->fault);
-	diag_error("%s", text);
+	snprintf(message, sizeof message, "GPU %u (%s) of node %s: %s", u->index, u->card->uuid, a->node,
+		 h->fault);
+	diag_error("%s", message);
 	for (struct agent_attempt *t = a->attempt; t; t = t->next)
 		if (gpu_job_holds(t, u))
-			agent_tell_job(t, text);
+			agent_tell_job(t, message);
 }
 
-void gpu_health_driver_fails(struct agent *a, struct gpu_health *health, enum mu_gpu_condition condition)
+static void clear_fault(struct agent *a, struct gpu_health *h, struct exe_unit *u)
+{
+	diag_info("GPU %u (%s) no longer has the fault \"%s\"", u->index, u->card->uuid, h->fault);
+	h->fault[0] = 0;
+	h->cause = MU_GPU_NONE;
+	u->row->fault = NULL;
+	a->gpu.changed = true;
+}
+
+static void note_holder(const struct agent *a, struct gpu_health *h, const struct exe_unit *u)
+{
+	const struct agent_attempt *t = a->attempt;
+
+	while (t && !gpu_job_holds(t, u))
+		t = t->next;
+	h->job = t ? t->order->job : 0;
+	h->uid = t ? t->order->uid : 0;
+}
+
+static void log_report_only(struct gpu_health *h, const struct exe_unit *u, uint32_t set)
+{
+	for (uint32_t i = 0; i < MU_GPU_CONDITION_COUNT; i++)
+		if (set & ~h->logged & MU_GPU_BIT(i))
+			diag_error("GPU %u (%s): %s; MusterGpuReportOnly covers %s", u->index, u->card->uuid,
+				   mu_gpu_rule(i)->text, mu_gpu_rule(i)->name);
+	h->logged = set;
+}
+
+/* Derives the fault and the wait of a GPU from its conditions. FAULT_TEXT is for a new fault, and may be NULL. */
+static void judge(struct agent *a, struct gpu_health *h, struct exe_unit *u, const char *fault_text)
+{
+	uint32_t reported = report_only(a);
+	uint32_t states = u->counted || !u->missing ? states_of(h) : 0;
+
+	log_report_only(h, u, (states | h->events) & reported);
+	h->events &= ~reported;
+	/* While a GPU cannot be observed, nothing shows that a state has ended. */
+	if (!(states & conditions_in(MU_GPU_UNOBSERVABLE) & ~h->overruled))
+		h->overruled &= states;
+	uint32_t acting = (states & ~h->overruled & ~reported) | h->events;
+	uint32_t faults = acting & fault_conditions(a);
+
+	if (acting & ~h->acting) {
+		h->registered = false;
+		note_holder(a, h, u);
+	}
+	h->acting = acting;
+	h->wait = gravest(acting & ~faults);
+	/* Only before SCH_LEVEL_GPU_STATES is a silent driver a fault. Any other replaces it. */
+	bool was_silence = h->cause == MU_GPU_NO_ANSWER;
+	bool is_disregarded = MU_GPU_BIT(h->cause) & (reported | h->overruled);
+	bool must_be_idle = agent_predates(a, SCH_LEVEL_GPU_STATES) && !was_silence;
+	bool may_be_over = h->registered && !u->missing && !(must_be_idle && gpu_in_use(a, u));
+
+	if (faults && (!h->fault[0] || (was_silence && faults != MU_GPU_BIT(MU_GPU_NO_ANSWER))))
+		raise_fault(a, h, u, gravest(faults), fault_text);
+	else if (!faults && h->fault[0] && (is_disregarded || may_be_over))
+		clear_fault(a, h, u);
+}
+
+/* ---- events ---- */
+
+static void add_xid_event(const struct agent *a, struct gpu_health *h, uint32_t xid)
+{
+	enum mu_gpu_condition condition = xid_condition(a, xid);
+
+	if (condition > gravest(h->events & XID_EVENTS) && !(report_only(a) & MU_GPU_BIT(condition)))
+		h->xid = xid;
+	h->events |= MU_GPU_BIT(condition);
+}
+
+static void begin_memory_error(struct gpu_health *h)
+{
+	if (!h->memory_error_boot_usec)
+		h->memory_error_boot_usec = exe_boot_usec();
+}
+
+/* The driver has ended the processes that a contained error affects, and the others may go on. The ECC count is that
+ * of the whole card, so it is no evidence about the run on any one instance. */
+static void judge_memory_error(const struct agent *a, struct gpu_health *h, const struct exe_unit *u)
+{
+	bool is_contained = h->contained_boot_usec;
+
+	if (h->has_double_bit_xid && !is_contained)
+		add_xid_event(a, h, EXE_XID_DOUBLE_BIT);
+	else if (h->has_double_bit_xid || (!is_contained && u->card->mig))
+		h->events |= MU_GPU_BIT(MU_GPU_ECC_ON_CARD);
+	else if (!is_contained)
+		h->events |= MU_GPU_BIT(MU_GPU_ECC_ERROR);
+	h->memory_error_boot_usec = 0;
+	h->has_double_bit_xid = false;
+}
+
+static void note_contained(const struct agent *a, struct gpu_health *health, const struct exe_unit *u)
 {
 	for (size_t i = 0; i < a->inventory.unit_count; i++) {
-		struct exe_unit *u = &a->inventory.unit[i];
-		health[i].driver = condition;
-		if (!is_fault(a, condition) || !u->card || !u->counted || health[i].fault[0])
-			continue;
-		raise_fault(a, &health[i], u, mu_gpu_rule(condition)->text);
-		health[i].hang = true;
+		const Mu__GpuCard *card = a->inventory.unit[i].card;
+
+		if (card && card->pci && strcmp(card->pci, u->card->pci) == 0)
+			health[i].contained_boot_usec = exe_boot_usec();
 	}
 }
 
-static void take_xid(struct agent *a, struct gpu_health *h, struct exe_unit *u, uint32_t xid)
+static void take_xid(const struct agent *a, struct gpu_health *health, const struct exe_unit *u, uint32_t xid)
 {
-	char text[32];
-	snprintf(text, sizeof text, "%s %u", mu_gpu_rule(MU_GPU_XID)->text, xid);
-	if (xid_is_fault(a, xid)) {
-		raise_fault(a, h, u, text);
-		if (!h->xid)
-			h->xid = xid;
-		return;
-	}
-	h->ecc_excused = h->ecc_excused || xid == EXE_XID_CONTAINED_ECC || xid == EXE_XID_DOUBLE_BIT;
+	struct gpu_health *h = &health[u - a->inventory.unit];
+	enum mu_gpu_condition condition = xid_condition(a, xid);
+	bool is_disregarded = !condition || report_only(a) & MU_GPU_BIT(condition);
+
 	if (xid != h->last_xid) /* A faulty program can cause thousands. */
-		diag_info("GPU %u (%s): %s, which does not drain the node", u->index, u->card->uuid, text);
+		diag_info("GPU %u (%s): Xid %u%s", u->index, u->card->uuid, xid,
+			  is_disregarded ? ", which does not drain the node" : "");
 	h->last_xid = xid;
+	if (xid == EXE_XID_CONTAINED_ECC || (xid == EXE_XID_DOUBLE_BIT && is_disregarded))
+		note_contained(a, health, u);
+	if (xid == EXE_XID_DOUBLE_BIT && !is_disregarded) {
+		begin_memory_error(h);
+		h->has_double_bit_xid = true;
+	} else if (condition) {
+		add_xid_event(a, h, xid);
+	}
 }
 
-/* Errors from before the agent started do not count. A lower count means that the GPU was reset. */
-static void take_ecc_count(struct agent *a, struct gpu_health *h, struct exe_unit *u, uint64_t count)
+/* Errors from before the agent's first start in this boot do not count. A lower count means that the GPU was reset. */
+static void take_ecc_count(struct gpu_health *h, uint64_t count)
 {
-	if (h->ecc_known && count > h->ecc_count) {
-		if (!h->ecc_excused) {
-			h->ecc_fault = true;
-			raise_fault(a, h, u, mu_gpu_rule(MU_GPU_ECC_ERROR)->text);
-		}
-		h->ecc_excused = false;
-	}
+	if (h->ecc_known && count > h->ecc_count && !h->contained_boot_usec)
+		begin_memory_error(h);
 	if (count < h->ecc_count)
-		h->ecc_fault = h->ecc_excused = false;
+		h->events &= ~ECC_EVENTS;
+	if (!h->memory_error_boot_usec && exe_boot_usec() - h->contained_boot_usec > CONTAINED_USEC)
+		h->contained_boot_usec = 0;
 	h->ecc_count = count;
 	h->ecc_known = true;
 }
 
-static struct exe_unit *subject_of(struct agent *a, const Mu__GpuReport *cards, const Mu__GpuFault *f)
+/* After a scan has found the GPU. NVML does not report resets, so an Xid of the hardware waits for a resume, where
+ * that can end it. Any other Xid ends with the jobs on the GPU. */
+static void end_events(const struct agent *a, struct gpu_health *h, const struct exe_unit *u)
 {
-	return f->card < cards->n_card ? gpu_unit_of(a, cards->card[f->card]) : NULL;
+	if (!h->registered || gpu_in_use(a, u))
+		return;
+	if (agent_predates(a, SCH_LEVEL_GPU_OVERRIDES))
+		h->events &= ~XID_EVENTS;
+	h->events &= ~XID_EVENTS | MU_GPU_BIT(MU_GPU_HARDWARE_XID);
 }
 
-/* Xids first: they name the cause of a state, and explain ECC counts. */
-static void take_faults(struct agent *a, struct gpu_health *health, const Mu__GpuReport *cards,
+/* ---- observations ---- */
+
+/* Takes the Xids and ECC counts of REPORT. A scan's count may be older than that of the monitor. */
+static void take_events(struct agent *a, struct gpu_health *health, const Mu__GpuReport *cards,
 			const Mu__GpuReport *report)
 {
-	const size_t count = report->n_fault;
+	bool is_scan = cards == report;
 
-	for (size_t i = 0; i < 2 * count; i++) {
-		bool is_first_pass = i < count;
-		const Mu__GpuFault *f = report->fault[is_first_pass ? i : i - count];
-		struct exe_unit *u = subject_of(a, cards, f);
-		if (!u || is_first_pass != (bool)f->has_xid)
+	for (size_t i = 0; i < report->n_fault; i++) {
+		const Mu__GpuFault *f = report->fault[i];
+		const struct exe_unit *u =
+		    f->card < cards->n_card ? gpu_unit_of(a, cards->card[f->card]) : NULL;
+
+		if (!u)
 			continue;
 		struct gpu_health *h = &health[u - a->inventory.unit];
+
 		if (f->has_xid)
-			take_xid(a, h, u, f->xid);
-		else if (!f->has_condition)
-			take_ecc_count(a, h, u, f->uncorrected);
-		else if (is_fault(a, f->condition))
-			raise_fault(a, h, u, mu_gpu_rule(f->condition)->text);
+			take_xid(a, health, u, f->xid);
+		else if (f->has_uncorrected && !(is_scan && h->monitored))
+			take_ecc_count(h, f->uncorrected);
 	}
 }
 
-static enum mu_gpu_condition reported_condition(const Mu__GpuReport *report, uint32_t card)
+static uint32_t reported_states(const Mu__GpuReport *report, uint32_t card)
 {
+	uint32_t set = 0;
+
 	for (size_t i = 0; i < report->n_fault; i++)
-		if (report->fault[i]->card == card && report->fault[i]->has_condition)
-			return report->fault[i]->condition;
-	return MU_GPU_NONE;
-}
-
-/* Whether the fault in H can be over although a job still uses the GPU. An Xid is an event, so nothing shows its end. */
-static bool clears_in_use(const struct agent *a, const struct gpu_health *h)
-{
-	if (agent_predates(a, SCH_LEVEL_GPU_STATES))
-		return h->hang;
-	return !is_fault(a, h->seen) && !(h->xid && xid_is_fault(a, h->xid));
-}
-
-static bool may_clear(const struct gpu_health *h)
-{
-	return h->fault[0] && h->registered && !h->ecc_fault;
-}
-
-static void clear_fault(struct gpu_health *h, struct exe_unit *u)
-{
-	diag_info("GPU %u (%s) responds normally after \"%s\"; the node can be resumed", u->index,
-		  u->card->uuid, h->fault);
-	h->fault[0] = 0;
-	h->xid = 0;
-	u->row->fault = NULL;
+		if (report->fault[i]->card == card && report->fault[i]->condition < MU_GPU_CONDITION_COUNT)
+			set |= MU_GPU_BIT(report->fault[i]->condition);
+	return set & ~MU_GPU_BIT(MU_GPU_NONE);
 }
 
 void gpu_health_monitored(struct agent *a, struct gpu_health *health, const Mu__GpuReport *cards,
 			  const Mu__GpuReport *report)
 {
-	take_faults(a, health, cards, report);
+	take_events(a, health, cards, report);
 	for (uint32_t i = 0; i < cards->n_card; i++) {
 		struct exe_unit *u = gpu_unit_of(a, cards->card[i]);
+
 		if (!u)
 			continue;
 		struct gpu_health *h = &health[u - a->inventory.unit];
-		h->seen = reported_condition(report, i);
+
+		h->present = reported_states(report, i) | (u->missing ? h->present : 0);
 		h->monitored = true;
-		/* At once, because the controllers would end a run for a fault that is over. */
-		if (may_clear(h) && !u->missing && !agent_predates(a, SCH_LEVEL_GPU_STATES) &&
-		    clears_in_use(a, h)) {
-			clear_fault(h, u);
-			a->gpu.changed = true;
-		}
+		h->monitored_boot_usec = exe_boot_usec();
+		judge(a, h, u, NULL);
 	}
 }
 
@@ -324,30 +385,20 @@ bool gpu_has_other_layout(const struct exe_unit *u, const Mu__GpuReport *found)
 	return false;
 }
 
-static enum mu_gpu_condition scanned_condition(const struct exe_unit *u, const Mu__GpuReport *found)
+static uint32_t scanned_states(const struct agent *a, const struct exe_unit *u, const Mu__GpuReport *found)
 {
+	if (u->missing && agent_predates(a, SCH_LEVEL_GPU_STATES))
+		return MU_GPU_BIT(MU_GPU_LOST);
 	if (found->driver_condition)
-		return found->driver_condition;
+		return 0;
 	if (u->missing && gpu_has_other_layout(u, found))
-		return MU_GPU_MIG_CHANGED;
+		return MU_GPU_BIT(MU_GPU_MIG_CHANGED);
 	if (u->missing)
-		return found->missing_condition ? found->missing_condition : MU_GPU_LOST;
-	enum mu_gpu_condition condition = reported_condition(found, u->card_index);
-	/* Without persistence mode, the scan itself has made the card register anew. */
-	return condition == MU_GPU_FABRIC_REGISTERING && u->card->not_persistent ? MU_GPU_NONE : condition;
-}
+		return MU_GPU_BIT(found->missing_condition ? found->missing_condition : MU_GPU_LOST);
+	uint32_t set = reported_states(found, u->card_index);
 
-static bool found_healthy(struct agent *a, const struct exe_unit *u, const Mu__GpuReport *found)
-{
-	if (u->missing)
-		return false;
-	for (size_t i = 0; i < found->n_fault; i++) {
-		const Mu__GpuFault *f = found->fault[i];
-		if (subject_of(a, found, f) == u &&
-		    (is_fault(a, f->condition) || (f->has_xid && xid_is_fault(a, f->xid))))
-			return false;
-	}
-	return true;
+	/* Without persistence mode, the scan itself has made the card register anew. */
+	return u->card->not_persistent ? set & ~MU_GPU_BIT(MU_GPU_FABRIC_REGISTERING) : set;
 }
 
 /* Carries a unit's state over to the rebuilt inventory, unless another card has taken its index. */
@@ -365,61 +416,205 @@ static void follow_card(struct gpu_health *h, struct exe_unit *u)
 void gpu_health_scanned(struct agent *a, struct gpu_health *health, const Mu__GpuReport *found)
 {
 	struct exe_inventory *inv = &a->inventory;
-	for (size_t i = 0; i < inv->unit_count; i++)
-		if (inv->unit[i].card)
-			follow_card(&health[i], &inv->unit[i]);
-	take_faults(a, health, found, found);
+
+	for (size_t i = 0; i < inv->unit_count; i++) {
+		if (!inv->unit[i].card)
+			continue;
+		follow_card(&health[i], &inv->unit[i]);
+		if (!inv->unit[i].missing)
+			end_events(a, &health[i], &inv->unit[i]);
+	}
+	take_events(a, health, found, found);
 	for (size_t i = 0; i < inv->unit_count; i++) {
 		struct exe_unit *u = &inv->unit[i];
 		struct gpu_health *h = &health[i];
+
 		if (!u->card)
 			continue;
 		h->driver = found->driver_condition;
 		if (!h->monitored || u->missing)
-			h->seen = scanned_condition(u, found);
-		if (u->missing && u->counted && agent_predates(a, SCH_LEVEL_GPU_STATES))
-			raise_fault(a, h, u,
-				    found->trouble ? found->trouble : mu_gpu_rule(MU_GPU_LOST)->text);
-		else if (u->missing && u->counted && is_fault(a, h->seen))
-			raise_fault(a, h, u, mu_gpu_rule(h->seen)->text);
-		if (!may_clear(h) || (gpu_in_use(a, u) && !clears_in_use(a, h)) ||
-		    !found_healthy(a, u, found))
-			continue;
-		clear_fault(h, u);
+			h->present = scanned_states(a, u, found);
+		judge(a, h, u, u->missing && agent_predates(a, SCH_LEVEL_GPU_STATES) ? found->trouble : NULL);
 	}
 }
 
-static bool take_log_record(struct agent *a, struct gpu_health *health, const char *line)
+void gpu_health_driver_fails(struct agent *a, struct gpu_health *health, enum mu_gpu_condition condition)
 {
-	struct exe_xid_record r;
+	for (size_t i = 0; i < a->inventory.unit_count; i++) {
+		health[i].driver = condition;
+		if (a->inventory.unit[i].card)
+			judge(a, &health[i], &a->inventory.unit[i], NULL);
+	}
+}
+
+bool gpu_health_logged(struct agent *a, struct gpu_health *health, const struct exe_xid_record *record)
+{
 	bool idle = false;
-	if (!exe_xid_parse(line, &r))
-		return false;
+
 	for (size_t i = 0; i < a->inventory.unit_count; i++) {
 		struct exe_unit *u = &a->inventory.unit[i];
-		if (!u->card || !exe_xid_is_at(&r, u->card->pci) ||
-		    (u->card->mig && r.gpu_instance >= 0 &&
-		     (uint32_t)r.gpu_instance != u->card->gpu_instance))
+
+		if (!u->card || !exe_xid_is_at(record, u->card->pci))
 			continue;
-		take_xid(a, &health[i], u, r.xid);
+		if (u->card->mig && record->gpu_instance >= 0 &&
+		    (uint32_t)record->gpu_instance != u->card->gpu_instance)
+			continue;
+		take_xid(a, health, u, record->xid);
+		judge(a, &health[i], u, NULL);
 		idle = idle || !gpu_in_use(a, u);
 	}
 	return idle;
 }
 
-bool gpu_health_read_log(struct agent *a, struct gpu_health *health, int fd)
+void gpu_health_run_failed(struct agent *a, struct gpu_health *health, const struct agent_attempt *t)
 {
-	char text[LOG_RECORD_MAX];
-	bool idle = false;
-	for (int i = 0; i < LOG_READS_MAX; i++) {
-		ssize_t n = read(fd, text, sizeof text - 1);
-		if (n < 0 && errno == EPIPE)
-			continue; /* Records were overwritten; the next read gives the oldest that is left. */
-		if (n <= 0)
-			break;
-		text[n] = 0;
-		for (char *rest = text; rest;)
-			idle = take_log_record(a, health, strsep(&rest, "\n")) || idle;
+	for (size_t i = 0; i < a->inventory.unit_count; i++) {
+		struct exe_unit *u = &a->inventory.unit[i];
+
+		if (!u->card || !health[i].memory_error_boot_usec || !gpu_job_holds(t, u))
+			continue;
+		judge_memory_error(a, &health[i], u);
+		judge(a, &health[i], u, NULL);
 	}
-	return idle;
+}
+
+/* A condition that needs a resume ends no run, but it explains one that has failed. */
+static char *gpu_trouble(const struct agent *a, const struct gpu_health *health, struct agent_attempt *t,
+			 const struct exe_unit *unit)
+{
+	char text[GPU_TEXT_BYTES];
+
+	if (unit->row && unit->row->fault)
+		return mu_arena_strdup(&t->arena, unit->row->fault);
+	if (!health || !(t->codes.exit_code || t->codes.exit_signal))
+		return NULL;
+	const struct gpu_health *h = &health[unit - a->inventory.unit];
+
+	if (mu_gpu_rule(h->wait)->drain != MU_GPU_DRAINS_AT_ONCE)
+		return NULL;
+	gpu_health_text(h, h->wait, text);
+	return mu_arena_strdup(&t->arena, text);
+}
+
+Mu__RunFault *gpu_health_run_fault(struct agent *a, const struct gpu_health *health, struct agent_attempt *t)
+{
+	const Mu__AllocNode *here = t->order->here;
+	uint32_t index[EXE_GRES_UNITS_MAX];
+	uint32_t count =
+	    here ? mu_step_gres_gpu_indexes(here->gres, here->n_gres, index, EXE_GRES_UNITS_MAX) : 0;
+
+	for (uint32_t i = 0; i < count; i++) {
+		const struct exe_unit *unit = exe_inventory_unit(&a->inventory, "gpu", index[i]);
+		Mu__RunFault fault = MU__RUN_FAULT__INIT;
+
+		fault.detail = unit ? gpu_trouble(a, health, t, unit) : NULL;
+		if (!fault.detail)
+			continue;
+		fault.has_kind = fault.has_gpu = true;
+		fault.kind = MU__FAULT_KIND__FAULT_GPU;
+		fault.node = (char *)a->node;
+		fault.gpu = index[i];
+		return mu_arena_dup(&t->arena, &fault, sizeof fault);
+	}
+	return NULL;
+}
+
+void gpu_health_resumed(struct agent *a, struct gpu_health *health)
+{
+	for (size_t i = 0; i < a->inventory.unit_count; i++) {
+		struct exe_unit *u = &a->inventory.unit[i];
+		struct gpu_health *h = &health[i];
+
+		if (!u->card || !h->registered || !(h->acting || h->fault[0]))
+			continue;
+		diag_info("GPU %u (%s): a resume has overruled its conditions", u->index, u->card->uuid);
+		h->overruled |= states_of(h);
+		h->events = 0;
+		if (h->fault[0])
+			clear_fault(a, h, u);
+		judge(a, h, u, NULL);
+	}
+	a->gpu.changed = true; /* The controllers have forgotten what else there is. */
+}
+
+/* ---- time ---- */
+
+int64_t gpu_health_grace_usec(const struct agent *a)
+{
+	return GRACE_TIMEOUTS * mu_conf_MusterGpuTimeout(a->live) * INT64_C(1000000);
+}
+
+bool gpu_health_is_overdue(const struct agent *a, const struct gpu_health *h)
+{
+	bool grace_is_over =
+	    h->unready_boot_usec && exe_boot_usec() - h->unready_boot_usec >= gpu_health_grace_usec(a);
+
+	return grace_is_over || mu_gpu_rule(h->wait)->drain == MU_GPU_DRAINS_AT_ONCE;
+}
+
+int64_t gpu_health_due(const struct agent *a, const struct gpu_health *health)
+{
+	int64_t due_usec = INT64_MAX;
+
+	for (size_t i = 0; i < a->inventory.unit_count; i++)
+		if (a->inventory.unit[i].card && health[i].memory_error_boot_usec && !health[i].monitored)
+			due_usec = MU_MIN(due_usec, health[i].memory_error_boot_usec + INCIDENT_USEC);
+	return due_usec;
+}
+
+static void describe_wait(const struct exe_unit *u, const struct gpu_health *h, struct gpu_wait *ret)
+{
+	const struct mu_gpu_rule *rule = mu_gpu_rule(h->wait);
+	char subject[32] = "gpus", text[GPU_TEXT_BYTES];
+
+	if (h->wait != h->driver)
+		snprintf(subject, sizeof subject, "gpu %u", u->index);
+	gpu_health_text(h, h->wait, text);
+	snprintf(ret->text, sizeof ret->text, "%s %s: %s; %s", subject, mu_gpu_state_text(rule->state), text,
+		 rule->remedy);
+}
+
+static void review_gpu(struct agent *a, struct gpu_health *h, struct exe_unit *u)
+{
+	/* A monitor that is late may still have the signal that explains the others. */
+	int64_t known_until_usec = h->monitored ? h->monitored_boot_usec : exe_boot_usec();
+
+	if (h->memory_error_boot_usec && known_until_usec - h->memory_error_boot_usec >= INCIDENT_USEC)
+		judge_memory_error(a, h, u);
+	if (h->events & XID_EVENTS &&
+	    !xid_condition(a, h->xid)) /* The site has added it to MusterXidIgnore. */
+		h->events &= ~XID_EVENTS;
+	judge(a, h, u, NULL);
+	if (mu_gpu_rule(h->wait)->drain != MU_GPU_DRAINS_AFTER_GRACE)
+		h->unready_boot_usec = 0;
+	else if (!h->unready_boot_usec)
+		h->unready_boot_usec = exe_boot_usec();
+}
+
+void gpu_health_review(struct agent *a, struct gpu_health *health, struct gpu_wait *wait)
+{
+	struct gpu_wait now = {0};
+
+	for (size_t i = 0; i < a->inventory.unit_count; i++) {
+		struct exe_unit *u = &a->inventory.unit[i];
+		struct gpu_health *h = &health[i];
+
+		if (!u->card)
+			continue;
+		review_gpu(a, h, u);
+		if (!h->wait || !u->counted || now.drains || agent_predates(a, SCH_LEVEL_GPU_STATES))
+			continue;
+		now.drains = gpu_health_is_overdue(a, h);
+		if (now.drains || !now.text[0])
+			describe_wait(u, h, &now);
+	}
+	if (now.drains == wait->drains && strcmp(now.text, wait->text) == 0)
+		return;
+	*wait = now;
+	a->gpu.changed = true;
+	if (now.text[0])
+		diag_error("%s; %s", now.text,
+			   now.drains ? "the node will be drained" : "new jobs wait meanwhile");
+	else
+		diag_info("all GPUs are ready and can be observed");
 }

@@ -1,42 +1,59 @@
 /* exec/agent/gpu_health.h: the states of this node's GPUs (proto/value/gpu_conditions.def). Does not block.
  *
+ * A GPU has a set of conditions. Most are states, which last while the driver reports them. Xids and ECC errors are events,
+ * and end_events() says how long they last. A condition acts unless the site has set it to report only, or a resume has
+ * overruled it. All else follows from the conditions that act.
+ *
  * A broken GPU has a fault, which is logged, told to the jobs that hold the GPU, and put into the inventory for the
- * next registration. The first fault of a GPU stands until it is found healthy; that of an Xid, until it is idle too.
- * A GPU that is not ready or cannot be observed has no fault, and is healthy again with the next good observation. */
+ * next registration. Its first text stands until the GPU is no longer broken. Other GPUs have no fault. */
 #ifndef EXEC_AGENT_GPU_HEALTH_H
 #define EXEC_AGENT_GPU_HEALTH_H
 
 #include "exec/agent/runtime/agent.h"
+#include "exec/hardware/xid.h"
 
-/* Of one unit of the inventory; all zero at first. */
+enum { GPU_TEXT_BYTES = 200 };
+
+/* Of one unit of the inventory; all zero at first. gpu_store.c keeps most of it across restarts. */
 struct gpu_health {
-	char uuid[128];	 /* of the card that the rest is about */
-	char fault[200]; /* "": none */
-	bool registered; /* the controllers have the fault */
-	bool hang;	 /* the fault is only that the driver did not answer; before SCH_LEVEL_GPU_STATES */
-	uint32_t xid;	 /* the first that is a fault; 0: none */
-	enum mu_gpu_condition seen;   /* by the monitor if MONITORED, else by the last scan */
+	char uuid[128]; /* of the card that the rest is about */
+	/* What has been observed. The sets have MU_GPU_BIT of each condition. */
+	uint32_t present; /* states, as the monitor saw them if MONITORED, else the last scan */
+	uint32_t events;
+	uint32_t overruled;	      /* states that were present at a resume, and have been ever since */
 	enum mu_gpu_condition driver; /* why scans see no GPU */
 	bool monitored;
-	int64_t unready_boot_usec; /* since when the grace period runs; 0: it does not */
+	int64_t monitored_boot_usec; /* when the monitor last reported */
+	uint32_t xid;		     /* the first of the gravest kind among EVENTS */
 	uint32_t last_xid;
 	uint64_t ecc_count;
 	bool ecc_known;
-	bool ecc_fault;	  /* the count rose, and has not been reset since */
-	bool ecc_excused; /* an Xid that does not drain explains the next rise */
+	/* The signals of a memory error arrive one by one. */
+	int64_t memory_error_boot_usec; /* of the first one that awaits judgement; 0: none does */
+	bool has_double_bit_xid;	/* among them */
+	int64_t
+	    contained_boot_usec; /* of the last Xid on the card that explains them; 0: none does any more */
+	/* What follows from it. */
+	uint32_t acting, logged;
+	enum mu_gpu_condition wait;  /* why it is not ready or cannot be observed */
+	int64_t unready_boot_usec;   /* since when the grace period runs; 0: it does not */
+	char fault[GPU_TEXT_BYTES];  /* "": none */
+	enum mu_gpu_condition cause; /* of the fault */
+	bool registered;	     /* the controllers know of all that acts */
+	uint32_t job, uid;	     /* which held the GPU when its last condition began to act; 0: none */
 };
 
 /* What the node's registration says of its GPUs that are not ready or cannot be observed. */
 struct gpu_wait {
-	char text[300]; /* "": there are none */
+	char text[400]; /* "": there are none */
 	bool drains;
 };
 
+/* The text of CONDITION on the GPU of H, such as "Xid 79". */
+void gpu_health_text(const struct gpu_health *h, enum mu_gpu_condition condition, char text[GPU_TEXT_BYTES]);
 /* How long a GPU may be not ready, and a job may wait for it. */
 int64_t gpu_health_grace_usec(const struct agent *a);
-/* Why the GPU of H is not ready or cannot be observed, or MU_GPU_NONE. */
-enum mu_gpu_condition gpu_health_wait_condition(const struct gpu_health *h);
-/* Whether that condition drains the node by now. */
+/* Whether the condition for which the GPU of H waits drains the node by now. */
 bool gpu_health_is_overdue(const struct agent *a, const struct gpu_health *h);
 
 /* In all of these, HEALTH has an element for each unit of A's inventory. */
@@ -48,10 +65,18 @@ void gpu_health_monitored(struct agent *a, struct gpu_health *health, const Mu__
 void gpu_health_scanned(struct agent *a, struct gpu_health *health, const Mu__GpuReport *found);
 /* No GPU can be observed because of CONDITION, until the next good scan. */
 void gpu_health_driver_fails(struct agent *a, struct gpu_health *health, enum mu_gpu_condition condition);
-/* Runs the grace periods, and brings WAIT up to date. A change is logged and registered. */
+/* Judges memory errors, follows the configuration, runs the grace periods, and brings WAIT up to date. A change is logged and registered. */
 void gpu_health_review(struct agent *a, struct gpu_health *health, struct gpu_wait *wait);
-/* Takes the Xids that wait in the kernel log FD. True if there was one about an idle GPU. */
-bool gpu_health_read_log(struct agent *a, struct gpu_health *health, int fd);
+/* When a review has a memory error to judge, or INT64_MAX. */
+int64_t gpu_health_due(const struct agent *a, const struct gpu_health *health);
+/* Takes an Xid of the kernel log. True if it is about an idle GPU. */
+bool gpu_health_logged(struct agent *a, struct gpu_health *health, const struct exe_xid_record *record);
+/* The run T has failed, so memory errors of its GPUs are judged without delay. */
+void gpu_health_run_failed(struct agent *a, struct gpu_health *health, const struct agent_attempt *t);
+/* The fault of a GPU of T to report with its end, in T's arena, or NULL. HEALTH may be NULL. */
+Mu__RunFault *gpu_health_run_fault(struct agent *a, const struct gpu_health *health, struct agent_attempt *t);
+/* An operator has resumed the node, which overrules the conditions that the controllers knew of. */
+void gpu_health_resumed(struct agent *a, struct gpu_health *health);
 
 /* Tells each job with --gpu-idle, once, if its GPUs on this node are not measured. */
 void gpu_health_warn_unmeasured(struct agent *a);

@@ -28,9 +28,9 @@ static struct survey survey_gpus(const struct agent *a, const struct agent_attem
 			continue;
 		if (u->card->on_fabric && !h->monitored)
 			survey.has_unchecked = true;
-		if (!h->fault[0] && !gpu_health_wait_condition(h))
+		if (!h->fault[0] && !h->wait)
 			continue;
-		survey.trouble = h->fault[0] ? h->fault : mu_gpu_rule(gpu_health_wait_condition(h))->text;
+		survey.trouble = h->fault[0] ? h->fault : mu_gpu_rule(h->wait)->text;
 		survey.index = u->index;
 		survey.is_hopeless = h->fault[0] || gpu_health_is_overdue(a, h);
 	}

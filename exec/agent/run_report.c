@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "exec/agent/absent_holder.h"
+#include "exec/agent/agent_gpu.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/launch/agent_mail.h"
 #include "exec/agent/launch/run_gpus.h"
-#include "exec/agent/launch/run_health.h"
 #include "exec/agent/launch/run_progress.h"
 #include "exec/agent/runtime/run_failure.h"
 #include "exec/common/shepherd.h"
@@ -80,7 +80,7 @@ static Mu__AttemptEnded *describe_end(struct agent *a, struct agent_attempt *t, 
 	if (!report->detail && t->record->ended)
 		report->detail = t->record->ended->detail;
 	report->drain = t->record->drain;
-	report->gpu_fault = run_health_gpu_fault(a, t);
+	report->gpu_fault = gpu_health_run_fault(a, agent_gpu_health(a), t);
 	run_progress_describe_end(t, report);
 	run_failure_describe(t, t->facts.script_end, report);
 	add_steps(a, t, report);

@@ -47,7 +47,7 @@ struct exe_gpu_source {
 	/* Waits up to MSEC for events and appends them to REPORT, from ARENA. */
 	void (*wait)(unsigned msec, const Mu__GpuReport *cards, struct mu_arena *arena,
 		     Mu__GpuReport *report);
-	/* Appends the condition of each card that is not healthy, and its ECC count. */
+	/* Appends the conditions of each card that is not healthy, and its ECC count. */
 	void (*check)(const Mu__GpuReport *cards, struct mu_arena *arena, Mu__GpuReport *report);
 	/* Fills REPORT->process, at most EXE_GPU_USERS, and REPORT->total, from ARENA. */
 	void (*sample)(const Mu__GpuReport *cards, struct mu_arena *arena, Mu__GpuReport *report);

@@ -1,13 +1,11 @@
 /* exec/hardware/gpu_nvml.c: NVIDIA's cards, through NVML. One process uses this: the watcher. */
-#include <dlfcn.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "exec/hardware/gpu.h"
-#include "exec/hardware/nvml.h"
-#include "exec/hardware/xid.h"
+#include "exec/hardware/nvml_library.h"
 #include "proto/base/bits.h"
 
 enum { AFFINITY_WORDS = 128, CPU_BITS = 8 * sizeof(unsigned long), FAULTS_A_TURN = 64, SAMPLES = 1024 };
@@ -68,29 +66,13 @@ static enum mu_gpu_condition condition_of_driver(int code)
 /* Without ALL_CARDS, a card is opened only by asking for its handle, so that the others can be reset. */
 static int load(bool all_cards, uint32_t *ret_condition, struct mu_err *err)
 {
-	static const struct {
-		const char *name;
-		bool required;
-	} row[] = {
-#define ROW(required, name, arguments) {#name, required},
-	    NVML_CALLS(ROW)
-#undef ROW
-	};
-	void *library = dlopen("libnvidia-ml.so.1", RTLD_NOW | RTLD_LOCAL);
-	void *found[sizeof row / sizeof *row];
+	struct exe_nvml_calls calls;
 	*ret_condition = MU_GPU_NO_LIBRARY;
-	if (!library)
-		return mu_fail(err, MU_ENOENT, "cannot load NVML: %s", dlerror());
-	for (size_t i = 0; i < sizeof row / sizeof *row; i++) {
-		found[i] = dlsym(library, row[i].name);
-		if (!found[i] && row[i].required)
-			return mu_fail(err, MU_ENOENT,
-				       "NVML is too old: %s is missing; upgrade the NVIDIA driver",
-				       row[i].name);
-	}
+	if (exe_nvml_load(&calls, err))
+		return MU_ENOENT;
 	/* The structure begins with these pointers, in this order. */
 	memset(&nvml, 0, sizeof nvml);
-	memcpy(&nvml, found, sizeof found);
+	memcpy(&nvml, &calls, sizeof calls);
 	bool attaches = all_cards || !nvml.nvmlInitWithFlags;
 	int code = attaches ? nvml.nvmlInit_v2() : nvml.nvmlInitWithFlags(NVML_INIT_NO_ATTACH);
 	*ret_condition = condition_of_driver(code);
@@ -324,7 +306,8 @@ static void watch_card(size_t at, size_t card_count)
 {
 	const struct card *s = &nvml.card[at];
 	nvml_device_t device = s->parent ? s->parent : s->device;
-	unsigned long long types = NVML_EVENT_XID | NVML_EVENT_DOUBLE_BIT, can = types;
+	/* The other events of a fault repeat an Xid, the ECC count or the recovery action, and name no instance. */
+	unsigned long long types = NVML_EVENT_XID, can = types;
 	for (size_t k = 0; s->parent && k < card_count; k++)
 		if (k != at && nvml.card[k].parent == s->parent && !nvml.card[k].failure)
 			return; /* Another part has registered the card. */
@@ -435,7 +418,7 @@ static void take_event(const struct nvml_event *e, const Mu__GpuReport *cards, s
 			continue;
 		Mu__GpuFault *f = exe_gpu_fault(report, arena, i);
 		f->has_xid = 1;
-		f->xid = e->type == NVML_EVENT_XID ? (uint32_t)e->data : EXE_XID_DOUBLE_BIT;
+		f->xid = (uint32_t)e->data;
 	}
 }
 
@@ -459,7 +442,7 @@ static void wait_nvml(unsigned msec, const Mu__GpuReport *cards, struct mu_arena
 static enum mu_gpu_condition recovery_action(nvml_device_t device)
 {
 	static const enum mu_gpu_condition action[] = {MU_GPU_NONE, MU_GPU_RESET_REQUIRED, MU_GPU_REBOOT_REQUIRED,
-						       MU_GPU_DRAIN_P2P, MU_GPU_DRAIN_AND_RESET};
+						       MU_GPU_DRAIN_P2P, MU_GPU_DRAIN_AND_RESET, MU_GPU_IMEX_RECOVERY};
 	struct nvml_field field = {.id = NVML_FIELD_RECOVERY_ACTION};
 	if (!nvml.nvmlDeviceGetFieldValues || nvml.nvmlDeviceGetFieldValues(device, 1, &field) || field.code)
 		return MU_GPU_NONE;
@@ -467,23 +450,24 @@ static enum mu_gpu_condition recovery_action(nvml_device_t device)
 								   : MU_GPU_RECOVERY_REQUIRED;
 }
 
-/* A pending row remap does not affect work on the card (NVML's reference, nvmlDeviceGetRemappedRows). */
-static enum mu_gpu_condition condition_of(const struct card *s)
+/* All of them, because a site may disregard any. A pending row remap does not affect work on the card (NVML's
+ * reference, nvmlDeviceGetRemappedRows). */
+static uint32_t conditions_of(const struct card *s)
 {
 	nvml_device_t device = s->parent ? s->parent : s->device;
 	struct nvml_memory memory;
 	unsigned corrected, remapped, pending, failed = 0;
 	int code = s->failure ? s->failure : nvml.nvmlDeviceGetMemoryInfo(s->device, &memory);
 	if (code == NVML_NOT_FOUND && s->parent)
-		return MU_GPU_MIG_CHANGED;
+		return MU_GPU_BIT(MU_GPU_MIG_CHANGED);
 	/* GPUs without memory of their own, and MIG cards for some callers, refuse this one query. */
 	if (s->failure || (code && code != NVML_NOT_SUPPORTED && code != NVML_NO_PERMISSION))
-		return condition_of_code(code);
+		return MU_GPU_BIT(condition_of_code(code));
+	uint32_t set = MU_GPU_BIT(recovery_action(device)) | MU_GPU_BIT(fabric_condition(device));
 	if (nvml.nvmlDeviceGetRemappedRows &&
 	    nvml.nvmlDeviceGetRemappedRows(device, &corrected, &remapped, &pending, &failed) == NVML_OK && failed)
-		return MU_GPU_REMAP_FAILED;
-	enum mu_gpu_condition action = recovery_action(device);
-	return action ? action : fabric_condition(device);
+		set |= MU_GPU_BIT(MU_GPU_REMAP_FAILED);
+	return set;
 }
 
 /* A card that was being reset when the monitor started may have returned. */
@@ -502,9 +486,10 @@ static void check_nvml(const Mu__GpuReport *cards, struct mu_arena *arena, Mu__G
 		unsigned long long count;
 		if (s->failure)
 			find_again(cards, i);
-		enum mu_gpu_condition condition = condition_of(s);
-		if (condition)
-			exe_gpu_condition(report, arena, i, condition);
+		uint32_t set = conditions_of(s);
+		for (uint32_t condition = MU_GPU_NONE + 1; condition < MU_GPU_CONDITION_COUNT; condition++)
+			if (set & MU_GPU_BIT(condition))
+				exe_gpu_condition(report, arena, i, condition);
 		if (s->failure || !nvml.nvmlDeviceGetTotalEccErrors ||
 		    nvml.nvmlDeviceGetTotalEccErrors(s->parent ? s->parent : s->device, NVML_UNCORRECTED,
 						     NVML_VOLATILE, &count))

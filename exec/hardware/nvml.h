@@ -26,10 +26,10 @@ enum {
 	NVML_FABRIC_NONE = 0,
 	NVML_FABRIC_IN_PROGRESS = 2,
 	NVML_FABRIC_COMPLETED = 3,
-	NVML_FIELD_RECOVERY_ACTION = 230, /* 0 none, 1 reset, 2 reboot, 3 drain P2P, 4 drain and reset */
+	NVML_FIELD_RECOVERY_ACTION = 230, /* 0 none, 1 reset, 2 reboot, 3 drain P2P, 4 drain and reset, 5 IMEX */
 	NVML_LINKS = 36, /* NvLinks of one card, at most */
-	NVML_EVENT_DOUBLE_BIT = 0x2,
-	NVML_EVENT_XID = 0x8,
+	NVML_EVENT_XID = 0x8, /* the only type that can name a MIG instance */
+	NVML_EVENTS_OF_FAULTS = 0xfe0a, /* Xids, and all types about ECC, retired memory, availability and recovery */
 	NVML_UNCORRECTED = 1, /* memory error type */
 	NVML_VOLATILE = 0     /* since the driver was loaded */
 };

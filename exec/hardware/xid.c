@@ -10,7 +10,7 @@ enum {
 	KERNEL_PRIORITIES = 8 /* a record's prefix is facility * 8 + level; only the kernel has facility 0 */
 };
 
-/* By the column "Immediate Action" of NVIDIA's Xid catalog. Every other Xid drains, unknown ones included. */
+/* By the column "Immediate Action" of NVIDIA's Xid catalog. */
 static const char *const harmless[] = {
     /* IGNORE */
     "14,37,38,43,44,63,66,67,92,93,106-108,121,137,141,152,153,157,160,161",
@@ -21,6 +21,9 @@ static const char *const harmless[] = {
     /* The number alone does not say how serious these are. The driver's recovery action does, and that is
      * checked after every Xid. */
     "144-150,154"};
+/* These ask for a reset or more. No program causes the first kind. The second are time-outs and errors of the firmware. */
+static const char hardware[] = "48,54,64,74,79,95,140,155,156";
+static const char firmware[] = "46,62,109,110,119,120,136,143,158";
 
 static bool is_listed(const char *list, uint32_t xid)
 {
@@ -30,14 +33,17 @@ static bool is_listed(const char *list, uint32_t xid)
 	return listed;
 }
 
-bool exe_xid_drains(uint32_t xid, const char *drain, const char *ignore)
+enum mu_gpu_condition exe_xid_condition(uint32_t xid, const char *drain, const char *ignore)
 {
-	if (is_listed(drain, xid))
-		return true;
+	bool is_harmless = is_listed(ignore, xid);
+
 	for (size_t i = 0; i < sizeof harmless / sizeof *harmless; i++)
-		if (is_listed(harmless[i], xid))
-			return false;
-	return !is_listed(ignore, xid);
+		is_harmless = is_harmless || is_listed(harmless[i], xid);
+	if (is_harmless && !is_listed(drain, xid))
+		return MU_GPU_NONE;
+	if (is_listed(hardware, xid))
+		return MU_GPU_HARDWARE_XID;
+	return is_listed(firmware, xid) || is_listed(drain, xid) ? MU_GPU_XID : MU_GPU_UNKNOWN_XID;
 }
 
 static bool skip(const char **text, const char *word)
@@ -68,9 +74,10 @@ bool exe_xid_parse(const char *line, struct exe_xid_record *ret)
 	struct exe_xid_record r = {.gpu_instance = -1};
 	const char *text = strchr(line, ';');
 	unsigned number;
-	if (!text || !read_number(&line, 10, &number) || number >= KERNEL_PRIORITIES ||
+	if (!text || !read_number(&line, 10, &number) || number >= KERNEL_PRIORITIES || !skip(&line, ",") ||
 	    !skip(&text, ";NVRM: Xid ("))
 		return false;
+	r.sequence = strtoull(line, NULL, 10);
 	skip(&text, "PCI:");
 	if (!read_address(&text, &r))
 		return false;

@@ -17,6 +17,10 @@ enum mu_gpu_condition {
 	MU_GPU_CONDITION_COUNT
 };
 
+/* A set of conditions has this bit for each. */
+#define MU_GPU_BIT(condition) (UINT32_C(1) << (condition))
+_Static_assert(MU_GPU_CONDITION_COUNT <= 32, "a set of conditions must fit in uint32_t");
+
 struct mu_gpu_rule {
 	const char *name; /* as muster-agent -G prints it */
 	enum mu_gpu_state state;
@@ -26,6 +30,9 @@ struct mu_gpu_rule {
 
 /* The row of CONDITION. A number that is out of range counts as an error of the driver. */
 const struct mu_gpu_rule *mu_gpu_rule(uint32_t condition);
+
+/* The conditions that NAMES lists, such as "XID,LOST" or "ALL". NAMES may be NULL. */
+uint32_t mu_gpu_conditions_parse(const char *names);
 
 /* "not ready" */
 const char *mu_gpu_state_text(enum mu_gpu_state state);

@@ -9,7 +9,7 @@ import release_build
 from harness import USER, Skip, check, equal, local, test, wait_until
 from test_adoption import topics
 from test_gpu_usage import live, wait_released
-from test_gpus import cards, cluster, rescan, shown
+from test_gpus import cards, cluster, drained, rescan, shown
 from test_page_usage import open_browser
 from test_release import upgrade
 from test_shares import WAIT, with_shares
@@ -252,3 +252,19 @@ def test_gpu_energy_adoption(t):
     wait_until("the first joules", 60, is_charged)
     finish(c)
     check(0 < int(consumed(c, job)[0]) <= counter - OLD - 2000, "the job was charged %s J", consumed(c, job))
+
+
+@test(sizes="ci full", prolog=False)
+def test_gpu_energy_after_driver_upgrade(t):
+    """No new monitor can start, so the old one outlasts the end of a neighbouring job."""
+    c = cluster(t, nvml=2, nodes=1, settings=ON)
+    set_counters(c, "n1", OLD, OLD)
+    job, neighbour = (start(c, "--gres=gpu:1") for _ in range(2))
+    cards(c, "n1", lambda text: text + "upgraded driver=1\n")
+    rescan(c)
+    drained(c, "n1", "reboot the node")
+    c.run("scancel", neighbour).ok()
+    wait_until("the neighbour's release", 60, lambda: shown(c, "job", neighbour)["JobState"] == "CANCELLED")
+    set_counters(c, "n1", OLD + 15000, OLD)
+    finish(c)
+    equal(consumed(c, job), ["15000"], "the job's energy")

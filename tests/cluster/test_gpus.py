@@ -39,10 +39,10 @@ def shown(c, *words):
     return dict(word.split("=", 1) for word in c.run("scontrol", "-o", "show", *words).ok().out.split() if "=" in word)
 
 
-def drained(c, node, reason):
+def drained(c, node, reason, *options):
     """Waits until NODE is drained for REASON."""
     def look():
-        out = c.run("scontrol", "show", "node", node).ok().out
+        out = c.run("scontrol", "show", "node", node, *options).ok().out
         return "DRAIN" in out and reason in out
     wait_until("%s drained for %s" % (node, reason), 60, look)
 
@@ -148,7 +148,7 @@ def test_gpu_faults(t):
     equal(total, sum(held), "GPU seconds held")
     check(held[1] <= unused < total, "%d of %s GPU seconds were idle, and only the first job worked", unused, held)
     check("Xid 79" in c.run("sacct", "-X", "-n", "-P", "-j", jobs[1], "-o", "SystemComment").ok().out, "sacct does not say it")
-    c.run("scontrol", "update", "nodename=n1", "state=resume").refused("gpu 3 of node n1 is at fault")
+    c.run("scontrol", "update", "nodename=n1", "state=undrain").refused("gpu 3 of node n1 is at fault")
     cards(c, "n1", lambda text: "".join(line for line in text.splitlines(True) if not line.startswith(("xid", "lost"))))
     rescan(c)
     resume(c)
@@ -234,7 +234,7 @@ def test_gpu_reset(t):
     wait_until("the agent to hold the cards in use, and no other", 60, lambda: [is_open(k) for k in range(4)] == [True, True, False, False])
     cards(c, "n1", lambda text: text + "xid card=0 code=63\nxid card=0 code=94\necc card=0 count=1\nxid card=0 code=119\nxid card=1 code=109\n")
     drained(c, "n1", "Reason=gpu 1: Xid 109 (GPU-00000001)")
-    c.run("scontrol", "update", "nodename=n1", "state=resume").refused("gpu 1 of node n1")
+    c.run("scontrol", "update", "nodename=n1", "state=undrain").refused("gpu 1 of node n1")
     cards(c, "n1", lambda text: text.replace("xid card=1 code=109\n", ""))
     finish(c, "second", second)
     wait_until("the epilog", 60, lambda: os.path.exists(epilog + ".out") and open(epilog + ".out").read() == "reset 1\n")

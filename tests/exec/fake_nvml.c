@@ -16,13 +16,19 @@
  *                           watts=300 at=MSEC: it has risen at that rate from this value since that time since 1970
  *   numa card=0 node=1      its memory is a NUMA node
  *   xid card=2 code=79      an event, once for each process that registered for the card; gi=3: of that part
+ *   event card=2 type=0x2   an event of another type, likewise
+ *   device card=3 error=15  all calls on it return that code; memory: only that for its memory; driver: NVML's start
  *   lost card=3             it fell off the bus
  *   ecc card=1 count=1      uncorrected errors
- *   remap card=1            a row could not be remapped; pending=1: it will be at the next reset
+ *   remap card=1            a row could not be remapped; pending=1: it will be at the next reset; failed=0: none
  *   reset card=1            calls on it fail with "reset required"
  *   recovery card=1 action=2   the driver's recovery action
  *   attach all=1            the driver attaches all cards, whatever the flags of nvmlInitWithFlags
  *   hang driver=1           calls block until this line is removed
+ * With error=CODE, the query behind a line ecc, remap, recovery, fabric or persistence returns that code.
+ * Replay: a line with after=MSEC takes effect that long after the file was written. It replaces the earlier lines of its
+ * kind about its card, unless it is an event, which only the processes get that had registered by then.
+ * muster-agent --record-gpus writes such files. Lines of other kinds, such as those that begin with #, have no effect.
  * links: card:number of links; a card that is not there is a switch. An empty file: no driver is loaded.
  * A MIG change is a change of the part lines, or of mig=. A restart of the fabric manager is a change of the state.
  *
@@ -53,6 +59,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <time.h>
 
 #include "exec/hardware/nvml.h"
@@ -61,21 +68,55 @@
 NVML_CALLS(DECLARE)
 
 enum { INIT_MSEC = 1000, RESET_MSEC = 3000 };
-enum { LINES = 256, LINE_CAP = 512, PART_BASE = 1000, SLICE_MSEC = 20, SUCCESS = 0, SWITCH_BUS = 0xf0 };
+enum { LINES = 2048, LINE_CAP = 512, PART_BASE = 10000, SLICE_MSEC = 20, SUCCESS = 0, SWITCH_BUS = 0xf0 };
 
 static char line[LINES][LINE_CAP];
-static int lines, xids_told;
+static int lines, events_told;
+static long written_msec;
 static int device_fd[LINES];
-static bool opened[LINES], registered[LINES];
+static bool opened[LINES];
+static struct {
+	unsigned long long types;
+	long msec;
+} registered[LINES];
 static long initialized_msec[LINES]; /* when this process initialized the card; 0: it did not */
+
+static long number(const char *from, const char *key, long otherwise);
+static long now_msec(void);
+
+static bool is_event(const char *l)
+{
+	return strncmp(l, "xid ", 4) == 0 || strncmp(l, "event ", 6) == 0;
+}
+
+/* Adds the line that was read last, or puts it in the place of the one that it replaces. */
+static void add_timed_line(void)
+{
+	const char *l = line[lines];
+	for (int i = 0; i < lines && !is_event(l); i++)
+		if (strncmp(line[i], l, strcspn(l, " ") + 1) == 0 && number(line[i], "card", -1) == number(l, "card", -1)) {
+			memcpy(line[i], l, LINE_CAP);
+			return;
+		}
+	lines++;
+}
 
 static void read_file(void)
 {
 	const char *path = getenv("FAKE_NVML");
 	FILE *f = path ? fopen(path, "re") : NULL;
+	struct stat status;
+	if (f && fstat(fileno(f), &status) == 0)
+		written_msec = status.st_mtim.tv_sec * 1000 + status.st_mtim.tv_nsec / 1000000;
+	long age_msec = now_msec() - written_msec;
 	lines = 0;
-	while (f && lines < LINES && fgets(line[lines], LINE_CAP, f))
-		lines++;
+	while (f && lines < LINES && fgets(line[lines], LINE_CAP, f)) {
+		long after_msec = number(line[lines], "after", -1);
+		if (after_msec < 0)
+			lines++;
+		else if (after_msec <= age_msec)
+			add_timed_line();
+	}
 	if (f)
 		fclose(f);
 }
@@ -172,7 +213,16 @@ static int look(nvml_device_t d)
 		return NVML_NOT_FOUND;
 	if (now_msec() < reset_end_msec(d))
 		return NVML_UNKNOWN;
+	if (said("device", d, "error", 0))
+		return (int)said("device", d, "error", 0);
 	return said("lost", d, "x", 0) ? NVML_GPU_IS_LOST : said("reset", d, "x", 0) ? NVML_RESET_REQUIRED : SUCCESS;
+}
+
+/* Begins the query that lines of KIND answer. */
+static int query(const char *kind, nvml_device_t d)
+{
+	int code = look(d);
+	return code ? code : (int)number(about(kind, card_of(d)), "error", SUCCESS);
 }
 
 /* Without persistence mode, a card that no process has open is shut down. FD is that of its lock. */
@@ -209,6 +259,8 @@ int nvmlInitWithFlags(unsigned flags)
 	read_all();
 	if (nth("upgraded", 0))
 		return NVML_VERSION_MISMATCH;
+	if (number(nth("driver", 0), "error", SUCCESS))
+		return (int)number(nth("driver", 0), "error", SUCCESS);
 	bool attaches = !(flags & no_attach) || nth("attach", 0);
 	for (unsigned i = 0; attaches && nth("card", (int)i); i++)
 		open_card(i);
@@ -251,7 +303,7 @@ int nvmlDeviceGetFieldValues(nvml_device_t d, int count, struct nvml_field *fiel
 {
 	int code = look(d);
 	for (int i = 0; i < count; i++) {
-		field[i].code = field[i].id == NVML_FIELD_RECOVERY_ACTION ? SUCCESS : NVML_NOT_SUPPORTED;
+		field[i].code = field[i].id == NVML_FIELD_RECOVERY_ACTION ? query("recovery", d) : NVML_NOT_SUPPORTED;
 		field[i].value.number = (unsigned)said("recovery", d, "action", 0);
 	}
 	return code;
@@ -291,7 +343,7 @@ int nvmlDeviceGetPciInfo_v3(nvml_device_t d, struct nvml_pci *pci)
 
 int nvmlDeviceGetMemoryInfo(nvml_device_t d, struct nvml_memory *memory)
 {
-	int code = look(d);
+	int code = query("memory", d);
 	memory->total = memory->free = (unsigned long long)number(line_of(d), "mem", 0) << 20;
 	memory->used = 0;
 	return code;
@@ -387,7 +439,7 @@ int nvmlDeviceGetComputeInstanceId(nvml_device_t d, unsigned *id)
 
 int nvmlDeviceGetTotalEccErrors(nvml_device_t d, unsigned type, unsigned counter, unsigned long long *count)
 {
-	int code = look(d);
+	int code = query("ecc", d);
 	*count = type == NVML_UNCORRECTED && counter == NVML_VOLATILE
 		     ? (unsigned long long)said("ecc", d, "count", 0)
 		     : 0;
@@ -397,14 +449,14 @@ int nvmlDeviceGetTotalEccErrors(nvml_device_t d, unsigned type, unsigned counter
 int nvmlDeviceGetRemappedRows(nvml_device_t d, unsigned *corrected, unsigned *uncorrected, unsigned *pending,
 			      unsigned *failed)
 {
-	int code = look(d);
+	int code = query("remap", d);
 	const char *l = about("remap", card_of(d));
 	for (int i = 0; !code && nth("part", i); i++)
 		if (number(nth("part", i), "card", -1) == card_of(d))
 			return NVML_NOT_SUPPORTED;
 	*corrected = 0;
 	*uncorrected = *pending = (unsigned)number(l, "pending", 0);
-	*failed = l && !*pending;
+	*failed = (unsigned)number(l, "failed", l && !*pending);
 	return code;
 }
 
@@ -417,7 +469,7 @@ static int check_whole_card(nvml_device_t d)
 
 int nvmlDeviceGetGpuFabricInfoV(nvml_device_t d, struct nvml_fabric *fabric)
 {
-	int code = look(d);
+	int code = query("fabric", d);
 	if (fabric->version != (sizeof *fabric | 2 << 24))
 		return NVML_ARGUMENT_VERSION_MISMATCH;
 	const char *l = about("fabric", card_of(d));
@@ -432,7 +484,7 @@ int nvmlDeviceGetGpuFabricInfoV(nvml_device_t d, struct nvml_fabric *fabric)
 
 int nvmlDeviceGetPersistenceMode(nvml_device_t d, unsigned *enabled)
 {
-	int code = look(d);
+	int code = query("persistence", d);
 	*enabled = (unsigned)said("persistence", d, "mode", 1);
 	return code;
 }
@@ -529,16 +581,32 @@ int nvmlEventSetCreate(nvml_event_set_t *set)
 
 int nvmlDeviceGetSupportedEventTypes(nvml_device_t d, unsigned long long *types)
 {
-	*types = NVML_EVENT_XID;
+	*types = NVML_EVENTS_OF_FAULTS;
 	return look(d);
 }
 
 int nvmlDeviceRegisterEvents(nvml_device_t d, unsigned long long types, nvml_event_set_t set)
 {
-	if (!set || types != NVML_EVENT_XID || id_of(d) >= LINES)
+	if (!set || types & ~(unsigned long long)NVML_EVENTS_OF_FAULTS || id_of(d) >= LINES)
 		return NVML_NOT_SUPPORTED;
-	registered[id_of(d)] = true;
+	registered[id_of(d)].types = types;
+	registered[id_of(d)].msec = now_msec();
 	return look(d);
+}
+
+/* The next event that this process is to get, or NULL. */
+static const char *next_event(void)
+{
+	for (int i = 0, n = 0; i < lines; i++) {
+		if (!is_event(line[i]) || n++ < events_told)
+			continue;
+		events_told++;
+		long card = number(line[i], "card", 0) % LINES, after_msec = number(line[i], "after", -1);
+		bool is_past = after_msec >= 0 && written_msec + after_msec < registered[card].msec;
+		if (registered[card].types & (unsigned long long)number(line[i], "type", NVML_EVENT_XID) && !is_past)
+			return line[i];
+	}
+	return NULL;
 }
 
 int nvmlEventSetWait_v2(nvml_event_set_t set, struct nvml_event *event, unsigned msec)
@@ -546,13 +614,10 @@ int nvmlEventSetWait_v2(nvml_event_set_t set, struct nvml_event *event, unsigned
 	const struct timespec slice = {.tv_nsec = SLICE_MSEC * 1000000};
 	for (unsigned spent = 0; set; spent += SLICE_MSEC) {
 		read_all();
-		const char *l = nth("xid", xids_told);
-		while (l && !registered[number(l, "card", 0) % LINES])
-			l = nth("xid", ++xids_told);
+		const char *l = next_event();
 		if (l) {
-			xids_told++;
 			*event = (struct nvml_event){.device = handle(number(l, "card", 0)),
-						     .type = NVML_EVENT_XID,
+						     .type = (unsigned long long)number(l, "type", NVML_EVENT_XID),
 						     .data = (unsigned long long)number(l, "code", 0)};
 			event->gpu_instance = (unsigned)number(l, "gi", -1);
 			event->compute_instance = ~0U;

@@ -8,7 +8,4 @@
 bool run_health_judge(struct agent *a, bool passed);
 void run_health_periodic_ended(struct agent *a, bool passed);
 
-/* The fault of one of the GPUs of T, in its arena; or NULL. */
-Mu__RunFault *run_health_gpu_fault(struct agent *a, struct agent_attempt *t);
-
 #endif

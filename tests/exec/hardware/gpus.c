@@ -312,14 +312,17 @@ static void nvml_faults(struct mu_arena *arena, const Mu__GpuReport *cards)
 	    {"lost card=2\n", "2:broken;"},
 	    {"reset card=1\n", "1:broken;"},
 	    {"recovery card=0 action=1\n", "0:broken;"},
-	    {"recovery card=0 action=2\n", "0:broken;"},
+	    {"recovery card=0 action=2\n", "0:not ready;"},
 	    {"recovery card=0 action=3\n", "0:not ready;"},
 	    {"recovery card=0 action=4\n", "0:not ready;"},
-	    {"recovery card=0 action=7\n", "0:broken;"},
+	    {"recovery card=0 action=5\n", "0:not ready;"},
+	    {"recovery card=0 action=77\n", "0:not ready;"},
+	    {"recovery card=0 action=1 error=3\n", ""},
+	    {"memory card=1 error=3\n", ""},
 	    {"fabric card=3 state=1\n", "3:not ready;4:not ready;"},
 	    {"fabric card=1 state=3 status=999\n", "1:not ready;"},
 	    {"fabric card=1 state=3\n", ""},
-	    {"fabric card=1 state=2\nrecovery card=1 action=1\n", "1:broken;"},
+	    {"fabric card=1 state=2\nrecovery card=1 action=1\n", "1:not ready;1:broken;"},
 	    {"resetting card=1 takes=99999999999999\n", "1:cannot be observed;"},
 	    {"upgraded driver=1\n", ""},
 	    {"remap card=2 pending=1\n", ""},
@@ -327,6 +330,14 @@ static void nvml_faults(struct mu_arena *arena, const Mu__GpuReport *cards)
 	for (size_t i = 0; i < sizeof row / sizeof *row; i++) {
 		Mu__GpuReport news = look(row[i][0], cards, arena);
 		observed(&news, row[i][1]);
+	}
+	/* Of all return codes, only those for an unknown card, a lost one and a required reset show it to be broken. */
+	for (int code = 1; code <= 1000; code += code < 40 ? 1 : 959) {
+		Mu__GpuReport news = look(mu_arena_printf(arena, "device card=1 error=%d\n", code), cards, arena);
+		bool broken = false;
+		for (size_t i = 0; i < news.n_fault; i++)
+			broken = broken || mu_gpu_rule(news.fault[i]->condition)->state == MU_GPU_BROKEN;
+		CHECK(broken == (code == 6 || code == 15 || code == 16), "return code %d", code);
 	}
 	/* A monitor of one MIG instance numbers it 0. */
 	Mu__GpuReport one = MU__GPU_REPORT__INIT;
@@ -341,18 +352,20 @@ static void nvml_faults(struct mu_arena *arena, const Mu__GpuReport *cards)
 /* Expected values: the column "Immediate Action" of NVIDIA's catalog. */
 static void xids(void)
 {
-	static const uint32_t drain[] = {46, 48, 54, 62, 64, 74, 79, 95, 109, 110, 119, 120, 136, 140, 143, 155, 156, 158, 999};
+	static const uint32_t drain[] = {46, 48, 54, 62, 64, 74, 79, 95, 109, 110, 119, 120, 136, 140, 143, 155, 156, 158};
 	static const uint32_t stay[] = {8, 11, 13, 25, 31, 32, 43, 45, 63, 68, 69, 92, 93, 94, 121, 137, 154};
 	struct exe_xid_record r;
 	for (size_t i = 0; i < sizeof drain / sizeof *drain; i++)
-		CHECK(exe_xid_drains(drain[i], NULL, NULL), "Xid %u does not drain", drain[i]);
+		CHECK(mu_gpu_rule(exe_xid_condition(drain[i], NULL, NULL))->state == MU_GPU_BROKEN, "Xid %u is not broken", drain[i]);
 	for (size_t i = 0; i < sizeof stay / sizeof *stay; i++)
-		CHECK(!exe_xid_drains(stay[i], NULL, NULL), "Xid %u drains", stay[i]);
-	CHECK(exe_xid_drains(93, "63,92-94", "93") && !exe_xid_drains(109, "63", "109") &&
-		  exe_xid_drains(79, "63", "109"),
+		CHECK(!exe_xid_condition(stay[i], NULL, NULL), "Xid %u drains", stay[i]);
+	CHECK(exe_xid_condition(175, NULL, NULL) == MU_GPU_UNKNOWN_XID && exe_xid_condition(999, NULL, NULL) == MU_GPU_UNKNOWN_XID,
+	      "an unknown Xid has a meaning");
+	CHECK(exe_xid_condition(93, "63,92-94", "93") == MU_GPU_XID && !exe_xid_condition(109, "63", "109") &&
+		  exe_xid_condition(79, "63", "109") == MU_GPU_HARDWARE_XID,
 	      "the keys do not override the catalog");
 	CHECK(exe_xid_parse("4,81,930,-;NVRM: Xid (PCI:0000:3b:00 GPU-I:09 GPU-CI:00): 94, pid=7, Contained", &r) &&
-		  r.xid == 94 && r.gpu_instance == 9 && exe_xid_is_at(&r, "00000000:3B:00.0") &&
+		  r.xid == 94 && r.sequence == 81 && r.gpu_instance == 9 && exe_xid_is_at(&r, "00000000:3B:00.0") &&
 		  !exe_xid_is_at(&r, "00000001:3B:00.0"),
 	      "a MIG record");
 	CHECK(exe_xid_parse("4,81,930,-;NVRM: Xid (0000:03:00): 79, gone", &r) && r.xid == 79 && r.gpu_instance == -1,
@@ -362,6 +375,18 @@ static void xids(void)
 					    "4,81,930,-;NVRM: Xid (PCI:0000:3b:00", "4;", ""};
 	for (size_t i = 0; i < sizeof other / sizeof *other; i++)
 		CHECK(!exe_xid_parse(other[i], &r), "%s", other[i]);
+}
+
+static void report_only_names(void)
+{
+	uint32_t rows = 0;
+	char words[1024];
+	for (uint32_t i = 0; i < MU_GPU_CONDITION_COUNT; i++)
+		rows |= mu_gpu_rule(i)->state == MU_GPU_HEALTHY ? 0 : MU_GPU_BIT(i);
+	snprintf(words, sizeof words, "%s", mu_conf_keys[MU_KEY_MusterGpuReportOnly].words + strlen("ALL "));
+	for (char *p = words; (p = strchr(p, ' '));)
+		*p = ',';
+	CHECK(mu_gpu_conditions_parse(words) == rows, "MusterGpuReportOnly does not accept the rows of gpu_conditions.def");
 }
 
 /* ---- what a node makes of them ---- */
@@ -575,6 +600,7 @@ int main(void)
 	CHECK(exe_gpu_source_find("NVML") == &exe_gpu_nvml && !exe_gpu_source_find("off"), "words");
 	setenv("MUSTER_GPU_ROOT", root, 1);
 	xids();
+	report_only_names();
 	amd();
 	amd_partitions();
 	nvidia_without_nvml();

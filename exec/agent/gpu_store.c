@@ -1,0 +1,126 @@
+/* exec/agent/gpu_store.c: see gpu_store.h. */
+#include "exec/agent/gpu_store.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "exec/common/spool.h"
+#include "log/os/diag.h"
+#include "proto/schema/pb.h"
+
+#define STORE_FILE "gpu-health"
+
+static uint32_t set_of(char **names, size_t count)
+{
+	uint32_t set = 0;
+
+	for (size_t i = 0; i < count; i++)
+		set |= mu_gpu_conditions_parse(names[i]);
+	return set;
+}
+
+static char **names_of(uint32_t set, struct mu_arena *arena, size_t *ret_count)
+{
+	char **names = (char **)mu_arena_alloc(arena, MU_GPU_CONDITION_COUNT * sizeof *names);
+	size_t count = 0;
+
+	for (uint32_t i = 0; i < MU_GPU_CONDITION_COUNT; i++)
+		if (set & MU_GPU_BIT(i))
+			names[count++] = (char *)mu_gpu_rule(i)->name;
+	*ret_count = count;
+	return names;
+}
+
+static void load_gpu(const Mu__GpuHealth *stored, struct gpu_health *h)
+{
+	*h = (struct gpu_health){.present = set_of(stored->present, stored->n_present),
+				 .events = set_of(stored->events, stored->n_events),
+				 .overruled = set_of(stored->overruled, stored->n_overruled),
+				 .xid = stored->xid,
+				 .ecc_count = stored->ecc_count,
+				 .ecc_known = stored->has_ecc_count,
+				 .memory_error_boot_usec = stored->memory_error_boot_usec,
+				 .has_double_bit_xid = stored->has_double_bit_xid,
+				 .contained_boot_usec = stored->contained_boot_usec,
+				 .registered = stored->registered,
+				 .job = stored->job,
+				 .uid = stored->uid};
+	h->acting = (h->present & ~h->overruled) | h->events;
+	for (uint32_t i = 0; i < MU_GPU_CONDITION_COUNT; i++)
+		if (strcmp(mu_gpu_rule(i)->name, stored->cause) == 0)
+			h->cause = i;
+	snprintf(h->uuid, sizeof h->uuid, "%s", stored->uuid);
+	snprintf(h->fault, sizeof h->fault, "%s", stored->fault);
+}
+
+static Mu__GpuHealth *stored_gpu(const struct gpu_health *h, struct mu_arena *arena)
+{
+	Mu__GpuHealth stored = MU__GPU_HEALTH__INIT;
+
+	stored.uuid = (char *)h->uuid;
+	stored.fault = (char *)h->fault;
+	stored.cause = (char *)mu_gpu_rule(h->cause)->name;
+	stored.present = names_of(h->present | MU_GPU_BIT(h->driver), arena, &stored.n_present);
+	stored.events = names_of(h->events, arena, &stored.n_events);
+	stored.overruled = names_of(h->overruled, arena, &stored.n_overruled);
+	stored.xid = h->xid;
+	stored.ecc_count = h->ecc_count;
+	stored.has_ecc_count = h->ecc_known;
+	stored.memory_error_boot_usec = h->memory_error_boot_usec;
+	stored.has_double_bit_xid = h->has_double_bit_xid;
+	stored.contained_boot_usec = h->contained_boot_usec;
+	stored.registered = h->registered;
+	stored.job = h->job;
+	stored.uid = h->uid;
+	return mu_arena_dup(arena, &stored, sizeof stored);
+}
+
+bool gpu_store_load(const struct agent *a, struct gpu_store *store, struct gpu_health *health)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const struct exe_inventory *inv = &a->inventory;
+	const char *path = mu_arena_printf(&arena, "%s/" STORE_FILE, a->spool);
+	ProtobufCMessage *message = NULL;
+	struct mu_err err = {0};
+	int code =
+	    exe_spool_read_pb(AT_FDCWD, path, &mu__gpu_health_file__descriptor, &arena, &message, &err);
+	const Mu__GpuHealthFile *file = (const Mu__GpuHealthFile *)message;
+
+	if (code && code != MU_ENOENT)
+		diag_info("%s; earlier errors of the GPUs are not known", err.text);
+	if (code || file->boot_id.len != sizeof inv->boot_id ||
+	    memcmp(file->boot_id.data, inv->boot_id, sizeof inv->boot_id) != 0)
+		return false;
+	store->log_next = file->log_next;
+	store->resume_pos = file->resume_pos;
+	for (size_t i = 0; i < inv->unit_count; i++)
+		for (size_t k = 0; inv->unit[i].card && k < file->n_gpu; k++)
+			if (strcmp(file->gpu[k]->uuid, inv->unit[i].card->uuid) == 0)
+				load_gpu(file->gpu[k], &health[i]);
+	return true;
+}
+
+void gpu_store_save(const struct agent *a, struct gpu_store *store, const struct gpu_health *health)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf packed = {0};
+	const struct exe_inventory *inv = &a->inventory;
+	Mu__GpuHealthFile file = MU__GPU_HEALTH_FILE__INIT;
+	struct mu_err err = {0};
+
+	file.boot_id = (ProtobufCBinaryData){sizeof inv->boot_id, (uint8_t *)inv->boot_id};
+	file.log_next = store->log_next;
+	file.resume_pos = store->resume_pos;
+	file.gpu = (Mu__GpuHealth **)mu_arena_alloc(&arena, (inv->unit_count + 1) * sizeof(Mu__GpuHealth *));
+	for (size_t i = 0; i < inv->unit_count; i++)
+		if (health[i].uuid[0])
+			file.gpu[file.n_gpu++] = stored_gpu(&health[i], &arena);
+	mu_pb_pack(&file.base, &packed);
+	if (packed.len == store->saved.len && memcmp(packed.data, store->saved.data, packed.len) == 0)
+		return;
+	mu_buf_reset(&store->saved);
+	mu_buf_add(&store->saved, packed.data, packed.len);
+	if (exe_spool_write(a->spool_dir, STORE_FILE, packed.data, packed.len, 0644, false, &err))
+		diag_error("cannot save the state of the GPUs: %s", err.text);
+}
