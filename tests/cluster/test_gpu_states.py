@@ -76,8 +76,8 @@ def test_gpu_passing_states(t):
     equal([run["cause"] for run in runs(c, job)], ["completed"], "its runs")
 
 
-def log_of(c):
-    return next(pathlib.Path(c.dir).glob("**/n1.log")).read_text()
+def log_of(c, node="n1"):
+    return next(pathlib.Path(c.dir).glob("**/%s.log" % node)).read_text()
 
 
 @test(sizes="ci full", prolog=False)
