@@ -118,7 +118,7 @@ def test_gpu_recording(t):
         return text
     steps = [(host + "".join(line + "\n" for line in changes[:k + 1]), changes[k]) for k in range(len(changes))]
     first = record(host, steps)
-    check(not re.search("secret|4711|3B|AF", first, re.IGNORECASE), "the recording identifies something: %s", first)
+    check(not re.search("secret|pid|:3B|:AF", first, re.IGNORECASE), "the recording identifies something: %s", first)
     for line in ["xid card=0 code=31", *changes]:
         check(line + " after=" in first, "the recording lacks %r: %s", line, first)
 
@@ -128,8 +128,9 @@ def test_gpu_recording(t):
         states = {tuple(line.split()[:2]): line for line in lines if re.match(r"(?!xid|event)\w+ card=0|device", line)}
         return before(recording), [line for line in lines if re.match("xid|event", line)], states
     put(c, "n1", "dev/kmsg", "")
-    equal(answers(record(before(first), [(first + "xid card=0 code=13 after=%d\n" % (int(first.rpartition("=")[2]) + 500), "xid card=0 code=13")])),
-          answers(first + "xid card=0 code=13 after=0\n"), "the recording of the replay")
+    # The recorder repeats its queries between two events, so by the second it has seen every change.
+    replay = first + "".join("xid card=0 code=%d after=%s" % (code, first.rpartition("=")[2]) for code in (13, 43))
+    equal(answers(record(before(first), [(replay, "xid card=0 code=43")])), answers(replay), "the recording of the replay")
     for word in "soon", "-1", "", "99999999":
         c.run("muster-agent", "--record-gpus", word).refused("give a number of seconds")
     cards(c, "n1", lambda _: "upgraded driver=1\n")

@@ -602,7 +602,8 @@ static const char *next_event(void)
 			continue;
 		events_told++;
 		long card = number(line[i], "card", 0) % LINES, after_msec = number(line[i], "after", -1);
-		bool is_past = after_msec >= 0 && written_msec + after_msec < registered[card].msec;
+		/* The time of a file lags by a clock tick. */
+		bool is_past = after_msec >= 0 && written_msec + after_msec + SLICE_MSEC < registered[card].msec;
 		if (registered[card].types & (unsigned long long)number(line[i], "type", NVML_EVENT_XID) && !is_past)
 			return line[i];
 	}
