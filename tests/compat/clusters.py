@@ -102,7 +102,7 @@ def conf_key(line):
 
 
 class Cluster:
-    """Subclasses have `kind`, `name`, `own_conf`, `rest_conf` and start_daemons()."""
+    """Subclasses have `kind`, `name`, `own_conf`, `rest_conf`, start_daemons(), start_node() and kill_node()."""
 
     def __init__(self, directives):
         self.directives = directives
@@ -192,6 +192,24 @@ class Slurm(Cluster):
         for name in SLURM_COMMANDS:
             os.symlink("/usr/bin/" + name, DIR + "/bin/" + name)
 
+    def start_accounting(self):
+        ran = self.run("mariadb-install-db", *DATABASE, "--auth-root-authentication-method=normal", "--skip-test-db")
+        harness.check(ran.returncode == 0, "mariadb-install-db: %s%s", ran.stdout, ran.stderr)
+        self.launch("mariadbd", *DATABASE, "--bind-address=127.0.0.1", "--skip-name-resolve", "--innodb-lock-wait-timeout=900")
+        self.wait_for_port(3306)
+        self.run("mariadb", "--no-defaults", "-e", "create database slurm_acct_db")
+        self.launch("slurmdbd", "-D")
+        self.wait_for_port(6819)
+
+    def start_node(self, name):
+        self.launch("slurmd", "-D", "-N", name)
+
+    def kill_node(self, name):
+        daemon, = (daemon for daemon in self.daemons if daemon.args[-1] == name)
+        self.daemons.remove(daemon)
+        daemon.kill()
+        daemon.wait()
+
     def start_daemons(self):
         for directory in ["/run/munge", "/run/mysqld", DIR + "/state", DIR + "/bin"] + [DIR + "/spool/" + name for name in self.nodes]:
             os.makedirs(directory)
@@ -207,17 +225,12 @@ class Slurm(Cluster):
         local.write(DIR + "/slurmdbd.conf", SLURMDBD_CONF + more + (JWT_CONF + "\n" if self.rest else ""), 0o600)
         local.write("/run/munge/key", os.urandom(64).hex(), 0o600)
         self.launch("munged", "--foreground", "--force", "--key-file=/run/munge/key", "--seed-file=/run/munge/seed")
-        ran = self.run("mariadb-install-db", *DATABASE, "--auth-root-authentication-method=normal", "--skip-test-db")
-        harness.check(ran.returncode == 0, "mariadb-install-db: %s%s", ran.stdout, ran.stderr)
-        self.launch("mariadbd", *DATABASE, "--bind-address=127.0.0.1", "--skip-name-resolve", "--innodb-lock-wait-timeout=900")
-        self.wait_for_port(3306)
-        self.run("mariadb", "--no-defaults", "-e", "create database slurm_acct_db")
-        self.launch("slurmdbd", "-D")
-        self.wait_for_port(6819)
+        if "accounting_storage/slurmdbd" in self.conf():
+            self.start_accounting()
         self.launch("slurmctld", "-D")
         self.wait_for_port(6817)
         for name in self.nodes:
-            self.launch("slurmd", "-D", "-N", name)
+            self.start_node(name)
         if self.rest:  # slurmrestd refuses to run as root. With SLURM_JWT set, it forwards each client's token.
             self.launch("slurmrestd", "-a", "rest_auth/jwt", "127.0.0.1:%d" % REST_PORT, user="nobody", group="nobody", extra_groups=[],
                         env=dict(self.environment, SLURM_JWT="daemon"))
@@ -250,9 +263,15 @@ class Muster(Cluster):
         local.launch(description, "c1")
         self.wait_until("node enrollment", lambda: local.enrol(description) is None)
         for name in self.nodes:
-            local.launch(description, name)
+            self.start_node(name)
         if self.rest:
             self.start_web()
+
+    def start_node(self, name):
+        local.launch(self.cluster.c, name)
+
+    def kill_node(self, name):
+        self.cluster.kill(name)
 
     def start_web(self):
         program, said = local.find_program(local.find_build(), "muster-web"), pathlib.Path(DIR, "log/web.err")
