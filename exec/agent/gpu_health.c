@@ -270,10 +270,12 @@ static void judge_memory_error(const struct agent *a, struct gpu_health *h, cons
 
 static void note_contained(const struct agent *a, struct gpu_health *health, const struct exe_unit *u)
 {
-	for (size_t i = 0; i < a->inventory.unit_count; i++) {
+	const char *pci = u->card->pci;
+
+	for (size_t i = 0; pci && i < a->inventory.unit_count; i++) {
 		const Mu__GpuCard *card = a->inventory.unit[i].card;
 
-		if (card && card->pci && strcmp(card->pci, u->card->pci) == 0)
+		if (card && card->pci && strcmp(card->pci, pci) == 0)
 			health[i].contained_boot_usec = exe_boot_usec();
 	}
 }

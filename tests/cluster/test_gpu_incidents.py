@@ -94,9 +94,10 @@ def test_gpu_recording(t):
     c = cluster(t, nvml=2, nodes=1)
     c.stop("n1")
     card = "card uuid=GPU-secret%d pci=00000000:%s:00.0 minor=%d mig=%d name=NVIDIA_A100 mem=40960\n"
-    host = card % (0, "3B", 5, 0) + card % (1, "AF", 2, 1) + "part card=1 uuid=MIG-secret gi=9 ci=0 name=NVIDIA_A100_MIG_1g.5gb mem=4864\n"
+    host = card % (0, "3B", 5, 0) + card % (1, "AF", 2, 1) + "part card=1 uuid=MIG-secret gi=9 ci=0 name=A100_MIG_1g.5gb mem=4864\n"
     changes = ["event card=1 type=0x2 code=0", "xid card=1 code=94 gi=9", "ecc card=1 count=3", "recovery card=1 action=5",
-               "remap card=0 pending=1 failed=0", "fabric card=0 state=3 status=999", "persistence card=0 error=3", "device card=1 error=15"]
+               "remap card=0 pending=1 failed=0", "fabric card=0 state=3 status=999",
+               "persistence card=0 error=3", "device card=1 error=15"]
     put(c, "n1", "dev/kmsg", "4,7,1,-;NVRM: Xid (PCI:0000:3b:00): 31, pid=4711, name=secret, Ch 8\n")
 
     def record(cards_before, cards_then):
