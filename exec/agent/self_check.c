@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "exec/agent/launch/agent_private.h"
 #include "exec/agent/launch/plugin_host.h"
 #include "exec/agent/runtime/feature_version.h"
 #include "exec/common/spool.h"
@@ -55,6 +56,7 @@ static struct check {
 } checks[] = {
     {.failure = MU_FAILURE_SPOOL, .run = check_spool, .title = "Cannot write to the spool directory"},
     {.failure = MU_FAILURE_CONFINEMENT, .run = check_cgroups, .title = "Cannot create cgroups"},
+    {.failure = MU_FAILURE_CONFINEMENT, .run = agent_private_check, .title = "Cannot write to BasePath"},
     {.failure = MU_FAILURE_PLUGIN_LOAD,
      .run = plugin_host_check,
      .title = "Cannot load a required SPANK plugin"},

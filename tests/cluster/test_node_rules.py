@@ -141,6 +141,19 @@ def test_node_without_cgroups_returns_by_itself(t):
 
 
 @test(sizes="ci full", build="plain", prolog=False)
+def test_node_without_base_path_returns_by_itself(t):
+    c = t.cluster(controllers=1, nodes=1, start=False, settings={"JobContainerType": "job_container/tmpfs", "AuthInfo": "cred_expire=8"})
+    c.script("BasePath=%s/base Dirs=/var/tmp\n" % t.dir, "../job_container.conf")
+    local.up(c.c)
+    job = c.sbatch("--wrap", "true", user=USER)
+    wait_until("the agent's own verdict", 30, lambda: is_out_for(c, "Cannot write to BasePath"))
+    os.mkdir(t.dir + "/base")
+    wait_gone(c, job)
+    equal((runs(c, job)[-1], lines(c, "sinfo", "-hR")), ("COMPLETED|", []), "the last run and the drained nodes")
+    wait_until("an empty BasePath", 30, lambda: not os.listdir(t.dir + "/base"))
+
+
+@test(sizes="ci full", build="plain", prolog=False)
 def test_node_without_plugin_returns_by_itself(t):
     c = cluster(t, 1, MusterSpank="yes", PluginDir=t.dir, AuthInfo="cred_expire=8")
     job = c.sbatch("-H", "--wrap", "true", user=USER)

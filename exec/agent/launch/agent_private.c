@@ -204,6 +204,25 @@ int agent_private_make(struct agent *a, struct agent_attempt *t, struct mu_err *
 	return code;
 }
 
+/* Offloaded. Users may be able to create any fixed name. */
+static int try_base_path(const char *base, const void *data, struct mu_buf *out, struct mu_err *err)
+{
+	char path[4096];
+
+	(void)snprintf(path, sizeof path, "%s/self-check.XXXXXX", base);
+	if (!mkdtemp(path))
+		return mu_fail(err, MU_EIO, "%s: %s", base, strerror(errno));
+	(void)rmdir(path);
+	return 0;
+}
+
+int agent_private_check(const struct agent *a, struct mu_err *err)
+{
+	if (!a->private_base[0])
+		return 0;
+	return offload_call(&(struct offload){.work = try_base_path, .name = a->private_base}, NULL, err);
+}
+
 void agent_private_order(const struct agent *a, const struct agent_attempt *t, Mu__StepOrder *o,
 			 struct mu_arena *arena)
 {

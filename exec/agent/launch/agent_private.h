@@ -8,6 +8,8 @@ int agent_private_read(struct agent *a, struct mu_err *err); /* job_container.co
 int agent_private_share(const struct agent *a, struct mu_err *err); /* applies Shared=true; 0, MU_EIO */
 /* MU_EBUSY while BasePath does not answer: call again. */
 int agent_private_make(struct agent *a, struct agent_attempt *t, struct mu_err *err);
+/* Tests without a job that BasePath takes a directory. 0, MU_EIO, or MU_EBUSY as above. */
+int agent_private_check(const struct agent *a, struct mu_err *err);
 void agent_private_order(const struct agent *a, const struct agent_attempt *t, Mu__StepOrder *o,
 			 struct mu_arena *arena);
 bool agent_private_remove(struct agent *a, struct agent_attempt *t); /* true: it goes on, T waits for it */
