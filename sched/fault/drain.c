@@ -99,6 +99,10 @@ static enum sch_drain_result check_limits(const struct sch_state *st, int64_t no
 		if (!is_auto_drained(row))
 			continue;
 		all++;
+		/* By default no limit applies to such drains, so they must not use up a user's share for others. */
+		if (row->auto_drain_cause != MU__DRAIN_CAUSE__DRAIN_OTHER &&
+		    drain->cause == MU__DRAIN_CAUSE__DRAIN_OTHER)
+			continue;
 		own += row->has_auto_drain_uid && row->auto_drain_uid == j->who->uid &&
 		       now - row->auto_drain_usec < USER_WINDOW_SEC * SCH_USEC &&
 		       (!part || mu_bits_test(&part->nodes, rank));
