@@ -16,6 +16,7 @@
 enum {
 	LONG_RUN_SEC = 300, /* after a run of this length, earlier failures no longer count */
 	BACKOFF_STEPS = 4,
+	STAGGER_STEPS = 60,
 	RETRIES_MAX = 100,
 	SHORTEST_RESTART_SEC = 60,
 };
@@ -58,6 +59,13 @@ static int64_t back_off(struct sch_run *run, int64_t longest_usec)
 		return longest_usec;
 	run->quick_requeues++;
 	return repeats ? longest_usec >> (BACKOFF_STEPS - repeats) : 0;
+}
+
+/* Between half and all of DELAY_USEC. Jobs that came back together would overflow the free healthy nodes each
+ * time, and most would fail on the bad ones again. */
+static int64_t stagger(const struct sch_job *j, int64_t delay_usec)
+{
+	return delay_usec - delay_usec / 2 * (j->id % STAGGER_STEPS) / STAGGER_STEPS;
 }
 
 const char *sch__reclaimed_for(const struct sch_state *st, const struct sch_job *j)
@@ -136,7 +144,11 @@ static void plan_after_interruption(struct sch_ev *ev, struct sch_job *j, const 
 	/* A node that the job crashes at once is only given up after SlurmdTimeout. */
 	if (held_sec >= LONG_RUN_SEC + (int64_t)c->slurmd_timeout_sec && run->system_requeues > 1)
 		run->system_requeues = 1;
+	bool keeps_failing_to_launch = !launched && run->quick_requeues >= BACKOFF_STEPS;
+
 	plan->delay_usec = back_off(run, plan->delay_usec);
+	if (keeps_failing_to_launch && sch__since(ev->st, SCH_LEVEL_NODE_VERDICTS))
+		plan->delay_usec = stagger(j, plan->delay_usec);
 	plan->limit_sec = restart_limit_sec(ev, j, launched ? held_sec - run->suspended_usec / SCH_USEC : 0);
 	plan->goes_first = end->goes_first;
 	plan->expedited = end->expedited;

@@ -24,9 +24,9 @@ enum sch_end_delay {
 enum sch_end_hold {
 	SCH_HOLD_NONE,
 	SCH_HOLD_USER,	      /* the owner can release it */
-	SCH_HOLD_PROLOG,      /* only an operator can */
+	SCH_HOLD_PROLOG,      /* up to feature version 6, only an operator can */
 	SCH_HOLD_LAUNCH,      /* likewise, and nohold_on_prolog_fail does not waive it */
-	SCH_HOLD_AFTER_HANGS, /* likewise, after more than MaxBatchRequeue such ends */
+	SCH_HOLD_AFTER_HANGS, /* only an operator can; after more than MaxBatchRequeue such ends */
 };
 
 /* What the policy needs to know of the job and the configuration. */

@@ -91,7 +91,8 @@ static bool judge_drain(const struct inquiry *q)
 	SCH_SET(verdict, user_limit,
 		is_own_idea || differs_from_default(q->st, MU_KEY_MusterDrainUserPercent));
 	SCH_SET(verdict, suspect_sec, SUSPECT_SEC);
-	struct sch_drain drain = {.passes_cluster_limit = !verdict->cluster_limit,
+	struct sch_drain drain = {.cause = verdict->drain_cause,
+				  .passes_cluster_limit = !verdict->cluster_limit,
 				  .passes_user_limit = !verdict->user_limit};
 
 	return sch__drain_foresee(q->st, q->node, q->job, &drain) == SCH_DRAINED;
@@ -160,8 +161,9 @@ static Mu__NodeTrial *add_trial(const struct inquiry *q, const struct sch_node *
 	return append_trial(q, n->row->name, launches_here);
 }
 
-/* Whether the job could run on the nodes in service that it has not tried, once they are free. */
-static bool has_untried_nodes(const struct inquiry *q)
+/* Whether the job could run on the nodes in service, once they are free, without those on which it has had at
+ * least LAUNCHES counted tries. With 0, that is without all nodes in its list. */
+static bool can_run_without_tried_nodes(const struct inquiry *q, uint32_t launches)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 	MU_CLEANUP(mu_bits_free) struct mu_bits required = {0};
@@ -180,7 +182,7 @@ static bool has_untried_nodes(const struct inquiry *q)
 		mu_bits_and(&nodes, &resv->nodes);
 	for (size_t i = 0; i < q->outcome->trials->n_trial; i++) {
 		const Mu__NodeTrial *trial = q->outcome->trials->trial[i];
-		const struct sch_node *n = trial->launches ? sch__node(q->st, trial->node) : NULL;
+		const struct sch_node *n = trial->launches >= launches ? sch__node(q->st, trial->node) : NULL;
 
 		if (n && mu_bits_test(&required, n->rank))
 			return false;
@@ -188,6 +190,12 @@ static bool has_untried_nodes(const struct inquiry *q)
 			mu_bits_clear(&nodes, n->rank);
 	}
 	return sch__feasible(q->st, &need, part, &nodes, &required) == 0;
+}
+
+/* On a full cluster the bad nodes are the only free ones, and must not use up the tries of the whole queue. */
+static bool may_find_better_node(const struct inquiry *q)
+{
+	return q->outcome->trials->n_trial < TRIALS_MAX && can_run_without_tried_nodes(q, 0);
 }
 
 /* ---- failed launches ---- */
@@ -211,25 +219,34 @@ static void clear_tried_nodes(const struct inquiry *q)
 	}
 }
 
+static bool try_counts(const struct inquiry *q, const Mu__NodeTrial *here)
+{
+	const Mu__NodeRow *row = q->node->row;
+
+	if (row->failures + 1 < FAILURES_TO_SUSPECT)
+		return true;
+	if (here->launches)
+		return false;
+	return !row->failures_of_two_users || !may_find_better_node(q);
+}
+
 /* For a failure that the job or the node may have caused, such as a missing directory. */
 static enum sch_end_cause try_again_or_fail(const struct inquiry *q)
 {
-	const Mu__NodeRow *row = q->node->row;
 	Mu__NodeTrial *here = add_trial(q, q->node, true);
 	bool has_script = q->report->batch && !q->job->het_offset && sch__job_is_batch(q->st, q->job);
 	uint32_t tries = 0, nodes = 0;
 
-	/* On a full cluster a bad node is the only free one, and must not use up the tries of the whole queue. */
-	if (!here->launches || row->failures + 1 < FAILURES_TO_SUSPECT)
+	if (try_counts(q, here))
 		SCH_SET(here, launches, here->launches + 1);
 	for (size_t i = 0; i < q->outcome->trials->n_trial; i++) {
 		tries += q->outcome->trials->trial[i]->launches;
 		if (q->outcome->trials->trial[i]->launches)
 			nodes++;
 	}
-	bool goes_on = has_script && tries < TRIES_TO_FAIL && has_untried_nodes(q);
+	bool goes_on = has_script && tries < TRIES_TO_FAIL && can_run_without_tried_nodes(q, 1);
 
-	if (goes_on || nodes == 1)
+	if (goes_on || nodes <= 1)
 		count_failure(q, q->node, mu_failure_text(q->report->failure), !goes_on);
 	else
 		clear_tried_nodes(q);
@@ -268,7 +285,7 @@ static void judge_launch(const struct inquiry *q, bool is_drained)
 	enum sch_end_cause cause = launch_cause(q, is_drained);
 	bool is_final = cause == SCH_END_LAUNCH_JOB || cause == SCH_END_PROLOG_NO_REQUEUE;
 
-	if (!is_final && q->job->launch_failures + 1 >= TRIES_TO_HOLD)
+	if (!is_final && q->job->launch_failures + 1 >= TRIES_TO_HOLD && !may_find_better_node(q))
 		cause = SCH_END_LAUNCH_HELD;
 	/* The script's process has failed before its exec, and the job keeps the exit code of that process. */
 	if (is_final && q->report->cause != END_LAUNCH_FAILED)
@@ -335,6 +352,12 @@ bool sch__restarts_because_of(const struct sch_job *j, const struct sch_node *n)
 	return sch__same(origin_of_hang(j), n->row->name);
 }
 
+/* A checkpoint in this report can still give the job its retries back. */
+static bool may_be_retried(const struct inquiry *q)
+{
+	return q->report->checkpoint_sec || sch__end_decide(q->st, q->job, SCH_END_FAILED).requeue;
+}
+
 static void judge_run(const struct inquiry *q)
 {
 	const struct sch_job *j = q->job;
@@ -352,7 +375,7 @@ static void judge_run(const struct inquiry *q)
 		return;
 	if (origin_of_hang(j))
 		origin = sch__node(q->st, origin_of_hang(j));
-	else if (origin && !sch__end_decide(q->st, j, SCH_END_FAILED).requeue)
+	else if (origin && !may_be_retried(q))
 		origin = NULL;
 	if (origin)
 		add_trial(q, origin, false);
