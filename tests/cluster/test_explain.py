@@ -78,7 +78,7 @@ def test_obstacles(t):
     # The wait by cause, its blocker, and the decision that ended it.
     blocker = c.sbatch("-N2", "--exclusive", "-t5", "--wrap", "sleep 300", user=OTHER)
     wait_running(c, blocker)
-    job = c.sbatch("-t5", "-o", "/proc/none/out", "--wrap", "true", user=USER)
+    job = c.sbatch("-t5", "-w", "n1", "-o", "/proc/none/out", "--wrap", "true", user=USER)
     wait_until("its reason", 30, lambda: why(job)["job"]["reason"] == "Resources")
     c.run("scancel", blocker).ok()
     c.wait_ended(job)

@@ -49,10 +49,11 @@ def make_jobs(c):
     c.run("scontrol", "create", "partitionname=other", "nodes=ALL").ok()
     c.run("scontrol", "create", "reservationname=later", "starttime=now+9days", "duration=60", "nodes=n3", "users=root").ok()
     failed = c.sbatch("-o", "/dev/null", "--wrap", "srun sh -c 'exit 2'; exit 3")
-    running = c.sbatch("-o", "/dev/null", "-t10", "--gres=gpu:1", "--wrap", "sleep 600", user=USER)
+    running = c.sbatch("-o", "/dev/null", "-t10", "--gres=gpu:1", "--wrap", "echo pause 600 >>$MUSTER_PROGRESS; sleep 600", user=USER)
     c.wait_ended(failed)
     c.run("muster", "wait", running, "--state", "RUNNING").ok()
     wait_until("a second of run time", 20, lambda: c.run("squeue", "-h", "-j", running, "-o", "%M").out != "0:00\n")
+    wait_until("the pause", 30, lambda: re.search(r"PausedUntil=\d", c.run("scontrol", "show", "job", running).out))
     for verb in ("suspend", "resume"):
         c.run("scontrol", verb, running).ok()
     again, shrunk = (c.sbatch("-o", "/dev/null", option, c.script("#!/bin/sh\nsleep 600\n")) for option in ("--array=3", "-N2"))
