@@ -48,7 +48,7 @@ def test_upgrade_actions_by_configuration(t):
     """A setting brings its action, and an action that was taken is no longer listed."""
     c = with_data_of(t, "0.3.0")
     _, plain = listed(c)
-    equal(listed(c, "AuthAltTypes=auth/jwt\nGresTypes=gpu\n")[1] - plain, {"Memory of muster-web", "GPUs of tasks"},
+    equal(listed(c, "AuthAltTypes=auth/jwt\nGresTypes=gpu\n")[1] - plain, {"Memory of muster-web", "GPUs of tasks", "Signals of GPUs"},
           "added actions")
     equal(plain - listed(c, "SlurmctldParameters=require_bound_requests\n")[1], {"Bound requests"}, "actions that were taken")
 
