@@ -2,7 +2,7 @@
  *
  * After a run has failed for the spool, cgroups or a required plugin, the agent tries that itself, without a job. While it
  * fails, the agent registers with the fault, so that the node takes no jobs, and tries again every few seconds.
- * Main thread only. */
+ * It also tries the spool and BasePath when it starts. Main thread only. */
 #ifndef EXEC_AGENT_SELF_CHECK_H
 #define EXEC_AGENT_SELF_CHECK_H
 

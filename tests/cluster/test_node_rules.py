@@ -1,6 +1,7 @@
 """The five rules of failures.md on real daemons, and where a suspicion shows."""
 import json
 import os
+import time
 
 import inject
 import test_spank
@@ -119,6 +120,12 @@ def test_node_with_full_spool_returns_by_itself(t):
         job = c.sbatch("--no-requeue", "--wrap", "true", user=USER)
         wait_until("the agent's own verdict", 30, lambda: is_out_for(c, "Cannot write to the spool directory"))
         c.run("scontrol", "update", "nodename=n1", "state=resume").refused("")
+        started = c.run("scontrol", "show", "node").ok().out.partition("SlurmdStartTime=")[2].split()[0]
+        wait_until("another second", 5, lambda: time.strftime("%FT%T") > started)
+        c.stop("n1")
+        c.start("n1")
+        wait_until("the new agent", 30, lambda: "SlurmdStartTime=" + started not in c.run("scontrol", "show", "node").ok().out)
+        check(is_out_for(c, "Cannot write to the spool directory"), "the restart has put the node back")
         other = c.sbatch("--wrap", "true", user=USER)
     wait_gone(c, job, other)
     equal((set(runs(c, job)), runs(c, other)), ({"NODE_FAIL|n1", "COMPLETED|"}, ["COMPLETED|"]), "the runs of both jobs")
@@ -144,7 +151,9 @@ def test_node_without_cgroups_returns_by_itself(t):
 def test_node_without_base_path_returns_by_itself(t):
     c = t.cluster(controllers=1, nodes=1, start=False, settings={"JobContainerType": "job_container/tmpfs", "AuthInfo": "cred_expire=8"})
     c.script("BasePath=%s/base Dirs=/var/tmp\n" % t.dir, "../job_container.conf")
+    os.mkdir(t.dir + "/base")
     local.up(c.c)
+    os.rmdir(t.dir + "/base")
     job = c.sbatch("--wrap", "true", user=USER)
     wait_until("the agent's own verdict", 30, lambda: is_out_for(c, "Cannot write to BasePath"))
     os.mkdir(t.dir + "/base")
