@@ -136,6 +136,11 @@ static int read_keep(struct conf *c, const struct mu_conf_key_row *key, const ch
 	return 0;
 }
 
+static bool is_own_key(const struct mu_conf_key_row *key)
+{
+	return !strncmp(key->name, "Muster", strlen("Muster"));
+}
+
 static int read_number(struct conf *c, const struct mu_conf_key_row *key, const char *value, const char **ret)
 {
 	int64_t n;
@@ -152,7 +157,7 @@ static int read_number(struct conf *c, const struct mu_conf_key_row *key, const 
 	}
 	if (mu_number_parse(key->name, value, key->low, key->high, &n, &inner)) {
 		/* Slurm refuses these too, and goes on with any other number that fits its field. */
-		bool strict = !strncmp(key->name, "Muster", 6) ||
+		bool strict = is_own_key(key) ||
 			      conf__list_has("SlurmctldPort,SlurmdPort,FirstJobId,PropagatePrioProcess", key->name) ||
 			      (conf__list_has("MaxJobCount,MaxStepCount", key->name) && !strcmp(value, "0"));
 		if (strict || conf__number(c, key->name, value, key->high < 10 ? UINT16_MAX : key->high, &n))
@@ -463,7 +468,8 @@ static int take_key(struct conf *c, const struct conf__pair *pair, enum mu_conf_
 		key = &mu_conf_keys[row];
 	}
 	const char *value;
-	int rc = key->since ? read_or_ignore(c, key, pair->value, &value) : read_value(c, key, pair->value, &value);
+	bool was_ignored = key->since && !is_own_key(key);
+	int rc = was_ignored ? read_or_ignore(c, key, pair->value, &value) : read_value(c, key, pair->value, &value);
 	if (rc)
 		return rc;
 	struct mu_err inner = {0};
@@ -750,8 +756,9 @@ static void list_extra_keys(struct conf *c)
 	mu__key_list__init(list);
 	list->key = mu_arena_alloc(c->arena, MU_CONF_KEYS * sizeof(*list->key));
 	for (int i = 0; i < MU_CONF_KEYS; i++) {
-		const char *value = mu_conf_keys[i].since ? c->value[i] : c->unused_value[i];
-		if (!value || !strcmp(value, mu_conf_keys[i].fallback))
+		bool is_noted = mu_conf_presence_matters(i);
+		const char *value = mu_conf_keys[i].since || is_noted ? c->value[i] : c->unused_value[i];
+		if (!value || (!is_noted && !strcmp(value, mu_conf_keys[i].fallback)))
 			continue;
 		Mu__KeyValue *pair = mu_arena_alloc(c->arena, sizeof(*pair));
 		mu__key_value__init(pair);
@@ -820,7 +827,8 @@ void conf__print_keys(const Mu__Config *config, bool cgroup, struct mu_buf *out)
 			continue;
 		bool derived = row == MU_KEY_UnkillableStepTimeout &&
 			       mu_conf_MessageTimeout(config) > 12;
-		if (!strcmp(pair->value, mu_conf_keys[row].fallback) && !derived && !cgroup)
+		bool is_given = mu_conf_presence_matters(row) && mu_conf_is_given(config, row);
+		if (!strcmp(pair->value, mu_conf_keys[row].fallback) && !derived && !cgroup && !is_given)
 			continue;
 		for (size_t k = 0; mu_conf_keys[row].traits & CONF_REPEATS && mu_conf_program(config, row, k + 1); k++)
 			mu_buf_printf(out, "%s=\"%s\"\n", mu_conf_keys[row].name, mu_conf_program(config, row, k));

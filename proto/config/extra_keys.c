@@ -1,18 +1,35 @@
 /* proto/config/extra_keys.c: see extra_keys.h. */
 #include "proto/config/extra_keys.h"
 
-const char *mu_conf_extra(const Mu__Config *config, enum mu_conf_key key, uint32_t feature_version)
-{
-	uint32_t since = mu_conf_keys[key].since;
+#include <string.h>
 
-	if (!config || !config->extra || !since || feature_version < since)
+static const char *stored_extra(const Mu__Config *config, enum mu_conf_key key)
+{
+	if (!config || !config->extra)
 		return NULL;
 	Mu__Config extra = {.key = config->extra->key, .n_key = config->extra->n_key};
 
 	return mu_conf_stored(&extra, key);
 }
 
+const char *mu_conf_extra(const Mu__Config *config, enum mu_conf_key key, uint32_t feature_version)
+{
+	uint32_t since = mu_conf_keys[key].since;
+
+	return since && feature_version >= since ? stored_extra(config, key) : NULL;
+}
+
 const char *mu_conf_extra_shown(const Mu__Config *config, enum mu_conf_key key)
 {
 	return mu_conf_extra(config, key, mu_conf_keys[key].since);
+}
+
+bool mu_conf_presence_matters(enum mu_conf_key key)
+{
+	return key == MU_KEY_MusterDrainPercent || key == MU_KEY_MusterDrainUserPercent;
+}
+
+bool mu_conf_is_given(const Mu__Config *config, enum mu_conf_key key)
+{
+	return stored_extra(config, key) || strcmp(mu_conf_text(config, key), mu_conf_text(NULL, key)) != 0;
 }

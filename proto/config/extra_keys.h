@@ -13,4 +13,10 @@ const char *mu_conf_extra(const Mu__Config *config, enum mu_conf_key key, uint32
 /* The same for display: the value if this release can honor the key. */
 const char *mu_conf_extra_shown(const Mu__Config *config, enum mu_conf_key key);
 
+/* Whether KEY does more when the file sets it, even to its default. Config.extra then holds it too. */
+bool mu_conf_presence_matters(enum mu_conf_key key);
+
+/* Whether the file has set such a key. */
+bool mu_conf_is_given(const Mu__Config *config, enum mu_conf_key key);
+
 #endif

@@ -2,6 +2,7 @@
 #include "sched/fault/verdict.h"
 
 #include "proto/config/conf.h"
+#include "proto/config/extra_keys.h"
 #include "proto/schema/pb.h"
 #include "sched/fault/drain.h"
 #include "sched/fault/end_record.h"
@@ -60,11 +61,6 @@ static bool prolog_has_failed(const Mu__AttemptEnded *report)
 	return failure_code(report) == MU_FAILURE_PROLOG;
 }
 
-static bool differs_from_default(const struct sch_state *st, enum mu_conf_key key)
-{
-	return strcmp(mu_conf_text(sch__conf(st), key), mu_conf_text(NULL, key)) != 0;
-}
-
 /* Returns false if a limit withholds the drain that the report asks for. */
 static bool judge_drain(const struct inquiry *q)
 {
@@ -87,9 +83,9 @@ static bool judge_drain(const struct inquiry *q)
 	bool is_own_idea = verdict->drain_cause == MU__DRAIN_CAUSE__DRAIN_OTHER;
 
 	SCH_SET(verdict, cluster_limit,
-		is_own_idea || differs_from_default(q->st, MU_KEY_MusterDrainPercent));
+		is_own_idea || mu_conf_is_given(sch__conf(q->st), MU_KEY_MusterDrainPercent));
 	SCH_SET(verdict, user_limit,
-		is_own_idea || differs_from_default(q->st, MU_KEY_MusterDrainUserPercent));
+		is_own_idea || mu_conf_is_given(sch__conf(q->st), MU_KEY_MusterDrainUserPercent));
 	SCH_SET(verdict, suspect_sec, SUSPECT_SEC);
 	struct sch_drain drain = {.cause = verdict->drain_cause,
 				  .passes_cluster_limit = !verdict->cluster_limit,

@@ -185,6 +185,8 @@ def test_gpu_overrides(t):
     wait_in_service(c, "n1")
     plant("recovery card=0 action=9\nfabric card=0 state=1\n")
     drained(c, "n1", "gpu 0 not ready: the NVLink fabric")
+    conf.write_text(original + "MusterGpuReportOnly=recovery_required,XDI\n")
+    c.run("scontrol", "reconfigure").refused("XDI")
     report_only("ALL")
     wait_in_service(c, "n1")
     plant("xid card=0 code=79\nrecovery card=1 action=1\n")
