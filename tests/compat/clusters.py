@@ -158,6 +158,9 @@ class Cluster:
             ran = self.run("sacctmgr", "-i", *words.split())
             harness.check(ran.returncode == 0, "sacctmgr %s: %s%s", words, ran.stdout, ran.stderr)
 
+    def forget_failures(self):
+        """Keeps the failed jobs of one case from changing where the next one runs."""
+
     def stop(self):
         """Returns sentences about what went wrong in the daemons. Processes end with the PID namespace."""
         return []
@@ -272,6 +275,10 @@ class Muster(Cluster):
 
     def kill_node(self, name):
         self.cluster.kill(name)
+
+    def forget_failures(self):
+        for name in self.run("sinfo", "-hN", "-t", "suspect", "-o", "%N").stdout.split():
+            self.run("scontrol", "update", "nodename=" + name, "state=resume")
 
     def start_web(self):
         program, said = local.find_program(local.find_build(), "muster-web"), pathlib.Path(DIR, "log/web.err")

@@ -104,6 +104,7 @@ class Runner:
                 os.killpg(shell.pid, signal.SIGKILL)
             shell.wait()
             self.end_jobs()
+            self.cluster.forget_failures()
         return normalise(results)
 
 
