@@ -305,8 +305,9 @@ static const struct sch_node *origin_of_failure(const struct inquiry *q)
 	const struct sch_job *j = q->job;
 	const char *name = NULL;
 
+	/* The command of salloc does not even run on the node, and people try things out with srun. */
 	if (j->run->alloc_count == 1 && !j->het_count)
-		return q->node;
+		return sch__job_is_batch(q->st, j) ? q->node : NULL;
 	if (q->report->unreachable_node)
 		return sch__node(q->st, q->report->unreachable_node);
 	for (uint32_t number = 0; number < STEPS_VISITED; number++) {

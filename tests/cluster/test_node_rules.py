@@ -204,3 +204,13 @@ def test_node_with_suspended_job_is_mixed(t):
     node, = json.loads(c.run("scontrol", "--json", "show", "node", "n1").ok().out)["nodes"]
     equal((lines(c, "sinfo", "-h", "-o", "%t"), node_of(c, "n1")[0], node["state"]), (["mix"], "MIXED", ["MIXED"]), "the node's state")
     c.run("scancel", job).ok()
+
+
+@test(prolog=False)
+def test_interactive_failures_make_no_suspect(t):
+    c = t.cluster(controllers=1, nodes=1)
+    for user in (None, USER) * 3:
+        c.run("salloc", "false", user=user).refused("")
+    c.wait_idle()
+    equal(lines(c, "sacct", "-aXnP", "-o", "State"), ["FAILED"] * 6, "the jobs")
+    equal(lines(c, "sinfo", "-hR", "-t", "suspect"), [], "the suspect nodes")
