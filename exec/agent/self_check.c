@@ -49,10 +49,10 @@ static int check_cgroups(const struct agent *a, struct mu_err *err)
 
 static struct check {
 	enum mu_failure failure; /* of a run, after which it is due */
+	bool runs_at_start;	 /* the agent's start-up covers the others */
 	check_fn *run;
 	const char *title;
-	bool runs_at_start; /* the agent's start-up covers the others */
-	int64_t due_usec;   /* 0: it has passed */
+	int64_t due_usec; /* 0: it has passed */
 	char fault[MU_ERR_TEXT + 64];
 } checks[] = {
     {.failure = MU_FAILURE_SPOOL,
