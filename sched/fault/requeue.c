@@ -16,7 +16,8 @@
 enum {
 	LONG_RUN_SEC = 300, /* after a run of this length, earlier failures no longer count */
 	BACKOFF_STEPS = 4,
-	STAGGER_STEPS = 60,
+	STEPS_BEFORE_STAGGER = 2,
+	STAGGER_STEPS = 16,
 	RETRIES_MAX = 100,
 	SHORTEST_RESTART_SEC = 60,
 };
@@ -144,7 +145,7 @@ static void plan_after_interruption(struct sch_ev *ev, struct sch_job *j, const 
 	/* A node that the job crashes at once is only given up after SlurmdTimeout. */
 	if (held_sec >= LONG_RUN_SEC + (int64_t)c->slurmd_timeout_sec && run->system_requeues > 1)
 		run->system_requeues = 1;
-	bool keeps_failing_to_launch = !launched && run->quick_requeues >= BACKOFF_STEPS;
+	bool keeps_failing_to_launch = !launched && run->quick_requeues >= STEPS_BEFORE_STAGGER;
 
 	plan->delay_usec = back_off(run, plan->delay_usec);
 	if (keeps_failing_to_launch && sch__since(ev->st, SCH_LEVEL_NODE_VERDICTS))
