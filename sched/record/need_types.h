@@ -44,8 +44,8 @@ struct sch_need { /* a shape in one partition */
 	bool packing;	     /* it is about to start, and sch__pack may choose its nodes */
 	uint32_t
 	    packing_assoc; /* with PACKING: its association, if nodes of other quotas come last; else 0 */
+	uint32_t tried_by; /* the job whose tried nodes come last (sched/state/suspects.h), or 0 */
 	bool totals_follow_tasks; /* in the first search of sched/select/gres_totals.h */
-	uint32_t tried_by;	  /* the job whose tried nodes come last (sched/state/suspects.h), or 0 */
 	bool user_only;
 	uint32_t uid;
 	const struct sch_part *part;
