@@ -21,8 +21,8 @@ struct sch_need { /* a shape in one partition */
 	uint64_t mem_mib; /* SCH_MEM_NODE with 0: all memory */
 	bool exclusive, by_core, by_socket, memory;
 	bool charges_threads; /* BY_CORE only because of --threads-per-core: idle threads are not charged */
-	uint32_t node_cpus;   /* as in struct sch_resolved */
 	bool emptiest;	      /* the nodes with the most idle CPUs come first */
+	uint32_t node_cpus;   /* as in struct sch_resolved */
 	uint32_t max_nodes;   /* of the partition; 0: no bound */
 	uint32_t min_nodes;   /* likewise, where it binds the job */
 	uint32_t tasks_per_core; /* 0: as its threads allow */
@@ -30,8 +30,8 @@ struct sch_need { /* a shape in one partition */
 	uint32_t switches;		    /* leaf switches at most; 0: any */
 	bool near;			    /* only CPUs near its devices */
 	bool careful;			    /* company matters: see sch__fit_in */
-	uint32_t level;			    /* the feature version whose rules apply */
 	bool cyclic;			    /* its tasks get CPUs of one socket after another */
+	uint32_t level;			    /* the feature version whose rules apply */
 	uint32_t socket_gpus;		    /* for each socket that it uses; 0: NODE_GPUS is all */
 	uint32_t tasks_per_gpu;		    /* on each node; 0: any */
 	uint64_t max_mem_cpu, max_mem_node; /* MiB, where the job names its memory; 0: no bound */
