@@ -230,9 +230,11 @@ static bool is_still_withheld(const struct sch_state *st, const Mu__NodeRow *row
 	if (!row->drain_withheld_usec || now - row->drain_withheld_usec >= ALERT_SEC * SCH_USEC)
 		return false;
 	const struct sch_job *j = sch__job(st, row->drain_withheld_job);
+	/* With this cause, all of the user's drains count. */
+	struct sch_drain drain = {.cause = MU__DRAIN_CAUSE__DRAIN_PROLOG};
 
 	if (j)
-		return check_limits(st, now, j, &(struct sch_drain){0}) != SCH_DRAINED;
+		return check_limits(st, now, j, &drain) != SCH_DRAINED;
 	return mu_bits_next(&st->auto_drained, 0) != UINT32_MAX;
 }
 

@@ -74,8 +74,8 @@ def test_bad_jobs_drain_little(t):
     jobs = [c.sbatch("-Jbad", "-w", node, "--mem=50", "--wrap", "true", user=USER) for node in ("n1", "n2")]
     wait_until("the failed launches", 60, lambda: all("REQUEUED|" in runs(c, job) for job in jobs), 0.3)
     node, = drained(c)
+    equal(c.run("srun", "--mem=50", "echo", "works").ok().out, "works\n", "another user's job")
     wait_until("the warning", 30, lambda: "automatic drains" in c.run("muster", "doctor").out, 0.5)
-    equal(c.run("srun", "--mem=50", "echo", "works").ok().out, "works\n", "another user's job")  # Its success clears the node.
     c.run("scancel", *jobs).ok()
     wait_gone(c, *jobs)
     c.run("scontrol", "update", "nodename=" + node, "state=resume").ok()
