@@ -76,6 +76,7 @@ struct sch_changes {
 	bool keep_rows;	    /* set by who wants the rows too: evolve packs each for the digest anyway */
 	struct mu_buf rows; /* older versions of a row among them */
 	struct mu_buf interim; /* with KEEP_ROWS: see sched/interim_rows.h */
+	struct mu_buf job_states; /* with KEEP_ROWS: each JobStateChange, after its length as be32 */
 };
 void sch_changes_reset(struct sch_changes *c); /* KEEP_ROWS stays */
 void sch_changes_free(struct sch_changes *c);

@@ -54,6 +54,7 @@ struct view_entry {
 	const struct view_row *rows;
 	size_t row_count;
 	struct mu_view interim; /* sched/interim_rows.h */
+	struct mu_view job_states; /* as in struct sch_changes */
 };
 /* Applies COUNT consecutive entries in one batch (no sync). Entries at or below the applied position
  * are skipped. A job row in an ended state (and a requeued attempt) is also written to history with its
