@@ -152,6 +152,7 @@ struct sch_state {
 	struct mu_buf imex_holds;      /* uint32_t by IMEX channel: how many nodes its jobs hold */
 
 	struct mu_map living;	     /* by id: jobs that run or are suspended */
+	struct mu_map ending;	     /* by id: jobs that are COMPLETING */
 	struct mu_map resv_jobs;     /* reservation's name, 0, be32 id: jobs that ask for it and have not ended */
 	struct mu_map switch_jobs;   /* by id: jobs in a queue that ask for --switches */
 	struct mu_map submit_groups; /* see sched/state/submit_groups.h */

@@ -36,6 +36,10 @@ struct sch_quota_load {
 	int64_t amount[SCH_TRES_MAX];
 	const struct sch_quota_holder
 	    *covered_by; /* only sch__running_load sets it; see sch__released_cover */
+	/* Likewise these two, for a job on GPU nodes that has no leaf; see sched/policy/uncounted_jobs.h. */
+	const struct sch_quota_holder *home;
+	int64_t gpu_parts;
+	bool has_claim; /* of a pending job */
 };
 
 /* A running or suspended job, or one component. */

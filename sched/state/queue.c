@@ -465,6 +465,10 @@ void sch__job_count(struct sch_state *st, const struct sch_job *j, int sign)
 		mu_map_put_u64(&st->living, j->id, (struct sch_job *)j);
 	else if (sch__lives(j))
 		mu_map_del_u64(&st->living, j->id);
+	if (j->state == JOB_COMPLETING && sign > 0)
+		mu_map_put_u64(&st->ending, j->id, (struct sch_job *)j);
+	else if (j->state == JOB_COMPLETING)
+		mu_map_del_u64(&st->ending, j->id);
 	if (!counter)
 		return;
 	uint32_t size = sch__job_size(j);
