@@ -18,6 +18,7 @@
 #include "cli/client/conf.h"
 #include "cli/client/history_exec.h"
 #include "cli/client/host.h"
+#include "cli/client/job_lookup.h"
 #include "cli/client/message.h"
 #include "cli/doctor/doctor.h"
 #include "cli/client/quorum.h"
@@ -406,6 +407,24 @@ int muster_config(struct cli *c, size_t count, char **words)
 	return 0;
 }
 
+/* ---- capture ---- */
+
+/* muster-history takes only IDs. Another archive has other jobs than this cluster, so names are not looked up for it. */
+static int capture(struct cli *c, size_t count, char **words)
+{
+	bool names_job = count > 1 && !strchr("@-", words[0][0]) && strcmp(words[0], "check") != 0;
+	struct mu_err err = {0};
+
+	if (count == 1 && strcmp(words[0], "--help") == 0)
+		return cli_print_history_help(c, "capture");
+	for (size_t i = 1; i < count; i++)
+		if (strncmp(words[i], "--from", strlen("--from")) == 0)
+			names_job = false;
+	if (names_job && cli_job_lookup(c, words[0], (const char **)&words[0], &err))
+		return say(c, &err);
+	return muster_history(c, "capture", count, words);
+}
+
 /* ---- the commands ---- */
 
 enum task { JOBS, HISTORY, HEALTH, SIMULATION, ADMINISTRATION, VERIFICATION };
@@ -495,7 +514,7 @@ static const struct command {
     {"digest", "[--json]",
      "show each controller's log position, state digest and chain hash", VERIFICATION, .run = muster_digest},
     {"capture", "JOB|@POS FILE [--from DIR] | check FILE",
-     "save an anonymized scheduling decision, or reproduce one", VERIFICATION, .run = NULL, .own_help = true},
+     "save an anonymized scheduling decision, or reproduce one", VERIFICATION, .run = capture, .own_help = true},
     {"receipt", "verify FILE [--key FILE]",
      "verify a receipt from sbatch --receipt offline", VERIFICATION, .run = muster_receipt},
 };

@@ -9,6 +9,7 @@
 #include "cli/args/words.h"
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
+#include "cli/client/job_lookup.h"
 #include "cli/client/message.h"
 #include "proto/config/keys.h"
 #include "proto/value/units.h"
@@ -72,7 +73,7 @@ static int ask_for_link(struct cli *c, const char *lifespan, const char **ret_to
 
 int muster_web(struct cli *c, size_t count, char **words)
 {
-	const char *url = NULL, *lifespan = NULL, *token = NULL;
+	const char *url = NULL, *lifespan = NULL, *token = NULL, *job = NULL;
 	const struct muster_word list[] = {{"url", MUSTER_VALUE, &url},
 					   {"lifespan", MUSTER_VALUE, &lifespan}};
 	int left = muster_words(c, count, words, list, sizeof list / sizeof *list);
@@ -84,15 +85,19 @@ int muster_web(struct cli *c, size_t count, char **words)
 		cli_error(c, "usage: muster web [JOB] [--url URL] [--lifespan SECONDS]");
 		return 1;
 	}
-	if (left && (!*words[0] || words[0][strspn(words[0], "0123456789_+")])) {
-		cli_error(c, "Invalid job id specified: %s", words[0]);
+	if (left && cli_job_lookup(c, words[0], &job, &err)) {
+		cli_error(c, "%s", err.text);
+		return 1;
+	}
+	if (job && job[strspn(job, "0123456789_+")]) {
+		cli_error(c, "Invalid job id specified: %s", job);
 		return 1;
 	}
 	if (find_url(c, &url, &err) || ask_for_link(c, lifespan, &token, &err)) {
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
-	const char *view = left ? mu_arena_printf(&c->arena, "/job/%s?", words[0]) : "";
+	const char *view = job ? mu_arena_printf(&c->arena, "/job/%s?", job) : "";
 
 	(void)fprintf(c->out, "%s%s#%slogin=%s\n", url, url[strlen(url) - 1] == '/' ? "" : "/", view, token);
 	if (isatty(STDOUT_FILENO))

@@ -9,6 +9,7 @@
 #include "cli/args/filter.h"
 #include "cli/args/words.h"
 #include "cli/client/ask.h"
+#include "cli/client/job_lookup.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/array.h"
@@ -273,6 +274,8 @@ static int read_arguments(struct logs *l, const char *tail, struct mu_err *err)
 {
 	if (tail && mu_number_parse("--tail", tail, 0, INT32_MAX, &l->last_lines, err))
 		return MU_EINVAL;
+	if (cli_job_lookup(l->cli, l->word, &l->word, err))
+		return MU_EJOBID;
 	if (cli_job_id_parse(&l->cli->arena, l->word, &l->asked, NULL))
 		return mu_fail(err, MU_EJOBID, "Invalid job id specified: %s", l->word);
 	if (l->asked.has_component && cli_component(l->cli, &l->asked, &l->asked.job, err))

@@ -7,6 +7,7 @@
 #include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
+#include "cli/client/job_lookup.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/dump.h"
@@ -606,6 +607,11 @@ int muster_why(struct cli *c, size_t count, char **words)
 		cli_error(
 		    c,
 		    "usage: muster why JOB [--verbose] [--before OTHER] [--what-would-help[=TIME]] [--at TIME] [--json[=2]]");
+		return 1;
+	}
+	if (cli_job_lookup(c, words[0], (const char **)&words[0], &err) ||
+	    (before && cli_job_lookup(c, before, &before, &err))) {
+		cli_error(c, "%s", err.text);
 		return 1;
 	}
 	if (life_id(c, words[0], false, &id) || (before && life_id(c, before, true, &other)) ||

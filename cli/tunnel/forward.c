@@ -9,6 +9,7 @@
 #include "cli/args/words.h"
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
+#include "cli/client/job_lookup.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/tunnel/commands.h"
@@ -189,7 +190,7 @@ int muster_forward(struct cli *c, size_t count, char **words)
 		return 1;
 	}
 	if (parse_ports(&f, words[1], &err) || parse_users(&f, users, &err) || check_enabled(c, &err) ||
-	    tunnel_job_find(c, words[0], &job.job, &err) || open_listeners(&f, &err) ||
+	    cli_job_lookup_active(c, words[0], &job.job, &err) || open_listeners(&f, &err) ||
 	    tunnel_job_await(c, &job, -1, &err) ||
 	    tunnel_step_start(c, &job, node, "forward", f.port, &step, &err)) {
 		close_listeners(&f);

@@ -12,89 +12,17 @@
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
-#include "cli/format/array.h"
 #include "cli/submit/srun_image.h"
 #include "log/os/spawn.h"
 #include "proto/base/hash.h"
 #include "proto/value/states.h"
 
-enum { UNTIL_STARTED = 2, ROUND_MSEC = 1000, LISTED_MAX = 10, EARLIER_JOBS_MAX = 1000 };
+enum { UNTIL_STARTED = 2, ROUND_MSEC = 1000, EARLIER_JOBS_MAX = 1000 };
 
 static bool is_active(const Mu__JobRow *job)
 {
 	return job->state == JOB_PENDING || job->state == JOB_RUNNING || job->state == JOB_SUSPENDED;
 }
-
-static int list_own_jobs(struct cli *c, Mu__JobRow ***ret, size_t *ret_count, struct mu_err *err)
-{
-	Mu__Query query = MU__QUERY__INIT;
-	uint32_t uid = getuid(), states[] = {JOB_PENDING, JOB_RUNNING, JOB_SUSPENDED};
-
-	query.has_what = query.has_slim = query.slim = true;
-	query.what = MU__WHAT__WHAT_JOBS;
-	query.uid = &uid;
-	query.n_uid = 1;
-	query.state = states;
-	query.n_state = sizeof states / sizeof *states;
-	return cli_query_all(c, &query, &mu__job_row__descriptor, (void ***)ret, ret_count, err);
-}
-
-static bool parse_id(struct cli *c, const char *text, struct cli_job_id *ret)
-{
-	return strspn(text, "0123456789_+") == strlen(text) &&
-	       cli_job_id_parse(&c->arena, text, ret, NULL) == 0;
-}
-
-static int fail_ambiguous(const char *text, Mu__JobRow **jobs, size_t count, struct mu_err *err)
-{
-	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
-
-	for (size_t i = 0; i < count && i < LISTED_MAX; i++) {
-		mu_buf_str(&list, i ? ", " : "");
-		cli_job_name(jobs[i], &list);
-	}
-	return mu_fail(err, MU_EINVAL, "\"%s\" names several of your jobs; give one ID: %s%s", text,
-		       (char *)list.data, count > LISTED_MAX ? ", ..." : "");
-}
-
-int tunnel_job_find(struct cli *c, const char *text, uint32_t *ret_job, struct mu_err *err)
-{
-	struct cli_job_id id = {0};
-	bool by_id = parse_id(c, text, &id);
-	Mu__JobRow **jobs;
-	size_t count, matches = 0, started = 0;
-	int code = list_own_jobs(c, &jobs, &count, err);
-
-	if (code)
-		return code;
-	for (size_t i = 0; i < count; i++) {
-		Mu__JobRow *job = jobs[i];
-		const char *name = job->spec && job->spec->name ? job->spec->name : "";
-		/* The ID of a heterogeneous job stands for its first component, and so does its name. */
-		bool is_later_component = job->het_offset && !id.has_component && id.job != job->id;
-
-		if (is_later_component || (by_id ? !cli_id_names(&id, job) : strcmp(name, text) != 0))
-			continue;
-		jobs[matches++] = job;
-		if (job->state != JOB_PENDING) { /* These go to the front. */
-			jobs[matches - 1] = jobs[started];
-			jobs[started++] = job;
-		}
-	}
-	if (!matches)
-		return mu_fail(err, by_id ? MU_ENOENT : MU_EJOBID,
-			       "you have no running or pending job %s \"%s\"; squeue --me lists your jobs",
-			       by_id ? "with the ID" : "named", text);
-	if (started ? started > 1 : matches > 1)
-		return fail_ambiguous(text, jobs, started ? started : matches, err);
-	if (jobs[0]->n_array_run)
-		return mu_fail(err, MU_EPENDING, "array task \"%s\" has not started; connect when it runs",
-			       text);
-	*ret_job = jobs[0]->id;
-	return 0;
-}
-
-/* ---- a new job ---- */
 
 char *tunnel_node_script(struct cli *c, const char *mode, int64_t number)
 {

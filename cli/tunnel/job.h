@@ -1,17 +1,13 @@
-/* cli/tunnel/job.h: finds or allocates the job that muster ssh-proxy and muster forward connect to. */
+/* cli/tunnel/job.h: allocates and awaits the job that muster ssh-proxy and muster forward connect to. */
 #ifndef CLI_TUNNEL_JOB_H
 #define CLI_TUNNEL_JOB_H
 
 #include "cli/client/door.h"
 
-/* The caller's pending, running or suspended job with the ID or name TEXT. If several have that name, this is the only
- * one that has started. 0, MU_EJOBID if no job has that name, or another code. */
-int tunnel_job_find(struct cli *c, const char *text, uint32_t *ret_job, struct mu_err *err);
-
 /* Checks the COUNT words of OPTIONS for tunnel_job_allocate. */
 int tunnel_job_check_options(struct cli *c, char **options, size_t count, struct mu_err *err);
 /* Submits a job called NAME, which ends when it has had no step for IDLE_SEC (negative: never). Call it after
- * tunnel_job_find has failed. Callers that do so at the same time, on any hosts, get the same job. */
+ * cli_job_lookup_active has failed. Callers that do so at the same time, on any hosts, get the same job. */
 int tunnel_job_allocate(struct cli *c, const char *name, char **options, size_t count, int64_t idle_sec,
 			uint32_t *ret_job, struct mu_err *err);
 

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "cli/client/active_config.h"
+#include "cli/client/job_lookup.h"
 #include "cli/client/message.h"
 #include "cli/tunnel/commands.h"
 #include "cli/tunnel/job.h"
@@ -92,7 +93,7 @@ static int check_usable(struct cli *c, struct mu_err *err)
 static int get_job_and_keys(struct cli *c, const struct request *r, struct cli_job *job, struct mu_buf *keys,
 			    struct mu_err *err)
 {
-	int code = tunnel_job_find(c, r->job, &job->job, err);
+	int code = cli_job_lookup_active(c, r->job, &job->job, err);
 	bool allocates = code == MU_EJOBID && r->job_option_count;
 
 	if (!code || allocates)
