@@ -52,6 +52,7 @@ struct sch_planned_job {
 /* What will go into the Decided event. */
 struct sch_decision {
 	struct sch_list starts, reasons, stops, lost, preemptions, resumed;
+	struct sch_list idle_gpus;
 	struct sch_list replanned; /* jobs whose plans on the timeline differ from their rows */
 	size_t bytes;
 	uint32_t rows; /* that applying it will write */
@@ -99,6 +100,7 @@ struct sch_cycle {
 	struct sch_ledger *ledger; /* the quotas; NULL: there are none */
 	struct sch_list charges;   /* to those two; see charges.h */
 	struct sch_list *leaving;  /* see leaving.h */
+	bool has_idle_victims;	   /* see idle_gpus.h */
 
 	struct sch_plan_bounds *bounds;
 	struct sch_limit_guard *guard;

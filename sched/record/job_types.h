@@ -106,6 +106,8 @@ struct sch_alloc {
 
 	bool killed_tasks; /* the node has reported that a fault of its own killed tasks */
 
+	uint32_t idle_gpu_sec; /* as in AllocNode */
+
 	int64_t progress_usec, pause_end_usec; /* as in AllocNode */
 };
 /* What a job has from its first start on. */
@@ -153,6 +155,7 @@ enum sch_borrow_choice { SCH_BORROW_IF_REQUEUED, SCH_BORROW_YES, SCH_BORROW_NO }
 struct sch_run {
 	struct sch_recovery recovery;
 	struct sch_reclaim reclaim;
+	Mu__IdleGpus idle_gpus;	      /* all zeros, without a descriptor, until it is first marked */
 	Mu__NodeGpuUsage **gpu_usage; /* these three: as in JobRow */
 	uint32_t gpu_usage_count, imex_channel;
 	uint32_t checkpoint_sec; /* as in JobRow; see sched/state/checkpoint.h */

@@ -175,6 +175,7 @@ struct sch_state {
 	struct mu_map exempts;	    /* be64 moment, be32 id: running jobs that may then be preempted */
 	struct mu_map keepers;	    /* be64 moment, be32 id: jobs that keep their nodes until then */
 	struct mu_map stopped;	    /* by id: jobs that stand still by preemption */
+	struct mu_map idle_gpus;    /* by id: living jobs whose first node reports idle GPUs */
 	struct mu_map switch_waits; /* be64 moment, be32 id: waiting jobs that then take any switches */
 	uint32_t user_shapes;	    /* of the shapes, those that are user_only */
 	struct mu_pool job_pool, rare_pool, run_pool;

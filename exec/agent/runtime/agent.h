@@ -135,6 +135,7 @@ struct agent_attempt {
 	int64_t gpu_check_boot_usec; /* when to check that --gpu-idle can work; 0: not set yet */
 	struct phase_report *phase_report; /* launch/phase_report.c */
 	struct run_progress *progress; /* see run_progress.h; in ARENA, or NULL */
+	struct idle_watch *idle_watch; /* see idle_watch.h; likewise */
 	bool hang_watched;	     /* by this agent process */
 	const char *failed_task;     /* names the first one, for the mail; in ARENA, or NULL */
 	const char *failed_later;    /* likewise, the first one of the last step that failed */
