@@ -1,8 +1,8 @@
 # Every .proto file becomes part of mu_pb; log/auth/envelope.proto follows in log/auth/meson.build, because meson writes into the folder it reads.
 pb_command = [protoc_c, '--c_out=' + meson.project_build_root(), '-I' + meson.project_source_root()]
-pb_files = files('spec.proto', 'conf.proto', 'rows.proto', 'account.proto', 'reservation.proto', 'recurring.proto', 'event.proto', 'orders.proto', 'wire.proto', 'why.proto')
+pb_files = files('spec.proto', 'conf.proto', 'rows.proto', 'account.proto', 'reservation.proto', 'recurring.proto', 'event.proto', 'orders.proto', 'wire.proto', 'why.proto', 'trace.proto')
 pb_src = []
-foreach n : ['spec', 'conf', 'rows', 'account', 'reservation', 'recurring', 'event', 'orders', 'wire', 'why']
+foreach n : ['spec', 'conf', 'rows', 'account', 'reservation', 'recurring', 'event', 'orders', 'wire', 'why', 'trace']
   pb_src += custom_target(n + '_pb',
     output: [n + '.pb-c.c', n + '.pb-c.h'],
     depend_files: pb_files,

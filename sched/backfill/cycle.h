@@ -104,6 +104,7 @@ struct sch_cycle {
 
 	struct sch_plan_bounds *bounds;
 	struct sch_limit_guard *guard;
+	struct sch_observer *observer; /* see observer.h; may be NULL */
 
 	/* For the shortcuts: */
 	bool settled;	       /* see shortcut_settled.h */

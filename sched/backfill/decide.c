@@ -14,6 +14,7 @@
 #include "sched/backfill/charges.h"
 #include "sched/backfill/expiry.h"
 #include "sched/backfill/leaving.h"
+#include "sched/backfill/observer.h"
 #include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/planning.h"
 #include "sched/backfill/quota_first.h"
@@ -245,21 +246,31 @@ void sch_set_shortcuts(const struct sch_state *st, enum sch_shortcuts shortcuts)
 	st->scratch->shortcuts = shortcuts;
 }
 
-int sch_decide(const struct sch_state *st, uint32_t budget_steps, struct mu_arena *arena,
-	       Mu__Event **ret_event)
+Mu__Decided *sch__decide_observed(const struct sch_state *st, uint32_t budget_steps,
+				  struct sch_observer *observer, struct mu_arena *arena)
 {
+	Mu__Decided *decision = new_decision(st, budget_steps, arena);
 	struct sch_cycle c;
 
-	*ret_event = NULL;
-	if (!sch_founded(st))
-		return 0;
-	Mu__Decided *decision = new_decision(st, budget_steps, arena);
-
 	sch__cycle_open(&c, st, budget_steps, arena);
+	c.observer = observer;
 	if (!schedule(&c))
 		hand_over(&c, decision);
 	write_lists(&c, decision);
+	if (observer)
+		observer->finished(&c);
 	sch__cycle_close(&c);
+	return decision;
+}
+
+int sch_decide(const struct sch_state *st, uint32_t budget_steps, struct mu_arena *arena,
+	       Mu__Event **ret_event)
+{
+	*ret_event = NULL;
+	if (!sch_founded(st))
+		return 0;
+	Mu__Decided *decision = sch__decide_observed(st, budget_steps, NULL, arena);
+
 	if (!says_something(decision)) {
 		st->scratch->quiet_pos = st->cluster->entries;
 		return 0;

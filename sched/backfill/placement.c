@@ -5,6 +5,7 @@
 #include "sched/backfill/gap_fill.h"
 #include "sched/backfill/limit_guard.h"
 #include "sched/backfill/memo.h"
+#include "sched/backfill/observer.h"
 #include "sched/backfill/planning.h"
 #include "sched/backfill/quota_order.h"
 #include "sched/backfill/shortcut_failures.h"
@@ -52,6 +53,13 @@ static int64_t expected_end(const struct sch_cycle *c, const struct sch_placemen
 	int64_t from = sch__counted_from(planned_start(c, p->job), c->now_usec);
 
 	return from + sch__resv_length(c->st, p->resv, from, sch__span(limit_of(p)));
+}
+
+static bool plans_bind(const struct sch_cycle *c)
+{
+	bool any = c->line ? c->line->plan_count > 0 : c->st->plans.count > 0;
+
+	return any && (c->st->config.backfill || c->has_claims);
 }
 
 /* ---- from nodes to CPUs and devices ---- */
@@ -147,6 +155,9 @@ static void allocate(const struct search *s, uint32_t count)
 	p->pick = pick;
 	p->count = count;
 	p->start = start;
+	SCH_OBSERVE(c, placed, p,
+		    &(struct sch_observed_search){s->scope, &s->need, &s->view, s->end_usec, s->until_usec,
+						  plans_bind(c)});
 	p->reason = exceeded_limit(s);
 	/* CPUs that the job does not need must not take it over a limit, or be missing for its other components. */
 	if (!has_optional_cpus || !(p->reason || p->job->het_count))
@@ -265,13 +276,6 @@ static uint32_t select_beside_plans(const struct search *s, const struct mu_bits
 			return 0;
 	}
 	return s->need.near && !sch__cpus_are_near(s->c, &s->need, count) ? 0 : count;
-}
-
-static bool plans_bind(const struct sch_cycle *c)
-{
-	bool any = c->line ? c->line->plan_count > 0 : c->st->plans.count > 0;
-
-	return any && (c->st->config.backfill || c->has_claims);
 }
 
 /* Whether the job looks where every job does, so that what is known of the available nodes holds for it. */
@@ -684,6 +688,7 @@ void sch__start(struct sch_cycle *c, struct sch_placement *const *p, uint32_t co
 		if (k)
 			first->with[first->n_with++] = p[k]->start;
 		sch__take_task(c, p[k]->job, p[k]->start);
+		SCH_OBSERVE(c, decided, p[k], 0);
 		sch__plans_after_start(c, p[k]->job, p[k]->plan);
 		rows += 1 + p[k]->count;
 	}

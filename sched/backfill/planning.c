@@ -6,6 +6,7 @@
 #include "sched/backfill/fold.h"
 #include "sched/backfill/limit_guard.h"
 #include "sched/backfill/memo.h"
+#include "sched/backfill/observer.h"
 #include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/shortcut_failures.h"
 #include "sched/backfill/victim_list.h"
@@ -547,4 +548,5 @@ void sch__claim(struct sch_cycle *c, const struct sch_placement *p, int64_t star
 	count_plans(c, job, 1);
 	c->has_claims = true;
 	sch__plans_changed(c, job);
+	SCH_OBSERVE(c, decided, p, start_usec);
 }

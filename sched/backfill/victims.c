@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "sched/backfill/leaving.h"
+#include "sched/backfill/observer.h"
 #include "sched/job/preempt.h"
 #include "sched/policy/borrowing.h"
 #include "sched/state/queue.h"
@@ -676,6 +677,8 @@ bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *sear
 		*ret = (struct sch_victims){s.best.v, s.best.count, s.gone_usec};
 	else
 		remove_exactly(&s, useful);
+	if (found)
+		SCH_OBSERVE(c, found_victims, search, s.list, &s.allowed, ret);
 	mu_bits_free(&s.allowed);
 	mu_bits_free(&s.free);
 	mu_bits_free(&s.nodes);

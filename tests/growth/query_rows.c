@@ -165,6 +165,11 @@ static void why_waiting(struct site *s)
 	ask_about_job(s, MU__WHAT__WHAT_WHY, s->waiting_job);
 }
 
+static void trace_start(struct site *s)
+{
+	ask_about_job(s, MU__WHAT__WHAT_TRACE, s->small_job);
+}
+
 static void plan_configuration(struct site *s)
 {
 	Mu__Query *query = query_of(s, MU__WHAT__WHAT_PLAN);
@@ -256,6 +261,8 @@ const struct growth_row *growth_query_rows(Mu__What what)
 		RETURN_ROWS(ROW("muster why", why_waiting, EVERY_SIZE));
 	case MU__WHAT__WHAT_GPUS:
 		RETURN_ROWS(ROW("muster gpus", list_GPUS, EVERY_SIZE));
+	case MU__WHAT__WHAT_TRACE:
+		RETURN_ROWS(ROW("muster audit replay --job", trace_start, EVERY_SIZE));
 	case MU__WHAT__WHAT_PLAN:
 		RETURN_ROWS(ROW("scontrol reconfigure --plan", plan_configuration, EVERY_SIZE));
 	case MU__WHAT__WHAT_USAGE:
