@@ -321,7 +321,8 @@ static bool plan_earliest(struct het *h, int64_t before_usec)
 		at = sch__request_earliest(c->line, m->request, &view, &range, INT64_MAX, c->pick, &count);
 	}
 	for (uint32_t tries = 0; at && at < before_usec && tries < SCH_PLAN_TRIES; tries++) {
-		if (sch__is_open_ended(c->st, at)) /* The components would not respect each other there. */
+		/* The components must respect each other's plans. */
+		if (!sch__plan_binds(c->st, h->v->job, at))
 			return false;
 		if (plan_all(h, at))
 			return true;

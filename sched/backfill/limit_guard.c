@@ -218,7 +218,7 @@ static bool delays_waiter(struct sch_cycle *c, const struct sch_limit_needs *nee
 
 void sch__limit_guard_keep(struct sch_cycle *c, const struct sch_plan *plan)
 {
-	if (plan->is_open_ended)
+	if (!plan->binds)
 		return;
 	sch__limit_line_add(&c->guard->limits, &(struct sch_limit_hold){.job = plan->job,
 									.part = plan->part,

@@ -188,7 +188,7 @@ bool sch__limit_line_add_if_ahead(struct sch_limit_line *limits, const struct sc
 	for (uint32_t i = 0; i < sch__plan_count(job); i++) {
 		int64_t start = sch__task_plan(job, i).start_usec, from = start > soonest ? start : soonest;
 
-		if (sch__is_open_ended(limits->st, start))
+		if (!sch__plan_binds(limits->st, job, start))
 			break;
 		sch__limit_line_add(limits,
 				    &(struct sch_limit_hold){.job = job,

@@ -165,7 +165,7 @@ static bool may_stay(const struct planning *p, const struct sch_view *view, cons
 	if (plan->from_usec < p->from_usec || !stands(p, view, plan) || is_late_for_reservation(p, plan))
 		return false;
 	/* The victims of a claim may still hold its limits, for as long as they are slow to leave. */
-	return plan->claim || plan->is_open_ended ||
+	return plan->claim || !plan->binds ||
 	       sch__limits_first(p->limits, p->needs, SCH_LIMITS_WITH_ALL_PLANS, plan->from_usec,
 				 plan->until_usec - plan->from_usec) == plan->from_usec;
 }

@@ -135,7 +135,7 @@ static void find_room(struct sch_cycle *c, struct waiter *waiter)
 		for (uint32_t t = 0; t < tres_count; t++)
 			waiter->spare[t] += release[i].load->amount[t];
 	}
-	if (sch__is_open_ended(c->st, waiter->room_usec))
+	if (!sch__plan_binds(c->st, waiter->job, waiter->room_usec))
 		waiter->room_usec = 0;
 }
 

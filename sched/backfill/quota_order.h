@@ -2,8 +2,8 @@
  *
  * A wide job comes within its quota only when enough of its account's jobs have ended. Smaller ones behind it could keep
  * that from ever happening. So the first job that waits for room in a quota is the *waiter*, and a job behind it starts only
- * if it does not delay that room. This is what backfill would do on a cluster of the quota's size, and like backfill it
- * needs time limits. */
+ * if it does not delay that room. This is what backfill would do on a cluster of the quota's size, also for jobs
+ * without time limits (sch__plan_binds). */
 #ifndef SCHED_BACKFILL_QUOTA_ORDER_H
 #define SCHED_BACKFILL_QUOTA_ORDER_H
 

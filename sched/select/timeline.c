@@ -514,7 +514,7 @@ struct sch_plan *sch__line_plan(struct sch_line *line, const struct sch_plan_dra
 				  .claim = draft->claim,
 				  .is_new = true,
 				  .is_kept = draft->is_kept,
-				  .is_open_ended = sch__is_open_ended(line->st, draft->start_usec),
+				  .binds = sch__plan_binds(line->st, draft->job, draft->start_usec),
 				  .job = draft->job,
 				  .part = draft->need->part,
 				  .start_usec = draft->start_usec,

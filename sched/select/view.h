@@ -20,9 +20,9 @@ struct sch_plan {
 	uint32_t group; /* the ID of the job, or of its first component */
 	bool claim;	/* jobs are preempted for it, so everyone respects it */
 	bool dropped;
-	bool is_new;	    /* it was not loaded from the state */
-	bool is_kept;	    /* the cycle has passed its task */
-	bool is_open_ended; /* it waits for a job without a time limit, so nobody respects it */
+	bool is_new;  /* it was not loaded from the state */
+	bool is_kept; /* the cycle has passed its task */
+	bool binds;   /* see sch__plan_binds */
 	/* Jobs of its tier with a key above FIRM_KEY respect it even if they outrank it: those of FIRM_UID, or
 	 * everyone's. 0: none do. */
 	bool firm_for_all;
@@ -104,7 +104,7 @@ static inline bool sch__respects_own(const struct sch_view *view, const struct s
 
 static inline bool sch__respects(const struct sch_view *view, const struct sch_plan *plan)
 {
-	if (plan->dropped || plan->is_open_ended || view->plans == SCH_SEE_NOTHING)
+	if (plan->dropped || !plan->binds || view->plans == SCH_SEE_NOTHING)
 		return false;
 	if (view->plans == SCH_SEE_ONLY_AHEAD)
 		return sch__is_ahead(&plan->rank, &view->rank);

@@ -1,6 +1,7 @@
 /* sched/state/plan.c: planned starts of waiting jobs as State keeps them: a moment, nodes, tasks on each. They are
  * what one pass promises to the next. */
 
+#include "proto/base/min_max.h"
 #include "proto/config/keys.h"
 #include "proto/value/hostlist.h"
 #include "sched/state/fairshare.h"
@@ -32,6 +33,17 @@ int64_t sch__length(int64_t limit_sec)
 bool sch__is_open_ended(const struct sch_state *st, int64_t at_usec)
 {
 	return sch__since(st, SCH_LEVEL_OPEN_ENDED_PLANS) && at_usec - st->cluster->now_usec > SCH_NO_LIMIT_SEC / 2 * SCH_USEC;
+}
+
+bool sch__plan_binds(const struct sch_state *st, const struct sch_job *j, int64_t start_usec)
+{
+	if (!sch__is_open_ended(st, start_usec))
+		return true;
+	/* The wait grows in steps of bf_resolution, as the window moves, so plans stay settled between two steps. */
+	int64_t now = st->cluster->now_usec, step = MU_MAX(st->config.bf_resolution_usec, SCH_USEC);
+	int64_t waited_usec = now - now % step - sch__het_leader(st, j)->eligible_usec;
+
+	return sch__since(st, SCH_LEVEL_AGED_PLANS) && waited_usec >= st->config.bf_window_usec;
 }
 
 uint32_t sch__tier(const struct sch_part *p)

@@ -10,6 +10,8 @@ int64_t sch__span(int64_t limit_sec);	/* how long a running job is expected to r
 int64_t sch__length(int64_t limit_sec); /* how long a waiting job needs its places */
 /* Whether AT_USEC is so far ahead that it only stands for the end of a job without a time limit. */
 bool sch__is_open_ended(const struct sch_state *st, int64_t at_usec);
+/* Whether other jobs respect a plan of J for START_USEC. An open-ended one binds once J has waited for bf_window. */
+bool sch__plan_binds(const struct sch_state *st, const struct sch_job *j, int64_t start_usec);
 uint32_t sch__tier(const struct sch_part *p);
 
 /* Planned starts of waiting jobs, as they stand in State */

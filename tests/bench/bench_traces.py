@@ -46,10 +46,10 @@ def philly_jobs(team_nodes, first_day, days):
     return sorted(jobs, key=lambda job: job.submitted)
 
 
-def wide_site():
+def wide_site(first_day="2017-11-05"):
     """Each team has half its nodes. A further team submits a one-hour job for all its nodes every 12 hours, from the second day on."""
     team_nodes = {team: (nodes + 1) // 2 for team, nodes in PHILLY_NODES.items()} | {WIDE_TEAM: WIDE_NODES}
-    jobs = philly_jobs(team_nodes, "2017-11-05", 7)
+    jobs = philly_jobs(team_nodes, first_day, 7)
     jobs += [Job(WIDE_TEAM, submitted, HOUR, WIDE_NODES * GPUS) for submitted in range(DAY, 7 * DAY, 12 * HOUR)]
     return Site(team_nodes, (*FAIR_SHARE, "SchedulerParameters=bf_max_job_test=20")), sorted(jobs, key=lambda job: job.submitted)
 
@@ -85,6 +85,16 @@ def bench_trace_wide_site(bench):
     report_waits(bench, "Philly, wide site", site, jobs, report_work(bench, "Philly, wide site", site, jobs, 7))
     site = dataclasses.replace(site, nodes_down=round(0.03 * site.nodes))
     report_waits(bench, f"The same, {site.nodes_down} nodes down", site, jobs, simulate(bench, site, jobs, site.limits("QuotaTRES")))
+
+
+def bench_trace_no_limits(bench):
+    """The wide site as one pool, without time limits and with a limit that no job reaches."""
+    site, jobs = wide_site("2017-10-22")
+    both = [simulate(bench, site, own) for own in (jobs, [job._replace(time_limit=90 * DAY) for job in jobs])]
+    without, limited = (max(own[0].start - own[0].job.submitted for own in runs) / HOUR for runs in both)
+    useful = [round(team_runs.useful_gpu_hours(runs, 7 * DAY)) for runs in both]
+    bench.row("Philly, wide site without time limits: longest wait", without, "h", target_at_most=1.25 * limited, with_limits=limited,
+              useful_gpu_hours=useful[0], useful_with_limits=useful[1])
 
 
 def bench_trace_full_site(bench):
