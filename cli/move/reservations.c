@@ -57,6 +57,16 @@ static void add_flags(struct command *c)
 	add(c, "Flags", list);
 }
 
+/* The GPUs of TRES, or "" unless they are its only devices. */
+static const char *reserved_gpus(struct command *c)
+{
+	const char *first = strstr(shown(c, "TRES"), "gres/");
+
+	if (!first || strncmp(first, "gres/gpu", strlen("gres/gpu")) != 0 || strstr(first, ",gres/"))
+		return "";
+	return mu_arena_printf(&c->arena, "%.*s", (int)strcspn(first, ","), first);
+}
+
 static void create(struct move *m, const char *name, const char *line)
 {
 	static const char *const copied[] = {"Users",	 "Groups",	  "Accounts",	   "Licenses",
@@ -75,10 +85,13 @@ static void create(struct move *m, const char *name, const char *line)
 	else
 		add(&c, "Nodes",
 		    strstr(flags, "ALL_NODES") || strstr(flags, "PART_NODES") ? "ALL" : shown(&c, "Nodes"));
-	bool has_devices = strstr(shown(&c, "TRES"), "gres/");
+	const char *gpus = reserved_gpus(&c);
+	bool has_devices = !*gpus && strstr(shown(&c, "TRES"), "gres/");
 
-	if (*shown(&c, "CoreIDs") && !has_devices)
+	if (*shown(&c, "CoreIDs") && !has_devices) {
 		add(&c, "CoreCnt", shown(&c, "CoreCnt"));
+		add(&c, "TRES", gpus);
+	}
 	add(&c, "Comment", comment ? comment + strlen(" Comment=") : "");
 	if (own_scontrol(m, c.word, &why)) {
 		move_report("Reservation %s: not created: %s; repeat the import later, or create it yourself",

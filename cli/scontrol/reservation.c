@@ -131,6 +131,16 @@ static void sizes(const Mu__ReservationRow *r, void **nodes, size_t count, uint3
 	mu_arena_free(&arena);
 }
 
+static const char *tres_of(struct mu_arena *a, const Mu__ReservationRow *r, uint32_t cpus)
+{
+	const Mu__GresAsk *g = r->gres;
+
+	if (!g)
+		return mu_arena_printf(a, "cpu=%u", cpus);
+	return mu_arena_printf(a, "cpu=%u,gres/%s%s%s=%llu", cpus, g->name, g->type ? ":" : "",
+			       g->type ? g->type : "", (unsigned long long)g->count);
+}
+
 static void show_one(struct scontrol *s, const Mu__ReservationRow *r, void **nodes, size_t node_count)
 {
 	struct mu_arena *a = &s->cli->arena;
@@ -145,13 +155,7 @@ static void show_one(struct scontrol *s, const Mu__ReservationRow *r, void **nod
 	       or_null(r->nodes), n, cores, or_null(r->features), or_null(r->partition), flags_of(a, r));
 	for (size_t i = 0; i < r->n_cores; i++)
 		fprintf(s->cli->out, "%s  NodeName=%s CoreIDs=%s", sep, r->cores[i]->node, r->cores[i]->cpu_list);
-	if (cpus)
-		fprintf(s->cli->out, "%sTRES=cpu=%u", sep, cpus);
-	else
-		fprintf(s->cli->out, "%sTRES=(null)", sep);
-	if (r->gres)
-		fprintf(s->cli->out, ",gres/%s%s%s=%llu", r->gres->name, r->gres->type ? ":" : "",
-		       r->gres->type ? r->gres->type : "", (unsigned long long)r->gres->count);
+	fprintf(s->cli->out, "%sTRES=%s", sep, cpus ? tres_of(a, r, cpus) : "(null)");
 	fprintf(s->cli->out, "%sUsers=%s Groups=%s Accounts=%s Licenses=%s State=%s BurstBuffer=(null)", sep,
 	       names(a, r->user, r->n_user, r->deny_users), names(a, r->group, r->n_group, false),
 	       names(a, r->account, r->n_account, r->deny_accounts), or_null(r->licenses),
@@ -184,7 +188,7 @@ static void put_json(struct mu_json *j, const struct cli *c, const Mu__Reservati
 		json_object_end(j);
 	}
 	json_array_end(j);
-	json_text(j, "tres", mu_arena_printf(&arena, "cpu=%u", cpus));
+	json_text(j, "tres", tres_of(&arena, r, cpus));
 	json_text(j, "partition", r->partition);
 	json_text(j, "features", r->features);
 	json_text(j, "licenses", r->licenses);
@@ -822,26 +826,41 @@ static int set_key(struct change *c, const char *key, const char *value, char si
 	return mu_fail(c->err, MU_EINVAL, "Unknown parameter %s.", c->word);
 }
 
-/* TRESPerNode=cpu=N is that many for each node, which the controller spreads evenly. */
+/* TRESPerNode is that much for each node, which the controller spreads evenly. */
 static int apply_tres_per_node(struct change *c)
 {
 	Mu__ReservationRow *r = c->row;
-	size_t nodes = r->node_cnt;
-	char **names;
+	size_t nodes = r->node_cnt, count;
+	char **names, **words = cli_split(&c->s->cli->arena, c->tres_per_node, &count);
+	bool has_cpus = false, has_gres = false;
 
-	if (strncasecmp(c->tres_per_node, "cpu=", 4) != 0 || strchr(c->tres_per_node, ','))
-		return mu_fail(c->err, MU_EINVAL, "TRESPerNode=%s: only cpu=N is supported; devices are reserved with whole nodes.",
-			       c->tres_per_node);
+	for (size_t i = 0; i < count; i++) {
+		bool is_cpu = strncasecmp(words[i], "cpu=", 4) == 0;
+
+		if (!is_cpu && strncasecmp(words[i], "gres/", 5) != 0)
+			return mu_fail(c->err, MU_EINVAL, "TRESPerNode=%s: only cpu=N and gres/NAME=N are supported.",
+				       c->tres_per_node);
+		has_cpus = has_cpus || is_cpu;
+		has_gres = has_gres || !is_cpu;
+	}
 	if (!nodes && r->nodes && strcasecmp(r->nodes, "ALL") != 0)
 		(void)mu_hostlist_expand(r->nodes, 1 << 20, &c->s->cli->arena, &names, &nodes, NULL);
 	if (!nodes)
 		return mu_fail(c->err, MU_EINVAL, "TRESPerNode needs NodeCnt or a list in Nodes.");
 	int rc = set_tres(c, c->tres_per_node);
 
-	if (!rc && r->core_cnt > INT32_MAX / nodes)
+	if (rc)
+		return rc;
+	if (!count || r->core_cnt > INT32_MAX / nodes)
 		return invalid(c, "TRESPerNode", c->tres_per_node);
-	r->core_cnt *= (uint32_t)nodes;
-	return rc;
+	if (has_cpus)
+		r->core_cnt *= (uint32_t)nodes;
+	if (has_gres) {
+		r->gres->count *= nodes;
+		r->has_node_cnt = 1;
+		r->node_cnt = (uint32_t)nodes;
+	}
+	return 0;
 }
 
 /* What a new reservation must say. NULL: nothing is missing. */

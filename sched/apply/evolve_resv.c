@@ -8,6 +8,8 @@
 #include "sched/record/handlers.h"
 #include "sched/job/evolve_job.h"
 #include "sched/apply/evolve_resv.h"
+#include "sched/apply/resv_part.h"
+#include "sched/gres/gpu_index.h"
 #include "sched/select/filter.h"
 #include "sched/state/account.h"
 #include "sched/state/cluster.h"
@@ -51,18 +53,15 @@ static bool as_slurm_24(const struct plan *p)
 	return sch__since(p->st, SCH_LEVEL_RESV_RULES);
 }
 
-/* CPUs of N that another reservation has at a common time; *ret_whole: all of it. */
-static void taken_by_others(const struct plan *p, const struct sch_node *n, bool *ret_whole,
-			    struct mu_bits *ret)
+/* Whether another reservation has any of N at a common time. */
+static bool taken_by_others(const struct plan *p, const struct sch_node *n)
 {
-	const struct mu_bits *cpus = mu_map_get_u64(&p->taken.cpus, n->rank);
-	*ret_whole = mu_bits_test(&p->taken.whole, n->rank);
-	if (cpus)
-		mu_bits_or(ret, cpus);
+	const struct sch_resv_units *units = mu_map_get_u64(&p->taken.units, n->rank);
+	return mu_bits_test(&p->taken.whole, n->rank) || (units && mu_bits_count(&units->cpu));
 }
 
-/* CPUs of N that jobs hold when the reservation begins. Those of its own do not count. */
-static void taken_by_jobs(const struct plan *p, const struct sch_node *n, struct mu_bits *ret)
+/* What jobs hold of N when the reservation begins. Those of its own do not count. */
+static void taken_by_jobs(const struct plan *p, const struct sch_node *n, struct sch_resv_units *ret)
 {
 	int64_t from, until, now = p->st->cluster->now_usec;
 	if (sch__resv_flag(&p->want, RESV_FLAG_IGNORE_JOBS))
@@ -72,51 +71,32 @@ static void taken_by_jobs(const struct plan *p, const struct sch_node *n, struct
 		const struct sch_job *j = n->hold[i].job;
 		const struct sch_alloc *a = sch__alloc_on(n->hold[i].job, n->hold[i].attempt, n);
 		int64_t end = j->state == JOB_COMPLETING ? now : sch__job_end_usec(j);
-		if (end > from && !(sch__rare(j)->resv && sch__same(sch__rare(j)->resv->text, p->want.row->name)))
-			mu_bits_or(ret, &a->cpu);
+		if (end <= from || (sch__rare(j)->resv && sch__same(sch__rare(j)->resv->text, p->want.row->name)))
+			continue;
+		mu_bits_or(&ret->cpu, &a->cpu);
+		sch__add_gpus_of(a, &ret->gpu);
 	}
 }
 
 static bool free_whole(const struct plan *p, const struct sch_node *n)
 {
-	struct mu_bits cpu = {0};
-	bool whole;
-	taken_by_others(p, n, &whole, &cpu);
-	taken_by_jobs(p, n, &cpu);
-	bool ok = !whole && mu_bits_count(&cpu) == 0;
-	mu_bits_free(&cpu);
-	return ok;
+	MU_CLEANUP(sch__resv_units_free) struct sch_resv_units held = {0};
+	taken_by_jobs(p, n, &held);
+	return !taken_by_others(p, n) && mu_bits_count(&held.cpu) == 0;
 }
 
-/* As many whole cores of N as are free, at most *left: a ResvCores in the arena, or NULL. */
-static Mu__ResvCores *cut_cores(const struct plan *p, const struct sch_node *n, uint32_t *left)
+/* See sch__resv_choose_part. */
+static Mu__ResvCores *choose_part(const struct plan *p, const struct sch_node *n, uint32_t nodes_left,
+				  struct sch_resv_amount *left)
 {
-	struct mu_bits taken = {0}, got = {0};
-	uint32_t tpc = sch__tpc(n), worth = p->want.row->counts_cpus ? tpc : 1;
-	bool whole;
-	Mu__ResvCores *c = NULL;
-	taken_by_others(p, n, &whole, &taken);
+	MU_CLEANUP(sch__resv_units_free) struct sch_resv_units taken = {0};
+	const struct sch_resv_units *reserved = mu_map_get_u64(&p->taken.units, n->rank);
+	if (mu_bits_test(&p->taken.whole, n->rank))
+		return NULL;
+	if (reserved)
+		sch__resv_units_add(&taken, reserved);
 	taken_by_jobs(p, n, &taken);
-	for (uint32_t b = 0; b + tpc <= n->row->cpus && *left && !whole; b += tpc) {
-		bool free = true;
-		for (uint32_t t = 0; t < tpc; t++)
-			free = free && !mu_bits_test(&taken, b + t);
-		for (uint32_t t = 0; t < tpc && free; t++)
-			mu_bits_set(&got, b + t);
-		if (free)
-			*left -= worth < *left ? worth : *left;
-	}
-	if (mu_bits_count(&got)) {
-		size_t len = mu_bits_print(&got, NULL, 0);
-		c = mu_arena_alloc(p->arena, sizeof(*c));
-		mu__resv_cores__init(c);
-		c->node = n->row->name;
-		c->cpu_list = mu_arena_alloc(p->arena, len + 1);
-		mu_bits_print(&got, c->cpu_list, len + 1);
-	}
-	mu_bits_free(&taken);
-	mu_bits_free(&got);
-	return c;
+	return sch__resv_choose_part(p->want.row, n, &taken, nodes_left, left, p->arena);
 }
 
 /* ---- which nodes ---- */
@@ -149,6 +129,17 @@ static uint64_t devices_of(const struct plan *p, const struct sch_node *n)
 			sum += have->count;
 	}
 	return sum;
+}
+
+/* What a whole node counts: 1 towards NodeCnt if it has its share of the devices, or else its devices. */
+static uint64_t worth_of(const struct plan *p, const struct sch_node *n)
+{
+	const Mu__ReservationRow *w = p->want.row;
+	if (!w->gres)
+		return 1;
+	if (!w->node_cnt)
+		return devices_of(p, n);
+	return devices_of(p, n) > (w->gres->count - 1) / w->node_cnt ? 1 : 0;
 }
 
 static bool has_features(const struct plan *p, const struct sch_node *n)
@@ -196,12 +187,11 @@ static bool in_group(const struct plan *p, uint32_t group, const struct sch_node
 static uint64_t take_nodes(const struct plan *p, const struct mu_bits *from, uint32_t group, uint64_t left,
 			   struct mu_bits *got)
 {
-	const Mu__GresAsk *gres = p->want.row->gres;
 	for (enum liking turn = OWN_BUSY; turn < UNFIT; turn++)
 		for (uint32_t r = mu_bits_next(from, 0); r != UINT32_MAX && left;
 		     r = mu_bits_next(from, r + 1)) {
 			const struct sch_node *n = p->st->by_rank[r];
-			uint64_t worth = gres ? devices_of(p, n) : 1;
+			uint64_t worth = worth_of(p, n);
 			if (!worth || mu_bits_test(got, r) || liking(p, n) != turn || !in_group(p, group, n) ||
 			    !free_whole(p, n))
 				continue;
@@ -250,7 +240,7 @@ static int choose_nodes(struct plan *p, struct mu_bits *nodes, bool named)
 	uint64_t left = as_slurm_24(p) ? take_groups(p, from, &got) : 0;
 	uint32_t have = mu_bits_count(&got), possible = count_featured(p, from);
 	if (!left)
-		left = take_nodes(p, from, SCH_NO_GROUP, w->gres ? w->gres->count : w->node_cnt - have, &got);
+		left = take_nodes(p, from, SCH_NO_GROUP, w->node_cnt ? w->node_cnt - have : w->gres->count, &got);
 	if (as_slurm_24(p) && named && part && w->node_cnt > possible && mu_bits_count(&got) == possible) {
 		left = take_nodes(p, &part->nodes, SCH_NO_GROUP, left, &got);
 		possible = w->node_cnt;
@@ -266,12 +256,7 @@ static int choose_nodes(struct plan *p, struct mu_bits *nodes, bool named)
 static int check_free(const struct plan *p, const struct mu_bits *nodes)
 {
 	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1)) {
-		struct mu_bits cpu = {0};
-		bool whole;
-		taken_by_others(p, p->st->by_rank[r], &whole, &cpu);
-		bool reserved = whole || mu_bits_count(&cpu);
-		mu_bits_free(&cpu);
-		if (reserved && as_slurm_24(p))
+		if (taken_by_others(p, p->st->by_rank[r]) && as_slurm_24(p))
 			return mu_fail(p->err, MU_ENODEBUSY, "Requested reservation overlaps with another reservation");
 		if (!free_whole(p, p->st->by_rank[r]))
 			return nodes_busy(p);
@@ -316,26 +301,22 @@ static int set_cores(struct plan *p, struct mu_bits *nodes, bool named)
 	const struct sch_part *part = part_of(p);
 	const struct mu_bits *from = named ? nodes : part ? &part->nodes : nodes;
 	struct mu_bits got = {0};
-	uint32_t left = w->core_cnt, cap = mu_bits_count(from), most = w->node_cnt ? w->node_cnt : UINT32_MAX;
+	struct sch_resv_amount left = {w->core_cnt, w->gres ? w->gres->count : 0};
+	uint32_t cap = mu_bits_count(from), most = w->node_cnt ? w->node_cnt : UINT32_MAX;
 	if (!w->node_cnt && w->flags & RESV_FLAG_SPEC_NODES) {
-		if (left < cap)
+		if (left.cores < cap)
 			return mu_fail(p->err, MU_EINVAL,
 				       "CoreCnt is spread over Nodes: it takes at least one for each");
 		most = cap;
 	}
 	w->cores = mu_arena_alloc(p->arena, (cap + 1) * sizeof(w->cores[0]));
 	w->n_cores = 0;
-	for (uint32_t r = mu_bits_next(from, 0); r != UINT32_MAX && left && w->n_cores < most;
+	for (uint32_t r = mu_bits_next(from, 0); r != UINT32_MAX && left.cores && w->n_cores < most;
 	     r = mu_bits_next(from, r + 1)) {
 		const struct sch_node *n = p->st->by_rank[r];
-		uint32_t share = left;
 		if (!named && !suits(p, n))
 			continue;
-		if (most != UINT32_MAX) /* Spread over that many. */
-			share = (left + most - (uint32_t)w->n_cores - 1) / (most - (uint32_t)w->n_cores);
-		left -= share;
-		Mu__ResvCores *c = cut_cores(p, n, &share);
-		left += share;
+		Mu__ResvCores *c = choose_part(p, n, most == UINT32_MAX ? 0 : most - (uint32_t)w->n_cores, &left);
 		if (!c)
 			continue;
 		w->cores[w->n_cores++] = c;
@@ -343,7 +324,7 @@ static int set_cores(struct plan *p, struct mu_bits *nodes, bool named)
 	}
 	mu_bits_copy(nodes, &got);
 	mu_bits_free(&got);
-	return left ? nodes_busy(p) : 0;
+	return left.cores || left.gpus ? nodes_busy(p) : 0;
 }
 
 static int find_nodes(struct plan *p)
@@ -401,6 +382,22 @@ static int check_words(const struct plan *p, const Mu__ReservationRow *w)
 	return given(w->licenses) ? sch__lic_check(st, w->licenses, p->err) : 0;
 }
 
+/* Why the devices cannot be reserved as requested, or NULL. */
+static const char *device_clash(const struct plan *p)
+{
+	const Mu__ReservationRow *w = p->want.row;
+	if (!w->gres)
+		return NULL;
+	bool is_invalid = !w->gres->count || w->flags & RESV_FLAG_PART_NODES;
+	if (!sch__since(p->st, SCH_LEVEL_RESV_GPUS) && (is_invalid || w->node_cnt || w->core_cnt))
+		return "Devices are reserved in whole nodes: their count goes with none of nodes or CPUs";
+	if (is_invalid)
+		return "A GRES in TRES needs a count above 0, and cannot be combined with PART_NODES";
+	if (w->core_cnt && !sch__same(w->gres->name, "gpu"))
+		return "Only gres/gpu can be reserved together with CPUs; leave out the CPUs to reserve whole nodes";
+	return NULL;
+}
+
 /* Why words of the change would have no effect, or one that nobody meant; NULL: they go together. */
 static const char *clash(const struct plan *p, const Mu__ReservationChanged *c)
 {
@@ -410,8 +407,8 @@ static const char *clash(const struct plan *p, const Mu__ReservationChanged *c)
 	bool follows = old && old->flags & RESV_FLAG_PART_NODES && !given(c->row->nodes);
 	if (w->flags & (RESV_FLAG_REPLACE | RESV_FLAG_REPLACE_DOWN) && (named || !w->node_cnt))
 		return "REPLACE and REPLACE_DOWN go with NodeCnt, not with Nodes";
-	if (w->gres && (!w->gres->count || w->node_cnt || w->core_cnt || w->flags & RESV_FLAG_PART_NODES))
-		return "Devices are reserved in whole nodes: their count goes with none of nodes or CPUs";
+	if (device_clash(p))
+		return device_clash(p);
 	if (w->flags & RESV_FLAG_PART_NODES &&
 	    (!(all || follows) || w->node_cnt || w->core_cnt || given(w->features)))
 		return "PART_NODES goes with Nodes=ALL and PartitionName alone";
@@ -709,7 +706,7 @@ static void replace_row(struct sch_state *st, struct sch_resv *r, const Mu__Rese
 {
 	Mu__ReservationRow *copy = sch__copy_message(&w->base);
 	for (uint32_t i = 0; i < r->part_count; i++)
-		mu_bits_free(&r->part[i].cpu);
+		sch__resv_units_free(&r->part[i].units);
 	sch__free(st, r->part, r->row->n_cores * sizeof(r->part[0]));
 	r->part = NULL;
 	r->part_count = 0;
@@ -865,7 +862,7 @@ static uint32_t take_spare(const struct plan *p, uint32_t out, struct mu_bits *s
 {
 	for (uint32_t in = mu_bits_next(spares, 0); in != UINT32_MAX; in = mu_bits_next(spares, in + 1)) {
 		const struct sch_node *n = p->st->by_rank[in];
-		bool is_free = !n->hold_count && suits(p, n) && free_whole(p, n);
+		bool is_free = !n->hold_count && suits(p, n) && worth_of(p, n) && free_whole(p, n);
 		if (is_free && !same_groups(p, p->st->by_rank[out], n))
 			continue;
 		mu_bits_clear(spares, in);

@@ -349,6 +349,8 @@ static struct search search_for(struct sch_cycle *c, const struct sch_scope *sco
 	    sch__ledger_home(c->ledger, job)->guarantees)
 		s.need.packing_assoc = job->assoc;
 	s.view.cores_masked = sch__resv_parts(st);
+	if (sch__resv_confines_gpus(st, p->resv)) /* No plan counts on its cores or GPUs. */
+		s.view.plans = SCH_SEE_CLAIMS;
 	s.end_usec = now + length + scope->wait_usec;
 	s.until_usec = sch__plan_horizon(c, job, length) + scope->wait_usec;
 	s.is_due = planned && planned <= now;

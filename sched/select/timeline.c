@@ -4,6 +4,7 @@
  *
  * A job that is ending, or is past its limit, gives its places back "right after now": a plan may count on
  * them, a start may not. */
+#include "sched/gres/gpu_index.h"
 #include "sched/gres/gpu_shares.h"
 #include "proto/base/map_walk.h"
 #include "sched/select/gpu_select.h"
@@ -312,6 +313,7 @@ static void append_span(struct sch_line_order *o, const struct sch_node *n, cons
 		d->plan = s->plan;
 		if (s->resv) {
 			d->cpus = 0;
+			d->gpus = 0;
 			d->jobs = 0;
 		}
 		if (sorted)
@@ -673,6 +675,23 @@ static void reserve_whole_nodes(struct sch_line *line, const struct sch_resv *r,
 		}
 }
 
+static struct sch_use use_of_part(struct sch_line *line, const struct sch_resv_part *p)
+{
+	struct sch_use use = {.cpus = p->cpus, .cores = p->cores};
+	uint32_t gpu = mu_bits_next(&p->units.gpu, 0);
+
+	if (gpu == UINT32_MAX)
+		return use;
+	use.gres = new_gres(line, p->node);
+	use.load = new_load(line, p->node);
+	for (; gpu < p->node->gpus && sch__gpu_entry(p->node, gpu) != UINT32_MAX; gpu = mu_bits_next(&p->units.gpu, gpu + 1)) {
+		use.gres[sch__gpu_entry(p->node, gpu)]++;
+		if (use.load)
+			use.load[gpu].whole++;
+	}
+	return use;
+}
+
 static void load_resv(struct sch_line *line, const struct sch_resv *r)
 {
 	int64_t first_from = 0, from, until;
@@ -689,7 +708,7 @@ static void load_resv(struct sch_line *line, const struct sch_resv *r)
 				      &(struct sch_line_span){.resv = r,
 							      .from_usec = from,
 							      .until_usec = until,
-							      .use = {.cpus = p->cpus, .cores = p->cores}});
+							      .use = use_of_part(line, p)});
 		if (!r->part_count)
 			reserve_whole_nodes(line, r, first_from, from, until);
 	}

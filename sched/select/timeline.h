@@ -27,7 +27,7 @@ struct sch_line_delta {
 	const struct sch_line_span *span; /* NULL for a running job */
 	const struct sch_line_end *end;
 	const struct sch_use *use;
-	/* By how much the free amounts change. Shared CPUs and reserved cores count as free. */
+	/* By how much the free amounts change. Shared CPUs and reserved cores and GPUs count as free. */
 	int64_t mem_mib;
 	int32_t cpus, gpus;
 	int8_t jobs, exclusive; /* and the numbers of such holders */

@@ -1,5 +1,6 @@
-/* sched/select/veil.c: a pass looks through a job's eyes: CPUs that reservations keep from it seem taken for as long
+/* sched/select/veil.c: a pass looks through a job's eyes: CPUs and GPUs that reservations keep from it seem taken for as long
  * as it is looked at. */
+#include "sched/gres/gpu_index.h"
 #include "sched/select/place.h"
 #include "sched/select/veil.h"
 #include "sched/state/resv_index.h"
@@ -36,15 +37,16 @@ void sch__veil_on(struct sch_veil *v, struct sch_overlay *o, struct mu_arena *ar
 		if (!r->part_count || !sch__resv_bars(r, in, st->cluster->now_usec, from, until))
 			continue;
 		for (uint32_t k = 0; k < r->part_count; k++)
-			mu_bits_or(&item_of(v, &by_rank, r->part[k].node)->hidden, &r->part[k].cpu);
+			sch__resv_units_add(&item_of(v, &by_rank, r->part[k].node)->hidden, &r->part[k].units);
 	}
 	for (uint32_t k = 0; in && k < in->part_count; k++)
-		sch__resv_own_cpus(st, in, &in->part[k], &item_of(v, &by_rank, in->part[k].node)->hidden);
+		sch__resv_own_units(st, in, &in->part[k], &item_of(v, &by_rank, in->part[k].node)->hidden);
 	for (struct sch_veil_item *item = v->item; item < v->item + v->count; item++) {
 		struct sch_room *room = sch__overlay_own(o, item->node, arena);
-		mu_bits_copy(&room->veil, &item->hidden);
-		mu_bits_andnot(&item->hidden, &room->cpu);
-		mu_bits_or(&room->cpu, &item->hidden);
+		mu_bits_copy(&room->veil, &item->hidden.cpu);
+		mu_bits_andnot(&item->hidden.cpu, &room->cpu);
+		mu_bits_or(&room->cpu, &item->hidden.cpu);
+		sch__hide_gpus(room, item->node, &item->hidden.gpu);
 		sch__room_recount(room, item->node);
 	}
 }
@@ -53,10 +55,11 @@ void sch__veil_off(struct sch_veil *v)
 {
 	for (uint32_t i = 0; i < v->count; i++) {
 		struct sch_room *room = sch__overlay_own(v->overlay, v->item[i].node, v->arena);
-		mu_bits_andnot(&room->cpu, &v->item[i].hidden);
+		mu_bits_andnot(&room->cpu, &v->item[i].hidden.cpu);
+		sch__unhide_gpus(room, v->item[i].node, &v->item[i].hidden.gpu);
 		mu_bits_free(&room->veil);
 		sch__room_recount(room, v->item[i].node);
-		mu_bits_free(&v->item[i].hidden);
+		sch__resv_units_free(&v->item[i].hidden);
 	}
 	v->count = 0;
 }

@@ -155,6 +155,7 @@ static const struct {
     {"ReservationRow", "tres", WORD},
     {"ResvCores", "node", NODE},
     {"ResvCores", "cpu_list", KEPT},
+    {"ResvCores", "gpu_list", KEPT},
     {"ArrayRow", "tasks", KEPT},
     {"WorkRow", "name", RESV},
     {"Start", "partition", PART},

@@ -10,6 +10,7 @@
 #include "proto/config/conf.h"
 #include "proto/value/cron.h"
 #include "proto/value/hostlist.h"
+#include "sched/gres/gpu_index.h"
 #include "sched/state/account.h"
 #include "sched/state/digest.h"
 #include "sched/state/resv.h"
@@ -58,10 +59,22 @@ int sch__resv_load(struct sch_state *st, Mu__ReservationRow *row, struct mu_err 
 	return 0;
 }
 
+void sch__resv_units_add(struct sch_resv_units *to, const struct sch_resv_units *more)
+{
+	mu_bits_or(&to->cpu, &more->cpu);
+	mu_bits_or(&to->gpu, &more->gpu);
+}
+
+void sch__resv_units_free(struct sch_resv_units *units)
+{
+	mu_bits_free(&units->cpu);
+	mu_bits_free(&units->gpu);
+}
+
 static void drop_parts(struct sch_state *st, struct sch_resv *r)
 {
 	for (uint32_t i = 0; i < r->part_count; i++)
-		mu_bits_free(&r->part[i].cpu);
+		sch__resv_units_free(&r->part[i].units);
 	sch__free(st, r->part, r->row->n_cores * sizeof(r->part[0]));
 	r->part = NULL;
 	r->part_count = 0;
@@ -82,12 +95,14 @@ static void derive_parts(struct sch_state *st, struct sch_resv *r)
 	r->part = sch__alloc(st, r->row->n_cores * sizeof(r->part[0]));
 	for (size_t i = 0; i < r->row->n_cores; i++) {
 		struct sch_resv_part *p = &r->part[r->part_count];
-		p->node = sch__node(st, r->row->cores[i]->node);
-		if (!p->node || mu_bits_parse(&p->cpu, r->row->cores[i]->cpu_list, SCH_CPUS_PER_NODE - 1)) {
-			mu_bits_free(&p->cpu);
+		const Mu__ResvCores *row = r->row->cores[i];
+		p->node = sch__node(st, row->node);
+		if (!p->node || mu_bits_parse(&p->units.cpu, row->cpu_list, SCH_CPUS_PER_NODE - 1) ||
+		    (row->gpu_list && mu_bits_parse(&p->units.gpu, row->gpu_list, SCH_CPUS_PER_NODE - 1))) {
+			sch__resv_units_free(&p->units);
 			continue;
 		}
-		p->cpus = mu_bits_count(&p->cpu);
+		p->cpus = mu_bits_count(&p->units.cpu);
 		p->cores = (p->cpus + sch__tpc(p->node) - 1) / sch__tpc(p->node);
 		r->part_count++;
 	}
@@ -393,28 +408,44 @@ static const struct sch_resv_part *part_on(const struct sch_resv *r, const struc
 	return NULL;
 }
 
-void sch__resv_own_cpus(const struct sch_state *st, const struct sch_resv *in, const struct sch_resv_part *own,
-			struct mu_bits *kept)
+bool sch__resv_confines_gpus(const struct sch_state *st, const struct sch_resv *in)
 {
-	if (prevails(in))
-		mu_bits_andnot(kept, &own->cpu);
-	for (uint32_t c = 0; c < own->node->row->cpus && sch__resv_confines(st, in); c++)
-		if (!mu_bits_test(&own->cpu, c))
-			mu_bits_set(kept, c);
+	return in && in->part_count && in->row->gres && sch__resv_confines(st, in);
 }
 
-void sch__resv_cpus(const struct sch_state *st, const struct sch_resv *in, const struct sch_node *n,
-		    int64_t from, int64_t until, struct mu_bits *ret)
+static void add_all_but(const struct mu_bits *own, uint32_t count, struct mu_bits *kept)
+{
+	for (uint32_t i = 0; i < count && i < SCH_CPUS_PER_NODE; i++)
+		if (!mu_bits_test(own, i))
+			mu_bits_set(kept, i);
+}
+
+void sch__resv_own_units(const struct sch_state *st, const struct sch_resv *in, const struct sch_resv_part *own,
+			 struct sch_resv_units *kept)
+{
+	if (prevails(in)) {
+		mu_bits_andnot(&kept->cpu, &own->units.cpu);
+		mu_bits_andnot(&kept->gpu, &own->units.gpu);
+	}
+	if (sch__resv_confines(st, in))
+		add_all_but(&own->units.cpu, own->node->row->cpus, &kept->cpu);
+	if (sch__resv_confines_gpus(st, in))
+		add_all_but(&own->units.gpu, own->node->gpus, &kept->gpu);
+}
+
+/* What is kept of N from a job in IN for the span. */
+static void kept_units(const struct sch_state *st, const struct sch_resv *in, const struct sch_node *n,
+		       int64_t from, int64_t until, struct sch_resv_units *ret)
 {
 	const struct sch_resv_part *own = in ? part_on(in, n) : NULL;
 	const struct sch_resv_entry *entry = sch__resv_index(st)->entry;
 	for (uint32_t i = 0, count = sch__resvs_before(st, until); i < count; i++) {
 		const struct sch_resv_part *p = part_on(entry[i].resv, n);
 		if (p && sch__resv_bars(entry[i].resv, in, st->cluster->now_usec, from, until))
-			mu_bits_or(ret, &p->cpu);
+			sch__resv_units_add(ret, &p->units);
 	}
 	if (own)
-		sch__resv_own_cpus(st, in, own, ret);
+		sch__resv_own_units(st, in, own, ret);
 }
 
 static int64_t over_run_usec(const struct sch_state *st)
@@ -474,10 +505,11 @@ bool sch__resv_permits(const struct sch_state *st, const struct sch_job *j, cons
 		mu_bits_set(&nodes, a[i].node->rank);
 	ok = !sch__resv_mask(st, in, from, from + length, &nodes);
 	for (uint32_t i = 0; i < count && ok && sch__resv_parts(st); i++) {
-		struct mu_bits kept = {0};
-		sch__resv_cpus(st, in, a[i].node, from, from + length, &kept);
-		ok = !mu_bits_intersects(&kept, &a[i].cpu);
-		mu_bits_free(&kept);
+		MU_CLEANUP(sch__resv_units_free) struct sch_resv_units kept = {0};
+		MU_CLEANUP(mu_bits_free) struct mu_bits gpus = {0};
+		kept_units(st, in, a[i].node, from, from + length, &kept);
+		sch__add_gpus_of(&a[i], &gpus);
+		ok = !mu_bits_intersects(&kept.cpu, &a[i].cpu) && !mu_bits_intersects(&kept.gpu, &gpus);
 	}
 	mu_bits_free(&nodes);
 	return ok;

@@ -1,6 +1,6 @@
 /* sched/state/resv.h: reservations in State: what is kept, for whom, when. Room-internal.
  *
- * A reservation never takes a node's resources by itself: it forbids nodes (or some of their CPUs) to jobs
+ * A reservation never takes a node's resources by itself: it forbids nodes (or some of their CPUs and GPUs) to jobs
  * that are not of it, for every span of time in which it holds. Rules are questions about a job and a span,
  * so that decide, evolve and the timeline ask the same ones. */
 #ifndef SCHED_RESV_H
@@ -13,9 +13,16 @@
  * planned. */
 enum { SCH_RESVS_MAX = 1000, SCH_RESV_TIMES_MAX = 400, SCH_RESV_LINE_TIMES = 8 };
 
-struct sch_resv_part { /* CPUs of one node */
+/* Of one node. GPUs are numbered as in sched/gres/gpu_index.h. */
+struct sch_resv_units {
+	struct mu_bits cpu, gpu;
+};
+void sch__resv_units_add(struct sch_resv_units *to, const struct sch_resv_units *more);
+void sch__resv_units_free(struct sch_resv_units *units);
+
+struct sch_resv_part { /* CPUs and GPUs of one node */
 	struct sch_node *node;
-	struct mu_bits cpu;
+	struct sch_resv_units units;
 	uint32_t cpus, cores;
 };
 struct sch_resv {
@@ -78,12 +85,11 @@ bool sch__resv_mask(const struct sch_state *st, const struct sch_resv *in, int64
 		    struct mu_bits *nodes);
 /* Some reservation keeps parts of nodes. */
 bool sch__resv_parts(const struct sch_state *st);
-/* CPUs of N that are kept from a job in IN for the span, into RET. */
-void sch__resv_cpus(const struct sch_state *st, const struct sch_resv *in, const struct sch_node *n,
-		    int64_t from, int64_t until, struct mu_bits *ret);
-/* Adjusts KEPT, the CPUs that other reservations keep of a node, for a job in IN, which has OWN there. */
-void sch__resv_own_cpus(const struct sch_state *st, const struct sch_resv *in, const struct sch_resv_part *own,
-			struct mu_bits *kept);
+/* Adjusts KEPT, which other reservations keep of a node, for a job in IN, which has OWN there. */
+void sch__resv_own_units(const struct sch_state *st, const struct sch_resv *in, const struct sch_resv_part *own,
+			 struct sch_resv_units *kept);
+/* Whether a job in IN, which may be NULL, can use only its single GPUs and its cores. */
+bool sch__resv_confines_gpus(const struct sch_state *st, const struct sch_resv *in);
 /* Does a job with --reservation=NAMES start although its time limit outlasts the reservation, and end with it?
  * Not if it has a choice of reservations or a minimum time. */
 bool sch__resv_cuts_short(const struct sch_state *st, const char *names, int64_t time_min_sec);

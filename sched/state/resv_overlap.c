@@ -58,17 +58,17 @@ static void take(struct sch_resv_taken *taken, const struct sch_resv *r, const s
 		mu_bits_or(&taken->whole, &nodes);
 	for (uint32_t i = 0; i < r->part_count; i++) {
 		uint32_t rank = r->part[i].node->rank;
-		struct mu_bits *cpus = mu_map_get_u64(&taken->cpus, rank);
+		struct sch_resv_units *units = mu_map_get_u64(&taken->units, rank);
 
 		if (!mu_bits_test(&nodes, rank))
 			continue;
-		if (!cpus) {
-			cpus = calloc(1, sizeof *cpus);
-			if (!cpus)
+		if (!units) {
+			units = calloc(1, sizeof *units);
+			if (!units)
 				abort();
-			mu_map_put_u64(&taken->cpus, rank, cpus);
+			mu_map_put_u64(&taken->units, rank, units);
 		}
-		mu_bits_or(cpus, &r->part[i].cpu);
+		sch__resv_units_add(units, &r->part[i].units);
 	}
 }
 
@@ -105,10 +105,10 @@ void sch__resv_taken_free(struct sch_resv_taken *taken)
 {
 	uint64_t rank = 0;
 
-	for (struct mu_bits *cpus; (cpus = mu_map_next_u64(&taken->cpus, rank, &rank)); rank++) {
-		mu_bits_free(cpus);
-		free(cpus);
+	for (struct sch_resv_units *units; (units = mu_map_next_u64(&taken->units, rank, &rank)); rank++) {
+		sch__resv_units_free(units);
+		free(units);
 	}
-	mu_map_clear(&taken->cpus);
+	mu_map_clear(&taken->units);
 	mu_bits_free(&taken->whole);
 }

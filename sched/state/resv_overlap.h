@@ -19,7 +19,7 @@ void sch__resv_spans_free(struct sch_resv_spans *spans);
 /* Zero-initialize it. */
 struct sch_resv_taken {
 	struct mu_bits whole; /* nodes, by rank */
-	struct mu_map cpus;   /* struct mu_bits by rank, of nodes of which cores are held */
+	struct mu_map units;  /* struct sch_resv_units by rank, of nodes of which cores are held */
 };
 /* Adds to TAKEN what keeps WANT off a node. OLD is the reservation that WANT replaces, or NULL. */
 void sch__resv_find_taken(const struct sch_state *st, struct sch_resv_spans *spans,

@@ -62,6 +62,13 @@ bool act_resv(struct story *s, char **word)
 		SET(r, node_cnt, (uint32_t)number(word, "nodecnt"));
 	if (story_value(word, "corecnt"))
 		SET(r, core_cnt, (uint32_t)number(word, "corecnt"));
+	if (story_value(word, "gpus")) {
+		r->gres = mu_arena_alloc(&s->arena, sizeof(*r->gres));
+		mu__gres_ask__init(r->gres);
+		r->gres->name = (char *)"gpu";
+		r->gres->type = mu_arena_strdup(&s->arena, story_value(word, "type"));
+		SET(r->gres, count, (uint64_t)number(word, "gpus"));
+	}
 	if (has_word(word, "cpus"))
 		SET(r, counts_cpus, 1);
 	if (story_value(word, "purge"))
@@ -114,9 +121,12 @@ bool expect_resv(struct story *s, char **word)
 	if (!l.row)
 		return wrong(s, "there is no reservation %s", word[0]);
 	char *cores = mu_arena_strdup(&s->arena, "");
-	for (size_t i = 0; i < l.row->n_cores; i++)
+	for (size_t i = 0; i < l.row->n_cores; i++) {
 		cores = mu_arena_printf(&s->arena, "%s%s%s:%s", cores, *cores ? "+" : "",
 					l.row->cores[i]->node, l.row->cores[i]->cpu_list);
+		if (l.row->cores[i]->gpu_list)
+			cores = mu_arena_printf(&s->arena, "%s/gpu:%s", cores, l.row->cores[i]->gpu_list);
+	}
 	const struct {
 		const char *key, *value;
 	} v[] = {{"nodes", l.row->nodes ? l.row->nodes : "none"},

@@ -1,0 +1,19 @@
+/* sched/apply/resv_part.h: chooses the cores and GPUs of one node for a reservation. */
+#ifndef SCHED_APPLY_RESV_PART_H
+#define SCHED_APPLY_RESV_PART_H
+
+#include "sched/state/resv.h"
+
+/* CORES counts CPUs if the reservation does. */
+struct sch_resv_amount {
+	uint32_t cores;
+	uint64_t gpus;
+};
+
+/* Takes N's share of LEFT, which is what WANT still lacks, out of the units that are not in TAKEN. LEFT is spread evenly
+ * over NODES_LEFT nodes; with 0, N gives all that it can. Returns NULL, with LEFT unchanged, if N is of no use. */
+Mu__ResvCores *sch__resv_choose_part(const Mu__ReservationRow *want, const struct sch_node *n,
+				     const struct sch_resv_units *taken, uint32_t nodes_left,
+				     struct sch_resv_amount *left, struct mu_arena *arena);
+
+#endif
