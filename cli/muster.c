@@ -447,7 +447,7 @@ static const struct command {
 } commands[] = {
     {"why", "JOB [--verbose] [--before OTHER] [--what-would-help[=TIME]] [--at TIME] [--as-of] [--json[=2]]",
      "explain when a job starts, and why it waits", JOBS, .run = muster_why},
-    {"wait", "JOB [--state STATE] [--timeout SECONDS] [--json]",
+    {"wait", "JOB [JOB...] [--state STATE] [--timeout SECONDS] [--json]",
      "wait for a job state", JOBS, .run = muster_wait},
     {"logs", "[-f] [--tail N] JOB",
      "print the output of a job or array, across its restarts", JOBS, .run = muster_logs},
@@ -461,7 +461,7 @@ static const struct command {
      "show free GPUs, the largest request that can start now, and who holds the rest", JOBS, .run = muster_gpus},
     {"forecast", "[JOBS] [--days N] [--json] | --score [--from TIME] [--json]",
      "estimate start times from past run times, or score earlier estimates", JOBS, .run = muster_forecast},
-    {"events", "[--from @POS|TIME] [--kind K] [--user U] [--job N] [--node X] [--follow] [--json[=2]]",
+    {"events", "[--from @POS|TIME] [--kind K] [--user U] [--job J] [--node X] [--follow] [--json[=2]]",
      "print cluster events, one per line", HISTORY, .run = muster_events},
     {"diff", "--from TIME|@POS [--to TIME|@POS] [--json[=2]]",
      "show changes between two times", HISTORY, .run = muster_diff},

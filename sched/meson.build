@@ -28,6 +28,7 @@ sched_src = files(
     'fault/released/v4_launch.c', 'fault/released/v5_drain.c', 'fault/released/v5_launch.c',
     'gres/gpu_shares.c', 'job/gpu_faults.c', 'node/gpu_fault_row.c', 'state/gpu_hold.c',
     'import/import.c',
+    'job/state_changes.c',
     'job/time_limit.c', 'job/run_outcome.c', 'apply/evolve_end.c', 'released/attempt_ended.c',
     'job/depend.c', 'job/depend_cycle.c', 'job/errand.c', 'job/mail.c', 'job/evolve_attempt.c', 'job/evolve_job.c', 'job/evolve_report.c',
     'job/evolve_update.c', 'job/het.c', 'job/lifetime.c', 'job/preempt.c', 'job/released_refusals.c', 'job/resolve.c', 'job/shrink.c', 'job/step_parts.c',

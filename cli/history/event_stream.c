@@ -84,20 +84,23 @@ static int read_raw_page(struct event_stream *s, struct mu_err *err)
 	return rc;
 }
 
-/* The jobs are decoded one by one: thousands of them at once would exceed the decoder's bound on memory. */
+/* Jobs and their states are decoded one by one: thousands at once would exceed the decoder's bound on memory. */
 static const Mu__EventRow *unpack_row(struct cli *c, struct mu_view bytes)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf rest = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf jobs = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf states = {0};
 	struct mu_pb_field f;
 
 	while (mu_pb_next(&bytes, &f)) {
-		void *job = f.number == PB_EventRow_job
-				? cli_unpack(c, &mu__job_row__descriptor, f.bytes, &c->arena)
-				: NULL;
+		void *item = NULL;
 
-		if (job)
-			mu_buf_add(&jobs, &job, sizeof job);
+		if (f.number == PB_EventRow_job)
+			item = cli_unpack(c, &mu__job_row__descriptor, f.bytes, &c->arena);
+		else if (f.number == PB_EventRow_job_state)
+			item = cli_unpack(c, &mu__job_state_change__descriptor, f.bytes, &c->arena);
+		if (item)
+			mu_buf_add(f.number == PB_EventRow_job ? &jobs : &states, &item, sizeof item);
 		else
 			mu_buf_add(&rest, f.whole.data, f.whole.len);
 	}
@@ -108,6 +111,10 @@ static const Mu__EventRow *unpack_row(struct cli *c, struct mu_view bytes)
 	if (row && jobs.len) {
 		row->job = mu_arena_dup(&c->arena, jobs.data, jobs.len);
 		row->n_job = jobs.len / sizeof(void *);
+	}
+	if (row && states.len) {
+		row->job_state = mu_arena_dup(&c->arena, states.data, states.len);
+		row->n_job_state = states.len / sizeof(void *);
 	}
 	return row;
 }
@@ -147,8 +154,9 @@ static int read_page(struct event_stream *s, struct mu_err *err)
 	query.what = MU__WHAT__WHAT_EVENTS;
 	query.from_pos = s->from;
 	query.to_pos = s->to;
-	query.job = &s->job;
-	query.n_job = s->job != 0;
+	query.job = s->jobs;
+	query.n_job = s->job_count;
+	query.has_with_job_states = query.with_job_states = s->with_job_states;
 	query.event_kind = (uint32_t *)s->kinds;
 	query.n_event_kind = s->kind_count;
 	query.has_without_names = query.without_names = s->without_names;

@@ -9,13 +9,15 @@ enum { EVENT_STREAM_STOP = 1 };
 
 struct event_stream {
 	struct cli *cli;
-	uint64_t from; /* the next position; advanced by each page, so a stream can be resumed from it */
-	uint64_t to;   /* the last position; 0: no bound */
-	uint32_t job;  /* not 0: a job whose events the caller wants although it may be another user's */
+	uint64_t from;	/* the next position; advanced by each page, so a stream can be resumed from it */
+	uint64_t to;	/* the last position; 0: no bound */
+	uint32_t *jobs; /* whose events the caller wants although they may be other users' */
+	size_t job_count;
 	/* What the caller needs: only these kinds (NULL: all), and no names of jobs. A controller may send more. */
 	const uint32_t *kinds;
 	size_t kind_count;
 	bool without_names;
+	bool with_job_states; /* Rows may then have an empty event. */
 	bool
 	    raw; /* read the log itself, which only root and SlurmUser may: rows then have keys, but no names. Set
 			  by event_stream_page if the controller is of release 0.1.0. */

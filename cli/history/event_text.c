@@ -68,23 +68,35 @@ static int by_id(const void *id, const void *row)
 	return a < b ? -1 : a > b;
 }
 
+static const Mu__JobRow *find_job(const Mu__EventRow *row, uint32_t id)
+{
+	Mu__JobRow **found = row->n_job ? bsearch(&id, row->job, row->n_job, sizeof(void *), by_id) : NULL;
+
+	return found ? *found : NULL;
+}
+
+static const char *id_text(struct mu_arena *arena, uint32_t id, const Mu__JobRow *j, const char *tasks,
+			   bool one_run)
+{
+	uint32_t array = j && j->array_job ? j->array_job : id;
+
+	if (tasks)
+		return mu_arena_printf(arena, strpbrk(tasks, ",-") ? "%u_[%s]" : "%u_%s", array, tasks);
+	if (j && j->het_job && (one_run || j->het_offset))
+		return mu_arena_printf(arena, "%u+%u", j->het_job, j->het_offset);
+	return mu_arena_printf(arena, "%u", id);
+}
+
 /* The last task of an array keeps the array's ID. With ONE_RUN the ID means that task, else the whole array. */
 static struct settings *add_job(struct builder *b, const char *action, uint32_t id, const char *tasks,
 				bool one_run)
 {
-	Mu__JobRow **found =
-	    b->row->n_job ? bsearch(&id, b->row->job, b->row->n_job, sizeof(void *), by_id) : NULL;
-	const Mu__JobRow *j = found ? *found : NULL;
-	uint32_t array = j && j->array_job ? j->array_job : id;
-	struct event_change *change = add(b, action, "job", mu_arena_printf(b->arena, "%u", id));
+	const Mu__JobRow *j = find_job(b->row, id);
 
-	if (!tasks && j && j->has_array_task && (one_run || id != array))
+	if (!tasks && j && j->has_array_task && (one_run || id != j->array_job))
 		tasks = mu_arena_printf(b->arena, "%u", j->array_task);
-	if (tasks)
-		change->name =
-		    mu_arena_printf(b->arena, strpbrk(tasks, ",-") ? "%u_[%s]" : "%u_%s", array, tasks);
-	else if (j && j->het_job && (one_run || j->het_offset))
-		change->name = mu_arena_printf(b->arena, "%u+%u", j->het_job, j->het_offset);
+	struct event_change *change = add(b, action, "job", id_text(b->arena, id, j, tasks, one_run));
+
 	change->job_id = id;
 	change->job = j;
 	change->tasks = tasks;
@@ -506,16 +518,44 @@ static void add_cluster_event(struct builder *b, const Mu__Event *e)
 	}
 }
 
+static bool is_hidden(const Mu__Event *event)
+{
+	return event->kind_case == MU__EVENT__KIND__NOT_SET && !event->author;
+}
+
+const char *event_kind_name(const Mu__Event *event)
+{
+	return is_hidden(event) ? EVENT_KIND_HIDDEN : mu_event_type(event->kind_case).name;
+}
+
 struct event_changes event_changes(struct cli *c, const Mu__EventRow *row)
 {
 	struct builder b = {.cli = c, .arena = &c->arena, .row = row};
 
-	if (!add_job_event(&b, row->event))
+	if (!is_hidden(row->event) && !add_job_event(&b, row->event))
 		add_cluster_event(&b, row->event);
-	struct event_changes ret = {b.list.len ? mu_arena_dup(b.arena, b.list.data, b.list.len) : NULL,
-				    b.list.len / sizeof *ret.item};
+	struct event_changes ret = {.item =
+					b.list.len ? mu_arena_dup(b.arena, b.list.data, b.list.len) : NULL,
+				    .count = b.list.len / sizeof *ret.item};
 	mu_buf_free(&b.list);
 	return ret;
+}
+
+struct event_changes event_changes_with_states(struct cli *c, const Mu__EventRow *row)
+{
+	struct event_changes changes = event_changes(c, row);
+	struct event_state *states = mu_arena_alloc(&c->arena, (row->n_job_state + 1) * sizeof *states);
+
+	for (size_t i = 0; i < row->n_job_state; i++) {
+		const Mu__JobStateChange *change = row->job_state[i];
+		const Mu__JobRow *job = find_job(row, change->job);
+		const char *tasks = job ? change->array_tasks : NULL;
+
+		states[i] =
+		    (struct event_state){change, job, id_text(&c->arena, change->job, job, tasks, true)};
+	}
+	changes.states = (struct event_states){states, row->n_job_state};
+	return changes;
 }
 
 /* ---- output ---- */
@@ -551,11 +591,14 @@ void event_changes_print(const struct event_changes *changes, struct mu_buf *out
 {
 	size_t start = out->len;
 
-	mu_buf_str(out, changes->count ? "" : "no change");
+	mu_buf_str(out, changes->count || changes->states.count ? "" : "no change");
 	for (size_t i = 0; i < changes->count && i < PRINTED_CHANGES_MAX; i++)
 		print_change(&changes->item[i], i ? &changes->item[i - 1] : NULL, out);
 	if (changes->count > PRINTED_CHANGES_MAX)
 		mu_buf_printf(out, "; and %zu more", changes->count - PRINTED_CHANGES_MAX);
+	if (changes->states.count)
+		mu_buf_str(out, changes->count ? "; job states: " : "job states: ");
+	event_states_print(&changes->states, out);
 	out->len = start + mu_mask_unprintable(out->data + start, out->len - start, false);
 	out->data[out->len] = 0;
 }
@@ -586,7 +629,7 @@ void event_json_line(const Mu__EventRow *row, const struct event_changes *change
 	json_unsigned(&j, "pos", row->pos);
 	json_number(&j, "part", row->part);
 	json_number(&j, "time_usec", row->time_usec);
-	json_text(&j, "kind", mu_event_type(row->event->kind_case).name);
+	json_text(&j, "kind", event_kind_name(row->event));
 	json_text(&j, "user", author ? author->user : NULL);
 	json_text(&j, "host", author ? author->host : NULL);
 	json_text(&j, "by_node", author ? author->node : NULL);
@@ -605,5 +648,7 @@ void event_json_line(const Mu__EventRow *row, const struct event_changes *change
 	for (size_t i = 0; i < changes->count; i++)
 		put_change(&j, &changes->item[i]);
 	json_array_end(&j);
+	if (changes->states.item)
+		event_states_json(&changes->states, &j);
 	json_line_end(&j);
 }

@@ -1,11 +1,12 @@
-/* cli/history/events.c: muster events: what happens, as the log has it, one line each; muster wait: until a job is in
+/* cli/history/events.c: muster events: what happens, as the log has it, one line each; muster wait: until jobs are in
  * a state.
  *
  * A line of JSON has its version in "v". Within one version members are only added; a reader passes over those that it
- * does not know, and goes on after a pause with --from @POS of the last line it has seen, plus one. */
+ * does not know. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 #include <time.h>
 
@@ -17,41 +18,43 @@
 #include "cli/format/array.h"
 #include "cli/format/dump.h"
 #include "cli/args/filter.h"
+#include "cli/history/event_jobs.h"
 #include "cli/history/event_stream.h"
 #include "cli/history/event_text.h"
 #include "cli/history/events.h"
 #include "cli/history/life.h"
 #include "cli/history/node_events.h"
 #include "cli/format/model.h"
+#include "proto/base/map.h"
 #include "proto/base/printable.h"
 #include "proto/schema/event.pb-c.h"
 #include "proto/schema/event_type.h"
 #include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
-#include "proto/value/array.h"
 #include "proto/value/moment.h"
 #include "proto/value/states.h"
 
-enum { FOLLOW_MSEC = 20000, SHAPE = 1, DEPTH_MAX = 8, WAIT_TRIES_SEC = 60 };
+enum { FOLLOW_MSEC = 20000, SHAPE = 1, DEPTH_MAX = 8, WAIT_TRIES_SEC = 60, WAIT_ERROR = -1 };
 
 struct events {
 	struct cli *cli;
 	uint64_t from, to;
 	const char *kinds, *users, *node;
 	struct node_events *nodes;
-	uint32_t job;
-	struct cli_job_id id; /* of that job, as it was written */
-	struct {
-		uint64_t pos;
-		uint32_t part;
-	} * cause; /* of its moments: a submission does not name the job, nor does the start of a task */
-	size_t causes;
+	struct event_jobs jobs;
+	uint32_t *row_id;    /* of each of these jobs */
+	struct mu_map cause; /* position and part of their moments, whose events may not name them */
 	int json; /* version; 0: text */
 	bool follow;
 	uint64_t left; /* lines still to be printed; 0: no bound */
 	bool bounded;
 };
+
+static void events_done(struct events *v)
+{
+	mu_map_clear(&v->cause);
+}
 
 /* ---- filters ---- */
 
@@ -70,49 +73,31 @@ static bool mentions(const ProtobufCMessage *m, uint32_t job, int depth)
 	return false;
 }
 
-static bool is_cause(const struct events *v, const Mu__EventRow *row)
+static bool mentions_any(const struct events *v, const Mu__Event *e)
 {
-	for (size_t i = 0; i < v->causes; i++)
-		if (v->cause[i].pos == row->pos && v->cause[i].part == row->part)
+	for (size_t i = 0; i < v->jobs.count; i++)
+		if (mentions(&e->base, v->row_id[i], 0))
 			return true;
 	return false;
 }
 
-static bool lists_task(const char *list, const char *task)
+static bool is_cause(const struct events *v, const Mu__EventRow *row)
 {
-	struct mu_tasks tasks;
+	const uint64_t key[] = {row->pos, row->part};
 
-	if (!task || mu_tasks_parse(list, UINT32_MAX, &tasks, NULL))
-		return false;
-	bool listed = mu_tasks_ordinal(&tasks, (uint32_t)strtoul(task, NULL, 10)) != UINT32_MAX;
-	mu_tasks_free(&tasks);
-	return listed;
-}
-
-static bool concerns_job(const struct events *v, const struct event_change *change)
-{
-	const Mu__JobRow *j = change->job;
-	uint32_t family = j && j->array_job ? j->array_job : j && j->het_job ? j->het_job : change->job_id;
-
-	if (v->id.has_task)
-		return family == v->id.job && (!change->tasks || lists_task(change->tasks, v->id.tasks));
-	return change->job_id == v->job || family == v->job;
+	return mu_map_get(&v->cause, key, sizeof key) != NULL;
 }
 
 /* With --job, drops the changes of other jobs. False if the event is not wanted. */
 static bool select_changes(const struct events *v, const Mu__EventRow *row, struct event_changes *changes)
 {
-	size_t kept = 0;
-
 	if (node_events_match(v->nodes, row)) {
 		node_events_describe(v->nodes, row, &v->cli->arena, changes);
 		return true;
 	}
-	for (size_t i = 0; v->job && i < changes->count; i++)
-		if (concerns_job(v, &changes->item[i]))
-			changes->item[kept++] = changes->item[i];
-	changes->count = kept ? kept : changes->count;
-	return kept || is_cause(v, row) || (!v->job && !v->node);
+	if (!v->jobs.count)
+		return !v->node;
+	return event_jobs_select(&v->jobs, &v->cli->arena, changes) || (changes->count && is_cause(v, row));
 }
 
 /* ---- lines ---- */
@@ -158,7 +143,7 @@ static void put_text(const Mu__EventRow *row, const struct event_changes *change
 		mu_buf_printf(out, "%s ", author->user ? author->user : author->node);
 	if (row->code)
 		mu_buf_printf(out, "(refused: %s) ", row->text && *row->text ? row->text : mu_strerror(row->code));
-	mu_buf_printf(out, "%s: ", mu_event_type(row->event->kind_case).name);
+	mu_buf_printf(out, "%s: ", event_kind_name(row->event));
 	event_changes_print(changes, out);
 	out->len = mu_mask_unprintable(out->data, out->len, false);
 	mu_buf_str(out, "\n");
@@ -170,18 +155,20 @@ static int print_event(void *arg, const Mu__EventRow *row, struct mu_err *err)
 	struct events *v = arg;
 	const Mu__Event *e = row->event;
 
-	if ((v->kinds && !cli_in_list(v->kinds, mu_event_type(e->kind_case).name)) ||
+	if ((v->kinds && !cli_in_list(v->kinds, event_kind_name(e))) ||
 	    (v->users && (!e->author || !e->author->user || !cli_in_list(v->users, e->author->user))))
 		return 0;
 	if (v->json == 1) {
-		if ((v->job || v->node) && !is_cause(v, row) && !mentions(&e->base, v->job, 0) &&
+		if ((v->jobs.count || v->node) && !is_cause(v, row) && !mentions_any(v, e) &&
 		    !node_events_match(v->nodes, row))
 			return 0;
 		put_version_1(row, &out);
 	} else {
-		bool skipped = (v->job || v->node) && e->kind_case == MU__EVENT__KIND_CONFIG_SET && !is_cause(v, row) &&
+		bool skipped = (v->jobs.count || v->node) && e->kind_case == MU__EVENT__KIND_CONFIG_SET &&
+			       !row->n_job_state && !is_cause(v, row) &&
 			       !node_events_match(v->nodes, row); /* Its changes would cost a query. */
-		struct event_changes changes = skipped ? (struct event_changes){0} : event_changes(v->cli, row);
+		struct event_changes changes =
+		    skipped ? (struct event_changes){0} : event_changes_with_states(v->cli, row);
 
 		if (!select_changes(v, row, &changes))
 			return 0;
@@ -197,7 +184,8 @@ static int print_event(void *arg, const Mu__EventRow *row, struct mu_err *err)
 static int print_events(struct events *v, struct mu_err *err)
 {
 	/* Version 1 has fields that only the log itself contains. */
-	struct event_stream s = {.cli = v->cli, .from = v->from, .to = v->to, .job = v->job, .raw = v->json == 1, .event = print_event, .arg = v};
+	struct event_stream s = {.cli = v->cli, .from = v->from, .to = v->to, .jobs = v->jobs.number, .job_count = v->jobs.count,
+				 .with_job_states = v->json != 1, .raw = v->json == 1, .event = print_event, .arg = v};
 	int rc = event_stream_read(&s, v->follow, err);
 
 	if (rc != MU_EPERM || v->json != 1)
@@ -267,23 +255,34 @@ static int read_from(struct events *v, const char *from, struct mu_err *err)
 {
 	if (!from) {
 		int rc = v->follow ? muster_current_position(v->cli, &v->from, err) : 0;
-		v->from = v->follow ? v->from + 1 : v->causes ? v->cause[0].pos : 1;
+		v->from = v->follow ? v->from + 1 : MAX(v->jobs.submit_pos, 1);
 		return rc;
 	}
 	return muster_place(v->cli, "--from", from, true, &v->from, err);
 }
 
-static int read_job(struct events *v, const char *word)
+static int read_jobs(struct events *v, const char *const *words, size_t count)
 {
-	void **rows;
+	struct mu_err err = {0};
 
-	if (life_id(v->cli, word, true, &v->job) || life_moments(v->cli, v->job, &rows, &v->causes))
+	if (event_jobs_parse(v->cli, words, count, &v->jobs, &err) || event_jobs_find(v->cli, &v->jobs, &err)) {
+		cli_error(v->cli, "%s", err.text);
 		return 1;
-	(void)cli_job_id_parse(&v->cli->arena, word, &v->id, NULL);
-	v->cause = mu_arena_alloc(&v->cli->arena, (v->causes + 1) * sizeof *v->cause);
-	for (size_t i = 0; i < v->causes; i++) {
-		v->cause[i].pos = ((Mu__Moment *)rows[i])->pos;
-		v->cause[i].part = ((Mu__Moment *)rows[i])->part;
+	}
+	v->row_id = mu_arena_alloc(&v->cli->arena, (v->jobs.count + 1) * sizeof *v->row_id);
+	for (size_t i = 0; i < v->jobs.count; i++) {
+		void **rows;
+		size_t moments;
+
+		if (life_id(v->cli, v->jobs.word[i], false, &v->row_id[i]) ||
+		    life_moments(v->cli, v->row_id[i], &rows, &moments))
+			return 1;
+		for (size_t k = 0; k < moments; k++) {
+			const Mu__Moment *moment = rows[k];
+			const uint64_t key[] = {moment->pos, moment->part};
+
+			mu_map_put(&v->cause, key, sizeof key, rows[k]);
+		}
 	}
 	return 0;
 }
@@ -294,7 +293,8 @@ static int check_kinds(struct cli *c, const char *list, struct mu_err *err)
 	char **kind = cli_split(&c->arena, list, &n);
 
 	for (size_t i = 0; i < n; i++)
-		if (!protobuf_c_message_descriptor_get_field_by_name(&mu__event__descriptor, kind[i]))
+		if (strcmp(kind[i], EVENT_KIND_HIDDEN) != 0 &&
+		    !protobuf_c_message_descriptor_get_field_by_name(&mu__event__descriptor, kind[i]))
 			return mu_fail(
 			    err, MU_EINVAL,
 			    "Unknown event type \"%s\" (examples: submitted, decided, node_update)", kind[i]);
@@ -331,20 +331,18 @@ int muster_events(struct cli *c, size_t count, char **words)
 	    {"user", MUSTER_VALUE, &user},   {"job", MUSTER_VALUE, &job},      {"node", MUSTER_VALUE, &node},
 	    {"count", MUSTER_VALUE, &limit}, {"follow", MUSTER_FLAG, &follow}, {"json", MUSTER_MAYBE, &json}};
 	MU_CLEANUP(node_events_done) struct node_events nodes = {0};
-	struct events v = {.cli = c, .nodes = &nodes};
+	MU_CLEANUP(events_done) struct events v = {.cli = c, .nodes = &nodes};
 	struct mu_err err = {0};
 	int left = muster_words(c, count, words, list, sizeof list / sizeof *list);
 
 	v.json = left < 0 ? -1 : muster_json_version(c, json);
 	if (v.json < 0)
 		return 1;
-	if (left == 1 && !job)
-		job = words[0];
-	else if (left) {
+	if (left && job) {
 		cli_error(
 		    c,
-		    "usage: muster events [JOB] [--from @POS|TIME] [--to @POS|TIME] [--kind KINDS] [--user "
-		    "USERS] [--job N] "
+		    "usage: muster events [JOB...] [--from @POS|TIME] [--to @POS|TIME] [--kind KINDS] [--user "
+		    "USERS] [--job JOBS] "
 		    "[--node NODES] [--count N] [--follow] [--json[=2]]");
 		return 1;
 	}
@@ -352,7 +350,7 @@ int muster_events(struct cli *c, size_t count, char **words)
 	v.users = user ? user_names(c, user) : NULL;
 	v.node = node;
 	v.follow = follow != NULL;
-	if (job && read_job(&v, job))
+	if (job ? read_jobs(&v, &job, 1) : read_jobs(&v, (const char *const *)words, (size_t)left))
 		return 1;
 	v.bounded = limit != NULL;
 	int64_t most = 0;
@@ -370,6 +368,8 @@ int muster_events(struct cli *c, size_t count, char **words)
 		rc = muster_place(c, "--to", to, false, &v.to, &err);
 	if (!rc && to && v.to < v.from)
 		rc = mu_fail(&err, MU_EINVAL, "--to is earlier than --from or than the first log entry");
+	if (!node)
+		v.from = MAX(v.from, v.jobs.submit_pos);
 	if (!rc && !(v.bounded && !v.left))
 		rc = print_events(&v, &err);
 	if (rc)
@@ -383,7 +383,7 @@ struct waiting {
 	const char *word;
 	struct cli_job_id id;
 	Mu__WaitAsk ask;
-	bool json;
+	bool json, is_one_of_several;
 };
 
 /* What history has of it; of an array, a task that did not end well, if there is one. */
@@ -442,7 +442,8 @@ static bool reached(const Mu__JobRow *j, uint32_t state)
 	return j->state == state;
 }
 
-static int wait_for(struct cli *c, const struct waiting *w, int64_t until_usec)
+/* The exit status, or WAIT_ERROR. */
+static int wait_for(struct cli *c, const struct waiting *w, int64_t until_usec, struct mu_err *ret_err)
 {
 	uint32_t state = w->ask.state;
 	int64_t lost_usec = 0;
@@ -456,15 +457,17 @@ static int wait_for(struct cli *c, const struct waiting *w, int64_t until_usec)
 		bool away = rc == MU_ECONNECT || rc == MU_ETIMEOUT;
 		lost_usec = !away ? 0 : lost_usec ? lost_usec : cli_now_usec();
 		if (rc && (!away || cli_now_usec() - lost_usec > WAIT_TRIES_SEC * INT64_C(1000000))) {
-			cli_error(c, "waiting for job %s: %s", w->word, err.text);
-			return 1;
+			(void)mu_fail(ret_err, rc, "waiting for job %s: %s", w->word, err.text);
+			return WAIT_ERROR;
 		}
 		if (row && (reached(row, state) || mu_job_state_ended(row->state))) {
 			if (w->json)
 				cli_model_job(cli_model_list_as(c, "jobs", "jobs_reply"), c, row);
+			else if (w->is_one_of_several)
+				fprintf(c->out, "%s %s\n", w->word, mu_job_state_long(row->state));
 			else
 				fprintf(c->out, "%s\n", mu_job_state_long(row->state));
-			return cli_model_list_end(c, !reached(row, state));
+			return !reached(row, state);
 		}
 		if (until_usec && cli_now_usec() >= until_usec) {
 			cli_error(c, "job %s is not %s yet", w->word, mu_job_state_long(state));
@@ -491,30 +494,55 @@ static int read_waited(struct cli *c, struct waiting *w, struct mu_err *err)
 	return cli_component(c, &w->id, &w->ask.job, err);
 }
 
+/* Waits for each job in turn, as W says. Returns the highest exit status. */
+static int wait_for_all(struct cli *c, const struct event_jobs *jobs, struct waiting w, int64_t until_usec)
+{
+	int worst = 0;
+
+	w.is_one_of_several = jobs->count > 1;
+	for (size_t i = 0; i < jobs->count; i++) {
+		struct mu_err err = {0};
+
+		w.word = jobs->word[i];
+		int status = read_waited(c, &w, &err) ? WAIT_ERROR : wait_for(c, &w, until_usec, &err);
+
+		if (status == WAIT_ERROR) {
+			cli_error(c, "%s", err.text);
+			return 1;
+		}
+		worst = MAX(worst, status);
+		fflush(c->out);
+	}
+	return worst;
+}
+
 int muster_wait(struct cli *c, size_t count, char **words)
 {
 	const char *state = NULL, *limit = NULL, *json = NULL;
 	const struct muster_word list[] = {
 	    {"state", MUSTER_VALUE, &state}, {"timeout", MUSTER_VALUE, &limit}, {"json", MUSTER_FLAG, &json}};
 	struct mu_err err = {0};
+	struct event_jobs jobs;
 	int64_t sec = 0;
 	int left = muster_words(c, count, words, list, sizeof list / sizeof *list);
 
 	if (left < 0)
 		return 1;
-	if (left != 1) {
-		cli_error(c, "usage: muster wait JOB [--state STATE] [--timeout SECONDS] [--json]");
+	if (!left) {
+		cli_error(c, "usage: muster wait JOB... [--state STATE] [--timeout SECONDS] [--json]");
 		return 1;
 	}
-	struct waiting w = {.word = words[0], .ask = MU__WAIT_ASK__INIT, .json = json != NULL};
+	struct waiting w = {.ask = MU__WAIT_ASK__INIT, .json = json != NULL};
 	if (mu_job_state_parse(state ? state : "COMPLETED", &w.ask.state)) {
 		cli_error(c, "Invalid job state specified: %s", state);
 		return 1;
 	}
+	/* A mistake in a later ID is reported before the wait for the first job. */
 	if ((limit && mu_number_parse("--timeout", limit, 0, INT32_MAX, &sec, &err)) ||
-	    read_waited(c, &w, &err)) {
+	    event_jobs_parse(c, (const char *const *)words, (size_t)left, &jobs, &err) ||
+	    (jobs.count > 1 && event_jobs_find(c, &jobs, &err))) {
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
-	return wait_for(c, &w, limit ? cli_now_usec() + sec * 1000000 : 0);
+	return cli_model_list_end(c, wait_for_all(c, &jobs, w, limit ? cli_now_usec() + sec * 1000000 : 0));
 }

@@ -287,7 +287,7 @@ static void describe_act(struct act *a, const Mu__EventRow *row)
 {
 	const Mu__Moment *m = a->moment;
 	struct event_change purged = {.action = "details", .object = "purged", .name = ""};
-	struct event_changes changes = m->has_body ? event_changes(a->cli, row) : (struct event_changes){&purged, 1};
+	struct event_changes changes = m->has_body ? event_changes(a->cli, row) : (struct event_changes){.item = &purged, .count = 1};
 	bool asked = m->has_body && m->event == MU__EVENT__KIND_ASKED;
 	char when[32];
 

@@ -147,7 +147,8 @@ void node_events_describe(const struct node_events *n, const Mu__EventRow *row, 
 
 	if (!count || row->event->kind_case != MU__EVENT__KIND_TICK)
 		return;
-	*changes = (struct event_changes){mu_arena_alloc(arena, count * sizeof *changes->item), count};
+	changes->item = mu_arena_alloc(arena, count * sizeof *changes->item);
+	changes->count = count;
 	for (size_t i = 0; i < count; i++) {
 		const Mu__NodeRow *node = n->moment[first + i]->node;
 		struct event_change *change = &changes->item[i];

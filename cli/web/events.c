@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "cli/history/event_jobs.h"
 #include "cli/history/event_stream.h"
 #include "cli/history/event_text.h"
 #include "cli/history/events.h"
@@ -19,6 +20,7 @@ enum {
 
 struct follower {
 	struct event_stream stream;
+	struct event_jobs jobs;
 	struct mu_buf *out;
 	uint64_t resume_pos; /* of this position, parts up to RESUME_PART were sent before */
 	int64_t resume_part;
@@ -44,7 +46,10 @@ static int write_event(void *arg, const Mu__EventRow *row, struct mu_err *err)
 
 	if (row->pos == f->resume_pos && row->part <= f->resume_part)
 		return 0;
-	struct event_changes changes = event_changes(f->stream.cli, row);
+	struct event_changes changes = event_changes_with_states(f->stream.cli, row);
+
+	if (f->jobs.count && !event_jobs_select(&f->jobs, &f->stream.cli->arena, &changes))
+		return 0;
 	mu_buf_printf(f->out, "id: %" PRIu64 ".%u", row->pos, row->part);
 	end_id(f, "data: ");
 	event_json_line(row, &changes, f->out);
@@ -148,6 +153,10 @@ static int find_start(struct web_request *r, struct follower *f)
 		return resume(r, f);
 	if (from)
 		return muster_place(&r->cli, "from", from, true, &f->stream.from, &r->err);
+	if (f->jobs.submit_pos) {
+		f->stream.from = f->jobs.submit_pos;
+		return 0;
+	}
 	int code = f->stream.to ? 0 : muster_current_position(&r->cli, &f->stream.from, &r->err);
 	f->stream.from++;
 	return code;
@@ -169,12 +178,27 @@ static int find_end(struct web_request *r, struct follower *f)
 		   : mu_fail(&r->err, MU_ENOENT, "The log has no events up to %s", web_query(r, "at"));
 }
 
+static int find_jobs(struct web_request *r, struct follower *f)
+{
+	const char *list = web_query(r, "job");
+
+	if (!list)
+		return 0;
+	if (event_jobs_parse(&r->cli, &list, 1, &f->jobs, &r->err) ||
+	    event_jobs_find(&r->cli, &f->jobs, &r->err))
+		return r->err.code;
+	f->stream.jobs = f->jobs.number;
+	f->stream.job_count = f->jobs.count;
+	return 0;
+}
+
 int web_events(struct web_request *r)
 {
 	struct follower *f = mu_arena_alloc(&r->arena, sizeof *f);
 
-	f->stream = (struct event_stream){.cli = &r->cli, .event = write_event, .arg = f};
-	if (find_end(r, f) || find_start(r, f) || read_page(f, &r->out, &r->err))
+	f->stream =
+	    (struct event_stream){.cli = &r->cli, .with_job_states = true, .event = write_event, .arg = f};
+	if (find_end(r, f) || find_jobs(r, f) || find_start(r, f) || read_page(f, &r->out, &r->err))
 		return r->err.code;
 	r->stream_state = f;
 	r->stream_next = next_piece;

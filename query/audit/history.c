@@ -5,6 +5,7 @@
 
 #include "query/store/archive.h"
 #include "query/store/ckpt.h"
+#include "query/store/job_states.h"
 #include "query/store/store.h"
 #include "proto/value/json.h"
 #include "query/store/entry_rows.h"
@@ -141,6 +142,8 @@ static int replay_pos(struct view *v, struct sch_state *st, uint64_t pos, struct
 		code = view_entry_set_rows(&entry, st, changes, &arena);
 	if (code == 0 && checks_records)
 		code = view_records_check(v, &entry, w->records == RECORDS_RESTORE, &r->records, err);
+	if (code == 0 && w->records == RECORDS_RESTORE)
+		code = view_job_states_restore(v, pos, &changes->job_states, err);
 	sch_changes_reset(changes);
 	/* Here a missing or malformed entry is damage. */
 	return code == MU_ENOENT || code == MU_EPROTO ? MU_ECORRUPT : code;

@@ -8,23 +8,39 @@
 #include "query/read/members.h"
 #include "query/read/private.h"
 #include "query/store/archive.h"
+#include "query/store/job_states.h"
 #include "query/store/moment_index.h"
 
-enum { PAGE_ENTRIES = 4096, PAGE_JOBS = 20000, PAGE_BYTES = 2 << 20, KEY_BYTES = 12 };
+enum { PAGE_ENTRIES = 4096, PAGE_JOBS = 20000, PAGE_BYTES = 2 << 20, KEY_BYTES = 12, CHOSEN_MAX = 1000 };
 
 struct reader {
 	struct answer *a;
-	struct mu_arena scratch;  /* of one event */
-	struct mu_map jobs;	  /* ID -> JobRow, or &missing */
-	struct mu_map named;	  /* the jobs of the current event */
-	struct mu_map refusals;	  /* position and part -> EventRow with code and text */
-	const Mu__JobRow *chosen; /* the job that the query names; may be NULL */
-	uint64_t next_id;	  /* no job below it was created by the entries still to come */
-	uint64_t pos;		  /* of the current entry */
-	uint32_t next_row;	  /* its rows before this one have been matched with submissions */
-	int code;		  /* the first failed look-up */
+	struct mu_arena scratch; /* of one event */
+	struct mu_map jobs;	 /* ID -> JobRow, or &missing */
+	struct mu_map named;	 /* the jobs of the current event */
+	struct mu_map refusals;	 /* position and part -> EventRow with code and text */
+	struct mu_map chosen;	 /* the jobs that the query names, by their own IDs and by their families' */
+	struct mu_map chosen_at; /* the same by the positions of their submissions */
+	uint64_t next_id;	 /* no job below it was created by the entries still to come */
+	uint64_t pos;		 /* of the current entry */
+	uint32_t next_row;	 /* its rows before this one have been matched with submissions */
+	int code;		 /* the first failed look-up */
 	char missing;
 };
+
+/* The changes of jobs' states in one entry. */
+struct state_list {
+	struct mu_arena arena;
+	struct mu_buf changes; /* of Mu__JobStateChange pointers, in the order of their events */
+	size_t next;
+	uint32_t event; /* the index of the current one */
+};
+
+static void state_list_done(struct state_list *list)
+{
+	mu_arena_free(&list->arena);
+	mu_buf_free(&list->changes);
+}
 
 static void reader_done(struct reader *r)
 {
@@ -32,6 +48,8 @@ static void reader_done(struct reader *r)
 	mu_map_clear(&r->jobs);
 	mu_map_clear(&r->named);
 	mu_map_clear(&r->refusals);
+	mu_map_clear(&r->chosen);
+	mu_map_clear(&r->chosen_at);
 }
 
 static void make_key(uint8_t key[KEY_BYTES], uint64_t pos, uint32_t part)
@@ -76,14 +94,43 @@ static bool is_callers(const struct reader *r, const Mu__JobRow *j)
 	       (r->a->rights.has_coordinator_history && query_coordinates(&r->a->rights, j->account));
 }
 
+static int choose_jobs(struct reader *r)
+{
+	const Mu__Query *q = r->a->query;
+
+	if (q->n_job > CHOSEN_MAX)
+		return mu_fail(r->a->err, MU_ELIMIT,
+			       "Cannot select the events of %zu jobs: name at most %d, or none", q->n_job,
+			       CHOSEN_MAX);
+	for (size_t i = 0; i < q->n_job; i++) {
+		Mu__JobRow *j = find_latest_job(r, q->job[i]);
+
+		if (r->code)
+			return r->code;
+		if (!j || !answer_may_see(r->a, j->uid, j->account))
+			return mu_fail(r->a->err, MU_EJOBID, "%s", mu_strerror(MU_EJOBID));
+		mu_map_put_u64(&r->chosen, j->id, j);
+		mu_map_put_u64(&r->chosen, family_of(j), j);
+		mu_map_put_u64(&r->chosen_at, j->submit_pos, j);
+	}
+	return 0;
+}
+
+static const Mu__JobRow *find_chosen(const struct reader *r, const Mu__JobRow *j)
+{
+	const Mu__JobRow *chosen = mu_map_get_u64(&r->chosen, j->id);
+
+	return chosen ? chosen : mu_map_get_u64(&r->chosen, family_of(j));
+}
+
 /* True if the caller gets what the event says of job ID, whose names then go with the event. */
 static bool keep_job(struct reader *r, uint32_t id)
 {
 	Mu__JobRow *j = find_job(r, id);
-	bool namesake = j && r->chosen && (id == r->chosen->id || family_of(j) == family_of(r->chosen));
+	const Mu__JobRow *namesake = j ? find_chosen(r, j) : NULL;
 	bool shown = r->a->caller->operator||(j && (is_callers(r, j) || namesake));
 
-	if (namesake && j->id_cycle != r->chosen->id_cycle)
+	if (namesake && j->id_cycle != namesake->id_cycle)
 		return false; /* An earlier job with the same ID. */
 	if (shown && j)
 		mu_map_put_u64(&r->named, id, j);
@@ -273,8 +320,7 @@ static bool keep_submission(struct reader *r, Mu__EventRow *row)
 	}
 	if (needs_no_jobs(r, row))
 		return true;
-	if (!own && !r->a->rights.has_coordinator_history &&
-	    !(r->chosen && r->chosen->submit_pos == row->pos))
+	if (!own && !r->a->rights.has_coordinator_history && !mu_map_get_u64(&r->chosen_at, row->pos))
 		return false;
 	if (!row->code)
 		row->submitted = s->moved ? s->moved->job : submitted_job(r, row->pos, uid);
@@ -335,6 +381,25 @@ static bool keep_event(struct reader *r, Mu__EventRow *row)
 	return keep_for_operators(r, row);
 }
 
+/* Gives ROW the changes that the current event of LIST made to jobs whose events the caller gets. */
+static void keep_states(struct reader *r, struct state_list *list, Mu__EventRow *row)
+{
+	Mu__JobStateChange **all = (Mu__JobStateChange **)list->changes.data;
+	size_t count = list->changes.len / sizeof(void *);
+
+	row->job_state = all; /* The slots before NEXT are no longer needed. */
+	for (; list->next < count && all[list->next]->event <= list->event; list->next++)
+		if (all[list->next]->event == list->event && keep_job(r, all[list->next]->job))
+			row->job_state[row->n_job_state++] = all[list->next];
+}
+
+static void hide_event(Mu__EventRow *row)
+{
+	mu__event__init(row->event);
+	row->has_code = row->has_submitted = false;
+	row->text = NULL;
+}
+
 /* ---- rows ---- */
 
 static Mu__JobRow *names_of(const Mu__JobRow *j, struct mu_arena *arena)
@@ -358,7 +423,7 @@ static Mu__JobRow *names_of(const Mu__JobRow *j, struct mu_arena *arena)
 }
 
 static int add_event(struct reader *r, const struct view_archived *entry, uint32_t part,
-		     const struct mu_buf *bytes)
+		     const struct mu_buf *bytes, struct state_list *states)
 {
 	Mu__EventRow row = MU__EVENT_ROW__INIT;
 	Mu__Author nobody = MU__AUTHOR__INIT;
@@ -381,8 +446,13 @@ static int add_event(struct reader *r, const struct view_archived *entry, uint32
 	row.event->request = NULL;
 	row.event->author = row.event->author ? row.event->author : &nobody;
 	row.event->author->n_groups = row.event->author->n_group_name = 0;
-	if (!keep_event(r, &row) || r->code)
+	bool is_shown = keep_event(r, &row);
+
+	keep_states(r, states, &row);
+	if (r->code || (!is_shown && !row.n_job_state))
 		return r->code;
+	if (!is_shown)
+		hide_event(&row);
 	row.job = mu_arena_alloc(&r->scratch, (r->named.count + 1) * sizeof(void *));
 	for (Mu__JobRow *j = mu_map_next_u64(&r->named, 0, &id); j;
 	     j = mu_map_next_u64(&r->named, id + 1, &id))
@@ -408,8 +478,11 @@ static int add_entry(struct reader *r, uint64_t pos)
 {
 	MU_CLEANUP(view__archived_done) struct view_archived entry = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
+	MU_CLEANUP(state_list_done) struct state_list states = {0};
 	int code = view__archived(r->a->source.v, pos, &entry, r->a->err);
 
+	if (code == 0 && r->a->query->with_job_states)
+		code = view_job_states_read(r->a->source.v, pos, &states.arena, &states.changes, r->a->err);
 	r->pos = pos;
 	r->next_row = 0;
 	for (uint32_t n = 0; code == 0 && n < entry.parts; n++) {
@@ -420,9 +493,10 @@ static int add_entry(struct reader *r, uint64_t pos)
 		mu_buf_reset(&bytes);
 		code = view__archived_part(r->a->source.v, &entry, n, &kind, &bytes, r->a->err);
 		if (code == 0 && is_wanted_kind(r->a->query, &bytes))
-			code = add_event(r, &entry, n, &bytes);
+			code = add_event(r, &entry, n, &bytes, &states);
 		else if (code == MU_ENOENT) /* purged */
 			code = 0;
+		states.event++;
 	}
 	return code == MU_ENOENT ? 0 : code;
 }
@@ -449,17 +523,15 @@ static int answer_events(struct answer *a)
 	uint64_t pos = q->after_key.len == 8 ? mu_get_be64(q->after_key.data) : q->from_pos;
 	uint64_t last = q->to_pos && q->to_pos < a->source.pos ? q->to_pos : a->source.pos;
 	uint8_t key[8];
+	int code = choose_jobs(&r);
 
-	r.chosen = q->n_job ? find_latest_job(&r, q->job[0]) : NULL;
-	if (r.code)
-		return r.code;
-	if (q->n_job && (!r.chosen || !answer_may_see(a, r.chosen->uid, r.chosen->account)))
-		return mu_fail(a->err, MU_EJOBID, "%s", mu_strerror(MU_EJOBID));
+	if (code)
+		return code;
 	pos = pos > first ? pos : first;
 	if (!first || pos > last)
 		return 0;
 	uint64_t page_last = last - pos < PAGE_ENTRIES ? last : pos + PAGE_ENTRIES - 1;
-	int code = view_refusals(a->source.v, pos, page_last, note_refusal, &r, a->err);
+	code = view_refusals(a->source.v, pos, page_last, note_refusal, &r, a->err);
 	while (code == 0 && pos <= page_last && a->bytes < PAGE_BYTES && r.jobs.count < PAGE_JOBS)
 		code = add_entry(&r, pos++);
 	mu_put_be64(key, pos);

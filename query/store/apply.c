@@ -14,6 +14,7 @@
 #include "query/store/deleted.h"
 #include "query/store/hist.h"
 #include "query/store/imported.h"
+#include "query/store/job_states.h"
 #include "query/store/live_view.h"
 #include "query/store/lost_records.h"
 #include "query/store/moment_index.h"
@@ -102,6 +103,7 @@ static int apply_history(struct view_batch *b, const struct view_entry *entry, u
 		code = view__deleted(b, entry, err);
 	if (code)
 		return code;
+	view__job_states_put(b, entry);
 	for (size_t i = 0; i < entry->row_count; i++) {
 		const struct view_row *row = &entry->rows[i];
 		if (row->key.kind == 0 || row->key.kind >= SCH_ROW_KINDS)

@@ -28,5 +28,6 @@ int view_entry_set_rows(struct view_entry *entry, const struct sch_state *st,
 	entry->rows = rows;
 	entry->row_count = changes->count;
 	entry->interim = copy_of(&changes->interim, arena);
+	entry->job_states = copy_of(&changes->job_states, arena);
 	return 0;
 }

@@ -4,7 +4,7 @@
 
 #include "query/store/view.h"
 
-/* Sets the rows and the interim rows of ENTRY to copies in ARENA. The entry was the last one applied to ST, and CHANGES
+/* Sets the rows, interim rows and job states of ENTRY to copies in ARENA. The entry was the last one applied to ST, and CHANGES
  * has keep_rows. Returns 0, or MU_ENOENT if ST lacks a changed row. */
 int view_entry_set_rows(struct view_entry *entry, const struct sch_state *st,
 			const struct sch_changes *changes, struct mu_arena *arena);

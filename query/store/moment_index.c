@@ -432,11 +432,13 @@ int view_refusals(struct view *v, uint64_t from, uint64_t to, view_refusal_fn fn
 		   (struct mu_view){high, sizeof high}, &scan);
 	for (; view__scan_valid(&scan); view__scan_next(&scan)) {
 		struct mu_view key = view__scan_key(&scan), value = view__scan_value(&scan);
+
+		if (key.len != REFUSAL_KEY_BYTES)
+			continue;
 		uint32_t code = (uint32_t)pick_number(value, PB_Moment_code);
 
-		if (key.len == REFUSAL_KEY_BYTES)
-			fn(arg, mu_get_be64(key.data + 1), mu_get_be32(key.data + 9),
-			   (int32_t)(code >> 1) ^ -(int32_t)(code & 1), pick_bytes(value, PB_Moment_text));
+		fn(arg, mu_get_be64(key.data + 1), mu_get_be32(key.data + 9),
+		   (int32_t)(code >> 1) ^ -(int32_t)(code & 1), pick_bytes(value, PB_Moment_text));
 	}
 	return view__scan_end(&scan, "reading rejected events", err);
 }

@@ -81,7 +81,8 @@ static bool call_slice(const struct sch_ev *ev, Mu__WorkRow *row)
 			     .now = ev->now,
 			     .event = ev->event,
 			     .author = ev->author,
-			     .arena = ev->arena};
+			     .arena = ev->arena,
+			     .changes = ev->changes};
 
 	if (row->has_event) {
 		own.event = (Mu__Event *)mu_pb_unpack(&mu__event__descriptor, row->event.data, row->event.len,

@@ -23,6 +23,7 @@
 #include "sched/job/het.h"
 #include "sched/job/resolve.h"
 #include "sched/job/shrink.h"
+#include "sched/job/state_changes.h"
 #include "sched/fault/node_loss.h"
 #include "sched/fault/requeue.h"
 #include "sched/fault/released/restart.h"
@@ -52,11 +53,13 @@
 
 /* ---- small transitions ---- */
 
-void sch__job_set_state(struct sch_state *st, struct sch_job *j, uint32_t state)
+void sch__job_set_state(struct sch_ev *ev, struct sch_job *j, uint32_t state)
 {
+	struct sch_state *st = ev->st;
 	uint32_t old = j->state;
 	bool was = mu_job_state_ended(old), is = mu_job_state_ended(state);
 	assert(sch__job_transition_allowed(old, state));
+	sch__note_state_change(ev, j, state);
 	sch__job_count(st, j, -1);
 	j->state = (uint8_t)state;
 	sch__job_count(st, j, 1);
@@ -145,7 +148,7 @@ void sch__job_ending_alone(struct sch_ev *ev, struct sch_job *j, struct sch_run_
 	j->end_usec = ev->now;
 	j->end_pos = ev->at->pos;
 	sch__run_history_add(ev->st, j);
-	sch__job_set_state(ev->st, j, JOB_COMPLETING);
+	sch__job_set_state(ev, j, JOB_COMPLETING);
 	nodes_completing(ev->st, j);
 	if (!sch__since(ev->st, SCH_LEVEL_NODE_VERDICTS))
 		sch__restart_weigh(ev, j);
@@ -210,7 +213,7 @@ void sch__job_over(struct sch_ev *ev, struct sch_job *j)
 	}
 	sch__cron_disable(ev, j);
 	sch__reason(st, j, end_reason(j), sch__text(j->run->end_detail));
-	sch__job_set_state(st, j, j->end_state);
+	sch__job_set_state(ev, j, j->end_state);
 	sch__errands_add(ev, j, sch__mail_array_ended(ev, j));
 	nodes_completing(st, j);
 	count_end(st, j->state);
@@ -242,7 +245,7 @@ void sch__job_end_waiting_alone(struct sch_ev *ev, struct sch_job *j, uint32_t s
 		j->reason_of = 0;
 	else
 		sch__reason(st, j, end_reason(j), NULL);
-	sch__job_set_state(st, j, state);
+	sch__job_set_state(ev, j, state);
 	sch__errand_mail(ev, j, MU__ERRAND__ERRAND_MAIL_END);
 	sch__errands_add(ev, j, sch__mail_array_ended(ev, j));
 	count_end(st, state);
@@ -280,7 +283,7 @@ static void finish_requeued(struct sch_ev *ev, struct sch_job *j, uint32_t state
 	sch__queue_out(st, j);
 	sch__due_clear(st, j);
 	sch__plan_clear(st, j);
-	sch__job_set_state(st, j, state);
+	sch__job_set_state(ev, j, state);
 	sch__name_index(st, j, false);
 	sch__depend_index(st, j, false);
 	if (j->priority == SCH_PRIORITY_FIRST) {
@@ -304,8 +307,9 @@ static void finish_requeued(struct sch_ev *ev, struct sch_job *j, uint32_t state
 }
 
 /* Replaces the final state NODE_FAIL of J by STATE. */
-static void finish_failed(struct sch_state *st, struct sch_job *j, uint32_t state)
+static void finish_failed(struct sch_ev *ev, struct sch_job *j, uint32_t state)
 {
+	struct sch_state *st = ev->st;
 	sch__tomb_out(st, j);
 	st->cluster->jobs_failed--;
 	if (j->array && state == JOB_COMPLETED) {
@@ -313,7 +317,7 @@ static void finish_failed(struct sch_state *st, struct sch_job *j, uint32_t stat
 		j->array->done++;
 		sch__touch(st, &j->array->rec);
 	}
-	sch__job_set_state(st, j, state);
+	sch__job_set_state(ev, j, state);
 }
 
 bool sch__job_interrupted(const struct sch_job *j)
@@ -332,7 +336,7 @@ void sch__job_finish_late(struct sch_ev *ev, struct sch_job *j, struct sch_run_e
 	if (j->state == JOB_PENDING)
 		finish_requeued(ev, j, state);
 	else if (j->state == JOB_NODE_FAIL)
-		finish_failed(st, j, state);
+		finish_failed(ev, j, state);
 	sch__end_store(st, j, end);
 	int64_t earliest = j->run->resize_usec > sch__run_since(j) ? j->run->resize_usec : sch__run_since(j);
 	j->end_usec = end_usec > earliest ? end_usec : earliest;
@@ -364,7 +368,7 @@ void sch__job_wait_again(struct sch_ev *ev, struct sch_job *j)
 	bool next_cron_run = sch__since(st, SCH_LEVEL_BLAME) && !j->requeue_after && sch__cron_recurs(st, j);
 	struct sch_requeue_plan plan = next_cron_run ? (struct sch_requeue_plan){0} : sch__requeue_plan(ev, j);
 	count_run_time(st, j);
-	sch__job_set_state(st, j, JOB_PENDING);
+	sch__job_set_state(ev, j, JOB_PENDING);
 	nodes_completing(st, j);
 	j->restarts++; /* Also without a run in between: each time it ends is a record of its own. */
 	sch__end_clear_requeue(st, j);
@@ -561,7 +565,7 @@ void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part 
 	}
 	int64_t exempt = sch__preempt_exempt_sec(st, j);
 	run->preempt_eligible_usec = exempt > 0 ? ev->now + exempt * SCH_USEC : 0;
-	sch__job_set_state(st, j, JOB_RUNNING);
+	sch__job_set_state(ev, j, JOB_RUNNING);
 	sch__power_job_started(ev, j, p);
 	sch__errand_begin(ev, j);
 	sch__due_set(st, j);

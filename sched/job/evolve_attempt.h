@@ -37,6 +37,6 @@ bool sch__step_has_ended(struct sch_ev *ev, uint32_t job, uint32_t attempt, uint
 void sch__steps_close(struct sch_ev *ev, struct sch_job *j);
 int sch__step_load(struct sch_state *st, const Mu__StepRow *row);
 /* Asserts that sched/record/job_transitions.h allows the change. */
-void sch__job_set_state(struct sch_state *st, struct sch_job *j, uint32_t state);
+void sch__job_set_state(struct sch_ev *ev, struct sch_job *j, uint32_t state);
 
 #endif

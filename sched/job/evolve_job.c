@@ -6,6 +6,7 @@
 #include "proto/value/cron.h"
 #include "proto/value/signals.h"
 #include "sched/fault/resume.h"
+#include "sched/job/state_changes.h"
 #include "sched/policy/account_change.h"
 #include "sched/job/depend.h"
 #include "sched/record/handlers.h"
@@ -196,6 +197,7 @@ static struct sch_job *create(struct sch_ev *ev, Mu__JobSpec *spec, const struct
 	sch__job_apply(st, j, spec, want);
 	if (spec->array && *spec->array)
 		sch__array_new(st, j, spec->array);
+	sch__note_new_job(ev, j);
 	st->job_tasks += sch__job_size(j);
 	j->eligible_usec = spec->begin_usec > ev->now ? spec->begin_usec : ev->now;
 	if (s->moved)

@@ -28,7 +28,7 @@ void sch__job_suspend(struct sch_ev *ev, struct sch_job *j)
 		sch__node_index(st, a->node);
 	}
 	j->run->suspend_usec = ev->now;
-	sch__job_set_state(st, j, JOB_SUSPENDED);
+	sch__job_set_state(ev, j, JOB_SUSPENDED);
 	sch__due_set(st, j);
 	sch__wake(st);
 }
@@ -64,7 +64,7 @@ void sch__job_resume(struct sch_ev *ev, struct sch_job *j)
 	}
 	j->run->suspended_usec += ev->now - j->run->suspend_usec;
 	j->run->suspend_usec = ev->now;
-	sch__job_set_state(st, j, JOB_RUNNING);
+	sch__job_set_state(ev, j, JOB_RUNNING);
 	sch__due_set(st, j);
 	sch__wake(st);
 }

@@ -209,6 +209,7 @@ void sch_changes_reset(struct sch_changes *c)
 {
 	c->count = 0;
 	mu_buf_free(&c->interim);
+	mu_buf_free(&c->job_states);
 	if (c->rows.cap > SCH_CHANGES_KEPT)
 		mu_buf_free(&c->rows); /* after a new configuration, say */
 	else
@@ -229,6 +230,7 @@ void sch_changes_free(struct sch_changes *c)
 {
 	free(c->v);
 	mu_buf_free(&c->interim);
+	mu_buf_free(&c->job_states);
 	mu_buf_free(&c->rows);
 	memset(c, 0, sizeof(*c));
 }

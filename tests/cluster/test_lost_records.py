@@ -95,6 +95,7 @@ def test_dropped_records_come_back(t):
     equal(without_record(c, dropped), [], "the jobs without a record after the upgrade")
     check("FAILED" in c.run("muster", "why", dropped[0]).ok().out, "muster why does not show the job's end")
     check("FAILED" in c.run("scontrol", "show", "job", dropped[0], "--trail").ok().out, "the trail lacks the job's end")
+    check("FAILED (final)" in c.run("muster", "events", dropped[0]).ok().out, "the release's events lack the job's end")
     Job(c, "successor", "-d", "afternotok:" + dropped[0]).completes_once()
 
     jobs = fail_array(c, "n2", "n1")

@@ -60,7 +60,8 @@ static int take_event(void *arg, const Mu__EventRow *row, struct mu_err *err)
 static int read_range(struct search *s, uint64_t from, uint64_t to)
 {
 	struct web_request *r = s->request;
-	struct event_stream stream = {&r->cli, from, to, .job = s->job, .event = take_event, .arg = s};
+	struct event_stream stream = {
+	    &r->cli, from, to, .jobs = &s->job, .job_count = s->job != 0, .event = take_event, .arg = s};
 
 	return event_stream_read(&stream, false, &r->err);
 }

@@ -375,6 +375,9 @@ void ctl_project_push(struct ctl *c, uint64_t pos, const struct log_entry *entry
 	size_t interim_at = rows.len;
 	if (changes->interim.len)
 		mu_buf_add(&rows, changes->interim.data, changes->interim.len);
+	size_t job_states_at = rows.len;
+	if (changes->job_states.len)
+		mu_buf_add(&rows, changes->job_states.data, changes->job_states.len);
 	total = sizeof *it + entry->part_count * sizeof(struct view_part) + changes->count * sizeof(struct view_row) + entry->raw_len +
 		rows.len;
 	it = malloc(total);
@@ -416,6 +419,7 @@ void ctl_project_push(struct ctl *c, uint64_t pos, const struct log_entry *entry
 		.rows = out,
 		.row_count = changes->count,
 		.interim = {p + interim_at, changes->interim.len},
+		.job_states = {p + job_states_at, changes->job_states.len},
 	};
 	sch_digest(c->st, &it->entry.digest);
 	push(c->project, it);
