@@ -31,6 +31,7 @@
 #include "exec/agent/agent_gpu.h"
 #include "exec/agent/gpu_memory.h"
 #include "exec/agent/launch/agent_launch.h"
+#include "exec/agent/launch/idle_watch.h"
 #include "exec/agent/launch/plugin_host.h"
 #include "exec/agent/runtime/agent_link.h"
 #include "exec/agent/agent_look.h"
@@ -636,6 +637,7 @@ static void turn(struct agent *a, struct slots *p)
 	agent_shm_timer(a);
 	agent_gpu_timer(a);
 	hang_watch_timer(a);
+	idle_watch_timer(a);
 	agent_listener_turn(a);
 	agent_enroll_turn(a);
 	if (!burst_next_turn(a)) /* The last orders are carried out first, and the ends meanwhile make one report. */

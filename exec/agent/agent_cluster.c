@@ -25,6 +25,7 @@
 #include "exec/agent/agent_config.h"
 #include "exec/agent/agent_dynamic.h"
 #include "exec/agent/agent_enroll.h"
+#include "exec/agent/launch/idle_watch.h"
 #include "exec/agent/munge_check.h"
 #include "exec/agent/self_check.h"
 #include "exec/agent/agent_gpu.h"
@@ -546,7 +547,7 @@ static void ask_report(struct agent *a)
 	Mu__ReportAsk report = MU__REPORT_ASK__INIT;
 	int64_t now = exe_boot_usec();
 	report.ended = mu_arena_alloc(&arena, AGENT_REPORT_BATCH * sizeof *report.ended);
-	report.steps = mu_arena_alloc(&arena, (4 * a->attempt_count + 1) * sizeof *report.steps);
+	report.steps = mu_arena_alloc(&arena, (5 * a->attempt_count + 1) * sizeof *report.steps);
 	size_t used_bytes = 0;
 	put_ended(a, &report, &used_bytes, &arena);
 	if (now - a->steps_told_usec >= AGENT_STEP_REPORT_USEC)
@@ -558,6 +559,7 @@ static void ask_report(struct agent *a)
 		}
 	if (report.n_steps && used_bytes < REPORT_ROW_BYTES) /* a backlog goes on at once */
 		a->steps_told_usec = now;
+	idle_watch_report(a, &report, &arena);
 	run_progress_report(a, &report, &arena);
 	run_gpus_report(a, &report, &arena);
 	phase_report_add(a, &report, &arena);

@@ -78,13 +78,7 @@ void agent_hold_notify(struct agent *a, struct agent_client *c)
 
 	if (!t)
 		return;
-	const char *text = mu_arena_printf(&arena, "%.*s", TEXT_MAX, ask->text);
-	bool holder_prints = !t->order->spec->batch && t->record->claimed && t->order->rules->holder_prints_notices;
-
-	agent_keep_early_notice(t, text);
-	if (!holder_prints)
-		agent_tell_job(t, text);
-	agent_tell_holders(a, t, holder_prints ? STREAM_TEXT_FOR_SRUN : 0, text);
+	agent_notify_job(a, t, mu_arena_printf(&arena, "%.*s", TEXT_MAX, ask->text));
 	agent_send(c, STREAM_GRANTED, &done.base);
 }
 

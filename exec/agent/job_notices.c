@@ -37,6 +37,16 @@ void agent_tell_early_notices(struct agent *a, struct agent_attempt *t)
 	t->early_notices[0] = 0;
 }
 
+void agent_notify_job(struct agent *a, struct agent_attempt *t, const char *text)
+{
+	bool holder_prints = !t->order->spec->batch && t->record->claimed && t->order->rules->holder_prints_notices;
+
+	agent_keep_early_notice(t, text);
+	if (!holder_prints)
+		agent_tell_job(t, text);
+	agent_tell_holders(a, t, holder_prints ? STREAM_TEXT_FOR_SRUN : 0, text);
+}
+
 void agent_tell_node_failed(struct agent *a, struct agent_attempt *t, const char *node)
 {
 	char text[MU_ERR_TEXT];

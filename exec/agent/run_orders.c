@@ -12,6 +12,7 @@
 #include "exec/agent/launch/agent_reboot.h"
 #include "exec/agent/launch/burst.h"
 #include "exec/agent/launch/hang_watch.h"
+#include "exec/agent/launch/idle_watch.h"
 #include "exec/agent/launch/job_cgroup.h"
 #include "exec/agent/run_driver.h"
 #include "exec/agent/run_report.h"
@@ -113,6 +114,7 @@ static void store_order(struct agent *a, struct agent_attempt *t, const Mu__Atte
 	agent_waiting_follow(t, order);
 	if (order->batch_host && order->reclaimed_for && !before.reclaimed_for)
 		announce_reclaim(t);
+	idle_watch_follow(a, t);
 	if (t->order->n_alloc < before.n_alloc)
 		agent_resize_follow(a, t, &before);
 	agent_attempt_save(t, false); /* last, so that the next agent sees the same changes after a crash */

@@ -685,6 +685,17 @@ static int keep_yes_no(struct conf *c, const struct word *w, const char *value, 
 	return rc ? rc : keep(c, w, parsed.hidden ? "YES" : "NO", &part->n_extra, &part->extra);
 }
 
+static int keep_time(struct conf *c, const struct word *w, const char *value, Mu__PartitionConf *part)
+{
+	struct mu_err inner = {0};
+	int64_t sec;
+	char text[32];
+	if (mu_pause_parse(value, &sec, &inner))
+		return conf__fail(c, MU_EINVAL, "%s: %s", w->name, inner.text);
+	mu_span_print(sec ? sec : MU_UNLIMITED_SEC, 0, text);
+	return keep(c, w, mu_arena_strdup(c->arena, text), &part->n_extra, &part->extra);
+}
+
 /* Slurm 26.05 has this key in place of OverSubscribe=EXCLUSIVE, ExclusiveUser and ExclusiveTopo. */
 static int exclusive(struct conf *c, const char *value, Mu__PartitionConf *part)
 {
@@ -711,6 +722,8 @@ static int part_word(struct conf *c, const struct conf__pair *pair, Mu__Partitio
 		return exclusive(c, value, part);
 	if (IS_PART_KEY(w, ExclusiveTopo) || IS_PART_KEY(w, ExpeditedRequeue))
 		return keep_yes_no(c, w, pair->value, part);
+	if (IS_PART_KEY(w, IdleGpuTime))
+		return keep_time(c, w, value, part);
 	if (w->kind == KEEP || w->kind == IDLE)
 		return conf__power_word(c, w->name, &value) ? MU_EINVAL : keep(c, w, value, &part->n_extra, &part->extra);
 	if (w->kind != OWN)

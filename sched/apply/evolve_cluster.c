@@ -11,6 +11,7 @@
 #include "sched/apply/removed.h"
 #include "sched/fault/released/adopt.h"
 #include "sched/job/evolve_attempt.h"
+#include "sched/job/idle_mark.h"
 #include "sched/job/preempt.h"
 #include "sched/node/power.h"
 #include "sched/node/power_settings.h"
@@ -875,6 +876,7 @@ int sch__evolve_completions_logged(struct sch_ev *ev)
 int sch__evolve_leader_elected(struct sch_ev *ev)
 {
 	sch__timeouts_elected(ev);
+	sch__idle_gpus_forget_all(ev);
 	ev->st->cluster->leader = ev->event->leader_elected->replica;
 	ev->st->cluster->leader_since_usec = ev->now;
 	sch__wake(ev->st);

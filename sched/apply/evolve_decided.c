@@ -8,6 +8,7 @@
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
 #include "sched/job/evolve_job.h"
+#include "sched/job/idle_mark.h"
 #include "sched/policy/priority.h"
 #include "sched/policy/qos_choice.h"
 #include "sched/record/handlers.h"
@@ -467,6 +468,8 @@ int sch__evolve_decided(struct sch_ev *ev)
 		stop(ev, d->stop[i]);
 	for (size_t i = 0; i < d->n_preempt; i++)
 		sch__preempted(ev, d->preempt[i]);
+	for (size_t i = 0; i < d->n_idle_gpus; i++)
+		sch__idle_gpus_decided(ev, d->idle_gpus[i]);
 	/* A start is held to what a partition may have of a node; who goes on needs only its own CPUs. */
 	for (size_t i = 0; i < d->n_start; i++)
 		start(ev, d->start[i], d->now_usec);

@@ -4,6 +4,7 @@
 #include "proto/config/conf_fields.h"
 #include "proto/config/line_keys.h"
 #include "sched/apply/node_labels.h"
+#include "sched/job/idle_mark.h"
 #include "sched/policy/enroll.h"
 #include "proto/config/cpu_bind.h"
 #include "proto/config/keys.h"
@@ -336,6 +337,8 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 		sch__node_release_all(ev, n);
 	else
 		release_lost(ev, n, r);
+	if (restarted)
+		sch__idle_gpus_forget_node(ev, n);
 	copy_words(n, said);
 	if (sch__since(ev->st, SCH_LEVEL_FIRST_HEALTH_CHECK))
 		n->row->has_health_checking = n->row->health_checking = r->health_checking;
@@ -384,6 +387,7 @@ static void missed(struct sch_ev *ev, struct sch_node *n, int64_t last_usec)
 {
 	const Mu__Config *c = sch__conf(ev->st);
 	int64_t span = mu_config_slurmd_timeout_sec(c) * SCH_USEC;
+	sch__idle_gpus_forget_node(ev, n);
 	if (n->row->heard_usec == 0) {
 		n->row->heard_usec = last_usec > 0 ? last_usec : ev->now;
 		sch__node_changed(ev->st, n);

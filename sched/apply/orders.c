@@ -21,6 +21,7 @@
 #include "sched/state/cluster.h"
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
+#include "sched/state/idle_rule.h"
 #include "sched/state/queue.h"
 #include "sched/state/room.h"
 #include "sched/state/rows_job.h"
@@ -137,6 +138,7 @@ static Mu__AllocNode *order_alloc(const struct sch_state *st, const struct sch_j
 	SCH_SET(row, killed_tasks, 0);
 	SCH_SET(row, progress_usec, 0);
 	SCH_SET(row, pause_end_usec, 0);
+	SCH_SET(row, idle_gpu_sec, 0);
 	add_cpu_layout(st, j, sch__node(st, row->node), row);
 	merge_gres(row, arena);
 	return row;
@@ -394,6 +396,7 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 	sch__topology_order(st, j, n, o, arena);
 	SCH_SET(o, report_phase, sch__since(st, SCH_LEVEL_RUN_PHASES));
 	SCH_SET(o, report_gpu_usage, sch__since(st, SCH_LEVEL_GPU_USAGE));
+	o->idle_gpus = sch__idle_gpu_order(st, j, a, arena);
 	o->has_imex_channel = st->config.imex_channels;
 	o->imex_channel = a->imex_channel ? a->imex_channel : j->run->imex_channel;
 	SCH_SET(o, preempted, j->run->preempt_end_usec != 0);

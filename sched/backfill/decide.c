@@ -13,6 +13,7 @@
  * jobs of its kind behind it with one comparison each. */
 #include "sched/backfill/charges.h"
 #include "sched/backfill/expiry.h"
+#include "sched/backfill/idle_gpus.h"
 #include "sched/backfill/leaving.h"
 #include "sched/backfill/observer.h"
 #include "sched/backfill/plan_bounds.h"
@@ -166,8 +167,9 @@ static bool walk_queues(struct sch_cycle *c, struct sch_new_jobs *new_jobs)
 /* False if the cycle needs another slice. */
 static bool schedule(struct sch_cycle *c)
 {
-	/* 1. Give up silent nodes, and stop the jobs whose time has run out. */
+	/* 1. Give up silent nodes, stop the jobs whose time has run out, and mark those whose GPUs are idle. */
 	sch__decide_expiries(c);
+	sch__decide_idle_marks(c);
 	if (sch__work_pauses_starts(c->st))
 		return true;
 
@@ -229,16 +231,32 @@ static void write_lists(struct sch_cycle *c, Mu__Decided *d)
 	d->n_preempt = c->decision.preemptions.count;
 	d->lost = (Mu__NodeLost **)c->decision.lost.v;
 	d->n_lost = c->decision.lost.count;
+	d->idle_gpus = (Mu__IdleGpuDecision **)c->decision.idle_gpus.v;
+	d->n_idle_gpus = c->decision.idle_gpus.count;
 	d->resume = mu_arena_reserve(c->arena, c->decision.resumed.count * sizeof(d->resume[0]));
 	for (; d->n_resume < c->decision.resumed.count; d->n_resume++)
 		d->resume[d->n_resume] = ((const struct sch_job *)c->decision.resumed.v[d->n_resume])->id;
 	sch__write_plans(c, d);
 }
 
+/* See idle_gpus.h. The trial has one slice, and so sees the head of a very long queue only. */
+static void try_idle_victims(const struct sch_state *st, struct mu_arena *arena, Mu__Decided *d)
+{
+	struct sch_cycle trial;
+
+	if (d->cursor_in || !sch__has_idle_victims(st, true))
+		return;
+	sch__cycle_open(&trial, st, d->budget, arena);
+	trial.has_idle_victims = true;
+	(void)schedule(&trial);
+	sch__report_idle_victims(&trial, d);
+	sch__cycle_close(&trial);
+}
+
 static bool says_something(const Mu__Decided *d)
 {
 	return d->n_start || d->n_reason || d->n_plan || d->n_stop || d->n_lost || d->n_preempt ||
-	       d->n_resume || d->cursor_in || d->cursor_out;
+	       d->n_resume || d->n_idle_gpus || d->cursor_in || d->cursor_out;
 }
 
 void sch_set_shortcuts(const struct sch_state *st, enum sch_shortcuts shortcuts)
@@ -260,6 +278,7 @@ Mu__Decided *sch__decide_observed(const struct sch_state *st, uint32_t budget_st
 	if (observer)
 		observer->finished(&c);
 	sch__cycle_close(&c);
+	try_idle_victims(st, arena, decision);
 	return decision;
 }
 

@@ -31,7 +31,7 @@ struct sch_rights sch__job_rights(const struct sch_state *st, struct sch_ledger 
 	/* A job that no cycle has seen takes its place in the queue, also before jobs of equal priority. */
 	if (job->reason == REASON_None && !job->plan_start_usec)
 		rights.plans = SCH_SEE_AHEAD;
-	if (st->config.preempt_by != SCH_BY_NOTHING)
+	if (st->config.preempt_by != SCH_BY_NOTHING || st->idle_gpus.count)
 		rights.victims = SCH_LOWER_JOBS;
 	return rights;
 }

@@ -1,6 +1,7 @@
 /* sched/backfill/setup.c: see setup.h. */
 #include "sched/backfill/setup.h"
 
+#include "sched/backfill/idle_gpus.h"
 #include "sched/backfill/limit_guard.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/plan_bounds.h"
@@ -34,6 +35,7 @@ void sch__cycle_open(struct sch_cycle *c, const struct sch_state *st, uint32_t b
 	c->pick = mu_arena_reserve(arena, (st->node_count + 1) * sizeof(c->pick[0]));
 	c->choices = mu_arena_reserve(arena, (st->resvs.count + 1) * sizeof(void *));
 	c->ledger = sch__ledger_open(st, arena);
+	c->has_idle_victims = sch__has_idle_victims(st, false);
 	sch__limit_guard_open(c);
 	open_queues(c);
 }

@@ -6,6 +6,7 @@
 #include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/quota_first.h"
 #include "sched/gres/gpu_shares.h"
+#include "sched/state/idle_rule.h"
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
 
@@ -68,6 +69,8 @@ struct sch_new_jobs sch__find_new_jobs(struct sch_cycle *c)
 	struct mu_map_walk walk;
 	uint64_t key = 0;
 
+	if (c->has_idle_victims && sch__idle_gpus_report_only(st)) /* The last trial is not in the state. */
+		return found;
 	c->settled = sch__takes_shortcuts(st) && !c->decision.bytes && only_jobs_have_come(st);
 	if (!c->settled)
 		return found;

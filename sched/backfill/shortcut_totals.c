@@ -326,5 +326,5 @@ bool sch__totals_rule_out_rest(struct sch_cycle *c, struct sch_queue *q)
 {
 	if (!sch__takes_shortcuts(c->st) || !q->blocked || mu_bits_intersects(&q->part->nodes, &c->available))
 		return false;
-	return !sch__may_have_lower_jobs(c->st, q->part) && sch__no_more_plans(c, q);
+	return !c->has_idle_victims && !sch__may_have_lower_jobs(c->st, q->part) && sch__no_more_plans(c, q);
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "sched/backfill/charges.h"
+#include "sched/backfill/idle_gpus.h"
 #include "sched/backfill/memo.h"
 #include "sched/job/preempt.h"
 #include "sched/policy/borrowing.h"
@@ -19,7 +20,7 @@ enum { GPU_SIZE = 1024, CPU_SIZE = GPU_SIZE / 8 };
 
 /* ---- one candidate ---- */
 
-static struct sch_amounts amounts_of(const struct sch_alloc *a)
+struct sch_amounts sch__alloc_amounts(const struct sch_alloc *a)
 {
 	struct sch_amounts held = {.cpus = a->cpus, .mem_mib = (int64_t)a->mem_mib};
 
@@ -32,7 +33,7 @@ static struct sch_amounts amounts_of(const struct sch_alloc *a)
 static uint64_t size_of(const struct sch_alloc *a)
 {
 	const struct sch_node *n = a->node;
-	uint64_t gpus = (uint64_t)amounts_of(a).gpus;
+	uint64_t gpus = (uint64_t)sch__alloc_amounts(a).gpus;
 
 	if (gpus)
 		return gpus * GPU_SIZE;
@@ -168,6 +169,19 @@ static struct terms reclaim_terms(const struct sch_cycle *c, const struct sch_jo
 			      terms.not_before_usec > c->now_usec ? terms.not_before_usec : 0};
 }
 
+/* Only an idle job has the rank 0. */
+static struct terms terms_of(const struct sch_cycle *c, const struct sch_victim *v, const struct sch_job *running,
+			     const struct sch_job *job, const struct sch_part *part)
+{
+	if (v->is_idle && sch__may_be_preempted(running))
+		return (struct terms){sch__idle_victim_mode(c->st, running),
+				      .grace_usec = sch__reclaim_terms(c->st, running).grace_usec};
+	struct terms terms = v->reclaims ? reclaim_terms(c, running) : preemption_terms(c->st, running, job, part);
+
+	terms.rank++;
+	return terms;
+}
+
 /* A heterogeneous job gives way as a whole: every component that runs has to, and in the way that all of them can. Returns
  * the number of their nodes; 0 if V may not be preempted by JOB in PART. */
 static uint32_t find_terms(const struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
@@ -181,12 +195,11 @@ static uint32_t find_terms(const struct sch_cycle *c, const struct sch_job *job,
 
 		if (!m || !sch__lives(m))
 			continue;
-		struct terms terms =
-		    v->reclaims ? reclaim_terms(c, m) : preemption_terms(c->st, m, job, part);
+		struct terms terms = terms_of(c, v, m, job, part);
 
 		if (terms.how == SCH_PREEMPT_OFF)
 			return 0;
-		is_exempt = is_exempt || (!v->reclaims && sch__preempt_exempt(c->st, m));
+		is_exempt = is_exempt || (!v->reclaims && !v->is_idle && sch__preempt_exempt(c->st, m));
 		if (terms.how > v->how)
 			v->how = terms.how;
 		if (terms.rank > v->rank)
@@ -230,7 +243,7 @@ static void add_up_nodes(struct sch_victim_list *list)
 		for (uint32_t i = 0; i < v->held_count; i++) {
 			const struct sch_alloc *a = v->held[i].alloc;
 			struct sch_preemptable *on_node = &list->by_node[a->node->rank];
-			struct sch_amounts held = amounts_of(a);
+			struct sch_amounts held = sch__alloc_amounts(a);
 
 			sch__amounts_add(&on_node->amounts, &held, 1);
 			on_node->work += v->work;
@@ -270,10 +283,11 @@ static void find_candidates(struct sch_cycle *c, const struct sch_job *job, cons
 	for (struct sch_job *running; (running = mu_map_walk_next_u64(&walk, &end)); c->steps++) {
 		struct sch_victim *v = &list->v[list->count];
 
-		*v = (struct sch_victim){.job = running, .reclaims = reclaims};
+		*v = (struct sch_victim){.job = running, .is_idle = sch__is_idle_victim(c, running)};
+		v->reclaims = reclaims && !v->is_idle;
 		if (c->ledger)
 			sch__running_load(c->ledger, running, &v->load);
-		if (running->het_offset || (reclaims && !is_above_quota(c->ledger, &v->load)))
+		if (running->het_offset || (v->reclaims && !is_above_quota(c->ledger, &v->load)))
 			continue;
 		uint32_t nodes = find_terms(c, job, part, v);
 
@@ -301,10 +315,10 @@ struct sch_victim_list *sch__victim_list(struct sch_cycle *c, const struct sch_j
 	const struct sch_qos *qos = by_qos ? sch__qos(c->st, sch__text(job->qos)) : NULL;
 	bool by_priority = sch__preempt_within(c->st, qos);
 	uint64_t steps_before = c->steps;
+	bool has_lower_jobs =
+	    by_qos ? by_priority || (qos && qos->row->n_preempt) : sch__may_have_lower_jobs(c->st, part);
 
-	if (!reclaims && (kind == SCH_NO_VICTIMS || !sch__may_have_lower_jobs(c->st, part)))
-		return NULL;
-	if (by_qos && !by_priority && !(qos && qos->row->n_preempt))
+	if (kind == SCH_NO_VICTIMS || !(reclaims || has_lower_jobs || c->has_idle_victims))
 		return NULL;
 	struct sch_victim_list *list =
 	    SCH_MEMO(c, struct sch_victim_list, SCH_ASK_CANDIDATES, reclaims ? 0 : (uintptr_t)part,
@@ -350,6 +364,8 @@ static int by_start(const void *a, const void *b)
 	const struct sch_job *x = victim_at(a)->job, *y = victim_at(b)->job;
 	int order = compare((uint64_t)y->start_usec, (uint64_t)x->start_usec);
 
+	if (victim_at(a)->is_idle != victim_at(b)->is_idle)
+		return victim_at(a)->is_idle ? -1 : 1;
 	/* The ID of a task says nothing about when it was submitted. */
 	if (!order)
 		order = compare(sch__job_kin(y), sch__job_kin(x));

@@ -82,6 +82,7 @@ void sch__sort_victims(struct sch_victim **v, uint32_t count, enum sch_victim_or
 bool sch__free_without(const struct sch_cycle *c, const struct sch_victim_list *list,
 		       const struct sch_minimum *least, const struct sch_node *n, struct sch_amounts *ret);
 
+struct sch_amounts sch__alloc_amounts(const struct sch_alloc *a);
 /* Appends what COMPONENT holds to V->held, which has room. */
 void sch__victim_add_allocs(struct sch_victim *v, struct sch_job *component);
 bool sch__victim_holds_any(const struct sch_victim *v, const struct mu_bits *nodes);

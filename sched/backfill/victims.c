@@ -118,6 +118,8 @@ static void repay(struct sch_cycle *c, const struct sch_victim *v)
 /* As sch__overdraft, beside the victims that have repaid so far. */
 static int64_t any_overdraft_by(struct search *s, const struct sch_victim *v)
 {
+	if (v->is_idle)
+		return 0;
 	return s->c->ledger ? sch__overdraft(s->c->ledger, &s->question->scope->rights.standing, &v->load)
 			    : 0;
 }
@@ -614,7 +616,7 @@ static struct victim_set find_useful(struct search *s, bool *ret_some_overdraw)
 	s->id = ++s->list->marks;
 	for (struct sch_victim *v = s->list->v; v < s->list->v + s->list->count; v++) {
 		if (!(s->question->frees_limits || sch__victim_holds_any(v, &s->allowed)) ||
-		    sch__read_notes(s->c, v->job->id)->is_taken || !(v->reclaims || yields_to_all(s, v)))
+		    sch__read_notes(s->c, v->job->id)->is_taken || !(v->reclaims || v->is_idle || yields_to_all(s, v)))
 			continue;
 		v->overdraft = any_overdraft_by(s, v);
 		if (v->overdraft == SCH_NOT_BORROWED)
@@ -698,6 +700,7 @@ static void add_order(struct sch_cycle *c, const struct sch_victim *v, const str
 	SCH_SET(order, by, by->id);
 	SCH_SET(order, how, v->how);
 	SCH_SET(order, reclaims, v->reclaims);
+	SCH_SET(order, idle_gpus, v->is_idle);
 	SCH_SET(order, not_before_usec, v->not_before_usec);
 	if (v->not_before_usec && sch__since(c->st, SCH_LEVEL_RECLAIM_BY_AMOUNT))
 		SCH_SET(order, for_amount, v->is_off_claim);

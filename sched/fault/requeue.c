@@ -90,6 +90,8 @@ static void set_restart_cause(struct sch_ev *ev, struct sch_job *j, bool wanted)
 	if (owner)
 		cause = mu_arena_printf(ev->arena, "reclaimed for the quota of %s%s",
 					*owner ? "account " : "another account", owner);
+	if (run->idle_gpus.preempted)
+		cause = "preempted because its GPUs were idle";
 	sch__str_set(ev->st, &run->recovery.restart_cause, wanted || owner ? cause : NULL);
 }
 
@@ -196,7 +198,11 @@ struct sch_requeue_plan sch__requeue_plan(struct sch_ev *ev, struct sch_job *j)
 
 	if (ran_long && end.delay != SCH_DELAY_LAUNCH && sch__since(ev->st, SCH_LEVEL_EVIDENCE))
 		j->launch_failures = 0;
-	set_restart_cause(ev, j, resumes || hung || expects_restarts(ev, j));
+	set_restart_cause(ev, j, resumes || hung || j->run->idle_gpus.preempted || expects_restarts(ev, j));
+	if (j->requeue_after && j->run->idle_gpus.preempted) { /* It would only be idle again. */
+		plan.hold_reason = REASON_JobHeldUser;
+		plan.detail = "its GPUs were idle";
+	}
 	if (j->requeue_after && end.delay != SCH_DELAY_FULL) {
 		plan_after_interruption(ev, j, &end, &plan);
 		return plan;
@@ -213,6 +219,8 @@ void sch__requeue_apply(struct sch_ev *ev, struct sch_job *j, const struct sch_r
 		bool owner_may_release = plan->hold_reason == REASON_launch_failed_requeued_held &&
 					 sch__since(ev->st, SCH_LEVEL_OWNER_RELEASES);
 
+		if (plan->hold_reason == REASON_JobHeldUser)
+			owner_may_release = true;
 		sch__job_hold(ev->st, j, !owner_may_release, plan->hold_reason, plan->detail);
 		sch__resume_give_up(ev->st, j);
 		return;

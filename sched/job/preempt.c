@@ -174,6 +174,11 @@ static void give_way(struct sch_ev *ev, struct sch_job *j, const Mu__Preempt *p)
 	if (j->run->reclaim.account)
 		detail = mu_arena_printf(ev->arena, "%s, for the quota of account %s", detail,
 					 j->run->reclaim.account->text);
+	if (p->idle_gpus && j->run->idle_gpus.mark_usec) {
+		SCH_SET(&j->run->idle_gpus, preempted, true);
+		detail = mu_arena_printf(ev->arena, "%s, because its GPUs were idle", detail);
+		sch__str_set(ev->st, &j->run->note, "preempted because its GPUs were idle");
+	}
 	sch__str_set(ev->st, &j->run->end_detail, detail);
 	if (p->grace_sec)
 		warn(ev, j);
@@ -200,6 +205,9 @@ void sch__preempt_withdraw(struct sch_state *st, struct sch_job *j)
 		sch__due_clear(st, part);
 		part->run->preempt_usec = part->run->preempt_end_usec = 0;
 		part->run->preempted_by = part->run->preempt_how = 0;
+		if (part->run->idle_gpus.preempted)
+			sch__str_drop(st, &part->run->note);
+		SCH_SET(&part->run->idle_gpus, preempted, false);
 		sch__str_drop(st, &part->run->reclaim.account);
 		sch__str_drop(st, &part->run->end_detail);
 		sch__due_set(st, part);
@@ -360,6 +368,8 @@ void sch__preempted(struct sch_ev *ev, const Mu__Preempt *p)
 	if (!j || !by || j->state != JOB_RUNNING || j->attempt != p->attempt || j->run->preempt_end_usec ||
 	    j->run->reclaim.due_usec || p->grace_sec < 0 || p->grace_sec > INT32_MAX ||
 	    (p->reclaims && holds_reclaims(ev->st)))
+		return;
+	if (p->idle_gpus && (!j->run->idle_gpus.warning_over || by->state != JOB_PENDING))
 		return;
 	struct sch_reclaim reclaim = {by->account, p->not_before_usec, p->by, (uint32_t)p->grace_sec,
 				      p->for_amount};

@@ -2,6 +2,7 @@
 #include "sched/node/outage.h"
 
 #include "proto/value/power.h"
+#include "sched/job/idle_mark.h"
 #include "sched/node/timeouts.h"
 #include "sched/state/account.h"
 #include "sched/state/cluster.h"
@@ -107,6 +108,8 @@ int sch__evolve_timeouts_extended(struct sch_ev *ev)
 	for (uint32_t i = 0; i < ev->st->node_count; i++)
 		extend_node(ev, ev->st->node[i]);
 	cluster->heard_usec = postpone(ev, cluster->heard_usec, sch__silence_start(ev->st), false);
+	if (e->unheard_usec)
+		sch__idle_gpus_forget_all(ev);
 	/* Jobs may have ended in time on nodes that could not report it yet. */
 	int64_t report_sec = sch__conf(ev->st)->slurmd_timeout_sec / 2 + SCH_BACKSTOP_SEC;
 

@@ -203,6 +203,10 @@ static void put_qos(struct sch_ev *ev, const Mu__QosPut *p)
 		r->has_exempt_sec = p->exempt_sec >= 0;
 		r->exempt_sec = p->exempt_sec >= 0 ? p->exempt_sec : 0;
 	}
+	if (p->has_idle_gpu_time_sec) {
+		r->has_idle_gpu_time_sec = p->idle_gpu_time_sec >= 0;
+		r->idle_gpu_time_sec = p->idle_gpu_time_sec >= 0 ? p->idle_gpu_time_sec : 0;
+	}
 	if (p->has_usage_factor_milli) {
 		r->has_usage_factor_milli = p->usage_factor_milli != 1000;
 		r->usage_factor_milli = p->usage_factor_milli;

@@ -186,6 +186,8 @@ static const struct {
 	    {"PriorityMaxAge", KEPT},
 	    {"Preempt", KEPT},
 	    {"MusterSchedulerPolicy", KEPT},
+	    {"MusterIdleGpu", KEPT},
+	    {"IdleGpuTime", KEPT},
 	    {"SchedulerType", KEPT},
 	    {"SchedulerParameters", KEPT},
 	    {"AccountingStorageEnforce", KEPT},

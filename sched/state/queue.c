@@ -252,6 +252,14 @@ void sch__count_under_quota(struct sch_state *st, struct sch_job *j)
 	sch__quota_hold(st, j, sch__assoc(st, j->assoc), &demand, sch__line_end_usec(j));
 }
 
+void sch__idle_gpus_index(struct sch_state *st, struct sch_job *j)
+{
+	if (j->run->alloc_count && j->run->alloc[0].idle_gpu_sec)
+		mu_map_put_u64(&st->idle_gpus, j->id, j);
+	else
+		mu_map_del_u64(&st->idle_gpus, j->id);
+}
+
 void sch__due_clear(struct sch_state *st, struct sch_job *j)
 {
 	uint8_t key[12];
@@ -264,8 +272,10 @@ void sch__due_clear(struct sch_state *st, struct sch_job *j)
 		sch__count_pause(st, j, -1);
 		mu_map_del_u64(&st->stopped, j->id);
 	}
-	if (sch__lives(j))
+	if (sch__lives(j)) {
 		sch__count_running(st, j, -1);
+		mu_map_del_u64(&st->idle_gpus, j->id);
+	}
 	if (sch__lives(j) && st->accounts.quotas) {
 		sch__quota_release(st, j);
 		sch__wake(st); /* A quota is free before the nodes are. */
@@ -286,8 +296,10 @@ void sch__due_set(struct sch_state *st, struct sch_job *j)
 		sch__pair_key(key, moment, j->id);
 		mu_map_put(&st->due, key, sizeof(key), j);
 	}
-	if (sch__lives(j))
+	if (sch__lives(j)) {
 		sch__count_running(st, j, 1);
+		sch__idle_gpus_index(st, j);
+	}
 	if (sch__lives(j) && st->accounts.quotas)
 		sch__count_under_quota(st, j);
 	if (j->state == JOB_SUSPENDED)

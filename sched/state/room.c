@@ -423,6 +423,7 @@ int sch__alloc_from_row(struct sch_state *st, const Mu__AllocNode *row, const ch
 	ret->killed_tasks = row->killed_tasks;
 	ret->progress_usec = row->progress_usec;
 	ret->pause_end_usec = row->pause_end_usec;
+	ret->idle_gpu_sec = row->idle_gpu_sec;
 	ret->imex_channel = (uint16_t)row->imex_channel;
 	ret->parked = (uint8_t)(row->parked > 2 ? 0 : row->parked);
 	ret->share_name = sch__str(st, row->share);

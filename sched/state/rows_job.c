@@ -61,6 +61,7 @@ Mu__AllocNode *sch__alloc_row(const struct sch_alloc *a, struct mu_arena *arena)
 	SCH_SET(row, killed_tasks, a->killed_tasks);
 	SCH_SET(row, progress_usec, a->progress_usec);
 	SCH_SET(row, pause_end_usec, a->pause_end_usec);
+	SCH_SET(row, idle_gpu_sec, a->idle_gpu_sec);
 	SCH_SET(row, imex_channel, a->imex_channel);
 	SCH_SET(row, parked, a->parked);
 	SCH_SET(row, attempt, a->attempt);
@@ -131,6 +132,7 @@ static void run_row(const struct sch_run *run, Mu__JobRow *row, struct mu_arena 
 	row->n_gpu_usage = run->gpu_usage_count;
 	SCH_SET(row, imex_channel, run->imex_channel);
 	SCH_SET(row, checkpoint_sec, run->checkpoint_sec);
+	row->idle_gpus = run->idle_gpus.base.descriptor ? (Mu__IdleGpus *)&run->idle_gpus : NULL;
 	SCH_SET(row, resize_usec, run->resize_usec);
 	SCH_SET(row, resize_suspended_usec, run->resize_suspended_usec);
 	SCH_SET(row, start_late_usec, run->start_late_usec);
@@ -400,6 +402,10 @@ static int load_run(struct sch_state *st, struct sch_job *j, const Mu__JobRow *r
 		sch__gpu_record_put(st, run, row->gpu_usage[i]);
 	run->imex_channel = row->imex_channel;
 	run->checkpoint_sec = row->checkpoint_sec;
+	if (row->idle_gpus) {
+		run->idle_gpus = *row->idle_gpus;
+		run->idle_gpus.base = (ProtobufCMessage)PROTOBUF_C_MESSAGE_INIT(&mu__idle_gpus__descriptor);
+	}
 	run->resize_usec = row->resize_usec;
 	run->resize_suspended_usec = row->resize_suspended_usec;
 	run->start_late_usec = row->start_late_usec;

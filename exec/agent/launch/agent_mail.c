@@ -71,6 +71,14 @@ void agent_mail_begin(struct agent *a, struct agent_attempt *t)
 	send_if_due(a, t, MAIL_BEGIN, (struct mail){.state = JOB_RUNNING});
 }
 
+void agent_mail_idle_gpus(struct agent *a, struct agent_attempt *t, const char *warning)
+{
+	int64_t run_usec = exe_boot_usec() - t->record->start_boot_usec - t->order->suspended_usec;
+
+	send_if_due(a, t, MAIL_IDLE_GPUS,
+		    (struct mail){.state = JOB_RUNNING, .run_usec = run_usec, .warning = warning});
+}
+
 static char *describe_failure(struct agent_attempt *t, const struct agent_step *s, const char *when)
 {
 	const Mu__TaskFailure *task = s->end->first_failure;

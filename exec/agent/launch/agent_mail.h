@@ -9,6 +9,8 @@
 int agent_mail_errand(struct agent *a, const struct agent_attempt *shown, const Mu__ErrandOrder *order,
 		      struct mu_arena *arena, bool *ret_running, struct mu_err *err);
 void agent_mail_begin(struct agent *a, struct agent_attempt *t);
+/* Only the first WARNING of a run is mailed. */
+void agent_mail_idle_gpus(struct agent *a, struct agent_attempt *t, const char *warning);
 /* Remembers the first failed task for the mail. Call before T's ended steps are dropped. */
 void agent_mail_note_steps(struct agent_attempt *t);
 void agent_mail_end(struct agent *a, struct agent_attempt *t, const Mu__AttemptEnded *e);

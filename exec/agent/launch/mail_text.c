@@ -16,12 +16,15 @@ static const struct {
 	     [MAIL_PERCENT_80] = {"TIME_LIMIT_80", "Reached 80% of time limit", false},
 	     [MAIL_PERCENT_90] = {"TIME_LIMIT_90", "Reached 90% of time limit", false},
 	     [MAIL_PERCENT_100] = {"TIME_LIMIT", "Reached time limit", false},
-	     [MAIL_INVALID_DEPEND] = {"INVALID_DEPEND", "Invalid dependency", true}};
+	     [MAIL_INVALID_DEPEND] = {"INVALID_DEPEND", "Invalid dependency", true},
+	     [MAIL_IDLE_GPUS] = {NULL, "GPUs idle", true}};
 
 bool mail_is_requested(const Mu__AttemptOrder *job, enum mail_kind kind)
 {
 	const char *types = job->spec->mail_type;
 
+	if (!kinds[kind].option) /* It goes to whoever wants any mail. */
+		return types && *types && !mu_list_has(types, "NONE");
 	return types &&
 	       (mu_list_has(types, kinds[kind].option) || (kinds[kind].in_all && mu_list_has(types, "ALL")));
 }
@@ -129,6 +132,8 @@ char *mail_body(const struct mail *mail, struct mu_arena *arena)
 	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0};
 	bool is_about_end = mail->kind == MAIL_END || mail->kind == MAIL_FAIL || mail->kind == MAIL_REQUEUE;
 
+	if (mail->warning)
+		return mu_arena_printf(arena, "%s\n", mail->warning);
 	if (mail->array || !is_about_end)
 		return NULL;
 	if (mail->requeued && mail->kind != MAIL_REQUEUE)

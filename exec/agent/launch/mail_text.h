@@ -14,7 +14,8 @@ enum mail_kind {
 	MAIL_PERCENT_80,
 	MAIL_PERCENT_90,
 	MAIL_PERCENT_100,
-	MAIL_INVALID_DEPEND
+	MAIL_INVALID_DEPEND,
+	MAIL_IDLE_GPUS
 };
 
 struct mail {
@@ -29,6 +30,7 @@ struct mail {
 	bool omits_retries;	  /* their number is not known */
 	const char *failed_task;  /* a sentence about the first one, or NULL */
 	const char *failed_later; /* likewise, of the last step that failed */
+	const char *warning;	  /* with MAIL_IDLE_GPUS */
 };
 
 /* Whether JOB's --mail-type includes KIND. */

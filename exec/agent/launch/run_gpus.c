@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "exec/agent/launch/hang_watch.h"
+#include "exec/agent/launch/idle_watch.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/common/spool.h"
 #include "proto/value/gpu_usage.h"
@@ -58,6 +59,7 @@ static void sample_run(struct agent *a, struct agent_attempt *t, const struct gp
 		reading[i].failed = u && u->row && u->row->fault;
 		measured = measured || reading[i].has_percent || reading[i].has_memory;
 	}
+	idle_watch_sample(t, reading, m->usage->n_gpu);
 	if (!measured && !before_sec) /* The monitor has yet to open its GPUs, or cannot measure them. */
 		return;
 	gpu_meter_add(m, age_sec(t), reading);

@@ -1,0 +1,26 @@
+/* sched/backfill/idle_gpus.h: marks the jobs whose GPUs are idle, and says which of them may be preempted.
+ *
+ * Such a job is a candidate in every list of victims, and comes first. PreemptType, quotas and minimum run times do not protect
+ * it. sched/job/idle_mark.h has the life of a mark.
+ *
+ * With MusterIdleGpuMode=report, no real cycle has such victims. A trial cycle over the same state has, and only its choice
+ * of them is logged. */
+#ifndef SCHED_BACKFILL_IDLE_GPUS_H
+#define SCHED_BACKFILL_IDLE_GPUS_H
+
+#include "sched/backfill/cycle.h"
+
+/* Marks the jobs that all their nodes report as idle, and lifts the marks that the settings no longer support. */
+void sch__decide_idle_marks(struct sch_cycle *c);
+
+/* Whether the warning time of any job is over, and MusterIdleGpuMode is that of REPORT_ONLY. */
+bool sch__has_idle_victims(const struct sch_state *st, bool report_only);
+/* Whether C may preempt the running JOB, with all its components, for its idle GPUs. */
+bool sch__is_idle_victim(const struct sch_cycle *c, const struct sch_job *job);
+/* How such a JOB is preempted. */
+enum sch_preempt_how sch__idle_victim_mode(const struct sch_state *st, const struct sch_job *job);
+
+/* Adds to DECISION which idle jobs the finished TRIAL has preempted, where the state says otherwise. */
+void sch__report_idle_victims(struct sch_cycle *trial, Mu__Decided *decision);
+
+#endif

@@ -1,0 +1,71 @@
+/* sched/state/idle_rule.c: see idle_rule.h. */
+#include "sched/state/idle_rule.h"
+
+#include "proto/base/min_max.h"
+#include "proto/config/extra_keys.h"
+#include "proto/config/line_keys.h"
+#include "proto/value/units.h"
+#include "sched/record/gpu_record.h"
+#include "sched/record/intern.h"
+#include "sched/state/account.h"
+#include "sched/state/cluster.h"
+
+/* UINT32_MAX for UNLIMITED, and if TEXT is NULL or not a time. */
+static uint32_t parse_sec(const char *text)
+{
+	struct mu_err ignored = {0};
+	int64_t sec = 0;
+
+	if (!text || mu_pause_parse(text, &sec, &ignored) || sec < 0)
+		return UINT32_MAX;
+	return (uint32_t)MU_MIN(sec, UINT32_MAX);
+}
+
+static const char *setting(const struct sch_state *st, enum mu_conf_key key)
+{
+	const char *value = mu_conf_extra(sch__conf(st), key, st->cluster->level);
+
+	return value ? value : mu_conf_text(NULL, key);
+}
+
+uint32_t sch__idle_gpu_time_sec(const struct sch_state *st, const struct sch_job *j)
+{
+	if (!sch__since(st, SCH_LEVEL_IDLE_GPUS) || sch__rare(j)->resv)
+		return 0;
+	const struct sch_part *part = sch__part(st, sch__text(j->partition));
+	const char *names[] = {sch__text(j->qos), part ? part->row->conf->qos : NULL};
+
+	for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+		const struct sch_qos *qos = sch__qos(st, names[i]);
+
+		if (qos && qos->row->has_idle_gpu_time_sec)
+			return (uint32_t)MU_MIN(qos->row->idle_gpu_time_sec, UINT32_MAX);
+	}
+	uint32_t sec = parse_sec(part ? mu_partition_IdleGpuTime(part->row->conf) : NULL);
+
+	return sec == UINT32_MAX ? 0 : sec;
+}
+
+bool sch__idle_gpus_report_only(const struct sch_state *st)
+{
+	return sch__same(setting(st, MU_KEY_MusterIdleGpuMode), "report");
+}
+
+Mu__IdleGpuOrder *sch__idle_gpu_order(const struct sch_state *st, const struct sch_job *j,
+				      const struct sch_alloc *a, struct mu_arena *arena)
+{
+	Mu__IdleGpuOrder order = MU__IDLE_GPU_ORDER__INIT;
+	bool may_have_gpus = j->het_count || j->shape->job_gpus || sch__alloc_has_gpus(a);
+
+	SCH_SET(&order, idle_sec, may_have_gpus ? sch__idle_gpu_time_sec(st, j) : 0);
+	SCH_SET(&order, reported_sec, a->idle_gpu_sec);
+	if (!order.idle_sec && !order.reported_sec)
+		return NULL;
+	uint32_t warning_sec = parse_sec(setting(st, MU_KEY_MusterIdleGpuWarning));
+
+	SCH_SET(&order, warning_sec, MU_MIN(warning_sec, order.idle_sec));
+	SCH_SET(&order, max_pause_sec, parse_sec(setting(st, MU_KEY_MusterIdleGpuPause)));
+	if (a == j->run->alloc && !j->het_offset && j->run->idle_gpus.mark_usec)
+		order.state = &j->run->idle_gpus;
+	return mu_arena_dup(arena, &order, sizeof order);
+}
