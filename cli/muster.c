@@ -31,6 +31,7 @@
 #include "cli/history/diff.h"
 #include "cli/history/events.h"
 #include "cli/history/forecast.h"
+#include "cli/history/idle_gpus.h"
 #include "cli/history/interruptions.h"
 #include "cli/history/logs.h"
 #include "cli/history/life.h"
@@ -473,6 +474,8 @@ static const struct command {
      "check this host and its cluster, and print the fix for each fault", HEALTH, .run = muster_doctor},
     {"suspects", "[--from TIME] [--to TIME] [--alpha P] [--burst SPAN] [--json]",
      "list nodes and GPUs on which jobs fail more often than chance", HEALTH, .run = muster_suspects},
+    {"idle-gpus", "[--from TIME] [--to TIME] [--json]",
+     "list the runs that were preempted for idle GPUs, or would have been", HEALTH, .run = muster_idle_gpus},
     {"interruptions", "[--from TIME] [--to TIME] [--json]",
      "report the GPU-hours of runs ended by faults, preemption and hangs", HEALTH, .run = muster_interruptions},
     {"whatif", "--from TIME ...",

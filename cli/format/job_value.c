@@ -46,6 +46,19 @@ int64_t job_pause_end_usec(const Mu__JobRow *job, int64_t now_usec)
 	return latest_usec > now_usec ? latest_usec : 0;
 }
 
+const char *job_idle_gpu_mark(const Mu__JobRow *job)
+{
+	const Mu__IdleGpus *idle = job->idle_gpus;
+
+	if (idle && idle->preempted)
+		return "preempted";
+	if (!idle || !idle->mark_usec || job->state != JOB_RUNNING)
+		return NULL;
+	if (idle->report_only)
+		return "reported";
+	return idle->warning_over ? "preemptible" : "warned";
+}
+
 uint32_t job_priority(const struct cli_cell *cell)
 {
 	return cell->partition_priority ? cell->partition_priority : cell->job->priority;

@@ -75,6 +75,8 @@ void job_put_per_gpu(uint64_t count, uint64_t by_default, struct mu_buf *out);
 const char *job_qos_shown(const Mu__JobRow *job); /* of a pending job, its whole list */
 const char *job_oversubscribe(const Mu__JobRow *job);
 const char *job_borrowing(const Mu__JobRow *job); /* "yes", "no", or NULL if quotas do not apply */
+/* Under IdleGpuTime: "warned", "preemptible", "preempted", "reported", or NULL without a mark. */
+const char *job_idle_gpu_mark(const Mu__JobRow *job);
 
 int64_t job_cpu_freq_khz(const Mu__JobSpec *spec, bool maximum);
 void job_put_profile(const Mu__JobSpec *spec, struct mu_buf *out); /* "Energy,Task" */

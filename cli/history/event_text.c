@@ -195,6 +195,9 @@ static void add_decisions(struct builder *b, const Mu__Decided *d)
 	for (size_t i = 0; i < d->n_preempt; i++)
 		settings_add_message(add_job(b, "preempt", d->preempt[i]->job, NULL, true), d->preempt[i],
 				     "job attempt how");
+	for (size_t i = 0; i < d->n_idle_gpus; i++)
+		settings_add_message(add_job(b, "judge the idle GPUs of", d->idle_gpus[i]->job, NULL, true),
+				     d->idle_gpus[i], "job attempt");
 	for (size_t i = 0; i < d->n_resume; i++)
 		add_job(b, "resume", d->resume[i], NULL, true);
 	for (size_t i = 0; i < d->n_start; i++)
@@ -407,6 +410,10 @@ static bool add_job_event(struct builder *b, const Mu__Event *e)
 	case MU__EVENT__KIND_STEPS_REPORTED:
 		if (e->steps_reported->gpu_usage)
 			add_job(b, "record GPU use of", e->steps_reported->job, NULL, true);
+		if (e->steps_reported->idle_gpus)
+			settings_add_message(
+			    add_job(b, "record the idle time of", e->steps_reported->job, NULL, true),
+			    e->steps_reported->idle_gpus, "");
 		if (e->steps_reported->run_phase)
 			add_job(b, "record the phase of", e->steps_reported->job, NULL, true);
 		if (e->steps_reported->checkpoint_sec)

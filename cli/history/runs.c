@@ -114,6 +114,8 @@ static void put_cause(struct job_run *run, struct mu_arena *arena, struct mu_buf
 	if (run->cause == MU_RUN_PREEMPTION) {
 		if (job->preempted_by)
 			mu_buf_printf(out, " by job %u", job->preempted_by);
+		if (job->idle_gpus && job->idle_gpus->preempted)
+			mu_buf_str(out, ", because its GPUs were idle");
 	} else if (run->cause == MU_RUN_CANCELLED && job->has_canceller) {
 		if (job->cancelled_by == job->uid)
 			mu_buf_str(out, " by its owner");

@@ -54,6 +54,7 @@ static const struct {
     {NULL, "flag", "Flags"},
     {NULL, "grace_sec", "GraceTime"},
     {NULL, "exempt_sec", "PreemptExemptTime"},
+    {NULL, "idle_gpu_time_sec", "IdleGpuTime"},
     {NULL, "span_usec", "Elapsed"},
     {NULL, "nodes_more", "Nodes+"},
     {NULL, "nodes_less", "Nodes-"},

@@ -58,9 +58,9 @@ static Mu__Limits *limits_back(struct undo *u, const Mu__Limits *did, const Mu__
 /* What an absent field of a row stands for. */
 static int64_t default_of(const char *name)
 {
-	return !strcmp(name, "usage_factor_milli") ? 1000
-	       : !strcmp(name, "exempt_sec")	   ? -1
-						   : !strcmp(name, "shares");
+	if (!strcmp(name, "exempt_sec") || !strcmp(name, "idle_gpu_time_sec"))
+		return -1;
+	return !strcmp(name, "usage_factor_milli") ? 1000 : !strcmp(name, "shares");
 }
 
 /* BACK (a fresh message of DID's type, with its keys) gets WAS's value of each field that DID sets. */

@@ -44,11 +44,29 @@ void why_print_phases(const struct cli *c, const Mu__WhyRow *why)
 	}
 }
 
+static void print_idle_gpus(const struct cli *c, const Mu__JobRow *job)
+{
+	const Mu__IdleGpus *idle = job->idle_gpus;
+	char when[32], span[32];
+
+	if (!job_idle_gpu_mark(job) || idle->preempted)
+		return;
+	mu_date_print(idle->mark_usec, &cli_zone, when);
+	mu_span_print(idle->idle_sec, 0, span);
+	fprintf(c->out, "Its GPUs are idle, and reached IdleGpuTime=%s by %s. ", span, when);
+	if (idle->report_only)
+		fprintf(c->out, "That is only reported (MusterIdleGpuMode=report).\n");
+	else
+		fprintf(c->out, "%s waiting job can preempt it, unless it uses a GPU again.\n",
+			idle->warning_over ? "Any" : "After its warning time any");
+}
+
 void why_print_progress(const struct cli *c, const Mu__JobRow *job)
 {
 	int64_t progress_usec = job_progress_usec(job), pause_end_usec = job_pause_end_usec(job, c->now_usec);
 	char when[32];
 
+	print_idle_gpus(c, job);
 	if (progress_usec) {
 		mu_date_print(progress_usec, &cli_zone, when);
 		fprintf(c->out, "Its last known progress was at %s.\n", when);
@@ -67,6 +85,8 @@ void why_put_progress(struct mu_json *json, const Mu__JobRow *job, int64_t now_u
 		json_number(json, "last_progress_usec", progress_usec);
 	if (pause_end_usec)
 		json_number(json, "paused_until_usec", pause_end_usec);
+	if (job_idle_gpu_mark(job))
+		json_text(json, "idle_gpus", job_idle_gpu_mark(job));
 }
 
 void why_put_phases(struct mu_json *json, const Mu__WhyRow *why)

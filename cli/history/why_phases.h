@@ -9,7 +9,7 @@ void why_print_phases(const struct cli *c, const Mu__WhyRow *why);
 /* Adds the member "phases". */
 void why_put_phases(struct mu_json *json, const Mu__WhyRow *why);
 void why_print_progress(const struct cli *c, const Mu__JobRow *job);
-/* Adds the members "last_progress_usec" and "paused_until_usec", each only if the job has that time. */
+/* Adds the members "last_progress_usec", "paused_until_usec" and "idle_gpus", each only if the job has it. */
 void why_put_progress(struct mu_json *json, const Mu__JobRow *job, int64_t now_usec);
 
 #endif

@@ -268,6 +268,11 @@ GET(exempt)
 	if (c->qos && c->qos->has_exempt_sec)
 		span(out, c->qos->exempt_sec);
 }
+GET(idle_gpu_time)
+{
+	if (c->qos && c->qos->has_idle_gpu_time_sec)
+		span(out, c->qos->idle_gpu_time_sec ? c->qos->idle_gpu_time_sec : MU_UNLIMITED_SEC);
+}
 GET(preempt_mode)
 {
 	if (c->qos)

@@ -114,6 +114,8 @@ static void qos_out(struct mu_buf *out, const Mu__QosRow *q)
 	milli_out(out, "LimitFactor", q->limit_factor_milli, q->limit_factor_milli);
 	mu_span_print(q->exempt_sec, 0, span);
 	text_out(out, "PreemptExemptTime", q->has_exempt_sec && q->exempt_sec >= 0 ? span : NULL);
+	mu_span_print(q->idle_gpu_time_sec ? q->idle_gpu_time_sec : MU_UNLIMITED_SEC, 0, span);
+	text_out(out, "IdleGpuTime", q->has_idle_gpu_time_sec ? span : NULL);
 	limits_out(out, q->limits);
 }
 

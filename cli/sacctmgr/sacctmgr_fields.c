@@ -40,6 +40,7 @@ static const struct {
 		{F_PREEMPT, "Preempt", 7},
 		{F_PREEMPT_MODE, "PreemptMode", 7},
 		{F_EXEMPT, "PreemptExemptTime", 8},
+		{F_IDLE_GPU_TIME, "IdleGpuTime", 4},
 		{F_USAGE_FACTOR, "UsageFactor", 6},
 		{F_USAGE_THRESHOLD, "UsageThreshold", 6},
 		{F_LIMIT_FACTOR, "LimitFactor", 1},
@@ -88,7 +89,7 @@ _Static_assert(F_UNKNOWN <= 128, "each field needs a bit");
 #define OF_ASSOC (LIMITS | BIT(SHARES) | BIT(QOS) | BIT(DEFAULT_QOS) | BIT(COMMENT))
 #define OF_QOS                                                                                    \
 	(LIMITS | BIT(DESCRIPTION) | BIT(FLAGS) | BIT(GRACE) | BIT(PREEMPT) | BIT(PREEMPT_MODE) | \
-	 BIT(EXEMPT) | BIT(USAGE_FACTOR) | BIT(USAGE_THRESHOLD) | BIT(LIMIT_FACTOR))
+	 BIT(EXEMPT) | BIT(IDLE_GPU_TIME) | BIT(USAGE_FACTOR) | BIT(USAGE_THRESHOLD) | BIT(LIMIT_FACTOR))
 #define OF_ACCOUNT (BIT(DESCRIPTION) | BIT(ORGANIZATION) | BIT(FLAGS))
 #define OF_USER (BIT(DEFAULT_ACCOUNT) | BIT(DEFAULT_WCKEY) | BIT(ADMIN))
 #define OF_CLUSTER (BIT(CLASSIFICATION) | BIT(FEATURES))

@@ -10,6 +10,8 @@
 #include "cli/sacctmgr/change.h"
 #include "cli/sacctmgr/limits.h"
 #include "proto/config/conf.h"
+#include "proto/schema/level.h"
+#include "proto/schema/require_level.h"
 
 static const char *const qos_flags[] = {
 #define MU_QOS_FLAG(name) #name,
@@ -259,6 +261,19 @@ static int set_qos_flags(struct mgr *m, Mu__QosPut *p, const struct mgr_word *w,
 	return 0;
 }
 
+/* Only -1 clears it. UNLIMITED exempts the jobs of the QOS, and is stored as 0. */
+static int set_idle_gpu_time(const struct mgr *m, Mu__QosPut *p, const struct mgr_word *w, struct mu_err *err)
+{
+	struct mu_err inner = {0};
+
+	p->has_idle_gpu_time_sec = 1;
+	if (mu_pause_parse(clears(w) ? "-1" : w->value, &p->idle_gpu_time_sec, &inner))
+		return mu_fail(err, MU_EINVAL, "IdleGpuTime: %s", inner.text);
+	if (p->idle_gpu_time_sec < 0 && !clears(w))
+		p->idle_gpu_time_sec = 0;
+	return mu_require_level(m->level, SCH_LEVEL_IDLE_GPUS, "IdleGpuTime", err);
+}
+
 static int set_preempt_mode(struct mgr *m, Mu__QosPut *p, const struct mgr_word *w, struct mu_err *err)
 {
 	p->preempt_mode = mgr_lower(m, w->value);
@@ -298,6 +313,8 @@ static int qos_word(struct mgr *m, Mu__QosPut *p, const struct mgr_word *w, stru
 	case F_EXEMPT:
 		p->has_exempt_sec = 1;
 		return mu_pause_parse(w->value, &p->exempt_sec, err);
+	case F_IDLE_GPU_TIME:
+		return set_idle_gpu_time(m, p, w, err);
 	case F_USAGE_FACTOR:
 		p->has_usage_factor_milli = 1;
 		return parse_thousandths("UsageFactor", w, 1000, &p->usage_factor_milli, err);
@@ -506,6 +523,10 @@ void mgr_say_qos_settings(struct mgr *m, const Mu__QosPut *p)
 		for (const char *c = p->preempt_mode; *c; c++)
 			mgr_say(m, "%c", toupper((unsigned char)*c));
 		mgr_say(m, "\n");
+	}
+	if (p->has_idle_gpu_time_sec && p->idle_gpu_time_sec >= 0) {
+		mu_span_print(p->idle_gpu_time_sec ? p->idle_gpu_time_sec : MU_UNLIMITED_SEC, 0, span);
+		mgr_say(m, "  %-25s= %s\n", "IdleGpuTime", span);
 	}
 	if (p->has_exempt_sec && p->exempt_sec >= 0) {
 		mu_span_print(p->exempt_sec, 0, span);

@@ -39,12 +39,32 @@ void agent_tell_early_notices(struct agent *a, struct agent_attempt *t)
 
 void agent_notify_job(struct agent *a, struct agent_attempt *t, const char *text)
 {
-	bool holder_prints = !t->order->spec->batch && t->record->claimed && t->order->rules->holder_prints_notices;
+	bool holder_prints =
+	    !t->order->spec->batch && t->record->claimed && t->order->rules->holder_prints_notices;
 
 	agent_keep_early_notice(t, text);
 	if (!holder_prints)
 		agent_tell_job(t, text);
 	agent_tell_holders(a, t, holder_prints ? STREAM_TEXT_FOR_SRUN : 0, text);
+}
+
+void agent_warn_job(struct agent *a, struct agent_attempt *t, const char *text)
+{
+	const Mu__JobSpec *spec = t->order->spec;
+	ProtobufCBinaryData errors = spec->std_err.len ? spec->std_err : spec->std_out;
+	bool discards =
+	    errors.len == strlen("/dev/null") && memcmp(errors.data, "/dev/null", errors.len) == 0;
+
+	if (!spec->batch || !discards) {
+		agent_notify_job(a, t, text);
+		return;
+	}
+	for (struct agent_step *s = t->step; s; s = s->next) {
+		if (s->ended || s->control < 0 || s->out.len > STREAM_MAX)
+			continue;
+		stream_put(&s->out, EXE_SHEPHERD_SAY, 0, text, strlen(text));
+		agent_step_flush(s);
+	}
 }
 
 void agent_tell_node_failed(struct agent *a, struct agent_attempt *t, const char *node)

@@ -259,7 +259,7 @@ static void copy_end(struct mu_buf *job, struct mu_view now)
 	while (pick_next(&now, &f))
 		if (f.number == PB_JobRow_end_usec || f.number == PB_JobRow_exit_code || f.number == PB_JobRow_exit_signal ||
 		    f.number == PB_JobRow_end_detail || f.number == PB_JobRow_failed_node || f.number == PB_JobRow_fault ||
-		    f.number == PB_JobRow_checkpoint_sec || f.number == PB_JobRow_unlaunched)
+		    f.number == PB_JobRow_checkpoint_sec || f.number == PB_JobRow_unlaunched || f.number == PB_JobRow_idle_gpus)
 			mu_buf_add(job, f.begin, (size_t)(f.end - f.begin));
 }
 

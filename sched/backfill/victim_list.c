@@ -170,13 +170,15 @@ static struct terms reclaim_terms(const struct sch_cycle *c, const struct sch_jo
 }
 
 /* Only an idle job has the rank 0. */
-static struct terms terms_of(const struct sch_cycle *c, const struct sch_victim *v, const struct sch_job *running,
-			     const struct sch_job *job, const struct sch_part *part)
+static struct terms terms_of(const struct sch_cycle *c, const struct sch_victim *v,
+			     const struct sch_job *running, const struct sch_job *job,
+			     const struct sch_part *part)
 {
 	if (v->is_idle && sch__may_be_preempted(running))
 		return (struct terms){sch__idle_victim_mode(c->st, running),
 				      .grace_usec = sch__reclaim_terms(c->st, running).grace_usec};
-	struct terms terms = v->reclaims ? reclaim_terms(c, running) : preemption_terms(c->st, running, job, part);
+	struct terms terms =
+	    v->reclaims ? reclaim_terms(c, running) : preemption_terms(c->st, running, job, part);
 
 	terms.rank++;
 	return terms;

@@ -616,7 +616,8 @@ static struct victim_set find_useful(struct search *s, bool *ret_some_overdraw)
 	s->id = ++s->list->marks;
 	for (struct sch_victim *v = s->list->v; v < s->list->v + s->list->count; v++) {
 		if (!(s->question->frees_limits || sch__victim_holds_any(v, &s->allowed)) ||
-		    sch__read_notes(s->c, v->job->id)->is_taken || !(v->reclaims || v->is_idle || yields_to_all(s, v)))
+		    sch__read_notes(s->c, v->job->id)->is_taken ||
+		    !(v->reclaims || v->is_idle || yields_to_all(s, v)))
 			continue;
 		v->overdraft = any_overdraft_by(s, v);
 		if (v->overdraft == SCH_NOT_BORROWED)

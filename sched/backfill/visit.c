@@ -235,8 +235,8 @@ static bool may_preempt_lower_jobs(const struct visit *v)
 
 static bool find_lower_victims(struct visit *v, struct sch_victims *ret)
 {
-	return find_victims(v, false, ret) &&
-	       (!ret->gone_usec || v->c->has_idle_victims || sch__preempts_in(v->c->st, v->p.job, v->q->part));
+	return find_victims(v, false, ret) && (!ret->gone_usec || v->c->has_idle_victims ||
+					       sch__preempts_in(v->c->st, v->p.job, v->q->part));
 }
 
 /* By PreemptType. True if the job has started, as when its victims are suspended. Otherwise it may have new claims. */

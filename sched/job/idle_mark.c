@@ -5,6 +5,7 @@
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
+#include "sched/state/idle_rule.h"
 #include "sched/state/queue.h"
 #include "sched/state/room.h"
 

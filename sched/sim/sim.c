@@ -5,7 +5,9 @@
 #include <stdlib.h>
 
 #include "proto/base/credential.h"
+#include "proto/base/min_max.h"
 #include "proto/config/conf.h"
+#include "sched/sim/idle_period.h"
 #include "sched/state/array.h"
 #include "sched/outcome.h"
 
@@ -13,7 +15,7 @@
  * minutes. */
 #define IDLE_TICKS 110000u
 
-enum kind { ACT, SUBMIT, END, CANCEL, CHECKPOINT };
+enum kind { ACT, SUBMIT, END, CANCEL, CHECKPOINT, IDLE, RELEASE };
 struct moment {
 	int64_t usec;
 	uint32_t job; /* or act */
@@ -25,6 +27,7 @@ struct live {		     /* what the outside knows of a job */
 	int64_t since_usec;  /* when its run would have begun without suspensions */
 	uint32_t attempt, cpus;
 	bool counted;
+	bool skips_idle; /* it was preempted for its idle period */
 };
 struct sch_sim {
 	struct sch_state *st;
@@ -223,6 +226,39 @@ static void plan_checkpoint(struct sch_sim *s, uint32_t index)
 		push(s, next_checkpoint_usec(s, index), index, CHECKPOINT);
 }
 
+/* Within its present run. */
+static struct sch_idle_period idle_period(const struct sch_sim *s, uint32_t index)
+{
+	const struct sch_sim_job *mine = &s->job[index];
+	int64_t since_usec = s->live[index].since_usec;
+	int64_t from_usec = since_usec + mine->idle_after_usec - mine->saved_usec;
+
+	return (struct sch_idle_period){MU_MAX(from_usec, since_usec), from_usec + mine->idle_usec};
+}
+
+static void plan_idle_period(struct sch_sim *s, uint32_t index)
+{
+	if (s->job[index].idle_usec && !s->live[index].skips_idle)
+		push(s, s->now_usec, index, IDLE);
+}
+
+/* The job has saved nothing while it was idle. If no work was to follow, it has lost none. */
+static void await_owner(struct sch_sim *s, uint32_t index)
+{
+	struct sch_sim_job *mine = &s->job[index];
+	struct sch_idle_period period = idle_period(s, index);
+	int64_t worked_usec = period.from_usec - s->live[index].since_usec;
+	bool is_done = mine->idle_after_usec + mine->idle_usec >= mine->run_usec;
+
+	if (is_done)
+		mine->checkpoint_usec = worked_usec;
+	else if (s->checkpoint_interval_sec)
+		mine->checkpoint_usec = worked_usec - worked_usec % (s->checkpoint_interval_sec * SCH_USEC);
+	mine->saved_usec += period.until_usec - period.from_usec;
+	s->live[index].skips_idle = true;
+	push(s, period.until_usec, index, is_done ? CANCEL : RELEASE);
+}
+
 static void job_runs(struct sch_sim *s, uint32_t index, const struct sch_job *j)
 {
 	struct sch_sim_job *mine = &s->job[index];
@@ -233,6 +269,7 @@ static void job_runs(struct sch_sim *s, uint32_t index, const struct sch_job *j)
 		l->paused_usec = 0;
 		push(s, l->end_usec, index, END);
 		plan_checkpoint(s, index);
+		plan_idle_period(s, index);
 	} else if (j->attempt != l->attempt || !l->end_usec) {
 		mine->start_usec = s->now_usec;
 		mine->end_usec = 0;
@@ -247,6 +284,7 @@ static void job_runs(struct sch_sim *s, uint32_t index, const struct sch_job *j)
 		mine->checkpoint_usec = 0;
 		push(s, l->end_usec, index, END);
 		plan_checkpoint(s, index);
+		plan_idle_period(s, index);
 	}
 }
 
@@ -260,7 +298,7 @@ static void job_must_end(struct sch_sim *s, uint32_t index)
 	push(s, s->now_usec, index, END);
 }
 
-static int job_left(struct sch_sim *s, uint32_t index)
+static int job_left(struct sch_sim *s, uint32_t index, const struct sch_job *j)
 {
 	struct sch_sim_job *mine = &s->job[index];
 	struct live *l = &s->live[index];
@@ -270,6 +308,9 @@ static int job_left(struct sch_sim *s, uint32_t index)
 		return 0;
 	l->counted = false;
 	mine->end_usec = s->now_usec;
+	mine->was_idle = j->run && j->run->idle_gpus.preempted;
+	if (mine->was_idle)
+		await_owner(s, index);
 	if (mine->state == JOB_PENDING || mine->state == JOB_PREEMPTED) {
 		mine->interruptions++;
 		mine->saved_usec += mine->checkpoint_usec;
@@ -304,7 +345,7 @@ static int look(struct sch_sim *s)
 		else if (j->state == JOB_COMPLETING && l->end_usec != s->now_usec)
 			job_must_end(s, index);
 		else if (j->state == JOB_PENDING || mu_job_state_ended(j->state))
-			rc = job_left(s, index);
+			rc = job_left(s, index, j);
 	}
 	sch_changes_reset(&s->changes);
 	return rc;
@@ -511,6 +552,51 @@ static int checkpoint(struct sch_sim *s, uint32_t index, struct mu_err *err)
 	return rc ? rc : tell(s, SCH_SIM_EVENT, index, NULL);
 }
 
+/* All nodes report in one entry. */
+static int report_idle(struct sch_sim *s, uint32_t index, struct mu_err *err)
+{
+	const struct sch_job *j = sch__job(s->st, s->job[index].id);
+	Mu__StepsReported report = MU__STEPS_REPORTED__INIT;
+	Mu__IdleGpuReport idle;
+	int rc = 0;
+	if (!j || j->state != JOB_RUNNING || s->live[index].skips_idle)
+		return 0;
+	int64_t next_usec = sch_sim__idle_report(s->st, j, idle_period(s, index), s->now_usec, &idle);
+	if (next_usec)
+		push(s, next_usec, index, IDLE);
+	if (idle.idle_sec == j->run->alloc[0].idle_gpu_sec && !idle.warned_mark_usec)
+		return 0;
+	SCH_SET(&report, job, j->id);
+	SCH_SET(&report, attempt, j->attempt);
+	report.idle_gpus = &idle;
+	for (uint32_t i = 0; i < j->run->alloc_count && !rc; i++) {
+		Mu__Event *e = blank(s, MU__EVENT__KIND_STEPS_REPORTED, MU_CREDENTIAL_NODE_KEY);
+		struct sch_verdict v = {0};
+		e->steps_reported = &report;
+		e->author->node = j->run->alloc[i].name->text;
+		rc = fold(s, e, i, &v, err);
+		rc = rc ? rc : tell(s, SCH_SIM_EVENT, index, NULL);
+	}
+	close_entry(s);
+	return rc;
+}
+
+static int release(struct sch_sim *s, uint32_t index)
+{
+	Mu__Event *e = blank(s, MU__EVENT__KIND_JOB_HOLD, MU_CREDENTIAL_SOCKET);
+	Mu__JobHold request = MU__JOB_HOLD__INIT;
+	struct sch_verdict v = {0};
+	struct mu_err why = {0};
+	request.job = &s->job[index].id;
+	request.n_job = 1;
+	SCH_SET(&request, release, true);
+	e->job_hold = &request;
+	e->author = s->job[index].author;
+	(void)fold(s, e, 0, &v, &why); /* A job that cannot be requeued has ended. */
+	close_entry(s);
+	return tell(s, SCH_SIM_EVENT, index, NULL);
+}
+
 static int happen(struct sch_sim *s, const struct moment *m, struct mu_err *err)
 {
 	switch (m->kind) {
@@ -522,6 +608,10 @@ static int happen(struct sch_sim *s, const struct moment *m, struct mu_err *err)
 		return cancel(s, m->job);
 	case CHECKPOINT:
 		return checkpoint(s, m->job, err);
+	case IDLE:
+		return report_idle(s, m->job, err);
+	case RELEASE:
+		return release(s, m->job);
 	default:
 		return end(s, m->job, err);
 	}

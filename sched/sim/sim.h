@@ -18,6 +18,7 @@ struct sch_sim_job {
 	int64_t submit_usec; /* not before the beginning of the simulation */
 	int64_t run_usec;    /* how long it runs if nothing ends it: cut at its time limit; at least 1 */
 	int64_t cancel_usec; /* so long after its submission its owner cancels it; 0: never */
+	int64_t idle_after_usec, idle_usec; /* a part of RUN_USEC in which its GPUs are idle; see idle_period.h */
 	int exit_code;	     /* of its script */
 	uint32_t after;	     /* 1 + the index of an earlier job whose end it waits for; 0: none */
 	/* The TASKS of an array have so many places in the workload, in order of their indexes: the first has
@@ -36,6 +37,7 @@ struct sch_sim_job {
 	int64_t planned_usec;	      /* the first planned start that it was told; 0: none */
 	/* Of its runs that were preempted or requeued: their number, the work that checkpoints have kept, and the rest. */
 	uint32_t interruptions;
+	bool was_idle; /* its last run that has ended was preempted for idle GPUs */
 	int64_t saved_usec, lost_usec;
 };
 /* What somebody does to the cluster itself: borrowed until the run is over. */

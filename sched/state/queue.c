@@ -16,6 +16,7 @@
 #include "sched/state/errand_index.h"
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
+#include "sched/state/idle_rule.h"
 #include "sched/state/job_ids.h"
 #include "sched/state/licence.h"
 #include "sched/state/plan.h"
@@ -250,14 +251,6 @@ void sch__count_under_quota(struct sch_state *st, struct sch_job *j)
 
 	sch__demand_running(st, j, &demand);
 	sch__quota_hold(st, j, sch__assoc(st, j->assoc), &demand, sch__line_end_usec(j));
-}
-
-void sch__idle_gpus_index(struct sch_state *st, struct sch_job *j)
-{
-	if (j->run->alloc_count && j->run->alloc[0].idle_gpu_sec)
-		mu_map_put_u64(&st->idle_gpus, j->id, j);
-	else
-		mu_map_del_u64(&st->idle_gpus, j->id);
 }
 
 void sch__due_clear(struct sch_state *st, struct sch_job *j)

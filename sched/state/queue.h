@@ -38,8 +38,6 @@ void sch__job_count(struct sch_state *st, const struct sch_job *j, int sign);
 struct sch_part *sch__first_part(const struct sch_state *st, const struct sch_job *j);
 void sch__steps_drop(struct sch_ev *ev, uint32_t job, uint32_t attempt_below);
 void sch__exempt_out(struct sch_state *st, struct sch_job *j);
-/* Updates the entry of the living J in st->idle_gpus. */
-void sch__idle_gpus_index(struct sch_state *st, struct sch_job *j);
 int64_t sch__line_end_usec(const struct sch_job *j); /* when running J is counted to be gone */
 void sch__step_key(uint8_t key[12], uint32_t job, uint32_t attempt, uint32_t step);
 

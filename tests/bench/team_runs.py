@@ -13,9 +13,9 @@ from bench_scheduler import BUILD, HISTORY, run
 HOUR, DAY, GPUS = 3600, 86400, 8
 GRACE, MINIMUM_RUN = 120, 600
 SAMPLES = 40
-Job = collections.namedtuple("Job", "team submitted run_time gpus time_limit", defaults=[""])
+Job = collections.namedtuple("Job", "team submitted run_time gpus time_limit idle_after idle_for", defaults=["", 0, 0])
 # NUMBER tells equal jobs apart. The work is of use until SAVED.
-Run = collections.namedtuple("Run", "job number start end saved is_preempted nodes")
+Run = collections.namedtuple("Run", "job number start end saved is_preempted nodes was_idle", defaults=[False])
 
 
 @dataclasses.dataclass(frozen=True)
@@ -54,7 +54,7 @@ def simulate(bench, site, jobs, settings=(), options=()):
     """The runs of each of the JOBS, which are in the order of their submission. SETTINGS are words of --set."""
     trace, conf, out = (os.path.join(bench.dir, name) for name in ("trace.csv", "teams.conf", "runs.csv"))
     with open(trace, "w") as file:
-        csv.writer(file).writerows([("team", "submit", "duration", "gpus", "time_limit"), *jobs])
+        csv.writer(file).writerows([("team", "submit", "duration", "gpus", "time_limit", "idle_after", "idle_for"), *jobs])
     with open(conf, "w") as file:
         file.write(site.configuration())
     run(os.path.join(BUILD, HISTORY), "sim", "--csv", trace, "--conf", conf, "--out", out, *options,
@@ -63,9 +63,9 @@ def simulate(bench, site, jobs, settings=(), options=()):
     with open(out) as file:
         for row in csv.DictReader(file):
             harness.check(row["start"], "a job did not start: %s", row)
-            index, start, end, is_preempted = int(row["line"]) - 2, int(row["start"]), int(row["end"]), row["state"] == "PREEMPTED"
+            index, start, end, is_preempted = int(row["line"]) - 2, int(row["start"]), int(row["end"]), row["state"] in ("PREEMPTED", "IDLE")
             saved = start + int(row["checkpoint"]) if is_preempted else end
-            runs[index].append(Run(jobs[index], index, start, end, saved, is_preempted, tuple(node_numbers(row["nodes"]))))
+            runs[index].append(Run(jobs[index], index, start, end, saved, is_preempted, tuple(node_numbers(row["nodes"])), row["state"] == "IDLE"))
     return runs
 
 

@@ -21,6 +21,7 @@ interface Job extends JobLabel {
   reason: string; partition: string; priority: number; node_count: number; cpus: number; gpus: number; nodes: string;
   submit_usec: number; start_usec: number | null; end_usec: number | null; planned_start_usec: number | null;
   elapsed_sec: number; limit_sec: number | null; waiting: boolean; held_by_admin: boolean; restarts: number; borrowing?: boolean;
+  idle_gpus?: IdleGpuMark;
   gpu_use?: CurrentGpuUse;
 }
 interface QueueReply extends Reply {
@@ -137,6 +138,7 @@ interface UsageReply extends Reply {
   allocated: Usage; capacity: Usage; down: Usage; account_count: number; accounts: Usage[]; users: Usage[];
 }
 
+type IdleGpuMark = "warned" | "preemptible" | "preempted" | "reported";
 interface Interruptions { runs: number; gpu_hours: number; lost_gpu_hours: number; resumed: number; mean_resume_usec: number | null }
 interface InterruptionRow extends Interruptions { cause: string; account?: string; node?: string }
 interface InterruptionsReply extends Reply, Interruptions { accounts: InterruptionRow[]; nodes: InterruptionRow[] }

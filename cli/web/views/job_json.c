@@ -8,6 +8,7 @@
 #include "cli/client/conf.h"
 #include "cli/format/array.h"
 #include "cli/format/column.h"
+#include "cli/format/job_value.h"
 #include "cli/web/views/common.h"
 #include "proto/value/states.h"
 
@@ -16,7 +17,7 @@ const char view_job_label_fields[] =
     "spec.gres_task spec.ntasks_per_gpu resume_phase";
 const char view_job_summary_fields[] =
     "partition reason reason_detail priority cpus_total node_list submit_usec start_usec end_usec "
-    "plan_start_usec time_limit_sec suspend_usec suspended_usec restarts held_by_admin";
+    "plan_start_usec time_limit_sec suspend_usec suspended_usec restarts held_by_admin idle_gpus";
 
 uint64_t view_job_gpus(const Mu__JobRow *job)
 {
@@ -72,6 +73,8 @@ void view_job_summary(struct mu_json *j, const Mu__JobRow *job, int64_t now_usec
 	json_bool(j, "held_by_admin", job->held_by_admin);
 	if (job->has_borrowing)
 		json_bool(j, "borrowing", job->borrowing);
+	if (job_idle_gpu_mark(job))
+		json_text(j, "idle_gpus", job_idle_gpu_mark(job));
 	json_number(j, "restarts", job->restarts);
 	json_number(j, "node_count", cli_job_node_count(job));
 	json_number(j, "cpus", job->cpus_total);

@@ -95,7 +95,7 @@ static void warn(struct agent *a, struct agent_attempt *t)
 		       "The GPUs of job %u have been idle for %s. Unless it uses them within %s, "
 		       "any waiting job can preempt it.",
 		       t->order->job, idle, warning);
-	agent_notify_job(a, t, text);
+	agent_warn_job(a, t, text);
 	agent_mail_idle_gpus(a, t, text);
 }
 
@@ -105,7 +105,8 @@ static void tick(struct agent *a, struct agent_attempt *t)
 		idle_watch_sample(t, NULL, 0);
 	const Mu__IdleGpus *state = t->order->idle_gpus->state;
 
-	if (!state || t->order->preempted || !has_reached_limit(t) || state->mark_usec == t->idle_watch->mark_usec)
+	if (!state || t->order->preempted || !has_reached_limit(t) ||
+	    state->mark_usec == t->idle_watch->mark_usec)
 		return;
 	t->idle_watch->mark_usec = state->mark_usec;
 	t->idle_watch->warned_usec = exe_boot_usec();
@@ -132,7 +133,7 @@ void idle_watch_follow(struct agent *a, struct agent_attempt *t)
 
 	if (t->order->requeued)
 		text = mu_arena_printf(&t->arena, "%s To run it again: scontrol release %u", text, job);
-	agent_notify_job(a, t, text);
+	agent_warn_job(a, t, text);
 }
 
 static Mu__IdleGpuReport make_report(const struct agent_attempt *t)
@@ -140,7 +141,8 @@ static Mu__IdleGpuReport make_report(const struct agent_attempt *t)
 	const Mu__IdleGpuOrder *order = t->order->idle_gpus;
 	const struct idle_watch *w = t->idle_watch;
 	Mu__IdleGpuReport report = MU__IDLE_GPU_REPORT__INIT;
-	bool is_warned = order->state && order->state->mark_usec == w->mark_usec && !order->state->warning_over;
+	bool is_warned =
+	    order->state && order->state->mark_usec == w->mark_usec && !order->state->warning_over;
 
 	report.has_idle_sec = true;
 	report.idle_sec = has_reached_limit(t) ? order->idle_sec : 0;

@@ -26,7 +26,7 @@ static const char USAGE[] =
     "  --csv FILE       trace of GPU jobs by team, with a header; plain or compressed\n"
     "    --columns LIST   headings that are not recognized, as in team=dept,gpus=cards;\n"
     "                     the roles are submit, duration, start, end, gpus, workers,\n"
-    "                     team, user and limit\n"
+    "                     team, user, limit, idle_after and idle_for\n"
     "    --from TIME      leave out earlier submissions: 2017-11-05, or seconds\n"
     "    --to TIME        leave out submissions from then on\n"
     "    --gpus-per-node N  of the --nodes (default: 8)\n"

@@ -153,6 +153,8 @@ int sim_teams_make_jobs(struct sim_teams *teams, const Mu__Config *conf, struct 
 		    .spec = spec_of(job, &capacity, &w->arena),
 		    .author = sim_work_user(w, job->user, FIRST_UID + (uint32_t)w->people.count),
 		    .submit_usec = (job->submit_sec + teams->offset_sec) * SCH_USEC,
+		    .idle_after_usec = job->idle_after_sec * SCH_USEC,
+		    .idle_usec = job->idle_sec * SCH_USEC,
 		    .run_usec = job->run_sec * SCH_USEC};
 	}
 	w->dropped = trace->without_gpus + trace->without_run_time + too_large;
@@ -223,13 +225,13 @@ static void add_job_fields(struct sim_teams *teams, uint32_t job)
 void sim_teams_ended(struct sim_teams *teams, uint32_t job)
 {
 	const struct sch_sim_job *run = &teams->work->job[job];
+	const char *state = mu_job_state_long(run->state == JOB_PENDING ? JOB_PREEMPTED : run->state);
 
 	add_job_fields(teams, job);
 	mu_buf_printf(&teams->runs, "%" PRId64 ",%" PRId64 ",%" PRId64 ",%s,\"%s\"\n",
 		      run->start_usec / SCH_USEC - teams->offset_sec,
 		      run->end_usec / SCH_USEC - teams->offset_sec, run->checkpoint_usec / SCH_USEC,
-		      mu_job_state_long(run->state == JOB_PENDING ? JOB_PREEMPTED : run->state),
-		      teams->nodes[job]);
+		      run->was_idle ? "IDLE" : state, teams->nodes[job]);
 }
 
 int sim_teams_write_runs(struct sim_teams *teams, const char *path, struct mu_err *err)

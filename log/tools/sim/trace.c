@@ -11,7 +11,7 @@
 #include "log/tools/sim/trace_values.h"
 #include "proto/base/printable.h"
 
-enum role { SUBMIT, DURATION, START, END, GPUS, WORKERS, TEAM, USER, LIMIT, ROLES };
+enum role { SUBMIT, DURATION, START, END, GPUS, WORKERS, TEAM, USER, LIMIT, IDLE_AFTER, IDLE_FOR, ROLES };
 enum { FIRST_SERIAL_DAY = 35000, LAST_SERIAL_DAY = 60000 };
 enum { NAMES_MAX = 12, TITLE_ROWS_MAX = 20, GPUS_MAX = 1000000, NAME_BYTES_MAX = 200 };
 
@@ -45,6 +45,8 @@ static const struct {
 	       "cluster"}},
     [USER] = {"user", NAME_FORMS, {"user", "user_name", "user_id"}},
     [LIMIT] = {"limit", DURATION_FORMS, {"time_limit"}},
+    [IDLE_AFTER] = {"idle_after", DURATION_FORMS, {"idle_after"}},
+    [IDLE_FOR] = {"idle_for", DURATION_FORMS, {"idle_for"}},
 };
 
 struct reader {
@@ -96,7 +98,7 @@ static int read_named_columns(struct reader *r)
 			return mu_fail(
 			    r->err, MU_EINVAL,
 			    "--columns: \"%s\" is not ROLE=HEADING; the roles are submit, duration, "
-			    "start, end, gpus, workers, team, user and limit",
+			    "start, end, gpus, workers, team, user, limit, idle_after and idle_for",
 			    name);
 		r->named[role] = heading;
 	}
@@ -304,6 +306,18 @@ static int read_run_time(struct reader *r, int64_t *ret_sec)
 	return 0;
 }
 
+static int read_idle_period(const struct reader *r, struct trace_job *job)
+{
+	if (read_duration(r, IDLE_AFTER, &job->idle_after_sec) || read_duration(r, IDLE_FOR, &job->idle_sec))
+		return MU_EINVAL;
+	bool is_within_run = job->idle_after_sec >= 0 && job->idle_sec >= 0 &&
+			     job->idle_after_sec + job->idle_sec <= job->run_sec;
+
+	if (job->idle_sec && !is_within_run)
+		return fail_for_value(r, IDLE_FOR, "give an idle period that lies within the job's duration");
+	return 0;
+}
+
 void trace_fold_name(char *name)
 {
 	for (; *name; name++)
@@ -382,7 +396,7 @@ static int read_job(struct reader *r)
 
 	if (check_fields(r) || read_time(r, SUBMIT, &job.submit_sec) || read_run_time(r, &job.run_sec) ||
 	    read_count(r, GPUS, &gpus) || read_count(r, WORKERS, &workers) ||
-	    read_duration(r, LIMIT, &job.limit_sec) || read_names(r, &job))
+	    read_duration(r, LIMIT, &job.limit_sec) || read_idle_period(r, &job) || read_names(r, &job))
 		return MU_EINVAL;
 	note_serial_day(r, job.submit_sec);
 	if (gpus * workers > GPUS_MAX)

@@ -16,6 +16,7 @@ struct trace_job {
 	size_t line;
 	int64_t submit_sec;	    /* as the trace counts time */
 	int64_t run_sec, limit_sec; /* a limit of 0 is none */
+	int64_t idle_after_sec, idle_sec;
 	uint32_t gpus;
 	char *team, *user;
 };

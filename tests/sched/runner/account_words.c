@@ -213,6 +213,8 @@ bool act_qos(struct story *s, char **word)
 	}
 	if (story_value(word, "exempt"))
 		SET(q, exempt_sec, strtoll(story_value(word, "exempt"), NULL, 10));
+	if (story_value(word, "idle"))
+		SET(q, idle_gpu_time_sec, strtoll(story_value(word, "idle"), NULL, 10));
 	if (story_value(word, "grace"))
 		SET(q, grace_sec, strtoll(story_value(word, "grace"), NULL, 10));
 	q->preempt_mode = (char *)story_value(word, "preemptmode");

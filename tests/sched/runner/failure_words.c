@@ -174,6 +174,26 @@ bool act_progress(struct story *s, char **word)
 	return story_ask(s, e);
 }
 
+bool act_idle(struct story *s, char **word)
+{
+	const Mu__JobRow *job = sch_job(s->h.st, story_job(s, word[0]));
+
+	if (!job || !word[1] || !word[2])
+		return wrong(s, "idle needs a job, a node and a number of seconds");
+	Mu__Event *e = story_event(s, MU__EVENT__KIND_STEPS_REPORTED);
+	Mu__StepsReported *report = e->steps_reported = NEW(s, Mu__StepsReported, mu__steps_reported__init);
+
+	SET(report, job, job->id);
+	SET(report, attempt, job->attempt);
+	report->idle_gpus = NEW(s, Mu__IdleGpuReport, mu__idle_gpu_report__init);
+	SET(report->idle_gpus, idle_sec, (uint32_t)strtoul(word[2], NULL, 10));
+	if (word[3] && job->idle_gpus)
+		SET(report->idle_gpus, warned_mark_usec, job->idle_gpus->mark_usec);
+	e->author = story_author(s, word);
+	e->author->node = word[1];
+	return story_ask(s, e);
+}
+
 bool act_time_limit(struct story *s, char **word)
 {
 	const Mu__JobRow *job = sch_job(s->h.st, story_job(s, word[0]));

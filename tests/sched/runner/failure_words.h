@@ -15,6 +15,8 @@ bool act_phase(struct story *s, char **word);
 
 /* progress JOB NODE [age=SEC] [pause=SEC] */
 bool act_progress(struct story *s, char **word);
+/* idle JOB NODE SEC [warned] */
+bool act_idle(struct story *s, char **word);
 
 bool act_time_limit(struct story *s, char **word);
 

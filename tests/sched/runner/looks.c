@@ -110,6 +110,10 @@ static const char *job_value(struct story *s, const Mu__JobRow *j, const char *k
 		 {"preempted", relative(s, j->preempt_usec)},
 		 {"reclaim", relative(s, j->reclaim_usec)},
 		 {"reclaimed_for", j->reclaimed_for},
+		 {"marked", j->idle_gpus && j->idle_gpus->mark_usec ? "yes" : "no"},
+		 {"wanted", j->idle_gpus ? mu_arena_printf(&s->arena, "%u/%llu", j->idle_gpus->wanted_gpus,
+							   (unsigned long long)j->idle_gpus->wanted_gpu_sec)
+					 : "none"},
 		 {"cpus", mu_arena_printf(&s->arena, "%u", j->cpus_total)},
 		 {"estimate", mu_arena_printf(&s->arena, "%u", j->nodes_estimate)},
 		 {"ntasks", mu_arena_printf(&s->arena, "%u", j->ntasks)},

@@ -908,6 +908,7 @@ static const struct {
     {"phase", act_phase, false},
     {"checkpoint", act_checkpoint, false},
     {"progress", act_progress, false},
+    {"idle", act_idle, false},
     {"update", act_update, false},
     {"part", act_part, false},
     {"again", act_again, false},

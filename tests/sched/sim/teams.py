@@ -44,6 +44,7 @@ MISTAKES = [
     (PLAIN.replace("speech", "a\033[2Jb"), [], ['cluster is "a?[2Jb"']),
     (PLAIN.replace("speech", '"speech'), [], ["trace.csv:2: a quote is not closed"]),
     (PLAIN.replace("\n", "\0\n"), [], ["UTF-16", "save it as CSV in UTF-8"]),
+    ("submit,duration,gpus,idle_after,idle_for\n0,60,1,30,31\n", [], ['trace.csv:2: idle_for is "31"', "within the job's duration"]),
     ("", [], ["is empty"]),
     (PLAIN, ["--from", "2018-01-01"], ["no job with GPUs and a run time between --from and --to"]),
     (PLAIN, ["--checkpoint-interval", "0"], ['--checkpoint-interval is "0"']),
@@ -120,6 +121,18 @@ class Teams(unittest.TestCase):
                 self.assertEqual((teams[victim]["preemptions"], teams[victim]["mean_wait"]), (1, lost_sec + 600))
                 self.assertAlmostEqual(teams[victim]["lost_gpu_hours"], 4 * lost_sec / 3600, 4)
                 self.assertAlmostEqual(teams[victim]["useful_gpu_hours"], 4 * 10000 / 3600, 4)
+
+    def test_idle_periods(self):
+        """A job goes after 10 idle minutes and 5 of warning. Its owner returns at the end of the period."""
+        (self.dir / "site.conf").write_text("ClusterName=x\nSlurmctldHost=x\nGresTypes=gpu\nNodeName=n[1-2] CPUs=4 Gres=gpu:4\n"
+                                            "PartitionName=p Nodes=ALL Default=YES IdleGpuTime=10\n")
+        taken = [("a", 8, 0, 4900), ("b", 1, 4900, 5000)]
+        for idle_sec, expected in ((899, [("a", 8, 0, 10000), ("b", 1, 10000, 10100)]), (5000, [*taken, ("a", 8, 9000, 10400)]),
+                                   (6000, taken)):
+            with self.subTest(idle_sec):
+                text = f"team,submit,duration,gpus,idle_after,idle_for\na,0,10000,8,4000,{idle_sec}\nb,1,100,1,,\n"
+                self.sim(text, *HOURLY, nodes=("--conf", "site.conf"))
+                self.assertEqual(self.runs(), expected)
 
     def test_checkpoints_in_whatif(self):
         """The history has no quotas. Its last job only makes it long enough."""

@@ -9,7 +9,7 @@ import { stateChangesCard } from "../ui/changes.js";
 import { h, update } from "../ui/dom.js";
 import { gpuUse } from "../ui/gpu_use.js";
 import { entryLink, nodesLink } from "../ui/links.js";
-import { badge, card, facts, heading } from "../ui/parts.js";
+import { badge, card, facts, heading, IDLE_GPU_MARKS } from "../ui/parts.js";
 import { gpuCard, runsCard, stepsCard } from "./job_runs.js";
 import { obstaclesCard, stoppedNotice, waitCard } from "./job_wait.js";
 
@@ -36,6 +36,7 @@ function notices({ job, deadline }) {
     deadline && isLeaving && h("p", { id: "leaving", class: "notice bad" }, `It must end by ${dateTime(deadline.usec)}, ${DEADLINE_CAUSES[deadline.cause]}.`),
     job.borrowing && !isLeaving && h("p", { id: "borrowing", class: "notice warn" },
       "It is borrowing, so it can be ended early for a job that is within its own account's quota."),
+    job.idle_gpus && h("p", { id: "idle-mark", class: "notice warn" }, IDLE_GPU_MARKS[job.idle_gpus]),
     use && use.idle > 0 && h("p", { id: "idle", class: "notice warn" },
       `${use.idle} of its ${plural(job.gpus, "GPU")} ${use.idle === 1 ? "has" : "have"} been idle for ${duration(use.idle_sec * SECOND)}.`),
   ];

@@ -8,7 +8,7 @@ import { h, update } from "../ui/dom.js";
 import { createFilters, periodField, selectedPeriod } from "../ui/filters.js";
 import { gpuUseColumn } from "../ui/gpu_use.js";
 import { jobLink, nodesLink } from "../ui/links.js";
-import { badge, borrowingNote, card, clipped, emptyState, heading, pager, table } from "../ui/parts.js";
+import { badge, borrowingNote, card, clipped, emptyState, heading, idleNote, pager, table } from "../ui/parts.js";
 
 const ACTIVE_PAGE_SIZE = 25;
 const ENDED_PAGE_SIZE = 100;
@@ -20,7 +20,7 @@ const restartsNote = (job) => job.restarts > 0 && h("span", { class: "muted" }, 
 const jobTable = (jobs, last) => table([
   { label: "Job", cell: (job) => jobLink(job.job_id, job.id) },
   { label: "Name", cell: (job) => clipped(job.name) },
-  { label: "State", cell: (job) => [badge(job.state), job.borrowing && borrowingNote(), restartsNote(job)] },
+  { label: "State", cell: (job) => [badge(job.state), job.borrowing && borrowingNote(), idleNote(job.idle_gpus), restartsNote(job)] },
   { label: "Nodes or reason", cell: (job) => (job.nodes ? nodesLink(job.nodes) : job.reason || NONE), kind: "text" },
   { label: "GPUs", cell: (job) => (job.gpus ? count(job.gpus) : NONE), kind: "number" },
   ...gpuUseColumn(jobs),

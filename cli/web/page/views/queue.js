@@ -7,7 +7,7 @@ import { h, update } from "../ui/dom.js";
 import { createFilters } from "../ui/filters.js";
 import { gpuUseColumn } from "../ui/gpu_use.js";
 import { jobLink, nodesLink } from "../ui/links.js";
-import { badge, borrowingNote, clipped, emptyState, heading, pager, table } from "../ui/parts.js";
+import { badge, borrowingNote, clipped, emptyState, heading, idleNote, pager, table } from "../ui/parts.js";
 
 const PAGE_SIZE = 100;
 const FILTERS = ["search", "user", "account", "partition", "state", "reason"];
@@ -26,7 +26,8 @@ function jobTable({ jobs, meta }, sort) {
     { label: "User", cell: (job) => job.user },
     { label: "Account", cell: (job) => job.account || NONE },
     { label: "Partition", cell: (job) => job.partition },
-    { label: sortable("State", "state", sort), cell: (job) => h("span", { class: "job-state" }, badge(job.state), job.borrowing && borrowingNote()) },
+    { label: sortable("State", "state", sort),
+      cell: (job) => h("span", { class: "job-state" }, badge(job.state), job.borrowing && borrowingNote(), idleNote(job.idle_gpus)) },
     { label: "Nodes or reason", cell: (job) => (job.nodes ? nodesLink(job.nodes) : job.reason), kind: "text" },
     { label: sortable("CPUs", "cpus", sort), cell: (job) => count(job.cpus), kind: "number" },
     { label: "GPUs", cell: (job) => (job.gpus ? count(job.gpus) : NONE), kind: "number" },
