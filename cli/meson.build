@@ -23,7 +23,7 @@ cli_lib = static_library('mu_cli', model_omissions, files(
     'format/model_schema.c', 'format/model_step.c', 'format/node_refusal.c', 'format/table.c', 'format/visible.c',
     'history/analysis.c', 'history/event_jobs.c', 'history/event_states.c', 'history/event_stream.c', 'history/event_text.c', 'history/events.c',
     'history/filter_changes.c', 'history/forecast.c', 'history/life.c', 'history/node_events.c', 'history/settings.c',
-    'history/runs.c', 'history/trail.c', 'history/why.c', 'history/why_array.c', 'history/why_json.c', 'history/why_phases.c',
+    'history/runs.c', 'history/trail.c', 'history/why.c', 'history/why_array.c', 'history/why_json.c', 'history/why_phases.c', 'history/why_story.c',
     'accounting/report_sums.c', 'accounting/step_pauses.c', 'history/exact_tail.c', 'history/idle_gpus.c', 'history/interruptions.c', 'history/period.c',
     'history/suspect_stats.c', 'history/suspects.c',
     'queue/gpus.c',

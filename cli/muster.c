@@ -446,7 +446,7 @@ static const struct command {
 	bool own_help;					       /* it lists its options itself */
 	bool anywhere;					       /* a controller can run it for an operator */
 } commands[] = {
-    {"why", "JOB [--verbose] [--before OTHER] [--what-would-help[=TIME]] [--at TIME] [--as-of] [--json[=2]]",
+    {"why", "JOB [--verbose] [--before OTHER] [--what-would-help[=TIME]] [--at TIME] [--as-of] [--json[=2]] [--quick]",
      "explain when a job starts, and why it waits", JOBS, .run = muster_why},
     {"wait", "JOB [JOB...] [--state STATE] [--timeout SECONDS] [--json]",
      "wait for a job state", JOBS, .run = muster_wait},

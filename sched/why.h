@@ -33,6 +33,11 @@ void sch_explain_start(const struct sch_state *st, int64_t *steps_left, struct m
 int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, int64_t *steps_left,
 		     struct mu_arena *arena, Mu__WhyRow *ret);
 
+/* Adds to RET, which has the changes for a start at once, those that save at least a tenth of the wait for START_USEC.
+ * That is INT64_MAX for a job without an expected start. Both functions put the earliest start first. */
+void sch_explain_sooner(const struct sch_state *st, uint32_t id, int64_t start_usec, int64_t *steps_left,
+			struct mu_arena *arena, Mu__WhyRow *ret);
+
 /* Which of two jobs the scheduler serves first, and why. NULL unless both are in the queue. */
 Mu__QueueOrder *sch_explain_order(const struct sch_state *st, uint32_t id, uint32_t other_id,
 				  struct mu_arena *arena);

@@ -18,6 +18,7 @@
 #include "cli/history/why_array.h"
 #include "cli/history/why_json.h"
 #include "cli/history/why_phases.h"
+#include "cli/history/why_story.h"
 #include "cli/format/array.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
@@ -112,14 +113,16 @@ static void print_life(struct cli *c, const Mu__WhyRow *why, bool verbose)
 	}
 	fprintf(c->out, verbose ? ":\n" : ".\n");
 	if (!verbose) {
+		if (!why->wait)
+			print_longest_period(c, why);
+		why_print_story(c, why);
 		if (why->wait)
 			fprintf(c->out, "--what-would-help tries changes on the scheduler; --verbose shows all periods and obstacles.\n");
-		else
-			print_longest_period(c, why);
 		return;
 	}
 	for (size_t i = 0; i < why->n_span; i++)
 		print_span(c, why->span[i], c->now_usec);
+	why_print_story(c, why);
 	for (size_t i = 0; i < why->n_span; i++) {
 		if (!why->span[i]->wait)
 			continue;
@@ -444,6 +447,9 @@ static void print_change(struct cli *c, const Mu__WhyRow *why, const Mu__Help *h
 			h->own_account_victims == 1 ? "" : "s");
 	else if (h->preempts && !has_old_text(c))
 		fprintf(c->out, ", by preempting running jobs");
+	mu_span_print(h->saved_usec / 1000000, 0, start);
+	if (h->saved_usec && !has_old_text(c))
+		fprintf(c->out, "; saves %s", start);
 	fprintf(c->out, "\n");
 }
 
@@ -460,7 +466,10 @@ static void print_help(struct cli *c, const Mu__WhyRow *why, bool verbose)
 {
 	char by[32], start[32];
 	uint32_t reason = last_reason(why);
+	size_t count = why->n_help;
 
+	while (has_old_text(c) && why->help_any_sooner && count && why->help[count - 1]->start_usec > why->help_by_usec)
+		count--;
 	mu_date_print(why->help_by_usec, &cli_zone, by);
 	if (why->n_help == 1 && !why->help[0]->from && !why->help[0]->to) {
 		mu_date_print(why->help[0]->start_usec, &cli_zone, start);
@@ -478,15 +487,18 @@ static void print_help(struct cli *c, const Mu__WhyRow *why, bool verbose)
 	else if (is_held && (!advises_release || has_old_text(c)))
 		fprintf(c->out, "The job cannot start while it is held: run scontrol release %u first.\n",
 		       why->job->id);
-	fprintf(c->out, "To start by %s", by);
+	if (why->help_any_sooner && !has_old_text(c))
+		fprintf(c->out, "To start sooner");
+	else
+		fprintf(c->out, "To start by %s", by);
 	if (verbose)
 		fprintf(c->out, ", simulated from @%" PRIu64 " (%u trials)", why->help_pos, why->help_tried);
-	if (why->n_help)
+	if (count)
 		fprintf(c->out, ":\n");
 	else
 		fprintf(c->out, ": no single change%s is enough.\n",
 			has_old_text(c) ? "" : " that was tried");
-	for (size_t i = 0; i < why->n_help; i++)
+	for (size_t i = 0; i < count; i++)
 		print_change(c, why, why->help[i]);
 	if (!has_old_text(c))
 		print_tried(c, why);
@@ -521,6 +533,8 @@ static void print_text(struct cli *c, const Mu__WhyRow *why, const struct job_ru
 	}
 	if (why->n_span)
 		print_life(c, why, verbose);
+	if (run_count && !has_old_text(c))
+		why_print_slow_launch(c, why, &runs[run_count - 1]);
 	if (why->before)
 		print_before(c, why->job->id, why->before, verbose);
 	if (why->has_help_tried)
@@ -579,12 +593,13 @@ static void name_root_holder(struct cli *c, const Mu__WaitRow *wait)
 
 int muster_why(struct cli *c, size_t count, char **words)
 {
-	const char *before = NULL, *help = NULL, *at = NULL, *json = NULL, *as_of = NULL, *verbose = NULL;
+	const char *before = NULL, *help = NULL, *at = NULL, *json = NULL, *as_of = NULL, *verbose = NULL, *quick = NULL;
 	const struct muster_word list[] = {{"before", MUSTER_VALUE, &before},
 					   {"what-would-help", MUSTER_MAYBE, &help},
 					   {"at", MUSTER_VALUE, &at},
 					   {"as-of", MUSTER_FLAG, &as_of},
 					   {"verbose", MUSTER_FLAG, &verbose},
+					   {"quick", MUSTER_FLAG, &quick},
 					   {"json", MUSTER_MAYBE, &json}};
 	Mu__Query ask = MU__QUERY__INIT;
 	struct mu_err err = {0};
@@ -606,7 +621,7 @@ int muster_why(struct cli *c, size_t count, char **words)
 	if (left != 1) {
 		cli_error(
 		    c,
-		    "usage: muster why JOB [--verbose] [--before OTHER] [--what-would-help[=TIME]] [--at TIME] [--json[=2]]");
+		    "usage: muster why JOB [--verbose] [--before OTHER] [--what-would-help[=TIME]] [--at TIME] [--json[=2] [--quick]]");
 		return 1;
 	}
 	if (cli_job_lookup(c, words[0], (const char **)&words[0], &err) ||
@@ -627,7 +642,8 @@ int muster_why(struct cli *c, size_t count, char **words)
 		ask.before = other;
 		ask.has_before_may_wait = ask.before_may_wait = true;
 	}
-	ask.has_all_periods = ask.all_periods = verbose || (json ? cli_predates(c, SCH_LEVEL_BOUNDED_WHY) : has_old_text(c));
+	ask.has_all_periods = ask.all_periods = verbose || (json ? !quick : has_old_text(c));
+	ask.has_with_story = ask.with_story = json || !has_old_text(c);
 	ask.has_no_periods = ask.no_periods = !ask.all_periods && !json;
 	struct job_run *runs = NULL;
 	size_t run_count = 0;
@@ -645,6 +661,7 @@ int muster_why(struct cli *c, size_t count, char **words)
 		if (version == 2) {
 			why_json(&m.json, why, c->now_usec);
 			put_runs(&m.json, runs, run_count);
+			why_put_story(c, &m.json, why);
 			why_put_phases(&m.json, why);
 			why_put_progress(&m.json, why->job, c->now_usec);
 		} else {

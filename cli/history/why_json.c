@@ -130,7 +130,7 @@ void why_stop(const Mu__WhyRow *why, struct mu_buf *out)
 }
 
 /* Every member is always there; what is unknown or does not apply is null. */
-static void text_or_null(struct mu_json *j, const char *name, const char *text)
+void why_put_text(struct mu_json *j, const char *name, const char *text)
 {
 	if (text)
 		json_text(j, name, text);
@@ -138,7 +138,7 @@ static void text_or_null(struct mu_json *j, const char *name, const char *text)
 		json_null(j, name);
 }
 
-static void number_or_null(struct mu_json *j, const char *name, bool known, int64_t value)
+void why_put_number(struct mu_json *j, const char *name, bool known, int64_t value)
 {
 	if (known)
 		json_number(j, name, value);
@@ -148,11 +148,11 @@ static void number_or_null(struct mu_json *j, const char *name, bool known, int6
 
 static void put_time(struct mu_json *j, const char *name, int64_t usec)
 {
-	number_or_null(j, name, usec != 0, usec);
+	why_put_number(j, name, usec != 0, usec);
 }
 
 /* "OBSTACLE_BEGIN_TIME" becomes "begin_time". */
-static void put_enum(struct mu_json *j, const char *name, const ProtobufCEnumDescriptor *type, int number)
+void why_put_enum(struct mu_json *j, const char *name, const ProtobufCEnumDescriptor *type, int number)
 {
 	const ProtobufCEnumValue *value = protobuf_c_enum_descriptor_get_value(type, number);
 	char word[64];
@@ -166,7 +166,7 @@ static void put_enum(struct mu_json *j, const char *name, const ProtobufCEnumDes
 static void put_factor(struct mu_json *j, const Mu__QueueOrder *order)
 {
 	if (order)
-		put_enum(j, "factor", &mu__order_factor__descriptor, (int)order->factor);
+		why_put_enum(j, "factor", &mu__order_factor__descriptor, (int)order->factor);
 	else
 		json_null(j, "factor");
 }
@@ -179,9 +179,9 @@ static void put_blocker(struct mu_json *j, const Mu__WaitJob *job)
 	json_object(j, NULL);
 	json_number(j, "job_id", job->job);
 	json_text(j, "id", job->id ? job->id : number);
-	text_or_null(j, "user", job->user);
+	why_put_text(j, "user", job->user);
 	json_text(j, "state", mu_job_state_long(job->state));
-	text_or_null(j, "nodes", job->node_list);
+	why_put_text(j, "nodes", job->node_list);
 	json_number(j, "cpus", job->cpus);
 	json_number(j, "priority", job->priority);
 	put_time(j, "until_usec", job->until_usec);
@@ -197,12 +197,12 @@ static void put_limit(struct mu_json *j, const Mu__WaitLimit *l)
 	}
 	json_object(j, "limit");
 	json_text(j, "name", l->name);
-	text_or_null(j, "tres", l->tres);
+	why_put_text(j, "tres", l->tres);
 	json_text(j, "owner_kind", l->owner_kind);
-	text_or_null(j, "owner", l->owner);
-	text_or_null(j, "for", l->whose);
+	why_put_text(j, "owner", l->owner);
+	why_put_text(j, "for", l->whose);
 	json_number(j, "value", l->limit);
-	number_or_null(j, "used", l->has_used, l->used);
+	why_put_number(j, "used", l->has_used, l->used);
 	json_number(j, "requested", l->wanted);
 	json_object_end(j);
 }
@@ -213,16 +213,16 @@ static void put_obstacle(struct mu_json *j, const Mu__WaitRow *wait, const Mu__O
 
 	mu_why_obstacle(wait, o, &cli_zone, &text);
 	json_object(j, NULL);
-	put_enum(j, "kind", &mu__obstacle_kind__descriptor, (int)o->kind);
+	why_put_enum(j, "kind", &mu__obstacle_kind__descriptor, (int)o->kind);
 	json_text(j, "reason", mu_job_reason_word(o->reason));
 	json_bool(j, "never", o->never);
 	json_text(j, "text", (char *)text.data);
-	text_or_null(j, "remedy", mu_why_remedy(wait, o));
+	why_put_text(j, "remedy", mu_why_remedy(wait, o));
 	json_bool(j, "remedy_is_certain", mu_why_has_certain_remedy(wait, o));
-	text_or_null(j, "partition", o->partition);
-	number_or_null(j, "component", o->has_component, o->component);
-	text_or_null(j, "name", o->item ? o->item->item : o->name);
-	text_or_null(j, "nodes", o->node_list);
+	why_put_text(j, "partition", o->partition);
+	why_put_number(j, "component", o->has_component, o->component);
+	why_put_text(j, "name", o->item ? o->item->item : o->name);
+	why_put_text(j, "nodes", o->node_list);
 	put_time(j, "from_usec", o->from_usec);
 	put_time(j, "until_usec", o->until_usec);
 	put_limit(j, o->limit);
@@ -233,8 +233,8 @@ static void put_obstacle(struct mu_json *j, const Mu__WaitRow *wait, const Mu__O
 	json_array_end(j);
 	json_number(j, "job_count", o->job_count);
 	put_factor(j, o->order);
-	number_or_null(j, "depends_on", o->item && o->item->job, o->item ? o->item->job : 0);
-	number_or_null(j, "root_job", o->root, o->root ? o->root->job : 0);
+	why_put_number(j, "depends_on", o->item && o->item->job, o->item ? o->item->job : 0);
+	why_put_number(j, "root_job", o->root, o->root ? o->root->job : 0);
 	json_object_end(j);
 }
 
@@ -251,7 +251,7 @@ static void put_obstacles(struct mu_json *j, const Mu__WaitRow *wait)
 	json_array_end(j);
 }
 
-static void put_event(struct mu_json *j, const char *name, const Mu__Moment *m)
+void why_put_event(struct mu_json *j, const char *name, const Mu__Moment *m)
 {
 	if (!m) {
 		json_null(j, name);
@@ -261,9 +261,9 @@ static void put_event(struct mu_json *j, const char *name, const Mu__Moment *m)
 	json_unsigned(j, "pos", m->pos);
 	json_number(j, "part", m->part);
 	json_number(j, "time_usec", m->time_usec);
-	text_or_null(j, "kind", m->event ? mu_event_type(m->event).name : NULL);
-	number_or_null(j, "cycle", m->has_pass, (int64_t)m->pass);
-	text_or_null(j, "user",
+	why_put_text(j, "kind", m->event ? mu_event_type(m->event).name : NULL);
+	why_put_number(j, "cycle", m->has_pass, (int64_t)m->pass);
+	why_put_text(j, "user",
 		     m->verifier && mu_credential_named(m->verifier) != MU_CREDENTIAL_CONTROLLER ? m->user
 												 : NULL);
 	json_object_end(j);
@@ -274,18 +274,13 @@ static const Mu__WaitRow *explanation_of(const Mu__WhyRow *why, const Mu__WaitSp
 	return s->has_to_usec ? s->wait : why->wait;
 }
 
-static bool is_queue_reason(uint32_t reason)
-{
-	return reason == REASON_Resources || reason == REASON_Priority;
-}
-
 /* Adds the IDs of the jobs behind REASON to IDS. */
 static void collect_blockers(const Mu__WaitRow *wait, uint32_t reason, struct mu_map *ids)
 {
 	for (size_t i = 0; wait && i < wait->n_obstacle; i++) {
 		Mu__Obstacle *o = wait->obstacle[i];
 
-		if (o->reason != reason && !(is_queue_reason(reason) && is_queue_reason(o->reason)))
+		if (!mu_why_same_wait(o->reason, reason))
 			continue;
 		for (size_t k = 0; k < o->n_job; k++)
 			mu_map_put_u64(ids, o->job[k]->job, o);
@@ -304,7 +299,7 @@ static void put_cause(struct mu_json *j, const Mu__WhyRow *why, const struct why
 			collect_blockers(explanation_of(why, why->span[i]), cause->reason, &ids);
 	json_object(j, NULL);
 	json_text(j, "reason", mu_job_reason_word(cause->reason));
-	text_or_null(j, "meaning", mu_why_meaning(cause->reason));
+	why_put_text(j, "meaning", mu_why_meaning(cause->reason));
 	json_number(j, "usec", cause->usec);
 	json_array(j, "blocking_jobs");
 	for (void *found = mu_map_next_u64(&ids, 0, &id); found; found = mu_map_next_u64(&ids, id + 1, &id))
@@ -334,10 +329,10 @@ static void put_wait(struct mu_json *j, const Mu__WhyRow *why, int64_t now_usec)
 
 		json_object(j, NULL);
 		json_number(j, "from_usec", s->from_usec);
-		number_or_null(j, "to_usec", s->has_to_usec, s->to_usec);
+		why_put_number(j, "to_usec", s->has_to_usec, s->to_usec);
 		json_text(j, "reason", mu_job_reason_word(s->reason));
-		text_or_null(j, "detail", s->detail);
-		put_event(j, "event", s->by);
+		why_put_text(j, "detail", s->detail);
+		why_put_event(j, "event", s->by);
 		put_obstacles(j, explanation_of(why, s));
 		json_object_end(j);
 	}
@@ -354,7 +349,7 @@ static void put_quota(struct mu_json *j, const Mu__WhyRow *why)
 		json_bool(j, "borrowing", wait ? wait->would_borrow : job->borrowing);
 	else
 		json_null(j, "borrowing");
-	text_or_null(j, "reclaimed_for", job->reclaimed_for);
+	why_put_text(j, "reclaimed_for", job->reclaimed_for);
 	if (wait)
 		mu_quota_json(j, "quotas", wait->quota, wait->n_quota);
 	else
@@ -370,16 +365,16 @@ static void put_job(struct mu_json *j, const Mu__WhyRow *why)
 	json_object(j, "job");
 	json_number(j, "job_id", job->id);
 	json_text(j, "id", (char *)id.data);
-	text_or_null(j, "name", job->spec ? job->spec->name : NULL);
-	text_or_null(j, "user", job->user);
-	text_or_null(j, "account", job->account);
-	text_or_null(j, "partition", job->partition);
+	why_put_text(j, "name", job->spec ? job->spec->name : NULL);
+	why_put_text(j, "user", job->user);
+	why_put_text(j, "account", job->account);
+	why_put_text(j, "partition", job->partition);
 	json_text(j, "state", mu_job_state_long(job->state));
 	json_text(j, "reason", mu_job_reason_word(job->reason));
-	text_or_null(j, "end_detail", job->end_detail);
+	why_put_text(j, "end_detail", job->end_detail);
 	put_time(j, "submit_usec", job->submit_usec);
 	put_time(j, "start_usec", job->start_usec);
-	text_or_null(j, "nodes", job->start_usec ? job->node_list : NULL);
+	why_put_text(j, "nodes", job->start_usec ? job->node_list : NULL);
 	json_bool(j, "backfilled", job->backfilled);
 	put_quota(j, why);
 	json_object_end(j);
@@ -389,10 +384,10 @@ static void put_before(struct mu_json *j, const Mu__Before *b)
 {
 	json_object(j, "before");
 	json_number(j, "job_id", b->other->id);
-	put_enum(j, "rule", &mu__before_rule__descriptor, (int)b->rule);
-	put_event(j, "started_by", b->start);
-	number_or_null(j, "priority", b->mine, b->mine ? b->mine->priority : 0);
-	number_or_null(j, "other_priority", b->theirs, b->theirs ? b->theirs->priority : 0);
+	why_put_enum(j, "rule", &mu__before_rule__descriptor, (int)b->rule);
+	why_put_event(j, "started_by", b->start);
+	why_put_number(j, "priority", b->mine, b->mine ? b->mine->priority : 0);
+	why_put_number(j, "other_priority", b->theirs, b->theirs ? b->theirs->priority : 0);
 	put_factor(j, b->order);
 	put_obstacles(j, b->wait);
 	json_object_end(j);
@@ -408,16 +403,16 @@ static void put_idle(struct mu_json *j, const Mu__WaitRow *wait)
 	}
 	if (wait)
 		mu_why_idle(wait, &text);
-	text_or_null(j, "idle_text", (char *)text.data);
+	why_put_text(j, "idle_text", (char *)text.data);
 	json_array(j, "idle_nodes");
 	for (size_t i = 0; wait && i < wait->n_idle; i++) {
 		const Mu__IdleNodes *group = wait->idle[i];
 
 		json_object(j, NULL);
-		text_or_null(j, "partition", group->partition);
-		put_enum(j, "cause", &mu__idle_cause__descriptor, (int)group->cause);
+		why_put_text(j, "partition", group->partition);
+		why_put_enum(j, "cause", &mu__idle_cause__descriptor, (int)group->cause);
 		json_number(j, "count", group->count);
-		text_or_null(j, "nodes", group->node_list);
+		why_put_text(j, "nodes", group->node_list);
 		json_object_end(j);
 	}
 	json_array_end(j);
@@ -445,22 +440,22 @@ void why_json(struct mu_json *j, const Mu__WhyRow *why, int64_t now_usec)
 		mu_why_responsive(wait->factors, &policy);
 	}
 	json_number(j, "v", 2);
-	text_or_null(j, "summary", (char *)summary.data);
+	why_put_text(j, "summary", (char *)summary.data);
 	json_number(j, "utc_offset_sec", utc_offset_sec(now_usec));
-	text_or_null(j, "policy", (char *)policy.data);
+	why_put_text(j, "policy", (char *)policy.data);
 	put_job(j, why);
 	json_bool(j, "never", wait && wait->never);
 	put_obstacles(j, wait);
-	text_or_null(j, "last_failure", wait ? wait->last_failure : NULL);
+	why_put_text(j, "last_failure", wait ? wait->last_failure : NULL);
 	put_time(j, "expected_start_usec", start_usec);
-	text_or_null(j, "expected_nodes", nodes);
+	why_put_text(j, "expected_nodes", nodes);
 	json_bool(j, "estimated", wait && mu_why_is_estimate(wait));
 	json_bool(j, "incomplete", why->periods_left_out || why->help_cut);
 	put_idle(j, wait);
 	why_stop(why, &stop);
-	text_or_null(j, "stopped", (char *)stop.data);
+	why_put_text(j, "stopped", (char *)stop.data);
 	put_wait(j, why, now_usec);
-	put_event(j, "started_by", why->start);
+	why_put_event(j, "started_by", why->start);
 	if (why->before)
 		put_before(j, why->before);
 	if (why->order) {

@@ -13,6 +13,12 @@ int why_fetch(struct cli *c, uint32_t job, Mu__Query *ask, const Mu__WhyRow **re
 /* Writes the members of the explanation into the open object. NOW_USEC is the time of the answer (C->now_usec). */
 void why_json(struct mu_json *j, const Mu__WhyRow *why, int64_t now_usec);
 
+/* Single members. What is NULL or not known becomes null. */
+void why_put_text(struct mu_json *j, const char *name, const char *text);
+void why_put_number(struct mu_json *j, const char *name, bool known, int64_t value);
+void why_put_enum(struct mu_json *j, const char *name, const ProtobufCEnumDescriptor *type, int number);
+void why_put_event(struct mu_json *j, const char *name, const Mu__Moment *m);
+
 struct why_cause {
 	uint32_t reason;
 	int64_t usec;

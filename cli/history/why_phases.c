@@ -5,42 +5,29 @@
 #include "cli/format/dump.h"
 #include "cli/format/job_value.h"
 #include "cli/history/life.h"
+#include "proto/value/states.h"
+#include "proto/value/why_phrases.h"
+#include "proto/value/why_stall.h"
 
-static const struct phase_text {
-	const char *name, *meaning;
-} PHASES[] = {
-    {"unknown", "this command is older than the node's agent"},
-    [MU__RUN_PHASE__RUN_ACCEPTED] = {"accepted", "the node has received the job"},
-    [MU__RUN_PHASE__RUN_PROLOG] = {"prolog", "the Prolog has not ended"},
-    [MU__RUN_PHASE__RUN_WAITING] =
-	{"waiting", "its other nodes, PrologSlurmctld, script, user, GPUs or files are not ready"},
-    [MU__RUN_PHASE__RUN_RUNNING] = {"running", "its processes can run there"},
-    [MU__RUN_PHASE__RUN_STOPPING] = {"stopping", "its processes have not all exited"},
-    [MU__RUN_PHASE__RUN_CLEANING] = {"cleaning", "its cgroup and GPUs are being freed"},
-    [MU__RUN_PHASE__RUN_EPILOG] = {"epilog", "the Epilog has not ended"},
-    [MU__RUN_PHASE__RUN_CHECKING] = {"checking", "the HealthCheckProgram has not ended"},
-    [MU__RUN_PHASE__RUN_REMOVING] = {"removing", "its private directories and images are being removed"},
-};
-
-static const struct phase_text *text_of(uint32_t phase)
+static void describe_phase(const Mu__PhaseNodes *group, struct mu_buf *out)
 {
-	return &PHASES[phase < sizeof PHASES / sizeof *PHASES ? phase : 0];
+	const struct mu_stall_text *text = mu_why_stall_text(group);
+
+	mu_buf_printf(out, "Phase on %s: %s since ", group->node_list ? group->node_list : "?", text->name);
+	why_print_date(group->since_usec, &cli_zone, out);
+	if (group->node_count > 1 && group->longest_node)
+		mu_buf_printf(out, " (first on %s)", group->longest_node);
+	mu_buf_printf(out, "; %s.", text->meaning);
+	mu_why_stall_limit(group, &cli_zone, out);
 }
 
 void why_print_phases(const struct cli *c, const Mu__WhyRow *why)
 {
 	for (size_t i = 0; i < why->n_run_phase; i++) {
-		const Mu__PhaseNodes *group = why->run_phase[i];
-		const struct phase_text *text = text_of(group->phase);
-		char since[32];
+		MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 
-		if (!group->node_list || !group->longest_node)
-			continue;
-		mu_date_print(group->since_usec, &cli_zone, since);
-		fprintf(c->out, "Phase on %s: %s since %s", group->node_list, text->name, since);
-		if (group->node_count > 1)
-			fprintf(c->out, " (first on %s)", group->longest_node);
-		fprintf(c->out, "; %s.\n", text->meaning);
+		describe_phase(why->run_phase[i], &text);
+		fprintf(c->out, "%s\n", (char *)text.data);
 	}
 }
 
@@ -59,6 +46,28 @@ static void print_idle_gpus(const struct cli *c, const Mu__JobRow *job)
 	else
 		fprintf(c->out, "%s waiting job can preempt it, unless it uses a GPU again.\n",
 			idle->warning_over ? "Any" : "After its warning time any");
+}
+
+static void print_launch_delay(const struct cli *c, int64_t usec, const char *cause)
+{
+	enum { SMALLEST_SEC = 3, SECOND_USEC = 1000000 };
+	char span[32];
+
+	mu_span_print(usec / SECOND_USEC, 0, span);
+	if (usec / SECOND_USEC >= SMALLEST_SEC)
+		fprintf(c->out, "Once it had its nodes, it waited %s for %s.\n", span, cause);
+}
+
+void why_print_slow_launch(const struct cli *c, const Mu__WhyRow *why, const struct job_run *run)
+{
+	if (!why->start || !why->job->start_usec)
+		return;
+	print_launch_delay(c, why->job->start_usec - why->job->start_moved_usec - why->start->time_usec,
+			   "a boot, PrologSlurmctld or --wait-all-nodes");
+	for (size_t i = 0; i < run->record->n_step; i++)
+		if (run->record->step[i]->step == MU_STEP_BATCH && !why->job->resize_usec)
+			print_launch_delay(c, run->record->step[i]->start_usec - why->job->start_usec,
+					   "the Prolog and the launch of its script");
 }
 
 void why_print_progress(const struct cli *c, const Mu__JobRow *job)
@@ -89,19 +98,34 @@ void why_put_progress(struct mu_json *json, const Mu__JobRow *job, int64_t now_u
 		json_text(json, "idle_gpus", job_idle_gpu_mark(job));
 }
 
+static void put_group(struct mu_json *json, const Mu__PhaseNodes *group, bool is_own)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+
+	if (is_own)
+		describe_phase(group, &text);
+	else
+		mu_why_stall(group, &cli_zone, &text);
+	json_object(json, NULL);
+	json_text(json, "phase", mu_why_stall_text(group)->name);
+	why_put_text(json, "nodes", group->node_list);
+	json_number(json, "node_count", group->node_count);
+	json_number(json, "since_usec", group->since_usec);
+	why_put_text(json, "first_node", group->longest_node);
+	why_put_number(json, "until_usec", group->has_until_usec, group->until_usec);
+	why_put_number(json, "job_id", group->job, group->job ? group->job->job : 0);
+	json_text(json, "text", (char *)text.data);
+	json_object_end(json);
+}
+
 void why_put_phases(struct mu_json *json, const Mu__WhyRow *why)
 {
 	json_array(json, "phases");
-	for (size_t i = 0; i < why->n_run_phase; i++) {
-		const Mu__PhaseNodes *group = why->run_phase[i];
-
-		json_object(json, NULL);
-		json_text(json, "phase", text_of(group->phase)->name);
-		json_text(json, "nodes", group->node_list);
-		json_number(json, "node_count", group->node_count);
-		json_number(json, "since_usec", group->since_usec);
-		json_text(json, "first_node", group->longest_node);
-		json_object_end(json);
-	}
+	for (size_t i = 0; i < why->n_run_phase; i++)
+		put_group(json, why->run_phase[i], true);
+	json_array_end(json);
+	json_array(json, "stalls");
+	for (size_t i = 0; why->wait && i < why->wait->n_stall; i++)
+		put_group(json, why->wait->stall[i], false);
 	json_array_end(json);
 }

@@ -3,10 +3,13 @@
 #define CLI_HISTORY_WHY_PHASES_H
 
 #include "cli/history/why_json.h"
+#include "cli/history/runs.h"
 
 /* Prints one line for each phase. */
 void why_print_phases(const struct cli *c, const Mu__WhyRow *why);
-/* Adds the member "phases". */
+/* Prints what kept RUN, the job's latest, from beginning once it had its nodes, if that took some seconds. */
+void why_print_slow_launch(const struct cli *c, const Mu__WhyRow *why, const struct job_run *run);
+/* Adds the members "phases" and "stalls". */
 void why_put_phases(struct mu_json *json, const Mu__WhyRow *why);
 void why_print_progress(const struct cli *c, const Mu__JobRow *job);
 /* Adds the members "last_progress_usec", "paused_until_usec" and "idle_gpus", each only if the job has it. */

@@ -13,6 +13,7 @@
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/history/slice.h"
+#include "cli/submit/wait_cause.h"
 #include "cli/submit/allocate.h"
 #include "cli/submit/environment.h"
 #include "cli/submit/foreign.h"
@@ -346,6 +347,7 @@ static int submit(struct cli *c, const struct cli_args *args, struct cli_part *p
 	if (cli_args_has(args, OPT_receipt) &&
 	    receipt_write(c, receipt, reply->job, reply->pos, spec->script_hash))
 		return 1;
+	cli_warn_if_never(c, reply->job);
 	return cli_args_has(args, OPT_wait) ? wait_for(c, reply->job) : 0;
 }
 

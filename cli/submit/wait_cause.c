@@ -9,9 +9,19 @@
 #include "proto/value/states.h"
 #include "proto/value/why.h"
 
-void cli_say_wait_cause(struct cli *c, const Mu__JobRow *job, uint32_t *told_reason)
+static void say_cause(struct cli *c, const Mu__WhyRow *why)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	const char *remedy = mu_why_certain_remedy(why->wait);
+
+	why_summary(why->job, why->wait, &text);
+	cli_say(c, "%s", (const char *)text.data);
+	if (remedy)
+		cli_say(c, "What helps: %s", remedy);
+}
+
+void cli_say_wait_cause(struct cli *c, const Mu__JobRow *job, uint32_t *told_reason)
+{
 	uint32_t reason = job->reason == REASON_Priority ? REASON_Resources : job->reason;
 	Mu__Query query = MU__QUERY__INIT;
 	const Mu__WhyRow *why;
@@ -23,10 +33,17 @@ void cli_say_wait_cause(struct cli *c, const Mu__JobRow *job, uint32_t *told_rea
 	query.has_no_periods = query.no_periods = true;
 	if (why_fetch(c, job->id, &query, &why, &(struct mu_err){0}) || !why->wait)
 		return;
-	why_summary(why->job, why->wait, &text);
-	cli_say(c, "%s", (const char *)text.data);
-	const char *remedy = mu_why_certain_remedy(why->wait);
+	say_cause(c, why);
+}
 
-	if (remedy)
-		cli_say(c, "What helps: %s", remedy);
+void cli_warn_if_never(struct cli *c, uint32_t job)
+{
+	Mu__Query query = MU__QUERY__INIT;
+	const Mu__WhyRow *why;
+
+	if (c->quiet || !isatty(STDERR_FILENO))
+		return;
+	query.has_slim = query.slim = true;
+	if (!why_fetch(c, job, &query, &why, &(struct mu_err){0}) && why->wait && why->wait->never)
+		say_cause(c, why);
 }

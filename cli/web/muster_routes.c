@@ -21,6 +21,7 @@ static const struct web_param why_params[] = {
     {"what_would_help", WEB_FLAG, "--what-would-help",
      "Also look for changes that would start the job sooner"},
     {"verbose", WEB_FLAG, "--verbose", "Explain the longest past periods, however long that takes"},
+    {"quick", WEB_FLAG, "--quick", "Explain the past only as far as that is cheap"},
     {0},
 };
 

@@ -9,6 +9,8 @@
 #include "proto/config/keys.h"
 #include "proto/schema/conf.pb-c.h"
 
+enum { MU_HEALTH_CHECK_TIMEOUT_SEC = 60 };
+
 /* -1 if there is no limit. */
 int64_t mu_program_timeout_sec(const Mu__Config *config); /* PrologEpilogTimeout alone */
 int64_t mu_prolog_timeout_sec(const Mu__Config *config, uint32_t feature_version);

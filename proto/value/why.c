@@ -12,8 +12,24 @@
 #include "proto/value/why_order.h"
 #include "proto/value/why_phrases.h"
 #include "proto/value/why_quota.h"
+#include "proto/value/why_stall.h"
 
 #define KIND(name) MU__OBSTACLE_KIND__OBSTACLE_##name
+
+static bool is_queue_reason(uint32_t reason)
+{
+	return reason == REASON_Resources || reason == REASON_Priority;
+}
+
+bool mu_why_same_wait(uint32_t reason, uint32_t other)
+{
+	return reason == other || (is_queue_reason(reason) && is_queue_reason(other));
+}
+
+bool mu_why_is_same_job(const Mu__JobRow *job, uint32_t id)
+{
+	return id == job->id || id == job->array_job || id == job->het_job;
+}
 
 static void print_components(const Mu__WaitRow *w, struct mu_buf *out)
 {
@@ -515,11 +531,33 @@ void mu_why_cause(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_bu
 		}
 }
 
+/* Plans and simulations expect nodes to clean up at once, so a start that is due says nothing beside a stall. */
+static bool is_stalled(const Mu__WaitRow *w)
+{
+	const char *nodes;
+	int64_t start_usec = mu_why_start(w, &nodes);
+
+	return w->n_stall && start_usec && start_usec <= w->now_usec + SAME_START_USEC;
+}
+
+static void print_stalls(const Mu__WaitRow *w, size_t first, size_t most, const struct mu_zone *zone, struct mu_buf *out)
+{
+	for (size_t i = first; i < w->n_stall && i < most; i++) {
+		mu_why_stall(w->stall[i], zone, out);
+		mu_buf_str(out, "\n");
+	}
+}
+
 void mu_why_summary(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
 {
 	const char *nodes;
 	int64_t start_usec = mu_why_start(w, &nodes);
 
+	if (is_stalled(w)) {
+		mu_buf_str(out, "is due to start. ");
+		mu_why_stall(w->stall[0], zone, out);
+		return;
+	}
 	if (start_usec) {
 		mu_buf_printf(out, "is %s to start ", mu_why_is_estimate(w) ? "estimated" : "expected");
 		if (start_usec > w->now_usec) {
@@ -619,6 +657,7 @@ static void print_fully(const Mu__WaitRow *w, const struct mu_zone *zone, struct
 
 	for (size_t i = 0; i < count; i++)
 		print_obstacle(w, w->n_obstacle ? w->obstacle[i] : &only, zone, out);
+	print_stalls(w, 0, SIZE_MAX, zone, out);
 	if (w->on_expected_nodes)
 		mu_buf_str(out, "These are the obstacles on its expected nodes. An early end of other jobs could start it elsewhere.\n");
 	print_idle(w, zone, out);
@@ -758,6 +797,7 @@ static void print_briefly(const Mu__WaitRow *w, const struct mu_zone *zone, stru
 			print_further_obstacle(w, w->obstacle[i], zone, out);
 	if (others > BRIEF_OBSTACLES)
 		mu_buf_printf(out, "It has %zu more obstacle%s.\n", others - BRIEF_OBSTACLES, why_plural(others - BRIEF_OBSTACLES));
+	print_stalls(w, is_stalled(w) ? 1 : 0, BRIEF_ITEMS, zone, out);
 	if (w->earlier_tasks)
 		mu_buf_printf(out, "%u earlier task%s of its array %s first.\n", w->earlier_tasks, why_plural(w->earlier_tasks),
 			      w->earlier_tasks == 1 ? "starts" : "start");
@@ -769,7 +809,7 @@ static void print_briefly(const Mu__WaitRow *w, const struct mu_zone *zone, stru
 	print_preemption(w, zone, out);
 	int64_t start_usec = mu_why_start(w, &nodes);
 
-	if (start_usec && w->planned && has_start(w) && start_usec != w->start_usec) {
+	if (start_usec && w->planned && has_start(w) && start_usec != w->start_usec && !is_stalled(w)) {
 		mu_buf_str(out, "squeue --start shows the present plan, ");
 		why_print_clock(w, w->start_usec, zone, out);
 		mu_buf_str(out, ", which will change as other jobs end.\n");

@@ -9,6 +9,13 @@
 #include "proto/schema/why.pb-c.h"
 #include "proto/value/why_obstacle.h"
 
+#define MU_WAIT_EVENT(name) MU__WAIT_EVENT_KIND__WAIT_##name
+
+/* Whether two pending reasons mean the same wait, as Resources and Priority do. */
+bool mu_why_same_wait(uint32_t reason, uint32_t other);
+/* Whether a request for job ID concerns JOB, which may be a task or a component of it. */
+bool mu_why_is_same_job(const Mu__JobRow *job, uint32_t id);
+
 /* The expected start and, where known, its nodes: simulated if possible, else planned or estimated. 0: none. */
 int64_t mu_why_start(const Mu__WaitRow *wait, const char **ret_nodes);
 

@@ -18,13 +18,14 @@
 #include "query/read/why.h"
 #include "query/read/quotas.h"
 #include "query/read/queue_excerpt.h"
-#include "query/store/ckpt.h"
+#include "query/read/wait_event.h"
+#include "query/read/wait_story.h"
 #include "query/store/past.h"
 #include "proto/value/depend.h"
+#include "proto/value/why.h"
 #include "sched/why.h"
 
 enum { LIFE_MAX = 20000, SPANS_EXPLAINED = 6, RUN_ENDS_MAX = 32 };
-enum { STEPS_PER_PAST_ROW = 60, STEPS_PER_PAST_ENTRY = 400 };
 
 struct why {
 	struct answer *a;
@@ -34,6 +35,7 @@ struct why {
 	size_t count;
 	bool waits;	/* at the answer's moment */
 	uint32_t array; /* the row in which a task of an array waited with others; 0: none */
+	uint64_t own_pos; /* where that task got its own row */
 	bool has_present; /* the answer's moment is now, and its rows are in memory */
 	struct queue_excerpt present;
 	int64_t steps_left;
@@ -108,7 +110,7 @@ static int explain_present(struct why *w, const struct sch_state *st, void *arg)
 	w->steps_left -= for_help;
 	sch_explain_start(st, &w->steps_left, w->a->arena, w->row.wait);
 	w->steps_left += for_help;
-	return 0;
+	return answer_wait_stalls(w->a, st, w->row.wait);
 }
 
 /* ---- the job ---- */
@@ -283,15 +285,14 @@ static int causes(struct why *w)
  * longest is the whole answer, so that is a query of the history and costs what --at does. */
 static int afford_state(struct why *w, uint64_t pos, bool is_main_cause, bool *ret)
 {
-	uint64_t rows = 0, entries = 0;
+	int64_t steps;
 
 	if (is_main_cause || w->a->query->all_periods) {
 		w->steps_left = w->a->query->all_periods ? SCH_WHY_STEPS : SCH_WHY_STEPS / 2;
 		*ret = true;
 		return 0;
 	}
-	int code = view__ckpt_distance(w->a->source.v, pos, &rows, &entries, w->a->err);
-	int64_t steps = (int64_t)rows * STEPS_PER_PAST_ROW + (int64_t)entries * STEPS_PER_PAST_ENTRY;
+	int code = story_state_steps(w->a, pos, &steps);
 
 	*ret = steps < w->steps_left * 2 / 3;
 	if (*ret)
@@ -575,13 +576,29 @@ static int say_before(struct why *w, uint32_t other)
 
 /* ---- help ---- */
 
+/* The start that advice has to beat. INT64_MAX: time alone does not start the job; 0: unknown. */
+static int64_t start_to_beat(const struct why *w)
+{
+	const char *nodes;
+
+	if (!w->row.wait || w->row.wait->earlier_tasks)
+		return 0;
+	int64_t start_usec = mu_why_start(w->row.wait, &nodes);
+
+	return !start_usec && w->row.wait->simulated ? INT64_MAX : start_usec;
+}
+
 static int find_help(struct why *w, const struct sch_state *st, void *arg)
 {
 	int64_t by = w->a->query->help_by_usec;
 
 	if (w->steps_left < SCH_WHY_STEPS / 4) /* The cluster is so large that loading it has taken the rest. */
 		w->steps_left = SCH_WHY_STEPS / 4;
-	return sch_explain_help(st, w->id, by ? by : sch_now_usec(st), &w->steps_left, w->a->arena, &w->row);
+	int code = sch_explain_help(st, w->id, by ? by : sch_now_usec(st), &w->steps_left, w->a->arena, &w->row);
+
+	if (code == 0 && !by && start_to_beat(w))
+		sch_explain_sooner(st, w->id, start_to_beat(w), &w->steps_left, w->a->arena, &w->row);
+	return code;
 }
 
 /* The State to decide over again: at the moment asked for, where that has passed; as it is, where the job waits; as it
@@ -622,6 +639,7 @@ static int array_life(struct why *w)
 		n++;
 	}
 	memcpy(all + n, w->life, w->count * sizeof *all);
+	w->own_pos = w->life[0]->pos;
 	w->life = all;
 	w->count += n;
 	w->array = array;
@@ -709,6 +727,8 @@ int answer_why(struct answer *a)
 		code = hide_private(a, w.row.span[i]->wait);
 	if (code == 0 && w.row.before)
 		code = hide_private(a, w.row.before->wait);
+	if (code == 0 && a->query->with_story)
+		code = answer_wait_story(a, w.life, w.count, w.own_pos, &w.row);
 	if (code)
 		return code;
 	size_t len = protobuf_c_message_get_packed_size(&w.row.base);

@@ -30,6 +30,7 @@ struct search {
 	size_t entry;		 /* and which of its GRES */
 	uint32_t
 	    leader_id; /* set while the first component is tried in place of the one that was asked about */
+	bool wants_earliest; /* in place of the smallest change that is in time */
 	Mu__WhyRow *ret;
 };
 
@@ -128,8 +129,13 @@ static Mu__Help *add_help(struct search *s, const char *what, struct sch_change_
 	SCH_SET(help, preempts, result.preempts);
 	SCH_SET(help, own_account_victims, result.own_account_victims);
 	SCH_SET(help, job, s->leader_id);
-	if (s->ret->n_help < HELP_LIST_MAX)
-		s->ret->help[s->ret->n_help++] = help;
+	if (s->ret->n_help == HELP_LIST_MAX)
+		return help;
+	size_t at = s->ret->n_help++;
+
+	for (; at && s->ret->help[at - 1]->start_usec > help->start_usec; at--)
+		s->ret->help[at] = s->ret->help[at - 1];
+	s->ret->help[at] = help;
 	return help;
 }
 
@@ -149,7 +155,7 @@ static bool advise(struct search *s, const struct sch_job_change *change, struct
 		result = sch__confirm_change(&s->t, change, result);
 	if (result.verdict != SCH_CHANGE_HELPS)
 		return false;
-	if (s->leader_id && is_advised(s, name_of(s, change), to))
+	if ((s->leader_id || s->wants_earliest) && is_advised(s, name_of(s, change), to))
 		return true;
 	Mu__Help *help = add_help(s, name_of(s, change), result);
 
@@ -277,7 +283,10 @@ static struct number_trial try_from(struct search *s, uint64_t from, uint64_t be
 static struct number_trial largest_below(struct search *s, uint64_t least, uint64_t present)
 {
 	struct number_trial good = try_from(s, least, present);
+	int64_t by_usec = s->t.by_usec;
 
+	if (s->wants_earliest && good.result.verdict == SCH_CHANGE_HELPS)
+		s->t.by_usec = good.result.start_usec;
 	for (uint64_t bad = present;
 	     good.result.verdict == SCH_CHANGE_HELPS && bad - good.number > good.number / 64 + 1;) {
 		uint64_t middle = good.number + (bad - good.number) / 2;
@@ -288,6 +297,7 @@ static struct number_trial largest_below(struct search *s, uint64_t least, uint6
 		else
 			bad = middle;
 	}
+	s->t.by_usec = by_usec;
 	return good;
 }
 
@@ -593,7 +603,7 @@ static void try_options_of_leader(struct search *own)
 
 	if (!leader || leader->state != JOB_PENDING || !sch__first_part(st, leader))
 		return;
-	struct search s = {.leader_id = leader->id, .ret = own->ret};
+	struct search s = {.leader_id = leader->id, .wants_earliest = own->wants_earliest, .ret = own->ret};
 
 	sch__change_trials_init(st, leader, own->t.by_usec, own->t.steps_left, own->t.arena, &s.t);
 	try_all_options(&s);
@@ -627,4 +637,23 @@ int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, i
 	ret->help_by_usec = by_usec;
 	SCH_SET(ret, help_cut, s.t.is_cut);
 	return 0;
+}
+
+void sch_explain_sooner(const struct sch_state *st, uint32_t id, int64_t start_usec, int64_t *steps_left,
+			struct mu_arena *arena, Mu__WhyRow *ret)
+{
+	int64_t now_usec = st->cluster->now_usec;
+	int64_t wait_usec = MU_MIN(start_usec - now_usec, SCH_NO_LIMIT_SEC / 2 * SCH_USEC);
+	struct search s = {.wants_earliest = true, .ret = ret};
+
+	if (wait_usec < MINUTE_SEC * SCH_USEC || (ret->n_help && !ret->help[0]->to))
+		return;
+	sch__change_trials_init(st, sch__job(st, id), now_usec + wait_usec / 10 * 9, steps_left, arena, &s.t);
+	try_all_options(&s);
+	try_options_of_leader(&s);
+	ret->help_tried += s.t.count;
+	SCH_SET(ret, help_cut, ret->help_cut || s.t.is_cut);
+	SCH_SET(ret, help_any_sooner, true);
+	for (size_t i = 0; i < ret->n_help && start_usec != INT64_MAX; i++)
+		SCH_SET(ret->help[i], saved_usec, start_usec - ret->help[i]->start_usec);
 }

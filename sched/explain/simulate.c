@@ -250,3 +250,22 @@ int64_t sch__simulate_start(struct sch_state *copy, uint32_t id, const uint32_t 
 	*steps_left = s.steps_left;
 	return s.started ? s.now_usec : 0;
 }
+
+void sch__simulate_cycles(struct sch_state *copy, int64_t time_usec, int64_t *steps_left)
+{
+	struct simulation s = {
+	    .st = copy, .now_usec = time_usec ? time_usec : copy->cluster->now_usec, .steps_left = *steps_left};
+
+	if (time_usec)
+		tick(&s);
+	while (s.steps_left > 0) {
+		mu_arena_reset(&s.arena);
+		if (sch_work_count(copy) || sch__priorities_mixed(copy))
+			tick(&s);
+		else if (!decide(&s))
+			break;
+	}
+	sch_changes_free(&s.changes);
+	mu_arena_free(&s.arena);
+	*steps_left = s.steps_left;
+}

@@ -19,5 +19,7 @@ struct sch_simulated_end {
  * Appends each struct sch_simulated_end to ENDS, which may be NULL. */
 int64_t sch__simulate_start(struct sch_state *copy, uint32_t id, const uint32_t *task, int64_t until_usec,
 			    int64_t *steps_left, struct mu_buf *ends);
+/* Runs the scheduler on COPY until it rests, after a tick at TIME_USEC unless that is 0. Nodes report nothing. */
+void sch__simulate_cycles(struct sch_state *copy, int64_t time_usec, int64_t *steps_left);
 
 #endif

@@ -351,8 +351,9 @@ def test_adoption_bounds_the_json_of_why(t):
         why = client.get("%swhy/%d%s" % (rest.MUSTER, job, query)).ok()
         return why["incomplete"], "JobHeldUser" in [obstacle["reason"] for obstacle in why["periods"][0]["obstacles"]]
     equal(first_period(), (False, True), "the answer before the adoption")
-    check("Past periods of why" in adopt(c), "the adoption does not name the change")
-    equal(first_period(), (True, False), "the answer after the adoption")
+    adopt(c)
+    equal(first_period(), (False, True), "the answer after the adoption")
+    equal(first_period("?quick=true"), (True, False), "the quick answer")
     equal(first_period("?verbose=true"), (False, True), "the verbose answer")
     c.run("scancel", "-u", "root").ok()
 

@@ -1,9 +1,11 @@
 """The advice of muster why works as it is printed, and its answer is about the task or the dependency that matters."""
 import datetime
 import json
+import pty
 import re
+import subprocess
 
-from harness import USER, check, equal, test, wait_until
+from harness import USER, check, equal, local, test, wait_until
 from test_explain import OPERATOR, has, wait_running, with_roles
 
 
@@ -68,9 +70,42 @@ def test_why_task_and_root(t):
     has(why("%d_9" % array), "Job %d_9 is expected to start" % array)
     held = c.sbatch("--begin=now+1hour", "--wrap", "true", user=USER)
     c.run("scontrol", "hold", held, user=OPERATOR).ok()
-    has(why(held, "--what-would-help"), "an operator or administrator must run scontrol release %d first" % held)
+    has(why(held, "--what-would-help"), "scontrol release %d (by an operator or administrator): starts at" % held)
     job = c.sbatch("-dafterok:%d" % held, "--wrap", "true", user=USER)
     has(why(job), "afterok:%d, and job %d is held by %s." % (held, held, OPERATOR), "release of the held job by an operator")
     job = c.sbatch("-dafterok:%d?afterok:%d_1" % (held, array), "-t5", "--mem=10", "--wrap", "true", user=USER)
     has(why(job).splitlines()[0], "is expected to start", "It depends on afterok:%d_1" % array)
     c.run("scancel", "-u", USER).ok()
+
+
+@test(sizes="ci full", prolog=False)
+def test_advice_by_time_saved(t):
+    """No change starts the job at once: one waits for a GraceTime, and one for a shorter job."""
+    settings = {"KillWait": "1", "AccountingStorageEnforce": "qos", "PreemptType": "preempt/qos", "PreemptMode": "CANCEL"}
+    c = with_roles(t, controllers=1, nodes=2, settings=settings)
+    for line in ("modify qos normal set gracetime=300", "add qos urgent preempt=normal", "modify user %s set qos+=urgent" % USER):
+        c.run("sacctmgr", "-i", *line.split()).ok()
+    for limit in ("-t120", "-t600"):
+        wait_running(c, c.sbatch("--exclusive", limit, "--wrap", "sleep 300"))
+    job = c.sbatch("-N2", "-t60", "--wrap", "true", user=USER)
+    said = c.run("muster", "why", job, "--what-would-help", user=USER).ok().out
+    advice = re.findall(r"JobId=\d+ (\S+) .*; saves (\d\d):(\d\d)", said)
+    equal([(change, round(int(hours) + int(minutes) / 60)) for change, hours, minutes in advice], [("QOS=urgent", 10), ("NumNodes=1", 8)], said)
+    c.run("scancel", "-u", "root," + USER).ok()
+
+
+@test(sizes="ci full", prolog=False)
+def test_sbatch_says_never(t):
+    c = t.cluster(controllers=1, nodes=1)
+    c.run("scontrol", "update", "partitionname=debug", "maxtime=1-0").ok()
+
+    def on_terminal(*options):
+        reader, writer = pty.openpty()
+        with open(reader) as terminal, open(writer, "w") as stderr:
+            subprocess.run(["sbatch", *options, "--wrap", "true"], env=local.environment(c.c), cwd=c.home, stdout=subprocess.DEVNULL,
+                           stderr=stderr, check=True)
+            print("end", file=stderr, flush=True)
+            return "".join(iter(terminal.readline, "end\n"))
+    has(on_terminal("-t3-0"), "can never start", "MaxTime=1-00:00:00", "What helps: ")
+    equal([on_terminal("-t3-0", "-Q"), on_terminal("-t10", "-H")], ["", ""], "the messages with --quiet, and for a job that can start")
+    equal(c.run("sbatch", "-t3-0", "--wrap", "true").ok().err, "", "the messages without a terminal")

@@ -12,7 +12,7 @@ def test_why_names_authors(t):
 
     def why(*words):
         text = c.run("muster", "why", *words, user=USER).ok().out
-        check("--as-of" in words or not re.search(r"@\d|None|uid|4294967", text), "internal names in %r", text)
+        check("--as-of" in words or not re.search(r"(?<!, )@\d|None|uid|4294967", text), "internal names in %r", text)
         return text
     running = c.sbatch("--exclusive", "-t60", "--wrap", "sleep 300", user=USER)
     wait_running(c, running)

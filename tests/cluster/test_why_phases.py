@@ -6,13 +6,13 @@ from harness import USER, check, equal, local, test, wait_until
 from test_progress import release, until
 
 
-def phases(c, job, *words):
-    return json.loads(c.run("muster", "why", job, "--json=2", *words, user=USER).ok().out)["phases"]
+def phases(c, job, *words, user=USER):
+    return json.loads(c.run("muster", "why", job, "--json=2", *words, user=user).ok().out)["phases"]
 
 
-def wait_phases(c, job, **expected):
+def wait_phases(c, job, user=USER, **expected):
     def reached():
-        seen = phases(c, job)
+        seen = phases(c, job, user=user)
         if {group["phase"]: group["nodes"] for group in seen} != expected:
             raise ValueError(seen)
         return seen
@@ -62,3 +62,62 @@ def test_why_phases(t):
     c.wait_idle()
     equal(phases(c, job), [], "the phases of a finished job")
     equal(phases(c, job, "--at", "@%d" % position), before, "the phases in the past")
+
+
+def wait_said(c, job, *pieces, user="root"):
+    def said():
+        text = c.run("muster", "why", job, user=user).ok().out
+        if not all(piece in text for piece in pieces):
+            raise ValueError(text)
+        return text
+    return wait_until("%r" % (pieces,), 60, said)
+
+
+def allowed_sec(group):
+    return (group["until_usec"] - group["since_usec"]) / 1e6
+
+
+@test(sizes="ci full", prolog=False, seconds=240)
+def test_why_site_programs(t):
+    c = t.cluster(controllers=1, nodes=1, settings={"PrivateData": "jobs", "PrologTimeout": 500, "EpilogTimeout": 700}, start=False)
+    for key in ("PrologSlurmctld", "Epilog", "HealthCheckProgram"):
+        c.c["set"][key] = c.script("#!/bin/sh\ncd %s\n%s\n" % (c.home, until(key)), key + ".sh")
+    c.c["set"]["HealthCheckInterval"] = 3600
+    c.start("c1")
+    c.leader()
+    c.start("n1")
+    first = c.sbatch("--exclusive", "-t10", "--wrap", "true")
+    wait_said(c, first, "It waits for the first health check on n1, since 2", "That times out at 2")
+    release(c, "HealthCheckProgram")
+    (group,) = wait_phases(c, first, "root", prolog_slurmctld="n1")
+    equal(allowed_sec(group), 500, "the limit of PrologSlurmctld")
+    job = c.sbatch("--exclusive", "-t10", "--wrap", "true", user=USER)
+    wait_until("a delay worth telling", 60, lambda: time.time() > group["since_usec"] / 1e6 + 4)
+    release(c, "PrologSlurmctld")
+    wait_said(c, job, "is due to start. It waits for the Epilog of job %d on n1, since 2" % first, "(EpilogTimeout)")
+    wait_said(c, job, "It waits for the Epilog of another job on a node", user=USER)
+    (stall,) = json.loads(c.run("muster", "why", job, "--json=2").ok().out)["stalls"]
+    equal(allowed_sec(stall), 700, "the limit of the Epilog")
+    seen = time.time()
+    wait_until("a delay worth telling", 60, lambda: time.time() > seen + 4)
+    release(c, "Epilog")
+    c.wait_ended(job)
+    wait_said(c, job, "later: it waited for the Epilog of job %d on n1" % first)
+    wait_said(c, first, "for a boot, PrologSlurmctld or --wait-all-nodes")
+
+
+@test(sizes="ci full", prolog=False, seconds=240)
+def test_why_silence_and_boot(t):
+    c = t.cluster(controllers=1, nodes=2, settings={"SlurmdTimeout": 45, "RebootProgram": "/bin/true", "ResumeTimeout": 400, "KillWait": 1})
+    running = c.sbatch("--exclusive", "-wn1", "-t10", "--wrap", "touch began; sleep 300", user=USER)
+    c.read("began", 60)
+    job = c.sbatch("-wn1", "-t10", "--wrap", "true", user=USER)
+    c.kill("n1")
+    booting = c.sbatch("--reboot", "-wn2", "--wrap", "true")
+    (group,) = wait_phases(c, booting, booting="n2")
+    equal(allowed_sec(group), 400, "the limit of the boot")
+    wait_said(c, running, "Phase on n1: silent since 2", "(SlurmdTimeout)")
+    wait_said(c, job, "It waits for an agent that does not respond on n1", "n1 stopped responding, @")
+    c.start("n1")
+    c.run("scancel", job, running, booting).ok()
+    c.wait_ended(job, running)

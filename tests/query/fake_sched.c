@@ -11,6 +11,7 @@
 #include "proto/schema/rows.pb-c.h"
 #include "query/store/pick.h"
 #include "sched/partial.h"
+#include "sched/plan_move.h"
 #include "sched/why.h"
 #include "sched/quota_totals.h"
 
@@ -368,6 +369,17 @@ int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, i
 		     Mu__WhyRow *ret)
 {
 	return MU_ENOENT;
+}
+
+void sch_explain_sooner(const struct sch_state *st, uint32_t id, int64_t start_usec, int64_t *steps_left, struct mu_arena *arena,
+			Mu__WhyRow *ret)
+{
+}
+
+bool sch_explain_move(const struct sch_state *st, const struct sch_plan_move *move, int64_t *steps_left, struct mu_arena *arena,
+		      struct sch_move_cause *ret)
+{
+	return false;
 }
 
 Mu__QueueOrder *sch_explain_order(const struct sch_state *st, uint32_t id, uint32_t other_id, struct mu_arena *arena)

@@ -113,7 +113,15 @@ interface Obstacle {
 }
 interface Cause { reason: string; meaning: string | null; usec: number; blocking_jobs: number[] }
 interface WaitPeriod { from_usec: number; to_usec: number | null; reason: string; event: EventId | null; obstacles: Obstacle[] }
+interface RunPhase { phase: string; text: string }
+interface WaitEvent { text: string; job_id: number | null; event: EventId }
+interface PlanStep {
+  pos: number; time_usec: number; start_usec: number | null; reason: string; first: boolean; started: boolean;
+  delay_usec: number | null; cause: WaitEvent | null;
+}
+interface WaitStory { steps: PlanStep[]; origins: WaitEvent[]; later_jobs: number[]; later_job_count: number; later_text: string | null }
 interface WhyReply extends Reply {
+  story: WaitStory | null; phases: RunPhase[]; stalls: RunPhase[];
   job: { job_id: number; backfilled: boolean }; never: boolean; obstacles: Obstacle[]; last_failure: string | null;
   summary: string | null; idle_text?: string | null; stopped?: string | null; policy: string | null; utc_offset_sec: number;
   expected_start_usec: number | null; expected_nodes: string | null; causes: Cause[]; waited_usec: number;

@@ -28,7 +28,7 @@ static const struct {
 	uint32_t fixed_limit_sec; /* 0: the configuration decides */
 } kind_row[] = {[AGENT_PROLOG] = {"Prolog", "prolog_slurmd", MU_KEY_Prolog},
 		[AGENT_EPILOG] = {"Epilog", "epilog_slurmd", MU_KEY_Epilog},
-		[AGENT_HEALTH] = {"HealthCheckProgram", "health_check", .fixed_limit_sec = HEALTH_LIMIT_SEC},
+		[AGENT_HEALTH] = {"HealthCheckProgram", "health_check", .fixed_limit_sec = MU_HEALTH_CHECK_TIMEOUT_SEC},
 		[AGENT_UNKILLABLE] = {"UnkillableStepProgram", "unkillable_step"},
 		[AGENT_MAIL] = {"MailProg", "mail"},
 		[AGENT_REMOVE] = {"directory cleanup", "remove"},

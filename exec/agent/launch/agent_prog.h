@@ -46,7 +46,6 @@ int64_t agent_prog_due(struct agent *a);
 
 enum {
 	PROGS_MAX = 2 * AGENT_ATTEMPTS_MAX,
-	HEALTH_LIMIT_SEC = 60,
 	FENCE_LIMIT_SEC = 300,
 	CLEAR_LIMIT_SEC = 60
 };

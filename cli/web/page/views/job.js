@@ -11,7 +11,8 @@ import { gpuUse } from "../ui/gpu_use.js";
 import { entryLink, nodesLink } from "../ui/links.js";
 import { badge, card, facts, heading, IDLE_GPU_MARKS } from "../ui/parts.js";
 import { gpuCard, runsCard, stepsCard } from "./job_runs.js";
-import { obstaclesCard, stoppedNotice, waitCard } from "./job_wait.js";
+import { storyCard } from "./job_story.js";
+import { obstaclesCard, phasesNotice, stoppedNotice, waitCard } from "./job_wait.js";
 
 /** A slow explanation is asked for less often, so that it keeps a controller busy a fifth of the time at most. */
 const IDLE_FACTOR = 4;
@@ -138,7 +139,7 @@ class Explanation {
     const began = performance.now();
     if (this.isLoading || began < this.nextMsec) return;
     this.isLoading = true;
-    const result = await get(`why/${encodeURIComponent(this.id)}`, { at }).catch((error) => error);
+    const result = await get(`why/${encodeURIComponent(this.id)}`, { at, quick: "true" }).catch((error) => error);
     this.isLoading = false;
     if (at !== this.at) {
       this.refresh(this.at);
@@ -193,12 +194,12 @@ export function jobView(id) {
             heading([`Job ${job.id} `, h("span", { id: "job-name", class: "light" }, job.name), " ", badge(job.state)]), actionButtons(job)),
           notices(reply),
           !reply.imported && explanation.placeholder(job),
-          why && [stoppedNotice(why), runsCard(why, details.run), job.waiting && obstaclesCard(why)],
+          why && [stoppedNotice(why), phasesNotice(why), runsCard(why, details.run), job.waiting && obstaclesCard(why)],
           summaryCard(reply, why));
         update(below,
           details.run && [gpuCard(details.run, params), stepsCard(details.run, usec)],
           filesCard(details, scripts.get(key) || null),
-          why && waitCard(why),
+          why && [storyCard(why), waitCard(why)],
           !reply.imported && stateChangesCard(reply, job.job_id));
       };
       draw();

@@ -36,6 +36,12 @@ function zoneNote({ utc_offset_sec: offset, expected_start_usec: start }) {
 export const stoppedNotice = (why) => why.stopped && h("div", { class: "notice" }, h("strong", {}, why.stopped), zoneNote(why));
 
 /** @param {WhyReply} why */
+export function phasesNotice(why) {
+  const slow = [...why.phases, ...why.stalls].filter(({ phase }) => phase !== "running");
+  return slow.length > 0 && h("div", { id: "phases", class: "notice warn" }, slow.map(({ text }) => h("p", {}, text)), !why.summary && !why.stopped && zoneNote(why));
+}
+
+/** @param {WhyReply} why */
 export function obstaclesCard(why) {
   const { job, obstacles, summary, idle_text: idle, policy } = why;
   return obstacles.length > 0 && card("Why it does not start",

@@ -1,0 +1,12 @@
+/* cli/history/why_story.h: the story of a wait, as text and as JSON. Both block: they ask for the settings of the
+ * events that the caller may read. */
+#ifndef CLI_HISTORY_WHY_STORY_H
+#define CLI_HISTORY_WHY_STORY_H
+
+#include "cli/history/why_json.h"
+
+void why_print_story(struct cli *c, const Mu__WhyRow *why);
+/* Adds the member "story". */
+void why_put_story(struct cli *c, struct mu_json *json, const Mu__WhyRow *why);
+
+#endif

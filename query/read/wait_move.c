@@ -1,0 +1,184 @@
+/* query/read/wait_move.c: see wait_move.h. */
+#include "query/read/wait_move.h"
+
+#include <stdlib.h>
+
+#include "proto/base/min_max.h"
+#include "proto/schema/event_type.h"
+#include "proto/value/why.h"
+#include "proto/value/why_event.h"
+#include "query/read/phase_nodes.h"
+#include "query/store/moment_index.h"
+#include "query/store/past.h"
+#include "sched/why.h"
+
+/* The scheduler reacts to an event at once, so only the entries just before a move are searched. */
+enum { WINDOW_ENTRIES = 256, WINDOW_EVENTS = 2048, WINDOW_USEC = 30000000 };
+enum { SECOND_USEC = 1000000, OVERDUE_USEC = 60 * SECOND_USEC };
+
+static int in_log_order(const void *a, const void *b)
+{
+	const struct sch_logged_event *x = a, *y = b;
+
+	if (x->at.pos != y->at.pos)
+		return x->at.pos < y->at.pos ? -1 : 1;
+	return (int)x->part - (int)y->part;
+}
+
+/* Gives MOVE the events that its first step had not seen. They are in WINDOW. */
+static int read_window(struct story *s, struct mu_buf *window, struct sch_plan_move *move)
+{
+	uint64_t seen_pos = move->from->pos - 1;
+
+	for (uint64_t pos = move->to->pos; pos > seen_pos && move->to->pos - pos < WINDOW_ENTRIES && move->event_count < WINDOW_EVENTS; pos--) {
+		size_t first = move->event_count;
+		int code = story_read_entry(s, pos, window);
+		size_t count = window->len / sizeof *move->event;
+
+		move->event = (const void *)window->data;
+		if (code)
+			return code;
+		if (first < count && move->to->time_usec - move->event[first].at.time_usec > WINDOW_USEC)
+			break;
+		move->event_count = count;
+		for (size_t i = first; i < count && pos == move->from->pos; i++) {
+			struct face face;
+
+			view__moment_event_face(move->event[i].bytes, &face);
+			if (face.kind == MU__EVENT__KIND_DECIDED)
+				seen_pos = pick_number(face.body, PB_Decided_basis);
+		}
+	}
+	if (move->event_count)
+		qsort(window->data, move->event_count, sizeof *move->event, in_log_order);
+	return 0;
+}
+
+static bool starts_task(struct story *s, const struct sch_plan_move *move)
+{
+	for (size_t i = move->event_count; i-- && move->event[i].at.pos == move->to->pos;) {
+		const Mu__Event *e = story_decode(s, &move->event[i]);
+
+		for (size_t k = 0; e && e->kind_case == MU__EVENT__KIND_DECIDED && k < e->decided->n_start; k++)
+			if (e->decided->start[k]->job == move->job)
+				return true;
+	}
+	return false;
+}
+
+/* Of the jobs that EVENT names, the one that matters most here. */
+static uint32_t subject_of(const struct story *s, const Mu__Event *event, const struct sch_move_cause *found)
+{
+	uint32_t best = story_job_of(event, 0), id;
+
+	if (event->kind_case == MU__EVENT__KIND_SUBMITTED)
+		return found->submitted;
+	for (size_t i = 0; (id = story_job_of(event, i)); i++) {
+		if (mu_why_is_same_job(s->why->job, id))
+			return id;
+		if (id == found->overtaker)
+			best = id;
+	}
+	return best;
+}
+
+static int describe_cause(struct story *s, const struct sch_plan_move *move, const struct sch_move_cause *found, Mu__WaitEvent **ret)
+{
+	const struct sch_logged_event *logged = &move->event[found->index];
+	const Mu__Event *event = found->is_time ? NULL : story_decode(s, logged);
+	Mu__WaitEventKind by_time = found->overtaker ? MU_WAIT_EVENT(PRIORITIES) : MU_WAIT_EVENT(TIME);
+	Mu__WaitEvent *row = event ? story_describe_event(s, logged, event) : story_new_event(s, by_time, logged->at.pos, logged->at.time_usec);
+	bool is_other_request = mu_why_is_request(row->by) && row->kind != MU_WAIT_EVENT(NODES_CHANGED);
+
+	*ret = row;
+	if (found->node_change && !is_other_request) {
+		row->kind = found->node_change;
+		row->name = found->nodes;
+		row->node_reason = found->node_reason;
+		return 0;
+	}
+	int code = event ? story_find_job(s, subject_of(s, event, found), &row->job) : 0;
+	bool is_in_queue = move->to->start_usec || mu_why_same_wait(move->to->reason, move->from->reason);
+
+	return code || !is_in_queue ? code : story_find_job(s, found->overtaker, &row->overtaker);
+}
+
+/* Without the scheduler, the best guess is the last change that a person made just before. */
+static int presume_cause(struct story *s, const struct sch_plan_move *move, Mu__WaitEvent **ret)
+{
+	int code = 0;
+
+	*ret = story_new_event(s, MU_WAIT_EVENT(UNKNOWN), move->to->pos, move->to->time_usec);
+	for (size_t i = move->event_count; i-- && move->event[i].at.pos > move->from->pos;) {
+		struct face face;
+
+		view__moment_event_face(move->event[i].bytes, &face);
+		struct mu_event_type type = mu_event_type(face.kind);
+
+		if (type.bisect == MU_BISECT_YES || type.subject == MU_SUBJECT_JOBS) {
+			code = describe_cause(s, move, &(struct sch_move_cause){.index = i}, ret);
+			break;
+		}
+	}
+	(*ret)->has_presumed = (*ret)->presumed = true;
+	return code;
+}
+
+bool story_is_overdue(const Mu__PlanStep *from, const Mu__PlanStep *to)
+{
+	return from->start_usec && from->start_usec <= to->time_usec && to->start_usec &&
+	       to->start_usec < to->time_usec + OVERDUE_USEC;
+}
+
+/* Names what had the nodes just before the delay ended. */
+static int explain_overdue(struct story *s, const struct sch_plan_move *move, Mu__WaitEvent **ret)
+{
+	struct view_past *past = NULL;
+	Mu__WaitRow *wait = NULL;
+	uint64_t pos = 0;
+	int code = view_pos_at(s->a->source.v, move->to->time_usec - SECOND_USEC, &pos, s->a->err);
+
+	*ret = story_new_event(s, MU_WAIT_EVENT(OVERDUE), move->to->pos, move->to->time_usec);
+	if (code == 0)
+		code = story_past(s, MU_MAX(pos, move->from->pos), &past);
+	if (!past)
+		return code == MU_ENOTREADY ? 0 : code;
+	if (sch_explain_wait(past->state, move->job, NULL, &s->steps_left, s->a->arena, &wait) == 0)
+		code = answer_wait_stalls(s->a, past->state, wait);
+	view__past_put(s->a->source.v, past);
+	if (code || !wait)
+		return code;
+	(*ret)->stall = wait->stall;
+	(*ret)->n_stall = wait->n_stall;
+	return wait->n_obstacle && wait->obstacle[0]->n_job ? story_find_job(s, wait->obstacle[0]->job[0]->job, &(*ret)->job) : 0;
+}
+
+int story_explain_move(struct story *s, const Mu__PlanStep *from, Mu__PlanStep *to)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf window = {0};
+	const Mu__JobRow *job = s->why->job;
+	struct sch_plan_move move = {.job = from->pos < s->own_pos ? job->array_job : job->id, .from = from, .to = to};
+	struct view_past *past = NULL;
+	struct sch_move_cause found;
+
+	if (story_is_overdue(from, to))
+		return explain_overdue(s, &move, &to->cause);
+	int code = read_window(s, &window, &move);
+
+	if (code || (move.job == job->array_job && from->start_usec && starts_task(s, &move)))
+		return code;
+	if (move.event_count)
+		code = story_past(s, move.event->at.pos - 1, &past);
+	if (past) {
+		bool is_found = sch_explain_move(past->state, &move, &s->steps_left, s->a->arena, &found);
+
+		view__past_put(s->a->source.v, past);
+		if (is_found)
+			code = describe_cause(s, &move, &found, &to->cause);
+	}
+	if (code == 0 && (!to->cause || to->cause->kind == MU_WAIT_EVENT(UNKNOWN)))
+		code = presume_cause(s, &move, &to->cause);
+	if (code == 0)
+		(void)story_redact_event(s, to->cause);
+	return code;
+}

@@ -1,0 +1,165 @@
+"""muster why names the event and the person behind each planted delay, with its cost."""
+import json
+
+import rest
+from browser import Browser
+from harness import USER, check, equal, test, wait_until
+from test_explain import ADMIN, OPERATOR, OTHER, has, reconfigure, wait_running, with_roles
+from test_page import MARKUP, check_layout, log_in
+
+SETTINGS = {"KillWait": "1", "AccountingStorageEnforce": "limits,qos", "PriorityType": "priority/multifactor", "PriorityWeightQOS": "1000",
+            "PriorityCalcPeriod": "00:00:02", "AuthAltTypes": "auth/jwt"}
+
+
+def act(c, line, user=ADMIN):
+    c.run(*line.split(), user=user).ok()
+
+
+def story_of(c, job, user="root"):
+    return json.loads(c.run("muster", "why", job, "--json=2", user=user).ok().out)["story"]
+
+
+def busy_cluster(t, **settings):
+    """n1 is free in one hour, and n2 in four."""
+    c = with_roles(t, controllers=1, nodes=2, settings={**SETTINGS, **settings})
+    holders = [c.sbatch("--exclusive", node, limit, "--wrap", "sleep 900", user=OTHER) for node, limit in (("-wn1", "-t60"), ("-wn2", "-t240"))]
+    for holder in holders:
+        wait_running(c, holder)
+    return c, holders[0]
+
+
+def submit(c, *options, user=USER):
+    job = c.sbatch("--exclusive", "-t60", *options, "--wrap", "true", user=user)
+    wait_until("a decision on job %d" % job, 60, lambda: story_of(c, job))
+    return job
+
+
+def last_move(c, job):
+    def moved():
+        step = story_of(c, job)["steps"][-1]
+        return step["cause"] and step
+    return wait_until("a move of job %d" % job, 60, moved)
+
+
+def check_move(c, job, kind, user, hours, *pieces):
+    step = last_move(c, job)
+    cause = step["cause"]
+    delay = step["start_usec"] and round(step["delay_usec"] / 3600e6)
+    equal((cause["kind"], cause["event"]["user"], delay, cause["presumed"]), (kind, user, hours, False), "the move in %s" % step)
+    has(c.run("muster", "why", job).ok().out, "@%d\n" % cause["event"]["pos"], *pieces)
+
+
+def distract(c):
+    act(c, "scontrol update nodename=n1 comment=dusty", "root")
+    act(c, "sacctmgr -i modify qos normal set MaxSubmitJobsPerUser=500", "root")
+
+
+@test(sizes="ci full", prolog=False, seconds=300)
+def test_story_of_changes(t):
+    """Each change moves the plan of a waiting job, and is behind the obstacles of a job that comes after it."""
+    c, holder = busy_cluster(t)
+    node, part, job = "scontrol update nodename=n1 ", "scontrol update partitionname=debug ", "scontrol update jobid=%d " % holder
+    qos, account = "sacctmgr -i modify qos normal set ", "sacctmgr -i modify account lab set "
+    cases = [(node + "state=drain reason=fan", node + "state=resume", "nodes_out", 3, 'n1 was taken out of service by %s ("fan")' % ADMIN),
+             (job + "timelimit=180", job + "timelimit=60", "job_time_limit", 2, "the time limit of job %d (%s)" % (holder, OTHER)),
+             ("scontrol create reservation reservationname=r starttime=now+90minutes duration=90 nodes=n1 users=root",
+              "scontrol delete reservationname=r", "reservation_created", 2, "reservation r was created"),
+             (part + "state=down", part + "state=up", "partition_changed", None, "State=DOWN"),
+             (part + "maxtime=10", part + "maxtime=unlimited", "partition_changed", None, "MaxTime=00:10:00"),
+             (qos + "MaxJobsPerUser=0", qos + "MaxJobsPerUser=-1", "qos_changed", None, "QOS normal"),
+             (account + "GrpJobs=0", account + "GrpJobs=-1", "account_changed", None, "GrpJobs=0")]
+    for change, undo, kind, hours, words in cases:
+        waiting = submit(c)
+        distract(c)
+        act(c, change)
+        distract(c)
+        check_move(c, waiting, kind, ADMIN, hours, words)
+        act(c, "scancel %d" % waiting)
+        has(c.run("muster", "why", waiting, user=USER).ok().out, "at first planned for ", "by " + ADMIN)
+        late = submit(c)
+        origins = story_of(c, late)["origins"]
+        equal((origins[-1]["kind"], origins[-1]["event"]["user"]), (kind, ADMIN), "the last origin of %s" % origins)
+        has(origins[-1]["text"], words)
+        act(c, "scancel %d" % late)
+        act(c, undo)
+    waiting = submit(c)
+    reconfigure(c, "PartitionName=other Nodes=n1")
+    with open(c.dir + "/muster.conf", "r+") as f:
+        text = f.read().replace("PartitionName=debug ", "PartitionName=debug MinNodes=2 ")
+        f.seek(0)
+        f.write(text)
+    act(c, "scontrol reconfigure", "root")
+    check_move(c, waiting, "configuration_changed", "root", None, "MinNodes")
+    act(c, "scancel -u %s,%s" % (USER, OTHER))
+
+
+@test(sizes="ci full", prolog=False, seconds=300)
+def test_story_of_other_jobs(t):
+    c, holder = busy_cluster(t)
+    act(c, "sacctmgr -i add qos urgent")
+    act(c, "sacctmgr -i modify user %s set qos+=urgent" % OTHER)
+
+    job, rival = submit(c), submit(c, user=OTHER)
+    act(c, "scontrol update jobid=%d priority=9999" % rival, OPERATOR)
+    check_move(c, job, "job_priority", OPERATOR, 1, "the priority of job %d" % rival, "that job went ahead")
+    act(c, "scancel %d %d" % (job, rival))
+
+    job, rival = submit(c), submit(c, "-qurgent", user=OTHER)
+    act(c, "sacctmgr -i modify qos urgent set priority=10")
+    equal(last_move(c, job)["cause"]["overtaken_by"], rival, "the job that went ahead")
+    has(c.run("muster", "why", job).ok().out, "QOS urgent was changed by " + ADMIN)
+    act(c, "scancel %d %d" % (job, rival))
+
+    parent = submit(c)
+    child = submit(c, "-dafterok:%d" % parent)
+    act(c, "scontrol hold %d" % parent, OPERATOR)
+    check_move(c, parent, "job_held", OPERATOR, None, "so far (JobHeldAdmin): this job was held by " + OPERATOR)
+    act(c, "scancel %d %d" % (child, parent))
+    has(c.run("muster", "why", child).ok().out, "job %d (%s) was held by %s" % (parent, USER, OPERATOR))
+
+    job, rival = submit(c), submit(c, "-qurgent", user=OTHER)
+    check_move(c, job, "job_submitted", OTHER, 1, "job %d (%s) was submitted" % (rival, OTHER))
+    act(c, "scancel %d" % holder, OPERATOR)
+    c.wait_ended(job)
+    has(c.run("muster", "why", job).ok().out, "sooner: job %d (%s) was cancelled by %s" % (holder, OTHER, OPERATOR),
+        "1 later job started first: job %d (%s)" % (rival, OTHER))
+    act(c, "scancel -u " + OTHER)
+
+
+@test(sizes="ci full", prolog=False)
+def test_story_is_private(t):
+    c, holder = busy_cluster(t, PrivateData="jobs,nodes,reservations,accounts")
+    job = submit(c)
+    changes = ["scontrol update jobid=%d timelimit=90" % holder,
+               "scontrol create reservation reservationname=secret starttime=now+2hours duration=60 nodes=n1 users=root",
+               "scontrol update nodename=n1 state=drain reason=secret", "sacctmgr -i modify account lab set GrpJobs=0"]
+    for count, change in enumerate(changes, 2):
+        act(c, change)
+        wait_until("the move", 60, lambda count=count: len(story_of(c, job)["steps"]) >= count)
+    equal([step["cause"]["event"]["user"] for step in story_of(c, job)["steps"][1:]], [ADMIN] * 4, "the authors for an administrator")
+    for asked in (job, submit(c)):
+        for form in ("--verbose", "--json", "--json=2"):
+            said = c.run("muster", "why", asked, form, user=USER).ok().out
+            check(not any(word in said for word in (ADMIN, OTHER, "secret")), "private names in %s", said)
+    has(c.run("muster", "why", job, user=USER).ok().out, "00:30:00 later: another job's time limit was changed, @")
+    act(c, "scancel -u %s,%s" % (USER, OTHER))
+
+
+@test(sizes="ci full", build="plain", prolog=False, seconds=300)
+def test_story_on_page(t):
+    b = Browser(t.dir + "/browser")
+    t.after.append(b.close)
+    c, holder = busy_cluster(t)
+    act(c, "scontrol update jobid=%d timelimit=120" % holder)
+    job = submit(c)
+    c.run("scontrol", "update", "nodename=n1", "state=drain", "reason=" + MARKUP, user=ADMIN).ok()
+    last_move(c, job)
+    b.driver.get(rest.serve(c) + "/#/job/%d" % job)
+    log_in(b, c)
+    b.wait_for("#story", "It was first planned for", "later: n1 was taken out of service by " + ADMIN, MARKUP, "the time limit of job")
+    act(c, "scontrol hold %d" % job)
+    b.wait_for("#story", "No plan for", "this job was held")
+    check_layout(b, "story")
+    b.click("#story svg a[aria-label*='this job was held']")
+    b.wait_for("main", "hold job %d" % job)
+    act(c, "scancel -u %s,%s" % (USER, OTHER))
