@@ -81,7 +81,7 @@ cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'submit/sbatch.c', 'submit/script_hints.c', 'submit/spank.c', 'submit/step_request.c', 'submit/x11.c',
     'submit/nearest_request.c', 'submit/request_part.c', 'submit/trial.c',
     'completion/candidates.c', 'completion/completion.c', 'completion/shell_words.c', 'format/names.c',
-    'tunnel/forward.c', 'tunnel/job.c', 'tunnel/link.c', 'tunnel/node_end.c', 'tunnel/ssh_keys.c', 'tunnel/ssh_proxy.c',
+    'tunnel/forward.c', 'tunnel/job.c', 'tunnel/job_ports.c', 'tunnel/link.c', 'tunnel/node_end.c', 'tunnel/ssh_keys.c', 'tunnel/ssh_proxy.c',
     'tunnel/session.c', 'tunnel/sshd.c', 'tunnel/step.c', 'tunnel/tcp_table.c', 'tunnel/tmux_dir.c',
     'wrappers/bjobs.c', 'wrappers/bkill.c', 'wrappers/bsub.c', 'wrappers/jobs.c', 'wrappers/lsf_dependency.c',
     'wrappers/lsf_resources.c', 'wrappers/options.c', 'wrappers/pbs_resources.c', 'wrappers/qdel.c', 'wrappers/qstat.c',

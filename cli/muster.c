@@ -456,7 +456,7 @@ static const struct command {
      "print a link that logs you in to the web page", JOBS, .run = muster_web},
     {"ssh-proxy", "JOB [--node NODE] [--idle TIME] [--authorized-keys FILE] [SRUN_OPTION...]",
      "connect ssh, scp or an editor to a job, as a ProxyCommand", JOBS, .run = muster_ssh_proxy},
-    {"forward", "JOB [LOCAL_PORT:]PORT [--node NODE] [--allow USERS]",
+    {"forward", "JOB [LOCAL_PORT:][PORT] [--node NODE] [--allow USERS]",
      "forward a port of a job, such as a notebook's, to this host", JOBS, .run = muster_forward},
     {"gpus", "[--partition NAME] [--account NAME] [--qos NAME] [--time LIMIT] [--all] [--json]",
      "show free GPUs, the largest request that can start now, and who holds the rest", JOBS, .run = muster_gpus},

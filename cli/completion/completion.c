@@ -370,6 +370,8 @@ static void complete_verb(struct candidates *to, const char *verb, struct words 
 		candidates_add_values(to, "name", "");
 		return;
 	}
+	if (mu_list_has("why,wait,logs,web,forecast,capture", verb) && !arguments.count && *to->word)
+		candidates_add_values(to, "name", "");
 	complete_argument(to, synopsis, arguments);
 }
 

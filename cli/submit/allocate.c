@@ -171,8 +171,7 @@ static bool waits_for_boot(const struct cli *c, const Mu__JobRow *job, bool told
 	return waits;
 }
 
-/* Prints the messages of scontrol notify that are newer than the first *SEEN. */
-static void say_notices(const struct cli *c, const Mu__JobRow *job, uint32_t *seen)
+void cli_say_notices(const struct cli *c, const Mu__JobRow *job, uint32_t *seen)
 {
 	const Mu__JobSpec *spec = job->spec;
 
@@ -241,7 +240,7 @@ static int wait_start(struct cli *c, const struct cli_args *args, struct cli_all
 			refuse(c, err.text);
 			return 1;
 		}
-		say_notices(c, a->job.row, &notices);
+		cli_say_notices(c, a->job.row, &notices);
 		if (mu_job_state_ended(a->job.row->state) || a->job.row->state == JOB_COMPLETING)
 			return say_ended(c, a->job.row, booting);
 		booting = waits_for_boot(c, a->job.row, booting);

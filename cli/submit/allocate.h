@@ -34,6 +34,9 @@ int cli_allocate(struct cli *c, const struct cli_args *args, Mu__JobSpec *spec, 
 void cli_allocation_release(struct cli *c, struct cli_allocation *a, int code);
 void cli_allocation_done(struct cli *c, struct cli_allocation *a);
 
+/* Prints the messages of scontrol notify that are newer than the first *SEEN. */
+void cli_say_notices(const struct cli *c, const Mu__JobRow *job, uint32_t *seen);
+
 /* The job ID of the task or component that NAME, such as "12_3" or "12+1", stands for. Asks a controller. 0;
  * MU_EPENDING if it has not started; MU_EJOBID. */
 int cli_named_job(struct cli *c, const char *name, uint32_t *ret_job, struct mu_err *err);

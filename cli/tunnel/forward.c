@@ -4,6 +4,7 @@
 #include <netinet/tcp.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "cli/args/words.h"
@@ -19,10 +20,15 @@
 #include "proto/config/conf.h"
 
 enum { LISTENERS = 2, PORT_TRIES = 200, FIRST_USER_PORT = 1024, WARNING_PAUSE_MSEC = 10000 };
+enum { RETRY_SEC = 10, RETRIES_MAX = 60 };
 
 struct forward {
 	struct cli *cli;
-	int64_t port, local_port; /* the latter is 0 until it is given or chosen */
+	struct cli_job job;
+	const char *node;  /* NULL: the first */
+	size_t node_index; /* its place among the job's nodes */
+	bool finds_port;
+	int64_t port, local_port; /* 0 until given or chosen */
 	uint32_t *allowed;	  /* the users who may connect */
 	size_t allowed_count;
 	int listener[LISTENERS]; /* IPv4 and IPv6; -1: none */
@@ -34,10 +40,11 @@ static int parse_ports(struct forward *f, const char *text, struct mu_err *err)
 	char *port = mu_arena_strdup(&f->cli->arena, text),
 	     *local = strchr(port, ':') ? strsep(&port, ":") : NULL;
 
-	if (mu_number_parse("port", port, 1, UINT16_MAX, &f->port, NULL) ||
+	f->finds_port = local && !*port;
+	if ((!f->finds_port && mu_number_parse("port", port, 1, UINT16_MAX, &f->port, NULL)) ||
 	    (local && mu_number_parse("port", local, 1, UINT16_MAX, &f->local_port, NULL)))
 		return mu_fail(err, MU_EINVAL,
-			       "\"%s\" is not PORT or LOCAL_PORT:PORT, with numbers from 1 to 65535", text);
+			       "\"%s\" is not PORT or LOCAL_PORT:[PORT], with numbers from 1 to 65535", text);
 	return 0;
 }
 
@@ -109,9 +116,13 @@ static int listen_on_port(struct forward *f, uint16_t port)
 	return EADDRINUSE;
 }
 
+/* Does nothing if they are open, or if no port is known yet. */
 static int open_listeners(struct forward *f, struct mu_err *err)
 {
 	int64_t port = f->local_port ? f->local_port : f->port;
+
+	if (!port || f->listener[0] >= 0)
+		return 0;
 	int cause = listen_on_port(f, (uint16_t)port);
 
 	for (int i = 0; cause && !f->local_port && i < PORT_TRIES; i++) {
@@ -120,8 +131,8 @@ static int open_listeners(struct forward *f, struct mu_err *err)
 	}
 	if (cause)
 		return mu_fail(err, MU_EIO,
-			       "cannot listen on localhost:%d: %s; choose a port with LOCAL_PORT:%d",
-			       (int)port, strerror(cause), (int)f->port);
+			       "cannot listen on localhost:%d: %s; choose a port with LOCAL_PORT:[PORT]",
+			       (int)port, strerror(cause));
 	f->local_port = port;
 	return 0;
 }
@@ -173,36 +184,93 @@ static void serve(struct forward *f, struct tunnel_step *step)
 	}
 }
 
+/* Serves until the step ends. */
+static int forward_to_run(struct forward *f, struct mu_err *err)
+{
+	struct tunnel_step step;
+	int code = tunnel_step_start(f->cli, &f->job, f->node, f->finds_port ? "find" : "forward", f->port,
+				     &step, err);
+
+	if (code)
+		return code;
+	if (!f->port)
+		f->port = step.found_port;
+	code = open_listeners(f, err);
+	if (!code) {
+		printf("Forwarding localhost:%d to port %d of job %u on %s\n", (int)f->local_port,
+		       f->finds_port ? step.found_port : (int)f->port, f->job.job, step.node);
+		(void)fflush(stdout);
+		serve(f, &step);
+		cli_say(f->cli, "the connection to job %u has ended", f->job.job);
+	}
+	tunnel_step_done(&step);
+	return code;
+}
+
+/* Waits up to WAIT_SEC, because a step can end before the controllers learn that its run has. */
+static bool run_has_ended(struct forward *f, int wait_sec)
+{
+	uint32_t attempt = f->job.row->attempt;
+
+	for (int sec = 0; sec < wait_sec; sec++) {
+		(void)poll(NULL, 0, 1000);
+		int code = cli_job_ask(f->cli, &f->job, 0, 0, &(struct mu_err){0});
+
+		if (cli_job_is_gone(&f->job, code, NULL) || f->job.row->attempt != attempt)
+			return true;
+	}
+	return false;
+}
+
+/* The first run gives --node its place among the job's nodes. Later runs have their server in that place. */
+static void place_node(struct forward *f)
+{
+	const Mu__JobRow *job = f->job.row;
+
+	if (f->node_index < job->n_alloc)
+		f->node = job->alloc[f->node_index]->node;
+	for (size_t i = 0; f->node && i < job->n_alloc; i++)
+		if (strcmp(job->alloc[i]->node, f->node) == 0)
+			f->node_index = i;
+}
+
+/* Returns when the job has ended or cannot be reached. Once a connection has worked, the retries last longer than
+ * the controllers usually take to give up a dead node. */
+static void follow_job(struct forward *f, struct mu_err *err)
+{
+	for (int retries = 0; tunnel_job_await(f->cli, &f->job, -1, err) == 0;) {
+		place_node(f);
+		if (forward_to_run(f, err) == 0)
+			retries = RETRIES_MAX;
+		if (!run_has_ended(f, retries ? RETRY_SEC : 1) && retries-- == 0)
+			return;
+		while (waitpid(-1, NULL, WNOHANG) > 0)
+			;
+	}
+}
+
 int muster_forward(struct cli *c, size_t count, char **words)
 {
-	const char *node = NULL, *users = NULL;
-	const struct muster_word options[] = {{"node", MUSTER_VALUE, &node}, {"allow", MUSTER_VALUE, &users}};
+	struct forward f = {.cli = c, .node_index = SIZE_MAX, .finds_port = true, .listener = {-1, -1}};
+	const char *users = NULL;
+	const struct muster_word options[] = {{"node", MUSTER_VALUE, &f.node},
+					      {"allow", MUSTER_VALUE, &users}};
 	int left = muster_words(c, count, words, options, sizeof options / sizeof *options);
-	struct forward f = {.cli = c, .listener = {-1, -1}};
-	struct cli_job job = {0};
-	struct tunnel_step step;
 	struct mu_err err = {0};
 
-	if (left != 2) {
+	if (left < 1 || left > 2) {
 		if (left >= 0)
 			cli_error(
-			    c, "usage: muster forward JOB [LOCAL_PORT:]PORT [--node NODE] [--allow USERS]");
+			    c, "usage: muster forward JOB [LOCAL_PORT:][PORT] [--node NODE] [--allow USERS]");
 		return 1;
 	}
-	if (parse_ports(&f, words[1], &err) || parse_users(&f, users, &err) || check_enabled(c, &err) ||
-	    cli_job_lookup_active(c, words[0], &job.job, &err) || open_listeners(&f, &err) ||
-	    tunnel_job_await(c, &job, -1, &err) ||
-	    tunnel_step_start(c, &job, node, "forward", f.port, &step, &err)) {
-		close_listeners(&f);
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
-	printf("Forwarding localhost:%d to port %d of job %u on %s\n", (int)f.local_port, (int)f.port,
-	       job.job, step.node);
-	(void)fflush(stdout);
-	serve(&f, &step);
-	tunnel_step_done(&step);
+	bool failed = (left == 2 && parse_ports(&f, words[1], &err)) || parse_users(&f, users, &err) ||
+		      check_enabled(c, &err) || cli_job_lookup_active(c, words[0], &f.job.job, &err) ||
+		      open_listeners(&f, &err);
+
+	if (!failed)
+		follow_job(&f, &err);
 	close_listeners(&f);
-	cli_error(c, "the connection to job %u has ended", job.job);
+	cli_error(c, "%s", err.text);
 	return 1;
 }

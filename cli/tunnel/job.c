@@ -12,7 +12,10 @@
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
+#include "cli/submit/allocate.h"
+#include "cli/submit/refusal.h"
 #include "cli/submit/srun_image.h"
+#include "cli/submit/wait_cause.h"
 #include "log/os/spawn.h"
 #include "proto/base/hash.h"
 #include "proto/value/states.h"
@@ -144,26 +147,47 @@ int tunnel_job_allocate(struct cli *c, const char *name, char **options, size_t 
 		       EARLIER_JOBS_MAX, name);
 }
 
+struct wait_messages {
+	bool began;
+	uint32_t reason, notices;
+};
+
+static void say_pending(struct cli *c, const Mu__JobRow *job, struct wait_messages *told)
+{
+	if (!told->began) {
+		if (cli_wait_reason_text(job->reason))
+			cli_say(c, "%s", cli_wait_reason_text(job->reason));
+		cli_say(c, "waiting for job %u to start; muster why %u has the details", job->id, job->id);
+	}
+	told->began = true;
+	cli_say_wait_cause(c, job, &told->reason);
+	cli_say_notices(c, job, &told->notices);
+}
+
 int tunnel_job_await(struct cli *c, struct cli_job *job, int client_fd, struct mu_err *err)
 {
 	struct pollfd client = {.fd = client_fd, .events = POLLRDHUP};
+	struct wait_messages told = {0};
 
-	for (bool told = false;;) {
+	for (;;) {
 		int code = cli_job_ask(c, job, UNTIL_STARTED, ROUND_MSEC, err);
+		bool is_pending = !code && job->row->state == JOB_PENDING;
 
 		if (code && !cli_controllers_are_away(code))
 			return code;
-		if (!code && !is_active(job->row))
+		/* A job that is COMPLETING may still be requeued. */
+		if (!code && mu_job_state_ended(job->row->state))
 			return mu_fail(err, MU_EALREADYDONE,
 				       "job %u has ended; muster why %u gives the cause", job->job, job->job);
-		if (!code && job->row->state != JOB_PENDING)
-			return 0;
-		if (!told)
-			cli_say(c, "waiting for job %u to start; muster why %u tells when it will", job->job,
-				job->job);
-		told = true;
-		if (poll(&client, 1, code ? ROUND_MSEC : 0) > 0)
+		if (is_pending)
+			say_pending(c, job->row, &told);
+		else if (!code && is_active(job->row))
+			break;
+		if (poll(&client, 1, is_pending ? 0 : ROUND_MSEC) > 0)
 			return mu_fail(err, MU_ECONNECT, "the client has left; job %u stays in the queue",
 				       job->job);
 	}
+	if (told.began)
+		cli_say(c, "job %u has been allocated resources", job->job);
+	return 0;
 }

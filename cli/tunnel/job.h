@@ -11,7 +11,8 @@ int tunnel_job_check_options(struct cli *c, char **options, size_t count, struct
 int tunnel_job_allocate(struct cli *c, const char *name, char **options, size_t count, int64_t idle_sec,
 			uint32_t *ret_job, struct mu_err *err);
 
-/* Waits until JOB has started, and fills in its row. Gives up if the other end of CLIENT_FD (-1: none) closes. */
+/* Waits until JOB has started, with the messages of srun, and fills in its row. MU_EALREADYDONE if it has ended.
+ * Gives up if the other end of CLIENT_FD (-1: none) closes. */
 int tunnel_job_await(struct cli *c, struct cli_job *job, int client_fd, struct mu_err *err);
 
 /* A shell script that runs "muster tunnel-end MODE NUMBER" on a node. In C's arena. */

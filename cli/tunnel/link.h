@@ -17,6 +17,8 @@
 
 /* The node prints this line before its first frame, since a site's prologs can print to the same stream. */
 #define TUNNEL_GREETING "muster tunnel 1\n"
+/* Before that, a line with this and a number gives the port that the node has found. */
+#define TUNNEL_PORT_PREFIX "muster tunnel port "
 
 struct tunnel_link;
 

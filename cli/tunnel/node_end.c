@@ -13,6 +13,7 @@
 #include "cli/client/message.h"
 #include "cli/step/srun.h"
 #include "cli/tunnel/commands.h"
+#include "cli/tunnel/job_ports.h"
 #include "cli/tunnel/link.h"
 #include "cli/tunnel/session.h"
 #include "cli/tunnel/sshd.h"
@@ -29,18 +30,68 @@ struct node_end {
 	const char *node;
 	char *sshd; /* NULL: connections go to the port */
 	uint16_t port;
+	bool finds_port; /* PORT is only where the server was first seen */
 	int64_t reported_msec;
 };
+
+static int connect_server(const struct node_end *end, struct mu_err *err)
+{
+	if (!end->finds_port)
+		return tcp_connect_own_server(end->port, err);
+	struct job_ports ports = job_ports_find();
+	uint16_t port = job_ports_choose(&ports, end->port);
+
+	if (port)
+		return tcp_connect_own_server(port, err);
+	mu_fail(err, MU_ECONNECT, "the job no longer listens on port %u; start your server, or wait for it",
+		end->port);
+	return -1;
+}
+
+/* Says nothing if the job has fewer than LEAST ports. */
+static void say_ports(const struct node_end *end, size_t least)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+	struct job_ports ports = job_ports_find();
+
+	job_ports_print(&ports, &list);
+	if (ports.count >= least)
+		cli_say(end->cli, "the job listens on %s; choose with muster forward JOB PORT",
+			(char *)list.data);
+}
+
+/* False if the command leaves first. */
+static bool await_port(struct node_end *end)
+{
+	for (bool told = false;; told = true) {
+		struct job_ports ports = job_ports_find();
+		uint16_t port = job_ports_choose(&ports, end->port);
+
+		if (port) {
+			if (!end->port) {
+				end->port = port;
+				say_ports(end, 2);
+			}
+			return dprintf(STDOUT_FILENO, TUNNEL_PORT_PREFIX "%u\n", port) > 0;
+		}
+		if (!told)
+			cli_say(end->cli, "waiting for the job's server to listen on %s", end->node);
+		if (poll(&(struct pollfd){STDIN_FILENO, POLLIN, 0}, 1, LOOK_MSEC) > 0)
+			return false;
+	}
+}
 
 static int open_connection(void *arg, struct mu_view request)
 {
 	struct node_end *end = arg;
 	struct mu_err err = {0};
-	int fd = end->sshd ? sshd_start(end->sshd, request, &end->cli->arena, &err)
-			   : tcp_connect_own_server(end->port, &err);
+	int fd =
+	    end->sshd ? sshd_start(end->sshd, request, &end->cli->arena, &err) : connect_server(end, &err);
 
 	if (fd < 0 && (!end->reported_msec || cli_mono_msec() - end->reported_msec >= REPEAT_PAUSE_MSEC)) {
 		cli_error(end->cli, "%s: %s", end->node, err.text);
+		if (!end->sshd)
+			say_ports(end, 1);
 		end->reported_msec = cli_mono_msec();
 	}
 	return fd;
@@ -179,8 +230,11 @@ int muster_tunnel_end(struct cli *c, size_t count, char **words)
 	}
 	if (is_valid && strcmp(words[0], "hold") == 0)
 		return hold_job(&end, number);
-	if (is_valid && strcmp(words[0], "forward") == 0) {
+	end.finds_port = is_valid && strcmp(words[0], "find") == 0;
+	if (end.finds_port || (is_valid && strcmp(words[0], "forward") == 0)) {
 		end.port = (uint16_t)number;
+		if (end.finds_port && !await_port(&end))
+			return 0;
 		(void)srun_raise_file_limit();
 		return serve_link(&end);
 	}

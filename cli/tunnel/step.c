@@ -133,7 +133,12 @@ static bool await_greeting(struct tunnel_step *step)
 			continue;
 		if (line.len >= len && strcmp((char *)line.data + line.len - len, TUNNEL_GREETING) == 0)
 			return true;
-		(void)files_write_fd(STDERR_FILENO, line.data, line.len);
+		const char *port = strstr((char *)line.data, TUNNEL_PORT_PREFIX);
+
+		if (port)
+			step->found_port = (uint16_t)strtoul(port + strlen(TUNNEL_PORT_PREFIX), NULL, 10);
+		else
+			(void)files_write_fd(STDERR_FILENO, line.data, line.len);
 		mu_buf_reset(&line);
 	}
 }
@@ -185,7 +190,7 @@ int tunnel_step_start(struct cli *c, const struct cli_job *job, const char *node
 	char *argv[] = {"srun",
 			mu_arena_printf(&c->arena, "--jobid=%u", job->job),
 			mu_arena_printf(&c->arena, "--nodelist=%s", step.node),
-			mu_arena_printf(&c->arena, "--job-name=%s", mode),
+			is_session ? "--job-name=ssh" : "--job-name=forward",
 			"--nodes=1",
 			"--ntasks=1",
 			is_session ? "--external-launcher=" SRUN_SESSION_LAUNCHER : "--external-launcher",

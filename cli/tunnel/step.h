@@ -11,11 +11,12 @@
 
 struct tunnel_step {
 	const char *node;
+	uint16_t found_port; /* in the mode find */
 	struct tunnel_link *link;
 	int in, out, errors; /* srun's standard output, input and error */
 };
 
-/* Starts "muster tunnel-end MODE NUMBER" as a step called MODE, and waits until it is ready. NODE is one of JOB's, or
+/* Starts "muster tunnel-end MODE NUMBER" as a step, and waits until it is ready. NODE is one of JOB's, or
  * NULL for the first. The process's environment becomes the job's. */
 int tunnel_step_start(struct cli *c, const struct cli_job *job, const char *node, const char *mode,
 		      int64_t number, struct tunnel_step *ret, struct mu_err *err);

@@ -20,6 +20,7 @@ struct tcp_socket {
 	struct endpoint local, remote;
 	bool listens;
 	uint32_t uid;
+	uint64_t inode;
 };
 
 union socket_address {
@@ -66,7 +67,8 @@ static bool parse_line(char *line, struct tcp_socket *ret)
 	}
 	ret->listens = strtoul(column[STATE], NULL, 16) == TCP_LISTEN;
 	ret->uid = (uint32_t)strtoul(column[UID], NULL, 10);
-	return strtoull(column[INODE], NULL, 10) && parse_endpoint(column[LOCAL], &ret->local) &&
+	ret->inode = strtoull(column[INODE], NULL, 10);
+	return ret->inode && parse_endpoint(column[LOCAL], &ret->local) &&
 	       parse_endpoint(column[REMOTE], &ret->remote);
 }
 
@@ -126,6 +128,27 @@ bool tcp_peer_uid(int fd, uint32_t *ret_uid)
 			return true;
 		}
 	return false;
+}
+
+struct listener_list {
+	struct mu_arena *arena;
+	struct mu_map *by_inode;
+};
+
+static bool add_own_listener(void *arg, const struct tcp_socket *s)
+{
+	const struct listener_list *list = arg;
+
+	if (s->listens && s->uid == getuid())
+		mu_map_put_u64(list->by_inode, s->inode,
+			       mu_arena_dup(list->arena, &s->local.port, sizeof s->local.port));
+	return false;
+}
+
+void tcp_own_listeners(struct mu_arena *arena, struct mu_map *by_inode)
+{
+	(void)find_socket(add_own_listener, &(struct listener_list){arena, by_inode},
+			  &(struct tcp_socket){0});
 }
 
 struct server_search {

@@ -94,7 +94,7 @@ def test_bash_completion(t):
         ('scancel -n "my\t', 'scancel -n "my'),
     ]
     equal([(keys, seen) for keys, line in completed if (seen := shell.line_after(keys)) != line], [], "the lines that differ")
-    for keys in ("scancel -n m\t", "scancel -n my\\ \\$\t", "muster forward m\t"):
+    for keys in ("scancel -n m\t", "scancel -n my\\ \\$\t", "muster forward m\t", "muster logs m\t"):
         line = shell.line_after(keys)
         equal(c.run("bash", "-c", 'last() { printf %s "${@: -1}"; }; last ' + line).ok().out, odd, "the name in " + line)
     shell.line_after("scancel -n $(touch planted)\t")

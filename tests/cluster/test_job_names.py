@@ -45,4 +45,4 @@ def test_job_names(t):
     for verb in ("why", "logs", "web", "forecast"):
         c.run("muster", verb, "nosuch").refused("nosuch", "a job of that name")
     c.run("scancel", array).ok()
-    c.wait_ended()
+    c.wait_idle()

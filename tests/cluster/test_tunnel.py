@@ -14,6 +14,7 @@ import subprocess
 
 from harness import CRASH_REPORT, SLOW, USER, check, equal, local, test, wait_until
 from interactive import make_cluster, over_tcp
+from terminal import Terminal
 from test_logins import OTHER_USER, give_logins, mount_over, start_job
 
 PYTHON = "/usr/bin/python3"
@@ -381,7 +382,8 @@ def test_forward_port(t):
     def ask(port, count=1, size=100, user=USER):
         return c.run(PYTHON, client, port, count, size, user=user)
 
-    for words, message in ((["board"], "usage:"), (["board", "70000"], "from 1 to 65535"), (["none", "80"], 'named "none"'),
+    for words, message in (([], "usage:"), (["board", ":"], "from 1 to 65535"),
+                           (["board", "70000"], "from 1 to 65535"), (["none", "80"], 'named "none"'),
                            (["board", "80", "--allow", "nosuch"], 'no user "nosuch"')):
         c.run("muster", "forward", *words, user=USER).refused(message)
     c.run("muster", "forward", job, "7001", user=OTHER_USER).refused("you have no running or pending job with the ID")
@@ -421,6 +423,69 @@ def test_forward_port(t):
     wait_for_proxies(c)
 
 
+@test(sizes="ci full")
+def test_forward_follows_job(t):
+    """Each run's server has another port. Neither srun's ports nor those of the user's other job are taken for it."""
+    give_accounts(t)
+    c = make_cluster(t, gpus=0, cpus=4)
+    server, client = "%s %s 127.0.0.1" % (PYTHON, c.script(SERVER, "server.py")), c.script(CLIENT, "client.py")
+    c.sbatch("--mem=400", "-w", "n1", "--wrap", server + " 7000", user=USER)
+    c.read("listens-7000", 60)
+    task = c.script("#!/bin/sh\necho runs\nuntil test -e go; do sleep 0.1; done\n"
+                    "env -i %s $((7001 + ${SLURM_RESTART_COUNT:-0})) &\nwait\n" % server)
+    job = c.sbatch("-J", "board", "--mem=800", "-w", "n1", "-o", "board.out", "--wrap", "srun sh " + task, user=USER)
+    c.wait_text("board.out", "runs", 60)
+    impatient = Background(c, "impatient", "muster", "forward", "board")
+    impatient.wait_text("waiting for the job's server to listen on n1")
+    wait_until("its step", 60, lambda: "forward" in running_steps(c, job))
+    impatient.stop()
+    wait_until("the end of its step", 60, lambda: "forward" not in running_steps(c, job))
+
+    found = Background(c, "found", "muster", "forward", "board", "8001:", "--node=n1")
+    fixed = Background(c, "fixed", "muster", "forward", "board", "8002:7002")
+    found.wait_text("waiting for the job's server")
+    c.script("", "go")
+    found.wait_text("Forwarding localhost:8001 to port 7001 of job %d on n1" % job)
+    c.run(PYTHON, client, 8001, 3, 100, user=USER).ok()
+    fixed.wait_text("Forwarding")
+    c.run(PYTHON, client, 8002, 1, 100, user=USER).refused()
+    fixed.wait_text("the job listens on 7001;")
+
+    c.run("scontrol", "requeuehold", job).ok()
+    found.wait_text("waiting for job %d to start" % job)
+    c.run("scontrol", "update", "job=%d" % job, "ReqNodeList=n2", "StartTime=now").ok()
+    c.run("scontrol", "release", job).ok()
+    default = Background(c, "default", "muster", "forward", "board")
+    commands = {8001: found, 8002: fixed, 7003: default}
+    for port, command in commands.items():
+        command.wait_text("Forwarding localhost:%d to port 7002 of job %d on n2" % (port, job))
+        c.run(PYTHON, client, port, 3, 100, user=USER).ok()
+    c.run("scancel", "-u", USER).ok()
+    for command in commands.values():
+        equal(command.wait_exit(), 1, "the exit code at the job's end")
+        command.wait_text("job %d has ended; muster why" % job)
+    c.wait_ended()
+    wait_for_proxies(c)
+
+
+@test(sizes="ci full")
+def test_ssh_explains_wait(t):
+    give_accounts(t)
+    c = t.cluster(controllers=1, nodes=1)
+    make_key(c)
+    blocker = start_job(c, "--gpus=2", "-t60")
+    session = Terminal(c, "ssh", *through("muster ssh-proxy %n --gpus=1 -t30"), "dev.job", "echo inside")
+    session.read_until("is expected to start")
+    c.run("scontrol", "hold", blocker + 1).ok()
+    session.read_until("What helps")
+    c.run("scontrol", "release", blocker + 1).ok()
+    end_job(c, blocker)
+    session.read_until("job %d has been allocated resources" % (blocker + 1))
+    check("inside" in session.finish()[1], "the session did not begin")
+    end_job(c, blocker + 1)
+    wait_for_proxies(c)
+
+
 # PORT CODE: runs CODE in a new kernel, over a WebSocket, and prints its output.
 NOTEBOOK_CLIENT = """import json, sys, urllib.request, websocket
 base = "://localhost:%s/api/kernels" % sys.argv[1]
@@ -444,7 +509,7 @@ def test_forward_jupyter(t):
                    "PATH=/usr/bin:/bin exec jupyter-notebook --no-browser --port=8888 --NotebookApp.token=secret", user=USER,
                    env={"HOME": str(home)})
     c.wait_text("notebook.out", "http://localhost:8888/", 120)
-    Background(c, "forward", "muster", "forward", "notebook", "9999:8888").wait_text("Forwarding")
+    Background(c, "forward", "muster", "forward", "notebook", "9999:").wait_text("Forwarding")
     client = c.script(NOTEBOOK_CLIENT, "client.py")
     code = "import os, subprocess; print([os.environ['SLURM_JOB_ID']] + subprocess.getoutput(%s).split())" % json.dumps(usable_gpus(c))
     equal(c.run(PYTHON, client, 9999, code, user=USER, timeout=120).ok().out, "['%d', '1']\n" % job, "the kernel's job and GPUs")

@@ -77,7 +77,7 @@ def test_tutorial_day(t):
             else:
                 code, output = Terminal(c, "bash", "-c", command).finish()
                 equal(code != 0, ": error: " in shown, "whether %s fails (%r)" % (command, output))
-            output = re.sub(r"muster: waiting for job .*\n", "", output)  # only on a slow host
+            output = re.sub(r"(?s)muster: waiting for job .*? allocated resources\n", "", output)  # only on a slow host
             check(matches(shown, output), "%s printed\n%s\nbut the tutorial shows\n%s", command, output, shown)
     c.wait_ended()
     wait_for_proxies(c)
