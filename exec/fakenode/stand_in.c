@@ -10,7 +10,9 @@
  * how long it took in microseconds, exit code, signal
  *
  * A run that is not in it goes on to its time limit and ends well there; without a limit it goes on until
- * somebody ends it. */
+ * somebody ends it.
+ *
+ * With --demo as a third argument, DIR is from muster sim --demo, and the nodes report generated GPU utilization. */
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -24,6 +26,7 @@
 #include "proto/base/map.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/version.h"
+#include "proto/value/demo_gpus.h"
 #include "proto/value/states.h"
 
 enum {
@@ -34,6 +37,7 @@ enum {
 	START = 1000,
 	ROW_MAX = 1 << 20,
 	USEC = 1000000,
+	USAGE_REPORT_SEC = 300,
 	LINE = 128
 };
 enum doing { REGISTERING, POLLING, REPORTING };
@@ -50,6 +54,7 @@ struct part {
 	int64_t due_usec;	       /* when its end is to be told; INT64_MAX: not by itself */
 	bool batch, asked, told, seen; /* asked: its end is in the open report; told: that was answered */
 	bool ready;		       /* the job was told so, where it waits for that */
+	struct mu_demo_run gpus;       /* has none without --demo */
 };
 
 /* A program for a job that would run here: it ends well at once. */
@@ -68,6 +73,7 @@ struct node {
 	bool register_wanted, has_digest;
 	uint8_t digest[MU_HASH_BYTES];
 	uint64_t pos, registered_pos;
+	int64_t usage_due_usec;
 };
 
 static struct stage {
@@ -76,6 +82,7 @@ static struct stage {
 	size_t nodes;
 	struct mu_arena arena;
 	struct mu_map runs; /* "12.1" -> struct run */
+	bool is_demo;
 } stage;
 
 static void die(const char *what, const char *why)
@@ -221,6 +228,10 @@ static void obey(struct node *n, const Mu__OrderSet *set)
 
 		if (!p->ready && o->spec && o->spec->wait_all_nodes && !o->batch_host)
 			do_errand(n, o, MU__ERRAND__ERRAND_READY);
+		if (!p->ready && stage.is_demo && o->spec && o->here) {
+			p->gpus = mu_demo_run(o->job, o->spec->batch, o->start_usec, o->here);
+			n->usage_due_usec = 0;
+		}
 		p->seen = p->ready = true;
 		if (!p->told)
 			plan(p, set->attempt[i]);
@@ -271,8 +282,53 @@ static void ask_register(struct node *n)
 	chorus_ask(&stage.chorus, &n->voice, &r);
 }
 
+static bool usage_is_due(const struct node *n, int64_t now)
+{
+	for (size_t i = 0; i < n->parts; i++)
+		if (n->part[i].gpus.gpu_count && !n->part[i].told)
+			return n->usage_due_usec <= now;
+	return false;
+}
+
+static void add_gpu_usage(struct node *n, int64_t now, struct mu_arena *arena, Mu__ReportAsk *report)
+{
+	report->steps = mu_arena_alloc(arena, n->parts * sizeof *report->steps);
+	for (const struct part *p = n->part; p < n->part + n->parts; p++) {
+		Mu__StepsReported usage = MU__STEPS_REPORTED__INIT;
+
+		usage.has_job = usage.has_attempt = true;
+		usage.job = p->job;
+		usage.attempt = p->attempt;
+		usage.gpu_usage = mu_demo_gpu_usage(&p->gpus, now, arena);
+		if (usage.gpu_usage && !p->asked && !p->told)
+			report->steps[report->n_steps++] = mu_arena_dup(arena, &usage, sizeof usage);
+	}
+	n->usage_due_usec = now + (int64_t)USAGE_REPORT_SEC * USEC;
+}
+
+static void add_gpu_samples(const struct node *n, struct mu_arena *arena, Mu__NodeBeat *beat)
+{
+	beat->gpu = mu_arena_alloc(arena, (n->parts * MU_DEMO_GPUS_MAX + 1) * sizeof *beat->gpu);
+	for (size_t i = 0; i < n->parts; i++) {
+		const Mu__NodeGpuUsage *usage = mu_demo_gpu_usage(&n->part[i].gpus, clock_wall_usec(), arena);
+
+		for (size_t k = 0; usage && k < usage->n_gpu; k++) {
+			Mu__GpuUse use = MU__GPU_USE__INIT;
+
+			use.has_index = use.has_percent = use.has_mem_mib = use.has_job = use.has_idle_sec = true;
+			use.index = usage->gpu[k]->index;
+			use.percent = usage->gpu[k]->percent;
+			use.mem_mib = usage->gpu[k]->mem_mib;
+			use.idle_sec = usage->gpu[k]->idle_sec;
+			use.job = n->part[i].job;
+			beat->gpu[beat->n_gpu++] = mu_arena_dup(arena, &use, sizeof use);
+		}
+	}
+}
+
 static void ask_report(struct node *n, int64_t now)
 {
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	Mu__Request r = MU__REQUEST__INIT;
 	Mu__RequestId id = MU__REQUEST_ID__INIT;
 	Mu__ReportAsk report = MU__REPORT_ASK__INIT;
@@ -301,6 +357,7 @@ static void ask_report(struct node *n, int64_t now)
 		e->exit_signal = p->run.exit_signal;
 		e->cause = p->cause;
 		e->released = 1;
+		e->gpu_usage = mu_demo_gpu_usage(&p->gpus, now, &arena);
 		list[report.n_ended++] = e;
 	}
 	for (size_t i = 0; i < n->errands; i++) {
@@ -313,6 +370,8 @@ static void ask_report(struct node *n, int64_t now)
 		d->errand = n->errand[i].errand;
 		d->node = n->row->name;
 	}
+	if (usage_is_due(n, now))
+		add_gpu_usage(n, now, &arena, &report);
 	report.errand = dones;
 	report.n_errand = n->errands;
 	report.ended = list;
@@ -324,6 +383,7 @@ static void ask_report(struct node *n, int64_t now)
 
 static void ask_poll(struct node *n, int64_t left_usec)
 {
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	Mu__Request r = MU__REQUEST__INIT;
 	Mu__PollAsk p = MU__POLL_ASK__INIT;
 	Mu__NodeBeat beat = MU__NODE_BEAT__INIT;
@@ -335,6 +395,8 @@ static void ask_poll(struct node *n, int64_t left_usec)
 	release.has_supported_level = 1;
 	release.supported_level = MU_LEVEL;
 	beat.release = &release;
+	if (stage.is_demo)
+		add_gpu_samples(n, &arena, &beat);
 	p.beat = &beat;
 	p.has_boot_id = p.has_wait_msec = p.has_agent_start_usec = p.has_base_pos = 1;
 	p.boot_id = n->row->boot_id;
@@ -357,7 +419,7 @@ static void next(void *arg, struct chorus_voice *voice)
 
 	if (n->register_wanted)
 		ask_register(n);
-	else if (due <= now || n->errands)
+	else if (due <= now || n->errands || usage_is_due(n, now))
 		ask_report(n, now);
 	else
 		ask_poll(n, due - now);
@@ -410,8 +472,9 @@ int main(int argc, char **argv)
 	struct rlimit files;
 	char key[4096];
 
-	if (argc != 3) {
-		fprintf(stderr, "usage: muster-stand-in DIR PORT (started by muster fork)\n");
+	stage.is_demo = argc == 4 && strcmp(argv[3], "--demo") == 0;
+	if (argc != 3 && !stage.is_demo) {
+		fprintf(stderr, "usage: muster-stand-in DIR PORT [--demo] (started by muster fork or local-cluster)\n");
 		return 1;
 	}
 	sigaction(SIGPIPE, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);

@@ -42,7 +42,7 @@ history_exe = executable('muster-history', files(
     '../shared/address.c',
     '../tools/common/here.c', '../tools/common/words.c',
     '../tools/sim/csv.c', '../tools/sim/teams.c', '../tools/sim/trace.c', '../tools/sim/trace_values.c',
-    '../tools/sim/demo.c', '../tools/sim/demo_workload.c',
+    '../tools/sim/demo.c', '../tools/sim/demo_nodes.c', '../tools/sim/demo_workload.c',
     '../tools/sim/sim_archive.c', '../tools/sim/sim_into.c', '../tools/sim/sim_main.c', '../tools/sim/sim_openb.c',
     '../tools/sim/sim_picture.c', '../tools/sim/sim_report.c', '../tools/sim/sim_swf.c',
     '../tools/whatif/event_summary.c', '../tools/common/limit_changes.c',

@@ -518,6 +518,8 @@ static int end(struct sch_sim *s, uint32_t index, struct mu_err *err)
 		SCH_SET(a, cause, over ? (uint32_t)END_TIME_LIMIT : 0u);
 		SCH_SET(a, exit_code, over ? 0 : s->job[index].exit_code);
 		SCH_SET(a, released, true);
+		if (s->tap && s->tap->amend_end)
+			s->tap->amend_end(sch_job(s->st, a->job), s->now_usec, a, &s->arena);
 		sch_add_outcome(s->st, e, &s->arena);
 		if (fold(s, e, n++, &v, err))
 			return mu_fail(err, MU_ECORRUPT,

@@ -80,6 +80,8 @@ struct sch_sim *sch_sim_free(struct sch_sim *sim); /* NULL is accepted; returns 
 struct sch_sim_tap {
 	void *arg;
 	int (*entry)(void *arg, uint64_t pos, int64_t time_usec, const struct mu_view *event, size_t count);
+	/* May add to a node's REPORT of the end of JOB's run, with memory of ARENA, before it is applied. May be NULL. */
+	void (*amend_end)(const Mu__JobRow *job, int64_t now_usec, Mu__AttemptEnded *report, struct mu_arena *arena);
 };
 int sch_sim_new_tapped(const Mu__Config *config, int64_t begin_usec, const struct sch_sim_tap *tap,
 		       struct sch_sim **ret, struct mu_err *err);

@@ -4,7 +4,7 @@ import statistics
 import time
 
 import rest
-from harness import check, equal, local, test
+from harness import check, equal, local, test, wait_until
 from rest import MUSTER
 
 WEEK = 7 * 86400
@@ -56,10 +56,29 @@ def check_groups(c, client, start, end):
     equal(client.get(MUSTER + "timeline?nodes=gpu[01-03]&" + period).ok()["aggregated"], False, "whether one group is aggregated")
 
 
+def check_simulated_nodes(c, client):
+    """Runs of the week and of the present have GPU utilization. They end when they are cancelled or reach their limit."""
+    def is_measured(job):
+        gpus = client.get("%srun/%s" % (MUSTER, job)).ok()["run"]["gpus"]
+        return gpus and all(gpu["mean_percent"] for gpu in gpus)
+    ended = c.run("sacct", "-naX", "-S", "now-7days", "--name=final-run", "-o", "jobid").ok().out.strip()
+    check(is_measured(ended), "job %s has no GPU utilization", ended)
+    c.run("scancel", "-t", "PD", "-p", "gpu").ok()
+    local.launch(c.c, "sim")
+    rows = [line.split() for line in c.run("squeue", "-h", "-tR", "-S", "-e", "-o", "%A %j").ok().out.splitlines()]
+    running = int(next(job for job, name in rows if name != "notebook"))
+    wait_until("the GPU utilization of a running job", 60, lambda: is_measured(running))
+    c.run("scontrol", "update", "job=%d" % running, "TimeLimit=1").ok()
+    c.wait_ended(running, seconds=120)
+    c.run("scancel", "-p", "gpu").ok()
+    wait_until("an empty queue", 60, lambda: not c.run("squeue", "-h").ok().out)
+
+
 @test(sizes="ci full", build="plain", seconds=400)
 def test_page_demo(t):
     c = t.cluster(controllers=1, nodes=0, web=True, name="demo", start=False)
     local.up_demo(c.c)
+    local.stop(c.c, "sim")  # No job ends while the figures are compared.
     client = rest.Client(local.web_url(c.c), rest.token_of(c))
     cluster = client.get(MUSTER + "cluster?history").ok()
     start = cluster["history_start_usec"] // 10**6
@@ -79,4 +98,5 @@ def test_page_demo(t):
     for query, message in (("queue?sort=size", "sort"), ("queue?limit=0", "limit"), ("timeline?from=9&to=8", "earlier"),
                            ("timeline?nodes=gpu[", "gpu["), ("entry?seek=up", "seek"), ("whatif?set=NoSuchKey=1", "NoSuchKey")):
         client.get(MUSTER + query).refused(400, message)
+    check_simulated_nodes(c, client)
     check_groups(c, client, start + 3600, start + WEEK - 3600)

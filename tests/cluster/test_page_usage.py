@@ -184,6 +184,7 @@ def test_page_usage(t):
 
 def check_free_gpus(c, client):
     """The demo's nodes have 8 GPUs. Those of a drained node are not free."""
+    local.stop(c.c, "sim")  # No job ends between the two readings.
     c.run("scancel", "-t", "PD", "-p", "gpu").ok()
     used = {line.split()[0]: int(line.split()[1].split(":")[2].partition("(")[0])
             for line in c.run("sinfo", "-hN", "-O", "NodeList,GresUsed:80").ok().out.splitlines()}

@@ -2,15 +2,18 @@
 #include "log/tools/sim/demo.h"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "log/os/clock.h"
+#include "log/os/nss.h"
 #include "log/raft/begin.h"
 #include "log/shared/address.h"
 #include "log/shared/setup.h"
+#include "log/tools/sim/demo_nodes.h"
 #include "log/tools/sim/demo_workload.h"
 #include "query/store/view.h"
 
-enum { REACHED_END = 1, ADDRESS_BYTES = 64 };
+enum { REACHED_END = 1, ADDRESS_BYTES = 64, CHECKPOINT_SEC = 3600 };
 
 struct recorder {
 	struct sim_into *archive;
@@ -29,7 +32,7 @@ static int record_entry(void *arg, uint64_t pos, int64_t time_usec, const struct
 static int simulate(const Mu__Config *conf, const char *dir, uint64_t seed, struct mu_err *err)
 {
 	struct recorder recorder = {sim_into_new(dir, err), clock_wall_usec() / 1000000 * 1000000};
-	struct sch_sim_tap tap = {.arg = &recorder, .entry = record_entry};
+	struct sch_sim_tap tap = {.arg = &recorder, .entry = record_entry, .amend_end = demo_amend_end};
 	struct sch_sim_figures figures = {0};
 	struct sch_sim *sim = NULL;
 
@@ -37,10 +40,16 @@ static int simulate(const Mu__Config *conf, const char *dir, uint64_t seed, stru
 		return MU_EIO;
 	MU_CLEANUP(sim_work_free) struct sim_work work = {0};
 	work.begin_usec = recorder.end_usec - INT64_C(86400000000) * DEMO_DAYS;
-	demo_workload(conf, seed, &work);
+	const struct passwd *owner = getuid() ? nss_user_by_id(getuid(), &work.arena) : NULL;
+	const char *nodes_dir = mu_arena_printf(&work.arena, "%s/simulated", dir);
+
+	demo_workload(conf, seed, owner ? owner->pw_name : NULL, &work);
 	int code = sch_sim_new_tapped(conf, work.begin_usec, &tap, &sim, err);
+	if (!code)
+		code = demo_nodes_enroll(nodes_dir, conf, sim, &work, err);
 	if (!code) {
 		sch_sim_digest_on_demand(sim);
+		sch_sim_assume_checkpoints(sim, conf->n_node >= DEMO_NODES ? CHECKPOINT_SEC : 0);
 		sch_sim_plan(sim, work.act, work.acts);
 		code = sch_sim_run(sim, work.job, work.count, 0, NULL, &figures, err);
 	}
@@ -51,6 +60,8 @@ static int simulate(const Mu__Config *conf, const char *dir, uint64_t seed, stru
 		(void)mu_wrap(err, "--demo needs nodes with 8 GPUs and 64 CPUs");
 		code = MU_EINVAL;
 	}
+	if (!code)
+		code = demo_nodes_store_runs(nodes_dir, &work, err);
 	return sim_into_close(recorder.archive, code, err);
 }
 

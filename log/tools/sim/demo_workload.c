@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "proto/base/seed.h"
+#include "proto/value/demo_gpus.h"
+#include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 
 enum { MINUTE = 60, HOUR = 3600, USERS = 15, ACTS_MAX = 16, CPUS_PER_GPU = 8 };
@@ -11,7 +13,10 @@ enum { MINUTE = 60, HOUR = 3600, USERS = 15, ACTS_MAX = 16, CPUS_PER_GPU = 8 };
 enum { NODE_GAP_SEC = 8800 };
 
 static const int64_t usec_per_sec = 1000000;
-static const char *const accounts[] = {"language", "vision", "speech", "robotics", "biology"};
+static const struct account {
+	const char *name;
+	uint32_t quota_gpus;
+} accounts[] = {{"language", 32}, {"vision", 20}, {"speech", 16}, {"robotics", 8}, {"biology", 4}};
 enum { ACCOUNTS = sizeof accounts / sizeof *accounts };
 
 static const struct job_class {
@@ -35,8 +40,22 @@ static const struct outage {
 
 static const struct maintenance {
 	const char *name;
-	uint32_t first_node, nodes, from_hour, to_hour;
-} maintenances[] = {{"firmware", 0, 4, 110, 114}, {"driver-update", 6, 2, 170, 173}};
+	uint32_t first_node, nodes, announced_hour, from_hour, to_hour;
+} maintenances[] = {{"firmware", 0, 4, 62, 110, 114}, {"driver-update", 6, 2, 122, 170, 173}};
+
+/* The incident: a user with a deadline has two jobs for the same nodes. While the second waits for the first, an
+ * operator who means gpu[01,10] reserves gpu[01-10]. */
+static const struct urgent_job {
+	uint32_t hour;
+	struct job_class class;
+} urgent_jobs[] = {{128, {"warm-up", 0, 2, 8, 14 * HOUR, 14 * HOUR, true}},
+		   {140, {"final-run", 0, 2, 8, 7 * HOUR, 7 * HOUR, true}}};
+static const struct maintenance mistake = {"fans-gpu01-and-gpu10", 0, 10, 141, 148, 152};
+static const struct account urgent_account = {"release", 16};
+enum { URGENT_USER = USERS, URGENT_FIRST_NODE = 2, URGENT_PRIORITY = 100000 };
+
+static const char faulty_node[] = "gpu11";
+enum { FAULTY_GPU = 5, FIRST_UID = 60001, ADMINISTRATOR = 2 };
 
 static void *new_message(struct sim_work *w, const ProtobufCMessageDescriptor *type)
 {
@@ -82,7 +101,8 @@ static Mu__AccountsChange *add_change(struct sim_work *w, Mu__AccountsChanged *l
 	return change;
 }
 
-static void add_association(struct sim_work *w, Mu__AccountsChanged *list, const char *account, char *user)
+static Mu__AssocPut *add_association(struct sim_work *w, Mu__AccountsChanged *list, const char *account,
+				     char *user)
 {
 	Mu__AssocPut *put = new_message(w, &mu__assoc_put__descriptor);
 
@@ -90,30 +110,69 @@ static void add_association(struct sim_work *w, Mu__AccountsChanged *list, const
 	put->user = user;
 	SCH_SET(put, create, true);
 	add_change(w, list, MU__ACCOUNTS_CHANGE__KIND_ASSOC)->assoc = put;
+	return put;
 }
 
-static void add_accounts(struct sim_work *w)
+static Mu__Limits *quota_of(struct sim_work *w, const struct account *account)
+{
+	Mu__Limits *limits = new_message(w, &mu__limits__descriptor);
+	Mu__TresCount *gpus = new_message(w, &mu__tres_count__descriptor);
+
+	gpus->name = (char *)"gres/gpu";
+	SCH_SET(gpus, count, account->quota_gpus);
+	limits->quota_tres = (Mu__TresCount **)list_of_one(w, gpus);
+	limits->n_quota_tres = 1;
+	return limits;
+}
+
+/* Returns the earlier change if LIST already adds the user. */
+static Mu__UserPut *add_user(struct sim_work *w, Mu__AccountsChanged *list, const char *name,
+			     const char *account)
+{
+	for (size_t i = 0; i < list->n_change; i++)
+		if (list->change[i]->kind_case == MU__ACCOUNTS_CHANGE__KIND_USER &&
+		    strcmp(list->change[i]->user->name, name) == 0)
+			return list->change[i]->user;
+	Mu__UserPut *put = new_message(w, &mu__user_put__descriptor);
+
+	put->name = (char *)name;
+	put->default_account = (char *)account;
+	SCH_SET(put, create, true);
+	add_change(w, list, MU__ACCOUNTS_CHANGE__KIND_USER)->user = put;
+	add_association(w, list, account, put->name);
+	return put;
+}
+
+static void add_account(struct sim_work *w, Mu__AccountsChanged *list, const struct account *account,
+			bool with_quota)
+{
+	Mu__AccountPut *put = new_message(w, &mu__account_put__descriptor);
+
+	put->name = (char *)account->name;
+	SCH_SET(put, create, true);
+	add_change(w, list, MU__ACCOUNTS_CHANGE__KIND_ACCOUNT)->account = put;
+	add_association(w, list, put->name, NULL)->limits = with_quota ? quota_of(w, account) : NULL;
+}
+
+static void add_accounts(struct sim_work *w, bool is_full_size, const char *admin)
 {
 	Mu__AccountsChanged *list = new_message(w, &mu__accounts_changed__descriptor);
 
 	list->change =
-	    (Mu__AccountsChange **)mu_arena_alloc(&w->arena, sizeof(void *) * 2 * (ACCOUNTS + USERS));
-	for (size_t i = 0; i < ACCOUNTS; i++) {
-		Mu__AccountPut *put = new_message(w, &mu__account_put__descriptor);
-
-		put->name = (char *)accounts[i];
-		SCH_SET(put, create, true);
-		add_change(w, list, MU__ACCOUNTS_CHANGE__KIND_ACCOUNT)->account = put;
-		add_association(w, list, accounts[i], NULL);
+	    (Mu__AccountsChange **)mu_arena_alloc(&w->arena, sizeof(void *) * 2 * (ACCOUNTS + USERS + 3));
+	for (size_t i = 0; i < ACCOUNTS; i++)
+		add_account(w, list, &accounts[i], is_full_size);
+	if (is_full_size) {
+		add_account(w, list, &urgent_account, true);
+		add_user(w, list, user_name(w, URGENT_USER), urgent_account.name);
 	}
-	for (uint32_t i = 0; i < USERS; i++) {
-		Mu__UserPut *put = new_message(w, &mu__user_put__descriptor);
+	for (uint32_t i = 0; i < USERS; i++)
+		add_user(w, list, user_name(w, i), accounts[i * ACCOUNTS / USERS].name);
+	if (admin) {
+		Mu__UserPut *put =
+		    add_user(w, list, admin, is_full_size ? urgent_account.name : accounts[0].name);
 
-		put->name = user_name(w, i);
-		put->default_account = (char *)accounts[i * ACCOUNTS / USERS];
-		SCH_SET(put, create, true);
-		add_change(w, list, MU__ACCOUNTS_CHANGE__KIND_USER)->user = put;
-		add_association(w, list, put->default_account, put->name);
+		SCH_SET(put, admin, ADMINISTRATOR);
 	}
 	add_act(w, 0, MU__EVENT__KIND_ACCOUNTS_CHANGED)->accounts_changed = list;
 }
@@ -131,7 +190,17 @@ static void set_node_state(struct sim_work *w, uint32_t hour, const char *node, 
 	add_act(w, hour, MU__EVENT__KIND_NODE_UPDATE)->node_update = update;
 }
 
-/* It is announced two days ahead, longer than any job runs. */
+static char *node_list(struct sim_work *w, const Mu__Config *conf, uint32_t first, uint32_t count)
+{
+	const char **names = (const char **)mu_arena_alloc(&w->arena, count * sizeof *names);
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+
+	for (uint32_t i = 0; i < count; i++)
+		names[i] = conf->node[first + i]->name;
+	mu_hostlist_fold(names, count, &list);
+	return mu_arena_strdup(&w->arena, (char *)list.data);
+}
+
 static void add_maintenance(struct sim_work *w, const Mu__Config *conf, const struct maintenance *m)
 {
 	Mu__ReservationChanged *change = new_message(w, &mu__reservation_changed__descriptor);
@@ -140,16 +209,13 @@ static void add_maintenance(struct sim_work *w, const Mu__Config *conf, const st
 	row->name = (char *)m->name;
 	row->user = (char **)list_of_one(w, "root");
 	row->n_user = 1;
-	row->nodes = conf->node[m->first_node]->name;
-	for (uint32_t i = 1; i < m->nodes; i++)
-		row->nodes =
-		    mu_arena_printf(&w->arena, "%s,%s", row->nodes, conf->node[m->first_node + i]->name);
+	row->nodes = node_list(w, conf, m->first_node, m->nodes);
 	SCH_SET(row, start_usec, at_hour(w, m->from_hour));
 	SCH_SET(row, end_usec, at_hour(w, m->to_hour));
-	SCH_SET(row, flags, RESV_FLAG_MAINT);
+	SCH_SET(row, flags, RESV_FLAG_MAINT | RESV_FLAG_IGNORE_JOBS);
 	SCH_SET(change, create, true);
 	SCH_SET(change, set_users, true);
-	add_act(w, m->from_hour - 48, MU__EVENT__KIND_RESERVATION_CHANGED)->reservation_changed = change;
+	add_act(w, m->announced_hour, MU__EVENT__KIND_RESERVATION_CHANGED)->reservation_changed = change;
 }
 
 static const struct job_class *draw_class(struct mu_seed *random)
@@ -161,9 +227,9 @@ static const struct job_class *draw_class(struct mu_seed *random)
 	return class;
 }
 
-static void add_job(struct sim_work *w, struct mu_seed *random, int64_t submit_usec)
+static void add_job(struct sim_work *w, const struct job_class *class, struct mu_seed *random,
+		    int64_t submit_usec)
 {
-	const struct job_class *class = draw_class(random);
 	uint32_t run_sec =
 	    class->shortest_sec + mu_seed_below(random, class->longest_sec - class->shortest_sec);
 	uint32_t user = mu_seed_below(random, USERS);
@@ -182,30 +248,78 @@ static void add_job(struct sim_work *w, struct mu_seed *random, int64_t submit_u
 	SCH_SET(spec, cpus_per_task, class->gpus_per_node * CPUS_PER_GPU);
 	SCH_SET(spec, time_limit_sec, (int64_t)(run_sec / HOUR + 1 + mu_seed_below(random, 2)) * HOUR);
 	SCH_SET(spec, batch, class->is_batch);
-	Mu__Author *author = sim_work_user(w, user_name(w, user), 60001 + user);
+	Mu__Author *author = sim_work_user(w, user_name(w, user), FIRST_UID + user);
 	*sim_work_add(w) = (struct sch_sim_job){spec, author, submit_usec, run_sec * usec_per_sec,
-						.exit_code = mu_seed_below(random, 15) == 0};
+						.exit_code = mu_seed_below(random, 40) == 0};
 }
 
-void demo_workload(const Mu__Config *conf, uint64_t seed, struct sim_work *w)
+static void add_urgent_job(struct sim_work *w, const Mu__Config *conf, struct mu_seed *random,
+			   const struct urgent_job *urgent)
 {
+	const Mu__Author *user = sim_work_user(w, user_name(w, URGENT_USER), FIRST_UID + URGENT_USER);
+
+	add_job(w, &urgent->class, random, at_hour(w, urgent->hour));
+	struct sch_sim_job *job = &w->job[w->count - 1];
+
+	job->exit_code = 0;
+	job->author = mu_arena_dup(&w->arena, user, sizeof *user);
+	SCH_SET(job->author, operator_, true); /* Only an operator may set the priority. */
+	SCH_SET(job->spec, priority, URGENT_PRIORITY);
+	SCH_SET(job->spec, time_limit_sec, urgent->class.longest_sec + 10 * MINUTE);
+	job->spec->nodes_required = node_list(w, conf, URGENT_FIRST_NODE, urgent->class.nodes);
+}
+
+void demo_workload(const Mu__Config *conf, uint64_t seed, const char *admin, struct sim_work *w)
+{
+	bool is_full_size = conf->n_node >= DEMO_NODES;
+	/* The urgent account has no other work for its nodes. */
+	uint32_t busy_nodes = (uint32_t)conf->n_node - (is_full_size ? urgent_jobs[0].class.nodes : 0);
 	struct mu_seed random;
 
 	w->act = mu_arena_alloc(&w->arena, ACTS_MAX * sizeof *w->act);
-	add_accounts(w);
+	add_accounts(w, is_full_size, admin);
 	for (const struct outage *o = outages; o < outages + sizeof outages / sizeof *outages; o++) {
 		set_node_state(w, o->from_hour, conf->node[o->node]->name, o->state, o->reason);
 		set_node_state(w, o->to_hour, conf->node[o->node]->name, "RESUME", NULL);
 	}
 	for (size_t i = 0; i < sizeof maintenances / sizeof *maintenances; i++)
 		add_maintenance(w, conf, &maintenances[i]);
+	if (is_full_size)
+		add_maintenance(w, conf, &mistake);
 	mu_seed_init(&random, seed);
 	for (int64_t sec = MINUTE; sec < (int64_t)DEMO_DAYS * 24 * HOUR;) {
 		/* Each day, and so the week, ends with its busy half. */
-		uint32_t mean_gap_sec =
-		    NODE_GAP_SEC / (uint32_t)conf->n_node * (sec / HOUR % 24 < 12 ? 9 : 4) / 6;
+		uint32_t mean_gap_sec = NODE_GAP_SEC / busy_nodes * (sec / HOUR % 24 < 12 ? 9 : 4) / 6;
 
-		add_job(w, &random, w->begin_usec + sec * usec_per_sec);
-		sec += 1 + mu_seed_below(&random, 2 * mean_gap_sec);
+		add_job(w, draw_class(&random), &random, w->begin_usec + sec * usec_per_sec);
+		int64_t next_sec = sec + 1 + mu_seed_below(&random, 2 * mean_gap_sec);
+
+		for (size_t i = 0; is_full_size && i < sizeof urgent_jobs / sizeof *urgent_jobs; i++)
+			if (sec / HOUR < urgent_jobs[i].hour && urgent_jobs[i].hour <= next_sec / HOUR)
+				add_urgent_job(w, conf, &random, &urgent_jobs[i]);
+		sec = next_sec;
+	}
+}
+
+static bool has_faulty_gpu(const char *node, const struct mu_demo_run *run)
+{
+	for (uint32_t i = 0; i < run->gpu_count; i++)
+		if (run->gpu[i] == FAULTY_GPU && strcmp(node, faulty_node) == 0)
+			return true;
+	return false;
+}
+
+void demo_amend_end(const Mu__JobRow *job, int64_t now_usec, Mu__AttemptEnded *report, struct mu_arena *arena)
+{
+	bool may_fail = report->batch && job->state == JOB_RUNNING;
+
+	for (size_t i = 0; i < job->n_alloc; i++) {
+		struct mu_demo_run run =
+		    mu_demo_run(job->id, job->spec->batch, job->start_usec, job->alloc[i]);
+
+		if (strcmp(job->alloc[i]->node, report->node) == 0)
+			report->gpu_usage = mu_demo_gpu_usage(&run, now_usec, arena);
+		if (may_fail && has_faulty_gpu(job->alloc[i]->node, &run))
+			report->exit_code = 1;
 	}
 }

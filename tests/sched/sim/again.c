@@ -292,7 +292,7 @@ static void site(uint64_t seed, struct stream *s)
 				  .load_percent = 130,
 				  .cpus = 128,
 				  .begin_usec = INT64_C(1735689600000000)};
-	struct sch_sim_tap tap = {s, entry};
+	struct sch_sim_tap tap = {.arg = s, .entry = entry};
 	struct sch_sim_job job[JOBS] = {0};
 	struct sch_sim_figures f;
 	struct mu_arena arena = {0};
