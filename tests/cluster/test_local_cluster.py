@@ -2,6 +2,7 @@
 import os
 import pathlib
 import re
+import shutil
 import socket
 import subprocess
 
@@ -130,9 +131,35 @@ def test_quickstart_in_container(t):
 
 @test(sizes="ci full", build="plain", prolog=False, seconds=300)
 def test_demo_in_container(t):
-    said = output(IN_CONTAINER, QUICKSTART, "--demo", directory(t))
+    """An ordinary user starts it, on a chosen address, and may do what an operator does."""
+    where = directory(t)
+    os.mkdir(where)
+    shutil.chown(where, USER)
+    check("run as root" in run(*AS_USER, QUICKSTART, where)[1], "an ordinary user may start agents")
+    said = output(IN_CONTAINER, *AS_USER, QUICKSTART, "--demo", "--listen", "127.0.0.2:8080", where)
     url, token = re.search(r"(http://\S+)/#token=(\S+)", said).groups()
-    equal(rest.Client(url, token).get("/muster/v1/whoami").ok()["user"], "root", "the user of the printed link")
+    equal((url, rest.Client(url, token).get("/muster/v1/whoami").ok()["user"]), ("http://127.0.0.2:8080", USER), "the printed link")
+    check("create reservation" in shell(where, "muster audit acts --since now-2days", *AS_USER), "the user is no operator")
+    for address, cause in (("127.0.0.2:8080", "already in use"), ("8080", "not an IP address"), ("127.0.0.1:70000", "1 to 65535")):
+        code, said = run(TOOL, "up", t.dir + "/other", "--demo", "--listen", address)
+        check(code == 1 and address in said and cause in said, "--listen %s: %s", address, said)
+    output(*AS_USER, TOOL, "down", where)
+    equal(processes(where), "", "processes after local-cluster down")
+
+
+@test(build="plain", prolog=False)
+def test_quickstart_shows_progress(t):
+    """A project of four steps stands in for Muster. Its last step fails."""
+    pathlib.Path(t.dir, "meson.build").write_text("""project('steps')
+previous = []
+foreach name : ['a', 'b', 'c', 'missing/d']
+  previous = custom_target(output: name.underscorify(), input: previous, command: ['touch', name], install: true, install_dir: 'x')
+endforeach
+""")
+    output("meson", "setup", t.dir + "/build", t.dir)
+    code, said = run(QUICKSTART, directory(t), MUSTER_BUILD=t.dir + "/build")
+    check("built 1 of 4 files (25%)\nbuilt 2 of 4 files (50%)\n" in said, "no progress in %s", said)
+    check(code == 1 and "missing/d" in said and "the build failed" in said, "the failure is not reported: %s", said)
 
 
 @test(sizes="ci full", build="plain", prolog=False, seconds=300)
