@@ -98,8 +98,11 @@ static void print_jobs_ahead(const Mu__Obstacle *o, struct mu_buf *out)
 
 static void print_kept(const Mu__Obstacle *o, struct mu_buf *out)
 {
-	mu_buf_printf(out, "%s, kept for the restart of ", o->node_list ? o->node_list : "nodes");
+	mu_buf_printf(out, "%s, kept for %s", o->node_list ? o->node_list : "nodes",
+		      o->for_quota ? "" : "the restart of ");
 	why_print_ids(o, out);
+	if (o->for_quota)
+		mu_buf_str(out, ", whose next run is within a quota and about to become eligible");
 }
 
 static void print_switches(const Mu__Obstacle *o, struct mu_buf *out)
@@ -534,6 +537,8 @@ const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	case KIND(SWITCHES):
 		return "The end of that wait, or scontrol update Switches= with more switches.";
 	case KIND(KEPT_NODES):
+		if (o->for_quota)
+			return mu_why_help(o->reason);
 		return "The restart of that job, or the end of the time for which it keeps its nodes.";
 	case KIND(RESOURCES):
 		if (w->all_memory && o->resource && strcmp(o->resource, "mem") == 0)

@@ -79,6 +79,12 @@ static void print_own_quota(const Mu__Obstacle *o, const Mu__QuotaUse *use, stru
 	}
 	if (use->pinned)
 		print_number("; other jobs that do not borrow use ", use, use->pinned, out);
+	if (use->has_too_large) {
+		print_number(". With this job it would borrow ", use,
+			     use->used + o->requested - use->effective, out);
+		print_number(" and could not give that back, because larger jobs hold ", use, use->too_large,
+			     out);
+	}
 	mu_buf_str(out, ".");
 }
 
@@ -130,7 +136,7 @@ void why_print_quota_obstacle(const Mu__Obstacle *o, struct mu_buf *out)
 
 const char *why_quota_remedy(const Mu__Obstacle *o)
 {
-	if (o->reason == REASON_AccountQuota && !o->job_count)
+	if (o->reason == REASON_AccountQuota && (!o->job_count || (o->n_quota && o->quota[0]->too_large)))
 		return "--borrow=yes or scontrol update Borrow=yes, with which the job can be preempted, or "
 		       "a request that "
 		       "fits the quota.";
@@ -254,6 +260,11 @@ void why_print_quota_standing(const Mu__WaitRow *w, const struct mu_zone *zone, 
 		    "It does not borrow, and fits the quota of account %s only in place of that account's "
 		    "jobs that may borrow. It can reclaim only what those hold beyond the quota.\n",
 		    w->within_quota_of);
+	else if (w->within_quota_of && w->in_place_of_lower)
+		mu_buf_printf(out,
+			      "It is within the quota of account %s without the jobs that it may preempt, "
+			      "and so goes before jobs that borrow.\n",
+			      w->within_quota_of);
 	else if (w->within_quota_of)
 		mu_buf_printf(out,
 			      "It is within the quota of account %s, and so goes before jobs that borrow.\n",

@@ -86,7 +86,7 @@ size_t query_redact_quotas(const struct query_rights *r, Mu__QuotaUse **list, si
 
 		if (!query_sees_usage(r, account, NULL))
 			use->has_used = use->has_borrowed = use->has_lent = use->has_pinned = use->has_kept =
-			    0;
+			    use->has_too_large = 0;
 		if (query_sees_association(r, account, NULL))
 			list[kept++] = use;
 	}
@@ -198,7 +198,7 @@ static void redact_wait(const struct query_rights *r, const Mu__JobRow *job, Mu_
 	if (wait->within_quota_of && (hides_room || !query_sees_association(r, wait->within_quota_of, NULL)))
 		wait->within_quota_of = NULL;
 	if (!wait->within_quota_of)
-		wait->has_in_place_of_own = 0;
+		wait->has_in_place_of_own = wait->has_in_place_of_lower = 0;
 	for (size_t i = 0; i < wait->n_obstacle; i++)
 		redact_obstacle(r, job, wait->obstacle[i]);
 	if (wait->later_obstacle)

@@ -5,6 +5,7 @@
 #include "sched/node/timeouts.h"
 #include "sched/policy/factor.h"
 #include "sched/policy/limit.h"
+#include "sched/state/account_quota.h"
 #include "sched/state/cluster.h"
 #include "sched/state/plan.h"
 #include "sched/state/resv_summary.h"
@@ -53,6 +54,13 @@ bool sch_wants_decide(const struct sch_state *st)
 	return st->wake_pos > seen && !sch__priorities_mixed(st) && !sch__work_pauses_starts(st);
 }
 
+/* While jobs are completing, the places that are kept for their successors are reviewed at each full minute. */
+static int64_t kept_places_due(const struct sch_state *st)
+{
+	int64_t minute = 60 * SCH_USEC;
+	return sch__keeps_places(st) && st->ending.count ? (st->cluster->now_usec / minute + 1) * minute : 0;
+}
+
 int64_t sch_due_usec(const struct sch_state *st)
 {
 	int64_t first = 0, last_tick = st->cluster->last_tick_usec;
@@ -71,6 +79,7 @@ int64_t sch_due_usec(const struct sch_state *st)
 		       st->cluster->fair_due_usec,
 		       sch__plans_due(st, last_tick),
 		       first_moment(&st->keepers),
+		       kept_places_due(st),
 		       first_moment(&st->verdicts),
 		       sch_work_count(st) ? st->cluster->now_usec : 0,
 		       first_moment(&st->exempts)};

@@ -15,6 +15,7 @@
 #include "sched/policy/priority.h"
 #include "sched/record/handlers.h"
 #include "sched/record/state.h"
+#include "sched/state/account_quota.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/fairshare.h"
@@ -61,6 +62,8 @@ int sch__evolve_tick(struct sch_ev *ev)
 	if (sch__power_review_is_due(ev))
 		sch__power_review(ev, sch__fence_is_due(ev->st), sch__node_effects());
 	begin_times(ev);
+	if (sch__keeps_places(ev->st) && ev->st->ending.count)
+		sch__wake(ev->st); /* No place is kept for long behind a run that is stuck. */
 	sch__switch_waits_end(ev);
 	sch__preempt_exempts_end(ev);
 	sch__resume_expire(ev);

@@ -1,6 +1,7 @@
 /* sched/backfill/charges.c: see charges.h. */
 #include "sched/backfill/charges.h"
 
+#include "proto/base/min_max.h"
 #include "sched/backfill/limit_guard.h"
 #include "sched/backfill/memo.h"
 #include "sched/select/gpu_types.h"
@@ -33,7 +34,7 @@ static void toggle(void *arg)
 	sch__limit_note(c->st, charge->job, charge->part, &charge->demand, charge->job->time_limit_sec, sign,
 			&c->extra);
 	if (charge->load.leaf)
-		sch__ledger_add(c->ledger, &charge->load, sign);
+		sch__ledger_add_job(c->ledger, &charge->load, sign);
 	c->load_version++;
 	sch__journal_add(&c->journal, toggle, change, sizeof(*change));
 }
@@ -174,19 +175,27 @@ size_t sch__begin_trial_for(struct sch_cycle *c, const struct sch_job *job, bool
 	return trial;
 }
 
+void sch__credit_limits(const struct sch_cycle *c, const struct sch_job *job, int sign,
+			struct sch_extra *extra)
+{
+	const struct sch_part *part = sch__part(c->st, sch__text(job->partition));
+	int64_t ran_sec = c->now_usec / SCH_USEC - sch__run_since(job) / SCH_USEC;
+	int64_t limit_sec = job->time_limit_sec < 0 ? SCH_UNLIMITED_SEC : job->time_limit_sec;
+	struct sch_demand demand;
+
+	sch__demand_running(c->st, job, &demand);
+	if (part)
+		sch__limit_note(c->st, job, part, &demand, MU_MAX(limit_sec - ran_sec, 0), -sign, extra);
+}
+
 void sch__credit_running(struct sch_cycle *c, const struct sch_job *job, int sign)
 {
-	const struct sch_holding *holding = sch__quota_holding(c->ledger->tree, job);
-	const struct sch_part *part = sch__part(c->st, sch__text(job->partition));
-	struct sch_demand demand;
+	const struct sch_holding *holding = c->ledger ? sch__quota_holding(c->ledger->tree, job) : NULL;
 
 	c->load_version++;
 	if (holding)
-		sch__ledger_add(c->ledger, &holding->load, -sign);
-	sch__demand_running(c->st, job, &demand);
-	demand.v[SCH_TRES_NODE] = 0; /* Other jobs under the same limit may stay on its nodes. */
-	if (part)
-		sch__limit_note(c->st, job, part, &demand, 0, -sign, &c->extra);
+		sch__ledger_add_job(c->ledger, &holding->load, -sign);
+	sch__credit_limits(c, job, sign, &c->extra);
 }
 
 const struct mu_bits *sch__nodes_open_to(const struct sch_cycle *c, const struct sch_job *job,

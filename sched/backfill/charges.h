@@ -34,8 +34,11 @@ void sch__cancel_charge(struct sch_cycle *c, const struct sch_job *job, enum sch
 /* Begins a trial in which JOB is not charged for resuming, nor with IN_PLACE_OF_CLAIM for one of its claims. */
 size_t sch__begin_trial_for(struct sch_cycle *c, const struct sch_job *job, bool in_place_of_claim);
 /* For a trial: the running JOB, which may be a component, gives back what it holds under limits and quotas. A SIGN
- * of -1 undoes that. The state must have quotas. */
+ * of -1 undoes that. */
 void sch__credit_running(struct sch_cycle *c, const struct sch_job *job, int sign);
+/* The same for the limits alone, in EXTRA. */
+void sch__credit_limits(const struct sch_cycle *c, const struct sch_job *job, int sign,
+			struct sch_extra *extra);
 
 /* The nodes on which JOB may start: the available ones, or a copy in BUFFER with those that it keeps. */
 const struct mu_bits *sch__nodes_open_to(const struct sch_cycle *c, const struct sch_job *job,

@@ -187,10 +187,10 @@ static bool schedule(struct sch_cycle *c)
 	sch__charge_all_claims(c);
 	sch__find_jobs_left_to_finish(c);
 
-	/* 4. Start the jobs that are within a quota, or reclaim for them. */
+	/* 4. Start the jobs that are within a quota, or reclaim for them. Those that are about to become eligible
+	 * keep their places. */
 	open_queues(c);
-	c->setup = c->steps;
-	if (c->ledger && (!c->settled || new_jobs.may_change_quotas) && !sch__serve_within_quotas(c))
+	if (c->ledger && !sch__serve_within_quotas(c, !c->settled || new_jobs.may_change_quotas))
 		return false;
 
 	/* 5. Visit all jobs in the order of the queue: start each, preempt for it, or plan it. */

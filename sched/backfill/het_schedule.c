@@ -2,6 +2,7 @@
 #include "sched/backfill/het_schedule.h"
 
 #include "sched/backfill/charges.h"
+#include "sched/backfill/held_limits.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/placement.h"
 #include "sched/backfill/plan_bounds.h"
@@ -32,9 +33,10 @@ struct het {
 	struct component *v;
 	struct component **order; /* in which they are placed */
 	uint32_t count;
-	bool apart;	 /* no two components may share a node */
-	uint32_t reason; /* what was in the way of the last trials, beside room */
-	bool defers;	 /* that was a job ahead which needs the same limit */
+	bool apart;	   /* no two components may share a node */
+	uint32_t reason;   /* what was in the way of the last trials, beside room */
+	bool defers;	   /* that was a job ahead which needs the same limit */
+	bool frees_limits; /* as in sch_victim_search */
 };
 
 /* Why a component cannot run in some partition, whatever is free. */
@@ -64,6 +66,10 @@ static const struct sch_request *next_request(struct het *h, const struct compon
 			found.reason = REASON_PartitionInactive;
 		else
 			found.reason = sch__cycle_obstacle(h->c, m->job, part);
+		/* Placing it checks the limits again, without its victims. */
+		if (found.reason && h->frees_limits &&
+		    sch__may_reclaim_obstacle(h->c, &h->scope->rights, m->job, part, found.reason))
+			found.reason = REASON_None;
 		if (!found.reason) {
 			const struct sch_request *request = sch__scope_request(h->c, h->scope, m->job, part);
 
@@ -424,7 +430,8 @@ static enum sch_preemption preempt(struct het *h)
 {
 	struct sch_cycle *c = h->c;
 	struct sch_preemptor *who = mu_arena_reserve(c->arena, h->count * sizeof(*who));
-	struct sch_victim_search search = {who, h->count, h->scope, .fits = fits_without_victims, .arg = h};
+	struct sch_victim_search search = {
+	    who, h->count, h->scope, .frees_limits = h->frees_limits, .fits = fits_without_victims, .arg = h};
 	struct sch_victims victims;
 
 	if (sch__cycle_plans(c, h->leader).claims || (!c->st->config.backfill && waits_behind(h)))
@@ -501,6 +508,12 @@ bool sch__het_visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_s
 	const char *text = NULL;
 	enum sch_outcome outcome = start_if_fits(h, &obstacle);
 
+	if (outcome != SCH_FITS && (obstacle.reason || h->reason) && sch__awaits_reclaimed_limit(c, leader)) {
+		sch__cycle_reason(c, q, leader, obstacle.reason ? obstacle.reason : h->reason,
+				  obstacle.detail);
+		sch__pass_plans(c, q, leader);
+		return false;
+	}
 	if (outcome == SCH_NOT_NOW) {
 		hold(h, obstacle.reason ? obstacle.reason : REASON_PartitionConfig, obstacle.detail, false);
 		return false;
@@ -543,5 +556,10 @@ bool sch__het_reclaim(struct sch_cycle *c, struct sch_queue *q, const struct sch
 	struct het h = {.c = c, .q = q, .scope = scope, .leader = leader};
 	struct obstacle obstacle;
 
-	return open_components(&h, &obstacle) && preempt(&h) != SCH_NO_PREEMPTION;
+	bool is_open = open_components(&h, &obstacle);
+
+	if (is_open && preempt(&h) != SCH_NO_PREEMPTION)
+		return true;
+	h.frees_limits = sch__reclaims(scope->rights.victims) && (!is_open || h.reason);
+	return h.frees_limits && open_components(&h, &obstacle) && preempt(&h) != SCH_NO_PREEMPTION;
 }

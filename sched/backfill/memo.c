@@ -23,6 +23,7 @@ void sch__memo_done(struct sch_cycle *c)
 		sch__request_done(c->memo->requests.v[i]);
 	mu_map_clear(&c->memo->answers);
 	mu_map_clear(&c->memo->stops);
+	mu_map_clear(&c->memo->without_borrowers.tally);
 }
 
 /* ---- requests ---- */

@@ -109,7 +109,7 @@ static uint32_t exceeded_quota(const struct search *s)
 	uint32_t reason = sch__ledger_refusal(s->c->ledger, &load, true);
 
 	if (!reason && sch__ledger_standing(s->c->ledger, &load).kind > standing->kind &&
-	    !s->p->job->het_count)
+	    (!s->p->job->het_count || s->scope->rights.victims == SCH_BORROWING_AND_LOWER_JOBS))
 		return REASON_AccountQuota;
 	return reason;
 }
@@ -547,6 +547,8 @@ static bool has_licenses(struct sch_cycle *c, const struct sch_scope *scope, con
 	struct sch_line *line = sch__cycle_line(c);
 
 	without_plans.plans = SCH_SEE_NOTHING;
+	if (sch__cycle_plans(c, p->job).claims && c->ledger)
+		view.plans = SCH_SEE_CLAIMS;
 	return sch__line_licences(line, &without_plans, c->now_usec, c->now_usec + length_usec) &&
 	       sch__line_licences(line, &view, c->now_usec, sch__plan_horizon(c, p->job, length_usec));
 }

@@ -2,7 +2,9 @@
 #include "sched/backfill/preview.h"
 
 #include "sched/backfill/charges.h"
+#include "sched/backfill/kept_places.h"
 #include "sched/backfill/leaving.h"
+#include "sched/backfill/lower_jobs.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/quota_first.h"
@@ -21,7 +23,7 @@ void sch__preview_open(struct sch_cycle *c, const struct sch_state *st, struct m
 	sch__find_jobs_left_to_finish(c);
 }
 
-struct sch_rights sch__best_rights(const struct sch_cycle *c, const struct sch_job *job,
+struct sch_rights sch__best_rights(struct sch_cycle *c, const struct sch_job *job,
 				   const struct sch_part *part)
 {
 	struct sch_rights best = sch__job_rights(c->st, c->ledger, job, part, NULL);
@@ -32,6 +34,11 @@ struct sch_rights sch__best_rights(const struct sch_cycle *c, const struct sch_j
 	for (size_t i = 0; i < count; i++) {
 		struct sch_rights rights = sch__job_rights(c->st, c->ledger, job, part, &option[i]);
 
+		if (rights.standing.kind > SCH_IN_PLACE_OF_LOWER &&
+		    sch__fits_in_place_of_lower(c, job, part, &option[i])) {
+			rights = sch__rights_in_place_of_lower(&option[i], SCH_BORROWING_AND_LOWER_JOBS);
+			rights.standing.kind = SCH_IN_PLACE_OF_LOWER;
+		}
 		if (rights.standing.kind < best.standing.kind)
 			best = rights;
 	}
@@ -93,6 +100,8 @@ struct sch_preview sch__preview(struct sch_cycle *c, const struct sch_job *job)
 	uint32_t count = sch__partitions_by_tier(c->st, job, part);
 	struct sch_preview best = {0};
 
+	if (count)
+		sch__keep_places_from(c, job, part[0]);
 	for (uint32_t i = 0; i < count && best.start_usec != c->now_usec; i++) {
 		struct sch_preview preview = preview_in(c, sch__queue_of(c, part[i]), job);
 

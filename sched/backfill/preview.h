@@ -17,7 +17,7 @@ struct sch_preview {
 void sch__preview_open(struct sch_cycle *c, const struct sch_state *st, struct mu_arena *arena);
 
 /* The rights with which JOB is served first in PART. */
-struct sch_rights sch__best_rights(const struct sch_cycle *c, const struct sch_job *job,
+struct sch_rights sch__best_rights(struct sch_cycle *c, const struct sch_job *job,
 				   const struct sch_part *part);
 
 /* JOB is eligible and not heterogeneous. It takes the place of the job with its ID, if the state has one. This moves C

@@ -2,6 +2,9 @@
 #include "sched/backfill/quota_first.h"
 
 #include "sched/backfill/charges.h"
+#include "sched/backfill/held_limits.h"
+#include "sched/backfill/kept_places.h"
+#include "sched/backfill/lower_jobs.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/quota_order.h"
 #include "sched/backfill/visit.h"
@@ -54,10 +57,60 @@ uint32_t sch__partitions_by_tier(const struct sch_state *st, const struct sch_jo
 	return count;
 }
 
-static bool lacks_only_room(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
+static bool is_worth_a_search(struct sch_cycle *c, const struct sch_queue *q, const struct sch_rights *rights,
+			      const struct sch_job *job)
 {
-	return sch__queue_is_open(q) && !sch__cycle_obstacle(c, job, q->part) &&
+	uint32_t obstacle = sch__cycle_obstacle(c, job, q->part);
+
+	return sch__queue_is_open(q) &&
+	       (!obstacle || sch__may_reclaim_obstacle(c, rights, job, q->part, obstacle)) &&
 	       !sch__cycle_request(c, job, q->part)->reason;
+}
+
+/* False if the job does not have the standing of CANDIDATE with OPTION. */
+static bool find_rights(const struct candidate *candidate, const struct sch_part *part,
+			const struct sch_quota_option *option, struct sch_rights *ret)
+{
+	struct sch_cycle *c = candidate->c;
+
+	if (candidate->kind == SCH_IN_PLACE_OF_LOWER) {
+		*ret = sch__rights_in_place_of_lower(option, SCH_LOWER_JOBS);
+		return sch__fits_in_place_of_lower(c, candidate->job, part, option);
+	}
+	*ret = sch__job_rights(c->st, c->ledger, candidate->job, part, option);
+	return ret->standing.kind == candidate->kind;
+}
+
+static bool reclaim(struct candidate *candidate, struct sch_queue *q, const struct sch_rights *rights)
+{
+	if (is_worth_a_search(candidate->c, q, rights, candidate->job))
+		candidate->has_searched = true;
+	return sch__reclaim(candidate->c, q, rights, candidate->job);
+}
+
+static bool try_option(struct candidate *candidate, struct sch_queue *q,
+		       const struct sch_quota_option *option, bool reclaims)
+{
+	struct sch_cycle *c = candidate->c;
+	const struct sch_job *job = candidate->job;
+	struct sch_rights rights;
+	size_t trial = sch__begin_trial_for(c, job, !reclaims);
+	bool has_standing = find_rights(candidate, q->part, option, &rights);
+
+	sch__journal_rollback(&c->journal, trial);
+	if (!has_standing)
+		return false;
+	candidate->had_standing = true;
+	if (!reclaims)
+		return sch__start_if_fits(c, q, &rights, job);
+	int64_t end = c->now_usec + sch__length(sch__job_limit_in(job, q->part));
+
+	if (sch__delays_quota_waiter(c, job, q->part, &option->load, end))
+		return false;
+	if (reclaim(candidate, q, &rights))
+		return true;
+	rights = sch__rights_in_place_of_lower(option, SCH_BORROWING_AND_LOWER_JOBS);
+	return candidate->kind == SCH_IN_PLACE_OF_LOWER && reclaim(candidate, q, &rights);
 }
 
 /* Starts a task, or with RECLAIMS makes a further claim, in the first partition and type of GPU where that works. */
@@ -68,28 +121,15 @@ static bool try_each_option(struct candidate *candidate, bool reclaims)
 
 	for (uint32_t i = 0; i < candidate->part_count; i++) {
 		struct sch_queue *q = sch__queue_of(c, candidate->part[i]);
+
+		if (candidate->kind == SCH_IN_PLACE_OF_LOWER &&
+		    !sch__has_lower_jobs(c, candidate->job, q->part))
+			continue;
 		size_t count = sch__ledger_options(c->ledger, candidate->job, q->part, option);
 
-		for (size_t k = 0; k < count; k++, c->steps++) {
-			size_t trial = sch__begin_trial_for(c, candidate->job, !reclaims);
-			struct sch_rights rights =
-			    sch__job_rights(c->st, c->ledger, candidate->job, q->part, &option[k]);
-
-			sch__journal_rollback(&c->journal, trial);
-			if (rights.standing.kind != candidate->kind)
-				continue;
-			candidate->had_standing = true;
-			int64_t end = c->now_usec + sch__length(sch__job_limit_in(candidate->job, q->part));
-
-			if (reclaims &&
-			    sch__delays_quota_waiter(c, candidate->job, q->part, &option[k].load, end))
-				continue;
-			if (reclaims && lacks_only_room(c, q, candidate->job))
-				candidate->has_searched = true;
-			if (reclaims ? sch__reclaim(c, q, &rights, candidate->job)
-				     : sch__start_if_fits(c, q, &rights, candidate->job))
+		for (size_t k = 0; k < count; k++, c->steps++)
+			if (try_option(candidate, q, &option[k], reclaims))
 				return true;
-		}
 	}
 	return false;
 }
@@ -132,6 +172,17 @@ struct sch_preview sch__preview_within_quota(struct sch_cycle *c, const struct s
 		if (rights.goes_first)
 			preview = sch__preview_start(c, sch__queue_of(c, part), &rights, job);
 	}
+	for (size_t k = 0; k < count && !preview.start_usec; k++) {
+		if (!sch__fits_in_place_of_lower(c, job, part, &option[k]))
+			continue;
+		struct sch_rights alone = sch__rights_in_place_of_lower(&option[k], SCH_LOWER_JOBS);
+		struct sch_rights both =
+		    sch__rights_in_place_of_lower(&option[k], SCH_BORROWING_AND_LOWER_JOBS);
+
+		preview = sch__preview_start(c, sch__queue_of(c, part), &alone, job);
+		if (!preview.start_usec)
+			preview = sch__preview_start(c, sch__queue_of(c, part), &both, job);
+	}
 	return preview;
 }
 
@@ -157,6 +208,8 @@ static bool has_room(const struct sch_ledger *ledger, const struct sch_quota_hol
 static bool may_have_standing(const struct sch_ledger *ledger, const struct sch_quota_holder *home,
 			      enum sch_standing_kind kind)
 {
+	if (kind == SCH_IN_PLACE_OF_LOWER)
+		return home->guarantees;
 	for (const struct sch_quota_holder *holder = home; holder->guarantees; holder = holder->parent) {
 		bool counts = kind == SCH_WITHIN_PARENT_QUOTA
 				  ? holder != home
@@ -172,6 +225,8 @@ bool sch__may_go_first(const struct sch_cycle *c, const struct sch_job *job)
 {
 	const struct sch_quota_holder *home = sch__ledger_home(c->ledger, job);
 
+	if (c->st->config.preempt_by != SCH_BY_NOTHING)
+		return may_have_standing(c->ledger, home, SCH_IN_PLACE_OF_LOWER);
 	return may_have_standing(c->ledger, home, SCH_WITHIN_OWN_QUOTA) ||
 	       may_have_standing(c->ledger, home, SCH_WITHIN_PARENT_QUOTA) ||
 	       (sch__refuses_to_borrow(c->st, job) &&
@@ -200,7 +255,9 @@ static size_t part_of(size_t shared, size_t among, size_t least)
 	return among && shared / among > least ? shared / among : least;
 }
 
-static void serve_in_queue_order(struct sch_cycle *c, const struct mu_map *jobs, enum sch_standing_kind kind)
+/* The jobs that are left in KEPT take their turns among JOBS. */
+static void serve_in_queue_order(struct sch_cycle *c, const struct mu_map *jobs, enum sch_standing_kind kind,
+				 struct sch_kept_places *kept)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map next = {0};
 	uint64_t key = 0;
@@ -210,6 +267,7 @@ static void serve_in_queue_order(struct sch_cycle *c, const struct mu_map *jobs,
 	size_t searches_each = part_of(SEARCHES_SHARED, next.count, SEARCHES_EACH_MIN), searches = 0;
 
 	for (struct cursor *cursor; !is_used_up(c) && (cursor = mu_map_next_u64(&next, key, &key));) {
+		sch__keep_places(c, kept, key);
 		uint32_t assoc = cursor->job->assoc;
 		bool may_reclaim = cursor->searches < searches_each && searches < SEARCHES_MAX;
 		enum result result = serve(c, cursor->job, kind, may_reclaim);
@@ -225,22 +283,30 @@ static void serve_in_queue_order(struct sch_cycle *c, const struct mu_map *jobs,
 		if (cursor->job && cursor->job->assoc == assoc && cursor->misses < misses_each)
 			mu_map_put_u64(&next, cursor->job->queue_key, cursor);
 	}
+	sch__keep_places(c, kept, UINT64_MAX);
 }
 
-bool sch__serve_within_quotas(struct sch_cycle *c)
+bool sch__serve_within_quotas(struct sch_cycle *c, bool has_news)
 {
+	MU_CLEANUP(sch__kept_places_done) struct sch_kept_places kept;
 	const struct sch_quota_tree *tree = c->ledger->tree;
 	const Mu__Config *config = sch__conf(c->st);
 	bool refuses_by_default = config->has_job_requeue && !config->job_requeue;
 
+	sch__kept_places_init(c, &kept);
+	c->setup = c->steps;
+	if (!has_news && !kept.jobs.count)
+		return true;
 	if (c->decision.stops.count || c->decision.lost.count) /* Those change what accounts have borrowed. */
 		return false;
-	serve_in_queue_order(c, &tree->queued, SCH_WITHIN_OWN_QUOTA);
+	serve_in_queue_order(c, &tree->queued, SCH_WITHIN_OWN_QUOTA, &kept);
 	if (tree->is_nested)
-		serve_in_queue_order(c, &tree->queued, SCH_WITHIN_PARENT_QUOTA);
+		serve_in_queue_order(c, &tree->queued, SCH_WITHIN_PARENT_QUOTA, &kept);
 	serve_in_queue_order(c, refuses_by_default ? &tree->queued : &tree->queued_pinned,
-			     SCH_IN_PLACE_OF_OWN);
+			     SCH_IN_PLACE_OF_OWN, &kept);
+	if (c->st->config.preempt_by != SCH_BY_NOTHING)
+		serve_in_queue_order(c, &tree->queued, SCH_IN_PLACE_OF_LOWER, &kept);
 	if (c->ledger->has_shares)
-		serve_in_queue_order(c, &tree->queued, SCH_WITHIN_SHARE);
+		serve_in_queue_order(c, &tree->queued, SCH_WITHIN_SHARE, &kept);
 	return !is_used_up(c) && !c->decision.preemptions.count;
 }

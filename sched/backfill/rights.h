@@ -8,9 +8,15 @@
 
 enum sch_victim_kind {
 	SCH_NO_VICTIMS,
-	SCH_LOWER_JOBS,	   /* those that PreemptType allows, by tier or QOS */
-	SCH_BORROWING_JOBS /* which it reclaims */
+	SCH_LOWER_JOBS,		     /* those that PreemptType allows, by tier or QOS */
+	SCH_BORROWING_JOBS,	     /* which it reclaims */
+	SCH_BORROWING_AND_LOWER_JOBS /* see lower_jobs.h */
 };
+
+static inline bool sch__reclaims(enum sch_victim_kind kind)
+{
+	return kind == SCH_BORROWING_JOBS || kind == SCH_BORROWING_AND_LOWER_JOBS;
+}
 
 struct sch_rights {
 	bool goes_first; /* it is served before the queue */

@@ -25,7 +25,8 @@ static struct sch_failure *preemption_failure(struct sch_cycle *c, const struct 
 	const struct sch_victim_list *list = sch__victim_list(c, job, request->need.part, rights->victims);
 
 	return SCH_MEMO(c, struct sch_failure, SCH_ASK_VICTIMS, (uintptr_t)request, (uintptr_t)list,
-			rights->standing.kind, (uintptr_t)rights->standing.holder, sch__cycle_line(c)->epoch);
+			rights->goes_first, rights->standing.kind, (uintptr_t)rights->standing.holder,
+			sch__cycle_line(c)->epoch);
 }
 
 bool sch__preemption_has_failed(struct sch_cycle *c, const struct sch_job *job,

@@ -148,7 +148,7 @@ static struct terms preemption_terms(const struct sch_state *st, const struct sc
 	return (struct terms){how, rank, .grace_usec = sch__preempt_grace_sec(st, running) * SCH_USEC};
 }
 
-/* By tier, QOS priority and nice value. Last come the jobs that earlier reclaims protect for more than a minimum run time. */
+/* By tier, QOS priority and nice value. Last come the jobs that earlier reclaims protect. */
 static struct terms reclaim_terms(const struct sch_cycle *c, const struct sch_job *running)
 {
 	enum { NICE_BITS = 15, QOS_BITS = 32, TIER_BITS = 16, NICE_MAX = (1 << (NICE_BITS - 1)) - 1 };
@@ -156,7 +156,7 @@ static struct terms reclaim_terms(const struct sch_cycle *c, const struct sch_jo
 	const struct sch_qos *qos = sch__qos(c->st, sch__text(running->qos));
 	struct sch_reclaim_terms terms = sch__reclaim_terms(c->st, running);
 	int32_t nice = running->spec->nice;
-	uint64_t rank = terms.not_before_usec - c->now_usec > terms.minimum_run_usec;
+	uint64_t rank = terms.goes_last_until_usec > c->now_usec;
 
 	if (!sch__may_be_preempted(running))
 		return (struct terms){SCH_PREEMPT_OFF};
@@ -261,11 +261,13 @@ static void add_up_nodes(struct sch_victim_list *list)
 	}
 }
 
-/* Whether the job's own account has borrowed anything that it holds, in the state. */
+/* Whether the job's own account may have borrowed anything that it holds, in the state. */
 static bool is_above_quota(const struct sch_ledger *ledger, const struct sch_quota_load *load)
 {
-	if (!load->leaf || load->pinned)
+	if (load->pinned)
 		return false;
+	if (!load->leaf)
+		return load->home && (!load->home->guarantees || load->gpu_parts);
 	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
 		if (sch__has_tres(load->leaf->names & load->uses, t) &&
 		    load->leaf->item[t].used > sch__ledger_at(ledger, load->leaf)[t].quota)
@@ -309,8 +311,8 @@ bool sch__may_have_lower_jobs(const struct sch_state *st, const struct sch_part 
 	return st->config.preempt_by == SCH_BY_QOS;
 }
 
-struct sch_victim_list *sch__victim_list(struct sch_cycle *c, const struct sch_job *job,
-					 const struct sch_part *part, enum sch_victim_kind kind)
+static struct sch_victim_list *plain_list(struct sch_cycle *c, const struct sch_job *job,
+					  const struct sch_part *part, enum sch_victim_kind kind)
 {
 	bool reclaims = kind == SCH_BORROWING_JOBS,
 	     by_qos = !reclaims && c->st->config.preempt_by == SCH_BY_QOS;
@@ -331,6 +333,67 @@ struct sch_victim_list *sch__victim_list(struct sch_cycle *c, const struct sch_j
 	if (!by_priority) /* Every slice makes these lists again. */
 		c->setup += c->steps - steps_before;
 	return list->count || reclaims ? list : NULL;
+}
+
+bool sch__yields_beside_borrowers(const struct sch_cycle *c, const struct sch_victim *v,
+				  const struct sch_quota_holder *home)
+{
+	/* An idle job is in the list of borrowing jobs. A suspended one would keep its GPUs and its part of the quota. */
+	if (v->is_idle || v->how == SCH_PREEMPT_SUSPEND)
+		return false;
+	if (v->load.leaf && v->load.leaf->guarantees)
+		return v->load.leaf == home;
+	return (v->load.home && v->load.home->guarantees) || !is_above_quota(c->ledger, &v->load);
+}
+
+static struct sch_victim *add_copy(struct sch_victim_list *list, const struct sch_victim *v)
+{
+	struct sch_victim *copy = &list->v[list->count++];
+
+	*copy = *v;
+	copy->removal = SCH_NOT_REMOVED;
+	copy->wanted_in = copy->useful_in = copy->excluded_in = 0;
+	return copy;
+}
+
+/* Both kinds are ranked as for a reclaim. */
+static struct sch_victim_list *merged_list(struct sch_cycle *c, const struct sch_job *job,
+					   const struct sch_part *part)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map listed = {0};
+	const struct sch_quota_holder *home = sch__ledger_home(c->ledger, job);
+	const struct sch_victim_list *lower = plain_list(c, job, part, SCH_LOWER_JOBS);
+	struct sch_victim_list *borrowing = plain_list(c, job, part, SCH_BORROWING_JOBS);
+
+	if (!lower)
+		return borrowing;
+	struct sch_victim_list *list =
+	    SCH_MEMO(c, struct sch_victim_list, SCH_ASK_MERGED_CANDIDATES, (uintptr_t)lower, home->index);
+
+	if (list->v)
+		return list;
+	list->v = mu_arena_reserve(c->arena, (lower->count + borrowing->count) * sizeof(list->v[0]));
+	list->by_node = mu_arena_alloc(c->arena, (c->st->node_count + 1) * sizeof(*list->by_node));
+	for (const struct sch_victim *v = lower->v; v < lower->v + lower->count; v++) {
+		if (!sch__yields_beside_borrowers(c, v, home))
+			continue;
+		add_copy(list, v)->rank = reclaim_terms(c, v->job).rank + 1; /* as in terms_of */
+		mu_map_put_u64(&listed, v->job->id, list);
+	}
+	for (const struct sch_victim *v = borrowing->v; v < borrowing->v + borrowing->count; v++)
+		if (!mu_map_get_u64(&listed, v->job->id))
+			add_copy(list, v);
+	add_up_nodes(list);
+	c->steps += list->count;
+	c->setup += list->count;
+	return list;
+}
+
+struct sch_victim_list *sch__victim_list(struct sch_cycle *c, const struct sch_job *job,
+					 const struct sch_part *part, enum sch_victim_kind kind)
+{
+	return kind == SCH_BORROWING_AND_LOWER_JOBS ? merged_list(c, job, part)
+						    : plain_list(c, job, part, kind);
 }
 
 bool sch__free_without(const struct sch_cycle *c, const struct sch_victim_list *list,

@@ -72,6 +72,10 @@ struct sch_victim_list {
  * within its quota also claims the nodes of jobs that are leaving. */
 struct sch_victim_list *sch__victim_list(struct sch_cycle *c, const struct sch_job *job,
 					 const struct sch_part *part, enum sch_victim_kind kind);
+/* Whether V, which is one of SCH_LOWER_JOBS, is also among the SCH_BORROWING_AND_LOWER_JOBS of a job with HOME, as a lower
+ * job. With a HOME of NULL, whether it is for all accounts. */
+bool sch__yields_beside_borrowers(const struct sch_cycle *c, const struct sch_victim *v,
+				  const struct sch_quota_holder *home);
 /* False if PreemptType lets no job in PART preempt. */
 bool sch__may_have_lower_jobs(const struct sch_state *st, const struct sch_part *part);
 /* All candidates of LIST, the first to be preempted first. */

@@ -108,7 +108,7 @@ static void undo_repayment(void *arg)
 /* V no longer counts in what its account has borrowed. */
 static void repay(struct sch_cycle *c, const struct sch_victim *v)
 {
-	if (!v->load.leaf)
+	if (!v->load.leaf && !v->load.home)
 		return;
 	sch__ledger_add_staying(c->ledger, &v->load, -1);
 	sch__journal_add(&c->journal, undo_repayment, &(struct repayment){c->ledger, &v->load},
@@ -118,10 +118,13 @@ static void repay(struct sch_cycle *c, const struct sch_victim *v)
 /* As sch__overdraft, beside the victims that have repaid so far. */
 static int64_t any_overdraft_by(struct search *s, const struct sch_victim *v)
 {
-	if (v->is_idle)
+	struct sch_job_standing standing = s->question->scope->rights.standing;
+
+	if (v->is_idle || !s->c->ledger)
 		return 0;
-	return s->c->ledger ? sch__overdraft(s->c->ledger, &s->question->scope->rights.standing, &v->load)
-			    : 0;
+	if (!v->reclaims)
+		standing.kind = SCH_BEYOND_QUOTA;
+	return sch__overdraft(s->c->ledger, &standing, &v->load);
 }
 
 /* The same, as far as the search allows it yet. */
@@ -504,14 +507,24 @@ static void try_combinations(struct search *s)
 
 /* ---- all ways ---- */
 
+static enum sch_victim_order first_order(const struct search *s)
+{
+	const struct sch_state *st = s->c->st;
+
+	/* muster-quotas(7), rule 2 */
+	if (sch__reclaims(s->question->scope->rights.victims) && sch__since(st, SCH_LEVEL_QUOTA_GUARANTEE))
+		return SCH_BY_WORK;
+	if (st->config.youngest_first)
+		return SCH_BY_START;
+	if (st->config.strict_order || !sch__since(st, SCH_LEVEL_LEAST_LOST_WORK))
+		return SCH_BY_PRIORITY;
+	return SCH_BY_WORK;
+}
+
 static void find_best(struct search *s)
 {
-	const struct sch_config_rec *config = &s->c->st->config;
-	bool by_priority = config->strict_order || !sch__since(s->c->st, SCH_LEVEL_LEAST_LOST_WORK);
-	enum sch_victim_order order = by_priority ? SCH_BY_PRIORITY : SCH_BY_WORK;
+	enum sch_victim_order order = first_order(s);
 
-	if (config->youngest_first)
-		order = SCH_BY_START;
 	s->until_steps = s->c->steps + SCH_PREEMPT_STEPS;
 	s->has_met_quota = false;
 	if (!try_order(s, s->may_overdraw ? SCH_BY_SIZE : order, NULL) && !s->has_met_quota)
@@ -672,7 +685,7 @@ bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *sear
 
 	for (size_t i = 0; i < sizeof scratch / sizeof(void *); i++)
 		*scratch[i] = mu_arena_reserve(c->arena, (useful.count + 1) * sizeof(void *));
-	bool found = (useful.count || kind == SCH_BORROWING_JOBS) && search_among(&s, some_overdraw);
+	bool found = (useful.count || sch__reclaims(kind)) && search_among(&s, some_overdraw);
 
 	for (uint32_t i = 0; found && i < s.best.count; i++)
 		s.best.v[i]->is_off_claim = !sch__victim_holds_any(s.best.v[i], &s.used);

@@ -4,7 +4,7 @@
  * the last checkpoint, or CPUs for a job without GPUs. The exact problem is a set cover, so the search is a heuristic. It
  * sorts the candidates in several ways, takes the shortest prefix of each order with which the job fits, and drops the
  * victims that are not needed, the most costly first. Then it tries to do without each victim of the best result. With
- * youngest_first or strict_order there is only one order, and no second try.
+ * youngest_first or strict_order, PreemptType has only one order, and no second try.
  *
  * With quotas, a result takes from each account at most what that has borrowed (sched/policy/borrowing.h). Only if there is
  * no such result is the search repeated with the jobs that overdraw an account. */

@@ -2,6 +2,7 @@
 #include "sched/backfill/visit.h"
 
 #include "sched/backfill/charges.h"
+#include "sched/backfill/held_limits.h"
 #include "sched/backfill/het_schedule.h"
 #include "sched/backfill/leaving.h"
 #include "sched/backfill/limit_guard.h"
@@ -32,6 +33,7 @@ struct visit {
 	uint32_t obstacle; /* see sch__cycle_obstacle */
 	uint32_t picks;	   /* of the last trial for preemption */
 	bool is_refused;   /* a limit has kept it from preempting */
+	bool frees_limits; /* as in sch_victim_search */
 };
 
 static int64_t length_of(const struct visit *v)
@@ -157,6 +159,9 @@ static bool fits_without_victims(void *arg, const struct mu_bits *among, int64_t
 	v->picks = sch__line_choose(c->line, &search, c->now_usec, until, c->pick);
 	if (v->picks && request->need.near && !sch__cpus_are_near(c, &request->need, v->picks))
 		v->picks = 0;
+	if (v->picks && v->frees_limits &&
+	    sch__place_on_picks(c, v->scope, &v->p, v->picks) == SCH_OVER_LIMIT)
+		v->picks = 0;
 	for (uint32_t i = 0; i < v->picks; i++)
 		mu_bits_set(ret_used, c->pick[i].node->rank);
 	return v->picks > 0;
@@ -174,6 +179,7 @@ static bool find_victims(struct visit *v, bool frees_limits, struct sch_victims 
 	struct sch_plan_summary plans = sch__cycle_plans(c, job);
 	bool is_plain = v->scope->nodes == &c->available && !is_due(v);
 
+	v->frees_limits = frees_limits;
 	if ((plans.claims && plans.part != v->q->part) ||
 	    (is_plain && sch__preemption_has_failed(c, job, rights, who.request, search.length_usec)))
 		return false;
@@ -260,40 +266,32 @@ static bool preempt(struct visit *v)
 	return last == SCH_STARTED;
 }
 
-/* Whether the obstacle is a limit that borrowing jobs can hold: one of an account above the job's quota, or what is lent. */
-static bool may_reclaim_obstacle(const struct visit *v)
-{
-	const struct sch_job_standing *standing = &v->scope->rights.standing;
-	struct sch_headroom limit[SCH_JOB_LIMITS_MAX];
-
-	if (sch__is_quota_reason(v->obstacle))
-		return standing->kind == SCH_IN_PLACE_OF_OWN && v->obstacle != REASON_AccountQuota;
-	size_t count = sch__limit_headroom(v->c->st, v->p.job, v->q->part, NULL, limit, SCH_JOB_LIMITS_MAX);
-
-	for (const struct sch_assoc *above = standing->holder->parent->assoc; above; above = above->parent)
-		for (size_t i = 0; i < count; i++)
-			if (limit[i].tally == &above->tally && limit[i].reason == v->obstacle)
-				return true;
-	return false;
-}
-
-static bool find_borrowing_victims(struct visit *v, struct sch_victims *ret)
+static bool find_victims_for_quota(struct visit *v, struct sch_victims *ret)
 {
 	struct sch_cycle *c = v->c;
 	const struct sch_job *job = v->p.job;
+	const struct sch_rights *rights = &v->scope->rights;
 	size_t trial = sch__begin_trial_for(c, job, false);
 
 	v->obstacle = sch__cycle_obstacle(c, job, v->q->part);
+	bool is_barred = v->obstacle && !sch__may_reclaim_obstacle(c, rights, job, v->q->part, v->obstacle);
+
 	sch__journal_rollback(&c->journal, trial);
 	v->p.resv = NULL;
 	v->p.request = sch__scope_request(c, v->scope, job, v->q->part);
-	if (v->p.request->reason || !has_job_id(c, job) || (v->obstacle && !may_reclaim_obstacle(v)))
+	if (v->p.request->reason || !has_job_id(c, job) || is_barred)
 		return false;
-	bool may_need_lent =
-	    v->scope->rights.standing.kind == SCH_IN_PLACE_OF_OWN && c->ledger->tree->has_limits;
+	if (!sch__may_preempt(c, v->q, job, rights->victims, &v->p.request->least))
+		return false;
+	if (!sch__reclaims(rights->victims))
+		return find_victims(v, false, ret);
+	bool frees_limits = v->obstacle || sch__needs_more_than_nodes(c, rights, job);
 
-	return sch__may_preempt(c, v->q, job, SCH_BORROWING_JOBS, &v->p.request->least) &&
-	       find_victims(v, v->obstacle || sch__rare(job)->licenses || may_need_lent, ret);
+	if (find_victims(v, frees_limits, ret))
+		return true;
+	/* Some limits show only on its nodes, such as those of a type of GPU. */
+	return !frees_limits && v->is_refused && v->p.reason != REASON_Priority &&
+	       !sch__is_quota_reason(v->p.reason) && find_victims(v, true, ret);
 }
 
 bool sch__reclaim(struct sch_cycle *c, struct sch_queue *q, const struct sch_rights *rights,
@@ -308,7 +306,7 @@ bool sch__reclaim(struct sch_cycle *c, struct sch_queue *q, const struct sch_rig
 		return false;
 	if (job->het_count)
 		return sch__het_reclaim(c, q, &scope, job);
-	return find_borrowing_victims(&v, &victims) && preempt_victims(&v, &victims) != SCH_NO_PREEMPTION;
+	return find_victims_for_quota(&v, &victims) && preempt_victims(&v, &victims) != SCH_NO_PREEMPTION;
 }
 
 static uint32_t reason_beside_nodes(const struct visit *v)
@@ -328,8 +326,8 @@ struct sch_preview sch__preview_start(struct sch_cycle *c, struct sch_queue *q,
 	struct sch_preview waits = {.reason = reason_beside_nodes(&v)};
 	bool starts = outcome == SCH_FITS;
 
-	if (!starts && rights->victims == SCH_BORROWING_JOBS)
-		starts = find_borrowing_victims(&v, &victims);
+	if (!starts && rights->goes_first)
+		starts = find_victims_for_quota(&v, &victims);
 	else if (outcome == SCH_NO_ROOM && !v.obstacle)
 		starts = may_preempt_lower_jobs(&v) && find_lower_victims(&v, &victims);
 	if (!starts)
@@ -385,8 +383,7 @@ static bool keeps_plans_at_obstacle(const struct visit *v)
 	struct sch_cycle *c = v->c;
 	struct sch_plan_summary plans = sch__cycle_plans(c, v->p.job);
 
-	/* Its victims may still hold the limit that it has reclaimed. */
-	if (plans.claims && c->ledger && c->ledger->tree->leaving.count)
+	if (sch__awaits_reclaimed_limit(c, v->p.job))
 		return true;
 	/* A job whose QOS overrides the limit has taken it. The claim would keep its nodes idle. */
 	if (plans.claims && plans.start_usec <= sch__after_now(c, 0))
@@ -469,6 +466,12 @@ static bool visit_task(struct sch_cycle *c, struct sch_queue *q, const struct sc
 	}
 	enum sch_outcome outcome = place(v);
 
+	if (outcome == SCH_OVER_LIMIT && !sch__is_quota_reason(v->p.reason) &&
+	    sch__awaits_reclaimed_limit(c, job)) {
+		sch__cycle_reason(c, q, job, v->p.reason, NULL);
+		plan(v, 0, SCH_WAITS_FOR_LIMIT);
+		return false;
+	}
 	if (keeps_to_claims(v, outcome)) {
 		wait_for_nodes(v, SCH_NO_ROOM);
 		return false;

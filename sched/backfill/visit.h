@@ -20,7 +20,7 @@ bool sch__visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *
 /* Starts JOB, or one of its tasks, in Q if it fits now, without planning or preempting. */
 bool sch__start_if_fits(struct sch_cycle *c, struct sch_queue *q, const struct sch_rights *rights,
 			const struct sch_job *job);
-/* Preempts borrowing jobs for JOB, or for one more of its tasks. True if that gets a claim or starts. */
+/* Preempts the victims that RIGHTS name for JOB, or for one more of its tasks. True if that gets a claim or starts. */
 bool sch__reclaim(struct sch_cycle *c, struct sch_queue *q, const struct sch_rights *rights,
 		  const struct sch_job *job);
 /* What one of those two, or a visit, would do with JOB, which is not heterogeneous. Takes nothing. The result has no reason

@@ -252,7 +252,7 @@ static void add_victims(const struct sch_trial *t, enum sch_victim_kind kind, st
 static void remove_victims(struct sch_trial *t)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map victims = {0};
-	bool reclaims = t->rights.victims == SCH_BORROWING_JOBS;
+	bool reclaims = sch__reclaims(t->rights.victims);
 
 	if (reclaims)
 		add_victims(t, SCH_BORROWING_JOBS, &victims);
@@ -590,13 +590,13 @@ static Mu__ReclaimBar reclaim_bar(struct sch_ledger *ledger, const struct sch_jo
 	struct sch_quota_load load;
 
 	sch__running_load(ledger, running, &load);
-	if (!load.leaf)
+	if (!load.leaf && !(load.home && (load.gpu_parts || !load.home->guarantees)))
 		return MU__RECLAIM_BAR__RECLAIM_WITHOUT_QUOTA;
 	if (load.pinned)
 		return MU__RECLAIM_BAR__RECLAIM_REFUSES;
 	if (sch__overdraft(ledger, standing, &load) != SCH_NOT_BORROWED)
 		return MU__RECLAIM_BAR__RECLAIM_TOO_MUCH;
-	if (sch__holder_is_below(load.leaf, standing->holder))
+	if (sch__holder_is_below(load.leaf ? load.leaf : load.home, standing->holder))
 		return MU__RECLAIM_BAR__RECLAIM_OWN_ACCOUNT;
 	return MU__RECLAIM_BAR__RECLAIM_NOT_BORROWED;
 }

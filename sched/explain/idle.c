@@ -5,6 +5,7 @@
 #include "sched/explain/arrangement.h"
 #include "sched/explain/block_need.h"
 #include "sched/explain/candidates.h"
+#include "sched/explain/kept_for_quota.h"
 #include "sched/needs/features.h"
 #include "sched/policy/qos_choice.h"
 #include "sched/record/intern.h"
@@ -54,6 +55,10 @@ static void find_kept(struct survey *s, int64_t until_usec, struct mu_arena *are
 			sch__kept_nodes(s->st, j, &nodes);
 		mu_bits_or(&s->kept, &nodes);
 	}
+	struct sch_list places = sch__places_kept_from(s->st, s->job, s->c.request.need.part, arena);
+
+	for (size_t i = 0; i < places.count; i++)
+		sch__kept_place_nodes(places.v[i], &s->kept);
 }
 
 /* The test costs as much as the cluster has nodes, so its result stands for all nodes of N's class. */

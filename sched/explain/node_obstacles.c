@@ -10,6 +10,7 @@
 #include "sched/backfill/preview.h"
 #include "sched/backfill/quota_order.h"
 #include "sched/explain/arrangement.h"
+#include "sched/explain/kept_for_quota.h"
 #include "sched/explain/order.h"
 #include "sched/explain/blockers.h"
 #include "proto/config/keys.h"
@@ -549,29 +550,58 @@ static void test_pending_jobs(struct search *s, const struct sch_demand *demand)
 	SCH_SET(row, for_limit, at_limit != NULL);
 }
 
-/* Names the jobs that keep nodes in order to resume, unless the job can do without those nodes. */
+/* Names J, which keeps the nodes KEPT, unless the job can do without those. Then it returns NULL. */
+static Mu__Obstacle *test_kept_by(struct search *s, const struct sch_job *j, struct mu_bits *kept)
+{
+	struct sch_job_list list = {0};
+
+	mu_bits_and(kept, &s->t.all_nodes);
+	mu_bits_andnot(kept, &s->t.barred);
+	mu_bits_or(&s->t.barred, kept);
+	if (sch__trial_fit(&s->t))
+		return NULL;
+	mu_bits_andnot(&s->t.barred, kept);
+	Mu__Obstacle *row =
+	    sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_KEPT_NODES, REASON_Resources, false);
+
+	sch__job_list_append(&list, j, s->o->arena);
+	sch__obstacle_set_jobs(row, list);
+	row->node_list = sch__describe_nodes(s->t.st, kept, s->o->arena);
+	return row;
+}
+
+/* The jobs that keep nodes in order to resume. */
 static void test_kept_nodes(struct search *s)
 {
 	for (struct sch_job *j = sch__keeper_next(s->t.st, NULL); j; j = sch__keeper_next(s->t.st, j)) {
 		MU_CLEANUP(mu_bits_free) struct mu_bits kept = {0};
-		struct sch_job_list list = {0};
 
-		if (sch__het_same(j, s->t.job))
-			continue;
 		sch__kept_nodes(s->t.st, j, &kept);
-		mu_bits_and(&kept, &s->t.all_nodes);
-		mu_bits_andnot(&kept, &s->t.barred);
-		mu_bits_or(&s->t.barred, &kept);
-		if (sch__trial_fit(&s->t))
-			continue;
-		mu_bits_andnot(&s->t.barred, &kept);
-		Mu__Obstacle *row =
-		    sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_KEPT_NODES, REASON_Resources, false);
+		Mu__Obstacle *row = sch__het_same(j, s->t.job) ? NULL : test_kept_by(s, j, &kept);
 
-		sch__job_list_append(&list, j, s->o->arena);
-		sch__obstacle_set_jobs(row, list);
-		row->node_list = sch__describe_nodes(s->t.st, &kept, s->o->arena);
-		SCH_SET(row, until_usec, j->run->recovery.keep_until_usec);
+		if (row)
+			SCH_SET(row, until_usec, j->run->recovery.keep_until_usec);
+	}
+}
+
+/* The jobs within a quota that are about to become eligible. */
+static void test_kept_places(struct search *s)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
+
+	if (s->t.job->plan_claim || !sch__waits(s->t.st, s->t.job))
+		return;
+	struct sch_list places = sch__places_kept_from(s->t.st, s->t.job, s->o->part, &scratch);
+
+	for (size_t i = 0; i < places.count; i++) {
+		MU_CLEANUP(mu_bits_free) struct mu_bits kept = {0};
+		const struct sch_plan *place = places.v[i];
+
+		sch__kept_place_nodes(place, &kept);
+		Mu__Obstacle *row = test_kept_by(s, sch__job(s->t.st, place->job->id), &kept);
+
+		if (row)
+			SCH_SET(row, for_quota, true);
 	}
 }
 
@@ -655,8 +685,7 @@ static bool test_running_jobs(struct search *s)
 	bool explained = sch__running_blockers(&s->t, &blockers);
 
 	nodes_of_jobs(s->t.st, &blockers, &held);
-	if (s->t.rights.victims == SCH_BORROWING_JOBS && !s->t.job->plan_claim &&
-	    sch__waits(s->t.st, s->t.job))
+	if (sch__reclaims(s->t.rights.victims) && !s->t.job->plan_claim && sch__waits(s->t.st, s->t.job))
 		SCH_SET(s->o->wait, reclaim_bars,
 			s->o->wait->reclaim_bars |
 			    sch__reclaim_bars(s->o->cycle->ledger, &s->t.rights.standing, &blockers));
@@ -761,6 +790,7 @@ static bool test_not_busy(struct search *s, struct sch_demand *ret_demand)
 			demand_of_picks(s, count, ret_demand);
 		test_switches(s, switches);
 		test_kept_nodes(s);
+		test_kept_places(s);
 		test_pending_jobs(s, count ? ret_demand : NULL);
 	}
 	return count > 0;
@@ -809,7 +839,7 @@ static void test_license(struct search *s, const struct sch_lic_ask *ask)
 
 	const char *text = mu_arena_printf(s->o->arena, "%s:%u", name, ask->count);
 
-	if (licenses_are_free(s, SCH_SEE_UNLESS_OUTRANKED, text))
+	if (licenses_are_free(s, s->t.job->plan_claim ? SCH_SEE_CLAIMS : SCH_SEE_UNLESS_OUTRANKED, text))
 		return;
 	Mu__Obstacle *row = sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_LICENSES, REASON_Licenses,
 					      !lic || ask->count > lic->total);

@@ -3,6 +3,7 @@
 
 #include "sched/backfill/preview.h"
 #include "sched/backfill/setup.h"
+#include "sched/fault/requeue.h"
 #include "sched/policy/factor.h"
 #include "sched/record/intern.h"
 #include "sched/state/het_lookup.h"
@@ -43,7 +44,7 @@ static Mu__OrderFactor largest_lead(const struct sch_cycle *c, struct sch_conten
 }
 
 /* Jobs with a lower number are served earlier, whatever their place in the queue. */
-static uint32_t phase_of(const struct sch_cycle *c, struct sch_contender contender)
+static uint32_t phase_of(struct sch_cycle *c, struct sch_contender contender)
 {
 	if (contender.job->run && contender.job->run->recovery.keep_until_usec)
 		return 0;
@@ -52,7 +53,7 @@ static uint32_t phase_of(const struct sch_cycle *c, struct sch_contender contend
 	return 2 + sch__best_rights(c, contender.job, contender.part).standing.kind;
 }
 
-static Mu__OrderFactor deciding_factor(const struct sch_cycle *c, struct sch_contender first,
+static Mu__OrderFactor deciding_factor(struct sch_cycle *c, struct sch_contender first,
 				       struct sch_contender second)
 {
 	struct sch_rank a = sch__rank(c->st, first.job, first.part),
@@ -60,7 +61,8 @@ static Mu__OrderFactor deciding_factor(const struct sch_cycle *c, struct sch_con
 	uint32_t phase = phase_of(c, first);
 
 	if (first.job->priority == SCH_PRIORITY_FIRST && second.job->priority != SCH_PRIORITY_FIRST)
-		return FACTOR(RESTART);
+		return sch__was_reclaimed_with_checkpoint(c->st, first.job) ? FACTOR(CHECKPOINT)
+									    : FACTOR(RESTART);
 	if (phase < phase_of(c, second)) {
 		static const Mu__OrderFactor by_phase[] = {FACTOR(RESTART), FACTOR(PREEMPTION)};
 
@@ -79,7 +81,7 @@ static Mu__OrderFactor deciding_factor(const struct sch_cycle *c, struct sch_con
 	return c->st->accounts.policy.multifactor ? largest_lead(c, first, second) : FACTOR(NICE);
 }
 
-Mu__QueueOrder *sch__describe_order(const struct sch_cycle *c, struct sch_contender first,
+Mu__QueueOrder *sch__describe_order(struct sch_cycle *c, struct sch_contender first,
 				    struct sch_contender second, struct mu_arena *arena)
 {
 	Mu__QueueOrder *order = mu_arena_alloc(arena, sizeof(*order));
@@ -88,7 +90,9 @@ Mu__QueueOrder *sch__describe_order(const struct sch_cycle *c, struct sch_conten
 	SCH_SET(order, first, first.job->id);
 	order->has_factor = true;
 	order->factor = deciding_factor(c, first, second);
-	bool priorities_decide = order->factor == FACTOR(PRIORITY) || order->factor >= FACTOR(FIXED_PRIORITY);
+	bool priorities_decide =
+	    order->factor == FACTOR(PRIORITY) ||
+	    (order->factor >= FACTOR(FIXED_PRIORITY) && order->factor != FACTOR(CHECKPOINT));
 
 	if (priorities_decide && c->st->accounts.policy.multifactor) {
 		SCH_SET(order, first_priority, sch__priority_in(c->st, first.job, first.part));

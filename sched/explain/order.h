@@ -11,7 +11,7 @@ struct sch_contender {
 };
 
 /* Why FIRST gets resources that SECOND wants. C is from sch__preview_open. The row is in ARENA. */
-Mu__QueueOrder *sch__describe_order(const struct sch_cycle *c, struct sch_contender first,
+Mu__QueueOrder *sch__describe_order(struct sch_cycle *c, struct sch_contender first,
 				    struct sch_contender second, struct mu_arena *arena);
 
 #endif

@@ -3,6 +3,8 @@
 
 #include "proto/base/map_walk.h"
 #include "proto/base/min_max.h"
+#include "sched/backfill/preview.h"
+#include "sched/backfill/setup.h"
 #include "sched/explain/candidates.h"
 #include "sched/policy/borrowing.h"
 #include "sched/quota_report.h"
@@ -140,7 +142,8 @@ struct refusal {
 	struct sch_quota_load load;
 	struct sch_obstacles *obstacles;
 	uint32_t reason;
-	char *gpu_type; /* that LOAD is for, if the job takes any */
+	char *gpu_type;	   /* that LOAD is for, if the job takes any */
+	int64_t too_large; /* see sch__ledger_too_large */
 };
 
 static Mu__Obstacle *add_obstacle(const struct refusal *r, uint32_t t, size_t quota_count, bool never)
@@ -183,8 +186,8 @@ static int64_t room_at(const struct sch_ledger *ledger, const struct mu_map *use
 }
 
 /* HOLDER has too little of TRES T, by LACKING. Unless the request or the quota changes, that stays so if NEVER is set. */
-static void add_full_quota(const struct refusal *r, const struct sch_quota_holder *holder, uint32_t t,
-			   int64_t lacking, bool never)
+static Mu__Obstacle *add_full_quota(const struct refusal *r, const struct sch_quota_holder *holder,
+				    uint32_t t, int64_t lacking, bool never)
 {
 	/* In another partition, the job may need another amount. */
 	Mu__Obstacle *row = add_obstacle(r, t, 2, never && r->obstacles->job->shape->part_count == 1);
@@ -197,7 +200,7 @@ static void add_full_quota(const struct refusal *r, const struct sch_quota_holde
 		row->quota[row->n_quota++] = describe_use(r->ledger, holder->parent, t);
 	mu_map_walk_from_u64(&walk, &r->ledger->tree->by_start, 0);
 	for (const struct sch_holding *other; !never && (other = mu_map_walk_next_u64(&walk, &start));) {
-		bool counts = other->load.pinned || r->reason != REASON_AccountQuota;
+		bool counts = other->load.pinned || r->reason != REASON_AccountQuota || r->too_large;
 
 		if (counts && other->load.amount[t] && sch__holder_is_below(other->load.leaf, holder))
 			mu_map_put_u64(&users, other->job->id, other->job);
@@ -207,6 +210,7 @@ static void add_full_quota(const struct refusal *r, const struct sch_quota_holde
 	if (!never)
 		sch__obstacle_set_queued(r->obstacles, row, waits_for_quota,
 					 &(struct shared_quota){r, holder});
+	return row;
 }
 
 static bool explain_own_quota(const struct refusal *r)
@@ -222,6 +226,26 @@ static bool explain_own_quota(const struct refusal *r)
 				       leaf->guarantees && amount > leaf->item[t].quota);
 			return true;
 		}
+	}
+	return false;
+}
+
+static bool explain_excess(struct refusal r)
+{
+	const struct sch_quota_holder *leaf = r.load.leaf;
+
+	for (uint32_t t = 0; r.load.pinned && t < r.ledger->tree->tres_count; t++) {
+		const struct sch_ledger_entry *entry = &sch__ledger_at(r.ledger, leaf)[t];
+
+		if (sch__has_tres(leaf->names & r.load.uses, t))
+			r.too_large = sch__ledger_too_large(r.ledger, &r.load, t);
+		if (!r.too_large)
+			continue;
+		Mu__Obstacle *row =
+		    add_full_quota(&r, leaf, t, entry->used + r.load.amount[t] - entry->quota, false);
+
+		SCH_SET(row->quota[0], too_large, r.too_large);
+		return true;
 	}
 	return false;
 }
@@ -292,7 +316,7 @@ static bool explain_refusal(const struct refusal *r)
 {
 	switch (r->reason) {
 	case REASON_AccountQuota:
-		return explain_own_quota(r);
+		return explain_own_quota(r) || explain_excess(*r);
 	case REASON_AccountBorrowLimit:
 		return explain_borrow_limit(r);
 	case REASON_AccountLendLimit:
@@ -426,13 +450,13 @@ static void describe_victims(const struct sch_ledger *ledger, const struct sch_j
 	struct mu_map_walk walk;
 	uint64_t id = 0;
 
-	mu_map_walk_from_u64(&walk, &ledger->tree->leaving, 0);
-	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &id));) {
-		const struct sch_run *run = holding->job->run;
+	mu_map_walk_from_u64(&walk, &ledger->st->living, 0);
+	for (struct sch_job *other; (other = mu_map_walk_next_u64(&walk, &id));) {
+		const struct sch_run *run = other->run;
 		uint32_t by = run->reclaim.due_usec ? run->reclaim.by : run->preempted_by;
 
 		if (run->reclaim.account && by == owner)
-			mu_map_put_u64(&victims, id, holding->job);
+			mu_map_put_u64(&victims, id, other);
 	}
 	if (!victims.count)
 		return;
@@ -442,6 +466,19 @@ static void describe_victims(const struct sch_ledger *ledger, const struct sch_j
 	ret->victim = list.job;
 	ret->n_victim = list.named;
 	SCH_SET(ret, exempt_usec, 0);
+}
+
+static bool fits_in_place_of_lower(const struct sch_state *st, const struct sch_job *job,
+				   const struct sch_part *part)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
+	struct sch_cycle c;
+
+	sch__cycle_open(&c, st, UINT32_MAX, &scratch);
+	bool fits = sch__best_rights(&c, job, part).standing.kind == SCH_IN_PLACE_OF_LOWER;
+
+	sch__cycle_close(&c);
+	return fits;
 }
 
 void sch__describe_quota(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part,
@@ -465,9 +502,16 @@ void sch__describe_quota(const struct sch_state *st, const struct sch_job *job, 
 		for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
 			if (sch__same(ret->quota[i]->tres, st->accounts.tres_name[ledger->tree->tres[t]]))
 				SCH_SET(ret->quota[i], needed, load.amount[t]);
+	describe_victims(ledger, job, ret);
+	/* Once it has chosen its victims, the lower jobs are leaving, and no longer among its candidates. */
+	if (standing.kind > SCH_IN_PLACE_OF_LOWER && st->config.preempt_by != SCH_BY_NOTHING &&
+	    (fits_in_place_of_lower(st, job, part) || (ret->reclaims && standing.kind == SCH_BEYOND_QUOTA))) {
+		standing.kind = SCH_IN_PLACE_OF_LOWER;
+		SCH_SET(ret, in_place_of_lower, true);
+	}
 	SCH_SET(ret, in_place_of_own, standing.kind == SCH_IN_PLACE_OF_OWN);
 	if (standing.kind < SCH_WITHIN_SHARE)
 		ret->within_quota_of = account_of(ledger, standing.holder);
-	SCH_SET(ret, would_borrow, !load.pinned && standing.kind != SCH_WITHIN_OWN_QUOTA);
-	describe_victims(ledger, job, ret);
+	SCH_SET(ret, would_borrow,
+		!load.pinned && standing.kind != SCH_WITHIN_OWN_QUOTA && !ret->in_place_of_lower);
 }

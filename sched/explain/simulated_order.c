@@ -150,7 +150,7 @@ static Mu__Obstacle *jobs_ahead_of(Mu__WaitRow *wait, struct mu_arena *arena)
 }
 
 /* Names FIRST, whose run on the job's nodes has END, unless it only fills a gap. */
-static void add_job_ahead(const struct sch_cycle *cycle, const struct sch_job *first,
+static void add_job_ahead(struct sch_cycle *cycle, const struct sch_job *first,
 			  const struct sch_simulated_end *end, struct mu_arena *arena, Mu__WaitRow *wait)
 {
 	const struct sch_state *st = cycle->st;

@@ -76,6 +76,12 @@ const char *sch__reclaimed_for(const struct sch_state *st, const struct sch_job 
 	return mu_conf_PrivateData_jobs(sch__conf(st)) ? "" : j->run->reclaim.account->text;
 }
 
+bool sch__was_reclaimed_with_checkpoint(const struct sch_state *st, const struct sch_job *j)
+{
+	return j->run && j->run->checkpoint_sec && sch__reclaimed_for(st, j) &&
+	       sch__since(st, SCH_LEVEL_QUOTA_GUARANTEE);
+}
+
 /* If WANTED, and after a reclaim, the next run appends to the job's output, and begins with a line about this one's end. */
 static void set_restart_cause(struct sch_ev *ev, struct sch_job *j, bool wanted)
 {
@@ -153,7 +159,7 @@ static void plan_after_interruption(struct sch_ev *ev, struct sch_job *j, const 
 	if (keeps_failing_to_launch && sch__since(ev->st, SCH_LEVEL_NODE_VERDICTS))
 		plan->delay_usec = stagger(j, plan->delay_usec);
 	plan->limit_sec = restart_limit_sec(ev, j, launched ? held_sec - run->suspended_usec / SCH_USEC : 0);
-	plan->goes_first = end->goes_first;
+	plan->goes_first = end->goes_first || sch__was_reclaimed_with_checkpoint(ev->st, j);
 	plan->expedited = end->expedited;
 	if (end->expedited && launched)
 		plan->delay_usec = 0;

@@ -40,11 +40,11 @@ int64_t sch__preempt_grace_sec(const struct sch_state *st, const struct sch_job 
 int64_t sch__preempt_exempt_sec(const struct sch_state *st, const struct sch_job *v);
 
 /* A borrowing job is reclaimed whatever PreemptType says: with the longer GraceTime of its partition and QOS, and not before
- * its protection is over. That lasts for its PreemptExemptTime, and as long again for each earlier reclaim. Until then the
+ * it has run for its PreemptExemptTime. For as long again for each earlier reclaim, it is the last choice. Until its time, the
  * reclaim only waits in its row. At that time it is signalled, unless no claim needs its nodes any more, or its account no
  * longer borrows that much. */
 struct sch_reclaim_terms {
-	int64_t grace_usec, minimum_run_usec, not_before_usec;
+	int64_t grace_usec, not_before_usec, goes_last_until_usec;
 };
 struct sch_reclaim_terms sch__reclaim_terms(const struct sch_state *st, const struct sch_job *v);
 /* Forgets a reclaim that still waits. J must be out of the indexes (sch__due_clear). */

@@ -4,6 +4,7 @@
 #include "proto/base/map_walk.h"
 #include "sched/policy/released_reclaim.h"
 #include "sched/policy/subset_sum.h"
+#include "sched/policy/uncounted_jobs.h"
 #include "sched/state/account.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
@@ -21,6 +22,8 @@ void sch__running_load(struct sch_ledger *ledger, const struct sch_job *job, str
 		if (holding)
 			sch__load_merge(ledger, ret, &holding->load);
 	}
+	if (!ret->leaf)
+		sch__uncounted_load(ledger, job, ret);
 	if (!sch__since(ledger->st, SCH_LEVEL_RECLAIM_BY_AMOUNT))
 		ret->covered_by = sch__released_cover(ledger, job);
 }
@@ -90,8 +93,10 @@ static int64_t overdraft_of(struct sch_ledger *ledger, const struct sch_quota_ho
 			continue;
 		if (victim->amount[t] <= borrowed)
 			return 0;
-		if (!against_share && borrowed > holder->item[t].pinned &&
-		    victim->amount[t] - borrowed < least && !can_repay_exactly(ledger, holder, t))
+		if (!sch__since(ledger->st, SCH_LEVEL_QUOTA_GUARANTEE) && borrowed <= holder->item[t].pinned)
+			continue;
+		if (!against_share && victim->amount[t] - borrowed < least &&
+		    !can_repay_exactly(ledger, holder, t))
 			least = victim->amount[t] - borrowed;
 	}
 	return least;
@@ -102,10 +107,16 @@ int64_t sch__overdraft(struct sch_ledger *ledger, const struct sch_job_standing 
 {
 	const struct sch_quota_holder *leaf = victim->leaf;
 	bool reclaims = taker->kind != SCH_BEYOND_QUOTA;
+	/* What PreemptType took of a share would be reclaimed at once, again and again. */
+	bool against_share = taker->kind == SCH_WITHIN_SHARE || (!reclaims && ledger->has_shares);
 	int64_t most = 0;
 
+	if (!leaf && taker->kind == SCH_IN_PLACE_OF_OWN)
+		return SCH_NOT_BORROWED;
 	if (!leaf)
-		return reclaims ? SCH_NOT_BORROWED : 0;
+		return !reclaims || sch__uncounted_is_borrowing(ledger, taker->holder, victim)
+			   ? 0
+			   : SCH_NOT_BORROWED;
 	if (!reclaims && (leaf == taker->holder || !leaf->guarantees))
 		return 0;
 	if (victim->pinned ||
@@ -117,7 +128,7 @@ int64_t sch__overdraft(struct sch_ledger *ledger, const struct sch_job_standing 
 		return SCH_NOT_BORROWED;
 	for (const struct sch_quota_holder *holder = leaf;
 	     holder->guarantees && !sch__holder_is_below(taker->holder, holder); holder = holder->parent) {
-		int64_t overdraft = overdraft_of(ledger, holder, victim, taker->kind == SCH_WITHIN_SHARE);
+		int64_t overdraft = overdraft_of(ledger, holder, victim, against_share);
 
 		if (overdraft > most)
 			most = overdraft;
@@ -127,7 +138,9 @@ int64_t sch__overdraft(struct sch_ledger *ledger, const struct sch_job_standing 
 
 bool sch__could_be_reclaimed(struct sch_ledger *ledger, const struct sch_quota_load *load)
 {
-	if (!load->leaf || load->pinned || load->covered_by == load->leaf)
+	if (!load->leaf)
+		return sch__uncounted_is_borrowing(ledger, NULL, load);
+	if (load->pinned || load->covered_by == load->leaf)
 		return false;
 	return !load->leaf->guarantees || overdraft_of(ledger, load->leaf, load, false) != SCH_NOT_BORROWED;
 }
@@ -139,7 +152,8 @@ bool sch__is_borrowing(struct sch_ledger *ledger, const struct sch_job *job)
 	if (!ledger)
 		return false;
 	sch__running_load(ledger, job, &load);
-	return load.leaf && (job->run->reclaim.account || sch__could_be_reclaimed(ledger, &load));
+	return (load.leaf || load.home) &&
+	       (job->run->reclaim.account || sch__could_be_reclaimed(ledger, &load));
 }
 
 /* Whether the job that has chosen VICTIM still waits, but no quota is large enough for it any more. */
@@ -181,7 +195,7 @@ size_t sch__victims_to_spare(const struct sch_state *st, struct mu_arena *arena,
 	uint64_t id = 0;
 	size_t count = 0;
 
-	*ret = mu_arena_alloc(arena, (ledger->tree->leaving.count + 1) * sizeof(void *));
+	*ret = mu_arena_alloc(arena, (st->living.count + 1) * sizeof(void *));
 	mu_map_walk_from_u64(&walk, &ledger->tree->leaving, 0);
 	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &id));) {
 		struct sch_job *job = holding->job;
@@ -189,6 +203,12 @@ size_t sch__victims_to_spare(const struct sch_state *st, struct mu_arena *arena,
 		if (job->run->reclaim.due_usec && !job->het_offset && !reclaim_still_holds(ledger, job))
 			(*ret)[count++] = job;
 	}
+	mu_map_walk_from_u64(&walk, &st->living, 0);
+	for (struct sch_job *job;
+	     sch__since(st, SCH_LEVEL_QUOTA_GUARANTEE) && (job = mu_map_walk_next_u64(&walk, &id));)
+		if (job->run->reclaim.due_usec && !job->het_offset &&
+		    !sch__quota_holding(ledger->tree, job) && !reclaim_still_holds(ledger, job))
+			(*ret)[count++] = job;
 	return count;
 }
 

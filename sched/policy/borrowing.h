@@ -2,8 +2,8 @@
  *
  * An account borrows an amount, not particular jobs: what its running jobs hold beyond its quota, without those that are
  * leaving. Any of its jobs may be taken for that amount, unless it refuses to borrow. A job that is larger than the amount
- * *overdraws* the account. That is allowed only if whole jobs cannot add up to the amount, and if the account would
- * still borrow without its jobs that refuse to.
+ * *overdraws* the account. That is allowed only if whole jobs cannot add up to the amount. See uncounted_jobs.h for
+ * the jobs that hold nothing with a quota.
  *
  * Nothing of this is stored. The first question about a job that overdraws costs a look at each job of its account. */
 #ifndef SCHED_POLICY_BORROWING_H

@@ -177,7 +177,7 @@ static __int128 ahead(const struct asked *q, const struct sch_spot *s, const str
 	    (q->st->accounts.policy.safe || sch__since(q->st, SCH_LEVEL_ACCOUNTING)))
 		own = mu_fixed_muldiv(own < UINT64_MAX ? (uint64_t)own : UINT64_MAX,
 				      q->qos->row->usage_factor_milli, 1000);
-	return own + sch__tally_ahead(s->tally, tres, now) + sch__tally_ahead(more, tres, now);
+	return own + sch__tally_ahead_with(s->tally, more, tres, now);
 }
 
 static bool over_minutes(const struct asked *q, const struct sch_spot *s, const struct sch_tally *more,

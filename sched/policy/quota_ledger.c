@@ -293,12 +293,15 @@ static struct sch_ledger *open_for(enum purpose purpose, const struct sch_state 
 			     mu_conf_PreemptParameters_share_idle(sch__conf(st));
 	ledger->is_for_signals = purpose == FOR_SIGNALS;
 	ledger->only_gpu_type = mu_arena_alloc(arena, (st->part_count + 1) * sizeof(*ledger->only_gpu_type));
+	ledger->gpu_parts = mu_arena_alloc(arena, tree->holder_count * sizeof(*ledger->gpu_parts));
 	find_capacity(ledger, purpose != FOR_RELEASED_RULE, all);
 	const bool *has_pending = ledger->has_shares ? find_pending(ledger) : NULL;
 
 	for (uint32_t t = 0; t < tree->tres_count; t++) {
 		bool cuts = purpose == FOR_RELEASED_RULE;
 
+		if (sch__same(st->accounts.tres_name[tree->tres[t]], "gres/gpu"))
+			ledger->any_gpu = UINT32_C(1) << t;
 		set_effective_quotas(ledger, t, cuts ? ledger->entry[t].quota : all[t], cuts);
 		copy_use(ledger, t);
 		if (has_pending)
@@ -466,6 +469,8 @@ void sch__ledger_add_staying(struct sch_ledger *ledger, const struct sch_quota_l
 	for (const struct sch_quota_holder *holder = load->leaf; holder; holder = holder->parent)
 		for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
 			sch__ledger_at(ledger, holder)[t].staying += sign * load->amount[t];
+	for (const struct sch_quota_holder *holder = load->home; holder; holder = holder->parent)
+		ledger->gpu_parts[holder->index] += sign * load->gpu_parts;
 }
 
 void sch__ledger_add(struct sch_ledger *ledger, const struct sch_quota_load *load, int sign)
@@ -486,6 +491,55 @@ void sch__ledger_add(struct sch_ledger *ledger, const struct sch_quota_load *loa
 	}
 }
 
+/* ---- the sizes of jobs ---- */
+
+struct sch_size_count {
+	struct sch_size_count *next;
+	int64_t size, jobs;
+};
+
+static void count_size(const struct sch_ledger *ledger, const struct sch_quota_load *load, uint32_t t,
+		       int sign)
+{
+	struct sch_size_count **link = &sch__ledger_at(ledger, load->leaf)[t].sizes;
+
+	if (load->pinned)
+		return;
+	while (*link && (*link)->size != load->amount[t])
+		link = &(*link)->next;
+	if (!*link)
+		*link = mu_arena_dup(ledger->arena, &(struct sch_size_count){.size = load->amount[t]},
+				     sizeof(**link));
+	(*link)->jobs += sign;
+}
+
+void sch__ledger_add_job(struct sch_ledger *ledger, const struct sch_quota_load *load, int sign)
+{
+	sch__ledger_add(ledger, load, sign);
+	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
+		count_size(ledger, load, t, sign);
+}
+
+/* What those jobs of LEAF hold of TRES T that may borrow, and are larger than SIZE. */
+static int64_t held_by_larger(const struct sch_ledger *ledger, const struct sch_quota_holder *leaf,
+			      uint32_t t, int64_t size)
+{
+	struct sch_ledger_entry *entry = &sch__ledger_at(ledger, leaf)[t];
+	struct mu_map_walk walk;
+	uint64_t end = 0;
+	int64_t sum = 0;
+
+	mu_map_walk_from_u64(&walk, &leaf->by_end, 0);
+	for (const struct sch_holding *holding;
+	     !entry->knows_sizes && (holding = mu_map_walk_next_u64(&walk, &end));)
+		count_size(ledger, &holding->load, t, 1);
+	entry->knows_sizes = true;
+	for (const struct sch_size_count *each = entry->sizes; each; each = each->next)
+		if (each->size > size)
+			sum += each->size * each->jobs;
+	return sum;
+}
+
 /* ---- questions ---- */
 
 /* In these, LOAD has been added to the ledger. */
@@ -501,12 +555,29 @@ static bool is_within(const struct sch_ledger *ledger, const struct sch_quota_ho
 	return true;
 }
 
+/* An account can give back its excess if the quota covers the jobs that refuse to borrow and those that are larger than
+ * the excess. A job is not to blame if that was not so without it, and one with a claim has been judged. */
+static int64_t too_large(const struct sch_ledger *ledger, const struct sch_quota_load *load, uint32_t t)
+{
+	const struct sch_ledger_entry *entry = &sch__ledger_at(ledger, load->leaf)[t];
+	int64_t excess = entry->used - entry->quota, room = entry->quota - entry->pinned,
+		own = load->amount[t];
+
+	if (excess <= 0 || !load->leaf->guarantees || load->has_claim ||
+	    !sch__since(ledger->st, SCH_LEVEL_QUOTA_GUARANTEE))
+		return 0;
+	int64_t held = held_by_larger(ledger, load->leaf, t, excess);
+
+	return held > room && held_by_larger(ledger, load->leaf, t, excess - own) <= room + own ? held : 0;
+}
+
 static bool pinned_jobs_fit(const struct sch_ledger *ledger, const struct sch_quota_load *load)
 {
 	const struct sch_ledger_entry *entry = sch__ledger_at(ledger, load->leaf);
 
 	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
-		if (sch__has_tres(load->leaf->names & load->uses, t) && entry[t].pinned > entry[t].quota)
+		if (sch__has_tres(load->leaf->names & load->uses, t) &&
+		    (entry[t].pinned > entry[t].quota || too_large(ledger, load, t)))
 			return false;
 	return true;
 }
@@ -601,6 +672,15 @@ struct sch_job_standing sch__ledger_standing(struct sch_ledger *ledger, const st
 
 	sch__ledger_add(ledger, load, -1);
 	return standing;
+}
+
+int64_t sch__ledger_too_large(struct sch_ledger *ledger, const struct sch_quota_load *load, uint32_t t)
+{
+	sch__ledger_add(ledger, load, 1);
+	int64_t held = too_large(ledger, load, t);
+
+	sch__ledger_add(ledger, load, -1);
+	return held;
 }
 
 uint32_t sch__ledger_refusal(struct sch_ledger *ledger, const struct sch_quota_load *load, bool is_placed)

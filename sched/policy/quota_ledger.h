@@ -21,6 +21,8 @@ struct sch_ledger_entry {
 	int64_t kept;		      /* the same with its own LendTRES */
 	int64_t unlent_below, unlent; /* the same two, idle or not */
 	bool knows_repayment, can_repay_exactly; /* see borrowing.c */
+	struct sch_size_count *sizes;		 /* of the jobs that may borrow; */
+	bool knows_sizes;			 /* until this is set, without those of the state */
 };
 
 struct sch_ledger {
@@ -30,11 +32,14 @@ struct sch_ledger {
 	struct sch_ledger_entry *entry; /* see sch__ledger_at */
 	bool has_shares;		/* PreemptParameters=share_idle */
 	bool is_for_signals;
+	uint32_t any_gpu;			 /* the bit of gres/gpu, if that has quotas */
 	uint32_t gpu_types;			 /* a bit for each TRES that is a type of GPU, */
 	struct mu_bits type_nodes[SCH_TRES_MAX]; /* and the nodes that have it; in the arena */
 	uint32_t *only_gpu_type;		 /* by the order of partitions; see sch__ledger_estimate */
 	int64_t *lent;				 /* see borrowing.c */
-	struct sch_released_covers *covers;	 /* see released_reclaim.c */
+	int64_t *gpu_parts;			 /* these two: see uncounted_jobs.c; by holder */
+	bool knows_gpu_parts;
+	struct sch_released_covers *covers; /* see released_reclaim.c */
 };
 
 /* NULL if no account has a quota. Costs a look at each holder and each class of nodes. The ledger is valid until the
@@ -89,6 +94,8 @@ size_t sch__ledger_options(struct sch_ledger *ledger, const struct sch_job *job,
 
 /* Adds LOAD to what is used, or with a SIGN of -1 takes it out. */
 void sch__ledger_add(struct sch_ledger *ledger, const struct sch_quota_load *load, int sign);
+/* The same for the load of one job, whose size then counts too. */
+void sch__ledger_add_job(struct sch_ledger *ledger, const struct sch_quota_load *load, int sign);
 /* The same for what is staying. */
 void sch__ledger_add_staying(struct sch_ledger *ledger, const struct sch_quota_load *load, int sign);
 /* Whether the ledger was opened without HOLDING in what is staying. */
@@ -100,7 +107,8 @@ bool sch__ledger_counts_as_gone(const struct sch_ledger *ledger, const struct sc
 enum sch_standing_kind {
 	SCH_WITHIN_OWN_QUOTA,
 	SCH_WITHIN_PARENT_QUOTA,
-	SCH_IN_PLACE_OF_OWN, /* it refuses to borrow, and fits its quota beside the other such jobs */
+	SCH_IN_PLACE_OF_OWN,   /* it refuses to borrow, and fits its quota beside the other such jobs */
+	SCH_IN_PLACE_OF_LOWER, /* the ledger does not know this one; see sched/backfill/lower_jobs.h */
 	SCH_WITHIN_SHARE,
 	SCH_BEYOND_QUOTA
 };
@@ -117,6 +125,10 @@ bool sch__ledger_fits_idle(const struct sch_ledger *ledger, const struct sch_quo
 			   const struct sch_quota_load *load);
 /* The same for its leaf or any account above that. */
 bool sch__ledger_could_cover(const struct sch_ledger *ledger, const struct sch_quota_load *load);
+
+/* For a job that refuses to borrow, and would leave its account unable to give back what it borrows of TRES T: what the
+ * account's jobs hold that are larger than that excess. Otherwise 0. */
+int64_t sch__ledger_too_large(struct sch_ledger *ledger, const struct sch_quota_load *load, uint32_t t);
 
 /* Why the job may not start, whatever is free; else REASON_None. IS_PLACED: nodes have been found for it. */
 uint32_t sch__ledger_refusal(struct sch_ledger *ledger, const struct sch_quota_load *load, bool is_placed);

@@ -255,8 +255,8 @@ bool sch__line_licences(struct sch_line *line, const struct sch_view *view, int6
 	struct sch_view own = *view;
 	struct lic_span s = {line, &own, from_usec, until_usec};
 
-	/* A late claim moves the plans on its nodes, but preemption has freed no licenses for it. */
-	if (own.plans == SCH_SEE_CLAIMS)
+	/* A late claim moves the plans on its nodes, but preemption has freed no licenses for it. A reclaim has. */
+	if (own.plans == SCH_SEE_CLAIMS && !line->st->accounts.quotas)
 		own.plans = SCH_SEE_UNLESS_OUTRANKED;
 	return sch__lic_fits(line->st, view->licenses, view->resv, from_usec, until_usec, lic_taken, &s);
 }

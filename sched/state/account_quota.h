@@ -108,6 +108,12 @@ const struct sch_job *sch__quota_next_queued(const struct mu_map *jobs, uint8_t 
 /* NULL if JOB does not run, or quotas do not apply to it. */
 const struct sch_holding *sch__quota_holding(const struct sch_quota_tree *tree, const struct sch_job *job);
 
+/* Whether jobs that are not eligible can keep resources from others; see sched/backfill/kept_places.h. */
+static inline bool sch__keeps_places(const struct sch_state *st)
+{
+	return st->accounts.quotas && sch__since(st, SCH_LEVEL_QUOTA_GUARANTEE);
+}
+
 static inline bool sch__has_tres(uint32_t mask, uint32_t index)
 {
 	return (mask >> index & 1) != 0;

@@ -150,6 +150,8 @@ void sch__queue_out(struct sch_state *st, struct sch_job *j)
 		sch__pair_key(key, begin_moment(j), j->id);
 		mu_map_del(&st->begins, key, sizeof(key));
 	}
+	if (sch__keeps_places(st) && (st->ending.count || begin_moment(j)))
+		sch__wake(st); /* It may have kept a place. */
 	sch__switch_wait_out(st, j);
 	if (j->shape->switches)
 		mu_map_del_u64(&st->switch_jobs, j->id);

@@ -358,12 +358,23 @@ void sch__recount_qos(struct sch_state *st, const char *qos, int sign)
 			recount_running(st, j, sign);
 }
 
-int64_t sch__tally_ahead(const struct sch_tally *t, uint32_t tres, int64_t now_usec)
+static __int128 signed_ahead(const struct sch_tally *t, uint32_t tres, int64_t now_usec)
 {
 	if (!t || tres >= t->count)
 		return 0;
-	__int128 ahead = (t->item[tres].end - t->item[tres].weight * (now_usec / SCH_USEC)) / 1000;
+	return (t->item[tres].end - t->item[tres].weight * (now_usec / SCH_USEC)) / 1000;
+}
+
+int64_t sch__tally_ahead(const struct sch_tally *t, uint32_t tres, int64_t now_usec)
+{
+	__int128 ahead = signed_ahead(t, tres, now_usec);
 	return ahead < 0 ? 0 : ahead > INT64_MAX ? INT64_MAX : (int64_t)ahead;
+}
+
+__int128 sch__tally_ahead_with(const struct sch_tally *t, const struct sch_tally *more, uint32_t tres, int64_t now_usec)
+{
+	__int128 sum = sch__tally_ahead(t, tres, now_usec) + signed_ahead(more, tres, now_usec);
+	return sum < 0 ? 0 : sum;
 }
 
 /* ---- what a pass has given ---- */
@@ -394,20 +405,22 @@ static size_t node_key(const struct sch_tally *more, const char *node, uint8_t k
 	return extra_key(&(struct sch_spot){.kind = 'N', .id = more->serial, .name = node}, key);
 }
 
-static bool runs_on(const struct sch_spot *s, const char *node)
+static intptr_t jobs_on(const struct sch_spot *s, const char *node)
 {
-	return s->tally && mu_map_get(&s->tally->nodes, node, strlen(node));
+	return s->tally ? (intptr_t)mu_map_get(&s->tally->nodes, node, strlen(node)) : 0;
 }
 
 int64_t sch__nodes_with(const struct sch_extra *extra, const struct sch_spot *s, const struct sch_demand *d)
 {
 	const struct sch_tally *more = sch__extra_of(extra, s);
-	int64_t sum = (int64_t)(s->tally ? s->tally->nodes.count : 0) + (more ? more->new_nodes : 0) +
+	int64_t sum = (int64_t)(s->tally ? s->tally->nodes.count : 0) + (more ? (int32_t)more->new_nodes : 0) +
 		      d->v[SCH_TRES_NODE];
 	uint8_t key[SCH_KEY_MAX];
-	for (int64_t i = 0; i < d->v[SCH_TRES_NODE] && node_of(d, i); i++)
-		sum -= runs_on(s, node_of(d, i)) ||
-		       (more && mu_map_get(&extra->tally, key, node_key(more, node_of(d, i), key)));
+	for (int64_t i = 0; i < d->v[SCH_TRES_NODE] && node_of(d, i); i++) {
+		intptr_t added = more ? (intptr_t)mu_map_get(&extra->tally, key, node_key(more, node_of(d, i), key)) : 0;
+		if (jobs_on(s, node_of(d, i)) + added > 0)
+			sum--;
+	}
 	return sum;
 }
 
@@ -435,13 +448,23 @@ void sch__nodes_of(const struct sch_state *st, const struct sch_extra *extra, co
 		named_in(st, &extra->tally, prefix, node_key(more, NULL, prefix), ret);
 }
 
+/* True if the group gains or loses NODE. A trial that takes running jobs out makes the count in EXTRA negative. */
+static bool note_node(struct sch_extra *extra, struct sch_tally *more, const struct sch_spot *s, const char *node, int sign)
+{
+	uint8_t key[SCH_KEY_MAX];
+	size_t len = node_key(more, node, key);
+	intptr_t added = (intptr_t)mu_map_del(&extra->tally, key, len), before = jobs_on(s, node) + added;
+	if (added + sign)
+		mu_map_put(&extra->tally, key, len, (void *)(added + sign));
+	return (before > 0) != (before + sign > 0);
+}
+
 static void note_nodes(struct sch_extra *extra, struct sch_tally *more, const struct sch_spot *s,
 		       const struct sch_demand *d, int sign)
 {
-	uint8_t key[SCH_KEY_MAX];
 	for (int64_t i = 0; i < d->v[SCH_TRES_NODE] && s->caps->count; i++) {
 		const char *node = node_of(d, i);
-		if (!node || (!runs_on(s, node) && bump(&extra->tally, key, node_key(more, node, key), sign)))
+		if (!node || note_node(extra, more, s, node, sign))
 			more->new_nodes += (uint32_t)sign;
 	}
 }

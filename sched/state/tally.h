@@ -54,5 +54,7 @@ void sch__limit_note(const struct sch_state *st, const struct sch_job *j, const 
 /* Tally as it stands at NOW: what running jobs may still use until their limits, in seconds of the resource.
  */
 int64_t sch__tally_ahead(const struct sch_tally *t, uint32_t tres, int64_t now_usec);
+/* The same together with MORE, a tally of a cycle, which may also take running jobs out. */
+__int128 sch__tally_ahead_with(const struct sch_tally *t, const struct sch_tally *more, uint32_t tres, int64_t now_usec);
 
 #endif

@@ -99,10 +99,7 @@ class Rights:
         return borrowed > 0 and borrowed not in sums_of(choices) and sum(lost) - min(lost) < borrowed
 
     def may_lose(self, victims, running, taker):
-        """An account is not overdrawn for what its jobs that do not borrow hold."""
-        safe = [run for run in running if not run.job.borrows]
-        return all(self.has_to_overdraw(share, victims, running) and self.use(share, running) - share.quota > self.use(share, safe)
-                   for share in self.overdrawn(victims, running, taker))
+        return all(self.has_to_overdraw(share, victims, running) for share in self.overdrawn(victims, running, taker))
 
     def node_sets(self, job, nodes):
         """Those of the NODES on which JOB could run, if they were idle."""

@@ -38,9 +38,6 @@ class Judge:
         drained = {node for drain in self.site.drains if drain.start <= self.step.now < drain.end for node in drain.nodes}
         return [node for node in range(1, self.site.nodes + 1) if node not in drained]
 
-    def protection(self, key):
-        return self.site.minimum_run * (1 + min(self.preemptions[key], LONGER_PROTECTIONS_MAX))
-
     # ---- rules 1, 3 and 4: who waits ----
 
     def waits_for_turn(self, waiting, share, holders):
@@ -88,7 +85,7 @@ class Judge:
         if step.after.leaving:  # The step that follows is at the same time.
             self.entitled_since = {key: value for key, value in earlier.items() if key in step.after.waiting and not step.has_changed}
             return
-        allowed = max(map(self.protection, step.after.running), default=0) + self.site.grace
+        allowed = self.site.minimum_run + self.site.grace
         self.entitled_since = {key: (step.now, allowed) if step.has_changed else earlier.get(key, (step.now, allowed))
                                for key, waiting in step.after.waiting.items() if waiting.eligible <= step.now and self.is_entitled(waiting)}
 
@@ -171,7 +168,7 @@ class Judge:
         """The VICTIMS, by key, get their signal. RUNNING has them, and all others that may count as their accounts' use."""
         now = self.step.now
         for key, run in victims.items():
-            protection = self.site.minimum_run if self.site.preemption else self.protection(key)
+            protection = self.site.minimum_run
             if now < run.start + protection:
                 yield "a victim is not protected", f"job {run.id} has run for {now - run.start} of {protection} s"
             if not run.job.borrows and self.rights.chain(run) and not self.is_own_preemption(run):
@@ -217,7 +214,8 @@ class Judge:
 
     def rank(self, key, run):
         """Victims of a lower rank go first. Their priority is their tier and their QOS."""
-        is_protected_longer = run.start + self.protection(key) > self.step.now + self.site.minimum_run
+        periods = 1 + min(self.preemptions[key], LONGER_PROTECTIONS_MAX)
+        is_protected_longer = periods > 1 and run.start + periods * self.site.minimum_run > self.step.now
         return is_protected_longer, run.job.partition.tier, run.job.qos
 
     def check_choice(self):
@@ -229,7 +227,7 @@ class Judge:
             return
         job, rank = claimants[0].job, {run: self.rank(key, run) for key, run in step.before.running.items()}
         victims = [run for key, run in step.before.running.items() if key in step.after.leaving or run.id in step.after.notices]
-        latest = step.now + max(map(self.protection, step.before.running), default=0) + site.grace
+        latest = step.now + site.minimum_run + site.grace
         is_plain = not any(run.job.other_partition or 0 < run.job.time_limit <= latest - run.start for run in running)
         places = dict(self.rightful_places(claimants[0], running))
         share = places.get(claimants[0].plan.nodes)
@@ -251,7 +249,7 @@ class Judge:
                 self.work_ratios.append(self.lost_work(victims) / self.lost_work(best))
 
     def lost_work(self, runs):
-        signals = {run: max(self.step.now, run.start + self.protection(key)) for key, run in self.step.before.running.items()}
+        signals = {run: max(self.step.now, run.start + self.site.minimum_run) for run in runs}
         return sum(len(run.nodes) * run.job.gpus * (signals[run] - self.step.unsaved_since(run)) for run in runs)
 
     def check_display(self):
