@@ -1,9 +1,106 @@
 /* cli/doctor/quotas.c: see quotas.h. */
 #include "cli/doctor/quotas.h"
 
+#include <string.h>
+
+#include "proto/config/conf.h"
+#include "proto/config/job_defaults.h"
 #include "proto/value/quota_use.h"
 
 enum { QUOTAS_NAMED = 5 };
+
+/* Also of one type of TRES. */
+static bool has_quota_of(const struct doctor *d, const char *tres)
+{
+	for (size_t i = 0; i < d->quotas; i++) {
+		const char *name = d->quota[i]->tres;
+
+		if (name && strcspn(name, ":") == strlen(tres) && strncmp(name, tres, strlen(tres)) == 0)
+			return true;
+	}
+	return false;
+}
+
+static bool has_gres(const Mu__NodeRow *node, const char *name, bool must_be_idle)
+{
+	for (size_t i = 0; i < node->n_gres; i++) {
+		const Mu__GresHave *gres = node->gres[i];
+
+		if (gres->name && strcmp(gres->name, name) == 0 &&
+		    gres->count > (must_be_idle ? gres->used : 0))
+			return true;
+	}
+	return false;
+}
+
+static bool warn_of_shares(struct doctor *d, const char *name)
+{
+	if (has_quota_of(d, mu_arena_printf(d->arena, "gres/%s", name)))
+		return false;
+	for (size_t i = 0; i < d->nodes; i++) {
+		if (!has_gres(d->node[i], name, false))
+			continue;
+		report_warning(&d->report, CHECK_QUOTAS,
+			       "no quota counts gres/%s, so jobs that cannot be reclaimed, such as those of "
+			       "srun, can use it to keep any number of GPUs from their owners",
+			       name);
+		report_fix(&d->report, "add gres/%s to each account's QuotaTRES with sacctmgr", name);
+		return true;
+	}
+	return false;
+}
+
+/* Whether a job takes all memory of its nodes unless it asks for less, in whichever partition. */
+static bool lacks_memory_default(const Mu__Config *config)
+{
+	if (!config->select_type_parameters || !strcasestr(config->select_type_parameters, "MEMORY") ||
+	    config->def_mem_cpu_mib || config->def_mem_node_mib)
+		return false;
+	uint64_t per_gpu = mu_cluster_job_default(config, MU_PARTITION_EXTRA_DefMemPerGPU);
+
+	for (size_t i = 0; i < config->n_partition; i++) {
+		const Mu__PartitionConf *part = config->partition[i];
+
+		if (part->def_mem_cpu_mib || part->def_mem_node_mib ||
+		    mu_job_default(part, MU_PARTITION_EXTRA_DefMemPerGPU, per_gpu))
+			return false;
+	}
+	return true;
+}
+
+static bool warn_of_memory(struct doctor *d)
+{
+	if (has_quota_of(d, "mem"))
+		return false;
+	if (d->active && lacks_memory_default(d->active)) {
+		report_warning(&d->report, CHECK_QUOTAS,
+			       "a job without --mem gets all memory of its nodes, so a job of one GPU that "
+			       "is within its quota keeps the other GPUs from their owners");
+		report_fix(&d->report, "set DefMemPerGPU or DefMemPerCPU");
+		return true;
+	}
+	for (size_t i = 0; i < d->nodes; i++) {
+		const Mu__NodeRow *node = d->node[i];
+
+		if (!node->alloc_mem_mib || node->alloc_mem_mib < node->real_memory_mib ||
+		    !has_gres(node, "gpu", true))
+			continue;
+		report_warning(&d->report, CHECK_QUOTAS,
+			       "%s has idle GPUs but no free memory, and no quota counts memory, so jobs "
+			       "within a quota can keep GPUs from their owners",
+			       node->name);
+		report_fix(&d->report, "add mem to each account's QuotaTRES with sacctmgr");
+		return true;
+	}
+	return false;
+}
+
+/* Of the ways in which a job that has borrowed nothing can block GPUs. True if there is one. */
+static bool warn_of_uncounted_use(struct doctor *d)
+{
+	return has_quota_of(d, "gres/gpu") &&
+	       (warn_of_shares(d, "shard") || warn_of_shares(d, "mps") || warn_of_memory(d));
+}
 
 void doctor_check_quotas(struct doctor *d)
 {
@@ -44,7 +141,7 @@ void doctor_check_quotas(struct doctor *d)
 			       "with JobRequeue=0, a job borrows idle GPUs only if it has --requeue or "
 			       "--borrow=yes, so the quotas act as hard limits");
 		report_fix(&d->report, "set JobRequeue=1, or tell users about those options");
-	} else if (d->quotas) {
+	} else if (d->quotas && !warn_of_uncounted_use(d)) {
 		report_ok(&d->report, CHECK_QUOTAS, "the quotas of all accounts can be met at once");
 	}
 }
