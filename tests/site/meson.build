@@ -11,6 +11,8 @@ test('site properties', python_site, args: ['-B', files('properties/run'), '--pr
   suite: ['sim', 'seeds'], timeout: 3600)
 test('site quotas', python_site, args: ['-B', files('properties/run'), '--quotas', '--program', scenario, '--jobs', '1'],
   suite: ['sim', 'seeds'], timeout: 3600)
+test('site guarantee', python_site, args: ['-B', files('properties/run'), '--guarantee', '--program', scenario, '--jobs', '1'],
+  suite: ['sim', 'seeds'], timeout: 3600)
 test('site faults', python_site, args: ['-B', files('run_faults'), '--program', scenario, '--jobs', '1'], suite: ['sim', 'plain'], timeout: 600)
 test('site why', python_site, args: ['-B', files('why_causes.py'), scenario, '--sites', '0'], suite: ['sim', 'plain'], timeout: 600)
 test('site shrinking', python_site, args: ['-B', files('test_shrink.py'), scenario], suite: ['sim', 'plain'], timeout: 300)

@@ -1,5 +1,6 @@
 """Runs a site in the scenario runner, in the role of its users and nodes, and records what an operator could see."""
 import collections
+import contextlib
 import dataclasses
 import functools
 import os
@@ -67,6 +68,25 @@ def tick(seconds):
     return [f"tick {seconds}"] if seconds else []
 
 
+@contextlib.contextmanager
+def runner_of(program):
+    with subprocess.Popen([program.path, "/dev/stdin"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          text=True, env=dict(os.environ, SHOW="1")) as runner:
+        resource.prlimit(runner.pid, resource.RLIMIT_CPU, (program.cpu_seconds, program.cpu_seconds))
+        yield runner
+        runner.kill()  # It would go on to replay the log, which the site simulation covers.
+
+
+def read_rows(runner):
+    rows = []
+    while (line := runner.stdout.readline()) != ".\n":
+        if not line or line.startswith("FAILED"):
+            raise RunnerFailed(line + runner.stdout.read())
+        if not line.startswith("line "):  # a refused submission
+            rows.append(line.split())
+    return rows
+
+
 class Cluster:
     def __init__(self, site, runner):
         self.site, self.runner = site, runner
@@ -75,18 +95,9 @@ class Cluster:
         self.lines, self.steps, self.failure = [], [], ""
         self.now, self.queue, self.checkpoints = 0, Queue({}, {}, {}, {}, {}), {}
 
-    def read_rows(self):
-        rows = []
-        while (line := self.runner.stdout.readline()) != ".\n":
-            if not line or line.startswith("FAILED"):
-                raise RunnerFailed(line + self.runner.stdout.read())
-            if not line.startswith("line "):  # a refused submission
-                rows.append(line.split())
-        return rows
-
     def read_queue(self):
-        self.queue = self.parse(self.read_rows())
-        for kind, name, *words in self.read_rows() if self.site.has_quotas else ():
+        self.queue = self.parse(read_rows(self.runner))
+        for kind, name, *words in read_rows(self.runner) if self.site.has_quotas else ():
             if kind == "quota":
                 self.queue.uses[name] = Use(*map(int, words[1:]))
             elif words[-1] != "-":
@@ -171,13 +182,10 @@ def simulate(program, site, more_stops=(), always_cycles=False):
     """Returns the Cluster after its last job. If the runner fails, `failure` has its message.
 
     Time also stops at MORE_STOPS. With ALWAYS_CYCLES, a request without effect starts a cycle at each stop."""
-    with subprocess.Popen([program.path, "/dev/stdin"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          text=True, env=dict(os.environ, SHOW="1")) as runner:
-        resource.prlimit(runner.pid, resource.RLIMIT_CPU, (program.cpu_seconds, program.cpu_seconds))
+    with runner_of(program) as runner:
         cluster = Cluster(site, runner)
         try:
             cluster.run([] if program.invariants else ["check activity"], more_stops, always_cycles)
         except RunnerFailed as failure:
             cluster.failure = str(failure) or f"it crashed, or used its {program.cpu_seconds} s of CPU time"
-        runner.kill()  # It would go on to replay the log, which the site simulation covers.
     return cluster
