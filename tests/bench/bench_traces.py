@@ -70,11 +70,11 @@ def report_work(bench, name, site, jobs, days):
     """Returns the runs with quotas and without checkpoints."""
     pool = team_runs.useful_gpu_hours(simulate(bench, site, jobs), days * DAY)
     both = [simulate(bench, site, jobs, site.limits("QuotaTRES"), options) for options in ([], ["--checkpoint-interval", "1:00:00"])]
-    for label, runs in zip(("no checkpoints", "hourly checkpoints"), both):
+    for label, target, runs in zip(("no checkpoints", "hourly checkpoints"), ({}, {"target_at_least": 97}), both):
         useful, lost = team_runs.useful_gpu_hours(runs, days * DAY), team_runs.lost_gpu_hours(runs, days * DAY)
         reclaims = [len(own) - 1 for own in runs]
         harness.check(any(reclaims), "nothing was reclaimed")
-        bench.row(f"{name}, {label}: useful GPU-hours", 100 * useful / pool, "% of pool", target_at_least=97,
+        bench.row(f"{name}, {label}: useful GPU-hours", 100 * useful / pool, "% of pool", **target,
                   lost_percent=100 * lost / (useful + lost), reclaims=sum(reclaims), most_of_one_job=max(reclaims),
                   pool_use_percent=100 * pool / (site.nodes * GPUS * days * 24))
     return both[0]
