@@ -265,9 +265,12 @@ static uint32_t make_segments(struct sch_line *line, const struct sch_view *view
 		exclusive = (int32_t)larger(exclusive + d->exclusive, 0);
 		if (d->at_usec > s->from_usec)
 			(++s)->from_usec = d->at_usec;
+		/* A plan overlaps the jobs that it will preempt. A deficit of GPUs must not stop a job that needs none. */
 		s->free = free;
+		s->free.gpus = larger(free.gpus, 0);
+		s->free.mem_mib = larger(free.mem_mib, 0);
 		s->enough =
-		    !exclusive && !(least->idle && jobs > 0) && sch__amounts_cover(&free, &least->node);
+		    !exclusive && !(least->idle && jobs > 0) && sch__amounts_cover(&s->free, &least->node);
 	}
 	*line->steps += 1 + i / DELTAS_PER_STEP;
 	return (uint32_t)(s - memory->segment) + 1;

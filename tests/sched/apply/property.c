@@ -644,6 +644,12 @@ static void reservation(struct world *w, Mu__Event *e)
 		break;
 	case 1:
 		SET(r, core_cnt, 1 + below(w, 4));
+		if (r->core_cnt % 2 == 0) {
+			r->gres = mu_arena_alloc(&w->arena, sizeof(*r->gres));
+			mu__gres_ask__init(r->gres);
+			r->gres->name = (char *)"gpu";
+			SET(r->gres, count, r->core_cnt / 2);
+		}
 		break;
 	default:
 		r->nodes = chance(w, 20) ? (char *)"ALL" : node_name(w);

@@ -43,7 +43,7 @@ static const char *describe(const Mu__Decided *d, struct mu_arena *arena)
 
 	mu_buf_str(&text, "starts");
 	for (size_t i = 0; i < d->n_start; i++)
-		mu_buf_printf(&text, " %u", d->start[i]->job);
+		mu_buf_printf(&text, " %u@%s", d->start[i]->job, d->start[i]->alloc[0]->node);
 	mu_buf_str(&text, ", victims");
 	for (size_t i = 0; i < d->n_preempt; i++)
 		mu_buf_printf(&text, " %u", d->preempt[i]->job);
