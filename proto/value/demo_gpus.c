@@ -1,10 +1,9 @@
 /* proto/value/demo_gpus.c: see demo_gpus.h. */
 #include "proto/value/demo_gpus.h"
 
-#include <sys/param.h>
+#include <string.h>
 
 #include "proto/base/seed.h"
-#include "proto/layout/step_gres.h"
 #include "proto/value/gpu_usage.h"
 
 enum { FIRST_INTERVAL_SEC = 30, LOADING_SEC = 240, IDLE_MIB = 600, MIB_PER_PERCENT = 800 };
@@ -13,7 +12,14 @@ struct mu_demo_run mu_demo_run(uint32_t job, bool is_batch, int64_t start_usec, 
 {
 	struct mu_demo_run run = {.job = job, .is_batch = is_batch, .start_usec = start_usec};
 
-	run.gpu_count = mu_step_gres_gpu_indexes(alloc->gres, alloc->n_gres, run.gpu, MU_DEMO_GPUS_MAX);
+	for (size_t i = 0; i < alloc->n_gres; i++) {
+		const Mu__GresGot *gres = alloc->gres[i];
+
+		if (!gres->name || strcmp(gres->name, "gpu") != 0)
+			continue;
+		for (size_t k = 0; k < gres->n_index && run.gpu_count < MU_DEMO_GPUS_MAX; k++)
+			run.gpu[run.gpu_count++] = gres->index[k];
+	}
 	return run;
 }
 
@@ -53,8 +59,12 @@ static Mu__GpuUsage *gpu_usage(const struct mu_demo_run *run, uint32_t index, co
 	gpu.idle_sec = run->is_batch ? 0 : node->elapsed_sec;
 	gpu.series.data = mu_arena_alloc(arena, MU_GPU_POINTS_MAX);
 	for (uint32_t sec = 0; sec < node->elapsed_sec; sec += node->interval_sec) {
+		uint32_t span_sec = node->elapsed_sec - sec;
+
+		if (span_sec > node->interval_sec)
+			span_sec = node->interval_sec;
 		gpu.percent = percent_at(run, index, sec);
-		gpu.percent_sec += (uint64_t)gpu.percent * MIN(node->interval_sec, node->elapsed_sec - sec);
+		gpu.percent_sec += (uint64_t)gpu.percent * span_sec;
 		gpu.series.data[gpu.series.len++] = (uint8_t)gpu.percent;
 	}
 	return mu_arena_dup(arena, &gpu, sizeof gpu);
@@ -68,7 +78,9 @@ Mu__NodeGpuUsage *mu_demo_gpu_usage(const struct mu_demo_run *run, int64_t now_u
 		return NULL;
 	node.has_start_usec = node.has_elapsed_sec = node.has_interval_sec = true;
 	node.start_usec = run->start_usec;
-	node.elapsed_sec = (uint32_t)MAX((now_usec - run->start_usec) / 1000000, 1);
+	node.elapsed_sec = 1;
+	if (now_usec - run->start_usec > 1000000)
+		node.elapsed_sec = (uint32_t)((now_usec - run->start_usec) / 1000000);
 	node.interval_sec = FIRST_INTERVAL_SEC;
 	while ((uint64_t)node.interval_sec * MU_GPU_POINTS_MAX < node.elapsed_sec)
 		node.interval_sec *= 2;

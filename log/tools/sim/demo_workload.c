@@ -125,14 +125,8 @@ static Mu__Limits *quota_of(struct sim_work *w, const struct account *account)
 	return limits;
 }
 
-/* Returns the earlier change if LIST already adds the user. */
-static Mu__UserPut *add_user(struct sim_work *w, Mu__AccountsChanged *list, const char *name,
-			     const char *account)
+static void add_user(struct sim_work *w, Mu__AccountsChanged *list, const char *name, const char *account)
 {
-	for (size_t i = 0; i < list->n_change; i++)
-		if (list->change[i]->kind_case == MU__ACCOUNTS_CHANGE__KIND_USER &&
-		    strcmp(list->change[i]->user->name, name) == 0)
-			return list->change[i]->user;
 	Mu__UserPut *put = new_message(w, &mu__user_put__descriptor);
 
 	put->name = (char *)name;
@@ -140,7 +134,6 @@ static Mu__UserPut *add_user(struct sim_work *w, Mu__AccountsChanged *list, cons
 	SCH_SET(put, create, true);
 	add_change(w, list, MU__ACCOUNTS_CHANGE__KIND_USER)->user = put;
 	add_association(w, list, account, put->name);
-	return put;
 }
 
 static void add_account(struct sim_work *w, Mu__AccountsChanged *list, const struct account *account,
@@ -154,12 +147,32 @@ static void add_account(struct sim_work *w, Mu__AccountsChanged *list, const str
 	add_association(w, list, put->name, NULL)->limits = with_quota ? quota_of(w, account) : NULL;
 }
 
-static void add_accounts(struct sim_work *w, bool is_full_size, const char *admin)
+static Mu__AccountsChanged *add_changes(struct sim_work *w, uint32_t hour)
 {
 	Mu__AccountsChanged *list = new_message(w, &mu__accounts_changed__descriptor);
 
 	list->change =
-	    (Mu__AccountsChange **)mu_arena_alloc(&w->arena, sizeof(void *) * 2 * (ACCOUNTS + USERS + 3));
+	    (Mu__AccountsChange **)mu_arena_alloc(&w->arena, sizeof(void *) * 2 * (ACCOUNTS + USERS + 2));
+	add_act(w, hour, MU__EVENT__KIND_ACCOUNTS_CHANGED)->accounts_changed = list;
+	return list;
+}
+
+/* At the very end, so that the week's fair shares are the same whoever starts the demo. The first of the two events is
+ * rejected if a generated user has that name. */
+static void add_administrator(struct sim_work *w, const char *name, const char *account)
+{
+	Mu__UserPut *put = new_message(w, &mu__user_put__descriptor);
+
+	add_user(w, add_changes(w, DEMO_DAYS * 24), name, account);
+	put->name = (char *)name;
+	SCH_SET(put, admin, ADMINISTRATOR);
+	add_change(w, add_changes(w, DEMO_DAYS * 24), MU__ACCOUNTS_CHANGE__KIND_USER)->user = put;
+}
+
+static void add_accounts(struct sim_work *w, bool is_full_size, const char *admin)
+{
+	Mu__AccountsChanged *list = add_changes(w, 0);
+
 	for (size_t i = 0; i < ACCOUNTS; i++)
 		add_account(w, list, &accounts[i], is_full_size);
 	if (is_full_size) {
@@ -168,13 +181,8 @@ static void add_accounts(struct sim_work *w, bool is_full_size, const char *admi
 	}
 	for (uint32_t i = 0; i < USERS; i++)
 		add_user(w, list, user_name(w, i), accounts[i * ACCOUNTS / USERS].name);
-	if (admin) {
-		Mu__UserPut *put =
-		    add_user(w, list, admin, is_full_size ? urgent_account.name : accounts[0].name);
-
-		SCH_SET(put, admin, ADMINISTRATOR);
-	}
-	add_act(w, 0, MU__EVENT__KIND_ACCOUNTS_CHANGED)->accounts_changed = list;
+	if (admin)
+		add_administrator(w, admin, is_full_size ? urgent_account.name : accounts[0].name);
 }
 
 static void set_node_state(struct sim_work *w, uint32_t hour, const char *node, const char *state,
