@@ -4,10 +4,10 @@
 #include "proto/base/min_max.h"
 #include "sched/backfill/leaving.h"
 #include "sched/fault/end_record.h"
-#include "sched/job/idle_mark.h"
 #include "sched/record/gpu_record.h"
 #include "sched/recurring/crontab.h"
 #include "sched/state/het_lookup.h"
+#include "sched/state/idle_mark.h"
 #include "sched/state/idle_rule.h"
 
 enum { DECISION_BYTES = 24 };

@@ -1,7 +1,7 @@
 /* sched/backfill/idle_gpus.h: marks the jobs whose GPUs are idle, and says which of them may be preempted.
  *
  * Such a job is a candidate in every list of victims, and comes first. PreemptType, quotas and minimum run times do not protect
- * it. sched/job/idle_mark.h has the life of a mark.
+ * it. sched/state/idle_mark.h has the life of a mark.
  *
  * With MusterIdleGpuMode=report, no real cycle has such victims. A trial cycle over the same state has, and only its choice
  * of them is logged. */

@@ -2,11 +2,11 @@
 #include "sched/node/outage.h"
 
 #include "proto/value/power.h"
-#include "sched/job/idle_mark.h"
 #include "sched/node/timeouts.h"
 #include "sched/state/account.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
+#include "sched/state/idle_mark.h"
 #include "sched/state/queue.h"
 
 enum { DAY_SEC = 86400, SUSPECT_GAP_SEC = 14 * DAY_SEC, PURGE_HOLD_SEC = 7 * DAY_SEC };

@@ -69,11 +69,3 @@ Mu__IdleGpuOrder *sch__idle_gpu_order(const struct sch_state *st, const struct s
 		order.state = &j->run->idle_gpus;
 	return mu_arena_dup(arena, &order, sizeof order);
 }
-
-void sch__idle_gpus_index(struct sch_state *st, struct sch_job *j)
-{
-	if (j->run->alloc_count && j->run->alloc[0].idle_gpu_sec)
-		mu_map_put_u64(&st->idle_gpus, j->id, j);
-	else
-		mu_map_del_u64(&st->idle_gpus, j->id);
-}

@@ -12,7 +12,5 @@ bool sch__idle_gpus_report_only(const struct sch_state *st);
 /* For the node of A, which J holds. From ARENA; NULL if the node has nothing to do. */
 Mu__IdleGpuOrder *sch__idle_gpu_order(const struct sch_state *st, const struct sch_job *j,
 				      const struct sch_alloc *a, struct mu_arena *arena);
-/* Updates the entry of the living J in st->idle_gpus. */
-void sch__idle_gpus_index(struct sch_state *st, struct sch_job *j);
 
 #endif

@@ -16,7 +16,7 @@
 #include "sched/state/errand_index.h"
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
-#include "sched/state/idle_rule.h"
+#include "sched/state/idle_mark.h"
 #include "sched/state/job_ids.h"
 #include "sched/state/licence.h"
 #include "sched/state/plan.h"

@@ -134,6 +134,8 @@ ROWS = [
     Row("muster forecast --score"),
     Row("muster suspects"),
     Row("muster suspects --json"),
+    Row("muster idle-gpus"),
+    Row("muster idle-gpus --json"),
     Row("muster interruptions"),
     Row("muster interruptions --json"),
     Row("muster diff --from @1", "id", LEADS),

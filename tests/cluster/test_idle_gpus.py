@@ -64,7 +64,7 @@ def test_idle_gpus_batch(t):
     equal(field(c, job, "State"), "RUNNING", "the job with a silent node")
     c.start("n2")
     wait_field(c, waiter, "State", "RUNNING")
-    wait_field(c, job, "Reason", "JobHeldUser")
+    wait_field(c, job, "Reason", "its GPUs were idle")
     c.wait_text("out", f"scontrol release {job}")
     record = c.run("sacct", "-nPDX", "-j", job, "-o", "State,IdleGpus,SystemComment").ok().out.splitlines()[0]
     equal(record, "PREEMPTED|preempted|preempted because its GPUs were idle", "the record")

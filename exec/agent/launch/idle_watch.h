@@ -1,5 +1,5 @@
 /* exec/agent/launch/idle_watch.h: times a run's idle GPUs on this node against the site's IdleGpuTime, and warns the job.
- * sched/job/idle_mark.h has the controllers' part.
+ * sched/state/idle_mark.h has the controllers' part.
  *
  * Only an unbroken series of samples counts. Nothing is saved, so a restarted agent begins anew. A node on which the job has
  * no GPU is idle unless the job has announced a pause there. Main thread only. */

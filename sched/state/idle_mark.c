@@ -1,11 +1,10 @@
-/* sched/job/idle_mark.c: see idle_mark.h. */
-#include "sched/job/idle_mark.h"
+/* sched/state/idle_mark.c: see idle_mark.h. */
+#include "sched/state/idle_mark.h"
 
 #include "proto/base/min_max.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
-#include "sched/state/idle_rule.h"
 #include "sched/state/queue.h"
 #include "sched/state/room.h"
 

@@ -1,4 +1,4 @@
-/* sched/job/idle_mark.h: stores the nodes' reports of idle GPUs, and the marks that the leader decides.
+/* sched/state/idle_mark.h: stores the nodes' reports of idle GPUs, and the marks that the leader decides.
  *
  *   1. Each node reports when the run has been idle there for its IdleGpuTime (exec/agent/launch/idle_watch.h).
  *   2. When all have, a cycle marks the job (sched/backfill/idle_gpus.h).
@@ -6,8 +6,8 @@
  *
  * Only nodes measure time. A mark stands only while every report does, so any change of one lifts it at once. A node's order
  * has its stored report, and the node repeats one that was forgotten. Nothing changes once the run is being preempted. */
-#ifndef SCHED_JOB_IDLE_MARK_H
-#define SCHED_JOB_IDLE_MARK_H
+#ifndef SCHED_STATE_IDLE_MARK_H
+#define SCHED_STATE_IDLE_MARK_H
 
 #include "sched/record/state.h"
 
@@ -22,5 +22,14 @@ void sch__idle_gpus_forget_all(struct sch_ev *ev);
 
 /* The shortest idle time that the nodes of the job or component J have reported; 0 unless it runs, and all have. */
 uint32_t sch__idle_gpus_reported_sec(const struct sch_job *j);
+
+/* Updates the entry of the living J in st->idle_gpus. */
+static inline void sch__idle_gpus_index(struct sch_state *st, struct sch_job *j)
+{
+	if (j->run->alloc_count && j->run->alloc[0].idle_gpu_sec)
+		mu_map_put_u64(&st->idle_gpus, j->id, j);
+	else
+		mu_map_del_u64(&st->idle_gpus, j->id);
+}
 
 #endif
