@@ -31,6 +31,7 @@ sched_src = files(
     'gres/gpu_shares.c', 'job/gpu_faults.c', 'node/gpu_fault_row.c', 'state/gpu_hold.c',
     'import/import.c',
     'job/state_changes.c',
+    'trace/facts.c', 'trace/gpus.c', 'trace/nodes.c', 'trace/obstacle.c', 'trace/queue.c', 'trace/replay.c', 'trace/victims.c',
     'job/time_limit.c', 'job/run_outcome.c', 'apply/evolve_end.c', 'released/attempt_ended.c',
     'job/depend.c', 'job/depend_cycle.c', 'job/errand.c', 'job/mail.c', 'job/evolve_attempt.c', 'job/evolve_job.c', 'job/evolve_report.c',
     'job/evolve_update.c', 'job/het.c', 'job/lifetime.c', 'job/preempt.c', 'job/released_refusals.c', 'job/resolve.c', 'job/shrink.c', 'job/step_parts.c',

@@ -275,7 +275,7 @@ Mu__Decided *sch__decide_observed(const struct sch_state *st, uint32_t budget_st
 	if (!schedule(&c))
 		hand_over(&c, decision);
 	write_lists(&c, decision);
-	if (observer)
+	if (observer && observer->finished)
 		observer->finished(&c);
 	sch__cycle_close(&c);
 	try_idle_victims(st, arena, decision);

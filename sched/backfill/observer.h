@@ -15,6 +15,7 @@ struct sch_observed_search {
 	bool plans_bind;
 };
 
+/* Each function may be NULL. */
 struct sch_observer {
 	/* P has its nodes, which are as the search saw them. This may be a trial that comes to nothing. */
 	void (*placed)(struct sch_cycle *c, const struct sch_placement *p,
@@ -31,7 +32,7 @@ struct sch_observer {
 
 #define SCH_OBSERVE(c, event, ...)                            \
 	do {                                                  \
-		if ((c)->observer)                            \
+		if ((c)->observer && (c)->observer->event)    \
 			(c)->observer->event(c, __VA_ARGS__); \
 	} while (0)
 

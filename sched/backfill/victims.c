@@ -507,12 +507,10 @@ static void try_combinations(struct search *s)
 
 /* ---- all ways ---- */
 
-static enum sch_victim_order first_order(const struct search *s)
+enum sch_victim_order sch__victim_order(const struct sch_state *st, enum sch_victim_kind kind)
 {
-	const struct sch_state *st = s->c->st;
-
 	/* muster-quotas(7), rule 2 */
-	if (sch__reclaims(s->question->scope->rights.victims) && sch__since(st, SCH_LEVEL_QUOTA_GUARANTEE))
+	if (sch__reclaims(kind) && sch__since(st, SCH_LEVEL_QUOTA_GUARANTEE))
 		return SCH_BY_WORK;
 	if (st->config.youngest_first)
 		return SCH_BY_START;
@@ -523,7 +521,7 @@ static enum sch_victim_order first_order(const struct search *s)
 
 static void find_best(struct search *s)
 {
-	enum sch_victim_order order = first_order(s);
+	enum sch_victim_order order = sch__victim_order(s->c->st, s->question->scope->rights.victims);
 
 	s->until_steps = s->c->steps + SCH_PREEMPT_STEPS;
 	s->has_met_quota = false;

@@ -39,6 +39,8 @@ struct sch_victims {
 
 enum sch_preemption { SCH_NO_PREEMPTION, SCH_STARTED, SCH_CLAIMED };
 
+/* The order with which a search begins. */
+enum sch_victim_order sch__victim_order(const struct sch_state *st, enum sch_victim_kind kind);
 /* Call this in a trial. On success the victims are removed, and the last call of FITS was for them. On failure all jobs that
  * could have helped are. */
 bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *search, struct sch_victims *ret);

@@ -147,9 +147,6 @@ bool sch__waits_for_other_jobs(const struct sch_state *st, const struct sch_job 
 
 /* ---- what is lacking ---- */
 
-/* Where several are short, the last is reported. */
-enum shortage { SHORT_NOTHING, SHORT_MEMORY, SHORT_CPUS, SHORT_DEVICES };
-
 static bool has_room(const struct sch_need *need, const struct sch_pick *want, const struct sch_room *room)
 {
 	struct sch_pick got = sch__fit(need, want->node, room);
@@ -157,17 +154,17 @@ static bool has_room(const struct sch_need *need, const struct sch_pick *want, c
 	return sch__pick_fits(need, want, &got);
 }
 
-static enum shortage shortage_of(const struct sch_need *need, const struct sch_pick *want)
+enum sch_shortage sch__shortage(const struct sch_need *need, const struct sch_pick *want,
+				const struct sch_room *room)
 {
-	const struct sch_room *room = &want->node->room;
 	struct sch_room devices_only = {.gres = room->gres, .load = room->load}, without_memory = *room;
 
 	without_memory.mem_mib = 0;
 	if (has_room(need, want, room))
-		return SHORT_NOTHING;
+		return SCH_SHORT_NOTHING;
 	if (has_room(need, want, &without_memory))
-		return SHORT_MEMORY;
-	return has_room(need, want, &devices_only) ? SHORT_CPUS : SHORT_DEVICES;
+		return SCH_SHORT_MEMORY;
+	return has_room(need, want, &devices_only) ? SCH_SHORT_CPUS : SCH_SHORT_DEVICES;
 }
 
 void sch__count_shortage(const struct sch_need *need, struct sch_node *n, Mu__Obstacle *ret)
@@ -180,12 +177,12 @@ void sch__count_shortage(const struct sch_need *need, struct sch_node *n, Mu__Ob
 
 	for (uint32_t i = 0; has_one_node && i < need->shape->total_count; i++)
 		want.total[i] = need->shape->total[i].count;
-	enum shortage shortage = shortage_of(need, &want);
+	enum sch_shortage shortage = sch__shortage(need, &want, &n->room);
 
-	ret->nodes_free += shortage == SHORT_NOTHING;
-	SCH_SET(ret, short_mem, ret->short_mem + (shortage == SHORT_MEMORY));
-	SCH_SET(ret, short_cpus, ret->short_cpus + (shortage == SHORT_CPUS));
-	SCH_SET(ret, short_devices, ret->short_devices + (shortage == SHORT_DEVICES));
+	ret->nodes_free += shortage == SCH_SHORT_NOTHING;
+	SCH_SET(ret, short_mem, ret->short_mem + (shortage == SCH_SHORT_MEMORY));
+	SCH_SET(ret, short_cpus, ret->short_cpus + (shortage == SCH_SHORT_CPUS));
+	SCH_SET(ret, short_devices, ret->short_devices + (shortage == SCH_SHORT_DEVICES));
 }
 
 /* The GRES of USE that N has too little of, else the first that it takes; NULL if it takes none. */
@@ -203,8 +200,8 @@ static const char *scarce_gres(const struct sch_node *n, const struct sch_use *u
 }
 
 /* How much PICK takes of *RESOURCE, which the first call chooses by SHORTAGE. */
-static uint64_t amount_of(const struct sch_need *need, const struct sch_pick *pick, enum shortage shortage,
-			  struct mu_arena *arena, const char **resource)
+static uint64_t amount_of(const struct sch_need *need, const struct sch_pick *pick,
+			  enum sch_shortage shortage, struct mu_arena *arena, const char **resource)
 {
 	const struct sch_node *n = pick->node;
 	struct sch_room idle;
@@ -214,9 +211,9 @@ static uint64_t amount_of(const struct sch_need *need, const struct sch_pick *pi
 	sch__room_init(&idle, n);
 	sch__use(need, pick, &idle, arena, &use);
 	sch__room_free(&idle, n);
-	if (shortage != SHORT_DEVICES) {
-		*resource = shortage == SHORT_MEMORY ? "mem" : "cpu";
-		return shortage == SHORT_MEMORY ? use.mem_mib : use.cpus;
+	if (shortage != SCH_SHORT_DEVICES) {
+		*resource = shortage == SCH_SHORT_MEMORY ? "mem" : "cpu";
+		return shortage == SCH_SHORT_MEMORY ? use.mem_mib : use.cpus;
 	}
 	if (!*resource)
 		*resource = scarce_gres(n, &use);
@@ -231,14 +228,14 @@ bool sch__describe_shortage(const struct sch_state *st, const struct sch_need *n
 			    Mu__Obstacle *ret)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits held = {0};
-	enum shortage worst = SHORT_NOTHING;
+	enum sch_shortage worst = SCH_SHORT_NOTHING;
 	const char *resource = need->exclusive ? "node" : NULL;
 	uint64_t amount = 0;
 
 	for (uint32_t i = 0; i < count; i++) {
-		enum shortage shortage = shortage_of(need, &pick[i]);
+		enum sch_shortage shortage = sch__shortage(need, &pick[i], &pick[i].node->room);
 
-		if (shortage != SHORT_NOTHING)
+		if (shortage != SCH_SHORT_NOTHING)
 			mu_bits_set(&held, pick[i].node->rank);
 		worst = shortage > worst ? shortage : worst;
 	}

@@ -32,6 +32,11 @@ bool sch__waits_for_nodes(const struct sch_job *j);
 /* The same, or J waits for a limit that the end of other jobs relieves. */
 bool sch__waits_for_other_jobs(const struct sch_state *st, const struct sch_job *j);
 
+/* Where several are short, the last is reported. */
+enum sch_shortage { SCH_SHORT_NOTHING, SCH_SHORT_MEMORY, SCH_SHORT_CPUS, SCH_SHORT_DEVICES };
+/* What WANT lacks on its node, of which ROOM is taken. */
+enum sch_shortage sch__shortage(const struct sch_need *need, const struct sch_pick *want,
+				const struct sch_room *room);
 /* Counts N in RET's nodes_free, or in the short_ field of the resource that it lacks for one task. */
 void sch__count_shortage(const struct sch_need *need, struct sch_node *n, Mu__Obstacle *ret);
 

@@ -53,21 +53,14 @@ static uint32_t phase_of(struct sch_cycle *c, struct sch_contender contender)
 	return 2 + sch__best_rights(c, contender.job, contender.part).standing.kind;
 }
 
-static Mu__OrderFactor deciding_factor(struct sch_cycle *c, struct sch_contender first,
+static Mu__OrderFactor deciding_factor(const struct sch_cycle *c, struct sch_contender first,
 				       struct sch_contender second)
 {
 	struct sch_rank a = sch__rank(c->st, first.job, first.part),
 			b = sch__rank(c->st, second.job, second.part);
-	uint32_t phase = phase_of(c, first);
 
 	if (first.job->priority == SCH_PRIORITY_FIRST && second.job->priority != SCH_PRIORITY_FIRST)
-		return sch__was_reclaimed_with_checkpoint(c->st, first.job) ? FACTOR(CHECKPOINT)
-									    : FACTOR(RESTART);
-	if (phase < phase_of(c, second)) {
-		static const Mu__OrderFactor by_phase[] = {FACTOR(RESTART), FACTOR(PREEMPTION)};
-
-		return phase < sizeof by_phase / sizeof *by_phase ? by_phase[phase] : FACTOR(QUOTA);
-	}
+		return sch__was_reclaimed_with_checkpoint(c->st, first.job) ? FACTOR(CHECKPOINT) : FACTOR(RESTART);
 	if (!sch__is_ahead(&a, &b))
 		return FACTOR(EARLIER_PLAN);
 	if (a.tier != b.tier)
@@ -81,8 +74,8 @@ static Mu__OrderFactor deciding_factor(struct sch_cycle *c, struct sch_contender
 	return c->st->accounts.policy.multifactor ? largest_lead(c, first, second) : FACTOR(NICE);
 }
 
-Mu__QueueOrder *sch__describe_order(struct sch_cycle *c, struct sch_contender first,
-				    struct sch_contender second, struct mu_arena *arena)
+Mu__QueueOrder *sch__describe_queue_order(const struct sch_cycle *c, struct sch_contender first,
+					  struct sch_contender second, struct mu_arena *arena)
 {
 	Mu__QueueOrder *order = mu_arena_alloc(arena, sizeof(*order));
 
@@ -97,6 +90,21 @@ Mu__QueueOrder *sch__describe_order(struct sch_cycle *c, struct sch_contender fi
 	if (priorities_decide && c->st->accounts.policy.multifactor) {
 		SCH_SET(order, first_priority, sch__priority_in(c->st, first.job, first.part));
 		SCH_SET(order, second_priority, sch__priority_in(c->st, second.job, second.part));
+	}
+	return order;
+}
+
+Mu__QueueOrder *sch__describe_order(struct sch_cycle *c, struct sch_contender first,
+				    struct sch_contender second, struct mu_arena *arena)
+{
+	static const Mu__OrderFactor by_phase[] = {FACTOR(RESTART), FACTOR(PREEMPTION)};
+	Mu__QueueOrder *order = sch__describe_queue_order(c, first, second, arena);
+	uint32_t phase = phase_of(c, first);
+
+	if (order->factor != FACTOR(RESTART) && order->factor != FACTOR(CHECKPOINT) && phase < phase_of(c, second)) {
+		order->factor = phase < sizeof by_phase / sizeof *by_phase ? by_phase[phase] : FACTOR(QUOTA);
+		SCH_SET(order, first_priority, 0);
+		SCH_SET(order, second_priority, 0);
 	}
 	return order;
 }

@@ -13,5 +13,8 @@ struct sch_contender {
 /* Why FIRST gets resources that SECOND wants. C is from sch__preview_open. The row is in ARENA. */
 Mu__QueueOrder *sch__describe_order(struct sch_cycle *c, struct sch_contender first,
 				    struct sch_contender second, struct mu_arena *arena);
+/* The same by their places in the queue alone, for any C. */
+Mu__QueueOrder *sch__describe_queue_order(const struct sch_cycle *c, struct sch_contender first,
+					  struct sch_contender second, struct mu_arena *arena);
 
 #endif

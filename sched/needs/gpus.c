@@ -135,25 +135,62 @@ static void choose(const struct choice *c, uint64_t count, uint64_t cpus, struct
 	}
 }
 
+/* False if nothing is known of the units. */
+static bool choice_init(struct choice *c, const struct sch_node *n, const struct sch_room *r, uint32_t entry)
+{
+	*c = (struct choice){.have = n->row->gres[entry]};
+	if (!c->have->n_unit || c->have->n_unit != c->have->count || c->have->count > SCH_UNITS_CHOICE)
+		return false;
+	for (uint32_t u = 0; u < c->have->count; u++)
+		if (!mu_bits_test(&r->gres[entry].used, u)) {
+			sch__near_cpus(n, sch__unit_cores(c->have, u), &c->near[c->count]);
+			mu_bits_andnot(&c->near[c->count], &r->cpu);
+			c->unit[c->count++] = u;
+		}
+	return true;
+}
+
+static void choice_done(struct choice *c)
+{
+	for (uint32_t i = 0; i < c->count; i++)
+		mu_bits_free(&c->near[i]);
+}
+
 bool sch__units_choose(const struct sch_node *n, const struct sch_room *r, uint32_t entry, uint64_t count,
 		       uint64_t cpus, uint32_t *ret)
 {
-	struct choice c = {.have = n->row->gres[entry]};
+	struct choice c;
 	struct mu_bits set = {0};
-	if (!count || !c.have->n_unit || c.have->n_unit != c.have->count || c.have->count > SCH_UNITS_CHOICE)
+	if (!count || !choice_init(&c, n, r, entry))
 		return false;
-	for (uint32_t u = 0; u < c.have->count; u++)
-		if (!mu_bits_test(&r->gres[entry].used, u)) {
-			sch__near_cpus(n, sch__unit_cores(c.have, u), &c.near[c.count]);
-			mu_bits_andnot(&c.near[c.count], &r->cpu);
-			c.unit[c.count++] = u;
-		}
 	assert(count <= c.count);
 	choose(&c, count, cpus, &set);
 	for (uint32_t i = mu_bits_next(&set, 0); i != UINT32_MAX; i = mu_bits_next(&set, i + 1))
 		*ret++ = c.have->first_index + c.unit[i];
 	mu_bits_free(&set);
-	for (uint32_t i = 0; i < c.count; i++)
-		mu_bits_free(&c.near[i]);
+	choice_done(&c);
 	return true;
+}
+
+enum mu_trace_cause sch__units_advantage(const struct sch_node *n, const struct sch_room *r, uint32_t entry,
+					 uint64_t count, uint64_t cpus)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits chosen = {0};
+	MU_CLEANUP(mu_bits_free) struct mu_bits lowest = {0};
+	MU_CLEANUP(choice_done) struct choice c = {0};
+
+	if (!choice_init(&c, n, r, entry) || count > c.count)
+		return TRACE_GPUS_LOWEST;
+	choose(&c, count, cpus, &chosen);
+	for (uint32_t i = 0; i < count; i++)
+		mu_bits_set(&lowest, i);
+	struct merit a = merit_of(&c, &chosen, cpus), b = merit_of(&c, &lowest, cpus);
+
+	if (a.links != b.links)
+		return TRACE_GPUS_LINKED;
+	if (a.near != b.near)
+		return TRACE_GPUS_NEAR_CPUS;
+	if (a.places != b.places)
+		return TRACE_GPUS_ONE_SOCKET;
+	return a.broken != b.broken ? TRACE_GPUS_KEEP_LINKS : TRACE_GPUS_LOWEST;
 }

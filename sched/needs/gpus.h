@@ -2,6 +2,7 @@
 #ifndef SCHED_NEEDS_GPUS_H
 #define SCHED_NEEDS_GPUS_H
 
+#include "proto/value/trace_cause.h"
 #include "sched/record/state.h"
 #include "proto/config/line_keys.h"
 
@@ -16,5 +17,8 @@ void sch__near_cpus(const struct sch_node *n, const char *cores, struct mu_bits 
  * choose. */
 bool sch__units_choose(const struct sch_node *n, const struct sch_room *r, uint32_t entry, uint64_t count,
 		       uint64_t cpus, uint32_t *ret);
+/* For a trace: in what the result of sch__units_choose is better than the free units with the lowest indexes. */
+enum mu_trace_cause sch__units_advantage(const struct sch_node *n, const struct sch_room *r, uint32_t entry,
+					 uint64_t count, uint64_t cpus);
 
 #endif

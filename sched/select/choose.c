@@ -63,6 +63,12 @@ static struct sch_goal goal_of(const struct sch_need *need)
 	return g;
 }
 
+static void note_rule(const struct search *c, enum mu_trace_cause rule)
+{
+	if (c->o->notes)
+		*c->o->notes = (struct sch_choice_notes){.rule = rule};
+}
+
 /* ---- order ---- */
 
 static int by_room(const void *a, const void *b)
@@ -222,6 +228,7 @@ static bool take_groups(struct search *c, const char *expr, const struct sch_fea
 
 static bool first_fit(struct search *c)
 {
+	note_rule(c, TRACE_BY_FIRST_FIT);
 	for (uint32_t r = done(c) ? UINT32_MAX : mu_bits_next(c->candidates, 0); r != UINT32_MAX && !done(c);
 	     r = mu_bits_next(c->candidates, r + 1))
 		if (!taken(c, r))
@@ -231,6 +238,7 @@ static bool first_fit(struct search *c)
 	if (c->count <= c->goal.max)
 		return false;
 	/* Too many small ones: the roomiest first. */
+	note_rule(c, TRACE_BY_MOST_ROOM);
 	qsort(c->pick + c->fixed, c->count - c->fixed, sizeof(c->pick[0]), by_room);
 	return keep_first(c);
 }
@@ -268,9 +276,11 @@ static bool best_of_all(struct search *c, int (*order)(const void *, const void 
 	take_all(c);
 	uint32_t all = c->count;
 	qsort(c->pick + c->fixed, all - c->fixed, sizeof(c->pick[0]), order);
+	note_rule(c, order == by_idle ? TRACE_BY_LEAST_LOAD : TRACE_BY_MOST_ROOM);
 	if (keep_first(c))
 		return true;
 	c->count = all;
+	note_rule(c, TRACE_BY_MOST_ROOM);
 	qsort(c->pick + c->fixed, all - c->fixed, sizeof(c->pick[0]), by_room);
 	return order != by_room && keep_first(c);
 }
@@ -327,6 +337,7 @@ static bool first_run(struct search *c, uint32_t *most)
 static bool neighbours(struct search *c)
 {
 	uint32_t most = 0;
+	note_rule(c, TRACE_BY_CONTIGUOUS);
 	if (first_run(c, &most))
 		return true;
 	slide(c, 0);
@@ -462,6 +473,7 @@ static bool few_switches(struct search *c)
 	struct below *leaf = calloc(t->switch_count + 2, sizeof(leaf[0]));
 	if (!all || !leaf)
 		abort();
+	note_rule(c, TRACE_BY_SWITCHES);
 	add_up(c, true, leaf);
 	uint32_t top = lowest(c, leaf), count = 0, most = c->need->switches;
 	for (uint32_t i = 0; i < c->count; i++)
@@ -504,6 +516,7 @@ static bool in_blocks(struct search *c)
 					    .spread = c->need->shape->spread_segments,
 					    .consolidate = c->need->shape->consolidate_segments,
 					    .fixed = c->fixed};
+	note_rule(c, TRACE_BY_BLOCKS);
 	take_all(c);
 	if (c->need->emptiest)
 		qsort(c->pick + c->fixed, c->count - c->fixed, sizeof(c->pick[0]), by_idle);
@@ -516,6 +529,7 @@ static bool alone(struct search *c, uint32_t *hint)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits buffer = {0};
 	const struct mu_bits *nodes = sch__with_free_gpus(c->need, c->o, c->candidates, &buffer);
+	note_rule(c, TRACE_BY_FIRST_FIT);
 	for (uint32_t r = mu_bits_next(nodes, hint ? *hint : 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1)) {
 		struct sch_pick p = look(c, r, c->goal.each ? 1 : c->goal.tasks);
 		if (hint)
@@ -535,6 +549,7 @@ static bool alone(struct search *c, uint32_t *hint)
 /* pack_serial_at_end: the last node that takes a job of one CPU. */
 static bool last(struct search *c)
 {
+	note_rule(c, TRACE_BY_LAST_NODE);
 	for (uint32_t r = c->o->st->node_count; r-- > 0;)
 		if (mu_bits_test(c->candidates, r) && take(c, r)) {
 			if (enough(c))
@@ -563,6 +578,10 @@ static bool pack(struct search *c)
 	struct sch_packing request = {need, c->o, c->candidates, .steps = c->steps};
 	request.tasks = c->goal.each ? c->goal.each : (c->goal.tasks + c->count - 1) / c->count;
 	request.gpus = (c->goal.gpus + c->count - 1) / c->count;
+	if (c->o->notes) {
+		c->o->notes->packed_tasks = request.tasks;
+		c->o->notes->packed_gpus = request.gpus;
+	}
 	if (!sch__pack(&request, c->pick, c->count))
 		return true;
 	c->tasks = c->gpus = 0;

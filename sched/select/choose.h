@@ -2,8 +2,15 @@
 #ifndef SCHED_SELECT_CHOOSE_H
 #define SCHED_SELECT_CHOOSE_H
 
+#include "proto/value/trace_cause.h"
 #include "sched/select/place.h"
 #include "sched/record/state.h"
+
+/* How the last search of sch__choose went about it, if the overlay has notes. */
+struct sch_choice_notes {
+	enum mu_trace_cause rule;
+	uint32_t packed_tasks, packed_gpus; /* as in struct sch_packing; 0: it did not pack */
+};
 
 /* Chooses among CANDIDATES (by rank), required ones first. Adds what it looked at to *steps. RET has
  * node_count places. Returns how many nodes were chosen; 0: does not fit. HINT (may be NULL): first rank

@@ -20,6 +20,7 @@ enum { BY_OTHER_QUOTA, BY_COST, BY_IDLE_NEIGHBORS, BY_GPUS_LEFT, BY_CPUS_LEFT, B
 struct option {
 	struct sch_pick pick;
 	int64_t key[CRITERIA];
+	int64_t stranded; /* its part of the cost */
 };
 
 struct search {
@@ -187,9 +188,9 @@ static struct option rate(const struct sch_packing *request, struct sch_pick off
 	int64_t cost = r->load && sch__needs_shares(need, n) ? add_shares(need, &pick, r, &use) : 0;
 	struct amounts before = free_of(n, r);
 	struct amounts after = {before.cpus - use.cpus, before.mem_mib - use.mem_mib, before.gpus - use.gpus};
+	int64_t newly_stranded = n->gpus ? stranded(need, n, after) - stranded(need, n, before) : 0;
 
-	if (n->gpus)
-		cost += stranded(need, n, after) - stranded(need, n, before);
+	cost += newly_stranded;
 	if (n->gpus && use.gpus && !need->gpu_shares.wanted)
 		cost += (untouched_gpus(n, r) * GPU - use.gpus) * NODE_REST_FACTOR / n->gpus;
 	if (!room_now(request->overlay, n)->jobs)
@@ -202,12 +203,13 @@ static struct option rate(const struct sch_packing *request, struct sch_pick off
 				[BY_COST] = cost,
 				[BY_GPUS_LEFT] = after.gpus,
 				[BY_CPUS_LEFT] = after.cpus,
-				[BY_RANK] = n->rank}};
+				[BY_RANK] = n->rank},
+			       newly_stranded};
 }
 
 /* ---- the search ---- */
 
-static uint32_t weight_of(const struct sch_node *n)
+uint32_t sch__node_weight(const struct sch_node *n)
 {
 	return n->row->conf && n->row->conf->has_weight ? n->row->conf->weight : 1;
 }
@@ -231,7 +233,7 @@ static void collect(struct search *s, const struct mu_bits *nodes, uint32_t from
 			*q->steps += ++s->passed % SCH_PASSED_PER_STEP == 0;
 			continue;
 		}
-		if (weight_of(n) > s->weight)
+		if (sch__node_weight(n) > s->weight)
 			return;
 		++*q->steps;
 		struct sch_pick offer = sch__fit_in(q->need, q->overlay, n);
@@ -258,16 +260,24 @@ static void collect_by_kind(struct search *s, const struct mu_bits *idle, uint32
 	}
 }
 
+/* The caller frees the result. */
+static uint32_t *count_by_leaf(const struct sch_topology *t, const struct mu_bits *nodes)
+{
+	uint32_t *count = calloc(t->switch_count + 2, sizeof(*count));
+
+	if (!count)
+		abort();
+	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1))
+		count[t->leaf[r]]++;
+	return count;
+}
+
 /* For a job of one node: the first idle node of each kind on each leaf, from the leaves with the fewest idle nodes up. */
 static void collect_by_leaf(struct search *s, const struct mu_bits *idle, uint32_t from)
 {
 	const struct sch_topology *t = s->request->need->topology;
-	uint32_t *count = calloc(t->switch_count + 2, sizeof(*count)), first = s->count, done = 0;
+	uint32_t *count = count_by_leaf(t, idle), first = s->count, done = 0;
 
-	if (!count)
-		abort();
-	for (uint32_t r = mu_bits_next(idle, 0); r != UINT32_MAX; r = mu_bits_next(idle, r + 1))
-		count[t->leaf[r]]++;
 	while (s->count == first && done < UINT32_MAX) {
 		MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 		uint32_t fewest = UINT32_MAX;
@@ -324,19 +334,27 @@ static void divide(const struct search *s, uint32_t first, struct mu_bits *ret_u
 	mu_bits_andnot(ret_idle, ret_used);
 }
 
+static bool is_exchangeable(const struct sch_packing *request, const struct sch_pick *offer,
+			    const struct sch_node *first)
+{
+	const struct sch_topology *t = request->need->topology;
+
+	return sch__node_weight(offer->node) == sch__node_weight(first) && offers_enough(request, offer) &&
+	       (!t->switch_count || t->leaf[offer->node->rank] == t->leaf[first->rank]);
+}
+
 bool sch__pack(const struct sch_packing *request, struct sch_pick *pick, uint32_t count)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits used = {0};
 	MU_CLEANUP(mu_bits_free) struct mu_bits idle = {0};
 	const struct sch_topology *t = request->need->topology;
-	struct search s = {request, request->overlay->st, weight_of(pick[0].node), count,
+	struct search s = {request, request->overlay->st, sch__node_weight(pick[0].node), count,
 			   .cap = count + LOOKS_MAX};
 	uint32_t first = pick[0].node->rank, from = count > 1 ? 0 : first;
 	bool changed = false;
 
 	for (uint32_t i = 0; i < count; i++)
-		if (weight_of(pick[i].node) != s.weight || !offers_enough(request, &pick[i]) ||
-		    (t->switch_count && t->leaf[pick[i].node->rank] != t->leaf[first]))
+		if (!is_exchangeable(request, &pick[i], pick[0].node))
 			return false;
 	s.option = malloc(3 * sizeof(*s.option) * s.cap);
 	if (!s.option)
@@ -359,4 +377,65 @@ bool sch__pack(const struct sch_packing *request, struct sch_pick *pick, uint32_
 		pick[i] = s.option[i].pick;
 	free(s.option);
 	return changed;
+}
+
+/* ---- for a trace ---- */
+
+/* OTHER is rated below CHOSEN. TRACE_NONE if only their order decides. */
+static enum mu_trace_cause deciding_criterion(const struct sch_packing *request, const struct option *chosen,
+					      const struct option *other)
+{
+	const struct sch_node *n = other->pick.node;
+	bool is_idle = !room_now(request->overlay, n)->jobs;
+
+	if (other->key[BY_OTHER_QUOTA] != chosen->key[BY_OTHER_QUOTA])
+		return TRACE_OTHER_QUOTA;
+	if (other->key[BY_COST] != chosen->key[BY_COST]) {
+		if (is_idle && n->gpus && !wants_gpus(request->need))
+			return TRACE_IDLE_GPU_NODE;
+		if (other->stranded > chosen->stranded)
+			return TRACE_STRANDS_GPUS;
+		return is_idle && room_now(request->overlay, chosen->pick.node)->jobs ? TRACE_KEPT_WHOLE
+										      : TRACE_LOOSER_FIT;
+	}
+	if (other->key[BY_IDLE_NEIGHBORS] != chosen->key[BY_IDLE_NEIGHBORS])
+		return TRACE_EMPTIER_SWITCH;
+	return memcmp(other->key, chosen->key, BY_RANK * sizeof(other->key[0])) != 0 ? TRACE_LOOSER_FIT
+										     : TRACE_NONE;
+}
+
+bool sch__pack_losses(const struct sch_packing *request, const struct sch_pick *pick, uint32_t count,
+		      const struct mu_bits *others, enum mu_trace_cause *ret)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits used = {0};
+	MU_CLEANUP(mu_bits_free) struct mu_bits idle = {0};
+	const struct sch_topology *t = request->need->topology;
+	struct search s = {request, request->overlay->st, .wanted = count};
+	struct option worst = rate(request, pick[0]);
+
+	for (uint32_t i = 0; i < count; i++) {
+		struct sch_pick offer = sch__fit_in(request->need, request->overlay, pick[i].node);
+
+		if (!is_exchangeable(request, &offer, pick[0].node))
+			return false;
+		struct option option = rate(request, offer);
+
+		if (by_key(&option, &worst) > 0)
+			worst = option;
+	}
+	divide(&s, pick[0].node->rank, &used, &idle);
+	uint32_t *neighbors = count == 1 && t->switch_count ? count_by_leaf(t, &idle) : NULL;
+
+	for (uint32_t r = mu_bits_next(others, 0); r != UINT32_MAX; r = mu_bits_next(others, r + 1)) {
+		struct option other = rate(request, (struct sch_pick){.node = s.st->by_rank[r]});
+
+		if (neighbors) {
+			worst.key[BY_IDLE_NEIGHBORS] = neighbors[t->leaf[worst.pick.node->rank]];
+			other.key[BY_IDLE_NEIGHBORS] = neighbors[t->leaf[r]];
+		}
+		if (by_key(&other, &worst) > 0)
+			ret[r] = deciding_criterion(request, &worst, &other);
+	}
+	free(neighbors);
+	return true;
 }

@@ -9,6 +9,7 @@
 #ifndef SCHED_SELECT_PACK_H
 #define SCHED_SELECT_PACK_H
 
+#include "proto/value/trace_cause.h"
 #include "sched/select/place.h"
 
 struct sch_packing {
@@ -22,6 +23,12 @@ struct sch_packing {
 /* Replaces the COUNT nodes in PICK, which a first fit has found, if there are better ones; true if it did. */
 bool sch__pack(const struct sch_packing *request, struct sch_pick *pick, uint32_t count);
 
+/* For a trace: sets in RET, by rank, why sch__pack rates each of OTHERS below the COUNT nodes of PICK. It leaves out those
+ * that it rates no lower. False if such picks are not packed. */
+bool sch__pack_losses(const struct sch_packing *request, const struct sch_pick *pick, uint32_t count,
+		      const struct mu_bits *others, enum mu_trace_cause *ret);
+
+uint32_t sch__node_weight(const struct sch_node *n);
 /* False if N now has too few GPUs for any task of NEED. True promises nothing. */
 bool sch__gpus_reach(const struct sch_need *need, const struct sch_overlay *o, const struct sch_node *n);
 /* NODES without those that the timeline knows to have too few GPUs or shares now. The result is NODES or BUFFER. */

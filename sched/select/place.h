@@ -27,6 +27,7 @@ struct sch_overlay {
 	int64_t from_usec, until_usec;
 	uint32_t cpus;		  /* that who looks would have of the node, where that is known; else 0 */
 	struct sch_guest **guest; /* by rank: starts laid over; may be NULL */
+	struct sch_choice_notes *notes; /* see choose.h; NULL except in a trace */
 };
 /* The rooms that LINE leaves to VIEW throughout a span of time. */
 static inline struct sch_overlay sch__line_window(struct sch_line *line, const struct sch_view *view,

@@ -64,6 +64,14 @@ def whole_cycles(*words):
     return {name: float(value) for name, value in map(str.split, out.splitlines())}
 
 
+def bench_decision_trace(bench):
+    nodes, pending = bench.sized((128, 1000), (1024, 10000), (1024, 10000))
+    for trait in ("preempting", "quotas"):
+        figures = whole_cycles("trace", nodes, pending, trait)
+        bench.row("the longest trace, %d nodes, %d pending, %s" % (nodes, pending, trait), figures["ms_max"], "ms",
+                  median=figures["ms_median"], target_at_most=1000)
+
+
 def bench_whole_cycle(bench):
     """From an event on a busy GPU cluster until all plans are current."""
     short, full = (whole_cycles("submit", 16, pending) for pending in (50, 500))

@@ -6,6 +6,7 @@
  *     bench_cycle end NODES PENDING [TRAIT...]      a job ends before its limit
  *     bench_cycle period NODES PENDING [TRAIT...]   five minutes pass, and all priorities are computed again
  *     bench_cycle quota NODES PENDING [TRAIT...]    the longest entry after each kind of change to quotas, without a cycle
+ *     bench_cycle trace NODES PENDING [TRAIT...]    loading the state and tracing a decision, after ten jobs have ended
  *     bench_cycle queue NODES PENDING               prints the jobs that "end" begins with, for Slurm
  *     bench_cycle month NODES JOBS [TRAIT...]       a simulation at 95 % load
  *
@@ -21,6 +22,7 @@
 #include "proto/base/seed.h"
 #include "proto/config/conf.h"
 #include "sched/sim/sim.h"
+#include "sched/trace.h"
 #include "tests/sched/harness.h"
 
 enum {
@@ -29,6 +31,7 @@ enum {
 	ACCOUNTS = 8,
 	USERS = 40,
 	SAMPLES_MAX = 101,
+	TRACE_SAMPLES = 21,
 	BLOCK_NODES = 16,
 	ARRAY_TASKS = 50,
 	PERIOD_SEC = 300,
@@ -36,7 +39,7 @@ enum {
 	LOAD_PERCENT = 95
 };
 static const char USAGE[] =
-    "usage: bench_cycle submit|stranger|teammate|end|period|quota|queue|month NODES JOBS [TRAIT...]";
+    "usage: bench_cycle submit|stranger|teammate|end|period|quota|trace|queue|month NODES JOBS [TRAIT...]";
 static const int64_t BEGIN_USEC = INT64_C(1790000000) * SCH_USEC;
 
 enum trait {
@@ -75,6 +78,8 @@ struct bench {
 	struct sch_changes changes;
 	int64_t now_usec;
 	uint64_t entries, plans_written, longest_slice_nsec;
+	uint64_t trace_nsec[TRACE_SAMPLES];
+	size_t traces_left;
 };
 
 /* NOLINTNEXTLINE(bugprone-macro-parentheses): an initializer cannot stand in parentheses. */
@@ -422,6 +427,21 @@ static void tick(struct bench *b)
 	} while (sch_work_count(b->st));
 }
 
+/* As a reader does it, on a state of its own. */
+static void time_trace(struct bench *b, const Mu__Decided *logged)
+{
+	Mu__DecisionTrace trace = MU__DECISION_TRACE__INIT;
+	struct mu_err err = {0};
+	uint64_t from = cpu_nsec();
+	struct sch_state *basis = h_copy(b->st, &err);
+
+	require(basis, err.text);
+	sch_trace(basis, &(struct sch_trace_request){.logged = logged}, &b->slice, &trace);
+	require(trace.n_action > 0, "a decision has no trace");
+	b->trace_nsec[--b->traces_left] = cpu_nsec() - from;
+	sch_state_free(basis);
+}
+
 /* Decides until nothing is left. Preempted jobs leave at once. */
 static void settle(struct bench *b)
 {
@@ -435,6 +455,8 @@ static void settle(struct bench *b)
 			b->longest_slice_nsec = cpu_nsec() - from;
 		if (!e)
 			return;
+		if (b->traces_left && (e->decided->n_start || e->decided->n_preempt))
+			time_trace(b, e->decided);
 		e->author = new_event(b, MU__EVENT__KIND_DECIDED)->author;
 		apply(b, e);
 		b->plans_written += e->decided->n_plan;
@@ -529,6 +551,18 @@ static void measure(struct bench *b, enum event event)
 	print_samples("plans", plans, count, 1);
 	printf("longest_slice_ms %.3f\npending %u\nplanned %zu\n", (double)b->longest_slice_nsec / 1e6,
 	       b->st->pending, b->st->plans.count);
+}
+
+static void measure_traces(struct bench *b)
+{
+	for (b->traces_left = TRACE_SAMPLES; b->traces_left; settle(b)) {
+		b->now_usec += SCH_USEC;
+		for (int i = 0; i < 10; i++) {
+			end(b, any_running_job(b));
+			submit(b, draw_job(b));
+		}
+	}
+	print_samples("ms", b->trace_nsec, TRACE_SAMPLES, 1e6);
 }
 
 static void measure_quota_changes(struct bench *b)
@@ -664,6 +698,9 @@ int main(int argc, char **argv)
 	} else if (strcmp(argv[1], "queue") == 0) {
 		fill(&b, jobs);
 		print_queue(&b);
+	} else if (strcmp(argv[1], "trace") == 0) {
+		fill(&b, jobs);
+		measure_traces(&b);
 	} else if (strcmp(argv[1], "quota") == 0) {
 		fill(&b, jobs);
 		measure_quota_changes(&b);

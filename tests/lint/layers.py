@@ -44,6 +44,7 @@ LAYERS = {
     "sched/apply": "proto/* sched/*",
     "sched/backfill": "proto/* sched/*",
     "sched/explain": "proto/* sched/*",
+    "sched/trace": "proto/* sched/*",
     "sched/sim": "proto/* sched/*",
     "query/store": "proto/* sched <rocksdb/> <zstd.h>",
     "query/check": "proto/* sched query/store",

@@ -13,6 +13,7 @@ site_checks = files(
   '../site/checks/promises.c',
   '../site/checks/reload.c',
   '../site/checks/shortcuts.c',
+  '../site/checks/trace.c',
 )
 scenario = executable('scenario', site_checks, 'runner/main.c', 'runner/agents.c', 'runner/answer_statements.c', 'runner/answers.c', 'runner/event_words.c', 'runner/labels.c', 'runner/scenario.c', 'runner/spec_words.c', 'runner/account_words.c', 'runner/resv_words.c', 'runner/dynamic_words.c', 'runner/enroll_words.c', 'runner/failure_words.c', 'runner/faults.c', 'runner/import_words.c', 'runner/power_words.c', 'runner/quota_words.c', 'runner/node_devices.c', 'runner/recurring_words.c', 'runner/looks.c', 'runner/work_words.c', 'runner/recorded.c', 'harness.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc)
 sched_scenarios = run_command('sh', '-c', 'ls ' + meson.current_source_dir() / 'scenarios' + '/*.scn', check: true).stdout().strip().split('\n')
@@ -46,6 +47,8 @@ endforeach
 
 # Removing what muster why names lets the job start.
 test('sched obstacles', find_program('python3'), args: ['-B', files('explain/obstacles.py'), scenario], suite: ['sched', 'slow'], timeout: 600)
+# The trace of a decision names the fact that was planted to decide it.
+test('sched traces', find_program('python3'), args: ['-B', files('explain/traces.py'), scenario], suite: ['sched', 'slow'], timeout: 600)
 # Every reason that the core can give has a story and a paragraph.
 test('sched reasons', find_program('explain/reasons.py'), args: meson.project_source_root(), suite: 'sched')
 # The same decisions by two compilers, with and without optimisation.

@@ -1,0 +1,230 @@
+/* sched/trace/victims.c: see victims.h. The scheduler's list says who could be preempted, and at which cost. Each spared
+ * candidate is compared with the most costly victim, in the scheduler's own order. */
+#include "sched/trace/victims.h"
+
+#include <inttypes.h>
+
+#include "proto/value/why_phrases.h"
+#include "sched/explain/describe.h"
+#include "sched/job/preempt.h"
+#include "sched/state/account.h"
+#include "sched/state/account_quota.h"
+#include "sched/state/het_lookup.h"
+#include "sched/state/plan.h"
+
+struct survey {
+	struct sch_cycle *c;
+	const struct sch_state *st;
+	const struct sch_found_victims *found;
+	enum sch_victim_order order;
+	bool reclaims;
+	const struct sch_victim *costliest;
+};
+
+/* "partition low" or "QOS low", as PreemptType has it. */
+static const char *class_of(const struct survey *s, const struct sch_job *job)
+{
+	if (s->st->config.preempt_by == SCH_BY_QOS)
+		return mu_arena_printf(s->c->arena, "QOS %s", job->qos ? job->qos->text : "(none)");
+	return mu_arena_printf(s->c->arena, "partition %s", sch__text(job->partition));
+}
+
+static const char *work_of(const struct survey *s, const struct sch_victim *v)
+{
+	struct sch_amounts held = {0};
+	char span[32];
+
+	for (uint32_t i = 0; i < v->held_count; i++) {
+		if (i && v->held[i].job == v->held[i - 1].job)
+			continue;
+		const Mu__WaitJob *component = sch__describe_holder(s->st, v->held[i].job, NULL, s->c->arena);
+
+		held.cpus += component->cpus;
+		held.gpus += (int64_t)component->gpus;
+	}
+	uint64_t count = (uint64_t)(held.gpus ? held.gpus : held.cpus);
+
+	mu_span_print(v->size ? (int64_t)(v->work / v->size) : 0, 0, span);
+	return mu_arena_printf(s->c->arena, "%s on %" PRIu64 " %s%s", span, count, held.gpus ? "GPU" : "CPU",
+			       why_plural(count));
+}
+
+static const char *rank_name(const struct survey *s)
+{
+	if (s->reclaims)
+		return "PriorityTier and QOS priority, and the highest nice value";
+	return s->st->config.preempt_by == SCH_BY_QOS ? "QOS priority" : "PriorityTier";
+}
+
+static struct sch_fact rule_of(const struct survey *s)
+{
+	if (s->order == SCH_BY_START)
+		return (struct sch_fact){.cause = TRACE_BY_YOUNGEST};
+	return (struct sch_fact){s->order == SCH_BY_PRIORITY ? TRACE_BY_PRIORITY : TRACE_BY_LOST_WORK,
+				 .name = rank_name(s)};
+}
+
+static bool gets_order(const struct sch_cycle *c, const struct sch_victim *v)
+{
+	for (size_t i = 0; i < c->decision.preemptions.count; i++)
+		if (((const Mu__Preempt *)c->decision.preemptions.v[i])->job == v->job->id)
+			return true;
+	return false;
+}
+
+static struct sch_fact fate_of(const struct survey *s, const struct sch_victim *v)
+{
+	if (!gets_order(s->c, v))
+		return (struct sch_fact){TRACE_LEFT_TO_FINISH, .time_usec = v->limit_usec};
+	if (v->is_idle)
+		return (struct sch_fact){.cause = TRACE_IDLE_GPUS};
+	if (v->reclaims)
+		return (struct sch_fact){TRACE_RECLAIMED, sch__text(v->job->account), work_of(s, v),
+					 .time_usec = v->not_before_usec};
+	return (struct sch_fact){v->how == SCH_PREEMPT_SUSPEND ? TRACE_SUSPENDED : TRACE_PREEMPTED,
+				 class_of(s, v->job), .detail = work_of(s, v)};
+}
+
+/* ---- candidates ---- */
+
+static struct sch_fact why_ranked_higher(const struct survey *s, const struct sch_victim *v)
+{
+	if (!s->reclaims)
+		return (struct sch_fact){TRACE_HIGHER_RANK, .name = rank_name(s)};
+	const struct sch_job *own = v->job, *other = s->costliest->job;
+	const struct sch_part *part = sch__part(s->st, sch__text(own->partition)),
+			      *other_part = sch__part(s->st, sch__text(other->partition));
+	const struct sch_qos *qos = sch__qos(s->st, sch__text(own->qos)),
+			     *other_qos = sch__qos(s->st, sch__text(other->qos));
+
+	if (part && other_part && sch__tier(part) > sch__tier(other_part))
+		return (struct sch_fact){TRACE_HIGHER_RANK, .name = "PriorityTier"};
+	if (qos && other_qos && qos->row->priority > other_qos->row->priority)
+		return (struct sch_fact){TRACE_HIGHER_RANK, .name = "QOS priority"};
+	return (struct sch_fact){TRACE_HIGHER_RANK,
+				 .name = own->spec->nice < other->spec->nice ? "nice value" : NULL};
+}
+
+/* V comes after all victims in the order. */
+static struct sch_fact why_later(const struct survey *s, const struct sch_victim *v)
+{
+	const struct sch_victim *victim = s->costliest;
+
+	if (victim->is_idle && !v->is_idle)
+		return (struct sch_fact){.cause = TRACE_NOT_IDLE};
+	if (s->order != SCH_BY_START && v->rank > victim->rank)
+		return why_ranked_higher(s, v);
+	if (s->order == SCH_BY_WORK && v->work > victim->work)
+		return (struct sch_fact){TRACE_MORE_WORK, .detail = work_of(s, v)};
+	/* Under priority/basic, the priorities may only express the order of submission. */
+	struct sch_rank rank = sch__rank(s->st, v->job, NULL),
+			victim_rank = sch__rank(s->st, victim->job, NULL);
+	bool by_priority = s->order != SCH_BY_START && v->job->priority > victim->job->priority;
+
+	if (by_priority &&
+	    (rank.weighted || rank.priority + rank.arrival != victim_rank.priority + victim_rank.arrival))
+		return (struct sch_fact){.cause = TRACE_HIGHER_PRIORITY};
+	if (!by_priority && v->job->start_usec < victim->job->start_usec)
+		return (struct sch_fact){.cause = TRACE_STARTED_EARLIER};
+	return (struct sch_fact){.cause = TRACE_SUBMITTED_EARLIER};
+}
+
+static struct sch_fact why_spared(const struct survey *s, const struct sch_victim *v, bool is_later)
+{
+	bool was_useful = v->useful_in == s->costliest->useful_in;
+
+	if (sch__read_notes(s->c, v->job->id)->is_taken)
+		return (struct sch_fact){.cause = TRACE_LEAVING};
+	if (!was_useful && !sch__victim_holds_any(v, &s->found->allowed))
+		return (struct sch_fact){.cause = TRACE_NO_ROOM_GAINED};
+	if (v->overdraft > s->costliest->overdraft)
+		return (struct sch_fact){TRACE_BEYOND_BORROWED, .name = sch__text(v->job->account)};
+	if (!was_useful)
+		return (struct sch_fact){TRACE_NOT_LOWER, .name = class_of(s, v->job)};
+	return is_later ? why_later(s, v) : (struct sch_fact){.cause = TRACE_NOT_NEEDED};
+}
+
+/* Adds the victims and the other candidates, and enters them in DONE. */
+static void add_candidates(struct survey *s, struct mu_map *done, struct sch_facts *facts)
+{
+	const struct sch_victim_list *list = s->found->list;
+	struct sch_victim **sorted = mu_arena_reserve(s->c->arena, list->count * sizeof(void *));
+	uint32_t last_victim = 0;
+
+	for (uint32_t i = 0; i < s->found->victims.count; i++) {
+		struct sch_victim *v = s->found->victims.v[i];
+
+		mu_map_put_u64(done, v->job->id, v);
+		sch__job_fact(facts, v->job, fate_of(s, v), TRACE_VICTIM_PRIVATE);
+	}
+	for (uint32_t i = 0; i < list->count; i++)
+		sorted[i] = &list->v[i];
+	sch__sort_victims(sorted, list->count, s->order);
+	for (uint32_t i = 0; i < list->count; i++)
+		if (mu_map_get_u64(done, sorted[i]->job->id))
+			last_victim = i;
+	s->costliest = sorted[last_victim];
+	for (uint32_t i = 0; i < list->count; i++) {
+		struct sch_victim *v = sorted[i];
+		bool matters =
+		    v->useful_in == s->costliest->useful_in || sch__victim_holds_any(v, &s->found->requested);
+
+		if (!mu_map_put_u64(done, v->job->id, v) && matters)
+			sch__job_fact(facts, v->job, why_spared(s, v, i > last_victim), TRACE_SPARED_PRIVATE);
+	}
+}
+
+/* ---- the other running jobs ---- */
+
+static struct sch_fact why_no_candidate(const struct survey *s, const struct sch_job *job)
+{
+	const struct sch_preemptor *who = &s->found->who;
+	const struct sch_part *part = sch__part(s->st, sch__text(job->partition));
+	uint32_t exempt_priority = s->st->config.min_exempt_priority, rank = 0;
+
+	if (!sch__may_be_preempted(job))
+		return (struct sch_fact){.cause =
+					     sch__rare(job)->resv ? TRACE_IN_RESERVATION : TRACE_LEAVING};
+	if (s->reclaims && sch__refuses_to_borrow(s->st, job))
+		return (struct sch_fact){.cause = TRACE_NEVER_BORROWS};
+	if (s->reclaims)
+		return (struct sch_fact){TRACE_NOT_BORROWING, .name = sch__text(job->account)};
+	if (exempt_priority && job->priority >= exempt_priority)
+		return (struct sch_fact){.cause = TRACE_EXEMPT_PRIORITY};
+	bool gives_way =
+	    sch__preempt_way(s->st, job, who->job, who->request->need.part, &rank) != SCH_PREEMPT_OFF;
+
+	if (gives_way && sch__preempt_exempt(s->st, job))
+		return (struct sch_fact){TRACE_EXEMPT, .time_usec = job->run->preempt_eligible_usec};
+	if (!gives_way && part && sch__always_preempts(s->st, who->job, who->request->need.part, job, part))
+		return (struct sch_fact){TRACE_PREEMPT_MODE_OFF, .name = class_of(s, job)};
+	return (struct sch_fact){TRACE_NOT_LOWER, .name = class_of(s, job)};
+}
+
+static void add_other_jobs(const struct survey *s, struct mu_map *done, struct sch_facts *facts)
+{
+	const struct mu_bits *nodes = &s->found->requested;
+
+	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1))
+		for (uint32_t i = 0; i < s->st->by_rank[r]->hold_count; i++) {
+			struct sch_job *job = s->st->by_rank[r]->hold[i].job;
+
+			if (job->state == JOB_RUNNING && !mu_map_put_u64(done, sch__plan_group(job), job))
+				sch__job_fact(facts, job, why_no_candidate(s, job), TRACE_SPARED_PRIVATE);
+		}
+}
+
+void sch__trace_victims(struct sch_cycle *c, const struct sch_found_victims *found, struct sch_facts *facts)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map done = {0};
+	struct survey s = {c, c->st, found, sch__victim_order(c->st, found->rights.victims),
+			   .reclaims = sch__reclaims(found->rights.victims)};
+
+	if (!found->victims.count) {
+		sch__fact(facts, (struct sch_fact){.cause = TRACE_NO_NEW_VICTIM});
+		return;
+	}
+	add_candidates(&s, &done, facts);
+	add_other_jobs(&s, &done, facts);
+	sch__fact(facts, s.costliest->is_idle ? (struct sch_fact){.cause = TRACE_BY_IDLE_GPUS} : rule_of(&s));
+}
