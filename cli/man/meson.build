@@ -33,6 +33,7 @@ install_man(
   'muster-spank.7',
   'muster-ssh-proxy.1',
   'muster-suspects.1',
+  'muster-trace.7',
   'muster-training.7',
   'muster-undo.1',
   'muster-verify.1',

@@ -25,6 +25,11 @@ static const struct web_param why_params[] = {
     {0},
 };
 
+static const struct web_param decision_params[] = {
+    {"job", WEB_TEXT, "--job=", "Only what concerns this job"},
+    {0},
+};
+
 static const struct web_param event_params[] = {
     {"from", WEB_TIME, NULL, "where to start, also as @POSITION; by default now. Last-Event-ID overrides it"},
     {"job", WEB_TEXT, NULL, "Only these jobs, separated by commas; by default from their submission on"},
@@ -34,6 +39,12 @@ static const struct web_param event_params[] = {
 const struct web_route web_muster_routes[] = {
     {"GET", "/muster/v1/whoami", "muster_v1_get_whoami", "The user of the token",
      .reply_schema = "whoami_reply", .handle = whoami},
+    {"GET", "/muster/v1/decision/{position}", "muster_v1_get_decision", "The trace of a scheduling decision",
+     .reply_schema = "trace_reply", .params = decision_params, .flags = WEB_REPORT,
+     .command = "muster audit replay @{} --json=2", .missing = MU_ENOENT},
+    {"GET", "/muster/v1/trace/{job_id}", "muster_v1_get_trace",
+     "The traces of a job's latest start and preemptions", .reply_schema = "trace_reply",
+     .flags = WEB_AT | WEB_REPORT, .command = "muster audit replay --job={} --json=2", .missing = MU_EJOBID},
     {"GET", "/muster/v1/provider", "muster_v1_get_provider",
      "The OpenID Connect provider of the page, if it has one", .reply_schema = "login_provider",
      .flags = WEB_PUBLIC, .handle = web_login_describe_provider},

@@ -120,6 +120,7 @@ static int audit_event(struct audit *a, uint64_t pos, struct mu_view bytes, stru
 		return 0;
 	bool foreign = e->decided->planner != SCH_PLANNER_VERSION, range_was_open = a->range_open;
 	a->range_open = false;
+	a->r->last_pos = pos;
 	if ((foreign && !a->ranges) || e->decided->basis >= pos) {
 		a->r->unchecked++;
 		return 0;

@@ -62,6 +62,7 @@ struct hist_audit {
 	uint64_t passes, equal; /* slices in the range that were decided again; that came out the same */
 	uint64_t unchecked;	/* by another planner version, or over a State that is no longer kept */
 	uint64_t starts;	/* jobs that they started */
+	uint64_t last_pos;	/* of the last decision in the range */
 	uint32_t planner;	/* the version that this program is */
 };
 /* Decides every recorded slice FROM..TO (0: all) again over the State at its basis and compares what comes of

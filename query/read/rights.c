@@ -81,7 +81,7 @@ static bool needs_memberships(const Mu__Query *query)
 	return query->what == MU__WHAT__WHAT_ACCOUNTS || query->what == MU__WHAT__WHAT_ASSOCS ||
 	       query->what == MU__WHAT__WHAT_CATALOG || query->what == MU__WHAT__WHAT_SHARES ||
 	       query->what == MU__WHAT__WHAT_RESERVATIONS || query->what == MU__WHAT__WHAT_QUOTAS ||
-	       query->what == MU__WHAT__WHAT_WHY || query->with_quotas;
+	       query->what == MU__WHAT__WHAT_WHY || query->what == MU__WHAT__WHAT_TRACE || query->with_quotas;
 }
 
 static bool is_history(const Mu__Query *query)

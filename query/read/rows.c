@@ -22,6 +22,7 @@
 #include "query/read/redact.h"
 #include "query/read/shares.h"
 #include "query/read/usage.h"
+#include "query/read/trace.h"
 #include "query/read/why.h"
 #include "query/store/keep.h"
 
@@ -463,6 +464,8 @@ static int answer_what(struct answer *a)
 	}
 	case MU__WHAT__WHAT_WHY:
 		return answer_why(a);
+	case MU__WHAT__WHAT_TRACE:
+		return answer_trace(a);
 	case MU__WHAT__WHAT_GPUS:
 		return answer_gpus(a);
 	case MU__WHAT__WHAT_QUOTAS:

@@ -27,7 +27,7 @@ SHOWS = {
     SLURMDB + "config": ("account", MEMBERS), SLURM + "jobs/state": ("id", LEADS),
     SLURMDB + "users": ("user", OWNER), MUSTER + "why/{job_id}": ("job", LEADS), MUSTER + "events": ("job", OWNER),
     MUSTER + "queue": ("job", LEADS), MUSTER + "job/{job_id}": ("job", LEADS), MUSTER + "node/{node_name}": ("node", STAFF),
-    MUSTER + "nodes": ("node", STAFF),
+    MUSTER + "nodes": ("node", STAFF), MUSTER + "trace/{job_id}": ("id", LEADS), MUSTER + "decision/{position}": ("id", LEADS),
 }
 # A route, and the command that must give the same data for the same user and moment.
 COMMANDS = {
@@ -94,6 +94,7 @@ class Site:
         self.document = Document(rest.Client(self.url))
         self.samples = {"job_id": self.scene.names["job"], "node_name": "n2", "partition_name": "debug", "reservation_name": "hiddenresv",
                         "id": "w", "account_name": ACCOUNT, "name": USERS["owner"], "qos": "urgent", "cluster_name": self.c.c["name"]}
+        self.samples["position"] = self.clients["root"].get(self.target(MUSTER + "trace/{job_id}")).ok()["decisions"][0]["position"]
 
     def target(self, path, *query):
         words = [word for word in (QUERIES.get(path, "").format(**self.scene.names), *query) if word]

@@ -12,6 +12,7 @@
 #include "query/store/pick.h"
 #include "sched/partial.h"
 #include "sched/plan_move.h"
+#include "sched/trace.h"
 #include "sched/why.h"
 #include "sched/quota_totals.h"
 
@@ -380,6 +381,11 @@ bool sch_explain_move(const struct sch_state *st, const struct sch_plan_move *mo
 		      struct sch_move_cause *ret)
 {
 	return false;
+}
+
+void sch_trace(const struct sch_state *basis, const struct sch_trace_request *request, struct mu_arena *arena,
+	       Mu__DecisionTrace *ret)
+{
 }
 
 Mu__QueueOrder *sch_explain_order(const struct sch_state *st, uint32_t id, uint32_t other_id, struct mu_arena *arena)

@@ -137,6 +137,11 @@ interface LogEvent {
   user?: string; host?: string; by_node?: string; cycle?: number; refused?: { text: string };
 }
 interface EntryReply extends Reply { position: number | null; time_usec: number | null; omitted_changes: number; events: LogEvent[] }
+interface TraceJob { job_id: number; id: string; user: string }
+interface TraceFact { cause: string; text: string; nodes: string; node_count: number; jobs: TraceJob[]; job_count: number; time_usec?: number }
+interface TracedAction { job?: TraceJob; starts: boolean; nodes: string; order: TraceFact[]; placement: TraceFact[]; gpus: TraceFact[]; victims: TraceFact[] }
+interface DecisionTrace { position: number; time_usec: number; status: string; text: string; actions: TracedAction[]; omitted_actions: number }
+interface TraceReply extends Reply { decisions: DecisionTrace[] }
 interface AuditReply extends Reply { total: number; offset: number; acts: LogEvent[] }
 
 interface Usage { account: string; user: string; jobs: number; cpu_sec: number; gpu_sec: number; idle_gpu_sec: number; energy_joules: number | null }

@@ -25,7 +25,7 @@ bool ctl_query_long(const Mu__Query *query)
 	return query->what == MU__WHAT__WHAT_USAGE || query->what == MU__WHAT__WHAT_WHY ||
 	       query->what == MU__WHAT__WHAT_GPUS || query->what == MU__WHAT__WHAT_SHARES ||
 	       query->what == MU__WHAT__WHAT_PRIORITY || query->what == MU__WHAT__WHAT_QUOTAS ||
-	       (query->what == MU__WHAT__WHAT_ACCT && !query->n_job);
+	       query->what == MU__WHAT__WHAT_TRACE || (query->what == MU__WHAT__WHAT_ACCT && !query->n_job);
 }
 
 static struct ctl_line_user *add_user(struct ctl_line *line, uint32_t uid)

@@ -125,6 +125,7 @@ bool ctl_history_is_needed(const Mu__Request *request)
 	case MU__WHAT__WHAT_USAGE:
 	case MU__WHAT__WHAT_EVENTS:
 	case MU__WHAT__WHAT_WHY:
+	case MU__WHAT__WHAT_TRACE:
 		return true;
 	default:
 		return request->query->at && *request->query->at;

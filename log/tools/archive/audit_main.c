@@ -7,13 +7,17 @@
 #include "log/client/progress.h"
 #include "log/tools/archive/auditor.h"
 #include "log/tools/archive/capture.h"
-#include "proto/value/json.h"
+#include "log/tools/whatif/whatif.h"
+#include "proto/schema/pb.h"
+#include "proto/value/trace.h"
+#include "query/read/rows.h"
 
 struct report {
 	struct hist_audit total;
 	const struct hist_range *ranges; /* decided by other planner versions */
 	struct auditor_result *results;	 /* one for each range */
 	size_t range_count;
+	Mu__DecisionTrace *trace; /* if one decision was asked for */
 };
 
 static int fail(const struct mu_err *err)
@@ -50,13 +54,20 @@ static void print_json(const struct report *report)
 		json_object_end(&j);
 	}
 	json_array_end(&j);
+	if (report->trace)
+		mu_trace_json(&report->trace, 1, &whatif_zone, &j);
 	fputs(json_line_end(&j), stdout);
 }
 
 static void print_text(const struct report *report)
 {
+	MU_CLEANUP(mu_buf_free) struct mu_buf trace = {0};
 	const struct hist_audit *total = &report->total;
 
+	if (report->trace) {
+		mu_trace_print(report->trace, &whatif_zone, &trace);
+		puts((const char *)trace.data);
+	}
 	for (size_t i = 0; i < report->range_count; i++) {
 		const struct hist_range *range = &report->ranges[i];
 		const struct auditor_result *result = &report->results[i];
@@ -94,6 +105,23 @@ static int check_ranges(const struct auditor_list *auditors, const char *dir, st
 	return 0;
 }
 
+static int trace_last_decision(struct view *view, struct mu_arena *arena, struct report *report,
+			       struct mu_err *err)
+{
+	Mu__Query query = MU__QUERY__INIT;
+	Mu__Rows rows;
+
+	query.what = MU__WHAT__WHAT_TRACE;
+	query.has_from_pos = true;
+	query.from_pos = report->total.last_pos;
+	int code = query_rows(view, &query, &(struct query_caller){.operator = true}, arena, &rows, err);
+
+	if (!code)
+		report->trace = (void *)mu_pb_unpack(&mu__decision_trace__descriptor, rows.row->data,
+						     rows.row->len, arena);
+	return code;
+}
+
 int audit_archive(struct view *view, const struct audit_options *options)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -122,6 +150,9 @@ int audit_archive(struct view *view, const struct audit_options *options)
 		fputs((const char *)difference.data, stderr);
 		return 1;
 	}
+	if (options->from && report.total.passes + report.total.unchecked == 1 &&
+	    trace_last_decision(view, &arena, &report, &err))
+		return fail(&err);
 	progress_pause();
 	if (options->json)
 		print_json(&report);

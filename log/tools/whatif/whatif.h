@@ -67,6 +67,7 @@ struct whatif_run {
 
 /* A time as people write it, or @POS, to microseconds of V's history. 0, MU_ESYNTAX, MU_ENOENT. */
 int whatif_moment(struct view *v, const char *text, int64_t *ret_usec, struct mu_err *err);
+extern const struct mu_zone whatif_zone; /* this process's time zone */
 /* Tells V's history from FROM_USEC on again, by RULES (borrowed until whatif_done), up to TO_USEC and as long
  * as jobs of that time wait (sch_whatif_over). It begins with the State of then and reads no further than that, and
  * to the end of attempts that were moved: what it costs goes by the period, not by the archive. 0, or what a view, a

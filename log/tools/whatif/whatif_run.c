@@ -39,9 +39,10 @@ static void broken_down(void *arg, int64_t sec, struct tm *ret)
 	(void)localtime_r(&t, ret);
 }
 
+const struct mu_zone whatif_zone = {.local = local_seconds, .breakdown = broken_down};
+
 int whatif_moment(struct view *v, const char *text, int64_t *ret_usec, struct mu_err *err)
 {
-	const struct mu_zone zone = {.local = local_seconds, .breakdown = broken_down};
 	struct mu_hash chain, digest;
 	struct timespec now;
 	bool known;
@@ -57,7 +58,7 @@ int whatif_moment(struct view *v, const char *text, int64_t *ret_usec, struct mu
 	if (*text == '=') /* from a command on another host */
 		return mu_number_parse("the time", text + 1, 0, INT64_MAX, ret_usec, err);
 	if (*text != '@')
-		return mu_moment_parse(text, now_usec, &zone, ret_usec, err);
+		return mu_moment_parse(text, now_usec, &whatif_zone, ret_usec, err);
 	code = mu_number_parse("the position", text + 1, 1, INT64_MAX, &pos, err);
 	return code ? code : view_mark(v, (uint64_t)pos, &chain, &digest, &known, ret_usec, err);
 }

@@ -7,6 +7,7 @@ import { changeSettings, changeSubject } from "../ui/changes.js";
 import { h, update } from "../ui/dom.js";
 import { eventTitle } from "../ui/event_names.js";
 import { card, emptyState, heading, table } from "../ui/parts.js";
+import { TraceCard } from "../ui/trace.js";
 
 /** @param {LogEvent} event */
 function eventCard({ kind, cycle, user, host, by_node: node, refused, changes }) {
@@ -20,15 +21,21 @@ function eventCard({ kind, cycle, user, host, by_node: node, refused, changes })
     ], changes));
 }
 
+/** @param {LogEvent} event */
+const startsOrPreempts = ({ cycle, changes }) => cycle && changes.some(({ action }) => action === "start" || action === "preempt");
+
 /** @returns {View} */
 export function eventView() {
   const element = h("div", { class: "view" }, heading("Event"));
+  const trace = new TraceCard(true);
   return {
     title: "Event",
-    element,
+    element: h("div", { class: "view" }, element, trace.element),
     async load({ at }, params) {
       /** @type {EntryReply} */
       const entry = await get("entry", { at, job: params.get("job"), seek: at && at.startsWith("@") ? null : "previous" });
+      const hasTrace = entry.position && entry.events.some(startsOrPreempts);
+      trace.show(hasTrace ? { path: `decision/${entry.position}`, params: {} } : null);
       if (!entry.position || !entry.time_usec) {
         update(element, heading("Event"), h("div", { class: "card" }, emptyState("No event that you may see", "Step to another with the buttons above.")));
         return;
