@@ -2,6 +2,7 @@
 #include "sched/trace/facts.h"
 
 #include "sched/explain/describe.h"
+#include "sched/state/plan.h"
 
 /* For each cause: so many groups have all details, and up to so many have a name. */
 enum { DETAILED_GROUPS = 5, NAMED_GROUPS = 16 };
@@ -130,7 +131,8 @@ void sch__facts_write(const struct sch_facts *facts, Mu__TracedAction *action)
 		row.value = group->key.value;
 		row.chosen_value = group->key.chosen_value;
 		row.has_value = row.has_chosen_value = row.value || row.chosen_value;
-		SCH_SET(&row, time_usec, group->key.time_usec);
+		if (!sch__is_open_ended(facts->st, group->key.time_usec))
+			SCH_SET(&row, time_usec, group->key.time_usec);
 		action->fact[action->n_fact++] = mu_arena_dup(facts->arena, &row, sizeof row);
 	}
 }

@@ -148,6 +148,10 @@ static struct sch_fact from_plans(const struct question *q)
 			fact.time_usec = span->from_usec;
 		}
 	}
+	/* A kept place is planned for a copy of its job; see kept_places.h. */
+	if (fact.for_job && fact.for_job != sch__job(q->c->st, fact.for_job->id))
+		return (struct sch_fact){TRACE_KEPT_FOR_QUOTA,
+					 .for_job = sch__job(q->c->st, fact.for_job->id)};
 	return fact;
 }
 

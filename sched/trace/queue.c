@@ -30,8 +30,11 @@ struct sch_fact sch__trace_route(const struct sch_job *job, const struct sch_sco
 		return (struct sch_fact){.cause = TRACE_WITHIN_SHARE};
 	if (rights->standing.kind != SCH_BEYOND_QUOTA) {
 		const struct sch_assoc *owner = rights->standing.holder->assoc;
+		bool has_room = rights->standing.kind == SCH_WITHIN_OWN_QUOTA ||
+				rights->standing.kind == SCH_WITHIN_PARENT_QUOTA;
 
-		return (struct sch_fact){TRACE_WITHIN_QUOTA, .name = owner ? owner->row->account : NULL};
+		return (struct sch_fact){has_room ? TRACE_WITHIN_QUOTA : TRACE_IN_PLACE_OF_OWN,
+					 .name = owner ? owner->row->account : NULL};
 	}
 	return (struct sch_fact){.cause = job->plan_claim ? TRACE_HAD_CLAIM : TRACE_RESUMED};
 }

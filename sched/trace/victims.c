@@ -5,7 +5,6 @@
 #include <inttypes.h>
 
 #include "proto/value/why_phrases.h"
-#include "sched/explain/describe.h"
 #include "sched/job/preempt.h"
 #include "sched/state/account.h"
 #include "sched/state/account_quota.h"
@@ -35,12 +34,9 @@ static const char *work_of(const struct survey *s, const struct sch_victim *v)
 	char span[32];
 
 	for (uint32_t i = 0; i < v->held_count; i++) {
-		if (i && v->held[i].job == v->held[i - 1].job)
-			continue;
-		const Mu__WaitJob *component = sch__describe_holder(s->st, v->held[i].job, NULL, s->c->arena);
+		struct sch_amounts on_node = sch__alloc_amounts(v->held[i].alloc);
 
-		held.cpus += component->cpus;
-		held.gpus += (int64_t)component->gpus;
+		sch__amounts_add(&held, &on_node, 1);
 	}
 	uint64_t count = (uint64_t)(held.gpus ? held.gpus : held.cpus);
 
@@ -156,6 +152,8 @@ static void add_candidates(struct survey *s, struct mu_map *done, struct sch_fac
 
 		mu_map_put_u64(done, v->job->id, v);
 		sch__job_fact(facts, v->job, fate_of(s, v), TRACE_VICTIM_PRIVATE);
+		if (v->is_off_claim)
+			sch__fact(facts, (struct sch_fact){.cause = TRACE_FOR_LIMIT});
 	}
 	for (uint32_t i = 0; i < list->count; i++)
 		sorted[i] = &list->v[i];
