@@ -14,6 +14,7 @@
 #include "cli/history/life.h"
 #include "cli/format/model.h"
 #include "cli/history/runs.h"
+#include "cli/history/trace.h"
 #include "cli/history/why.h"
 #include "cli/history/why_array.h"
 #include "cli/history/why_json.h"
@@ -664,6 +665,8 @@ int muster_why(struct cli *c, size_t count, char **words)
 			why_put_story(c, &m.json, why);
 			why_put_phases(&m.json, why);
 			why_put_progress(&m.json, why->job, c->now_usec);
+			if (verbose)
+				trace_put_job(c, why->job, &m.json);
 		} else {
 			cli_dump_members(&m.json, &why->base);
 		}
@@ -677,6 +680,8 @@ int muster_why(struct cli *c, size_t count, char **words)
 	print_text(c, why, runs, run_count, verbose != NULL);
 	if (why->order)
 		print_pending_order(c, why->job->id, other, why->order);
+	if (verbose && !has_old_text(c))
+		trace_print_job(c, why->job);
 	cli_as_of(c);
 	return 0;
 }

@@ -139,7 +139,7 @@ plant(neighbor("NO_FREE_CPUS", "-c{cpus}"))
 plant(neighbor("NO_FREE_MEMORY", "--mem=7950", "--mem=100"))
 plant(neighbor("NO_FREE_GRES", "--gres=gpu:{gpus}", "--gres=gpu:2"))
 plant(neighbor("EXCLUSIVE", "--exclusive"))
-plant(neighbor("EXCLUSIVE_USER", "--exclusive=user"))
+plant(neighbor("EXCLUSIVE_USER", "--exclusive-user"))
 
 
 @plant

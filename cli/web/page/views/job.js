@@ -10,6 +10,7 @@ import { h, update } from "../ui/dom.js";
 import { gpuUse } from "../ui/gpu_use.js";
 import { entryLink, nodesLink } from "../ui/links.js";
 import { badge, card, facts, heading, IDLE_GPU_MARKS } from "../ui/parts.js";
+import { TraceCard } from "../ui/trace.js";
 import { gpuCard, runsCard, stepsCard } from "./job_runs.js";
 import { storyCard } from "./job_story.js";
 import { obstaclesCard, phasesNotice, stoppedNotice, waitCard } from "./job_wait.js";
@@ -170,13 +171,14 @@ export function jobView(id) {
   const above = h("div", { class: "view" }, heading(`Job ${id}`));
   const below = h("div", { class: "view" });
   const output = new OutputPanel();
+  const trace = new TraceCard(false);
   /** @type {Map<string, ScriptReply | Error>} A script never changes, so it is loaded once. */
   const scripts = new Map();
   let draw = () => {};
   const explanation = new Explanation(id, () => draw());
   return {
     title: `Job ${id}`,
-    element: h("div", { class: "view" }, above, output.element, below),
+    element: h("div", { class: "view" }, above, trace.element, output.element, below),
     async load({ at, usec }, params) {
       const run = Number(params.get("run")) || null;
       const reply = await loadJob(id, at);
@@ -203,6 +205,8 @@ export function jobView(id) {
           !reply.imported && stateChangesCard(reply, job.job_id));
       };
       draw();
+      const version = `${job.state} ${job.start_usec} ${reply.deadline && reply.deadline.cause}`;
+      trace.show(details.run && !reply.imported ? { path: `trace/${job.job_id}`, params: { at }, version } : null);
       output.show(reply.imported ? null : outputTarget(job, details, run, at !== null));
     },
   };
