@@ -427,7 +427,13 @@ bool sch__pack_losses(const struct sch_packing *request, const struct sch_pick *
 	uint32_t *neighbors = count == 1 && t->switch_count ? count_by_leaf(t, &idle) : NULL;
 
 	for (uint32_t r = mu_bits_next(others, 0); r != UINT32_MAX; r = mu_bits_next(others, r + 1)) {
-		struct option other = rate(request, (struct sch_pick){.node = s.st->by_rank[r]});
+		struct sch_pick offer = sch__fit_in(request->need, request->overlay, s.st->by_rank[r]);
+
+		if (!offers_enough(request, &offer)) {
+			ret[r] = TRACE_LESS_ROOM;
+			continue;
+		}
+		struct option other = rate(request, offer);
 
 		if (neighbors) {
 			worst.key[BY_IDLE_NEIGHBORS] = neighbors[t->leaf[worst.pick.node->rank]];

@@ -27,8 +27,17 @@ struct survey {
 	/* Of the chosen nodes that the job did not require: */
 	struct mu_bits leaves;
 	struct mu_bits drawbacks; /* see drawback_of */
-	uint32_t last_rank, fewest_idle_cpus;
+	uint32_t last_rank, last_flawless_rank, fewest_idle_cpus;
+	uint64_t least_room; /* see room_of */
 };
+
+/* The GPUs that N offers, and then the tasks. */
+static uint64_t room_of(const struct survey *s, struct sch_node *n)
+{
+	struct sch_pick offer = sch__fit_in(s->need, &s->rooms, n);
+
+	return (uint64_t)offer.gpus << 32 | offer.tasks;
+}
 
 static bool must_share_cpus(const struct survey *s, struct sch_node *n)
 {
@@ -38,8 +47,9 @@ static bool must_share_cpus(const struct survey *s, struct sch_node *n)
 	return s->need->share_full > 1 && sch__fit_in(&alone, &s->rooms, n).tasks < s->smallest.tasks;
 }
 
-/* The first property for which sch__choose avoids N whatever its rule is, and that no chosen node has. */
-static enum mu_trace_cause drawback_of(const struct survey *s, struct sch_node *n)
+/* The first property for which sch__choose avoids N whatever its rule is, and that is not among IGNORED. */
+static enum mu_trace_cause drawback_of(const struct survey *s, struct sch_node *n,
+				       const struct mu_bits *ignored)
 {
 	const struct sch_str *prefer = s->need->shape->prefer;
 	const struct {
@@ -54,7 +64,7 @@ static enum mu_trace_cause drawback_of(const struct survey *s, struct sch_node *
 	};
 
 	for (size_t i = 0; i < sizeof drawbacks / sizeof *drawbacks; i++)
-		if (drawbacks[i].applies && !mu_bits_test(&s->drawbacks, drawbacks[i].cause))
+		if (drawbacks[i].applies && !mu_bits_test(ignored, drawbacks[i].cause))
 			return drawbacks[i].cause;
 	return TRACE_NONE;
 }
@@ -68,6 +78,7 @@ static void survey_chosen_nodes(struct survey *s)
 		if (pick->tasks <= s->smallest.tasks && pick->gpus <= s->smallest.gpus)
 			s->smallest = *pick;
 	s->smallest.tasks = MU_MAX(s->smallest.tasks, 1U);
+	s->least_room = UINT64_MAX;
 	s->fewest_idle_cpus = UINT32_MAX;
 	for (const struct sch_pick *pick = s->p->pick; pick < end; pick++) {
 		struct sch_node *n = pick->node;
@@ -78,8 +89,11 @@ static void survey_chosen_nodes(struct survey *s)
 		if (mu_bits_test(&s->p->request->required, n->rank))
 			continue;
 		s->last_rank = MU_MAX(s->last_rank, n->rank);
+		if (!drawback_of(s, n, &(struct mu_bits){0}))
+			s->last_flawless_rank = MU_MAX(s->last_flawless_rank, n->rank);
+		s->least_room = MU_MIN(s->least_room, room_of(s, n));
 		s->fewest_idle_cpus = MU_MIN(s->fewest_idle_cpus, pick->idle);
-		for (enum mu_trace_cause drawback; (drawback = drawback_of(s, n));)
+		for (enum mu_trace_cause drawback; (drawback = drawback_of(s, n, &s->drawbacks));)
 			mu_bits_set(&s->drawbacks, drawback);
 	}
 }
@@ -100,7 +114,10 @@ static struct sch_fact why_not_chosen(const struct survey *s, struct sch_node *n
 {
 	const struct sch_topology *topology = s->need->topology;
 	bool is_on_other_leaf = topology->switch_count && !mu_bits_test(&s->leaves, topology->leaf[n->rank]);
-	enum mu_trace_cause rule = s->notes.rule, drawback = drawback_of(s, n);
+	/* A drawback that some chosen nodes have as well still explains why a later node was taken. */
+	enum mu_trace_cause drawback =
+	    drawback_of(s, n, n->rank < s->last_flawless_rank ? &(struct mu_bits){0} : &s->drawbacks);
+	enum mu_trace_cause rule = s->notes.rule;
 	uint32_t idle_cpus = sch__fit_in(s->need, &s->rooms, n).idle;
 
 	if (drawback == TRACE_NOT_PREFERRED)
@@ -114,7 +131,9 @@ static struct sch_fact why_not_chosen(const struct survey *s, struct sch_node *n
 		return (struct sch_fact){.cause = TRACE_OTHER_SWITCH};
 	if (rule == TRACE_BY_BLOCKS && is_on_other_leaf)
 		return (struct sch_fact){.cause = TRACE_OTHER_BLOCK};
-	if (rule == TRACE_BY_MOST_ROOM || rule == TRACE_BY_LAST_NODE || rule == TRACE_BY_CONTIGUOUS)
+	if (rule == TRACE_BY_MOST_ROOM && room_of(s, n) < s->least_room)
+		return (struct sch_fact){.cause = TRACE_LESS_ROOM};
+	if (rule == TRACE_BY_LAST_NODE || rule == TRACE_BY_CONTIGUOUS)
 		return (struct sch_fact){.cause = TRACE_NOT_CHOSEN};
 	return compare_order(s, n);
 }
@@ -172,12 +191,14 @@ static enum mu_trace_cause add_nodes_with_room(struct survey *s, const struct sc
 	for (uint32_t r = mu_bits_next(&s->with_room, 0); r != UINT32_MAX;
 	     r = mu_bits_next(&s->with_room, r + 1)) {
 		struct sch_node *n = s->c->st->by_rank[r];
-		struct sch_fact fact = {.cause = TRACE_NOT_CHOSEN};
+		struct sch_fact fact = {.cause = TRACE_LEFT_OVER};
 
 		if (!rule && mu_bits_test(search->scope->nodes, r))
 			fact = why_not_chosen(s, n);
+		else if (s->p->job->het_count)
+			fact.cause = TRACE_OTHER_COMPONENT;
 		else if (!rule)
-			fact.cause = s->p->job->het_count ? TRACE_OTHER_COMPONENT : TRACE_AWAITED;
+			fact.cause = TRACE_AWAITED;
 		sch__node_fact(facts, n, fact);
 	}
 	return rule ? rule : s->notes.rule;
@@ -197,6 +218,7 @@ void sch__trace_nodes(struct sch_cycle *c, const struct sch_placement *p,
 		      struct sch_facts *facts)
 {
 	enum mu_trace_cause fixed = what_fixed_nodes(p, search->scope, rule);
+	const struct sch_shape *shape = p->job->shape;
 	struct sch_observed_search own = *search;
 	struct sch_view view = *search->view;
 
@@ -207,6 +229,8 @@ void sch__trace_nodes(struct sch_cycle *c, const struct sch_placement *p,
 	if (mu_bits_count(&p->request->required))
 		sch__fact(facts, (struct sch_fact){.cause = search->scope->same_nodes ? TRACE_BY_KEPT_NODES
 										      : TRACE_BY_NAME});
+	if (shape->features && (shape->feature_kind.choices || shape->feature_kind.groups))
+		sch__fact(facts, (struct sch_fact){TRACE_BY_CONSTRAINT, .name = shape->features->text});
 	/* A task of an array has respected the plans of the other tasks. */
 	if (p->plan || p->is_additional)
 		view.own =

@@ -68,6 +68,7 @@ static void note_victims(struct sch_cycle *c, const struct sch_victim_search *se
 	w->found.list = list;
 	w->found.victims = *victims;
 	mu_bits_copy(&w->found.allowed, allowed);
+	sch__resv_mask(c->st, NULL, c->now_usec, c->now_usec + search->length_usec, &w->found.allowed);
 	mu_bits_free(&w->found.requested);
 	for (uint32_t i = 0; i < search->who_count; i++)
 		mu_bits_or(&w->found.requested, &search->who[i].request->nodes);
@@ -150,6 +151,8 @@ static void note_action(struct sch_cycle *c, const struct sch_placement *p, int6
 		action->node_rule = TRACE_BY_VICTIMS;
 	else if (trial->route.cause == TRACE_HAD_CLAIM)
 		action->node_rule = TRACE_BY_PLAN;
+	if (lists_victims && !p->job->het_count && mu_bits_count(&p->request->required) == p->count)
+		mu_bits_and(&w->found.allowed, &p->request->required);
 	if (lists_victims)
 		sch__trace_victims(c, &w->found, &action->facts);
 }

@@ -131,13 +131,13 @@ static struct sch_fact why_spared(const struct survey *s, const struct sch_victi
 
 	if (sch__read_notes(s->c, v->job->id)->is_taken)
 		return (struct sch_fact){.cause = TRACE_LEAVING};
-	if (!was_useful && !sch__victim_holds_any(v, &s->found->allowed))
+	if (!(was_useful && s->costliest->is_off_claim) && !sch__victim_holds_any(v, &s->found->allowed))
 		return (struct sch_fact){.cause = TRACE_NO_ROOM_GAINED};
 	if (v->overdraft > s->costliest->overdraft)
 		return (struct sch_fact){TRACE_BEYOND_BORROWED, .name = sch__text(v->job->account)};
 	if (!was_useful)
 		return (struct sch_fact){TRACE_NOT_LOWER, .name = class_of(s, v->job)};
-	return is_later ? why_later(s, v) : (struct sch_fact){.cause = TRACE_NOT_NEEDED};
+	return is_later ? why_later(s, v) : (struct sch_fact){TRACE_NOT_NEEDED, .detail = work_of(s, v)};
 }
 
 /* Adds the victims and the other candidates, and enters them in DONE. */

@@ -29,7 +29,7 @@ class Site:
     def __init__(self, seed, has_fact):
         self.random = r = random.Random(seed)
         self.has_fact = has_fact
-        self.cpus, self.gpus, self.minutes = r.choice([8, 16, 32]), r.choice([4, 8]), r.randint(30, 300)
+        self.cpus, self.gpus, self.minutes = r.choice([16, 32, 64]), r.choice([4, 8]), r.randint(30, 300)
         self.kinds = [r.choice(["drained", "reserved", "small"]) for _ in range(r.randint(2, 9))]
         first, second = sorted(r.sample(range(len(self.kinds)), 2))
         self.kinds[first], self.kinds[second] = "a", "b"
@@ -323,6 +323,17 @@ def unpreemptable_neighbor(s):
 
 
 @plant
+def reservation_after_victim(s):
+    s.setup += TIERS
+    s.fill(s.a, "-p low")
+    s.wait()
+    younger = s.fill(s.b, "-p low -t10")
+    s.lines.append(s.fact(f"resv course create start=1200 duration=60 nodes={s.b} users=root op"))
+    s.watch("-p high")
+    return Fact("NO_ROOM_GAINED", younger)
+
+
+@plant
 def own_quota_of_victim(s):
     s.setup.append(GPU_LIMITS)
     whole = f"QuotaTRES=gres/gpu={s.gpus}"
@@ -372,7 +383,8 @@ def decision(site, output):
 
 
 def main():
-    program, first, count = os.path.abspath(sys.argv[1]), int((sys.argv[2:] or [1])[0]), int((sys.argv[3:] or [1000])[0])
+    program, first = os.path.abspath(sys.argv[1]), int((sys.argv[2:] or [1])[0])
+    count = int((sys.argv[3:] or [os.environ.get("MUSTER_SIZE_PLANTED_DECISIONS", 1000)])[0])
     seeds = range(first, first + count)
     print(f"seeds {first} to {seeds[-1]}")
     sites, controls = [Site(seed, True) for seed in seeds], [Site(seed, False) for seed in seeds]
