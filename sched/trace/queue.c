@@ -4,6 +4,7 @@
 #include "proto/value/why_factor.h"
 #include "proto/value/why_phrases.h"
 #include "sched/explain/order.h"
+#include "sched/fault/requeue.h"
 #include "sched/state/account.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
@@ -28,7 +29,7 @@ struct sch_fact sch__trace_route(const struct sch_job *job, const struct sch_sco
 					     rights->plans == SCH_SEE_CLAIMS ? TRACE_FILLED_GAP : TRACE_NONE};
 	if (rights->standing.kind == SCH_WITHIN_SHARE)
 		return (struct sch_fact){.cause = TRACE_WITHIN_SHARE};
-	if (rights->standing.kind != SCH_BEYOND_QUOTA) {
+	if (rights->victims != SCH_NO_VICTIMS) {
 		const struct sch_assoc *owner = rights->standing.holder->assoc;
 		bool has_room = rights->standing.kind == SCH_WITHIN_OWN_QUOTA ||
 				rights->standing.kind == SCH_WITHIN_PARENT_QUOTA;
@@ -158,6 +159,11 @@ void sch__trace_queue(struct sch_cycle *c, const struct sch_placement *p, struct
 	else
 		sch__fact(facts,
 			  (struct sch_fact){TRACE_FIRST_IN_QUEUE, .name = s.own.part->row->conf->name});
+	if (!route.cause && s.own.job->priority == SCH_PRIORITY_FIRST)
+		sch__fact(facts,
+			  (struct sch_fact){.cause = sch__was_reclaimed_with_checkpoint(c->st, s.own.job)
+							 ? TRACE_HAD_CHECKPOINT
+							 : TRACE_RESUMED});
 	if (!route.cause)
 		add_next_job(&s);
 	if (p->limit_sec) {

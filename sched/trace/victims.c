@@ -92,7 +92,11 @@ static struct sch_fact why_ranked_higher(const struct survey *s, const struct sc
 			      *other_part = sch__part(s->st, sch__text(other->partition));
 	const struct sch_qos *qos = sch__qos(s->st, sch__text(own->qos)),
 			     *other_qos = sch__qos(s->st, sch__text(other->qos));
+	int64_t last_until = sch__reclaim_terms(s->st, own).goes_last_until_usec;
 
+	if (last_until > s->c->now_usec &&
+	    sch__reclaim_terms(s->st, other).goes_last_until_usec <= s->c->now_usec)
+		return (struct sch_fact){TRACE_PROTECTED, .time_usec = last_until};
 	if (part && other_part && sch__tier(part) > sch__tier(other_part))
 		return (struct sch_fact){TRACE_HIGHER_RANK, .name = "PriorityTier"};
 	if (qos && other_qos && qos->row->priority > other_qos->row->priority)
