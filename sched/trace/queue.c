@@ -34,6 +34,8 @@ struct sch_fact sch__trace_route(const struct sch_job *job, const struct sch_sco
 		bool has_room = rights->standing.kind == SCH_WITHIN_OWN_QUOTA ||
 				rights->standing.kind == SCH_WITHIN_PARENT_QUOTA;
 
+		if (rights->victims != SCH_BORROWING_JOBS)
+			has_room = false;
 		return (struct sch_fact){has_room ? TRACE_WITHIN_QUOTA : TRACE_IN_PLACE_OF_OWN,
 					 .name = owner ? owner->row->account : NULL};
 	}

@@ -346,6 +346,46 @@ def own_quota_of_victim(s):
     return Fact("NOT_BORROWING", younger, "third")
 
 
+@plant
+def idle_gpus(s):
+    s.setup += [*TIERS, "partition lab Nodes=ALL PriorityTier=1 IdleGpuTime=10"]
+    older = s.fill(s.a, "-p lab --gres=gpu:1")
+    s.lines.append("tick 600")
+    younger = s.fill(s.b, "-p lab --gres=gpu:1")
+    s.lines += s.fact([f"idle {older} {s.a} 600", "decide", f"idle {older} {s.a} 600 warned"], [])
+    s.watch("-p high")
+    return Fact("NOT_IDLE", younger)
+
+
+# Facts about an account that owns one node's GPUs.
+
+def owner_and_guest(s, owner, guest, has_quota=True):
+    s.setup.append(GPU_LIMITS)
+    s.lines += ["account own " + (f"QuotaTRES=gres/gpu={s.gpus}" if has_quota else ""), "account guest",
+                f"user {owner} account=own", f"user {guest} account=guest"]
+    return f"--gres=gpu:{s.gpus}"
+
+
+@plant
+def upcoming_owner(s):
+    gpus = owner_and_guest(s, "bob", "alice")
+    owner = s.submit(f"{gpus} --begin=" + s.fact("60", "6000"))
+    s.watch(gpus)
+    return Fact("KEPT_FOR_QUOTA", s.a, f"job {owner} of bob")
+
+
+@plant
+def own_background_job(s):
+    s.setup += TIERS
+    gpus = owner_and_guest(s, "alice", "bob", s.has_fact)
+    s.run(s.a, f"{gpus} -p low", "alice")
+    s.run(s.b, f"{gpus} -p high")
+    s.submit(f"{gpus} -p high")
+    s.watch(f"{gpus} -p high")
+    s.lines += ["decide", "end 1 signal=15"]
+    return Fact("IN_PLACE_OF_OWN", None, "account own")
+
+
 def run(program, sites):
     """The output of each."""
     with tempfile.TemporaryDirectory() as folder:
