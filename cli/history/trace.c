@@ -33,6 +33,8 @@ static int fetch(struct cli *c, uint64_t pos, uint32_t job, struct traces *ret, 
 		cli_filter_job(c, &query, job);
 	int rc = cli_query_all(c, &query, &mu__decision_trace__descriptor, &rows, &count, err);
 
+	if (rc == MU_EINVAL && !c->at) /* Nothing else about the query can be invalid. */
+		return mu_fail(err, rc, "The controller is too old to trace a decision; upgrade it");
 	if (!rc)
 		*ret = (struct traces){(Mu__DecisionTrace **)rows, count};
 	return rc;

@@ -11,6 +11,7 @@
 #include "cli/accounting/sshare.h"
 #include "cli/args/option.h"
 #include "cli/client/ask.h"
+#include "cli/history/trace.h"
 #include "cli/history/why.h"
 #include "cli/queue/scancel.h"
 #include "cli/queue/sdiag.h"
@@ -18,22 +19,24 @@
 #include "cli/sacctmgr/sacctmgr.h"
 #include "cli/scontrol/scontrol.h"
 
-/* The only verb of muster that the server has. */
-static int run_why(struct cli *c, int argc, char **argv)
+/* Of the verbs of muster, the server has only why and the traces of audit replay. */
+static int run_muster(struct cli *c, int argc, char **argv)
 {
 	struct cli_args args = {0};
 	int rc;
 
-	return cli_begin(c, argc, argv, true, &args, &rc)
-		   ? rc
-		   : muster_why(c, args.word_count - 1, args.words + 1);
+	if (cli_begin(c, argc, argv, true, &args, &rc))
+		return rc;
+	if (strcmp(args.words[0], "audit") == 0)
+		return muster_trace(c, args.word_count - 2, args.words + 2);
+	return muster_why(c, args.word_count - 1, args.words + 1);
 }
 
 static const struct command {
 	const char *name;
 	int (*run)(struct cli *c, int argc, char **argv);
 } commands[] = {
-    {"muster", run_why},	{"sacct", cli_sacct}, {"sacctmgr", cli_sacctmgr}, {"scancel", cli_scancel},
+    {"muster", run_muster},	{"sacct", cli_sacct}, {"sacctmgr", cli_sacctmgr}, {"scancel", cli_scancel},
     {"scontrol", cli_scontrol}, {"sdiag", cli_sdiag}, {"squeue", cli_squeue},	  {"sshare", cli_sshare},
 };
 

@@ -68,6 +68,13 @@ static void hide_details(Mu__TraceFact *fact)
 	fact->has_time_usec = false;
 }
 
+/* ACCOUNT is NULL for a group of several. */
+static bool may_see_usage(const struct answer *a, const char *account)
+{
+	return query_sees_usage(&a->rights, account, NULL) &&
+	       query_sees_association(&a->rights, account, NULL);
+}
+
 /* What an account has borrowed is part of its usage. */
 static void hide_usage(Mu__TraceFact *fact)
 {
@@ -79,7 +86,8 @@ static void hide_usage(Mu__TraceFact *fact)
 /* False if nothing of FACT may be shown. The tracer has left out the private jobs. */
 static bool redact_fact(const struct answer *a, Mu__TraceFact *fact)
 {
-	enum mu_trace_private kind = mu_trace_row(fact->cause)->private_data;
+	const struct mu_trace_row *row = mu_trace_row(fact->cause);
+	enum mu_trace_private kind = row ? row->private_data : MU_TRACE_PRIVATE_NONE;
 
 	if (fact->node_count && answer_hides(a, VIEW_PRIVATE_NODES | VIEW_PRIVATE_PARTITIONS))
 		return false;
@@ -87,9 +95,7 @@ static bool redact_fact(const struct answer *a, Mu__TraceFact *fact)
 		hide_details(fact);
 	if (kind == MU_TRACE_PRIVATE_JOBS && !fact->n_job && answer_hides(a, VIEW_PRIVATE_JOBS))
 		hide_details(fact);
-	if (kind == MU_TRACE_PRIVATE_USAGE && fact->name &&
-	    !(query_sees_usage(&a->rights, fact->name, NULL) &&
-	      query_sees_association(&a->rights, fact->name, NULL)))
+	if (kind == MU_TRACE_PRIVATE_USAGE && !may_see_usage(a, fact->name))
 		hide_usage(fact);
 	return true;
 }
@@ -144,8 +150,10 @@ static int add_row(struct answer *a, const struct entry *entry, const Mu__Decide
 	row.time_usec = entry->time_usec;
 	row.status = MU__TRACE_STATUS__TRACE_PURGED;
 	int code = logged ? replay(a, logged, job, &row) : 0;
+	bool is_about_other_task =
+	    !a->query->has_from_pos && row.status == MU__TRACE_STATUS__TRACE_EQUAL && !row.n_action;
 
-	if (code)
+	if (code || is_about_other_task)
 		return code;
 	uint8_t *bytes = mu_arena_alloc(a->arena, mu__decision_trace__get_packed_size(&row));
 
@@ -201,9 +209,9 @@ static int find_preemption(struct answer *a, struct life life, uint64_t until, u
 	return 0;
 }
 
-/* A reclaim that waits for the minimum run time shows only in the history of the job that reclaims. */
-static int find_reclaim(struct answer *a, uint32_t victim, uint32_t by, uint64_t until,
-			const Mu__Moment **ret)
+/* The same in the history of the job BY, unless that is 0. */
+static int find_preemption_by(struct answer *a, uint32_t victim, uint32_t by, uint64_t until,
+			      const Mu__Moment **ret)
 {
 	struct life life = {0};
 	int code = by ? answer_life(a, by, NULL, 0, LIFE_MAX, &life.moment, &life.count) : 0;
@@ -211,6 +219,7 @@ static int find_reclaim(struct answer *a, uint32_t victim, uint32_t by, uint64_t
 	return code ? code : find_preemption(a, life, until, victim, by, ret);
 }
 
+/* A reclaim that waits for the minimum run time shows only in the history of the job that reclaims. */
 static int find_reclaim_before(struct answer *a, uint32_t victim, uint64_t signal_pos, const Mu__Moment **ret)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf row = {0};
@@ -225,7 +234,7 @@ static int find_reclaim_before(struct answer *a, uint32_t victim, uint64_t signa
 	view__past_put(a->source.v, past);
 	uint32_t by = (uint32_t)pick_number((struct mu_view){row.data, row.len}, PB_JobRow_reclaim_by);
 
-	return find_reclaim(a, victim, by, signal_pos, ret);
+	return find_preemption_by(a, victim, by, signal_pos, ret);
 }
 
 static uint32_t leader_of(const Mu__JobRow *job)
@@ -241,7 +250,7 @@ static bool is_undisturbed(const Mu__Moment *moment)
 static int find_own_preemption(struct answer *a, const Mu__JobRow *job, struct life life,
 			       const Mu__Moment **ret)
 {
-	int code = find_reclaim(a, leader_of(job), job->reclaim_by, a->source.pos, ret);
+	int code = find_preemption_by(a, leader_of(job), job->reclaim_by, a->source.pos, ret);
 
 	for (size_t i = life.count, searched = 0; i-- > 1 && searched < ENTRIES_SEARCHED && !*ret && !code;) {
 		const Mu__Moment *moment = life.moment[i];
@@ -287,12 +296,13 @@ static int add_decisions_about(struct answer *a, const Mu__JobRow *job)
 	if (code)
 		return code;
 	found[START] = latest_start(life);
-	bool waits = !found[START] || job->state == JOB_PENDING;
+	uint64_t until = !found[START] || job->state == JOB_PENDING ? a->source.pos : found[START]->pos;
 
 	code = find_own_preemption(a, job, life, &found[PREEMPTED]);
 	if (!code)
-		code = find_preemption(a, life, waits ? a->source.pos : found[START]->pos, 0, leader_of(job),
-				       &found[PREEMPTING]);
+		code = find_preemption_by(a, 0, leader_of(job), until, &found[PREEMPTING]);
+	if (!code && !found[PREEMPTING]) /* A task waits in the row of its array. */
+		code = find_preemption_by(a, 0, job->array_job, until, &found[PREEMPTING]);
 	qsort(found, KINDS, sizeof(void *), by_position);
 	for (size_t i = 0; i < KINDS && !code; i++) {
 		if (!found[i] || found[i]->pos == last)

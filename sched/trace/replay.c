@@ -9,6 +9,7 @@
 
 #include "proto/schema/pb.h"
 #include "sched/explain/describe.h"
+#include "sched/select/filter.h"
 #include "sched/state/array.h"
 #include "sched/trace/gpus.h"
 #include "sched/trace/nodes.h"
@@ -82,11 +83,20 @@ static bool follows_from_search(const struct watcher *w, const struct sch_placem
 	return p->job->het_count ? trial < w->trials_before_found : trial == w->trials_before_found;
 }
 
-static bool is_asked_job(const Mu__JobRow *asked, const struct sch_placement *p)
+static bool is_asked_job(const struct sch_facts *facts, const struct sch_placement *p)
 {
-	if (p->job->tasks && p->start->has_task_index && !asked->n_array_run)
-		return asked->array_job == p->job->array->id && asked->array_task == p->start->task_index;
-	return asked->id == p->job->id;
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	const Mu__JobRow *asked = facts->request->job;
+
+	if (!p->job->tasks || asked->n_array_run || asked->array_job != p->job->array->id)
+		return asked->id == p->job->id;
+	if (p->start->has_task_index)
+		return asked->array_task == p->start->task_index;
+	/* The claims of an array are for no particular task. */
+	if (!asked->node_list ||
+	    sch__name_bits(facts->st, asked->node_list, facts->arena, &nodes, &(struct mu_err){0}))
+		return true;
+	return mu_bits_test(&nodes, p->pick[0].node->rank);
 }
 
 static bool is_wanted(const struct watcher *w, const struct sch_placement *p, bool has_victims)
@@ -100,7 +110,7 @@ static bool is_wanted(const struct watcher *w, const struct sch_placement *p, bo
 		if (matches && sch__facts_may_name(&w->no_facts, victim))
 			return true;
 	}
-	return (!asked || is_asked_job(asked, p)) && sch__facts_may_name(&w->no_facts, p->job);
+	return (!asked || is_asked_job(&w->no_facts, p)) && sch__facts_may_name(&w->no_facts, p->job);
 }
 
 static void name_job(const struct sch_state *st, struct action *action)

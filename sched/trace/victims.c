@@ -187,9 +187,12 @@ static struct sch_fact why_no_candidate(const struct survey *s, const struct sch
 	if (!sch__may_be_preempted(job))
 		return (struct sch_fact){.cause =
 					     sch__rare(job)->resv ? TRACE_IN_RESERVATION : TRACE_LEAVING};
-	if (s->reclaims && sch__refuses_to_borrow(s->st, job))
+	bool is_teammate = s->found->rights.victims == SCH_BORROWING_AND_LOWER_JOBS &&
+			   sch__ledger_home(s->c->ledger, job) == s->found->rights.standing.holder;
+
+	if (s->reclaims && !is_teammate && sch__refuses_to_borrow(s->st, job))
 		return (struct sch_fact){.cause = TRACE_NEVER_BORROWS};
-	if (s->reclaims)
+	if (s->reclaims && !is_teammate)
 		return (struct sch_fact){TRACE_NOT_BORROWING, .name = sch__text(job->account)};
 	if (exempt_priority && job->priority >= exempt_priority)
 		return (struct sch_fact){.cause = TRACE_EXEMPT_PRIORITY};

@@ -74,7 +74,10 @@ def test_decision_trace(t):
     for word, message in (("@1", "not a scheduling decision"), ("@99999999", "no entry"), ("@x", "Invalid position"), ("--job=999", "Invalid job id")):
         replay(c, word).refused(message)
     check_private(c, short, urgent)
-    c.run("scancel", first, wide, urgent).ok()
+    array = submit(c, "-p", "urgent", "-c2", "--array=1-2")
+    wait_until("the first task", 60, lambda: c.run("squeue", "-h", "-tR", "-j", array).out)
+    has(replay(c, "--job", "%d_1" % array), "job %d of root: preempted" % first, "Job %d_1 of root starts on n2" % array)
+    c.run("scancel", array, wide, urgent).ok()
 
 
 @test(sizes="ci full", seconds=300)

@@ -75,7 +75,7 @@ export class TraceCard {
     const reply = await get(this.request.path, this.request.params).catch((error) => error);
     if (key !== this.loaded) return;
     if (reply instanceof Error) {
-      this.loaded = "";
+      this.element.addEventListener("toggle", () => { this.loaded = ""; }, { once: true });
       update(this.content, h("p", { class: "notice warn" }, `The trace is not available: ${reply.message}`));
       return;
     }

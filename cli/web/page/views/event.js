@@ -9,6 +9,9 @@ import { eventTitle } from "../ui/event_names.js";
 import { card, emptyState, heading, table } from "../ui/parts.js";
 import { TraceCard } from "../ui/trace.js";
 
+/** The trace of a larger decision might leave out the job that the viewer came from. */
+const TRACED_ACTIONS_MAX = 8;
+
 /** @param {LogEvent} event */
 function eventCard({ kind, cycle, user, host, by_node: node, refused, changes }) {
   const author = node ? ` from node ${node}` : user ? ` by ${user}${host ? ` from ${host}` : ""}` : "";
@@ -22,7 +25,7 @@ function eventCard({ kind, cycle, user, host, by_node: node, refused, changes })
 }
 
 /** @param {LogEvent} event */
-const startsOrPreempts = ({ cycle, changes }) => cycle && changes.some(({ action }) => action === "start" || action === "preempt");
+const startsAndPreemptions = ({ cycle, changes }) => changes.filter(({ action }) => cycle && (action === "start" || action === "preempt"));
 
 /** @returns {View} */
 export function eventView() {
@@ -34,8 +37,9 @@ export function eventView() {
     async load({ at }, params) {
       /** @type {EntryReply} */
       const entry = await get("entry", { at, job: params.get("job"), seek: at && at.startsWith("@") ? null : "previous" });
-      const hasTrace = entry.position && entry.events.some(startsOrPreempts);
-      trace.show(hasTrace ? { path: `decision/${entry.position}`, params: {} } : null);
+      const actions = entry.events.flatMap(startsAndPreemptions);
+      const job = actions.length > TRACED_ACTIONS_MAX ? params.get("job") : null;
+      trace.show(actions.length ? { path: `decision/${entry.position}`, params: { job } } : null);
       if (!entry.position || !entry.time_usec) {
         update(element, heading("Event"), h("div", { class: "card" }, emptyState("No event that you may see", "Step to another with the buttons above.")));
         return;
