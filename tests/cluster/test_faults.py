@@ -23,6 +23,8 @@ FAILED = DONE._replace(state="FAILED", exit_code="3:0")
 READY = {"c1": (200, "ok"), "c2": (200, "ok")}
 STALL = Health(1, "FAULT c1: its disk is stalled", READY | {"c1": (503, "disk_stalled")})
 REFUSED = Health(1, "FAULT controller c1: connection refused", READY | {"c1": (None, "")})
+NEW = {"old_state": None, "new_state": "PENDING", "final": False}
+CANCEL = {"old_state": "PENDING", "new_state": "CANCELLED", "final": True}
 
 # A check, its arguments, and part of the one violation that it must find; None if it must find none.
 PLANTED = [
@@ -87,6 +89,14 @@ PLANTED = [
     (checks.clean, (Health(0, "warning old", READY), "warning old"), None),
     (checks.clean, (Health(0, "warning new", READY), "warning old"), "warning new"),
     (checks.clean, (Health(0, "", STALL.ready),), "/readyz of c1"),
+    (checks.followed, ({"1": [NEW, CANCEL]}, {"1": "CANCELLED"}), None),
+    (checks.followed, ({"1": [NEW]}, {"1": "CANCELLED"}), "PENDING by its events"),
+    (checks.followed, ({}, {"1": "PENDING"}), "None by its events"),
+    (checks.followed, ({"1": [NEW]}, {}), "None in sacct"),
+    (checks.followed, ({"1": [NEW, CANCEL, CANCEL]}, {"1": "CANCELLED"}), "was CANCELLED"),
+    (checks.followed, ({"1": [NEW, CANCEL | {"final": False}]}, {"1": "CANCELLED"}), "was PENDING"),
+    (checks.followed, ({"1": [CANCEL]}, {"1": "CANCELLED"}), "was None"),
+    (checks.followed, ({"1": [CANCEL], "3": [NEW]}, {"1": "CANCELLED", "2": "FAILED", "3": "FAILED"}, False), "job 3 is PENDING"),
 ]
 
 

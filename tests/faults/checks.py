@@ -1,6 +1,8 @@
-"""The four checks, as pure functions of what was observed. Each yields its violations."""
+"""The five checks, as pure functions of what was observed. Each yields its violations."""
 import collections
 import re
+
+import job_states
 
 from .records import Violation
 
@@ -182,3 +184,12 @@ def clean(health, usual=""):
     for name, (status, body) in health.ready.items():
         if status != 200:
             yield Violation(4, "after healing, /readyz of %s answers %s %r" % (name, status, body))
+
+
+def followed(changes, states, has_all_events=True):
+    """Check 5. The arguments are those of job_states.mistakes. If a recovery discarded the events, only later jobs count."""
+    if not has_all_events:
+        changes = {job: own for job, own in changes.items() if own[0]["old_state"] is None}
+        states = {job: state for job, state in states.items() if job in changes}
+    for mistake in job_states.mistakes(changes, states):
+        yield Violation(5, mistake)

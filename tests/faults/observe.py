@@ -2,13 +2,16 @@
 import http.client
 import re
 
+import job_states
 from harness import USER, local
 
 from . import limits
 from .records import Health, Run
 from .testbed import METRICS_PORT
 
-SACCT = ("sacct", "-aDnP", "-S", "1970-01-01", "-E", "2100-01-01")
+ALL_TIME = ("-S", "1970-01-01", "-E", "2100-01-01")
+SACCT = ("sacct", "-aDnP", *ALL_TIME)
+IDS_PER_QUERY = 1000
 
 
 def node_set(text):
@@ -27,6 +30,15 @@ def accounting(bed):
     """{controller: its records of all jobs and steps}"""
     fields = "JobID,JobName,Restarts,State,ExitCode,NodeList,Submit,Start,End,AllocTRES"
     return {name: bed.insist(*SACCT, "-o", fields, via=name) for name in bed.controllers()}
+
+
+def states(bed, also_jobs):
+    """{job: state} of all users. sacct lists a job that was never eligible only by its ID, and never shows COMPLETING."""
+    text = bed.insist("sacct", "-aXnP", *ALL_TIME, "-o", "JobID,State", via="login")
+    ids = sorted({job_states.family(job) for job in [*also_jobs, *job_states.recorded(text)]})
+    for first in range(0, len(ids), IDS_PER_QUERY):
+        text += bed.insist("sacct", "-aXnP", "-j", ",".join(ids[first:first + IDS_PER_QUERY]), "-o", "JobID,State", via="login")
+    return job_states.recorded(text + bed.insist("squeue", "-ah", "-t", "COMPLETING", "-o", "%i|COMPLETING", via="login"))
 
 
 def nodes(bed):

@@ -4,9 +4,11 @@ import contextlib
 import random
 import threading
 
+import job_states
 from harness import equal
 
 from . import checks, limits, observe
+from .listener import Listener
 from .records import Violation, now
 from .testbed import Stopped
 from .workload import Workload
@@ -27,6 +29,7 @@ class Rounds:
         self.counts, self.totals = collections.Counter(), collections.Counter()
         bed.totals = self.totals
         self.usual_warnings = ""
+        self.listener = None
 
     def spawn(self, function, *arguments):
         def guarded():
@@ -138,6 +141,20 @@ class Rounds:
         self.work.sessions = [session for session in self.work.sessions if session not in sessions]
         self.totals["interactive jobs"] += len({mark.name for mark in marks} & {session.name for session in sessions})
 
+    def listen(self):
+        self.listener = Listener(self.bed)
+        self.spawn(self.listener.run)
+
+    def check_listener(self):
+        def compare():
+            changes = job_states.by_job(list(self.listener.events))
+            self.totals["jobs followed by events"] = len(changes)
+            return checks.followed(changes, observe.states(self.bed, changes), self.bed.has_all_events)
+        if self.listener.generation != self.bed.generation:  # As the manual says, it then starts over.
+            self.listener.close()
+            self.listen()
+        self.bed.eventually(compare)
+
     def check_healed(self):
         bed, work = self.bed, self.work
 
@@ -169,6 +186,8 @@ class Rounds:
         self.totals["jobs with dependencies"] += sum(bool(job.parents) for job in work.jobs if job.name in ended)
         self.judged |= ended
         bed.excuses.accepted.update(runs)
+        if self.listener:
+            self.check_listener()
         self.clear_suspicions(runs)
         bed.eventually(lambda: checks.clean(observe.health(bed), self.usual_warnings), 2)
         require(Violation(3, "a program crashed: " + line) for line in bed.errors())
@@ -176,6 +195,8 @@ class Rounds:
         bed.note("all checks passed")
 
     def begin(self):
+        if self.bed.knows("with_job_states"):
+            self.listen()
         self.usual_warnings = observe.health(self.bed).findings
         self.check_healed()
         equal(len(list(self.work.directory.glob("gpu.*"))), len(self.bed.nodes) + 1, "GPUs that the first jobs have locked")

@@ -60,6 +60,7 @@ class Testbed(Cluster):
         self.root, self.nodes = pathlib.Path(self.dir), list(self.c["nodes"])
         self.born, self.timeline = now(), []
         self.excuses, self.has_plugin = Excuses(), False
+        self.generation, self.has_all_events = 0, True  # A restore or recovery starts a new generation.
         self.stopping = threading.Event()
         self.busy_until = 0  # Patience counts from here, since other faults may block what one waits for.
         self.disks, self.clocks = inject.state_disks(self), inject.clocks(self)

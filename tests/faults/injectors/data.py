@@ -31,6 +31,7 @@ def ended_runs(bed):
 def forget_since(bed, moment, ended_before):
     """With all controllers down. A node may act on their last orders until it has heard from their successor."""
     bed.sleep(1)
+    bed.generation += 1
     bed.excuses.forgotten.append((moment, now()))
     # A preempted run leaves no mark of its end.
     ended = {(mark.name, mark.restarts) for mark in bed.work.marks() if mark.event == "end" or mark.name.startswith(checks.PREEMPTIBLE)}
@@ -72,9 +73,11 @@ def flip_log_bit(bed, fault):
             with down(bed, fault.targets):
                 words = "muster", "controller", "recover", bed.state(fault.target), "--name", fault.target, "--i-have-lost-the-others"
                 result = bed.run(*words)
+                bed.generation += 1
                 bed.note((result.out + result.err).strip())
                 if "--discard-damaged-history" in result.err:  # The bit was in the only copy of an entry.
                     bed.insist(*words, "--discard-damaged-history")
+                    bed.has_all_events = False
                     forget_since(bed, complete, ended)
     yield
 
