@@ -33,7 +33,8 @@ def check_against_sacct(c):
     equal(list(job_states.mistakes(changes, job_states.recorded(c.run(*sacct, "-o", "JobID,State").ok().out))), [], "the mistakes")
     rows = (line.split("|") for line in c.run(*sacct, "-D", "-o", "JobID,State,ExitCode,NodeList").ok().out.splitlines())
     runs = [(job, "%(state)s %(exit_code)d:%(signal)d" % change["run"]) for job in changes for change in changes[job] if "run" in change]
-    equal(sorted(runs), sorted((job, state.split()[0] + " " + code) for job, state, code, nodes in rows if nodes != "None assigned"), "runs")
+    records = [(job, state.split()[0] + " " + code) for job, state, code, nodes in rows if nodes != "None assigned"]
+    equal(sorted(runs), sorted(records), "the runs")
 
 
 @test(seconds=300)

@@ -154,3 +154,5 @@ def test_jobcomp_late_end(t):
     wait_until("the end of the step daemon", 30, lambda: not os.path.exists(process))
     c.start("n1")
     wait_until("the record of the result", 60, lambda: file_records(path) == [(job, "NODE_FAIL"), (job, "COMPLETED")])
+    events = c.run("muster", "events", job).ok().out
+    check("PENDING (last run: NODE_FAIL)" in events and "PENDING -> COMPLETED (final)" in events, "the events are %s", events)

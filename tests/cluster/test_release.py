@@ -160,6 +160,8 @@ def check_fixture(t, version):
     c.start("c1")
     c.leader(60)
     check_answers(c, expected["answers"], "from the stored state")
+    c.wait_logged("c1", "Job records restored from the log")
+    check("-> COMPLETED (final)" in c.run("muster", "events").ok().out, "the stored events lack the ends of jobs")
     c.start("n1")
     # The node has a new boot id, so a job that started before the registration would be requeued.
     wait_until("the registration", 60, lambda: "SlurmdStartTime=2024-01-01" not in c.run("scontrol", "show", "node", env=UTC).ok().out)
