@@ -96,7 +96,7 @@ PLANTED = [
     (checks.followed, ({"1": [NEW, CANCEL, CANCEL]}, {"1": "CANCELLED"}), "was CANCELLED"),
     (checks.followed, ({"1": [NEW, CANCEL | {"final": False}]}, {"1": "CANCELLED"}), "was PENDING"),
     (checks.followed, ({"1": [CANCEL]}, {"1": "CANCELLED"}), "was None"),
-    (checks.followed, ({"1": [CANCEL], "3": [NEW]}, {"1": "CANCELLED", "2": "FAILED", "3": "FAILED"}, False), "job 3 is PENDING"),
+    (checks.followed, ({"1": [CANCEL], "3": [NEW]}, {"1": "CANCELLED", "2": "FAILED", "3": "FAILED"}, 3), "job 3 is PENDING"),
 ]
 
 

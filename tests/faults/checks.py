@@ -186,10 +186,9 @@ def clean(health, usual=""):
             yield Violation(4, "after healing, /readyz of %s answers %s %r" % (name, status, body))
 
 
-def followed(changes, states, has_all_events=True):
-    """Check 5. The arguments are those of job_states.mistakes. If a recovery discarded the events, only later jobs count."""
-    if not has_all_events:
-        changes = {job: own for job, own in changes.items() if own[0]["old_state"] is None}
-        states = {job: state for job, state in states.items() if job in changes}
-    for mistake in job_states.mistakes(changes, states):
+def followed(changes, states, first_id=0):
+    """Check 5, for the jobs from FIRST_ID on. The other arguments are those of job_states.mistakes."""
+    def later(jobs):
+        return {job: value for job, value in jobs.items() if int(job_states.family(job)) >= first_id}
+    for mistake in job_states.mistakes(later(changes), later(states)):
         yield Violation(5, mistake)

@@ -7,7 +7,8 @@ import threading
 from harness import local
 
 # The command exits after so many new events, often in the middle of a log entry, and is started again.
-EVENTS_PER_CONNECTION = (5, 20, 300)
+# Within a round the number doubles each time, so that a long backlog takes few connections.
+FIRST_COUNT = 4
 
 
 class Listener:
@@ -15,6 +16,7 @@ class Listener:
         self.bed, self.generation = bed, bed.generation
         self.events = []  # those that changed a state, without their other members
         self.last = (1, -1)  # the position and part of the last event
+        self.count = FIRST_COUNT
         self.child, self.starting, self.closed = None, threading.Lock(), threading.Event()
         bed.test.before_down.append(self.close)
 
@@ -27,10 +29,12 @@ class Listener:
                         self.take(json.loads(line), resumed_after)
             if self.child.returncode:
                 self.closed.wait(1)
+            else:
+                self.count *= 2
 
     def connect(self):
         position, part = self.last
-        count = part + 1 + random.choice(EVENTS_PER_CONNECTION)
+        count = part + 1 + random.randint(self.count, 2 * self.count)
         words = ["muster", "events", "--follow", "--json=2", "--from", "@%d" % position, "--count", str(count)]
         with self.starting:
             if self.closed.is_set():
@@ -48,6 +52,12 @@ class Listener:
         self.last = place
         if event["job_states"]:
             self.events.append({"job_states": event["job_states"]})
+
+    def start_round(self):
+        with self.starting:
+            self.count = FIRST_COUNT
+            if self.child:
+                self.child.kill()
 
     def close(self):
         with self.starting:

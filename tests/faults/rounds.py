@@ -29,7 +29,7 @@ class Rounds:
         self.counts, self.totals = collections.Counter(), collections.Counter()
         bed.totals = self.totals
         self.usual_warnings = ""
-        self.listener = None
+        self.listener, self.first_followed_id = None, 0
 
     def spawn(self, function, *arguments):
         def guarded():
@@ -149,11 +149,14 @@ class Rounds:
         def compare():
             changes = job_states.by_job(list(self.listener.events))
             self.totals["jobs followed by events"] = len(changes)
-            return checks.followed(changes, observe.states(self.bed, changes), self.bed.has_all_events)
+            return checks.followed(changes, observe.states(self.bed, changes), self.first_followed_id)
         if self.listener.generation != self.bed.generation:  # As the manual says, it then starts over.
             self.listener.close()
             self.listen()
+            if not self.bed.has_all_events:  # The long jobs were submitted after the recovery that discarded events.
+                self.first_followed_id = min(job.id for job in self.work.jobs if job.name in self.work.long_jobs)
         self.bed.eventually(compare)
+        self.listener.start_round()
 
     def check_healed(self):
         bed, work = self.bed, self.work
