@@ -12,8 +12,9 @@
 
 static int refuse(const char *word, struct mu_err *err)
 {
-	return mu_fail(err, MU_EJOBID,
-		       "Invalid job id specified: %s; expected a job, a job array or one array task", word);
+	return mu_fail(
+	    err, MU_EJOBID,
+	    "Invalid job id specified: %s; expected the ID of a job, a job array or one array task", word);
 }
 
 static int add_job(struct cli *c, const char *word, struct mu_buf *list, struct mu_err *err)

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "cli/format/array.h"
 #include "cli/history/event_jobs.h"
 #include "cli/history/event_stream.h"
 #include "cli/history/event_text.h"
@@ -184,8 +185,12 @@ static int find_jobs(struct web_request *r, struct follower *f)
 
 	if (!list)
 		return 0;
-	if (event_jobs_parse(&r->cli, &list, 1, &f->jobs, &r->err) ||
-	    event_jobs_find(&r->cli, &f->jobs, &r->err))
+	/* Names are not accepted, because one could mean another job when the stream is resumed. */
+	f->jobs.word = (const char **)cli_split_ids(&r->arena, list, &f->jobs.count);
+	if (!f->jobs.count)
+		return mu_fail(&r->err, MU_EINVAL, "Invalid job list: \"%.64s\"; give IDs, as in job=42,43",
+			       list);
+	if (event_jobs_find(&r->cli, &f->jobs, &r->err))
 		return r->err.code;
 	f->stream.jobs = f->jobs.number;
 	f->stream.job_count = f->jobs.count;

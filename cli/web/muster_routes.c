@@ -32,7 +32,7 @@ static const struct web_param decision_params[] = {
 
 static const struct web_param event_params[] = {
     {"from", WEB_TIME, NULL, "where to start, also as @POSITION; by default now. Last-Event-ID overrides it"},
-    {"job", WEB_TEXT, NULL, "Only these jobs, separated by commas; by default from their submission on"},
+    {"job", WEB_TEXT, NULL, "Only these job IDs, separated by commas; by default from their submission on"},
     {0},
 };
 

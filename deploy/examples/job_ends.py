@@ -2,9 +2,9 @@
 """Prints each of your jobs when it ends, without polling. It runs until you interrupt it.
 
     export $(scontrol token)
-    python3 job_ends.py http://127.0.0.1:6820 [JOB...]
+    python3 job_ends.py http://127.0.0.1:6820 [JOB_ID...]
 
-With JOB, it prints only these jobs, even if they have already ended."""
+With IDs, it prints only these jobs, even if they have already ended."""
 import http.client
 import json
 import os

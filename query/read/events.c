@@ -524,13 +524,14 @@ static int answer_events(struct answer *a)
 	uint64_t pos = q->after_key.len == 8 ? mu_get_be64(q->after_key.data) : q->from_pos;
 	uint64_t last = q->to_pos && q->to_pos < a->source.pos ? q->to_pos : a->source.pos;
 	uint8_t key[8];
+
+	pos = pos > first ? pos : first;
+	if (!first || pos > last)
+		return 0;
 	int code = choose_jobs(&r);
 
 	if (code)
 		return code;
-	pos = pos > first ? pos : first;
-	if (!first || pos > last)
-		return 0;
 	uint64_t page_last = last - pos < PAGE_ENTRIES ? last : pos + PAGE_ENTRIES - 1;
 	code = view_refusals(a->source.v, pos, page_last, note_refusal, &r, a->err);
 	while (code == 0 && pos <= page_last && a->bytes < PAGE_BYTES && r.jobs.count < PAGE_JOBS)

@@ -84,6 +84,7 @@ def test_job_states_in_events(t):
         streamed = [event for _, event in rest.Stream(api, until + "&job=" + words.replace("+", "%2B"))]
         for found in (streamed, events(c, "--job", words)):
             equal(paths(found), {job: expected[job] for job in jobs}, "the events of " + words)
+    api.get(until + "&job=wrap").refused(404, "expected the ID")
     for word in (parent, "9999", sweep + "_1", child + "_0", "nameless"):
         api.get("%s&job=%s,%s" % (until, child, word)).refused(404, word)
         c.run("muster", "events", child, word, user=USER).refused("Invalid job id", word)
