@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "proto/base/map.h"
 #include "proto/config/conf.h"
 #include "proto/config/job_defaults.h"
 #include "proto/value/quota_use.h"
@@ -50,46 +51,66 @@ static bool warn_of_shares(struct doctor *d, const char *name)
 	return false;
 }
 
-/* Whether a job takes all memory of its nodes unless it asks for less, in whichever partition. */
-static bool lacks_memory_default(const Mu__Config *config)
+/* A partition with GPUs in which a job takes all memory of its nodes unless it asks for less; NULL if there is none. */
+static const char *partition_without_memory_default(const struct doctor *d)
 {
-	if (!config->select_type_parameters || !strcasestr(config->select_type_parameters, "MEMORY") ||
-	    config->def_mem_cpu_mib || config->def_mem_node_mib)
-		return false;
+	MU_CLEANUP(mu_map_clear) struct mu_map gpu_nodes = {0};
+	const Mu__Config *config = d->active;
+
+	if (!config || !config->select_type_parameters ||
+	    !strcasestr(config->select_type_parameters, "MEMORY") || config->def_mem_cpu_mib ||
+	    config->def_mem_node_mib)
+		return NULL;
 	uint64_t per_gpu = mu_cluster_job_default(config, MU_PARTITION_EXTRA_DefMemPerGPU);
 
+	for (size_t i = 0; i < d->nodes; i++)
+		if (has_gres(d->node[i], "gpu", false))
+			mu_map_put(&gpu_nodes, d->node[i]->name, strlen(d->node[i]->name), d->node[i]);
 	for (size_t i = 0; i < config->n_partition; i++) {
 		const Mu__PartitionConf *part = config->partition[i];
 
 		if (part->def_mem_cpu_mib || part->def_mem_node_mib ||
 		    mu_job_default(part, MU_PARTITION_EXTRA_DefMemPerGPU, per_gpu))
-			return false;
+			continue;
+		for (size_t k = 0; k < part->n_node; k++)
+			if (mu_map_get(&gpu_nodes, part->node[k], strlen(part->node[k])))
+				return part->name;
 	}
+	return NULL;
+}
+
+static bool warn_of_memory_default(struct doctor *d)
+{
+	const char *partition = has_quota_of(d, "mem") ? NULL : partition_without_memory_default(d);
+
+	if (!partition)
+		return false;
+	report_warning(&d->report, CHECK_QUOTAS,
+		       "in partition %s, a job without --mem gets all memory of its nodes, so a job of one "
+		       "GPU that is within its quota keeps the other GPUs from their owners",
+		       partition);
+	report_fix(&d->report, "set DefMemPerGPU or DefMemPerCPU");
 	return true;
 }
 
-static bool warn_of_memory(struct doctor *d)
+static bool warn_of_blocked_node(struct doctor *d)
 {
-	if (has_quota_of(d, "mem"))
-		return false;
-	if (d->active && lacks_memory_default(d->active)) {
-		report_warning(&d->report, CHECK_QUOTAS,
-			       "a job without --mem gets all memory of its nodes, so a job of one GPU that "
-			       "is within its quota keeps the other GPUs from their owners");
-		report_fix(&d->report, "set DefMemPerGPU or DefMemPerCPU");
-		return true;
-	}
+	bool counts_memory = has_quota_of(d, "mem"), counts_cpus = has_quota_of(d, "cpu");
+
 	for (size_t i = 0; i < d->nodes; i++) {
 		const Mu__NodeRow *node = d->node[i];
+		bool lacks_memory =
+		    !counts_memory && node->alloc_mem_mib && node->alloc_mem_mib >= node->real_memory_mib;
+		bool lacks_cpus = !counts_cpus && node->alloc_cpus && node->alloc_cpus >= node->cpus;
 
-		if (!node->alloc_mem_mib || node->alloc_mem_mib < node->real_memory_mib ||
-		    !has_gres(node, "gpu", true))
+		if (!(lacks_memory || lacks_cpus) || !has_gres(node, "gpu", true))
 			continue;
 		report_warning(&d->report, CHECK_QUOTAS,
-			       "%s has idle GPUs but no free memory, and no quota counts memory, so jobs "
-			       "within a quota can keep GPUs from their owners",
-			       node->name);
-		report_fix(&d->report, "add mem to each account's QuotaTRES with sacctmgr");
+			       "%s has idle GPUs but no free %s, which no quota counts, so jobs that cannot "
+			       "be reclaimed can keep GPUs from their owners",
+			       node->name, lacks_memory ? "memory" : "CPUs");
+		report_fix(&d->report, "add %s to each account's QuotaTRES with sacctmgr",
+			   lacks_memory ? "mem" : "cpu");
 		return true;
 	}
 	return false;
@@ -98,8 +119,8 @@ static bool warn_of_memory(struct doctor *d)
 /* Of the ways in which a job that has borrowed nothing can block GPUs. True if there is one. */
 static bool warn_of_uncounted_use(struct doctor *d)
 {
-	return has_quota_of(d, "gres/gpu") &&
-	       (warn_of_shares(d, "shard") || warn_of_shares(d, "mps") || warn_of_memory(d));
+	return has_quota_of(d, "gres/gpu") && (warn_of_shares(d, "shard") || warn_of_shares(d, "mps") ||
+					       warn_of_memory_default(d) || warn_of_blocked_node(d));
 }
 
 void doctor_check_quotas(struct doctor *d)
