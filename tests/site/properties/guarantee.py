@@ -142,7 +142,11 @@ class Judge:
             copy.settle([f"end {run.id} exit=1" for run in gone], jobs.ending)
             if patience and any(has_claim(each) for each in copy.jobs.pending.values()):
                 copy.settle(tick(patience))
-            return next((run for run in copy.jobs.running.values() if run.job == pending.job), None)
+        # A further reclaim shows that somebody was still borrowing.
+        taken = [run for run in jobs.running.values() if run not in gone and run.id not in copy.jobs.running]
+        if any(self.rights.chain(run) not in ([], self.rights.chains[pending.job.user]) for run in taken):
+            return None
+        return next((run for run in copy.jobs.running.values() if run.job == pending.job), None)
 
     def first_of_accounts(self, jobs):
         """A job may have to leave the room in its quota to an earlier one."""
@@ -224,7 +228,7 @@ def play(site, real, one):
     script, slow, requeued = collections.defaultdict(list), set(), set()
     for time, line in itertools.chain(layout.drain_lines(site), ((job.submitted, line) for job in site.jobs for line in submit_lines(site, job))):
         script[time].append(line)
-    real.send(["check activity", *layout.setup_lines(site)])
+    real.send([*["check activity"] * (not one.program.invariants), *layout.setup_lines(site)])
     for _ in range(STEPS_MAX):
         times = {*script, *real.notices, *(each.eligible or 0 for each in real.jobs.pending.values()),
                  *(each.plan.start for each in real.jobs.pending.values() if has_claim(each)),
