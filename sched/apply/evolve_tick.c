@@ -42,6 +42,17 @@ static void begin_times(struct sch_ev *ev)
 	}
 }
 
+/* Which jobs are about to become eligible depends on the time. */
+static void review_kept_places(struct sch_ev *ev)
+{
+	const uint8_t *key = NULL;
+	size_t len = 0;
+	bool begins_soon = mu_map_seek(&ev->st->begins, NULL, 0, 0, &key, &len) &&
+			   (int64_t)mu_get_be64(key) <= ev->now + SCH_BEGIN_SOON_SEC * SCH_USEC;
+	if (sch__keeps_places(ev->st) && (begins_soon || ev->st->ending.count))
+		sch__wake(ev->st);
+}
+
 static void purge(struct sch_ev *ev)
 {
 	int64_t before = ev->now - sch__min_job_age(ev->st);
@@ -62,8 +73,7 @@ int sch__evolve_tick(struct sch_ev *ev)
 	if (sch__power_review_is_due(ev))
 		sch__power_review(ev, sch__fence_is_due(ev->st), sch__node_effects());
 	begin_times(ev);
-	if (sch__keeps_places(ev->st) && ev->st->ending.count)
-		sch__wake(ev->st); /* No place is kept for long behind a run that is stuck. */
+	review_kept_places(ev);
 	sch__switch_waits_end(ev);
 	sch__preempt_exempts_end(ev);
 	sch__resume_expire(ev);

@@ -172,6 +172,10 @@ size_t sch__begin_trial_for(struct sch_cycle *c, const struct sch_job *job, bool
 	sch__cancel_charge(c, job, SCH_CHARGE_RESUME);
 	if (in_place_of_claim)
 		sch__cancel_charge(c, job, SCH_CHARGE_CLAIM);
+	if (in_place_of_claim && c->ledger && job->plan_claim && sch__cycle_plans(c, job).claims) {
+		sch__journal_save(&c->journal, &c->ledger->claimant, sizeof c->ledger->claimant);
+		c->ledger->claimant = job->id;
+	}
 	return trial;
 }
 

@@ -560,6 +560,7 @@ bool sch__het_reclaim(struct sch_cycle *c, struct sch_queue *q, const struct sch
 
 	if (is_open && preempt(&h) != SCH_NO_PREEMPTION)
 		return true;
-	h.frees_limits = sch__reclaims(scope->rights.victims) && (!is_open || h.reason);
+	h.frees_limits = sch__reclaims(scope->rights.victims) && (!is_open || h.reason) &&
+			 sch__since(c->st, SCH_LEVEL_QUOTA_GUARANTEE);
 	return h.frees_limits && open_components(&h, &obstacle) && preempt(&h) != SCH_NO_PREEMPTION;
 }

@@ -221,12 +221,14 @@ static bool may_have_standing(const struct sch_ledger *ledger, const struct sch_
 	return false;
 }
 
-bool sch__may_go_first(const struct sch_cycle *c, const struct sch_job *job)
+bool sch__may_go_first(struct sch_cycle *c, const struct sch_job *job)
 {
 	const struct sch_quota_holder *home = sch__ledger_home(c->ledger, job);
+	const struct sch_part *part[SCH_PARTS_PER_JOB];
 
-	if (c->st->config.preempt_by != SCH_BY_NOTHING)
-		return may_have_standing(c->ledger, home, SCH_IN_PLACE_OF_LOWER);
+	for (uint32_t i = sch__partitions_by_tier(c->st, job, part); i-- > 0;)
+		if (sch__has_lower_jobs(c, job, part[i]))
+			return true;
 	return may_have_standing(c->ledger, home, SCH_WITHIN_OWN_QUOTA) ||
 	       may_have_standing(c->ledger, home, SCH_WITHIN_PARENT_QUOTA) ||
 	       (sch__refuses_to_borrow(c->st, job) &&

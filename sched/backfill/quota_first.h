@@ -11,8 +11,8 @@
 /* False if the slice must end here: it is used up, or it ends running jobs. That changes what their accounts may reclaim,
  * which only the next slice sees. HAS_NEWS is false if nothing has changed for the queued jobs since the last cycle. */
 bool sch__serve_within_quotas(struct sch_cycle *c, bool has_news);
-/* False if the account of JOB has no room for any job. */
-bool sch__may_go_first(const struct sch_cycle *c, const struct sch_job *job);
+/* False if the account of JOB has no room for any job, and runs none that JOB may preempt. */
+bool sch__may_go_first(struct sch_cycle *c, const struct sch_job *job);
 /* As sch__preview_start, with the rights that its quota gives JOB, which need not be queued. */
 struct sch_preview sch__preview_within_quota(struct sch_cycle *c, const struct sch_job *job,
 					     const struct sch_part *part);

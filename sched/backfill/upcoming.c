@@ -2,6 +2,8 @@
 #include "sched/backfill/upcoming.h"
 
 #include "proto/base/map_walk.h"
+#include "sched/recurring/crontab.h"
+#include "sched/state/account_quota.h"
 #include "sched/state/array.h"
 #include "sched/state/depend_index.h"
 #include "sched/state/depend_int.h"
@@ -9,10 +11,9 @@
 #include "sched/state/precedence.h"
 
 enum {
-	BEGIN_SOON_SEC = 120, /* the longest delay of a requeue */
-	STUCK_SEC = 600,      /* Nobody counts on a run that has been completing for longer. */
-	LOOKS_MAX = 1024,     /* at jobs that have ended, and again at those with a begin time */
-	SUCCESSORS_MAX = 16   /* of one run */
+	STUCK_SEC = 600,    /* Nobody counts on a run that has been completing for longer. */
+	LOOKS_MAX = 1024,   /* at jobs that have ended, and again at those with a begin time */
+	SUCCESSORS_MAX = 16 /* of one run */
 };
 
 struct search {
@@ -126,7 +127,7 @@ static void add_successors(struct search *s, const struct sch_job *ended)
 	const struct sch_array *array = ended->array;
 
 	if (ended->requeue_after) {
-		if (!ended->hold_after)
+		if (!ended->hold_after && !ended->run->idle_gpus.preempted)
 			add(s, sch__het_leader(s->st, ended));
 		return;
 	}
@@ -146,9 +147,17 @@ static void add_successors(struct search *s, const struct sch_job *ended)
 		add(s, ended);
 }
 
+/* It was requeued, or submitted with a short delay, as by a script that submits itself again. A frequent scrontab entry
+ * would keep its place for ever. */
+static bool continues_a_run(const struct sch_state *st, const struct sch_job *job)
+{
+	return !sch__cron_recurs(st, job) &&
+	       (job->restarts || job->eligible_usec - job->submit_usec <= SCH_BEGIN_SOON_SEC * SCH_USEC);
+}
+
 uint32_t sch__find_upcoming_jobs(const struct sch_state *st, struct mu_map *ret)
 {
-	struct search s = {st, ret, .soon_usec = st->cluster->now_usec + BEGIN_SOON_SEC * SCH_USEC};
+	struct search s = {st, ret, .soon_usec = st->cluster->now_usec + SCH_BEGIN_SOON_SEC * SCH_USEC};
 	const struct sch_job *job = NULL;
 	struct mu_map_walk walk;
 	uint64_t key = 0;
@@ -162,7 +171,7 @@ uint32_t sch__find_upcoming_jobs(const struct sch_state *st, struct mu_map *ret)
 	for (; s.looks < 2 * LOOKS_MAX && (job = mu_map_walk_next_u64(&walk, &key)) &&
 	       (int64_t)key <= s.soon_usec;
 	     s.looks++)
-		if (job->reason == REASON_BeginTime || sch__rare(job)->depend_count == 1)
+		if (job->reason == REASON_BeginTime && continues_a_run(st, job))
 			add(&s, job);
 	return s.looks;
 }

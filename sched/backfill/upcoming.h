@@ -1,6 +1,6 @@
 /* sched/backfill/upcoming.h: finds the jobs that are about to become eligible.
  *
- * Such a job has its begin time within two minutes, as after a requeue. Or it waits only for runs that have ended, and whose
+ * Such a job was requeued or submitted with at most two minutes' delay. Or it waits only for runs that have ended, and whose
  * nodes are still finishing: its own last run, a dependency, or the task that fills its array's limit. */
 #ifndef SCHED_BACKFILL_UPCOMING_H
 #define SCHED_BACKFILL_UPCOMING_H

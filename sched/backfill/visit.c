@@ -289,6 +289,8 @@ static bool find_victims_for_quota(struct visit *v, struct sch_victims *ret)
 
 	if (find_victims(v, frees_limits, ret))
 		return true;
+	if (!sch__since(c->st, SCH_LEVEL_QUOTA_GUARANTEE))
+		return false;
 	/* Some limits show only on its nodes, such as those of a type of GPU. */
 	return !frees_limits && v->is_refused && v->p.reason != REASON_Priority &&
 	       !sch__is_quota_reason(v->p.reason) && find_victims(v, true, ret);

@@ -450,6 +450,8 @@ static void describe_victims(const struct sch_ledger *ledger, const struct sch_j
 	struct mu_map_walk walk;
 	uint64_t id = 0;
 
+	if (!job->plan_claim)
+		return;
 	mu_map_walk_from_u64(&walk, &ledger->st->living, 0);
 	for (struct sch_job *other; (other = mu_map_walk_next_u64(&walk, &id));) {
 		const struct sch_run *run = other->run;

@@ -404,19 +404,20 @@ void sch__preempt_exempts_end(struct sch_ev *ev)
 			sch__pair_key(held, j->run->exempt_key, j->id);
 			continue;
 		}
-		sch__exempt_out(ev->st, j);
 		sch__wake(ev->st);
+		if (j->run->reclaim.due_usec && ev->st->accounts.quotas && !reclaims++) {
+			review_waiting_victims(ev); /* It finds some of them among the exemptions. */
+			add_claimed_nodes(ev, &claimed);
+		}
+		if (j->run->exempt_key <= ev->now)
+			sch__exempt_out(ev->st, j);
 		if (!j->run->reclaim.due_usec)
 			continue;
 		if (!ev->st->accounts.quotas) { /* The last quota has been removed. */
 			spare(ev, &j, 1);
 			continue;
 		}
-		if (!reclaims++) {
-			review_waiting_victims(ev);
-			add_claimed_nodes(ev, &claimed);
-		}
-		if (j->run->reclaim.due_usec && is_still_wanted(ev->st, j, &claimed))
+		if (is_still_wanted(ev->st, j, &claimed))
 			reclaim_now(ev, j, j->run->reclaim);
 		else
 			set_reclaim(ev->st, j, (struct sch_reclaim){0});

@@ -108,7 +108,9 @@ int64_t sch__overdraft(struct sch_ledger *ledger, const struct sch_job_standing 
 	const struct sch_quota_holder *leaf = victim->leaf;
 	bool reclaims = taker->kind != SCH_BEYOND_QUOTA;
 	/* What PreemptType took of a share would be reclaimed at once, again and again. */
-	bool against_share = taker->kind == SCH_WITHIN_SHARE || (!reclaims && ledger->has_shares);
+	bool against_share =
+	    taker->kind == SCH_WITHIN_SHARE ||
+	    (!reclaims && ledger->has_shares && sch__since(ledger->st, SCH_LEVEL_QUOTA_GUARANTEE));
 	int64_t most = 0;
 
 	if (!leaf && taker->kind == SCH_IN_PLACE_OF_OWN)
@@ -195,7 +197,7 @@ size_t sch__victims_to_spare(const struct sch_state *st, struct mu_arena *arena,
 	uint64_t id = 0;
 	size_t count = 0;
 
-	*ret = mu_arena_alloc(arena, (st->living.count + 1) * sizeof(void *));
+	*ret = mu_arena_alloc(arena, (ledger->tree->leaving.count + st->exempts.count + 1) * sizeof(void *));
 	mu_map_walk_from_u64(&walk, &ledger->tree->leaving, 0);
 	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &id));) {
 		struct sch_job *job = holding->job;
@@ -203,7 +205,7 @@ size_t sch__victims_to_spare(const struct sch_state *st, struct mu_arena *arena,
 		if (job->run->reclaim.due_usec && !job->het_offset && !reclaim_still_holds(ledger, job))
 			(*ret)[count++] = job;
 	}
-	mu_map_walk_from_u64(&walk, &st->living, 0);
+	mu_map_walk_from_u64(&walk, &st->exempts, 0);
 	for (struct sch_job *job;
 	     sch__since(st, SCH_LEVEL_QUOTA_GUARANTEE) && (job = mu_map_walk_next_u64(&walk, &id));)
 		if (job->run->reclaim.due_usec && !job->het_offset &&

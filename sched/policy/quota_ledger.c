@@ -337,6 +337,8 @@ void sch__ledger_load(const struct sch_ledger *ledger, const struct sch_job *job
 		      const struct sch_demand *demand, struct sch_quota_load *ret)
 {
 	sch__quota_load(ledger->st, job, sch__assoc(ledger->st, job->assoc), demand, ret);
+	if (job->plan_claim && job->id == ledger->claimant)
+		ret->has_claim = true;
 }
 
 static uint32_t find_gpu_type(const struct sch_state *st, const struct sch_part *part)

@@ -32,8 +32,9 @@ struct sch_ledger {
 	struct sch_ledger_entry *entry; /* see sch__ledger_at */
 	bool has_shares;		/* PreemptParameters=share_idle */
 	bool is_for_signals;
-	uint32_t any_gpu;			 /* the bit of gres/gpu, if that has quotas */
-	uint32_t gpu_types;			 /* a bit for each TRES that is a type of GPU, */
+	uint32_t claimant;  /* in a trial: the job of which a task takes the place of a claim */
+	uint32_t any_gpu;   /* the bit of gres/gpu, if that has quotas */
+	uint32_t gpu_types; /* a bit for each TRES that is a type of GPU, */
 	struct mu_bits type_nodes[SCH_TRES_MAX]; /* and the nodes that have it; in the arena */
 	uint32_t *only_gpu_type;		 /* by the order of partitions; see sch__ledger_estimate */
 	int64_t *lent;				 /* see borrowing.c */

@@ -115,7 +115,7 @@ void sch__quota_load(const struct sch_state *st, const struct sch_job *job, cons
 	ret->uses = 0;
 	ret->leaf = NULL;
 	ret->home = NULL;
-	ret->has_claim = job->plan_claim;
+	ret->has_claim = job->plan_claim && !job->tasks;
 	ret->pinned = sch__refuses_to_borrow(st, job);
 	for (uint32_t t = 0; t < tree->tres_count; t++) {
 		ret->amount[t] = demand->v[tree->tres[t]];

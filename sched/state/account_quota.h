@@ -108,6 +108,8 @@ const struct sch_job *sch__quota_next_queued(const struct mu_map *jobs, uint8_t 
 /* NULL if JOB does not run, or quotas do not apply to it. */
 const struct sch_holding *sch__quota_holding(const struct sch_quota_tree *tree, const struct sch_job *job);
 
+enum { SCH_BEGIN_SOON_SEC = 120 }; /* the longest delay of a requeue; see sched/backfill/upcoming.h */
+
 /* Whether jobs that are not eligible can keep resources from others; see sched/backfill/kept_places.h. */
 static inline bool sch__keeps_places(const struct sch_state *st)
 {

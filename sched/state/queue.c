@@ -119,6 +119,13 @@ static int64_t begin_moment(const struct sch_job *j)
 						: 0;
 }
 
+/* A job that is not in the queues can still take or give up a place. */
+static void wake_for_kept_place(struct sch_state *st, const struct sch_job *j)
+{
+	if (sch__keeps_places(st) && (st->ending.count || begin_moment(j)))
+		sch__wake(st);
+}
+
 void sch__queue_in(struct sch_state *st, struct sch_job *j)
 {
 	uint8_t key[12];
@@ -126,6 +133,7 @@ void sch__queue_in(struct sch_state *st, struct sch_job *j)
 	if (!sch__ready(j)) {
 		sch__plan_clear(st, j);
 		sch__het_unplan(st, j);
+		wake_for_kept_place(st, j);
 		sch__het_tell(st, j);
 		if (begin_moment(j) > 0) {
 			sch__pair_key(key, begin_moment(j), j->id);
@@ -150,8 +158,7 @@ void sch__queue_out(struct sch_state *st, struct sch_job *j)
 		sch__pair_key(key, begin_moment(j), j->id);
 		mu_map_del(&st->begins, key, sizeof(key));
 	}
-	if (sch__keeps_places(st) && (st->ending.count || begin_moment(j)))
-		sch__wake(st); /* It may have kept a place. */
+	wake_for_kept_place(st, j);
 	sch__switch_wait_out(st, j);
 	if (j->shape->switches)
 		mu_map_del_u64(&st->switch_jobs, j->id);
