@@ -18,7 +18,7 @@
 #include "cli/client/conf.h"
 #include "cli/client/history_exec.h"
 #include "cli/client/host.h"
-#include "cli/client/job_lookup.h"
+#include "cli/format/job_lookup.h"
 #include "cli/client/message.h"
 #include "cli/doctor/doctor.h"
 #include "cli/client/quorum.h"

@@ -9,7 +9,7 @@
 #include "cli/args/words.h"
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
-#include "cli/client/job_lookup.h"
+#include "cli/format/job_lookup.h"
 #include "cli/client/message.h"
 #include "proto/config/keys.h"
 #include "proto/value/units.h"

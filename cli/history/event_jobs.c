@@ -6,7 +6,7 @@
 
 #include "cli/args/filter.h"
 #include "cli/client/ask.h"
-#include "cli/client/job_lookup.h"
+#include "cli/format/job_lookup.h"
 #include "cli/format/array.h"
 #include "proto/value/array.h"
 

@@ -9,7 +9,7 @@
 #include "cli/args/filter.h"
 #include "cli/args/words.h"
 #include "cli/client/ask.h"
-#include "cli/client/job_lookup.h"
+#include "cli/format/job_lookup.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/array.h"

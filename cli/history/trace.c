@@ -7,7 +7,7 @@
 #include "cli/args/filter.h"
 #include "cli/args/words.h"
 #include "cli/client/ask.h"
-#include "cli/client/job_lookup.h"
+#include "cli/format/job_lookup.h"
 #include "cli/client/message.h"
 #include "cli/format/model.h"
 #include "cli/history/life.h"

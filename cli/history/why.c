@@ -7,7 +7,7 @@
 #include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
-#include "cli/client/job_lookup.h"
+#include "cli/format/job_lookup.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/dump.h"

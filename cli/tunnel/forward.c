@@ -10,7 +10,7 @@
 #include "cli/args/words.h"
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
-#include "cli/client/job_lookup.h"
+#include "cli/format/job_lookup.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/tunnel/commands.h"

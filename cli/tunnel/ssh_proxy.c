@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "cli/client/active_config.h"
-#include "cli/client/job_lookup.h"
+#include "cli/format/job_lookup.h"
 #include "cli/client/message.h"
 #include "cli/tunnel/commands.h"
 #include "cli/tunnel/job.h"

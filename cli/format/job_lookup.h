@@ -1,9 +1,9 @@
-/* cli/client/job_lookup.h: finds the job that the JOB of a muster verb means. muster(1) has the rule.
+/* cli/format/job_lookup.h: finds the job that the JOB of a muster verb means. muster(1) has the rule.
  *
  * A name means the caller's job of that name that has started, or else the pending one. It is an error if there are
  * several. Both functions block. */
-#ifndef CLI_CLIENT_JOB_LOOKUP_H
-#define CLI_CLIENT_JOB_LOOKUP_H
+#ifndef CLI_FORMAT_JOB_LOOKUP_H
+#define CLI_FORMAT_JOB_LOOKUP_H
 
 #include "cli/client/cli.h"
 

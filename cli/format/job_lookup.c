@@ -1,5 +1,5 @@
-/* cli/client/job_lookup.c: see job_lookup.h. */
-#include "cli/client/job_lookup.h"
+/* cli/format/job_lookup.c: see job_lookup.h. */
+#include "cli/format/job_lookup.h"
 
 #include <string.h>
 
