@@ -49,7 +49,7 @@ static int fetch(struct cli *c, const struct search *s, int64_t from_usec, void 
 {
 	const ProtobufCMessageDescriptor *type = &mu__job_row__descriptor;
 	Mu__Query query = MU__QUERY__INIT;
-	uint32_t uid = cli_uid();
+	uint32_t uid = cli_uid(), states[] = {JOB_PENDING, JOB_RUNNING, JOB_SUSPENDED, JOB_COMPLETING};
 	char *name = (char *)s->word;
 
 	query.has_what = query.has_slim = query.slim = true;
@@ -63,6 +63,9 @@ static int fetch(struct cli *c, const struct search *s, int64_t from_usec, void 
 		query.what = MU__WHAT__WHAT_ACCT;
 		query.has_from_usec = true;
 		query.from_usec = from_usec;
+	} else {
+		query.state = states;
+		query.n_state = sizeof states / sizeof *states;
 	}
 	return cli_query_all(c, &query, type, ret, ret_count, err);
 }

@@ -12,7 +12,7 @@
 
 #include "cli/args/words.h"
 #include "cli/client/ask.h"
-#include "cli/format/job_lookup.h"
+#include "cli/history/event_jobs.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/array.h"
@@ -335,16 +335,15 @@ static int list(struct cli *c, int64_t days, const char *words, bool json, struc
 {
 	struct cli_forecast *f;
 	const struct cli_start *s;
-	size_t count = 0;
-	char **jobs = words ? cli_split_ids(&c->arena, words, &count) : NULL;
-	struct cli_job_id *ids = mu_arena_alloc(&c->arena, (count + 1) * sizeof *ids);
+	struct event_jobs jobs;
 
-	for (size_t i = 0; i < count; i++) {
-		const char *id;
+	if (event_jobs_parse(c, &words, words ? 1 : 0, &jobs, err))
+		return MU_EJOBID;
+	struct cli_job_id *ids = mu_arena_alloc(&c->arena, (jobs.count + 1) * sizeof *ids);
 
-		if (cli_job_lookup(c, jobs[i], &id, err) || cli_job_id_parse(&c->arena, id, &ids[i], err))
+	for (size_t i = 0; i < jobs.count; i++)
+		if (cli_job_id_parse(&c->arena, jobs.word[i], &ids[i], err))
 			return MU_EJOBID;
-	}
 	int rc = cli_forecast_new(c, days, &f, err);
 
 	if (rc)
@@ -352,7 +351,7 @@ static int list(struct cli *c, int64_t days, const char *words, bool json, struc
 	if (!json)
 		fprintf(c->out, "%14s %9s %10s %19s %19s %19s %s\n", "JOBID", "USER", "ACCOUNT", "EARLIEST", "LIKELY", "PLANNED", "BASIS");
 	for (size_t i = 0; (s = cli_forecast_next(f, i)); i++) {
-		if (cli_job_named(&c->arena, (Mu__JobRow *)s->job, ids, count))
+		if (cli_job_named(&c->arena, (Mu__JobRow *)s->job, ids, jobs.count))
 			print_start(c, s, json);
 	}
 	cli_forecast_free(f);

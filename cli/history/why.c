@@ -625,18 +625,18 @@ int muster_why(struct cli *c, size_t count, char **words)
 		    "usage: muster why JOB [--verbose] [--before OTHER] [--what-would-help[=TIME]] [--at TIME] [--json[=2] [--quick]]");
 		return 1;
 	}
-	if (cli_job_lookup(c, words[0], (const char **)&words[0], &err) ||
+	if ((at && cli_set_at(c, at, &err)) || cli_job_lookup(c, words[0], (const char **)&words[0], &err) ||
 	    (before && cli_job_lookup(c, before, &before, &err))) {
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
+	const char *moment = c->at;
+
+	c->at = NULL; /* An array task may have got its own ID only later. */
 	if (life_id(c, words[0], false, &id) || (before && life_id(c, before, true, &other)) ||
 	    (help && read_by(c, help, &ask)))
 		return 1;
-	if (at && cli_set_at(c, at, &err)) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	c->at = moment;
 	c->as_of = c->pin = as_of && !json;
 	if (before) {
 		ask.has_before = 1;

@@ -1,5 +1,6 @@
 """Muster's own verbs take a job's name in place of its ID."""
 import json
+import re
 
 from harness import USER, check, equal, test, wait_until
 
@@ -20,18 +21,20 @@ def test_job_names(t):
     equal(c.run("muster", "logs", "train").ok().out, "second\n", "the output")
     c.run("muster", "capture", "train", "by-name").ok()
 
+    earlier = re.search(r"@\d+", c.run("muster", "events", "--job", foreign).ok().out)[0]
     first = c.sbatch("-J", "train", "-H", "-t10", "--exclusive", "--wrap", "echo runs; sleep 600")
     equal(meant("train"), first, "a pending job beside ended ones")
+    check("Job %d " % ended[1] in c.run("muster", "why", "train", "--at", earlier).ok().out, "--at does not apply to the name")
     second = c.sbatch("-J", "train", "-H", "--wrap", "true")
     c.run("muster", "why", "train").refused("names several of your jobs", "%d, %d" % (first, second))
     c.run("scontrol", "release", first).ok()
     c.wait_text("slurm-%d.out" % first, "runs")
     equal(meant("train"), first, "a running job beside a pending one")
 
-    waiting = c.sbatch("-J", "7b model", "-t5", "--wrap", "true")
-    forecast = wait_until("a planned start", 60, lambda: c.run("muster", "forecast", "--json", "7b model").ok().out)
+    waiting = c.sbatch("-J", "7b lr=1,bs=2", "-t5", "--wrap", "true")
+    forecast = wait_until("a planned start", 60, lambda: c.run("muster", "forecast", "--json", "7b lr=1,bs=2").ok().out)
     equal(json.loads(forecast)["job"], waiting, "the job of the forecast")
-    text = c.run("muster", "why", "7b model", "--before", "train").ok().out
+    text = c.run("muster", "why", "7b lr=1,bs=2", "--before", "train").ok().out
     check("ob %d " % waiting in text and "ob %d " % first in text, "muster why names other jobs: %s", text)
     c.sbatch("-J", first, "-H", "--wrap", "true")
     equal(meant(first), first, "a name that is also an ID")
