@@ -240,7 +240,11 @@ static void follow_job(struct forward *f, struct mu_err *err)
 {
 	for (int retries = 0; tunnel_job_await(f->cli, &f->job, -1, err) == 0;) {
 		place_node(f);
-		if (forward_to_run(f, err) == 0)
+		int code = forward_to_run(f, err);
+
+		if (code == MU_ENODENAME)
+			return;
+		if (!code)
 			retries = RETRIES_MAX;
 		if (!run_has_ended(f, retries ? RETRY_SEC : 1) && retries-- == 0)
 			return;

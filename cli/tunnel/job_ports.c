@@ -16,6 +16,7 @@ enum {
 	ENVIRONMENT_MAX = 16 << 20,
 	ANCESTORS_MAX = 64,
 	NEARBY_PORTS = 100,
+	FIRST_RANDOM_PORT = 32768,
 	PRINTED_MAX = 10
 };
 
@@ -111,7 +112,7 @@ struct job_ports job_ports_find(void)
 	return ports;
 }
 
-/* Servers count upwards from their usual port until one is free. A distant port among several is another program's,
+/* Servers count upwards from their usual port until one is free. A distant port is another program's,
  * such as that of a rank, which a stray connection could disturb. */
 uint16_t job_ports_choose(const struct job_ports *ports, uint16_t previous)
 {
@@ -120,7 +121,9 @@ uint16_t job_ports_choose(const struct job_ports *ports, uint16_t previous)
 	for (size_t i = 0; i < ports->count; i++)
 		if (!nearest || abs(ports->port[i] - previous) < abs(nearest - previous))
 			nearest = ports->port[i];
-	if (previous && ports->count > 1 && abs(nearest - previous) > NEARBY_PORTS)
+	bool is_random = previous >= FIRST_RANDOM_PORT && nearest >= FIRST_RANDOM_PORT && ports->count == 1;
+
+	if (previous && !is_random && abs(nearest - previous) > NEARBY_PORTS)
 		return 0;
 	return nearest;
 }

@@ -31,22 +31,10 @@ struct node_end {
 	char *sshd; /* NULL: connections go to the port */
 	uint16_t port;
 	bool finds_port; /* PORT is only where the server was first seen */
-	int64_t reported_msec;
+	bool told_lower_port;
+	uint16_t found_port;
+	int64_t found_msec, reported_msec;
 };
-
-static int connect_server(const struct node_end *end, struct mu_err *err)
-{
-	if (!end->finds_port)
-		return tcp_connect_own_server(end->port, err);
-	struct job_ports ports = job_ports_find();
-	uint16_t port = job_ports_choose(&ports, end->port);
-
-	if (port)
-		return tcp_connect_own_server(port, err);
-	mu_fail(err, MU_ECONNECT, "the job no longer listens on port %u; start your server, or wait for it",
-		end->port);
-	return -1;
-}
 
 /* Says nothing if the job has fewer than LEAST ports. */
 static void say_ports(const struct node_end *end, size_t least)
@@ -58,6 +46,33 @@ static void say_ports(const struct node_end *end, size_t least)
 	if (ports.count >= least)
 		cli_say(end->cli, "the job listens on %s; choose with muster forward JOB PORT",
 			(char *)list.data);
+}
+
+/* A browser opens many connections at once, and one search serves them all. */
+static uint16_t find_port(struct node_end *end)
+{
+	if (end->found_port && cli_mono_msec() - end->found_msec < LOOK_MSEC)
+		return end->found_port;
+	struct job_ports ports = job_ports_find();
+
+	end->found_port = job_ports_choose(&ports, end->port);
+	end->found_msec = cli_mono_msec();
+	if (ports.port[0] < end->found_port && !end->told_lower_port) {
+		say_ports(end, 2);
+		end->told_lower_port = true;
+	}
+	return end->found_port;
+}
+
+static int connect_server(struct node_end *end, struct mu_err *err)
+{
+	uint16_t port = end->finds_port ? find_port(end) : end->port;
+
+	if (port)
+		return tcp_connect_own_server(port, err);
+	mu_fail(err, MU_ECONNECT, "the job no longer listens on port %u; start your server, or wait for it",
+		end->port);
+	return -1;
 }
 
 /* False if the command leaves first. */

@@ -432,7 +432,8 @@ def test_forward_follows_job(t):
     c.sbatch("--mem=400", "-w", "n1", "--wrap", server + " 7000", user=USER)
     c.read("listens-7000", 60)
     task = c.script("#!/bin/sh\necho runs\nuntil test -e go; do sleep 0.1; done\n"
-                    "env -i %s $((7001 + ${SLURM_RESTART_COUNT:-0})) &\nwait\n" % server)
+                    "env -i {0} $((7001 + ${{SLURM_RESTART_COUNT:-0}})) &\n"
+                    "until rm more 2>/dev/null; do sleep 0.1; done\n{0} 6006\n".format(server))
     job = c.sbatch("-J", "board", "--mem=800", "-w", "n1", "-o", "board.out", "--wrap", "srun sh " + task, user=USER)
     c.wait_text("board.out", "runs", 60)
     impatient = Background(c, "impatient", "muster", "forward", "board")
@@ -450,6 +451,9 @@ def test_forward_follows_job(t):
     fixed.wait_text("Forwarding")
     c.run(PYTHON, client, 8002, 1, 100, user=USER).refused()
     fixed.wait_text("the job listens on 7001;")
+    c.run("touch", "more", user=USER).ok()
+    wait_until("a word on the job's second server", 60,
+               lambda: c.run(PYTHON, client, 8001, 1, 100, user=USER).ok() and "listens on 6006, 7001;" in c.read(found.log))
 
     c.run("scontrol", "requeuehold", job).ok()
     found.wait_text("waiting for job %d to start" % job)
