@@ -8,7 +8,7 @@
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 
-enum { MINUTE = 60, HOUR = 3600, USERS = 15, ACTS_MAX = 16, CPUS_PER_GPU = 8 };
+enum { MINUTE = 60, HOUR = 3600, USERS = 15, ACTS_MAX = 16, CPUS_PER_GPU = 8, GPUS_PER_NODE = 8 };
 /* The mean time between submissions that would keep one node about three quarters busy. */
 enum { NODE_GAP_SEC = 8800 };
 
@@ -43,13 +43,13 @@ static const struct maintenance {
 	uint32_t first_node, nodes, announced_hour, from_hour, to_hour;
 } maintenances[] = {{"firmware", 0, 4, 62, 110, 114}, {"driver-update", 6, 2, 122, 170, 173}};
 
-/* The incident: a user with a deadline has two jobs for the same nodes. While the second waits for the first, an
+/* The incident: a user with a deadline has two jobs for the same node. While the second waits for the first, an
  * operator who means gpu[01,10] reserves gpu[01-10]. */
 static const struct urgent_job {
 	uint32_t hour;
 	struct job_class class;
-} urgent_jobs[] = {{128, {"warm-up", 0, 2, 8, 14 * HOUR, 14 * HOUR, true}},
-		   {140, {"final-run", 0, 2, 8, 7 * HOUR, 7 * HOUR, true}}};
+} urgent_jobs[] = {{128, {"warm-up", 0, 1, 8, 14 * HOUR, 14 * HOUR, true}},
+		   {140, {"final-run", 0, 1, 8, 7 * HOUR, 7 * HOUR, true}}};
 static const struct maintenance mistake = {"fans-gpu01-and-gpu10", 0, 10, 141, 148, 152};
 static const struct account urgent_account = {"release", 16};
 enum { URGENT_USER = USERS, URGENT_FIRST_NODE = 2, URGENT_PRIORITY = 100000 };
@@ -281,7 +281,8 @@ void demo_workload(const Mu__Config *conf, uint64_t seed, const char *admin, str
 {
 	bool is_full_size = conf->n_node >= DEMO_NODES;
 	/* The urgent account has no other work for its nodes. */
-	uint32_t busy_nodes = (uint32_t)conf->n_node - (is_full_size ? urgent_jobs[0].class.nodes : 0);
+	uint32_t busy_nodes =
+	    (uint32_t)conf->n_node - (is_full_size ? urgent_account.quota_gpus / GPUS_PER_NODE : 0);
 	struct mu_seed random;
 
 	w->act = mu_arena_alloc(&w->arena, ACTS_MAX * sizeof *w->act);
