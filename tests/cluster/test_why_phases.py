@@ -1,5 +1,6 @@
 """muster why names the phase of a run on each node, and since when it holds."""
 import json
+import os
 import time
 
 from harness import USER, check, equal, local, test, wait_until
@@ -83,9 +84,12 @@ def test_why_site_programs(t):
     for key in ("PrologSlurmctld", "Epilog", "HealthCheckProgram"):
         c.c["set"][key] = c.script("#!/bin/sh\ncd %s\n%s\n" % (c.home, until(key)), key + ".sh")
     c.c["set"]["HealthCheckInterval"] = 3600
-    c.start("c1")
-    c.leader()
+    release(c, "HealthCheckProgram")
+    local.up(c.c)
+    c.stop("n1")
+    os.remove(os.path.join(c.home, "HealthCheckProgram"))
     c.start("n1")
+    wait_until("the registration", 60, lambda: c.run("muster", "events", "--kind", "node_registered").ok().out.count("HealthChecking") > 1)
     first = c.sbatch("--exclusive", "-t10", "--wrap", "true")
     wait_said(c, first, "It waits for the first health check on n1, since 2", "That times out at 2")
     release(c, "HealthCheckProgram")

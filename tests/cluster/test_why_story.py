@@ -85,11 +85,11 @@ def test_story_of_changes(t):
     waiting = submit(c)
     reconfigure(c, "PartitionName=other Nodes=n1")
     with open(c.dir + "/muster.conf", "r+") as f:
-        text = f.read().replace("PartitionName=debug ", "PartitionName=debug MinNodes=2 ")
+        text = f.read().replace("MaxTime=INFINITE", "MaxTime=00:30:00")
         f.seek(0)
         f.write(text)
     act(c, "scontrol reconfigure", "root")
-    check_move(c, waiting, "configuration_changed", "root", None, "MinNodes")
+    check_move(c, waiting, "configuration_changed", "root", None, "00:30:00")
     act(c, "scancel -u %s,%s" % (USER, OTHER))
 
 
@@ -150,7 +150,7 @@ def test_story_on_page(t):
     b = Browser(t.dir + "/browser")
     t.after.append(b.close)
     c, holder = busy_cluster(t)
-    act(c, "scontrol update jobid=%d timelimit=120" % holder)
+    act(c, "scontrol update jobid=%d timelimit=300" % (holder + 1))
     job = submit(c)
     c.run("scontrol", "update", "nodename=n1", "state=drain", "reason=" + MARKUP, user=ADMIN).ok()
     last_move(c, job)
