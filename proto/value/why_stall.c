@@ -22,7 +22,7 @@ static const struct mu_stall_text phases[] = {
 static const struct mu_stall_text stalls[] = {
     STALL(PROLOG_SLURMCTLD, "prolog_slurmctld", "the PrologSlurmctld has not ended", "the PrologSlurmctld"),
     STALL(EPILOG_SLURMCTLD, "epilog_slurmctld", "the EpilogSlurmctld has not ended", "the EpilogSlurmctld"),
-    STALL(BOOT, "booting", "the node has not come up", "a boot"),
+    STALL(BOOT, "booting", "the node has not come up, or is in its first health check", "a boot"),
     STALL(POWER_DOWN, "powering_down", "the node must power down before it can boot", "a power-down"),
     STALL(SILENT, "silent", "the node does not respond", "an agent that does not respond"),
     STALL(FIRST_HEALTH_CHECK, "first_health_check", "the node's first health check has not ended", "the first health check"),

@@ -7,6 +7,7 @@
 #include "proto/base/min_max.h"
 #include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
+#include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
 #include "query/read/moment.h"
@@ -16,6 +17,7 @@
 #define KIND(name) MU__OBSTACLE_KIND__OBSTACLE_##name
 
 enum { ORIGINS_MAX = 6, NODE_ORIGINS_MAX = 3, ACTS_SEEN_MAX = 5000, ACTS_READ_MAX = 300, MOMENTS_MAX = 2000 };
+enum { ACCOUNT_DEPTH_MAX = 64, RESERVATION_CHANGES_MAX = 20000, SECOND_USEC = 1000000 };
 
 /* What was set so long before the submission is the site's policy, and no news. */
 static const int64_t LOOK_BACK_USEC = INT64_C(7) * 24 * 3600 * 1000000;
@@ -32,6 +34,9 @@ struct search {
 	struct mu_map things; /* key_of -> struct period */
 	struct period period; /* of the obstacles that are being added */
 	uint64_t pos;	      /* of the action that is being matched */
+	struct mu_map nodes;  /* of the partitions in which the job lacked nodes */
+	struct mu_map reservations; /* position -> the name of the one that changed there */
+	struct mu_map parents; /* of accounts, by name */
 	size_t node_origins;
 	int code; /* the first error */
 };
@@ -39,6 +44,9 @@ struct search {
 static void search_done(struct search *o)
 {
 	mu_map_clear(&o->things);
+	mu_map_clear(&o->parents);
+	mu_map_clear(&o->nodes);
+	mu_map_clear(&o->reservations);
 }
 
 static void note_error(struct search *o, int code)
@@ -132,14 +140,62 @@ static void want_rival(struct search *o, uint32_t id)
 	}
 }
 
+static int note_parent(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
+{
+	struct search *o = arg;
+	struct mu_view account = pick_bytes(row, PB_AssocRow_account), parent = pick_bytes(row, PB_AssocRow_parent);
+
+	if (account.len && parent.len)
+		mu_map_put(&o->parents, account.data, account.len,
+			   mu_arena_printf(o->s->a->arena, "%.*s", (int)parent.len, (const char *)parent.data));
+	return 0;
+}
+
+/* In the present tree; NULL for the root. */
+static const char *parent_of(struct search *o, const char *account)
+{
+	struct answer *a = o->s->a;
+
+	if (!o->parents.count)
+		note_error(o, source_each(&a->source, SCH_ROW_ASSOC, (struct mu_view){0}, (struct mu_view){0}, note_parent, o, a->err));
+	return mu_map_get_str(&o->parents, account);
+}
+
 static void want_limit(struct search *o, const Mu__WaitLimit *limit)
 {
 	if (!limit)
 		return;
-	if (differs(limit->owner_kind, "QOS"))
-		want_association(o, limit->owner, o->s->why->job->user, limit->name);
-	else
+	if (!differs(limit->owner_kind, "QOS")) {
 		want(o, QOS, limit->owner, limit->name);
+		return;
+	}
+	const char *account = limit->owner;
+
+	want_association(o, account, o->s->why->job->user, limit->name);
+	/* The limit of a user's association may be inherited. */
+	for (int depth = 0; limit->whose && account && depth < ACCOUNT_DEPTH_MAX; depth++) {
+		account = parent_of(o, account);
+		want(o, ACCOUNT, account, limit->name);
+	}
+}
+
+/* The event number PART of the entry at POS, and its description; NULL if it is purged. */
+static const Mu__Event *read_event(struct search *o, uint64_t pos, uint32_t part, Mu__WaitEvent **ret_row)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf entry = {0};
+
+	note_error(o, story_read_entry(o->s, pos, &entry));
+	const struct sch_logged_event *logged = (const void *)entry.data;
+
+	for (size_t i = 0; i < entry.len / sizeof *logged; i++) {
+		const Mu__Event *event = logged[i].part == part ? story_decode(o->s, &logged[i]) : NULL;
+
+		if (event) {
+			*ret_row = story_describe_event(o->s, &logged[i], event);
+			return event;
+		}
+	}
+	return NULL;
 }
 
 /* Nodes also leave service without an action, but their rows say when. */
@@ -159,7 +215,11 @@ static void add_outage(struct search *o, const Mu__WaitNode *node)
 	Mu__WaitEvent *event = story_new_event(o->s, MU_WAIT_EVENT(NODES_OUT), life[0]->pos, life[0]->time_usec);
 
 	note_error(o, answer_cause(a, event->by, 0, node->name, false));
-	event->name = node->name;
+	Mu__WaitEvent *request = NULL;
+
+	if (event->by->event == MU__EVENT__KIND_NODE_UPDATE)
+		(void)read_event(o, event->by->pos, event->by->part, &request);
+	event->name = request ? request->name : node->name;
 	event->node_reason = node->reason;
 	if (add_origin(o, event))
 		o->node_origins++;
@@ -239,10 +299,65 @@ static void want_obstacle(struct search *o, const Mu__Obstacle *obstacle)
 		want_rival(o, obstacle->queued[i]->job);
 	for (size_t i = 0; i < obstacle->n_node; i++)
 		add_outage(o, obstacle->node[i]);
+	if (obstacle->item)
+		want(o, JOB, job_name(o, obstacle->item->job), "");
 	if (obstacle->root) {
 		want(o, JOB, job_name(o, obstacle->root->job), "");
 		add_last_hold(o, obstacle->root->job);
 	}
+}
+
+static void add_partition_nodes(struct search *o, const char *name)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf row = {0};
+	struct answer *a = o->s->a;
+	int code = source_get(&a->source, SCH_ROW_PARTITION, (struct mu_view){(const uint8_t *)name, strlen(name)}, &row, a->err);
+	struct mu_view conf = pick_bytes((struct mu_view){row.data, row.len}, PB_PartitionRow_conf);
+
+	if (code != MU_ENOENT)
+		note_error(o, code);
+	for (struct pick field; pick_next(&conf, &field);)
+		if (field.number == PB_PartitionConf_node)
+			mu_map_put(&o->nodes, field.bytes.data, field.bytes.len, o);
+}
+
+/* Whether ROW keeps nodes of the job's partition at a time when the job could have run there. */
+static bool takes_nodes(const struct search *o, struct mu_view row)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const Mu__JobRow *job = o->s->why->job;
+	int64_t start_usec = MU_MAX(o->s->row->step[0]->start_usec, o->s->end_usec);
+	int64_t ahead_sec = ((int64_t)pick_number(row, PB_ReservationRow_start_usec) - start_usec) / SECOND_USEC;
+	struct mu_view list = pick_bytes(row, PB_ReservationRow_nodes);
+	char **names;
+	size_t count;
+
+	if ((int64_t)pick_number(row, PB_ReservationRow_end_usec) <= job->submit_usec || (job->time_limit_sec >= 0 && ahead_sec >= job->time_limit_sec))
+		return false;
+	if (!list.len || mu_hostlist_expand(mu_arena_printf(&arena, "%.*s", (int)list.len, (const char *)list.data), ANSWER_HOSTS_MAX, &arena, &names, &count, NULL))
+		return false;
+	while (count && !mu_map_get_str(&o->nodes, names[count - 1]))
+		count--;
+	return count > 0;
+}
+
+/* A reservation is no obstacle of a job that has settled for other nodes, but may be why it has. */
+static int note_reservation(void *arg, const char *name, uint64_t pos, int64_t usec, struct mu_view row)
+{
+	struct search *o = arg;
+
+	if (usec < o->s->why->job->submit_usec - LOOK_BACK_USEC || pos > o->s->end_pos)
+		return 0;
+	const char *key = key_of(o, RESERVATION, name, "Nodes");
+
+	mu_map_put_u64(&o->reservations, pos, mu_arena_strdup(o->s->a->arena, name));
+	if (pos > o->period.from_pos && o->s->row->step[0]->start_usec) /* It would have moved the plan. */
+		return 0;
+	if (takes_nodes(o, row))
+		want(o, RESERVATION, name, "Nodes");
+	else if (pos < o->period.from_pos)
+		mu_map_del(&o->things, key, strlen(key));
+	return 0;
 }
 
 static void want_wait(struct search *o, const Mu__WaitRow *wait)
@@ -264,6 +379,8 @@ static void want_wait(struct search *o, const Mu__WaitRow *wait)
 			want_obstacle(o, wait->idle[i]->reservation[k]);
 	for (size_t i = 0; i < wait->n_away && lacks_nodes; i++)
 		add_outage(o, wait->away[i]);
+	if (lacks_nodes && wait->partition)
+		add_partition_nodes(o, wait->partition);
 }
 
 static void want_all(struct search *o)
@@ -289,6 +406,10 @@ static void want_all(struct search *o)
 	want(o, JOB, job_name(o, why->job->id), "Priority");
 	for (size_t i = 0; i < row->n_later_job && i < row->later_count - row->later_backfilled; i++)
 		want_rival(o, row->later_job[i]->job);
+	int code = answer_resv_lives(o->s->a, RESERVATION_CHANGES_MAX, note_reservation, o);
+
+	if (code != MU_ELIMIT)
+		note_error(o, code);
 }
 
 /* ---- the things that an action sets ---- */
@@ -408,14 +529,16 @@ static bool matches_partition(struct search *o, const Mu__PartitionUpdate *updat
 	return sets(o, PARTITION, conf->name, "") || (may_lose_nodes && sets(o, PARTITION, conf->name, "Nodes"));
 }
 
-static bool matches_reservation(struct search *o, const Mu__WaitEvent *row)
+static bool matches_reservation(struct search *o, Mu__WaitEvent *row)
 {
+	if (!row->name || !*row->name) /* It got its name when it was applied. */
+		row->name = mu_map_get_u64(&o->reservations, o->pos);
 	const char *key = key_of(o, RESERVATION, row->name, "");
 	bool is_wanted = sets(o, RESERVATION, row->name, "");
 
 	if (is_wanted && row->kind == MU_WAIT_EVENT(RESERVATION_CREATED)) /* An older one of that name is another. */
 		mu_map_del(&o->things, key, strlen(key));
-	return is_wanted;
+	return sets(o, RESERVATION, row->name, "Nodes") || is_wanted;
 }
 
 static bool matches_job(struct search *o, const Mu__Event *event, Mu__WaitEvent *row)
@@ -456,18 +579,11 @@ static bool matches(struct search *o, const Mu__Event *event, Mu__WaitEvent *row
 
 static void try_action(struct search *o, uint32_t part)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf entry = {0};
+	Mu__WaitEvent *row = NULL;
+	const Mu__Event *event = read_event(o, o->pos, part, &row);
 
-	note_error(o, story_read_entry(o->s, o->pos, &entry));
-	const struct sch_logged_event *logged = (const void *)entry.data;
-
-	for (size_t i = 0; i < entry.len / sizeof *logged; i++) {
-		const Mu__Event *event = logged[i].part == part ? story_decode(o->s, &logged[i]) : NULL;
-		Mu__WaitEvent *row = event ? story_describe_event(o->s, &logged[i], event) : NULL;
-
-		if (row && matches(o, event, row))
-			(void)add_origin(o, row);
-	}
+	if (event && matches(o, event, row))
+		(void)add_origin(o, row);
 }
 
 static void search_actions(struct search *o)

@@ -42,9 +42,9 @@ static bool is_replanning(const Mu__PlanStep *step, const Mu__Moment *next)
 {
 	if (step->start_usec)
 		return false;
-	bool is_brief = next && next->job && next->job->plan_start_usec && next->time_usec - step->time_usec < REPLANNING_USEC;
+	bool gets_start = next && next->job && (next->job->plan_start_usec || next->job->state == JOB_RUNNING);
 
-	return step->reason == REASON_None || (is_brief && mu_why_same_wait(step->reason, REASON_Resources));
+	return step->reason == REASON_None || (gets_start && next->time_usec - step->time_usec < REPLANNING_USEC);
 }
 
 static bool is_move(const Mu__PlanStep *from, const Mu__PlanStep *to)

@@ -89,7 +89,7 @@ def test_why_site_programs(t):
     c.stop("n1")
     os.remove(os.path.join(c.home, "HealthCheckProgram"))
     c.start("n1")
-    wait_until("the registration", 60, lambda: c.run("muster", "events", "--kind", "node_registered").ok().out.count("HealthChecking") > 1)
+    wait_until("the registration", 60, lambda: "HealthChecking" in c.run("muster", "events", "--kind", "node_registered").ok().out)
     first = c.sbatch("--exclusive", "-t10", "--wrap", "true")
     wait_said(c, first, "It waits for the first health check on n1, since 2", "That times out at 2")
     release(c, "HealthCheckProgram")

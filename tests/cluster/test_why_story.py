@@ -64,6 +64,9 @@ def test_story_of_changes(t):
              (job + "timelimit=180", job + "timelimit=60", "job_time_limit", 2, "the time limit of job %d (%s)" % (holder, OTHER)),
              ("scontrol create reservation reservationname=r starttime=now+90minutes duration=90 nodes=n1 users=root",
               "scontrol delete reservationname=r", "reservation_created", 2, "reservation r was created"),
+             ("scontrol create reservation starttime=now+90minutes duration=600 nodes=n1 users=root",
+              "scontrol delete reservationname=root_2", "reservation_created", 3, "Duration=10:00:00"),
+             ("sacctmgr -i modify account root set MaxJobs=0", "sacctmgr -i modify account root set MaxJobs=-1", "account_changed", None, "MaxJobs=0"),
              (part + "state=down", part + "state=up", "partition_changed", None, "State=DOWN"),
              (part + "maxtime=10", part + "maxtime=unlimited", "partition_changed", None, "MaxTime=00:10:00"),
              (qos + "MaxJobsPerUser=0", qos + "MaxJobsPerUser=-1", "qos_changed", None, "QOS normal"),
@@ -109,6 +112,12 @@ def test_story_of_other_jobs(t):
     equal(last_move(c, job)["cause"]["overtaken_by"], rival, "the job that went ahead")
     has(c.run("muster", "why", job).ok().out, "QOS urgent was changed by " + ADMIN)
     act(c, "scancel %d %d" % (job, rival))
+
+    child = submit(c, "-dafterok:%d" % holder)
+    act(c, "scontrol update jobid=%d timelimit=61" % holder, OPERATOR)
+    for moment in ((), ("--at", "@%d" % c.check_equal()[0])):
+        has(c.run("muster", "why", child, *moment).ok().out, "the time limit of job %d (%s) was changed by %s" % (holder, OTHER, OPERATOR))
+    act(c, "scancel %d" % child)
 
     parent = submit(c)
     child = submit(c, "-dafterok:%d" % parent)
@@ -161,5 +170,5 @@ def test_story_on_page(t):
     b.wait_for("#story", "No plan for", "this job was held")
     check_layout(b, "story")
     b.click("#story svg a[aria-label*='this job was held']")
-    b.wait_for("main", "hold job %d" % job)
+    b.wait_for("main", "Event @", "Held or released by " + ADMIN)
     act(c, "scancel -u %s,%s" % (USER, OTHER))
