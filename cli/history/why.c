@@ -449,7 +449,7 @@ static void print_change(struct cli *c, const Mu__WhyRow *why, const Mu__Help *h
 	else if (h->preempts && !has_old_text(c))
 		fprintf(c->out, ", by preempting running jobs");
 	mu_span_print(h->saved_usec / 1000000, 0, start);
-	if (h->saved_usec && !has_old_text(c))
+	if (h->saved_usec)
 		fprintf(c->out, "; saves %s", start);
 	fprintf(c->out, "\n");
 }
@@ -467,10 +467,7 @@ static void print_help(struct cli *c, const Mu__WhyRow *why, bool verbose)
 {
 	char by[32], start[32];
 	uint32_t reason = last_reason(why);
-	size_t count = why->n_help;
 
-	while (has_old_text(c) && why->help_any_sooner && count && why->help[count - 1]->start_usec > why->help_by_usec)
-		count--;
 	mu_date_print(why->help_by_usec, &cli_zone, by);
 	if (why->n_help == 1 && !why->help[0]->from && !why->help[0]->to) {
 		mu_date_print(why->help[0]->start_usec, &cli_zone, start);
@@ -488,18 +485,18 @@ static void print_help(struct cli *c, const Mu__WhyRow *why, bool verbose)
 	else if (is_held && (!advises_release || has_old_text(c)))
 		fprintf(c->out, "The job cannot start while it is held: run scontrol release %u first.\n",
 		       why->job->id);
-	if (why->help_any_sooner && !has_old_text(c))
+	if (why->help_any_sooner)
 		fprintf(c->out, "To start sooner");
 	else
 		fprintf(c->out, "To start by %s", by);
 	if (verbose)
 		fprintf(c->out, ", simulated from @%" PRIu64 " (%u trials)", why->help_pos, why->help_tried);
-	if (count)
+	if (why->n_help)
 		fprintf(c->out, ":\n");
 	else
 		fprintf(c->out, ": no single change%s is enough.\n",
 			has_old_text(c) ? "" : " that was tried");
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < why->n_help; i++)
 		print_change(c, why, why->help[i]);
 	if (!has_old_text(c))
 		print_tried(c, why);
@@ -644,7 +641,7 @@ int muster_why(struct cli *c, size_t count, char **words)
 		ask.has_before_may_wait = ask.before_may_wait = true;
 	}
 	ask.has_all_periods = ask.all_periods = verbose || (json ? !quick : has_old_text(c));
-	ask.has_with_story = ask.with_story = json || !has_old_text(c);
+	ask.has_with_story = ask.with_story = json ? version == 2 : !has_old_text(c);
 	ask.has_no_periods = ask.no_periods = !ask.all_periods && !json;
 	struct job_run *runs = NULL;
 	size_t run_count = 0;

@@ -466,8 +466,15 @@ void why_json(struct mu_json *j, const Mu__WhyRow *why, int64_t now_usec)
 	}
 	if (!why->has_help_tried)
 		return;
+	size_t i = 0;
+
 	json_array(j, "what_would_help");
-	for (size_t i = 0; i < why->n_help; i++)
+	for (; i < why->n_help && (!why->help_any_sooner || why->help[i]->start_usec <= why->help_by_usec);
+	     i++)
+		cli_dump_json(j, NULL, &why->help[i]->base);
+	json_array_end(j);
+	json_array(j, "what_would_help_later");
+	for (; i < why->n_help; i++)
 		cli_dump_json(j, NULL, &why->help[i]->base);
 	json_array_end(j);
 }

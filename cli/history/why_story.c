@@ -31,7 +31,8 @@ static int print_request(void *arg, const Mu__EventRow *row, struct mu_err *err)
 		return 0;
 	struct event_changes changes = event_changes(r->cli, row);
 
-	if (changes.count != 1 || row->event->kind_case == MU__EVENT__KIND_ACCOUNTS_CHANGED || !changes.item->settings.count) {
+	if (changes.count != 1 || row->event->kind_case == MU__EVENT__KIND_ACCOUNTS_CHANGED ||
+	    !changes.item->settings.count) {
 		mu_buf_str(r->out, " (");
 		event_changes_print(&changes, r->out);
 		mu_buf_str(r->out, ")");
@@ -51,7 +52,8 @@ static int print_request(void *arg, const Mu__EventRow *row, struct mu_err *err)
 static void print_settings(struct cli *c, const Mu__WaitEvent *event, struct mu_buf *out)
 {
 	struct request request = {c, event->by->part, out};
-	struct event_stream stream = {.cli = c, .from = event->by->pos, .to = event->by->pos, .event = print_request, .arg = &request};
+	struct event_stream stream = {
+	    .cli = c, .from = event->by->pos, .to = event->by->pos, .event = print_request, .arg = &request};
 	int64_t now_usec = c->now_usec;
 	uint64_t pos = c->pos;
 
@@ -95,6 +97,22 @@ static const char *date_text(struct cli *c, int64_t usec)
 	return mu_arena_strdup(&c->arena, text);
 }
 
+/* How much later the plan after step INDEX, which has none, was than the one before. */
+static const char *slip_text(struct cli *c, const Mu__WaitStory *story, size_t index)
+{
+	Mu__PlanStep *const *step = &story->step[index];
+	char span[32];
+
+	if (!index || step[0]->first || index + 1 == story->n_step || !step[-1]->start_usec)
+		return "";
+	int64_t sec = (step[1]->start_usec - step[-1]->start_usec) / SECOND_USEC;
+
+	if (sec <= 0)
+		return "";
+	mu_span_print(sec, 0, span);
+	return mu_arena_printf(&c->arena, ", then %s later", span);
+}
+
 /* What step INDEX did to the plan. */
 static const char *effect_text(struct cli *c, const Mu__WhyRow *why, size_t index)
 {
@@ -104,12 +122,14 @@ static const char *effect_text(struct cli *c, const Mu__WhyRow *why, size_t inde
 
 	mu_span_print((llabs(step->delay_usec) + SECOND_USEC / 2) / SECOND_USEC, 0, span);
 	if (!step->start_usec)
-		return mu_arena_printf(&c->arena, "no plan for %s%s (%s)", span, lasts ? " so far" : "", mu_job_reason_word(step->reason));
+		return mu_arena_printf(&c->arena, "no plan for %s%s (%s)%s", span, lasts ? " so far" : "",
+				       mu_job_reason_word(step->reason), slip_text(c, why->story, index));
 	if (step->started && (!step->has_delay_usec || !step->cause))
 		return "started";
 	if (!step->has_delay_usec)
 		return mu_arena_printf(&c->arena, "planned for %s", date_text(c, step->start_usec));
-	return mu_arena_printf(&c->arena, "%s%s %s", step->started ? "started " : "", span, step->delay_usec < 0 ? "sooner" : "later");
+	return mu_arena_printf(&c->arena, "%s%s %s", step->started ? "started " : "", span,
+			       step->delay_usec < 0 ? "sooner" : "later");
 }
 
 static const char *later_jobs_text(struct cli *c, const Mu__WaitStory *story)
@@ -118,7 +138,8 @@ static const char *later_jobs_text(struct cli *c, const Mu__WaitStory *story)
 
 	if (!story->later_count)
 		return NULL;
-	mu_buf_printf(&text, "%s%u later job%s started first", story->later_cut ? "At least " : "", story->later_count, why_plural(story->later_count));
+	mu_buf_printf(&text, "%s%u later job%s started first", story->later_cut ? "At least " : "",
+		      story->later_count, why_plural(story->later_count));
 	if (story->later_backfilled == story->later_count)
 		mu_buf_str(&text, ", by backfill");
 	else if (story->later_backfilled)
@@ -161,11 +182,13 @@ static void print_steps(struct cli *c, const Mu__WhyRow *why)
 		if (!is_event(cause))
 			continue;
 		if (first <= i)
-			fprintf(c->out, "  %s  %s %s\n", date_text(c, story->step[first]->time_usec), first ? "after a requeue," : "at first", effect_text(c, why, first));
+			fprintf(c->out, "  %s  %s %s\n", date_text(c, story->step[first]->time_usec),
+				first ? "after a requeue," : "at first", effect_text(c, why, first));
 		first = SIZE_MAX;
 		const char *text = event_text(c, why, cause);
 
-		fprintf(c->out, "  %s  %s: %s, @%" PRIu64 "\n", date_text(c, cause->by->time_usec), effect_text(c, why, i), text, cause->by->pos);
+		fprintf(c->out, "  %s  %s: %s, @%" PRIu64 "\n", date_text(c, cause->by->time_usec),
+			effect_text(c, why, i), text, cause->by->pos);
 	}
 }
 
@@ -180,7 +203,8 @@ static void print_later_jobs(struct cli *c, const Mu__WaitStory *story)
 		mu_buf_str(&text, i ? ", " : ": ");
 		mu_why_job(story->later_job[i], &text);
 	}
-	fprintf(c->out, "%s%s. --before JOB says why.\n", masked(c, &text), story->later_count > story->n_later_job ? " and others" : "");
+	fprintf(c->out, "%s%s. --before JOB says why.\n", masked(c, &text),
+		story->later_count > story->n_later_job ? " and others" : "");
 }
 
 void why_print_story(struct cli *c, const Mu__WhyRow *why)
@@ -194,14 +218,16 @@ void why_print_story(struct cli *c, const Mu__WhyRow *why)
 		const Mu__WaitEvent *origin = why->story->origin[i];
 		const char *text = event_text(c, why, origin);
 
-		fprintf(c->out, "  %s  %s, @%" PRIu64 "\n", date_text(c, origin->by->time_usec), text, origin->by->pos);
+		fprintf(c->out, "  %s  %s, @%" PRIu64 "\n", date_text(c, origin->by->time_usec), text,
+			origin->by->pos);
 	}
 	print_later_jobs(c, why->story);
 }
 
 /* ---- JSON ---- */
 
-static void put_cause(struct cli *c, struct mu_json *j, const char *name, const Mu__WhyRow *why, const Mu__WaitEvent *event)
+static void put_cause(struct cli *c, struct mu_json *j, const char *name, const Mu__WhyRow *why,
+		      const Mu__WaitEvent *event)
 {
 	if (!is_event(event)) {
 		json_null(j, name);

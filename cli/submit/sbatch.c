@@ -347,7 +347,8 @@ static int submit(struct cli *c, const struct cli_args *args, struct cli_part *p
 	if (cli_args_has(args, OPT_receipt) &&
 	    receipt_write(c, receipt, reply->job, reply->pos, spec->script_hash))
 		return 1;
-	cli_warn_if_never(c, reply->job);
+	if (!cli_args_has(args, OPT_parsable))
+		cli_warn_if_never(c, reply->job);
 	return cli_args_has(args, OPT_wait) ? wait_for(c, reply->job) : 0;
 }
 

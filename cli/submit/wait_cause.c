@@ -44,6 +44,13 @@ void cli_warn_if_never(struct cli *c, uint32_t job)
 	if (c->quiet || !isatty(STDERR_FILENO))
 		return;
 	query.has_slim = query.slim = true;
-	if (!why_fetch(c, job, &query, &why, &(struct mu_err){0}) && why->wait && why->wait->never)
+	unsigned timeout_sec = c->conf.message_timeout_sec;
+
+	c->conf.message_timeout_sec =
+	    1; /* The job is accepted, so a busy controller must not hold up the command. */
+	int rc = why_fetch(c, job, &query, &why, &(struct mu_err){0});
+
+	c->conf.message_timeout_sec = timeout_sec;
+	if (!rc && why->wait && why->wait->never)
 		say_cause(c, why);
 }

@@ -28,7 +28,7 @@ bool mu_why_same_wait(uint32_t reason, uint32_t other)
 
 bool mu_why_is_same_job(const Mu__JobRow *job, uint32_t id)
 {
-	return id == job->id || id == job->array_job || id == job->het_job;
+	return id && (id == job->id || id == job->array_job || id == job->het_job);
 }
 
 static void print_components(const Mu__WaitRow *w, struct mu_buf *out)

@@ -58,6 +58,10 @@ void mu_why_event(const Mu__JobRow *job, const Mu__WaitEvent *event, struct mu_b
 		mu_why_stall_subject(event->stall[0], out);
 		return;
 	}
+	if (event->by && event->by->event == MU__EVENT__KIND_LEADER_ELECTED) {
+		mu_buf_str(out, "the controllers had no leader until then");
+		return;
+	}
 	if (event->presumed && event->kind != MU_WAIT_EVENT(UNKNOWN))
 		mu_buf_str(out, "possibly because ");
 	mu_buf_str(out, event->job || event->name ? type->prefix : type->unnamed);

@@ -10,13 +10,15 @@ static const struct mu_stall_text phases[] = {
     {"unknown", "this command is older than the node's agent", "the end"},
     PHASE(ACCEPTED, "accepted", "the node has received the job", "the end"),
     PHASE(PROLOG, "prolog", "the Prolog has not ended", "the Prolog"),
-    PHASE(WAITING, "waiting", "its other nodes, PrologSlurmctld, script, user, GPUs or files are not ready", "the end"),
+    PHASE(WAITING, "waiting", "its other nodes, PrologSlurmctld, script, user, GPUs or files are not ready",
+	  "the end"),
     PHASE(RUNNING, "running", "its processes can run there", "the end"),
     PHASE(STOPPING, "stopping", "its processes have not all exited", "the last processes"),
     PHASE(CLEANING, "cleaning", "its cgroup and GPUs are being freed", "the cleanup"),
     PHASE(EPILOG, "epilog", "the Epilog has not ended", "the Epilog"),
     PHASE(CHECKING, "checking", "the HealthCheckProgram has not ended", "the health check after the end"),
-    PHASE(REMOVING, "removing", "its private directories and images are being removed", "the removal of the files"),
+    PHASE(REMOVING, "removing", "its private directories and images are being removed",
+	  "the removal of the files"),
 };
 
 static const struct mu_stall_text stalls[] = {
@@ -25,7 +27,8 @@ static const struct mu_stall_text stalls[] = {
     STALL(BOOT, "booting", "the node has not come up, or is in its first health check", "a boot"),
     STALL(POWER_DOWN, "powering_down", "the node must power down before it can boot", "a power-down"),
     STALL(SILENT, "silent", "the node does not respond", "an agent that does not respond"),
-    STALL(FIRST_HEALTH_CHECK, "first_health_check", "the node's first health check has not ended", "the first health check"),
+    STALL(FIRST_HEALTH_CHECK, "first_health_check", "the node's first health check has not ended",
+	  "the first health check"),
 };
 
 const struct mu_stall_text *mu_why_stall_text(const Mu__PhaseNodes *stall)

@@ -33,7 +33,8 @@ struct reader {
 };
 
 /* NULL if there is no such row. */
-static const void *read_row(struct reader *r, uint8_t kind, const void *name, size_t len, const ProtobufCMessageDescriptor *type)
+static const void *read_row(struct reader *r, uint8_t kind, const void *name, size_t len,
+			    const ProtobufCMessageDescriptor *type)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
 	struct sch_key key = {.kind = kind, .len = (uint8_t)len};
@@ -41,7 +42,8 @@ static const void *read_row(struct reader *r, uint8_t kind, const void *name, si
 	if (r->code)
 		return NULL;
 	memcpy(key.bytes, name, key.len);
-	int code = r->st ? sch_row_pack(r->st, &key, &bytes) : source_get(&r->a->source, kind, (struct mu_view){name, len}, &bytes, r->a->err);
+	int code = r->st ? sch_row_pack(r->st, &key, &bytes)
+			 : source_get(&r->a->source, kind, (struct mu_view){name, len}, &bytes, r->a->err);
 
 	if (code != MU_ENOENT)
 		r->code = code;
@@ -111,7 +113,8 @@ static void add_run(struct reader *r, const Mu__JobRow *job)
 		for (size_t k = 0; k < node->n_run_phase; k++) {
 			const Mu__NodeRunPhase *run = node->run_phase[k];
 
-			if (run->job == job->id && run->attempt == job->attempt && run->phase && run->phase < MU__RUN_PHASE__RUN_ENDED)
+			if (run->job == job->id && run->attempt == job->attempt && run->phase &&
+			    run->phase < MU__RUN_PHASE__RUN_ENDED)
 				add_node(r, node->name, run->phase, STALL(NONE), run->since_usec);
 		}
 	}
@@ -137,7 +140,8 @@ static int64_t power_timeout_sec(const Mu__Config *config, const char *node, boo
 
 	for (size_t i = 0; i < config->n_partition; i++) {
 		const Mu__PartitionConf *part = config->partition[i];
-		const char *own = boots ? mu_partition_ResumeTimeout(part) : mu_partition_SuspendTimeout(part);
+		const char *own =
+		    boots ? mu_partition_ResumeTimeout(part) : mu_partition_SuspendTimeout(part);
 
 		if (!own || !*own || !part->n_node || !answer_any_text(part->node, part->n_node, name))
 			continue;
@@ -154,12 +158,15 @@ static struct timeout phase_timeout(const Mu__Config *config, uint32_t level, ui
 {
 	switch (phase) {
 	case MU__RUN_PHASE__RUN_PROLOG:
-		return (struct timeout){mu_prolog_timeout_sec(config, level), .key = mu_prolog_timeout_key(config, level)};
+		return (struct timeout){mu_prolog_timeout_sec(config, level),
+					.key = mu_prolog_timeout_key(config, level)};
 	case MU__RUN_PHASE__RUN_EPILOG:
-		return (struct timeout){mu_epilog_timeout_sec(config, level), .key = mu_epilog_timeout_key(config, level)};
+		return (struct timeout){mu_epilog_timeout_sec(config, level),
+					.key = mu_epilog_timeout_key(config, level)};
 	case MU__RUN_PHASE__RUN_STOPPING:
-		return (struct timeout){(int64_t)(mu_conf_KillWait(config) + mu_conf_UnkillableStepTimeout(config)),
-					.key = "KillWait and UnkillableStepTimeout"};
+		return (struct timeout){
+		    (int64_t)(mu_conf_KillWait(config) + mu_conf_UnkillableStepTimeout(config)),
+		    .key = "KillWait and UnkillableStepTimeout"};
 	case MU__RUN_PHASE__RUN_CHECKING:
 		return (struct timeout){.sec = MU_HEALTH_CHECK_TIMEOUT_SEC};
 	default:
@@ -167,22 +174,30 @@ static struct timeout phase_timeout(const Mu__Config *config, uint32_t level, ui
 	}
 }
 
-static struct timeout timeout_of(const Mu__ClusterRow *cluster, const Mu__Config *config, const Mu__PhaseNodes *group)
+static struct timeout timeout_of(const Mu__ClusterRow *cluster, const Mu__Config *config,
+				 const Mu__PhaseNodes *group)
 {
 	uint32_t level = cluster->level;
 
 	switch (group->stall) {
 	case STALL(PROLOG_SLURMCTLD):
-		return (struct timeout){mu_slurmctld_program_timeout_sec(config, MU_KEY_PrologSlurmctld, level), .key = mu_prolog_timeout_key(config, level)};
+		return (struct timeout){
+		    mu_slurmctld_program_timeout_sec(config, MU_KEY_PrologSlurmctld, level),
+		    .key = mu_prolog_timeout_key(config, level)};
 	case STALL(EPILOG_SLURMCTLD):
-		return (struct timeout){mu_slurmctld_program_timeout_sec(config, MU_KEY_EpilogSlurmctld, level), .key = mu_epilog_timeout_key(config, level)};
+		return (struct timeout){
+		    mu_slurmctld_program_timeout_sec(config, MU_KEY_EpilogSlurmctld, level),
+		    .key = mu_epilog_timeout_key(config, level)};
 	case STALL(BOOT):
-		return (struct timeout){power_timeout_sec(config, group->longest_node, true), "ResumeTimeout", cluster->leader_since_usec};
+		return (struct timeout){power_timeout_sec(config, group->longest_node, true), "ResumeTimeout",
+					cluster->leader_since_usec};
 	case STALL(POWER_DOWN):
-		return (struct timeout){power_timeout_sec(config, group->longest_node, false), .key = "SuspendTimeout"};
+		return (struct timeout){power_timeout_sec(config, group->longest_node, false),
+					.key = "SuspendTimeout"};
 	case STALL(SILENT):
 		return (struct timeout){mu_config_slurmd_timeout_sec(config), "SlurmdTimeout",
-					cluster->timeouts_from_usec ? cluster->timeouts_from_usec : cluster->leader_since_usec};
+					cluster->timeouts_from_usec ? cluster->timeouts_from_usec
+								    : cluster->leader_since_usec};
 	case STALL(FIRST_HEALTH_CHECK):
 		return (struct timeout){.sec = MU_HEALTH_CHECK_TIMEOUT_SEC};
 	default:
@@ -208,7 +223,8 @@ static bool complete_group(struct reader *r, const Mu__Config *config, size_t in
 	Mu__PhaseNodes *group = r->group[index];
 	struct timeout timeout = timeout_of(r->cluster, config, group);
 	int64_t from_usec = MU_MAX(group->since_usec, timeout.from_usec);
-	int64_t late_sec = MU_MIN((int64_t)mu_config_heartbeat_sec(config) * MISSED_HEARTBEATS, timeout.sec / 3);
+	int64_t late_sec =
+	    MU_MIN((int64_t)mu_config_heartbeat_sec(config) * MISSED_HEARTBEATS, timeout.sec / 3);
 
 	mu_hostlist_fold_sorted((const char *const *)(void *)r->names[index].data, group->node_count, &list);
 	group->node_list = mu_arena_strdup(r->a->arena, (char *)list.data);

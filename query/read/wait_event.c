@@ -38,7 +38,7 @@ int story_past(struct story *s, uint64_t pos, struct view_past **ret)
 	return code == MU_ENOENT || code == MU_ENOTREADY || code == MU_EBUSY ? 0 : code;
 }
 
-int story_read_entry(struct story *s, uint64_t pos, struct mu_buf *out)
+int story_read_entry(struct story *s, uint64_t pos, const uint32_t *only_part, struct mu_buf *out)
 {
 	MU_CLEANUP(view__archived_done) struct view_archived entry = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
@@ -48,7 +48,8 @@ int story_read_entry(struct story *s, uint64_t pos, struct mu_buf *out)
 	for (; code == 0 && event.part < entry.parts; event.part++) {
 		uint8_t kind;
 
-		if (entry.leaf[(size_t)event.part * VIEW_LEAF_BYTES] != VIEW_PART_EVENT)
+		if (entry.leaf[(size_t)event.part * VIEW_LEAF_BYTES] != VIEW_PART_EVENT ||
+		    (only_part && event.part != *only_part))
 			continue;
 		mu_buf_reset(&bytes);
 		code = view__archived_part(s->a->source.v, &entry, event.part, &kind, &bytes, s->a->err);
@@ -63,7 +64,8 @@ int story_read_entry(struct story *s, uint64_t pos, struct mu_buf *out)
 
 const Mu__Event *story_decode(struct story *s, const struct sch_logged_event *logged)
 {
-	return (Mu__Event *)mu_pb_unpack(&mu__event__descriptor, logged->bytes.data, logged->bytes.len, s->a->arena);
+	return (Mu__Event *)mu_pb_unpack(&mu__event__descriptor, logged->bytes.data, logged->bytes.len,
+					 s->a->arena);
 }
 
 /* ---- events ---- */
@@ -121,14 +123,18 @@ static Mu__WaitEventKind kind_of(const Mu__Event *e)
 	case MU__EVENT__KIND_RESERVATION_CHANGED:
 		if (e->reservation_changed->create)
 			return MU_WAIT_EVENT(RESERVATION_CREATED);
-		return e->reservation_changed->remove ? MU_WAIT_EVENT(RESERVATION_DELETED) : MU_WAIT_EVENT(RESERVATION_CHANGED);
+		return e->reservation_changed->remove ? MU_WAIT_EVENT(RESERVATION_DELETED)
+						      : MU_WAIT_EVENT(RESERVATION_CHANGED);
 	case MU__EVENT__KIND_PARTITION_UPDATE:
 		return MU_WAIT_EVENT(PARTITION_CHANGED);
 	case MU__EVENT__KIND_CONFIG_SET:
 	case MU__EVENT__KIND_LEVEL_RAISED:
+	case MU__EVENT__KIND_POWER_EXCLUSIONS:
 		return MU_WAIT_EVENT(CONFIGURATION_CHANGED);
 	case MU__EVENT__KIND_ACCOUNTS_CHANGED:
 		return MU_WAIT_EVENT(ACCOUNT_CHANGED);
+	case MU__EVENT__KIND_LEADER_ELECTED:
+		return MU_WAIT_EVENT(TIME);
 	default:
 		return MU_WAIT_EVENT(UNKNOWN);
 	}
@@ -147,7 +153,8 @@ static void name_accounting_change(const Mu__AccountsChanged *changed, Mu__WaitE
 	}
 }
 
-Mu__WaitEvent *story_describe_event(struct story *s, const struct sch_logged_event *logged, const Mu__Event *event)
+Mu__WaitEvent *story_describe_event(struct story *s, const struct sch_logged_event *logged,
+				    const Mu__Event *event)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf nodes = {0};
 	Mu__WaitEvent *row = story_new_event(s, kind_of(event), logged->at.pos, logged->at.time_usec);
@@ -156,7 +163,8 @@ Mu__WaitEvent *story_describe_event(struct story *s, const struct sch_logged_eve
 	view__moment_event_face(logged->bytes, &face);
 	view__moment_author(row->by, &face, logged->part, s->a->arena);
 	if (face.kind == MU__EVENT__KIND_NODE_UPDATE && event->node_update->n_node) {
-		mu_hostlist_fold((const char *const *)event->node_update->node, event->node_update->n_node, &nodes);
+		mu_hostlist_fold((const char *const *)event->node_update->node, event->node_update->n_node,
+				 &nodes);
 		row->name = mu_arena_strdup(s->a->arena, (char *)nodes.data);
 	} else if (face.kind == MU__EVENT__KIND_NODE_REGISTERED) {
 		row->name = row->by->host;
@@ -172,7 +180,8 @@ Mu__WaitEvent *story_describe_event(struct story *s, const struct sch_logged_eve
 
 uint32_t story_job_of(const Mu__Event *event, size_t index)
 {
-	if (event->kind_case == MU__EVENT__KIND_SUBMITTED || mu_wait_event_type(kind_of(event))->topic != MU_TOPIC_JOB)
+	if (event->kind_case == MU__EVENT__KIND_SUBMITTED ||
+	    mu_wait_event_type(kind_of(event))->topic != MU_TOPIC_JOB)
 		return 0;
 	struct mu_event_jobs jobs = mu_event_jobs(event);
 
@@ -213,7 +222,8 @@ bool story_redact_event(const struct story *s, Mu__WaitEvent *event)
 	    [MU_TOPIC_NODES] = VIEW_PRIVATE_NODES | VIEW_PRIVATE_EVENTS,
 	    [MU_TOPIC_RESERVATION] = VIEW_PRIVATE_RESERVATIONS,
 	    [MU_TOPIC_PARTITION] = VIEW_PRIVATE_PARTITIONS,
-	    [MU_TOPIC_ACCOUNTING] = VIEW_PRIVATE_ACCOUNTS | VIEW_PRIVATE_USERS | VIEW_PRIVATE_JOBS | VIEW_PRIVATE_USAGE,
+	    [MU_TOPIC_ACCOUNTING] =
+		VIEW_PRIVATE_ACCOUNTS | VIEW_PRIVATE_USERS | VIEW_PRIVATE_JOBS | VIEW_PRIVATE_USAGE,
 	    [MU_TOPIC_CONFIGURATION] = ~0u,
 	};
 	enum mu_wait_topic topic = mu_wait_event_type(event->kind)->topic;
@@ -223,7 +233,7 @@ bool story_redact_event(const struct story *s, Mu__WaitEvent *event)
 
 	if (is_private)
 		event->name = event->node_reason = NULL;
-	if (is_private || hides_users || !mu_why_is_request(event->by)) {
+	if (is_private || hides_users || topic == MU_TOPIC_NONE || !mu_why_is_request(event->by)) {
 		event->by->user = event->by->verifier = NULL;
 		event->by->has_uid = false;
 	}

@@ -20,14 +20,15 @@ struct story {
 int story_state_steps(struct answer *a, uint64_t pos, int64_t *ret);
 /* That state, for view__past_put; NULL if it is purged, or costs more steps than are left. */
 int story_past(struct story *s, uint64_t pos, struct view_past **ret);
-/* Appends each struct sch_logged_event of the entry at POS to OUT; none if it is purged. */
-int story_read_entry(struct story *s, uint64_t pos, struct mu_buf *out);
+/* Appends each struct sch_logged_event of the entry at POS to OUT; none if it is purged. ONLY_PART may be NULL. */
+int story_read_entry(struct story *s, uint64_t pos, const uint32_t *only_part, struct mu_buf *out);
 /* NULL if it does not decode. */
 const Mu__Event *story_decode(struct story *s, const struct sch_logged_event *logged);
 
 Mu__WaitEvent *story_new_event(struct story *s, Mu__WaitEventKind kind, uint64_t pos, int64_t time_usec);
 /* LOGGED with its kind, name and author, but without a job. */
-Mu__WaitEvent *story_describe_event(struct story *s, const struct sch_logged_event *logged, const Mu__Event *event);
+Mu__WaitEvent *story_describe_event(struct story *s, const struct sch_logged_event *logged,
+				    const Mu__Event *event);
 /* The ID of the job number INDEX that EVENT changes or ends; 0 after the last. */
 uint32_t story_job_of(const Mu__Event *event, size_t index);
 

@@ -31,12 +31,12 @@ struct period {
 
 struct search {
 	struct story *s;
-	struct mu_map things; /* key_of -> struct period */
-	struct period period; /* of the obstacles that are being added */
-	uint64_t pos;	      /* of the action that is being matched */
-	struct mu_map nodes;  /* of the partitions in which the job lacked nodes */
+	struct mu_map things;	    /* key_of -> struct period */
+	struct period period;	    /* of the obstacles that are being added */
+	uint64_t pos;		    /* of the action that is being matched */
+	struct mu_map nodes;	    /* of the partitions in which the job lacked nodes */
 	struct mu_map reservations; /* position -> the name of the one that changed there */
-	struct mu_map parents; /* of accounts, by name */
+	struct mu_map parents;	    /* of accounts, by name */
 	size_t node_origins;
 	int code; /* the first error */
 };
@@ -58,7 +58,8 @@ static void note_error(struct search *o, int code)
 static bool is_told(const Mu__WaitStory *row, const Mu__Moment *by)
 {
 	for (size_t i = 0; i < row->n_step + row->n_origin; i++) {
-		const Mu__WaitEvent *told = i < row->n_step ? row->step[i]->cause : row->origin[i - row->n_step];
+		const Mu__WaitEvent *told =
+		    i < row->n_step ? row->step[i]->cause : row->origin[i - row->n_step];
 
 		if (told && told->by->pos == by->pos && told->by->part == by->part)
 			return true;
@@ -81,7 +82,8 @@ static bool add_origin(struct search *o, Mu__WaitEvent *event)
 /* ASPECT ends at its first space. */
 static const char *key_of(struct search *o, enum thing_kind kind, const char *name, const char *aspect)
 {
-	return mu_arena_printf(o->s->a->arena, "%d %.*s %s", kind, (int)strcspn(aspect, " "), aspect, name ? name : "");
+	return mu_arena_printf(o->s->a->arena, "%d %.*s %s", kind, (int)strcspn(aspect, " "), aspect,
+			       name ? name : "");
 }
 
 static const char *job_name(struct search *o, uint32_t id)
@@ -95,9 +97,11 @@ static void want(struct search *o, enum thing_kind kind, const char *name, const
 	struct period *known = mu_map_get_str(&o->things, key);
 
 	if (known)
-		*known = (struct period){MU_MIN(known->from_pos, o->period.from_pos), MU_MAX(known->to_pos, o->period.to_pos)};
+		*known = (struct period){MU_MIN(known->from_pos, o->period.from_pos),
+					 MU_MAX(known->to_pos, o->period.to_pos)};
 	else
-		mu_map_put(&o->things, key, strlen(key), mu_arena_dup(o->s->a->arena, &o->period, sizeof o->period));
+		mu_map_put(&o->things, key, strlen(key),
+			   mu_arena_dup(o->s->a->arena, &o->period, sizeof o->period));
 }
 
 static const char *association_name(struct search *o, const char *account, const char *user)
@@ -143,11 +147,13 @@ static void want_rival(struct search *o, uint32_t id)
 static int note_parent(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
 {
 	struct search *o = arg;
-	struct mu_view account = pick_bytes(row, PB_AssocRow_account), parent = pick_bytes(row, PB_AssocRow_parent);
+	struct mu_view account = pick_bytes(row, PB_AssocRow_account),
+		       parent = pick_bytes(row, PB_AssocRow_parent);
 
 	if (account.len && parent.len)
-		mu_map_put(&o->parents, account.data, account.len,
-			   mu_arena_printf(o->s->a->arena, "%.*s", (int)parent.len, (const char *)parent.data));
+		mu_map_put(
+		    &o->parents, account.data, account.len,
+		    mu_arena_printf(o->s->a->arena, "%.*s", (int)parent.len, (const char *)parent.data));
 	return 0;
 }
 
@@ -157,8 +163,11 @@ static const char *parent_of(struct search *o, const char *account)
 	struct answer *a = o->s->a;
 
 	if (!o->parents.count)
-		note_error(o, source_each(&a->source, SCH_ROW_ASSOC, (struct mu_view){0}, (struct mu_view){0}, note_parent, o, a->err));
-	return mu_map_get_str(&o->parents, account);
+		note_error(o, source_each(&a->source, SCH_ROW_ASSOC, (struct mu_view){0}, (struct mu_view){0},
+					  note_parent, o, a->err));
+	const char *parent = mu_map_get_str(&o->parents, account);
+
+	return parent || !differs(account, "root") ? parent : "root";
 }
 
 static void want_limit(struct search *o, const Mu__WaitLimit *limit)
@@ -184,18 +193,13 @@ static const Mu__Event *read_event(struct search *o, uint64_t pos, uint32_t part
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf entry = {0};
 
-	note_error(o, story_read_entry(o->s, pos, &entry));
+	note_error(o, story_read_entry(o->s, pos, &part, &entry));
 	const struct sch_logged_event *logged = (const void *)entry.data;
+	const Mu__Event *event = entry.len ? story_decode(o->s, logged) : NULL;
 
-	for (size_t i = 0; i < entry.len / sizeof *logged; i++) {
-		const Mu__Event *event = logged[i].part == part ? story_decode(o->s, &logged[i]) : NULL;
-
-		if (event) {
-			*ret_row = story_describe_event(o->s, &logged[i], event);
-			return event;
-		}
-	}
-	return NULL;
+	if (event)
+		*ret_row = story_describe_event(o->s, logged, event);
+	return event;
 }
 
 /* Nodes also leave service without an action, but their rows say when. */
@@ -204,7 +208,8 @@ static void add_outage(struct search *o, const Mu__WaitNode *node)
 	struct answer *a = o->s->a;
 	uint64_t pos = 0;
 
-	if (!node->reason_usec || o->node_origins == NODE_ORIGINS_MAX || view_pos_at(a->source.v, node->reason_usec - 1, &pos, &(struct mu_err){0}))
+	if (!node->reason_usec || o->node_origins == NODE_ORIGINS_MAX ||
+	    view_pos_at(a->source.v, node->reason_usec - 1, &pos, &(struct mu_err){0}))
 		return;
 	Mu__Moment **life;
 	size_t count = 0;
@@ -212,7 +217,8 @@ static void add_outage(struct search *o, const Mu__WaitNode *node)
 	note_error(o, answer_life(a, 0, node->name, pos, 1, &life, &count));
 	if (!count || life[0]->time_usec != node->reason_usec)
 		return;
-	Mu__WaitEvent *event = story_new_event(o->s, MU_WAIT_EVENT(NODES_OUT), life[0]->pos, life[0]->time_usec);
+	Mu__WaitEvent *event =
+	    story_new_event(o->s, MU_WAIT_EVENT(NODES_OUT), life[0]->pos, life[0]->time_usec);
 
 	note_error(o, answer_cause(a, event->by, 0, node->name, false));
 	Mu__WaitEvent *request = NULL;
@@ -232,7 +238,8 @@ static void add_last_hold(struct search *o, uint32_t id)
 	size_t count = 0;
 
 	note_error(o, answer_life(o->s->a, id, NULL, 0, MOMENTS_MAX, &life, &count));
-	for (size_t i = 0, last_reason = REASON_None; i < count && life[i]->job && life[i]->pos <= o->period.to_pos; i++) {
+	for (size_t i = 0, last_reason = REASON_None;
+	     i < count && life[i]->job && life[i]->pos <= o->period.to_pos; i++) {
 		uint32_t reason = life[i]->job->reason;
 
 		if (reason != last_reason && (reason == REASON_JobHeldUser || reason == REASON_JobHeldAdmin))
@@ -281,6 +288,9 @@ static void want_by_kind(struct search *o, const Mu__Obstacle *obstacle)
 
 static void want_obstacle(struct search *o, const Mu__Obstacle *obstacle)
 {
+	if (obstacle->item &&
+	    o->s->why->failed_dependency) /* What it was like before it failed would mislead. */
+		return;
 	want_by_kind(o, obstacle);
 	want_limit(o, obstacle->limit);
 	want_limit(o, obstacle->other_limit);
@@ -311,7 +321,8 @@ static void add_partition_nodes(struct search *o, const char *name)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf row = {0};
 	struct answer *a = o->s->a;
-	int code = source_get(&a->source, SCH_ROW_PARTITION, (struct mu_view){(const uint8_t *)name, strlen(name)}, &row, a->err);
+	int code = source_get(&a->source, SCH_ROW_PARTITION,
+			      (struct mu_view){(const uint8_t *)name, strlen(name)}, &row, a->err);
 	struct mu_view conf = pick_bytes((struct mu_view){row.data, row.len}, PB_PartitionRow_conf);
 
 	if (code != MU_ENOENT)
@@ -327,14 +338,18 @@ static bool takes_nodes(const struct search *o, struct mu_view row)
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const Mu__JobRow *job = o->s->why->job;
 	int64_t start_usec = MU_MAX(o->s->row->step[0]->start_usec, o->s->end_usec);
-	int64_t ahead_sec = ((int64_t)pick_number(row, PB_ReservationRow_start_usec) - start_usec) / SECOND_USEC;
+	int64_t ahead_sec =
+	    ((int64_t)pick_number(row, PB_ReservationRow_start_usec) - start_usec) / SECOND_USEC;
 	struct mu_view list = pick_bytes(row, PB_ReservationRow_nodes);
 	char **names;
 	size_t count;
 
-	if ((int64_t)pick_number(row, PB_ReservationRow_end_usec) <= job->submit_usec || (job->time_limit_sec >= 0 && ahead_sec >= job->time_limit_sec))
+	if ((int64_t)pick_number(row, PB_ReservationRow_end_usec) <= job->submit_usec ||
+	    (job->time_limit_sec >= 0 && ahead_sec >= job->time_limit_sec))
 		return false;
-	if (!list.len || mu_hostlist_expand(mu_arena_printf(&arena, "%.*s", (int)list.len, (const char *)list.data), ANSWER_HOSTS_MAX, &arena, &names, &count, NULL))
+	if (!list.len ||
+	    mu_hostlist_expand(mu_arena_printf(&arena, "%.*s", (int)list.len, (const char *)list.data),
+			       ANSWER_HOSTS_MAX, &arena, &names, &count, NULL))
 		return false;
 	while (count && !mu_map_get_str(&o->nodes, names[count - 1]))
 		count--;
@@ -391,7 +406,8 @@ static void want_all(struct search *o)
 	for (size_t i = why->n_span; i--;) {
 		const Mu__WaitSpan *span = why->span[i];
 
-		o->period = (struct period){span->by->pos, i + 1 < why->n_span ? why->span[i + 1]->by->pos : o->s->end_pos};
+		o->period = (struct period){span->by->pos,
+					    i + 1 < why->n_span ? why->span[i + 1]->by->pos : o->s->end_pos};
 		want_wait(o, span->has_to_usec ? span->wait : why->wait);
 	}
 	for (size_t i = 0; i < row->n_step; i++) {
@@ -439,9 +455,11 @@ static bool sets_limit(struct search *o, enum thing_kind kind, const char *owner
 	if (!limits)
 		return false;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
-		if (mu_field_count(&limits->base, mu_field_named(&limits->base, rows[i].field)) && sets(o, kind, owner, rows[i].names))
+		if (mu_field_count(&limits->base, mu_field_named(&limits->base, rows[i].field)) &&
+		    sets(o, kind, owner, rows[i].names))
 			return true;
-	return (limits->n_quota_tres || limits->n_borrow_tres || limits->n_lend_tres) && sets(o, kind, owner, "Quota");
+	return (limits->n_quota_tres || limits->n_borrow_tres || limits->n_lend_tres) &&
+	       sets(o, kind, owner, "Quota");
 }
 
 static bool matches_accounting(struct search *o, const Mu__AccountsChange *change)
@@ -449,26 +467,36 @@ static bool matches_accounting(struct search *o, const Mu__AccountsChange *chang
 	if (change->kind_case == MU__ACCOUNTS_CHANGE__KIND_QOS) {
 		const Mu__QosPut *qos = change->qos;
 
-		return sets_limit(o, QOS, qos->name, qos->limits) || ((qos->has_priority || qos->set_preempt) && sets(o, QOS, qos->name, "Priority"));
+		return sets_limit(o, QOS, qos->name, qos->limits) ||
+		       ((qos->has_priority || qos->set_preempt) && sets(o, QOS, qos->name, "Priority"));
 	}
 	if (change->kind_case != MU__ACCOUNTS_CHANGE__KIND_ASSOC)
 		return false;
 	const Mu__AssocPut *assoc = change->assoc;
 	const char *name = association_name(o, assoc->account, assoc->user);
-	bool sets_priority = !assoc->create && (assoc->has_priority || assoc->has_shares || assoc->reset_usage);
+	bool sets_priority =
+	    !assoc->create && (assoc->has_priority || assoc->has_shares || assoc->reset_usage);
 
-	return sets_limit(o, ACCOUNT, name, assoc->limits) || (sets_priority && sets(o, ACCOUNT, name, "Priority")) ||
+	return sets_limit(o, ACCOUNT, name, assoc->limits) ||
+	       (sets_priority && sets(o, ACCOUNT, name, "Priority")) ||
 	       ((assoc->set_qos || assoc->set_qos_delta) && sets(o, ACCOUNT, name, "QOS"));
+}
+
+static bool packs_to(const ProtobufCMessage *message, struct mu_view packed)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
+
+	if (protobuf_c_message_get_packed_size(message) != packed.len)
+		return false;
+	mu_pb_pack(message, &bytes);
+	return !packed.len || memcmp(packed.data, bytes.data, packed.len) == 0;
 }
 
 /* Whether the packed configuration OLD has MESSAGE in its field NUMBER. */
 static bool has_line(struct mu_view old, uint32_t number, const ProtobufCMessage *message)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
-
-	mu_pb_pack(message, &bytes);
 	for (struct pick field; pick_next(&old, &field);)
-		if (field.number == number && bytes.len && field.bytes.len == bytes.len && memcmp(field.bytes.data, bytes.data, bytes.len) == 0)
+		if (field.number == number && packs_to(message, field.bytes))
 			return true;
 	return false;
 }
@@ -476,8 +504,10 @@ static bool has_line(struct mu_view old, uint32_t number, const ProtobufCMessage
 static bool has_same_nodes(struct mu_view old, const Mu__PartitionConf *part)
 {
 	for (struct pick field; pick_next(&old, &field);)
-		if (field.number == PB_Config_partition && pick_equals(pick_bytes(field.bytes, PB_PartitionConf_name), part->name))
-			return pick_equals(pick_bytes(field.bytes, PB_PartitionConf_nodes), part->nodes ? part->nodes : "");
+		if (field.number == PB_Config_partition &&
+		    pick_equals(pick_bytes(field.bytes, PB_PartitionConf_name), part->name))
+			return pick_equals(pick_bytes(field.bytes, PB_PartitionConf_nodes),
+					   part->nodes ? part->nodes : "");
 	return false;
 }
 
@@ -488,19 +518,22 @@ static bool matches_difference(struct search *o, struct mu_view old, const Mu__C
 
 		if (!part->name || has_line(old, PB_Config_partition, &part->base))
 			continue;
-		if (sets(o, PARTITION, part->name, "") || (!has_same_nodes(old, part) && sets(o, PARTITION, part->name, "Nodes")))
+		if (sets(o, PARTITION, part->name, "") ||
+		    (!has_same_nodes(old, part) && sets(o, PARTITION, part->name, "Nodes")))
 			return true;
 	}
 	for (size_t i = 0; i < config->n_key; i++) {
 		const char *key = config->key[i]->key;
 
-		if (key && !has_line(old, PB_Config_key, &config->key[i]->base) && sets(o, CLUSTER, NULL, strstr(key, "Priority") == key ? "Priority" : key))
+		if (key && !has_line(old, PB_Config_key, &config->key[i]->base) &&
+		    sets(o, CLUSTER, NULL, strstr(key, "Priority") == key ? "Priority" : key))
 			return true;
 	}
-	if (!mu_map_get_str(&o->things, key_of(o, CLUSTER, NULL, "Nodes")))
-		return false;
-	for (size_t i = 0; i < config->n_node; i++)
-		if (!has_line(old, PB_Config_node, &config->node[i]->base))
+	size_t count = 0;
+
+	for (struct pick field; pick_next(&old, &field);)
+		if (field.number == PB_Config_node &&
+		    (count == config->n_node || !packs_to(&config->node[count++]->base, field.bytes)))
 			return sets(o, CLUSTER, NULL, "Nodes");
 	return false;
 }
@@ -515,7 +548,8 @@ static bool matches_configuration(struct search *o, const Mu__Config *config)
 		return false;
 	(void)sch_row_pack(past->state, &(struct sch_key){.kind = SCH_ROW_CONFIG}, &row);
 	view__past_put(o->s->a->source.v, past);
-	return config && matches_difference(o, pick_bytes((struct mu_view){row.data, row.len}, PB_ConfigRow_config), config);
+	return config && matches_difference(
+			     o, pick_bytes((struct mu_view){row.data, row.len}, PB_ConfigRow_config), config);
 }
 
 static bool matches_partition(struct search *o, const Mu__PartitionUpdate *update)
@@ -526,7 +560,8 @@ static bool matches_partition(struct search *o, const Mu__PartitionUpdate *updat
 		return false;
 	bool may_lose_nodes = !update->create && (conf->nodes || update->nodes_less);
 
-	return sets(o, PARTITION, conf->name, "") || (may_lose_nodes && sets(o, PARTITION, conf->name, "Nodes"));
+	return sets(o, PARTITION, conf->name, "") ||
+	       (may_lose_nodes && sets(o, PARTITION, conf->name, "Nodes"));
 }
 
 static bool matches_reservation(struct search *o, Mu__WaitEvent *row)
@@ -536,7 +571,8 @@ static bool matches_reservation(struct search *o, Mu__WaitEvent *row)
 	const char *key = key_of(o, RESERVATION, row->name, "");
 	bool is_wanted = sets(o, RESERVATION, row->name, "");
 
-	if (is_wanted && row->kind == MU_WAIT_EVENT(RESERVATION_CREATED)) /* An older one of that name is another. */
+	if (is_wanted &&
+	    row->kind == MU_WAIT_EVENT(RESERVATION_CREATED)) /* An older one of that name is another. */
 		mu_map_del(&o->things, key, strlen(key));
 	return sets(o, RESERVATION, row->name, "Nodes") || is_wanted;
 }
@@ -545,8 +581,11 @@ static bool matches_job(struct search *o, const Mu__Event *event, Mu__WaitEvent 
 {
 	uint32_t id;
 
+	if (row->kind == MU_WAIT_EVENT(JOB_RELEASED) || row->kind == MU_WAIT_EVENT(JOB_RESUMED))
+		return false;
 	for (size_t i = 0; (id = story_job_of(event, i)); i++)
-		if (sets(o, JOB, job_name(o, id), row->kind == MU_WAIT_EVENT(JOB_PRIORITY) ? "Priority" : "")) {
+		if (sets(o, JOB, job_name(o, id),
+			 row->kind == MU_WAIT_EVENT(JOB_PRIORITY) ? "Priority" : "")) {
 			note_error(o, story_find_job(o->s, id, &row->job));
 			return true;
 		}
@@ -568,7 +607,8 @@ static bool matches(struct search *o, const Mu__Event *event, Mu__WaitEvent *row
 	case MU__EVENT__KIND_RESERVATION_CHANGED:
 		return matches_reservation(o, row);
 	case MU__EVENT__KIND_NODE_UPDATE:
-		return (event->node_update->set_feature || event->node_update->set_active || event->node_update->set_gres) &&
+		return (event->node_update->set_feature || event->node_update->set_active ||
+			event->node_update->set_gres) &&
 		       sets(o, CLUSTER, NULL, "Nodes");
 	default:
 		return matches_job(o, event, row);
@@ -595,7 +635,8 @@ static void search_actions(struct search *o)
 
 	mu_put_be64(last + 1, (uint64_t)s->end_usec + 1);
 	view__scan_back(s->a->source.v, VIEW_INDEX, (struct mu_view){last, sizeof last}, &scan);
-	for (size_t seen = 0; seen < ACTS_SEEN_MAX && view__scan_valid(&scan); seen++, view__scan_prev(&scan)) {
+	for (size_t seen = 0; seen < ACTS_SEEN_MAX && view__scan_valid(&scan);
+	     seen++, view__scan_prev(&scan)) {
 		struct mu_view key = view__scan_key(&scan), act = view__scan_value(&scan);
 
 		if (o->code || read == ACTS_READ_MAX || s->row->n_origin == ORIGINS_MAX)
@@ -603,7 +644,8 @@ static void search_actions(struct search *o)
 		if (key.len != ACT_KEY_BYTES || key.data[0] != VIEW_ACT_INDEX ||
 		    (int64_t)mu_get_be64(key.data + 1) < s->why->job->submit_usec - LOOK_BACK_USEC)
 			break;
-		if (pick_number(act, PB_Moment_code) || pick_number(act, PB_Moment_event) == MU__EVENT__KIND_JOB_SIGNAL)
+		if (pick_number(act, PB_Moment_code) ||
+		    pick_number(act, PB_Moment_event) == MU__EVENT__KIND_JOB_SIGNAL)
 			continue;
 		o->pos = mu_get_be64(key.data + 9);
 		try_action(o, mu_get_be32(key.data + 17));

@@ -42,9 +42,11 @@ static bool is_replanning(const Mu__PlanStep *step, const Mu__Moment *next)
 {
 	if (step->start_usec)
 		return false;
-	bool gets_start = next && next->job && (next->job->plan_start_usec || next->job->state == JOB_RUNNING);
+	bool gets_start =
+	    next && next->job && (next->job->plan_start_usec || next->job->state == JOB_RUNNING);
 
-	return step->reason == REASON_None || (gets_start && next->time_usec - step->time_usec < REPLANNING_USEC);
+	return step->reason == REASON_None ||
+	       (gets_start && next->time_usec - step->time_usec < REPLANNING_USEC);
 }
 
 static bool is_move(const Mu__PlanStep *from, const Mu__PlanStep *to)
@@ -70,7 +72,8 @@ static void add_step(struct story *s, Mu__PlanStep step)
 	if (last && !step.started && !is_move(last, &step))
 		return;
 	/* A plan that follows the clock is one move. */
-	if (last && !last->first && story_is_overdue(last, &step) && story_is_overdue(row->step[row->n_step - 2], last)) {
+	if (last && !last->first && story_is_overdue(last, &step) &&
+	    story_is_overdue(row->step[row->n_step - 2], last)) {
 		row->n_step--;
 		last = row->step[row->n_step - 1];
 	}
@@ -223,7 +226,8 @@ static bool started_during_wait(const struct story *s, const Mu__JobRow *other)
 	for (size_t i = 0; i < s->why->n_span && other->start_usec; i++) {
 		const Mu__WaitSpan *span = s->why->span[i];
 
-		if (span->from_usec <= other->start_usec && (!span->has_to_usec || other->start_usec < span->to_usec))
+		if (span->from_usec <= other->start_usec &&
+		    (!span->has_to_usec || other->start_usec < span->to_usec))
 			return true;
 	}
 	return false;
@@ -270,9 +274,11 @@ static int find_later_jobs(struct story *s)
 		missing = other ? 0 : missing + 1;
 		if (other && other->submit_pos > s->end_pos)
 			break;
-		if (!other || other->submit_pos <= job->submit_pos || !answer_may_see(s->a, other->uid, other->account))
+		if (!other || other->submit_pos <= job->submit_pos ||
+		    !answer_may_see(s->a, other->uid, other->account))
 			continue;
-		if (other->start_pos <= s->end_pos && started_during_wait(s, other) && is_rival(job, &nodes, other))
+		if (other->start_pos <= s->end_pos && started_during_wait(s, other) &&
+		    is_rival(job, &nodes, other))
 			count_later_job(s, other, named);
 	}
 	s->row->has_later_cut = s->row->later_cut = offset > LATER_EXAMINED;
@@ -285,14 +291,15 @@ static int find_later_jobs(struct story *s)
 /* Many users ask about pending jobs, and often. */
 static int64_t allowed_steps(const Mu__Query *query, const Mu__WhyRow *why)
 {
-	enum { PENDING = 4, PAST = 16, THOROUGH = 64 };
+	enum { PENDING = 4, PAST = 16, THOROUGH = 32 };
 
 	if (query->all_periods)
 		return (int64_t)THOROUGH * SCH_WHY_STEPS;
 	return (int64_t)(why->wait ? PENDING : PAST) * SCH_WHY_STEPS;
 }
 
-int answer_wait_story(struct answer *a, Mu__Moment *const *life, size_t count, uint64_t own_pos, Mu__WhyRow *why)
+int answer_wait_story(struct answer *a, Mu__Moment *const *life, size_t count, uint64_t own_pos,
+		      Mu__WhyRow *why)
 {
 	struct story s = {.a = a, .why = why, .own_pos = own_pos, .steps_left = allowed_steps(a->query, why)};
 

@@ -8,6 +8,7 @@
 /* Adds the story to WHY, which has its periods and obstacles. LIFE has the COUNT moments of the job; those before
  * OWN_POS are its array's. The result has only what the caller may see. The caller must hold no past state.
  * 0 or a database error. */
-int answer_wait_story(struct answer *a, Mu__Moment *const *life, size_t count, uint64_t own_pos, Mu__WhyRow *why);
+int answer_wait_story(struct answer *a, Mu__Moment *const *life, size_t count, uint64_t own_pos,
+		      Mu__WhyRow *why);
 
 #endif

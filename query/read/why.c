@@ -596,7 +596,8 @@ static int find_help(struct why *w, const struct sch_state *st, void *arg)
 		w->steps_left = SCH_WHY_STEPS / 4;
 	int code = sch_explain_help(st, w->id, by ? by : sch_now_usec(st), &w->steps_left, w->a->arena, &w->row);
 
-	if (code == 0 && !by && start_to_beat(w))
+	/* Clients that know no story take every change for one that starts the job at once. */
+	if (code == 0 && !by && w->a->query->with_story && start_to_beat(w))
 		sch_explain_sooner(st, w->id, start_to_beat(w), &w->steps_left, w->a->arena, &w->row);
 	return code;
 }

@@ -39,7 +39,8 @@ static struct trial run_trial(const struct sch_state *st, const struct sch_plan_
 
 		while (sch_pos(trial.st) + 1 < e->at.pos) /* An entry may have no event. */
 			sch_entry_done(trial.st, sch_pos(trial.st) + 1, sch_now_usec(trial.st), &changes);
-		(void)sch_evolve(trial.st, &e->at, e->bytes.data, e->bytes.len, &verdict, &changes, &(struct mu_err){0});
+		(void)sch_evolve(trial.st, &e->at, e->bytes.data, e->bytes.len, &verdict, &changes,
+				 &(struct mu_err){0});
 		trial.last_job = verdict.job;
 		if (i + 1 == count || e[1].at.pos != e->at.pos) {
 			sch_entry_done(trial.st, e->at.pos, e->at.time_usec, &changes);
@@ -89,8 +90,8 @@ static enum service service_of(const struct sch_node *n)
 	return n->row->base_state == NODE_DOWN ? DOWN : TAKES_NO_JOBS;
 }
 
-static void compare_nodes(const struct sch_state *before, const struct sch_state *after, struct mu_arena *arena,
-			  struct sch_move_cause *cause)
+static void compare_nodes(const struct sch_state *before, const struct sch_state *after,
+			  struct mu_arena *arena, struct sch_move_cause *cause)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits out = {0};
 	MU_CLEANUP(mu_bits_free) struct mu_bits back = {0};
@@ -115,11 +116,13 @@ static void compare_nodes(const struct sch_state *before, const struct sch_state
 }
 
 /* Adds the planned or allocated nodes of JOB to NAMES. */
-static void add_nodes(const struct sch_state *st, const struct sch_job *job, struct mu_arena *arena, struct mu_map *names)
+static void add_nodes(const struct sch_state *st, const struct sch_job *job, struct mu_arena *arena,
+		      struct mu_map *names)
 {
 	struct sch_pick *pick = NULL;
 	Mu__TaskPlan plan = sch__task_plan(job, 0);
-	uint32_t count = job->state == JOB_PENDING ? sch__task_plan_picks(st, &plan, arena, &pick) : job->run->alloc_count;
+	uint32_t count =
+	    job->state == JOB_PENDING ? sch__task_plan_picks(st, &plan, arena, &pick) : job->run->alloc_count;
 
 	for (uint32_t i = 0; i < count; i++) {
 		const struct sch_node *n = pick ? pick[i].node : job->run->alloc[i].node;
@@ -143,17 +146,20 @@ static bool uses_any(const struct sch_state *st, const struct sch_job *job, cons
 	return false;
 }
 
-static uint32_t find_overtaker(const struct sch_state *before, const struct sch_state *after, uint32_t id, struct mu_arena *arena)
+static uint32_t find_overtaker(const struct sch_state *before, const struct sch_state *after, uint32_t id,
+			       struct mu_arena *arena)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map nodes = {0};
-	int64_t old_usec = start_of(before, sch__job(before, id)), new_usec = start_of(after, sch__job(after, id));
+	int64_t old_usec = start_of(before, sch__job(before, id)),
+		new_usec = start_of(after, sch__job(after, id));
 	uint64_t key = 0;
 
 	if (new_usec <= old_usec)
 		return 0;
 	add_nodes(before, sch__job(before, id), arena, &nodes);
 	for (const struct sch_job *j; (j = sch__job_from(after, key + 1, &key));) {
-		bool went_ahead = start_of(before, sch__job(before, j->id)) > old_usec && start_of(after, j) < new_usec;
+		bool went_ahead =
+		    start_of(before, sch__job(before, j->id)) > old_usec && start_of(after, j) < new_usec;
 
 		if (went_ahead && !mu_job_state_ended(j->state) && uses_any(after, j, &nodes))
 			return j->id;
@@ -185,12 +191,14 @@ bool sch_explain_move(const struct sch_state *st, const struct sch_plan_move *mo
 	}
 	if (!before.st || !after.st)
 		return false;
-	MU_CLEANUP(trial_done) struct trial without =
+	MU_CLEANUP(trial_done)
+	struct trial without =
 	    run_trial(st, move, before.count, move->event[before.count].at.time_usec, steps_left);
 
 	if (!without.st)
 		return false;
-	*ret = (struct sch_move_cause){.index = before.count, .is_time = has_moved(without.st, move), .submitted = after.last_job};
+	*ret = (struct sch_move_cause){
+	    .index = before.count, .is_time = has_moved(without.st, move), .submitted = after.last_job};
 	const struct sch_state *result = ret->is_time ? without.st : after.st;
 
 	ret->overtaker = find_overtaker(before.st, result, move->job, arena);

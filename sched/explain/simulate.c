@@ -253,8 +253,9 @@ int64_t sch__simulate_start(struct sch_state *copy, uint32_t id, const uint32_t 
 
 void sch__simulate_cycles(struct sch_state *copy, int64_t time_usec, int64_t *steps_left)
 {
-	struct simulation s = {
-	    .st = copy, .now_usec = time_usec ? time_usec : copy->cluster->now_usec, .steps_left = *steps_left};
+	struct simulation s = {.st = copy,
+			       .now_usec = time_usec ? time_usec : copy->cluster->now_usec,
+			       .steps_left = *steps_left};
 
 	if (time_usec)
 		tick(&s);

@@ -91,6 +91,8 @@ def test_advice_by_time_saved(t):
     said = c.run("muster", "why", job, "--what-would-help", user=USER).ok().out
     advice = re.findall(r"JobId=\d+ (\S+) .*; saves (\d\d):(\d\d)", said)
     equal([(change, round(int(hours) + int(minutes) / 60)) for change, hours, minutes in advice], [("QOS=urgent", 10), ("NumNodes=1", 8)], said)
+    why = json.loads(c.run("muster", "why", job, "--what-would-help", "--json=2").ok().out)
+    equal((why["what_would_help"], len(why["what_would_help_later"])), ([], 2), "the changes for a start now, and later")
     c.run("scancel", "-u", "root," + USER).ok()
 
 
@@ -106,6 +108,6 @@ def test_sbatch_says_never(t):
                            stderr=stderr, check=True)
             print("end", file=stderr, flush=True)
             return "".join(iter(terminal.readline, "end\n"))
-    has(on_terminal("-t3-0"), "can never start", "MaxTime=1-00:00:00", "What helps: ")
+    has(wait_until("an answer in time", 60, lambda: on_terminal("-t3-0")), "can never start", "MaxTime=1-00:00:00", "What helps: ")
     equal([on_terminal("-t3-0", "-Q"), on_terminal("-t10", "-H")], ["", ""], "the messages with --quiet, and for a job that can start")
     equal(c.run("sbatch", "-t3-0", "--wrap", "true").ok().err, "", "the messages without a terminal")

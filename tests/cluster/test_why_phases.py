@@ -112,14 +112,14 @@ def test_why_site_programs(t):
 
 @test(sizes="ci full", prolog=False, seconds=240)
 def test_why_silence_and_boot(t):
-    c = t.cluster(controllers=1, nodes=2, settings={"SlurmdTimeout": 45, "RebootProgram": "/bin/true", "ResumeTimeout": 400, "KillWait": 1})
+    c = t.cluster(controllers=1, nodes=2, settings={"SlurmdTimeout": 60, "RebootProgram": "/bin/true", "ResumeTimeout": 400, "KillWait": 1})
     running = c.sbatch("--exclusive", "-wn1", "-t10", "--wrap", "touch began; sleep 300", user=USER)
     c.read("began", 60)
     job = c.sbatch("-wn1", "-t10", "--wrap", "true", user=USER)
-    c.kill("n1")
     booting = c.sbatch("--reboot", "-wn2", "--wrap", "true")
     (group,) = wait_phases(c, booting, booting="n2")
     equal(allowed_sec(group), 400, "the limit of the boot")
+    c.kill("n1")
     wait_said(c, running, "Phase on n1: silent since 2", "(SlurmdTimeout)")
     wait_said(c, job, "It waits for an agent that does not respond on n1", "n1 stopped responding, @")
     c.start("n1")

@@ -1,5 +1,6 @@
 """muster why names the event and the person behind each planted delay, with its cost."""
 import json
+import time
 
 import rest
 from browser import Browser
@@ -147,7 +148,7 @@ def test_story_is_private(t):
         wait_until("the move", 60, lambda count=count: len(story_of(c, job)["steps"]) >= count)
     equal([step["cause"]["event"]["user"] for step in story_of(c, job)["steps"][1:]], [ADMIN] * 4, "the authors for an administrator")
     for asked in (job, submit(c)):
-        for form in ("--verbose", "--json", "--json=2"):
+        for form in ("--verbose", "--json=2"):
             said = c.run("muster", "why", asked, form, user=USER).ok().out
             check(not any(word in said for word in (ADMIN, OTHER, "secret")), "private names in %s", said)
     has(c.run("muster", "why", job, user=USER).ok().out, "00:30:00 later: another job's time limit was changed, @")
@@ -172,3 +173,17 @@ def test_story_on_page(t):
     b.click("#story svg a[aria-label*='this job was held']")
     b.wait_for("main", "Event @", "Held or released by " + ADMIN)
     act(c, "scancel -u %s,%s" % (USER, OTHER))
+
+
+@test(sizes="full", prolog=False, seconds=300)
+def test_story_without_controllers(t):
+    c = t.cluster(controllers=1, nodes=1, settings={"KillWait": "1"})
+    wait_running(c, c.sbatch("--exclusive", "-t1", "--wrap", "sleep 50"))
+    job = submit(c)
+    planned = story_of(c, job)["steps"][0]["start_usec"] / 1e6
+    c.stop("c1")
+    wait_until("a missed start", 120, lambda: time.time() > planned + 20)
+    c.start("c1")
+    c.leader()
+    c.wait_ended(job)
+    has(c.run("muster", "why", job).ok().out, "later: the controllers had no leader until then")

@@ -44,11 +44,7 @@ bool agent_prog_reaped(struct agent *a, pid_t pid); /* false: it was none of the
 void agent_prog_timer(struct agent *a);
 int64_t agent_prog_due(struct agent *a);
 
-enum {
-	PROGS_MAX = 2 * AGENT_ATTEMPTS_MAX,
-	FENCE_LIMIT_SEC = 300,
-	CLEAR_LIMIT_SEC = 60
-};
+enum { PROGS_MAX = 2 * AGENT_ATTEMPTS_MAX, FENCE_LIMIT_SEC = 300, CLEAR_LIMIT_SEC = 60 };
 
 struct agent_prog {
 	struct agent_prog *next;
