@@ -5,7 +5,7 @@
 #include "proto/value/why_phrases.h"
 #include "proto/value/why_stall.h"
 
-#define TYPE(kind, topic, ...) [MU_WAIT_EVENT(kind)] = {MU_TOPIC_##topic, __VA_ARGS__}
+#define TYPE(kind, topic, ...) [MU_WAIT_EVENT(kind)] = {__VA_ARGS__, MU_TOPIC_##topic}
 
 static const struct mu_wait_event_type types[] = {
     TYPE(UNKNOWN, NONE, "", "the cause", "was not found", false),

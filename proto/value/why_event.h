@@ -19,11 +19,11 @@ enum mu_wait_topic {
 };
 
 struct mu_wait_event_type {
-	enum mu_wait_topic topic;
 	const char *prefix;    /* of the name or the job */
 	const char *unnamed;   /* the subject if there is neither */
 	const char *predicate; /* "was created" */
 	bool has_settings;     /* the logged request says more */
+	enum mu_wait_topic topic;
 };
 
 /* Never NULL. */

@@ -90,7 +90,8 @@ def test_advice_by_time_saved(t):
     job = c.sbatch("-N2", "-t60", "--wrap", "true", user=USER)
     said = c.run("muster", "why", job, "--what-would-help", user=USER).ok().out
     advice = re.findall(r"JobId=\d+ (\S+) .*; saves (\d\d):(\d\d)", said)
-    equal([(change, round(int(hours) + int(minutes) / 60)) for change, hours, minutes in advice], [("QOS=urgent", 10), ("NumNodes=1", 8)], said)
+    equal([(change, round(int(hours) + int(minutes) / 60)) for change, hours, minutes in advice],
+          [("QOS=urgent", 10), ("NumNodes=1", 8)], said)
     why = json.loads(c.run("muster", "why", job, "--what-would-help", "--json=2").ok().out)
     equal((why["what_would_help"], len(why["what_would_help_later"])), ([], 2), "the changes for a start now, and later")
     c.run("scancel", "-u", "root," + USER).ok()

@@ -23,7 +23,8 @@ def story_of(c, job, user="root"):
 def busy_cluster(t, **settings):
     """n1 is free in one hour, and n2 in four."""
     c = with_roles(t, controllers=1, nodes=2, settings={**SETTINGS, **settings})
-    holders = [c.sbatch("--exclusive", node, limit, "--wrap", "sleep 900", user=OTHER) for node, limit in (("-wn1", "-t60"), ("-wn2", "-t240"))]
+    holders = [c.sbatch("--exclusive", node, limit, "--wrap", "sleep 900", user=OTHER)
+               for node, limit in (("-wn1", "-t60"), ("-wn2", "-t240"))]
     for holder in holders:
         wait_running(c, holder)
     return c, holders[0]
@@ -67,7 +68,8 @@ def test_story_of_changes(t):
               "scontrol delete reservationname=r", "reservation_created", 2, "reservation r was created"),
              ("scontrol create reservation starttime=now+90minutes duration=600 nodes=n1 users=root",
               "scontrol delete reservationname=root_2", "reservation_created", 3, "Duration=10:00:00"),
-             ("sacctmgr -i modify account root set MaxJobs=0", "sacctmgr -i modify account root set MaxJobs=-1", "account_changed", None, "MaxJobs=0"),
+             ("sacctmgr -i modify account root set MaxJobs=0", "sacctmgr -i modify account root set MaxJobs=-1",
+              "account_changed", None, "MaxJobs=0"),
              (part + "state=down", part + "state=up", "partition_changed", None, "State=DOWN"),
              (part + "maxtime=10", part + "maxtime=unlimited", "partition_changed", None, "MaxTime=00:10:00"),
              (qos + "MaxJobsPerUser=0", qos + "MaxJobsPerUser=-1", "qos_changed", None, "QOS normal"),

@@ -38,7 +38,8 @@ export const stoppedNotice = (why) => why.stopped && h("div", { class: "notice" 
 /** @param {WhyReply} why */
 export function phasesNotice(why) {
   const slow = [...why.phases, ...why.stalls].filter(({ phase }) => phase !== "running");
-  return slow.length > 0 && h("div", { id: "phases", class: "notice warn" }, slow.map(({ text }) => h("p", {}, text)), !why.summary && !why.stopped && zoneNote(why));
+  return slow.length > 0 && h("div", { id: "phases", class: "notice warn" },
+    slow.map(({ text }) => h("p", {}, text)), !why.summary && !why.stopped && zoneNote(why));
 }
 
 /** @param {WhyReply} why */
