@@ -13,6 +13,8 @@
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 
+#define OPEN_ENDED_USEC (SCH_NO_LIMIT_SEC / 2 * SCH_USEC)
+
 int64_t sch__counted_from(int64_t planned_usec, int64_t now_usec)
 {
 	bool due = planned_usec > 0 && planned_usec <= now_usec;
@@ -32,18 +34,23 @@ int64_t sch__length(int64_t limit_sec)
 
 bool sch__is_open_ended(const struct sch_state *st, int64_t at_usec)
 {
-	return sch__since(st, SCH_LEVEL_OPEN_ENDED_PLANS) && at_usec - st->cluster->now_usec > SCH_NO_LIMIT_SEC / 2 * SCH_USEC;
+	return sch__since(st, SCH_LEVEL_OPEN_ENDED_PLANS) && at_usec - st->cluster->now_usec > OPEN_ENDED_USEC;
+}
+
+/* When J has waited for bf_window, rounded up to bf_resolution so that many jobs share one cycle. */
+static int64_t binding_usec(const struct sch_state *st, const struct sch_job *j)
+{
+	int64_t step = MU_MAX(st->config.bf_resolution_usec, SCH_USEC);
+	int64_t eligible = MU_MIN(sch__het_leader(st, j)->eligible_usec, st->cluster->now_usec);
+
+	return (eligible + st->config.bf_window_usec + step - 1) / step * step;
 }
 
 bool sch__plan_binds(const struct sch_state *st, const struct sch_job *j, int64_t start_usec)
 {
 	if (!sch__is_open_ended(st, start_usec))
 		return true;
-	/* The wait grows in steps of bf_resolution, as the window moves, so plans stay settled between two steps. */
-	int64_t now = st->cluster->now_usec, step = MU_MAX(st->config.bf_resolution_usec, SCH_USEC);
-	int64_t waited_usec = now - now % step - sch__het_leader(st, j)->eligible_usec;
-
-	return sch__since(st, SCH_LEVEL_AGED_PLANS) && waited_usec >= st->config.bf_window_usec;
+	return sch__since(st, SCH_LEVEL_AGED_PLANS) && binding_usec(st, j) <= st->cluster->now_usec;
 }
 
 uint32_t sch__tier(const struct sch_part *p)
@@ -256,10 +263,32 @@ static int64_t next_age_check(const struct sch_state *st, int64_t since)
 	return INT64_MAX;
 }
 
+/* The next moment after SINCE at which an open-ended plan begins to bind; INT64_MAX: none. */
+static int64_t next_binding(const struct sch_state *st, int64_t since)
+{
+	uint8_t from[12];
+	const uint8_t *key = from;
+	size_t len = sizeof(from);
+	int64_t first = INT64_MAX;
+
+	if (!sch__since(st, SCH_LEVEL_AGED_PLANS))
+		return first;
+	sch__pair_key(from, st->cluster->now_usec + OPEN_ENDED_USEC, UINT32_MAX);
+	for (const struct sch_job *j; (j = mu_map_seek(&st->plan_starts, key, len, 1, &key, &len));) {
+		int64_t at = binding_usec(st, j);
+
+		if (at > since)
+			first = MU_MIN(first, at);
+	}
+	return first;
+}
+
 void sch__plans_time(struct sch_state *st, int64_t before_usec)
 {
 	int64_t now = st->cluster->now_usec;
 	if (now > before_usec && any_overdue(st, now) && next_turn(st, before_usec, now) <= now)
+		sch__wake(st);
+	if (now > before_usec && next_binding(st, before_usec) <= now)
 		sch__wake(st);
 	if (next_age_check(st, before_usec) <= now) /* sch__wake would prolong the checks. */
 		st->wake_pos = st->cluster->entries + 1;
@@ -280,10 +309,9 @@ int64_t sch__plans_due(const struct sch_state *st, int64_t since_usec)
 	int64_t now = st->cluster->now_usec, first = first_after(&st->plan_starts, since_usec);
 	if (any_overdue(st, now))
 		first = next_turn(st, since_usec, now);
-	int64_t age_check = next_age_check(st, now);
+	int64_t age_check = next_age_check(st, now), binding = next_binding(st, now);
 
-	if (age_check < first)
-		first = age_check;
+	first = MU_MIN(first, MU_MIN(age_check, binding));
 	return first == INT64_MAX ? 0 : first;
 }
 
