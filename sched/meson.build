@@ -9,7 +9,7 @@ sched_src = files(
     'backfill/journal.c', 'backfill/memo.c', 'backfill/placement.c', 'backfill/plan_bounds.c', 'backfill/planning.c', 'backfill/qos_move.c', 'backfill/request.c',
     'backfill/responsive_plans.c', 'backfill/resume.c', 'backfill/setup.c', 'backfill/unvisited.c', 'backfill/victim_list.c',
     'backfill/victims.c', 'backfill/visit.c', 'backfill/waiting.c', 'select/availability.c', 'select/view.c',
-    'state/resv_index.c', 'apply/resv_part.c', 'gres/gpu_index.c',
+    'state/resv_index.c', 'apply/resv_part.c', 'gres/gpu_index.c', 'select/reserved_use.c',
     'backfill/held_limits.c', 'backfill/kept_places.c', 'backfill/lower_jobs.c', 'backfill/upcoming.c', 'policy/uncounted_jobs.c',
     'explain/kept_for_quota.c',
     'backfill/quota_first.c', 'backfill/quota_order.c', 'backfill/rights.c',

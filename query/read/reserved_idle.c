@@ -81,13 +81,14 @@ void reserved_idle_add_node(struct reserved_idle *idle, const char *name, const 
 {
 	struct reserved_span *span = idle->spans;
 	uint64_t cpus = reserved_cpu_count(span->reservation, name);
+	int64_t share = (int64_t)reserved_device_share(span->reservation, name);
 	struct kept kept = {.span = span, .count[CPUS] = (int64_t)(cpus ? cpus : size->cpus)};
 	char key[KEY_MAX];
 
 	for (size_t i = 0; i < size->n_gres; i++)
 		if (is_asked(span->reservation->gres, size->gres[i]->name, size->gres[i]->type))
 			kept.count[DEVICES] += (int64_t)size->gres[i]->count;
-	kept.count[DEVICES] = MIN(kept.count[DEVICES], span->devices_left);
+	kept.count[DEVICES] = MIN(MIN(kept.count[DEVICES], share), span->devices_left);
 	span->devices_left -= kept.count[DEVICES];
 	snprintf(key, sizeof key, "%s\n%s", name, span->reservation->name);
 	for (size_t i = 0; i < count; i++) {

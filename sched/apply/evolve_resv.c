@@ -324,7 +324,13 @@ static int set_cores(struct plan *p, struct mu_bits *nodes, bool named)
 	}
 	mu_bits_copy(nodes, &got);
 	mu_bits_free(&got);
-	return left.cores || left.gpus ? nodes_busy(p) : 0;
+	if (w->gres && left.gpus)
+		return mu_fail(p->err, MU_ENODEBUSY,
+			       "%s: %llu of the %llu GPUs%s%s were not found free beside enough CPUs; each node needs at least "
+			       "one of the CPUs, and muster gpus lists the types and counts",
+			       mu_strerror(MU_ENODEBUSY), (unsigned long long)left.gpus, (unsigned long long)w->gres->count,
+			       given(w->gres->type) ? " of type " : "", given(w->gres->type) ? w->gres->type : "");
+	return left.cores ? nodes_busy(p) : 0;
 }
 
 static int find_nodes(struct plan *p)

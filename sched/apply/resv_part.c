@@ -78,8 +78,8 @@ Mu__ResvCores *sch__resv_choose_part(const Mu__ReservationRow *want, const struc
 	uint32_t missing = take_cores(want, n, &taken->cpu, &near, wanted_cores, &got.cpu);
 
 	missing = take_cores(want, n, &taken->cpu, NULL, missing, &got.cpu);
-	/* Under NodeCnt, another node may be able to give the whole share. */
-	bool is_too_small = want->gres && want->node_cnt && (missing || gpus < wanted_gpus);
+	/* GPUs need their cores. Under NodeCnt, another node may also be able to give the whole share. */
+	bool is_too_small = want->gres && (missing || (want->node_cnt && gpus < wanted_gpus));
 
 	if (missing == wanted_cores || is_too_small)
 		return NULL;

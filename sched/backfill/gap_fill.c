@@ -36,7 +36,7 @@ bool sch__is_gap_filler(const struct sch_state *st, const struct sch_job *job, c
 {
 	if (!sch__since(st, SCH_LEVEL_LEAST_LOST_WORK))
 		return false;
-	/* Nobody preempts on nodes with reserved cores. */
+	/* The gaps do not show reserved cores. */
 	return st->config.preempt_by != SCH_BY_NOTHING && st->config.backfill && !job->het_count &&
 	       !sch__rare(job)->resv_want && !sch__resv_parts(st) && !is_under_quota(st, job) &&
 	       sch__gives_way_at_once(st, job, part);

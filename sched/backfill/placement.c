@@ -385,13 +385,14 @@ static void show_reserved_cores(void *arg)
 	sch__veil_off(arg);
 }
 
-/* For a trial: the cores that reservations keep from the job seem taken. */
-static void hide_reserved_cores(const struct search *s)
+void sch__hide_reserved(struct sch_cycle *c, const struct sch_resv *resv, int64_t end_usec)
 {
-	struct sch_cycle *c = s->c;
 	struct sch_veil veil;
 
-	sch__veil_on(&veil, &c->overlay, c->arena, s->p->resv, c->now_usec, s->end_usec);
+	/* Plans choose their GPUs when the timeline is built, which must not see one job's view. */
+	if (sch__resv_parts(c->st))
+		sch__cycle_line(c);
+	sch__veil_on(&veil, &c->overlay, c->arena, resv, c->now_usec, end_usec);
 	sch__journal_add(&c->journal, show_reserved_cores, &veil, sizeof veil);
 	c->steps += 2 * (uint64_t)veil.count;
 }
@@ -409,7 +410,7 @@ static bool fits(struct sch_cycle *c, const struct sch_scope *scope, struct sch_
 
 	if (max_nodes)
 		s.need.max_nodes = max_nodes;
-	hide_reserved_cores(&s);
+	sch__hide_reserved(c, p->resv, s.end_usec);
 	uint32_t count = select_nodes(&s);
 
 	if (count)

@@ -34,9 +34,11 @@ enum sch_outcome {
 
 /* Looks for nodes in each reservation that the job may use, and takes nothing. P->resv is the last one that was tried. */
 enum sch_outcome sch__place(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p);
-/* The same on the first COUNT nodes of c->pick, which have room and no reserved cores. */
+/* The same on the first COUNT nodes of c->pick, which have room. The caller hides what is reserved of them. */
 enum sch_outcome sch__place_on_picks(struct sch_cycle *c, const struct sch_scope *scope,
 				     struct sch_placement *p, uint32_t count);
+/* For a trial: the cores and GPUs seem taken that reservations keep from a job that runs in RESV until END_USEC. */
+void sch__hide_reserved(struct sch_cycle *c, const struct sch_resv *resv, int64_t end_usec);
 
 /* For a trial: takes the nodes, licenses and limits of P, which fits, from all that is placed afterwards. */
 void sch__take(struct sch_cycle *c, const struct sch_placement *p);

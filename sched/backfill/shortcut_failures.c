@@ -47,7 +47,8 @@ void sch__note_failed_preemption(struct sch_cycle *c, const struct sch_job *job,
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 	struct sch_view of_all = {.rank = c->at,
-				  .plans = rights->goes_first ? SCH_SEE_CLAIMS : SCH_SEE_ONLY_AHEAD};
+				  .plans = rights->goes_first ? SCH_SEE_CLAIMS : SCH_SEE_ONLY_AHEAD,
+				  .cores_masked = true};
 	struct sch_search search = {&request->need, &request->least, &nodes, &request->required, &of_all};
 
 	if (!sch__takes_shortcuts(c->st))

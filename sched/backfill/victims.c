@@ -8,7 +8,6 @@
 #include "sched/job/preempt.h"
 #include "sched/policy/borrowing.h"
 #include "sched/state/queue.h"
-#include "sched/state/resv_index.h"
 
 enum {
 	IMPROVEMENT_STEPS = 16384, /* for the tries that follow the first result of each order */
@@ -571,25 +570,6 @@ static void add_nodes_of(struct search *s, const struct sch_request *request, co
 	s->c->steps += c->st->node_count / ITEMS_PER_STEP;
 }
 
-/* A search for victims does not see which cores are reserved, so it keeps off the nodes that have any. */
-static void avoid_reserved_cores(struct search *s)
-{
-	const struct sch_state *st = s->c->st;
-	const struct sch_resv_index *index = sch__resv_index(st);
-	int64_t now = s->c->now_usec, last = sch__leaving_gone(s->c, &s->allowed, now);
-
-	if (!index->has_cores)
-		return;
-	for (const struct sch_victim *v = s->list->v; v < s->list->v + s->list->count; v++)
-		last = v->gone_usec > last ? v->gone_usec : last;
-	for (uint32_t i = 0; i < index->count; i++) {
-		const struct sch_resv *r = index->entry[i].resv;
-
-		if (r->part_count && sch__resv_meets(r, now, now, last + s->question->length_usec))
-			mu_bits_andnot(&s->allowed, &r->nodes);
-	}
-}
-
 static void find_nodes(struct search *s)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits available = {0};
@@ -602,7 +582,6 @@ static void find_nodes(struct search *s)
 	if (!c->st->config.backfill)
 		mu_bits_andnot(&s->allowed, &c->awaited);
 	sch__without_lost_nodes(c, &s->allowed);
-	avoid_reserved_cores(s);
 }
 
 /* V may be preempted by the first component: by the others, too? */

@@ -148,7 +148,11 @@ static bool fits_without_victims(void *arg, const struct mu_bits *among, int64_t
 
 	if (v->obstacle && sch__cycle_obstacle(c, v->p.job, v->q->part))
 		return false;
+	size_t trial = sch__journal_begin(&c->journal);
+
 	view.own = SCH_OWN_CLAIMS;
+	view.cores_masked = true;
+	sch__hide_reserved(c, NULL, until);
 	mu_bits_copy(&nodes, among);
 	sch__mask_reserved(c, NULL, until, &nodes);
 	/* A plan that is due may count on this preemption, and the plans behind it on theirs. */
@@ -162,6 +166,7 @@ static bool fits_without_victims(void *arg, const struct mu_bits *among, int64_t
 	if (v->picks && v->frees_limits &&
 	    sch__place_on_picks(c, v->scope, &v->p, v->picks) == SCH_OVER_LIMIT)
 		v->picks = 0;
+	sch__journal_rollback(&c->journal, trial);
 	for (uint32_t i = 0; i < v->picks; i++)
 		mu_bits_set(ret_used, c->pick[i].node->rank);
 	return v->picks > 0;
@@ -189,6 +194,7 @@ static bool find_victims(struct visit *v, bool frees_limits, struct sch_victims 
 
 	if (found) {
 		later.wait_usec = ret->gone_usec ? ret->gone_usec - c->now_usec : 0;
+		sch__hide_reserved(c, NULL, c->now_usec + later.wait_usec + search.length_usec);
 		v->is_refused = sch__place_on_picks(c, &later, &v->p, v->picks) != SCH_FITS;
 	} else if (is_plain) {
 		sch__note_failed_preemption(c, job, rights, who.request, search.length_usec);

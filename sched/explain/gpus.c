@@ -4,7 +4,9 @@
 #include "proto/base/min_max.h"
 #include "sched/explain/describe.h"
 #include "sched/explain/gpu_offers.h"
+#include "sched/gres/gpu_index.h"
 #include "sched/state/resv.h"
+#include "sched/state/room.h"
 #include "sched/why.h"
 
 enum { DEFAULT_TIME_LIMIT_SEC = 3600 };
@@ -46,6 +48,28 @@ static uint32_t used_gpus(const struct sch_node *n, uint32_t entry)
 	return used;
 }
 
+/* The unused GPUs of N that reservations of single GPUs hold now. */
+static uint32_t reserved_gpus(const struct census *c, const struct sch_node *n)
+{
+	MU_CLEANUP(sch__resv_units_free) struct sch_resv_units kept = {0};
+	MU_CLEANUP(mu_bits_free) struct mu_bits held = {0};
+	uint32_t count = 0;
+
+	if (!sch__resv_parts(c->st))
+		return 0;
+	sch__kept_units(c->st, NULL, n, c->st->cluster->now_usec, c->st->cluster->now_usec + 1, &kept);
+	for (uint32_t i = 0; i < n->hold_count; i++)
+		sch__add_gpus_of(sch__alloc_on(n->hold[i].job, n->hold[i].attempt, n), &held);
+	for (uint32_t gpu = mu_bits_next(&kept.gpu, 0); gpu != UINT32_MAX;
+	     gpu = mu_bits_next(&kept.gpu, gpu + 1)) {
+		uint32_t entry = sch__gpu_entry(n, gpu);
+
+		if (entry != UINT32_MAX && !mu_bits_test(&held, gpu) && is_of_type(c, n->row->gres[entry]))
+			count++;
+	}
+	return count;
+}
+
 static void count_node(struct census *c, const struct sch_node *n, bool is_reserved)
 {
 	Mu__GpuType *type = c->type;
@@ -62,12 +86,14 @@ static void count_node(struct census *c, const struct sch_node *n, bool is_reser
 
 	type->total += total;
 	type->used += total - unused;
-	if (!n->usable)
+	if (n->usable) {
+		uint32_t reserved = is_reserved ? unused : reserved_gpus(c, n);
+
+		type->reserved += reserved;
+		type->free += unused - reserved;
+	} else {
 		type->out_of_service += unused;
-	else if (is_reserved)
-		type->reserved += unused;
-	else
-		type->free += unused;
+	}
 	for (uint32_t i = 0; i < n->hold_count; i++)
 		mu_map_put_u64(&c->jobs, n->hold[i].job->id, n->hold[i].job);
 }

@@ -4,12 +4,12 @@
  *
  * A job that is ending, or is past its limit, gives its places back "right after now": a plan may count on
  * them, a start may not. */
-#include "sched/gres/gpu_index.h"
 #include "sched/gres/gpu_shares.h"
 #include "proto/base/map_walk.h"
 #include "sched/select/gpu_select.h"
 #include "sched/select/gpu_types.h"
 #include "sched/select/place.h"
+#include "sched/select/reserved_use.h"
 #include "sched/select/share_timeline.h"
 #include "sched/select/timeline.h"
 #include "sched/state/het_lookup.h"
@@ -675,21 +675,32 @@ static void reserve_whole_nodes(struct sch_line *line, const struct sch_resv *r,
 		}
 }
 
-static struct sch_use use_of_part(struct sch_line *line, const struct sch_resv_part *p)
+/* MODEL has the reservation and the times. */
+static void reserve_units(struct sch_line *line, const struct sch_node *n, const struct sch_resv_units *units,
+			  struct sch_line_span model)
 {
-	struct sch_use use = {.cpus = p->cpus, .cores = p->cores};
-	uint32_t gpu = mu_bits_next(&p->units.gpu, 0);
-
-	if (gpu == UINT32_MAX)
-		return use;
-	use.gres = new_gres(line, p->node);
-	use.load = new_load(line, p->node);
-	for (; gpu < p->node->gpus && sch__gpu_entry(p->node, gpu) != UINT32_MAX; gpu = mu_bits_next(&p->units.gpu, gpu + 1)) {
-		use.gres[sch__gpu_entry(p->node, gpu)]++;
-		if (use.load)
-			use.load[gpu].whole++;
+	if (model.from_usec < model.until_usec) {
+		model.use = sch__reserved_use(n, units, line->arena);
+		add_resv_span(line, n, &model);
 	}
-	return use;
+}
+
+/* What a job of the reservation holds is taken already, so it counts as reserved only from that job's end. */
+static void reserve_part(struct sch_line *line, const struct sch_resv_part *p, struct sch_line_span model)
+{
+	MU_CLEANUP(sch__resv_units_free) struct sch_resv_units unused = {0};
+
+	sch__resv_units_add(&unused, &p->units);
+	for (const struct sch_line_end *e = line->cache->first[p->node->rank]; e && model.resv->jobs; e = e->next) {
+		MU_CLEANUP(sch__resv_units_free) struct sch_resv_units held = {0};
+		struct sch_line_span later = model;
+
+		later.from_usec = sch__end_time(line, e);
+		if (later.from_usec > model.from_usec &&
+		    sch__take_held_units(model.resv, e->job, p->node, &unused, &held))
+			reserve_units(line, p->node, &held, later);
+	}
+	reserve_units(line, p->node, &unused, model);
 }
 
 static void load_resv(struct sch_line *line, const struct sch_resv *r)
@@ -704,11 +715,7 @@ static void load_resv(struct sch_line *line, const struct sch_resv *r)
 		add_time(line, until);
 		++*line->steps;
 		for (const struct sch_resv_part *p = r->part; p < r->part + r->part_count; p++)
-			add_resv_span(line, p->node,
-				      &(struct sch_line_span){.resv = r,
-							      .from_usec = from,
-							      .until_usec = until,
-							      .use = use_of_part(line, p)});
+			reserve_part(line, p, (struct sch_line_span){.resv = r, .from_usec = from, .until_usec = until});
 		if (!r->part_count)
 			reserve_whole_nodes(line, r, first_from, from, until);
 	}

@@ -102,8 +102,6 @@ static void derive_parts(struct sch_state *st, struct sch_resv *r)
 			sch__resv_units_free(&p->units);
 			continue;
 		}
-		p->cpus = mu_bits_count(&p->units.cpu);
-		p->cores = (p->cpus + sch__tpc(p->node) - 1) / sch__tpc(p->node);
 		r->part_count++;
 	}
 }
@@ -433,9 +431,8 @@ void sch__resv_own_units(const struct sch_state *st, const struct sch_resv *in, 
 		add_all_but(&own->units.gpu, own->node->gpus, &kept->gpu);
 }
 
-/* What is kept of N from a job in IN for the span. */
-static void kept_units(const struct sch_state *st, const struct sch_resv *in, const struct sch_node *n,
-		       int64_t from, int64_t until, struct sch_resv_units *ret)
+void sch__kept_units(const struct sch_state *st, const struct sch_resv *in, const struct sch_node *n,
+		     int64_t from, int64_t until, struct sch_resv_units *ret)
 {
 	const struct sch_resv_part *own = in ? part_on(in, n) : NULL;
 	const struct sch_resv_entry *entry = sch__resv_index(st)->entry;
@@ -507,7 +504,7 @@ bool sch__resv_permits(const struct sch_state *st, const struct sch_job *j, cons
 	for (uint32_t i = 0; i < count && ok && sch__resv_parts(st); i++) {
 		MU_CLEANUP(sch__resv_units_free) struct sch_resv_units kept = {0};
 		MU_CLEANUP(mu_bits_free) struct mu_bits gpus = {0};
-		kept_units(st, in, a[i].node, from, from + length, &kept);
+		sch__kept_units(st, in, a[i].node, from, from + length, &kept);
 		sch__add_gpus_of(&a[i], &gpus);
 		ok = !mu_bits_intersects(&kept.cpu, &a[i].cpu) && !mu_bits_intersects(&kept.gpu, &gpus);
 	}

@@ -23,7 +23,6 @@ void sch__resv_units_free(struct sch_resv_units *units);
 struct sch_resv_part { /* CPUs and GPUs of one node */
 	struct sch_node *node;
 	struct sch_resv_units units;
-	uint32_t cpus, cores;
 };
 struct sch_resv {
 	struct sch_rec rec;
@@ -85,6 +84,9 @@ bool sch__resv_mask(const struct sch_state *st, const struct sch_resv *in, int64
 		    struct mu_bits *nodes);
 /* Some reservation keeps parts of nodes. */
 bool sch__resv_parts(const struct sch_state *st);
+/* Adds to RET what is kept of N from a job in IN for the span. */
+void sch__kept_units(const struct sch_state *st, const struct sch_resv *in, const struct sch_node *n,
+		     int64_t from, int64_t until, struct sch_resv_units *ret);
 /* Adjusts KEPT, which other reservations keep of a node, for a job in IN, which has OWN there. */
 void sch__resv_own_units(const struct sch_state *st, const struct sch_resv *in, const struct sch_resv_part *own,
 			 struct sch_resv_units *kept);

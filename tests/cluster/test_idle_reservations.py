@@ -144,6 +144,21 @@ def test_idle_reservations(t):
 
 
 @test(sizes="ci full", prolog=False)
+def test_reserved_gpus_are_charged_once(t):
+    c = t.cluster(controllers=1, nodes=2, cpus=CPUS, settings={"AccountingStorageTRES": "gres/gpu", "KillWait": "1"})
+    for words in ("account ops", "user %s account=ops" % USER):
+        c.run("sacctmgr", "-i", "add", *words.split()).ok()
+    reserve(c, "course", "n[1-2]", "accounts=ops TRESPerNode=cpu=2,gres/gpu=1")
+    start_job(c, "--reservation=course", "-wn2", "--gres=gpu:1", user=USER)
+    end = let_seconds_pass(SECONDS + 1)
+    used = amounts(c, "-T", "gres/gpu", "cluster", "AccountUtilizationByUser", "start=uts%d" % (end - SECONDS), "end=uts%d" % end,
+                   "format=account,login,used")
+    equal(used, along_tree({("ops", ""): SECONDS, ("ops", USER): SECONDS}), "the seconds of one idle and one used GPU")
+    census = c.run("muster", "gpus").ok().out.splitlines()[1]
+    equal(census.split()[-5:], ["2", "1", "1", "0", "4"], "the free, used, reserved, down and all GPUs")
+
+
+@test(sizes="ci full", prolog=False)
 def test_idle_reservations_wait_for_adoption(t):
     c, new = start_release(t, "0.4.0")
     c.run("sacctmgr", "-i", "add", "account", "ops").ok()
