@@ -1,4 +1,4 @@
-/* cli/scontrol/reservation.h: reservations and licences, for scontrol and sinfo. */
+/* cli/scontrol/reservation.h: reservations, for scontrol and sinfo. */
 #ifndef CLI_RESERVATION_H
 #define CLI_RESERVATION_H
 
@@ -11,7 +11,6 @@ int cli_reservations(struct cli *c, Mu__ReservationRow ***ret, size_t *ret_count
 int cli_list_reservations(struct cli *c, bool header);
 /* scontrol show, create, update, delete: exit codes. WORDS are the KEY=VALUE words of the line. */
 int scontrol_show_reservations(struct scontrol *s, char **words, size_t count);
-int scontrol_show_licenses(struct scontrol *s, char **words, size_t count);
 int scontrol_change_reservation(struct scontrol *s, char **words, size_t count, bool create);
 int scontrol_delete_reservation(struct scontrol *s, const char *name);
 bool scontrol_names_reservation(const char *word); /* ReservationName=X, down to Res=X */

@@ -11,6 +11,7 @@
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/format/model.h"
+#include "cli/scontrol/licenses.h"
 #include "cli/scontrol/reservation.h"
 #include "cli/scontrol/scontrol.h"
 #include "cli/scontrol/show.h"
