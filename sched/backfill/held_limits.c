@@ -10,6 +10,21 @@
 #include "sched/state/demand.h"
 #include "sched/state/het_lookup.h"
 
+static void credit_candidates(struct sch_cycle *c, const struct sch_victim_list *list,
+			      struct sch_extra *extra)
+{
+	extra->arena = c->arena;
+	for (uint32_t i = 0; i < list->count; i++)
+		for (uint32_t k = 0; k < sch__het_size(list->v[i].job); k++) {
+			const struct sch_job *component = sch__het_part(c->st, list->v[i].job, k);
+
+			if (component && component->state == JOB_RUNNING)
+				sch__credit_limits(c, component, 1, extra);
+		}
+	c->steps += list->count;
+	c->setup += list->count;
+}
+
 /* Takes the borrowing jobs out of the limits, and those that are being reclaimed. */
 static const struct sch_extra *without_borrowers(struct sch_cycle *c, const struct sch_job *job,
 						 const struct sch_part *part)
@@ -22,20 +37,11 @@ static const struct sch_extra *without_borrowers(struct sch_cycle *c, const stru
 		return extra;
 	const struct sch_victim_list *list = sch__victim_list(c, job, part, SCH_BORROWING_JOBS);
 
-	extra->arena = c->arena;
-	for (uint32_t i = 0; i < list->count; i++)
-		for (uint32_t k = 0; k < sch__het_size(list->v[i].job); k++) {
-			const struct sch_job *component = sch__het_part(c->st, list->v[i].job, k);
-
-			if (component && component->state == JOB_RUNNING)
-				sch__credit_limits(c, component, 1, extra);
-		}
+	credit_candidates(c, list, extra);
 	mu_map_walk_from_u64(&walk, &c->ledger->tree->leaving, 0);
 	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &id));)
 		if (holding->job->run->reclaim.account)
 			sch__credit_limits(c, holding->job, 1, extra);
-	c->steps += list->count;
-	c->setup += list->count;
 	return extra;
 }
 
@@ -71,6 +77,21 @@ bool sch__may_reclaim_obstacle(struct sch_cycle *c, const struct sch_rights *rig
 				 without_borrowers(c, job, part));
 }
 
+bool sch__idle_jobs_may_hold(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
+			     uint32_t obstacle)
+{
+	const struct sch_victim_list *list = sch__victim_list(c, job, part, SCH_IDLE_JOBS);
+	struct sch_extra *extra = &c->memo->without_idle;
+	struct sch_demand demand;
+
+	if (!list || obstacle == REASON_Cleaning || obstacle == REASON_JobArrayTaskLimit)
+		return false;
+	if (!extra->arena)
+		credit_candidates(c, list, extra);
+	sch__demand_waiting(c->st, job, part, &demand);
+	return !sch__limit_start(c->st, job, part, &demand, job->time_limit_sec, extra);
+}
+
 bool sch__needs_more_than_nodes(const struct sch_cycle *c, const struct sch_rights *rights,
 				const struct sch_job *job)
 {
@@ -79,12 +100,26 @@ bool sch__needs_more_than_nodes(const struct sch_cycle *c, const struct sch_righ
 	return may_need_lent || sch__rare(job)->licenses || rights->victims == SCH_BORROWING_AND_LOWER_JOBS;
 }
 
+static bool is_any_idle_job_leaving(struct sch_cycle *c)
+{
+	const struct sch_list *leaving = c->st->idle_gpus.count ? sch__leaving(c) : NULL;
+
+	for (size_t i = 0; leaving && i < leaving->count; i++)
+		if (((const struct sch_victim *)leaving->v[i])->job->run->idle_gpus.preempted)
+			return true;
+	return false;
+}
+
 bool sch__awaits_reclaimed_limit(struct sch_cycle *c, const struct sch_job *job)
 {
 	struct sch_plan_summary plans = sch__cycle_plans(c, job);
 
-	if (!plans.claims || !c->ledger)
+	if (!plans.claims)
 		return false;
+	if (!c->ledger)
+		return is_any_idle_job_leaving(c) ||
+		       (c->has_idle_victims &&
+			(c->decision.preemptions.count || plans.start_usec > sch__after_now(c, 0)));
 	/* A victim that reaches its time limit before the claim begins is left to finish, and so is not marked as leaving. */
 	return plans.start_usec > sch__after_now(c, 0) || c->ledger->tree->leaving.count ||
 	       sch__leaving(c)->count;

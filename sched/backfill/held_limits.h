@@ -1,4 +1,4 @@
-/* sched/backfill/held_limits.h: whether it is borrowers that keep a job at a limit. */
+/* sched/backfill/held_limits.h: whether it is borrowers or idle jobs that keep a job at a limit. */
 #ifndef SCHED_BACKFILL_HELD_LIMITS_H
 #define SCHED_BACKFILL_HELD_LIMITS_H
 
@@ -8,6 +8,9 @@
  * within all limits without the borrowing jobs. The first such question of a slice costs a look at each of those. */
 bool sch__may_reclaim_obstacle(struct sch_cycle *c, const struct sch_rights *rights,
 			       const struct sch_job *job, const struct sch_part *part, uint32_t obstacle);
+/* The same for preempting the jobs whose GPUs are idle. OBSTACLE may be 0. */
+bool sch__idle_jobs_may_hold(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
+			     uint32_t obstacle);
 /* Whether JOB may need the licenses or quotas that its victims hold, although it has no obstacle. */
 bool sch__needs_more_than_nodes(const struct sch_cycle *c, const struct sch_rights *rights,
 				const struct sch_job *job);

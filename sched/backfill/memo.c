@@ -24,6 +24,7 @@ void sch__memo_done(struct sch_cycle *c)
 	mu_map_clear(&c->memo->answers);
 	mu_map_clear(&c->memo->stops);
 	mu_map_clear(&c->memo->without_borrowers.tally);
+	mu_map_clear(&c->memo->without_idle.tally);
 }
 
 /* ---- requests ---- */

@@ -23,11 +23,11 @@ enum sch_question {
 };
 
 struct sch_memo {
-	struct mu_map answers;		    /* never iterated, since the keys have pointers */
-	struct sch_list requests;	    /* to be freed */
-	struct sch_sleeper *sleepers;	    /* see shortcut_failures.c */
-	struct mu_map stops;		    /* see shortcut_settled.c */
-	struct sch_extra without_borrowers; /* see held_limits.c */
+	struct mu_map answers;				  /* never iterated, since the keys have pointers */
+	struct sch_list requests;			  /* to be freed */
+	struct sch_sleeper *sleepers;			  /* see shortcut_failures.c */
+	struct mu_map stops;				  /* see shortcut_settled.c */
+	struct sch_extra without_borrowers, without_idle; /* see held_limits.c */
 };
 
 /* The record of TYPE for the question that the other arguments make up. It is zeroed at first. */

@@ -9,6 +9,7 @@
 enum sch_victim_kind {
 	SCH_NO_VICTIMS,
 	SCH_LOWER_JOBS,		     /* those that PreemptType allows, by tier or QOS */
+	SCH_IDLE_JOBS,		     /* see idle_gpus.h; the other kinds include them */
 	SCH_BORROWING_JOBS,	     /* which it reclaims */
 	SCH_BORROWING_AND_LOWER_JOBS /* see lower_jobs.h */
 };

@@ -276,7 +276,7 @@ static bool is_above_quota(const struct sch_ledger *ledger, const struct sch_quo
 }
 
 static void find_candidates(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
-			    bool reclaims, struct sch_victim_list *list)
+			    enum sch_victim_kind kind, struct sch_victim_list *list)
 {
 	struct mu_map_walk walk;
 	uint64_t end = 0;
@@ -288,7 +288,9 @@ static void find_candidates(struct sch_cycle *c, const struct sch_job *job, cons
 		struct sch_victim *v = &list->v[list->count];
 
 		*v = (struct sch_victim){.job = running, .is_idle = sch__is_idle_victim(c, running)};
-		v->reclaims = reclaims && !v->is_idle;
+		if (kind == SCH_IDLE_JOBS && !v->is_idle)
+			continue;
+		v->reclaims = kind == SCH_BORROWING_JOBS && !v->is_idle;
 		if (c->ledger)
 			sch__running_load(c->ledger, running, &v->load);
 		if (running->het_offset || (v->reclaims && !is_above_quota(c->ledger, &v->load)))
@@ -315,7 +317,7 @@ static struct sch_victim_list *plain_list(struct sch_cycle *c, const struct sch_
 					  const struct sch_part *part, enum sch_victim_kind kind)
 {
 	bool reclaims = kind == SCH_BORROWING_JOBS,
-	     by_qos = !reclaims && c->st->config.preempt_by == SCH_BY_QOS;
+	     by_qos = kind == SCH_LOWER_JOBS && c->st->config.preempt_by == SCH_BY_QOS;
 	const struct sch_qos *qos = by_qos ? sch__qos(c->st, sch__text(job->qos)) : NULL;
 	bool by_priority = sch__preempt_within(c->st, qos);
 	uint64_t steps_before = c->steps;
@@ -324,12 +326,12 @@ static struct sch_victim_list *plain_list(struct sch_cycle *c, const struct sch_
 
 	if (kind == SCH_NO_VICTIMS || !(reclaims || has_lower_jobs || c->has_idle_victims))
 		return NULL;
-	struct sch_victim_list *list =
-	    SCH_MEMO(c, struct sch_victim_list, SCH_ASK_CANDIDATES, reclaims ? 0 : (uintptr_t)part,
-		     (uintptr_t)qos, by_priority ? job->priority : 0);
+	struct sch_victim_list *list = SCH_MEMO(c, struct sch_victim_list, SCH_ASK_CANDIDATES, kind,
+						kind == SCH_LOWER_JOBS ? (uintptr_t)part : 0, (uintptr_t)qos,
+						by_priority ? job->priority : 0);
 
 	if (!list->v)
-		find_candidates(c, job, part, reclaims, list);
+		find_candidates(c, job, part, kind, list);
 	if (!by_priority) /* Every slice makes these lists again. */
 		c->setup += c->steps - steps_before;
 	return list->count || reclaims ? list : NULL;

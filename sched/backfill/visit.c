@@ -272,6 +272,32 @@ static bool preempt(struct visit *v)
 	return last == SCH_STARTED;
 }
 
+/* Unlike the victims of PreemptType, an idle job also gives way for the limits, quotas and licenses that it holds. */
+static void claim_limits_of_idle_jobs(const struct visit *waiting, enum sch_outcome outcome)
+{
+	struct sch_cycle *c = waiting->c;
+	const struct sch_job *job = waiting->p.job;
+	bool needs_more_than_nodes =
+	    waiting->obstacle || outcome == SCH_OVER_LIMIT || waiting->p.reason == REASON_Licenses;
+
+	if (!c->has_idle_victims || outcome == SCH_FITS || !needs_more_than_nodes ||
+	    sch__rare(job)->resv_want)
+		return;
+	if (sch__cycle_plans(c, job).claims || !has_job_id(c, job) ||
+	    !sch__idle_jobs_may_hold(c, job, waiting->q->part, waiting->obstacle))
+		return;
+	struct sch_scope scope = *waiting->scope;
+	struct visit v = {
+	    .c = c, .q = waiting->q, .scope = &scope, .p.job = job, .obstacle = waiting->obstacle};
+	struct sch_victims victims;
+
+	scope.rights.victims = SCH_IDLE_JOBS;
+	v.p.request = sch__scope_request(c, &scope, job, v.q->part);
+	if (!v.p.request->reason && may_preempt_lower_jobs(&v) && find_victims(&v, true, &victims) &&
+	    victims.count)
+		preempt_victims(&v, &victims);
+}
+
 static bool find_victims_for_quota(struct visit *v, struct sch_victims *ret)
 {
 	struct sch_cycle *c = v->c;
@@ -413,7 +439,7 @@ static void wait_at_obstacle(struct visit *v, enum sch_outcome outcome)
 	else
 		sch__drop_plans(c, v->q, job);
 	sch__wait_for_limit(c, v->q, job, v->obstacle);
-	if (!limits_nodes(v->obstacle))
+	if (!limits_nodes(v->obstacle) && !sch__cycle_plans(c, job).claims)
 		sch__note_obstacle(c, v->q, job, v->obstacle);
 }
 
@@ -474,6 +500,7 @@ static bool visit_task(struct sch_cycle *c, struct sch_queue *q, const struct sc
 	}
 	enum sch_outcome outcome = place(v);
 
+	claim_limits_of_idle_jobs(v, outcome);
 	if (outcome == SCH_OVER_LIMIT && !sch__is_quota_reason(v->p.reason) &&
 	    sch__awaits_reclaimed_limit(c, job)) {
 		sch__cycle_reason(c, q, job, v->p.reason, NULL);

@@ -52,7 +52,7 @@ static void lift_mark(struct sch_ev *ev, const struct sch_job *j)
 
 static void store_report(struct sch_ev *ev, struct sch_job *j, struct sch_alloc *a, uint32_t idle_sec)
 {
-	if (!a || a->idle_gpu_sec == idle_sec || !sch__lives(j) || sch__is_left(j, a))
+	if (!a || a->idle_gpu_sec == idle_sec || !may_change(j) || sch__is_left(j, a))
 		return;
 	a->idle_gpu_sec = idle_sec;
 	sch__idle_gpus_index(ev->st, j);
