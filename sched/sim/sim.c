@@ -254,7 +254,8 @@ static void await_owner(struct sch_sim *s, uint32_t index)
 		mine->checkpoint_usec = worked_usec;
 	else if (s->checkpoint_interval_sec)
 		mine->checkpoint_usec = worked_usec - worked_usec % (s->checkpoint_interval_sec * SCH_USEC);
-	mine->saved_usec += period.until_usec - period.from_usec;
+	if (!is_done && mine->state == JOB_PENDING)
+		mine->saved_usec += period.until_usec - period.from_usec;
 	s->live[index].skips_idle = true;
 	push(s, period.until_usec, index, is_done ? CANCEL : RELEASE);
 }

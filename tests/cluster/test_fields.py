@@ -18,7 +18,7 @@ OTHERS = ("-a 0-9%3 --exclusive=user --mem=10 --gres=gpu:1", "-n2 --gpus-per-tas
 # Fields that these jobs leave the same: they need other hosts or hardware, more time, a failure, preemption, quotas or a backfill plan.
 SAME = set("""cluster submit_host submit_session tmp_disk core_spec thread_spec no_spec power pending_time run_before_suspend failed_node
 system_comment state_description state_note preempt_time preemptable_time planned_nodes scheduler start_basis
-borrowing reclaimed_for quota_account quota quota_effective quota_used quota_borrowed quota_lent""".split())
+borrowing reclaimed_for quota_account quota quota_effective quota_used quota_borrowed quota_lent idle_gpus""".split())
 
 
 def table():

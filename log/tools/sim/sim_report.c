@@ -24,10 +24,13 @@ struct tally {
 /* The work that a job loses counts as waiting. */
 static void add(struct tally *t, const struct sch_sim_job *j, uint32_t gpus)
 {
-	int64_t earlier_usec = j->state == JOB_PREEMPTED ? j->saved_usec - j->checkpoint_usec : j->saved_usec;
+	bool ends_preempted = j->state == JOB_PREEMPTED || j->was_idle;
+	int64_t earlier_usec = ends_preempted ? j->saved_usec - j->checkpoint_usec : j->saved_usec;
 	double wait = (double)(j->start_usec - j->submit_usec - earlier_usec) / 1e6;
 	double run = (double)(j->end_usec - j->start_usec + earlier_usec) / 1e6;
 	double slow = (wait + run) / (run > BOUND_SEC ? run : BOUND_SEC);
+	double kept = ends_preempted ? (double)j->saved_usec / 1e6 : run;
+	double idle = MIN(MAX(kept - (double)j->idle_after_usec / 1e6, 0), (double)j->idle_usec / 1e6);
 
 	t->jobs++;
 	t->wait += wait;
@@ -35,7 +38,7 @@ static void add(struct tally *t, const struct sch_sim_job *j, uint32_t gpus)
 	t->slowdown += slow > 1 ? slow : 1;
 	t->wait_max = wait > t->wait_max ? wait : t->wait_max;
 	t->work += run * (gpus ? gpus * MAX(j->spec->cpus_per_gpu, j->spec->cpus_per_task) : j->spec->ntasks);
-	t->useful_gpu_sec += gpus * (j->state == JOB_PREEMPTED ? (double)j->saved_usec / 1e6 : run);
+	t->useful_gpu_sec += gpus * (kept - idle);
 	t->lost_gpu_sec += gpus * (double)j->lost_usec / 1e6;
 	t->preemptions += j->interruptions;
 }

@@ -133,6 +133,8 @@ class Teams(unittest.TestCase):
                 text = f"team,submit,duration,gpus,idle_after,idle_for\na,0,10000,8,4000,{idle_sec}\nb,1,100,1,,\n"
                 self.sim(text, *HOURLY, nodes=("--conf", "site.conf"))
                 self.assertEqual(self.runs(), expected)
+                teams = {team["name"]: team for team in json.loads((self.dir / "report.json").read_text())["teams"]}
+                self.assertAlmostEqual(teams["a"]["useful_gpu_hours"], 8 * (10000 - idle_sec) / 3600, 4)
 
     def test_checkpoints_in_whatif(self):
         """The history has no quotas. Its last job only makes it long enough."""
