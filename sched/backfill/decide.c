@@ -190,7 +190,8 @@ static bool schedule(struct sch_cycle *c)
 	/* 4. Start the jobs that are within a quota, or reclaim for them. Those that are about to become eligible
 	 * keep their places. */
 	open_queues(c);
-	if (c->ledger && !sch__serve_within_quotas(c, !c->settled || new_jobs.may_change_quotas))
+	if (c->ledger && !sch__serve_within_quotas(c, !c->settled || new_jobs.may_change_quotas) &&
+	    !sch__is_idle_trial(c))
 		return false;
 
 	/* 5. Visit all jobs in the order of the queue: start each, preempt for it, or plan it. */
@@ -244,7 +245,7 @@ static void try_idle_victims(const struct sch_state *st, struct mu_arena *arena,
 {
 	struct sch_cycle trial;
 
-	if (d->cursor_in || !sch__has_idle_victims(st, true))
+	if (!sch__needs_idle_trial(st))
 		return;
 	sch__cycle_open(&trial, st, d->budget, arena);
 	trial.has_idle_victims = true;

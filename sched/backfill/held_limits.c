@@ -100,8 +100,11 @@ bool sch__needs_more_than_nodes(const struct sch_cycle *c, const struct sch_righ
 	return may_need_lent || sch__rare(job)->licenses || rights->victims == SCH_BORROWING_AND_LOWER_JOBS;
 }
 
-static bool is_any_idle_job_leaving(struct sch_cycle *c)
+/* For a claim that begins at START_USEC. Its victim may have been chosen in this slice, or left to finish. */
+static bool may_await_idle_job(struct sch_cycle *c, int64_t start_usec)
 {
+	if (c->has_idle_victims && (c->decision.preemptions.count || start_usec > sch__after_now(c, 0)))
+		return true;
 	const struct sch_list *leaving = c->st->idle_gpus.count ? sch__leaving(c) : NULL;
 
 	for (size_t i = 0; leaving && i < leaving->count; i++)
@@ -117,9 +120,7 @@ bool sch__awaits_reclaimed_limit(struct sch_cycle *c, const struct sch_job *job)
 	if (!plans.claims)
 		return false;
 	if (!c->ledger)
-		return is_any_idle_job_leaving(c) ||
-		       (c->has_idle_victims &&
-			(c->decision.preemptions.count || plans.start_usec > sch__after_now(c, 0)));
+		return may_await_idle_job(c, plans.start_usec);
 	/* A victim that reaches its time limit before the claim begins is left to finish, and so is not marked as leaving. */
 	return plans.start_usec > sch__after_now(c, 0) || c->ledger->tree->leaving.count ||
 	       sch__leaving(c)->count;

@@ -4,35 +4,21 @@
 #include "proto/base/min_max.h"
 #include "sched/backfill/leaving.h"
 #include "sched/fault/end_record.h"
-#include "sched/record/gpu_record.h"
 #include "sched/recurring/crontab.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/idle_mark.h"
 #include "sched/state/idle_rule.h"
 
-enum { DECISION_BYTES = 24 };
+enum { DECISION_BYTES = 24, SHORT_QUEUE_JOBS = 256 };
 
 /* ---- marks ---- */
 
-/* The IdleGpuTime that JOB has reached; 0 if it is not idle. Each component must have reached its own. */
+/* The IdleGpuTime that JOB has reached; 0 if it is not idle. */
 static uint32_t reached_sec(const struct sch_state *st, const struct sch_job *job)
 {
-	uint32_t shortest_sec = UINT32_MAX;
+	uint32_t sec = sch__idle_gpu_time_sec(st, job);
 
-	for (uint32_t k = 0; k < sch__het_size(job); k++) {
-		const struct sch_job *part = sch__het_part(st, job, k);
-
-		if (!part || !sch__lives(part))
-			continue;
-		uint32_t sec = sch__idle_gpu_time_sec(st, part);
-
-		if (!sec || sch__idle_gpus_reported_sec(part) < sec)
-			return 0;
-		for (uint32_t i = 0; sec < shortest_sec && i < part->run->alloc_count; i++)
-			if (sch__alloc_has_gpus(&part->run->alloc[i]))
-				shortest_sec = sec;
-	}
-	return shortest_sec == UINT32_MAX ? 0 : shortest_sec;
+	return sch__idle_gpus_reported_sec(st, job) >= sec ? sec : 0;
 }
 
 static Mu__IdleGpuDecision *add_decision(struct sch_cycle *c, const struct sch_job *job,
@@ -97,6 +83,11 @@ bool sch__has_idle_victims(const struct sch_state *st, bool report_only)
 	return false;
 }
 
+bool sch__has_preemption(const struct sch_state *st)
+{
+	return st->config.preempt_by != SCH_BY_NOTHING || sch__has_idle_victims(st, false);
+}
+
 bool sch__is_idle_victim(const struct sch_cycle *c, const struct sch_job *job)
 {
 	return c->has_idle_victims && is_past_warning(c->st, job);
@@ -110,6 +101,20 @@ enum sch_preempt_how sch__idle_victim_mode(const struct sch_state *st, const str
 }
 
 /* ---- MusterIdleGpuMode=report ---- */
+
+bool sch__needs_idle_trial(const struct sch_state *st)
+{
+	bool only_jobs_have_come = st->cluster->change_pos <= st->cluster->examined_pos;
+
+	if (st->cluster->cursor || (only_jobs_have_come && st->pending > SHORT_QUEUE_JOBS))
+		return false;
+	return sch__has_idle_victims(st, true);
+}
+
+bool sch__is_idle_trial(const struct sch_cycle *c)
+{
+	return c->has_idle_victims && sch__idle_gpus_report_only(c->st);
+}
 
 /* The GPUs of N that claims have, and the plans that begin by AT_USEC. */
 static uint32_t planned_gpus(const struct sch_line *line, const struct sch_node *n, int64_t at_usec)

@@ -2,11 +2,11 @@
 #include "sched/backfill/shortcut_settled.h"
 
 #include "proto/base/min_max.h"
+#include "sched/backfill/idle_gpus.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/quota_first.h"
 #include "sched/gres/gpu_shares.h"
-#include "sched/state/idle_rule.h"
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
 
@@ -69,7 +69,7 @@ struct sch_new_jobs sch__find_new_jobs(struct sch_cycle *c)
 	struct mu_map_walk walk;
 	uint64_t key = 0;
 
-	if (c->has_idle_victims && sch__idle_gpus_report_only(st)) /* The last trial is not in the state. */
+	if (sch__is_idle_trial(c)) /* The last trial is not in the state. */
 		return found;
 	c->settled = sch__takes_shortcuts(st) && !c->decision.bytes && only_jobs_have_come(st);
 	if (!c->settled)

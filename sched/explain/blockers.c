@@ -1,6 +1,7 @@
 /* sched/explain/blockers.c: see blockers.h. */
 #include "sched/explain/blockers.h"
 
+#include "sched/backfill/idle_gpus.h"
 #include "sched/backfill/preview.h"
 #include "sched/backfill/responsive_plans.h"
 #include "sched/backfill/victim_list.h"
@@ -256,7 +257,7 @@ static void remove_victims(struct sch_trial *t)
 
 	if (reclaims)
 		add_victims(t, SCH_BORROWING_JOBS, &victims);
-	if (t->st->config.preempt_by != SCH_BY_NOTHING && !sch__rare(t->job)->resv_want)
+	if (sch__has_preemption(t->st) && !sch__rare(t->job)->resv_want)
 		add_victims(t, SCH_LOWER_JOBS, &victims);
 	struct sch_job **jobs = sch__by_release_time(&victims, t->arena);
 	bool was_free_to =

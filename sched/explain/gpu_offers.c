@@ -8,6 +8,7 @@
 
 #include "proto/base/min_max.h"
 #include "proto/value/units.h"
+#include "sched/backfill/idle_gpus.h"
 #include "sched/explain/choices.h"
 #include "sched/explain/imagined.h"
 #include "sched/job/resolve.h"
@@ -351,8 +352,8 @@ static void add_offer(struct search *s, Mu__OfferKind kind)
 	Mu__GpuOffer best = MU__GPU_OFFER__INIT;
 	bool has_quotas = st->accounts.quotas != NULL;
 
-	if (!has_quotas && (kind == OFFER(BORROWING) ||
-			    (kind == OFFER(PREEMPTING) && st->config.preempt_by == SCH_BY_NOTHING)))
+	if (!has_quotas &&
+	    (kind == OFFER(BORROWING) || (kind == OFFER(PREEMPTING) && !sch__has_preemption(st))))
 		return;
 	best.has_kind = true;
 	best.kind = kind;
@@ -364,7 +365,7 @@ static void add_offer(struct search *s, Mu__OfferKind kind)
 
 		enlarge(s, r, most, &best);
 		r.borrows = true;
-		if (kind == OFFER(PREEMPTING) && has_quotas && st->config.preempt_by != SCH_BY_NOTHING)
+		if (kind == OFFER(PREEMPTING) && has_quotas && sch__has_preemption(st))
 			enlarge(s, r, most, &best);
 	}
 	if (best.options)

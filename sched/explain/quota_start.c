@@ -6,6 +6,7 @@
 #include "proto/base/map_walk.h"
 #include "sched/backfill/quota_first.h"
 #include "sched/backfill/setup.h"
+#include "sched/backfill/visit.h"
 
 /* ---- when a job is allowed ---- */
 
@@ -63,17 +64,23 @@ int64_t sch__quota_allows_at(const struct sch_state *st, const struct sch_job *j
 	return from_usec;
 }
 
-/* ---- a job within its quota ---- */
+/* ---- a job that takes the place of others ---- */
 
-int64_t sch__start_within_quota(const struct sch_state *st, const struct sch_job *job,
+int64_t sch__start_with_victims(const struct sch_state *st, const struct sch_job *job,
 				const struct sch_part *part, struct mu_arena *arena, struct sch_pick *pick,
 				uint32_t *ret_count)
 {
 	struct sch_cycle c;
 
 	sch__preview_open(&c, st, arena);
-	struct sch_preview preview = sch__preview_within_quota(&c, job, part);
+	struct sch_preview preview =
+	    c.ledger ? sch__preview_within_quota(&c, job, part) : (struct sch_preview){0};
 
+	if (!preview.start_usec && c.has_idle_victims && !job->het_count) {
+		struct sch_rights rights = sch__job_rights(st, c.ledger, job, part, NULL);
+
+		preview = sch__preview_start(&c, sch__queue_of(&c, part), &rights, job);
+	}
 	sch__cycle_close(&c);
 	for (*ret_count = 0; *ret_count < preview.count; (*ret_count)++)
 		pick[*ret_count] = preview.pick[*ret_count];

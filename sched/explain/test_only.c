@@ -4,6 +4,7 @@
 
 #include "proto/value/hostlist.h"
 #include "sched/backfill/gap_fill.h"
+#include "sched/backfill/idle_gpus.h"
 #include "sched/backfill/limit_line.h"
 #include "sched/backfill/request.h"
 #include "sched/backfill/responsive_plans.h"
@@ -106,8 +107,8 @@ static void ask_part(struct sch_line *line, bool requeues, struct sch_limit_line
 			memcpy(pick, other, ret->count * sizeof(*pick));
 		}
 		struct answer as_owner = {.part = p};
-		if (st->accounts.quotas && !in && view.plans == SCH_SEE_AHEAD)
-			as_owner.start_usec = sch__start_within_quota(st, job, p, arena, other, &as_owner.count);
+		if ((st->accounts.quotas || sch__has_idle_victims(st, false)) && !in && view.plans == SCH_SEE_AHEAD)
+			as_owner.start_usec = sch__start_with_victims(st, job, p, arena, other, &as_owner.count);
 		if (as_owner.start_usec && (!ret->count || as_owner.start_usec < ret->start_usec)) {
 			*ret = as_owner;
 			memcpy(pick, other, ret->count * sizeof(*pick));

@@ -60,7 +60,7 @@ static void store_report(struct sch_ev *ev, struct sch_job *j, struct sch_alloc 
 	if (a->node) /* Its order changes, also if the job is wide. */
 		sch__touch(ev->st, &a->node->rec);
 	lift_mark(ev, j);
-	if (sch__idle_gpus_reported_sec(j))
+	if (sch__idle_gpus_reported_sec(ev->st, j))
 		sch__wake(ev->st);
 }
 
@@ -94,24 +94,21 @@ void sch__idle_gpus_forget_all(struct sch_ev *ev)
 			store_report(ev, j, &j->run->alloc[i], 0);
 }
 
-uint32_t sch__idle_gpus_reported_sec(const struct sch_job *j)
+uint32_t sch__idle_gpus_reported_sec(const struct sch_state *st, const struct sch_job *j)
 {
-	uint32_t sec = j->state == JOB_RUNNING ? UINT32_MAX : 0;
+	uint32_t sec = UINT32_MAX;
 
-	for (uint32_t i = 0; sec && i < j->run->alloc_count; i++)
-		sec = MU_MIN(sec, j->run->alloc[i].idle_gpu_sec);
-	return sec;
-}
-
-static bool is_still_idle(const struct sch_state *st, const struct sch_job *j)
-{
-	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+	for (uint32_t k = 0; sec && k < sch__het_size(j); k++) {
 		const struct sch_job *part = sch__het_part(st, j, k);
 
-		if (part && sch__lives(part) && !sch__idle_gpus_reported_sec(part))
-			return false;
+		if (!part || !sch__lives(part))
+			continue;
+		if (part->state == JOB_SUSPENDED)
+			return 0;
+		for (uint32_t i = 0; sec && i < part->run->alloc_count; i++)
+			sec = MU_MIN(sec, part->run->alloc[i].idle_gpu_sec);
 	}
-	return true;
+	return sec;
 }
 
 static void store_wanted(struct sch_ev *ev, struct sch_job *j, const Mu__IdleGpuDecision *decision)
@@ -142,6 +139,6 @@ void sch__idle_gpus_decided(struct sch_ev *ev, const Mu__IdleGpuDecision *decisi
 		lift_mark(ev, j);
 	else if (decision->action != MU__IDLE_GPU_DECISION__ACTION__MARK)
 		store_wanted(ev, j, decision);
-	else if (is_still_idle(ev->st, j))
+	else if (sch__idle_gpus_reported_sec(ev->st, j))
 		set_mark(ev, j, mark);
 }

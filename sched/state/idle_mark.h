@@ -20,8 +20,8 @@ void sch__idle_gpus_forget_node(struct sch_ev *ev, const struct sch_node *n);
 /* Lifts all marks, after a time in which no node could report. */
 void sch__idle_gpus_forget_all(struct sch_ev *ev);
 
-/* The shortest idle time that the nodes of the job or component J have reported; 0 unless it runs, and all have. */
-uint32_t sch__idle_gpus_reported_sec(const struct sch_job *j);
+/* The shortest idle time that the nodes of all components of the living J have reported; 0 unless it runs, and all have. */
+uint32_t sch__idle_gpus_reported_sec(const struct sch_state *st, const struct sch_job *j);
 
 /* Updates the entry of the living J in st->idle_gpus. */
 static inline void sch__idle_gpus_index(struct sch_state *st, struct sch_job *j)

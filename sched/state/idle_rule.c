@@ -9,6 +9,7 @@
 #include "sched/record/intern.h"
 #include "sched/state/account.h"
 #include "sched/state/cluster.h"
+#include "sched/state/het_lookup.h"
 
 /* UINT32_MAX for UNLIMITED, and if TEXT is NULL or not a time. */
 static uint32_t parse_sec(const char *text)
@@ -28,10 +29,8 @@ static const char *setting(const struct sch_state *st, enum mu_conf_key key)
 	return value ? value : mu_conf_text(NULL, key);
 }
 
-uint32_t sch__idle_gpu_time_sec(const struct sch_state *st, const struct sch_job *j)
+static uint32_t component_time_sec(const struct sch_state *st, const struct sch_job *j)
 {
-	if (!sch__since(st, SCH_LEVEL_IDLE_GPUS) || sch__rare(j)->resv)
-		return 0;
 	const struct sch_part *part = sch__part(st, sch__text(j->partition));
 	const char *names[] = {sch__text(j->qos), part ? part->row->conf->qos : NULL};
 
@@ -46,6 +45,56 @@ uint32_t sch__idle_gpu_time_sec(const struct sch_state *st, const struct sch_job
 	return sec == UINT32_MAX ? 0 : sec;
 }
 
+static bool has_gpus(const struct sch_job *j)
+{
+	bool nodes_may_differ = j->exclusive || j->shape->job_gpus;
+
+	for (uint32_t i = 0; i < j->run->alloc_count && (!i || nodes_may_differ); i++)
+		if (sch__alloc_has_gpus(&j->run->alloc[i]))
+			return true;
+	return false;
+}
+
+static const struct sch_job *component_of(const struct sch_state *st, const struct sch_job *j, uint32_t index)
+{
+	const struct sch_job *part = sch__het_part(st, j, index);
+
+	return part && sch__lives(part) ? part : NULL;
+}
+
+uint32_t sch__idle_gpu_time_sec(const struct sch_state *st, const struct sch_job *j)
+{
+	uint32_t longest_sec = 0;
+
+	for (uint32_t k = 0; sch__since(st, SCH_LEVEL_IDLE_GPUS) && k < sch__het_size(j); k++) {
+		const struct sch_job *part = component_of(st, j, k);
+		uint32_t sec = part ? component_time_sec(st, part) : 0;
+
+		if (sec > longest_sec && has_gpus(part))
+			longest_sec = sec;
+	}
+	for (uint32_t k = 0; longest_sec && k < sch__het_size(j); k++) {
+		const struct sch_job *part = component_of(st, j, k);
+
+		if (part && (sch__rare(part)->resv || (!component_time_sec(st, part) && has_gpus(part))))
+			return 0;
+	}
+	return longest_sec;
+}
+
+static bool are_all_gpus_idle(const struct sch_state *st, const struct sch_job *j)
+{
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+		const struct sch_job *part = component_of(st, j, k);
+		uint32_t count = part && has_gpus(part) ? part->run->alloc_count : 0;
+
+		for (uint32_t i = 0; i < count; i++)
+			if (!part->run->alloc[i].idle_gpu_sec && sch__alloc_has_gpus(&part->run->alloc[i]))
+				return false;
+	}
+	return true;
+}
+
 bool sch__idle_gpus_report_only(const struct sch_state *st)
 {
 	return sch__same(setting(st, MU_KEY_MusterIdleGpuMode), "report");
@@ -55,9 +104,8 @@ Mu__IdleGpuOrder *sch__idle_gpu_order(const struct sch_state *st, const struct s
 				      const struct sch_alloc *a, struct mu_arena *arena)
 {
 	Mu__IdleGpuOrder order = MU__IDLE_GPU_ORDER__INIT;
-	bool may_have_gpus = j->het_count || j->shape->job_gpus || sch__alloc_has_gpus(a);
 
-	SCH_SET(&order, idle_sec, may_have_gpus ? sch__idle_gpu_time_sec(st, j) : 0);
+	SCH_SET(&order, idle_sec, sch__idle_gpu_time_sec(st, j));
 	SCH_SET(&order, reported_sec, a->idle_gpu_sec);
 	if (!order.idle_sec && !order.reported_sec)
 		return NULL;
@@ -65,6 +113,9 @@ Mu__IdleGpuOrder *sch__idle_gpu_order(const struct sch_state *st, const struct s
 
 	SCH_SET(&order, warning_sec, MU_MIN(warning_sec, order.idle_sec));
 	SCH_SET(&order, max_pause_sec, parse_sec(setting(st, MU_KEY_MusterIdleGpuPause)));
+	/* A node without GPUs sees no work. Its pauses are bounded from when the other nodes are idle. */
+	if (!sch__alloc_has_gpus(a) && !are_all_gpus_idle(st, j))
+		SCH_SET(&order, max_pause_sec, UINT32_MAX);
 	if (a == j->run->alloc && !j->het_offset && j->run->idle_gpus.mark_usec)
 		order.state = &j->run->idle_gpus;
 	return mu_arena_dup(arena, &order, sizeof order);

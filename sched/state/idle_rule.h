@@ -4,8 +4,8 @@
 
 #include "sched/record/state.h"
 
-/* For how long the GPUs of the job or component J may be idle; 0: without a limit. The first of its QOS, its
- * partition's QOS and its partition that sets a time decides. */
+/* For how long the GPUs of J may be idle; 0: without a limit. The first of its QOS, its
+ * partition's QOS and its partition that sets a time decides. All components have the longest time of those with GPUs. */
 uint32_t sch__idle_gpu_time_sec(const struct sch_state *st, const struct sch_job *j);
 /* MusterIdleGpuMode=report */
 bool sch__idle_gpus_report_only(const struct sch_state *st);

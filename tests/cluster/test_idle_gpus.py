@@ -107,6 +107,17 @@ def test_idle_gpus_protected(t):
 
 
 @test(prolog=False)
+def test_idle_gpus_short_pauses(t):
+    """Pauses that are repeated on a node without the job's GPUs reach the site's bound too."""
+    c = cluster(t, nvml=1, nodes=2, settings={"MusterIdleGpuPause": "0:03"})
+    script = 'while :; do echo pause 0:01 >>"$MUSTER_PROGRESS"; sleep 2.5; done'
+    job = c.sbatch("-wn1", "--wrap", script, ":", "-wn2", "--gres=gpu:1", user=USER)
+    wait_until("a pause", 60, lambda: "LastProgress" in c.run("scontrol", "show", "job", job).ok().out)
+    set_idle_time(c, "0:04").ok()
+    wait_field(c, submit(c, "-wn2"), "State", "RUNNING")
+
+
+@test(prolog=False)
 def test_idle_gpus_session(t):
     """The job of an editor session discards its output, so the warning goes to its steps."""
     c = cluster(t, nvml=1, nodes=1)

@@ -44,17 +44,22 @@ static bool is_paused(const struct agent_attempt *t, int64_t now)
 	return t->record->progress && now < t->record->progress->pause_end_boot_usec;
 }
 
+/* UINT32_MAX: there is no bound now. */
+static uint32_t max_pause_sec(const struct agent_attempt *t)
+{
+	return t->order->idle_gpus ? t->order->idle_gpus->max_pause_sec : UINT32_MAX;
+}
+
 /* Repeated pauses count from the first one, so they cannot protect a job for ever. */
 static bool pause_protects(const struct agent_attempt *t, int64_t now)
 {
-	const Mu__IdleGpuOrder *order = t->order->idle_gpus;
 	struct idle_watch *w = t->idle_watch;
 
 	if (!is_paused(t, now))
 		return false;
 	if (!w->first_pause_usec)
 		w->first_pause_usec = now;
-	return !order || now - w->first_pause_usec < (int64_t)order->max_pause_sec * USEC;
+	return now - w->first_pause_usec < (int64_t)max_pause_sec(t) * USEC;
 }
 
 void idle_watch_sample(struct agent_attempt *t, const struct gpu_reading *reading, size_t count)
@@ -68,8 +73,7 @@ void idle_watch_sample(struct agent_attempt *t, const struct gpu_reading *readin
 
 	for (size_t i = 0; i < count; i++)
 		is_idle = is_idle && reading[i].has_percent && reading[i].percent == 0;
-	/* A node without GPUs sees no work, so there each pause counts by itself. */
-	if (!is_idle || (!count && !is_paused(t, now)))
+	if (!is_idle || max_pause_sec(t) == UINT32_MAX)
 		w->first_pause_usec = 0;
 	if (!is_idle || has_gap || pause_protects(t, now))
 		w->idle_since_usec = now;
