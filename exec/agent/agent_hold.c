@@ -12,7 +12,7 @@
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/absent_holder.h"
 #include "exec/agent/agent_hold.h"
-#include "exec/agent/job_notices.h"
+#include "exec/agent/launch/job_notices.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/client.h"

@@ -4,7 +4,7 @@
 
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/launch/agent_launch.h"
-#include "exec/agent/job_notices.h"
+#include "exec/agent/launch/job_notices.h"
 #include "exec/agent/agent_resize.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/herd.h"

@@ -15,7 +15,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "exec/agent/job_notices.h"
+#include "exec/agent/launch/job_notices.h"
 #include "exec/agent/launch/task_gpus.h"
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/agent_attach.h"

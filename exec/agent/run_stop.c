@@ -9,7 +9,7 @@
 #include "exec/agent/agent_gpu.h"
 #include "exec/agent/agent_hold.h"
 #include "exec/agent/agent_suspend.h"
-#include "exec/agent/job_notices.h"
+#include "exec/agent/launch/job_notices.h"
 #include "exec/agent/job_signals.h"
 #include "exec/agent/launch/agent_container.h"
 #include "exec/agent/launch/agent_launch.h"

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "exec/agent/job_notices.h"
+#include "exec/agent/launch/job_notices.h"
 #include "exec/agent/launch/agent_mail.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/common/spool.h"

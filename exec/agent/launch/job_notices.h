@@ -1,6 +1,6 @@
-/* exec/agent/job_notices.h: messages for the salloc and srun commands of a run. */
-#ifndef EXEC_AGENT_JOB_NOTICES_H
-#define EXEC_AGENT_JOB_NOTICES_H
+/* exec/agent/launch/job_notices.h: messages for the salloc and srun commands of a run. */
+#ifndef EXEC_AGENT_LAUNCH_JOB_NOTICES_H
+#define EXEC_AGENT_LAUNCH_JOB_NOTICES_H
 
 #include "exec/agent/runtime/agent.h"
 

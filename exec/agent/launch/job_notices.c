@@ -1,5 +1,5 @@
-/* exec/agent/job_notices.c: see job_notices.h. */
-#include "exec/agent/job_notices.h"
+/* exec/agent/launch/job_notices.c: see job_notices.h. */
+#include "exec/agent/launch/job_notices.h"
 
 #include <stdio.h>
 #include <string.h>
