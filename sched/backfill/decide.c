@@ -14,6 +14,7 @@
 #include "sched/backfill/charges.h"
 #include "sched/backfill/expiry.h"
 #include "sched/backfill/idle_gpus.h"
+#include "sched/backfill/idle_trial.h"
 #include "sched/backfill/leaving.h"
 #include "sched/backfill/observer.h"
 #include "sched/backfill/plan_bounds.h"
@@ -240,7 +241,7 @@ static void write_lists(struct sch_cycle *c, Mu__Decided *d)
 	sch__write_plans(c, d);
 }
 
-/* See idle_gpus.h. The trial has one slice, and so sees the head of a very long queue only. */
+/* See idle_trial.h. The trial has one slice, and so sees the head of a very long queue only. */
 static void try_idle_victims(const struct sch_state *st, struct mu_arena *arena, Mu__Decided *d)
 {
 	struct sch_cycle trial;

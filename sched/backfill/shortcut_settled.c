@@ -2,7 +2,7 @@
 #include "sched/backfill/shortcut_settled.h"
 
 #include "proto/base/min_max.h"
-#include "sched/backfill/idle_gpus.h"
+#include "sched/backfill/idle_trial.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/quota_first.h"
