@@ -45,7 +45,6 @@
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/fairshare.h"
-#include "sched/state/idle_mark.h"
 #include "sched/state/inventory.h"
 #include "sched/record/merge.h"
 #include "sched/state/plan.h"
@@ -876,7 +875,6 @@ int sch__evolve_completions_logged(struct sch_ev *ev)
 int sch__evolve_leader_elected(struct sch_ev *ev)
 {
 	sch__timeouts_elected(ev);
-	sch__idle_gpus_forget_all(ev);
 	ev->st->cluster->leader = ev->event->leader_elected->replica;
 	ev->st->cluster->leader_since_usec = ev->now;
 	sch__wake(ev->st);

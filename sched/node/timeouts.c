@@ -6,6 +6,7 @@
 #include "sched/node/power_settings.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
+#include "sched/state/idle_mark.h"
 
 enum { OUTAGE_NODES_MIN = 2 };
 
@@ -36,6 +37,7 @@ static bool most_nodes_are_silent(const struct sch_state *st)
 
 void sch__timeouts_elected(struct sch_ev *ev)
 {
+	sch__idle_gpus_forget_all(ev); /* No node could report while there was no leader. */
 	struct sch_state *st = ev->st;
 	Mu__ClusterRow *cluster = st->cluster;
 	int64_t start_usec = sch__silence_start(st);
