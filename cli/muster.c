@@ -28,6 +28,7 @@
 #include "cli/format/model.h"
 #include "cli/args/option.h"
 #include "cli/history/analysis.h"
+#include "cli/history/audit.h"
 #include "cli/history/diff.h"
 #include "cli/history/events.h"
 #include "cli/history/forecast.h"

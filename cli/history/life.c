@@ -15,8 +15,6 @@
 #include "cli/args/filter.h"
 #include "cli/client/safe_text.h"
 #include "cli/format/model.h"
-#include "cli/history/analysis.h"
-#include "cli/history/trace.h"
 #include "cli/history/event_stream.h"
 #include "cli/history/event_text.h"
 #include "log/client/progress.h"
@@ -399,15 +397,6 @@ int muster_acts(struct cli *c, size_t count, char **words)
 	}
 	progress_end();
 	return 0;
-}
-
-int muster_audit(struct cli *c, size_t count, char **words)
-{
-	if (count && strcmp(words[0], "acts") == 0)
-		return muster_acts(c, count - 1, words + 1);
-	if (count && strcmp(words[0], "replay") == 0 && trace_is_requested(count - 1, words + 1))
-		return muster_trace(c, count - 1, words + 1);
-	return muster_analysis(c, "audit", count, words);
 }
 
 /* ---- plans ---- */

@@ -25,9 +25,8 @@ int life_trail(struct cli *c, uint32_t job, bool json, FILE *out);
 
 /* Appends the line of audit acts for a row of WHAT_ACTS, as text or as JSON, version 2. */
 void life_describe_act(struct cli *c, const Mu__Moment *act, bool json, struct mu_buf *out);
-/* audit acts: what people did to the cluster; any other audit is muster-history's. */
+/* audit acts: what people did to the cluster. */
 int muster_acts(struct cli *c, size_t count, char **words);
-int muster_audit(struct cli *c, size_t count, char **words);
 /* What CONFIG would change in the live queue (cli/history/life.c). Exit code. */
 int scontrol_plan(struct cli *c, Mu__Config *config, bool model);
 

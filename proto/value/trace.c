@@ -110,7 +110,7 @@ static bool starts_with(const char *text, const char *prefix)
 	return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-/* Prints the member with whose placeholder AT begins. False if it is absent. */
+/* Prints the member that is named in braces at AT. False if it is absent. */
 static bool print_member(const Mu__TraceFact *fact, const char *at, const struct mu_zone *zone,
 			 struct mu_buf *out)
 {

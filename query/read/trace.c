@@ -91,6 +91,8 @@ static bool redact_fact(const struct answer *a, Mu__TraceFact *fact)
 
 	if (fact->node_count && answer_hides(a, VIEW_PRIVATE_NODES | VIEW_PRIVATE_PARTITIONS))
 		return false;
+	if (fact->cause == TRACE_HIGHER_RANK && answer_hides(a, VIEW_PRIVATE_PARTITIONS))
+		fact->has_value = fact->has_chosen_value = false;
 	if (kind == MU_TRACE_PRIVATE_RESERVATIONS && answer_hides(a, VIEW_PRIVATE_RESERVATIONS))
 		hide_details(fact);
 	if (kind == MU_TRACE_PRIVATE_JOBS && !fact->n_job && answer_hides(a, VIEW_PRIVATE_JOBS))

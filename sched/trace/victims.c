@@ -8,6 +8,7 @@
 #include "sched/job/preempt.h"
 #include "sched/state/account.h"
 #include "sched/state/account_quota.h"
+#include "sched/state/checkpoint.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
 
@@ -30,6 +31,7 @@ static const char *class_of(const struct survey *s, const struct sch_job *job)
 
 static const char *work_of(const struct survey *s, const struct sch_victim *v)
 {
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 	struct sch_amounts held = {0};
 	char span[32];
 
@@ -41,8 +43,13 @@ static const char *work_of(const struct survey *s, const struct sch_victim *v)
 	uint64_t count = (uint64_t)(held.gpus ? held.gpus : held.cpus);
 
 	mu_span_print(v->size ? (int64_t)(v->work / v->size) : 0, 0, span);
-	return mu_arena_printf(s->c->arena, "%s on %" PRIu64 " %s%s", span, count, held.gpus ? "GPU" : "CPU",
-			       why_plural(count));
+	mu_buf_printf(&text, "%s on %" PRIu64 " %s%s", span, count, held.gpus ? "GPU" : "CPU",
+		      why_plural(count));
+	if (sch__work_unsaved_since(v->job) > sch__run_since(v->job))
+		mu_buf_str(&text, " since the last logged checkpoint");
+	if (!held.gpus && v->held_count && v->held[0].alloc->node->gpus)
+		mu_buf_str(&text, ", counted as that share of the node's GPUs");
+	return mu_arena_strdup(s->c->arena, (const char *)text.data);
 }
 
 static const char *rank_name(const struct survey *s)
@@ -85,8 +92,10 @@ static struct sch_fact fate_of(const struct survey *s, const struct sch_victim *
 
 static struct sch_fact why_ranked_higher(const struct survey *s, const struct sch_victim *v)
 {
-	if (!s->reclaims)
-		return (struct sch_fact){TRACE_HIGHER_RANK, .name = rank_name(s)};
+	if (!s->reclaims) /* Such a rank is one above the tier or priority, because 0 is for idle jobs. */
+		return (struct sch_fact){TRACE_HIGHER_RANK, rank_name(s), class_of(s, v->job),
+					 .value = (int64_t)v->rank - 1,
+					 .chosen_value = (int64_t)s->costliest->rank - 1};
 	const struct sch_job *own = v->job, *other = s->costliest->job;
 	const struct sch_part *part = sch__part(s->st, sch__text(own->partition)),
 			      *other_part = sch__part(s->st, sch__text(other->partition));

@@ -145,7 +145,7 @@ ROWS = [
     Row("muster audit acts", "node", STAFF),
     Row("muster audit acts --json"),
     Row("muster audit replay"),
-    Row("muster audit replay --job {job}", "id", LEADS),
+    Row("muster audit replay --job {job}"),
     Row("muster audit replay --job {preempted}", "id", STAFF),
     Row("muster audit replay --job {preempted} --json", "id", STAFF),
     Row("muster events --from @1", "job", LEADS),

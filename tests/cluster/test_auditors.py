@@ -39,18 +39,6 @@ def make_history(t, c, build):
     return jobs
 
 
-def check_traces(c, build, jobs, state, released):
-    upgrade(c, "c1", build)
-    found = {}
-    for name, status, code in (("forged", "different", 1), ("release", "other_planner", 0), ("current", "equal", 0)):
-        ran = c.run("muster", "audit", "replay", "--job", jobs[name][0], "--json")
-        found[name], = json.loads(ran.out)["decisions"]
-        equal((found[name]["status"], bool(found[name]["actions"]), ran.code), (status, status == "equal", code), "the trace of the %s job" % name)
-    position = "@%d" % found["release"]["position"]
-    text = c.run("muster", "audit", "replay", state, "--from", position, "--to", position, "--auditor", released).ok().out
-    check("no trace" in text and "all equal; 0 not checked" in text, "the audit of one earlier decision: %s", text)
-
-
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_auditors(t):
     if not release_build.available():
@@ -99,8 +87,6 @@ def test_auditors(t):
     report = json.loads(c.run("muster", "audit", "replay", state, honest, "--json", "--auditor", installed + "/muster-history",
                               "--auditor", released).ok().out)
     equal((report["starts"], report["unchecked"]), (3, 0), "starts and unchecked decisions")
-
-    check_traces(c, build, jobs, state, released)
 
     capture = os.path.join(t.dir, "capture")
     c.run("muster", "capture", jobs["current"][0], capture, "--from", state).ok()

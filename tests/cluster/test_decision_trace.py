@@ -1,11 +1,14 @@
 """The trace of a decision, through the commands, REST and the page. tests/sched/explain/traces.py covers the causes."""
 import json
+import os
 
 import rest
 from browser import Browser
 from harness import USER, check, equal, local, test, wait_until
 from rest import MUSTER
+from test_auditors import OTHER_PLANNER, run_job
 from test_page import MARKUP, check_layout, log_in, wait_for_state
+from test_release import upgrade
 
 PREEMPTION = {"PreemptType": "preempt/partition_prio", "PreemptMode": "CANCEL", "PrivateData": "jobs"}
 
@@ -59,7 +62,7 @@ def test_decision_trace(t):
     c, first, wide, short, urgent = make_scene(t)
     has(c.run("muster", "why", "-v", first), "starts on n2", "n1: had room, but a higher Weight (100 against 1)", "n3: out of service")
     spared = "job %d of root: spared: would have lost more work" % first
-    has(c.run("muster", "why", "-v", short), "job %d of root: passed; pending for Resources" % wide, "n1: GPU 0", spared)
+    has(c.run("muster", "why", "-v", short), "job %d of root: passed over; pending for Resources" % wide, "n1: GPU 0", spared)
     has(replay(c, "--job", wide), "No decision has started")
 
     preemption, started = decisions(c, urgent)
@@ -70,8 +73,10 @@ def test_decision_trace(t):
     equal(json.loads(replay(c, "--job", urgent, "--at", position, "--json").ok().out)["decisions"], [preemption], "the past")
     equal(json.loads(c.run("muster", "why", "-v", "--json=2", urgent).ok().out)["decisions"], [preemption, started], "why's JSON")
     client = rest.Client(local.web_url(c.c), rest.token_of(c, None))
-    equal(client.get(MUSTER + "decision/" + position[1:]).ok()["decisions"][0]["actions"][0]["victims"], preemption["actions"][0]["victims"], "REST")
-    for word, message in (("@1", "not a scheduling decision"), ("@99999999", "no entry"), ("@x", "Invalid position"), ("--job=999", "Invalid job id")):
+    equal(client.get(MUSTER + "decision/" + position[1:]).ok()["decisions"][0]["actions"][0]["victims"],
+          preemption["actions"][0]["victims"], "REST")
+    for word, message in (("@1", "not a scheduling decision"), ("@99999999", "no entry"),
+                          ("@x", "Invalid position"), ("--job=999", "Invalid job id")):
         replay(c, word).refused(message)
     check_private(c, short, urgent)
     array = submit(c, "-p", "urgent", "-c2", "--array=1-2")
@@ -83,8 +88,8 @@ def test_decision_trace(t):
 @test(sizes="ci full", seconds=300)
 def test_decision_trace_of_delayed_reclaim(t):
     """The decision is older than anything in the history of its victim, which is a task of an array."""
-    c = t.cluster(controllers=1, nodes=1, cpus=2, gpus=2, settings={"AccountingStorageEnforce": "limits", "AccountingStorageTRES": "gres/gpu",
-                                                                    "PreemptExemptTime": "00:00:05"})
+    settings = {"AccountingStorageEnforce": "limits", "AccountingStorageTRES": "gres/gpu", "PreemptExemptTime": "00:00:05"}
+    c = t.cluster(controllers=1, nodes=1, cpus=2, gpus=2, settings=settings)
     for words in ("account own QuotaTRES=gres/gpu=2", "account guest", "user root account=own,guest"):
         c.run("sacctmgr", "-i", "add", *words.split()).ok()
     owner = submit(c, "-A", "own", "--gpus=2", "--hold")
@@ -96,6 +101,28 @@ def test_decision_trace_of_delayed_reclaim(t):
         equal([action["job"]["id"] for decision in decisions(c, task) for action in decision["actions"]], [task, str(owner)], "the actions")
         has(replay(c, "--job", task), "job %s of root: reclaimed" % task, "borrowing by account guest", "that of account own")
     c.run("scancel", owner, array).ok()
+
+
+@test(sizes="ci full", build="plain", seconds=300, prolog=False)
+def test_decisions_without_a_trace(t):
+    c = t.cluster(controllers=1, nodes=1, gpus=0)
+    c.audit = lambda name: None  # The harness would find the forged decision.
+    variants, other = c.c["build"] + "/tests/cluster", t.dir + "/other"
+    os.mkdir(other)
+    os.symlink("%s/musterd-planner%d" % (variants, OTHER_PLANNER), other + "/musterd")
+    c.c["controllers"]["c1"]["env"] = {"MUSTER_FORGE": "1"}
+    upgrade(c, "c1", variants)
+    forged, _ = run_job(c)
+    upgrade(c, "c1", other)
+    foreign, _ = run_job(c)
+    upgrade(c, "c1", c.c["build"])
+    for job, status, code in ((forged, "different", 1), (foreign, "other_planner", 0)):
+        ran = replay(c, "--job", job, "--json")
+        decision, = json.loads(ran.out)["decisions"]
+        equal((decision["status"], decision["actions"], ran.code), (status, [], code), "the answer for job %d" % job)
+    position = "@%d" % decision["position"]
+    auditor = "%s/muster-history-planner%d" % (variants, OTHER_PLANNER)
+    has(replay(c, "--from", position, "--to", position, "--auditor", auditor), "no trace", "all equal; 0 not checked")
 
 
 @test(sizes="ci full", seconds=400, prolog=False)

@@ -255,7 +255,8 @@ plant(precedence("by QOS", "", "--qos=gold"))
 @plant
 def quota(s):
     s.setup.append(GPU_LIMITS)
-    s.lines += ["account own " + s.fact(f"QuotaTRES=gres/gpu={s.gpus}"), "account guest", "user alice account=own", "user bob account=guest"]
+    s.lines += ["account own " + s.fact(f"QuotaTRES=gres/gpu={s.gpus}"), "account guest",
+                "user alice account=own", "user bob account=guest"]
     s.fill(s.a)
     s.submit(f"--gres=gpu:{s.gpus}")
     s.watch("--gres=gpu:1")
@@ -282,7 +283,7 @@ def other_partition(cause, setting, text):
     return in_other_partition
 
 
-plant(other_partition("HIGHER_RANK", "PriorityTier=5", "PriorityTier"))
+plant(other_partition("HIGHER_RANK", "PriorityTier=5", "PriorityTier (5 in partition other, against 1)"))
 plant(other_partition("NOT_LOWER", "PriorityTier=9", "partition other"))
 plant(other_partition("PREEMPT_MODE_OFF", "PriorityTier=1 PreemptMode=OFF", "partition other"))
 

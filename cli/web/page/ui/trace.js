@@ -35,8 +35,9 @@ function factItem(fact) {
 /** @param {TracedAction} action */
 function actionBlock(action) {
   const { job, starts, nodes } = action;
+  const verb = starts ? "starts on" : "preempts to get";
   return h("div", { class: "trace" },
-    h("h3", {}, job ? ["Job ", linkedJob(job), ` of ${job.user} ${starts ? "starts on" : "preempts to get"} `, nodesLink(nodes)] : "Another user's job preempts"),
+    h("h3", {}, job ? ["Job ", linkedJob(job), ` of ${job.user} ${verb} `, nodesLink(nodes)] : "Another user's job preempts"),
     SECTIONS.map(([key, title]) => action[key].length > 0 && [h("h4", { class: "muted" }, title), h("ul", {}, action[key].map(factItem))]));
 }
 
