@@ -63,9 +63,10 @@ def simulate(bench, site, jobs, settings=(), options=()):
     with open(out) as file:
         for row in csv.DictReader(file):
             harness.check(row["start"], "a job did not start: %s", row)
-            index, start, end, is_preempted = int(row["line"]) - 2, int(row["start"]), int(row["end"]), row["state"] in ("PREEMPTED", "IDLE")
+            index, start, end = int(row["line"]) - 2, int(row["start"]), int(row["end"])
+            is_preempted, was_idle = row["state"] in ("PREEMPTED", "IDLE"), row["state"] == "IDLE"
             saved = start + int(row["checkpoint"]) if is_preempted else end
-            runs[index].append(Run(jobs[index], index, start, end, saved, is_preempted, tuple(node_numbers(row["nodes"])), row["state"] == "IDLE"))
+            runs[index].append(Run(jobs[index], index, start, end, saved, is_preempted, tuple(node_numbers(row["nodes"])), was_idle))
     return runs
 
 
