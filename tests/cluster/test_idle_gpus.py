@@ -136,12 +136,12 @@ def test_idle_gpus_report(t):
     """The job is listed with the gain, and notices nothing. When the site turns the rule on, it is warned before it goes."""
     c = cluster(t, nvml=2, nodes=1, settings={"MusterIdleGpuMode": "report"})
     c.run("sacctmgr", "-i", "modify", "qos", "normal", "set", "IdleGpuTime=0:02").ok()
-    job = submit(c, "--gres=gpu:2", "-o", "out", script="echo began; sleep 900")
+    job = submit(c, "--gres=gpu:2", "--array=7", "-o", "out", script="echo began; sleep 900")
     wait_field(c, job, "IdleGpus", "reported")
     equal(listed(c), [], "the list while nobody waits")
     waiter = submit(c)
     wait_until("a gain", 60, lambda: any(run["gained_gpu_hours"] > 2 / 3600 for run in listed(c)))
-    equal([(run["id"], run["preempted"]) for run in listed(c)], [(str(job), False)], "the list")
+    equal([(run["id"], run["preempted"]) for run in listed(c)], [(f"{job}_7", False)], "the list")
     check("Runs that would have been: 1." in c.run("muster", "idle-gpus").ok().out, "the text lacks the job")
     equal((c.read("out"), field(c, waiter, "State")), ("began\n", "PENDING"), "the output, and the waiting job")
     conf = pathlib.Path(c.dir, "muster.conf")
@@ -149,6 +149,7 @@ def test_idle_gpus_report(t):
     c.run("scontrol", "reconfigure").ok()
     wait_field(c, waiter, "State", "RUNNING")
     c.wait_text("out", WARNING)
+    c.wait_text("out", f"scontrol release {job}_7")
     c.check_history()
 
 

@@ -88,17 +88,26 @@ static bool has_reached_limit(const struct agent_attempt *t)
 	       w->sampled_usec - w->idle_since_usec >= (int64_t)t->order->idle_gpus->idle_sec * USEC;
 }
 
+/* One task has the ID of its whole array, so a command for a task needs its index. */
+static const char *job_name(const Mu__AttemptOrder *order, struct mu_arena *arena)
+{
+	if (order->has_array_task)
+		return mu_arena_printf(arena, "%u_%u", order->array_job, order->array_task);
+	return mu_arena_printf(arena, "%u", order->job);
+}
+
 static void warn(struct agent *a, struct agent_attempt *t)
 {
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const Mu__IdleGpuOrder *order = t->order->idle_gpus;
 	char idle[32], warning[32], text[256];
 
 	mu_span_print(order->state->idle_sec, 0, idle);
 	mu_span_print(order->warning_sec, 0, warning);
 	(void)snprintf(text, sizeof text,
-		       "The GPUs of job %u have been idle for %s. Unless it uses them within %s, "
+		       "The GPUs of job %s have been idle for %s. Unless it uses them within %s, "
 		       "any waiting job can preempt it.",
-		       t->order->job, idle, warning);
+		       job_name(t->order, &arena), idle, warning);
 	agent_warn_job(a, t, text);
 	agent_mail_idle_gpus(a, t, text);
 }
@@ -128,15 +137,15 @@ void idle_watch_timer(struct agent *a)
 void idle_watch_follow(struct agent *a, struct agent_attempt *t)
 {
 	const Mu__IdleGpus *state = t->order->idle_gpus ? t->order->idle_gpus->state : NULL;
-	uint32_t job = t->order->job;
 
 	if (!state || !state->preempted || !t->idle_watch || t->idle_watch->has_told_preemption)
 		return;
 	t->idle_watch->has_told_preemption = true;
-	const char *text = mu_arena_printf(&t->arena, "Job %u is preempted because its GPUs are idle.", job);
+	const char *job = job_name(t->order, &t->arena);
+	const char *text = mu_arena_printf(&t->arena, "Job %s is preempted because its GPUs are idle.", job);
 
 	if (t->order->requeued)
-		text = mu_arena_printf(&t->arena, "%s To run it again: scontrol release %u", text, job);
+		text = mu_arena_printf(&t->arena, "%s To run it again: scontrol release %s", text, job);
 	agent_warn_job(a, t, text);
 }
 
