@@ -116,14 +116,14 @@ static void print_life(struct cli *c, const Mu__WhyRow *why, bool verbose)
 	if (!verbose) {
 		if (!why->wait)
 			print_longest_period(c, why);
-		why_print_story(c, why);
+		why_print_story(c, why, false);
 		if (why->wait)
 			fprintf(c->out, "--what-would-help tries changes on the scheduler; --verbose shows all periods and obstacles.\n");
 		return;
 	}
 	for (size_t i = 0; i < why->n_span; i++)
 		print_span(c, why->span[i], c->now_usec);
-	why_print_story(c, why);
+	why_print_story(c, why, true);
 	for (size_t i = 0; i < why->n_span; i++) {
 		if (!why->span[i]->wait)
 			continue;

@@ -13,7 +13,7 @@
 #include "proto/value/why_event.h"
 #include "proto/value/why_phrases.h"
 
-enum { SETTINGS_MAX = 6, SECOND_USEC = 1000000 };
+enum { SETTINGS_MAX = 6, CHANGES_MAX = 2, BRIEF_MOVES = 3, BRIEF_EVENTS = 5, SECOND_USEC = 1000000 };
 
 /* ---- sentences ---- */
 
@@ -33,9 +33,13 @@ static int print_request(void *arg, const Mu__EventRow *row, struct mu_err *err)
 
 	if (changes.count != 1 || row->event->kind_case == MU__EVENT__KIND_ACCOUNTS_CHANGED ||
 	    !changes.item->settings.count) {
+		bool has_more = changes.count > CHANGES_MAX;
+
+		if (has_more)
+			changes.count = CHANGES_MAX;
 		mu_buf_str(r->out, " (");
 		event_changes_print(&changes, r->out);
-		mu_buf_str(r->out, ")");
+		mu_buf_str(r->out, has_more ? "; ...)" : ")");
 		return 0;
 	}
 	const struct settings *settings = &changes.item->settings;
@@ -154,13 +158,45 @@ static bool is_event(const Mu__WaitEvent *event)
 	return event && event->by;
 }
 
-static void print_steps(struct cli *c, const Mu__WhyRow *why)
+/* Jobs come and go all the time, so a change by a person or of a node says more. */
+static int news_value(const Mu__PlanStep *step)
+{
+	Mu__WaitEventKind kind = step->cause->kind;
+
+	if (kind == MU_WAIT_EVENT(JOB_SUBMITTED) || kind == MU_WAIT_EVENT(JOB_ENDED) ||
+	    mu_wait_event_type(kind)->topic == MU_TOPIC_NONE)
+		return 0;
+	return step->delay_usec > 0 || !step->start_usec ? 2 : 1;
+}
+
+static bool outranks(const Mu__PlanStep *a, const Mu__PlanStep *b)
+{
+	if (news_value(a) != news_value(b))
+		return news_value(a) > news_value(b);
+	return a->delay_usec != b->delay_usec ? a->delay_usec > b->delay_usec : a->pos > b->pos;
+}
+
+/* Whether step INDEX is among the MOST that say most. The loss of the plan that lasts always is. */
+static bool is_shown(const Mu__WaitStory *story, size_t index, size_t most)
+{
+	size_t rank = 0;
+
+	if (!is_event(story->step[index]->cause))
+		return false;
+	for (size_t i = 0; i < story->n_step; i++)
+		if (is_event(story->step[i]->cause) && outranks(story->step[i], story->step[index]))
+			rank++;
+	return rank < most || (index + 1 == story->n_step && !story->step[index]->start_usec);
+}
+
+/* Returns the number of moves that it has printed. */
+static size_t print_steps(struct cli *c, const Mu__WhyRow *why, size_t most)
 {
 	const Mu__WaitStory *story = why->story;
 	size_t told = 0, moves = story->step_count - story->n_step;
 
 	for (size_t i = 0; i < story->n_step; i++) {
-		if (is_event(story->step[i]->cause))
+		if (is_shown(story, i, most))
 			told++;
 		if (story->step[i]->cause || (!story->step[i]->first && !story->step[i]->started))
 			moves++;
@@ -168,10 +204,10 @@ static void print_steps(struct cli *c, const Mu__WhyRow *why)
 	if (!told) {
 		if (!why->wait && story->n_step && story->step[0]->start_usec)
 			fprintf(c->out, "It was first %s.\n", effect_text(c, why, 0));
-		return;
+		return 0;
 	}
 	if (told < moves)
-		fprintf(c->out, "Its planned start moved %zu times, and most through these events:\n", moves);
+		fprintf(c->out, "Its planned start moved %zu times, mainly through these events:\n", moves);
 	else
 		fprintf(c->out, "How its planned start moved:\n");
 	for (size_t i = 0, first = 0; i < story->n_step; i++) {
@@ -179,7 +215,7 @@ static void print_steps(struct cli *c, const Mu__WhyRow *why)
 
 		if (story->step[i]->first)
 			first = i;
-		if (!is_event(cause))
+		if (!is_shown(story, i, most))
 			continue;
 		if (first <= i)
 			fprintf(c->out, "  %s  %s %s\n", date_text(c, story->step[first]->time_usec),
@@ -190,6 +226,7 @@ static void print_steps(struct cli *c, const Mu__WhyRow *why)
 		fprintf(c->out, "  %s  %s: %s, @%" PRIu64 "\n", date_text(c, cause->by->time_usec),
 			effect_text(c, why, i), text, cause->by->pos);
 	}
+	return told;
 }
 
 static void print_later_jobs(struct cli *c, const Mu__WaitStory *story)
@@ -207,14 +244,18 @@ static void print_later_jobs(struct cli *c, const Mu__WaitStory *story)
 		story->later_count > story->n_later_job ? " and others" : "");
 }
 
-void why_print_story(struct cli *c, const Mu__WhyRow *why)
+void why_print_story(struct cli *c, const Mu__WhyRow *why, bool verbose)
 {
 	if (!why->story)
 		return;
-	print_steps(c, why);
+	bool is_brief = why->wait && !verbose;
+	size_t count = print_steps(c, why, is_brief ? BRIEF_MOVES : SIZE_MAX) + why->story->n_origin;
+	size_t skipped = is_brief && count > BRIEF_EVENTS ? count - BRIEF_EVENTS : 0;
+
 	if (why->story->n_origin)
-		fprintf(c->out, "Changes behind its obstacles:\n");
-	for (size_t i = 0; i < why->story->n_origin && is_event(why->story->origin[i]); i++) {
+		fprintf(c->out, "Changes behind its obstacles%s:\n",
+			skipped ? " (--verbose has earlier ones)" : "");
+	for (size_t i = skipped; i < why->story->n_origin && is_event(why->story->origin[i]); i++) {
 		const Mu__WaitEvent *origin = why->story->origin[i];
 		const char *text = event_text(c, why, origin);
 

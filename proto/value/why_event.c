@@ -9,7 +9,7 @@
 
 static const struct mu_wait_event_type types[] = {
     TYPE(UNKNOWN, NONE, "", "the cause", "was not found", false),
-    TYPE(TIME, NONE, "", "only time", "had passed", false),
+    TYPE(TIME, NONE, "", "the queue", "was planned again as time passed", false),
     TYPE(OVERDUE, JOB, "", "another job", "was still in its way at the planned start", false),
     TYPE(PRIORITIES, NONE, "", "priorities", "were recalculated", false),
     TYPE(NODES_OUT, NODES, "", "a node", "was taken out of service", false),
