@@ -124,7 +124,9 @@ static const char *effect_text(struct cli *c, const Mu__WhyRow *why, size_t inde
 	bool lasts = why->wait && index + 1 == why->story->n_step;
 	char span[32];
 
-	mu_span_print((llabs(step->delay_usec) + SECOND_USEC / 2) / SECOND_USEC, 0, span);
+	/* A time that has passed is cut to seconds, as in the total. */
+	mu_span_print((llabs(step->delay_usec) + (step->start_usec ? SECOND_USEC / 2 : 0)) / SECOND_USEC, 0,
+		      span);
 	if (!step->start_usec)
 		return mu_arena_printf(&c->arena, "no plan for %s%s (%s)%s", span, lasts ? " so far" : "",
 				       mu_job_reason_word(step->reason), slip_text(c, why->story, index));

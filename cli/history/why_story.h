@@ -5,7 +5,7 @@
 
 #include "cli/history/why_json.h"
 
-/* Without VERBOSE, the story of a pending job is cut so that the whole answer fits a screen. */
+/* Without VERBOSE, the story of a pending job has only a few events. */
 void why_print_story(struct cli *c, const Mu__WhyRow *why, bool verbose);
 /* Adds the member "story". */
 void why_put_story(struct cli *c, struct mu_json *json, const Mu__WhyRow *why);

@@ -554,7 +554,7 @@ void mu_why_summary(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_
 	int64_t start_usec = mu_why_start(w, &nodes);
 
 	if (is_stalled(w)) {
-		mu_buf_str(out, "is due to start. ");
+		mu_buf_str(out, "can start once its nodes are ready. ");
 		mu_why_stall(w->stall[0], zone, out);
 		return;
 	}

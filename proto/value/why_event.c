@@ -24,7 +24,7 @@ static const struct mu_wait_event_type types[] = {
     TYPE(QOS_CHANGED, ACCOUNTING, "QOS ", "a QOS", "was changed", true),
     TYPE(ACCOUNT_CHANGED, ACCOUNTING, "account ", "an accounting setting", "was changed", true),
     TYPE(JOB_SUBMITTED, JOB, "", "another job", "was submitted", false),
-    TYPE(JOB_ENDED, JOB, "", "another job", "ended", false),
+    TYPE(JOB_ENDED, JOB, "", "another job", "released its nodes", false),
     TYPE(JOB_CANCELLED, JOB, "", "another job", "was cancelled", false),
     TYPE(JOB_HELD, JOB, "", "another job", "was held", false),
     TYPE(JOB_RELEASED, JOB, "", "another job", "was released", false),
@@ -49,6 +49,18 @@ void mu_why_job(const Mu__WaitJob *job, struct mu_buf *out)
 		mu_buf_printf(out, " (%s)", job->user);
 }
 
+/* Nodes also leave service and return without anybody's request. */
+static const char *predicate_of(const Mu__WaitEvent *event)
+{
+	bool is_request = event->by && event->by->event == MU__EVENT__KIND_NODE_UPDATE;
+
+	if (event->kind == MU_WAIT_EVENT(NODES_OUT) && !is_request)
+		return "went out of service";
+	if (event->kind == MU_WAIT_EVENT(NODES_BACK) && !is_request)
+		return "came back";
+	return mu_wait_event_type(event->kind)->predicate;
+}
+
 void mu_why_event(const Mu__JobRow *job, const Mu__WaitEvent *event, struct mu_buf *out)
 {
 	const struct mu_wait_event_type *type = mu_wait_event_type(event->kind);
@@ -71,7 +83,7 @@ void mu_why_event(const Mu__JobRow *job, const Mu__WaitEvent *event, struct mu_b
 		mu_why_job(event->job, out);
 	else if (event->name)
 		mu_buf_str(out, event->name);
-	mu_buf_printf(out, " %s", type->predicate);
+	mu_buf_printf(out, " %s", predicate_of(event));
 	if (event->by && event->by->user && event->kind != MU_WAIT_EVENT(JOB_SUBMITTED))
 		mu_buf_printf(out, " by %s", event->by->user);
 	if (event->node_reason)

@@ -27,6 +27,7 @@ struct reader {
 	const Mu__JobRow *other_job; /* whose run is being read, unless it is the one asked about */
 	Mu__PhaseNodes *group[GROUPS_MAX];
 	struct mu_buf names[GROUPS_MAX];
+	struct mu_map seen_nodes;
 	size_t count;
 	size_t first_open; /* the groups before it belong to other runs */
 	int code;	   /* the first error */
@@ -86,6 +87,9 @@ static void add_node(struct reader *r, char *node, uint32_t phase, Mu__StallKind
 
 static void add_node_stall(struct reader *r, const Mu__NodeRow *node)
 {
+	if (mu_map_get_str(&r->seen_nodes, node->name))
+		return;
+	mu_map_put(&r->seen_nodes, node->name, strlen(node->name), r);
 	if (node->flags & (NODE_FLAG_POWERING_UP | NODE_FLAG_REBOOT_ISSUED))
 		add_node(r, node->name, 0, STALL(BOOT), node->power_usec);
 	else if (node->flags & NODE_FLAG_POWERING_DOWN)
@@ -239,6 +243,7 @@ static int finish(struct reader *r, Mu__PhaseNodes ***ret, size_t *ret_count)
 {
 	size_t kept = 0;
 
+	mu_map_clear(&r->seen_nodes);
 	if (!r->count)
 		return r->code;
 	const Mu__ConfigRow *row = read_row(r, SCH_ROW_CONFIG, "", 0, &mu__config_row__descriptor);
@@ -270,16 +275,14 @@ int answer_phase_nodes(struct answer *a, Mu__WhyRow *why)
 	return code;
 }
 
-/* SEEN has the names of the nodes and the IDs of the jobs that were read before. */
+/* SEEN has the IDs of the jobs that were read before. */
 static void add_obstacle(struct reader *r, const Mu__Obstacle *o, struct mu_map *seen)
 {
 	for (size_t i = 0; i < o->n_node && !answer_hides(r->a, VIEW_PRIVATE_NODES); i++) {
 		const Mu__NodeRow *node = read_node(r, o->node[i]->name);
 
-		if (!node || mu_map_get_str(seen, node->name))
-			continue;
-		mu_map_put(seen, node->name, strlen(node->name), r);
-		add_node_stall(r, node);
+		if (node)
+			add_node_stall(r, node);
 	}
 	for (size_t i = 0; i < o->n_job; i++) {
 		uint8_t key[4];

@@ -5,8 +5,10 @@
 
 #include "proto/base/min_max.h"
 #include "proto/schema/event_type.h"
+#include "proto/value/states.h"
 #include "proto/value/why.h"
 #include "proto/value/why_event.h"
+#include "query/read/moment.h"
 #include "query/read/phase_nodes.h"
 #include "query/store/moment_index.h"
 #include "query/store/past.h"
@@ -85,6 +87,31 @@ static uint32_t subject_of(const struct story *s, const Mu__Event *event, const 
 	return best;
 }
 
+/* If a request after AFTER_POS ended the run whose end ROW tells, ROW becomes that request. */
+static int name_request(struct story *s, uint64_t after_pos, Mu__WaitEvent *row)
+{
+	Mu__Moment **life, *end = NULL;
+	size_t count = 0;
+	int code = answer_life(s->a, row->job->job, NULL, after_pos, WINDOW_ENTRIES, &life, &count);
+
+	for (size_t i = 0; i < count && life[i]->pos < row->by->pos; i++) {
+		if (!life[i]->job || life[i]->job->state != JOB_COMPLETING)
+			end = NULL;
+		else if (!end)
+			end = life[i];
+	}
+	if (code || !end)
+		return code;
+	code = answer_cause(s->a, end, row->job->job, NULL, false);
+	if (end->event == MU__EVENT__KIND_JOB_SIGNAL || end->event == MU__EVENT__KIND_JOB_REQUEUE) {
+		row->kind = end->event == MU__EVENT__KIND_JOB_SIGNAL ? MU_WAIT_EVENT(JOB_CANCELLED)
+								     : MU_WAIT_EVENT(JOB_REQUEUED);
+		end->job = NULL;
+		row->by = end;
+	}
+	return code;
+}
+
 static int describe_cause(struct story *s, const struct sch_plan_move *move,
 			  const struct sch_move_cause *found, Mu__WaitEvent **ret)
 {
@@ -105,6 +132,8 @@ static int describe_cause(struct story *s, const struct sch_plan_move *move,
 	int code = event ? story_find_job(s, subject_of(s, event, found), &row->job) : 0;
 	bool is_in_queue = move->to->start_usec || mu_why_same_wait(move->to->reason, move->from->reason);
 
+	if (code == 0 && row->job && row->kind == MU_WAIT_EVENT(JOB_ENDED))
+		code = name_request(s, move->from->pos, row);
 	return code || !is_in_queue ? code : story_find_job(s, found->overtaker, &row->overtaker);
 }
 

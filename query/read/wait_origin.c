@@ -556,7 +556,7 @@ static bool matches_partition(struct search *o, const Mu__PartitionUpdate *updat
 {
 	const Mu__PartitionConf *conf = update->conf;
 
-	if (!conf)
+	if (!conf || (!update->create && !differs(conf->state, "UP")))
 		return false;
 	bool may_lose_nodes = !update->create && (conf->nodes || update->nodes_less);
 
@@ -577,11 +577,25 @@ static bool matches_reservation(struct search *o, Mu__WaitEvent *row)
 	return sets(o, RESERVATION, row->name, "Nodes") || is_wanted;
 }
 
+/* Whether EVENT only gives a job another name or comment. */
+static bool only_labels(const Mu__Event *event)
+{
+	if (event->kind_case != MU__EVENT__KIND_JOB_UPDATE || !event->job_update->spec)
+		return false;
+	Mu__JobSpec rest = *event->job_update->spec;
+	bool has_label = rest.name || rest.comment;
+
+	rest.name = rest.comment = NULL;
+	rest.n_hint = 0;
+	return has_label && !protobuf_c_message_get_packed_size(&rest.base);
+}
+
 static bool matches_job(struct search *o, const Mu__Event *event, Mu__WaitEvent *row)
 {
 	uint32_t id;
 
-	if (row->kind == MU_WAIT_EVENT(JOB_RELEASED) || row->kind == MU_WAIT_EVENT(JOB_RESUMED))
+	if (row->kind == MU_WAIT_EVENT(JOB_RELEASED) || row->kind == MU_WAIT_EVENT(JOB_RESUMED) ||
+	    only_labels(event))
 		return false;
 	for (size_t i = 0; (id = story_job_of(event, i)); i++)
 		if (sets(o, JOB, job_name(o, id),

@@ -93,7 +93,9 @@ def test_page_demo(t):
     equal((no_effect["what_if"], no_effect["sooner"], no_effect["later"]), (no_effect["real"], 0, 0), "a change without effect")
     for job in c.run("squeue", "-h", "-tPD", "-o", "%A").ok().out.split()[:3]:
         text = c.run("muster", "why", job).ok().out
-        check(len(text.splitlines()) <= 24, "muster why does not fit a screen:\n%s", text)
+        present, _, past = text.partition("It has waited")
+        check(len(present.splitlines()) <= 24, "the present wait does not fit a screen:\n%s", text)
+        check(len(past.splitlines()) <= 14, "the story of the wait is long:\n%s", text)
     check(any(unchanged["real"]["pending"]), "no job waited in the last six hours")
     for query, message in (("queue?sort=size", "sort"), ("queue?limit=0", "limit"), ("timeline?from=9&to=8", "earlier"),
                            ("timeline?nodes=gpu[", "gpu["), ("entry?seek=up", "seek"), ("whatif?set=NoSuchKey=1", "NoSuchKey")):

@@ -98,7 +98,7 @@ def test_why_site_programs(t):
     job = c.sbatch("--exclusive", "-t10", "--wrap", "true", user=USER)
     wait_until("a delay worth telling", 60, lambda: time.time() > group["since_usec"] / 1e6 + 4)
     release(c, "PrologSlurmctld")
-    wait_said(c, job, "is due to start. It waits for the Epilog of job %d on n1, since 2" % first, "(EpilogTimeout)")
+    wait_said(c, job, "nodes are ready. It waits for the Epilog of job %d on n1, since 2" % first, "(EpilogTimeout)")
     wait_said(c, job, "It waits for the Epilog of another job on a node", user=USER)
     (stall,) = json.loads(c.run("muster", "why", job, "--json=2").ok().out)["stalls"]
     equal(allowed_sec(stall), 700, "the limit of the Epilog")

@@ -135,7 +135,14 @@ def test_story_of_other_jobs(t):
     c.wait_ended(job)
     has(c.run("muster", "why", job).ok().out, "sooner: job %d (%s) was cancelled by %s" % (holder, OTHER, OPERATOR),
         "1 later job started first: job %d (%s)" % (rival, OTHER))
+
+    child = submit(c, "-dafterany:%d" % (holder + 1))
+    act(c, "scontrol update jobid=%d comment=paper" % child)
+    wait_until("a wait worth telling", 60, lambda: story_of(c, child)["steps"][0]["delay_usec"] > 1e6)
     act(c, "scancel -u " + OTHER)
+    c.wait_ended(child)
+    said = c.run("muster", "why", child).ok().out
+    check("job %d (%s) was cancelled by %s" % (holder + 1, OTHER, ADMIN) in said and "paper" not in said, "the story: %s", said)
 
 
 @test(sizes="ci full", prolog=False)
