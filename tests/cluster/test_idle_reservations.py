@@ -145,7 +145,7 @@ def test_idle_reservations(t):
 
 @test(sizes="ci full", prolog=False)
 def test_reserved_gpus_are_charged_once(t):
-    c = t.cluster(controllers=1, nodes=2, cpus=CPUS, settings={"AccountingStorageTRES": "gres/gpu", "KillWait": "1"})
+    c = t.cluster(controllers=1, nodes=2, cpus=CPUS, settings={"AccountingStorageTRES": "gres/gpu", "AuthAltTypes": "auth/jwt"})
     for words in ("account ops", "user %s account=ops" % USER):
         c.run("sacctmgr", "-i", "add", *words.split()).ok()
     reserve(c, "course", "n[1-2]", "accounts=ops TRESPerNode=cpu=2,gres/gpu=1")
@@ -156,6 +156,8 @@ def test_reserved_gpus_are_charged_once(t):
     equal(used, along_tree({("ops", ""): SECONDS, ("ops", USER): SECONDS}), "the seconds of one idle and one used GPU")
     census = c.run("muster", "gpus").ok().out.splitlines()[1]
     equal(census.split()[-5:], ["2", "1", "1", "0", "4"], "the free, used, reserved, down and all GPUs")
+    nodes = rest.Client(rest.serve(c), rest.token_of(c)).get("/muster/v1/nodes").ok()["nodes"]
+    equal([node["gpus_free"] for node in nodes], [1, 1], "the free GPUs on the page")
 
 
 @test(sizes="ci full", prolog=False)

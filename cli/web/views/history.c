@@ -201,9 +201,10 @@ int view_node(struct web_request *r)
 		return mu_fail(&r->err, MU_ENODENAME, "Node %.64s not found", name);
 	if (read_changes(r, &life, &changes))
 		return r->err.code;
+	MU_CLEANUP(mu_map_clear) struct mu_map reserved = view_reserved_gpus(r);
 	struct view_gpu_use use = view_gpu_use_of_nodes(r, nodes, 1);
 	struct mu_json j = view_reply(r);
-	view_node_json(&j, "node", nodes[0], &use);
+	view_node_json(&j, "node", nodes[0], &use, &reserved);
 	write_changes(&j, changes, web_query_flag(r, "fold"));
 	return 0;
 }

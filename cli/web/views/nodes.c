@@ -6,8 +6,10 @@
 
 #include "cli/client/ask.h"
 #include "cli/format/column.h"
+#include "cli/scontrol/reservation.h"
 #include "cli/web/views/chart.h"
 #include "cli/web/views/common.h"
+#include "proto/base/bits.h"
 #include "proto/value/states.h"
 
 enum { PAGE_NODES = 100, STATE_BYTES = 128 };
@@ -20,9 +22,36 @@ static bool is_in_use(const Mu__GresHave *gres, size_t unit)
 	return false;
 }
 
-/* The GPUs that no job holds and that have no fault, on a node that is in service and not reserved. */
-static uint64_t free_gpus(const Mu__NodeRow *node)
+struct mu_map view_reserved_gpus(struct web_request *r)
 {
+	struct mu_map lists = {0};
+	Mu__ReservationRow **rows = NULL;
+	struct mu_err hidden = {0};
+	size_t count = 0;
+
+	if (cli_reservations(&r->cli, &rows, &count, &hidden))
+		return lists;
+	for (size_t i = 0; i < count; i++)
+		for (size_t k = 0; rows[i]->active && k < rows[i]->n_cores; k++) {
+			const Mu__ResvCores *part = rows[i]->cores[k];
+			char *list = part->gpu_list;
+
+			if (!list)
+				continue;
+			const char *others = mu_map_get_str(&lists, part->node);
+
+			if (others)
+				list = mu_arena_printf(&r->arena, "%s,%s", others, list);
+			mu_map_put_str(&lists, part->node, list);
+		}
+	return lists;
+}
+
+/* The GPUs that no job or reservation holds and that have no fault, on a node that is in service. */
+static uint64_t free_gpus(const Mu__NodeRow *node, const struct mu_map *reserved)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits kept = {0};
+	const char *kept_list = mu_map_get_str(reserved, node->name);
 	const uint32_t unavailable =
 	    NODE_FLAG_NO_RESPOND | NODE_FLAG_INVALID_REG | NODE_FLAG_MAINT | NODE_FLAG_RES;
 	uint64_t count = 0;
@@ -31,6 +60,8 @@ static uint64_t free_gpus(const Mu__NodeRow *node)
 	if (chart_outage_kind(node) != CHART_KINDS || node->base_state == NODE_FUTURE ||
 	    node->flags & unavailable || node->exclusive)
 		return 0;
+	if (kept_list && mu_bits_parse(&kept, kept_list, UINT16_MAX))
+		return 0;
 	for (size_t i = 0; i < node->n_gres; i++) {
 		const Mu__GresHave *gres = node->gres[i];
 		uint64_t taken = gres->used;
@@ -38,16 +69,19 @@ static uint64_t free_gpus(const Mu__NodeRow *node)
 		shared += gres->n_share;
 		if (!gres->name || strcmp(gres->name, "gpu") != 0)
 			continue;
-		for (size_t k = 0; k < gres->n_unit; k++)
-			if (gres->unit[k]->fault && !is_in_use(gres, k))
+		for (uint32_t k = 0; k < gres->count && k < UINT16_MAX; k++) {
+			bool has_fault = k < gres->n_unit && gres->unit[k]->fault;
+
+			if ((has_fault || mu_bits_test(&kept, gres->first_index + k)) && !is_in_use(gres, k))
 				taken++;
+		}
 		count += gres->count > taken ? gres->count - taken : 0;
 	}
 	return count > shared ? count - shared : 0;
 }
 
 void view_node_json(struct mu_json *j, const char *name, const Mu__NodeRow *node,
-		    const struct view_gpu_use *use)
+		    const struct view_gpu_use *use, const struct mu_map *reserved)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf gres = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf gres_used = {0};
@@ -68,7 +102,7 @@ void view_node_json(struct mu_json *j, const char *name, const Mu__NodeRow *node
 	json_text(j, "gres", (const char *)gres.data);
 	json_text(j, "gres_used", (const char *)gres_used.data);
 	json_unsigned(j, "gpus", chart_node_gpus(node));
-	json_unsigned(j, "gpus_free", free_gpus(node));
+	json_unsigned(j, "gpus_free", free_gpus(node, reserved));
 	view_gpu_use_json(j, use, 0, node->name);
 	json_object_end(j);
 }
@@ -87,7 +121,7 @@ static bool has_any_state(const Mu__NodeRow *node, char *const *wanted, size_t c
 
 /* BY_NAME has the nodes that the caller may see. */
 static void write_partition(struct mu_json *j, const Mu__PartitionConf *partition,
-			    const struct mu_map *by_name)
+			    const struct mu_map *by_name, const struct mu_map *reserved)
 {
 	uint64_t gpus = 0;
 	uint64_t gpus_free = 0;
@@ -98,7 +132,7 @@ static void write_partition(struct mu_json *j, const Mu__PartitionConf *partitio
 
 		if (!node || node->base_state == NODE_FUTURE)
 			continue;
-		uint64_t count = free_gpus(node);
+		uint64_t count = free_gpus(node, reserved);
 
 		gpus += chart_node_gpus(node);
 		gpus_free += count;
@@ -113,7 +147,8 @@ static void write_partition(struct mu_json *j, const Mu__PartitionConf *partitio
 }
 
 /* Appends an element for each partition that the caller may see to OUT. */
-static int sum_partitions(struct web_request *r, Mu__NodeRow **nodes, size_t node_count, struct mu_buf *out)
+static int sum_partitions(struct web_request *r, Mu__NodeRow **nodes, size_t node_count,
+			  const struct mu_map *reserved, struct mu_buf *out)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map by_name = {0};
 	Mu__Query query = view_query(MU__WHAT__WHAT_PARTITIONS);
@@ -130,7 +165,7 @@ static int sum_partitions(struct web_request *r, Mu__NodeRow **nodes, size_t nod
 		mu_map_put_str(&by_name, nodes[i]->name, nodes[i]);
 	for (size_t i = 0; i < count; i++)
 		if (partitions[i]->conf)
-			write_partition(&j, partitions[i]->conf, &by_name);
+			write_partition(&j, partitions[i]->conf, &by_name, reserved);
 	return 0;
 }
 
@@ -149,11 +184,13 @@ int view_nodes(struct web_request *r)
 	    view_number(r, "gpus_free", 0, INT32_MAX, &least_free) ||
 	    cli_query_all(&r->cli, &query, &mu__node_row__descriptor, (void ***)&nodes, &count, &r->err))
 		return r->err.code;
-	if (web_query_flag(r, "partitions") && sum_partitions(r, nodes, count, &partitions))
+	MU_CLEANUP(mu_map_clear) struct mu_map reserved = view_reserved_gpus(r);
+
+	if (web_query_flag(r, "partitions") && sum_partitions(r, nodes, count, &reserved, &partitions))
 		return r->err.code;
 	for (size_t i = 0; i < count; i++)
 		if ((!search || strcasestr(nodes[i]->name, search)) &&
-		    free_gpus(nodes[i]) >= (uint64_t)least_free &&
+		    free_gpus(nodes[i], &reserved) >= (uint64_t)least_free &&
 		    (!state_count || has_any_state(nodes[i], states, state_count)))
 			nodes[total++] = nodes[i];
 	size_t first = (size_t)offset < total ? (size_t)offset : 0;
@@ -164,7 +201,7 @@ int view_nodes(struct web_request *r)
 	view_json_elements(&j, "partitions", &partitions);
 	json_array(&j, "nodes");
 	for (size_t i = first; i < total && i < first + PAGE_NODES; i++)
-		view_node_json(&j, NULL, nodes[i], &use);
+		view_node_json(&j, NULL, nodes[i], &use, &reserved);
 	json_array_end(&j);
 	return 0;
 }
