@@ -527,9 +527,10 @@ static int set_gres(struct change *c, const char *name, const char *count)
 	g->name = mu_arena_printf(a, "%.*s", len, name);
 	if (name[len] == ':')
 		g->type = mu_arena_printf(a, "%.*s", (int)strcspn(name + len + 1, "="), name + len + 1);
-	int rc = set_number(c, g->name, count, &number, &g->has_count);
+	if (set_number(c, g->name, count, &number, &g->has_count))
+		return mu_fail(c->err, MU_EINVAL, "Invalid TRES: gres/%s (the count must be a whole number above 0)", name);
 	g->count = number;
-	return rc;
+	return 0;
 }
 
 static int set_tres(struct change *c, const char *value)

@@ -152,8 +152,8 @@ static void print_reservation(const Mu__WaitRow *w, const Mu__Obstacle *o, const
 		mu_buf_printf(out, "A reservation that you cannot view has %s that it needs.", what);
 		return;
 	}
-	mu_buf_printf(out, "%s %s has %s", o->maintenance ? "Maintenance reservation" : "Reservation",
-		      o->name, what);
+	mu_buf_printf(out, "%s %s has %s%s", o->maintenance ? "Maintenance reservation" : "Reservation",
+		      o->name, o->resource ? "some of the GPUs of " : "", what);
 	print_period(o, zone, out);
 	if (o->never)
 		mu_buf_str(out, ", and always returns before the job could finish");

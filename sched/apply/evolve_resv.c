@@ -311,6 +311,9 @@ static int set_cores(struct plan *p, struct mu_bits *nodes, bool named)
 	}
 	w->cores = mu_arena_alloc(p->arena, (cap + 1) * sizeof(w->cores[0]));
 	w->n_cores = 0;
+	uint64_t existing = 0;
+	for (uint32_t r = mu_bits_next(from, 0); w->gres && r != UINT32_MAX; r = mu_bits_next(from, r + 1))
+		existing += devices_of(p, p->st->by_rank[r]);
 	for (uint32_t r = mu_bits_next(from, 0); r != UINT32_MAX && left.cores && w->n_cores < most;
 	     r = mu_bits_next(from, r + 1)) {
 		const struct sch_node *n = p->st->by_rank[r];
@@ -325,11 +328,7 @@ static int set_cores(struct plan *p, struct mu_bits *nodes, bool named)
 	mu_bits_copy(nodes, &got);
 	mu_bits_free(&got);
 	if (w->gres && left.gpus)
-		return mu_fail(p->err, MU_ENODEBUSY,
-			       "%s: %llu of the %llu GPUs%s%s were not found free beside enough CPUs; each node needs at least "
-			       "one of the CPUs, and muster gpus lists the types and counts",
-			       mu_strerror(MU_ENODEBUSY), (unsigned long long)left.gpus, (unsigned long long)w->gres->count,
-			       given(w->gres->type) ? " of type " : "", given(w->gres->type) ? w->gres->type : "");
+		return sch__refuse_missing_gpus(w->gres, existing, left.gpus, p->err);
 	return left.cores ? nodes_busy(p) : 0;
 }
 

@@ -1,6 +1,8 @@
 /* sched/apply/resv_part.c: see resv_part.h. */
 #include "sched/apply/resv_part.h"
 
+#include <inttypes.h>
+
 #include "proto/base/min_max.h"
 #include "sched/gres/gpu_index.h"
 #include "sched/needs/gpus.h"
@@ -93,4 +95,19 @@ Mu__ResvCores *sch__resv_choose_part(const Mu__ReservationRow *want, const struc
 	left->cores -= wanted_cores - missing;
 	left->gpus -= gpus;
 	return part;
+}
+
+int sch__refuse_missing_gpus(const Mu__GresAsk *ask, uint64_t existing, uint64_t missing, struct mu_err *err)
+{
+	const char *type = ask->type ? ask->type : "";
+
+	if (existing < ask->count)
+		return mu_fail(err, MU_ENODECONFIG,
+			       "%s: gres/gpu%s%.64s=%" PRIu64 " is more than the %" PRIu64
+			       " of these nodes; see muster gpus",
+			       mu_strerror(MU_ENODECONFIG), *type ? ":" : "", type, ask->count, existing);
+	return mu_fail(err, MU_ENODEBUSY,
+		       "%s: %" PRIu64
+		       " of the GPUs are in use or would get no CPUs; choose another time or other amounts",
+		       mu_strerror(MU_ENODEBUSY), missing);
 }

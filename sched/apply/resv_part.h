@@ -16,4 +16,7 @@ Mu__ResvCores *sch__resv_choose_part(const Mu__ReservationRow *want, const struc
 				     const struct sch_resv_units *taken, uint32_t nodes_left,
 				     struct sch_resv_amount *left, struct mu_arena *arena);
 
+/* The error for MISSING of the GPUs of ASK, where the possible nodes have EXISTING. */
+int sch__refuse_missing_gpus(const Mu__GresAsk *ask, uint64_t existing, uint64_t missing, struct mu_err *err);
+
 #endif

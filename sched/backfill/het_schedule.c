@@ -504,7 +504,7 @@ bool sch__het_visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_s
 		    const struct sch_job *leader)
 {
 	struct het het = {.c = c, .q = q, .scope = scope, .leader = leader}, *h = &het;
-	struct obstacle obstacle;
+	struct obstacle obstacle = {0};
 	const char *text = NULL;
 	enum sch_outcome outcome = start_if_fits(h, &obstacle);
 

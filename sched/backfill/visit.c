@@ -397,7 +397,8 @@ static void wait_for_nodes(struct visit *v, enum sch_outcome outcome)
 {
 	struct sch_cycle *c = v->c;
 	const struct sch_job *job = v->p.job;
-	bool behind = outcome == SCH_DEFERS || sch__waits_behind(c, v->p.request);
+	bool has_own_gpus = sch__resv_confines_gpus(c->st, v->p.resv);
+	bool behind = outcome == SCH_DEFERS || (!has_own_gpus && sch__waits_behind(c, v->p.request));
 
 	sch__cycle_reason(c, v->q, job, behind ? REASON_Priority : REASON_Resources, NULL);
 	if (outcome == SCH_DEFERS || (v->is_refused && v->p.allowed_usec == INT64_MAX))

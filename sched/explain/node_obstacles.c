@@ -292,6 +292,8 @@ static void add_reservations_on(struct search *s, const struct mu_bits *nodes, b
 		Mu__Obstacle *row = add_reservation(s, r, MU__OBSTACLE_KIND__OBSTACLE_RESERVATION, never);
 		if (cores && (s->t.job->reason == REASON_Resources || s->t.job->reason == REASON_Priority))
 			row->reason = REASON_Resources;
+		if (cores && r->row->gres)
+			row->resource = (char *)"gpu";
 		mu_bits_copy(&some, nodes);
 		mu_bits_and(&some, &r->nodes);
 		row->node_list = sch__describe_nodes(s->t.st, &some, s->o->arena);
@@ -791,7 +793,8 @@ static bool test_not_busy(struct search *s, struct sch_demand *ret_demand)
 		test_switches(s, switches);
 		test_kept_nodes(s);
 		test_kept_places(s);
-		test_pending_jobs(s, count ? ret_demand : NULL);
+		if (!sch__resv_confines_gpus(s->t.st, s->t.c.resv))
+			test_pending_jobs(s, count ? ret_demand : NULL);
 	}
 	return count > 0;
 }
