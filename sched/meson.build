@@ -11,7 +11,7 @@ sched_src = files(
     'backfill/victims.c', 'backfill/visit.c', 'backfill/waiting.c', 'select/availability.c', 'select/view.c',
     'state/resv_index.c', 'apply/resv_part.c', 'gres/gpu_index.c', 'select/reserved_use.c',
     'backfill/held_limits.c', 'backfill/kept_places.c', 'backfill/lower_jobs.c', 'backfill/upcoming.c', 'policy/uncounted_jobs.c',
-    'explain/kept_for_quota.c',
+    'backfill/quota_preview.c', 'explain/kept_for_quota.c',
     'backfill/quota_first.c', 'backfill/quota_order.c', 'backfill/rights.c',
     'backfill/shortcut_failures.c', 'backfill/shortcut_settled.c', 'backfill/shortcut_totals.c', 'policy/released_reclaim.c',
     'policy/borrowing.c', 'policy/quota_ledger.c', 'policy/quota_setup.c', 'policy/subset_sum.c', 'explain/quota_start.c', 'state/account_quota.c',

@@ -4,7 +4,7 @@
 #include "proto/base/min_max.h"
 #include "sched/backfill/charges.h"
 #include "sched/backfill/memo.h"
-#include "sched/backfill/quota_first.h"
+#include "sched/backfill/quota_preview.h"
 #include "sched/backfill/upcoming.h"
 #include "sched/state/array.h"
 #include "sched/state/het_lookup.h"

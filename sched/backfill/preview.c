@@ -4,10 +4,9 @@
 #include "sched/backfill/charges.h"
 #include "sched/backfill/kept_places.h"
 #include "sched/backfill/leaving.h"
-#include "sched/backfill/lower_jobs.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/plan_bounds.h"
-#include "sched/backfill/quota_first.h"
+#include "sched/backfill/quota_preview.h"
 #include "sched/backfill/setup.h"
 #include "sched/backfill/visit.h"
 #include "sched/backfill/waiting.h"
@@ -21,28 +20,6 @@ void sch__preview_open(struct sch_cycle *c, const struct sch_state *st, struct m
 	sch__charge_resuming_jobs(c);
 	sch__charge_all_claims(c);
 	sch__find_jobs_left_to_finish(c);
-}
-
-struct sch_rights sch__best_rights(struct sch_cycle *c, const struct sch_job *job,
-				   const struct sch_part *part)
-{
-	struct sch_rights best = sch__job_rights(c->st, c->ledger, job, part, NULL);
-	struct sch_quota_option option[SCH_QUOTA_OPTIONS_MAX];
-	bool has_quotas = c->ledger && !sch__rare(job)->resv_want;
-	size_t count = has_quotas ? sch__ledger_options(c->ledger, job, part, option) : 0;
-
-	for (size_t i = 0; i < count; i++) {
-		struct sch_rights rights = sch__job_rights(c->st, c->ledger, job, part, &option[i]);
-
-		if (rights.standing.kind > SCH_IN_PLACE_OF_LOWER &&
-		    sch__fits_in_place_of_lower(c, job, part, &option[i])) {
-			rights = sch__rights_in_place_of_lower(&option[i], SCH_BORROWING_AND_LOWER_JOBS);
-			rights.standing.kind = SCH_IN_PLACE_OF_LOWER;
-		}
-		if (rights.standing.kind < best.standing.kind)
-			best = rights;
-	}
-	return best;
 }
 
 /* Passes the jobs that are ahead of JOB in Q, as a cycle does with those that have not changed. */

@@ -16,10 +16,6 @@ struct sch_preview {
 /* Opens C as a cycle is before it serves its first job. Close it with sch__cycle_close. */
 void sch__preview_open(struct sch_cycle *c, const struct sch_state *st, struct mu_arena *arena);
 
-/* The rights with which JOB is served first in PART. */
-struct sch_rights sch__best_rights(struct sch_cycle *c, const struct sch_job *job,
-				   const struct sch_part *part);
-
 /* JOB is eligible and not heterogeneous. It takes the place of the job with its ID, if the state has one. This moves C
  * down the queues, so each job needs a cycle of its own. */
 struct sch_preview sch__preview(struct sch_cycle *c, const struct sch_job *job);

@@ -7,6 +7,7 @@
 #include "sched/backfill/lower_jobs.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/quota_order.h"
+#include "sched/backfill/quota_preview.h"
 #include "sched/backfill/visit.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
@@ -37,25 +38,6 @@ struct candidate {
 };
 
 /* ---- one job ---- */
-
-uint32_t sch__partitions_by_tier(const struct sch_state *st, const struct sch_job *job,
-				 const struct sch_part *ret[SCH_PARTS_PER_JOB])
-{
-	uint32_t count = 0;
-
-	for (uint32_t i = 0; i < job->shape->part_count; i++) {
-		const struct sch_part *part = sch__part(st, job->shape->part[i]->text);
-		uint32_t at = count;
-
-		if (!part)
-			continue;
-		for (; at > 0 && sch__tier(ret[at - 1]) < sch__tier(part); at--)
-			ret[at] = ret[at - 1];
-		ret[at] = part;
-		count++;
-	}
-	return count;
-}
 
 static bool is_worth_a_search(struct sch_cycle *c, const struct sch_queue *q, const struct sch_rights *rights,
 			      const struct sch_job *job)
@@ -157,33 +139,6 @@ static enum result serve(struct sch_cycle *c, const struct sch_job *job, enum sc
 	if (claims || sch__tasks_started(c, job))
 		return SERVED;
 	return candidate.has_searched ? SEARCHED_IN_VAIN : MISSED;
-}
-
-struct sch_preview sch__preview_within_quota(struct sch_cycle *c, const struct sch_job *job,
-					     const struct sch_part *part)
-{
-	struct sch_quota_option option[SCH_QUOTA_OPTIONS_MAX];
-	size_t count = sch__ledger_options(c->ledger, job, part, option);
-	struct sch_preview preview = {0};
-
-	for (size_t k = 0; k < count && !preview.start_usec; k++) {
-		struct sch_rights rights = sch__job_rights(c->st, c->ledger, job, part, &option[k]);
-
-		if (rights.goes_first)
-			preview = sch__preview_start(c, sch__queue_of(c, part), &rights, job);
-	}
-	for (size_t k = 0; k < count && !preview.start_usec; k++) {
-		if (!sch__fits_in_place_of_lower(c, job, part, &option[k]))
-			continue;
-		struct sch_rights alone = sch__rights_in_place_of_lower(&option[k], SCH_LOWER_JOBS);
-		struct sch_rights both =
-		    sch__rights_in_place_of_lower(&option[k], SCH_BORROWING_AND_LOWER_JOBS);
-
-		preview = sch__preview_start(c, sch__queue_of(c, part), &alone, job);
-		if (!preview.start_usec)
-			preview = sch__preview_start(c, sch__queue_of(c, part), &both, job);
-	}
-	return preview;
 }
 
 /* ---- all jobs ---- */

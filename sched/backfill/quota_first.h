@@ -13,11 +13,5 @@
 bool sch__serve_within_quotas(struct sch_cycle *c, bool has_news);
 /* False if the account of JOB has no room for any job, and runs none that JOB may preempt. */
 bool sch__may_go_first(struct sch_cycle *c, const struct sch_job *job);
-/* As sch__preview_start, with the rights that its quota gives JOB, which need not be queued. */
-struct sch_preview sch__preview_within_quota(struct sch_cycle *c, const struct sch_job *job,
-					     const struct sch_part *part);
-/* The partitions of JOB in the order in which it tries them. Returns their number. */
-uint32_t sch__partitions_by_tier(const struct sch_state *st, const struct sch_job *job,
-				 const struct sch_part *ret[SCH_PARTS_PER_JOB]);
 
 #endif

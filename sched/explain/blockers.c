@@ -3,6 +3,7 @@
 
 #include "sched/backfill/idle_gpus.h"
 #include "sched/backfill/preview.h"
+#include "sched/backfill/quota_preview.h"
 #include "sched/backfill/responsive_plans.h"
 #include "sched/backfill/victim_list.h"
 #include "sched/job/preempt.h"

@@ -9,6 +9,7 @@
 #include "sched/backfill/limit_guard.h"
 #include "sched/backfill/preview.h"
 #include "sched/backfill/quota_order.h"
+#include "sched/backfill/quota_preview.h"
 #include "sched/explain/arrangement.h"
 #include "sched/explain/kept_for_quota.h"
 #include "sched/explain/order.h"

@@ -2,6 +2,7 @@
 #include "sched/explain/order.h"
 
 #include "sched/backfill/preview.h"
+#include "sched/backfill/quota_preview.h"
 #include "sched/backfill/setup.h"
 #include "sched/fault/requeue.h"
 #include "sched/policy/factor.h"

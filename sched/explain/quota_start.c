@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/base/map_walk.h"
-#include "sched/backfill/quota_first.h"
+#include "sched/backfill/quota_preview.h"
 #include "sched/backfill/setup.h"
 #include "sched/backfill/visit.h"
 

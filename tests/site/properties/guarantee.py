@@ -79,7 +79,8 @@ class Scheduler:
             else:
                 since = None if eligible == "none" else int(eligible)
                 self.jobs.pending[number] = Pending(job, number, int(priority), since, parse_plan(plans[0]) if plans else None)
-        self.notices = {int(time) for kind, *words in read_rows(self.process) if kind != "quota" and words[-1] != "-" for time in words[-2:]}
+        self.notices = {int(time) for kind, *words in read_rows(self.process)
+                        if kind != "quota" and words[-1] != "-" for time in words[-2:]}
 
     def settle(self, lines, slow=()):
         """Decides until no victim is left on its nodes. The jobs with the IDs SLOW go on completing."""
@@ -226,7 +227,8 @@ def end_lines(run, requeues):
 
 def play(site, real, one):
     script, slow, requeued = collections.defaultdict(list), set(), set()
-    for time, line in itertools.chain(layout.drain_lines(site), ((job.submitted, line) for job in site.jobs for line in submit_lines(site, job))):
+    submissions = ((job.submitted, line) for job in site.jobs for line in submit_lines(site, job))
+    for time, line in itertools.chain(layout.drain_lines(site), submissions):
         script[time].append(line)
     real.send([*["check activity"] * (not one.program.invariants), *layout.setup_lines(site)])
     for _ in range(STEPS_MAX):
