@@ -5,7 +5,6 @@
 #include "cli/format/dump.h"
 #include "cli/format/job_value.h"
 #include "cli/history/life.h"
-#include "proto/value/states.h"
 #include "proto/value/why_phrases.h"
 #include "proto/value/why_stall.h"
 
@@ -64,10 +63,13 @@ void why_print_slow_launch(const struct cli *c, const Mu__WhyRow *why, const str
 		return;
 	print_launch_delay(c, why->job->start_usec - why->job->start_moved_usec - why->start->time_usec,
 			   "a boot, PrologSlurmctld or --wait-all-nodes");
-	for (size_t i = 0; i < run->record->n_step; i++)
-		if (run->record->step[i]->step == MU_STEP_BATCH && !why->job->resize_usec)
-			print_launch_delay(c, run->record->step[i]->start_usec - why->job->start_usec,
-					   "the Prolog and the launch of its script");
+	const Mu__JobRow *job = run->record->job;
+	bool ended_by_script = run->cause == MU_RUN_COMPLETED || run->cause == MU_RUN_FAILED;
+
+	/* The batch step counts from the job's start, but span_usec from that of the script. */
+	if (ended_by_script && job->span_usec && !job->resize_usec && !job->suspended_usec)
+		print_launch_delay(c, job->end_usec - job->start_usec - job->span_usec,
+				   "the Prolog and the launch of its script");
 }
 
 void why_print_progress(const struct cli *c, const Mu__JobRow *job)

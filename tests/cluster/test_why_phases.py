@@ -125,3 +125,13 @@ def test_why_silence_and_boot(t):
     c.start("n1")
     c.run("scancel", job, running, booting).ok()
     c.wait_ended(job, running)
+
+
+@test(sizes="ci full", prolog=False)
+def test_why_past_prolog(t):
+    c = t.cluster(controllers=1, nodes=1, start=False)
+    c.c["set"]["Prolog"] = c.script("#!/bin/sh\nsleep 4\n", "prolog")
+    local.up(c.c)
+    job = c.sbatch("--wrap", "true")
+    c.wait_ended(job)
+    wait_said(c, job, "for the Prolog and the launch of its script")
