@@ -144,7 +144,8 @@ class Judge:
             if patience and any(has_claim(each) for each in copy.jobs.pending.values()):
                 copy.settle(tick(patience))
         # A further reclaim shows that somebody was still borrowing.
-        taken = [run for run in jobs.running.values() if run not in gone and run.id not in copy.jobs.running]
+        left = {(run.id, run.nodes) for run in copy.jobs.running.values()}
+        taken = [run for run in jobs.running.values() if run not in gone and (run.id, run.nodes) not in left]
         if any(self.rights.chain(run) not in ([], self.rights.chains[pending.job.user]) for run in taken):
             return None
         return next((run for run in copy.jobs.running.values() if run.job == pending.job), None)
