@@ -182,7 +182,7 @@ bool sch__may_go_first(struct sch_cycle *c, const struct sch_job *job)
 	const struct sch_part *part[SCH_PARTS_PER_JOB];
 
 	for (uint32_t i = sch__partitions_by_tier(c->st, job, part); i-- > 0;)
-		if (sch__has_lower_jobs(c, job, part[i]))
+		if (sch__has_lower_jobs(c, job, part[i]) && sch__best_rights(c, job, part[i]).goes_first)
 			return true;
 	return may_have_standing(c->ledger, home, SCH_WITHIN_OWN_QUOTA) ||
 	       may_have_standing(c->ledger, home, SCH_WITHIN_PARENT_QUOTA) ||
