@@ -30,15 +30,30 @@ static bool has_obstacle_until_start(const Mu__WaitRow *wait)
 
 /* ---- jobs that it passes ---- */
 
-static bool passes_all(const struct sch_state *future, const Mu__Obstacle *o)
+/* Removes from O the jobs that still wait in FUTURE. If none would be left, returns false and leaves O as it is. */
+static bool keep_earlier_jobs(const struct sch_state *future, Mu__Obstacle *o)
 {
-	if (o->kind != KIND(PRIORITY) || o->n_job < o->job_count || o->for_limit || o->for_quota)
-		return false;
+	size_t kept = 0;
+
+	if (o->kind != KIND(PRIORITY) || o->for_limit || o->for_quota)
+		return true;
 	for (size_t i = 0; i < o->n_job; i++) {
 		const struct sch_job *ahead = sch__job(future, o->job[i]->job);
 
 		if (!ahead || ahead->state != JOB_PENDING || ahead->array)
-			return false;
+			o->job[kept++] = o->job[i];
+	}
+	if (!kept || kept == o->n_job)
+		return kept > 0;
+	SCH_SET(o, may_have_more, o->may_have_more || o->n_job < o->job_count);
+	SCH_SET(o, job_count, (uint32_t)kept);
+	o->n_job = kept;
+	if (o->order && o->order->first != o->job[0]->job) {
+		o->other_limit = NULL;
+		o->order->first = o->job[0]->job;
+		o->order->factor = o->job[0]->factor;
+		SCH_SET(o->order, first_priority, 0);
+		SCH_SET(o->order, second_priority, 0);
 	}
 	return true;
 }
@@ -48,7 +63,7 @@ static void drop_passed_jobs(const struct sch_state *future, Mu__WaitRow *wait)
 	size_t kept = 0;
 
 	for (size_t i = 0; i < wait->n_obstacle; i++)
-		if (!passes_all(future, wait->obstacle[i]))
+		if (keep_earlier_jobs(future, wait->obstacle[i]))
 			wait->obstacle[kept++] = wait->obstacle[i];
 	if (kept)
 		wait->n_obstacle = kept;

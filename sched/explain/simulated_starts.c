@@ -34,10 +34,13 @@ static void correct_plans(const struct starts *s, const Mu__WaitRow *wait, Mu__W
 {
 	for (size_t i = 0; i < count; i++) {
 		const int64_t *start_usec = mu_map_get_u64(&s->by_job, jobs[i]->job);
+		/* Plans follow the queue, but jobs within a quota start out of turn. */
+		bool plan_may_hold =
+		    !s->st->accounts.quotas && jobs[i]->plan_usec >= wait->simulated_usec - SAME_TIME_USEC;
 
 		if (start_usec && llabs(*start_usec - jobs[i]->plan_usec) > SAME_TIME_USEC)
 			SCH_SET(jobs[i], plan_usec, *start_usec);
-		else if (!start_usec && jobs[i]->plan_usec < wait->simulated_usec - SAME_TIME_USEC)
+		else if (!start_usec && !plan_may_hold)
 			SCH_SET(jobs[i], plan_usec, 0);
 	}
 }

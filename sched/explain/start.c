@@ -151,26 +151,34 @@ struct expected {
 	struct mu_arena *arena;
 };
 
-/* True if O names running jobs that the job will not wait for: they end later, or hold other nodes. */
-static bool misses_start(const struct expected *e, const Mu__Obstacle *o)
+/* How the running jobs of an obstacle fit the start, from best to worst. */
+enum mismatch { FITS_START, ENDS_LATER, ON_OTHER_NODES };
+
+static enum mismatch mismatch_of(const struct expected *e, const Mu__Obstacle *o)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits held = {0};
 
 	if (o->kind != KIND(RESOURCES) || o->gpu_type || !sch__same(o->partition, e->part->row->conf->name))
-		return false;
-	if (!o->until_usec || o->until_usec > e->start_usec + SAME_TIME_USEC)
-		return true;
-	if (!o->held_nodes || sch__name_bits(e->st, o->held_nodes, e->arena, &held, &(struct mu_err){0}))
-		return false;
-	return !mu_bits_intersects(&held, &e->nodes);
+		return FITS_START;
+	if (o->held_nodes && !sch__name_bits(e->st, o->held_nodes, e->arena, &held, &(struct mu_err){0})) {
+		mu_bits_andnot(&held, &e->nodes);
+		if (mu_bits_count(&held))
+			return ON_OTHER_NODES;
+	}
+	return !o->until_usec || o->until_usec > e->start_usec + SAME_TIME_USEC ? ENDS_LATER : FITS_START;
 }
 
-static bool any_misses_start(const struct expected *e, Mu__Obstacle *const *list, size_t count)
+static enum mismatch worst_mismatch(const struct expected *e, Mu__Obstacle *const *list, size_t count)
 {
-	for (size_t i = 0; i < count; i++)
-		if (misses_start(e, list[i]))
-			return true;
-	return false;
+	enum mismatch worst = FITS_START;
+
+	for (size_t i = 0; i < count; i++) {
+		enum mismatch mismatch = mismatch_of(e, list[i]);
+
+		if (mismatch > worst)
+			worst = mismatch;
+	}
+	return worst;
 }
 
 /* Whether sch__obstacles_within finds obstacles of this kind. */
@@ -186,12 +194,13 @@ static void move_obstacles_to_start(const struct expected *e, int64_t *steps_lef
 {
 	Mu__Obstacle **found;
 	size_t kept = 0;
+	enum mismatch mismatch = worst_mismatch(e, wait->obstacle, wait->n_obstacle);
 
-	if (!any_misses_start(e, wait->obstacle, wait->n_obstacle))
+	if (mismatch == FITS_START)
 		return;
 	size_t count = sch__obstacles_within(e->st, e->job, e->part, &e->nodes, steps_left, e->arena, &found);
 
-	if (!count || any_misses_start(e, found, count))
+	if (!count || worst_mismatch(e, found, count) >= mismatch)
 		return;
 	Mu__Obstacle **list = mu_arena_alloc(e->arena, (wait->n_obstacle + count) * sizeof(void *));
 

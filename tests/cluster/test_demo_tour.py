@@ -1,5 +1,7 @@
 """Runs the commands of deploy/docs/demo.md on the demo, and compares their output with the page."""
+import json
 import pathlib
+import re
 
 from harness import TOP, check, local, test, wait_until
 from test_tutorial import examples, matches
@@ -7,6 +9,22 @@ from test_tutorial import examples, matches
 
 def commands(text):
     return [example for _, session in examples(text) for example in session]
+
+
+def check_waits(c):
+    """Under quotas, jobs start out of turn. What they are said to wait for must fit that start."""
+    checked = 0
+    for job in c.run("squeue", "-h", "-tPD", "-o", "%A").ok().out.split()[:12]:
+        why = json.loads(c.run("muster", "why", job, "--json=2", "--quick").ok().out)
+        found = re.search(r"expected to start at \S+ on (\S+)\. It waits for \d+ GPUs on (\S+), .* and is behind", why["summary"])
+        if not found:
+            continue
+        expected, held = (set(c.run("scontrol", "show", "hostnames", nodes).ok().out.split()) for nodes in found.groups())
+        check(held <= expected, "it waits for other nodes: %s", why["summary"])
+        starts = [other["expected_start_usec"] or 0 for obstacle in why["obstacles"] for other in obstacle["jobs"]]
+        check(0 < max(starts) <= why["expected_start_usec"] + 5e6, "it is behind a job that starts later: %s", why["summary"])
+        checked += 1
+    check(checked > 0, "no job waits behind another")
 
 
 @test(sizes="ci full", build="plain", seconds=400, prolog=False)
@@ -19,3 +37,4 @@ def test_demo_tour(t):
     for command, shown in commands(incident) + commands(rest):
         output = c.run("bash", "-c", command).ok().out
         check(matches(shown, output), "%s printed\n%s\nbut the page shows\n%s", command, output, shown)
+    check_waits(c)
