@@ -120,7 +120,10 @@ int event_jobs_find(struct cli *c, struct event_jobs *jobs, struct mu_err *err)
 
 		if (code)
 			return code;
-		if (!job || !has_part(job, id))
+		if (!job)
+			return mu_fail(err, MU_EJOBID, "Invalid job id specified: %s; no such job exists",
+				       jobs->word[i]);
+		if (!has_part(job, id))
 			return refuse(jobs->word[i], err);
 		jobs->number[i] = job->id;
 		if (i == 0 || job->submit_pos < jobs->submit_pos)

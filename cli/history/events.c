@@ -404,7 +404,7 @@ static int ended_state(struct cli *c, const struct waiting *w, const Mu__JobRow 
 		if (meant && mu_job_state_ended(j->state) && (!*ret || (*ret)->state == JOB_COMPLETED))
 			*ret = j;
 	}
-	return rc || *ret ? rc : mu_fail(err, MU_EJOBID, "%s", mu_strerror(MU_EJOBID));
+	return rc || *ret ? rc : mu_fail(err, MU_EJOBID, "%s; no such job exists", mu_strerror(MU_EJOBID));
 }
 
 static int wait_once(struct cli *c, const struct waiting *w, unsigned msec, const Mu__JobRow **ret,
@@ -534,7 +534,12 @@ int muster_wait(struct cli *c, size_t count, char **words)
 	}
 	struct waiting w = {.ask = MU__WAIT_ASK__INIT, .json = json != NULL};
 	if (mu_job_state_parse(state ? state : "COMPLETED", &w.ask.state)) {
-		cli_error(c, "Invalid job state specified: %s", state);
+		MU_CLEANUP(mu_buf_free) struct mu_buf known = {0};
+
+#define MU_JOB_STATE(name, number, compact, word, ...) mu_buf_printf(&known, "%s" word, known.len ? ", " : "");
+#include "proto/value/states.def"
+#undef MU_JOB_STATE
+		cli_error(c, "Invalid job state specified: %s; expected one of %s", state, (char *)known.data);
 		return 1;
 	}
 	/* A mistake in a later ID is reported before the wait for the first job. */
