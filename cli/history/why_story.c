@@ -231,7 +231,7 @@ static size_t print_steps(struct cli *c, const Mu__WhyRow *why, size_t most)
 	return told;
 }
 
-static void print_later_jobs(struct cli *c, const Mu__WaitStory *story)
+static void print_later_jobs(struct cli *c, const Mu__WaitStory *story, bool with_hint)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 
@@ -242,8 +242,9 @@ static void print_later_jobs(struct cli *c, const Mu__WaitStory *story)
 		mu_buf_str(&text, i ? ", " : ": ");
 		mu_why_job(story->later_job[i], &text);
 	}
-	fprintf(c->out, "%s%s. --before JOB says why.\n", masked(c, &text),
-		story->later_count > story->n_later_job ? " and others" : "");
+	fprintf(c->out, "%s%s.%s\n", masked(c, &text),
+		story->later_count > story->n_later_job ? " and others" : "",
+		with_hint ? " --before JOB says why." : "");
 }
 
 void why_print_story(struct cli *c, const Mu__WhyRow *why, bool verbose)
@@ -264,7 +265,7 @@ void why_print_story(struct cli *c, const Mu__WhyRow *why, bool verbose)
 		fprintf(c->out, "  %s  %s, @%" PRIu64 "\n", date_text(c, origin->by->time_usec), text,
 			origin->by->pos);
 	}
-	print_later_jobs(c, why->story);
+	print_later_jobs(c, why->story, !why->before && !why->order);
 }
 
 /* ---- JSON ---- */

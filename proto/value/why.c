@@ -242,6 +242,19 @@ static void print_block_holder(const Mu__Obstacle *o, struct mu_buf *out)
 	mu_buf_str(out, " has --exclusive=topo, and so holds every node of its block.");
 }
 
+/* Jobs that end well before the last one, as backfilled ones do, cost nothing. */
+static void print_last_holder(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	enum { MINUTE_USEC = 60000000 };
+
+	if (o->n_job < 2 || o->n_job < o->job_count || o->job[o->n_job - 1]->until_usec != o->until_usec ||
+	    o->job[o->n_job - 2]->until_usec + MINUTE_USEC > o->until_usec)
+		return;
+	mu_buf_str(out, " Only job ");
+	why_print_id(o->job[o->n_job - 1], out);
+	mu_buf_str(out, " runs that long.");
+}
+
 static void summarize_holders(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
 {
 	const Mu__Obstacle *queue = queue_after(w, o);
@@ -264,6 +277,7 @@ static void summarize_holders(const Mu__WaitRow *w, const Mu__Obstacle *o, const
 	if (w->exempt_usec && w->exempt_usec == o->until_usec)
 		mu_buf_str(out, ", when the exemption from preemption ends");
 	mu_buf_str(out, ".");
+	print_last_holder(o, out);
 	print_block_holder(o, out);
 }
 

@@ -275,6 +275,23 @@ int answer_phase_nodes(struct answer *a, Mu__WhyRow *why)
 	return code;
 }
 
+int answer_node_stalls(struct answer *a, const struct sch_state *st, Mu__WaitEvent *event)
+{
+	struct reader r = {.a = a, .st = st};
+	size_t count = 0;
+	char **names;
+
+	if (mu_hostlist_expand(event->name, ANSWER_HOSTS_MAX, a->arena, &names, &count, NULL))
+		return 0;
+	for (size_t i = 0; i < count; i++) {
+		const Mu__NodeRow *node = read_node(&r, names[i]);
+
+		if (node)
+			add_node_stall(&r, node);
+	}
+	return finish(&r, &event->stall, &event->n_stall);
+}
+
 /* SEEN has the IDs of the jobs that were read before. */
 static void add_obstacle(struct reader *r, const Mu__Obstacle *o, struct mu_map *seen)
 {

@@ -140,6 +140,13 @@ static Mu__WaitEventKind kind_of(const Mu__Event *e)
 	}
 }
 
+/* For the kinds that stand for any change of their subject. */
+static void describe_action(bool creates, bool deletes, Mu__WaitEvent *row)
+{
+	if (creates || deletes)
+		row->by->what = (char *)(creates ? "was created" : "was deleted");
+}
+
 /* A request for several accounts or QOS gets no name. */
 static void name_accounting_change(const Mu__AccountsChanged *changed, Mu__WaitEvent *row)
 {
@@ -148,8 +155,14 @@ static void name_accounting_change(const Mu__AccountsChanged *changed, Mu__WaitE
 	if (only && only->kind_case == MU__ACCOUNTS_CHANGE__KIND_QOS) {
 		row->kind = MU_WAIT_EVENT(QOS_CHANGED);
 		row->name = only->qos->name;
+		describe_action(only->qos->create, false, row);
 	} else if (only && only->kind_case == MU__ACCOUNTS_CHANGE__KIND_ASSOC) {
 		row->name = only->assoc->account;
+	} else if (changed->n_change == 2 &&
+		   changed->change[0]->kind_case == MU__ACCOUNTS_CHANGE__KIND_ACCOUNT &&
+		   changed->change[1]->kind_case == MU__ACCOUNTS_CHANGE__KIND_ASSOC) {
+		row->name = changed->change[0]->account->name;
+		describe_action(changed->change[0]->account->create, false, row);
 	}
 }
 
@@ -172,6 +185,7 @@ Mu__WaitEvent *story_describe_event(struct story *s, const struct sch_logged_eve
 		row->name = event->reservation_changed->row->name;
 	} else if (face.kind == MU__EVENT__KIND_PARTITION_UPDATE && event->partition_update->conf) {
 		row->name = event->partition_update->conf->name;
+		describe_action(event->partition_update->create, event->partition_update->remove, row);
 	} else if (face.kind == MU__EVENT__KIND_ACCOUNTS_CHANGED) {
 		name_accounting_change(event->accounts_changed, row);
 	}

@@ -241,6 +241,19 @@ static int explain_overdue(struct story *s, const struct sch_plan_move *move, Mu
 	return story_find_job(s, holder, &(*ret)->job);
 }
 
+/* A node is marked as not responding only after it has been silent for a while. */
+static int find_start_of_silence(struct story *s, Mu__WaitEvent *event)
+{
+	struct view_past *past = NULL;
+	int code = story_past(s, event->by->pos, &past);
+
+	if (!past)
+		return code;
+	code = answer_node_stalls(s->a, past->state, event);
+	view__past_put(s->a->source.v, past);
+	return code;
+}
+
 int story_explain_move(struct story *s, const Mu__PlanStep *from, Mu__PlanStep *to)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf window = {0};
@@ -268,5 +281,7 @@ int story_explain_move(struct story *s, const Mu__PlanStep *from, Mu__PlanStep *
 		code = presume_cause(s, &move, &to->cause);
 	if (code == 0)
 		(void)story_redact_event(s, to->cause);
+	if (code == 0 && to->cause->kind == MU_WAIT_EVENT(NODES_SILENT) && to->cause->name)
+		code = find_start_of_silence(s, to->cause);
 	return code;
 }

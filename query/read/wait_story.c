@@ -5,15 +5,17 @@
 #include <string.h>
 
 #include "proto/base/min_max.h"
+#include "proto/schema/pb.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
 #include "query/read/wait_move.h"
 #include "query/read/wait_origin.h"
+#include "query/store/hist.h"
 #include "sched/why.h"
 
 enum { DELAYS_TOLD = 5, GAINS_TOLD = 2, MOVES_TRIED = 64, STEPS_SENT = 200 };
-enum { LATER_NAMED = 3, LATER_EXAMINED = 1000, MISSING_IDS_MAX = 32 };
+enum { LATER_NAMED = 3, LATER_EXAMINED = 1000, RUNS_EXAMINED = 16, MISSING_IDS_MAX = 32 };
 enum { SMALLEST_MOVE_USEC = 5000000, REPLANNING_USEC = 1000000 };
 
 /* Plans count a year for a job without a time limit, so a start so far ahead is none. */
@@ -221,16 +223,46 @@ static bool is_rival(const Mu__JobRow *job, const struct mu_map *nodes, const Mu
 	return false;
 }
 
-static bool started_during_wait(const struct story *s, const Mu__JobRow *other)
+static bool started_during_wait(const struct story *s, uint64_t pos, int64_t usec)
 {
-	for (size_t i = 0; i < s->why->n_span && other->start_usec; i++) {
+	for (size_t i = 0; i < s->why->n_span && usec && pos <= s->end_pos; i++) {
 		const Mu__WaitSpan *span = s->why->span[i];
 
-		if (span->from_usec <= other->start_usec &&
-		    (!span->has_to_usec || other->start_usec < span->to_usec))
+		if (span->from_usec <= usec && (!span->has_to_usec || usec < span->to_usec))
 			return true;
 	}
 	return false;
+}
+
+/* A run of JOB that started during the wait, or NULL. The runs before a requeue are only in the history. */
+static int find_run_during_wait(struct story *s, const Mu__JobRow *job, const Mu__JobRow **ret)
+{
+	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
+	uint8_t from[4], to[4];
+
+	*ret = started_during_wait(s, job->start_pos, job->start_usec) ? job : NULL;
+	if (*ret || !job->restarts)
+		return 0;
+	mu_put_be32(from, job->id);
+	mu_put_be32(to, job->id);
+	view__scan(s->a->source.v, s->a->source.snapshot, VIEW_HIST, (struct mu_view){from, sizeof from},
+		   (struct mu_view){to, view__after_prefix(to, sizeof to)}, &scan);
+	for (size_t i = 0; i < RUNS_EXAMINED && !*ret && view__scan_valid(&scan);
+	     i++, view__scan_next(&scan)) {
+		struct mu_view record = view__scan_value(&scan);
+
+		if (record.len <= VIEW_HIST_HEAD)
+			continue;
+		struct mu_view run = view__record_job(record);
+
+		if (pick_number(run, PB_JobRow_id_pos) == job->id_pos &&
+		    !pick_number(run, PB_JobRow_imported) &&
+		    started_during_wait(s, pick_number(run, PB_JobRow_start_pos),
+					(int64_t)pick_number(run, PB_JobRow_start_usec)))
+			*ret = (Mu__JobRow *)mu_pb_unpack(&mu__job_row__descriptor, run.data, run.len,
+							  s->a->arena);
+	}
+	return view__scan_end(&scan, "reading history", s->a->err);
 }
 
 /* Backfill delays no planned start, so the other jobs matter more. */
@@ -277,9 +309,13 @@ static int find_later_jobs(struct story *s)
 		if (!other || other->submit_pos <= job->submit_pos ||
 		    !answer_may_see(s->a, other->uid, other->account))
 			continue;
-		if (other->start_pos <= s->end_pos && started_during_wait(s, other) &&
-		    is_rival(job, &nodes, other))
-			count_later_job(s, other, named);
+		const Mu__JobRow *run;
+
+		code = find_run_during_wait(s, other, &run);
+		if (code)
+			return code;
+		if (run && is_rival(job, &nodes, run))
+			count_later_job(s, run, named);
 	}
 	s->row->has_later_cut = s->row->later_cut = offset > LATER_EXAMINED;
 	s->row->later_job = (Mu__WaitJob **)mu_arena_alloc(s->a->arena, LATER_NAMED * sizeof(void *));

@@ -121,7 +121,7 @@ def test_why_silence_and_boot(t):
     equal(allowed_sec(group), 400, "the limit of the boot")
     c.kill("n1")
     wait_said(c, running, "Phase on n1: silent since 2", "(SlurmdTimeout)")
-    wait_said(c, job, "It waits for an agent that does not respond on n1", "n1 stopped responding, @")
+    wait_said(c, job, "It waits for an agent that does not respond on n1", "n1 stopped responding 00:0", " before that, @")
     c.start("n1")
     c.run("scancel", job, running, booting).ok()
     c.wait_ended(job, running)

@@ -146,6 +146,36 @@ def test_story_of_other_jobs(t):
 
 
 @test(sizes="ci full", prolog=False)
+def test_story_of_backfilled_job(t):
+    c = t.cluster(controllers=1, nodes=2, settings={"KillWait": "1"})
+    holder = c.sbatch("--exclusive", "-t60", "--wrap", "sleep 900")
+    wait_running(c, holder)
+    job = submit(c, "-N2")
+    short = c.sbatch("--exclusive", "-t10", "--wrap", "sleep 900")
+    wait_running(c, short)
+    later = "1 later job started first, by backfill: job %d (root)." % short
+    has(c.run("muster", "why", job, "--before", short).ok().out, "Only job %d runs that long." % holder, later + "\n")
+    act(c, "scontrol requeuehold %d" % short, "root")
+    wait_until("the requeue", 60, lambda: c.states(short)[short][0] == "PENDING")
+    has(c.run("muster", "why", job).ok().out, later)
+    act(c, "scancel %d %d %d" % (job, short, holder), "root")
+    has(c.run("muster", "why", job).ok().out, later)
+
+
+@test(sizes="ci full", prolog=False)
+def test_story_of_creations(t):
+    c = with_roles(t, controllers=1, nodes=1, settings=SETTINGS)
+    act(c, "scontrol create partitionname=new nodes=n1 state=down")
+    act(c, "sacctmgr -i add qos new MaxJobsPerUser=0")
+    act(c, "sacctmgr -i modify user %s set qos+=new" % USER)
+    act(c, "sacctmgr -i add account new GrpJobs=0")
+    act(c, "sacctmgr -i add user %s account=new" % USER)
+    for kind in ("partition", "QOS", "account"):
+        has(c.run("muster", "why", submit(c, "--%s=new" % kind.lower())).ok().out, "%s new was created by %s" % (kind, ADMIN))
+    act(c, "scancel -u " + USER)
+
+
+@test(sizes="ci full", prolog=False)
 def test_story_is_private(t):
     c, holder = busy_cluster(t, PrivateData="jobs,nodes,reservations,accounts")
     job = submit(c)
