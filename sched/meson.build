@@ -16,7 +16,7 @@ sched_src = files(
     'backfill/shortcut_failures.c', 'backfill/shortcut_settled.c', 'backfill/shortcut_totals.c', 'policy/released_reclaim.c',
     'policy/borrowing.c', 'policy/quota_ledger.c', 'policy/quota_setup.c', 'policy/subset_sum.c', 'explain/quota_start.c', 'state/account_quota.c',
     'explain/blockers.c', 'explain/candidates.c', 'explain/dependency.c', 'explain/estimate.c', 'explain/idle.c', 'explain/simulate.c',
-    'explain/arrangement.c',
+    'explain/arrangement.c', 'explain/reservation_size.c',
     'explain/simulated_order.c',
     'explain/simulated_starts.c',
     'explain/copy.c', 'explain/describe.c', 'explain/explain.c', 'explain/filter_context.c', 'explain/help.c', 'explain/node_obstacles.c',

@@ -165,6 +165,11 @@ static void print_reservation(const Mu__WaitRow *w, const Mu__Obstacle *o, const
 static void print_own_reservation(const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
 {
 	char span[32];
+	if (o->resource) {
+		mu_buf_printf(out, "Its reservation %s has fewer %s than it needs.", o->name ? o->name : "?",
+			      strcmp(o->resource, "gpu") == 0 ? "GPUs" : "CPUs");
+		return;
+	}
 	if (!o->from_usec) {
 		mu_buf_printf(out,
 			      o->never ? "It cannot use its reservation %s."
@@ -559,6 +564,8 @@ const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 		return ends_in_time ? "A time limit that expires before the reservation starts, or its end."
 				    : "The end of the reservation, or a request for other resources.";
 	case KIND(OWN_RESERVATION):
+		if (o->resource)
+			return "A smaller request, or a larger reservation.";
 		return o->never
 			   ? "A shorter time limit, or scontrol update ReservationName= to change or clear "
 			     "it."

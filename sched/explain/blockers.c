@@ -13,6 +13,7 @@
 #include "sched/select/filter.h"
 #include "sched/select/gpu_types.h"
 #include "sched/select/line_search.h"
+#include "sched/select/veil.h"
 #include "sched/state/array.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
@@ -35,12 +36,17 @@ static uint32_t choose_among(struct sch_trial *t, const struct sch_view *job_vie
 			     const struct sch_candidates *c, int64_t until_usec, const struct mu_bits *barred)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	MU_CLEANUP(sch__veil_off) struct sch_veil veil = {0};
 	struct sch_view view = *job_view;
 	struct sch_search search = {&c->request.need, &c->request.least, &nodes, &c->request.required, &view};
 
 	mu_bits_copy(&nodes, &c->request.nodes);
 	mu_bits_andnot(&nodes, barred);
 	view.resv = c->resv;
+	if (sch__resv_confines_gpus(t->st, c->resv)) {
+		sch__veil_on(&veil, &t->rooms, t->arena, c->resv, t->from_usec, until_usec);
+		view.cores_masked = true;
+	}
 	/* The timeline knows how many CPUs are free, but not which. */
 	if (c->request.need.near && !c->request.need.careful &&
 	    !sch__choose(&c->request.need, &t->rooms, &nodes, &c->request.required, NULL, &t->steps, t->pick))

@@ -14,6 +14,7 @@
 #include "sched/explain/kept_for_quota.h"
 #include "sched/explain/order.h"
 #include "sched/explain/blockers.h"
+#include "sched/explain/reservation_size.h"
 #include "proto/config/keys.h"
 #include "sched/policy/priority.h"
 #include "sched/record/intern.h"
@@ -764,6 +765,23 @@ static void demand_of_picks(struct search *s, uint32_t count, struct sch_demand 
 	s->o->fixed_size = size_is_fixed(s, count);
 }
 
+static bool test_reservation_size(struct search *s)
+{
+	if (!sch__resv_confines_gpus(s->t.st, s->t.c.resv))
+		return true;
+	const char *resource = sch__reservation_lacks(s->t.c.resv, &s->t.c.request.least);
+
+	if (!resource)
+		return true;
+	Mu__Obstacle *row =
+	    add_reservation(s, s->t.c.resv, MU__OBSTACLE_KIND__OBSTACLE_OWN_RESERVATION, true);
+
+	row->resource = (char *)resource;
+	if (s->t.c.resv->row->active)
+		row->reason = REASON_Resources;
+	return false;
+}
+
 static bool test_not_busy(struct search *s, struct sch_demand *ret_demand)
 {
 	struct sch_veil veil;
@@ -780,6 +798,8 @@ static bool test_not_busy(struct search *s, struct sch_demand *ret_demand)
 		record_component(s);
 		return count > 0;
 	}
+	if (!test_reservation_size(s))
+		return count > 0;
 	mu_bits_or(&s->t.all_nodes, &s->t.c.request.nodes);
 	s->t.apart = fits_apart(s, &s->t.c.request.nodes);
 	drop_named_reservations(s);
