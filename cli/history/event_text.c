@@ -186,6 +186,20 @@ static void add_start(struct builder *b, const Mu__Start *m)
 		add_start(b, m->with[i]);
 }
 
+static const char *idle_verb(const Mu__IdleGpuDecision *decision)
+{
+	switch (decision->action) {
+	case MU__IDLE_GPU_DECISION__ACTION__MARK:
+		return "mark the idle GPUs of";
+	case MU__IDLE_GPU_DECISION__ACTION__LIFT:
+		return "lift the idle mark of";
+	case MU__IDLE_GPU_DECISION__ACTION__WANTED:
+		return "would preempt idle";
+	default:
+		return "would no longer preempt idle";
+	}
+}
+
 static void add_decisions(struct builder *b, const Mu__Decided *d)
 {
 	for (size_t i = 0; i < d->n_lost; i++)
@@ -196,8 +210,8 @@ static void add_decisions(struct builder *b, const Mu__Decided *d)
 		settings_add_message(add_job(b, "preempt", d->preempt[i]->job, NULL, true), d->preempt[i],
 				     "job attempt how");
 	for (size_t i = 0; i < d->n_idle_gpus; i++)
-		settings_add_message(add_job(b, "judge the idle GPUs of", d->idle_gpus[i]->job, NULL, true),
-				     d->idle_gpus[i], "job attempt");
+		settings_add_message(add_job(b, idle_verb(d->idle_gpus[i]), d->idle_gpus[i]->job, NULL, true),
+				     d->idle_gpus[i], "job attempt action");
 	for (size_t i = 0; i < d->n_resume; i++)
 		add_job(b, "resume", d->resume[i], NULL, true);
 	for (size_t i = 0; i < d->n_start; i++)
