@@ -60,7 +60,7 @@ cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'doctor/doctor.c', 'doctor/files.c', 'doctor/hardware.c', 'doctor/health.c', 'doctor/logins.c', 'doctor/network.c',
     'doctor/acceptance.c', 'doctor/node_findings.c', 'doctor/node_probe.c', 'doctor/node_test.c', 'doctor/peer_probe.c',
     'doctor/peer_test.c', 'doctor/test_job.c', 'doctor/test_workers.c', 'doctor/user_names.c',
-    'doctor/gpu_probe.c', 'doctor/gpu_test.c', 'doctor/provider_keys.c', 'doctor/query.c', 'doctor/quotas.c', 'doctor/remote.c', 'doctor/report.c', 'doctor/slurmdbd.c', 'doctor/submit_filter.c',
+    'doctor/gpu_probe.c', 'doctor/gpu_test.c', 'doctor/idle_gpus.c', 'doctor/provider_keys.c', 'doctor/query.c', 'doctor/quotas.c', 'doctor/remote.c', 'doctor/report.c', 'doctor/slurmdbd.c', 'doctor/submit_filter.c',
     'history/diff.c', 'history/logs.c', 'history/output_file.c', 'history/logview.c', 'history/slice.c',
     'history/undo.c', 'history/undo_accounts.c', 'history/undo_cancel.c', 'history/undo_common.c', 'history/undo_depend.c',
     'history/undo_command.c', 'history/undo_jobs.c', 'history/undo_reservation.c',

@@ -70,6 +70,8 @@ struct doctor {
 	size_t users;
 	Mu__QuotaUse **quota;
 	size_t quotas;
+	Mu__QosRow **qos;
+	size_t qos_count;
 };
 
 #endif

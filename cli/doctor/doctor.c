@@ -16,6 +16,7 @@
 #include "cli/doctor/gpu_test.h"
 #include "cli/doctor/hardware.h"
 #include "cli/doctor/health.h"
+#include "cli/doctor/idle_gpus.h"
 #include "cli/doctor/logins.h"
 #include "cli/doctor/network.h"
 #include "cli/doctor/node_probe.h"
@@ -112,6 +113,7 @@ static void run_checks(struct doctor *d)
 	doctor_check_cluster(d);
 	doctor_check_health(d);
 	doctor_check_quotas(d);
+	doctor_check_idle_gpus(d);
 	doctor_check_user_names(d);
 	check_local_host(d);
 	if (d->config && !d->agent_node)

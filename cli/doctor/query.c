@@ -242,6 +242,17 @@ static void fetch_quotas(struct doctor *d, struct cli *one)
 		d->quotas = 0;
 }
 
+static void fetch_qos(struct doctor *d, struct cli *one)
+{
+	Mu__Query query = MU__QUERY__INIT;
+	struct mu_err err = {0};
+
+	query.has_what = 1;
+	query.what = MU__WHAT__WHAT_QOS;
+	if (cli_query_all(one, &query, &mu__qos_row__descriptor, (void ***)&d->qos, &d->qos_count, &err))
+		d->qos_count = 0;
+}
+
 static void fetch_users(struct doctor *d, struct cli *one)
 {
 	Mu__Query query = MU__QUERY__INIT;
@@ -279,6 +290,7 @@ static void fetch_rows(struct doctor *d, size_t index)
 		if (!d->agent_node) {
 			fetch_completion_error(d, &one);
 			fetch_quotas(d, &one);
+			fetch_qos(d, &one);
 			fetch_users(d, &one);
 		}
 		d->has_node_keys = d->roles && getuid() == 0 && !d->agent_node &&

@@ -87,6 +87,8 @@ def test_idle_gpus_protected(t):
     c.wait_idle()
     c.run("sacctmgr", "-i", "add", "qos", "serving", "IdleGpuTime=UNLIMITED").ok()
     equal(c.run("sacctmgr", "-nP", "show", "qos", "serving", "format=IdleGpuTime").ok().out, "UNLIMITED\n", "the QOS")
+    findings = c.run("muster", "doctor").out
+    check("QOS serving has an IdleGpuTime" in findings, "muster doctor does not warn that anyone may take the QOS: %s", findings)
     unmeasured, exempt = submit(c, "-wn1"), submit(c, "-wn2", "--qos=serving")
     paused = submit(c, "-wn3", script='while :; do echo pause 10 >>"$MUSTER_PROGRESS"; sleep 1; done')
     wait_until("the pause", 60, lambda: "PausedUntil" in c.run("scontrol", "show", "job", paused).ok().out)
