@@ -553,6 +553,15 @@ static int read_by(struct cli *c, const char *text, Mu__Query *ask)
 	return 0;
 }
 
+static bool job_exists(struct cli *c, uint32_t id)
+{
+	Mu__Query ask = MU__QUERY__INIT;
+	const Mu__WhyRow *why;
+
+	ask.has_slim = ask.slim = true;
+	return why_fetch(c, id, &ask, &why, &(struct mu_err){0}) == 0;
+}
+
 /* Asks for the start of the task that WORD names, unless it is the next of its row anyway. */
 static int fetch(struct cli *c, const char *word, uint32_t id, Mu__Query *ask, const Mu__WhyRow **ret, struct mu_err *err)
 {
@@ -562,6 +571,8 @@ static int fetch(struct cli *c, const char *word, uint32_t id, Mu__Query *ask, c
 	Mu__Query first = *ask;
 	int rc = why_fetch(c, id, &first, ret, err);
 
+	if (rc == MU_EJOBID && ask->before && job_exists(c, id))
+		return mu_fail(err, rc, "%s: %u", mu_strerror(rc), ask->before);
 	if (rc == MU_EJOBID)
 		return mu_fail(err, rc, "%s: %s", mu_strerror(rc), word);
 	if (rc || !end || *end || !(*ret)->wait || !(*ret)->job->n_array_run || task == cli_job_first_task((*ret)->job))

@@ -275,20 +275,26 @@ int answer_phase_nodes(struct answer *a, Mu__WhyRow *why)
 	return code;
 }
 
-int answer_node_stalls(struct answer *a, const struct sch_state *st, Mu__WaitEvent *event)
+static void add_stalls_on(struct reader *r, const char *node_list)
 {
-	struct reader r = {.a = a, .st = st};
 	size_t count = 0;
 	char **names;
 
-	if (mu_hostlist_expand(event->name, ANSWER_HOSTS_MAX, a->arena, &names, &count, NULL))
-		return 0;
+	if (mu_hostlist_expand(node_list, ANSWER_HOSTS_MAX, r->a->arena, &names, &count, NULL))
+		return;
 	for (size_t i = 0; i < count; i++) {
-		const Mu__NodeRow *node = read_node(&r, names[i]);
+		const Mu__NodeRow *node = read_node(r, names[i]);
 
 		if (node)
-			add_node_stall(&r, node);
+			add_node_stall(r, node);
 	}
+}
+
+int answer_node_stalls(struct answer *a, const struct sch_state *st, Mu__WaitEvent *event)
+{
+	struct reader r = {.a = a, .st = st};
+
+	add_stalls_on(&r, event->name);
 	return finish(&r, &event->stall, &event->n_stall);
 }
 
@@ -314,6 +320,8 @@ static void add_obstacle(struct reader *r, const Mu__Obstacle *o, struct mu_map 
 			add_run(r, r->other_job);
 		r->other_job = NULL;
 	}
+	if (o->held_nodes && !answer_hides(r->a, VIEW_PRIVATE_NODES | VIEW_PRIVATE_JOBS))
+		add_stalls_on(r, o->held_nodes);
 }
 
 int answer_wait_stalls(struct answer *a, const struct sch_state *st, Mu__WaitRow *wait)

@@ -127,6 +127,20 @@ def test_why_silence_and_boot(t):
     c.wait_ended(job, running)
 
 
+@test(sizes="full", prolog=False, seconds=300)
+def test_why_holder_on_silent_node(t):
+    """The silence is told before the node is marked as not responding."""
+    c = t.cluster(controllers=1, nodes=1, settings={"KillWait": 1})
+    holder = c.sbatch("--exclusive", "-t10", "--wrap", "touch began; sleep 300")
+    c.read("began", 60)
+    job = c.sbatch("-t10", "--wrap", "true")
+    c.kill("n1")
+    wait_said(c, job, "is expected to start", "held by job %d" % holder, "It waits for an agent that does not respond on n1")
+    c.start("n1")
+    c.run("scancel", job, holder).ok()
+    c.wait_ended(job, holder)
+
+
 @test(sizes="ci full", prolog=False)
 def test_why_past_prolog(t):
     c = t.cluster(controllers=1, nodes=1, start=False)

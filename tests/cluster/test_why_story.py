@@ -155,6 +155,8 @@ def test_story_of_backfilled_job(t):
     wait_running(c, short)
     later = "1 later job started first, by backfill: job %d (root)." % short
     has(c.run("muster", "why", job, "--before", short).ok().out, "Only job %d runs that long." % holder, later + "\n")
+    for first, second in ((job, 9999), (9999, job)):
+        c.run("muster", "why", first, "--before", second).refused("Invalid job id specified: 9999")
     act(c, "scontrol requeuehold %d" % short, "root")
     wait_until("the requeue", 60, lambda: c.states(short)[short][0] == "PENDING")
     has(c.run("muster", "why", job).ok().out, later)
