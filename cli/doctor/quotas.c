@@ -34,10 +34,10 @@ static bool has_gres(const Mu__NodeRow *node, const char *name, bool must_be_idl
 	return false;
 }
 
-static bool warn_of_shares(struct doctor *d, const char *name)
+static void warn_of_shares(struct doctor *d, const char *name)
 {
 	if (has_quota_of(d, mu_arena_printf(d->arena, "gres/%s", name)))
-		return false;
+		return;
 	for (size_t i = 0; i < d->nodes; i++) {
 		if (!has_gres(d->node[i], name, false))
 			continue;
@@ -46,9 +46,8 @@ static bool warn_of_shares(struct doctor *d, const char *name)
 			       "srun, can use it to keep any number of GPUs from their owners",
 			       name);
 		report_fix(&d->report, "add gres/%s to each account's QuotaTRES with sacctmgr", name);
-		return true;
+		return;
 	}
-	return false;
 }
 
 /* A partition with GPUs in which a job takes all memory of its nodes unless it asks for less; NULL if there is none. */
@@ -79,21 +78,20 @@ static const char *partition_without_memory_default(const struct doctor *d)
 	return NULL;
 }
 
-static bool warn_of_memory_default(struct doctor *d)
+static void warn_of_memory_default(struct doctor *d)
 {
 	const char *partition = has_quota_of(d, "mem") ? NULL : partition_without_memory_default(d);
 
 	if (!partition)
-		return false;
+		return;
 	report_warning(&d->report, CHECK_QUOTAS,
 		       "in partition %s, a job without --mem gets all memory of its nodes, so a job of one "
 		       "GPU that is within its quota keeps the other GPUs from their owners",
 		       partition);
 	report_fix(&d->report, "set DefMemPerGPU or DefMemPerCPU");
-	return true;
 }
 
-static bool warn_of_blocked_node(struct doctor *d)
+static void warn_of_blocked_node(struct doctor *d)
 {
 	bool counts_memory = has_quota_of(d, "mem"), counts_cpus = has_quota_of(d, "cpu");
 
@@ -111,16 +109,19 @@ static bool warn_of_blocked_node(struct doctor *d)
 			       node->name, lacks_memory ? "memory" : "CPUs");
 		report_fix(&d->report, "add %s to each account's QuotaTRES with sacctmgr",
 			   lacks_memory ? "mem" : "cpu");
-		return true;
+		return;
 	}
-	return false;
 }
 
-/* Of the ways in which a job that has borrowed nothing can block GPUs. True if there is one. */
-static bool warn_of_uncounted_use(struct doctor *d)
+/* Of the ways in which a job that has borrowed nothing can block GPUs. */
+static void warn_of_uncounted_use(struct doctor *d)
 {
-	return has_quota_of(d, "gres/gpu") && (warn_of_shares(d, "shard") || warn_of_shares(d, "mps") ||
-					       warn_of_memory_default(d) || warn_of_blocked_node(d));
+	if (!has_quota_of(d, "gres/gpu"))
+		return;
+	warn_of_shares(d, "shard");
+	warn_of_shares(d, "mps");
+	warn_of_memory_default(d);
+	warn_of_blocked_node(d);
 }
 
 void doctor_check_quotas(struct doctor *d)
@@ -157,12 +158,14 @@ void doctor_check_quotas(struct doctor *d)
 			       "quota may have to wait",
 			       (char *)list.data);
 		report_fix(&d->report, "return nodes to service, or lower QuotaTRES with sacctmgr");
-	} else if (d->quotas && d->active && d->active->has_job_requeue && !d->active->job_requeue) {
+	}
+	if (d->quotas && d->active && d->active->has_job_requeue && !d->active->job_requeue) {
 		report_warning(&d->report, CHECK_QUOTAS,
 			       "with JobRequeue=0, a job borrows idle GPUs only if it has --requeue or "
 			       "--borrow=yes, so the quotas act as hard limits");
 		report_fix(&d->report, "set JobRequeue=1, or tell users about those options");
-	} else if (d->quotas && !warn_of_uncounted_use(d)) {
-		report_ok(&d->report, CHECK_QUOTAS, "the quotas of all accounts can be met at once");
 	}
+	warn_of_uncounted_use(d);
+	if (d->quotas)
+		report_ok(&d->report, CHECK_QUOTAS, "the quotas of all accounts can be met at once");
 }

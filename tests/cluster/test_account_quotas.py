@@ -124,8 +124,9 @@ def check_why(c, job, *parts, user=None):
 
 
 def doctor_on_quotas(c):
-    found, = [each for each in json.loads(c.run("muster", "doctor", "--json").out)["checks"] if each["check"] == "quotas"]
-    return found["status"], found["message"]
+    found = [each for each in json.loads(c.run("muster", "doctor", "--json").out)["checks"] if each["check"] == "quotas"]
+    status, = {each["status"] for each in found}
+    return status, "\n".join(each["message"] for each in found)
 
 
 def three_teams(t, web=False, **settings):

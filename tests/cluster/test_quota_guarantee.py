@@ -68,6 +68,9 @@ def test_doctor_warns_of_quotas_without_memory_default(t):
     change(c, "add account lab QuotaTRES=gres/gpu=1")
     status, message = doctor_on_quotas(c)
     check(status == "warning" and "a job without --mem gets all memory" in message, "doctor says %s: %s", status, message)
+    change(c, "modify account lab set QuotaTRES=gres/gpu=3")
+    message = doctor_on_quotas(c)[1]
+    check("gets all memory" in message and "more than the nodes in service" in message, "one warning hides another: %s", message)
 
 
 @test(sizes="ci full", prolog=False)
