@@ -56,6 +56,7 @@ struct watcher {
 	hist_event event; /* NULL: nobody looks */
 	void *arg;
 	enum { RECORDS_IGNORE, RECORDS_COUNT, RECORDS_RESTORE } records;
+	rocksdb_writebatch_t *job_states; /* with RECORDS_RESTORE: written together with the progress */
 };
 
 static int fold_event(struct sch_state *st, const struct sch_at *at, struct mu_view bytes,
@@ -143,7 +144,7 @@ static int replay_pos(struct view *v, struct sch_state *st, uint64_t pos, struct
 	if (code == 0 && checks_records)
 		code = view_records_check(v, &entry, w->records == RECORDS_RESTORE, &r->records, err);
 	if (code == 0 && w->records == RECORDS_RESTORE)
-		code = view_job_states_restore(v, pos, &changes->job_states, err);
+		view_job_states_restore(v, w->job_states, pos, &changes->job_states);
 	sch_changes_reset(changes);
 	/* Here a missing or malformed entry is damage. */
 	return code == MU_ENOENT || code == MU_EPROTO ? MU_ECORRUPT : code;
@@ -192,21 +193,28 @@ struct restoration {
 	const _Atomic bool *stop;
 	struct mu_err *err; /* NULL after the first failure */
 	int failure;
+	rocksdb_writebatch_t *job_states;
 };
+
+static void restoration_done(struct restoration *r)
+{
+	rocksdb_writebatch_destroy(r->job_states);
+}
 
 /* The stored position stays before a failure, so that a repaired archive is replayed from there. */
 static int save_progress(void *arg, uint64_t pos, uint64_t to)
 {
 	const struct restoration *r = arg;
-	int code = r->failure ? 0 : view_records_checked(r->view, pos, r->err);
+	int code = view_records_checked(r->view, r->job_states, r->failure ? 0 : pos, r->err);
 
 	return code == 0 && *r->stop ? RESTORE_STOPPED : code;
 }
 
 int hist_restore_records(struct view *v, const _Atomic bool *stop, uint64_t *ret_restored, struct mu_err *err)
 {
-	const struct watcher restorer = {.records = RECORDS_RESTORE};
-	struct restoration r = {.view = v, .stop = stop, .err = err};
+	MU_CLEANUP(restoration_done) struct restoration r = {
+	    .view = v, .stop = stop, .err = err, .job_states = rocksdb_writebatch_create()};
+	const struct watcher restorer = {.records = RECORDS_RESTORE, .job_states = r.job_states};
 	uint64_t from, to;
 
 	*ret_restored = 0;
@@ -218,8 +226,10 @@ int hist_restore_records(struct view *v, const _Atomic bool *stop, uint64_t *ret
 		int code = first ? walk(v, MAX(from, first), to, &restorer, save_progress, &r, &replay, &bad, r.err) : 0;
 
 		*ret_restored += replay.records.missing;
+		int saved = view_records_checked(v, r.job_states, code || r.failure ? 0 : to, code ? NULL : r.err);
+
 		if (code == 0)
-			return r.failure ? r.failure : view_records_checked(v, to, err);
+			return r.failure ? r.failure : saved;
 		if (code == RESTORE_STOPPED || view_archive_first(v) != first) /* Retention can overtake the replay. */
 			continue;
 		if (!r.failure)
@@ -237,7 +247,7 @@ int hist_restore_records(struct view *v, const _Atomic bool *stop, uint64_t *ret
 int hist_walk(struct view *v, uint64_t from, uint64_t to, hist_event event, void *arg,
 	      struct hist_replay *ret, uint64_t *ret_bad, struct mu_err *err)
 {
-	return walk(v, from, to, &(struct watcher){event, arg, RECORDS_IGNORE}, NULL, NULL, ret, ret_bad, err);
+	return walk(v, from, to, &(struct watcher){.event = event, .arg = arg}, NULL, NULL, ret, ret_bad, err);
 }
 
 int hist_entries(struct view *v, uint64_t from, uint64_t to, hist_entry entry, void *arg, struct mu_err *err)

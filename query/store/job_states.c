@@ -22,20 +22,14 @@ void view__job_states_put(struct view_batch *b, const struct view_entry *entry)
 		view__batch_index(b, (struct mu_view){key, sizeof key}, &entry->job_states);
 }
 
-int view_job_states_restore(struct view *v, uint64_t pos, const struct mu_buf *list, struct mu_err *err)
+void view_job_states_restore(struct view *v, rocksdb_writebatch_t *wb, uint64_t pos,
+			     const struct mu_buf *list)
 {
 	uint8_t key[KEY_BYTES];
 
-	if (!list->len)
-		return 0;
-	rocksdb_writebatch_t *wb = rocksdb_writebatch_create();
-
 	make_key(key, pos);
-	view__put(v, wb, VIEW_INDEX, key, sizeof key, list->data, list->len);
-	int code = view__write(v, wb, "restoring the changes of job states", err);
-
-	rocksdb_writebatch_destroy(wb);
-	return code;
+	if (list->len)
+		view__put(v, wb, VIEW_INDEX, key, sizeof key, list->data, list->len);
 }
 
 /* NULL if REST does not begin with a whole change. */

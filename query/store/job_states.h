@@ -9,8 +9,9 @@
 #include "query/store/store.h"
 
 void view__job_states_put(struct view_batch *b, const struct view_entry *entry);
-/* Stores the LIST of a replayed entry, which an earlier release may have applied. Any thread. 0 or a database error. */
-int view_job_states_restore(struct view *v, uint64_t pos, const struct mu_buf *list, struct mu_err *err);
+/* Adds to WB the LIST of a replayed entry, which an earlier release may have applied. */
+void view_job_states_restore(struct view *v, rocksdb_writebatch_t *wb, uint64_t pos,
+			     const struct mu_buf *list);
 /* Appends to OUT a pointer to each Mu__JobStateChange of the entry at POS, decoded in ARENA. 0 or a database error. */
 int view_job_states_read(struct view *v, uint64_t pos, struct mu_arena *arena, struct mu_buf *out,
 			 struct mu_err *err);

@@ -53,18 +53,18 @@ static void put_position(struct view *v, rocksdb_writebatch_t *wb, uint64_t pos)
 	view__put(v, wb, VIEW_META, POSITION_KEY, sizeof POSITION_KEY - 1, value, sizeof value);
 }
 
-int view_records_checked(struct view *v, uint64_t pos, struct mu_err *err)
+int view_records_checked(struct view *v, rocksdb_writebatch_t *wb, uint64_t pos, struct mu_err *err)
 {
-	rocksdb_writebatch_t *wb = rocksdb_writebatch_create();
-
 	pthread_mutex_lock(&v->writer);
-	v->records_pos = pos;
-	put_position(v, wb, pos);
-	view__records_applied(v, wb, v->now.tip.pos);
+	if (pos) {
+		v->records_pos = pos;
+		put_position(v, wb, pos);
+		view__records_applied(v, wb, v->now.tip.pos);
+	}
 	int code = view__write(v, wb, "restoring job records", err);
 
 	pthread_mutex_unlock(&v->writer);
-	rocksdb_writebatch_destroy(wb);
+	rocksdb_writebatch_clear(wb);
 	return code;
 }
 

@@ -19,8 +19,8 @@ int view_records_check(struct view *v, const struct view_entry *entry, bool rest
 
 /* The positions that an earlier release may have applied, and that have not been checked since. False if there are none. */
 bool view_records_unchecked(struct view *v, uint64_t *ret_from, uint64_t *ret_to);
-/* Notes that the records up to POS have been restored. */
-int view_records_checked(struct view *v, uint64_t pos, struct mu_err *err);
+/* Writes and clears WB. Unless POS is 0, that write also notes that the records up to POS have been restored. */
+int view_records_checked(struct view *v, rocksdb_writebatch_t *wb, uint64_t pos, struct mu_err *err);
 
 int view__records_open(struct view *v, struct mu_err *err);
 /* WB applies the entries up to POS. The caller holds the writer's lock. */
