@@ -10,7 +10,7 @@ from test_hangs import file_server
 from test_steps import settle
 
 BAD = "n2"
-SHAPE = {"nodes": 8, "cpus": 4}
+SHAPE = {"nodes": 8, "cpus": 5}  # The first tasks on the bad node must be enough to make it suspect.
 SETTINGS = {"KillWait": "1", "MusterHeartbeat": "1", "SlurmdTimeout": "300", "MaxArraySize": "1001", "AuthInfo": "cred_expire=8"}
 PLUGIN = test_spank.PLUGIN + """#include <stdlib.h>
 #include <string.h>
