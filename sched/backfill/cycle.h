@@ -96,11 +96,11 @@ struct sch_cycle {
 	struct mu_bits available;   /* those with something free that any job may take */
 	struct sch_line *line;	    /* NULL until it is needed; until then, the rows have the current plans */
 	bool has_claims;
+	bool has_idle_victims;	   /* see idle_gpus.h */
 	struct sch_extra extra;	   /* the limits */
 	struct sch_ledger *ledger; /* the quotas; NULL: there are none */
 	struct sch_list charges;   /* to those two; see charges.h */
 	struct sch_list *leaving;  /* see leaving.h */
-	bool has_idle_victims;	   /* see idle_gpus.h */
 
 	struct sch_plan_bounds *bounds;
 	struct sch_limit_guard *guard;
