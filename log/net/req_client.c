@@ -238,6 +238,7 @@ static int probe(const char *address, int64_t deadline_usec, struct sockaddr_sto
 		 struct mu_err *err)
 {
 	static const uint8_t expected[] = {0, 'S', 'P', 0, 0, 0x31, 0, 0};
+	static const uint8_t own[] = {0, 'S', 'P', 0, 0, 0x30, 0, 0};
 	uint8_t greeting[sizeof expected];
 	socklen_t size = sizeof *ret_peer;
 	struct pollfd p = {.events = POLLIN};
@@ -246,6 +247,8 @@ static int probe(const char *address, int64_t deadline_usec, struct sockaddr_sto
 
 	if (code)
 		return code;
+	/* A server that also speaks HTTP waits for the first byte. A failure shows below. */
+	(void)send(p.fd, own, sizeof own, MSG_NOSIGNAL | MSG_DONTWAIT);
 	do
 		ready = poll(&p, 1, clock_left_msec(deadline_usec));
 	while (ready < 0 && errno == EINTR);

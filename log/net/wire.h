@@ -61,6 +61,12 @@ size_t wire_server_waiting(const struct wire_server *s); /* requests not yet ans
  * another, so the handler must keep some of these free. Any thread. */
 size_t wire_server_capacity(const struct wire_server *s);
 
+/* Gives each new TCP connection that begins like an HTTP request to HANDLER, with nothing read or written. NULL ends that.
+ * HANDLER gets the ARG of wire_server_open, owns FD, and must not block. While it is set, a client that waits for the
+ * server's hello before it sends its own gets it about a second late. */
+typedef void (*wire_http_handler)(void *arg, int fd);
+void wire_server_divert_http(struct wire_server *s, wire_http_handler handler);
+
 /* Other spans than WIRE_HELLO_SEC, WIRE_STALL_SEC and WIRE_IDLE_SEC, for connections that come to such a wait
  * from now on. They are looked at once a second. */
 void wire_server_spans(struct wire_server *s, unsigned hello_msec, unsigned stall_msec, unsigned idle_msec);

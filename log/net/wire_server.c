@@ -97,6 +97,7 @@ struct slot {
 
 struct wire_server {
 	wire_handler handler;
+	_Atomic wire_http_handler http_handler;
 	void *arg;
 	size_t max_waiting;
 	_Atomic size_t max_connections;
@@ -666,6 +667,28 @@ static void admit(struct wire_server *s, int fd, bool local, const struct sockad
 	free(c);
 }
 
+void wire_server_divert_http(struct wire_server *s, wire_http_handler handler)
+{
+	int wait_sec = handler ? 1 : 0; /* For so long, the kernel holds back a connection that has sent nothing. */
+
+	s->http_handler = handler;
+	for (size_t i = 0; i < s->listener_count; i++)
+		if (!s->local[i])
+			(void)setsockopt(s->listeners[i], IPPROTO_TCP, TCP_DEFER_ACCEPT, &wait_sec, sizeof wait_sec);
+}
+
+/* A method begins with a capital letter, and a hello with a zero. */
+static bool divert_http(struct wire_server *s, int fd)
+{
+	wire_http_handler handler = s->http_handler;
+	char first = 0;
+
+	if (!handler || recv(fd, &first, 1, MSG_PEEK | MSG_DONTWAIT) != 1 || first < 'A' || first > 'Z')
+		return false;
+	handler(s->arg, fd);
+	return true;
+}
+
 static void accept_some(struct wire_server *s, size_t i)
 {
 	for (int n = 0; n < 64; n++) {
@@ -673,7 +696,8 @@ static void accept_some(struct wire_server *s, size_t i)
 		socklen_t len = sizeof sa;
 		int fd = accept4(s->listeners[i], (struct sockaddr *)&sa, &len, SOCK_CLOEXEC | SOCK_NONBLOCK);
 		if (fd >= 0) {
-			admit(s, fd, s->local[i], &sa);
+			if (s->local[i] || !divert_http(s, fd))
+				admit(s, fd, s->local[i], &sa);
 			continue;
 		}
 		if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
