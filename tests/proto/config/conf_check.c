@@ -169,7 +169,7 @@ Test(conf_check, classified)
 	    {"AuthType=auth/slurm", MU_CONF_WARNING, "run munged"},
 	    {"NamespaceType=namespace/linux", MU_CONF_DIFFERENCE, "jobs share /tmp"},
 	    {"HealthCheckTimeout=120", MU_CONF_DIFFERENCE, "60 seconds"},
-	    {"MetricsAuthUsers=prom", MU_CONF_DIFFERENCE, "everyone"},
+	    {"MetricsType=metrics/statsd", MU_CONF_WARNING, "metrics/openmetrics"},
 	    {"SlurmdHttpAuthParameters=jwks=/k", MU_CONF_WARNING, "without effect"},
 	    {"PowerAction=off Location=slurmd Program=/sbin/halt", MU_CONF_DIFFERENCE, "no effect"},
 	    {"TopologyPlugin=topology/ring", MU_CONF_DIFFERENCE, "no effect"},
