@@ -28,6 +28,9 @@ struct cli_conf {
 	const char *cluster;
 	const char *run_dir, *key_dir;
 	const char *slurm_user;
+	const char *auth_info;	     /* AuthInfo; NULL without */
+	const char *clusters;	     /* MusterClusters; NULL without */
+	const struct cli_conf *home; /* this host's configuration, if this is another cluster's; else NULL */
 	const char *follower; /* MusterFollower: who answers for other clusters; NULL: nobody */
 	const char *srun_prolog, *srun_epilog; /* NULL: none */
 	bool has_prolog;		       /* the key Prolog is set */
@@ -101,6 +104,8 @@ struct cli {
 	const char *followed;  /* the cluster that the follower is asked about; NULL: the controllers are */
 	const int *stop; /* borrowed: readable once a signal asks to end a wait for a node; NULL: none does */
 	bool many;	 /* --clusters named others: each is turned to */
+	char **clusters; /* those that --clusters has selected: see cli/client/clusters.h */
+	size_t cluster_count;
 	const char *at;	 /* "" or NULL: now; else "@POS" or "=USEC" */
 	int64_t now_usec; /* cluster time of the last answer, else the host's */
 	unsigned model;	  /* of --json and --yaml: 41 for v0.0.41; 0: not read yet */
@@ -125,10 +130,18 @@ struct cli {
 	uint32_t feature_version; /* as the last reply told it; 0: unknown. See cli/client/adopted.h */
 };
 
-/* A new context with the output and the host of PARENT. */
+/* A new context with the output, the host and the selected cluster of PARENT. */
 static inline struct cli cli_child(const struct cli *parent, const char *name, unsigned command)
 {
-	return (struct cli){.name = name, .command = command, .out = parent->out, .result = parent->result, .host = parent->host};
+	struct cli child = {.name = name, .command = command, .out = parent->out, .result = parent->result, .host = parent->host};
+
+	if (parent->cluster_count) {
+		child.clusters = parent->clusters;
+		child.cluster_count = parent->cluster_count;
+		child.conf = parent->conf;
+		child.conf_result = parent->conf_result;
+	}
+	return child;
 }
 
 #endif
