@@ -32,6 +32,8 @@ struct cli_job_id {
 	const char *tasks; /* text after "_", brackets taken off; borrowed from ARENA */
 	uint32_t step;
 	uint32_t component;
+	bool has_run; /* it was given as a SLUID: see cli/format/sluid.h */
+	uint32_t run;
 };
 int cli_job_id_parse(struct mu_arena *arena, const char *text, struct cli_job_id *ret, struct mu_err *err);
 

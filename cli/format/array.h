@@ -15,6 +15,8 @@ void cli_job_tasks(const Mu__JobRow *j, struct mu_buf *out);
 void cli_job_het_set(const Mu__JobRow *j, struct mu_buf *out); /* "12-14"; "" of other jobs */
 /* ID as a command line has it, without its step: "12", "12_3", "12_[1-3]" or "12+1". */
 const char *cli_job_id_text(struct mu_arena *arena, const struct cli_job_id *id);
+/* The ID that names the tasks of J and no others of its array. */
+struct cli_job_id cli_job_id_of(struct mu_arena *arena, const Mu__JobRow *j);
 /* Whether J has ended for good, although its nodes may still be cleaning up. Reads requeue_after. */
 bool cli_job_is_finished(const Mu__JobRow *j);
 /* The number of the job that ID names: of 12+1 the component's own, which is asked for. 0, or MU_EJOBID. */
