@@ -29,6 +29,7 @@ install_man(
   'muster-scheduling.7',
   'muster-security.7',
   'muster-sim.7',
+  'muster-slurm-additions.7',
   'muster-slurm.7',
   'muster-spank.7',
   'muster-ssh-proxy.1',
