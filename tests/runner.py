@@ -9,7 +9,7 @@ import sys
 import tempfile
 import time
 
-from driver import cluster, isolation, meson, pool, privileges, settings
+from driver import cluster, coverage, isolation, meson, pool, privileges, settings
 from driver.results import Results, allowed_skips
 from driver.settings import TOP
 
@@ -34,6 +34,7 @@ def parse(commit):
     parser.add_argument("--seed", type=int, default=None, help="of every random choice; drawn and printed when absent")
     parser.add_argument("--only", default="", help="tests whose name contains this word")
     parser.add_argument("--build", default=None, help="use this build directory, without sanitizers' own")
+    parser.add_argument("--coverage", action="store_true", help="run on an instrumented build, and report what the tests have reached")
     parser.add_argument("--jobs", "-j", type=int, help="cluster tests at a time (default: by CPUs and memory)")
     parser.add_argument("--list", action="store_true", help="names of the tests, nothing run")
     parser.add_argument("--keep", action="store_true", help="leave the directories of failed cluster tests")
@@ -41,6 +42,10 @@ def parse(commit):
     arguments = parser.parse_args()
     if arguments.part and (not arguments.as_ci or arguments.size):
         parser.error("--part needs --as-ci, and no other size")
+    if arguments.coverage and arguments.build:
+        parser.error("--coverage makes its own build in build-coverage; leave out --build")
+    if arguments.coverage:
+        arguments.build = coverage.BUILD
     if arguments.build and os.path.exists(arguments.build) and not os.path.isdir(arguments.build):
         parser.error("--build %s is not a directory" % arguments.build)
     arguments.size = arguments.size or ("ci" if arguments.as_ci or arguments.only else "fast")
@@ -53,7 +58,7 @@ def parse(commit):
     if arguments.as_ci and arguments.seed is None and commit:
         arguments.seed = int(commit[:7], 16) + 1
     if arguments.jobs is None:
-        arguments.jobs = pool.default_jobs() * (2 if arguments.size == "fast" else 1)
+        arguments.jobs = pool.default_jobs() * (2 if arguments.size == "fast" and not arguments.coverage else 1)
     if arguments.jobs < 1:
         parser.error("--jobs is %d: it must be at least 1" % arguments.jobs)
     if arguments.seed is None:
@@ -158,7 +163,8 @@ def main():
     started = time.monotonic()
     commit = subprocess.getoutput("git rev-parse --short HEAD 2>/dev/null")
     arguments = parse(commit)
-    if not arguments.no_install and subprocess.call([os.path.join(TOP, "deploy/install-packages"), *PACKAGES[arguments.size].split()]):
+    groups = PACKAGES[arguments.size].split() + (["coverage"] if arguments.coverage else [])
+    if not arguments.no_install and subprocess.call([os.path.join(TOP, "deploy/install-packages"), *groups]):
         print("0 passed, 1 failed")
         return 1
     if os.geteuid() == 0 and not arguments.list and not isolation.can_isolate() and isolation.closed_directories():
@@ -168,7 +174,7 @@ def main():
     settings.apply(arguments.size, arguments.seed, arguments.counts)
     results = Results(allowed_skips(arguments.size))
     try:
-        plain = meson.Tree(os.environ["MUSTER_BUILD"], PLAIN)
+        plain = coverage.configure() if arguments.coverage else meson.Tree(os.environ["MUSTER_BUILD"], PLAIN)
         sanitized = plain if arguments.build else meson.Tree(os.environ["MUSTER_BUILD_SAN"], SANITIZERS)
     except subprocess.CalledProcessError as failure:
         results.add(" ".join(failure.cmd), "FAIL", output=failure.stdout)
@@ -179,9 +185,14 @@ def main():
     for pattern in privileges.unused_patterns([test["name"] for test in plain.tests] + [cluster.name_of(t) for t in cluster.find_tests()]):
         results.add("tests/needs", "FAIL", output="%s is the name of no test: update or remove its row" % pattern)
     if arguments.list:
+        signal.signal(signal.SIGPIPE, signal.SIG_DFL)
         print("\n".join(sorted({test.name for test in tests})))
         return 0
+    if arguments.coverage:
+        coverage.reset_counters()
     pool.run(builds + tests, results, arguments.jobs, arguments.keep)
+    if arguments.coverage:
+        coverage.report(plain, results)
     print("took %.0f s, %.0f s CPU, seed %d" % (time.monotonic() - started, sum(os.times()[:4]), arguments.seed))
     return results.finish()
 

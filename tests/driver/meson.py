@@ -43,12 +43,13 @@ def execute(command, directory, variables):
 
 
 class Tree:
-    def __init__(self, directory, options=()):
-        """Configures DIRECTORY; OPTIONS apply only if it is new. Raises CalledProcessError."""
+    def __init__(self, directory, options=(), variables=None):
+        """Configures DIRECTORY; OPTIONS and the environment VARIABLES apply only if it is new. Raises CalledProcessError."""
         self.directory = directory
         exists = os.path.exists(os.path.join(directory, "build.ninja"))
         command = ["ninja", "-C", directory, "build.ninja"] if exists else ["meson", "setup", directory, *options]
-        subprocess.run(command, cwd=settings.TOP, check=True, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        subprocess.run(command, cwd=settings.TOP, check=True, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                       env={**os.environ, **(variables or {})})
         self.tests = self.introspect("tests")
         # Other settings give other warnings.
         self.is_strict = any(option["name"] == "optimization" and option["value"] == "2" for option in self.introspect("buildoptions"))
