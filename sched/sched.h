@@ -131,10 +131,10 @@ const Mu__NodeRow *sch_node(const struct sch_state *st, const char *name);
 const Mu__NodeKeyRow *sch_node_key(const struct sch_state *st, const char *name);
 /* Whether the node's agent may replace its key now: it is a cloud node that was told to boot, perhaps from a new image. */
 bool sch_node_may_change_key(const struct sch_state *st, const char *name);
-/* The nodes for which PROGRAM (MU_POWER_RUN_* in proto/value/power.h) became due after AFTER_POS and is not logged as
- * run. Returns their number; the names are in ARENA. O(nodes). */
-size_t sch_power_nodes(const struct sch_state *st, uint32_t program, uint64_t after_pos, struct mu_arena *arena,
-		       char ***ret_names);
+/* The nodes for which PROGRAM (MU_POWER_RUN_* in proto/value/power.h) became due in (AFTER_POS, UNTIL_POS] and is not
+ * logged as run. For SuspendProgram, some may have been deleted. Returns their number; the names are in ARENA. O(nodes). */
+size_t sch_power_nodes(const struct sch_state *st, uint32_t program, uint64_t after_pos, uint64_t until_pos,
+		       struct mu_arena *arena, char ***ret_names);
 /* Whether REFUSAL would be recorded at NOW_USEC: it is new, and no working agent serves the node. */
 bool sch_refusal_applies(const struct sch_state *st, const Mu__NodeRefused *refusal, int64_t now_usec);
 bool sch_founded(const struct sch_state *st);

@@ -13,6 +13,7 @@
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/preempt.h"
 #include "sched/node/power.h"
+#include "sched/node/power_programs.h"
 #include "sched/node/power_settings.h"
 #include "sched/node/reason.h"
 #include "sched/node/timeouts.h"
@@ -812,11 +813,8 @@ int sch__evolve_nodes_changed(struct sch_ev *ev)
 		sch__future_assign(ev, change.future, event->future->hostname);
 		return mu_fail(&ev->err, 0, "%s", change.future->row->name); /* The verdict's text is the reply. */
 	}
-	for (size_t i = 0; i < change.remove_count; i++) {
-		sch__node_key_drop(st, change.remove[i]->row->name);
-		mu_map_del_str(&st->node_by_name, change.remove[i]->row->name);
-		sch__gone(st, &change.remove[i]->rec);
-	}
+	sch__power_nodes_deleted(ev, change.remove, change.remove_count);
+	sch__dynamic_remove(st, &change);
 	renumber_nodes(st, change.create, change.create_count);
 	if (change.create_count && event->has_public_key && !sch_node_key(st, change.create[0]->name))
 		sch__node_key_set(ev, change.create[0]->name, event->public_key);

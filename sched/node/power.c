@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "proto/config/conf.h"
+#include "sched/node/power_programs.h"
 #include "sched/node/power_settings.h"
 #include "sched/node/reboot.h"
 #include "sched/record/intern.h"
@@ -46,6 +47,7 @@ void sch__power_configure(struct sch_ev *ev)
 		return;
 	for (uint32_t i = 0; i < ev->st->node_count; i++)
 		mark_cloud_node(ev, ev->st->node[i]);
+	sch__power_inherit_suspends(ev->st);
 	if (sch__power_saves(ev->st))
 		sch__power_review_soon(ev->st);
 }

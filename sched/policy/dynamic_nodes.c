@@ -191,6 +191,17 @@ static int check_remove(const struct sch_state *st, const char *list, struct mu_
 	return rc;
 }
 
+void sch__dynamic_remove(struct sch_state *st, const struct sch_node_change *change)
+{
+	for (size_t i = 0; i < change->remove_count; i++) {
+		struct sch_node *n = change->remove[i];
+
+		sch__node_key_drop(st, n->row->name);
+		mu_map_del_str(&st->node_by_name, n->row->name);
+		sch__gone(st, &n->rec);
+	}
+}
+
 /* ---- FUTURE nodes ---- */
 
 static bool is_open_or_equal(uint32_t configured, uint32_t actual)

@@ -20,6 +20,9 @@ int sch__dynamic_check(const struct sch_state *st, const Mu__Event *event, struc
 		       struct sch_node_change *ret, struct mu_err *err);
 int sch__dynamic_admit(const struct sch_state *st, const Mu__Event *event, struct mu_err *err);
 
+/* Removes the rows and keys of the nodes that CHANGE deletes. The caller renumbers the other nodes. */
+void sch__dynamic_remove(struct sch_state *st, const struct sch_node_change *change);
+
 /* The definition, in ARENA, that the node of E gets with its new key, or NULL if it keeps its own. Only a stateless node
  * that an agent has created gets one; what an administrator has defined stays. Returns 0, or the fault of the definition. */
 int sch__dynamic_redefinition(const struct sch_state *st, const Mu__NodeEnrolled *e, struct mu_arena *arena,

@@ -262,3 +262,24 @@ def test_reboot_runs_once(t):
         boot(c, name)
     s.wait_states("down down")
     equal(s.calls(), ["Reboot n1", "Reboot n2", "Reboot n1,n2"], "the reboots")
+
+
+@test(sizes="ci full")
+def test_deleted_cloud_node_is_suspended(t):
+    """The program runs once, although the leader is killed meanwhile, and ends before a new node of that name is resumed."""
+    s = Site(t, {"SuspendTime": "3600", "MaxNodeCount": "4"}, controllers=3, nodes=1)
+    create = ("scontrol", "create", "NodeName=d[1-2]", "NodeAddr=127.0.0.[1-2]", "CPUs=1", "State=CLOUD")
+    power_up = ("scontrol", "update", "NodeName=d1", "State=POWER_UP")
+    s.c.run(*create).ok()
+    s.c.run(*power_up).ok()
+    s.wait_call("Resume d1")
+    s.gate("Suspend", True)
+    s.c.run("scontrol", "delete", "NodeName=d[1-2]").ok()
+    s.wait_call("Suspend d1")
+    s.c.run(*create).ok()
+    s.c.run(*power_up).ok()
+    s.fail_over()
+    equal(s.calls(), ["Resume d1", "Suspend d1"], "the calls while SuspendProgram runs")
+    s.gate("Suspend", False)
+    s.wait_call("Resume d1", 2)
+    equal(s.calls(), ["Resume d1", "Suspend d1", "Resume d1"], "the calls")

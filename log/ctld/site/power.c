@@ -73,11 +73,7 @@ static struct batch *batch_new(struct ctl *c, uint32_t program, uint64_t after_p
 	if (!b)
 		abort();
 	*b = (struct batch){.program = program, .after_pos = after_pos, .until_pos = until_pos};
-	size_t marked = sch_power_nodes(c->st, program, after_pos, &b->arena, &b->node);
-
-	for (size_t i = 0; i < marked; i++)
-		if (sch_node(c->st, b->node[i])->power_pos <= until_pos)
-			b->node[b->count++] = b->node[i];
+	b->count = sch_power_nodes(c->st, program, after_pos, until_pos, &b->arena, &b->node);
 	b->list = fold_names(&b->arena, b->node, b->count);
 	return b;
 }

@@ -38,7 +38,7 @@ static bool run_program(struct story *s, uint32_t program, char **word)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
 	char **names;
-	size_t count = sch_power_nodes(s->h.st, program, 0, &s->arena, &names);
+	size_t count = sch_power_nodes(s->h.st, program, 0, UINT64_MAX, &s->arena, &names);
 
 	mu_hostlist_fold((const char *const *)names, count, &list);
 	const char *due = count ? (const char *)list.data : "none";
