@@ -185,6 +185,17 @@ static void link_cache(const char *cache_dir)
 		diag_error("cannot link %s to %s: %s", CONF_FETCH_RUN_DIR, cache_dir, strerror(-rc));
 }
 
+/* Without a configuration, the node's name is that of -N, or is taken to be the host's. */
+static void report_rejection(const struct agent *a, const char *servers, enum mu_cause cause)
+{
+	MU_CLEANUP(client_close) struct client client = {0};
+	char host[256];
+
+	agent_config_host_name(host);
+	if (!client_open_servers(&client, servers, NULL))
+		auth_discover_send_note(client.remote, a->node[0] ? a->node : host, cause, FETCH_MSEC);
+}
+
 static int fetch_config(struct agent *a, const char *servers, struct mu_err *err)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -192,6 +203,8 @@ static int fetch_config(struct agent *a, const char *servers, struct mu_err *err
 	uint8_t key[32];
 	int rc = conf_fetch_configless(servers, FETCH_MSEC, &arena, &row, key, err);
 
+	if (rc == MU_EAUTH)
+		report_rejection(a, servers, err->cause);
 	if (rc)
 		return rc;
 	const Mu__NodeConf *node = find_node(a, row->config, &arena);

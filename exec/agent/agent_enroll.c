@@ -94,8 +94,7 @@ static void load_cluster_key(struct agent *a)
 		if (!auth_discover(client.remote, client.slurm_user, REQUEST_MSEC, a->keys.cluster_public,
 				   &err))
 			break;
-		if (err.cause == MU_CAUSE_MUNGE_KEY)
-			auth_discover_send_note(client.remote, a->node, REQUEST_MSEC);
+		auth_discover_send_note(client.remote, a->node, err.cause, REQUEST_MSEC);
 		(void)mu_wrap(&err, "there is no %s/cluster.pub, and it cannot be fetched from a controller",
 			      key_dir(a));
 		agent_wait_report(&err);
@@ -184,8 +183,8 @@ static int enroll_as_root(struct client *client, struct mu_err *err)
 	int rc = send_request(client, MU__NODE_PROBLEM__PROBLEM_NONE, &answer, &cause);
 
 	check.enrolled = rc == 0;
-	if (rc && cause.cause == MU_CAUSE_MUNGE_KEY)
-		auth_discover_send_note(client->remote, a->node, REQUEST_MSEC);
+	if (rc)
+		auth_discover_send_note(client->remote, a->node, cause.cause, REQUEST_MSEC);
 	if (rc == MU_EPROTO)
 		(void)mu_fail(&cause, rc, "the controller's version does not have it");
 	if (rc == MU_EAUTH || rc == MU_EPROTO || rc == MU_EVERSION)

@@ -220,28 +220,37 @@ int auth_discover(struct wire_client *wire, const char *slurm_user, unsigned tim
 	return code;
 }
 
-static const char NOTE_MAGIC[] = "MUSTNOTE";
+static const struct {
+	const char *magic; /* of MAGIC_BYTES */
+	enum mu_cause cause;
+} notes[] = {{"MUSTNOTE", MU_CAUSE_MUNGE_KEY}, {"MUSTTIME", MU_CAUSE_MUNGE_TIME}};
 
-void auth_discover_send_note(struct wire_client *wire, const char *node, unsigned timeout_msec)
+void auth_discover_send_note(struct wire_client *wire, const char *node, enum mu_cause cause,
+			     unsigned timeout_msec)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf note = {0}, reply = {0};
 
-	mu_buf_printf(&note, "%s%s", NOTE_MAGIC, node);
-	(void)wire_request(wire, (struct mu_view){note.data, note.len}, timeout_msec, &reply, NULL);
+	for (size_t i = 0; i < sizeof notes / sizeof *notes; i++)
+		if (notes[i].cause == cause)
+			mu_buf_printf(&note, "%s%s", notes[i].magic, node);
+	if (note.len)
+		(void)wire_request(wire, (struct mu_view){note.data, note.len}, timeout_msec, &reply, NULL);
 }
 
-bool auth_discover_read_note(struct mu_view request, char ret_node[AUTH_NODE_MAX + 1])
+enum mu_cause auth_discover_read_note(struct mu_view request, char ret_node[AUTH_NODE_MAX + 1])
 {
-	const size_t magic_bytes = sizeof NOTE_MAGIC - 1;
+	if (request.len <= MAGIC_BYTES || request.len > MAGIC_BYTES + AUTH_NODE_MAX)
+		return MU_CAUSE_NONE;
+	struct mu_view name = skip(request, MAGIC_BYTES);
 
-	if (request.len <= magic_bytes || request.len > magic_bytes + AUTH_NODE_MAX ||
-	    memcmp(request.data, NOTE_MAGIC, magic_bytes) != 0)
-		return false;
-	struct mu_view name = skip(request, magic_bytes);
-
-	memcpy(ret_node, name.data, name.len);
-	ret_node[name.len] = '\0';
-	return true;
+	for (size_t i = 0; i < sizeof notes / sizeof *notes; i++) {
+		if (memcmp(request.data, notes[i].magic, MAGIC_BYTES) != 0)
+			continue;
+		memcpy(ret_node, name.data, name.len);
+		ret_node[name.len] = '\0';
+		return notes[i].cause;
+	}
+	return MU_CAUSE_NONE;
 }
 
 int auth_discover_local(const char *key_dir, struct auth_keys *keys, struct mu_err *err)

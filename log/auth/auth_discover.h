@@ -11,10 +11,10 @@
  * root or SlurmUser made the server's credential. That credential could be of value to other services that use
  * MUNGE, so it is sealed, and only the uid that asked can decode it.
  *
- * An agent whose MUNGE key the controller does not share can prove nothing. It says so in a note, which gets no
+ * An agent whose MUNGE credentials the controller rejects can prove nothing. It says so in a note, which gets no
  * answer of any meaning:
  *
- *   note     "MUSTNOTE", the node's name
+ *   note     "MUSTNOTE" for another key or "MUSTTIME" for a wrong clock, the node's name
  *
  * All functions block (MUNGE, the name service, the network) and may be called from any thread. */
 #ifndef LOG_AUTH_DISCOVER_H
@@ -33,11 +33,13 @@
 int auth_discover(struct wire_client *wire, const char *slurm_user, unsigned timeout_msec,
 		  uint8_t ret_public[32], struct mu_err *err);
 
-/* Tells a controller that NODE has another MUNGE key. Failures are ignored; older controllers refuse the note. */
-void auth_discover_send_note(struct wire_client *wire, const char *node, unsigned timeout_msec);
+/* Tells a controller why MUNGE rejects NODE, if CAUSE is MU_CAUSE_MUNGE_KEY or MU_CAUSE_MUNGE_TIME.
+ * Failures are ignored; older controllers refuse the note. */
+void auth_discover_send_note(struct wire_client *wire, const char *node, enum mu_cause cause,
+			     unsigned timeout_msec);
 
-/* True if REQUEST is such a note. Anybody can send one, so RET_NODE is a mere claim. Does not block. */
-bool auth_discover_read_note(struct mu_view request, char ret_node[AUTH_NODE_MAX + 1]);
+/* The cause if REQUEST is such a note, else MU_CAUSE_NONE. Anybody can send one, so it is a mere claim. Does not block. */
+enum mu_cause auth_discover_read_note(struct mu_view request, char ret_node[AUTH_NODE_MAX + 1]);
 
 /* Reads KEY_DIR/cluster.pub into KEYS, or sets KEYS->has_public to false if there is no such file. A file or
  * directory that exists but cannot be read is an error, never a reason to go on without it. */

@@ -272,6 +272,34 @@ def test_wrong_munge_key(t):
         equal("Wrong MUNGE key" in head.run("sinfo -R -n n3").ok().out, not more, "whether sinfo -R names the key")
 
 
+@test(sizes="ci full", build="plain", prolog=False)
+def test_new_node_with_wrong_clock(t):
+    """The reason appears on a host with slurm.conf, one with cluster.pub too, and a configless one, but not on a node that works."""
+    lines = (N2, "NodeName=n3 NodeAddr=127.0.0.1 Port=7003", "NodeName=n4 NodeAddr=127.0.0.1 Port=7004",
+             "SlurmctldParameters=enable_configless")
+    site, head, node = start_pair(t, *lines)
+    node.run("slurmd").ok()
+    with open(os.path.join(t.dir, "skew"), "wb", buffering=0) as skew:
+        skew.write(struct.pack("q", -7200 * 10 ** 6))
+        env = {"MUSTER_SKEW": skew.name, "LD_PRELOAD": os.path.join(os.environ["MUSTER_BUILD"], "tests/cluster/libskew.so")}
+        late = Munge(t, os.path.join(t.dir, "late"), site.munge.secret, env)
+        for name, options in (("copy", "-N n1"), ("n2", ""), ("n3", ""), ("n4", "--conf-server 127.0.0.1")):
+            host = site.host(name)
+            host.run("ln -sf %s /run/munge/munge.socket.2 && mkdir -p %s" % (late.socket, KEYS)).ok()
+            if name != "n4":
+                host.configure(*HEAD, N1, *lines)
+            if name == "n3":
+                host.write(KEYS + "/cluster.pub", head.read(KEYS + "/cluster.pub"))
+            host.run("MUSTER_SKEW={MUSTER_SKEW} LD_PRELOAD={LD_PRELOAD} slurmd ".format(**env) + options).refused("MUNGE")
+            if name == "copy":
+                host.stop("slurmd")
+            else:
+                head.wait_output("sinfo -R -n " + name, "Wrong clock")
+        equal(head.run("sinfo -h -n n1 -o %t:%E").ok().out, "idle:none\n", "the working node whose name was claimed")
+        os.pwrite(skew.fileno(), struct.pack("q", 0), 0)
+    head.wait_output("sinfo -h -o %N:%t:%E", "n[1-4]:idle:none", 90)
+
+
 @test(sizes="ci full", build="plain", seconds=900)
 def test_wrong_version_before_enrollment(t):
     """The version replaces an earlier cause, and is not shown on a working node whose name the old agent claims."""

@@ -8,21 +8,22 @@ from harness import USER, Skip, check, equal, local, test, wait_until
 
 
 class Munge:
-    """A munged with a key and a socket below WHERE."""
+    """A munged with a key and a socket below WHERE. SECRET is its key, by default a new one. ENV is added to its environment."""
 
-    def __init__(self, t, where):
+    def __init__(self, t, where, secret=None, env=None):
+        self.secret = secret or os.urandom(128)
         self.where = where
         os.makedirs(where)
         os.chmod(where, 0o755)
         self.socket = os.path.join(where, "socket")
         key = os.path.join(where, "key")
         with open(key, "wb") as f:
-            f.write(os.urandom(128))
+            f.write(self.secret)
         os.chmod(key, 0o600)
         try:
             self.child = subprocess.Popen(["munged", "--foreground", "--force", "--key-file=" + key, "--socket=" + self.socket, "--pid-file=" + where + "/pid",
                                            "--seed-file=" + where + "/seed", "--log-file=" + where + "/log"], stdin=subprocess.DEVNULL,
-                                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+                                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, env={**os.environ, **(env or {})})
         except FileNotFoundError:
             raise Skip("this host has no munged")
         t.after.append(self.end)

@@ -183,10 +183,11 @@ static void munge_report_to_core(struct ctl *c, void *arg)
 static bool take_munge_note(struct ctl *c, struct wire_call *call, const struct wire_peer *peer, struct mu_view bytes)
 {
 	char node[AUTH_NODE_MAX + 1];
+	enum mu_cause cause = auth_discover_read_note(bytes, node);
 
-	if (!auth_discover_read_note(bytes, node))
+	if (cause == MU_CAUSE_NONE)
 		return false;
-	struct ctl_req *report = ctl_enroll_munge_report(c, node, peer->address);
+	struct ctl_req *report = ctl_enroll_munge_report(c, node, cause, peer->address);
 
 	if (report)
 		ctl_post(c, munge_report_to_core, report);

@@ -205,7 +205,7 @@ static Mu__NodeEnrolled *enrollment_of(struct ctl *c, struct ctl_req *req)
 		ctl_req_fail(c, req, MU_EPERM, "A node can speak only for itself.");
 	else if (!sch_node(c->st, ask->node))
 		ctl_req_fail(c, req, MU_ENODENAME, NULL);
-	else if (ask->problem == MU__NODE_PROBLEM__PROBLEM_MUNGE_KEY &&
+	else if (mu_credential_named(req->author->verifier) == MU_CREDENTIAL_NONE &&
 		 !ctl_enroll_munge_report_applies(c, req))
 		ctl_req_fail(c, req, MU_EPERM, NULL);
 	else if (ask->has_problem)
@@ -299,12 +299,15 @@ struct ctl_req *ctl_enroll_version_report(struct ctl *c, const char *node, const
 	return req;
 }
 
-struct ctl_req *ctl_enroll_munge_report(struct ctl *c, const char *node, const char *address)
+struct ctl_req *ctl_enroll_munge_report(struct ctl *c, const char *node, enum mu_cause cause,
+					const char *address)
 {
 	if (c->follow || !atomic_load(&c->founded) ||
 	    !rate_limit_allows(&munge_reports, node, RECORD_EVERY_MSEC))
 		return NULL;
-	struct ctl_req *req = new_report(c, node, MU__NODE_PROBLEM__PROBLEM_MUNGE_KEY, NULL);
+	Mu__NodeProblem problem = cause == MU_CAUSE_MUNGE_TIME ? MU__NODE_PROBLEM__PROBLEM_CLOCK
+							       : MU__NODE_PROBLEM__PROBLEM_MUNGE_KEY;
+	struct ctl_req *req = new_report(c, node, problem, NULL);
 
 	req->author->verifier = mu_credential_name(MU_CREDENTIAL_NONE);
 	req->author->host = mu_arena_strdup(&req->arena, address);

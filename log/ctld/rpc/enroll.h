@@ -21,9 +21,10 @@ void ctl_enroll_reject(struct ctl *c, struct ctl_req *req, const struct mu_err *
 struct ctl_req *ctl_enroll_version_report(struct ctl *c, const char *node, const char *client,
 					  const struct auth_who *sender);
 
-/* Reports that a sender at ADDRESS claims to be NODE, with another MUNGE key. Any thread. Returns a request to
+/* Reports that a sender at ADDRESS claims to be NODE, which MUNGE rejects for CAUSE. Any thread. Returns a request to
  * dispatch, or NULL if that was reported within the last seconds. */
-struct ctl_req *ctl_enroll_munge_report(struct ctl *c, const char *node, const char *address);
+struct ctl_req *ctl_enroll_munge_report(struct ctl *c, const char *node, enum mu_cause cause,
+					const char *address);
 
 /* Whether the report REQ of ctl_enroll_munge_report may still be recorded. Core thread. */
 bool ctl_enroll_munge_report_applies(const struct ctl *c, const struct ctl_req *req);
