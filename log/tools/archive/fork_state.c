@@ -224,6 +224,7 @@ static void own_cluster(struct fork_plan *f, Mu__ClusterRow *c, struct mu_arena 
 	own_bytes(c->cluster_id.data, 16);
 	c->public_key = (ProtobufCBinaryData){sizeof f->public_key, f->public_key};
 	c->n_voter = 0;
+	c->n_deleted_node = 0;
 	c->has_leader = 0;
 	c->has_completion_pos = c->has_completion_key = 0;
 	c->completion_error = NULL;
