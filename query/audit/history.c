@@ -226,7 +226,8 @@ int hist_restore_records(struct view *v, const _Atomic bool *stop, uint64_t *ret
 		int code = first ? walk(v, MAX(from, first), to, &restorer, save_progress, &r, &replay, &bad, r.err) : 0;
 
 		*ret_restored += replay.records.missing;
-		int saved = view_records_checked(v, r.job_states, code || r.failure ? 0 : to, code ? NULL : r.err);
+		uint64_t checked_pos = code || r.failure ? 0 : to;
+		int saved = view_records_checked(v, r.job_states, checked_pos, code ? NULL : r.err);
 
 		if (code == 0)
 			return r.failure ? r.failure : saved;

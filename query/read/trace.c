@@ -282,7 +282,8 @@ static const Mu__Moment *latest_start(struct life life)
 static int by_position(const void *a, const void *b)
 {
 	const Mu__Moment *x = *(const Mu__Moment *const *)a, *y = *(const Mu__Moment *const *)b;
-	uint64_t first = x ? x->pos : 0, second = y ? y->pos : 0;
+	uint64_t first = x ? x->pos : 0;
+	uint64_t second = y ? y->pos : 0;
 
 	return first < second ? -1 : first > second;
 }

@@ -97,8 +97,9 @@ static void make_steps(struct story *s, Mu__Moment *const *life, size_t count)
 			continue;
 		Mu__PlanStep step = step_at(life[i]);
 		bool is_pending = life[i]->job->state == JOB_PENDING;
+		const Mu__Moment *next = i + 1 < count ? life[i + 1] : NULL;
 
-		if (is_pending ? is_replanning(&step, i + 1 < count ? life[i + 1] : NULL) : !waits)
+		if (is_pending ? is_replanning(&step, next) : !waits)
 			continue;
 		if (waits)
 			end_step(row->step[row->n_step - 1], step.time_usec);

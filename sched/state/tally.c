@@ -186,7 +186,9 @@ static void tally_pace(const struct sch_state *st, struct sch_tally *t, const st
 /* The Ith node of D; NULL where that is not known. */
 static const char *node_of(const struct sch_demand *d, int64_t i)
 {
-	return d->rows ? d->rows[i]->node : d->allocs ? d->allocs[i].name->text : NULL;
+	if (d->rows)
+		return d->rows[i]->node;
+	return d->allocs ? d->allocs[i].name->text : NULL;
 }
 
 /* Adds SIGN to the count under KEY, of which 0 is no entry. True when the entry came or went. */
