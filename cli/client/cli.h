@@ -49,6 +49,7 @@ struct cli_conf {
 	} spank;
 	unsigned port;
 	unsigned message_timeout_sec, kill_wait_sec;
+	unsigned tree_width; /* TreeWidth, as the cluster sends it; 0: the default */
 	struct {
 		const char *name, *addr;
 		unsigned port;

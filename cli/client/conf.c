@@ -147,6 +147,8 @@ static int take(struct cli_conf *conf, int key, const char *value, struct mu_are
 		conf->slurm_user = value;
 	else if (key == MU_KEY_KillWait)
 		conf->kill_wait_sec = (unsigned)strtoul(value, NULL, 10);
+	else if (key == MU_KEY_TreeWidth)
+		conf->tree_width = (unsigned)strtoul(value, NULL, 10);
 	else if (key == MU_KEY_Prolog)
 		conf->has_prolog = *value != 0;
 	else if (key == MU_KEY_SrunProlog)

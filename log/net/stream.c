@@ -43,7 +43,7 @@ static bool is_kind(uint8_t kind)
 {
 	return (kind >= STREAM_STEP_ASK && kind <= STREAM_SECURE) || kind == STREAM_NOTIFY ||
 	       kind == STREAM_OUTPUT_ASK || kind == STREAM_OUTPUT ||
-	       (kind >= STREAM_CALLER && kind <= STREAM_X11_CLOSE) ||
+	       (kind >= STREAM_CALLER && kind <= STREAM_BROADCAST) ||
 	       (kind >= STREAM_CONTROL_FIRST && kind <= STREAM_CONTROL_LAST);
 }
 static bool is_data(uint8_t kind)

@@ -66,6 +66,7 @@ enum stream_kind {
 	STREAM_X11_OPEN = 49,	   /* these three follow it: see log/net/x11_link.h */
 	STREAM_X11_DATA = 50,
 	STREAM_X11_CLOSE = 51,
+	STREAM_BROADCAST = 52,	   /* both ways: see log/broadcast/link.h */
 	STREAM_CONTROL_FIRST = 64, /* agent and shepherd (exec/common/shepherd.h) */
 	STREAM_CONTROL_LAST = 79
 };

@@ -163,7 +163,7 @@ Test(conf_check, classified)
 	     "AccountingStoreFlags=no_stdio"},
 	    {"SelectTypeParameters=CR_CPU\nNodeName=n3 CPUs=2 ThreadsPerCore=2", MU_CONF_DIFFERENCE,
 	     "share a core"},
-	    {"TreeWidth=50", MU_CONF_IGNORED, "TreeWidth"},
+	    {"TCPTimeout=50", MU_CONF_IGNORED, "TCPTimeout"},
 	    {"FastSchedule=1\nCacheGroups=0", MU_CONF_WARNING, "CacheGroups"},
 	    {"AuthType=auth/none", MU_CONF_ERROR, "run munged"},
 	    {"AuthType=auth/slurm", MU_CONF_WARNING, "run munged"},
