@@ -24,7 +24,7 @@ proto_lib = static_library('mu_proto', schema_src, files(
     'config/conf_print.c', 'config/conf_text.c', 'config/conf_topology.c', 'config/conf_value.c', 'config/conf_write.c',
     'config/conf_net.c', 'config/conf_shares.c', 'config/keep.c', 'config/rate_limit.c', 'config/partition_nodes.c', 'config/preempt.c',
     'config/adopt_options.c', 'config/billing.c', 'config/job_defaults.c', 'config/keys.c', 'config/extra_keys.c', 'config/program_timeout.c',
-    'config/conf_fields.c', 'config/cpu_bind.c', 'config/imex.c', 'config/jobcomp.c', 'config/line_keys.c',
+    'config/conf_fields.c', 'config/cpu_bind.c', 'config/imex.c', 'config/jobcomp.c', 'config/line_keys.c', 'config/node_figures.c',
     'config/submit_plugins.c', 'config/conf_yaml.c', 'config/topology.c', 'config/node_topology.c',
     'layout/bind.c', 'layout/distribution_name.c', 'layout/layout.c', 'layout/near.c',
     'layout/job_env.c', 'layout/released_request.c', 'layout/request.c', 'layout/gres_totals.c', 'layout/step_cpus.c', 'layout/step_gres.c',

@@ -9,6 +9,7 @@
 #include "proto/base/map.h"
 #include "proto/config/line_keys.h"
 #include "proto/config/node_features.h"
+#include "proto/config/node_figures.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
 #include "proto/value/states.h"
@@ -35,7 +36,7 @@ uint32_t cli_node_threads(const Mu__NodeRow *n)
 
 uint32_t cli_node_cpus(const Mu__NodeRow *n)
 {
-	return known(n->conf ? n->conf->cpus : 0, true, n->cpus, 1);
+	return mu_node_cpus(n);
 }
 
 uint32_t cli_node_cores(const Mu__NodeRow *n)
@@ -47,26 +48,12 @@ uint32_t cli_node_cores(const Mu__NodeRow *n)
 
 uint64_t cli_node_memory(const Mu__NodeRow *n)
 {
-	return n->conf && n->conf->real_memory_mib ? n->conf->real_memory_mib
-	       : n->real_memory_mib		   ? n->real_memory_mib
-						   : 1;
-}
-
-/* The CPUs that decide between idle, mixed and allocated. A node whose only job is completing is idle. */
-static uint32_t busy_cpus(const Mu__NodeRow *n)
-{
-	if (n->flags & NODE_FLAG_COMPLETING && n->n_job == 1)
-		return 0;
-	return n->exclusive && n->alloc_cpus ? cli_node_cpus(n) : n->alloc_cpus;
+	return mu_node_memory_mib(n);
 }
 
 uint32_t cli_node_shown_base(const Mu__NodeRow *n)
 {
-	if (n->only_suspended)
-		return NODE_MIXED;
-	if (n->base_state != NODE_IDLE || !busy_cpus(n))
-		return n->base_state;
-	return busy_cpus(n) >= cli_node_cpus(n) ? NODE_ALLOCATED : NODE_MIXED;
+	return mu_node_shown_base(n);
 }
 
 uint32_t cli_node_state_rank(const Mu__NodeRow *n)
@@ -117,27 +104,12 @@ uint64_t cli_node_disk(const Mu__NodeRow *n)
 
 void cli_node_state_flags(const Mu__NodeRow *n, char out[128])
 {
-	mu_node_state_scontrol(cli_node_shown_base(n), n->flags, busy_cpus(n), cli_node_cpus(n), out);
+	mu_node_state_scontrol(cli_node_shown_base(n), n->flags, mu_node_busy_cpus(n), cli_node_cpus(n), out);
 }
 
 uint32_t cli_node_specialized_cpus(const Mu__NodeRow *n, struct mu_buf *list)
 {
-	struct mu_bits bits MU_CLEANUP(mu_bits_free) = {0};
-	uint32_t cpus = cli_node_cpus(n);
-	uint32_t count = n->conf ? n->conf->core_spec_count * (n->threads_per_core ? n->threads_per_core : 1) : 0;
-	const char *text = mu_node_CPUSpecList(n->conf);
-
-	if (!text || mu_bits_parse(&bits, text, UINT16_MAX)) {
-		for (uint32_t b = cpus > count ? cpus - count : 0; b < cpus; b++)
-			mu_bits_set(&bits, b);
-	}
-	count = mu_bits_count(&bits);
-	if (list && count) {
-		size_t len = mu_bits_print(&bits, NULL, 0);
-
-		mu_bits_print(&bits, (char *)mu_buf_grow(list, len), len + 1);
-	}
-	return count < cpus ? count : cpus;
+	return mu_node_specialized_cpus(n, list);
 }
 
 void cli_node_device(const Mu__GresHave *g, size_t k, struct mu_buf *out)
@@ -449,7 +421,7 @@ static void put_state(const struct cli_cell *c, struct mu_buf *out, bool compact
 		mu_buf_str(out, "n/a");
 		return;
 	}
-	mu_node_state_print(cli_node_shown_base(n), n->flags, busy_cpus(n), cli_node_cpus(n), compact, text);
+	mu_node_state_print(cli_node_shown_base(n), n->flags, mu_node_busy_cpus(n), cli_node_cpus(n), compact, text);
 	mu_buf_str(out, text);
 }
 

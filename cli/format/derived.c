@@ -11,6 +11,7 @@
 #include "cli/format/node_tres.h"
 #include "proto/config/job_defaults.h"
 #include "proto/config/keys.h"
+#include "proto/config/node_figures.h"
 #include "proto/layout/request.h"
 #include "proto/schema/reservation.pb-c.h"
 #include "proto/value/hostlist.h"
@@ -343,22 +344,16 @@ static void derive_owners(struct cli *c, const struct mu_map *nodes, Mu__NodeRow
 	}
 }
 
-/* A suspended job holds memory, but no CPUs. */
-static bool has_only_suspended_jobs(const Mu__NodeRow *n)
-{
-	return n->base_state == NODE_IDLE && n->n_job && !n->alloc_cpus && !(n->flags & NODE_FLAG_COMPLETING);
-}
-
 static void derive_suspended(struct cli *c, Mu__NodeRow **nodes, size_t count)
 {
 	size_t first = 0;
 
-	while (first < count && !has_only_suspended_jobs(nodes[first]))
+	while (first < count && !mu_node_has_only_suspended_jobs(nodes[first]))
 		first++;
 	if (first == count || cli_predates(c, SCH_LEVEL_SUSPENDED_MIXED))
 		return;
 	for (size_t i = first; i < count; i++)
-		nodes[i]->only_suspended = has_only_suspended_jobs(nodes[i]);
+		nodes[i]->only_suspended = mu_node_has_only_suspended_jobs(nodes[i]);
 }
 
 void cli_nodes_derive(struct cli *c, Mu__NodeRow **nodes, size_t count, bool details)

@@ -1,0 +1,21 @@
+/* proto/config/node_figures.h: a node's size and state as commands and metrics show them. The configuration goes before
+ * what the node has registered. Pure. */
+#ifndef PROTO_CONFIG_NODE_FIGURES_H
+#define PROTO_CONFIG_NODE_FIGURES_H
+
+#include <stdbool.h>
+
+#include "proto/base/buf.h"
+#include "proto/schema/rows.pb-c.h"
+
+uint32_t mu_node_cpus(const Mu__NodeRow *n);
+uint64_t mu_node_memory_mib(const Mu__NodeRow *n);
+/* How many CPUs the node keeps for the system. LIST, unless NULL, gets their IDs. */
+uint32_t mu_node_specialized_cpus(const Mu__NodeRow *n, struct mu_buf *list);
+/* The CPUs that decide between idle, mixed and allocated. A node whose only job is completing is idle. */
+uint32_t mu_node_busy_cpus(const Mu__NodeRow *n);
+/* enum mu_node_base, with ALLOCATED and MIXED told apart. */
+uint32_t mu_node_shown_base(const Mu__NodeRow *n);
+bool mu_node_has_only_suspended_jobs(const Mu__NodeRow *n);
+
+#endif
