@@ -50,10 +50,10 @@ const struct web_member web_job_members[] = {
     {"memory_per_tres", WEB_STRING, "", NULL},
     {"memory_update_delay", WEB_INTEGER, NULL, NULL},
     {"memory_update_margin", WEB_INTEGER, NULL, NULL},
-    {"minimum_boards_per_node", WEB_INTEGER, NULL, NULL},
+    {"minimum_boards_per_node", WEB_INTEGER, "", NULL},
     {"minimum_cpus", WEB_INTEGER, "", "NumCPUs="},
     {"minimum_nodes", WEB_INTEGER, "", ""},
-    {"minimum_sockets_per_board", WEB_INTEGER, NULL, NULL},
+    {"minimum_sockets_per_board", WEB_INTEGER, "", NULL},
     {"nodes", WEB_STRING, "--nodes=", "NumNodes="},
     {"open_mode", WEB_LIST, "", NULL},
     {"overcommit", WEB_BOOLEAN, "--overcommit|", NULL},
@@ -64,12 +64,12 @@ const struct web_member web_job_members[] = {
     {"resv_mpi_ports", WEB_INTEGER, NULL, NULL},
     {"rlimits", WEB_OBJECT, "", NULL},
     {"script", WEB_STRING, "", NULL},
-    {"segment_size", WEB_NUMBER, "--segment=", NULL},
+    {"segment_size", WEB_NUMBER, "", NULL},
     {"selinux_context", WEB_STRING, NULL, NULL},
     {"shared", WEB_LIST, "", NULL},
     {"site_factor", WEB_INTEGER, "", "SiteFactor="},
     {"spank_environment", WEB_LIST, "", NULL},
-    {"tasks_per_board", WEB_INTEGER, NULL, NULL},
+    {"tasks_per_board", WEB_INTEGER, "", NULL},
     {"tres_freq", WEB_STRING, NULL, NULL},
     {"tres_per_job", WEB_STRING, "", NULL},
     {"tres_per_node", WEB_STRING, "", ""},
@@ -357,13 +357,29 @@ int web_job_cpu_binding(struct web_request *r, const json_t *job, const char **r
 	return 0;
 }
 
+/* Typed clients send 0 for a count that they do not use. */
+static const char *nonzero_member(struct web_request *r, const json_t *job, const char *name)
+{
+	const char *text = member(r, job, name);
+
+	return text && strcmp(text, "0") != 0 ? text : NULL;
+}
+
 static void add_placement(struct web_request *r, const json_t *job, struct web_words *words)
 {
+	static const char *const boards[] = {"minimum_boards_per_node", "minimum_sockets_per_board",
+					     "tasks_per_board"};
+	const char *segment = nonzero_member(r, job, "segment_size");
 	const char *distribution = member(r, job, "distribution");
-	const char *plane_size = member(r, job, "distribution_plane_size");
-	const char *switches = member(r, job, "required_switches");
+	const char *plane_size = nonzero_member(r, job, "distribution_plane_size");
+	const char *switches = nonzero_member(r, job, "required_switches");
 	const char *wait_sec = member(r, job, "wait_for_switch");
 
+	for (size_t i = 0; i < sizeof boards / sizeof *boards; i++)
+		if (nonzero_member(r, job, boards[i]))
+			web_warn(r, "%s is ignored: jobs are not placed by boards", boards[i]);
+	if (segment)
+		web_words_add(r, words, "--segment=%s", segment);
 	if (plane_size)
 		web_words_add(r, words, "--distribution=plane=%s", plane_size);
 	else if (distribution)

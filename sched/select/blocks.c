@@ -466,8 +466,17 @@ static uint32_t largest_block(const struct sch_topology *t)
 	return most;
 }
 
-/* The largest segment that all of SPEC's partitions allow; false if one of them has no blocks. */
-static bool largest_segment(const struct sch_state *st, const Mu__JobSpec *spec, uint32_t *ret)
+bool sch__segment_is_ignored(const struct sch_topology *t, uint32_t segment, uint32_t most_nodes)
+{
+	if (!t->blocks || most_nodes < segment)
+		return true;
+	return most_nodes == segment && segment > largest_block(t);
+}
+
+/* The largest segment that SPEC's partitions allow, or UINT32_MAX if all ignore the option. False if one has no blocks
+ * and the feature version requires them. */
+static bool largest_segment(const struct sch_state *st, const Mu__JobSpec *spec, uint32_t most_nodes,
+			    uint32_t *ret)
 {
 	uint32_t largest = UINT32_MAX;
 	for (uint32_t i = 0; i < st->part_count; i++) {
@@ -477,6 +486,8 @@ static bool largest_segment(const struct sch_state *st, const Mu__JobSpec *spec,
 		for (size_t k = 0; k < spec->n_partition; k++)
 			named = named || sch__same(spec->partition[k], conf->name);
 		if (!named && st->topology_count > 1)
+			continue;
+		if (sch__since(st, SCH_LEVEL_SEGMENT_HINT) && sch__segment_is_ignored(t, spec->segment, most_nodes))
 			continue;
 		if (!t->blocks)
 			return false;
@@ -496,18 +507,20 @@ int sch__segment_check(const struct sch_state *st, const Mu__JobSpec *spec, cons
 	if (!segment || segment > MU_SEGMENT_MAX)
 		return mu_fail(err, MU_EINVAL, "--segment must be a number from 1 to %d", MU_SEGMENT_MAX);
 	uint32_t largest = 0;
-	if (!largest_segment(st, spec, &largest))
+	uint32_t max = want->nodes_max		  ? want->nodes_max
+		       : want->tasks_follow_nodes ? want->job_gpus
+						  : want->ntasks;
+	if (!largest_segment(st, spec, max, &largest))
 		return mu_fail(err, MU_ENODECONFIG, "%s: --segment needs %s", refused,
 			       st->topology_count > 1 ? "a partition with a block topology"
 						      : "TopologyPlugin=topology/block and BlockName lines");
+	if (largest == UINT32_MAX && sch__since(st, SCH_LEVEL_SEGMENT_HINT))
+		return 0;
 	if (spec->contiguous)
 		return mu_fail(err, MU_ENODECONFIG, "%s: give --segment or --contiguous, not both", refused);
 	if (segment > largest)
 		return mu_fail(err, MU_ENODECONFIG, "%s: --segment=%u exceeds the largest block size, %u",
 			       refused, segment, largest);
-	uint32_t max = want->nodes_max		  ? want->nodes_max
-		       : want->tasks_follow_nodes ? want->job_gpus
-						  : want->ntasks;
 	if (want->nodes_min <= SCH_NODES_MAX && round_up(want->nodes_min, segment) > max)
 		return mu_fail(err, MU_ENODECONFIG,
 			       "%s: the number of nodes must be a multiple of --segment=%u", refused,

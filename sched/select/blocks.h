@@ -31,6 +31,10 @@ uint32_t sch__blocks_choose(const struct sch_topology *t, const struct sch_block
 /* How many neighboring base blocks hold the consolidated segments of a job with so many NODES. */
 uint32_t sch__consolidated_span(const struct sch_topology *t, uint32_t segment, bool spread, uint32_t nodes);
 
+/* Whether SEGMENT has no effect on a job of up to MOST_NODES nodes (salloc(1) of Slurm 26.05, --segment). A job of exactly
+ * one segment still stays in one block, if a block is large enough. */
+bool sch__segment_is_ignored(const struct sch_topology *t, uint32_t segment, uint32_t most_nodes);
+
 /* 0, or the reason why SPEC's --segment can never be met with the nodes of WANT. */
 int sch__segment_check(const struct sch_state *st, const Mu__JobSpec *spec, const struct sch_want *want,
 		       struct mu_err *err);

@@ -43,7 +43,7 @@ def test_topology_yaml(t):
         return sorted(c.run("srun", "-N2", "-wn1", *words, "printenv", "SLURMD_NODENAME").ok().out.split())
 
     equal([nodes(), nodes("-pb", "--segment=2"), nodes("-pf")], [["n1", "n4"], ["n1", "n3"], ["n1", "n2"]], "nodes by partition")
-    c.run("srun", "-pf", "-N2", "--segment=2", "true").refused("a partition with a block topology")
+    c.run("srun", "-pf", "-N2", "--segment=2", "true").ok()
     equal(c.run("scontrol", "show", "topology", "racks", "node=n4").ok().out,
           "BlockName=r2 BlockIndex=1 Nodes=n[2,4] BlockSize=2\n", "a block")
     c.run("scontrol", "update", "partitionname=f", "topology=rack").refused("Topology rack is not defined")

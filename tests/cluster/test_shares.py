@@ -128,7 +128,7 @@ def test_mps(t):
 def test_segments(t):
     c = t.cluster(controllers=1, nodes=4, gpus=0)
     append(c, "muster.conf", "TopologyPlugin=topology/block\n")
-    c.run("sbatch", "-N2", "--segment=2", "--wrap", "true").refused("--segment needs TopologyPlugin=topology/block")
+    c.run("sbatch", "--test-only", "-N3", "--segment=2", "--wrap", "true").ok()
     local.write(os.path.join(c.dir, "topology.conf"), "BlockName=b1 Nodes=n[1-2]\nBlockName=b2 Nodes=n[3-4]\nBlockSizes=2,4\n")
     c.run("scontrol", "reconfigure").ok()
     c.run("sbatch", "-N3", "--segment=2", "--wrap", "true").refused("must be a multiple of --segment=2")

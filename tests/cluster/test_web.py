@@ -57,10 +57,12 @@ SAME = [
     ({"minimum_cpus_per_node": 2, "tres_per_job": "gres/gpu:4"}, "--mincpus 2 -G4"),
     ({"delay_boot": 120, "profile": ["TASK"]}, "--delay-boot 2 --profile TASK"),
     ({"required_switches": 1, "wait_for_switch": 90, "user_id": USER}, "--switches 1@1:30"),
+    ({"segment_size": 2, "flags": ["SPREAD_SEGMENTS"]}, "--segment=2 --spread-segments"),
+    ({"segment_size": 0, "required_switches": 0, "distribution_plane_size": 0}, ""),
     ({"account": "", "qos": None, "x11": [], "reboot": False, "priority": {"set": False, "number": 0}, "deadline": 0}, ""),
 ]
 REFUSED = [
-    ({"segment_size": 1}, 422, "--segment needs TopologyPlugin=topology/block"),
+    ({"segment_size": -1}, 400, "segment"),
     ({"partition": "nosuch"}, 422, "partition"), ({"tasks": "many"}, 400, "many"),
     ({"tasks": [1]}, 400, "Invalid tasks: [1]; expected an integer"),
     ({"hold": "yes"}, 400, "true or false"), ({"burst_buffer": "x"}, 400, "burst_buffer is not supported"),
