@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "cli/client/message.h"
 #include "proto/config/keys.h"
 #include "proto/layout/near.h"
 #include "proto/layout/request.h"
@@ -64,6 +65,28 @@ static void export_variable(const char *name, const char *value)
 		unsetenv(name);
 }
 
+/* LIST has bindings joined by "+". Gives the first for GPUs or their shares, or NULL, and warns about the others. */
+static int choose_binding(struct cli *c, const char *list, const char **ret, struct mu_err *err)
+{
+	const char *chosen = NULL;
+
+	for (char *rest = mu_arena_strdup(&c->arena, list); rest;) {
+		const char *item = strsep(&rest, "+");
+		bool is_for_gpus = strncasecmp(item, "gres/gpu:", 9) == 0 || mu_gpu_bind_is_for_shares(item);
+
+		if (strncasecmp(item, "gres/", 5) != 0 || !strchr(item, ':'))
+			return mu_fail(err, MU_EINVAL, "--tres-bind=%s: use gres/NAME:TYPE, and join several with +",
+				       list);
+		if (is_for_gpus && !chosen)
+			chosen = item;
+		else
+			cli_warning(c, "--tres-bind=%s is ignored: tasks are bound to only one of gpu, shard and mps",
+				    item);
+	}
+	*ret = chosen;
+	return 0;
+}
+
 static int fill_gpu_binding(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, struct mu_err *err)
 {
 	const struct cli_args *args = &s->all_args;
@@ -74,11 +97,8 @@ static int fill_gpu_binding(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec 
 				   .gpus_per_task = value_in_effect(args, OPT_gpus_per_task)};
 	struct mu_near near = {0};
 
-	if (o.tres_bind && *o.tres_bind && strncasecmp(o.tres_bind, "gres/gpu:", 9) != 0 &&
-	    !mu_gpu_bind_is_for_shares(o.tres_bind))
-		return mu_fail(err, MU_EINVAL,
-			       "--tres-bind=%s: only gres/gpu, gres/shard and gres/mps are supported",
-			       o.tres_bind);
+	if (o.tres_bind && *o.tres_bind && choose_binding(s->cli, o.tres_bind, &o.tres_bind, err))
+		return err->code;
 	uint64_t task_gpus = mu_gpu_count(spec->gres_task, spec->n_gres_task);
 
 	if (cli_args_has(s->args, OPT_tres_per_task) && task_gpus)

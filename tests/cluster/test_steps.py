@@ -261,8 +261,10 @@ def test_bindings(t):
         t.skip_part("this kernel has no NUMA support")
     equal(len(re.findall(r"mem-bind=MASK - n1, task +[01] +[01] \[[0-9]+\]: mask 0x1 set", done.err)), 2, "what a verbose binding says")
     c.run("srun", "-n1", "--mem-bind=local", "true", env=inside, user=USER).ok()
-    for words in (("--mem-bind=near",), ("--gpu-bind=nearest",), ("--tres-bind=gres/nic:closest",), ("--test-only",)):
+    for words in (("--mem-bind=near",), ("--gpu-bind=nearest",), ("--tres-bind=nic",), ("--test-only",)):
         c.run("srun", "-n1", *words, "true", env=inside, user=USER).refused("srun: error: ")
+    both = c.run("srun", "-n1", "--tres-bind=gres/nic:closest+gres/gpu:none", "printenv", "SLURM_TRES_BIND", env=inside, user=USER).ok()
+    equal((both.out, "gres/nic:closest is ignored" in both.err), ("gres/gpu:none\n", True), "the binding beside one for NICs, and its warning")
     kept = c.run("srun", "-n1", "-E", "sh", "-c", "echo $SLURM_NTASKS $SLURM_NNODES", env=dict(inside, SLURM_NNODES="7"), user=USER)
     equal(kept.out, "2 7\n", "counts that stay")
     program = c.script("#!/bin/sh\necho $0 $1\n", name="program")
