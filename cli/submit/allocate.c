@@ -545,6 +545,8 @@ void cli_allocation_export(struct cli *c, const Mu__JobSpec *spec, const Mu__Job
 	}
 	Mu__AttemptOrder job = {.job = row->id,
 				.spec = &admitted,
+				.run_base = row->run_base,
+				.restarts = row->restarts,
 				.uid = row->uid,
 				.gid = row->gid,
 				.user = row->user,
@@ -568,5 +570,6 @@ void cli_allocation_export(struct cli *c, const Mu__JobSpec *spec, const Mu__Job
 				 .pack = mu_layout_packs(conf->select),
 				 .put = cli_export_variable};
 
+	unsetenv("SLURM_JOB_SEGMENT_SIZE"); /* that of a surrounding job */
 	mu_job_variables(&job, &env, &c->arena);
 }

@@ -22,6 +22,8 @@ void exe_pattern_path(const Mu__StepOrder *o, uint32_t task, const ProtobufCBina
 				      .step = o->step,
 				      .task = task,
 				      .node_index = o->node_index,
+				      .restart_count = o->restart_count,
+				      .sluid_run = o->sluid_run,
 				      .user = o->user ? o->user : "",
 				      .job_name = o->job_name ? o->job_name : "",
 				      .node = host ? host : "",

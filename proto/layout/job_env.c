@@ -6,6 +6,8 @@
 #include "proto/layout/layout.h"
 #include "proto/layout/near.h"
 #include "proto/value/het.h"
+#include "proto/value/sharing.h"
+#include "proto/value/sluid.h"
 #include "proto/value/spec_hints.h"
 
 #define AS_text(value) (value)
@@ -38,6 +40,11 @@ static const char *tres_bind(struct mu_arena *arena, const Mu__JobSpec *spec)
 	    .gpus_per_task = mu_spec_hint(spec, "gpus-per-task")};
 
 	return mu_tres_bind_of(&options, arena);
+}
+
+static const char *sluid(struct mu_arena *arena, const Mu__AttemptOrder *o)
+{
+	return mu_arena_strdup(arena, mu_sluid(o->job, o->run_base + o->restarts).text);
 }
 
 /* Only the user's own options become variables, which steps inherit. */

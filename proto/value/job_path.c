@@ -16,6 +16,8 @@ void mu_job_path(const Mu__JobRow *job, ProtobufCBinaryData pattern, const char 
 	const char *host = job->batch_host_name ? job->batch_host_name : job->batch_host;
 	struct mu_pattern_words words = {.job = job->id,
 					 .step = MU_STEP_BATCH,
+					 .restart_count = job->restarts + spec->slurm_restarts,
+					 .sluid_run = job->run_base + job->restarts,
 					 .user = job->user ? job->user : "",
 					 .job_name = name ? name : "",
 					 .node = has_run ? host : NULL,

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/value/sluid.h"
 #include "proto/value/states.h"
 
 enum { PAD_MAX = 10 };
@@ -16,7 +17,7 @@ static void put_number(struct mu_buf *out, uint32_t number, int pad)
 
 static bool put_letter(struct mu_buf *out, char letter, int pad, const struct mu_pattern_words *w)
 {
-	if (w->several_tasks && strchr("abjJ", letter))
+	if (w->several_tasks && strchr("abjJS", letter))
 		return false;
 	switch (letter) {
 	case '%':
@@ -47,6 +48,12 @@ static bool put_letter(struct mu_buf *out, char letter, int pad, const struct mu
 		return true;
 	case 'n':
 		put_number(out, w->node_index, pad);
+		return true;
+	case 'r':
+		put_number(out, w->restart_count, pad);
+		return true;
+	case 'S':
+		mu_buf_str(out, mu_sluid(w->job, w->sluid_run).text);
 		return true;
 	case 't':
 		put_number(out, w->task, pad);

@@ -17,6 +17,7 @@ RULES = [(re.compile(pattern, re.M), replacement) for pattern, replacement in (
     (r"( (?:R|S|ST|CG|RUNNING) +)0:\d\d\b", r"\g<1>0:ss"),
     (r"(_PID=|Sid=\w+:|\b[Pp]id[ =])\d+", r"\1<pid>"),
     (r"^(SLURM_\w+_PORT=)\d+", r"\1<port>"),
+    (r"(SLURM_JOB_SLUID=)s\w{13}", r"\1<sluid>"),
     (r"/tmp/cluster/muster\.conf", "/tmp/cluster/slurm.conf"),
 )]
 EPOCH = re.compile(r"(?<!\d)[12]\d{9}(?!\d)")

@@ -277,6 +277,9 @@ Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt
 	o->has_kill_wait_sec = o->has_time_limit_sec = o->has_start_usec = 1;
 	o->job = job->job;
 	o->attempt = job->attempt;
+	o->has_restart_count = o->has_sluid_run = 1;
+	o->restart_count = job->restarts + job->spec->slurm_restarts;
+	o->sluid_run = job->run_base + job->restarts;
 	o->step = step;
 	o->node = (char *)a->node;
 	o->host_name = job->rules->names_files_by_host ? a->host_name : NULL;

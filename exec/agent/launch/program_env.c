@@ -139,16 +139,6 @@ static void put_component(struct program_env *env, const Mu__AttemptOrder *job)
 	program_env_text(env, "SLURM_PACK_JOB_NODELIST", nodes);
 }
 
-/* As squeue's OverSubscribe field has it. */
-static const char *sharing_of(const Mu__JobSpec *spec)
-{
-	if (spec->exclusive)
-		return "NO";
-	if (spec->exclusive_user)
-		return "USER";
-	return spec->oversubscribe ? "YES" : "OK";
-}
-
 void program_env_job(struct program_env *env, const struct exe_env_words *node, const Mu__AttemptOrder *job)
 {
 	const Mu__JobSpec *spec = job->spec;
@@ -163,7 +153,6 @@ void program_env_job(struct program_env *env, const struct exe_env_words *node, 
 	program_env_number(env, "SLURM_JOB_CORE_SPEC_COUNT",
 			   spec->thread_spec ? spec->thread_spec : spec->core_spec);
 	program_env_text(env, "SLURM_JOB_CORE_SPEC_TYPE", spec->thread_spec ? "threads" : "cores");
-	program_env_text(env, "SLURM_JOB_OVERSUBSCRIBE", sharing_of(spec));
 	program_env_text(env, "SLURM_JOB_CONSTRAINTS", spec->features);
 	program_env_text(env, "SLURM_JOB_LICENSES", spec->licenses);
 	program_env_text(env, "SLURM_JOB_EXTRA", mu_spec_hint(spec, "extra"));

@@ -388,6 +388,7 @@ void exe_env_build(const Mu__AttemptOrder *o, const struct exe_env_words *words,
 	if (!step && lookup(&l, "SLURM_JOB_GPUS")) /* It was submitted from another job. */
 		drop_shares(&l);
 	/* What a surrounding job asked for must not size this job's steps. */
+	drop(&l, "SLURM_JOB_SEGMENT_SIZE");
 	if (!step && lookup(&l, "SLURM_CPUS_PER_TASK"))
 		put_U(&l, "SLURM_CPUS_PER_TASK", o->cpus_per_task ? o->cpus_per_task : 1);
 	struct mu_job_env job = {.of = step ? MU_ENV_STEP : MU_ENV_BATCH,

@@ -91,7 +91,7 @@ def differences(case, slurm, muster):
 
 @rule
 def more_variables(d):
-    return (d.only_muster(r"(script|task)\.SLURM_(JOB_(GROUP|COMMENT|GPUS)|UMASK|GPUS_PER_TASK|CPUS_PER_GPU)")
+    return (d.only_muster(r"(script|task)\.SLURM_(JOB_(GROUP|COMMENT|GPUS|SLUID|EXCLUSIVE|OVERSUBSCRIBE)|UMASK|GPUS_PER_TASK|CPUS_PER_GPU)")
             or d.only_muster(r"script\.SLURM_JOB_(UID|GID|USER|START_TIME|END_TIME)") and d.has("command:salloc")
             or d.only_muster(r"(script|task)\.SLURM_MEM_PER_NODE") and d.has("job:--mem=0")
             or d.only_slurm(r"task\.SLURMD_TRES_BIND"))
