@@ -23,6 +23,7 @@ exec_dep = declare_dependency(link_with: exec_lib, dependencies: [exec_pb_dep, p
 
 stepd_src = files(
   'stepd/shepherd.c', 'stepd/shepherd_blame.c', 'stepd/shepherd_budget.c', 'stepd/shepherd_bundle.c', 'stepd/shepherd_common.c',
+  'stepd/shepherd_children.c',
   'stepd/exec_failure.c', 'stepd/shepherd_container.c', 'stepd/shepherd_control.c', 'stepd/shepherd_flow.c', 'stepd/shepherd_group.c',
   'stepd/shepherd_device.c', 'stepd/shepherd_hooks.c', 'stepd/shepherd_image.c', 'stepd/shepherd_libpmi.c', 'stepd/shepherd_login.c', 'stepd/shepherd_oom.c',
   'stepd/shepherd_output.c', 'stepd/shepherd_overrun.c', 'stepd/shepherd_pam.c', 'stepd/shepherd_pmi.c', 'stepd/shepherd_pmix.c', 'stepd/shepherd_rootless.c',

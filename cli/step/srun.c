@@ -298,6 +298,13 @@ static uint32_t ports_requested(const struct cli_args *args)
 	return count ? (uint32_t)strtoul(count, NULL, 10) : 0;
 }
 
+static bool is_exclusive_allocation(const struct cli_args *args)
+{
+	const char *value = cli_args_value(args, OPT_exclusive);
+
+	return value && strcasecmp(value, "allocation") == 0;
+}
+
 int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int argc, char **argv,
 		  struct mu_err *err)
 {
@@ -345,6 +352,7 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 	ask->mem_cpu_mib = spec->mem_cpu_mib;
 	cli_step_gres(args, spec, &s->cli->arena, ask);
 	ask->has_preserve_env = ask->preserve_env = cli_args_has(args, OPT_preserve_env);
+	ask->has_wait_for_children = ask->wait_for_children = cli_args_has(args, OPT_wait_for_children);
 	ask->has_no_kill = ask->no_kill = s->no_kill = spec->no_kill;
 	ask->has_task_sharing = ask->task_sharing = spec->task_sharing;
 	const char *launcher = cli_args_value(args, OPT_external_launcher);
@@ -362,7 +370,7 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 	ask->overlap = cli_args_has(args, OPT_overlap) || cli_args_has(args, OPT_external_launcher) ||
 		       cli_args_has(args, OPT_interactive_step);
 	ask->exact = cli_args_has(args, OPT_exact);
-	ask->exclusive = spec->exclusive;
+	ask->exclusive = spec->exclusive && !is_exclusive_allocation(args);
 	ask->label = cli_args_has(args, OPT_label);
 	ask->unbuffered = cli_args_has(args, OPT_unbuffered);
 	ask->kill_on_bad_exit = cli_args_has(args, OPT_kill_on_bad_exit) && (!kill || strcmp(kill, "0") != 0);
@@ -596,7 +604,8 @@ static int find_job(struct srun *s, struct mu_err *err)
 		s->job.first.node = getenv("SLURMD_NODENAME");
 	if (cli_args_has(s->args, OPT_test_only))
 		return mu_fail(err, MU_EDISABLED,
-			       "--test-only cannot be used inside an existing allocation (job %u)",
+			       "--test-only cannot be used inside an existing allocation (job %u); "
+			       "squeue --start shows when a pending job will start",
 			       s->job.job);
 	return 0;
 }

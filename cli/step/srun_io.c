@@ -20,6 +20,7 @@
 #include "cli/submit/spec.h"
 #include "cli/step/srun.h"
 #include "cli/step/srun_pmi.h"
+#include "cli/step/srun_signals.h"
 #include "proto/base/map.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
@@ -532,19 +533,6 @@ static void give_terminal_back(struct io *io)
 	io->raw = false;
 }
 
-static int open_signals(void)
-{
-	static const int numbers[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH, SIGCONT};
-	sigset_t set;
-
-	sigemptyset(&set);
-	for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
-		sigaddset(&set, numbers[i]);
-	sigprocmask(SIG_BLOCK, &set, NULL);
-	sigaction(SIGPIPE, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);
-	return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-}
-
 /* The end of a batch job sends SIGCONT and SIGTERM to the script's sruns, and the nodes end the steps at about the same
  * time. Such a SIGTERM is forwarded only if no node does so: tasks that died of it first would hide the cause. */
 static void take_sigterm(struct io *io)
@@ -982,7 +970,7 @@ int srun_stream(struct srun *s)
 		stream_credit_init(&s->conn[i].out, STREAM_CREDIT);
 	}
 	io.pmi = srun_pmi_new(names, s->conns);
-	io.signals = open_signals();
+	io.signals = srun_signals_open(s);
 	choose_stdin(&io);
 	take_terminal(&io);
 	loop(&io);

@@ -126,6 +126,24 @@ static int check_cpu_binding(const struct cli_given *g, struct mu_arena *arena, 
 	return rc;
 }
 
+int cli_ignored_signals(const char *list, struct mu_arena *arena, sigset_t *ret, struct mu_err *err)
+{
+	size_t count = 0;
+	char **names = cli_split(arena, list, &count);
+	sigset_t set;
+
+	sigemptyset(&set);
+	for (size_t i = 0; i < count; i++) {
+		uint32_t number = 0;
+
+		if (cli_signal_parse(names[i], &number, NULL) || number == SIGKILL || number == SIGSTOP)
+			return expected(names[i], "names or numbers of signals other than KILL and STOP", err);
+		sigaddset(&set, (int)number);
+	}
+	*ret = set;
+	return 0;
+}
+
 static int check_value(unsigned command, struct cli_given *g, struct mu_arena *arena, struct mu_err *err)
 {
 	static const char *const none[] = {NULL},
@@ -160,6 +178,8 @@ static int check_value(unsigned command, struct cli_given *g, struct mu_arena *a
 	case OPT_gpu_freq:
 		return check_pairs(g->value, clocks, levels,
 				   "[memory=]megahertz, low, medium, high or highm1", err);
+	case OPT_ignore_signals:
+		return cli_ignored_signals(g->value, arena, &(sigset_t){0}, err);
 	case OPT_immediate:
 	case OPT_kill_on_bad_exit:
 	case OPT_msg_timeout:

@@ -3,6 +3,8 @@
 #ifndef CLI_SUBMIT_OPTION_VALUES_H
 #define CLI_SUBMIT_OPTION_VALUES_H
 
+#include <signal.h>
+
 #include "cli/args/option.h"
 #include "cli/client/cli.h"
 #include "cli/submit/environment.h"
@@ -15,5 +17,8 @@ void cli_export_options(unsigned command, const struct cli_args *args, cli_varia
  * Warns of --core-spec and --thread-spec where they have no effect. Refuses an --acctg-freq that samples less often
  * than JobAcctGatherFrequency. */
 int cli_check_against_config(struct cli *c, const Mu__JobSpec *spec, struct mu_err *err);
+
+/* Parses the value of --ignore-signals. 0 or MU_EINVAL. */
+int cli_ignored_signals(const char *list, struct mu_arena *arena, sigset_t *ret, struct mu_err *err);
 
 #endif

@@ -343,7 +343,7 @@ static int set_open_mode(const struct cli_given *g, Mu__JobSpec *spec, struct mu
 static int set_exclusive(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpec *spec,
 			 struct mu_err *err)
 {
-	if (!g->value || strcasecmp(g->value, "exclusive") == 0) {
+	if (!g->value || strcasecmp(g->value, "exclusive") == 0 || strcasecmp(g->value, "allocation") == 0) {
 		spec->has_exclusive = spec->exclusive = 1;
 	} else if (strcasecmp(g->value, "user") == 0) {
 		spec->has_exclusive_user = spec->exclusive_user = 1;

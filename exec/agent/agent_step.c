@@ -255,6 +255,7 @@ static void put_program(struct agent *a, Mu__StepOrder *o, const struct agent_pl
 	o->kill_on_bad_exit = kills_on_bad_exit(a, ask);
 	o->has_no_kill = o->no_kill = ask->no_kill && p->t->order->rules->step_survives_node;
 	o->has_outlives_srun = o->outlives_srun = ask->outlives_srun;
+	o->has_wait_for_children = o->wait_for_children = ask->wait_for_children;
 	o->has_multi_prog = ask->has_multi_prog;
 	o->multi_prog = ask->multi_prog;
 	o->open_append = ask->open_append;

@@ -25,6 +25,7 @@
 #include "exec/common/private_mounts.h"
 #include "exec/stepd/shepherd.h"
 #include "exec/stepd/shepherd_blame.h"
+#include "exec/stepd/shepherd_children.h"
 #include "exec/stepd/shepherd_common.h"
 #include "exec/stepd/shepherd_container.h"
 #include "exec/stepd/shepherd_control.h"
@@ -72,9 +73,17 @@ static uint32_t oom_count(struct shep_step *s)
 
 static void task_over(struct shep_step *s, struct shep_task *t);
 
-static void task_ended(struct shep_step *s, struct shep_task *t, int status)
+static void task_ended(struct shep_step *s, struct shep_task *t)
 {
 	t->ended = true;
+	bool has_epilog = s->order->n_task_epilog || shep_image_save_due(s);
+	if (!has_epilog || s->phase >= SHEP_CLEARING || shep_epilog_start(s, t))
+		task_over(s, t);
+}
+
+static void task_exited(struct shep_step *s, struct shep_task *t, int status)
+{
+	t->exited = true;
 	t->status = status;
 	if (s->order->step < MU_STEP_BATCH && s->phase == SHEP_RUNNING)
 		mu_task_failure_note(&s->first_failure, t->number, s->order->node, WIFEXITED(status) ? WEXITSTATUS(status) : 0,
@@ -84,9 +93,18 @@ static void task_ended(struct shep_step *s, struct shep_task *t, int status)
 		t->oom = kills > s->oom_seen;
 		s->oom_seen += t->oom;
 	}
-	bool has_epilog = s->order->n_task_epilog || shep_image_save_due(s);
-	if (!has_epilog || s->phase >= SHEP_CLEARING || shep_epilog_start(s, t))
-		task_over(s, t);
+	if (!s->order->wait_for_children || (s->order->kill_on_bad_exit && status != 0))
+		task_ended(s, t);
+}
+
+static void end_childless_tasks(struct shep_step *s)
+{
+	shep_children_find(s);
+	for (size_t i = 0; i < s->task_count; i++) {
+		struct shep_task *t = &s->task[i];
+		if (t->exited && !t->ended && (!t->has_processes || s->phase >= SHEP_CLEARING))
+			task_ended(s, t);
+	}
 }
 
 /* The task and its epilog are over. */
@@ -122,11 +140,13 @@ static void reap(struct shep_step *s)
 		if (pid == s->clear_pid)
 			s->clear_pid = 0;
 		for (size_t i = 0; i < s->task_count; i++)
-			if (s->task[i].pid == pid && !s->task[i].ended)
-				task_ended(s, &s->task[i], status);
+			if (s->task[i].pid == pid && !s->task[i].exited)
+				task_exited(s, &s->task[i], status);
 			else if (s->task[i].epilog_pid == pid)
 				task_over(s, &s->task[i]);
 	}
+	if (s->order->wait_for_children)
+		end_childless_tasks(s);
 }
 
 /* ---- the last word ---- */

@@ -111,7 +111,7 @@ static bool can_answer_sigterm(const struct shep_task *t)
 {
 	char path[64], status[16384];
 	snprintf(path, sizeof path, "/proc/%d/status", t->pid);
-	if (t->ended || files_read_start(path, status, sizeof status) <= 0 || strstr(status, "\nState:\tZ"))
+	if (t->exited || files_read_start(path, status, sizeof status) <= 0 || strstr(status, "\nState:\tZ"))
 		return false;
 	const char *caught = strstr(status, "\nSigCgt:"), *ignored = strstr(status, "\nSigIgn:");
 	if (!caught || !ignored)
@@ -158,7 +158,7 @@ void shep_abort(struct shep_step *s, int32_t exit_code)
 
 static bool launching(const struct shep_task *t)
 {
-	return t->pid && !t->ended && t->launch_fd >= 0;
+	return t->pid && !t->exited && t->launch_fd >= 0;
 }
 
 struct signalled {
@@ -198,7 +198,7 @@ void shep_signal(struct shep_step *s, int number, bool tasks_only)
 		if (launching(t) && number != SIGKILL) {
 			t->owed |= 1ULL << (number - 1);
 			some = true;
-		} else if (launching(t) || (tasks_only && t->pid && !t->ended)) {
+		} else if (launching(t) || (tasks_only && t->pid && !t->exited)) {
 			kill(t->pid, number);
 		}
 	}

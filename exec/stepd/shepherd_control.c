@@ -97,7 +97,7 @@ void shep_control_accept(struct shep_step *s)
 void shep_signal_owed(struct shep_task *t)
 {
 	for (int number = 1; t->owed; number++) {
-		if ((t->owed & 1ULL << (number - 1)) && t->pid && !t->ended)
+		if ((t->owed & 1ULL << (number - 1)) && t->pid && !t->exited)
 			kill(t->pid, number);
 		t->owed &= ~(1ULL << (number - 1));
 	}
@@ -132,7 +132,7 @@ static void answer_state(struct shep_step *s, struct shep_peer *p)
 	m.n_process = list.count;
 	uint32_t task_pid[STATE_PIDS_MAX];
 	for (size_t i = 0; i < s->task_count && s->task_count <= STATE_PIDS_MAX; i++)
-		task_pid[m.n_task_pid++] = s->task[i].ended ? 0 : (uint32_t)s->task[i].pid;
+		task_pid[m.n_task_pid++] = s->task[i].exited ? 0 : (uint32_t)s->task[i].pid;
 	m.task_pid = task_pid;
 	MU_CLEANUP(mu_buf_free) struct mu_buf b = {0};
 	mu_pb_pack(&m.base, &b);

@@ -111,6 +111,7 @@ static int start(struct shep_step *s, struct mu_err *err)
 	if (high >= 0)
 		close(high);
 	s->pmix.fd = pair[0];
+	s->pmix_pid = pid;
 	return pid < 0 ? mu_fail(err, MU_EIO, "muster-pmix cannot be started: %s", strerror(errno)) : 0;
 }
 

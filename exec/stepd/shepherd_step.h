@@ -54,7 +54,9 @@ struct shep_pmi_step;
 struct shep_task {
 	uint32_t number;
 	pid_t pid; /* 0: not started */
-	bool ended;
+	bool exited; /* PID has been reaped, and may be another process's now */
+	bool ended;  /* later than EXITED only with --wait-for-children */
+	bool has_processes; /* see shepherd_children.h */
 	int status;	  /* wait status */
 	pid_t epilog_pid; /* 0: none runs */
 	int epilog_report_fd; /* while one runs: the pipe with its error messages */
@@ -165,6 +167,7 @@ struct shep_step {
 	struct shep_peer control[SHEP_CONTROLS];
 	struct shep_peer srun;
 	struct shep_peer pmix;		      /* muster-pmix */
+	pid_t pmix_pid;
 	struct mu_buf pmix_whole[PMI_CHANNELS], pmix_fresh[PMI_CHANNELS]; /* partial messages: from srun, from it */
 	struct shep_watch watch[SHEP_WATCHERS];
 	struct mu_buf recent; /* the last output, for a sattach that comes later: shepherd_watch.c */

@@ -1,0 +1,11 @@
+/* cli/step/srun_signals.h: which signals srun and sattach receive while a step runs. */
+#ifndef CLI_STEP_SRUN_SIGNALS_H
+#define CLI_STEP_SRUN_SIGNALS_H
+
+#include "cli/step/srun.h"
+
+/* Blocks the signals that are handled, and returns a signalfd for them, or -1. Those of --ignore-signals are blocked
+ * too, but never read. */
+int srun_signals_open(const struct srun *s);
+
+#endif
