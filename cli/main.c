@@ -44,6 +44,13 @@
 #include "log/client/filter_program.h"
 #include "proto/schema/version.h"
 
+static int refuse_swait(struct cli *c, int argc, char **argv)
+{
+	cli_error(c, "swait is not supported, nor is srun --async; start srun in the background with &, and use the "
+		     "shell's wait");
+	return 1;
+}
+
 static const struct {
 	const char *name;
 	int (*run)(struct cli *c, int argc, char **argv);
@@ -54,7 +61,7 @@ static const struct {
     {"sacctmgr", cli_sacctmgr, NULL}, {"sshare", cli_sshare, NULL}, {"sprio", cli_sprio, NULL},
     {"sreport", cli_sreport, NULL}, {"seff", cli_seff, NULL},
     {"sstat", cli_sstat, NULL}, {"sbcast", cli_sbcast, NULL}, {"sattach", cli_sattach, NULL},
-    {"scrontab", cli_scrontab, NULL}, {"strigger", cli_strigger, NULL},
+    {"scrontab", cli_scrontab, NULL}, {"strigger", cli_strigger, NULL}, {"swait", refuse_swait, NULL},
     {"qsub", cli_qsub, "sbatch"}, {"qstat", cli_qstat, "squeue"}, {"qdel", cli_qdel, "scancel"},
     {"bsub", cli_bsub, "sbatch"}, {"bjobs", cli_bjobs, "squeue"}, {"bkill", cli_bkill, "scancel"},
 };

@@ -93,7 +93,7 @@ muster_exe = executable('muster', 'program.c', dependencies: cli_dep, install: t
 
 # The commands are links to it.
 foreach name : ['sbatch', 'srun', 'squeue', 'sinfo', 'scancel', 'scontrol', 'sacct', 'sdiag', 'salloc', 'sattach', 'sbcast', 'sacctmgr',
-                'sshare', 'sprio', 'sstat', 'sreport', 'seff', 'strigger', 'scrontab']
+                'sshare', 'sprio', 'sstat', 'sreport', 'seff', 'strigger', 'scrontab', 'swait']
   install_symlink(name, install_dir: get_option('bindir'), pointing_to: 'muster')
 endforeach
 

@@ -644,6 +644,10 @@ static int check_text(const struct cli_given *g, struct mu_err *err)
 	if (g->option->kind == MU_KIND_PATH && g->value && strlen(g->value) > CLI_PATH_MAX)
 		return mu_fail(err, MU_EPATH, "--%s: %s (%zu bytes, at most %d)", g->option->name,
 			       mu_strerror(MU_EPATH), strlen(g->value), CLI_PATH_MAX);
+	if (g->option->kind == MU_KIND_HOSTS && g->value && strchr(g->value, '{') && !strchr(g->value, '/'))
+		return mu_fail(err, MU_EINVAL,
+			       "--%s=%s: host list functions are not supported; name the nodes, or use --constraint",
+			       g->option->name, g->value);
 	if (g->option->kind == MU_KIND_WORDS && g->value && !*g->value)
 		return mu_fail(err, MU_EINVAL, "--%s has an empty value; give a value or omit it",
 			       g->option->name);

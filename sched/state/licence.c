@@ -105,7 +105,7 @@ int sch__lic_check(const struct sch_state *st, const char *text, struct mu_err *
 	uint32_t count;
 	if (strchr(text, '|'))
 		return mu_fail(err, MU_ELICENSE,
-			       "Invalid license specification: one licence or another (|) is not supported");
+			       "Invalid license specification: a choice of licenses (|) is not supported; request one of them");
 	while (next_word(&text, &name, &len, &count)) {
 		const struct sch_lic *l = len <= SCH_KEY_MAX ? find(st, name, len) : NULL;
 		if (!len || !count || !l || count > l->total || ++words > SCH_LICS_PER_JOB)
