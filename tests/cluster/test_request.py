@@ -19,11 +19,15 @@ def test_request_sizes(t):
         array.refused(text)
 
 
-def check_options(c, builds):
+def check_options(c, builds, adopted=False):
     """--segment acts in the controller, and the others in the agent."""
     for build in builds:
         local.link_programs(build, c.dir)
-        c.run("sbatch", "--segment=1", "--wrap=true").refused("topology/block")
+        segmented = c.run("sbatch", "-W", "--segment=1", "--wrap=true")
+        if adopted:
+            segmented.ok()
+        else:
+            segmented.refused("topology/block")
         job = c.sbatch("-W", "-N2", "-n4", "--mem=50", "-m", "cyclic", "--mem-bind=none", "--exclusive=topo", "--wrap",
                        "echo $SLURM_MEM_BIND; srun -l printenv SLURM_NODEID | sort")
         equal(c.read("slurm-%d.out" % job), "none\n0: 0\n1: 1\n2: 0\n3: 1\n", "output with the commands of " + build)
@@ -51,4 +55,4 @@ def test_request_mixed_releases(t):
     c.wait_registered()
     local.link_programs(new, c.dir)
     adopt(c)
-    check_options(c, builds)
+    check_options(c, builds, adopted=True)
