@@ -439,7 +439,7 @@ static int64_t check_tasks(struct shep_step *s)
 	worker_follow_supervisor();
 	stop_holding_errors();
 	for (size_t i = 0; i < s->task_count && s->phase == SHEP_RUNNING; i++) {
-		if (s->task[i].launch_fd < 0 || s->task[i].ended)
+		if (s->task[i].launch_fd < 0 || s->task[i].exited)
 			continue;
 		due_usec = clock_boot_usec() + CHECK_USEC;
 		/* Other signals wait for the task's program. */
