@@ -589,6 +589,9 @@ int cli_muster(struct cli *c, int argc, char **argv)
 	struct cli_args args = {0};
 	int rc;
 
+	/* muster works on one cluster, and so must the commands that it runs. */
+	unsetenv("SLURM_CLUSTERS");
+	unsetenv("SBATCH_CLUSTERS");
 	if (cli_begin(c, argc, argv, true, &args, &rc)) {
 		if (cli_args_has(&args, OPT_help_h))
 			list_commands(stdout);

@@ -752,8 +752,6 @@ static int prepare(struct sacct *s, struct mu_err *err)
 	for (size_t i = 0; i < s->query.n_state && cli_args_has(args, OPT_starttime); i++)
 		if (s->query.state[i] == JOB_RUNNING || s->query.state[i] == JOB_PENDING)
 			s->query.has_duplicates = s->query.duplicates = 1;
-	if (!rc)
-		rc = cli_check_clusters(s->cli, args, err);
 	if (!rc && cli_args_has(args, OPT_list_nodelist_acct))
 		rc = cli_filter_nodes(s->cli, cli_args_value(args, OPT_list_nodelist_acct), false, &s->query,
 				      err);

@@ -237,6 +237,10 @@ int cli_seff(struct cli *c, int argc, char **argv)
 		cli_error(c, "Usage: seff JOBID");
 		return 1;
 	}
+	if (cli_one_cluster(c, &args, &err)) {
+		cli_error(c, "%s", err.text);
+		return 1;
+	}
 	if (life_id(c, args.words[0], true, &id))
 		return 1;
 	ask.has_what = 1;

@@ -782,8 +782,6 @@ static int prepare(struct sreport *s, struct mu_err *err)
 	if (!rc)
 		rc = report_read_format(s, err);
 	if (!rc)
-		rc = cli_check_clusters(s->cli, args, err);
-	if (!rc)
 		rc = cli_take_at(s->cli, args, err);
 	s->filter.users = cli_with_login_names(&s->cli->arena, s->filter.users);
 	if (s->kind == K_SIZES && s->filter.users)

@@ -8,6 +8,7 @@
 #include "cli/client/login_name.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "cli/format/clusters.h"
 #include "cli/format/column.h"
 #include "cli/args/filter.h"
 #include "cli/format/model.h"
@@ -312,9 +313,8 @@ static int print_json(struct cli *c, const struct cli_args *args, const char *us
 	return cli_model_end(&m);
 }
 
-int cli_sshare(struct cli *c, int argc, char **argv)
+static int run(struct cli *c, const struct cli_args *args, bool first)
 {
-	struct cli_args args = {0};
 	struct cli_acct_style style = {0};
 	struct cli_format format;
 	struct mu_buf out MU_CLEANUP(mu_buf_free) = {0};
@@ -322,6 +322,70 @@ int cli_sshare(struct cli *c, int argc, char **argv)
 	Mu__Query ask = MU__QUERY__INIT;
 	void **rows;
 	size_t n;
+	int rc;
+
+	const char *users = cli_with_login_names(&c->arena, cli_args_value(args, OPT_share_users));
+	const char *text = cli_args_value(args, OPT_share_format);
+	if (!text && cli_args_has(args, OPT_share_quota))
+		text = "Account,QuotaTRES,QuotaEffective,QuotaUsed,QuotaBorrowed,QuotaLent";
+	if (!text)
+		text = mu_arena_printf(&c->arena, "Account,User,%sRawShares,NormShares,RawUsage,%s",
+				       cli_args_has(args, OPT_share_partition) ? "Partition," : "",
+				       cli_args_has(args, OPT_share_long)
+					   ? "NormUsage,EffectvUsage,FairShare,LevelFS,GrpTRESMins,TRESRunMins"
+					   : "EffectvUsage,FairShare");
+	ask.has_what = 1;
+	ask.what = MU__WHAT__WHAT_SHARES;
+	if (!cli_args_has(args, OPT_share_explain) && !cli_model_wanted(args)) /* These use the other rows too. */
+		narrow_query(c, args, users, &ask);
+	rc = cli_format_acct(&set, text, &c->arena, &format, &err);
+	ask.has_with_quotas = ask.with_quotas =
+	    !rc && (cli_args_has(args, OPT_share_quota) || shows_quotas(&format));
+	if (!rc)
+		cli_cluster_heading(c, args, first);
+	if (!rc)
+		rc = cli_take_at(c, args, &err);
+	c->pin =
+	    c->pin || cli_args_has(args, OPT_share_explain); /* The jobs are those of the same moment. */
+	if (!rc)
+		rc = cli_query_all(c, &ask, &mu__share_row__descriptor, &rows, &n, &err);
+	if (rc) {
+		cli_error(c, "%s", err.text);
+		return 1;
+	}
+	if (cli_args_has(args, OPT_share_explain))
+		return cli_sshare_explain(c, args, (Mu__ShareRow *const *)rows, n);
+	if (cli_args_has(args, OPT_mgr_parsable) || cli_args_has(args, OPT_mgr_parsable2))
+		style =
+		    (struct cli_acct_style){.delimiter = "|", .trail = cli_args_has(args, OPT_mgr_parsable)};
+	if (cli_model_wanted(args))
+		return print_json(c, args, users, rows, n);
+	if (c->verbose)
+		say_asked(c, args);
+	if (!cli_args_has(args, OPT_mgr_noheader))
+		cli_acct_heading(&format, &style, &out);
+	uint32_t *above = mu_arena_alloc(&c->arena, (n + 1) * sizeof *above); /* depths of the printed parents */
+	int indent = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		Mu__ShareRow row = *(Mu__ShareRow *)rows[i];
+		struct cli_cell cell = {.share = &row, .cluster = c->conf.cluster, .arena = &c->arena};
+
+		while (indent && above[indent - 1] >= row.depth)
+			indent--;
+		if (!wanted(args, users, &row))
+			continue;
+		row.account = mu_arena_printf(&c->arena, "%*s%s", indent, "", row.account);
+		cli_acct_row(&format, &style, &cell, &out);
+		above[indent++] = row.depth;
+	}
+	fwrite(out.data ? (char *)out.data : "", 1, out.len, c->out);
+	return 0;
+}
+
+int cli_sshare(struct cli *c, int argc, char **argv)
+{
+	struct cli_args args = {0};
 	int rc;
 
 	if (cli_begin(c, argc, argv, false, &args, &rc))
@@ -337,61 +401,5 @@ int cli_sshare(struct cli *c, int argc, char **argv)
 			fprintf(c->out, "%s%s", columns[i].name, i % 4 == 3 || i + 1 == set.count ? "\n" : " ");
 		return 0;
 	}
-	const char *users = cli_with_login_names(&c->arena, cli_args_value(&args, OPT_share_users));
-	const char *text = cli_args_value(&args, OPT_share_format);
-	if (!text && cli_args_has(&args, OPT_share_quota))
-		text = "Account,QuotaTRES,QuotaEffective,QuotaUsed,QuotaBorrowed,QuotaLent";
-	if (!text)
-		text = mu_arena_printf(&c->arena, "Account,User,%sRawShares,NormShares,RawUsage,%s",
-				       cli_args_has(&args, OPT_share_partition) ? "Partition," : "",
-				       cli_args_has(&args, OPT_share_long)
-					   ? "NormUsage,EffectvUsage,FairShare,LevelFS,GrpTRESMins,TRESRunMins"
-					   : "EffectvUsage,FairShare");
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_SHARES;
-	if (!cli_args_has(&args, OPT_share_explain) && !cli_model_wanted(&args)) /* These use the other rows too. */
-		narrow_query(c, &args, users, &ask);
-	rc = cli_format_acct(&set, text, &c->arena, &format, &err);
-	ask.has_with_quotas = ask.with_quotas =
-	    !rc && (cli_args_has(&args, OPT_share_quota) || shows_quotas(&format));
-	if (!rc)
-		rc = cli_one_cluster(c, &args, &err);
-	if (!rc)
-		rc = cli_take_at(c, &args, &err);
-	c->pin =
-	    c->pin || cli_args_has(&args, OPT_share_explain); /* The jobs are those of the same moment. */
-	if (!rc)
-		rc = cli_query_all(c, &ask, &mu__share_row__descriptor, &rows, &n, &err);
-	if (rc) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
-	if (cli_args_has(&args, OPT_share_explain))
-		return cli_sshare_explain(c, &args, (Mu__ShareRow *const *)rows, n);
-	if (cli_args_has(&args, OPT_mgr_parsable) || cli_args_has(&args, OPT_mgr_parsable2))
-		style =
-		    (struct cli_acct_style){.delimiter = "|", .trail = cli_args_has(&args, OPT_mgr_parsable)};
-	if (cli_model_wanted(&args))
-		return print_json(c, &args, users, rows, n);
-	if (c->verbose)
-		say_asked(c, &args);
-	if (!cli_args_has(&args, OPT_mgr_noheader))
-		cli_acct_heading(&format, &style, &out);
-	uint32_t *above = mu_arena_alloc(&c->arena, (n + 1) * sizeof *above); /* depths of the printed parents */
-	int indent = 0;
-
-	for (size_t i = 0; i < n; i++) {
-		Mu__ShareRow row = *(Mu__ShareRow *)rows[i];
-		struct cli_cell cell = {.share = &row, .cluster = c->conf.cluster, .arena = &c->arena};
-
-		while (indent && above[indent - 1] >= row.depth)
-			indent--;
-		if (!wanted(&args, users, &row))
-			continue;
-		row.account = mu_arena_printf(&c->arena, "%*s%s", indent, "", row.account);
-		cli_acct_row(&format, &style, &cell, &out);
-		above[indent++] = row.depth;
-	}
-	fwrite(out.data ? (char *)out.data : "", 1, out.len, c->out);
-	return 0;
+	return cli_each_cluster(c, &args, run);
 }

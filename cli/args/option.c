@@ -13,6 +13,7 @@
 #include "cli/args/settings.h"
 #include "cli/client/ask.h"
 #include "cli/client/cli.h"
+#include "cli/client/clusters.h"
 #include "cli/client/conf.h"
 #include "cli/client/host.h"
 #include "cli/client/message.h"
@@ -532,7 +533,7 @@ int cli_check_clusters(struct cli *c, const struct cli_args *args, struct mu_err
 	struct cli_conf conf;
 	int rc;
 
-	if (!asked || strcasecmp(asked, "all") == 0 || c->many)
+	if (!asked || strcasecmp(asked, "all") == 0)
 		return 0;
 	rc = cli_conf_read(&c->arena, &conf, err);
 	if (rc)
@@ -547,17 +548,13 @@ int cli_check_clusters(struct cli *c, const struct cli_args *args, struct mu_err
 
 int cli_one_cluster(struct cli *c, const struct cli_args *args, struct mu_err *err)
 {
-	const char *asked = cli_args_value(args, OPT_clusters);
+	/* Slurm has no --clusters for these, so its users do not expect SLURM_CLUSTERS to redirect them. */
+	enum { IGNORE_VARIABLE = MU_SACCTMGR | MU_SATTACH | MU_SCRONTAB | MU_SEFF | MU_SSTAT };
+	const struct cli_given *given = cli_args_last(args, OPT_clusters);
 
-	if (asked && strchr(asked, ','))
-		return mu_fail(err, MU_EINVAL, "--clusters=%s: only one cluster can be shown at a time",
-			       asked);
-	int rc = asked && strcasecmp(asked, "all") != 0 ? cli_turn_to(c, asked, err) : 0;
-
-	if (!rc && c->command == MU_SSHARE && cli_args_on_line(args, OPT_clusters) && !cli_model_wanted(args) &&
-	    (rc = cli_open(c, err)) == 0)
-		fprintf(c->out, "CLUSTER: %s\n", c->conf.cluster);
-	return rc;
+	if (!given || (given->level == CLI_ENVIRONMENT && c->command & IGNORE_VARIABLE))
+		return 0;
+	return cli_reach_one(c, given->value, err);
 }
 
 int cli_take_at(struct cli *c, const struct cli_args *args, struct mu_err *err)

@@ -76,9 +76,6 @@ struct cli;
 int cli_begin(struct cli *c, int argc, char **argv, bool stop_at_word, struct cli_args *ret, int *ret_exit);
 /* --at of a command that asks for everything as of one moment: 0, or a sentence. */
 int cli_take_at(struct cli *c, const struct cli_args *args, struct mu_err *err);
-/* Calls RUN for each cluster that --clusters (or sacct's --allclusters) names, C turned to it; for the configured one
- * alone, as it is, where it names no other. FIRST is false for those behind the first. The worst exit code. */
-typedef int (*cli_cluster_fn)(struct cli *c, const struct cli_args *args, bool first);
 /* Turns C to the one cluster that --clusters names, if any. 0, or a sentence. */
 int cli_one_cluster(struct cli *c, const struct cli_args *args, struct mu_err *err);
 /* --clusters may name the configured cluster only: 0, or MU_EINVAL naming both. */

@@ -93,7 +93,7 @@ static void open_to(struct cli *c)
 }
 
 /* The follower's socket where it is on this host, else its address. */
-static void open_follower(struct cli *c)
+static int open_follower(struct cli *c, struct mu_err *err)
 {
 	const char *ipc[1], *tcp[CLI_CONTROLLERS_MAX];
 	unsigned ipcs = 0, tcps = 0;
@@ -110,70 +110,8 @@ static void open_follower(struct cli *c)
 	c->local = ipcs ? wire_client_new(ipc, ipcs) : NULL;
 	c->all_local = ipcs > 0;
 	c->remote = tcps ? wire_client_new(tcp, tcps) : NULL;
-}
-
-int cli_turn_to(struct cli *c, const char *cluster, struct mu_err *err)
-{
-	struct cli_conf conf;
-	int rc = cli_conf_read(&c->arena, &conf, err);
-
-	if (rc)
-		return rc;
-	c->local = c->local ? wire_client_free(c->local) : NULL;
-	c->remote = c->remote ? wire_client_free(c->remote) : NULL;
-	c->conf = conf;
-	c->has_conf = true;
-	c->age_told = c->has_cluster_key = false;
-	c->followed = NULL;
-	c->feature_version = 0;
-	c->pinned = NULL; /* A position is one of one log. */
-	if (strcasecmp(cluster, conf.cluster) == 0) {
-		open_to(c);
-		return 0;
-	}
-	/* The history server takes no tokens, and its socket would see the user of this process. */
-	if (!conf.follower || cli_caller())
-		return mu_fail(
-		    err, MU_EINVAL,
-		    "'%s' can't be reached now, or it is an invalid entry for --cluster; this cluster is %s, and "
-		    "others need a history server (MusterFollower)",
-		    cluster, conf.cluster);
-	c->followed = c->conf.cluster = mu_arena_strdup(&c->arena, cluster);
-	open_follower(c);
-	return c->local || c->remote
-		   ? 0
-		   : mu_fail(err, MU_ECONNECT, "Unable to contact the history server %s", conf.follower);
-}
-
-int cli_cluster_names(struct cli *c, const char *list, char ***ret, size_t *ret_count, struct mu_err *err)
-{
-	Mu__Query ask = MU__QUERY__INIT;
-	void **rows = NULL;
-	size_t n = 0;
-	int rc;
-
-	if (strcasecmp(list, "all") != 0) {
-		*ret = cli_split(&c->arena, list, ret_count);
-		return 0;
-	}
-	rc = cli_open(c, err);
-	if (rc)
-		return rc;
-	char *own = mu_arena_strdup(&c->arena, c->conf.cluster);
-	if (c->conf.follower) {
-		ask.has_what = 1;
-		ask.what = MU__WHAT__WHAT_FOLLOWED;
-		rc = cli_turn_to(c, "", err);
-		if (!rc)
-			rc = cli_query_all(c, &ask, &mu__followed_row__descriptor, &rows, &n, err);
-	}
-	*ret = mu_arena_alloc(&c->arena, (n + 1) * sizeof **ret);
-	(*ret)[0] = own;
-	*ret_count = 1;
-	for (size_t i = 0; i < n && !rc; i++)
-		if (strcasecmp(((Mu__FollowedRow *)rows[i])->name, own) != 0)
-			(*ret)[(*ret_count)++] = ((Mu__FollowedRow *)rows[i])->name;
-	return rc ? rc : cli_turn_to(c, own, err);
+	c->has_conf = c->local || c->remote;
+	return c->has_conf ? 0 : mu_fail(err, MU_ECONNECT, "Unable to contact the history server %s", c->conf.follower);
 }
 
 int cli_open(struct cli *c, struct mu_err *err)
@@ -182,6 +120,8 @@ int cli_open(struct cli *c, struct mu_err *err)
 
 	if (c->has_conf)
 		return 0;
+	if (c->followed)
+		return open_follower(c, err);
 	rc = c->conf_result ? cli_conf_load(c, err) : cli_conf_read(&c->arena, &c->conf, err);
 	if (rc)
 		return rc;
@@ -910,9 +850,15 @@ int cli_set_at(struct cli *c, const char *text, struct mu_err *err)
 	return 0;
 }
 
-void cli_done(struct cli *c)
+void cli_disconnect(struct cli *c)
 {
 	c->local = c->local ? wire_client_free(c->local) : NULL;
 	c->remote = c->remote ? wire_client_free(c->remote) : NULL;
+	c->has_conf = c->skip_local = false;
+}
+
+void cli_done(struct cli *c)
+{
+	cli_disconnect(c);
 	mu_arena_free(&c->arena);
 }

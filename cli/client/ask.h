@@ -28,10 +28,7 @@ int cli_query_one(struct cli *c, Mu__Query *query, const ProtobufCMessageDescrip
 int cli_open(struct cli *c, struct mu_err *err);
 /* A context whose only controller is number INDEX of the configuration; end it with cli_done. */
 int cli_open_one(struct cli *c, unsigned index, struct cli *ret, struct mu_err *err);
-/* Turns C to CLUSTER: its own by its controllers, another by the follower. 0, or a sentence. */
-int cli_turn_to(struct cli *c, const char *cluster, struct mu_err *err);
-/* The names of the clusters that LIST ("a,b", or "all") means, in C's arena. */
-int cli_cluster_names(struct cli *c, const char *list, char ***ret, size_t *ret_count, struct mu_err *err);
+void cli_disconnect(struct cli *c); /* the next request connects again */
 void cli_done(struct cli *c); /* closes connections, frees the arena */
 /* Says which moment was shown where --as-of asks for it; the next answer may be of another. */
 void cli_as_of(struct cli *c);

@@ -116,7 +116,7 @@ struct cli {
 	bool exact_text; /* texts in replies are not masked (cli/client/safe_text.h) */
 	struct cli_model *list; /* that cli_model_list has opened; NULL: none */
 	bool gathers_energy; /* a command that shows energy sets it with cli_gathers_energy */
-	const char *tracked_tres, *tres_cluster; /* these four are kept by cli_model_tres_names */
+	const char *tracked_tres; /* these three are kept by cli_model_tres_names */
 	char **tres_names;
 	size_t tres_count;
 	int argc; /* the words of the command line, behind the name */

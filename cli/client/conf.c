@@ -142,7 +142,9 @@ static int take(struct cli_conf *conf, int key, const char *value, struct mu_are
 		conf->message_timeout_sec =
 		    strtol(value, NULL, 10) > 0 ? (unsigned)strtol(value, NULL, 10) : conf->message_timeout_sec;
 	else if (key == MU_KEY_AuthInfo)
-		auth_munge_info(value);
+		conf->auth_info = value;
+	else if (key == MU_KEY_MusterClusters)
+		conf->clusters = value;
 	else if (key == MU_KEY_SlurmUser)
 		conf->slurm_user = value;
 	else if (key == MU_KEY_KillWait)
@@ -401,6 +403,8 @@ int cli_conf_text(const char *path, const char *text, struct mu_arena *arena, st
 	if (rc)
 		return rc;
 	finish(&conf);
+	if (conf.auth_info)
+		auth_munge_info(conf.auth_info);
 	*ret = conf;
 	return 0;
 }
@@ -438,26 +442,33 @@ static int fetch(struct mu_arena *arena, struct cli_conf *ret, struct mu_err *er
 	return rc;
 }
 
-int cli_conf_read(struct mu_arena *arena, struct cli_conf *ret, struct mu_err *err)
+int cli_conf_file(const char *path, struct mu_arena *arena, struct cli_conf *ret, struct mu_err *err)
 {
-	const char *path;
-	struct cli_conf conf;
+	struct cli_conf conf = defaults(path);
+	int rc = scan_file(path, 0, arena, &conf, err);
 
-	if (cli_caller()) {
-		*ret = *cli_caller()->conf;
-		return 0;
-	}
-	int rc = cli_conf_find(arena, &path, err);
-
-	if (rc)
-		return fetch(arena, ret, err);
-	conf = defaults(path);
-	rc = scan_file(path, 0, arena, &conf, err);
 	if (rc)
 		return rc;
 	finish(&conf);
 	*ret = conf;
 	return 0;
+}
+
+int cli_conf_read(struct mu_arena *arena, struct cli_conf *ret, struct mu_err *err)
+{
+	const char *path;
+
+	if (cli_caller()) {
+		*ret = *cli_caller()->conf;
+		return 0;
+	}
+	if (cli_conf_find(arena, &path, err))
+		return fetch(arena, ret, err);
+	int rc = cli_conf_file(path, arena, ret, err);
+
+	if (!rc && ret->auth_info)
+		auth_munge_info(ret->auth_info);
+	return rc;
 }
 
 int cli_conf_load(struct cli *c, struct mu_err *err)

@@ -13,7 +13,9 @@
 int cli_conf_read(struct mu_arena *arena, struct cli_conf *ret, struct mu_err *err);
 /* Reads c->conf the first time, and repeats that result afterwards. */
 int cli_conf_load(struct cli *c, struct mu_err *err);
-/* The same from text; INCLUDE lines are followed relative to PATH. */
+/* Reads the keys from PATH. Unlike cli_conf_read, it does not apply AuthInfo to this process. */
+int cli_conf_file(const char *path, struct mu_arena *arena, struct cli_conf *ret, struct mu_err *err);
+/* As cli_conf_read, from text; INCLUDE lines are followed relative to PATH. */
 int cli_conf_text(const char *path, const char *text, struct mu_arena *arena, struct cli_conf *ret,
 		  struct mu_err *err);
 /* Replaces values of the local file by the active ones that came with an allocation or a step. */

@@ -283,9 +283,8 @@ static void load_tres(struct cli *c)
 
 char **cli_model_tres_names(struct cli *c, size_t *ret_count)
 {
-	if (!c->tres_names || c->tres_cluster != c->followed)
+	if (!c->tres_names)
 		load_tres(c);
-	c->tres_cluster = c->followed;
 	*ret_count = c->tres_count;
 	return c->tres_names;
 }

@@ -11,6 +11,7 @@
 #include "cli/client/people.h"
 #include "cli/client/safe_text.h"
 #include "cli/format/array.h"
+#include "cli/format/clusters.h"
 #include "cli/format/column.h"
 #include "cli/args/filter.h"
 #include "cli/args/option.h"
@@ -700,22 +701,16 @@ static int prepare(struct scancel *s, struct mu_err *err)
 		s->query.n_state = sizeof alive / sizeof *alive;
 		s->query.state = mu_arena_dup(&s->cli->arena, alive, sizeof alive);
 	}
-	if (!rc)
-		rc = cli_check_clusters(s->cli, s->args, err);
 	if (!rc && cli_args_has(s->args, OPT_list_nodelist))
 		rc = filter_nodes(s, cli_args_value(s->args, OPT_list_nodelist), err);
 	return rc;
 }
 
-int cli_scancel(struct cli *c, int argc, char **argv)
+static int run(struct cli *c, const struct cli_args *args, bool first)
 {
-	struct cli_args args = {0};
-	struct scancel s = {.cli = c, .args = &args};
+	struct scancel s = {.cli = c, .args = args};
 	struct mu_err err = {0};
-	int rc;
 
-	if (cli_begin(c, argc, argv, false, &args, &rc))
-		return rc;
 	if (prepare(&s, &err)) {
 		char *rest = err.text, *line;
 
@@ -738,4 +733,14 @@ int cli_scancel(struct cli *c, int argc, char **argv)
 	mu_map_clear(&s.id_links);
 	mu_buf_free(&s.steps);
 	return s.exit_code;
+}
+
+int cli_scancel(struct cli *c, int argc, char **argv)
+{
+	struct cli_args args = {0};
+	int rc;
+
+	if (cli_begin(c, argc, argv, false, &args, &rc))
+		return rc;
+	return cli_each_cluster(c, &args, run);
 }

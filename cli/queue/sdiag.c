@@ -406,7 +406,7 @@ int cli_sdiag(struct cli *c, int argc, char **argv)
 	}
 	request.ask_case = MU__REQUEST__ASK_DIAG;
 	request.diag = &ask;
-	if (cli_check_clusters(c, &args, &err) || cli_take_at(c, &args, &err)) {
+	if (cli_one_cluster(c, &args, &err) || cli_take_at(c, &args, &err)) {
 		cli_error(c, "%s", err.text);
 		return 1;
 	}

@@ -622,7 +622,8 @@ static int prepare(struct sinfo *s, struct mu_err *err)
 		return rc;
 	rc = read_format(s, err);
 	cli_report_unknown_fields(s->cli, &s->format, "job");
-	return rc ? rc : cli_check_clusters(s->cli, args, err);
+	cli_cluster_prefix(s->cli, args, 8, &s->format);
+	return rc;
 }
 
 static int run(struct cli *c, const struct cli_args *args, bool first)
@@ -634,27 +635,27 @@ static int run(struct cli *c, const struct cli_args *args, bool first)
 	bool dated;
 	int rc;
 
-	(void)first;
-	if (c->many && !cli_model_wanted(args))
-		printf("CLUSTER: %s\n", c->conf.cluster);
 	if (prepare(&s, &err))
 		return load_error(c, &err);
-	if (cli_args_has(args, OPT_list_reservations))
-		return cli_list_reservations(c, !s.noheader);
 	iterate = cli_args_value(args, OPT_iterate);
 	if (iterate && mu_number_parse("--iterate", iterate, 1, 86400 * 365, &seconds, &err)) {
 		cli_error(c, "Invalid --iterate specification: \"%s\" (seconds, at least 1)", iterate);
 		return 1;
+	}
+	if (cli_args_has(args, OPT_list_reservations)) {
+		cli_cluster_heading(c, args, first);
+		return cli_list_reservations(c, !s.noheader);
 	}
 	dated = (iterate || (cli_args_has(args, OPT_long) && !s.noheader)) && !cli_model_wanted(args);
 	for (;;) {
 		char date[64];
 
 		cli_date_line(date, sizeof date);
-		if (dated)
+		if (dated && first)
 			printf("%s\n", date);
+		cli_cluster_heading(c, args, first);
 		rc = list_once(&s);
-		if (!iterate)
+		if (!iterate || c->cluster_count > 1)
 			return rc;
 		cli_as_of(c);
 		printf("\n");

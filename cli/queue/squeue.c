@@ -769,8 +769,6 @@ static int prepare(struct squeue *q, struct mu_err *err)
 	q->query.skip_hidden = !cli_args_has(args, OPT_all) && !q->query.n_partition && !q->query.n_job;
 	if (!rc)
 		rc = read_states(q, err);
-	if (!rc)
-		rc = cli_check_clusters(q->cli, args, err);
 	if (!rc && cli_args_has(args, OPT_list_nodelist))
 		rc = cli_filter_nodes(q->cli, cli_args_value(args, OPT_list_nodelist), true, &q->query, err);
 	return rc;
@@ -784,12 +782,10 @@ static int run(struct cli *c, const struct cli_args *args, bool first)
 	int64_t seconds = 0;
 	int rc;
 
-	(void)first;
-	if (c->many && !cli_model_wanted(args))
-		fprintf(c->out, "CLUSTER: %s\n", c->conf.cluster);
 	if (prepare(&q, &err))
 		return load_error(c, &err);
 	cli_report_unknown_fields(c, &q.format, q.steps ? "job step" : "job");
+	cli_cluster_prefix(c, args, 11, &q.format);
 	iterate = cli_args_value(args, OPT_iterate);
 	if (iterate && mu_number_parse("--iterate", iterate, 1, 86400 * 365, &seconds, &err)) {
 		cli_error(c, "Invalid --iterate specification: \"%s\" (seconds, at least 1)", iterate);
@@ -799,12 +795,13 @@ static int run(struct cli *c, const struct cli_args *args, bool first)
 		char date[64];
 
 		if ((iterate || (cli_args_has(args, OPT_long) && !cli_args_has(args, OPT_noheader))) &&
-		    !q.json) {
+		    !q.json && first) {
 			cli_date_line(date, sizeof date);
 			fprintf(c->out, "%s\n", date);
 		}
+		cli_cluster_heading(c, args, first);
 		rc = list_once(&q);
-		if (!iterate)
+		if (!iterate || c->cluster_count > 1)
 			return rc;
 		cli_as_of(c);
 		fprintf(c->out, "\n");

@@ -8,7 +8,6 @@
 #include "cli/client/active_config.h"
 #include "cli/client/adopted.h"
 #include "cli/client/ask.h"
-#include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/array.h"
@@ -18,6 +17,7 @@
 #include "cli/format/model.h"
 #include "cli/args/option.h"
 #include "cli/queue/sstat.h"
+#include "cli/step/job_cluster.h"
 #include "proto/value/errand.h"
 #include "proto/value/hostlist.h"
 #include "proto/schema/pb.h"
@@ -392,7 +392,7 @@ int cli_sstat(struct cli *c, int argc, char **argv)
 		cli_error(c, "You didn't give me any jobs to stat.");
 		return 1;
 	}
-	if (read_format(&s, &err) || cli_conf_read(&c->arena, &c->conf, &err)) {
+	if (read_format(&s, &err) || cli_select_job_cluster(c, &args, &err)) {
 		cli_error(c, "%s", err.text);
 		return 1;
 	}

@@ -55,7 +55,7 @@ static int check_arguments(struct cli *c, const struct cli_args *args, uint32_t 
 	*ret_uid = cli_uid();
 	if (user && cli_user_id(user, ret_uid, NULL))
 		return mu_fail(err, MU_EUSER, "Invalid user %s", user);
-	int rc = cli_check_clusters(c, args, err);
+	int rc = cli_one_cluster(c, args, err);
 
 	return rc ? rc : cli_take_at(c, args, err);
 }

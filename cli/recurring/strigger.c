@@ -230,7 +230,7 @@ static int run(struct strigger *s, struct mu_err *err)
 			       "You must use exactly one of the following options: --set, --get or --clear");
 	if (!get && cli_args_has(&s->args, OPT_at))
 		return mu_fail(err, MU_EINVAL, "--at can be used only with --get");
-	rc = get ? cli_one_cluster(s->cli, &s->args, err) : cli_check_clusters(s->cli, &s->args, err);
+	rc = cli_one_cluster(s->cli, &s->args, err);
 	if (!rc)
 		rc = cli_take_at(s->cli, &s->args, err);
 	if (rc)

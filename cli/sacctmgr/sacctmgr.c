@@ -299,7 +299,7 @@ int cli_sacctmgr(struct cli *c, int argc, char **argv)
 	memset(m, 0, sizeof *m);
 	m->cli = c;
 	m->args = &args;
-	if (cli_check_clusters(c, &args, &err) || cli_take_at(c, &args, &err))
+	if (cli_one_cluster(c, &args, &err) || cli_take_at(c, &args, &err))
 		return mgr_fail(m, &err);
 	if (args.word_count)
 		rc = run(m, args.words, args.word_count);

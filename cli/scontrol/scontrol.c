@@ -10,6 +10,7 @@
 #include "cli/args/help.h"
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
+#include "cli/client/clusters.h"
 #include "cli/client/conf.h"
 #include "cli/client/host.h"
 #include "cli/client/message.h"
@@ -36,7 +37,7 @@ static void note(void *arg, const char *sentence)
 	cli_say(arg, "%s", sentence);
 }
 
-/* A configless host has only a copy of what is active. The files to apply are those of the first controller. */
+/* A configless host, or one of another cluster, has only a copy. The files to apply are those of the first controller. */
 static int read_controller_config(struct cli *c, Mu__ReconfigureAsk *ret, struct mu_err *err)
 {
 	Mu__Request request = MU__REQUEST__INIT;
@@ -70,7 +71,7 @@ int scontrol_read_config(struct cli *c, Mu__ReconfigureAsk *ret, struct mu_err *
 {
 	const char *path;
 
-	if (!c->host || cli_conf_find(&c->arena, &path, err) || conf_files_is_cached(path))
+	if (!c->host || c->conf.home || cli_conf_find(&c->arena, &path, err) || conf_files_is_cached(path))
 		return read_controller_config(c, ret, err);
 	return conf_files_read(path, note, c, &c->arena, ret, err);
 }
@@ -127,7 +128,7 @@ static void warn_unusable_filter(struct cli *c, const Mu__Config *config)
 	struct mu_err err = {0};
 	const char *path;
 
-	if (!c->host || cli_conf_find(&c->arena, &path, &err) || conf_files_is_cached(path))
+	if (!c->host || c->conf.home || cli_conf_find(&c->arena, &path, &err) || conf_files_is_cached(path))
 		return;
 	const struct passwd *user = nss_user(mu_conf_SlurmUser(config), &c->arena);
 	if (user && (geteuid() == 0 || geteuid() == user->pw_uid) &&
@@ -311,9 +312,8 @@ static int do_dampening(struct scontrol *s, char **words, size_t count)
 static int do_cluster(struct scontrol *s, char **words, size_t count)
 {
 	struct mu_err err = {0};
-	struct cli_conf conf;
 
-	s->cluster_unknown = cli_conf_read(&s->cli->arena, &conf, &err) || cli_turn_to(s->cli, count ? words[0] : conf.cluster, &err);
+	s->cluster_unknown = cli_reach(s->cli, count ? words[0] : NULL, &err) != 0;
 	if (s->cluster_unknown)
 		cli_error(s->cli, "%s", err.text);
 	return s->cluster_unknown;
@@ -431,7 +431,7 @@ static const struct verb {
     {"setdebugflags", 9, 1, 1, do_setdebug, "FLAGS", "set the controllers' debug flags"},
     {"schedloglevel", 3, 1, 1, do_schedloglevel, "LEVEL", "fails: there is no scheduler log; see muster events"},
     {"fsdampeningfactor", 3, 1, 1, do_dampening, "FACTOR", "accepted; has no effect on Fair Tree"},
-    {"cluster", 3, 0, 1, do_cluster, "[NAME]", "at the prompt: show another cluster, or this one again"},
+    {"cluster", 3, 0, 1, do_cluster, "[NAME]", "at the prompt: use another cluster, or this one again"},
     {"completing", 4, 0, 0, do_completing, "", "list jobs that are still being cleaned up"},
     {"errnumstr", 3, 1, 1, do_errnumstr, "NUMBER", "print the message for an error number"},
     {"takeover", 4, 0, 1, takeover, "[NAME|INDEX]", "transfer leadership to another controller"},
@@ -514,7 +514,8 @@ static int run(struct scontrol *s, char **words, size_t count)
 	bool elsewhere = s->cluster_unknown || (s->cli->followed && v->run != scontrol_show);
 
 	if (elsewhere && v->run != do_cluster && v->run != do_mode && v->run != do_help) {
-		cli_error(s->cli, "%s does not reach the chosen cluster; enter \"cluster\" to return to this one", v->name);
+		cli_error(s->cli, "%s does not reach the chosen cluster, which must be up and listed in MusterClusters%s", v->name,
+			  s->args->word_count ? "" : "; enter \"cluster\" to return to this one");
 		return 1;
 	}
 	s->verb = v->name;
@@ -549,9 +550,7 @@ int cli_scontrol(struct cli *c, int argc, char **argv)
 	s.trail = cli_args_has(&args, OPT_trail);
 	s.all = cli_args_has(&args, OPT_all);
 	if ((cli_args_has(&args, OPT_at) && cli_set_at(c, cli_args_value(&args, OPT_at), &err)) ||
-	    (args.word_count && strcasecmp(args.words[0], "show") == 0
-		 ? cli_one_cluster(c, &args, &err)
-		 : cli_check_clusters(c, &args, &err))) {
+	    cli_one_cluster(c, &args, &err)) {
 		cli_error(c, "%s", err.text);
 		return 1;
 	}

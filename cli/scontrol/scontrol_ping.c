@@ -115,12 +115,12 @@ int scontrol_ping(struct scontrol *s, FILE *out)
 	Mu__Request request = MU__REQUEST__INIT;
 	Mu__PingAsk ask = MU__PING_ASK__INIT;
 	const Mu__PingReply *said = NULL;
-	struct cli_conf conf;
+	const struct cli_conf *conf = &s->cli->conf;
 	struct mu_err err = {0};
 	Mu__Reply *reply = NULL;
 	int64_t began = cli_now_usec();
 
-	if (cli_conf_read(&s->cli->arena, &conf, &err)) {
+	if (cli_conf_load(s->cli, &err)) {
 		cli_error(s->cli, "%s", err.text);
 		return 1;
 	}
@@ -131,9 +131,9 @@ int scontrol_ping(struct scontrol *s, FILE *out)
 	int64_t latency_usec = cli_now_usec() - began;
 	said = ask_others(s->cli, &request, said);
 	if (s->json)
-		ping_json(s, &conf, said, latency_usec);
+		ping_json(s, conf, said, latency_usec);
 	else
-		print_pings(s, &conf, said, out);
+		print_pings(s, conf, said, out);
 	const char *warning = said ? cli_takeover_warning(s->cli, said) : NULL;
 	if (warning)
 		cli_warning(s->cli, "%s", warning);

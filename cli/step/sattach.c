@@ -5,10 +5,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/array.h"
+#include "cli/step/job_cluster.h"
 #include "cli/submit/refusal.h"
 #include "cli/step/sattach.h"
 #include "cli/submit/spec.h"
@@ -131,9 +131,9 @@ int cli_sattach(struct cli *c, int argc, char **argv)
 		return rc;
 	if (check(&s, &id, &err))
 		return cli_report_bad_options(c, &err);
-	rc = cli_one_job(c, &id, &s.job.job, &err);
+	rc = cli_select_job_cluster(c, &args, &err);
 	if (!rc)
-		rc = cli_conf_read(&c->arena, &c->conf, &err);
+		rc = cli_one_job(c, &id, &s.job.job, &err);
 	if (!rc)
 		rc = cli_job_fetch(c, &s.job, &err);
 	if (!rc)

@@ -14,6 +14,7 @@
 #include "cli/format/array.h"
 #include "cli/client/door.h"
 #include "cli/args/option.h"
+#include "cli/step/job_cluster.h"
 #include "cli/step/libraries.h"
 #include "cli/step/sbcast.h"
 #include "cli/submit/spank.h"
@@ -198,7 +199,7 @@ int cli_sbcast(struct cli *c, int argc, char **argv)
 			args.word_count);
 		return 1;
 	}
-	if (cli_conf_read(&c->arena, &c->conf, &err) || find_job(c, &args, &job, &err)) {
+	if (cli_select_job_cluster(c, &args, &err) || find_job(c, &args, &job, &err)) {
 		cli_error(c, "%s", err.text);
 		bool is_about_job = err.code == MU_EJOBID || err.code == MU_EPERM || job.row;
 

@@ -20,10 +20,12 @@
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/format/column.h"
+#include "cli/step/job_cluster.h"
 #include "cli/step/srun_binding.h"
 #include "cli/step/srun_exclude.h"
 #include "cli/step/srun_inherit.h"
 #include "cli/step/srun_site.h"
+#include "cli/submit/cluster_choice.h"
 #include "cli/submit/environment.h"
 #include "cli/submit/nearest_request.h"
 #include "cli/submit/option_check.h"
@@ -836,6 +838,8 @@ static int run_alone(struct srun *s, Mu__JobSpec *spec, int argc, char **argv)
 		return cli_report_refusal(s->cli, &job, err.code, err.text, false);
 	struct cli_part request = {*s->args, job};
 
+	if (!cli_choose_cluster(s->cli, &(Mu__SubmitAsk){.spec = &job}))
+		return cli_error_exit_code();
 	if (cli_args_has(s->args, OPT_test_only)) {
 		rc = cli_allocate_test(s->cli, &job, 0);
 		if (rc)
@@ -920,6 +924,8 @@ int cli_srun(struct cli *c, int argc, char **argv)
 	rc = check(&s, &err);
 	if (!rc)
 		srun_inherit_terminal(c, &args);
+	if (!rc)
+		rc = srun_select_cluster(c, &args, &err);
 	if (!rc)
 		rc = cli_prepare_job_options(c, &args, &err);
 	if (!rc)

@@ -12,6 +12,7 @@
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/step/srun_site.h"
+#include "cli/submit/cluster_choice.h"
 #include "cli/submit/het.h"
 #include "cli/submit/option_check.h"
 #include "cli/submit/nearest_request.h"
@@ -571,6 +572,10 @@ static int run_alone(struct het *h, struct cli_part *parts, size_t count, int ar
 		cli_error(c, "Unable to allocate resources: %s", err.text);
 		return 1;
 	}
+	for (size_t i = 1; i < count; i++)
+		others[i - 1] = &job[i];
+	if (!cli_choose_cluster(c, &(Mu__SubmitAsk){.spec = job, .component = others, .n_component = count - 1}))
+		return cli_error_exit_code();
 	if (cli_args_has(s->args, OPT_test_only)) {
 		for (size_t i = 0; i < count && !rc; i++)
 			rc = cli_allocate_test(c, &job[i], (uint32_t)i);
@@ -578,8 +583,6 @@ static int run_alone(struct het *h, struct cli_part *parts, size_t count, int ar
 			cli_print_nearest_request(c, parts, count, NULL);
 		return rc;
 	}
-	for (size_t i = 1; i < count; i++)
-		others[i - 1] = &job[i];
 	if (cli_allocate(c, s->args, &job[0], others, count - 1, true, &a, &rc) == 0) {
 		if (shares_of_rows(h, parts, count, a.job.job, &err) ||
 		    open_parts(h, a.job.job, argc, argv, &err)) {

@@ -13,6 +13,7 @@
 
 #include "cli/args/filter.h"
 #include "cli/client/ask.h"
+#include "cli/client/clusters.h"
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
@@ -534,6 +535,7 @@ void cli_export_variable(void *arg, const char *name, const char *value)
 void cli_allocation_export(struct cli *c, const Mu__JobSpec *spec, const Mu__JobRow *row)
 {
 	const struct cli_conf *conf = &c->conf;
+	const char *conf_path = cli_home_conf(c)->path;
 	char cwd[4096];
 	Mu__JobSpec admitted = *spec;
 
@@ -565,11 +567,14 @@ void cli_allocation_export(struct cli *c, const Mu__JobSpec *spec, const Mu__Job
 				.time_limit_sec = row->time_limit_sec};
 	struct mu_job_env env = {.of = MU_ENV_SALLOC,
 				 .cluster = conf->cluster,
-				 .conf_path = strcmp(conf->path, CLI_CONF_FETCHED) != 0 ? conf->path : NULL,
+				 .conf_path = strcmp(conf_path, CLI_CONF_FETCHED) != 0 ? conf_path : NULL,
 				 .submit_dir = getcwd(cwd, sizeof cwd),
 				 .pack = mu_layout_packs(conf->select),
 				 .put = cli_export_variable};
 
 	unsetenv("SLURM_JOB_SEGMENT_SIZE"); /* that of a surrounding job */
 	mu_job_variables(&job, &env, &c->arena);
+	if (conf->home)
+		setenv("SLURM_WORKING_CLUSTER",
+		       mu_arena_printf(&c->arena, "%s:%s:%u", conf->cluster, conf->controller[0].addr, conf->controller[0].port), 1);
 }

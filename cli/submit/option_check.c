@@ -25,7 +25,7 @@ void cli_setenv(void *unused, const char *name, const char *value)
 
 int cli_prepare_job_options(struct cli *c, struct cli_args *args, struct mu_err *err)
 {
-	if (check_options(c, args, err) || cli_check_clusters(c, args, err) ||
+	if (check_options(c, args, err) ||
 	    cli_take_identity(cli_args_value(args, OPT_uid), cli_args_value(args, OPT_gid), err))
 		return err->code;
 	cli_export_options(c->command, args, cli_setenv, NULL);

@@ -8,7 +8,7 @@
 struct cli_part;
 
 /* Does what ARGS ask of the submitting process, before its first request: checks each value, the options that exclude
- * each other and --clusters; takes on --uid and --gid; and sets the variables that pass options on to the job. */
+ * each other; takes on --uid and --gid; and sets the variables that pass options on to the job. */
 int cli_prepare_job_options(struct cli *c, struct cli_args *args, struct mu_err *err);
 /* The same for the first of a job's COUNT components. The options of the others are only checked. */
 int cli_prepare_parts(struct cli *c, struct cli_part *parts, size_t count, struct mu_err *err);

@@ -15,6 +15,7 @@
 #include "cli/client/people.h"
 #include "cli/format/column.h"
 #include "cli/submit/allocate.h"
+#include "cli/submit/cluster_choice.h"
 #include "cli/submit/environment.h"
 #include "cli/submit/het.h"
 #include "cli/submit/nearest_request.h"
@@ -323,8 +324,8 @@ int cli_salloc(struct cli *c, int argc, char **argv)
 		return rc;
 	if (c->verbose)
 		cli_spec_dump(c, &args);
-	if (cli_parts_split(c, &args, false, &parts, &count, &err) || cli_prepare_parts(c, parts, count, &err) ||
-	    cli_parts_specs(c, parts, count, &err))
+	if (cli_parts_split(c, &args, false, &parts, &count, &err) || cli_select_candidates(c, parts, count, &err) ||
+	    cli_prepare_parts(c, parts, count, &err) || cli_parts_specs(c, parts, count, &err))
 		return cli_report_bad_options(c, &err);
 	const struct cli_args *first = s.args = &parts[0].args;
 	Mu__JobSpec *spec = &parts[0].spec;
@@ -342,8 +343,11 @@ int cli_salloc(struct cli *c, int argc, char **argv)
 		parts[i].spec.has_by_salloc = parts[i].spec.by_salloc = true;
 	s.spec = spec;
 	s.components = count;
-	if (cli_allocate(c, first, spec, cli_parts_others(c, parts, count), count - 1,
-			 !cli_args_has(first, OPT_no_shell), &s.a, &rc) == 0)
+	Mu__JobSpec **others = cli_parts_others(c, parts, count);
+
+	if (!cli_choose_cluster(c, &(Mu__SubmitAsk){.spec = spec, .component = others, .n_component = count - 1}))
+		return cli_error_exit_code();
+	if (cli_allocate(c, first, spec, others, count - 1, !cli_args_has(first, OPT_no_shell), &s.a, &rc) == 0)
 		rc = forward_displays(&s, parts) ? work(&s, !first->word_count) : 1;
 	if (!s.a.job.job)
 		cli_print_nearest_request(c, parts, count, NULL);

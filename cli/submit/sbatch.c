@@ -13,6 +13,7 @@
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/history/slice.h"
+#include "cli/submit/cluster_choice.h"
 #include "cli/submit/wait_cause.h"
 #include "cli/submit/allocate.h"
 #include "cli/submit/environment.h"
@@ -280,13 +281,6 @@ static int submit(struct cli *c, const struct cli_args *args, struct cli_part *p
 	struct mu_err err = {0};
 	bool test_only = cli_args_has(args, OPT_test_only);
 
-	if (test_only && count > 1) {
-		int rc = cli_allocate_test_het(c, parts, count);
-
-		if (rc)
-			cli_print_nearest_request(c, parts, count, NULL);
-		return rc;
-	}
 	cli_image_export(c, args, cli_setenv, NULL);
 	if (cli_image_ask(c, args, &spec->image, &spec->container, &err) ||
 	    make_environment(c, args, spec, &env, &err)) {
@@ -309,6 +303,15 @@ static int submit(struct cli *c, const struct cli_args *args, struct cli_part *p
 	ask.n_blob = 2;
 	ask.has_test_only = ask.test_only = test_only;
 	ask.token = (char *)cli_args_value(args, OPT_token);
+	if (!cli_choose_cluster(c, &ask))
+		return cli_error_exit_code();
+	if (test_only && count > 1) {
+		int rc = cli_allocate_test_het(c, parts, count);
+
+		if (rc)
+			cli_print_nearest_request(c, parts, count, NULL);
+		return rc;
+	}
 	request.ask_case = MU__REQUEST__ASK_SUBMIT;
 	request.submit = &ask;
 	if (cli_ask(c, &request, &reply, &err)) {
@@ -329,8 +332,7 @@ static int submit(struct cli *c, const struct cli_args *args, struct cli_part *p
 		cli_say_test(c, reply);
 		return 0;
 	}
-	/* Its own name, also where "all" was asked for. */
-	const char *cluster = cli_args_has(args, OPT_clusters) ? c->conf.cluster : NULL;
+	const char *cluster = c->cluster_count ? c->conf.cluster : NULL;
 
 	if (s->wrapped) {
 		s->wrapped->accepted(s->wrapped->arg, reply->job);
@@ -440,7 +442,7 @@ int cli_sbatch_wrapped(struct cli *c, int argc, char **argv, const struct cli_wr
 
 	/* Those that say what sbatch is to do may stand behind any colon. */
 	static const int own[] = {OPT_wrap,  OPT_parsable, OPT_wait,	    OPT_test_only,
-				  OPT_quiet, OPT_clusters, OPT_export_file, OPT_receipt, OPT_token};
+				  OPT_quiet, OPT_export_file, OPT_receipt, OPT_token};
 
 	for (size_t i = 1; i < count; i++)
 		cli_args_append(first, &parts[i].args, CLI_LINE, own, sizeof own / sizeof *own, &c->arena);
@@ -453,6 +455,9 @@ int cli_sbatch_wrapped(struct cli *c, int argc, char **argv, const struct cli_wr
 	first->word_count = words;
 	if (c->verbose)
 		cli_spec_dump(c, first);
+	/* The PBS and LSF commands could not follow or cancel a job on another cluster. */
+	if (wrapped ? cli_check_clusters(c, first, &err) : cli_select_candidates(c, parts, count, &err))
+		return fail_with_hint(c, &script, &err);
 	if (cli_prepare_parts(c, parts, count, &err) || cli_parts_specs(c, parts, count, &err))
 		return fail_with_hint(c, &script, &err);
 	if (!cli_args_has(first, OPT_wrap))

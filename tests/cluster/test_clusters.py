@@ -65,7 +65,7 @@ def test_clusters(t):
     held = b.sbatch("-H", "--wrap", "true", user=USER)
     wait_until("the waiting job", 60, lambda: str(held) in a.run("squeue", "-h", "-M", B, "-o", "%i").out.split())
     check("JobHeldUser" in a.run("scontrol", "-M", B, "show", "job", held).ok().out, "scontrol does not show the other's job")
-    a.run("scontrol", "-M", B, "release", held).refused("this cluster is " + A)
+    a.run("scontrol", "-M", B, "release", held).refused("MusterClusters")
     equal(a.run("sshare", "-M", B, "-n", "-P", "-o", "Cluster").ok().out.splitlines()[:2], ["CLUSTER: " + B, B], "whose shares they are")
     said = a.run("squeue", "-M", A + "," + B, "-h", "-o", "%i").ok().out.split("\n")
     equal(said[:3], ["CLUSTER: " + A, "CLUSTER: " + B, str(held)], "squeue of two clusters")
