@@ -81,6 +81,19 @@ static const char *own_value(const struct fork_plan *f, const char *key, struct 
 	}
 }
 
+static void drop_site_keys(Mu__KeyList *list)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < list->n_key; i++) {
+		int id = list->key[i]->key ? mu_conf_find_key(list->key[i]->key) : -1;
+
+		if (id >= 0 && !(mu_conf_keys[id].traits & CONF_SITE))
+			list->key[kept++] = list->key[i];
+	}
+	list->n_key = kept;
+}
+
 static void own_node(Mu__NodeConf *n)
 {
 	n->addr = (char *)"127.0.0.1";
@@ -127,6 +140,8 @@ static int make_conf(struct fork_plan *f, const Mu__Config *was, Mu__Config **re
 		own_node(c->node[i]);
 	for (size_t i = 0; i < c->n_key; i++)
 		c->key[i]->value = (char *)own_value(f, c->key[i]->key, &f->arena, c->key[i]->value);
+	if (c->extra)
+		drop_site_keys(c->extra);
 	mu_conf_print(c, &text, &gres, &cgroup);
 	code = write_text(f->dir, "muster.conf", &text, 0644, err);
 	if (!code)
