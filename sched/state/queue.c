@@ -437,6 +437,8 @@ bool sch__purge_oldest(struct sch_ev *ev, int64_t ended_until_usec)
 		return false;
 	if (sch__interim_save(ev, &j->rec))
 		sch__interim_save_unchanged_steps(ev, j->id);
+	if (j->shape->own_blocks && sch__since(st, SCH_LEVEL_BLOCK_PURGE))
+		sch__wake(st); /* No job fills a gap while the state has one with --exclusive=topo. */
 	sch__tomb_out(st, j);
 	sch__errand_index(st, j, false); /* A mail that no node could send so far is dropped. */
 	sch__steps_drop(ev, j->id, UINT32_MAX);
