@@ -6,6 +6,7 @@ install_man(
   'muster-allocation.7',
   'muster-ansible.7',
   'muster-cgroups.7',
+  'muster-clusters.7',
   'muster-containers.7',
   'muster-doctor.1',
   'muster-ends.7',
