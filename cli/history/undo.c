@@ -219,6 +219,9 @@ static void one_node(struct undo *u, const Mu__NodeUpdate *did, const Mu__NodeRo
 	if (did->n_addr || did->n_hostname || did->set_gres)
 		UNDO_CANNOT(u, "NodeAddr, NodeHostname and Gres of node %s are not restored: scontrol --at @%" PRIu64
 			       " show node %s has the old values", is->name, u->pos - 1, is->name);
+	if (did->n_instance_ids || did->n_instance_types)
+		UNDO_CANNOT(u, "InstanceId and InstanceType of node %s are not restored from a list: scontrol --at @%" PRIu64
+			       " show node %s has the old values", is->name, u->pos - 1, is->name);
 	if (did->has_weight && is->conf && was->conf && is->conf->weight == did->weight && was->conf->weight != did->weight) {
 		back->has_weight = 1;
 		back->weight = was->conf->weight;
@@ -256,6 +259,7 @@ static void one_node(struct undo *u, const Mu__NodeUpdate *did, const Mu__NodeRo
 		char **back;
 	} texts[] = {{"Comment", did->comment, was->comment, is->comment, &back->comment},
 		     {"Extra", did->extra, was->extra, is->extra, &back->extra},
+		     {"Topology", did->topology, was->topology, is->topology, &back->topology},
 		     {"InstanceId", did->instance_id, was->instance_id, is->instance_id, &back->instance_id},
 		     {"InstanceType", did->instance_type, was->instance_type, is->instance_type, &back->instance_type}};
 	for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)

@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "cli/args/filter.h"
+#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
@@ -97,6 +98,7 @@ static const struct node_key {
     {"ReasonUid", NODE_UID, 0},
     {"ResumeAfter", NODE_AFTER, 0},
     {"State", NODE_STATE, 0},
+    {"Topology", NODE_TEXT, offsetof(Mu__NodeUpdate, topology)},
     {"Weight", NODE_WEIGHT, 0},
 };
 
@@ -228,6 +230,29 @@ static int fit_feature_version(struct cli *c, Mu__NodeUpdate *u, struct mu_err *
 	return 0;
 }
 
+/* If *VALUE is a list, moves it to *RET, with an item for each of several NODES. */
+static int split_per_node(struct cli *c, const char *key, size_t nodes, char **value, char ***ret, size_t *ret_count,
+			  struct mu_err *err)
+{
+	if (nodes < 2 || !*value || !strpbrk(*value, ",[") || cli_predates(c, SCH_LEVEL_NODE_ASSIGNMENTS))
+		return 0;
+	if (mu_hostlist_expand(*value, 65536, &c->arena, ret, ret_count, NULL) || *ret_count != nodes)
+		return mu_fail(err, MU_EINVAL, "%s=%.80s must be one value, or list one for each of the %zu nodes", key,
+			       *value, nodes);
+	*value = NULL;
+	return 0;
+}
+
+static int prepare_assignments(struct cli *c, Mu__NodeUpdate *u, struct mu_err *err)
+{
+	if (u->topology && cli_predates(c, SCH_LEVEL_NODE_ASSIGNMENTS))
+		return mu_require_level(c->feature_version, SCH_LEVEL_NODE_ASSIGNMENTS, "Topology=", err);
+	if (split_per_node(c, "InstanceId", u->n_node, &u->instance_id, &u->instance_ids, &u->n_instance_ids, err))
+		return err->code;
+	return split_per_node(c, "InstanceType", u->n_node, &u->instance_type, &u->instance_types,
+			      &u->n_instance_types, err);
+}
+
 static int update_nodes(struct scontrol *s, const struct scontrol_pair *pairs, size_t count)
 {
 	struct mu_arena *a = &s->cli->arena;
@@ -265,7 +290,8 @@ static int update_nodes(struct scontrol *s, const struct scontrol_pair *pairs, s
 		cli_message(s->cli, "%s\n", mu_strerror(MU_EREASON));
 		return 1;
 	}
-	if ((u.set_active || u.set_gres || u.cpu_bind) && fit_feature_version(s->cli, &u, &err)) {
+	if (prepare_assignments(s->cli, &u, &err) ||
+	    ((u.set_active || u.set_gres || u.cpu_bind) && fit_feature_version(s->cli, &u, &err))) {
 		cli_message(s->cli, "slurm_update error: %s\n", err.text);
 		return 1;
 	}

@@ -255,7 +255,7 @@ static const char *invalid_reason(struct sch_ev *ev, const struct sch_node *n, c
 		drained = false;
 	if (r->fault && *r->fault && !drained && sch__since(ev->st, SCH_LEVEL_NETWORK))
 		return mu_arena_printf(ev->arena, "%.200s", r->fault);
-	const char *unknown = drained ? NULL : sch__topology_unknown(ev->st, n, ev->arena);
+	const char *unknown = drained || n->row->topology_assigned ? NULL : sch__topology_unknown(ev->st, n, ev->arena);
 	if (unknown)
 		return unknown;
 	return sch__inventory_short(ev->st, n, r->inventory, ev->arena);
@@ -343,7 +343,9 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 	if (sch__since(ev->st, SCH_LEVEL_FIRST_HEALTH_CHECK))
 		n->row->has_health_checking = n->row->health_checking = r->health_checking;
 	sch__node_address_registered(ev, n);
-	if (sch__topology_set_node(ev->st, n, said->topology))
+	if (restarted && said->topology)
+		SCH_SET(n->row, topology_assigned, false);
+	if (!n->row->topology_assigned && sch__topology_set_node(ev->st, n, said->topology))
 		sch__pass_restart(ev->st);
 	n->row->has_registered_pos = 1;
 	n->row->registered_pos = ev->at->pos;
@@ -628,7 +630,7 @@ void sch__nodes_resume(struct sch_ev *ev)
 	}
 }
 
-static void update_notes(struct sch_node *n, const Mu__NodeUpdate *u)
+static void update_notes(struct sch_node *n, const Mu__NodeUpdate *u, size_t index)
 {
 	if (u->comment)
 		sch__replace(&n->row->comment, u->comment);
@@ -638,6 +640,10 @@ static void update_notes(struct sch_node *n, const Mu__NodeUpdate *u)
 		sch__replace(&n->row->instance_id, u->instance_id);
 	if (u->instance_type)
 		sch__replace(&n->row->instance_type, u->instance_type);
+	if (index < u->n_instance_ids)
+		sch__replace(&n->row->instance_id, u->instance_ids[index]);
+	if (index < u->n_instance_types)
+		sch__replace(&n->row->instance_type, u->instance_types[index]);
 }
 
 static bool sets_active(const struct sch_ev *ev, const Mu__NodeUpdate *u)
@@ -653,6 +659,11 @@ static bool sets_gres(const struct sch_ev *ev, const Mu__NodeUpdate *u)
 static bool sets_cpu_bind(const struct sch_ev *ev, const Mu__NodeUpdate *u)
 {
 	return u->cpu_bind && sch__since(ev->st, SCH_LEVEL_COMMANDS);
+}
+
+static bool sets_topology(const struct sch_ev *ev, const Mu__NodeUpdate *u)
+{
+	return u->topology && sch__since(ev->st, SCH_LEVEL_NODE_ASSIGNMENTS);
 }
 
 int sch__node_cpu_bind_check(const struct sch_state *st, const Mu__NodeUpdate *u, struct mu_err *err)
@@ -676,6 +687,8 @@ static int check_hardware(struct sch_ev *ev, const struct sch_node *n, const Mu_
 		if (!mu_features_have(available, count, u->active_feature[i], strlen(u->active_feature[i])))
 			return mu_fail(&ev->err, MU_EFEATURE, "Active features not subset of available features");
 	if (sch__node_cpu_bind_check(ev->st, u, &ev->err))
+		return MU_EINVAL;
+	if (sets_topology(ev, u) && sch__topology_check(ev->st, n, u->topology, &ev->err))
 		return MU_EINVAL;
 	return sets_gres(ev, u) ? sch__inventory_check_update(ev->st, n, u, &ev->err) : 0;
 }
@@ -707,6 +720,15 @@ static void update_cpu_bind(struct sch_ev *ev, struct sch_node *n, char *value)
 	mu_extra_replace(&conf.extra, &conf.n_extra, mu_node_extra_name(MU_NODE_EXTRA_CpuBind),
 			 mu_cpu_bind_parse(value).name ? value : NULL, ev->arena);
 	replace_conf(ev, n, &conf);
+}
+
+static void update_topology(struct sch_state *st, struct sch_node *n, const char *text)
+{
+	SCH_SET(n->row, topology_assigned, *text != 0);
+	if (!sch__topology_set_node(st, n, text))
+		return;
+	sch__pass_restart(st);
+	sch__wake(st);
 }
 
 static void update_features(struct sch_ev *ev, struct sch_node *n, const Mu__NodeUpdate *u)
@@ -745,7 +767,7 @@ static void update_node(struct sch_ev *ev, const Mu__NodeUpdate *u, size_t index
 	if (sch__since(ev->st, SCH_LEVEL_POWER))
 		sch__node_address_update(n, u, index);
 	sch__touch(ev->st, &n->rec);
-	update_notes(n, u);
+	update_notes(n, u, index);
 	if (u->has_weight)
 		SCH_SET(n->row->conf, weight, u->weight);
 	if (u->has_weight && sch__since(ev->st, SCH_LEVEL_ZERO_VALUES))
@@ -756,6 +778,8 @@ static void update_node(struct sch_ev *ev, const Mu__NodeUpdate *u, size_t index
 		update_gres(ev, n, u);
 	if (sets_cpu_bind(ev, u))
 		update_cpu_bind(ev, n, u->cpu_bind);
+	if (sets_topology(ev, u))
+		update_topology(ev->st, n, u->topology);
 }
 
 /* Plans also depend on nodes that are not usable now. Unlike sch__wake, this changes no row. */

@@ -235,6 +235,31 @@ bool sch__topology_set_node(struct sch_state *st, struct sch_node *n, const char
 	return true;
 }
 
+int sch__topology_check(const struct sch_state *st, const struct sch_node *n, const char *text, struct mu_err *err)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	struct mu_node_place *places = NULL;
+	if (strlen(text) > MU_NODE_TOPOLOGY_BYTES_MAX)
+		return mu_fail(err, MU_EINVAL, "Topology takes at most %d bytes", MU_NODE_TOPOLOGY_BYTES_MAX);
+	if (n->row->flags & NODE_FLAG_DYNAMIC_NORM && !sch__conf(st)->node_topology)
+		return mu_fail(err, MU_EINVAL, "Topology has no effect on dynamic nodes yet; run scontrol reconfigure first");
+	size_t count = mu_node_places(text, &arena, &places);
+	for (size_t i = 0; i < count; i++) {
+		int index = mu_node_place_topology(sch__conf(st), &places[i]);
+		if (index < 0)
+			return mu_fail(err, MU_EINVAL, "Unknown topology \"%.60s\": write TOPOLOGY:UNIT, with the names of "
+				       "scontrol show topoconf", places[i].topology);
+		if (!find_leaf(&st->topology[index], places[i].unit))
+			return mu_fail(err, MU_EINVAL, "Unknown block or leaf switch \"%.60s\": add it to topology %.60s "
+				       "and reconfigure", places[i].unit, places[i].topology);
+		for (size_t k = 0; k < i; k++)
+			if (mu_node_place_topology(sch__conf(st), &places[k]) == index)
+				return mu_fail(err, MU_EINVAL, "Topology %.60s is named twice; a node has one place in it",
+					       places[i].topology);
+	}
+	return 0;
+}
+
 const char *sch__topology_unknown(const struct sch_state *st, const struct sch_node *n, struct mu_arena *arena)
 {
 	struct mu_node_place *places = NULL;
