@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "cli/client/people.h"
 #include "proto/value/limit_fields.h"
@@ -144,13 +145,60 @@ void mgr_limit_resource(const Mu__Limits *l, enum mgr_limit limit, const char *t
 
 /* ---- reading ---- */
 
-int mgr_limit_set(struct mgr *m, Mu__Limits **l, const struct mgr_word *w, struct mu_err *err)
+/* The last entry for NAME in a list of TRES, or NULL. */
+static const Mu__TresCount *find_tres(const Mu__Limits *l, const struct mu_limit_field *field, const char *name)
+{
+	for (size_t i = l ? MU_LIMIT_AT(size_t, l, field->has) : 0; i > 0; i--) {
+		const Mu__TresCount *t = MU_LIMIT_AT(Mu__TresCount **, l, field->value)[i - 1];
+
+		if (strcmp(t->name, name) == 0)
+			return t;
+	}
+	return NULL;
+}
+
+/* ITEM is "cpu=4", "cpu+=4" or "cpu-=4", and is modified. sacctmgr(1): no limit counts as 0, and none falls below 0. */
+static int set_tres(struct mgr *m, const struct mu_limit_field *field, char *item, const Mu__Limits *old,
+		    Mu__Limits *l, struct mu_err *err)
+{
+	char *plus = strstr(item, "+="), *sign = plus ? plus : strstr(item, "-=");
+	const Mu__Limits earlier = *l;
+
+	if (sign)
+		memmove(sign, sign + 1, strlen(sign));
+	int rc = mu_limit_field_parse(field, item, &m->cli->arena, l, err);
+
+	if (rc || !sign)
+		return rc;
+	Mu__TresCount *t = MU_LIMIT_AT(Mu__TresCount **, l, field->value)[MU_LIMIT_AT(size_t, l, field->has) - 1];
+	const Mu__TresCount *base = find_tres(&earlier, field, t->name);
+
+	if (t->count < 0)
+		return mu_fail(err, MU_EINVAL, "+= and -= take no negative count; %s=-1 clears the limit", t->name);
+	if (!base)
+		base = find_tres(old, field, t->name);
+	int64_t before = base ? MAX(base->count, 0) : 0;
+
+	t->count = plus ? MIN(before + t->count, INT64_MAX / 256) : MAX(before - t->count, 0);
+	return 0;
+}
+
+int mgr_limit_set(struct mgr *m, Mu__Limits **l, const Mu__Limits *old, const struct mgr_word *w, struct mu_err *err)
 {
 	const char *text = w->tres ? mu_arena_printf(&m->cli->arena, "%s=%s", w->tres, w->value) : w->value;
+	const struct mu_limit_field *field = &mu_limit_fields[w->limit];
+	size_t count = 0;
+	int rc = 0;
 
 	if (!*l)
 		*l = MGR_NEW(m, Mu__Limits, MU__LIMITS__INIT);
-	return mu_limit_field_parse(&mu_limit_fields[w->limit], text, &m->cli->arena, *l, err);
+	if (field->kind != MU_LIMIT_IS_TRES)
+		return mu_limit_field_parse(field, text, &m->cli->arena, *l, err);
+	char **items = cli_split(&m->cli->arena, text, &count);
+
+	for (size_t i = 0; i < count && !rc; i++)
+		rc = set_tres(m, field, items[i], old, *l, err);
+	return rc;
 }
 
 Mu__Limits *mgr_limits_cleared(struct mgr *m, const Mu__Limits *old)
@@ -169,7 +217,7 @@ Mu__Limits *mgr_limits_cleared(struct mgr *m, const Mu__Limits *old)
 			if (mu_limit_fields[i].kind == MU_LIMIT_IS_TRES)
 				w.tres =
 				    MU_LIMIT_AT(Mu__TresCount **, old, mu_limit_fields[i].value)[k]->name;
-			(void)mgr_limit_set(m, &l, &w, NULL);
+			(void)mgr_limit_set(m, &l, NULL, &w, NULL);
 		}
 	}
 	return l;

@@ -619,6 +619,8 @@ int mgr_read(struct mgr *m, char **words, size_t n)
 
 		if (strcasecmp(words[i], "clean") == 0)
 			l.clean = true;
+		else if (strncasecmp(words[i], "clean=", 6) == 0)
+			return mgr_refuse(m->cli, " %s is not supported; use clean, and delete the other records", words[i]);
 		else if (!words[i][k] || strncasecmp(words[i], "file", k) == 0)
 			l.file = words[i][k] ? words[i] + k + 1 : words[i];
 		else if (strncasecmp(words[i], "cluster", k) == 0)

@@ -183,7 +183,7 @@ static int assoc_word(struct mgr *m, Mu__AssocPut *p, const struct mgr_assoc *ol
 			   ? 0
 			   : mu_fail(err, MU_EINVAL, "Raw usage can only be set to 0 (zero)");
 	case F_LIMIT:
-		return mgr_limit_set(m, &p->limits, w, err);
+		return mgr_limit_set(m, &p->limits, old ? old->row->limits : NULL, w, err);
 	default:
 		return 0;
 	}
@@ -331,7 +331,7 @@ static int qos_word(struct mgr *m, Mu__QosPut *p, const struct mgr_word *w, stru
 		p->usage_sec = (uint64_t)n;
 		return rc;
 	case F_LIMIT:
-		return mgr_limit_set(m, &p->limits, w, err);
+		return mgr_limit_set(m, &p->limits, mgr_qos(m, p->name) ? mgr_qos(m, p->name)->limits : NULL, w, err);
 	default:
 		return 0;
 	}
