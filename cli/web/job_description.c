@@ -397,8 +397,8 @@ static int check_owner(struct web_request *r, const json_t *job)
 
 	if (user && strcmp(user, r->user) != 0 && (cli_user_id(user, &id, NULL) || id != r->caller.uid))
 		return mu_fail(&r->err, MU_EPERM,
-			       "user_id is %s, but the job would belong to %s; to submit for another "
-			       "user, set the header X-SLURM-USER-NAME",
+			       "user_id is %s, but the job would belong to %s; only root and SlurmUser can name "
+			       "another user, who must be the same in all components and in X-SLURM-USER-NAME",
 			       user, r->user);
 	if (group && (cli_group_id(group, &id, NULL) || id != r->caller.gid))
 		return mu_fail(&r->err, MU_EPERM,

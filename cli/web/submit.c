@@ -8,9 +8,11 @@
 
 #include "cli/args/option.h"
 #include "cli/client/ask.h"
+#include "cli/client/people.h"
 #include "cli/submit/het.h"
 #include "cli/submit/spec.h"
 #include "cli/web/job_description.h"
+#include "cli/web/upstream.h"
 #include "proto/value/spank_env.h"
 
 enum { ENVIRONMENT_MAX = 3 << 20, JOB_UMASK = 022 };
@@ -129,6 +131,29 @@ static int add_component(struct submission *s, json_t *job)
 	return cli_check_clusters(&r->cli, args, &r->err);
 }
 
+/* For root and SlurmUser, user_id acts as the header X-SLURM-USER-NAME does. The controllers check the right. */
+static int act_as_owner(struct web_request *r, const json_t *job)
+{
+	const char *user = NULL;
+	uint32_t uid = 0;
+
+	if (web_body_text(r, job, "user_id", WEB_STRING, &user))
+		return r->err.code;
+	if (!user || !*user || !r->is_superuser)
+		return 0;
+	if (!cli_user_id(user, &uid, NULL)) {
+		if (uid == r->caller.uid)
+			return 0;
+		user = cli_user_name(&r->arena, uid);
+	}
+	int code = web_upstream_authenticate(r, r->caller.token, user);
+
+	if (code != MU_EAUTH)
+		return code;
+	mu_wrap(&r->err, "Invalid user_id");
+	return r->err.code = MU_EINVAL;
+}
+
 static int read_components(struct submission *s, json_t *body)
 {
 	struct web_request *r = s->request;
@@ -143,6 +168,8 @@ static int read_components(struct submission *s, json_t *body)
 		return mu_fail(&r->err, MU_EINVAL, "The body has both job and %s; give only one of them",
 			       s->list);
 	s->first = json_array_size(jobs) ? json_array_get(jobs, 0) : job;
+	if (act_as_owner(r, s->first))
+		return r->err.code;
 	if (!json_array_size(jobs))
 		code = add_component(s, job);
 	for (size_t i = 0; !code && i < json_array_size(jobs); i++)
