@@ -24,6 +24,9 @@ static const char USAGE[] = "Usage: sackd [OPTIONS...]\n"
 			    "  --conf-server HOST[:PORT][,...]\n"
 			    "                   controllers to fetch it from, in this order\n"
 			    "  --authinfo TEXT  AuthInfo for the first request, as in socket=PATH\n"
+			    "  --disable-reconfig\n"
+			    "                   fetch it once, and do not follow changes\n"
+			    "  --port PORT      ignored: sackd listens on no port\n"
 			    "  -D, --systemd    run in the foreground\n"
 			    "  -f FILE          this host has its own configuration; fetch nothing\n"
 			    "  -v               log more detail\n"
@@ -34,7 +37,7 @@ static const char USAGE[] = "Usage: sackd [OPTIONS...]\n"
 
 struct sackd {
 	const char *servers, *file;
-	bool foreground, verbose;
+	bool foreground, verbose, fetches_once;
 	uint64_t written_pos; /* log position of the cached configuration; 0: write the next one */
 	int last_error;
 };
@@ -42,9 +45,11 @@ struct sackd {
 /* Returns CONTINUE or an exit code. */
 static int read_options(struct sackd *s, int argc, char **argv)
 {
-	enum { CONF_SERVER = 256, AUTHINFO };
+	enum { CONF_SERVER = 256, AUTHINFO, DISABLE_RECONFIG, PORT };
 	static const struct option longs[] = {{"conf-server", required_argument, NULL, CONF_SERVER},
 					      {"authinfo", required_argument, NULL, AUTHINFO},
+					      {"disable-reconfig", no_argument, NULL, DISABLE_RECONFIG},
+					      {"port", required_argument, NULL, PORT},
 					      {"systemd", no_argument, NULL, 'D'},
 					      {"help", no_argument, NULL, 'h'},
 					      {"version", no_argument, NULL, 'V'},
@@ -55,6 +60,10 @@ static int read_options(struct sackd *s, int argc, char **argv)
 			s->servers = optarg;
 		} else if (option == AUTHINFO) {
 			auth_munge_info(optarg);
+		} else if (option == DISABLE_RECONFIG) {
+			s->fetches_once = true;
+		} else if (option == PORT) {
+			continue; /* The controllers do not call sackd. */
 		} else if (option == 'f') {
 			s->file = optarg;
 		} else if (option == 'D' || option == 'v') {
@@ -120,7 +129,8 @@ static int refresh(struct sackd *s, struct mu_err *err)
 static void refresh_and_report(struct sackd *s)
 {
 	struct mu_err err = {0};
-	int rc = s->servers ? refresh(s, &err) : 0;
+	bool is_done = s->fetches_once && s->written_pos;
+	int rc = s->servers && !is_done ? refresh(s, &err) : 0;
 	bool unreachable = client_is_unreachable(rc);
 
 	if (rc && !unreachable && daemon_is_starting() && !s->foreground)
