@@ -63,7 +63,7 @@ static const char *const state_words[] = {
     "idle", "inval", "maint", "mix", "mixed", "no_respond", "npc", "perfctrs",
     "planned", "plnd", "power_down", "powering_down", "powered_down", "powering_up", "power_up", "reboot",
     "reboot_requested", "reboot_issued", "resv", "reserved", "unk", "unknown", "blocked", "reboot^",
-    "suspect",
+    "suspect", "external",
 };
 
 static bool known_state(const char *w)
@@ -131,20 +131,22 @@ static bool in_state(const Mu__NodeRow *n, const char *w)
 	return false;
 }
 
-/* "idle,mix" or "drain&idle". */
+/* "idle,mix" or "drain&idle", also with + for &. A ~ negates a state. */
 static bool state_wanted(const struct sinfo *s, const Mu__NodeRow *n)
 {
 	const char *states = cli_args_value(s->args, OPT_list_states);
-	bool all = states && strchr(states, '&') != NULL;
+	bool all = states && strpbrk(states, "&+") != NULL;
 	char word[32];
 
 	if (!states)
 		return true;
 	for (const char *p = states; *p;) {
-		size_t len = strcspn(p, ",&");
+		size_t len = strcspn(p, ",&+");
 
 		snprintf(word, sizeof word, "%.*s", (int)len, p);
-		if (len && in_state(n, word) != all)
+		bool matches = *word == '~' ? !in_state(n, word + 1) : in_state(n, word);
+
+		if (len && matches != all)
 			return !all;
 		p += len + (p[len] != 0);
 	}
@@ -156,10 +158,10 @@ static int check_states(const char *states, struct mu_err *err)
 	char word[32];
 
 	for (const char *p = states; *p;) {
-		size_t len = strcspn(p, ",&");
+		size_t len = strcspn(p, ",&+");
 
 		snprintf(word, sizeof word, "%.*s", (int)len, p);
-		if (len && !known_state(word))
+		if (len && !known_state(*word == '~' ? word + 1 : word))
 			return mu_fail(err, MU_EINVAL,
 				       "Bad state string: \"%.*s\"\nValid node states include: alloc, "
 				       "completing, down, drain, drained, draining, fail, future, idle, "
