@@ -59,6 +59,13 @@ static int too_many(const struct scontrol *s)
 	return 1;
 }
 
+static int refuse_action(const struct scontrol *s, const char *word)
+{
+	cli_error(s->cli, "%s is not supported, because Muster has no PowerAction; omit it to run the configured program",
+		  word);
+	return 1;
+}
+
 int scontrol_reboot(struct scontrol *s, char **words, size_t count)
 {
 	Mu__NodeUpdate u = MU__NODE_UPDATE__INIT;
@@ -68,6 +75,12 @@ int scontrol_reboot(struct scontrol *s, char **words, size_t count)
 	for (size_t i = 0; i < count; i++) {
 		const char *next = value_of(words[i], "nextstate");
 
+		if (value_of(words[i], "action"))
+			return refuse_action(s, words[i]);
+		if (strcasecmp(words[i], "FORCE") == 0 && count > 1) {
+			cli_error(s->cli, "reboot FORCE is not supported; use reboot ASAP, and requeue the nodes' jobs");
+			return 1;
+		}
 		if (next && strcasecmp(next, "DOWN") != 0 && strcasecmp(next, "RESUME") != 0) {
 			cli_message(s->cli, "Invalid state: %s\nValid states: DOWN, RESUME\n", next);
 			return 1;
@@ -115,6 +128,8 @@ int scontrol_power(struct scontrol *s, char **words, size_t count)
 	for (size_t i = 1; i < count; i++) {
 		bool asap = strcasecmp(words[i], "asap") == 0, force = strcasecmp(words[i], "force") == 0;
 
+		if (value_of(words[i], "action"))
+			return refuse_action(s, words[i]);
 		if ((asap || force) && (up || i > 1)) {
 			cli_error(s->cli, "%s is valid only directly after power down", words[i]);
 			return 1;

@@ -437,6 +437,8 @@ static int set_flags(struct change *c, const char *value, char sign)
 		char how = *word == '+' || *word == '-' ? *word++ : sign;
 		uint64_t flag = mu_resv_flag_parse(word, more ? (size_t)(more - word) : strlen(word));
 
+		if (strcasecmp(word, "FORCE_START") == 0) /* A start in the past needs no flag here. */
+			continue;
 		if (strcasecmp(word, "LICENSE_ONLY") == 0)
 			flag = RESV_FLAG_ANY_NODES;
 		if (strcasecmp(word, "MAINTENANCE") == 0)
@@ -672,6 +674,8 @@ static int set_key(struct change *c, const char *key, const char *value, char si
 		r->comment = (char *)value;
 		return 0;
 	}
+	if (is(key, "QOS", 3) || is(key, "AllowedPartitions", 3))
+		return mu_fail(c->err, MU_EDISABLED, "%s is not supported in a reservation; use Users, Groups or Accounts.", key);
 	if (is(key, "BurstBuffer", 1) || is(key, "Watts", 1))
 		return mu_fail(c->err, MU_EDISABLED, "%s is not supported in a reservation.", key);
 	return mu_fail(c->err, MU_EINVAL, "Unknown parameter %s.", c->word);
