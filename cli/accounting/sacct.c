@@ -10,6 +10,7 @@
 #include "cli/accounting/sacct.h"
 #include "cli/accounting/step_pauses.h"
 #include "cli/client/active_config.h"
+#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/client/message.h"
@@ -23,6 +24,7 @@
 #include "cli/format/model.h"
 #include "cli/args/option.h"
 #include "cli/client/safe_text.h"
+#include "cli/format/sluid.h"
 #include "cli/submit/spec.h"
 #include "proto/base/map.h"
 #include "proto/value/states.h"
@@ -183,6 +185,14 @@ static bool row_wanted(const struct sacct *s, const Mu__JobRow *job, const Mu__S
 		if (cli_id_names(id, job) && (!id->has_step || (step && step->step == id->step)))
 			return true;
 	}
+	return false;
+}
+
+static bool is_named_by_sluid(const struct sacct *s, const Mu__JobRow *job)
+{
+	for (size_t i = 0; i < s->ids; i++)
+		if (s->id[i].has_run && cli_id_names(&s->id[i], job))
+			return true;
 	return false;
 }
 
@@ -420,6 +430,8 @@ static int list(struct sacct *s)
 		qsort(rows, count, sizeof *rows, compare_rows);
 	if (count && (shows(s, "AllocTRES") || shows(s, "ReqTRES")))
 		s->tracked_tres = cli_tracked_tres(s->cli);
+	if ((shows(s, "Timelimit") || shows(s, "TimelimitRaw")) && !cli_predates(s->cli, SCH_LEVEL_NEWER_OUTPUT))
+		s->cell_flags |= CELL_STEP_LIMITS;
 	s->cli->gathers_energy = count && (json || cli_acct_shows_energy(&s->format)) && cli_gathers_energy(s->cli);
 	if (json) {
 		model = cli_model_list_as(s->cli, "jobs", "job_records_reply");
@@ -434,7 +446,8 @@ static int list(struct sacct *s)
 		/* Without -D a job's last attempt is shown. */
 		if (!s->duplicates && next && next->job && next->job->id == row->job->id &&
 		    next->job->run_base == row->job->run_base &&
-		    (s->query.duplicates || next->job->attempt > row->job->attempt))
+		    (s->query.duplicates || next->job->attempt > row->job->attempt) &&
+		    !is_named_by_sluid(s, row->job))
 			continue;
 		row->job = cli_job_named(&s->cli->arena, row->job, s->id, s->ids);
 		if (!row->job || beside_named(s, row->job))
@@ -522,8 +535,10 @@ static int read_ids(struct sacct *s, const char *text, struct mu_err *err)
 		memcpy(more, s->id, s->ids * sizeof *more);
 	s->id = more;
 	for (size_t i = 0; i < count; i++) {
-		if (cli_job_id_parse(&s->cli->arena, words[i], &s->id[s->ids], NULL))
+		if (cli_job_id_or_sluid(&s->cli->arena, words[i], &s->id[s->ids], NULL))
 			return mu_fail(err, MU_EINVAL, "Invalid job id specified: %s", words[i]);
+		if (s->id[s->ids].has_run)
+			s->query.has_duplicates = s->query.duplicates = 1;
 		cli_filter_id(s->cli, &s->query, &s->id[s->ids++]);
 	}
 	return 0;

@@ -8,6 +8,7 @@
 #include "cli/client/people.h"
 #include "cli/format/column.h"
 #include "cli/args/filter.h"
+#include "cli/format/sluid.h"
 #include "proto/value/array.h"
 #include "proto/value/pattern.h"
 #include "proto/value/states.h"
@@ -112,6 +113,22 @@ const char *cli_job_id_text(struct mu_arena *arena, const struct cli_job_id *id)
 	return mu_arena_printf(arena, strpbrk(id->tasks, ",-") ? "%u_[%s]" : "%u_%s", id->job, id->tasks);
 }
 
+struct cli_job_id cli_job_id_of(struct mu_arena *arena, const Mu__JobRow *j)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+	struct mu_tasks tasks = {0};
+	struct mu_runs runs = {0};
+
+	if (j->has_array_task)
+		cli_put_number(&list, j->array_task);
+	else if (several(j, &tasks, &runs))
+		mu_runs_print(&runs, &tasks, 0, &list);
+	mu_runs_free(&runs);
+	mu_tasks_free(&tasks);
+	return (struct cli_job_id){
+	    .job = cli_job_family(j), .has_task = list.len > 0, .tasks = mu_arena_strdup(arena, (char *)list.data)};
+}
+
 bool cli_job_is_finished(const Mu__JobRow *j)
 {
 	return mu_job_state_ended(j->state) || (j->state == JOB_COMPLETING && !j->requeue_after);
@@ -181,6 +198,8 @@ static bool lists(const char *text, uint32_t task)
 /* J by its own number, by its array's, or by that of its heterogeneous job. */
 static bool same_job(const struct cli_job_id *id, const Mu__JobRow *j)
 {
+	if (id->has_run)
+		return id->job == j->id && id->run == cli_job_run(j);
 	if (id->has_component)
 		return id->job == j->het_job && id->component == j->het_offset;
 	if (id->has_task)

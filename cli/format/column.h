@@ -26,6 +26,7 @@ struct cli_group {
 /* Added to RET: allocated, idle, other, all of them. */
 void cli_group_nodes(const struct cli_group *g, size_t ret[4]);
 const char *cli_partition_exclusive(const Mu__PartitionConf *p); /* NO, NODE, USER or TOPO */
+void cli_partition_node_sets(const Mu__PartitionConf *p, struct mu_buf *out); /* the words of Nodes= that are no nodes */
 void cli_group_cpus(const struct cli_group *g, size_t ret[4]);
 
 enum cli_cell_flags {

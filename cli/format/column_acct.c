@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "cli/client/people.h"
 #include "cli/format/array.h"
@@ -11,6 +12,8 @@
 #include "cli/format/imported.h"
 #include "cli/format/job_field.h"
 #include "cli/format/job_value.h"
+#include "cli/format/sluid.h"
+#include "cli/format/step_files.h"
 #include "proto/base/map.h"
 #include "proto/layout/layout.h"
 #include "proto/schema/import_limits.h"
@@ -244,21 +247,58 @@ GET(db_index)
 	mu_buf_printf(out, "%" PRIu64, c->job->submit_pos);
 }
 
-/* The number of the run and the job ID, in Crockford's base 32. */
 GET(sluid)
 {
-	uint64_t run = c->job->imported ? c->job->attempt : c->job->run_base + c->job->restarts;
-	uint64_t number = run << 32 | c->job->id;
-
-	text(out, "s");
-	for (int shift = 60; shift >= 0; shift -= 5)
-		mu_buf_printf(out, "%c", "0123456789ABCDEFGHJKMNPQRSTVWXYZ"[number >> shift & 31]);
+	text(out, cli_job_sluid(c->job).text);
 }
 
 static void put_job_only(const struct cli_cell *c, struct mu_buf *out, uint64_t value)
 {
 	if (!is_step(c))
 		mu_buf_printf(out, "%" PRIu64, value);
+}
+
+GET(segment)
+{
+	put_job_only(c, out, SPEC->segment);
+}
+
+GET(exclusive)
+{
+	text(out, is_step(c) ? "" : job_exclusive(c->job));
+}
+
+GET(oversubscribe)
+{
+	text(out, is_step(c) ? "" : job_oversubscribe_mode(c->job));
+}
+
+GET(requested_reservation)
+{
+	text(out, is_step(c) ? "" : SPEC->reservation);
+}
+
+static void put_file(const struct cli_cell *c, enum cli_job_field field, int fd, struct mu_buf *out)
+{
+	if (is_step(c))
+		cli_step_file_path(c->job, c->step, fd, out);
+	else
+		cli_job_field_print(field, c, out);
+}
+
+GET(std_in)
+{
+	put_file(c, JOB_FIELD_std_in, STDIN_FILENO, out);
+}
+
+GET(std_out)
+{
+	put_file(c, JOB_FIELD_std_out, STDOUT_FILENO, out);
+}
+
+GET(std_err)
+{
+	put_file(c, JOB_FIELD_std_err, STDERR_FILENO, out);
 }
 
 GET(priority)
@@ -760,9 +800,12 @@ static void put_time_limit(const struct cli_cell *c, struct mu_buf *out, bool mi
 {
 	int64_t sec = c->job->time_limit_sec ? c->job->time_limit_sec : SPEC->time_limit_sec;
 
-	if (is_step(c))
-		return;
-	bool has_limit = SPEC->has_time_limit_sec || (SPEC->requested && SPEC->requested->default_time);
+	if (is_step(c)) {
+		sec = c->step->time_limit_sec;
+		if (sec <= 0 || !(c->flags & CELL_STEP_LIMITS))
+			return;
+	}
+	bool has_limit = is_step(c) || SPEC->has_time_limit_sec || (SPEC->requested && SPEC->requested->default_time);
 
 	if (!has_limit && (!c->job->start_usec || c->job->imported))
 		mu_buf_str(out, "Partition_Limit");
@@ -802,7 +845,11 @@ const struct cli_columns cli_acct_columns = {acct_columns, sizeof acct_columns /
 
 static int by_column_name(const void *a, const void *b)
 {
-	return strcasecmp(((const struct cli_column *)a)->name, ((const struct cli_column *)b)->name);
+	const struct cli_column *x = a, *y = b;
+
+	if ((x->flags & COL_LAST) != (y->flags & COL_LAST))
+		return x->flags & COL_LAST ? 1 : -1;
+	return strcasecmp(x->name, y->name);
 }
 
 struct cli_columns cli_acct_columns_sorted(struct mu_arena *arena)

@@ -2,6 +2,7 @@
  * group differ in a number and -e was not asked, the least is shown with a "+". */
 #include <inttypes.h>
 #include <string.h>
+#include <strings.h>
 
 #include "cli/client/people.h"
 #include "cli/format/column.h"
@@ -403,6 +404,36 @@ GET(groups)
 		mu_buf_printf(out, "%s%s", i ? "," : "", p->allow_groups[i]);
 	if (!p->n_allow_groups)
 		mu_buf_str(out, "all");
+}
+
+void cli_partition_node_sets(const Mu__PartitionConf *p, struct mu_buf *out)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	MU_CLEANUP(mu_map_clear) struct mu_map members = {0};
+	size_t count, sets = 0;
+	char **names;
+
+	if (!p->nodes || mu_hostlist_expand(p->nodes, 1 << 20, &arena, &names, &count, NULL))
+		return;
+	for (size_t i = 0; strcasecmp(p->nodes, "ALL") != 0 && i < p->n_node; i++)
+		mu_map_put_str(&members, p->node[i], p->node[i]);
+	for (size_t i = 0; i < count; i++)
+		if (!mu_map_get_str(&members, names[i]))
+			mu_buf_printf(out, "%s%s", sets++ ? "," : "", names[i]);
+}
+
+const char *cli_partition_exclusive(const Mu__PartitionConf *p)
+{
+	if (mu_partition_ExclusiveTopo(p))
+		return "TOPO";
+	if (p->exclusive_user)
+		return "USER";
+	return p->oversubscribe && strcmp(p->oversubscribe, "EXCLUSIVE") == 0 ? "NODE" : "NO";
+}
+
+GET(exclusive)
+{
+	mu_buf_str(out, cli_partition_exclusive(part_of(c)));
 }
 
 GET(oversubscribe)

@@ -1,10 +1,13 @@
 /* cli/format/column_step.c: the columns of squeue --steps. Each getter is that of a row of proto/value/columns.def. */
 #include <inttypes.h>
+#include <unistd.h>
 
 #include "cli/client/people.h"
 #include "cli/format/array.h"
 #include "cli/format/column.h"
 #include "cli/format/job_request.h"
+#include "cli/format/sluid.h"
+#include "cli/format/step_files.h"
 #include "proto/layout/layout.h"
 #include "proto/value/states.h"
 
@@ -142,6 +145,26 @@ GET(cpu_freq)
 
 	mu_buf_printf(out, "%s-%s:%s", *freq.min ? freq.min : unset, *freq.max ? freq.max : unset,
 		      *freq.governor ? freq.governor : unset);
+}
+
+GET(sluid)
+{
+	mu_buf_str(out, cli_job_sluid(c->job).text);
+}
+
+GET(std_in)
+{
+	cli_step_file_path(c->job, c->step, STDIN_FILENO, out);
+}
+
+GET(std_out)
+{
+	cli_step_file_path(c->job, c->step, STDOUT_FILENO, out);
+}
+
+GET(std_err)
+{
+	cli_step_file_path(c->job, c->step, STDERR_FILENO, out);
 }
 
 static const struct cli_column columns[] = {

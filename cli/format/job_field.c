@@ -8,6 +8,7 @@
 #include "cli/format/array.h"
 #include "cli/format/job_request.h"
 #include "cli/format/job_value.h"
+#include "cli/format/sluid.h"
 #include "proto/value/states.h"
 
 enum type {

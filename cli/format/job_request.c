@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <strings.h>
 
 static void put_gres(const Mu__GresAsk *gres, char separator, size_t from, struct mu_buf *out)
 {
@@ -168,6 +169,21 @@ struct cli_cpu_freq cli_cpu_freq_parse(const char *text)
 	else if (!dash && *freq.max) /* Only this governor holds one frequency. */
 		snprintf(freq.governor, sizeof freq.governor, "UserSpace");
 	return freq;
+}
+
+int64_t cli_cpu_governor_number(const char *text)
+{
+	static const struct {
+		const char *name;
+		int64_t number;
+	} governors[] = {{"Conservative", 0x88000000}, {"OnDemand", 0x84000000}, {"Performance", 0x82000000},
+			 {"PowerSave", 0x81000000}, {"UserSpace", 0x80800000}, {"SchedUtil", 0x80400000}};
+	struct cli_cpu_freq freq = cli_cpu_freq_parse(text);
+
+	for (size_t i = 0; i < sizeof governors / sizeof *governors; i++)
+		if (strcasecmp(freq.governor, governors[i].name) == 0)
+			return governors[i].number;
+	return 0;
 }
 
 void cli_put_cpu_freq(const char *text, struct mu_buf *out)

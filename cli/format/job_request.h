@@ -24,6 +24,8 @@ struct cli_cpu_freq {
 	char min[32], max[32], governor[32];
 };
 struct cli_cpu_freq cli_cpu_freq_parse(const char *text); /* TEXT may be NULL */
+/* The number that Slurm's JSON gives to the governor in TEXT, or 0. */
+int64_t cli_cpu_governor_number(const char *text);
 /* "CPU_min_freq=Low CPU_max_freq=High Governor=Performance" */
 void cli_put_cpu_freq(const char *text, struct mu_buf *out);
 

@@ -10,6 +10,7 @@
 #include "proto/layout/request.h"
 #include "proto/schema/released_text.h"
 #include "proto/value/depend.h"
+#include "proto/value/sharing.h"
 #include "proto/value/states.h"
 #include "proto/value/tres.h"
 #include "proto/value/spec_hints.h"
@@ -375,6 +376,30 @@ const char *job_qos_shown(const Mu__JobRow *job)
 	return job->state == JOB_PENDING && asked && strchr(asked, ',') ? asked : job->qos;
 }
 
+static bool has_whole_nodes(const Mu__JobRow *job)
+{
+	const Mu__JobSpec *spec = cli_job_spec(job);
+
+	if (spec->exclusive)
+		return true;
+	return job->n_alloc ? job->run_whole_nodes : spec->requested && spec->requested->whole_nodes;
+}
+
+const char *job_exclusive(const Mu__JobRow *job)
+{
+	Mu__JobSpec spec = mu_spec_from_hints(cli_job_spec(job));
+
+	spec.exclusive = has_whole_nodes(job);
+	return mu_exclusive_name(&spec);
+}
+
+const char *job_oversubscribe_mode(const Mu__JobRow *job)
+{
+	if (has_whole_nodes(job))
+		return "NO";
+	return cli_job_spec(job)->oversubscribe ? "YES" : "OK";
+}
+
 const char *job_oversubscribe(const Mu__JobRow *job)
 {
 	const Mu__JobSpec *spec = cli_job_spec(job);
@@ -382,10 +407,7 @@ const char *job_oversubscribe(const Mu__JobRow *job)
 	for (size_t i = 0; i < job->n_alloc; i++)
 		if (job->alloc[i]->share && *job->alloc[i]->share)
 			return "YES";
-	bool by_partition =
-	    job->n_alloc ? job->run_whole_nodes : spec->requested && spec->requested->whole_nodes;
-
-	if (spec->exclusive || by_partition)
+	if (has_whole_nodes(job))
 		return "NO";
 	if (spec->exclusive_user)
 		return "USER";

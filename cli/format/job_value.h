@@ -74,6 +74,9 @@ void job_put_gres_allocated(const Mu__JobRow *job, const char *none, struct mu_b
 void job_put_per_gpu(uint64_t count, uint64_t by_default, struct mu_buf *out);
 const char *job_qos_shown(const Mu__JobRow *job); /* of a pending job, its whole list */
 const char *job_oversubscribe(const Mu__JobRow *job);
+/* Slurm 26.05 splits that into NO, NODE, USER or TOPO, and YES, NO or OK. */
+const char *job_exclusive(const Mu__JobRow *job);
+const char *job_oversubscribe_mode(const Mu__JobRow *job);
 const char *job_borrowing(const Mu__JobRow *job); /* "yes", "no", or NULL if quotas do not apply */
 /* Under IdleGpuTime: "warned", "preemptible", "preempted", "reported", or NULL without a mark. */
 const char *job_idle_gpu_mark(const Mu__JobRow *job);

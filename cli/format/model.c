@@ -61,6 +61,7 @@ static void put_meta(struct mu_json *j, struct cli *c)
 void cli_model_begin_as(struct cli *c, struct cli_model *m, const char *schema)
 {
 	struct mu_json *j = &m->json;
+	const char *style = getenv("SLURM_JSON");
 
 	if (c->result && c->result->schema)
 		schema = c->result->schema;
@@ -71,7 +72,7 @@ void cli_model_begin_as(struct cli *c, struct cli_model *m, const char *schema)
 	j->out = &m->out;
 	j->yaml = c->yaml;
 	j->bare_values = c->bare_values;
-	j->compact = c->result != NULL;
+	j->compact = c->result != NULL || (!c->yaml && style && cli_in_list(style, "compact"));
 	m->cli = c;
 	json_object(j, NULL);
 	json_object(j, "meta");

@@ -55,7 +55,7 @@ void cli_model_partition(struct mu_json *j, const struct cli *c, const Mu__Parti
 struct cli_group;
 void cli_model_group(struct mu_json *j, const struct cli *c, const struct cli_group *group,
 		     const char *partition_tres);
-void cli_model_step(struct mu_json *j, const Mu__StepRow *step, bool gathers_energy);
+void cli_model_step(struct mu_json *j, const Mu__JobRow *job, const Mu__StepRow *step, bool gathers_energy);
 void cli_model_history(struct mu_json *j, struct cli *c, const Mu__HistRow *row);
 
 #endif

@@ -10,6 +10,8 @@
 #include "cli/format/job_value.h"
 #include "cli/format/model.h"
 #include "cli/format/model_parts.h"
+#include "cli/format/sluid.h"
+#include "cli/format/step_files.h"
 #include "proto/value/gpu_usage.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/spec_hints.h"
@@ -212,7 +214,26 @@ static void put_files(struct mu_json *j, const Mu__JobRow *job)
 	put_file(j, "stderr", "stderr_expanded", job, spec->std_err, "");
 }
 
-/* C and JOB may be NULL. Frequency is not measured. */
+static void put_step_files(struct mu_json *j, const Mu__JobRow *job, const Mu__StepRow *step)
+{
+	static const char *const names[][2] = {
+	    {"stdin", "stdin_expanded"}, {"stdout", "stdout_expanded"}, {"stderr", "stderr_expanded"}};
+
+	if (step->step == MU_STEP_BATCH) {
+		put_files(j, job);
+		return;
+	}
+	for (int fd = 0; fd < 3; fd++) {
+		MU_CLEANUP(mu_buf_free) struct mu_buf pattern = {0}, path = {0};
+
+		cli_step_file_pattern(step, fd, &pattern);
+		cli_step_file_path(job, step, fd, &path);
+		with(j, names[fd][0], &pattern);
+		with(j, names[fd][1], &path);
+	}
+}
+
+/* C may be NULL. Frequency is not measured. */
 static void put_step(struct mu_json *j, struct cli *c, const Mu__JobRow *job, const Mu__StepRow *step,
 		     int64_t suspended_sec, bool gathers_energy)
 {
@@ -238,17 +259,17 @@ static void put_step(struct mu_json *j, struct cli *c, const Mu__JobRow *job, co
 	cli_model_step_state(j, step);
 	json_object(j, "step");
 	cli_model_step_name(j, step);
-	if (!json_is_omitted(j, "stdout")) /* Only the files of the batch step are recorded. */
-		put_files(j, job && step->step == MU_STEP_BATCH ? job : &(Mu__JobRow)MU__JOB_ROW__INIT);
+	if (!json_is_omitted(j, "stdout"))
+		put_step_files(j, job, step);
 	json_object_end(j);
 	json_text(j, "submit_line", step->submit_line);
 	put_step_nodes(j, step, &arena);
 	json_object_end(j);
 }
 
-void cli_model_step(struct mu_json *j, const Mu__StepRow *step, bool gathers_energy)
+void cli_model_step(struct mu_json *j, const Mu__JobRow *job, const Mu__StepRow *step, bool gathers_energy)
 {
-	put_step(j, NULL, NULL, step, 0, gathers_energy);
+	put_step(j, NULL, job, step, 0, gathers_energy);
 }
 
 /* ---- jobs ---- */
@@ -374,22 +395,6 @@ static void put_resources(struct mu_json *j, struct cli *c, const Mu__JobRow *jo
 	with(j, "used_gres", &text);
 }
 
-static const char *exclusive_mode(const Mu__JobSpec *spec)
-{
-	if (spec->exclusive)
-		return "NODE";
-	if (spec->exclusive_user)
-		return "USER";
-	return mu_spec_from_hints(spec).exclusive_topo ? "TOPO" : "NO";
-}
-
-static const char *oversubscribe_mode(const Mu__JobSpec *spec)
-{
-	if (spec->exclusive)
-		return "NO";
-	return spec->oversubscribe ? "YES" : "OK";
-}
-
 static void put_submission(struct mu_json *j, const Mu__JobRow *job)
 {
 	const Mu__JobSpec *spec = cli_job_spec(job);
@@ -399,13 +404,11 @@ static void put_submission(struct mu_json *j, const Mu__JobRow *job)
 	json_text(j, "administrator", spec->admin_comment);
 	json_text(j, "system", job->system_comment);
 	json_object_end(j);
-	json_text(j, "submit_line", spec->submit_line);
 	put_files(j, job);
-	json_number(j, "segment_size", spec->segment);
-	json_text(j, "exclusive", exclusive_mode(spec));
-	json_text(j, "oversubscribe", oversubscribe_mode(spec));
-	json_text(j, "sluid", "");
-	json_text(j, "original_sluid", "");
+	json_text(j, "exclusive", job_exclusive(job));
+	json_text(j, "oversubscribe", job_oversubscribe_mode(job));
+	json_text(j, "sluid", cli_job_sluid(job).text);
+	json_text(j, "original_sluid", cli_job_sluid(job).text);
 }
 
 void cli_model_history(struct mu_json *j, struct cli *c, const Mu__HistRow *row)

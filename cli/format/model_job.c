@@ -2,18 +2,25 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "cli/args/filter.h"
 #include "cli/args/option.h"
 #include "cli/client/adopted.h"
+#include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/client/conf.h"
 #include "cli/format/array.h"
 #include "cli/format/derived.h"
 #include "cli/format/job_field.h"
+#include "cli/format/job_request.h"
 #include "cli/format/job_value.h"
 #include "cli/format/model.h"
 #include "cli/format/model_parts.h"
 #include "cli/format/model_schema.h"
+#include "cli/format/sluid.h"
 #include "proto/base/bits.h"
+#include "proto/value/spec_hints.h"
+
+enum { NAMED_JOBS_MAX = 1000 }; /* For more jobs, a query asks for all. */
 
 /* One member that is being written. */
 struct member {
@@ -356,23 +363,18 @@ static const struct {
 static void put_other_members(struct mu_json *j, const Mu__JobRow *job)
 {
 	json_number(j, "required_switches", cli_job_spec(job)->switches);
-	some(j, "cpu_frequency_governor", 0);
+	some(j, "cpu_frequency_governor", cli_cpu_governor_number(mu_spec_hint(cli_job_spec(job), "cpu-freq")));
 	cli_model_words(j, "job_size_str", "");
-	cli_model_words(j, "priority_by_partition", "");
 	cli_model_words(j, "show_flags", "");
 	json_object(j, "power");
 	cli_model_words(j, "flags", "");
 	json_object_end(j);
-	json_text(j, "licenses_allocated", allocated_nodes(job) ? cli_job_spec(job)->licenses : NULL);
-	json_number(j, "segment_size", cli_job_spec(job)->segment);
-	json_text(j, "submit_line", cli_job_spec(job)->submit_line);
 	json_object(j, "step_id");
-	json_text(j, "sluid", "");
+	json_text(j, "sluid", cli_job_sluid(job).text);
 	some(j, "job_id", job->id);
 	some(j, "step_het_component", 0);
 	json_text(j, "step_id", "");
 	json_object_end(j);
-	json_text(j, "container_type", "");
 	json_number(j, "memory_update_delay", 0);
 	json_number(j, "memory_update_margin", 0);
 }
@@ -391,7 +393,54 @@ static void put_field(struct mu_json *j, const struct cli *c, const Mu__JobRow *
 	members[field].write(&(struct member){j, name, c, job, text, set, set ? number : 0});
 }
 
-void cli_model_job(struct mu_json *j, const struct cli *c, const Mu__JobRow *job)
+static bool waits_in_several_partitions(const Mu__JobRow *job)
+{
+	return job->state == JOB_PENDING && job->priority && cli_job_spec(job)->n_partition > 1;
+}
+
+/* RET maps "JOB PARTITION" to a PriorityRow. PrivateData may hide those. */
+static void load_priorities(struct cli *c, Mu__JobRow *const *jobs, size_t count, struct mu_map *ret)
+{
+	Mu__Query query = MU__QUERY__INIT;
+	void **rows = NULL;
+	size_t found = 0;
+
+	query.has_what = true;
+	query.what = MU__WHAT__WHAT_PRIORITY;
+	for (size_t i = 0; i < count && query.n_job <= NAMED_JOBS_MAX; i++)
+		if (waits_in_several_partitions(jobs[i]))
+			cli_filter_job(c, &query, jobs[i]->id);
+	if (!query.n_job)
+		return;
+	if (query.n_job > NAMED_JOBS_MAX)
+		query.n_job = 0;
+	if (cli_query_all(c, &query, &mu__priority_row__descriptor, &rows, &found, &(struct mu_err){0}))
+		return;
+	for (size_t i = 0; i < found; i++) {
+		Mu__PriorityRow *row = rows[i];
+
+		mu_map_put_str(ret, mu_arena_printf(&c->arena, "%u %s", row->job, row->partition), row);
+	}
+}
+
+static void put_priorities(struct mu_json *j, const Mu__JobRow *job, const struct mu_map *priorities)
+{
+	json_array(j, "priority_by_partition");
+	for (size_t i = 0; waits_in_several_partitions(job) && i < job->spec->n_partition; i++) {
+		MU_CLEANUP(mu_buf_free) struct mu_buf key = {0};
+
+		mu_buf_printf(&key, "%u %s", job->id, job->spec->partition[i]);
+		const Mu__PriorityRow *row = mu_map_get_str(priorities, (char *)key.data);
+
+		json_object(j, NULL);
+		json_text(j, "partition", job->spec->partition[i]);
+		json_number(j, "priority", row ? row->priority : job->priority);
+		json_object_end(j);
+	}
+	json_array_end(j);
+}
+
+static void put_job(struct mu_json *j, const struct cli *c, const Mu__JobRow *job, const struct mu_map *priorities)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 
@@ -404,8 +453,14 @@ void cli_model_job(struct mu_json *j, const struct cli *c, const Mu__JobRow *job
 		put_field(j, c, job, JOB_FIELD_std_out, "stdout_expanded", &text);
 		put_field(j, c, job, JOB_FIELD_std_err, "stderr_expanded", &text);
 	}
+	put_priorities(j, job, priorities);
 	put_other_members(j, job);
 	json_object_end(j);
+}
+
+void cli_model_job(struct mu_json *j, const struct cli *c, const Mu__JobRow *job)
+{
+	put_job(j, c, job, &(struct mu_map){0});
 }
 
 void cli_model_record_fields(struct mu_json *j, const struct cli *c, const Mu__JobRow *job)
@@ -465,14 +520,16 @@ int cli_model_job_states(struct cli *c, Mu__JobRow **jobs, size_t count)
 
 int cli_model_jobs(struct cli *c, Mu__JobRow **jobs, size_t count)
 {
+	MU_CLEANUP(mu_map_clear) struct mu_map priorities = {0};
 	struct cli_model m = {0};
 
+	load_priorities(c, jobs, count, &priorities);
 	cli_jobs_derive(c, jobs, count, true);
 	if (count)
 		(void)cli_model_tracked_tres(c);
 	cli_model_begin_as(c, &m, "jobs_reply");
 	json_array(&m.json, "jobs");
 	for (size_t i = 0; i < count; i++)
-		cli_model_job(&m.json, c, jobs[i]);
+		put_job(&m.json, c, jobs[i], &priorities);
 	return end_jobs(&m);
 }

@@ -300,13 +300,8 @@ static void partition_sharing_modes(struct mu_json *j, const Mu__PartitionConf *
 {
 	const char *mode = p->oversubscribe && *p->oversubscribe ? p->oversubscribe : "NO";
 	bool whole_nodes = strcmp(mode, "EXCLUSIVE") == 0;
-	const char *exclusive = whole_nodes ? "NODE" : "NO";
 
-	if (p->exclusive_user)
-		exclusive = "USER";
-	if (mu_partition_ExclusiveTopo(p))
-		exclusive = "TOPO";
-	json_text(j, "exclusive", exclusive);
+	json_text(j, "exclusive", cli_partition_exclusive(p));
 	json_text(j, "oversubscribe", whole_nodes ? "NO" : mode);
 }
 
@@ -337,7 +332,12 @@ static void put_partition(struct mu_json *j, const char *name, const struct cli 
 	json_text(j, "allowed_allocation", p->alloc_nodes);
 	json_number(j, "total", row->total_nodes);
 	json_object_end(j);
-	json_text(j, "node_sets", p->nodes && strcasecmp(p->nodes, "ALL") == 0 ? "ALL" : "");
+	bool lists_nodes = p->nodes && nodes.len && strcmp(p->nodes, (char *)nodes.data) == 0;
+
+	mu_buf_reset(&nodes);
+	if (!lists_nodes) /* sinfo repeats the partition for each group of nodes. */
+		cli_partition_node_sets(p, &nodes);
+	with(j, "node_sets", &nodes);
 	partition_seconds(j, "suspend_time", word_of(p, MU_PARTITION_EXTRA_SuspendTime));
 	json_object(j, "timeouts");
 	partition_seconds(j, "resume", word_of(p, MU_PARTITION_EXTRA_ResumeTimeout));
@@ -473,12 +473,9 @@ static void group_nodes(struct mu_json *j, const struct cli_group *g)
 		json_array(j, k == 0 ? "hostnames" : k == 1 ? "addresses" : "nodes");
 		for (size_t i = 0; i < g->count; i++) {
 			const Mu__NodeRow *row = g->node[i];
-			const char *other = !row->conf ? NULL
-					    : k == 0   ? row->conf->hostname
-					    : k == 1   ? row->conf->addr
-						       : NULL;
+			const char *const names[] = {cli_node_hostname(row), cli_node_address(row), row->name};
 
-			json_text(j, NULL, other && *other ? other : row->name);
+			json_text(j, NULL, names[k]);
 		}
 		json_array_end(j);
 	}

@@ -1,6 +1,7 @@
 /* cli/format/model_step.c: running steps as JSON or YAML, for squeue --steps and scontrol show step. */
 #include "cli/client/steps.h"
 #include "cli/format/column.h"
+#include "cli/format/job_request.h"
 #include "cli/format/model_parts.h"
 #include "proto/value/tres.h"
 
@@ -57,7 +58,7 @@ static void put_step(struct mu_json *j, struct cli *c, const Mu__JobRow *job, co
 	with(j, "reserved_ports", &ports);
 	json_number(j, cli_model_path(&p, "array.job_id"), job->array_job);
 	json_number(j, "task_id", job->has_array_task ? job->array_task : no_array_task);
-	some(j, cli_model_path(&p, "cpu.frequency.governor"), 0);
+	some(j, cli_model_path(&p, "cpu.frequency.governor"), cli_cpu_governor_number(request->cpu_freq));
 	cli_model_step_frequency(j, step);
 	json_text(j, cli_model_path(&p, "srun.host"), request->srun_host);
 	json_number(j, "pid", request->srun_pid);

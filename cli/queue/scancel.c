@@ -17,6 +17,7 @@
 #include "cli/args/option.h"
 #include "cli/client/query_fields.h"
 #include "cli/queue/scancel.h"
+#include "cli/format/sluid.h"
 #include "cli/submit/host_file.h"
 #include "proto/base/map.h"
 #include "proto/base/printable.h"
@@ -266,11 +267,54 @@ static void send_jobs(struct scancel *s, struct victims v)
 	}
 }
 
+/* A job that has ended is left to the signal's request, which reports it. */
+static bool set_admin_comment(struct scancel *s, uint32_t job, char *tasks)
+{
+	Mu__Request request = MU__REQUEST__INIT;
+	Mu__EventAsk ask = MU__EVENT_ASK__INIT;
+	Mu__Event event = MU__EVENT__INIT;
+	Mu__JobUpdate update = MU__JOB_UPDATE__INIT;
+	Mu__JobSpec spec = MU__JOB_SPEC__INIT;
+	struct mu_err err = {0};
+	Mu__Reply *reply = NULL;
+
+	spec.admin_comment = (char *)cli_args_value(s->args, OPT_admin_comment);
+	update.has_job = 1;
+	update.job = job;
+	update.tasks = tasks;
+	update.spec = &spec;
+	event.kind_case = MU__EVENT__KIND_JOB_UPDATE;
+	event.job_update = &update;
+	ask.event = &event;
+	request.ask_case = MU__REQUEST__ASK_EVENT;
+	request.event = &ask;
+	int rc = cli_ask_done(s->cli, &request, &reply, &err);
+
+	if (!rc || rc == MU_EJOBID || rc == MU_EALREADYDONE)
+		return true;
+	cli_error(s->cli, "Cannot set --admin-comment on job %u, so no job was signalled: %s", job, err.text);
+	s->exit_code = 1;
+	return false;
+}
+
+static bool set_admin_comments(struct scancel *s, const struct victims *v)
+{
+	for (size_t i = 0; i < v->count; i++)
+		if (!set_admin_comment(s, v->job[i], NULL))
+			return false;
+	for (size_t i = 0; i < v->n_some; i++)
+		if (!set_admin_comment(s, v->some[i]->job, v->some[i]->tasks))
+			return false;
+	return true;
+}
+
 /* The end of a step can end its job, and so let a job start that is to be cancelled. So the steps come last. */
 static void send_all(struct scancel *s, struct victims v)
 {
 	struct step *steps = (struct step *)s->steps.data;
 
+	if (cli_args_has(s->args, OPT_admin_comment) && !set_admin_comments(s, &v))
+		return;
 	send_jobs(s, v);
 	for (size_t i = 0; i < s->steps.len / sizeof *steps; i++)
 		send_request(s, &(struct victims){.job = &steps[i].job, .count = 1}, true, steps[i].step);
@@ -620,7 +664,7 @@ static int read_words(struct scancel *s, struct mu_err *err)
 		for (size_t k = 0; k < count; k++) {
 			struct cli_job_id id = {0};
 
-			if (cli_job_id_parse(&s->cli->arena, words[k], &id, err))
+			if (cli_job_id_or_sluid(&s->cli->arena, words[k], &id, err))
 				return err->code;
 			mu_buf_add(&ids, &id, sizeof id);
 		}
@@ -628,6 +672,25 @@ static int read_words(struct scancel *s, struct mu_err *err)
 	s->id = mu_arena_dup(&s->cli->arena, ids.data, ids.len);
 	s->ids = ids.len / sizeof *s->id;
 	return 0;
+}
+
+/* Drops the SLUIDs of runs that are over. Returns false if no ID is left: the filters alone would select other jobs. */
+static bool resolve_sluids(struct scancel *s)
+{
+	size_t given = s->ids;
+
+	s->ids = 0;
+	for (size_t i = 0; i < given; i++) {
+		struct mu_err err = {0};
+
+		if (!cli_sluid_resolve(s->cli, &s->id[i], &err)) {
+			s->id[s->ids++] = s->id[i];
+		} else if (err.code != MU_EJOBID || !s->cli->quiet) {
+			cli_error(s->cli, "%s", err.text);
+			s->exit_code = 1;
+		}
+	}
+	return s->ids || !given;
 }
 
 /* A list with a slash is the name of a file of nodes. */
@@ -724,6 +787,8 @@ static int run(struct cli *c, const struct cli_args *args, bool first)
 		}
 		return 1;
 	}
+	if (!resolve_sluids(&s))
+		return s.exit_code;
 	if (s.filtered || s.ask || names_task_step(&s)) {
 		index_ids(&s);
 		by_query(&s);

@@ -10,6 +10,7 @@
 #include "cli/format/model.h"
 #include "cli/args/option.h"
 #include "cli/queue/sprio.h"
+#include "cli/format/sluid.h"
 #include "cli/queue/unknown_fields.h"
 #include "proto/config/conf.h"
 
@@ -217,7 +218,7 @@ static int read_query(struct cli *c, const struct cli_args *args, Mu__Query *ask
 		char **ids = cli_split(&c->arena, args->given[i].value, &n);
 		for (size_t k = 0; k < n; k++) {
 			struct cli_job_id id;
-			if (cli_job_id_parse(&c->arena, ids[k], &id, err))
+			if (cli_job_id_resolve(c, ids[k], &id, err))
 				return MU_EINVAL;
 			cli_filter_id(c, ask, &id);
 		}

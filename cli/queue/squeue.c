@@ -16,6 +16,7 @@
 #include "cli/format/clusters.h"
 #include "cli/format/column.h"
 #include "cli/args/filter.h"
+#include "cli/format/sluid.h"
 #include "cli/history/forecast.h"
 #include "cli/client/steps.h"
 #include "cli/format/derived.h"
@@ -61,6 +62,8 @@ struct squeue {
 	size_t ids;
 	bool steps, start, by_partition, by_task, json;
 	bool not_mine;
+	bool by_run_time;
+	int64_t over_sec, under_sec;
 	bool hide_stopped, hide_unstopped; /* -t names only one kind of running jobs */
 	unsigned cell_flags;
 	const char *licenses, *reservation, *tracked_tres;
@@ -269,6 +272,13 @@ static int read_sort(struct squeue *q, const char *letters, struct mu_err *err)
 
 /* ---- filters that the query does not have ---- */
 
+static bool run_time_wanted(const struct squeue *q, const Mu__JobRow *j)
+{
+	int64_t sec = cli_job_elapsed_sec(j, q->cli->now_usec);
+
+	return j->state != JOB_PENDING && j->start_usec && sec > q->over_sec && sec < q->under_sec;
+}
+
 static bool wanted(const struct squeue *q, const Mu__JobRow *j)
 {
 	const Mu__JobSpec *s = cli_job_spec(j);
@@ -291,7 +301,7 @@ static bool wanted(const struct squeue *q, const Mu__JobRow *j)
 		return false;
 	if (q->not_mine && j->uid == cli_uid())
 		return false;
-	return true;
+	return !q->by_run_time || run_time_wanted(q, j);
 }
 
 static bool partition_wanted(const struct squeue *q, const char *name)
@@ -509,6 +519,10 @@ static void choose_fields(const struct squeue *q, Mu__Query *ask, struct mu_aren
 	Mu__Query limited = *ask;
 
 	cli_job_fields_add(&limited, "spec.partition spec.licenses spec.reservation reservation", arena);
+	if (q->ids)
+		cli_job_fields_add(&limited, JOB_READS_RUN, arena);
+	if (q->by_run_time)
+		cli_job_fields_add(&limited, JOB_READS_ELAPSED, arena);
 	if (q->hide_stopped || q->hide_unstopped)
 		cli_job_fields_add(&limited, "stopped errands", arena);
 	if (q->by_partition)
@@ -656,7 +670,7 @@ static int read_ids(struct squeue *q, const char *list, struct mu_err *err)
 		memcpy(more, q->id, q->ids * sizeof *more);
 	q->id = more;
 	for (size_t i = 0; i < count; i++) {
-		int rc = cli_job_id_parse(&q->cli->arena, words[i], &q->id[q->ids], NULL);
+		int rc = cli_job_id_or_sluid(&q->cli->arena, words[i], &q->id[q->ids], NULL);
 
 		if (rc)
 			return mu_fail(err, MU_EINVAL, "Invalid job id: %s", words[i]);
@@ -730,6 +744,19 @@ static int read_format(struct squeue *q, struct mu_err *err)
 	return cli_format_letters(set, text, &q->cli->arena, &q->format, err);
 }
 
+static int read_run_time(struct squeue *q, int option, int64_t *ret_sec, struct mu_err *err)
+{
+	const char *text = cli_args_value(q->args, option);
+
+	if (!text)
+		return 0;
+	if (mu_pause_parse(text, ret_sec, NULL) || *ret_sec < 0)
+		return mu_fail(err, MU_EINVAL, "Invalid --%s specification: \"%s\" (such as 30, 1:30:00 or 2-12)",
+			       mu_options[option].name, text);
+	q->by_run_time = true;
+	return 0;
+}
+
 static int prepare(struct squeue *q, struct mu_err *err)
 {
 	const struct cli_args *args = q->args;
@@ -743,7 +770,7 @@ static int prepare(struct squeue *q, struct mu_err *err)
 	q->query = (Mu__Query)MU__QUERY__INIT;
 	q->query.has_what = q->query.has_slim = 1;
 	q->query.what = MU__WHAT__WHAT_JOBS;
-	q->query.slim = 1;
+	q->query.slim = !q->json || q->steps || cli_args_has(args, OPT_only_job_state);
 	if (args->word_count && cli_args_has(args, OPT_jobs) && !cli_args_value(args, OPT_jobs))
 		return mu_fail(err, MU_EINVAL, "Invalid job id: %s", args->words[0]);
 	if (args->word_count)
@@ -754,6 +781,11 @@ static int prepare(struct squeue *q, struct mu_err *err)
 		if (g->option->arg == MU_ARG_IDS && g->value && (rc = read_ids(q, g->value, err)))
 			return rc;
 	}
+	q->over_sec = -1;
+	q->under_sec = INT64_MAX;
+	if (read_run_time(q, OPT_running_over, &q->over_sec, err) ||
+	    read_run_time(q, OPT_running_under, &q->under_sec, err))
+		return err->code;
 	q->not_mine = cli_args_has(args, OPT_notme);
 	q->licenses = cli_args_value(args, OPT_list_licenses);
 	q->reservation = cli_args_value(args, OPT_list_reservation);

@@ -18,6 +18,7 @@
 #include "cli/args/option.h"
 #include "cli/queue/sstat.h"
 #include "cli/step/job_cluster.h"
+#include "cli/format/sluid.h"
 #include "proto/value/errand.h"
 #include "proto/value/hostlist.h"
 #include "proto/schema/pb.h"
@@ -77,8 +78,9 @@ static const char *const shown[] = {"JobID",
 				    "TRESUsageOutTot",
 				    "ConsumedEnergyRaw",
 				    "NodeList",
-				    "ReqCPUFreq"};
-enum { SHOWN = sizeof shown / sizeof *shown, SHOWN_BY_DEFAULT = SHOWN - 3, STEPS_MAX = 65536 };
+				    "ReqCPUFreq",
+				    "AllocTRES"};
+enum { SHOWN = sizeof shown / sizeof *shown, SHOWN_BY_DEFAULT = SHOWN - 4, STEPS_MAX = 65536 };
 
 struct seen {
 	Mu__StepRow row;
@@ -272,7 +274,7 @@ static void print(struct sstat *s, const Mu__JobRow *job, struct seen *e)
 				.arena = &s->cli->arena};
 
 	if (cli_model_wanted(s->args))
-		cli_model_step(cli_model_list_as(s->cli, "steps", "steps_output"), &e->row, s->flags & CELL_GATHERS_ENERGY);
+		cli_model_step(cli_model_list_as(s->cli, "steps", "steps_output"), job, &e->row, s->flags & CELL_GATHERS_ENERGY);
 	else
 		cli_acct_row(&s->format, &s->style, &cell, &s->out);
 }
@@ -361,7 +363,7 @@ static int show(struct sstat *s, const char *word)
 	uint32_t number = 0;
 	int rc = 0;
 
-	if (cli_job_id_parse(&s->cli->arena, word, &id, &err) || cli_one_job(s->cli, &id, &number, &err)) {
+	if (cli_job_id_resolve(s->cli, word, &id, &err) || cli_one_job(s->cli, &id, &number, &err)) {
 		cli_error(s->cli, "%s", err.text);
 		return 1;
 	}

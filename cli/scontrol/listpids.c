@@ -14,6 +14,7 @@
 #include "cli/args/filter.h"
 #include "cli/format/job_value.h"
 #include "cli/format/model.h"
+#include "cli/format/sluid.h"
 #include "cli/scontrol/scontrol.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
@@ -139,7 +140,7 @@ int scontrol_listpids(struct scontrol *s, char **words, size_t count)
 	struct cli_job_id id = {0};
 	char host[256] = "";
 
-	if (!all && cli_job_id_parse(&s->cli->arena, words[0], &id, &err)) {
+	if (!all && cli_job_id_resolve(s->cli, words[0], &id, &err)) {
 		cli_error(s->cli, "%s", err.text);
 		return 1;
 	}

@@ -17,6 +17,7 @@
 #include "cli/format/column.h"
 #include "cli/args/filter.h"
 #include "cli/client/safe_text.h"
+#include "cli/format/sluid.h"
 #include "cli/scontrol/job_outcome.h"
 #include "cli/scontrol/scontrol.h"
 #include "proto/schema/event_type.h"
@@ -48,8 +49,10 @@ int scontrol_ids(struct scontrol *s, char **words, size_t count, struct cli_job_
 
 			while (strchr(word, '[') && !strchr(word, ']') && k + 1 < pieces)
 				word = mu_arena_printf(a, "%s,%s", word, list[++k]);
-			if (cli_job_id_parse(a, word, &id[n++], NULL))
+			if (cli_job_id_or_sluid(a, word, &id[n], NULL))
 				return mu_fail(err, MU_EJOBID, "Invalid job id specified for job %s", word);
+			if (cli_sluid_resolve(s->cli, &id[n++], err))
+				return err->code;
 		}
 	}
 	if (count && !n)
@@ -452,7 +455,7 @@ int scontrol_notify(struct scontrol *s, char **words, size_t count)
 
 	for (size_t i = 2; i < count; i++)
 		text = mu_arena_printf(&s->cli->arena, "%s %s", text, words[i]);
-	if (!cli_job_id_parse(&s->cli->arena, words[0], &id, &err) && !notify(s, &id, text, &err))
+	if (!cli_job_id_resolve(s->cli, words[0], &id, &err) && !notify(s, &id, text, &err))
 		return 0;
 	cli_message(s->cli, "job notify failure: %s\n", err.code == MU_EJOBID ? mu_strerror(err.code) : scontrol_refusal(&err));
 	return 1;
@@ -465,7 +468,7 @@ int scontrol_wait_job(struct scontrol *s, char **words, size_t count)
 	struct cli_job_id id;
 	struct mu_err err = {0};
 
-	if (!count || cli_job_id_parse(&s->cli->arena, words[0], &id, &err) ||
+	if (!count || cli_job_id_resolve(s->cli, words[0], &id, &err) ||
 	    cli_component(s->cli, &id, &id.job, &err)) {
 		cli_error(s->cli, "%s", count ? err.text : "too few arguments for keyword:wait_job");
 		return 1;

@@ -22,6 +22,16 @@
 
 /* ---- host lists: no controller needed ---- */
 
+static bool has_function(const char *text)
+{
+	static const char *const functions[] = {"feature{", "block{", "switch{", "ring{", "torus3d{", "with{"};
+
+	for (size_t i = 0; i < sizeof functions / sizeof *functions; i++)
+		if (strstr(text, functions[i]))
+			return true;
+	return false;
+}
+
 static int show_hosts(struct scontrol *s, const char *how, char **words, size_t count)
 {
 	const char *text = count ? words[0] : getenv("SLURM_JOB_NODELIST");
@@ -46,6 +56,10 @@ static int show_hosts(struct scontrol *s, const char *how, char **words, size_t 
 		while (len && file[len - 1] == ',')
 			file[--len] = 0;
 		text = file;
+	}
+	if (has_function(text)) {
+		cli_error(s->cli, "Host list functions are not supported: %s; sinfo and show topology list the nodes", text);
+		return 1;
 	}
 	if (mu_hostlist_expand_as_slurm(text, 1 << 20, &s->cli->arena, &names, &n, &err)) {
 		cli_message(s->cli, "Invalid hostlist: %s\n", text);
@@ -116,7 +130,8 @@ static const struct {
     {"reservations", "reservationname", 1, true, scontrol_show_reservations},
     {"licenses", NULL, 1, true, scontrol_show_licenses},
     {"version", NULL, 1, false, show_version},
-    {"topology", "topoconf", 1, false, scontrol_show_topology},
+    {"topology", NULL, 1, false, scontrol_show_topology},
+    {"topoconf", NULL, 5, false, scontrol_show_topoconf},
     {"daemons", NULL, 1, false, scontrol_show_daemons},
     {"slurmd", NULL, 2, false, scontrol_show_slurmd},
     {"assoc_mgr", NULL, 2, true, scontrol_show_assoc_mgr},

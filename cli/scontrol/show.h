@@ -86,6 +86,7 @@ int scontrol_show_nodes(struct scontrol *s, char **words, size_t count);
 /* The names of the nodes that have a NodeHostname, by default this host's. */
 int scontrol_show_aliases(struct scontrol *s, char **words, size_t count);
 int scontrol_show_topology(struct scontrol *s, char **words, size_t count);
+int scontrol_show_topoconf(struct scontrol *s, char **words, size_t count);
 int scontrol_show_daemons(struct scontrol *s, char **words, size_t count);
 int scontrol_show_slurmd(struct scontrol *s, char **words, size_t count);
 int scontrol_show_assoc_mgr(struct scontrol *s, char **words, size_t count);

@@ -6,6 +6,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
@@ -95,6 +96,22 @@ static bool among(struct mu_arena *a, const char *list, const char *name)
 	return false;
 }
 
+static bool has_all(struct mu_arena *a, const char *list, const char *wanted)
+{
+	char **names;
+	size_t count;
+
+	if (mu_hostlist_expand(wanted, 65536, a, &names, &count, NULL))
+		return false;
+	for (size_t i = 0; i < count; i++) {
+		MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
+
+		if (!among(&scratch, list, names[i]))
+			return false;
+	}
+	return count > 0;
+}
+
 /* The configured nodes of UNIT that are not in MOVED, and the COUNT nodes of ROWS that MOVED puts there. */
 static char *nodes_of(struct mu_arena *a, const Mu__SwitchConf *unit, const struct mu_map *moved,
 		      Mu__NodeRow *const *rows, size_t count)
@@ -150,7 +167,7 @@ int scontrol_show_topology(struct scontrol *s, char **words, size_t count)
 	if (load_config(s, &config, &err))
 		return show_load_error(s, "topo", &err);
 	/* [TOPOLOGY] [[switch=|block=|unit=|node=]NAME] */
-	int at = count ? mu_topology_find(config, words[0]) : -1;
+	int at = count ? mu_node_place_topology(config, &(struct mu_node_place){.topology = words[0]}) : -1;
 	const char *only = count > (at >= 0) ? words[at >= 0] : NULL;
 	if (add_named_nodes(s, config, at < 0 ? 0 : (size_t)at, &err))
 		return show_load_error(s, "topo", &err);
@@ -171,7 +188,7 @@ int scontrol_show_topology(struct scontrol *s, char **words, size_t count)
 		block += sw->block;
 		mu_buf_str(&all, "");
 		level = gather(a, c, sw, 0, &all);
-		if (only && strcmp(only, sw->name) != 0 && !among(a, (char *)all.data, only))
+		if (only && strcmp(only, sw->name) != 0 && !has_all(a, (char *)all.data, only))
 			continue;
 		shown++;
 		if (all.len && !mu_hostlist_expand((char *)all.data, 65536, a, &names, &n, NULL))
@@ -192,6 +209,65 @@ int scontrol_show_topology(struct scontrol *s, char **words, size_t count)
 		fprintf(s->cli->out, "Topology information contains no switch or node named %s\n", only);
 		return 1;
 	}
+	return 0;
+}
+
+static void put_units(struct mu_json *j, const Mu__TopologyConf *topology)
+{
+	bool blocks = topology->unit[0]->block;
+
+	json_object(j, blocks ? "block" : "tree");
+	if (topology->n_block_size) {
+		json_array(j, "block_sizes");
+		for (size_t i = 0; i < topology->n_block_size; i++)
+			json_number(j, NULL, topology->block_size[i]);
+		json_array_end(j);
+	}
+	json_array(j, blocks ? "blocks" : "switches");
+	for (size_t i = 0; i < topology->n_unit; i++) {
+		const Mu__SwitchConf *unit = topology->unit[i];
+
+		json_object(j, NULL);
+		json_text(j, blocks ? "block" : "switch", unit->name);
+		if (unit->switches && *unit->switches)
+			json_text(j, "children", unit->switches);
+		if (unit->nodes && *unit->nodes)
+			json_text(j, "nodes", unit->nodes);
+		json_object_end(j);
+	}
+	json_array_end(j);
+	json_object_end(j);
+}
+
+/* All topologies, with the nodes where they are now, in the form of topology.yaml. */
+int scontrol_show_topoconf(struct scontrol *s, char **words, size_t count)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
+	struct mu_json j = {.out = &out, .yaml = true};
+	const Mu__Config *config;
+	struct mu_err err = {0};
+
+	if (count || cli_predates(s->cli, SCH_LEVEL_NEWER_OUTPUT))
+		return scontrol_show_topology(s, words, count);
+	if (load_config(s, &config, &err))
+		return show_load_error(s, "topo", &err);
+	json_array(&j, NULL);
+	for (size_t i = 0; i <= config->n_other_topology; i++) {
+		const Mu__TopologyConf topology = mu_topology_at(config, i);
+
+		if (add_named_nodes(s, config, i, &err))
+			return show_load_error(s, "topo", &err);
+		json_object(&j, NULL);
+		json_text(&j, "topology", topology.name ? topology.name : MU_DEFAULT_TOPOLOGY);
+		json_bool(&j, "cluster_default", i == 0);
+		if (topology.n_unit)
+			put_units(&j, &topology);
+		else
+			json_bool(&j, "flat", true);
+		json_object_end(&j);
+	}
+	json_array_end(&j);
+	fwrite(out.data, 1, out.len, s->cli->out);
 	return 0;
 }
 

@@ -1,6 +1,7 @@
 /* cli/scontrol/show_job.c: see show_job.h. The record follows from proto/value/job_fields.def. */
 #include "cli/scontrol/show_job.h"
 
+#include "cli/client/adopted.h"
 #include "cli/client/message.h"
 #include "cli/format/array.h"
 #include "cli/format/column.h"
@@ -12,7 +13,7 @@
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 
-enum { DETAILS = 1, BATCH = 2, FOLLOWS = 4, EACH_NODE = 8 };
+enum { DETAILS = 1, BATCH = 2, FOLLOWS = 4, EACH_NODE = 8, NEWER = 16 };
 
 static const struct {
 	const char *label, *unset;
@@ -69,6 +70,9 @@ static void show_job(const struct scontrol *s, const Mu__JobRow *job, const char
 	unsigned applies = (s->details ? DETAILS : 0) | (cli_job_spec(job)->batch ? BATCH : 0) | EACH_NODE;
 	struct record r = {.oneline = s->oneline};
 
+	/* Scripts split the one-line form at spaces, which SubmitLine contains. */
+	if (!s->oneline && !cli_predates(s->cli, SCH_LEVEL_NEWER_OUTPUT))
+		applies |= NEWER;
 	for (enum cli_job_field field = 0; field < JOB_FIELD_COUNT; field++) {
 		bool wanted = layout[field].label && !(layout[field].flags & ~applies);
 

@@ -433,22 +433,15 @@ static void put_power_settings(struct record *r, const Mu__PartitionConf *p)
 			      word_or(p, keys[i], i < 3 ? "GLOBAL" : "NO"));
 }
 
-/* The words of Nodes= that are not nodes themselves. */
-static void put_node_sets(struct record *r, const Mu__PartitionConf *p, struct mu_arena *arena)
+static void put_node_sets(struct record *r, const Mu__PartitionConf *p)
 {
-	MU_CLEANUP(mu_map_clear) struct mu_map members = {0};
-	size_t count, sets = 0;
-	char **names;
+	MU_CLEANUP(mu_buf_free) struct mu_buf sets = {0};
 
-	if (!p->nodes || mu_hostlist_expand(p->nodes, 1 << 20, arena, &names, &count, NULL))
+	cli_partition_node_sets(p, &sets);
+	if (!sets.len)
 		return;
-	for (size_t i = 0; i < p->n_node; i++)
-		mu_map_put_str(&members, p->node[i], p->node[i]);
-	for (size_t i = 0; i < count; i++)
-		if (!mu_map_get_str(&members, names[i]))
-			mu_buf_printf(&r->out, "%s%s", sets++ ? "," : "NodeSets=", names[i]);
-	if (sets)
-		line(r);
+	mu_buf_printf(&r->out, "NodeSets=%s", (char *)sets.data);
+	line(r);
 }
 
 static void show_one_partition(struct scontrol *sc, const Mu__PartitionRow *row, const char *tres)
@@ -491,7 +484,7 @@ static void show_one_partition(struct scontrol *sc, const Mu__PartitionRow *row,
 		      yes_no(p->lln), p->has_max_cpus_node ? mu_arena_printf(a, "%u", p->max_cpus_node) : "UNLIMITED",
 		      p->has_max_cpus_socket ? mu_arena_printf(a, "%u", p->max_cpus_socket) : "UNLIMITED");
 	line(&r);
-	put_node_sets(&r, p, a);
+	put_node_sets(&r, p);
 	mu_buf_str(o, p->n_node ? "Nodes=" : "Nodes=(null)");
 	mu_hostlist_fold_sorted((const char *const *)p->node, p->n_node, o);
 	line(&r);

@@ -8,6 +8,7 @@
 #include "cli/format/column.h"
 #include "cli/format/job_request.h"
 #include "cli/format/model.h"
+#include "cli/format/step_files.h"
 #include "cli/scontrol/show.h"
 #include "proto/value/states.h"
 #include "proto/value/tres.h"
@@ -57,6 +58,21 @@ static void put_request(struct record *r, const Mu__StepRow *step)
 	}
 }
 
+static void put_files(struct record *r, const struct cli_step *entry)
+{
+	static const char *const labels[] = {"StdIn", "StdOut", "StdErr"};
+
+	for (int fd = 0; fd < 3; fd++) {
+		MU_CLEANUP(mu_buf_free) struct mu_buf path = {0};
+
+		cli_step_file_path(entry->job, entry->step, fd, &path);
+		if (!path.len)
+			continue;
+		line(r);
+		mu_buf_printf(&r->out, "%s=%s", labels[fd], (char *)path.data);
+	}
+}
+
 static void show_step(const struct scontrol *s, const struct cli_step *entry)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -84,6 +100,7 @@ static void show_step(const struct scontrol *s, const struct cli_step *entry)
 	mu_buf_str(&r.out, "ResvPorts=");
 	cli_put_step_ports(step, "(null)", &r.out);
 	put_request(&r, step);
+	put_files(&r, entry);
 	end_record(&r);
 	print_record(s->cli, &r);
 }

@@ -8,6 +8,7 @@
 #include "cli/client/people.h"
 #include "cli/format/array.h"
 #include "cli/client/door.h"
+#include "cli/format/sluid.h"
 #include "cli/scontrol/scontrol.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
@@ -104,7 +105,7 @@ int scontrol_update_step(struct scontrol *s, const struct scontrol_pair *pairs, 
 	}
 	bool signed_value = *limit->value == '+' || *limit->value == '-';
 	int how = signed_value ? *limit->value : limit->sign;
-	int rc = cli_job_id_parse(&s->cli->arena, step->value, &id, &err);
+	int rc = cli_job_id_resolve(s->cli, step->value, &id, &err);
 
 	if (!rc && id.has_task)
 		rc = mu_fail(&err, MU_EJOBID, "specify an array task by its own JobId");

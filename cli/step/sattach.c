@@ -9,6 +9,7 @@
 #include "cli/client/people.h"
 #include "cli/format/array.h"
 #include "cli/step/job_cluster.h"
+#include "cli/format/sluid.h"
 #include "cli/submit/refusal.h"
 #include "cli/step/sattach.h"
 #include "cli/submit/spec.h"
@@ -112,7 +113,7 @@ static int check(const struct srun *s, struct cli_job_id *ret_id, struct mu_err 
 			return mu_fail(err, MU_EINVAL, "Invalid numeric value \"%s\" for %s.", value,
 				       mu_options[filters[i]].name);
 	}
-	if (args->word_count != 1 || cli_job_id_parse(&s->cli->arena, args->words[0], ret_id, err) ||
+	if (args->word_count != 1 || cli_job_id_resolve(s->cli, args->words[0], ret_id, err) ||
 	    !ret_id->has_step || (ret_id->has_task && strpbrk(ret_id->tasks, ",-")))
 		return mu_fail(err, MU_EINVAL,
 			       "Failed to parse stepid from command line options: give one step, as JOB.STEP");

@@ -21,6 +21,7 @@
 #include "cli/client/message.h"
 #include "cli/format/column.h"
 #include "cli/step/job_cluster.h"
+#include "cli/format/step_files.h"
 #include "cli/step/srun_binding.h"
 #include "cli/step/srun_exclude.h"
 #include "cli/step/srun_inherit.h"
@@ -404,6 +405,7 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 	for (size_t i = 0; i < text.len; i++)
 		text.data[i] = text.data[i] < 0x20 || text.data[i] > 0x7e ? '?' : text.data[i];
 	ask->request = describe_request(s, ask, spec);
+	cli_step_files_record(spec, ask->work_dir, ask->request);
 	ask->submit_line = mu_arena_strdup(&s->cli->arena, (char *)text.data);
 	return cli_spec_check(spec, err);
 }

@@ -7,16 +7,17 @@
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
 #include "cli/format/array.h"
+#include "cli/format/sluid.h"
 #include "cli/web/job_description.h"
 #include "cli/web/submit.h"
 #include "proto/base/map.h"
 
 int web_parse_job_id(struct web_request *r, const char *text, struct cli_job_id *ret)
 {
-	if (cli_job_id_parse(&r->arena, text, ret, NULL))
+	if (cli_job_id_or_sluid(&r->arena, text, ret, NULL))
 		return mu_fail(&r->err, MU_EINVAL,
 			       "Invalid job ID \"%.64s\"; expected a form such as 42, 42_3 or 42+1", text);
-	return 0;
+	return cli_sluid_resolve(&r->cli, ret, &r->err);
 }
 
 /* ---- updates ---- */

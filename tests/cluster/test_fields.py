@@ -10,7 +10,7 @@ FULL = """-J full -N2 -n4 -c2 -q high -A second -p other --comment=remark --wcke
 --container=/bundle --container-id=box --ntasks-per-core=1 --ntasks-per-socket=4 --sockets-per-node=1 --cores-per-socket=1
 --threads-per-core=1 --contiguous -x n3 -w n1 -o out -e err -i in -D /tmp --no-requeue -b now+1hour --deadline=now+5days --mincpus=3
 --mail-type=END --mail-user=somebody --extra=more --cpu-freq=1000-2000:performance --kill-on-invalid-dep=yes --spread-job
---gres-flags=enforce-binding --batch=b -L lic:1 --mcs-label=label --reboot --oom-kill-step --gpu-idle=5,TERM
+--gres-flags=enforce-binding --batch=b --segment=2 -L lic:1 --mcs-label=label --reboot --oom-kill-step --gpu-idle=5,TERM
 --any-gpu-idle=6,TERM --idle-output=7,TERM --idle-start=8,TERM --idle-progress=9,TERM"""
 OTHERS = ("-a 0-9%3 --exclusive=user --mem=10 --gres=gpu:1", "-n2 --gpus-per-task=1 --mem-per-cpu=7 -s", "--gpus=1 --cpus-per-gpu=1 -N1-2",
           "--reservation=later -t5 --ntasks-per-node=2 --gpus-per-socket=1 --sockets-per-node=1",
@@ -49,7 +49,7 @@ def make_jobs(c):
     c.run("scontrol", "create", "partitionname=other", "nodes=ALL").ok()
     c.run("scontrol", "create", "reservationname=later", "starttime=now+9days", "duration=60", "nodes=n3", "users=root").ok()
     failed = c.sbatch("-o", "/dev/null", "--wrap", "srun sh -c 'exit 2'; exit 3")
-    running = c.sbatch("-o", "/dev/null", "-t10", "--gres=gpu:1", "--wrap", "echo pause 600 >>$MUSTER_PROGRESS; sleep 600", user=USER)
+    running = c.sbatch("-o", "/dev/null", "-t10", "--gres=gpu:1", "-Llic", "--wrap", "echo pause 600 >>$MUSTER_PROGRESS; sleep 600", user=USER)
     c.wait_ended(failed)
     c.run("muster", "wait", running, "--state", "RUNNING").ok()
     wait_until("a second of run time", 20, lambda: c.run("squeue", "-h", "-j", running, "-o", "%M").out != "0:00\n")
@@ -75,12 +75,12 @@ def test_every_job_field(t):
     """A field that is the same for all of these jobs is a constant in that output."""
     c = t.cluster(controllers=1, nodes=3, gpus=2, settings={"Licenses": "lic:5", "ScronParameters": "enable"})
     full = make_jobs(c)
-    shown = c.run("scontrol", "-d", "-o", "show", "job").ok().out.splitlines()
+    shown = c.run("scontrol", "-d", "show", "job").ok().out.strip().split("\n\n")
     jobs = read_json(c, "squeue", "--json", "-t", "all")["jobs"]
     equal(read_json(c, "scontrol", "--json", "show", "job", full)["jobs"][0].keys(), jobs[0].keys(), "the members of both commands' jobs")
     constant = set()
     for name, label, column, member in table():
-        if label and len({tuple(re.findall(r"(?:^| )%s=(\S*)" % re.escape(label), line)) for line in shown}) < 2:
+        if label and len({tuple(re.findall(r"(?:^| )%s=(\S*(?: -\S+)?)" % re.escape(label), line)) for line in shown}) < 2:
             constant.add(name + " show")
         if column and len(set(c.run("squeue", "-h", "-t", "all", "-O", column + ":0").ok().out.splitlines())) < 2:
             constant.add(name + " squeue")
