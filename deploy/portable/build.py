@@ -1,6 +1,7 @@
-"""build.py ARCH VERSION OPTIMIZATION: builds the rpm packages and the tar file into out/.
+"""build.py ARCH VERSION OPTIMIZATION packages|trial: builds the packages and the tar file, or a trial installation, into out/.
 
-deploy/build-packages runs it in a Debian 12 root, in a directory that has the source tree as muster/."""
+deploy/build-packages runs it in a Debian 12 root, in a directory that has the source tree as muster/.
+Of an earlier build there, it keeps only the object files."""
 import os
 import pathlib
 import platform
@@ -30,8 +31,8 @@ endian = 'little'
 """
 
 
-def run(*command: object) -> None:
-    subprocess.run([str(word) for word in command], check=True)
+def run(*command: object, cwd: pathlib.Path | None = None) -> None:
+    subprocess.run([str(word) for word in command], check=True, cwd=cwd)
 
 
 def compile_programs(arch: str, optimization: str) -> None:
@@ -42,6 +43,8 @@ def compile_programs(arch: str, optimization: str) -> None:
     if arch != platform.machine():
         pathlib.Path("cross.ini").write_text(CROSS_FILE.format(arch))
         options.append("--cross-file=cross.ini")
+    if (OBJECTS / "build.ninja").exists():
+        options.append("--reconfigure")
     run("meson", "setup", *options, OBJECTS, DEPLOY.parent)
     run("meson", "install", "--quiet", "-C", OBJECTS, "--destdir", STAGE)
     # The installation makes the auditor, so that an upgrade leaves it alone.
@@ -65,6 +68,33 @@ def make_rpms(arch: str, version: str, bundled: set[tuple[str, str]]) -> None:
         shutil.move(package, OUT)
 
 
+def make_debs(arch: str) -> None:
+    """By the rules of the native packages, which install the documents and the logrotate files themselves."""
+    source = pathlib.Path("deb/muster")
+    debian = source / "debian"
+    shutil.copytree(DEPLOY, source / "deploy")
+    shutil.move(source / "deploy/debian", debian)
+    shutil.copy("changelog", debian)
+    shutil.copytree(PREFIX, debian / "portable/usr", symlinks=True)
+    shutil.move(debian / "portable/usr/share/doc/muster", source / "documents")
+    for rules in STAGE.glob("etc/logrotate.d/*"):
+        shutil.copy(rules, debian / f"{rules.name}.logrotate")
+    with open(debian / "muster-client.install", "a") as files:
+        files.write("usr/lib64/muster\ndocuments/bundled usr/share/doc/muster\n")
+    run("env", f"OLDEST_GLIBC=2.{libraries.OLDEST_GLIBC}", "dpkg-buildpackage", "--build=binary", "--no-sign", "--no-check-builddeps",
+        "--no-pre-clean", "--build-profiles=pkg.muster.portable", "--host-type", f"{arch}-linux-gnu", cwd=source)
+    for package in source.parent.glob("*.deb"):
+        shutil.move(package, OUT)
+
+
+def make_trial(arch: str) -> None:
+    """With the fake NVML where deploy/local-cluster looks for it."""
+    shutil.copytree(PREFIX, OUT, symlinks=True, dirs_exist_ok=True)
+    nvml = OUT / "tests/exec/nvml/libnvidia-ml.so.1"
+    nvml.parent.mkdir(parents=True)
+    run(f"{arch}-linux-gnu-gcc", "-shared", "-fPIC", "-D_GNU_SOURCE", "-I.", "-o", nvml, "tests/exec/fake_nvml.c", cwd=DEPLOY.parent)
+
+
 def make_tar(arch: str, version: str) -> None:
     name = f"muster-{version}-{arch}"
     shutil.copytree(PREFIX, name, symlinks=True)
@@ -72,12 +102,17 @@ def make_tar(arch: str, version: str) -> None:
     run("tar", "--sort=name", "--owner=0", "--group=0", "--mode=go=rX", "-czf", OUT / f"{name}.tar.gz", name)
 
 
-def main(arch: str, version: str, optimization: str) -> None:
+def main(arch: str, version: str, optimization: str, product: str) -> None:
+    run("rm", "-rf", STAGE, OUT, "deb", "rpm", *pathlib.Path().glob(f"muster-*-{arch}"))
     OUT.mkdir()
     compile_programs(arch, optimization)
     add_documents()
     bundled = libraries.bundle(PREFIX, arch)
     sources = libraries.write_notices(bundled | libraries.linked_statically(OBJECTS, arch), DOCS / "bundled")
+    if product == "trial":
+        make_trial(arch)
+        return
+    make_debs(arch)
     make_rpms(arch, version, sources)
     make_tar(arch, version)
 

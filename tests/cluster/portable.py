@@ -1,4 +1,4 @@
-"""Builds the rpm packages and the tar file for the tests, and the hosts to try them on. All of it is cached, and needs the network."""
+"""Builds the portable packages and the tar file for the tests, and the hosts to try them on. All of it is cached, and needs the network."""
 import contextlib
 import ctypes
 import fcntl
@@ -52,14 +52,20 @@ def in_root(work, arch, script):
     return run(TOP + "/deploy/portable/in-root", arch, "sh", "-ec", script, cwd=work)
 
 
+def build_options():
+    return "" if os.environ["MUSTER_TEST_COUNTS"] == "long" else "noopt"
+
+
 def build(arch):
-    """The build's directory. It has the packages in files/, with a later release of them in files/new/."""
-    options = "" if os.environ["MUSTER_TEST_COUNTS"] == "long" else "noopt"
-    with cached("portable-" + arch, debs.source_digest(options) + HOST_SPEC) as (work, stale):
+    """The build's directory. It has the packages in files/, with a later release of the rpm packages in files/new/."""
+    work = cache_directory() / ("portable-" + arch)
+    with cached(work.name + ".out", debs.source_digest(build_options()) + HOST_SPEC) as (out, stale):
         if stale:
-            run(TOP + "/deploy/build-packages", "--portable", "--arch", arch, "--work-dir", work, "%s.out" % work,
-                env=dict(os.environ, DEB_BUILD_OPTIONS=options))
-            os.rename("%s.out" % work, work / "files")
+            has_objects = (work / (".muster-portable-" + arch)).exists()
+            run("rm", "-rf", "--one-file-system", work / "files" if has_objects else work)
+            run(TOP + "/deploy/build-packages", "--portable", "--arch", arch, "--work-dir", work, out,
+                env=dict(os.environ, DEB_BUILD_OPTIONS=build_options()))
+            shutil.copytree(out, work / "files")
             (work / "host.spec").write_text(HOST_SPEC)
             in_root(work, arch, "sed 's/^Release: 1/Release: 2/' muster.spec >new.spec; for name in new host; do rpmbuild -bb --target "
                                 + arch + ' -D "_topdir /build/rpm" -D "_rpmdir /build/files/$name" $name.spec; done')
