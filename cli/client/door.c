@@ -12,6 +12,8 @@
 #include "cli/client/message.h"
 #include "cli/client/safe_text.h"
 #include "log/net/stream_secure.h"
+#include "log/os/fd_limit.h"
+#include "proto/base/map.h"
 #include "proto/config/conf_net.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
@@ -139,10 +141,10 @@ bool cli_job_is_gone(const struct cli_job *j, int code, const char *node)
 	return true;
 }
 
-static int find_address(struct cli *c, struct cli_door *door, struct mu_err *err)
+int cli_doors_find(struct cli *c, struct cli_door *doors, size_t door_count, struct mu_err *err)
 {
+	MU_CLEANUP(mu_map_clear) struct mu_map by_name = {0};
 	Mu__Query query = MU__QUERY__INIT;
-	char *name = (char *)door->node;
 	void **rows;
 	size_t count;
 	struct outage outage = {0};
@@ -151,8 +153,9 @@ static int find_address(struct cli *c, struct cli_door *door, struct mu_err *err
 	query.has_what = 1;
 	query.what = MU__WHAT__WHAT_NODES;
 	query.has_slim = query.slim = 1; /* the address only, which PrivateData does not hide */
-	query.node = &name;
-	query.n_node = 1;
+	query.node = mu_arena_alloc(&c->arena, door_count * sizeof *query.node);
+	for (size_t i = 0; i < door_count; i++)
+		query.node[query.n_node++] = (char *)doors[i].node;
 	do
 		rc = cli_query_all(c, &query, &mu__node_row__descriptor, &rows, &count, err);
 	while (waits_out(c, rc, err, &outage));
@@ -161,15 +164,20 @@ static int find_address(struct cli *c, struct cli_door *door, struct mu_err *err
 	for (size_t i = 0; i < count; i++) {
 		const Mu__NodeRow *n = rows[i];
 
-		if (!n->name || strcmp(n->name, door->node) != 0)
-			continue;
+		if (n->name)
+			mu_map_put_str(&by_name, n->name, rows[i]);
+	}
+	for (struct cli_door *door = doors; door < doors + door_count; door++) {
+		const Mu__NodeRow *n = mu_map_get_str(&by_name, door->node);
+
+		if (!n)
+			return mu_fail(err, MU_ENODENAME, "Node %s is not in the cluster", door->node);
 		door->addr = n->addr && *n->addr			  ? n->addr
 			     : n->conf && n->conf->addr && *n->conf->addr ? n->conf->addr
 									  : n->name;
 		door->port = n->port ? n->port : n->conf ? n->conf->port : 0;
-		return 0;
 	}
-	return mu_fail(err, MU_ENODENAME, "Node %s is not in the cluster", door->node);
+	return 0;
 }
 
 int cli_job_door(struct cli *c, struct cli_job *j, struct mu_err *err)
@@ -185,7 +193,7 @@ int cli_job_door(struct cli *c, struct cli_job *j, struct mu_err *err)
 	if (!j->row->n_alloc || !j->row->alloc[0]->node)
 		return mu_fail(err, MU_EJOBID, "Job %u is not running", j->job);
 	j->first.node = j->row->alloc[0]->node;
-	return cli_door_local(c, j->first.node) ? 0 : find_address(c, &j->first, err);
+	return cli_door_local(c, j->first.node) ? 0 : cli_doors_find(c, &j->first, 1, err);
 }
 
 /* A node that hangs takes the request and says nothing: a signal ends the wait for its answer. */
@@ -234,6 +242,18 @@ bool cli_door_answers(struct cli *c, const struct cli_door *door)
 	return true;
 }
 
+int cli_doors_check_file_limit(size_t nodes, struct mu_err *err)
+{
+	enum { OTHER_FILES = 4 }; /* signals, and the files of the standard streams */
+	size_t missing = nodes + OTHER_FILES - fd_limit_count_free(nodes + OTHER_FILES);
+
+	if (!missing)
+		return 0;
+	return mu_fail(err, MU_ELIMIT,
+		       "each node takes a connection, but only %d files may be open; raise ulimit -Hn to at least %zu",
+		       getdtablesize(), (size_t)getdtablesize() + missing);
+}
+
 /* An agent that is being restarted is back in a moment. */
 static int reach(struct cli *c, const struct cli_door *door, bool needs_tcp, bool *ret_remote, int *ret_fd,
 		 struct mu_err *err)
@@ -244,6 +264,8 @@ static int reach(struct cli *c, const struct cli_door *door, bool needs_tcp, boo
 		int64_t since_msec = cli_mono_msec();
 
 		rc = connect_once(c, door, needs_tcp, ret_remote, ret_fd, err);
+		if (rc == MU_ECONNECT && cli_doors_check_file_limit(1, err))
+			return MU_ELIMIT;
 		/* A port that drops packets has used up the whole wait in one try. */
 		if (rc != MU_ECONNECT || cli_mono_msec() - since_msec > CONNECT_MSEC / 2 ||
 		    told_to_stop(c, AGAIN_MSEC))
@@ -254,7 +276,7 @@ static int reach(struct cli *c, const struct cli_door *door, bool needs_tcp, boo
 
 int cli_door_find(struct cli *c, struct cli_door *door, struct mu_err *err)
 {
-	return cli_door_local(c, door->node) ? 0 : find_address(c, door, err);
+	return cli_door_local(c, door->node) ? 0 : cli_doors_find(c, door, 1, err);
 }
 
 /* The whole of one message; RET_KIND is what it is. */
@@ -403,7 +425,7 @@ static int exchange(struct cli *c, struct call *k, uint8_t wanted, const Protobu
 
 	/* On the Unix socket, an agent knows only the job's owner and root. */
 	bool needs_tcp = k->job->is_operator && geteuid() != 0;
-	int rc = needs_tcp && !door.addr ? find_address(c, &door, err) : 0;
+	int rc = needs_tcp && !door.addr ? cli_doors_find(c, &door, 1, err) : 0;
 
 	if (!rc)
 		rc = reach(c, &door, needs_tcp, &remote, &k->fd, err);

@@ -49,6 +49,10 @@ int cli_door_ask(struct cli *c, const struct cli_job *j, const struct cli_door *
 
 /* Fills DOOR's address where NODE has no socket here. */
 int cli_door_find(struct cli *c, struct cli_door *door, struct mu_err *err);
+/* Fills the addresses of all DOORS, also of those that have a socket here, with one query. */
+int cli_doors_find(struct cli *c, struct cli_door *doors, size_t door_count, struct mu_err *err);
+/* MU_ELIMIT if the limit on open files leaves no room for connections to so many more NODES. */
+int cli_doors_check_file_limit(size_t nodes, struct mu_err *err);
 /* Does DOOR's agent take connections at this moment? Does not wait for it. */
 bool cli_door_answers(struct cli *c, const struct cli_door *door);
 /* Asks DOOR's agent what the steps of J use there; BODY is a Mu__UsageAsk. RET lives in C's arena. 0, or a code

@@ -258,6 +258,8 @@ int srun_await_part(struct srun *s, struct srun *into, const Mu__StepAsk *step, 
 int srun_start_part(struct srun *s, struct srun *into, const Mu__StepAsk *ask, Mu__StepPart *part,
 		    const Mu__StepWhole *whole, uint32_t node_index, struct mu_err *err)
 {
+	if (!into->conns && cli_doors_check_file_limit(whole->nodes, err)) /* before any task runs */
+		return MU_ELIMIT;
 	Mu__StepWhole here = *whole;
 	here.has_node_index = 1;
 	here.node_index = node_index;
