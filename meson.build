@@ -31,6 +31,8 @@ sodium_dep = dependency('libsodium', static: portable)
 yaml_dep = dependency('yaml-0.1', static: portable)
 # munge: the credential that sites already run; proves a user's identity across hosts.
 munge_dep = dependency('munge')
+# lz4: sbcast --compress.
+lz4_dep = dependency('liblz4', static: portable)
 threads_dep = dependency('threads')
 
 with_controller = get_option('controller')
@@ -42,7 +44,7 @@ if with_controller
   # libuv: the core thread's loop, required by libraft's disk layer.
   uv_dep = dependency(portable ? 'libuv-static' : 'libuv')
   # lz4: libraft compresses snapshots with it, but raft.pc does not list it.
-  raft_dep = declare_dependency(dependencies: [raft_archive_dep, uv_dep, dependency('liblz4', static: portable), threads_dep])
+  raft_dep = declare_dependency(dependencies: [raft_archive_dep, uv_dep, lz4_dep, threads_dep])
   # rocksdb: rows, archive and checkpoints on disk; otherwise our own ordered store.
   rocksdb_dep = cc.find_library('rocksdb', static: portable)
   # zstd: archives in files; RocksDB brings it anyway.

@@ -76,7 +76,7 @@ cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'recurring/strigger.c',
     'sacctmgr/import_accounts.c',
     'step/libraries.c', 'step/sattach.c', 'step/sbcast.c', 'step/srun.c', 'step/srun_binding.c', 'step/srun_files.c', 'step/srun_het.c',
-    'step/srun_inherit.c',
+    'step/sbcast_tree.c', 'step/srun_inherit.c',
     'step/srun_exclude.c', 'step/srun_io.c', 'step/srun_part.c', 'step/srun_pmi.c', 'step/srun_signals.c', 'step/srun_site.c',
     'submit/allocate.c', 'submit/wait_cause.c', 'submit/foreign.c', 'submit/option_check.c', 'submit/refusal.c', 'submit/salloc.c',
     'submit/sbatch.c', 'submit/script_hints.c', 'submit/spank.c', 'submit/step_request.c', 'submit/x11.c',
@@ -89,7 +89,7 @@ cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'wrappers/qstat_queues.c', 'wrappers/qsub.c', 'wrappers/submission.c',
   ),
   dependencies: cli_deps, c_args: cli_args, include_directories: spank_inc)
-cli_dep = declare_dependency(link_with: cli_local_lib, dependencies: [cli_shared_dep, spank_dep])
+cli_dep = declare_dependency(link_with: cli_local_lib, dependencies: [cli_shared_dep, broadcast_dep, spank_dep])
 muster_exe = executable('muster', 'program.c', dependencies: cli_dep, install: true)
 
 # The commands are links to it.

@@ -25,6 +25,10 @@ client_lib = static_library('mu_client', files('client/client.c', 'client/conf_f
   dependencies: [proto_dep, wire_dep], include_directories: root_inc,
   c_args: separable + '-DMU_ARCH_LIBDIR="/usr/lib/@0@-linux-gnu"'.format(host_machine.cpu_family()))
 client_dep = declare_dependency(link_with: client_lib, dependencies: [proto_dep, wire_dep])
+# The tree of sbcast, for the command and the nodes.
+broadcast_lib = static_library('mu_broadcast', files('broadcast/link.c', 'broadcast/offer.c', 'broadcast/tree.c'),
+  dependencies: [proto_dep, wire_dep, lz4_dep, threads_dep])
+broadcast_dep = declare_dependency(link_with: broadcast_lib)
 # Loads SPANK plugins, which find their interface among the program's symbols. Only the commands and muster-spank link it.
 spank_inc = include_directories('spank')
 spank_lib = static_library('mu_spank', files('spank/api.c', 'spank/env_list.c', 'spank/items.c', 'spank/plugins.c'),

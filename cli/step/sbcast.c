@@ -1,5 +1,5 @@
-/* cli/step/sbcast.c: copies a file to every node of a job: a step of one task on each node, whose standard input
- * is the file. It comes whole or not at all: written beside its place and renamed. */
+/* cli/step/sbcast.c: copies a file to every node of a job, through the tree of sbcast_tree.h. Agents up to 0.5.0, and
+ * clusters that have not adopted a later release, get it as the standard input of a step instead. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
@@ -17,13 +18,15 @@
 #include "cli/step/job_cluster.h"
 #include "cli/step/libraries.h"
 #include "cli/step/sbcast.h"
+#include "cli/step/sbcast_tree.h"
 #include "cli/submit/spank.h"
 #include "cli/submit/spec.h"
 #include "cli/step/srun.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 
-/* $1: where to, $2: mode, $3: 1 to replace, $4: time of the last change, or nothing, $5: 1 to create the directory. */
+/* $1: where to, $2: mode, $3: 1 to replace, $4: time of the last change, or nothing, $5: 1 to create the directory,
+ * $6: size, because the input also ends if sbcast dies. */
 static const char receive[] =
     "f=$1; [ ! -d \"$f\" ] || { echo \"sbcast: error: $SLURMD_NODENAME: $f is a directory\" >&2; exit 1; }\n"
     "[ \"$3\" = 1 ] || [ ! -e \"$f\" ] || { echo \"sbcast: error: $SLURMD_NODENAME: $f: File exists\" >&2; "
@@ -31,7 +34,9 @@ static const char receive[] =
     "[ -z \"$5\" ] || mkdir -p -- \"${f%/*}\"\n"
     "t=$(mktemp -- \"$f.sbcast.XXXXXX\" 2>&1) || { echo \"sbcast: error: $SLURMD_NODENAME: $f: ${t##*: }\" >&2; "
     "exit 1; }\n"
-    "if cat >\"$t\" && chmod \"$2\" \"$t\" && { [ -z \"$4\" ] || touch -d \"$4\" \"$t\"; } && mv -f \"$t\" "
+    "trap 'rm -f \"$t\"; exit 1' HUP INT TERM\n"
+    "if cat >\"$t\" && [ $(wc -c <\"$t\") -ge \"$6\" ] &&\n"
+    "chmod \"$2\" \"$t\" && { [ -z \"$4\" ] || touch -d \"$4\" \"$t\"; } && mv -f \"$t\" "
     "\"$f\"\n"
     "then exit 0; fi\nrm -f \"$t\"; exit 1\n";
 
@@ -39,11 +44,6 @@ static const char receive[] =
 #define SYSTEM_LIBRARIES "/lib,/usr/lib,/lib64,/usr/lib64"
 
 enum { WORDS_MAX = 32, NODES_MAX = 65536, EXIT_LOOKUP = 255 };
-
-struct transfer {
-	const char *source, *destination;
-	bool is_library;
-};
 
 /* Standard input becomes the file; its mode and time. */
 static int open_source(const char *path, struct stat *ret, struct mu_err *err)
@@ -84,10 +84,9 @@ static int find_job(struct cli *c, const struct cli_args *args, struct cli_job *
 	return 0;
 }
 
-static int copy(struct cli *c, const struct cli_args *args, const struct cli_job *job,
-		const struct transfer *t, const struct stat *st)
+static int copy_by_step(struct cli *c, const struct cli_args *args, const struct cli_job *job, const char *list,
+			const struct sbcast_file *t, const struct stat *st)
 {
-	const char *list = cli_args_value(args, OPT_bcast_nodelist);
 	size_t nodes = job->row->node_count ? job->row->node_count : 1;
 	struct mu_err err = {0};
 	char **names;
@@ -119,7 +118,8 @@ static int copy(struct cli *c, const struct cli_args *args, const struct cli_job
 				  cli_args_has(args, OPT_bcast_preserve)
 				      ? mu_arena_printf(&c->arena, "@%lld", (long long)st->st_mtim.tv_sec)
 				      : "",
-				  t->is_library ? "1" : ""};
+				  t->is_library ? "1" : "",
+				  mu_arena_printf(&c->arena, "%lld", (long long)st->st_size)};
 	struct cli srun = cli_child(c, "srun", MU_SRUN);
 	int count = 0, rc;
 
@@ -134,9 +134,11 @@ static int copy(struct cli *c, const struct cli_args *args, const struct cli_job
 	return rc;
 }
 
-/* Returns the exit code. */
-static int send_file(struct cli *c, const struct cli_args *args, const struct cli_job *job, const struct transfer *t)
+/* Returns the exit code. PLAN has no nodes if the cluster has not adopted the tree. */
+static int send_file(struct cli *c, const struct cli_args *args, const struct cli_job *job, const Mu__BroadcastAsk *plan,
+		     const struct sbcast_file *t)
 {
+	MU_CLEANUP(mu_buf_free) struct mu_buf old_nodes = {0};
 	struct mu_err err = {0};
 	struct stat st;
 
@@ -146,11 +148,17 @@ static int send_file(struct cli *c, const struct cli_args *args, const struct cl
 	}
 	if (c->verbose)
 		cli_say(c, "copying %s, %lld bytes, to %s", t->source, (long long)st.st_size, t->destination);
-	return copy(c, args, job, t, &st) ? 1 : 0;
+	if (!plan->n_node)
+		return copy_by_step(c, args, job, cli_args_value(args, OPT_bcast_nodelist), t, &st) ? 1 : 0;
+	bool succeeded = sbcast_tree_send(c, job, plan, t, &st, &old_nodes);
+
+	if (old_nodes.len && copy_by_step(c, args, job, (char *)old_nodes.data, t, &st))
+		return 1;
+	return succeeded ? 0 : 1;
 }
 
 /* The libraries of SOURCE go into the directory DEST_libs. */
-static int send_libraries(struct cli *c, const struct cli_args *args, const struct cli_job *job)
+static int send_libraries(struct cli *c, const struct cli_args *args, const struct cli_job *job, const Mu__BroadcastAsk *plan)
 {
 	const char *excluded = cli_args_value(args, OPT_bcast_exclude_libs);
 	struct mu_err err = {0};
@@ -165,7 +173,7 @@ static int send_libraries(struct cli *c, const struct cli_args *args, const stru
 	for (size_t i = 0; i < count && !rc; i++) {
 		const char *to = mu_arena_printf(&c->arena, "%s_libs%s", args->words[1], strrchr(paths[i], '/'));
 
-		rc = send_file(c, args, job, &(struct transfer){paths[i], to, true});
+		rc = send_file(c, args, job, plan, &(struct sbcast_file){paths[i], to, true});
 	}
 	return rc;
 }
@@ -189,6 +197,7 @@ int cli_sbcast(struct cli *c, int argc, char **argv)
 {
 	struct cli_args args = {0};
 	struct cli_job job = {0};
+	Mu__BroadcastAsk plan = MU__BROADCAST_ASK__INIT;
 	struct mu_err err = {0};
 	int rc;
 
@@ -205,10 +214,15 @@ int cli_sbcast(struct cli *c, int argc, char **argv)
 
 		return is_about_job ? EXIT_LOOKUP : 1;
 	}
+	if (!cli_predates(c, SCH_LEVEL_BROADCAST_TREE) && sbcast_tree_plan(c, &args, &job, &plan, &err)) {
+		cli_error(c, "%s", err.text);
+		return 1;
+	}
+	(void)srun_raise_file_limit();
 	if (c->verbose)
 		say_settings(c, &args, &job);
-	rc = send_file(c, &args, &job, &(struct transfer){args.words[0], args.words[1], false});
+	rc = send_file(c, &args, &job, &plan, &(struct sbcast_file){args.words[0], args.words[1], false});
 	if (!rc && cli_sends_libraries(cli_args_last(&args, OPT_bcast_send_libs)))
-		rc = send_libraries(c, &args, &job);
+		rc = send_libraries(c, &args, &job, &plan);
 	return rc;
 }

@@ -614,12 +614,22 @@ static int find_job(struct srun *s, struct mu_err *err)
 	return 0;
 }
 
-/* --bcast: the program goes to every node by a step of its own, as sbcast does it, and runs from there. */
+/* Appends srun's OPTION, if it is set, to sbcast's WORDS as NAME. */
+static void pass_to_sbcast(struct srun *s, int option, const char *name, char **words, int *count)
+{
+	const struct cli_given *given = cli_args_last(&s->all_args, option);
+
+	if (given && given->value)
+		words[(*count)++] = mu_arena_printf(&s->cli->arena, "%s=%s", name, given->value);
+	else if (given)
+		words[(*count)++] = (char *)name;
+}
+
+/* --bcast: sbcast copies the program to every node, and it runs from there. */
 static int broadcast(struct srun *s)
 {
 	struct mu_arena *a = &s->cli->arena;
-	const char *where = cli_args_value(s->args, OPT_bcast), *excluded = cli_args_value(s->args, OPT_bcast_exclude),
-		   *path = getenv("LD_LIBRARY_PATH");
+	const char *where = cli_args_value(s->args, OPT_bcast), *path = getenv("LD_LIBRARY_PATH");
 	bool libraries = cli_sends_libraries(cli_args_last(s->args, OPT_send_libs));
 	char *program = cli_find_program(a, s->args->words[0]), cwd[4096] = ".";
 	int status = -1;
@@ -640,12 +650,17 @@ static int broadcast(struct srun *s)
 	pid_t pid = fork();
 
 	if (pid == 0) {
-		char *words[] = {"-f", mu_arena_printf(a, "--jobid=%u", s->job.job), libraries ? "--send-libs" : "--send-libs=no",
-				 excluded ? mu_arena_printf(a, "--exclude=%s", excluded) : "-f", program, (char *)where};
+		char *words[8] = {"-f", mu_arena_printf(a, "--jobid=%u", s->job.job), libraries ? "--send-libs" : "--send-libs=no"};
+		int count = 3;
 		struct cli sbcast = cli_child(s->cli, "sbcast", MU_SBCAST);
 
+		pass_to_sbcast(s, OPT_bcast_exclude, "--exclude", words, &count);
+		pass_to_sbcast(s, OPT_treewidth, "--treewidth", words, &count);
+		pass_to_sbcast(s, OPT_compress, "--compress", words, &count);
+		words[count++] = program;
+		words[count++] = (char *)where;
 		unsetenv("SLURM_STEP_ID");
-		_exit(cli_sbcast(&sbcast, sizeof words / sizeof *words, words));
+		_exit(cli_sbcast(&sbcast, count, words));
 	}
 	while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
 		;

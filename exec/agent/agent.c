@@ -51,6 +51,7 @@
 #include "exec/agent/runtime/feature_version.h"
 #include "exec/agent/runtime/herd.h"
 #include "exec/agent/host_check.h"
+#include "exec/agent/broadcast_requests.h"
 #include "exec/agent/output_reader.h"
 #include "exec/agent/output_requests.h"
 #include "exec/agent/run_driver.h"
@@ -58,6 +59,7 @@
 #include "exec/agent/runtime/kernel_check.h"
 #include "exec/agent/runtime/listener.h"
 #include "exec/agent/timeouts.h"
+#include "exec/broadcast/receiver.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "exec/hardware/gpu_numa.h"
@@ -119,7 +121,7 @@ static void usage(FILE *to)
 		    "  -V, --version    print the version and exit\n");
 }
 
-enum { EMULATE = 256, WATCH_GPUS, CONF_SERVER, AUTHINFO, DYNAMIC_CONF, EXTRA, INSTANCE_ID, INSTANCE_TYPE, RELOAD, READ_OUTPUT, RECORD_GPUS };
+enum { EMULATE = 256, WATCH_GPUS, CONF_SERVER, AUTHINFO, DYNAMIC_CONF, EXTRA, INSTANCE_ID, INSTANCE_TYPE, RELOAD, READ_OUTPUT, RECEIVE_BROADCAST, RECORD_GPUS };
 
 static const char *reload_pid;
 
@@ -203,6 +205,7 @@ static void read_options(struct agent *a, int argc, char **argv)
 					      {"systemd", no_argument, NULL, 'D'},
 					      {"watch-gpus", required_argument, NULL, WATCH_GPUS},
 					      {OUTPUT_READER_OPTION, no_argument, NULL, READ_OUTPUT},
+					      {BROADCAST_RECEIVER_OPTION, no_argument, NULL, RECEIVE_BROADCAST},
 					      {"help", no_argument, NULL, 'h'},
 					      {"version", no_argument, NULL, 'V'},
 					      {0}};
@@ -244,6 +247,8 @@ static void read_options(struct agent *a, int argc, char **argv)
 			exit(record_gpus(optarg));
 		case READ_OUTPUT:
 			output_reader_run();
+		case RECEIVE_BROADCAST:
+			broadcast_receiver_run();
 		case 'h':
 			usage(stdout);
 			exit(0);
@@ -444,7 +449,7 @@ static void reap(struct agent *a)
 	int status;
 	for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
 		struct agent_attempt *t;
-		if (agent_gpu_reaped(a, pid) || host_check_reaped(pid) ||
+		if (agent_gpu_reaped(a, pid) || host_check_reaped(pid) || broadcast_requests_reaped(pid) ||
 		    output_requests_reaped(pid) || agent_prog_reaped(a, pid))
 			continue;
 		struct agent_step *s = step_of_pid(a, pid, &t);

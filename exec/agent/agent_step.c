@@ -31,6 +31,7 @@
 #include "exec/agent/launch/progress_file.h"
 #include "exec/agent/launch/agent_x11.h"
 #include "exec/agent/agent_step.h"
+#include "exec/agent/broadcast_requests.h"
 #include "exec/agent/output_requests.h"
 #include "exec/agent/runtime/run_failure.h"
 #include "exec/agent/agent_waiting.h"
@@ -722,6 +723,8 @@ static bool take_ask(struct agent *a, struct agent_client *c)
 	struct agent_attempt *t = ask ? admit_ask(a, c, ask) : NULL;
 	if (t && step_ports_check(a, ask, &err)) {
 		agent_refuse(c, err.code, false, err.text);
+	} else if (t && ask->broadcast) {
+		broadcast_requests_take(a, t, c, ask->broadcast);
 	} else if (t && ask->number_only) {
 		note_unreachable(t, ask);
 		answer_number(c, t);

@@ -1,18 +1,13 @@
 /* exec/agent/output_requests.c: see output_requests.h. */
 #include "exec/agent/output_requests.h"
 
-#include <errno.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
 #include "exec/agent/output_reader.h"
 #include "exec/agent/runtime/agent_clock.h"
 #include "exec/agent/runtime/client.h"
+#include "exec/agent/runtime/client_process.h"
 #include "log/client/output_ticket.h"
-#include "log/os/files.h"
-#include "log/os/spawn.h"
-#include "proto/schema/pb.h"
 
 enum { READERS_MAX = 64, USER_READERS_MAX = 4, TICKET_BYTES_MAX = 128 << 10 };
 
@@ -35,31 +30,6 @@ static struct reader *find_place(uint32_t uid)
 	return own < USER_READERS_MAX ? place : NULL;
 }
 
-/* 0 or a negated errno value. */
-static int start_reader(const Mu__OutputOrder *order, int connection, pid_t *ret_pid)
-{
-	MU_CLEANUP(mu_buf_free) struct mu_buf packed = {0};
-	char *argv[] = {"muster-agent", "--" OUTPUT_READER_OPTION, NULL};
-	char *env[] = {NULL};
-	int input = memfd_create("order", MFD_CLOEXEC);
-
-	if (input < 0)
-		return -errno;
-	mu_pb_pack(&order->base, &packed);
-	struct spawn s = {.argv = argv,
-			  .program = "/proc/self/exe",
-			  .env = env,
-			  .dir = "/",
-			  .fd = {SPAWN_FD(input), SPAWN_FD(connection), SPAWN_NULL},
-			  .isolation = SPAWN_SESSION};
-	int rc = files_write_fd(input, packed.data, packed.len);
-
-	if (!rc)
-		rc = lseek(input, 0, SEEK_SET) ? -errno : spawn_start(&s, ret_pid);
-	close(input);
-	return rc;
-}
-
 void output_requests_take(const struct agent *a, struct agent_client *c)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -78,7 +48,7 @@ void output_requests_take(const struct agent *a, struct agent_client *c)
 		return;
 	}
 	pid_t pid = 0;
-	int rc = start_reader(order, c->fd, &pid);
+	int rc = client_process_start("--" OUTPUT_READER_OPTION, &order->base, c->fd, &pid);
 
 	if (rc) {
 		agent_refuse(c, MU_EBUSY, true,

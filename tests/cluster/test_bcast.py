@@ -16,7 +16,6 @@ def test_sbcast(t):
     job = job_of(c.run("salloc", "--no-shell", "-N2", "-n2", user=USER).ok().err)
     inside = {"SLURM_JOB_ID": str(job), "SLURM_JOB_NODELIST": "n[1-2]"}
     where = os.path.join(c.home, "copy")
-    # The nodes share the directory, so without --force the slower one could find the other's copy.
     c.run("sbcast", "-p", "--nodelist=n2", source, where, env=inside, user=USER).ok()
     equal((open(where).read() == open(source).read(), oct(os.stat(where).st_mode & 0o7777), int(os.stat(where).st_mtime)), (True, "0o750", 1000000000), "the copy")
     there = c.run("sbcast", source, where, env=inside, user=USER)

@@ -55,6 +55,7 @@ LAYERS = {
     "log/net": "proto/base log/os <sodium> <nng/> <microhttpd.h>",
     "log/auth": "proto/base log/* <sodium> <munge.h> <jwt.h> <jansson.h>",
     "log/client": "proto/* log/*",
+    "log/broadcast": "proto/* log/os log/net <lz4.h>",
     "log/spank/slurm": "",
     "log/spank": "proto/* log/os log/client",
     "log/entry": "proto/base",
@@ -85,17 +86,18 @@ LAYERS = {
     "exec/login": NODE + "exec/common exec/cgroup <security/> <X11/> <sodium>",
     "exec/stepd": NODE + "exec/common exec/cgroup exec/oci <pmix>",
     "exec/spank": NODE + "log/spank exec/common exec/cgroup exec/stepd",
+    "exec/broadcast": NODE + "log/broadcast exec/common exec/cgroup",
     "exec/run": "proto/* exec/common",
     "exec/agent/runtime": NODE + "exec/common exec/cgroup exec/hardware exec/run",
     "exec/agent/launch": NODE + "exec/common exec/cgroup exec/hardware exec/run exec/agent/*",
-    "exec/agent": NODE + "exec/common exec/cgroup exec/hardware exec/run exec/agent/*",
+    "exec/agent": NODE + "exec/broadcast exec/common exec/cgroup exec/hardware exec/run exec/agent/*",
     "exec/fakenode": NODE,
     "cli/client": COMMAND,
     "cli/args": COMMAND + "cli/*",
     "cli/format": COMMAND + "cli/*",
     "cli/history": COMMAND + "cli/*",
     "cli/submit": COMMAND + "log/spank cli/*",
-    "cli/step": COMMAND + "log/spank cli/*",
+    "cli/step": COMMAND + "log/broadcast log/spank cli/*",
     "cli/recurring": COMMAND + "cli/client cli/args cli/format cli/submit",
     "cli/scontrol": COMMAND + "cli/*",
     "cli/queue": COMMAND + "cli/*",
@@ -115,7 +117,7 @@ LAYERS = {
 }
 ORDER = list(LAYERS)
 LIBRARIES = ("uv.h", "raft", "nng/", "sodium", "munge.h", "rocksdb/", "hwloc", "zstd.h", "jansson.h", "jwt.h", "microhttpd.h", "pmix",
-             "yaml.h", "systemd/", "criterion/")
+             "yaml.h", "lz4.h", "systemd/", "criterion/")
 
 # The scheduler and proto/ see a subset of the C library without I/O. The first matching prefix applies.
 PURE = set("stdint.h stdbool.h stddef.h stdarg.h string.h strings.h limits.h inttypes.h stdlib.h assert.h errno.h stdalign.h ctype.h "

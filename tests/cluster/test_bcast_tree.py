@@ -1,0 +1,158 @@
+"""The tree of sbcast and srun --bcast. With 7 nodes and a width of 2, n1 forwards to n2 and n4, n2 to n3, and n5 to n6 and n7."""
+import os
+import pathlib
+import re
+import signal
+import subprocess
+
+import release_build
+from broadcast_site import CLUSTER, MIB, SETTINGS, Site, failed_nodes
+from harness import SLOW, USER, Skip, check, equal, local, test, wait_until
+from hung_mount import HungMount
+from relay import need_netns
+
+TIMEOUT = "--timeout=%d" % (10 * SLOW)
+
+
+def plan(t, nodes):
+    need_netns()
+    return t.cluster(nodes=nodes, settings={**SETTINGS, "TreeWidth": "2"}, **CLUSTER)
+
+
+def start(t, c, size_mib):
+    site = Site(c)
+    site.source.write_bytes(t.draw.randbytes(size_mib * MIB + 1))
+    site.source.chmod(0o755)
+    return site
+
+
+def senders(site, name, *words, **variables):
+    """Runs a command that must copy the source to NAME. Returns the number of copies of each host that sent any."""
+    before = site.sent_bytes()
+    equal(site.finish(site.start(*words, **variables)).ok().err, "", "the messages")
+    equal(site.without_copy(name), [], "nodes without the file")
+    return {host: round(copies) for host, copies in site.copies_since(before).items() if round(copies)}
+
+
+def check_failure(site, sbcast, name, nodes, reason):
+    result = site.finish(sbcast)
+    equal((result.code, failed_nodes(result)), (1, nodes), "the exit code, and the nodes in %r" % result.err)
+    check(reason in result.err, "the reason: %s", result.err)
+    equal(site.without_copy(name), nodes, "nodes without the file")
+
+
+@test(prolog=False)
+def test_bcast_tree_width(t):
+    """Each host sends as many copies as the options say, by the counters of its interface."""
+    site = start(t, plan(t, 7), 4)
+
+    def sbcast(name, *options, **variables):
+        return senders(site, name, "sbcast", *options, site.source, site.directory / name, **variables)
+
+    def srun(name, *options, **variables):
+        return senders(site, name, "srun", "-N1", "--bcast=%s" % (site.directory / name), *options, site.source, **variables)
+    chain = dict.fromkeys(["hub"] + site.nodes[:-1], 1)
+    equal(sbcast("a"), {"hub": 2, "n1": 2, "n2": 1, "n5": 2}, "copies with TreeWidth=2")
+    equal({(disk / "a").owner() for disk in site.disk.values()}, {USER}, "the owners")
+    equal(sbcast("b", "--treewidth=off", "-C"), {"hub": 7}, "copies without forwarding")
+    equal(sbcast("c", "--size=50000", SBCAST_FANOUT="1"), chain, "copies with a width of 1")
+    limited = senders(site, "d", "prlimit", "--nofile=10", "sbcast", "-Foff", site.source, site.directory / "d")
+    check(limited["hub"] < 7, "copies with few open files: %s", limited)
+    site.source.write_text("#!/bin/sh\nexit\n" + "text" * MIB)
+    equal(sbcast("e", "--compress"), {}, "compressed copies")
+    equal(srun("f", "--treewidth=1"), chain, "copies of srun")
+    equal(srun("g", SLURM_COMPRESS="lz4"), {}, "compressed copies of srun")
+
+    site.source.write_text("")
+    warned = site.finish(site.send("h", "-Fx", "-sx", "-t-1", "--compress=zlib", "-w", "n[2-7],n2")).ok().err
+    equal(sorted(re.findall(r"warning: (\S+)", warned)), ["--compress=zlib", "--size=x", "--timeout=-1", "--treewidth=x"], "the warnings")
+    equal(site.without_copy("h"), ["n1"], "nodes without the empty file")
+    site.finish(site.send("i", "-w", "n[7-8]")).refused("n8 is not one of the job's nodes")
+    site.finish(site.start("sbcast", site.source, "shared")).ok()
+    check(os.path.exists(site.c.home + "/shared"), "no copy in the directory that all nodes share")
+
+    step = ("srun", "-N7", "sh", "-c", "echo >>ran")
+    refusal = site.finish(site.start("prlimit", "--nofile=10", *step))
+    refusal.refused("raise ulimit -Hn to at least")
+    site.finish(site.start("prlimit", "--nofile=" + refusal.err.split()[-1], *step)).ok()
+    equal(site.c.read("ran"), "\n" * 7, "the tasks that ran")
+    site.end_job()
+
+
+@test(seconds=240, prolog=False)
+def test_bcast_tree_failed_nodes(t):
+    """Only the failed node is named and lacks the file, although it was to forward it."""
+    site = start(t, plan(t, 7), 4)
+    (site.disk["n2"] / "exists").write_text("old")
+    check_failure(site, site.send("exists"), "exists", ["n2"], "File exists")
+    site.disk["n5"].chmod(0o755)
+    check_failure(site, site.send("denied"), "denied", ["n5"], "Permission denied")
+    site.disk["n5"].chmod(0o777)
+
+    agent = ["nsenter", "--mount", "--target", str(local.child_of(site.c.c, "n1"))]
+    subprocess.run(agent + ["mount", "-t", "tmpfs", "-o", "size=1m", "small", site.disk["n1"]], check=True)
+    check_failure(site, site.send("full"), "full", ["n1"], "No space left on device")
+    equal(subprocess.check_output(agent + ["ls", "-A", site.disk["n1"]]), b"", "files on the full disk")
+    subprocess.run(agent + ["umount", "--lazy", site.disk["n1"]], check=True)
+
+    with site.during_copy("stalled", TIMEOUT) as sbcast:
+        site.signal_receiver("n1", signal.SIGSTOP)
+    check_failure(site, sbcast, "stalled", ["n1"], "no response for")
+    site.signal_receiver("n1", signal.SIGCONT)
+
+    (site.disk["n1"] / "killed").write_text("old")
+    with site.during_copy("killed", "--force") as sbcast:
+        site.kill_node("n1")
+    check_failure(site, sbcast, "killed", ["n1"], "the connection was lost")
+    equal((site.disk["n1"] / "killed").read_text(), "old", "the file that was to be replaced")
+    check_failure(site, site.send("down"), "down", ["n1"], "Connection refused")
+    equal(site.names(), {"exists", "denied", "full", "stalled", "killed", "down"}, "the files on the nodes")
+    site.c.start("n1")
+    site.end_job()
+
+
+@test(seconds=240, prolog=False)
+def test_bcast_tree_interrupted(t):
+    """A paused sender goes on. An abandoned copy leaves nothing, also on a file system without O_TMPFILE."""
+    c = plan(t, 4)
+    share = HungMount(t.dir + "/share")
+    t.after.append(share.close)
+    site = start(t, c, 4)
+    with site.during_copy("paused", TIMEOUT) as sbcast:
+        sbcast.send_signal(signal.SIGSTOP)
+    site.wait_for_receivers()
+    sbcast.send_signal(signal.SIGCONT)
+    site.finish(sbcast).ok()
+    equal(site.without_copy("paused"), [], "nodes without the file")
+
+    with site.during_copy("changed") as sbcast, site.source.open("r+b") as source:
+        source.write(b"new")
+    site.finish(sbcast).refused("the file changed during the copy")
+    with site.during_copy("killed") as sbcast:
+        sbcast.kill()
+    site.finish(sbcast)
+    site.wait_for_receivers()
+    equal(site.names(), {"paused"}, "the files on the nodes")
+
+    site.finish(site.send(share.path + "/whole", "-wn[1-3]")).ok()
+    with site.during_copy(share.path + "/whole", "--force", rate="500kbit") as sbcast:
+        check(len(os.listdir(share.backing)) > 1, "no temporary file exists")
+        site.end_job()
+    equal(site.finish(sbcast).code, 1, "the exit code after the job's end")
+    wait_until("the removal of the temporary files", 60, lambda: os.listdir(share.backing) == ["whole"])
+    check(pathlib.Path(share.backing, "whole").read_bytes() == site.source.read_bytes(), "the earlier copy has changed")
+
+
+@test(sizes="ci full", seconds=600)
+def test_bcast_tree_released_programs(t):
+    """Agents of 0.5.0 get the file directly, and the others still forward it. The sbcast of 0.5.0 reaches both kinds."""
+    if not release_build.available():
+        raise Skip("the released commit is not in the git history")
+    c, released = plan(t, 6), release_build.build("0.5.0")
+    for node in ("n1", "n5"):
+        local.describe(c.c, node)["build"] = released
+    site = start(t, c, 4)
+    equal(senders(site, "new", "sbcast", site.source, site.directory / "new"), {"hub": 4, "n2": 1, "n4": 1}, "copies")
+    local.link_programs(released, t.dir)
+    equal(senders(site, "old", t.dir + "/bin/sbcast", site.source, site.directory / "old"), {"hub": 6}, "copies of the released sbcast")
+    site.end_job()
