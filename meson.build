@@ -17,6 +17,10 @@ cc = meson.get_compiler('c')
 if cc.get_id() == 'gcc' and cc.version().version_compare('>=13') and host_machine.cpu_family() == 'x86_64'
   add_project_arguments('-mtune-ctrl=^use_bt', language: 'c')
 endif
+# Controllers on different processors must compute the same. By default Arm has an unsigned char, and rounds a * b + c only once.
+if host_machine.cpu_family() != 'x86_64'
+  add_project_arguments('-fsigned-char', '-ffp-contract=off', language: 'c')
+endif
 root_inc = include_directories('.')
 # In the portable build, what runs outside the installation needs none of its shared libraries: the PAM module in sshd, and
 # the copies of muster-history that outlive an upgrade.
