@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/node_muster.h"
 #include "cli/doctor/child.h"
 #include "cli/doctor/gpu_probe.h"
 #include "cli/doctor/node_probe.h"
@@ -18,7 +19,7 @@
 enum { RUN_SEC = 120, PAUSE_MSEC = 200, CLOCK_SLACK_SEC = 600 };
 
 /* A task that cannot be started counts against its node. So the task is a shell, and its directory is the root. */
-static const char LAUNCH[] = "[ -x \"$0\" ] && exec \"$0\" doctor \"$@\"; exec muster doctor \"$@\"";
+static const char LAUNCH[] = "m=$0; " CLI_NODE_MUSTER_SCRIPT("--version", "exec \"$m\" doctor \"$@\"");
 
 void test_jobs_prepare(struct doctor *d)
 {

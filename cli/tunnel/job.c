@@ -12,6 +12,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
+#include "cli/client/node_muster.h"
 #include "cli/submit/allocate.h"
 #include "cli/submit/refusal.h"
 #include "cli/submit/srun_image.h"
@@ -38,13 +39,8 @@ char *tunnel_node_script(struct cli *c, const char *mode, int64_t number)
 	/* dash does not pass on variables with unusual names, such as bash's functions. So it stays, and offers what it got. */
 	if (strcmp(mode, "ssh") == 0)
 		run = "{ exec 3</proc/self/environ; \"$m\" tunnel-end ssh 3; exit; }";
-	/* The node may have the command in another place, or that of an earlier release. */
-	return mu_arena_printf(
-	    &c->arena,
-	    "m='%s'; test -x \"$m\" || m=muster; "
-	    "\"$m\" ssh-proxy --help >/dev/null 2>&1 && %s; "
-	    "echo \"$SLURMD_NODENAME needs the muster command of release 0.5.0 or later\" >&2; exit 1",
-	    path, run);
+	return mu_arena_printf(&c->arena, "m='%s'; " CLI_NODE_MUSTER_SCRIPT("ssh-proxy --help", "%s"), path,
+			       run);
 }
 
 int tunnel_job_check_options(struct cli *c, char **options, size_t count, struct mu_err *err)
