@@ -113,6 +113,19 @@ def test_acceptance_with_whole_cores(t):
     expect(accept(c), "fault")
 
 
+@test(sizes="ci full", build="plain", prolog=False)
+def test_acceptance_with_another_processor(t):
+    """The muster in the caller's directory, which is also first in PATH, is one that the node cannot run."""
+    c = t.cluster(controllers=1, nodes=1, gpus=0)
+    foreign = bytearray(pathlib.Path("/bin/true").read_bytes())
+    foreign[18:20] = b"\0\0"  # e_machine
+    pathlib.Path(c.script("", "muster")).write_bytes(foreign)
+    srun(c, "n1", "./muster").refused("Exec format error")
+    script = 'cp "$(command -v muster)" caller && PATH=$PWD:$PATH exec -a muster ./caller doctor --acceptance --json'
+    done = c.run("bash", "-c", script, user=USER, timeout=240).ok()
+    check(("test-jobs", "on n1: jobs run") in findings(done, "ok"), "no job ran: %s", done.out)
+
+
 @test(sizes="ci full", build="plain", prolog=False, seconds=240)
 def test_acceptance_gpu_faults(t):
     c = gpu_cluster(t, 5)
