@@ -20,7 +20,8 @@
 
 enum {
 	NODES_MAX = 65536,
-	DEFAULT_TIMEOUT_SEC = 60, /* a busy disk can hold up a write for longer than the usual MessageTimeout */
+	DEFAULT_TIMEOUT_SEC =
+	    60, /* a busy disk can hold up a write for longer than the usual MessageTimeout */
 	JOB_CHECK_MSEC = 1000,
 };
 
@@ -31,7 +32,8 @@ static uint32_t read_number(struct cli *c, const char *option, const char *text,
 	int64_t number = 0;
 
 	if (text && *text && mu_number_parse(option, text, 0, UINT32_MAX, &number, NULL))
-		cli_warning(c, "%s=%s is not a number from 0 to %u; using %u", option, text, UINT32_MAX, fallback);
+		cli_warning(c, "%s=%s is not a number from 0 to %u; using %u", option, text, UINT32_MAX,
+			    fallback);
 	return number ? (uint32_t)number : fallback;
 }
 
@@ -39,7 +41,8 @@ static uint32_t read_width(struct cli *c, const char *text)
 {
 	uint32_t configured = c->conf.tree_width ? c->conf.tree_width : (uint32_t)mu_conf_TreeWidth(NULL);
 
-	return text && strcasecmp(text, "off") == 0 ? NODES_MAX : read_number(c, "--treewidth", text, configured);
+	return text && strcasecmp(text, "off") == 0 ? NODES_MAX
+						    : read_number(c, "--treewidth", text, configured);
 }
 
 static uint32_t read_block_bytes(struct cli *c, const char *text)
@@ -69,7 +72,8 @@ static bool read_compress(struct cli *c, const struct cli_given *given)
 	if (!given->value || !*given->value || strcasecmp(given->value, "lz4") == 0)
 		return true;
 	if (strcasecmp(given->value, "none") != 0)
-		cli_warning(c, "--compress=%s is neither lz4 nor none; the file is not compressed", given->value);
+		cli_warning(c, "--compress=%s is neither lz4 nor none; the file is not compressed",
+			    given->value);
 	return false;
 }
 
@@ -89,21 +93,22 @@ static int select_nodes(struct cli *c, const Mu__JobRow *row, const char *list, 
 		mu_map_put_str(&allocated, row->alloc[i]->node, row->alloc[i]);
 	for (size_t i = 0; i < name_count; i++) {
 		if (!mu_map_get_str(&allocated, names[i]))
-			return mu_fail(err, MU_ENODENAME, "--nodelist: %s is not one of the job's nodes, %s", names[i],
-				       row->node_list);
+			return mu_fail(err, MU_ENODENAME, "--nodelist: %s is not one of the job's nodes, %s",
+				       names[i], row->node_list);
 		mu_map_put_str(&listed, names[i], names[i]);
 	}
 	for (size_t i = 0; i < row->n_alloc; i++)
 		if (!list || mu_map_get_str(&listed, row->alloc[i]->node))
 			doors[count++].node = row->alloc[i]->node;
 	if (!count)
-		return mu_fail(err, MU_ENODENAME, "--nodelist is empty; the job's nodes are %s", row->node_list);
+		return mu_fail(err, MU_ENODENAME, "--nodelist is empty; the job's nodes are %s",
+			       row->node_list);
 	*ret_count = count;
 	return 0;
 }
 
-int sbcast_tree_plan(struct cli *c, const struct cli_args *args, const struct cli_job *job, Mu__BroadcastAsk *ret,
-		     struct mu_err *err)
+int sbcast_tree_plan(struct cli *c, const struct cli_args *args, const struct cli_job *job,
+		     Mu__BroadcastAsk *ret, struct mu_err *err)
 {
 	struct cli_door *doors = mu_arena_alloc(&c->arena, (job->row->n_alloc + 1) * sizeof *doors);
 	Mu__BroadcastAsk ask = MU__BROADCAST_ASK__INIT;
@@ -134,8 +139,8 @@ int sbcast_tree_plan(struct cli *c, const struct cli_args *args, const struct cl
 
 /* ---- sending ---- */
 
-static int describe_file(struct cli *c, const struct sbcast_file *file, const struct stat *st, Mu__BroadcastAsk *ask,
-			 struct mu_err *err)
+static int describe_file(struct cli *c, const struct sbcast_file *file, const struct stat *st,
+			 Mu__BroadcastAsk *ask, struct mu_err *err)
 {
 	const char *path = file->destination;
 	char directory[PATH_MAX];
@@ -164,8 +169,8 @@ static bool job_has_ended(struct cli *c, struct cli_job job)
 	return cli_job_is_gone(&job, rc, NULL);
 }
 
-static int run_tree(struct cli *c, const struct cli_job *job, struct broadcast_tree *tree, uint64_t size_bytes,
-		    struct mu_err *err)
+static int run_tree(struct cli *c, const struct cli_job *job, struct broadcast_tree *tree,
+		    uint64_t size_bytes, struct mu_err *err)
 {
 	struct pollfd news = {broadcast_tree_wake_fd(tree), POLLIN, 0};
 	int64_t checked_msec = cli_mono_msec();
@@ -212,7 +217,8 @@ static size_t print_failures(struct cli *c, struct broadcast_tree *tree, const M
 bool sbcast_tree_send(struct cli *c, const struct cli_job *job, const Mu__BroadcastAsk *plan,
 		      const struct sbcast_file *file, const struct stat *st, struct mu_buf *old_nodes)
 {
-	const struct broadcast_sender sender = {.job = job->job, .job_key = job->key, .run_dir = c->conf.run_dir};
+	const struct broadcast_sender sender = {
+	    .job = job->job, .job_key = job->key, .run_dir = c->conf.run_dir};
 	struct broadcast_tree *tree = NULL;
 	Mu__BroadcastAsk ask = *plan;
 	struct mu_err err = {0};

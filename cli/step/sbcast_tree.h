@@ -13,8 +13,8 @@ struct sbcast_file {
 };
 
 /* Fills RET, in C's arena, with what all files of the command share: the options and the nodes. */
-int sbcast_tree_plan(struct cli *c, const struct cli_args *args, const struct cli_job *job, Mu__BroadcastAsk *ret,
-		     struct mu_err *err);
+int sbcast_tree_plan(struct cli *c, const struct cli_args *args, const struct cli_job *job,
+		     Mu__BroadcastAsk *ret, struct mu_err *err);
 
 /* Sends FILE, which is open as standard input and has the status ST. Returns false after printing the errors. Nodes
  * whose agents are too old for the tree are no error: they are appended to the host list OLD_NODES. */

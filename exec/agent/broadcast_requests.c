@@ -17,23 +17,24 @@ static struct receiver {
 	struct receiver *next;
 	pid_t pid;
 	uint32_t job;
-} *receivers;
+} * receivers;
 
-static int check_request(const struct agent_attempt *t, const struct agent_client *c, const Mu__BroadcastAsk *ask,
-			 struct mu_err *err)
+static int check_request(const struct agent_attempt *t, const struct agent_client *c,
+			 const Mu__BroadcastAsk *ask, struct mu_err *err)
 {
 	unsigned running = 0;
 
 	if (!ask->path.len || ask->path.data[0] != '/' || c->reader.in.len != c->reader.used)
 		return mu_fail(err, MU_EPROTO, "malformed request for a broadcast");
 	if (t->order->suspended)
-		return mu_fail(err, MU_EINVAL, "job %u is suspended; copy the file when it is resumed", t->order->job);
+		return mu_fail(err, MU_EINVAL, "job %u is suspended; copy the file when it is resumed",
+			       t->order->job);
 	for (const struct receiver *r = receivers; r; r = r->next)
 		if (r->job == t->order->job)
 			running++;
 	if (running >= JOB_RECEIVERS_MAX)
-		return mu_fail(err, MU_ELIMIT, "job %u is already receiving %d files; send fewer at a time", t->order->job,
-			       JOB_RECEIVERS_MAX);
+		return mu_fail(err, MU_ELIMIT, "job %u is already receiving %d files; send fewer at a time",
+			       t->order->job, JOB_RECEIVERS_MAX);
 	return 0;
 }
 

@@ -38,7 +38,8 @@ static int become_user(const Mu__StepOrder *step, struct mu_err *err)
 	return 0;
 }
 
-_Noreturn static void clean_up_after(pid_t child, const Mu__StepOrder *step, const struct broadcast_copy *copy)
+_Noreturn static void clean_up_after(pid_t child, const Mu__StepOrder *step,
+				     const struct broadcast_copy *copy)
 {
 	while (waitpid(child, NULL, 0) < 0 && errno == EINTR)
 		;
@@ -65,7 +66,8 @@ static int fork_into_job(const Mu__StepOrder *step, const struct broadcast_copy 
 	if (child > 0)
 		clean_up_after(child, step, copy);
 	if (error)
-		return mu_fail(err, MU_EIO, "cannot start a process in cgroup %s: %s", step->cgroup, strerror(error));
+		return mu_fail(err, MU_EIO, "cannot start a process in cgroup %s: %s", step->cgroup,
+			       strerror(error));
 	exe_affinity_reset();
 	exe_oom_score_reset();
 	return become_user(step, err);
@@ -117,11 +119,13 @@ static int receive_file(struct receiver *r, struct mu_err *err)
 	struct stream_frame message;
 
 	for (;;) {
-		if (broadcast_tree_advance(r->tree, r->copy.written_bytes, r->phase == COMMITTING, &subtree, err))
+		if (broadcast_tree_advance(r->tree, r->copy.written_bytes, r->phase == COMMITTING, &subtree,
+					   err))
 			return err->code;
 		if (subtree.is_committed)
 			break;
-		if (r->phase == RECEIVING && subtree.is_stored && r->copy.written_bytes == r->copy.ask->size_bytes) {
+		if (r->phase == RECEIVING && subtree.is_stored &&
+		    r->copy.written_bytes == r->copy.ask->size_bytes) {
 			put_report(r, BROADCAST_STORED);
 			r->phase = STORED;
 		}
@@ -169,14 +173,15 @@ void broadcast_receiver_run(void)
 
 	if (files_read_fd(STDIN_FILENO, ORDER_BYTES_MAX, &packed))
 		_exit(1);
-	const Mu__BroadcastOrder *order =
-	    (Mu__BroadcastOrder *)mu_pb_unpack(&mu__broadcast_order__descriptor, packed.data, packed.len, &arena);
+	const Mu__BroadcastOrder *order = (Mu__BroadcastOrder *)mu_pb_unpack(&mu__broadcast_order__descriptor,
+									     packed.data, packed.len, &arena);
 
 	if (!order || order->job_key.len != STREAM_KEY ||
 	    stream_import(&r.link.reader, &r.link.out, (struct mu_view){order->link.data, order->link.len}))
 		_exit(1);
 	r.link.timeout_sec = order->ask->timeout_sec;
-	r.self = (struct broadcast_sender){order->step->job, order->job_key.data, order->run_dir, order->step->node};
+	r.self = (struct broadcast_sender){order->step->job, order->job_key.data, order->run_dir,
+					   order->step->node};
 	broadcast_copy_init(&r.copy, order->ask, &arena);
 	(void)prctl(PR_SET_NAME, "muster-bcast");
 	(void)sigaction(SIGXFSZ, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);

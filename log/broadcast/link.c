@@ -72,7 +72,8 @@ static int receive(struct broadcast_link *link, struct mu_err *err)
 	}
 	link->polled_usec = now_usec;
 	if (link->silent_usec > link->timeout_sec * INT64_C(1000000))
-		return mu_fail(err, MU_ETIMEOUT, "no response for %u s; if the node is only slow, raise SBCAST_TIMEOUT",
+		return mu_fail(err, MU_ETIMEOUT,
+			       "no response for %u s; if the node is only slow, raise SBCAST_TIMEOUT",
 			       link->timeout_sec);
 	return 0;
 }
@@ -125,7 +126,8 @@ void broadcast_link_put_block(struct broadcast_link *link, struct mu_view block,
 
 	assert(block.len > 0 && block.len <= sizeof packed);
 	if (compress)
-		len = LZ4_compress_default((const char *)block.data, packed, (int)block.len, (int)block.len - 1);
+		len = LZ4_compress_default((const char *)block.data, packed, (int)block.len,
+					   (int)block.len - 1);
 	if (len > 0)
 		stream_put(&link->out, STREAM_BROADCAST, BROADCAST_LZ4, packed, (size_t)len);
 	else

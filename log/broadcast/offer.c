@@ -14,8 +14,8 @@ int broadcast_refusal(const struct stream_frame *message, struct mu_err *err)
 	const Mu__StepRefused *refused = NULL;
 
 	if (message->kind == STREAM_REFUSED)
-		refused = (Mu__StepRefused *)mu_pb_unpack(&mu__step_refused__descriptor, message->payload.data,
-							  message->payload.len, &arena);
+		refused = (Mu__StepRefused *)mu_pb_unpack(
+		    &mu__step_refused__descriptor, message->payload.data, message->payload.len, &arena);
 	if (!refused || refused->code >= 0 || !refused->text)
 		return mu_fail(err, MU_EPROTO, "malformed reply; check NodeAddr and Port");
 	return mu_fail(err, refused->busy ? MU_EBUSY : refused->code, "%s", refused->text);
@@ -66,9 +66,10 @@ static int connect_link(const struct broadcast_sender *sender, const Mu__Broadca
 	struct stream_ports from = {0};
 
 	if (access(path, F_OK) == 0)
-		return stream_connect(mu_arena_printf(&arena, "ipc://%s", path), BROADCAST_CONNECT_MSEC, &link->fd, err);
-	const char *address =
-	    mu_arena_printf(&arena, strchr(node->addr, ':') ? "tcp://[%s]:%u" : "tcp://%s:%u", node->addr, node->port);
+		return stream_connect(mu_arena_printf(&arena, "ipc://%s", path), BROADCAST_CONNECT_MSEC,
+				      &link->fd, err);
+	const char *address = mu_arena_printf(
+	    &arena, strchr(node->addr, ':') ? "tcp://[%s]:%u" : "tcp://%s:%u", node->addr, node->port);
 
 	(void)mu_port_range_parse(port_range, &from.first, &from.last);
 	if (stream_connect_from(address, from, BROADCAST_CONNECT_MSEC, &link->fd, err))

@@ -143,7 +143,8 @@ static struct transfer transfer_init(struct branch *branch)
 	size_t nodes = branch->end - branch->head;
 	struct transfer t = {.branch = branch, .ask = *tree->ask, .link.fd = -1};
 
-	if (branch->is_stored) /* Its nodes have checked the destination, and some may have committed since. */
+	if (branch
+		->is_stored) /* Its nodes have checked the destination, and some may have committed since. */
 		t.ask.replace = true;
 	t.ask.node = (Mu__BroadcastNode **)mu_arena_alloc(&t.arena, nodes * sizeof(Mu__BroadcastNode *));
 	t.ask.n_node = 0;
@@ -184,7 +185,8 @@ static int connect_to_head(struct transfer *t, struct mu_err *err)
 
 	for (unsigned tries = 1;; tries++) {
 		t->link = (struct broadcast_link){.fd = -1, .wake_fd = -1, .timeout_sec = t->ask.timeout_sec};
-		int rc = broadcast_offer(tree->sender, tree->ask->node[t->branch->head - 1], &t->ask, &t->link, err);
+		int rc = broadcast_offer(tree->sender, tree->ask->node[t->branch->head - 1], &t->ask,
+					 &t->link, err);
 
 		/* The first try does not count, because an agent also hangs up if this process was paused. */
 		if (tries == 1 || rc != MU_ECONNECT)
@@ -212,7 +214,8 @@ static void queue_block(struct transfer *t, uint64_t available_bytes)
 	struct broadcast_tree *tree = t->branch->tree;
 	uint8_t block[BROADCAST_BLOCK_MAX];
 	size_t block_bytes = MIN(MAX(t->ask.block_bytes, BROADCAST_BLOCK_MIN), sizeof block);
-	ssize_t len = pread(tree->file, block, MIN(available_bytes - t->sent_bytes, block_bytes), (off_t)t->sent_bytes);
+	ssize_t len =
+	    pread(tree->file, block, MIN(available_bytes - t->sent_bytes, block_bytes), (off_t)t->sent_bytes);
 
 	if (len < 0) {
 		stop_branches(tree, strerror(errno));
@@ -232,8 +235,9 @@ static int take_report(struct transfer *t, const struct stream_frame *message, s
 	const Mu__BroadcastReport *report = NULL;
 
 	if (is_stored || is_committed)
-		report = (Mu__BroadcastReport *)mu_pb_unpack(&mu__broadcast_report__descriptor, message->payload.data,
-							     message->payload.len, &t->arena);
+		report = (Mu__BroadcastReport *)mu_pb_unpack(&mu__broadcast_report__descriptor,
+							     message->payload.data, message->payload.len,
+							     &t->arena);
 	if (!report)
 		return broadcast_refusal(message, err);
 	for (size_t i = 0; i < report->n_failure; i++) {
@@ -241,7 +245,8 @@ static int take_report(struct transfer *t, const struct stream_frame *message, s
 
 		if (failure->node > t->ask.n_node)
 			return broadcast_refusal(message, err);
-		broadcast_tree_fail_node(t->branch->tree, t->own_number[failure->node], failure->code, failure->text);
+		broadcast_tree_fail_node(t->branch->tree, t->own_number[failure->node], failure->code,
+					 failure->text);
 	}
 	t->phase = is_stored ? STORED : COMMITTED;
 	mark_stored(t->branch);
@@ -317,7 +322,8 @@ static void *run_branch(void *arg)
 static int start_branches(struct broadcast_tree *tree, struct mu_err *err)
 {
 	size_t nodes = tree->ask->n_node;
-	size_t affordable = fd_limit_count_free(MIN(tree->ask->width, nodes) * FDS_PER_BRANCH) / FDS_PER_BRANCH;
+	size_t affordable =
+	    fd_limit_count_free(MIN(tree->ask->width, nodes) * FDS_PER_BRANCH) / FDS_PER_BRANCH;
 	size_t width = MIN(MAX(affordable, 1), nodes);
 	pthread_attr_t attributes;
 	int error = 0;
@@ -366,8 +372,8 @@ struct broadcast_tree *broadcast_tree_new(const struct broadcast_sender *sender,
 					.start_usec = clock_mono_usec(),
 					.lock = PTHREAD_MUTEX_INITIALIZER,
 					.advanced = PTHREAD_COND_INITIALIZER};
-	tree->failure =
-	    (Mu__BroadcastFailure **)mu_arena_alloc(&tree->arena, (ask->n_node + 1) * sizeof(Mu__BroadcastFailure *));
+	tree->failure = (Mu__BroadcastFailure **)mu_arena_alloc(
+	    &tree->arena, (ask->n_node + 1) * sizeof(Mu__BroadcastFailure *));
 	if (start_branches(tree, err)) {
 		broadcast_tree_free(tree);
 		return NULL;
@@ -404,7 +410,8 @@ int broadcast_tree_advance(struct broadcast_tree *tree, uint64_t available_bytes
 		*err = tree->read_error;
 	else
 		*ret = (struct broadcast_status){.is_stored = tree->branches_stored == tree->branches,
-						 .is_committed = commit && tree->branches_ended == tree->branches,
+						 .is_committed =
+						     commit && tree->branches_ended == tree->branches,
 						 .met_unknown_job = tree->met_unknown_job};
 	tree->met_unknown_job = false;
 	pthread_mutex_unlock(&tree->lock);
@@ -423,7 +430,8 @@ Mu__BroadcastReport broadcast_tree_report(struct broadcast_tree *tree)
 	size_t nodes = tree->ask->n_node + 1;
 
 	pthread_mutex_lock(&tree->lock);
-	report.failure = (Mu__BroadcastFailure **)mu_arena_alloc(&tree->arena, nodes * sizeof(Mu__BroadcastFailure *));
+	report.failure =
+	    (Mu__BroadcastFailure **)mu_arena_alloc(&tree->arena, nodes * sizeof(Mu__BroadcastFailure *));
 	for (size_t node = 0; node < nodes; node++)
 		if (tree->failure[node])
 			report.failure[report.n_failure++] = tree->failure[node];

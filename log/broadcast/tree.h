@@ -18,7 +18,7 @@ struct broadcast_tree;
 
 struct broadcast_status {
 	bool is_stored, is_committed; /* on every node that has not failed */
-	bool met_unknown_job;	      /* since the last call, a node did not know the job, which may have ended */
+	bool met_unknown_job; /* since the last call, a node did not know the job, which may have ended */
 };
 
 /* Starts to send FILE to the nodes of ASK. If ORIGINAL is not NULL, the file must keep its size and modification time.
