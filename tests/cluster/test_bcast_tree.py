@@ -156,3 +156,16 @@ def test_bcast_tree_released_programs(t):
     local.link_programs(released, t.dir)
     equal(senders(site, "old", t.dir + "/bin/sbcast", site.source, site.directory / "old"), {"hub": 6}, "copies of the released sbcast")
     site.end_job()
+
+
+@test(build="plain", host="disk")
+def test_bcast_in_small_batch_job(t):
+    """The file is larger than the job's memory, the other node is still in its Prolog, and the copy takes no step ID."""
+    prolog = pathlib.Path(t.dir, "prolog")
+    prolog.write_text('#!/bin/sh\n[ "$SLURMD_NODENAME" = n1 ] || /bin/sleep 2\n')
+    prolog.chmod(0o755)
+    c = t.cluster(controllers=1, nodes=2, gpus=0, settings={"Prolog": str(prolog)})
+    pathlib.Path(c.home, "source").write_bytes(t.draw.randbytes(MIB) * 80)
+    script = "sbcast -F1 source copy && cmp source copy && srun printenv SLURM_STEP_ID"
+    job = c.sbatch("-N2", "--mem=32", "-o", "out", "--wrap", script, user=USER)
+    equal((c.wait_ended(job)[job][0], c.read("out")), ("COMPLETED", "0\n0\n"), "the job's state and output")
