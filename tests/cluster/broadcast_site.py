@@ -86,7 +86,8 @@ class Site:
     def during_copy(self, name, *options, rate="2mbit"):
         """Starts sbcast on a slow link, and yields it once n1 is forwarding. Afterwards the link is fast again."""
         def shape(verb, speed):
-            subprocess.run(self.on("hub", "tc", "qdisc", verb, "dev", "br0", "root", "tbf", "rate", speed, "burst", "128k", "limit", "64m"), check=True)
+            bucket = ("tbf", "rate", speed, "burst", "128k", "limit", "64m")
+            subprocess.run(self.on("hub", "tc", "qdisc", verb, "dev", "br0", "root", *bucket), check=True)
         self.wait_for_receivers()
         shape("replace", rate)
         before = self.sent_bytes()["n1"]
