@@ -38,7 +38,7 @@ shepherd_link = shepherd_static ? ['-static', '-no-pie'] + cc.get_supported_link
 shepherd_exe = executable('muster-shepherd', 'stepd/shepherd_main.c', stepd_src,
   files(
     '../proto/schema/pb.c',
-    '../proto/value/multiprog.c', '../proto/value/pattern.c', '../proto/value/units.c', '../proto/value/usage.c',
+    '../proto/value/multiprog.c', '../proto/value/pattern.c', '../proto/value/sluid.c', '../proto/value/units.c', '../proto/value/usage.c',
     '../log/os/clock.c', '../log/os/fds.c', '../log/os/files.c', '../log/os/rmtree.c', '../log/os/safe_open.c',
     '../log/net/cipher.c', '../log/net/secure.c', '../log/net/stream.c',
     'common/pattern.c', 'common/spool.c',
