@@ -111,8 +111,8 @@ class Site(hosts.Site):
     prepare = "systemctl mask getty.target timers.target systemd-logind.service; rm -f /etc/hosts /etc/hostname; : >/etc/machine-id"
     address = hosts.NETWORK + "1"
 
-    def __init__(self, t, names):
-        lower = root()
+    def __init__(self, t, names, lower=None):
+        lower = lower or root()
         leave_network()
         super().__init__(t, names, with_packages=False, root=lower)
         run("ip", "link", "set", "lo", "up")
