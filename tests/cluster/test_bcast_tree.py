@@ -158,7 +158,7 @@ def test_bcast_tree_released_programs(t):
     site.end_job()
 
 
-@test(build="plain", host="disk")
+@test(sizes="full", build="plain", host="disk")
 def test_bcast_in_small_batch_job(t):
     """The file is larger than the job's memory, the other node is still in its Prolog, and the copy takes no step ID."""
     prolog = pathlib.Path(t.dir, "prolog")
