@@ -63,14 +63,6 @@ static int refuse_estimate(const char *value, struct mu_err *err)
 		       "Muster does not use estimates of run time; set " DRMAA_WCT_HLIMIT " instead");
 }
 
-static int refuse_category(const char *value, struct mu_err *err)
-{
-	if (!*value)
-		return 0;
-	return mu_fail(err, DRMAA_ERRNO_INVALID_ATTRIBUTE_VALUE,
-		       "Muster has no job categories; put the options into " DRMAA_NATIVE_SPECIFICATION);
-}
-
 static int refuse_transfer(const char *value, struct mu_err *err)
 {
 	if (!*value)
@@ -86,7 +78,7 @@ const struct dr_attribute_row dr_attributes[DR_ATTRIBUTES] = {
     [DR_DURATION_SLIMIT] = {.name = DRMAA_DURATION_SLIMIT, .check = refuse_estimate, .is_unsupported = true},
     [DR_ERROR_PATH] = {.name = DRMAA_ERROR_PATH},
     [DR_INPUT_PATH] = {.name = DRMAA_INPUT_PATH},
-    [DR_JOB_CATEGORY] = {.name = DRMAA_JOB_CATEGORY, .check = refuse_category},
+    [DR_JOB_CATEGORY] = {.name = DRMAA_JOB_CATEGORY},
     [DR_JOB_NAME] = {.name = DRMAA_JOB_NAME},
     [DR_JOIN_FILES] = {.name = DRMAA_JOIN_FILES, .check = check_join_files},
     [DR_JS_STATE] = {.name = DRMAA_JS_STATE, .check = check_state},

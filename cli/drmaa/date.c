@@ -128,3 +128,10 @@ bool dr_duration_parse(const char *text, int64_t *ret_sec)
 	*ret_sec = sec;
 	return true;
 }
+
+bool dr_duration_has_two_parts(const char *text)
+{
+	struct fields fields = read_fields(&text, ':');
+
+	return fields.count == 2 && !*text;
+}

@@ -11,5 +11,7 @@ bool dr_date_parse(const char *text, int64_t base_sec, int64_t *ret_sec);
 
 /* Reads "[[h:]m:]s". */
 bool dr_duration_parse(const char *text, int64_t *ret_sec);
+/* Whether that duration has two parts. slurm-drmaa reads those as hours and minutes. */
+bool dr_duration_has_two_parts(const char *text);
 
 #endif

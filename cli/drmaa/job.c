@@ -9,9 +9,13 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "cli/client/adopted.h"
 #include "cli/drmaa/date.h"
 #include "cli/drmaa/native.h"
 #include "cli/drmaa/paths.h"
+#include "cli/drmaa/script.h"
+#include "cli/drmaa/session.h"
+#include "cli/drmaa/warning.h"
 #include "cli/submit/option_values.h"
 #include "cli/submit/spec.h"
 #include "cli/submit/srun_image.h"
@@ -25,9 +29,11 @@ struct job {
 	struct cli *cli;
 	struct mu_arena *arena;
 	const struct dr_values *values;
+	enum dr_compatibility compatibility;
 	struct dr_paths paths;
 	struct dr_list words; /* the options, as the job's submit line shows them */
 	struct cli_args args;
+	struct cli_args native; /* those of ARGS that the native specification gives */
 	Mu__JobSpec *spec;
 	struct mu_buf env;
 };
@@ -47,9 +53,22 @@ static bool has_value(const struct job *job, enum dr_attribute attribute, const 
 
 /* ---- options ---- */
 
+/* Whether an attribute sets OPTION to VALUE, which the native specification may set too. */
+static bool attribute_applies(const struct job *job, int option, const char *value)
+{
+	const char *native = cli_args_value(&job->native, option);
+
+	if (!native || strcmp(native, value) == 0)
+		return true;
+	return !dr_follows_slurm_drmaa(
+	    job->compatibility,
+	    "an attribute overrides --%s of the native specification, but with slurm-drmaa the option wins",
+	    mu_options[option].name);
+}
+
 static void add_option(struct job *job, int option, const char *value)
 {
-	if (value)
+	if (value && attribute_applies(job, option, value))
 		dr_list_printf(&job->words, "--%s=%s", mu_options[option].name, value);
 }
 
@@ -61,8 +80,16 @@ static void add_time_limit(struct job *job)
 	for (size_t i = 0; i < sizeof limits / sizeof *limits; i++) {
 		const char *text = dr_scalar(job->values, limits[i]);
 
-		if (text && dr_duration_parse(text, &sec))
-			lowest_sec = MIN(lowest_sec, sec);
+		if (!text || !dr_duration_parse(text, &sec))
+			continue;
+		/* slurm-drmaa does not have the other limit. */
+		if (limits[i] == DR_WCT_HLIMIT && dr_duration_has_two_parts(text) &&
+		    dr_follows_slurm_drmaa(
+			job->compatibility,
+			"A:B in " DRMAA_WCT_HLIMIT
+			" is read as minutes and seconds, but by slurm-drmaa as hours and minutes"))
+			sec *= 60;
+		lowest_sec = MIN(lowest_sec, sec);
 	}
 	if (lowest_sec != INT64_MAX)
 		add_option(job, OPT_time, mu_arena_printf(job->arena, "%" PRId64, (lowest_sec + 59) / 60));
@@ -82,14 +109,43 @@ static void add_mail(struct job *job)
 		add_option(job, OPT_mail_type, "END,FAIL");
 }
 
+/* A category is to the template what a script's directives are to the command line of sbatch. Its values always have
+ * slurm-drmaa's meaning, because no release gave them another. */
+static int read_category(struct job *job, struct mu_err *err)
+{
+	const char *given = dr_scalar(job->values, DR_JOB_CATEGORY);
+	const char *name = given ? given : "default";
+	const char *options = dr_session_category(name, job->arena);
+
+	if (!options && strcmp(name, "default") != 0)
+		return mu_fail(err, MU_EINVAL,
+			       "Unknown " DRMAA_JOB_CATEGORY
+			       " \"%.100s\"; add it to job_categories in /etc/slurm_drmaa.conf",
+			       name);
+	if (!options)
+		return 0;
+	if (!given && job->compatibility != DR_AS_SLURM_DRMAA &&
+	    cli_predates(job->cli, SCH_LEVEL_DRMAA_CATEGORY))
+		return 0;
+	if (dr_native_read(options, DR_AS_SLURM_DRMAA, CLI_SCRIPT, job->arena, &job->words, &job->args, err))
+		return mu_wrap(err, "Job category \"%.100s\"", name);
+	return 0;
+}
+
 static int read_options(struct job *job, const char *array, struct mu_err *err)
 {
 	const char *native = dr_scalar(job->values, DR_NATIVE_SPECIFICATION);
 
-	if (native && dr_native_read(native, job->arena, &job->words, &job->args, err))
+	if (read_category(job, err))
+		return err->code;
+	if (native &&
+	    dr_native_read(native, job->compatibility, CLI_LINE, job->arena, &job->words, &job->native, err))
 		return mu_wrap(err, DRMAA_NATIVE_SPECIFICATION);
+	cli_args_append(&job->args, &job->native, CLI_LINE, NULL, 0, job->arena);
 	size_t native_count = job->words.count;
 
+	if (job->paths.dir && !attribute_applies(job, OPT_chdir, job->paths.dir))
+		job->paths.dir = job->paths.start_dir = NULL;
 	add_option(job, OPT_array, array);
 	add_option(job, OPT_job_name, dr_scalar(job->values, DR_JOB_NAME));
 	add_option(job, OPT_chdir, job->paths.start_dir);
@@ -118,11 +174,12 @@ static void set_dates(struct job *job)
 	Mu__JobSpec *spec = job->spec;
 	int64_t now_sec = time(NULL), sec = 0;
 
-	if (start && dr_date_parse(start, now_sec, &sec)) {
+	if (start && attribute_applies(job, OPT_begin, start) && dr_date_parse(start, now_sec, &sec)) {
 		spec->has_begin_usec = 1;
 		spec->begin_usec = sec * 1000000;
 	}
-	if (deadline && dr_date_parse(deadline, MAX(now_sec, spec->begin_usec / 1000000), &sec)) {
+	if (deadline && attribute_applies(job, OPT_deadline, deadline) &&
+	    dr_date_parse(deadline, MAX(now_sec, spec->begin_usec / 1000000), &sec)) {
 		spec->has_deadline_usec = 1;
 		spec->deadline_usec = sec * 1000000;
 	}
@@ -172,7 +229,7 @@ static int make_spec(struct job *job, struct mu_err *err)
 	    cli_spec_job(job->cli, &job->args, spec, err) ||
 	    cli_image_ask(job->cli, &job->args, &spec->image, &spec->container, err))
 		return err->code;
-	if (has_value(job, DR_JOIN_FILES, "y"))
+	if (has_value(job, DR_JOIN_FILES, "y") && attribute_applies(job, OPT_error, ""))
 		spec->has_std_err = 0;
 	set_dates(job);
 	set_command(job);
@@ -223,59 +280,24 @@ static int make_environment(struct job *job, struct mu_err *err)
 	return 0;
 }
 
-/* ---- the script ---- */
-
-static bool has_only_shell_names(const struct mu_buf *env)
-{
-	static const char letters[] = "_abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
-
-	for (size_t at = 0; at < env->len; at += strlen((const char *)env->data + at) + 1) {
-		const char *entry = (const char *)env->data + at;
-
-		if (entry[strspn(entry, letters)] != '=' || (*entry >= '0' && *entry <= '9'))
-			return false;
-	}
-	return true;
-}
-
-static const char *quote(const char *text, struct mu_arena *arena)
-{
-	return mu_arena_printf(arena, "'%s'", dr_replace(text, "'", "'\\''", arena));
-}
-
-/* The command replaces the shell, so its exit code and signal are the job's. A node runs a job in /tmp if the working
- * directory is missing, but the standard wants it to fail. */
-static const char *make_script(const struct job *job)
-{
-	struct mu_arena *arena = job->arena;
-	/* dash drops variables such as exported functions. With -p, bash passes them on and reads no start-up file. An image
-	 * may have no bash. */
-	bool needs_bash = !has_only_shell_names(&job->env) && !job->spec->container;
-	const char *change_dir = "";
-
-	if (job->paths.dir)
-		change_dir = mu_arena_printf(arena, "cd -P %s || exit 1\n",
-					     dr_replace(quote(job->paths.dir, arena), DRMAA_PLACEHOLDER_INCR,
-							"'\"$SLURM_ARRAY_TASK_ID\"'", arena));
-	return mu_arena_printf(arena, "#!%s\n%sexec %s \"$@\"\n", needs_bash ? "/bin/bash -p" : "/bin/sh",
-			       change_dir, quote(dr_scalar(job->values, DR_REMOTE_COMMAND), arena));
-}
-
 int dr_job_describe(struct cli *c, const struct dr_values *values, const char *array, Mu__SubmitAsk *ret,
 		    struct mu_err *err)
 {
-	MU_CLEANUP(job_done) struct job job = {.cli = c, .arena = &c->arena, .values = values};
+	MU_CLEANUP(job_done)
+	struct job job = {
+	    .cli = c, .arena = &c->arena, .values = values, .compatibility = dr_session_compatibility()};
 
 	if (!dr_scalar(values, DR_REMOTE_COMMAND))
 		return mu_fail(err, DRMAA_ERRNO_INVALID_ATTRIBUTE_VALUE,
 			       "The template has no command; set " DRMAA_REMOTE_COMMAND);
 	job.spec = mu_arena_alloc(job.arena, sizeof *job.spec);
 	mu__job_spec__init(job.spec);
-	if (dr_paths_read(values, array != NULL, job.arena, &job.paths, err) ||
+	if (dr_paths_read(values, array != NULL, job.compatibility, job.arena, &job.paths, err) ||
 	    read_options(&job, array, err) || make_spec(&job, err) || make_environment(&job, err))
 		return err->cause == MU_CAUSE_OPTION_CONFLICT ? DRMAA_ERRNO_CONFLICTING_ATTRIBUTE_VALUES
 							      : DRMAA_ERRNO_INVALID_ATTRIBUTE_VALUE;
-	const char *script = make_script(&job);
+	const char *script = dr_script_make(dr_scalar(values, DR_REMOTE_COMMAND), job.paths.dir, job.spec,
+					    &job.env, job.arena);
 
 	mu__submit_ask__init(ret);
 	ret->spec = job.spec;

@@ -1,5 +1,5 @@
-/* cli/drmaa/job.h: from a template's values to a submission. The values become options of sbatch, which take
- * precedence over those of the native specification. */
+/* cli/drmaa/job.h: from a template's values to a submission. The attributes become options of sbatch. They
+ * override those of the category and, except in slurm-drmaa's meaning, those of the native specification. */
 #ifndef CLI_DRMAA_JOB_H
 #define CLI_DRMAA_JOB_H
 

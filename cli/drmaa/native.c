@@ -1,7 +1,12 @@
 /* cli/drmaa/native.c: see native.h. */
 #include "cli/drmaa/native.h"
 
+#include <inttypes.h>
 #include <string.h>
+
+#include "cli/drmaa/date.h"
+#include "cli/drmaa/paths.h"
+#include "cli/drmaa/warning.h"
 
 #define BLANKS " \t\r\n"
 
@@ -67,12 +72,34 @@ static int split(const char *text, struct dr_list *words, struct mu_err *err)
 	return 0;
 }
 
-int dr_native_read(const char *text, struct mu_arena *arena, struct dr_list *words, struct cli_args *args,
-		   struct mu_err *err)
+/* Rewrites the forms of slurm-drmaa's manual for sbatch. */
+static void translate_value(struct cli_given *given, enum dr_compatibility compatibility,
+			    struct mu_arena *arena)
 {
-	if (split(text, words, err) || cli_args_words(args, MU_SBATCH, CLI_LINE, dr_list_copy(words, arena),
-						      words->count, true, arena, err))
+	int64_t minutes = 0;
+
+	if (given->option == &mu_options[OPT_nodes]) /* Its older releases have MIN=MAX. */
+		given->value = dr_replace(given->value, "=", "-", arena);
+	if (given->option != &mu_options[OPT_time] || !dr_duration_has_two_parts(given->value))
+		return;
+	(void)dr_duration_parse(given->value, &minutes);
+	if (dr_follows_slurm_drmaa(
+		compatibility,
+		"--time=A:B is read as minutes and seconds, but by slurm-drmaa as hours and minutes"))
+		given->value = mu_arena_printf(arena, "%" PRId64, minutes);
+}
+
+int dr_native_read(const char *text, enum dr_compatibility compatibility, enum cli_level level,
+		   struct mu_arena *arena, struct dr_list *words, struct cli_args *args, struct mu_err *err)
+{
+	size_t first_word = words->count, first_option = args->count;
+
+	if (split(text, words, err) ||
+	    cli_args_words(args, MU_SBATCH, level, dr_list_copy(words, arena) + first_word,
+			   words->count - first_word, true, arena, err))
 		return err->code;
+	for (size_t i = first_option; i < args->count; i++)
+		translate_value(&args->given[i], compatibility, arena);
 	if (args->word_count && strcmp(args->words[0], ":") == 0)
 		return mu_fail(err, MU_ESYNTAX, "Heterogeneous jobs are not supported; remove the \":\"");
 	if (args->word_count)

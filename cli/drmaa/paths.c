@@ -1,18 +1,23 @@
 /* cli/drmaa/paths.c: see paths.h. */
 #include "cli/drmaa/paths.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "cli/drmaa/drmaa.h"
+#include "cli/drmaa/warning.h"
 #include "cli/submit/submitter.h"
 #include "log/os/nss.h"
 
 #define INDEX DRMAA_PLACEHOLDER_INCR
 
+enum { PATTERN_WIDTH_MAX = 10 }; /* sbatch(1). "%20a" is more likely a part of a URL. */
+
 struct reader {
 	const struct dr_values *values;
 	bool is_bulk;
+	enum dr_compatibility compatibility;
 	struct mu_arena *arena;
 	struct mu_err *err;
 };
@@ -79,6 +84,60 @@ static int read_dir(const struct reader *r, struct dr_paths *paths)
 	return 0;
 }
 
+/* Whether TEXT has a pattern whose value differs between jobs. As plain text, it would make them share one file. */
+static bool has_job_pattern(const char *text)
+{
+	while ((text = strchr(text, '%'))) {
+		const char *letter = text + 1 + strspn(text + 1, "0123456789");
+
+		if (!*letter)
+			return false;
+		if (strchr("AabJjNux", *letter) && strtoul(text + 1, NULL, 10) <= PATTERN_WIDTH_MAX)
+			return true;
+		text = letter + 1;
+	}
+	return false;
+}
+
+/* How much of PATH names a directory that exists, or an input file. An output file may be left from an earlier job. */
+static size_t existing_length(const struct reader *r, enum dr_attribute attribute, const char *dir,
+			      const char *path)
+{
+	const char *base = path[0] != '/' && dir ? mu_arena_printf(r->arena, "%s/", dir) : "";
+	char *full = mu_arena_printf(r->arena, "%s%s", base, path);
+	char *own = full + strlen(base);
+
+	if (attribute == DR_INPUT_PATH && access(full, F_OK) == 0)
+		return strlen(own);
+	for (char *slash; (slash = strrchr(own, '/'));) {
+		*slash = '\0';
+		if (access(full, F_OK) == 0)
+			return strlen(own);
+	}
+	return 0;
+}
+
+/* Escapes the percent signs of PATH that are plain text. For slurm-drmaa, none is. */
+static const char *escape_plain_text(const struct reader *r, enum dr_attribute attribute, const char *dir,
+				     const char *path)
+{
+	if (!strchr(path, '%') || strchr(path, '\\'))
+		return path;
+	size_t len = existing_length(r, attribute, dir, path);
+
+	if (!has_job_pattern(path + len))
+		len = strlen(path);
+	const char *plain = mu_arena_printf(r->arena, "%.*s", (int)len, path);
+
+	if (!strchr(plain, '%') ||
+	    dr_follows_slurm_drmaa(
+		r->compatibility,
+		"a %% in %s is read as plain text, but by slurm-drmaa as a pattern of sbatch",
+		dr_attributes[attribute].name))
+		return path;
+	return mu_arena_printf(r->arena, "%s%s", dr_replace(plain, "%", "%%", r->arena), path + len);
+}
+
 /* A file is given as "[HOST]:PATH". Without a transfer of files, the standard ignores the host. */
 static int read_file(const struct reader *r, enum dr_attribute attribute, const struct dr_paths *paths,
 		     const char **ret_pattern)
@@ -101,19 +160,21 @@ static int read_file(const struct reader *r, enum dr_attribute attribute, const 
 		return r->err->code;
 	if (!*path)
 		return refuse(r, attribute, "name a file in that directory");
+	path = escape_plain_text(r, attribute, paths->dir, path);
 	if (path[0] != '/' && paths->dir != paths->start_dir)
-		path = mu_arena_printf(r->arena, "%s/%s", paths->dir, path);
-	if (strchr(path, '\\')) /* A pattern has no way to write one. */
-		return refuse(r, attribute,
-			      "the path of a job's file cannot contain a backslash; choose another");
-	*ret_pattern = dr_replace(dr_replace(path, "%", "%%", r->arena), INDEX, "%a", r->arena);
+		path = mu_arena_printf(r->arena, "%s/%s", dr_replace(paths->dir, "%", "%%", r->arena), path);
+	if (strchr(path, '\\') && strstr(path, INDEX))
+		return refuse(
+		    r, attribute,
+		    "a backslash turns patterns off, so all indexes would share one file; remove it");
+	*ret_pattern = dr_replace(path, INDEX, "%a", r->arena);
 	return 0;
 }
 
-int dr_paths_read(const struct dr_values *values, bool is_bulk, struct mu_arena *arena, struct dr_paths *ret,
-		  struct mu_err *err)
+int dr_paths_read(const struct dr_values *values, bool is_bulk, enum dr_compatibility compatibility,
+		  struct mu_arena *arena, struct dr_paths *ret, struct mu_err *err)
 {
-	const struct reader r = {values, is_bulk, arena, err};
+	const struct reader r = {values, is_bulk, compatibility, arena, err};
 	struct dr_paths paths = {0};
 
 	if (read_dir(&r, &paths) || read_file(&r, DR_INPUT_PATH, &paths, &paths.input) ||

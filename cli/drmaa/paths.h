@@ -1,9 +1,10 @@
 /* cli/drmaa/paths.h: the paths of a template, with the standard's markers for the home directory, the working
- * directory and the index of a bulk job. Everything else in a path is plain text. */
+ * directory and the index of a bulk job. drmaa(3) says when a percent sign begins a pattern of sbatch. */
 #ifndef CLI_DRMAA_PATHS_H
 #define CLI_DRMAA_PATHS_H
 
 #include "cli/drmaa/attributes.h"
+#include "cli/drmaa/settings.h"
 #include "proto/base/arena.h"
 
 /* NULL stands for an attribute that is not set. */
@@ -13,8 +14,8 @@ struct dr_paths {
 	const char *input, *output, *error; /* patterns for --input, --output and --error */
 };
 
-int dr_paths_read(const struct dr_values *values, bool is_bulk, struct mu_arena *arena, struct dr_paths *ret,
-		  struct mu_err *err);
+int dr_paths_read(const struct dr_values *values, bool is_bulk, enum dr_compatibility compatibility,
+		  struct mu_arena *arena, struct dr_paths *ret, struct mu_err *err);
 
 /* TEXT with NEW_TEXT in the place of each OLD_TEXT, in ARENA. */
 char *dr_replace(const char *text, const char *old_text, const char *new_text, struct mu_arena *arena);

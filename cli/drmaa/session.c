@@ -9,6 +9,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
 #include "cli/drmaa/errors.h"
+#include "cli/drmaa/warning.h"
 #include "proto/schema/version.h"
 
 enum { IDLE_CONNECTIONS_MAX = 4 };
@@ -27,6 +28,7 @@ static struct {
 	bool active;
 	uint64_t serial;
 	char cluster[DRMAA_CONTACT_BUFFER];
+	struct dr_settings settings;
 	struct connection *idle[IDLE_CONNECTIONS_MAX];
 	size_t idle_count;
 	struct mu_map unfinished, reaped; /* sets */
@@ -45,6 +47,24 @@ int dr_session_check(struct mu_err *err)
 	bool active = session.active;
 	pthread_mutex_unlock(&lock);
 	return active ? 0 : fail_without_session(err);
+}
+
+enum dr_compatibility dr_session_compatibility(void)
+{
+	pthread_mutex_lock(&lock);
+	enum dr_compatibility compatibility = session.settings.compatibility;
+	pthread_mutex_unlock(&lock);
+	return compatibility;
+}
+
+const char *dr_session_category(const char *name, struct mu_arena *arena)
+{
+	pthread_mutex_lock(&lock);
+	const char *options = mu_map_get_str(&session.settings.categories, name);
+	if (options)
+		options = mu_arena_strdup(arena, options);
+	pthread_mutex_unlock(&lock);
+	return options;
 }
 
 /* ---- connections ---- */
@@ -239,9 +259,12 @@ static int read_cluster_name(char ret[DRMAA_CONTACT_BUFFER], struct mu_err *err)
 
 static int start_session(const char *contact, struct mu_err *err)
 {
+	MU_CLEANUP(dr_settings_done) struct dr_settings settings = {0};
 	char cluster[DRMAA_CONTACT_BUFFER];
 	int code = read_cluster_name(cluster, err);
 
+	if (!code)
+		code = dr_settings_read(&settings, err);
 	if (!code && contact && *contact && strcasecmp(contact, cluster) != 0)
 		code = mu_fail(err, DRMAA_ERRNO_INVALID_CONTACT_STRING,
 			       "Invalid contact \"%.100s\"; give none, or the configured cluster, %s",
@@ -253,6 +276,8 @@ static int start_session(const char *contact, struct mu_err *err)
 	} else if (!code) {
 		session.active = true;
 		session.serial++;
+		session.settings = settings;
+		settings = (struct dr_settings){0};
 		dr_copy_text(session.cluster, sizeof session.cluster, cluster);
 	}
 	pthread_mutex_unlock(&lock);
@@ -279,7 +304,9 @@ int drmaa_exit(char *diagnosis, size_t diagnosis_len)
 		reap(id);
 	mu_map_clear(&session.unfinished);
 	mu_map_clear(&session.reaped);
+	dr_settings_done(&session.settings);
 	pthread_mutex_unlock(&lock);
+	dr_warnings_reset();
 	return dr_report(code, &err, diagnosis, diagnosis_len);
 }
 

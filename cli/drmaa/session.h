@@ -7,10 +7,15 @@
 
 #include "cli/client/cli.h"
 #include "cli/drmaa/result.h"
+#include "cli/drmaa/settings.h"
 #include "proto/base/map.h"
 
 /* 0, or DRMAA_ERRNO_NO_ACTIVE_SESSION. */
 int dr_session_check(struct mu_err *err);
+
+/* The settings as drmaa_init has read them. A category's options are copied to ARENA; NULL if there is no such category. */
+enum dr_compatibility dr_session_compatibility(void);
+const char *dr_session_category(const char *name, struct mu_arena *arena);
 
 /* A context for this thread's next requests. Its messages go to (*ret)->result. It has an empty arena, and keeps the
  * sockets of an earlier call if there are any. */

@@ -219,13 +219,13 @@ def test_drmaa_attributes(t):
 
     before = process()
     files = {"workingDirectory": str(directory), "inputPath": ":in%x"}
-    jobs = [run(s, str(program), *hostile, jobEnvironment={"A": "$(touch bad)\n'", "odd.name": "1"}, outputPath="host:$drmaa_wd_ph$/out%j",
+    jobs = [run(s, str(program), *hostile, jobEnvironment={"A": "$(touch bad)\n'", "odd.name": "1"}, outputPath="host:$drmaa_wd_ph$/out%",
                 errorPath=":%s/err" % c.home, nativeSpecification="--mem=100 --cpu-freq=low -o unused", **files),
             run(s, str(program), jobEnvironment={"A": "set"}, outputPath=":joined", errorPath=":unused", joinFiles=True,
                 nativeSpecification="--mem=100 --export=NIL", **files)]
     s.synchronize(jobs, FOREVER, True)
     equal(process(), before, "the program's environment, directory, umask, signals and threads")
-    equal((directory / "out%j").read_text().strip(),
+    equal((directory / "out%").read_text().strip(),
           ascii([hostile, str(directory), 0o027, "input", ["$(touch bad)\n'", "1", "own", "Low"]]), "the job's view")
     equal(c.read("err"), "error\n", "the error file")
     equal(sorted((directory / "joined").read_text().splitlines()),
@@ -283,7 +283,7 @@ def test_drmaa_errors(t):
             ("hardWallclockTimeLimit", 60, form, "drmaa_wct_hlimit"), ("hardRunDurationLimit", b"0", value, "one second"),
             ("startTime", "02/30 10:00", form, "drmaa_start_time"), ("deadlineTime", "24:00", form, "drmaa_deadline_time"),
             ("jobSubmissionState", "later", value, "drmaa_hold"), ("jobEnvironment", {"": "x"}, form, "NAME=VALUE"),
-            ("remoteCommand", "", value, "drmaa_remote_command"), ("outputPath", ":a\\b", value, "backslash"),
+            ("remoteCommand", "", value, "drmaa_remote_command"),
             ("errorPath", ":e.$drmaa_incr_ph$", value, "drmaa_error_path"), ("inputPath", "host:", value, "[HOST]:PATH")):
         refused(error, says, run, s, "true", **{attribute: text})
     for native, error, says in (
