@@ -298,6 +298,17 @@ static int check(const struct auth_keys *keys, const char *text, int64_t now_use
 	return 0;
 }
 
+int auth_jwt_verify(const struct auth_keys *keys, const char *token, int64_t now_usec, struct mu_arena *arena,
+		    struct auth_who *who, struct mu_err *err)
+{
+	if (auth_token_check_size(token, err))
+		return MU_EAUTH;
+	pthread_rwlock_rdlock(&auth__token_keys_lock);
+	int code = check(keys, token, now_usec, arena, who, err);
+	pthread_rwlock_unlock(&auth__token_keys_lock);
+	return code;
+}
+
 void auth_jwt_init(struct auth_jwt *jwt)
 {
 	auth__sodium();

@@ -44,6 +44,10 @@ int auth_jwt_load_jwks(struct auth_jwt *jwt, const char *path, struct mu_err *er
 /* Adds the keys of the JWKS document TEXT to an object that no other thread uses. SOURCE names it in messages. */
 int auth_jwt_add_jwks(struct auth_jwt *jwt, const char *source, struct mu_view text, struct mu_err *err);
 
+/* As auth_token_checker.check, for a token that came without an envelope. KEYS must have a checker. */
+int auth_jwt_verify(const struct auth_keys *keys, const char *token, int64_t now_usec, struct mu_arena *arena,
+		    struct auth_who *who, struct mu_err *err);
+
 struct auth_jwt_claims {
 	uint32_t uid;
 	const char *user;

@@ -9,6 +9,7 @@ musterd_exe = executable('musterd', files(
     'runtime/pacing.c', 'runtime/quota.c', 'runtime/req_quota.c', 'rpc/log_quota.c', 'rpc/wait.c',
     'runtime/traffic.c', 'view/workers.c',
     '../net/metrics_server.c', 'metrics/endpoint.c', 'metrics/samples.c', 'metrics/workload.c',
+    'metrics/rows.c', 'metrics/slurm_access.c', 'metrics/slurm_endpoint.c', 'metrics/slurm_pages.c',
     'commit/decide.c', 'commit/id_skip.c', 'commit/pass.c', 'commit/propose.c', 'commit/split.c', 'commit/unfinished.c',
     'policy/adoption.c', 'policy/level_hold.c', 'policy/release_changes.c', 'policy/remote_admin.c',
     'site/power.c', 'site/program.c', 'site/program_notes.c',

@@ -1,5 +1,6 @@
 #include "log/net/metrics_server.h"
 
+#include <assert.h>
 #include <microhttpd.h>
 #include <pthread.h>
 #include <signal.h>
@@ -12,12 +13,19 @@
 #include "log/net/stream.h"
 #include "log/os/clock.h"
 
+enum { MAIN_PAGE = METRICS_PAGES };
+
+struct cached_page {
+	struct MHD_Response *response; /* shared by all connections that send it */
+	int64_t until_usec;
+};
+
 struct metrics_server {
 	struct metrics_source source;
 	struct MHD_Daemon *daemon;
 	char *socket_path;
-	struct MHD_Response *page; /* shared by all connections that send it */
-	int64_t page_until_usec;
+	struct cached_page pages[METRICS_PAGES + 1];
+	_Atomic int taken; /* open connections of metrics_take_connection */
 };
 
 static struct MHD_Response *response_new(const struct mu_buf *body, const char *type)
@@ -39,27 +47,65 @@ static enum MHD_Result send_text(struct MHD_Connection *connection, unsigned sta
 
 	mu_buf_printf(&body, "%s\n", text);
 	struct MHD_Response *response = response_new(&body, "text/plain; charset=utf-8");
+
+	if (status == MHD_HTTP_SEE_OTHER)
+		(void)MHD_add_response_header(response, MHD_HTTP_HEADER_LOCATION, text);
+	if (status == MHD_HTTP_UNAUTHORIZED)
+		(void)MHD_add_response_header(response, MHD_HTTP_HEADER_WWW_AUTHENTICATE, "Bearer");
 	enum MHD_Result result = MHD_queue_response(connection, status, response);
 
 	MHD_destroy_response(response);
 	return result;
 }
 
-static enum MHD_Result send_page(struct metrics_server *m, struct MHD_Connection *connection)
+static enum MHD_Result send_page(struct metrics_server *m, struct MHD_Connection *connection, unsigned number)
 {
+	struct cached_page *page = &m->pages[number];
 	int64_t began_usec = clock_mono_usec();
 
-	if (!m->page || began_usec >= m->page_until_usec) {
+	if (!page->response || began_usec >= page->until_usec) {
 		MU_CLEANUP(mu_buf_free) struct mu_buf body = {0};
+		struct mu_err err = {0};
 
-		m->source.fill(m->source.arg, &body);
-		if (m->page)
-			MHD_destroy_response(m->page);
-		m->page = response_new(&body, "text/plain; version=0.0.4; charset=utf-8");
-		m->page_until_usec =
+		if (number == MAIN_PAGE)
+			m->source.fill(m->source.arg, &body);
+		else if (m->source.fill_page(m->source.arg, number, &body, &err))
+			return send_text(connection, MHD_HTTP_SERVICE_UNAVAILABLE, err.text);
+		if (page->response)
+			MHD_destroy_response(page->response);
+		page->response = response_new(&body, "text/plain; version=0.0.4; charset=utf-8");
+		page->until_usec =
 		    began_usec + 10 * (clock_mono_usec() - began_usec) + METRICS_FRESH_MSEC * INT64_C(1000);
 	}
-	return MHD_queue_response(connection, MHD_HTTP_OK, m->page);
+	return MHD_queue_response(connection, MHD_HTTP_OK, page->response);
+}
+
+static const char *find_token(struct MHD_Connection *connection)
+{
+	static const char scheme[] = "Bearer ";
+	const char *header =
+	    MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_AUTHORIZATION);
+
+	if (!header || strncasecmp(header, scheme, strlen(scheme)) != 0)
+		return MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "X-SLURM-USER-TOKEN");
+	header += strlen(scheme);
+	return header + strspn(header, " ");
+}
+
+static enum MHD_Result send_routed(struct metrics_server *m, struct MHD_Connection *connection,
+				   const char *path)
+{
+	struct metrics_reply reply = {0};
+
+	m->source.route(m->source.arg, path, find_token(connection), &reply);
+	if (reply.status == METRICS_SEND_PAGE) {
+		assert(reply.page < METRICS_PAGES);
+		return send_page(m, connection, reply.page);
+	}
+	enum MHD_Result result = send_text(connection, reply.status, (const char *)reply.text.data);
+
+	mu_buf_free(&reply.text);
+	return result;
 }
 
 static enum MHD_Result
@@ -73,8 +119,10 @@ on_request(void *arg, struct MHD_Connection *connection, const char *path, const
 
 	if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
 		return send_text(connection, MHD_HTTP_METHOD_NOT_ALLOWED, "Only GET and HEAD are allowed");
+	if (m->source.route && (!m->source.fill || strncmp(path, "/metrics/", strlen("/metrics/")) == 0))
+		return send_routed(m, connection, path);
 	if (strcmp(path, "/metrics") == 0 || strcmp(path, "/") == 0)
-		return send_page(m, connection);
+		return send_page(m, connection, MAIN_PAGE);
 	if (strcmp(path, "/readyz") == 0)
 		check = METRICS_READY;
 	else if (strcmp(path, "/readyz/replica") == 0)
@@ -105,13 +153,50 @@ static int listen_on(const char *address, int *ret_fd, struct mu_err *err)
 	return code;
 }
 
+static void on_taken_connection(void *arg, struct MHD_Connection *connection, void **context,
+				enum MHD_ConnectionNotificationCode event)
+{
+	struct metrics_server *m = arg;
+
+	if (event == MHD_CONNECTION_NOTIFY_CLOSED)
+		m->taken--;
+}
+
+/* The library's own limit leaves out the connections that its thread has not seen yet, so they are counted here. */
+void metrics_take_connection(struct metrics_server *m, int fd)
+{
+	struct sockaddr_storage peer;
+	socklen_t size = sizeof peer;
+
+	if (m->taken >= METRICS_CONNECTIONS || getpeername(fd, (struct sockaddr *)&peer, &size))
+		close(fd);
+	else if (MHD_add_connection(m->daemon, fd, (struct sockaddr *)&peer, size) == MHD_YES)
+		m->taken++;
+}
+
+static struct MHD_Daemon *start_daemon(struct metrics_server *m, int listener)
+{
+	unsigned flags = MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC;
+	struct MHD_OptionItem limits[] = {{MHD_OPTION_CONNECTION_MEMORY_LIMIT, METRICS_REQUEST_BYTES, NULL},
+					  {MHD_OPTION_CONNECTION_TIMEOUT, METRICS_IDLE_SEC, NULL},
+					  {MHD_OPTION_END, 0, NULL}};
+
+	if (listener < 0)
+		return MHD_start_daemon(flags | MHD_USE_NO_LISTEN_SOCKET, 0, NULL, NULL, on_request, m,
+					MHD_OPTION_ARRAY, limits, MHD_OPTION_NOTIFY_CONNECTION,
+					on_taken_connection, m, MHD_OPTION_END);
+	return MHD_start_daemon(flags, 0, NULL, NULL, on_request, m, MHD_OPTION_ARRAY, limits,
+				MHD_OPTION_LISTEN_SOCKET, listener, MHD_OPTION_CONNECTION_LIMIT,
+				(unsigned)METRICS_CONNECTIONS, MHD_OPTION_END);
+}
+
 int metrics_open(const char *address, const struct metrics_source *source, struct metrics_server **ret,
 		 struct mu_err *err)
 {
 	sigset_t all;
 	sigset_t before;
-	int fd;
-	int code = listen_on(address, &fd, err);
+	int fd = -1;
+	int code = address ? listen_on(address, &fd, err) : 0;
 
 	if (code)
 		return code;
@@ -120,18 +205,14 @@ int metrics_open(const char *address, const struct metrics_source *source, struc
 	if (!m)
 		abort();
 	m->source = *source;
-	m->socket_path = *address == '/' ? strdup(address) : NULL;
+	m->socket_path = address && *address == '/' ? strdup(address) : NULL;
 	sigfillset(&all); /* The server's thread inherits the mask, and must not get the program's signals. */
 	pthread_sigmask(SIG_SETMASK, &all, &before);
-	m->daemon = MHD_start_daemon(MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC, 0, NULL, NULL, on_request, m,
-				     MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_CONNECTION_LIMIT,
-				     (unsigned)METRICS_CONNECTIONS, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
-				     (size_t)METRICS_REQUEST_BYTES, MHD_OPTION_CONNECTION_TIMEOUT,
-				     (unsigned)METRICS_IDLE_SEC, MHD_OPTION_END);
+	m->daemon = start_daemon(m, fd);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	if (!m->daemon) {
 		metrics_close(m);
-		return mu_fail(err, MU_EIO, "cannot start an HTTP server on %s", address);
+		return mu_fail(err, MU_EIO, "cannot start an HTTP server");
 	}
 	*ret = m;
 	return 0;
@@ -146,8 +227,9 @@ struct metrics_server *metrics_close(struct metrics_server *m)
 		    m->socket_path); /* While it still listens, so that it is not the socket of a successor. */
 	if (m->daemon)
 		MHD_stop_daemon(m->daemon);
-	if (m->page)
-		MHD_destroy_response(m->page);
+	for (size_t i = 0; i <= MAIN_PAGE; i++)
+		if (m->pages[i].response)
+			MHD_destroy_response(m->pages[i].response);
 	free(m->socket_path);
 	free(m);
 	return NULL;

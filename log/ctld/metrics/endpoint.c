@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "log/ctld/metrics/samples.h"
+#include "log/ctld/metrics/slurm_endpoint.h"
 #include "log/ctld/metrics/workload.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/health.h"
@@ -109,6 +110,8 @@ static const char *trouble(void *arg, enum metrics_check check)
 
 void ctl_metrics_open(struct ctl *c)
 {
+	const struct metrics_source source = {fill, trouble, c, ctl_slurm_metrics_route,
+					      ctl_slurm_metrics_fill};
 	const char *configured = mu_conf_MusterMetrics(c->conf);
 	const char *address = mu_conf_path(configured, c->opt.name, &c->conf_arena);
 	struct mu_err err = {0};
@@ -118,7 +121,7 @@ void ctl_metrics_open(struct ctl *c)
 	ctl_samples_load_backup_time(c->state_dir);
 	endpoint.on_unix_socket = *address == '/';
 	endpoint.status = (struct status){.msec = ctl_mono_msec()};
-	if (metrics_open(address, &(struct metrics_source){fill, trouble, c}, &endpoint.server, &err))
+	if (metrics_open(address, &source, &endpoint.server, &err))
 		diag_error(
 		    "No metrics are served on MusterMetrics=%s: %s. Give %s, and restart the controller.",
 		    address, err.text,
@@ -129,6 +132,7 @@ void ctl_metrics_open(struct ctl *c)
 void ctl_metrics_close(void)
 {
 	endpoint.server = metrics_close(endpoint.server);
+	ctl_slurm_metrics_close();
 	mu_buf_free(&endpoint.text);
 	mu_buf_free(&endpoint.faults);
 }

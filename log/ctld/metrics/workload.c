@@ -3,14 +3,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "log/ctld/metrics/rows.h"
 #include "log/ctld/metrics/samples.h"
 #include "log/net/metrics.h"
 #include "proto/base/map.h"
-#include "proto/schema/pb.h"
 #include "proto/value/power.h"
 #include "proto/value/quota_use.h"
 #include "proto/value/states.h"
-#include "query/read/rows.h"
 
 enum family {
 	PARTITION_JOBS,
@@ -147,11 +146,6 @@ static int64_t *value(struct workload *w, enum family family, const char *first,
 	return series_value(w, family, (const char *const[]){first, second, "", ""});
 }
 
-static bool is_gpu(const char *gres_name)
-{
-	return gres_name && strcmp(gres_name, "gpu") == 0;
-}
-
 static const char *state_label(uint32_t state)
 {
 	return state == JOB_PENDING	? "pending"
@@ -184,22 +178,21 @@ static void add_job_gpus(struct workload *w, const Mu__JobRow *j, const Mu__Allo
 	for (size_t g = 0; alloc->node && g < alloc->n_gres; g++) {
 		const Mu__GresGot *got = alloc->gres[g];
 
-		for (size_t i = 0; is_gpu(got->name) && i < got->n_index; i++)
+		for (size_t i = 0; ctl_gres_is_gpu(got->name) && i < got->n_index; i++)
 			add_gpu_job(w, j, alloc->node, got->index[i]);
 		for (size_t i = 0; i < got->n_share; i++)
 			add_gpu_job(w, j, alloc->node, got->share[i]->gpu);
 	}
 }
 
-static void add_job(struct workload *w, const ProtobufCMessage *row)
+static void add_job(void *arg, const ProtobufCMessage *row)
 {
+	struct workload *w = arg;
 	const Mu__JobRow *j = (const Mu__JobRow *)row;
 	const char *account = j->account ? j->account : "";
 	const char *partition = j->partition ? j->partition : "";
-	int64_t tasks = j->n_array_run ? 0 : 1;
+	int64_t tasks = ctl_job_row_tasks(j);
 
-	for (size_t i = 1; i < j->n_array_run; i += 2)
-		tasks += j->array_run[i];
 	*value(w, ACCOUNT_JOBS, account, state_label(j->state)) += tasks;
 	if (j->state != JOB_PENDING)
 		*value(w, PARTITION_JOBS, partition, state_label(j->state)) += tasks;
@@ -209,15 +202,10 @@ static void add_job(struct workload *w, const ProtobufCMessage *row)
 		add_pending(w, j, j->spec->partition[i], tasks);
 	if (j->state != JOB_RUNNING)
 		return;
-	int64_t *gpus = value(w, ACCOUNT_GPUS, account, "");
-
+	*value(w, ACCOUNT_GPUS, account, "") += ctl_job_row_gpus(j);
 	*value(w, ACCOUNT_CPUS, account, "") += j->cpus_total;
 	for (size_t i = 0; i < j->n_alloc; i++)
 		add_job_gpus(w, j, j->alloc[i]);
-	for (size_t i = 0; i < j->n_alloc; i++)
-		for (size_t g = 0; g < j->alloc[i]->n_gres; g++)
-			*gpus +=
-			    is_gpu(j->alloc[i]->gres[g]->name) ? (int64_t)j->alloc[i]->gres[g]->count : 0;
 }
 
 static int64_t *gpu_value(struct workload *w, enum family family, const char *node, size_t index)
@@ -236,7 +224,7 @@ static struct capacity add_gpus(struct workload *w, const Mu__NodeRow *n)
 	for (size_t g = 0; g < n->n_gres; g++) {
 		const Mu__GresHave *kind = n->gres[g];
 
-		if (!is_gpu(kind->name))
+		if (!ctl_gres_is_gpu(kind->name))
 			continue;
 		gpus.total += (int64_t)kind->count;
 		gpus.allocated += (int64_t)kind->used;
@@ -305,8 +293,9 @@ static const char *drain_kind(const Mu__NodeRow *n)
 	return n->auto_drain_usec ? "automatic" : "administrator";
 }
 
-static void add_node(struct workload *w, const ProtobufCMessage *row)
+static void add_node(void *arg, const ProtobufCMessage *row)
 {
+	struct workload *w = arg;
 	const Mu__NodeRow *n = (const Mu__NodeRow *)row;
 
 	if (!n->name || n->base_state == NODE_FUTURE)
@@ -333,8 +322,9 @@ static void add_node(struct workload *w, const ProtobufCMessage *row)
 		add_capacity(w, NODE_GPUS, n->name, node.gpus);
 }
 
-static void add_partition(struct workload *w, const ProtobufCMessage *row)
+static void add_partition(void *arg, const ProtobufCMessage *row)
 {
+	struct workload *w = arg;
 	const Mu__PartitionConf *p = ((const Mu__PartitionRow *)row)->conf;
 
 	if (!p || !p->name)
@@ -356,8 +346,9 @@ static void add_partition(struct workload *w, const ProtobufCMessage *row)
 	}
 }
 
-static void add_quota(struct workload *w, const ProtobufCMessage *row)
+static void add_quota(void *arg, const ProtobufCMessage *row)
 {
+	struct workload *w = arg;
 	const Mu__QuotaUse *use = (const Mu__QuotaUse *)row;
 
 	if (w->series[QUOTA_SET].count == QUOTAS_MAX) {
@@ -368,55 +359,25 @@ static void add_quota(struct workload *w, const ProtobufCMessage *row)
 		*value(w, QUOTA_SET + figure, use->account, use->tres) = mu_quota_figure(use, figure);
 }
 
-static int each_row(struct workload *w, struct view *view, Mu__Query query,
-		    const ProtobufCMessageDescriptor *type,
-		    void (*add)(struct workload *, const ProtobufCMessage *), struct mu_err *err)
-{
-	static const struct query_caller root = {.operator= true };
-	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
-
-	query.has_what = 1;
-	do {
-		MU_CLEANUP(mu_arena_free) struct mu_arena page = {0};
-		Mu__Rows rows = MU__ROWS__INIT;
-		int code = query_rows(view, &query, &root, &page, &rows, err);
-
-		if (code)
-			return code;
-		for (size_t i = 0; i < rows.n_row; i++) {
-			const ProtobufCMessage *row =
-			    mu_pb_unpack(type, rows.row[i].data, rows.row[i].len, &scratch);
-
-			if (row)
-				add(w, row);
-			mu_arena_reset(&scratch);
-		}
-		query.has_after_key = rows.has_next_key;
-		query.after_key = (ProtobufCBinaryData){
-		    rows.next_key.len, mu_arena_dup(&w->arena, rows.next_key.data, rows.next_key.len)};
-	} while (query.has_after_key);
-	return 0;
-}
-
 static int collect(struct workload *w, struct view *view, unsigned parts, struct mu_err *err)
 {
 	uint32_t states[] = {JOB_PENDING, JOB_RUNNING, JOB_SUSPENDED, JOB_COMPLETING};
 	Mu__Query query = MU__QUERY__INIT;
 
 	query.what = MU__WHAT__WHAT_NODES;
-	int code = each_row(w, view, query, &mu__node_row__descriptor, add_node, err);
+	int code = ctl_each_row(w, view, query, &mu__node_row__descriptor, add_node, err);
 
 	query.what = MU__WHAT__WHAT_PARTITIONS;
 	if (!code)
-		code = each_row(w, view, query, &mu__partition_row__descriptor, add_partition, err);
+		code = ctl_each_row(w, view, query, &mu__partition_row__descriptor, add_partition, err);
 	query.what = MU__WHAT__WHAT_QUOTAS;
 	if (!code && parts & CTL_BY_ACCOUNT)
-		code = each_row(w, view, query, &mu__quota_use__descriptor, add_quota, err);
+		code = ctl_each_row(w, view, query, &mu__quota_use__descriptor, add_quota, err);
 	query.what = MU__WHAT__WHAT_JOBS;
 	query.has_slim = query.slim = 1;
 	query.state = states;
 	query.n_state = sizeof states / sizeof *states;
-	return code ? code : each_row(w, view, query, &mu__job_row__descriptor, add_job, err);
+	return code ? code : ctl_each_row(w, view, query, &mu__job_row__descriptor, add_job, err);
 }
 
 int ctl_workload_print(struct view *view, unsigned parts, int64_t now_usec, struct mu_buf *out,

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "log/ctld/metrics/endpoint.h"
+#include "log/ctld/metrics/slurm_endpoint.h"
 #include "log/ctld/rpc/gauges.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/quorum.h"
@@ -145,6 +146,61 @@ static size_t gather(struct ctl *c, struct gauge *g)
 	return n;
 }
 
+enum { BASELINE_MAX = 16 };
+
+/* Main thread only. Empty until the first reset. */
+static struct baseline {
+	const char *name;
+	double value;
+} baseline[BASELINE_MAX];
+
+static double at_reset(const char *name)
+{
+	for (size_t i = 0; i < BASELINE_MAX && baseline[i].name; i++)
+		if (strcmp(baseline[i].name, name) == 0)
+			return baseline[i].value;
+	return 0;
+}
+
+static int64_t since_reset(const char *name, uint64_t value)
+{
+	return (int64_t)value - (int64_t)at_reset(name);
+}
+
+static struct ctl_scheduler_figures scheduler_figures(struct ctl *c)
+{
+	const Mu__ClusterRow *row = sch_cluster(c->st);
+	struct sch_counts counts;
+
+	sch_counts(c->st, &counts);
+	return (struct ctl_scheduler_figures){
+	    .now_sec = ctl_wall_usec(c) / 1000000,
+	    .since_sec = (int64_t)at_reset("time_usec") / 1000000,
+	    .submitted = since_reset("jobs_submitted", row->jobs_submitted),
+	    .started = since_reset("jobs_started", row->jobs_started),
+	    .completed = since_reset("jobs_completed", row->jobs_completed),
+	    .canceled = since_reset("jobs_cancelled", row->jobs_cancelled),
+	    .failed = since_reset("jobs_failed", row->jobs_failed),
+	    .pending = (int64_t)counts.jobs_pending,
+	    .running = (int64_t)counts.jobs_running,
+	    .backfilled = (int64_t)row->jobs_backfilled,
+	    .backfilled_components = (int64_t)row->het_backfilled,
+	    .backfilled_since_reset = since_reset("jobs_backfilled", row->jobs_backfilled),
+	    .cycles = since_reset("passes_total", c->n.passes),
+	    .limited_cycles = since_reset("passes_plan_limit_total", c->n.passes_plan_limit),
+	    .last_usec = (int64_t)c->n.pass_usec_last,
+	    .max_usec = (int64_t)c->n.pass_usec_max,
+	    .sum_usec = (int64_t)c->n.pass_usec - (int64_t)(at_reset("pass_seconds_total") * 1e6 + 0.5),
+	    .steps = since_reset("pass_steps_total", c->n.pass_steps),
+	    .queued = (int64_t)c->n.pass_depth,
+	    .queued_sum = since_reset("pass_queue_depth_total", c->n.pass_depth_sum),
+	    .planned = (int64_t)c->n.pass_planned,
+	    .planned_sum = since_reset("pass_backfill_depth_total", c->n.pass_planned_sum),
+	    .requests = (int64_t)atomic_load(&c->requests),
+	    .is_in_cycle = row->cursor != 0,
+	};
+}
+
 void ctl_gauges_refresh(struct ctl *c)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
@@ -152,9 +208,12 @@ void ctl_gauges_refresh(struct ctl *c)
 	size_t n;
 	static int64_t last_msec;
 
-	if (!ctl_metrics_served() || ctl_mono_msec() - last_msec < 1000)
+	if (ctl_mono_msec() - last_msec < 1000)
 		return;
 	last_msec = ctl_mono_msec();
+	ctl_slurm_metrics_publish(c, scheduler_figures);
+	if (!ctl_metrics_served())
+		return;
 	n = gather(c, g);
 	for (size_t i = 0; i < n; i++) {
 		const char *const labels[] = {g[i].label, g[i].word, NULL};
@@ -165,14 +224,6 @@ void ctl_gauges_refresh(struct ctl *c)
 	}
 	ctl_metrics_publish(c, (struct mu_view){text.data, text.len});
 }
-
-enum { BASELINE_MAX = 16 };
-
-/* Main thread only. Empty until the first reset. */
-static struct baseline {
-	const char *name;
-	double value;
-} baseline[BASELINE_MAX];
 
 void ctl_diag_reset(struct ctl *c)
 {

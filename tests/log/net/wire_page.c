@@ -169,7 +169,8 @@ static const char *trouble(void *arg, enum metrics_check check)
 	return check == METRICS_READY ? "no quorum" : NULL;
 }
 
-static const struct metrics_source small = {fill, trouble, NULL}, large = {fill, trouble, dir};
+static const struct metrics_source small = {.fill = fill, .trouble = trouble},
+				   large = {.fill = fill, .trouble = trouble, .arg = dir};
 
 static const char page[] =
     "# HELP muster_jobs Jobs by state\\\\\\nand more\n# TYPE muster_jobs gauge\n"
