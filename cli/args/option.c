@@ -118,9 +118,9 @@ static int refuse(const struct mu_option *o, struct mu_err *err)
 	return 0;
 }
 
-static bool begins_with_digit(const char *word)
+static bool looks_like_ids(const char *word)
 {
-	return word && word[0] >= '0' && word[0] <= '9';
+	return word && *word && strchr("0123456789s", *word); /* s begins a SLUID */
 }
 
 /* One "--name" or "--name=value"; *I is its place in WORDS and moves on when the next word is the value. */
@@ -142,7 +142,7 @@ static int read_long(struct cli_args *args, unsigned command, enum cli_level lev
 			return mu_fail(err, MU_ESYNTAX, "option '--%s' requires an argument", o->name);
 		value = words[++*i];
 	}
-	if (o->arg == MU_ARG_IDS && !value && *i + 1 < count && begins_with_digit(words[*i + 1]))
+	if (o->arg == MU_ARG_IDS && !value && *i + 1 < count && looks_like_ids(words[*i + 1]))
 		value = words[++*i];
 	add(args, o, value, level, arena);
 	return 0;
@@ -166,7 +166,7 @@ static int read_letters(struct cli_args *args, unsigned command, enum cli_level 
 		else if (o->arg == MU_ARG_NEEDED && *i + 1 >= count)
 			return mu_fail(err, MU_ESYNTAX, "option requires an argument -- '%c'", *p);
 		else if (o->arg == MU_ARG_NEEDED ||
-			 (o->arg == MU_ARG_IDS && *i + 1 < count && begins_with_digit(words[*i + 1])))
+			 (o->arg == MU_ARG_IDS && *i + 1 < count && looks_like_ids(words[*i + 1])))
 			value = words[++*i];
 		/* "-j=5" is what people write for "--jobs=5". */
 		if (value && o->arg == MU_ARG_IDS && *value == '=')
@@ -448,7 +448,7 @@ static unsigned count_verbose(const struct cli_args *args)
 		const struct cli_given *g = &args->given[i];
 
 		if (g->option->id == OPT_verbose)
-			n += begins_with_digit(g->value) ? (unsigned)strtoul(g->value, NULL, 10) : 1;
+			n += looks_like_ids(g->value) ? (unsigned)strtoul(g->value, NULL, 10) : 1;
 	}
 	return n;
 }
