@@ -78,6 +78,7 @@ def test_every_job_field(t):
     shown = c.run("scontrol", "-d", "show", "job").ok().out.strip().split("\n\n")
     jobs = read_json(c, "squeue", "--json", "-t", "all")["jobs"]
     equal(read_json(c, "scontrol", "--json", "show", "job", full)["jobs"][0].keys(), jobs[0].keys(), "the members of both commands' jobs")
+    jobs = [job | newest for job, newest in zip(jobs, read_json(c, "squeue", "--json=v0.0.45", "-t", "all")["jobs"])]
     constant = set()
     for name, label, column, member in table():
         if label and len({tuple(re.findall(r"(?:^| )%s=(\S*(?: -\S+)?)" % re.escape(label), line)) for line in shown}) < 2:
