@@ -82,6 +82,8 @@ def test_adoption_from_0_5(t):
     equal((shown_setting(c, "PrologTimeout"), shown_setting(c, "HASH_VAL")), ([], ["Match"]), "the configuration before the adoption")
     check("PrologTimeout" in c.run("muster", "adopt", "--plan").ok().out, "the plan does not name the key")
     check("Evidence against nodes" not in topics(c), "the plan lists a change of 0.5.0")
+    check("SubmitLine" not in c.run("scontrol", "show", "job").ok().out, "a job has new lines before the adoption")
+    c.run("scontrol", "update", "NodeName=n1", "Topology=default:b1").refused("muster adopt")
 
     adopt(c)
     c.run("muster", "config", "diff").ok()

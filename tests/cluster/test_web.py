@@ -32,7 +32,7 @@ def job_body(c, script="true", **fields):
 
 def shown(c, job):
     """The fields of scontrol show job."""
-    return dict(word.partition("=")[::2] for word in c.run("scontrol", "show", "job", job, env={"TZ": "UTC"}).ok().out.split())
+    return dict(word.partition("=")[::2] for word in c.run("scontrol", "-o", "show", "job", job, env={"TZ": "UTC"}).ok().out.split())
 
 
 # Fields of a job description, and the options of sbatch that mean the same.

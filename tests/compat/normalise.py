@@ -18,6 +18,7 @@ RULES = [(re.compile(pattern, re.M), replacement) for pattern, replacement in (
     (r"(_PID=|Sid=\w+:|\b[Pp]id[ =])\d+", r"\1<pid>"),
     (r"^(SLURM_\w+_PORT=)\d+", r"\1<port>"),
     (r"(SLURM_JOB_SLUID=)s\w{13}", r"\1<sluid>"),
+    (r"^   (LicensesAlloc|Exclusive|SubmitLine)=.*\n", ""),  # later than the recorded Slurm: see additions/query.toml
     (r"/tmp/cluster/muster\.conf", "/tmp/cluster/slurm.conf"),
 )]
 EPOCH = re.compile(r"(?<!\d)[12]\d{9}(?!\d)")

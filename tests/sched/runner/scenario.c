@@ -767,6 +767,7 @@ static bool act_node(struct story *s, char **word)
 	for (char *p = u->reason; p && (p = strchr(p, '_'));)
 		*p = ' ';
 	u->comment = mu_arena_strdup(&s->arena, story_value(word, "comment"));
+	u->topology = mu_arena_strdup(&s->arena, story_value(word, "topology"));
 	if (story_value(word, "after"))
 		SET(u, resume_after_sec, (uint32_t)number(word, "after", 0));
 	SET(u, fenced, flag(word + 2, "fenced"));
