@@ -137,8 +137,9 @@ static int replay_pos(struct view *v, struct sch_state *st, uint64_t pos, struct
 		code = view__entry_split((struct mu_view){raw->data, raw->len}, &arena, &entry, err);
 	if (code == 0)
 		code = replay_entry(st, &a, &entry, w, changes, r, err);
-	/* Only an entry with interim rows can have lost a record to an earlier release. */
-	bool checks_records = w->records == RECORDS_COUNT || (w->records == RECORDS_RESTORE && changes->interim.len);
+	/* Only an entry with interim rows can have lost a record to an earlier release. Any later one can add a step to it. */
+	bool may_restore = changes->interim.len || r->records.missing;
+	bool checks_records = w->records == RECORDS_COUNT || (w->records == RECORDS_RESTORE && may_restore);
 	if (code == 0 && checks_records)
 		code = view_entry_set_rows(&entry, st, changes, &arena);
 	if (code == 0 && checks_records)

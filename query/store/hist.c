@@ -363,12 +363,19 @@ static void keep_replaced(struct view_batch *b, const struct record *r, struct m
 	view__put(b->v, b->wb, VIEW_HIST, key, sizeof key, value.data, value.len);
 }
 
-/* In a replay: whether the record R, which is not stored, ought to be. Counts it if so. */
-static bool count_if_lost(struct view_batch *b, const struct view_entry *entry, const struct record *r)
+/* In a replay: whether the database, which has OLD, lacks what R would write. Counts it if so. */
+static bool count_if_lost(struct view_batch *b, const struct view_entry *entry, const struct record *r,
+			  const struct old_record *old)
 {
+	bool adds_step = !r->job_row.len && !r->edited.len;
 	struct pick_job face;
 
-	if (!r->job_row.len)
+	/* Only a record that was restored can have missed a later entry. */
+	if (adds_step && old->job.len && old->last < entry->pos) {
+		b->replay->late_steps++;
+		return true;
+	}
+	if (old->job.len || !r->job_row.len)
 		return false;
 	(void)record_job(b, r, entry, &face);
 	if (face.end_usec < b->v->kept_usec[MU_KEEP_JOBS])
@@ -398,7 +405,7 @@ static int record_write(struct view_batch *b, const struct view_entry *entry, co
 	int code = r->is_unstored && !is_in_batch(b, key) ? 0 : old_read(b, key, &old, err);
 	if (code || (!old.row.len && !r->job_row.len && !r->steps_only))
 		return code;
-	if (b->replay && !is_in_batch(b, key) && (old.job.len || !count_if_lost(b, entry, r)))
+	if (b->replay && !is_in_batch(b, key) && !count_if_lost(b, entry, r, &old))
 		return 0;
 	bool below = old.row.len && old.last > entry->pos;
 	/* A step may come to a record that a later entry made; it does not make it older. */
@@ -538,7 +545,7 @@ static int hist_step(struct view_batch *b, const struct view_entry *entry, const
 	struct mu_view old;
 	uint8_t full[1 + 8] = {VIEW_PENDING_HIST};
 
-	if (row->key.len != STEP_KEY || b->replay)
+	if (row->key.len != STEP_KEY)
 		return 0;
 	uint32_t attempt = mu_get_be32(row->key.bytes + 4);
 	struct record r = {.job = mu_get_be32(row->key.bytes), .record = attempt, .attempt = attempt};
@@ -548,7 +555,7 @@ static int hist_step(struct view_batch *b, const struct view_entry *entry, const
 	if (pending && pending->entry_pos == entry->pos)
 		return 0;
 	int found = view__row(b, VIEW_PENDING_HIST, full + 1, 8, &hold, &old, err);
-	if (found == 0 && b->v->fill_to.pos && !b->line->shadow) {
+	if (found == 0 && b->v->fill_to.pos && !b->line->shadow && !b->replay) {
 		/* The record of a run that ended in the history still to be filled in: its step waits there.
 		 */
 		struct pick_job job;

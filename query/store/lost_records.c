@@ -13,14 +13,14 @@ static int check_locked(struct view *v, const struct view_entry *entry, bool res
 {
 	MU_CLEANUP(view__batch_done) struct view_batch b = {0};
 	struct view_tip tip = v->now.tip;
-	uint64_t missing_before = count->missing;
+	uint64_t lost_before = count->missing + count->late_steps;
 
 	view__batch_begin(&b, v, &v->now);
 	b.replay = count;
 	view__moments_of_purged(&b, entry);
 	int code = view__hist(&b, entry, UINT32_MAX, err);
 
-	if (code || !restore || count->missing == missing_before)
+	if (code || !restore || count->missing + count->late_steps == lost_before)
 		return code;
 	view__blob_write_stamps(&b);
 	return view__batch_write(&b, &tip, err);

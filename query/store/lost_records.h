@@ -9,7 +9,8 @@
 
 struct view_record_count {
 	uint64_t missing;
-	uint32_t first_job; /* of a missing record */
+	uint64_t late_steps; /* reports of steps that came after the entry of a restored record */
+	uint32_t first_job;  /* of a missing record */
 };
 
 /* Adds to COUNT the records that ENTRY writes, and that V neither has nor has purged. With RESTORE they are written,

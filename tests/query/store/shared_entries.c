@@ -33,10 +33,12 @@ static void act(struct real *r, struct mu_seed *seed)
 		real_tick(r, 0);
 		break;
 	case 5:
-	case 6:
-		real_steps(r, job, (uint32_t)mu_seed_below(seed, 3),
-			   mu_seed_below(seed, 2) ? JOB_RUNNING : JOB_FAILED);
+	case 6: {
+		uint32_t step = (uint32_t)mu_seed_below(seed, 3);
+
+		real_steps(r, job, step, mu_seed_below(seed, 2) ? JOB_RUNNING : JOB_FAILED);
 		break;
+	}
 	case 7:
 		real_tick(r, MIN_JOB_AGE_SEC + 1);
 		break;
