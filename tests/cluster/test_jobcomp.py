@@ -105,6 +105,22 @@ def test_jobcomp_full_disk(t):
     c.run("sacct", "-f", copy).refused("UTF-8")
 
 
+@test(prolog=False)
+def test_jobcomp_after_a_torn_line(t):
+    """Records wait while JobCompLoc cannot be opened, and none is joined to a line that another controller broke off."""
+    path, torn = os.path.join(t.dir, "shared/completions"), "JobId=77 UserId=ro"
+    c = t.cluster(controllers=1, nodes=1, settings={"JobCompType": "jobcomp/filetxt", "JobCompLoc": path})
+    job = c.sbatch("-H", "--wrap", "true")
+    c.run("scancel", job).ok()
+    held_back(c, "No such file")
+    os.mkdir(t.dir + "/mounted")
+    with open(t.dir + "/mounted/completions", "w") as f:
+        f.write(torn)
+    os.rename(t.dir + "/mounted", t.dir + "/shared")
+    wait_until("the record", 60, lambda: c.run("sacct", "-nP", "-o", "JobID,State", "-f", path).out == "%d|CANCELLED\n" % job)
+    equal(lines_of(path)[0], torn, "the torn line")
+
+
 @test()
 def test_jobcomp_failing_script(t):
     path, script, works = (os.path.join(t.dir, name) for name in ("completions", "record", "works"))

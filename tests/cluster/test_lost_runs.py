@@ -31,6 +31,8 @@ DAMAGE = {
     "clean": lambda c: local.describe(c.c, "n1").update(words=["-c"]),
     "empty_record": lambda c: rewrite(spool(c, "job_*/attempt"), lambda data: b""),
     "flipped_bit": lambda c: rewrite(spool(c, "job_*/attempt"), lambda data: data.replace(b"/job_", b"/kob_")),
+    "torn_order": lambda c: rewrite(spool(c, "job_*/step_batch.order"), lambda data: data[:-1]),
+    "empty_order": lambda c: rewrite(spool(c, "job_*/step_batch.order"), lambda data: b""),
     "no_step_files": lambda c: remove(spool(c, "job_*/step_*")),
     "no_spool": lambda c: remove(spool(c, "*")),
 }
