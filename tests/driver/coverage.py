@@ -17,6 +17,8 @@ BUILD = os.path.join(TOP, "build-coverage")
 COUNTERS = os.path.join(BUILD, "counters")
 PAGES = os.path.join(BUILD, "html")
 FOLDERS = ("proto", "log", "sched", "exec", "query", "cli")
+# llvm-cov names a source file BUILD/../PATH, and a generated one BUILD/PATH.
+NOT_PRODUCT = r"^/usr/include/|/\.\./tests/|/%s/[^.]" % os.path.basename(BUILD)
 MEASURES = ("lines", "branches", "functions")
 # %m gives each program one file, which its processes share. %c maps that file.
 PROFILE = "-fprofile-instr-generate=%s/%%m%%c.profraw" % COUNTERS
@@ -48,7 +50,7 @@ def format_table(files):
     covered, total = collections.Counter(), collections.Counter()
     for file in files:
         folder = os.path.relpath(file["filename"], os.path.realpath(TOP)).split(os.sep)[0]
-        for measure in MEASURES:
+        for measure in MEASURES if folder in FOLDERS else ():
             for row in (folder, "all"):
                 covered[row, measure] += file["summary"][measure]["covered"]
                 total[row, measure] += file["summary"][measure]["count"]
@@ -66,7 +68,7 @@ def report(tree, results):
     built = [target["filename"][0] for target in tree.targets.values()
              if target["type"] in ("executable", "shared library", "shared module") and os.path.exists(target["filename"][0])]
     subject = ["-instr-profile", merged, *built[:1], *("-object=" + path for path in built[1:]),
-               *(os.path.join(os.path.realpath(TOP), folder) for folder in FOLDERS)]
+               "-ignore-filename-regex", NOT_PRODUCT]
     shutil.rmtree(PAGES, ignore_errors=True)
     try:
         run_tool("llvm-profdata", "merge", "-o", merged, *glob.glob(os.path.join(glob.escape(COUNTERS), "*.profraw")))
