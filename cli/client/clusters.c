@@ -248,8 +248,7 @@ int cli_select_clusters(struct cli *c, const char *list, struct mu_err *err)
 		return select_all(c, err);
 	c->clusters = cli_split(&c->arena, list, &count);
 	if (!count)
-		return mu_fail(err, MU_EINVAL,
-			       "--clusters or SLURM_CLUSTERS is empty; name a cluster, such as %s",
+		return mu_fail(err, MU_EINVAL, "--clusters is empty; name a cluster, such as %s",
 			       cli_home_conf(c)->cluster);
 	for (size_t i = 0; i < count; i++)
 		add_name(c, c->clusters[i]);
