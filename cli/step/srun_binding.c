@@ -75,13 +75,14 @@ static int choose_binding(struct cli *c, const char *list, const char **ret, str
 		bool is_for_gpus = strncasecmp(item, "gres/gpu:", 9) == 0 || mu_gpu_bind_is_for_shares(item);
 
 		if (strncasecmp(item, "gres/", 5) != 0 || !strchr(item, ':'))
-			return mu_fail(err, MU_EINVAL, "--tres-bind=%s: use gres/NAME:TYPE, and join several with +",
-				       list);
+			return mu_fail(err, MU_EINVAL,
+				       "--tres-bind=%s: use gres/NAME:TYPE, and join several with +", list);
 		if (is_for_gpus && !chosen)
 			chosen = item;
 		else
-			cli_warning(c, "--tres-bind=%s is ignored: tasks are bound to only one of gpu, shard and mps",
-				    item);
+			cli_warning(
+			    c, "--tres-bind=%s is ignored: tasks are bound to only one of gpu, shard and mps",
+			    item);
 	}
 	*ret = chosen;
 	return 0;

@@ -137,7 +137,8 @@ int cli_ignored_signals(const char *list, struct mu_arena *arena, sigset_t *ret,
 		uint32_t number = 0;
 
 		if (cli_signal_parse(names[i], &number, NULL) || number == SIGKILL || number == SIGSTOP)
-			return expected(names[i], "names or numbers of signals other than KILL and STOP", err);
+			return expected(names[i], "names or numbers of signals other than KILL and STOP",
+					err);
 		sigaddset(&set, (int)number);
 	}
 	*ret = set;

@@ -487,7 +487,8 @@ static bool largest_segment(const struct sch_state *st, const Mu__JobSpec *spec,
 			named = named || sch__same(spec->partition[k], conf->name);
 		if (!named && st->topology_count > 1)
 			continue;
-		if (sch__since(st, SCH_LEVEL_SEGMENT_HINT) && sch__segment_is_ignored(t, spec->segment, most_nodes))
+		if (sch__since(st, SCH_LEVEL_SEGMENT_HINT) &&
+		    sch__segment_is_ignored(t, spec->segment, most_nodes))
 			continue;
 		if (!t->blocks)
 			return false;

@@ -6,7 +6,7 @@ import sys
 from harness import TESTS, check, name_of, test
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "deploy"))
-from manual import additions
+from manual import additions  # noqa: E402
 
 
 def shell(c, script):
@@ -34,7 +34,8 @@ def try_rows(t, group):
         ran = shell(c, row.run)
         exits_as_listed = ran.code is not None and (ran.code != 0) == (row.status == "refused")
         if not exits_as_listed or not re.search(row.expect, ran.out + ran.err, re.M):
-            failures.append("%s (%s): expected %r, saw exit code %s and %r" % (row.name, row.status, row.expect, ran.code, ran.out + ran.err))
+            failures.append("%s (%s): expected %r, saw exit code %s and %r" %
+                            (row.name, row.status, row.expect, ran.code, ran.out + ran.err))
     check(not failures, "%d of %d rows failed:\n%s", len(failures), len(rows), "\n".join(failures))
 
 

@@ -23,10 +23,17 @@ def counts(case, nodes, size):
     return collections.Counter(case.block_of[n] // span for n in nodes).values()
 
 
+def has_segments(case):
+    """The option has no effect on a job that is smaller than a segment, or is one segment that no block holds."""
+    if case.high == case.segment:
+        return case.segment <= max(case.sizes or counts(case, case.block_of, None))
+    return 0 < case.segment < case.high
+
+
 def obeys(case, nodes):
     if not case.low <= len(nodes) <= case.high or not case.required <= set(nodes):
         return False
-    if case.segment:
+    if has_segments(case):
         size = next((s for s in case.sizes if s >= case.segment), None)
         return (size or not case.sizes) and all(c % case.segment == 0 for c in counts(case, nodes, size))
     above = [s for s in case.sizes if s >= len(nodes)]
