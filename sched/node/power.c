@@ -47,7 +47,7 @@ void sch__power_configure(struct sch_ev *ev)
 		return;
 	for (uint32_t i = 0; i < ev->st->node_count; i++)
 		mark_cloud_node(ev, ev->st->node[i]);
-	sch__power_inherit_suspends(ev->st);
+	sch__power_inherit_suspends(ev);
 	if (sch__power_saves(ev->st))
 		sch__power_review_soon(ev->st);
 }

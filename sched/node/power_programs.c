@@ -57,8 +57,9 @@ void sch__power_nodes_deleted(struct sch_ev *ev, struct sch_node *const *nodes, 
 	}
 }
 
-void sch__power_inherit_suspends(struct sch_state *st)
+void sch__power_inherit_suspends(struct sch_ev *ev)
 {
+	struct sch_state *st = ev->st;
 	Mu__ClusterRow *cluster = st->cluster;
 	size_t kept = 0;
 
@@ -66,10 +67,13 @@ void sch__power_inherit_suspends(struct sch_state *st)
 		Mu__NodeRow *deleted = cluster->deleted_node[i];
 		struct sch_node *n = sch__node(st, deleted->name);
 
-		if (!n) {
+		if (!n || n->row->base_state == NODE_FUTURE || n->hold_count || !sch__power_saves(st)) {
 			cluster->deleted_node[kept++] = deleted;
 			continue;
 		}
+		if (n->row->base_state == NODE_UNKNOWN)
+			n->row->base_state = NODE_IDLE;
+		sch__power_enter(ev, n, NODE_FLAG_POWERING_DOWN);
 		sch__power_mark(n, MU_POWER_RUN_SUSPEND, 0);
 		SCH_SET(n->row, power_pos, deleted->power_pos);
 		sch__node_changed(st, n);

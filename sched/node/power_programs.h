@@ -12,8 +12,9 @@ void sch__power_program_run(struct sch_ev *ev);
  * all for which that program is due, so that no instance outlives its node. */
 void sch__power_nodes_deleted(struct sch_ev *ev, struct sch_node *const *nodes, size_t count);
 
-/* A new node with such a name takes over the due program. It is therefore not resumed before that has ended. */
-void sch__power_inherit_suspends(struct sch_state *st);
+/* A new node with such a name takes over the due program, and is POWERING_DOWN. It therefore gets no job, and is not
+ * resumed, while the instance of that name is being ended. */
+void sch__power_inherit_suspends(struct sch_ev *ev);
 
 /* Adds to SET the reboot that N's agent is to run, if there is one. SET borrows from the state. */
 void sch__reboot_order(const struct sch_state *st, const struct sch_node *n, Mu__OrderSet *set);
