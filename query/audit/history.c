@@ -121,6 +121,15 @@ static int replay_entry(struct sch_state *st, const struct view_archived *a, con
 	return 0;
 }
 
+/* Only an entry with interim rows can have lost a record to an earlier release. A later one can add a step to it. */
+static bool may_restore(const struct sch_changes *changes)
+{
+	for (size_t i = 0; i < changes->count; i++)
+		if (changes->v[i].key.kind == SCH_ROW_STEP && !changes->v[i].gone)
+			return true;
+	return changes->interim.len > 0;
+}
+
 static int replay_pos(struct view *v, struct sch_state *st, uint64_t pos, struct mu_buf *raw,
 		      const struct watcher *w, struct sch_changes *changes, struct hist_replay *r,
 		      struct mu_err *err)
@@ -137,9 +146,7 @@ static int replay_pos(struct view *v, struct sch_state *st, uint64_t pos, struct
 		code = view__entry_split((struct mu_view){raw->data, raw->len}, &arena, &entry, err);
 	if (code == 0)
 		code = replay_entry(st, &a, &entry, w, changes, r, err);
-	/* Only an entry with interim rows can have lost a record to an earlier release. Any later one can add a step to it. */
-	bool may_restore = changes->interim.len || r->records.missing;
-	bool checks_records = w->records == RECORDS_COUNT || (w->records == RECORDS_RESTORE && may_restore);
+	bool checks_records = w->records == RECORDS_COUNT || (w->records == RECORDS_RESTORE && may_restore(changes));
 	if (code == 0 && checks_records)
 		code = view_entry_set_rows(&entry, st, changes, &arena);
 	if (code == 0 && checks_records)
