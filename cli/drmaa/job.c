@@ -297,7 +297,7 @@ int dr_job_describe(struct cli *c, const struct dr_values *values, const char *a
 		return err->cause == MU_CAUSE_OPTION_CONFLICT ? DRMAA_ERRNO_CONFLICTING_ATTRIBUTE_VALUES
 							      : DRMAA_ERRNO_INVALID_ATTRIBUTE_VALUE;
 	const char *script = dr_script_make(dr_scalar(values, DR_REMOTE_COMMAND), job.paths.dir, job.spec,
-					    &job.env, job.arena);
+					    &job.env, job.compatibility, job.arena);
 
 	mu__submit_ask__init(ret);
 	ret->spec = job.spec;

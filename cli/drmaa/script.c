@@ -48,7 +48,8 @@ static const char *shell_line(const char *command, const Mu__JobSpec *spec, stru
 
 /* The command replaces the shell, so its exit code and signal are the job's. Only the node can tell whether it names a file. */
 const char *dr_script_make(const char *command, const char *dir, const Mu__JobSpec *spec,
-			   const struct mu_buf *env, struct mu_arena *arena)
+			   const struct mu_buf *env, enum dr_compatibility compatibility,
+			   struct mu_arena *arena)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf script = {0};
 	/* dash drops variables such as exported functions. With -p, bash passes them on and reads no start-up file. An image
@@ -61,6 +62,9 @@ const char *dr_script_make(const char *command, const char *dir, const Mu__JobSp
 		mu_buf_printf(&script, "cd -P %s || exit 1\n",
 			      dr_replace(quote(dir, arena), DRMAA_PLACEHOLDER_INCR,
 					 "'\"$SLURM_ARRAY_TASK_ID\"'", arena));
+	if (compatibility == DR_AS_MUSTER)
+		return mu_arena_printf(arena, "%sexec %s \"$@\"\n", (const char *)script.data,
+				       quote(command, arena));
 	mu_buf_printf(&script, "%s && exec %s \"$@\"\n", file_test(command, arena), quote(command, arena));
 	mu_buf_printf(&script, "exec %s -c -- %s drmaa \"$@\"\n",
 		      spec->container ? "/bin/sh" : "/bin/bash --norc",

@@ -78,6 +78,7 @@ def test_drmaa_compatibility(t):
             for native, attributes, field, released, theirs, _ in conflicts:
                 expect(c, s, "%s=%s" % (field, theirs if choice == "slurm-drmaa" else released), native, **attributes)
             expect(c, s, "TimeLimit=1-02:30:00 StdErr=/same", "-t 1-2:30 -e /same", errorPath=":/same")
+            equal(outcome(s.wait(run(s, "exit 7"), FOREVER))[1], 127 if choice == "muster" else 7, "a line of shell with %r" % choice)
         topics = [] if choice else list(dict.fromkeys(row[-1] for row in conflicts))
         check(len(warnings) == len(topics) and all(topic in line for topic, line in zip(topics, warnings)),
               "with %r, the warnings are %s", choice, warnings)
