@@ -92,7 +92,7 @@ static bool has_job_pattern(const char *text)
 
 		if (!*letter)
 			return false;
-		if (strchr("AabJjNux", *letter) && strtoul(text + 1, NULL, 10) <= PATTERN_WIDTH_MAX)
+		if (strchr("AabJjNrSux", *letter) && strtoul(text + 1, NULL, 10) <= PATTERN_WIDTH_MAX)
 			return true;
 		text = letter + 1;
 	}
