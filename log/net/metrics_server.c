@@ -184,7 +184,8 @@ static struct MHD_Daemon *start_daemon(struct metrics_server *m, int listener)
 	if (listener < 0)
 		return MHD_start_daemon(flags | MHD_USE_NO_LISTEN_SOCKET, 0, NULL, NULL, on_request, m,
 					MHD_OPTION_ARRAY, limits, MHD_OPTION_NOTIFY_CONNECTION,
-					on_taken_connection, m, MHD_OPTION_END);
+					on_taken_connection, m, MHD_OPTION_PER_IP_CONNECTION_LIMIT,
+					(unsigned)METRICS_CONNECTIONS / 2, MHD_OPTION_END);
 	return MHD_start_daemon(flags, 0, NULL, NULL, on_request, m, MHD_OPTION_ARRAY, limits,
 				MHD_OPTION_LISTEN_SOCKET, listener, MHD_OPTION_CONNECTION_LIMIT,
 				(unsigned)METRICS_CONNECTIONS, MHD_OPTION_END);
