@@ -2,6 +2,10 @@ exec_cgroup = executable('test_exec_cgroup', 'cgroup/cgroup.c', dependencies: [e
 exec_shepherd = executable('test_exec_shepherd', 'stepd/shepherd.c', dependencies: [exec_dep], include_directories: root_inc)
 exec_agent = executable('test_exec_agent', 'agent/agent.c', 'agent/fakectl.c', dependencies: [exec_dep, wire_server_dep, threads_dep], include_directories: root_inc)
 test('exec cgroup', exec_cgroup, suite: 'root', timeout: 60)
+# The static link hides the linker's messages, and then succeeds in spite of undefined symbols.
+if shepherd_static
+  test('exec shepherd symbols', find_program('sh'), args: ['-ec', 'symbols=$(nm -u "$0"); ! echo "$symbols" | grep " U "', shepherd_exe])
+endif
 test('exec shepherd', exec_shepherd, args: [shepherd_exe], suite: 'root', timeout: 120)
 test('exec agent', exec_agent, args: [agent_exe], suite: 'root', timeout: 300)
 test('exec run machine', executable('test_exec_run_machine', 'run/machine.c', dependencies: [exec_dep, criterion_dep]), timeout: 120)
