@@ -142,7 +142,8 @@ GET(reservation)
 }
 GET(partition)
 {
-	text(out, is_step(c) ? "" : c->job->partition);
+	if (!is_step(c))
+		job_put_partitions(c, out);
 }
 GET(qos)
 {

@@ -193,13 +193,14 @@ static void put_file(struct mu_json *j, const char *name, const char *expanded_n
 	MU_CLEANUP(mu_buf_free) struct mu_buf path = {0};
 	const Mu__JobSpec *spec = cli_job_spec(job);
 	const char *first = pattern.len ? (const char *)pattern.data : unset;
+	bool batch = spec->batch || job->het_offset; /* only the first component says so */
 
-	if (spec->batch && *first && *first != '/')
+	if (batch && *first && *first != '/')
 		mu_buf_printf(&path, "%.*s/", (int)spec->work_dir.len, (const char *)spec->work_dir.data);
-	cli_put_bytes(&path, pattern, spec->batch ? unset : "");
+	cli_put_bytes(&path, pattern, batch ? unset : "");
 	with(j, name, &path);
 	mu_buf_reset(&path);
-	if (spec->batch)
+	if (batch)
 		cli_job_path(job, *first ? pattern : spec->std_out, *unset ? unset : cli_job_output(job),
 			     &path);
 	with(j, expanded_name, &path);
@@ -373,7 +374,9 @@ static void put_resources(struct mu_json *j, struct cli *c, const Mu__JobRow *jo
 	if (!reservation || !*reservation) /* Otherwise only the name is recorded. */
 		json_number(j, "id", 0);
 	json_object_end(j);
-	json_text(j, "partition", job->partition);
+	job_put_partitions(&(struct cli_cell){.job = job}, &text);
+	with(j, "partition", &text);
+	mu_buf_reset(&text);
 	json_text(j, "nodes", job->start_usec ? cli_job_nodes(job) : "None assigned");
 	json_number(j, "allocation_nodes", job->node_count);
 	json_object(j, "required");

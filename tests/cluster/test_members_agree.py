@@ -31,7 +31,7 @@ wckey.wckey=wckey working_directory=current_working_directory""".split())
 ONLY_SAME_NAME = {"flags", "nodes"}
 RECORD_COLUMNS = dict(pair.split("=") for pair in """SLUID=sluid OriginalSLUID=original_sluid SubmitLine=submit_line SegmentSize=segment_size
 Exclusive=exclusive OverSubscribe=oversubscribe ReqReservation=reservation.requested QOSREQ=qosreq Restarts=restart_cnt Extra=extra
-Container=container Licenses=licenses AssocID=association.id JobName=name QOS=qos Priority=priority""".split())
+Container=container Licenses=licenses AssocID=association.id JobName=name QOS=qos Priority=priority Partition=partition StdOut=stdout_expanded""".split())
 GROUP_OF_NODE = dict(pair.split("=") for pair in """nodes.hostnames.0=hostname nodes.addresses.0=address comment=comment extra=extra
 gres.total=gres gres.used=gres_used memory.allocated=alloc_memory memory.maximum=real_memory cpus.allocated=alloc_cpus port=port
 weight.maximum=weight reason.description=reason node.state.0=state.0 reservation=reservation""".split())
@@ -90,7 +90,9 @@ def compare_queue_and_records(m):
     lines = [line.split("|") for line in m.text(sacct + " -nP -o JobIDRaw," + ",".join(RECORD_COLUMNS)).splitlines()]
     columns = {int(line[0]): dict(zip(RECORD_COLUMNS, line[1:])) for line in lines}
     for number, job in queue.items():
-        same = {path: path for path in job.keys() & records[number].keys() if path.split(".")[0] not in ONLY_SAME_NAME}
+        # A requeued job keeps the exit code of its last run, but has a new record.
+        skipped = ONLY_SAME_NAME | {"exit_code"} if job["restart_cnt"] else ONLY_SAME_NAME
+        same = {path: path for path in job.keys() & records[number].keys() if path.split(".")[0] not in skipped}
         m.compare("sacct and squeue", records[number], job, same | RECORD_IN_QUEUE)
         m.compare("sacct's text and JSON", columns[number], records[number], RECORD_COLUMNS)
     return queue
