@@ -10,6 +10,8 @@
 /* Paths and arguments are bytes because they need not be UTF-8. All other bytes are hashes, keys or messages. */
 static bool holds_text(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
 {
+	if (message->descriptor == &mu__step_request__descriptor)
+		return true;
 	return message->descriptor == &mu__job_spec__descriptor && !strstr(field->name, "hash");
 }
 

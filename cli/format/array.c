@@ -119,6 +119,8 @@ struct cli_job_id cli_job_id_of(struct mu_arena *arena, const Mu__JobRow *j)
 	struct mu_tasks tasks = {0};
 	struct mu_runs runs = {0};
 
+	if (j->het_job)
+		return (struct cli_job_id){.job = j->het_job, .has_component = true, .component = j->het_offset};
 	if (j->has_array_task)
 		cli_put_number(&list, j->array_task);
 	else if (several(j, &tasks, &runs))

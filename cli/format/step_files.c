@@ -38,7 +38,10 @@ void cli_step_files_record(const Mu__JobSpec *spec, ProtobufCBinaryData work_dir
 
 static ProtobufCBinaryData pattern_of(const Mu__StepRow *step, int fd)
 {
-	const Mu__StepRequest *request = cli_step_request(step);
+	const Mu__StepRequest *request = step->request;
+
+	if (!request)
+		return (ProtobufCBinaryData){0};
 	const ProtobufCBinaryData patterns[] = {request->std_in, request->std_out, request->std_err};
 
 	return patterns[fd];
@@ -49,7 +52,7 @@ void cli_step_file_pattern(const Mu__StepRow *step, int fd, struct mu_buf *out)
 	ProtobufCBinaryData pattern = pattern_of(step, fd);
 
 	if (pattern.len && pattern.data[0] != '/') {
-		cli_put_bytes(out, cli_step_request(step)->work_dir, "");
+		cli_put_bytes(out, step->request->work_dir, "");
 		mu_buf_str(out, "/");
 	}
 	cli_put_bytes(out, pattern, "");

@@ -8,9 +8,9 @@
 #include "cli/format/column.h"
 #include "cli/args/filter.h"
 #include "cli/format/model.h"
+#include "cli/format/sluid.h"
 #include "cli/args/option.h"
 #include "cli/queue/sprio.h"
-#include "cli/format/sluid.h"
 #include "cli/queue/unknown_fields.h"
 #include "proto/config/conf.h"
 

@@ -16,13 +16,13 @@
 #include "cli/format/clusters.h"
 #include "cli/format/column.h"
 #include "cli/args/filter.h"
-#include "cli/format/sluid.h"
 #include "cli/history/forecast.h"
 #include "cli/client/steps.h"
 #include "cli/format/derived.h"
 #include "cli/format/job_field.h"
 #include "cli/format/job_value.h"
 #include "cli/format/model.h"
+#include "cli/format/sluid.h"
 #include "cli/args/option.h"
 #include "cli/client/query_fields.h"
 #include "cli/queue/squeue.h"
@@ -40,7 +40,7 @@
 #define FORMAT_SPREAD \
 	"JobID:.18,Partition:.10,UserName:.9,StartEarliest:.20,StartLikely:.20,StartTime:.20,StartBasis:.12"
 
-enum { SORT_LETTERS_MAX = 64 };
+enum { SORT_LETTERS_MAX = 64, FIRST_MODEL_WITH_SUBMIT_LINE = 44 };
 
 struct sort_key {
 	char letter;
@@ -770,7 +770,8 @@ static int prepare(struct squeue *q, struct mu_err *err)
 	q->query = (Mu__Query)MU__QUERY__INIT;
 	q->query.has_what = q->query.has_slim = 1;
 	q->query.what = MU__WHAT__WHAT_JOBS;
-	q->query.slim = !q->json || q->steps || cli_args_has(args, OPT_only_job_state);
+	q->query.slim = !q->json || q->cli->model < FIRST_MODEL_WITH_SUBMIT_LINE || q->steps ||
+			cli_args_has(args, OPT_only_job_state);
 	if (args->word_count && cli_args_has(args, OPT_jobs) && !cli_args_value(args, OPT_jobs))
 		return mu_fail(err, MU_EINVAL, "Invalid job id: %s", args->words[0]);
 	if (args->word_count)

@@ -96,19 +96,22 @@ static bool among(struct mu_arena *a, const char *list, const char *name)
 	return false;
 }
 
-static bool has_all(struct mu_arena *a, const char *list, const char *wanted)
+static bool has_all(const char *list, const char *wanted)
 {
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	MU_CLEANUP(mu_map_clear) struct mu_map members = {0};
 	char **names;
 	size_t count;
 
-	if (mu_hostlist_expand(wanted, 65536, a, &names, &count, NULL))
+	if (mu_hostlist_expand(list, 65536, &arena, &names, &count, NULL))
 		return false;
-	for (size_t i = 0; i < count; i++) {
-		MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
-
-		if (!among(&scratch, list, names[i]))
+	for (size_t i = 0; i < count; i++)
+		mu_map_put_str(&members, names[i], names[i]);
+	if (mu_hostlist_expand(wanted, 65536, &arena, &names, &count, NULL))
+		return false;
+	for (size_t i = 0; i < count; i++)
+		if (!mu_map_get_str(&members, names[i]))
 			return false;
-	}
 	return count > 0;
 }
 
@@ -188,7 +191,7 @@ int scontrol_show_topology(struct scontrol *s, char **words, size_t count)
 		block += sw->block;
 		mu_buf_str(&all, "");
 		level = gather(a, c, sw, 0, &all);
-		if (only && strcmp(only, sw->name) != 0 && !has_all(a, (char *)all.data, only))
+		if (only && strcmp(only, sw->name) != 0 && !has_all((char *)all.data, only))
 			continue;
 		shown++;
 		if (all.len && !mu_hostlist_expand((char *)all.data, 65536, a, &names, &n, NULL))

@@ -13,6 +13,7 @@
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/array.h"
+#include "cli/format/sluid.h"
 #include "cli/client/door.h"
 #include "cli/args/option.h"
 #include "cli/step/job_cluster.h"
@@ -74,7 +75,7 @@ static int find_job(struct cli *c, const struct cli_args *args, struct cli_job *
 	if (!word || !*word)
 		return mu_fail(err, MU_EINVAL, "Need a job id to run this command.  Run from within a Slurm job or use "
 					       "the --jobid option.");
-	if (cli_job_id_parse(&c->arena, word, &id, err))
+	if (cli_job_id_resolve(c, word, &id, err))
 		return MU_EINVAL;
 	if (cli_one_job(c, &id, &ret->job, err) || cli_job_ask(c, ret, 2, 0, err) ||
 	    cli_job_check_started(ret->row, err))

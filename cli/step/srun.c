@@ -596,7 +596,7 @@ static int find_job(struct srun *s, struct mu_err *err)
 		job = inside;
 	if (!job || !*job)
 		return 0;
-	if (strpbrk(job, "_+"))
+	if (strpbrk(job, "_+") || *job == 's') /* a task, a component or a SLUID */
 		return cli_named_job(s->cli, job, &s->job.job, err);
 	if (mu_number_parse("--jobid", job, 1, UINT32_MAX, &n, NULL))
 		return mu_fail(err, MU_EINVAL, "Invalid job id: %s", job);

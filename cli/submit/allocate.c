@@ -18,6 +18,7 @@
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/array.h"
+#include "cli/format/sluid.h"
 #include "cli/submit/refusal.h"
 #include "cli/submit/spec.h"
 #include "cli/submit/wait_cause.h"
@@ -502,7 +503,7 @@ int cli_named_job(struct cli *c, const char *name, uint32_t *ret_job, struct mu_
 	const Mu__JobRow *found = NULL;
 	void **rows;
 	size_t count;
-	int rc = cli_job_id_parse(&c->arena, name, &id, err);
+	int rc = cli_job_id_resolve(c, name, &id, err);
 
 	if (rc)
 		return rc;

@@ -1,9 +1,11 @@
 """Additions of Slurm 25.05 to 26.05 that take more than a line of tests/compat/additions/query.toml."""
+import json
 import pathlib
 import pwd
 
 import rest
 from harness import USER, check, equal, test, wait_until
+from test_control_characters import PLANTED, harm_in, on_terminal
 from test_web import TOKENS, job_body
 
 
@@ -31,6 +33,7 @@ def test_sluids_as_ids(t):
     wait_until("three running jobs", 60, lambda: words(c, "squeue -h -o %t") == ["R"] * 3)
     first = sluid(job)
     wait_until("sstat", 60, lambda: c.run("sstat", "-nPo", "JobID", "-j", first + ".batch").out == "%d.batch\n" % job)
+    equal(words(c, "srun --jobid", first, "printenv", "SLURM_JOB_ID"), [str(job)], "the job of a step")
     c.run("scontrol", "requeuehold", first).ok()
     wait_until("the requeue", 60, lambda: words(c, "squeue -h -o %t -j", job) == ["PD"])
     second = sluid(job)
@@ -52,6 +55,19 @@ def test_sluids_as_ids(t):
     c.run("scancel", first, second, sluid(tasks.pop(str(array)))).refused(first)
     equal(words(c, "squeue -h -t PD,R -o %i"), list(tasks.values()), "the job that was not named")
     c.run("scancel", array).ok()
+
+
+@test(prolog=False)
+def test_step_files_stay_text(t):
+    c = t.cluster(controllers=1, nodes=1)
+    job = c.sbatch(c.script('#!/bin/sh\nsrun -o "$1" sleep 600\n'), "step\udcff" + PLANTED, user=USER)
+    wait_until("the step", 60, lambda: c.run("squeue", "-hs%d.0" % job).out)
+    for line in ("scontrol show step", "squeue -s -O StdOut:0", "sacct -aP -o StdOut"):
+        shown = on_terminal(c, *line.split())
+        equal(("Grüße" in shown, harm_in(shown)), (True, None), line)
+    record = json.loads(c.run("sacct", "-j%d.0" % job, "--json=v0.0.45").ok().out)["jobs"][0]
+    equal(record["steps"][0]["step"]["stdout"], c.home + "/step\ufffd" + PLANTED, "the name in JSON")
+    c.run("scancel", job).ok()
 
 
 @test(prolog=False)

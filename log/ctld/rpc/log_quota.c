@@ -83,6 +83,12 @@ static void shorten(char *text)
 	memcpy(text + len, mark, sizeof mark);
 }
 
+static void drop_file_names(Mu__StepRequest *request)
+{
+	if (request)
+		request->has_std_in = request->has_std_out = request->has_std_err = request->has_work_dir = false;
+}
+
 void ctl_log_quota_count_steps(struct ctl *c, uint32_t job_id, Mu__StepRow **steps, size_t count)
 {
 	const Mu__JobRow *job = count ? sch_job_summary(c->st, job_id) : NULL;
@@ -95,6 +101,7 @@ void ctl_log_quota_count_steps(struct ctl *c, uint32_t job_id, Mu__StepRow **ste
 		if (c->disk_low || ctl_quota_wait_msec(CTL_QUOTA_LOG_BYTES, owner, now_msec)) {
 			shorten(steps[i]->name);
 			shorten(steps[i]->submit_line);
+			drop_file_names(steps[i]->request);
 		}
 		ctl_quota_spend(CTL_QUOTA_LOG_BYTES, owner, (int64_t)mu__step_row__get_packed_size(steps[i]),
 				now_msec);

@@ -9,7 +9,7 @@ conf PartitionName=short Nodes=n[1-2] MaxTime=60
 conf Licenses=lic:5
 ci 3
 mask (AllocNode:Sid=\S+:)\d+ => \1<sid>
-shell pairs() { scontrol show job "$1" | tr -s ' \n' '\n' | grep -v '^\(LastSchedEval\|RunTime\|SubmitTime\|Power\|TRES\|ReqTRES\|AllocTRES\)='; }
+shell pairs() { scontrol show job "$1" | grep -vE '^   (LicensesAlloc|Exclusive|SubmitLine)=' | tr -s ' \n' '\n' | grep -v '^\(LastSchedEval\|RunTime\|SubmitTime\|Power\|TRES\|ReqTRES\|AllocTRES\)='; }
 shell changes() { pairs "$1" | diff before - | sed -n 's/^> //p; s/^< \([^=]*\)=.*/-\1/p'; }
 
 == setup
