@@ -81,7 +81,9 @@ static int choose_binding(struct cli *c, const char *list, const char **ret, str
 			chosen = item;
 		else
 			cli_warning(
-			    c, "--tres-bind=%s is ignored: tasks are bound to only one of gpu, shard and mps",
+			    c,
+			    "--tres-bind=%s is ignored: tasks are bound to only one of gpu, shard and mps; "
+			    "for GPUs, write gres/gpu:TYPE",
 			    item);
 	}
 	*ret = chosen;

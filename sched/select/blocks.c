@@ -466,6 +466,13 @@ static uint32_t largest_block(const struct sch_topology *t)
 	return most;
 }
 
+uint32_t sch__most_nodes(uint32_t nodes_max, bool tasks_follow_nodes, uint32_t job_gpus, uint32_t ntasks)
+{
+	if (nodes_max)
+		return nodes_max;
+	return tasks_follow_nodes ? job_gpus : ntasks;
+}
+
 bool sch__segment_is_ignored(const struct sch_topology *t, uint32_t segment, uint32_t most_nodes)
 {
 	if (!t->blocks || most_nodes < segment)
@@ -508,9 +515,8 @@ int sch__segment_check(const struct sch_state *st, const Mu__JobSpec *spec, cons
 	if (!segment || segment > MU_SEGMENT_MAX)
 		return mu_fail(err, MU_EINVAL, "--segment must be a number from 1 to %d", MU_SEGMENT_MAX);
 	uint32_t largest = 0;
-	uint32_t max = want->nodes_max		  ? want->nodes_max
-		       : want->tasks_follow_nodes ? want->job_gpus
-						  : want->ntasks;
+	uint32_t max =
+	    sch__most_nodes(want->nodes_max, want->tasks_follow_nodes, want->job_gpus, want->ntasks);
 	if (!largest_segment(st, spec, max, &largest))
 		return mu_fail(err, MU_ENODECONFIG, "%s: --segment needs %s", refused,
 			       st->topology_count > 1 ? "a partition with a block topology"

@@ -31,6 +31,9 @@ uint32_t sch__blocks_choose(const struct sch_topology *t, const struct sch_block
 /* How many neighboring base blocks hold the consolidated segments of a job with so many NODES. */
 uint32_t sch__consolidated_span(const struct sch_topology *t, uint32_t segment, bool spread, uint32_t nodes);
 
+/* Without a maximum, a job has at most one node for each task, or for each GPU if that decides its tasks. */
+uint32_t sch__most_nodes(uint32_t nodes_max, bool tasks_follow_nodes, uint32_t job_gpus, uint32_t ntasks);
+
 /* Whether SEGMENT has no effect on a job of up to MOST_NODES nodes (salloc(1) of Slurm 26.05, --segment). A job of exactly
  * one segment still stays in one block, if a block is large enough. */
 bool sch__segment_is_ignored(const struct sch_topology *t, uint32_t segment, uint32_t most_nodes);

@@ -22,18 +22,13 @@ bool sch__has_own_blocks(const struct sch_part *p)
 	return p && mu_partition_ExclusiveTopo(p->row->conf);
 }
 
-static uint32_t most_nodes(const struct sch_shape *s)
-{
-	if (s->nodes_max)
-		return s->nodes_max;
-	return s->grows ? s->job_gpus : s->ntasks;
-}
-
 static void need_blocks(const struct sch_state *st, struct sch_need *need)
 {
-	need->segment = need->shape->segment;
+	const struct sch_shape *s = need->shape;
+	uint32_t most_nodes = sch__most_nodes(s->nodes_max, s->grows, s->job_gpus, s->ntasks);
+	need->segment = s->segment;
 	if (need->segment && sch__since(st, SCH_LEVEL_SEGMENT_HINT) &&
-	    sch__segment_is_ignored(need->topology, need->segment, most_nodes(need->shape)))
+	    sch__segment_is_ignored(need->topology, need->segment, most_nodes))
 		need->segment = 0;
 	need->by_blocks = need->segment || need->topology->block_size_count;
 	need->own_blocks = need->shape->own_blocks || sch__has_own_blocks(need->part);
