@@ -135,8 +135,8 @@ static int copy_by_step(struct cli *c, const struct cli_args *args, const struct
 	return rc;
 }
 
-/* Returns the exit code. PLAN has no nodes if the cluster has not adopted the tree. */
-static int send_file(struct cli *c, const struct cli_args *args, const struct cli_job *job, const Mu__BroadcastAsk *plan,
+/* Returns the exit code. PLAN has no list of nodes if the cluster has not adopted the tree. */
+static int send_file(struct cli *c, const struct cli_args *args, const struct cli_job *job, Mu__BroadcastAsk *plan,
 		     const struct sbcast_file *t)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf old_nodes = {0};
@@ -149,7 +149,7 @@ static int send_file(struct cli *c, const struct cli_args *args, const struct cl
 	}
 	if (c->verbose)
 		cli_say(c, "copying %s, %lld bytes, to %s", t->source, (long long)st.st_size, t->destination);
-	if (!plan->n_node)
+	if (!plan->node)
 		return copy_by_step(c, args, job, cli_args_value(args, OPT_bcast_nodelist), t, &st) ? 1 : 0;
 	bool succeeded = sbcast_tree_send(c, job, plan, t, &st, &old_nodes);
 
@@ -158,8 +158,14 @@ static int send_file(struct cli *c, const struct cli_args *args, const struct cl
 	return succeeded ? 0 : 1;
 }
 
+/* Whether further files are sent after the exit code RC. The tree goes on without the nodes that have failed. */
+static bool goes_on(int rc, const Mu__BroadcastAsk *plan)
+{
+	return rc == 0 || (rc != EXIT_LOOKUP && plan->n_node > 0);
+}
+
 /* The libraries of SOURCE go into the directory DEST_libs. */
-static int send_libraries(struct cli *c, const struct cli_args *args, const struct cli_job *job, const Mu__BroadcastAsk *plan)
+static int send_libraries(struct cli *c, const struct cli_args *args, const struct cli_job *job, Mu__BroadcastAsk *plan)
 {
 	const char *excluded = cli_args_value(args, OPT_bcast_exclude_libs);
 	struct mu_err err = {0};
@@ -171,10 +177,10 @@ static int send_libraries(struct cli *c, const struct cli_args *args, const stru
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
-	for (size_t i = 0; i < count && !rc; i++) {
+	for (size_t i = 0; i < count && goes_on(rc, plan); i++) {
 		const char *to = mu_arena_printf(&c->arena, "%s_libs%s", args->words[1], strrchr(paths[i], '/'));
 
-		rc = send_file(c, args, job, plan, &(struct sbcast_file){paths[i], to, true});
+		rc |= send_file(c, args, job, plan, &(struct sbcast_file){paths[i], to, true});
 	}
 	return rc;
 }
@@ -223,7 +229,7 @@ int cli_sbcast(struct cli *c, int argc, char **argv)
 	if (c->verbose)
 		say_settings(c, &args, &job);
 	rc = send_file(c, &args, &job, &plan, &(struct sbcast_file){args.words[0], args.words[1], false});
-	if (!rc && cli_sends_libraries(cli_args_last(&args, OPT_bcast_send_libs)))
-		rc = send_libraries(c, &args, &job, &plan);
+	if (goes_on(rc, &plan) && cli_sends_libraries(cli_args_last(&args, OPT_bcast_send_libs)))
+		rc |= send_libraries(c, &args, &job, &plan);
 	return rc;
 }

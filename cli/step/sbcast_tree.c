@@ -20,9 +20,18 @@
 
 enum {
 	NODES_MAX = 65536,
-	DEFAULT_TIMEOUT_SEC =
-	    60, /* a busy disk can hold up a write for longer than the usual MessageTimeout */
-	JOB_CHECK_MSEC = 1000,
+	/* A busy disk can hold up a write for longer than the usual MessageTimeout. */
+	DEFAULT_TIMEOUT_SEC = 60,
+	REVIEW_MSEC = 1000,
+};
+
+/* One file on its way. */
+struct sending {
+	struct cli *cli;
+	const char *destination;
+	Mu__BroadcastAsk ask;
+	struct broadcast_tree *tree;
+	bool *is_named; /* for each node of ask: an error was printed */
 };
 
 /* ---- options: as in Slurm, 0 selects the default, and an invalid value does not stop the copy ---- */
@@ -169,21 +178,36 @@ static bool job_has_ended(struct cli *c, struct cli_job job)
 	return cli_job_is_gone(&job, rc, NULL);
 }
 
-static int run_tree(struct cli *c, const struct cli_job *job, struct broadcast_tree *tree,
-		    uint64_t size_bytes, struct mu_err *err)
+static void print_new_failures(struct sending *s)
 {
-	struct pollfd news = {broadcast_tree_wake_fd(tree), POLLIN, 0};
-	int64_t checked_msec = cli_mono_msec();
-	struct broadcast_status status;
-	bool commit = false;
+	for (size_t i = 0; i < s->ask.n_node; i++) {
+		const Mu__BroadcastFailure *failure = broadcast_tree_failure(s->tree, i + 1);
 
-	while (broadcast_tree_advance(tree, size_bytes, commit, &status, err) == 0) {
+		if (!failure || failure->code == MU_EVERSION || s->is_named[i])
+			continue;
+		cli_error(s->cli, "%s: %s: %s", s->ask.node[i]->name, s->destination, failure->text);
+		s->is_named[i] = true;
+	}
+}
+
+static int run_tree(struct sending *s, const struct cli_job *job, struct mu_err *err)
+{
+	struct pollfd news = {broadcast_tree_wake_fd(s->tree), POLLIN, 0};
+	int64_t reviewed_msec = cli_mono_msec();
+	struct broadcast_status status;
+	bool commit = false, doubts_job = false;
+
+	while (broadcast_tree_advance(s->tree, s->ask.size_bytes, commit, &status, err) == 0) {
 		if (status.is_committed)
 			return 0;
-		if (status.met_unknown_job && cli_mono_msec() - checked_msec > JOB_CHECK_MSEC) {
-			if (job_has_ended(c, *job))
+		if (status.met_unknown_job)
+			doubts_job = true;
+		if (cli_mono_msec() - reviewed_msec > REVIEW_MSEC) {
+			print_new_failures(s);
+			if (doubts_job && job_has_ended(s->cli, *job))
 				return mu_fail(err, MU_EALREADYDONE, "job %u has ended", job->job);
-			checked_msec = cli_mono_msec();
+			doubts_job = false;
+			reviewed_msec = cli_mono_msec();
 		}
 		if (status.is_stored && !commit)
 			commit = true;
@@ -193,43 +217,31 @@ static int run_tree(struct cli *c, const struct cli_job *job, struct broadcast_t
 	return err->code;
 }
 
-/* Returns how many it has printed. */
-static size_t print_failures(struct cli *c, struct broadcast_tree *tree, const Mu__BroadcastAsk *ask,
-			     const char *destination, struct mu_buf *old_nodes)
-{
-	Mu__BroadcastReport report = broadcast_tree_report(tree);
-	size_t printed = 0;
-
-	for (size_t i = 0; i < report.n_failure; i++) {
-		const Mu__BroadcastFailure *failure = report.failure[i];
-		const char *node = ask->node[failure->node - 1]->name;
-
-		if (failure->code == MU_EVERSION) {
-			mu_buf_printf(old_nodes, "%s%s", old_nodes->len ? "," : "", node);
-		} else {
-			cli_error(c, "%s: %s: %s", node, destination, failure->text);
-			printed++;
-		}
-	}
-	return printed;
-}
-
-bool sbcast_tree_send(struct cli *c, const struct cli_job *job, const Mu__BroadcastAsk *plan,
+bool sbcast_tree_send(struct cli *c, const struct cli_job *job, Mu__BroadcastAsk *plan,
 		      const struct sbcast_file *file, const struct stat *st, struct mu_buf *old_nodes)
 {
 	const struct broadcast_sender sender = {
 	    .job = job->job, .job_key = job->key, .run_dir = c->conf.run_dir};
-	struct broadcast_tree *tree = NULL;
-	Mu__BroadcastAsk ask = *plan;
+	struct sending s = {.cli = c, .destination = file->destination, .ask = *plan};
 	struct mu_err err = {0};
-	bool succeeded = false;
 
-	if (describe_file(c, file, st, &ask, &err) == 0)
-		tree = broadcast_tree_new(&sender, &ask, STDIN_FILENO, st, &err);
-	if (!tree || run_tree(c, job, tree, ask.size_bytes, &err))
+	s.is_named = mu_arena_alloc(&c->arena, s.ask.n_node * sizeof *s.is_named);
+	if (describe_file(c, file, st, &s.ask, &err) == 0)
+		s.tree = broadcast_tree_new(&sender, &s.ask, STDIN_FILENO, st, &err);
+	bool has_finished = s.tree && run_tree(&s, job, &err) == 0;
+
+	if (s.tree)
+		print_new_failures(&s);
+	if (!has_finished)
 		cli_error(c, "Can't send `%s`: %s", file->source, err.text);
-	else
-		succeeded = print_failures(c, tree, &ask, file->destination, old_nodes) == 0;
-	broadcast_tree_free(tree);
-	return succeeded;
+	plan->n_node = 0;
+	for (size_t i = 0; has_finished && i < s.ask.n_node; i++) {
+		if (s.is_named[i])
+			continue;
+		if (broadcast_tree_failure(s.tree, i + 1))
+			mu_buf_printf(old_nodes, "%s%s", old_nodes->len ? "," : "", s.ask.node[i]->name);
+		plan->node[plan->n_node++] = s.ask.node[i];
+	}
+	broadcast_tree_free(s.tree);
+	return plan->n_node == s.ask.n_node;
 }

@@ -681,6 +681,8 @@ static bool has_memory_for_step(const struct agent *a, const struct agent_attemp
 /* The job in which ASK may start a step now. Returns NULL after refusing C. */
 static struct agent_attempt *admit_ask(struct agent *a, struct agent_client *c, const Mu__StepAsk *ask)
 {
+	if (ask->broadcast) /* The limits on steps do not apply. */
+		return agent_step_admit(a, c, ask->job, false);
 	if (ask->part && ask->whole) {
 		struct agent_attempt *t = agent_step_admit(a, c, ask->job, false);
 		struct mu_err err = {0};

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "exec/agent/launch/agent_launch.h"
+#include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/client.h"
 #include "exec/agent/runtime/client_process.h"
 #include "exec/broadcast/receiver.h"
@@ -26,6 +27,10 @@ static int check_request(const struct agent_attempt *t, const struct agent_clien
 
 	if (!ask->path.len || ask->path.data[0] != '/' || c->reader.in.len != c->reader.used)
 		return mu_fail(err, MU_EPROTO, "malformed request for a broadcast");
+	if (run_is_ending(t->record))
+		return mu_fail(err, MU_EALREADYDONE, "%s", mu_strerror(MU_EALREADYDONE));
+	if (run_is_starting(t->record))
+		return mu_fail(err, MU_ENOTREADY, "%s", mu_strerror(MU_ENOTREADY));
 	if (t->order->suspended)
 		return mu_fail(err, MU_EINVAL, "job %u is suspended; copy the file when it is resumed",
 			       t->order->job);
@@ -66,7 +71,7 @@ void broadcast_requests_take(struct agent *a, const struct agent_attempt *t, str
 	pid_t pid = 0;
 
 	if (check_request(t, c, ask, &err) || start_receiver(a, t, c, ask, &pid, &err)) {
-		agent_refuse(c, err.code, false, err.text);
+		agent_refuse(c, err.code, err.code == MU_ENOTREADY, err.text);
 		return;
 	}
 	struct receiver *r = malloc(sizeof *r);

@@ -4,7 +4,7 @@
 
 #include "exec/agent/runtime/agent.h"
 
-/* Hands over or refuses C, which is allowed to start steps in T. */
+/* Hands over or refuses C, which has the rights of T's owner. */
 void broadcast_requests_take(struct agent *a, const struct agent_attempt *t, struct agent_client *c,
 			     Mu__BroadcastAsk *ask);
 /* Whether PID, which has exited, was a receiver. */

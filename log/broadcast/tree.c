@@ -3,6 +3,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,7 +18,9 @@
 enum {
 	STACK_BYTES = 1 << 20,
 	FDS_PER_BRANCH = 2, /* looking up an address takes some too */
+	PROBE_WIDTH_MAX = 64,
 	RETRY_MSEC = 100,
+	RETRY_MAX_MSEC = 1000,
 	RESTARTS_MAX = 8, /* of one node, after pauses of this sender */
 	/* The children of a silent node give up at about the time at which its sender does, and then free their disk space. */
 	ORPHANS_MSEC = 4 * BROADCAST_TICK_MSEC,
@@ -44,6 +47,7 @@ struct broadcast_tree {
 	int64_t start_usec;
 	struct branch *branch;
 	size_t branches;
+	uint32_t probe_width; /* what each branch has descriptors for */
 
 	pthread_mutex_t lock; /* guards all that follows */
 	pthread_cond_t advanced;
@@ -85,13 +89,21 @@ static struct progress current_progress(struct broadcast_tree *tree)
 	return await_progress(tree, 0);
 }
 
-static bool has_failed(struct broadcast_tree *tree, size_t node)
+const Mu__BroadcastFailure *broadcast_tree_failure(struct broadcast_tree *tree, size_t node)
 {
+	assert(node <= tree->ask->n_node);
 	pthread_mutex_lock(&tree->lock);
-	bool failed = tree->failure[node] != NULL;
+	const Mu__BroadcastFailure *failure = tree->failure[node];
 
 	pthread_mutex_unlock(&tree->lock);
-	return failed;
+	return failure;
+}
+
+static void note_unknown_job(struct broadcast_tree *tree)
+{
+	pthread_mutex_lock(&tree->lock);
+	tree->met_unknown_job = true;
+	pthread_mutex_unlock(&tree->lock);
 }
 
 void broadcast_tree_fail_node(struct broadcast_tree *tree, size_t node, int code, const char *text)
@@ -143,15 +155,15 @@ static struct transfer transfer_init(struct branch *branch)
 	size_t nodes = branch->end - branch->head;
 	struct transfer t = {.branch = branch, .ask = *tree->ask, .link.fd = -1};
 
-	if (branch
-		->is_stored) /* Its nodes have checked the destination, and some may have committed since. */
+	/* Its nodes have checked the destination, and some may have committed since. */
+	if (branch->is_stored)
 		t.ask.replace = true;
 	t.ask.node = (Mu__BroadcastNode **)mu_arena_alloc(&t.arena, nodes * sizeof(Mu__BroadcastNode *));
 	t.ask.n_node = 0;
 	t.own_number = mu_arena_alloc(&t.arena, nodes * sizeof *t.own_number);
 	t.own_number[0] = branch->head;
 	for (size_t node = branch->head + 1; node < branch->end; node++) {
-		if (has_failed(tree, node))
+		if (broadcast_tree_failure(tree, node))
 			continue;
 		t.ask.node[t.ask.n_node++] = tree->ask->node[node - 1];
 		t.own_number[t.ask.n_node] = node;
@@ -172,9 +184,7 @@ static bool should_offer_again(struct broadcast_tree *tree, int code, int64_t an
 		return clock_mono_usec() - answered_usec < BROADCAST_CONNECT_MSEC * INT64_C(1000);
 	if (code != MU_EJOBID)
 		return code == MU_EBUSY;
-	pthread_mutex_lock(&tree->lock);
-	tree->met_unknown_job = true;
-	pthread_mutex_unlock(&tree->lock);
+	note_unknown_job(tree);
 	return clock_mono_usec() - tree->start_usec < tree->ask->timeout_sec * INT64_C(1000000);
 }
 
@@ -194,7 +204,7 @@ static int connect_to_head(struct transfer *t, struct mu_err *err)
 		if (!should_offer_again(tree, rc, answered_usec) || current_progress(tree).stop)
 			return rc;
 		broadcast_link_close(&t->link);
-		clock_sleep_msec(RETRY_MSEC);
+		clock_sleep_msec(MIN(tries * RETRY_MSEC, RETRY_MAX_MSEC));
 	}
 }
 
@@ -290,6 +300,37 @@ static int send_to_head(struct branch *branch, struct mu_err *err)
 
 /* ---- branches ---- */
 
+/* Neighbors often fail together, and trying them in turn would take a timeout for each. So the nodes behind a failed
+ * head are tested at the same time, with a wide broadcast of no bytes that is never committed. */
+static void probe_remaining_nodes(struct branch *branch)
+{
+	MU_CLEANUP(transfer_done) struct transfer t = transfer_init(branch);
+	struct broadcast_tree *tree = branch->tree, *probe = NULL;
+	struct broadcast_status status;
+	struct mu_err err = {0};
+
+	t.ask.size_bytes = 0;
+	t.ask.width = tree->probe_width;
+	if (t.ask.width > 1 && t.ask.n_node > 1)
+		probe = broadcast_tree_new(tree->sender, &t.ask, -1, NULL, &err);
+	if (!probe)
+		return;
+	probe->probe_width = 0;
+	while (!current_progress(tree).stop && !broadcast_tree_advance(probe, 0, false, &status, &err) &&
+	       !status.is_stored) {
+		if (status.met_unknown_job)
+			note_unknown_job(tree);
+		(void)poll(&(struct pollfd){probe->wake_fd, POLLIN, 0}, 1, BROADCAST_TICK_MSEC);
+	}
+	for (size_t node = 1; node <= t.ask.n_node; node++) {
+		const Mu__BroadcastFailure *failure = broadcast_tree_failure(probe, node);
+
+		if (failure)
+			broadcast_tree_fail_node(tree, t.own_number[node], failure->code, failure->text);
+	}
+	broadcast_tree_free(probe);
+}
+
 static void *run_branch(void *arg)
 {
 	struct branch *branch = arg;
@@ -299,19 +340,21 @@ static void *run_branch(void *arg)
 	while (!current_progress(tree).stop && branch->head < branch->end) {
 		struct mu_err err = {0};
 
-		if (has_failed(tree, branch->head)) {
+		if (broadcast_tree_failure(tree, branch->head)) {
 			branch->head++;
 			restarts = 0;
 			continue;
 		}
 		int rc = send_to_head(branch, &err);
 
-		if (!rc)
+		if (!rc || current_progress(tree).stop)
 			break;
 		if (rc != MU_EBUSY || ++restarts > RESTARTS_MAX)
 			broadcast_tree_fail_node(tree, branch->head, rc, err.text);
 		if (rc == MU_ETIMEOUT)
 			clock_sleep_msec(ORPHANS_MSEC);
+		if (rc == MU_ETIMEOUT || rc == MU_ECONNECT)
+			probe_remaining_nodes(branch);
 	}
 	mark_stored(branch);
 	count_branch(tree, &tree->branches_ended);
@@ -322,13 +365,17 @@ static void *run_branch(void *arg)
 static int start_branches(struct broadcast_tree *tree, struct mu_err *err)
 {
 	size_t nodes = tree->ask->n_node;
-	size_t affordable =
-	    fd_limit_count_free(MIN(tree->ask->width, nodes) * FDS_PER_BRANCH) / FDS_PER_BRANCH;
-	size_t width = MIN(MAX(affordable, 1), nodes);
+	size_t wanted = MIN(tree->ask->width, nodes);
+	size_t affordable = fd_limit_count_free((nodes + wanted) * FDS_PER_BRANCH) / FDS_PER_BRANCH;
+	size_t width = MAX(MIN(wanted, affordable), 1);
 	pthread_attr_t attributes;
 	int error = 0;
 
-	tree->branch = mu_arena_alloc(&tree->arena, (width + 1) * sizeof *tree->branch);
+	if (!nodes)
+		return 0;
+	if (affordable > width)
+		tree->probe_width = (uint32_t)MIN(affordable / width - 1, PROBE_WIDTH_MAX);
+	tree->branch = mu_arena_alloc(&tree->arena, width * sizeof *tree->branch);
 	pthread_attr_init(&attributes);
 	pthread_attr_setstacksize(&attributes, STACK_BYTES);
 	for (; tree->branches < width; tree->branches++) {

@@ -38,6 +38,8 @@ int broadcast_tree_wake_fd(const struct broadcast_tree *tree);
 
 /* Records that NODE has failed, unless that is known. Nodes are numbered as in Mu__BroadcastFailure. */
 void broadcast_tree_fail_node(struct broadcast_tree *tree, size_t node, int code, const char *text);
+/* NULL unless NODE has failed. Valid until the tree is freed. */
+const Mu__BroadcastFailure *broadcast_tree_failure(struct broadcast_tree *tree, size_t node);
 /* The failures so far, in the order of the nodes. Valid until the tree is freed. */
 Mu__BroadcastReport broadcast_tree_report(struct broadcast_tree *tree);
 

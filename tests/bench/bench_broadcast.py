@@ -54,7 +54,7 @@ def measure_memory(site, sbcast):
 
 
 def measure(bench, nodes, large_mib, small_mib):
-    cluster = bench.cluster({**SETTINGS, "TreeWidth": str(WIDTH), "SlurmdTimeout": "300"}, nodes=nodes, **CLUSTER)
+    cluster = bench.cluster({**SETTINGS, "TreeWidth": str(WIDTH)}, nodes=nodes, **CLUSTER)
     for host_number, node in enumerate(cluster.c["nodes"].values(), 12):  # The usual addresses suffice for 154 nodes.
         node["addr"] = "10.98.0.%d" % host_number
     site, peaks = Site(cluster), {}

@@ -54,7 +54,11 @@ class Site:
 
     @staticmethod
     def finish(command):
-        out, err = command.communicate()
+        try:
+            out, err = command.communicate(timeout=200 * harness.SLOW)
+        except subprocess.TimeoutExpired:
+            command.kill()
+            raise harness.Failed("%s hangs: %s" % (command.args, command.communicate()[1])) from None
         return harness.Result(command.args, command.returncode, out, err, 0)
 
     def sent_bytes(self):
@@ -112,4 +116,4 @@ class Site:
 
 
 def failed_nodes(result):
-    return [line.split(": ")[2] for line in result.err.splitlines()]
+    return sorted(line.split(": ")[2] for line in result.err.splitlines())

@@ -5,6 +5,7 @@ import re
 import signal
 import subprocess
 
+import inject
 import release_build
 from broadcast_site import CLUSTER, MIB, SETTINGS, Site, failed_nodes
 from harness import SLOW, USER, Skip, check, equal, local, test, wait_until
@@ -112,6 +113,25 @@ def test_bcast_tree_failed_nodes(t):
 
 
 @test(seconds=240, prolog=False)
+def test_bcast_tree_failed_neighbors(t):
+    """Silent nodes are waited for together and named at once. Healthy nodes get the libraries too."""
+    site = start(t, plan(t, 6), 0)
+    site.source.write_bytes(pathlib.Path("/bin/true").read_bytes())
+
+    def is_asked(node):
+        return subprocess.check_output(site.on(node, "ss", "-Htn", "state", "established", "sport = :6818"))
+    with inject.paused(site.c, "n1", "n2", "n3", "n4"):
+        sbcast = site.send("program", "-F1", TIMEOUT, "--send-libs", "--exclude=NONE")
+        check("error: n1: " in sbcast.stderr.readline(), "n1 is not named first")
+        wait_until("connections to all other silent nodes", 60, lambda: all(map(is_asked, ("n2", "n3", "n4"))))
+        result = site.finish(sbcast)
+    equal((result.code, failed_nodes(result)), (1, ["n2", "n3", "n4"]), "the exit code, and the other nodes named")
+    equal(site.without_copy("program"), site.nodes[:4], "nodes without the file")
+    equal([node for node in site.nodes if (site.disk[node] / "program_libs/libc.so.6").exists()], ["n5", "n6"], "nodes with libraries")
+    site.end_job()
+
+
+@test(seconds=240, prolog=False)
 def test_bcast_tree_interrupted(t):
     """A paused sender goes on. An abandoned copy leaves nothing, also on a file system without O_TMPFILE."""
     c = plan(t, 4)
@@ -169,3 +189,15 @@ def test_bcast_in_small_batch_job(t):
     script = "sbcast -F1 source copy && cmp source copy && srun printenv SLURM_STEP_ID"
     job = c.sbatch("-N2", "--mem=32", "-o", "out", "--wrap", script, user=USER)
     equal((c.wait_ended(job)[job][0], c.read("out")), ("COMPLETED", "0\n0\n"), "the job's state and output")
+
+
+@test()
+def test_bcast_without_cgroups(t):
+    """Several copies run at once, and only regular files are replaced."""
+    c = t.cluster(controllers=1, nodes=3, gpus=0, start=False)
+    c.c["without_cgroups"] = True
+    local.up(c.c)
+    script = """for name in a b c; do sbcast -F1 /bin/ls $name && cmp /bin/ls $name & done; wait
+        mkfifo pipe; for name in pipe ./; do sbcast -f -wn2 /bin/ls $name; done"""
+    c.wait_ended(c.sbatch("-N3", "--mem=500", "-o", "out", "--wrap", script, user=USER))
+    equal(c.read("out"), "sbcast: error: n2: pipe: Not a regular file\nsbcast: error: n2: ./: Is a directory\n", "the messages")
