@@ -644,6 +644,10 @@ static int broadcast(struct srun *s)
 	if (!getcwd(cwd, sizeof cwd))
 		cwd[0] = 0;
 	where = where && *where ? where : mu_arena_printf(a, "%s/", cwd);
+	if (where[0] != '/' && cli_args_value(s->args, OPT_chdir))
+		where = mu_arena_printf(a, "%s/%s", cli_args_value(s->args, OPT_chdir), where);
+	if (where[0] != '/')
+		where = mu_arena_printf(a, "%s/%s", cwd, where);
 	if (where[strlen(where) - 1] == '/')
 		where = mu_arena_printf(a, "%sslurm_bcast_%u_%d_%s", where, s->job.job, getpid(),
 					base_name(program));

@@ -201,3 +201,12 @@ def test_bcast_without_cgroups(t):
         mkfifo pipe; for name in pipe ./; do sbcast -f -wn2 /bin/ls $name; done"""
     c.wait_ended(c.sbatch("-N3", "--mem=500", "-o", "out", "--wrap", script, user=USER))
     equal(c.read("out"), "sbcast: error: n2: pipe: Not a regular file\nsbcast: error: n2: ./: Is a directory\n", "the messages")
+
+
+@test()
+def test_bcast_relative_path(t):
+    """The copy and its libraries are found from any directory."""
+    c = t.cluster(controllers=1, nodes=1, gpus=0)
+    c.run("mkdir", "below", user=USER).ok()
+    done = c.run("srun", "--chdir=below", "--bcast=copy", "--send-libs", "printenv", "LD_LIBRARY_PATH", user=USER).ok()
+    equal(done.out.strip().split(":")[0], c.home + "/below/copy_libs", "the directory of the libraries")
