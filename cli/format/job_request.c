@@ -176,8 +176,8 @@ int64_t cli_cpu_governor_number(const char *text)
 	static const struct {
 		const char *name;
 		int64_t number;
-	} governors[] = {{"Conservative", 0x88000000}, {"OnDemand", 0x84000000}, {"Performance", 0x82000000},
-			 {"PowerSave", 0x81000000}, {"UserSpace", 0x80800000}, {"SchedUtil", 0x80400000}};
+	} governors[] = {{"Conservative", 0x88000000}, {"OnDemand", 0x84000000},  {"Performance", 0x82000000},
+			 {"PowerSave", 0x81000000},    {"UserSpace", 0x80800000}, {"SchedUtil", 0x80400000}};
 	struct cli_cpu_freq freq = cli_cpu_freq_parse(text);
 
 	for (size_t i = 0; i < sizeof governors / sizeof *governors; i++)

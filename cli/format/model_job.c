@@ -363,7 +363,8 @@ static const struct {
 static void put_other_members(struct mu_json *j, const Mu__JobRow *job)
 {
 	json_number(j, "required_switches", cli_job_spec(job)->switches);
-	some(j, "cpu_frequency_governor", cli_cpu_governor_number(mu_spec_hint(cli_job_spec(job), "cpu-freq")));
+	some(j, "cpu_frequency_governor",
+	     cli_cpu_governor_number(mu_spec_hint(cli_job_spec(job), "cpu-freq")));
 	cli_model_words(j, "job_size_str", "");
 	cli_model_words(j, "show_flags", "");
 	json_object(j, "power");
@@ -440,7 +441,8 @@ static void put_priorities(struct mu_json *j, const Mu__JobRow *job, const struc
 	json_array_end(j);
 }
 
-static void put_job(struct mu_json *j, const struct cli *c, const Mu__JobRow *job, const struct mu_map *priorities)
+static void put_job(struct mu_json *j, const struct cli *c, const Mu__JobRow *job,
+		    const struct mu_map *priorities)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 

@@ -73,7 +73,8 @@ int cli_sluid_resolve(struct cli *c, struct cli_job_id *id, struct mu_err *err)
 		*id = found;
 		return 0;
 	}
-	return mu_fail(err, MU_EJOBID, "Invalid job id %s: no job in the queue has this SLUID; see sacct --jobs",
+	return mu_fail(err, MU_EJOBID,
+		       "Invalid job id %s: no job in the queue has this SLUID; see sacct --jobs",
 		       mu_sluid(id->job, id->run).text);
 }
 

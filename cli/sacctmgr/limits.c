@@ -146,7 +146,8 @@ void mgr_limit_resource(const Mu__Limits *l, enum mgr_limit limit, const char *t
 /* ---- reading ---- */
 
 /* The last entry for NAME in a list of TRES, or NULL. */
-static const Mu__TresCount *find_tres(const Mu__Limits *l, const struct mu_limit_field *field, const char *name)
+static const Mu__TresCount *find_tres(const Mu__Limits *l, const struct mu_limit_field *field,
+				      const char *name)
 {
 	for (size_t i = l ? MU_LIMIT_AT(size_t, l, field->has) : 0; i > 0; i--) {
 		const Mu__TresCount *t = MU_LIMIT_AT(Mu__TresCount **, l, field->value)[i - 1];
@@ -170,11 +171,13 @@ static int set_tres(struct mgr *m, const struct mu_limit_field *field, char *ite
 
 	if (rc || !sign)
 		return rc;
-	Mu__TresCount *t = MU_LIMIT_AT(Mu__TresCount **, l, field->value)[MU_LIMIT_AT(size_t, l, field->has) - 1];
+	Mu__TresCount *t =
+	    MU_LIMIT_AT(Mu__TresCount **, l, field->value)[MU_LIMIT_AT(size_t, l, field->has) - 1];
 	const Mu__TresCount *base = find_tres(&earlier, field, t->name);
 
 	if (t->count < 0)
-		return mu_fail(err, MU_EINVAL, "+= and -= take no negative count; %s=-1 clears the limit", t->name);
+		return mu_fail(err, MU_EINVAL, "+= and -= take no negative count; %s=-1 clears the limit",
+			       t->name);
 	if (!base)
 		base = find_tres(old, field, t->name);
 	int64_t before = base ? MAX(base->count, 0) : 0;
@@ -183,7 +186,8 @@ static int set_tres(struct mgr *m, const struct mu_limit_field *field, char *ite
 	return 0;
 }
 
-int mgr_limit_set(struct mgr *m, Mu__Limits **l, const Mu__Limits *old, const struct mgr_word *w, struct mu_err *err)
+int mgr_limit_set(struct mgr *m, Mu__Limits **l, const Mu__Limits *old, const struct mgr_word *w,
+		  struct mu_err *err)
 {
 	const char *text = w->tres ? mu_arena_printf(&m->cli->arena, "%s=%s", w->tres, w->value) : w->value;
 	const struct mu_limit_field *field = &mu_limit_fields[w->limit];

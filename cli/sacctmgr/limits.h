@@ -24,7 +24,8 @@
  * resource of an old name, else NULL. */
 bool mgr_limit_find(const char *key, size_t len, bool qos, enum mgr_limit *ret, const char **ret_tres);
 /* Adds the F_LIMIT word W to *LIMITS, which is created if it is NULL. += and -= refer to OLD, which may be NULL. */
-int mgr_limit_set(struct mgr *m, Mu__Limits **limits, const Mu__Limits *old, const struct mgr_word *w, struct mu_err *err);
+int mgr_limit_set(struct mgr *m, Mu__Limits **limits, const Mu__Limits *old, const struct mgr_word *w,
+		  struct mu_err *err);
 /* Limits that clear all that OLD (may be NULL) has. */
 Mu__Limits *mgr_limits_cleared(struct mgr *m, const Mu__Limits *old);
 

@@ -331,7 +331,8 @@ static int qos_word(struct mgr *m, Mu__QosPut *p, const struct mgr_word *w, stru
 		p->usage_sec = (uint64_t)n;
 		return rc;
 	case F_LIMIT:
-		return mgr_limit_set(m, &p->limits, mgr_qos(m, p->name) ? mgr_qos(m, p->name)->limits : NULL, w, err);
+		return mgr_limit_set(m, &p->limits, mgr_qos(m, p->name) ? mgr_qos(m, p->name)->limits : NULL,
+				     w, err);
 	default:
 		return 0;
 	}

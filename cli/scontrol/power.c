@@ -61,8 +61,10 @@ static int too_many(const struct scontrol *s)
 
 static int refuse_action(const struct scontrol *s, const char *word)
 {
-	cli_error(s->cli, "%s is not supported, because Muster has no PowerAction; omit it to run the configured program",
-		  word);
+	cli_error(
+	    s->cli,
+	    "%s is not supported, because Muster has no PowerAction; omit it to run the configured program",
+	    word);
 	return 1;
 }
 
@@ -78,7 +80,9 @@ int scontrol_reboot(struct scontrol *s, char **words, size_t count)
 		if (value_of(words[i], "action"))
 			return refuse_action(s, words[i]);
 		if (strcasecmp(words[i], "FORCE") == 0 && count > 1) {
-			cli_error(s->cli, "reboot FORCE is not supported; use reboot ASAP, and requeue the nodes' jobs");
+			cli_error(
+			    s->cli,
+			    "reboot FORCE is not supported; use reboot ASAP, and requeue the nodes' jobs");
 			return 1;
 		}
 		if (next && strcasecmp(next, "DOWN") != 0 && strcasecmp(next, "RESUME") != 0) {

@@ -396,10 +396,11 @@ static int check_owner(struct web_request *r, const json_t *job)
 	uint32_t id = 0;
 
 	if (user && strcmp(user, r->user) != 0 && (cli_user_id(user, &id, NULL) || id != r->caller.uid))
-		return mu_fail(&r->err, MU_EPERM,
-			       "user_id is %s, but the job would belong to %s; only root and SlurmUser can name "
-			       "another user, who must be the same in all components and in X-SLURM-USER-NAME",
-			       user, r->user);
+		return mu_fail(
+		    &r->err, MU_EPERM,
+		    "user_id is %s, but the job would belong to %s; only root and SlurmUser can name "
+		    "another user, who must be the same in all components and in X-SLURM-USER-NAME",
+		    user, r->user);
 	if (group && (cli_group_id(group, &id, NULL) || id != r->caller.gid))
 		return mu_fail(&r->err, MU_EPERM,
 			       "group_id is %s, but the job would run with its user's primary group, %u",

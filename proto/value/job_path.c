@@ -5,8 +5,8 @@
 #include "proto/value/states.h"
 
 /* STEP is NULL for the batch script. */
-static void expand(const Mu__JobRow *job, const Mu__StepRow *step, ProtobufCBinaryData pattern, const char *fallback,
-		   bool several_tasks, struct mu_buf *out)
+static void expand(const Mu__JobRow *job, const Mu__StepRow *step, ProtobufCBinaryData pattern,
+		   const char *fallback, bool several_tasks, struct mu_buf *out)
 {
 	static const Mu__JobSpec no_spec = MU__JOB_SPEC__INIT;
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0}, dir = {0};
@@ -50,7 +50,8 @@ void mu_job_path(const Mu__JobRow *job, ProtobufCBinaryData pattern, const char 
 	expand(job, NULL, pattern, fallback, several_tasks, out);
 }
 
-void mu_step_path(const Mu__JobRow *job, const Mu__StepRow *step, ProtobufCBinaryData pattern, struct mu_buf *out)
+void mu_step_path(const Mu__JobRow *job, const Mu__StepRow *step, ProtobufCBinaryData pattern,
+		  struct mu_buf *out)
 {
 	expand(job, step, pattern, "", false, out);
 }

@@ -13,6 +13,7 @@ void mu_job_path(const Mu__JobRow *job, ProtobufCBinaryData pattern, const char 
 		 struct mu_buf *out);
 
 /* The same for a pattern of STEP's request, and its first task. %N stays, because no host name is recorded. */
-void mu_step_path(const Mu__JobRow *job, const Mu__StepRow *step, ProtobufCBinaryData pattern, struct mu_buf *out);
+void mu_step_path(const Mu__JobRow *job, const Mu__StepRow *step, ProtobufCBinaryData pattern,
+		  struct mu_buf *out);
 
 #endif

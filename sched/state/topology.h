@@ -12,7 +12,8 @@ const struct sch_topology *sch__topology(const struct sch_state *st, const struc
  * has changed; the caller then touches it and restarts the scheduling cycle. */
 bool sch__topology_set_node(struct sch_state *st, struct sch_node *n, const char *text);
 /* Whether scontrol update may move N to the places of TEXT. */
-int sch__topology_check(const struct sch_state *st, const struct sch_node *n, const char *text, struct mu_err *err);
+int sch__topology_check(const struct sch_state *st, const struct sch_node *n, const char *text,
+			struct mu_err *err);
 /* The reason why N is invalid if it names a topology or unit that does not exist, or NULL. */
 const char *sch__topology_unknown(const struct sch_state *st, const struct sch_node *n,
 				  struct mu_arena *arena);

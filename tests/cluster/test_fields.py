@@ -49,7 +49,8 @@ def make_jobs(c):
     c.run("scontrol", "create", "partitionname=other", "nodes=ALL").ok()
     c.run("scontrol", "create", "reservationname=later", "starttime=now+9days", "duration=60", "nodes=n3", "users=root").ok()
     failed = c.sbatch("-o", "/dev/null", "--wrap", "srun sh -c 'exit 2'; exit 3")
-    running = c.sbatch("-o", "/dev/null", "-t10", "--gres=gpu:1", "-Llic", "--wrap", "echo pause 600 >>$MUSTER_PROGRESS; sleep 600", user=USER)
+    running = c.sbatch("-o", "/dev/null", "-t10", "--gres=gpu:1", "-Llic", "--wrap", "echo pause 600 >>$MUSTER_PROGRESS; sleep 600",
+                       user=USER)
     c.wait_ended(failed)
     c.run("muster", "wait", running, "--state", "RUNNING").ok()
     wait_until("a second of run time", 20, lambda: c.run("squeue", "-h", "-j", running, "-o", "%M").out != "0:00\n")

@@ -29,9 +29,10 @@ comment.administrator=admin_comment constraints=features het.job_id=het_job_id r
 wckey.wckey=wckey working_directory=current_working_directory""".split())
 # As in Slurm, these mean something else in a record.
 ONLY_SAME_NAME = {"flags", "nodes"}
-RECORD_COLUMNS = dict(pair.split("=") for pair in """SLUID=sluid OriginalSLUID=original_sluid SubmitLine=submit_line SegmentSize=segment_size
+RECORD_COLUMNS = dict(pair.split("=") for pair in """SLUID=sluid OriginalSLUID=original_sluid SubmitLine=submit_line
 Exclusive=exclusive OverSubscribe=oversubscribe ReqReservation=reservation.requested QOSREQ=qosreq Restarts=restart_cnt Extra=extra
-Container=container Licenses=licenses AssocID=association.id JobName=name QOS=qos Priority=priority Partition=partition StdOut=stdout_expanded""".split())
+Container=container Licenses=licenses AssocID=association.id JobName=name QOS=qos Priority=priority
+SegmentSize=segment_size Partition=partition StdOut=stdout_expanded""".split())
 GROUP_OF_NODE = dict(pair.split("=") for pair in """nodes.hostnames.0=hostname nodes.addresses.0=address comment=comment extra=extra
 gres.total=gres gres.used=gres_used memory.allocated=alloc_memory memory.maximum=real_memory cpus.allocated=alloc_cpus port=port
 weight.maximum=weight reason.description=reason node.state.0=state.0 reservation=reservation""".split())
@@ -117,7 +118,8 @@ def compare_nodes(m):
         partition = partitions[group["partition.name"]]
         m.compare("sinfo and nodes", group, nodes[group["nodes.nodes.0"]], GROUP_OF_NODE)
         m.compare("sinfo and partitions", group, partition, {"partition." + path: path for path in partition})
-    equal([partitions["sets"]["node_sets"], *re.findall(r"NodeSets=(\S+)", m.text("scontrol show partition sets"))], ["pair"] * 2, "node sets")
+    shown = re.findall(r"NodeSets=(\S+)", m.text("scontrol show partition sets"))
+    equal([partitions["sets"]["node_sets"], *shown], ["pair"] * 2, "node sets")
 
 
 @test(build="plain", prolog=False, seconds=300)

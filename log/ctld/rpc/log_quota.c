@@ -86,7 +86,8 @@ static void shorten(char *text)
 static void drop_file_names(Mu__StepRequest *request)
 {
 	if (request)
-		request->has_std_in = request->has_std_out = request->has_std_err = request->has_work_dir = false;
+		request->has_std_in = request->has_std_out = request->has_std_err = request->has_work_dir =
+		    false;
 }
 
 void ctl_log_quota_count_steps(struct ctl *c, uint32_t job_id, Mu__StepRow **steps, size_t count)
