@@ -114,7 +114,9 @@ def test_ubuntu_quickstart(t):
     check("Valid Release signature" in inside("cat /var/cache/muster-build/*.log").ok().out, "the mirror's signature was not checked")
     equal(re.findall(r"^(?:meson|gcc|librocksdb\S*)\s", inside("dpkg-query -W").ok().out, re.M), [], "build packages on the host")
 
-    inside("deploy/quickstart --mirror http://127.0.0.1:1/debian").refused("127.0.0.1:1", "--mirror URL")
+    refusal = inside("deploy/quickstart --mirror http://ann:secret@127.0.0.1:1/debian").refused("127.0.0.1:1", "--mirror URL")
+    check("secret" not in refusal.err, "the mirror's password is shown: %s", refusal.err)
+    inside("install -D /bin/false build/log/ctld/musterd").ok()  # A build of another system.
     inside("echo >>exec/hardware/nvml_library.c; " + trial).ok()
     compiled = re.findall(r"Compiling C object (\S+)", (root / "muster/build-portable/quickstart.log").read_text())
     check(compiled and all("nvml_library" in name for name in compiled), "after a change of one file, these were compiled: %s", compiled)
