@@ -58,6 +58,10 @@ def test_system_is_checked_first(t):
     for command in ("tests/run", 'deploy/build-packages "$0/out"'):
         on_ubuntu(command).refused("Ubuntu 22.04", "has 0.61.2", "--portable", "docker run")
     equal([name for name in ("apt-get.ran", "cluster", "build") if (directory / name).exists()], [], "what the refused commands left")
+    on_ubuntu(quickstart + " --listen").refused("--listen needs a value")
+    for more, cause in ((" --listen 127.0.0.1:99999", "1 to 65535"), ("' two'", "without spaces")):
+        on_ubuntu(quickstart + more, **{"dpkg-query": "echo installed"}).refused(cause)
+    check(not (directory / "build").exists(), "the build began before the arguments were checked")
     equal(on_ubuntu("deploy/check-system choose").ok().out, "portable\n", "the quickstart's build")
     check("untested" in on_ubuntu("deploy/check-system native", meson="echo 1.3.2").ok().err, "a native build gives no warning")
 
