@@ -12,6 +12,7 @@
 #include "cli/args/list_value.h"
 #include "cli/args/settings.h"
 #include "cli/client/ask.h"
+#include "cli/client/caller.h"
 #include "cli/client/cli.h"
 #include "cli/client/clusters.h"
 #include "cli/client/conf.h"
@@ -541,8 +542,8 @@ int cli_check_clusters(struct cli *c, const struct cli_args *args, struct mu_err
 	if (strcasecmp(asked, conf.cluster) != 0)
 		return mu_fail(
 		    err, MU_EINVAL,
-		    "'%s' can't be reached now, or it is an invalid entry for --cluster; this cluster is %s",
-		    asked, conf.cluster);
+		    "--clusters=%.100s is not supported here: this cluster is %s; to use another, %s",
+		    asked, conf.cluster, cli_caller() ? "ask its own server" : "set SLURM_CONF to its configuration file");
 	return 0;
 }
 
@@ -553,6 +554,11 @@ int cli_one_cluster(struct cli *c, const struct cli_args *args, struct mu_err *e
 	const struct cli_given *given = cli_args_last(args, OPT_clusters);
 
 	if (!given || (given->level == CLI_ENVIRONMENT && c->command & IGNORE_VARIABLE))
+		return 0;
+	bool means_several = strchr(given->value, ',') || strcasecmp(given->value, "all") == 0;
+
+	/* A job inherits the list from which its own cluster was chosen. */
+	if (given->level == CLI_ENVIRONMENT && means_several && getenv("SLURMD_NODENAME"))
 		return 0;
 	return cli_reach_one(c, given->value, err);
 }

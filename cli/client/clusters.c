@@ -1,6 +1,7 @@
 /* cli/client/clusters.c: see clusters.h. */
 #include "cli/client/clusters.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -193,6 +194,12 @@ int cli_reach(struct cli *c, const char *name, struct mu_err *err)
 		return err->code;
 	if (!c->conf.home || c->followed)
 		return 0;
+	const char *token = getenv("SLURM_JWT");
+
+	/* Whoever receives a token can use it. Falling back on MUNGE could change the user. */
+	if (token && *token && c->cluster_count > 1)
+		return mu_fail(err, MU_EINVAL,
+			       "SLURM_JWT is not sent to several clusters; name only %s, or unset it", name);
 	int rc = check_identity(c, &cause);
 
 	if (!rc)

@@ -70,6 +70,8 @@ int srun_select_cluster(struct cli *c, const struct cli_args *args, struct mu_er
 {
 	const char *job = cli_args_value(args, OPT_jobid);
 
+	if (!cli_args_has(args, OPT_clusters) && !getenv("SLURM_WORKING_CLUSTER"))
+		return 0;
 	if (job && *job)
 		return cli_select_job_cluster(c, args, err);
 	return cli_select_candidates(c, &(struct cli_part){.args = *args}, 1, err);

@@ -630,6 +630,20 @@ static int run(struct het *h, struct cli_part *parts, size_t count, int argc, ch
 	return run_step(h);
 }
 
+/* The cluster is selected before the components are split. */
+static int check_same_cluster(const struct cli_part *parts, size_t count, struct mu_err *err)
+{
+	const char *first = cli_args_value(&parts[0].args, OPT_clusters);
+
+	for (size_t i = 1; i < count; i++) {
+		const char *list = cli_args_value(&parts[i].args, OPT_clusters);
+
+		if (cli_args_on_line(&parts[i].args, OPT_clusters) && (!first || strcasecmp(first, list) != 0))
+			return mu_fail(err, MU_EINVAL, "--clusters=%.100s applies to all components: give it for the first", list);
+	}
+	return 0;
+}
+
 static bool has_colon(const struct cli_args *args)
 {
 	for (size_t i = 0; i < args->word_count; i++)
@@ -658,7 +672,7 @@ bool srun_het(struct srun *s, struct cli_args *args, int argc, char **argv, int 
 	/* Outside a job the groups are those of its own allocation. */
 	if (count == 1 && (!group || !s->job.job || strcmp(group, "0") == 0))
 		return false;
-	if (cli_check_later_parts(s->cli, parts, count, &err)) {
+	if (check_same_cluster(parts, count, &err) || cli_check_later_parts(s->cli, parts, count, &err)) {
 		*ret_exit = cli_report_bad_options(s->cli, &err);
 		return true;
 	}

@@ -2,6 +2,7 @@
 #include "cli/submit/cluster_choice.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/client/ask.h"
 #include "cli/client/clusters.h"
@@ -36,6 +37,9 @@ int cli_select_candidates(struct cli *c, const struct cli_part *parts, size_t co
 			       "--token cannot be used with --clusters=%.100s, since a retry could choose "
 			       "another cluster; name one",
 			       strongest->value);
+	if (cli_args_has(&parts[0].args, OPT_dependency))
+		cli_warning(
+		    c, "--dependency refers to the jobs of whichever cluster is chosen; name one cluster");
 	return 0;
 }
 
@@ -124,6 +128,11 @@ bool cli_choose_cluster(struct cli *c, const Mu__SubmitAsk *job)
 		cli_error(c, "%s", best ? err.text : "Can't run on any of the specified clusters");
 		return false;
 	}
+	/* Only the line of a submitted batch job names the cluster, and tools parse the other lines. */
+	bool is_named_later = c->command == MU_SBATCH && !job->test_only;
+
+	if (!is_named_later && (c->verbose || isatty(STDERR_FILENO)))
+		cli_say(c, "Cluster %s has the earliest start", c->conf.cluster);
 	c->clusters[0] = best;
 	c->cluster_count = 1;
 	return true;

@@ -289,7 +289,8 @@ def test_drmaa_errors(t):
     for native, error, says in (
             ("--no-such", value, "'--no-such'"), ("-J 'open", value, "quote"), ("-n1 : -n2", value, '":"'), ("--mem=much", value, "much"),
             ("--array=1-3", value, "drmaa_run_bulk_jobs"), ("-W", value, "--wait"), ("--uid=nobody", value, "--uid"),
-            ("--help", value, "--help"), ("--bb=x", value, "--bb"), ("--mem-bind=odd", value, "--mem-bind"), ("-M other", value, "other"),
+            ("--help", value, "--help"), ("--bb=x", value, "--bb"), ("--mem-bind=odd", value, "--mem-bind"),
+            ("-M other", value, "--clusters=other is not supported"),
             ("--mem=1 --mem-per-cpu=1", "ConflictingAttributeValues", "--mem"), ("-p none", "DeniedByDrm", "partition"),
             ("-J banned", "DeniedByDrm", "choose another name")):
         refused(error, says, run, s, "true", nativeSpecification=native)

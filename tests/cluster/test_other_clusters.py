@@ -109,7 +109,7 @@ def test_other_cluster_commands(t):
              "EAST|e1|PENDING\nEAST|e2|CANCELLED\nWEST|renamed|CANCELLED\nWEST|w2|CANCELLED\n")
     s.expect("SBATCH_CLUSTERS=$E sbatch --parsable job.sh; SLURM_CLUSTERS=$W sbatch --parsable -H --wrap true",
              "3;EAST\n3;WEST\n")
-    s.run("echo true | SLURM_CLUSTERS=$W muster qsub").refused("this cluster is EAST")
+    s.run("echo true | SLURM_CLUSTERS=$W muster qsub").refused("this cluster is EAST; to use another, set SLURM_CONF")
     s.expect("SLURM_CLUSTERS=$W sacctmgr -nP show cluster format=cluster; sacctmgr -M $W -nP show cluster format=cluster", "EAST\nWEST\n")
     with open(s.west.dir + "/muster.conf", "a") as conf:
         conf.write("PartitionName=new Nodes=n2\n")
@@ -126,6 +126,8 @@ def test_other_cluster_steps(t):
     s.run("srun --jobid=1 srun -M $W true").refused("job 1 is on cluster EAST")
     s.expect("scancel -M all 1; srun -M $W -N2 printenv SLURM_CONF", (s.west.dir + "/muster.conf\n") * 2)
     s.expect("srun -M $W -n1 %s : -n1 %s" % (name, name), "WEST\nWEST\n")
+    s.run("srun true : -M $W true").refused("give it for the first")
+    s.expect("SLURM_CLUSTERS=all srun scontrol show hostnames 'a[1-2]'", "a1\na2\n")
     s.expect("srun -M $W --bcast=$PWD/copy /usr/bin/" + name, "WEST\n")
     s.expect("SLURM_CLUSTERS=$E,$W sbatch -Q -W -N2 -o out --wrap 'srun %s; exit 3' || echo $?; cat out" % name, "3\nWEST\nWEST\n")
     s.east.script("srun %s\nsbcast job.sh $PWD/sent\nsbatch -Q -W -o inner --wrap 'srun %s'\ncat inner\ncmp job.sh sent\n" % (name, name))
@@ -141,6 +143,8 @@ def test_other_cluster_choice(t):
     check("Problem with submit to cluster EAST" in s.chooses("-M all -n1 : -w n2", "WEST"), "the refusal is not reported")
     s.run("sbatch -M all -p none --wrap true").refused("Can't run on any of the specified clusters")
     s.run("sbatch -M all --token key --wrap true").refused("a retry could choose another cluster")
+    check("whichever cluster" in s.chooses("-M all -d singleton", "EAST"), "no warning about the dependency")
+    s.run("SLURM_JWT=token squeue -M $W,other").refused("not sent to several clusters")
     s.run("sbatch -M '' --wrap true").refused("is empty")
     s.run("salloc --no-shell --exclusive -t 60").ok()
     equal(s.chooses("-M all -J greeted", "WEST"), "sbatch: welcome\n", "the filter's messages")
@@ -150,7 +154,8 @@ def test_other_cluster_choice(t):
     s.chooses("-M $W,$E", "EAST")
     s.run("scontrol -M $W update job=$(squeue -h -M $W -n block -o %i) timelimit=30").ok()
     s.chooses("-M $E,$W", "WEST")
-    check("on nodes n[1-2]" in s.expect("sbatch -M all -N2 --test-only --wrap true", ""), "--test-only does not show the west's nodes")
+    said = s.expect("sbatch -v -M all -N2 --test-only --wrap true", "")
+    check("Cluster WEST has the earliest start" in said and "on nodes n[1-2]" in said, "--test-only said %r", said)
     s.run("scancel -M all --me").ok()
 
 
