@@ -107,7 +107,7 @@ def test_other_cluster_commands(t):
     s.expect("scontrol -M $W update job=1 name=renamed; scancel -M $W 1; scancel --clusters=all 2", "")
     s.expect("sacct -M all -XnP -j1,2 -o cluster,jobname,state | cut -d' ' -f1",
              "EAST|e1|PENDING\nEAST|e2|CANCELLED\nWEST|renamed|CANCELLED\nWEST|w2|CANCELLED\n")
-    s.expect("SBATCH_CLUSTERS=$E sbatch --parsable job.sh; SLURM_CLUSTERS=$W sbatch --parsable -H --wrap true",
+    s.expect("SBATCH_CLUSTERS=$E sbatch --parsable job.sh; SBATCH_CLUSTERS=$E SLURM_CLUSTERS=$W sbatch --parsable -H --wrap true",
              "3;EAST\n3;WEST\n")
     s.run("echo true | SLURM_CLUSTERS=$W muster qsub").refused("this cluster is EAST; to use another, set SLURM_CONF")
     s.expect("SLURM_CLUSTERS=$W sacctmgr -nP show cluster format=cluster; sacctmgr -M $W -nP show cluster format=cluster", "EAST\nWEST\n")
