@@ -389,8 +389,7 @@ const char *job_exclusive(const Mu__JobRow *job)
 {
 	Mu__JobSpec spec = mu_spec_from_hints(cli_job_spec(job));
 
-	spec.exclusive = has_whole_nodes(job);
-	return mu_exclusive_name(&spec);
+	return mu_exclusive_name(&spec, has_whole_nodes(job));
 }
 
 const char *job_oversubscribe_mode(const Mu__JobRow *job)

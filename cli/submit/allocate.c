@@ -549,6 +549,7 @@ void cli_allocation_export(struct cli *c, const Mu__JobSpec *spec, const Mu__Job
 	Mu__AttemptOrder job = {.job = row->id,
 				.spec = &admitted,
 				.run_base = row->run_base,
+				.whole_nodes = row->run_whole_nodes,
 				.restarts = row->restarts,
 				.uid = row->uid,
 				.gid = row->gid,
