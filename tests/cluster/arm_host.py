@@ -105,9 +105,10 @@ class Host:
         root = pathlib.Path(shutil.copytree(system / "initramfs", self.dir / "initramfs"))
         (root / "etc/ssh").mkdir(parents=True)
         modules = [name for name in MODULES if (root / (name + ".ko")).exists()]
+        addresses = "".join("%s %s\n" % (address, name) for name, address in self.site.addresses.items())
         texts = {"init": INIT.format(modules=" ".join(modules), address=self.address),
                  "etc/ssh/sshd_config": SSHD_CONFIG, "etc/hostname": self.name + "\n", "etc/machine-id": "",
-                 "etc/hosts": "127.0.0.1 localhost\n" + "".join("%s %s\n" % (address, name) for name, address in self.site.addresses.items())}
+                 "etc/hosts": "127.0.0.1 localhost\n" + addresses}
         for name, text in texts.items():
             (root / name).write_text(text)
         (root / "init").chmod(0o755)

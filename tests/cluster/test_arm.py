@@ -176,7 +176,7 @@ def run_queue(head, name):
 def check_digests(head, names):
     def at_one_position():
         rows = json.loads(head.run("muster digest --json").out)["digests"]
-        return len({row.get("pos") for row in rows}) == 1 and rows
+        return len(rows) == len(names) and len({row["pos"] for row in rows}) == 1 and rows
     rows = wait_until("one position on all controllers", SLOW_SEC, at_one_position, 1)
     equal({row["controller"]: row["digest"] for row in rows}, dict.fromkeys(names, rows[0]["digest"]), "the digests")
 
