@@ -9,6 +9,7 @@
 #include "cli/web/change_routes.h"
 #include "cli/web/job_routes.h"
 #include "cli/web/reply.h"
+#include "cli/web/upstream.h"
 #include "log/client/client.h"
 #include "proto/schema/pb.h"
 #include "tests/fuzz/fuzz.h"
@@ -37,6 +38,12 @@ int __wrap_client_exchange_bytes(const struct client_route *route, struct mu_vie
 	mu_pb_pack(&reply.base, received);
 	*ret_reply = (struct mu_view){received->data, received->len};
 	return 0;
+}
+
+/* Stands in for the controllers, which know no other user here. */
+int web_upstream_authenticate(struct web_request *r, const char *token, const char *as_user)
+{
+	return mu_fail(&r->err, MU_EAUTH, "unknown user");
 }
 
 static void ignore_reply(void *arg, const Mu__Request *request, const Mu__Reply *reply, int code)
