@@ -264,6 +264,7 @@ ARCHIVES = {
     "mu_jwt": (["mu_base", "mu_wire"], ["crypto_", "sodium_"]),
     "mu_req_client": (["mu_base", "mu_wire"], ["nng_"]),
     "mu_client": (["mu_base", "mu_pb", "mu_proto", "mu_wire", "mu_envelope"], []),
+    "mu_broadcast": (["mu_base", "mu_pb", "mu_proto", "mu_wire"], ["protobuf_c_"]),
     "mu_spank": (["mu_base", "mu_client"], []),
     "mu_program": (["mu_base", "mu_wire"], ["protobuf_c_"]),
     "mu_envelope": ([], ["protobuf_c_"]),
@@ -275,7 +276,7 @@ ARCHIVES = {
     "mu_exec": (["mu_base", "mu_pb", "mu_proto", "mu_wire", "mu_envelope", "mu_exec_pb"], ["hwloc_", "protobuf_c_"]),
     "mu_oci": (["mu_base", "mu_proto", "mu_exec_pb"], []),
     "mu_chorus": (["mu_base", "mu_pb", "mu_proto", "mu_wire", "mu_envelope"], ["protobuf_c_"]),
-    "mu_cli_local": (["mu_base", "mu_cli", "mu_client", "mu_entry", "mu_pb", "mu_proto", "mu_spank", "mu_wire", "mu_envelope"],
+    "mu_cli_local": (["mu_base", "mu_broadcast", "mu_cli", "mu_client", "mu_entry", "mu_pb", "mu_proto", "mu_spank", "mu_wire", "mu_envelope"],
                      ["protobuf_c_"]),
     "mu_cli": (["mu_base", "mu_client", "mu_entry", "mu_pb", "mu_proto", "mu_wire", "mu_envelope"], ["protobuf_c_"]),
 }
