@@ -6,7 +6,7 @@
 #include "cli/client/people.h"
 #include "proto/value/sluid.h"
 
-#define JOB_READS_RUN "run_base restarts"
+#define JOB_READS_RUN "run_base restarts imported attempt"
 
 static inline uint32_t cli_job_run(const Mu__JobRow *job)
 {
