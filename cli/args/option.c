@@ -119,9 +119,14 @@ static int refuse(const struct mu_option *o, struct mu_err *err)
 	return 0;
 }
 
+static bool begins_with_digit(const char *word)
+{
+	return word && word[0] >= '0' && word[0] <= '9';
+}
+
 static bool looks_like_ids(const char *word)
 {
-	return word && *word && strchr("0123456789s", *word); /* s begins a SLUID */
+	return begins_with_digit(word) || word[0] == 's'; /* s begins a SLUID */
 }
 
 /* One "--name" or "--name=value"; *I is its place in WORDS and moves on when the next word is the value. */
@@ -449,7 +454,7 @@ static unsigned count_verbose(const struct cli_args *args)
 		const struct cli_given *g = &args->given[i];
 
 		if (g->option->id == OPT_verbose)
-			n += looks_like_ids(g->value) ? (unsigned)strtoul(g->value, NULL, 10) : 1;
+			n += begins_with_digit(g->value) ? (unsigned)strtoul(g->value, NULL, 10) : 1;
 	}
 	return n;
 }
