@@ -643,7 +643,8 @@ static int broadcast(struct srun *s)
 	}
 	if (!getcwd(cwd, sizeof cwd))
 		cwd[0] = 0;
-	where = where && *where ? where : mu_arena_printf(a, "%s/", cwd);
+	if (!where || !*where)
+		where = "";
 	if (where[0] != '/' && cli_args_value(s->args, OPT_chdir))
 		where = mu_arena_printf(a, "%s/%s", cli_args_value(s->args, OPT_chdir), where);
 	if (where[0] != '/')
