@@ -16,16 +16,19 @@
 #include "exec/common/oom_score.h"
 #include "exec/common/private_mounts.h"
 #include "log/broadcast/tree.h"
+#include "log/os/clock.h"
 #include "log/os/files.h"
 #include "proto/schema/pb.h"
 
-enum { ORDER_BYTES_MAX = 2 * STREAM_JOINED_MAX, LINGER_MSEC = 5000 };
+enum { ORDER_BYTES_MAX = 2 * STREAM_JOINED_MAX, LINGER_MSEC = 5000, REPORT_INTERVAL_USEC = 1000000 };
 
 struct receiver {
 	struct broadcast_link link; /* to the node's sender */
 	struct broadcast_copy copy;
 	struct broadcast_sender self;
 	struct broadcast_tree *tree;
+	size_t reported_failures;
+	int64_t next_report_usec;
 	enum { RECEIVING, STORED, COMMITTING } phase;
 };
 
@@ -112,6 +115,16 @@ static void put_report(struct receiver *r, enum broadcast_channel channel)
 	broadcast_link_put(&r->link, STREAM_BROADCAST, channel, &report.base);
 }
 
+/* The user learns of a failed node even if the copy never finishes, as when the job ends with that node. */
+static void report_new_failures(struct receiver *r, size_t failed_nodes)
+{
+	if (failed_nodes == r->reported_failures || clock_mono_usec() < r->next_report_usec)
+		return;
+	put_report(r, BROADCAST_FAILURES);
+	r->reported_failures = failed_nodes;
+	r->next_report_usec = clock_mono_usec() + REPORT_INTERVAL_USEC;
+}
+
 /* This node commits after its subtree, for which it may have to read the file again. */
 static int receive_file(struct receiver *r, struct mu_err *err)
 {
@@ -124,6 +137,7 @@ static int receive_file(struct receiver *r, struct mu_err *err)
 			return err->code;
 		if (subtree.is_committed)
 			break;
+		report_new_failures(r, subtree.failed_nodes);
 		if (r->phase == RECEIVING && subtree.is_stored &&
 		    r->copy.written_bytes == r->copy.ask->size_bytes) {
 			put_report(r, BROADCAST_STORED);

@@ -5,6 +5,7 @@
  *
  *   <- ACCEPTED       the destination can be written
  *   -> BLOCK or LZ4   the file, in order
+ *   <- FAILURES       Mu__BroadcastReport, at any time: the nodes of the subtree that have failed so far
  *   <- STORED         Mu__BroadcastReport: every node of the subtree has the whole file, or is listed as failed
  *   -> COMMIT         move it to the destination
  *   <- COMMITTED      Mu__BroadcastReport
@@ -24,6 +25,7 @@ enum broadcast_channel {
 	BROADCAST_STORED,
 	BROADCAST_COMMIT,
 	BROADCAST_COMMITTED,
+	BROADCAST_FAILURES,
 };
 
 enum { BROADCAST_BLOCK_MIN = 1024, BROADCAST_BLOCK_MAX = STREAM_MAX, BROADCAST_TICK_MSEC = 250 };

@@ -52,7 +52,7 @@ struct broadcast_tree {
 	pthread_mutex_t lock; /* guards all that follows */
 	pthread_cond_t advanced;
 	struct progress progress;
-	size_t branches_stored, branches_ended;
+	size_t branches_stored, branches_ended, failed_nodes;
 	bool met_unknown_job;
 	struct mu_err read_error;
 	Mu__BroadcastFailure **failure; /* by node */
@@ -117,6 +117,7 @@ void broadcast_tree_fail_node(struct broadcast_tree *tree, size_t node, int code
 	if (!tree->failure[node]) {
 		failure.text = mu_arena_strdup(&tree->arena, text);
 		tree->failure[node] = mu_arena_dup(&tree->arena, &failure, sizeof failure);
+		tree->failed_nodes++;
 	}
 	pthread_mutex_unlock(&tree->lock);
 }
@@ -242,9 +243,10 @@ static int take_report(struct transfer *t, const struct stream_frame *message, s
 {
 	bool is_stored = t->phase == SENDING && broadcast_message_is(message, BROADCAST_STORED);
 	bool is_committed = t->phase == COMMITTING && broadcast_message_is(message, BROADCAST_COMMITTED);
+	bool is_interim = broadcast_message_is(message, BROADCAST_FAILURES);
 	const Mu__BroadcastReport *report = NULL;
 
-	if (is_stored || is_committed)
+	if (is_stored || is_committed || is_interim)
 		report = (Mu__BroadcastReport *)mu_pb_unpack(&mu__broadcast_report__descriptor,
 							     message->payload.data, message->payload.len,
 							     &t->arena);
@@ -258,6 +260,8 @@ static int take_report(struct transfer *t, const struct stream_frame *message, s
 		broadcast_tree_fail_node(t->branch->tree, t->own_number[failure->node], failure->code,
 					 failure->text);
 	}
+	if (is_interim)
+		return 0;
 	t->phase = is_stored ? STORED : COMMITTED;
 	mark_stored(t->branch);
 	return 0;
@@ -456,7 +460,8 @@ int broadcast_tree_advance(struct broadcast_tree *tree, uint64_t available_bytes
 	if (rc)
 		*err = tree->read_error;
 	else
-		*ret = (struct broadcast_status){.is_stored = tree->branches_stored == tree->branches,
+		*ret = (struct broadcast_status){.failed_nodes = tree->failed_nodes,
+						 .is_stored = tree->branches_stored == tree->branches,
 						 .is_committed =
 						     commit && tree->branches_ended == tree->branches,
 						 .met_unknown_job = tree->met_unknown_job};

@@ -17,6 +17,7 @@
 struct broadcast_tree;
 
 struct broadcast_status {
+	size_t failed_nodes;
 	bool is_stored, is_committed; /* on every node that has not failed */
 	bool met_unknown_job; /* since the last call, a node did not know the job, which may have ended */
 };

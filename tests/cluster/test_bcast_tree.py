@@ -132,6 +132,18 @@ def test_bcast_tree_failed_neighbors(t):
 
 
 @test(seconds=240, prolog=False)
+def test_bcast_tree_names_a_failure_early(t):
+    """n1 forwards to n2, which fails, and then to n3, which keeps the copy from finishing."""
+    site = start(t, plan(t, 3), 1)
+    (site.disk["n2"] / "file").write_text("old")
+    with inject.paused(site.c, "n3"):
+        sbcast = site.send("file", "-F1", "--timeout=600")
+        check("error: n2: " in sbcast.stderr.readline(), "n2 is not named")
+    equal((site.finish(sbcast).code, site.without_copy("file")), (1, ["n2"]), "the exit code, and the nodes without the file")
+    site.end_job()
+
+
+@test(seconds=240, prolog=False)
 def test_bcast_tree_interrupted(t):
     """A paused sender goes on. An abandoned copy leaves nothing, also on a file system without O_TMPFILE."""
     c = plan(t, 4)
