@@ -127,7 +127,8 @@ def test_other_cluster_steps(t):
     s.expect("scancel -M all 1; srun -M $W -N2 printenv SLURM_CONF", (s.west.dir + "/muster.conf\n") * 2)
     s.expect("srun -M $W -n1 %s : -n1 %s" % (name, name), "WEST\nWEST\n")
     s.run("srun true : -M $W true").refused("give it for the first")
-    s.expect("SLURM_CLUSTERS=all srun scontrol show hostnames 'a[1-2]'", "a1\na2\n")
+    for command in "srun", "salloc -Q":
+        s.expect("SLURM_CLUSTERS=all %s scontrol show hostnames 'a[1-2]'" % command, "a1\na2\n")
     s.expect("srun -M $W --bcast=$PWD/copy /usr/bin/" + name, "WEST\n")
     s.expect("SLURM_CLUSTERS=$E,$W sbatch -Q -W -N2 -o out --wrap 'srun %s; exit 3' || echo $?; cat out" % name, "3\nWEST\nWEST\n")
     s.east.script("srun %s\nsbcast job.sh $PWD/sent\nsbatch -Q -W -o inner --wrap 'srun %s'\ncat inner\ncmp job.sh sent\n" % (name, name))
