@@ -220,5 +220,7 @@ def test_bcast_relative_path(t):
     """The copy and its libraries are found from any directory."""
     c = t.cluster(controllers=1, nodes=1, gpus=0)
     c.run("mkdir", "below", user=USER).ok()
+    beside = c.run("srun", "--chdir=below", "--bcast", "readlink", "/proc/self/exe", user=USER).ok().out
+    check(beside.startswith(c.home + "/below/slurm_bcast_"), "the default destination: %s", beside)
     done = c.run("srun", "--chdir=below", "--bcast=copy", "--send-libs", "printenv", "LD_LIBRARY_PATH", user=USER).ok()
     equal(done.out.strip().split(":")[0], c.home + "/below/copy_libs", "the directory of the libraries")
