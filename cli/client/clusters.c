@@ -227,6 +227,11 @@ static int select_all(struct cli *c, struct mu_err *err)
 	char **paths = listed_files(c, &files);
 	int rc = 0;
 
+	if (cli_caller() && (c->conf.follower || c->conf.clusters))
+		return mu_fail(
+		    err, MU_EINVAL,
+		    "--clusters=all is not supported here: this cluster is %s; ask each cluster's own server",
+		    c->conf.cluster);
 	if (c->command & REPORTING_COMMANDS && can_use_history(c))
 		rc = ask_followed(c, &rows, &followed, err);
 	c->clusters = (char **)mu_arena_alloc(&c->arena, (1 + files + followed) * sizeof *c->clusters);
