@@ -29,7 +29,7 @@ int cli_open(struct cli *c, struct mu_err *err);
 /* A context whose only controller is number INDEX of the configuration; end it with cli_done. */
 int cli_open_one(struct cli *c, unsigned index, struct cli *ret, struct mu_err *err);
 void cli_disconnect(struct cli *c); /* the next request connects again */
-void cli_done(struct cli *c); /* closes connections, frees the arena */
+void cli_done(struct cli *c);	    /* closes connections, frees the arena */
 /* Says which moment was shown where --as-of asks for it; the next answer may be of another. */
 void cli_as_of(struct cli *c);
 /* Reads --at TEXT into C->at. */

@@ -44,8 +44,8 @@ static bool is_disabled(struct cli *c)
 	const Mu__ConfigRow *row = NULL;
 	struct mu_err ignored = {0};
 
-	return cli_conf_load(c, &ignored) == 0 &&
-	       muster_held_config(c, &row, &ignored) == 0 && !mu_conf_PrologFlags_X11(row->config);
+	return cli_conf_load(c, &ignored) == 0 && muster_held_config(c, &row, &ignored) == 0 &&
+	       !mu_conf_PrologFlags_X11(row->config);
 }
 
 static int read_request(struct cli *c, const char *value, struct x11_display *ret, struct mu_err *err)
