@@ -562,8 +562,8 @@ int cli_one_cluster(struct cli *c, const struct cli_args *args, struct mu_err *e
 		return 0;
 	bool means_several = strchr(given->value, ',') || strcasecmp(given->value, "all") == 0;
 
-	/* A job inherits the list from which its own cluster was chosen. */
-	if (given->level == CLI_ENVIRONMENT && means_several && getenv("SLURMD_NODENAME"))
+	/* A job, and the shell of salloc, inherit the list from which their own cluster was chosen. */
+	if (given->level == CLI_ENVIRONMENT && means_several && getenv("SLURM_JOB_ID"))
 		return 0;
 	return cli_reach_one(c, given->value, err);
 }

@@ -529,13 +529,6 @@ static int prompt_line(void *arg, char **words, size_t count)
 	return v && v->run == do_nothing ? CLI_PROMPT_END : run(arg, words, count);
 }
 
-/* show hostnames, hostlist and hostlistsorted ask no cluster. */
-static bool only_converts_hosts(const struct cli_args *args)
-{
-	return args->word_count >= 2 && strcasecmp(args->words[0], "show") == 0 &&
-	       strncasecmp(args->words[1], "host", strlen("host")) == 0;
-}
-
 int cli_scontrol(struct cli *c, int argc, char **argv)
 {
 	struct cli_args args = {0};
@@ -557,7 +550,7 @@ int cli_scontrol(struct cli *c, int argc, char **argv)
 	s.trail = cli_args_has(&args, OPT_trail);
 	s.all = cli_args_has(&args, OPT_all);
 	if ((cli_args_has(&args, OPT_at) && cli_set_at(c, cli_args_value(&args, OPT_at), &err)) ||
-	    (!only_converts_hosts(&args) && cli_one_cluster(c, &args, &err))) {
+	    cli_one_cluster(c, &args, &err)) {
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
