@@ -566,10 +566,11 @@ const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	case KIND(OWN_RESERVATION):
 		if (o->resource)
 			return "A smaller request, or a larger reservation.";
-		return o->never
-			   ? "A shorter time limit, or scontrol update ReservationName= to change or clear "
-			     "it."
-			   : "The start of the reservation, or scontrol update ReservationName= to clear it.";
+		return o->never ? "A shorter time limit, or scontrol update JobId=ID ReservationName= to "
+				  "change or clear "
+				  "it."
+				: "The start of the reservation, or scontrol update JobId=ID "
+				  "ReservationName= to clear it.";
 	case KIND(LICENSES):
 		return o->never ? "A request for fewer licenses." : mu_why_help(o->reason);
 	default:
