@@ -22,8 +22,8 @@ uint32_t mu_node_specialized_cpus(const Mu__NodeRow *n, struct mu_buf *list)
 {
 	struct mu_bits bits MU_CLEANUP(mu_bits_free) = {0};
 	uint32_t cpus = mu_node_cpus(n);
-	uint32_t count =
-	    n->conf ? n->conf->core_spec_count * (n->threads_per_core ? n->threads_per_core : 1) : 0;
+	uint32_t threads = n->threads_per_core ? n->threads_per_core : 1;
+	uint32_t count = n->conf ? n->conf->core_spec_count * threads : 0;
 	const char *text = mu_node_CPUSpecList(n->conf);
 
 	if (!text || mu_bits_parse(&bits, text, UINT16_MAX)) {
