@@ -332,6 +332,17 @@ static int set_cores(struct plan *p, struct mu_bits *nodes, bool named)
 	return left.cores ? nodes_busy(p) : 0;
 }
 
+static int check_gres_exists(const struct plan *p)
+{
+	const Mu__GresAsk *ask = p->want.row->gres;
+	for (uint32_t r = 0; r < p->st->node_count; r++)
+		if (devices_of(p, p->st->by_rank[r]))
+			return 0;
+	return mu_fail(p->err, MU_EINVAL,
+		       "Invalid Trackable RESource (TRES) specification: no node has gres/%.64s%s%.64s; see sinfo -o %%G",
+		       ask->name ? ask->name : "", given(ask->type) ? ":" : "", given(ask->type) ? ask->type : "");
+}
+
 static int find_nodes(struct plan *p)
 {
 	Mu__ReservationRow *w = p->want.row;
@@ -345,6 +356,8 @@ static int find_nodes(struct plan *p)
 		rc = named_nodes(p, &nodes);
 	if (!rc && named && given(w->features))
 		rc = keep_featured(p, &nodes);
+	if (!rc && w->gres && !w->core_cnt && sch__since(p->st, SCH_LEVEL_RESV_GPUS))
+		rc = check_gres_exists(p);
 	bool counted = !named || w->node_cnt != mu_bits_count(&nodes);
 	if (!rc && w->core_cnt)
 		rc = set_cores(p, &nodes, named);
