@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Every option in Slurm's manuals is known to Muster's parser, and is refused only if the compatibility page says so. An abbreviation
+"""Every option in Slurm's manuals is known to Muster's parser, and is refused only if muster-slurm(7) says so. An abbreviation
 that is unambiguous in Slurm means the same option in Muster.
 
 Usage: manuals.py MUSTER, or manuals.py --record to read the options of 24.11 from Debian's manual pages again."""
