@@ -168,6 +168,8 @@ def main():
         print("0 passed, 1 failed")
         return 1
     if os.geteuid() == 0 and not arguments.list and not isolation.can_isolate() and isolation.closed_directories():
+        if arguments.coverage:  # The report would be deleted with the copy.
+            sys.exit("tests/run: --coverage needs a checkout that other users can enter; move %s to /opt" % TOP)
         return run_in_copy()
     print("size %s, seed %d, commit %s" % (arguments.size, arguments.seed, commit or "unknown"), flush=True)
     os.environ.update(MUSTER_BUILD=arguments.build or os.path.join(TOP, "build"), MUSTER_BUILD_SAN=arguments.build or os.path.join(TOP, "build-san"))
