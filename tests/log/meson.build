@@ -31,7 +31,7 @@ if get_option('b_sanitize') == 'none'
 endif
 test('wire-hostile', executable('test_wire_hostile', 'net/wire_hostile.c', dependencies: wire_server_dep, include_directories: root_inc), suite: 'log', timeout: 120)
 executable('bench_agents', '../bench/agents.c', dependencies: chorus_dep, include_directories: root_inc)
-executable('bench_wire', '../bench/wire.c', dependencies: wire_server_dep, include_directories: root_inc, build_by_default: false)
+executable('bench_wire', '../bench/wire.c', dependencies: wire_server_dep, include_directories: root_inc)
 
 test('log-entry', executable('test_log_entry', 'entry/replica_entry.c', dependencies: replica_dep), suite: 'log')
 replica_node = executable('replica_node', 'raft/replica_node.c', dependencies: replica_dep)

@@ -18,8 +18,8 @@ test('query read errors', executable('test_read_errors', 'store/read_errors.c', 
   link_args: ['-Wl,--wrap=rocksdb_get_pinned_cf,--wrap=rocksdb_iter_valid,--wrap=rocksdb_iter_get_error,--wrap=rocksdb_iter_destroy',
     '-Wl,--wrap=rocksdb_iter_next,--wrap=rocksdb_iter_seek,--wrap=rocksdb_iter_seek_for_prev']), timeout: 120)
 # Figures, not a test: apply rate, listing, past moments.
-executable('view-bench', '../bench/view.c', dependencies: [fake_sched_dep], build_by_default: false)
-executable('history-bench', '../bench/history.c', 'real.c', 'fake_log.c', dependencies: [query_dep, sched_dep], build_by_default: false)
+executable('view-bench', '../bench/view.c', dependencies: [fake_sched_dep])
+executable('history-bench', '../bench/history.c', 'real.c', 'fake_log.c', dependencies: [query_dep, sched_dep])
 # A history told again under other rules.
 test('whatif', executable('test_whatif', 'whatif.c', 'real.c', 'fake_log.c', dependencies: [query_dep, sim_dep, sched_dep]), timeout: 300, suite: 'seeds')
 test('compaction', executable('test_compact', 'store/compact.c', dependencies: [query_dep, wire_dep, sched_dep, criterion_dep]), args: ['--tap'], protocol: 'tap',
