@@ -39,6 +39,13 @@ def apply(size, seed, counts=None):
                       UBSAN_OPTIONS="print_stacktrace=1:halt_on_error=1")
 
 
+def require_build():
+    """Ends a runner before its first test if nothing has been built."""
+    build = os.environ.get("MUSTER_BUILD") or os.path.join(TOP, "build")
+    if not os.path.isdir(build):
+        sys.exit("there is no build in %s; tests/run builds one in build, and MUSTER_BUILD selects another" % build)
+
+
 def needed_directories():
     """What a test must still see if it lies below /tmp: the checkout, its repository, the builds, and Python."""
     git = subprocess.run(["git", "rev-parse", "--git-common-dir"], cwd=TOP, text=True, capture_output=True).stdout.strip()
