@@ -41,5 +41,6 @@ install_man(
   'muster-verify.1',
   'muster-whatif.1',
   'muster-why.1',
+  'swait.1',
   'topology.conf.5',
 )
