@@ -403,9 +403,12 @@ static int explain_empty_window(struct search *s, struct mu_err *err)
 	if (account && !s->good.jobs && !s->bad.jobs && is_unknown_account(s, account))
 		return mu_fail(err, MU_ENOENT,
 			       "unknown account \"%s\"; sacctmgr show account lists the accounts", account);
-	return mu_fail(err, MU_ENOENT, "no job%s%s was submitted in the window %s",
+	return mu_fail(err, MU_ENOENT,
+		       "no job%s%s was submitted in the window %s, from %s to %s; "
+		       "choose another time, or a longer --window",
 		       account ? " of account " : "", account ? account : "",
-		       s->good.jobs ? "before --bad" : "after --good");
+		       s->good.jobs ? "before --bad" : "after --good", readable_date(window->from_usec).text,
+		       readable_date(window->to_usec).text);
 }
 
 /* ---- the search ---- */
