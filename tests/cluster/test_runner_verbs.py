@@ -10,7 +10,8 @@ from harness import TOP, check, equal, test
 @test(sizes="ci full", prolog=False, build="plain")
 def test_runner_verbs(t):
     tests = pathlib.Path(TOP, "tests")
-    missing = t.dir + "/no-build"
+    missing = t.dir + "/unfinished-build"
+    os.mkdir(missing)
 
     def run(*words):
         return subprocess.run([tests / "run", *words], capture_output=True, text=True, env=dict(os.environ, MUSTER_BUILD=missing))
@@ -25,6 +26,10 @@ def test_runner_verbs(t):
         check(helped.returncode == 0 and "usage:" in helped.stdout, "%s --help: %s", verb, helped)
     for verb in sorted(set(programs) - {"reference", "compare-day", "sites"}):  # These three build what they need.
         refused = run(verb)
-        check(refused.returncode != 0 and missing in refused.stderr and "Traceback" not in refused.stderr, "%s without a build: %s", verb, refused)
+        check(refused.returncode != 0 and missing in refused.stderr and "Traceback" not in refused.stderr,
+              "%s without a build: %s", verb, refused)
+    for words in ("planted", "--seeds", "0"), ("compare-faults", "--only", "("):
+        refused = run(*words)
+        check(refused.returncode == 2 and "%s: %s is not" % words[1:] in refused.stderr, "a bad argument: %s", refused)
     unknown = run("benhc")
     check(unknown.returncode == 2 and "benhc" in unknown.stderr and "bench-year" in unknown.stderr, "an unknown verb: %s", unknown)

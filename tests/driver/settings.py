@@ -39,11 +39,17 @@ def apply(size, seed, counts=None):
                       UBSAN_OPTIONS="print_stacktrace=1:halt_on_error=1")
 
 
+def has_programs(build):
+    """BUILD is Meson's build directory, or an installed tree."""
+    layouts = (("log/ctld/musterd", "exec/muster-agent", "cli/muster"), ("sbin/musterd",))
+    return any(all(os.path.exists(os.path.join(build, program)) for program in layout) for layout in layouts)
+
+
 def require_build():
-    """Ends a runner before its first test if nothing has been built."""
+    """Ends a runner before its first test if the programs have not been built."""
     build = os.environ.get("MUSTER_BUILD") or os.path.join(TOP, "build")
-    if not os.path.isdir(build):
-        sys.exit("there is no build in %s; tests/run builds one in build, and MUSTER_BUILD selects another" % build)
+    if not has_programs(build):
+        sys.exit("there is no finished build in %s; tests/run builds one in build, and MUSTER_BUILD selects another" % build)
 
 
 def needed_directories():

@@ -23,7 +23,7 @@ MASKS = [(re.compile(pattern, re.M), replacement) for pattern, replacement in (
     (r"^(srun|salloc): job \S+ (queued and waiting for|has been allocated) resources\n", ""),
     (r"^salloc: (Pending job allocation \S+|Waiting for resource configuration|Nodes \S+ are ready for job)\n", ""),
     (r"^srun: Requested partition configuration not available now\n", ""),
-    (r"(srun|salloc): (Job \S+ (is (expected|estimated) to start|has no expected start|can start once|waits|is waiting)|What helps:).*\n", ""),
+    (r"(srun|salloc): (Job \S+ (is \w+ to start|has no expected start|can start once|waits|is waiting)|What helps:).*\n", ""),
     (r"(Relinquishing job allocation \S+\n)salloc: Job allocation \S+ has been revoked.\n", r"\1"),
     (r"srun: Job step aborted: Waiting up to .*\n", ""),
     (r"\[\d+\]( of task \d+ on )n[12]", r"[<pid>]\1<node>"),
