@@ -130,7 +130,9 @@ static void check_port(struct doctor *d, const struct doctor_role *role, unsigne
 		return; /* The caller may not look at the daemon's descriptors. */
 	report_fault(&d->report, CHECK_PORTS, "port %u, which %s needs, is in use by %s", port,
 		     daemon_of(role), describe_process(d, owner));
-	report_fix(&d->report, "stop that process or change %s; ss -ltnp lists the listeners",
+	report_fix(&d->report,
+		   "if that is the daemon itself and it is still starting, check again; otherwise stop that "
+		   "process or change %s; ss -ltnp lists the listeners",
 		   role->node ? "SlurmdPort" : "SlurmctldPort");
 }
 
