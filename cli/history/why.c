@@ -117,7 +117,7 @@ static void print_life(struct cli *c, const Mu__WhyRow *why, bool verbose)
 		if (!why->wait)
 			print_longest_period(c, why);
 		why_print_story(c, why, false);
-		if (why->wait)
+		if (why->wait && !why->has_help_tried)
 			fprintf(c->out, "--what-would-help tries changes on the scheduler; --verbose shows all periods and obstacles.\n");
 		return;
 	}
