@@ -196,7 +196,7 @@ export function jobView(id) {
             heading([`Job ${job.id} `, h("span", { id: "job-name", class: "light" }, job.name), " ", badge(job.state)]), actionButtons(job)),
           notices(reply),
           !reply.imported && explanation.placeholder(job),
-          why && [stoppedNotice(why), phasesNotice(why), runsCard(why, details.run), job.waiting && obstaclesCard(why)],
+          why && [stoppedNotice(why), phasesNotice(why), job.waiting && obstaclesCard(why), runsCard(why, details.run)],
           summaryCard(reply, why));
         update(below,
           details.run && [gpuCard(details.run, params), stepsCard(details.run, usec)],
