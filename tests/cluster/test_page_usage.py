@@ -215,7 +215,7 @@ def test_page_every_view(t):
     check_folding(client, job)
     b = open_browser(t, c, "/jobs")
     for address, answer, text in (("queue", "#jobs .badge", "RUNNING"), ("job/" + job, ".card p strong", job), ("nodes", "td strong", ""),
-                                  ("usage", ".tiles strong", ""), ("shares", "#shares td", "language"), ("faults", ".tiles strong", ""),
+                                  ("usage", ".tiles strong", ""), ("shares", "#quotas td", "language"), ("faults", ".tiles strong", ""),
                                   ("audit", "#acts .wide strong, #acts .wide a", ""), ("health", ".tiles strong", "c1"),
                                   ("timeline", ".tiles strong", ""), ("node/gpu01", "h1 .badge", ""),
                                   ("whatif?period=day&add_nodes=new[1-6]&run=1", "#result .notice", "Effect: the mean wait falls")):
