@@ -97,9 +97,13 @@ def test_cluster_off_for_a_week(t):
     for name in c.controllers():
         c.start(name)
     expect_fault(c, c.leader(), "no node confirms it")
+    job = c.sbatch("-t", "60", "--wrap", "sleep 2")
     c.start("n1")
     expect_health(c)
     expect_log_time(c, 7 * DAY)
+    c.wait_ended(job)
+    state, elapsed_sec = c.run("sacct", "-DXn", "-o", "State,ElapsedRaw", "-j", job).ok().out.split()[:2]
+    check(state == "COMPLETED" and int(elapsed_sec) < 3600, "a job from before the node's return is %s after %s s", state, elapsed_sec)
 
 
 @test(build="plain", prolog=False)

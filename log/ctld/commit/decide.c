@@ -75,6 +75,8 @@ void ctl_decide(struct ctl *c)
 		return;
 	if (c->opt.no_scheduling || c->decide_void_pos == sch_pos(c->st) || !sch_wants_decide(c->st))
 		return;
+	if (c->time_awaits_nodes) /* The downtime would count as run time of a job that started now. */
+		return;
 	if (ctl_split_is_under_way())
 		return;
 	static uint64_t put_off_in;

@@ -222,6 +222,7 @@ struct ctl {
 	bool clock_bad;
 	_Atomic int64_t time_base_usec; /* the cluster's time minus clock_boot_usec(): see watch/cluster_time.h */
 	_Atomic bool time_verified;
+	bool time_awaits_nodes; /* the first node to report may add the cluster's downtime to its time */
 	bool election_unlogged; /* it leads, but has not proposed its LeaderElected yet */
 	_Atomic int64_t clock_off_usec; /* from our wall clock to the controllers' median; 0 while that is unknown */
 	bool disk_low;

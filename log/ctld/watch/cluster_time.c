@@ -150,6 +150,7 @@ bool ctl_cluster_time_update(struct ctl *c)
 	sources.elapsed_usec = boot_usec - stored_boot_usec;
 	time = ctl_time_next(time, &sources);
 	store(c, time, boot_usec, false);
+	c->time_awaits_nodes = !time.verified && !sources.nodes_usec && !sources.unwitnessed;
 	report(c, time, own_usec);
 	return time.verified || led_msec >= NODES_WAIT_MSEC;
 }
