@@ -305,8 +305,9 @@ def lose_node(lab):
     equal(lab.finish_job("requeued", job), ["NODE_FAIL", "COMPLETED"], "the runs of the job")
 
 
-@test(sizes="full", build="plain", seconds=900, host="network", prolog=False)
+@test(sizes="full", build="plain", seconds=900, host="network", prolog=False, own_cpus=1)
 def test_helm_chart(t):
+    """The kubelet restarts a controller that other tests keep from answering its probes."""
     if not release_build.available():
         raise Skip("the released commit is not in the git history")
     kubernetes_host.programs()
