@@ -30,7 +30,8 @@ static int parse_at(struct view *v, const char *at, uint64_t *ret_pos, struct mu
 			return code;
 	}
 	if (*ret_pos == 0)
-		return mu_fail(err, MU_ENOENT, "that time is before the cluster's first log entry");
+		return mu_fail(err, MU_ENOENT,
+			       "that time is before the cluster's first log entry; give a later time, or @1");
 	return 0;
 }
 
