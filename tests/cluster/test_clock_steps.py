@@ -9,8 +9,8 @@ DAY = 86400
 YEAR = 365 * DAY
 
 
-def start(t, **options):
-    c = plan(t, {"PurgeJobAfter": "6months", "SlurmdTimeout": "12"}, **options)
+def start(t, timeout_sec=12, **options):
+    c = plan(t, {"PurgeJobAfter": "6months", "SlurmdTimeout": str(timeout_sec)}, **options)
     clocks = inject.clocks(c)
     local.up(c.c)
 
@@ -90,7 +90,7 @@ def test_clock_step_of_all_hosts(t):
 
 @test(build="plain", prolog=False)
 def test_cluster_off_for_a_week(t):
-    c, set_clocks = start(t, nodes=1)
+    c, set_clocks = start(t, timeout_sec=120, nodes=1)
     for name in local.daemons(c.c):
         c.kill(name)
     set_clocks(7 * DAY)
@@ -104,6 +104,23 @@ def test_cluster_off_for_a_week(t):
     c.wait_ended(job)
     state, elapsed_sec = c.run("sacct", "-DXn", "-o", "State,ElapsedRaw", "-j", job).ok().out.split()[:2]
     check(state == "COMPLETED" and int(elapsed_sec) < 3600, "a job from before the node's return is %s after %s s", state, elapsed_sec)
+
+
+@test(build="plain", prolog=False)
+def test_no_node_returns_after_a_week(t):
+    """The controller gives the node up, and then believes its own clock."""
+    c, set_clocks = start(t, controllers=1, nodes=1)
+    job = Survivors(c).jobs[0]
+    for name in local.daemons(c.c):
+        c.kill(name)
+    set_clocks(7 * DAY)
+    c.start("c1")
+    c.leader()
+    wait_until("the job's failure", 60, lambda: "NODE_FAIL" in c.run("sacct", "-Xn", "-o", "State", "-j", job).out, 0.5)
+    c.wait_logged("c1", "time moves forward by 604")
+    c.start("n1")
+    c.run("scontrol", "update", "nodename=n1", "state=resume").ok()
+    expect_log_time(c, 7 * DAY)
 
 
 @test(build="plain", prolog=False)

@@ -65,6 +65,18 @@ static void count_slice(struct ctl *c, const Mu__Decided *d, uint64_t usec)
 	keep_most(&c->n.pass_steps_max, pass_steps);
 }
 
+/* The cluster's downtime would count as the run time of a job that started before a node has confirmed the time.
+ * Nodes that do not respond get no jobs, and only a decision can give them up. */
+static bool should_wait_for_time(const struct ctl *c)
+{
+	struct sch_silence nodes;
+
+	if (!c->time_awaits_nodes)
+		return false;
+	sch_node_silence(c->st, &nodes);
+	return nodes.silent < nodes.watched;
+}
+
 void ctl_decide(struct ctl *c)
 {
 	Mu__Author author;
@@ -75,7 +87,7 @@ void ctl_decide(struct ctl *c)
 		return;
 	if (c->opt.no_scheduling || c->decide_void_pos == sch_pos(c->st) || !sch_wants_decide(c->st))
 		return;
-	if (c->time_awaits_nodes) /* The downtime would count as run time of a job that started now. */
+	if (should_wait_for_time(c))
 		return;
 	if (ctl_split_is_under_way())
 		return;
