@@ -540,7 +540,7 @@ const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 			       "to remove the dependency.";
 		return mu_why_help(o->reason);
 	case KIND(SWITCHES):
-		return "The end of that wait, or scontrol update JobId=ID Switches= with more switches.";
+		return "The end of that wait, or scontrol update Switches= with more switches.";
 	case KIND(KEPT_NODES):
 		if (o->for_quota)
 			return mu_why_help(o->reason);
@@ -566,11 +566,10 @@ const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	case KIND(OWN_RESERVATION):
 		if (o->resource)
 			return "A smaller request, or a larger reservation.";
-		if (o->never)
-			return "A shorter time limit, or scontrol update JobId=ID ReservationName= to change "
-			       "or clear it.";
-		return "The start of the reservation, or scontrol update JobId=ID ReservationName= to clear "
-		       "it.";
+		return o->never
+			   ? "A shorter time limit, or scontrol update ReservationName= to change or clear "
+			     "it."
+			   : "The start of the reservation, or scontrol update ReservationName= to clear it.";
 	case KIND(LICENSES):
 		return o->never ? "A request for fewer licenses." : mu_why_help(o->reason);
 	default:
