@@ -334,13 +334,10 @@ static int set_cores(struct plan *p, struct mu_bits *nodes, bool named)
 
 static int check_gres_exists(const struct plan *p)
 {
-	const Mu__GresAsk *ask = p->want.row->gres;
 	for (uint32_t r = 0; r < p->st->node_count; r++)
 		if (devices_of(p, p->st->by_rank[r]))
 			return 0;
-	return mu_fail(p->err, MU_EINVAL,
-		       "Invalid Trackable RESource (TRES) specification: no node has gres/%.64s%s%.64s; see sinfo -o %%G",
-		       ask->name ? ask->name : "", given(ask->type) ? ":" : "", given(ask->type) ? ask->type : "");
+	return sch__refuse_unknown_gres(p->want.row->gres, p->err);
 }
 
 static int find_nodes(struct plan *p)

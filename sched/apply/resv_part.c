@@ -111,3 +111,13 @@ int sch__refuse_missing_gpus(const Mu__GresAsk *ask, uint64_t existing, uint64_t
 		       " of the GPUs are in use or would get no CPUs; choose another time or other amounts",
 		       mu_strerror(MU_ENODEBUSY), missing);
 }
+
+int sch__refuse_unknown_gres(const Mu__GresAsk *ask, struct mu_err *err)
+{
+	const char *type = ask->type ? ask->type : "";
+
+	return mu_fail(err, MU_EINVAL,
+		       "Invalid Trackable RESource (TRES) specification: "
+		       "no node has gres/%.64s%s%.64s; see sinfo -o %%G",
+		       ask->name ? ask->name : "", *type ? ":" : "", type);
+}

@@ -18,5 +18,7 @@ Mu__ResvCores *sch__resv_choose_part(const Mu__ReservationRow *want, const struc
 
 /* The error for MISSING of the GPUs of ASK, where the possible nodes have EXISTING. */
 int sch__refuse_missing_gpus(const Mu__GresAsk *ask, uint64_t existing, uint64_t missing, struct mu_err *err);
+/* The refusal of a GRES that no node has. */
+int sch__refuse_unknown_gres(const Mu__GresAsk *ask, struct mu_err *err);
 
 #endif
