@@ -114,10 +114,11 @@ int sch__refuse_missing_gpus(const Mu__GresAsk *ask, uint64_t existing, uint64_t
 
 int sch__refuse_unknown_gres(const Mu__GresAsk *ask, struct mu_err *err)
 {
+	const char *name = ask->name ? ask->name : "";
 	const char *type = ask->type ? ask->type : "";
 
 	return mu_fail(err, MU_EINVAL,
 		       "Invalid Trackable RESource (TRES) specification: "
 		       "no node has gres/%.64s%s%.64s; see sinfo -o %%G",
-		       ask->name ? ask->name : "", *type ? ":" : "", type);
+		       name, *type ? ":" : "", type);
 }
