@@ -84,6 +84,16 @@ class Rights:
                 return "the quota for jobs that do not borrow"
         return None
 
+    def can_give_back(self, share, holders):
+        """Whether the reclaimable jobs that are no larger than the excess of SHARE together cover that excess."""
+        excess = self.use(share, holders) - share.quota
+        return self.use(share, [held for held in holders if held.job.borrows and self.amount(held) <= excess]) >= excess
+
+    def prevents_giving_back(self, placed, holders):
+        """Whether PLACED refuses to borrow, and must wait because it would leave its account unable to give back the excess."""
+        own = self.chain(placed)[0]
+        return not placed.job.borrows and self.can_give_back(own, holders) and not self.can_give_back(own, [*holders, placed])
+
     def overdrawn(self, victims, running, taker):
         """The shares that would lose more than they have borrowed. Those from the share TAKER up do not count, unless it is None."""
         own = [taker, taker.parent] if taker else []
