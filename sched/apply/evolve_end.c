@@ -314,7 +314,7 @@ int sch__evolve_attempt_ended(struct sch_ev *ev)
 	store_steps(ev, j, e);
 	if (is_current)
 		sch__checkpoint_record(ev->st, j, e->checkpoint_sec, ev->now);
-	if (e->outcome->trials && j->run)
+	if (e->outcome->trials)
 		sch__recovery_set_trials(&j->run->recovery, e->outcome->trials);
 	store_outcome(ev, j, n, e);
 	struct sch_alloc *a = sch__alloc_on(j, e->attempt, n);
