@@ -1,11 +1,14 @@
 """Events give every change of a job's state, so that a program need not poll."""
 import json
+import os
 import subprocess
 import sys
+import time
 
+import inject
 import job_states
 import rest
-from harness import TOP, USER, check, equal, test, wait_until
+from harness import TOP, USER, check, equal, local, test, wait_until
 
 OTHER = "games"
 EVENTS = rest.MUSTER + "events"
@@ -100,6 +103,26 @@ def test_job_states_of_sliced_work(t):
     check_against_sacct(c)
     equal(list(paths(events(c, user=None)).values()), ["PENDING CANCELLED"] * 4000, "the jobs")
     check(paths(events(c, "--kind", "tick", user=None)), "no tick has cancelled a job")
+
+
+@test(sizes="ci full", build="plain", prolog=False)
+def test_events_from_slow_controllers(t):
+    """Every controller needs longer for the whole log than a command waits for one reply."""
+    message_timeout_sec = 10
+    c = t.cluster(nodes=1, start=False, settings={"MessageTimeout": str(message_timeout_sec)})
+    marker = os.path.join(t.dir, "slow")
+    for name in c.controllers():
+        inject.preload(c, name, "slow_reads", SLOW_READS=marker)
+    local.up(c.c)
+    jobs = [submit(c, "-H") for _ in range(300)]
+    expected = events(c, "--kind", "submitted", user=None)
+    equal(paths(expected), dict.fromkeys(jobs, "PENDING"), "the jobs")
+    local.write(marker, "")
+    began = time.monotonic()
+    output = c.run("muster", "events", "--json=2", "--kind", "submitted", timeout=240).ok().out
+    equal([json.loads(line) for line in output.splitlines()], expected, "the events")
+    check(time.monotonic() - began > message_timeout_sec, "the reads were not slowed down")
+    os.unlink(marker)
 
 
 @test(prolog=False)

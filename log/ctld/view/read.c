@@ -24,6 +24,9 @@
 #include "query/read/rows.h"
 
 enum { READ_NO_LEADER_MSEC = 1000, READ_WAIT_MSEC = 3000, LOG_PAGE_BYTES = 4 << 20 };
+/* After PATIENCE_MSEC of cli/client/ask.c, a command asks the next controller, which begins the page again. A page must
+ * take much less, or the command never advances when all controllers are slow. */
+enum { EVENTS_PAGE_MSEC = 400 };
 
 /* Core thread only. */
 struct ctl_readers {
@@ -94,7 +97,7 @@ static void answer_query(struct ctl *c, struct ctl_req *req)
 	if (!age && !c->follow)
 		caller.clock_usec = ctl_now_usec(c);
 	if (query->what == MU__WHAT__WHAT_EVENTS)
-		code = query_events(c->view, query, &caller, &req->arena, &rows, &err);
+		code = query_events(c->view, query, &caller, EVENTS_PAGE_MSEC, &req->arena, &rows, &err);
 	else
 		code = query_preview_rows(c->view, has_preview ? &preview : NULL, query, &caller, &req->arena, &rows, &err);
 	if (!c->follow && ctl_history_is_needed(req->request) && ctl_history_check(c, &err))
