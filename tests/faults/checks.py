@@ -4,6 +4,7 @@ import re
 
 import job_states
 
+from . import limits
 from .records import Violation
 
 ACTIVE = {"PENDING", "RUNNING"}
@@ -12,7 +13,7 @@ INTERACTIVE = "interactive"  # and of those of srun and salloc
 IN_SERVICE = {"idle", "mixed", "allocated", "completing", "planned"}
 
 
-def records(jobs, marks, runs, excuses):
+def records(jobs, marks, runs, excuses, sessions=()):
     """Check 1. Read JOBS and MARKS before RUNS."""
     ids = collections.defaultdict(set)
     for run in runs:
@@ -27,6 +28,8 @@ def records(jobs, marks, runs, excuses):
     for name in (name for name in ids if len(ids[name]) > 1):
         yield Violation(1, "one submission of %s made the jobs %s" % (name, sorted(ids[name])))
     recorded = {(run.name, run.restarts, node) for run in runs for node in run.nodes}
+    # An allocation that a restore has discarded can still start a step, until its node hears of the restore.
+    discarded = {session.name for session in sessions if excuses.is_forgotten(session.time) and not ids[session.name]}
     started = set()
     for mark in marks:
         if mark.event == "shared":
@@ -35,9 +38,10 @@ def records(jobs, marks, runs, excuses):
             yield Violation(1, "a task of %s on %s ran without the required SPANK plugin" % (mark.name, mark.node))
         if mark.event != "start" or excuses.is_forgotten(mark.time):
             continue
+        is_discarded = mark.name in discarded and excuses.is_forgotten(mark.time, limits.NODE_TIMEOUT)
         if (mark.name, mark.restarts) in started:
             yield Violation(1, "run %d of %s started twice" % (mark.restarts, mark.name))
-        elif (mark.name, mark.restarts, mark.node) not in recorded:
+        elif (mark.name, mark.restarts, mark.node) not in recorded and not is_discarded:
             yield Violation(1, "run %d of %s on %s is not recorded" % (mark.restarts, mark.name, mark.node))
         started.add((mark.name, mark.restarts))
 

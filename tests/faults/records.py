@@ -104,5 +104,5 @@ class Excuses:
     def is_rewound(self):
         return any(last >= self.round_began for _, last in self.forgotten)
 
-    def is_forgotten(self, moment):
-        return any(first <= moment <= last for first, last in self.forgotten)
+    def is_forgotten(self, moment, margin_sec=0):
+        return any(first <= moment <= last + margin_sec for first, last in self.forgotten)

@@ -138,6 +138,7 @@ class Rounds:
     def check_sessions(self, runs):
         sessions, marks = self.work.ending_sessions(), self.work.marks()
         require(checks.session_results(sessions, marks, runs, self.bed.excuses))
+        self.work.judged_sessions += sessions
         self.work.sessions = [session for session in self.work.sessions if session not in sessions]
         self.totals["interactive jobs"] += len({mark.name for mark in marks} & {session.name for session in sessions})
 
@@ -180,7 +181,7 @@ class Rounds:
         bed.sleep(0.5)
         bed.eventually(work_goes_on, 1)
         bed.eventually(lambda: checks.agreement(observe.accounting(bed)), 1)
-        require(checks.records(work.jobs, work.marks(), observe.runs(bed), bed.excuses))
+        require(checks.records(work.jobs, work.marks(), observe.runs(bed), bed.excuses, work.judged_sessions + work.sessions))
         runs = self.check_outcomes()
         self.check_sessions(runs)
         require(checks.dependencies(work.jobs, work.marks(), observe.runs(bed), bed.excuses))

@@ -15,6 +15,7 @@ class Workload:
     def __init__(self, bed):
         self.bed, self.jobs, self.refused = bed, [], 0
         self.sessions = []  # that have not been judged
+        self.judged_sessions = []
         self.numbers = itertools.count(1)
         self.directory, self.output = bed.shared_directory("jobs"), bed.shared_directory("users/out")
         self.script = bed.script(pathlib.Path(__file__).with_name("job.sh").read_text())
