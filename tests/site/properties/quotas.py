@@ -58,7 +58,9 @@ class Judge:
         for nodes in self.rights.node_sets(waiting.job, self.rights.owned_nodes(waiting.job, self.nodes_up)):
             placed = Placed(waiting.job, nodes)
             share, chain = self.rights.share_with_room(placed, holders), self.rights.chain(placed)
-            if share and not self.rights.exceeded_limit(placed, holders, chain) and not self.rights.prevents_giving_back(placed, holders):
+            if share and not has_claim(waiting) and self.rights.prevents_giving_back(placed, holders):
+                continue
+            if share and not self.rights.exceeded_limit(placed, holders, chain):
                 if not any(self.waits_for_turn(waiting, each, holders) for each in chain):
                     yield nodes, share
 
