@@ -14,8 +14,9 @@ COMMITS = {
     "0.3.0": "e56af74421fb5cfc10781c9805d1f08c0eaa1729",
     "0.4.0": "a757f9bdf723bdb11a1bcc273e8fa93270a6db80",
     "0.5.0": "a2eeb36dd53b1ede96fc38ea89a3afa48e263641",
+    "0.6.0": "ff6d12c3758df48bd3d7fc189cb2f9b0bd7434c2",
 }
-FIRST, PREVIOUS = "0.1.0", "0.5.0"
+FIRST, PREVIOUS = "0.1.0", "0.6.0"
 TOP = pathlib.Path(__file__).resolve().parents[2]
 CACHE = pathlib.Path(os.environ.get("MUSTER_TEST_CACHE", "/var/cache/muster-tests")).resolve()
 GIT = ["git", "-c", "safe.directory=%s" % TOP, "-C", str(TOP)]
