@@ -64,8 +64,6 @@ if with_controller
     rocksdb_dep = declare_dependency(dependencies: rocksdb_deps,
       link_args: ['-Wl,--defsym=arc4random=randombytes_random', gcc_dir / '12/libstdc++.a', gcc_dir / '11/libgcc_eh.a'])
   endif
-  # libjwt: signs users' tokens, in musterd only.
-  jwt_dep = dependency('libjwt')
   # GnuTLS: checks the RSA signatures of identity providers' tokens. libmicrohttpd needs it too.
   gnutls_dep = dependency('gnutls')
   # Lua 5.1 and 5.4: run job_submit.lua, each in a muster-filter of its own.

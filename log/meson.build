@@ -68,8 +68,8 @@ if with_controller
     include_directories: root_inc)
 endif
 
-# Users' tokens. It is a library of its own, so that only the controller links libjwt.
+# Users' tokens. It is a library of its own, so that only the controller links GnuTLS.
 if with_controller
-  auth_jwt_lib = static_library('mu_jwt', files('auth/auth_jwt.c', 'auth/auth_provider.c'), dependencies: [wire_dep, jwt_dep, gnutls_dep, jansson_dep])
-  auth_jwt_dep = declare_dependency(link_with: auth_jwt_lib, dependencies: [wire_dep, jwt_dep, gnutls_dep, jansson_dep])
+  auth_jwt_lib = static_library('mu_jwt', files('auth/auth_jwt.c', 'auth/auth_provider.c'), dependencies: [wire_dep, gnutls_dep, jansson_dep])
+  auth_jwt_dep = declare_dependency(link_with: auth_jwt_lib, dependencies: [wire_dep, gnutls_dep, jansson_dep])
 endif

@@ -39,7 +39,7 @@ enum {
 	AUTH_NAME_BYTES = 256
 };
 
-/* How a controller checks tokens. log/auth/auth_jwt.h provides it, so that only controllers link libjwt. */
+/* How a controller checks tokens. log/auth/auth_jwt.h provides it, so that only controllers link GnuTLS. */
 struct auth_keys;
 struct auth_who;
 struct auth_token_checker {

@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <gnutls/abstract.h>
 #include <jansson.h>
-#include <jwt.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,28 +20,17 @@ enum {
 	SHARED_BYTES_MIN = 32, /* RFC 7518, section 3.2 */
 	RSA_BYTES_MIN = 256,   /* RFC 7518, section 3.3 */
 	RSA_BYTES_MAX = 2048,
-	PEM_LINE_BYTES = 48,
-	SHORT_NAME_MAX = 48, /* controllers of 0.1.0 read at most 127 bytes of claims */
-	DER_INTEGER = 0x02,
-	DER_BIT_STRING = 0x03,
-	DER_SEQUENCE = 0x30
+	SHORT_NAME_MAX = 48 /* controllers of 0.1.0 read at most 127 bytes of claims */
 };
 
 /* ---- checking ---- */
-
-static void jwt_release(jwt_t **jwt)
-{
-	if (*jwt)
-		jwt_free(*jwt);
-}
 
 static void json_release(json_t **json)
 {
 	json_decref(*json);
 }
 
-/* A token whose signature has not been checked. libjwt 1.10 cannot decode it for us: that version refuses every type
- * but JWT, and so the access tokens of RFC 9068. */
+/* A token whose signature has not been checked. */
 struct token {
 	json_t *header, *claims;
 	struct mu_view signed_part; /* HEADER.CLAIMS as it was sent */
@@ -89,16 +77,22 @@ static bool decode_token(const char *text, struct mu_arena *arena, struct token 
 	       decode_part(last + 1, last + strlen(last), arena, &token->signature);
 }
 
-static bool has_hs256_signature(const struct token *token, struct mu_view key)
+static void sign_hs256(struct mu_view text, struct mu_view key, uint8_t ret[crypto_auth_hmacsha256_BYTES])
 {
 	crypto_auth_hmacsha256_state state;
+
+	crypto_auth_hmacsha256_init(&state, key.data, key.len);
+	crypto_auth_hmacsha256_update(&state, text.data, text.len);
+	crypto_auth_hmacsha256_final(&state, ret);
+}
+
+static bool has_hs256_signature(const struct token *token, struct mu_view key)
+{
 	uint8_t expected[crypto_auth_hmacsha256_BYTES];
 
 	if (!key.len || token->signature.len != sizeof expected)
 		return false;
-	crypto_auth_hmacsha256_init(&state, key.data, key.len);
-	crypto_auth_hmacsha256_update(&state, token->signed_part.data, token->signed_part.len);
-	crypto_auth_hmacsha256_final(&state, expected);
+	sign_hs256(token->signed_part, key, expected);
 	bool valid = sodium_memcmp(expected, token->signature.data, sizeof expected) == 0;
 	sodium_memzero(expected, sizeof expected);
 	return valid;
@@ -317,10 +311,47 @@ void auth_jwt_init(struct auth_jwt *jwt)
 
 /* ---- issuing ---- */
 
+static void add_base64url(struct mu_buf *out, const void *data, size_t len)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	size_t size = sodium_base64_encoded_len(len, sodium_base64_VARIANT_URLSAFE_NO_PADDING);
+	char *text = mu_arena_alloc(&arena, size);
+
+	mu_buf_str(out, sodium_bin2base64(text, size, data, len, sodium_base64_VARIANT_URLSAFE_NO_PADDING));
+}
+
+static void set_integer(json_t *object, const char *name, int64_t value)
+{
+	if (json_object_set_new(object, name, json_integer(value)))
+		abort();
+}
+
+static void add_claims(struct mu_buf *out, const struct auth_jwt_claims *claims, bool is_own)
+{
+	MU_CLEANUP(json_release) json_t *object = json_object();
+
+	set_integer(object, "exp", claims->expires_sec);
+	set_integer(object, "iat", claims->issued_sec);
+	if (is_own)
+		set_integer(object, "uid", claims->uid);
+	if (claims->link_serial)
+		set_integer(object, "login", claims->link_serial);
+	/* This fails for a name that is not UTF-8, which only a token with a uid can do without. */
+	if (!is_own || (!claims->link_serial && strlen(claims->user) <= SHORT_NAME_MAX))
+		(void)json_object_set_new(object, "sun", json_string(claims->user));
+	char *text = json_dumps(object, JSON_COMPACT | JSON_SORT_KEYS);
+	if (!text)
+		abort();
+	add_base64url(out, text, strlen(text));
+	free(text);
+}
+
 void auth_jwt_issue(const struct auth_jwt *jwt, const uint8_t secret[64],
 		    const struct auth_jwt_claims *claims, struct mu_buf *out)
 {
-	MU_CLEANUP(jwt_release) jwt_t *token = NULL;
+	static const char header[] = "{\"alg\":\"HS256\",\"typ\":\"JWT\"}";
+	uint8_t signature[crypto_auth_hmacsha256_BYTES];
+	size_t start = out->len;
 
 	pthread_rwlock_rdlock(&auth__token_keys_lock);
 	struct mu_view key = jwt->checker.shared_key;
@@ -330,21 +361,13 @@ void auth_jwt_issue(const struct auth_jwt *jwt, const uint8_t secret[64],
 	auth__token_key(secret, &own_key);
 	if (is_own)
 		key = (struct mu_view){own_key.b, sizeof own_key.b};
-	if (jwt_new(&token) || jwt_add_grant_int(token, "exp", claims->expires_sec) ||
-	    jwt_add_grant_int(token, "iat", claims->issued_sec) ||
-	    (is_own && jwt_add_grant_int(token, "uid", claims->uid)) ||
-	    (claims->link_serial && jwt_add_grant_int(token, "login", claims->link_serial)) ||
-	    jwt_set_alg(token, JWT_ALG_HS256, key.data, (int)key.len))
-		abort();
+	add_base64url(out, header, strlen(header));
+	mu_buf_str(out, ".");
+	add_claims(out, claims, is_own);
+	sign_hs256((struct mu_view){out->data + start, out->len - start}, key, signature);
 	pthread_rwlock_unlock(&auth__token_keys_lock);
-	/* This fails for a name that is not UTF-8, which only a token with a uid can do without. */
-	if (!is_own || (!claims->link_serial && strlen(claims->user) <= SHORT_NAME_MAX))
-		(void)jwt_add_grant(token, "sun", claims->user);
-	char *text = jwt_encode_str(token);
-	if (!text)
-		abort();
-	mu_buf_str(out, text);
-	free(text);
+	mu_buf_str(out, ".");
+	add_base64url(out, signature, sizeof signature);
 	sodium_memzero(&own_key, sizeof own_key);
 }
 
@@ -404,71 +427,40 @@ int auth_jwt_load_shared_key(struct auth_jwt *jwt, const char *path, bool is_rel
 	return 0;
 }
 
-/* Replaces the content of BUF by a DER value that holds it. */
-static void der_wrap(struct mu_buf *buf, uint8_t tag)
+/* Reads member NAME of KEY, an unsigned number in base64url of at least MIN_BYTES. */
+static bool read_number(const json_t *key, const char *name, size_t min_bytes, struct mu_arena *arena,
+			gnutls_datum_t *ret)
 {
-	size_t len = buf->len;
-	size_t length_bytes = (len > 0x7f) + (len > 0xff);
-
-	mu_buf_grow(buf, 2 + length_bytes);
-	memmove(buf->data + 2 + length_bytes, buf->data, len);
-	buf->data[0] = tag;
-	buf->data[1] = (uint8_t)(length_bytes ? 0x80 | length_bytes : len);
-	for (size_t i = 0; i < length_bytes; i++)
-		buf->data[2 + i] = (uint8_t)(len >> 8 * (length_bytes - 1 - i));
-}
-
-/* Appends member NAME of KEY, an unsigned number in base64url of at least MIN_BYTES. */
-static bool der_add_integer(struct mu_buf *out, const json_t *key, const char *name, size_t min_bytes)
-{
-	MU_CLEANUP(mu_buf_free) struct mu_buf number = {0};
 	const char *text = json_string_value(json_object_get(key, name));
-	uint8_t bytes[1 + RSA_BYTES_MAX] = {0};
-	size_t len = 0;
-	size_t start = 0;
+	struct mu_view number = {0};
 
-	if (!text ||
-	    sodium_base642bin(bytes + 1, RSA_BYTES_MAX, text, strcspn(text, "="), NULL, &len, NULL,
-			      sodium_base64_VARIANT_URLSAFE_NO_PADDING) ||
-	    len < min_bytes)
+	if (!text || !decode_part(text, text + strcspn(text, "="), arena, &number))
 		return false;
-	while (start < len && bytes[start] == 0 && bytes[start + 1] < 0x80)
-		start++;
-	mu_buf_add(&number, bytes + start, len + 1 - start);
-	der_wrap(&number, DER_INTEGER);
-	mu_buf_add(out, number.data, number.len);
+	if (number.len < min_bytes || number.len > RSA_BYTES_MAX)
+		return false;
+	*ret = datum(number.data, number.len);
 	return true;
 }
 
-/* The key in PEM: a SubjectPublicKeyInfo, as in RFC 3279, section 2.3.1. NULL for a bad key. */
+/* The key in PEM, in which equal keys have equal text. NULL for a bad key. */
 static const char *rsa_key_as_pem(const json_t *key, struct mu_arena *arena)
 {
-	static const uint8_t rsa_encryption[] = {0x30, 0x0d, 0x06, 0x09, 0x2a, 0x86, 0x48, 0x86,
-						 0xf7, 0x0d, 0x01, 0x01, 0x01, 0x05, 0x00};
-	MU_CLEANUP(mu_buf_free) struct mu_buf numbers = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf bits = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf info = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf pem = {0};
+	gnutls_datum_t modulus, exponent, pem;
+	gnutls_pubkey_t public_key = NULL;
+	const char *text = NULL;
 
-	if (!der_add_integer(&numbers, key, "n", RSA_BYTES_MIN) || !der_add_integer(&numbers, key, "e", 1))
+	if (!read_number(key, "n", RSA_BYTES_MIN, arena, &modulus) ||
+	    !read_number(key, "e", 1, arena, &exponent))
 		return NULL;
-	der_wrap(&numbers, DER_SEQUENCE);
-	mu_buf_add(&bits, "", 1); /* no unused bits */
-	mu_buf_add(&bits, numbers.data, numbers.len);
-	der_wrap(&bits, DER_BIT_STRING);
-	mu_buf_add(&info, rsa_encryption, sizeof rsa_encryption);
-	mu_buf_add(&info, bits.data, bits.len);
-	der_wrap(&info, DER_SEQUENCE);
-	for (size_t at = 0; at < info.len; at += PEM_LINE_BYTES) {
-		char line[sodium_base64_ENCODED_LEN(PEM_LINE_BYTES, sodium_base64_VARIANT_ORIGINAL)];
-
-		sodium_bin2base64(line, sizeof line, info.data + at,
-				  info.len - at < PEM_LINE_BYTES ? info.len - at : PEM_LINE_BYTES,
-				  sodium_base64_VARIANT_ORIGINAL);
-		mu_buf_printf(&pem, "%s\n", line);
+	if (gnutls_pubkey_init(&public_key) < 0)
+		return NULL;
+	if (gnutls_pubkey_import_rsa_raw(public_key, &modulus, &exponent) == 0 &&
+	    gnutls_pubkey_export2(public_key, GNUTLS_X509_FMT_PEM, &pem) == 0) {
+		text = mu_arena_printf(arena, "%.*s", (int)pem.size, (const char *)pem.data);
+		gnutls_free(pem.data);
 	}
-	return mu_arena_printf(arena, "-----BEGIN PUBLIC KEY-----\n%s-----END PUBLIC KEY-----\n",
-			       (char *)pem.data);
+	gnutls_pubkey_deinit(public_key);
+	return text;
 }
 
 static bool member_is(const json_t *object, const char *name, const char *value, bool if_absent)

@@ -1,4 +1,4 @@
-/* log/auth/auth_jwt.h: issuing and checking JSON Web Tokens, with libjwt and GnuTLS. Only controllers link this.
+/* log/auth/auth_jwt.h: issuing and checking JSON Web Tokens, with libsodium and GnuTLS. Only controllers link this.
  *
  * Three kinds of key are trusted:
  *   the cluster's own, derived from its secret   HS256; the claim "uid" names the user

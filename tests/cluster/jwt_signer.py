@@ -1,4 +1,4 @@
-"""JSON Web Tokens (RFC 7519) made without libjwt, as a portal or an identity provider makes them."""
+"""JSON Web Tokens (RFC 7519) made without Muster's code, as a portal or an identity provider makes them."""
 import base64
 import hmac
 import json

@@ -24,7 +24,7 @@ FILES = {
     "muster-web": "usr/sbin/muster-web usr/share/man/man8/muster-web.8.gz lib/systemd/system/muster-web.service "
                   "usr/share/muster/web/index.html",
 }
-LIBRARIES = {"muster-client": [], "muster-controller": ["libjwt", "libnng", "librocksdb"], "muster-node": ["libnng"],
+LIBRARIES = {"muster-client": [], "muster-controller": ["libnng", "librocksdb"], "muster-node": ["libnng"],
              "muster-web": ["libnng"]}
 SLURM_PACKAGES = {"muster-client": "slurm-client", "muster-controller": "slurmctld", "muster-node": "slurmd"}
 

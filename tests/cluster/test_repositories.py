@@ -177,7 +177,7 @@ def test_dnf_repository(t):
     check("Nothing to do" in host.run("dnf install -y slurm slurm-slurmd", timeout=300).ok().out, "Slurm's names are not provided")
     host.run("sinfo -V && slurmd -C && test -d /usr/lib64/muster").ok()
     bundled = re.findall(r"^bundled\((\S+)\) = \d[\w.]*$", host.run("rpm -q --provides muster-client").ok().out, re.M)
-    equal({"openssl", "gnutls", "mbedtls", "rocksdb", "raft", "glibc"} - set(bundled), set(), "bundled libraries that are not declared")
+    equal({"gnutls", "mbedtls", "rocksdb", "raft", "glibc"} - set(bundled), set(), "bundled libraries that are not declared")
 
 
 @test(**FULL)

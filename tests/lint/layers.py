@@ -53,7 +53,7 @@ LAYERS = {
     "log/os": "proto/base <uv.h>",
     "log/program": "proto/base log/os",
     "log/net": "proto/base log/os <sodium> <nng/> <microhttpd.h>",
-    "log/auth": "proto/base log/* <sodium> <munge.h> <jwt.h> <jansson.h>",
+    "log/auth": "proto/base log/* <sodium> <munge.h> <jansson.h>",
     "log/client": "proto/* log/*",
     "log/broadcast": "proto/* log/os log/net <lz4.h>",
     "log/spank/slurm": "",
@@ -116,7 +116,7 @@ LAYERS = {
     "cli/web": COMMAND + "cli/* <jansson.h> <microhttpd.h>",
 }
 ORDER = list(LAYERS)
-LIBRARIES = ("uv.h", "raft", "nng/", "sodium", "munge.h", "rocksdb/", "hwloc", "zstd.h", "jansson.h", "jwt.h", "microhttpd.h", "pmix",
+LIBRARIES = ("uv.h", "raft", "nng/", "sodium", "munge.h", "rocksdb/", "hwloc", "zstd.h", "jansson.h", "microhttpd.h", "pmix",
              "yaml.h", "lz4.h", "systemd/", "criterion/")
 
 # The scheduler and proto/ see a subset of the C library without I/O. The first matching prefix applies.

@@ -302,7 +302,7 @@ PROGRAMS = {
     "muster-shepherd": ["librocksdb", "libraft", "libnng", "libhwloc", "libuv", "libmunge"],
     "muster-agent": ["librocksdb", "libraft", "libjwt"],
     "muster-web": ["librocksdb", "libraft", "libjwt"],
-    "musterd": ["liblua", "libhwloc"],
+    "musterd": ["liblua", "libhwloc", "libjwt", "libcrypto"],
 }
 
 
