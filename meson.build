@@ -3,7 +3,7 @@ project('muster', 'c',
   version: '0.6.0',
   license: 'Apache-2.0',
   meson_version: '>=1.0',
-  default_options: ['c_std=gnu11', 'warning_level=2', 'b_ndebug=false', 'buildtype=debugoptimized', 'werror=false'])
+  default_options: ['c_std=gnu11', 'warning_level=2', 'b_ndebug=false', 'b_pie=true', 'buildtype=debugoptimized', 'werror=false'])
 
 add_project_arguments('-D_GNU_SOURCE', '-Wstrict-prototypes', '-Wmissing-prototypes', '-Wshadow',
   '-Wno-unused-parameter', '-Wvla', '-Werror=implicit-function-declaration', '-fno-strict-aliasing',
@@ -11,6 +11,15 @@ add_project_arguments('-D_GNU_SOURCE', '-Wstrict-prototypes', '-Wmissing-prototy
 
 # The static libraries are position-independent. Without this, gcc inlines none of their global functions.
 add_project_arguments('-fno-semantic-interposition', language: 'c')
+
+# Hardening of every build, together with b_pie above. tests/lint/hardening.py reads it from the programs.
+add_project_arguments('-fstack-protector-strong', '-fstack-clash-protection', language: 'c')
+add_project_link_arguments('-Wl,-z,relro,-z,now,-z,noexecstack', language: 'c')
+# glibc's checked functions need optimization, and would hide their calls from the sanitizers.
+is_fortified = get_option('optimization') != '0' and get_option('b_sanitize') == 'none'
+if is_fortified
+  add_project_arguments('-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=2', language: 'c')
+endif
 
 cc = meson.get_compiler('c')
 # Debian 13's gcc 14.2 at -O2 inverts the condition of `r == 0 || r == 25 ? r : 14` when it uses the bt instruction.

@@ -30,10 +30,10 @@ stepd_src = files(
   'stepd/shepherd_spawn.c', 'stepd/shepherd_status.c', 'stepd/shepherd_task.c', 'stepd/shepherd_usage.c',
   'stepd/shepherd_user.c', 'stepd/shepherd_watch.c',
 )
-# One shepherd for each running step: static and not relocatable where no sanitizer forbids it, so that it stays under 2 MiB.
+# One shepherd for each running step: static where no sanitizer forbids it, so that it stays under 2 MiB.
 shepherd_static = get_option('b_sanitize') == 'none'
 # log/net/stream.c can look hosts up, which a shepherd never does; the linker would warn of it in a static program.
-shepherd_link = shepherd_static ? ['-static', '-no-pie'] + cc.get_supported_link_arguments('-Wl,--no-warnings') : []
+shepherd_link = shepherd_static ? ['-static-pie'] + cc.get_supported_link_arguments('-Wl,--no-warnings') : []
 # It is made from sources because libraries would bring the shared protobuf-c along.
 shepherd_exe = executable('muster-shepherd', 'stepd/shepherd_main.c', stepd_src,
   files(
@@ -50,9 +50,9 @@ shepherd_exe = executable('muster-shepherd', 'stepd/shepherd_main.c', stepd_src,
   ),
   pb_src, exec_pb, gpu_pb, link_with: base_lib,
   dependencies: [dependency('libprotobuf-c', static: shepherd_static), dependency('libsodium', static: shepherd_static)],
-  c_args: ['-Wno-missing-prototypes', '-ffunction-sections'] + (shepherd_static ? ['-fno-pie'] : []),
+  c_args: ['-Wno-missing-prototypes', '-ffunction-sections', '-fPIE'],
   link_args: ['-Wl,--gc-sections'] + shepherd_link,
-  pie: false, include_directories: root_inc, install: true, install_dir: get_option('libexecdir') / 'muster')
+  pie: not shepherd_static, include_directories: root_inc, install: true, install_dir: get_option('libexecdir') / 'muster')
 
 # The step daemon again, linked dynamically so that it can load SPANK plugins.
 spank_exe = executable('muster-spank', 'spank/job_items.c', 'spank/main.c', 'spank/step.c', 'spank/worker.c', stepd_src,

@@ -37,9 +37,8 @@ def run(*command: object, cwd: pathlib.Path | None = None) -> None:
 
 def compile_programs(arch: str, optimization: str) -> None:
     """The programs keep their symbols, for backtraces."""
-    options = ["--prefix=/usr", "--sysconfdir=/etc", "--buildtype=plain", "-Dportable=true", "-Dtests=disabled", "-Db_pie=true",
-               "-Dpam_module_dir=lib64/security", "-Dc_link_args=-Wl,-z,relro,-z,now",
-               f"-Dc_args=-O{optimization} -pipe -fstack-protector-strong -fstack-clash-protection -D_FORTIFY_SOURCE=2"]
+    options = ["--prefix=/usr", "--sysconfdir=/etc", "--buildtype=plain", "-Dportable=true", "-Dtests=disabled",
+               "-Dpam_module_dir=lib64/security", f"-Dc_args=-O{optimization} -pipe"]
     if arch != platform.machine():
         pathlib.Path("cross.ini").write_text(CROSS_FILE.format(arch))
         options.append("--cross-file=cross.ini")
