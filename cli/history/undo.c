@@ -174,7 +174,7 @@ static void node_reason(struct undo *u, const Mu__NodeUpdate *did, const Mu__Nod
 		take_reason(was, back);
 		undo_list(text, mu_arena_printf(&u->c->arena, "Reason: %s -> %s", is->reason, was->reason));
 	} else if (!back->state) {
-		UNDO_CANNOT(u, "the reason of node %s is cleared only by scontrol update State=RESUME", is->name);
+		UNDO_CANNOT(u, "the reason of node %s is cleared only by scontrol update NodeName=%s State=RESUME", is->name, is->name);
 	}
 }
 

@@ -83,7 +83,8 @@ static void print_suspension(const Mu__WhyRow *why, bool by_person, struct mu_bu
 	char until[32];
 
 	if (by_person) {
-		mu_buf_str(out, ", and goes on after scontrol resume");
+		mu_buf_str(out, ", and goes on after scontrol resume ");
+		cli_job_name(why->job, out);
 		return;
 	}
 	if (!why->job->preempted_by) {
@@ -210,6 +211,7 @@ static void put_limit(struct mu_json *j, const Mu__WaitLimit *l)
 static void put_obstacle(struct mu_json *j, const Mu__WaitRow *wait, const Mu__Obstacle *o)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf remedy = {0};
 
 	mu_why_obstacle(wait, o, &cli_zone, &text);
 	json_object(j, NULL);
@@ -217,7 +219,7 @@ static void put_obstacle(struct mu_json *j, const Mu__WaitRow *wait, const Mu__O
 	json_text(j, "reason", mu_job_reason_word(o->reason));
 	json_bool(j, "never", o->never);
 	json_text(j, "text", (char *)text.data);
-	why_put_text(j, "remedy", mu_why_remedy(wait, o));
+	why_put_text(j, "remedy", mu_why_remedy(wait, o, &remedy) ? (const char *)remedy.data : NULL);
 	json_bool(j, "remedy_is_certain", mu_why_has_certain_remedy(wait, o));
 	why_put_text(j, "partition", o->partition);
 	why_put_number(j, "component", o->has_component, o->component);

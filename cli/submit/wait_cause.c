@@ -12,12 +12,12 @@
 static void say_cause(struct cli *c, const Mu__WhyRow *why)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
-	const char *remedy = mu_why_certain_remedy(why->wait);
+	MU_CLEANUP(mu_buf_free) struct mu_buf remedy = {0};
 
 	why_summary(why->job, why->wait, &text);
 	cli_say(c, "%s", (const char *)text.data);
-	if (remedy)
-		cli_say(c, "What helps: %s", remedy);
+	if (mu_why_certain_remedy(why->wait, &remedy))
+		cli_say(c, "What helps: %s", (const char *)remedy.data);
 }
 
 void cli_say_wait_cause(struct cli *c, const Mu__JobRow *job, uint32_t *told_reason)

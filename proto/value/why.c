@@ -108,11 +108,13 @@ static void print_obstacle_head(const Mu__WaitRow *w, const Mu__Obstacle *o, boo
 static void print_obstacle_details(const Mu__WaitRow *w, const Mu__Obstacle *o, size_t most, const struct mu_zone *zone,
 				   struct mu_buf *out)
 {
+	MU_CLEANUP(mu_buf_free) struct mu_buf remedy = {0};
+
 	why_print_nodes(o, most, zone, out);
 	if (!o->item)
 		why_print_jobs(o, most, zone, out);
-	if (mu_why_remedy(w, o))
-		mu_buf_printf(out, "      What helps: %s\n", mu_why_remedy(w, o));
+	if (mu_why_remedy(w, o, &remedy))
+		mu_buf_printf(out, "      What helps: %s\n", (const char *)remedy.data);
 }
 
 static bool names_component(const Mu__Obstacle *o)
@@ -709,25 +711,27 @@ static bool borrowing_helps(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	return o->reason == REASON_AccountQuota;
 }
 
-const char *mu_why_certain_remedy(const Mu__WaitRow *w)
+bool mu_why_certain_remedy(const Mu__WaitRow *w, struct mu_buf *out)
 {
 	Mu__Obstacle only = mu_why_only_obstacle(w);
 	const Mu__Obstacle *o = cause_of(w, &only);
 
 	bool is_worth_telling = w->never || borrowing_helps(w, o) || mu_why_has_certain_remedy(w, o);
 
-	return is_worth_telling ? mu_why_remedy(w, o) : NULL;
+	return is_worth_telling && mu_why_remedy(w, o, out);
 }
 
 static void print_cause_details(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
 {
+	MU_CLEANUP(mu_buf_free) struct mu_buf remedy = {0};
+
 	why_print_nodes(o, BRIEF_ITEMS, zone, out);
 	if (!o->item)
 		why_print_jobs(o, BRIEF_ITEMS, zone, out);
 	if (o->kind == KIND(RESOURCES) && o->name && o->nodes_free && !w->blocks && !block_holder(o))
 		mu_buf_printf(out, "The rules of %s limit which free resources it can get.\n", o->name);
-	if (mu_why_certain_remedy(w))
-		mu_buf_printf(out, "What helps: %s\n", mu_why_certain_remedy(w));
+	if (mu_why_certain_remedy(w, &remedy))
+		mu_buf_printf(out, "What helps: %s\n", (const char *)remedy.data);
 }
 
 static void print_further_head(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_buf *out)

@@ -26,8 +26,8 @@ void mu_why_summary(const Mu__WaitRow *wait, const struct mu_zone *zone, struct 
 /* True if mu_why_remedy removes O for certain, and O decides the start. Whether a smaller request gets past other jobs
  * takes a trial. */
 bool mu_why_has_certain_remedy(const Mu__WaitRow *wait, const Mu__Obstacle *o);
-/* The remedy for the main cause, if that is certain, is to borrow, or waiting is of no use; else NULL. */
-const char *mu_why_certain_remedy(const Mu__WaitRow *wait);
+/* Appends the remedy for the main cause, if that is certain, is to borrow, or waiting is of no use; else returns false. */
+bool mu_why_certain_remedy(const Mu__WaitRow *wait, struct mu_buf *out);
 /* True if the start is neither planned nor the result of a simulation of the whole queue. */
 bool mu_why_is_estimate(const Mu__WaitRow *wait);
 /* Appends the sentence about the responsive policy's term; nothing if FACTORS is NULL or has none. */

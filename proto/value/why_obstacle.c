@@ -510,7 +510,11 @@ static const char *arrangement_remedy(const Mu__WaitRow *w)
 	return "A new submission with --segment, which lets the job span blocks, or fewer nodes.";
 }
 
-const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
+#define OR_NO_DEPENDENCY ", or removal of the dependency (scontrol update JobId={job} Dependency=)."
+#define OR_NO_RESERVATION ", another reservation, or none (scontrol update JobId={job} ReservationName=)."
+
+/* The text has the variables of why.def. NULL if nothing is known. */
+static const char *remedy_template(const Mu__WaitRow *w, const Mu__Obstacle *o)
 {
 	bool ends_in_time = o->from_usec > w->now_usec;
 	switch (o->kind) {
@@ -528,19 +532,14 @@ const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 		if (o->never)
 			return mu_why_help(REASON_DependencyNeverSatisfied);
 		if (o->root_never)
-			return "A change of that job's request or of the configuration, or scontrol "
-			       "update Dependency= to remove the dependency.";
+			return "A change of that job's request or of the configuration" OR_NO_DEPENDENCY;
 		if (o->root && o->root->state == JOB_PENDING && o->root->reason == REASON_JobHeldAdmin)
-			return "scontrol release of the held job by an operator or administrator, or "
-			       "scontrol "
-			       "update Dependency= to remove the dependency.";
+			return "scontrol release {root} by an operator or administrator" OR_NO_DEPENDENCY;
 		if (o->root && o->root->state == JOB_PENDING && is_hold(o->root->reason))
-			return "scontrol release of the held job by its owner, or scontrol update "
-			       "Dependency= "
-			       "to remove the dependency.";
+			return "scontrol release {root} by its owner" OR_NO_DEPENDENCY;
 		return mu_why_help(o->reason);
 	case KIND(SWITCHES):
-		return "The end of that wait, or scontrol update Switches= with more switches.";
+		return "The end of that wait, more switches, or any number (scontrol update JobId={job} Switches=0).";
 	case KIND(KEPT_NODES):
 		if (o->for_quota)
 			return mu_why_help(o->reason);
@@ -566,15 +565,50 @@ const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	case KIND(OWN_RESERVATION):
 		if (o->resource)
 			return "A smaller request, or a larger reservation.";
-		return o->never
-			   ? "A shorter time limit, or scontrol update ReservationName= to change or clear "
-			     "it."
-			   : "The start of the reservation, or scontrol update ReservationName= to clear it.";
+		return o->never ? "A shorter time limit" OR_NO_RESERVATION
+				: "The start of the reservation" OR_NO_RESERVATION;
 	case KIND(LICENSES):
 		return o->never ? "A request for fewer licenses." : mu_why_help(o->reason);
 	default:
 		return mu_why_help(o->reason);
 	}
+}
+
+/* The job to change: W's own, or the component of its heterogeneous job that has the obstacle. */
+static void print_obstructed_job(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_buf *out)
+{
+	if (o->has_component && o->component < w->n_component)
+		why_print_id(w->component[o->component], out);
+	else
+		mu_buf_printf(out, "%u", w->job);
+}
+
+static bool skip_prefix(const char **text, const char *prefix)
+{
+	if (strncmp(*text, prefix, strlen(prefix)) != 0)
+		return false;
+	*text += strlen(prefix);
+	return true;
+}
+
+bool mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_buf *out)
+{
+	const char *text = remedy_template(w, o);
+	const char *partition = o->partition ? o->partition : w->partition;
+
+	if (!text)
+		return false;
+	while (*text) {
+		if (skip_prefix(&text, "{job}"))
+			print_obstructed_job(w, o, out);
+		else if (o->root && skip_prefix(&text, "{root}"))
+			mu_buf_printf(out, "%u", o->root->job);
+		else if (partition && skip_prefix(&text, "{partition}"))
+			mu_buf_str(out, partition);
+		else
+			mu_buf_printf(out, "%c", *text++);
+	}
+	return true;
 }
 
 Mu__Obstacle mu_why_only_obstacle(const Mu__WaitRow *w)

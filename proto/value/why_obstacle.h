@@ -9,15 +9,15 @@
 #include "proto/value/units.h"
 
 /* What a reason of states.def means, and what would let the job start sooner; NULL for one that has no row in
- * why.def and is no limit. */
+ * why.def and is no limit. The help has the variables of why.def. */
 const char *mu_why_meaning(uint32_t reason);
 const char *mu_why_help(uint32_t reason);
 
 /* Appends the sentence about one obstacle of WAIT, without a line end. */
 void mu_why_obstacle(const Mu__WaitRow *wait, const Mu__Obstacle *obstacle, const struct mu_zone *zone,
 		     struct mu_buf *out);
-/* What would remove it; static, and NULL if nothing is known. */
-const char *mu_why_remedy(const Mu__WaitRow *wait, const Mu__Obstacle *obstacle);
+/* Appends what would remove it, without a line end. Returns false if nothing is known. */
+bool mu_why_remedy(const Mu__WaitRow *wait, const Mu__Obstacle *obstacle, struct mu_buf *out);
 /* The obstacle behind WAIT's reason, for controllers of release 0.1.0, which list none. It borrows from WAIT. */
 Mu__Obstacle mu_why_only_obstacle(const Mu__WaitRow *wait);
 /* True if a person asked for the change of MOMENT, and not a node or the scheduler. */

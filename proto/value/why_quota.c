@@ -137,9 +137,8 @@ void why_print_quota_obstacle(const Mu__Obstacle *o, struct mu_buf *out)
 const char *why_quota_remedy(const Mu__Obstacle *o)
 {
 	if (o->reason == REASON_AccountQuota && (!o->job_count || (o->n_quota && o->quota[0]->too_large)))
-		return "--borrow=yes or scontrol update Borrow=yes, with which the job can be preempted, or "
-		       "a request that "
-		       "fits the quota.";
+		return "--borrow=yes or scontrol update JobId={job} Borrow=yes, with which the job can be "
+		       "preempted, or a request that fits the quota.";
 	if (o->reason == REASON_AccountBorrowLimit && !o->job_count)
 		return "A smaller request, or a higher QuotaTRES or BorrowTRES.";
 	return NULL;

@@ -196,8 +196,12 @@ static int admit_partition(const struct sch_state *st, Mu__Event *e, struct mu_e
 /* A node in service gives out all of its devices. */
 static int check_faults(const struct sch_state *st, const struct sch_node *n, struct mu_err *err)
 {
-	const char *remedy = sch__since(st, SCH_LEVEL_GPU_OVERRIDES) ? "scontrol update State=RESUME by hand"
-								     : "systemctl reload muster-agent on the node";
+	MU_CLEANUP(mu_buf_free) struct mu_buf remedy = {0};
+
+	if (n && sch__since(st, SCH_LEVEL_GPU_OVERRIDES))
+		mu_buf_printf(&remedy, "scontrol update NodeName=%s State=RESUME by hand", n->row->name);
+	else
+		mu_buf_str(&remedy, "systemctl reload muster-agent on the node");
 	for (size_t g = 0; n && g < n->row->n_gres; g++) {
 		const Mu__GresHave *have = n->row->gres[g];
 		for (uint32_t u = 0; u < have->n_unit; u++)
@@ -206,7 +210,7 @@ static int check_faults(const struct sch_state *st, const struct sch_node *n, st
 					       "%s %u of node %s is at fault (%s): reset or replace it once its jobs "
 					       "have ended, then run %s",
 					       have->name, have->first_index + u, n->row->name,
-					       have->unit[u]->fault, remedy);
+					       have->unit[u]->fault, (const char *)remedy.data);
 	}
 	return 0;
 }

@@ -54,6 +54,38 @@ def test_advice_for_ineligible_jobs(t):
 
 
 @test(prolog=False)
+def test_remedies_as_printed(t):
+    """The first command after "What helps:" is all that the job needs."""
+    c = t.cluster(controllers=1, nodes=1, cpus=4)
+
+    def submit(options, script="true"):
+        return c.sbatch("--mem=10", "-t5", "--wrap", script, *options.split(), user=USER)
+
+    def follow_advice(job, user=USER):
+        said = c.run("muster", "why", job, "--verbose", user=USER).ok().out
+        advice = re.search(r"What helps: .*?(scontrol (release \S+|update( \w+=[^ ,)]*)+))", said)
+        check(advice, "no command is advised: %s", said)
+        c.run(*advice[1].split(), user=user).ok()
+
+    def wait_until_gone(job):
+        wait_until("the end of job %s" % job, 60, lambda: not c.run("squeue", "-hj", job).out)
+    c.run("scontrol", "create", "PartitionName=closed", "Nodes=n1", "State=DOWN").ok()
+    c.run("scontrol", "create", "ReservationName=later", "StartTime=now+1day", "Duration=10", "Nodes=n1", "Users=" + USER).ok()
+    late, failed = submit("--begin=now+1hour"), submit("", "false")
+    c.wait_ended(failed)
+    for options in ("--begin=now+1hour", "--begin=now+1hour -a1-2", "-H", "-dafterok:%d" % late, "-dafterok:%d" % failed,
+                    "-dafterok:%d" % submit("-H"), "--reservation=later", "-pclosed", "-n1 : --mem=10 -t5 --reservation=later"):
+        job = submit(options)
+        follow_advice(job, "root" if options == "-pclosed" else USER)
+        wait_until_gone(job)
+    array = submit("-a1-2%1", "[ $SLURM_ARRAY_TASK_ID = 2 ] || sleep 300")
+    wait_until("the array's limit", 60, lambda: "JobArrayTaskLimit" in c.run("squeue", "-hj", array, "-o%r").out)
+    follow_advice("%d_2" % array)
+    wait_until_gone("%d_2" % array)
+    c.run("scancel", late, array).ok()
+
+
+@test(prolog=False)
 def test_why_task_and_root(t):
     c = with_roles(t, controllers=1, nodes=1, cpus=4, settings={"KillWait": "1"})
 
@@ -72,7 +104,7 @@ def test_why_task_and_root(t):
     c.run("scontrol", "hold", held, user=OPERATOR).ok()
     has(why(held, "--what-would-help"), "scontrol release %d (by an operator or administrator): starts at" % held)
     job = c.sbatch("-dafterok:%d" % held, "--wrap", "true", user=USER)
-    has(why(job), "afterok:%d, and job %d is held by %s." % (held, held, OPERATOR), "release of the held job by an operator")
+    has(why(job), "afterok:%d, and job %d is held by %s." % (held, held, OPERATOR), "scontrol release %d by an operator" % held)
     job = c.sbatch("-dafterok:%d?afterok:%d_1" % (held, array), "-t5", "--mem=10", "--wrap", "true", user=USER)
     has(why(job).splitlines()[0], "is expected to start", "It depends on afterok:%d_1" % array)
     c.run("scancel", "-u", USER).ok()

@@ -25,7 +25,7 @@ def test_why_names_authors(t):
     c.run("scancel", job, wide).ok()
     check(re.search(r"It was cancelled at \S+ by root\.", why(job)), "the canceller is missing: %s", why(job))
     c.run("scontrol", "suspend", running).ok()
-    has(why(running), "It was suspended at ", " by root, and goes on after scontrol resume.")
+    has(why(running), "It was suspended at ", " by root, and goes on after scontrol resume %d." % running)
     c.run("scancel", running).ok()
     array = c.sbatch("-a0-2", "--wrap", "test $SLURM_ARRAY_TASK_ID != 1", user=USER)
     wait_until("an empty queue", 60, lambda: not c.run("squeue", "-h").ok().out)
