@@ -844,12 +844,26 @@ static const struct cli_column acct_columns[] = {
 };
 const struct cli_columns cli_acct_columns = {acct_columns, sizeof acct_columns / sizeof *acct_columns};
 
-static int by_column_name(const void *a, const void *b)
+/* Slurm 24.11's columns have rank 0, and are sorted by name. The others follow in this order. Append a new column here,
+ * so that all earlier ones keep their positions and abbreviations. */
+static size_t column_rank(const struct cli_column *column)
+{
+	static const char *const added[] = {"IdleGpus",	     "Exclusive",      "OriginalSLUID",
+					    "OverSubscribe", "ReqReservation", "SegmentSize"};
+
+	for (size_t i = 0; i < sizeof added / sizeof *added; i++)
+		if (strcmp(column->name, added[i]) == 0)
+			return i + 1;
+	return 0;
+}
+
+static int by_rank_and_name(const void *a, const void *b)
 {
 	const struct cli_column *x = a, *y = b;
+	size_t x_rank = column_rank(x), y_rank = column_rank(y);
 
-	if ((x->flags & COL_LAST) != (y->flags & COL_LAST))
-		return x->flags & COL_LAST ? 1 : -1;
+	if (x_rank != y_rank)
+		return x_rank < y_rank ? -1 : 1;
 	return strcasecmp(x->name, y->name);
 }
 
@@ -857,6 +871,6 @@ struct cli_columns cli_acct_columns_sorted(struct mu_arena *arena)
 {
 	struct cli_column *sorted = mu_arena_dup(arena, acct_columns, sizeof acct_columns);
 
-	qsort(sorted, cli_acct_columns.count, sizeof *sorted, by_column_name);
+	qsort(sorted, cli_acct_columns.count, sizeof *sorted, by_rank_and_name);
 	return (struct cli_columns){sorted, cli_acct_columns.count};
 }

@@ -26,7 +26,7 @@ bool cli_job_field_print(enum cli_job_field field, const struct cli_cell *cell, 
 /* The RECORD members of JOB for sacct's JSON, without an enclosing object. */
 void cli_model_record_fields(struct mu_json *j, const struct cli *c, const Mu__JobRow *job);
 
-/* sacct's columns, which include those of the table, by name. The copy is in ARENA. */
+/* sacct's columns, which include those of the table, in the order of -o ALL. The copy is in ARENA. */
 struct cli_columns cli_acct_columns_sorted(struct mu_arena *arena);
 
 /* The fields of JobRow from which COLUMN, one of cli_job_columns, is printed and sorted: "qos spec.name". NULL if it

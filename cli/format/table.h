@@ -23,7 +23,6 @@ enum cli_column_flags {
 	COL_EXACT = 2,	 /* the same with -e only */
 	COL_LEFT = 4,	 /* accounting: aligned to the left */
 	COL_FORECAST = 8, /* squeue: needs cli/history/forecast.h; "all" leaves it out */
-	COL_LAST = 32,	  /* sacct: listed after the others, which keep their positions and abbreviations */
 	COL_OLD = 16	  /* only accepted for old scripts; "%all" leaves it out */
 };
 struct cli_column {
