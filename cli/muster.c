@@ -354,11 +354,12 @@ static int config_diff(struct cli *c, const Mu__ConfigRow *held, bool json)
 	ProtobufCBinaryData active_hash = held->config->source_hash;
 	bool is_same_file = active_hash.len == mine->source_hash.len &&
 			    memcmp(active_hash.data, mine->source_hash.data, active_hash.len) == 0;
-	/* An earlier release stored less of the same file. That is no difference until the rest can act. */
-	if (is_same_file && cli_predates(c, MU_LEVEL))
-		mine = held->config;
-	if (cli_predates(c, SCH_LEVEL_EXTRA_KEYS))
+	/* Releases up to 0.5.0 stored less of the same file. That is no difference until the rest can act. */
+	if (cli_predates(c, SCH_LEVEL_EXTRA_KEYS)) {
+		if (is_same_file)
+			mine = held->config;
 		mine->extra = NULL;
+	}
 	b = sorted_lines(c, mu_conf_fold(mine, &c->arena), &nb);
 	struct mu_json *j = json ? cli_model_list(c, "differences") : NULL;
 	while (i < na || k < nb) {

@@ -68,6 +68,26 @@ def shown_setting(c, key):
 
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_adoption_from_0_6(t):
+    """The stored keys stay, whatever the file says, and sacct has Slurm's order of columns before the adoption."""
+    def job_id_column():
+        return c.run("sacct", "-P", "-o", "ALL").ok().out.split("|").index("JobID") + 1
+
+    c, new = start_release(t, "0.6.0", gpus=0, settings={"PrologTimeout": "70"})
+    equal(job_id_column(), 36, "the position of JobID in 0.6.0")
+    install(c, new)
+    c.wait_registered()
+    equal((level_of(c, "c1"), job_id_column()), (7, 35), "the feature version and the position of JobID after the upgrade")
+    c.run("muster", "config", "diff").ok()
+    equal(plan_of(c)["release"], "0.6.0", "the release that the plan starts from")
+    check("Time limits" not in topics(c), "the plan lists a change of 0.6.0")
+    local.write(c.dir + "/muster.conf", c.read("../muster.conf").replace("PrologTimeout=70", "PrologTimeout=5"))
+    adopt(c)
+    equal(shown_setting(c, "PrologTimeout"), ["70"], "the key after the adoption")
+    equal(output_of(c, script="#!/bin/sh\necho ran\n"), "ran\n", "the output of a job after the adoption")
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_adoption_from_0_5(t):
     """Release 0.5.0 neither honored nor stored PrologTimeout. The key needs no reconfiguration, and an old scontrol keeps it."""
     prolog = os.path.join(t.dir, "prolog")

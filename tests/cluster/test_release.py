@@ -160,7 +160,8 @@ def check_fixture(t, version):
     c.start("c1")
     c.leader(60)
     check_answers(c, expected["answers"], "from the stored state")
-    c.wait_logged("c1", "Job records restored from the log")
+    if level_of(c, "c1") < 7:  # Releases up to 0.5.0 could drop records.
+        c.wait_logged("c1", "Job records restored from the log")
     check("-> COMPLETED (final)" in c.run("muster", "events").ok().out, "the stored events lack the ends of jobs")
     c.start("n1")
     # The node has a new boot id, so a job that started before the registration would be requeued.
@@ -195,6 +196,11 @@ def test_release_upgrade_0_5(t):
     check_upgrade(t, "0.5.0")
 
 
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_release_upgrade_0_6(t):
+    check_upgrade(t, "0.6.0")
+
+
 @test(seconds=240)
 def test_release_fixture(t):
     check_fixture(t, "0.1.0")
@@ -218,3 +224,8 @@ def test_release_fixture_0_4(t):
 @test(seconds=240, prolog=False)
 def test_release_fixture_0_5(t):
     check_fixture(t, "0.5.0")
+
+
+@test(seconds=240, prolog=False)
+def test_release_fixture_0_6(t):
+    check_fixture(t, "0.6.0")

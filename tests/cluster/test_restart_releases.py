@@ -134,6 +134,11 @@ def test_interactive_upgrade_0_5(t):
     check_upgrade(t, "0.5.0")
 
 
+@test(sizes="ci full", build="plain", seconds=600, prolog=False)
+def test_interactive_upgrade_0_6(t):
+    check_upgrade(t, "0.6.0")
+
+
 @test(sizes="full", build="plain", seconds=600, prolog=False)
 def test_interactive_going_back_0_3(t):
     check_going_back(t, "0.3.0")
@@ -147,6 +152,11 @@ def test_interactive_going_back_0_4(t):
 @test(sizes="ci full", build="plain", seconds=600, prolog=False)
 def test_interactive_going_back_0_5(t):
     check_going_back(t, "0.5.0")
+
+
+@test(sizes="ci full", build="plain", seconds=600, prolog=False)
+def test_interactive_going_back_0_6(t):
+    check_going_back(t, "0.6.0")
 
 
 @test(sizes="ci full", build="plain", seconds=600, prolog=False)

@@ -40,7 +40,7 @@ def check_not_adopted(c, level):
 def check_rollback(t, version, controllers):
     if not release_build.available():
         raise Skip("the released commit is not in the git history")
-    settings = {**release_data.SETTINGS, "PrologTimeout": "600", "FastSchedule": "1"}  # The releases did not store these two.
+    settings = {**release_data.SETTINGS, "PrologTimeout": "600", "FastSchedule": "1"}  # Releases up to 0.5.0 did not store these.
     c = t.cluster(controllers=controllers, cpus=8, gpus=0, settings=settings, start=False)
     new, old = c.c["build"], release_build.build(version)
     c.c["build"] = old
@@ -97,6 +97,11 @@ def check_rollback(t, version, controllers):
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_rollback(t):
     check_rollback(t, release_build.PREVIOUS, 3)
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_rollback_0_5(t):
+    check_rollback(t, "0.5.0", 3)
 
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)

@@ -4,7 +4,7 @@ image: ""
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# If this is the chart's version, such as 0.6.0, helm upgrade ends with muster adopt --apply. Until then, an upgraded cluster keeps
+# If this is the chart's version, such as 0.7.0, helm upgrade ends with muster adopt --apply. Until then, an upgraded cluster keeps
 # its old behavior and can go back.
 adopt: ""
 
