@@ -39,7 +39,7 @@ class Xvfb:
         subprocess.run(["xauth", "-f", self.authority, "add", "unix:7", ".", self.cookie], check=True)
         os.chmod(self.authority, 0o644)
         server = subprocess.Popen([*enter, "Xvfb", ":7", "-screen", "0", SIZE + "x8", "-auth", self.authority, "-listen", "tcp",
-                                   "-noreset", "-extension", "GLX", "-displayfd", "1"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+                                   "-noreset", "-extension", "GLX", "-displayfd", "1"], stdout=subprocess.PIPE)
         t.after.append(lambda: (server.terminate(), server.communicate()))
         equal(server.stdout.readline(), b"7\n", "the display of Xvfb")
 

@@ -19,7 +19,8 @@ MS_BIND, MS_REC, MS_PRIVATE = 0x1000, 0x4000, 0x40000
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
 # Directories that are replaced by empty ones, and their modes.
 PRIVATE = {"/tmp": "1777", "/var/tmp": "1777", "/dev/shm": "1777", "/run": "755",
-           "/etc/slurm": "755", "/etc/muster": "755", "/usr/local/etc/muster": "755"}
+           "/etc/slurm": "755", "/etc/muster": "755", "/usr/local/etc/muster": "755",
+           "/var/lib/xkb": "755"}  # X servers with the same display number would delete each other's keymap there.
 # Open MPI ignores the loopback interface, so there is a second one. It leads nowhere.
 NETWORK = """link set lo up
 link add eth0 type veth peer name eth1
