@@ -17,7 +17,20 @@ site_checks = files(
 )
 scenario = executable('scenario', site_checks, 'runner/main.c', 'runner/agents.c', 'runner/answer_statements.c', 'runner/answers.c', 'runner/event_words.c', 'runner/labels.c', 'runner/scenario.c', 'runner/spec_words.c', 'runner/account_words.c', 'runner/resv_words.c', 'runner/dynamic_words.c', 'runner/enroll_words.c', 'runner/failure_words.c', 'runner/faults.c', 'runner/import_words.c', 'runner/power_words.c', 'runner/quota_words.c', 'runner/node_devices.c', 'runner/recurring_words.c', 'runner/looks.c', 'runner/work_words.c', 'runner/recorded.c', 'harness.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc)
 sched_scenarios = run_command('sh', '-c', 'ls ' + meson.current_source_dir() / 'scenarios' + '/*.scn', check: true).stdout().strip().split('\n')
-test('sched scenarios', scenario, args: sched_scenarios, suite: 'sched', timeout: 900)
+# These take a second or more each.
+long_scenario_names = ['blame_quick_failures', 'checkpoint_bound', 'limit_reasons', 'quota_stuck_jobs', 'slices_labels', 'slices_power',
+  'slices_quota', 'verdict_full_cluster', 'verdict_three_bad_nodes']
+short_scenarios = []
+long_scenarios = []
+foreach path : sched_scenarios
+  if import('fs').stem(path) in long_scenario_names
+    long_scenarios += path
+  else
+    short_scenarios += path
+  endif
+endforeach
+test('sched scenarios', scenario, args: short_scenarios, suite: 'sched', timeout: 900)
+test('sched scenarios, long', scenario, args: long_scenarios, suite: ['sched', 'slow'], timeout: 900)
 sched_property = executable('sched_property', 'apply/property.c', 'apply/draw_accounts.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
 test('sched property', sched_property, suite: ['sched', 'seeds'], timeout: 60)
 test('sched property power', sched_property, args: ['1000000', '45'], suite: ['sched', 'slow'], timeout: 120)
@@ -31,8 +44,11 @@ executable('bench_cycle', '../bench/cycle.c', 'harness.c', dependencies: sched_t
 sched_contract = executable('sched_contract', 'apply/contract.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
 test('sched contract', sched_contract, suite: 'sched')
 # The same promises of a build that knows the next level.
-sched_contract_next = executable('sched_contract_next', 'apply/contract.c', 'harness.c', sched_src, c_args: ['-DMU_LEVEL=MU_LEVEL_PROBE'],
-  dependencies: [base_dep, pb_dep, proto_dep], include_directories: root_inc)
+# Only the sources that name the level are compiled again. Their objects take the place of those in the library.
+level_files = run_command('env', '-C', meson.current_source_dir(), 'grep', '-rlE', 'MU_LEVEL|events[.]def', '--include=*.c', '--exclude-dir=sim',
+  '../../sched', check: true).stdout().split()
+sched_contract_next = executable('sched_contract_next', 'apply/contract.c', 'harness.c', level_files, c_args: ['-DMU_LEVEL=MU_LEVEL_PROBE'],
+  dependencies: sched_test_deps, include_directories: root_inc)
 test('sched contract next level', sched_contract_next, suite: ['sched', 'ci'])
 # Recorded streams of events fold to the same digest for ever. A folder per State level.
 sched_logs = run_command('sh', '-c', 'ls ' + meson.project_source_root() / 'tests/logs' + '/*/*.log', check: true).stdout().strip().split('\n')
