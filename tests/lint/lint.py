@@ -293,7 +293,7 @@ SCHED_SYMBOLS = {"__popcountdi2",  # the compiler's own, for processors without 
                  "memcpy", "memset", "memcmp", "memmove", "strlen", "strcmp", "strncmp", "strchr", "strrchr", "strstr", "strcasecmp",
                  "strncasecmp", "memchr", "malloc", "calloc", "realloc", "free", "qsort", "bsearch", "abort", "__assert_fail", "snprintf",
                  "vsnprintf", "__stack_chk_fail", "_GLOBAL_OFFSET_TABLE_", "strtol", "strtoul", "strtoll", "strtoull", "strnlen",
-                 "__memcpy_chk", "__snprintf_chk", "__vsnprintf_chk", "__isoc99_sscanf", "strspn", "strcspn", "strpbrk",
+                 "__memcpy_chk", "__memmove_chk", "__memset_chk", "__snprintf_chk", "__vsnprintf_chk", "__isoc99_sscanf", "strspn", "strcspn", "strpbrk",
                  "reallocarray", "strtok_r", "__ctype_b_loc", "tolower", "toupper", "__tls_get_addr_", "__divti3",
                  "__isoc23_strtol", "__isoc23_strtoul", "__isoc23_strtoll", "__isoc23_strtoull", "__isoc23_sscanf"}
 # Program: libraries that it must not load.
