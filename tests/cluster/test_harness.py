@@ -21,7 +21,7 @@ def run_tasks(tasks, allowed=()):
 
     def add_quietly(*arguments):
         with contextlib.redirect_stdout(printed):
-            add(results, *arguments)
+            return add(results, *arguments)
     results.add = add_quietly
     pool.run(tasks, results, 1)
     with contextlib.redirect_stdout(printed):

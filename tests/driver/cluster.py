@@ -13,6 +13,7 @@ from . import isolation, pool, settings
 DIRECTORY = os.path.join(settings.TOP, "tests/cluster")
 sys.path.insert(0, DIRECTORY)
 import harness  # noqa: E402
+import release_build  # noqa: E402, F401
 
 # Time for a test to take its clusters down after its time limit.
 CLEANUP_SEC = 90
@@ -68,7 +69,7 @@ def runs_with_prolog(test, size):
     return test.prolog and (size == "full" or (size == "ci" and in_prolog_files(test)))
 
 
-def task(test, seed, keep=False, full_counts=False, after=(), prolog=False):
+def task(test, seed, keep=False, full_counts=False, after=(), prolog=False, sanitized=True):
     ci_counts = full_counts and prolog
     limit_sec = test.seconds
     if full_counts:
@@ -85,7 +86,8 @@ def task(test, seed, keep=False, full_counts=False, after=(), prolog=False):
             isolation.mount("tmpfs", directory, "tmpfs")
         if prolog:
             os.environ["MUSTER_TEST_PROLOG"] = "1"
-        if prolog and not in_prolog_files(test):
+        os.environ["MUSTER_TEST_SEED"] = str(seed)
+        if not sanitized or (prolog and not in_prolog_files(test)):
             os.environ["MUSTER_BUILD_SAN"] = os.environ["MUSTER_BUILD"]
         if ci_counts:
             os.environ.update(settings.size_variables("ci"), MUSTER_TEST_SIZE="ci", MUSTER_TEST_COUNTS="ci")

@@ -52,12 +52,15 @@ class Tree:
                        env={**os.environ, **(variables or {})})
         self.tests = self.introspect("tests")
         # Other settings give other warnings.
-        self.is_strict = any(option["name"] == "optimization" and option["value"] == "2" for option in self.introspect("buildoptions"))
+        self.is_strict = self.option("optimization") == "2"
         self.targets = {target["id"]: target for target in self.introspect("targets")}
 
     def introspect(self, what):
         with open(os.path.join(self.directory, "meson-info/intro-%s.json" % what)) as f:
             return json.load(f)
+
+    def option(self, name):
+        return next(option["value"] for option in self.introspect("buildoptions") if option["name"] == name)
 
     def programs(self):
         """The IDs of what is installed, and of all other default targets that are not Meson's test programs or static libraries."""
@@ -65,16 +68,16 @@ class Tree:
         return {name for name, target in self.targets.items()
                 if target["installed"] or (target["build_by_default"] and name not in of_tests and target["type"] != "static library")}
 
-    def build_task(self, what, targets, after=(), background=True):
+    def build_task(self, targets, background):
         top = os.path.realpath(self.directory)
         files = sorted(os.path.relpath(os.path.realpath(self.targets[target]["filename"][0]), top) for target in targets)
         command = ["ninja", "--quiet", "-j", str(pool.CPUS), "build.ninja", *files]
-        return pool.Task("%s: %s" % (os.path.basename(self.directory), what), lambda _: execute(command, self.directory, {}),
-                         pool.CPUS, background, after, judge=lambda code, output: judge_build(code, output if self.is_strict else ""))
+        return pool.Task(os.path.basename(self.directory), lambda _: execute(command, self.directory, {}),
+                         pool.CPUS, background, judge=lambda code, output: judge_build(code, output if self.is_strict else ""))
 
-    def test_task(self, test, size, variables, after):
+    def test_task(self, test, size, seed, variables, after):
         # As under `meson test`, glibc fills allocated and freed memory.
-        variables = {"MALLOC_PERTURB_": str(1 + int(os.environ["MUSTER_TEST_SEED"]) % 255), **variables, **test["env"]}
+        variables = {"MALLOC_PERTURB_": str(1 + seed % 255), "MUSTER_TEST_SEED": str(seed), **variables, **test["env"]}
         limit_sec = test["timeout"] * TIMEOUT_FACTOR[size]
 
         def inside():

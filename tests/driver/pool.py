@@ -38,6 +38,7 @@ class Task:
     after: tuple = ()  # tasks that must pass first
     judge: typing.Callable = judge_exit_code  # (exit code, output) -> (verdict, number of test cases)
     verbose: bool = False  # print its output even if it passes
+    on_verdict: typing.Callable = None  # called with the verdict that counts
     last: bool = False  # it starts only when all tasks without this mark have ended
 
 
@@ -91,7 +92,9 @@ class Process:
             detail += ", kept " + self.directory
         else:
             shutil.rmtree(self.directory, ignore_errors=True)
-        results.add(self.task.name, verdict, detail, output, cases, self.task.verbose)
+        verdict = results.add(self.task.name, verdict, detail, output, cases, self.task.verbose)
+        if self.task.on_verdict:
+            self.task.on_verdict(verdict)
         return verdict == "PASS"
 
 

@@ -28,11 +28,13 @@ class Results:
         self.not_run.setdefault(reason, []).append(name)
 
     def add(self, name, verdict, detail="", output="", cases=1, verbose=False):
-        """Records PASS, FAIL or SKIP. A line `skipped: REASON` in OUTPUT is a skip even if the rest of the test passed."""
+        """Records PASS, FAIL or SKIP, and returns the verdict that counts.
+
+        A line `skipped: REASON` in OUTPUT is a skip even if the rest of the test passed."""
         lines = [line for line in output.splitlines() if line.strip()]
         reasons = SKIP_LINE.findall(output) or (lines[-1:] or ["no reason given"] if verdict == "SKIP" else [])
         for reason in reasons:
-            if any(name.removesuffix("+prolog") == test and reason.startswith(start) for test, start in self.allowed):
+            if any(name.partition("+")[0] == test and reason.startswith(start) for test, start in self.allowed):
                 self.skips.append("%s: %s" % (name, reason))
             else:
                 lines.append("this skip is not in tests/allowed-skips: " + reason)
@@ -43,10 +45,11 @@ class Results:
             self.failures.append((name, lines[-LAST_LINES:]))
         shown = ["  " + line for line in lines[-1000:]] if verbose or verdict == "FAIL" else []
         print("\n".join(shown + ["%s %s%s" % (verdict, name, detail and " (%s)" % detail)]), flush=True)
+        return verdict
 
-    def finish(self):
+    def finish(self, may_be_empty=False):
         """Prints the summary and returns the exit code. Failures are repeated, since a truncated log keeps only its end."""
-        if not self.passed and not self.failures and not self.not_run:
+        if not (self.passed or self.failures or self.not_run or may_be_empty):
             self.failures.append(("(no test ran)", []))
         for reason, names in self.not_run.items():
             print("%d skipped, because %s:" % (len(names), reason))
