@@ -1,11 +1,24 @@
 """Compares two outcomes of a queue with a planner of its own, which takes the jobs in order of priority."""
+import dataclasses
 import itertools
+import math
 import re
-import statistics
 
+import pins
 from workload import GPUS, NODES
 
 VERDICTS = ("equal", "no worse", "better", "worse")
+PINNED_SEEDS = range(520001, 520031)
+STANDARD_ERRORS = 3
+
+
+@dataclasses.dataclass
+class Comparison:
+    """A verdict on Muster. Only the difference that decided it is set, and it is negative if Muster is better."""
+    verdict: str
+    reason: str = ""
+    more_gpus: int = 0
+    later_minutes: int = 0
 
 
 def expand(hostlist):
@@ -22,6 +35,7 @@ class Outcome:
         self.victims = {job for job in queue.running if job not in self.places}
         self.lost_gpus = sum(job.nodes * job.gpus for job in self.victims)
         self.start_minutes = plan(queue, self.places)
+        self.wait_minutes = sum(self.start_minutes[job] for job in queue.waiting)
 
     def describe(self, job):
         if job in self.places:
@@ -55,7 +69,7 @@ def plan(queue, places):
 
 def mean_wait(queues, outcomes):
     """In minutes, over the waiting jobs of all queues."""
-    return statistics.mean(outcome.start_minutes[job] for queue, outcome in zip(queues, outcomes) for job in queue.waiting)
+    return sum(outcome.wait_minutes for outcome in outcomes) / sum(len(queue.waiting) for queue in queues)
 
 
 def names(jobs):
@@ -63,18 +77,44 @@ def names(jobs):
 
 
 def compare(queue, slurm, muster):
-    """A verdict on Muster, and its reason. The jobs that may preempt count first, then the victims, then the other jobs."""
+    """The jobs that may preempt count first, then the victims, then the other jobs."""
     if (slurm.started, slurm.victims) == (muster.started, muster.victims):
-        return "equal", ""
+        return Comparison("equal")
     facts = "only Slurm starts %s, only Muster %s" % (names(slurm.started - muster.started), names(muster.started - slurm.started))
     waits = [(job, slurm.start_minutes[job], muster.start_minutes[job]) for job in queue.waiting]
     job, theirs, ours = next((wait for wait in waits if wait[1] != wait[2]), (None, 0, 0))
     if slurm.lost_gpus != muster.lost_gpus and not (job and job.qos == "high"):
-        return ("better" if muster.lost_gpus < slurm.lost_gpus else "worse",
-                "the victims hold %d GPUs, Slurm's %d; %s" % (muster.lost_gpus, slurm.lost_gpus, facts))
+        reason = "the victims hold %d GPUs, Slurm's %d; %s" % (muster.lost_gpus, slurm.lost_gpus, facts)
+        more_gpus = muster.lost_gpus - slurm.lost_gpus
+        return Comparison("better" if more_gpus < 0 else "worse", reason, more_gpus=more_gpus)
     if slurm.started == muster.started:
-        return "no worse", "the same starts, and other victims with as many GPUs"
+        return Comparison("no worse", "the same starts, and other victims with as many GPUs")
     if job:
-        return ("better" if ours < theirs else "worse",
-                "the first job whose start differs is %s, at minute %d against Slurm's %d; %s" % (names([job]), ours, theirs, facts))
-    return "no worse", facts
+        reason = "the first job whose start differs is %s, at minute %d against Slurm's %d; %s" % (names([job]), ours, theirs, facts)
+        return Comparison("better" if ours < theirs else "worse", reason, later_minutes=ours - theirs)
+    return Comparison("no worse", facts)
+
+
+def judge_run(comparisons, theirs, ours):
+    """COMPARISONS are by seed. THEIRS and OURS are Slurm's and Muster's outcomes of the same queues.
+
+    Each system wins some queues by chance. So other queues than the pinned ones count only in the totals, which may then exceed
+    Slurm's by what chance explains. If a difference is as likely to have either sign, the standard error of the sum is their norm."""
+    judgement = pins.Judgement("compare-queues")
+    for seed, comparison in comparisons.items():
+        if seed in PINNED_SEEDS:
+            judgement.at_most(str(seed), "more GPUs preempted", comparison.more_gpus, 0)
+            judgement.at_most(str(seed), "minutes later", comparison.later_minutes, 0)
+    differences = {
+        "more worse queues than better ones": [{"worse": 1, "better": -1}.get(each.verdict, 0) for each in comparisons.values()],
+        "more GPUs preempted": [muster.lost_gpus - slurm.lost_gpus for slurm, muster in zip(theirs, ours)],
+        "more minutes of waiting": [muster.wait_minutes - slurm.wait_minutes for slurm, muster in zip(theirs, ours)],
+    }
+    if set(comparisons) == set(PINNED_SEEDS):
+        for figure, values in differences.items():
+            judgement.at_most("total", figure, sum(values), 0)
+        judgement.reject_unknown_pins()
+    else:
+        for figure, values in differences.items():
+            judgement.at_most("total of a sample", figure, sum(values), STANDARD_ERRORS * math.hypot(*values))
+    return judgement

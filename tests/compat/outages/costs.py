@@ -1,0 +1,22 @@
+"""Judges what the planted faults cost on Muster. Slurm's figures are the targets."""
+import pins
+
+TOTALS = ("failed", "held", "unfinished", "node_sec")
+
+
+def not_completed(figures):
+    return figures["failed"] + figures["held"] + figures["unfinished"]
+
+
+def judge(slurm, muster, has_all_cases):
+    """SLURM and MUSTER have the figures of each case, by its name."""
+    judgement = pins.Judgement("compare-faults")
+    for name in sorted(muster):
+        judgement.at_most(name, "failed", muster[name]["failed"], slurm[name]["failed"])
+        judgement.at_most(name, "not completed", not_completed(muster[name]), not_completed(slurm[name]))
+    if has_all_cases:
+        for key in TOTALS:
+            ours, theirs = (sum(side[name][key] for name in muster) for side in (muster, slurm))
+            judgement.at_most("total", key, ours, theirs)
+        judgement.reject_unknown_pins()
+    return judgement
