@@ -7,6 +7,8 @@ import statistics
 import subprocess
 
 import harness
+import machine_speed
+import pins
 import release_build
 from benchlib import BASELINE_RELEASE, commands_cpu
 
@@ -28,6 +30,7 @@ PartitionName=debug Nodes=n[1-2] MaxTime=1:00:00 PriorityTier=2
 HISTORY = "log/ctld/muster-history"
 EVOLVE = "tests/sched/bench_evolve"
 CYCLE = "tests/sched/bench_cycle"
+SUBMISSION_TARGET_MS, END_TARGET_MS, MONTH_TARGET_SEC = 2, 20, 30
 OPENB_FILES = {"--openb": "openb_node_list_gpu_node.csv", "--tasks": "openb_pod_list_default.csv"}
 BUILD = os.environ.get("MUSTER_BUILD") or str(release_build.TOP / "build")
 
@@ -74,16 +77,25 @@ def bench_decision_trace(bench):
 
 def bench_whole_cycle(bench):
     """From an event on a busy GPU cluster until all plans are current."""
-    short, full = (whole_cycles("submit", 16, pending) for pending in (50, 500))
-    bench.row("a submission, 16 nodes, 500 pending", full["ms_median"], "ms", target_at_most=2,
+    judgement = pins.Judgement("whole_cycle")
+    short = whole_cycles("submit", 16, 50)
+    full, slowness = machine_speed.around(whole_cycles, "submit", 16, 500)
+    bench.row("a submission, 16 nodes, 500 pending", full["ms_median"], "ms", target_at_most=SUBMISSION_TARGET_MS, slowness=slowness,
               entries=full["entries_median"], ratio_to_50_pending=full["ms_median"] / short["ms_median"])
+    judgement.at_most("a submission", "ms", full["ms_median"] / slowness, SUBMISSION_TARGET_MS)
+
     nodes, pending = bench.sized((128, 1000), (1024, 10000), (1024, 10000))
-    ended = whole_cycles("end", nodes, pending)
-    bench.row("a job ends, %d nodes, %d pending" % (nodes, pending), ended["ms_median"], "ms", target_at_most=20,
-              longest_slice_ms=ended["longest_slice_ms"], planned=ended["planned"])
+    ended, slowness = machine_speed.around(whole_cycles, "end", nodes, pending)
+    bench.row("a job ends, %d nodes, %d pending" % (nodes, pending), ended["ms_median"], "ms", target_at_most=END_TARGET_MS,
+              slowness=slowness, longest_slice_ms=ended["longest_slice_ms"], planned=ended["planned"])
+    judgement.at_most("a job ends", "ms", ended["ms_median"] / slowness, END_TARGET_MS)
+
     jobs = bench.sized(1000, 30000, 30000)
-    month = whole_cycles("month", 128, jobs)
-    bench.row("a simulation of %d jobs on 128 nodes" % jobs, month["seconds"], "s", target_at_most=30, days=month["days"])
+    month, slowness = machine_speed.around(whole_cycles, "month", 128, jobs)
+    bench.row("a simulation of %d jobs on 128 nodes" % jobs, month["seconds"], "s", target_at_most=MONTH_TARGET_SEC, slowness=slowness,
+              days=month["days"])
+    judgement.at_most("a simulation", "seconds", month["seconds"] / slowness, MONTH_TARGET_SEC)
+    bench.conclude(judgement)
 
 
 def bench_other_sites(bench):

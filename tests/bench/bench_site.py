@@ -2,19 +2,25 @@
 
 There is one controller, since each does the same work. Nodes are simulated (agents.c). All times are CPU times."""
 import pathlib
+import statistics
 import struct
 import subprocess
 import time
 
 import harness
+import machine_speed
+import pins
 import wire
 from bench_scale import simulated_nodes
 from harness import USER
 
+# Limits in milliseconds are for the reference machine of machine_speed.py.
 STALL_TARGET_MS = 50
 RATIO_TARGET = 15
 FLAT_RATIO_TARGET = 2
 NOISE_MS = 5
+QUERIES = ("sshare -U", "sprio -j")
+HEARTBEATS = "nothing but heartbeats, for 11 s"
 REPEATS = 3
 CHILDREN = 30
 USERS_PER_ACCOUNT = 9
@@ -48,6 +54,7 @@ class Site:
         self.pid = harness.local.child_of(self.cluster.c, "c1")
         self.all_nodes = "v[1-%d]" % self.nodes
         self.results, self.query_ms, self.failed = {}, {}, 0
+        self.slowness, self.wall_sec = {}, {}
 
     def metrics(self):
         reply = wire.request(self.cluster.socket("c1"), wire.field(ASK_DIAG, b""), 300)
@@ -92,15 +99,20 @@ class Site:
 
         The total is divided by REQUESTS, for an action that makes more requests at a larger site."""
         stalls, totals, failed = [], [], self.failed
+        slowness_before = machine_speed.slowness()
         for _ in range(repeats):
             self.run("sdiag", "--reset")
-            before = self.cpu_ms()
+            before, began = self.cpu_ms(), time.monotonic()
             value = action()
             self.wait_quiet()
-            totals.append(self.cpu_ms() - before)
+            totals.append((self.cpu_ms() - before, time.monotonic() - began))
             stalls.append(self.metrics()["muster_loop_stall_cpu_max_seconds"] * 1e3)
-        self.results[name] = max(stalls), min(totals) / requests, self.failed - failed
-        self.bench.say("%d nodes: %-60s stall %7.1f ms, total %9.1f ms, %d failed", self.nodes, name, *self.results[name])
+        total_ms, wall_sec = min(totals)
+        self.wall_sec[name] = wall_sec / requests
+        self.results[name] = max(stalls), total_ms / requests, self.failed - failed
+        self.slowness[name] = max(slowness_before, machine_speed.slowness())  # A virtual machine's speed changes within seconds.
+        self.bench.say("%d nodes: %-60s stall %7.1f ms, total %9.1f ms, %d failed, slowness %.2f, %.2f s", self.nodes, name,
+                       *self.results[name], self.slowness[name], self.wall_sec[name])
         return value
 
     def command(self, name, *commands, repeats=1):
@@ -167,7 +179,7 @@ def fill(site):
 
 
 def measure_reads(site, job):
-    site.measure("nothing but heartbeats, for 11 s", lambda: time.sleep(11))
+    site.measure(HEARTBEATS, lambda: time.sleep(11))
     site.command("squeue, sinfo, sacct, sshare, sprio, sdiag, scontrol show", "squeue -u " + USER, "sinfo", "sacct -j %d" % job,
                  "sshare -U", "sprio -j %d" % job, "sdiag", "scontrol ping", "scontrol show node v1", "scontrol show reservation",
                  repeats=REPEATS)
@@ -290,24 +302,35 @@ def measure_site(bench, percent):
     return site
 
 
+def judge_sites(large, small):
+    """An action that lasts longer at the large site also meets more heartbeats there. Those do not count as its growth."""
+    judgement = pins.Judgement("large_site")
+    heartbeat_ms_per_sec = large.results[HEARTBEATS][1] / large.wall_sec[HEARTBEATS]
+    for name, (stall_ms, total_ms, _) in large.results.items():
+        _, small_total_ms, _ = small.results[name]
+        total_ms -= heartbeat_ms_per_sec * max(large.wall_sec[name] - small.wall_sec[name], 0)
+        slowness, small_slowness = large.slowness[name], small.slowness[name]
+        judgement.at_most(name, "stall", stall_ms / slowness, STALL_TARGET_MS)
+        judgement.at_most(name, "growth", (total_ms / slowness - NOISE_MS) / (small_total_ms / small_slowness), RATIO_TARGET)
+    slowness = statistics.median(large.slowness.values())
+    for command in QUERIES:
+        short_ms, long_ms = large.query_ms[command, "short"], large.query_ms[command, "long"]
+        judgement.at_most(command, "growth", (long_ms - NOISE_MS * slowness) / short_ms, FLAT_RATIO_TARGET)
+    judgement.at_most("total", "failed requests", large.failed + small.failed, 0)
+    return judgement
+
+
 def bench_large_site(bench):
     """The full size has 10,000 nodes, 10,000 associations, 1,000 reservations and a million jobs."""
     percent = bench.sized(3, 10, 100)
     large, small = measure_site(bench, percent), measure_site(bench, percent / 10)
-    problems = []
     for name, (stall_ms, total_ms, failed) in large.results.items():
         small_stall_ms, small_total_ms, small_failed = small.results[name]
         bench.row(name, stall_ms, "ms", at_a_tenth=round(small_stall_ms), core_ms=round(total_ms), core_ms_at_a_tenth=round(small_total_ms),
                   ratio=total_ms / small_total_ms, failed=failed + small_failed)
-        if stall_ms > STALL_TARGET_MS:
-            problems.append("%s: a stall of %.0f ms" % (name, stall_ms))
-        if total_ms > RATIO_TARGET * small_total_ms + NOISE_MS:
-            problems.append("%s: %.0f times the cost" % (name, total_ms / small_total_ms))
-    for command in ("sshare -U", "sprio -j"):
+    for command in QUERIES:
         short_ms, long_ms = large.query_ms[command, "short"], large.query_ms[command, "long"]
         bench.row(command + ": the readers' CPU time", long_ms, "ms", with_a_tenth_of_the_queue=short_ms, ratio=long_ms / short_ms)
-        if long_ms > FLAT_RATIO_TARGET * short_ms + NOISE_MS:
-            problems.append(command + " grows with the queue")
-    failures = small.failed + large.failed
-    bench.row("failed requests", failures, "", target=0)
-    harness.check(not problems and not failures, "%d failed requests; %s", failures, "; ".join(problems))
+    bench.row("failed requests", small.failed + large.failed, "", target=0)
+    bench.row("slowness against the reference machine", statistics.median(large.slowness.values()), "")
+    bench.conclude(judge_sites(large, small))

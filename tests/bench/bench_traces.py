@@ -9,6 +9,8 @@ import statistics
 import time
 
 import harness
+import machine_speed
+import pins
 import swf_waits
 import team_runs
 from bench_scheduler import BUILD, HISTORY, run
@@ -20,6 +22,7 @@ PHILLY_NODES = {"11cb48": 4, "6214e9": 9, "ee9e8c": 26, "103959": 4, "0e4a51": 9
                 "e13805": 4, "b436b2": 6}
 FAIR_SHARE = ("PriorityType=priority/multifactor", "PriorityWeightFairshare=10000")
 WIDE_TEAM, WIDE_NODES = "wide", 16
+WHATIF_TARGET_SEC = 30
 WAIT_MAX = MINIMUM_RUN + GRACE + 180
 
 
@@ -145,7 +148,11 @@ def bench_trace_whatif(bench):
     finally:
         c.run("muster", "fork", "stop", trial)
     archive = next(trial.glob("**/view")).parent
-    cpu_seconds, report = run(os.path.join(BUILD, HISTORY), "whatif", archive, "--from", "2017-10-01", "--replays", "0",
-                              "--set", *site.limits("GrpTRES"))
+    words = [os.path.join(BUILD, HISTORY), "whatif", archive, "--from", "2017-10-01", "--replays", "0", "--set", *site.limits("GrpTRES")]
+    (cpu_seconds, report), slowness = machine_speed.around(run, *words)
     harness.check("the change alone: " in report, "the limits had no effect:\n%s", report)
-    bench.row(f"whatif with hard limits, {days} days of Philly", cpu_seconds, "s", target_at_most=30, jobs=len(jobs))
+    bench.row(f"whatif with hard limits, {days} days of Philly", cpu_seconds, "s", target_at_most=WHATIF_TARGET_SEC, slowness=slowness,
+              jobs=len(jobs))
+    judgement = pins.Judgement("trace_whatif")
+    judgement.at_most("whatif", "seconds", cpu_seconds / slowness, WHATIF_TARGET_SEC)
+    bench.conclude(judgement)

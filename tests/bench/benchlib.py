@@ -57,6 +57,11 @@ class Bench:
         shown = "  ".join("%s %s" % (key.replace("_", " "), "%.3g" % v if isinstance(v, float) else v) for key, v in beside.items())
         print("%-58s %12s %-7s %s" % (what, "%.4g" % value, unit, shown), file=self.output, flush=True)
 
+    def conclude(self, judgement):
+        """Reports a pins.Judgement of all the benchmark's figures, and fails if one of them does."""
+        judgement.reject_unknown_pins()
+        harness.check(judgement.report(self.output) == 0, "see the figures above")
+
 
 def baseline_build():
     """The build to compare with in the same run: $MUSTER_BENCH_BASELINE, or else BASELINE_RELEASE at -O2."""

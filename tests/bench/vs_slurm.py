@@ -6,6 +6,7 @@ import time
 import bench_scheduler
 import benchlib
 import harness
+import pins
 import slurm
 import slurm_cycle
 
@@ -67,6 +68,7 @@ def bench_slurm(bench):
     theirs["open"] = theirs["sbatch"]
     # The targets are for three controllers. One shows what it costs that all three share this machine's CPUs.
     ours, single = (measure_muster(bench, jobs, tasks, controllers) for controllers in (3, 1))
+    judgement = pins.Judgement("vs_slurm")
     for key, what, unit, target in (("squeue", "squeue of %d jobs" % jobs, "ms", 6),
                                     ("sbatch", "sbatch -H, %d processes at a time" % CLIENTS, "jobs/s", 3),
                                     ("open", "256 open connections, against Slurm's %d processes" % CLIENTS, "jobs/s", 35),
@@ -75,10 +77,13 @@ def bench_slurm(bench):
                                     ("scancel", "scancel of %d jobs, until gone" % jobs, "ms", 20)):
         ratio, alone = (theirs[key] / run[key] if unit == "ms" else run[key] / theirs[key] for run in (ours, single))
         bench.row(what, ours[key], unit, slurm=round(theirs[key]), ratio=ratio, target=target, one_controller_ratio=alone)
+        judgement.at_least(key, "ratio", ratio, target)
     bench.row("only starting sbatch, with --version", ours["start"], "starts/s", ratio=ours["start"] / theirs["sbatch"])
     # Both measurements use all CPUs, so their times add up.
     limit = 1 / (1 / ours["start"] + 1 / ours["open"])
     bench.row("the limit for sbatch: a start and a batched submission", limit, "jobs/s", ratio=limit / theirs["sbatch"])
+    if bench.size == "ci":  # The ratios depend on the size, and the bounds are for the default.
+        bench.conclude(judgement)
 
 
 def bench_cycle(bench):
