@@ -539,7 +539,7 @@ static const char *remedy_template(const Mu__WaitRow *w, const Mu__Obstacle *o)
 			return "scontrol release {root} by its owner" OR_NO_DEPENDENCY;
 		return mu_why_help(o->reason);
 	case KIND(SWITCHES):
-		return "The end of that wait, more switches, or any number (scontrol update JobId={job} Switches=0).";
+		return "The end of that wait, or more switches: change the job's Switches with scontrol.";
 	case KIND(KEPT_NODES):
 		if (o->for_quota)
 			return mu_why_help(o->reason);
