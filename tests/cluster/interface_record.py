@@ -1,6 +1,7 @@
-"""python3 tests/cluster/interface_record.py VERSION...: writes tests/logs/release-VERSION/interface.txt.
+"""python3 tests/cluster/interface_record.py VERSION...: writes tests/logs/release-VERSION/interface.txt and columns.txt.
 
-Run it as root, with the tree built in build/. It builds the release, and reads its sources and its running programs."""
+Run it as root, with the tree built in build/. It builds the release, and reads its sources and its running programs.
+A record that exists is kept."""
 import functools
 import os
 import sys
@@ -8,10 +9,12 @@ import tempfile
 import time
 import types
 
-import interface
-import release_build
-from harness import Cluster
-from interface_scene import Scene
+sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))  # The tests import packages of tests/.
+import column_order  # noqa: E402
+import interface  # noqa: E402
+import release_build  # noqa: E402
+from harness import Cluster  # noqa: E402
+from interface_scene import Scene  # noqa: E402
 
 SCENES = 2
 SETTLE_SEC = 8  # The nodes report their load and the use of their GPUs with a heartbeat.
@@ -26,10 +29,16 @@ def observe(build):
         try:
             scene = Scene(owner, build=build)
             time.sleep(SETTLE_SEC)
-            return interface.extract({**interface.read_sources(top), **scene.read_help(top), **scene.read_answers()})
+            items = interface.extract({**interface.read_sources(top), **scene.read_help(top), **scene.read_answers()})
+            return items, column_order.extract({**column_order.read_sources(top), **column_order.read_outputs(scene)})
         finally:
             for c in owner.clusters:
                 c.down()
+
+
+def common(first, *others):
+    """What depends on timing is no promise."""
+    return {name: value for name, value in first.items() if all(other.get(name) == value for other in others)}
 
 
 def main():
@@ -37,9 +46,11 @@ def main():
         sys.exit(__doc__)
     for version in sys.argv[1:]:
         build = release_build.build(version, [] if version == release_build.FIRST else ["cli/web/muster-web"])
-        first, *others = [observe(build) for _ in range(SCENES)]
-        # What depends on timing is no promise.
-        interface.write_record(version, {item: kinds for item, kinds in first.items() if all(other.get(item) == kinds for other in others)})
+        items, orders = zip(*(observe(build) for _ in range(SCENES)))
+        if version not in interface.read_records():
+            interface.write_record(version, common(*items))
+        if not column_order.record_path(version).exists():
+            column_order.write_record(version, common(*orders))
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
-"""Everything that a release offered is still there, with its type. Needs only the records, not the releases' programs."""
+"""Everything that a release offered is still there, with its type and place. Needs only the records, not the releases' programs."""
 import re
 
+import column_order
 import interface
 import release_build
 from harness import TOP, Failed, check, equal, test, wait_until
@@ -38,6 +39,28 @@ PLANTED = [
     ("proto proto/schema/wire.proto", r"optional bool plan_only = 3;", "", "wire ReconfigureAsk 3: is gone"),
     ("proto proto/schema/conf.proto", r"uint32 weight = 12", "string weight = 12", "wire NodeConf 12: is string weight"),
 ]
+# The same for the order of columns. None: the change is allowed.
+PLANTED_COLUMNS = [
+    ("sacct -P -o ALL", r"\|JobID\|", "|New|JobID|", "sacct -P -o ALL: column 35 is New"),
+    ("sacct -P -o ALL", r"\n", "|New\n", None),
+    ("squeue -l", r"(NAME)( +)(USER)", r"\3\2\1", "squeue -l: column 3 is USER"),
+    ("sreport -P cluster Utilization", r"\|Reported", "", "sreport -P cluster Utilization: column 7 is gone"),
+    ("sstat --helpformat", r"^", "New ", "sstat --helpformat: column 1 is New"),
+    ("muster controller list", r"ROLE", "SITE ROLE", "muster controller list: column 3 is SITE"),
+    ("suspects.c", r'"GPU", "RUNS"', '"RUNS", "GPU"', "suspects.c, table NODE: column 2 is RUNS"),
+]
+
+
+def check_columns(t, scene):
+    promised = column_order.read_promises()
+    texts = {**column_order.read_sources(TOP), **column_order.read_outputs(scene)}
+    equal([name for name in column_order.TABLES + column_order.FIELD_LISTS if name not in texts], [], "commands without output")
+    equal(column_order.broken_promises(promised, column_order.extract(texts)), [], "moved columns (a new one must come last)")
+    t.say("the columns of %d outputs", len(promised))
+    for name, pattern, replacement, report in PLANTED_COLUMNS:
+        orders = column_order.extract({**texts, name: re.sub(pattern, replacement, texts[name])})
+        reports = [sentence.partition(";")[0] for sentence in column_order.broken_promises(promised, orders)]
+        equal(reports, [report] if report else [], "reports after replacing %r in %s" % (pattern, name))
 
 
 def check_planted_changes(promised, texts):
@@ -76,6 +99,7 @@ def test_interface(t):
         raise
     t.say("%d items of %d releases", len(promised), len(records))
     check_planted_changes(promised, texts)
+    check_columns(t, scene)
     scene.end()
 
 
