@@ -50,7 +50,7 @@ shepherd_exe = executable('muster-shepherd', 'stepd/shepherd_main.c', stepd_src,
   ),
   pb_src, exec_pb, gpu_pb, link_with: base_lib,
   dependencies: [dependency('libprotobuf-c', static: shepherd_static), dependency('libsodium', static: shepherd_static)],
-  c_args: ['-Wno-missing-prototypes', '-ffunction-sections', '-fPIE'],
+  c_args: ['-Wno-missing-prototypes', '-ffunction-sections', '-fdata-sections', '-fPIE'],
   link_args: ['-Wl,--gc-sections'] + shepherd_link,
   pie: not shepherd_static, include_directories: root_inc, install: true, install_dir: get_option('libexecdir') / 'muster')
 
