@@ -32,7 +32,9 @@ def available():
 
 
 def run(*command):
-    ran = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, umask=0o022)
+    """A release's build is kept whole, so ccache would only slow it down."""
+    ran = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, umask=0o022,
+                         env=dict(os.environ, CCACHE_DISABLE="1"))
     if ran.returncode:
         raise RuntimeError("cannot build the release: %s failed:\n%s" % (" ".join(map(str, command)), ran.stdout[-3000:]))
 

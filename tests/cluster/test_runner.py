@@ -26,9 +26,9 @@ for name, sizes in ("hello", "fast ci full"), ("upgrade", "ci full"), ("page", "
     function.__name__ = name
     test(sizes=sizes, build="plain", prolog=False)(function)
 """,
-    "tests/heavy-suites": "[browser]\ntests = page\npaths = web, tour.md\n[deployment]\ntests = chart\npaths = helm\n",
+    "tests/heavy-suites": "[browser]\ntests = page\npaths = web, demo.md\n[deployment]\ntests = chart\npaths = helm\n",
     **dict.fromkeys(["tests/needs", "tests/allowed-skips", "tests/lint/exempt", "state/started"], ""),
-    **{name: name for name in ("web/a.js", "web/b.js", "helm/values", "webhook.c", "README.md", "tour.md")},
+    **{name: name for name in ("web/a.js", "web/b.js", "helm/values", "webhook.c", "README.md", "demo.md")},
 }
 ORDINARY = {"style", "sums", "model", "hello", "upgrade"}
 RUNNER_TEST = {"sizes": "ci full", "build": "plain", "prolog": False}
@@ -127,7 +127,7 @@ def test_runner_resumes(t):
     check(second["sums"] != first["upgrade"], "--full draws no fresh seed")
     equal(p.run("tests/run --full --resume"), {}, "the tests after all have passed")
     equal(set(p.run("tests/run --full --part browser")), {"page"}, "the tests without --resume")
-    p.write("tour.md")
+    p.write("demo.md")
     later = p.commit()
     equal(set(p.run("tests/run --full --resume")), {"style", "page"}, "the tests after a change to a page that they read")
     p.write("webhook.c")

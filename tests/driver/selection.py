@@ -52,7 +52,7 @@ def has_size(test, arguments):
 
 
 def meson_entries(plain, sanitized, arguments):
-    """A test runs in the sanitized tree, if there is one, unless its suites say otherwise; see testing.md."""
+    """A test runs in the sanitized tree, if there is one, unless its suites say otherwise; see deploy/docs/internals/testing.md."""
     with_sanitizers = [meson_entry(test, True) for test in sanitized.tests if sanitized is not plain]
     with_sanitizers = [entry for entry in with_sanitizers
                        if not meson.suites(entry.test) & {"plain", "slow"} or runs_in_both_builds(entry, arguments)]
