@@ -41,6 +41,7 @@ struct sch_queue {
 	bool all_contested;		 /* planned jobs ahead could use each of its nodes */
 	uint64_t unexamined_key;	 /* from here on, the limit guard has not walked its jobs */
 	struct sch_totals *totals;	 /* see shortcut_totals.h */
+	uint32_t new_jobs;		 /* in a settled cycle; see shortcut_settled.h */
 };
 
 /* A planned job that the cycle has passed. */

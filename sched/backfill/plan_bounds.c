@@ -23,28 +23,37 @@ struct sch_plan_bounds {
 
 /* ---- pools ---- */
 
-/* Starts a pool with Q, and merges into it the pools of earlier queues that share a node with Q. */
-static void add_pool(struct sch_cycle *c, struct sch_queue *q)
+/* Starts a pool with Q, and merges into it the pools that share a node with Q. Returns how many those were. */
+static uint32_t add_pool(struct sch_cycle *c, struct sch_queue *q)
 {
+	uint32_t merged = 0;
+
 	q->pool = mu_arena_alloc(c->arena, sizeof(*q->pool));
 	if (!q->part->queue.count)
-		return;
+		return 0;
 	mu_bits_copy(&q->pool->nodes, &q->part->nodes);
-	for (const struct sch_queue *earlier = c->queue; earlier < q; earlier++) {
-		struct sch_pool *other = earlier->pool;
+	for (const struct sch_queue *each = c->queue; each < c->queue + c->queue_count; each++) {
+		struct sch_pool *other = each->pool;
 
-		if (!mu_bits_intersects(&other->nodes, &q->part->nodes))
+		if (!other || each == q || !mu_bits_intersects(&other->nodes, &q->part->nodes))
 			continue;
 		mu_bits_or(&q->pool->nodes, &other->nodes);
 		mu_bits_free(&other->nodes);
 		other->merged_into = q->pool;
+		merged++;
 	}
+	return merged;
 }
 
 static void open_pools(struct sch_cycle *c)
 {
-	for (uint32_t i = 0; i < c->queue_count; i++)
-		add_pool(c, &c->queue[i]);
+	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++)
+		if (q->part->queue.count > q->new_jobs)
+			add_pool(c, q);
+	/* Those were the pools of the last cycle. If a new job joins two of them, their old jobs have other bounds. */
+	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++)
+		if (!q->pool && add_pool(c, q) > 1)
+			c->settled = false;
 	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++) {
 		while (q->pool->merged_into)
 			q->pool = q->pool->merged_into;

@@ -53,9 +53,12 @@ static void add_new_job(struct sch_cycle *c, struct sch_job *job, struct sch_new
 {
 	for (uint32_t i = 0; i < job->shape->part_count; i++) {
 		const struct sch_part *part = sch__part(c->st, job->shape->part[i]->text);
-		const struct sch_queue *q = part ? sch__queue_of(c, part) : NULL;
+		struct sch_queue *q = part ? sch__queue_of(c, part) : NULL;
 
-		if (q && sch__queue_is_open(q) && add_stop(c, q, job))
+		if (!q || !add_stop(c, q, job))
+			continue;
+		q->new_jobs++;
+		if (sch__queue_is_open(q))
 			found->left++;
 	}
 	if (c->ledger && (c->ledger->has_shares || sch__may_go_first(c, job)))
