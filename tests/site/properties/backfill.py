@@ -1,4 +1,5 @@
 """Properties 1, 3 and 4, which one run shows. Each rule here is a sentence of muster-scheduling(7)."""
+from excuses import Excuse
 from layout import MINUTE
 from timeline import Timeline, level, limits_open, run_hold, within_limits
 
@@ -167,12 +168,15 @@ def delay(site, step, waiting, passers):
     return without, with_them
 
 
+def ends_firmness(site, step):
+    """Whether one start has ended a plan's firmness, so that the starts did not come in order of priority."""
+    runs = step.before.running.values()
+    return any(was_pushed_back(step, old) and is_firm(site, old, started, runs) and outranks(site, started, old)
+               for old in step.before.waiting.values() for started in step.started)
+
+
 def delays(site, step):
     """Property 1: no start delays a job that outranks it."""
-    runs = step.before.running.values()
-    if any(was_pushed_back(step, old) and is_firm(site, old, started, runs) and outranks(site, started, old)
-           for old in step.before.waiting.values() for started in step.started):
-        return  # One start has ended a plan's firmness, so the starts did not come in order of priority.
     for waiting in step.after.waiting.values():
         passers = list(passers_of(site, step, waiting)) if waiting.eligible <= step.now else []
         times = passers and delay(site, step, waiting, passers)
@@ -296,7 +300,7 @@ def long_waits(site, steps):
         yield steps[-1], "never started", f"{label(waiting)} waits on an empty cluster"
 
 
-def violations(site, steps):
+def violations(site, steps, excused):
     """Yields the step, the kind and a description of each violation."""
     for step in steps:
         # While victims leave, nobody can see when their nodes will be free. The next step is judged again.
@@ -305,5 +309,8 @@ def violations(site, steps):
             rules += [delays, late_plans, plans_over_limits, repeated_passes, idle_resources]
         for rule in rules:
             for kind, text in rule(site, step):
-                yield step, kind, text
+                if rule is delays and ends_firmness(site, step):
+                    excused[Excuse.PLAN_NO_LONGER_FIRM] += 1
+                else:
+                    yield step, kind, text
     yield from long_waits(site, steps)

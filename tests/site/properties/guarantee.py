@@ -9,6 +9,7 @@ import itertools
 
 import layout
 from cluster import Run, RunnerFailed, node_numbers, parse_plan, read_rows, runner_of, tick
+from excuses import Excuse
 from layout import ANY_GPU, CPU, QOS
 from quota_rights import Placed, Rights
 from timeline import level
@@ -143,12 +144,20 @@ class Judge:
             copy.settle([f"end {run.id} exit=1" for run in gone], jobs.ending)
             if patience and any(has_claim(each) for each in copy.jobs.pending.values()):
                 copy.settle(tick(patience))
-        # A further reclaim shows that somebody was still borrowing.
+        started = next((run for run in copy.jobs.running.values() if run.job == pending.job), None)
         left = {(run.id, run.nodes) for run in copy.jobs.running.values()}
-        taken = [run for run in jobs.running.values() if run not in gone and (run.id, run.nodes) not in left]
-        if any(self.rights.chain(run) not in ([], self.rights.chains[pending.job.user]) for run in taken):
+        staying = [run for run in jobs.running.values() if run not in gone]
+        taken = [run for run in staying if (run.id, run.nodes) not in left and
+                 self.rights.chain(run) not in ([], self.rights.chains[pending.job.user])]
+        if started and taken and all(self.still_borrows(run, staying) for run in taken):
+            self.counts[Excuse.COPY_RECLAIMS] += 1
             return None
-        return next((run for run in copy.jobs.running.values() if run.job == pending.job), None)
+        return started
+
+    def still_borrows(self, run, runs):
+        """Whether the account of RUN is above its quota with RUNS. A copy with such an account does not answer the question."""
+        share = self.rights.chain(run)[0]
+        return run.job.borrows and self.rights.use(share, runs) > share.quota
 
     def first_of_accounts(self, jobs):
         """A job may have to leave the room in its quota to an earlier one."""
@@ -173,16 +182,23 @@ class Judge:
     def check_waiting(self):
         jobs = self.real.jobs
         runs = list(jobs.running.values())
-        for share, pending in () if self.is_contested(jobs) else self.first_of_accounts(jobs).items():
+        for share, pending in self.first_of_accounts(jobs).items():
             job, staying = pending.job, self.without_own_lower(pending.job, runs)
             somewhere = tuple(self.rights.owned_nodes(job, range(1, self.site.nodes + 1))[:1]) * job.width
             question = pending.id, frozenset(runs), len(staying)
             if question in self.asked or not self.is_within_quota(Placed(job, somewhere), staying):
                 continue
+            if self.is_contested(jobs):
+                self.counts[Excuse.CONTESTED] += not has_claim(pending)
+                continue
             self.asked.add(question)
             gone = self.borrowed(runs, share)
             run = gone and self.run_in_copy(self.real.lines, jobs, pending, gone, self.site.grace)
-            if run and self.is_within_quota(run, staying) and not self.may_share_limited_nodes(run, set(runs) - set(gone)):
+            if not run or not self.is_within_quota(run, staying):
+                continue
+            if self.may_share_limited_nodes(run, set(runs) - set(gone)):
+                self.counts[Excuse.SHARED_NODE_LIMIT] += 1
+            else:
                 self.fault("an owner waits for borrowers", f"job {pending.id} would start without {', '.join(each.id for each in gone)}")
 
     def check_claims(self, has_changed):

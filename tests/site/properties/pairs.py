@@ -3,6 +3,7 @@ import dataclasses
 import math
 
 from cluster import simulate
+from excuses import Excuse
 from timeline import Timeline
 
 
@@ -113,7 +114,7 @@ def run_pair(program, cluster, site):
     return cluster, simulate(program, site, [step.now for step in cluster.steps], always_cycles=True)
 
 
-def violations(program, first_run):
+def violations(program, first_run, excused):
     """Yields the scenario, the kind and a description of each violation."""
     for kind, site in twins(first_run.site):
         cluster, twin = run_pair(program, first_run, site)
@@ -124,3 +125,5 @@ def violations(program, first_run):
             step = [step for step in cluster.steps if step.now <= time][-1]
             ours, theirs = starts(cluster).get(time, []), starts(twin).get(time, [])
             yield cluster.lines[:step.line], kind, f"at {time}, {ours} started, but {theirs} without the {kind}"
+        elif time < math.inf:
+            excused[Excuse.UNLIKE_TWIN] += 1

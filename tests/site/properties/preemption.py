@@ -3,6 +3,7 @@ import itertools
 
 from backfill import is_firm, jobs_ahead, label, respected
 from cluster import Plan
+from excuses import Excuse
 from timeline import Timeline, level, within_limits
 
 
@@ -65,7 +66,7 @@ def claimants_of(site, step):
     return [waiting for waiting in step.after.waiting.values() if waiting.plan and waiting.plan.is_claim], started
 
 
-def judge(site, steps):
+def judge(site, steps, excused):
     """Returns the violations as (step, kind, description), and for each preemption the lost work as a multiple of the least."""
     violations, ratios = [], []
     for step in steps:
@@ -73,6 +74,7 @@ def judge(site, steps):
             continue
         waiting, started = claimants_of(site, step)
         if len(waiting) != 1 or started:
+            excused[Excuse.SEVERAL_PREEMPTORS] += 1
             continue
         kind, ratio = Preemption(site, step, waiting[0]).judge()
         ratios += [ratio] if ratio else []

@@ -84,15 +84,16 @@ class Rights:
                 return "the quota for jobs that do not borrow"
         return None
 
-    def can_give_back(self, share, holders):
-        """Whether the reclaimable jobs that are no larger than the excess of SHARE together cover that excess."""
-        excess = self.use(share, holders) - share.quota
-        return self.use(share, [held for held in holders if held.job.borrows and self.amount(held) <= excess]) >= excess
+    def quota_at_risk(self, share, holders):
+        """How far below its quota SHARE ends at best, if all that it has borrowed is reclaimed."""
+        borrowed = max(self.use(share, holders) - share.quota, 0)
+        losses = sums_of(self.amount(held) for held in holders if held.job.borrows and share in self.chain(held))
+        return min((loss - borrowed for loss in losses if loss >= borrowed), default=0)
 
-    def prevents_giving_back(self, placed, holders):
-        """Whether PLACED refuses to borrow, and must wait because it would leave its account unable to give back the excess."""
+    def would_harm_account(self, placed, holders):
+        """Whether PLACED refuses to borrow, and a reclaim after its start would leave its account with less than one before."""
         own = self.chain(placed)[0]
-        return not placed.job.borrows and self.can_give_back(own, holders) and not self.can_give_back(own, [*holders, placed])
+        return not placed.job.borrows and self.quota_at_risk(own, [*holders, placed]) > self.quota_at_risk(own, holders)
 
     def overdrawn(self, victims, running, taker):
         """The shares that would lose more than they have borrowed. Those from the share TAKER up do not count, unless it is None."""

@@ -5,6 +5,7 @@ faulted only if it is wrong in every order."""
 import collections
 
 from backfill import label
+from excuses import Excuse
 from layout import ANY_GPU, GPUS
 from quota_rights import Placed, Rights, fits, victim_sets
 from timeline import level
@@ -53,16 +54,23 @@ class Judge:
                     return True
         return False
 
-    def rightful_places(self, waiting, holders):
-        """The nodes on which WAITING would be within a quota and its limits beside HOLDERS, each with that quota's share."""
+    def places_within_quota(self, waiting, holders):
+        """The nodes on which WAITING would be within a quota and its limits beside HOLDERS, each with that quota's share, and with the
+        Excuse for not starting there or None."""
         for nodes in self.rights.node_sets(waiting.job, self.rights.owned_nodes(waiting.job, self.nodes_up)):
             placed = Placed(waiting.job, nodes)
             share, chain = self.rights.share_with_room(placed, holders), self.rights.chain(placed)
-            if share and not has_claim(waiting) and self.rights.prevents_giving_back(placed, holders):
+            if not share or self.rights.exceeded_limit(placed, holders, chain):
                 continue
-            if share and not self.rights.exceeded_limit(placed, holders, chain):
-                if not any(self.waits_for_turn(waiting, each, holders) for each in chain):
-                    yield nodes, share
+            if any(self.waits_for_turn(waiting, each, holders) for each in chain):
+                yield nodes, share, Excuse.WAITS_FOR_TURN
+            elif not has_claim(waiting) and self.rights.would_harm_account(placed, holders):
+                yield nodes, share, Excuse.WOULD_HARM_ACCOUNT
+            else:
+                yield nodes, share, None
+
+    def rightful_places(self, waiting, holders):
+        return [(nodes, share) for nodes, share, excuse in self.places_within_quota(waiting, holders) if not excuse]
 
     def candidates(self, runs, share):
         return [run for run in runs if run.job.borrows and share not in self.rights.chain(run)]
@@ -72,11 +80,21 @@ class Judge:
         after = self.step.after
         staying = [run for run in after.running.values() if run.id not in after.notices]
         holders = [*after.running.values(), *(placed for key, placed in claims_of(after).items() if key != waiting.key)]
-        places = list(self.rightful_places(waiting, holders))
-        if has_claim(waiting):
-            return any(set(nodes) == set(waiting.plan.nodes) for nodes, _ in places)
-        return any(self.rights.may_lose(victims, staying, share) for nodes, share in places
-                   for victims in victim_sets(waiting.job, nodes, holders, self.candidates(staying, share)))
+
+        def has_room(nodes, share):
+            if has_claim(waiting):
+                return set(nodes) == set(waiting.plan.nodes)
+            return any(self.rights.may_lose(victims, staying, share)
+                       for victims in victim_sets(waiting.job, nodes, holders, self.candidates(staying, share)))
+
+        excuses = set()
+        for nodes, share, excuse in self.places_within_quota(waiting, holders):
+            if excuse not in excuses and has_room(nodes, share):
+                if not excuse:
+                    return True
+                excuses.add(excuse)
+        self.counts.update(excuses)
+        return False
 
     def check_waits(self):
         """Such a job starts within the protection and the grace time of its victims, unless jobs end or nodes change meanwhile."""
@@ -117,7 +135,9 @@ class Judge:
             share, chain = self.rights.share_with_room(run, old), self.rights.chain(run)
             limit = self.rights.exceeded_limit(run, old, chain[:chain.index(share)] if share else chain)
             self.counts.update({"starts": 1, "borrowing starts": not share})
-            if limit and not (has_claim(started) and limit == "BorrowTRES"):
+            if limit == "BorrowTRES" and has_claim(started):
+                self.counts[Excuse.CLAIM_ABOVE_BORROW_LIMIT] += 1
+            elif limit:
                 yield f"a start exceeds {limit}", label(started)
             if not share and run.job.borrows and not has_claim(started):
                 yield from self.check_lending(run, old)
@@ -162,9 +182,13 @@ class Judge:
 
     def may_overdraw(self, share, taken, running):
         """Where several jobs reclaim at once, the exception of rule 2 may apply only to what the others have left."""
+        if self.rights.has_to_overdraw(share, taken, running):
+            return True
         lasts = [run for run in taken if share in self.rights.chain(run) and len(set(self.takers())) > 1]
-        return self.rights.has_to_overdraw(share, taken, running) or any(
+        is_excused = any(
             self.rights.has_to_overdraw(share, [last], [run for run in running if run == last or run not in taken]) for last in lasts)
+        self.counts[Excuse.SEVERAL_RECLAIMS] += is_excused
+        return is_excused
 
     def check_signals(self, victims, running):
         """The VICTIMS, by key, get their signal. RUNNING has them, and all others that may count as their accounts' use."""
