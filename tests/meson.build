@@ -1,5 +1,7 @@
 # criterion: tables of cases in few tests, TAP for the runner. Plain programs for fuzzers and anything under ThreadSanitizer.
 criterion_dep = dependency('criterion')
+# Random tests run through this, which chooses their first seed.
+seeded = find_program('seeded')
 subdir('proto/base')
 subdir('proto')
 subdir('log')

@@ -11,4 +11,10 @@ static inline unsigned size_row(const char *name, unsigned alone)
 	return text ? (unsigned)strtoul(text, NULL, 10) : alone;
 }
 
+/* The first seed of a random test, which tests/seeded chooses. */
+static inline unsigned first_seed(void)
+{
+	return size_row("SEED", 1);
+}
+
 #endif

@@ -5,7 +5,7 @@ test('cli bad', python3, args: ['-B', files('args/bad.py'), muster_exe, files('a
 test('cli manual', python3, args: ['-B', files('args/manual.py'), muster_exe, meson.project_source_root()], suite: 'cli', timeout: 120)
 test('cli golden', python3, args: ['-B', files('format/golden.py'), muster_exe, fakectl_exe, files('format/rows.txt'), files('format/golden.txt')], suite: 'cli', timeout: 120)
 test('cli tables', executable('test_cli_tables', 'tables.c', dependencies: [cli_dep, dependency('criterion')], include_directories: root_inc), suite: 'cli')
-test('cli fuzz', executable('test_cli_fuzz', 'fuzz.c', dependencies: [cli_dep, exec_dep], include_directories: root_inc), suite: 'cli', timeout: 120)
+test('cli fuzz', seeded, args: [executable('test_cli_fuzz', 'fuzz.c', dependencies: [cli_dep, exec_dep], include_directories: root_inc), 'SEED'], suite: 'cli', timeout: 120)
 test('cli job options', executable('test_cli_job_options', 'submit/job_options.c', dependencies: [cli_dep, exec_dep, criterion_dep]), suite: 'cli')
 test('cli script hints', executable('test_cli_script_hints', 'submit/script_hints.c', dependencies: [cli_dep, criterion_dep]), suite: 'cli')
 test('cli job fields', executable('test_cli_job_fields', 'format/job_fields.c', dependencies: [cli_dep, criterion_dep]), suite: 'cli')

@@ -7,7 +7,7 @@ if shepherd_static
   test('exec shepherd symbols', find_program('sh'), args: ['-ec', 'symbols=$(nm -u "$0"); ! echo "$symbols" | grep " U "', shepherd_exe])
 endif
 test('exec shepherd', exec_shepherd, args: [shepherd_exe], suite: 'root', timeout: 120)
-test('exec agent', exec_agent, args: [agent_exe], suite: 'root', timeout: 300)
+test('exec agent', seeded, args: [exec_agent, agent_exe], suite: 'root', timeout: 300)
 test('exec run machine', executable('test_exec_run_machine', 'run/machine.c', dependencies: [exec_dep, criterion_dep]), timeout: 120)
 test('exec oci', executable('test_exec_oci', 'oci/config.c', dependencies: [oci_dep, criterion_dep]))
 test('exec cpus', executable('test_exec_cpus', 'hardware/cpus.c', dependencies: [exec_dep, criterion_dep]))

@@ -33,26 +33,26 @@ test('wire-hostile', executable('test_wire_hostile', 'net/wire_hostile.c', depen
 executable('bench_agents', '../bench/agents.c', dependencies: chorus_dep, include_directories: root_inc)
 executable('bench_wire', '../bench/wire.c', dependencies: wire_server_dep, include_directories: root_inc)
 
-test('log-entry', executable('test_log_entry', 'entry/replica_entry.c', dependencies: replica_dep), suite: 'log')
+test('log-entry', seeded, args: [executable('test_log_entry', 'entry/replica_entry.c', dependencies: replica_dep)], suite: 'log')
 replica_node = executable('replica_node', 'raft/replica_node.c', dependencies: replica_dep)
-test('log-replica-kills', find_program('raft/replica_cluster.py'), args: [replica_node, 'one_alone', 'rows_ahead', 'founding', 'kills'],
+test('log-replica-kills', seeded, args: [files('raft/replica_cluster.py'), replica_node, 'one_alone', 'rows_ahead', 'founding', 'kills'],
   timeout: 1800, is_parallel: false, suite: 'log')
 test('log-replica-members', find_program('raft/replica_cluster.py'),
   args: [replica_node, 'replaced', 'membership'], timeout: 600, is_parallel: false, suite: 'log')
 test('log-replica-strangers', find_program('raft/replica_cluster.py'),
   args: [replica_node, 'recovery', 'strangers'], timeout: 600, is_parallel: false, suite: 'log')
-test('log-replica-protocol', executable('test_log_replica_proto', 'raft/replica_proto.c', dependencies: replica_dep), suite: 'log')
+test('log-replica-protocol', seeded, args: [executable('test_log_replica_proto', 'raft/replica_proto.c', dependencies: replica_dep)], suite: 'log')
 # A simulated crash abandons a server's memory by design: leaks are no finding there.
 crashes_env = environment({'ASAN_OPTIONS': 'detect_leaks=0'})
 # The guard's judges: random schedules with it, without it (which must fail, and does so by the test's own word), and two by hand.
 fuzz_exe = executable('test_log_fuzz', 'raft/fuzz.c', 'raft/world.c', 'raft/sim_io.c', dependencies: replica_dep)
-test('log-fuzz', fuzz_exe, timeout: 1800, suite: 'log')
+test('log-fuzz', seeded, args: [fuzz_exe], timeout: 1800, suite: 'log')
 test('log-fuzz-unguarded-fails', fuzz_exe, args: ['off'], timeout: 1800, suite: ['log', 'slow'])
 test('log-votes', fuzz_exe, args: ['votes'], env: crashes_env, suite: 'log')
 test('log-figure-8', executable('test_log_fig8', 'raft/fig8.c', dependencies: replica_dep), suite: 'log')
 # The whole: the real State on the real guard, with clients and nodes.
 vopr_exe = executable('test_vopr', 'raft/vopr.c', 'raft/vopr_agents.c', 'raft/world.c', 'raft/sim_io.c', dependencies: [replica_dep, sched_dep])
-test('vopr', vopr_exe, env: crashes_env, timeout: 1800, suite: ['log', 'seeds'])
+test('vopr', seeded, args: [vopr_exe], env: crashes_env, timeout: 1800, suite: ['log', 'seeds'])
 test('vopr-careless-nodes-fail', vopr_exe, args: ['careless'], env: crashes_env, timeout: 1800, suite: ['log', 'slow'])
 test('ctld post', executable('test_ctld_post', 'ctld/post.c', 'ctld/busy_replica.c', '../../log/ctld/runtime/post.c',
   dependencies: [proto_dep, uv_dep, threads_dep, criterion_dep]), suite: 'log')

@@ -32,13 +32,13 @@ endforeach
 test('sched scenarios', scenario, args: short_scenarios, suite: 'sched', timeout: 900)
 test('sched scenarios, long', scenario, args: long_scenarios, suite: ['sched', 'slow'], timeout: 900)
 sched_property = executable('sched_property', 'apply/property.c', 'apply/draw_accounts.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
-test('sched property', sched_property, suite: ['sched', 'seeds'], timeout: 60)
-test('sched property power', sched_property, args: ['1000000', '45'], suite: ['sched', 'slow'], timeout: 120)
-test('sched property wrapping IDs', sched_property, args: ['2000000', '45'], suite: ['sched', 'slow'], timeout: 120)
-test('sched property resume', sched_property, args: ['3000000', '30'], suite: ['sched', 'slow'], timeout: 120)
-test('sched property quotas', sched_property, args: ['9000000', '30'], suite: ['sched', 'slow'], timeout: 120)
+test('sched property', seeded, args: [sched_property], suite: ['sched', 'seeds'], timeout: 60)
+test('sched property power', seeded, args: [sched_property, '1000000', '45'], suite: ['sched', 'slow'], timeout: 120)
+test('sched property wrapping IDs', seeded, args: [sched_property, '2000000', '45'], suite: ['sched', 'slow'], timeout: 120)
+test('sched property resume', seeded, args: [sched_property, '3000000', '30'], suite: ['sched', 'slow'], timeout: 120)
+test('sched property quotas', seeded, args: [sched_property, '9000000', '30'], suite: ['sched', 'slow'], timeout: 120)
 # Placements in blocks agree with a search of all sets of nodes.
-test('sched block oracle', find_program('python3'), args: ['-B', files('backfill/block_oracle.py'), scenario], suite: ['sched', 'slow'], timeout: 300)
+test('sched block oracle', seeded, args: ['python3', '-B', files('backfill/block_oracle.py'), scenario, 'SEED'], suite: ['sched', 'slow'], timeout: 300)
 executable('bench_evolve', '../bench/evolve.c', dependencies: sched_test_deps, include_directories: root_inc)
 executable('bench_cycle', '../bench/cycle.c', 'harness.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc)
 sched_contract = executable('sched_contract', 'apply/contract.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
@@ -62,9 +62,9 @@ foreach check : ['captures', 'decisions']
 endforeach
 
 # Removing what muster why names lets the job start.
-test('sched obstacles', find_program('python3'), args: ['-B', files('explain/obstacles.py'), scenario], suite: ['sched', 'slow'], timeout: 600)
+test('sched obstacles', seeded, args: ['python3', '-B', files('explain/obstacles.py'), scenario, 'SEED'], suite: ['sched', 'slow'], timeout: 600)
 # The trace of a decision names the fact that was planted to decide it.
-test('sched traces', find_program('python3'), args: ['-B', files('explain/traces.py'), scenario], suite: ['sched', 'slow'], timeout: 600)
+test('sched traces', seeded, args: ['python3', '-B', files('explain/traces.py'), scenario, 'SEED'], suite: ['sched', 'slow'], timeout: 600)
 # Every reason that the core can give has a story and a paragraph.
 test('sched reasons', find_program('explain/reasons.py'), args: meson.project_source_root(), suite: 'sched')
 # The same decisions by two compilers, with and without optimisation.
@@ -73,11 +73,11 @@ if get_option('b_sanitize') == 'none'
 endif
 # A naive model in another language follows the same workloads and must decide the same.
 model_feed = executable('sched_model_feed', 'backfill/model_feed.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
-test('sched model', find_program('python3'), args: ['-B', files('backfill/model.py'), model_feed], suite: ['sched', 'slow'], timeout: 1800)
+test('sched model', seeded, args: ['python3', '-B', files('backfill/model.py'), model_feed, 'SEED'], suite: ['sched', 'slow'], timeout: 1800)
 # The order of events that have nothing in common changes no decision.
-test('sched permute', executable('sched_permute', 'apply/permute.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc), suite: ['sched', 'slow'], timeout: 60)
+test('sched permute', seeded, args: [executable('sched_permute', 'apply/permute.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc), 'SEED'], suite: ['sched', 'slow'], timeout: 60)
 # Whole workloads in virtual time: nobody is delayed, nobody starves, twins go by their ids.
-test('sched virtual', executable('sched_virtual', 'sim/virtual.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc), suite: ['sched', 'seeds'], timeout: 600)
+test('sched virtual', seeded, args: [executable('sched_virtual', 'sim/virtual.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc), 'SEED'], suite: ['sched', 'seeds'], timeout: 600)
 test('sched packed map', executable('test_packed_map', 'record/packed_map.c', dependencies: [sched_dep, criterion_dep]), suite: 'sched')
 test('sched answer table', executable('test_answer_table', 'record/answer_table.c', dependencies: [sched_dep, criterion_dep]), suite: 'sched')
 test('sched shared rows', executable('test_shared_rows', 'apply/shared_rows.c', dependencies: [sched_dep, criterion_dep]), suite: 'sched')
@@ -85,4 +85,4 @@ test('sched ignored settings', executable('test_ignored_settings', 'policy/ignor
 # The nodes' state machine and the controllers together, against planted outcomes.
 simulate_runs = executable('simulate_runs', '../runs/controller.c', '../runs/main.c', '../runs/node.c', '../runs/plants.c', '../runs/processes.c',
   dependencies: sched_test_deps + [exec_dep])
-test('simulated runs', simulate_runs, suite: ['sched', 'seeds'], timeout: 3600)
+test('simulated runs', seeded, args: [simulate_runs, 'SEED'], suite: ['sched', 'seeds'], timeout: 3600)

@@ -19,6 +19,7 @@
 #include "proto/schema/wire.pb-c.h"
 #include "tests/exec/check.h"
 #include "tests/exec/agent/fakectl.h"
+#include "tests/size.h"
 
 enum { USER = 65534, WAIT_MSEC = 30000 };
 
@@ -527,7 +528,7 @@ static void rubbish_on_the_socket_harms_nobody(void)
 	char address[160], out[256];
 	int idle[300], code, fd;
 	snprintf(address, sizeof address, "ipc://%s/run/agent.n1.sock", top);
-	mu_seed_init(&seed, 99);
+	mu_seed_init(&seed, first_seed());
 	for (int i = 0; i < check_count(200, 1000, 20000); i++) {
 		uint8_t bytes[256];
 		size_t len = mu_seed_below(&seed, sizeof bytes);
@@ -563,7 +564,7 @@ static void agent_may_die_at_any_moment(void)
 	struct fakectl_end_seen e;
 	uint32_t id[64];
 	int rounds = check_count(3, 6, 50);
-	mu_seed_init(&seed, 4711);
+	mu_seed_init(&seed, first_seed());
 	for (int r = 0; r < rounds; r++) {
 		static const char *const script[] = {"#!/bin/sh\necho once\nexit 5\n",
 						     "#!/bin/sh\necho once\nsleep 0.2\nexit 5\n",

@@ -8,6 +8,7 @@
 #include "log/raft/guard.h"
 #include "proto/base/seed.h"
 #include "tests/check.h"
+#include "tests/size.h"
 
 static struct mu_view text(const char *s)
 {
@@ -69,7 +70,7 @@ static void mutations(unsigned rounds)
 	struct log_entry e;
 	struct mu_hash first = {{0}}, chain;
 	struct mu_seed seed;
-	mu_seed_init(&seed, 4);
+	mu_seed_init(&seed, first_seed());
 	CHECK(log_entry_pack(1, 2, parts, 2, &b) == 0 && log_entry_parse(b.data, b.len, &e) == 0);
 	log_chain_next(&first, &e);
 	for (size_t at = 0; at < b.len; at++) {

@@ -15,6 +15,7 @@
 #include "proto/base/hash.h"
 #include "proto/base/seed.h"
 #include "tests/check.h"
+#include "tests/size.h"
 
 static struct mu_seed seed;
 
@@ -260,7 +261,7 @@ static void identities(void)
 
 int main(void)
 {
-	mu_seed_init(&seed, 11);
+	mu_seed_init(&seed, first_seed());
 	handshakes();
 	replay();
 	messages();

@@ -300,7 +300,8 @@ Test(rollup, answers_equal_the_scan)
 	static const char *const settings[] = {"", "PrivateData=jobs\n", "PrivateData=usage\n",
 					       "PurgeJobAfter=40days\nPurgeStepAfter=10days\n"};
 
-	for (unsigned seed = 0; seed < 4 + size_row("MUSTER_SIZE_VIEW_SEEDS", 0) / 5; seed++) {
+	for (unsigned i = 0; i < 4 + size_row("MUSTER_SIZE_VIEW_SEEDS", 0) / 5; i++) {
+		unsigned seed = first_seed() - 1 + i;
 		struct world w;
 
 		world_open(&w, seed, settings[seed % 4]);

@@ -432,7 +432,7 @@ static void one(uint64_t seed, size_t count)
 int main(int argc, char **argv)
 {
 	unsigned seeds = size_row("MUSTER_SIZE_KEEP_SEEDS", 1);
-	uint64_t first = 1;
+	uint64_t first = first_seed();
 
 	if (argc > 1) {
 		first = strtoull(argv[1], NULL, 10);

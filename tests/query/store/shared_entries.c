@@ -10,6 +10,7 @@
 #include "query/store/ckpt.h"
 #include "query/store/hist.h"
 #include "tests/query/real.h"
+#include "tests/size.h"
 
 enum { SEEDS = 6, ACTIONS = 400, RECENT_JOBS = 3, MIN_JOB_AGE_SEC = 300, CHECKPOINT_POS = 3 };
 
@@ -139,7 +140,7 @@ static unsigned compare(struct view *v, struct view *expected, struct view *exce
 
 Test(shared_entries, give_the_same_records)
 {
-	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+	for (uint64_t seed = first_seed(); seed < first_seed() + SEEDS; seed++) {
 		struct fake_log shared;
 		struct real apart;
 
@@ -184,7 +185,7 @@ Test(shared_entries, dropped_records_come_back)
 	const _Atomic bool stop = false;
 	uint64_t total = 0;
 
-	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+	for (uint64_t seed = first_seed(); seed < first_seed() + SEEDS; seed++) {
 		struct fake_log shared;
 		struct real apart;
 		uint64_t restored, from, to;

@@ -506,7 +506,7 @@ static void one(uint64_t seed, const char *base)
 int main(int argc, char **argv)
 {
 	unsigned seeds = size_row("MUSTER_SIZE_VIEW_SEEDS", 2);
-	uint64_t first = 1;
+	uint64_t first = first_seed();
 	char base[] = "/tmp/muster-view-XXXXXX";
 
 	if (argc > 1) {

@@ -316,7 +316,7 @@ static void check_step_after_requeue(const char *dir)
 int main(int argc, char **argv)
 {
 	unsigned seeds = size_row("MUSTER_SIZE_VIEW_SEEDS", 2);
-	uint64_t first = 1;
+	uint64_t first = first_seed();
 	char dir[] = "/tmp/muster-real-XXXXXX";
 
 	if (argc > 1) {

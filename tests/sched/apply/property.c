@@ -905,6 +905,8 @@ int main(int argc, char **argv)
 			 : argc > 1 ? 1
 				    : size_row("MUSTER_SIZE_PROPERTY_SEEDS", 15);
 	size_t events = 0, failed = 0;
+	/* The range of a seed selects the features, so a fresh seed only moves within that range. */
+	first += (first_seed() - 1) % (FIRST_POWER_SEED / 2);
 	for (uint64_t s = first; s < first + count; s++)
 		failed += !run(s, &events);
 	printf("%llu seeds, %zu events, %zu failed\n", (unsigned long long)count, events, failed);

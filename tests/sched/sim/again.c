@@ -16,6 +16,7 @@
 #include "sched/sim/sim.h"
 #include "sched/sim/whatif.h"
 #include "sched/sim/whatif_int.h"
+#include "tests/size.h"
 
 struct entry {
 	int64_t time_usec;
@@ -334,6 +335,8 @@ int main(int argc, char **argv)
 	bool sites = argc > 1 && strcmp(argv[1], "--site") == 0, good = argc > 1;
 	const char *size = getenv("MUSTER_SIZE_SITES_AGAIN");
 	uint64_t first = sites && argc > 2 ? strtoull(argv[2], NULL, 10) : 1, count = (uint64_t)argc - 1;
+	if (sites && argc == 2)
+		first = first_seed();
 	if (sites)
 		count = strtoull(argc > 3 ? argv[3] : argc > 2 ? "1" : size ? size : "3", NULL, 10);
 	for (uint64_t i = first; i < first + count; i++) {

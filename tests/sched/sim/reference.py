@@ -17,6 +17,7 @@ import subprocess
 import sys
 import tempfile
 
+FIRST_SEED = int(os.environ.get("SEED", "1"))
 HERE = os.path.dirname(os.path.abspath(__file__))
 
 
@@ -220,7 +221,7 @@ def check(condition, sentence, *values):
 def generated(sim, folder):
     """FCFS and EASY are defined to the second: every start must be the same. How conservative backfill mends its plans is
     not; there the promise is checked by the core's own tests, and here that the figures are near."""
-    for seed in range(1, 1 + int(os.environ.get("MUSTER_SIZE_SIM_WORKLOADS", "20"))):
+    for seed in range(FIRST_SEED, FIRST_SEED + int(os.environ.get("MUSTER_SIZE_SIM_WORKLOADS", "20"))):
         procs = [5, 16, 64, 100, 333][seed % 5]
         words = ("--generate", "250", "--seed", str(seed), "--procs", str(procs), "--load", str([80, 95, 120][seed % 3]))
         for policy in ("fcfs", "easy", "conservative"):
@@ -253,7 +254,7 @@ def archive(sim, folder):
     conf = os.path.join(folder, "site.conf")
     with open(conf, "w", encoding="utf-8") as f:
         f.write(SITE)
-    for seed in range(1, 2 + int(os.environ.get("MUSTER_SIZE_SIM_WORKLOADS", "20")) // 10):
+    for seed in range(FIRST_SEED, FIRST_SEED + 1 + int(os.environ.get("MUSTER_SIZE_SIM_WORKLOADS", "20")) // 10):
         last, seen = None, []
         for turn, words in enumerate((("--generate", "500", "--year", "--seed", str(seed), "--load", "110", "--conf", conf), None, None)):
             into = os.path.join(folder, "%d.%d" % (seed, turn))
