@@ -12,11 +12,12 @@ from harness import TOP, check, equal, size, test
 
 JOB = Job("a", 1, True, 10)
 CHILD = Job("b", 2, True, 10, (JOB,))
-START, END = Mark("start", "a", 0, "n1", 11), Mark("end", "a", 0, "n1", 12)
+START, END = Mark("start", "a", 0, "n1", 11, 1), Mark("end", "a", 0, "n1", 12)
 DONE = Run("a", 1, 0, "COMPLETED", frozenset({"n1"}), "", 1)
 LOST = DONE._replace(state="NODE_FAIL", failed_node="n1")
 AGAIN = DONE._replace(restarts=1, state="RUNNING")
 NONE, N1_LOST = Excuses(), Excuses(lost={"n1"})
+RESTORED = Excuses(forgotten=[(9, 10.5)], skipped_ids=[range(1, 100)])
 SRUN = Session("a", 1, 3, 10, (3, "done\n"))
 RAN = [START, START._replace(event="ready"), END]
 FAILED = DONE._replace(state="FAILED", exit_code="3:0")
@@ -33,10 +34,11 @@ PLANTED = [
     (checks.records, ([JOB], [], [DONE._replace(name="b")], NONE), "is lost"),
     (checks.records, ([JOB], [START], [], Excuses(forgotten=[(9, 13)])), None),
     (checks.records, ([JOB], [], [], Excuses(forgotten=[(11, 13)])), "is lost"),
-    (checks.records, ([], [START], [], Excuses(forgotten=[(9, 10.5)]), [SRUN]), None),
-    (checks.records, ([], [START._replace(time=60)], [], Excuses(forgotten=[(9, 10.5)]), [SRUN]), "not recorded"),
-    (checks.records, ([], [START], [], Excuses(forgotten=[(8, 9)]), [SRUN]), "not recorded"),
-    (checks.records, ([], [START._replace(node="n2")], [DONE], Excuses(forgotten=[(9, 10.5)]), [SRUN]), "not recorded"),
+    (checks.records, ([], [START], [], RESTORED, [SRUN]), None),
+    (checks.records, ([], [START._replace(id=100)], [], RESTORED, [SRUN]), "not recorded"),
+    (checks.records, ([], [START._replace(time=60)], [], RESTORED, [SRUN]), "not recorded"),
+    (checks.records, ([], [START], [], dataclasses.replace(RESTORED, forgotten=[(8, 9)]), [SRUN]), "not recorded"),
+    (checks.records, ([], [START._replace(node="n2")], [DONE], RESTORED, [SRUN]), "not recorded"),
     (checks.records, ([JOB], [], [DONE, DONE._replace(id=2)], NONE), "one submission"),
     (checks.records, ([JOB], [START, START], [DONE], N1_LOST), "started twice"),
     (checks.records, ([JOB], [START, START._replace(restarts=1)], [DONE], NONE), "not recorded"),
@@ -140,7 +142,6 @@ def test_fault_job_notices_a_shared_gpu(t):
 @test(sizes="ci full", build="plain", seconds=600, prolog=False)
 def test_fault_campaign(t):
     """CI repeats one schedule, so that a failure points to the change under test. Size full searches with new ones."""
-    seed = t.seed if os.environ["MUSTER_TEST_SIZE"] == "full" else 1
-    words = ["--seed", seed, "--minutes", size("fault_minutes"), "--jobs", 3]
-    campaign = subprocess.run([os.path.join(TOP, "tests/faults/run"), *map(str, words)], env=dict(os.environ, TMPDIR=t.dir))
+    words = [os.path.join(TOP, "tests/faults/run"), "--seed", "SEED", "--minutes", size("fault_minutes"), "--jobs", 3]
+    campaign = subprocess.run([os.path.join(TOP, "tests/seeded"), *map(str, words)], env=dict(os.environ, TMPDIR=t.dir))
     equal(campaign.returncode, 0, "the campaign's exit code")

@@ -86,8 +86,8 @@ def run_cluster(options, number, directory, deadline):
     rounds.totals.update({"jobs": len(rounds.work.jobs), "failed submissions": rounds.work.refused, "clusters": 1,
                           "clusters of %d nodes" % len(bed.nodes): 1, "clusters with a SPANK plugin": int(bed.has_plugin)})
     with result_file:
-        json.dump({"failure": failure, "controllers": len(bed.controllers()), "counts": rounds.counts, "totals": rounds.totals},
-                  result_file)
+        json.dump({"failure": failure, "controllers": len(bed.controllers()), "counts": rounds.counts, "totals": rounds.totals,
+                   "excused": [kind for kind, _ in bed.excuses.used]}, result_file)
     return 0
 
 
@@ -96,7 +96,7 @@ class Campaign:
         self.options, self.deadline = options, now() + 60 * options.minutes
         self.running, self.failures = {}, 0
         self.counts = {count: collections.Counter() for count in sorted(set(CONTROLLER_COUNTS))}
-        self.totals = collections.Counter()
+        self.totals, self.excused = collections.Counter(), collections.Counter()
 
     def start(self, number):
         directory = tempfile.mkdtemp(prefix="muster-faults-%d-%d-" % (self.options.seed, number))
@@ -112,10 +112,11 @@ class Campaign:
         try:
             result = json.loads(pathlib.Path(directory, "result.json").read_text())
         except (OSError, ValueError):
-            result = {"failure": "ERROR the cluster left no result", "controllers": 3, "counts": {}, "totals": {}}
+            result = {"failure": "ERROR the cluster left no result", "controllers": 3, "counts": {}, "totals": {}, "excused": []}
             self.deadline = now()  # The next one would fail in the same way.
         self.counts[result["controllers"]].update(result["counts"])
         self.totals.update(result["totals"])
+        self.excused.update(result["excused"])
         if not result["failure"]:
             shutil.rmtree(directory)
             return
@@ -148,6 +149,7 @@ class Campaign:
         for name in (kind.name for kind in self.options.kinds if faults[kind.name]):
             print("%-24s" % name + "".join("%6d" % counts[name] for counts in self.counts.values()))
         print(", ".join("%d %s" % (count, what) for what, count in sorted(self.totals.items())))
+        print("Excused: " + (", ".join("%d %s" % (count, kind) for kind, count in sorted(self.excused.items())) or "nothing"))
         print("seed %d: %d faults of %d of the %d kinds, %d violations or errors"
               % (self.options.seed, faults.total(), len(faults), len(self.options.kinds), self.failures))
         # A cluster with PAM or a plugin reuses nothing, and other faults can stop a burst, so only many bursts prove anything.

@@ -13,13 +13,22 @@ INTERACTIVE = "interactive"  # and of those of srun and salloc
 IN_SERVICE = {"idle", "mixed", "allocated", "completing", "planned"}
 
 
+def is_late_step(mark, excuses):
+    """An allocation that was granted before a restore can still start a step, until its node hears of the restore."""
+    return any(mark.id in ids for ids in excuses.skipped_ids) and excuses.is_forgotten(mark.time, limits.NODE_TIMEOUT)
+
+
 def records(jobs, marks, runs, excuses, sessions=()):
     """Check 1. Read JOBS and MARKS before RUNS."""
     ids = collections.defaultdict(set)
     for run in runs:
         ids[run.name].add(run.id)
     for job in jobs:
-        if job.id not in ids[job.name] and not excuses.is_forgotten(job.time):
+        if job.id in ids[job.name]:
+            continue
+        if excuses.is_forgotten(job.time):
+            excuses.note("jobs that a restore discarded", job.name)
+        else:
             yield Violation(1, "the acknowledged job %d (%s) is lost" % (job.id, job.name))
     holders = {}
     for job in jobs:
@@ -28,7 +37,6 @@ def records(jobs, marks, runs, excuses, sessions=()):
     for name in (name for name in ids if len(ids[name]) > 1):
         yield Violation(1, "one submission of %s made the jobs %s" % (name, sorted(ids[name])))
     recorded = {(run.name, run.restarts, node) for run in runs for node in run.nodes}
-    # An allocation that a restore has discarded can still start a step, until its node hears of the restore.
     discarded = {session.name for session in sessions if excuses.is_forgotten(session.time) and not ids[session.name]}
     started = set()
     for mark in marks:
@@ -38,10 +46,11 @@ def records(jobs, marks, runs, excuses, sessions=()):
             yield Violation(1, "a task of %s on %s ran without the required SPANK plugin" % (mark.name, mark.node))
         if mark.event != "start" or excuses.is_forgotten(mark.time):
             continue
-        is_discarded = mark.name in discarded and excuses.is_forgotten(mark.time, limits.NODE_TIMEOUT)
         if (mark.name, mark.restarts) in started:
             yield Violation(1, "run %d of %s started twice" % (mark.restarts, mark.name))
-        elif (mark.name, mark.restarts, mark.node) not in recorded and not is_discarded:
+        elif mark.name in discarded and is_late_step(mark, excuses):
+            excuses.note("steps of discarded allocations", mark.name)
+        elif (mark.name, mark.restarts, mark.node) not in recorded:
             yield Violation(1, "run %d of %s on %s is not recorded" % (mark.restarts, mark.name, mark.node))
         started.add((mark.name, mark.restarts))
 
@@ -80,11 +89,12 @@ def outcomes(marks, runs, excuses):
         elif run.state == "PREEMPTED" and run.name.startswith(PREEMPTIBLE):
             continue
         elif not start and (not is_last or run.state == "REQUEUED" or run.nodes & (excuses.broken | excuses.failing)):
-            continue  # A launch failed, and was repeated or had a reason to.
+            excuses.note("failed launches", run.name, run.restarts)  # It was repeated, or had a reason to fail.
         elif not (lost or (run.name, run.restarts) in excuses.forgotten_ends):
             yield Violation(2, what + ", although its nodes were healthy and reachable")
         elif run.state == "FAILED" and lost and len(run.nodes) > 1 and excuses.is_rewound():
-            continue  # A restore kept the failure of the script, and discarded the later report of the lost node.
+            # A restore kept the failure of the script, and discarded the later report of the lost node.
+            excuses.note("runs that a restore left FAILED", run.name, run.restarts)
         elif run.state != "NODE_FAIL":
             yield Violation(2, what + " instead of NODE_FAIL")
         elif run.failed_node not in (run.nodes if excuses.is_rewound() else lost):  # After a restore, all of them lack the run.
@@ -101,9 +111,14 @@ def session_results(sessions, marks, runs, excuses):
             yield Violation(2, "%s is recorded as COMPLETED, although its task did not succeed" % session.name)
         elif session.result[0] == 0 and ("end", session.name) not in marked:
             yield Violation(2, "%s exited with 0, although its task did not end" % session.name)
-        if not start or not run or excuses.is_forgotten(start) or (session.name, 0) in excuses.forgotten_ends:
+        if not start:
+            excuses.note("interactive jobs that never started", session.name)
+            continue
+        if not run or excuses.is_forgotten(start) or (session.name, 0) in excuses.forgotten_ends:
+            excuses.note("interactive results that a restore discarded", session.name)
             continue
         if run.nodes & excuses.may_lose(marked.get(("start", session.name), float("inf"))):
+            excuses.note("interactive jobs on lost nodes", session.name)
             continue
         expected = (session.code, "done\n" * session.tasks)
         record = ("FAILED" if session.code else "COMPLETED", "%d:0" % session.code)

@@ -7,7 +7,7 @@ export SLURM_CONF="$directory/muster.conf"
 
 mark() {
 	read -r uptime _ </proc/uptime
-	echo "$1 $SLURM_JOB_NAME ${SLURM_RESTART_COUNT:-0} $SLURMD_NODENAME $uptime" >>"$directory/jobs/marks"
+	echo "$1 $SLURM_JOB_NAME ${SLURM_RESTART_COUNT:-0} $SLURMD_NODENAME $uptime ${SLURM_JOB_ID:-0}" >>"$directory/jobs/marks"
 }
 
 [ ! -e "$directory/plugstack.conf" ] || [ -n "${MARKED_BY_PLUGIN-}" ] || mark unplugged

@@ -69,3 +69,9 @@ def health(bed):
     doctor = bed.run(*local.with_run_dir(bed.c, "login"), "muster", "doctor", timeout=limits.PATIENCE)
     findings = [" ".join(line.split()) for line in doctor.out.splitlines() if line.lower().startswith(("fault", "warn"))]
     return Health(doctor.code, "\n".join(findings), {name: readyz(host["addr"]) for name, host in bed.c["controllers"].items()})
+
+
+def skipped_ids(bed):
+    """The ranges of job IDs that restores and recoveries have skipped."""
+    logs = "".join(path.read_text(errors="replace") for path in (bed.root / "log").glob("c*.*"))
+    return [range(int(first), int(end)) for end, first in re.findall(r"Job IDs continue at (\d+), .* from (\d+) on", logs)]

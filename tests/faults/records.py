@@ -62,6 +62,7 @@ class Mark(typing.NamedTuple):
     restarts: int
     node: str
     time: float
+    id: int = 0
 
 
 class Run(typing.NamedTuple):
@@ -92,6 +93,11 @@ class Excuses:
     round_began: float = float("inf")
     forgotten: list = dataclasses.field(default_factory=list)  # (from, to): periods that a restore or recovery discards
     forgotten_ends: set = dataclasses.field(default_factory=set)  # (name, restarts) of the runs whose end it discards
+    skipped_ids: list = dataclasses.field(default_factory=list)  # ranges that only the controllers before it can have issued
+    used: set = dataclasses.field(default_factory=set)  # (kind, subject) of each case that a check has let pass
+
+    def note(self, kind, *subject):
+        self.used.add((kind, subject))
 
     def may_lose(self, start):
         """The nodes that a run which started at START may lose. A broken node may fail to launch a new run's step."""

@@ -52,6 +52,7 @@ class Rounds:
                 found = list(checks.reported(observe.health(bed), kind.alarm, fault.targets, when))
                 # One fault can hide another, so two that wait for their alarms would wait for ever. The one planned first goes on.
                 if found and any(other.began and not other.ended for other in faults[:faults.index(fault)]):
+                    bed.excuses.note("alarms that another fault hid", fault)
                     return []
                 self.totals["alarms seen"] += not found
                 return found
@@ -181,6 +182,7 @@ class Rounds:
         bed.sleep(0.5)
         bed.eventually(work_goes_on, 1)
         bed.eventually(lambda: checks.agreement(observe.accounting(bed)), 1)
+        bed.excuses.skipped_ids = observe.skipped_ids(bed)
         require(checks.records(work.jobs, work.marks(), observe.runs(bed), bed.excuses, work.judged_sessions + work.sessions))
         runs = self.check_outcomes()
         self.check_sessions(runs)

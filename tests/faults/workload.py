@@ -28,7 +28,7 @@ class Workload:
 
     def marks(self):
         rows = (line.split() for line in (self.directory / "marks").read_text().split("\n")[:-1])
-        return [Mark(event, name, int(restarts), node, float(time)) for event, name, restarts, node, time in rows]
+        return [Mark(event, name, int(restarts), node, float(time), int(job)) for event, name, restarts, node, time, job in rows]
 
     def submit(self, label, options, requeue=True, gate="open", insist=True, parents=(), expedite=False):
         name = "%s-%d" % (label, next(self.numbers))
