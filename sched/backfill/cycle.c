@@ -245,6 +245,7 @@ void sch__cycle_reason(struct sch_cycle *c, const struct sch_queue *q, const str
 		SCH_SET(set, job, component->id);
 		SCH_SET(set, reason, reason);
 		set->detail = (char *)detail;
+		sch__notes(c, component->id)->reason = reason;
 		sch__decision_add(c, &c->decision.reasons, set, 10 + (detail ? strlen(detail) : 0), 1);
 	}
 }

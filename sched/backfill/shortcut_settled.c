@@ -6,6 +6,7 @@
 #include "sched/backfill/memo.h"
 #include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/quota_first.h"
+#include "sched/backfill/shortcut_totals.h"
 #include "sched/gres/gpu_shares.h"
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
@@ -65,10 +66,16 @@ static void add_new_job(struct sch_cycle *c, struct sch_job *job, struct sch_new
 		found->may_change_quotas = true;
 }
 
+static bool plans_depend_on_age(const struct sch_state *st)
+{
+	return sch__min_age_usec(st) || st->accounts.policy.responsive;
+}
+
 struct sch_new_jobs sch__find_new_jobs(struct sch_cycle *c)
 {
 	const struct sch_state *st = c->st;
-	struct sch_new_jobs found = {.retries = sch__min_age_usec(st) || st->accounts.policy.responsive};
+	struct sch_new_jobs found = {.retries =
+					 plans_depend_on_age(st) || st->accounts.policy.limits || c->ledger};
 	struct mu_map_walk walk;
 	uint64_t key = 0;
 
@@ -102,13 +109,20 @@ static bool lacks_plan(struct sch_cycle *c, struct sch_queue *q, const struct sc
 	return sch__plans_in(c, q, job) && sch__may_add_plan(c, q, job, NULL);
 }
 
+/* Whether a job that the last cycle left without a plan may get one. It may have waited long enough. Or it had free nodes
+ * and waited for a limit or quota, and a plan behind it has since taken those nodes. */
+static bool may_gain_plan(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
+{
+	return lacks_plan(c, q, job) && (plans_depend_on_age(c->st) || sch__may_have_free_nodes(c, q, job));
+}
+
 bool sch__is_unchanged(struct sch_cycle *c, struct sch_new_jobs *new_jobs, struct sch_queue *q,
 		       const struct sch_job *job)
 {
 	/* A row has the reason of one partition only. */
 	if (job->reason != REASON_None)
 		return c->settled && job->shape->part_count == 1 &&
-		       !(new_jobs->retries && lacks_plan(c, q, job));
+		       !(new_jobs->retries && may_gain_plan(c, q, job));
 	if (new_jobs->left)
 		new_jobs->left--;
 	return false;

@@ -291,6 +291,19 @@ static const struct sch_minimum *cached_minimum(struct sch_cycle *c, struct sch_
 	return &slot->least;
 }
 
+static int64_t shortest_length_usec(const struct sch_queue *q, const struct sch_job *job)
+{
+	bool shortens = sch__job_limit_may(job, q->part, sch__rare(job)->time_min_sec);
+
+	return sch__length(shortens ? sch__rare(job)->time_min_sec : sch__job_limit_in(job, q->part));
+}
+
+bool sch__may_have_free_nodes(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
+{
+	return sch__rare(job)->resv_want ||
+	       sch__may_fit_now(c, q, job, cached_minimum(c, q, job->shape), shortest_length_usec(q, job));
+}
+
 static bool may_be_ruled_out(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
 {
 	bool is_deep = q->passed >= SCH_FULL_VISITS || c->st->scratch->shortcuts == SCH_SHORTCUTS_EAGER;
@@ -307,9 +320,7 @@ bool sch__totals_rule_out(struct sch_cycle *c, struct sch_queue *q, const struct
 {
 	if (!may_be_ruled_out(c, q, job) || (sch__plans_in(c, q, job) && sch__may_add_plan(c, q, job, NULL)))
 		return false;
-	bool shortens = sch__job_limit_may(job, q->part, sch__rare(job)->time_min_sec);
-	int64_t length_usec =
-	    sch__length(shortens ? sch__rare(job)->time_min_sec : sch__job_limit_in(job, q->part));
+	int64_t length_usec = shortest_length_usec(q, job);
 	const struct sch_minimum *least = cached_minimum(c, q, job->shape);
 	struct sch_quota_load load;
 

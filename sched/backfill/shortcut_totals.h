@@ -18,6 +18,8 @@ bool sch__may_fill_gap(struct sch_cycle *c, struct sch_queue *q, const struct sc
 bool sch__may_preempt(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 		      enum sch_victim_kind victims, const struct sch_minimum *least);
 
+/* False if JOB, the head of Q, would find no nodes now even without the plans behind it. */
+bool sch__may_have_free_nodes(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job);
 /* True if JOB, the head of Q, cannot start, preempt or get a plan. Never true for the first SCH_FULL_VISITS jobs of a
  * partition, whose pending reasons are kept current. */
 bool sch__totals_rule_out(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job);
