@@ -10,16 +10,16 @@ FALSE_ALARM_CHANCE = 1e-5
 
 class Excuse(enum.Enum):
     """A description, and the percentage of sites that may have such a case."""
-    SEVERAL_PREEMPTORS = "preemptions that were not for one waiting job", 50
-    PLAN_NO_LONGER_FIRM = "delays after a plan ceased to be firm", 50
-    UNLIKE_TWIN = "differences after paired runs ceased to be alike", 50
-    WAITS_FOR_TURN = "waits behind another job of the account", 50
-    WOULD_HARM_ACCOUNT = "waits of a job whose start would put its account's quota at risk", 50
-    CLAIM_ABOVE_BORROW_LIMIT = "starts on a claim above BorrowTRES", 50
-    SEVERAL_RECLAIMS = "losses beyond the borrowed amount to several reclaims at once", 50
-    CONTESTED = "questions put off while resources were on their way to a job", 50
-    COPY_RECLAIMS = "questions dropped because the copy reclaimed again", 50
-    SHARED_NODE_LIMIT = "waits for a limit on shared nodes", 50
+    SEVERAL_PREEMPTORS = "preemptions that were not for one waiting job", 25
+    PLAN_NO_LONGER_FIRM = "delays after a plan ceased to be firm", 2
+    UNLIKE_TWIN = "differences after paired runs ceased to be alike", 2
+    WAITS_FOR_TURN = "waits behind another job of the account", 15
+    WOULD_HARM_ACCOUNT = "waits of a job whose start would put its account's quota at risk", 2
+    CLAIM_ABOVE_BORROW_LIMIT = "starts on a claim above BorrowTRES", 2
+    SEVERAL_RECLAIMS = "losses beyond the borrowed amount to several reclaims at once", 2
+    CONTESTED = "questions put off while resources were on their way to a job", 45
+    COPY_RECLAIMS = "questions dropped because the copy reclaimed again", 2
+    SHARED_NODE_LIMIT = "waits for a limit on shared nodes", 3
 
     def __init__(self, text, percent):
         self.text, self.percent = text, percent
