@@ -165,12 +165,13 @@ static uint32_t most_plans_of_array(const struct sch_state *st)
 	return sch__since(st, SCH_LEVEL_PLANS) && st->config.backfill ? st->config.bf_max_array : 1;
 }
 
-/* It goes by the reason that the job has after this slice, so that the next cycle finds the same bounds. */
-static bool waits_only_for_nodes(const struct sch_cycle *c, const struct sch_job *job)
+/* In the job's first partition, its visit may just have changed the reason. The next cycle will go by the new one. */
+static bool waits_only_for_nodes(const struct sch_cycle *c, const struct sch_queue *q,
+				 const struct sch_job *job)
 {
 	uint32_t reason = sch__read_notes(c, job->id)->reason;
 
-	if (reason == REASON_None)
+	if (reason == REASON_None || sch__first_part(c->st, job) != q->part)
 		reason = job->reason;
 	return reason == REASON_None || reason == REASON_Resources || reason == REASON_Priority;
 }
@@ -182,7 +183,7 @@ void sch__note_planned_ahead(struct sch_cycle *c, struct sch_queue *q, const str
 
 	sch__list_add(c, &c->planned_ahead, mu_arena_dup(c->arena, &passed, sizeof passed));
 	c->load_version++;
-	if (waits_only_for_nodes(c, job))
+	if (!q->has_plan_for_nodes && waits_only_for_nodes(c, q, job))
 		q->has_plan_for_nodes = true;
 	/* Nobody is newly promised what the further tasks of the array will want first. */
 	if (job->tasks && plans >= most_plans_of_array(c->st) && sch__tasks_ready(c, job) > plans)
@@ -307,7 +308,7 @@ static bool is_exempt_from_bounds(struct sch_cycle *c, struct sch_queue *q, cons
 	if (!config->backfill || !config->bf_max_job || sch__rare(job)->resv_want ||
 	    c->bounds->last_kept == job)
 		return false;
-	bool is_first_for_nodes = !q->has_plan_for_nodes && waits_only_for_nodes(c, job) &&
+	bool is_first_for_nodes = !q->has_plan_for_nodes && waits_only_for_nodes(c, q, job) &&
 				  !is_below_limit(c, q->plans_ahead, q->pool->extra_ahead);
 
 	return is_first_for_nodes || is_uncontested(c, q, job, NULL);

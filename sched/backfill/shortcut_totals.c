@@ -313,6 +313,9 @@ static bool may_be_ruled_out(const struct sch_cycle *c, const struct sch_queue *
 	if (job->plan_start_usec || job->het_count || sch__rare(job)->resv_want || job->shape->required ||
 	    job->several_qos || sch__resume_is_expediting(job) || sch__read_notes(c, job->id)->is_replanned)
 		return false;
+	/* A visit might find that it is now the first job that waits for nodes, which always gets a plan. */
+	if (!q->has_plan_for_nodes && job->reason != REASON_Priority)
+		return false;
 	return sch__reason_settled(job->reason) && !sch__resv_index(c->st)->has_active_magnetic;
 }
 
