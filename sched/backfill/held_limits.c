@@ -100,28 +100,13 @@ bool sch__needs_more_than_nodes(const struct sch_cycle *c, const struct sch_righ
 	return may_need_lent || sch__rare(job)->licenses || rights->victims == SCH_BORROWING_AND_LOWER_JOBS;
 }
 
-/* For a claim that begins at START_USEC. Its victim may have been chosen in this slice, or left to finish. */
-static bool may_await_idle_job(struct sch_cycle *c, int64_t start_usec)
-{
-	if (c->has_idle_victims && (c->decision.preemptions.count || start_usec > sch__after_now(c, 0)))
-		return true;
-	const struct sch_list *leaving = c->st->idle_gpus.count ? sch__leaving(c) : NULL;
-
-	for (size_t i = 0; leaving && i < leaving->count; i++)
-		if (((const struct sch_victim *)leaving->v[i])->job->run->idle_gpus.preempted)
-			return true;
-	return false;
-}
-
 bool sch__awaits_reclaimed_limit(struct sch_cycle *c, const struct sch_job *job)
 {
 	struct sch_plan_summary plans = sch__cycle_plans(c, job);
 
 	if (!plans.claims)
 		return false;
-	if (!c->ledger)
-		return may_await_idle_job(c, plans.start_usec);
 	/* A victim that reaches its time limit before the claim begins is left to finish, and so is not marked as leaving. */
-	return plans.start_usec > sch__after_now(c, 0) || c->ledger->tree->leaving.count ||
+	return plans.start_usec > sch__after_now(c, 0) || (c->ledger && c->ledger->tree->leaving.count) ||
 	       sch__leaving(c)->count;
 }
