@@ -58,11 +58,14 @@ def class_lines(history, idle_users):
         history.classes.append((f"class{number}", first, last))
 
 
-def plan_upgrades(history, first_level, last_level):
-    """An upgrade may skip releases, and many administrators never reconfigure afterwards. Returns whether these do."""
-    levels = [level for level in range(first_level + 1, last_level) if history.chance(0.5)] + [last_level]
-    times = sorted(history.rng.randrange(history.days * DAY // 3) for _ in levels)
-    reconfigures = history.chance(0.5)
+def plan_upgrades(history, seed, first_level, last_level):
+    """An upgrade may skip releases, and many administrators never reconfigure afterwards. Returns whether these do.
+
+    With random numbers of its own, a new feature version leaves the site's workload as it is."""
+    rng = random.Random(f"upgrades {seed}")
+    reconfigures = rng.random() < 0.5
+    levels = [level for level in range(first_level + 1, last_level) if rng.random() < 0.5] + [last_level]
+    times = sorted(rng.randrange(history.days * DAY // 3) for _ in levels)
     for level, time in zip(levels, times):
         history.later(time, f"try level {level}")
         if reconfigures:
@@ -94,7 +97,7 @@ def generate(seed, program, days=None, checks=("all",), without=()):
         activities[administrators.node_fault] *= 10
     if first_level == program.level:
         lines += layout.quota_lines(site)
-    elif not plan_upgrades(history, first_level, program.level):
+    elif not plan_upgrades(history, seed, first_level, program.level):
         del activities[administrators.reconfigure]
     # With random numbers of its own, a new field of an event leaves the other lines as they are.
     own_draw = copy.copy(draw)
