@@ -1,6 +1,7 @@
 """The Debian packages: their contents, and their life under systemd in a guest. They are never installed on the host."""
 import glob
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -8,6 +9,7 @@ import subprocess
 import debs
 import guest
 from harness import TOP, check, equal, test
+from lint import hardening
 
 FILES = {
     "muster-client": "usr/bin/sbatch usr/sbin/sackd usr/share/man/man5/slurm.conf.5.gz usr/share/man/man8/sackd.8.gz "
@@ -35,6 +37,10 @@ def run(*command, **more):
     return ran.stdout
 
 
+def is_elf(path):
+    return os.path.isfile(path) and not os.path.islink(path) and pathlib.Path(path).read_bytes().startswith(b"\x7fELF")
+
+
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_package_contents(t):
     packages = debs.build()
@@ -50,6 +56,9 @@ def test_package_contents(t):
         check(name == "muster-web" or SLURM_PACKAGES[name] in conflicts, "%s does not conflict with Slurm", name)
         libraries = re.findall("libraft|librocksdb|libnng|libjwt", run("dpkg-deb", "-f", path, "Depends"))
         equal(sorted(libraries), LIBRARIES[name], "the dependencies of " + name)
+        # These programs are stripped and may be unoptimized, so only their headers can tell.
+        for program in filter(is_elf, glob.glob(root + "/usr/**", recursive=True)):
+            equal(set(hardening.missing(program)) - hardening.SHOWN_BY_SYMBOLS, set(), "the hardening that %s lacks" % program)
         for rules in glob.glob(root + "/etc/logrotate.d/*"):
             check("error" not in run("logrotate", "--debug", "--state", "/dev/null", rules), "logrotate rejects %s", rules)
     wrappers = run("dpkg-deb", "-c", *glob.glob(os.path.dirname(packages["muster-client"]) + "/muster-pbs-lsf_*.deb"))

@@ -22,6 +22,7 @@ PROPERTIES = {
     FORTIFIED: (r" __\w*printf_chk\b", "-D_FORTIFY_SOURCE=2", "-U_FORTIFY_SOURCE"),
     "stack clash protection": (None, "-fstack-clash-protection", "-fno-stack-clash-protection"),
 }
+SHOWN_BY_SYMBOLS = {"the stack protector", FORTIFIED}
 SAMPLE = '#include <stdio.h>\nint main(int n, char **v) { char s[64]; snprintf(s, (size_t)n, "%d", n); return printf("%s%d", s, n); }\n'
 
 
