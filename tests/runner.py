@@ -64,10 +64,11 @@ def limit_linters(build):
         f.write("\n".join(changed))
 
 
-def report_touched(touched, entries, commits):
+def report_touched(touched, size, commits):
+    left_out = [selection.heavy_suite_of(test) for test in cluster.find_tests() if size not in test.sizes]
     for suite, path in touched.items():
-        has_tests = any(entry.part == suite for entry in entries)
-        print("%s touches the suite %s%s" % (path, suite, "" if has_tests else ", which runs only with --full"))
+        remark = "; --full is needed for %d of its tests" % left_out.count(suite) if suite in left_out else ""
+        print("%s touches the suite %s%s" % (path, suite, remark))
     if not touched:
         print("%s touches no heavy suite" % commits)
 
@@ -164,7 +165,7 @@ def main():
         print(record.table())
         return 0
     if arguments.changed:
-        report_touched(touched, entries, arguments.changed)
+        report_touched(touched, arguments.size, arguments.changed)
     entries = [entry for entry in entries if selection.is_selected(entry, arguments, touched)]
     if not entries and arguments.only:
         sys.exit("tests/run: no test of size %s has %r in its name; --list shows the names" % (arguments.size, arguments.only))

@@ -1,12 +1,16 @@
 """The results of --full, kept so that it can run in several sittings. No other size reads or writes them.
 
-A result holds for one digest of the code. For a heavy suite, that digest also covers the manual's pages among its paths."""
+A result holds for one digest of the code, and of the manual if the test reads it. A seed that has failed is kept until it passes."""
 import datetime
+import functools
 import json
 import os
+import pathlib
+import re
+import sys
 import urllib.parse
 
-from . import heavy, sources
+from . import heavy, meson, sources
 
 
 def read_json(path):
@@ -24,11 +28,28 @@ def write_json(path, **members):
     draft.replace(path)
 
 
-def digest_of(part):
+@functools.cache
+def names_the_manual(path):
+    return bool(re.search(r"""deploy/docs|cli/man|"docs"|\.md["']|manual_pages|install_page""", pathlib.Path(path).read_text()))
+
+
+def reads_the_manual(entry):
+    if entry.needs_cluster:
+        return names_the_manual(sys.modules[entry.test.__module__].__file__)
+    return bool(meson.suites(entry.test) & {"lint", "cli"})
+
+
+@functools.cache
+def digest_of(part, with_whole_manual):
+    """A heavy suite also depends on the pages among its paths."""
     pages = filter(sources.is_documentation, sources.all_files())
-    if part != "lint":
+    if not with_whole_manual:
         pages = [path for path in pages if part in heavy.SUITES and heavy.SUITES[part].has_path(path)]
     return sources.code_digest()[:16] + "-" + sources.digest(pages)[:16]
+
+
+def file_name(entry):
+    return urllib.parse.quote(entry.label, safe="")
 
 
 class FullRecord:
@@ -38,17 +59,20 @@ class FullRecord:
         self.parts = {}
         for entry in entries:
             self.parts.setdefault(entry.part, []).append(entry)
-        self.digests = {part: digest_of(part) for part in self.parts}
+        self.code_times, self.is_outdated = sources.code_times(), False
         self.results = {entry.label: read_json(self.path_of(entry)) for entry in entries}
 
     def path_of(self, entry):
-        return self.directory / self.digests[entry.part] / urllib.parse.quote(entry.label, safe="")
+        return self.directory / digest_of(entry.part, reads_the_manual(entry)) / file_name(entry)
+
+    def seed_path_of(self, entry):
+        return self.directory / "failed-seeds" / file_name(entry)
 
     def verdict(self, entry):
         return self.results[entry.label].get("verdict")
 
     def failed_seed(self, entry):
-        return self.results[entry.label]["seed"] if self.verdict(entry) == "FAIL" else None
+        return read_json(self.seed_path_of(entry)).get("seed")
 
     def forget_pass(self, entry):
         if self.verdict(entry) != "FAIL":
@@ -57,7 +81,17 @@ class FullRecord:
 
     def add(self, entry, seed, verdict):
         """VERDICT is PASS, FAIL, or SKIP for an allowed skip."""
-        self.results[entry.label] = {"verdict": verdict, "seed": seed}
+        if not self.is_outdated and sources.code_times() != self.code_times:
+            print("the code has changed during this run, so its further results are not recorded", flush=True)
+            self.is_outdated = True
+        is_other_seed = self.failed_seed(entry) not in (None, seed)
+        if self.is_outdated or (is_other_seed and verdict != "FAIL"):
+            return
+        if verdict == "FAIL":
+            write_json(self.seed_path_of(entry), seed=seed)
+        elif verdict == "PASS":
+            self.seed_path_of(entry).unlink(missing_ok=True)
+        self.results[entry.label] = {"verdict": verdict}
         write_json(self.path_of(entry), **self.results[entry.label])
         verdicts = [self.verdict(other) for other in self.parts[entry.part]]
         if "PASS" in verdicts and set(verdicts) <= {"PASS", "SKIP"}:

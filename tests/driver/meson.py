@@ -47,6 +47,7 @@ class Tree:
         """Configures DIRECTORY; OPTIONS and the environment VARIABLES apply only if it is new. Raises CalledProcessError."""
         self.directory = directory
         exists = os.path.exists(os.path.join(directory, "build.ninja"))
+        self.is_new = not exists
         command = ["ninja", "-C", directory, "build.ninja"] if exists else ["meson", "setup", directory, *options]
         subprocess.run(command, cwd=settings.TOP, check=True, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                        env={**os.environ, **(variables or {})})

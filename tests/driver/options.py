@@ -65,7 +65,7 @@ def default_jobs(arguments):
 
 
 def parse(words=None):
-    """Besides the options, the result has `counts`, which is the column of tests/sizes, and `is_quick`."""
+    """Besides the options, the result has `counts`, which is the column of tests/sizes, `is_quick` and `has_given_seed`."""
     parser = make_parser()
     arguments = parser.parse_args(words)
     mistake = find_mistake(arguments)
@@ -78,5 +78,6 @@ def parse(words=None):
         arguments.build = coverage.BUILD
     if arguments.is_quick or arguments.check:
         arguments.build = arguments.build or os.path.join(TOP, "build")
+    arguments.has_given_seed = arguments.seed is not None
     arguments.jobs = arguments.jobs or default_jobs(arguments)
     return arguments

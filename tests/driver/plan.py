@@ -7,7 +7,9 @@ from . import cluster, meson, pool, settings
 
 
 def uses_releases(entry):
-    return entry.needs_cluster and not entry.is_quick and hasattr(sys.modules[entry.test.__module__], "release_build")
+    if not entry.needs_cluster or entry.is_quick:
+        return False
+    return bool({"release_build", "start_release"} & vars(sys.modules[entry.test.__module__]).keys())
 
 
 def releases_task():
@@ -34,7 +36,7 @@ class Plan(typing.NamedTuple):
 
     def seed_of(self, entry):
         """A test that has failed must pass with the same seed."""
-        failed_seed = self.record.failed_seed(entry) if self.arguments.resume else None
+        failed_seed = self.record.failed_seed(entry) if self.record and not self.arguments.has_given_seed else None
         return self.arguments.seed if failed_seed is None else failed_seed
 
     def build_tasks(self, entries):
@@ -72,6 +74,8 @@ class Plan(typing.NamedTuple):
             task.name = entry.label
             if uses_releases(entry):
                 task.after += releases
+            if self.seed_of(entry) != self.arguments.seed:
+                print("%s gets the seed %d, with which it has failed" % (entry.label, self.seed_of(entry)))
             if self.record:
                 task.on_verdict = functools.partial(self.record.add, entry, self.seed_of(entry))
             tasks.append(task)

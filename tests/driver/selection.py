@@ -46,9 +46,12 @@ def runs_in_both_builds(entry, arguments):
     return "seeds" in suites or ("slow" in suites and arguments.size == "full") or (arguments.as_ci and entry.is_quick)
 
 
-def has_size(test, arguments):
+def has_size(test, plain, arguments):
+    """The linter of size full repeats the compiler's warnings. The checks need it unless this run compiles every file."""
     suites = meson.suites(test)
-    return "full" not in suites or arguments.size == "full" or ("lint" in suites and arguments.check and not arguments.as_ci)
+    if "full" not in suites or arguments.size == "full":
+        return True
+    return "lint" in suites and (arguments.check or arguments.as_ci) and not plain.is_new
 
 
 def meson_entries(plain, sanitized, arguments):
@@ -59,7 +62,7 @@ def meson_entries(plain, sanitized, arguments):
     covered = {entry.name for entry in with_sanitizers}
     without = [meson_entry(test, False) for test in plain.tests]
     without = [entry for entry in without if entry.name not in covered or runs_in_both_builds(entry, arguments)]
-    return [entry for entry in without + with_sanitizers if has_size(entry.test, arguments)]
+    return [entry for entry in without + with_sanitizers if has_size(entry.test, plain, arguments)]
 
 
 def wants_sanitizers(test, has_prolog, arguments):

@@ -1,6 +1,7 @@
 """The files of the checkout: their digests, and what a range of commits has changed."""
 import functools
 import hashlib
+import os
 import pathlib
 import subprocess
 
@@ -34,6 +35,12 @@ def digest(paths):
 def code_digest():
     """It covers uncommitted changes. A change to the documentation or to the history leaves it as it is."""
     return digest(path for path in all_files() if not is_documentation(path))
+
+
+def code_times():
+    """When each file of the code was last written. It is cheaper than the digest."""
+    paths = (os.path.join(TOP, path) for path in all_files() if not is_documentation(path))
+    return [os.path.exists(path) and os.stat(path).st_mtime_ns for path in paths]
 
 
 def describe_commit():

@@ -145,6 +145,11 @@ def complaint_of(name, jobs, checked):
     return output or "%s failed" % shlex.join(command)
 
 
+def may_affect_any_file(path):
+    """Besides the settings, these change which files are checked, their flags, or generated headers."""
+    return path in (*COMMON_INPUTS, "tests/lint/exempt", "meson.build") or path.endswith(".proto")
+
+
 def run(name, top, build, clean, only=None, changed=None):
     """(how many files the linter was given, its complaints). CLEAN is the cache; ONLY and CHANGED are paths below TOP."""
     make_jobs, languages, with_tests, _ = LINTERS[name]
@@ -153,7 +158,7 @@ def run(name, top, build, clean, only=None, changed=None):
              and (with_tests or not path.startswith("tests/")) and (only is None or path in only)]
     tree, checked = Inputs(top, build), {os.path.join(top, path) for path in paths}
     jobs = list(make_jobs(tree, paths)) if paths else []
-    if changed is not None and not set(changed) & set(COMMON_INPUTS):
+    if changed is not None and not any(map(may_affect_any_file, changed)):
         changed_paths = {os.path.join(top, path) for path in changed}
         jobs = [job for job in jobs if job.inputs & changed_paths]
     common = tree.key([tool_versions(TOP)], [os.path.join(TOP, path) for path in COMMON_INPUTS])

@@ -15,7 +15,8 @@ endforeach
 foreach linter : ['clang-format', 'clang-tidy', 'shellcheck', 'flake8', 'yamllint', 'mypy', 'tsc', 'eslint']
   test('lint ' + linter, python, args: ['-B', files('linters.py'), build_root, linter], kwargs: lint_options)
 endforeach
-# tests/run also fails on the warnings of its own build, but sees them only when a file is compiled. So --check runs this too.
+# tests/run also fails on the warnings of its own build, but sees them only when a file is compiled. So the checks run this
+# too, unless the build directory is new.
 test('lint werror', python, args: ['-B', files('linters.py'), build_root, 'werror'], suite: ['lint', 'plain', 'full'], timeout: 300)
 test('lint hardening', python, args: ['-B', files('hardening.py'), build_root], kwargs: lint_options)
 test('lint config keys', python, args: ['-B', files('config_keys.py')], kwargs: lint_options)
