@@ -81,17 +81,17 @@ def late_mount(t, controllers):
     equal(c.sbatch("-H", "--wrap", "true"), job.id + 1, "the next job ID")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_empty_state_of_one_controller(t):
     late_mount(t, 1)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_empty_state_of_three_controllers(t):
     late_mount(t, 3)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_empty_state_is_mounted_under_a_running_controller(t):
     """It has been waiting for its peers to add it, and must not write into the real state."""
     c = t.cluster(controllers=3, nodes=1)
@@ -129,7 +129,7 @@ def test_empty_state_and_new_cluster(t):
     equal(c.wait_ended(held), {held: ("COMPLETED", "0:0", "real")}, "the real cluster's jobs")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_empty_state_and_read_only_keys(t):
     """Without a record, and where none can be written, as after an upgrade."""
     c = t.cluster(controllers=1, nodes=1)
@@ -145,7 +145,7 @@ def test_empty_state_and_read_only_keys(t):
     equal(list(c.states()), [held], "the jobs")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_empty_state_is_refused_by_nodes(t):
     """Where the record of the key's use is lost too, no node joins the accidental cluster."""
     c = t.cluster(controllers=1, nodes=2)
@@ -189,7 +189,7 @@ def start_clone(t, c, node, same_boot=False):
     t.after.append(lambda: host_cgroups.remove(c.c["name"] + "-clone"))
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_clone_beside_its_node(t):
     c = t.cluster(controllers=3, nodes=1, gpus=0, settings=QUICK)
     running = Job(c, "running", "--no-requeue")
@@ -225,7 +225,7 @@ def replace_paused_node(t, same_boot):
     Job(c, "later").completes_once()
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_clone_replaces_a_paused_node(t):
     replace_paused_node(t, same_boot=False)
 
@@ -263,7 +263,7 @@ def test_removed_nodes_keep_their_state(t):
     equal(c.run("sinfo", "-h", "-p", "spare", "-o", "%a").ok().out, "down\n", "the partition")
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_link_that_loses_large_packets(t):
     c = t.cluster(controllers=3, nodes=1, gpus=0, netns=True)
     leader, hub = c.leader(), local.netns_name(c.c, "hub")
@@ -279,7 +279,7 @@ def test_link_that_loses_large_packets(t):
     c.wait_ended(c.sbatch("--wrap", "true", env={"LARGE": "x" * 5000}))
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_new_addresses_for_all_controllers(t):
     """Doctor names the cause, and the manual's procedure loses nothing."""
     c = t.cluster(controllers=3, nodes=1, gpus=0)
@@ -324,7 +324,7 @@ def check_device_filter(c):
         equal(c.read("out").strip(), device, "the input of a task that may open it")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_standard_files_obey_the_device_filter(t):
     check_device_filter(t.cluster(controllers=1, nodes=1, gpus=2))
 

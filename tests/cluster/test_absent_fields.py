@@ -81,7 +81,7 @@ def send_step(c, values):
     return received
 
 
-@test(prolog=False, seconds=300)
+@test(sizes="ci full", prolog=False, seconds=300)
 def test_absent_fields(t):
     c = t.cluster(controllers=1, nodes=2)
     held = c.sbatch("-H", "-N2", "-n2", "--wrap", "true")

@@ -49,7 +49,7 @@ def test_account_files(t):
     equal(show(c, "assoc", "user=ann", "format=cluster"), ["other"], "what a clean load leaves")
 
 
-@test()
+@test(sizes="ci full")
 def test_names_in_any_case(t):
     """Slurm stores names in lower case, and a site's files have them as people wrote them."""
     c = t.cluster(controllers=1, nodes=1, settings={"AccountingStorageEnforce": "associations,limits,qos,wckeys"})

@@ -35,7 +35,7 @@ def follow(c, command, shown):
         check(prints_it(), "%s did not print\n%s", command, shown)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_quota_example(t):
     page = pathlib.Path(TOP, "deploy/docs/quotas.md").read_text(encoding="utf-8")
     blocks = re.findall(r"^```console\n(.*?)^```$", page, re.M | re.S)
@@ -210,7 +210,7 @@ def test_quota_displays(t):
     check(status == "warning" and "sub from gres/gpu=3 to gres/gpu=1" in message, "doctor says %s: %s", status, message)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_quota_in_a_long_past_queue(t):
     """After a checkpoint, a past queue is read from rows and not from a whole state."""
     c, covered, borrower = three_teams(t)
@@ -222,7 +222,7 @@ def test_quota_in_a_long_past_queue(t):
     equal(c.run(*listing, "--at", position).ok().out.split(), ["no|gres/gpu=3|gres/gpu=2", "yes|gres/gpu=3|gres/gpu=2"], "the past")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_quota_displays_of_other_jobs(t):
     """The present is answered from a partial state, and the past of this short log from a whole one. They must agree."""
     c, covered, borrower = three_teams(t)
@@ -243,7 +243,7 @@ def test_quota_displays_of_other_jobs(t):
     equal(sorted(c.run(*listing, "--at", position).ok().out.split()), expected, "the jobs in the past")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_quota_privacy(t):
     c, _, borrower = three_teams(t, PrivateData="accounts,jobs,usage")
     equal(c.run("squeue", "-h", "-j", borrower, "-O", "Borrowing:0|,QuotaTRES:0|,QuotaUsed:0", user=USER).ok().out,

@@ -25,7 +25,7 @@ def default_account(c):
     return c.run("sacctmgr", "-nP", "show", "user", "daemon", "format=defaultaccount").ok().out
 
 
-@test()
+@test(sizes="ci full")
 def test_coordinator_stays_within_own_accounts(t):
     c = start(t)
     before = c.run("sacctmgr", "-nP", "show", "association").ok().out
@@ -47,7 +47,7 @@ def test_coordinator_stays_within_own_accounts(t):
     as_coordinator(c, "add user %s account=class" % ",".join("student%d" % number for number in range(400))).ok()
 
 
-@test()
+@test(sizes="ci full")
 def test_wide_account_rights(t):
     c = start(t, MusterAccountRights="wide")
     as_coordinator(c, "modify user daemon set defaultaccount=lab").ok()
@@ -89,7 +89,7 @@ def test_restrictions_of_slurm(t):
     c.run("scontrol", "update", "jobid=%d" % job, "Contiguous=yes", "Deadline=now+1day", user=USER).ok()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_usage_by_wckey_needs_operator(t):
     """A filter on a WCKey must not reveal what the reports by WCKey refuse."""
     c = start(t)

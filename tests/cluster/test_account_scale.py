@@ -28,7 +28,7 @@ def load_users(c, accounts):
     sacctmgr(c, "load", "file=" + path).ok()
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_deleting_many_users_says_what_is_left(t):
     c = t.cluster(controllers=1, nodes=1, settings=SETTINGS)
     names = ["u%04d" % number for number in range(1100)]

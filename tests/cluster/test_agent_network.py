@@ -58,7 +58,7 @@ def test_agent_port_in_use(t):
     equal(state(c), "idle|none", "the node once the port is free")
 
 
-@test()
+@test(sizes="ci full")
 def test_agent_addresses(t):
     """All addresses by default, one with NoInAddrAny; an IPv6 address that comes up after the agent."""
     c = netns_cluster(t, {"MusterHeartbeat": "1"})
@@ -88,7 +88,7 @@ def test_agent_addresses(t):
     equal(run_remote(c, "srun", "-N2", "-l", "--mem=16", *variable).ok().out.count("1: fd98::11\n"), 1, "a node reached by IPv6")
 
 
-@test()
+@test(sizes="ci full")
 def test_agent_late_names(t):
     """Names that resolve only after the agents have started: a controller's, a node's IPv6 one, and Debian's 127.0.1.1."""
     c = netns_cluster(t, {"MusterHeartbeat": "1", "CommunicationParameters": "EnableIPv6"})
@@ -128,7 +128,7 @@ def check_large_step(t, nodes, tasks, buffer_bytes=None):
     equal(sorted(map(int, done.out.split())), list(range(tasks)), "the tasks that ran")
 
 
-@test(build="plain", seconds=300)
+@test(sizes="ci full", build="plain", seconds=300)
 def test_grant_beyond_socket_buffer(t):
     check_large_step(t, 2, 2400, 4096)
 
@@ -138,7 +138,7 @@ def test_step_of_24000_tasks(t):
     check_large_step(t, 8, 24000)
 
 
-@test()
+@test(sizes="ci full")
 def test_srun_file_limit(t):
     """srun needs more descriptors than its soft limit allows; its tasks still get that limit."""
     c = t.cluster(controllers=1, nodes=8, gpus=0)

@@ -71,7 +71,7 @@ def test_array(t):
     wait_until("all is over", 20, lambda: not ids(c))
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_old_parents(t):
     """Dependencies on jobs and tasks that State has let go: history answers for them."""
     c = t.cluster(controllers=3, nodes=1, cpus=4, gpus=0, settings={"MinJobAge": "2"})
@@ -94,7 +94,7 @@ def test_old_parents(t):
     c.run("scancel", each).ok()
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_array_million(t):
     """A million tasks are submitted, listed and cancelled as one."""
     c = t.cluster(controllers=1, nodes=1, cpus=4, gpus=0, settings={"MaxArraySize": "1000001", "MaxJobCount": "1000010"})
@@ -110,7 +110,7 @@ def test_array_million(t):
     equal(c.run("sacct", "-XnP", "-j", job, "-s", "CA", "-o", "JobID").ok().out.split(), ["%d_[51-1000000]" % job], "the cancelled tasks")
 
 
-@test()
+@test(sizes="ci full")
 def test_array_waited_for(t):
     """muster wait follows one task out of the row in which it waits, and an array is as bad as its worst task."""
     c = t.cluster(controllers=1, nodes=1)

@@ -89,7 +89,7 @@ def test_attach(t):
     c.run("sattach", name).refused("")
 
 
-@test()
+@test(sizes="ci full")
 def test_attach_nodes(t):
     """A step on two nodes: every node's output, input to one task, and a stopped sattach does not hold the step up for ever."""
     c = t.cluster(controllers=1, nodes=2, cpus=2)
@@ -124,7 +124,7 @@ def test_attach_nodes(t):
     stopped.end()
 
 
-@test()
+@test(sizes="ci full")
 def test_attach_bytes(t):
     """All of it comes whole to srun and to a sattach that was there from the start."""
     c = t.cluster(controllers=1, nodes=1, cpus=2)
@@ -145,7 +145,7 @@ def test_attach_bytes(t):
     check(first + got["sattach"][1] == "%d\n" % job + whole, "sattach has %d bytes", len(got["sattach"][1]))
 
 
-@test()
+@test(sizes="ci full")
 def test_attach_shows_recent_output(t):
     """A late sattach begins with the last lines, without a gap."""
     c = t.cluster(controllers=1, nodes=1)
@@ -157,7 +157,7 @@ def test_attach_shows_recent_output(t):
     equal(step.end()[0], 0, "srun's exit code")
 
 
-@test()
+@test(sizes="ci full")
 def test_attach_after_some_tasks_ended(t):
     c = t.cluster(controllers=1, nodes=2, cpus=2)
     step = Client(c, "srun", "-N2", "-n2", "sh", "-c", "[ $SLURM_PROCID = 0 ] && exec echo $SLURM_JOB_ID; " + ECHO)

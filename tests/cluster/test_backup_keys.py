@@ -18,7 +18,7 @@ def start_controller(t, *lines):
     return head
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_backup_where_root_is_refused(t):
     head = start_controller(t, "StateSaveLocation=/var/lib/state")
     # On a real host, root can look for the key for tokens there.

@@ -28,7 +28,7 @@ SCRIPTS = [b"", b"  \n\n", b"echo hi\n", b"#!/bin/sh\r\necho hi\r\n", b"#!/bin/s
            b"#!/bin/sh\n#SBATCH --job-name=Big sim\ntrue\n", b"#!/bin/sh\n#SBATCH --time=7   (limit)\ntrue\n", b"#!/bin/sh\n#SBATCH -n x\ntrue\n"]
 
 
-@test(seconds=240)
+@test(sizes="ci full", seconds=240)
 def test_bad_lines(t):
     """Wrong command lines and scripts: refused with one clear sentence, no job made, no crash."""
     c = t.cluster(controllers=1, nodes=2)
@@ -181,7 +181,7 @@ def peak_mib(pid):
         return next(int(line.split()[1]) for line in f if line.startswith("VmHWM")) >> 10
 
 
-@test(build="plain", seconds=240)
+@test(sizes="ci full", build="plain", seconds=240)
 def test_bad_bytes(t):
     """Random bytes, half greetings and a request of 1 GiB to everything that listens: nobody dies, nobody allocates it."""
     c = t.cluster(nodes=2)
@@ -199,7 +199,7 @@ def test_bad_bytes(t):
     t.say("a job afterwards took %.2f s", alive(c, "bad bytes"))
 
 
-@test(build="plain", seconds=240)
+@test(sizes="ci full", build="plain", seconds=240)
 def test_idle_connections(t):
     """Thousands of connections that say nothing: controllers serve others meanwhile and get over it."""
     count = size("idle_connections")

@@ -42,7 +42,7 @@ def check_failure(site, sbcast, name, nodes, reason):
     equal(site.without_copy(name), nodes, "nodes without the file")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_bcast_tree_width(t):
     """Each host sends as many copies as the options say, by the counters of its interface."""
     site = start(t, plan(t, 7), 4)
@@ -80,7 +80,7 @@ def test_bcast_tree_width(t):
     site.end_job()
 
 
-@test(seconds=240, prolog=False)
+@test(sizes="ci full", seconds=240, prolog=False)
 def test_bcast_tree_failed_nodes(t):
     """Only the failed node is named and lacks the file, although it was to forward it."""
     site = start(t, plan(t, 7), 4)
@@ -131,7 +131,7 @@ def test_bcast_tree_failed_neighbors(t):
     site.end_job()
 
 
-@test(seconds=240, prolog=False)
+@test(sizes="ci full", seconds=240, prolog=False)
 def test_bcast_tree_names_a_failure_early(t):
     """n1 forwards to n2, which fails, and then to n3, which keeps the copy from finishing."""
     site = start(t, plan(t, 3), 1)
@@ -143,7 +143,7 @@ def test_bcast_tree_names_a_failure_early(t):
     site.end_job()
 
 
-@test(seconds=240, prolog=False)
+@test(sizes="ci full", seconds=240, prolog=False)
 def test_bcast_tree_interrupted(t):
     """A paused sender goes on. An abandoned copy leaves nothing, also on a file system without O_TMPFILE."""
     c = plan(t, 4)
@@ -203,7 +203,7 @@ def test_bcast_in_small_batch_job(t):
     equal((c.wait_ended(job)[job][0], c.read("out")), ("COMPLETED", "0\n0\n"), "the job's state and output")
 
 
-@test()
+@test(sizes="ci full")
 def test_bcast_without_cgroups(t):
     """Several copies run at once, and only regular files are replaced."""
     c = t.cluster(controllers=1, nodes=3, gpus=0, start=False)

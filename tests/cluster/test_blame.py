@@ -56,7 +56,7 @@ def signal_step(c, marker, number):
             os.kill(int(pid), number)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_bad_jobs_drain_little(t):
     """The site has set a limit for each user."""
     prolog = os.path.join(t.dir, "prolog")
@@ -102,7 +102,7 @@ def test_array_survives_node_without_file_system(t):
           "suspect nodes and remaining tasks")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_node_without_file_system(t):
     c = cluster_with_mount_on_n2(t, AuthInfo="cred_expire=8")
     first = c.sbatch("-w", "n1", "--exclusive", "--wrap", "sleep 600", user=USER)
@@ -116,7 +116,7 @@ def test_node_without_file_system(t):
     equal(set(runs(c, job)), {"REQUEUED|", "COMPLETED|"}, "their runs")
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_broken_step_daemon(t):
     c = cluster_with_mount_on_n2(t, "--bind /bin/false " + shlex.quote(local.find_program(local.find_build(), "muster-shepherd")),
                                  AuthInfo="cred_expire=2")
@@ -188,12 +188,12 @@ def lose_node(t, number, returns):
         c.start("n2")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_node_killed(t):
     lose_node(t, signal.SIGKILL, returns=False)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_node_shut_down(t):
     lose_node(t, signal.SIGTERM, returns=True)
 
@@ -203,7 +203,7 @@ def test_node_killed_and_back(t):
     lose_node(t, signal.SIGKILL, returns=True)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_step_on_silent_node(t):
     c = cluster(t, nodes=3)
     c.kill("n2")
@@ -232,7 +232,7 @@ def test_requeue_delay(t):
             c.run("scontrol", "update", "job=%d" % job, "StartTime=now" if count == 1 else "TimeLimit=5", user=USER).ok()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_elapsed_across_outage(t):
     c = cluster(t, nodes=1)
     job = c.sbatch("--wrap", "touch started; until [ -e go ]; do sleep 0.1; done")

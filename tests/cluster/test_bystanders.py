@@ -37,7 +37,7 @@ def check_refused(ran, text):
     check(ran.returncode > 0 and text in ran.stderr, "%s: exit code %d, expected %r in %r", ran.args, ran.returncode, text, ran.stderr)
 
 
-@test()
+@test(sizes="ci full")
 def test_bystanders_pmix(t):
     """Open MPI empties the PMIx directory. It is private to the step and goes with it, however the step ends."""
     if not shutil.which("mpirun.openmpi"):
@@ -86,7 +86,7 @@ def test_bystanders_quickstart(t):
         added = [plant(cluster, folder, "notes") for folder in ("", "home", "bin", "log", "keys", "state")]
 
 
-@test()
+@test(sizes="ci full")
 def test_bystanders_tools(t):
     """Commands that create a directory or an archive refuse one that exists, and leave it as it is."""
     c = t.cluster(controllers=1, nodes=1, gpus=0)
@@ -106,7 +106,7 @@ def test_bystanders_tools(t):
         done.refused(project)
 
 
-@test()
+@test(sizes="ci full")
 def test_bystanders_container_path(t):
     """ContainerPath may name a directory that exists, or one that the job also uses for its results."""
     c = t.cluster(controllers=1, nodes=1, gpus=0)
@@ -146,7 +146,7 @@ def test_bystanders_private_tmp(t):
     check_intact(*planted)
 
 
-@test()
+@test(sizes="ci full")
 def test_bystanders_shared_memory(t):
     """MusterRemoveIPC spares what a user who is logged in created before, between and after the jobs."""
     c = t.cluster(settings={"MusterRemoveIPC": "Yes"}, controllers=1, nodes=1, gpus=0)
@@ -168,7 +168,7 @@ def test_bystanders_shared_memory(t):
         os.unlink(path)
 
 
-@test()
+@test(sizes="ci full")
 def test_bystanders_spool(t):
     c = t.cluster(controllers=1, nodes=1, gpus=0)
     planted = [plant(c.dir, "spool/n1", name, "file") for name in ("", "job_scripts", "job_7", "job_7_1.saved", "job00007")]
@@ -182,7 +182,7 @@ def test_bystanders_spool(t):
         check(not os.path.exists(stale), "the agent kept the directory of a job that never started")
 
 
-@test()
+@test(sizes="ci full")
 def test_bystanders_pid_files(t):
     c = t.cluster(controllers=1, nodes=1, gpus=0, settings={key: t.dir + "/%n.pid" for key in ("SlurmctldPidFile", "SlurmdPidFile")})
     for name in ("c1", "n1"):
@@ -199,7 +199,7 @@ def test_bystanders_pid_files(t):
     c.run("srun", "true").ok()
 
 
-@test()
+@test(sizes="ci full")
 def test_bystanders_local_cluster(t):
     for number, name in enumerate(("env.sh", "gres.conf", "bin/sbatch", "keys/id_ed25519")):
         project = os.path.join(t.dir, "project%d" % number)

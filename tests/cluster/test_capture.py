@@ -70,7 +70,7 @@ def test_capture(t):
     c.run("muster", "capture", "@%d" % (wire.digest(c.socket("c1"))[0] + 1000), files[3]).refused()
 
 
-@test(build="plain", seconds=240)
+@test(sizes="ci full", build="plain", seconds=240)
 def test_capture_year(t):
     """Decisions out of a site's history, taken here and there: each is made again by what was captured, and no node, partition or device of the site is named."""
     conf, store = os.path.join(t.dir, "site.conf"), os.path.join(t.dir, "store")

@@ -48,7 +48,7 @@ def test_oom_score_is_not_inherited(t):
         wait_until("the score of " + name, 30, lambda: c.read(os.path.join(scores, name), 30) == "0\n")
 
 
-@test()
+@test(sizes="ci full")
 def test_oom_kills_one_process(t):
     c = t.cluster(controllers=1, nodes=1)
     job = c.sbatch("--mem=50", "-o", "out", "-e", "err", "--wrap", EAT + "; sleep 1; echo continued", user=USER)
@@ -99,7 +99,7 @@ def test_memory_keys(t):
     check(all(int(row[0]) > 1 << 60 for row in limits("ConstrainSwapSpace=no\n", "memsw.limit_in_bytes")), "swap is limited")
 
 
-@test()
+@test(sizes="ci full")
 def test_later_mounts_reach_a_private_namespace(t):
     """An automounter mounts in the host's namespace while the job runs."""
     point = os.path.join(t.dir, "home")

@@ -50,17 +50,17 @@ def step_controllers(t, controllers, stepped):
     equal(c.states(old)[old][0], "COMPLETED", "a job from before the steps")
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_clock_step_of_the_only_controller(t):
     step_controllers(t, 1, ["c1"])
 
 
-@test(build="plain", prolog=False, seconds=180)
+@test(sizes="ci full", build="plain", prolog=False, seconds=180)
 def test_clock_step_of_most_controllers(t):
     step_controllers(t, 3, ["c1", "c2"])
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_clock_step_of_all_hosts(t):
     """It is held until it is confirmed, and then ends no job. Writes also work after a confirmation that was wrong."""
     c, set_clocks = start(t, controllers=1, nodes=2)
@@ -88,7 +88,7 @@ def test_clock_step_of_all_hosts(t):
     running.finish()
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_cluster_off_for_a_week(t):
     c, set_clocks = start(t, timeout_sec=120, nodes=1)
     for name in local.daemons(c.c):
@@ -106,7 +106,7 @@ def test_cluster_off_for_a_week(t):
     check(state == "COMPLETED" and int(elapsed_sec) < 3600, "a job from before the node's return is %s after %s s", state, elapsed_sec)
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_no_node_returns_after_a_week(t):
     """The controller gives the node up, and then believes its own clock."""
     c, set_clocks = start(t, controllers=1, nodes=1)
@@ -138,7 +138,7 @@ def test_clock_step_of_a_node(t):
     expect_health(c)
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_all_hosts_start_a_year_ahead(t):
     """That cannot be told from downtime, so the cluster runs, but keeps its history until an operator has looked."""
     c, set_clocks = start(t, controllers=1, nodes=1)

@@ -49,7 +49,7 @@ def test_clocks_apart(t):
     wait_until("the three level", 30, lambda: c.check_equal(5))
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_wrong_clock_of_one_of_two(t):
     """With one controller down, a follower cannot tell that its clock is wrong. It rejects the node, which must go to the leader."""
     c = t.cluster(nodes=1, gpus=0, start=False)
@@ -66,7 +66,7 @@ def test_wrong_clock_of_one_of_two(t):
     equal(c.run("muster", "events", "--kind", "node_refused").ok().out, "", "refusals of the node")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_node_clock_corrected(t):
     """A node whose clock jumps is taken out with the cause, and returns without a restart once the clock is right."""
     c = t.cluster(controllers=1, nodes=1, gpus=0, start=False)
@@ -120,7 +120,7 @@ def test_clock_jumps(t):
     check(wire.digest(c.socket(c.leader()))[0] > 0, "no position")
 
 
-@test(seconds=90)
+@test(sizes="ci full", seconds=90)
 def test_clock_led_again(t):
     """A controller leads again some time after it led: time in the log stays that of the clocks."""
     c = t.cluster(nodes=1)

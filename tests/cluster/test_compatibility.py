@@ -111,7 +111,7 @@ def test_ignored_settings_need_no_option(t):
     equal(keeps_partition_state(c, flag), (True, ""), "a setting that is new in the file")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_start_with_invalid_files(t):
     c = t.cluster(controllers=1, nodes=1, gpus=0)
     c.script(YAML, "../topology.yaml")

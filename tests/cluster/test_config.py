@@ -48,7 +48,7 @@ def test_ten_thousand_nodes(t):
     check(done.code not in (0, None), "a second controller of that name started")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_slurm_user(t):
     """Controllers that are started by root go on as SlurmUser, and come back so."""
     c = t.cluster(controllers=1, nodes=1, settings={"SlurmUser": "nobody"})
@@ -63,7 +63,7 @@ def test_slurm_user(t):
         c.leader()
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_start_clean(t):
     """-c, as guides have it for a first start, forgets nothing."""
     c = t.cluster(controllers=1, nodes=1)
@@ -106,7 +106,7 @@ def test_lost_confinement_of_tasks_is_named(t):
         equal("confines each step and not each task" in report, is_lost, "whether the loss is named with " + plugin)
 
 
-@test()
+@test(sizes="ci full")
 def test_old_dependency_word(t):
     c = t.cluster(controllers=1, nodes=1, settings={"SchedulerParameters": "kill_invalid_depend"})
     first = c.sbatch("-H", "--wrap", "false")
@@ -132,7 +132,7 @@ def test_checker(t):
     check("TCPTimeout" in ignored and "JobSubmitPlugins=pbs" in noticed, "the lists: %s %s", ignored, noticed)
 
 
-@test()
+@test(sizes="ci full")
 def test_counted_resources(t):
     """A no_consume resource only selects nodes; a count can be far above the number of devices."""
     c = t.cluster(controllers=1, nodes=1, settings={"GresTypes": "gmem,bandwidth"})

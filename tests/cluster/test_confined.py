@@ -107,7 +107,7 @@ def test_private(t):
     wait_until("the folders to be gone", 30, lambda: not os.listdir(base))
 
 
-@test()
+@test(sizes="ci full")
 def test_private_filled(t):
     """With Size= a job fills its own folder and nobody else's. AutoBasePath also creates the parents of BasePath."""
     base = os.path.join(t.dir, "scratch/jobs/base")
@@ -125,7 +125,7 @@ def test_private_filled(t):
     wait_until("the folders to be gone", 60, lambda: not os.listdir(base))
 
 
-@test()
+@test(sizes="ci full")
 def test_propagate(t):
     """Limits come along as --propagate and PropagateResourceLimits say."""
     c = t.cluster(controllers=1, nodes=1, settings={"PropagateResourceLimits": "CORE"})

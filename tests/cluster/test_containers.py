@@ -101,7 +101,7 @@ def nothing_left(c, kept):
     c.wait_idle()
 
 
-@test()
+@test(sizes="ci full")
 def test_container(t):
     """Program, environment, folder, host name, exit code, streams and terminal; the batch script; what is shown; nothing left."""
     path = bundle(t)
@@ -136,7 +136,7 @@ def test_container(t):
     nothing_left(c, kept)
 
 
-@test()
+@test(sizes="ci full")
 def test_container_bounds(t):
     """A container gets the step's devices and memory and no other, whatever its bundle says."""
     path = bundle(t)
@@ -163,7 +163,7 @@ def test_container_bounds(t):
     nothing_left(c, kept)
 
 
-@test()
+@test(sizes="ci full")
 def test_container_ends(t):
     """Signals, cancel and time limit reach the container; nothing of it is left after these, nor after the death of shepherd and agent."""
     path = bundle(t)

@@ -100,7 +100,7 @@ def test_mail_recipients(t):
     equal(list(c.states()), [job], "jobs")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_mail_recipient_on_node(t):
     """The agent checks again, for jobs that an earlier version accepted. Here MailDomain makes the recipient invalid."""
     called = os.path.join(t.dir, "called")

@@ -42,7 +42,7 @@ def test_warning(t):
     check("step" in c.read("steps").splitlines(), "the step's trap did not speak: %r", c.read("steps"))
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_sacct_order(t):
     """sacct lists jobs by id, whatever ended first."""
     c = t.cluster(controllers=1, nodes=1)
@@ -52,7 +52,7 @@ def test_sacct_order(t):
     equal(lines, [str(j) for j in jobs], "sacct's order")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_limits(t):
     """An ordinary user against a partition's limits, and an administrator who changes them."""
     c = t.cluster(controllers=1, nodes=2)
@@ -79,7 +79,7 @@ def test_limits(t):
     check(" JobName=a?b?[1m\n" in c.run("scontrol", "show", "job", steers).ok().out, "scontrol lets a name steer the terminal")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_script(t):
     """What a script finds: its own name, three descriptors and no more; and where sbatch takes it from."""
     c = t.cluster(nodes=1)
@@ -95,7 +95,7 @@ def test_script(t):
         c.wait_logged(name, "Debug level set to debug2")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_lost_steps(t):
     """A node that was silent comes back and says how the steps ended that it ran for an attempt given up."""
     c = t.cluster(controllers=1, nodes=1, settings={"SlurmdTimeout": "4", "MusterHeartbeat": "1", "KillWait": "2"})
@@ -113,7 +113,7 @@ def test_lost_steps(t):
     c.run("scancel", job).ok()
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_large_script(t):
     """A script and an environment that no entry of the log holds whole, and small jobs behind them."""
     c = t.cluster(nodes=1)
@@ -138,7 +138,7 @@ def test_ulimit(t):
     check(lines[1] != "7", "the size of core files was taken along")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_special_exit(t):
     """A job held as a special exit is listed as that, and no longer once it is cancelled."""
     c = t.cluster(controllers=1, nodes=1)
@@ -151,7 +151,7 @@ def test_special_exit(t):
     equal(c.run("squeue", "-h").ok().out + c.run("squeue", "-h", "-t", "SE").ok().out, "", "what is listed of a cancelled one")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_reasons(t):
     """A signal has its number in the reason; a hidden partition is for those who ask for it."""
     c = t.cluster(controllers=1, nodes=1)
@@ -165,7 +165,7 @@ def test_reasons(t):
         equal(len(c.run("sinfo", *words, user=user).ok().out.splitlines()), lines, "lines of sinfo %s of %s" % (words, user))
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_overcommit(t):
     """More tasks than CPUs, in the job and in its step."""
     c = t.cluster(controllers=1, nodes=1)
@@ -211,7 +211,7 @@ def test_operator_words(t):
     wait_until("a job to be taken", 30, lambda: c.run("sbatch", "-H", "--wrap", "true").code == 0)
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_environment(t):
     """SLURM_NTASKS only where tasks were asked for, the node's memory for --mem=0; and what srun says when its job is cancelled."""
     c = t.cluster(controllers=1, nodes=1, settings={"KillWait": "2"})
@@ -228,7 +228,7 @@ def test_environment(t):
     c.wait_ended(job)
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_private_data(t):
     """PrivateData keeps people to themselves; others' jobs in a hidden partition are for those who ask for all."""
     c = t.cluster(controllers=1, nodes=1, settings={"PrivateData": "accounts,users,usage"})
@@ -270,7 +270,7 @@ def test_requeued(t):
     check(" NodeList=\n" in c.run("scontrol", "show", "job", job).ok().out, "a job that was cancelled while pending has nodes")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_debug_flags(t):
     """DebugFlags are checked, come with scontrol reconfigure as the level does, and make the controller say more."""
     c = t.cluster(controllers=1, nodes=1)

@@ -43,7 +43,7 @@ def test_long_dependency_list_shows_progress(t):
     equal(shown(c, one), "DependencyNeverSatisfied " + "?".join(items("afterok", 1, 50, "failed")), "alternatives that all failed")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_dependency_on_many_jobs_that_left_the_queue(t):
     c = t.cluster(controllers=1, nodes=1, settings={"MinJobAge": "2"})
     parents = [str(c.sbatch("-H", "--wrap", "true")) for _ in range(120)]

@@ -54,7 +54,7 @@ def group_count(c):
     return len(c.run("srun", "grep", "^Groups:", "/proc/self/status", user=SLOW).ok().out.split()) - 1
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_directory_hangs_controller(t):
     c, directory = cluster_with(t, "c1", MessageTimeout="3")
     directory.set("hang")
@@ -90,7 +90,7 @@ def test_directory_hangs_controller(t):
     c.leader()
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_directory_groups(t):
     c, directory = cluster_with(t, "c1", GroupUpdateTime="0")
     equal(group_count(c), 1, "groups at first")
@@ -120,7 +120,7 @@ def test_directory_group_names(t):
     equal(os.path.getsize(directory.dir + "/group-calls.0"), 1, "look-ups of the 600 groups")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_directory_slow_at_start(t):
     """A job waits for its user's current groups, also across a restart of the agent. Other users' jobs do not."""
     c, directory = cluster_with(t, "c1")
@@ -153,7 +153,7 @@ def test_directory_hangs_at_start(t):
     equal((c.read("groups").split()[1:], directory.calls()), (["70000"], 2), "the submitted groups, and the look-ups")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_directory_hangs_agent(t):
     """Only a job that lacks HOME or SHELL waits for its node's directory."""
     c, directory = cluster_with(t, "n1")

@@ -303,7 +303,7 @@ def test_drmaa_errors(t):
     refused("NoActiveSession", "drmaa_init", s.exit)
 
 
-@test(**PYTHON)
+@test(**dict(PYTHON, sizes="fast ci full"))
 def test_drmaa_control(t):
     """As an ordinary user, in a process that was root at its last call."""
     c = t.cluster(controllers=1, nodes=1)

@@ -29,7 +29,7 @@ def state(host, node):
     return host.run("scontrol -F show node %s | grep -o ' State=[^ ]*'" % node).ok().out.strip()[6:]
 
 
-@test()
+@test(sizes="ci full")
 def test_dynamic_nodes(t):
     lines = HEAD + (N1, "GresTypes=gpu") + SETS
     site, head = start_head(t, *lines)
@@ -90,7 +90,7 @@ def test_dynamic_nodes(t):
     head.wait_output(STATES, "d3:idle")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_bisect_dynamic_nodes(t):
     """muster bisect blames a deleted node, and also tries a created node and a power exclusion."""
     lines = HEAD + (N1, "MaxNodeCount=4")
@@ -146,7 +146,7 @@ def test_future_nodes(t):
     check("Nodes=fast" in cloud.wait_output("cat /run/slurm/conf/slurm.conf", "NodeSet=fast Feature=fast"), "the generated file")
 
 
-@test()
+@test(sizes="ci full")
 def test_dynamic_nodes_failover(t):
     c = t.cluster(controllers=3, nodes=1, settings={"MaxNodeCount": "5"})
     c.run("scontrol", "create", "NodeName=d[1-3]", "CPUs=2", "State=FUTURE").ok()

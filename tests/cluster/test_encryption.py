@@ -26,7 +26,7 @@ def running_step(c):
     return wait_until("a running step", 30, lambda: c.run("squeue", "-s", "-h", "-o", "%i").ok().out.strip())
 
 
-@test()
+@test(sizes="ci full")
 def test_links_are_encrypted(t):
     """No script, environment, input or output of any command is readable on the network."""
     c = munge_cluster(t)
@@ -100,7 +100,7 @@ def test_altered_link_ends(t):
     check(not host.saw("marker"), "srun fell back to clear text")
 
 
-@test()
+@test(sizes="ci full")
 def test_encrypted_flow_control(t):
     """Input and output far beyond the credit window arrive whole at a reader that starts late."""
     c = munge_cluster(t, nodes=1)
@@ -130,7 +130,7 @@ def start_history_server(t, c):
     return far(c, "reader", ClusterName="reader", **changed)
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_history_server_key(t):
     """A history server learns the key of the cluster that it follows, and gives its own to clients."""
     c = munge_cluster(t, nodes=1)
@@ -195,7 +195,7 @@ def test_released_clients(t):
     wait_until("a released srun", 30, lambda: fresh.run(*ECHO, user=USER, env={**old, **keyless}).code == 0)
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_resend_after_restart(t):
     """A command resends its request to a restarted controller, for which MUNGE calls the credential replayed."""
     c = munge_cluster(t, nodes=1, settings={"MessageTimeout": "60"})

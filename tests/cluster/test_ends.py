@@ -104,7 +104,7 @@ def test_ends(t):
     check_end(c, "srun itself is killed", job)
 
 
-@test()
+@test(sizes="ci full")
 def test_ends_of_nodes(t):
     """What ends with a part of the node: the agent, the shepherd, a prolog."""
     prolog = os.path.join(t.dir, "prolog")
@@ -128,7 +128,7 @@ def test_ends_of_nodes(t):
     check_end(c, "the prolog fails", job)
 
 
-@test()
+@test(sizes="ci full")
 def test_ends_of_others(t):
     """What ends for another job's sake, and what begins again."""
     c = t.cluster(controllers=1, nodes=1, settings={"KillWait": "2", "AuthInfo": "cred_expire=0",

@@ -228,7 +228,7 @@ def test_undo_warns(t):
     has(c.run("muster", "undo", of_user, "--plan").ok().out, "this removes association lab student, which was added later")
 
 
-@test(seconds=600)
+@test(sizes="ci full", seconds=600)
 def test_analysis_for_operators(t):
     """The controller runs analyses at the lowest priority, so they get only the CPU time that other tests leave."""
     c = with_roles(t, controllers=1, nodes=1, settings={"KillWait": "1"})
@@ -319,7 +319,7 @@ def test_progress(t):
     equal(quiet.communicate(), (output, ""), "the output without a terminal")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_undo_of_a_split_array_is_repeated(t):
     """Tasks with different options are resubmitted as several arrays, and a repetition must know all of them."""
     c = t.cluster(controllers=1, nodes=1)

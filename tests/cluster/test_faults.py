@@ -114,7 +114,7 @@ def test_fault_checks(t):
               "%s%s: expected %r, found %s", function.__name__, arguments, expected, found)
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_fault_schedule(t):
     """A seed gives the same faults again, every kind occurs, and faults that claim one part never overlap."""
     def plan():

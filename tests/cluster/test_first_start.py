@@ -31,7 +31,7 @@ def start_pair(t, *lines):
     return site, head, node
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_host_name_in_file_names(t):
     """%N is the short host name, as in Slurm. The commands show the file that was written."""
     site = Site(t)
@@ -90,7 +90,7 @@ def test_first_start_on_one_host(t):
     check("is starting" in host.read("/var/log/slurm/c.log") and "registered" in host.read("/var/log/slurm/n.log"), "the logs of -L")
 
 
-@test()
+@test(sizes="ci full")
 def test_first_start_with_several_controllers(t):
     site = Site(t)
     hosts = [site.host(name) for name in ("h1", "h2", "h3")]
@@ -152,7 +152,7 @@ def test_enrollment_of_a_new_node(t):
     n2.run("muster node enroll n2 %s/node.n2.pub && muster node enroll n3 %s/node.n2.pub" % (KEYS, KEYS)).ok()
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_enrollment_manual_and_refusals(t):
     site, head, node = start_pair(t, "MusterNodeEnrollment=manual")
     node.run("slurmd").refused("Not enrolled", "muster node enroll n1")

@@ -86,7 +86,7 @@ def test_restore(t):
     pending.expect(["COMPLETED"], [0, 0])
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_repeated_restores(t):
     """The same backup twice, an older one and the newer one again. Signals still arrive."""
     c = t.cluster(controllers=1, nodes=1, cpus=4)
@@ -106,7 +106,7 @@ def test_repeated_restores(t):
     c.wait_ended(job)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_recover_behind(t):
     """The survivor was behind. Later the old majority comes back, and has no say on the node."""
     c = t.cluster(nodes=1, cpus=4)
@@ -163,7 +163,7 @@ def revert_directories(t, controllers, outgrow):
     return c
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_old_copy_of_one_controller(t):
     """It is noticed although the log is longer than before when the node returns."""
     c = revert_directories(t, 1, 400)
@@ -177,7 +177,7 @@ def test_old_copies_of_three_controllers(t):
     revert_directories(t, 3, 0)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_jobs_outlive_an_empty_controller(t):
     """A new cluster that is started by mistake before the restore costs no job."""
     c = t.cluster(controllers=1, nodes=1)
@@ -194,7 +194,7 @@ def test_jobs_outlive_an_empty_controller(t):
     job.completes_once()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_clients_across_a_restore(t):
     c = t.cluster(controllers=1, nodes=1, settings={"AuthAltTypes": "auth/jwt", "MessageTimeout": "60"})
     api, events = rest.Client(rest.serve(c), rest.token_of(c)), rest.MUSTER + "events"
@@ -253,17 +253,17 @@ def discard_unstarted_allocations(t, agent_returns):
     heir.completes_once()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_discarded_allocation_with_absent_agent(t):
     discard_unstarted_allocations(t, agent_returns=False)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_discarded_allocation_with_returned_agent(t):
     discard_unstarted_allocations(t, agent_returns=True)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_allocation_moves_in_a_restore(t):
     """The job is pending in the backup, and then starts on a different node from the one that salloc waits for."""
     c = t.cluster(controllers=1, nodes=2, settings={"SlurmdTimeout": "600"})
@@ -287,7 +287,7 @@ def test_allocation_moves_in_a_restore(t):
     wait_until("the release of n1", 30, lambda: not c.run("squeue", "-h").ok().out)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_discarded_allocation_with_components(t):
     """salloc cannot report its result to the agent. It does not mistake the job that gets its ID for its own."""
     c = t.cluster(controllers=1, nodes=2, settings={"SlurmdTimeout": "600"})
@@ -304,7 +304,7 @@ def test_discarded_allocation_with_components(t):
     heir.completes_once()
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_history_server_follows_restore_and_rotation(t):
     store = os.path.join(t.dir, "store")
     c = t.cluster(controllers=1, nodes=1, settings={"AuthInfo": "socket=" + Munge(t, t.dir + "/munge").socket,
@@ -336,7 +336,7 @@ def test_history_server_follows_restore_and_rotation(t):
     equal(len([name for name in os.listdir(store) if "@" in name]), 1, "former copies")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_nodes_enrolled_after_the_backup(t):
     lines = HEAD + (N1, "MaxNodeCount=4", "StateSaveLocation=/var/lib/state")
     site, head = start_head(t, *lines)

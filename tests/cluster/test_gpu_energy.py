@@ -167,7 +167,7 @@ def test_gpu_energy_interruptions(t):
     c.check_history()
 
 
-@test(sizes="ci full", seconds=300, prolog=False)
+@test(seconds=300, prolog=False)
 def test_gpu_energy_runs(t):
     """Each run has its own energy, and none has what the GPU consumed between them. Shards and unreadable GPUs have none."""
     c = with_shares(t, "shard:4", settings={**ON, "AuthInfo": "cred_expire=0"})

@@ -88,7 +88,7 @@ def test_gpu_incidents(t):
         check(reason in found.get(node, "") if reason else node not in found, "%s: the reason is %r", file.name, found.get(node))
 
 
-@test(sizes="ci full", prolog=False)
+@test(prolog=False)
 def test_gpu_recording(t):
     """A recording has the driver's answers and nothing that identifies a card. Its replay gives the same recording."""
     c = cluster(t, nvml=2, nodes=1)

@@ -145,7 +145,7 @@ def test_gpu_numa(t):
     wait_until("the refused list in the agent's log", 30, lambda: "cpuset.mems=0,901 " in log.read_text())
 
 
-@test()
+@test(sizes="ci full")
 def test_agent_inheritance(t):
     """Jobs inherit neither the agent's CPU mask nor the low limits of the shell that started it."""
     files = resource.getrlimit(resource.RLIMIT_NOFILE)

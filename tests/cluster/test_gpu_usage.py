@@ -62,7 +62,7 @@ def test_gpu_usage(t):
     c.check_history()
 
 
-@test()
+@test(sizes="ci full")
 def test_gpu_unmeasured(t):
     """NVML refuses the utilization of a card in MIG mode: it is unknown, and neither 0 nor idle."""
     c = cluster(t, nvml=1, nodes=1)
@@ -78,7 +78,7 @@ def test_gpu_unmeasured(t):
     equal(held_and_unused(c)[1], 0, "idle GPU seconds")
 
 
-@test()
+@test(sizes="ci full")
 def test_gpu_idle(t):
     """Nothing happens before a GPU was busy, or while one node still works; then the job is signalled, or requeued."""
     c = cluster(t, nvml=1, nodes=2, settings={"AuthInfo": "cred_expire=1"})
@@ -101,7 +101,7 @@ def test_gpu_idle(t):
     c.check_history()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_gpu_idle_recovered(t):
     """A job that works again after the signal is not recorded as hung."""
     c = cluster(t, nvml=1, nodes=1)
@@ -121,7 +121,7 @@ def test_gpu_idle_recovered(t):
     check("failed with exit code 3" in told and "hung" not in told and "of step 1 failed" in told, "muster why: %s", told)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_gpu_array_tasks(t):
     """Each task has its own figures, also the last, which has the array's ID."""
     c = cluster(t, nvml=2, nodes=1)

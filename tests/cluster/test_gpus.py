@@ -112,7 +112,7 @@ def test_gpus(t):
     c.check_history()
 
 
-@test()
+@test(sizes="ci full")
 def test_gpu_faults(t):
     """A fatal Xid and a card that disappears drain their node by cause and are said in their jobs, which go on; use is counted."""
     c = cluster(t, nodes=1, cpus=8)
@@ -174,7 +174,7 @@ def uuids(c):
     return [(d["uuid"][-1], d["files"][0][-1]) for d in node.get("gres_devices", [])]
 
 
-@test()
+@test(sizes="ci full")
 def test_gpu_identity(t):
     """Indices follow UUIDs through a lost card, a restart, a late driver and new minor numbers; other devices open; no confinement."""
     c = cluster(t, nvml=4, nodes=1, cpus=4, settings=WITH_UUIDS)
@@ -248,7 +248,7 @@ def test_gpu_reset(t):
     c.check_history()
 
 
-@test()
+@test(sizes="ci full")
 def test_gpu_unconfined_container(t):
     """With ConstrainDevices=no a container gets the device file of its GPU, and no other."""
     path = bundle(t)

@@ -18,7 +18,7 @@ def first_run_hung(c, job, detail):
     wait_released(c)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_any_gpu_idle(t):
     """Idle GPUs do not count before the first work. Then one slow GPU is named, and one idle GPU requeues the job."""
     c = cluster(t, nvml=1, nodes=2, settings=QUICK)
@@ -38,7 +38,7 @@ def test_any_gpu_idle(t):
     c.check_history()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_idle_start(t):
     """A job with GPUs has to use one, whatever it prints. One without GPUs has to print."""
     c = cluster(t, nvml=1, nodes=2, settings=QUICK)
@@ -74,7 +74,7 @@ def test_idle_output(t):
     c.check_history()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_signal_before_the_start(t):
     """A signal that is due at once waits until the script has set its trap."""
     c = t.cluster(controllers=1, nodes=1)

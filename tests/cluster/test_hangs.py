@@ -71,7 +71,7 @@ def reasons(c):
     return c.run("sinfo", "-h", "-R", "-o", "%E").ok().out
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_hung_site_files(t):
     """The health check, MailProg, oci.conf and TmpFS hang, also across a restart. Only the container job waits."""
     share = file_server(t)
@@ -99,7 +99,7 @@ def test_hung_site_files(t):
     equal(reasons(c), "", "drained nodes")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_hung_prolog(t):
     """A Prolog that survives SIGKILL still fails at its time limit, and a running job goes on."""
     share = file_server(t)
@@ -114,7 +114,7 @@ def test_hung_prolog(t):
     c.run("scancel", late).ok()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_hung_base_path(t):
     """While BasePath hangs, ends are reported and new jobs wait. Afterwards they run and nothing is left there."""
     share = file_server(t)
@@ -168,7 +168,7 @@ def cancel_with_hung_output(t, killable):
     return c, share, job
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_hung_step_daemon(t):
     """The step daemon of an earlier agent is killed, and the node stays in service."""
     c, _, job = cancel_with_hung_output(t, True)
@@ -189,7 +189,7 @@ def test_unkillable_step_daemon(t):
     wait_until("the end of the drain", 60, lambda: not reasons(c))
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_hung_gpu_driver(t):
     """A silent scan and a silent monitor each keep new jobs away. The job goes on, and a good scan ends that."""
     c = test_gpus.cluster(t, nvml=2, nodes=1, cpus=2, settings={"MusterGpuTimeout": "4"})
@@ -218,7 +218,7 @@ def start_agent_until_checking(t, c):
     wait_until("the health check", 30, lambda: os.path.exists(t.dir + "/checking"))
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_first_health_check_drains(t):
     """No job starts on a node that its first check drains, whether the node was down or had been given the job already."""
     c = slow_health_check(t)
@@ -237,7 +237,7 @@ def test_first_health_check_drains(t):
         equal((settle(c, job), c.read(was)), (("COMPLETED", "0:0"), "ran\n"), "the job after the repair")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_first_health_check_outlasts_its_interval(t):
     local.write(t.dir + "/check", "#!/bin/sh\nexec sleep 2\n")
     os.chmod(t.dir + "/check", 0o755)
@@ -245,7 +245,7 @@ def test_first_health_check_outlasts_its_interval(t):
     finishes(c, "new", start_job(c, "new"))
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_first_health_check_is_slow(t):
     """A running job survives a first check that is longer than SlurmdTimeout, and a new one stays pending."""
     c = slow_health_check(t)

@@ -40,7 +40,7 @@ def expect_failure(function, *messages, **options):
         check(code == 1 and message in output, "%s: exit code %d, expected %r in:\n%s", function.__name__, code, message, output)
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_harness_skips(t):
     def whole(t):
         raise Skip("no tape drive")
@@ -91,7 +91,7 @@ def test_harness_verdicts(t):
         equal(meson.judge_tap(code, tap)[0], "FAIL", "TAP %r with exit code %d" % (tap, code))
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_harness_tripwires(t):
     leak = os.path.join(t.dir, "leak")
     subprocess.run(["gcc", "-w", "-fsanitize=address", "-xc", "-o", leak, "-"], text=True, check=True,
@@ -113,7 +113,7 @@ def test_harness_tripwires(t):
                    "LeakSanitizer", "n1 ended with -7")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_harness_replay(t):
     def swap_archive(t, name, stopped):
         """Puts a valid archive of another cluster in the place of NAME's."""
@@ -134,7 +134,7 @@ def test_harness_replay(t):
     expect_failure(lambda t: swap_archive(t, "c3", ["c1", "c2", "c3"]), "the archives differ")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_harness_load(t):
     def duplicate(t):
         c = t.cluster(controllers=1, nodes=1)
@@ -146,7 +146,7 @@ def test_harness_load(t):
     expect_failure(duplicate, "job k1 exists twice")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_harness_beside_slurm(t):
     """Tests pass on a host with Slurm's commands, configuration and variables. The mounts are this test's own."""
     for directory in ("/usr/bin", "/etc"):

@@ -57,7 +57,7 @@ def test_hello(t):
     equal(rows, ["%d|COMPLETED|0:0" % job, "%d.batch|COMPLETED|0:0" % job], "sacct's rows")
 
 
-@test()
+@test(sizes="ci full")
 def test_python_step(t):
     c = t.cluster(controllers=1, nodes=1)
     c.script(PYTHON, "first-python.sh")
@@ -69,7 +69,7 @@ def test_python_step(t):
     equal(rows, ["%d|COMPLETED|0:0" % job, "%d.batch|COMPLETED|0:0" % job, "%d.0|COMPLETED|0:0" % job], "sacct's rows")
 
 
-@test()
+@test(sizes="ci full")
 def test_exits(t):
     """Every way in which a job ends, and the file names it writes."""
     c = t.cluster(controllers=1, nodes=2, settings={"KillWait": "2"})

@@ -62,7 +62,7 @@ def test_het(t):
     check(any("Duplicate het groups" in l for l in out) and any("hetjob index (2 > 1)" in l for l in out), "what srun refuses is not in %r", out)
 
 
-@test()
+@test(sizes="ci full")
 def test_het_together(t):
     """Components start together or not at all; people end them together, one alone while it runs."""
     c = t.cluster(controllers=1, nodes=2, cpus=2, gpus=0, settings={"KillWait": "2", "AuthInfo": "cred_expire=0"})

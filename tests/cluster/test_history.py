@@ -146,7 +146,7 @@ def test_archive_damage(t):
     wait_until("c1 to take a job", 20, lambda: c.run("sbatch", "-H", "--wrap", "true").code == 0)
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_recover(t):
     """Two of three are lost for ever: the survivor becomes a cluster of one with everything that it had, and shuts the others out."""
     c = t.cluster(settings=FAST, nodes=1)

@@ -13,7 +13,7 @@ from harness import USER, check, equal, local, test, wait_until
 from test_absent_fields import send
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_remote_administrator(t):
     c = t.cluster(controllers=1, nodes=1, gpus=0, settings={"AuthAltTypes": "auth/jwt"})
     original = c.read("../muster.conf")
@@ -72,7 +72,7 @@ def replaced_by_link(path, target, owner):
     os.rename(path + ".real", path)
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_links_of_slurm_user(t):
     c = t.cluster(controllers=1, nodes=1, gpus=0, settings={"SlurmUser": "daemon"})
     uid, state = pwd.getpwnam("daemon").pw_uid, c.dir + "/state/c1"
@@ -107,7 +107,7 @@ def test_links_of_slurm_user(t):
     c.leader(60)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_web_reads_no_files(t):
     c = t.cluster(controllers=1, nodes=1, web=True)
     client = rest.Client(local.web_url(c.c), rest.token_of(c, USER))
@@ -121,7 +121,7 @@ def test_web_reads_no_files(t):
             reply.refused(400, "does not read")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_web_slow_clients(t):
     c = t.cluster(controllers=1, nodes=1, settings={"AuthAltTypes": "auth/jwt"})
     client = rest.Client(rest.serve(c), rest.token_of(c, USER))

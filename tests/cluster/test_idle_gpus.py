@@ -33,7 +33,7 @@ def listed(c):
     return json.loads(c.run("muster", "idle-gpus", "--json").ok().out)["runs"]
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_idle_gpus_batch(t):
     """A job on two nodes is marked only while both are measured idle. It goes when another job waits, and is then held."""
     box, mailer = pathlib.Path(t.dir, "box"), pathlib.Path(t.dir, "mail")
@@ -77,7 +77,7 @@ def test_idle_gpus_batch(t):
     c.check_history()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_idle_gpus_protected(t):
     """An idle salloc goes, while older jobs stay: a paused one, an exempt one and one on a MIG instance."""
     c = cluster(t, nvml=1, nodes=4)
@@ -108,7 +108,7 @@ def test_idle_gpus_protected(t):
     equal([field(c, job, "State") for job in (unmeasured, exempt)], ["RUNNING"] * 2, "the jobs after the end of the pause")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_idle_gpus_short_pauses(t):
     """Pauses that are repeated on a node without the job's GPUs reach the site's bound too."""
     c = cluster(t, nvml=1, nodes=2, settings={"MusterIdleGpuPause": "0:03"})
@@ -133,7 +133,7 @@ def test_idle_gpus_session(t):
     wait_field(c, job, "State", "PREEMPTED")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_idle_gpus_report(t):
     """The job is listed with the gain, and notices nothing. When the site turns the rule on, it is warned before it goes."""
     c = cluster(t, nvml=2, nodes=1, settings={"MusterIdleGpuMode": "report"})

@@ -265,7 +265,7 @@ def test_import_cluster(t):
     equal(sacct(c, "JobID,Comment", "-j", "41"), ["41|kept", "41.batch|"], "records after a failover")
 
 
-@test(seconds=180)
+@test(sizes="ci full", seconds=180)
 def test_import_records(t):
     """Kinds of records and files that the recorded export lacks."""
     c = t.cluster(controllers=1, nodes=1, settings={"MaxJobId": "10000", "PriorityDecayHalfLife": "0", "PriorityUsageResetPeriod": "NONE"})
@@ -394,7 +394,7 @@ def test_import_whatif(t):
     check("warning: 1 jobs are rejected" in text.splitlines()[1], "the figures hide a rejected job: %s", text)
 
 
-@test()
+@test(sizes="ci full")
 def test_import_users_without_uid(t):
     """Users whom the host does not know stay apart in whatif and seff."""
     c = t.cluster(controllers=1, nodes=1, cpus=4)

@@ -5,7 +5,7 @@ import inject
 from harness import TOP, USER, check, equal, local, test, wait_until
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_cut_disconnects_a_node(t):
     c = t.cluster(netns=True, controllers=1, gpus=0, settings={"SlurmdTimeout": "4", "MusterHeartbeat": "1"})
     tool = os.path.join(TOP, "deploy/local-cluster")

@@ -71,7 +71,7 @@ def test_quickstart(t):
     check(os.path.exists(os.path.join(os.environ["MUSTER_BUILD"], "tests/exec/nvml/libnvidia-ml.so.1")), "no library for local-cluster --nvml")
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_quickstart_names_its_failure(t):
     def fails(*words, **variables):
         env = {"PATH": os.environ["PATH"], "MUSTER_BUILD": t.dir + "/build", **variables}

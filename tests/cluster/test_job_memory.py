@@ -72,7 +72,7 @@ def test_step_daemon_memory_budget(t):
     equal(run(LARGE_JOB, "-N2").ok().out.split(), ["398", "398"], "values after the fence of a large job")
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_streams_fit_the_memory_budget(t):
     """Input and output of any size pass through a step daemon, also as lines that never end."""
     c = t.cluster(controllers=1, nodes=1, cpus=2)
@@ -86,7 +86,7 @@ def test_streams_fit_the_memory_budget(t):
     equal(int(c.run("sh", "-c", line, user=USER).ok().out), 90 * 900000, "the bytes of 90 long lines")
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_agent_memory_budget(t):
     """The agent keeps the request of each running step, with its environment."""
     c = t.cluster(controllers=1, nodes=1, cpus=2)

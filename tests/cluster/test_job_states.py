@@ -93,7 +93,7 @@ def test_job_states_in_events(t):
         c.run("muster", "events", child, word, user=USER).refused("Invalid job id", word)
 
 
-@test(build="plain", prolog=False, seconds=300)
+@test(sizes="ci full", build="plain", prolog=False, seconds=300)
 def test_job_states_of_sliced_work(t):
     """A cancellation of many jobs goes on in later ticks."""
     c = t.cluster(controllers=1, nodes=1)
@@ -145,7 +145,7 @@ def test_wait_for_several_jobs(t):
     equal([job["job_state"] for job in jobs], [["COMPLETED"], ["FAILED"]], "the JSON")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_job_ends_example(t):
     c = t.cluster(controllers=1, nodes=1, settings=SETTINGS)
     words, env = [sys.executable, "-IS", TOP + "/deploy/examples/job_ends.py", rest.serve(c)], {"SLURM_JWT": rest.token_of(c, USER)}

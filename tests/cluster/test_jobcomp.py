@@ -41,14 +41,14 @@ def under_failover(t, settings, records):
     return collections.Counter(records())
 
 
-@test(seconds=240)
+@test(sizes="ci full", seconds=240)
 def test_jobcomp_file_failover(t):
     path = os.path.join(t.dir, "completions")
     counts = under_failover(t, {"JobCompType": "jobcomp/filetxt", "JobCompLoc": path}, lambda: file_records(path))
     equal(max(counts.values()), 1, "the most lines for one job in a shared file")
 
 
-@test(seconds=240)
+@test(sizes="ci full", seconds=240)
 def test_jobcomp_script_failover(t):
     path, script = os.path.join(t.dir, "completions"), os.path.join(t.dir, "record")
     with open(script, "w") as f:
@@ -63,7 +63,7 @@ def held_back(c, cause):
     wait_until("muster doctor naming " + cause, 30, lambda: re.search("held back on c1: .*" + cause, c.run("muster", "doctor").out))
 
 
-@test()
+@test(sizes="ci full")
 def test_jobcomp_full_disk(t):
     disk = os.path.join(t.dir, "disk")
     path, filler = disk + "/c1.log", disk + "/filler"
@@ -105,7 +105,7 @@ def test_jobcomp_full_disk(t):
     c.run("sacct", "-f", copy).refused("UTF-8")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_jobcomp_after_a_torn_line(t):
     """Records wait while JobCompLoc cannot be opened, and none is joined to a line that another controller broke off."""
     path, torn = os.path.join(t.dir, "shared/completions"), "JobId=77 UserId=ro"
@@ -156,7 +156,7 @@ def test_jobcomp_not_in_fork(t):
     wait_until("only the real cluster's record", 30, lambda: file_records(path) == [(job, "CANCELLED")])
 
 
-@test()
+@test(sizes="ci full")
 def test_jobcomp_late_end(t):
     """A job that turns out to have finished on a lost node gets a second record."""
     path = os.path.join(t.dir, "completions")

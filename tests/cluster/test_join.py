@@ -240,7 +240,7 @@ def test_join_refused(t):
     c.join("n1", token).refused("belongs to another cluster")
 
 
-@test(build="plain", seconds=300)
+@test(sizes="ci full", build="plain", seconds=300)
 def test_tie_breaker(t):
     """Primary, backup and a tie-breaker, each killed in turn under submissions; then all but one."""
     c = Site(t, ["ControlMachine=c1", "BackupController=c2", "BackupAddr=10.98.0.12"])
@@ -305,7 +305,7 @@ def test_tie_breaker(t):
     check("refused" not in [name for _, _, name in c.states().values()], "a refused submission was accepted later")
 
 
-@test(build="plain", seconds=120)
+@test(sizes="ci full", build="plain", seconds=120)
 def test_follow_on_a_controller(t):
     """A long poll over the local socket waits, and goes on with another controller when the local one dies."""
     c = Site(t, ["SlurmctldHost=c1", "SlurmctldHost=c2"])
@@ -331,7 +331,7 @@ def test_follow_on_a_controller(t):
             follower.wait()
 
 
-@test(build="plain", seconds=120)
+@test(sizes="ci full", build="plain", seconds=120)
 def test_ipv6(t):
     """Literals, names and a joiner's own address, without IPv4."""
     if not os.path.exists("/proc/net/if_inet6"):
@@ -352,7 +352,7 @@ def test_ipv6(t):
     equal(c.wait_ended(job)[job][0], "COMPLETED", "a job after the takeover")
 
 
-@test(build="plain", seconds=90)
+@test(sizes="ci full", build="plain", seconds=90)
 def test_two_with_copied_keys(t):
     """Two controllers that bootstrap together have one voter; `promote` makes two, with a warning. NoCtldInAddrAny binds one address."""
     c = Site(t, ["SlurmctldHost=c1(10.98.0.11)", "SlurmctldHost=c2(10.98.0.12)", "CommunicationParameters=noctldinaddrany"])
@@ -406,7 +406,7 @@ def test_join_under_systemd(t):
     equal(c.read("calls").splitlines()[-1], "enable musterd.service --now", "the last call of systemctl")
 
 
-@test(build="plain", seconds=90)
+@test(sizes="ci full", build="plain", seconds=90)
 def test_quorum_lost_during_a_submission(t):
     """A submission that the leader may have proposed as it lost its followers is never reported as not accepted."""
     c = t.cluster(nodes=1, settings={"MessageTimeout": "4"})

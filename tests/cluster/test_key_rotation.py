@@ -11,7 +11,7 @@ from test_generations import backup, lengthen_log, restore
 from test_join import Site as NetworkSite
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_rotation_keeps_old_data(t):
     """Two rotations on one controller, with muster-web running."""
     c = t.cluster(controllers=1, nodes=1, settings={"AuthAltTypes": "auth/jwt"})
@@ -81,7 +81,7 @@ def test_rotation_reaches_other_hosts(t):
         login.run("squeue").refused("not signed by this cluster's key")
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_rotation_on_three_controllers(t):
     """Each host has its own keys. c3 is down during the first rotation, and comes back with the old key."""
     c = NetworkSite(t, ["SlurmctldHost=c1", "SlurmctldHost=c2", "SlurmctldHost=c3", "SelectTypeParameters=CR_CPU"])

@@ -4,7 +4,7 @@ from harness import equal, local, test
 from test_members import asks, lead
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_srun_asks_a_lagging_controller(t):
     """c1 has not yet noticed its stalled disk, and knows the first job as pending and the others not at all."""
     c = t.cluster(netns=True, nodes=3, gpus=0, start=False)

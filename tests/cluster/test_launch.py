@@ -26,7 +26,7 @@ def test_output_directories(t):
     equal(os.listdir(os.path.join(c.home, "closed")), [], "root's directory")
 
 
-@test()
+@test(sizes="ci full")
 def test_launcher_variables(t):
     """mpirun and mpiexec are told to use srun --external-launcher, unless the user or MpiParams says otherwise."""
     show = "echo ${HYDRA_BOOTSTRAP--} ${HYDRA_LAUNCHER_EXTRA_ARGS--} ${I_MPI_HYDRA_BOOTSTRAP--} ${OMPI_MCA_plm_slurm_args--} $SLURM_NETWORK"
@@ -46,7 +46,7 @@ def test_launcher_variables(t):
     equal(seen(c, {"HYDRA_BOOTSTRAP": "slurm"}), "slurm E - E x", "when disabled and asked for")
 
 
-@test()
+@test(sizes="ci full")
 def test_kill_on_bad_exit_after_grace(t):
     """A task on another node that ignores SIGTERM is killed after KillWait."""
     c = t.cluster(controllers=1, nodes=2, settings={"KillWait": "1"})
@@ -55,7 +55,7 @@ def test_kill_on_bad_exit_after_grace(t):
     check(done.code == 137 and "task 0: Killed" in done.err, "srun ended with %d: %s", done.code, done.err)
 
 
-@test()
+@test(sizes="ci full")
 def test_heterogeneous_step_waits(t):
     """A step of two components in an ordinary job waits for both, holds neither meanwhile, and is cancelled as one."""
     c = t.cluster(controllers=1, nodes=2, cpus=1)
@@ -73,7 +73,7 @@ wait
     equal(c.wait_ended(job)[job][0], "COMPLETED", "the job after its step was cancelled")
 
 
-@test()
+@test(sizes="ci full")
 def test_prolog_sees_oversubscribe(t):
     prolog = os.path.join(t.dir, "prolog")
     with open(prolog, "w") as f:

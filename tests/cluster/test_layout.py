@@ -79,7 +79,7 @@ def test_layouts(t):
     equal(settle(c, job)[0], "CANCELLED", "the allocation")
 
 
-@test()
+@test(sizes="ci full")
 def test_default_binding(t):
     """CpuBind: the nodes' common value, else the partition's; --cpu-bind overrides both."""
     c = t.cluster(controllers=1, nodes=2, cpus=4)
@@ -105,7 +105,7 @@ def test_default_binding(t):
     c.run("scontrol", "update", "NodeName=n1", "CpuBind=board").refused("none, socket, ldom")
 
 
-@test()
+@test(sizes="ci full")
 def test_mask_width(t):
     """A mask has a digit for every four CPUs of the node."""
     c = t.cluster(controllers=1, nodes=1, cpus=10)

@@ -62,7 +62,7 @@ def build_with(t, name, replacement):
     return str(build)
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_failed_start_names_its_cause(t):
     where = directory(t)
 
@@ -97,7 +97,7 @@ def test_failed_start_names_its_cause(t):
     equal(shell(where, "srun printenv SLURMD_NODENAME"), "n1\n", "a job in the directory of the failed starts")
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_commands_stay_in_namespaces(t):
     """The test's own network has no route to the cluster's addresses."""
     where = directory(t)
@@ -115,7 +115,7 @@ def test_commands_stay_in_namespaces(t):
     shell(where, "muster log verify state/c1")
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_quickstart_in_container(t):
     check("not permitted" in run(IN_CONTAINER, "unshare", "--user", "true", LC_ALL="C")[1], "the container can create namespaces")
     where = directory(t)
@@ -147,7 +147,7 @@ def test_demo_in_container(t):
     equal(processes(where), "", "processes after local-cluster down")
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_quickstart_shows_progress(t):
     """A project of four steps stands in for Muster. Its last step fails."""
     pathlib.Path(t.dir, "meson.build").write_text("""project('steps')
@@ -175,7 +175,7 @@ def test_tests_in_container(t):
     equal(processes("muster-agent|musterd|muster-shepherd"), "", "processes after the run")
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_stopped_start_leaves_no_daemon(t):
     where = directory(t)
     build = build_with(t, "muster-agent", "#!/bin/sh\ntouch %s/started\nexec sleep 600\n" % t.dir)

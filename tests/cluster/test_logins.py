@@ -220,7 +220,7 @@ def test_ssh_several_jobs_and_options(t):
     c.wait_idle()
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_ssh_adopt_failure(t):
     """The job's private directory cannot be mounted."""
     target = pathlib.Path(t.dir, "scratch")

@@ -135,7 +135,7 @@ def test_logs_paths(t):
     c.check_history()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_logs_shows_only_the_owners_files(t):
     """The job's owner chooses the path, and must not make root print another's file."""
     c = t.cluster(controllers=1, nodes=1, settings=QUICK)
@@ -170,7 +170,7 @@ def shown_paths(c, job):
             "sacct --json": first_job("sacct", "--json", "-j", job)["stdout_expanded"]}
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_paths_of_a_job_renamed_before_its_launch(t):
     """The task starts while its agent is away, which so gets the new name first. Its next run may be on any node."""
     c = t.cluster(controllers=1, nodes=1, settings=QUICK)
@@ -191,7 +191,7 @@ def test_paths_of_a_job_renamed_before_its_launch(t):
     c.run("scancel", job).ok()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_reports_count_all_runs(t):
     """In the second run, a process of task 1 is killed for memory, but task 0 exits first."""
     box, mail = mailbox(t)
@@ -217,7 +217,7 @@ until [ -e killed ]; do sleep 0.2; done; touch gone; exit 1
     c.check_history()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_mail_of_restarts(t):
     """A training job survives a GPU fault with the time that it had left, and its own failure with a retry."""
     box, mail = mailbox(t)

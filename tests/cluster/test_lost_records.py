@@ -14,7 +14,7 @@ from test_generations import spawn
 MIN_JOB_AGE, TASKS = 2, 30
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_wait_for_a_purged_job(t):
     c = t.cluster(controllers=1, nodes=1, settings={"MinJobAge": str(MIN_JOB_AGE), "MessageTimeout": "60"})
     waiting = {code: spawn(t, c, "sbatch%d" % code, "sbatch", "-WH", "--wrap", "exit %d" % code) for code in (0, 7)}

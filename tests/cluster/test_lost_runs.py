@@ -44,7 +44,7 @@ def start_agent(c):
     local.describe(c.c, "n1").pop("words", None)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_damaged_spool(t):
     c = t.cluster(controllers=1, nodes=1, cpus=4)
     for name, damage in DAMAGE.items():
@@ -66,7 +66,7 @@ def test_damaged_spool(t):
         assigned.completes_once()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_second_node_loses_everything(t):
     """The job ends as NODE_FAIL, and not as FAILED by the death of its tasks."""
     c = t.cluster(controllers=1, nodes=2)
@@ -80,7 +80,7 @@ def test_second_node_loses_everything(t):
     Job(c, "next", "-wn2").completes_once()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_script_fails_before_the_lost_run_is_reported(t):
     c = t.cluster(controllers=1, nodes=2)
     job = c.sbatch("-N2", "--mem=16", "--no-requeue", "--wrap", "srun -K sh -c 'echo $$ > $SLURMD_NODENAME; exec sleep 300'")

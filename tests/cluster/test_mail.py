@@ -44,7 +44,7 @@ def test_mail(t):
     equal(mails(still), [], "a job that wanted to hear of failure only")
 
 
-@test()
+@test(sizes="ci full")
 def test_mail_without_a_node(t):
     """A job that never runs has its mails all the same: cancelled while it waits, its deadline gone, its dependency impossible."""
     box = os.path.join(t.dir, "box")

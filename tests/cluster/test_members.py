@@ -90,7 +90,7 @@ def run_job(c):
     equal(c.read("slurm-%d.out" % job), "done\n", "the job's output")
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_two_of_five_replaced(t):
     """The first is replaced while the second is still a member, and down."""
     c = t.cluster(controllers=5, nodes=1)

@@ -192,7 +192,7 @@ def test_suspect_node_is_reported_once(t):
     c.run("scancel", "-u", USER).ok()
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_stall_metric(t):
     """An event is applied in an I/O callback, and its cost must show."""
     port, = local.free_ports(1)

@@ -273,7 +273,7 @@ def plan_with(s, old, new, failing=None):
     return s.move("--queue", "--plan")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_move_changed_answers(t):
     s = Site(t, slurm_beside.Recorded())
     for option in ("-w /etc/hosts", "--nodefile=hosts"):
@@ -442,7 +442,7 @@ sys.stdin.read()
 """
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_move_busy_node(t):
     """A stand-in for slurmstepd keeps jobs off n1. That of an ordinary user, for n2, does not."""
     c = t.cluster(controllers=1, nodes=2)

@@ -103,7 +103,7 @@ def test_pmix(t):
     equal(c.run("srun", "-n2", "sh", "-c", "echo $PMIX_RANK; exit 3", user=USER).code, 3, "tasks that are no MPI program")
 
 
-@test()
+@test(sizes="ci full")
 def test_mpirun(t):
     """Debian's own mpiexec (MPICH) and mpirun (OpenMPI) inside an allocation, unmodified."""
     if not shutil.which("mpiexec.mpich") or not shutil.which("mpirun.openmpi"):
@@ -121,7 +121,7 @@ def test_mpirun(t):
         equal([r.split()[5] for r in ranks], ["4", "2", "3", "4"], "the ring of " + words[0])
 
 
-@test()
+@test(sizes="ci full")
 def test_mpi_het(t):
     """One ring over the components of a heterogeneous job, by PMI-2 and by PMIx."""
     c = t.cluster(controllers=1, nodes=2, cpus=4, gpus=0)

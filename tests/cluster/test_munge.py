@@ -73,7 +73,7 @@ def test_munge(t):
     c.run("scancel", held, user="daemon", env=env).ok()
 
 
-@test(build="plain", seconds=60)
+@test(sizes="ci full", build="plain", seconds=60)
 def test_key_discovery(t):
     """A host without cluster.pub learns the key through MUNGE; where it cannot, the error gives the remedy."""
     munge = Munge(t, os.path.join(t.dir, "munge"))
@@ -113,7 +113,7 @@ def test_munge_ttl(t):
     check("ttl=soon is not used as given" in done.out + done.err, "the checker said %r", done.out + done.err)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_job_outlives_munged(t):
     c = t.cluster(netns=True, controllers=1, gpus=0)
     c.kill("munge")

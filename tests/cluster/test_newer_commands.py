@@ -57,7 +57,7 @@ def test_sluids_as_ids(t):
     c.run("scancel", array).ok()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_step_files_stay_text(t):
     c = t.cluster(controllers=1, nodes=1)
     job = c.sbatch(c.script('#!/bin/sh\nsrun -o "$1" sleep 600\n'), "step\udcff" + PLANTED, user=USER)
@@ -70,7 +70,7 @@ def test_step_files_stay_text(t):
     c.run("scancel", job).ok()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_scancel_admin_comment(t):
     c = t.cluster(controllers=1, nodes=1)
     job, array = (c.sbatch("-H", option, "--wrap", "true", user=USER) for option in ("-Jone", "--array=1-2"))
@@ -81,7 +81,7 @@ def test_scancel_admin_comment(t):
           ["abuse|CANCELLED by 0", "|PENDING", "late|CANCELLED by 0"], "the records")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_node_topology_update(t):
     c = t.cluster(controllers=1, nodes=3, settings=TOKENS)
     configure(c, "TopologyPlugin=topology/block", "topology.conf", "BlockName=b1 Nodes=n[1-2]\nBlockName=b2 Nodes=n3\nBlockSizes=2\n")
@@ -120,7 +120,7 @@ function slurm_job_modify() return slurm.SUCCESS end
         check("saw 2\n" in said, "the filter's %s: %s", field, said)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_web_submits_for_user_id(t):
     c = t.cluster(controllers=1, nodes=1, settings=TOKENS)
     url, path, owner = rest.serve(c), "/slurm/v0.0.45/job/submit", pwd.getpwnam(USER)

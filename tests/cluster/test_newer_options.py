@@ -19,7 +19,7 @@ while last != signal.SIGUSR2:
 """
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_wait_for_children(t):
     c = t.cluster(controllers=1, nodes=2, gpus=0)
     script = c.script(LEAVES_CHILD)
@@ -43,7 +43,7 @@ def test_wait_for_children(t):
     c.wait_ended(job)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_ignore_signals(t):
     c = t.cluster(controllers=1, nodes=1, gpus=0)
     task = c.script(PRINTS_SIGNALS)

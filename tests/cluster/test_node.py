@@ -29,7 +29,7 @@ def shepherds(c):
     return found
 
 
-@test(seconds=600)
+@test(sizes="ci full", seconds=600)
 def test_agent_killed(t):
     """Agents killed again and again under running jobs: none lost, none doubled, right exit codes, nothing left behind."""
     c = t.cluster(controllers=1, nodes=2, cpus=8, settings=KILL)
@@ -57,7 +57,7 @@ def test_agent_killed(t):
     wait_until("no cgroup of a job left", 20, lambda: not [g for g in local.cgroups(c.c) if "job_" in g or "step_" in g])
 
 
-@test()
+@test(sizes="ci full")
 def test_shepherd_killed(t):
     """A shepherd that dies is reported as such; nothing of its job stays."""
     c = t.cluster(controllers=1, nodes=1, settings=KILL)
@@ -110,7 +110,7 @@ def test_affinity(t):
     equal(len(json.loads(c.read("mask.%d" % whole))), min(have, 4), "CPUs of a job that asked for all")
 
 
-@test()
+@test(sizes="ci full")
 def test_devices(t):
     """A device that was allocated opens, one that was not is refused, for the user and inside steps."""
     c = t.cluster(controllers=1, nodes=1, settings=KILL)
@@ -143,7 +143,7 @@ def test_devices(t):
     c.run("sbatch", "--gres=gpu:3", "--wrap", "true").refused("Requested node configuration is not available")
 
 
-@test()
+@test(sizes="ci full")
 def test_signals(t):
     """scancel with a signal reaches who it should, and exit by signal is told apart from exit by code."""
     c = t.cluster(controllers=1, nodes=1, settings=KILL)
@@ -157,7 +157,7 @@ def test_signals(t):
     equal(row[0], "CANCELLED", "a job whose processes were all killed by scancel")
 
 
-@test()
+@test(sizes="ci full")
 def test_node_states(t):
     """Drain, resume, an agent that stops and comes back, a node that is silent for too long."""
     c = t.cluster(controllers=3, nodes=2, settings=dict(KILL, SlurmdTimeout="6"))

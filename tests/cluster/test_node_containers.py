@@ -43,7 +43,7 @@ def gpus_in_containers(c, *command, env=None):
     return [counts[node] for node in sorted(counts)]
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_node_container_gpus(t):
     build(t, "node_container")
     c = cluster(t, nvml=4, nodes=2, cpus=4, start=False, settings={"MusterSpank": "yes", "PluginDir": t.dir, "DefMemPerCPU": "50"})

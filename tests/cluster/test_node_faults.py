@@ -69,7 +69,7 @@ def test_image_too_large(t):
     equal(reasons(c), "", "drained nodes")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_mail_in_background(t):
     mail = program(t.dir + "/mail", '(while kill -0 $$; do sleep 0.1; done; sleep 0.2; echo "$2" >%s/sent) &' % t.dir)
     c = t.cluster(controllers=1, nodes=1, gpus=0, settings={"MailProg": mail})
@@ -77,7 +77,7 @@ def test_mail_in_background(t):
     wait_until("the mail", 20, lambda: "Began" in text_of(t.dir + "/sent"))
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_paused_node(t):
     """The agent, a Prolog and its supervisor stand still for longer than PrologEpilogTimeout, as on a suspended host."""
     prolog = program(t.dir + "/prolog", "echo $$ >%s/pid; kill -STOP $$; sleep 0.3" % t.dir)
@@ -92,7 +92,7 @@ def test_paused_node(t):
     equal((settle(c, job, 20), c.read("out"), reasons(c)), (("COMPLETED", "0:0"), "ran\n", ""), "the job and the drained nodes")
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_node_clock_steps_back(t):
     """A new time limit after the step does not end the job, and its step keeps its true length."""
     c = t.cluster(controllers=1, nodes=1, gpus=0, start=False)
@@ -107,7 +107,7 @@ def test_node_clock_steps_back(t):
     check(4 <= elapsed < 100, "the batch step took %d s", elapsed)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_step_while_controllers_pause(t):
     """srun needs the job's key for another host. It waits for a controller, and the job does not fail."""
     c = t.cluster(controllers=1, nodes=2, gpus=0, netns=True)

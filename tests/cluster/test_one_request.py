@@ -43,7 +43,7 @@ def test_jobs_and_tasks_are_cancelled_together(t):
         equal(signal_events(c), number, "the requests so far")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_jobs_and_tasks_are_signalled_together(t):
     c = t.cluster(controllers=1, nodes=1)
     script = c.script('#!/bin/sh\ntrap "echo got; exit" USR1\necho ready\nwhile :; do sleep 0.1; done\n')
@@ -114,7 +114,7 @@ def test_scancel_of_many_jobs_with_released_controller(t):
     check_none_started(c, *dependents)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_resume_gives_the_reason_of_suspended_tasks(t):
     c = t.cluster(controllers=1, nodes=1)
     array = c.sbatch("-a", "0-2", "-c2", "--mem=16", "--wrap", "test $SLURM_ARRAY_TASK_ID = 0 || sleep 600")

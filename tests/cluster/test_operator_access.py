@@ -7,7 +7,7 @@ from test_logins import OTHER_USER, start_job
 from test_power_saving import Site
 
 
-@test()
+@test(sizes="ci full")
 def test_operators_reach_jobs(t):
     c = make_cluster(t)
     job = start_job(c, "-N2", "-o", "out", script="srun sh -c 'touch in.$SLURMD_NODENAME; sleep 600'")

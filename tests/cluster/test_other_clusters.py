@@ -116,7 +116,7 @@ def test_other_cluster_commands(t):
     s.expect("scontrol -Q -M $W reconfigure; sinfo -h -M all -o %R", "debug\ndebug\nnew\n", user=None)
 
 
-@test(seconds=300)
+@test(sizes="ci full", seconds=300)
 def test_other_cluster_steps(t):
     s = Site(t)
     s.expect("salloc --no-shell -n1; salloc -M $W --no-shell -n1", "")
@@ -160,7 +160,7 @@ def test_other_cluster_choice(t):
     s.run("scancel -M all --me").ok()
 
 
-@test(seconds=300)
+@test(sizes="ci full", seconds=300)
 def test_other_cluster_faults(t):
     s = Site(t)
     s.run("sbatch -H -J e1 --wrap true; sbatch -H -J w1 -M $W --wrap true").ok()

@@ -19,7 +19,7 @@ def statistics(c, *words, **more):
     return json.loads(c.run("sdiag", "--json", *words, **more).ok().out)["statistics"]
 
 
-@test()
+@test(sizes="ci full")
 def test_abandoned_queries(t):
     c = t.cluster(controllers=1, nodes=1)
     c.run("muster", "bench", "submit", "-c", "8", "-n", "2000", timeout=120).ok()
@@ -38,7 +38,7 @@ def test_abandoned_queries(t):
     wait_until("dropped queries", 30, lambda: metric(c, "c1", "muster_queries_abandoned_total"))
 
 
-@test()
+@test(sizes="ci full")
 def test_reads_are_spread_and_sdiag_adds_them_up(t):
     c = t.cluster(nodes=1)
     wait_until("another leader than the first controller", 60,

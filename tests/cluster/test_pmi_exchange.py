@@ -94,7 +94,7 @@ def lines(ran):
     return sorted(ran.ok().out.splitlines())
 
 
-@test()
+@test(sizes="ci full")
 def test_pmix_exchange(t):
     c = t.cluster(controllers=1, nodes=2, cpus=2)
     client = c.script(PMIX, "client")
@@ -131,7 +131,7 @@ def test_pmi_ring_and_names(t):
     ran.refused("task 1 has already ended")
 
 
-@test()
+@test(sizes="ci full")
 def test_pmi_in_containers(t):
     path = bundle(t)
     begin = runtime(t, path)

@@ -78,7 +78,7 @@ def test_pmi_libraries(t):
     equal(lines(large), ["0 0 15000"] * 4, "a large fence without --mpi")
 
 
-@test()
+@test(sizes="ci full")
 def test_libpmi_serves_only_tasks(t):
     c = t.cluster(controllers=1, nodes=1, cpus=2)
     libraries = os.environ["MUSTER_BUILD"] + "/exec/pmi"

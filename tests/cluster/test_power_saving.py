@@ -65,7 +65,7 @@ class Site:
         self.c.check_equal(60)
 
 
-@test(seconds=240)
+@test(sizes="ci full", seconds=240)
 def test_power_cycle_with_failovers(t):
     """A job wakes nodes, runs, and they power down again. The leader is killed in every phase."""
     s = Site(t, {"SuspendTime": "2"}, controllers=3)
@@ -213,7 +213,7 @@ def boot(c, name):
     c.start(name)
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_reboot_runs_once(t):
     """Neither a restart of the agent nor a new leader repeats RebootProgram."""
     s = Site(t, {}, controllers=3, state="UNKNOWN", lines="NodeSet=first Nodes=n1\n")

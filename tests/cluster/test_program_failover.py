@@ -35,7 +35,7 @@ def wait_no_records(c):
     wait_until("the removal of the records", 30, lambda: glob.glob(pattern) and not glob.glob(pattern + "/*"))
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_program_power_failover(t):
     resume = GatedProgram(t, "resume", code=3)
     c = Site(t, {"ResumeProgram": str(resume), "SuspendTime": "600"}, controllers=3).c
@@ -65,7 +65,7 @@ def test_program_power_host_lost(t):
     equal(resume.events(), ["start", "start", "end"], "the calls")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_program_completion_failover(t):
     script = GatedProgram(t, "record")
     c = t.cluster(controllers=3, nodes=1, settings={"JobCompType": "jobcomp/script", "JobCompLoc": str(script)})

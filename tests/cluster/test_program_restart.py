@@ -44,7 +44,7 @@ def survives_restarts(c, gated):
     gated.release()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_program_prolog_restart(t):
     """The agent is stopped and killed during each file of a pattern."""
     second, first = GatedProgram(t, "1.prolog"), GatedProgram(t, "2.prolog")
@@ -57,7 +57,7 @@ def test_program_prolog_restart(t):
     second.check_once()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_program_prolog_restart_srun(t):
     prolog = GatedProgram(t, "prolog")
     c = cluster(t, Prolog=prolog)
@@ -68,7 +68,7 @@ def test_program_prolog_restart_srun(t):
     prolog.check_once()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_program_epilog_restart(t):
     """The next job gets the node only when the clean-up is over, so it keeps its file."""
     clean = GatedProgram(t, "clean")
@@ -84,7 +84,7 @@ def test_program_epilog_restart(t):
     equal(c.read("scratch"), "mine\n", "the next job's file")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_program_ends_without_agent(t):
     """The next agent acts on the stored status, whether it is good or bad."""
     prolog, epilog = GatedProgram(t, "prolog"), GatedProgram(t, "epilog", code=7)
@@ -112,7 +112,7 @@ def wait_gone(pids):
     wait_until("the end of the program and its children", 20, lambda: not any(map(is_alive, pids)))
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_program_prolog_timeout(t):
     """The limit holds without an agent, and also for a daemon that has lost its parent."""
     path, processes = with_children(t)
@@ -128,7 +128,7 @@ def test_program_prolog_timeout(t):
     equal(processes(), pids, "the only run")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_program_epilog_timeout(t):
     path, processes = with_children(t)
     c = cluster(t, Prolog=program(t.dir + "/prolog", "sleep 2.5"), Epilog=path, EpilogTimeout=2)
@@ -138,7 +138,7 @@ def test_program_epilog_timeout(t):
     wait_logged(c, "n1", "took longer than EpilogTimeout")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_program_slurmctld_timeout(t):
     path, processes = with_children(t)
     c = cluster(t, EpilogSlurmctld=path, PrologEpilogTimeout=2)
@@ -147,7 +147,7 @@ def test_program_slurmctld_timeout(t):
     completes(c, job)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_program_leaves_daemon(t):
     """As in Slurm, a program that exits takes its process group along, but not a process that has left the group."""
     daemon = GatedProgram(t, "daemon")
@@ -195,7 +195,7 @@ def test_program_cut_off_by_reboot(t):
         equal(epilog.events(), ["start"] * count, "the calls")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_program_cut_off_in_container(t):
     """A container restarts with the host's boot ID and another first process. No script may follow half a Prolog."""
     prolog = GatedProgram(t, "prolog")
@@ -217,7 +217,7 @@ def test_program_cut_off_in_container(t):
     equal(reasons(c), "", "drained nodes")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_program_serial_restart(t):
     both = GatedProgram(t, "both")
     c = cluster(t, Prolog=both, Epilog=both, PrologFlags="Serial")
@@ -228,7 +228,7 @@ def test_program_serial_restart(t):
     equal(both.events(), ["start", "end"] * 6, "the calls")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_program_full_spool(t):
     epilog = GatedProgram(t, "epilog")
     c = cluster(t, start=False, Epilog=epilog, SlurmdSpoolDir=t.dir + "/disk/%n")
@@ -247,7 +247,7 @@ def test_program_full_spool(t):
     epilog.check_once()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_program_health_check_restart(t):
     """The check that is still running serves as the new agent's first one."""
     health = GatedProgram(t, "health")
@@ -261,7 +261,7 @@ def test_program_health_check_restart(t):
     health.check_once()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_program_other_kinds_restart(t):
     """PrologSlurmctld, MailProg and EpilogSlurmctld. No record is left of them."""
     programs = {key: GatedProgram(t, key) for key in ("PrologSlurmctld", "MailProg", "EpilogSlurmctld")}
@@ -303,7 +303,7 @@ def test_program_random_kills(t):
     equal((len(calls.read_text().splitlines()), reasons(c)), (800, ""), "the number of calls and the drained nodes")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_program_key_removed(t):
     """An Epilog that is running is still waited for, and its status counts."""
     epilog = GatedProgram(t, "epilog", code=1)
@@ -317,7 +317,7 @@ def test_program_key_removed(t):
     wait_until("the drain", 30, lambda: "Epilog error" in reasons(c))
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_program_spank_restart(t):
     hooks = {name: GatedProgram(t, name) for name in ("job_prolog", "job_epilog")}
     source = test_spank.PLUGIN + "#include <stdlib.h>\n"
@@ -333,7 +333,7 @@ def test_program_spank_restart(t):
     completes(c, job)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_program_unkillable_restart(t):
     if not os.path.isdir("/sys/fs/cgroup/freezer"):
         raise Skip("under cgroup v2 SIGKILL ends frozen processes too")
@@ -352,7 +352,7 @@ def test_program_unkillable_restart(t):
     called.check_once()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_program_health_check_shared(t):
     """Jobs that fail while a check runs share the next one, also across a restart."""
     health = GatedProgram(t, "health")

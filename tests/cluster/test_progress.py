@@ -79,7 +79,7 @@ def test_progress_pause(t):
     c.check_history()
 
 
-@test(sizes="ci full", prolog=False)
+@test(prolog=False)
 def test_progress_lines(t):
     """Sloppy lines work, bad ones are named three times, and the file cannot be replaced."""
     c = cluster(t, nvml=0, nodes=1)

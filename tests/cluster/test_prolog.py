@@ -69,7 +69,7 @@ def test_prologs(t):
     wait_until("the node to be drained", 30, lambda: node_of(c, "n2") == ("IDLE+DRAIN", "Epilog error"))
 
 
-@test()
+@test(sizes="ci full")
 def test_several_prologs(t):
     """Lines run in order and the matches of a pattern in reverse; a relative path starts beside the configuration."""
     log = os.path.join(t.dir, "order")
@@ -130,7 +130,7 @@ def test_controller_programs(t):
     equal([line.split()[5] for line in open(log) if line.split()[1] == str(job)], ["daemon"] * 2, "whose programs they are then")
 
 
-@test()
+@test(sizes="ci full")
 def test_wait_all_nodes(t):
     """The script begins when the slowest node's prolog has ended, if the job says so."""
     gate = os.path.join(t.dir, "gate")
@@ -168,7 +168,7 @@ def tasks_run(c, job):
 TASK = "sh -c 'echo once >>ran.$SLURM_JOB_ID.$SLURM_STEP_ID.$SLURMD_NODENAME; echo out'"
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_step_waits_for_prolog(t):
     """A step's tasks start when the last of its nodes has finished the Prolog, and run once."""
     c = two_nodes_one_slow(t)
@@ -189,7 +189,7 @@ def test_step_waits_for_prolog(t):
     equal((settle(c, job), tasks_run(c, job)), (("COMPLETED", "0:0"), ["0.n1", "0.n2"]), "a step with the old file")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_step_from_outside_waits_for_first_node(t):
     """srun --jobid waits without a message while the job's first node is starting the job."""
     c = two_nodes_one_slow(t)
@@ -222,7 +222,7 @@ def test_step_from_outside_waits_for_first_node(t):
     check("temporarily disabled" in told and "Job/step already completing or completed" in told, "a step whose job ends meanwhile: %s", told)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_step_ends_during_prolog(t):
     """A step that waits for a node's Prolog can be cancelled, outlasts a restart of that agent, and ends if the Prolog fails."""
     c = two_nodes_one_slow(t)
@@ -253,7 +253,7 @@ def test_step_ends_during_prolog(t):
     equal(settle(c, job)[0], "FAILED", "the job of srun")
 
 
-@test()
+@test(sizes="ci full")
 def test_slow_epilog(t):
     """While the epilog runs the job is completing, with its end known; a restarted agent waits for it."""
     gate = os.path.join(t.dir, "gate")
@@ -327,7 +327,7 @@ def test_task_prologs(t):
     killed.wait(60)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_task_epilog_limit_outlasts_a_stop(t):
     """The epilog of srun is killed after five seconds, although it was stopped meanwhile."""
     c = t.cluster(controllers=1, nodes=1)
@@ -336,7 +336,7 @@ def test_task_epilog_limit_outlasts_a_stop(t):
     check(ran.code == 0 and "TaskEpilog failed" in ran.err, "exit code %s, %r", ran.code, ran.err)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_derived_code_outlasts_the_agent(t):
     write(os.path.join(t.dir, "epilog"), "#!/bin/sh\necho $SLURM_JOB_DERIVED_EC >%s/code\n" % t.dir)
     c = t.cluster(controllers=1, nodes=1, settings={"Epilog": t.dir + "/epilog"})
@@ -350,7 +350,7 @@ def test_derived_code_outlasts_the_agent(t):
     equal(c.read(t.dir + "/code", 60), "512\n", "SLURM_JOB_DERIVED_EC")
 
 
-@test()
+@test(sizes="ci full")
 def test_login_environment(t):
     """--get-user-env and --export=NONE begin with what su finds on the node; what the job brings wins; without it the job goes on and says so."""
     login = dict(line.split("=", 1) for line in subprocess.run(["su", "-", "root", "-c", "env"], capture_output=True, text=True, stdin=subprocess.DEVNULL,
@@ -380,7 +380,7 @@ def test_login_environment(t):
     check(refused.code != 0 and "--get-user-env" in refused.err, "a value that means nothing: %r", refused)
 
 
-@test()
+@test(sizes="ci full")
 def test_epilog_codes(t):
     """Each node's epilog is told how the job ended; a task whose prolog fails does not run; a closed stdin is an empty one."""
     write(os.path.join(t.dir, "epilog"), "#!/bin/sh\necho $SLURM_JOB_EXIT_CODE2 $SLURM_JOB_DERIVED_EC >>%s/codes\n" % t.dir)
@@ -406,7 +406,7 @@ def test_srun_prolog_fails(t):
     check(ran.out == "400M\n" and "srun epilog failed status=3" in ran.err, "a step whose epilog fails: %r %r", ran.out, ran.err)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_prolog_fails_after_the_run_has_ended(t):
     """That is still a failure of the Prolog, so the drain lasts."""
     local.write(t.dir + "/prolog", "#!/bin/sh\ncd %s\ntouch began\nuntil [ -e release ]; do sleep 0.1; done\nexit 1\n" % t.dir, 0o755)

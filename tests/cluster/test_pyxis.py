@@ -17,7 +17,7 @@ def cluster_with_image(t):
     return c, kept
 
 
-@test()
+@test(sizes="ci full")
 def test_pyxis_everywhere(t):
     c, kept = cluster_with_image(t)
     script = c.script("#!/bin/sh\n#SBATCH --container-image ./root.tar\n#SBATCH --container-mounts=/usr --container-workdir=/inside\n"
@@ -37,7 +37,7 @@ def test_pyxis_everywhere(t):
     nothing_left(c, kept)
 
 
-@test()
+@test(sizes="ci full")
 def test_pyxis_entry_point_and_save(t):
     c, kept = cluster_with_image(t)
 

@@ -100,7 +100,7 @@ def test_quota_of_log_bytes(t):
     update(c, held).ok()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_quota_of_changes(t):
     c = cluster(t, "user_changes=3")
     jobs = [c.sbatch("-H", "--wrap", "true", user=USER) for _ in range(3)]
@@ -110,7 +110,7 @@ def test_quota_of_changes(t):
     other_job_runs(c)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_repeated_environment_counts_once(t):
     c = cluster(t, "user_log_mib=1")
     env = {"LARGE": os.urandom(20 * KIB).hex()}
@@ -137,7 +137,7 @@ def test_low_disk_takes_only_cancellations(t):
         equal({row[0] for row in c.wait_ended(job, running).values()}, {"CANCELLED"}, "the jobs' states")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_writes_are_paced(t):
     """Writes beyond the rate wait for their turn, at a follower too, and are refused by name if it is far off."""
     c = cluster(t, "user_write_mib=1", controllers=3)
@@ -177,7 +177,7 @@ def test_many_writes_at_once_all_pass(t):
     equal(len(c.run("squeue", "-h", "-t", "all", "-u", USER).ok().out.splitlines()), 200, "the user's jobs")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_quota_of_waiting_commands(t):
     c = cluster(t, "user_waits=3")
     job = c.sbatch("-H", "--wrap", "true", user=USER)
@@ -192,7 +192,7 @@ def test_quota_of_waiting_commands(t):
     c.run("sbatch", "--wait", "--mem=16", "--wrap", "true", user=USER).ok()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_jobs_run_beyond_the_quota_of_waiting_commands(t):
     c = cluster(t, "user_waits=1")
     job = c.sbatch("-H", "--wrap", "true", user=USER)
@@ -213,7 +213,7 @@ def test_quota_with_a_unit_is_not_misread(t):
         c.sbatch("-H", "--wrap", "true", user=USER)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_restore_does_not_spell_out_a_huge_list(t):
     """Spelling out the first list would keep a reader thread busy for minutes."""
     c = cluster(t)
@@ -237,7 +237,7 @@ def anonymous_kib(c):
         return int(re.search(r"RssAnon:\s+(\d+)", status.read())[1])
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_waiting_commands_take_little_memory(t):
     count = 800
     c = cluster(t)
@@ -260,7 +260,7 @@ def test_waiting_commands_take_little_memory(t):
     wait_until("the return of 1 KiB for each command", 60, lambda: peak - anonymous_kib(c) > count, 0.5)
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_waiting_commands_leave_descriptors_for_agents(t):
     c = cluster(t)
     held = c.sbatch("-H", "--wrap", "true", user=USER)
@@ -277,7 +277,7 @@ def test_waiting_commands_leave_descriptors_for_agents(t):
     other_job_runs(c)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_quota_of_credentials(t):
     munge = Munge(t, os.path.join(t.dir, "munge"))
     c = cluster(t, "user_credentials=4", controllers=3, settings={"AuthInfo": "socket=" + munge.socket, "AuthAltTypes": "auth/jwt"})
@@ -295,7 +295,7 @@ def test_quota_of_credentials(t):
     equal(c.states(job)[job][0], "CANCELLED", "the job that the user cancelled")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_quotas_of_tokens_and_denials(t):
     c = cluster(t, "user_tokens=1,user_denials=1", settings={"AuthAltTypes": "auth/jwt", "MessageTimeout": "2"})
     wait_until("a refusal", 60, lambda: "user_tokens=1" in c.run("scontrol", "token", user=USER).err)
@@ -308,7 +308,7 @@ def test_quotas_of_tokens_and_denials(t):
     check(1 <= acts.count(USER) <= 1 + (time.monotonic() - began) // 60 and OTHER in acts, "the audit trail is %s", acts)
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_controller_without_new_threads(t):
     c = cluster(t, start=False)
     mark = os.path.join(t.dir, "no-threads")

@@ -22,7 +22,7 @@ def by_rank(c, *words):
     return [line.split(": ", 1)[1] for line in sorted(ran.out.splitlines())]
 
 
-@test()
+@test(sizes="ci full")
 def test_racks(t):
     c = cluster(t, nvml=2, nodes=4, settings={"SwitchType": "switch/nvidia_imex"})
     for node in "n1", "n2", "n3", "n4":

@@ -64,7 +64,7 @@ def test_topology_yaml(t):
     c.check_history()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_reconfig_flags(t):
     c = t.cluster(controllers=1, nodes=2)
     conf = pathlib.Path(c.dir, "muster.conf")
@@ -86,7 +86,7 @@ def test_reconfig_flags(t):
     c.check_history()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_recent_site(t):
     """The absolute Include makes the node get a generated configuration."""
     site = Site(t)

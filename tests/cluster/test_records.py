@@ -33,7 +33,7 @@ def test_step_check_finds_faults(_):
           ["step 1.batch is RUNNING, but its job is COMPLETED", "job 2 has no batch step", "job 3 has no step 0"], "the planted faults")
 
 
-@test()
+@test(sizes="ci full")
 def test_epilog_keeps_batch_records(t):
     c = t.cluster(controllers=1, nodes=1, settings={"Epilog": "/bin/true"})
     jobs = [c.sbatch("--mem", "50", "--wrap", "sleep %s" % t.draw.choice((0, 0, 1.5)), user=USER) for _ in range(16)]
@@ -49,7 +49,7 @@ def test_epilog_keeps_batch_records(t):
     equal(c.run("squeue", "-s", "-h").ok().out, "", "steps in squeue")
 
 
-@test()
+@test(sizes="ci full")
 def test_finished_while_agent_down(t):
     c = t.cluster(controllers=1, nodes=1, settings=SHORT_TIMEOUT)
     good, bad = gated(c, "good", "exit 0"), gated(c, "bad", "exit 3")
@@ -104,7 +104,7 @@ def test_step_limit(t):
     equal(rows(c, job, "JobID"), ["%d%s" % (job, step) for step in ("", ".batch", ".0", ".1")], "the records")
 
 
-@test()
+@test(sizes="ci full")
 def test_submission_token(t):
     c = t.cluster(nodes=1, settings={"MessageTimeout": "3"})
     words = ("-H", "--token", "nightly run", "--wrap", "true")

@@ -67,7 +67,7 @@ def run_with_failovers(c, moment):
 FIXED = "#SCRON -J fixed -D {home}\n30 2 * * * echo $(id -un) $CALLER >> fixed.log; until test -e go; do sleep 0.1; done\n"
 
 
-@test(seconds=300)
+@test(sizes="ci full", seconds=300)
 def test_scrontab_skipped_time(t):
     """At 02:00 the clock goes to 03:00."""
     c, moment = cluster_before_change(t, 2 * HOUR, 0, HOUR, FIXED)
@@ -76,7 +76,7 @@ def test_scrontab_skipped_time(t):
     c.run("muster", "whatif", "--from", "now-1hour", "--set", "SchedulerType=sched/builtin").ok()
 
 
-@test(seconds=300)
+@test(sizes="ci full", seconds=300)
 def test_scrontab_repeated_time(t):
     """A second after 02:30 the clock goes back an hour."""
     c, moment = cluster_before_change(t, 5 * HOUR // 2, 1, -HOUR, FIXED + "#SCRON -J hourly -D {home}\n30 * * * * true\n")

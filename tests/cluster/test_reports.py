@@ -177,7 +177,7 @@ def test_events(t):
     wait_until("all is over", 20, lambda: not c.run("squeue", "-h").ok().out)
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_followers(t):
     """Whoever waits for the log to go on keeps nobody from being answered."""
     c = t.cluster(controllers=1, nodes=1)
@@ -200,7 +200,7 @@ def test_followers(t):
             p.kill()
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_planned_down(t):
     """Maintenance is not idleness. A node counts once, also in two reservations, and not while it is down or held."""
     c = t.cluster(controllers=1, nodes=2)
@@ -216,7 +216,7 @@ def test_planned_down(t):
     equal(whole[1], kept["a"] // 2 - whole[0], "planned down")
 
 
-@test()
+@test(sizes="ci full")
 def test_devices_unused(t):
     """Each GPU that a job holds is used only while a step has it; a node reports the size that it had at the time."""
     c = t.cluster(controllers=1, nodes=2)

@@ -41,7 +41,7 @@ def wait_reconnected(c, commands):
         wait_until("the return of " + command.name, 60, notified)
 
 
-@test()
+@test(sizes="ci full")
 def test_restart_under_interactive_jobs(t):
     """SIGTERM and SIGKILL of every daemon, one right after the other."""
     c = make_cluster(t, {"InactiveLimit": "10"})
@@ -59,7 +59,7 @@ def test_restart_under_interactive_jobs(t):
     check_gpus_are_free(c)
 
 
-@test()
+@test(sizes="ci full")
 def test_tasks_end_while_the_agent_is_away(t):
     c = make_cluster(t)
     commands = start_all(c, "job")
@@ -77,7 +77,7 @@ def test_tasks_end_while_the_agent_is_away(t):
     check_gpus_are_free(c)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_last_message_is_repeated(t):
     """The agent is killed with the release, or the result of a step, in its socket."""
     c = make_cluster(t)
@@ -94,7 +94,7 @@ def test_last_message_is_repeated(t):
         equal(record(c, "%d.0" % command.job), command.expected_record(), "the step of " + command.name)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_acknowledged_step_survives_the_agent(t):
     """The agent is killed after it has taken the result of a step on two nodes, and before a controller has it."""
     c = make_cluster(t)
@@ -112,7 +112,7 @@ def test_acknowledged_step_survives_the_agent(t):
     c.wait_idle()
 
 
-@test()
+@test(sizes="ci full")
 def test_allocation_ends_without_its_holder(t):
     """Holders die while the agent is away. An allocation without a holder stays, and so does a stopped one with a step."""
     c = make_cluster(t, {"InactiveLimit": "5"}, nodes=1)
@@ -138,7 +138,7 @@ def test_allocation_ends_without_its_holder(t):
     check_gpus_are_free(c)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_holder_reconnects_while_it_is_busy(t):
     """srun runs its prolog, so it has started no task, and a later salloc shows that the grace time has passed."""
     c = make_cluster(t, {"InactiveLimit": "5"}, nodes=1)
@@ -171,7 +171,7 @@ def test_interrupt_ends_the_wait_for_the_agent(t):
     equal(c.wait_ended(command.job)[command.job][0], "CANCELLED", "the job")
 
 
-@test()
+@test(sizes="ci full")
 def test_restart_under_streams(t):
     """Signals, sattach, PMI, a terminal, a heterogeneous job and the steps of a batch job."""
     c = make_cluster(t)
@@ -214,7 +214,7 @@ def test_restart_under_streams(t):
           {command.name: command.expected_record() for command in commands + [het]}, "the jobs' records")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_restart_under_waiting_commands(t):
     """They wait for an allocation, for the CPUs of a step, and for a job's start."""
     c = make_cluster(t, {"MessageTimeout": "2"}, nodes=1)
@@ -248,7 +248,7 @@ def test_restart_under_waiting_commands(t):
     c.wait_idle()
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_srun_without_threads(t):
     """At a limit of processes, srun reconnects only when its step has ended."""
     c = make_cluster(t)

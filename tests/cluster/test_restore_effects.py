@@ -35,7 +35,7 @@ def run_job(c, text):
     return job
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_restore_skips_job_ids(t):
     """The same backup twice, an older one, and the newer one again."""
     c = t.cluster(controllers=1, nodes=1)
@@ -54,7 +54,7 @@ def test_restore_skips_job_ids(t):
     equal(run_job(c, "last"), jobs[-1] + 1, "the job ID after a restart")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_restore_repeats_no_epilog(t):
     c = t.cluster(controllers=1, nodes=1, start=False)
     os.makedirs(c.home, exist_ok=True)
@@ -72,7 +72,7 @@ def test_restore_repeats_no_epilog(t):
     equal(c.read("epilogs").split(), [str(job)], "the runs of the Epilog")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_restore_with_few_job_ids(t):
     c = t.cluster(controllers=1, nodes=1, settings={"FirstJobId": "100", "MaxJobId": "200"})
     saved = backup(c, "backup")
@@ -81,7 +81,7 @@ def test_restore_with_few_job_ids(t):
         equal(run_job(c, "text"), expected, "the first job ID after the restore")
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_old_copy_skips_job_ids(t):
     """The skip survives a crash of the controller that has noticed the copy, and a later restore skips past it."""
     c = t.cluster(controllers=1, nodes=1)

@@ -100,7 +100,7 @@ def test_gpu_fault_without_resume(t):
         check("Xid 79" in out, "%s: %s", words, out)
 
 
-@test()
+@test(sizes="ci full")
 def test_abort_before_the_fault_is_seen(t):
     """The script itself loses its GPU, without an Xid, and exits at once."""
     c = cluster(t, nvml=1, nodes=2, settings=ENABLED)
@@ -110,7 +110,7 @@ def test_abort_before_the_fault_is_seen(t):
     equal([run["cause"] for run in runs(c, job)], ["gpu_fault", "completed"], "the runs")
 
 
-@test()
+@test(sizes="ci full")
 def test_gpu_fault_while_agent_is_stopped(t):
     """The script has already failed when the agent returns and finds the GPU missing."""
     c = cluster(t, nvml=1, nodes=2, settings=ENABLED)
@@ -126,7 +126,7 @@ def test_gpu_fault_while_agent_is_stopped(t):
     equal([(run["cause"], run["node"]) for run in runs(c, job)], [("gpu_fault", "n1"), ("completed", None)], "the runs")
 
 
-@test()
+@test(sizes="ci full")
 def test_rank_out_of_memory(t):
     """The job is only FAILED, so the line of its run has to say what killed the task."""
     c = cluster(t, nvml=1, nodes=2, settings=ENABLED)
@@ -138,7 +138,7 @@ def test_rank_out_of_memory(t):
     check("on n2 with signal 9 (the step ran out of memory)" in why.splitlines()[0], "why: %s", why)
 
 
-@test()
+@test(sizes="ci full")
 def test_hangs_are_bounded(t):
     """A job that hangs in every run is held, and its output says why it was restarted."""
     c = cluster(t, nvml=1, nodes=1, settings={**ENABLED, "MaxBatchRequeue": "1"})

@@ -131,7 +131,7 @@ def pass_through_one_slot(t, c, script):
     return len(users["daemon"]) < len(jobs) and (V2 or len(users["cgroup_inode"]) < len(jobs))
 
 
-@test(build="plain", seconds=300, prolog=False)
+@test(sizes="ci full", build="plain", seconds=300, prolog=False)
 def test_one_slot(t):
     """Jobs of alternating users, limits and GPUs pass through one CPU, and each sees only its own."""
     c = t.cluster(controllers=1, nodes=1, cpus=1)
@@ -140,7 +140,7 @@ def test_one_slot(t):
     wait_for_nothing_kept(c)
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_root_leaves_nothing_in_cgroups(t):
     """Tasks of root deny themselves a device, and every other one creates a cgroup below its own. The next must find neither."""
     script = """#!/bin/sh
@@ -162,7 +162,7 @@ stat -c %i /sys/fs/cgroup/freezer$path >>inodes
     wait_for_nothing_kept(c)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_task_changes_its_script(t):
     """Each task finds its script as the agent writes it, although the files are reused. Half of the tasks change theirs."""
     script = """#!/bin/sh
@@ -189,7 +189,7 @@ exit 0
     wait_for_nothing_kept(c)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_order_and_status_are_new_files(t):
     """A power cut could otherwise leave those of an earlier job. The links keep inode numbers from being given again."""
     script = """#!/bin/sh
@@ -209,7 +209,7 @@ ln "${0%/*}/step_batch.order" order.$SLURM_JOB_ID && ln "${0%/*}/attempt" record
     repeat_until_reused("directory", run_round)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_script_starts_alike_in_a_burst(t):
     """The first task starts before the burst. Later ones have the same state, and the same message if a start fails."""
     script = """#!/bin/sh
@@ -262,7 +262,7 @@ def test_status_of_another_run(t):
     equal([state == "COMPLETED" for state in states], [True, False, False], "which of %s are successes" % states)
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_signal_to_a_waiting_step_daemon(t):
     """SIGTERM is the sign of a shutdown, but not for a job that the daemon takes afterwards."""
     epilog = t.dir + "/epilog"
@@ -313,7 +313,7 @@ def release_without_reuse():
     return release_build.build("0.3.0")
 
 
-@test(seconds=300)
+@test(sizes="ci full", seconds=300)
 def test_agent_killed_in_a_burst(t):
     c = t.cluster(controllers=1, nodes=1, cpus=4)
     repeat_until_reused("step daemon", lambda: run_burst(t, c) < 100)

@@ -75,7 +75,7 @@ def test_forged_requests(t):
     equal([row for row in seen if row[1] != row[2]], [], "wrong answers (what, seen, expected)")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_operator_by_row(t):
     """AdminLevel opens what PrivateData hides, but gives no way to be root on the nodes."""
     c = t.cluster(controllers=1, nodes=1, settings={"PrivateData": "jobs,partitions"})
@@ -92,7 +92,7 @@ def test_operator_by_row(t):
     c.sbatch("-H", "--wrap", "true", user="nobody")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_no_false_refusals(t):
     """A request for several jobs reports no refusal to an operator by AdminLevel, nor when it is sent again."""
     c = t.cluster(controllers=1, nodes=1)
@@ -107,7 +107,7 @@ def test_no_false_refusals(t):
     equal(c.run("squeue", "-ho", "%i").out, "", "jobs that are left")
 
 
-@test()
+@test(sizes="ci full")
 def test_acts_kept(t):
     """What is no event of its own is among the acts all the same, done or denied."""
     c = t.cluster(nodes=1)

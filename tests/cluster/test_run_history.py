@@ -34,7 +34,7 @@ def set_down(c, node):
     c.run("scontrol", "update", "nodename=" + node, "state=down", "reason=dead").ok()
 
 
-@test()
+@test(sizes="ci full")
 def test_two_causes(t):
     """A job outlives a GPU fault. Then it is cancelled, loses another node, or hangs."""
     c = cluster(t, nvml=1, nodes=5)
@@ -54,7 +54,7 @@ def test_two_causes(t):
     c.run("scancel", hung).ok()
 
 
-@test()
+@test(sizes="ci full")
 def test_shrunk_run(t):
     """The only busy node is lost long after the other went idle."""
     c = cluster(t, nvml=1, nodes=2)
@@ -88,7 +88,7 @@ def test_shrunk_run(t):
     c.run("scancel", job).ok()
 
 
-@test()
+@test(sizes="ci full")
 def test_busy_component_ends(t):
     c = cluster(t, nvml=1, nodes=2)
     use(c, "n1", 50)
@@ -102,7 +102,7 @@ def test_busy_component_ends(t):
     wait_until("the hang", 60, lambda: runs(c, job)[0]["cause"] == "hang")
 
 
-@test()
+@test(sizes="ci full")
 def test_hang_after_agent_crash(t):
     c = cluster(t, nvml=1, nodes=1)
     use(c, "n1", 50)
@@ -114,7 +114,7 @@ def test_hang_after_agent_crash(t):
     c.run("scancel", job).ok()
 
 
-@test()
+@test(sizes="ci full")
 def test_run_routes(t):
     c = cluster(t, nvml=1, nodes=3, settings={**ENABLED, "AuthAltTypes": "auth/jwt"})
     client = rest.Client(rest.serve(c), rest.token_of(c, USER))

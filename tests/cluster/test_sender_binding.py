@@ -75,7 +75,7 @@ def test_request_is_bound_to_its_credential(t):
         equal(owners(c), [USER] * (accepted + 1), "owners of jobs after the original arrived")
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_binding_in_a_user_namespace(t):
     """The command sees uid 0, as in a rootless container, while munged sees the real one."""
     c = munge_cluster(t, nodes=1, settings={"SlurmctldParameters": "require_bound_requests"})

@@ -47,7 +47,7 @@ def test_gpu_counts(t):
     c.run("scancel", waiting).ok()
 
 
-@test()
+@test(sizes="ci full")
 def test_node_counts(t):
     """Ranges of nodes, features with counts, nodes side by side."""
     c = t.cluster(controllers=1, nodes=3, cpus=2, gpus=0)
@@ -66,7 +66,7 @@ def test_node_counts(t):
     check("Requested node configuration is not available" in bad.err, "nodes that are no neighbours: %r", bad.err)
 
 
-@test()
+@test(sizes="ci full")
 def test_shared_cpus(t):
     """Two jobs on one CPU at the same time, where the partition says so; a third waits."""
     c = t.cluster(controllers=1, nodes=1, cpus=1, gpus=0,
@@ -87,7 +87,7 @@ def test_shared_cpus(t):
         equal(c.wait_ended(job)[job][:2], ("COMPLETED", "0:0"), "the job")
 
 
-@test()
+@test(sizes="ci full")
 def test_tasks_by_gpus(t):
     """Where the GPUs say how many tasks there are, srun starts so many, each with its own GPU."""
     c = t.cluster(controllers=1, nodes=2, cpus=4, gpus=2)
@@ -112,7 +112,7 @@ def test_tasks_by_gpus(t):
         check(line in lines, "no line %r in %s", line, lines)
 
 
-@test()
+@test(sizes="ci full")
 def test_tasks_on_whole_nodes(t):
     """With more CPUs than tasks, each node gets its share, unless Pack or CR_Pack_Nodes say otherwise."""
     for name, parameters, told in ("even", "CR_Core_Memory", "2(x2)"), ("packed", "CR_Core_Memory,CR_Pack_Nodes", "3,1"):

@@ -96,7 +96,7 @@ def test_shards(t):
     c.check_history()
 
 
-@test()
+@test(sizes="ci full")
 def test_shards_of_tasks(t):
     """With shards on several GPUs, each task sees the GPU of its own."""
     c = with_shares(t, "shard:8", settings={"SelectTypeParameters": "CR_Core_Memory,MULTIPLE_SHARING_GRES_PJ"})
@@ -111,7 +111,7 @@ def test_shards_of_tasks(t):
     equal(uuids("-n2", "--gres=shard:8", "--tres-bind=gres/shard:per_task:4"), ["0: 0", "1: 1"], "binding by count")
 
 
-@test()
+@test(sizes="ci full")
 def test_mps(t):
     """The percentage follows the count of the GPU, and the Prolog is told the GPU's index on the node."""
     prolog = os.path.join(t.dir, "prolog")
@@ -124,7 +124,7 @@ def test_mps(t):
         equal(f.read(), "cuda=1 uuid=GPU-00000001 shards=none mps=15\n", "the Prolog")
 
 
-@test()
+@test(sizes="ci full")
 def test_segments(t):
     c = t.cluster(controllers=1, nodes=4, gpus=0)
     append(c, "muster.conf", "TopologyPlugin=topology/block\n")

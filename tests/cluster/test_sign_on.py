@@ -79,7 +79,7 @@ def test_provider_keys_of_0_5(t):
     equal(verdicts(c), ["fault"], "the doctor's verdict after the adoption")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_provider_domains(t):
     address = USER + "@example.org"
     provider = Provider(t, address)

@@ -19,7 +19,7 @@ def calls(t):
     return path.read_text().splitlines() if path.exists() else []
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_serial_prologs(t):
     script = program(t, "script", "echo begin >>calls; %s; echo end >>calls" % (WAIT % "go"))
     c = t.cluster(controllers=1, nodes=1, settings={"Prolog": script, "Epilog": script, "PrologFlags": "Serial"})
@@ -33,7 +33,7 @@ def test_serial_prologs(t):
     equal(c.read("out%d" % jobs[2]), "ran\n", "the output of the job that waited")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_wait_nodes_defaults(t):
     prolog = program(t, "prolog", "[ $SLURMD_NODENAME = n1 ] || " + WAIT % "go")
     c = t.cluster(controllers=1, nodes=2, settings={"Prolog": prolog, "SchedulerParameters": "sbatch_wait_nodes,salloc_wait_nodes"})
@@ -65,7 +65,7 @@ def test_defer_batch(t):
     equal(wait_until("the first job", 30, lambda: c.read("deferred", 30)), "late\n", "its output")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_resume_during_epilog(t):
     """A failed Prolog is reported before and after the Epilog, but drains the node once."""
     c = t.cluster(controllers=1, nodes=1, settings={"Prolog": program(t, "prolog", "[ -e go ]"),
@@ -78,7 +78,7 @@ def test_resume_during_epilog(t):
     equal(node_of(c, "n1")[0], "IDLE", "the node")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_mail_about_a_dead_node(t):
     """Another node sends it, and the dead one does not repeat it when it returns."""
     mailer = program(t, "mail", "echo $SLURM_JOB_NAME $SLURM_JOB_MAIL_TYPE $SLURM_JOB_STATE $SLURMD_NODENAME >>calls")
@@ -114,7 +114,7 @@ def test_reservation_programs(t):
     equal(calls(t), ["prolog on_n1", "prolog on_n2", "epilog on_n2"], "the calls")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_filter_module_with_lua_path(t):
     c = t.cluster(controllers=1, nodes=1, settings={"JobSubmitPlugins": "lua"})
     pathlib.Path(c.dir, "rules.lua").write_text("error('the module was found')")

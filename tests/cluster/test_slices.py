@@ -35,7 +35,7 @@ def wait_half_done(c, array):
     check(states(c, array)["PENDING"], "the whole array was cancelled in one event")
 
 
-@test(build="plain", prolog=False, seconds=240)
+@test(sizes="ci full", build="plain", prolog=False, seconds=240)
 def test_mass_cancellation(t):
     c, array, stop = cluster_with_split_array(t, 3)
     stop.touch()

@@ -72,7 +72,7 @@ def differences_from_sdiag(c):
     return differences
 
 
-@test(sizes="ci full", prolog=False, seconds=240)
+@test(prolog=False, seconds=240)
 def test_slurm_metrics_values(t):
     gate = pathlib.Path(t.dir, "gate")
     epilog = pathlib.Path(t.dir, "epilog")

@@ -172,7 +172,7 @@ def test_spank_mount_namespace(t):
     equal(re.findall(r"^ +--container-image=(\w+)", c.run("sbatch", "--help").ok().out, re.M), ["DIR"], "the option in the help")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_spank_stored_options(t):
     """Options survive a failover and a requeue, and the extern step's context survives its agent."""
     c = traced_cluster(t, {"PrologFlags": "Contain", "ScronParameters": "enable", **TOKENS}, controllers=3)
@@ -204,7 +204,7 @@ def test_spank_stored_options(t):
     c.wait_idle()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_spank_stale_node_file(t):
     """A job that waits for an agent gets the cluster's plugins, whatever that agent's file says."""
     c = traced_cluster(t)
@@ -240,7 +240,7 @@ def test_spank_log_levels(t):
     c.run("srun", "true").refused("logs.so: undefined symbol: debug")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_spank_process_settings(t):
     """Tasks keep the OOM score and the priority that a plugin gives them."""
     source = PLUGIN + """#include <stdio.h>
@@ -255,7 +255,7 @@ def test_spank_process_settings(t):
         equal(ran.out, f"500\n{priority}\n", "the task's score and priority")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_spank_monitor(t):
     """A plugin can stop the program that it started, report on stderr, and set the tasks' umask and affinity."""
     source = "#define _GNU_SOURCE\n" + PLUGIN + """#include <sched.h>

@@ -43,7 +43,7 @@ def test_srun_full_disk(t):
     equal(c.wait_ended(1)[1][:2], ("COMPLETED", "0:0"), "the job")
 
 
-@test()
+@test(sizes="ci full")
 def test_steps_take_nodes_in_turn(t):
     """The expected nodes are those of Slurm 24.11."""
     c = t.cluster(controllers=1, nodes=3)
@@ -60,7 +60,7 @@ def test_steps_take_nodes_in_turn(t):
         equal(nodes_of(*[one] * 3, before=busy.format(count)), expected, "steps beside one on %d nodes" % count)
 
 
-@test()
+@test(sizes="ci full")
 def test_squeue_in_job_lists_extern_step(t):
     c = t.cluster(controllers=1, nodes=1, settings={"PrologFlags": "Contain"})
     job = c.sbatch("--wrap", "sleep 600", user=USER)
@@ -80,7 +80,7 @@ def step_of(c, job, columns):
     return wait_until("the step's end", 30, ended)
 
 
-@test(host="pids")  # The kernel's log names processes by their IDs on the host.
+@test(sizes="ci full", host="pids")  # The kernel's log names processes by their IDs on the host.
 def test_srun_ends(t):
     """A step on several nodes tells why it ended, whom the kernel killed, and after a cancel its last words and what it used."""
     c = t.cluster(controllers=1, nodes=2)
@@ -102,7 +102,7 @@ def test_srun_ends(t):
     equal(c.read("last").count("saved"), 2, "last words")
 
 
-@test()
+@test(sizes="ci full")
 def test_srun_shapes(t):
     """Steps that take less than their job has, of nodes, tasks and GPUs."""
     c = t.cluster(controllers=1, nodes=2, cpus=4, gpus=2)

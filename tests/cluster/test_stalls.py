@@ -22,7 +22,7 @@ def others(c, name):
     return [other for other in c.controllers() if other != name]
 
 
-@test(build="plain", prolog=False, seconds=180)
+@test(sizes="ci full", build="plain", prolog=False, seconds=180)
 def test_follower_without_its_leader(t):
     c = plan(t, netns=True, nodes=3)
     local.up(c.c)
@@ -130,7 +130,7 @@ def node_states(c):
     return c.run("sinfo", "-h", "-N", "-o", "%T").ok().out.split()
 
 
-@test(prolog=False, seconds=180)
+@test(sizes="ci full", prolog=False, seconds=180)
 def test_most_nodes_silent(t):
     c = plan(t, controllers=1, nodes=3)
     local.up(c.c)
@@ -179,7 +179,7 @@ def test_outage_hold_is_bounded(t):
     wait_until("both nodes down", 60, lambda: node_states(c) == ["down*", "down*"], 0.5)
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_transfer_with_a_controller_down(t):
     c = plan(t, {"SlurmdTimeout": "300", "MessageTimeout": "3"}, nodes=1)
     disks = inject.state_disks(c)
@@ -197,7 +197,7 @@ def test_transfer_with_a_controller_down(t):
         run_on_every_node(c)
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_hung_prolog_is_reported(t):
     server = HungMount(t.dir + "/site")
     t.after.append(server.close)
@@ -213,7 +213,7 @@ def test_hung_prolog_is_reported(t):
     expect_health(c)
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_srun_ends_with_its_lost_node(t):
     c = plan(t, {"KillWait": "1"}, controllers=1)
     local.up(c.c)

@@ -80,7 +80,7 @@ def test_allocation_waits(t):
     wait_until("an empty queue", 30, lambda: not c.run("squeue", "-h").ok().out.strip())
 
 
-@test()
+@test(sizes="ci full")
 def test_allocation_ends(t):
     """The allocation goes with whoever holds it, and the command hears of its end."""
     c = t.cluster(controllers=1, nodes=1, settings={"KillWait": "2"})
@@ -116,7 +116,7 @@ def test_allocation_ends(t):
     wait_until("the signal as the job's end", 30, lambda: "FAILED|0:9" in c.run("sacct", "-X", "-n", "-P", "--name", "killed", "-o", "State,ExitCode").ok().out)
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_early_signal(t):
     """A signal that comes while tasks are being started reaches them: the first failure ends the others at once, on every node."""
     c = t.cluster(controllers=1, nodes=2, cpus=8)
@@ -187,7 +187,7 @@ def test_nodes(t):
     equal(settle(c, job)[0], "CANCELLED", "the allocation")
 
 
-@test()
+@test(sizes="ci full")
 def test_other_host(t):
     """A client that has no agent's socket comes over TCP and proves that it knows the job's key."""
     c = t.cluster(controllers=1, nodes=2, settings={"InactiveLimit": "1"})
@@ -299,7 +299,7 @@ def test_gpus_per_task(t):
     equal(c.read("gpus.%d" % job), "batch 0,1\n0 0\n1 1\n", "the script's steps")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_reader_gone(t):
     """Who reads the first lines only ends the tasks by SIGPIPE, as in a pipe on one host; who ignores that goes on."""
     c = t.cluster(controllers=1, nodes=1)
@@ -310,7 +310,7 @@ def test_reader_gone(t):
     equal(c.read("over"), "over\n", "what the task did after it")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_hung_node(t):
     """Who waits for a node that takes requests and answers none can leave by a signal, and the job is given back."""
     c = t.cluster(controllers=1, nodes=1)
@@ -328,7 +328,7 @@ def test_hung_node(t):
     check(c.run("sacct", "-n", "-X", "-P", "-o", "State").ok().out.startswith("CANCELLED"), "the job's state")
 
 
-@test(build="plain", seconds=400)
+@test(sizes="ci full", build="plain", seconds=400)
 def test_step_counts(t):
     """Many tasks in one step, each heard once; many steps in one job, none lost; many bytes through one, none changed."""
     c = t.cluster(controllers=1, nodes=4)
@@ -349,7 +349,7 @@ def test_step_counts(t):
     equal(through.split()[0], whole.hexdigest(), "the sum of %d MiB through srun" % mib)
 
 
-@test()
+@test(sizes="ci full")
 def test_steps_in_turn(t):
     """A shepherd takes one step of a job after another; where it, or its agent, is killed meanwhile, no step and no number is lost."""
     c = t.cluster(controllers=1, nodes=1, cpus=2)
@@ -398,7 +398,7 @@ def test_manager_restart(t):
                                                          if "." in row] == want)
 
 
-@test()
+@test(sizes="ci full")
 def test_manager_away(t):
     """A step on two nodes that ends while its step manager is down is recorded as it ended."""
     c = t.cluster(controllers=1, nodes=2)
@@ -414,7 +414,7 @@ def test_manager_away(t):
     equal(c.run("sacct", "-nP", "-j", "%d.0" % job, "-o", "State,ExitCode").ok().out, "COMPLETED|0:0\n", "the step")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_step_with_exported_value_needs_no_controller(t):
     c = t.cluster(controllers=1, nodes=1, settings={"MessageTimeout": "600"})
     script = "echo >up; until [ -e go ]; do sleep 0.1; done; srun printenv SIZE >first; until [ -e back ]; do sleep 0.1; done"

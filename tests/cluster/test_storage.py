@@ -21,7 +21,7 @@ def wait_healthy(c):
     wait_until("the end of all repairs", 60, lambda: "(" not in c.run("muster", "controller", "list").ok().out)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_power_cut_leaves_torn_files(t):
     """All controllers have a torn Raft write, with a whole batch after the hole, and a zeroed page in the write-ahead log."""
     c = storage.cluster(t)
@@ -252,7 +252,7 @@ def test_single_controller_replays_long_log(t):
     wait_logged(c, "c1", "rebuilding it")
 
 
-@test(sizes="ci full", prolog=False)
+@test(prolog=False)
 def test_single_controller_repairs(t):
     c = storage.cluster(t, 1)
     where = state(c, "c1")

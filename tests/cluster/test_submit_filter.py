@@ -168,7 +168,7 @@ def check_rest(c):
     equal((changed["job_submit_user_msg"], shown(c, reply["job_id"], "%l")), ("capped", "30:00"), "a job changed by REST")
 
 
-@test()
+@test(sizes="ci full")
 def test_submit_filter_rules(t):
     """Changes reach the job and its history by every route, and the log replays without the script."""
     c = filtered_cluster(t, AuthAltTypes="auth/jwt", MessageTimeout="60")
@@ -193,7 +193,7 @@ def test_submit_filter_rules(t):
     c.check_history()
 
 
-@test(seconds=240)
+@test(sizes="ci full", seconds=240)
 def test_submit_filter_faults(t):
     """A script that fails in any way costs that one request."""
     c = filtered_cluster(t, MessageTimeout="120")
@@ -400,7 +400,7 @@ def test_submit_filter_scrontab(t):
     check("TresPerJob=gres/slot:3" in c.run("scontrol", "show", "job").ok().out, "the entry lacks the filter's total")
 
 
-@test(build="plain", seconds=180)
+@test(sizes="ci full", build="plain", seconds=180)
 def test_submit_filter_join(t):
     """A controller that joins gets the script."""
     c = Site(t, ["SlurmctldHost=c1", "JobSubmitPlugins=lua"])
@@ -410,7 +410,7 @@ def test_submit_filter_join(t):
     equal(c.path("c2", "etc/job_submit.lua").read_text(), NAMED % "joined", "the fetched script")
 
 
-@test(seconds=240)
+@test(sizes="ci full", seconds=240)
 def test_submit_filter_failover(t):
     """The leader dies during a call. Its successor filters the request, and repetitions make no second job."""
     c = filtered_cluster(t, controllers=3, MessageTimeout="120")

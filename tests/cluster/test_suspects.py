@@ -56,7 +56,7 @@ def month(first_job, begin, bad_node):
     return "".join(lines)
 
 
-@test()
+@test(sizes="ci full")
 def test_suspects_imported(t):
     completions = os.path.join(t.dir, "completions")
     c = t.cluster(controllers=1, nodes=1, settings={"JobCompType": "jobcomp/filetxt", "JobCompLoc": completions})

@@ -42,7 +42,7 @@ def check_about(seen, mib, what):
     check(mib - 3 <= seen < mib + 19, "%s is %.1f MiB, not %d and the interpreter's own", what, seen, mib)
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_memory_from_cgroups(t):
     """Pages count once, for the task that has them. A brief peak counts too."""
     c = t.cluster(controllers=1, nodes=1, settings=CGROUP)

@@ -160,7 +160,7 @@ def test_token_identity_provider(t):
     whoami(USER, None).refused(401, "not issued by this cluster")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_token_keys_reload(t):
     def accepted(token):
         return c.run("squeue", env={"SLURM_JWT": token}).code == 0

@@ -7,7 +7,7 @@ import time
 from harness import USER, check, equal, test, wait_until
 
 
-@test()
+@test(sizes="ci full")
 def test_tools_times(t):
     """Test frameworks ask for moments as seconds, people for what is short."""
     c = t.cluster(nodes=1)
@@ -30,7 +30,7 @@ def test_tools_times(t):
     c.run("scancel", year).ok()
 
 
-@test()
+@test(sizes="ci full")
 def test_tools_submit_dir(t):
     """Scripts go back to where sbatch was called, also when it was told another folder."""
     c = t.cluster(nodes=1)
@@ -40,7 +40,7 @@ def test_tools_submit_dir(t):
     equal(open(c.home + "/inner").read(), "/usr\n", "the folder of a job that a job submitted")
 
 
-@test()
+@test(sizes="ci full")
 def test_tools_launcher(t):
     """MPI launchers start one daemon on each node, beside whatever runs there."""
     c = t.cluster(nodes=2)
@@ -53,7 +53,7 @@ def test_tools_launcher(t):
     c.run("scancel", job).ok()
 
 
-@test()
+@test(sizes="ci full")
 def test_tools_accounts(t):
     """Libraries list jobs by every state that waits, and read accounts by words and as JSON."""
     c = t.cluster(nodes=1)
@@ -82,7 +82,7 @@ def test_tools_accounts(t):
     check(peak and peak[0]["count"] > 0 and peak[0]["node"] == "n1", "its memory: %s", tres)
 
 
-@test()
+@test(sizes="ci full")
 def test_tools_exporter(t):
     """Exporters split sdiag's lines at the colon: a cycle is the scheduler's the first time and backfill's the second."""
     c = t.cluster(nodes=1)
@@ -96,7 +96,7 @@ def test_tools_exporter(t):
     equal(seen["Jobs pending"], ["1"], "jobs that wait")
 
 
-@test()
+@test(sizes="ci full")
 def test_tools_interactive(t):
     """Sites whose salloc gives a shell on the first node; srun works in it, as it does in a script."""
     c = t.cluster(nodes=2, settings={"LaunchParameters": "use_interactive_step,mem_sort"})

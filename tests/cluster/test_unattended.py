@@ -78,7 +78,7 @@ class Controllers:
         return int(self.host["c1"].run(LIMIT).ok().out.split(":")[0])
 
 
-@test(seconds=240, prolog=False)
+@test(sizes="ci full", seconds=240, prolog=False)
 def test_restart_and_reload_apply_the_file(t):
     c = Controllers(t)
     c1, c2, c3 = c.host.values()
@@ -106,7 +106,7 @@ def test_restart_and_reload_apply_the_file(t):
     equal(c.restart("c3"), 4, "the limit after a restart with a file that the cluster refuses")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_agent_reload(t):
     site, head, node = start_pair(t, "SelectTypeParameters=CR_CPU_Memory")
     node.run("slurmd -c").ok()
@@ -157,7 +157,7 @@ def wait_runs(runs, expected):
     equal(sorted(runs.read_text().split()), sorted(expected), "the runs")
 
 
-@test(seconds=300, prolog=False)
+@test(sizes="ci full", seconds=300, prolog=False)
 def test_power_cut_of_stateless_nodes(t):
     """The nodes fail alone and return at once, and then the controller fails with them. Every other node has a new boot ID."""
     count = size("stateless_nodes")
@@ -301,7 +301,7 @@ until [ -e go ]; do sleep 0.1; done
 """
 
 
-@test(seconds=180)
+@test(sizes="ci full", seconds=180)
 def test_node_without_cgroups(t):
     site, head, node = start_pair(t, "KillWait=2")
     work = shared_directory(t)
@@ -364,7 +364,7 @@ def test_disabled_cgroups_are_not_used(t):
     wait_states(head, ["n1:idle"])
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_doctor_checks_all_nodes(t):
     lines = HEAD + ("NodeName=n[1-4] NodeAddr=127.0.0.1 Port=[7001-7004] CPUs=1", "Epilog=/etc/slurm/epilog")
     site = Site(t)
@@ -423,7 +423,7 @@ def test_backup_rotation(t):
     head.run("cd /var/lib/backup/%s && test -e BACKUP && test ! -e files.tar.gz" % newest).ok()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_change_to_the_standard_ports(t):
     """The last step of a migration. The peer port stays, and a job runs throughout."""
     site = Site(t)
@@ -467,7 +467,7 @@ def test_dynamic_node_starts_before_names_resolve(t):
     check("on d1: Epilog: " in out, "the host was not checked as a node: %s", out)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_web_server_starts_before_the_controllers(t):
     """One host lacks the cluster's key, and the other the configuration too."""
     site = Site(t)

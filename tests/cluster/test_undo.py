@@ -50,7 +50,7 @@ def test_undo_within_rights(t):
     c.run("scancel", running, waits, again).ok()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_undo_of_several_jobs(t):
     c = with_roles(t, controllers=1, nodes=1)
     c.run("scontrol", "update", "nodename=n1", "state=drain", "reason=test").ok()
@@ -81,7 +81,7 @@ def test_undo_of_several_jobs(t):
     c.run("scancel", "-u", USER).ok()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_undo_of_settings(t):
     c = with_roles(t, controllers=1, nodes=3)
 
@@ -131,7 +131,7 @@ def test_undo_tells_cancellations_apart(t):
             equal(re.findall(r"done: job (\d+)", undo_last(c)), [expected], "restored after %d IDs and %s" % (len(padding) + 1, second))
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_undo_of_a_configuration_is_marked(t):
     c = t.cluster(controllers=1, nodes=1)
     c.run("scontrol", "update", "nodename=n1", "comment=older").ok()
@@ -144,7 +144,7 @@ def test_undo_of_a_configuration_is_marked(t):
     check("= 77" not in c.run("scontrol", "show", "config").ok().out, "the undo itself was undone")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_undo_of_part_of_an_array(t):
     """Task 1 stays in the old array and fails there. Only the jobs that do not need it may run."""
     c = t.cluster(controllers=1, nodes=1)
@@ -206,7 +206,7 @@ def test_history_of_a_coordinator(t):
     c.run("muster", "audit", "acts", user=OTHER).refused("only operators and coordinators")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_coordinator_and_new_users(t):
     c = coordinated_cluster(t, "accounts,users")
 

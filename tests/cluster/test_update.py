@@ -210,7 +210,7 @@ def test_shrink(t):
     equal(sorted(rows), ["COMPLETED|2|n[1,3]", "RESIZING|3|n[1-3]"], "the records of the job")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_shrink_after_suspension(t):
     """Only the record in whose time a job was suspended counts that time."""
     c = t.cluster(controllers=1, nodes=2, settings={"KillWait": "2"})
@@ -234,7 +234,7 @@ def test_shrink_after_suspension(t):
     equal(int(elapsed), (datetime.fromisoformat(end) - datetime.fromisoformat(start)).seconds, "its elapsed time")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_updated_hardware_outlasts_restarts(t):
     c = t.cluster(controllers=1, nodes=2)
     c.run("scontrol", "update", "NodeName=ALL", "Features=a,b").ok()
@@ -253,7 +253,7 @@ def test_updated_hardware_outlasts_restarts(t):
     equal(shown(c, "node", "n1")["Gres"], configured, "the GRES after a reconfiguration")
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_listjobs_without_controller(t):
     c = t.cluster(controllers=1, nodes=1)
     job = c.sbatch("-o", "/dev/null", "--wrap", "sleep 600")

@@ -48,7 +48,7 @@ def submit(c, *options):
     return c.run("sbatch", "-H", "-t1", *options, "--wrap", "true", user=LOGIN)
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_user_names_in_commands(t):
     bind_passwd_file(t)
     add_to_directory(t, UID, LOGIN, LOWER, ALIAS)
@@ -76,7 +76,7 @@ def test_user_names_in_commands(t):
     submit(c).refused("Invalid account")
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_user_names_with_apostrophes(t):
     names = ["d'arcy", "o'brien"]
     bind_passwd_file(t)

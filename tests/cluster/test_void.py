@@ -112,7 +112,7 @@ def crash_loop(c, variable):
     return words_of(c, "c1")
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_void_projector_and_errors(t):
     c = t.cluster(controllers=1, nodes=1)
     for variable in ("MUSTER_FAULT_PROJECT", "MUSTER_FAULT_ERROR"):
@@ -130,7 +130,7 @@ def test_void_projector_and_errors(t):
     equal(c.run("squeue", "-h", "-t", "PD", "-o", "%j").ok().out.split(), [POISON], "the job in that entry")
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_scheduler_crash(t):
     c = t.cluster(controllers=1, nodes=1)
     restart_faulty(c, "MUSTER_FAULT_DECIDE")

@@ -285,7 +285,7 @@ def test_web_limits(t):
     known.get(SLURM + "ping").ok()
 
 
-@test()
+@test(sizes="ci full")
 def test_web_failover(t):
     """Concurrent users get only their own replies, also while the leader is killed."""
     c = t.cluster(controllers=3, nodes=1, settings={**TOKENS, "PrivateData": "jobs"})

@@ -20,7 +20,7 @@ def names(prefix, count):
     return ["%s%d" % (prefix, number) for number in range(count)]
 
 
-@test()
+@test(sizes="ci full")
 def test_web_refuses_large_accounting_requests_early(t):
     c, root, user = start(t)
     c.run("sacctmgr", "-i", "add", "account", "lab").ok()

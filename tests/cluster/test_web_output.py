@@ -106,7 +106,7 @@ def check_needs_ticket(c):
         check(frame[4] == STREAM_REFUSED and b"not for this node" in frame, "the answer to a false ticket: %r", frame)
 
 
-@test(sizes="ci full", prolog=False)
+@test(prolog=False)
 def test_web_output(t):
     c = t.cluster(controllers=1, nodes=2, settings=TOKENS)
     url = rest.serve(c, "--rate=1000")

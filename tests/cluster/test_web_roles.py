@@ -292,7 +292,7 @@ def test_web_roles_change_accounts(t):
     site.scene.end()
 
 
-@test(seconds=400)
+@test(sizes="ci full", seconds=400)
 def test_web_roles_change_jobs(t):
     site = Site(t)
     t.say("%d changes", check_changes(site))

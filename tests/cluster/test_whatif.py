@@ -119,7 +119,7 @@ def one_moment(c, words, form):
     return first, moment
 
 
-@test(build="plain", seconds=7200)
+@test(sizes="ci full", build="plain", seconds=7200)
 def test_as_of(t):
     """Every answer knows its moment: asked for again by that it is the same, byte for byte, on whatever controller."""
     # At full size an answer lists tens of thousands of jobs, which can take a busy machine more than the default 10 s.
@@ -216,7 +216,7 @@ def test_undo(t):
     c.run("muster", "undo", place, "--plan", user=USER).refused()
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_whatif_spared(t):
     """Without preemption the job that gave way runs on, and the other one waits for it."""
     c = t.cluster(controllers=1, nodes=1, settings={"KillWait": "2", "PreemptType": "preempt/partition_prio", "PreemptMode": "CANCEL",
@@ -255,7 +255,7 @@ def test_undo_accounts(t):
     equal(c.run("squeue", "-ho", "%l %k %C").ok().out, "10:00 (null) 1\n", "the job")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_whatif_pending(t):
     """Pending jobs and tasks count on both sides, and limits can be changed."""
     c = t.cluster(controllers=1, nodes=1, settings={"KillWait": "2", "AccountingStorageEnforce": "limits"})
@@ -283,7 +283,7 @@ def test_whatif_pending(t):
     check("submit" in c.run("muster", "events", "--user", "me").ok().out, "--user me finds no submission")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_whatif_site_programs(t):
     """The time that the site's programs take is no effect of a change."""
     c = t.cluster(controllers=1, nodes=1, settings={"PrologSlurmctld": "/bin/true", "EpilogSlurmctld": "/bin/true"})
@@ -295,7 +295,7 @@ def test_whatif_site_programs(t):
     equal((report["different"], report["all"]["what_if"]["started"]), (0, 4), "the first difference, and the starts")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_whatif_arguments(t):
     """Times are read as by --at, bad settings are named, and a pending job has the size that it needs."""
     c = t.cluster(controllers=1, nodes=2, gpus=2)

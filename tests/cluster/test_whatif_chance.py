@@ -81,7 +81,7 @@ def test_whatif_error_rates(t):
     check(counts["negligible, called an effect"] <= 5 and counts["real, found"] >= 18, "of 100 negligible and 20 real changes: %s", counts)
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_whatif_ranges(t):
     """The margin is that of Student's t-test, and the text leads with the verdict."""
     archive = simulate(t, "history", "--generate", 200, "--users", 6, "--load", 100, "--begin", BEGIN)

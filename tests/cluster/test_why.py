@@ -120,7 +120,7 @@ def test_trail(t):
     c.run("scontrol", "show", "job", "99999", "--trail").refused("Invalid job id specified")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_suggested_memory(t):
     c = t.cluster(controllers=1, nodes=1)
     for _ in range(3):
@@ -130,7 +130,7 @@ def test_suggested_memory(t):
           {"similar_runs": 3, "time_sec": 300, "memory_mib": 256}, "the suggestion for 150 MiB")
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_policy_reaches_a_long_queue(t):
     """More jobs than one event handles get their new priorities, and scheduling goes on."""
     c = t.cluster(controllers=1, nodes=1, settings={"MusterSchedulerPolicy": "responsive"})
@@ -152,7 +152,7 @@ def test_policy_reaches_a_long_queue(t):
     c.run("scancel", first).ok()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_why_cancelled_with_parent(t):
     """Whoever cancels a job has not cancelled the jobs that end because they depended on it."""
     c = t.cluster(controllers=1, nodes=1)
@@ -165,7 +165,7 @@ def test_why_cancelled_with_parent(t):
         check(sentence.endswith(ending), "job %d: %r does not end with %r", job, sentence, ending)
 
 
-@test()
+@test(sizes="ci full")
 def test_why_requeuehold(t):
     """The hold begins when the node has cleaned up, but it is the doing of whoever requeued the job."""
     c = t.cluster(controllers=1, nodes=1, settings={"KillWait": "1"})

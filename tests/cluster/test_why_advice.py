@@ -9,7 +9,7 @@ from harness import USER, check, equal, local, test, wait_until
 from test_explain import OPERATOR, has, wait_running, with_roles
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_advice_as_printed(t):
     c = t.cluster(controllers=1, nodes=2, cpus=4, settings={"SelectTypeParameters": "CR_CPU_Memory", "KillWait": "1"})
     holder = c.sbatch("-wn1", "--gres=gpu:1", "--mem=10", "-t30", "--wrap", "sleep 300")
@@ -35,7 +35,7 @@ def test_advice_as_printed(t):
     c.run("scancel", holder).ok()
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_advice_for_ineligible_jobs(t):
     c = t.cluster(controllers=1, nodes=1, cpus=4)
     parent = c.sbatch("-H", "--wrap", "true")

@@ -18,7 +18,7 @@ def told(c, *words):
     return json.loads(c.run(*words, "--json").ok().out)
 
 
-@test()
+@test(sizes="ci full")
 def test_words_json(t):
     c = t.cluster(nodes=1)
     job = c.sbatch("-n1", "--mem=50", "-t5", "--wrap", "sleep 300")

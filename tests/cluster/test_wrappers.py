@@ -195,7 +195,7 @@ def test_bjobs_and_bkill(t):
         equal({int(line) for line in bjobs(c, "-o", "jobindex")}, left, "the elements after bkill %s" % words)
 
 
-@test(prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_bjobs_after_purge(t):
     c = t.cluster(controllers=1, nodes=1, settings={"MinJobAge": "2"})
     job = bsub(c, "-M", "50MB", "exit 3")
@@ -238,7 +238,7 @@ def test_pbs_jobs(t):
     wait_until("the state W", 60, lambda: c.run("qstat", waiting).ok().out.split()[-2] == "W")
 
 
-@test(build="plain", prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_wrappers_join_long_lists(t):
     """Each list of 30,000 items would need a gigabyte if it were copied for each item."""
     c = t.cluster(controllers=1, nodes=1)

@@ -69,7 +69,7 @@ def stored_data(c):
                         yield path.read_bytes()
 
 
-@test()
+@test(sizes="ci full")
 def test_x11_reaches_xvfb(t):
     """Local and TCP displays, the choice of nodes, and bulk data. Neither the data nor the cookie is on the network or on disk."""
     c, host, x = x11_cluster(t, nodes=2)
@@ -134,7 +134,7 @@ def test_x11_home_xauthority(t):
     c.wait_idle()
 
 
-@test(build="plain")
+@test(sizes="ci full", build="plain")
 def test_x11_in_ssh_login(t):
     """A login that joins the job gets its display, with the authority file in the job's private /var/tmp."""
     c = ssh_cluster(t, {"PrologFlags": "X11", "JobContainerType": "job_container/tmpfs", "TmpFS": "/var/tmp"}, nodes=1, start=False)
