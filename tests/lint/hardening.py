@@ -22,6 +22,8 @@ PROPERTIES = {
     FORTIFIED: (r" __\w*printf_chk\b", "-D_FORTIFY_SOURCE=2", "-U_FORTIFY_SOURCE"),
     "stack clash protection": (None, "-fstack-clash-protection", "-fno-stack-clash-protection"),
 }
+# Other calls stay as they are where the compiler can prove them safe, so a small program may have no checked call.
+ALWAYS_FORTIFIED = r" v?[fd]?printf\b"
 SHOWN_BY_SYMBOLS = {"the stack protector", FORTIFIED}
 SAMPLE = '#include <stdio.h>\nint main(int n, char **v) { char s[64]; snprintf(s, (size_t)n, "%d", n); return printf("%s%d", s, n); }\n'
 
@@ -39,7 +41,7 @@ def missing(path):
     recorded = [line.split() for line in re.findall(r"GNU C\d+ .*", readelf(path, "--string-dump=.debug_str"))]
     lacking = []
     for name, (pattern, flag, _) in PROPERTIES.items():
-        leaves_no_trace = pattern is None or (name == FORTIFIED and "printf" not in description)
+        leaves_no_trace = pattern is None or (name == FORTIFIED and not re.search(ALWAYS_FORTIFIED, description))
         is_shown = leaves_no_trace or re.search(pattern, description)
         is_recorded = not flag.startswith("-f") or all(flag in flags for flags in recorded)
         if not is_shown or not is_recorded:
