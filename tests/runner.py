@@ -51,6 +51,8 @@ def changed_files(commits):
     except subprocess.CalledProcessError as failure:
         sys.exit("tests/run: cannot compare %s (%s); --changed takes a commit, or a range such as HEAD~3..HEAD"
                  % (commits, failure.stderr.strip() or "no common ancestor"))
+    except ValueError as mistake:
+        sys.exit("tests/run: %s" % mistake)
 
 
 def limit_linters(build):

@@ -108,9 +108,14 @@ def test_runner_selects_heavy_suites(t):
     equal(set(p.run(".ci/run --changed HEAD~2..HEAD~")), ORDINARY | {"page"}, "CI's tests with a range")
     equal(p.run("tests/run --changed nowhere..HEAD", 1), {}, "the tests for a wrong range")
     p.expect("cannot compare nowhere..HEAD")
+    p.run("tests/run --changed HEAD..HEAD~2", 1)
+    p.expect("has no commits")
     shutil.rmtree(p.top / "web")
     p.run("tests/run --check", 1)
     p.expect("'web' matches no test or file")
+    p.write("tests/heavy-suites", "\ufeff[cluster]\r\ntests = page\r\npaths = helm\r\n")
+    p.run(".ci/run", 1)
+    p.expect(r"rename \[cluster\]")
 
 
 @test(**RUNNER_TEST)
@@ -130,7 +135,7 @@ def test_runner_resumes(t):
     p.write("demo.md")
     later = p.commit()
     equal(set(p.run("tests/run --full --resume")), {"style", "page"}, "the tests after a change to a page that they read")
-    p.write("webhook.c")
+    (p.top / "webhook.c").chmod(0o755)
     equal(p.run("tests/run --full --status"), {}, "the tests of --status")
     p.expect(r"^browser +0 +0 +0 +1  %s, .*\ncluster +0 +0 +0 +2  %s, " % (later, commit))
     p.write("state/page")

@@ -110,4 +110,6 @@ class FullRecord:
         for part, entries in sorted(self.parts.items()):
             verdicts = [self.verdict(entry) for entry in entries]
             lines.append(row % (part, *map(verdicts.count, ("PASS", "FAIL", "SKIP", None)), self.last_pass(part)))
+        lines += ["%s must still pass with the seed %d" % (entry.label, self.failed_seed(entry))
+                  for entries in self.parts.values() for entry in entries if self.failed_seed(entry) is not None]
         return "\n".join(lines)

@@ -1,12 +1,14 @@
 """The heavy suites of tests/heavy-suites."""
 import configparser
 import fnmatch
-import os
+import re
 import typing
 
-from .settings import TOP
+from .settings import read_text
 
 TABLE = "tests/heavy-suites"
+# The other values of --part.
+ORDINARY_PARTS, CI_PARTS = ["lint", "unit", "cluster", "prolog"], ["quick", "rest"]
 
 
 def path_matches(path, pattern):
@@ -28,14 +30,22 @@ class Suite(typing.NamedTuple):
         return any(path_matches(path, pattern) for pattern in self.paths)
 
 
+def read_suite(table, name):
+    if name in ORDINARY_PARTS + CI_PARTS or not re.fullmatch(r"\w+", name):
+        raise SystemExit("%s: rename [%s] to one word that is none of %s" % (TABLE, name, ", ".join(ORDINARY_PARTS + CI_PARTS)))
+    lists = [[item.strip().rstrip("/") for item in table.get(name, key).split(",") if item.strip()] for key in Suite._fields]
+    if not all(lists) or set(table.options(name)) != set(Suite._fields):
+        raise SystemExit("%s: [%s] needs at least one item after tests = and after paths =, and no other key" % (TABLE, name))
+    return Suite(*lists)
+
+
 def read_suites():
     table = configparser.ConfigParser(interpolation=None)
     try:
-        table.read(os.path.join(TOP, TABLE), encoding="utf-8-sig")
-        return {name: Suite(*([item.strip().rstrip("/") for item in table.get(name, key).split(",")] for key in Suite._fields))
-                for name in table.sections()}
-    except (configparser.Error, UnicodeError) as error:
-        raise SystemExit("%s: %s; each suite needs [NAME], tests = and paths =, in UTF-8" % (TABLE, error)) from None
+        table.read_string(read_text(TABLE), TABLE)
+        return {name: read_suite(table, name) for name in table.sections()}
+    except configparser.Error as error:
+        raise SystemExit("%s: %s; each suite needs [NAME], tests = and paths =" % (TABLE, error)) from None
 
 
 SUITES = read_suites()

@@ -3,9 +3,8 @@ import argparse
 import os
 
 from . import coverage, pool, selection
+from .heavy import CI_PARTS
 from .settings import TOP
-
-CI_PARTS = ["quick", "rest"]
 
 
 def make_parser():

@@ -7,7 +7,7 @@ from . import cluster, heavy, meson
 NOT_QUICK_SUITES = {"plain", "slow", "ci", "full"}
 CI_SANITIZED_SHARE = 1 / 5
 # Every test belongs to one part.
-PARTS = ["lint", "unit", "cluster", "prolog", *heavy.SUITES]
+PARTS = [*heavy.ORDINARY_PARTS, *heavy.SUITES]
 
 
 class Entry(typing.NamedTuple):

@@ -9,18 +9,32 @@ SITE_PREFIXES = ("SLURM", "SBATCH_", "SALLOC_", "SRUN_", "SQUEUE_", "SINFO_", "S
                  "SPRIO_", "SSTAT_", "SREPORT_", "SBCAST_", "SATTACH_", "MUSTER_CONF", "PMI", "OMPI_", "HYDRA_", "CUDA_VISIBLE_DEVICES")
 
 
+def read_text(path):
+    """A table in the checkout."""
+    try:
+        with open(os.path.join(TOP, path), encoding="utf-8-sig") as table:
+            return table.read()
+    except UnicodeError:
+        sys.exit("%s is not in UTF-8; save it in that encoding" % path)
+    except OSError as error:
+        sys.exit("cannot read %s: %s; restore it from git" % (path, error.strerror))
+
+
+def read_lines(path):
+    """Without comments and empty lines."""
+    return [line for line in map(str.strip, read_text(path).splitlines()) if line and not line.startswith("#")]
+
+
 def sizes(column):
     """The rows of tests/sizes for one column, by name."""
     index = {"fast": 1, "ci": 2, "full": 3, "long": 4}[column]
-    with open(os.path.join(TOP, "tests/sizes")) as table:
-        rows = [line.split() for line in table if line.strip() and not line.startswith("#")]
+    rows = [line.split() for line in read_lines("tests/sizes")]
     return {row[0]: int(row[index]) for row in rows}
 
 
 def read_table(path):
     """The rows of a file in the checkout whose cells are separated by `|`."""
-    with open(os.path.join(TOP, path)) as table:
-        return [[cell.strip() for cell in line.split("|")] for line in table if line.strip() and not line.startswith("#")]
+    return [[cell.strip() for cell in line.split("|")] for line in read_lines(path)]
 
 
 def size_variables(column):

@@ -3,6 +3,7 @@ import functools
 import hashlib
 import os
 import pathlib
+import stat
 import subprocess
 
 from lint.lint import sources
@@ -15,9 +16,12 @@ def git(*words):
     return subprocess.run(["git", "-c", "safe.directory=" + TOP, "-C", TOP, *words], check=True, text=True, capture_output=True).stdout
 
 
-@functools.cache
 def all_files():
-    return sources(TOP, "")
+    try:
+        listed = git("ls-files", "-z", "--cached", "--others", "--exclude-standard").split("\0")
+    except subprocess.CalledProcessError:
+        listed = []
+    return sorted(path for path in set(listed) if os.path.isfile(os.path.join(TOP, path))) or sources(TOP, "")
 
 
 def is_documentation(path):
@@ -27,7 +31,8 @@ def is_documentation(path):
 def digest(paths):
     total = hashlib.sha256()
     for path in paths:
-        total.update(path.encode() + hashlib.sha256(pathlib.Path(TOP, path).read_bytes()).digest())
+        file = pathlib.Path(TOP, path)
+        total.update(os.fsencode(path) + bytes([file.stat().st_mode & stat.S_IXUSR]) + hashlib.sha256(file.read_bytes()).digest())
     return total.hexdigest()
 
 
@@ -38,9 +43,9 @@ def code_digest():
 
 
 def code_times():
-    """When each file of the code was last written. It is cheaper than the digest."""
+    """When each file of the code was last written, and whether it is executable. It is cheaper than the digest."""
     paths = (os.path.join(TOP, path) for path in all_files() if not is_documentation(path))
-    return [os.path.exists(path) and os.stat(path).st_mtime_ns for path in paths]
+    return {path: (os.stat(path).st_mtime_ns, os.access(path, os.X_OK)) for path in paths if os.path.exists(path)}
 
 
 def describe_commit():
@@ -54,11 +59,14 @@ def describe_commit():
 def changed_files(commits):
     """What COMMITS change: A..B, or for a single commit all that has changed since, up to the working tree.
 
-    Changes that only A has do not count. A moved file counts in both places. Raises CalledProcessError."""
+    Changes that only A has do not count. A moved file counts in both places. Raises CalledProcessError, or ValueError for an
+    empty range."""
     first, is_range, last = commits.replace("...", "..").partition("..")
     last = last or "HEAD"
     base = git("merge-base", "--end-of-options", first or "HEAD", last).strip()
     difference = ["diff", "--name-only", "--no-renames", "-z", base]
+    if is_range and not git("rev-list", "-1", base + ".." + last):
+        raise ValueError("the range %s has no commits; name the older commit first" % commits)
     if is_range:
         listed = git(*difference, last, "--")
     else:
