@@ -181,7 +181,7 @@ def test_release_upgrade_0_2(t):
     check_upgrade(t, "0.2.0")
 
 
-@test(sizes="full", build="plain", seconds=900, prolog=False)
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_release_upgrade_0_3(t):
     check_upgrade(t, "0.3.0")
 

@@ -114,7 +114,7 @@ def test_interactive_upgrade_0_1(t):
     check_upgrade(t, "0.1.0")
 
 
-@test(sizes="full", build="plain", seconds=600, prolog=False)
+@test(sizes="ci full", build="plain", seconds=600, prolog=False)
 def test_interactive_upgrade_0_2(t):
     check_upgrade(t, "0.2.0")
 
@@ -139,7 +139,7 @@ def test_interactive_upgrade_0_6(t):
     check_upgrade(t, "0.6.0")
 
 
-@test(sizes="full", build="plain", seconds=600, prolog=False)
+@test(sizes="ci full", build="plain", seconds=600, prolog=False)
 def test_interactive_going_back_0_3(t):
     check_going_back(t, "0.3.0")
 

@@ -109,7 +109,7 @@ def test_rollback_0_4(t):
     check_rollback(t, "0.4.0", 3)
 
 
-@test(sizes="full", build="plain", seconds=900, prolog=False)
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_rollback_0_3(t):
     check_rollback(t, "0.3.0", 3)
 
@@ -119,6 +119,6 @@ def test_rollback_one_controller(t):
     check_rollback(t, "0.2.0", 1)
 
 
-@test(sizes="full", build="plain", seconds=900, prolog=False)
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_rollback_0_2(t):
     check_rollback(t, "0.2.0", 3)
