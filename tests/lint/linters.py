@@ -206,12 +206,23 @@ def detects_fault(name):
         return True
 
 
+def source_file(text):
+    path = os.path.relpath(os.path.realpath(os.path.join(TOP, text)), TOP)
+    if path.startswith("../") or not os.path.isfile(os.path.join(TOP, path)):
+        raise argparse.ArgumentTypeError("%s is no file below %s" % (text, TOP))
+    return path
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=os.path.realpath)
     parser.add_argument("linters", nargs="*", default=list(LINTERS), help="of " + ", ".join(LINTERS))
-    parser.add_argument("--files", nargs="*", help="only these, relative to the top of the tree, and no samples")
+    parser.add_argument("--files", nargs="*", type=source_file, help="only these, relative to the top of the tree, and no samples")
     arguments = parser.parse_args()
+    if not os.path.isfile(os.path.join(arguments.build, "compile_commands.json")):
+        parser.error("%s is not a build directory; tests/run makes one in build" % arguments.build)
+    for name in set(arguments.linters) - set(LINTERS):
+        parser.error("%s is no linter; choose from %s" % (name, ", ".join(LINTERS)))
     problems = ["tests/lint/exempt lists %s, which does not exist: update or remove the line" % path
                 for path in read(TOP, "tests/lint/exempt").splitlines() if path[0] != "#" and not os.path.exists(os.path.join(TOP, path))]
     clean, changed = CleanResults(os.environ.get("MUSTER_LINT_CACHE")), None

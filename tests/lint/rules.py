@@ -19,11 +19,16 @@ COMPARISON = r"\s*(?:[<>]=?|[=!]=)\s*"
 # A version that no rule names. Zero means that the version is unknown, and administrators have the levels 0 to 2.
 NUMBER = r"\b(?:[3-9]|[1-9]\d)[uU]?\b"
 VERSION = r"(?:feature_version\b|\bsch_level\([^()]*\)|(?:->|\.|_|\b)level\b)"
+# These mean nothing else, so any other constant than a rule or this build's version hides a branch.
+ONLY_VERSION = r"(?:feature_version\b|\bsch_level\([^()]*\)|cluster->level\b)"
+OTHER_CONSTANT = r"\b(?:[12][uU]?|(?!SCH_LEVEL_|MU_LEVEL)[A-Z][A-Z_\d]*)\b"
 TEST = r"(?:sch__\w*since|_predates|_require_level)\((?:[^(),]|\([^()]*\))*,\s*"
 # Ways to branch on the version that the count would miss.
 UNCOUNTED = re.compile("|".join([
     VERSION + COMPARISON + NUMBER,
     NUMBER + COMPARISON + r"[\w>.-]*" + VERSION,
+    ONLY_VERSION + COMPARISON + OTHER_CONSTANT,
+    OTHER_CONSTANT + COMPARISON + r"[\w>.-]*" + ONLY_VERSION,
     TEST + r"(?:\d|(?!SCH_LEVEL_|MU_LEVEL_PROBE)[A-Z])\w*",
     r"\bswitch \([\w>.-]*(?:feature_version|sch_level\(|cluster->level)",
     r"#\s*define(?:.*\\\n)*.*\bSCH_LEVEL_\w*",
@@ -32,9 +37,12 @@ UNCOUNTED = re.compile("|".join([
 ]))
 # In these, "level" is no feature version.
 OTHER_LEVELS = {("cli/sacctmgr/sacctmgr_fields.c", "level < 3"), ("log/tools/sim/sim_picture.c", "level > 8")}
+# It reads the orders of released controllers, and was there before the limit.
+OLD_BRANCHES = {("proto/schema/run_rules.c", "feature_version > LAST_VERSION_WITHOUT_RULES")}
 PLANTED = ["sch__since(st, SCH_LEVEL_POWER)", "level >= SCH_LEVEL_POWER", "sch__since(state_of(ev),\n8)", "cli_predates(c, MU_LEVEL)",
            "agent_predates(a, NEW)", "st->cluster->level >= 8", "sch_level(c->st) < 8u", "7 < a->feature_version", "level > MU_LEVEL - 1",
-           "switch (sch_level(st))", "#define SINCE(rule) \\\nsch__since(st, SCH_LEVEL_##rule)"]
+           "switch (sch_level(st))", "#define SINCE(rule) \\\nsch__since(st, SCH_LEVEL_##rule)", "sch_level(st) >= NEW",
+           "st->cluster->level > 2"]
 
 
 def may_branch(text):
@@ -56,7 +64,7 @@ def branch_faults(code, names, limit):
         yield f"{count} version branches are outside released files, and the limit is {limit}; freeze an old handler whole"
     for path, text in code.items():
         for spelling in UNCOUNTED.findall(";\n".join(filter(may_branch, text.split(";\n")))):
-            if (path, spelling) not in OTHER_LEVELS:
+            if (path, spelling) not in OTHER_LEVELS | OLD_BRANCHES:
                 yield f"{path} has {spelling!r}; test the feature version with the name of a rule, in each place"
 
 
