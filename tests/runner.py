@@ -149,7 +149,8 @@ def main():
         return run_in_copy()
     changed = changed_files(arguments.changed) if arguments.changed else ()
     arguments.seed = choose_seed(arguments)
-    print("size %s, seed %d, commit %s" % (arguments.size, arguments.seed, sources.describe_commit()), flush=True)
+    if not arguments.status:
+        print("size %s, seed %d, commit %s" % (arguments.size, arguments.seed, sources.describe_commit()), flush=True)
     os.environ.update(MUSTER_BUILD=arguments.build or os.path.join(TOP, "build"),
                       MUSTER_BUILD_SAN=arguments.build or os.path.join(TOP, "build-san"))
     settings.apply(arguments.size, arguments.seed, arguments.counts)

@@ -142,3 +142,6 @@ def test_runner_resumes(t):
     failed = p.run("tests/run --full --part browser", 1)
     p.write("web/a.js")
     equal(p.run("tests/run --full --part browser", 1), failed, "the seed after an attempt to fix the code")
+    p.run("tests/run --full --part browser --seed 1", 1)
+    (p.top / "state/page").unlink()
+    equal([p.run("tests/run --full --part browser --resume") for _ in range(3)], [{"page": "1"}, failed, {}], "the runs after two failures")

@@ -71,8 +71,8 @@ class FullRecord:
     def verdict(self, entry):
         return self.results[entry.label].get("verdict")
 
-    def failed_seed(self, entry):
-        return read_json(self.seed_path_of(entry)).get("seed")
+    def failed_seeds(self, entry):
+        return read_json(self.seed_path_of(entry)).get("seeds", [])
 
     def forget_pass(self, entry):
         if self.verdict(entry) != "FAIL":
@@ -84,12 +84,17 @@ class FullRecord:
         if not self.is_outdated and sources.code_times() != self.code_times:
             print("the code has changed during this run, so its further results are not recorded", flush=True)
             self.is_outdated = True
-        is_other_seed = self.failed_seed(entry) not in (None, seed)
-        if self.is_outdated or (is_other_seed and verdict != "FAIL"):
+        if self.is_outdated:
             return
+        seeds = set(self.failed_seeds(entry))
         if verdict == "FAIL":
-            write_json(self.seed_path_of(entry), seed=seed)
+            seeds.add(seed)
         elif verdict == "PASS":
+            seeds.discard(seed)
+        if seeds:
+            write_json(self.seed_path_of(entry), seeds=sorted(seeds))
+            verdict = "FAIL"
+        else:
             self.seed_path_of(entry).unlink(missing_ok=True)
         self.results[entry.label] = {"verdict": verdict}
         write_json(self.path_of(entry), **self.results[entry.label])
@@ -110,6 +115,6 @@ class FullRecord:
         for part, entries in sorted(self.parts.items()):
             verdicts = [self.verdict(entry) for entry in entries]
             lines.append(row % (part, *map(verdicts.count, ("PASS", "FAIL", "SKIP", None)), self.last_pass(part)))
-        lines += ["%s must still pass with the seed %d" % (entry.label, self.failed_seed(entry))
-                  for entries in self.parts.values() for entry in entries if self.failed_seed(entry) is not None]
+        lines += ["%s must still pass with the seed %d" % (entry.label, seed)
+                  for entries in self.parts.values() for entry in entries for seed in self.failed_seeds(entry)]
         return "\n".join(lines)

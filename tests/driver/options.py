@@ -45,6 +45,8 @@ def find_mistake(arguments):
         return "--build %s is not a directory" % arguments.build
     if arguments.jobs is not None and arguments.jobs < 1:
         return "--jobs is %d: it must be at least 1" % arguments.jobs
+    if arguments.seed is not None and arguments.seed < 0:
+        return "--seed is %d: give the seed that an earlier run printed" % arguments.seed
     return None
 
 

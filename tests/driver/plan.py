@@ -9,7 +9,7 @@ from . import cluster, meson, pool, settings
 def uses_releases(entry):
     if not entry.needs_cluster or entry.is_quick:
         return False
-    return bool({"release_build", "start_release"} & vars(sys.modules[entry.test.__module__]).keys())
+    return bool({"release_build", "start_release", "released_cluster"} & vars(sys.modules[entry.test.__module__]).keys())
 
 
 def releases_task():
@@ -36,8 +36,8 @@ class Plan(typing.NamedTuple):
 
     def seed_of(self, entry):
         """A test that has failed must pass with the same seed."""
-        failed_seed = self.record.failed_seed(entry) if self.record and not self.arguments.has_given_seed else None
-        return self.arguments.seed if failed_seed is None else failed_seed
+        failed_seeds = self.record.failed_seeds(entry) if self.record and not self.arguments.has_given_seed else []
+        return min(failed_seeds, default=self.arguments.seed)
 
     def build_tasks(self, entries):
         """{tree: its build}. One ninja runs in a tree at a time, and cluster/quickstart starts another one."""

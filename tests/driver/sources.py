@@ -57,10 +57,12 @@ def describe_commit():
 
 
 def changed_files(commits):
-    """What COMMITS change: A..B, or for a single commit all that has changed since, up to the working tree.
+    """What COMMITS change: A..B, A^!, or for a single commit all that has changed since, up to the working tree.
 
     Changes that only A has do not count. A moved file counts in both places. Raises CalledProcessError, or ValueError for an
     empty range."""
+    if commits.endswith("^!"):
+        commits = "{0}^..{0}".format(commits.removesuffix("^!"))
     first, is_range, last = commits.replace("...", "..").partition("..")
     last = last or "HEAD"
     base = git("merge-base", "--end-of-options", first or "HEAD", last).strip()
