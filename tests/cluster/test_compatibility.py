@@ -169,6 +169,10 @@ def test_compat_commands(t):
 
     # Controllers of 0.2.0 sent no job with a dependency, so its commands printed no such line.
     expected = [re.sub(r"(It depends on .*\n) +job .*\n", r"\1", text) for text in texts(released)]
+    # They also advised commands without a job, which did not run.
+    expected[2] = expected[2].replace("scontrol update Dependency= to remove the dependency",
+                                      "removal of the dependency (scontrol update JobId=%d Dependency=)" % jobs[2])
+    expected[3] = expected[3].replace("scontrol release by", "scontrol release %d by" % jobs[3])
     check("free resources for one of its tasks (1 lacks CPUs)" in expected[0], "the scene has no busy node: %s", expected[0])
     check(texts()[0].startswith("Job %d is expected to start" % jobs[0]) and "metrics" in statistics(),
           "the old formats are the default")
