@@ -7,6 +7,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import traceback
 
 from driver import caches, cluster, coverage, heavy, isolation, meson, options, pool, privileges, selection, settings, sources
 from driver.full_record import FullRecord
@@ -204,3 +205,7 @@ if __name__ == "__main__":
         sys.exit(main())
     except KeyboardInterrupt:
         sys.exit("tests/run: interrupted")
+    except Exception:  # For example, a test file cannot be imported.
+        traceback.print_exc()
+        print("0 passed, 1 failed")
+        sys.exit(1)
