@@ -127,7 +127,7 @@ def test_why_silence_and_boot(t):
     c.wait_ended(job, running)
 
 
-@test(sizes="full", prolog=False, seconds=300)
+@test(sizes="ci full", prolog=False, seconds=300)
 def test_why_holder_on_silent_node(t):
     """The silence is told before the node is marked as not responding."""
     c = t.cluster(controllers=1, nodes=1, settings={"KillWait": 1})
