@@ -376,6 +376,18 @@ def upcoming_owner(s):
 
 
 @plant
+def own_background_job_and_borrower(s):
+    s.setup += TIERS
+    gpus = owner_and_guest(s, "alice", "bob")
+    s.lines += s.fact([f"account own QuotaTRES=gres/gpu={2 * s.gpus}"], [])
+    s.run(s.a, f"{gpus} -p low", "alice")
+    s.run(s.b, f"{gpus} -p high")
+    s.watch(f"{gpus} -N2 -p high")
+    s.lines += ["decide", *s.fact(["end 1 signal=15", "end 2 signal=15"], [])]
+    return Fact("IN_PLACE_OF_OWN", None, "account own")
+
+
+@plant
 def own_background_job(s):
     s.setup += TIERS
     gpus = owner_and_guest(s, "alice", "bob", s.has_fact)
