@@ -35,6 +35,12 @@ static inline int compare(const uint8_t *a, size_t a_len, const struct mu_map_no
 		if (x != y)
 			return x < y ? -1 : 1;
 	}
+	if (i + 4 <= common) {
+		uint32_t x = mu_get_be32(a + i), y = mu_get_be32(n->key + i);
+		if (x != y)
+			return x < y ? -1 : 1;
+		i += 4;
+	}
 	for (; i < common; i++)
 		if (a[i] != n->key[i])
 			return a[i] < n->key[i] ? -1 : 1;
@@ -281,6 +287,11 @@ void *mu_map_walk_next_u64(struct mu_map_walk *walk, uint64_t *ret_key)
 	return next->value;
 }
 
+void *mu_map_walk_peek(const struct mu_map_walk *walk)
+{
+	return walk->depth ? walk->pending[walk->depth - 1]->value : NULL;
+}
+
 void *mu_map_put_str(struct mu_map *map, const char *key, void *value)
 {
 	return mu_map_put(map, key, strlen(key), value);
@@ -298,8 +309,8 @@ void *mu_map_del_str(struct mu_map *map, const char *key)
 
 void mu_put_be32(uint8_t *p, uint32_t v)
 {
-	for (int i = 0; i < 4; i++)
-		p[i] = (uint8_t)(v >> (24 - 8 * i));
+	v = htobe32(v);
+	memcpy(p, &v, sizeof(v));
 }
 
 void mu_put_be64(uint8_t *p, uint64_t v)
@@ -310,10 +321,9 @@ void mu_put_be64(uint8_t *p, uint64_t v)
 
 uint32_t mu_get_be32(const uint8_t *p)
 {
-	uint32_t v = 0;
-	for (int i = 0; i < 4; i++)
-		v = v << 8 | p[i];
-	return v;
+	uint32_t v;
+	memcpy(&v, p, sizeof(v));
+	return be32toh(v);
 }
 
 uint64_t mu_get_be64(const uint8_t *p)

@@ -16,5 +16,7 @@ struct mu_map_walk {
 void mu_map_walk_from_u64(struct mu_map_walk *walk, const struct mu_map *map, uint64_t from);
 /* Returns the next value and its key, or NULL at the end. */
 void *mu_map_walk_next_u64(struct mu_map_walk *walk, uint64_t *ret_key);
+/* The value that the next call will return. */
+void *mu_map_walk_peek(const struct mu_map_walk *walk);
 
 #endif

@@ -47,7 +47,8 @@ struct mu_bits sch__cycle_bits(const struct sch_cycle *c)
 
 bool sch__cycle_is_full(const struct sch_cycle *c)
 {
-	return c->decision.bytes >= SCH_SLICE_BYTES || c->decision.rows >= SLICE_ROWS;
+	return c->decision.bytes >= SCH_SLICE_BYTES || c->decision.rows >= SLICE_ROWS ||
+	       sch__cycle_is_abandoned(c);
 }
 
 bool sch__cycle_exhausted(const struct sch_cycle *c)
@@ -93,6 +94,7 @@ bool sch__queue_is_open(const struct sch_queue *q)
 void sch__queue_advance(struct sch_queue *q)
 {
 	q->head = mu_map_walk_next_u64(&q->rest, &q->head_key);
+	sch__prefetch_shape(mu_map_walk_peek(&q->rest));
 }
 
 void sch__queue_seek(struct sch_queue *q, uint64_t key)
@@ -126,12 +128,16 @@ bool sch__cycle_has_passed(const struct sch_cycle *c, const struct sch_queue *q,
 
 struct sch_job_notes *sch__notes(struct sch_cycle *c, uint32_t id)
 {
+	c->noted[id / 64 % SCH_NOTED_WORDS] |= UINT64_C(1) << id % 64;
 	return sch__table_record(&c->jobs, c->arena, &(uint64_t){id}, 1, sizeof(struct sch_job_notes));
 }
 
 const struct sch_job_notes *sch__read_notes(const struct sch_cycle *c, uint32_t id)
 {
 	static const struct sch_job_notes none;
+
+	if (!(c->noted[id / 64 % SCH_NOTED_WORDS] >> id % 64 & 1))
+		return &none;
 	const struct sch_job_notes *notes = sch__table_get(&c->jobs, &(uint64_t){id}, 1);
 
 	return notes ? notes : &none;

@@ -73,26 +73,39 @@ struct sch_job_notes {
 	struct sch_charge *charges;
 };
 
+/* How far the jobs within quotas have been served; see quota_first.h. All zeros: not at all. */
+struct sch_quota_cursor {
+	enum sch_standing_kind kind; /* SCH_BEYOND_QUOTA: the round is over */
+	uint64_t key;		     /* of the next job in the queue */
+	int64_t begun_usec;	     /* of the round */
+};
+
+enum { SCH_NOTED_WORDS = 64 };
+
 struct sch_cycle {
 	const struct sch_state *st;
 	struct mu_arena *arena;
 	int64_t now_usec;
 	uint64_t steps, budget;
-	uint64_t setup; /* steps that every slice repeats; they do not count against the budget */
+	uint64_t max_steps; /* see sch__cycle_is_abandoned */
+	uint64_t setup;	    /* steps that every slice repeats; they do not count against the budget */
 
 	struct sch_decision decision;
-	struct sch_table jobs; /* struct sch_job_notes by ID */
+	struct sch_table jobs;		 /* struct sch_job_notes by ID */
+	uint64_t noted[SCH_NOTED_WORDS]; /* a bit for each of those IDs, modulo their number */
 
 	struct sch_queue *queue; /* by order of the partitions */
 	uint32_t queue_count;
-	struct sch_rank at;	       /* the tier and key of the job that is being visited, */
-	uint32_t at_queue;	       /* and its queue */
+	struct sch_rank at; /* the tier and key of the job that is being visited, */
+	uint32_t at_queue;  /* and its queue */
+	struct sch_quota_cursor quota_cursor;
 	struct sch_list planned_ahead; /* struct sch_planned_job */
 	struct mu_bits awaited;	       /* nodes that a job ahead waits for */
 	struct mu_bits named;	       /* of those: by jobs that block no partition */
 	/* A firm plan has given up its place, which a job ahead may take in the next cycle. Until then the plans
 	 * behind that job may yet move, so nothing more starts. */
 	bool awaits_plans_ahead;
+	bool has_victims_left; /* of the job that is being visited; see preemption.h */
 
 	/* The picture of the cluster, with what this slice has decided. Trials change it through the journal. */
 	struct sch_journal journal;
@@ -137,6 +150,11 @@ void sch__decision_add(struct sch_cycle *c, struct sch_list *list, void *item, s
 /* An empty set in the arena that has room for all nodes. */
 struct mu_bits sch__cycle_bits(const struct sch_cycle *c);
 bool sch__cycle_is_full(const struct sch_cycle *c);
+/* True when sch_try_decide will discard the slice. Long work may then stop with any result. */
+static inline bool sch__cycle_is_abandoned(const struct sch_cycle *c)
+{
+	return c->steps > c->max_steps;
+}
 /* True when the slice is full or has used up its steps. */
 bool sch__cycle_exhausted(const struct sch_cycle *c);
 /* Takes from NODES those that this slice gives up for their silence. */
@@ -156,6 +174,15 @@ bool sch__tries_first(const struct sch_cycle *c, const struct sch_job *job, cons
 bool sch__cycle_has_passed(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job);
 
 /* ---- jobs ---- */
+
+/* In a varied queue, reading each job's shape from memory takes longer than judging it. JOB may be NULL. */
+static inline void sch__prefetch_shape(const struct sch_job *job)
+{
+	enum { CACHE_LINE = 64 };
+
+	for (size_t at = 0; job && at < sizeof(*job->shape); at += CACHE_LINE)
+		__builtin_prefetch((const char *)job->shape + at);
+}
 
 struct sch_job_notes *sch__notes(struct sch_cycle *c, uint32_t id);
 /* The same for reading: all zeros if there are none. */

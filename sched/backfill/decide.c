@@ -30,6 +30,7 @@
 #include "sched/backfill/unvisited.h"
 #include "sched/backfill/visit.h"
 #include "sched/backfill/waiting.h"
+#include "sched/state/demand.h"
 #include "sched/state/precedence.h"
 #include "sched/state/work.h"
 
@@ -110,7 +111,7 @@ static void hand_over(const struct sch_cycle *c, Mu__Decided *d)
 		SCH_SET(d, cursor_priority, sch__priority_in(c->st, next->head, next->part));
 	}
 	d->blocked = mu_arena_alloc(c->arena, sizeof(d->blocked[0]) * 2 * c->queue_count);
-	d->seen = mu_arena_alloc(c->arena, c->queue_count * sizeof(d->seen[0]));
+	d->seen = mu_arena_alloc(c->arena, (c->queue_count + SCH_QUOTA_CURSOR_WORDS) * sizeof(d->seen[0]));
 	for (uint32_t i = 0; i < c->queue_count; i++) {
 		d->seen[d->n_seen++] = c->queue[i].seen_key;
 		if (!c->queue[i].blocked)
@@ -118,6 +119,8 @@ static void hand_over(const struct sch_cycle *c, Mu__Decided *d)
 		d->blocked[d->n_blocked++] = i;
 		d->blocked[d->n_blocked++] = c->queue[i].blocker ? c->queue[i].blocker->id : 0;
 	}
+	if (c->ledger)
+		sch__write_quota_cursor(c, d);
 	d->taken = mu_arena_alloc(c->arena, mu_bits_count(&c->named) * sizeof(void *));
 	for (uint32_t r = mu_bits_next(&c->named, 0); r != UINT32_MAX; r = mu_bits_next(&c->named, r + 1))
 		d->taken[d->n_taken++] = c->st->by_rank[r]->row->name;
@@ -248,18 +251,22 @@ static void write_lists(struct sch_cycle *c, Mu__Decided *d)
 	sch__write_plans(c, d);
 }
 
-/* See idle_trial.h. The trial has one slice, and so sees the head of a very long queue only. */
-static void try_idle_victims(const struct sch_state *st, struct mu_arena *arena, Mu__Decided *d)
+/* See idle_trial.h. The trial has one slice, and so sees the head of a very long queue only.
+ * False if it has taken more than MAX_STEPS. */
+static bool try_idle_victims(const struct sch_state *st, uint64_t max_steps, struct mu_arena *arena,
+			     Mu__Decided *d)
 {
 	struct sch_cycle trial;
 
 	if (!sch__needs_idle_trial(st))
-		return;
+		return true;
 	sch__cycle_open(&trial, st, d->budget, arena);
+	trial.max_steps = max_steps;
 	trial.has_idle_victims = true;
 	(void)schedule(&trial);
 	sch__report_idle_victims(&trial, d);
 	sch__cycle_close(&trial);
+	return !sch__cycle_is_abandoned(&trial);
 }
 
 static bool says_something(const Mu__Decided *d)
@@ -273,14 +280,17 @@ void sch_set_shortcuts(const struct sch_state *st, enum sch_shortcuts shortcuts)
 	st->scratch->shortcuts = shortcuts;
 }
 
-Mu__Decided *sch__decide_observed(const struct sch_state *st, uint32_t budget_steps,
-				  struct sch_observer *observer, struct mu_arena *arena)
+/* NULL if it takes more than MAX_STEPS. */
+static Mu__Decided *decide(const struct sch_state *st, uint32_t budget_steps, uint64_t max_steps,
+			   struct sch_observer *observer, struct mu_arena *arena)
 {
 	Mu__Decided *decision = new_decision(st, budget_steps, arena);
 	struct sch_cycle c;
 
+	sch__demand_cache_open(st, arena);
 	sch__cycle_open(&c, st, budget_steps, arena);
 	c.observer = observer;
+	c.max_steps = max_steps;
 	if (!schedule(&c))
 		hand_over(&c, decision);
 	sch__mark_borrowers(&c);
@@ -288,25 +298,50 @@ Mu__Decided *sch__decide_observed(const struct sch_state *st, uint32_t budget_st
 	if (observer && observer->finished)
 		observer->finished(&c);
 	sch__cycle_close(&c);
-	try_idle_victims(st, arena, decision);
-	return decision;
+	bool is_complete =
+	    !sch__cycle_is_abandoned(&c) && try_idle_victims(st, max_steps - c.steps, arena, decision);
+
+	sch__demand_cache_close(st);
+	return is_complete ? decision : NULL;
 }
 
-int sch_decide(const struct sch_state *st, uint32_t budget_steps, struct mu_arena *arena,
-	       Mu__Event **ret_event)
+Mu__Decided *sch__decide_observed(const struct sch_state *st, uint32_t budget_steps,
+				  struct sch_observer *observer, struct mu_arena *arena)
+{
+	return decide(st, budget_steps, UINT64_MAX, observer, arena);
+}
+
+void sch_note_no_decision(const struct sch_state *st, uint64_t basis)
+{
+	st->scratch->quiet_pos = basis;
+}
+
+bool sch_try_decide(const struct sch_state *st, uint32_t budget_steps, uint64_t max_steps,
+		    struct mu_arena *arena, Mu__Event **ret_event)
 {
 	*ret_event = NULL;
 	if (!sch_founded(st))
-		return 0;
-	Mu__Decided *decision = sch__decide_observed(st, budget_steps, NULL, arena);
+		return true;
+	Mu__Decided *decision = decide(st, budget_steps, max_steps, NULL, arena);
 
+	if (!decision) {
+		sch__timeline_update(st); /* The caller's copy of the state should not have to. */
+		return false;
+	}
 	if (!says_something(decision)) {
-		st->scratch->quiet_pos = st->cluster->entries;
-		return 0;
+		sch_note_no_decision(st, decision->basis);
+		return true;
 	}
 	*ret_event = mu_arena_reserve(arena, sizeof(**ret_event));
 	mu__event__init(*ret_event);
 	(*ret_event)->kind_case = MU__EVENT__KIND_DECIDED;
 	(*ret_event)->decided = decision;
+	return true;
+}
+
+int sch_decide(const struct sch_state *st, uint32_t budget_steps, struct mu_arena *arena,
+	       Mu__Event **ret_event)
+{
+	(void)sch_try_decide(st, budget_steps, UINT64_MAX, arena, ret_event);
 	return 0;
 }

@@ -449,7 +449,8 @@ static enum sch_preemption preempt(struct het *h)
 	sch__journal_rollback(&c->journal, trial);
 	if (!found || (victims.gone_usec && !is_placed_in_first_partitions(h)))
 		return SCH_NO_PREEMPTION;
-	sch__victims_preempt(c, &victims, h->leader);
+	if (!sch__victims_preempt(c, &victims, h->leader))
+		return SCH_VICTIMS_LEFT;
 	if (!victims.gone_usec) {
 		start(h);
 		return SCH_STARTED;
@@ -527,8 +528,8 @@ bool sch__het_visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_s
 	bool defers = h->defers;
 	enum sch_preemption preemption = defers ? SCH_NO_PREEMPTION : preempt(h);
 
-	if (preemption == SCH_STARTED)
-		return true;
+	if (preemption == SCH_STARTED || preemption == SCH_VICTIMS_LEFT)
+		return preemption == SCH_STARTED;
 	const struct component *reserved = preemption == SCH_CLAIMED ? NULL : reserved_component(h, &text);
 
 	h->defers = defers;

@@ -147,8 +147,7 @@ void sch__limit_line_add(struct sch_limit_line *limits, const struct sch_limit_h
 
 	if (!st->accounts.policy.limits)
 		return;
-	uint32_t count = sch__spots(st, job->assoc, sch__text(job->qos), hold->part->row->conf->qos,
-				    sch__text(job->who->user), sch__text(job->account), spots);
+	uint32_t count = sch__limit_spots(st, job, hold->part, spots);
 
 	count = limited_spots(spots, count);
 	if (!count)
@@ -165,8 +164,9 @@ void sch__limit_line_add(struct sch_limit_line *limits, const struct sch_limit_h
 		struct group *group = group_of(limits, spots[i].tally);
 
 		push(limits, &group->holds, copy, job);
-		for (uint32_t tres = 0; tres <= SCH_TRES_MAX; tres++)
-			group->added[tres] += amount_of(tres, demand);
+		group->added[SCH_TRES_MAX]++;
+		for (uint32_t tres = 0; tres < st->accounts.tres_count; tres++)
+			group->added[tres] += demand->v[tres];
 		for (struct profile *profile = group->profiles; profile; profile = profile->next)
 			insert_hold(limits, profile, copy);
 	}

@@ -25,9 +25,9 @@ static const struct sums *sums_for(struct sch_cycle *c, const struct sch_job *jo
 	for (const struct sch_victim *v = list->v; v < list->v + list->count; v++) {
 		if (sch__yields_beside_borrowers(c, v, NULL))
 			sums->has_unprotected = true;
-		else if (v->load.leaf && sch__yields_beside_borrowers(c, v, v->load.leaf))
-			sch__load_merge(c->ledger, &sums->by_leaf[v->load.leaf->index][v->load.pinned],
-					&v->load);
+		else if (v->load->leaf && sch__yields_beside_borrowers(c, v, v->load->leaf))
+			sch__load_merge(c->ledger, &sums->by_leaf[v->load->leaf->index][v->load->pinned],
+					v->load);
 	}
 	return sums;
 }

@@ -113,6 +113,8 @@ static const struct sch_own_nodes *counted(struct sch_cycle *c)
 	if (own->is_counted)
 		return own;
 	own->is_counted = true;
+	c->steps += c->ledger->tree->by_start.count;
+	c->setup += c->ledger->tree->by_start.count;
 	mu_map_walk_from_u64(&walk, &c->ledger->tree->by_start, 0);
 	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &start));) {
 		const struct sch_quota_load *load = &holding->load;

@@ -20,19 +20,32 @@ enum { CLAIMS_PER_ARRAY_MAX = 256 };
 /* The place in the list of one association. */
 struct cursor {
 	const struct sch_job *job;
-	uint8_t key[SCH_QUOTA_QUEUE_KEY];
+	uint64_t prefix;	  /* of the association's keys */
+	struct mu_map_walk *rest; /* NULL until the first job has had its turn */
 	uint32_t misses, searches;
 };
 
-enum result { SERVED, MISSED, SEARCHED_IN_VAIN };
+/* A binary heap, with the first job of the queue on top. */
+struct turns {
+	struct turn {
+		uint64_t key;
+		struct cursor *cursor;
+	} * v;
+	size_t count;
+};
+
+enum reclaiming { NO_SEARCH, SEARCHED_EARLIER, SEARCHES };
+
+enum result { SERVED, MISSED, SEARCHED_IN_VAIN, INTERRUPTED };
 
 /* One job with one kind of standing. */
 struct candidate {
 	struct sch_cycle *c;
 	const struct sch_job *job;
 	enum sch_standing_kind kind;
-	const struct sch_part *part[SCH_PARTS_PER_JOB]; /* in the order in which it tries them */
+	const struct sch_part **part; /* in the order in which it tries them */
 	uint32_t part_count;
+	enum reclaiming reclaiming;
 	bool had_standing;
 	bool has_searched; /* as far as the job shows; a shortcut may have saved the work */
 };
@@ -44,8 +57,7 @@ static bool is_worth_a_search(struct sch_cycle *c, const struct sch_queue *q, co
 {
 	uint32_t obstacle = sch__cycle_obstacle(c, job, q->part);
 
-	return sch__queue_is_open(q) &&
-	       (!obstacle || sch__may_reclaim_obstacle(c, rights, job, q->part, obstacle)) &&
+	return (!obstacle || sch__may_reclaim_obstacle(c, rights, job, q->part, obstacle)) &&
 	       !sch__cycle_request(c, job, q->part)->reason;
 }
 
@@ -67,7 +79,7 @@ static bool reclaim(struct candidate *candidate, struct sch_queue *q, const stru
 {
 	if (is_worth_a_search(candidate->c, q, rights, candidate->job))
 		candidate->has_searched = true;
-	return sch__reclaim(candidate->c, q, rights, candidate->job);
+	return candidate->reclaiming == SEARCHES && sch__reclaim(candidate->c, q, rights, candidate->job);
 }
 
 static bool try_option(struct candidate *candidate, struct sch_queue *q,
@@ -104,6 +116,8 @@ static bool try_each_option(struct candidate *candidate, bool reclaims)
 	for (uint32_t i = 0; i < candidate->part_count; i++) {
 		struct sch_queue *q = sch__queue_of(c, candidate->part[i]);
 
+		if (!sch__queue_is_open(q))
+			continue;
 		if (candidate->kind == SCH_IN_PLACE_OF_LOWER &&
 		    !sch__has_lower_jobs(c, candidate->job, q->part))
 			continue;
@@ -116,26 +130,28 @@ static bool try_each_option(struct candidate *candidate, bool reclaims)
 	return false;
 }
 
-static bool is_used_up(const struct sch_cycle *c)
-{
-	return c->decision.bytes && sch__cycle_exhausted(c);
-}
-
+/* Each task that is served may end the slice. */
 static enum result serve(struct sch_cycle *c, const struct sch_job *job, enum sch_standing_kind kind,
-			 bool may_reclaim)
+			 enum reclaiming reclaiming)
 {
-	struct candidate candidate = {.c = c, .job = job, .kind = kind};
+	const struct sch_part *part[SCH_PARTS_PER_JOB];
+	struct candidate candidate = {
+	    .c = c, .job = job, .kind = kind, .part = part, .reclaiming = reclaiming};
 
+	c->steps++;
 	if (sch__rare(job)->resv_want)
 		return MISSED;
-	candidate.part_count = sch__partitions_by_tier(c->st, job, candidate.part);
-	while (!sch__all_started(c, job) && !is_used_up(c) && try_each_option(&candidate, false))
-		;
+	candidate.part_count = sch__partitions_by_tier(c->st, job, part);
+	while (!sch__all_started(c, job) && try_each_option(&candidate, false))
+		if (sch__cycle_exhausted(c))
+			return INTERRUPTED;
 	uint32_t claims = sch__cycle_plans(c, job).claims;
 
-	while (may_reclaim && candidate.had_standing && claims < sch__tasks_ready(c, job) &&
-	       claims < CLAIMS_PER_ARRAY_MAX && !is_used_up(c) && try_each_option(&candidate, true))
-		claims++;
+	for (; reclaiming != NO_SEARCH && candidate.had_standing && claims < sch__tasks_ready(c, job) &&
+	       claims < CLAIMS_PER_ARRAY_MAX && try_each_option(&candidate, true);
+	     claims++)
+		if (sch__cycle_exhausted(c))
+			return INTERRUPTED;
 	if (claims || sch__tasks_started(c, job))
 		return SERVED;
 	return candidate.has_searched ? SEARCHED_IN_VAIN : MISSED;
@@ -182,7 +198,8 @@ bool sch__may_go_first(struct sch_cycle *c, const struct sch_job *job)
 	const struct sch_part *part[SCH_PARTS_PER_JOB];
 
 	for (uint32_t i = sch__partitions_by_tier(c->st, job, part); i-- > 0;)
-		if (sch__has_lower_jobs(c, job, part[i]) && sch__best_rights(c, job, part[i]).goes_first)
+		if (sch__queue_is_open(sch__queue_of(c, part[i])) && sch__has_lower_jobs(c, job, part[i]) &&
+		    sch__best_rights(c, job, part[i]).goes_first)
 			return true;
 	return may_have_standing(c->ledger, home, SCH_WITHIN_OWN_QUOTA) ||
 	       may_have_standing(c->ledger, home, SCH_WITHIN_PARENT_QUOTA) ||
@@ -190,21 +207,57 @@ bool sch__may_go_first(struct sch_cycle *c, const struct sch_job *job)
 		may_have_standing(c->ledger, home, SCH_IN_PLACE_OF_OWN));
 }
 
-/* Adds to NEXT, by its queue key, the first job in JOBS of each association that may have that KIND of standing. */
-static void open_cursors(struct sch_cycle *c, const struct mu_map *jobs, enum sch_standing_kind kind,
-			 struct mu_map *next)
+static void sift_down(struct turns *turns, size_t i)
 {
-	struct cursor cursor = {0};
+	struct turn *v = turns->v, moving = v[i];
 
-	for (size_t prefix = SCH_QUOTA_KEY_ASSOC;
-	     (cursor.job = sch__quota_next_queued(jobs, cursor.key, prefix)); c->steps++) {
-		bool takes_part = may_have_standing(c->ledger, sch__ledger_home(c->ledger, cursor.job), kind);
+	for (size_t child; (child = 2 * i + 1) < turns->count; i = child) {
+		if (child + 1 < turns->count && v[child + 1].key < v[child].key)
+			child++;
+		if (moving.key <= v[child].key)
+			break;
+		v[i] = v[child];
+	}
+	v[i] = moving;
+}
+
+/* The first job in JOBS of each association that may have that KIND of standing. */
+static struct turns first_turns(struct sch_cycle *c, const struct mu_map *jobs, enum sch_standing_kind kind)
+{
+	struct turns turns = {
+	    .v = mu_arena_reserve(c->arena, c->st->accounts.assoc.count * sizeof(struct turn))};
+	uint8_t key[SCH_QUOTA_QUEUE_KEY] = {0};
+	size_t prefix = SCH_QUOTA_KEY_ASSOC;
+
+	for (const struct sch_job *job;
+	     turns.count < c->st->accounts.assoc.count && (job = sch__quota_next_queued(jobs, key, prefix));
+	     c->steps++, c->setup++) {
+		bool takes_part = may_have_standing(c->ledger, sch__ledger_home(c->ledger, job), kind);
+		struct cursor cursor = {job, .prefix = mu_get_be64(key)};
 
 		if (takes_part)
-			mu_map_put_u64(next, cursor.job->queue_key,
-				       mu_arena_dup(c->arena, &cursor, sizeof cursor));
+			turns.v[turns.count++] =
+			    (struct turn){job->queue_key, mu_arena_dup(c->arena, &cursor, sizeof cursor)};
 		prefix = takes_part ? SCH_QUOTA_KEY_ASSOC : SCH_QUOTA_KEY_ACCOUNT;
 	}
+	for (size_t i = turns.count / 2; i-- > 0;)
+		sift_down(&turns, i);
+	return turns;
+}
+
+/* False if the association has no further job in JOBS. */
+static bool advance(struct sch_cycle *c, const struct mu_map *jobs, struct cursor *cursor)
+{
+	uint64_t prefix = 0;
+
+	if (!cursor->rest) {
+		cursor->rest = mu_arena_reserve(c->arena, sizeof(*cursor->rest));
+		mu_map_walk_from_u64(cursor->rest, jobs, cursor->prefix);
+		mu_map_walk_next_u64(cursor->rest, &prefix);
+	}
+	cursor->job = mu_map_walk_next_u64(cursor->rest, &prefix);
+	sch__prefetch_shape(cursor->job);
+	return cursor->job && prefix == cursor->prefix;
 }
 
 static size_t part_of(size_t shared, size_t among, size_t least)
@@ -212,58 +265,136 @@ static size_t part_of(size_t shared, size_t among, size_t least)
 	return among && shared / among > least ? shared / among : least;
 }
 
-/* The jobs that are left in KEPT take their turns among JOBS. */
-static void serve_in_queue_order(struct sch_cycle *c, const struct mu_map *jobs, enum sch_standing_kind kind,
+/* Serves JOB, and moves the cursor of the round. */
+static enum result take_turn(struct sch_cycle *c, const struct sch_job *job, enum sch_standing_kind kind,
+			     bool may_reclaim)
+{
+	struct sch_quota_cursor *at = &c->quota_cursor;
+	bool is_passed = kind == at->kind ? job->queue_key < at->key : kind < at->kind;
+	bool is_new = job->reason == REASON_None && job->eligible_usec > at->begun_usec;
+	enum reclaiming reclaiming = is_passed && !is_new ? SEARCHED_EARLIER : SEARCHES;
+	uint64_t budgeted = c->steps - c->setup;
+	size_t bytes = c->decision.bytes;
+	enum result result = serve(c, job, kind, may_reclaim ? reclaiming : NO_SEARCH);
+
+	if (is_passed) {
+		if (c->decision.bytes == bytes) /* Every slice of the round does that again. */
+			c->setup = c->steps - budgeted;
+		return sch__cycle_is_abandoned(c) ? INTERRUPTED : result;
+	}
+	at->kind = kind;
+	at->key = result == INTERRUPTED ? job->queue_key : job->queue_key + 1;
+	return sch__cycle_exhausted(c) ? INTERRUPTED : result;
+}
+
+/* The jobs that are left in KEPT take their turns among JOBS. False if the slice has ended first. */
+static bool serve_in_queue_order(struct sch_cycle *c, const struct mu_map *jobs, enum sch_standing_kind kind,
 				 struct sch_kept_places *kept)
 {
-	MU_CLEANUP(mu_map_clear) struct mu_map next = {0};
-	uint64_t key = 0;
+	struct turns turns = first_turns(c, jobs, kind);
+	size_t misses_each = part_of(MISSES_SHARED, turns.count, MISSES_EACH_MIN);
+	size_t searches_each = part_of(SEARCHES_SHARED, turns.count, SEARCHES_EACH_MIN), searches = 0;
 
-	open_cursors(c, jobs, kind, &next);
-	size_t misses_each = part_of(MISSES_SHARED, next.count, MISSES_EACH_MIN);
-	size_t searches_each = part_of(SEARCHES_SHARED, next.count, SEARCHES_EACH_MIN), searches = 0;
+	while (turns.count) {
+		struct turn *next = &turns.v[0];
+		struct cursor *cursor = next->cursor;
 
-	for (struct cursor *cursor; !is_used_up(c) && (cursor = mu_map_next_u64(&next, key, &key));) {
-		sch__keep_places(c, kept, key);
-		uint32_t assoc = cursor->job->assoc;
-		bool may_reclaim = cursor->searches < searches_each && searches < SEARCHES_MAX;
-		enum result result = serve(c, cursor->job, kind, may_reclaim);
+		sch__keep_places(c, kept, next->key);
+		enum result result = take_turn(c, cursor->job, kind,
+					       cursor->searches < searches_each && searches < SEARCHES_MAX);
 
+		if (result == INTERRUPTED)
+			return false;
 		if (result != SERVED)
 			cursor->misses++;
 		if (result == SEARCHED_IN_VAIN) {
 			cursor->searches++;
 			searches++;
 		}
-		mu_map_del_u64(&next, key);
-		cursor->job = sch__quota_next_queued(jobs, cursor->key, SCH_QUOTA_QUEUE_KEY);
-		if (cursor->job && cursor->job->assoc == assoc && cursor->misses < misses_each)
-			mu_map_put_u64(&next, cursor->job->queue_key, cursor);
+		if (cursor->misses < misses_each && advance(c, jobs, cursor))
+			next->key = cursor->job->queue_key;
+		else
+			*next = turns.v[--turns.count];
+		sift_down(&turns, 0);
 	}
 	sch__keep_places(c, kept, UINT64_MAX);
+	return true;
+}
+
+static bool is_possible(const struct sch_cycle *c, enum sch_standing_kind kind)
+{
+	if (kind == SCH_WITHIN_PARENT_QUOTA)
+		return c->ledger->tree->is_nested;
+	if (kind == SCH_IN_PLACE_OF_LOWER)
+		return c->st->config.preempt_by != SCH_BY_NOTHING;
+	return kind != SCH_WITHIN_SHARE || c->ledger->has_shares;
+}
+
+/* The index that has the jobs with that KIND of standing. */
+static const struct mu_map *jobs_with(const struct sch_cycle *c, enum sch_standing_kind kind)
+{
+	const Mu__Config *config = sch__conf(c->st);
+	bool refuses_by_default = config->has_job_requeue && !config->job_requeue;
+
+	if (kind == SCH_IN_PLACE_OF_OWN && !refuses_by_default)
+		return &c->ledger->tree->queued_pinned;
+	return &c->ledger->tree->queued;
+}
+
+/* ---- from slice to slice ---- */
+
+enum { WORD_KIND, WORD_KEY, WORD_BEGUN_USEC, WORD_BASIS };
+
+void sch__write_quota_cursor(const struct sch_cycle *c, Mu__Decided *decision)
+{
+	uint64_t *word = decision->seen + decision->n_seen;
+
+	word[WORD_KIND] = c->quota_cursor.kind;
+	word[WORD_KEY] = c->quota_cursor.key;
+	word[WORD_BEGUN_USEC] = (uint64_t)c->quota_cursor.begun_usec;
+	word[WORD_BASIS] = decision->basis;
+	decision->n_seen += SCH_QUOTA_CURSOR_WORDS;
+}
+
+static struct sch_quota_cursor read_cursor(const struct sch_cycle *c)
+{
+	const Mu__ClusterRow *cluster = c->st->cluster;
+	struct sch_quota_cursor new_round = {.begun_usec = c->now_usec};
+
+	if (cluster->n_seen != c->queue_count + SCH_QUOTA_CURSOR_WORDS)
+		return new_round;
+	const uint64_t *word = cluster->seen + c->queue_count;
+	bool has_changes = cluster->entries != word[WORD_BASIS] + 1 || c->decision.bytes;
+
+	if (!word[WORD_BEGUN_USEC] || (word[WORD_KIND] >= SCH_BEYOND_QUOTA && has_changes))
+		return new_round;
+	return (struct sch_quota_cursor){(enum sch_standing_kind)word[WORD_KIND], word[WORD_KEY],
+					 (int64_t)word[WORD_BEGUN_USEC]};
 }
 
 bool sch__serve_within_quotas(struct sch_cycle *c, bool has_news)
 {
 	MU_CLEANUP(sch__kept_places_done) struct sch_kept_places kept;
-	const struct sch_quota_tree *tree = c->ledger->tree;
-	const Mu__Config *config = sch__conf(c->st);
-	bool refuses_by_default = config->has_job_requeue && !config->job_requeue;
 
 	sch__kept_places_init(c, &kept);
 	c->setup = c->steps;
 	if (!has_news && !kept.jobs.count)
 		return true;
-	if (c->decision.stops.count || c->decision.lost.count) /* Those change what accounts have borrowed. */
+	c->quota_cursor = read_cursor(c);
+	/* Stops and lost nodes change what accounts have borrowed. */
+	if (c->decision.stops.count || c->decision.lost.count || sch__cycle_is_full(c))
 		return false;
-	serve_in_queue_order(c, &tree->queued, SCH_WITHIN_OWN_QUOTA, &kept);
-	if (tree->is_nested)
-		serve_in_queue_order(c, &tree->queued, SCH_WITHIN_PARENT_QUOTA, &kept);
-	serve_in_queue_order(c, refuses_by_default ? &tree->queued : &tree->queued_pinned,
-			     SCH_IN_PLACE_OF_OWN, &kept);
-	if (c->st->config.preempt_by != SCH_BY_NOTHING)
-		serve_in_queue_order(c, &tree->queued, SCH_IN_PLACE_OF_LOWER, &kept);
-	if (c->ledger->has_shares)
-		serve_in_queue_order(c, &tree->queued, SCH_WITHIN_SHARE, &kept);
-	return !is_used_up(c) && !c->decision.preemptions.count;
+	if (c->quota_cursor.kind == SCH_BEYOND_QUOTA) {
+		sch__keep_places(c, &kept, UINT64_MAX);
+		return true;
+	}
+	for (enum sch_standing_kind kind = SCH_WITHIN_OWN_QUOTA; kind < SCH_BEYOND_QUOTA; kind++)
+		if (is_possible(c, kind) && !serve_in_queue_order(c, jobs_with(c, kind), kind, &kept))
+			return false;
+	if (c->decision.preemptions.count) {
+		c->quota_cursor = (struct sch_quota_cursor){0};
+		return false;
+	}
+	c->quota_cursor.kind = SCH_BEYOND_QUOTA;
+	return true;
 }

@@ -153,12 +153,11 @@ static void find_room(struct sch_cycle *c, struct waiter *waiter)
 		waiter->room_usec = 0;
 }
 
-const struct sch_job *sch__delays_quota_waiter(struct sch_cycle *c, const struct sch_job *job,
-					       const struct sch_part *part, const struct sch_quota_load *load,
-					       int64_t end_usec)
+/* The waiter of LEAF if it is ahead of JOB in PART, and has room before END_USEC; else NULL. */
+static const struct waiter *waiter_ahead(struct sch_cycle *c, const struct sch_quota_holder *leaf,
+					 const struct sch_job *job, const struct sch_part *part,
+					 int64_t end_usec)
 {
-	const struct sch_quota_holder *leaf = load->leaf;
-
 	if (!leaf || !leaf->guarantees)
 		return NULL;
 	struct waiter *waiter =
@@ -175,5 +174,34 @@ const struct sch_job *sch__delays_quota_waiter(struct sch_cycle *c, const struct
 	bool is_ahead = waiter->job->queue_key < sch__het_leader(c->st, job)->queue_key &&
 			sch__tier(sch__first_part(c->st, waiter->job)) >= sch__tier(part);
 
-	return is_ahead && lacks_room(c, waiter, load) ? waiter->job : NULL;
+	return is_ahead ? waiter : NULL;
+}
+
+const struct sch_job *sch__delays_quota_waiter(struct sch_cycle *c, const struct sch_job *job,
+					       const struct sch_part *part, const struct sch_quota_load *load,
+					       int64_t end_usec)
+{
+	const struct waiter *waiter = waiter_ahead(c, load->leaf, job, part, end_usec);
+
+	return waiter && lacks_room(c, waiter, load) ? waiter->job : NULL;
+}
+
+bool sch__must_yield_quota(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part)
+{
+	if (!c->ledger || c->ledger->gpu_types) /* Then only its nodes tell under which quota it counts. */
+		return false;
+	/* A job with a promise yields to nobody, and one that is due counts from its planned start. */
+	bool is_due = job->plan_start_usec && job->plan_start_usec <= c->now_usec;
+
+	if (is_due || job->plan_claim || sch__read_notes(c, job->id)->charges)
+		return false;
+	const struct sch_quota_holder *home = sch__ledger_home(c->ledger, job);
+	int64_t end_usec = c->now_usec + sch__span(sch__shortest_limit_sec(job, part));
+	const struct waiter *waiter = waiter_ahead(c, home, job, part, end_usec);
+	struct sch_quota_load load;
+
+	if (!waiter)
+		return false;
+	sch__ledger_estimate(c->ledger, job, part, &load);
+	return load.leaf == home && lacks_room(c, waiter, &load);
 }

@@ -13,5 +13,7 @@
 const struct sch_job *sch__delays_quota_waiter(struct sch_cycle *c, const struct sch_job *job,
 					       const struct sch_part *part, const struct sch_quota_load *load,
 					       int64_t end_usec);
+/* Whether JOB would do so on whichever nodes it started now. Such a job looks for no victims. */
+bool sch__must_yield_quota(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part);
 
 #endif

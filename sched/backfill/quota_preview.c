@@ -4,12 +4,17 @@
 #include "sched/backfill/lower_jobs.h"
 #include "sched/backfill/visit.h"
 #include "sched/state/plan.h"
+#include "sched/state/queue.h"
 
 uint32_t sch__partitions_by_tier(const struct sch_state *st, const struct sch_job *job,
 				 const struct sch_part *ret[SCH_PARTS_PER_JOB])
 {
 	uint32_t count = 0;
 
+	if (job->shape->part_count == 1) {
+		ret[0] = sch__first_part(st, job);
+		return ret[0] ? 1 : 0;
+	}
 	for (uint32_t i = 0; i < job->shape->part_count; i++) {
 		const struct sch_part *part = sch__part(st, job->shape->part[i]->text);
 		uint32_t at = count;

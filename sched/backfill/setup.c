@@ -27,6 +27,7 @@ void sch__cycle_open(struct sch_cycle *c, const struct sch_state *st, uint32_t b
 				.arena = arena,
 				.now_usec = st->cluster->now_usec,
 				.budget = budget ? budget : 1,
+				.max_steps = UINT64_MAX,
 				.at.tier = UINT32_MAX,
 				.extra.arena = arena};
 	sch__overlay_init(&c->overlay, st, arena);

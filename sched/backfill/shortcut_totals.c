@@ -6,6 +6,8 @@
 #include "sched/backfill/memo.h"
 #include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/quota_order.h"
+#include "sched/backfill/shortcut_failures.h"
+#include "sched/gres/gpu_shares.h"
 #include "sched/job/preempt.h"
 #include "sched/select/need.h"
 #include "sched/state/account.h"
@@ -17,7 +19,7 @@
 #include "sched/state/resv_index.h"
 #include "sched/state/share.h"
 
-enum { NODES_PER_STEP = 8, MINIMUM_SLOTS = 256 };
+enum { NODES_PER_STEP = 8, MINIMUM_SLOTS = 256, KIND_BITS = 9, KIND_SLOTS = 1 << KIND_BITS };
 
 /* What is free on the nodes that have enough for one size class. */
 struct sum {
@@ -42,6 +44,24 @@ struct minimum_slot {
 	struct sch_minimum least;
 };
 
+/* Jobs that the totals judge alike. Those that ask for GPUs on each node are compared by these alone, because in a varied
+ * queue hardly two jobs have the same shape. */
+struct job_kind {
+	const struct sch_str *qos;
+	const struct sch_shape *shape; /* NULL if it has NODE_GPUS */
+	uint64_t node_gpus;
+	uint32_t nodes;
+	bool has_quota;
+};
+
+struct known_kind {
+	struct job_kind kind;
+	uint64_t load_version;
+	uint32_t epoch;
+	struct sch_failure failure;
+	int64_t may_fit_usec; /* the greatest length that was not ruled out */
+};
+
 struct sch_totals {
 	struct size_class by_class[SCH_SIZE_CLASSES];
 	uint32_t epoch;
@@ -49,6 +69,7 @@ struct sch_totals {
 	bool oversubscribed;
 	struct sch_gpu_defaults gpu_defaults;
 	struct minimum_slot *minimums; /* MINIMUM_SLOTS of them, indexed by the ID of the shape */
+	struct known_kind *kinds;      /* KIND_SLOTS of them */
 };
 
 static void forget_sums(struct sch_totals *totals)
@@ -128,15 +149,18 @@ static void add_up(struct sch_cycle *c, struct mu_bits *nodes, uint32_t size_cla
 static struct size_class *class_of(struct sch_cycle *c, struct sch_queue *q, uint32_t size_class)
 {
 	struct size_class *k = &totals_of(c, q)->by_class[size_class];
-	uint64_t steps_before = c->steps;
+	uint64_t budgeted = c->steps - c->setup;
 
 	if (k->now.is_known)
 		return k;
 	mu_bits_copy(&k->nodes, &q->part->nodes);
 	mu_bits_and(&k->nodes, &c->available);
+	/* No slice frees a GPU at once. */
+	if (c->st->plans.count && sch__class_minimum(size_class).node.gpus && !sch__has_shared_gpus(c->st))
+		mu_bits_and(&k->nodes, &(c->line ? c->line->cache : sch__timeline_update(c->st))->with_whole);
 	add_up(c, &k->nodes, size_class, NULL, &k->now);
 	if (!q->totals->epoch)
-		c->setup += c->steps - steps_before;
+		c->setup = c->steps - budgeted;
 	return k;
 }
 
@@ -318,30 +342,9 @@ static const struct sch_minimum *cached_minimum(struct sch_cycle *c, struct sch_
 	return &slot->least;
 }
 
-static int64_t shortest_limit_sec(const struct sch_queue *q, const struct sch_job *job)
-{
-	bool shortens = sch__job_limit_may(job, q->part, sch__rare(job)->time_min_sec);
-
-	return shortens ? sch__rare(job)->time_min_sec : sch__job_limit_in(job, q->part);
-}
-
 static int64_t shortest_length_usec(const struct sch_queue *q, const struct sch_job *job)
 {
-	return sch__length(shortest_limit_sec(q, job));
-}
-
-/* Whether JOB, if it started now, would take what a job ahead waits for of its quota, on whichever nodes. */
-static bool must_yield_quota(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
-{
-	struct sch_quota_load load;
-
-	if (!c->ledger || c->ledger->gpu_types) /* Then only its nodes tell under which quota it counts. */
-		return false;
-	sch__ledger_estimate(c->ledger, job, q->part, &load);
-	int64_t end_usec = c->now_usec + sch__span(shortest_limit_sec(q, job));
-
-	return load.leaf == sch__ledger_home(c->ledger, job) &&
-	       sch__delays_quota_waiter(c, job, q->part, &load, end_usec);
+	return sch__length(sch__shortest_limit_sec(job, q->part));
 }
 
 bool sch__may_have_free_nodes(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
@@ -356,16 +359,11 @@ bool sch__may_start_within_quota(struct sch_cycle *c, struct sch_queue *q, const
 	if (!sch__takes_shortcuts(c->st) || sch__rare(job)->resv_want || sch__resume_is_expediting(job) ||
 	    sch__resv_index(c->st)->has_active_magnetic)
 		return true;
+	if (rights->victims && sch__must_yield_quota(c, job, q->part))
+		return false;
 	const struct sch_minimum *least = cached_minimum(c, q, job->shape);
 
-	if (!covers(&class_of(c, q, sch__size_class(least))->now, least))
-		return false;
-	/* A job with a promise yields to nobody, and one that is due counts from its planned start. */
-	bool is_due = job->plan_start_usec && job->plan_start_usec <= c->now_usec;
-	bool has_promise =
-	    !rights->victims || sch__cycle_plans(c, job).claims || sch__read_notes(c, job->id)->charges;
-
-	return is_due || has_promise || !must_yield_quota(c, q, job);
+	return covers(&class_of(c, q, sch__size_class(least))->now, least);
 }
 
 static bool may_be_ruled_out(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
@@ -383,17 +381,78 @@ static bool may_be_ruled_out(const struct sch_cycle *c, const struct sch_queue *
 	return sch__reason_settled(job->reason) && !sch__resv_index(c->st)->has_active_magnetic;
 }
 
-/* Where it is noted that the totals have no room for jobs like JOB. NULL if no other job has its shape, or if more than
- * their shape, QOS and time limits may tell such jobs apart. */
-static bool *known_without_room(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
-				int64_t length_usec)
+static bool may_find_room(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+			  const struct sch_minimum *least, int64_t length_usec)
 {
-	if (job->shape->refs == 1 || c->ledger || c->has_idle_victims || c->st->config.min_exempt_priority ||
+	return sch__may_fit_now(c, q, job, least, length_usec) || sch__may_fill_gap(c, q, job, least) ||
+	       sch__may_preempt(c, q, job, SCH_LOWER_JOBS, least);
+}
+
+static bool is_same_kind(const struct job_kind *a, const struct job_kind *b)
+{
+	bool is_same_size = a->shape == b->shape && a->node_gpus == b->node_gpus && a->nodes == b->nodes;
+
+	return is_same_size && a->qos == b->qos && a->has_quota == b->has_quota;
+}
+
+/* A miss can cost steps, so this uses no address or ID, which would differ in a state that was loaded. */
+static size_t slot_of(const struct job_kind *kind)
+{
+	uint64_t size = kind->shape ? kind->shape->key.b[0] : (uint64_t)kind->nodes << 8 | kind->node_gpus;
+	uint64_t qos = kind->qos ? kind->qos->len << 8 | (uint8_t)kind->qos->text[0] : 0;
+
+	return (size << 17 | qos << 1 | kind->has_quota) * UINT64_C(0x9e3779b97f4a7c15) >> (64 - KIND_BITS);
+}
+
+/* NULL if more than its kind and its time limit may tell JOB from others. */
+static struct known_kind *known_kind(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
+{
+	if (c->has_idle_victims || c->st->config.min_exempt_priority || sch__rare(job)->time_min_sec ||
 	    sch__awaits_launch_retry(job) || may_have_plan_ahead(c, job))
 		return NULL;
-	return SCH_MEMO(c, bool, SCH_ASK_NO_ROOM, (uintptr_t)q, (uintptr_t)job->shape, (uintptr_t)job->qos,
-			(uint64_t)length_usec, (uint64_t)sch__job_limit_in(job, q->part), c->load_version,
-			c->line ? c->line->epoch : 0);
+	struct sch_totals *totals = totals_of(c, q);
+	const struct sch_shape *shape = job->shape;
+	bool goes_by_gpus = shape->node_gpus && shape->ask_count == 1 && !shape->exclusive;
+	struct job_kind kind = {.qos = job->qos,
+				.has_quota = c->ledger && sch__ledger_home(c->ledger, job)->guarantees};
+
+	if (goes_by_gpus) {
+		kind.node_gpus = shape->node_gpus;
+		kind.nodes = shape->nodes_min;
+	} else {
+		kind.shape = shape;
+	}
+	if (!totals->kinds)
+		totals->kinds = mu_arena_alloc(c->arena, KIND_SLOTS * sizeof(*totals->kinds));
+	struct known_kind *known = &totals->kinds[slot_of(&kind)];
+
+	if (!is_same_kind(&known->kind, &kind) || known->epoch != totals->epoch ||
+	    known->load_version != c->load_version)
+		*known = (struct known_kind){kind, c->load_version, .epoch = totals->epoch};
+	return known;
+}
+
+/* Whether the totals have no room for any job of the kind and length of JOB. */
+static bool kind_lacks_room(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+			    int64_t length_usec)
+{
+	struct known_kind *known = known_kind(c, q, job);
+
+	if (!known || length_usec <= known->may_fit_usec)
+		return false;
+	if (sch__has_failed(&known->failure, length_usec))
+		return true;
+	struct sch_minimum gpus = {.node.gpus = (int64_t)known->kind.node_gpus, .nodes = known->kind.nodes};
+
+	if (may_find_room(c, q, job, known->kind.shape ? cached_minimum(c, q, job->shape) : &gpus,
+			  length_usec)) {
+		known->may_fit_usec = length_usec;
+		return false;
+	}
+	/* With WITHIN, the victims depend on the job's priority. */
+	if (!sch__preempt_within(c->st, sch__qos(c->st, sch__text(job->qos))))
+		known->failure.length_usec = length_usec;
+	return true;
 }
 
 bool sch__totals_rule_out(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
@@ -401,24 +460,15 @@ bool sch__totals_rule_out(struct sch_cycle *c, struct sch_queue *q, const struct
 	if (!may_be_ruled_out(c, q, job) || (sch__plans_in(c, q, job) && sch__may_add_plan(c, q, job, NULL)))
 		return false;
 	int64_t length_usec = shortest_length_usec(q, job);
-	bool *has_no_room = known_without_room(c, q, job, length_usec);
 
-	if (has_no_room && *has_no_room)
-		return true;
-	const struct sch_minimum *least = cached_minimum(c, q, job->shape);
-
-	if (sch__may_fit_now(c, q, job, least, length_usec) || sch__may_fill_gap(c, q, job, least) ||
-	    sch__may_preempt(c, q, job, SCH_LOWER_JOBS, least))
-		return must_yield_quota(c, q, job);
-	/* With WITHIN, the victims depend on the job's priority. */
-	if (has_no_room && !sch__preempt_within(c->st, sch__qos(c->st, sch__text(job->qos))))
-		*has_no_room = true;
-	return true;
+	return kind_lacks_room(c, q, job, length_usec) || sch__must_yield_quota(c, job, q->part) ||
+	       !may_find_room(c, q, job, cached_minimum(c, q, job->shape), length_usec);
 }
 
 bool sch__totals_rule_out_rest(struct sch_cycle *c, struct sch_queue *q)
 {
-	if (!sch__takes_shortcuts(c->st) || !q->blocked || mu_bits_intersects(&q->part->nodes, &c->available))
+	if (!sch__takes_shortcuts(c->st) || !q->blocked || c->has_idle_victims ||
+	    sch__may_have_lower_jobs(c->st, q->part))
 		return false;
-	return !c->has_idle_victims && !sch__may_have_lower_jobs(c->st, q->part) && sch__no_more_plans(c, q);
+	return !mu_bits_intersects(&q->part->nodes, &c->available) && sch__no_more_plans(c, q);
 }

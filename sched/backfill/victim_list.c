@@ -20,7 +20,7 @@
 enum { GPU_SIZE = 1024, CPU_SIZE = GPU_SIZE / 8 };
 
 /* To find the borrowing jobs, a slice also counts the nodes of each account. */
-enum { STEPS_PER_BORROWER = 5 };
+enum { STEPS_PER_BORROWER = 5, STEPS_PER_LOWER_JOB = 2 };
 enum { STEPS_PER_CREDIT = 3 };
 
 /* ---- one candidate ---- */
@@ -234,7 +234,9 @@ static uint32_t find_terms(const struct sch_cycle *c, const struct sch_job *job,
 static void find_loss(struct sch_cycle *c, struct sch_victim *v, uint32_t nodes)
 {
 	int64_t signal_usec = v->not_before_usec ? v->not_before_usec : c->now_usec;
-	int64_t lost_usec = signal_usec - sch__work_unsaved_since(v->job);
+
+	v->unsaved_since_usec = sch__work_unsaved_since(v->job);
+	int64_t lost_usec = signal_usec - v->unsaved_since_usec;
 
 	if (v->not_before_usec > v->limit_usec) /* It reaches its time limit first. */
 		lost_usec = 0;
@@ -274,8 +276,7 @@ static void add_up_nodes(struct sch_victim_list *list)
 	}
 }
 
-/* Whether the job's own account may have borrowed anything that it holds, in the state. */
-static bool is_above_quota(const struct sch_ledger *ledger, const struct sch_quota_load *load)
+bool sch__is_above_quota(const struct sch_ledger *ledger, const struct sch_quota_load *load)
 {
 	if (load->pinned)
 		return false;
@@ -288,8 +289,15 @@ static bool is_above_quota(const struct sch_ledger *ledger, const struct sch_quo
 	return !load->leaf->guarantees;
 }
 
+/* False if PreemptType rules RUNNING out by its QOS alone. */
+static bool may_be_lower(const struct sch_cycle *c, const struct sch_job *running, const struct sch_qos *by)
+{
+	return !by || !running->qos || sch__qos_may_preempt(c->st, by, running->qos->text);
+}
+
 static void find_candidates(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
-			    enum sch_victim_kind kind, struct sch_victim_list *list)
+			    const struct sch_qos *qos, enum sch_victim_kind kind,
+			    struct sch_victim_list *list)
 {
 	struct mu_map_walk walk;
 	uint64_t end = 0;
@@ -297,25 +305,29 @@ static void find_candidates(struct sch_cycle *c, const struct sch_job *job, cons
 	list->v = mu_arena_reserve(c->arena, (c->st->running.count + 1) * sizeof(list->v[0]));
 	list->by_node = mu_arena_alloc(c->arena, (c->st->node_count + 1) * sizeof(*list->by_node));
 	mu_map_walk_from_u64(&walk, &c->st->running, 0);
-	c->steps += c->st->running.count * (kind == SCH_BORROWING_JOBS ? STEPS_PER_BORROWER : 1);
+	c->steps +=
+	    c->st->running.count * (kind == SCH_BORROWING_JOBS ? STEPS_PER_BORROWER : STEPS_PER_LOWER_JOB);
+	if (sch__cycle_is_abandoned(c))
+		return;
 	for (struct sch_job *running; (running = mu_map_walk_next_u64(&walk, &end));) {
 		struct sch_victim *v = &list->v[list->count];
+		bool is_idle = sch__is_idle_victim(c, running, job);
+		bool reclaims = kind == SCH_BORROWING_JOBS && !is_idle;
 
-		*v = (struct sch_victim){.job = running, .is_idle = sch__is_idle_victim(c, running, job)};
-		if (running->het_offset || (kind == SCH_IDLE_JOBS && !v->is_idle))
+		if (running->het_offset || (kind == SCH_IDLE_JOBS && !is_idle))
 			continue;
-		v->reclaims = kind == SCH_BORROWING_JOBS && !v->is_idle;
-		if (v->reclaims) {
-			sch__running_load(c->ledger, running, &v->load);
-			if (!is_above_quota(c->ledger, &v->load) && !sch__may_be_moved(c->ledger, &v->load))
-				continue;
-		}
+		if (!reclaims && !is_idle && !may_be_lower(c, running, qos))
+			continue;
+		const struct sch_quota_load *load = sch__load_of_run(c->ledger, running);
+
+		if (reclaims && !sch__is_above_quota(c->ledger, load) && !sch__may_be_moved(c->ledger, load))
+			continue;
+		*v = (struct sch_victim){
+		    .job = running, .is_idle = is_idle, .reclaims = reclaims, .load = load};
 		uint32_t nodes = find_terms(c, job, part, v);
 
 		if (!nodes)
 			continue;
-		if (c->ledger && !v->reclaims)
-			sch__running_load(c->ledger, running, &v->load);
 		find_loss(c, v, nodes);
 		list->count++;
 	}
@@ -349,20 +361,21 @@ static struct sch_victim_list *plain_list(struct sch_cycle *c, const struct sch_
 	     by_qos = kind == SCH_LOWER_JOBS && c->st->config.preempt_by == SCH_BY_QOS;
 	const struct sch_qos *qos = by_qos ? sch__qos(c->st, sch__text(job->qos)) : NULL;
 	bool by_priority = sch__preempt_within(c->st, qos);
+	bool depends_on_tier = kind == SCH_LOWER_JOBS && !by_qos;
 	uint64_t steps_before = c->steps;
-	bool has_lower_jobs =
-	    by_qos ? by_priority || (qos && qos->row->n_preempt) : sch__may_have_lower_jobs(c->st, part);
+	bool has_lower_jobs = by_qos ? by_priority || (qos && qos->row->n_preempt)
+				     : depends_on_tier && sch__may_have_lower_jobs(c->st, part);
 
 	if (kind == SCH_NO_VICTIMS || !(reclaims || has_lower_jobs || c->has_idle_victims))
 		return NULL;
 	if (sch__awaits_launch_retry(job))
 		return reclaims ? empty_list(c) : NULL;
 	struct sch_victim_list *list = SCH_MEMO(
-	    c, struct sch_victim_list, SCH_ASK_CANDIDATES, kind, kind == SCH_LOWER_JOBS ? (uintptr_t)part : 0,
+	    c, struct sch_victim_list, SCH_ASK_CANDIDATES, kind, depends_on_tier ? sch__tier(part) : 0,
 	    (uintptr_t)qos, by_priority ? job->priority : 0, sch__idle_victims_key(c, job));
 
 	if (!list->v)
-		find_candidates(c, job, part, kind, list);
+		find_candidates(c, job, part, qos, kind, list);
 	if (!by_priority) /* Every slice makes these lists again. */
 		c->setup += c->steps - steps_before;
 	return list->count || reclaims ? list : NULL;
@@ -374,9 +387,9 @@ bool sch__yields_beside_borrowers(const struct sch_cycle *c, const struct sch_vi
 	/* An idle job is in the list of borrowing jobs. A suspended one would keep its GPUs and its part of the quota. */
 	if (v->is_idle || v->how == SCH_PREEMPT_SUSPEND)
 		return false;
-	if (v->load.leaf && v->load.leaf->guarantees)
-		return v->load.leaf == home;
-	return (v->load.home && v->load.home->guarantees) || !is_above_quota(c->ledger, &v->load);
+	if (v->load->leaf && v->load->leaf->guarantees)
+		return v->load->leaf == home;
+	return (v->load->home && v->load->home->guarantees) || !sch__is_above_quota(c->ledger, v->load);
 }
 
 static struct sch_victim *add_copy(struct sch_victim_list *list, const struct sch_victim *v)
@@ -469,84 +482,58 @@ bool sch__free_without(const struct sch_cycle *c, const struct sch_victim_list *
 
 /* ---- orders ---- */
 
-static int compare(uint64_t a, uint64_t b)
-{
-	if (a == b)
-		return 0;
-	return a < b ? -1 : 1;
-}
+enum { KEY_WORDS = 7 };
 
-static const struct sch_victim *victim_at(const void *element)
-{
-	return *(struct sch_victim *const *)element;
-}
+/* A long list is sorted by copies of what it is compared by, which stay in the CPU's cache. */
+struct keyed_victim {
+	uint64_t key[KEY_WORDS];
+	struct sch_victim *v;
+};
 
-static int by_start(const void *a, const void *b)
+/* Ties go by the job's own priority, and then the latest start and submission come first. */
+static struct keyed_victim with_key(struct sch_victim *v, enum sch_victim_order order)
 {
-	const struct sch_job *x = victim_at(a)->job, *y = victim_at(b)->job;
-	int order = compare((uint64_t)y->start_usec, (uint64_t)x->start_usec);
-
-	if (victim_at(a)->is_idle != victim_at(b)->is_idle)
-		return victim_at(a)->is_idle ? -1 : 1;
+	const struct sch_job *job = v->job;
+	const uint64_t first[SCH_VICTIM_ORDERS][3] = {
+	    [SCH_BY_WORK] = {v->rank, v->work},
+	    [SCH_BY_AGE] = {v->rank, ~(uint64_t)v->unsaved_since_usec},
+	    [SCH_BY_NODE_WORK] = {v->rank, v->node_work, v->work},
+	    [SCH_BY_PRIORITY] = {v->rank},
+	    [SCH_BY_SIZE] = {v->size, v->rank, v->work},
+	};
+	uint64_t priority = order == SCH_BY_START ? 0 : job->priority;
 	/* The ID of a task says nothing about when it was submitted. */
-	if (!order)
-		order = compare(sch__job_kin(y), sch__job_kin(x));
-	if (!order && x->array && y->array)
-		order = compare(y->task, x->task);
-	return order ? order : compare(y->id, x->id);
+	uint64_t submission = (uint64_t)sch__job_kin(job) << 32 | (job->array ? job->task : 0);
+
+	return (struct keyed_victim){{first[order][0], first[order][1], first[order][2],
+				      priority << 1 | !v->is_idle, ~(uint64_t)job->start_usec, ~submission,
+				      ~job->id},
+				     v};
 }
 
-/* The rank, then FIRST and SECOND, then the job's own priority and its start. */
-static int by_rank_and(const void *a, const void *b, uint64_t first, uint64_t second)
+static int by_key(const void *a, const void *b)
 {
-	const struct sch_victim *x = victim_at(a), *y = victim_at(b);
-	int order = compare(x->rank, y->rank);
+	const struct keyed_victim *x = a, *y = b;
 
-	if (!order)
-		order = compare(first, second);
-	if (!order)
-		order = compare(x->job->priority, y->job->priority);
-	return order ? order : by_start(a, b);
-}
-
-static int by_priority(const void *a, const void *b)
-{
-	return by_rank_and(a, b, 0, 0);
-}
-
-static int by_work(const void *a, const void *b)
-{
-	return by_rank_and(a, b, victim_at(a)->work, victim_at(b)->work);
-}
-
-static int by_age(const void *a, const void *b)
-{
-	return by_rank_and(a, b, (uint64_t)sch__work_unsaved_since(victim_at(b)->job),
-			   (uint64_t)sch__work_unsaved_since(victim_at(a)->job));
-}
-
-static int by_node_work(const void *a, const void *b)
-{
-	const struct sch_victim *x = victim_at(a), *y = victim_at(b);
-
-	return x->node_work == y->node_work ? by_work(a, b) : by_rank_and(a, b, x->node_work, y->node_work);
-}
-
-static int by_size(const void *a, const void *b)
-{
-	int order = compare(victim_at(a)->size, victim_at(b)->size);
-
-	return order ? order : by_work(a, b);
+	for (int i = 0; i < KEY_WORDS; i++)
+		if (x->key[i] != y->key[i])
+			return x->key[i] < y->key[i] ? -1 : 1;
+	return 0;
 }
 
 void sch__sort_victims(struct sch_victim **v, uint32_t count, enum sch_victim_order order)
 {
-	static int (*const comparison[SCH_VICTIM_ORDERS])(const void *, const void *) = {
-	    [SCH_BY_WORK] = by_work,	     [SCH_BY_AGE] = by_age,	[SCH_BY_NODE_WORK] = by_node_work,
-	    [SCH_BY_PRIORITY] = by_priority, [SCH_BY_START] = by_start, [SCH_BY_SIZE] = by_size,
-	};
+	MU_CLEANUP(mu_buf_free) struct mu_buf memory = {0};
 
-	qsort(v, count, sizeof(void *), comparison[order]);
+	if (count < 2)
+		return;
+	struct keyed_victim *keyed = (void *)mu_buf_grow(&memory, count * sizeof(*keyed));
+
+	for (uint32_t i = 0; i < count; i++)
+		keyed[i] = with_key(v[i], order);
+	qsort(keyed, count, sizeof(*keyed), by_key);
+	for (uint32_t i = 0; i < count; i++)
+		v[i] = keyed[i].v;
 }
 
 struct sch_victim **sch__victims_sorted(struct sch_cycle *c, struct sch_victim_list *list,
@@ -557,6 +544,8 @@ struct sch_victim **sch__victims_sorted(struct sch_cycle *c, struct sch_victim_l
 	list->sorted[order] = mu_arena_reserve(c->arena, (list->count + 1) * sizeof(void *));
 	for (uint32_t i = 0; i < list->count; i++)
 		list->sorted[order][i] = &list->v[i];
+	c->steps += list->count;
+	c->setup += list->count;
 	sch__sort_victims(list->sorted[order], list->count, order);
 	return list->sorted[order];
 }

@@ -33,16 +33,17 @@ struct sch_victim {
 	int64_t not_before_usec; /* of a reclaim: when its protection is over; 0: it is */
 	int64_t limit_usec;	 /* when it would end by itself */
 	int64_t gone_usec;	 /* when it would have left: after its grace time, or at that limit */
-	uint64_t size;		 /* in parts of a GPU */
-	uint64_t work;		 /* SIZE times the seconds that it would lose */
-	uint64_t node_work;	 /* of all candidates on one of its nodes; the least such sum */
+	int64_t unsaved_since_usec;
+	uint64_t size;	    /* in parts of a GPU */
+	uint64_t work;	    /* SIZE times the seconds that it would lose */
+	uint64_t node_work; /* of all candidates on one of its nodes; the least such sum */
 	enum sch_removal removal;
 	bool is_off_claim;	 /* it is chosen for a limit, license or block, and not for its nodes */
 	bool is_beyond_borrowed; /* it is chosen for a spare node of its account, or for held nodes */
 	/* For victims.c: the last trial, attempt, reduction and search that marked it, by sch_victim_list.marks. */
 	uint32_t wanted_in, excluded_in, needed_in, removed_in;
-	int64_t overdraft;	    /* if it alone were taken; see sch__overdraft */
-	struct sch_quota_load load; /* has no leaf if quotas do not apply */
+	int64_t overdraft;		   /* if it alone were taken; see sch__overdraft */
+	const struct sch_quota_load *load; /* of a candidate; has no leaf if quotas do not apply */
 };
 
 enum sch_victim_order {
@@ -94,6 +95,8 @@ struct sch_victim_list *sch__victim_list(struct sch_cycle *c, const struct sch_j
  * job. With a HOME of NULL, whether it is for all accounts. */
 bool sch__yields_beside_borrowers(const struct sch_cycle *c, const struct sch_victim *v,
 				  const struct sch_quota_holder *home);
+/* Whether the own account of the job with LOAD may have borrowed anything that it holds, in the state. */
+bool sch__is_above_quota(const struct sch_ledger *ledger, const struct sch_quota_load *load);
 /* False if PreemptType lets no job in PART preempt. */
 bool sch__may_have_lower_jobs(const struct sch_state *st, const struct sch_part *part);
 /* The nodes of the candidates of LIST, which may be NULL, and of the jobs that are exempt from preemption for a while. */

@@ -3,13 +3,11 @@
 
 #include <stdlib.h>
 
-#include "sched/backfill/idle_gpus.h"
 #include "sched/backfill/leaving.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/observer.h"
 #include "sched/job/preempt.h"
 #include "sched/policy/borrowing.h"
-#include "sched/state/idle_brake.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 
@@ -56,12 +54,14 @@ struct search {
 
 /* ---- as if they were gone ---- */
 
-/* Whether V would only be moved aside for a job of its own account. It needs its limits and licenses again at once. */
-static bool is_moved_for_own_job(const struct search *s, const struct sch_victim *v)
+/* Whether V would only be moved aside. It needs its limits and licenses again at once. */
+static bool is_only_moved(const struct search *s, const struct sch_victim *v)
 {
 	const struct sch_job_standing *standing = &s->question->scope->rights.standing;
 
-	return v->overdraft && v->load.leaf == standing->holder && standing->kind == SCH_WITHIN_OWN_QUOTA;
+	if (!v->overdraft || standing->kind != SCH_WITHIN_OWN_QUOTA)
+		return false;
+	return v->load->leaf == standing->holder || !sch__is_above_quota(s->c->ledger, v->load);
 }
 
 /* Removes SET at least that far, and puts all others back. The caller must not have begun a further trial, unless this
@@ -77,7 +77,7 @@ static void remove_exactly(struct search *s, struct victim_set set, enum sch_rem
 			sch__remove_victim_again(s->c, s->removed.v[i], SCH_NOT_REMOVED);
 	for (uint32_t i = 0; i < set.count; i++) {
 		struct sch_victim *v = set.v[i];
-		enum sch_removal extent = is_moved_for_own_job(s, v) ? SCH_FROM_NODES : removal;
+		enum sch_removal extent = is_only_moved(s, v) ? SCH_FROM_NODES : removal;
 
 		if (v->removed_in != s->id)
 			sch__remove_victim(s->c, v, extent);
@@ -130,6 +130,8 @@ static bool suffices(struct search *s, struct victim_set set, const struct mu_bi
 	uint32_t wanted = question->who->request->least.nodes;
 	int64_t gone = 0;
 
+	if (sch__cycle_is_abandoned(s->c))
+		return false;
 	find_trial_nodes(s, set, among);
 	if (may_count_nodes(s) && mu_bits_count(&s->nodes) < wanted) {
 		s->c->steps += 1 + set.count / ITEMS_PER_STEP;
@@ -154,32 +156,6 @@ static bool suffices(struct search *s, struct victim_set set, const struct mu_bi
 }
 
 /* ---- what the accounts have borrowed ---- */
-
-struct repayment {
-	struct sch_ledger *ledger;
-	const struct sch_quota_load *load;
-	const struct sch_quota_holder *taker;
-};
-
-static void undo_repayment(void *arg)
-{
-	const struct repayment *repayment = arg;
-
-	sch__repay(repayment->ledger, repayment->load, repayment->taker, -1);
-}
-
-/* V, which is taken for BY, no longer counts in what its account has borrowed. */
-static void repay(struct sch_cycle *c, const struct sch_victim *v, const struct sch_job *by)
-{
-	if (!v->load.leaf && !v->load.home)
-		return;
-	bool may_stay_inside = v->reclaims && c->ledger->tree->is_nested;
-	const struct sch_quota_holder *taker = may_stay_inside ? sch__ledger_home(c->ledger, by) : NULL;
-
-	sch__repay(c->ledger, &v->load, taker, 1);
-	sch__journal_add(&c->journal, undo_repayment, &(struct repayment){c->ledger, &v->load, taker},
-			 sizeof(struct repayment));
-}
 
 /* By GPUs, then CPUs, then memory. */
 static bool is_smaller(const struct sch_state *st, const struct sch_amounts *a, const struct sch_amounts *b)
@@ -216,9 +192,9 @@ static int64_t any_overdraft_by(struct search *s, const struct sch_victim *v)
 		return 0;
 	if (!v->reclaims)
 		standing.kind = SCH_BEYOND_QUOTA;
-	int64_t overdraft = sch__overdraft(s->c->ledger, &standing, &v->load);
+	int64_t overdraft = sch__overdraft(s->c->ledger, &standing, v->load);
 
-	if (!overdraft || v->load.leaf != standing.holder)
+	if (!overdraft || v->load->leaf != standing.holder)
 		return overdraft;
 	/* To move one job of an account away for another keeps none of them together. */
 	if (rights->among || (standing.kind == SCH_WITHIN_OWN_QUOTA && !is_worth_moving(s, v)))
@@ -259,7 +235,7 @@ static int64_t overdraft_by_all(struct search *s, struct victim_set set, uint32_
 			is_borrowed = false;
 		} else {
 			sum += overdraft;
-			repay(s->c, v, s->question->who->job);
+			sch__repay_victim(s->c, v, s->question->who->job);
 		}
 	}
 	sch__journal_rollback(&s->c->journal, trial);
@@ -609,7 +585,7 @@ static bool take_node(struct search *s, const struct node_victims *on_node, bool
 			break;
 		if (v->removal || overdraft_by(s, v, may_overdraw) == SCH_NOT_BORROWED)
 			continue;
-		repay(c, v, s->question->who->job);
+		sch__repay_victim(c, v, s->question->who->job);
 		sch__remove_victim(c, v, SCH_FROM_NODES);
 		set->v[set->count++] = v;
 	}
@@ -823,7 +799,7 @@ static struct known_overdraft *known_overdrafts(struct search *s)
 static int64_t overdraft_alone(struct search *s, const struct sch_victim *v, struct known_overdraft *all)
 {
 	/* For the jobs of its own account, it also depends on the size of the waiting job. */
-	if (!all || !v->load.leaf || v->load.leaf == s->question->scope->rights.standing.holder)
+	if (!all || !v->load->leaf || v->load->leaf == s->question->scope->rights.standing.holder)
 		return any_overdraft_by(s, v);
 	struct known_overdraft *known = &all[v - s->list->v];
 
@@ -869,9 +845,22 @@ static void find_useful(struct search *s, struct victim_set *useful, bool *ret_s
 	s->c->steps += s->list->count / ITEMS_PER_STEP;
 }
 
+/* A shortcut: a job of one node that has not fitted without victims need not look at the same nodes in each further trial. */
+static bool needs_node_of_victim(const struct search *s)
+{
+	const struct sch_request *request = s->question->who->request;
+	bool depends_on_other_nodes =
+	    s->question->frees_limits || request->need.blocks_guarded || request->need.near;
+
+	return may_count_nodes(s) && request->least.nodes_max == 1 && !s->gone_usec &&
+	       !depends_on_other_nodes;
+}
+
 static bool search_among(struct search *s, bool some_overdraw)
 {
 	if (!suffices(s, (struct victim_set){0}, &s->allowed)) {
+		if (needs_node_of_victim(s))
+			mu_bits_free(&s->free);
 		find_best(s);
 		s->may_overdraw = !s->best.count && (some_overdraw || s->has_met_quota);
 		if (s->may_overdraw)
@@ -914,7 +903,7 @@ bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *sear
 							&useful.v};
 	bool some_overdraw = false;
 
-	if (!s.list)
+	if (!s.list || sch__cycle_is_abandoned(c))
 		return false;
 	sch__cycle_line(c);
 	sch__remove_leaving(c, s.removal);
@@ -928,8 +917,7 @@ bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *sear
 
 	for (uint32_t i = 0; found && i < s.best.count; i++) {
 		struct sch_victim *v = s.best.v[i];
-		bool is_moved =
-		    s.best_cost.overdraft && v->reclaims && sch__may_be_moved(c->ledger, &v->load);
+		bool is_moved = s.best_cost.overdraft && v->reclaims && sch__may_be_moved(c->ledger, v->load);
 
 		v->is_off_claim = !sch__victim_holds_any(v, &s.used);
 		v->is_beyond_borrowed = is_moved || search->scope->rights.takes_held_nodes;
@@ -947,52 +935,4 @@ bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *sear
 	mu_bits_free(&s.nodes);
 	mu_bits_free(&s.used);
 	return found;
-}
-
-/* ---- what comes of it ---- */
-
-static void add_order(struct sch_cycle *c, const struct sch_victim *v, const struct sch_job *by)
-{
-	Mu__Preempt *order = mu_arena_reserve(c->arena, sizeof(*order));
-
-	mu__preempt__init(order);
-	SCH_SET(order, job, v->job->id);
-	SCH_SET(order, attempt, v->job->attempt);
-	SCH_SET(order, by, by->id);
-	SCH_SET(order, how, v->how);
-	SCH_SET(order, reclaims, v->reclaims);
-	SCH_SET(order, idle_gpus, v->is_idle);
-	if (v->is_idle)
-		SCH_SET(order, idle_period_sec, sch__idle_period_sec(v->job));
-	SCH_SET(order, not_before_usec, v->not_before_usec);
-	if (v->not_before_usec && sch__since(c->st, SCH_LEVEL_RECLAIM_BY_AMOUNT))
-		SCH_SET(order, for_amount, v->is_off_claim);
-	if (v->not_before_usec)
-		SCH_SET(order, beyond_borrowed, v->is_beyond_borrowed);
-	if (v->how != SCH_PREEMPT_SUSPEND)
-		SCH_SET(order, grace_sec, v->grace_usec / SCH_USEC);
-	sch__decision_add(c, &c->decision.preemptions, order, v->reclaims ? 40 : 24, 1 + v->held_count);
-}
-
-void sch__victims_preempt(struct sch_cycle *c, const struct sch_victims *victims, const struct sch_job *by)
-{
-	for (uint32_t i = 0; i < victims->count; i++) {
-		struct sch_victim *v = victims->v[i];
-		int64_t latest_end = v->limit_usec + sch__over_time_sec(c->st, v->job) * SCH_USEC;
-
-		/* A job that ends in time by itself is left to finish. */
-		if (v->how == SCH_PREEMPT_SUSPEND || latest_end > victims->gone_usec)
-			add_order(c, v, by);
-		else
-			v->gone_usec = sch__after_now(c, latest_end);
-		if (v->how == SCH_PREEMPT_SUSPEND)
-			sch__remove_victim(c, v, SCH_FROM_NODES);
-		else
-			sch__leaving_add(c, v);
-		repay(c, v, by);
-		sch__notes(c, v->job->id)->is_taken = true;
-	}
-	sch__limit_idle_victims(c);
-	sch__line_forget(c->line);
-	c->settled = false;
 }

@@ -11,7 +11,7 @@
 #ifndef SCHED_BACKFILL_VICTIMS_H
 #define SCHED_BACKFILL_VICTIMS_H
 
-#include "sched/backfill/victim_list.h"
+#include "sched/backfill/preemption.h"
 
 /* A job, or one component, for which others would be preempted. */
 struct sch_preemptor {
@@ -33,21 +33,11 @@ struct sch_victim_search {
 	bool removes_all;		 /* a failure leaves all jobs removed that could have helped */
 };
 
-struct sch_victims {
-	struct sch_victim **v;
-	uint32_t count;	   /* may be 0, as when other jobs' victims make room; see leaving.h */
-	int64_t gone_usec; /* when the last has left; 0: all are suspended at once */
-};
-
-enum sch_preemption { SCH_NO_PREEMPTION, SCH_STARTED, SCH_CLAIMED };
-
 /* The order with which a search begins. */
 enum sch_victim_order sch__victim_order(const struct sch_state *st, enum sch_victim_kind kind);
 /* Call this in a trial. On success the victims are removed, and the last call of FITS was for them. */
 bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *search, struct sch_victims *ret);
 /* Whether V has taken nodes that were held for WHO; see sched/state/held_nodes.h. */
 bool sch__has_passed(const struct sch_state *st, const struct sch_victim *v, const struct sch_preemptor *who);
-/* Call this after the trial, and then start the job BY or give it a claim. */
-void sch__victims_preempt(struct sch_cycle *c, const struct sch_victims *victims, const struct sch_job *by);
 
 #endif

@@ -11,6 +11,7 @@
 #include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/planning.h"
 #include "sched/backfill/qos_move.h"
+#include "sched/backfill/quota_order.h"
 #include "sched/backfill/shortcut_failures.h"
 #include "sched/backfill/shortcut_totals.h"
 #include "sched/backfill/victims.h"
@@ -25,7 +26,7 @@
 #include "sched/state/recovery.h"
 
 /* Where more jobs resume at once, the rest go at the head of the queue. */
-enum { EXPEDITED_PER_SLICE = 32, STEPS_PER_VISIT = 4, OTHER_KINDS_MAX = 8 };
+enum { EXPEDITED_PER_SLICE = 32, STEPS_PER_VISIT = 6, OTHER_KINDS_MAX = 8 };
 /* In one slice. The other jobs that could reclaim held nodes wait for their turn. */
 enum { SEARCHES_FOR_HELD_NODES_MAX = 4 };
 
@@ -199,7 +200,7 @@ static bool would_swap_blockers(const struct visit *v, const struct sch_victims 
 	for (uint32_t i = 0; i < victims->count; i++) {
 		const struct sch_victim *victim = victims->v[i];
 
-		if (victim->overdraft && !sch__has_borrowed(v->c->ledger, victim->job, &victim->load))
+		if (victim->overdraft && !sch__has_borrowed(v->c->ledger, victim->job, victim->load))
 			return sch__placement_blocks_too_much(v->c, &v->p, SCH_ALL_BLOCKERS);
 	}
 	return false;
@@ -242,7 +243,8 @@ static bool find_victims(struct visit *v, bool frees_limits, struct sch_victims 
 
 static enum sch_preemption preempt_victims(struct visit *v, const struct sch_victims *victims)
 {
-	sch__victims_preempt(v->c, victims, v->p.job);
+	if (!sch__victims_preempt(v->c, victims, v->p.job))
+		return SCH_VICTIMS_LEFT;
 	if (!victims->gone_usec) {
 		start(v);
 		return SCH_STARTED;
@@ -294,7 +296,8 @@ static bool preempt(struct visit *v)
 	struct sch_cycle *c = v->c;
 	const struct sch_job *job = v->p.job;
 
-	if (!may_preempt_lower_jobs(v))
+	v->is_refused = !v->p.resv && sch__must_yield_quota(c, job, v->q->part);
+	if (v->is_refused || !may_preempt_lower_jobs(v))
 		return false;
 	enum sch_preemption last = SCH_CLAIMED;
 
@@ -670,7 +673,7 @@ static bool find_room(struct visit *v)
 		plan(v, 0, SCH_WAITS_FOR_NODES);
 	} else if (preempt(v)) {
 		return true;
-	} else {
+	} else if (!v->c->has_victims_left) {
 		reclaim_held_nodes(v);
 		wait_for_nodes(v, SCH_NO_ROOM);
 	}
@@ -717,6 +720,8 @@ static bool visit_task(struct sch_cycle *c, struct sch_queue *q, const struct sc
 	enum sch_outcome outcome = place(v);
 
 	claim_limits_of_idle_jobs(v, outcome);
+	if (c->has_victims_left)
+		return false;
 	if (outcome == SCH_OVER_LIMIT && !sch__is_quota_reason(v->p.reason) &&
 	    sch__awaits_reclaimed_limit(c, job)) {
 		sch__cycle_reason(c, q, job, v->p.reason, NULL);
@@ -770,7 +775,7 @@ bool sch__visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *
 	while (visit_task(c, q, &scope, job) && !sch__all_started(c, job))
 		if (sch__cycle_exhausted(c))
 			return false;
-	return true;
+	return !c->has_victims_left;
 }
 
 /* ---- promises ---- */

@@ -235,7 +235,7 @@ static bool is_of_use(const struct sch_trial *t, const struct sch_victim *v)
 			 !shape->job_gpus && !shape->total_count;
 
 	if (v->reclaims)
-		return sch__overdraft(t->cycle->ledger, &t->rights.standing, &v->load) == 0;
+		return sch__overdraft(t->cycle->ledger, &t->rights.standing, v->load) == 0;
 	return v->how != SCH_PREEMPT_SUSPEND || (only_cpus && !sch__preempt_exempt(t->st, v->job));
 }
 

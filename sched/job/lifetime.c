@@ -97,6 +97,7 @@ struct sch_state *sch_state_free(struct sch_state *st)
 {
 	if (!st)
 		return NULL;
+	sch__quota_tree_free(st);
 	drop_jobs(st);
 	drain(st, &st->arrays, drop_array);
 	drop_answers(st);
@@ -106,7 +107,6 @@ struct sch_state *sch_state_free(struct sch_state *st)
 	drain(st, &st->resvs, drop_part);
 	sch__numbered_free_all(st);
 	sch__lic_free(st);
-	sch__quota_tree_free(st);
 	sch__accounts_free(st);
 	sch__free(st, st->node, st->node_count * sizeof(struct sch_node *));
 	sch__free(st, st->by_rank, st->node_count * sizeof(struct sch_node *));

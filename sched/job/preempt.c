@@ -40,6 +40,11 @@ bool sch__preempt_within(const struct sch_state *st, const struct sch_qos *q)
 				    : st->config.preempt_within;
 }
 
+bool sch__qos_may_preempt(const struct sch_state *st, const struct sch_qos *q, const char *other)
+{
+	return named(q, other) || (sch__preempt_within(st, q) && strcmp(q->row->name, other) == 0);
+}
+
 bool sch__may_be_preempted(const struct sch_job *v)
 {
 	return v->state == JOB_RUNNING && !sch__rare(v)->resv && !v->run->preempt_end_usec && !v->run->reclaim.due_usec;

@@ -33,6 +33,8 @@ bool sch__gives_way_at_once(const struct sch_state *st, const struct sch_job *v,
 bool sch__always_preempts(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
 			  const struct sch_job *v, const struct sch_part *part);
 bool sch__preempt_within(const struct sch_state *st, const struct sch_qos *q); /* NULL: no */
+/* False if no job of Q preempts one of the QOS with the name OTHER. */
+bool sch__qos_may_preempt(const struct sch_state *st, const struct sch_qos *q, const char *other);
 bool sch__preempt_exempt(const struct sch_state *st,
 			 const struct sch_job *v); /* still, as of the last tick */
 int64_t sch__preempt_grace_sec(const struct sch_state *st, const struct sch_job *v);

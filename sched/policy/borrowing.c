@@ -30,6 +30,20 @@ void sch__running_load(struct sch_ledger *ledger, const struct sch_job *job, str
 		ret->covered_by = sch__released_cover(ledger, job);
 }
 
+const struct sch_quota_load *sch__load_of_run(struct sch_ledger *ledger, const struct sch_job *job)
+{
+	static const struct sch_quota_load none;
+
+	if (!ledger)
+		return &none;
+	if (job->run->holding && !job->het_count && ledger->counts_nodes)
+		return &job->run->holding->load;
+	struct sch_quota_load *load = mu_arena_reserve(ledger->arena, sizeof(*load));
+
+	sch__running_load(ledger, job, load);
+	return load;
+}
+
 bool sch__has_borrowed(const struct sch_ledger *ledger, const struct sch_job *job,
 		       const struct sch_quota_load *load)
 {

@@ -13,6 +13,8 @@
 
 /* The load of the running JOB with all its components. It has no leaf if quotas do not apply. */
 void sch__running_load(struct sch_ledger *ledger, const struct sch_job *job, struct sch_quota_load *ret);
+/* The same, for as long as LEDGER lasts. It makes no copy where the state has that load. LEDGER may be NULL. */
+const struct sch_quota_load *sch__load_of_run(struct sch_ledger *ledger, const struct sch_job *job);
 
 /* By how much it overdraws an account if a job with the standing TAKER takes the running job with the load VICTIM: 0 if
  * the account has borrowed that much, and SCH_NOT_BORROWED if the job may not be taken. In a tree, this counts for each

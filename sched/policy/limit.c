@@ -299,8 +299,7 @@ uint32_t sch__limit_start(const struct sch_state *st, const struct sch_job *j, c
 	    .st = st, .d = d, .limit_sec = limit_sec, .limit_given = max_wall_applies(st, j), .extra = extra};
 	if (!st->accounts.policy.limits)
 		return REASON_None;
-	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), p->row->conf->qos, sch__text(j->who->user),
-				sch__text(j->account), v);
+	uint32_t n = sch__limit_spots(st, j, p, v);
 	ask_at(&q, sch__text(j->qos), v);
 	return look(&q, v, n);
 }
@@ -352,8 +351,7 @@ size_t sch__limit_headroom(const struct sch_state *st, const struct sch_job *j, 
 	struct headrooms list = {ret, 0, max};
 	const struct sch_spot *leaf = NULL;
 	int64_t own_jobs = -1; /* MaxJobs: of the nearest association upwards that has it */
-	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), p->row->conf->qos, sch__text(j->who->user),
-				sch__text(j->account), v);
+	uint32_t n = sch__limit_spots(st, j, p, v);
 	ask_at(&q, sch__text(j->qos), v);
 	for (const struct sch_spot *s = v; s < v + n; s++) {
 		if (s->kind == 'A' && !leaf)
@@ -405,8 +403,7 @@ int64_t sch__limit_nodes(const struct sch_state *st, const struct sch_job *j, co
 	struct sch_demand d;
 	struct asked q = {
 	    .st = st, .d = &d, .limit_sec = j->time_limit_sec, .limit_given = max_wall_applies(st, j), .extra = extra};
-	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), p->row->conf->qos, sch__text(j->who->user),
-				sch__text(j->account), v);
+	uint32_t n = sch__limit_spots(st, j, p, v);
 	sch__demand_waiting(st, j, p, &d);
 	ask_at(&q, sch__text(j->qos), v);
 	if (!look(&q, v, n) || q.cap.tres != SCH_TRES_NODE ||

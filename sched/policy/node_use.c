@@ -135,12 +135,17 @@ static const struct sch_node_use *counted_use(struct sch_ledger *ledger)
 	if (use->is_counted)
 		return use;
 	use->is_counted = true;
+	size_t uncounted = ledger->st->running.count;
+
 	mu_map_walk_from_u64(&walk, &ledger->tree->by_start, 0);
-	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &key));)
+	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &key));) {
+		if (holding->job->state == JOB_RUNNING)
+			uncounted--;
 		if (!sch__ledger_counts_as_gone(ledger, holding))
 			count_job(ledger, holding->job, &holding->load);
+	}
 	mu_map_walk_from_u64(&walk, &ledger->st->running, 0);
-	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &key));) {
+	for (const struct sch_job *job; uncounted && (job = mu_map_walk_next_u64(&walk, &key));) {
 		struct sch_quota_load load;
 
 		if (sch__stays_uncounted(ledger, job, &load))

@@ -10,6 +10,13 @@
 #include "sched/state/het_lookup.h"
 #include "sched/state/queue.h"
 
+enum { KNOWN_HOMES = 128 };
+
+struct sch_known_home {
+	uint32_t assoc;
+	const struct sch_quota_holder *home;
+};
+
 #define UNLIMITED (INT64_MAX / 2)
 /* Values of sch_ledger.only_gpu_type beside a TRES number plus GPU_TYPE_FIRST. */
 enum { GPU_TYPE_UNKNOWN, GPU_TYPE_NONE, GPU_TYPE_FIRST };
@@ -302,6 +309,7 @@ static struct sch_ledger *open_for(enum purpose purpose, const struct sch_state 
 	ledger->is_for_signals = purpose == FOR_SIGNALS;
 	ledger->counts_nodes = sch__since(st, SCH_LEVEL_OWN_NODES);
 	ledger->only_gpu_type = mu_arena_alloc(arena, (st->part_count + 1) * sizeof(*ledger->only_gpu_type));
+	ledger->homes = mu_arena_alloc(arena, KNOWN_HOMES * sizeof(*ledger->homes));
 	ledger->gpu_parts = mu_arena_alloc(arena, tree->holder_count * sizeof(*ledger->gpu_parts));
 	find_capacity(ledger, purpose != FOR_RELEASED_RULE, all);
 	const bool *has_pending = ledger->has_shares ? find_pending(ledger) : NULL;
@@ -339,7 +347,12 @@ struct sch_ledger *sch__ledger_open_with_shortfall(const struct sch_state *st, s
 
 const struct sch_quota_holder *sch__ledger_home(const struct sch_ledger *ledger, const struct sch_job *job)
 {
-	return sch__quota_home(ledger->tree, sch__assoc(ledger->st, job->assoc));
+	struct sch_known_home *known = &ledger->homes[job->assoc % KNOWN_HOMES];
+
+	if (!known->home || known->assoc != job->assoc || !sch__takes_shortcuts(ledger->st))
+		*known = (struct sch_known_home){
+		    job->assoc, sch__quota_home(ledger->tree, sch__assoc(ledger->st, job->assoc))};
+	return known->home;
 }
 
 void sch__ledger_load(const struct sch_ledger *ledger, const struct sch_job *job,

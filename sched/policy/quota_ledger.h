@@ -44,6 +44,7 @@ struct sch_ledger {
 	int64_t *lent;				 /* see borrowing.c */
 	int64_t *gpu_parts;			 /* these two: see uncounted_jobs.c; by holder */
 	bool knows_gpu_parts;
+	struct sch_known_home *homes;	    /* the latest answers of sch__ledger_home */
 	struct sch_released_covers *covers; /* see released_reclaim.c */
 };
 

@@ -59,6 +59,7 @@ struct sch_spec *sch__spec(struct sch_state *st, const Mu__JobSpec *spec)
 		s->len = (uint32_t)len;
 		s->has_mail_type = spec->mail_type != NULL;
 		s->nice = spec->nice;
+		s->allows_requeue = spec->batch && (!spec->has_requeue || spec->requeue);
 		s->expedite = spec->has_expedite && spec->expedite;
 		memcpy(s->bytes, bytes, len);
 		mu_map_put(&st->specs, key.b, sizeof(key.b), s);

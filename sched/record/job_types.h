@@ -168,10 +168,11 @@ struct sch_run {
 	uint32_t end_cause;			/* as in JobRow */
 	int64_t lost_run_usec;			/* as in JobRow */
 	struct sch_str *failed_node;
-	struct sch_alloc *alloc;    /* first: the batch host */
-	uint32_t alloc_count, open; /* open: neither released nor lost */
-	uint32_t ready;		    /* nodes of them that said so */
-	struct sch_alloc *left;	    /* held by earlier attempts on lost nodes, and what it has given back */
+	struct sch_holding *holding; /* see sched/state/account_quota.h; may be NULL */
+	struct sch_alloc *alloc;     /* first: the batch host */
+	uint32_t alloc_count, open;  /* open: neither released nor lost */
+	uint32_t ready;		     /* nodes of them that said so */
+	struct sch_alloc *left;	     /* held by earlier attempts on lost nodes, and what it has given back */
 	uint32_t left_count;
 	struct sch_str *node_list, *batch_host, *end_detail, *note; /* note: JobRow.system_comment */
 	int32_t exit_code, exit_signal, derived_code, derived_signal;

@@ -24,7 +24,8 @@ struct sch_str {
 };
 struct sch_spec {
 	uint32_t refs, len;
-	int32_t nice;		      /* asked of every job that may be reclaimed */
+	int32_t nice;	     /* asked of every job that may be reclaimed */
+	bool allows_requeue; /* a batch job without --no-requeue; asked of every job that may be preempted */
 	bool has_mail_type, expedite; /* asked at every job's end, which is too often to decode the bytes */
 	uint8_t bytes[];	      /* packed Mu__JobSpec; State's map has it by their hash */
 };

@@ -85,6 +85,7 @@ struct sch_scratch {
 	struct sch_resv_index *resv_index;
 	struct sch_resv_summary resvs;
 	struct sch_wide_orders wide_orders;
+	struct sch_demand_cache *demands; /* only during a slice; see sched/state/demand.h */
 	uint64_t quiet_pos; /* position at which decide last had nothing to say */
 	enum sch_shortcuts shortcuts;
 };

@@ -31,6 +31,7 @@ void sch__timeline_cache_drop(const struct sch_state *st)
 	free(cache->storage);
 	free(cache->first);
 	free(cache->gpus);
+	free(cache->gpus_usec);
 	mu_bits_free(&cache->with_whole);
 	mu_bits_free(&cache->with_shares);
 	mu_bits_free(&cache->stale);

@@ -40,11 +40,15 @@ struct sch_cached_plan {
 	struct sch_pick pick[];
 };
 
+enum { SCH_GPU_CLASSES = 8 };
+
 struct sch_timeline_cache {
 	struct sch_line_end **first;		/* by rank */
 	struct sch_free_gpus *gpus;		/* by rank */
 	struct mu_bits with_whole, with_shares; /* nodes for which these are not 0 */
-	struct sch_end_storage *storage;	/* by rank */
+	/* By rank: no sooner than this do running jobs leave one more GPU than the index. INT64_MAX: never. */
+	int64_t (*gpus_usec)[SCH_GPU_CLASSES];
+	struct sch_end_storage *storage; /* by rank */
 	uint32_t node_count;
 	struct mu_bits stale;
 	struct mu_map plans; /* struct sch_cached_plan by job ID */

@@ -5,7 +5,7 @@
 #include "sched/select/place.h"
 #include "sched/state/room.h"
 
-enum { GPU_CLASSES = 8, IDLE_CLASS = GPU_CLASSES, FIRST_CPU_CLASS = IDLE_CLASS + 1 };
+enum { GPU_CLASSES = SCH_GPU_CLASSES, IDLE_CLASS = GPU_CLASSES, FIRST_CPU_CLASS = IDLE_CLASS + 1 };
 enum { DELTAS_PER_STEP = 32 };
 
 /* More than any node has, and small enough to be added up over all nodes. */
@@ -355,9 +355,6 @@ void sch__gaps_update(struct sch_line *line, uint32_t size_class, const struct s
 	uint32_t count = make_segments(line, &line->availability->gaps_view, &least, n, INT64_MAX);
 	const struct segment *s = line->availability->segment;
 
-	/* Every slice computes each summary once. */
-	if (!gaps->first_usec && !line->epoch && line->setup_steps)
-		++*line->setup_steps;
 	all[line->st->node_count + n->rank / SCH_GAP_GROUP].first_usec = 0;
 	*gaps = (struct sch_gaps){.first_usec = INT64_MAX, .last_usec = INT64_MAX};
 	for (uint32_t i = 0; i < count; i++) {
@@ -371,6 +368,20 @@ void sch__gaps_update(struct sch_line *line, uint32_t size_class, const struct s
 			gaps->last_usec = INT64_MAX;
 		}
 	}
+}
+
+void sch__gaps_init(struct sch_line *line, uint32_t size_class, uint32_t rank, struct sch_gaps *all)
+{
+	if (size_class < GPU_CLASSES && line->ends[rank] == line->cache->first[rank]) {
+		int64_t at_usec = larger(line->cache->gpus_usec[rank][size_class], line->now_usec);
+
+		all[rank] = (struct sch_gaps){.first_usec = at_usec, .last_usec = at_usec};
+		return;
+	}
+	/* Every slice computes each summary once. */
+	if (!line->epoch && line->setup_steps)
+		++*line->setup_steps;
+	sch__gaps_update(line, size_class, line->st->by_rank[rank], all);
 }
 
 void sch__gaps_merge(const struct sch_line *line, uint32_t group, struct sch_gaps *all)

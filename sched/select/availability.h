@@ -82,6 +82,8 @@ enum { SCH_GAP_GROUP = 16 };
 
 /* The summaries of a size class: by rank, and then those of the groups. NULL if they do not hold for VIEW. */
 struct sch_gaps *sch__class_gaps(struct sch_line *line, const struct sch_view *view, uint32_t size_class);
+/* Gives a node its first summary in ALL. That may leave out the plans, until a search finds that they matter. */
+void sch__gaps_init(struct sch_line *line, uint32_t size_class, uint32_t rank, struct sch_gaps *all);
 /* Computes that of N in ALL again, and discards that of its group. */
 void sch__gaps_update(struct sch_line *line, uint32_t size_class, const struct sch_node *n,
 		      struct sch_gaps *all);

@@ -229,8 +229,9 @@ static bool take_groups(struct search *c, const char *expr, const struct sch_fea
 static bool first_fit(struct search *c)
 {
 	note_rule(c, TRACE_BY_FIRST_FIT);
-	for (uint32_t r = done(c) ? UINT32_MAX : mu_bits_next(c->candidates, 0); r != UINT32_MAX && !done(c);
-	     r = mu_bits_next(c->candidates, r + 1))
+	MU_CLEANUP(mu_bits_free) struct mu_bits buffer = {0};
+	const struct mu_bits *nodes = c->need->node_gpus ? sch__with_free_gpus(c->need, c->o, c->candidates, &buffer) : c->candidates;
+	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX && !done(c); r = mu_bits_next(nodes, r + 1))
 		if (!taken(c, r))
 			take(c, r);
 	if (enough(c))
@@ -245,8 +246,9 @@ static bool first_fit(struct search *c)
 
 static void take_all(struct search *c)
 {
-	for (uint32_t r = mu_bits_next(c->candidates, 0); r != UINT32_MAX;
-	     r = mu_bits_next(c->candidates, r + 1))
+	MU_CLEANUP(mu_bits_free) struct mu_bits buffer = {0};
+	const struct mu_bits *nodes = c->need->node_gpus ? sch__with_free_gpus(c->need, c->o, c->candidates, &buffer) : c->candidates;
+	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1))
 		if (!taken(c, r))
 			take(c, r);
 }

@@ -111,7 +111,7 @@ static int64_t next_change(const struct sweep *w)
 static int64_t first_gap(struct sweep *w, struct sch_gaps *gaps, uint32_t rank, int64_t length_usec)
 {
 	if (!gaps[rank].first_usec)
-		sch__gaps_update(w->line, w->size_class, w->line->st->by_rank[rank], gaps);
+		sch__gaps_init(w->line, w->size_class, rank, gaps);
 	return sch__first_gap(&gaps[rank], length_usec);
 }
 
@@ -168,6 +168,13 @@ static void read_offers(struct sweep *w, struct cursor *c)
 	struct sch_sweep_memory *memory = w->memory;
 	const struct sch_node *n = w->line->st->by_rank[c->rank];
 	uint32_t count;
+
+	/* Most nodes that come up have got a plan since their summary was made. */
+	if (w->gaps && w->line->spans[c->rank]) {
+		sch__gaps_update(w->line, w->size_class, n, w->gaps);
+		if (sch__first_gap(&w->gaps[c->rank], w->range->length_usec) >= w->range->before_usec)
+			return;
+	}
 	const struct sch_offer *offer =
 	    sch__node_offers(w->line, w->search->view, w->search->least, n, w->range, &count);
 
@@ -184,7 +191,7 @@ static void read_offers(struct sweep *w, struct cursor *c)
 	c->offer = w->offer_count;
 	w->offer_count += count;
 	c->offers_end = w->offer_count;
-	if (w->gaps && (!count || offer->from_usec > c->at_usec))
+	if (w->gaps && !w->line->spans[c->rank] && (!count || offer->from_usec > c->at_usec))
 		sch__gaps_update(w->line, w->size_class, n, w->gaps);
 }
 

@@ -131,6 +131,23 @@ static void add_job(const struct sch_state *st, struct sch_timeline_cache *cache
 	}
 }
 
+static void find_gpu_times(struct sch_timeline_cache *cache, const struct sch_node *n)
+{
+	const struct sch_line_end *e = cache->first[n->rank];
+	uint64_t free = n->sharing || n->has_overlaps ? n->gpus : cache->gpus[n->rank].whole;
+	int64_t at_usec = 0;
+
+	for (uint32_t i = 0; i < SCH_GPU_CLASSES; i++) {
+		for (; e && free <= i; e = e->next) {
+			for (uint64_t entries = e->use.gres ? n->gpu_entries : 0; entries;
+			     entries &= entries - 1)
+				free += e->use.gres[__builtin_ctzll(entries)];
+			at_usec = e->at_usec;
+		}
+		cache->gpus_usec[n->rank][i] = free > i ? at_usec : INT64_MAX;
+	}
+}
+
 static void rebuild_stale(const struct sch_state *st, struct sch_timeline_cache *cache)
 {
 	const struct mu_bits *stale = &cache->stale;
@@ -146,6 +163,8 @@ static void rebuild_stale(const struct sch_state *st, struct sch_timeline_cache 
 			    !mu_map_put_u64(&added, j->id, j))
 				add_job(st, cache, j);
 		}
+	for (uint32_t r = mu_bits_next(stale, 0); r != UINT32_MAX; r = mu_bits_next(stale, r + 1))
+		find_gpu_times(cache, st->by_rank[r]);
 	mu_map_clear(&added);
 	mu_bits_free(&cache->stale);
 }
@@ -161,6 +180,7 @@ static struct sch_timeline_cache *open_cache(const struct sch_state *st)
 	cache->node_count = st->node_count;
 	cache->first = zeroed(st->node_count + 1, sizeof(cache->first[0]));
 	cache->gpus = zeroed(st->node_count + 1, sizeof(cache->gpus[0]));
+	cache->gpus_usec = zeroed(st->node_count + 1, sizeof(cache->gpus_usec[0]));
 	cache->storage = zeroed(st->node_count + 1, sizeof(cache->storage[0]));
 	return cache;
 }

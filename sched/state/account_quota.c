@@ -12,6 +12,12 @@ size_t sch__quota_holder_size(const struct sch_quota_tree *tree)
 	return sizeof(struct sch_quota_holder) + tree->tres_count * sizeof(struct sch_quota_item);
 }
 
+static void free_holding(struct sch_state *st, struct sch_holding *holding)
+{
+	holding->job->run->holding = NULL;
+	sch__free(st, holding, sizeof(*holding));
+}
+
 void sch__quota_tree_clear(struct sch_state *st, struct sch_quota_tree *tree)
 {
 	struct mu_map_walk walk;
@@ -19,7 +25,7 @@ void sch__quota_tree_clear(struct sch_state *st, struct sch_quota_tree *tree)
 
 	mu_map_walk_from_u64(&walk, &tree->by_start, 0);
 	for (struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &start));)
-		sch__free(st, holding, sizeof(*holding));
+		free_holding(st, holding);
 	for (uint32_t i = 0; i < tree->holder_count; i++) {
 		mu_map_clear(&tree->holder[i]->by_end);
 		sch__free(st, tree->holder[i], sch__quota_holder_size(tree));
@@ -154,6 +160,7 @@ void sch__quota_hold(struct sch_state *st, struct sch_job *job, const struct sch
 	struct sch_quota_tree *tree = st->accounts.quotas;
 	struct sch_holding found = {.job = job,
 				    .assoc = assoc,
+				    .load.job = job,
 				    .end_usec = end_usec,
 				    .is_marked = job->run->above_quota,
 				    .leaving = job->run->preempt_end_usec || job->run->reclaim.due_usec};
@@ -165,6 +172,7 @@ void sch__quota_hold(struct sch_state *st, struct sch_job *job, const struct sch
 	struct sch_holding *holding = sch__alloc(st, sizeof(*holding));
 
 	*holding = found;
+	job->run->holding = holding;
 	count_mark(holding, 1);
 	count(tree, &holding->load, 1);
 	sch__pair_key(key, job->start_usec, job->id);
@@ -190,15 +198,12 @@ void sch__quota_release(struct sch_state *st, const struct sch_job *job)
 	sch__pair_key(key, holding->end_usec, job->id);
 	mu_map_del(&holding->load.leaf->by_end, key, sizeof key);
 	mu_map_del_u64(&tree->leaving, job->id);
-	sch__free(st, holding, sizeof(*holding));
+	free_holding(st, holding);
 }
 
 void sch__quota_note_mark(const struct sch_quota_tree *tree, const struct sch_job *job)
 {
-	uint8_t key[PAIR_KEY];
-
-	sch__pair_key(key, job->start_usec, job->id);
-	struct sch_holding *holding = mu_map_get(&tree->by_start, key, sizeof key);
+	struct sch_holding *holding = job->run->holding;
 
 	if (!holding)
 		return;
@@ -209,10 +214,7 @@ void sch__quota_note_mark(const struct sch_quota_tree *tree, const struct sch_jo
 
 const struct sch_holding *sch__quota_holding(const struct sch_quota_tree *tree, const struct sch_job *job)
 {
-	uint8_t key[PAIR_KEY];
-
-	sch__pair_key(key, job->start_usec, job->id);
-	return mu_map_get(&tree->by_start, key, sizeof key);
+	return job->run ? job->run->holding : NULL;
 }
 
 void sch__quota_index_queued(struct sch_state *st, struct sch_job *job, const struct sch_assoc *assoc,

@@ -34,14 +34,14 @@ struct sch_quota_load {
 	struct sch_quota_holder *leaf; /* NULL: quotas do not apply to the job */
 	uint32_t uses;		       /* a bit for each amount above 0 */
 	bool pinned;		       /* the job refuses to borrow */
-	int64_t amount[SCH_TRES_MAX];
 	const struct sch_quota_holder
 	    *covered_by;	   /* only sch__running_load sets it; see sch__released_cover */
-	const struct sch_job *job; /* likewise */
-	/* Likewise these two, for a job on GPU nodes that has no leaf; see sched/policy/uncounted_jobs.h. */
+	const struct sch_job *job; /* if it runs */
+	/* sch__running_load sets these two for a job on GPU nodes that has no leaf; see sched/policy/uncounted_jobs.h. */
 	const struct sch_quota_holder *home;
 	int64_t gpu_parts;
 	bool has_claim; /* of a pending job */
+	int64_t amount[SCH_TRES_MAX];
 };
 
 /* A running or suspended job, or one component. */

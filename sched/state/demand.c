@@ -142,10 +142,47 @@ static void demand_pending(const struct sch_state *st, const struct sch_job *j, 
 	bill(st, p, ret);
 }
 
+enum { CACHED_DEMANDS = 32 };
+
+struct sch_demand_cache {
+	struct demand_key {
+		const struct sch_shape *shape;
+		const struct sch_part *part;
+		const struct sch_str *licenses;
+		uint64_t nodes_estimate;
+	} key[CACHED_DEMANDS];
+	struct sch_demand demand[CACHED_DEMANDS];
+};
+
+void sch__demand_cache_open(const struct sch_state *st, struct mu_arena *arena)
+{
+	if (!sch__takes_shortcuts(st))
+		return;
+	st->scratch->demands = mu_arena_reserve(arena, sizeof(struct sch_demand_cache));
+	memset(st->scratch->demands->key, 0, sizeof st->scratch->demands->key);
+}
+
+void sch__demand_cache_close(const struct sch_state *st)
+{
+	st->scratch->demands = NULL;
+}
+
 void sch__demand_waiting(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
 			 struct sch_demand *ret)
 {
-	demand_pending(st, j, p, SCH_DEMAND_GRANTED, ret);
+	struct sch_demand_cache *cache = st->scratch->demands;
+
+	if (!cache || !p || !j->shape || !j->shape->by_partition) {
+		demand_pending(st, j, p, SCH_DEMAND_GRANTED, ret);
+		return;
+	}
+	struct demand_key key = {j->shape, p, sch__rare(j)->licenses, j->nodes_estimate};
+	uint32_t slot = j->shape->id % CACHED_DEMANDS;
+
+	if (memcmp(&cache->key[slot], &key, sizeof key) != 0)
+		demand_pending(st, j, p, SCH_DEMAND_GRANTED, &cache->demand[slot]);
+	cache->key[slot] = key;
+	*ret = cache->demand[slot];
 }
 
 void sch__demand_requested(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,

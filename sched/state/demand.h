@@ -18,6 +18,10 @@ void sch__demand_allocs(const struct sch_state *st, const struct sch_job *j, con
 			const struct sch_alloc *a, uint32_t count, struct sch_demand *ret);
 void sch__demand_running(const struct sch_state *st, const struct sch_job *j, struct sch_demand *ret);
 
+/* Between these two calls, in which the state must not change, sch__demand_waiting remembers its latest answers. */
+void sch__demand_cache_open(const struct sch_state *st, struct mu_arena *arena);
+void sch__demand_cache_close(const struct sch_state *st);
+
 /* Gives numbers to the devices of the running J, limited or not: a limit may come while they are held. */
 void sch__demand_know(struct sch_state *st, const struct sch_job *j);
 /* Of a job that is not in State yet, in its first partition. */

@@ -71,6 +71,13 @@ bool sch__job_limit_may(const struct sch_job *j, const struct sch_part *p, int64
 	return sch__rare(j)->time_min_sec > 0 && limit_sec >= sch__rare(j)->time_min_sec && (own < 0 || limit_sec < own);
 }
 
+int64_t sch__shortest_limit_sec(const struct sch_job *j, const struct sch_part *p)
+{
+	int64_t least_sec = sch__rare(j)->time_min_sec;
+
+	return least_sec && sch__job_limit_may(j, p, least_sec) ? least_sec : sch__job_limit_in(j, p);
+}
+
 int64_t sch__claim_length(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p)
 {
 	int64_t least_sec = sch__rare(j)->time_min_sec;

@@ -57,6 +57,8 @@ void sch__fold_allocs(Mu__Start *s, struct mu_arena *arena); /* neighbours that 
 int64_t sch__job_limit_in(const struct sch_job *j, const struct sch_part *p);
 /* Whether J may start with LIMIT_SEC instead of its own limit. */
 bool sch__job_limit_may(const struct sch_job *j, const struct sch_part *p, int64_t limit_sec);
+/* Its --time-min if it may have that, or else its limit. */
+int64_t sch__shortest_limit_sec(const struct sch_job *j, const struct sch_part *p);
 /* What of P's limits keeps J waiting; whether it waits for what is left of its last run. */
 uint32_t sch__part_reason(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p);
 bool sch__waits_for_fence(const struct sch_state *st, const struct sch_job *j);

@@ -82,6 +82,16 @@ uint32_t sch__spots(const struct sch_state *st, uint32_t assoc, const char *qos,
 	return n;
 }
 
+uint32_t sch__limit_spots(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p, struct sch_spot *v)
+{
+	const struct sch_qos *own = sch__qos(st, sch__text(j->qos));
+	const char *part_qos = p->row->conf->qos;
+
+	if (!part_qos && !(own && own->caps.any))
+		return sch__spots(st, j->assoc, NULL, NULL, NULL, NULL, v);
+	return sch__spots(st, j->assoc, sch__text(j->qos), part_qos, sch__text(j->who->user), sch__text(j->account), v);
+}
+
 static struct sch_tally *tally_of(struct sch_state *st, struct sch_spot *s)
 {
 	if (s->tally)

@@ -27,6 +27,8 @@ struct sch_spot sch__qos_spot(struct sch_qos *q);
  * many. Names may be NULL or nobody's. */
 uint32_t sch__spots(const struct sch_state *st, uint32_t assoc, const char *qos, const char *part_qos,
 		    const char *user, const char *account, struct sch_spot *v);
+/* Those of J in P, for a look at their limits. It may leave out a QOS that has none. */
+uint32_t sch__limit_spots(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p, struct sch_spot *v);
 /* The same for a job that runs or ran. */
 uint32_t sch__run_spots(const struct sch_state *st, const struct sch_job *j, struct sch_spot *v);
 /* What a pass has given at S; NULL: nothing. */

@@ -19,7 +19,7 @@ scenario = executable('scenario', site_checks, 'runner/main.c', 'runner/agents.c
 sched_scenarios = run_command('sh', '-c', 'ls ' + meson.current_source_dir() / 'scenarios' + '/*.scn', check: true).stdout().strip().split('\n')
 # These take a second or more each.
 long_scenario_names = ['blame_quick_failures', 'checkpoint_bound', 'limit_reasons', 'quota_stuck_jobs', 'slices_labels', 'slices_power',
-  'slices_quota', 'verdict_full_cluster', 'verdict_three_bad_nodes']
+  'slices_many_preempted', 'slices_many_victims', 'slices_quota', 'verdict_full_cluster', 'verdict_three_bad_nodes']
 short_scenarios = []
 long_scenarios = []
 foreach path : sched_scenarios

@@ -70,6 +70,21 @@ static void compare(struct story *s, const Mu__Decided *plain, enum sch_shortcut
 		   describe(plain, arena));
 }
 
+/* A slice that is given up at any point leaves nothing behind that changes the next try. */
+static void abandon(struct story *s, const Mu__Decided *logged, struct mu_arena *arena)
+{
+	Mu__Event *first = NULL, *event = NULL;
+
+	if (!logged->steps || logged->basis != sch_pos(s->h.st))
+		return;
+	sch_decide(s->h.st, logged->budget, arena, &first);
+	if (sch_try_decide(s->h.st, logged->budget, logged->basis * 7919 % logged->steps, arena, &event))
+		check_fail(s, "a slice of %u steps was not given up at fewer", logged->steps);
+	sch_decide(s->h.st, logged->budget, arena, &event);
+	if (!first || !event || !are_equal(first->decided, event->decided))
+		check_fail(s, "a slice that was given up has changed the next one");
+}
+
 static void before(struct story *s, void *self, const struct check_entry *entry)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -80,6 +95,7 @@ static void before(struct story *s, void *self, const struct check_entry *entry)
 
 	compare(s, &plain, SCH_SHORTCUTS_ON, &arena);
 	compare(s, &plain, SCH_SHORTCUTS_EAGER, &arena);
+	abandon(s, entry->event->decided, &arena);
 	check_count(s, "cycles-compared", 1);
 	check_count(s, "victims-compared", plain.n_preempt);
 }
