@@ -378,6 +378,8 @@ void ctl_core_round(struct ctl *c)
 {
 	if (c->closing || !c->replica)
 		return;
+	if (ctl_finish_long_slice(c))
+		ctl_req_retry_waiting(c);
 	bool may_decide = ctl_silence_settle(c);
 	if (may_decide)
 		ctl_decide(c);

@@ -2,6 +2,7 @@
 #include "log/ctld/runtime/ctld.h"
 
 #include "log/ctld/commit/decide.h"
+#include "log/ctld/commit/long_slice.h"
 #include "log/ctld/commit/pass.h"
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/commit/split.h"
@@ -11,6 +12,9 @@
 #include "log/os/diag.h"
 #include "proto/base/credential.h"
 #include "proto/config/keys.h"
+
+/* The next one is then computed on the core thread, where a crash is recorded (pass.h). */
+static bool long_slice_has_failed;
 
 static void own_author(Mu__Author *author)
 {
@@ -77,40 +81,73 @@ static bool should_wait_for_time(const struct ctl *c)
 	return nodes.silent < nodes.watched;
 }
 
-void ctl_decide(struct ctl *c)
+/* EVENT is NULL if the slice over BASIS has nothing to log. */
+static void propose_slice(struct ctl *c, Mu__Event *event, uint64_t basis, int64_t began_usec)
 {
 	Mu__Author author;
-	Mu__Event *event = NULL;
-	int64_t t0, span;
 
-	if (!c->leader_ready || c->suspect || c->decided_in_flight || !sch_founded(c->st) || (c->batch && c->batch->has_decided))
-		return;
-	if (c->opt.no_scheduling || c->decide_void_pos == sch_pos(c->st) || !sch_wants_decide(c->st))
-		return;
-	if (should_wait_for_time(c))
-		return;
-	if (ctl_split_is_under_way())
-		return;
-	static uint64_t put_off_in;
-	if (ctl_should_put_off(c, &put_off_in))
-		return;
-	mu_arena_reset(&c->scratch);
-	t0 = ctl_mono_usec();
-	ctl_pass_deciding(c, sch_pos(c->st));
-	if (sch_decide(c->st, CTL_DECIDE_STEPS, &c->scratch, &event))
-		diag_error("Scheduling failed at log position %llu.", (unsigned long long)sch_pos(c->st));
-	ctl_pass_deciding(c, 0);
-	span = ctl_mono_usec() - t0;
-	count_slice(c, event ? event->decided : NULL, (uint64_t)span);
+	count_slice(c, event ? event->decided : NULL, (uint64_t)(ctl_mono_usec() - began_usec));
 	if (!event) {
-		c->decide_void_pos = sch_pos(c->st);
+		sch_note_no_decision(c->st, basis);
+		c->decide_void_pos = basis;
 		return;
 	}
 	ctl_metrics_count_starts(c, event->decided);
 	own_author(&author);
 	event->author = &author;
+	/* The next slice tells from the log position whether anything else has happened (sched/backfill/quota_first.h). */
+	if (event->decided->cursor_out)
+		ctl_propose_flush(c, true);
 	ctl_propose_event(c, event, NULL);
 	ctl_propose_flush(c, true);
+}
+
+/* False if the slice takes more than MAX_STEPS. */
+static bool decide_on_core_thread(struct ctl *c, uint64_t max_steps)
+{
+	int64_t began_usec = ctl_mono_usec();
+	Mu__Event *event = NULL;
+
+	mu_arena_reset(&c->scratch);
+	ctl_pass_deciding(c, sch_pos(c->st));
+	bool is_complete = sch_try_decide(c->st, CTL_DECIDE_STEPS, max_steps, &c->scratch, &event);
+
+	ctl_pass_deciding(c, 0);
+	if (is_complete)
+		propose_slice(c, event, sch_pos(c->st), began_usec);
+	return is_complete;
+}
+
+void ctl_decide(struct ctl *c)
+{
+	if (!c->leader_ready || c->suspect || c->decided_in_flight || !sch_founded(c->st) || (c->batch && c->batch->has_decided))
+		return;
+	if (c->opt.no_scheduling || c->decide_void_pos == sch_pos(c->st) || !sch_wants_decide(c->st))
+		return;
+	if (ctl_long_slice_is_running() || should_wait_for_time(c))
+		return;
+	if (ctl_split_is_under_way())
+		return;
+	static uint64_t put_off_in;
+	if (ctl_should_put_off(c, &put_off_in) || decide_on_core_thread(c, SCH_SHORT_SLICE_STEPS))
+		return;
+	if (long_slice_has_failed || !ctl_long_slice_start(c))
+		decide_on_core_thread(c, UINT64_MAX);
+	long_slice_has_failed = false;
+}
+
+bool ctl_finish_long_slice(struct ctl *c)
+{
+	struct ctl_long_slice slice;
+
+	if (!ctl_long_slice_take(c, &slice))
+		return false;
+	long_slice_has_failed = slice.has_failed;
+	if (!slice.has_failed && c->leader_ready && !c->suspect && c->term == slice.term) {
+		atomic_fetch_add(&c->n.long_slices, 1);
+		propose_slice(c, slice.event, slice.basis, slice.began_usec);
+	}
+	return true;
 }
 
 void ctl_due(struct ctl *c)

@@ -5,6 +5,8 @@
 #include "log/ctld/runtime/ctld.h"
 
 void ctl_decide(struct ctl *c);
+/* Logs the result of a slice that a child process has computed (long_slice.h). False if none has ended. */
+bool ctl_finish_long_slice(struct ctl *c);
 void ctl_due(struct ctl *c);
 
 #endif

@@ -7,6 +7,7 @@
 #include <sys/random.h>
 
 #include "log/client/agent_check.h"
+#include "log/ctld/commit/long_slice.h"
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/commit/split.h"
 #include "log/ctld/commit/unfinished.h"
@@ -923,7 +924,8 @@ void ctl_req_dispatch(struct ctl *c, struct ctl_req *req)
 			ctl_req_fail(
 			    c, req, MU_ECORRUPT,
 			    "No majority of controllers agrees on the cluster state; requests are rejected.");
-		else if (c->leader_ready && c->in_flight < CTL_IN_FLIGHT && !copy_is_flying(c, req) && ctl_quorum_now(c, NULL))
+		else if (c->leader_ready && c->in_flight < CTL_IN_FLIGHT && !copy_is_flying(c, req) && ctl_quorum_now(c, NULL) &&
+			 !ctl_long_slice_delays(req))
 			ctl_pacing_run(c, req, lead);
 		else
 			wait_for_leader(c, req);
