@@ -122,12 +122,12 @@ def bench_full_site(bench):
                   ratio=before["ms_median"] / now["ms_median"], target_at_least=target, worst=now["ms_max"],
                   entries=now["entries_median"])
     bench.row("its longest slice", now["longest_slice_ms"], "ms", released=before["longest_slice_ms"],
-              ratio=before["longest_slice_ms"] / now["longest_slice_ms"], target_at_least=15)
+              ratio=before["longest_slice_ms"] / now["longest_slice_ms"], target_at_least=15, in_a_child=now["longest_in_child_ms"])
 
 
 def bench_site_growth(bench):
     """A job's end and a wide reclaim on a full site, and on one with ten times the nodes and jobs."""
-    nodes, pending = bench.sized((32, 200), (128, 1000), (256, 2500))
+    nodes, pending = bench.sized((32, 200), (128, 1000), (1024, 10000))
     for event, what in ("end", "a job ends"), ("reclaim", "an owner reclaims an eighth"):
         small, large = (whole_cycles(event, times * nodes, times * pending, "brief", *FULL_SITE) for times in (1, 10))
         bench.row("%s, %d nodes" % (what, 10 * nodes), large["ms_median"], "ms", with_a_tenth=small["ms_median"],
@@ -140,14 +140,15 @@ def bench_other_sites(bench):
     """A job's end on sites that each have a drawn half of the traits of cycle.c."""
     nodes, pending, sites = bench.sized((128, 1000, 5), (1024, 10000, 10), (1024, 10000, 30))
     usual = whole_cycles("end", nodes, pending, "brief")["ms_median"]
-    draw, slices = random.Random(1), []
+    draw, slices, in_child = random.Random(1), [], 0.0
     for _ in range(sites):
         traits = [trait for trait in TRAITS if draw.random() < 0.5]
         ended = whole_cycles("end", nodes, pending, "brief", *traits)
         slices.append(ended["longest_slice_ms"])
+        in_child = max(in_child, ended["longest_in_child_ms"])
         bench.row("a job ends, %s" % " ".join(traits), ended["ms_median"], "ms", ratio_to_usual=ended["ms_median"] / usual,
                   longest_slice_ms=slices[-1], submission_ms=whole_cycles("submit", 16, 500, *traits)["ms_median"])
-    bench.row("the longest slice of %d sites" % sites, max(slices), "ms", median_site=statistics.median(slices))
+    bench.row("the longest slice of %d sites" % sites, max(slices), "ms", median_site=statistics.median(slices), in_a_child=in_child)
     period = whole_cycles("period", nodes, pending)
     bench.row("new priorities, %d pending" % pending, period["ms_median"], "ms", longest_slice_ms=period["longest_slice_ms"])
 

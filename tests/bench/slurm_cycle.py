@@ -15,7 +15,7 @@ import casefile  # noqa: E402
 import clusters  # noqa: E402
 import execute  # noqa: E402
 
-USERS, ACCOUNTS, CYCLES = 40, 8, 3
+USERS, ACCOUNTS, CYCLES, BLOCK_NODES = 40, 8, 3, 16
 # As in Muster, 500 jobs are planned within a day. Nothing interrupts a cycle, and its time is coarse, which makes it faster.
 CONF = """NodeName=n[1-{nodes}] NodeAddr=127.0.0.1 Port=7001 CPUs=96 RealMemory=768000 Gres=gpu:8
 PartitionName=main Nodes=n[1-{nodes}] Default=YES MaxTime=INFINITE State=UP
@@ -36,10 +36,14 @@ bf_max_time=600,bf_continue,bf_max_job_test=500,bf_resolution=600,bf_yield_inter
 
 
 class LargeSlurm(clusters.Slurm):
-    def __init__(self, node_count):
+    def __init__(self, node_count, has_blocks):
         super().__init__({word: [] for word in casefile.DIRECTIVES} | {"accounts": ["none"]})
         self.nodes, self.node_count = {}, node_count
         self.directives["conf"] = [CONF.format(nodes=node_count)]
+        if has_blocks:
+            blocks = ["BlockName=b%d Nodes=n[%d-%d]" % (n, n, n + BLOCK_NODES - 1) for n in range(1, node_count, BLOCK_NODES)]
+            self.directives["conf"].append("TopologyPlugin=topology/block")
+            self.directives["file"] = ["\n".join(["topology.conf", *blocks])]
 
     def start_daemons(self):
         with open("/etc/passwd", "a") as passwd:  # the namespace's own copy
@@ -102,9 +106,9 @@ def measure_inside(cluster, jobs):
             "pending": len(pending), "planned": sum(nodes != "(null)" for nodes in pending)}
 
 
-def measure(nodes, queue):
+def measure(nodes, queue, has_blocks):
     """Figures by name, for the lines of `bench_cycle queue`."""
-    cluster, jobs = LargeSlurm(nodes), [line.split() for line in queue]
+    cluster, jobs = LargeSlurm(nodes, has_blocks), [line.split() for line in queue]
     from_child, to_parent = multiprocessing.Pipe(duplex=False)
     child = execute.serve(cluster, casefile.CaseFile("cycle", cluster.directives, []),
                           lambda _: to_parent.send(measure_inside(cluster, jobs)))

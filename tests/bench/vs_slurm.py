@@ -87,11 +87,14 @@ def bench_slurm(bench):
 
 
 def bench_cycle(bench):
-    """Slurm's cycle counts with the smaller of its time by sdiag and its CPU time, so a busy machine does not slow it."""
+    """Slurm's cycle counts with the smaller of its time by sdiag and its CPU time, so a busy machine does not slow it.
+
+    Slurm has the traits of the full site but its quotas."""
     nodes, pending = bench.sized((32, 200), (128, 1000), (1024, 10000))
-    ours = bench_scheduler.whole_cycles("end", nodes, pending)
-    _, queue = bench_scheduler.run(pathlib.Path(bench_scheduler.BUILD, bench_scheduler.CYCLE), "queue", nodes, pending)
-    theirs = slurm_cycle.measure(nodes, queue.splitlines())
+    ours = bench_scheduler.whole_cycles("end", nodes, pending, *bench_scheduler.FULL_SITE)
+    traits = [trait for trait in bench_scheduler.FULL_SITE if trait != "quotas"]
+    _, queue = bench_scheduler.run(pathlib.Path(bench_scheduler.BUILD, bench_scheduler.CYCLE), "queue", nodes, pending, *traits)
+    theirs = slurm_cycle.measure(nodes, queue.splitlines(), "blocks" in traits)
     bench.row("a cycle, %d nodes, %d pending" % (nodes, pending), ours["ms_mean"], "ms", planned=round(ours["planned"]),
               ratio=min(theirs["sdiag_ms"], theirs["cpu_ms"]) / ours["ms_mean"], target=20,
               **{"slurm_" + name: round(value) for name, value in theirs.items()})
