@@ -61,8 +61,8 @@ bool sch__job_requeues(const struct sch_state *st, const struct sch_job *j)
 {
 	const Mu__Config *c = sch__conf(st);
 
-	if (!j->het_count && (!c->has_job_requeue || c->job_requeue))
-		return j->spec->allows_requeue;
+	if (j->spec->allows_requeue && !j->het_count && (!c->has_job_requeue || c->job_requeue))
+		return true;
 	return sch__end_facts(st, j).allowed;
 }
 

@@ -226,11 +226,19 @@ static bool take_groups(struct search *c, const char *expr, const struct sch_fea
 
 /* ---- the ways of choosing ---- */
 
+/* The candidates, without some that have too few free GPUs. */
+static const struct mu_bits *worth_a_look(const struct search *c, struct mu_bits *buffer)
+{
+	if (!c->need->node_gpus || !sch__takes_shortcuts(c->o->st))
+		return c->candidates;
+	return sch__with_free_gpus(c->need, c->o, c->candidates, buffer);
+}
+
 static bool first_fit(struct search *c)
 {
 	note_rule(c, TRACE_BY_FIRST_FIT);
 	MU_CLEANUP(mu_bits_free) struct mu_bits buffer = {0};
-	const struct mu_bits *nodes = c->need->node_gpus ? sch__with_free_gpus(c->need, c->o, c->candidates, &buffer) : c->candidates;
+	const struct mu_bits *nodes = worth_a_look(c, &buffer);
 	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX && !done(c); r = mu_bits_next(nodes, r + 1))
 		if (!taken(c, r))
 			take(c, r);
@@ -247,7 +255,7 @@ static bool first_fit(struct search *c)
 static void take_all(struct search *c)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits buffer = {0};
-	const struct mu_bits *nodes = c->need->node_gpus ? sch__with_free_gpus(c->need, c->o, c->candidates, &buffer) : c->candidates;
+	const struct mu_bits *nodes = worth_a_look(c, &buffer);
 	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1))
 		if (!taken(c, r))
 			take(c, r);

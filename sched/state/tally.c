@@ -87,7 +87,7 @@ uint32_t sch__limit_spots(const struct sch_state *st, const struct sch_job *j, c
 	const struct sch_qos *own = sch__qos(st, sch__text(j->qos));
 	const char *part_qos = p->row->conf->qos;
 
-	if (!part_qos && !(own && own->caps.any))
+	if (!part_qos && !(own && own->caps.any) && sch__takes_shortcuts(st))
 		return sch__spots(st, j->assoc, NULL, NULL, NULL, NULL, v);
 	return sch__spots(st, j->assoc, sch__text(j->qos), part_qos, sch__text(j->who->user), sch__text(j->account), v);
 }
