@@ -1,4 +1,5 @@
 """A long slice of the scheduling cycle is computed by a child process. The harness replays every decision afterwards."""
+import concurrent.futures
 import contextlib
 import os
 import pathlib
@@ -6,7 +7,7 @@ import select
 import signal
 
 from harness import equal, test, wait_until
-from test_overload import metric
+from test_quotas import metric
 
 JOB = ("--mem=100", "--wrap", "true")
 
@@ -47,12 +48,14 @@ def test_long_slice(t):
         second = c.sbatch(*JOB)
         equal(c.run("squeue", "-h", "-o", "%T").ok().out.split(), ["PENDING"] * 2, "the queue during the slice")
     check_completed(c, first, second)
-    wait_until("the count of long slices", 10, lambda: metric(c, "c1", "muster_pass_long_slices_total") >= 2)
+    wait_until("the count of long slices", 10, lambda: metric(c, "muster_pass_long_slices_total") >= 2)
 
-    with stalled_child(c) as (cancelled, _):
-        c.run("scancel", cancelled).ok()
-    check_completed(c, c.sbatch(*JOB))
-    equal(c.run("sacct", "-XnP", "-o", "NodeList", "-j", cancelled).ok().out, "None assigned\n", "the cancelled job's nodes")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        with stalled_child(c) as (job, _):
+            update = pool.submit(c.run, "scontrol", "update", "JobId=%d" % job, "CPUsPerTask=2")
+            wait_until("a repeated update", 30, lambda: metric(c, "muster_refused_total", 'kind="busy"'))
+        update.result().refused()
+    check_completed(c, job)
 
     with stalled_child(c) as (job, child):
         signal.pidfd_send_signal(child, signal.SIGKILL)

@@ -131,7 +131,8 @@ void ctl_decide(struct ctl *c)
 	static uint64_t put_off_in;
 	if (ctl_should_put_off(c, &put_off_in) || decide_on_core_thread(c, SCH_SHORT_SLICE_STEPS))
 		return;
-	if (long_slice_has_failed || !ctl_long_slice_start(c))
+	/* A silent node might report while a child gives it up. */
+	if (long_slice_has_failed || sch_node_loss_is_due(c->st) || !ctl_long_slice_start(c))
 		decide_on_core_thread(c, UINT64_MAX);
 	long_slice_has_failed = false;
 }

@@ -17,7 +17,7 @@
 #include "log/os/files.h"
 #include "proto/schema/pb.h"
 
-enum { LIMIT_SEC = 60, DELAY_MSEC_MAX = 1000, OUTPUT_MAX = 64 << 20 };
+enum { LIMIT_SEC = 60, OUTPUT_MAX = 64 << 20 };
 
 /* Unlike glibc, the sanitizers do not release their allocator's locks in a child. */
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
@@ -163,11 +163,15 @@ bool ctl_long_slice_take(struct ctl *c, struct ctl_long_slice *ret)
 	return true;
 }
 
-bool ctl_long_slice_delays(struct ctl_req *req)
+bool ctl_long_slice_delays(const struct ctl_req *req)
 {
-	if (!running || req->author->node || req->request->ask_case == MU__REQUEST__ASK_SUBMIT)
+	switch (req->request->ask_case) {
+	case MU__REQUEST__ASK_KILL:
+	case MU__REQUEST__ASK_EVENT:
+	case MU__REQUEST__ASK_CRON_TABLE:
+	case MU__REQUEST__ASK_RECONFIGURE:
+		return running && !req->author->node;
+	default:
 		return false;
-	if (!req->delayed_msec)
-		req->delayed_msec = ctl_mono_msec();
-	return ctl_mono_msec() - req->delayed_msec < DELAY_MSEC_MAX;
+	}
 }

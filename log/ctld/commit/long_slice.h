@@ -22,9 +22,8 @@ bool ctl_long_slice_is_running(void);
 /* False while there is no result. The event loop wakes when there is one. */
 bool ctl_long_slice_take(struct ctl *c, struct ctl_long_slice *ret);
 
-/* Whether REQ should wait for the result. Applying a decision repeats only some of the scheduler's checks, so a change to
- * a job or a setting is better logged after it. Submissions and nodes' reports do not wait, and no request waits for
- * more than a second. */
-bool ctl_long_slice_delays(struct ctl_req *req);
+/* Whether REQ must wait for the result. Applying a decision repeats only some of the scheduler's checks, so a change to
+ * a job or a setting is logged after it. Submissions and nodes' reports do not wait. */
+bool ctl_long_slice_delays(const struct ctl_req *req);
 
 #endif
