@@ -7,7 +7,7 @@ import benchlib
 import harness
 
 local = harness.local
-NODES, CPUS, RUNS = 4, 64, 3
+NODES, CPUS, RUNS = 4, 64, 8
 
 
 def node_cpu(cluster):
@@ -34,10 +34,11 @@ def measure(bench, build, tasks):
 
 
 def bench_launch(bench):
-    """The builds take turns, so that both meet the same load of the machine."""
+    """The builds take turns, also in going first, so that both meet the same load and the same state of the file system."""
     tasks = bench.sized(200, 2000, 10000)
     baseline = benchlib.baseline_build()
-    pairs = [(measure(bench, local.find_build(), tasks), measure(bench, baseline, tasks)) for _ in range(RUNS)]
+    builds = [local.find_build(), baseline]
+    pairs = [[measure(bench, build, tasks) for build in builds[::order]][::order] for order in (1, -1) * (RUNS // 2)]
     for column, (what, unit, beside) in enumerate((("array of %d tasks of true, finished" % tasks, "tasks/s", {"target": 2}),
                                                    ("CPU time of a task on the nodes", "ms", {}),
                                                    ("CPU time of a task on three controllers", "ms", {}))):
