@@ -362,21 +362,31 @@ static void drop_needless(struct search *s, struct victim_set *set, const struct
 	}
 }
 
+/* Keeps of SET those on PICKED, and with LICENSES those that hold any. False if they do not suffice. */
+static bool keep_only(struct search *s, struct victim_set *set, const struct mu_bits *picked, bool licenses)
+{
+	struct victim_set kept = {s->trial, 0};
+
+	for (uint32_t i = 0; i < set->count; i++)
+		if (sch__victim_holds_any(set->v[i], picked) ||
+		    (licenses && sch__rare(set->v[i]->job)->licenses))
+			kept.v[kept.count++] = set->v[i];
+	if (!kept.count || (kept.count < set->count && !suffices(s, kept, picked)))
+		return false;
+	memcpy(set->v, kept.v, kept.count * sizeof(void *));
+	set->count = kept.count;
+	return true;
+}
+
 /* Keeps of SET, with which the last trial succeeded, those that are needed on the nodes of that trial. */
 static void narrow(struct search *s, struct victim_set *set, enum sch_victim_order order)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits picked = {0};
-	struct victim_set on_picked = {s->trial, 0};
 
 	mu_bits_copy(&picked, &s->used);
-	for (uint32_t i = 0; i < set->count; i++)
-		if (sch__victim_holds_any(set->v[i], &picked))
-			on_picked.v[on_picked.count++] = set->v[i];
 	/* A job elsewhere can have a whole block to itself, or hold a license or limit. */
-	if (on_picked.count && (on_picked.count == set->count || suffices(s, on_picked, &picked))) {
-		memcpy(set->v, on_picked.v, on_picked.count * sizeof(void *));
-		set->count = on_picked.count;
-	}
+	if (!keep_only(s, set, &picked, false) && sch__rare(s->question->who->job)->licenses)
+		keep_only(s, set, &picked, true);
 	sch__sort_victims(set->v, set->count, order);
 	drop_needless(s, set, &picked);
 }
