@@ -155,11 +155,8 @@ void sch_job_counts(const struct sch_state *st, struct sch_counts *ret); /* only
  * by the size of EVENT, never by the number of jobs waiting. */
 int sch_admit(const struct sch_state *st, Mu__Event *event, struct mu_err *err);
 
-/* --test-only: when and where would this job start if it were submitted now. 0 with the answer in RET (arena
- * memory), or a code.
- * If RET is NULL, it makes only the checks, and searches for no start. */
-int sch_test_only(const struct sch_state *st, const Mu__Event *event, struct mu_arena *arena, Mu__Reply *ret,
-		  struct mu_err *err);
+/* What --test-only refuses although sch_admit accepts it: a job that could never start. sched/forecast.h has the start. */
+int sch_test_only(const struct sch_state *st, const Mu__Event *event, struct mu_arena *arena, struct mu_err *err);
 
 /* ---- evolve ---- */
 struct sch_at {

@@ -22,4 +22,7 @@ struct sch_trace_request {
 void sch_trace(const struct sch_state *basis, const struct sch_trace_request *request, struct mu_arena *arena,
 	       Mu__DecisionTrace *ret);
 
+/* Fills WAIT's refusal, for a caller who may see everything. WAIT explains a job of ST. */
+void sch_trace_refusal(const struct sch_state *st, struct mu_arena *arena, Mu__WaitRow *wait);
+
 #endif

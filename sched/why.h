@@ -6,7 +6,7 @@
 #ifndef SCHED_WHY_H
 #define SCHED_WHY_H
 
-#include "sched/sched.h"
+#include "sched/forecast.h"
 
 /* For one answer, including the states that it loads. */
 enum { SCH_WHY_STEPS = 600000 };
@@ -17,16 +17,22 @@ void sch_begin_excerpt(struct sch_state *st);
 /* What it costs to load and free a state like ST. */
 int64_t sch_load_steps(const struct sch_state *st);
 
-/* What keeps job ID from starting, and its planned or estimated start. MU_ENOENT if it is not pending. Of a record
- * with several tasks, it explains the one with the index *TASK, or for NULL the next. */
-int sch_explain_wait(const struct sch_state *st, uint32_t id, const uint32_t *task, int64_t *steps_left,
-		     struct mu_arena *arena, Mu__WaitRow **ret);
+struct sch_wait_question {
+	uint32_t job;
+	const uint32_t *task;		     /* of a record with several; NULL: the next */
+	const struct sch_forecast *forecast; /* by time limits, of this state or a recent one; may be NULL */
+	const char *nodes;		     /* without that: where the job has started since; may be NULL */
+	uint32_t jobs_left_out;		     /* of the state, if it is an excerpt */
+};
 
-/* Adds to WAIT, which is the result of sch_explain_wait for ST, when the job starts if every job runs to its time limit and
- * none is submitted. It runs the scheduler forward on a copy of ST, or else estimates. For an excerpt, set jobs_left_out
- * and ahead_left_out first. */
-void sch_explain_start(const struct sch_state *st, int64_t *steps_left, struct mu_arena *arena,
-		       Mu__WaitRow *wait);
+/* What keeps the job from starting, and its expected start. MU_ENOENT if it is not pending. */
+int sch_explain_wait(const struct sch_state *st, const struct sch_wait_question *question,
+		     int64_t *steps_left, struct mu_arena *arena, Mu__WaitRow **ret);
+
+/* The cause to which this moment of the job's wait is charged. RET_OBSTACLE gets the job, nodes, reservation or limit
+ * behind it, or NULL. CAUSE_NOT_EXAMINED if the job is not pending. */
+Mu__WaitCause sch_explain_cause(const struct sch_state *st, const struct sch_wait_question *question,
+				int64_t *steps_left, struct mu_arena *arena, Mu__Obstacle **ret_obstacle);
 
 /* Fills the help_ fields of RET with the smallest changes, of one option each, with which job ID would start by BY_USEC.
  * A time up to sch_now_usec means at once. MU_ENOENT if the job is not pending. */

@@ -227,6 +227,7 @@ static void take_plan(Mu__JobRow *copy, const Mu__JobRow *j, size_t ahead)
 	copy->plan_start_usec = plan->start_usec;
 	copy->plan_nodes = plan->nodes;
 	copy->plan_detail = NULL;
+	copy->forecast = NULL;
 }
 
 static Mu__JobRow *narrowed(struct mu_arena *arena, Mu__JobRow *j, const struct mu_tasks *tasks,

@@ -9,13 +9,6 @@
 
 struct cli_report;
 
-/* The start of a job that waits and has a planned one. Microseconds since 1970. */
-struct cli_start {
-	const Mu__JobRow *job;
-	int64_t early_usec, likely_usec;
-	const char *basis; /* whose jobs said so: "user", "account", "cluster"; "limit": too few are known */
-};
-
 /* Nodes of one partition that a line of sinfo shows together. */
 struct cli_group {
 	const Mu__PartitionRow *partition;
@@ -56,8 +49,6 @@ struct cli_cell {
 	const Mu__ShareRow *share;
 	const Mu__PriorityRow *prio;
 	const struct cli_report *report; /* sreport */
-	const struct cli_start
-	    *start; /* squeue: of a job that waits, where a column of the forecast is shown */
 	struct mu_arena *arena;
 	const char *pids; /* sstat */
 	const struct cli_column *column; /* set by cli_acct_row and cli_model_columns, for getters of several columns */

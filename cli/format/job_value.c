@@ -199,9 +199,9 @@ int64_t job_forecast_usec(const struct cli_cell *cell, bool likely)
 {
 	if (cell->job->state != JOB_PENDING)
 		return cell->job->start_usec;
-	if (!cell->start)
+	if (!cell->job->forecast)
 		return 0;
-	return likely ? cell->start->likely_usec : cell->start->early_usec;
+	return likely ? cell->job->forecast->likely_usec : cell->job->forecast->early_usec;
 }
 
 int64_t job_preemptable_usec(const Mu__JobRow *job)

@@ -83,7 +83,17 @@ static void put_timeout(const Mu__JobRow *job, struct mu_buf *out)
 	else if (job->limit_granted)
 		mu_buf_printf(out, "reached its time limit, which an operator had set to %s", limit);
 	else
-		mu_buf_str(out, "reached its time limit");
+		mu_buf_printf(out, "reached its time limit of %s", limit);
+}
+
+static void put_memory_limit(const Mu__JobRow *job, struct mu_buf *out)
+{
+	char limit[24];
+
+	if (!job->n_alloc || !job->alloc[0]->mem_mib)
+		return;
+	mu_mem_print(job->alloc[0]->mem_mib, 0, limit);
+	mu_buf_printf(out, ", with a limit of %s on %s", limit, job->alloc[0]->node);
 }
 
 static bool ran_on(const Mu__JobRow *job, const char *node)
@@ -117,6 +127,8 @@ static void put_cause(struct job_run *run, struct mu_arena *arena, struct mu_buf
 		put_timeout(job, out);
 	else if (was_shut_down(run))
 		mu_buf_printf(out, "node %s shut down", run->node);
+	else if (run->cause == MU_RUN_REQUEUED) /* See runs_name_author for a request. */
+		mu_buf_str(out, "requeued");
 	else
 		mu_buf_str(out, mu_run_cause_text(mu_run_end_state(run->state, job->preempt_end_usec),
 						  last_fault(job), run->node, arena));
@@ -135,6 +147,8 @@ static void put_cause(struct job_run *run, struct mu_arena *arena, struct mu_buf
 			mu_buf_printf(out, " by %s", cli_user_name(arena, job->cancelled_by));
 	} else if (run->root_cause == MU_RUN_PREEMPTION) {
 		mu_buf_str(out, " in its grace time");
+	} else if (run->state == JOB_OUT_OF_MEMORY) {
+		put_memory_limit(job, out);
 	} else if (run->cause == MU_RUN_FAILED) {
 		mu_buf_str(out, " with ");
 		put_exit(job->exit_code, job->exit_signal, out);

@@ -11,6 +11,7 @@
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/dump.h"
+#include "cli/history/forecast.h"
 #include "cli/history/life.h"
 #include "cli/format/model.h"
 #include "cli/history/runs.h"
@@ -25,6 +26,9 @@
 #include "proto/value/why.h"
 #include "proto/value/why_order.h"
 #include "proto/value/why_quota.h"
+
+/* Of the default answer, and of the runs in it. */
+enum { BRIEF_LINES = 8, BRIEF_RUNS = 4, BRIEF_RUNS_OF_PENDING = 1 };
 
 static bool has_old_text(struct cli *c)
 {
@@ -76,25 +80,7 @@ static void print_cause(const struct cli *c, const char *prefix, const Mu__WaitR
 	fprintf(c->out, "%s%s\n", prefix, (char *)text.data);
 }
 
-static void print_longest_period(struct cli *c, const Mu__WhyRow *why)
-{
-	const Mu__WaitSpan *longest = NULL;
-	char from[32];
-
-	for (size_t i = 0; i < why->n_span; i++) {
-		const Mu__WaitSpan *s = why->span[i];
-
-		if (s->wait && (!longest || s->to_usec - s->from_usec > longest->to_usec - longest->from_usec))
-			longest = s;
-	}
-	/* What a failed dependency was like while it was open would only mislead. */
-	if (!longest || (why->failed_dependency && longest->reason == REASON_Dependency))
-		return;
-	mu_date_print(longest->from_usec, &cli_zone, from);
-	print_cause(c, mu_arena_printf(&c->arena, "The longest period began at %s. The answer then: ", from), longest->wait);
-}
-
-static void print_life(struct cli *c, const Mu__WhyRow *why, bool verbose)
+static void print_periods(struct cli *c, const Mu__WhyRow *why)
 {
 	struct why_cause *causes = mu_arena_alloc(&c->arena, why->n_span * sizeof *causes);
 	size_t count = why_causes(why, c->now_usec, causes);
@@ -104,26 +90,16 @@ static void print_life(struct cli *c, const Mu__WhyRow *why, bool verbose)
 	for (size_t i = 0; i < count; i++)
 		sum += causes[i].usec;
 	mu_span_print(sum / 1000000, 0, text);
-	fprintf(c->out, "%sIt %s %s in total", verbose ? "\n" : "", why->wait ? "has waited" : "waited", text);
+	fprintf(c->out, "\nIt %s %s in total", why->wait ? "has waited" : "waited", text);
 	for (size_t i = 0; i < count && causes[1 % count].usec >= 1000000 && causes[i].usec >= 1000000; i++) {
 		mu_span_print(causes[i].usec / 1000000, 0, text);
-		if (causes[i].reason == REASON_None && !verbose)
-			fprintf(c->out, ", %s for the next scheduling cycle", text);
-		else
-			fprintf(c->out, ", %s for %s", text, mu_job_reason_word(causes[i].reason));
+		fprintf(c->out, ", %s for %s", text, mu_job_reason_word(causes[i].reason));
 	}
-	fprintf(c->out, verbose ? ":\n" : ".\n");
-	if (!verbose) {
-		if (!why->wait)
-			print_longest_period(c, why);
-		why_print_story(c, why, false);
-		if (why->wait && !why->has_help_tried)
-			fprintf(c->out, "--what-would-help tries changes on the scheduler; --verbose shows all periods and obstacles.\n");
-		return;
-	}
+	fprintf(c->out, ":\n");
 	for (size_t i = 0; i < why->n_span; i++)
 		print_span(c, why->span[i], c->now_usec);
-	why_print_story(c, why, true);
+	if (why->story)
+		why_print_story(c, why, SIZE_MAX);
 	for (size_t i = 0; i < why->n_span; i++) {
 		if (!why->span[i]->wait)
 			continue;
@@ -208,7 +184,7 @@ static void print_head(struct cli *c, const Mu__WhyRow *why, bool verbose, bool 
 }
 
 /* The first run of a job needs no line until something happens to it. */
-static void print_runs(const struct cli *c, const struct job_run *runs, size_t count)
+static void print_runs(const struct cli *c, const struct job_run *runs, size_t count, size_t most)
 {
 	if (!count)
 		return;
@@ -216,9 +192,10 @@ static void print_runs(const struct cli *c, const struct job_run *runs, size_t c
 
 	if (runs->number == 1 && runs->cause == MU_RUN_ACTIVE && !first->fault && !first->checkpoint_sec && !runs->gpu_lag)
 		return;
-	for (size_t i = 0; i < count; i++)
+	if (count > most)
+		fprintf(c->out, "--verbose has its %zu earlier run%s. ", count - most, count - most == 1 ? "" : "s");
+	for (size_t i = count > most ? count - most : 0; i < count; i++)
 		run_print(&runs[i], c->out);
-	fprintf(c->out, "\n");
 }
 
 static void put_runs(struct mu_json *json, const struct job_run *runs, size_t count)
@@ -285,31 +262,10 @@ static void print_backfill(const struct cli *c, uint32_t id, const Mu__Before *b
 		b->wait && b->wait->planned ? ", so it does not delay the planned start" : "");
 }
 
-/* True if the job would not have started even at the head of the queue. */
-static bool did_not_fit(const Mu__WaitRow *wait)
-{
-	for (size_t i = 0; wait && i < wait->n_obstacle; i++)
-		if (wait->obstacle[i]->kind != MU__OBSTACLE_KIND__OBSTACLE_PRIORITY &&
-		    wait->obstacle[i]->kind != MU__OBSTACLE_KIND__OBSTACLE_OTHER)
-			return true;
-	return false;
-}
-
-/* True if the other job ends before this one's planned start, so that it would be backfilled from any position. */
-static bool fills_gap(const Mu__Before *b)
-{
-	return did_not_fit(b->wait) && b->wait->planned && b->ends_usec && b->ends_usec <= b->wait->start_usec;
-}
-
 static void print_order(struct cli *c, uint32_t id, const Mu__Before *b)
 {
 	bool equal = b->mine && b->theirs && b->mine->priority == b->theirs->priority;
 
-	if (!has_old_text(c) && fills_gap(b))
-		fprintf(c->out, "It fitted into the gap before the planned start of job %u, so backfill would have started "
-			"it first with any priority. ", id);
-	else if (!has_old_text(c) && did_not_fit(b->wait))
-		fprintf(c->out, "Job %u could not have started then with any priority. ", id);
 	fprintf(c->out, "It was ahead of job %u in the queue: %s", id,
 		equal ? "at equal priority, the lower job id goes first" : "its priority was higher");
 	if (!equal && b->order && b->order->first != id && b->order->factor && !has_old_text(c))
@@ -506,10 +462,9 @@ static void print_help(struct cli *c, const Mu__WhyRow *why, bool verbose)
 
 /* ---- the command ---- */
 
-static void print_text(struct cli *c, const Mu__WhyRow *why, const struct job_run *runs, size_t run_count, bool verbose)
+static void print_present(struct cli *c, const Mu__WhyRow *why, const struct job_run *runs, size_t run_count, bool verbose)
 {
 	if (has_old_text(c)) {
-		verbose = true;
 		print_head(c, why, true, false, false);
 		if (why->wait)
 			print_wait(c, "", why->wait, true);
@@ -518,21 +473,43 @@ static void print_text(struct cli *c, const Mu__WhyRow *why, const struct job_ru
 		print_wait(c, "", why->wait, false);
 		print_crontab_note(c, why->job);
 		print_expediting(c, why->job);
-		print_runs(c, runs, run_count);
+		print_runs(c, runs, run_count, BRIEF_RUNS_OF_PENDING);
 	} else {
 		if (why->wait)
 			print_summary(c, why->job, why->wait);
-		print_runs(c, runs, run_count);
+		print_runs(c, runs, run_count, verbose ? SIZE_MAX : BRIEF_RUNS);
 		print_head(c, why, verbose, !verbose && run_names_canceller(why->job, runs, run_count),
 			   !verbose && run_tells_end(why->job, runs, run_count));
 		print_expediting(c, why->job);
 		if (why->wait)
 			print_wait(c, "", why->wait, true);
 	}
-	if (why->n_span)
-		print_life(c, why, verbose);
 	if (run_count && !has_old_text(c))
 		why_print_slow_launch(c, why, &runs[run_count - 1]);
+}
+
+static void print_text(struct cli *c, const Mu__WhyRow *why, const struct job_run *runs, size_t run_count, bool verbose)
+{
+	size_t len = 0, lines_left = BRIEF_LINES;
+	FILE *out = c->out;
+	char *text = NULL;
+
+	verbose = verbose || has_old_text(c);
+	c->out = open_memstream(&text, &len);
+	if (!c->out)
+		abort();
+	print_present(c, why, runs, run_count, verbose);
+	fclose(c->out);
+	c->out = out;
+	fputs(text, out);
+	for (size_t i = 0; i < len && lines_left > 1; i++)
+		if (text[i] == '\n')
+			lines_left--;
+	free(text);
+	if (why->n_span && verbose)
+		print_periods(c, why);
+	else if (why->n_span)
+		why_print_story(c, why, lines_left);
 	if (why->before)
 		print_before(c, why->job->id, why->before, verbose);
 	if (why->has_help_tried)
@@ -580,6 +557,15 @@ static int fetch(struct cli *c, const char *word, uint32_t id, Mu__Query *ask, c
 	ask->has_task = true;
 	ask->task = task;
 	return why_fetch(c, id, ask, ret, err);
+}
+
+/* For an array whose last task has started: lists the tasks, and replaces *WHY by the first that has ended badly. */
+static int choose_task(struct cli *c, uint32_t id, Mu__Query ask, const Mu__WhyRow **why, struct mu_err *err)
+{
+	uint32_t task_id = id;
+	int rc = (*why)->job->array_job == id && !(*why)->wait ? why_print_array(c, (*why)->job, &task_id, err) : 0;
+
+	return rc || task_id == id ? rc : why_fetch(c, task_id, &ask, why, err);
 }
 
 /* Names who held the first job that is held at the root of a dependency. An error only leaves the name out. */
@@ -654,14 +640,19 @@ int muster_why(struct cli *c, size_t count, char **words)
 	ask.has_all_periods = ask.all_periods = verbose || (json ? !quick : has_old_text(c));
 	ask.has_with_story = ask.with_story = json ? version == 2 : !has_old_text(c);
 	ask.has_no_periods = ask.no_periods = !ask.all_periods && !json;
+	ask.has_likely_days = ask.with_story;
+	ask.likely_days = CLI_FORECAST_DAYS;
 	struct job_run *runs = NULL;
 	size_t run_count = 0;
-	if (fetch(c, words[0], id, &ask, &why, &err) ||
+	bool may_be_array = !strchr(words[0], '_') && !json && !has_old_text(c);
+
+	if (fetch(c, words[0], id, &ask, &why, &err) || (may_be_array && choose_task(c, id, ask, &why, &err)) ||
 	    (why->job->attempt && runs_fetch(c, why->job->id, &runs, &run_count, &err))) {
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
 	name_root_holder(c, why->wait);
+	why_extend_wait((Mu__WhyRow *)why, c->now_usec);
 	for (size_t i = 0; i < why->n_run_end; i++)
 		runs_name_author(runs, run_count, why->run_end[i], &c->arena);
 	if (json) {
@@ -679,11 +670,6 @@ int muster_why(struct cli *c, size_t count, char **words)
 			cli_dump_members(&m.json, &why->base);
 		}
 		return cli_model_end(&m);
-	}
-	bool whole_array = why->job->array_job == id && !strchr(words[0], '_') && !has_old_text(c);
-	if (whole_array && !why->wait && why_print_array(c, why->job, &err)) {
-		cli_error(c, "%s", err.text);
-		return 1;
 	}
 	print_text(c, why, runs, run_count, verbose != NULL);
 	if (why->order)

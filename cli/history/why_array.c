@@ -30,12 +30,18 @@ static void print_tasks(struct cli *c, uint32_t array, void *const *rows, size_t
 	if (!mu_bits_count(&tasks))
 		return;
 	mu_array_print(&tasks, 0, &list);
-	fprintf(c->out, "  %u %s: %u_[%.*s%s]\n", mu_bits_count(&tasks),
+	fprintf(c->out, " %u %s: %u_[%.*s%s].", mu_bits_count(&tasks),
 		restarted ? "restarted" : mu_job_state_long(state), array, LIST_CHARS_MAX,
 		(const char *)list.data, list.len > LIST_CHARS_MAX ? "..." : "");
 }
 
-int why_print_array(struct cli *c, const Mu__JobRow *job, struct mu_err *err)
+static bool has_failed(const Mu__JobRow *task)
+{
+	return mu_job_state_ended(task->state) && task->state != JOB_COMPLETED &&
+	       task->state != JOB_CANCELLED;
+}
+
+int why_print_array(struct cli *c, const Mu__JobRow *job, uint32_t *ret_id, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf name = {0};
 	MU_CLEANUP(mu_bits_free) struct mu_bits states = {0};
@@ -53,13 +59,21 @@ int why_print_array(struct cli *c, const Mu__JobRow *job, struct mu_err *err)
 	for (size_t i = 0; i < count; i++)
 		if (((const Mu__HistRow *)rows[i])->job)
 			mu_bits_set(&states, ((const Mu__HistRow *)rows[i])->job->state & UINT8_MAX);
-	fprintf(c->out, "The tasks of array %u:\n", job->array_job);
+	fprintf(c->out, "The tasks of array %u:", job->array_job);
 	for (uint32_t state = mu_bits_next(&states, 0); state != UINT32_MAX;
 	     state = mu_bits_next(&states, state + 1))
 		print_tasks(c, job->array_job, rows, count, state, false);
 	print_tasks(c, job->array_job, rows, count, 0, true);
+	for (size_t i = 0; i < count; i++) {
+		const Mu__JobRow *task = ((const Mu__HistRow *)rows[i])->job;
+
+		if (task && task->array_job == job->array_job && has_failed(task) &&
+		    (!has_failed(job) || task->array_task < job->array_task))
+			job = task;
+	}
+	*ret_id = job->id;
 	cli_job_name(job, &name);
-	fprintf(c->out, "The rest is about %s alone; muster why %u_INDEX explains another task.\n\n",
+	fprintf(c->out, " The rest is about %s alone; muster why %u_INDEX explains another task.\n",
 		(const char *)name.data, job->array_job);
 	return 0;
 }

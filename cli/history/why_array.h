@@ -5,6 +5,7 @@
 #include "cli/client/cli.h"
 
 /* Prints the tasks of JOB's array by state, those that were restarted, and that the rest is about JOB alone. Blocks. */
-int why_print_array(struct cli *c, const Mu__JobRow *job, struct mu_err *err);
+/* RET_ID gets the task to explain: the first that has failed, else JOB. */
+int why_print_array(struct cli *c, const Mu__JobRow *job, uint32_t *ret_id, struct mu_err *err);
 
 #endif

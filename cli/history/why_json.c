@@ -16,7 +16,6 @@
 #include "proto/value/quota_use.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
-#include "proto/value/why_blocks.h"
 #include "proto/value/why_idle.h"
 
 int why_fetch(struct cli *c, uint32_t job, Mu__Query *ask, const Mu__WhyRow **ret, struct mu_err *err)
@@ -245,11 +244,6 @@ static void put_obstacles(struct mu_json *j, const Mu__WaitRow *wait)
 	json_array(j, "obstacles");
 	for (size_t i = 0; wait && i < wait->n_obstacle; i++)
 		put_obstacle(j, wait, wait->obstacle[i]);
-	if (wait && !wait->n_obstacle) {
-		Mu__Obstacle only = mu_why_only_obstacle(wait);
-
-		put_obstacle(j, wait, &only);
-	}
 	json_array_end(j);
 }
 
@@ -451,6 +445,7 @@ void why_json(struct mu_json *j, const Mu__WhyRow *why, int64_t now_usec)
 	why_put_text(j, "last_failure", wait ? wait->last_failure : NULL);
 	put_time(j, "expected_start_usec", start_usec);
 	why_put_text(j, "expected_nodes", nodes);
+	put_time(j, "likely_start_usec", wait && wait->forecast ? wait->forecast->likely_usec : 0);
 	json_bool(j, "estimated", wait && mu_why_is_estimate(wait));
 	json_bool(j, "incomplete", why->periods_left_out || why->help_cut);
 	put_idle(j, wait);

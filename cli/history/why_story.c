@@ -7,13 +7,35 @@
 #include "cli/client/people.h"
 #include "cli/history/event_stream.h"
 #include "cli/history/event_text.h"
+#include "proto/base/min_max.h"
 #include "proto/base/printable.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
 #include "proto/value/why_event.h"
 #include "proto/value/why_phrases.h"
+#include "proto/value/why_share.h"
 
-enum { SETTINGS_MAX = 6, CHANGES_MAX = 2, BRIEF_MOVES = 3, BRIEF_EVENTS = 5, SECOND_USEC = 1000000 };
+enum { SETTINGS_MAX = 6, CHANGES_MAX = 2, SECOND_USEC = 1000000 };
+
+void why_extend_wait(Mu__WhyRow *why, int64_t now_usec)
+{
+	if (!why->wait || !why->story || !why->story->n_period)
+		return;
+	Mu__WaitPart *last = why->story->period[why->story->n_period - 1];
+	int64_t usec = MU_MAX(now_usec - last->from_usec - last->usec, 0);
+
+	why->waited_usec += usec;
+	last->usec += usec;
+	for (size_t i = 0; i < why->story->n_share; i++) {
+		Mu__WaitPart *share = why->story->share[i];
+
+		if (share->cause != last->cause)
+			continue;
+		if (share->n_detail == 1)
+			share->detail[0]->usec += usec;
+		share->usec += usec;
+	}
+}
 
 /* ---- sentences ---- */
 
@@ -83,59 +105,7 @@ static const char *event_text(struct cli *c, const Mu__WhyRow *why, const Mu__Wa
 	mu_why_event(why->job, event, &text);
 	if (mu_wait_event_type(event->kind)->has_settings)
 		print_settings(c, event, &text);
-	if (event->overtaker && event->job && event->overtaker->job == event->job->job) {
-		mu_buf_str(&text, ", and that job went ahead");
-	} else if (event->overtaker) {
-		mu_buf_str(&text, ", and ");
-		mu_why_job(event->overtaker, &text);
-		mu_buf_str(&text, " went ahead");
-	}
 	return masked(c, &text);
-}
-
-static const char *date_text(struct cli *c, int64_t usec)
-{
-	char text[32];
-
-	mu_date_print(usec, &cli_zone, text);
-	return mu_arena_strdup(&c->arena, text);
-}
-
-/* How much later the plan after step INDEX, which has none, was than the one before. */
-static const char *slip_text(struct cli *c, const Mu__WaitStory *story, size_t index)
-{
-	Mu__PlanStep *const *step = &story->step[index];
-	char span[32];
-
-	if (!index || step[0]->first || index + 1 == story->n_step || !step[-1]->start_usec)
-		return "";
-	int64_t sec = (step[1]->start_usec - step[-1]->start_usec) / SECOND_USEC;
-
-	if (sec <= 0)
-		return "";
-	mu_span_print(sec, 0, span);
-	return mu_arena_printf(&c->arena, ", then %s later", span);
-}
-
-/* What step INDEX did to the plan. */
-static const char *effect_text(struct cli *c, const Mu__WhyRow *why, size_t index)
-{
-	const Mu__PlanStep *step = why->story->step[index];
-	bool lasts = why->wait && index + 1 == why->story->n_step;
-	char span[32];
-
-	/* A time that has passed is cut to seconds, as in the total. */
-	mu_span_print((llabs(step->delay_usec) + (step->start_usec ? SECOND_USEC / 2 : 0)) / SECOND_USEC, 0,
-		      span);
-	if (!step->start_usec)
-		return mu_arena_printf(&c->arena, "no plan for %s%s (%s)%s", span, lasts ? " so far" : "",
-				       mu_job_reason_word(step->reason), slip_text(c, why->story, index));
-	if (step->started && (!step->has_delay_usec || !step->cause))
-		return "started";
-	if (!step->has_delay_usec)
-		return mu_arena_printf(&c->arena, "planned for %s", date_text(c, step->start_usec));
-	return mu_arena_printf(&c->arena, "%s%s %s", step->started ? "started " : "", span,
-			       step->delay_usec < 0 ? "sooner" : "later");
 }
 
 static const char *later_jobs_text(struct cli *c, const Mu__WaitStory *story)
@@ -160,77 +130,6 @@ static bool is_event(const Mu__WaitEvent *event)
 	return event && event->by;
 }
 
-/* Jobs come and go all the time, so a change by a person or of a node says more. */
-static int news_value(const Mu__PlanStep *step)
-{
-	Mu__WaitEventKind kind = step->cause->kind;
-
-	if (kind == MU_WAIT_EVENT(JOB_SUBMITTED) || kind == MU_WAIT_EVENT(JOB_ENDED) ||
-	    mu_wait_event_type(kind)->topic == MU_TOPIC_NONE)
-		return 0;
-	return step->delay_usec > 0 || !step->start_usec ? 2 : 1;
-}
-
-static bool outranks(const Mu__PlanStep *a, const Mu__PlanStep *b)
-{
-	if (news_value(a) != news_value(b))
-		return news_value(a) > news_value(b);
-	return a->delay_usec != b->delay_usec ? a->delay_usec > b->delay_usec : a->pos > b->pos;
-}
-
-/* Whether step INDEX is among the MOST that say most. The loss of the plan that lasts always is. */
-static bool is_shown(const Mu__WaitStory *story, size_t index, size_t most)
-{
-	size_t rank = 0;
-
-	if (!is_event(story->step[index]->cause))
-		return false;
-	for (size_t i = 0; i < story->n_step; i++)
-		if (is_event(story->step[i]->cause) && outranks(story->step[i], story->step[index]))
-			rank++;
-	return rank < most || (index + 1 == story->n_step && !story->step[index]->start_usec);
-}
-
-/* Returns the number of moves that it has printed. */
-static size_t print_steps(struct cli *c, const Mu__WhyRow *why, size_t most)
-{
-	const Mu__WaitStory *story = why->story;
-	size_t told = 0, moves = story->step_count - story->n_step;
-
-	for (size_t i = 0; i < story->n_step; i++) {
-		if (is_shown(story, i, most))
-			told++;
-		if (story->step[i]->cause || (!story->step[i]->first && !story->step[i]->started))
-			moves++;
-	}
-	if (!told) {
-		if (!why->wait && story->n_step && story->step[0]->start_usec)
-			fprintf(c->out, "It was first %s.\n", effect_text(c, why, 0));
-		return 0;
-	}
-	if (told < moves)
-		fprintf(c->out, "Its planned start moved %zu times, mainly through these events:\n", moves);
-	else
-		fprintf(c->out, "How its planned start moved:\n");
-	for (size_t i = 0, first = 0; i < story->n_step; i++) {
-		const Mu__WaitEvent *cause = story->step[i]->cause;
-
-		if (story->step[i]->first)
-			first = i;
-		if (!is_shown(story, i, most))
-			continue;
-		if (first <= i)
-			fprintf(c->out, "  %s  %s %s\n", date_text(c, story->step[first]->time_usec),
-				first ? "after a requeue," : "at first", effect_text(c, why, first));
-		first = SIZE_MAX;
-		const char *text = event_text(c, why, cause);
-
-		fprintf(c->out, "  %s  %s: %s, @%" PRIu64 "\n", date_text(c, cause->by->time_usec),
-			effect_text(c, why, i), text, cause->by->pos);
-	}
-	return told;
-}
-
 static void print_later_jobs(struct cli *c, const Mu__WaitStory *story, bool with_hint)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
@@ -247,25 +146,75 @@ static void print_later_jobs(struct cli *c, const Mu__WaitStory *story, bool wit
 		with_hint ? " --before JOB says why." : "");
 }
 
-void why_print_story(struct cli *c, const Mu__WhyRow *why, bool verbose)
+static const char *span_text(struct cli *c, int64_t sec)
 {
-	if (!why->story)
-		return;
-	bool is_brief = why->wait && !verbose;
-	size_t count = print_steps(c, why, is_brief ? BRIEF_MOVES : SIZE_MAX) + why->story->n_origin;
-	size_t skipped = is_brief && count > BRIEF_EVENTS ? count - BRIEF_EVENTS : 0;
+	char text[32];
 
-	if (why->story->n_origin)
-		fprintf(c->out, "Changes behind its obstacles%s:\n",
-			skipped ? " (--verbose has earlier ones)" : "");
-	for (size_t i = skipped; i < why->story->n_origin && is_event(why->story->origin[i]); i++) {
-		const Mu__WaitEvent *origin = why->story->origin[i];
-		const char *text = event_text(c, why, origin);
+	mu_span_print(sec, 0, text);
+	return mu_arena_strdup(&c->arena, text);
+}
 
-		fprintf(c->out, "  %s  %s, @%" PRIu64 "\n", date_text(c, origin->by->time_usec), text,
-			origin->by->pos);
+/* The main jobs, nodes and authors of SHARE; NULL if it has none. */
+static const char *details_text(struct cli *c, const Mu__WhyRow *why, const Mu__WaitPart *share)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+
+	for (size_t i = 0; i < share->n_detail && share->detail[i]->obstacle; i++) {
+		const Mu__WaitPart *detail = share->detail[i];
+
+		mu_buf_str(&text, i ? "; " : "");
+		if (detail->usec / SECOND_USEC < share->usec / SECOND_USEC)
+			mu_buf_printf(&text, "%s for ", span_text(c, detail->usec / SECOND_USEC));
+		mu_why_share_subject(detail->obstacle, &text);
+		if (is_event(detail->origin))
+			mu_buf_printf(&text, " [%s, @%" PRIu64 "]", event_text(c, why, detail->origin),
+				      detail->origin->by->pos);
 	}
-	print_later_jobs(c, why->story, !why->before && !why->order);
+	return text.len ? masked(c, &text) : NULL;
+}
+
+/* Whether the line of a share has named ORIGIN. */
+static bool is_told(const Mu__WaitStory *story, size_t shares, const Mu__WaitEvent *origin)
+{
+	for (size_t i = 0; i < shares; i++)
+		for (size_t k = 0; k < story->share[i]->n_detail; k++) {
+			const Mu__WaitEvent *told = story->share[i]->detail[k]->origin;
+
+			if (is_event(told) && told->by->pos == origin->by->pos)
+				return true;
+		}
+	return false;
+}
+
+void why_print_story(struct cli *c, const Mu__WhyRow *why, size_t lines)
+{
+	static const Mu__WaitStory none = MU__WAIT_STORY__INIT;
+	const Mu__WaitStory *story = why->story ? why->story : &none;
+	int64_t rest_sec = why->waited_usec / SECOND_USEC;
+	size_t count = 0;
+
+	fprintf(c->out, "It %s %s in total", why->wait ? "has waited" : "waited", span_text(c, rest_sec));
+	for (; count < story->n_share && story->share[count]->usec >= SECOND_USEC; count++)
+		rest_sec -= story->share[count]->usec / SECOND_USEC;
+	for (size_t i = 0; i < count; i++) {
+		const char *details = details_text(c, why, story->share[i]);
+
+		/* The largest part takes what the rounding has left, and the smallest ones share the last line. */
+		fprintf(c->out, "%s%s%s %s%s%s", i ? "." : ":", i + 1 < lines ? "\n  " : " ",
+			span_text(c, story->share[i]->usec / SECOND_USEC + (i ? 0 : rest_sec)),
+			mu_why_share_name(story->share[i]->cause), details ? ": " : "",
+			details ? details : "");
+	}
+	fputs(".", c->out);
+	for (size_t i = 0, told = 0; i < story->n_origin; i++) {
+		if (!is_event(story->origin[i]) || is_told(story, count, story->origin[i]))
+			continue;
+		fputs(!told++ && count + 1 < lines ? "\n" : " ", c->out);
+		fprintf(c->out, "Behind an obstacle: %s, @%" PRIu64 ".", event_text(c, why, story->origin[i]),
+			story->origin[i]->by->pos);
+	}
+	fputs("\n", c->out);
+	print_later_jobs(c, story, !why->before && !why->order);
 }
 
 /* ---- JSON ---- */
@@ -304,6 +253,28 @@ static void put_step(struct cli *c, struct mu_json *j, const Mu__WhyRow *why, si
 	json_object_end(j);
 }
 
+static void put_parts(struct cli *c, struct mu_json *j, const char *name, const Mu__WhyRow *why,
+		      Mu__WaitPart *const *parts, size_t count)
+{
+	json_array(j, name);
+	for (size_t i = 0; i < count; i++) {
+		const Mu__WaitPart *main_part = parts[i]->n_detail ? parts[i]->detail[0] : NULL;
+		const Mu__Obstacle *o = main_part ? main_part->obstacle : NULL;
+
+		json_object(j, NULL);
+		why_put_enum(j, "cause", &mu__wait_cause__descriptor, (int)parts[i]->cause);
+		json_text(j, "label", mu_why_share_name(parts[i]->cause));
+		json_number(j, "from_usec", parts[i]->from_usec);
+		json_number(j, "usec", parts[i]->usec);
+		json_unsigned(j, "pos", parts[i]->pos);
+		why_put_text(j, "text", details_text(c, why, parts[i]));
+		why_put_number(j, "job_id", o && o->n_job, o && o->n_job ? o->job[0]->job : 0);
+		put_cause(c, j, "origin", why, main_part ? main_part->origin : NULL);
+		json_object_end(j);
+	}
+	json_array_end(j);
+}
+
 void why_put_story(struct cli *c, struct mu_json *json, const Mu__WhyRow *why)
 {
 	const Mu__WaitStory *story = why->story;
@@ -313,6 +284,8 @@ void why_put_story(struct cli *c, struct mu_json *json, const Mu__WhyRow *why)
 		return;
 	}
 	json_object(json, "story");
+	put_parts(c, json, "shares", why, story->share, story->n_share);
+	put_parts(c, json, "timeline", why, story->period, story->n_period);
 	json_array(json, "steps");
 	for (size_t i = 0; i < story->n_step; i++)
 		put_step(c, json, why, i);

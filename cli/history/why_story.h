@@ -1,13 +1,16 @@
-/* cli/history/why_story.h: the story of a wait, as text and as JSON. Both block: they ask for the settings of the
- * events that the caller may read. */
+/* cli/history/why_story.h: how muster why divides a wait among its causes. */
 #ifndef CLI_HISTORY_WHY_STORY_H
 #define CLI_HISTORY_WHY_STORY_H
 
 #include "cli/history/why_json.h"
 
-/* Without VERBOSE, the story of a pending job has only a few events. */
-void why_print_story(struct cli *c, const Mu__WhyRow *why, bool verbose);
-/* Adds the member "story". */
+/* Both ask the controller for the settings of the requests that they name. The text has at most so many LINES, and one more
+ * if the answer has the later jobs. */
+void why_print_story(struct cli *c, const Mu__WhyRow *why, size_t lines);
+/* Writes the member "story". */
 void why_put_story(struct cli *c, struct mu_json *json, const Mu__WhyRow *why);
+
+/* The controller counts a wait up to its last event. This adds the time since then to the last cause. */
+void why_extend_wait(Mu__WhyRow *why, int64_t now_usec);
 
 #endif

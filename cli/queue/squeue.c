@@ -69,7 +69,6 @@ struct squeue {
 	const char *licenses, *reservation, *tracked_tres;
 	struct sort_key sort[SORT_LETTERS_MAX];
 	size_t sorts;
-	struct cli_forecast *forecast; /* while jobs are listed; NULL: no column needs it */
 	struct mu_map smallest_nodes;  /* while jobs are listed with their TRES: see cli_smallest_nodes */
 	struct cli_gpu_defaults gpu_defaults; /* likewise */
 	struct mu_map partitions;      /* -P: name -> Mu__PartitionRow */
@@ -350,7 +349,6 @@ static struct cli_cell cell_of(const struct squeue *q, const Mu__JobRow *j)
 				 .now_usec = q->cli->now_usec,
 				 .cluster = q->cli->conf.cluster,
 				 .arena = &q->cli->arena,
-				 .start = q->forecast ? cli_forecast_of(q->forecast, j->id) : NULL,
 				 .tracked_tres = q->tracked_tres,
 				 .flags = q->cell_flags | old_form};
 }
@@ -501,6 +499,18 @@ static bool shows_forecast(const struct squeue *q)
 	return false;
 }
 
+/* Only then does the listing wait for a simulation of the queue. */
+static bool shows_starts(const struct squeue *q)
+{
+	for (size_t i = 0; i < q->format.count + q->sorts; i++) {
+		const char *names = cli_job_column_reads(i < q->sorts ? q->sort[i].column : q->format.item[i - q->sorts].column);
+
+		if (names && strstr(names, "plan_detail"))
+			return true;
+	}
+	return false;
+}
+
 static bool shows_quotas(const struct squeue *q)
 {
 	for (size_t i = 0; i < q->format.count + q->sorts; i++) {
@@ -570,10 +580,11 @@ static int list_jobs(struct squeue *q, struct mu_err *err)
 	MU_CLEANUP(list_free) struct squeue_list l = {.q = q};
 	MU_CLEANUP(mu_arena_free) struct mu_arena fields = {0};
 	Mu__Query ask = q->query;
-	int rc = shows_forecast(q) ? cli_forecast_new(q->cli, CLI_FORECAST_DAYS, &q->forecast, err) : 0;
+	int rc;
 
-	if (rc)
-		return rc;
+	ask.has_with_starts = ask.with_starts = shows_starts(q);
+	if (shows_forecast(q))
+		cli_ask_for_forecast(&ask, CLI_FORECAST_DAYS);
 	ask.has_with_quotas = ask.with_quotas = shows_quotas(q);
 	choose_fields(q, &ask, &fields);
 	if (ask.n_job_field == 0) { /* Only the TRES need the whole row. */
@@ -584,7 +595,6 @@ static int list_jobs(struct squeue *q, struct mu_err *err)
 	if (q->by_partition)
 		load_priorities(q);
 	rc = cli_query(q->cli, &ask, list_row, &l, err);
-	q->forecast = cli_forecast_free(q->forecast);
 
 	if (rc && !nobody_knows(q, rc))
 		return rc;
@@ -635,6 +645,8 @@ static int list_json(struct squeue *q, struct mu_err *err)
 	Mu__Query ask = q->query;
 	void **rows = NULL;
 	size_t count, kept = 0;
+
+	ask.has_with_starts = ask.with_starts = !cli_args_has(q->args, OPT_only_job_state);
 	int rc = cli_query_all(q->cli, &ask, &mu__job_row__descriptor, &rows, &count, err);
 
 	if (rc && !nobody_knows(q, rc))

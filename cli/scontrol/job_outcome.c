@@ -244,7 +244,8 @@ static bool belongs_to_other_user(struct scontrol *s, const struct cli_job_id *i
 	Mu__JobRow **rows;
 	size_t count;
 
-	return !scontrol_load_jobs(s, id, 1, &rows, &count, &(struct mu_err){0}) && rows[0]->uid != cli_uid();
+	return !scontrol_load_jobs(s, id, 1, false, &rows, &count, &(struct mu_err){0}) &&
+	       rows[0]->uid != cli_uid();
 }
 
 /* Slurm's messages, which include those of a submit filter, keep their suffix " for job N". */

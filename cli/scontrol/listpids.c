@@ -188,7 +188,7 @@ int scontrol_pidinfo(struct scontrol *s, char **words, size_t count)
 	}
 	mu_buf_free(&p.out);
 	if (!rc && p.found_job)
-		rc = scontrol_load_jobs(s, &(struct cli_job_id){.job = p.found_job}, 1, &rows, &n, &err);
+		rc = scontrol_load_jobs(s, &(struct cli_job_id){.job = p.found_job}, 1, false, &rows, &n, &err);
 	if (rc) {
 		cli_error(s->cli, "%s", err.text);
 		return 1;

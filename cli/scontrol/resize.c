@@ -61,7 +61,7 @@ int scontrol_resized(struct scontrol *s, const struct cli_job_id *id)
 
 	if (!s->cli->host)
 		return 0;
-	int code = scontrol_load_jobs(s, id, 1, &rows, &n, &err);
+	int code = scontrol_load_jobs(s, id, 1, false, &rows, &n, &err);
 
 	for (size_t i = 0; i < n && !code; i++) {
 		const Mu__JobRow *j = rows[i];

@@ -76,7 +76,7 @@ int scontrol_reconfigure(struct scontrol *s);
 int scontrol_ids(struct scontrol *s, char **words, size_t count, struct cli_job_id **ret, size_t *ret_count,
 		 struct mu_err *err);
 /* Fetches the job rows of IDS. */
-int scontrol_load_jobs(struct scontrol *s, const struct cli_job_id *id, size_t ids, Mu__JobRow ***ret,
+int scontrol_load_jobs(struct scontrol *s, const struct cli_job_id *id, size_t ids, bool with_starts, Mu__JobRow ***ret,
 		       size_t *ret_count, struct mu_err *err);
 
 int cli_scontrol(struct cli *c, int argc, char **argv);

@@ -50,8 +50,8 @@ static int compare_jobs(const void *a, const void *b)
 	return cli_job_order(*(Mu__JobRow *const *)a, *(Mu__JobRow *const *)b);
 }
 
-int scontrol_load_jobs(struct scontrol *s, const struct cli_job_id *id, size_t ids, Mu__JobRow ***ret,
-		       size_t *ret_count, struct mu_err *err)
+int scontrol_load_jobs(struct scontrol *s, const struct cli_job_id *id, size_t ids, bool with_starts,
+		       Mu__JobRow ***ret, size_t *ret_count, struct mu_err *err)
 {
 	Mu__Query ask = MU__QUERY__INIT;
 	void **rows;
@@ -59,6 +59,7 @@ int scontrol_load_jobs(struct scontrol *s, const struct cli_job_id *id, size_t i
 
 	ask.has_what = 1;
 	ask.what = MU__WHAT__WHAT_JOBS;
+	ask.has_with_starts = ask.with_starts = with_starts;
 	ask.has_skip_hidden = ask.skip_hidden = !ids && !s->all;
 	size_t kept = 0;
 

@@ -325,10 +325,10 @@ static int load_script_owner(struct scontrol *s, const struct cli_job_id *id, co
 {
 	Mu__JobRow **rows;
 	size_t count;
-	int rc = scontrol_load_jobs(s, id, 1, &rows, &count, err);
+	int rc = scontrol_load_jobs(s, id, 1, false, &rows, &count, err);
 
 	if (!rc && rows[0]->het_offset)
-		rc = scontrol_load_jobs(s, &(struct cli_job_id){.job = rows[0]->het_job}, 1, &rows, &count, err);
+		rc = scontrol_load_jobs(s, &(struct cli_job_id){.job = rows[0]->het_job}, 1, false, &rows, &count, err);
 	if (!rc)
 		*ret = rows[0];
 	return rc;

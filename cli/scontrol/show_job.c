@@ -162,13 +162,13 @@ int scontrol_show_jobs(struct scontrol *s, char **words, size_t count)
 	}
 	if (s->history || s->trail)
 		return show_history(s, id, ids);
-	if (scontrol_load_jobs(s, id, ids, &rows, &n, &err)) {
+	if (scontrol_load_jobs(s, id, ids, true, &rows, &n, &err)) {
 		if (err.code == MU_EJOBID && s->json)
 			return cli_model_jobs(s->cli, NULL, 0);
 		if (err.code == MU_EJOBID && s->cli->quiet)
 			return 1;
 		if (err.code != MU_EJOBID || ids != 1 || !id->has_task ||
-		    scontrol_load_jobs(s, &(struct cli_job_id){.job = id->job}, 1, &rows, &n, &err))
+		    scontrol_load_jobs(s, &(struct cli_job_id){.job = id->job}, 1, true, &rows, &n, &err))
 			return show_load_error(s, "jobs", &err);
 		fprintf(s->cli->out, "Job %s not found\n",
 			words[0]); /* the array exists, but not that task */

@@ -375,6 +375,12 @@ void cli_say_test(const struct cli *c, const Mu__Reply *reply)
 	mu_date_print(reply->start_usec, &cli_zone, when);
 	cli_say(c, "Job %u to start at %s using %u processors on nodes %s in partition %s", reply->job, when,
 		reply->cpus, reply->nodes ? reply->nodes : "", reply->partition ? reply->partition : "");
+	if (!isatty(STDERR_FILENO)) /* Scripts expect one line. */
+		return;
+	if (reply->start_is_unknown)
+		cli_say(c, "Its start is unknown, and a year from now only stands in for it.");
+	else if (reply->start_is_rough)
+		cli_say(c, "That is a rough estimate, beyond the part of the queue that was simulated.");
 }
 
 /* Prints the refusal and returns NULL if the job could never start. */

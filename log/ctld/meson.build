@@ -7,7 +7,7 @@ musterd_exe = executable('musterd', files(
     'runtime/clock.c', 'runtime/denied.c', 'runtime/disk.c', 'runtime/drain_health.c', 'runtime/health.c', 'runtime/heap.c', 'runtime/line.c', 'runtime/clear_text.c', 'runtime/nodekeys.c', 'runtime/post.c',
     'runtime/reply.c', 'runtime/req.c', 'runtime/rights.c', 'runtime/stamp.c', 'runtime/startup.c', 'runtime/trace.c',
     'runtime/pacing.c', 'runtime/quota.c', 'runtime/req_quota.c', 'rpc/log_quota.c', 'rpc/wait.c',
-    'runtime/traffic.c', 'view/slow_query.c', 'view/workers.c',
+    'runtime/traffic.c', 'view/slow_query.c', 'view/test_only.c', 'view/workers.c',
     '../net/metrics_server.c', 'metrics/endpoint.c', 'metrics/samples.c', 'metrics/workload.c',
     'metrics/rows.c', 'metrics/slurm_access.c', 'metrics/slurm_endpoint.c', 'metrics/slurm_pages.c',
     'commit/decide.c', 'commit/id_skip.c', 'commit/long_slice.c', 'commit/pass.c', 'commit/propose.c', 'commit/split.c', 'commit/unfinished.c',

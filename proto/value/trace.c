@@ -212,6 +212,14 @@ static const char *print_status(const Mu__DecisionTrace *trace, struct mu_buf *o
 	}
 }
 
+void mu_trace_print_refusal(Mu__TraceFact **facts, size_t count, const struct mu_zone *zone,
+			    struct mu_buf *out)
+{
+	if (count)
+		mu_buf_str(out, "If the scheduler tries it now:\n");
+	print_section(&(Mu__TracedAction){.fact = facts, .n_fact = count}, MU_TRACE_NODES, zone, out);
+}
+
 void mu_trace_print(const Mu__DecisionTrace *trace, const struct mu_zone *zone, struct mu_buf *out)
 {
 	mu_buf_printf(out, "Decision @%" PRIu64 " of ", trace->pos);

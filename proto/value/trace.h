@@ -27,6 +27,9 @@ struct mu_trace_row {
 const struct mu_trace_row *mu_trace_row(uint32_t cause);
 /* Appends whole lines. Unprintable characters are masked. */
 void mu_trace_print(const Mu__DecisionTrace *trace, const struct mu_zone *zone, struct mu_buf *out);
+/* The same for the FACTS by which a pending job is refused its nodes. */
+void mu_trace_print_refusal(Mu__TraceFact **facts, size_t count, const struct mu_zone *zone,
+			    struct mu_buf *out);
 /* Writes the member "decisions". */
 void mu_trace_json(Mu__DecisionTrace *const *traces, size_t count, const struct mu_zone *zone,
 		   struct mu_json *json);

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "proto/value/states.h"
-#include "proto/value/why_blocks.h"
+#include "proto/value/trace.h"
 #include "proto/value/why_idle.h"
 #include "proto/value/why_order.h"
 #include "proto/value/why_phrases.h"
@@ -143,43 +143,20 @@ static bool has_start(const Mu__WaitRow *w)
 	return w->start_usec && !w->never && !w->start_unknown && (w->planned || w->start_estimated || w->reason == REASON_Resources || w->reason == REASON_Priority);
 }
 
-/* A plan counts from the decision, and a run from its launch, so the two differ a little. */
-enum { SAME_START_USEC = 5000000 };
-
 int64_t mu_why_start(const Mu__WaitRow *w, const char **ret_nodes)
 {
-	bool agree = w->simulated_usec && llabs(w->simulated_usec - w->start_usec) <= SAME_START_USEC;
-
-	*ret_nodes = NULL;
-	if (w->simulated)
-		*ret_nodes = w->simulated_nodes;
-	else if (has_start(w))
-		*ret_nodes = w->start_nodes;
-	if (has_start(w) && (agree || !w->simulated))
-		return w->start_usec;
-	return w->simulated_usec;
+	*ret_nodes = w->simulated || !has_start(w) ? w->simulated_nodes : w->start_nodes;
+	return w->simulated || !has_start(w) ? w->simulated_usec : w->start_usec;
 }
 
 bool mu_why_is_estimate(const Mu__WaitRow *w)
 {
-	const char *nodes;
-
-	if (!mu_why_start(w, &nodes))
-		return false;
-	return w->simulated ? w->jobs_left_out > 0 : !w->planned;
-}
-
-static bool waits_for_kept_nodes(const Mu__WaitRow *w)
-{
-	for (size_t i = 0; i < w->n_obstacle; i++)
-		if (w->obstacle[i]->kind == KIND(KEPT_NODES))
-			return true;
-	return false;
+	return !w->simulated && has_start(w);
 }
 
 static void print_start(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
 {
-	if (w->start_unknown && !w->never && !w->simulated_usec && !waits_for_kept_nodes(w))
+	if (w->start_unknown && !w->never && !w->simulated_usec)
 		mu_buf_str(out, "Its start time is unknown: a job in its way has no known end.\n");
 	if (!has_start(w))
 		return;
@@ -226,37 +203,6 @@ static const Mu__Obstacle *queue_after(const Mu__WaitRow *w, const Mu__Obstacle 
 	return NULL;
 }
 
-/* The first of the jobs of O that shares its blocks with no other; NULL if there is none. */
-static const Mu__WaitJob *block_holder(const Mu__Obstacle *o)
-{
-	for (size_t i = 0; i < o->n_job; i++)
-		if (o->job[i]->own_blocks)
-			return o->job[i];
-	return NULL;
-}
-
-static void print_block_holder(const Mu__Obstacle *o, struct mu_buf *out)
-{
-	if (!block_holder(o))
-		return;
-	mu_buf_str(out, " Job ");
-	why_print_id(block_holder(o), out);
-	mu_buf_str(out, " has --exclusive=topo, and so holds every node of its block.");
-}
-
-/* Jobs that end well before the last one, as backfilled ones do, cost nothing. */
-static void print_last_holder(const Mu__Obstacle *o, struct mu_buf *out)
-{
-	enum { MINUTE_USEC = 60000000 };
-
-	if (o->n_job < 2 || o->n_job < o->job_count || o->job[o->n_job - 1]->until_usec != o->until_usec ||
-	    o->job[o->n_job - 2]->until_usec + MINUTE_USEC > o->until_usec)
-		return;
-	mu_buf_str(out, " Only job ");
-	why_print_id(o->job[o->n_job - 1], out);
-	mu_buf_str(out, " runs that long.");
-}
-
 static void summarize_holders(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
 {
 	const Mu__Obstacle *queue = queue_after(w, o);
@@ -270,7 +216,6 @@ static void summarize_holders(const Mu__WaitRow *w, const Mu__Obstacle *o, const
 		mu_buf_str(out, ".");
 		mu_why_shared_limit(queue, out);
 		why_print_order(queue, out);
-		print_block_holder(o, out);
 		return;
 	}
 	why_print_until(w, o->until_usec, zone, out);
@@ -279,38 +224,6 @@ static void summarize_holders(const Mu__WaitRow *w, const Mu__Obstacle *o, const
 	if (w->exempt_usec && w->exempt_usec == o->until_usec)
 		mu_buf_str(out, ", when the exemption from preemption ends");
 	mu_buf_str(out, ".");
-	print_last_holder(o, out);
-	print_block_holder(o, out);
-}
-
-static bool same_partition(const Mu__Obstacle *a, const Mu__Obstacle *b)
-{
-	return a->partition && b->partition && strcmp(a->partition, b->partition) == 0;
-}
-
-static bool is_alone_in_partition(const Mu__WaitRow *w, const Mu__Obstacle *o)
-{
-	for (size_t i = 0; i < w->n_obstacle; i++) {
-		const Mu__Obstacle *other = w->obstacle[i];
-
-		if (other != o && same_partition(other, o))
-			return false;
-	}
-	return true;
-}
-
-/* A job starts when the first of its partitions is free. */
-static const Mu__Obstacle *decisive_holders(const Mu__WaitRow *w, const Mu__Obstacle *best)
-{
-	for (size_t i = 0; i < w->n_obstacle; i++) {
-		const Mu__Obstacle *o = w->obstacle[i];
-		int64_t end = o->until_usec ? o->until_usec : INT64_MAX;
-		int64_t best_end = best->until_usec ? best->until_usec : INT64_MAX;
-
-		if (o->kind == KIND(RESOURCES) && end < best_end && is_alone_in_partition(w, o))
-			best = o;
-	}
-	return best;
 }
 
 static void summarize_licenses(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
@@ -322,163 +235,17 @@ static void summarize_licenses(const Mu__WaitRow *w, const Mu__Obstacle *o, cons
 	why_print_until(w, o->until_usec, zone, out);
 }
 
-/* When running jobs release the resources or licenses of O. INT64_MAX: they have no known end; 0: does not apply. */
-static int64_t held_until(const Mu__Obstacle *o)
+/* The obstacle that the summary is about. */
+static const Mu__Obstacle *cause_of(const Mu__WaitRow *w)
 {
-	if (o->never || (o->kind != KIND(RESOURCES) && o->kind != KIND(LICENSES)))
-		return 0;
-	if (o->until_usec || !o->n_job)
-		return o->until_usec;
-	const Mu__WaitJob *last = o->job[o->n_job - 1];
-
-	return last->state != JOB_PENDING && !last->until_usec ? INT64_MAX : 0;
-}
-
-/* Within a partition, a job waits for what is released last. */
-static const Mu__Obstacle *held_longest(const Mu__WaitRow *w, const Mu__Obstacle *best)
-{
-	for (size_t i = 0; i < w->n_obstacle && held_until(best); i++)
-		if (same_partition(w->obstacle[i], best) && held_until(w->obstacle[i]) > held_until(best))
-			best = w->obstacle[i];
-	return best;
-}
-
-/* True if O is a begin time, and another obstacle keeps the job waiting beyond it. */
-static bool is_outlasted(const Mu__WaitRow *w, const Mu__Obstacle *o)
-{
-	const char *nodes;
-	int64_t start_usec = mu_why_start(w, &nodes);
-
-	if (o->kind != KIND(BEGIN_TIME))
-		return false;
-	bool starts_later = start_usec ? start_usec > o->until_usec + SAME_START_USEC : w->simulated;
-
-	for (size_t i = 0; i < w->n_obstacle && starts_later; i++)
-		if (w->obstacle[i]->kind != KIND(BEGIN_TIME))
-			return true;
-	return false;
-}
-
-/* True if O is one of several alternative dependencies, and the job will start through another. */
-static bool is_bypassed(const Mu__WaitRow *w, const Mu__Obstacle *o)
-{
-	const char *nodes;
-
-	if (!o->alternative || !o->item || !mu_why_start(w, &nodes))
-		return false;
-	bool root_is_stuck = o->root && o->root->state == JOB_PENDING &&
-			     (!o->root->priority || o->root->reason == REASON_DependencyNeverSatisfied);
-
-	return o->item->never || root_is_stuck;
-}
-
-/* Permanent obstacles come first, but may concern only one of its partitions. */
-static const Mu__Obstacle *main_obstacle(const Mu__WaitRow *w)
-{
-	const Mu__Obstacle *first = NULL;
-
-	for (size_t i = 0; i < w->n_obstacle; i++) {
-		const Mu__Obstacle *o = w->obstacle[i];
-
-		if (o->never != w->never || is_outlasted(w, o) || is_bypassed(w, o))
-			continue;
-		if (o->reason == w->reason || (w->reason == REASON_Priority && o->reason == REASON_Resources))
-			return o;
-		first = first ? first : o;
-	}
-	return first;
-}
-
-static bool differs(const char *a, const char *b)
-{
-	return a && b && strcmp(a, b) != 0;
-}
-
-/* When O ends, if that is known; else 0. */
-static int64_t lifted_at(const Mu__WaitRow *w, const Mu__Obstacle *o)
-{
-	if (queue_after(w, o) || o->queued_count)
-		return 0;
-	if (o->kind == KIND(OWN_RESERVATION))
-		return o->from_usec;
-	return o->lifted_usec ? o->lifted_usec : o->until_usec;
-}
-
-/* How well O explains a start at START_USEC: the later it ends up to then, the better. 0: not at all. */
-static int64_t relevance(const Mu__WaitRow *w, const Mu__Obstacle *o, int64_t start_usec)
-{
-	int64_t end_usec = lifted_at(w, o);
-
-	if (o->never || is_bypassed(w, o) || differs(o->partition, w->simulated_partition) || differs(o->qos, w->simulated_qos))
-		return 0;
-	if (!end_usec) /* It may be the last, but one that is known to be so is better. */
-		return start_usec - SAME_START_USEC;
-	if (end_usec > start_usec + SAME_START_USEC)
-		return 0;
-	return end_usec > start_usec - SAME_START_USEC ? start_usec : end_usec;
-}
-
-/* The obstacle that ends last before the start; of equals, BEST. */
-static const Mu__Obstacle *lifted_last(const Mu__WaitRow *w, const Mu__Obstacle *best, int64_t start_usec)
-{
-	for (size_t i = 0; i < w->n_obstacle; i++) {
-		const Mu__Obstacle *o = w->obstacle[i];
-
-		if (!w->simulated_partition && differs(o->partition, best->partition))
-			continue;
-		if (relevance(w, o, start_usec) > relevance(w, best, start_usec))
-			best = o;
-	}
-	return best;
-}
-
-static bool has_no_end(const Mu__Obstacle *o);
-
-static bool root_has_no_end(const Mu__Obstacle *o)
-{
-	for (size_t i = 0; o->root_wait && i < o->root_wait->n_obstacle; i++)
-		if (has_no_end(o->root_wait->obstacle[i]))
-			return true;
-	return o->root && o->root->state == JOB_PENDING && !o->root->priority;
-}
-
-/* True if time alone does not remove O. */
-static bool has_no_end(const Mu__Obstacle *o)
-{
-	if (o->kind == KIND(HOLD) || o->kind == KIND(PARTITION_STATE) || o->kind == KIND(NODES_DOWN))
-		return true;
-	if (o->kind == KIND(DEPENDENCY))
-		return o->root_never || root_has_no_end(o);
-	if (o->kind == KIND(QUOTA))
-		return !o->job_count;
-	if (o->kind == KIND(LIMIT))
-		return !o->lifted_usec && o->n_job && !o->job[o->n_job - 1]->until_usec;
-	return held_until(o) == INT64_MAX;
-}
-
-static const Mu__Obstacle *without_end(const Mu__WaitRow *w, const Mu__Obstacle *best)
-{
-	for (size_t i = 0; i < w->n_obstacle && !has_no_end(best); i++)
-		if (!w->obstacle[i]->never && has_no_end(w->obstacle[i]) && !differs(w->obstacle[i]->partition, best->partition))
-			return w->obstacle[i];
-	return best;
-}
-
-/* The obstacle that the summary is about. ONLY is the result of mu_why_only_obstacle. */
-static const Mu__Obstacle *cause_of(const Mu__WaitRow *w, const Mu__Obstacle *only)
-{
-	const Mu__Obstacle *o = main_obstacle(w);
-	const char *nodes;
-	int64_t start_usec = mu_why_start(w, &nodes);
+	static const Mu__Obstacle none = MU__OBSTACLE__INIT;
 
 	if (w->later_obstacle)
 		return w->later_obstacle;
-	o = o ? held_longest(w, o) : only;
-	if (o->kind == KIND(RESOURCES))
-		o = decisive_holders(w, o);
-	if (w->never)
-		return o;
-	return start_usec ? lifted_last(w, o, start_usec) : without_end(w, o);
+	for (size_t i = 0; i < w->n_obstacle; i++)
+		if (w->obstacle[i]->is_main)
+			return w->obstacle[i];
+	return w->n_obstacle ? w->obstacle[0] : &none;
 }
 
 /* Appends "waits for ...", or returns false if O needs a sentence of its own. */
@@ -513,23 +280,12 @@ static void print_sentence(const Mu__WaitRow *w, const Mu__Obstacle *o, const st
 		mu_buf_printf(out, "It %s", (const char *)clause.data);
 	else
 		mu_why_obstacle(w, o, zone, out);
-}
-
-/* O in brief, and for a limit on one type of GPU what keeps the job from the other types. */
-static void print_sentences(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
-{
-	print_sentence(w, o, zone, out);
 	print_root_cause(o, zone, out);
-	if (!o->other_gpus)
-		return;
-	mu_buf_str(out, " It accepts GPUs of any type, but cannot get the others either. ");
-	print_sentence(w, o->other_gpus, zone, out);
 }
 
 void mu_why_cause(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
 {
-	Mu__Obstacle only = mu_why_only_obstacle(w);
-	const Mu__Obstacle *o = cause_of(w, &only);
+	const Mu__Obstacle *o = cause_of(w);
 
 	if (w->n_component && names_component(o))
 		mu_buf_printf(out, "For component %u: ", o->component);
@@ -539,7 +295,7 @@ void mu_why_cause(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_bu
 		mu_buf_printf(out, "It accepts GPUs of any type. With %s GPUs: ", o->gpu_type);
 	if (o == w->later_obstacle)
 		mu_buf_str(out, "When its other obstacles end, it runs into a reservation. ");
-	print_sentences(w, o, zone, out);
+	print_sentence(w, o, zone, out);
 	for (size_t i = 0; i < w->n_idle; i++)
 		if (w->idle[i]->cause == MU__IDLE_CAUSE__IDLE_TOPOLOGY && w->idle[i]->name && o->kind != KIND(SWITCHES)) {
 			mu_buf_printf(out, " Enough nodes are idle, but not in the places that %s needs.", w->idle[i]->name);
@@ -550,6 +306,7 @@ void mu_why_cause(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_bu
 /* Plans and simulations expect nodes to clean up at once, so a start that is due says nothing beside a stall. */
 static bool is_stalled(const Mu__WaitRow *w)
 {
+	enum { SAME_START_USEC = 5000000 };
 	const char *nodes;
 	int64_t start_usec = mu_why_start(w, &nodes);
 
@@ -575,7 +332,7 @@ void mu_why_summary(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_
 		return;
 	}
 	if (start_usec) {
-		mu_buf_printf(out, "is %s to start ", mu_why_is_estimate(w) ? "estimated" : "expected");
+		mu_buf_printf(out, "is %s to start ", mu_why_is_estimate(w) ? "roughly estimated" : "expected");
 		if (start_usec > w->now_usec) {
 			mu_buf_str(out, "at ");
 			why_print_clock(w, start_usec, zone, out);
@@ -585,6 +342,8 @@ void mu_why_summary(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_
 		if (nodes)
 			mu_buf_printf(out, " on %s", nodes);
 		mu_buf_str(out, ". ");
+	} else if (!w->simulated && !w->never) {
+		mu_buf_str(out, "has an unknown start, beyond the part of the queue that was simulated. ");
 	} else {
 		mu_buf_str(out, w->never ? "can never start as things are. " : "has no expected start. ");
 	}
@@ -618,7 +377,7 @@ void mu_why_responsive(const Mu__PriorityRow *factors, struct mu_buf *out)
 /* Returns the number of obstacles. */
 static size_t print_introduction(const Mu__WaitRow *w, bool is_0_2, struct mu_buf *out)
 {
-	size_t count = w->n_obstacle ? w->n_obstacle : 1;
+	size_t count = w->n_obstacle;
 	print_demand(w, is_0_2, out);
 	if (w->last_failure)
 		mu_buf_printf(out, "Its last launch failed: %s\n", w->last_failure);
@@ -648,51 +407,50 @@ static void print_policy(const Mu__WaitRow *w, struct mu_buf *out)
 	mu_buf_str(out, "\n");
 }
 
-/* Says where the bound on the controller's work has made the answer less than exact. */
 static void print_accuracy(const Mu__WaitRow *w, struct mu_buf *out)
 {
-	const char *nodes;
-	bool has_start_time = mu_why_start(w, &nodes) != 0;
-
-	if (w->jobs_left_out && !w->never) {
-		mu_buf_printf(out, "The queue is long, so %u pending jobs were not examined", w->jobs_left_out);
-		if (w->ahead_left_out && !w->planned)
-			mu_buf_printf(out, "; about %u of them are ahead of it", w->ahead_left_out);
-		mu_buf_str(out, ".\n");
-	}
 	if (w->search_cut)
 		mu_buf_str(out, "The search was cut short, so some of the jobs that it names may not be in its way.\n");
-	if (has_start_time && !w->simulated && !w->planned)
-		mu_buf_str(out, "Its start could not be simulated, and is only estimated from the jobs ahead.\n");
+}
+
+void mu_why_likely_start(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
+{
+	enum { MINUTE_USEC = 60000000 };
+	const char *nodes;
+
+	if (!w->forecast || !w->forecast->likely_usec || llabs(mu_why_start(w, &nodes) - w->forecast->likely_usec) < MINUTE_USEC)
+		return;
+	mu_buf_str(out, "Its likely start is ");
+	why_print_clock(w, w->forecast->likely_usec, zone, out);
+	mu_buf_str(out, ", if jobs run as long as their users' recent jobs did.\n");
 }
 
 static void print_fully(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
 {
-	Mu__Obstacle only = mu_why_only_obstacle(w);
 	size_t count = print_introduction(w, false, out);
 
 	for (size_t i = 0; i < count; i++)
-		print_obstacle(w, w->n_obstacle ? w->obstacle[i] : &only, zone, out);
+		print_obstacle(w, w->obstacle[i], zone, out);
 	print_stalls(w, 0, SIZE_MAX, zone, out);
-	if (w->on_expected_nodes)
-		mu_buf_str(out, "These are the obstacles on its expected nodes. An early end of other jobs could start it elsewhere.\n");
+	mu_trace_print_refusal(w->refusal, w->n_refusal, zone, out);
 	print_idle(w, zone, out);
 	print_policy(w, out);
 	print_preemption(w, zone, out);
 	print_start(w, zone, out);
+	mu_why_likely_start(w, zone, out);
 	print_accuracy(w, out);
 }
 
 /* ---- the brief text ---- */
 
-enum { BRIEF_ITEMS = 2, BRIEF_OBSTACLES = 6 };
+enum { BRIEF_ITEMS = 2, BRIEF_OBSTACLES = 3 };
 
 bool mu_why_has_certain_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 {
 	const char *nodes;
 
 	if (o->kind == KIND(BEGIN_TIME))
-		return !is_outlasted(w, o);
+		return w->n_obstacle == 1;
 	if (mu_why_start(w, &nodes)) /* It gets past O, for example in another partition. */
 		return false;
 	if (o->kind == KIND(QUOTA))
@@ -702,36 +460,13 @@ bool mu_why_has_certain_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	return o->kind == KIND(HOLD) || o->kind == KIND(PARTITION_STATE) || o->kind == KIND(ACCESS);
 }
 
-/* True if --borrow=yes removes O, and nothing else is known to be in the way then. */
-static bool borrowing_helps(const Mu__WaitRow *w, const Mu__Obstacle *o)
-{
-	for (size_t i = 0; i < w->n_obstacle; i++)
-		if (w->obstacle[i]->reason != REASON_AccountQuota && !w->obstacle[i]->gpu_type)
-			return false;
-	return o->reason == REASON_AccountQuota;
-}
-
 bool mu_why_certain_remedy(const Mu__WaitRow *w, struct mu_buf *out)
 {
-	Mu__Obstacle only = mu_why_only_obstacle(w);
-	const Mu__Obstacle *o = cause_of(w, &only);
+	const Mu__Obstacle *o = cause_of(w);
 
-	bool is_worth_telling = w->never || borrowing_helps(w, o) || mu_why_has_certain_remedy(w, o);
+	bool is_worth_telling = w->never || (o->reason == REASON_AccountQuota && w->n_obstacle == 1) || mu_why_has_certain_remedy(w, o);
 
 	return is_worth_telling && mu_why_remedy(w, o, out);
-}
-
-static void print_cause_details(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
-{
-	MU_CLEANUP(mu_buf_free) struct mu_buf remedy = {0};
-
-	why_print_nodes(o, BRIEF_ITEMS, zone, out);
-	if (!o->item)
-		why_print_jobs(o, BRIEF_ITEMS, zone, out);
-	if (o->kind == KIND(RESOURCES) && o->name && o->nodes_free && !w->blocks && !block_holder(o))
-		mu_buf_printf(out, "The rules of %s limit which free resources it can get.\n", o->name);
-	if (mu_why_certain_remedy(w, &remedy))
-		mu_buf_printf(out, "What helps: %s\n", (const char *)remedy.data);
 }
 
 static void print_further_head(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_buf *out)
@@ -748,32 +483,15 @@ static void print_further_head(const Mu__WaitRow *w, const Mu__Obstacle *o, stru
 	mu_buf_str(out, o->never ? ", permanently: " : ": ");
 }
 
-static void print_further_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
-{
-	print_further_head(w, o, out);
-	print_sentences(w, o, zone, out);
-	mu_buf_str(out, "\n");
-	why_print_nodes(o, BRIEF_ITEMS, zone, out);
-	if (o->kind == KIND(LIMIT) || o->kind == KIND(QUOTA))
-		why_print_jobs(o, BRIEF_ITEMS, zone, out);
-}
-
-/* True if O will end, but in a partition that the job can never use anyway. */
-static bool is_moot(const Mu__WaitRow *w, const Mu__Obstacle *o)
-{
-	for (size_t i = 0; i < w->n_obstacle && !w->never && !o->never; i++)
-		if (w->obstacle[i]->never && !w->obstacle[i]->qos && same_partition(w->obstacle[i], o))
-			return true;
-	return false;
-}
-
 /* True if obstacle I needs a sentence beside that about CAUSE. */
 static bool is_further(const Mu__WaitRow *w, size_t i, const Mu__Obstacle *cause)
 {
 	const Mu__Obstacle *o = w->obstacle[i];
 	bool told = o == cause || (i && queue_after(w, w->obstacle[i - 1]) == o);
 
-	return !told && !is_moot(w, o);
+	bool is_elsewhere = o->partition && w->simulated_partition && strcmp(o->partition, w->simulated_partition) != 0;
+
+	return !told && (o->never || !is_elsewhere);
 }
 
 /* Appends what keeps the job at the end of the dependency O from starting. */
@@ -784,8 +502,7 @@ static void print_root_cause(const Mu__Obstacle *o, const struct mu_zone *zone, 
 
 	if (!o->root || !w)
 		return;
-	Mu__Obstacle only = mu_why_only_obstacle(w);
-	const Mu__Obstacle *cause = cause_of(w, &only);
+	const Mu__Obstacle *cause = cause_of(w);
 
 	mu_buf_str(out, " The answer for job ");
 	why_print_id(o->root, out);
@@ -796,45 +513,81 @@ static void print_root_cause(const Mu__Obstacle *o, const struct mu_zone *zone, 
 			continue;
 		mu_buf_str(out, " ");
 		print_further_head(w, w->obstacle[i], out);
-		print_sentences(w, w->obstacle[i], zone, out);
+		print_sentence(w, w->obstacle[i], zone, out);
 	}
+}
+
+/* Appends the lines of TEXT as one, and empties TEXT. Indented lines become a list. */
+static void flush_line(struct mu_buf *text, struct mu_buf *out)
+{
+	bool in_list = false;
+
+	for (const char *line = (const char *)text->data; text->len && *line;) {
+		size_t indent = strspn(line, " "), len = strcspn(line, "\n");
+
+		if (in_list)
+			mu_buf_str(out, indent ? "," : ".");
+		if (line != (const char *)text->data)
+			mu_buf_str(out, " ");
+		mu_buf_printf(out, "%s%.*s", indent && !in_list ? "In its way: " : "", (int)(len - indent), line + indent);
+		in_list = indent > 0;
+		line += line[len] ? len + 1 : len;
+	}
+	if (text->len)
+		mu_buf_str(out, in_list ? ".\n" : "\n");
+	mu_buf_reset(text);
+}
+
+static void print_further_obstacles(const Mu__WaitRow *w, const Mu__Obstacle *cause, const struct mu_zone *zone, struct mu_buf *out)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < w->n_obstacle; i++) {
+		if (!is_further(w, i, cause) || count++ >= BRIEF_OBSTACLES)
+			continue;
+		print_further_head(w, w->obstacle[i], out);
+		print_sentence(w, w->obstacle[i], zone, out);
+		mu_buf_str(out, "\n");
+		why_print_nodes(w->obstacle[i], BRIEF_ITEMS, zone, out);
+	}
+	if (count > BRIEF_OBSTACLES)
+		mu_buf_printf(out, "It has %zu more obstacle%s.\n", count - BRIEF_OBSTACLES, why_plural(count - BRIEF_OBSTACLES));
 }
 
 static void print_briefly(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
 {
-	Mu__Obstacle only = mu_why_only_obstacle(w);
-	const Mu__Obstacle *cause = cause_of(w, &only), *queue = queue_after(w, cause);
-	size_t others = 0;
-	const char *nodes;
+	MU_CLEANUP(mu_buf_free) struct mu_buf line = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf remedy = {0};
+	const Mu__Obstacle *cause = cause_of(w), *queue = queue_after(w, cause);
 
-	print_cause_details(w, cause, zone, out);
+	why_print_nodes(cause, BRIEF_ITEMS, zone, &line);
+	if (!cause->item)
+		why_print_jobs(cause, BRIEF_ITEMS, zone, &line);
 	if (queue)
-		why_print_jobs(queue, BRIEF_ITEMS, zone, out);
-	for (size_t i = 0; i < w->n_obstacle; i++)
-		if (is_further(w, i, cause) && others++ < BRIEF_OBSTACLES)
-			print_further_obstacle(w, w->obstacle[i], zone, out);
-	if (others > BRIEF_OBSTACLES)
-		mu_buf_printf(out, "It has %zu more obstacle%s.\n", others - BRIEF_OBSTACLES, why_plural(others - BRIEF_OBSTACLES));
-	print_stalls(w, is_stalled(w) ? 1 : 0, BRIEF_ITEMS, zone, out);
-	if (w->earlier_tasks)
-		mu_buf_printf(out, "%u earlier task%s of its array %s first.\n", w->earlier_tasks, why_plural(w->earlier_tasks),
-			      w->earlier_tasks == 1 ? "starts" : "start");
-	print_demand(w, false, out);
-	print_idle(w, zone, out);
-	if (w->last_failure)
-		mu_buf_printf(out, "Its last launch failed: %s\n", w->last_failure);
-	print_policy(w, out);
-	print_preemption(w, zone, out);
-	int64_t start_usec = mu_why_start(w, &nodes);
+		why_print_jobs(queue, 1, zone, &line);
+	if (cause->kind == KIND(RESOURCES) && cause->name)
+		mu_buf_printf(&line, "The rules of %s limit which free resources it can get.\n", cause->name);
+	print_accuracy(w, &line);
+	flush_line(&line, out);
 
-	if (start_usec && w->planned && has_start(w) && start_usec != w->start_usec && !is_stalled(w)) {
-		mu_buf_str(out, "squeue --start shows the present plan, ");
-		why_print_clock(w, w->start_usec, zone, out);
-		mu_buf_str(out, ", which will change as other jobs end.\n");
-	} else if (!start_usec && !w->simulated && !w->never && !w->start_unknown) {
-		mu_buf_str(out, "The scheduler has not planned it yet, and its start could not be simulated.\n");
-	}
-	print_accuracy(w, out);
+	print_further_obstacles(w, cause, zone, &line);
+	print_stalls(w, is_stalled(w) ? 1 : 0, BRIEF_ITEMS, zone, &line);
+	if (w->earlier_tasks)
+		mu_buf_printf(&line, "%u earlier task%s of its array %s first.\n", w->earlier_tasks, why_plural(w->earlier_tasks),
+			      w->earlier_tasks == 1 ? "starts" : "start");
+	if (w->last_failure)
+		mu_buf_printf(&line, "Its last launch failed: %s\n", w->last_failure);
+	print_preemption(w, zone, &line);
+	flush_line(&line, out);
+
+	print_demand(w, false, &line);
+	print_idle(w, zone, &line);
+	flush_line(&line, out);
+
+	mu_why_likely_start(w, zone, &line);
+	if (mu_why_certain_remedy(w, &remedy))
+		mu_buf_printf(&line, "What helps: %s\n", (const char *)remedy.data);
+	flush_line(&line, out);
 }
 
 void mu_why_print(const Mu__WaitRow *w, const struct mu_zone *zone, bool verbose, struct mu_buf *out)
@@ -851,7 +604,7 @@ static void forget_job_details(Mu__WaitJob *const *jobs, size_t count)
 {
 	for (size_t i = 0; i < count; i++) {
 		jobs[i]->id = NULL;
-		jobs[i]->in_grace = jobs[i]->gives_way = jobs[i]->higher_tier = jobs[i]->has_factor = false;
+		jobs[i]->own_blocks = jobs[i]->in_grace = jobs[i]->gives_way = jobs[i]->higher_tier = jobs[i]->has_factor = false;
 		jobs[i]->gpus = 0;
 	}
 }
@@ -915,8 +668,6 @@ static void print_obstacle_0_2(const Mu__WaitRow *w, Mu__Obstacle *o, const stru
 
 void mu_why_print_0_2(Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
 {
-	Mu__Obstacle only = mu_why_only_obstacle(w);
-
 	w->all_memory = false;
 	w->gpus = 0;
 	w->options = NULL;
@@ -928,7 +679,7 @@ void mu_why_print_0_2(Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf 
 	size_t count = print_introduction(w, true, out);
 
 	for (size_t i = 0; i < count; i++)
-		print_obstacle_0_2(w, w->n_obstacle ? w->obstacle[i] : &only, zone, out);
+		print_obstacle_0_2(w, w->obstacle[i], zone, out);
 	print_preemption(w, zone, out);
 	if (has_start(w))
 		print_start(w, zone, out);

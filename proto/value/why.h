@@ -16,7 +16,7 @@ bool mu_why_same_wait(uint32_t reason, uint32_t other);
 /* Whether a request for job ID concerns JOB, which may be a task or a component of it. */
 bool mu_why_is_same_job(const Mu__JobRow *job, uint32_t id);
 
-/* The expected start and, where known, its nodes: simulated if possible, else planned or estimated. 0: none. */
+/* The expected start and, where known, its nodes. 0: none. */
 int64_t mu_why_start(const Mu__WaitRow *wait, const char **ret_nodes);
 
 /* Appends the main cause in whole sentences: "It waits for 8 GPUs on n1, ...". */
@@ -28,12 +28,14 @@ void mu_why_summary(const Mu__WaitRow *wait, const struct mu_zone *zone, struct 
 bool mu_why_has_certain_remedy(const Mu__WaitRow *wait, const Mu__Obstacle *o);
 /* Appends the remedy for the main cause, if that is certain, is to borrow, or waiting is of no use; else returns false. */
 bool mu_why_certain_remedy(const Mu__WaitRow *wait, struct mu_buf *out);
-/* True if the start is neither planned nor the result of a simulation of the whole queue. */
+/* True if the start lies beyond the exact part of the simulation. */
 bool mu_why_is_estimate(const Mu__WaitRow *wait);
+/* Appends a line about the likely start, if there is one that differs from the expected start. */
+void mu_why_likely_start(const Mu__WaitRow *wait, const struct mu_zone *zone, struct mu_buf *out);
 /* Appends the sentence about the responsive policy's term; nothing if FACTORS is NULL or has none. */
 void mu_why_responsive(const Mu__PriorityRow *factors, struct mu_buf *out);
 /* Appends whole lines: the request, each obstacle with its jobs, nodes and remedy, and the planned start. Without
- * VERBOSE, the lines follow the main cause without repeating it, and fit a screen. */
+ * VERBOSE, the lines follow the main cause without repeating it, and are at most four. */
 void mu_why_print(const Mu__WaitRow *wait, const struct mu_zone *zone, bool verbose, struct mu_buf *out);
 /* The same with the layout and sentences of version 0.2.0. Clears the fields of WAIT that this text does not show. */
 void mu_why_print_0_2(Mu__WaitRow *wait, const struct mu_zone *zone, struct mu_buf *out);

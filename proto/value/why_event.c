@@ -3,7 +3,6 @@
 
 #include "proto/value/why.h"
 #include "proto/value/why_phrases.h"
-#include "proto/value/why_stall.h"
 
 #define TYPE(kind, topic, ...) [MU_WAIT_EVENT(kind)] = {__VA_ARGS__, MU_TOPIC_##topic}
 
@@ -49,46 +48,10 @@ void mu_why_job(const Mu__WaitJob *job, struct mu_buf *out)
 		mu_buf_printf(out, " (%s)", job->user);
 }
 
-/* Nodes also leave service and return without anybody's request. */
-static const char *predicate_of(const Mu__WaitEvent *event)
-{
-	bool is_request = event->by && event->by->event == MU__EVENT__KIND_NODE_UPDATE;
-
-	if (event->by && event->by->what)
-		return event->by->what;
-	if (event->kind == MU_WAIT_EVENT(NODES_OUT) && !is_request)
-		return "went out of service";
-	if (event->kind == MU_WAIT_EVENT(NODES_BACK) && !is_request)
-		return "came back";
-	return mu_wait_event_type(event->kind)->predicate;
-}
-
-static void print_silence(const Mu__WaitEvent *event, struct mu_buf *out)
-{
-	enum { SECOND_USEC = 1000000 };
-	char span[32];
-
-	if (!event->by || !event->n_stall || event->stall[0]->stall != MU__STALL_KIND__STALL_SILENT)
-		return;
-	mu_span_print((event->by->time_usec - event->stall[0]->since_usec) / SECOND_USEC, 0, span);
-	mu_buf_printf(out, " %s before that", span);
-}
-
 void mu_why_event(const Mu__JobRow *job, const Mu__WaitEvent *event, struct mu_buf *out)
 {
 	const struct mu_wait_event_type *type = mu_wait_event_type(event->kind);
 
-	if (event->n_stall && event->kind == MU_WAIT_EVENT(OVERDUE)) {
-		mu_buf_str(out, "it waited for ");
-		mu_why_stall_subject(event->stall[0], out);
-		return;
-	}
-	if (event->by && event->by->event == MU__EVENT__KIND_LEADER_ELECTED) {
-		mu_buf_str(out, "the controllers had no leader until then");
-		return;
-	}
-	if (event->presumed && event->kind != MU_WAIT_EVENT(UNKNOWN))
-		mu_buf_str(out, "possibly because ");
 	mu_buf_str(out, event->job || event->name ? type->prefix : type->unnamed);
 	if (event->job && mu_why_is_same_job(job, event->job->job))
 		mu_buf_str(out, "this job");
@@ -96,8 +59,7 @@ void mu_why_event(const Mu__JobRow *job, const Mu__WaitEvent *event, struct mu_b
 		mu_why_job(event->job, out);
 	else if (event->name)
 		mu_buf_str(out, event->name);
-	mu_buf_printf(out, " %s", predicate_of(event));
-	print_silence(event, out);
+	mu_buf_printf(out, " %s", event->by && event->by->what ? event->by->what : type->predicate);
 	if (event->by && event->by->user && event->kind != MU_WAIT_EVENT(JOB_SUBMITTED))
 		mu_buf_printf(out, " by %s", event->by->user);
 	if (event->node_reason)

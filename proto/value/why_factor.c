@@ -27,6 +27,9 @@ static const struct factor {
     [FACTOR(NICE)] = {"nice value", "it has a lower --nice value"},
     [FACTOR(SITE)] = {"site factor", "an operator has given it a higher SiteFactor"},
     [FACTOR(RESPONSIVE)] = {"responsive policy", "the responsive policy favors short jobs and long waits"},
+    [FACTOR(
+	FITS_SOONER)] = {"an earlier fit",
+			 "the scheduler finds room for it sooner, although it is behind in the queue now"},
     [FACTOR(LATER_QUOTA)] = {"quota",
 			     "it will be within its account's quota by then, whatever the priorities"},
 };

@@ -1,5 +1,6 @@
 /* proto/value/why_idle.c: see why_idle.h. */
 #include "proto/value/why_idle.h"
+#include "proto/value/why_obstacle.h"
 
 #include <stdbool.h>
 #include <string.h>
@@ -30,23 +31,12 @@ static const char *const phrases[][2] = {
 	 "are in blocks that it cannot share with the jobs there (--exclusive=topo)"},
 };
 
-/* True if GROUP would be enough for the job, but pending jobs without a plan are ahead of it. */
-static bool goes_to_others(const Mu__WaitRow *w, const Mu__IdleNodes *group)
-{
-	if (group->cause != MU__IDLE_CAUSE__IDLE_SUITABLE || group->count < w->nodes)
-		return false;
-	for (size_t i = 0; i < w->n_obstacle; i++)
-		if (w->obstacle[i]->kind == MU__OBSTACLE_KIND__OBSTACLE_PRIORITY)
-			return true;
-	return false;
-}
-
-static void print_group(const Mu__WaitRow *w, const Mu__IdleNodes *group, struct mu_buf *out)
+static void print_group(const Mu__IdleNodes *group, struct mu_buf *out)
 {
 	const char *phrase = "cannot be used"; /* A later controller may know more causes. */
 
-	if (goes_to_others(w, group))
-		phrase = "would suit it, but other jobs go first";
+	if (group->enough)
+		phrase = "would suit it";
 	else if ((size_t)group->cause < sizeof phrases / sizeof *phrases)
 		phrase = phrases[group->cause][group->count == 1 ? 0 : 1];
 	mu_buf_printf(out, "%u %s", group->count, phrase);
@@ -72,7 +62,7 @@ void mu_why_idle(const Mu__WaitRow *w, struct mu_buf *out)
 		mu_buf_printf(out, "%sPartition %s has %u idle node%s: ", first ? " " : "", partition, total,
 			      total == 1 ? "" : "s");
 		for (size_t i = first; i < end; i++) {
-			print_group(w, w->idle[i], out);
+			print_group(w->idle[i], out);
 			mu_buf_str(out, i + 1 < end ? "; " : ".");
 		}
 	}
@@ -91,17 +81,8 @@ static void print_reservation(const Mu__WaitRow *w, const Mu__Obstacle *r, const
 			      struct mu_buf *out)
 {
 	if (!is_obstacle(w, r)) {
-		mu_buf_printf(out, " %s %s keeps %.100s",
-			      r->maintenance ? "Maintenance reservation" : "Reservation", r->name,
-			      r->node_list ? r->node_list : "nodes");
-		if (r->from_usec > w->now_usec) {
-			mu_buf_str(out, " from ");
-			why_print_clock(w, r->from_usec, zone, out);
-		}
-		why_print_until(w, r->until_usec, zone, out);
-		mu_buf_str(out, r->from_usec > w->now_usec
-				    ? ", and the job would not finish before it begins."
-				    : ".");
+		mu_buf_str(out, " ");
+		mu_why_obstacle(w, r, zone, out);
 	}
 	if (r->open_to_job)
 		mu_buf_printf(out, " The job may use that reservation with --reservation=%s.", r->name);
@@ -113,4 +94,35 @@ void mu_why_idle_reservations(const Mu__WaitRow *w, const struct mu_zone *zone, 
 		for (size_t k = 0; k < w->idle[i]->n_reservation; k++)
 			if (w->idle[i]->reservation[k]->name) /* PrivateData can hide it. */
 				print_reservation(w, w->idle[i]->reservation[k], zone, out);
+}
+
+void mu_why_blocks(const Mu__WaitRow *w, struct mu_buf *out)
+{
+	const Mu__BlockNeed *need = w->blocks;
+
+	if (need->has_component)
+		mu_buf_printf(out, "For component %u: ", need->component);
+	if (need->segment && need->segment < need->nodes)
+		mu_buf_printf(out, "It needs %u segments of %u node%s, each ", need->nodes / need->segment,
+			      need->segment, why_plural(need->segment));
+	else
+		mu_buf_printf(out, "It needs its %u node%s ", need->nodes, why_plural(need->nodes));
+	if (need->base_blocks > 1)
+		mu_buf_printf(out, "in one of the fixed groups of %u blocks", need->base_blocks);
+	else
+		mu_buf_str(out, need->base_blocks ? "in one block" : "in as few blocks as can hold them");
+	if (need->exclusive)
+		mu_buf_printf(out, ", where no other job may run because of %s",
+			      need->exclusive_partition ? "its partition's ExclusiveTopo"
+							: "its --exclusive=topo");
+	for (size_t i = 0; i < need->n_block; i++) {
+		const Mu__BlockNodes *block = need->block[i];
+
+		mu_buf_printf(out, "%s%s has %u of %u",
+			      i ? ", " : ". Nodes with room for it: ", block->name ? block->name : "?",
+			      block->free, block->suitable);
+		if (block->out_of_service)
+			mu_buf_printf(out, " (%u out of service)", block->out_of_service);
+	}
+	mu_buf_str(out, need->block_count > need->n_block ? ", and no other block has more." : ".");
 }

@@ -49,13 +49,6 @@ const char *mu_why_help(uint32_t reason)
 
 /* ---- nodes ---- */
 
-static void print_other_nodes(uint32_t count, const char *state, struct mu_buf *out)
-{
-	if (count)
-		mu_buf_printf(out, " %u other suitable node%s %s.", count, count == 1 ? " is" : "s are",
-			      state);
-}
-
 static void print_busy(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_buf *out)
 {
 	mu_buf_str(out, "It needs ");
@@ -64,15 +57,6 @@ static void print_busy(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_bu
 	mu_buf_str(out, ".");
 	if (o->name && o->nodes_free && !w->blocks)
 		mu_buf_printf(out, " The rules of %s limit which free resources it can get.", o->name);
-	if (o->has_component || w->partition_count > 1 || !o->has_node_count)
-		return;
-	/* These may look idle. */
-	for (size_t i = 0; i < w->n_obstacle; i++)
-		if (w->obstacle[i]->kind == MU__OBSTACLE_KIND__OBSTACLE_NODES_DOWN)
-			return;
-	print_other_nodes(w->away_count, "out of service", out);
-	if (w->nodes_up > o->node_count)
-		print_other_nodes(w->nodes_up - o->node_count, "reserved before it would finish", out);
 }
 
 static void print_down(const Mu__Obstacle *o, struct mu_buf *out)
@@ -99,7 +83,7 @@ static void print_jobs_ahead(const Mu__Obstacle *o, struct mu_buf *out)
 static void print_kept(const Mu__Obstacle *o, struct mu_buf *out)
 {
 	mu_buf_printf(out, "%s, kept for %s", o->node_list ? o->node_list : "nodes",
-		      o->for_quota ? "" : "the restart of ");
+		      o->for_quota || o->for_plan ? "" : "the restart of ");
 	why_print_ids(o, out);
 	if (o->for_quota)
 		mu_buf_str(out, ", whose next run is within a quota and about to become eligible");
@@ -496,18 +480,8 @@ void mu_why_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct m
 	default:
 		mu_buf_str(out,
 			   mu_why_meaning(o->reason) ? mu_why_meaning(o->reason) : "The job is pending.");
+		why_print_queued(o, out);
 	}
-}
-
-static const char *arrangement_remedy(const Mu__WaitRow *w)
-{
-	if (!w->blocks)
-		return "Fewer nodes, other nodes, or a request without that rule.";
-	if (w->blocks->spread || w->blocks->consolidate)
-		return "A new submission with other segment options, or fewer nodes.";
-	if (w->blocks->segment)
-		return "A new submission with a smaller --segment, or fewer nodes.";
-	return "A new submission with --segment, which lets the job span blocks, or fewer nodes.";
 }
 
 #define OR_NO_DEPENDENCY ", or removal of the dependency (scontrol update JobId={job} Dependency=)."
@@ -525,7 +499,7 @@ static const char *remedy_template(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	case KIND(PRIORITY):
 		if (o->for_limit || o->for_quota)
 			return "A time limit that expires before that job can start.";
-		if (why_is_behind_higher_tier(o))
+		if (o->n_job && o->job[0]->higher_tier)
 			return "A partition with that PriorityTier, or a request small enough to backfill.";
 		return mu_why_help(o->reason);
 	case KIND(DEPENDENCY):
@@ -540,10 +514,6 @@ static const char *remedy_template(const Mu__WaitRow *w, const Mu__Obstacle *o)
 		return mu_why_help(o->reason);
 	case KIND(SWITCHES):
 		return "The end of that wait, or more switches: change the job's Switches with scontrol.";
-	case KIND(KEPT_NODES):
-		if (o->for_quota)
-			return mu_why_help(o->reason);
-		return "The restart of that job, or the end of the time for which it keeps its nodes.";
 	case KIND(RESOURCES):
 		if (w->all_memory && o->resource && strcmp(o->resource, "mem") == 0)
 			return "A --mem request for what it needs, or DefMemPerCPU in the configuration.";
@@ -554,7 +524,8 @@ static const char *remedy_template(const Mu__WaitRow *w, const Mu__Obstacle *o)
 		return "The return of those nodes, or a request for other nodes.";
 	case KIND(CONSTRAINTS):
 		if (o->arrangement)
-			return arrangement_remedy(w);
+			return "Another number or arrangement of nodes, which muster why {job} "
+			       "--what-would-help looks for.";
 		return mu_why_help(o->name || o->reason == REASON_Resources ? REASON_BadConstraints
 									    : o->reason);
 	case KIND(RESERVATION):
@@ -609,20 +580,4 @@ bool mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_buf *o
 			mu_buf_printf(out, "%c", *text++);
 	}
 	return true;
-}
-
-Mu__Obstacle mu_why_only_obstacle(const Mu__WaitRow *w)
-{
-	Mu__Obstacle o = MU__OBSTACLE__INIT;
-	bool behind = w->reason == REASON_Priority;
-	o.reason = w->reason;
-	o.limit = w->limit;
-	o.kind = w->limit ? KIND(LIMIT) : KIND(OTHER);
-	o.never = w->limit && w->limit->of_job;
-	if (w->limit || behind || w->reason == REASON_Resources) {
-		o.job = behind ? w->ahead : w->holder;
-		o.n_job = behind ? w->n_ahead : w->n_holder;
-		o.job_count = behind ? w->ahead_count : w->holder_count;
-	}
-	return o;
 }

@@ -18,8 +18,6 @@ void mu_why_obstacle(const Mu__WaitRow *wait, const Mu__Obstacle *obstacle, cons
 		     struct mu_buf *out);
 /* Appends what would remove it, without a line end. Returns false if nothing is known. */
 bool mu_why_remedy(const Mu__WaitRow *wait, const Mu__Obstacle *obstacle, struct mu_buf *out);
-/* The obstacle behind WAIT's reason, for controllers of release 0.1.0, which list none. It borrows from WAIT. */
-Mu__Obstacle mu_why_only_obstacle(const Mu__WaitRow *wait);
 /* True if a person asked for the change of MOMENT, and not a node or the scheduler. */
 bool mu_why_is_request(const Mu__Moment *moment);
 /* Appends a space and a sentence about the limit that the job shares with the job ahead in O, if there is one. */

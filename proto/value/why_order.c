@@ -3,13 +3,8 @@
 
 void why_print_order(const Mu__Obstacle *o, struct mu_buf *out)
 {
-	if (!o->order) { /* Controllers up to release 0.4.0 tell only this much. */
-		if (why_is_behind_higher_tier(o))
-			mu_buf_str(
-			    out,
-			    " A partition with a higher PriorityTier goes first, whatever the priorities.");
+	if (!o->order)
 		return;
-	}
 	if (o->n_job && o->job[0]->job == o->order->first) {
 		mu_buf_str(out, " Job ");
 		why_print_id(o->job[0], out);

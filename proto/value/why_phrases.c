@@ -81,7 +81,8 @@ static void print_holding(const Mu__WaitJob *j, struct mu_buf *out)
 		mu_buf_printf(out, ", %" PRIu64 " device%s", j->devices - j->gpus,
 			      why_plural(j->devices - j->gpus));
 	if (j->node_list)
-		mu_buf_printf(out, " on %s", j->node_list);
+		mu_buf_printf(out, " on %s%s", j->node_list,
+			      j->own_blocks ? " and the rest of its block (--exclusive=topo)" : "");
 }
 
 static void print_release(const Mu__WaitJob *j, const struct mu_zone *zone, struct mu_buf *out)
@@ -136,7 +137,7 @@ void why_print_jobs(const Mu__Obstacle *o, size_t most, const struct mu_zone *zo
 
 	for (size_t i = 0; i < named; i++)
 		print_job(o, o->job[i], most == SIZE_MAX, zone, out);
-	if (o->job_count <= named)
+	if (o->job_count <= named || (named && most != SIZE_MAX))
 		return;
 	if (named)
 		mu_buf_printf(out, "      and %zu more\n", o->job_count - named);
@@ -205,7 +206,7 @@ void why_print_nodes(const Mu__Obstacle *o, size_t most, const struct mu_zone *z
 	char state[128];
 	for (size_t i = 0; i < o->n_node && i < most; i++) {
 		const Mu__WaitNode *n = o->node[i];
-		mu_node_state_scontrol(n->base_state, n->flags, 0, 1, state);
+		mu_node_state_scontrol(n->base_state, n->flags, n->alloc_cpus, n->cpus ? n->cpus : 1, state);
 		mu_buf_printf(out, "      node %s (%s", n->name, state);
 		if (n->reason)
 			mu_buf_printf(out, ", \"%s\"", n->reason);
@@ -217,12 +218,4 @@ void why_print_nodes(const Mu__Obstacle *o, size_t most, const struct mu_zone *z
 		}
 		mu_buf_str(out, ")\n");
 	}
-}
-
-bool why_is_behind_higher_tier(const Mu__Obstacle *o)
-{
-	for (size_t i = 0; i < o->n_job; i++)
-		if (o->job[i]->higher_tier)
-			return true;
-	return false;
 }

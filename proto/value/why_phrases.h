@@ -12,8 +12,6 @@
 const char *why_plural(uint64_t n);
 /* The date and time. */
 void why_print_date(int64_t usec, const struct mu_zone *zone, struct mu_buf *out);
-/* True if one of its jobs goes first because of a PriorityTier. */
-bool why_is_behind_higher_tier(const Mu__Obstacle *o);
 /* "06:33", with the date unless that is today. */
 void why_print_clock(const Mu__WaitRow *w, int64_t usec, const struct mu_zone *zone, struct mu_buf *out);
 /* " until 06:33"; nothing if that time has passed. */

@@ -38,18 +38,6 @@ const struct mu_stall_text *mu_why_stall_text(const Mu__PhaseNodes *stall)
 	return &phases[stall->phase < sizeof phases / sizeof *phases ? stall->phase : 0];
 }
 
-void mu_why_stall_subject(const Mu__PhaseNodes *stall, struct mu_buf *out)
-{
-	mu_buf_str(out, mu_why_stall_text(stall)->subject);
-	if (stall->job) {
-		mu_buf_str(out, " of job ");
-		why_print_id(stall->job, out);
-	} else if (stall->of_other_job) {
-		mu_buf_str(out, " of another job");
-	}
-	mu_buf_printf(out, " on %s", stall->node_list ? stall->node_list : "a node");
-}
-
 void mu_why_stall_limit(const Mu__PhaseNodes *stall, const struct mu_zone *zone, struct mu_buf *out)
 {
 	if (stall->until_usec) {
@@ -66,7 +54,14 @@ void mu_why_stall_limit(const Mu__PhaseNodes *stall, const struct mu_zone *zone,
 void mu_why_stall(const Mu__PhaseNodes *stall, const struct mu_zone *zone, struct mu_buf *out)
 {
 	mu_buf_str(out, "It waits for ");
-	mu_why_stall_subject(stall, out);
+	mu_buf_str(out, mu_why_stall_text(stall)->subject);
+	if (stall->job) {
+		mu_buf_str(out, " of job ");
+		why_print_id(stall->job, out);
+	} else if (stall->of_other_job) {
+		mu_buf_str(out, " of another job");
+	}
+	mu_buf_printf(out, " on %s", stall->node_list ? stall->node_list : "a node");
 	if (stall->since_usec) {
 		mu_buf_str(out, ", since ");
 		why_print_date(stall->since_usec, zone, out);

@@ -14,8 +14,6 @@ struct mu_stall_text {
 
 /* Never NULL. */
 const struct mu_stall_text *mu_why_stall_text(const Mu__PhaseNodes *stall);
-/* "the Epilog of job 3 on n1" */
-void mu_why_stall_subject(const Mu__PhaseNodes *stall, struct mu_buf *out);
 /* A space and the sentence about its time-out, if a setting governs that. */
 void mu_why_stall_limit(const Mu__PhaseNodes *stall, const struct mu_zone *zone, struct mu_buf *out);
 /* "It waits for the Epilog of job 3 on n1, since ...", and the time-out. */

@@ -290,14 +290,6 @@ static void add_stalls_on(struct reader *r, const char *node_list)
 	}
 }
 
-int answer_node_stalls(struct answer *a, const struct sch_state *st, Mu__WaitEvent *event)
-{
-	struct reader r = {.a = a, .st = st};
-
-	add_stalls_on(&r, event->name);
-	return finish(&r, &event->stall, &event->n_stall);
-}
-
 /* For a job that has ended or waits again, but whose run on a node of NODE_LIST is not over. */
 static void add_abandoned_run(struct reader *r, const Mu__JobRow *job, const char *node_list)
 {

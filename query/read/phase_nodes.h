@@ -11,7 +11,5 @@ int answer_phase_nodes(struct answer *a, Mu__WhyRow *why);
 /* Fills WAIT->stall for the completing jobs, the abandoned runs and the nodes among its obstacles.
  * WAIT is an explanation from ST. */
 int answer_wait_stalls(struct answer *a, const struct sch_state *st, Mu__WaitRow *wait);
-/* Gives EVENT the stalls in ST of the nodes that it names. */
-int answer_node_stalls(struct answer *a, const struct sch_state *st, Mu__WaitEvent *event);
 
 #endif

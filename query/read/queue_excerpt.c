@@ -2,7 +2,6 @@
 #include "query/read/queue_excerpt.h"
 
 #include <string.h>
-#include <sys/param.h>
 
 #include "proto/base/map.h"
 #include "proto/value/depend.h"
@@ -14,13 +13,12 @@
 /* How many jobs each group may add. */
 enum {
 	WHOLE_QUEUE_MAX = 1200,
+	FORECAST_QUEUE_MAX = 20000,
 	RELATED_MAX = 300,
 	PLANNED_MAX = 1500,
 	FRONT_MAX = 300,
 	OTHER_FRONT_MAX = 100
 };
-/* To estimate how many jobs are ahead, the first of so many blocks of IDs is read, and then that of fewer and fewer. */
-enum { SAMPLES_PER_STRIDE = 256 };
 enum { STEPS_PER_ROW = 8, STEPS_PER_BLOCK = 4, GROUP_IS_FULL = 1 };
 
 struct selection {
@@ -31,6 +29,7 @@ struct selection {
 	uint32_t room;		    /* left for the present group */
 	struct pick_job own;	    /* all zeros if there is no job in question */
 	struct live_filter partitions;
+	uint32_t whole_max, front_max; /* how many jobs it takes of a queue that fits, and of a longer one */
 	int64_t steps;
 };
 
@@ -183,10 +182,7 @@ static void list_partitions(struct selection *s)
 
 struct count {
 	struct selection *s;
-	enum live_wait wait;
-	uint32_t jobs, unsampled; /* the latter: since the last sample */
-	uint32_t blocks, samples;
-	uint32_t ahead;
+	uint32_t jobs;
 };
 
 static int count_block(void *arg, uint32_t first_id, uint64_t jobs)
@@ -207,57 +203,19 @@ static uint32_t count_pending(struct selection *s)
 	return count.jobs;
 }
 
-/* The first job of a block stands for all jobs since the last sample. */
-static int sample_block(void *arg, uint32_t first_id, uint64_t jobs)
-{
-	struct count *count = arg;
-	struct selection *s = count->s;
-	const struct pick_job *own = &s->own;
-	struct pick_job job;
-
-	s->steps += STEPS_PER_BLOCK;
-	count->unsampled += (uint32_t)__builtin_popcountll(jobs);
-	if (!jobs || count->blocks++ % (1u << count->samples / SAMPLES_PER_STRIDE) ||
-	    !get_job(s, first_id + (uint32_t)__builtin_ctzll(jobs), &job))
-		return 0;
-	bool is_ahead = !own->priority || job.priority > own->priority ||
-			(job.priority == own->priority && job.id < own->id);
-
-	if (is_ahead && live_wait_of(&job) == count->wait && !mu_map_get_u64(&s->jobs, job.id))
-		count->ahead += count->unsampled;
-	count->unsampled = 0;
-	count->samples++;
-	return 0;
-}
-
-/* About how many jobs of FILTER that wait in that way are ahead of the job in question, and not selected. */
-static uint32_t estimate_ahead(struct selection *s, enum live_wait wait, const struct live_filter *filter)
-{
-	struct live_term pending = live_number(LIVE_STATE, JOB_PENDING);
-	const struct live_filter filters[] = {{&pending, 1}, *filter};
-	struct count count = {.s = s, .wait = wait};
-
-	(void)live_each_block(s->live, filters, 2, 0, sample_block, &count);
-	return count.ahead;
-}
-
 /* ---- the excerpt ---- */
 
-/* Returns the estimate of the jobs ahead that it leaves out. */
-static uint32_t add_own_queues(struct selection *s)
+static void add_own_queues(struct selection *s)
 {
 	struct live_term user = live_number(LIVE_UID, s->own.uid),
 			 account = live_text(LIVE_ACCOUNT, s->own.account);
 	const struct live_filter of_user = {&user, 1}, of_account = {&account, 1};
 
 	list_partitions(s);
-	bool has_all_for_nodes = add_front(s, LIVE_WAITS_FOR_NODES, &s->partitions, FRONT_MAX);
-	bool has_all_of_user = add_front(s, LIVE_WAITS_OTHERWISE, &of_user, FRONT_MAX);
+	add_front(s, LIVE_WAITS_FOR_NODES, &s->partitions, FRONT_MAX);
+	add_front(s, LIVE_WAITS_OTHERWISE, &of_user, FRONT_MAX);
 
 	add_front(s, LIVE_WAITS_OTHERWISE, &of_account, OTHER_FRONT_MAX);
-	if (live_wait_of(&s->own) == LIVE_WAITS_OTHERWISE)
-		return has_all_of_user ? 0 : estimate_ahead(s, LIVE_WAITS_OTHERWISE, &of_user);
-	return has_all_for_nodes ? 0 : estimate_ahead(s, LIVE_WAITS_FOR_NODES, &s->partitions);
 }
 
 /* A job can have ended while its run on a node has not. The node lists it once a phase has lasted for some seconds. */
@@ -284,20 +242,19 @@ static void select_jobs(struct selection *s, uint32_t job_id, struct queue_excer
 		add_matching(s, live_number(LIVE_STATE, with_nodes[i]), NULL);
 	(void)live_each(s->live, SCH_ROW_NODE, (struct mu_view){0}, (struct mu_view){0}, add_runs_of_node, s,
 			NULL);
-	if (pending <= WHOLE_QUEUE_MAX)
+	if (pending <= s->whole_max)
 		add_matching(s, live_number(LIVE_STATE, JOB_PENDING), NULL);
 	if (job_id && get_job(s, job_id, &s->own))
 		add_related(s);
-	if (pending <= WHOLE_QUEUE_MAX)
+	if (pending <= s->whole_max)
 		return;
 	s->room = PLANNED_MAX;
 	add_matching(s, live_number(LIVE_PLANNED, 1), NULL);
-	add_front(s, LIVE_WAITS_FOR_NODES, NULL, OTHER_FRONT_MAX);
-	add_front(s, LIVE_WAITS_OTHERWISE, NULL, OTHER_FRONT_MAX);
+	add_front(s, LIVE_WAITS_FOR_NODES, NULL, s->front_max);
+	add_front(s, LIVE_WAITS_OTHERWISE, NULL, s->front_max);
 	if (s->own.id)
-		ret->ahead_left_out = add_own_queues(s);
+		add_own_queues(s);
 	ret->left_out = pending - s->pending;
-	ret->ahead_left_out = MIN(ret->ahead_left_out, ret->left_out);
 }
 
 struct loader {
@@ -342,26 +299,54 @@ static int load_kind(const struct selection *s, struct loader *loader, struct mu
 	}
 }
 
-int queue_excerpt_load(const struct live *live, uint32_t job_id, uint32_t other_id, struct queue_excerpt *ret,
-		       struct mu_err *err)
+static int load(struct selection *s, uint32_t job_id, struct queue_excerpt *ret, struct mu_err *err)
 {
-	MU_CLEANUP(selection_done) struct selection s = {.live = live};
 	struct loader loader = {.state = sch_state_new()};
-	struct pick_job other;
 	int code = 0;
 
 	*ret = (struct queue_excerpt){.state = loader.state};
-	if (other_id && get_job(&s, other_id, &other))
-		add_job(&s, &other);
-	select_jobs(&s, job_id, ret);
+	select_jobs(s, job_id, ret);
 	sch_begin_excerpt(ret->state);
 	for (loader.kind = SCH_ROW_CLUSTER; loader.kind < SCH_ROW_KINDS && !code; loader.kind++)
-		code = load_kind(&s, &loader, err);
+		code = load_kind(s, &loader, err);
 	if (!code)
 		code = sch_load_done(ret->state, err);
 	if (!code)
-		ret->steps = s.steps + sch_load_steps(ret->state);
+		ret->steps = s->steps + sch_load_steps(ret->state);
 	return code;
+}
+
+int queue_excerpt_load(const struct live *live, uint32_t job_id, uint32_t other_id, struct queue_excerpt *ret,
+		       struct mu_err *err)
+{
+	MU_CLEANUP(selection_done)
+	struct selection s = {.live = live, .whole_max = WHOLE_QUEUE_MAX, .front_max = OTHER_FRONT_MAX};
+	struct pick_job other;
+
+	if (other_id && get_job(&s, other_id, &other))
+		add_job(&s, &other);
+	return load(&s, job_id, ret, err);
+}
+
+int queue_excerpt_load_for_forecast(const struct live *live, const char *dependency,
+				    struct queue_excerpt *ret, struct mu_err *err)
+{
+	MU_CLEANUP(selection_done)
+	struct selection s = {.live = live,
+			      .whole_max = FORECAST_QUEUE_MAX,
+			      .front_max = FORECAST_QUEUE_MAX / 2,
+			      .room = FORECAST_QUEUE_MAX};
+	struct mu_depends list = {0};
+	struct pick_job parent;
+
+	if (dependency && mu_depends_parse(dependency, &s.arena, &list, NULL))
+		list.count = 0;
+	for (size_t i = 0; i < list.count; i++) {
+		if (get_job(&s, list.item[i].job, &parent))
+			add_job(&s, &parent);
+		add_matching(&s, live_number(LIVE_ARRAY, list.item[i].job), NULL);
+	}
+	return load(&s, 0, ret, err);
 }
 
 void queue_excerpt_done(struct queue_excerpt *excerpt)

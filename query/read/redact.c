@@ -147,8 +147,6 @@ static void redact_obstacle(const struct query_rights *r, const Mu__JobRow *job,
 	redact_limit(r, job, &o->other_limit);
 	if (o->root_wait)
 		redact_root_wait(r, o);
-	if (o->other_gpus)
-		redact_obstacle(r, job, o->other_gpus);
 	if (r->hidden & (VIEW_PRIVATE_USAGE | VIEW_PRIVATE_ACCOUNTS))
 		o->has_to_borrow = o->has_borrowable = 0;
 	o->n_quota = query_redact_quotas(r, o->quota, o->n_quota);
@@ -193,8 +191,6 @@ static void redact_wait(const struct query_rights *r, const Mu__JobRow *job, Mu_
 
 	if (hides_room)
 		wait->has_would_borrow = 0;
-	if (r->hidden & (VIEW_PRIVATE_USAGE | VIEW_PRIVATE_JOBS)) /* They tell what others have borrowed. */
-		wait->has_reclaim_bars = 0;
 	if (wait->within_quota_of && (hides_room || !query_sees_association(r, wait->within_quota_of, NULL)))
 		wait->within_quota_of = NULL;
 	if (!wait->within_quota_of)
@@ -217,7 +213,9 @@ static void redact_wait(const struct query_rights *r, const Mu__JobRow *job, Mu_
 		redact_detail(&wait->last_failure, wait->preempted_by);
 	}
 	if (r->hidden & VIEW_PRIVATE_NODES) {
-		wait->n_away = wait->has_away_count = 0;
+		wait->n_away = wait->n_idle = wait->has_away_count = 0;
+		if (wait->blocks)
+			wait->blocks->n_block = wait->blocks->has_block_count = 0;
 		wait->has_nodes_able = wait->has_nodes_up = wait->has_nodes_free = 0;
 		wait->has_short_cpus = wait->has_short_mem = wait->has_short_devices = 0;
 	}
@@ -230,6 +228,13 @@ static void redact_wait(const struct query_rights *r, const Mu__JobRow *job, Mu_
 static void redact_why(const struct query_rights *r, void *row)
 {
 	Mu__WhyRow *why = row;
+	struct query_rights past = *r;
+
+	if (r->hidden & VIEW_PRIVATE_EVENTS) /* That is the history of nodes. */
+		past.hidden |= VIEW_PRIVATE_NODES;
+	for (size_t i = 0; why->story && i < why->story->n_share; i++)
+		for (size_t k = 0; k < why->story->share[i]->n_detail; k++)
+			redact_obstacle(&past, why->job, why->story->share[i]->detail[k]->obstacle);
 
 	redact_job(r, why->job);
 	redact_moment(r, why->start);
@@ -238,14 +243,14 @@ static void redact_why(const struct query_rights *r, void *row)
 		if (r->hidden & VIEW_PRIVATE_JOBS)
 			redact_detail(&why->span[i]->detail, false);
 		redact_moment(r, why->span[i]->by);
-		redact_wait(r, why->job, why->span[i]->wait);
+		redact_wait(&past, why->job, why->span[i]->wait);
 	}
 	for (size_t i = 0; i < why->n_help && r->hidden & VIEW_PRIVATE_JOBS; i++)
 		why->help[i]->has_own_account_victims = 0;
 	if (why->before) {
 		redact_job(r, why->before->other);
 		redact_moment(r, why->before->start);
-		redact_wait(r, why->job, why->before->wait);
+		redact_wait(&past, why->job, why->before->wait);
 	}
 }
 

@@ -21,6 +21,7 @@
 #include "query/read/recurring.h"
 #include "query/read/redact.h"
 #include "query/read/shares.h"
+#include "query/read/starts.h"
 #include "query/read/usage.h"
 #include "query/read/trace.h"
 #include "query/read/why.h"
@@ -67,6 +68,7 @@ struct job_listing {
 	struct pick_fields fields;
 	struct mu_buf scratch, complete;
 	struct quotas quotas; /* opened for the first job that needs them */
+	struct starts starts; /* likewise */
 };
 
 static bool wants_quota_figures(const struct job_listing *l)
@@ -123,9 +125,13 @@ static int add_job(void *arg, struct mu_view key, struct mu_view row, struct mu_
 	int code = l->has_dependency_rows ? dependency_complete(&a->source, key, &row, &l->complete, err) : 0;
 	if (!code)
 		code = open_quotas_for(l, row);
+	bool needs_start = a->query->with_starts && pick_number(row, PB_JobRow_state) == JOB_PENDING && pick_number(row, PB_JobRow_priority);
+
+	if (!code && needs_start)
+		code = starts_open(a, &l->starts);
 	if (code)
 		return code;
-	if (l->some_fields || l->quotas.ledger) {
+	if (l->some_fields || l->quotas.ledger || needs_start) {
 		mu_buf_reset(&l->scratch);
 		uint8_t *copy = mu_buf_grow(&l->scratch, row.len);
 
@@ -133,6 +139,9 @@ static int add_job(void *arg, struct mu_view key, struct mu_view row, struct mu_
 						: pick_job_public(row, a->query->slim, copy);
 		if (l->quotas.ledger)
 			append_quota_fields(l, row, &l->scratch);
+		if (needs_start)
+			starts_rewrite_row(&l->starts, mu_get_be32(key.data), !l->some_fields || l->fields.job[PB_JobRow_plan_detail],
+					   &l->scratch);
 		return answer_plain(a, key, (struct mu_view){l->scratch.data, l->scratch.len});
 	}
 	uint8_t *room = answer_room(a, row.len);
@@ -200,6 +209,7 @@ static int answer_jobs(struct answer *a)
 	l.has_dependency_rows = dependency_rows_exist(&a->source);
 	int code = q->n_job ? jobs_by_id(&l) : answer_each_job(a, q->state, q->n_state, answer_page_key(a), add_job, &l);
 	quotas_close(&l.quotas);
+	starts_close(&l.starts);
 	mu_buf_free(&l.scratch);
 	mu_buf_free(&l.complete);
 	return code;

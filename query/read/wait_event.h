@@ -4,7 +4,9 @@
 #define QUERY_READ_WAIT_EVENT_H
 
 #include "query/read/answer.h"
-#include "sched/plan_move.h"
+#include "sched/why.h"
+
+enum { STEPS_PER_PAST_ROW = 60, STEPS_PER_PAST_ENTRY = 400 };
 
 struct story {
 	struct answer *a;
@@ -16,26 +18,22 @@ struct story {
 	int64_t steps_left; /* see sched/why.h */
 };
 
-/* What it costs to load the state at POS. */
-int story_state_steps(struct answer *a, uint64_t pos, int64_t *ret);
-/* That state, for view__past_put; NULL if it is purged, or costs more steps than are left. */
-int story_past(struct story *s, uint64_t pos, struct view_past **ret);
-/* Appends each struct sch_logged_event of the entry at POS to OUT; none if it is purged. ONLY_PART may be NULL. */
-int story_read_entry(struct story *s, uint64_t pos, const uint32_t *only_part, struct mu_buf *out);
-/* NULL if it does not decode. */
-const Mu__Event *story_decode(struct story *s, const struct sch_logged_event *logged);
+/* About JOB, or the task of it that the query names, at a time when it may still have been IN_ARRAY_RECORD. */
+struct sch_wait_question story_question(const struct answer *a, const Mu__JobRow *job, bool in_array_record);
 
-Mu__WaitEvent *story_new_event(struct story *s, Mu__WaitEventKind kind, uint64_t pos, int64_t time_usec);
+struct logged_event {
+	uint64_t pos;
+	uint32_t part;
+	int64_t time_usec;
+	struct mu_view bytes;
+	const Mu__Event *event; /* NULL if it is purged, or that part is no event */
+};
+
+int story_read_event(struct story *s, uint64_t pos, uint32_t part, struct logged_event *ret);
 /* LOGGED with its kind, name and author, but without a job. */
-Mu__WaitEvent *story_describe_event(struct story *s, const struct sch_logged_event *logged,
-				    const Mu__Event *event);
-/* The ID of the job number INDEX that EVENT changes or ends; 0 after the last. */
-uint32_t story_job_of(const Mu__Event *event, size_t index);
+Mu__WaitEvent *story_describe_event(struct story *s, const struct logged_event *logged);
 
 /* The names of JOB, which may be NULL. NULL if the caller may not see it. */
 Mu__WaitJob *story_describe_job(struct answer *a, const Mu__JobRow *job);
-int story_find_job(struct story *s, uint32_t id, Mu__WaitJob **ret);
-/* Removes from EVENT what the caller may not see. True if that includes what it is about. */
-bool story_redact_event(const struct story *s, Mu__WaitEvent *event);
 
 #endif

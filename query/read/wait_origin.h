@@ -1,14 +1,11 @@
-/* query/read/wait_origin.h: the events that made a job's obstacles what they were.
- *
- * A change moves no plan if it came before the job, or if the job has no plan. Such changes are found by name: the
- * obstacles give a set of things, such as one limit of one QOS, and the administrative actions are searched backwards for
- * those that set them. */
+/* query/read/wait_origin.h: who made the main obstacles of a wait what they were: the last request that set the very limit,
+ * reservation, partition, node or job. It goes back to a week before the submission. */
 #ifndef QUERY_READ_WAIT_ORIGIN_H
 #define QUERY_READ_WAIT_ORIGIN_H
 
 #include "query/read/wait_event.h"
 
-/* Fills in the story's origins, without the events that its steps name. 0 or a database error. */
+/* Gives the details of the shares their origins, and lists those and that of the present obstacle. 0 or a database error. */
 int story_find_origins(struct story *s);
 
 #endif

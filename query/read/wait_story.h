@@ -1,5 +1,5 @@
-/* query/read/wait_story.h: a job's wait as it happened: the steps of its planned start, the events behind the largest
- * (wait_move.h) and behind its obstacles (wait_origin.h), and the later jobs that went first. */
+/* query/read/wait_story.h: a job's wait as it happened: its division among causes (wait_shares.h), the requests
+ * behind those (wait_origin.h), and the later jobs that went first. */
 #ifndef QUERY_READ_WAIT_STORY_H
 #define QUERY_READ_WAIT_STORY_H
 

@@ -4,7 +4,7 @@
  * A slim answer has the spans alone: neither what began them nor what they were for.
  *
  * The present is an excerpt (queue_excerpt.h). A past State has to be read whole, so periods that are over are explained
- * only as far as the steps of one answer reach, unless the query asks for all or the job no longer waits.
+ * only if the query asks for all. Otherwise the division of the wait (wait_shares.h) stands for them.
  *
  * Past States belong to one reader at a time, so no two are held at once. */
 #include "query/read/answer.h"
@@ -15,6 +15,7 @@
 #include "query/read/moment.h"
 #include "query/read/phase_nodes.h"
 #include "query/read/private.h"
+#include "query/read/starts.h"
 #include "query/read/why.h"
 #include "query/read/quotas.h"
 #include "query/read/queue_excerpt.h"
@@ -23,6 +24,7 @@
 #include "query/store/past.h"
 #include "proto/value/depend.h"
 #include "proto/value/why.h"
+#include "sched/trace.h"
 #include "sched/why.h"
 
 enum { LIFE_MAX = 20000, SPANS_EXPLAINED = 6, RUN_ENDS_MAX = 32 };
@@ -38,12 +40,14 @@ struct why {
 	uint64_t own_pos; /* where that task got its own row */
 	bool has_present; /* the answer's moment is now, and its rows are in memory */
 	struct queue_excerpt present;
+	struct starts starts;
 	int64_t steps_left;
 };
 
 static void why_done(struct why *w)
 {
 	queue_excerpt_done(&w->present);
+	starts_close(&w->starts);
 }
 
 /* ---- the State of a moment ---- */
@@ -77,39 +81,34 @@ static int at_state(struct why *w, uint64_t pos, with_state fn, void *arg)
 	return code;
 }
 
+/* A past moment gets a simulation of its own, which ends at the job's start. */
 static int explain(struct why *w, const struct sch_state *st, void *arg)
 {
-	const uint32_t *task = w->a->query->has_task ? &w->a->query->task : NULL;
-	int code = sch_explain_wait(st, w->id, task, &w->steps_left, w->a->arena, arg);
+	struct sch_wait_question question = story_question(w->a, w->row.job, sch_pos(st) < w->own_pos);
+	struct sch_forecast_options options = {.job = question.job, .task = question.task};
+	struct sch_forecast *forecast = sch_forecast_new(st, &options, &(int64_t){SCH_FORECAST_STEPS});
 
-	if (!task && w->row.job && !w->row.job->n_array_run)
-		task = &w->row.job->array_task;
-	if (code == MU_ENOENT && w->array)
-		code = sch_explain_wait(st, w->array, task, &w->steps_left, w->a->arena, arg);
-
-	return code == MU_ENOENT ? 0 : code;
+	question.forecast = forecast;
+	(void)sch_explain_wait(st, &question, &(int64_t){SCH_WHY_STEPS}, w->a->arena, arg);
+	sch_forecast_free(forecast);
+	return 0;
 }
 
 static int explain_present(struct why *w, const struct sch_state *st, void *arg)
 {
-	int code = explain(w, st, &w->row.wait);
+	struct sch_wait_question question = story_question(w->a, w->row.job, false);
+	const Mu__Query *query = w->a->query;
 
-	if (code || !w->row.wait || w->a->query->slim)
-		return code;
-	if (w->a->query->has_task && w->row.job->n_array_run) {
-		w->row.wait->has_task = true;
-		w->row.wait->task = w->a->query->task;
-	}
-	w->row.wait->jobs_left_out = w->present.left_out;
-	w->row.wait->has_jobs_left_out = w->present.left_out > 0;
-	w->row.wait->ahead_left_out = w->present.ahead_left_out;
-	w->row.wait->has_ahead_left_out = w->present.ahead_left_out > 0;
-	/* The advice matters more than the start to whoever asks for it. */
-	int64_t for_help = w->a->query->has_help_by_usec && w->steps_left > 0 ? w->steps_left * 3 / 4 : 0;
-
-	w->steps_left -= for_help;
-	sch_explain_start(st, &w->steps_left, w->a->arena, w->row.wait);
-	w->steps_left += for_help;
+	question.forecast = query->slim ? NULL : w->starts.of[FORECAST_EXPECTED]->forecast;
+	question.jobs_left_out = w->present.left_out;
+	if (sch_explain_wait(st, &question, &w->steps_left, w->a->arena, &w->row.wait) || query->slim)
+		return 0;
+	w->row.wait->has_task = query->has_task && w->row.job->n_array_run;
+	w->row.wait->task = query->task;
+	if (w->row.job->priority)
+		w->row.wait->forecast = starts_describe(&w->starts, w->id, question.task, w->a->arena);
+	if (query->all_periods && !w->a->rights.hidden)
+		sch_trace_refusal(st, w->a->arena, w->row.wait);
 	return answer_wait_stalls(w->a, st, w->row.wait);
 }
 
@@ -190,9 +189,9 @@ static int hide_private(struct answer *a, Mu__WaitRow *wait)
 
 	if (!wait)
 		return 0;
-	if (answer_hides(a, VIEW_PRIVATE_NODES | VIEW_PRIVATE_PARTITIONS))
+	if (answer_hides(a, VIEW_PRIVATE_PARTITIONS))
 		wait->n_idle = 0;
-	if (wait->blocks && answer_hides(a, VIEW_PRIVATE_NODES | VIEW_PRIVATE_PARTITIONS))
+	if (wait->blocks && answer_hides(a, VIEW_PRIVATE_PARTITIONS))
 		wait->blocks->n_block = wait->blocks->has_block_count = 0;
 	for (size_t i = 0; i < wait->n_idle && answer_hides(a, VIEW_PRIVATE_RESERVATIONS | VIEW_PRIVATE_JOBS); i++) {
 		wait->idle[i]->node_list = NULL;
@@ -204,6 +203,16 @@ static int hide_private(struct answer *a, Mu__WaitRow *wait)
 			code = hide_dependency(a, wait->obstacle[i]);
 	for (size_t i = 0; i < wait->n_obstacle && code == 0; i++)
 		code = hide_private(a, wait->obstacle[i]->root_wait);
+	return code;
+}
+
+static int hide_private_share(struct answer *a, const Mu__WaitPart *share)
+{
+	int code = 0;
+
+	for (size_t i = 0; i < share->n_detail && code == 0 && answer_hides(a, VIEW_PRIVATE_JOBS); i++)
+		if (share->detail[i]->obstacle->item)
+			code = hide_dependency(a, share->detail[i]->obstacle);
 	return code;
 }
 
@@ -281,34 +290,14 @@ static int causes(struct why *w)
 	return code;
 }
 
-/* Takes the cost of the State at POS from the steps, if they are enough. What a job that no longer waits has waited for
- * longest is the whole answer, so that is a query of the history and costs what --at does. */
-static int afford_state(struct why *w, uint64_t pos, bool is_main_cause, bool *ret)
-{
-	int64_t steps;
-
-	if (is_main_cause || w->a->query->all_periods) {
-		w->steps_left = w->a->query->all_periods ? SCH_WHY_STEPS : SCH_WHY_STEPS / 2;
-		*ret = true;
-		return 0;
-	}
-	int code = story_state_steps(w->a, pos, &steps);
-
-	*ret = steps < w->steps_left * 2 / 3;
-	if (*ret)
-		w->steps_left -= steps;
-	return code;
-}
-
 /* The longest spans that are over, each by the State that the decision left. What lasts is explained by the
  * answer's own moment. */
 static int explain_spans(struct why *w)
 {
 	int code = 0;
 
-	for (int n = 0; n < (w->a->query->no_periods ? !w->waits : SPANS_EXPLAINED) && code == 0; n++) {
+	for (int n = 0; n < SPANS_EXPLAINED && code == 0; n++) {
 		Mu__WaitSpan *best = NULL;
-		bool is_affordable = false;
 		for (size_t i = 0; i < w->row.n_span; i++) {
 			Mu__WaitSpan *s = w->row.span[i];
 			if (!s->wait && s->reason && s->has_to_usec && s->to_usec > s->from_usec &&
@@ -317,8 +306,7 @@ static int explain_spans(struct why *w)
 		}
 		if (!best)
 			break;
-		code = afford_state(w, best->by->pos, n == 0 && !w->waits, &is_affordable);
-		if (code || !is_affordable) {
+		if (!w->a->query->all_periods && (n || w->waits || w->a->query->with_story)) {
 			w->row.has_periods_left_out = w->row.periods_left_out = true;
 			break;
 		}
@@ -500,8 +488,8 @@ static int both(struct why *w, const struct sch_state *st, void *arg)
 {
 	struct before *b = arg;
 
-	(void)sch_explain_wait(st, w->id, NULL, &(int64_t){SCH_WHY_STEPS / 2}, w->a->arena, &b->row->wait);
-	(void)sch_explain_wait(st, b->other, NULL, &(int64_t){0}, w->a->arena, &b->theirs);
+	(void)sch_explain_wait(st, &(struct sch_wait_question){.job = w->id}, &(int64_t){SCH_WHY_STEPS / 2}, w->a->arena, &b->row->wait);
+	(void)sch_explain_wait(st, &(struct sch_wait_question){.job = b->other}, &(int64_t){0}, w->a->arena, &b->theirs);
 	b->row->order = sch_explain_order(st, w->id, b->other, w->a->arena);
 	(void)sch_explain_priority(st, w->id, 0, w->a->arena, &b->row->mine);
 	(void)sch_explain_priority(st, b->other, 0, w->a->arena, &b->row->theirs);
@@ -592,8 +580,7 @@ static int find_help(struct why *w, const struct sch_state *st, void *arg)
 {
 	int64_t by = w->a->query->help_by_usec;
 
-	if (w->steps_left < SCH_WHY_STEPS / 4) /* The cluster is so large that loading it has taken the rest. */
-		w->steps_left = SCH_WHY_STEPS / 4;
+	w->steps_left = SCH_FORECAST_STEPS;
 	int code = sch_explain_help(st, w->id, by ? by : sch_now_usec(st), &w->steps_left, w->a->arena, &w->row);
 
 	/* Clients that know no story take every change for one that starts the job at once. */
@@ -704,6 +691,8 @@ int answer_why(struct answer *a)
 	past_put(a); /* what the answer's own moment tells is read */
 	if (code == 0 && !a->query->slim)
 		code = causes(&w);
+	if (code == 0 && w.waits && !a->query->slim)
+		code = starts_open(a, &w.starts);
 	if (code == 0 && w.waits)
 		code = at_state(&w, a->source.pos, explain_present, NULL);
 	if (code == 0)
@@ -730,6 +719,8 @@ int answer_why(struct answer *a)
 		code = hide_private(a, w.row.before->wait);
 	if (code == 0 && a->query->with_story)
 		code = answer_wait_story(a, w.life, w.count, w.own_pos, &w.row);
+	for (size_t i = 0; code == 0 && w.row.story && i < w.row.story->n_share; i++)
+		code = hide_private_share(a, w.row.story->share[i]);
 	if (code)
 		return code;
 	size_t len = protobuf_c_message_get_packed_size(&w.row.base);

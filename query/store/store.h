@@ -37,6 +37,7 @@
 #include "proto/base/map.h"
 #include "proto/config/keep.h"
 #include "query/store/dirty_rows.h"
+#include "query/store/forecast_cache.h"
 #include "query/store/live.h"
 #include "query/store/prefixes.h"
 #include "query/store/view.h"
@@ -153,6 +154,7 @@ struct view {
 	struct view_past past[VIEW_PAST_STATES];
 	struct live past_rows[VIEW_PAST_STATES]; /* the most recently used first */
 	uint64_t past_clock;
+	struct forecast_slot forecasts[2 * FORECAST_KINDS]; /* of the present, then of the past */
 	struct view_stats stats;
 };
 enum view_private {

@@ -356,6 +356,8 @@ static int open_view(const char *dir, bool read_only, bool lazily, struct view *
 	pthread_mutex_init(&v->log_lock, NULL);
 	pthread_mutex_init(&v->live_lock, NULL);
 	pthread_mutex_init(&v->past_lock, NULL);
+	for (int i = 0; i < 2 * FORECAST_KINDS; i++)
+		pthread_mutex_init(&v->forecasts[i].lock, NULL);
 	for (int i = 0; i < VIEW_PAST_STATES; i++)
 		pthread_mutex_init(&v->past[i].reading, NULL);
 	pthread_condattr_init(&monotonic);
@@ -424,6 +426,10 @@ struct view *view_close(struct view *v)
 	live_done(&v->live);
 	pthread_mutex_destroy(&v->live_lock);
 	pthread_mutex_destroy(&v->past_lock);
+	for (int i = 0; i < 2 * FORECAST_KINDS; i++) {
+		forecast_forget(&v->forecasts[i]);
+		pthread_mutex_destroy(&v->forecasts[i].lock);
+	}
 	pthread_mutex_destroy(&v->log_lock);
 	rocksdb_free(v->log_error);
 	pthread_mutex_destroy(&v->lock);

@@ -79,9 +79,10 @@ bool sch__assoc_limit_stops(const struct sch_state *st, const struct sch_job *jo
 	return false;
 }
 
-bool sch__is_protected_at_limit(const struct sch_state *st, const struct sch_job *job,
-				const struct sch_part *part, uint32_t reason, const struct sch_extra *extra,
-				struct sch_limit_needs *ret)
+/* Whether JOB, which is pending for REASON, is protected. If so, RET has its needs. EXTRA may be NULL. */
+static bool is_protected_at_limit(const struct sch_state *st, const struct sch_job *job,
+				  const struct sch_part *part, uint32_t reason, const struct sch_extra *extra,
+				  struct sch_limit_needs *ret)
 {
 	if (!has_waited_for_window(st, job) && !sch__assoc_limit_stops(st, job, part, reason, extra))
 		return false;
@@ -105,8 +106,9 @@ static void shared_needs(const struct sch_limit_needs *a, const struct sch_limit
 		}
 }
 
-bool sch__delays_at_limit(struct sch_limit_line *limits, const struct sch_limit_needs *taker,
-			  int64_t end_usec, const struct sch_limit_needs *waiter)
+/* Whether TAKER, which would run from now until END_USEC, delays WAITER, which has no plan. */
+static bool delays_at_limit(struct sch_limit_line *limits, const struct sch_limit_needs *taker,
+			    int64_t end_usec, const struct sch_limit_needs *waiter)
 {
 	int64_t now = limits->st->cluster->now_usec;
 	struct sch_limit_needs both;
@@ -159,7 +161,7 @@ static bool examine(struct sch_cycle *c, const struct sch_queue *q, const struct
 	c->steps += STEPS_PER_KIND;
 	if (!reason)
 		return true;
-	if (!sch__is_protected_at_limit(c->st, job, q->part, reason, &c->extra, &needs))
+	if (!is_protected_at_limit(c->st, job, q->part, reason, &c->extra, &needs))
 		return needs_no_release(c, job, q->part);
 	if (sch__cycle_request(c, job, q->part)->reason)
 		return false;
@@ -208,7 +210,7 @@ static bool delays_waiter(struct sch_cycle *c, const struct sch_limit_needs *nee
 		const struct sch_limit_needs *waiter = c->guard->waiters.v[i];
 
 		if (!sch__het_same(waiter->job, needs->job) && !sch__all_started(c, waiter->job) &&
-		    sch__delays_at_limit(&c->guard->limits, needs, end_usec, waiter))
+		    delays_at_limit(&c->guard->limits, needs, end_usec, waiter))
 			return true;
 	}
 	return false;

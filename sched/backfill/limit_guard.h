@@ -16,17 +16,10 @@
 #include "sched/backfill/cycle.h"
 #include "sched/backfill/limit_line.h"
 
-/* Whether TAKER, which would run from now until END_USEC, delays WAITER, which has no plan. */
-bool sch__delays_at_limit(struct sch_limit_line *limits, const struct sch_limit_needs *taker,
-			  int64_t end_usec, const struct sch_limit_needs *waiter);
 /* Whether assoc_limit_stop is set, and JOB, which is pending for REASON, waits for a limit of an association that it can
  * meet once other jobs end. EXTRA may be NULL. */
 bool sch__assoc_limit_stops(const struct sch_state *st, const struct sch_job *job,
 			    const struct sch_part *part, uint32_t reason, const struct sch_extra *extra);
-/* Whether JOB, which is pending for REASON, is protected. If so, RET has its needs. EXTRA may be NULL. */
-bool sch__is_protected_at_limit(const struct sch_state *st, const struct sch_job *job,
-				const struct sch_part *part, uint32_t reason, const struct sch_extra *extra,
-				struct sch_limit_needs *ret);
 
 void sch__limit_guard_open(struct sch_cycle *c);
 void sch__limit_guard_done(struct sch_cycle *c);

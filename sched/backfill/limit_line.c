@@ -172,34 +172,6 @@ void sch__limit_line_add(struct sch_limit_line *limits, const struct sch_limit_h
 	}
 }
 
-bool sch__limit_line_add_if_ahead(struct sch_limit_line *limits, const struct sch_job *job,
-				  const struct sch_rank *rank)
-{
-	const struct sch_part *part = job->queued ? sch__plan_part(limits->st, job) : NULL;
-	int64_t soonest = limits->st->cluster->now_usec + 1;
-
-	if (!part)
-		return false;
-	struct sch_rank planned = sch__rank(limits->st, job, part);
-	int64_t length = sch__length(sch__job_limit_in(job, part));
-
-	if (!sch__is_ahead(&planned, rank))
-		return false;
-	for (uint32_t i = 0; i < sch__plan_count(job); i++) {
-		int64_t start = sch__task_plan(job, i).start_usec, from = start > soonest ? start : soonest;
-
-		if (!sch__plan_binds(limits->st, job, start))
-			break;
-		sch__limit_line_add(limits,
-				    &(struct sch_limit_hold){.job = job,
-							     .part = part,
-							     .from_usec = from,
-							     .until_usec = sch__plan_end(start, length, from),
-							     .is_plan = true});
-	}
-	return true;
-}
-
 void sch__limit_line_done(struct sch_limit_line *limits)
 {
 	mu_map_clear(&limits->groups);

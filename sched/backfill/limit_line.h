@@ -45,9 +45,6 @@ void sch__limit_needs(const struct sch_state *st, const struct sch_job *job, con
 		      const struct sch_demand *demand, struct sch_limit_needs *ret);
 
 void sch__limit_line_add(struct sch_limit_line *limits, const struct sch_limit_hold *hold);
-/* Adds the plans in the row of JOB, if they are ahead of RANK. Returns whether they are. */
-bool sch__limit_line_add_if_ahead(struct sch_limit_line *limits, const struct sch_job *job,
-				  const struct sch_rank *rank);
 void sch__limit_line_done(struct sch_limit_line *limits);
 
 /* The first time from FROM_USEC on at which the limits have room for NEEDS for LENGTH_USEC; INT64_MAX: never. */

@@ -1,11 +1,11 @@
-/* sched/backfill/observer.h: lets sched/trace watch a slice while it is computed. The leader's slices have no observer. */
+/* sched/backfill/observer.h: lets readers watch a slice while it is computed. The leader's slices have no observer. */
 #ifndef SCHED_BACKFILL_OBSERVER_H
 #define SCHED_BACKFILL_OBSERVER_H
 
 #include "sched/backfill/placement.h"
 #include "sched/backfill/victims.h"
 
-/* The search that has found a placement. */
+/* A search for a start now. */
 struct sch_observed_search {
 	const struct sch_scope *scope;
 	const struct sch_need *need;
@@ -28,6 +28,9 @@ struct sch_observer {
 	void (*decided)(struct sch_cycle *c, const struct sch_placement *p, int64_t claim_usec);
 	/* The event is complete. */
 	void (*finished)(struct sch_cycle *c);
+	/* As PLACED, whether or not the job has found nodes; see sch__report_search. */
+	void (*searched)(struct sch_cycle *c, const struct sch_placement *p,
+			 const struct sch_observed_search *search);
 };
 
 #define SCH_OBSERVE(c, event, ...)                            \

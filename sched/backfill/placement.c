@@ -726,3 +726,16 @@ void sch__start(struct sch_cycle *c, struct sch_placement *const *p, uint32_t co
 	c->charge_version++;
 	c->settled = false;
 }
+
+void sch__report_search(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p)
+{
+	bool sees_plans = sch__cycle_line(c)->plan_count && (c->st->config.backfill || c->has_claims);
+	struct search s = search_for(c, scope, p);
+	size_t trial = sch__journal_begin(&c->journal);
+
+	sch__hide_reserved(c, p->resv, s.end_usec);
+	SCH_OBSERVE(
+	    c, searched, p,
+	    &(struct sch_observed_search){scope, &s.need, &s.view, s.end_usec, s.until_usec, sees_plans});
+	sch__journal_rollback(&c->journal, trial);
+}

@@ -55,4 +55,7 @@ int64_t sch__plan_horizon(const struct sch_cycle *c, const struct sch_job *job, 
 /* The timeline knows only numbers. True if the first COUNT of c->pick have CPUs near their devices as the nodes are now. */
 bool sch__cpus_are_near(struct sch_cycle *c, const struct sch_need *need, uint32_t count);
 
+/* Shows the observer the search for P, which sch__place skips when a quick test has refused the job. */
+void sch__report_search(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p);
+
 #endif

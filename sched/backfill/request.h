@@ -1,5 +1,5 @@
 /* sched/backfill/request.h: what a job may use in one partition, whatever is free. The scheduling cycle, muster why and
- * --test-only all start from this description, and find start times with the same search. */
+ * --test-only all start from this description. */
 #ifndef SCHED_BACKFILL_REQUEST_H
 #define SCHED_BACKFILL_REQUEST_H
 

@@ -78,7 +78,9 @@ bool sch__was_clearly_passed(const struct sch_state *st, const struct sch_job *j
 	return false;
 }
 
-void sch__mark_if_firm(const struct sch_state *st, struct sch_plan *plan)
+/* Makes PLAN firm against jobs of similar priority: against those of a user who alone still runs on its nodes, with a
+ * job that has passed the planned one, or against everyone's once the nodes are idle. */
+static void mark_if_firm(const struct sch_state *st, struct sch_plan *plan)
 {
 	const struct sch_job *holder = NULL;
 	bool was_passed = false;
@@ -114,5 +116,5 @@ void sch__mark_firm_plans(struct sch_line *line)
 	mu_map_walk_from_u64(&walk, &line->st->plans, 0);
 	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id));)
 		for (struct sch_plan *plan = sch__line_plans(line, job->id); plan; plan = plan->next)
-			sch__mark_if_firm(line->st, plan);
+			mark_if_firm(line->st, plan);
 }

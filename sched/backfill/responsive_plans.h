@@ -21,9 +21,6 @@ bool sch__clearly_outranks_some(const struct sch_state *st, const struct sch_job
 bool sch__was_clearly_passed(const struct sch_state *st, const struct sch_job *job,
 			     const struct sch_part *part, const struct sch_job **passer);
 
-/* Makes PLAN firm against jobs of similar priority: against those of a user who alone still runs on its nodes, with a
- * job that has passed the planned one, or against everyone's once the nodes are idle. */
-void sch__mark_if_firm(const struct sch_state *st, struct sch_plan *plan);
 /* The same for all plans in the state. Both do nothing under another policy. */
 void sch__mark_firm_plans(struct sch_line *line);
 

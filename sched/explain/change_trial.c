@@ -6,8 +6,7 @@
 #include "proto/value/spec_hints.h"
 #include "sched/explain/copy.h"
 #include "sched/explain/describe.h"
-#include "sched/explain/estimate.h"
-#include "sched/explain/simulate.h"
+#include "sched/explain/forecast.h"
 #include "sched/job/resolve.h"
 #include "sched/policy/limit.h"
 #include "sched/record/intern.h"
@@ -17,7 +16,7 @@
 #include "sched/state/depend_index.h"
 #include "sched/why.h"
 
-/* One simulation or estimate gets at most this part of the steps that are left for them. */
+/* One simulation gets at most this part of the steps that are left for them. */
 enum { STEPS_PER_RESOLVE = 100, PARTS_OF_STEPS = 3 };
 
 /* ---- the changed job ---- */
@@ -226,16 +225,14 @@ static int64_t steps_for_one(const struct sch_change_trials *t)
 }
 
 /* Notes the jobs that run now, and that in FUTURE have given way to the job ID. */
-static void count_victims(const struct sch_change_trials *t, const struct sch_state *future, uint32_t id,
+static void count_victims(const struct sch_change_trials *t, const struct sch_forecast *future, uint32_t id,
 			  struct sch_change_result *ret)
 {
 	uint32_t leader_id = id - t->job->het_offset;
 	uint64_t key = 0;
 
 	for (const struct sch_job *j; (j = mu_map_next_u64(&t->st->living, key + 1, &key));) {
-		const struct sch_job *then = sch__job(future, j->id);
-
-		if (!then || !then->run || then->run->preempted_by != leader_id)
+		if (sch__forecast_run(future, j, NULL)->preempted_by != leader_id)
 			continue;
 		ret->preempts = true;
 		if (j->account && same_text(j->account, t->job->account))
@@ -260,34 +257,23 @@ static bool simulate(const struct sch_change_trials *t, const struct sch_job_cha
 		id = resubmit(t, change, copy, &changes);
 	else if (change)
 		id = update(t, change, copy, &changes);
-	int64_t start_usec = id ? sch__simulate_start(copy, id, NULL, t->by_usec, &steps_left, NULL) : 0;
-	const struct sch_job *job = sch__job(copy, id);
-	bool is_known = start_usec || !id || steps_left > 0;
+	struct sch_forecast_options options = {.job = id, .until_usec = t->by_usec};
+	struct sch_forecast *future = id ? sch_forecast_run(copy, &options, &steps_left) : NULL;
+	const struct sch_forecast_run *run = sch__forecast_task(future, id, 0);
+	bool is_known = !run || !run->is_rough;
 
 	if (is_known)
-		*ret = (struct sch_change_result){.verdict = start_usec ? SCH_CHANGE_HELPS : SCH_CHANGE_FAILS,
-						  start_usec,
-						  .is_simulated = true};
-	if (start_usec && job && job->state == JOB_RUNNING)
-		ret->nodes = sch__describe_text(sch__text(job->run->node_list), t->arena);
-	if (start_usec)
-		count_victims(t, copy, id, ret);
+		*ret = (struct sch_change_result){.verdict = SCH_CHANGE_FAILS, .is_simulated = true};
+	if (is_known && run && run->order) {
+		ret->verdict = SCH_CHANGE_HELPS;
+		ret->start_usec = run->plan.start_usec;
+		ret->nodes = sch__describe_text(run->plan.nodes, t->arena);
+		count_victims(t, future, id, ret);
+	}
+	sch_forecast_free(future);
 	sch_state_free(copy);
 	*t->steps_left -= allowed - steps_left;
 	return is_known;
-}
-
-static struct sch_change_result estimate(const struct sch_change_trials *t, const struct sch_job *job)
-{
-	int64_t allowed = steps_for_one(t), steps_left = allowed;
-	struct sch_estimate found = {0};
-
-	if (allowed > 0)
-		found = sch__estimate_start(t->st, job, job->shape->first, 0, &steps_left, t->arena);
-	*t->steps_left -= allowed - steps_left;
-	if (!found.start_usec || found.start_usec > t->by_usec)
-		return (struct sch_change_result){.verdict = SCH_CHANGE_FAILS};
-	return (struct sch_change_result){.verdict = SCH_CHANGE_HELPS, found.start_usec};
 }
 
 struct sch_change_result sch__try_change(struct sch_change_trials *t, const struct sch_job_change *change)
@@ -316,11 +302,8 @@ struct sch_change_result sch__try_change(struct sch_change_trials *t, const stru
 		    .verdict = SCH_CHANGE_HELPS, now.start_usec, now.nodes, .preempts = now.preempts};
 	bool needs_simulation = t->job->het_count || t->by_usec > t->st->cluster->now_usec;
 
-	if (!needs_simulation || simulate(t, change, &result))
-		return result;
-	t->is_cut = true;
-	if (now.reason == REASON_Resources || now.reason == REASON_Priority)
-		return estimate(t, &changed.job);
+	if (needs_simulation && !simulate(t, change, &result))
+		t->is_cut = true;
 	return result;
 }
 
@@ -332,8 +315,8 @@ struct sch_change_result sch__try_no_change(struct sch_change_trials *t)
 			 (planned_usec && planned_usec <= t->by_usec + 1);
 
 	t->count++;
-	if (may_start && !simulate(t, NULL, &result) && planned_usec && planned_usec <= t->by_usec)
-		result = (struct sch_change_result){.verdict = SCH_CHANGE_HELPS, planned_usec};
+	if (may_start && !simulate(t, NULL, &result))
+		t->is_cut = true;
 	return result;
 }
 

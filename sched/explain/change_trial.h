@@ -2,7 +2,7 @@
  *
  * The changed job is first tried with the search of a scheduling cycle, which is cheap and needs no copy of the state.
  * A later start, and any start of a heterogeneous job, takes a simulation: the change is applied to a copy as its owner
- * would make it, and the scheduler runs forward. Where that is too much work, the start is estimated. */
+ * would make it, and the scheduler runs forward. Where that is too much work, the change is not advised. */
 #ifndef SCHED_EXPLAIN_CHANGE_TRIAL_H
 #define SCHED_EXPLAIN_CHANGE_TRIAL_H
 

@@ -1,13 +1,12 @@
 /* sched/explain/describe.c: see describe.h. */
 #include "sched/explain/describe.h"
 
-#include <stdlib.h>
-
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 #include "sched/record/intern.h"
 #include "sched/state/gpu_hold.h"
 #include "sched/state/array.h"
+#include "sched/state/queue.h"
 
 char *sch__describe_text(const char *text, struct mu_arena *arena)
 {
@@ -38,10 +37,23 @@ Mu__WaitNode *sch__describe_node(const struct sch_node *n, struct mu_arena *aren
 	row->name = sch__describe_text(shown.name, arena);
 	SCH_SET(row, base_state, shown.base_state);
 	SCH_SET(row, flags, shown.flags);
+	SCH_SET(row, cpus, shown.cpus);
+	SCH_SET(row, alloc_cpus, n->room.cpus);
 	row->reason = sch__describe_text(shown.reason, arena);
 	row->reason_user = sch__describe_text(shown.reason_user, arena);
 	SCH_SET(row, reason_usec, shown.reason_usec);
 	return row;
+}
+
+void sch__describe_outage(const struct sch_state *st, const struct mu_bits *nodes, struct mu_arena *arena,
+			  Mu__Obstacle *ret)
+{
+	SCH_SET(ret, node_count, mu_bits_count(nodes));
+	ret->node_list = sch__describe_nodes(st, nodes, arena);
+	ret->node = mu_arena_alloc(arena, SCH_DESCRIBE_NODES_MAX * sizeof(void *));
+	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX && ret->n_node < SCH_DESCRIBE_NODES_MAX;
+	     r = mu_bits_next(nodes, r + 1))
+		ret->node[ret->n_node++] = sch__describe_node(st->by_rank[r], arena);
 }
 
 Mu__Obstacle *sch__describe_reservation(const struct sch_state *st, const struct sch_resv *r,
@@ -104,7 +116,6 @@ Mu__WaitJob *sch__describe_job(const struct sch_job *j, struct mu_arena *arena)
 	row->state = j->state;
 	SCH_SET(row, priority, j->priority);
 	SCH_SET(row, reason, j->reason);
-	SCH_SET(row, plan_usec, j->plan_start_usec);
 	SCH_SET(row, nodes, j->nodes_min);
 	SCH_SET(row, cpus, j->cpus_total);
 	return row;
@@ -135,6 +146,19 @@ int64_t sch__release_time(const struct sch_job *j, int64_t now_usec)
 	return grace && (!limit || grace < limit) ? grace : limit;
 }
 
+/* Once a job has passed its time limit, it is expected to use all of its OverTimeLimit. */
+static int64_t end_with_overtime(const struct sch_state *st, const struct sch_job *j)
+{
+	int64_t usec = sch__release_time(j, st->cluster->now_usec);
+
+	if (usec + SCH_USEC > st->cluster->now_usec ||
+	    usec != sch__run_since(j) + j->time_limit_sec * SCH_USEC)
+		return usec;
+	uint32_t over_sec = sch__over_time_sec(st, j);
+
+	return over_sec == UINT32_MAX ? 0 : usec + over_sec * SCH_USEC;
+}
+
 Mu__WaitJob *sch__describe_holder(const struct sch_state *st, const struct sch_job *j,
 				  const struct mu_bits *only, struct mu_arena *arena)
 {
@@ -161,63 +185,29 @@ Mu__WaitJob *sch__describe_holder(const struct sch_state *st, const struct sch_j
 	row->has_mem_mib = row->mem_mib != 0;
 	row->has_devices = row->devices != 0;
 	row->node_list = sch__describe_nodes(st, &nodes, arena);
-	SCH_SET(row, until_usec, sch__release_time(j, st->cluster->now_usec));
+	SCH_SET(row, until_usec, end_with_overtime(st, j));
 	SCH_SET(row, in_grace, j->state == JOB_RUNNING && j->run->preempt_end_usec);
 	SCH_SET(row, reclaim_usec, j->run->reclaim.due_usec);
 	SCH_SET(row, own_blocks, j->shape && j->shape->own_blocks);
 	return row;
 }
 
-static int by_release_time(const void *a, const void *b)
-{
-	const struct sch_job *x = *(const struct sch_job *const *)a, *y = *(const struct sch_job *const *)b;
-	int64_t s = sch__release_time(x, 1), t = sch__release_time(y, 1);
-
-	s = s ? s : INT64_MAX;
-	t = t ? t : INT64_MAX;
-	return s != t ? (s < t ? -1 : 1) : x->id < y->id ? -1 : x->id > y->id;
-}
-
-struct sch_job **sch__by_release_time(const struct mu_map *jobs, struct mu_arena *arena)
-{
-	struct sch_job **sorted = mu_arena_alloc(arena, (jobs->count + 1) * sizeof(void *));
-	uint64_t id = 0;
-	size_t count = 0;
-
-	for (struct sch_job *j = mu_map_next_u64(jobs, 0, &id); j; j = mu_map_next_u64(jobs, id + 1, &id))
-		sorted[count++] = j;
-	qsort(sorted, count, sizeof(void *), by_release_time);
-	return sorted;
-}
-
 struct sch_job_list sch__describe_holders(const struct sch_state *st, struct mu_map *jobs,
 					  const struct mu_bits *only, struct mu_arena *arena)
 {
-	struct sch_job **sorted = sch__by_release_time(jobs, arena);
-	struct sch_job_list list = {.job = mu_arena_alloc(arena, SCH_DESCRIBE_JOBS_MAX * sizeof(void *)),
-				    .count = (uint32_t)jobs->count};
+	MU_CLEANUP(mu_map_clear) struct mu_map by_end = {0};
+	struct sch_job_list list = {.job = mu_arena_alloc(arena, SCH_DESCRIBE_JOBS_MAX * sizeof(void *))};
+	const uint8_t *key = NULL;
+	uint8_t pair[12];
+	uint64_t id = 0;
 
+	for (struct sch_job *j; (j = mu_map_next_u64(jobs, id + 1, &id)); list.count++) {
+		sch__pair_key(pair, sch__release_time(j, 1) ? sch__release_time(j, 1) : INT64_MAX, j->id);
+		mu_map_put(&by_end, pair, sizeof pair, j);
+	}
 	mu_map_clear(jobs);
-	if (list.count)
-		list.until_usec = sch__release_time(sorted[list.count - 1], st->cluster->now_usec);
-	for (; list.named < list.count && list.named < SCH_DESCRIBE_JOBS_MAX; list.named++)
-		list.job[list.named] = sch__describe_holder(st, sorted[list.named], only, arena);
+	for (size_t len = 0; list.named < list.count && list.named < SCH_DESCRIBE_JOBS_MAX; list.named++)
+		list.job[list.named] = sch__describe_holder(
+		    st, mu_map_seek(&by_end, key, len, key != NULL, &key, &len), only, arena);
 	return list;
-}
-
-struct sch_job_list sch__holders_on(const struct sch_state *st, const struct sch_job *except,
-				    const struct mu_bits *nodes, int64_t until_usec, struct mu_arena *arena)
-{
-	struct mu_map jobs = {0};
-
-	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1))
-		for (uint32_t i = 0; i < st->by_rank[r]->hold_count; i++) {
-			struct sch_job *j = st->by_rank[r]->hold[i].job;
-			/* Plans count from the time of the decision that started the job. */
-			int64_t end = sch__release_time(j, st->cluster->now_usec) - j->run->start_late_usec;
-
-			if (j != except && (!until_usec || (end > 0 && end <= until_usec)))
-				mu_map_put_u64(&jobs, j->id, j);
-		}
-	return sch__describe_holders(st, &jobs, nodes, arena);
 }

@@ -9,11 +9,11 @@
 #include "proto/schema/field_numbers.h"
 #include "proto/schema/fields.h"
 #include "proto/value/units.h"
-#include "sched/explain/candidates.h"
 #include "sched/explain/change_trial.h"
 #include "sched/explain/choices.h"
 #include "sched/explain/job_options.h"
 #include "sched/policy/limit.h"
+#include "sched/select/need.h"
 #include "sched/state/array.h"
 #include "sched/state/demand.h"
 #include "sched/state/het_lookup.h"
@@ -312,15 +312,10 @@ static bool try_smaller(struct search *s, uint64_t least, uint64_t present)
 static void try_segments(struct search *s)
 {
 	const struct sch_job *job = s->t.job;
-	struct sch_candidates c;
+	struct sch_need need;
 
-	if (job->nodes_min < 2)
-		return;
-	sch__candidates_init(s->t.st, job, sch__first_part(s->t.st, job), s->t.arena, &c);
-	bool by_blocks = c.request.need.by_blocks;
-
-	sch__candidates_done(&c);
-	if (!by_blocks)
+	sch__need(s->t.st, job->shape, sch__first_part(s->t.st, job), job->who->uid, &need);
+	if (job->nodes_min < 2 || !need.by_blocks)
 		return;
 	struct number_trial good = largest_below(s, 1, job->nodes_min);
 
@@ -579,8 +574,11 @@ static void try_field(struct search *s)
 	} else if (field->type == PROTOBUF_C_TYPE_STRING && count) {
 		try_without(s, SCH_BY_UPDATE, mu_field_pointer(spec, field, 0), "");
 	} else if (field->type == PROTOBUF_C_TYPE_SINT32 && count) {
-		try_without(s, SCH_BY_UPDATE,
-			    mu_arena_printf(s->t.arena, "%d", *(int32_t *)mu_field_at(spec, field, 0)), "");
+		struct sch_job_change change = no_change();
+
+		mu_field_set(&change.set.base, field, &(int32_t){0}, 1);
+		advise(s, &change, try_change(s, &change),
+		       mu_arena_printf(s->t.arena, "%d", *(int32_t *)mu_field_at(spec, field, 0)), "0");
 	}
 }
 

@@ -54,6 +54,14 @@ static uint32_t phase_of(struct sch_cycle *c, struct sch_contender contender)
 	return 2 + sch__best_rights(c, contender.job, contender.part).standing.kind;
 }
 
+bool sch__is_served_first(struct sch_cycle *c, struct sch_contender a, struct sch_contender b)
+{
+	struct sch_rank rank_a = sch__rank(c->st, a.job, a.part), rank_b = sch__rank(c->st, b.job, b.part);
+	uint32_t phase_a = phase_of(c, a), phase_b = phase_of(c, b);
+
+	return phase_a == phase_b ? sch__is_ahead(&rank_a, &rank_b) : phase_a < phase_b;
+}
+
 static Mu__OrderFactor deciding_factor(const struct sch_cycle *c, struct sch_contender first,
 				       struct sch_contender second)
 {
@@ -133,9 +141,7 @@ Mu__QueueOrder *sch_explain_order(const struct sch_state *st, uint32_t id, uint3
 	if (!a.job || !b.job || a.job == b.job)
 		return NULL;
 	sch__preview_open(&c, st, &scratch);
-	struct sch_rank rank_a = sch__rank(st, a.job, a.part), rank_b = sch__rank(st, b.job, b.part);
-	uint32_t phase_a = phase_of(&c, a), phase_b = phase_of(&c, b);
-	bool a_is_first = phase_a == phase_b ? sch__is_ahead(&rank_a, &rank_b) : phase_a < phase_b;
+	bool a_is_first = sch__is_served_first(&c, a, b);
 	Mu__QueueOrder *order = sch__describe_order(&c, a_is_first ? a : b, a_is_first ? b : a, arena);
 
 	order->first = a_is_first ? id : other_id;

@@ -10,6 +10,8 @@ struct sch_contender {
 	const struct sch_part *part;
 };
 
+/* Whether a cycle now serves A before B. C is from sch__preview_open. */
+bool sch__is_served_first(struct sch_cycle *c, struct sch_contender a, struct sch_contender b);
 /* Why FIRST gets resources that SECOND wants. C is from sch__preview_open. The row is in ARENA. */
 Mu__QueueOrder *sch__describe_order(struct sch_cycle *c, struct sch_contender first,
 				    struct sch_contender second, struct mu_arena *arena);

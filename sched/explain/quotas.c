@@ -2,11 +2,10 @@
 #include "sched/explain/quotas.h"
 
 #include "proto/base/map_walk.h"
-#include "proto/base/min_max.h"
+#include "sched/backfill/memo.h"
 #include "sched/backfill/preview.h"
 #include "sched/backfill/quota_preview.h"
 #include "sched/backfill/setup.h"
-#include "sched/explain/candidates.h"
 #include "sched/policy/borrowing.h"
 #include "sched/quota_report.h"
 #include "sched/record/intern.h"
@@ -164,31 +163,17 @@ struct shared_quota {
 	const struct sch_quota_holder *holder;
 };
 
-static bool waits_for_quota(const void *arg, const struct sch_job *ahead)
+static bool waits_for_quota(const void *arg, const struct sch_job *ahead, const struct sch_forecast_run *run)
 {
 	const struct shared_quota *shared = arg;
 
-	return ahead->reason == shared->refusal->reason &&
+	return (run->order || ahead->plan_claim || ahead->reason == shared->refusal->reason) &&
 	       sch__holder_is_below(sch__ledger_home(shared->refusal->ledger, ahead), shared->holder);
 }
 
-/* When USERS, which are by ID, have given back LACKING of TRES T; 0: unknown. */
-static int64_t room_at(const struct sch_ledger *ledger, const struct mu_map *users, uint32_t t,
-		       int64_t lacking)
-{
-	struct sch_job **sorted = sch__by_release_time(users, ledger->arena);
-
-	for (size_t i = 0; i < users->count; i++) {
-		lacking -= sch__quota_holding(ledger->tree, sorted[i])->load.amount[t];
-		if (lacking <= 0)
-			return sch__release_time(sorted[i], ledger->st->cluster->now_usec);
-	}
-	return 0;
-}
-
-/* HOLDER has too little of TRES T, by LACKING. Unless the request or the quota changes, that stays so if NEVER is set. */
+/* HOLDER has too little of TRES T. Unless the request or the quota changes, that stays so if NEVER is set. */
 static Mu__Obstacle *add_full_quota(const struct refusal *r, const struct sch_quota_holder *holder,
-				    uint32_t t, int64_t lacking, bool never)
+				    uint32_t t, bool never)
 {
 	/* In another partition, the job may need another amount. */
 	Mu__Obstacle *row = add_obstacle(r, t, 2, never && r->obstacles->job->shape->part_count == 1);
@@ -206,8 +191,7 @@ static Mu__Obstacle *add_full_quota(const struct refusal *r, const struct sch_qu
 		if (counts && other->load.amount[t] && sch__holder_is_below(other->load.leaf, holder))
 			mu_map_put_u64(&users, other->job->id, other->job);
 	}
-	SCH_SET(row, lifted_usec, room_at(r->ledger, &users, t, lacking));
-	sch__obstacle_set_jobs(row, sch__describe_holders(r->ledger->st, &users, NULL, r->ledger->arena));
+	sch__obstacle_set_users(r->obstacles, row, &users);
 	if (!never)
 		sch__obstacle_set_queued(r->obstacles, row, waits_for_quota,
 					 &(struct shared_quota){r, holder});
@@ -223,8 +207,7 @@ static bool explain_own_quota(const struct refusal *r)
 		int64_t amount = r->load.amount[t];
 
 		if (sch__has_tres(leaf->names & r->load.uses, t) && entry->pinned + amount > entry->quota) {
-			add_full_quota(r, leaf, t, entry->pinned + amount - entry->quota,
-				       leaf->guarantees && amount > leaf->item[t].quota);
+			add_full_quota(r, leaf, t, leaf->guarantees && amount > leaf->item[t].quota);
 			return true;
 		}
 	}
@@ -236,14 +219,11 @@ static bool explain_excess(struct refusal r)
 	const struct sch_quota_holder *leaf = r.load.leaf;
 
 	for (uint32_t t = 0; r.load.pinned && t < r.ledger->tree->tres_count; t++) {
-		const struct sch_ledger_entry *entry = &sch__ledger_at(r.ledger, leaf)[t];
-
 		if (sch__has_tres(leaf->names & r.load.uses, t))
 			r.too_large = sch__ledger_too_large(r.ledger, &r.load, t);
 		if (!r.too_large)
 			continue;
-		Mu__Obstacle *row =
-		    add_full_quota(&r, leaf, t, entry->used + r.load.amount[t] - entry->quota, false);
+		Mu__Obstacle *row = add_full_quota(&r, leaf, t, false);
 
 		SCH_SET(row->quota[0], too_large, r.too_large);
 		return true;
@@ -259,8 +239,7 @@ static bool explain_borrow_limit(const struct refusal *r)
 			int64_t amount = r->load.amount[t], limit = holder->item[t].borrow_limit;
 
 			if (amount && limit >= 0 && entry->used + amount > entry->quota + limit) {
-				add_full_quota(r, holder, t, entry->used + amount - entry->quota - limit,
-					       amount > holder->item[t].quota + limit);
+				add_full_quota(r, holder, t, amount > holder->item[t].quota + limit);
 				return true;
 			}
 		}
@@ -275,25 +254,6 @@ static bool withholds(const struct refusal *r, const struct sch_quota_holder *ho
 	return entry->kept > entry->kept_below && !sch__holder_is_below(r->load.leaf, holder);
 }
 
-/* Sets how much of TRES T the job would borrow, and how much of that is to be had. */
-static void describe_loan(const struct refusal *r, uint32_t t, Mu__Obstacle *row)
-{
-	const struct sch_ledger_entry *own = &sch__ledger_at(r->ledger, r->load.leaf)[t];
-	const struct sch_ledger_entry *all = &r->ledger->entry[t];
-	bool has_quota = r->load.leaf->guarantees && sch__has_tres(r->load.leaf->names, t);
-	int64_t covered = has_quota ? MU_MAX(own->quota - own->used, 0) : 0;
-
-	sch__ledger_add(r->ledger, &r->load, 1);
-	int64_t lacking = all->used + all->kept - all->quota;
-
-	sch__ledger_add(r->ledger, &r->load, -1);
-	if (covered >= r->load.amount[t] || lacking <= 0)
-		return;
-	row->has_to_borrow = row->has_borrowable = true;
-	row->to_borrow = r->load.amount[t] - covered;
-	row->borrowable = MU_MAX(row->to_borrow - lacking, 0);
-}
-
 static bool explain_lend_limits(const struct refusal *r)
 {
 	const struct sch_quota_tree *tree = r->ledger->tree;
@@ -303,10 +263,8 @@ static bool explain_lend_limits(const struct refusal *r)
 		for (uint32_t i = 0; i < tree->holder_count && r->load.amount[t]; i++) {
 			if (!withholds(r, tree->holder[i], t))
 				continue;
-			if (!row) {
+			if (!row)
 				row = add_obstacle(r, t, SCH_DESCRIBE_NODES_MAX, false);
-				describe_loan(r, t, row);
-			}
 			if (row->n_quota < SCH_DESCRIBE_NODES_MAX)
 				row->quota[row->n_quota++] = describe_use(r->ledger, tree->holder[i], t);
 		}
@@ -332,13 +290,9 @@ static void find_suitable_nodes(const struct sch_obstacles *o, struct mu_bits *r
 {
 	for (uint32_t i = 0; i < o->job->shape->part_count; i++) {
 		const struct sch_part *part = sch__part(o->st, o->job->shape->part[i]->text);
-		struct sch_candidates c;
 
-		if (!part)
-			continue;
-		sch__candidates_init(o->st, o->job, part, o->arena, &c);
-		mu_bits_or(ret, &c.request.nodes);
-		sch__candidates_done(&c);
+		if (part)
+			mu_bits_or(ret, &sch__cycle_request(o->cycle, o->job, part)->nodes);
 	}
 }
 
@@ -365,7 +319,7 @@ static bool explain_gpu_types(struct sch_obstacles *o, struct sch_ledger *ledger
 	MU_CLEANUP(mu_bits_free) struct mu_bits suitable = {0}, untyped MU_CLEANUP(mu_bits_free) = {0};
 	struct refusal r = {.ledger = ledger, .obstacles = o};
 	int64_t gpus = sch__gpus_of_any_type(o->job);
-	size_t first = o->list.len / sizeof(void *), allowed_types = 0;
+	size_t first = o->wait->n_obstacle, allowed_types = 0;
 	char *allowed_type = NULL;
 
 	if (!gpus || !ledger->gpu_types || sch__rare(o->job)->resv_want)
@@ -383,13 +337,13 @@ static bool explain_gpu_types(struct sch_obstacles *o, struct sch_ledger *ledger
 		allowed_type = r.gpu_type;
 		allowed_types++;
 	}
-	Mu__Obstacle **list = (Mu__Obstacle **)o->list.data;
-	size_t end = o->list.len / sizeof(void *);
+	Mu__Obstacle **list = o->wait->obstacle;
+	size_t end = o->wait->n_obstacle;
 
 	/* A quota of all GPUs, or of another TRES, refuses each type for the same cause. */
 	for (size_t i = first; i < end; i++)
 		if (!strchr(list[i]->quota[0]->tres, ':')) {
-			o->list.len = first * sizeof(void *);
+			o->wait->n_obstacle = first;
 			return false;
 		}
 	if (first == end)
@@ -410,16 +364,6 @@ static bool explain_gpu_types(struct sch_obstacles *o, struct sch_ledger *ledger
 	return true;
 }
 
-static bool has_quota_obstacle(const struct sch_obstacles *o)
-{
-	Mu__Obstacle *const *list = (Mu__Obstacle *const *)o->list.data;
-
-	for (size_t i = 0; i < o->list.len / sizeof(void *); i++)
-		if (list[i]->kind == MU__OBSTACLE_KIND__OBSTACLE_QUOTA)
-			return true;
-	return false;
-}
-
 void sch__quota_obstacles(struct sch_obstacles *o, struct sch_gpu_choice *ret_choice)
 {
 	const struct sch_job *job = o->job;
@@ -427,8 +371,9 @@ void sch__quota_obstacles(struct sch_obstacles *o, struct sch_gpu_choice *ret_ch
 	struct refusal r = {.obstacles = o, .reason = job->reason};
 	bool is_recorded = sch__is_quota_reason(job->reason);
 
-	if (has_quota_obstacle(o)) /* of another component */
-		return;
+	for (size_t i = 0; i < o->wait->n_obstacle; i++)
+		if (o->wait->obstacle[i]->kind == OBSTACLE(QUOTA)) /* of another component */
+			return;
 	r.ledger = part ? sch__ledger_open(o->st, o->arena) : NULL;
 	if (r.ledger && explain_gpu_types(o, r.ledger, part, ret_choice))
 		return;
@@ -437,8 +382,12 @@ void sch__quota_obstacles(struct sch_obstacles *o, struct sch_gpu_choice *ret_ch
 	if (r.load.leaf && !is_recorded && !sch__rare(job)->resv_want)
 		r.reason = sch__ledger_refusal(r.ledger, &r.load, false);
 	/* The scheduler also counts the jobs that are about to start, so the figures of the state may not show its reason. */
-	if (!(r.load.leaf && explain_refusal(&r)) && is_recorded)
-		sch__obstacle_add(o, MU__OBSTACLE_KIND__OBSTACLE_OTHER, job->reason, false);
+	if ((r.load.leaf && explain_refusal(&r)) || !is_recorded)
+		return;
+	Mu__Obstacle *row = sch__obstacle_add(o, OBSTACLE(OTHER), job->reason, false);
+
+	if (r.load.leaf)
+		sch__obstacle_set_queued(o, row, waits_for_quota, &(struct shared_quota){&r, r.load.leaf});
 }
 
 /* ---- the job's standing ---- */

@@ -2,7 +2,7 @@
 #ifndef SCHED_EXPLAIN_QUOTAS_H
 #define SCHED_EXPLAIN_QUOTAS_H
 
-#include "sched/explain/node_obstacles.h"
+#include "sched/explain/obstacle_list.h"
 
 /* What the quotas leave to a job that takes GPUs of any type, if they refuse it some types and not all. */
 struct sch_gpu_choice {

@@ -5,32 +5,22 @@
 #include "sched/explain/simulate.h"
 
 #include "proto/base/credential.h"
+#include "proto/base/min_max.h"
 #include "sched/explain/copy.h"
-#include "sched/explain/dependency.h"
+#include "sched/explain/run_times.h"
 #include "sched/policy/factor.h"
 #include "sched/record/intern.h"
 #include "sched/state/array.h"
+#include "sched/state/queue.h"
 
 /* Applying events is not counted by the scheduler, so it is charged at these rates. */
 enum { STEPS_PER_EVENT = 60, STEPS_PER_CHANGE = 20, STEPS_PER_SLICE = 20000 };
-enum { STEPS_PER_JOB = 4 };	     /* in each cycle and tick */
-enum { STEPS_PER_ASSOCIATION = 20 }; /* when fair share is recalculated */
-
-struct simulation {
-	struct sch_state *st;
-	uint32_t id;
-	uint32_t array, task; /* array is 0 outside arrays */
-	struct mu_buf *ends;  /* may be NULL */
-	int64_t now_usec, steps_left;
-	int64_t next_end_usec; /* of a running job; INT64_MAX: none has a limit */
-	bool started;
-	bool deciding; /* the last event was a decision */
-	struct sch_changes changes;
-	struct mu_arena arena; /* for the events of one round */
-};
+enum { STEPS_PER_PLAN = 4 };	  /* in each cycle */
+enum { STEPS_PER_PRIORITY = 20 }; /* of a job or association */
+enum { STEPS_PER_RUN_TIME = 20 };
 
 /* NODE is the author, or NULL for the leader. False if the event was rejected. */
-static bool apply(struct simulation *s, Mu__Event *event, char *node)
+static bool apply(struct sch_simulation *s, Mu__Event *event, char *node)
 {
 	Mu__Author author = MU__AUTHOR__INIT;
 	struct sch_verdict verdict = {0};
@@ -41,28 +31,53 @@ static bool apply(struct simulation *s, Mu__Event *event, char *node)
 	int rc = sch__copy_apply(s->st, event, s->now_usec, &s->changes, &verdict, &(struct mu_err){0});
 
 	event->author = NULL;
+	SCH_SET(s->st->cluster, power_due_usec, 0); /* No node powers down, and no boot times out. */
 	s->steps_left -= STEPS_PER_EVENT + (int64_t)s->changes.count * STEPS_PER_CHANGE;
 	sch_changes_reset(&s->changes);
 	return !rc && !verdict.code;
 }
 
-static void tick(struct simulation *s)
+static void tick(struct sch_simulation *s)
 {
 	Mu__Event event = MU__EVENT__INIT;
 	int64_t priorities_usec = sch__priorities_due(s->st);
 
 	if (priorities_usec && priorities_usec <= s->now_usec)
-		s->steps_left -= (int64_t)s->st->accounts.tree_count * STEPS_PER_ASSOCIATION;
+		s->steps_left -=
+		    (int64_t)(s->st->accounts.tree_count + s->st->jobs.count) * STEPS_PER_PRIORITY;
 	event.kind_case = MU__EVENT__KIND_TICK;
 	event.tick = &(Mu__Tick)MU__TICK__INIT;
-	s->steps_left -= (int64_t)s->st->jobs.count * STEPS_PER_JOB;
 	(void)apply(s, &event, NULL);
 }
 
 /* ---- the agents ---- */
 
+int64_t sch__simulated_run_sec(struct sch_simulation *s, const struct sch_job *job)
+{
+	int64_t ran_sec =
+	    job->state == JOB_RUNNING ? MU_MAX(s->begin_usec - sch__run_since(job), 0) / SCH_USEC : 0;
+	uint64_t key = (uint64_t)job->id << 32 | job->attempt;
+
+	if (job->time_limit_sec >= 0 && ran_sec > job->time_limit_sec) {
+		uint32_t over_sec = sch__over_time_sec(s->st, job);
+
+		return over_sec == UINT32_MAX ? -1 : job->time_limit_sec + over_sec;
+	}
+	if (!s->options->run_times)
+		return job->time_limit_sec;
+	const int64_t *known = mu_map_get_u64(&s->lengths, key);
+
+	if (known)
+		return *known;
+	int64_t sec = sch__likely_run_sec(s->options->run_times, job, ran_sec, s->options->percentile);
+
+	s->steps_left -= STEPS_PER_RUN_TIME;
+	mu_map_put_u64(&s->lengths, key, mu_arena_dup(&s->arena, &sec, sizeof sec));
+	return sec;
+}
+
 /* Appends the report that N owes about HOLD to REPORTS, or else notes when that run will end. */
-static void watch_run(struct simulation *s, const struct sch_node *n, const struct sch_hold *hold,
+static void watch_run(struct sch_simulation *s, const struct sch_node *n, const struct sch_hold *hold,
 		      struct mu_buf *reports)
 {
 	const struct sch_job *j = hold->job;
@@ -70,9 +85,11 @@ static void watch_run(struct simulation *s, const struct sch_node *n, const stru
 	bool first_node = current && j->run->alloc_count && j->run->alloc[0].node == n;
 
 	if (current && sch__lives(j)) {
-		if (!first_node || j->state != JOB_RUNNING || j->time_limit_sec < 0)
+		int64_t run_sec = first_node && j->state == JOB_RUNNING ? sch__simulated_run_sec(s, j) : -1;
+
+		if (run_sec < 0)
 			return;
-		int64_t end_usec = sch__run_since(j) + j->time_limit_sec * SCH_USEC;
+		int64_t end_usec = sch__run_since(j) + run_sec * SCH_USEC;
 
 		if (end_usec > s->now_usec) {
 			if (end_usec < s->next_end_usec)
@@ -82,20 +99,16 @@ static void watch_run(struct simulation *s, const struct sch_node *n, const stru
 	}
 	Mu__AttemptEnded report = MU__ATTEMPT_ENDED__INIT;
 
-	report.node = mu_arena_strdup(&s->arena, n->row->name);
+	report.node = mu_arena_strdup(&s->event_arena, n->row->name);
 	SCH_SET(&report, job, j->id);
 	SCH_SET(&report, attempt, hold->attempt);
 	SCH_SET(&report, batch, first_node);
 	SCH_SET(&report, released, true);
 	mu_buf_add(reports, &report, sizeof(report));
-	struct sch_simulated_end end = {
-	    j->id, j->array ? j->array->id : 0, j->task, n->rank, s->now_usec, j->start_usec};
-
-	if (s->ends)
-		mu_buf_add(s->ends, &end, sizeof(end));
+	s->ended(s, j);
 }
 
-static bool end_runs(struct simulation *s)
+static bool end_runs(struct sch_simulation *s)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf reports = {0};
 	bool any = false;
@@ -120,7 +133,7 @@ static bool end_runs(struct simulation *s)
 }
 
 /* Completes the auxiliary actions of one job, such as EpilogSlurmctld, which keeps its nodes busy. */
-static bool finish_errands(struct simulation *s)
+static bool finish_errands(struct sch_simulation *s)
 {
 	const struct sch_job *j = mu_map_seek(&s->st->errands, NULL, 0, 0, NULL, NULL);
 	Mu__ErrandDone done = MU__ERRAND_DONE__INIT;
@@ -131,7 +144,7 @@ static bool finish_errands(struct simulation *s)
 		return false;
 	uint32_t errands = j->errands;
 
-	done.node = mu_arena_strdup(&s->arena, sch__text(sch__rare(j)->errand_node));
+	done.node = mu_arena_strdup(&s->event_arena, sch__text(sch__rare(j)->errand_node));
 	SCH_SET(&done, job, j->id);
 	SCH_SET(&done, attempt, j->attempt);
 	SCH_SET(&done, restarts, j->restarts);
@@ -147,126 +160,136 @@ static bool finish_errands(struct simulation *s)
 
 /* ---- the leader ---- */
 
-/* A task can move to another record while it waits. */
-static const struct sch_job *own_job(const struct simulation *s)
-{
-	const struct sch_array *array = s->array ? sch__array(s->st, s->array) : NULL;
+/* A task gets a record of its own when it starts. */
+struct starting {
+	uint32_t id, array, task, reason;
+};
 
-	return array ? sch__array_task(s->st, array, s->task) : sch__job(s->st, s->id);
-}
-
-/* The start of a heterogeneous job includes those of its further components. */
-static bool starts_job(const struct simulation *s, const Mu__Start *start)
+static void note_start(const struct sch_simulation *s, const Mu__Start *start, struct mu_buf *starts)
 {
+	const struct sch_job *job = sch__job(s->st, start->job);
+	struct starting starting = {job->id, job->array ? job->array->id : 0, start->task_index, job->reason};
+
+	mu_buf_add(starts, &starting, sizeof starting);
 	for (size_t i = 0; i < start->n_with; i++)
-		if (start->with[i]->job == s->id)
-			return true;
-	const struct sch_job *job = own_job(s);
-	bool is_other_task = s->array && start->has_task_index && start->task_index != s->task;
-
-	return job && start->job == job->id && !is_other_task;
+		note_start(s, start->with[i], starts);
 }
 
-static bool decide(struct simulation *s)
+static bool decide(struct sch_simulation *s)
 {
+	MU_CLEANUP(mu_buf_free) struct mu_buf starts = {0};
 	Mu__Event *event = NULL;
 
+	mu_arena_reset(&s->event_arena);
 	if (!sch_wants_decide(s->st))
 		return false;
-	s->steps_left -= (int64_t)s->st->jobs.count * STEPS_PER_JOB + s->st->node_count;
-	if (sch_decide(s->st, STEPS_PER_SLICE, &s->arena, &event) || !event)
+	s->steps_left -= (int64_t)s->st->plans.count * STEPS_PER_PLAN + s->st->node_count + STEPS_PER_EVENT;
+	(void)sch_decide(s->st, STEPS_PER_SLICE, &s->event_arena, &event);
+	if (!event) { /* It does not say what it has cost. */
+		s->steps_left -= (int64_t)(s->st->jobs.count + s->st->plans.count * STEPS_PER_EVENT);
 		return false;
-	s->steps_left -= event->decided->steps;
-	for (size_t i = 0; i < event->decided->n_start; i++)
-		if (starts_job(s, event->decided->start[i]))
-			s->started = true;
-	return apply(s, event, NULL);
+	}
+	const Mu__Decided *decided = event->decided;
+
+	s->steps_left -= decided->steps;
+	for (size_t i = 0; i < decided->n_start; i++)
+		note_start(s, decided->start[i], &starts);
+	if (!apply(s, event, NULL))
+		return false;
+	for (size_t i = 0; i < decided->n_preempt; i++) {
+		const struct sch_job *victim = sch__job(s->st, decided->preempt[i]->job);
+
+		if (victim && victim->state == JOB_SUSPENDED)
+			s->ended(s, victim);
+	}
+	for (size_t i = 0; i < starts.len / sizeof(struct starting); i++) {
+		const struct starting *start = (const struct starting *)(void *)starts.data + i;
+		const struct sch_array *array = start->array ? sch__array(s->st, start->array) : NULL;
+		const struct sch_job *job =
+		    array ? sch__array_task(s->st, array, start->task) : sch__job(s->st, start->id);
+
+		if (job && job->state == JOB_RUNNING)
+			s->started(s, job, start->reason);
+	}
+	return true;
 }
 
 /* Does the next thing that is due at this time. False if there is none. */
-static bool act(struct simulation *s)
+static bool act(struct sch_simulation *s)
 {
-	mu_arena_reset(&s->arena);
-	/* The scheduler comes to rest sooner than nodes clean up after the jobs that it has preempted. */
-	if (!s->deciding && (end_runs(s) || finish_errands(s)))
-		return true;
-	bool was_deciding = s->deciding;
+	bool has_decided = false;
 
-	s->deciding = decide(s);
-	if (s->deciding || was_deciding)
+	mu_arena_reset(&s->event_arena);
+	if (end_runs(s) || finish_errands(s))
 		return true;
-	if (!sch_work_count(s->st))
-		return false;
+	/* The scheduler comes to rest sooner than nodes clean up after the jobs that it has preempted. */
+	while (s->steps_left > s->least_steps && decide(s))
+		has_decided = true;
+	if (has_decided || !sch_work_count(s->st))
+		return has_decided;
 	tick(s);
 	return true;
 }
 
 /* Priorities are recalculated for ever, so they alone are no reason to go on. */
-static bool has_future(const struct simulation *s)
+static bool has_future(const struct sch_simulation *s)
 {
 	const struct sch_state *st = s->st;
-	const struct sch_job *j = own_job(s);
 	bool timers = st->begins.count || st->due.count || st->resvs.count || st->switch_waits.count ||
 		      st->resumes.count || st->keepers.count || st->verdicts.count || st->exempts.count;
 
-	return j && j->state == JOB_PENDING && (s->next_end_usec < INT64_MAX || timers);
+	return s->next_end_usec < INT64_MAX || timers || sch__priorities_mixed(st);
 }
 
-/* Moves on to the next end of a job or timer. False if there is none up to UNTIL_USEC. */
-static bool advance(struct simulation *s, int64_t until_usec)
+/* A short PriorityCalcPeriod would use up all steps. So beyond a share of them, and for a likely start, it grows with the time ahead. */
+static void stretch_priority_period(struct sch_simulation *s)
 {
-	int64_t due_usec = sch_due_usec(s->st);
-	int64_t next_usec = due_usec && due_usec < s->next_end_usec ? due_usec : s->next_end_usec;
+	enum { PRIORITY_STEPS_MAX = SCH_FORECAST_STEPS / 2, PERIODS_AHEAD = 10 };
+	struct sch_policy *policy = &s->st->accounts.policy;
 
-	if (!has_future(s) || next_usec == INT64_MAX || next_usec > until_usec)
-		return false;
-	s->now_usec = next_usec > s->now_usec ? next_usec : s->now_usec + SCH_USEC;
-	if (due_usec && due_usec <= s->now_usec)
-		tick(s);
-	return true;
+	if (s->priority_steps < PRIORITY_STEPS_MAX && !s->options->run_times)
+		return;
+	policy->calc_usec = MU_MAX(policy->calc_usec, (s->now_usec - s->begin_usec) / PERIODS_AHEAD);
+	s->is_rough = true;
 }
 
-int64_t sch__simulate_start(struct sch_state *copy, uint32_t id, const uint32_t *task, int64_t until_usec,
-			    int64_t *steps_left, struct mu_buf *ends)
+void sch__simulate(struct sch_simulation *s)
 {
-	struct sch_job_task own = sch__job_task(sch__job(copy, id), task);
-	struct simulation s = {.st = copy,
-			       .id = id,
-			       .array = own.has_task ? own.job->array->id : 0,
-			       .task = own.task,
-			       .ends = ends,
-			       .now_usec = copy->cluster->now_usec,
-			       .steps_left = *steps_left};
-	Mu__Config *config = (Mu__Config *)sch__conf(copy);
+	int64_t until_usec = s->options->until_usec ? s->options->until_usec : INT64_MAX - 1;
+	Mu__Config *config = (Mu__Config *)sch__conf(s->st);
 
 	/* Without a timeout, nodes need no heartbeats. */
 	config->has_slurmd_timeout_sec = true;
 	config->slurmd_timeout_sec = 0;
-	while (s.steps_left > 0 && !s.started && (act(&s) || advance(&s, until_usec)))
-		if (copy->cluster->power_due_usec) /* Nobody knows how long nodes take to power up or down. */
-			s.steps_left = 0;
-	sch_changes_free(&s.changes);
-	mu_arena_free(&s.arena);
-	*steps_left = s.steps_left;
-	return s.started ? s.now_usec : 0;
+	SCH_SET(s->st->cluster, power_due_usec, 0);
+	s->least_steps = -s->steps_left / 2;
+	s->begin_usec = s->now_usec = s->st->cluster->now_usec;
+	for (int64_t due_usec = 0; s->steps_left > 0 && !s->is_done(s);) {
+		bool is_for_priorities = due_usec == s->now_usec && due_usec == sch__priorities_due(s->st);
+		int64_t steps_before = s->steps_left;
+
+		if (due_usec && due_usec <= s->now_usec)
+			tick(s);
+		while (s->steps_left > s->least_steps && act(s))
+			;
+		if (is_for_priorities)
+			s->priority_steps += steps_before - s->steps_left;
+		stretch_priority_period(s);
+		due_usec = sch_due_usec(s->st);
+		int64_t next_usec = due_usec ? MU_MIN(due_usec, s->next_end_usec) : s->next_end_usec;
+
+		if (!has_future(s) || next_usec > until_usec || s->steps_left <= 0)
+			break;
+		s->now_usec = next_usec > s->now_usec ? next_usec : s->now_usec + SCH_USEC;
+	}
+	if (s->steps_left <= 0)
+		s->is_rough = true;
 }
 
-void sch__simulate_cycles(struct sch_state *copy, int64_t time_usec, int64_t *steps_left)
+void sch__simulation_done(struct sch_simulation *s)
 {
-	struct simulation s = {.st = copy,
-			       .now_usec = time_usec ? time_usec : copy->cluster->now_usec,
-			       .steps_left = *steps_left};
-
-	if (time_usec)
-		tick(&s);
-	while (s.steps_left > 0) {
-		mu_arena_reset(&s.arena);
-		if (sch_work_count(copy) || sch__priorities_mixed(copy))
-			tick(&s);
-		else if (!decide(&s))
-			break;
-	}
-	sch_changes_free(&s.changes);
-	mu_arena_free(&s.arena);
-	*steps_left = s.steps_left;
+	mu_map_clear(&s->lengths);
+	sch_changes_free(&s->changes);
+	mu_arena_free(&s->arena);
+	mu_arena_free(&s->event_arena);
 }

@@ -1,25 +1,34 @@
-/* sched/explain/simulate.h: lets time pass in a private copy of the state. Jobs complete successfully at their time
- * limits, nodes clean up at once and stay as they are, and nothing is submitted. */
+/* sched/explain/simulate.h: lets time pass in a private state. Jobs complete successfully, nodes clean up at once and stay
+ * as they are, and nothing is submitted. */
 #ifndef SCHED_EXPLAIN_SIMULATE_H
 #define SCHED_EXPLAIN_SIMULATE_H
 
+#include "sched/forecast.h"
 #include "sched/record/state.h"
 
-/* A run has given back a node. */
-struct sch_simulated_end {
-	uint32_t job, array, task; /* array is 0 outside arrays */
-	uint32_t node_rank;
-	int64_t usec;
-	int64_t start_usec; /* of the job's latest run */
+struct sch_simulation {
+	/* Set by the caller: */
+	struct sch_state *st;
+	const struct sch_forecast_options *options;
+	int64_t steps_left;
+	/* Until then, the scheduler had refused JOB for LAST_REASON. */
+	void (*started)(struct sch_simulation *s, const struct sch_job *job, uint32_t last_reason);
+	void (*ended)(struct sch_simulation *s, const struct sch_job *job); /* or is suspended for another */
+	bool (*is_done)(struct sch_simulation *s);
+
+	int64_t begin_usec, now_usec;
+	bool is_rough;		/* it has left out recalculations of priorities, or the steps have run out */
+	int64_t next_end_usec;	/* of a running job; INT64_MAX: none has one */
+	int64_t least_steps;	/* it overdraws so far to fill the nodes that it has just freed */
+	int64_t priority_steps; /* spent at times when only priorities were due */
+	struct mu_map lengths;	/* of runs, as int64_t seconds by job and attempt */
+	struct sch_changes changes;
+	struct mu_arena arena, event_arena;
 };
 
-/* Changes COPY until job ID starts; of a record with several tasks, that with the index *TASK, or for NULL the next.
- * Returns that time, or 0 if it does not start by UNTIL_USEC.
- * Subtracts its work from *STEPS_LEFT; if that is then not positive, a result of 0 means "unknown".
- * Appends each struct sch_simulated_end to ENDS, which may be NULL. */
-int64_t sch__simulate_start(struct sch_state *copy, uint32_t id, const uint32_t *task, int64_t until_usec,
-			    int64_t *steps_left, struct mu_buf *ends);
-/* Runs the scheduler on COPY until it rests, after a tick at TIME_USEC unless that is 0. Nodes report nothing. */
-void sch__simulate_cycles(struct sch_state *copy, int64_t time_usec, int64_t *steps_left);
+void sch__simulate(struct sch_simulation *s);
+void sch__simulation_done(struct sch_simulation *s);
+/* How long the present or next run of JOB lasts in all; negative if it has no end. */
+int64_t sch__simulated_run_sec(struct sch_simulation *s, const struct sch_job *job);
 
 #endif

@@ -1,12 +1,10 @@
-/* sched/explain/wait.c: the explanation of a pending job: its request, its obstacles (obstacles.h), the state of the
- * nodes that it may use, and its expected start. Reads only. */
+/* sched/explain/wait.c: the explanation of a pending job: its request, its obstacles (obstacles.h) and its expected start. */
 #include "sched/job/preempt.h"
-#include "sched/explain/estimate.h"
-#include "sched/explain/idle.h"
-#include "sched/explain/node_obstacles.h"
 #include "sched/explain/obstacles.h"
 #include "sched/explain/quotas.h"
+#include "sched/policy/qos_choice.h"
 #include "sched/record/intern.h"
+#include "sched/select/need.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
@@ -14,20 +12,52 @@
 #include "sched/needs/shape.h"
 #include "sched/why.h"
 
-enum { AHEAD_MAX = 8, STEPS_PER_LOOK = 10 };
+enum { STEPS_PER_LOOK = 10 };
 
 struct wait {
 	const struct sch_state *st;
 	const struct sch_job *j;
 	const struct sch_part *part;
 	struct mu_arena *arena;
-	int64_t *steps_left;
-	struct sch_candidates c;
-	struct mu_bits start; /* by rank: where it would start */
+	const struct sch_wait_question *question;
 	Mu__WaitRow *row;
 };
 
-/* ---- nodes ---- */
+/* ---- the request ---- */
+
+static char *describe_options(const struct sch_state *st, const struct sch_job *j, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	const struct {
+		const char *name;
+		const struct sch_str *value;
+	} options[] = {{"constraint", j->shape->features},
+		       {"reservation", sch__rare(j)->resv_want},
+		       {"nodelist", j->shape->required},
+		       {"exclude", j->shape->excluded},
+		       {"licenses", sch__rare(j)->licenses}};
+
+	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
+		if (options[i].value && *options[i].value->text)
+			mu_buf_printf(&text, " --%s=%.200s", options[i].name, options[i].value->text);
+	const Mu__JobSpec *spec = sch__spec_open(j->spec, arena);
+
+	if (sch__names_several_qos(st, spec))
+		mu_buf_printf(&text, " --qos=%.200s", spec->qos);
+	if (j->shape->exclusive)
+		mu_buf_str(&text, " --exclusive");
+	if (j->shape->contiguous)
+		mu_buf_str(&text, " --contiguous");
+	if (j->shape->own_blocks)
+		mu_buf_str(&text, " --exclusive=topo");
+	if (j->shape->segment)
+		mu_buf_printf(&text, " --segment=%u", j->shape->segment);
+	if (j->shape->spread_segments)
+		mu_buf_str(&text, " --spread-segments");
+	if (j->shape->consolidate_segments)
+		mu_buf_str(&text, " --consolidate-segments");
+	return text.len ? mu_arena_strdup(arena, (const char *)text.data + 1) : NULL;
+}
 
 static void say_demand(struct wait *w)
 {
@@ -51,186 +81,9 @@ static void say_demand(struct wait *w)
 		w->row->device = sch__describe_text(j->shape->ask[0].name->text, w->arena);
 	}
 	if (j->shape)
-		w->row->gpu_type = sch__describe_text(sch__text(j->shape->ask_count ? j->shape->ask[0].type : j->shape->job_gpu_type), w->arena);
-}
-
-static void say_away(struct wait *w, const struct sch_node *n)
-{
-	if (!w->row->away)
-		w->row->away = mu_arena_alloc(w->arena, SCH_DESCRIBE_NODES_MAX * sizeof(w->row->away[0]));
-	SCH_SET(w->row, away_count, w->row->away_count + 1);
-	if (w->row->n_away < SCH_DESCRIBE_NODES_MAX)
-		w->row->away[w->row->n_away++] = sch__describe_node(n, w->arena);
-}
-
-static void say_nodes(struct wait *w)
-{
-	Mu__Obstacle counts = MU__OBSTACLE__INIT;
-	Mu__WaitRow *row = w->row;
-	for (uint32_t r = mu_bits_next(&w->c.request.nodes, 0); r != UINT32_MAX;
-	     r = mu_bits_next(&w->c.request.nodes, r + 1)) {
-		struct sch_node *n = w->st->by_rank[r];
-		row->nodes_able++;
-		row->nodes_up += n->usable;
-		if (n->usable)
-			sch__count_shortage(&w->c.request.need, n, &counts);
-		else
-			say_away(w, n);
-	}
-	row->has_nodes_able = row->has_nodes_up = row->has_nodes_free = 1;
-	row->nodes_free = counts.nodes_free;
-	SCH_SET(row, short_cpus, counts.short_cpus);
-	SCH_SET(row, short_mem, counts.short_mem);
-	SCH_SET(row, short_devices, counts.short_devices);
-}
-
-/* ---- when, and who holds that ---- */
-
-static void start_at(struct wait *w, int64_t usec, const struct sch_pick *pick, uint32_t count)
-{
-	mu_bits_free(&w->start);
-	for (uint32_t i = 0; i < count; i++)
-		mu_bits_set(&w->start, pick[i].node->rank);
-	w->row->start_nodes = sch__describe_nodes(w->st, &w->start, w->arena);
-	SCH_SET(w->row, start_usec, usec);
-}
-
-/* True if something other than jobs and reservations keeps the job out of PART. */
-static bool is_barred_from(const struct wait *w, const struct sch_part *part)
-{
-	for (size_t i = 0; i < w->row->n_obstacle; i++) {
-		const Mu__Obstacle *o = w->row->obstacle[i];
-
-		if (sch__same(o->partition, part->row->conf->name) &&
-		    (o->never || o->limit || o->kind == MU__OBSTACLE_KIND__OBSTACLE_PARTITION_STATE))
-			return true;
-	}
-	return false;
-}
-
-/* Its planned start, else an estimate. From level 5 on, the scheduler has compared all its partitions. */
-static void say_start(struct wait *w)
-{
-	const struct sch_state *st = w->st;
-	struct sch_pick *pick = mu_arena_alloc(w->arena, (st->node_count + 1) * sizeof(pick[0]));
-	uint32_t count = sch__plan_picks(st, w->j, w->arena, pick);
-	if (w->j->plan_start_usec && count) {
-		SCH_SET(w->row, planned, 1);
-		start_at(w, w->j->plan_start_usec, pick, count);
-		if (st->config.backfill && sch__since(st, SCH_LEVEL_PLANS))
-			return;
-	}
-	for (uint32_t i = 0; i < w->j->shape->part_count && !w->j->het_count; i++) {
-		const struct sch_part *part = sch__part(st, w->j->shape->part[i]->text);
-		if (!part || (part == w->part ? w->row->planned : is_barred_from(w, part)))
-			continue;
-		int64_t allowed = *w->steps_left / 3, steps_left = allowed;
-		struct sch_estimate found = sch__estimate_start(st, w->j, part, 0, &steps_left, w->arena);
-		*w->steps_left -= allowed - steps_left;
-		if (!found.start_usec || (w->row->start_usec && w->row->start_usec <= found.start_usec))
-			continue;
-		SCH_SET(w->row, planned, 0);
-		start_at(w, found.start_usec, found.pick, found.count);
-	}
-}
-
-static void say_holders(struct wait *w)
-{
-	struct sch_job_list list = sch__holders_on(w->st, w->j, &w->start, w->row->start_usec, w->arena);
-	if (!list.count)
-		list = sch__holders_on(w->st, w->j, &w->c.request.nodes, 0, w->arena);
-	w->row->holder = list.job;
-	w->row->n_holder = list.named;
-	SCH_SET(w->row, holder_count, list.count);
-}
-
-/* Those before it in the order of a pass whose partition shares nodes with its own. */
-static void say_ahead(struct wait *w)
-{
-	const struct sch_state *st = w->st;
-	Mu__WaitRow *row = w->row;
-	size_t count;
-	const struct sch_job **ahead =
-	    sch__jobs_ahead(st, w->part, sch__het_leader(st, w->j)->queue_key, &w->c.request.nodes, w->arena, &count);
-	row->ahead = mu_arena_alloc(w->arena, AHEAD_MAX * sizeof(row->ahead[0]));
-	for (size_t i = 0; i < count; i++) {
-		if (!sch__waits_for_nodes(ahead[i]))
-			continue;
-		row->ahead_count++;
-		if (row->n_ahead < AHEAD_MAX)
-			row->ahead[row->n_ahead++] = sch__describe_job(ahead[i], w->arena);
-	}
-	row->has_ahead_count = row->ahead_count != 0;
-}
-
-static bool may_preempt(const struct wait *w, const struct sch_job *victim)
-{
-	uint32_t rank;
-
-	return sch__preempt_way(w->st, victim, w->j, w->part, &rank) != SCH_PREEMPT_OFF;
-}
-
-/* A job that is exempt from preemption is in the way only until that ends. */
-static void end_at_exemptions(const struct wait *w, Mu__Obstacle *o)
-{
-	int64_t last = 0;
-
-	if (o->kind != MU__OBSTACLE_KIND__OBSTACLE_RESOURCES || o->n_job < o->job_count)
-		return;
-	for (size_t i = 0; i < o->n_job; i++) {
-		const struct sch_job *holder = sch__job(w->st, o->job[i]->job);
-		int64_t end = o->job[i]->until_usec ? o->job[i]->until_usec : INT64_MAX;
-
-		if (may_preempt(w, holder) && sch__preempt_exempt(w->st, holder)) {
-			int64_t gone = holder->run->preempt_eligible_usec + sch__preempt_grace_sec(w->st, holder) * SCH_USEC;
-
-			end = gone < end ? gone : end;
-		}
-		last = end > last ? end : last;
-	}
-	if (last < INT64_MAX)
-		SCH_SET(o, until_usec, last);
-}
-
-static bool has_victims(const struct wait *w)
-{
-	for (uint32_t r = mu_bits_next(&w->c.request.nodes, 0); r != UINT32_MAX; r = mu_bits_next(&w->c.request.nodes, r + 1))
-		for (uint32_t i = 0; i < w->st->by_rank[r]->hold_count; i++)
-			if (may_preempt(w, w->st->by_rank[r]->hold[i].job))
-				return true;
-	return false;
-}
-
-/* A plan far back in the queue counts on no later preemption, and that of a heterogeneous job keeps to --switches, so the job may start when its only obstacle ends. */
-static void start_before_plan(struct wait *w)
-{
-	const Mu__Obstacle *o = w->row->obstacle[0];
-	bool preempts = o->kind == MU__OBSTACLE_KIND__OBSTACLE_RESOURCES && !w->j->plan_claim && has_victims(w);
-
-	if (w->row->n_obstacle > 1 || (o->kind != MU__OBSTACLE_KIND__OBSTACLE_SWITCHES && !preempts) || !o->until_usec ||
-	    (w->row->start_usec && w->row->start_usec <= o->until_usec))
-		return;
-	SCH_SET(w->row, start_usec, o->until_usec);
-	SCH_SET(w->row, planned, 0);
-	w->row->start_nodes = NULL;
-}
-
-/* The timeline takes a year for no time limit, and does not know of kept nodes. */
-static bool start_is_unknown(const struct wait *w)
-{
-	for (size_t i = 0; i < w->row->n_obstacle; i++)
-		if (w->row->obstacle[i]->kind == MU__OBSTACLE_KIND__OBSTACLE_KEPT_NODES &&
-		    w->row->start_usec < w->row->obstacle[i]->until_usec)
-			return true;
-	for (uint32_t r = 0; r < w->st->node_count; r++)
-		for (uint32_t i = 0; i < w->st->by_rank[r]->hold_count; i++) {
-			const struct sch_job *j = w->st->by_rank[r]->hold[i].job;
-
-			if (j->state == JOB_RUNNING && j->time_limit_sec < 0 &&
-			    sch__run_since(j) - j->run->start_late_usec + sch__span(-1) <= w->row->start_usec)
-				return true;
-		}
-	return w->row->start_usec >= w->row->now_usec + sch__span(-1);
+		w->row->gpu_type = sch__describe_text(
+		    sch__text(j->shape->ask_count ? j->shape->ask[0].type : j->shape->job_gpu_type),
+		    w->arena);
 }
 
 static void add_responsive_term(struct wait *w)
@@ -246,32 +99,114 @@ static void add_responsive_term(struct wait *w)
 	w->row->factors = mu_arena_dup(w->arena, &term, sizeof(term));
 }
 
-static void look_at_nodes(struct wait *w)
+/* The defaults of a partition are in no row. */
+static void apply_partition_defaults(struct wait *w)
 {
-	const struct sch_need *need = &w->c.request.need;
-	sch__candidates_init(w->st, w->j, w->part, w->arena, &w->c);
-	/* The partition's DefCpuPerGPU is in no row. */
-	struct mu_request request = sch__shape_request(need->shape);
-	request.cpus_per_gpu = need->cpus_per_gpu;
+	struct mu_request request = sch__shape_request(w->j->shape);
+	struct sch_need need;
+
+	sch__need(w->st, w->j->shape, w->part, w->j->who->uid, &need);
+	request.cpus_per_gpu = need.cpus_per_gpu;
 	if (mu_request_cpus(&request) > w->row->cpus)
 		SCH_SET(w->row, cpus, (uint32_t)mu_request_cpus(&request));
-	SCH_SET(w->row, all_memory, need->memory && need->mem_kind == SCH_MEM_NODE && !need->mem_mib);
-	say_nodes(w);
-	if (!sch__waits(w->st, w->j) || w->c.request.code)
+	SCH_SET(w->row, all_memory, need.memory && need.mem_kind == SCH_MEM_NODE && !need.mem_mib);
+}
+
+/* ---- the start ---- */
+
+static bool differs(const char *a, const char *b)
+{
+	return a && b && strcmp(a, b) != 0;
+}
+
+/* True if time alone does not remove O. */
+static bool has_no_end(const Mu__Obstacle *o)
+{
+	if (o->item)
+		return o->root && o->root->state == JOB_PENDING && !o->root->plan_usec;
+	if (o->kind == OBSTACLE(HOLD) || o->kind == OBSTACLE(CONSTRAINTS) ||
+	    o->kind == OBSTACLE(PARTITION_STATE) || o->kind == OBSTACLE(NODES_DOWN))
+		return true;
+	return o->n_job && o->job[o->n_job - 1]->state != JOB_PENDING && !o->job[o->n_job - 1]->until_usec;
+}
+
+/* How well O explains the start of RUN, or that there is none. The scheduler's last refusal in the simulation counts most. */
+static int relevance(const Mu__WaitRow *wait, const struct sch_forecast_run *run, const Mu__Obstacle *o)
+{
+	uint32_t reason = run->was_pending ? run->last_reason : wait->reason;
+	bool has_reason =
+	    o->reason == reason || (sch__is_about_nodes(o->reason) && sch__is_about_nodes(reason));
+	int64_t end_usec = o->lifted_usec ? o->lifted_usec : o->until_usec;
+
+	if (o->never != wait->never || differs(o->partition, run->partition) || differs(o->qos, run->qos))
+		return 0;
+	if (!run->order)
+		return 1 + has_reason + (run->was_pending && !run->plan.start_usec && has_no_end(o) ? 2 : 0);
+	if (o->item && (o->item->never || has_no_end(o))) /* It starts through an alternative. */
+		return 0;
+	if (o->kind == OBSTACLE(OWN_RESERVATION))
+		end_usec = o->from_usec;
+	if (end_usec == run->plan.start_usec)
+		return has_reason || o->reason == wait->reason ? 5 : 4;
+	return has_reason ? 3 : 1 + !end_usec;
+}
+
+static void set_expected_starts(const struct wait *w, Mu__WaitJob *const *jobs, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (jobs[i] && jobs[i]->state == JOB_PENDING)
+			SCH_SET(jobs[i], plan_usec,
+				sch_forecast_start(w->question->forecast, jobs[i]->job, NULL).usec);
+}
+
+static void describe_start(struct wait *w)
+{
+	const struct sch_forecast *forecast = w->question->forecast;
+	const struct sch_forecast_run *run = sch__forecast_run(forecast, w->j, w->question->task), *other;
+	Mu__WaitRow *row = w->row;
+	Mu__Obstacle *best = row->obstacle[0];
+
+	for (size_t i = 0; i < row->n_obstacle; i++) {
+		Mu__Obstacle *o = row->obstacle[i];
+
+		set_expected_starts(w, o->job, o->n_job);
+		set_expected_starts(w, o->queued, o->n_queued);
+		set_expected_starts(w, &o->root, 1);
+		if (relevance(row, run, o) > relevance(row, run, best))
+			best = o;
+	}
+	SCH_SET(best, is_main, true);
+	SCH_SET(row, jobs_left_out, w->question->jobs_left_out);
+	SCH_SET(row, simulated, (run->was_pending && !run->is_rough) || !w->j->priority || row->never);
+	if (!w->j->priority) /* The forecast may be older than the hold. */
 		return;
-	say_start(w);
-	for (size_t i = 0; i < w->row->n_obstacle; i++)
-		end_at_exemptions(w, w->row->obstacle[i]);
-	start_before_plan(w);
-	SCH_SET(w->row, start_unknown, start_is_unknown(w));
-	add_responsive_term(w);
-	say_holders(w);
-	say_ahead(w);
+	Mu__TaskPlan plan = run->plan;
+
+	/* A job that is newer than the forecast has only its plan, as in the job's row. */
+	if (!run->was_pending && !w->question->task && w->j->plan_start_usec &&
+	    !sch__is_open_ended(w->st, w->j->plan_start_usec))
+		plan = sch__task_plan(w->j, 0);
+	SCH_SET(row, start_usec, plan.start_usec);
+	row->start_nodes = sch__describe_text(plan.nodes, w->arena);
+	SCH_SET(row, planned, plan.start_usec && (row->simulated || !forecast));
+	SCH_SET(row, start_estimated, plan.start_usec && !row->planned);
+	SCH_SET(row, start_unknown, !plan.start_usec && best->n_job && !best->item && has_no_end(best));
+	if (row->simulated) {
+		SCH_SET(row, simulated_usec, plan.start_usec);
+		row->simulated_nodes = row->start_nodes;
+		row->simulated_partition = sch__describe_text(run->partition, w->arena);
+		row->simulated_qos = sch__describe_text(run->qos, w->arena);
+	}
+	if (run->misses_deadline)
+		SCH_SET(row, missed_deadline_usec, sch__rare(w->j)->deadline_usec);
+	for (uint32_t i = 0; (other = sch__forecast_task(forecast, w->j->id, i)) && other != run; i++)
+		if (other->plan.start_usec && other->plan.start_usec <= plan.start_usec && !best->item)
+			SCH_SET(row, earlier_tasks, row->earlier_tasks + 1);
 }
 
 /* ---- limits, dependencies, partition ---- */
 
-/* The dependencies, and the limit behind the job's reason, also have fields of their own. */
+/* The dependencies, the jobs in the way and the limit behind the job's reason, also have fields of their own. */
 static void copy_from_obstacles(struct wait *w)
 {
 	Mu__WaitRow *row = w->row;
@@ -280,10 +215,16 @@ static void copy_from_obstacles(struct wait *w)
 		const Mu__Obstacle *o = row->obstacle[i];
 		if (o->item && o->component == w->j->het_offset)
 			row->item[row->n_item++] = o->item;
-		if (!o->limit || !sch__same(o->partition, row->partition) ||
-		    (row->limit && o->reason != row->reason))
+		if (o->kind == OBSTACLE(PRIORITY) && !row->ahead) {
+			row->ahead = mu_arena_dup(w->arena, o->job, o->n_job * sizeof(void *));
+			row->n_ahead = o->n_job;
+			SCH_SET(row, ahead_count, o->job_count);
+		}
+		if (o->limit && sch__same(o->partition, row->partition) &&
+		    (!row->limit || o->reason == row->reason))
+			row->limit = o->limit;
+		else if (o->kind != OBSTACLE(RESOURCES) || row->holder)
 			continue;
-		row->limit = o->limit;
 		row->holder = o->job;
 		row->n_holder = o->n_job;
 		SCH_SET(row, holder_count, o->job_count);
@@ -299,7 +240,8 @@ static void list_components(struct wait *w)
 		if (!component)
 			continue;
 		struct mu_request request = sch__shape_request(component->shape);
-		Mu__WaitJob *described = row->component[row->n_component++] = sch__describe_job(component, w->arena);
+		Mu__WaitJob *described = row->component[row->n_component++] =
+		    sch__describe_job(component, w->arena);
 		SCH_SET(described, gpus, mu_request_gpus(&request));
 	}
 }
@@ -315,18 +257,6 @@ static void look_at_partition(struct wait *w)
 	w->row->part_max_sec = c->has_max_time_sec ? c->max_time_sec : -1;
 	SCH_SET(w->row, part_min_nodes, c->min_nodes);
 	SCH_SET(w->row, part_max_nodes, c->has_max_nodes ? c->max_nodes : 0);
-}
-
-/* Nodes that an earlier attempt has not let go of. */
-static void look_at_own(struct wait *w)
-{
-	const struct sch_run *run = w->j->run;
-	for (uint32_t i = 0; run && i < run->alloc_count; i++)
-		if (!run->alloc[i].released && run->alloc[i].node)
-			say_away(w, run->alloc[i].node);
-	for (uint32_t i = 0; run && i < run->left_count; i++)
-		if (run->left[i].node)
-			say_away(w, run->left[i].node);
 }
 
 /* Who gives way to it, to whom it gave way, and until when those are exempt that could. */
@@ -353,12 +283,12 @@ static void look_at_preemption(struct wait *w)
 			SCH_SET(w->row, exempt_usec, v->run->preempt_eligible_usec);
 }
 
-static int explain_job(const struct sch_state *st, uint32_t id, const uint32_t *task, int64_t *steps_left,
-		       struct mu_arena *arena, Mu__WaitRow **ret)
+static int explain_job(const struct sch_state *st, const struct sch_wait_question *question,
+		       int64_t *steps_left, struct mu_arena *arena, Mu__WaitRow **ret)
 {
-	const struct sch_job *j = sch__job(st, id),
+	const struct sch_job *j = sch__job(st, question->job),
 			     *cause = j && j->reason_of ? sch__job(st, j->reason_of) : j;
-	struct wait w = {.st = st, .j = cause, .arena = arena, .steps_left = steps_left};
+	struct wait w = {.st = st, .j = cause, .arena = arena, .question = question};
 	if (!cause || j->state != JOB_PENDING)
 		return MU_ENOENT;
 	Mu__WaitRow *row = w.row = mu_arena_alloc(arena, sizeof(*row));
@@ -384,28 +314,27 @@ static int explain_job(const struct sch_state *st, uint32_t id, const uint32_t *
 	list_components(&w);
 	if (j->launch_failures && j->run)
 		row->last_failure = sch__describe_text(sch__text(j->run->end_detail), arena);
-	sch__obstacles(st, j, task, steps_left, arena, row);
+	sch__obstacles(st, j, question, steps_left, arena, row);
 	*steps_left -= (int64_t)(st->node_count + st->jobs.count) * STEPS_PER_LOOK;
 	if (w.part)
 		look_at_partition(&w);
 	copy_from_obstacles(&w);
 	if (w.part) {
-		sch__describe_idle(st, j, arena, row);
+		row->options = describe_options(st, j, arena);
+		apply_partition_defaults(&w);
 		look_at_preemption(&w);
 		sch__describe_quota(st, j, w.part, arena, row);
-		if (!row->limit && j->reason == REASON_Cleaning)
-			look_at_own(&w);
-		else if (!row->limit)
-			look_at_nodes(&w);
+		if (sch__waits(st, j))
+			add_responsive_term(&w);
 	}
-	sch__candidates_done(&w.c);
-	mu_bits_free(&w.start);
+	describe_start(&w);
 	*ret = row;
 	return 0;
 }
 
 /* Explains the pending jobs at the end of the first dependencies, each with a part of the steps. */
-static void explain_roots(const struct sch_state *st, int64_t *steps_left, struct mu_arena *arena, Mu__WaitRow *wait)
+static void explain_roots(const struct sch_state *st, const struct sch_forecast *forecast,
+			  int64_t *steps_left, struct mu_arena *arena, Mu__WaitRow *wait)
 {
 	enum { ROOTS_MAX = 3, PARTS_OF_STEPS = 4 };
 	int64_t least_steps = (int64_t)(st->node_count + st->jobs.count) * STEPS_PER_LOOK;
@@ -417,7 +346,9 @@ static void explain_roots(const struct sch_state *st, int64_t *steps_left, struc
 
 		if (!o->root || !o->root->priority || o->root->reason == REASON_DependencyNeverSatisfied)
 			continue;
-		if (allowed < least_steps || explain_job(st, o->root->job, NULL, &own_steps_left, arena, &o->root_wait))
+		if (allowed < least_steps ||
+		    explain_job(st, &(struct sch_wait_question){o->root->job, .forecast = forecast},
+				&own_steps_left, arena, &o->root_wait))
 			continue;
 		*steps_left -= allowed - own_steps_left;
 		SCH_SET(o, root_never, o->root_wait->never);
@@ -425,12 +356,12 @@ static void explain_roots(const struct sch_state *st, int64_t *steps_left, struc
 	}
 }
 
-int sch_explain_wait(const struct sch_state *st, uint32_t id, const uint32_t *task, int64_t *steps_left,
-		     struct mu_arena *arena, Mu__WaitRow **ret)
+int sch_explain_wait(const struct sch_state *st, const struct sch_wait_question *question,
+		     int64_t *steps_left, struct mu_arena *arena, Mu__WaitRow **ret)
 {
-	int code = explain_job(st, id, task, steps_left, arena, ret);
+	int code = explain_job(st, question, steps_left, arena, ret);
 
 	if (code == 0)
-		explain_roots(st, steps_left, arena, *ret);
+		explain_roots(st, question->forecast, steps_left, arena, *ret);
 	return code;
 }

@@ -258,87 +258,31 @@ static void look_again(struct sch_state *st, struct sch_job *j, const struct mu_
 
 /* ---- foresight, for a job that is not submitted ---- */
 
-/* An estimate looks at no more jobs than this. */
-enum { ESTIMATE_JOBS_MAX = 20000 };
-
-static int64_t later(int64_t a, int64_t b)
-{
-	return a > b ? a : b;
-}
-
-/* One that waits without a plan is taken to start as soon as it may. */
-static int64_t job_moment(const struct sch_job *p, const struct mu_depend *item, int64_t now)
-{
-	bool waits = p->state == JOB_PENDING;
-	int64_t start = waits ? later(now, later(p->plan_start_usec, p->eligible_usec)) : p->start_usec;
-	if (item->kind == MU_DEPEND_AFTER)
-		return later(now, start + (int64_t)item->minutes * 60 * SCH_USEC);
-	if (!waits && !sch__lives(p))
-		return now;
-	return later(now, (waits ? start : sch__run_since(p)) + sch__length(p->time_limit_sec));
-}
-
-static int64_t name_moment(const struct sch_state *st, const char *name, uint32_t uid,
-			   const struct mu_depend *item, uint32_t *jobs_left)
-{
-	int64_t now = st->cluster->now_usec, moment = now;
-	struct mu_hash hash;
-	uint8_t key[20] = {0};
-	struct sch_packed_walk at;
-	mu_hash_bytes(name, strlen(name), &hash);
-	mu_put_be32(key, uid);
-	memcpy(key + 4, hash.b, 8);
-	for (const struct sch_job *p = sch__packed_seek(&st->named, key, sizeof(key), false, &at);
-	     p && memcmp(at.key, key, 12) == 0 && *jobs_left; p = sch__packed_next(&at)) {
-		moment = later(moment, job_moment(p, item, now));
-		--*jobs_left;
-	}
-	return moment;
-}
-
-/* INT64_MAX: never. */
-static int64_t item_moment(const struct sch_state *st, const Mu__Submitted *s, const struct mu_depend *item,
-			   const Mu__ResolvedParent *r, uint32_t *jobs_left)
+static bool has_failed(const struct sch_state *st, const Mu__Submitted *s, const struct mu_depend *item,
+		       const Mu__ResolvedParent *r)
 {
 	const struct sch_array *a = sch__array(st, item->job);
 	const struct sch_job *p =
 	    a && item->has_task ? sch__array_task(st, a, item->task) : sch__job(st, item->job);
-	int64_t now = st->cluster->now_usec, moment = now, due = 0;
 	bool apart = item->kind == MU_DEPEND_AFTERCORR && !item->has_task && s->spec->array;
-	if (a && !item->has_task) {
-		struct sch_array_at at = {0};
-		for (p = sch__array_each(st, a, &at); p && *jobs_left; p = sch__array_each(st, a, &at)) {
-			moment = later(moment, job_moment(p, item, now));
-			--*jobs_left;
-		}
-		return !apart && look_at_array(a, item, now, &due) == NEVER ? INT64_MAX : moment;
-	}
+	if (a && !item->has_task)
+		return !apart && look_at_array(a, item, st->cluster->now_usec, &(int64_t){0}) == NEVER;
 	uint32_t state = p ? p->state : r && !apart ? r->state : JOB_PENDING;
-	if (mu_job_state_ended(state) && by_end(item->kind, state) == NEVER)
-		return INT64_MAX;
-	return p ? job_moment(p, item, now) : now;
+	return mu_job_state_ended(state) && by_end(item->kind, state) == NEVER;
 }
 
-int64_t sch__depends_moment(const struct sch_state *st, const Mu__Submitted *s, uint32_t uid,
-			    struct mu_arena *arena)
+bool sch__depends_have_failed(const struct sch_state *st, const Mu__Submitted *s, struct mu_arena *arena)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map answers = {0};
 	struct mu_depends d;
-	int64_t moment = st->cluster->now_usec;
-	uint32_t jobs_left = ESTIMATE_JOBS_MAX;
+	size_t failed = 0;
 	if (!s->spec->dependency || mu_depends_parse(s->spec->dependency, arena, &d, NULL))
-		return moment;
+		return false;
 	index_answers(s->resolved, s->n_resolved, &answers);
-	const char *name = s->spec->name ? s->spec->name : "";
-	for (size_t i = 0; i < d.count; i++) {
-		const struct mu_depend *item = &d.item[i];
-		int64_t at = item->kind == MU_DEPEND_SINGLETON
-				 ? name_moment(st, name, uid, item, &jobs_left)
-				 : item_moment(st, s, item, answer_of(item, &answers), &jobs_left);
-		if (i == 0 || (d.any ? at < moment : at > moment))
-			moment = at;
-	}
-	return moment == INT64_MAX ? 0 : moment;
+	for (const struct mu_depend *item = d.item; item < d.item + d.count; item++)
+		if (item->kind != MU_DEPEND_SINGLETON && has_failed(st, s, item, answer_of(item, &answers)))
+			failed++;
+	return failed && (!d.any || failed == d.count);
 }
 
 /* ---- changes ---- */

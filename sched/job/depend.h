@@ -5,10 +5,8 @@
 #include "sched/record/state.h"
 #include "sched/state/depend_index.h"
 
-/* When the dependencies of a submission by UID would be met, if every job runs to its limit: now or later. 0:
- * never. */
-int64_t sch__depends_moment(const struct sch_state *st, const Mu__Submitted *s, uint32_t uid,
-			    struct mu_arena *arena);
+/* Whether the dependency of S can no longer be satisfied. */
+bool sch__depends_have_failed(const struct sch_state *st, const Mu__Submitted *s, struct mu_arena *arena);
 /* Every job named is in State or among RESOLVED, and the kinds are known: 0 or MU_EDEPENDENCY. */
 int sch__depends_check(const struct sch_state *st, const Mu__JobSpec *spec,
 		       Mu__ResolvedParent *const *resolved, size_t count, struct mu_arena *arena,

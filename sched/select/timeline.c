@@ -516,7 +516,7 @@ struct sch_plan *sch__line_plan(struct sch_line *line, const struct sch_plan_dra
 	bool lends = binds && sch__plan_lends(line->st, draft->job, draft->need->part, draft->start_usec);
 
 	/* A plan whose moment has come but whose nodes have not keeps the end that it was promised. */
-	if (from <= line->now_usec && !draft->starts_now)
+	if (from <= line->now_usec )
 		from = line->now_usec + 1;
 	*plan = (struct sch_plan){.rank = sch__rank(line->st, draft->job, draft->need->part),
 				  .group = sch__plan_group(draft->job),
@@ -554,29 +554,6 @@ void sch__line_unplan_job(struct sch_line *line, const struct sch_job *job)
 {
 	for (struct sch_plan *plan; (plan = sch__line_plans(line, job->id));)
 		sch__line_unplan(line, plan);
-}
-
-void sch__line_clear_plans(struct sch_line *line)
-{
-	for (uint32_t r = 0; r < line->st->node_count; r++, ++*line->steps)
-		for (struct sch_line_span **link = &line->spans[r]; *link;) {
-			if (!(*link)->plan) {
-				link = &(*link)->next;
-				continue;
-			}
-			*link = (*link)->next;
-			line->order[r].ends = NULL;
-			line->order[r].spans = NULL;
-			line->order[r].count = 0;
-		}
-	for (struct sch_line_lic **link = &line->lic; *link; ++*line->steps)
-		if ((*link)->plan)
-			*link = (*link)->next;
-		else
-			link = &(*link)->next;
-	memset(line->by_job, 0, line->job_cap * sizeof(line->by_job[0]));
-	line->job_count = 0;
-	sch__line_forget(line);
 }
 
 struct planned_job {

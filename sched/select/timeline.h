@@ -138,7 +138,6 @@ struct sch_plan_draft {
 	const struct sch_pick *pick;
 	uint32_t count;
 	bool claim;
-	bool starts_now; /* for trials: it holds its resources from now on, like a running job */
 	bool is_kept;	 /* see sch_plan */
 };
 
@@ -148,7 +147,6 @@ void sch__line_unplan(struct sch_line *line, struct sch_plan *plan);
 void sch__line_unplan_job(struct sch_line *line, const struct sch_job *job);
 /* The first of the job's plans; NULL if it has none. */
 struct sch_plan *sch__line_plans(const struct sch_line *line, uint32_t job_id);
-void sch__line_clear_plans(struct sch_line *line);
 
 /* ---- reservations and licenses ---- */
 

@@ -359,17 +359,6 @@ uint32_t sch__task_plan_picks(const struct sch_state *st, const Mu__TaskPlan *pl
 	return (uint32_t)count;
 }
 
-uint32_t sch__plan_picks(const struct sch_state *st, const struct sch_job *j, struct mu_arena *arena,
-			 struct sch_pick *pick)
-{
-	Mu__TaskPlan plan = sch__task_plan(j, 0);
-	struct sch_pick *found = NULL;
-	uint32_t count = sch__task_plan_picks(st, &plan, arena, &found);
-	if (count)
-		memcpy(pick, found, count * sizeof(*pick));
-	return count;
-}
-
 static bool same_but_node(const Mu__AllocNode *a, const Mu__AllocNode *b)
 {
 	if (a->cpus != b->cpus || a->mem_mib != b->mem_mib || a->tasks != b->tasks ||

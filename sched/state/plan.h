@@ -49,10 +49,6 @@ int64_t sch__plan_end(int64_t start_usec, int64_t length_usec, int64_t after_use
  * may push one of them aside and so make room for the next. Nobody knows when, so each tick wakes the pass
  * for them. */
 void sch__plans_tick(struct sch_state *st);
-/* The places of J's plan. Returns how many; 0 when they do not read (a node has gone). PICK has node_count
- * places. */
-uint32_t sch__plan_picks(const struct sch_state *st, const struct sch_job *j, struct mu_arena *arena,
-			 struct sch_pick *pick);
 void sch__fold_allocs(Mu__Start *s, struct mu_arena *arena); /* neighbours that hold the same: one element */
 int64_t sch__job_limit_in(const struct sch_job *j, const struct sch_part *p);
 /* Whether J may start with LIMIT_SEC instead of its own limit. */

@@ -6,13 +6,15 @@
 
 #include "proto/base/min_max.h"
 #include "sched/backfill/memo.h"
+#include "sched/backfill/refusal.h"
+#include "sched/explain/describe.h"
 #include "sched/needs/features.h"
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
 #include "sched/select/gpu_types.h"
 #include "sched/select/pack.h"
+#include "sched/state/queue.h"
 #include "sched/state/suspects.h"
-#include "sched/trace/obstacle.h"
 
 struct survey {
 	struct sch_cycle *c;
@@ -162,6 +164,49 @@ static void ask_selection(struct survey *s, const struct sch_observed_search *se
 		s->notes.rule = TRACE_BY_PACKING;
 }
 
+static void add_refusal(struct sch_facts *facts, const struct sch_job *job, const struct sch_node *n,
+			struct sch_node_refusal refusal)
+{
+	struct sch_fact fact = {refusal.cause, refusal.name, .time_usec = refusal.time_usec,
+				.for_job = refusal.job};
+	int64_t now_usec = facts->st->cluster->now_usec;
+
+	if (refusal.cause == TRACE_OUT_OF_SERVICE) {
+		const Mu__WaitNode *shown = sch__describe_node(n, facts->arena);
+
+		fact.name = shown->reason_user;
+		fact.detail = shown->reason;
+	}
+	if (refusal.cause == TRACE_RESERVED && refusal.resv) {
+		int64_t from_usec =
+		    sch__describe_reservation(facts->st, refusal.resv, job, NULL, now_usec, facts->arena)
+			->from_usec;
+
+		fact.time_usec = from_usec > now_usec ? from_usec : 0;
+	}
+	sch__node_fact(facts, n, fact);
+}
+
+void sch_trace_refusal(const struct sch_state *st, struct mu_arena *arena, Mu__WaitRow *wait)
+{
+	const struct sch_job *job = sch__job(st, wait->job);
+	const struct sch_part *part = sch__first_part(st, job);
+	struct sch_facts facts = {st, &(struct sch_trace_request){0}, .arena = arena};
+	Mu__TracedAction action = MU__TRACED_ACTION__INIT;
+	struct sch_refusal refusal;
+
+	if (!part)
+		return;
+	sch__refusal_init(st, job, part, arena, &refusal);
+	for (uint32_t r = 0; r < st->node_count; r++)
+		if (refusal.node[r].cause && st->by_rank[r]->row->base_state != NODE_FUTURE)
+			add_refusal(&facts, job, st->by_rank[r], refusal.node[r]);
+	sch__facts_write(&facts, &action);
+	sch__refusal_done(&refusal);
+	wait->refusal = action.fact;
+	wait->n_refusal = action.n_fact;
+}
+
 static void add_obstacles(struct survey *s, const struct sch_observed_search *search, struct sch_facts *facts)
 {
 	const struct mu_bits *nodes = &s->need->part->nodes;
@@ -171,10 +216,10 @@ static void add_obstacles(struct survey *s, const struct sch_observed_search *se
 		want.node = s->c->st->by_rank[r];
 		if (mu_bits_test(&s->chosen, r) || want.node->row->base_state == NODE_FUTURE)
 			continue;
-		struct sch_fact obstacle = sch__node_obstacle(s->c, s->p, search, &want);
+		struct sch_node_refusal refusal = sch__node_refusal(s->c, s->p, search, &want);
 
-		if (obstacle.cause)
-			sch__node_fact(facts, want.node, obstacle);
+		if (refusal.cause)
+			add_refusal(facts, s->p->job, want.node, refusal);
 		else
 			mu_bits_set(&s->with_room, r);
 	}

@@ -69,6 +69,7 @@ class Scene:
         names["running"] = submit(c, "running", "srun sleep 3600", "--gres=gpu:1", "-t60")
         wait_until("the running step", 60, lambda: "%d.0" % names["running"] in c.run("squeue", "-s").out)
         names["waiting"] = submit(c, "waiting", "true", "--gres=gpu:1", "-t10")
+        c.run("scontrol", "update", "jobid=%d" % names["limited"], "nice=10000").ok()  # Another job goes before it.
         wait_until("the plan", 60, lambda: re.match(r"Resources \d", c.run("squeue", "-h", "-j", names["waiting"], "-o", "%r %S").out))
         c.run("muster", "backup", c.home + "/backup").ok()
 

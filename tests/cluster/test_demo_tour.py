@@ -3,8 +3,9 @@ import json
 import pathlib
 import re
 
-from harness import TOP, check, local, test, wait_until
+from harness import TOP, check, local, size, test, wait_until
 from test_tutorial import examples, matches
+from why_claims import check_division, check_same_start, seconds
 
 
 def commands(text):
@@ -38,3 +39,9 @@ def test_demo_tour(t):
         output = c.run("bash", "-c", command).ok().out
         check(matches(shown, output), "%s printed\n%s\nbut the page shows\n%s", command, output, shown)
     check_waits(c)
+    for job in c.run("squeue", "-h", "-tPD", "-o", "%A").ok().out.split():
+        check_same_start(c, job)
+    waits = [line.split("|") for line in c.run("sacct", "-anXP", "-S", "now-30days", "-o", "jobidraw,planned").ok().out.split()]
+    waited = [job for job, planned in waits if seconds(planned)]
+    for job in waited[::max(len(waited) // size("demo_waits"), 1)]:
+        check_division(c, job)

@@ -34,7 +34,7 @@ def test_forecast(t):
     c.wait_ended(holder, late)
     score = json.loads(c.run("muster", "forecast", "--score", "--from", "now-1hour", "--json").ok().out)
     check(score["told"] >= 1 and score["kept"] >= 1 and score["median_sec"] < 0, "the score is %s", score)
-    check("had a planned start time" in c.run("muster", "forecast", "--score").ok().out, "the score in words")
+    check("had a likely start" in c.run("muster", "forecast", "--score").ok().out, "the score in words")
     equal(c.run("muster", "forecast", "--days", "x").code, 1, "days that are no number")
     # A user who stays elsewhere keeps his default account.
     for words in (["account", "one"], ["account", "two"], ["user", "nobody", "account=one"], ["user", "nobody", "account=two"]):

@@ -73,7 +73,7 @@ def travel_in_time(b, c, blocker, waiter):
 
 def follow_wait(b, c, blocker, waiter):
     b.type("#search", str(waiter), b.keys.ENTER)
-    b.wait_for("#causes", "Resources")
+    b.wait_for("#causes", "its team's jobs", "job %d" % blocker)
     equal(b.texts("#job-name"), [MARKUP], "a name with markup")
     b.screenshot("job")
     b.click("#decision a")

@@ -69,7 +69,7 @@ def test_privacy(t):
     for row in ROWS:
         for role in ("other", "colleague") if row.changes else USERS:
             problems += problems_of(scene, row, role)
-    check("      another user's job\n" in scene.run(Row("muster why {own}"), "other")[1], "why does not mention the hidden job")
+    check("In its way: another user's job" in scene.run(Row("muster why {own}"), "other")[1], "why does not mention the hidden job")
     for value in ["none"] + VALUES.split(","):
         set_private_data(c, value)
         for line, text, hidden_by in PROBES:

@@ -31,7 +31,7 @@ def test_why_names_authors(t):
     wait_until("an empty queue", 60, lambda: not c.run("squeue", "-h").ok().out)
     has(why(running), "cancelled by root")
     equal(why(running).count("cancelled"), 1, "how often the cancellation is stated")
-    has(why(array), "1 FAILED: %d_[1]" % array, "2 COMPLETED: %d_[0,2]" % array, "The rest is about %d_2 alone" % array)
+    has(why(array), "1 FAILED: %d_[1]" % array, "2 COMPLETED: %d_[0,2]" % array, "The rest is about %d_1 alone" % array)
 
 
 @test(prolog=False)

@@ -106,7 +106,7 @@ def test_why_site_programs(t):
     wait_until("a delay worth telling", 60, lambda: time.time() > seen + 4)
     release(c, "Epilog")
     c.wait_ended(job)
-    wait_said(c, job, "later: it waited for the Epilog of job %d on n1" % first)
+    wait_said(c, job, "the cleanup and Epilog of job %d (root) on n1" % first)
     wait_said(c, first, "for a boot, PrologSlurmctld or --wait-all-nodes")
 
 
@@ -121,7 +121,7 @@ def test_why_silence_and_boot(t):
     equal(allowed_sec(group), 400, "the limit of the boot")
     c.kill("n1")
     wait_said(c, running, "Phase on n1: silent since 2", "(SlurmdTimeout)")
-    wait_said(c, job, "It waits for an agent that does not respond on n1", "n1 stopped responding 00:0", " before that, @")
+    wait_said(c, job, "It waits for an agent that does not respond on n1", "nodes out of service: n1")
     c.start("n1")
     c.run("scancel", job, running, booting).ok()
     c.wait_ended(job, running)

@@ -1,12 +1,12 @@
-"""muster why names the event and the person behind each planted delay, with its cost."""
-import json
+"""All commands give one expected start, and muster why charges each planted delay to its cause and its author."""
 import time
 
 import rest
 from browser import Browser
 from harness import USER, check, equal, test, wait_until
-from test_explain import ADMIN, OPERATOR, OTHER, has, reconfigure, wait_running, with_roles
+from test_explain import ADMIN, OPERATOR, OTHER, has, wait_running, with_roles
 from test_page import MARKUP, check_layout, log_in
+from why_claims import answer, check_division, check_same_start, moment
 
 SETTINGS = {"KillWait": "1", "AccountingStorageEnforce": "limits,qos", "PriorityType": "priority/multifactor", "PriorityWeightQOS": "1000",
             "PriorityCalcPeriod": "00:00:02", "AuthAltTypes": "auth/jwt"}
@@ -14,10 +14,6 @@ SETTINGS = {"KillWait": "1", "AccountingStorageEnforce": "limits,qos", "Priority
 
 def act(c, line, user=ADMIN):
     c.run(*line.split(), user=user).ok()
-
-
-def story_of(c, job, user="root"):
-    return json.loads(c.run("muster", "why", job, "--json=2", user=user).ok().out)["story"]
 
 
 def busy_cluster(t, **settings):
@@ -32,117 +28,94 @@ def busy_cluster(t, **settings):
 
 def submit(c, *options, user=USER):
     job = c.sbatch("--exclusive", "-t60", *options, "--wrap", "true", user=user)
-    wait_until("a decision on job %d" % job, 60, lambda: story_of(c, job))
+    wait_until("a decision on job %d" % job, 60, lambda: c.run("squeue", "-h", "-j", job, "-o%r").ok().out != "None\n")
     return job
 
 
-def last_move(c, job):
-    def moved():
-        step = story_of(c, job)["steps"][-1]
-        return step["cause"] and step
-    return wait_until("a move of job %d" % job, 60, moved)
+def let_wait(c, job, seconds=1.3):
+    """The text leaves out what has cost less than a second."""
+    before = answer(c, job)["waited_usec"]
+    wait_until("a wait worth telling", 60, lambda: answer(c, job)["waited_usec"] > before + seconds * 1e6)
 
 
-def check_move(c, job, kind, user, hours, *pieces):
-    step = last_move(c, job)
-    cause = step["cause"]
-    delay = step["start_usec"] and round(step["delay_usec"] / 3600e6)
-    equal((cause["kind"], cause["event"]["user"], delay, cause["presumed"]), (kind, user, hours, False), "the move in %s" % step)
-    has(c.run("muster", "why", job).ok().out, "@%d\n" % cause["event"]["pos"], *pieces)
+def check_told(c, job, *pieces):
+    has(c.run("muster", "why", job).ok().out, *pieces)
+    check_division(c, job)
 
 
-def distract(c):
-    act(c, "scontrol update nodename=n1 comment=dusty", "root")
-    act(c, "sacctmgr -i modify qos normal set MaxSubmitJobsPerUser=500", "root")
+@test(sizes="ci full", prolog=False)
+def test_one_expected_start(t):
+    """An owner's job starts when its quota has room, long before its turn in the queue. Another one waits behind a whole array."""
+    c = t.cluster(controllers=3, nodes=2, gpus=2, settings={"KillWait": "1", "AccountingStorageEnforce": "limits",
+                                                            "AccountingStorageTRES": "gres/gpu", "AuthAltTypes": "auth/jwt"})
+    for line in ("account owner QuotaTRES=gres/gpu=2", "account guest", "user root account=owner,guest"):
+        act(c, "sacctmgr -i add " + line, "root")
+    web = rest.Client(rest.serve(c), rest.token_of(c))
+    job = ("--gres=gpu:2", "--wrap", "sleep 900")
+    for options in (("-Aowner", "-t30"), ("-Aguest", "-t600")):
+        wait_running(c, c.sbatch(*options, *job))
+    began = time.time()
+    c.sbatch("-Aguest", "-t60", "-a1-99", *job)
+    for options, minutes in ((("-Aowner", "-t30"), 30), (("-Aguest", "-t60"), 3300)):
+        tested = moment(c.run("sbatch", "--test-only", *options, *job).ok().err)
+        waiting = submit(c, *options, job[0], user="root")
+        start = check_same_start(c, waiting, test_only=tested, arithmetic=began + minutes * 60)
+        served = web.get("/slurm/v0.0.42/job/%d" % waiting).ok()["jobs"][0]["start_time"]["number"]
+        check(abs(served - start) < 60, "REST has %d, not %d", served, start)
+    act(c, "scancel -u root", "root")
 
 
 @test(sizes="ci full", prolog=False, seconds=300)
 def test_story_of_changes(t):
-    """Each change moves the plan of a waiting job, and is behind the obstacles of a job that comes after it."""
+    """Each change keeps a job from the idle node, while the other node is busy. The job is asked about when it is over."""
     c, holder = busy_cluster(t)
-    node, part, job = "scontrol update nodename=n1 ", "scontrol update partitionname=debug ", "scontrol update jobid=%d " % holder
+    act(c, "scancel %d" % holder)
+    c.wait_ended(holder)
+    node, part = "scontrol update nodename=n1 ", "scontrol update partitionname=debug "
     qos, account = "sacctmgr -i modify qos normal set ", "sacctmgr -i modify account lab set "
-    cases = [(node + "state=drain reason=fan", node + "state=resume", "nodes_out", 3, 'n1 was taken out of service by %s ("fan")' % ADMIN),
-             (job + "timelimit=180", job + "timelimit=60", "job_time_limit", 2, "the time limit of job %d (%s)" % (holder, OTHER)),
-             ("scontrol create reservation reservationname=r starttime=now+90minutes duration=90 nodes=n1 users=root",
-              "scontrol delete reservationname=r", "reservation_created", 2, "reservation r was created"),
-             ("scontrol create reservation starttime=now+90minutes duration=600 nodes=n1 users=root",
-              "scontrol delete reservationname=root_2", "reservation_created", 3, "Duration=10:00:00"),
-             ("sacctmgr -i modify account root set MaxJobs=0", "sacctmgr -i modify account root set MaxJobs=-1",
-              "account_changed", None, "MaxJobs=0"),
-             (part + "state=down", part + "state=up", "partition_changed", None, "State=DOWN"),
-             (part + "maxtime=10", part + "maxtime=unlimited", "partition_changed", None, "MaxTime=00:10:00"),
-             (qos + "MaxJobsPerUser=0", qos + "MaxJobsPerUser=-1", "qos_changed", None, "QOS normal"),
-             (account + "GrpJobs=0", account + "GrpJobs=-1", "account_changed", None, "GrpJobs=0")]
-    for change, undo, kind, hours, words in cases:
-        waiting = submit(c)
-        distract(c)
+    cases = [(node + "state=drain reason=fan", node + "state=resume", 'nodes out of service: n1 ("fan")'),
+             ("scontrol create reservation starttime=now+30minutes duration=600 nodes=n1 users=root",
+              "scontrol delete reservationname=root_1", "reservations: root_1 on n1"),
+             (part + "maxtime=10", part + "maxtime=unlimited", "its own conditions: PartitionTimeLimit"),
+             (qos + "MaxJobsPerUser=0", qos + "MaxJobsPerUser=-1", "jobs and limits: the limit MaxJobsPerUser of QOS normal"),
+             (account + "GrpJobs=1", account + "GrpJobs=-1", "GrpJobs of association lab, used by job %d" % (holder + 1))]
+    for change, undo, words in cases:
         act(c, change)
-        distract(c)
-        check_move(c, waiting, kind, ADMIN, hours, words)
-        act(c, "scancel %d" % waiting)
-        has(c.run("muster", "why", waiting, user=USER).ok().out, "at first planned for ", "by " + ADMIN)
-        late = submit(c)
-        origins = story_of(c, late)["origins"]
-        equal((origins[-1]["kind"], origins[-1]["event"]["user"]), (kind, ADMIN), "the last origin of %s" % origins)
-        has(origins[-1]["text"], words)
-        act(c, "scancel %d" % late)
-        act(c, undo)
-    waiting = submit(c)
-    reconfigure(c, "PartitionName=other Nodes=n1")
-    with open(c.dir + "/muster.conf", "r+") as f:
-        text = f.read().replace("MaxTime=INFINITE", "MaxTime=00:30:00")
-        f.seek(0)
-        f.write(text)
-    act(c, "scontrol reconfigure", "root")
-    check_move(c, waiting, "configuration_changed", "root", None, "00:30:00")
-    act(c, "scancel -u %s,%s" % (USER, OTHER))
+        act(c, "scontrol update nodename=n1 comment=dusty", "root")
+        act(c, qos + "MaxSubmitJobsPerUser=500", "root")
+        job = submit(c)
+        let_wait(c, job)
+        act(c, undo, "root")
+        c.wait_ended(job)
+        check_told(c, job, words, "by " + ADMIN)
+        equal([origin["event"]["user"] for origin in answer(c, job)["story"]["origins"]], [ADMIN], "the authors of " + change)
+    act(c, "scancel -u " + OTHER)
 
 
 @test(sizes="ci full", prolog=False, seconds=300)
 def test_story_of_other_jobs(t):
     c, holder = busy_cluster(t)
-    act(c, "sacctmgr -i add qos urgent")
-    act(c, "sacctmgr -i modify user %s set qos+=urgent" % OTHER)
-
     job, rival = submit(c), submit(c, user=OTHER)
     act(c, "scontrol update jobid=%d priority=9999" % rival, OPERATOR)
-    check_move(c, job, "job_priority", OPERATOR, 1, "the priority of job %d" % rival, "that job went ahead")
-    act(c, "scancel %d %d" % (job, rival))
-
-    job, rival = submit(c), submit(c, "-qurgent", user=OTHER)
-    act(c, "sacctmgr -i modify qos urgent set priority=10")
-    equal(last_move(c, job)["cause"]["overtaken_by"], rival, "the job that went ahead")
-    has(c.run("muster", "why", job).ok().out, "QOS urgent was changed by " + ADMIN)
+    check_told(c, job, "the priority of job %d (%s) was changed by %s" % (rival, OTHER, OPERATOR))
     act(c, "scancel %d %d" % (job, rival))
 
     child = submit(c, "-dafterok:%d" % holder)
     act(c, "scontrol update jobid=%d timelimit=61" % holder, OPERATOR)
-    for moment in ((), ("--at", "@%d" % c.check_equal()[0])):
-        has(c.run("muster", "why", child, *moment).ok().out, "the time limit of job %d (%s) was changed by %s" % (holder, OTHER, OPERATOR))
+    for at in ((), ("--at", "@%d" % c.check_equal()[0])):
+        has(c.run("muster", "why", child, *at).ok().out, "the time limit of job %d (%s) was changed by %s" % (holder, OTHER, OPERATOR))
     act(c, "scancel %d" % child)
 
-    parent = submit(c)
+    parent, stranger = submit(c), submit(c, user="root")
     child = submit(c, "-dafterok:%d" % parent)
+    let_wait(c, parent)
     act(c, "scontrol hold %d" % parent, OPERATOR)
-    check_move(c, parent, "job_held", OPERATOR, None, "so far (JobHeldAdmin): this job was held by " + OPERATOR)
-    act(c, "scancel %d %d" % (child, parent))
-    has(c.run("muster", "why", child).ok().out, "job %d (%s) was held by %s" % (parent, USER, OPERATOR))
-
-    job, rival = submit(c), submit(c, "-qurgent", user=OTHER)
-    check_move(c, job, "job_submitted", OTHER, 1, "job %d (%s) was submitted" % (rival, OTHER))
-    act(c, "scancel %d" % holder, OPERATOR)
-    c.wait_ended(job)
-    has(c.run("muster", "why", job).ok().out, "sooner: job %d (%s) was cancelled by %s" % (holder, OTHER, OPERATOR),
-        "1 later job started first: job %d (%s)" % (rival, OTHER))
-
-    child = submit(c, "-dafterany:%d" % (holder + 1))
-    act(c, "scontrol update jobid=%d comment=paper" % child)
-    wait_until("a wait worth telling", 60, lambda: story_of(c, child)["steps"][0]["delay_usec"] > 1e6)
+    let_wait(c, parent)
+    act(c, "scancel %d %d %d" % (child, parent, stranger))
+    check_told(c, parent, "its team's jobs and limits: job %d" % holder, "JobHeldAdmin [this job was held by " + OPERATOR)
+    check_told(c, stranger, "other teams: ", "job %d (%s) on n" % (holder, OTHER))
+    check_told(c, child, "job %d (%s) was held by %s" % (parent, USER, OPERATOR))
     act(c, "scancel -u " + OTHER)
-    c.wait_ended(child)
-    said = c.run("muster", "why", child).ok().out
-    check("job %d (%s) was cancelled by %s" % (holder + 1, OTHER, ADMIN) in said and "paper" not in said, "the story: %s", said)
 
 
 @test(sizes="ci full", prolog=False)
@@ -154,14 +127,14 @@ def test_story_of_backfilled_job(t):
     short = c.sbatch("--exclusive", "-t10", "--wrap", "sleep 900")
     wait_running(c, short)
     later = "1 later job started first, by backfill: job %d (root)." % short
-    has(c.run("muster", "why", job, "--before", short).ok().out, "Only job %d runs that long." % holder, later + "\n")
+    has(c.run("muster", "why", job, "-v", "--before", short).ok().out, later + "\n")
     for first, second in ((job, 9999), (9999, job)):
         c.run("muster", "why", first, "--before", second).refused("Invalid job id specified: 9999")
     act(c, "scontrol requeuehold %d" % short, "root")
     wait_until("the requeue", 60, lambda: c.states(short)[short][0] == "PENDING")
-    has(c.run("muster", "why", job).ok().out, later)
+    has(c.run("muster", "why", job, "-v").ok().out, later)
     act(c, "scancel %d %d %d" % (job, short, holder), "root")
-    has(c.run("muster", "why", job).ok().out, later)
+    has(c.run("muster", "why", job, "-v").ok().out, later)
 
 
 @test(sizes="ci full", prolog=False)
@@ -181,18 +154,20 @@ def test_story_of_creations(t):
 def test_story_is_private(t):
     c, holder = busy_cluster(t, PrivateData="jobs,nodes,reservations,accounts")
     job = submit(c)
-    changes = ["scontrol update jobid=%d timelimit=90" % holder,
-               "scontrol create reservation reservationname=secret starttime=now+2hours duration=60 nodes=n1 users=root",
-               "scontrol update nodename=n1 state=drain reason=secret", "sacctmgr -i modify account lab set GrpJobs=0"]
-    for count, change in enumerate(changes, 2):
-        act(c, change)
-        wait_until("the move", 60, lambda count=count: len(story_of(c, job)["steps"]) >= count)
-    equal([step["cause"]["event"]["user"] for step in story_of(c, job)["steps"][1:]], [ADMIN] * 4, "the authors for an administrator")
+    changes = [["scontrol update jobid=%d timelimit=90" % holder],
+               ["scontrol update nodename=n1 state=drain reason=secret", "scancel %d" % holder],
+               ["scontrol create reservation reservationname=secret starttime=now duration=60 nodes=n1 users=root flags=maint",
+                "scontrol update nodename=n1 state=resume"], ["sacctmgr -i modify account lab set GrpJobs=0"]]
+    for lines in changes:
+        for line in lines:
+            act(c, line)
+        let_wait(c, job)
+    check_told(c, job, '("secret")', "reservations: secret", ADMIN, OTHER)
     for asked in (job, submit(c)):
-        for form in ("--verbose", "--json=2"):
+        for form in ("--verbose", "--json=2", "--json"):
             said = c.run("muster", "why", asked, form, user=USER).ok().out
             check(not any(word in said for word in (ADMIN, OTHER, "secret")), "private names in %s", said)
-    has(c.run("muster", "why", job, user=USER).ok().out, "00:30:00 later: another job's time limit was changed, @")
+    has(c.run("muster", "why", job, user=USER).ok().out, "nodes out of service: nodes that you cannot view")
     act(c, "scancel -u %s,%s" % (USER, OTHER))
 
 
@@ -201,30 +176,29 @@ def test_story_on_page(t):
     b = Browser(t.dir + "/browser")
     t.after.append(b.close)
     c, holder = busy_cluster(t)
-    act(c, "scontrol update jobid=%d timelimit=300" % (holder + 1))
     job = submit(c)
+    let_wait(c, job)
     c.run("scontrol", "update", "nodename=n1", "state=drain", "reason=" + MARKUP, user=ADMIN).ok()
-    last_move(c, job)
+    act(c, "scancel %d" % holder)
     b.driver.get(rest.serve(c) + "/#/job/%d" % job)
     log_in(b, c)
-    b.wait_for("#story", "It was first planned for", "later: n1 was taken out of service by " + ADMIN, MARKUP, "the time limit of job")
+    let_wait(c, job)
     act(c, "scontrol hold %d" % job)
-    b.wait_for("#story", "No plan for", "this job was held")
+    b.wait_for("#causes", "its team's jobs and limits", "n1 was taken out of service by " + ADMIN, MARKUP, "this job was held")
     check_layout(b, "story")
-    b.click("#story svg a[aria-label*='this job was held']")
-    b.wait_for("main", "Event @", "Held or released by " + ADMIN)
     act(c, "scancel -u %s,%s" % (USER, OTHER))
 
 
-@test(sizes="full", prolog=False, seconds=300)
+@test(sizes="ci full", prolog=False)
 def test_story_without_controllers(t):
     c = t.cluster(controllers=1, nodes=1, settings={"KillWait": "1"})
-    wait_running(c, c.sbatch("--exclusive", "-t1", "--wrap", "sleep 50"))
+    c.sbatch("--exclusive", "-t10", "--wrap", "touch began; until [ -e go ]; do sleep .1; done; sleep 3; touch ended")
+    c.read("began", 60)
     job = submit(c)
-    planned = story_of(c, job)["steps"][0]["start_usec"] / 1e6
     c.stop("c1")
-    wait_until("a missed start", 120, lambda: time.time() > planned + 20)
+    c.run("touch", "go").ok()
+    c.read("ended", 60)
     c.start("c1")
     c.leader()
     c.wait_ended(job)
-    has(c.run("muster", "why", job).ok().out, "later: the controllers had no leader until then")
+    check_told(c, job, " no controller.")

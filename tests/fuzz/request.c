@@ -141,7 +141,6 @@ static void build_environments(struct cluster *c, const char *node)
 
 static void run_event(struct cluster *c, const Mu__Request *request, Mu__Event *event)
 {
-	Mu__Reply reply = MU__REPLY__INIT;
 	struct mu_err err = {0};
 	struct mu_hash kept, walked;
 
@@ -149,7 +148,7 @@ static void run_event(struct cluster *c, const Mu__Request *request, Mu__Event *
 		return;
 	if (request->ask_case == MU__REQUEST__ASK_SUBMIT && request->submit->test_only &&
 	    !request->submit->n_component) {
-		(void)sch_test_only(c->state, event, &c->arena, &reply, &err);
+		(void)sch_test_only(c->state, event, &c->arena, &err);
 		return;
 	}
 	apply(c, event);

@@ -7,11 +7,10 @@ enum { SLICE_STEPS = 30000 }; /* as the controllers have it */
 
 static void test_only(struct site *s, Mu__Event *event)
 {
-	Mu__Reply reply = MU__REPLY__INIT;
 	struct mu_err err = {0};
 
 	site_begin(s);
-	if (sch_admit(s->log.st, event, &err) || sch_test_only(s->log.st, event, &s->arena, &reply, &err))
+	if (sch_admit(s->log.st, event, &err) || sch_test_only(s->log.st, event, &s->arena, &err))
 		site_fail("--test-only was refused: %s", err.text);
 	site_end(s);
 }

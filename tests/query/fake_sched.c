@@ -11,7 +11,6 @@
 #include "proto/schema/rows.pb-c.h"
 #include "query/store/pick.h"
 #include "sched/partial.h"
-#include "sched/plan_move.h"
 #include "sched/trace.h"
 #include "sched/why.h"
 #include "sched/quota_totals.h"
@@ -356,14 +355,63 @@ int sch_explain_priority(const struct sch_state *st, uint32_t id, uint32_t index
 	return MU_ENOENT;
 }
 
-int sch_explain_wait(const struct sch_state *st, uint32_t id, const uint32_t *task, int64_t *steps_left, struct mu_arena *arena,
+int sch_explain_wait(const struct sch_state *st, const struct sch_wait_question *question, int64_t *steps_left, struct mu_arena *arena,
 		     Mu__WaitRow **ret)
 {
 	return MU_ENOENT;
 }
 
-void sch_explain_start(const struct sch_state *st, int64_t *steps_left, struct mu_arena *arena, Mu__WaitRow *wait)
+Mu__WaitCause sch_explain_cause(const struct sch_state *st, const struct sch_wait_question *question, int64_t *steps_left,
+				struct mu_arena *arena, Mu__Obstacle **ret_obstacle)
 {
+	return MU__WAIT_CAUSE__CAUSE_NOT_EXAMINED;
+}
+
+void sch_trace_refusal(const struct sch_state *st, struct mu_arena *arena, Mu__WaitRow *wait)
+{
+}
+
+struct sch_run_times *sch_run_times_new(void)
+{
+	return NULL;
+}
+
+void sch_run_times_free(struct sch_run_times *times)
+{
+}
+
+void sch_run_times_add(struct sch_run_times *times, const struct sch_past_run *run)
+{
+}
+
+struct sch_forecast *sch_forecast_run(struct sch_state *st, const struct sch_forecast_options *options, int64_t *steps_left)
+{
+	return NULL;
+}
+
+struct sch_forecast *sch_forecast_new(const struct sch_state *st, const struct sch_forecast_options *options, int64_t *steps_left)
+{
+	return NULL;
+}
+
+void sch_forecast_free(struct sch_forecast *forecast)
+{
+}
+
+struct sch_expected_start sch_forecast_start(const struct sch_forecast *forecast, uint32_t id, const uint32_t *task)
+{
+	return (struct sch_expected_start){0};
+}
+
+bool sch_forecast_fill_plan(const struct sch_forecast *forecast, uint32_t id, bool with_tasks, struct mu_arena *arena, Mu__JobRow *ret)
+{
+	return false;
+}
+
+int sch_forecast_submission(struct sch_state *st, const Mu__Event *event, bool lacks_jobs, struct mu_arena *arena, Mu__Reply *ret,
+			    struct mu_err *err)
+{
+	return MU_ENOENT;
 }
 
 int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, int64_t *steps_left, struct mu_arena *arena,
@@ -375,12 +423,6 @@ int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, i
 void sch_explain_sooner(const struct sch_state *st, uint32_t id, int64_t start_usec, int64_t *steps_left, struct mu_arena *arena,
 			Mu__WhyRow *ret)
 {
-}
-
-bool sch_explain_move(const struct sch_state *st, const struct sch_plan_move *move, int64_t *steps_left, struct mu_arena *arena,
-		      struct sch_move_cause *ret)
-{
-	return false;
 }
 
 void sch_trace(const struct sch_state *basis, const struct sch_trace_request *request, struct mu_arena *arena,

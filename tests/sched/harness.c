@@ -9,6 +9,8 @@
 #include "proto/base/map.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
+#include "sched/explain/copy.h"
+#include "sched/forecast.h"
 #include "sched/policy/quota_ledger.h"
 #include "sched/select/timeline_update.h"
 #include "sched/outcome.h"
@@ -638,4 +640,17 @@ bool h_replay(struct harness *h)
 	sch_changes_free(&changes);
 	sch_state_free(st);
 	return !h->failure[0];
+}
+
+int h_test_only(const struct sch_state *st, const Mu__Event *event, struct mu_arena *arena, Mu__Reply *ret, struct mu_err *err)
+{
+	int rc = sch_test_only(st, event, arena, err);
+
+	if (rc)
+		return rc;
+	struct sch_state *copy = sch__copy(st);
+
+	rc = sch_forecast_submission(copy, event, false, arena, ret, err);
+	sch_state_free(copy);
+	return rc;
 }

@@ -55,4 +55,7 @@ bool h_fail(struct harness *h, const char *format, ...) __attribute__((format(pr
 /* Rows to a fresh State. NULL when it does not load. */
 struct sch_state *h_copy(const struct sch_state *st, struct mu_err *err);
 
+/* --test-only, as a controller answers it. */
+int h_test_only(const struct sch_state *st, const Mu__Event *event, struct mu_arena *arena, Mu__Reply *ret, struct mu_err *err);
+
 #endif

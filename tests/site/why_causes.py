@@ -15,6 +15,8 @@ from generate import generate
 from program import Program
 
 MOMENTS_PER_SITE = 4
+IN_VAIN_MAX = .03  # Removing a cause changes the whole schedule, which can cost a job as much as it gains.
+COUNTS = "waits|reason |advice|exact|rightly|starts-too|failures|causes|went"
 
 
 class Site:
@@ -242,7 +244,39 @@ def check_generated(program, seed, totals):
     counts = collections.Counter()
     run(program, lines, counts)
     print("site %d: %d waits" % (seed, counts["waits"]), flush=True)
-    totals.update({name: counts[name] for name in counts if re.match("waits|reason |advice|exact|rightly|starts-too|failures", name)})
+    totals.update({name: counts[name] for name in counts if re.match(COUNTS, name)})
+
+
+def random_request(rng, nodes, jobs):
+    minutes = rng.choice([10, 30, 45, 60, 120, 240])
+    words = ["user=user%d -t%d runs=%d" % (rng.randint(1, 4), minutes, minutes * 60),
+             "-N%d --gres=gpu:%d" % (rng.choice([1, 1, 1, 2, 3]), rng.choice([1, 2, 4, 4]))]
+    rare = ["--exclusive", "-Lsolver:%d" % rng.randint(1, 2), "--nice=100", "-purgent", "--borrow=no", "-wn%d" % rng.randint(1, nodes),
+            "--begin=%d" % rng.randint(1000, 9000), "-a1-%d" % rng.randint(2, 6), "-dafterany:%d" % rng.randint(1, jobs // 2 + 1)]
+    return " ".join(words + [word for word in rare if rng.random() < .07])
+
+
+def check_queue(program, seed, totals):
+    """A short history with quotas, limits, reservations and faults, whose last job is first tried with --test-only."""
+    rng = random.Random(seed)
+    nodes = rng.randint(3, 8)
+    lines = ["nodes %d cpus=8 gpu=4" % nodes, "partition main nodes=ALL default", "partition urgent nodes=ALL PriorityTier=5",
+             "config AccountingStorageEnforce=limits AccountingStorageTRES=gres/gpu Licenses=solver:2 SlurmdTimeout=60000"]
+    policies = ["PriorityType=priority/multifactor PriorityWeightAge=1000 PriorityWeightFairshare=1000 PriorityCalcPeriod=15",
+                "PreemptType=preempt/partition_prio PreemptMode=REQUEUE", "PreemptExemptTime=10"]
+    lines += ["config " + policy for policy in policies if rng.random() < .3]
+    for team in (1, 2, 3):
+        lines.append("account team%d %s" % (team, rng.choice(["", "QuotaTRES=gres/gpu=4", "QuotaTRES=gres/gpu=%d" % (nodes // 3 * 4),
+                                                              "GrpTRES=gres/gpu=12", "GrpJobs=2"])))
+    lines += ["user user%d account=team%d" % (user, min(user, 3)) for user in (1, 2, 3, 4)]
+    for jobs in range(rng.randint(8, 22)):
+        node = rng.randint(1, nodes)
+        changes = ["node n%d drain reason=fan" % node, "node n%d down reason=power" % node,
+                   "resv r%d create start=%d duration=90 nodes=n%d users=root flags=IGNORE_JOBS" % (jobs, rng.randint(1400, 9000), node)]
+        lines += ["try " + change for change in changes if rng.random() < .03]
+        lines += ["try submit " + random_request(rng, nodes, jobs), "elapse %d" % rng.randint(1, 60)]
+    last = re.sub(r" -a\S+", "", random_request(rng, nodes, 1))  # Once a task has started, why is about the next.
+    run(program, lines + ["heard all", "submit would=-1 " + last, "try submit " + last, "answers"], totals)
 
 
 def main():
@@ -251,14 +285,17 @@ def main():
     parser.add_argument("--seed", type=int, default=1, help="the first seed (default: 1)")
     parser.add_argument("--planted", type=int, default=len(CAUSES), help="how many planted waits (default: one of each cause)")
     parser.add_argument("--sites", type=int, default=1, help="how many generated sites (default: 1)")
+    parser.add_argument("--queues", type=int, default=20, help="how many generated queues (default: 20)")
     options = parser.parse_args()
     failed = False
-    for title, check, count in (("Planted", check_planted, options.planted), ("Generated", check_generated, options.sites)):
+    for title, check, count in (("Planted", check_planted, options.planted), ("Generated", check_generated, options.sites),
+                                ("Queues", check_queue, options.queues)):
         totals = collections.Counter()
         for seed in range(options.seed, options.seed + count):
             check(options.program, seed, totals)
         print("%s, from seed %d: %s" % (title, options.seed, ", ".join("%s %d" % item for item in sorted(totals.items()))))
-        if totals["failures"] or (count and not totals["exact-starts"]):
+        in_vain = totals["causes-removed-in-vain"] > 2 + totals["causes-removed-and-sooner"] * IN_VAIN_MAX
+        if totals["failures"] or in_vain or (count and not totals["exact-starts"]):
             failed = True
     sys.exit(1 if failed else 0)
 

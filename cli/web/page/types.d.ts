@@ -19,7 +19,7 @@ interface CurrentGpuUse { measured: number; percent: number; idle: number; idle_
 interface JobLabel { job_id: number; id: string; name: string; user: string; account: string; state: string }
 interface Job extends JobLabel {
   reason: string; partition: string; priority: number; node_count: number; cpus: number; gpus: number; nodes: string;
-  submit_usec: number; start_usec: number | null; end_usec: number | null; planned_start_usec: number | null;
+  submit_usec: number; start_usec: number | null; end_usec: number | null; planned_start_usec: number | null; start_is_rough?: boolean;
   elapsed_sec: number; limit_sec: number | null; waiting: boolean; held_by_admin: boolean; restarts: number; borrowing?: boolean;
   idle_gpus?: IdleGpuMark;
   gpu_use?: CurrentGpuUse;
@@ -115,13 +115,12 @@ interface Cause { reason: string; meaning: string | null; usec: number; blocking
 interface WaitPeriod { from_usec: number; to_usec: number | null; reason: string; event: EventId | null; obstacles: Obstacle[] }
 interface RunPhase { phase: string; text: string }
 interface WaitEvent { text: string; job_id: number | null; event: EventId }
-interface PlanStep {
-  pos: number; time_usec: number; start_usec: number | null; reason: string; first: boolean; started: boolean;
-  delay_usec: number | null; cause: WaitEvent | null;
+interface WaitPart {
+  cause: string; label: string; from_usec: number; usec: number; pos: number; text: string | null; job_id: number | null; origin: WaitEvent | null;
 }
-interface WaitStory { steps: PlanStep[]; origins: WaitEvent[]; later_jobs: number[]; later_job_count: number; later_text: string | null }
+interface WaitStory { shares: WaitPart[]; timeline: WaitPart[] }
 interface WhyReply extends Reply {
-  story: WaitStory | null; phases: RunPhase[]; stalls: RunPhase[];
+  likely_start_usec: number | null; story: WaitStory | null; phases: RunPhase[]; stalls: RunPhase[];
   job: { job_id: number; backfilled: boolean }; never: boolean; obstacles: Obstacle[]; last_failure: string | null;
   summary: string | null; idle_text?: string | null; stopped?: string | null; policy: string | null; utc_offset_sec: number;
   expected_start_usec: number | null; expected_nodes: string | null; causes: Cause[]; waited_usec: number;

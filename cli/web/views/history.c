@@ -99,8 +99,8 @@ static void write_changes(struct mu_json *j, struct changes changes, bool fold)
 	json_array_end(j);
 }
 
-/* Only the queue knows whether a job borrows. *RET is NULL unless job ID is running. */
-static int find_running(struct web_request *r, uint32_t id, const Mu__JobRow **ret)
+/* Only the queue knows whether a job borrows, and when it will start. *RET is NULL unless job ID is there in that STATE. */
+static int find_queued(struct web_request *r, uint32_t id, uint32_t state, const Mu__JobRow **ret)
 {
 	Mu__Query query = view_query(MU__WHAT__WHAT_JOBS);
 	Mu__JobRow **rows = NULL;
@@ -110,13 +110,14 @@ static int find_running(struct web_request *r, uint32_t id, const Mu__JobRow **r
 	query.job = &id;
 	query.n_job = 1;
 	query.has_slim = query.slim = query.has_with_quotas = query.with_quotas = true;
+	query.has_with_starts = query.with_starts = state == JOB_PENDING;
 	int code = cli_query_all(&r->cli, &query, &mu__job_row__descriptor, (void ***)&rows, &count, &err);
 
 	if (code && code != MU_EJOBID)
 		return mu_fail(&r->err, code, "%s", err.text);
 	*ret = NULL;
 	for (size_t i = 0; !code && i < count; i++)
-		if (rows[i]->id == id && rows[i]->state == JOB_RUNNING)
+		if (rows[i]->id == id && rows[i]->state == state)
 			*ret = rows[i];
 	return 0;
 }
@@ -163,8 +164,14 @@ int view_job(struct web_request *r)
 	life.n_job = 1;
 	life.has_slim = life.slim = 1;
 	const Mu__JobRow *running = NULL;
-	if (read_changes(r, &life, &changes) || (job->state == JOB_RUNNING && find_running(r, id, &running)))
+	if (read_changes(r, &life, &changes) ||
+	    (job->state == JOB_RUNNING && find_queued(r, id, JOB_RUNNING, &running)))
 		return r->err.code;
+	const Mu__JobRow *pending = NULL;
+	if (job->state == JOB_PENDING && find_queued(r, id, JOB_PENDING, &pending))
+		return r->err.code;
+	present.plan_start_usec = pending ? pending->plan_start_usec : 0;
+	present.forecast = pending ? pending->forecast : NULL;
 	present.has_borrowing = running && running->has_borrowing;
 	present.borrowing = running && running->borrowing;
 	struct view_gpu_use use = view_gpu_use_of_jobs(r, &id, running && view_job_gpus(job) ? 1 : 0);

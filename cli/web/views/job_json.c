@@ -84,6 +84,8 @@ void view_job_summary(struct mu_json *j, const Mu__JobRow *job, int64_t now_usec
 	view_json_time(j, "start_usec", job->start_usec);
 	view_json_time(j, "end_usec", mu_job_state_ended(job->state) ? job->end_usec : 0);
 	view_json_time(j, "planned_start_usec", pending ? job->plan_start_usec : 0);
+	if (job->forecast && job->forecast->rough)
+		json_bool(j, "start_is_rough", true);
 	json_number(j, "elapsed_sec", cli_job_elapsed_sec(job, now_usec));
 	view_json_time(j, "limit_sec", job->time_limit_sec > 0 ? job->time_limit_sec : 0);
 }

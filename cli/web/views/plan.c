@@ -137,7 +137,7 @@ int view_plan(struct web_request *r)
 	MU_CLEANUP(plan_done) struct plan p = {.request = r};
 	Mu__Query jobs = view_query(MU__WHAT__WHAT_JOBS);
 
-	jobs.has_slim = jobs.slim = 1;
+	jobs.has_slim = jobs.slim = jobs.has_with_starts = jobs.with_starts = true;
 	view_query_active_jobs(r, &jobs);
 	cli_job_fields_add(&jobs, view_job_label_fields, &r->arena);
 	cli_job_fields_add(&jobs, plan_fields, &r->arena);

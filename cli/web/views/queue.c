@@ -159,6 +159,7 @@ static int make_query(struct web_request *r, Mu__Query *query)
 	query->has_slim = query->slim = query->has_skip_hidden = 1;
 	query->skip_hidden = !query->n_partition;
 	query->has_with_quotas = query->with_quotas = 1;
+	query->has_with_starts = query->with_starts = true;
 	cli_job_fields_add(query, view_job_label_fields, &r->arena);
 	cli_job_fields_add(query, view_job_summary_fields, &r->arena);
 	if (!states)

@@ -37,6 +37,7 @@
 #include "log/ctld/site/filter.h"
 #include "log/ctld/site/triggers.h"
 #include "log/ctld/site/user_names.h"
+#include "log/ctld/view/test_only.h"
 #include "log/ctld/view/workers.h"
 #include "log/ctld/watch/daemon_releases.h"
 #include "log/ctld/watch/srun_cancel.h"
@@ -431,9 +432,11 @@ static void lead_submit(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 
 		/* A move only asks whether the job would be accepted. */
 		if (!ask->moved)
-			code = sch_test_only(c->st, event, &req->arena, ask->without_start ? NULL : &reply, &err);
+			code = sch_test_only(c->st, event, &req->arena, &err);
 		if (code)
 			refuse(c, req, code, &err);
+		else if (!ask->moved && !ask->without_start)
+			ctl_test_only(c, req, event);
 		else
 			ctl_req_answer(c, req, &reply);
 		return;

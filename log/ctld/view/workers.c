@@ -46,13 +46,27 @@ static struct task *task_new(ctl_fn fn, void *arg)
 	return t;
 }
 
+/* --test-only, which the core thread has to answer. */
+static bool belongs_to_core(const struct ctl_req *req)
+{
+	return req->request->ask_case == MU__REQUEST__ASK_SUBMIT;
+}
+
+static void refuse(struct ctl *c, void *req)
+{
+	ctl_req_busy(c, req, RETRY_MSEC, "The controller is busy with other queries; try again");
+}
+
 static void refuse_all(struct ctl *c, struct ctl_turn *list)
 {
 	while (list) {
 		struct task *t = (struct task *)list;
 
 		list = list->next;
-		ctl_req_busy(c, t->arg, RETRY_MSEC, "The controller is busy with other queries; try again");
+		if (belongs_to_core(t->arg))
+			ctl_post(c, refuse, t->arg);
+		else
+			refuse(c, t->arg);
 		free(t);
 	}
 }
@@ -84,8 +98,8 @@ void ctl_read_query(struct ctl *c, ctl_fn fn, struct ctl_req *req)
 		return;
 	}
 	struct task *t = task_new(fn, req);
-	t->turn.takes_long =
-	    req->request->ask_case == MU__REQUEST__ASK_QUERY && ctl_query_long(req->request->query);
+	t->turn.takes_long = belongs_to_core(req) || (req->request->ask_case == MU__REQUEST__ASK_QUERY &&
+						      ctl_query_long(req->request->query));
 	t->turn.uid = req->author->uid;
 	t->turn.added_msec = ctl_mono_msec();
 	pthread_mutex_lock(&w->lock);
@@ -129,7 +143,7 @@ static void run_query(struct ctl *c, const struct task *t)
 	struct ctl_req *req = t->arg;
 
 	req->seal_in_place = true; /* A large reply would hold up those to agents on the sealing threads. */
-	if (req->call && ctl_mono_msec() - t->turn.added_msec >= CHECK_CLIENT_MSEC &&
+	if (req->call && !belongs_to_core(req) && ctl_mono_msec() - t->turn.added_msec >= CHECK_CLIENT_MSEC &&
 	    wire_call_abandoned(req->call)) {
 		atomic_fetch_add(&c->n.abandoned, 1);
 		ctl_req_fail(c, req, MU_ETIMEOUT, NULL);

@@ -270,7 +270,7 @@ static void test_only(void)
 	Mu__Event *e = submission(&arena, 2);
 	SET(e->submitted->spec, time_limit_sec, 600);
 	digest(&h, &a);
-	check(sch_test_only(h.st, e, &arena, &reply, &err) == 0 && reply.start_usec == h.now_usec &&
+	check(h_test_only(h.st, e, &arena, &reply, &err) == 0 && reply.start_usec == h.now_usec &&
 		  strcmp(reply.nodes, "n[0-1]") == 0 && reply.cpus == 2 && reply.job == 1 &&
 		  strcmp(reply.partition, "debug") == 0,
 	      "when and where on an idle cluster");
@@ -279,12 +279,12 @@ static void test_only(void)
 	SET(e->submitted->spec, exclusive, 1);
 	h_apply(&h, e);
 	h_decide(&h);
-	check(sch_test_only(h.st, e, &arena, &reply, &err) == 0 &&
+	check(h_test_only(h.st, e, &arena, &reply, &err) == 0 &&
 		  reply.start_usec == h.now_usec + INT64_C(600) * 1000000,
 	      "when on a full one");
 	SET(e->submitted->spec, nodes_min, 3);
 	SET(e->submitted->spec, ntasks, 9);
-	check(sch_test_only(h.st, e, &arena, &reply, &err) == MU_ENODECONFIG && err.text[0],
+	check(h_test_only(h.st, e, &arena, &reply, &err) == MU_ENODECONFIG && err.text[0],
 	      "never, with a sentence");
 	h_close(&h);
 	mu_arena_free(&arena);

@@ -3,9 +3,9 @@
     obstacles.py SCENARIO_PROGRAM [FIRST_SEED [COUNT]]
 
 Each seed makes a small cluster with a random set of obstacles and distractions. Everything that is named is removed,
-and the job must run. A job that "can never start" must still wait two days after its other obstacles were removed.
-Then each named obstacle and job in turn is left in place while all others are removed, and the job must still wait.
-That does not hold for the few answers that cover only the expected nodes, since the job may then fit on others."""
+and the job must run. An answer covers only the job's expected nodes, and no queue for a job that is not yet eligible, so this may take
+further rounds. A job that "can never start" must still wait two days after its other obstacles were removed.
+Then each named rule in turn is left in place while all other obstacles are removed, and the job must still wait."""
 import collections
 import os
 import random
@@ -15,6 +15,7 @@ import sys
 import tempfile
 
 NODES = ["n1", "n2", "n3", "n4"]
+ROUNDS = 4
 START = 1500  # when the reservations that lie ahead begin
 
 
@@ -127,44 +128,51 @@ def after(removals, job, state):
 
 
 def all_but_one(obstacles, job):
-    """For each named thing, the removal of all the others. Nodes that are out of service or reserved are alternatives
-    to each other, so they count as one thing."""
+    """For each named rule, the removal of all other obstacles. Nodes and their jobs are no rules: other nodes may do."""
     things = {}
     for reason, text in obstacles:
         ended = set(removal(reason, text, job)) <= set(things)  # The jobs that use up a limit may hold its nodes too.
         for line in [] if ended else removal(reason, text, job, raise_limits=True):
-            things.setdefault(reason if reason == "ReqNodeNotAvail" else line, []).append(line)
-    return [["# left: " + left] + [line for name in things if name != left for line in things[name]] for left in things]
+            things[line] = reason
+    rules = [line for line, reason in things.items() if reason not in ("Resources", "Priority", "ReqNodeNotAvail")]
+    return [["# left: " + left] + [line for line in things if line != left] for left in rules]
+
+
+def obstacles_in(text):
+    return re.findall(r"^  - (\w+)(.*\n(?:      .*\n)*)", text, re.M)
+
+
+def check_removal(program, folder, cases):
+    for done in range(ROUNDS + 1):
+        texts = run(program, folder, {seed: lines + ["show why %d" % job] for seed, (lines, job) in cases.items()})
+        cases = {seed: (lines + [*dict.fromkeys(line for each in obstacles_in(texts[seed]) for line in removal(*each, job)), "decide"], job)
+                 for seed, (lines, job) in cases.items() if obstacles_in(texts[seed])}
+        print("%d jobs wait after %d rounds" % (len(cases), done))
+    assert not cases, texts
 
 
 def main():
     program, first, count = sys.argv[1], int((sys.argv[2:] or [1])[0]), int((sys.argv[3:] or [300])[0])
     print("seeds %d to %d" % (first, first + count - 1))
     cases = {str(seed): (workload if seed % 5 else packed_workload)(seed) for seed in range(first, first + count)}
-    seen, checks, lasting, needed = collections.Counter(), {}, {}, {}
-    on_expected_nodes = []
+    seen, lasting, needed = collections.Counter(), {}, {}
     with tempfile.TemporaryDirectory() as folder:
         texts = run(program, folder, {seed: lines + ["show why %d" % job] for seed, (lines, job) in cases.items()})
         for seed, (lines, job) in cases.items():
-            obstacles = re.findall(r"^  - (\w+)(.*\n(?:      .*\n)*)", texts[seed], re.M)
+            obstacles = obstacles_in(texts[seed])
             seen.update(reason for reason, _ in obstacles)
             note = ["# " + line for line in texts[seed].splitlines()]
-            checks[seed] = lines + note + after([line for reason, text in obstacles for line in removal(reason, text, job)], job, "RUNNING")
-            if "obstacles on its expected nodes" in texts[seed]:
-                on_expected_nodes.append(seed)
-            for n, others in enumerate([] if seed in on_expected_nodes else all_but_one(obstacles, job)):
+            for n, others in enumerate(all_but_one(obstacles, job)):
                 needed["%s-%d" % (seed, n)] = lines + note + after(others, job, "PENDING")
             assert ("can never start" in texts[seed]) == ("(never)" in texts[seed]), texts[seed]
             if "can never start" in texts[seed]:
                 passing = [line for reason, text in obstacles if "(never)" not in text for line in removal(reason, text, job)]
                 lasting[seed] = lines + note + after(passing + ["tick 200000"], job, "PENDING")
-        run(program, folder, checks)
+        check_removal(program, folder, cases)
         run(program, folder, lasting)
         run(program, folder, needed)
-    print("each of %d named obstacles and jobs kept its job waiting" % len(needed))
-    print("%d jobs started, %d of them only after a permanent obstacle was removed; %s" % (len(checks), len(lasting), dict(seen)))
-    print("%d answers covered only the expected nodes" % len(on_expected_nodes))
-    assert count < 100 or len(on_expected_nodes) <= count // 20, on_expected_nodes
+    print("each of %d named rules kept its job waiting" % len(needed))
+    print("%d jobs started, %d of them only after a permanent obstacle was removed; %s" % (len(cases), len(lasting), dict(seen)))
     missing = {"Resources", "Priority", "Licenses", "ReqNodeNotAvail", "Dependency", "BeginTime", "JobHeldUser", "PartitionDown",
                "PartitionTimeLimit", "AssocGrpCpuLimit"} - set(seen)
     assert count < 100 or not missing, "the seeds never produced %s" % missing

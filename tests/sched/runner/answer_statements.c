@@ -120,13 +120,13 @@ static const char *check_kind(struct story *s, const Mu__WaitRow *wait, const Mu
 				return "a job ahead is not in the queue";
 		return NULL;
 	case KIND(OTHER):
-		return "no cause is named";
+		return o->queued_count ? NULL : "no cause is named";
 	default:
 		return NULL;
 	}
 }
 
-static const char *check_obstacle(struct story *s, const Mu__WaitRow *wait, const Mu__Obstacle *o)
+const char *answer_false_obstacle(struct story *s, const Mu__WaitRow *wait, const Mu__Obstacle *o)
 {
 	const char *statement = check_kind(s, wait, o);
 
@@ -194,7 +194,7 @@ const char *answer_false_statement(struct story *s, const Mu__WaitRow *wait)
 	for (size_t i = 0; i < wait->n_obstacle && !statement; i++) {
 		const Mu__Obstacle *o = wait->obstacle[i];
 
-		statement = check_obstacle(s, wait, o);
+		statement = answer_false_obstacle(s, wait, o);
 		if (!statement && o->kind == KIND(RESOURCES) && !o->has_component)
 			statement = check_idle_total(s, wait, o->partition);
 	}

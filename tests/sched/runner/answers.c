@@ -10,6 +10,9 @@
 #include "proto/value/array.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
+#include "sched/explain/describe.h"
+#include "sched/explain/forecast.h"
+#include "sched/state/resv.h"
 #include "sched/why.h"
 #include "tests/sched/runner/agents.h"
 
@@ -23,7 +26,8 @@ struct answer {
 	Mu__WhyRow why;
 	int64_t start_usec; /* 0: none is given */
 	const char *text;
-	uint32_t array, task; /* of a record whose tasks aftercorr will tell apart; else 0 */
+	const struct sch_forecast *forecast; /* until time passes */
+	uint32_t array, task;		     /* of a record whose tasks aftercorr will tell apart; else 0 */
 };
 
 typedef bool (*branch_fn)(struct story *s, const void *arg);
@@ -139,7 +143,7 @@ static char *update_word(struct story *s, const Mu__Help *help)
 	    {"Contiguous", "clear=contiguous"},
 	    {"Account", "-A"},
 	    {"Borrow", "--borrow="},
-	    {"Nice", "clear=nice"},
+	    {"Nice", "--nice="},
 	    {"TimeMin", "--time-min="},
 	    {"ArrayTaskThrottle", "throttle="},
 	};
@@ -175,10 +179,138 @@ static bool follow_advice(struct story *s, const void *arg)
 	if (!story_run_words(s, word, count) || !elapse_until(s, trial->help->start_usec))
 		return report(s, trial->answer, what);
 	puts("count advice-followed 1");
+	if (trial->help->saved_usec &&
+	    trial->help->saved_usec != trial->answer->start_usec - trial->help->start_usec)
+		return report(s, trial->answer, "the advice saves another time");
 	int64_t real_usec =
 	    trial->answer->array ? first_task_start(s, trial->answer) : real_start(s, first, id);
 
 	return check_start(s, trial->answer, what, trial->help->start_usec, real_usec);
+}
+
+/* ---- causes ---- */
+
+/* Runs an action as root. It may be refused, as when a job is named twice. */
+static void act(struct story *s, const char *verb, const char *subject, const char *argument)
+{
+	char *word[] = {(char *)"try", (char *)verb, mu_arena_strdup(&s->arena, subject),
+			mu_arena_strdup(&s->arena, argument), NULL};
+
+	(void)story_run_words(s, word, 4);
+}
+
+static void cancel_all(struct story *s, Mu__WaitJob *const *jobs, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		act(s, "cancel", mu_arena_printf(&s->arena, "%u", jobs[i]->job), "user=root");
+}
+
+/* False if the answer does not name all of O, or it takes a change of the configuration. */
+static bool remove_obstacle(struct story *s, uint32_t id, const Mu__Obstacle *o)
+{
+	const char *job = mu_arena_printf(&s->arena, "%u", id);
+
+	switch (o->kind) {
+	case MU__OBSTACLE_KIND__OBSTACLE_HOLD:
+		act(s, "release", job, "user=root");
+		return true;
+	case MU__OBSTACLE_KIND__OBSTACLE_DEPENDENCY:
+		act(s, "update", job, "clear=dependency");
+		return true;
+	case MU__OBSTACLE_KIND__OBSTACLE_BEGIN_TIME:
+		act(s, "update", job, "now");
+		return true;
+	case MU__OBSTACLE_KIND__OBSTACLE_NODES_DOWN:
+		act(s, "node", o->node_list, "resume");
+		return true;
+	case MU__OBSTACLE_KIND__OBSTACLE_RESERVATION:
+		act(s, "resv", o->name, "delete");
+		return !sch__resv(s->h.st, o->name);
+	default:
+		cancel_all(s, o->job, o->n_job);
+		cancel_all(s, o->queued, o->n_queued);
+		return o->n_job && o->n_job == o->job_count && o->n_queued < SCH_DESCRIBE_JOBS_MAX;
+	}
+}
+
+/* Jobs that would have started after it could take the room that a removed cause leaves. */
+static void hold_later_jobs(struct story *s, const struct answer *answer)
+{
+	const struct sch_job *own = sch__job(s->h.st, answer->why.wait->job);
+	uint32_t own_order = sch__forecast_run(answer->forecast, own, NULL)->order;
+	uint64_t id = 0;
+
+	for (const struct sch_job *job; (job = sch__job_from(s->h.st, id + 1, &id));) {
+		uint32_t order = sch__forecast_run(answer->forecast, job, NULL)->order;
+
+		if (job->state == JOB_PENDING && !job->het_count && (!order || order > own_order))
+			act(s, "hold", mu_arena_printf(&s->arena, "%u", job->id), "user=root");
+	}
+}
+
+/* Without its named causes, the job starts sooner. That can fail although they are true, because the whole schedule changes.
+ * So the result is only counted, and the caller bounds the count. */
+static bool remove_causes(struct story *s, const void *arg)
+{
+	const struct answer *answer = arg;
+	const Mu__WaitRow *wait = answer->why.wait;
+	size_t first = s->h.count;
+
+	hold_later_jobs(s, answer);
+	if (wait->later_obstacle && !remove_obstacle(s, wait->job, wait->later_obstacle))
+		return true;
+	for (size_t i = 0; i < wait->n_obstacle; i++)
+		if (!remove_obstacle(s, wait->job, wait->obstacle[i]))
+			return true;
+	if (!elapse_until(s, answer->start_usec - SECOND))
+		return false;
+	if (real_start(s, first, wait->job))
+		puts("count causes-removed-and-sooner 1");
+	else
+		printf("count causes-removed-in-vain 1\nJob %u %s", wait->job, answer->text);
+	return true;
+}
+
+/* The cause to which a past wait would charge this moment. */
+static bool check_charge(struct story *s, const struct answer *answer)
+{
+	uint32_t id = answer->why.wait->job;
+	Mu__Obstacle *o;
+	Mu__WaitCause cause =
+	    sch_explain_cause(s->h.st, &(struct sch_wait_question){.job = id}, WHY_STEPS, &s->arena, &o);
+
+	if (cause == MU__WAIT_CAUSE__CAUSE_NOT_EXAMINED || cause == MU__WAIT_CAUSE__CAUSE_SCHEDULER)
+		return report(s, answer, "the wait is charged to nothing");
+	const char *statement = o->kind == MU__OBSTACLE_KIND__OBSTACLE_ARRAY_THROTTLE
+				    ? NULL
+				    : answer_false_obstacle(s, answer->why.wait, o);
+
+	return !statement || report(s, answer, statement);
+}
+
+/* Each job that is said to go first has started first, and when it was expected to. */
+static bool check_order(struct story *s, const struct answer *answer, size_t first)
+{
+	const Mu__WaitRow *wait = answer->why.wait;
+
+	for (size_t i = 0; i < wait->n_obstacle && answer->start_usec; i++) {
+		const Mu__Obstacle *o = wait->obstacle[i];
+		bool is_queue =
+		    o->kind == MU__OBSTACLE_KIND__OBSTACLE_PRIORITY && !o->for_limit && !o->for_quota;
+
+		for (size_t k = 0; k < (is_queue ? o->n_job : o->n_queued) && !o->item; k++) {
+			const Mu__WaitJob *other = is_queue ? o->job[k] : o->queued[k];
+			int64_t usec = real_start(s, first, other->job);
+
+			if (other->id &&
+			    other->reason == REASON_Dependency) /* aftercorr moves its tasks to new records */
+				continue;
+			if (!usec || usec > answer->start_usec || usec != other->plan_usec)
+				return report(s, answer, "a job does not go first");
+			puts("count went-first 1");
+		}
+	}
+	return true;
 }
 
 /* ---- answers ---- */
@@ -197,16 +329,40 @@ static uint32_t first_task(const Mu__JobRow *job)
 	return index;
 }
 
-/* Every fourth job asks what would halve its wait, and the rest what would start them now. */
-static bool ask(struct story *s, uint32_t id, struct answer *ret)
+static struct sch_forecast *new_forecast(const struct story *s)
+{
+	return sch_forecast_new(s->h.st, &(struct sch_forecast_options){0}, &(int64_t){SCH_FORECAST_STEPS});
+}
+
+static Mu__WaitRow *explain(struct story *s, const struct sch_forecast *forecast, uint32_t id)
+{
+	Mu__WaitRow *wait = NULL;
+
+	(void)sch_explain_wait(s->h.st, &(struct sch_wait_question){id, .forecast = forecast}, WHY_STEPS,
+			       &s->arena, &wait);
+	return wait;
+}
+
+Mu__WaitRow *answer_explain(struct story *s, uint32_t id)
+{
+	struct sch_forecast *forecast = new_forecast(s);
+	Mu__WaitRow *wait = explain(s, forecast, id);
+
+	sch_forecast_free(forecast);
+	return wait;
+}
+
+/* Each job asks what would start it now, and every fourth also what would save time. */
+static bool ask(struct story *s, const struct sch_forecast *forecast, uint32_t id, struct answer *ret)
 {
 	const char *nodes;
 	int64_t by_usec = s->h.now_usec;
 
 	mu__why_row__init(&ret->why);
-	if (sch_explain_wait(s->h.st, id, NULL, WHY_STEPS, &s->arena, &ret->why.wait))
+	ret->forecast = forecast;
+	ret->why.wait = explain(s, forecast, id);
+	if (!ret->why.wait)
 		return wrong(s, "job %u does not wait", id);
-	sch_explain_start(s->h.st, WHY_STEPS, &s->arena, ret->why.wait);
 	ret->start_usec = mu_why_start(ret->why.wait, &nodes);
 	ret->text = answer_text(s, ret->why.wait);
 	const Mu__JobRow *job = sch_job(s->h.st, id);
@@ -214,9 +370,19 @@ static bool ask(struct story *s, uint32_t id, struct answer *ret)
 
 	ret->array = splits ? job->array_job : 0;
 	ret->task = splits ? first_task(job) : 0;
-	if (id % 4 == 0 && ret->start_usec)
-		by_usec += (ret->start_usec - by_usec) / 2;
 	(void)sch_explain_help(s->h.st, id, by_usec, WHY_STEPS, &s->arena, &ret->why);
+	if (id % 4 == 0 && ret->start_usec)
+		sch_explain_sooner(s->h.st, id, ret->start_usec, WHY_STEPS, &s->arena, &ret->why);
+	Mu__JobRow listed = MU__JOB_ROW__INIT;
+
+	if (!sch_forecast_fill_plan(forecast, id, false, &s->arena, &listed) ||
+	    listed.plan_start_usec != ret->start_usec)
+		return report(s, ret, "squeue has another start");
+	if (id == s->tested_job && ret->why.wait->simulated) {
+		puts("count test-only-compared 1");
+		if (!check_start(s, ret, "--test-only", s->tested_usec, ret->start_usec))
+			return false;
+	}
 	printf("count waits 1\ncount reason %s 1\n", mu_job_reason_word(ret->why.wait->reason));
 	return true;
 }
@@ -224,7 +390,11 @@ static bool ask(struct story *s, uint32_t id, struct answer *ret)
 static bool check_present(struct story *s, const struct answer *answer)
 {
 	const char *statement = answer_false_statement(s, answer->why.wait);
-	bool ok = !statement || report(s, answer, statement);
+	bool ok = (!statement || report(s, answer, statement)) && check_charge(s, answer);
+
+	if (answer->why.wait->simulated_usec > s->h.now_usec && !answer->array &&
+	    !branch(s, remove_causes, answer))
+		ok = false;
 
 	for (size_t i = 0; i < answer->why.n_help; i++)
 		if (answer->why.help[i]->to &&
@@ -266,7 +436,8 @@ static bool check_future(struct story *s, const struct answer *answers, size_t c
 			continue;
 		if (!answer->why.wait->simulated)
 			puts("count starts-too-far-to-simulate 1");
-		else if (check_start(s, answer, "expected start", answer->start_usec,
+		else if (check_order(s, answer, first) &&
+			 check_start(s, answer, "expected start", answer->start_usec,
 				     real_start(s, first, answer->why.wait->job)))
 			printf("count %s 1\n", answer->start_usec ? "exact-starts" : "rightly-without-start");
 		else
@@ -275,7 +446,7 @@ static bool check_future(struct story *s, const struct answer *answers, size_t c
 	return ok;
 }
 
-/* The newest pending job of each reason. */
+/* The newest pending jobs, and then one of each other reason. */
 static size_t choose_jobs(const struct story *s, uint32_t ret_ids[JOBS_MAX])
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits reasons = {0};
@@ -284,7 +455,8 @@ static size_t choose_jobs(const struct story *s, uint32_t ret_ids[JOBS_MAX])
 	for (uint32_t id = sch_cluster(s->h.st)->next_job_id; id && count < JOBS_MAX; id--) {
 		const Mu__JobRow *job = sch_job(s->h.st, id);
 
-		if (!job || job->state != JOB_PENDING || mu_bits_test(&reasons, job->reason))
+		if (!job || job->state != JOB_PENDING ||
+		    (count >= JOBS_MAX / 2 && mu_bits_test(&reasons, job->reason)))
 			continue;
 		mu_bits_set(&reasons, job->reason);
 		ret_ids[count++] = id;
@@ -306,13 +478,15 @@ static bool check_answers(struct story *s, const void *arg)
 	if (!story_run_words(s, (char *[]){(char *)"heard", (char *)"all"}, 2) || !elapse_until(s, 0))
 		return false;
 	size_t count = only_job ? 1 : choose_jobs(s, ids);
+	struct sch_forecast *forecast = new_forecast(s);
 
 	for (size_t i = 0; i < count; i++) {
-		if (!ask(s, ids[i], &answers[i]))
+		if (!ask(s, forecast, ids[i], &answers[i]))
 			return false;
 		if (!check_present(s, &answers[i]))
 			ok = false;
 	}
+	sch_forecast_free(forecast);
 	return check_future(s, answers, count) && ok;
 }
 

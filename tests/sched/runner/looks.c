@@ -232,12 +232,10 @@ static const struct mu_zone zone = {utc, broken_down, NULL};
 /* What muster why says of a pending job; NULL for any other. */
 static char *explanation(struct story *s, uint32_t id)
 {
-	Mu__WaitRow *wait = NULL;
+	Mu__WaitRow *wait = answer_explain(s, id);
 	struct mu_buf out MU_CLEANUP(mu_buf_free) = {0};
-	const Mu__JobRow *j = sch_job(s->h.st, id);
-	if (!j || sch_explain_wait(s->h.st, id, NULL, WHY_STEPS, &s->arena, &wait))
+	if (!wait)
 		return NULL;
-	sch_explain_start(s->h.st, WHY_STEPS, &s->arena, wait);
 	mu_why_summary(wait, &zone, &out);
 	mu_buf_str(&out, "\n");
 	mu_why_print(wait, &zone, true, &out);
@@ -274,7 +272,8 @@ static bool has_why(struct story *s, const Mu__JobRow *j)
 	Mu__WaitRow *wait = NULL;
 	if (j->state != JOB_PENDING)
 		return true;
-	if (sch_explain_wait(s->h.st, j->id, NULL, WHY_STEPS, &s->arena, &wait) || wait->reason != j->reason)
+	if (sch_explain_wait(s->h.st, &(struct sch_wait_question){.job = j->id}, WHY_STEPS, &s->arena, &wait) ||
+	    wait->reason != j->reason)
 		return wrong(s, "job %u waits and nothing says why", j->id);
 	const char *word = mu_job_reason_word(j->reason);
 	if (!mu_why_meaning(j->reason) || !mu_why_help(j->reason))
@@ -526,9 +525,9 @@ static bool show_answer(struct story *s, uint32_t id)
 {
 	Mu__WhyRow why = MU__WHY_ROW__INIT;
 
-	if (sch_explain_wait(s->h.st, id, NULL, WHY_STEPS, &s->arena, &why.wait) || sch_explain_help(s->h.st, id, 0, WHY_STEPS, &s->arena, &why))
+	why.wait = answer_explain(s, id);
+	if (!why.wait || sch_explain_help(s->h.st, id, 0, WHY_STEPS, &s->arena, &why))
 		return wrong(s, "job %u does not wait", id);
-	sch_explain_start(s->h.st, WHY_STEPS, &s->arena, why.wait);
 	fputs(answer_text(s, why.wait), stdout);
 	for (size_t i = 0; i < why.n_help; i++)
 		printf("advice %s %s\n", why.help[i]->what, why.help[i]->to ? why.help[i]->to : "");

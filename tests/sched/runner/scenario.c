@@ -367,7 +367,12 @@ static bool test_only(struct story *s, Mu__Event *e, int64_t start_sec)
 {
 	Mu__Reply reply = MU__REPLY__INIT;
 	int rc = sch_admit(s->h.st, e, NULL);
-	rc = rc ? rc : sch_test_only(s->h.st, e, &s->arena, &reply, NULL);
+	rc = rc ? rc : h_test_only(s->h.st, e, &s->arena, &reply, &(struct mu_err){0});
+	if (start_sec < 0) {
+		s->tested_job = rc ? 0 : reply.job;
+		s->tested_usec = reply.start_is_unknown ? 0 : reply.start_usec;
+		return true;
+	}
 	if (rc != s->refused)
 		return wrong(s, "gave %s instead of %s", mu_errname(rc), mu_errname(s->refused));
 	long long sec = (reply.start_usec - s->start_usec) / 1000000;

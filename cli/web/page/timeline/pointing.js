@@ -12,7 +12,7 @@ function describeSpan({ kind, node, from_usec: from, to_usec: to, label, job }, 
   const times = h("div", { class: "muted" }, `${dateTime(from)} to ${to ? dateTime(to) : "an open end"}`);
   if (!job) return [h("strong", {}, `${node}: ${KIND_NAMES[kind]}`), h("div", {}, label), times];
   const gpus = job.gpu_indexes.length ? `, GPU ${job.gpu_indexes.join(", ")}` : job.gpus ? `, ${plural(job.gpus, "GPU")}` : "";
-  const state = kind === "planned" ? "Planned start" : !isFuture && to ? `Ended as ${job.state}` : job.state;
+  const state = kind === "planned" ? "Expected start" : !isFuture && to ? `Ended as ${job.state}` : job.state;
   return [
     h("strong", {}, `Job ${job.id} ${job.name}`),
     h("div", {}, [job.user, job.account, state].filter(Boolean).join(" · ")),

@@ -12,7 +12,6 @@ import { entryLink, nodesLink } from "../ui/links.js";
 import { badge, card, facts, heading, IDLE_GPU_MARKS } from "../ui/parts.js";
 import { TraceCard } from "../ui/trace.js";
 import { gpuCard, runsCard, stepsCard } from "./job_runs.js";
-import { storyCard } from "./job_story.js";
 import { obstaclesCard, phasesNotice, stoppedNotice, waitCard } from "./job_wait.js";
 
 /** A slow explanation is asked for less often, so that it keeps a controller busy a fifth of the time at most. */
@@ -78,7 +77,8 @@ function summaryCard(reply, why) {
     ["Size", size.filter(Boolean).join(", ")],
     ["Time limit", job.limit_sec ? duration(job.limit_sec * SECOND) : "None"],
     ["Submitted", dateTime(job.submit_usec)],
-    ["Planned start", why && why.expected_start_usec && `${dateTime(why.expected_start_usec)}${why.estimated ? " (estimated)" : ""}`],
+    ["Expected start", why && why.expected_start_usec && `${dateTime(why.expected_start_usec)}${why.estimated ? " (rough)" : ""}`],
+    ["Likely start", why && why.likely_start_usec && `${dateTime(why.likely_start_usec)}, by past run times`],
     ["Planned nodes", why && why.expected_nodes && nodesLink(why.expected_nodes)],
     ["Started", job.start_usec && dateTime(job.start_usec)],
     ["Ends by", endsBy(reply)],
@@ -201,7 +201,7 @@ export function jobView(id) {
         update(below,
           details.run && [gpuCard(details.run, params), stepsCard(details.run, usec)],
           filesCard(details, scripts.get(key) || null),
-          why && [storyCard(why), waitCard(why)],
+          why && waitCard(why),
           !reply.imported && stateChangesCard(reply, job.job_id));
       };
       draw();

@@ -3,7 +3,7 @@
 import { atEntry, linkWith } from "../address.js";
 import { NONE, count, dateTime, duration, percent } from "../format.js";
 import { h } from "../ui/dom.js";
-import { jobLink } from "../ui/links.js";
+import { entryLink, jobLink } from "../ui/links.js";
 import { Palette } from "../ui/palette.js";
 import { badge, card, emptyState, stackedBar, swatch, table } from "../ui/parts.js";
 
@@ -55,42 +55,37 @@ export function obstaclesCard(why) {
 }
 
 /** @param {WhyReply} why */
-export function waitCard({ job, causes, periods, waited_usec: total, incomplete, meta }) {
-  if (!total || !periods.length) return card("Wait by cause", emptyState("It did not wait"));
+export function waitCard({ job, story, waited_usec: total }) {
+  if (!total || !story || !story.timeline.length) return card("Wait by cause", emptyState("It did not wait"));
+  const { shares, timeline } = story;
+  const last = timeline[timeline.length - 1];
   const palette = new Palette();
-  const end = (/** @type {WaitPeriod} */ period) => period.to_usec || meta.as_of.now_usec;
-  const length = (/** @type {WaitPeriod} */ period) => end(period) - period.from_usec;
-  /**
-   * The start of the longest period with that cause.
-   * @param {Cause} cause
-   */
-  function momentOf(cause) {
-    const [longest] = periods.filter((period) => period.reason === cause.reason).sort((a, b) => length(b) - length(a));
-    return longest && longest.event && { at: atEntry(longest.event.pos, longest.event.time_usec), usec: longest.from_usec };
-  }
-  for (const cause of causes) palette.colorOf(cause.reason);
+  for (const share of shares) palette.colorOf(share.cause);
   return card(`Wait by cause: ${duration(total)} in total`,
     h("div", { class: "wait" },
-      stackedBar(periods.map((period) => ({
-        share: length(period) / total,
-        color: palette.colorOf(period.reason),
-        title: `${period.reason}: ${duration(length(period))} from ${dateTime(period.from_usec)}`,
+      stackedBar(timeline.map((part) => ({
+        share: part.usec / total,
+        color: palette.colorOf(part.cause),
+        title: `${part.label}: ${duration(part.usec)} from ${dateTime(part.from_usec)}`,
       }))),
-      h("div", { class: "ends" }, h("span", {}, dateTime(periods[0].from_usec)), h("span", {}, dateTime(end(periods[periods.length - 1]))))),
+      h("div", { class: "ends" }, h("span", {}, dateTime(timeline[0].from_usec)), h("span", {}, dateTime(last.from_usec + last.usec)))),
     h("div", { id: "causes" }, table([
-      { label: "Cause", cell: (cause) => [swatch(palette.colorOf(cause.reason)), " ", cause.reason] },
-      { label: "Time", cell: (cause) => duration(cause.usec), kind: "number" },
-      { label: "Share", cell: (cause) => percent(cause.usec, total), kind: "number" },
-      { label: "Meaning", cell: (cause) => cause.meaning, kind: "text" },
-      { label: "Blocking jobs", cell: (cause) => (cause.blocking_jobs.length ? blockerLinks(cause.blocking_jobs, 0) : NONE), kind: "text" },
+      { label: "Cause", cell: (share) => [swatch(palette.colorOf(share.cause)), " ", share.label] },
+      { label: "Time", cell: (share) => duration(share.usec), kind: "number" },
+      { label: "Share", cell: (share) => percent(share.usec, total), kind: "number" },
       {
-        label: "Longest from",
-        cell(cause) {
-          const moment = momentOf(cause);
-          return moment ? h("a", { href: linkWith({ at: moment.at }), title: "See the obstacles at that moment" }, dateTime(moment.usec)) : NONE;
-        },
+        label: "Mainly",
+        cell: ({ text, origin }) => [
+          text || NONE, " ", origin && entryLink(origin.event.pos, origin.event.time_usec, "See the request", origin.job_id || job.job_id),
+        ],
+        kind: "text",
       },
-    ], causes.filter((cause) => cause.usec > 0))),
-    incomplete && h("p", { id: "incomplete", class: "muted" },
-      `Some past periods were not examined, so blocking jobs may be missing. To examine them, run: muster why ${job.job_id} --verbose`));
+      { label: "Blocking job", cell: (share) => (share.job_id ? blockerLinks([share.job_id], 0) : NONE) },
+      {
+        label: "From",
+        cell: ({ pos, from_usec: from }) => h("a", { href: linkWith({ at: atEntry(pos, from) }), title: "See the obstacles at that moment" }, dateTime(from)),
+      },
+    ], shares)),
+    shares.some((share) => share.cause === "not_examined") && h("p", { id: "incomplete", class: "muted" },
+      `A part of the wait was not examined. To read more of the history, run: muster why ${job.job_id} --verbose`));
 }

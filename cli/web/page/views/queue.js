@@ -35,7 +35,7 @@ function jobTable({ jobs, meta }, sort) {
     { label: sortable("Priority", "priority", sort), cell: (job) => count(job.priority), kind: "number" },
     { label: sortable("Submitted", "submit", sort), cell: (job) => `${duration(meta.as_of.now_usec - job.submit_usec)} ago`, kind: "number" },
     { label: "Ran", cell: (job) => (job.start_usec ? duration(job.elapsed_sec * SECOND) : NONE), kind: "number" },
-    { label: "Planned start", cell: (job) => dateTime(job.planned_start_usec) },
+    { label: "Expected start", cell: (job) => [dateTime(job.planned_start_usec), job.start_is_rough && job.planned_start_usec ? " (rough)" : ""] },
   ], jobs);
 }
 
