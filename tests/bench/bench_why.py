@@ -88,12 +88,14 @@ def bench_expected_starts(bench: benchlib.Bench) -> None:
         add_queue(site, rng, pending)
         jobs = site.commands.lines("squeue", "-h", "-tPD", "-o%i")[::pending // REPEATERS][:REPEATERS]
         alone = submission_ms(site, rng)
-        for name, questions in (("muster why", [("muster", "why", job) for job in jobs[::20]]), ("squeue --start", [("squeue", "--start")] * 5)):
+        for name, questions in (("muster why", [("muster", "why", job) for job in jobs[::20]]),
+                                ("squeue --start", [("squeue", "--start")] * 5)):
             times = []
             for words in questions:
                 site.commands.run(*request(rng, 0))
                 times.append(site.commands.seconds(*words) * 1000)
-            bench.row(f"{name} with {pending} pending jobs on {nodes} nodes", statistics.median(times), "ms", most=max(times), target=TARGET_MS)
+            bench.row(f"{name} with {pending} pending jobs on {nodes} nodes", statistics.median(times), "ms",
+                      most=max(times), target=TARGET_MS)
         starts = site.commands.lines("muster", "forecast")[1:]
         bench.row("starts within the bound", sum("(rough)" not in line for line in starts), "jobs", with_a_start=len(starts))
 
