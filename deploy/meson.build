@@ -18,7 +18,7 @@ endif
 if with_node
   units += 'muster-agent.service'
   slurm_names += {'slurmd': 'muster-agent'}
-  install_man('../cli/man/pam_slurm_adopt.8')
+  install_man('../cli/man/nss_slurm.8', '../cli/man/pam_slurm_adopt.8')
   install_data('systemd/logind-muster.conf', rename: '50-muster.conf', install_dir: 'lib/systemd/logind.conf.d')
 endif
 

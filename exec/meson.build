@@ -100,6 +100,9 @@ pam_dep = cc.find_library('pam', has_headers: 'security/pam_modules.h')
 pam_module = shared_module('pam_slurm_adopt', 'login/pam_adopt.c', 'login/caller.c', 'login/node_jobs.c', name_prefix: '',
   dependencies: [exec_dep, pam_dep], gnu_symbol_visibility: 'hidden', link_args: '-Wl,--exclude-libs,ALL',
   install: true, install_dir: get_option('pam_module_dir') != '' ? get_option('pam_module_dir') : get_option('libdir') / 'security')
+# The name service module of enable_nss_slurm. It has no link for development, so its file has the library's full name.
+nss_module = shared_library('nss_slurm', 'login/nss_slurm.c', name_suffix: 'so.2', include_directories: root_inc, install: true,
+  install_dir: get_option('portable') ? 'lib64' : get_option('libdir'))
 pam_exe = executable('muster-pam', 'login/session_main.c', dependencies: pam_dep, include_directories: root_inc,
   install: true, install_dir: get_option('libexecdir') / 'muster')
 # libXau: the format and the lock of X authority files.

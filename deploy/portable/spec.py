@@ -14,7 +14,7 @@ UPSTREAM_NAMES = {"gcc-11": "gcc", "gcc-12": "gcc", "gnutls28": "gnutls", "libta
 def files(package: str, stage: pathlib.Path) -> Iterator[str]:
     """A package owns only the directories that are Muster's."""
     for line in (DEBIAN / f"{package}.install").read_text().splitlines():
-        pattern = re.sub("^lib", "usr/lib", line.replace("lib/*/security", "lib64/security"))
+        pattern = re.sub("^lib", "usr/lib", line.replace("lib/*/", "lib64/"))
         for top in stage.glob(pattern) if pattern.startswith("usr/") else ():
             for path in sorted([top, *top.rglob("*")]):
                 name = path.relative_to(stage)

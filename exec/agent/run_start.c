@@ -77,6 +77,8 @@ static int launch(struct agent *a, struct agent_attempt *t, enum mu_failure *ret
 {
 	int code = agent_group_make(a, t, err);
 
+	if (!code)
+		code = job_groups_publish(t, err);
 	if (code)
 		return code;
 	agent_extern_open(a, t);

@@ -41,6 +41,7 @@ static void keep_groups(Mu__AttemptOrder *next, const Mu__AttemptOrder *held)
 {
 	TAKE_VALUE(next, held, wait_nodes);
 	TAKE_VALUE(next, held, node_groups);
+	TAKE_VALUE(next, held, identity);
 	TAKE_VALUE(next, held, gid);
 	TAKE_LIST(next, held, groups);
 	next->group = held->group;

@@ -34,7 +34,7 @@ struct key {
 struct result {
 	struct mu_err err;
 	uint32_t id;		     /* of a name; for USER_BY_ID the primary group */
-	struct mu_buf texts;	     /* the name, and a user's home and shell, each with its NUL */
+	struct mu_buf texts;	     /* the name, and a user's home, shell and GECOS, each with its NUL */
 	struct mu_buf groups;	     /* uint32_t, ascending */
 	bool lost_group, kept_group; /* compared with the previous result */
 };
@@ -164,6 +164,7 @@ static void read_user(uint32_t uid, bool with_groups, const struct result *known
 	add_text(&r->texts, user->pw_name);
 	add_text(&r->texts, user->pw_dir);
 	add_text(&r->texts, user->pw_shell);
+	add_text(&r->texts, user->pw_gecos);
 	if (known && strcmp((const char *)known->texts.data, user->pw_name) != 0)
 		known = NULL;
 	if (with_groups)
@@ -377,6 +378,7 @@ static void copy_record(const struct result *r, struct mu_arena *arena, struct u
 	ret->name = take_text(&cursor);
 	ret->home = take_text(&cursor);
 	ret->shell = take_text(&cursor);
+	ret->gecos = take_text(&cursor);
 	ret->gid = r->id;
 	ret->group_count = group_count(r);
 	ret->groups = mu_arena_dup(arena, r->groups.data, r->groups.len);
@@ -734,6 +736,17 @@ int user_cache_get_groups(uint32_t uid, const struct user_record *user, uint32_t
 		return mu_fail(err, MU_EBUSY, "the user directory (LDAP, SSSD) has not answered for group %s",
 			       missing);
 	return 0;
+}
+
+const char *user_cache_group_name(uint32_t gid, struct mu_arena *arena, bool *ret_pending)
+{
+	pthread_mutex_lock(&cache.lock);
+	const struct entry *e = group_entry(gid);
+	const char *name = has_record(e) ? mu_arena_strdup(arena, (const char *)e->result.texts.data) : NULL;
+
+	*ret_pending = *ret_pending || is_awaited(e);
+	pthread_mutex_unlock(&cache.lock);
+	return name;
 }
 
 int user_cache_get_for_job(const struct user_job *job, struct mu_arena *arena, struct user_record *ret)

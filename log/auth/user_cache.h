@@ -28,7 +28,7 @@ enum {
 };
 
 struct user_record {
-	char *name, *home, *shell;
+	char *name, *home, *shell, *gecos;
 	uint32_t gid;
 	/* Only if the cache was configured with groups. The primary group is among them. */
 	size_t group_count;
@@ -71,6 +71,9 @@ bool user_cache_wait_name(const char *name, void (*resume)(void *arg), void *arg
 /* The same two for the gid of the group called NAME. */
 int user_cache_get_gid(const char *name, uint32_t *ret_gid, struct mu_err *err);
 bool user_cache_wait_group(const char *name, void (*resume)(void *arg), void *arg);
+
+/* The name of GID, or NULL. Sets *RET_PENDING if it may yet come. */
+const char *user_cache_group_name(uint32_t gid, struct mu_arena *arena, bool *ret_pending);
 
 /* Sets the names of the groups that decide access. NAMES has a NUL after each, and is copied. */
 void user_cache_watch_groups(struct mu_view names);

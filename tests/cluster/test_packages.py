@@ -22,6 +22,7 @@ FILES = {
     "muster-node": "usr/sbin/slurmd usr/libexec/muster/muster-shepherd usr/libexec/muster/muster-pmix usr/share/man/man8/slurmd.8.gz "
                    "lib/systemd/system/slurmd.service etc/logrotate.d/muster-node usr/libexec/muster/muster-pam "
                    "usr/libexec/muster/muster-spank "
+                   "usr/lib/*/libnss_slurm.so.2 "
                    "usr/libexec/muster/muster-x11 lib/*/security/pam_slurm_adopt.so usr/share/man/man8/pam_slurm_adopt.8.gz",
     "muster-web": "usr/sbin/muster-web usr/share/man/man8/muster-web.8.gz lib/systemd/system/muster-web.service "
                   "usr/share/muster/web/index.html",

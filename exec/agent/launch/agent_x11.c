@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "exec/agent/runtime/client.h"
+#include "exec/agent/runtime/env.h"
 #include "exec/common/extern_step.h"
 #include "exec/common/spool.h"
 #include "log/auth/user_cache.h"
@@ -141,13 +142,14 @@ static int create_temporary_authority(const struct agent *a, struct launch *l, s
 	return 0;
 }
 
-static int choose_authority(const struct agent *a, struct launch *l, struct mu_err *err)
+static int choose_authority(const struct agent *a, const struct agent_attempt *t, struct launch *l,
+			    struct mu_err *err)
 {
 	struct user_record user;
 
 	if (!mu_conf_X11Parameters_home_xauthority(a->live))
 		return create_temporary_authority(a, l, err);
-	int code = user_cache_get(l->tunnel.step->uid, &l->arena, &user, err);
+	int code = exe_env_user(t->order, &l->arena, &user, err);
 
 	if (code == 0)
 		l->tunnel.authority = mu_arena_printf(&l->arena, "%s/.Xauthority", user.home);
@@ -211,7 +213,7 @@ static int start_tunnel(const struct agent *a, const struct agent_attempt *t, st
 			       "job %u has no extern step: it started before PrologFlags=X11 was set",
 			       t->order->job);
 	agent_x11_clean(t);
-	if (offload_probe(a->shepherd, err) || reserve_display(l, err) || choose_authority(a, l, err) ||
+	if (offload_probe(a->shepherd, err) || reserve_display(l, err) || choose_authority(a, t, l, err) ||
 	    write_tunnel(t, c, l, err))
 		return err->code;
 	return spawn_tunnel(a, c->fd, l, err);

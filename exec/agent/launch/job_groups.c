@@ -1,10 +1,19 @@
 /* exec/agent/launch/job_groups.c: see job_groups.h. */
 #include "exec/agent/launch/job_groups.h"
 
+#include <dirent.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include "exec/agent/runtime/attempt_record.h"
+#include "exec/cgroup/marked.h"
+#include "exec/common/identity.h"
 #include "exec/common/spool.h"
 #include "log/auth/user_cache.h"
 #include "log/os/diag.h"
+#include "log/os/files.h"
 #include "proto/config/conf.h"
 
 /* Lists of groups are costly for the directory, so nodes read none until a job needs it. */
@@ -46,4 +55,35 @@ bool job_groups_resolve(const struct agent *a, struct agent_attempt *t)
 	order->has_node_groups = order->node_groups = false;
 	agent_attempt_save(t, false);
 	return true;
+}
+
+int job_groups_publish(const struct agent_attempt *t, struct mu_err *err)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const Mu__AttemptOrder *order = t->order;
+
+	if (!order->identity.len || getuid() != 0)
+		return 0;
+	const char *file = mu_arena_printf(&arena, "%s/identity", t->dir);
+	char *name = mu_arena_strdup(&arena, t->cgroup);
+	DIR *links = files_make_dirs(EXE_IDENTITY_DIR, 0711) ? NULL : opendir(EXE_IDENTITY_DIR);
+
+	if (!links)
+		return mu_fail(err, MU_EIO, "cannot use " EXE_IDENTITY_DIR ": %s", strerror(errno));
+	if (exe_group_is_marked(name))
+		name = mu_arena_printf(&arena, "%" PRIx64, exe__mark_of(name) >> EXE_MARK_STEP_BITS);
+	for (char *slash = name; (slash = strchr(slash, '/'));)
+		*slash = '.';
+	/* The links of earlier runs lead nowhere. */
+	for (const struct dirent *e; (e = readdir(links));)
+		if (strcmp(e->d_name, name) == 0 || faccessat(dirfd(links), e->d_name, F_OK, 0))
+			(void)unlinkat(dirfd(links), e->d_name, 0);
+	/* Programs such as sudo believe the file, so its user must not own it. */
+	bool failed = files_write(AT_FDCWD, file, O_CREAT | O_TRUNC | O_NOFOLLOW, 0400, order->identity.data,
+				  order->identity.len) ||
+		      chown(file, 0, order->gid) || chmod(file, 0440) || symlinkat(file, dirfd(links), name);
+	int code = failed ? mu_fail(err, MU_EIO, "cannot publish %s: %s", file, strerror(errno)) : 0;
+
+	closedir(links);
+	return code;
 }

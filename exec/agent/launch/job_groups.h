@@ -11,4 +11,7 @@ bool job_groups_resolve(const struct agent *a, struct agent_attempt *t);
 /* Expires the cached users and applies GroupUpdateTime. */
 void job_groups_reset_cache(const struct agent *a);
 
+/* With enable_nss_slurm, publishes the user of T, which has its cgroup, as exec/common/identity.h describes. */
+int job_groups_publish(const struct agent_attempt *t, struct mu_err *err);
+
 #endif

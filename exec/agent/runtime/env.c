@@ -293,11 +293,23 @@ static const char *default_path(struct env_list *l)
 	return commands ? mu_arena_printf(l->arena, "%s:%s", commands, usual) : usual;
 }
 
+int exe_env_user(const Mu__AttemptOrder *o, struct mu_arena *arena, struct user_record *ret, struct mu_err *err)
+{
+	enum { FIELDS_BEFORE_HOME = 5 };
+	char *rest = o->identity.len ? mu_arena_printf(arena, "%.*s", (int)o->identity.len, o->identity.data) : NULL;
+
+	for (int i = 0; i < FIELDS_BEFORE_HOME; i++)
+		(void)strsep(&rest, ":");
+	ret->home = strsep(&rest, ":");
+	ret->shell = strsep(&rest, "\n");
+	return ret->shell ? 0 : user_cache_get(o->uid, arena, ret, err);
+}
+
 /* A user who sent no environment (--export=NONE) has a home and a shell all the same. */
 static void put_login(struct env_list *l, const Mu__AttemptOrder *o)
 {
 	struct user_record user;
-	bool found = !(lookup(l, "HOME") && lookup(l, "SHELL")) && user_cache_get(o->uid, l->arena, &user, NULL) == 0;
+	bool found = !(lookup(l, "HOME") && lookup(l, "SHELL")) && exe_env_user(o, l->arena, &user, NULL) == 0;
 	const struct {
 		const char *name, *value;
 	} row[] = {{"HOME", found ? user.home : "/"},
@@ -324,7 +336,7 @@ int exe_env_ready(const Mu__AttemptOrder *o, struct mu_view base, struct mu_err 
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	struct user_record user;
-	int code = sets(base, "HOME=") && sets(base, "SHELL=") ? 0 : user_cache_get(o->uid, &arena, &user, err);
+	int code = sets(base, "HOME=") && sets(base, "SHELL=") ? 0 : exe_env_user(o, &arena, &user, err);
 	return code == MU_EBUSY || code == MU_ETIMEOUT ? code : 0;
 }
 

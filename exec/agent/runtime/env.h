@@ -55,4 +55,8 @@ int exe_env_ready(const Mu__AttemptOrder *o, struct mu_view base, struct mu_err 
 void exe_env_build(const Mu__AttemptOrder *o, const struct exe_env_words *words, const Mu__StepOrder *step,
 		   struct mu_view base, struct mu_arena *arena, ProtobufCBinaryData **ret, size_t *ret_count);
 
+/* The home and shell of the job's user: those that enable_nss_slurm has sent, or else as user_cache_get. */
+struct user_record;
+int exe_env_user(const Mu__AttemptOrder *o, struct mu_arena *arena, struct user_record *ret, struct mu_err *err);
+
 #endif

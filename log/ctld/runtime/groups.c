@@ -6,6 +6,9 @@
 #include "proto/config/keys.h"
 #include "proto/schema/pb.h"
 
+/* The arguments of "%.*s" for a field of passwd(5) or group(5). */
+#define FIELD(text) (int)strcspn(text, ":\n"), (text)
+
 static int add_allowed_groups(void *names, const struct sch_key *key, const uint8_t *bytes, size_t len)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -81,6 +84,30 @@ static bool update_job(Mu__AttemptOrder *order, int64_t now_usec, struct mu_aren
 	return true;
 }
 
+/* Sets ORDER->identity. False if the job must wait for the names of its groups. */
+static bool add_identity(Mu__AttemptOrder *order, int64_t now_usec, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	struct user_record user;
+	bool is_pending = false;
+
+	if (user_cache_get(order->uid, arena, &user, NULL))
+		user = (struct user_record){order->user, "/", "/bin/sh", "", .gid = order->gid};
+	mu_buf_printf(&text, "%.*s:x:%u:%u:%.*s:%.*s:%.*s\n", FIELD(user.name), order->uid, user.gid,
+		      FIELD(user.gecos), FIELD(user.home), FIELD(user.shell));
+	for (size_t i = 0; i < order->n_groups; i++) {
+		const char *name = user_cache_group_name(order->groups[i], arena, &is_pending);
+
+		if (name)
+			mu_buf_printf(&text, "%.*s:x:%u:%.*s\n", FIELD(name), order->groups[i],
+				      FIELD(user.name));
+	}
+	order->has_identity = true;
+	order->identity = (ProtobufCBinaryData){text.len, mu_arena_dup(arena, text.data, text.len)};
+	return !is_pending ||
+	       age_usec(now_usec, order->start_usec) > USER_CACHE_JOB_WAIT_SEC * INT64_C(1000000);
+}
+
 bool ctl_groups_update_jobs(const struct sch_state *st, int64_t now_usec, Mu__OrderSet *set,
 			    struct mu_arena *arena)
 {
@@ -94,7 +121,11 @@ bool ctl_groups_update_jobs(const struct sch_state *st, int64_t now_usec, Mu__Or
 			continue;
 		order->has_node_groups = order->node_groups =
 		    mu_conf_LaunchParameters_disable_send_gids(sch_config(st));
-		if (update_job(order, now_usec, arena))
+		bool needs_identity =
+		    order->user && mu_conf_LaunchParameters_enable_nss_slurm(sch_config(st));
+
+		if (update_job(order, now_usec, arena) &&
+		    (!needs_identity || add_identity(order, now_usec, arena)))
 			continue;
 		order->has_wait_nodes = order->wait_nodes = true;
 		mu_buf_add(&waiting, &order->job, sizeof order->job);

@@ -1,0 +1,13 @@
+/* How libnss_slurm.so.2 finds the user of the job that a process belongs to, also while no agent runs.
+ *
+ * EXE_IDENTITY_DIR has a link to each run's AttemptOrder.identity, which is a file in the run's spool directory. The link
+ * is named after the job's cgroup, with a dot for each slash. Without cgroups, it is named after the job's part of the mark
+ * in exec/cgroup/marked.h, in hexadecimal. */
+#ifndef EXEC_COMMON_IDENTITY_H
+#define EXEC_COMMON_IDENTITY_H
+
+#define EXE_IDENTITY_DIR "/run/muster-nss"
+
+enum { EXE_MARK_STEP_BITS = 24 };
+
+#endif
