@@ -10,7 +10,7 @@ cli_lib = static_library('mu_cli', model_omissions, files(
     'accounting/completion_log.c', 'accounting/sacct.c', 'accounting/sshare.c', 'accounting/sshare_explain.c',
     'args/filter.c', 'args/help.c', 'args/list_value.c', 'args/man_tables.c', 'args/option.c', 'args/roff.c', 'args/settings.c',
     'args/words.c',
-    'client/account_request.c', 'client/active_config.c', 'client/adopted.c', 'client/ask.c', 'client/caller.c', 'client/conf.c',
+    'client/account_request.c', 'client/active_config.c', 'client/adopted.c', 'client/blob.c', 'client/ask.c', 'client/caller.c', 'client/conf.c',
     'client/clusters.c', 'client/door.c',
     'client/filter_messages.c', 'client/generation.c', 'client/gpu_use.c', 'client/host.c', 'client/message.c', 'client/pages.c',
     'client/people.c', 'client/login_name.c', 'client/query_fields.c', 'client/quorum.c', 'client/safe_text.c', 'client/statistics.c',
@@ -69,7 +69,8 @@ cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'import/convert.c', 'import/export_file.c', 'import/import.c', 'import/sandbox.c', 'import/spool.c',
     'import/upload.c', 'import/differences.c', 'import/filter_trial.c', 'import/job_request.c',
     'move/back.c', 'move/commands.c', 'move/depend.c', 'move/environment.c', 'move/forward.c', 'move/move.c',
-    'move/crontabs.c', 'move/licenses.c', 'move/paths.c',
+    'move/crontabs.c', 'move/licenses.c', 'move/paths.c', 'move/copy.c', 'move/snapshot.c',
+    'doctor/slurm_remains.c',
     'move/nodes.c', 'move/options.c', 'move/queue.c', 'move/reservations.c', 'move/submission.c',
     'queue/sinfo.c', 'queue/sprio.c', 'queue/sstat.c',
     'recurring/crontab_edit.c', 'recurring/crontab_file.c', 'recurring/crontab_install.c', 'recurring/scrontab.c',
@@ -122,3 +123,9 @@ if meson.can_run_host_binaries()
     install_symlink(name, install_dir: get_option('datadir') / 'bash-completion' / 'completions', pointing_to: 'muster-completion')
   endforeach
 endif
+
+# The parts of muster import slurm that only run commands and edit their text.
+foreach name : ['import-export', 'import-pilot', 'import-records']
+  configure_file(input: 'import/scripts' / name, output: name, copy: true, install_dir: get_option('libexecdir') / 'muster',
+    install_mode: 'rwxr-xr-x')
+endforeach

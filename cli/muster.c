@@ -57,6 +57,7 @@
 #include "proto/config/conf_fold.h"
 #include "proto/config/conf_print.h"
 #include "proto/config/extra_keys.h"
+#include "proto/config/sandbox.h"
 #include "proto/schema/reply.h"
 #include "proto/schema/version.h"
 
@@ -525,7 +526,7 @@ static const struct command {
     {"archive", "export|import FILE ...",
      "export history to a signed file, or import one", ADMINISTRATION, .run = NULL, .own_help = true},
     {"import", "slurm [--into DIR --conf FILE] [--accounts FILE] [--qos FILE] [--jobs FILE]... | slurm --queue|--return [--plan] | slurm --export-command",
-     "import Slurm's accounts, job history and queue, or try them in a trial cluster", ADMINISTRATION, .run = muster_import, .own_help = true},
+     "look at a Slurm cluster, pilot Muster beside it, switch to Muster, or return", ADMINISTRATION, .run = muster_import, .own_help = true},
     {"bench", "submit [-c CLIENTS] [-n JOBS]",
      "measure job submissions per second", ADMINISTRATION, .run = muster_bench},
     {"verify", "[DIR|FILE] [--key FILE]",
@@ -568,11 +569,22 @@ static void list_commands(FILE *out)
 		     "Slurm-compatible commands can also be run this way, as in: muster squeue\n");
 }
 
+static int label_estimates(struct cli *c, int exit_code)
+{
+	const Mu__ClusterRow *cluster = !exit_code && cli_is_sandbox(c) ? cli_cluster_row(c, &(struct mu_err){0}) : NULL;
+
+	if (cluster && cluster->took_slurm_jobs && fflush(stdout) == 0)
+		cli_warning(c, SANDBOX_ESTIMATE_NOTE);
+	return exit_code;
+}
+
 /* WORDS begin with the name of a command that exists. */
 static int run_command(struct cli *c, size_t count, char **words)
 {
 	const struct command *command = find_command(words[0]);
 
+	if (command->run && command->group == JOBS)
+		return label_estimates(c, command->run(c, count - 1, words + 1));
 	if (command->run)
 		return command->run(c, count - 1, words + 1);
 	return (command->anywhere ? muster_analysis : muster_history)(c, words[0], count - 1, words + 1);

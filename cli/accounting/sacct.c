@@ -12,6 +12,7 @@
 #include "cli/client/active_config.h"
 #include "cli/client/adopted.h"
 #include "cli/client/ask.h"
+#include "cli/client/blob.h"
 #include "cli/client/caller.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
@@ -286,7 +287,8 @@ static void print_task(void *arg, const Mu__JobRow *task)
 static int print_blob(const struct sacct *s, const Mu__HistRow *row, bool environment)
 {
 	const Mu__JobSpec *spec = cli_job_spec(row->job);
-	uint64_t offset = 0, total = 1;
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	struct mu_err err = {0};
 
 	fprintf(s->cli->out, 
 	    "%s for %u%s\n--------------------------------------------------------------------------------\n",
@@ -296,31 +298,14 @@ static int print_blob(const struct sacct *s, const Mu__HistRow *row, bool enviro
 		fprintf(s->cli->out, "NONE\n");
 		return 0;
 	}
-	while (offset < total) {
-		Mu__Request request = MU__REQUEST__INIT;
-		Mu__BlobAsk ask = MU__BLOB_ASK__INIT;
-		Mu__Reply *reply;
-		struct mu_err err = {0};
-
-		ask.has_hash = ask.has_offset = ask.has_job = 1;
-		ask.hash = environment ? spec->env_hash : spec->script_hash;
-		ask.offset = offset;
-		ask.job = row->job->id;
-		request.ask_case = MU__REQUEST__ASK_BLOB;
-		request.blob = &ask;
-		if (cli_ask_done(s->cli, &request, &reply, &err)) {
-			cli_error(s->cli, "%s", err.text);
-			return 1;
-		}
-		if (reply->answer_case != MU__REPLY__ANSWER_BLOB || !reply->blob->data.len)
-			break;
-		for (size_t i = 0; environment && i < reply->blob->data.len; i++)
-			if (!reply->blob->data.data[i])
-				reply->blob->data.data[i] = '\n';
-		cli_print_verbatim(s->cli, reply->blob->data.data, reply->blob->data.len);
-		offset += reply->blob->data.len;
-		total = reply->blob->total;
+	if (cli_blob_fetch(s->cli, row->job->id, environment ? spec->env_hash : spec->script_hash, &text, &err)) {
+		cli_error(s->cli, "%s", err.text);
+		return 1;
 	}
+	for (size_t i = 0; environment && i < text.len; i++)
+		if (!text.data[i])
+			text.data[i] = '\n';
+	cli_print_verbatim(s->cli, text.data, text.len);
 	return 0;
 }
 

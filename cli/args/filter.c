@@ -6,6 +6,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/client/message.h"
@@ -46,14 +47,9 @@ void cli_filter_id(struct cli *c, Mu__Query *query, const struct cli_job_id *id)
 /* Imported records may belong to users that this host does not know. */
 static bool has_imported_jobs(struct cli *c)
 {
-	Mu__Query query = MU__QUERY__INIT;
-	void **rows;
-	size_t count;
+	const Mu__ClusterRow *cluster = cli_cluster_row(c, &(struct mu_err){0});
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_CLUSTER;
-	return cli_query_all(c, &query, &mu__cluster_row__descriptor, &rows, &count, &(struct mu_err){0}) == 0 && count &&
-	       ((Mu__ClusterRow *)rows[0])->imported_max_id;
+	return cluster && cluster->imported_max_id;
 }
 
 static void add_user_name(struct cli *c, Mu__Query *query, char *name, struct mu_err *err)

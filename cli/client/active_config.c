@@ -11,6 +11,7 @@
 #include "cli/client/message.h"
 #include "proto/config/conf_print.h"
 #include "proto/config/energy.h"
+#include "proto/config/sandbox.h"
 
 int muster_held_config(struct cli *c, const Mu__ConfigRow **ret, struct mu_err *err)
 {
@@ -87,4 +88,21 @@ int muster_config_write(struct cli *c, const char *path)
 		return 1;
 	fprintf(c->out, "configuration written to %s\n", path);
 	return 0;
+}
+
+bool cli_is_sandbox(const struct cli *c)
+{
+	return c->conf.controllers == 1 && strcmp(c->conf.controller[0].name, FORK_CONTROLLER) == 0;
+}
+
+const Mu__ClusterRow *cli_cluster_row(struct cli *c, struct mu_err *err)
+{
+	Mu__Query query = MU__QUERY__INIT;
+	void *row = NULL;
+
+	query.has_what = true;
+	query.what = MU__WHAT__WHAT_CLUSTER;
+	if (!cli_query_one(c, &query, &mu__cluster_row__descriptor, &row, err) && !row)
+		(void)mu_fail(err, MU_ENOTREADY, "The cluster has no state yet");
+	return row;
 }

@@ -11,4 +11,9 @@ int muster_held_config(struct cli *c, const Mu__ConfigRow **ret, struct mu_err *
 /* Asks whether the cluster measures energy. If so, what was not measured is shown as no value, and otherwise as 0. */
 bool cli_gathers_energy(struct cli *c);
 
+/* Whether the configuration, which C has read, is that of a sandbox. */
+bool cli_is_sandbox(const struct cli *c);
+/* NULL after an error. */
+const Mu__ClusterRow *cli_cluster_row(struct cli *c, struct mu_err *err);
+
 #endif

@@ -175,7 +175,7 @@ static char **list_all_nodes(struct doctor *d, size_t *ret_count)
 	for (size_t i = 0; i < d->nodes; i++) {
 		if (d->node[i]->flags & (NODE_FLAG_POWERED_DOWN | NODE_FLAG_POWERING_DOWN))
 			off[off_count++] = d->node[i]->name;
-		else if (d->node[i]->base_state != NODE_FUTURE)
+		else if (d->node[i]->base_state != NODE_FUTURE && !doctor_node_is_withheld(d->node[i]))
 			names[count++] = d->node[i]->name;
 	}
 	if (off_count)

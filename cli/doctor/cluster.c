@@ -247,11 +247,16 @@ static void check_versions(struct doctor *d)
 
 /* ---- node states ---- */
 
+bool doctor_node_is_withheld(const Mu__NodeRow *node)
+{
+	return node->flags & NODE_FLAG_DRAIN && !node->boot_id.len && !node->registered_pos && !node->refusal;
+}
+
 const char *doctor_describe_state(struct doctor *d, const Mu__NodeRow *node)
 {
 	const char *state = NULL;
 
-	if (node->base_state == NODE_FUTURE)
+	if (node->base_state == NODE_FUTURE || doctor_node_is_withheld(node))
 		return NULL;
 	if (node->refusal)
 		return mu_arena_printf(d->arena, "refused (%s)", node->refusal);

@@ -18,5 +18,7 @@ bool doctor_node_responds(const Mu__NodeRow *node);
 const char *doctor_describe_state(struct doctor *d, const Mu__NodeRow *node);
 /* NAMES as a host list such as "n[1-3]", cut if it is long. */
 const char *doctor_fold_names(struct doctor *d, const char *const *names, size_t count);
+/* Whether NODE was drained before it ever had an agent, like those that Slurm keeps during a pilot. */
+bool doctor_node_is_withheld(const Mu__NodeRow *node);
 
 #endif

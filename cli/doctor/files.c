@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cli/doctor/child.h"
+#include "cli/doctor/slurm_remains.h"
 #include "proto/config/conf.h"
 #include "proto/config/jobcomp.h"
 
@@ -238,6 +239,7 @@ static void check_program(struct doctor *d, const struct program *p, const char 
 			   key);
 	} else {
 		check_interpreter(d, key, path);
+		doctor_check_slurm_calls(d, key, path);
 	}
 }
 

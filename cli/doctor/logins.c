@@ -6,6 +6,7 @@
 
 #include "cli/client/conf.h"
 #include "cli/doctor/child.h"
+#include "cli/doctor/slurm_remains.h"
 #include "proto/config/adopt_options.h"
 #include "proto/config/conf.h"
 
@@ -71,6 +72,7 @@ static void take_module(struct stack *s, const char *file, bool is_session, cons
 {
 	const char *path = next_word(&rest), *slash = strrchr(path, '/'), *module = slash ? slash + 1 : path;
 
+	doctor_check_slurm_module(s->d, file, path);
 	if (strcmp(module, "pam_slurm_adopt.so") == 0) {
 		s->adopt = file;
 		s->systemd = is_session ? NULL : s->systemd;
@@ -203,6 +205,7 @@ void doctor_check_logins(struct doctor *d)
 		is_node = is_node || d->role[i].node;
 	if (!is_node)
 		return;
+	doctor_check_slurm_commands(d);
 	check_remove_ipc(d);
 	check_adoption(d);
 	if (mu_conf_UsePAM(d->config) && access(PAM_DIR "slurm", F_OK)) {

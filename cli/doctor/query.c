@@ -216,17 +216,11 @@ static int rank_source(const struct doctor_controller *c)
 
 static void fetch_completion_error(struct doctor *d, struct cli *one)
 {
-	Mu__Query query = MU__QUERY__INIT;
-	struct mu_err err = {0};
-	Mu__ClusterRow **rows;
-	size_t count;
+	const Mu__ClusterRow *row = cli_cluster_row(one, &(struct mu_err){0});
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_CLUSTER;
-	if (cli_query_all(one, &query, &mu__cluster_row__descriptor, (void ***)&rows, &count, &err) == 0 &&
-	    count) {
-		d->completion_error = rows[0]->completion_error;
-		d->feature_version = rows[0]->level;
+	if (row) {
+		d->completion_error = row->completion_error;
+		d->feature_version = row->level;
 	}
 }
 

@@ -1,8 +1,11 @@
 /* See import.h. All files are checked before the first change. */
 #include "cli/import/import.h"
 
+#include <fcntl.h>
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/client/message.h"
 #include "cli/client/people.h"
@@ -12,18 +15,29 @@
 #include "cli/import/sandbox.h"
 #include "cli/import/upload.h"
 #include "cli/move/move.h"
+#include "cli/move/snapshot.h"
 #include "cli/sacctmgr/import_accounts.h"
+#include "log/client/progress.h"
 
 static const char usage[] =
-    "Usage: muster import slurm [--into DIR --conf FILE] [--accounts FILE] [--qos FILE]\n"
+    "Usage: muster import slurm --look DIR [--since TIME]\n"
+    "       muster import slurm --pilot [--account LIST] [--into DIR]\n"
+    "       muster import slurm --sync [--since TIME] [--plan]\n"
+    "       muster import slurm --queue [SELECTION] [--plan] [--accept-ambiguous]\n"
+    "       muster import slurm --return [SELECTION] [--plan | --into DIR]\n"
+    "       muster import slurm [--into DIR --conf FILE] [--accounts FILE] [--qos FILE]\n"
     "                           [--jobs FILE]... [--plan] [--skip-bad-lines]\n"
-    "       muster import slurm --queue|--return [--plan] [--slurm-bin DIR]\n"
-    "                           [--slurm-conf FILE] [--accept-ambiguous]\n"
-    "       muster import slurm --export-command\n"
-    "Import Slurm's accounts, finished jobs and queue. What the cluster already has\n"
-    "is left out, so an import can be repeated.\n"
-    "  --into DIR        import into a trial cluster in DIR, which needs no root and\n"
-    "                    no nodes (default: this cluster, as an administrator)\n"
+    "Migrate from Slurm, or back. Each command can be repeated; see muster-import(1).\n"
+    "  --look DIR        copy Slurm's history and queue into a sandbox, without root\n"
+    "  --pilot           derive /etc/muster/muster.conf from Slurm's configuration\n"
+    "  --sync            copy Slurm's accounts, finished jobs, drains and reservations,\n"
+    "                    and take the nodes that it has drained with the reason muster\n"
+    "  --queue           take those nodes, and the pending jobs that fit Muster's nodes\n"
+    "  --return          give the pending jobs back to Slurm\n"
+    "  --partition LIST, --account LIST, --user LIST  select the jobs\n"
+    "  --since TIME      start of the history to copy (default: now-90days)\n"
+    "  --into DIR        where --pilot writes the configuration, and --return accounts\n"
+    "                    and job records; with files, a trial cluster to import into\n"
     "  --conf FILE       the slurm.conf of a new trial cluster; the job_submit.lua\n"
     "                    beside it is run on the imported jobs, with your rights\n"
     "  --accounts FILE   written by: sacctmgr dump CLUSTER file=FILE\n"
@@ -34,19 +48,16 @@ static const char usage[] =
     "  --export-command  print the sacct command that exports the jobs\n"
     "  --plan, --check   show what would be done, and change nothing\n"
     "  --skip-bad-lines  warn about bad lines of --jobs and import the others\n"
-    "  --queue           take pending jobs, drains, reservations and free nodes from\n"
-    "                    a running Slurm\n"
-    "  --return          give the jobs that have not started back to Slurm\n"
     "  --slurm-bin DIR   Slurm's commands (default: /usr/bin)\n"
     "  --slurm-conf FILE its configuration (default: /etc/slurm/slurm.conf)\n"
     "  --accept-ambiguous  also move jobs with several script arguments, split at\n"
     "                    spaces, or with variables of several lines\n";
 
 struct options {
-	const char *into, *conf, *accounts, *qos, *columns, *time_zone;
+	const char *into, *conf, *accounts, *qos, *columns, *time_zone, *look, *since;
 	const char **jobs;
 	size_t job_files;
-	bool check, skip_bad_lines, export_command, help, queue;
+	bool check, skip_bad_lines, export_command, help, queue, pilot;
 	struct move move;
 };
 
@@ -66,6 +77,13 @@ static int read_option(struct options *o, size_t count, char **words, size_t *at
 		     {"--time-zone", .value = &o->time_zone},
 		     {"--plan", .flag = &o->check},
 		     {"--queue", .flag = &o->queue},
+		     {"--look", .value = &o->look},
+		     {"--since", .value = &o->since},
+		     {"--pilot", .flag = &o->pilot},
+		     {"--sync", .flag = &o->move.without_jobs},
+		     {"--partition", .value = &o->move.partitions},
+		     {"--account", .value = &o->move.accounts},
+		     {"--user", .value = &o->move.users},
 		     {"--return", .flag = &o->move.back},
 		     {"--slurm-bin", .value = &o->move.slurm_bin},
 		     {"--slurm-conf", .value = &o->move.slurm_conf},
@@ -100,6 +118,46 @@ static int read_option(struct options *o, size_t count, char **words, size_t *at
 	return mu_fail(err, MU_EINVAL, "unrecognized option '%s'; see muster import --help", word);
 }
 
+static int check_options(const struct options *o, bool has_source, struct mu_err *err)
+{
+	const struct move *m = &o->move;
+	bool files = o->accounts || o->qos || o->job_files, moves = o->queue || m->back;
+	int modes = (o->look != NULL) + o->pilot + m->without_jobs + o->queue + m->back;
+	const char *lists[] = {m->partitions, m->accounts, m->users};
+	const struct {
+		bool is_wrong;
+		const char *text;
+	} rules[] = {
+	    {!modes && (m->slurm_bin || m->slurm_conf || m->accept_ambiguous || (o->check && !files)),
+	     "add --queue to move jobs from a running Slurm, or --return to give them back"},
+	    {!has_source || (!files && !modes),
+	     "usage: muster import slurm --look DIR|--pilot|--sync|--queue|--return, or --accounts FILE "
+	     "--jobs FILE"},
+	    {modes > 1, "--look, --pilot, --sync, --queue and --return cannot be combined"},
+	    {modes && files && !o->queue,
+	     "only --queue can be combined with files to import; --account, without an s, names accounts"},
+	    {o->into && (o->queue || m->without_jobs || o->look),
+	     "--into cannot be combined with that; --look DIR copies the queue into a sandbox"},
+	    {o->conf && modes && !o->look, "name the configuration of a running Slurm with --slurm-conf"},
+	    {o->conf && !o->into && !o->look,
+	     "--conf is for a trial cluster: add --into DIR, or omit it to import into this cluster"},
+	    {o->check && (o->into || o->look || o->pilot),
+	     "--plan and --check cannot be combined with --into, --look or --pilot"},
+	    {o->since && !o->look && !m->without_jobs, "--since is for --look and --sync"},
+	    {!moves && (m->partitions || m->users || (m->accounts && !o->pilot)),
+	     "--partition, --account and --user select the jobs of --queue and --return"},
+	};
+
+	for (size_t i = 0; i < sizeof rules / sizeof *rules; i++)
+		if (rules[i].is_wrong)
+			return mu_fail(err, MU_EINVAL, "%s", rules[i].text);
+	for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
+		if (lists[i] && strpbrk(lists[i], " \t\r\n#"))
+			return mu_fail(err, MU_EINVAL,
+				       "invalid list '%s'; separate the names with commas only", lists[i]);
+	return 0;
+}
+
 static int read_options(struct cli *c, size_t count, char **words, struct options *o, struct mu_err *err)
 {
 	bool has_source = count && strcmp(words[0], "slurm") == 0;
@@ -110,36 +168,10 @@ static int read_options(struct cli *c, size_t count, char **words, struct option
 			return err->code;
 	if (o->help || (has_source && o->export_command))
 		return 0;
-	bool files = o->accounts || o->qos || o->job_files, moves = o->queue || o->move.back;
-
-	if (!moves &&
-	    (o->move.slurm_bin || o->move.slurm_conf || o->move.accept_ambiguous || (o->check && !files)))
-		return mu_fail(
-		    err, MU_EINVAL,
-		    "add --queue to move jobs from a running Slurm, or --return to give them back");
-	if (moves && o->into)
-		return mu_fail(
-		    err, MU_EINVAL,
-		    "a trial cluster runs no jobs, so --into cannot be combined with --queue or --return");
-	if (o->move.back && (files || o->queue))
-		return mu_fail(err, MU_EINVAL,
-			       "--return cannot be combined with --queue or with files to import");
-	if (!has_source || (!files && !moves))
-		return mu_fail(
-		    err, MU_EINVAL,
-		    "usage: muster import slurm [--into DIR --conf FILE] --accounts FILE --jobs FILE");
-	if (o->conf && !o->into)
-		return mu_fail(
-		    err, MU_EINVAL,
-		    "--conf is for a trial cluster: add --into DIR, or omit it to import into this cluster");
-	if (o->check && o->into)
-		return mu_fail(
-		    err, MU_EINVAL,
-		    "--check cannot be combined with --into, which changes no real cluster anyway");
-	return 0;
+	return check_options(o, has_source, err);
 }
 
-static void print_export(const struct spool *s)
+static void print_export(const struct spool *s, bool is_live)
 {
 	char first[32], last[32];
 
@@ -149,7 +181,7 @@ static void print_export(const struct spool *s)
 	if (s->runs)
 		printf(", from %s to %s", first, last);
 	printf("\n");
-	if (s->unfinished)
+	if (s->unfinished && !is_live)
 		printf("          %" PRIu64
 		       " pending or running jobs are left out; a later export adds them\n"
 		       "          Slurm may have more, with higher IDs: sacct omits held and deferred jobs; "
@@ -182,35 +214,110 @@ static int import_jobs(struct cli *c, struct spool *s, struct mu_err *err)
 	return 0;
 }
 
-static int import(struct cli *c, const struct options *o, struct sandbox *sandbox, struct mu_err *err)
+/* The path of an unnamed file that lasts as long as this process, or NULL. */
+static const char *temporary_file(struct mu_arena *arena)
+{
+	char *path =
+	    mu_arena_printf(arena, "%s/muster.XXXXXX", getenv("TMPDIR") ? getenv("TMPDIR") : "/var/tmp");
+	int fd = mkostemp(path, O_CLOEXEC);
+
+	return fd < 0 || unlink(path) ? NULL : mu_arena_printf(arena, "/proc/%d/fd/%d", getpid(), fd);
+}
+
+/* Gives O the files that --look and --sync import. */
+static int read_slurm(struct move *m, struct options *o, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf columns = {0};
+	const char *since = o->since ? o->since : "now-90days";
+
+	if (o->look) {
+		if (move_read_config(m, err) || sandbox_claim(m->cli, o->look, err))
+			return err->code;
+		o->into = mu_arena_printf(&m->cli->arena, "%s/" SANDBOX_OF_LOOK, o->look);
+		o->conf = o->conf ? o->conf : m->slurm_conf;
+	}
+	if (!m->slurm_has_database)
+		return 0;
+	o->accounts = temporary_file(&m->cli->arena);
+	o->qos = temporary_file(&m->cli->arena);
+	o->jobs[o->job_files++] = temporary_file(&m->cli->arena);
+	if (!o->accounts || !o->qos || !o->jobs[0])
+		return mu_fail(err, MU_EIO, "cannot create a temporary file: %m; set TMPDIR");
+	for (enum export_column i = 0; i < EXPORT_COLUMNS; i++)
+		mu_buf_printf(&columns, "%s%s", i ? "," : "", export_column_name(i));
+	move_report("Reading:  Slurm's accounts, and its jobs since %s", since);
+	progress_begin("Waiting for Slurm's database");
+	int code = move_script(m,
+			       WORDS("import-export", o->look ? "list" : "dump", since, (char *)columns.data,
+				     o->accounts, o->qos, o->jobs[0]),
+			       err);
+
+	progress_end();
+	return code;
+}
+
+static int configure_pilot(struct move *m, const char *dir, struct mu_err *err)
+{
+	struct mu_arena *arena = &m->cli->arena;
+
+	if (move_read_config(m, err))
+		return err->code;
+	const char *first_id = mu_arena_printf(arena, "%u", move_first_job_id(m->slurm_next_id));
+
+	if (move_script(m, WORDS("import-pilot", dir, first_id, m->accounts ? m->accounts : ""), err))
+		return err->code;
+	(void)import_print_differences(mu_arena_printf(arena, "%s/muster.conf", dir), arena);
+	return 0;
+}
+
+static int import(struct cli *c, struct options *o, struct sandbox *sandbox, struct mu_err *err)
 {
 	MU_CLEANUP(spool_done)
 	struct spool s = {
 	    .skip_bad_lines = o->skip_bad_lines, .columns = o->columns, .time_zone = o->time_zone};
 	int64_t now_usec = cli_now_usec();
 	struct move move = o->move;
+	bool tries_filter =
+	    o->conf != NULL; /* It runs the site's code, so --look does not do that unasked. */
 
 	move.cli = c;
 	move.plan = o->check;
-	int code = o->queue || move.back ? move_check(&move, err) : 0;
+	move.is_snapshot = o->look != NULL;
+	if (o->pilot)
+		return configure_pilot(&move, o->into ? o->into : "/etc/muster", err);
+	bool moves = o->queue || move.back || move.without_jobs;
+	int code = moves ? move_check(&move, err) : 0;
 
+	if (!code && move.back) {
+		const char *const *words =
+		    WORDS("import-records", o->into, move.slurm_tres, spawn_find("muster", ":", &c->arena));
+
+		code = move_run(&move, err);
+		return o->into && move_script(&move, words, err) ? err->code : code;
+	}
+	if (!code && (o->look || move.without_jobs))
+		code = read_slurm(&move, o, err);
 	for (size_t i = 0; i < o->job_files && !code; i++)
 		code = spool_add(&s, c, o->jobs[i], err);
 	int64_t first_usec = s.runs && s.first_usec < now_usec ? s.first_usec : now_usec;
+	if (!code && o->look)
+		sandbox_discard(c, &(struct sandbox){.dir = o->into, .is_new = true});
 	if (!code && o->into)
 		code = sandbox_open(c, o->into, o->conf, first_usec, sandbox, err);
 	if (!code && (o->accounts || o->qos))
 		code = mgr_import_accounts(c, o->accounts, o->qos, o->check, err);
 	if (!code && o->job_files)
-		print_export(&s);
+		print_export(&s, o->look || move.without_jobs);
 	if (!code && o->job_files && !o->check)
 		code = import_jobs(c, &s, err);
-	if (!code && (o->queue || move.back))
+	if (!code && o->look)
+		code = move_snapshot(&move, err);
+	if (!code && moves)
 		code = move_run(&move, err);
 	if (!code && o->conf) {
 		const Mu__Config *config = import_print_differences(o->conf, &c->arena);
 
-		if (config)
+		if (config && tries_filter)
 			filter_trial_run(c, sandbox, o->conf, config, &s);
 	}
 	if (!code && o->into)

@@ -2,10 +2,12 @@
 #include "cli/import/sandbox.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -42,7 +44,7 @@ static int add_commands(struct cli *c, const char *dir, struct mu_err *err)
 {
 	static const char *const names[] = {"muster",  "sacct", "sacctmgr", "sreport",	"sshare",
 					    "seff",    "sinfo", "squeue",   "scontrol", "sbatch",
-					    "scancel", "sprio", "sdiag"};
+					    "scancel", "sprio", "sdiag",    "srun",	"salloc"};
 	char self[PATH_MAX] = "";
 	const char *bin = path_in(c, dir, "bin");
 	bool failed = readlink("/proc/self/exe", self, sizeof self - 1) < 0 || mkdir(bin, 0700);
@@ -97,9 +99,26 @@ int sandbox_open(struct cli *c, const char *dir, const char *conf, int64_t since
 	return code;
 }
 
+int sandbox_claim(struct cli *c, const char *dir, struct mu_err *err)
+{
+	const char *link = path_in(c, dir, "env.sh"), *target = SANDBOX_OF_LOOK "/env.sh";
+	char found[PATH_MAX] = "";
+
+	(void)rmdir(dir);
+	if (mkdir(dir, 0700) ? errno != EEXIST : symlink(target, link))
+		return mu_fail(err, MU_EIO, "cannot create %s: %s", dir, strerror(errno));
+	if (readlink(link, found, sizeof found - 1) < 0 || strcmp(found, target) != 0)
+		return mu_fail(err, MU_EINVAL, "%s was not made by --look; name a new directory", dir);
+	if (flock(open(path_in(c, dir, "lock"), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600),
+		  LOCK_EX | LOCK_NB))
+		return mu_fail(err, MU_EBUSY, "cannot lock %s; wait until the other --look has ended", dir);
+	return 0;
+}
+
 void sandbox_discard(struct cli *c, const struct sandbox *s)
 {
-	if (s->is_new && run_fork(c, 2, (const char *[]){"stop", s->dir}))
+	if (s->is_new &&
+	    (access(path_in(c, s->dir, "run"), F_OK) || run_fork(c, 2, (const char *[]){"stop", s->dir})))
 		(void)rmtree(s->dir);
 }
 

@@ -4,6 +4,8 @@
 
 #include "cli/client/cli.h"
 
+#define SANDBOX_OF_LOOK "sandbox" /* its name in the directory of --look */
+
 struct sandbox {
 	const char *dir; /* absolute */
 	bool is_new;
@@ -13,6 +15,8 @@ struct sandbox {
  * import created. Points this process at it, so C must not have read a configuration yet. */
 int sandbox_open(struct cli *c, const char *dir, const char *conf, int64_t since_usec, struct sandbox *ret,
 		 struct mu_err *err);
+/* Locks DIR, the directory of --look, until this process ends. It must be new, empty or from an earlier --look. */
+int sandbox_claim(struct cli *c, const char *dir, struct mu_err *err);
 /* Stops and removes a sandbox that is new. */
 void sandbox_discard(struct cli *c, const struct sandbox *s);
 /* Prints how to use it, for a history from FIRST_USEC to LAST_USEC. */

@@ -212,16 +212,11 @@ static int send_all(struct upload *u, struct spool *s, struct mu_err *err)
 
 static int read_cluster(struct cli *c, Mu__ClusterRow *ret, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
-	void **rows;
-	size_t count;
+	const Mu__ClusterRow *row = cli_cluster_row(c, err);
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_CLUSTER;
-	int code = cli_query_all(c, &query, &mu__cluster_row__descriptor, &rows, &count, err);
-	if (code || !count)
-		return code ? code : mu_fail(err, MU_ENOTREADY, "The cluster has no state yet");
-	*ret = *(Mu__ClusterRow *)rows[0];
+	if (!row)
+		return err->code;
+	*ret = *row;
 	return mu_require_level(ret->level, SCH_LEVEL_IMPORT, "Importing", err);
 }
 

@@ -1,5 +1,6 @@
 /* See back.h.
  *
+ * A job of which Slurm has no copy gets one first.
  * The first pass gives each copy the job's present hold and dependency, marks it as returning, and holds the job here.
  * The second plans again, since jobs may have started meanwhile. It cancels the job here, and only then releases the
  * copy. All are held before any is cancelled, because that satisfies afterany. */
@@ -10,48 +11,41 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
+#include "cli/move/copy.h"
 #include "cli/move/depend.h"
 #include "cli/move/forward.h"
+#include "proto/schema/pb.h"
 #include "proto/value/array.h"
 #include "proto/value/states.h"
 
-/* Marks this cluster's record, to tell a returned job from one that somebody has cancelled. */
-#define RETURNED "Returned to Slurm"
-
-static bool is_returned(const Mu__JobRow *row)
-{
-	const char *note = row->spec->admin_comment;
-
-	return row->state == JOB_CANCELLED && !row->cancelled_by && note && strcmp(note, RETURNED) == 0;
-}
-
-/* Tasks that were cancelled before they started do not keep the rest of their array from returning. */
-static void set_aside_cancelled(struct queue_job *j)
+/* Tasks that have ended do not keep the rest of their array from returning. */
+static void set_aside_ended(struct queue_job *j)
 {
 	size_t kept = 0;
 
-	for (size_t i = 0; j->tasks && i < j->own_count; i++) {
+	for (size_t i = 0; i < j->own_count; i++) {
 		Mu__JobRow *row = j->own[i];
 
-		if (row->state == JOB_CANCELLED && !row->attempt && !is_returned(row))
+		if (row->array_job && mu_job_state_ended(row->state) && !queue_is_returned(row))
 			continue;
 		j->own[i] = j->own[kept];
 		j->own[kept++] = row;
 	}
-	j->cancelled_count = kept ? j->own_count - kept : 0;
-	j->own_count -= j->cancelled_count;
+	j->ended_count = kept ? j->own_count - kept : 0;
+	j->own_count -= j->ended_count;
 }
 
 static int read_own(const struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
 {
 	int code = queue_read_own(m, q, j, err);
 
-	set_aside_cancelled(j);
+	set_aside_ended(j);
 	return code;
 }
 
 /* Cancels in Slurm the tasks of ROW. */
-static int cancel_there(const struct move *m, struct queue *q, const Mu__JobRow *row, struct mu_err *err)
+static int cancel_there(const struct move *m, struct queue *q, const struct queue_job *j,
+			const Mu__JobRow *row, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
 	MU_CLEANUP(mu_tasks_free) struct mu_tasks tasks = {0};
@@ -64,9 +58,12 @@ static int cancel_there(const struct move *m, struct queue *q, const Mu__JobRow 
 		mu_runs_print(&runs, &tasks, 0, &list);
 	else
 		return mu_fail(err, MU_EPROTO, "cannot read the cancelled tasks of job %u", row->array_job);
-	return slurm_change(
-	    m, WORDS("scancel", "--quiet", queue_tasks_name(row->array_job, (char *)list.data, &q->arena)),
-	    err);
+	const char *name = queue_tasks_name(j->id, (char *)list.data, &q->arena);
+
+	/* This fails for tasks that an interrupted return has cancelled. */
+	if (row->attempt)
+		(void)queue_note_end(m, j, name, row, err);
+	return slurm_change(m, WORDS("scancel", "--quiet", name), err);
 }
 
 static enum move_hold hold_of(const Mu__JobRow *row)
@@ -76,21 +73,37 @@ static enum move_hold hold_of(const Mu__JobRow *row)
 	return row->held_by_admin ? HOLD_ADMIN : HOLD_USER;
 }
 
-static const char *obstacle_of(const struct queue_job *j)
+/* Whether the tasks of A and B are alike. Starting, requeueing or updating a task gives it a record of its own. */
+static bool tasks_agree(const Mu__JobRow *a, const Mu__JobRow *b)
 {
-	if (!queue_is_copy(j))
-		return "Slurm has no copy of it";
+	MU_CLEANUP(mu_buf_free) struct mu_buf x = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf y = {0};
+
+	mu_pb_pack(&a->spec->base, &x);
+	mu_pb_pack(&b->spec->base, &y);
+	return hold_of(a) == hold_of(b) && x.len == y.len && memcmp(x.data, y.data, x.len) == 0;
+}
+
+/* A job that Slurm does not have has no fields. */
+static const char *obstacle_of(const struct move *m, const struct queue_job *j)
+{
+	if (j->field ? !queue_is_copy(j) : !j->own_count)
+		return "Slurm has another job with its ID";
+	const Mu__JobRow *first = j->own[0];
+
+	if (j->stage != STAGE_RETURNING && !move_selects(m, first->partition, first->account, first->uid))
+		return "it is not selected";
 	for (size_t i = 0; i < j->own_count; i++) {
 		const Mu__JobRow *row = j->own[i];
 
-		if (is_returned(row))
+		if (queue_is_returned(row))
 			continue;
-		if (row->attempt || row->state != JOB_PENDING || j->started)
+		if (row->state != JOB_PENDING || j->started)
 			return "it has started";
-		if (i && j->tasks)
+		if (row->array_job && j->stage != STAGE_RETURNING && !tasks_agree(first, row))
 			return "its tasks differ in their holds, options or dependencies";
 	}
-	return NULL;
+	return j->field ? NULL : move_copy_obstacle(first->spec);
 }
 
 static int open_dependency(const Mu__JobRow *row, struct mu_arena *arena, struct mu_depends *ret,
@@ -110,12 +123,21 @@ static struct queue_job *job_of(struct queue *q, const Mu__JobRow *row)
 	struct queue_job *j = queue_find(q, id);
 
 	if (!j) {
-		j = mu_arena_dup(&q->arena, &(struct queue_job){.id = id}, sizeof *j);
+		j = mu_arena_dup(&q->arena, &(struct queue_job){.own_id = id, .next = q->first}, sizeof *j);
 		mu_map_put_u64(&q->by_id, id, j);
-		queue_block(q, j, obstacle_of(j));
+		q->first = j;
 	}
 	mu_map_put_u64(&q->by_id, row->id, j);
 	return j;
+}
+
+/* Slurm would take the tasks that have run here for cancelled ones, and so would the jobs that wait for them. */
+static void keep_awaited_array(struct queue *q, struct queue_job *parent, const struct mu_depend *item)
+{
+	for (size_t i = 0; parent && item->kind != MU_DEPEND_AFTERANY && i < parent->ended_count; i++)
+		if (parent->own[parent->own_count + i]->attempt)
+			queue_block(q, parent,
+				    "a job waits for its result, and some of its tasks have run in Muster");
 }
 
 static void link_row(struct queue *q, const Mu__JobRow *row, Mu__JobRow *const *rows, size_t count)
@@ -130,6 +152,7 @@ static void link_row(struct queue *q, const Mu__JobRow *row, Mu__JobRow *const *
 	for (const struct mu_depend *item = list.item; list.count--; item++) {
 		struct queue_job *parent = queue_find(q, item->job);
 
+		keep_awaited_array(q, parent, item);
 		if (parent)
 			queue_link(j, parent);
 		else if (item->job)
@@ -154,16 +177,28 @@ static int plan(const struct move *m, struct queue *q, Mu__JobRow ***ret_rows, s
 	if (queue_read(m, 0, q, err) ||
 	    cli_query_all(m->cli, &query, &mu__job_row__descriptor, (void ***)&rows, &all, err))
 		return err->code;
-	for (struct queue_job *j = q->first; j; j = j->next) {
-		set_aside_cancelled(j);
-		if (obstacle_of(j))
-			queue_block(q, j, obstacle_of(j));
-	}
 	for (size_t i = 0; i < all; i++)
-		if (!mu_job_state_ended(rows[i]->state)) {
-			(void)job_of(q, rows[i]);
+		if (!mu_job_state_ended(rows[i]->state))
 			rows[count++] = rows[i];
-		}
+	for (size_t i = count; i-- > 0;)
+		(void)job_of(q, rows[i]);
+	for (struct queue_job *j = q->first; j; j = j->next) {
+		if (!j->field && queue_read_own(m, q, j, err))
+			return err->code;
+		set_aside_ended(j);
+		if (obstacle_of(m, j))
+			queue_block(q, j, obstacle_of(m, j));
+		if (!j->field && mu_map_get_u64(&m->refusals, j->own_id))
+			queue_block(q, j, mu_map_get_u64(&m->refusals, j->own_id));
+	}
+	for (const struct queue_job *j = q->first; j; j = j->next) {
+		struct mu_depends list = {0};
+
+		if (j->field && !j->stage)
+			(void)move_depend_parse(j->field[FIELD_DEPENDENCY], &q->arena, &list, NULL);
+		for (size_t i = 0; i < list.count; i++)
+			keep_awaited_array(q, queue_find(q, list.item[i].job), &list.item[i]);
+	}
 	for (size_t i = 0; i < count; i++)
 		link_row(q, rows[i], rows, count);
 	*ret_rows = rows;
@@ -173,20 +208,27 @@ static int plan(const struct move *m, struct queue *q, Mu__JobRow ***ret_rows, s
 
 static int prepare(const struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
 {
-	const char *id = mu_arena_printf(&q->arena, "%u", j->id);
+	const char *id = mu_arena_printf(&q->arena, "%u", j->own_id);
 	struct mu_depends list;
 
 	if (j->stage != STAGE_RETURNING) {
 		j->hold = hold_of(j->own[0]);
-		if (open_dependency(j->own[0], &q->arena, &list, err) ||
-		    queue_mark(
+		if (open_dependency(j->own[0], &q->arena, &list, err))
+			return err->code;
+		for (size_t i = 0; i < list.count; i++) {
+			const struct queue_job *parent = queue_find(q, list.item[i].job);
+
+			if (parent)
+				list.item[i].job = parent->id;
+		}
+		if (queue_mark(
 			m, j, STAGE_RETURNING,
 			mu_arena_printf(&q->arena, "Dependency=%s", move_depend_print(&list, &q->arena)),
 			err))
 			return err->code;
 	}
-	for (size_t i = 0; i < j->cancelled_count; i++)
-		if (cancel_there(m, q, j->own[j->own_count + i], err))
+	for (size_t i = 0; i < j->ended_count; i++)
+		if (cancel_there(m, q, j, j->own[j->own_count + i], err))
 			return err->code;
 	/* If it has just started or ended, the second pass finds that. */
 	if (j->own[0]->state == JOB_PENDING && own_scontrol(m, WORDS("hold", id), err)) {
@@ -195,7 +237,7 @@ static int prepare(const struct move *m, struct queue *q, struct queue_job *j, s
 		if (read_own(m, q, j, err))
 			return err->code;
 		*err = why;
-		return obstacle_of(j) ? 0 : err->code;
+		return obstacle_of(m, j) ? 0 : err->code;
 	}
 	return 0;
 }
@@ -207,15 +249,18 @@ static int cancel_here(const struct move *m, struct queue *q, struct queue_job *
 	Mu__JobSignal signal = MU__JOB_SIGNAL__INIT;
 	Mu__Reply *reply;
 
-	signal.job = &j->id;
+	signal.job = &j->own_id;
 	signal.n_job = 1;
 	ask.signal = &signal;
 	request.ask_case = MU__REQUEST__ASK_KILL;
 	request.kill = &ask;
-	if (cli_ask(m->cli, &request, &reply, err) || read_own(m, q, j, err))
+	if (read_own(m, q, j, err))
+		return err->code;
+	/* An administrator may have released it. */
+	if (!obstacle_of(m, j) && (cli_ask(m->cli, &request, &reply, err) || read_own(m, q, j, err)))
 		return err->code;
 	for (size_t i = 0; i < j->own_count; i++)
-		if (!is_returned(j->own[i]) || j->own[i]->attempt)
+		if (!queue_is_returned(j->own[i]))
 			return mu_fail(err, MU_EINVAL,
 				       "job %u has changed during its return; repeat the command", j->id);
 	return 0;
@@ -238,7 +283,7 @@ static int hand_back(const struct move *m, struct queue *q, struct queue_job *j,
 /* Undoes what an earlier pass or an interrupted import has begun with J, which does not return. */
 static int keep(struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
 {
-	const char *id = mu_arena_printf(&q->arena, "%u", j->id);
+	const char *id = mu_arena_printf(&q->arena, "%u", j->own_id);
 	bool unfinished = false;
 
 	if (!queue_is_copy(j))
@@ -253,27 +298,29 @@ static int keep(struct move *m, struct queue *q, struct queue_job *j, struct mu_
 
 static int second_pass(struct move *m, struct queue *q, unsigned *ret_count, struct mu_err *err)
 {
-	static const char note[] = "AdminComment=" RETURNED;
-
 	for (struct queue_job *j = q->first; j && !m->plan; j = j->next)
 		if (j->stage != STAGE_RETURNING && !queue_obstacle(q, j))
 			queue_block(q, j, "it has changed during the return");
 	for (struct queue_job *j = q->first; j; j = j->next) {
-		bool cancelled = j->stage == STAGE_RETURNING && !j->obstacle && is_returned(j->own[0]);
+		bool cancelled = j->stage == STAGE_RETURNING && !j->obstacle && queue_is_returned(j->own[0]);
+		const char *note =
+		    mu_arena_printf(&q->arena, "AdminComment=" QUEUE_RETURNED " as job %u", j->id);
 
 		j->done = cancelled || !queue_obstacle(q, j);
 		if (j->done && !cancelled &&
-		    own_scontrol(
-			m,
-			WORDS("update", mu_arena_printf(&q->arena, "JobId=%u", j->id), note, "MailType=NONE"),
-			err))
+		    own_scontrol(m,
+				 WORDS("update", mu_arena_printf(&q->arena, "JobId=%u", j->own_id), note,
+				       "MailType=NONE"),
+				 err))
 			return err->code;
 	}
 	for (struct queue_job *j = q->first; j; j = j->next) {
 		if (j->done ? !m->plan && hand_back(m, q, j, err) : keep(m, q, j, err))
 			return err->code;
-		if (j->done)
-			move_report("Job %s: %s", j->name, m->plan ? "would return" : "returned");
+		if (j->done && m->plan)
+			move_report("Job %u: would return", j->own_id);
+		else if (j->done)
+			move_report("Job %u: returned as %s", j->own_id, j->name);
 		*ret_count += j->done;
 	}
 	return 0;
@@ -288,19 +335,25 @@ int move_back(struct move *m, struct mu_err *err)
 
 	if (plan(m, &q, &rows, &count, err))
 		return err->code;
-	for (struct queue_job *j = q.first; j; j = j->next)
+	if (!m->plan && (move_copies_make(m, &q, err) || plan(m, &q, &rows, &count, err)))
+		return mu_wrap(err, "repeat the command");
+	for (struct queue_job *j = q.first; j && !m->plan; j = j->next)
+		if (!j->field)
+			queue_block(&q, j, "it is new");
+	for (struct queue_job *j = q.first; j && !m->plan; j = j->next)
 		if (!queue_obstacle(&q, j) && prepare(m, &q, j, err))
 			return mu_wrap(err, "jobs may be held until you repeat the command");
 	if (plan(m, &q, &rows, &count, err) || second_pass(m, &q, &returned, err))
 		return mu_wrap(err, "jobs may be held until you repeat the command");
 	for (size_t i = 0; i < count; i++) {
 		struct queue_job *j = job_of(&q, rows[i]);
-		const char *of_table = mu_map_get_u64(&m->cron_jobs, j->id);
+		const char *of_table = mu_map_get_u64(&m->cron_jobs, j->own_id);
 
 		if (j->done || (of_table && !*of_table))
 			continue;
-		move_report("Job %u: stays in Muster: %s", j->id,
-			    of_table ? of_table : queue_obstacle(&q, j));
+		if (move_selects(m, rows[i]->partition, rows[i]->account, rows[i]->uid))
+			move_report("Job %u: stays in Muster: %s", j->own_id,
+				    of_table ? of_table : queue_obstacle(&q, j));
 		j->done = true;
 		left++;
 	}

@@ -1,4 +1,4 @@
-/* Returns jobs to Slurm that came from there and have not started. */
+/* Returns the pending jobs to Slurm. */
 #ifndef CLI_MOVE_BACK_H
 #define CLI_MOVE_BACK_H
 

@@ -10,13 +10,15 @@
 #include <unistd.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/people.h"
 #include "cli/sacctmgr/sacctmgr.h"
 #include "cli/scontrol/scontrol.h"
+#include "log/client/progress.h"
 #include "log/os/files.h"
 #include "log/os/spawn.h"
 #include "proto/base/printable.h"
 
-enum { COMMAND_MSEC = 300000, OUTPUT_BYTES_MAX = 1 << 30 };
+enum { COMMAND_MSEC = 300000, OUTPUT_BYTES_MAX = 1 << 30, SCRIPT_WORDS_MAX = 16 };
 
 /* A copy with room for one more word. */
 static char **copy_words(const char *const *words, struct mu_arena *arena, size_t *ret_count)
@@ -39,39 +41,60 @@ static const char *first_line(struct mu_buf *messages)
 	return messages->len ? mu_mask_string(strsep(&rest, "\n")) : "no message";
 }
 
+int slurm_spawn(const struct move *m, struct spawn command, int fd, struct mu_err *err)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf messages = {0};
+	const char *libraries = getenv("LD_LIBRARY_PATH");
+	int status = 0;
+
+	/* Variables such as SQUEUE_USERS would hide jobs, so the caller's are not passed on. */
+	command.env =
+	    (char *const *)WORDS("PATH=/usr/bin:/bin", "TZ=UTC", "SLURM_TIME_FORMAT=%s", "SLURM_BITSTR_LEN=0",
+				 mu_arena_printf(&arena, "SLURM_CONF=%s", m->slurm_conf),
+				 libraries ? mu_arena_printf(&arena, "LD_LIBRARY_PATH=%s", libraries) : NULL);
+	if (!command.program)
+		command.program = mu_arena_printf(&arena, "%s/%s", m->slurm_bin, command.argv[0]);
+	command.limit_msec = COMMAND_MSEC;
+	command.fd[1] = SPAWN_FD(fd);
+	command.fd[2] = SPAWN_OUTPUT;
+	int code = fd < 0 ? -EBADF : spawn_run(&command, &messages, &status);
+
+	if (!code && lseek(fd, 0, SEEK_SET))
+		code = -errno;
+	if (code)
+		return mu_fail(err, MU_EIO, "cannot run %s: %s%s", command.program, strerror(-code),
+			       code == -ENOENT ? "; name the directory of Slurm's commands with --slurm-bin"
+					       : "");
+	if (status && !messages.len)
+		(void)files_read_fd(fd, SPAWN_OUTPUT_MAX, &messages);
+	return status ? mu_fail(err, MU_EIO, "Slurm's %s failed: %s", command.argv[0], first_line(&messages))
+		      : 0;
+}
+
+int move_memory_file(const void *data, size_t len)
+{
+	int fd = memfd_create("move", MFD_CLOEXEC);
+
+	if (fd < 0 || !len || pwrite(fd, data, len, 0) == (ssize_t)len)
+		return fd;
+	close(fd);
+	return -1;
+}
+
 /* INPUT is a descriptor as struct spawn takes it. */
 static int run_with_input(const struct move *m, const char *const *words, int input, struct mu_arena *arena,
 			  char **ret, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf output = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf messages = {0};
-	const char *libraries = getenv("LD_LIBRARY_PATH");
-	/* Variables such as SQUEUE_USERS would hide jobs, so the caller's are not passed on. */
-	const char *const *env =
-	    WORDS("PATH=/usr/bin:/bin", "TZ=UTC", "SLURM_TIME_FORMAT=%s", "SLURM_BITSTR_LEN=0",
-		  mu_arena_printf(arena, "SLURM_CONF=%s", m->slurm_conf),
-		  libraries ? mu_arena_printf(arena, "LD_LIBRARY_PATH=%s", libraries) : NULL);
-	int fd = memfd_create("output", MFD_CLOEXEC), status = 0;
-	struct spawn command = {.argv = (char *const *)words,
-				.program = mu_arena_printf(arena, "%s/%s", m->slurm_bin, words[0]),
-				.env = (char *const *)env,
-				.fd = {input, SPAWN_FD(fd), SPAWN_OUTPUT},
-				.limit_msec = COMMAND_MSEC};
-	int code = fd < 0 ? -errno : spawn_run(&command, &messages, &status);
+	int fd = move_memory_file("", 0);
+	int code = slurm_spawn(m, (struct spawn){.argv = (char *const *)words, .fd = {input}}, fd, err);
 
-	if (!code)
-		code = lseek(fd, 0, SEEK_SET) ? -errno : files_read_fd(fd, OUTPUT_BYTES_MAX, &output);
-	if (fd >= 0)
-		close(fd);
+	if (!code && files_read_fd(fd, OUTPUT_BYTES_MAX, &output))
+		code = mu_fail(err, MU_EIO, "the output of Slurm's %s is larger than 1 GiB", words[0]);
+	close(fd);
 	*ret = mu_arena_strdup(arena, output.len ? (char *)output.data : "");
-	if (code)
-		return mu_fail(err, MU_EIO, "cannot run %s: %s%s", command.program, strerror(-code),
-			       code == -ENOENT ? "; name the directory of Slurm's commands with --slurm-bin"
-					       : "");
-	if (status)
-		return mu_fail(err, MU_EIO, "Slurm's %s %s failed: %s", words[0], words[1],
-			       first_line(messages.len ? &messages : &output));
-	return 0;
+	return code;
 }
 
 int slurm_run(const struct move *m, const char *const *words, struct mu_arena *arena, char **ret,
@@ -83,15 +106,14 @@ int slurm_run(const struct move *m, const char *const *words, struct mu_arena *a
 int slurm_feed(const struct move *m, const char *const *words, const char *input, struct mu_err *err)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	int fd = memfd_create("input", MFD_CLOEXEC), code = 0;
+	int fd = move_memory_file(input, strlen(input));
 	char *output;
 
-	if (fd < 0 || pwrite(fd, input, strlen(input), 0) != (ssize_t)strlen(input))
-		code = mu_fail(err, MU_EIO, "cannot pass the input to %s: %s", words[0], strerror(errno));
-	else
-		code = run_with_input(m, words, SPAWN_FD(fd), &arena, &output, err);
-	if (fd >= 0)
-		close(fd);
+	if (fd < 0)
+		return mu_fail(err, MU_EIO, "cannot pass the input to %s: %s", words[0], strerror(errno));
+	int code = run_with_input(m, words, SPAWN_FD(fd), &arena, &output, err);
+
+	close(fd);
 	return code;
 }
 
@@ -197,6 +219,43 @@ int own_sacctmgr(const struct move *m, const char *const *words, struct mu_buf *
 	return run_own(&c, cli_sacctmgr, words, ret_output, err);
 }
 
+bool move_lists_overlap(const char *a, const char *b)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const char *padded = mu_arena_printf(&arena, ",%s,", a);
+
+	for (char *rest = mu_arena_strdup(&arena, b), *name; (name = strsep(&rest, ","));)
+		if (*name && strcasestr(padded, mu_arena_printf(&arena, ",%s,", name)))
+			return true;
+	return false;
+}
+
+bool move_selects(const struct move *m, const char *partitions, const char *account, uint32_t uid)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+
+	if (m->partitions && !move_lists_overlap(m->partitions, partitions))
+		return false;
+	if (m->accounts && !move_lists_overlap(m->accounts, account))
+		return false;
+	return !m->users || move_lists_overlap(
+				m->users, mu_arena_printf(&arena, "%u,%s", uid, cli_user_name(&arena, uid)));
+}
+
+int move_script(const struct move *m, const char *const *words, struct mu_err *err)
+{
+	const char *argv[SCRIPT_WORDS_MAX] = {spawn_find(words[0], SPAWN_LIBEXEC, &m->cli->arena),
+					      m->slurm_bin, m->slurm_conf, m->slurm_cluster};
+	int status = 0;
+
+	for (size_t i = 1; words[i]; i++)
+		argv[i + 3] = words[i];
+	(void)fflush(stdout);
+	if (!argv[0] || spawn_run(&(struct spawn){.argv = (char *const *)argv}, NULL, &status))
+		return mu_fail(err, MU_EIO, "cannot run libexec/muster/%s; install Muster again", words[0]);
+	return status ? mu_fail(err, MU_EIO, "stopped; correct the above, and repeat the command") : 0;
+}
+
 void move_report(const char *format, ...)
 {
 	char line[2048];
@@ -205,6 +264,8 @@ void move_report(const char *format, ...)
 	va_start(args, format);
 	(void)vsnprintf(line, sizeof line, format, args);
 	va_end(args);
+	progress_pause();
 	puts(mu_mask_string(line));
 	(void)fflush(stdout);
+	progress_resume();
 }

@@ -3,9 +3,11 @@
 #define CLI_MOVE_COMMANDS_H
 
 #include "cli/client/cli.h"
+#include "log/os/spawn.h"
 #include "proto/base/map.h"
 
 #define WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
+#define SET(message, name, value) ((message)->name = (value), (message)->has_##name = (message)->name != 0)
 #define MOVE_USEC INT64_C(1000000)
 
 struct move {
@@ -15,8 +17,14 @@ struct move {
 	bool back;	       /* return jobs to Slurm */
 	bool accept_ambiguous; /* read unquoted arguments and variables in the most likely way */
 	unsigned problems;     /* reported, and left for the administrator */
-	const char *slurm_cluster;
+	const char *partitions, *accounts, *users; /* lists that select jobs; NULL: all */
+	bool without_jobs;			   /* take only licenses, reservations and nodes */
+	bool is_snapshot;			   /* the cluster is a sandbox, and Slurm is only read */
+	/* From move_read_config: */
+	const char *slurm_cluster, *slurm_tres;
+	uint32_t slurm_next_id, slurm_max_id;
 	bool slurm_has_database;
+	struct mu_map refusals; /* by ID, why Slurm has not taken the copy of a job */
 	struct mu_map
 	    cron_jobs; /* by ID, the jobs of scrontab tables: why each stays, or "" if it goes with its table */
 };
@@ -28,6 +36,10 @@ int slurm_run(const struct move *m, const char *const *words, struct mu_arena *a
 int slurm_change(const struct move *m, const char *const *words, struct mu_err *err);
 /* The same with INPUT as its standard input, whatever m->plan is. */
 int slurm_feed(const struct move *m, const char *const *words, const char *input, struct mu_err *err);
+/* Runs COMMAND, by default Slurm's program of that name, and writes its output to FD. */
+int slurm_spawn(const struct move *m, struct spawn command, int fd, struct mu_err *err);
+/* A descriptor from which these bytes can be read, or -1. */
+int move_memory_file(const void *data, size_t len);
 
 /* Row R has the cells from R * columns on. A value that is not set is "". */
 struct slurm_table {
@@ -45,6 +57,13 @@ int own_scontrol(const struct move *m, const char *const *words, struct mu_err *
 /* The same for sacctmgr, whatever m->plan is. Its output is added to RET_OUTPUT, which may be NULL. */
 int own_sacctmgr(const struct move *m, const char *const *words, struct mu_buf *ret_output,
 		 struct mu_err *err);
+
+/* Whether two lists with commas have a name in common, in any letter case. */
+bool move_lists_overlap(const char *a, const char *b);
+/* Whether --partition, --account and --user select such a job. */
+bool move_selects(const struct move *m, const char *partitions, const char *account, uint32_t uid);
+/* Runs WORDS[0] of cli/import/scripts. Slurm's directory, configuration and name precede the other words. */
+int move_script(const struct move *m, const char *const *words, struct mu_err *err);
 
 /* Prints a line of the report, with control characters masked. */
 void move_report(const char *format, ...) __attribute__((format(printf, 1, 2)));

@@ -7,6 +7,7 @@
 #include "cli/client/people.h"
 #include "cli/move/paths.h"
 #include "cli/move/queue.h"
+#include "cli/move/submission.h"
 #include "cli/recurring/crontab_file.h"
 #include "cli/recurring/crontab_install.h"
 #include "proto/base/text_file.h"
@@ -146,13 +147,36 @@ static const char *take_table(struct move *m, uint32_t uid, const char *user, co
 	return NULL;
 }
 
+/* Whether all jobs of the table of the owner of FIRST are selected, and fit the nodes that are in service here. */
+static bool is_due(struct move *m, const struct queue_job *first)
+{
+	for (const struct queue_job *j = first; j; j = j->next) {
+		Mu__SubmitAsk ask = MU__SUBMIT_ASK__INIT;
+		Mu__MovedJob owner = move_owner(j);
+		Mu__JobSpec spec;
+		struct mu_err why = {0};
+
+		if (strcmp(j->field[FIELD_UID], first->field[FIELD_UID]) != 0 ||
+		    !mu_map_get_u64(&m->cron_jobs, j->id))
+			continue;
+		ask.moved = &owner;
+		ask.spec = &spec;
+		SET(&ask, test_only, true);
+		if (!move_spec_estimate(j, j->field, &m->cli->arena, &spec, &why))
+			(void)move_submit(m, &ask, &why, &why);
+		if (why.code == MU_ENODEUNAVAIL || !queue_is_selected(m, j))
+			return false;
+	}
+	return true;
+}
+
 static void move_table(struct move *m, const struct queue_job *first)
 {
 	uint32_t uid = queue_number(first->field[FIELD_UID]);
 	const char *user = cli_user_name(&m->cli->arena, uid), *text = slurm_table_of(m, user);
 	bool is_running = false;
 
-	if (!text || !find_jobs(m, first, &is_running))
+	if (!text || !find_jobs(m, first, &is_running) || !is_due(m, first))
 		return;
 	const char *obstacle = is_running ? RUNNING : take_table(m, uid, user, text);
 
@@ -201,9 +225,9 @@ static const char *give_table(struct move *m, uint32_t uid, const char *user)
 
 	if (crontab_fetch(m->cli, uid, &own, &why))
 		return mu_arena_strdup(arena, why.text);
-	if (!own || !there)
-		return "Slurm has no copy of it";
-	if (!is_marked(there) && !is_same_table(there, own, arena))
+	if (!own)
+		return "its owner has removed it";
+	if (there && !is_marked(there) && !is_same_table(there, own, arena))
 		return "its owner has another table in Slurm";
 	if (m->plan)
 		return NULL;
@@ -253,7 +277,8 @@ int return_crontabs(struct move *m, struct mu_err *err)
 	if (cli_query_all(m->cli, &query, &mu__job_row__descriptor, (void ***)&rows, &count, err))
 		return err->code;
 	for (size_t i = 0; i < count; i++)
-		if (is_recurring(rows[i]) && !mu_map_get_u64(&m->cron_jobs, rows[i]->id))
+		if (is_recurring(rows[i]) && !mu_map_get_u64(&m->cron_jobs, rows[i]->id) &&
+		    move_selects(m, rows[i]->partition, rows[i]->account, rows[i]->uid))
 			return_table(m, rows + i, count - i);
 	return 0;
 }

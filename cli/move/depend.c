@@ -272,11 +272,7 @@ int move_depend_settle(const struct move *m, struct mu_err *err)
 	/* No copy sends mail, or is cancelled by Slurm for the sake of another. */
 	for (struct queue_job *j = q.first; j; j = j->next) {
 		j->done = has_ended(j) && !j->obstacle;
-		if (j->done &&
-		    slurm_change(m,
-				 WORDS("scontrol", "update", mu_arena_printf(&q.arena, "JobId=%s", j->name),
-				       "MailType=NONE", "Dependency="),
-				 err))
+		if (j->done && queue_note_end(m, j, j->name, j->own[0], err))
 			return err->code;
 	}
 	for (struct queue_job *j = q.first; j; j = j->next) {

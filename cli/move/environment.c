@@ -92,6 +92,26 @@ int move_environment_parse(const struct move *m, char *text, struct mu_buf *out,
 	return 0;
 }
 
+void move_environment_for_slurm(const struct mu_buf *list, struct mu_buf *out)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const char *commands = command_directory(&arena);
+
+	for (size_t at = 0; at < list->len; at += strlen((char *)list->data + at) + 1) {
+		char *entry = mu_arena_strdup(&arena, (char *)list->data + at);
+
+		for (char *found = entry;
+		     commands && starts_with(entry, "PATH=") && (found = strstr(found + 1, commands));) {
+			const char *end = found + strlen(commands);
+
+			if (strchr("=:", found[-1]) && *end == ':')
+				memmove(found--, end + 1, strlen(end + 1) + 1);
+		}
+		if (!starts_with(entry, "SLURM_CONF="))
+			mu_buf_add(out, entry, strlen(entry) + 1);
+	}
+}
+
 const char *move_environment_get(const struct mu_buf *list, const char *name)
 {
 	for (size_t at = 0; at < list->len;) {

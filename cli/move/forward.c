@@ -10,12 +10,12 @@
 
 #include <string.h>
 
+#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
 #include "cli/move/depend.h"
 #include "cli/move/submission.h"
 #include "log/client/progress.h"
-#include "proto/schema/reply.h"
 
 static const char CHANGED[] = "it has started, ended or changed during the import";
 
@@ -43,40 +43,41 @@ int move_guard_copy(struct move *m, struct queue_job *j, struct mu_err *err)
 static int submit(const struct move *m, struct queue *q, struct queue_job *j, Mu__SubmitAsk *ask,
 		  struct mu_err *err)
 {
-	Mu__Request request = MU__REQUEST__INIT;
-	Mu__Reply *reply;
+	struct mu_err why = {0};
+	int code = move_submit(m, ask, &why, err);
 
-	request.ask_case = MU__REQUEST__ASK_SUBMIT;
-	request.submit = ask;
-	if (cli_ask(m->cli, &request, &reply, err))
-		return err->code;
-	int code = reply->code ? mu_reply_error(reply, err) : 0;
-	if (code == MU_EUNKNOWN || code == MU_ETIMEOUT)
-		return code;
-	if (code)
-		queue_block(q, j, mu_arena_printf(&q->arena, "Muster refuses it: %s", err->text));
-	return 0;
+	if (why.code == MU_ENODEUNAVAIL)
+		queue_block(q, j, "the nodes that Muster has in service cannot hold it");
+	else if (why.code)
+		queue_block(q, j, mu_arena_printf(&q->arena, "Muster refuses it: %s", why.text));
+	return code;
 }
 
 static int test_submission(const struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
 {
-	Mu__SubmitAsk ask = *j->submission;
-	Mu__JobSpec spec = *ask.spec;
+	for (size_t i = 0; i <= j->submission->n_component && !j->obstacle; i++) {
+		Mu__SubmitAsk ask = *j->submission;
+		Mu__JobSpec spec = *move_component(&ask, i);
 
-	ask.has_test_only = ask.test_only = 1;
-	ask.n_blob = 0;
-	ask.spec = &spec;
-	spec.has_script_hash = spec.has_env_hash = 0;
-	if (m->plan) /* The reservations are not there yet. */
-		spec.reservation = NULL;
-	return submit(m, q, j, &ask, err);
+		ask.has_test_only = ask.test_only = 1;
+		ask.n_blob = ask.n_component = 0;
+		ask.spec = &spec;
+		spec.has_script_hash = spec.has_env_hash = 0;
+		if (m->plan) /* The reservations are not there yet. */
+			spec.reservation = NULL;
+		if (submit(m, q, j, &ask, err))
+			return err->code;
+	}
+	return 0;
 }
 
-static const char *evident_obstacle(const struct queue_job *j)
+static const char *evident_obstacle(const struct move *m, const struct queue_job *j)
 {
+	if (!queue_is_selected(m, j))
+		return "it is not selected";
 	if (!j->record || j->started || (j->other && !j->tasks))
 		return "it has started in Slurm";
-	if (j->own_count)
+	if (j->own_count || (j->run_base && cli_predates(m->cli, SCH_LEVEL_MOVE_AGAIN)))
 		return "Muster has a record with its ID";
 	if (j->stage > STAGE_MOVING)
 		return "it is marked as moved, but this cluster has no record of it; cancel it, or clear its "
@@ -104,8 +105,8 @@ static int plan_job(struct move *m, struct queue *q, struct queue_job *j, struct
 		queue_block(q, j, of_table);
 		return 0;
 	}
-	if (evident_obstacle(j)) {
-		queue_block(q, j, evident_obstacle(j));
+	if (evident_obstacle(m, j)) {
+		queue_block(q, j, evident_obstacle(m, j));
 		return 0;
 	}
 	if (!move_submission_make(m, q, j, &why))
@@ -146,7 +147,8 @@ static int leave(const struct move *m, struct queue *q, struct queue_job *j, str
 {
 	MU_CLEANUP(queue_done) struct queue now = {0};
 
-	move_report("Job %s: stays in Slurm: %s", j->name, queue_obstacle(q, j));
+	if (queue_is_selected(m, j))
+		move_report("Job %s: stays in Slurm: %s", j->name, queue_obstacle(q, j));
 	if (j->stage != STAGE_MOVING)
 		return 0;
 	if (queue_read(m, j->id, &now, err))

@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "cli/client/active_config.h"
-#include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/move/back.h"
 #include "cli/move/crontabs.h"
@@ -19,44 +18,66 @@
 #include "cli/move/licenses.h"
 #include "cli/move/nodes.h"
 #include "cli/move/reservations.h"
-#include "proto/config/sandbox.h"
 #include "proto/schema/level.h"
 #include "proto/schema/require_level.h"
 
 static const char LOCK_PATH[] = "/run/muster-import.lock";
-enum { SUGGESTED_IDS = 1000000 };
+enum { ROUND_IDS = 1000000 };
 
-/* KEY's number in the output of scontrol show config, or 0. */
-static uint32_t setting(const char *config, const char *key)
+/* KEY's value in the output of scontrol show config, or FALLBACK. */
+static const char *setting(struct move *m, const char *config, const char *key, const char *fallback)
 {
-	const char *line = strstr(config, key), *equals = line ? strchr(line, '=') : NULL;
+	const char *line = strstr(config, mu_arena_printf(&m->cli->arena, "\n%s ", key));
 
-	return equals ? queue_number(equals + 1) : 0;
+	return line ? slurm_value(line, "= ", &m->cli->arena) : fallback;
+}
+
+int move_read_config(struct move *m, struct mu_err *err)
+{
+	char program[PATH_MAX], *config;
+
+	m->slurm_bin = m->slurm_bin ? m->slurm_bin : "/usr/bin";
+	m->slurm_conf = m->slurm_conf ? m->slurm_conf : "/etc/slurm/slurm.conf";
+	if (access(m->slurm_conf, R_OK))
+		return mu_fail(err, MU_ENOENT,
+			       "cannot read %s: %s; name Slurm's configuration with --slurm-conf",
+			       m->slurm_conf, strerror(errno));
+	if (realpath(mu_arena_printf(&m->cli->arena, "%s/scontrol", m->slurm_bin), program) &&
+	    strcmp(basename(program), "muster") == 0)
+		return mu_fail(err, MU_EINVAL,
+			       "%s has Muster's commands; name the directory of Slurm's with --slurm-bin",
+			       m->slurm_bin);
+	if (slurm_run(m, WORDS("scontrol", "show", "config"), &m->cli->arena, &config, err))
+		return err->code;
+	m->slurm_cluster = setting(m, config, "ClusterName", "");
+	m->slurm_tres = setting(m, config, "AccountingStorageTRES", "");
+	m->slurm_has_database = strstr(setting(m, config, "AccountingStorageType", "slurmdbd"), "slurmdbd");
+	m->slurm_next_id = queue_number(setting(m, config, "NEXT_JOB_ID", ""));
+	m->slurm_max_id = queue_number(setting(m, config, "MaxJobId", ""));
+	if (!m->slurm_next_id || !m->slurm_max_id)
+		return mu_fail(err, MU_EINVAL,
+			       "%s/scontrol shows no MaxJobId or NEXT_JOB_ID; check --slurm-bin",
+			       m->slurm_bin);
+	return 0;
+}
+
+uint32_t move_first_job_id(uint32_t next_id)
+{
+	uint32_t middle = next_id / 2 + MOVE_MAX_JOB_ID / 2;
+
+	return middle > next_id + 2 * ROUND_IDS ? middle - middle % ROUND_IDS : middle;
 }
 
 static int check_ids(struct move *m, const Mu__ClusterRow *cluster, struct mu_err *err)
 {
 	const Mu__ConfigRow *own;
-	char *config;
 
-	if (slurm_run(m, WORDS("scontrol", "show", "config"), &m->cli->arena, &config, err) ||
-	    muster_held_config(m->cli, &own, err))
+	if (muster_held_config(m->cli, &own, err))
 		return err->code;
-	const char *name = strstr(config, "\nClusterName ");
+	uint32_t next = m->slurm_next_id, last = m->slurm_max_id, first = own->config->first_job_id;
+	uint32_t border = first > next ? first : move_first_job_id(next);
 
-	m->slurm_cluster = slurm_value(name ? name : "", "= ", &m->cli->arena);
-	const char *storage = strstr(config, "\nAccountingStorageType ");
-
-	m->slurm_has_database = !storage || strstr(slurm_value(storage, "= ", &m->cli->arena), "slurmdbd");
-	uint32_t next = setting(config, "\nNEXT_JOB_ID "), last = setting(config, "\nMaxJobId "),
-		 first = own->config->first_job_id;
-	uint32_t border = first > next ? first : (next / SUGGESTED_IDS + 2) * SUGGESTED_IDS;
-
-	if (!next || !last)
-		return mu_fail(err, MU_EINVAL,
-			       "%s/scontrol shows no MaxJobId or NEXT_JOB_ID; check --slurm-bin",
-			       m->slurm_bin);
-	if (last < first || m->back) {
+	if (last < first || m->back || m->without_jobs) {
 		move_report("Job IDs:  Slurm's next is %u and its MaxJobId %u; Muster's next is %u", next,
 			    last, cluster->next_job_id);
 		return 0;
@@ -69,45 +90,31 @@ static int check_ids(struct move *m, const Mu__ClusterRow *cluster, struct mu_er
 
 int move_check(struct move *m, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
-	char program[PATH_MAX];
-	void **rows;
-	size_t count;
-
-	m->slurm_bin = m->slurm_bin ? m->slurm_bin : "/usr/bin";
-	m->slurm_conf = m->slurm_conf ? m->slurm_conf : "/etc/slurm/slurm.conf";
 	if (cli_uid())
 		return mu_fail(err, MU_EPERM, "only root can move jobs between Slurm and Muster");
-	if (access(m->slurm_conf, R_OK))
-		return mu_fail(err, MU_ENOENT,
-			       "cannot read %s: %s; name Slurm's configuration with --slurm-conf",
-			       m->slurm_conf, strerror(errno));
-	if (realpath(mu_arena_printf(&m->cli->arena, "%s/scontrol", m->slurm_bin), program) &&
-	    strcmp(basename(program), "muster") == 0)
-		return mu_fail(err, MU_EINVAL,
-			       "%s has Muster's commands; name the directory of Slurm's with --slurm-bin",
-			       m->slurm_bin);
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_CLUSTER;
-	if (cli_query_all(m->cli, &query, &mu__cluster_row__descriptor, &rows, &count, err))
+	if (move_read_config(m, err))
 		return err->code;
-	if (m->cli->conf.controllers == 1 && strcmp(m->cli->conf.controller[0].name, FORK_CONTROLLER) == 0 &&
-	    !m->plan)
+	const Mu__ClusterRow *cluster = cli_cluster_row(m->cli, err);
+
+	if (!cluster)
+		return err->code;
+	if (cli_is_sandbox(m->cli) && !m->plan)
 		return mu_fail(err, MU_EINVAL, "%s is a trial cluster, which runs no jobs; unset SLURM_CONF",
 			       m->cli->conf.path);
-	uint32_t level = count ? ((Mu__ClusterRow *)rows[0])->level : 0;
-	if (mu_require_level(level, SCH_LEVEL_MOVES, "Moving jobs", err))
+	if (mu_require_level(cluster->level, SCH_LEVEL_MOVES, "Moving jobs", err))
 		return MU_EINVAL;
-	return check_ids(m, rows[0], err);
+	return check_ids(m, cluster, err);
 }
 
 static int run_locked(struct move *m, struct mu_err *err)
 {
-	if (m->back ? return_crontabs(m, err) || move_back(m, err)
-		    : move_licenses(m, err) || move_reservations(m, err) || move_nodes(m, err) ||
-			  move_crontabs(m, err) || move_forward(m, err))
+	if (m->back && (return_crontabs(m, err) || move_back(m, err)))
 		return err->code;
-	if (move_depend_settle(m, err))
+	if (!m->back && (move_licenses(m, err) || move_reservations(m, err) || move_nodes(m, err)))
+		return err->code;
+	if (!m->back && !m->without_jobs && (move_crontabs(m, err) || move_forward(m, err)))
+		return err->code;
+	if (!m->without_jobs && move_depend_settle(m, err))
 		return err->code;
 	return m->problems ? mu_fail(err, MU_EINVAL, "%u of the lines above need your attention", m->problems)
 			   : 0;
@@ -124,6 +131,7 @@ int move_run(struct move *m, struct mu_err *err)
 		? mu_fail(err, MU_EBUSY, "another import is running; repeat this one when it has ended")
 		: run_locked(m, err);
 	close(fd);
+	mu_map_clear(&m->refusals);
 	mu_map_clear(&m->cron_jobs);
 	return code;
 }

@@ -19,7 +19,7 @@
 enum { NAME, STATE, NOTE, COLUMNS };
 
 /* Why the node must be drained here, or NULL. */
-static const char *wanted_drain(char *const *cell)
+static const char *wanted_drain(const struct move *m, char *const *cell)
 {
 	const char *state = cell[STATE];
 	bool busy = strstr(state, "alloc") || strstr(state, "mixed") || strstr(state, "completing");
@@ -27,7 +27,9 @@ static const char *wanted_drain(char *const *cell)
 	bool closed = strstr(state, "drain") || strstr(state, "fail") ||
 		      (strstr(state, "down") == state && !strstr(state, "not_responding"));
 
-	if (closed && strcasecmp(cell[NOTE], FOR_MUSTER) != 0)
+	if (m->is_snapshot && !closed && !strstr(state, "not_responding"))
+		return NULL;
+	if (m->is_snapshot || (closed && strcasecmp(cell[NOTE], FOR_MUSTER) != 0))
 		return *cell[NOTE] ? cell[NOTE] : "Drained in Slurm";
 	return busy || !closed ? FOR_SLURM : NULL;
 }
@@ -43,7 +45,8 @@ static bool is_invalid(const Mu__NodeRow *node)
 static bool update_node(struct move *m, const Mu__NodeRow *node, char *const *cell)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	const char *wanted = wanted_drain(cell), *name = mu_arena_printf(&arena, "NodeName=%s", node->name);
+	const char *wanted = wanted_drain(m, cell),
+		   *name = mu_arena_printf(&arena, "NodeName=%s", node->name);
 	const char *note = node->reason ? node->reason : "";
 	bool drained = node->flags & NODE_FLAG_DRAIN && !is_invalid(node);
 	bool waiting = drained && strcmp(note, FOR_SLURM) == 0,
@@ -54,7 +57,7 @@ static bool update_node(struct move *m, const Mu__NodeRow *node, char *const *ce
 		const char *setting =
 		    mu_arena_printf(&arena, "Reason=%s", mu_text_to_utf8(wanted, strlen(wanted), &arena));
 
-		if (!own_scontrol(m, WORDS("update", name, "State=DRAIN", setting), &why))
+		if (!own_scontrol(m, WORDS("update", name, "State=DRAIN", setting), &why) && !in_use)
 			move_report("Node %s: %s: %s", node->name, m->plan ? "would be drained" : "drained",
 				    wanted);
 	} else if (!wanted && waiting && node->flags & NODE_FLAG_INVALID_REG) {
@@ -96,7 +99,8 @@ int move_nodes(struct move *m, struct mu_err *err)
 
 		in_use += cell && update_node(m, node, cell);
 	}
-	move_report("Nodes:    %u of %zu in use by Slurm", in_use, count);
+	if (!m->is_snapshot)
+		move_report("Nodes:    %u of %zu in use by Slurm", in_use, count);
 	return m->problems > problems
 		   ? mu_fail(err, MU_EINVAL, "no job has moved, because nodes could not be updated")
 		   : 0;

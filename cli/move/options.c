@@ -139,7 +139,8 @@ static int check_option(const struct cli_given *given, struct mu_err *err)
 	return 0;
 }
 
-static int apply_shown(char *const *field, struct cli_args *args, struct mu_arena *arena, struct mu_err *err)
+int move_options_apply_shown(char *const *field, struct cli_args *args, struct mu_arena *arena,
+			     struct mu_err *err)
 {
 	size_t kept = 0;
 
@@ -205,7 +206,7 @@ int move_options_read(const struct move *m, struct cli *c, const struct queue_jo
 				&c->arena);
 		cli_args_environment(args, MU_SBATCH, get_variable, &c->arena);
 		if ((!wrapped && add_directives(source->script, count, args, &c->arena, err)) ||
-		    apply_shown(r->field, args, &c->arena, err))
+		    move_options_apply_shown(r->field, args, &c->arena, err))
 			return err->code;
 		count++;
 	}

@@ -19,5 +19,8 @@ struct move_source {
 int move_options_read(const struct move *m, struct cli *c, const struct queue_job *j,
 		      const struct move_source *source, struct cli_part **ret, size_t *ret_count,
 		      struct mu_err *err);
+/* Replaces those of ARGS whose current value squeue shows in FIELD. */
+int move_options_apply_shown(char *const *field, struct cli_args *args, struct mu_arena *arena,
+			     struct mu_err *err);
 
 #endif

@@ -6,8 +6,10 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
+#include "proto/base/min_max.h"
 #include "proto/schema/pb.h"
 #include "proto/value/array.h"
+#include "proto/value/states.h"
 
 enum { MARK_BYTES = 32, ARRAY_SIZE_MAX = 4000001 };
 
@@ -33,6 +35,8 @@ uint32_t queue_number(const char *text)
 
 /* ---- marks and holds ---- */
 
+static const char OWN_ID[] = "muster_job=";
+
 static size_t print_mark(enum move_stage stage, enum move_hold hold, char out[MARK_BYTES])
 {
 	static const char *const stages[] = {"", "moving", "moved", "returning"};
@@ -54,6 +58,12 @@ static bool read_mark(const char *comment, struct queue_job *j)
 			j->stage = stage;
 			j->hold = hold;
 			j->admin_comment = comment + len;
+			const char *end = strchr(j->admin_comment, ';');
+
+			if (end && strncmp(j->admin_comment, OWN_ID, strlen(OWN_ID)) == 0) {
+				j->own_id = queue_number(j->admin_comment + strlen(OWN_ID));
+				j->admin_comment = end + 1;
+			}
 			return true;
 		}
 	return false;
@@ -94,19 +104,43 @@ bool queue_is_locked(const struct queue_job *j)
 	return j->record != NULL;
 }
 
+static const char *marked_comment(const struct queue_job *j, const char *text, struct mu_arena *arena)
+{
+	const char *own_id = j->own_id == j->id ? "" : mu_arena_printf(arena, "%s%u;", OWN_ID, j->own_id);
+	char mark[MARK_BYTES];
+
+	print_mark(j->stage, j->hold, mark);
+	return mu_arena_printf(arena, "AdminComment=%s%s%s", mark, own_id, text);
+}
+
 int queue_mark(const struct move *m, struct queue_job *j, enum move_stage stage, const char *setting,
 	       struct mu_err *err)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	char mark[MARK_BYTES];
 
-	print_mark(stage, j->hold, mark);
 	j->stage = stage;
-	return slurm_change(
-	    m,
-	    WORDS("scontrol", "update", mu_arena_printf(&arena, "JobId=%s", j->name), "Priority=0",
-		  mu_arena_printf(&arena, "AdminComment=%s%s", mark, j->admin_comment), setting),
-	    err);
+	return slurm_change(m,
+			    WORDS("scontrol", "update", mu_arena_printf(&arena, "JobId=%s", j->name),
+				  "Priority=0", marked_comment(j, j->admin_comment, &arena), setting),
+			    err);
+}
+
+int queue_note_end(const struct move *m, const struct queue_job *j, const char *name, const Mu__JobRow *row,
+		   struct mu_err *err)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const char *note = mu_arena_printf(&arena, "%s in Muster", mu_job_state_long(row->state));
+
+	if (row->node_list && *row->node_list)
+		note = mu_arena_printf(&arena, "%s on %s", note, row->node_list);
+	if (name == j->name && j->own_count > 1)
+		note = mu_arena_printf(&arena, "Ended in Muster: see its sacct -j %u", j->own_id);
+	note = strstr(j->admin_comment, note) ? j->admin_comment
+					      : mu_arena_printf(&arena, "%s;%s", note, j->admin_comment);
+	return slurm_change(m,
+			    WORDS("scontrol", "update", mu_arena_printf(&arena, "JobId=%s", name),
+				  "MailType=NONE", "Dependency=", marked_comment(j, note, &arena)),
+			    err);
 }
 
 /* The mark goes last, so that an interruption never leaves a job held without a trace. */
@@ -137,12 +171,13 @@ static void add_record(struct queue *q, char **field)
 	struct queue_job *j = queue_find(q, id);
 
 	if (!j) {
-		j = mu_arena_dup(&q->arena, &(struct queue_job){.id = id}, sizeof *j);
+		j = mu_arena_dup(&q->arena, &(struct queue_job){.id = id, .own_id = id}, sizeof *j);
 		mu_map_put_u64(&q->by_id, id, j);
 	}
 	mu_map_put_u64(&q->by_id, queue_number(field[FIELD_ID]), j);
 	j->other = mu_arena_dup(&q->arena, &(struct queue_record){field, j->other}, sizeof *j->other);
-	(void)read_mark(field[FIELD_ADMIN_COMMENT], j);
+	if (read_mark(field[FIELD_ADMIN_COMMENT], j))
+		mu_map_put_u64(&q->by_id, j->own_id, j);
 }
 
 /* squeue prints "1-9:2", which scontrol and scancel do not accept. */
@@ -218,6 +253,40 @@ static void add_own_row(void *arg, struct mu_view bytes)
 		mu_buf_add(&rows->list, (const void *)&row->job, sizeof(void *));
 }
 
+bool queue_is_returned(const Mu__JobRow *row)
+{
+	const char *note = row->spec->admin_comment;
+
+	return row->state == JOB_CANCELLED && !row->cancelled_by && note &&
+	       strncmp(note, QUEUE_RETURNED, strlen(QUEUE_RETURNED)) == 0;
+}
+
+bool queue_is_selected(const struct move *m, const struct queue_job *j)
+{
+	return move_selects(m, j->field[FIELD_PARTITION], j->field[FIELD_ACCOUNT],
+			    queue_number(j->field[FIELD_UID]));
+}
+
+/* Drops the records of earlier stays in this cluster, from which J has returned. */
+static void drop_earlier_stays(struct queue_job *j)
+{
+	uint64_t from_pos = 0;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < j->own_count; i++) {
+		const Mu__JobRow *row = j->own[i];
+		bool is_over = j->stage <= STAGE_MOVING && queue_is_returned(row);
+
+		from_pos = MU_MAX(from_pos, is_over ? row->submit_pos + 1 : row->submit_pos);
+		if (row->id == j->id)
+			j->run_base = MU_MAX(row->attempt, row->run_base + row->restarts) + 1;
+	}
+	for (size_t i = 0; i < j->own_count; i++)
+		if (j->own[i]->submit_pos >= from_pos)
+			j->own[kept++] = j->own[i];
+	j->own_count = kept;
+}
+
 int queue_read_own(const struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
 {
 	struct own_rows rows = {.arena = &q->arena};
@@ -225,12 +294,13 @@ int queue_read_own(const struct move *m, struct queue *q, struct queue_job *j, s
 
 	query.has_what = 1;
 	query.what = MU__WHAT__WHAT_ACCT;
-	query.job = &j->id;
+	query.job = &j->own_id;
 	query.n_job = 1;
 	int code = cli_query(m->cli, &query, add_own_row, &rows, err);
 	j->own_count = rows.list.len / sizeof(void *);
 	j->own = j->own_count ? (Mu__JobRow **)mu_arena_dup(&q->arena, rows.list.data, rows.list.len) : NULL;
 	mu_buf_free(&rows.list);
+	drop_earlier_stays(j);
 	if (rows.damaged)
 		return mu_fail(err, MU_EPROTO, "cannot read this cluster's record of job %u", j->id);
 	return code == MU_EJOBID ? 0 : code;
@@ -269,7 +339,7 @@ int queue_read(const struct move *m, uint32_t only, struct queue *q, struct mu_e
 		complete_job(q, j);
 		*tail = j;
 		tail = &j->next;
-		code = j->record ? queue_read_own(m, q, j, err) : 0;
+		code = j->record && !m->is_snapshot ? queue_read_own(m, q, j, err) : 0;
 	}
 	return code;
 }
@@ -285,7 +355,7 @@ void queue_done(struct queue *q)
 
 bool queue_is_copy(const struct queue_job *j)
 {
-	return j->stage && j->own_count && j->own[0]->spec->from_slurm;
+	return j->stage && j->own_count && (j->own[0]->spec->from_slurm || j->own_id != j->id);
 }
 
 static bool same_fields(char *const *a, char *const *b, enum field_kind kind)
@@ -359,6 +429,6 @@ const char *queue_obstacle(struct queue *q, struct queue_job *j)
 
 	if (j->obstacle || !blocker)
 		return j->obstacle;
-	return mu_arena_printf(&q->arena, "dependencies link it to job %u (%s)", blocker->id,
+	return mu_arena_printf(&q->arena, "dependencies link it to job %u (%s)", blocker->own_id,
 			       blocker->obstacle);
 }

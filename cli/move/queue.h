@@ -1,12 +1,16 @@
 /* Slurm's queue, and what this cluster has of each job in it.
  *
  * A job that has moved leaves a held copy in Slurm, so that it can go back. The copy's AdminComment begins with
- * "muster:STAGE:HOLD;". That mark and the cluster's own record of the ID are all the state of a move. */
+ * "muster:STAGE:HOLD;". That mark and the cluster's own record of the ID are all the state of a move.
+ * A job that was submitted here gets such a copy when it returns. That has another ID, so "muster_job=ID;" follows its mark. */
 #ifndef CLI_MOVE_QUEUE_H
 #define CLI_MOVE_QUEUE_H
 
 #include "cli/move/commands.h"
 #include "proto/base/map.h"
+
+/* Marks this cluster's record, to tell a returned job from one that somebody has cancelled. */
+#define QUEUE_RETURNED "Returned to Slurm"
 
 enum queue_field {
 #define QUEUE_FIELD(name, word, kind) FIELD_##name,
@@ -25,7 +29,8 @@ struct queue_record {
 
 /* A whole job, array or heterogeneous job. */
 struct queue_job {
-	uint32_t id;
+	uint32_t id, own_id; /* in Slurm, and in this cluster */
+	uint32_t run_base;   /* for MovedJob, if it has returned before */
 	struct queue_record
 	    *record; /* by ID: the marked ones if there are any, else the pending ones; may be NULL */
 	struct queue_record *other; /* the rest */
@@ -39,8 +44,7 @@ struct queue_job {
 
 	Mu__JobRow **own; /* this cluster's records of the ID */
 	size_t own_count;
-	size_t
-	    cancelled_count; /* during a return: records of cancelled tasks, which follow the OWN_COUNT others */
+	size_t ended_count; /* during a return: records of ended tasks, which follow the OWN_COUNT others */
 
 	/* Jobs that are linked by dependencies move together, or not at all. */
 	struct queue_job *group;   /* towards the group's representative, which has NULL */
@@ -68,6 +72,8 @@ uint32_t queue_number(const char *text); /* 0 if it is none */
 /* TASKS, as squeue prints them, in the form that Slurm's commands accept. */
 const char *queue_tasks_name(uint32_t array, const char *tasks, struct mu_arena *arena);
 
+bool queue_is_returned(const Mu__JobRow *row);
+bool queue_is_selected(const struct move *m, const struct queue_job *j);
 /* Whether J is the copy of a job that this cluster has taken. */
 bool queue_is_copy(const struct queue_job *j);
 /* Whether the records of A and B are the same, but for the fields of kind STATUS. */
@@ -83,6 +89,9 @@ bool queue_has_mark(const char *admin_comment);
 /* Holds and marks J in Slurm, with one request. SETTING is another word for scontrol update, or NULL. */
 int queue_mark(const struct move *m, struct queue_job *j, enum move_stage stage, const char *setting,
 	       struct mu_err *err);
+/* Notes in the copy J, or in its tasks NAME, how and where ROW has ended. Those then send no mail, and wait for no job. */
+int queue_note_end(const struct move *m, const struct queue_job *j, const char *name, const Mu__JobRow *row,
+		   struct mu_err *err);
 /* Gives J its own hold and comment back. */
 int queue_unmark(const struct move *m, struct queue_job *j, struct mu_err *err);
 

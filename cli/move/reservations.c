@@ -47,12 +47,10 @@ static void add_times(struct command *c, const char *flags)
 }
 
 /* SPEC_NODES and ALL_NODES only say how the nodes were named. */
-static void add_flags(struct command *c)
+static void add_flags(struct command *c, const char *list)
 {
-	const char *list = "";
-
 	for (char *rest = shown(c, "Flags"), *flag; (flag = strsep(&rest, ","));)
-		if (strcmp(flag, "SPEC_NODES") != 0 && strcmp(flag, "ALL_NODES") != 0)
+		if (*flag && strcmp(flag, "SPEC_NODES") != 0 && strcmp(flag, "ALL_NODES") != 0)
 			list = mu_arena_printf(&c->arena, "%s%s%s", list, *list ? "," : "", flag);
 	add(c, "Flags", list);
 }
@@ -77,7 +75,7 @@ static void create(struct move *m, const char *name, const char *line)
 
 	add(&c, "ReservationName", name);
 	add_times(&c, flags);
-	add_flags(&c);
+	add_flags(&c, m->is_snapshot ? "IGNORE_JOBS" : "");
 	for (size_t i = 0; i < sizeof copied / sizeof *copied; i++)
 		add(&c, copied[i], shown(&c, copied[i]));
 	if (strstr(flags, "REPLACE"))

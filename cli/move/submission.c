@@ -10,11 +10,13 @@
 #include "cli/move/options.h"
 #include "cli/move/paths.h"
 #include "cli/submit/spec.h"
+#include "proto/base/min_max.h"
 #include "proto/base/text_file.h"
 #include "proto/schema/pb.h"
+#include "proto/schema/reply.h"
 #include "proto/value/array.h"
+#include "proto/value/tres.h"
 
-#define SET(message, name, value) ((message)->name = (value), (message)->has_##name = (message)->name != 0)
 enum { SUBMIT_LINE_MAX = 16384, DEFAULT_UMASK = 022 };
 
 static ProtobufCBinaryData bytes_of(const char *text)
@@ -230,15 +232,9 @@ static void set_command(const struct queue_job *j, struct cli_part *first, struc
 		s->argv[s->n_argv++] = bytes_of(first->args.words[i]);
 }
 
-static void pack(struct cli *c, const struct queue_job *j, const struct move_source *source,
-		 struct cli_part *parts, size_t count, struct mu_buf *out)
+Mu__MovedJob move_owner(const struct queue_job *j)
 {
-	Mu__SubmitAsk ask = MU__SUBMIT_ASK__INIT;
 	Mu__MovedJob moved = MU__MOVED_JOB__INIT;
-	Mu__Blob *blobs[] = {
-	    cli_blob_make(&c->arena, source->script, strlen(source->script), &parts[0].spec.script_hash),
-	    cli_blob_make(&c->arena, source->environment.data, source->environment.len,
-			  &parts[0].spec.env_hash)};
 
 	SET(&moved, job, j->id);
 	SET(&moved, uid, queue_number(j->field[FIELD_UID]));
@@ -246,6 +242,72 @@ static void pack(struct cli *c, const struct queue_job *j, const struct move_sou
 	SET(&moved, submit_usec, queue_number(j->field[FIELD_SUBMIT]) * MOVE_USEC);
 	SET(&moved, eligible_usec, queue_number(j->field[FIELD_ELIGIBLE]) * MOVE_USEC);
 	SET(&moved, held_by_admin, j->hold == HOLD_ADMIN);
+	SET(&moved, run_base, j->run_base);
+	return moved;
+}
+
+int move_spec_estimate(const struct queue_job *j, char *const *field, struct mu_arena *arena, Mu__JobSpec *s,
+		       struct mu_err *err)
+{
+	struct cli_args args = {0};
+	struct mu_tres total = {0};
+	const char *per_task = strstr(field[FIELD_TRES_PER_TASK], "gres/");
+	uint64_t least_mib = 0;
+
+	mu__job_spec__init(s);
+	if (move_options_apply_shown(field, &args, arena, err) || cli_spec_make(&args, arena, s, err) ||
+	    mu_tres_parse(field[FIELD_TRES], arena, &total, err) ||
+	    set_gres(field[FIELD_TRES_PER_NODE], arena, &s->gres, &s->n_gres, err) ||
+	    set_gres(per_task ? per_task : field[FIELD_TRES_PER_JOB], arena, &s->gres_job, &s->n_gres_job,
+		     err))
+		return err->code;
+	for (size_t i = 0; per_task && i < s->n_gres_job; i++)
+		s->gres_job[i]->count *= queue_number(field[FIELD_NTASKS]);
+	set_state(j, field, &(struct move_source){0}, s, arena);
+	uint32_t nodes = queue_number(field[FIELD_NODES]),
+		 task_cpus = queue_number(field[FIELD_CPUS_PER_TASK]);
+	uint64_t cpus = mu_tres_get(&total, "cpu"), mib = mu_tres_get(&total, "mem");
+
+	nodes = MU_MAX(nodes, 1);
+	s->batch = true;
+	SET(s, nodes_min, nodes);
+	SET(s, nodes_max, nodes);
+	SET(s, cpus_per_task, MU_MAX(task_cpus, 1));
+	SET(s, ntasks, MU_MAX((uint32_t)cpus / s->cpus_per_task, nodes));
+	if (queue_number(field[FIELD_NTASKS_PER_NODE]) && s->ntasks % nodes == 0)
+		SET(s, ntasks_per_node, s->ntasks / nodes);
+	SET(s, exclusive, strcmp(field[FIELD_SHARING], "NO") == 0);
+	if (!mu_mem_parse(field[FIELD_MEMORY], &least_mib, NULL) && least_mib * cpus == mib)
+		SET(s, mem_cpu_mib, least_mib);
+	else
+		SET(s, mem_node_mib, mib / nodes);
+	return cli_spec_check(s, err);
+}
+
+int move_submit(const struct move *m, Mu__SubmitAsk *ask, struct mu_err *ret_refusal, struct mu_err *err)
+{
+	Mu__Request request = MU__REQUEST__INIT;
+	Mu__Reply *reply;
+
+	request.ask_case = MU__REQUEST__ASK_SUBMIT;
+	request.submit = ask;
+	if (cli_ask(m->cli, &request, &reply, err))
+		return err->code;
+	int code = reply->code ? mu_reply_error(reply, ret_refusal) : 0;
+
+	return code == MU_EUNKNOWN || code == MU_ETIMEOUT ? mu_reply_error(reply, err) : 0;
+}
+
+static void pack(struct cli *c, const struct queue_job *j, const struct move_source *source,
+		 struct cli_part *parts, size_t count, struct mu_buf *out)
+{
+	Mu__SubmitAsk ask = MU__SUBMIT_ASK__INIT;
+	Mu__MovedJob moved = move_owner(j);
+	Mu__Blob *blobs[] = {
+	    cli_blob_make(&c->arena, source->script, strlen(source->script), &parts[0].spec.script_hash),
+	    cli_blob_make(&c->arena, source->environment.data, source->environment.len,
+			  &parts[0].spec.env_hash)};
+
 	ask.moved = &moved;
 	ask.spec = &parts[0].spec;
 	ask.component = cli_parts_others(c, parts, count);

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/client/active_config.h"
 #include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
@@ -216,13 +217,7 @@ static void send_request(struct scancel *s, const struct victims *v, bool has_st
 /* A query is answered once the controller has stored all earlier changes. If it fails, so will the next request. */
 static void wait_until_stored(struct scancel *s)
 {
-	Mu__Query query = MU__QUERY__INIT;
-	void **rows;
-	size_t count;
-
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_CLUSTER;
-	(void)cli_query_all(s->cli, &query, &mu__cluster_row__descriptor, &rows, &count, &(struct mu_err){0});
+	(void)cli_cluster_row(s->cli, &(struct mu_err){0});
 }
 
 /* Removes the names of one part from the end of REST, and takes the newer of a job and an array first. */

@@ -4,6 +4,7 @@
 #include <sys/param.h>
 #include <time.h>
 
+#include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/cli.h"
 #include "cli/client/message.h"
@@ -189,20 +190,8 @@ static void print_passes(const struct cli *c, const Mu__ClusterRow *row, const M
 
 static int load_cluster(struct cli *c, Mu__ClusterRow **ret, struct mu_err *err)
 {
-	Mu__Query ask = MU__QUERY__INIT;
-	void **rows;
-	size_t n;
-	int rc;
-
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_CLUSTER;
-	rc = cli_query_all(c, &ask, &mu__cluster_row__descriptor, &rows, &n, err);
-	if (rc)
-		return rc;
-	if (!n)
-		return mu_fail(err, MU_ENOTREADY, "The cluster has no history yet");
-	*ret = rows[0];
-	return 0;
+	*ret = (Mu__ClusterRow *)cli_cluster_row(c, err);
+	return *ret ? 0 : err->code;
 }
 
 /* When the counters began: at the last reset, or with the cluster, whose first QOS is as old as it is. */

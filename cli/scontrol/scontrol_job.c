@@ -8,6 +8,7 @@
 
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
+#include "cli/client/blob.h"
 #include "cli/client/caller.h"
 #include "cli/client/door.h"
 #include "cli/client/host.h"
@@ -292,33 +293,6 @@ int scontrol_jobs(struct scontrol *s, char **words, size_t count)
 
 /* ---- write batch_script ---- */
 
-static int fetch_blob(struct scontrol *s, const Mu__JobRow *job, struct mu_buf *out, struct mu_err *err)
-{
-	uint64_t total = 1;
-
-	while (out->len < total) {
-		Mu__Request request = MU__REQUEST__INIT;
-		Mu__BlobAsk ask = MU__BLOB_ASK__INIT;
-		Mu__Reply *reply;
-		int rc;
-
-		ask.has_hash = ask.has_offset = ask.has_job = 1;
-		ask.hash = cli_job_spec(job)->script_hash;
-		ask.offset = out->len;
-		ask.job = job->id;
-		request.ask_case = MU__REQUEST__ASK_BLOB;
-		request.blob = &ask;
-		rc = cli_ask_done(s->cli, &request, &reply, err);
-		if (rc)
-			return rc;
-		if (reply->answer_case != MU__REPLY__ANSWER_BLOB || !reply->blob->data.len)
-			break;
-		mu_buf_add(out, reply->blob->data.data, reply->blob->data.len);
-		total = reply->blob->total;
-	}
-	return 0;
-}
-
 /* The script of a heterogeneous job is with its first component. */
 static int load_script_owner(struct scontrol *s, const struct cli_job_id *id, const Mu__JobRow **ret,
 			     struct mu_err *err)
@@ -356,7 +330,7 @@ int scontrol_write(struct scontrol *s, char **words, size_t count)
 			err.code && err.code != MU_EJOBID ? err.text : mu_strerror(MU_EJOBID));
 		return err.code && err.code != MU_EJOBID;
 	}
-	if (!cli_job_spec(job)->batch || fetch_blob(s, job, &script, &err)) {
+	if (!cli_job_spec(job)->batch || cli_blob_fetch(s->cli, job->id, cli_job_spec(job)->script_hash, &script, &err)) {
 		cli_message(s->cli, "job script retrieval failed: %s\n",
 			err.code ? scontrol_refusal(&err) : "The job has no batch script");
 		return err.code && err.code != MU_EPERM; /* as Slurm: prologs call this for every job */

@@ -293,19 +293,13 @@ static void add_hash(struct listing *l)
  * since scontrol setdebug changes one controller. */
 static void add_controller_state(struct listing *l)
 {
-	Mu__Query query = MU__QUERY__INIT;
 	Mu__Request request = MU__REQUEST__INIT;
 	Mu__PingAsk ping = MU__PING_ASK__INIT;
 	struct mu_err err = {0};
 	Mu__Reply *reply;
-	void **rows;
-	size_t count;
+	const Mu__ClusterRow *cluster = cli_cluster_row(l->cli, &err);
 
-	query.has_what = true;
-	query.what = MU__WHAT__WHAT_CLUSTER;
-	if (!cli_query_all(l->cli, &query, &mu__cluster_row__descriptor, &rows, &count, &err) && count) {
-		const Mu__ClusterRow *cluster = rows[0];
-
+	if (cluster) {
 		set(l, "BOOT_TIME", date(l, cluster->leader_since_usec));
 		set(l, "NEXT_JOB_ID", mu_arena_printf(l->arena, "%u", cluster->next_job_id));
 	}

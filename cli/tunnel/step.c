@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/blob.h"
 #include "cli/step/srun.h"
 #include "cli/submit/allocate.h"
 #include "cli/tunnel/job.h"
@@ -25,25 +26,7 @@ static bool fetch_environment(struct cli *c, const Mu__JobRow *job, struct mu_bu
 {
 	if (!job->spec || !job->spec->has_env_hash)
 		return false;
-	for (uint64_t total = 1; out->len < total;) {
-		Mu__Request request = MU__REQUEST__INIT;
-		Mu__BlobAsk ask = MU__BLOB_ASK__INIT;
-		Mu__Reply *reply;
-		struct mu_err err = {0};
-
-		ask.has_hash = ask.has_offset = ask.has_job = true;
-		ask.hash = job->spec->env_hash;
-		ask.offset = out->len;
-		ask.job = job->id;
-		request.ask_case = MU__REQUEST__ASK_BLOB;
-		request.blob = &ask;
-		if (cli_ask_done(c, &request, &reply, &err) || reply->answer_case != MU__REPLY__ANSWER_BLOB ||
-		    !reply->blob->data.len)
-			return false;
-		mu_buf_add(out, reply->blob->data.data, reply->blob->data.len);
-		total = reply->blob->total;
-	}
-	return true;
+	return !cli_blob_fetch(c, job->id, job->spec->env_hash, out, &(struct mu_err){0}) && out->len;
 }
 
 static bool has_prefix(const char *variable, const char *const *prefixes)

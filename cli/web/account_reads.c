@@ -6,6 +6,7 @@
 #include "cli/args/filter.h"
 #include "cli/client/adopted.h"
 #include "cli/client/ask.h"
+#include "cli/client/blob.h"
 #include "cli/client/people.h"
 #include "cli/format/column.h"
 #include "cli/format/model_schema.h"
@@ -115,28 +116,13 @@ static int read_ranges(struct web_request *r, struct job_filter *f)
 /* The controllers decide who may read a script. */
 static const char *fetch_script(struct job_filter *f, const Mu__JobRow *job)
 {
-	Mu__Request request = MU__REQUEST__INIT;
-	Mu__BlobAsk ask = MU__BLOB_ASK__INIT;
-	Mu__Reply *reply = NULL;
 	struct mu_err err = {0};
 
-	ask.has_hash = ask.has_offset = ask.has_job = 1;
-	ask.hash = cli_job_spec(job)->script_hash;
-	ask.job = job->id;
-	request.ask_case = MU__REQUEST__ASK_BLOB;
-	request.blob = &ask;
 	mu_buf_reset(&f->script);
-	do {
-		Mu__Request next = request;
-
-		ask.offset = f->script.len;
-		if (cli_ask_done(&f->request->cli, &next, &reply, &err) ||
-		    reply->answer_case != MU__REPLY__ANSWER_BLOB) {
-			web_warn(f->request, "The script of job %u is left out: %s", job->id, err.text);
-			return "";
-		}
-		mu_buf_add(&f->script, reply->blob->data.data, reply->blob->data.len);
-	} while (reply->blob->data.len && f->script.len < reply->blob->total);
+	if (cli_blob_fetch(&f->request->cli, job->id, cli_job_spec(job)->script_hash, &f->script, &err)) {
+		web_warn(f->request, "The script of job %u is left out: %s", job->id, err.text);
+		return "";
+	}
 	return (const char *)f->script.data;
 }
 

@@ -11,14 +11,13 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "exec/common/identity.h"
 #include "log/os/files.h"
 #include "proto/base/buf.h"
 #include "proto/base/hash.h"
 #include "proto/base/map.h"
 
 /* A mark is 0100, 36 bits for the job and 24 for the step. */
-enum { KIND_SHIFT = 60, KIND_OF_MARK = 4, STEP_BITS = EXE_MARK_STEP_BITS, NAMED_STEP = 1 << (STEP_BITS - 1) };
+enum { KIND_SHIFT = 60, KIND_OF_MARK = 4, STEP_BITS = 24, NAMED_STEP = 1 << (STEP_BITS - 1) };
 enum { FREEZE_ROUNDS = 8, STAT_THREADS = 20 };
 
 static const char STEP_PREFIX[] = "/step_";

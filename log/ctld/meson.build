@@ -55,6 +55,7 @@ history_exe = executable('muster-history', files(
     '../tools/archive/fork_state.c', '../tools/archive/restore_main.c',
     '../shared/analysis_child.c', '../tools/whatif/whatif_picture.c',
     '../tools/whatif/imported_cluster.c', '../tools/whatif/imported_workload.c', '../tools/whatif/whatif_imported.c',
+    '../tools/whatif/slurm_queue.c',
     '../tools/archive/fork_web.c',
     '../shared/backup_files.c', '../shared/state_dir.c', '../tools/archive/salvage.c',
     '../tools/history_main.c',

@@ -1,4 +1,5 @@
 /* sched/job/evolve_attempt.c: the life of an attempt: its start, its steps, what becomes of the job. */
+#include "proto/config/sandbox.h"
 #include "sched/needs/resolved.h"
 #include "sched/job/errand.h"
 #include "sched/fault/resume.h"
@@ -528,6 +529,20 @@ static void store_granted(const struct sch_state *st, struct sch_job *j, const s
 }
 
 /* Everything has been checked: ALLOC (taken over) fits, the job waits, P is one of its partitions. */
+/* In a sandbox, a job that runs in Slurm keeps its start time. */
+static void backdate_start(struct sch_ev *ev, struct sch_job *j)
+{
+	if (!ev->st->cluster->took_slurm_jobs || j->restarts || !mu_conf_is_sandbox(sch__conf(ev->st)))
+		return;
+	int64_t start_usec = sch__spec_open(j->spec, ev->arena)->slurm_start_usec;
+
+	if (start_usec <= 0 || start_usec < j->submit_usec || start_usec > ev->now)
+		return;
+	j->start_usec = start_usec;
+	if (j->eligible_usec > start_usec)
+		j->eligible_usec = start_usec;
+}
+
 void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part *p, const struct sch_resv *in,
 		    struct sch_alloc *alloc, uint32_t count, bool exclusive, int64_t shorter_sec,
 		    int64_t from_usec)
@@ -551,6 +566,7 @@ void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part 
 	j->cpus_total = 0;
 	j->end_state = 0;
 	j->start_usec = ev->now;
+	backdate_start(ev, j);
 	run->start_late_usec = ev->now - from_usec;
 	run->start_moved_usec = 0;
 	j->special_exit = false;

@@ -164,6 +164,10 @@ static void restore_moved(const struct sch_ev *ev, struct sch_job *j, const Mu__
 	if (moved->eligible_usec > 0 && moved->eligible_usec < ev->now && spec->begin_usec <= ev->now)
 		j->eligible_usec = moved->eligible_usec;
 	j->held_by_admin = spec->hold && moved->held_by_admin;
+	if (moved->run_base) {
+		j->run_base = moved->run_base;
+		j->id_pos = ev->at->pos;
+	}
 	SCH_SET(ev->st->cluster, took_slurm_jobs, true);
 }
 

@@ -32,11 +32,14 @@ static int check_moved(const struct sch_state *st, const Mu__Submitted *s, struc
 		return MU_EINVAL;
 	if (!first || s->moved->submit_usec <= 0)
 		return mu_fail(err, MU_EINVAL, "A job from Slurm needs its ID and its submit time");
+	if (s->moved->run_base > UINT16_MAX)
+		return mu_fail(err, MU_EINVAL, "Job %u has moved or run too often to move again", first);
 	if ((uint64_t)first + s->n_component >= sch__conf(st)->first_job_id)
 		return mu_fail(err, MU_EINVAL, "Job ID %u is not below FirstJobId; raise that", first);
 	for (uint32_t id = first; id <= first + s->n_component; id++)
 		if (sch__job(st, id) || sch__array(st, id))
-			return mu_fail(err, MU_EINVAL, "Job ID %u is in use", id);
+			return mu_fail(err, MU_EINVAL, "Job ID %u is in use%s", id,
+				       s->moved->run_base ? " until MinJobAge after its return; repeat the import then" : "");
 	return 0;
 }
 

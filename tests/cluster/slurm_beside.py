@@ -13,7 +13,7 @@ DATA = pathlib.Path(TOP, "tests/compat/move")
 DIR = pathlib.Path("/tmp/slurm")
 WORK = pathlib.Path("/tmp/move")
 NODES = ("n1", "n2", "n3")
-COMMANDS = ("sacct", "sacctmgr", "scancel", "scontrol", "scrontab", "sinfo", "squeue")
+COMMANDS = ("sacct", "sacctmgr", "sbatch", "scancel", "scontrol", "scrontab", "sinfo", "squeue")
 CONF = """ClusterName=site
 SlurmctldHost=localhost
 SlurmUser=root
@@ -35,12 +35,20 @@ PropagateResourceLimits=NONE
 ScronParameters=enable
 MailProg=/bin/true
 ReturnToService=2
-NodeName=n[1-3] NodeHostname=localhost Port=7001-7003 CPUs=4 RealMemory=2048 Gres=gpu:2
+NodeName=DEFAULT CPUs=4 RealMemory=2048 Gres=gpu:2
+NodeName=n1 NodeHostname=localhost Port=7001
+NodeName=n2 NodeHostname=localhost Port=7002
+NodeName=n3 NodeHostname=localhost Port=7003
 PartitionName=debug Nodes=ALL Default=YES
 """
 FILES = {"slurm.conf": CONF, "cgroup.conf": "CgroupPlugin=disabled\n", "gres.conf": "Name=gpu File=/dev/zero\nName=gpu File=/dev/full\n"}
 SLURMDBD_CONF = "DbdHost=localhost\nSlurmUser=root\nStorageType=accounting_storage/mysql\nStorageHost=127.0.0.1\nStorageUser=root\n"
 DATABASE = "--no-defaults --user=root --datadir=/tmp/slurm/db --innodb-log-file-size=8M --innodb-use-native-aio=0"
+WRAPPER = """#!/bin/bash
+[ $UID = 0 ] || user=--map-current-user
+[[ $PWD = /tmp/* ]] || cd /tmp
+exec /usr/bin/unshare $user --root %s --wd "$PWD" /usr/bin/%s "$@"
+"""
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin", "SLURM_CONF": str(DIR / "slurm.conf"), "TZ": "UTC"}
 
 
@@ -50,6 +58,8 @@ class Recorded:
 
     def __init__(self):
         (DIR / "bin/faults").mkdir(parents=True)
+        (DIR / "bin/faults").chmod(0o777)
+        local.write(str(DIR / "bin/calls"), "", 0o666)
         WORK.mkdir()
         WORK.chmod(0o777)
         for name, text in FILES.items():
@@ -81,7 +91,7 @@ class Real(Recorded):
         self.daemons = {}
         (DIR / "real").mkdir()
         for name in COMMANDS:
-            local.write(str(DIR / "real" / name), '#!/bin/sh\nexec %s /usr/bin/%s "$@"\n' % (" ".join(self.enter), name), 0o755)
+            local.write(str(DIR / "real" / name), WRAPPER % (root, name), 0o755)
 
     def do(self, script, user="root"):
         become = ["setpriv", "--reuid", user, "--regid", str(pwd.getpwnam(user).pw_gid), "--clear-groups"]
@@ -156,8 +166,8 @@ def real():
 
 
 @contextlib.contextmanager
-def recorded():
+def recorded(name="calls"):
     slurm = Recorded()
-    (DIR / "bin/recorded").symlink_to(DATA / "calls")
+    (DIR / "bin/recorded").symlink_to(DATA / name)
     yield slurm
-    check((DIR / "bin/calls").read_text() == (DATA / "calls").read_text(), "the commands differ from the recorded ones")
+    check((DIR / "bin/calls").read_text() == (DATA / name).read_text(), "the commands differ from the recorded ones")

@@ -11,7 +11,7 @@ import urllib.parse
 import urllib.request
 
 from browser import Browser
-from harness import TOP, USER, check, equal, test, wait_until
+from harness import USER, check, equal, test, wait_until
 from slurm_export import BEGIN, HEADER, RECORDED, SEPARATOR, parse, record
 
 UTC = {"TZ": "UTC"}
@@ -358,10 +358,6 @@ def test_import_bad_input(t):
     done = import_jobs(c, HEADER + record(1) + BAD[0][0] + record("2.0") + record(4)[:40] + "\n" + record(3), "--skip-bad-lines").ok()
     check("jobs.txt:3: Start" in done.err and "2 bad lines" in done.out, "--skip-bad-lines said %s%s", done.out, done.err)
     equal(sacct(c, "JobID"), ["1", "3"], "jobs beside a skipped line")
-
-    with open(os.path.join(TOP, "deploy", "docs", "migrating-from-slurm.md")) as page:
-        check(c.run("muster", "import", "slurm", "--export-command").ok().out.rstrip() + " >jobs.txt" in page.read(),
-              "the manual has another command")
 
 
 @test(seconds=120)

@@ -29,9 +29,14 @@ Note = collections.namedtuple("Note", "what job raw by nodes")
 
 
 class Site:
-    def __init__(self, t, slurm):
+    def __init__(self, t, slurm, spare=True):
+        """With SPARE, Muster has three nodes of its own, which could hold the jobs tomorrow."""
         self.slurm = slurm
-        self.c = t.cluster(controllers=1, nodes=3, settings={"FirstJobId": "100000", "Licenses": "tool:2", "DefMemPerCPU": "100"})
+        self.c = t.cluster(controllers=1, nodes=6 if spare else 3,
+                           settings={"FirstJobId": "100000", "Licenses": "tool:2", "DefMemPerCPU": "100", "MinJobAge": "2"})
+        if spare:
+            self.words("scontrol", "create", "reservation=spare", "Users=root", "StartTime=now", "Duration=1-0", "Nodes=n[4-6]",
+                       "Flags=overlap")
         (WORK / "job").write_text(JOB)
         (WORK / "runs").touch()
         (WORK / "runs").chmod(0o666)
@@ -95,6 +100,7 @@ scontrol update JobId=15 NumNodes=2-2
 """
 LEFT = {1: "environment is unavailable", 13: "arguments were quoted", 14: "V has several lines", 15: "NumNodes",
         16: "job 2 (it has started", 17: "link it to job 18", 18: "command line was quoted", 19: "interactive"}
+TOO_EARLY = {20: "stays in Slurm"}  # Its reservation is on a drained node.
 MOVED = (3, 6, 7, 8, 9, 10, 11, 20)
 
 
@@ -131,20 +137,20 @@ def check_first_import(s):
           ([], [], False), "what --plan changed")
     (WORK / "tasks").touch()
     s.slurm.expect("sacct -nXP -j 3 -o State", "COMPLETED", "COMPLETED", "PENDING")
-    reports(s.move().ok(), {**LEFT, **dict.fromkeys(MOVED, "moved (")})
-    equal(s.words("sinfo", "-hN", "-o", "%N:%E"), "n1:In use by Slurm n2:bad fan n3:new".split(), "drains")
+    reports(s.move().ok(), {**LEFT, **dict.fromkeys(MOVED, "moved ("), **TOO_EARLY})
+    equal(s.words("sinfo", "-hN", "-n", "n[1-3]", "-o", "%N:%E"), "n1:In use by Slurm n2:bad fan n3:new".split(), "drains")
     for what, parts in (("reservation course", "StartTime=2090-01-01T00:00:00 Duration=01:00:00 Nodes=n2 Users=" + USER),
                         ("job 3", "ArrayTaskThrottle=2"), ("job 7", "JobName=renamed TimeLimit=00:03:00 MinMemoryNode=300M Licenses=tool"),
                         ("job 8", "Reason=JobHeldUser MailUser=x@example.org MailType=END"), ("job 9", "Reason=JobHeldAdmin Nice=-5"),
                         ("job 10", "EligibleTime=2090-01-01T00:00:00 Dependency=afterok:6(unfulfilled),afterany:8(unfulfilled)"),
-                        ("job 12", "HetJobId=11 NumTasks=2"), ("job 20", "Reservation=course")):
+                        ("job 12", "HetJobId=11 NumTasks=2")):
         equal(set(parts.split()) - set(s.words("scontrol", "show", *what.split())), set(), "missing from " + what)
     s.slurm.expect("squeue -h -j 6 -o %V", *s.words("squeue", "-h", "-j", 6, "-o", "%V"))
     s.c.run("scontrol", "release", 9, user=USER).refused()
     s.c.run("sbatch", "-d", "afterany:2", "--wrap", "true").refused("dependency")
     s.slurm.do("scontrol release 8 || true", USER)
     s.slurm.do("scontrol release 7; scancel 1 15 17 18 19")
-    reports(s.move("--queue", "--accept-ambiguous").ok(), {7: "is held again", 13: "moved (", 14: "moved (", 16: LEFT[16]})
+    reports(s.move("--queue", "--accept-ambiguous").ok(), {7: "is held again", 13: "moved (", 14: "moved (", 16: LEFT[16], **TOO_EARLY})
 
 
 def check_races(s):
@@ -154,7 +160,7 @@ def check_races(s):
     s.slurm.before("JobId=22 ", "scontrol update PartitionName=debug State=up; until squeue -h -j 22 -t R | grep .; do sleep 0.2; done")
     s.slurm.before("JobId=23 .*moved", "false")
     s.move().refused("stopped at job 23", "repeat")
-    reports(s.move().ok(), {16: LEFT[16], 22: "has started"})
+    reports(s.move().ok(), {16: LEFT[16], 22: "has started", **TOO_EARLY})
     s.slurm.expect("squeue -h -j 22,23 -O Reason,admin_comment:30", "None", "JobHeldAdmin", "muster:moved:user;")
     equal({job: row[0] for job, row in s.c.states(21, 22, 23).items()}, {23: "PENDING"}, "jobs in Muster")
 
@@ -162,7 +168,10 @@ def check_races(s):
 def check_runs(s):
     s.c.run("scontrol", "update", "NodeName=n[2-3]", "State=RESUME").ok()
     s.slurm.do("scontrol update NodeName=n[2-3] State=drain Reason=muster")
-    wait_until("the end of the moved jobs", 60, lambda: sorted(map(int, s.words("squeue", "-h", "-o", "%F"))) == [8, 9, 10, 20, 23])
+    wait_until("the end of the moved jobs", 60, lambda: sorted(map(int, s.words("squeue", "-h", "-o", "%F"))) == [8, 9, 10, 23])
+    reports(s.move("--queue", "--user", "root").ok(), {})
+    s.slurm.expect("sacct -nXP -j 7 -o AdminComment | grep -c 'COMPLETED in Muster on n[23]' || true", "1")
+    reports(s.move("--queue", "--user", USER, "--partition", "x,DEBUG").ok(), {16: LEFT[16], 20: "moved ("})
     for name, text in (("out 6", "6\nhello é '\"\\ =|\nx=1 0027 65534 a -n2|\nJobId=9\nstep\nstep\n"), ("slurm-7.out", "a  b -t 1\n0,1\n"),
                        ("slurm-3_5.out", "3_5\n4 1\n"), ("slurm-11.out", "11\n"), ("slurm-13.out", "13\n3\n"),
                        ("slurm-14.out", "14\na\nb\n")):
@@ -171,8 +180,8 @@ def check_runs(s):
 
 
 def check_return(s):
-    own = s.c.sbatch("-d", "afterok:23", "--wrap", "true")
-    back, left = (8, 9, 10, 20), {23: "link it to job %d" % own, own: "no copy"}
+    own = s.c.sbatch("-d", "afterok:23", "--idle-output=9", "--wrap", "true")
+    back, left = (8, 9, 10, 20), {23: "link it to job %d" % own, own: "which Slurm lacks"}
     reports(s.move("--return", "--plan").ok(), {**dict.fromkeys(back, "would return"), **left})
     s.slurm.before("uhold 8", "false")
     s.move("--return").refused("repeat")
@@ -341,7 +350,7 @@ def mixed_jobs():
             19: ("sbatch -d afterok:4_3 job", []), 20: ("sbatch <job", []), 21: ("sbatch -H job a b", []), 40: ("sbatch -H job", []),
             41: ("sbatch -d afterok:40:6 job", [40, 6]), 42: ("sbatch -d afterany:41 -a 1-3 job", [41])}
     shapes = ("--gpus=2", "-n2 --gpus-per-task=1", "-N2 --ntasks-per-node=2", "--exclusive --mem=0", "-c2 --mem-per-cpu=50", "-L tool -n6",
-              "-w n2", "--gpus-per-node=1 --cpus-per-gpu=2 --mem-per-gpu=90", "-N1-2 -x n1 --no-requeue", "-O -n9 -N1")
+              "-x n3", "--gpus-per-node=1 --cpus-per-gpu=2 --mem-per-gpu=90", "-N1-2 -x n1 --no-requeue", "-O -n9 -N1")
     for job in range(4, 51):
         after = [job - 1] if job > 42 or job in (25, 30, 35) else []
         jobs.setdefault(job, ("sbatch %s %s job" % (shapes[job % len(shapes)], "-d afterok:%d" % after[0] if after else ""), after))
@@ -376,6 +385,9 @@ def check_reservations(s):
     equal([s.move().ok().out.count(": created") for _ in range(2)], [len(kinds), 0], "reservations created by two imports")
     for name in kinds:
         keys = ("Nodes=", "Licenses=", "Duration=" if name == "float" else "EndTime=", "NodeCnt=" if name == "gpu" else "CoreCnt=")
+        if name == "all":  # In Muster, it has the spare nodes too.
+            keys = ("EndTime=",)
+            check("Nodes=n[1-6]" in s.words("scontrol", "show", "reservation", name), "a reservation of all nodes lacks some")
         shown = s.words("scontrol", "show", "reservation", name), s.slurm.do("scontrol show reservation " + name).split()
         equal(*([word for word in words if word.startswith(keys)] for words in shown), "reservation " + name)
         s.slurm.do("scontrol delete reservation=" + name)

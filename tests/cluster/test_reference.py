@@ -7,6 +7,7 @@ from harness import TOP, check, test
 sys.path += [os.path.join(TOP, "tests/reference"), os.path.join(TOP, "tests/compat")]
 import dgx_checks  # noqa: E402
 import dgx_site  # noqa: E402
+import migration  # noqa: E402
 import reference_site  # noqa: E402
 import site_checks  # noqa: E402
 import story_checks  # noqa: E402
@@ -59,3 +60,10 @@ def test_reference_finds_faults(t):
     with reference_site.start("0.5.0") as site:
         for name, symptom in RELEASED_FAULTS.items():
             check(symptom in "".join(site_checks.run(site, [name])), "%s did not find the fault of release 0.5.0", name)
+
+
+@test(sizes="full", seconds=900, **IN_GUEST)
+def test_reference_migration(t):
+    with reference_site.start("slurm", profile=migration.MigrationSite) as site:
+        for stage in migration.STAGES:
+            stage(site)

@@ -215,7 +215,7 @@ def check_calls(top, build):
         if new:
             yield "new in a call cycle: %s (the cycle: %s)" % (" ".join(new), " ".join(cycle))
     entries = defined["main"] | defined["pam_sm_acct_mgmt"] | defined["spank_context"] | defined["spank_get_item"]
-    entries |= defined["PMI_Init"] | defined["PMI2_Init"]
+    entries |= defined["PMI_Init"] | defined["PMI2_Init"] | defined["_nss_slurm_getpwuid_r"]
     entries |= {path for symbol in defined if symbol.startswith("drmaa_") for path in defined[symbol]}
     for path in sorted(set(objects) - entries - reachable(graph, entries)):
         yield "%s is used by no program" % path

@@ -3,10 +3,12 @@
 
 #include <string.h>
 
+#include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
 #include "cli/client/quorum.h"
 #include "cli/web/views/common.h"
+#include "proto/config/sandbox.h"
 #include "proto/schema/why.pb-c.h"
 
 static const char simulated_id[] = "virtual cluster "; /* see sch_sim_new */
@@ -48,6 +50,8 @@ int view_cluster(struct web_request *r)
 	if ((web_query_flag(r, "history") && find_history_start(r, &start_usec)) ||
 	    read_cluster(r, &cluster) || !cluster)
 		return r->err.code;
+	if (cluster->took_slurm_jobs && cli_is_sandbox(&r->cli))
+		web_warn(r, SANDBOX_ESTIMATE_NOTE);
 	struct mu_json j = view_reply(r);
 	json_text(&j, "name", cluster->name);
 	json_text(&j, "user", r->user);

@@ -5,6 +5,7 @@
 #include "log/ctld/rpc/resolve.h"
 #include "log/ctld/runtime/groups.h"
 #include "log/ctld/runtime/post.h"
+#include "proto/config/sandbox.h"
 
 struct lookup {
 	struct ctl *ctl;
@@ -50,8 +51,9 @@ int ctl_job_owner_of_moved(struct ctl *c, struct ctl_req *req, ctl_fn again, Mu_
 			   struct mu_err *err)
 {
 	const Mu__MovedJob *moved = req->request->submit->moved;
+	bool is_sandbox = sch_founded(c->st) && mu_conf_is_sandbox(sch_config(c->st));
 
-	if (req->author->uid || !req->author->operator_)
+	if ((req->author->uid && !is_sandbox) || !req->author->operator_)
 		return mu_fail(err, MU_EPERM, "%s: only root can move jobs from Slurm",
 			       mu_strerror(MU_EPERM));
 	Mu__Author *owner = mu_arena_dup(&req->arena, req->author, sizeof *owner);
@@ -61,7 +63,7 @@ int ctl_job_owner_of_moved(struct ctl *c, struct ctl_req *req, ctl_fn again, Mu_
 	owner->gid = moved->gid;
 	event->author = owner;
 	int code = ctl_job_owner_find(c, req, again, owner, err);
-	if (!code && owner->gid != moved->gid)
+	if (!code && owner->gid != moved->gid && !is_sandbox)
 		return mu_fail(err, MU_EINVAL, "%s is not a member of the job's group, %u", owner->user,
 			       moved->gid);
 	return code;

@@ -430,12 +430,10 @@ static void lead_submit(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 	if (ask->test_only) {
 		Mu__Reply reply = MU__REPLY__INIT;
 
-		/* A move only asks whether the job would be accepted. */
-		if (!ask->moved)
-			code = sch_test_only(c->st, event, &req->arena, &err);
+		code = sch_test_only(c->st, event, &req->arena, &err);
 		if (code)
 			refuse(c, req, code, &err);
-		else if (!ask->moved && !ask->without_start)
+		else if (!ask->n_component && !ask->without_start)
 			ctl_test_only(c, req, event);
 		else
 			ctl_req_answer(c, req, &reply);

@@ -209,8 +209,7 @@ static enum ctl_filter_outcome start_trial(struct ctl *c, struct ctl_req *req, M
 					   void (*resume)(struct ctl *c, struct ctl_req *req))
 {
 	const Mu__Config *config = sch_config(c->st);
-	bool is_sandbox =
-	    config->n_controller == 1 && strcmp(config->controller[0]->name, FORK_CONTROLLER) == 0;
+	bool is_sandbox = mu_conf_is_sandbox(config);
 	struct ctl_filter_input input = {.owner = ask->filter_trial->owner,
 					 .trial_plugins = ask->filter_trial->plugins,
 					 .spec = &ask->spec,

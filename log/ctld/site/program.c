@@ -3,6 +3,7 @@
 
 #include <dirent.h>
 #include <inttypes.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,6 +16,7 @@
 #include "log/os/clock.h"
 #include "log/os/diag.h"
 #include "log/os/files.h"
+#include "log/os/spawn.h"
 #include "log/program/program.h"
 
 #define FILE_ENDING ".file"
@@ -265,8 +267,13 @@ static void set_env(const struct ctl *c, const char *const *given, Mu__ProgramOr
 		has_path |= strncmp(given[i], "PATH=", 5) == 0;
 		has_conf |= strncmp(given[i], "SLURM_CONF=", 11) == 0;
 	}
+	/* Beside Slurm, the usual directories have its commands. Only the tar file has muster-setup. */
+	char *setup = spawn_find("muster-setup", ":", arena);
+	const char *own = setup ? mu_arena_printf(arena, "%s/../bin:", dirname(setup)) : "";
+
 	if (!has_path)
-		o->env[o->n_env++] = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+		o->env[o->n_env++] = mu_arena_printf(
+		    arena, "PATH=%s/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", own);
 	if (conf && *conf != '/' && getcwd(dir, sizeof dir))
 		conf = mu_arena_printf(arena, "%s/%s", dir, conf);
 	if (conf && !has_conf)

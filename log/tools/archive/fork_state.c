@@ -241,6 +241,7 @@ static void own_cluster(struct fork_plan *f, Mu__ClusterRow *c, struct mu_arena 
 	c->n_voter = 0;
 	c->n_deleted_node = 0;
 	c->has_leader = 0;
+	c->has_took_slurm_jobs = c->took_slurm_jobs = false; /* In a sandbox, it means that the queue is Slurm's. */
 	c->has_completion_pos = c->has_completion_key = 0;
 	c->completion_error = NULL;
 }

@@ -54,6 +54,8 @@ struct whatif_run {
 	uint64_t last_of_period; /* what TO will be */
 	int64_t from_usec, to_usec;
 	int64_t asked_from_usec, asked_to_usec; /* before they were narrowed to the imported jobs */
+	int64_t slurm_queue_usec; /* of the last entry if this is a sandbox with Slurm's queue; otherwise 0 */
+	const struct sch_whatif *slurm_queue; /* the change, made at that time; may be NULL */
 	struct mu_err why;
 	struct {
 		bool is_set;

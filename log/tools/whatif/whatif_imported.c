@@ -2,22 +2,30 @@
 #include "log/tools/whatif/whatif_imported.h"
 
 #include "log/tools/whatif/imported_cluster.h"
+#include "proto/config/sandbox.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 #include "query/read/rows.h"
 
-static int has_imports(struct view *v, bool *ret, struct mu_err *err)
+static int has_imports(struct whatif_run *r, bool *ret, struct mu_err *err)
 {
+	struct view *v = r->view;
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	Mu__Query query = MU__QUERY__INIT;
 	Mu__Rows rows = MU__ROWS__INIT;
 	const Mu__ClusterRow *cluster = NULL;
+	struct sch_state *present = NULL;
 
 	SCH_SET(&query, what, MU__WHAT__WHAT_CLUSTER);
 	int code = view_pos(v) ? query_rows(v, &query, &(struct query_caller){.operator= true}, &arena, &rows, err) : 0;
 	if (!code && rows.n_row)
 		cluster = (Mu__ClusterRow *)mu_pb_unpack(&mu__cluster_row__descriptor, rows.row[0].data,
 							 rows.row[0].len, &arena);
+	if (cluster && cluster->took_slurm_jobs && cluster->n_voter <= 1)
+		code = view_load_state(v, &present, err);
+	if (present && mu_conf_is_sandbox(sch_config(present)))
+		r->slurm_queue_usec = sch_now_usec(present);
+	sch_state_free(present);
 	*ret = cluster && cluster->imported_max_id;
 	return code;
 }
@@ -185,7 +193,7 @@ int whatif_imported(struct whatif_run *r, struct mu_err *err)
 	struct sch_state *present = NULL;
 	int64_t from_usec = r->from_usec, to_usec = r->to_usec;
 	bool any = false;
-	int code = has_imports(r->view, &any, err);
+	int code = has_imports(r, &any, err);
 
 	if (!code && any)
 		code = imported_workload_read(r->view, r->from_usec, r->to_usec, &w, err);

@@ -83,6 +83,7 @@ static void options(struct args *a, int argc, char **argv)
 
 static int tell(const struct args *a, struct view *v, int64_t from, int64_t to)
 {
+	MU_CLEANUP(whatif_done) struct whatif_run now = {0};
 	struct whatif_run run;
 	struct whatif_groups g;
 	struct mu_arena arena = {0};
@@ -95,6 +96,10 @@ static int tell(const struct args *a, struct view *v, int64_t from, int64_t to)
 	if (!code) {
 		whatif_sum(&run, &arena, &g);
 		code = replays_compare(&run, a->replay_count, &g, &err);
+	}
+	if (!code && run.slurm_queue_usec && !a->rules.coordinator) {
+		code = whatif_tell(v, &a->rules, run.slurm_queue_usec, run.slurm_queue_usec, &now, &err);
+		run.slurm_queue = now.w;
 	}
 	if (!code) {
 		progress_pause();

@@ -1,4 +1,5 @@
 /* log/tools/whatif/whatif_report.c: two histories side by side in figures and JSON: see whatif.h. */
+#include "log/tools/whatif/slurm_queue.h"
 #include "log/tools/whatif/whatif.h"
 
 #include <stdlib.h>
@@ -564,6 +565,7 @@ void whatif_print(const struct whatif_run *r, const struct whatif_groups *g, FIL
 		fprintf(out, "\nJobs that still wait count with their wait up to %s, on both sides.\n",
 			readable_date(f->horizon_usec).text);
 	(r->imported.is_set ? imported_assumptions : assumptions)(r, f, out);
+	whatif_slurm_queue(r, NULL, out);
 }
 
 /* ---- JSON ---- */
@@ -691,6 +693,7 @@ void whatif_json(const struct whatif_run *r, const struct whatif_groups *g, bool
 		json_fixed(&j, "wait_mean_without", r->imported.baseline_wait_sec, 6);
 		json_object_end(&j);
 	}
+	whatif_slurm_queue(r, &j, NULL);
 	json_unsigned(&j, "replays", g->replays);
 	if (!r->rules.coordinator)
 		demand_json(&j, &g->demand);

@@ -500,6 +500,8 @@ int whatif_tell(struct view *v, const struct whatif_rules *rules, int64_t from_u
 		code = whatif_imported(ret, err);
 	if (ret->imported.is_set)
 		return code ? code : limit_changes_check(&ret->change, err);
+	if (ret->slurm_queue_usec) /* The copying of the queue is no history. */
+		ret->from_usec = ret->slurm_queue_usec;
 	if (!code)
 		code = bounds(v, ret, err);
 	if (!code)
