@@ -166,9 +166,12 @@ static const char *details_text(struct cli *c, const Mu__WhyRow *why, const Mu__
 		if (detail->usec / SECOND_USEC < share->usec / SECOND_USEC)
 			mu_buf_printf(&text, "%s for ", span_text(c, detail->usec / SECOND_USEC));
 		mu_why_share_subject(detail->obstacle, &text);
-		if (is_event(detail->origin))
-			mu_buf_printf(&text, " [%s, @%" PRIu64 "]", event_text(c, why, detail->origin),
-				      detail->origin->by->pos);
+		if (!is_event(detail->origin))
+			continue;
+		Mu__WaitEvent origin = *detail->origin;
+
+		origin.node_reason = NULL; /* The subject has it. */
+		mu_buf_printf(&text, " [%s, @%" PRIu64 "]", event_text(c, why, &origin), origin.by->pos);
 	}
 	return text.len ? masked(c, &text) : NULL;
 }

@@ -125,12 +125,22 @@ static bool names_component(const Mu__Obstacle *o)
 }
 
 static void print_root_cause(const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out);
+static void print_sentence(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out);
+
+static void print_other_gpus(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
+{
+	if (!o->other_gpus)
+		return;
+	mu_buf_str(out, " It accepts GPUs of any type, but cannot get the others either. ");
+	print_sentence(w, o->other_gpus, zone, out);
+}
 
 static void print_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
 {
 	print_obstacle_head(w, o, names_component(o), out);
 	mu_why_obstacle(w, o, zone, out);
 	print_root_cause(o, zone, out);
+	print_other_gpus(w, o, zone, out);
 	mu_buf_str(out, "\n");
 	print_obstacle_details(w, o, SIZE_MAX, zone, out);
 }
@@ -281,6 +291,7 @@ static void print_sentence(const Mu__WaitRow *w, const Mu__Obstacle *o, const st
 	else
 		mu_why_obstacle(w, o, zone, out);
 	print_root_cause(o, zone, out);
+	print_other_gpus(w, o, zone, out);
 }
 
 void mu_why_cause(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
@@ -409,6 +420,9 @@ static void print_policy(const Mu__WaitRow *w, struct mu_buf *out)
 
 static void print_accuracy(const Mu__WaitRow *w, struct mu_buf *out)
 {
+	if (w->ahead_left_out && !w->never)
+		mu_buf_printf(out, "The queue is long, so its obstacles leave out %u pending jobs; about %u of them are ahead of it.\n",
+			      w->jobs_left_out, w->ahead_left_out);
 	if (w->search_cut)
 		mu_buf_str(out, "The search was cut short, so some of the jobs that it names may not be in its way.\n");
 }
@@ -432,6 +446,8 @@ static void print_fully(const Mu__WaitRow *w, const struct mu_zone *zone, struct
 	for (size_t i = 0; i < count; i++)
 		print_obstacle(w, w->obstacle[i], zone, out);
 	print_stalls(w, 0, SIZE_MAX, zone, out);
+	if (w->on_expected_nodes)
+		mu_buf_str(out, "These are the obstacles on its expected nodes. An early end of other jobs could start it elsewhere.\n");
 	mu_trace_print_refusal(w->refusal, w->n_refusal, zone, out);
 	print_idle(w, zone, out);
 	print_policy(w, out);

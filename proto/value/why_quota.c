@@ -103,7 +103,15 @@ static void print_borrow_limit(const Mu__Obstacle *o, const Mu__QuotaUse *use, s
 static void print_lend_limits(const Mu__Obstacle *o, struct mu_buf *out)
 {
 	print_amount("It needs ", o->quota[0], o->requested, out);
-	mu_buf_str(out, " and would have to borrow, but LendTRES keeps resources idle");
+	if (o->has_to_borrow) {
+		print_number(" and would have to borrow ", o->quota[0], o->to_borrow, out);
+		print_number(o->borrowable ? ", but can borrow only " : ", but can borrow ", o->quota[0],
+			     o->borrowable, out);
+		mu_buf_str(out, " now, because");
+	} else {
+		mu_buf_str(out, " and would have to borrow, but");
+	}
+	mu_buf_str(out, " LendTRES keeps resources idle");
 	for (size_t i = 0; i < o->n_quota; i++) {
 		const Mu__QuotaUse *use = o->quota[i];
 
@@ -169,6 +177,54 @@ static void print_victim(const Mu__WaitRow *w, const Mu__WaitJob *victim, const 
 	mu_buf_str(out, "\n");
 }
 
+static void print_reclaim_bars(const Mu__WaitRow *w, struct mu_buf *out)
+{
+	static const struct {
+		Mu__ReclaimBar bar;
+		const char *text;
+	} bars[] = {
+	    {MU__RECLAIM_BAR__RECLAIM_NOT_BORROWED, "hold no more than their account's quota covers"},
+	    {MU__RECLAIM_BAR__RECLAIM_REFUSES, "do not borrow (--borrow=no, srun or salloc)"},
+	    {MU__RECLAIM_BAR__RECLAIM_OWN_ACCOUNT, "count under the same quota"},
+	    {MU__RECLAIM_BAR__RECLAIM_WITHOUT_QUOTA, "use nothing that has a quota, or run in a reservation"},
+	};
+	size_t count = 0;
+
+	if (!w->reclaim_bars)
+		return;
+	mu_buf_str(out, "It cannot reclaim what it needs, because ");
+	for (size_t i = 0; i < sizeof bars / sizeof *bars; i++)
+		if (w->reclaim_bars & bars[i].bar)
+			mu_buf_printf(out, "%s %s", count++ ? ", and others" : "jobs in its way",
+				      bars[i].text);
+	if (!count)
+		mu_buf_str(out, "the jobs in its way hold more than their accounts have borrowed");
+	mu_buf_str(out, ".");
+	for (size_t i = 0; i < w->n_away; i++)
+		mu_buf_printf(out, "%s%s",
+			      i ? ", " : " Quotas do not make up for nodes that are out of service: ",
+			      w->away[i]->name);
+	if (w->n_away && w->away_count > w->n_away)
+		mu_buf_printf(out, " and %zu more", w->away_count - w->n_away);
+	mu_buf_str(out, w->n_away ? ".\n" : "\n");
+}
+
+/* An account that has lent resources gets them back only for a job that fits the rest of its quota. */
+static void print_too_large_to_reclaim(const Mu__WaitRow *w, struct mu_buf *out)
+{
+	for (size_t i = 0; i < w->n_quota && w->would_borrow && !w->within_quota_of; i++) {
+		const Mu__QuotaUse *use = w->quota[i];
+		int64_t left = use->effective - use->used;
+
+		if (!use->has_used || !use->lent || left <= 0 || use->needed <= left)
+			continue;
+		print_amount("It cannot reclaim what is lent, because it needs ", use, use->needed, out);
+		print_number(" and the quota has only ", use, left, out);
+		mu_buf_str(out, " left.\n");
+		return;
+	}
+}
+
 void why_print_quota_standing(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
 {
 	if (w->would_borrow && w->within_quota_of)
@@ -193,11 +249,13 @@ void why_print_quota_standing(const Mu__WaitRow *w, const struct mu_zone *zone, 
 		mu_buf_printf(out,
 			      "It is within the quota of account %s, and so goes before jobs that borrow.\n",
 			      w->within_quota_of);
+	print_reclaim_bars(w, out);
 	const Mu__Obstacle *first = w->n_obstacle && w->reason == REASON_AccountQuota ? w->obstacle[0] : NULL;
 	bool has_told_figures = w->n_quota == 1 && first && first->n_quota && first->quota[0]->account;
 
 	for (size_t i = 0; i < w->n_quota && !has_told_figures; i++)
 		print_figures(w->quota[i], out);
+	print_too_large_to_reclaim(w, out);
 	if (!w->reclaims)
 		return;
 	mu_buf_printf(out,
@@ -217,6 +275,15 @@ static void print_reclaim(const Mu__JobRow *job, const struct mu_zone *zone, str
 	mu_buf_str(out, ".\n");
 }
 
+/* Whether JOB is borrowing although its account's figures show no loan. */
+static bool is_on_spare_node(const Mu__JobRow *job)
+{
+	for (size_t i = 0; i < job->n_quota; i++)
+		if (!job->quota[i]->has_used || job->quota[i]->used > job->quota[i]->effective)
+			return false;
+	return job->borrowing && job->n_quota;
+}
+
 void mu_why_borrowing(const Mu__JobRow *job, const struct mu_zone *zone, struct mu_buf *out)
 {
 	if (job->state != JOB_RUNNING)
@@ -227,6 +294,11 @@ void mu_why_borrowing(const Mu__JobRow *job, const struct mu_zone *zone, struct 
 		mu_buf_str(out, "It is borrowing, so a job within its account's quota can reclaim it.\n");
 	else if (job->has_borrowing)
 		mu_buf_str(out, "It is not borrowing, so it cannot be reclaimed now.\n");
+	if (is_on_spare_node(job))
+		mu_buf_str(
+		    out,
+		    "Its account has borrowed earlier, or holds more CPUs, memory or shards than the nodes "
+		    "that its quota fills. It can be cut back to that many nodes.\n");
 	for (size_t i = 0; job->has_borrowing && i < job->n_quota; i++)
 		print_figures(job->quota[i], out);
 }

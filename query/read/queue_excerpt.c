@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/map.h"
+#include "proto/base/min_max.h"
 #include "proto/value/depend.h"
 #include "proto/value/states.h"
 #include "query/store/pick.h"
@@ -19,6 +20,8 @@ enum {
 	FRONT_MAX = 300,
 	OTHER_FRONT_MAX = 100
 };
+/* To estimate how many jobs are ahead, the first of so many blocks of IDs is read, and then that of fewer and fewer. */
+enum { SAMPLES_PER_STRIDE = 256 };
 enum { STEPS_PER_ROW = 8, STEPS_PER_BLOCK = 4, GROUP_IS_FULL = 1 };
 
 struct selection {
@@ -182,7 +185,10 @@ static void list_partitions(struct selection *s)
 
 struct count {
 	struct selection *s;
-	uint32_t jobs;
+	enum live_wait wait;
+	uint32_t jobs, unsampled; /* the latter: since the last sample */
+	uint32_t blocks, samples;
+	uint32_t ahead;
 };
 
 static int count_block(void *arg, uint32_t first_id, uint64_t jobs)
@@ -203,19 +209,57 @@ static uint32_t count_pending(struct selection *s)
 	return count.jobs;
 }
 
+/* The first job of a block stands for all jobs since the last sample. */
+static int sample_block(void *arg, uint32_t first_id, uint64_t jobs)
+{
+	struct count *count = arg;
+	struct selection *s = count->s;
+	const struct pick_job *own = &s->own;
+	struct pick_job job;
+
+	s->steps += STEPS_PER_BLOCK;
+	count->unsampled += (uint32_t)__builtin_popcountll(jobs);
+	if (!jobs || count->blocks++ % (1u << count->samples / SAMPLES_PER_STRIDE) ||
+	    !get_job(s, first_id + (uint32_t)__builtin_ctzll(jobs), &job))
+		return 0;
+	bool is_ahead = !own->priority || job.priority > own->priority ||
+			(job.priority == own->priority && job.id < own->id);
+
+	if (is_ahead && live_wait_of(&job) == count->wait && !mu_map_get_u64(&s->jobs, job.id))
+		count->ahead += count->unsampled;
+	count->unsampled = 0;
+	count->samples++;
+	return 0;
+}
+
+/* About how many jobs of FILTER that wait in that way are ahead of the job in question, and not selected. */
+static uint32_t estimate_ahead(struct selection *s, enum live_wait wait, const struct live_filter *filter)
+{
+	struct live_term pending = live_number(LIVE_STATE, JOB_PENDING);
+	const struct live_filter filters[] = {{&pending, 1}, *filter};
+	struct count count = {.s = s, .wait = wait};
+
+	(void)live_each_block(s->live, filters, 2, 0, sample_block, &count);
+	return count.ahead;
+}
+
 /* ---- the excerpt ---- */
 
-static void add_own_queues(struct selection *s)
+/* Returns the estimate of the jobs ahead that it leaves out. */
+static uint32_t add_own_queues(struct selection *s)
 {
 	struct live_term user = live_number(LIVE_UID, s->own.uid),
 			 account = live_text(LIVE_ACCOUNT, s->own.account);
 	const struct live_filter of_user = {&user, 1}, of_account = {&account, 1};
 
 	list_partitions(s);
-	add_front(s, LIVE_WAITS_FOR_NODES, &s->partitions, FRONT_MAX);
-	add_front(s, LIVE_WAITS_OTHERWISE, &of_user, FRONT_MAX);
+	bool has_all_for_nodes = add_front(s, LIVE_WAITS_FOR_NODES, &s->partitions, FRONT_MAX);
+	bool has_all_of_user = add_front(s, LIVE_WAITS_OTHERWISE, &of_user, FRONT_MAX);
 
 	add_front(s, LIVE_WAITS_OTHERWISE, &of_account, OTHER_FRONT_MAX);
+	if (live_wait_of(&s->own) == LIVE_WAITS_OTHERWISE)
+		return has_all_of_user ? 0 : estimate_ahead(s, LIVE_WAITS_OTHERWISE, &of_user);
+	return has_all_for_nodes ? 0 : estimate_ahead(s, LIVE_WAITS_FOR_NODES, &s->partitions);
 }
 
 /* A job can have ended while its run on a node has not. The node lists it once a phase has lasted for some seconds. */
@@ -253,8 +297,9 @@ static void select_jobs(struct selection *s, uint32_t job_id, struct queue_excer
 	add_front(s, LIVE_WAITS_FOR_NODES, NULL, s->front_max);
 	add_front(s, LIVE_WAITS_OTHERWISE, NULL, s->front_max);
 	if (s->own.id)
-		add_own_queues(s);
+		ret->ahead_left_out = add_own_queues(s);
 	ret->left_out = pending - s->pending;
+	ret->ahead_left_out = MU_MIN(ret->ahead_left_out, ret->left_out);
 }
 
 struct loader {

@@ -10,8 +10,9 @@
 
 struct queue_excerpt {
 	struct sch_state *state;
-	uint32_t left_out; /* pending jobs */
-	int64_t steps;	   /* what it has cost; see sched/why.h */
+	uint32_t left_out;	 /* pending jobs */
+	uint32_t ahead_left_out; /* about so many of those are ahead of the job */
+	int64_t steps;		 /* what it has cost; see sched/why.h */
 };
 
 /* It also has the job OTHER_ID. Both IDs may be 0. Returns 0 or an error, and RET needs queue_excerpt_done in either case. */

@@ -147,6 +147,8 @@ static void redact_obstacle(const struct query_rights *r, const Mu__JobRow *job,
 	redact_limit(r, job, &o->other_limit);
 	if (o->root_wait)
 		redact_root_wait(r, o);
+	if (o->other_gpus)
+		redact_obstacle(r, job, o->other_gpus);
 	if (r->hidden & (VIEW_PRIVATE_USAGE | VIEW_PRIVATE_ACCOUNTS))
 		o->has_to_borrow = o->has_borrowable = 0;
 	o->n_quota = query_redact_quotas(r, o->quota, o->n_quota);
@@ -191,6 +193,8 @@ static void redact_wait(const struct query_rights *r, const Mu__JobRow *job, Mu_
 
 	if (hides_room)
 		wait->has_would_borrow = 0;
+	if (r->hidden & (VIEW_PRIVATE_USAGE | VIEW_PRIVATE_JOBS)) /* They tell what others have borrowed. */
+		wait->has_reclaim_bars = 0;
 	if (wait->within_quota_of && (hides_room || !query_sees_association(r, wait->within_quota_of, NULL)))
 		wait->within_quota_of = NULL;
 	if (!wait->within_quota_of)

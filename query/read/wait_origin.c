@@ -123,6 +123,21 @@ static bool changes_setting(const struct search *search, const struct logged_eve
 	}
 }
 
+/* What EVENT has to do with the obstacle O. JOB is the one that it has changed, or NULL. */
+static void describe_effect(const Mu__Obstacle *o, const Mu__JobRow *job, Mu__WaitEvent *event)
+{
+	bool is_priority = event->kind == MU_WAIT_EVENT(JOB_PRIORITY);
+	bool was_pending =
+	    job && (job->state == JOB_PENDING || !job->start_pos || job->start_pos > event->by->pos);
+
+	if (is_priority && was_pending && !o->item)
+		event->overtaker = event->job;
+	/* That job might have been in the way without the change too. */
+	event->has_presumed = event->presumed = is_priority || event->kind == MU_WAIT_EVENT(JOB_TIME_LIMIT);
+	if (event->kind == MU_WAIT_EVENT(NODES_OUT))
+		event->node_reason = o->node[0]->reason;
+}
+
 /* Makes EVENT, which is about job ID unless that is 0, the origin of PART, if the caller may see it. */
 static int set_origin(struct story *s, Mu__WaitEvent *event, uint32_t id, Mu__WaitPart *part)
 {
@@ -147,6 +162,7 @@ static int set_origin(struct story *s, Mu__WaitEvent *event, uint32_t id, Mu__Wa
 		event->by->has_uid = false;
 	}
 	event->by->host = NULL;
+	describe_effect(part->obstacle, job, event);
 	part->origin = event;
 	for (size_t i = 0; i < s->row->n_origin; i++)
 		if (s->row->origin[i]->by->pos == event->by->pos)

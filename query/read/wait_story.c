@@ -63,7 +63,10 @@ static void make_steps(struct story *s, Mu__Moment *const *life, size_t count)
 		if (last && !last->start_usec)
 			last->delay_usec = step.time_usec - last->time_usec;
 		for (; origin < row->n_origin && row->origin[origin]->by->pos <= step.pos; origin++)
-			step.cause = last ? row->origin[origin] : NULL;
+			step.cause =
+			    last ? mu_arena_dup(s->a->arena, row->origin[origin], sizeof *step.cause) : NULL;
+		if (step.cause && step.cause->by->pos < step.pos)
+			step.cause->has_presumed = step.cause->presumed = true;
 		last = mu_arena_dup(s->a->arena, &step, sizeof step);
 		if (row->step_count++ < STEPS_SENT)
 			row->step[row->n_step++] = last;

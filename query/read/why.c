@@ -103,6 +103,8 @@ static int explain_present(struct why *w, const struct sch_state *st, void *arg)
 	question.jobs_left_out = w->present.left_out;
 	if (sch_explain_wait(st, &question, &w->steps_left, w->a->arena, &w->row.wait) || query->slim)
 		return 0;
+	w->row.wait->ahead_left_out = w->present.ahead_left_out;
+	w->row.wait->has_ahead_left_out = w->present.ahead_left_out > 0;
 	w->row.wait->has_task = query->has_task && w->row.job->n_array_run;
 	w->row.wait->task = query->task;
 	if (w->row.job->priority)

@@ -38,7 +38,7 @@ static const char *requested_gpu_type(const struct sch_job *j)
 	return j->shape->job_gpu_type ? j->shape->job_gpu_type->text : NULL;
 }
 
-static bool has_gpu_type(const struct sch_node *n, const char *type)
+bool sch__has_gpu_type(const struct sch_node *n, const char *type)
 {
 	for (size_t g = 0; g < n->row->n_gres; g++)
 		if (sch__same(n->row->gres[g]->name, "gpu") && sch__same(n->row->gres[g]->type, type))
@@ -83,7 +83,7 @@ static struct sch_node_refusal from_request(const struct question *q)
 
 	if (!serves && job->shape->features && !sch__features_match(features, q->node, SCH_ANY_CHOICE))
 		return (struct sch_node_refusal){TRACE_NO_FEATURE, .name = features};
-	if (!serves && gpu_type && !has_gpu_type(q->node, gpu_type))
+	if (!serves && gpu_type && !sch__has_gpu_type(q->node, gpu_type))
 		return (struct sch_node_refusal){TRACE_NO_GPU_TYPE, .name = gpu_type};
 	if (!serves || sch__shortage(need, q->want, &(struct sch_room){.gres = no_gres}))
 		return plain(TRACE_TOO_SMALL);

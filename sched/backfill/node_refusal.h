@@ -24,4 +24,6 @@ struct sch_overlay sch__searched_rooms(struct sch_cycle *c, const struct sch_obs
 enum mu_trace_cause sch__shortage(const struct sch_need *need, const struct sch_pick *want,
 				  const struct sch_room *room);
 
+bool sch__has_gpu_type(const struct sch_node *n, const char *type);
+
 #endif

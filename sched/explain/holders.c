@@ -2,6 +2,7 @@
 #include "sched/explain/holders.h"
 
 #include "proto/base/min_max.h"
+#include "sched/explain/quotas.h"
 #include "sched/select/choose.h"
 #include "sched/select/veil.h"
 #include "sched/state/het_lookup.h"
@@ -242,6 +243,7 @@ Mu__Obstacle *sch__add_holders(struct sch_obstacles *o, struct sch_refusal *refu
 		return NULL;
 	Mu__Obstacle *row = sch__obstacle_add(o, OBSTACLE(RESOURCES), REASON_Resources, false);
 
+	sch__describe_reclaim_bars(o, &holders);
 	describe_shortage(&s, &holders, row);
 	sch__obstacle_set_jobs(row,
 			       sch__describe_holders(o->st, &holders, &refusal->p.request->nodes, o->arena));

@@ -13,6 +13,7 @@
 #include "sched/policy/limit.h"
 #include "sched/policy/qos_choice.h"
 #include "sched/record/intern.h"
+#include "sched/select/filter.h"
 #include "sched/state/account.h"
 #include "sched/state/array.h"
 #include "sched/state/demand.h"
@@ -347,6 +348,36 @@ static void add_deferral(struct sch_obstacles *o, struct sch_refusal *refusal)
 			row->other_limit = describe_limit(o, o->job, o->part, &blame[i]);
 }
 
+/* If the limit ROW is on one type of GPU and the job takes any, says what keeps it from the others. */
+static void describe_other_gpus(const struct sch_obstacles *o, Mu__Obstacle *row)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits others = {0};
+	const char *type = gpu_type_of(row->limit->tres);
+	Mu__WaitRow found = MU__WAIT_ROW__INIT;
+	struct sch_obstacles elsewhere = *o;
+	struct sch_refusal refusal;
+
+	if (!type || !sch__gpus_of_any_type(o->job))
+		return;
+	elsewhere.wait = &found;
+	elsewhere.taken = (struct mu_bits){0};
+	sch__refusal_init(o->st, sch__job(o->st, o->job->id), o->part, o->cycle->arena, &refusal);
+	const struct sch_request *request = refusal.p.request;
+
+	for (uint32_t r = 0; r < o->st->node_count; r++)
+		if (mu_bits_test(&request->nodes, r) && !sch__has_gpu_type(o->st->by_rank[r], type))
+			mu_bits_set(&others, r);
+	if (!request->code && !sch__feasible(o->st, &request->need, o->part, &others, &request->required))
+		sch__add_refused_nodes(&elsewhere, &refusal, &others);
+	*o->steps_left -= (int64_t)refusal.cycle.steps;
+	sch__refusal_done(&refusal);
+	mu_bits_free(&elsewhere.taken);
+	if (!found.n_obstacle)
+		return;
+	row->other_gpus = found.obstacle[0];
+	SCH_SET(row, never, row->never && row->other_gpus->never);
+}
+
 static void add_limit(struct sch_obstacles *o, const struct sch_blame *b)
 {
 	Mu__Obstacle *row = sch__obstacle_add(o, OBSTACLE(LIMIT), b->reason, b->never);
@@ -354,6 +385,7 @@ static void add_limit(struct sch_obstacles *o, const struct sch_blame *b)
 	uint64_t id = 0;
 
 	row->limit = describe_limit(o, o->job, o->part, b);
+	describe_other_gpus(o, row);
 	if (b->never)
 		return;
 	for (struct sch_job *j; (j = mu_map_next_u64(&o->st->living, id + 1, &id));)

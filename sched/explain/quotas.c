@@ -2,6 +2,7 @@
 #include "sched/explain/quotas.h"
 
 #include "proto/base/map_walk.h"
+#include "proto/base/min_max.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/preview.h"
 #include "sched/backfill/quota_preview.h"
@@ -254,6 +255,25 @@ static bool withholds(const struct refusal *r, const struct sch_quota_holder *ho
 	return entry->kept > entry->kept_below && !sch__holder_is_below(r->load.leaf, holder);
 }
 
+/* Sets how much of TRES T the job would borrow, and how much of that is to be had. */
+static void describe_loan(const struct refusal *r, uint32_t t, Mu__Obstacle *row)
+{
+	const struct sch_ledger_entry *own = &sch__ledger_at(r->ledger, r->load.leaf)[t];
+	const struct sch_ledger_entry *all = &r->ledger->entry[t];
+	bool has_quota = r->load.leaf->guarantees && sch__has_tres(r->load.leaf->names, t);
+	int64_t covered = has_quota ? MU_MAX(own->quota - own->used, 0) : 0;
+
+	sch__ledger_add(r->ledger, &r->load, 1);
+	int64_t lacking = all->used + all->kept - all->quota;
+
+	sch__ledger_add(r->ledger, &r->load, -1);
+	if (covered >= r->load.amount[t] || lacking <= 0)
+		return;
+	row->has_to_borrow = row->has_borrowable = true;
+	row->to_borrow = r->load.amount[t] - covered;
+	row->borrowable = MU_MAX(row->to_borrow - lacking, 0);
+}
+
 static bool explain_lend_limits(const struct refusal *r)
 {
 	const struct sch_quota_tree *tree = r->ledger->tree;
@@ -263,8 +283,10 @@ static bool explain_lend_limits(const struct refusal *r)
 		for (uint32_t i = 0; i < tree->holder_count && r->load.amount[t]; i++) {
 			if (!withholds(r, tree->holder[i], t))
 				continue;
-			if (!row)
+			if (!row) {
 				row = add_obstacle(r, t, SCH_DESCRIBE_NODES_MAX, false);
+				describe_loan(r, t, row);
+			}
 			if (row->n_quota < SCH_DESCRIBE_NODES_MAX)
 				row->quota[row->n_quota++] = describe_use(r->ledger, tree->holder[i], t);
 		}
@@ -391,6 +413,51 @@ void sch__quota_obstacles(struct sch_obstacles *o, struct sch_gpu_choice *ret_ch
 }
 
 /* ---- the job's standing ---- */
+
+/* What keeps a job with STANDING from reclaiming RUNNING, as a ReclaimBar; 0: the quotas allow it. */
+static uint32_t reclaim_bar(struct sch_ledger *ledger, const struct sch_job_standing *standing,
+			    const struct sch_job *running)
+{
+	struct sch_quota_load load;
+
+	sch__running_load(ledger, running, &load);
+	if (!load.leaf && !(load.home && (load.gpu_parts || !load.home->guarantees)))
+		return MU__RECLAIM_BAR__RECLAIM_WITHOUT_QUOTA;
+	if (load.pinned)
+		return MU__RECLAIM_BAR__RECLAIM_REFUSES;
+	bool is_own = sch__holder_is_below(load.leaf ? load.leaf : load.home, standing->holder);
+
+	if (is_own && standing->kind == SCH_WITHIN_OWN_QUOTA)
+		return MU__RECLAIM_BAR__RECLAIM_OWN_ACCOUNT;
+	int64_t overdraft = sch__overdraft(ledger, standing, &load);
+
+	if (overdraft != SCH_NOT_BORROWED)
+		return overdraft ? MU__RECLAIM_BAR__RECLAIM_TOO_MUCH : 0;
+	return is_own ? MU__RECLAIM_BAR__RECLAIM_OWN_ACCOUNT : MU__RECLAIM_BAR__RECLAIM_NOT_BORROWED;
+}
+
+void sch__describe_reclaim_bars(const struct sch_obstacles *o, const struct mu_map *holders)
+{
+	const struct sch_job *leader = sch__het_leader(o->st, o->job);
+	uint32_t bars = o->wait->reclaim_bars;
+	uint64_t id = 0;
+
+	if (!o->cycle->ledger || leader->plan_claim || !sch__waits(o->st, leader))
+		return;
+	struct sch_rights rights = sch__best_rights(o->cycle, leader, o->part);
+
+	if (!sch__reclaims(rights.victims))
+		return;
+	for (const struct sch_job *job; (job = mu_map_next_u64(holders, id + 1, &id));) {
+		bool gives_way =
+		    job->run->preempt_end_usec || job->run->reclaim.due_usec ||
+		    sch__forecast_run(o->question->forecast, job, NULL)->preempted_by == leader->id;
+
+		if (job->state == JOB_RUNNING && !gives_way)
+			bars |= reclaim_bar(o->cycle->ledger, &rights.standing, job);
+	}
+	SCH_SET(o->wait, reclaim_bars, bars);
+}
 
 static void describe_victims(const struct sch_ledger *ledger, const struct sch_job *job, Mu__WaitRow *ret)
 {

@@ -639,6 +639,8 @@ static void add_all(struct survey *s, const struct mu_bits *allowed)
 		sch__obstacle_add(o, OBSTACLE(CONSTRAINTS), REASON_Resources, false);
 		return;
 	}
+	bool has_other_nodes = mu_bits_count(&s->nodes) > mu_bits_count(&s->expected);
+
 	add_out_of_service(s);
 	if (has_begun) {
 		add_reservations(s);
@@ -646,6 +648,8 @@ static void add_all(struct survey *s, const struct mu_bits *allowed)
 	}
 	if (o->wait->n_obstacle == before)
 		return;
+	if (has_other_nodes && suffice(s, &s->expected))
+		SCH_SET(o->wait, on_expected_nodes, true);
 	if (!o->job->het_count) /* Whether a node suits it depends on the component. */
 		add_idle_nodes(s, allowed);
 	describe_blocks(s, &s->request->nodes);

@@ -196,6 +196,7 @@ Mu__WaitCause sch_explain_cause(const struct sch_state *st, const struct sch_wai
 	if (o->n_job)
 		o->n_job = o->job_count = 1;
 	o->root_wait = NULL;
+	o->other_gpus = NULL;
 	o->n_queued = 0;
 	*ret_obstacle = o;
 	return cause_of(job, o);

@@ -52,6 +52,8 @@ def test_long_queue(t):
     wait_until("a pending reason", 60, lambda: "Priority" in c.run("squeue", "-h", "-j", last, "-o", "%r").out)
     said = why(c, last)
     has(said, "is roughly estimated to start", "held by job %d" % holder, "and at least", "because it was submitted earlier")
+    left_out, ahead = map(int, re.search(r"leave out (\d+) pending jobs; about (\d+) of them are ahead", said).groups())
+    check(2000 < ahead <= left_out < 3000, "of 3,000 jobs ahead, %d and %d are left out", ahead, left_out)
     # Two jobs of one minute run at a time.
     start, first = (json.loads(why(c, job, "--json=2")) for job in (last, holder + 1))
     hours = (start["expected_start_usec"] - first["expected_start_usec"]) / 3600e6

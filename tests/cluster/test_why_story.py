@@ -88,7 +88,9 @@ def test_story_of_changes(t):
         act(c, undo, "root")
         c.wait_ended(job)
         check_told(c, job, words, "by " + ADMIN)
-        equal([origin["event"]["user"] for origin in answer(c, job)["story"]["origins"]], [ADMIN], "the authors of " + change)
+        origins = answer(c, job)["story"]["origins"]
+        equal([(origin["event"]["user"], origin["presumed"]) for origin in origins], [(ADMIN, False)], "the authors of " + change)
+        equal('("fan")' in origins[0]["text"], "fan" in change, "a node's reason in " + origins[0]["text"])
     act(c, "scancel -u " + OTHER)
 
 
@@ -98,6 +100,7 @@ def test_story_of_other_jobs(t):
     job, rival = submit(c), submit(c, user=OTHER)
     act(c, "scontrol update jobid=%d priority=9999" % rival, OPERATOR)
     check_told(c, job, "the priority of job %d (%s) was changed by %s" % (rival, OTHER, OPERATOR))
+    equal([(origin["overtaken_by"], origin["presumed"]) for origin in answer(c, job)["story"]["origins"]], [(rival, True)], "the origins")
     act(c, "scancel %d %d" % (job, rival))
 
     child = submit(c, "-dafterok:%d" % holder)
