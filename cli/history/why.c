@@ -378,6 +378,17 @@ static bool is_release(const Mu__Help *h)
 	return strcmp(h->what, "Hold") == 0;
 }
 
+/* The ID of an array would also change its running tasks. */
+static const char *id_to_update(struct cli *c, const Mu__JobRow *job, const Mu__Help *h)
+{
+	if (job->array_job != job->id || strcmp(h->what, "ArrayTaskThrottle") == 0)
+		return mu_arena_printf(&c->arena, "%u", h->job ? h->job : job->id);
+	struct cli_job_id id = cli_job_id_of(&c->arena, job);
+	const char *text = cli_job_id_text(&c->arena, &id);
+
+	return strchr(text, '[') ? mu_arena_printf(&c->arena, "'%s'", text) : text;
+}
+
 static void print_change(struct cli *c, const Mu__WhyRow *why, const Mu__Help *h)
 {
 	uint32_t id = h->job ? h->job : why->job->id;
@@ -387,7 +398,8 @@ static void print_change(struct cli *c, const Mu__WhyRow *why, const Mu__Help *h
 		fprintf(c->out, "  scontrol release %u%s", id,
 			last_reason(why) == REASON_JobHeldAdmin ? " (by an operator or administrator)" : "");
 	else if (h->update && !has_old_text(c))
-		fprintf(c->out, "  scontrol update JobId=%u %s (instead of %s)", id, h->update, h->from && *h->from ? amount(c, h->what, h->from) : "none");
+		fprintf(c->out, "  scontrol update JobId=%s %s (instead of %s)", id_to_update(c, why->job, h), h->update,
+			h->from && *h->from ? amount(c, h->what, h->from) : "none");
 	else if (h->to && strcmp(h->to, "yes") == 0 && h->what[0] == '-')
 		fprintf(c->out, "  with %s", h->what);
 	else if (h->to && !*h->to && h->from && strcmp(h->from, "yes") == 0 && !has_old_text(c))

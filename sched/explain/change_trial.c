@@ -92,6 +92,7 @@ void sch__change_trials_init(const struct sch_state *st, const struct sch_job *j
 
 	*ret = (struct sch_change_trials){.st = st,
 					  .job = job,
+					  .tasks = sch__tasks_to_change(job, arena),
 					  .by_usec = by_usec,
 					  .arena = arena,
 					  .steps_left = steps_left,
@@ -126,6 +127,18 @@ void sch__change_trials_init(const struct sch_state *st, const struct sch_job *j
 
 /* ---- events ---- */
 
+char *sch__tasks_to_change(const struct sch_job *job, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+
+	if (!job->array || job->array->id != job->id)
+		return NULL;
+	if (!job->tasks)
+		return mu_arena_printf(arena, "%u", job->task);
+	mu_runs_print(job->tasks, &job->array->tasks, 0, &list);
+	return mu_arena_strdup(arena, (const char *)list.data);
+}
+
 static Mu__Event update_event(const struct sch_change_trials *t, const struct sch_job_change *change)
 {
 	struct sch_job_change *copy = mu_arena_dup(t->arena, change, sizeof(*change));
@@ -136,6 +149,7 @@ static Mu__Event update_event(const struct sch_change_trials *t, const struct sc
 	SCH_SET(update, job, t->job->id);
 	SCH_SET(update, begin_now, change->method == SCH_BY_START_NOW);
 	SCH_SET(update, array_throttle, change->throttle);
+	update->tasks = change->throttle ? NULL : t->tasks;
 	update->spec = &copy->set;
 	update->clear = &copy->clear;
 	update->n_clear = change->clear && !update->begin_now;
@@ -196,9 +210,17 @@ static uint32_t resubmit(const struct sch_change_trials *t, const struct sch_job
 	Mu__Author author = t->owner;
 	struct sch_verdict verdict = {0};
 	uint32_t id = t->job->id;
+	Mu__ArrayTasks tasks = MU__ARRAY_TASKS__INIT, *some = &tasks;
 
-	cancel.job = &id;
-	cancel.n_job = 1;
+	if (t->tasks) {
+		SCH_SET(&tasks, job, id);
+		tasks.tasks = t->tasks;
+		cancel.some = &some;
+		cancel.n_some = 1;
+	} else {
+		cancel.job = &id;
+		cancel.n_job = 1;
+	}
 	event.author = &author;
 	event.kind_case = MU__EVENT__KIND_JOB_SIGNAL;
 	event.job_signal = &cancel;

@@ -36,6 +36,7 @@ struct sch_change_result {
 struct sch_change_trials {
 	const struct sch_state *st;
 	const struct sch_job *job;
+	char *tasks; /* see sch__tasks_to_change */
 	int64_t by_usec;
 	struct mu_arena *arena;
 	int64_t *steps_left;
@@ -57,5 +58,9 @@ struct sch_change_result sch__try_no_change(struct sch_change_trials *t);
 /* Repeats a trial that has helped as a simulation, if that is not too much work. */
 struct sch_change_result sch__confirm_change(struct sch_change_trials *t, const struct sch_job_change *change,
 					     struct sch_change_result result);
+
+/* The ID of an array also names its running tasks, which advice must not shrink or cut short. So if the pending JOB has that
+ * ID, this is the list of its own tasks; else NULL. */
+char *sch__tasks_to_change(const struct sch_job *job, struct mu_arena *arena);
 
 #endif

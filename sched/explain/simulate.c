@@ -84,7 +84,7 @@ static void watch_run(struct sch_simulation *s, const struct sch_node *n, const 
 	bool current = hold->attempt == j->attempt;
 	bool first_node = current && j->run->alloc_count && j->run->alloc[0].node == n;
 
-	if (current && sch__lives(j)) {
+	if (current && sch__lives(j) && !hold->leaving) {
 		int64_t run_sec = first_node && j->state == JOB_RUNNING ? sch__simulated_run_sec(s, j) : -1;
 
 		if (run_sec < 0)
@@ -105,7 +105,8 @@ static void watch_run(struct sch_simulation *s, const struct sch_node *n, const 
 	SCH_SET(&report, batch, first_node);
 	SCH_SET(&report, released, true);
 	mu_buf_add(reports, &report, sizeof(report));
-	s->ended(s, j);
+	if (!hold->leaving)
+		s->ended(s, j);
 }
 
 static bool end_runs(struct sch_simulation *s)

@@ -3,6 +3,7 @@ import datetime
 import json
 import pty
 import re
+import shlex
 import subprocess
 
 from harness import USER, check, equal, local, test, wait_until
@@ -33,6 +34,21 @@ def test_advice_as_printed(t):
     c.run("scancel", job).ok()
     c.wait_ended(c.sbatch("-N2", "--ntasks-per-node=3", "--mem=10", "-t10", "--wrap", "true", user=USER))
     c.run("scancel", holder).ok()
+
+
+@test(sizes="ci full", prolog=False)
+def test_advice_spares_running_tasks(t):
+    c = t.cluster(controllers=1, nodes=3, settings={"KillWait": "1"})
+    array = c.sbatch("-a1-3", "-N2", "--exclusive", "-t10", "--wrap", "sleep 300", user=USER)
+
+    def running():
+        return sorted(c.run("squeue", "-h", "-tR", "-o%K:%D").ok().out.split())
+    wait_until("the first task", 60, running)
+    said = c.run("muster", "why", array, "--what-would-help", user=USER).ok().out
+    c.run(*shlex.split(re.search(r"scontrol update .* NumNodes=1", said)[0]), user=USER).ok()
+    wait_until("the second task", 60, lambda: len(running()) > 1)
+    equal(running(), ["1:2", "2:1"], "the running tasks and their nodes")
+    c.run("scancel", array).ok()
 
 
 @test(sizes="ci full", prolog=False)

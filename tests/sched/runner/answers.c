@@ -10,6 +10,7 @@
 #include "proto/value/array.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
+#include "sched/explain/change_trial.h"
 #include "sched/explain/describe.h"
 #include "sched/explain/forecast.h"
 #include "sched/state/resv.h"
@@ -174,6 +175,10 @@ static bool follow_advice(struct story *s, const void *arg)
 
 	if (!word[2])
 		return true;
+	const char *tasks = sch__tasks_to_change(sch__job(s->h.st, id), &s->arena);
+
+	if (tasks && !is_release && strcmp(trial->help->what, "ArrayTaskThrottle") != 0)
+		word[1] = mu_arena_printf(&s->arena, "%u_[%s]", id, tasks);
 	const char *what = mu_arena_printf(&s->arena, "advice %s %s", word[0], word[2]);
 
 	if (!story_run_words(s, word, count) || !elapse_until(s, trial->help->start_usec))
