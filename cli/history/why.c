@@ -496,8 +496,10 @@ static void print_present(struct cli *c, const Mu__WhyRow *why, const struct job
 		if (why->wait)
 			print_wait(c, "", why->wait, true);
 	}
-	if (run_count && !has_old_text(c))
+	if (run_count && !has_old_text(c)) {
 		why_print_slow_launch(c, why, &runs[run_count - 1]);
+		why_print_busy_steps(c, why->job, &runs[run_count - 1]);
+	}
 }
 
 static void print_text(struct cli *c, const Mu__WhyRow *why, const struct job_run *runs, size_t run_count, bool verbose)

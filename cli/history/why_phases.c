@@ -1,10 +1,13 @@
 /* cli/history/why_phases.c: see why_phases.h. */
 #include "cli/history/why_phases.h"
 
+#include <string.h>
+
 #include "cli/client/ask.h"
 #include "cli/format/dump.h"
 #include "cli/format/job_value.h"
 #include "cli/history/life.h"
+#include "proto/value/states.h"
 #include "proto/value/why_phrases.h"
 #include "proto/value/why_stall.h"
 
@@ -73,6 +76,55 @@ void why_print_slow_launch(const struct cli *c, const Mu__WhyRow *why, const str
 	if (ended_by_script && job->span_usec && !job->resize_usec && !job->suspended_usec)
 		print_launch_delay(c, job->end_usec - job->start_usec - job->span_usec,
 				   "the Prolog and the launch of its script");
+}
+
+static uint64_t step_gpus(const Mu__StepRow *step)
+{
+	uint64_t count = 0;
+
+	for (size_t i = 0; i < step->n_gres; i++)
+		if (step->gres[i]->name && strcmp(step->gres[i]->name, "gpu") == 0)
+			count += step->gres[i]->count;
+	return count;
+}
+
+static uint64_t step_cpus(const Mu__StepRow *step)
+{
+	return step->cpus;
+}
+
+/* False unless the running steps of RECORD have the job's TOTAL of that RESOURCE. */
+static bool print_if_used_up(const struct cli *c, const Mu__HistRow *record, const char *resource,
+			     uint64_t total, uint64_t (*amount_of)(const Mu__StepRow *step))
+{
+	enum { NAMED_MAX = 3 };
+	MU_CLEANUP(mu_buf_free) struct mu_buf names = {0};
+	uint64_t used = 0, count = 0;
+
+	for (size_t i = 0; i < record->n_step; i++) {
+		const Mu__StepRow *step = record->step[i];
+
+		if (step->state != JOB_RUNNING || step->step >= MU_STEP_INTERACTIVE || !amount_of(step))
+			continue;
+		used += amount_of(step);
+		if (count++ < NAMED_MAX)
+			mu_buf_printf(&names, "%s%u.%u", names.len ? ", " : "", record->job->id, step->step);
+	}
+	if (!total || used < total)
+		return false;
+	fprintf(c->out,
+		"Step%s %s%s %s as many %s as the job has, so without --overlap a further step that needs "
+		"one waits.\n",
+		why_plural(count), (char *)names.data, count > NAMED_MAX ? " and others" : "",
+		count == 1 ? "uses" : "use", resource);
+	return true;
+}
+
+void why_print_busy_steps(const struct cli *c, const Mu__JobRow *job, const struct job_run *run)
+{
+	if (job->state == JOB_RUNNING &&
+	    !print_if_used_up(c, run->record, "GPUs", run_gpu_count(job), step_gpus))
+		print_if_used_up(c, run->record, "CPUs", job->cpus_total, step_cpus);
 }
 
 void why_print_progress(const struct cli *c, const Mu__JobRow *job)

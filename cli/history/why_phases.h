@@ -7,6 +7,8 @@
 
 /* Prints one line for each phase. */
 void why_print_phases(const struct cli *c, const Mu__WhyRow *why);
+/* Names the steps of RUN that leave no GPU or CPU for another. The controllers do not know whether one waits. */
+void why_print_busy_steps(const struct cli *c, const Mu__JobRow *job, const struct job_run *run);
 /* Prints what kept RUN, the job's latest, from beginning once it had its nodes, if that took some seconds. */
 void why_print_slow_launch(const struct cli *c, const Mu__WhyRow *why, const struct job_run *run);
 /* Adds the members "phases" and "stalls". */

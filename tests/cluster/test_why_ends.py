@@ -63,6 +63,20 @@ def test_long_queue(t):
     c.run("scancel", "-u", "root").ok()
 
 
+@test(sizes="ci full", prolog=False)
+def test_waiting_step(t):
+    c = t.cluster(controllers=1, nodes=2, cpus=2, gpus=1, settings={"KillWait": "1"})
+    for resource, job_options, step_options in (("GPUs", "-N1 -n2 --gres=gpu:1", "-n1 --exact"), ("GPUs", "-N2 --gres=gpu:1", ""),
+                                                ("CPUs", "-N1 -n2", "")):
+        step = "srun %s sh -c 'until [ -e go$SLURM_JOB_ID ]; do sleep .1; done'" % step_options
+        job = c.sbatch(*job_options.split(), "-o%j.out", "--wrap", "%s & %s; wait; sleep 300" % (step, step))
+        wait_until("a waiting step", 60, lambda: "temporarily disabled" in c.read("%d.out" % job, 60))
+        wait_until("the step in its way", 60, lambda: "Step %d.0 uses as many %s as the job has" % (job, resource) in why(c, job))
+        c.run("touch", "go%d" % job).ok()
+        wait_until("the end of the steps", 60, lambda: "further step" not in why(c, job))
+        c.run("scancel", job).ok()
+
+
 def said_while_waiting(c, words, on_terminal, until):
     """What WORDS prints on standard error while its job waits, until it has printed UNTIL and has then been cancelled."""
     reader, writer = pty.openpty() if on_terminal else os.pipe()
