@@ -8,6 +8,8 @@
 #include "proto/base/min_max.h"
 #include "sched/explain/copy.h"
 #include "sched/explain/run_times.h"
+#include "sched/job/errand.h"
+#include "sched/node/transition.h"
 #include "sched/policy/factor.h"
 #include "sched/record/intern.h"
 #include "sched/state/array.h"
@@ -109,12 +111,45 @@ static void watch_run(struct sch_simulation *s, const struct sch_node *n, const 
 		s->ended(s, j);
 }
 
+/* Nobody knows how long N takes to power up or down. So it takes no time, and later starts are rough. */
+static void finish_power_change(struct sch_simulation *s, struct sch_node *n)
+{
+	const uint32_t going_down = NODE_FLAG_POWER_DOWN | NODE_FLAG_POWERING_DOWN;
+
+	if (!n->hold_count && n->row->flags & going_down) {
+		n->row->flags = (n->row->flags & ~going_down) | NODE_FLAG_POWERED_DOWN;
+		sch__power_undrain(n);
+		sch__node_changed(s->st, n);
+		sch__wake(s->st);
+		s->is_rough = true;
+	}
+	if (!(n->row->flags & MU_NODE_OFF) && !(n->row->power_marks & MU_POWER_JOB_REBOOT))
+		return;
+	for (uint32_t i = 0; i < n->hold_count; i++) {
+		struct sch_ev ev = {
+		    .st = s->st,
+		    .now = s->now_usec,
+		    .arena = &s->event_arena,
+		    .at = &(struct sch_at){.pos = s->st->cluster->entries, .time_usec = s->now_usec}};
+
+		if (!(n->hold[i].job->errands & SCH_ERRAND(BOOT)))
+			continue;
+		sch__power_enter(&ev, n, 0);
+		sch__power_mark(n, 0, MU_POWER_JOB_REBOOT | MU_POWER_REBOOTING | MU_POWER_RUN_RESUME);
+		sch__node_changed(s->st, n);
+		sch__errand_booted(&ev, n->hold[i].job);
+		s->is_rough = true;
+	}
+}
+
 static bool end_runs(struct sch_simulation *s)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf reports = {0};
 	bool any = false;
 
 	s->next_end_usec = INT64_MAX;
+	for (uint32_t r = 0; r < s->st->node_count; r++)
+		finish_power_change(s, s->st->by_rank[r]);
 	for (uint32_t r = 0; r < s->st->node_count; r++) {
 		const struct sch_node *n = s->st->by_rank[r];
 

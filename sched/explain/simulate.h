@@ -17,7 +17,7 @@ struct sch_simulation {
 	bool (*is_done)(struct sch_simulation *s);
 
 	int64_t begin_usec, now_usec;
-	bool is_rough;		/* it has left out recalculations of priorities, or the steps have run out */
+	bool is_rough; /* it has left out boots or recalculations of priorities, or the steps have run out */
 	int64_t next_end_usec;	/* of a running job; INT64_MAX: none has one */
 	int64_t least_steps;	/* it overdraws so far to fill the nodes that it has just freed */
 	int64_t priority_steps; /* spent at times when only priorities were due */
