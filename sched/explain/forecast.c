@@ -14,6 +14,7 @@
 #include "sched/policy/limit.h"
 #include "sched/state/account_quota.h"
 #include "sched/state/array.h"
+#include "sched/state/depend_int.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
@@ -25,6 +26,7 @@ enum { TASKS_PER_RECORD_MAX = 10000, TASKS_MAX = 30000 };
 struct record {
 	uint32_t array;
 	const char *basis;
+	bool has_all_tasks;
 	uint32_t task_count;	      /* of its first tasks */
 	struct sch_forecast_run *run; /* for each of those */
 };
@@ -136,6 +138,7 @@ static void add_pending(struct recorder *r, const struct sch_job *job, uint32_t 
 
 	*record = (struct record){.array = job->array ? job->array->id : 0,
 				  .basis = sch__run_time_basis(options->run_times, job),
+				  .has_all_tasks = task_count == sch__job_size(job),
 				  .task_count = task_count,
 				  .run = mu_arena_alloc(&f->arena, task_count * sizeof *record->run)};
 	mu_map_put_u64(&f->records, job->id, record);
@@ -168,6 +171,8 @@ static void add_jobs(struct recorder *r)
 			uint32_t count =
 			    MU_MIN(sch__job_size(job), MU_MIN(MU_MAX(tasks_left, 1), TASKS_PER_RECORD_MAX));
 
+			if (!job->priority)
+				count = 1;
 			add_pending(r, job, count);
 			tasks_left -= count - 1;
 			r->s.steps_left -= (int64_t)count * STEPS_PER_TASK;
@@ -346,6 +351,72 @@ static void extrapolate_job(struct recorder *r, struct lane *lane, const struct 
 		lane->cpu_sec += cpu_sec * sch__job_size(job);
 }
 
+/* When ITEM of JOB is met, by the rough start of what it waits for. 0: unknown. */
+static int64_t rough_dependency_end(struct recorder *r, const struct sch_job *job,
+				    const struct mu_depend *item)
+{
+	struct sch_job_task parent = sch__awaited_job(r->s.st, sch__job_task(job, NULL), item);
+
+	if (!parent.job || item->kind == MU_DEPEND_AFTERNOTOK || item->kind == MU_DEPEND_SINGLETON)
+		return 0;
+	const struct record *record = mu_map_get_u64(&r->forecast->records, parent.job->id);
+	int64_t sec = item->kind == MU_DEPEND_AFTER ? (int64_t)item->minutes * 60
+						    : sch__simulated_run_sec(&r->s, parent.job);
+	int64_t start_usec = 0;
+
+	if (parent.job->state != JOB_PENDING)
+		start_usec = sch__run_since(parent.job);
+	else if (parent.has_task)
+		start_usec = sch__forecast_run(r->forecast, parent.job, &parent.task)->plan.start_usec;
+	else if (record && record->has_all_tasks)
+		start_usec = record->run[record->task_count - 1].plan.start_usec;
+	return start_usec && sec >= 0 ? start_usec + MU_MIN(sec, SCH_NO_LIMIT_SEC) * SCH_USEC : 0;
+}
+
+/* The same for all of them. Looking at an array costs a step for each of its tasks. */
+static int64_t rough_eligible_time(struct recorder *r, const struct sch_job *job, int64_t *steps_left)
+{
+	int64_t first_usec = INT64_MAX, last_usec = 0;
+	struct mu_depends list;
+
+	mu_arena_reset(&r->s.event_arena);
+	sch__depend_items_of(job, &r->s.event_arena, &list);
+	for (size_t i = 0; i < list.count && i < sch__rare(job)->depend_count; i++) {
+		const struct sch_array *array = sch__array(r->s.st, list.item[i].job);
+
+		if (sch__rare(job)->depend[i] != OPEN)
+			continue;
+		*steps_left -= 1 + (array && !list.item[i].has_task ? array->tasks.total : 0);
+		int64_t usec = rough_dependency_end(r, job, &list.item[i]);
+
+		first_usec = MU_MIN(first_usec, usec ? usec : INT64_MAX);
+		last_usec = MU_MAX(last_usec, usec ? usec : INT64_MAX);
+	}
+	int64_t usec = job->depend_any ? first_usec : last_usec;
+
+	return usec == INT64_MAX ? 0 : usec;
+}
+
+/* A job mostly has a higher ID than those that it depends on, so one pass follows whole chains. */
+static void extrapolate_dependent_jobs(struct recorder *r)
+{
+	int64_t steps_left = SCH_FORECAST_STEPS / 10;
+	uint64_t id = 0;
+
+	for (const struct record *record;
+	     steps_left > 0 && (record = mu_map_next_u64(&r->forecast->records, id + 1, &id));) {
+		const struct sch_job *job =
+		    record->run->plan.start_usec ? NULL : sch__job(r->s.st, (uint32_t)id);
+
+		if (!job || job->state != JOB_PENDING || job->reason != REASON_Dependency || !job->priority)
+			continue;
+		int64_t usec = rough_eligible_time(r, job, &steps_left);
+
+		if (usec && !sch__is_open_ended(r->s.st, usec))
+			SCH_SET(&record->run->plan, start_usec, MU_MAX(usec, r->s.now_usec));
+	}
+}
+
 static void extrapolate(struct recorder *r)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map lanes = {0};
@@ -402,8 +473,10 @@ struct sch_forecast *sch_forecast_run(struct sch_state *st, const struct sch_for
 	add_jobs(&r);
 	sch__simulate(&r.s);
 	mark_unreached(&r);
-	if (r.s.steps_left <= 0)
+	if (r.s.steps_left <= 0) {
 		extrapolate(&r);
+		extrapolate_dependent_jobs(&r);
+	}
 	*steps_left = r.s.steps_left;
 	sch__simulation_done(&r.s);
 	mu_map_clear(&r.awaited);

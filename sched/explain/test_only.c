@@ -69,6 +69,23 @@ static int check_reservations(const struct sch_state *st, const struct sch_job *
 		       mu_strerror(MU_ERESERVATION));
 }
 
+/* 0, or why PART can never run the job of EVENT. MU_EPOLICY stands for the quotas. */
+static int partition_refusal(const struct sch_state *st, const Mu__Event *event, struct sch_want *want,
+			     struct sch_imagined *imagined, const struct sch_part *part,
+			     struct mu_arena *arena)
+{
+	int rc = sch__part_limits(st, part, event->submitted->spec, want, event->author);
+
+	if (!rc)
+		rc = sch__part_size(st, part, &imagined->shape, want, arena, NULL);
+	if (rc) /* Slurm does not tell a partition's node limits from its nodes here. */
+		return rc == MU_ENODECOUNT ? MU_ENODECONFIG : rc;
+	if (st->accounts.quotas && !imagined->rare.resv_want &&
+	    exceeds_quotas(st, &imagined->job, part, arena))
+		return MU_EPOLICY;
+	return 0;
+}
+
 int sch_test_only(const struct sch_state *st, const Mu__Event *event, struct mu_arena *arena,
 		  struct mu_err *err)
 {
@@ -88,23 +105,15 @@ int sch_test_only(const struct sch_state *st, const Mu__Event *event, struct mu_
 	sch__imagine(st, spec, event->author, &want, arena, &imagined);
 	if (imagined.rare.resv_want && check_reservations(st, &imagined.job, spec, err))
 		return MU_ERESERVATION;
-	bool is_over_quota = false;
-
 	for (uint32_t i = 0; i < want.part_count; i++) {
-		int rc = sch__part_limits(st, want.part[i], spec, &want, event->author);
+		int rc = partition_refusal(st, event, &want, &imagined, want.part[i], arena);
 
 		if (!rc)
-			rc = sch__part_size(st, want.part[i], &imagined.shape, &want, arena, NULL);
-		if (!refusal) /* Slurm does not tell a partition's node limits from its nodes here. */
-			refusal = rc == MU_ENODECOUNT ? MU_ENODECONFIG : rc;
-		if (rc)
-			continue;
-		if (!st->accounts.quotas || imagined.rare.resv_want ||
-		    !exceeds_quotas(st, &imagined.job, want.part[i], arena))
 			return 0;
-		is_over_quota = true;
+		if (!refusal || rc == MU_EPOLICY)
+			refusal = rc;
 	}
-	if (is_over_quota)
+	if (refusal == MU_EPOLICY)
 		return mu_fail(err, MU_EPOLICY,
 			       "%s: the job needs more than account %s may use under the quotas; "
 			       "check --borrow, QuotaTRES, BorrowTRES and LendTRES",
@@ -114,16 +123,15 @@ int sch_test_only(const struct sch_state *st, const Mu__Event *event, struct mu_
 
 /* ---- the start ---- */
 
-/* Gives RET the place that JOB would have in PART if the nodes in service were idle. False if there is none. */
+/* Gives RET the place that JOB would have in PART and RESV (may be NULL) if the nodes in service were idle. False if there is none. */
 static bool place_on_idle_nodes(const struct sch_state *st, const struct sch_job *job,
-				const struct sch_part *part, struct mu_arena *arena, Mu__Reply *ret)
+				const struct sch_part *part, const struct sch_resv *resv,
+				struct mu_arena *arena, Mu__Reply *ret)
 {
 	MU_CLEANUP(sch__request_done) struct sch_request request = {0};
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 	struct sch_request_terms terms = sch__request_terms(st, job, part);
 	struct sch_pick *pick = mu_arena_alloc(arena, (st->node_count + 1) * sizeof *pick);
-	const struct sch_resv *resv =
-	    sch__rare(job)->resv_want ? sch__resv(st, sch__rare(job)->resv_want->text) : NULL;
 
 	terms.switches = 0;
 	sch__request_init(st, job->shape, part, &terms, arena, &request);
@@ -144,6 +152,53 @@ static bool place_on_idle_nodes(const struct sch_state *st, const struct sch_job
 	return count > 0;
 }
 
+/* The same in any partition and reservation that accepts JOB, which EVENT has submitted. 0 or a refusal. */
+static int find_place(const struct sch_state *st, const Mu__Event *event, const struct sch_job *job,
+		      struct mu_arena *arena, Mu__Reply *ret, struct mu_err *err)
+{
+	struct sch_imagined imagined;
+	struct sch_want want;
+	int refusal = sch__resolve(st, event->submitted->spec, event->author, arena, &want, err);
+
+	if (refusal)
+		return refusal;
+	sch__imagine(st, event->submitted->spec, event->author, &want, arena, &imagined);
+	for (uint32_t i = 0; i < want.part_count && job->state == JOB_PENDING; i++) {
+		int rc = partition_refusal(st, event, &want, &imagined, want.part[i], arena);
+
+		if (!refusal)
+			refusal = rc;
+		if (rc)
+			continue;
+		if (!sch__rare(job)->resv_want &&
+		    place_on_idle_nodes(st, job, want.part[i], NULL, arena, ret))
+			return 0;
+		for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r))
+			if (sch__resv_wanted_by(r, job) &&
+			    place_on_idle_nodes(st, job, want.part[i], r, arena, ret))
+				return 0;
+	}
+	return sch__refuse(err, refusal ? refusal : MU_ENODEUNAVAIL);
+}
+
+/* No job fails in the simulation, so DEPENDENCY (may be NULL) gets afterany in place of afternotok. */
+static char *without_failures(char *dependency, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	struct mu_depends list;
+
+	if (!dependency || mu_depends_parse(dependency, arena, &list, NULL) || !list.count)
+		return dependency;
+	for (size_t i = 0; i < list.count; i++) {
+		if (list.item[i].kind == MU_DEPEND_AFTERNOTOK)
+			list.item[i].kind = MU_DEPEND_AFTERANY;
+		if (i)
+			mu_buf_str(&text, list.any ? "?" : ",");
+		mu_depend_print(&list.item[i], &text);
+	}
+	return mu_arena_strdup(arena, (const char *)text.data);
+}
+
 int sch_forecast_submission(struct sch_state *st, const Mu__Event *event, bool lacks_jobs,
 			    struct mu_arena *arena, Mu__Reply *ret, struct mu_err *err)
 {
@@ -153,9 +208,10 @@ int sch_forecast_submission(struct sch_state *st, const Mu__Event *event, bool l
 	Mu__JobSpec spec = *submitted.spec;
 	struct sch_verdict verdict = {0};
 	int64_t now_usec = st->cluster->now_usec;
-	bool has_place = false;
 
 	SCH_SET(&spec, hold, false);
+	SCH_SET(&spec, deadline_usec, 0);
+	spec.dependency = without_failures(spec.dependency, arena);
 	submitted.spec = &spec;
 	released.submitted = &submitted;
 	released.request = NULL;
@@ -163,13 +219,9 @@ int sch_forecast_submission(struct sch_state *st, const Mu__Event *event, bool l
 
 	if (rc || verdict.code)
 		return rc ? rc : mu_fail(err, verdict.code, "%s", verdict.text);
-	const struct sch_job *job = sch__job(st, verdict.job);
-
-	for (uint32_t i = 0; job->state == JOB_PENDING && i < job->shape->part_count && !has_place; i++)
-		has_place =
-		    place_on_idle_nodes(st, job, sch__part(st, job->shape->part[i]->text), arena, ret);
-	if (!has_place)
-		return sch__refuse(err, MU_ENODEUNAVAIL);
+	rc = find_place(st, &released, sch__job(st, verdict.job), arena, ret, err);
+	if (rc || submitted.moved) /* A move only asks whether the job would be accepted. */
+		return rc;
 	struct sch_forecast *forecast =
 	    sch_forecast_run(st, &(struct sch_forecast_options){.job = verdict.job, .lacks_jobs = lacks_jobs},
 			     &(int64_t){SCH_FORECAST_STEPS});
@@ -178,7 +230,7 @@ int sch_forecast_submission(struct sch_state *st, const Mu__Event *event, bool l
 	SCH_SET(ret, job, verdict.job);
 	SCH_SET(ret, start_is_rough, run->is_rough);
 	SCH_SET(ret, start_is_unknown,
-		!run->plan.start_usec || (lacks_jobs && run->plan.start_usec > now_usec));
+		!run->plan.start_usec || run->plan.start_usec > now_usec + sch__span(-1));
 	SCH_SET(ret, start_usec, ret->start_is_unknown ? now_usec + sch__span(-1) : run->plan.start_usec);
 	if (run->order) {
 		SCH_SET(ret, cpus, run->cpus);
