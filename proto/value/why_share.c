@@ -43,7 +43,8 @@ static void print_job(const Mu__Obstacle *o, struct mu_buf *out)
 		mu_buf_str(out, "another user's job");
 	print_if_known(" on ", o->kind == KIND(RESOURCES) && o->n_job ? o->job[0]->node_list : NULL, out);
 	if (o->kind != KIND(RESOURCES))
-		mu_buf_str(out, ", which was ahead");
+		mu_buf_str(out,
+			   o->kind == KIND(KEPT_NODES) ? ", for which nodes were kept" : ", which was ahead");
 	print_if_known(" by ", o->order ? why_factor_name(o->order->factor) : NULL, out);
 	print_if_known(" under the limit ", o->other_limit ? o->other_limit->name : NULL, out);
 }

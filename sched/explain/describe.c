@@ -206,8 +206,14 @@ struct sch_job_list sch__describe_holders(const struct sch_state *st, struct mu_
 		mu_map_put(&by_end, pair, sizeof pair, j);
 	}
 	mu_map_clear(jobs);
-	for (size_t len = 0; list.named < list.count && list.named < SCH_DESCRIBE_JOBS_MAX; list.named++)
-		list.job[list.named] = sch__describe_holder(
-		    st, mu_map_seek(&by_end, key, len, key != NULL, &key, &len), only, arena);
+	size_t len = 0;
+
+	for (uint32_t i = 0; i < list.count; i++) {
+		const struct sch_job *job = mu_map_seek(&by_end, key, len, key != NULL, &key, &len);
+
+		/* The last place is for the job that ends last. */
+		if (list.named + 1 < SCH_DESCRIBE_JOBS_MAX || i + 1 == list.count)
+			list.job[list.named++] = sch__describe_holder(st, job, only, arena);
+	}
 	return list;
 }

@@ -81,11 +81,11 @@ static Mu__Obstacle *find_withheld_nodes(const struct sch_state *st, const struc
 	const struct withheld trials[] = {{.down = w.down}, {.reserved = w.reserved}, w};
 	const bool applies[] = {mu_bits_count(&w.down), mu_bits_count(&w.reserved),
 				mu_bits_count(&w.down) && mu_bits_count(&w.reserved)};
-	size_t i = 0;
+	size_t i = 0, count = sizeof trials / sizeof *trials;
 
-	while (i < sizeof applies && !(applies[i] && starts_with(st, job, &trials[i], steps_left, &own)))
+	while (i < count && !(applies[i] && starts_with(st, job, &trials[i], steps_left, &own)))
 		i++;
-	if (i == sizeof applies)
+	if (i == count)
 		return NULL;
 	struct mu_bits *nodes = i == 0 ? &w.down : &w.reserved;
 	Mu__Obstacle outage = MU__OBSTACLE__INIT;
@@ -139,8 +139,10 @@ static Mu__WaitCause cause_of(const struct sch_job *job, const Mu__Obstacle *o)
 		return CAUSE(OUT_OF_SERVICE);
 	case OBSTACLE(RESERVATION):
 		return CAUSE(RESERVATIONS);
-	case OBSTACLE(LIMIT):
-		return CAUSE(OWN_TEAM);
+	case OBSTACLE(LIMIT): /* Other teams can fill that of a QOS or a parent account. */
+		if (!o->n_job || o->limit->whose)
+			return CAUSE(OWN_TEAM);
+		break;
 	case OBSTACLE(QUOTA):
 		return o->reason == REASON_AccountLendLimit ? CAUSE(OTHER_TEAMS) : CAUSE(OWN_TEAM);
 	case OBSTACLE(OTHER):

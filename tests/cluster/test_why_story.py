@@ -91,6 +91,11 @@ def test_story_of_changes(t):
         origins = answer(c, job)["story"]["origins"]
         equal([(origin["event"]["user"], origin["presumed"]) for origin in origins], [(ADMIN, False)], "the authors of " + change)
         equal('("fan")' in origins[0]["text"], "fan" in change, "a node's reason in " + origins[0]["text"])
+    act(c, qos + "GrpJobs=1")
+    stranger = submit(c, user="root")
+    let_wait(c, stranger)
+    act(c, "scancel %d" % stranger)
+    check_told(c, stranger, "other teams: the limit GrpJobs of QOS normal")
     act(c, "scancel -u " + OTHER)
 
 
