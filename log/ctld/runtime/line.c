@@ -20,7 +20,7 @@ struct ctl_line_user {
 
 bool ctl_query_long(const Mu__Query *query)
 {
-	if ((query->at && *query->at) || query->with_starts)
+	if (query->at && *query->at)
 		return true;
 	return query->what == MU__WHAT__WHAT_USAGE || query->what == MU__WHAT__WHAT_WHY ||
 	       query->what == MU__WHAT__WHAT_GPUS || query->what == MU__WHAT__WHAT_SHARES ||

@@ -9,6 +9,7 @@
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/view/slow_query.h"
+#include "proto/value/states.h"
 
 enum {
 	TASK_THREADS = 3, /* a backup and retention may each hold one for long */
@@ -89,6 +90,28 @@ bool ctl_read_full(const struct ctl *c)
 	return c->workers->task_count > CTL_READ_QUEUE;
 }
 
+/* Only a pending job has an expected start. Except in a follower, queries come from the core thread. */
+static bool may_simulate(const struct ctl *c, const Mu__Query *query)
+{
+	enum { JOBS_CHECKED_MAX = 32 };
+	bool lists_pending = !query->n_state;
+
+	for (size_t i = 0; i < query->n_state; i++)
+		if (query->state[i] == JOB_PENDING)
+			lists_pending = true;
+	if (!query->with_starts || !lists_pending)
+		return false;
+	if (c->follow || !query->n_job || query->n_job > JOBS_CHECKED_MAX)
+		return true;
+	for (size_t i = 0; i < query->n_job; i++) {
+		const Mu__JobRow *job = sch_job(c->st, query->job[i]);
+
+		if (job && job->state == JOB_PENDING && job->priority)
+			return true;
+	}
+	return false;
+}
+
 void ctl_read_query(struct ctl *c, ctl_fn fn, struct ctl_req *req)
 {
 	struct ctl_workers *w = c->workers;
@@ -98,8 +121,9 @@ void ctl_read_query(struct ctl *c, ctl_fn fn, struct ctl_req *req)
 		return;
 	}
 	struct task *t = task_new(fn, req);
-	t->turn.takes_long = belongs_to_core(req) || (req->request->ask_case == MU__REQUEST__ASK_QUERY &&
-						      ctl_query_long(req->request->query));
+	t->turn.takes_long = belongs_to_core(req) ||
+			     (req->request->ask_case == MU__REQUEST__ASK_QUERY &&
+			      (ctl_query_long(req->request->query) || may_simulate(c, req->request->query)));
 	t->turn.uid = req->author->uid;
 	t->turn.added_msec = ctl_mono_msec();
 	pthread_mutex_lock(&w->lock);
