@@ -105,16 +105,22 @@ int starts_open(struct answer *a, struct starts *ret)
 	int code = 0;
 
 	for (enum forecast_kind kind = 0; kind < FORECAST_KINDS && code == 0; kind++) {
-		struct request request = {{is_past ? a->source.pos : a->source.live.pos,
-					   kind == FORECAST_EXPECTED ? 0 : query->likely_days,
-					   kind == FORECAST_EXPECTED ? 0 : only_job, is_past, simulate},
-					  a,
-					  kind};
+		struct request request = {.base = {.pos = is_past ? a->source.pos : a->source.live.pos,
+						   .is_past = is_past,
+						   .simulate = simulate},
+					  .a = a,
+					  .kind = kind};
 
+		if (kind != FORECAST_EXPECTED) {
+			request.base.days = query->likely_days;
+			request.base.job = only_job;
+			request.base.accepts_recent = query->what == MU__WHAT__WHAT_WHY;
+		}
 		if (is_wanted[kind] && !ret->of[kind])
 			code = forecast_get(&a->source.v->forecasts[is_past ? FORECAST_KINDS + kind : kind],
 					    &request.base, &ret->of[kind]);
 	}
+	ret->is_old = code == 0 && !is_past && ret->of[FORECAST_EXPECTED]->pos < a->source.live.pos;
 	return code;
 }
 
@@ -137,7 +143,7 @@ Mu__StartForecast *starts_describe(const struct starts *starts, uint32_t id, con
 		if (kind && start[kind - 1].usec)
 			start[kind].usec = MU_MIN(start[kind].usec, start[kind - 1].usec);
 	}
-	row.has_rough = row.rough = start[FORECAST_EXPECTED].is_rough;
+	row.has_rough = row.rough = start[FORECAST_EXPECTED].is_rough || starts->is_old;
 	row.likely_usec = start[FORECAST_LIKELY].usec;
 	row.has_likely_usec = row.likely_usec != 0;
 	row.early_usec = start[FORECAST_EARLY].usec;
@@ -159,8 +165,11 @@ void starts_rewrite_row(const struct starts *starts, uint32_t id, bool with_task
 	struct mu_view rest = {row->data, row->len};
 	Mu__JobRow added = MU__JOB_ROW__INIT;
 
-	/* A job that is newer than the forecast keeps its plan, as a rough start. */
-	if (sch_forecast_fill_plan(starts->of[FORECAST_EXPECTED]->forecast, id, with_tasks, &arena, &added)) {
+	const struct sch_forecast *forecast = starts->of[FORECAST_EXPECTED]->forecast;
+	/* A job that is newer than the forecast, or may have been released since, keeps its plan as a rough start. */
+	bool keeps_plan = starts->is_old && !sch_forecast_start(forecast, id, NULL).usec;
+
+	if (!keeps_plan && sch_forecast_fill_plan(forecast, id, with_tasks, &arena, &added)) {
 		row->len = 0;
 		for (struct pick field; pick_next(&rest, &field);) {
 			size_t len = is_plan_field(field.number) ? 0 : (size_t)(field.end - field.begin);

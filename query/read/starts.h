@@ -7,6 +7,7 @@
 /* Zero-initialize. */
 struct starts {
 	struct shared_forecast *of[FORECAST_KINDS]; /* NULL: the query does not ask for it */
+	bool is_old;				    /* the expected starts are from before the last events */
 };
 
 /* Gets the forecasts of the answer's moment, and may wait for their simulation. 0 or a database error. */

@@ -180,19 +180,22 @@ static int find_later_jobs(struct story *s)
 }
 
 /* Many users ask about pending jobs, and often. */
-static int64_t allowed_steps(const Mu__Query *query, const Mu__WhyRow *why)
+static int64_t allowed_steps(const struct answer *a, const Mu__WhyRow *why)
 {
 	enum { PENDING = 4, PAST = 16, THOROUGH = 32 };
 
-	if (query->all_periods)
+	if (a->query->all_periods)
 		return (int64_t)THOROUGH * SCH_WHY_STEPS;
+	if (why->wait && cpu_share_is_spent(&a->source.v->pending_stories))
+		return SCH_WHY_STEPS;
 	return (int64_t)(why->wait ? PENDING : PAST) * SCH_WHY_STEPS;
 }
 
 int answer_wait_story(struct answer *a, Mu__Moment *const *life, size_t count, uint64_t own_pos,
 		      Mu__WhyRow *why)
 {
-	struct story s = {.a = a, .why = why, .own_pos = own_pos, .steps_left = allowed_steps(a->query, why)};
+	int64_t steps = allowed_steps(a, why);
+	struct story s = {.a = a, .why = why, .own_pos = own_pos, .steps_left = steps};
 
 	if (!why->n_span)
 		return 0;
@@ -206,6 +209,8 @@ int answer_wait_story(struct answer *a, Mu__Moment *const *life, size_t count, u
 	mu__wait_story__init(s.row);
 	int code = story_divide(&s);
 
+	if (why->wait && !a->query->all_periods)
+		cpu_share_charge(&a->source.v->pending_stories, steps - s.steps_left);
 	if (code == 0)
 		code = story_find_origins(&s);
 	make_steps(&s, life, count);

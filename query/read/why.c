@@ -94,12 +94,23 @@ static int explain(struct why *w, const struct sch_state *st, void *arg)
 	return 0;
 }
 
+/* NULL if the job has changed since that was made, and its plan says more. */
+static const struct sch_forecast *present_forecast(const struct why *w)
+{
+	const struct shared_forecast *shared = w->starts.of[FORECAST_EXPECTED];
+	bool has_changed = w->starts.is_old && w->count && w->life[w->count - 1]->pos > shared->pos;
+
+	if (has_changed && (w->row.job->plan_start_usec || !sch_forecast_start(shared->forecast, w->id, NULL).usec))
+		return NULL;
+	return shared->forecast;
+}
+
 static int explain_present(struct why *w, const struct sch_state *st, void *arg)
 {
 	struct sch_wait_question question = story_question(w->a, w->row.job, false);
 	const Mu__Query *query = w->a->query;
 
-	question.forecast = query->slim ? NULL : w->starts.of[FORECAST_EXPECTED]->forecast;
+	question.forecast = query->slim ? NULL : present_forecast(w);
 	question.jobs_left_out = w->present.left_out;
 	if (sch_explain_wait(st, &question, &w->steps_left, w->a->arena, &w->row.wait) || query->slim)
 		return 0;

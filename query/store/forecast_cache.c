@@ -7,7 +7,29 @@
 #include "proto/base/min_max.h"
 
 /* A step takes about 0.1 microseconds. The burst allows several full simulations in a row. */
-enum { STEPS_ALLOWED_PER_MSEC = 1000, BURST_MSEC = 20000 };
+enum { STEPS_ALLOWED_PER_MSEC = 1000, BURST_MSEC = 20000, DEBT_MSEC_MAX = 30000 };
+enum { RECENT_MSEC = 15000 };
+
+static int64_t monotonic_msec(void)
+{
+	struct timespec now;
+
+	(void)clock_gettime(CLOCK_MONOTONIC, &now);
+	return now.tv_sec * INT64_C(1000) + now.tv_nsec / 1000000;
+}
+
+bool cpu_share_is_spent(const struct cpu_share *share)
+{
+	return share->repaid_msec > monotonic_msec() + BURST_MSEC;
+}
+
+void cpu_share_charge(struct cpu_share *share, int64_t steps)
+{
+	int64_t now_msec = monotonic_msec(), repaid_msec = share->repaid_msec;
+
+	repaid_msec = MU_MAX(repaid_msec, now_msec) + steps / STEPS_ALLOWED_PER_MSEC;
+	share->repaid_msec = MU_MIN(repaid_msec, now_msec + DEBT_MSEC_MAX);
+}
 
 void forecast_release(struct shared_forecast *shared)
 {
@@ -17,16 +39,21 @@ void forecast_release(struct shared_forecast *shared)
 	free(shared);
 }
 
-static bool serves(const struct forecast_slot *slot, const struct forecast_request *request, int64_t now_msec)
+static bool serves(const struct forecast_slot *slot, const struct forecast_request *request)
 {
-	if (!slot->last || slot->last->days != request->days || slot->last->job != request->job)
+	if (!slot->last || slot->last->job != request->job)
+		return false;
+	if (!request->is_past && cpu_share_is_spent(&slot->share))
+		return true;
+	if (slot->last->days != request->days)
 		return false;
 	if (request->is_past)
 		return slot->last->pos == request->pos;
-	return slot->last->pos >= request->pos || slot->repaid_msec > now_msec + BURST_MSEC;
+	return slot->last->pos >= request->pos ||
+	       (request->accepts_recent && monotonic_msec() < slot->recent_until_msec);
 }
 
-static int renew(struct forecast_slot *slot, const struct forecast_request *request, int64_t now_msec)
+static int renew(struct forecast_slot *slot, const struct forecast_request *request)
 {
 	struct sch_forecast *forecast;
 	int64_t steps;
@@ -40,20 +67,16 @@ static int renew(struct forecast_slot *slot, const struct forecast_request *requ
 		abort();
 	*slot->last =
 	    (struct shared_forecast){forecast, request->pos, request->days, request->job, .users = 1};
-	slot->repaid_msec = MU_MIN(MU_MAX(slot->repaid_msec, now_msec), now_msec + BURST_MSEC) +
-			    steps / STEPS_ALLOWED_PER_MSEC;
+	slot->recent_until_msec = steps >= SCH_FORECAST_STEPS ? monotonic_msec() + RECENT_MSEC : 0;
+	cpu_share_charge(&slot->share, steps);
 	return 0;
 }
 
 int forecast_get(struct forecast_slot *slot, const struct forecast_request *request,
 		 struct shared_forecast **ret)
 {
-	struct timespec now;
-
 	pthread_mutex_lock(&slot->lock);
-	(void)clock_gettime(CLOCK_MONOTONIC, &now);
-	int64_t now_msec = now.tv_sec * INT64_C(1000) + now.tv_nsec / 1000000;
-	int code = serves(slot, request, now_msec) ? 0 : renew(slot, request, now_msec);
+	int code = serves(slot, request) ? 0 : renew(slot, request);
 
 	if (code == 0) {
 		slot->last->users++;

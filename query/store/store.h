@@ -155,6 +155,7 @@ struct view {
 	struct live past_rows[VIEW_PAST_STATES]; /* the most recently used first */
 	uint64_t past_clock;
 	struct forecast_slot forecasts[2 * FORECAST_KINDS]; /* of the present, then of the past */
+	struct cpu_share pending_stories; /* dividing the waits of pending jobs */
 	struct view_stats stats;
 };
 enum view_private {
