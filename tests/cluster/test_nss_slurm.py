@@ -26,11 +26,15 @@ def check_module(c):
         conf.write("LaunchParameters=enable_nss_slurm\n")
     c.run("scontrol", "reconfigure").ok()
     equal(c.run("srun", "sh", "-c", script, user=USER).ok().out, expected, "a step's answers")
-    job = c.sbatch("-o", "out", "--wrap", "touch up; until [ -e go ]; do sleep 0.1; done; " + script, user=USER)
+    job = c.sbatch("-o", "out", "--wrap", "echo $0 >script; touch up; until [ -e go ]; do sleep 0.1; done; " + script, user=USER)
     wait_until("the start", 60, pathlib.Path(c.home, "up").exists)
     for name in (USER, "root"):
         equal(c.run("sh", "-c", script, user=name, env={"SLURM_JOB_ID": str(job)}).ok().out, "end\n", "answers outside the job")
     equal(USER in c.run("srun", "sh", "-c", script).ok().out, False, "whether another user's job sees the user")
+    identity = pathlib.Path(c.read("script").strip()).with_name("identity")
+    for uid, may_read in ((user.pw_uid, True), (user.pw_uid - 1, False)):
+        ran = subprocess.run(["cat", identity], user=uid, group=user.pw_gid, extra_groups=[], capture_output=True)
+        equal(ran.returncode == 0, may_read, "whether uid %d of the job's group can read the entries" % uid)
     c.stop("n1")
     pathlib.Path(c.home, "go").touch()
     wait_until("the answers", 60, lambda: "end" in c.read("out"))

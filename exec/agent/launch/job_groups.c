@@ -2,9 +2,12 @@
 #include "exec/agent/launch/job_groups.h"
 
 #include <dirent.h>
+#include <endian.h>
 #include <inttypes.h>
+#include <linux/posix_acl.h>
+#include <linux/posix_acl_xattr.h>
 #include <string.h>
-#include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "exec/agent/runtime/attempt_record.h"
@@ -57,6 +60,26 @@ bool job_groups_resolve(const struct agent *a, struct agent_attempt *t)
 	return true;
 }
 
+/* Programs such as sudo believe FILE, so the job's user must not own it. Other users may share the job's group. */
+static void let_user_read(const char *file, const Mu__AttemptOrder *order)
+{
+	const uint16_t read_only = htole16(ACL_READ);
+	const struct {
+		struct posix_acl_xattr_header header;
+		struct posix_acl_xattr_entry entry[5];
+	} acl = {{htole32(POSIX_ACL_XATTR_VERSION)},
+		 {{.e_tag = htole16(ACL_USER_OBJ), .e_perm = read_only},
+		  {.e_tag = htole16(ACL_USER), .e_perm = read_only, .e_id = htole32(order->uid)},
+		  {.e_tag = htole16(ACL_GROUP_OBJ)},
+		  {.e_tag = htole16(ACL_MASK), .e_perm = read_only},
+		  {.e_tag = htole16(ACL_OTHER)}}};
+
+	if (lsetxattr(file, "system.posix_acl_access", &acl, sizeof acl, 0))
+		diag_error("job %u: cannot let its user read %s: %s; enable_nss_slurm needs a SlurmdSpoolDir "
+			   "with ACLs",
+			   order->job, file, strerror(errno));
+}
+
 int job_groups_publish(const struct agent_attempt *t, struct mu_err *err)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -78,12 +101,13 @@ int job_groups_publish(const struct agent_attempt *t, struct mu_err *err)
 	for (const struct dirent *e; (e = readdir(links));)
 		if (strcmp(e->d_name, name) == 0 || faccessat(dirfd(links), e->d_name, F_OK, 0))
 			(void)unlinkat(dirfd(links), e->d_name, 0);
-	/* Programs such as sudo believe the file, so its user must not own it. */
 	bool failed = files_write(AT_FDCWD, file, O_CREAT | O_TRUNC | O_NOFOLLOW, 0400, order->identity.data,
 				  order->identity.len) ||
-		      chown(file, 0, order->gid) || chmod(file, 0440) || symlinkat(file, dirfd(links), name);
+		      symlinkat(file, dirfd(links), name);
 	int code = failed ? mu_fail(err, MU_EIO, "cannot publish %s: %s", file, strerror(errno)) : 0;
 
+	if (!failed)
+		let_user_read(file, order);
 	closedir(links);
 	return code;
 }
