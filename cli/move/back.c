@@ -227,9 +227,6 @@ static int prepare(const struct move *m, struct queue *q, struct queue_job *j, s
 			err))
 			return err->code;
 	}
-	for (size_t i = 0; i < j->ended_count; i++)
-		if (cancel_there(m, q, j, j->own[j->own_count + i], err))
-			return err->code;
 	/* If it has just started or ended, the second pass finds that. */
 	if (j->own[0]->state == JOB_PENDING && own_scontrol(m, WORDS("hold", id), err)) {
 		struct mu_err why = *err;
@@ -266,6 +263,23 @@ static int cancel_here(const struct move *m, struct queue *q, struct queue_job *
 	return 0;
 }
 
+/* Takes the tasks that have ended here out of the copy J. More can end until J is cancelled here. */
+static int drop_ended(const struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
+{
+	MU_CLEANUP(queue_done) struct queue now = {0};
+
+	if (!j->ended_count)
+		return 0;
+	for (size_t i = 0; i < j->ended_count; i++)
+		if (cancel_there(m, q, j, j->own[j->own_count + i], err))
+			return err->code;
+	if (queue_read(m, j->id, &now, err))
+		return err->code;
+	if (now.first)
+		j->name = mu_arena_strdup(&q->arena, now.first->name);
+	return 0;
+}
+
 static int hand_back(const struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
 {
 	/* StartTime=now changes only the eligible time. */
@@ -275,7 +289,8 @@ static int hand_back(const struct move *m, struct queue *q, struct queue_job *j,
 
 	if (begin * MOVE_USEC > cli_now_usec() && gmtime_r(&begin, &date))
 		(void)strftime(start, sizeof start, "StartTime=%Y-%m-%dT%H:%M:%S", &date);
-	if (cancel_here(m, q, j, err) || (!j->started && queue_mark(m, j, STAGE_RETURNING, start, err)))
+	if (cancel_here(m, q, j, err) || drop_ended(m, q, j, err) ||
+	    (!j->started && queue_mark(m, j, STAGE_RETURNING, start, err)))
 		return err->code;
 	return queue_unmark(m, j, err);
 }

@@ -114,6 +114,8 @@ static void add_component(struct command *c, const Mu__JobRow *row)
 		ADD(c, "--wckey=%s", s->wckey);
 	if (s->deadline_usec)
 		ADD(c, "--deadline=now+%" PRId64, (s->deadline_usec - cli_now_usec()) / MOVE_USEC);
+	else /* The owner may release a provisional copy. With a deadline, Slurm would refuse this time. */
+		ADD(c, "--begin=now+3650days");
 	if (s->signal_number)
 		ADD(c, "--signal=%s%u@%u", s->signal_batch ? "B:" : "", s->signal_number,
 		    s->signal_before_sec);
@@ -194,8 +196,21 @@ static int submit(const struct move *m, const struct queue_job *j, struct comman
 	return code;
 }
 
+bool move_copy_is_provisional(const struct queue_job *j)
+{
+	return !j->stage && strncmp(j->field[FIELD_COMMENT], PROVISIONAL, strlen(PROVISIONAL)) == 0;
+}
+
+/* Leaves J in this cluster, for the administrator's attention. */
+static void refuse(struct move *m, struct queue *q, struct queue_job *j, const char *why)
+{
+	if (!mu_map_put_u64(&m->refusals, j->own_id, mu_arena_strdup(&m->cli->arena, why)))
+		m->problems++;
+	queue_block(q, j, why);
+}
+
 /* Marks the provisional copies of the jobs of Q. Cancels those that an interrupted return has left in excess. */
-static int mark_copies(const struct move *m, struct queue *q, struct mu_err *err)
+static int mark_copies(struct move *m, struct queue *q, struct mu_err *err)
 {
 	MU_CLEANUP(queue_done) struct queue now = {0};
 	int code = queue_read(m, 0, &now, err);
@@ -203,11 +218,21 @@ static int mark_copies(const struct move *m, struct queue *q, struct mu_err *err
 	for (struct queue_job *copy = now.first; copy && !code; copy = copy->next) {
 		const char *comment = copy->field[FIELD_COMMENT];
 
-		if (copy->stage || copy->other || strncmp(comment, PROVISIONAL, strlen(PROVISIONAL)) != 0)
+		if (!move_copy_is_provisional(copy))
 			continue;
 		struct queue_job *j = queue_find(q, queue_number(comment + strlen(PROVISIONAL)));
+		bool has_original =
+		    j && j->own_count && j->own[0]->uid == queue_number(copy->field[FIELD_UID]);
 
-		if (!j || j->id || !j->own_count || j->own[0]->uid != queue_number(copy->field[FIELD_UID])) {
+		if (copy->other && has_original)
+			refuse(m, q, j,
+			       mu_arena_printf(&q->arena,
+					       "CONFLICT: its copy %u was released and has started in Slurm; "
+					       "cancel one of them",
+					       copy->id));
+		if (copy->other)
+			continue;
+		if (!has_original || j->id) {
 			code = slurm_change(m, WORDS("scancel", copy->name), err);
 			continue;
 		}
@@ -231,13 +256,17 @@ int move_copies_make(struct move *m, struct queue *q, struct mu_err *err)
 		struct command c = {0};
 		struct mu_err why = {0};
 
-		if (!j->id && !queue_obstacle(q, j) && submit(m, j, &c, &why)) {
-			mu_map_put_u64(&m->refusals, j->own_id, mu_arena_strdup(&m->cli->arena, why.text));
-			queue_block(q, j, why.text);
-			m->problems++;
-		}
+		if (!j->id && !queue_obstacle(q, j) && submit(m, j, &c, &why))
+			refuse(m, q, j, why.text);
 		mu_buf_free(&c.words);
 		mu_arena_free(&c.arena);
 	}
-	return mark_copies(m, q, err);
+	if (mark_copies(m, q, err))
+		return err->code;
+	for (struct queue_job *j = q->first; j; j = j->next)
+		if (!j->id && !queue_obstacle(q, j))
+			refuse(m, q, j,
+			       "its new copy in Slurm has ended, or a submit filter has changed its comment; "
+			       "check that, and cancel the copy before you repeat the command");
+	return 0;
 }

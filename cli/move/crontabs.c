@@ -13,6 +13,7 @@
 #include "proto/base/text_file.h"
 #include "proto/value/states.h"
 
+static const char CRON_JOB[] = "\n   CronJob=Yes ";
 static const char MARK[] = "#MOVED TO MUSTER: ", RUNNING[] = "one of its jobs is running",
 		  STAYS[] = "it belongs to a scrontab table that stays";
 
@@ -87,7 +88,7 @@ static bool find_jobs(struct move *m, const struct queue_job *first, bool *ret_r
 		if (!may_be_recurring(j) || strcmp(j->field[FIELD_UID], first->field[FIELD_UID]) != 0 ||
 		    slurm_run(m, WORDS("scontrol", "show", "job", j->field[FIELD_ID]), &arena, &shown,
 			      &why) ||
-		    !strstr(shown, "\n   CronJob=Yes "))
+		    !strstr(shown, CRON_JOB))
 			continue;
 		mu_map_put_u64(&m->cron_jobs, j->id, (void *)STAYS);
 		*ret_running = *ret_running || !j->record;
@@ -215,6 +216,27 @@ static bool is_marked(const char *text)
 	return true;
 }
 
+/* Fails unless Slurm's queue shows that UID has no active table. A failure of scrontab does not show that. */
+static int check_no_table(const struct move *m, uint32_t uid, struct mu_err *err)
+{
+	MU_CLEANUP(queue_done) struct queue q = {0};
+
+	if (queue_read(m, 0, &q, err))
+		return err->code;
+	for (const struct queue_job *j = q.first; j; j = j->next) {
+		char *shown;
+
+		if (!may_be_recurring(j) || queue_number(j->field[FIELD_UID]) != uid)
+			continue;
+		if (slurm_run(m, WORDS("scontrol", "show", "job", j->field[FIELD_ID]), &q.arena, &shown, err))
+			return err->code;
+		if (strstr(shown, CRON_JOB))
+			return mu_fail(err, MU_EIO,
+				       "cannot read its owner's table in Slurm; repeat the command");
+	}
+	return 0;
+}
+
 /* Returns why the table stays, or NULL. */
 static const char *give_table(struct move *m, uint32_t uid, const char *user)
 {
@@ -229,6 +251,15 @@ static const char *give_table(struct move *m, uint32_t uid, const char *user)
 		return "its owner has removed it";
 	if (there && !is_marked(there) && !is_same_table(there, own, arena))
 		return "its owner has another table in Slurm";
+	if (names_host_file(own)) {
+		m->problems++;
+		return "it names a file of nodes, which root must not read for its owner; the owner can "
+		       "install it in Slurm, and remove it here";
+	}
+	if (!there && check_no_table(m, uid, &why)) {
+		m->problems++;
+		return mu_arena_strdup(arena, why.text);
+	}
 	if (m->plan)
 		return NULL;
 	m->problems++;
@@ -246,17 +277,21 @@ static bool is_recurring(const Mu__JobRow *row)
 	return row->spec && row->spec->cron && !mu_job_state_ended(row->state);
 }
 
-static void return_table(struct move *m, Mu__JobRow *const *rows, size_t count)
+static void return_table(struct move *m, uint32_t uid, Mu__JobRow *const *rows, size_t count)
 {
-	uint32_t uid = rows[0]->uid;
 	const char *user = cli_user_name(&m->cli->arena, uid);
-	bool is_running = false;
+	const char *obstacle = NULL;
 
-	for (size_t i = 0; i < count; i++)
-		is_running = is_running ||
-			     (is_recurring(rows[i]) && rows[i]->uid == uid && rows[i]->state != JOB_PENDING);
-	const char *obstacle = is_running ? RUNNING : give_table(m, uid, user);
-
+	for (size_t i = 0; i < count && !obstacle; i++) {
+		if (!is_recurring(rows[i]) || rows[i]->uid != uid)
+			continue;
+		if (!move_selects(m, rows[i]->partition, rows[i]->account, uid))
+			obstacle = "one of its jobs is not selected";
+		else if (rows[i]->state != JOB_PENDING)
+			obstacle = RUNNING;
+	}
+	if (!obstacle)
+		obstacle = give_table(m, uid, user);
 	if (obstacle)
 		move_report("Table of %s: stays in Muster: %s", user, obstacle);
 	else
@@ -279,6 +314,6 @@ int return_crontabs(struct move *m, struct mu_err *err)
 	for (size_t i = 0; i < count; i++)
 		if (is_recurring(rows[i]) && !mu_map_get_u64(&m->cron_jobs, rows[i]->id) &&
 		    move_selects(m, rows[i]->partition, rows[i]->account, rows[i]->uid))
-			return_table(m, rows + i, count - i);
+			return_table(m, rows[i]->uid, rows, count);
 	return 0;
 }

@@ -13,6 +13,7 @@
 #include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
+#include "cli/move/copy.h"
 #include "cli/move/depend.h"
 #include "cli/move/submission.h"
 #include "log/client/progress.h"
@@ -77,6 +78,8 @@ static const char *evident_obstacle(const struct move *m, const struct queue_job
 		return "it is not selected";
 	if (!j->record || j->started || (j->other && !j->tasks))
 		return "it has started in Slurm";
+	if (move_copy_is_provisional(j))
+		return "it is the copy of a job whose return was interrupted; complete that with --return";
 	if (j->own_count || (j->run_base && cli_predates(m->cli, SCH_LEVEL_MOVE_AGAIN)))
 		return "Muster has a record with its ID";
 	if (j->stage > STAGE_MOVING)

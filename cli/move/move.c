@@ -18,6 +18,7 @@
 #include "cli/move/licenses.h"
 #include "cli/move/nodes.h"
 #include "cli/move/reservations.h"
+#include "cli/submit/submitter.h"
 #include "proto/schema/level.h"
 #include "proto/schema/require_level.h"
 
@@ -36,8 +37,9 @@ int move_read_config(struct move *m, struct mu_err *err)
 {
 	char program[PATH_MAX], *config;
 
-	m->slurm_bin = m->slurm_bin ? m->slurm_bin : "/usr/bin";
-	m->slurm_conf = m->slurm_conf ? m->slurm_conf : "/etc/slurm/slurm.conf";
+	m->slurm_bin = m->slurm_bin ? cli_absolute_path(&m->cli->arena, m->slurm_bin) : "/usr/bin";
+	m->slurm_conf =
+	    m->slurm_conf ? cli_absolute_path(&m->cli->arena, m->slurm_conf) : "/etc/slurm/slurm.conf";
 	if (access(m->slurm_conf, R_OK))
 		return mu_fail(err, MU_ENOENT,
 			       "cannot read %s: %s; name Slurm's configuration with --slurm-conf",

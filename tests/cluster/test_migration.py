@@ -130,6 +130,10 @@ def check_own_jobs_return(s):
     for call in ("JobId=7 .*moved", "JobId=8 .*returning", "release 7"):
         s.slurm.before(call, "false")
         s.move("--return").refused("repeat")
+        if call.endswith("moved"):
+            check("return was interrupted" in s.move("--queue", "--plan").ok().out, "an unmarked copy would move")
+            s.slurm.do("scontrol release 7", USER)
+            s.slurm.expect("echo $((($(date +%s -d $(squeue -h -j 7 -O EligibleTime)) - $(date +%s)) / 86400 > 3000))", "1")
     reports(s.move("--return").refused("attention"), {**dict.fromkeys([first, *others], "returned as"), odd: "--retries"})
     equal(s.words("squeue", "-h", "-o", "%i"), [str(odd)], "the jobs left in Muster")
     s.words("scancel", odd)
@@ -156,12 +160,48 @@ def check_files(s):
         s.slurm.expect(command, *s.words(*command.split()))
 
 
+def check_tables_stay(s):
+    def stays(options, why):
+        (WORK / "table").write_text("#SCRON --chdir=/tmp %s\n0 3 29 2 * true\n" % options)
+        s.c.run("scrontab", WORK / "table", user=USER).ok()
+        out = s.move("--return").refused("attention").out
+        check(why in out, "the report: %s", out)
+
+    with open(os.path.join(s.c.dir, "muster.conf"), "a") as conf:
+        conf.write("ScronParameters=enable\n")
+    s.words("scontrol", "reconfigure")
+    (WORK / "hosts").write_text("n1\n")
+    stays("--nodefile=%s/hosts" % WORK, "root must not read")
+    s.slurm.do("printf '#SCRON --chdir=/tmp\\n0 3 29 2 * echo kept\\n' | scrontab -", USER)
+    s.slurm.before("scrontab .* -l", "false")
+    stays("", "cannot read its owner's table")
+    s.slurm.do("scrontab -l | grep kept; scrontab -r", USER)
+    check("Table of %s: returned" % USER in s.move("--return").ok().out, "the table did not return")
+    s.slurm.do("scrontab -r", USER)
+
+
+def check_races(s):
+    """These act in the middle of a return, so they need a real Slurm."""
+    array = s.c.sbatch("-H", "-a", "1-3", "job", user=USER, cwd=WORK)
+    s.slurm.before("returning.*Dependency", ". %s/env.sh; scancel %d_2" % (s.c.dir, array))
+    reports(s.move("--return").ok(), {array: "returned"})
+    s.slurm.expect("squeue -hr -o %K", "1", "3")
+    job = s.c.sbatch("-H", "-J", "early", "--wrap", "sleep 300", user=USER, cwd=WORK)
+    s.slurm.before("moved", "false")
+    s.move("--return").refused("repeat")
+    s.slurm.do("id=$(squeue -h -n early -o %i); scontrol update JobId=$id StartTime=now; scontrol release $id")
+    s.slurm.expect("squeue -h -n early -o %t", "R")
+    reports(s.move("--return").refused("attention"), {job: "CONFLICT"})
+    s.slurm.expect("squeue -h -n early -o %t", "R")
+
+
 def round_trip(t, slurm):
     s = Site(t, slurm, spare=False)
     check_moves_again(s)
     array = check_own_jobs_return(s)
     check_files(s)
-    return array
+    check_tables_stay(s)
+    return s, array
 
 
 @test(sizes="ci full", seconds=240, prolog=False)
@@ -173,13 +213,14 @@ def test_return_recorded(t):
 @test(sizes="full", seconds=400, prolog=False)
 def test_move_real_return(t):
     with slurm_beside.real() as slurm:
-        array = round_trip(t, slurm)
+        s, array = round_trip(t, slurm)
         slurm.do("scontrol update PartitionName=debug State=up; scontrol release 9")
         slurm.expect("squeue -h")
         equal(sorted(note.job for note in notes("start")), sorted(["%d_1" % array, *"1 2_1 2_2 6_2 6_3 7 8 9 10".split()]), "the runs")
         equal((WORK / "first").read_text(), "7\n2x y1\n'2 %s 0,1\nstep\nstep\n" % WORK, "the output of a returned job")
         equal((WORK / "slurm-6_3.out").read_text(), "6_3\n3\n", "the output of a returned task")
-    record("return")
+        record("return")
+        check_races(s)
 
 
 @test(prolog=False)
@@ -189,7 +230,8 @@ def test_pilot_configuration(t):
     slurm_beside.local.write(str(DIR / "bin/scontrol"),
                              '#!/bin/sh\necho "\nClusterName = site\nMaxJobId = 99999\nNEXT_JOB_ID = 7"\n', 0o755)
     (DIR / "site.conf").write_text("\ufeffslurmctldport = 6820-6825 KillWait=7 # busy\r\nSuspendProgram=/bin/true\r\n"
-                                   "SlurmctldParameters=idle_on_node_suspend")
+                                   "PartitionName=p SuspendTime=60 Nodes=n1 AllowAccounts=ALL\n"
+                                   "MinJobAge=9 SlurmctldParameters=\\\r\nidle_on_node_suspend")
     (DIR / "slurm.conf").write_text(slurm_beside.CONF + "include %c.conf\nSlurmctldHost=backup\n")
     c, into = t.cluster(controllers=1, nodes=1), pathlib.Path(t.dir, "pilot")
 
@@ -199,9 +241,10 @@ def test_pilot_configuration(t):
     derive("--account", "a b").refused("commas")
     derive("--user", "a").refused("--queue")
     equal(derive("--account", "lab").ok().out, derive("--account", "lab").ok().out, "a second run")
+    check("PartitionName=p has its own" in derive("--account", "lab").ok().err, "no warning about AllowAccounts")
     derive().refused("muster.conf exists")
     text = re.sub("#.*", "", (into / "muster.conf").read_text())
-    wanted = "SlurmctldPort=7820 SlurmdPort=7821 KillWait=7 FirstJobId=33000000 AllowAccounts=root,lab " \
+    wanted = "SlurmctldPort=7820 SlurmdPort=7821 KillWait=7 MinJobAge=9 Nodes=n1 FirstJobId=33000000 AllowAccounts=root,lab " \
              "SlurmctldParameters=enable_configless,idle_on_node_suspend"
     equal((set(wanted.split()) - set(text.split()), re.findall("/tmp/slurm|backup|Suspend|MaxJobId", text)), (set(), []), "wrong settings")
     equal((into / "gres.conf").read_text(), (DIR / "gres.conf").read_text(), "gres.conf")
