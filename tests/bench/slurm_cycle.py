@@ -40,10 +40,7 @@ class LargeSlurm(clusters.Slurm):
         super().__init__({word: [] for word in casefile.DIRECTIVES} | {"accounts": ["none"]})
         self.nodes, self.node_count = {}, node_count
         self.directives["conf"] = [CONF.format(nodes=node_count)]
-        if has_blocks:
-            blocks = ["BlockName=b%d Nodes=n[%d-%d]" % (n, n, n + BLOCK_NODES - 1) for n in range(1, node_count, BLOCK_NODES)]
-            self.directives["conf"].append("TopologyPlugin=topology/block")
-            self.directives["file"] = ["\n".join(["topology.conf", *blocks])]
+        self.has_blocks = has_blocks
 
     def start_daemons(self):
         with open("/etc/passwd", "a") as passwd:  # the namespace's own copy
@@ -61,6 +58,16 @@ def add_accounts(commands, nodes):
                     "add user %s account=team%d qos=low,normal,high" % (users, account)]
     for change in changes:
         commands.run("sacctmgr", "-i", *change.split())
+
+
+def add_blocks(commands, nodes):
+    """Only after the running jobs: Slurm would refuse those that Muster has placed across blocks."""
+    conf = pathlib.Path(commands.environment["SLURM_CONF"])
+    blocks = ["BlockName=b%d Nodes=n[%d-%d]\n" % (n, n, n + BLOCK_NODES - 1) for n in range(1, nodes, BLOCK_NODES)]
+    conf.with_name("topology.conf").write_text("".join(blocks))
+    conf.write_text(conf.read_text() + "\nTopologyPlugin=topology/block\n")
+    commands.run("scontrol", "reconfigure")
+    harness.check("BlockName=b1 " in "".join(commands.lines("scontrol", "show", "topology")), "Slurm has no blocks")
 
 
 def submit(commands, jobs):
@@ -93,6 +100,8 @@ def measure_inside(cluster, jobs):
     add_accounts(commands, cluster.node_count)
     harness.wait_until("idle nodes", 120, lambda: commands.lines("sinfo", "-h", "-o", "%T") == ["idle"], 0.5)
     submit(commands, [job for job in jobs if job[-1] != "-"])
+    if cluster.has_blocks:
+        add_blocks(commands, cluster.node_count)
     commands.run("scontrol", "update", "PartitionName=main", "State=DOWN")
     submit(commands, [job for job in jobs if job[-1] == "-"])
     wait_for_cycles(commands, 2)
