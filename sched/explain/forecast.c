@@ -342,7 +342,8 @@ static void extrapolate_job(struct recorder *r, struct lane *lane, const struct 
 			continue;
 		int64_t usec = rough_start(r, lane, job, position++, cpu_sec);
 
-		if (!sch__is_open_ended(r->s.st, usec))
+		/* Repeating reservations can put a plan off for as long as the simulation runs. */
+		if (!sch__is_open_ended(r->s.st, usec) && usec - r->s.begin_usec < sch__span(-1))
 			SCH_SET(&record->run[i].plan, start_usec, usec);
 	}
 	if (lane && cpu_sec < 0)

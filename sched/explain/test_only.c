@@ -229,8 +229,7 @@ int sch_forecast_submission(struct sch_state *st, const Mu__Event *event, bool l
 
 	SCH_SET(ret, job, verdict.job);
 	SCH_SET(ret, start_is_rough, run->is_rough);
-	SCH_SET(ret, start_is_unknown,
-		!run->plan.start_usec || run->plan.start_usec > now_usec + sch__span(-1));
+	SCH_SET(ret, start_is_unknown, !run->plan.start_usec);
 	SCH_SET(ret, start_usec, ret->start_is_unknown ? now_usec + sch__span(-1) : run->plan.start_usec);
 	if (run->order) {
 		SCH_SET(ret, cpus, run->cpus);
