@@ -217,7 +217,7 @@ static int bind_cpus(const struct agent *a, Mu__StepOrder *o, struct agent_placi
 		code = put_cpus(a, o, task, p->threads, p->arena, err);
 	/* "none" on a part of the node is reported as the mask of that part. */
 	bool as_masks = !p->cpu_bind_type || (!bound && mu_bits_count(&allowed) < a->inventory.cpus);
-	if (code == 0 && as_masks && (bound || has_affinity(a)) && !has_task_none(a, rules))
+	if (code == 0 && as_masks && (bound || has_affinity(a)))
 		describe_binding(a, p, task, bound ? o->n_task : 1);
 	mu_bits_free(&allowed);
 	mu_bind_free(&bind);
