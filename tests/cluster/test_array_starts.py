@@ -15,5 +15,6 @@ def test_tasks_show_their_own_plans(t):
     def plans(*options):
         return [(start if start == "N/A" else round((int(start) - end) / 60), nodes) for start, nodes in rows(*options, "-o", "%S %Y")]
     wait_until("a plan", 60, lambda: plans("-j", array)[0][0] != "N/A")
-    equal(plans("-r", "-j", array), [(0, "n1"), (0, "n2"), (30, "n1"), ("N/A", "(null)")], "minutes after the first job, and nodes")
+    # The simulation also reaches the fourth task, for which backfill reserves nothing.
+    equal(plans("-r", "-j", array), [(0, "n1"), (0, "n2"), (30, "n1"), (30, "n2")], "minutes after the first job, and nodes")
     equal(plans("-j", "%d_3" % array), [(30, "n1")], "the plan of one task")
