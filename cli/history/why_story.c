@@ -201,12 +201,14 @@ void why_print_story(struct cli *c, const Mu__WhyRow *why, size_t lines)
 		rest_sec -= story->share[count]->usec / SECOND_USEC;
 	for (size_t i = 0; i < count; i++) {
 		const char *details = details_text(c, why, story->share[i]);
-
 		/* The largest part takes what the rounding has left, and the smallest ones share the last line. */
-		fprintf(c->out, "%s%s%s %s%s%s", i ? "." : ":", i + 1 < lines ? "\n  " : " ",
-			span_text(c, story->share[i]->usec / SECOND_USEC + (i ? 0 : rest_sec)),
-			mu_why_share_name(story->share[i]->cause), details ? ": " : "",
-			details ? details : "");
+		int64_t sec = story->share[i]->usec / SECOND_USEC + (i ? 0 : rest_sec);
+
+		fputs(i ? "." : ":", c->out);
+		fputs(i + 1 < lines ? "\n  " : " ", c->out);
+		fprintf(c->out, "%s %s", span_text(c, sec), mu_why_share_name(story->share[i]->cause));
+		if (details)
+			fprintf(c->out, ": %s", details);
 	}
 	fputs(".", c->out);
 	for (size_t i = 0, told = 0; i < story->n_origin; i++) {

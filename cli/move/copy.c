@@ -82,11 +82,14 @@ static void add_resources(struct command *c, const Mu__JobSpec *s)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf gres = {0};
 
-	for (size_t i = 0; i < s->n_gres; i++)
-		if (!s->gpus_per_socket || strcmp(s->gres[i]->name, "gpu") != 0)
-			mu_buf_printf(&gres, ",%s%s%s:%" PRIu64, s->gres[i]->name,
-				      s->gres[i]->type ? ":" : "", s->gres[i]->type ? s->gres[i]->type : "",
-				      s->gres[i]->count);
+	for (size_t i = 0; i < s->n_gres; i++) {
+		if (s->gpus_per_socket && strcmp(s->gres[i]->name, "gpu") == 0)
+			continue;
+		mu_buf_printf(&gres, ",%s", s->gres[i]->name);
+		if (s->gres[i]->type)
+			mu_buf_printf(&gres, ":%s", s->gres[i]->type);
+		mu_buf_printf(&gres, ":%" PRIu64, s->gres[i]->count);
+	}
 	if (gres.len)
 		ADD(c, "--gres=%s", gres.data + 1);
 	if (s->nodes_min)

@@ -118,9 +118,9 @@ void mu_why_blocks(const Mu__WaitRow *w, struct mu_buf *out)
 	for (size_t i = 0; i < need->n_block; i++) {
 		const Mu__BlockNodes *block = need->block[i];
 
-		mu_buf_printf(out, "%s%s has %u of %u",
-			      i ? ", " : ". Nodes with room for it: ", block->name ? block->name : "?",
-			      block->free, block->suitable);
+		mu_buf_str(out, i ? ", " : ". Nodes with room for it: ");
+		mu_buf_printf(out, "%s has %u of %u", block->name ? block->name : "?", block->free,
+			      block->suitable);
 		if (block->out_of_service)
 			mu_buf_printf(out, " (%u out of service)", block->out_of_service);
 	}

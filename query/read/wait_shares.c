@@ -56,11 +56,15 @@ static void set_subject(struct division *d, Mu__WaitCause cause, const Mu__Obsta
 	MU_CLEANUP(mu_buf_free) struct mu_buf key = {0}, packed MU_CLEANUP(mu_buf_free) = {0};
 
 	mu_buf_printf(&key, "%d", cause);
-	if (o && (o->kind == KIND(RESOURCES) || o->kind == KIND(PRIORITY)) && o->n_job)
+	if (o && (o->kind == KIND(RESOURCES) || o->kind == KIND(PRIORITY)) && o->n_job) {
 		mu_buf_printf(&key, " job %u %d", o->job[0]->job, o->job[0]->state == JOB_COMPLETING);
-	else if (o)
-		mu_buf_printf(&key, " %d %u %s %s", o->kind, o->item ? o->item->job : o->reason,
-			      o->name ? o->name : "", o->n_node ? o->node[0]->name : "");
+	} else if (o) {
+		uint32_t job_or_reason = o->item ? o->item->job : o->reason;
+		const char *name = o->name ? o->name : "";
+		const char *node = o->n_node ? o->node[0]->name : "";
+
+		mu_buf_printf(&key, " %d %u %s %s", o->kind, job_or_reason, name, node);
+	}
 	slice->subject = mu_map_get(&d->subjects, key.data, key.len);
 	if (slice->subject)
 		return;

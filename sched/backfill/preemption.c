@@ -63,7 +63,8 @@ static void add_order(struct sch_cycle *c, const struct sch_victim *v, const str
 static int by_node(const void *a, const void *b)
 {
 	const struct sch_victim *x = *(struct sch_victim *const *)a, *y = *(struct sch_victim *const *)b;
-	uint32_t x_rank = x->held_count ? x->held->rank : 0, y_rank = y->held_count ? y->held->rank : 0;
+	uint32_t x_rank = x->held_count ? x->held->rank : 0;
+	uint32_t y_rank = y->held_count ? y->held->rank : 0;
 
 	if (x_rank != y_rank)
 		return x_rank < y_rank ? -1 : 1;
