@@ -184,7 +184,7 @@ def test_adoption_from_0_3(t):
         "variable": "\n", "update": 1, "wckeys": 1, "qos": 1, "quiet": True, "job_state": False, "quotes": '"x y"\n', "backslash": "ab",
         "exclude": False, "piped": 1, "signal to an ended job": 1})
     with open(os.path.join(TOP, "proto/schema/rules.def")) as f:
-        after_0_4 = set(re.findall(r'^MU_NOTE\("([^"]+)"', f.read().partition("MU_RELEASE(5,")[0], re.M))
+        after_0_4 = set(re.findall(r'^MU_NOTE\w*\("([^"]+)"', f.read().partition("MU_RELEASE(5,")[0], re.M))
     equal(listed - after_0_4, {"NVIDIA_VISIBLE_DEVICES", "Arrays in backfill", "Accounting rights", "WCKeys", "Job updates",
                                "REST replies", "Results of commands"}, "the changes of 0.4.0 that the plan lists")
 
