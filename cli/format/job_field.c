@@ -9,6 +9,7 @@
 #include "cli/format/job_request.h"
 #include "cli/format/job_value.h"
 #include "cli/format/sluid.h"
+#include "proto/value/service.h"
 #include "proto/value/states.h"
 
 enum type {

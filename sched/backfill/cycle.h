@@ -54,7 +54,7 @@ struct sch_planned_job {
 /* What will go into the Decided event. */
 struct sch_decision {
 	struct sch_list starts, reasons, stops, lost, preemptions, resumed;
-	struct sch_list idle_gpus;
+	struct sch_list idle_gpus, services;
 	struct sch_list borrowers; /* running jobs; see sch__mark_borrowers */
 	struct sch_list replanned; /* jobs whose plans on the timeline differ from their rows */
 	size_t bytes;

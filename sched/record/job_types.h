@@ -222,6 +222,8 @@ struct sch_job_rare {
 	uint32_t *plan_gpu_set;	     /* by node: sch_pick.gpu_set */
 	Mu__PlanDetail *plan_detail; /* as in JobRow; may be NULL */
 	int64_t switch_key;	     /* where it lies among the switch waits; 0: nowhere */
+	Mu__ServiceState *service;   /* these two as in JobRow; see sched/state/service.h */
+	Mu__Replica *replica;
 };
 
 /* There may be millions. A field that is zero in most pending jobs belongs in sch_job_rare or sch_run. */

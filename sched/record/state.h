@@ -156,6 +156,7 @@ struct sch_state {
 	struct mu_map ending;	     /* by id: jobs that are COMPLETING */
 	struct mu_map resv_jobs;     /* reservation's name, 0, be32 id: jobs that ask for it and have not ended */
 	struct mu_map switch_jobs;   /* by id: jobs in a queue that ask for --switches */
+	struct mu_map services;	     /* see sched/state/service.h */
 	struct mu_map submit_groups; /* see sched/state/submit_groups.h */
 
 	/* See sched/state/work.h. */
