@@ -148,6 +148,7 @@ struct sch_state {
 	struct mu_bits auto_drained;   /* by rank: nodes with auto_drain_usec */
 	struct mu_bits drain_withheld; /* by rank: nodes with drain_withheld_usec */
 	struct mu_bits suspect;	       /* by rank: nodes with suspect_until_usec */
+	struct mu_bits gpu_drained;    /* by rank: nodes with a GpuDrain */
 	struct mu_bits recorded;       /* by rank: nodes with a NodeFailure */
 	struct mu_map verdicts;	       /* be64 moment, be32 id: jobs with verdict_usec */
 	struct mu_buf imex_holds;      /* uint32_t by IMEX channel: how many nodes its jobs hold */

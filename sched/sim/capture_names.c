@@ -83,6 +83,7 @@ static const struct {
     {"NodeRow", "auto_drain_uid", NUMBER},
     {"NodeRow", "failure_uid", NUMBER},
     {"NodeFailure", "uid", NUMBER},
+    {"GpuDrain", "uid", NUMBER},
     {"NodeTrial", "node", NODE},
     {"GresGot", "name", WORD},
     {"GresGot", "type", WORD},
