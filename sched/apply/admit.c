@@ -117,10 +117,12 @@ static int admit_spank_env(const struct sch_state *st, const Mu__JobSpec *spec, 
 
 static int admit_segment_options(const struct sch_state *st, const Mu__JobSpec *spec, struct mu_err *err)
 {
-	if (spec->spread_segments)
-		return sch__require_level(st, SCH_LEVEL_SEGMENTS, "--spread-segments", err);
-	if (spec->consolidate_segments)
-		return sch__require_level(st, SCH_LEVEL_SEGMENTS, "--consolidate-segments", err);
+	const char *option = spec->spread_segments ? "--spread-segments" : "--consolidate-segments";
+
+	if (mu_spec_hint(spec, "segment") && sch__require_level(st, SCH_LEVEL_BLOCKS, "--segment", err))
+		return MU_EINVAL;
+	if (spec->spread_segments || spec->consolidate_segments)
+		return sch__require_level(st, SCH_LEVEL_SEGMENTS, option, err);
 	return 0;
 }
 
@@ -136,9 +138,6 @@ static int admit_submitted(const struct sch_state *st, Mu__Event *e, struct mu_e
 			       TOKEN_BYTES_MAX);
 	if (token && sch__require_level(st, SCH_LEVEL_TOKENS, "--token", err))
 		return MU_EINVAL;
-	for (size_t i = 0; i <= e->submitted->n_component && !sch__since(st, SCH_LEVEL_BLOCKS); i++)
-		if (mu_spec_hint(i ? e->submitted->component[i - 1] : e->submitted->spec, "segment"))
-			return sch__require_level(st, SCH_LEVEL_BLOCKS, "--segment", err);
 	for (size_t i = 0; i <= e->submitted->n_component; i++)
 		if (admit_segment_options(st, i ? e->submitted->component[i - 1] : e->submitted->spec, err))
 			return MU_EINVAL;
