@@ -5,6 +5,8 @@
 #ifndef PROTO_VALUE_SERVICE_H
 #define PROTO_VALUE_SERVICE_H
 
+#include <stdbool.h>
+
 #include "proto/base/buf.h"
 #include "proto/schema/rows.pb-c.h"
 
