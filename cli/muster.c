@@ -38,6 +38,7 @@
 #include "cli/history/life.h"
 #include "cli/history/logview.h"
 #include "cli/history/slice.h"
+#include "cli/history/services.h"
 #include "cli/web_link.h"
 #include "cli/history/suspects.h"
 #include "cli/history/undo.h"
@@ -479,6 +480,8 @@ static const struct command {
      "connect ssh, scp or an editor to a job, as a ProxyCommand", JOBS, .run = muster_ssh_proxy},
     {"forward", "JOB [LOCAL_PORT:][PORT] [--node NODE] [--allow USERS]",
      "forward a port of a job, such as a notebook's, to this host", JOBS, .run = muster_forward},
+    {"services", "[SERVICE [--addresses]] [--user NAME] [--at TIME] [--json]",
+     "list services and the addresses of their ready replicas", JOBS, .run = muster_services},
     {"gpus", "[--partition NAME] [--account NAME] [--qos NAME] [--time LIMIT] [--all] [--json]",
      "show free GPUs, the largest request that can start now, and who holds the rest", JOBS, .run = muster_gpus},
     {"forecast", "[JOBS] [--days N] [--json] | --score [--from TIME] [--json]",

@@ -26,9 +26,10 @@ static uint32_t id_of(const struct search *s, const Mu__JobRow *job)
 
 static bool matches(const struct search *s, const Mu__JobRow *job)
 {
-	/* The ID of a heterogeneous job stands for its first component, and so does its name. */
+	/* The ID of a heterogeneous job stands for its first component, and so does its name. Replicas have the
+	 * name of their service. */
 	if (!s->id)
-		return !job->het_offset && job->spec && job->spec->name &&
+		return !job->het_offset && !job->replica && job->spec && job->spec->name &&
 		       strcmp(job->spec->name, s->word) == 0;
 	return (!job->het_offset || s->id->has_component || s->id->job == job->id) &&
 	       cli_id_names(s->id, job);

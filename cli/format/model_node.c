@@ -325,6 +325,8 @@ static void partition_additions(struct mu_json *j, const Mu__PartitionConf *p)
 		json_triple(j, "idle_gpu_time", idle_sec > 0, idle_sec <= 0, idle_sec > 0 ? idle_sec : 0);
 	if (*word_of(p, MU_PARTITION_EXTRA_ExpeditedRequeue))
 		json_bool(j, "expedited_requeue", mu_partition_ExpeditedRequeue(p));
+	if (*word_of(p, MU_PARTITION_EXTRA_AllowServices))
+		json_bool(j, "allow_services", mu_partition_AllowServices(p));
 }
 
 static void put_partition(struct mu_json *j, const char *name, const struct cli *c,

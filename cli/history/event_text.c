@@ -201,6 +201,19 @@ static const char *idle_verb(const Mu__IdleGpuDecision *decision)
 	}
 }
 
+/* NULL for an action that users need not see. */
+static const char *service_verb(const Mu__ServiceAction *action)
+{
+	static const char *const verbs[] = {[MU__SERVICE_ACTION__KIND__ADD] = "add a replica to",
+					    [MU__SERVICE_ACTION__KIND__HOLD] = "hold",
+					    [MU__SERVICE_ACTION__KIND__ADOPT] = "adopt the script of",
+					    [MU__SERVICE_ACTION__KIND__WITHDRAW] = "withdraw",
+					    [MU__SERVICE_ACTION__KIND__SIGNAL] = "signal",
+					    [MU__SERVICE_ACTION__KIND__STOP] = "stop"};
+
+	return (size_t)action->kind < sizeof verbs / sizeof *verbs ? verbs[action->kind] : NULL;
+}
+
 static void add_decisions(struct builder *b, const Mu__Decided *d)
 {
 	for (size_t i = 0; i < d->n_lost; i++)
@@ -213,6 +226,11 @@ static void add_decisions(struct builder *b, const Mu__Decided *d)
 	for (size_t i = 0; i < d->n_idle_gpus; i++)
 		settings_add_message(add_job(b, idle_verb(d->idle_gpus[i]), d->idle_gpus[i]->job, NULL, true),
 				     d->idle_gpus[i], "job attempt action");
+	for (size_t i = 0; i < d->n_service; i++)
+		if (service_verb(d->service[i]))
+			settings_add_message(
+			    add_job(b, service_verb(d->service[i]), d->service[i]->job, NULL, true),
+			    d->service[i], "job kind");
 	for (size_t i = 0; i < d->n_resume; i++)
 		add_job(b, "resume", d->resume[i], NULL, true);
 	for (size_t i = 0; i < d->n_start; i++)

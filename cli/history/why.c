@@ -20,6 +20,7 @@
 #include "cli/history/why_array.h"
 #include "cli/history/why_json.h"
 #include "cli/history/why_phases.h"
+#include "cli/history/why_service.h"
 #include "cli/history/why_story.h"
 #include "cli/format/array.h"
 #include "proto/value/states.h"
@@ -496,6 +497,7 @@ static void print_present(struct cli *c, const Mu__WhyRow *why, const struct job
 		if (why->wait)
 			print_wait(c, "", why->wait, true);
 	}
+	why_print_replica(c, why->job);
 	if (run_count && !has_old_text(c)) {
 		why_print_slow_launch(c, why, &runs[run_count - 1]);
 		why_print_busy_steps(c, why->job, &runs[run_count - 1]);
@@ -665,6 +667,13 @@ int muster_why(struct cli *c, size_t count, char **words)
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
+	const char *service_text = why_service_text(c, why->job);
+
+	if (service_text && !json) {
+		fprintf(c->out, "%s\n", service_text);
+		cli_as_of(c);
+		return 0;
+	}
 	name_root_holder(c, why->wait);
 	why_extend_wait((Mu__WhyRow *)why, c->now_usec);
 	for (size_t i = 0; i < why->n_run_end; i++)
@@ -673,7 +682,7 @@ int muster_why(struct cli *c, size_t count, char **words)
 		struct cli_model m = {0};
 		cli_model_begin(c, &m);
 		if (version == 2) {
-			why_json(&m.json, why, c->now_usec);
+			why_json(&m.json, why, service_text, c->now_usec);
 			put_runs(&m.json, runs, run_count);
 			why_put_story(c, &m.json, why);
 			why_put_phases(&m.json, why);

@@ -423,7 +423,7 @@ static long utc_offset_sec(int64_t usec)
 	return local.tm_gmtoff;
 }
 
-void why_json(struct mu_json *j, const Mu__WhyRow *why, int64_t now_usec)
+void why_json(struct mu_json *j, const Mu__WhyRow *why, const char *service_text, int64_t now_usec)
 {
 	const Mu__WaitRow *wait = why->wait;
 	const char *nodes = NULL;
@@ -436,7 +436,7 @@ void why_json(struct mu_json *j, const Mu__WhyRow *why, int64_t now_usec)
 		mu_why_responsive(wait->factors, &policy);
 	}
 	json_number(j, "v", 2);
-	why_put_text(j, "summary", (char *)summary.data);
+	why_put_text(j, "summary", service_text ? service_text : (char *)summary.data);
 	json_number(j, "utc_offset_sec", utc_offset_sec(now_usec));
 	why_put_text(j, "policy", (char *)policy.data);
 	put_job(j, why);

@@ -11,7 +11,8 @@
  * result is in C's arena. 0, MU_EJOBID, or the controller's error. */
 int why_fetch(struct cli *c, uint32_t job, Mu__Query *ask, const Mu__WhyRow **ret, struct mu_err *err);
 /* Writes the members of the explanation into the open object. NOW_USEC is the time of the answer (C->now_usec). */
-void why_json(struct mu_json *j, const Mu__WhyRow *why, int64_t now_usec);
+/* SERVICE_TEXT replaces the summary unless it is NULL. */
+void why_json(struct mu_json *j, const Mu__WhyRow *why, const char *service_text, int64_t now_usec);
 
 /* Single members. What is NULL or not known becomes null. */
 void why_put_text(struct mu_json *j, const char *name, const char *text);

@@ -30,6 +30,7 @@ install_man(
   'muster-rest.7',
   'muster-scheduling.7',
   'muster-security.7',
+  'muster-services.7',
   'muster-sim.7',
   'muster-slurm-additions.7',
   'muster-slurm.7',

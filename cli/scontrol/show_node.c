@@ -477,6 +477,8 @@ static void show_one_partition(struct scontrol *sc, const Mu__PartitionRow *row,
 	mu_buf_printf(o, " GraceTime=%u Hidden=%s", p->grace_time_sec, yes_no(p->hidden));
 	if (mu_partition_IdleGpuTime(p))
 		mu_buf_printf(o, " IdleGpuTime=%s", mu_partition_IdleGpuTime(p));
+	if (mu_partition_AllowServices(p))
+		mu_buf_str(o, " AllowServices=YES");
 	line(&r);
 	mu_buf_printf(o, "MaxNodes=%s MaxTime=%s MinNodes=%u LLN=%s MaxCPUsPerNode=%s MaxCPUsPerSocket=%s",
 		      p->has_max_nodes ? mu_arena_printf(a, "%u", p->max_nodes) : "UNLIMITED",

@@ -335,10 +335,10 @@ static int named_jobs(struct scontrol *s, const struct asked *a, struct cli_job_
 
 		for (size_t k = 0; k < *ret_count; k++)
 			again = again || (*ret)[k].job == id;
-		if (!again)
+		if (!again && !j->replica) /* The name means its service. */
 			(*ret)[(*ret_count)++] = (struct cli_job_id){.job = id};
 	}
-	return n ? 0 : mu_fail(err, MU_EJOBID, "scontrol: error: No jobs with name '%s'", a->name);
+	return *ret_count ? 0 : mu_fail(err, MU_EJOBID, "scontrol: error: No jobs with name '%s'", a->name);
 }
 
 static bool wants_name(const struct scontrol_pair *pairs, size_t count)

@@ -15,19 +15,20 @@
 #include "cli/client/people.h"
 #include "cli/tunnel/commands.h"
 #include "cli/tunnel/job.h"
+#include "cli/tunnel/replicas.h"
 #include "cli/tunnel/step.h"
 #include "cli/tunnel/tcp_table.h"
 #include "proto/config/conf.h"
 
 enum { LISTENERS = 2, PORT_TRIES = 200, FIRST_USER_PORT = 1024, WARNING_PAUSE_MSEC = 10000 };
-enum { RETRY_SEC = 10, RETRIES_MAX = 60 };
+enum { RETRY_SEC = 10, RETRIES_MAX = 60, UPDATE_MSEC = 1000 };
 
 struct forward {
 	struct cli *cli;
 	struct cli_job job;
 	const char *node;  /* NULL: the first */
 	size_t node_index; /* its place among the job's nodes */
-	bool finds_port;
+	bool finds_port, has_local_port;
 	int64_t port, local_port; /* 0 until given or chosen */
 	uint32_t *allowed;	  /* the users who may connect */
 	size_t allowed_count;
@@ -40,6 +41,7 @@ static int parse_ports(struct forward *f, const char *text, struct mu_err *err)
 	char *port = mu_arena_strdup(&f->cli->arena, text),
 	     *local = strchr(port, ':') ? strsep(&port, ":") : NULL;
 
+	f->has_local_port = local != NULL;
 	f->finds_port = local && !*port;
 	if ((!f->finds_port && mu_number_parse("port", port, 1, UINT16_MAX, &f->port, NULL)) ||
 	    (local && mu_number_parse("port", local, 1, UINT16_MAX, &f->local_port, NULL)))
@@ -154,18 +156,19 @@ static bool may_connect(struct forward *f, int fd)
 	return false;
 }
 
-static void accept_client(struct forward *f, int listener, struct tunnel_link *link)
+/* Returns the connection, or -1. */
+static int accept_client(struct forward *f, int listener)
 {
 	int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC), on = 1;
 
 	if (fd < 0)
-		return;
+		return -1;
 	if (!may_connect(f, fd)) {
 		close(fd);
-		return;
+		return -1;
 	}
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-	tunnel_link_open(link, fd, fd, (struct mu_view){(const uint8_t *)"", 0});
+	return fd;
 }
 
 static void serve(struct forward *f, struct tunnel_step *step)
@@ -178,9 +181,14 @@ static void serve(struct forward *f, struct tunnel_step *step)
 			    (struct pollfd){tunnel_link_is_full(step->link) ? -1 : f->listener[i], POLLIN, 0};
 		if (!tunnel_step_run_once(step, watched, LISTENERS))
 			return;
-		for (size_t i = 0; i < LISTENERS; i++)
-			if (watched[i].revents && !tunnel_link_is_full(step->link))
-				accept_client(f, f->listener[i], step->link);
+		for (size_t i = 0; i < LISTENERS; i++) {
+			bool takes_one = watched[i].revents && !tunnel_link_is_full(step->link);
+			int fd = takes_one ? accept_client(f, f->listener[i]) : -1;
+
+			if (fd >= 0)
+				tunnel_link_open(step->link, fd, fd,
+						 (struct mu_view){(const uint8_t *)"", 0});
+		}
 	}
 }
 
@@ -253,6 +261,58 @@ static void follow_job(struct forward *f, struct mu_err *err)
 	}
 }
 
+/* Passes on connections until the list of replicas is to be read again. While none is ready, they wait. */
+static void serve_replicas(struct forward *f, struct replica_tunnels *tunnels)
+{
+	int64_t until_msec = cli_mono_msec() + UPDATE_MSEC;
+	size_t count = replica_tunnels_port(tunnels) ? LISTENERS : 0;
+
+	for (int64_t left_msec; (left_msec = until_msec - cli_mono_msec()) > 0;) {
+		struct pollfd watched[LISTENERS] = {{f->listener[0], POLLIN, 0}, {f->listener[1], POLLIN, 0}};
+
+		(void)poll(watched, count, (int)left_msec);
+		for (size_t i = 0; i < count; i++) {
+			int fd = watched[i].revents ? accept_client(f, f->listener[i]) : -1;
+
+			if (fd >= 0)
+				replica_tunnels_pass(tunnels, fd);
+		}
+	}
+}
+
+/* Returns when the service has ended. */
+static void follow_service(struct forward *f, struct mu_err *err)
+{
+	MU_CLEANUP(replica_tunnels_done)
+	struct replica_tunnels tunnels = {.cli = f->cli, .uid = f->job.row->uid, .service = f->job.job};
+	bool is_announced = false, told_wait = false;
+
+	if (f->node || (f->port && f->has_local_port)) {
+		mu_fail(err, MU_EINVAL,
+			"each replica of service %u names its own node and port; give only a local port",
+			f->job.job);
+		return;
+	}
+	while (!replica_tunnels_update(&tunnels, err)) {
+		bool is_ready = replica_tunnels_port(&tunnels) != 0;
+
+		if (!is_ready && !told_wait)
+			cli_say(f->cli, "waiting for a ready replica; muster why %u has the details",
+				f->job.job);
+		told_wait = !is_ready;
+		if (is_ready && !is_announced) {
+			f->port = replica_tunnels_port(&tunnels);
+			if (open_listeners(f, err))
+				return;
+			printf("Forwarding localhost:%d to the ready replicas of service %u\n",
+			       (int)f->local_port, f->job.job);
+			(void)fflush(stdout);
+			is_announced = true;
+		}
+		serve_replicas(f, &tunnels);
+	}
+}
+
 int muster_forward(struct cli *c, size_t count, char **words)
 {
 	struct forward f = {.cli = c, .node_index = SIZE_MAX, .finds_port = true, .listener = {-1, -1}};
@@ -270,9 +330,11 @@ int muster_forward(struct cli *c, size_t count, char **words)
 	}
 	bool failed = (left == 2 && parse_ports(&f, words[1], &err)) || parse_users(&f, users, &err) ||
 		      check_enabled(c, &err) || cli_job_lookup_active(c, words[0], &f.job.job, &err) ||
-		      open_listeners(&f, &err);
+		      open_listeners(&f, &err) || cli_job_ask(c, &f.job, 0, 0, &err);
 
-	if (!failed)
+	if (!failed && f.job.row->service)
+		follow_service(&f, &err);
+	else if (!failed)
 		follow_job(&f, &err);
 	close_listeners(&f);
 	cli_error(c, "%s", err.text);

@@ -175,6 +175,11 @@ int tunnel_job_await(struct cli *c, struct cli_job *job, int client_fd, struct m
 		if (!code && mu_job_state_ended(job->row->state))
 			return mu_fail(err, MU_EALREADYDONE,
 				       "job %u has ended; muster why %u gives the cause", job->job, job->job);
+		if (is_pending && job->row->service)
+			return mu_fail(
+			    err, MU_EINVAL,
+			    "job %u is a service; give the ID of a replica, which muster why %u lists",
+			    job->job, job->job);
 		if (is_pending)
 			say_pending(c, job->row, &told);
 		else if (!code && is_active(job->row))

@@ -246,7 +246,13 @@ int muster_tunnel_end(struct cli *c, size_t count, char **words)
 	if (is_valid && strcmp(words[0], "hold") == 0)
 		return hold_job(&end, number);
 	end.finds_port = is_valid && strcmp(words[0], "find") == 0;
-	if (end.finds_port || (is_valid && strcmp(words[0], "forward") == 0)) {
+	bool is_for_replica = is_valid && strcmp(words[0], "replica") == 0;
+	sigset_t all;
+
+	sigfillset(&all);
+	if (is_for_replica) /* The signal that ends a replica leaves it time to finish its answers. */
+		sigprocmask(SIG_BLOCK, &all, NULL);
+	if (end.finds_port || is_for_replica || (is_valid && strcmp(words[0], "forward") == 0)) {
 		end.port = (uint16_t)number;
 		if (end.finds_port && !await_port(&end))
 			return 0;

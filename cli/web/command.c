@@ -15,11 +15,12 @@
 #include "cli/history/why.h"
 #include "cli/queue/scancel.h"
 #include "cli/queue/sdiag.h"
+#include "cli/history/services.h"
 #include "cli/queue/squeue.h"
 #include "cli/sacctmgr/sacctmgr.h"
 #include "cli/scontrol/scontrol.h"
 
-/* Of the verbs of muster, the server has only why and the traces of audit replay. */
+/* Of the verbs of muster, the server has only why, services and the traces of audit replay. */
 static int run_muster(struct cli *c, int argc, char **argv)
 {
 	struct cli_args args = {0};
@@ -29,6 +30,8 @@ static int run_muster(struct cli *c, int argc, char **argv)
 		return rc;
 	if (strcmp(args.words[0], "audit") == 0)
 		return muster_trace(c, args.word_count - 2, args.words + 2);
+	if (strcmp(args.words[0], "services") == 0)
+		return muster_services(c, args.word_count - 1, args.words + 1);
 	return muster_why(c, args.word_count - 1, args.words + 1);
 }
 

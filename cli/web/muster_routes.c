@@ -30,6 +30,11 @@ static const struct web_param decision_params[] = {
     {0},
 };
 
+static const struct web_param service_params[] = {
+    {"user", WEB_TEXT, "--user=", "The owner; a name means the caller's own service by default"},
+    {0},
+};
+
 static const struct web_param event_params[] = {
     {"from", WEB_TIME, NULL, "where to start, also as @POSITION; by default now. Last-Event-ID overrides it"},
     {"job", WEB_TEXT, NULL, "Only these job IDs, separated by commas; by default from their submission on"},
@@ -54,6 +59,12 @@ const struct web_route web_muster_routes[] = {
     {"GET", "/muster/v1/why/{job_id}", "muster_v1_get_why", "Why a job waits, or waited",
      .reply_schema = "why_reply", .params = why_params, .flags = WEB_AT, .command = "muster why {} --json=2",
      .missing = MU_EJOBID},
+    {"GET", "/muster/v1/services", "muster_v1_get_services",
+     "All services, with the addresses of their ready replicas", .reply_schema = "service_list",
+     .params = service_params, .flags = WEB_AT, .command = "muster services --json"},
+    {"GET", "/muster/v1/services/{service}", "muster_v1_get_service", "The service with this name or job ID",
+     .reply_schema = "service_list", .params = service_params, .flags = WEB_AT,
+     .command = "muster services {} --json", .missing = MU_EJOBID},
     {"GET", "/muster/v1/events", "muster_v1_get_events", "Follow the events; with at, the stream ends there",
      .reply_schema = "event", .params = event_params, .flags = WEB_AT | WEB_STREAM, .handle = web_events},
     {0},

@@ -720,7 +720,7 @@ static int part_word(struct conf *c, const struct conf__pair *pair, Mu__Partitio
 		return MU_EINVAL;
 	if (IS_PART_KEY(w, Exclusive))
 		return exclusive(c, value, part);
-	if (IS_PART_KEY(w, ExclusiveTopo) || IS_PART_KEY(w, ExpeditedRequeue))
+	if (IS_PART_KEY(w, ExclusiveTopo) || IS_PART_KEY(w, ExpeditedRequeue) || IS_PART_KEY(w, AllowServices))
 		return keep_yes_no(c, w, pair->value, part);
 	if (IS_PART_KEY(w, IdleGpuTime))
 		return keep_time(c, w, value, part);

@@ -289,7 +289,7 @@ static bool keep_decisions(struct reader *r, Mu__EventRow *row)
 		      keep_items(r, d->plan, &d->n_plan) + keep_items(r, d->stop, &d->n_stop) +
 		      keep_items(r, d->preempt, &d->n_preempt) + keep_ids(r, d->resume, &d->n_resume) +
 		      keep_items(r, d->idle_gpus, &d->n_idle_gpus) +
-		      keep_ids(r, d->borrowers, &d->n_borrowers);
+		      keep_items(r, d->service, &d->n_service) + keep_ids(r, d->borrowers, &d->n_borrowers);
 
 	for (size_t i = 0; i < d->n_start; i++)
 		keep_items(r, d->start[i]->with, &d->start[i]->n_with);

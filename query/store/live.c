@@ -63,6 +63,7 @@ enum live_wait live_wait_of(const struct pick_job *job)
 	case REASON_BeginTime:
 	case REASON_Dependency:
 	case REASON_DependencyNeverSatisfied:
+	case REASON_Service:
 		return LIVE_NOT_QUEUED;
 	case REASON_None:
 	case REASON_Priority:

@@ -8,6 +8,7 @@
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
 #include "sched/job/evolve_job.h"
+#include "sched/job/evolve_service.h"
 #include "sched/policy/priority.h"
 #include "sched/policy/qos_choice.h"
 #include "sched/record/handlers.h"
@@ -511,8 +512,10 @@ int sch__evolve_decided(struct sch_ev *ev)
 			moved = true;
 		}
 	}
-	hand_over(ev, d);
 	bool changes_runs = d->n_start || d->n_stop || d->n_preempt || d->n_resume || d->n_lost;
+	for (size_t i = 0; i < d->n_service; i++)
+		changes_runs = sch__service_decided(ev, d->service[i]) || changes_runs;
+	hand_over(ev, d);
 	if (moved) {
 		sch__wake(ev->st);
 		if (!changes_runs)

@@ -402,6 +402,7 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 		SCH_SET(o, check_health, sch__restarts_because_of(j, n));
 	sch__topology_order(st, j, n, o, arena);
 	SCH_SET(o, report_phase, sch__since(st, SCH_LEVEL_RUN_PHASES));
+	SCH_SET(o, is_replica, sch__rare(j)->replica != NULL);
 	SCH_SET(o, report_gpu_usage, sch__since(st, SCH_LEVEL_GPU_USAGE));
 	o->idle_gpus = sch__idle_gpu_order(st, j, a, arena);
 	o->has_imex_channel = st->config.imex_channels;

@@ -23,6 +23,7 @@
 #include "sched/backfill/planning.h"
 #include "sched/backfill/quota_first.h"
 #include "sched/backfill/resume.h"
+#include "sched/backfill/services.h"
 #include "sched/backfill/setup.h"
 #include "sched/backfill/shortcut_failures.h"
 #include "sched/backfill/shortcut_settled.h"
@@ -173,9 +174,11 @@ static bool walk_queues(struct sch_cycle *c, struct sch_new_jobs *new_jobs)
 /* False if the cycle needs another slice. */
 static bool schedule(struct sch_cycle *c)
 {
-	/* 1. Give up silent nodes, stop the jobs whose time has run out, and mark those whose GPUs are idle. */
+	/* 1. Give up silent nodes, stop the jobs whose time has run out, and mark those whose GPUs are idle.
+	 * Add and withdraw the replicas of services. */
 	sch__decide_expiries(c);
 	sch__decide_idle_marks(c);
+	sch__decide_services(c);
 	/* A reservation that is about to move takes its nodes first, and then asks for another cycle. */
 	if (sch__work_pauses_starts(c->st) || sch__resv_replace_due(c->st))
 		return true;
@@ -241,6 +244,8 @@ static void write_lists(struct sch_cycle *c, Mu__Decided *d)
 	d->n_lost = c->decision.lost.count;
 	d->idle_gpus = (Mu__IdleGpuDecision **)c->decision.idle_gpus.v;
 	d->n_idle_gpus = c->decision.idle_gpus.count;
+	d->service = (Mu__ServiceAction **)c->decision.services.v;
+	d->n_service = c->decision.services.count;
 	d->resume = mu_arena_reserve(c->arena, c->decision.resumed.count * sizeof(d->resume[0]));
 	for (; d->n_resume < c->decision.resumed.count; d->n_resume++)
 		d->resume[d->n_resume] = ((const struct sch_job *)c->decision.resumed.v[d->n_resume])->id;
@@ -272,7 +277,8 @@ static bool try_idle_victims(const struct sch_state *st, uint64_t max_steps, str
 static bool says_something(const Mu__Decided *d)
 {
 	return d->n_start || d->n_reason || d->n_plan || d->n_stop || d->n_lost || d->n_preempt ||
-	       d->n_resume || d->n_idle_gpus || d->n_borrowers || d->cursor_in || d->cursor_out;
+	       d->n_resume || d->n_idle_gpus || d->n_borrowers || d->n_service || d->cursor_in ||
+	       d->cursor_out;
 }
 
 void sch_set_shortcuts(const struct sch_state *st, enum sch_shortcuts shortcuts)

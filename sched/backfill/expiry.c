@@ -80,7 +80,8 @@ static void stop_due_jobs(struct sch_cycle *c)
 	mu_map_walk_from_u64(&walk, &c->st->due, 0);
 	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &due)) &&
 					job->due_key <= c->now_usec && !sch__cycle_exhausted(c);)
-		stop(c, job, cause_of(job));
+		if (!sch__rare(job)->service)
+			stop(c, job, cause_of(job));
 }
 
 /* Once in a cycle. Those that do not fit into the slice are stopped by the next cycle, which these ends make due. */

@@ -238,7 +238,8 @@ static void find_loss(struct sch_cycle *c, struct sch_victim *v, uint32_t nodes)
 	v->unsaved_since_usec = sch__work_unsaved_since(v->job);
 	int64_t lost_usec = signal_usec - v->unsaved_since_usec;
 
-	if (v->not_before_usec > v->limit_usec) /* It reaches its time limit first. */
+	/* It reaches its time limit first, or it has no work to lose. */
+	if (v->not_before_usec > v->limit_usec || sch__rare(v->job)->replica)
 		lost_usec = 0;
 	v->gone_usec = signal_usec + v->grace_usec;
 	v->gone_usec = sch__after_now(c, v->gone_usec < v->limit_usec ? v->gone_usec : v->limit_usec);

@@ -125,9 +125,9 @@ bool sch_forecast_fill_plan(const struct sch_forecast *forecast, uint32_t id, bo
 
 /* ---- recording ---- */
 
-static bool needs_a_person(const struct sch_job *job)
+static bool never_starts(const struct sch_job *job)
 {
-	return !job->priority || job->reason == REASON_DependencyNeverSatisfied;
+	return !job->priority || job->reason == REASON_DependencyNeverSatisfied || sch__rare(job)->service;
 }
 
 static void add_pending(struct recorder *r, const struct sch_job *job, uint32_t task_count)
@@ -155,7 +155,7 @@ static void add_pending(struct recorder *r, const struct sch_job *job, uint32_t 
 
 		record->run[i] = (struct sch_forecast_run){.was_pending = true, .plan = MU__TASK_PLAN__INIT};
 		mu_map_put_u64(&f->runs, key, &record->run[i]);
-		if (is_wanted && !needs_a_person(job))
+		if (is_wanted && !never_starts(job))
 			mu_map_put_u64(&r->awaited, key, &record->run[i]);
 	}
 }
@@ -242,7 +242,7 @@ static bool awaits_nothing(struct sch_simulation *s)
 	while (mu_map_next_u64(&r->awaited, 0, &key)) {
 		const struct sch_job *job = job_of(s->st, key);
 
-		if (job && job->state == JOB_PENDING && !needs_a_person(job))
+		if (job && job->state == JOB_PENDING && !never_starts(job))
 			return false;
 		mu_map_del_u64(&r->awaited, key);
 	}
@@ -450,7 +450,7 @@ static void mark_unreached(struct recorder *r)
 		const struct sch_job *job = job_of(r->s.st, key);
 
 		run->misses_deadline = !job || job->state == JOB_DEADLINE;
-		if (!job || job->state != JOB_PENDING || needs_a_person(job))
+		if (!job || job->state != JOB_PENDING || never_starts(job))
 			continue;
 		run->last_reason = job->reason;
 		run->is_rough = r->s.steps_left <= 0 || r->s.options->lacks_jobs;

@@ -475,6 +475,8 @@ static bool add_component(struct sch_obstacles *o)
 	add_hold(o);
 	add_dependencies(o);
 	add_begin_time(o);
+	if (sch__rare(o->job)->service) /* Only its replicas need resources. */
+		return false;
 	add_cleanup(o);
 	add_throttle(o);
 	if (sch__below_threshold(o->st, o->job))

@@ -211,6 +211,7 @@ int sch_forecast_submission(struct sch_state *st, const Mu__Event *event, bool l
 
 	SCH_SET(&spec, hold, false);
 	SCH_SET(&spec, deadline_usec, 0);
+	SCH_SET(&spec, replicas, 0); /* The start of a service is that of its first replica. */
 	spec.dependency = without_failures(spec.dependency, arena);
 	submitted.spec = &spec;
 	released.submitted = &submitted;

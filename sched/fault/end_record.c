@@ -85,6 +85,8 @@ enum sch_end_cause sch__prevailing_cause(const struct sch_state *st, const struc
 	bool is_requested =
 	    cause == SCH_END_CANCELLED || cause == SCH_END_REQUEST || cause == SCH_END_REQUEST_HOLD;
 
+	if (!is_requested && sch__lives(j) && sch__rare(j)->replica && sch__rare(j)->replica->signal_usec)
+		return SCH_END_CANCELLED;
 	if (is_requested || !sch__in_grace_time(st, j))
 		return cause;
 	return j->run->preempt_how == SCH_PREEMPT_REQUEUE ? SCH_END_PREEMPT_REQUEUE : SCH_END_PREEMPT_CANCEL;

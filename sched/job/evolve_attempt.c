@@ -5,6 +5,7 @@
 #include "sched/fault/resume.h"
 #include "sched/job/imex.h"
 #include "sched/job/rank_order.h"
+#include "sched/state/service.h"
 #include "sched/state/topology.h"
 #include "sched/job/mail.h"
 #include "sched/job/preempt.h"
@@ -66,6 +67,7 @@ void sch__job_set_state(struct sch_ev *ev, struct sch_job *j, uint32_t state)
 	j->state = (uint8_t)state;
 	sch__job_count(st, j, 1);
 	sch__resume_follow_state(st, j);
+	sch__service_follow_state(ev, j, old);
 	if (was != is) {
 		sch__job_part_refs(st, j, is ? -1 : 1);
 		sch__array_moved(st, j, old);

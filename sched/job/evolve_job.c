@@ -6,6 +6,7 @@
 #include "proto/value/cron.h"
 #include "proto/value/signals.h"
 #include "sched/fault/resume.h"
+#include "sched/job/service_request.h"
 #include "sched/job/state_changes.h"
 #include "sched/policy/account_change.h"
 #include "sched/job/depend.h"
@@ -198,6 +199,7 @@ static struct sch_job *create(struct sch_ev *ev, Mu__JobSpec *spec, const struct
 	j->job_key_len = (uint8_t)s->job_key.len;
 	if (s->job_key.len)
 		memcpy(j->job_key, s->job_key.data, s->job_key.len);
+	sch__service_create(ev, j, spec);
 	sch__job_apply(st, j, spec, want);
 	if (spec->array && *spec->array)
 		sch__array_new(st, j, spec->array);
@@ -297,7 +299,7 @@ int sch__cron_jobs_check(const struct sch_state *st, const Mu__CronTableSet *set
 	return 0;
 }
 
-static void create_cron_job(struct sch_ev *ev, const Mu__Author *owner, Mu__Submitted *s, const struct sch_want *want)
+struct sch_job *sch__job_create_for(struct sch_ev *ev, const Mu__Author *owner, Mu__Submitted *s, const struct sch_want *want)
 {
 	const Mu__Event *event = ev->event;
 	const Mu__Author *author = ev->author;
@@ -308,9 +310,8 @@ static void create_cron_job(struct sch_ev *ev, const Mu__Author *owner, Mu__Subm
 	struct sch_job *j = create(ev, s->spec, want, 0);
 	ev->event = event;
 	ev->author = author;
-	sch__cron_plan(ev, j);
-	sch__queue_in(ev->st, j);
 	ev->st->cluster->jobs_submitted++;
+	return j;
 }
 
 /* scrontab(1): running jobs of the old table continue but do not recur, and the others are cancelled. */
@@ -333,8 +334,11 @@ int sch__evolve_cron_table_set(struct sch_ev *ev)
 		old[i]->cancelled_by = ev->author->uid;
 		sch__job_end_waiting(ev, old[i], JOB_CANCELLED);
 	}
-	for (size_t i = 0; i < set->n_entry; i++)
-		create_cron_job(ev, &owner, set->entry[i]->job, &want[i]);
+	for (size_t i = 0; i < set->n_entry; i++) {
+		struct sch_job *j = sch__job_create_for(ev, &owner, set->entry[i]->job, &want[i]);
+		sch__cron_plan(ev, j);
+		sch__queue_in(ev->st, j);
+	}
 	sch__jobs_make_room(ev);
 	return 0;
 }

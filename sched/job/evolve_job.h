@@ -24,6 +24,10 @@ bool sch__resv_forget_slice(struct sch_ev *ev, Mu__WorkRow *row);
 int sch__cron_jobs_check(const struct sch_state *st, const Mu__CronTableSet *set, struct mu_arena *arena,
 			 struct sch_want **ret, struct mu_err *err);
 
+/* Creates the job of S for OWNER, within an event that is no submission. The caller puts it into the queue. */
+struct sch_job *sch__job_create_for(struct sch_ev *ev, const Mu__Author *owner, Mu__Submitted *s,
+				    const struct sch_want *want);
+
 #define SCH_SPEC_BYTES_MAX (96u * 1024u)
 
 /* Whether J accepts the signal, hold, requeue or suspension in EV: 0, or the refusal. Writes nothing. */

@@ -8,6 +8,7 @@
 #include "proto/schema/field_numbers.h"
 #include "proto/schema/fields.h"
 #include "sched/fault/resume.h"
+#include "sched/job/service_request.h"
 #include "sched/policy/qos_choice.h"
 #include "sched/record/handlers.h"
 #include "sched/job/evolve_job.h"
@@ -95,6 +96,8 @@ static const uint8_t rules[] = {
     [PB_JobSpec_requested] = NEVER,
     [PB_JobSpec_qos_granted] = NEVER,
     [PB_JobSpec_borrow] = PLAIN | SHARED,
+    [PB_JobSpec_replicas] = RUNS | PLAIN,
+    [PB_JobSpec_replaces] = NEVER,
     [PB_JobSpec_notice] = RUNS | PLAIN,
     [PB_JobSpec_notice_count] = RUNS | PLAIN,
 };
@@ -480,6 +483,7 @@ static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct 
 	rc = check_rights(ev, j, &c->spec, err);
 	rc = rc ? rc : check_fields(ev, j, c, err);
 	rc = rc ? rc : check_values(ev, j, c, err);
+	rc = rc ? rc : sch__service_check_update(ev->st, j, &c->spec, c->merged, err);
 	if (!rc)
 		forget_cut_limit(j, c);
 	if (!rc && changes_field(c, PB_JobSpec_wckey))
@@ -499,6 +503,8 @@ static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct 
 	struct sch_update update = {.job = j, .merged = c->merged, .field = c->placing, .field_count = c->placing_count};
 	c->resolved = true;
 	rc = sch__resolve_update(ev, &update, &c->want, err);
+	if (!rc && sch__rare(j)->service)
+		rc = sch__service_check_allowed(ev->st, &c->want, err);
 	return rc || c->is_trial ? rc : check_move(ev, j, c, err);
 }
 

@@ -9,6 +9,7 @@
 #include "sched/fault/requeue.h"
 #include "sched/fault/resume.h"
 #include "sched/job/evolve_attempt.h"
+#include "sched/job/service_request.h"
 #include "sched/policy/gpu_idle_check.h"
 #include "sched/job/het.h"
 #include "sched/job/resolve.h"
@@ -77,6 +78,8 @@ int sch__submission_resolve(const struct sch_state *st, const Mu__Submitted *s, 
 			rc = sch__depends_check(st, spec, s->resolved, s->n_resolved, arena, err);
 		if (!rc)
 			rc = sch__resolve_submitted(st, spec, author, arena, &want[i], err);
+		if (!rc)
+			rc = sch__service_check_submission(st, spec, author->uid, count > 1, &want[i], err);
 	}
 	*ret = want;
 	return rc;

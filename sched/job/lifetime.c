@@ -125,6 +125,7 @@ struct sch_state *sch_state_free(struct sch_state *st)
 	mu_map_clear(&st->living);
 	mu_map_clear(&st->idle_gpus);
 	mu_map_clear(&st->ending);
+	mu_map_clear(&st->services);
 	mu_map_clear(&st->submit_groups);
 	mu_map_clear(&st->resv_jobs);
 	mu_map_clear(&st->switch_jobs);

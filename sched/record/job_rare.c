@@ -18,6 +18,10 @@ void sch__rare_free(struct sch_state *st, struct sch_job *j)
 	sch__str_drop(st, &j->rare->resv_want);
 	sch__str_drop(st, &j->rare->resv);
 	sch__str_drop(st, &j->rare->licenses);
+	if (j->rare->service)
+		mu__service_state__free_unpacked(j->rare->service, NULL);
+	if (j->rare->replica)
+		mu__replica__free_unpacked(j->rare->replica, NULL);
 	mu_pool_put(&st->rare_pool, j->rare);
 	j->rare = NULL;
 }

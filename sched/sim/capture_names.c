@@ -202,6 +202,7 @@ static const struct {
 	    {"ReconfigFlags", KEPT},
 	    {"ExclusiveTopo", KEPT},
     {"ExpeditedRequeue", KEPT},
+    {"AllowServices", KEPT},
 	    {"CPUSpecList", KEPT}};
 
 /* Names that mean something by themselves, and what resources are called everywhere. */

@@ -36,7 +36,7 @@ bool sch__het_same(const struct sch_job *a, const struct sch_job *b)
 bool sch__ready(const struct sch_job *j)
 {
 	bool waits = j->reason == REASON_Dependency || j->reason == REASON_DependencyNeverSatisfied ||
-		     j->reason == REASON_BeginTime;
+		     j->reason == REASON_BeginTime || j->reason == REASON_Service;
 	return j->state == JOB_PENDING && j->priority && (!waits || j->reason_of);
 }
 

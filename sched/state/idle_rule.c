@@ -34,6 +34,9 @@ static uint32_t component_time_sec(const struct sch_state *st, const struct sch_
 	const struct sch_part *part = sch__part(st, sch__text(j->partition));
 	const char *names[] = {sch__text(j->qos), part ? part->row->conf->qos : NULL};
 
+	if (sch__rare(j)->replica &&
+	    sch__rare(j)->replica->ready_usec) /* To wait for requests is its work. */
+		return 0;
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
 		const struct sch_qos *qos = sch__qos(st, names[i]);
 

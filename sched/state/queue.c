@@ -24,6 +24,7 @@
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
 #include "sched/state/resv.h"
+#include "sched/state/service.h"
 #include "sched/state/tally.h"
 #include "sched/state/topology.h"
 #include "sched/state/work.h"
@@ -131,6 +132,10 @@ void sch__queue_in(struct sch_state *st, struct sch_job *j)
 {
 	uint8_t key[12];
 	assert(!j->queued);
+	if (sch__rare(j)->service && sch__ready(j)) {
+		sch__reason(st, j, REASON_Service, NULL);
+		sch__wake(st);
+	}
 	if (!sch__ready(j)) {
 		sch__plan_clear(st, j);
 		sch__het_unplan(st, j);
@@ -216,6 +221,8 @@ static int64_t due_moment(const struct sch_state *st, const struct sch_job *j)
 			last = j->run->preempt_end_usec;
 		return j->run->resv_end_usec && (!last || j->run->resv_end_usec < last) ? j->run->resv_end_usec : last;
 	}
+	if (j->state == JOB_PENDING && sch__rare(j)->service)
+		return sch__rare(j)->service->review_usec;
 	if (sch__awaits_launch_retry(j))
 		return j->eligible_usec + SCH_LAUNCH_RETRY_SEC * SCH_USEC;
 	if (j->state != JOB_PENDING || sch__rare(j)->deadline_usec <= 0)
@@ -492,6 +499,7 @@ void sch__job_count(struct sch_state *st, const struct sch_job *j, int sign)
 			    : j->state == JOB_COMPLETING ? &st->completing
 							 : NULL;
 	sch__array_count(j, sign);
+	sch__service_index(st, j, sign);
 	if (sch__lives(j) && sign > 0)
 		mu_map_put_u64(&st->living, j->id, (struct sch_job *)j);
 	else if (sch__lives(j))

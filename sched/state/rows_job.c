@@ -19,6 +19,7 @@
 #include "sched/state/rows_job.h"
 #include "sched/needs/shape.h"
 #include "proto/base/varint.h"
+#include "sched/state/service.h"
 
 /* The keys of a row's first two fields: a varint, and bytes with a length. */
 enum { ID_KEY = 1 << 3, SPEC_KEY = 2 << 3 | 2 };
@@ -203,6 +204,8 @@ static void plain_row(const struct sch_job *j, Mu__JobRow *row)
 	SCH_SET(row, depend_due_usec, sch__rare(j)->depend_due_usec);
 	row->plan_nodes = (char *)sch__text(sch__rare(j)->plan_nodes);
 	row->plan_detail = sch__rare(j)->plan_detail;
+	row->service = sch__rare(j)->service;
+	row->replica = sch__rare(j)->replica;
 	row->plan_tasks = sch__rare(j)->plan_tasks;
 	row->n_plan_tasks = sch__rare(j)->plan_task_count;
 	row->plan_gpus = sch__rare(j)->plan_gpus;
@@ -491,6 +494,7 @@ static void load_plain(struct sch_state *st, struct sch_job *j, const Mu__JobRow
 		      row->plan_gpus, row->n_plan_gpus);
 	sch__plan_set_gpus(st, j, row->plan_gpu_set, row->n_plan_gpu_set);
 	sch__plan_set_detail(st, j, row->plan_detail);
+	sch__service_set(st, j, row->service, row->replica);
 	j->plan_claim = row->plan_claim;
 	j->special_exit = row->special_exit;
 	j->errands = row->errands;

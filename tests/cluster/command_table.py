@@ -132,6 +132,8 @@ ROWS = [
     Row("muster forecast", "id", LEADS),
     Row("muster forecast --json", "id", LEADS),
     Row("muster forecast --score"),
+    Row("muster services"),
+    Row("muster services --json"),
     Row("muster suspects"),
     Row("muster suspects --json"),
     Row("muster idle-gpus"),

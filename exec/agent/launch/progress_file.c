@@ -15,6 +15,7 @@
 #include "log/os/diag.h"
 #include "log/os/offload.h"
 #include "proto/config/conf.h"
+#include "proto/value/service.h"
 #include "proto/value/units.h"
 
 #define FILE_NAME "progress"
@@ -224,9 +225,16 @@ static bool parse_line(const uint8_t *bytes, size_t len, struct progress_news *n
 		return true;
 	char *argument = strtok_r(NULL, BLANKS, &rest);
 
-	if (argument) {
-		if (strcasecmp(verb, "pause") != 0 || strtok_r(NULL, BLANKS, &rest) ||
-		    !parse_pause(argument, &news->pause_sec))
+	if (argument && strtok_r(NULL, BLANKS, &rest))
+		return false;
+	if (argument && strcasecmp(verb, "ready") == 0) {
+		int64_t port = 0;
+
+		if (mu_number_parse("port", argument, MU_REPLICA_PORT_MIN, MU_REPLICA_PORT_MAX, &port, NULL))
+			return false;
+		news->ready_port = (uint32_t)port;
+	} else if (argument) {
+		if (strcasecmp(verb, "pause") != 0 || !parse_pause(argument, &news->pause_sec))
 			return false;
 		news->has_pause = true;
 	} else if (strcasecmp(verb, "checkpoint") == 0) {
@@ -287,7 +295,8 @@ static int erase_lines(int fd, const struct progress_lines *lines)
 
 static bool changes_record(const struct take_request *request, const struct progress_news *news)
 {
-	return news->has_pause || news->has_checkpoint || (news->has_report && !request->has_reported);
+	return news->has_pause || news->has_checkpoint || news->ready_port ||
+	       (news->has_report && !request->has_reported);
 }
 
 static int take_lines(int fd, const struct take_request *request, struct progress_news *news)

@@ -8,6 +8,7 @@
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/common/spool.h"
 #include "proto/value/hang_limit.h"
+#include "proto/value/service.h"
 
 enum { USEC = 1000000, POLL_WAIT_MSEC = 2, END_WAIT_MSEC = 200 };
 /* The least times between two log entries from this node about one run. */
@@ -26,10 +27,11 @@ struct run_progress {
 	struct progress_lines stored; /* in the record, but not yet erased from the file */
 	unsigned bad_lines;
 	int64_t report_boot_usec;
-	bool is_sending;	      /* the next two are on their way to the controllers */
-	uint32_t sent_checkpoint_sec; /* 0: none */
+	bool is_sending; /* what is called "sent" is on its way to the controllers */
+	uint32_t sent_checkpoint_sec, sent_ready_port; /* 0: none */
 	struct activity sent, logged;
-	int64_t checkpoint_again_boot_usec, activity_again_boot_usec, pause_again_boot_usec;
+	int64_t checkpoint_again_boot_usec, activity_again_boot_usec, pause_again_boot_usec,
+	    port_again_boot_usec;
 };
 
 static struct run_progress *progress_of(struct agent_attempt *t)
@@ -50,8 +52,10 @@ static void tell_bad_line(struct agent_attempt *t, const char *line)
 	agent_tell_job(t, mu_arena_printf(&t->arena,
 					  MU_PROGRESS_VARIABLE
 					  ": ignored \"%s\"; a line is \"progress\", \"checkpoint\" or "
-					  "\"pause MINUTES[:SECONDS]\", with at most %d minutes%s",
-					  line, PROGRESS_PAUSE_MAX_MINUTES, last));
+					  "\"pause MINUTES[:SECONDS]\", with at most %d minutes, or "
+					  "\"ready PORT\", with a port of this node from %d to %d%s",
+					  line, PROGRESS_PAUSE_MAX_MINUTES, MU_REPLICA_PORT_MIN,
+					  MU_REPLICA_PORT_MAX, last));
 }
 
 static void apply_news(struct agent_attempt *t, const struct progress_news *news)
@@ -74,7 +78,13 @@ static void apply_news(struct agent_attempt *t, const struct progress_news *news
 
 		t->record->progress->checkpoint_sec = (uint32_t)MAX(ran_usec / USEC, 1);
 	}
-	if (is_first || news->has_pause || news->has_checkpoint)
+	bool has_new_port = news->ready_port && news->ready_port != t->record->progress->ready_port;
+
+	if (has_new_port) {
+		t->record->progress->has_ready_port = true;
+		t->record->progress->ready_port = news->ready_port;
+	}
+	if (is_first || news->has_pause || news->has_checkpoint || has_new_port)
 		agent_attempt_save(t, false);
 }
 
@@ -164,6 +174,14 @@ static bool is_checkpoint_due(const struct agent_attempt *t, int64_t now)
 	       now >= t->progress->checkpoint_again_boot_usec;
 }
 
+static bool is_port_due(const struct agent_attempt *t, int64_t now)
+{
+	const Mu__RunProgress *saved = t->record->progress;
+
+	return t->order->is_replica && saved->ready_port != saved->logged_ready_port &&
+	       now >= t->progress->port_again_boot_usec;
+}
+
 /* Whether one of them is in a pause, and the other is not. */
 static bool differ_in_pause(struct activity a, struct activity b, int64_t now)
 {
@@ -198,7 +216,9 @@ static Mu__StepsReported *make_report(struct agent_attempt *t, struct mu_arena *
 	int64_t now = exe_boot_usec();
 
 	r.has_checkpoint_sec = is_checkpoint_due(t, now);
-	if (!r.has_checkpoint_sec && !(t->order->rules->logs_progress && is_activity_due(p, latest, now)))
+	r.has_ready_port = is_port_due(t, now);
+	if (!r.has_checkpoint_sec && !r.has_ready_port &&
+	    !(t->order->rules->logs_progress && is_activity_due(p, latest, now)))
 		return NULL;
 	r.has_job = r.has_attempt = true;
 	r.job = t->order->job;
@@ -208,6 +228,7 @@ static Mu__StepsReported *make_report(struct agent_attempt *t, struct mu_arena *
 		put_activity(latest, now, &r);
 	p->is_sending = true;
 	p->sent_checkpoint_sec = r.checkpoint_sec;
+	p->sent_ready_port = r.ready_port = r.has_ready_port ? t->record->progress->ready_port : 0;
 	p->sent = latest;
 	return mu_arena_dup(arena, &r, sizeof r);
 }
@@ -239,6 +260,11 @@ void run_progress_reported(struct agent_attempt *t, bool done)
 	if (p->sent_checkpoint_sec) {
 		t->record->progress->logged_checkpoint_sec = p->sent_checkpoint_sec;
 		p->checkpoint_again_boot_usec = now + LOG_EVERY_USEC;
+	}
+	if (p->sent_ready_port) {
+		t->record->progress->has_logged_ready_port = true;
+		t->record->progress->logged_ready_port = p->sent_ready_port;
+		p->port_again_boot_usec = now + PAUSE_EVERY_USEC;
 	}
 	if (differ_in_pause(p->sent, p->logged, now))
 		p->pause_again_boot_usec = now + PAUSE_EVERY_USEC;

@@ -73,6 +73,10 @@ static int check_job(struct ctl *c, struct ctl_req *req, const Mu__JobRow *j, st
 			       mu_strerror(MU_EPERM), j->id);
 	if (!cancelled || !j->spec->batch || j->het_offset)
 		return mu_fail(err, MU_EINVAL, "Job %u is not a cancelled batch job", j->id);
+	if (j->replica)
+		return mu_fail(err, MU_EINVAL,
+			       "Job %u was a replica; its service, job %u, adds those that it needs", j->id,
+			       j->replica->service);
 	if (j->array_job && !is_subset(req->request->restore->tasks, j->spec->array))
 		return mu_fail(err, MU_EARRAY, "%s: array %u did not have these tasks",
 			       mu_strerror(MU_EARRAY), j->array_job);

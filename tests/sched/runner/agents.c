@@ -181,10 +181,49 @@ static bool register_node(struct story *s, const struct agent *agent)
 	return story_ask(s, event);
 }
 
+/* The option --server=READY[/FAIL] is stored in the spec, so that it follows a service to its replicas. */
+struct server {
+	int ready_sec; /* negative: never */
+	int fail_sec;
+};
+
+static struct server server_of(const struct story *s, const Mu__AttemptOrder *order)
+{
+	const char *text = sch_job(s->h.st, order->job)->spec->submit_line;
+	struct server server = {.fail_sec = INT32_MAX};
+
+	if (text)
+		(void)sscanf(text, "%d/%d", &server.ready_sec, &server.fail_sec);
+	return server;
+}
+
+/* When this node has to report that the replica is ready. */
+static int64_t ready_time(const struct story *s, const Mu__AttemptOrder *order)
+{
+	if (!order->is_replica || !order->batch_host || order->suspended ||
+	    order->phase != MU__PHASE__PHASE_RUN || sch_job(s->h.st, order->job)->replica->ready_usec ||
+	    server_of(s, order).ready_sec < 0)
+		return NEVER;
+	return order->start_usec + order->suspended_usec + server_of(s, order).ready_sec * SECOND;
+}
+
+static Mu__Event *ready_report(struct story *s, const struct agent *agent, const Mu__AttemptOrder *order)
+{
+	Mu__Event *event = agent_event(s, agent, MU__EVENT__KIND_STEPS_REPORTED);
+
+	event->steps_reported = NEW(s, Mu__StepsReported, mu__steps_reported__init);
+	SET(event->steps_reported, job, order->job);
+	SET(event->steps_reported, attempt, order->attempt);
+	SET(event->steps_reported, ready_port, 20000 + order->job % 10000);
+	return event;
+}
+
 static struct job_script script_of(const struct story *s, const Mu__AttemptOrder *order)
 {
 	const struct job_script *script = labels_script(s, order->array_job ? order->array_job : order->job);
 
+	if (order->is_replica && !s->agents->to_limits)
+		return (struct job_script){.run_sec = server_of(s, order).fail_sec, .exit_code = 1};
 	if (s->agents->to_limits)
 		return (struct job_script){.run_sec =
 					       order->time_limit_sec < 0 ? INT32_MAX : order->time_limit_sec};
@@ -299,6 +338,9 @@ static bool follow_orders(struct story *s, struct agent *agent)
 			mu_buf_add(&held, &run, sizeof run);
 			if (faults_want_start_report(s, order))
 				reports[count++] = start_report(s, agent, order);
+			else if (ready_time(s, order) <= s->h.now_usec)
+				reports[count++] = ready_report(s, agent, order);
+			agent->next_end_usec = MIN(agent->next_end_usec, ready_time(s, order));
 		}
 	}
 	for (size_t i = 0; i < orders->n_errand; i++)

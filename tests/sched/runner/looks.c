@@ -4,6 +4,7 @@
 
 #include "proto/value/array.h"
 #include "proto/value/power.h"
+#include "proto/value/service.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
 #include "sched/drain_status.h"
@@ -67,6 +68,20 @@ static const char *errands(struct story *s, const Mu__JobRow *j)
 	return mu_arena_printf(&s->arena, "%s@%s", text, j->errand_node ? j->errand_node : "nobody");
 }
 
+/* READY/OTHERS, of the replicas of SERVICE that have not ended. */
+static const char *count_replicas(struct story *s, const Mu__JobRow *service)
+{
+	uint32_t ready = 0, others = 0;
+
+	for (uint32_t id = service->id; service->service && id < sch_cluster(s->h.st)->next_job_id; id++) {
+		const Mu__JobRow *job = sch_job(s->h.st, id);
+
+		if (job && job->replica && job->replica->service == service->id && !mu_job_state_ended(job->state))
+			*(mu_replica_is_ready(job) ? &ready : &others) += 1;
+	}
+	return mu_arena_printf(&s->arena, "%u/%u", ready, others);
+}
+
 static const char *job_value(struct story *s, const Mu__JobRow *j, const char *key)
 {
 	const char *node = strchr(key, '@');
@@ -122,6 +137,10 @@ static const char *job_value(struct story *s, const Mu__JobRow *j, const char *k
 		 {"ntasks", mu_arena_printf(&s->arena, "%u", j->ntasks)},
 		 {"attempt", mu_arena_printf(&s->arena, "%u", j->attempt)},
 		 {"restarts", mu_arena_printf(&s->arena, "%u", j->restarts)},
+		 {"replicas", count_replicas(s, j)},
+		 {"ready", mu_replica_is_ready(j) ? "yes" : "no"},
+		 {"withdrawn", relative(s, j->replica ? j->replica->withdrawn_usec : 0)},
+		 {"in_place", j->replica && j->replica->in_place ? "yes" : "no"},
 		 {"retries_used", mu_arena_printf(&s->arena, "%u", j->retries_used)},
 		 {"progress", relative(s, j->n_alloc ? j->alloc[j->n_alloc - 1]->progress_usec : 0)},
 		 {"pause", relative(s, j->n_alloc ? j->alloc[j->n_alloc - 1]->pause_end_usec : 0)},

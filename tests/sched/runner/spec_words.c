@@ -83,6 +83,9 @@ static bool set_signal(struct story *s, Mu__JobSpec *j, const char *v)
 }
 SWITCH(set_no_requeue, requeue, 0)
 NUMBER(set_retries, retries)
+NUMBER(set_replicas, replicas)
+TEXT(set_replaces, replaces)
+TEXT(set_server, submit_line) /* see agents.c */
 SWITCH(set_time_left, time_left, 1)
 SWITCH(set_no_kill, no_kill, 1)
 SWITCH(set_exclusive, exclusive, 1)
@@ -284,6 +287,9 @@ static const struct word_of words[] = {
     {"--priority", NULL, set_priority, true},
     {"--nice", NULL, set_nice, true},
     {"--requeue", NULL, set_requeue, false},
+    {"--replicas", NULL, set_replicas, true},
+    {"--replace", NULL, set_replaces, true},
+    {"--server", NULL, set_server, true},
     {"--retries", NULL, set_retries, true},
     {"--signal", NULL, set_signal, true},
     {"--time-left", NULL, set_time_left, false},

@@ -1,0 +1,242 @@
+/* sched/job/evolve_service.c: see evolve_service.h. */
+#include "sched/job/evolve_service.h"
+
+#include "proto/value/service.h"
+#include "proto/value/signals.h"
+#include "sched/fault/end_record.h"
+#include "sched/job/evolve_attempt.h"
+#include "sched/job/evolve_job.h"
+#include "sched/job/service_request.h"
+#include "sched/job/update_scope.h"
+#include "sched/policy/limit.h"
+#include "sched/record/intern.h"
+#include "sched/record/signals.h"
+#include "sched/state/digest.h"
+#include "sched/state/job_ids.h"
+#include "sched/state/partition.h"
+#include "sched/state/queue.h"
+#include "sched/state/service.h"
+
+#define KIND(name) MU__SERVICE_ACTION__KIND__##name
+
+enum { SIGNAL_TERM = 15 }; /* Linux's number, fixed so that a log replays anywhere */
+
+/* ---- services ---- */
+
+/* Gives the request with which J was admitted, whose options are SPEC. */
+static int resolve_again(struct sch_ev *ev, const struct sch_job *j, const Mu__JobSpec *spec,
+			 struct sch_want *ret, struct mu_err *err)
+{
+	return sch__resolve_update(ev, &(struct sch_update){.job = j, .merged = spec}, ret, err);
+}
+
+static Mu__Author owner_of(const struct sch_ev *ev, const struct sch_job *service)
+{
+	Mu__Author owner = sch__update_owner(ev, service);
+
+	owner.gid = service->who->gid;
+	owner.group = (char *)sch__text(service->who->group);
+	owner.groups = service->who->groups;
+	owner.n_groups = service->who->group_count;
+	owner.operator_ = false;
+	return owner;
+}
+
+static int submit_replica(struct sch_ev *ev, const struct sch_job *service, struct mu_err *err)
+{
+	Mu__JobSpec *spec = sch__spec_open(service->spec, ev->arena);
+	Mu__Author owner = owner_of(ev, service);
+	Mu__Submitted submitted = MU__SUBMITTED__INIT;
+	struct sch_want want;
+
+	spec->replaces = mu_arena_printf(ev->arena, "%u", service->id);
+	spec->dependency = NULL;
+	SCH_SET(spec, replicas, 0);
+	SCH_SET(spec, begin_usec, 0);
+	SCH_SET(spec, hold, false);
+	SCH_SET(spec, priority, 0);
+	if (resolve_again(ev, service, spec, &want, err) || sch__service_check_allowed(ev->st, &want, err) ||
+	    sch__job_ids_check(ev->st, 1, err) || sch__limit_submit(ev->st, spec, &want, &owner, err))
+		return err->code;
+	if (sch__jobs_full(ev->st, 1))
+		return sch__refuse(err, MU_EMAXJOBS);
+	submitted.spec = spec;
+	submitted.job_key = (ProtobufCBinaryData){service->job_key_len, (uint8_t *)service->job_key};
+	(void)sch__job_ids_seek(ev->st, 1);
+	struct sch_job *j = sch__job_create_for(ev, &owner, &submitted, &want);
+
+	SCH_SET(j->rare->replica, version, service->rare->service->version);
+	j->limit_granted = service->limit_granted;
+	sch__queue_in(ev->st, j);
+	sch__touch(ev->st, &j->rec);
+	sch__jobs_make_room(ev);
+	return 0;
+}
+
+static void add_replica(struct sch_ev *ev, struct sch_job *service)
+{
+	Mu__ServiceState *state = service->rare->service;
+	struct mu_err err = {0};
+
+	if (service->reason != REASON_Service)
+		return;
+	int code = submit_replica(ev, service, &err);
+
+	sch__replace(&state->refusal, code ? err.text : NULL);
+	SCH_SET(state, refused_usec, code ? ev->now : 0);
+	SCH_SET(state, refused_by_limit, code == MU_EPOLICY || code == MU_EMAXJOBS);
+}
+
+static void hold(struct sch_ev *ev, struct sch_job *service)
+{
+	Mu__ServiceState *state = service->rare->service;
+
+	if (!service->priority || state->start_sec)
+		return;
+	sch__queue_out(ev->st, service);
+	sch__job_hold(ev->st, service, false, REASON_JobHeldUser,
+		      mu_arena_printf(ev->arena, "no replica became ready in %u tries", state->failures));
+	sch__queue_in(ev->st, service);
+	SCH_SET(state, failures, 0);
+}
+
+/* The service keeps its name, and the conditions on which it begins. */
+static void adopt(struct sch_ev *ev, struct sch_job *service, struct sch_job *j)
+{
+	const Mu__JobSpec *old = sch__spec_open(service->spec, ev->arena);
+	Mu__JobSpec *spec = sch__spec_open(j->spec, ev->arena);
+	Mu__ServiceState *state = service->rare->service;
+	bool was_held_for_failures = !service->priority && service->reason_detail && !service->held_by_admin;
+	struct sch_want want;
+
+	spec->name = old->name;
+	spec->dependency = old->dependency;
+	spec->replaces = NULL;
+	spec->has_requeue = false;
+	SCH_SET(spec, begin_usec, old->begin_usec);
+	SCH_SET(spec, replicas, spec->replicas ? spec->replicas : old->replicas);
+	if (resolve_again(ev, j, spec, &want, &(struct mu_err){0})) {
+		SCH_SET(state, rejected_job, j->id);
+		SCH_SET(j->rare->replica, exit, MU__REPLICA_EXIT__REPLICA_SURPLUS);
+		SCH_SET(j->rare->replica, withdrawn_usec, ev->now);
+		return;
+	}
+	sch__queue_out(ev->st, service);
+	sch__job_part_refs(ev->st, service, -1);
+	sch__job_apply(ev->st, service, spec, &want);
+	sch__job_part_refs(ev->st, service, 1);
+	sch__queue_in(ev->st, service);
+	service->limit_granted = j->limit_granted;
+	if (was_held_for_failures)
+		sch__job_rank(ev, service, j->priority, false);
+	SCH_SET(state, version, state->version + 1);
+	SCH_SET(state, failures, 0);
+	SCH_SET(state, rejected_job, 0);
+	SCH_SET(j->rare->replica, version, state->version);
+}
+
+/* ---- replicas ---- */
+
+static void withdraw(struct sch_ev *ev, struct sch_job *service, struct sch_job *j,
+		     const Mu__ServiceAction *action)
+{
+	struct sch_job *successor = sch__job(ev->st, action->successor);
+
+	SCH_SET(j->rare->replica, withdrawn_usec, ev->now);
+	SCH_SET(j->rare->replica, exit, action->exit);
+	SCH_SET(j->rare->replica, in_place, action->in_place);
+	SCH_SET(service->rare->service, in_place_job, action->in_place ? j->id : 0);
+	if (!successor || !sch__rare(successor)->replica)
+		return;
+	SCH_SET(successor->rare->replica, got_room, true);
+	sch__touch(ev->st, &successor->rec);
+}
+
+static void send_signal(struct sch_ev *ev, struct sch_job *j)
+{
+	const Mu__JobSpec *spec = sch__spec_open(j->spec, ev->arena);
+
+	SCH_SET(j->rare->replica, signal_usec, ev->now);
+	sch__signal_send(ev, j->run, spec->signal_number ? spec->signal_number : SIGNAL_TERM,
+			 spec->signal_batch ? MU_SIGNAL_BATCH_ONLY : 0, NULL);
+}
+
+static void stop(struct sch_ev *ev, struct sch_job *j, const Mu__ServiceAction *action)
+{
+	if (!j->rare->replica->exit)
+		SCH_SET(j->rare->replica, exit, action->exit);
+	if (j->state == JOB_PENDING) {
+		sch__job_end_waiting(ev, j, JOB_CANCELLED);
+	} else if (sch__lives(j)) {
+		sch__job_ending(ev, j, SCH_END_CANCELLED);
+		sch__job_settle(ev, j);
+	}
+}
+
+static void act_on_replica(struct sch_ev *ev, struct sch_job *j, const Mu__ServiceAction *action)
+{
+	const Mu__Replica *replica = j->rare->replica;
+	struct sch_job *service = sch__service(ev->st, replica->service);
+
+	if (action->kind == KIND(STOP)) {
+		stop(ev, j, action);
+		return;
+	}
+	if (!service || !sch__lives(j))
+		return;
+	sch__touch(ev->st, &service->rec);
+	if (action->kind == KIND(ADOPT) && !replica->version)
+		adopt(ev, service, j);
+	else if (action->kind == KIND(WITHDRAW) && !replica->withdrawn_usec)
+		withdraw(ev, service, j, action);
+	else if (action->kind == KIND(SIGNAL) && !replica->signal_usec)
+		send_signal(ev, j);
+}
+
+bool sch__service_decided(struct sch_ev *ev, const Mu__ServiceAction *action)
+{
+	struct sch_job *j = sch__job(ev->st, action->job);
+
+	if (!j || !(sch__rare(j)->service || sch__rare(j)->replica) || mu_job_state_ended(j->state))
+		return false;
+	sch__touch(ev->st, &j->rec);
+	if (j->rare->replica) {
+		act_on_replica(ev, j, action);
+	} else if (action->kind == KIND(ADD)) {
+		add_replica(ev, j);
+	} else if (action->kind == KIND(HOLD)) {
+		hold(ev, j);
+	} else if (action->kind == KIND(REVIEW)) {
+		sch__due_clear(ev->st, j);
+		SCH_SET(j->rare->service, review_usec, action->review_usec);
+		sch__due_set(ev->st, j);
+		return false;
+	}
+	sch__wake(ev->st);
+	return true;
+}
+
+void sch__replica_ready(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n, uint32_t port)
+{
+	Mu__Replica *replica = sch__rare(j)->replica;
+
+	if (!replica || !sch__lives(j) || port < MU_REPLICA_PORT_MIN || port > MU_REPLICA_PORT_MAX)
+		return;
+	struct sch_job *service = sch__service(ev->st, replica->service);
+	const char *host = n->row->addr;
+
+	if (!host)
+		host = n->row->conf && n->row->conf->addr ? n->row->conf->addr : n->row->name;
+	sch__replace(&replica->node, n->row->name);
+	sch__replace(&replica->host, host);
+	SCH_SET(replica, port, port);
+	sch__touch(ev->st, &j->rec);
+	if (replica->ready_usec)
+		return;
+	SCH_SET(replica, ready_usec, ev->now);
+	sch__wake(ev->st);
+	if (!service)
+		return;
+	SCH_SET(service->rare->service, start_sec, (uint32_t)(1 + (ev->now - sch__run_since(j)) / SCH_USEC));
+	sch__touch(ev->st, &service->rec);
+}
