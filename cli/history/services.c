@@ -8,8 +8,8 @@
 #include "cli/client/caller.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "cli/format/model.h"
 #include "proto/base/map.h"
-#include "proto/value/json.h"
 #include "proto/value/service.h"
 #include "proto/value/states.h"
 
@@ -124,32 +124,32 @@ static void put_replica(struct cli *c, struct mu_json *json, const Mu__JobRow *j
 	json_object_end(json);
 }
 
-static void print_json(struct cli *c, const struct listing *l)
+static int print_json(struct cli *c, const struct listing *l)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf line = {0};
-	struct mu_json json = json_line(&line);
+	struct cli_model m = {0};
 
-	json_array(&json, "services");
+	cli_model_begin(c, &m);
+	json_array(&m.json, "services");
 	for (const struct cli_service *s = l->service; s < l->service + l->count; s++) {
-		json_object(&json, NULL);
-		json_number(&json, "job_id", s->job->id);
-		json_text(&json, "name", s->job->spec->name);
-		json_text(&json, "user", s->job->user);
-		json_text(&json, "reason", mu_job_reason_word(s->job->reason));
-		json_number(&json, "wanted", s->job->spec->replicas);
-		json_array(&json, "addresses");
+		json_object(&m.json, NULL);
+		json_number(&m.json, "job_id", s->job->id);
+		json_text(&m.json, "name", s->job->spec->name);
+		json_text(&m.json, "user", s->job->user);
+		json_text(&m.json, "reason", mu_job_reason_word(s->job->reason));
+		json_number(&m.json, "wanted", s->job->spec->replicas);
+		json_array(&m.json, "addresses");
 		for (size_t i = 0; i < s->replica_count; i++)
 			if (mu_replica_is_ready(s->replica[i]))
-				json_text(&json, NULL, address_of(c, s->replica[i]));
-		json_array_end(&json);
-		json_array(&json, "replicas");
+				json_text(&m.json, NULL, address_of(c, s->replica[i]));
+		json_array_end(&m.json);
+		json_array(&m.json, "replicas");
 		for (size_t i = 0; i < s->replica_count; i++)
-			put_replica(c, &json, s->replica[i]);
-		json_array_end(&json);
-		json_object_end(&json);
+			put_replica(c, &m.json, s->replica[i]);
+		json_array_end(&m.json);
+		json_object_end(&m.json);
 	}
-	json_array_end(&json);
-	(void)fputs(json_line_end(&json), c->out);
+	json_array_end(&m.json);
+	return cli_model_end(&m);
 }
 
 static void print_addresses(struct cli *c, const struct cli_service *s, const char *before, const char *after)
@@ -199,12 +199,12 @@ int muster_services(struct cli *c, size_t count, char **words)
 	const struct muster_word options[] = {{"user", MUSTER_VALUE, &user},
 					      {"at", MUSTER_VALUE, &at},
 					      {"addresses", MUSTER_FLAG, &addresses},
-					      {"json", MUSTER_FLAG, &json}};
+					      {"json", MUSTER_MAYBE, &json}};
 	int left = muster_words(c, count, words, options, sizeof options / sizeof *options);
 	struct listing l = {0};
 	struct mu_err err = {0};
 
-	if (left < 0)
+	if (left < 0 || muster_json_version(c, json) < 0)
 		return 1;
 	if (left > 1 || (addresses && (json || !left))) {
 		cli_error(
@@ -216,8 +216,8 @@ int muster_services(struct cli *c, size_t count, char **words)
 		return 1;
 	}
 	if (json)
-		print_json(c, &l);
-	else if (addresses)
+		return print_json(c, &l);
+	if (addresses)
 		print_addresses(c, l.service, "", "\n");
 	else
 		print_table(c, &l);

@@ -27,7 +27,8 @@ def service_cluster(t, **options):
 
 
 def serve(c, *options, version="v1", start_sec=1, answer_sec=1):
-    return c.sbatch("--mem=100", *options, "--wrap", f"exec /usr/bin/python3 streaming_server.py {version} {start_sec} {answer_sec}", user=USER)
+    script = f"exec /usr/bin/python3 streaming_server.py {version} {start_sec} {answer_sec}"
+    return c.sbatch("--mem=100", *options, "--wrap", script, user=USER)
 
 
 def service(c, *options):
@@ -117,8 +118,8 @@ def test_service_guide(t):
     c = service_cluster(t, controllers=1, nodes=2)
     c.script(re.search(r"```bash\n(.*?)```", page, re.S)[1], "serve.sh")
     path = {"PATH": local.environment(c.c)["PATH"].split(":")[0] + ":/usr/bin:/bin"}
-    start, addresses, explain, scale, replace, end = (
-        lambda command=command: c.run(*command.split(), user=USER, env=path).ok().out for command in re.findall(r"^\| `(.*?)` \|", page, re.M))
+    start, addresses, explain, scale, replace, end = (lambda command=command: c.run(*command.split(), user=USER, env=path).ok().out
+                                                      for command in re.findall(r"^\| `(.*?)` \|", page, re.M))
     start()
     wait_ready(c, 3, "three replicas")
     for address in addresses().split():
@@ -185,8 +186,8 @@ def test_service_refusals(t):
                            ("--replace=nothing", '"nothing"')]:
         c.run("sbatch", *options.split(), "--wrap", "true", user=USER).refused(words)
     equal(c.run("squeue", "-h").ok().out, "", "the queue after the refusals")
-    never = c.sbatch("-Jnever", "--replicas=1", "-o", "never.out", "--wrap",
-                     'printf "ready 22\\nready other.example:8000\\nready\\n" >>$MUSTER_PROGRESS; until [ -e go ]; do sleep 0.2; done', user=USER)
+    script = 'printf "ready 22\\nready other.example:8000\\nready\\n" >>$MUSTER_PROGRESS; until [ -e go ]; do sleep 0.2; done'
+    never = c.sbatch("-Jnever", "--replicas=1", "-o", "never.out", "--wrap", script, user=USER)
     text = c.wait_text("never.out", 'ignored "ready"')
     check('"ready 22"' in text and '"ready other.example:8000"' in text and "from 1024 to 65535" in text, "the output is %s", text)
     equal(c.run("muster", "services", "never", "--addresses", user=USER).ok().out, "", "the addresses")
@@ -200,7 +201,7 @@ def test_service_refusals(t):
     c.run("scontrol", "update", f"JobId={replica}", "Replicas=2", user=USER).refused(f"JobId={job}")
     c.run("muster", "forward", "llm", "8001:8000", user=USER).refused("only a local port")
     c.run("muster", "services", job, user=OTHER_USER).refused("no service")
-    equal(json.loads(c.run("muster", "services", "--json", user=OTHER_USER).ok().out), {"services": []}, "another user's list")
+    equal(json.loads(c.run("muster", "services", "--json", user=OTHER_USER).ok().out)["services"], [], "another user's list")
     equal(client(c, USER).get(MUSTER + "services/llm").ok()["services"][0]["addresses"], ["127.0.0.1:8000"], "the addresses by REST")
     equal(client(c, OTHER_USER).get(f"{MUSTER}services/{job}").status, 404, "another user's request")
     cancel(c, job)
@@ -282,7 +283,8 @@ def kill_server(job):
     for process in pathlib.Path("/proc").glob("[0-9]*"):
         try:
             descriptor = os.pidfd_open(int(process.name))
-            if b"streaming_server" in (process / "cmdline").read_bytes() and b"SLURM_JOB_ID=%d\0" % job in (process / "environ").read_bytes():
+            is_server = b"streaming_server" in (process / "cmdline").read_bytes()
+            if is_server and b"SLURM_JOB_ID=%d\0" % job in (process / "environ").read_bytes():
                 signal.pidfd_send_signal(descriptor, signal.SIGKILL)
             os.close(descriptor)
         except OSError:

@@ -107,7 +107,7 @@ LAYERS = {
     "cli/move": COMMAND + "cli/client cli/args cli/submit cli/scontrol cli/sacctmgr cli/recurring",
     "cli/import": COMMAND + "cli/client cli/args cli/sacctmgr cli/submit cli/move",
     "cli/doctor": COMMAND + "cli/client cli/format",
-    "cli/tunnel": COMMAND + "cli/client cli/args cli/format cli/submit cli/step",
+    "cli/tunnel": COMMAND + "cli/client cli/args cli/format cli/history cli/submit cli/step",
     "cli/completion": COMMAND + "cli/client cli/args cli/format cli/scontrol cli/sacctmgr",
     "cli": COMMAND + "cli/*",
     "cli/drmaa": COMMAND + "cli/client cli/args cli/format cli/submit",

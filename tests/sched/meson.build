@@ -12,6 +12,7 @@ site_checks = files(
   '../site/checks/planted.c',
   '../site/checks/promises.c',
   '../site/checks/reload.c',
+  '../site/checks/services.c',
   '../site/checks/shortcuts.c',
   '../site/checks/trace.c',
 )

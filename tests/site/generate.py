@@ -6,6 +6,7 @@ import random
 import administrators
 import fields
 import layout
+import services
 import sites
 import users
 from history import History
@@ -30,6 +31,8 @@ def generate_small(seed, checks, without=()):
     for job in site.jobs:
         history.later(job.submitted, history.submit_line(job, job.name))
     last = site.jobs[-1].submitted
+    if "services" in checks:
+        services.plan(history, seed, last + DAY // 2)
     lines = ["check activity " + " ".join(checks), *layout.setup_lines(site)]
     for time in sorted(draw.rng.randint(1, last + HOUR) for _ in range(4 * draw.has("interventions"))):
         lines += [*history.advance(time), *administrators.intervene(history)]
@@ -103,6 +106,7 @@ def generate(seed, program, days=None, checks=("all",), without=()):
     own_draw = copy.copy(draw)
     own_draw.rng = random.Random(f"fields {seed}")
     fields.plan_requests(dataclasses.replace(history, draw=own_draw), seed, program.fields)
+    services.plan(history, seed, history.days * DAY)
     while history.now < history.days * DAY:
         for activity in draw.rng.choices(list(activities), list(activities.values()), k=draw.between(1, 12)):
             lines += activity(history)

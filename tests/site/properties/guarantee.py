@@ -34,7 +34,7 @@ def vary_job(draw, site, job):
     """Only plain requests and shards are left, because their amounts under a quota are known."""
     chances = {"-Lsolver:2": 0.1, "--mem=0": 0.15 * bool(site.hardware), "interactive": 0.5 * (not job.borrows)}
     options = [option for option, chance in chances.items() if draw.chance(chance)]
-    continues = draw.pick("afterok", "afterany", "singleton", "requeue", "array") if draw.chance(0.3) and job.borrows else ""
+    continues = draw.pick("afterok", "afterany", "singleton", "requeue", "array", "service") if draw.chance(0.3) and job.borrows else ""
     return dataclasses.replace(job, options=" ".join(options), continues=continues, tasks=1, gpus=0 if job.shape else job.gpus)
 
 
@@ -54,6 +54,8 @@ def submit_lines(site, job):
     line = f"try submit user={job.user} --job-name={job.name} {layout.job_options(site, job)}"
     if job.continues == "array":
         return [line + " -a0-1%1"]
+    if job.continues == "service":
+        return [f"try part {partition.name} AllowServices=YES" for partition in site.partitions] + [line + " --replicas=2"]
     if job.continues in ("", "requeue"):
         return [line]
     return [f"{line} as={job.name}", f"{line} -d{job.continues}" + f":${job.name}" * (job.continues != "singleton")]

@@ -1,0 +1,45 @@
+"""Services among a site's other jobs. They have random numbers of their own, so the rest of a seed's site is the same without them."""
+import copy
+import dataclasses
+import random
+
+import layout
+import sites
+from layout import DAY, HOUR
+
+
+def script_options(history, user, is_broken):
+    rng = history.rng
+    job = sites.draw_job(history.draw, history.site, 0, user=user, partition=history.site.partitions[0], tasks=1,
+                         width=rng.choice([1, 1, 1, 2]), minutes=rng.choice([30, 120, 600]), run_time=1)
+    server = f"-1/{rng.randint(1, 900)}" if is_broken else f"{history.between(1, 600)}" + f"/{rng.randint(600, DAY)}" * history.chance(0.2)
+    return f"{layout.job_options(history.site, job)} --server={server}" + " --signal=10@60" * history.chance(0.2)
+
+
+def plan_service(history, name, until):
+    rng, user = history.rng, history.user()
+    begin = rng.randrange(until)
+    end = min(begin + history.between(HOUR, DAY), until)
+    history.later(begin, f"try submit user={user} as={name} {script_options(history, user, history.chance(0.1))} "
+                         f"--job-name={name} --replicas={rng.randint(1, 4)}")
+    for time in (rng.randint(begin, end) for _ in range(rng.randint(0, 4))):
+        change = rng.choice(["script", "script", "count", "hold"])
+        if change == "script":
+            history.later(time, f"try submit user={user} {script_options(history, user, history.chance(0.3))} --replace={name}")
+        elif change == "count":
+            history.later(time, f"try update ${name} --replicas={rng.randint(1, 4)} user={user}")
+        else:
+            history.later(time, f"try hold ${name} user={user}")
+            history.later(min(time + history.between(60, HOUR), end), f"try release ${name} user={user}")
+    history.later(end, f"try cancel ${name} user={user}")
+
+
+def plan(history, seed, until):
+    """Plans services for half of the sites, from now to the time UNTIL."""
+    draw = copy.copy(history.draw)
+    draw.rng = random.Random(f"services {seed}")
+    if draw.chance(0.5):
+        return
+    history.later(0, f"try part {history.site.partitions[0].name} AllowServices=YES")
+    for number in range(draw.rng.randint(1, 3)):
+        plan_service(dataclasses.replace(history, draw=draw), f"service{number}", until)
