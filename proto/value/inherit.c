@@ -60,16 +60,31 @@ static bool any_more(Mu__TresCount *const *own, size_t count, Mu__TresCount *con
 	return false;
 }
 
-bool mu_limits_exceed(const Mu__Limits *own, const Mu__Limits *above)
+static bool any_exceeds(const Mu__Limits *own, const Mu__Limits *bounds, bool (*counts)(const char *name))
 {
-#define MU_LIMIT_PLAIN(id, field, owners, names, ...)                                                  \
-	if (handed_down(names) && own->has_##field && above->has_##field && own->field > above->field) \
+#define MU_LIMIT_PLAIN(id, field, owners, names, ...)                                               \
+	if (counts(names) && own->has_##field && bounds->has_##field && own->field > bounds->field) \
 		return true;
-#define MU_LIMIT_TRES(id, field, owners, names, ...)                                                    \
-	if (handed_down(names) && any_more(own->field, own->n_##field, above->field, above->n_##field)) \
+#define MU_LIMIT_TRES(id, field, owners, names, ...)                                                 \
+	if (counts(names) && any_more(own->field, own->n_##field, bounds->field, bounds->n_##field)) \
 		return true;
 #include "proto/value/limits.def"
 	return false;
+}
+
+bool mu_limits_exceed(const Mu__Limits *own, const Mu__Limits *above)
+{
+	return any_exceeds(own, above, handed_down);
+}
+
+static bool is_upper_limit(const char *name)
+{
+	return handed_down(name) || strncmp(name, "Grp", 3) == 0;
+}
+
+bool mu_limits_raise(const Mu__Limits *change, const Mu__Limits *old)
+{
+	return any_exceeds(change, old, is_upper_limit);
 }
 
 char **mu_qos_list_apply(char *const *base, size_t base_count, char *const *delta, size_t delta_count,

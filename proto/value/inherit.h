@@ -12,6 +12,8 @@
 Mu__Limits *mu_limits_inherit(const Mu__Limits *own, const Mu__Limits *above, struct mu_arena *arena);
 /* Does OWN allow more than it would have from ABOVE? */
 bool mu_limits_exceed(const Mu__Limits *own, const Mu__Limits *above);
+/* Whether CHANGE gives a higher value to a Max or Grp limit that OLD has. */
+bool mu_limits_raise(const Mu__Limits *change, const Mu__Limits *old);
 /* The QOS list BASE after the additions ("+name") and removals ("-name") of DELTA. In the arena; names are borrowed. */
 char **mu_qos_list_apply(char *const *base, size_t base_count, char *const *delta, size_t delta_count,
 			 struct mu_arena *arena, size_t *ret_count);

@@ -156,6 +156,19 @@ static int check_bounds(struct outlook *o, const Mu__AssocPut *p)
 	return 0;
 }
 
+/* As in Slurm, removing the limit is allowed. */
+static int check_own_limits(struct outlook *o, const Mu__AssocPut *p)
+{
+	const struct sch_assoc *own = sch__assoc_at(o->st, p->account, p->user, p->partition);
+
+	if (o->level > 0 || !sch__same(p->user, o->author->user) || !sch__since(o->st, SCH_LEVEL_COORDINATOR_LIMITS))
+		return 0;
+	if (p->limits && own && own->row->limits && mu_limits_raise(p->limits, own->row->limits))
+		return mu_fail(o->err, MU_EPERM, "%s: coordinators cannot raise their own limits in account %s; ask an operator",
+			       mu_strerror(MU_EPERM), p->account);
+	return 0;
+}
+
 /* ---- checks ---- */
 
 static bool name_good(const char *name)
@@ -388,6 +401,7 @@ static int check_assoc(struct outlook *o, const Mu__AssocPut *p)
 	rc = rc ? rc : check_qos_delta(o, p);
 	rc = rc ? rc : check_grants(o, p);
 	rc = rc ? rc : check_bounds(o, p);
+	rc = rc ? rc : check_own_limits(o, p);
 	if (!rc && p->parent && *p->parent)
 		rc = check_parent(o, p, there);
 	will(o, 's', place(o, p->account, p->user, p->partition), true);
