@@ -147,6 +147,9 @@ int sshd_start(char *path, struct mu_view setup, struct mu_arena *arena, struct 
 		mu_fail(err, MU_EIO, "cannot prepare sshd: %s", strerror(errno));
 		return -1;
 	}
+	/* On Debian, root's sshd needs this directory, which otherwise only the SSH service creates. */
+	if (geteuid() == 0)
+		(void)files_make_dirs("/run/sshd", 0755);
 	/* The job's LD_LIBRARY_PATH could give sshd another OpenSSL than its own. */
 	struct spawn sshd = {.argv = (char *[]){path, "-i", "-e", "-f", config, NULL},
 			     .env = (char *[]){NULL},

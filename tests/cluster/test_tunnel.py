@@ -192,6 +192,20 @@ def test_ssh_proxy_in_job(t):
 
 
 @test(sizes="ci full")
+def test_ssh_proxy_as_root(t):
+    """No SSH service has run on the node, as in a fresh container."""
+    give_accounts(t)
+    check(not os.path.exists("/run/sshd"), "the test has the host's /run")
+    c = make_cluster(t)
+    make_key(c, "root")
+    job = c.sbatch("--wrap", "sleep 600")
+    equal(ssh(c, job, "id -un; echo $SLURM_JOB_ID", user=None).ok().out, "root\n%d\n" % job, "root's session")
+    c.run("scancel", job).ok()
+    c.wait_ended()
+    wait_for_proxies(c)
+
+
+@test(sizes="ci full")
 def test_ssh_proxy_for_editors(t):
     """What an editor on a laptop does: it comes through the login host, copies files, and opens forwardings beside its sessions."""
     home = give_accounts(t)
