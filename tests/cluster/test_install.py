@@ -1,11 +1,13 @@
 """What `meson install` puts down: every command under its name, manual pages, completions, units, and a cluster that runs from it."""
 import glob
 import os
+import pathlib
 import re
 import subprocess
 
 import rest
-from harness import TOP, USER, Skip, check, equal, test
+from harness import TOP, USER, Skip, check, equal, test, wait_until
+from test_tutorial import READ_ONLY, examples, matches
 
 COMMANDS = ["sbatch", "salloc", "srun", "squeue", "sinfo", "scancel", "scontrol", "sacct", "sdiag", "sacctmgr", "sshare", "sprio"]
 
@@ -56,9 +58,38 @@ def test_installed(t):
     c.run("muster", "replay", os.path.join(c.dir, "state", "c1")).ok()
 
 
+def check_readme_example(t, where):
+    """Types the README's session as it stands, except that WHERE is the quickstart's directory."""
+    os.symlink(os.path.join(TOP, "deploy"), os.path.join(t.dir, "deploy"))
+
+    def shell(line):
+        ran = subprocess.run(["bash", "-ec", "%s\n%s" % (setup, line)], cwd=t.dir, env={"PATH": os.environ["PATH"]},
+                             stdin=subprocess.DEVNULL, capture_output=True, text=True)
+        equal(ran.returncode, 0, "the exit code of %s (%s)" % (line, ran.stderr))
+        return ran.stdout
+
+    def leaders():
+        return [line.split()[0] for line in shell("muster controller list").splitlines() if line.split()[2] == "leader"]
+
+    text = pathlib.Path(TOP, "README.md").read_text(encoding="utf-8").replace("/tmp/muster-quickstart", where)
+    (_, ((setup, _), *session)), = examples(text)
+    first_leader, = leaders()
+    for command, shown in session:
+        if " kill " in command:
+            wait_until("the first job's start", 30, lambda: shell("squeue -h -tR -o %j") == "train\n")
+        if command.startswith(READ_ONLY):
+            wait_until("%s to print\n%s" % (command, shown), 30, lambda: matches(shown, shell(command)))
+        else:
+            output = shell(command)
+            check(matches(shown, output), "%s printed\n%s\nbut the README shows\n%s", command, output, shown)
+    down = re.findall(r"^(\w+) +controller +down ", shell("deploy/local-cluster status %s || true" % where), re.M)
+    equal(down, [first_leader], "the controllers that are down")
+    equal(shell("squeue -h -n train -O RestartCnt").strip(), "0", "the restarts of the first job")
+
+
 @test(build="plain")
 def test_quickstart(t):
-    """The README's first command, from a shell that has no variable but PATH."""
+    """The README's first command, from a shell that has no variable but PATH, and then its example."""
     where = os.path.join(t.dir, "c")
     t.after.append(lambda: subprocess.run([os.path.join(TOP, "deploy/local-cluster"), "down", where], stdout=subprocess.DEVNULL, check=True))
     ran = subprocess.run([os.path.join(TOP, "deploy/quickstart"), where], env={k: os.environ[k] for k in ("PATH", "MUSTER_BUILD")},
@@ -69,6 +100,7 @@ def test_quickstart(t):
     url, token = re.search(r"(http://\S+)/#token=(\S+)", ran.stdout).groups()
     equal(rest.Client(url, token).get("/muster/v1/whoami").ok()["user"], "root", "the user of the printed link")
     check(os.path.exists(os.path.join(os.environ["MUSTER_BUILD"], "tests/exec/nvml/libnvidia-ml.so.1")), "no library for local-cluster --nvml")
+    check_readme_example(t, where)
 
 
 @test(sizes="ci full", build="plain", prolog=False)
