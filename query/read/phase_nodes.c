@@ -227,16 +227,20 @@ static bool complete_group(struct reader *r, const Mu__Config *config, size_t in
 	Mu__PhaseNodes *group = r->group[index];
 	struct timeout timeout = timeout_of(r->cluster, config, group);
 	int64_t from_usec = MU_MAX(group->since_usec, timeout.from_usec);
-	int64_t late_sec =
-	    MU_MIN((int64_t)mu_config_heartbeat_sec(config) * MISSED_HEARTBEATS, timeout.sec / 3);
+	int64_t late_sec = (int64_t)mu_config_heartbeat_sec(config) * MISSED_HEARTBEATS;
 
+	if (timeout.sec > 0)
+		late_sec = MU_MIN(late_sec, timeout.sec / 3);
 	mu_hostlist_fold_sorted((const char *const *)(void *)r->names[index].data, group->node_count, &list);
 	group->node_list = mu_arena_strdup(r->a->arena, (char *)list.data);
 	group->timeout_key = (char *)timeout.key;
 	group->has_until_usec = timeout.sec > 0 && from_usec;
 	if (group->has_until_usec)
 		group->until_usec = from_usec + timeout.sec * SECOND_USEC;
-	return group->stall != STALL(SILENT) || r->cluster->now_usec - from_usec >= late_sec * SECOND_USEC;
+	/* Without a time-out, as in a generated history, only a summary of heartbeats that lacks the node shows silence. */
+	int64_t known_usec = timeout.sec > 0 ? r->cluster->now_usec : r->cluster->heard_usec;
+
+	return group->stall != STALL(SILENT) || known_usec - from_usec >= late_sec * SECOND_USEC;
 }
 
 static int finish(struct reader *r, Mu__PhaseNodes ***ret, size_t *ret_count)

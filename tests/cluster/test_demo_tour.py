@@ -28,6 +28,21 @@ def check_waits(c):
     check(checked > 0, "no job waits behind another")
 
 
+def check_nothing_invented(c):
+    """No agent of the generated week was silent, and each job that failed has an exit code."""
+    rows = [line.split("|") for line in c.run("sacct", "-anXP", "-S", "now-30days", "-o", "jobidraw,state,exitcode,start").ok().out.splitlines()]
+    failed = [(job, code, start) for job, state, code, start in rows if state == "FAILED"]
+    check(failed, "no job has failed")
+    equal([job for job, code, _ in failed if code == "0:0"], [], "the failed jobs without an exit code")
+    for job, _, start in failed[:10]:
+        answers = c.run("muster", "why", job).ok().out + c.run("muster", "why", job, "--at", start).ok().out
+        check("exit code 0" not in answers and "not respond" not in answers, "job %s: %s", job, answers)
+    waits = [line.split("|") for line in c.run("sacct", "-anXP", "-S", "now-30days", "-o", "jobidraw,planned,submit").ok().out.split()]
+    for job, _, submitted in [wait for wait in waits if seconds(wait[1]) > 60][::8]:
+        answer = c.run("muster", "why", job, "--at", submitted[:-2] + "59").ok().out
+        check("not respond" not in answer, "job %s: %s", job, answer)
+
+
 @test(sizes="ci full", build="plain", seconds=400, prolog=False)
 def test_demo_tour(t):
     c = t.cluster(controllers=1, nodes=0, web=True, name="demo", start=False)
@@ -39,6 +54,7 @@ def test_demo_tour(t):
         output = c.run("bash", "-c", command).ok().out
         check(matches(shown, output), "%s printed\n%s\nbut the page shows\n%s", command, output, shown)
     check_waits(c)
+    check_nothing_invented(c)
     for job in c.run("squeue", "-h", "-tPD", "-o", "%A").ok().out.split():
         check_same_start(c, job)
     waits = [line.split("|") for line in c.run("sacct", "-anXP", "-S", "now-30days", "-o", "jobidraw,planned").ok().out.split()]
