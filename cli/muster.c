@@ -450,14 +450,14 @@ static int capture(struct cli *c, size_t count, char **words)
 
 /* ---- the commands ---- */
 
-enum task { JOBS, HISTORY, HEALTH, SIMULATION, ADMINISTRATION, VERIFICATION };
+/* muster --help only names the DETAILS, most of which are single checks of verify. */
+enum task { JOBS, HISTORY, HEALTH, SIMULATION, ADMINISTRATION, DETAILS };
 static const char *const group_titles[] = {
     [JOBS] = "Follow a job",
     [HISTORY] = "See and revert changes",
     [HEALTH] = "Find faults",
     [SIMULATION] = "Try a change",
     [ADMINISTRATION] = "Administer the cluster",
-    [VERIFICATION] = "Verify the history",
 };
 
 /* In the order of muster --help. Options and examples are in cli/man/muster.man. */
@@ -466,6 +466,7 @@ static const struct command {
 	enum task group;
 	int (*run)(struct cli *c, size_t count, char **words); /* NULL: muster-history does it */
 	bool own_help;					       /* it lists its options itself */
+	bool has_period;				       /* its --from and --to are times */
 	bool anywhere;					       /* a controller can run it for an operator */
 } commands[] = {
     {"why", "JOB [--verbose] [--before OTHER] [--what-would-help[=TIME]] [--at TIME] [--as-of] [--json[=2]] [--quick]",
@@ -484,30 +485,34 @@ static const struct command {
      "list services and the addresses of their ready replicas", JOBS, .run = muster_services},
     {"gpus", "[--partition NAME] [--account NAME] [--qos NAME] [--time LIMIT] [--all] [--json]",
      "show free GPUs, the largest request that can start now, and who holds the rest", JOBS, .run = muster_gpus},
-    {"forecast", "[JOBS] [--days N] [--json] | --score [--from TIME] [--json]",
-     "estimate start times from past run times, or score earlier estimates", JOBS, .run = muster_forecast},
+    {"forecast", "[JOBS] [--days N] [--json] | --score [--from TIME] [--to TIME] [--json]",
+     "estimate start times from past run times, or score earlier estimates", JOBS, .run = muster_forecast, .has_period = true},
     {"events", "[--from @POS|TIME] [--kind K] [--user U] [--job J] [--node X] [--follow] [--json[=2]]",
-     "print cluster events, one per line", HISTORY, .run = muster_events},
+     "print cluster events, one per line", HISTORY, .run = muster_events, .has_period = true},
     {"diff", "--from TIME|@POS [--to TIME|@POS] [--json[=2]]",
-     "show changes between two times", HISTORY, .run = muster_diff},
-    {"audit", "acts [--who USERS] [--since TIME] [--until TIME] [--json[=2]] | replay [DIR] | replay [@POS] [--job JOB]",
-     "list administrative actions, or verify and explain scheduling decisions", HISTORY, .run = muster_audit},
+     "show changes between two times", HISTORY, .run = muster_diff, .has_period = true},
+    {"audit", "acts [--who USERS] [--from TIME] [--to TIME] [--since TIME] [--until TIME] [--json[=2]] | replay [DIR] | replay [@POS] [--job JOB]",
+     "list administrative actions, or explain a scheduling decision", HISTORY, .run = muster_audit, .has_period = true},
     {"undo", "@POS[.N]|--last --plan | --apply [--force] [--to @POS] [--running] [--json]",
      "revert an administrative action or a cancellation", HISTORY, .run = muster_undo},
     {"doctor", "[--name NAME] [--json] [--nodes[=LIST]] [--install] [--gpu-test NODE] | --acceptance [NODES] [--user NAME] [--wait SECONDS]",
      "check this host and its cluster, and print the fix for each fault", HEALTH, .run = muster_doctor},
     {"suspects", "[--from TIME] [--to TIME] [--alpha P] [--burst SPAN] [--json]",
-     "list nodes and GPUs on which jobs fail more often than chance", HEALTH, .run = muster_suspects},
+     "list nodes and GPUs on which jobs fail more often than chance", HEALTH, .run = muster_suspects, .has_period = true},
     {"idle-gpus", "[--from TIME] [--to TIME] [--json]",
-     "list the runs that were preempted for idle GPUs, or would have been", HEALTH, .run = muster_idle_gpus},
+     "list the runs that were preempted for idle GPUs, or would have been", HEALTH, .run = muster_idle_gpus, .has_period = true},
     {"interruptions", "[--from TIME] [--to TIME] [--json]",
-     "report the GPU-hours of runs ended by faults, preemption and hangs", HEALTH, .run = muster_interruptions},
+     "report the GPU-hours of runs ended by faults, preemption and hangs", HEALTH, .run = muster_interruptions, .has_period = true},
+    {"verify", "[DIR|FILE] [--key FILE]",
+     "verify the cluster's history, a backup, an export or a receipt", HEALTH, .run = muster_verify},
+    {"capture", "JOB|@POS FILE [--from DIR] | check FILE",
+     "save an anonymized scheduling decision, or reproduce one", HEALTH, .run = capture, .own_help = true},
     {"whatif", "--from TIME ...",
-     "replay history with a different configuration", SIMULATION, .run = NULL, .own_help = true, .anywhere = true},
+     "replay history with a different configuration", SIMULATION, .run = NULL, .own_help = true, .anywhere = true, .has_period = true},
     {"bisect", "--metric M --good TIME --bad TIME ...",
      "find the event that changed wait times", SIMULATION, .run = NULL, .own_help = true, .anywhere = true},
     {"sim", "...",
-     "simulate the scheduler on a workload", SIMULATION, .run = NULL, .own_help = true},
+     "simulate the scheduler on a workload", SIMULATION, .run = NULL, .own_help = true, .has_period = true},
     {"fork", "DIR [--at TIME] [--from ARCHIVE] | start|stop DIR",
      "run a sandbox copy of the cluster with simulated nodes", SIMULATION, .run = NULL, .own_help = true},
     {"config", "get [KEY|--json] | diff [--json]",
@@ -527,23 +532,19 @@ static const struct command {
     {"restore", "BACKUP DIR --name NAME | BACKUP --keys",
      "restore a controller's state or keys from a backup", ADMINISTRATION, .run = NULL, .own_help = true},
     {"archive", "export|import FILE ...",
-     "export history to a signed file, or import one", ADMINISTRATION, .run = NULL, .own_help = true},
+     "export history to a signed file, or import one", ADMINISTRATION, .run = NULL, .own_help = true, .has_period = true},
     {"import", "slurm [--into DIR --conf FILE] [--accounts FILE] [--qos FILE] [--jobs FILE]... | slurm --queue|--return [--plan] | slurm --export-command",
-     "look at a Slurm cluster, pilot Muster beside it, switch to Muster, or return", ADMINISTRATION, .run = muster_import, .own_help = true},
+     "look at a Slurm cluster, pilot Muster beside it, switch to Muster, or return", ADMINISTRATION, .run = muster_import, .own_help = true, .has_period = true},
     {"bench", "submit [-c CLIENTS] [-n JOBS]",
      "measure job submissions per second", ADMINISTRATION, .run = muster_bench},
-    {"verify", "[DIR|FILE] [--key FILE]",
-     "verify the log, the state and all decisions", VERIFICATION, .run = muster_verify},
     {"log", "dump|verify [FROM[-TO]|DIR|FILE] [--json] | tail [-n N] [-f] | export FILE [--from @POS|TIME]",
-     "print, verify or export the replicated log", VERIFICATION, .run = muster_log},
+     "print, verify or export the replicated log", DETAILS, .run = muster_log, .has_period = true},
     {"replay", "[DIR]",
-     "rebuild the state from an archive and verify its digests", VERIFICATION, .run = NULL, .anywhere = true},
+     "rebuild the state from an archive and verify its digests", DETAILS, .run = NULL, .anywhere = true, .has_period = true},
     {"digest", "[--json]",
-     "show each controller's log position, state digest and chain hash", VERIFICATION, .run = muster_digest},
-    {"capture", "JOB|@POS FILE [--from DIR] | check FILE",
-     "save an anonymized scheduling decision, or reproduce one", VERIFICATION, .run = capture, .own_help = true},
+     "show each controller's log position, state digest and chain hash", DETAILS, .run = muster_digest},
     {"receipt", "verify FILE [--key FILE]",
-     "verify a receipt from sbatch --receipt offline", VERIFICATION, .run = muster_receipt},
+     "verify a receipt from sbatch --receipt offline", DETAILS, .run = muster_receipt},
 };
 enum { COMMANDS = sizeof commands / sizeof *commands };
 
@@ -563,12 +564,16 @@ static const struct command *find_command(const char *name)
 static void list_commands(FILE *out)
 {
 	fprintf(out, "\nCommands:\n");
-	for (size_t i = 0; i < COMMANDS; i++) {
+	for (size_t i = 0; i < COMMANDS && commands[i].group != DETAILS; i++) {
 		if (!i || commands[i].group != commands[i - 1].group)
 			fprintf(out, "\n%s:\n", group_titles[commands[i].group]);
 		cli_help_entry(out, commands[i].name, "", commands[i].what);
 	}
-	fprintf(out, "\nmuster COMMAND --help explains a command's options, with an example.\n"
+	fprintf(out, "\nRarely needed:");
+	for (size_t i = 0; i < COMMANDS; i++)
+		if (commands[i].group == DETAILS)
+			fprintf(out, " %s", commands[i].name);
+	fprintf(out, "\n\nmuster COMMAND --help explains a command's options, with an example.\n"
 		     "Slurm-compatible commands can also be run this way, as in: muster squeue\n");
 }
 
@@ -581,11 +586,27 @@ static int label_estimates(struct cli *c, int exit_code)
 	return exit_code;
 }
 
+/* Wherever --from and --to bound a period, --since and --until are other names for them. */
+static char *standard_period_option(char *word, struct mu_arena *arena)
+{
+	static const struct {
+		const char *alias, *name;
+	} aliases[] = {{"--since", "--from"}, {"--until", "--to"}};
+	size_t len = strcspn(word, "=");
+
+	for (size_t i = 0; i < sizeof aliases / sizeof *aliases; i++)
+		if (len == strlen(aliases[i].alias) && strncmp(word, aliases[i].alias, len) == 0)
+			return mu_arena_printf(arena, "%s%s", aliases[i].name, word + len);
+	return word;
+}
+
 /* WORDS begin with the name of a command that exists. */
 static int run_command(struct cli *c, size_t count, char **words)
 {
 	const struct command *command = find_command(words[0]);
 
+	for (size_t i = 1; i < count && command->has_period; i++)
+		words[i] = standard_period_option(words[i], &c->arena);
 	if (command->run && command->group == JOBS)
 		return label_estimates(c, command->run(c, count - 1, words + 1));
 	if (command->run)

@@ -10,6 +10,7 @@
 #include "cli/client/people.h"
 #include "cli/format/array.h"
 #include "cli/history/event_jobs.h"
+#include "cli/history/period.h"
 #include "proto/base/min_max.h"
 #include "proto/base/printable.h"
 #include "proto/value/json.h"
@@ -201,7 +202,8 @@ static void print_score(const struct cli *c, const struct score *s, bool json)
 	print_error(c, "90th percentile", late_sec);
 }
 
-static int score(struct cli *c, int64_t from_usec, int64_t days, bool json, struct mu_err *err)
+static int score(struct cli *c, int64_t from_usec, int64_t to_usec, int64_t days, bool json,
+		 struct mu_err *err)
 {
 	Mu__Query ask = MU__QUERY__INIT;
 	struct score s = {0};
@@ -216,7 +218,7 @@ static int score(struct cli *c, int64_t from_usec, int64_t days, bool json, stru
 	for (size_t i = 0; !rc && i < count; i++) {
 		Mu__JobRow *job = ((Mu__HistRow *)rows[i])->job;
 
-		if (!job || job->start_usec < from_usec)
+		if (!job || job->start_usec < from_usec || job->start_usec > to_usec)
 			continue;
 		s.started++;
 		/* At a submission, only the first run of the first task has a likely start. */
@@ -236,30 +238,31 @@ static int score(struct cli *c, int64_t from_usec, int64_t days, bool json, stru
 
 int muster_forecast(struct cli *c, size_t count, char **words)
 {
-	const char *scored = NULL, *from = NULL, *days = NULL, *json = NULL;
+	const char *scored = NULL, *from = NULL, *to = NULL, *days = NULL, *json = NULL;
 	const struct muster_word options[] = {{"score", MUSTER_FLAG, &scored},
 					      {"from", MUSTER_VALUE, &from},
+					      {"to", MUSTER_VALUE, &to},
 					      {"days", MUSTER_VALUE, &days},
 					      {"json", MUSTER_FLAG, &json}};
 	struct mu_err err = {0};
-	int64_t since = 0, back = CLI_FORECAST_DAYS;
+	int64_t from_usec = 0, to_usec = 0, back = CLI_FORECAST_DAYS;
 	int left = muster_words(c, count, words, options, sizeof options / sizeof *options), rc = 0;
 
 	if (left < 0)
 		return 1;
 	if (left > 1 || (left && scored)) {
 		cli_error(
-		    c, "usage: muster forecast [JOBS] [--days N] [--json] | --score [--from TIME] [--json]");
+		    c, "usage: muster forecast [JOBS] [--days N] [--json] | --score [--from TIME] [--to TIME] [--json]");
 		return 1;
 	}
 	if (days)
 		rc = mu_number_parse("--days", days, 1, 3660, &back, &err);
-	if (!rc && from && mu_moment_parse(from, cli_now_usec(), &cli_zone, &since, NULL))
-		rc = mu_fail(&err, MU_EINVAL, "Invalid time specification: \"%s\" for --from", from);
-	if (!since)
-		since = cli_now_usec() - back * DAY_USEC;
 	if (!rc)
-		rc = scored ? score(c, since, back, json != NULL, &err)
+		rc = period_parse(from, to, &from_usec, &to_usec, &err);
+	if (!from)
+		from_usec = to_usec - back * DAY_USEC;
+	if (!rc)
+		rc = scored ? score(c, from_usec, to_usec, back, json != NULL, &err)
 			    : list(c, back, left ? words[0] : NULL, json != NULL, &err);
 	if (rc)
 		cli_error(c, "%s", err.text);

@@ -360,10 +360,10 @@ static int read_when(struct cli *c, const char *option, const char *text, int64_
 
 int muster_acts(struct cli *c, size_t count, char **words)
 {
-	const char *who = NULL, *since = NULL, *until = NULL, *json = NULL;
+	const char *who = NULL, *from = NULL, *to = NULL, *json = NULL;
 	const struct muster_word list[] = {{"who", MUSTER_VALUE, &who},
-					   {"since", MUSTER_VALUE, &since},
-					   {"until", MUSTER_VALUE, &until},
+					   {"from", MUSTER_VALUE, &from},
+					   {"to", MUSTER_VALUE, &to},
 					   {"json", MUSTER_MAYBE, &json}};
 	Mu__Query query = MU__QUERY__INIT;
 	struct mu_err err = {0};
@@ -375,12 +375,12 @@ int muster_acts(struct cli *c, size_t count, char **words)
 	if (version < 0)
 		return 1;
 	if (left) {
-		cli_error(c, "usage: muster audit acts [--who USERS] [--since TIME] [--until TIME] [--json[=2]]");
+		cli_error(c, "usage: muster audit acts [--who USERS] [--from TIME] [--to TIME] [--json[=2]]");
 		return 1;
 	}
 	query.has_what = query.has_from_usec = query.has_to_usec = 1;
 	query.what = MU__WHAT__WHAT_ACTS;
-	if (read_when(c, "since", since, &query.from_usec) || read_when(c, "until", until, &query.to_usec))
+	if (read_when(c, "from", from, &query.from_usec) || read_when(c, "to", to, &query.to_usec))
 		return 1;
 	if (who)
 		query.user = cli_split(&c->arena, cli_with_login_names(&c->arena, who), &query.n_user);

@@ -18,6 +18,7 @@
 #include "log/auth/auth.h"
 #include "log/auth/auth_rotation.h"
 #include "log/entry/entry.h"
+#include "log/os/files.h"
 #include "proto/base/map.h"
 #include "proto/schema/event.pb-c.h"
 #include "proto/config/keep.h"
@@ -160,13 +161,17 @@ int slice_export(struct cli *c, const char *path, uint64_t from, uint64_t to)
 
 bool slice_is(const char *path)
 {
-	char text[8] = "";
-	FILE *f = fopen(path, "re");
-	bool yes = f && fread(text, 1, 8, f) == 8 && memcmp(text, magic, 8) == 0;
+	char text[8 + 1];
 
-	if (f)
-		fclose(f);
-	return yes;
+	return files_read_start(path, text, sizeof text) == 8 && memcmp(text, magic, 8) == 0;
+}
+
+bool receipt_is(const char *path)
+{
+	char text[sizeof "muster-receipt "];
+
+	files_read_start(path, text, sizeof text);
+	return strcmp(text, "muster-receipt ") == 0;
 }
 
 static int read_head(FILE *f, struct slice *s, struct mu_err *err)
@@ -396,7 +401,7 @@ static int check_receipt(struct cli *c, struct receipt *r, const char *key_path,
 		   : mu_fail(err, MU_EAUTH, "The signature does not match this cluster's key");
 }
 
-static int receipt_verify(struct cli *c, const char *path, const char *key_path)
+int receipt_verify(struct cli *c, const char *path, const char *key_path)
 {
 	struct receipt r = {0};
 	struct mu_err err = {0};

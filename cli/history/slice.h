@@ -13,6 +13,8 @@ int slice_cut(struct cli *c, const Mu__Cut *cut, const uint8_t *chain, struct mu
 int slice_verify(struct cli *c, const char *path,
 		 const char *key_path); /* KEY_PATH NULL: the configuration's */
 int receipt_write(struct cli *c, const char *path, uint32_t job, uint64_t pos, ProtobufCBinaryData script);
+bool receipt_is(const char *path);
+int receipt_verify(struct cli *c, const char *path, const char *key_path);
 int muster_receipt(struct cli *c, size_t count, char **words);
 
 #endif

@@ -260,8 +260,10 @@ int muster_verify(struct cli *c, size_t count, char **words)
 	}
 	if (is_file && slice_is(words[0]))
 		return slice_verify(c, words[0], key);
+	if (is_file && receipt_is(words[0]))
+		return receipt_verify(c, words[0], key);
 	if (left > 1 || key) {
-		cli_error(c, "usage: muster verify [DIR | CAPTURE | EXPORT [--key FILE]]");
+		cli_error(c, "usage: muster verify [DIR | CAPTURE | EXPORT [--key FILE] | RECEIPT [--key FILE]]");
 		return 1;
 	}
 	if (is_file)

@@ -20,9 +20,9 @@
 #include "log/client/progress.h"
 
 static const char usage[] =
-    "Usage: muster import slurm --look DIR [--since TIME]\n"
+    "Usage: muster import slurm --look DIR [--from TIME]\n"
     "       muster import slurm --pilot [--account LIST] [--into DIR]\n"
-    "       muster import slurm --sync [--since TIME] [--plan]\n"
+    "       muster import slurm --sync [--from TIME] [--plan]\n"
     "       muster import slurm --queue [SELECTION] [--plan] [--accept-ambiguous]\n"
     "       muster import slurm --return [SELECTION] [--plan | --into DIR]\n"
     "       muster import slurm [--into DIR --conf FILE] [--accounts FILE] [--qos FILE]\n"
@@ -35,7 +35,7 @@ static const char usage[] =
     "  --queue           take those nodes, and the pending jobs that fit Muster's nodes\n"
     "  --return          give the pending jobs back to Slurm\n"
     "  --partition LIST, --account LIST, --user LIST  select the jobs\n"
-    "  --since TIME      start of the history to copy (default: now-90days)\n"
+    "  --from TIME       start of the history to copy (default: now-90days)\n"
     "  --into DIR        where --pilot writes the configuration, and --return accounts\n"
     "                    and job records; with files, a trial cluster to import into\n"
     "  --conf FILE       the slurm.conf of a new trial cluster; the job_submit.lua\n"
@@ -78,7 +78,7 @@ static int read_option(struct options *o, size_t count, char **words, size_t *at
 		     {"--plan", .flag = &o->check},
 		     {"--queue", .flag = &o->queue},
 		     {"--look", .value = &o->look},
-		     {"--since", .value = &o->since},
+		     {"--from", .value = &o->since},
 		     {"--pilot", .flag = &o->pilot},
 		     {"--sync", .flag = &o->move.without_jobs},
 		     {"--partition", .value = &o->move.partitions},
@@ -143,7 +143,7 @@ static int check_options(const struct options *o, bool has_source, struct mu_err
 	     "--conf is for a trial cluster: add --into DIR, or omit it to import into this cluster"},
 	    {o->check && (o->into || o->look || o->pilot),
 	     "--plan and --check cannot be combined with --into, --look or --pilot"},
-	    {o->since && !o->look && !m->without_jobs, "--since is for --look and --sync"},
+	    {o->since && !o->look && !m->without_jobs, "--from is for --look and --sync"},
 	    {!moves && (m->partitions || m->users || (m->accounts && !o->pilot)),
 	     "--partition, --account and --user select the jobs of --queue and --return"},
 	};

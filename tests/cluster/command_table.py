@@ -213,6 +213,6 @@ def missing(c):
     """The commands and muster verbs that have no row."""
     with open(os.path.join(TOP, "cli/main.c")) as f:
         commands = set(re.findall(r'\{"(\w+)", cli_\w+,', f.read()))
-    verbs = {"muster " + verb for verb in re.findall(r"^  ([\w-]+) ", c.run("muster", "--help").ok().out.split("Commands:")[1], re.M)}
+    verbs = {"muster " + verb for verb in c.muster_verbs()}
     assert "squeue" in commands and "muster why" in verbs, "the lists of commands were not found"
     return sorted(name for name in commands | verbs if not any((row.line + " ").startswith(name + " ") for row in ROWS))

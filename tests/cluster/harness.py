@@ -321,6 +321,11 @@ class Cluster:
             return None
         return wait_until("a leader", seconds, find, 0.02)
 
+    def muster_verbs(self):
+        """The commands of muster --help, also those that it only names."""
+        text = self.run("muster", "--help").ok().out.partition("Commands:")[2]
+        return re.findall(r"^  ([\w-]+) ", text, re.M) + "".join(re.findall(r"^Rarely needed:(.*)", text, re.M)).split()
+
     def digests(self):
         return {n: wire.digest(self.socket(n)) for n in self.up_controllers()}
 

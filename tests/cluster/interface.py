@@ -70,6 +70,8 @@ def parse_verbs(_, text):
         for word in re.findall(r"(?<![-\w])[a-z]+\b", synopsis):
             yield "command muster %s %s" % (verb, word), ""
         yield from flags_in("muster " + verb, synopsis)
+    for alias in re.findall(r'\{"(--\w+)", "--\w+"\}', text):
+        yield "parsed-flag %s=VALUE" % alias, ""
 
 
 def parse_option_parsers(_, text):

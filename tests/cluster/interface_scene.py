@@ -76,7 +76,7 @@ class Scene:
     def read_help(self, top):
         """TOP is the source tree of the programs."""
         c = self.c
-        verbs = re.findall(r"^  ([a-z]+) ", c.run("muster", "--help").ok().out.partition("Commands:")[2], re.M)
+        verbs = c.muster_verbs()
         commands = {"muster " + verb: ["muster", verb] for verb in verbs}
         commands["sackd"] = ["muster", "sackd"]
         commands["local-cluster"] = [sys.executable, "-B", os.path.join(top, "deploy/local-cluster")]

@@ -101,7 +101,7 @@ def test_bash_completion(t):
     check(not os.path.exists(os.path.join(c.home, "planted")), "completion has run a command")
 
     # Each option in a command's usage is offered.
-    for verb in re.findall(r"^  ([\w-]+) ", c.run("muster", "--help").ok().out.split("Commands:")[1], re.M):
+    for verb in c.muster_verbs():
         usage = " ".join(re.findall(r"^  muster .*(?:\n {6}\S.*)*", c.run("muster", verb, "--help").out.split("Examples:")[0], re.M))
         offered = c.run("env", "--block-signal=ALRM", "muster", "completion", "line", "muster %s --" % verb, "--").ok().out.split()
         equal(set(re.findall(r"--[a-z-]+", usage)) - set(offered), set(), "the options of %s that are not offered" % verb)

@@ -50,6 +50,8 @@ def test_proofs(t):
     check("does not match this cluster's key" in c.run("muster", "log", "verify", slice_, "--key", other + "/cluster.pub").err, "another key")
     said = c.run("muster", "receipt", "verify", receipt, "--key", key).ok().out
     check("this submission is in the cluster's log" in said and "nobody" in said, "the receipt says %r", said)
+    equal(c.run("muster", "verify", receipt, "--key", key).ok().out, said, "what muster verify says of a receipt")
+    c.run("muster", "verify", receipt, "--key", other + "/cluster.pub").refused("does not match")
     lines = open(receipt).read().splitlines()
     for number, line in enumerate(lines):
         if line.startswith(("muster-receipt", "cluster", "job")):

@@ -1,4 +1,5 @@
 """Who stopped a job, the tasks of an array, the undo of a whole command, and the help of muster's commands."""
+import json
 import os
 import re
 
@@ -60,13 +61,35 @@ def test_undo_whole_command(t):
 
 
 @test(prolog=False)
+def test_options_of_a_period(t):
+    """Each command that has --from for a time also has --to, and takes --since and --until for them."""
+    c = t.cluster(controllers=1, nodes=1)
+    c.wait_ended(c.sbatch("--wrap", "true"))
+    c.run("scontrol", "update", "NodeName=n1", "State=DRAIN", "Reason=fans").ok()
+    commands = ["events", "diff", "audit acts", "audit replay", "replay", "suspects", "idle-gpus", "interruptions", "forecast --score",
+                "whatif", "log export out.log", "archive export out.archive"]
+    for command in commands:
+        for start, end in (("--from", "--to"), ("--since", "--until")):
+            c.run("muster", *command.split(), start, "whenever", end, "now").refused("whenever")
+            c.run("muster", *command.split(), start + "=now-1hour", end + "=whenever").refused("whenever")
+    for start, end in (("--from", "--to"), ("--since", "--until")):
+        has(c.run("muster", "audit", "acts", start, "now-1hour", end, "now+1hour").ok().out, "fans")
+        equal(c.run("muster", "audit", "acts", start, "now-2hours", end, "now-1hour").ok().out.count("fans"), 0, "later actions")
+        for until, started in (("now+1hour", 1), ("now-1hour", 0)):
+            score = json.loads(c.run("muster", "forecast", "--score", start, "now-2hours", end, until, "--json").ok().out)
+            equal(score["started"], started, "the jobs that started until " + until)
+
+
+@test(prolog=False)
 def test_help_and_verify(t):
     c = with_roles(t, controllers=1, nodes=1)
-    verbs = re.findall(r"^  (\w+) ", c.run("muster", "--help").ok().out.partition("Commands:")[2], re.M)
+    verbs = c.muster_verbs()
     equal(verbs[0], "why", "the first command")
+    listed = c.run("muster", "--help").ok().out
+    equal(re.findall(r"^  ([\w-]+) .*\bverify\b", listed, re.M), ["verify"], "the commands that are said to verify")
     for verb in verbs:
         text = c.run("muster", verb, "--help").ok().out
-        has(text, "Examples:\n  muster " + verb)
+        check(re.search(r"Examples:\n  .*muster %s\b" % verb, text), "the help of %s has no example", verb)
         check("Example:" not in text, "the help of %s has two lists of examples", verb)
     has(c.run("muster", "why", "--help").out, "--before OTHER\n            Explain why job OTHER started first")
     c.wait_ended(c.sbatch("--wrap", "true"))
