@@ -13,7 +13,9 @@
 #include "cli/bench.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
+#include "log/os/clock.h"
 #include "log/os/files.h"
+#include "proto/base/compare.h"
 #include "proto/base/hash.h"
 #include "proto/value/json.h"
 
@@ -32,14 +34,6 @@ struct report {
 	uint64_t done, refused;
 	uint64_t count;
 };
-
-static int64_t mono_usec(void)
-{
-	struct timespec ts;
-
-	clock_gettime(CLOCK_MONOTONIC, &ts);
-	return (int64_t)ts.tv_sec * 1000000 + ts.tv_nsec / 1000;
-}
 
 static int submit_one(const struct bench *b, struct cli *c, Mu__JobSpec *spec, Mu__Blob **blobs)
 {
@@ -97,7 +91,7 @@ static void client(const struct bench *b, unsigned index, int go, int out)
 		_exit(1);
 	keep = c.arena;
 	for (uint64_t i = 0; i < mine; i++) {
-		int64_t begin = mono_usec();
+		int64_t begin = clock_mono_usec();
 
 		c.arena = page;
 		if (submit_one(b, &c, &spec, blobs))
@@ -107,7 +101,7 @@ static void client(const struct bench *b, unsigned index, int go, int out)
 		page = c.arena;
 		mu_arena_reset(&page);
 		if (report.count < KEPT_MAX)
-			latency[report.count++] = (uint32_t)(mono_usec() - begin);
+			latency[report.count++] = (uint32_t)(clock_mono_usec() - begin);
 		if (report.refused > 100)
 			break;
 	}
@@ -115,13 +109,6 @@ static void client(const struct bench *b, unsigned index, int go, int out)
 	(void)files_write_fd(out, &report, sizeof report);
 	(void)files_write_fd(out, latency, report.count * sizeof *latency);
 	_exit(0);
-}
-
-static int compare_u32(const void *a, const void *b)
-{
-	uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
-
-	return x < y ? -1 : x > y;
 }
 
 static bool read_all(int fd, void *data, size_t len)
@@ -203,7 +190,7 @@ static int run(struct bench *b, bool json)
 		close(back[1]);
 		out[i] = back[0];
 	}
-	begin = mono_usec();
+	begin = clock_mono_usec();
 	for (unsigned i = 0; i < b->clients; i++)
 		(void)files_write_fd(go[1], "g", 1);
 	for (unsigned i = 0; i < b->clients; i++) {
@@ -220,11 +207,11 @@ static int run(struct bench *b, bool json)
 		sum.refused += r.refused;
 		sum.count += r.count;
 	}
-	end = mono_usec();
+	end = clock_mono_usec();
 	while (wait(NULL) > 0)
 		continue;
 	if (sum.count)
-		qsort(latency, sum.count, sizeof *latency, compare_u32);
+		qsort(latency, sum.count, sizeof *latency, mu_compare_u32);
 	print(&sum, latency, end - begin, json);
 	free(latency);
 	return failed || sum.refused ? 1 : 0;

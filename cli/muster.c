@@ -16,6 +16,7 @@
 #include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
+#include "cli/client/event_request.h"
 #include "cli/client/history_exec.h"
 #include "cli/client/host.h"
 #include "cli/format/job_lookup.h"
@@ -53,6 +54,7 @@
 #include "log/auth/auth_store.h"
 #include "log/client/conf_files.h"
 #include "log/client/progress.h"
+#include "proto/base/compare.h"
 #include "proto/base/hash.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_fold.h"
@@ -249,8 +251,6 @@ static int node_list(struct cli *c, bool json)
 
 static int node(struct cli *c, size_t count, char **words)
 {
-	Mu__Request request = MU__REQUEST__INIT;
-	Mu__EventAsk ask = MU__EVENT_ASK__INIT;
 	Mu__Event event = MU__EVENT__INIT;
 	Mu__NodeEnrolled enrolled = MU__NODE_ENROLLED__INIT;
 	struct mu_err err = {0};
@@ -273,10 +273,7 @@ static int node(struct cli *c, size_t count, char **words)
 	enrolled.node = words[1];
 	event.kind_case = MU__EVENT__KIND_NODE_ENROLLED;
 	event.node_enrolled = &enrolled;
-	ask.event = &event;
-	request.ask_case = MU__REQUEST__ASK_EVENT;
-	request.event = &ask;
-	return cli_ask_done(c, &request, NULL, &err) ? say(c, &err) : 0;
+	return cli_ask_done(c, cli_event_request(c, &event), NULL, &err) ? say(c, &err) : 0;
 }
 
 /* ---- config ---- */
@@ -300,11 +297,6 @@ static void no_note(void *arg, const char *sentence)
 {
 }
 
-static int compare_lines(const void *a, const void *b)
-{
-	return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 static char **sorted_lines(struct cli *c, const Mu__Config *config, size_t *ret_count)
 {
 	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
@@ -322,7 +314,7 @@ static char **sorted_lines(struct cli *c, const Mu__Config *config, size_t *ret_
 		if (*line && strncmp(line, "source_hash", 11) != 0)
 			lines[count++] = line;
 	}
-	qsort(lines, count, sizeof *lines, compare_lines);
+	qsort(lines, count, sizeof *lines, mu_compare_texts);
 	*ret_count = count;
 	return lines;
 }
@@ -462,89 +454,54 @@ static const char *const group_titles[] = {
 
 /* In the order of muster --help. Options and examples are in cli/man/muster.man. */
 static const struct command {
-	const char *name, *words, *what;
+	const char *name;
 	enum task group;
+	const char *what;
 	int (*run)(struct cli *c, size_t count, char **words); /* NULL: muster-history does it */
 	bool own_help;					       /* it lists its options itself */
 	bool has_period;				       /* its --from and --to are times */
 	bool anywhere;					       /* a controller can run it for an operator */
 } commands[] = {
-    {"why", "JOB [--verbose] [--before OTHER] [--what-would-help[=TIME]] [--at TIME] [--as-of] [--json[=2]] [--quick]",
-     "explain when a job starts, and why it waits", JOBS, .run = muster_why},
-    {"wait", "JOB [JOB...] [--state STATE] [--timeout SECONDS] [--json]",
-     "wait for a job state", JOBS, .run = muster_wait},
-    {"logs", "[-f] [--tail N] JOB",
-     "print the output of a job or array, across its restarts", JOBS, .run = muster_logs},
-    {"web", "[JOB] [--url URL] [--lifespan SECONDS]",
-     "print a link that logs you in to the web page", JOBS, .run = muster_web},
-    {"ssh-proxy", "JOB [--node NODE] [--idle TIME] [--authorized-keys FILE] [SRUN_OPTION...]",
-     "connect ssh, scp or an editor to a job, as a ProxyCommand", JOBS, .run = muster_ssh_proxy},
-    {"forward", "JOB [LOCAL_PORT:][PORT] [--node NODE] [--allow USERS]",
-     "forward a port of a job, such as a notebook's, to this host", JOBS, .run = muster_forward},
-    {"services", "[SERVICE [--addresses]] [--user NAME] [--at TIME] [--json]",
-     "list services and the addresses of their ready replicas", JOBS, .run = muster_services},
-    {"gpus", "[--partition NAME] [--account NAME] [--qos NAME] [--time LIMIT] [--all] [--json]",
-     "show free GPUs, the largest request that can start now, and who holds the rest", JOBS, .run = muster_gpus},
-    {"forecast", "[JOBS] [--days N] [--json] | --score [--from TIME] [--to TIME] [--json]",
-     "estimate start times from past run times, or score earlier estimates", JOBS, .run = muster_forecast, .has_period = true},
-    {"events", "[--from @POS|TIME] [--kind K] [--user U] [--job J] [--node X] [--follow] [--json[=2]]",
-     "print cluster events, one per line", HISTORY, .run = muster_events, .has_period = true},
-    {"diff", "--from TIME|@POS [--to TIME|@POS] [--json[=2]]",
-     "show changes between two times", HISTORY, .run = muster_diff, .has_period = true},
-    {"audit", "acts [--who USERS] [--from TIME] [--to TIME] [--since TIME] [--until TIME] [--json[=2]] | replay [DIR] | replay [@POS] [--job JOB]",
-     "list administrative actions, or explain a scheduling decision", HISTORY, .run = muster_audit, .has_period = true},
-    {"undo", "@POS[.N]|--last --plan | --apply [--force] [--to @POS] [--running] [--json]",
-     "revert an administrative action or a cancellation", HISTORY, .run = muster_undo},
-    {"doctor", "[--name NAME] [--json] [--nodes[=LIST]] [--install] [--gpu-test NODE] | --acceptance [NODES] [--user NAME] [--wait SECONDS]",
-     "check this host and its cluster, and print the fix for each fault", HEALTH, .run = muster_doctor},
-    {"suspects", "[--from TIME] [--to TIME] [--alpha P] [--burst SPAN] [--json]",
-     "list nodes and GPUs on which jobs fail more often than chance", HEALTH, .run = muster_suspects, .has_period = true},
-    {"idle-gpus", "[--from TIME] [--to TIME] [--json]",
-     "list the runs that were preempted for idle GPUs, or would have been", HEALTH, .run = muster_idle_gpus, .has_period = true},
-    {"interruptions", "[--from TIME] [--to TIME] [--json]",
-     "report the GPU-hours of runs ended by faults, preemption and hangs", HEALTH, .run = muster_interruptions, .has_period = true},
-    {"verify", "[DIR|FILE] [--key FILE]",
-     "verify the cluster's history, a backup, an export or a receipt", HEALTH, .run = muster_verify},
-    {"capture", "JOB|@POS FILE [--from DIR] | check FILE",
-     "save an anonymized scheduling decision, or reproduce one", HEALTH, .run = capture, .own_help = true},
-    {"whatif", "--from TIME ...",
-     "replay history with a different configuration", SIMULATION, .run = NULL, .own_help = true, .anywhere = true, .has_period = true},
-    {"bisect", "--metric M --good TIME --bad TIME ...",
-     "find the event that changed wait times", SIMULATION, .run = NULL, .own_help = true, .anywhere = true},
-    {"sim", "...",
-     "simulate the scheduler on a workload", SIMULATION, .run = NULL, .own_help = true, .has_period = true},
-    {"fork", "DIR [--at TIME] [--from ARCHIVE] | start|stop DIR",
-     "run a sandbox copy of the cluster with simulated nodes", SIMULATION, .run = NULL, .own_help = true},
-    {"config", "get [KEY|--json] | diff [--json]",
-     "show the active configuration, or compare it with the file", ADMINISTRATION, .run = muster_config},
-    {"adopt", "--plan|--apply [--json]",
-     "end an upgrade: list what the new release changes, or let it act", ADMINISTRATION, .run = muster_adopt},
-    {"controller", "list [--json] | token [--ttl TIME] | join [--tie-breaker] [--name NAME] [--address ADDRESS] TOKEN | "
-     "add NAME [ADDRESS:PORT] | promote NAME | remove NAME | transfer NAME | confirm outage|clock | "
-     "recover DIR --i-have-lost-the-others",
-     "manage controller membership and leadership", ADMINISTRATION, .run = controller},
-    {"node", "list [--json] | enroll NODE KEY | remove NODE",
-     "manage node keys", ADMINISTRATION, .run = node},
-    {"key", "make DIR [NODE] | rotate",
-     "generate a key pair, or replace the cluster's", ADMINISTRATION, .run = key_make},
-    {"backup", "DIR [--keys]",
-     "back up the local controller to DIR", ADMINISTRATION, .run = muster_backup},
-    {"restore", "BACKUP DIR --name NAME | BACKUP --keys",
-     "restore a controller's state or keys from a backup", ADMINISTRATION, .run = NULL, .own_help = true},
-    {"archive", "export|import FILE ...",
-     "export history to a signed file, or import one", ADMINISTRATION, .run = NULL, .own_help = true, .has_period = true},
-    {"import", "slurm [--into DIR --conf FILE] [--accounts FILE] [--qos FILE] [--jobs FILE]... | slurm --queue|--return [--plan] | slurm --export-command",
-     "look at a Slurm cluster, pilot Muster beside it, switch to Muster, or return", ADMINISTRATION, .run = muster_import, .own_help = true, .has_period = true},
-    {"bench", "submit [-c CLIENTS] [-n JOBS]",
-     "measure job submissions per second", ADMINISTRATION, .run = muster_bench},
-    {"log", "dump|verify [FROM[-TO]|DIR|FILE] [--json] | tail [-n N] [-f] | export FILE [--from @POS|TIME]",
-     "print, verify or export the replicated log", DETAILS, .run = muster_log, .has_period = true},
-    {"replay", "[DIR]",
-     "rebuild the state from an archive and verify its digests", DETAILS, .run = NULL, .anywhere = true, .has_period = true},
-    {"digest", "[--json]",
-     "show each controller's log position, state digest and chain hash", DETAILS, .run = muster_digest},
-    {"receipt", "verify FILE [--key FILE]",
-     "verify a receipt from sbatch --receipt offline", DETAILS, .run = muster_receipt},
+    {"why", JOBS, "explain when a job starts, and why it waits", .run = muster_why},
+    {"wait", JOBS, "wait for a job state", .run = muster_wait},
+    {"logs", JOBS, "print the output of a job or array, across its restarts", .run = muster_logs},
+    {"web", JOBS, "print a link that logs you in to the web page", .run = muster_web},
+    {"ssh-proxy", JOBS, "connect ssh, scp or an editor to a job, as a ProxyCommand", .run = muster_ssh_proxy},
+    {"forward", JOBS, "forward a port of a job, such as a notebook's, to this host", .run = muster_forward},
+    {"services", JOBS, "list services and the addresses of their ready replicas", .run = muster_services},
+    {"gpus", JOBS, "show free GPUs, the largest request that can start now, and who holds the rest", .run = muster_gpus},
+    {"forecast", JOBS, "estimate start times from past run times, or score earlier estimates", .run = muster_forecast, .has_period = true},
+    {"events", HISTORY, "print cluster events, one per line", .run = muster_events, .has_period = true},
+    {"diff", HISTORY, "show changes between two times", .run = muster_diff, .has_period = true},
+    {"audit", HISTORY, "list administrative actions, or explain a scheduling decision", .run = muster_audit, .has_period = true},
+    {"undo", HISTORY, "revert an administrative action or a cancellation", .run = muster_undo},
+    {"doctor", HEALTH, "check this host and its cluster, and print the fix for each fault", .run = muster_doctor},
+    {"suspects", HEALTH, "list nodes and GPUs on which jobs fail more often than chance", .run = muster_suspects, .has_period = true},
+    {"idle-gpus", HEALTH, "list the runs that were preempted for idle GPUs, or would have been",
+     .run = muster_idle_gpus, .has_period = true},
+    {"interruptions", HEALTH, "report the GPU-hours of runs ended by faults, preemption and hangs",
+     .run = muster_interruptions, .has_period = true},
+    {"verify", HEALTH, "verify the cluster's history, a backup, an export or a receipt", .run = muster_verify},
+    {"capture", HEALTH, "save an anonymized scheduling decision, or reproduce one", .run = capture, .own_help = true},
+    {"whatif", SIMULATION, "replay history with a different configuration", .own_help = true, .anywhere = true, .has_period = true},
+    {"bisect", SIMULATION, "find the event that changed wait times", .own_help = true, .anywhere = true},
+    {"sim", SIMULATION, "simulate the scheduler on a workload", .own_help = true, .has_period = true},
+    {"fork", SIMULATION, "run a sandbox copy of the cluster with simulated nodes", .own_help = true},
+    {"config", ADMINISTRATION, "show the active configuration, or compare it with the file", .run = muster_config},
+    {"adopt", ADMINISTRATION, "end an upgrade: list what the new release changes, or let it act", .run = muster_adopt},
+    {"controller", ADMINISTRATION, "manage controller membership and leadership", .run = controller},
+    {"node", ADMINISTRATION, "manage node keys", .run = node},
+    {"key", ADMINISTRATION, "generate a key pair, or replace the cluster's", .run = key_make},
+    {"backup", ADMINISTRATION, "back up the local controller to DIR", .run = muster_backup},
+    {"restore", ADMINISTRATION, "restore a controller's state or keys from a backup", .own_help = true},
+    {"archive", ADMINISTRATION, "export history to a signed file, or import one", .own_help = true, .has_period = true},
+    {"import", ADMINISTRATION, "look at a Slurm cluster, pilot Muster beside it, switch to Muster, or return",
+     .run = muster_import, .own_help = true, .has_period = true},
+    {"bench", ADMINISTRATION, "measure job submissions per second", .run = muster_bench},
+    {"log", DETAILS, "print, verify or export the replicated log", .run = muster_log, .has_period = true},
+    {"replay", DETAILS, "rebuild the state from an archive and verify its digests", .anywhere = true, .has_period = true},
+    {"digest", DETAILS, "show each controller's log position, state digest and chain hash", .run = muster_digest},
+    {"receipt", DETAILS, "verify a receipt from sbatch --receipt offline", .run = muster_receipt},
 };
 enum { COMMANDS = sizeof commands / sizeof *commands };
 

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/compare.h"
+
 struct account_sums {
 	bool is_visible, is_active;
 	struct cli_report *line; /* by TRES */
@@ -89,13 +91,6 @@ static void add_jobs(const struct listing *l, struct account_sums *sums, const M
 		sums->is_active = true;
 }
 
-static int by_length(const void *a, const void *b)
-{
-	uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 /* By nearest rank: the least value that PERCENT of them do not exceed. */
 static int64_t percentile(const uint32_t *sorted, size_t count, size_t percent)
 {
@@ -112,7 +107,7 @@ static void print_account(void *arg, const struct report_account *account, int d
 	if (!sums->is_visible || !sums->is_active)
 		return;
 	if (count)
-		qsort(waits, count, sizeof *waits, by_length);
+		qsort(waits, count, sizeof *waits, mu_compare_u32);
 	for (size_t t = 0; t < l->report->sums->tress; t++) {
 		struct cli_report *line = &sums->line[t];
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/buf.h"
+#include "proto/base/compare.h"
 
 extern const char cli_muster_manual[]; /* the build makes it from cli/man/muster.man */
 
@@ -15,11 +16,6 @@ struct page {
 	int column; /* 0: no line is open */
 	int indent;
 };
-
-static bool begins(const char *line, const char *prefix)
-{
-	return strncmp(line, prefix, strlen(prefix)) == 0;
-}
 
 static const char *next_line(const char *line)
 {
@@ -32,9 +28,9 @@ static void unescape(const char *line, struct mu_buf *out)
 {
 	mu_buf_add(out, "", 0);
 	while (*line && *line != '\n') {
-		if (begins(line, "\\f")) {
+		if (mu_starts_with(line, "\\f")) {
 			line += strlen("\\fB");
-		} else if (begins(line, "\\(aq")) {
+		} else if (mu_starts_with(line, "\\(aq")) {
 			mu_buf_str(out, "'");
 			line += strlen("\\(aq");
 		} else {
@@ -81,7 +77,7 @@ static const char *find_entry(const char *from, const char *verb)
 		MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 
 		unescape(name, &text);
-		if (begins((char *)text.data, verb) && strchr(" ", text.data[strlen(verb)]))
+		if (mu_starts_with((char *)text.data, verb) && strchr(" ", text.data[strlen(verb)]))
 			return name - strlen(".B ");
 	}
 	return NULL;
@@ -89,7 +85,8 @@ static const char *find_entry(const char *from, const char *verb)
 
 static bool ends_entry(const char *line)
 {
-	return !*line || begins(line, ".TP\n.B ") || begins(line, ".SS") || begins(line, ".SH");
+	return !*line || mu_starts_with(line, ".TP\n.B ") || mu_starts_with(line, ".SS") ||
+	       mu_starts_with(line, ".SH");
 }
 
 static void put_entry(struct page *p, const char *line)
@@ -106,19 +103,19 @@ static void put_entry(struct page *p, const char *line)
 			continue;
 		}
 		end_line(p);
-		if (begins(line, ".EX")) {
+		if (mu_starts_with(line, ".EX")) {
 			line = strstr(line, "\n.EE") + 1;
-		} else if (begins(line, ".TP")) { /* an item of a list */
+		} else if (mu_starts_with(line, ".TP")) { /* an item of a list */
 			line = next_line(line);
 			put_words(p, line, TEXT_INDENT);
 			end_line(p);
 			p->indent = ITEM_INDENT;
-		} else if (begins(line, ".IP \\(bu")) {
+		} else if (mu_starts_with(line, ".IP \\(bu")) {
 			p->indent = TEXT_INDENT + 2;
 			put_words(p, "-", TEXT_INDENT);
-		} else if (begins(line, ".RE")) {
+		} else if (mu_starts_with(line, ".RE")) {
 			p->indent = TEXT_INDENT;
-		} else if (begins(line, ".IP") && !begins(next_line(line), ".EX")) {
+		} else if (mu_starts_with(line, ".IP") && !mu_starts_with(next_line(line), ".EX")) {
 			fputc('\n', p->out);
 		}
 	}
@@ -141,7 +138,7 @@ void cli_verb_examples(const char *verb, FILE *out)
 			MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 
 			if (*line == '.') {
-				in_example = begins(line, ".EX");
+				in_example = mu_starts_with(line, ".EX");
 			} else if (in_example) {
 				unescape(line, &text);
 				fprintf(out, "  %s\n", (const char *)text.data);
@@ -158,7 +155,7 @@ void cli_verb_syntax(const char *verb, struct mu_buf *out)
 
 		unescape(name + strcspn(name, " \n"), out);
 		for (const char *line = entry; !ends_entry(line); line = next_line(line))
-			if (begins(line, ".TP") && begins(next_line(line), "\\fB\\-")) {
+			if (mu_starts_with(line, ".TP") && mu_starts_with(next_line(line), "\\fB\\-")) {
 				mu_buf_str(out, " ");
 				unescape(next_line(line), out);
 			}

@@ -4,20 +4,15 @@
 #include <string.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/event_request.h"
 
 int account_request_send(struct cli *c, Mu__AccountsChanged *changed, struct mu_err *err)
 {
-	Mu__Request request = MU__REQUEST__INIT;
-	Mu__EventAsk ask = MU__EVENT_ASK__INIT;
 	Mu__Event event = MU__EVENT__INIT;
-	Mu__Reply *reply;
 
 	event.kind_case = MU__EVENT__KIND_ACCOUNTS_CHANGED;
 	event.accounts_changed = changed;
-	ask.event = &event;
-	request.ask_case = MU__REQUEST__ASK_EVENT;
-	request.event = &ask;
-	return cli_ask_done(c, &request, &reply, err);
+	return cli_ask_done(c, cli_event_request(c, &event), NULL, err);
 }
 
 /* Every version refuses the dry run's own change as unknown, but only after it has checked those before it. */

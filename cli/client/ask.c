@@ -27,6 +27,7 @@
 #include "log/client/progress.h"
 #include "log/net/stream.h"
 #include "log/net/wire.h"
+#include "log/os/clock.h"
 #include "proto/schema/field_numbers.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
@@ -56,10 +57,7 @@ struct cli_page {
 
 int64_t cli_mono_msec(void)
 {
-	struct timespec ts;
-
-	clock_gettime(CLOCK_MONOTONIC, &ts);
-	return (int64_t)ts.tv_sec * 1000 + ts.tv_nsec / 1000000;
+	return clock_mono_usec() / 1000;
 }
 
 /* Speaks for its user instead of who runs the command; NULL: there is none. */

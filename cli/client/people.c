@@ -13,6 +13,7 @@
 #include "cli/client/cli.h"
 #include "cli/client/people.h"
 #include "log/auth/user_cache.h"
+#include "log/os/clock.h"
 #include "log/os/nss.h"
 #include "proto/value/array.h"
 #include "proto/value/states.h"
@@ -33,10 +34,7 @@ const struct mu_zone cli_zone = {zone_local, zone_breakdown, NULL};
 
 int64_t cli_now_usec(void)
 {
-	struct timespec ts;
-
-	clock_gettime(CLOCK_REALTIME, &ts);
-	return (int64_t)ts.tv_sec * 1000000 + ts.tv_nsec / 1000;
+	return clock_wall_usec();
 }
 
 void cli_date_line(char *out, size_t cap)

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/event_request.h"
 #include "cli/client/message.h"
 #include "proto/schema/event_type.h"
 #include "proto/schema/pb.h"
@@ -326,10 +327,7 @@ bool cli_session_finish(struct cli_session *s, uint8_t kind, struct mu_view mess
 
 static bool tell_controllers(struct cli *c, Mu__ResultReported *result)
 {
-	Mu__Request request = MU__REQUEST__INIT;
-	Mu__EventAsk ask = MU__EVENT_ASK__INIT;
 	Mu__Event event = MU__EVENT__INIT;
-	Mu__Reply *reply = NULL;
 	struct mu_err err = {0};
 
 	result->has_waited_usec = true;
@@ -338,10 +336,7 @@ static bool tell_controllers(struct cli *c, Mu__ResultReported *result)
 	event.result_reported = result;
 	if (c->feature_version && c->feature_version < mu_event_type(event.kind_case).level)
 		return false;
-	ask.event = &event;
-	request.ask_case = MU__REQUEST__ASK_EVENT;
-	request.event = &ask;
-	return cli_ask_done(c, &request, &reply, &err) == 0;
+	return cli_ask_done(c, cli_event_request(c, &event), NULL, &err) == 0;
 }
 
 Mu__ResultReported cli_session_result(uint32_t job, uint32_t attempt, int exit_code, int exit_signal,

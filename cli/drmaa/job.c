@@ -22,6 +22,7 @@
 #include "cli/submit/submitter.h"
 #include "log/os/files.h"
 #include "proto/base/map.h"
+#include "proto/schema/bytes.h"
 
 enum { DEFAULT_UMASK = 022, STATUS_BYTES_MAX = 1 << 20 };
 
@@ -185,11 +186,6 @@ static void set_dates(struct job *job)
 	}
 }
 
-static ProtobufCBinaryData bytes_of(const char *text)
-{
-	return (ProtobufCBinaryData){strlen(text), (uint8_t *)text};
-}
-
 static void set_command(struct job *job)
 {
 	const char *command = dr_scalar(job->values, DR_REMOTE_COMMAND), *slash = strrchr(command, '/');
@@ -197,14 +193,14 @@ static void set_command(struct job *job)
 	Mu__JobSpec *spec = job->spec;
 
 	spec->batch = spec->has_command = 1;
-	spec->command = bytes_of(command);
+	spec->command = mu_bytes_of(command);
 	if (!spec->name)
 		spec->name = (char *)(slash ? slash + 1 : command);
 	while (arguments[spec->n_argv])
 		spec->n_argv++;
 	spec->argv = mu_arena_alloc(job->arena, (spec->n_argv + 1) * sizeof *spec->argv);
 	for (size_t i = 0; i < spec->n_argv; i++)
-		spec->argv[i] = bytes_of(arguments[i]);
+		spec->argv[i] = mu_bytes_of(arguments[i]);
 }
 
 /* umask(2) can read the mask only by changing it, which the program's other threads would see. */

@@ -10,6 +10,7 @@
 #include "cli/client/people.h"
 #include "cli/format/array.h"
 #include "cli/format/visible.h"
+#include "proto/base/compare.h"
 #include "proto/base/map.h"
 #include "proto/config/conf.h"
 #include "proto/value/states.h"
@@ -249,12 +250,8 @@ struct cli_names cli_names_get(struct cli *c, enum cli_name_kind kind)
 	return names;
 }
 
-static int compare_names(const void *a, const void *b)
-{
-	return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 bool cli_names_have(const struct cli_names *names, const char *name)
 {
-	return names->count && bsearch(&name, names->name, names->count, sizeof *names->name, compare_names);
+	return names->count &&
+	       bsearch(&name, names->name, names->count, sizeof *names->name, mu_compare_texts);
 }

@@ -6,6 +6,7 @@
 
 #include "cli/format/column.h"
 #include "proto/base/bits.h"
+#include "proto/base/compare.h"
 
 /* All entries of one name and type. */
 struct kind {
@@ -20,11 +21,6 @@ static void kind_done(struct kind *k)
 	mu_bits_free(&k->cores);
 	mu_bits_free(&k->used_index);
 	mu_bits_free(&k->faulty_index);
-}
-
-static bool same(const char *a, const char *b)
-{
-	return strcmp(a ? a : "", b ? b : "") == 0;
 }
 
 static void add_cores(struct mu_bits *cores, const char *list)
@@ -43,7 +39,7 @@ static bool sum_kind(const Mu__NodeRow *node, size_t first, struct kind *ret)
 	for (size_t i = 0; i < node->n_gres; i++) {
 		const Mu__GresHave *entry = node->gres[i];
 
-		if (!same(entry->name, ret->name) || !same(entry->type, ret->type))
+		if (!mu_same_text(entry->name, ret->name) || !mu_same_text(entry->type, ret->type))
 			continue;
 		if (i < first)
 			return false;
@@ -65,7 +61,7 @@ static bool sum_kind(const Mu__NodeRow *node, size_t first, struct kind *ret)
 /* GPUs are numbered even without device files, because jobs get the numbers in CUDA_VISIBLE_DEVICES. */
 bool cli_gres_has_devices(const Mu__GresHave *entry)
 {
-	return entry->n_file || entry->n_unit || same(entry->name, "gpu");
+	return entry->n_file || entry->n_unit || mu_same_text(entry->name, "gpu");
 }
 
 /* "gpu:a100", after a comma unless OUT still ends at FROM. */
@@ -128,8 +124,8 @@ static void put_configured(const Mu__NodeConf *conf, struct mu_buf *out)
 		bool first = true;
 
 		for (size_t k = 0; k < conf->n_gres; k++) {
-			if (same(conf->gres[k]->name, entry->name) &&
-			    same(conf->gres[k]->type, entry->type)) {
+			if (mu_same_text(conf->gres[k]->name, entry->name) &&
+			    mu_same_text(conf->gres[k]->type, entry->type)) {
 				first = first && k >= i;
 				count += conf->gres[k]->count;
 			}
@@ -216,7 +212,8 @@ void cli_node_gres_given(const Mu__AllocNode *n, struct mu_buf *out)
 		bool first = true;
 
 		for (size_t k = 0; k < n->n_gres; k++) {
-			if (!same(n->gres[k]->name, entry->name) || !same(n->gres[k]->type, entry->type))
+			if (!mu_same_text(n->gres[k]->name, entry->name) ||
+			    !mu_same_text(n->gres[k]->type, entry->type))
 				continue;
 			first = first && k >= i;
 			count += n->gres[k]->count;

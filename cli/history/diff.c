@@ -14,6 +14,7 @@
 #include "cli/history/settings.h"
 #include "log/client/conf_files.h"
 #include "log/client/progress.h"
+#include "proto/base/compare.h"
 #include "proto/base/printable.h"
 #include "proto/schema/account.pb-c.h"
 #include "proto/value/states.h"
@@ -124,11 +125,6 @@ static bool is_noise(const struct what *w, const char *line)
 	return false;
 }
 
-static int by_text(const void *a, const void *b)
-{
-	return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 static int by_name(const void *a, const void *b)
 {
 	const char *x = ((const struct thing *)a)->name, *y = ((const struct thing *)b)->name;
@@ -163,7 +159,7 @@ static void make_thing(struct cli *c, const struct what *w, const void *row, boo
 		if (*line && !is_noise(w, line))
 			ret->line[ret->lines++] = line;
 	if (ret->lines)
-		qsort(ret->line, ret->lines, sizeof *ret->line, by_text);
+		qsort(ret->line, ret->lines, sizeof *ret->line, mu_compare_texts);
 }
 
 static int load(struct cli *c, const struct what *w, const char *at, struct side *ret, struct mu_err *err)
@@ -332,7 +328,7 @@ static size_t show_change(struct mu_json *j, const struct what *w, const struct 
 
 static bool says(const struct thing *t, char *line)
 {
-	return t && bsearch(&line, t->line, t->lines, sizeof *t->line, by_text);
+	return t && bsearch(&line, t->line, t->lines, sizeof *t->line, mu_compare_texts);
 }
 
 /* What is said of T and not of OTHER; either may be NULL. Counts it, and writes it where there is J. */

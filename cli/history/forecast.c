@@ -11,6 +11,7 @@
 #include "cli/format/array.h"
 #include "cli/history/event_jobs.h"
 #include "cli/history/period.h"
+#include "proto/base/compare.h"
 #include "proto/base/min_max.h"
 #include "proto/base/printable.h"
 #include "proto/value/json.h"
@@ -157,13 +158,6 @@ static int score_job(struct cli *c, const Mu__JobRow *job, int64_t days, struct 
 	return 0;
 }
 
-static int by_error(const void *a, const void *b)
-{
-	int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 static void print_error(const struct cli *c, const char *what, int64_t sec)
 {
 	char span[32];
@@ -228,7 +222,7 @@ static int score(struct cli *c, int64_t from_usec, int64_t to_usec, int64_t days
 	}
 	for (size_t i = 0, sample = MU_MIN(s.waited, SCORED_MAX); i < sample && !rc; i++)
 		rc = score_job(c, rows[i * s.waited / sample], days, &s, err);
-	qsort(s.error_sec, s.told, sizeof *s.error_sec, by_error);
+	qsort(s.error_sec, s.told, sizeof *s.error_sec, mu_compare_i64);
 	if (!rc)
 		print_score(c, &s, json);
 	return rc;
@@ -251,8 +245,8 @@ int muster_forecast(struct cli *c, size_t count, char **words)
 	if (left < 0)
 		return 1;
 	if (left > 1 || (left && scored)) {
-		cli_error(
-		    c, "usage: muster forecast [JOBS] [--days N] [--json] | --score [--from TIME] [--to TIME] [--json]");
+		cli_error(c, "usage: muster forecast [JOBS] [--days N] [--json] | --score [--from TIME] "
+			     "[--to TIME] [--json]");
 		return 1;
 	}
 	if (days)

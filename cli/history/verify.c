@@ -18,6 +18,7 @@
 #include "cli/history/caller_level.h"
 #include "cli/history/logview.h"
 #include "cli/history/slice.h"
+#include "proto/schema/bytes.h"
 #include "proto/schema/reply.h"
 
 enum { SHOWN_HASH = 64, DIGEST_MSEC = 3000, DIGEST_ROUNDS = 20, CHECK_SKIPPED = 77 };
@@ -88,11 +89,6 @@ static void put_digest(struct mu_json *j, const char *name, const Mu__DigestRepl
 	json_object_end(j);
 }
 
-static bool same_bytes(ProtobufCBinaryData a, ProtobufCBinaryData b)
-{
-	return a.len == b.len && (!a.len || memcmp(a.data, b.data, a.len) == 0);
-}
-
 static bool digests_agree(struct cli *c, const struct told *t)
 {
 	for (unsigned i = 0; i < c->conf.controllers; i++)
@@ -100,7 +96,7 @@ static bool digests_agree(struct cli *c, const struct told *t)
 			const Mu__DigestReply *a = t[k].digest, *b = t[i].digest;
 
 			if (!a || !b || a->pos != b->pos ||
-			    (same_bytes(a->digest, b->digest) && same_bytes(a->chain, b->chain)))
+			    (mu_same_bytes(a->digest, b->digest) && mu_same_bytes(a->chain, b->chain)))
 				continue;
 			cli_error(c, "controllers %s and %s differ at @%" PRIu64, c->conf.controller[k].name,
 				  c->conf.controller[i].name, a->pos);
@@ -263,7 +259,8 @@ int muster_verify(struct cli *c, size_t count, char **words)
 	if (is_file && receipt_is(words[0]))
 		return receipt_verify(c, words[0], key);
 	if (left > 1 || key) {
-		cli_error(c, "usage: muster verify [DIR | CAPTURE | EXPORT [--key FILE] | RECEIPT [--key FILE]]");
+		cli_error(
+		    c, "usage: muster verify [DIR | CAPTURE | EXPORT [--key FILE] | RECEIPT [--key FILE]]");
 		return 1;
 	}
 	if (is_file)

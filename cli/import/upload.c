@@ -5,6 +5,7 @@
 
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
+#include "cli/client/event_request.h"
 #include "log/client/progress.h"
 #include "proto/base/map.h"
 #include "proto/schema/import_limits.h"
@@ -129,8 +130,6 @@ static int find_present(struct upload *u, struct mu_err *err)
 
 static int send_event(struct upload *u, Mu__JobsImported *import, struct mu_err *err)
 {
-	Mu__Request request = MU__REQUEST__INIT;
-	Mu__EventAsk ask = MU__EVENT_ASK__INIT;
 	Mu__Event event = MU__EVENT__INIT;
 	Mu__Reply *reply;
 
@@ -139,10 +138,7 @@ static int send_event(struct upload *u, Mu__JobsImported *import, struct mu_err 
 	import->next_job_id = u->next_job_id;
 	event.kind_case = MU__EVENT__KIND_JOBS_IMPORTED;
 	event.jobs_imported = import;
-	ask.event = &event;
-	request.ask_case = MU__REQUEST__ASK_EVENT;
-	request.event = &ask;
-	int code = cli_ask_within(u->cli, &request, REQUEST_MSEC, &reply, err);
+	int code = cli_ask_within(u->cli, cli_event_request(u->cli, &event), REQUEST_MSEC, &reply, err);
 	if (!code && reply->code == MU_EPERM)
 		code = mu_fail(err, MU_EPERM, "Only an administrator can import job history");
 	else if (!code && reply->code)

@@ -7,12 +7,8 @@
 #include <string.h>
 
 #include "log/os/spawn.h"
+#include "proto/base/compare.h"
 #include "proto/layout/job_env.h"
-
-static bool starts_with(const char *text, const char *prefix)
-{
-	return strncmp(text, prefix, strlen(prefix)) == 0;
-}
 
 static bool is_assignment(const char *line)
 {
@@ -40,7 +36,7 @@ static const char *command_directory(struct mu_arena *arena)
 static void add_variable(const char *line, struct mu_buf *out)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	const char *commands = starts_with(line, "PATH=") ? command_directory(&arena) : NULL;
+	const char *commands = mu_starts_with(line, "PATH=") ? command_directory(&arena) : NULL;
 
 	if (commands)
 		line = mu_arena_printf(&arena, "PATH=%s:%s", commands, line + strlen("PATH="));
@@ -62,16 +58,16 @@ int move_environment_parse(const struct move *m, char *text, struct mu_buf *out,
 	const char *variable = "";
 	bool in_function = false; /* one that bash has exported, which ends with the line "}" */
 
-	if (starts_with(strsep(&text, "\n"), title))
+	if (mu_starts_with(strsep(&text, "\n"), title))
 		(void)strsep(&text, "\n");
 	if (!text || !is_assignment(text))
 		return mu_fail(err, MU_EINVAL,
 			       "its environment is unavailable; Slurm stores it only for jobs that are "
 			       "submitted with AccountingStoreFlags=job_env");
-	for (const char *line; text && *text && !starts_with(line = strsep(&text, "\n"), title);) {
+	for (const char *line; text && *text && !mu_starts_with(line = strsep(&text, "\n"), title);) {
 		if (!in_function && is_assignment(line)) {
 			variable = line;
-			in_function = starts_with(line, "BASH_FUNC_") && strstr(line, "=() {");
+			in_function = mu_starts_with(line, "BASH_FUNC_") && strstr(line, "=() {");
 			add_variable(line, out);
 			continue;
 		}
@@ -101,13 +97,13 @@ void move_environment_for_slurm(const struct mu_buf *list, struct mu_buf *out)
 		char *entry = mu_arena_strdup(&arena, (char *)list->data + at);
 
 		for (char *found = entry;
-		     commands && starts_with(entry, "PATH=") && (found = strstr(found + 1, commands));) {
+		     commands && mu_starts_with(entry, "PATH=") && (found = strstr(found + 1, commands));) {
 			const char *end = found + strlen(commands);
 
 			if (strchr("=:", found[-1]) && *end == ':')
 				memmove(found--, end + 1, strlen(end + 1) + 1);
 		}
-		if (!starts_with(entry, "SLURM_CONF="))
+		if (!mu_starts_with(entry, "SLURM_CONF="))
 			mu_buf_add(out, entry, strlen(entry) + 1);
 	}
 }
@@ -117,7 +113,7 @@ const char *move_environment_get(const struct mu_buf *list, const char *name)
 	for (size_t at = 0; at < list->len;) {
 		const char *entry = (char *)list->data + at;
 
-		if (starts_with(entry, name) && entry[strlen(name)] == '=')
+		if (mu_starts_with(entry, name) && entry[strlen(name)] == '=')
 			return entry + strlen(name) + 1;
 		at += strlen(entry) + 1;
 	}

@@ -11,6 +11,7 @@
 
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
+#include "cli/client/event_request.h"
 #include "cli/move/depend.h"
 #include "cli/move/licenses.h"
 #include "cli/move/move.h"
@@ -116,12 +117,9 @@ static int submit(struct snapshot *s, struct queue_job *j, char **running, struc
 
 static void start_task(struct snapshot *s, const struct queue_job *j, char **field, struct mu_err *why)
 {
-	Mu__Request request = MU__REQUEST__INIT;
-	Mu__EventAsk ask = MU__EVENT_ASK__INIT;
 	Mu__Event event = MU__EVENT__INIT;
 	Mu__JobUpdate update = MU__JOB_UPDATE__INIT;
 	Mu__JobSpec spec = MU__JOB_SPEC__INIT;
-	Mu__Reply *reply;
 
 	pin(&spec, field);
 	spec.has_hold = true;
@@ -130,10 +128,7 @@ static void start_task(struct snapshot *s, const struct queue_job *j, char **fie
 	update.spec = &spec;
 	event.kind_case = MU__EVENT__KIND_JOB_UPDATE;
 	event.job_update = &update;
-	ask.event = &event;
-	request.ask_case = MU__REQUEST__ASK_EVENT;
-	request.event = &ask;
-	(void)cli_ask_done(s->m->cli, &request, &reply, why);
+	(void)cli_ask_done(s->m->cli, cli_event_request(s->m->cli, &event), NULL, why);
 }
 
 static int add_running(struct snapshot *s, bool on_one_node, struct mu_err *err)

@@ -12,17 +12,13 @@
 #include "cli/submit/spec.h"
 #include "proto/base/min_max.h"
 #include "proto/base/text_file.h"
+#include "proto/schema/bytes.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
 #include "proto/value/array.h"
 #include "proto/value/tres.h"
 
 enum { SUBMIT_LINE_MAX = 16384, DEFAULT_UMASK = 022 };
-
-static ProtobufCBinaryData bytes_of(const char *text)
-{
-	return (ProtobufCBinaryData){strlen(text), (uint8_t *)text};
-}
 
 static char *utf8(const char *text, struct mu_arena *arena)
 {
@@ -226,10 +222,10 @@ static void set_command(const struct queue_job *j, struct cli_part *first, struc
 	Mu__JobSpec *s = &first->spec;
 
 	s->batch = s->has_command = s->has_script_hash = s->has_env_hash = 1;
-	s->command = bytes_of(j->field[FIELD_COMMAND]);
+	s->command = mu_bytes_of(j->field[FIELD_COMMAND]);
 	s->argv = mu_arena_alloc(arena, (first->args.word_count + 1) * sizeof *s->argv);
 	for (size_t i = 1; i < first->args.word_count; i++)
-		s->argv[s->n_argv++] = bytes_of(first->args.words[i]);
+		s->argv[s->n_argv++] = mu_bytes_of(first->args.words[i]);
 }
 
 Mu__MovedJob move_owner(const struct queue_job *j)

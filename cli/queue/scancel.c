@@ -9,6 +9,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/client/door.h"
+#include "cli/client/event_request.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/client/safe_text.h"
@@ -268,13 +269,10 @@ static void send_jobs(struct scancel *s, struct victims v)
 /* A job that has ended is left to the signal's request, which reports it. */
 static bool set_admin_comment(struct scancel *s, uint32_t job, char *tasks)
 {
-	Mu__Request request = MU__REQUEST__INIT;
-	Mu__EventAsk ask = MU__EVENT_ASK__INIT;
 	Mu__Event event = MU__EVENT__INIT;
 	Mu__JobUpdate update = MU__JOB_UPDATE__INIT;
 	Mu__JobSpec spec = MU__JOB_SPEC__INIT;
 	struct mu_err err = {0};
-	Mu__Reply *reply = NULL;
 
 	spec.admin_comment = (char *)cli_args_value(s->args, OPT_admin_comment);
 	update.has_job = 1;
@@ -283,10 +281,7 @@ static bool set_admin_comment(struct scancel *s, uint32_t job, char *tasks)
 	update.spec = &spec;
 	event.kind_case = MU__EVENT__KIND_JOB_UPDATE;
 	event.job_update = &update;
-	ask.event = &event;
-	request.ask_case = MU__REQUEST__ASK_EVENT;
-	request.event = &ask;
-	int rc = cli_ask_done(s->cli, &request, &reply, &err);
+	int rc = cli_ask_done(s->cli, cli_event_request(s->cli, &event), NULL, &err);
 
 	if (!rc || rc == MU_EJOBID || rc == MU_EALREADYDONE)
 		return true;

@@ -14,11 +14,7 @@
 #include "cli/submit/srun_image.h"
 #include "log/os/nss.h"
 #include "proto/config/conf.h"
-
-static ProtobufCBinaryData bytes_of(char *text)
-{
-	return (ProtobufCBinaryData){strlen(text), (uint8_t *)text};
-}
+#include "proto/schema/bytes.h"
 
 /* Everyone sees a job's name and command, so they leave out arguments and assignments, which may be secret. */
 static char *program_of(const char *command, struct mu_arena *arena)
@@ -62,12 +58,12 @@ static int make_spec(struct cli *c, struct crontab_entry *entry, const char *hom
 		return MU_EINVAL;
 	ret->has_batch = ret->batch = ret->has_command = ret->has_work_dir = 1;
 	ret->cron = entry->schedule;
-	ret->command = bytes_of(program_of(entry->command, &c->arena));
+	ret->command = mu_bytes_of(program_of(entry->command, &c->arena));
 	if (!ret->name)
 		ret->name = (char *)ret->command.data;
 	if (!dir || *dir != '/')
 		ret->work_dir =
-		    bytes_of(mu_arena_printf(&c->arena, "%s%s%s", home, dir ? "/" : "", dir ? dir : ""));
+		    mu_bytes_of(mu_arena_printf(&c->arena, "%s%s%s", home, dir ? "/" : "", dir ? dir : ""));
 	return cli_spec_surroundings(c, "scrontab", 0, NULL, ret, err);
 }
 
@@ -80,7 +76,7 @@ static int make_entry(struct cli *c, struct crontab_entry *entry, const char *ho
 	ret->has_first_line = ret->has_last_line = ret->has_script = ret->has_environment = 1;
 	ret->first_line = entry->first_line;
 	ret->last_line = entry->last_line;
-	ret->script = bytes_of(
+	ret->script = mu_bytes_of(
 	    mu_arena_printf(&c->arena, "#!/bin/sh\n# scrontab: %s\n\n%s\n", entry->schedule, entry->command));
 	c->command = MU_SBATCH;
 	int rc = make_spec(c, entry, home, ret->spec, err);

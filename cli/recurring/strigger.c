@@ -7,6 +7,7 @@
 
 #include "cli/args/option.h"
 #include "cli/client/ask.h"
+#include "cli/client/event_request.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "proto/schema/reply.h"
@@ -79,15 +80,10 @@ static int read_options(struct strigger *s, struct mu_err *err)
 /* Returns the exit code. CALL names the request in an error, as Slurm's library does. */
 static int send_event(struct strigger *s, const char *call, Mu__Event *event)
 {
-	Mu__Request request = MU__REQUEST__INIT;
-	Mu__EventAsk ask = MU__EVENT_ASK__INIT;
 	Mu__Reply *reply = NULL;
 	struct mu_err err = {0};
 
-	ask.event = event;
-	request.ask_case = MU__REQUEST__ASK_EVENT;
-	request.event = &ask;
-	if (cli_ask(s->cli, &request, &reply, &err) == 0) {
+	if (cli_ask(s->cli, cli_event_request(s->cli, event), &reply, &err) == 0) {
 		if (!reply->code || (reply->code == MU_ENOENT && s->cli->quiet))
 			return 0;
 		mu_reply_error(reply, &err);

@@ -9,6 +9,7 @@
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
+#include "proto/base/compare.h"
 #include "proto/config/conf.h"
 #include "proto/schema/level.h"
 
@@ -23,11 +24,6 @@ void *mgr_room(struct mgr *m, void *array, size_t count)
 	return count ? memcpy(more, array, count * sizeof(void *)) : more;
 }
 
-static int by_text(const void *a, const void *b)
-{
-	return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 void mgr_join(char *const *list, size_t n, struct mu_buf *out)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -36,7 +32,7 @@ void mgr_join(char *const *list, size_t n, struct mu_buf *out)
 		return;
 	char **sorted = mu_arena_dup(&arena, list, n * sizeof *list);
 
-	qsort(sorted, n, sizeof *sorted, by_text);
+	qsort(sorted, n, sizeof *sorted, mu_compare_texts);
 	for (size_t i = 0; i < n; i++)
 		mu_buf_printf(out, "%s%s", i ? "," : "", sorted[i]);
 }

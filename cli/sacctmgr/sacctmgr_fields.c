@@ -10,6 +10,7 @@
 #include "cli/client/people.h"
 #include "cli/sacctmgr/limits.h"
 #include "cli/sacctmgr/setting_table.h"
+#include "proto/base/compare.h"
 #include "proto/base/text_file.h"
 
 /* An abbreviation of several keywords means the first of which it has the least length. */
@@ -341,11 +342,6 @@ static bool is_spelled(const struct mgr_word *w)
 	return named_by(w, MGR_JOB) != 0;
 }
 
-static int by_text(const void *a, const void *b)
-{
-	return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 static int by_text_in_any_case(const void *a, const void *b)
 {
 	return strcasecmp(*(char *const *)a, *(char *const *)b);
@@ -366,7 +362,7 @@ static void sort_condition(struct mgr *m, struct mgr_word *w)
 		MGR_PUSH(m, w->sorted, w->sorted_count, name);
 	if (w->sorted)
 		qsort(w->sorted, w->sorted_count, sizeof *w->sorted,
-		      is_spelled(w) ? by_text : by_text_in_any_case);
+		      is_spelled(w) ? mu_compare_texts : by_text_in_any_case);
 }
 
 void mgr_spell_names(struct mgr *m, enum mgr_entity e)
@@ -421,7 +417,7 @@ static bool word_lists(const struct mgr_word *w, const char *name)
 
 	if (w->sorted)
 		return bsearch(&name, w->sorted, w->sorted_count, sizeof *w->sorted,
-			       is_spelled(w) ? by_text : by_text_in_any_case) != NULL;
+			       is_spelled(w) ? mu_compare_texts : by_text_in_any_case) != NULL;
 	for (const char *p = w->value; *p;) {
 		size_t k = strcspn(p, ",");
 

@@ -6,23 +6,18 @@
 #include "cli/client/active_config.h"
 #include "cli/client/adopted.h"
 #include "cli/client/ask.h"
+#include "cli/client/event_request.h"
 #include "cli/client/message.h"
 #include "log/client/node_line.h"
 #include "proto/config/conf_fold.h"
 
 static int send_change(struct cli *c, Mu__NodesChanged *change, struct mu_err *err)
 {
-	Mu__Request request = MU__REQUEST__INIT;
-	Mu__EventAsk ask = MU__EVENT_ASK__INIT;
 	Mu__Event event = MU__EVENT__INIT;
-	Mu__Reply *reply;
 
 	event.kind_case = MU__EVENT__KIND_NODES_CHANGED;
 	event.nodes_changed = change;
-	ask.event = &event;
-	request.ask_case = MU__REQUEST__ASK_EVENT;
-	request.event = &ask;
-	return cli_ask_done(c, &request, &reply, err);
+	return cli_ask_done(c, cli_event_request(c, &event), NULL, err);
 }
 
 /* The shell has removed the quotes around a value with spaces. */

@@ -12,6 +12,7 @@
 #include "cli/format/model.h"
 #include "cli/format/model_parts.h"
 #include "cli/scontrol/reservation.h"
+#include "proto/base/compare.h"
 #include "proto/base/map.h"
 #include "proto/config/conf.h"
 #include "proto/value/inherit.h"
@@ -31,11 +32,6 @@ static uint64_t count_in(struct mu_arena *a, const char *text, const char *name)
 			sum += words[i][len] ? strtoull(words[i] + len + 1, NULL, 10) : 1;
 	}
 	return sum;
-}
-
-static int compare_texts(const void *a, const void *b)
-{
-	return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
 /* LIST, of COUNT words NAME:TOTAL, and then this cluster's share of each sacctmgr resource.
@@ -110,7 +106,7 @@ int scontrol_show_licenses(struct scontrol *s, char **words, size_t count)
 	}
 	list = cli_split(a, confs ? mu_conf_Licenses(((Mu__ConfigRow *)conf[0])->config) : "", &kinds);
 	if (kinds)
-		qsort(list, kinds, sizeof *list, compare_texts);
+		qsort(list, kinds, sizeof *list, mu_compare_texts);
 	size_t local = kinds;
 	MU_CLEANUP(mu_map_clear) struct mu_map records = {0};
 

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/event_request.h"
 #include "cli/client/message.h"
 #include "cli/scontrol/node_list.h"
 #include "proto/value/hostlist.h"
@@ -14,15 +15,10 @@ enum { NODES_MAX = 65536 };
 /* Returns NULL after printing the refusal, with WHAT before it. */
 static Mu__Reply *send_event(struct scontrol *s, Mu__Event *event, const char *what)
 {
-	Mu__Request request = MU__REQUEST__INIT;
-	Mu__EventAsk ask = MU__EVENT_ASK__INIT;
 	struct mu_err err = {0};
 	Mu__Reply *reply;
 
-	ask.event = event;
-	request.ask_case = MU__REQUEST__ASK_EVENT;
-	request.event = &ask;
-	if (cli_ask_done(s->cli, &request, &reply, &err) == 0)
+	if (cli_ask_done(s->cli, cli_event_request(s->cli, event), &reply, &err) == 0)
 		return reply;
 	bool reboot_denied = err.code == MU_EUSER && strcmp(s->verb, "reboot") == 0;
 	cli_message(s->cli, "%s: %s\n", what, reboot_denied ? "Permission denied" : scontrol_refusal(&err));

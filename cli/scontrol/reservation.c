@@ -9,6 +9,7 @@
 #include "cli/client/active_config.h"
 #include "cli/client/adopted.h"
 #include "cli/client/ask.h"
+#include "cli/client/event_request.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/column.h"
@@ -772,15 +773,10 @@ static int find_old(struct change *c, const char *name)
 static int send(struct scontrol *s, Mu__ReservationChanged *change, Mu__Reply **ret, struct mu_err *err)
 {
 	Mu__Event e = MU__EVENT__INIT;
-	Mu__Request request = MU__REQUEST__INIT;
-	Mu__EventAsk ask = MU__EVENT_ASK__INIT;
 
 	e.kind_case = MU__EVENT__KIND_RESERVATION_CHANGED;
 	e.reservation_changed = change;
-	ask.event = &e;
-	request.ask_case = MU__REQUEST__ASK_EVENT;
-	request.event = &ask;
-	return cli_ask_done(s->cli, &request, ret, err);
+	return cli_ask_done(s->cli, cli_event_request(s->cli, &e), ret, err);
 }
 
 bool scontrol_names_reservation(const char *word)

@@ -11,6 +11,7 @@
 #include "cli/client/blob.h"
 #include "cli/client/caller.h"
 #include "cli/client/door.h"
+#include "cli/client/event_request.h"
 #include "cli/client/host.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
@@ -73,13 +74,7 @@ static Mu__Event *new_event(struct mu_arena *a)
 
 static int send_event(struct scontrol *s, Mu__Event *event, Mu__Reply **ret, struct mu_err *err)
 {
-	Mu__Request request = MU__REQUEST__INIT;
-	Mu__EventAsk ask = MU__EVENT_ASK__INIT;
-
-	ask.event = event;
-	request.ask_case = MU__REQUEST__ASK_EVENT;
-	request.event = &ask;
-	return cli_ask(s->cli, &request, ret, err);
+	return cli_ask(s->cli, cli_event_request(s->cli, event), ret, err);
 }
 
 static enum job_action action_of(const char *verb)

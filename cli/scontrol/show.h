@@ -65,16 +65,6 @@ static inline const char *span_of(struct mu_arena *a, bool has, int64_t sec, con
 	return mu_arena_strdup(a, text);
 }
 
-static inline const char *mem_of(struct mu_arena *a, uint64_t mib)
-{
-	char text[24];
-
-	if (!mib)
-		return "0";
-	mu_mem_print(mib, 0, text);
-	return mu_arena_strdup(a, text);
-}
-
 static inline int show_load_error(const struct scontrol *s, const char *what, const struct mu_err *err)
 {
 	fprintf(stderr, "slurm_load_%s error: %s\n", what,

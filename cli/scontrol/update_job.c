@@ -8,6 +8,7 @@
 #include "cli/args/list_value.h"
 #include "cli/client/adopted.h"
 #include "cli/client/ask.h"
+#include "cli/client/event_request.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/array.h"
@@ -276,8 +277,6 @@ static int update_one(const struct job_outcome *outcome, Mu__JobUpdate *u, const
 {
 	struct scontrol *s = outcome->scontrol;
 	Mu__Event e = MU__EVENT__INIT;
-	Mu__Request request = MU__REQUEST__INIT;
-	Mu__EventAsk ask = MU__EVENT_ASK__INIT;
 	Mu__Reply *reply = NULL;
 	struct mu_err err = {0};
 
@@ -287,10 +286,7 @@ static int update_one(const struct job_outcome *outcome, Mu__JobUpdate *u, const
 	u->tasks = id->has_task ? (char *)id->tasks : NULL;
 	e.kind_case = MU__EVENT__KIND_JOB_UPDATE;
 	e.job_update = u;
-	ask.event = &e;
-	request.ask_case = MU__REQUEST__ASK_EVENT;
-	request.event = &ask;
-	if (cli_component(s->cli, id, &u->job, &err) || update_parts_ask(outcome, id, &request, &reply, &err))
+	if (cli_component(s->cli, id, &u->job, &err) || update_parts_ask(outcome, id, cli_event_request(s->cli, &e), &reply, &err))
 		return job_outcome_report(outcome, id, err.code, err.text);
 	if (reply->n_verdict)
 		return job_outcome_report_tasks(outcome, id, reply);

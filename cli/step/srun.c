@@ -41,6 +41,7 @@
 #include "cli/submit/srun_image.h"
 #include "proto/base/map.h"
 #include "proto/layout/request.h"
+#include "proto/schema/bytes.h"
 #include "proto/value/het.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/multiprog.h"
@@ -118,11 +119,6 @@ static void drop_job_variables(struct cli_args *args, struct mu_arena *arena)
 	args->count = kept;
 }
 
-static ProtobufCBinaryData bytes(const char *text)
-{
-	return (ProtobufCBinaryData){strlen(text), (uint8_t *)text};
-}
-
 static const char *base_name(const char *path)
 {
 	const char *slash = strrchr(path, '/');
@@ -188,18 +184,18 @@ static int fill_words(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec,
 	}
 	ask->env = mu_arena_alloc(a, (env->len / 2 + 1) * sizeof *ask->env);
 	for (size_t at = 0; at < env->len; at += ask->env[ask->n_env - 1].len + 1)
-		ask->env[ask->n_env++] = bytes((char *)env->data + at);
+		ask->env[ask->n_env++] = mu_bytes_of((char *)env->data + at);
 	ask->argv = mu_arena_alloc(a, s->args->word_count * sizeof *ask->argv);
 	for (size_t i = 0; i < s->args->word_count; i++)
-		ask->argv[ask->n_argv++] = bytes(s->args->words[i]);
+		ask->argv[ask->n_argv++] = mu_bytes_of(s->args->words[i]);
 	ask->has_multi_prog = ask->multi_prog = s->programs.len > 0;
 	if (ask->multi_prog)
 		ask->argv[0] = s->programs;
 	ask->has_work_dir = 1;
 	ask->work_dir = spec->work_dir.len && spec->work_dir.data[0] == '/' ? spec->work_dir
 			: spec->work_dir.len
-			    ? bytes(mu_arena_printf(a, "%s/%s", cwd ? cwd : "", (char *)spec->work_dir.data))
-			    : bytes(mu_arena_strdup(a, cwd ? cwd : "/"));
+			    ? mu_bytes_of(mu_arena_printf(a, "%s/%s", cwd ? cwd : "", (char *)spec->work_dir.data))
+			    : mu_bytes_of(mu_arena_strdup(a, cwd ? cwd : "/"));
 	free(cwd);
 	return 0;
 }
@@ -281,7 +277,7 @@ static void put_path(struct srun *s, const struct cli_args *args, int option, pr
 	if (value[0] != '/' && getcwd(cwd, sizeof cwd))
 		value = mu_arena_printf(&s->cli->arena, "%s/%s", cwd, value);
 	*ret_has = 1;
-	*ret = bytes(value);
+	*ret = mu_bytes_of(value);
 }
 
 /* The step of srun's own allocation shows the job's request as its own. */

@@ -22,6 +22,7 @@
 #include "cli/submit/refusal.h"
 #include "cli/submit/spec.h"
 #include "cli/submit/wait_cause.h"
+#include "proto/base/compare.h"
 #include "proto/base/map.h"
 #include "proto/layout/job_env.h"
 #include "proto/layout/layout.h"
@@ -413,11 +414,6 @@ int cli_allocate_test(struct cli *c, Mu__JobSpec *spec, uint32_t component)
 	return 0;
 }
 
-static int compare_names(const void *a, const void *b)
-{
-	return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 int cli_allocate_test_het(struct cli *c, struct cli_part *parts, size_t count)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf nodes = {0};
@@ -439,7 +435,7 @@ int cli_allocate_test_het(struct cli *c, struct cli_part *parts, size_t count)
 		mu_buf_printf(&nodes, "%s%s", k ? "," : "", reply->nodes ? reply->nodes : "");
 	}
 	if (mu_hostlist_expand((char *)nodes.data, 1 << 20, &c->arena, &names, &name_count, NULL) == 0) {
-		qsort(names, name_count, sizeof *names, compare_names);
+		qsort(names, name_count, sizeof *names, mu_compare_texts);
 		for (size_t i = 0; i < name_count; i++)
 			if (!kept || strcmp(names[kept - 1], names[i]) != 0)
 				names[kept++] = names[i];

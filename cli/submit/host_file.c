@@ -6,6 +6,7 @@
 
 #include "cli/client/conf.h"
 #include "proto/base/buf.h"
+#include "proto/base/compare.h"
 #include "proto/base/text_file.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/units.h"
@@ -85,11 +86,6 @@ int cli_host_file(const char *path, struct mu_arena *arena, char ***ret_names, s
 	return 0;
 }
 
-static int compare_names(const void *a, const void *b)
-{
-	return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 int cli_host_file_set(const char *path, struct mu_arena *arena, char **ret_list, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf folded = {0};
@@ -102,7 +98,7 @@ int cli_host_file_set(const char *path, struct mu_arena *arena, char **ret_list,
 	if (!count)
 		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_VALUE,
 				     "Invalid --nodefile node file: %s contains no host names", path);
-	qsort(names, count, sizeof *names, compare_names);
+	qsort(names, count, sizeof *names, mu_compare_texts);
 	for (size_t i = 1; i < count; i++)
 		if (strcmp(names[distinct - 1], names[i]) != 0)
 			names[distinct++] = names[i];

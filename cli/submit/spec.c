@@ -14,6 +14,7 @@
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/submit/spec_gpus.h"
+#include "proto/base/compare.h"
 #include "proto/config/keys.h"
 #include "proto/layout/request.h"
 #include "proto/schema/fields.h"
@@ -737,11 +738,6 @@ const char *cli_spec_by_file(const struct cli_args *args, bool alone)
 	return path;
 }
 
-static int by_name(const void *a, const void *b)
-{
-	return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 int cli_spec_hosts(const struct cli_args *args, bool alone, struct mu_arena *arena, Mu__JobSpec *spec,
 		   struct mu_err *err)
 {
@@ -778,7 +774,7 @@ int cli_spec_hosts(const struct cli_args *args, bool alone, struct mu_arena *are
 		spec->distribution = (char *)"arbitrary";
 		mu_spec_hint_set(spec, "distribution", spec->distribution, arena);
 	}
-	qsort(names, count, sizeof *names, by_name);
+	qsort(names, count, sizeof *names, mu_compare_texts);
 	for (size_t i = 0; i < count; i++) {
 		if (i == 0 || strcmp(names[nodes - 1], names[i]) != 0)
 			names[nodes++] = names[i];

@@ -27,18 +27,13 @@
 #include "exec/common/spool.h"
 #include "exec/run/released_record.h"
 #include "log/os/diag.h"
+#include "log/os/fds.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
 #include "proto/value/spec_hints.h"
 #include "proto/value/states.h"
 
 enum { STRAY_KILL_MSEC = 5000 };
-
-static void close_fd(int *fd)
-{
-	if (*fd >= 0)
-		close(*fd);
-}
 
 /* ---- steps ---- */
 
@@ -135,7 +130,7 @@ static bool parse_run_name(const char *name, Mu__AttemptOrder *ret)
 static void recover_attempt(struct agent *a, const char *name, const Mu__AttemptOrder *named)
 {
 	struct mu_arena arena = {0};
-	MU_CLEANUP(close_fd)
+	MU_CLEANUP(fds_close)
 	int dir = openat(a->spool_dir, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
 	Mu__AttemptRecord *r =
 	    a->clean ? NULL : checked_file_read(dir, "attempt", &mu__attempt_record__descriptor, false, &arena);

@@ -9,19 +9,12 @@
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/herd.h"
 #include "log/os/diag.h"
+#include "proto/base/compare.h"
 #include "proto/value/hostlist.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 
 enum { STEP_NODES_MAX = 65536 };
-
-static bool has_node(char *const *nodes, size_t count, const char *name)
-{
-	for (size_t i = 0; i < count; i++)
-		if (strcmp(nodes[i], name) == 0)
-			return true;
-	return false;
-}
 
 static bool all_stay(const struct agent_step *s, const Mu__AttemptOrder *order)
 {
@@ -33,7 +26,7 @@ static bool all_stay(const struct agent_step *s, const Mu__AttemptOrder *order)
 	    !order->node_list || mu_hostlist_expand(order->node_list, STEP_NODES_MAX, &arena, &left, &left_count, NULL))
 		return true;
 	for (size_t i = 0; i < count; i++)
-		if (!has_node(left, left_count, names[i]))
+		if (!mu_is_among(left, left_count, names[i]))
 			return false;
 	return true;
 }
@@ -48,7 +41,7 @@ static void tell_failed_nodes(struct agent *a, struct agent_attempt *t, const ch
 
 	if (!before || mu_hostlist_expand(before, STEP_NODES_MAX, &arena, &names, &count, NULL) || !t->order->node_list ||
 	    mu_hostlist_expand(t->order->node_list, STEP_NODES_MAX, &arena, &left, &left_count, NULL) ||
-	    !has_node(names, count, last_failed))
+	    !mu_is_among(names, count, last_failed))
 		return;
 	for (size_t i = 0; i < count; i++) { /* The nodes that are left keep their order. */
 		if (next < left_count && strcmp(names[i], left[next]) == 0)

@@ -50,6 +50,7 @@
 #include "log/auth/user_cache.h"
 #include "log/net/stream_secure.h"
 #include "log/os/diag.h"
+#include "proto/base/compare.h"
 #include "proto/config/conf.h"
 #include "proto/layout/layout.h"
 #include "proto/schema/pb.h"
@@ -527,11 +528,6 @@ static void start_here(struct agent *a, struct agent_attempt *t, struct agent_cl
 		lead->lead_here = true;
 }
 
-static bool same_text(const char *a, const char *b)
-{
-	return strcmp(a ? a : "", b ? b : "") == 0;
-}
-
 enum { DEVICE_NODES_MAX = 256 }; /* a step's row names the devices of so many nodes: some 8 KiB */
 
 static void add_gres(Mu__GresGot *sum, const struct agent_placing *p, char *node, const Mu__GresGot *got)
@@ -559,8 +555,8 @@ static void sum_gres(Mu__StepOrder *o, const struct agent_placing *p)
 		for (size_t g = 0; g < p->part[i]->n_gres; g++) {
 			const Mu__GresGot *got = p->part[i]->gres[g];
 			size_t k = 0;
-			while (k < o->n_gres && !(same_text(o->gres[k]->name, got->name) &&
-						  same_text(o->gres[k]->type, got->type)))
+			while (k < o->n_gres && !(mu_same_text(o->gres[k]->name, got->name) &&
+						  mu_same_text(o->gres[k]->type, got->type)))
 				k++;
 			if (k == o->n_gres) {
 				o->gres[o->n_gres++] = mu_arena_dup(p->arena, got, sizeof *got);

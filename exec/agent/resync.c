@@ -13,12 +13,8 @@
 #include "exec/agent/runtime/ledger.h"
 #include "exec/agent/runtime/run_request.h"
 #include "log/os/diag.h"
+#include "proto/schema/bytes.h"
 #include "proto/value/states.h"
-
-static bool same_bytes(ProtobufCBinaryData x, ProtobufCBinaryData y)
-{
-	return x.len == y.len && (!x.len || memcmp(x.data, y.data, x.len) == 0);
-}
 
 static bool has_running_jobs(const struct agent *a)
 {
@@ -53,7 +49,7 @@ static int check_may_change_cluster(const struct agent *a, const Mu__LogPosition
 static int begin(struct agent *a, const Mu__LogPosition *to, struct mu_err *err)
 {
 	const Mu__LogPosition *from = ledger_position();
-	bool other_cluster = from->generation && !same_bytes(from->cluster_id, to->cluster_id);
+	bool other_cluster = from->generation && !mu_same_bytes(from->cluster_id, to->cluster_id);
 	bool other_log = other_cluster || (from->generation && from->generation != to->generation);
 	int code = other_cluster ? check_may_change_cluster(a, to, err) : 0;
 
@@ -99,7 +95,7 @@ static const Mu__AttemptOrder *find_same_run(const Mu__OrderSet *set, const Mu__
 		const Mu__AttemptOrder *order = set->attempt[i];
 
 		if (order->job == held->job && order->attempt == held->attempt &&
-		    order->start_usec == held->start_usec && same_bytes(order->job_key, held->job_key))
+		    order->start_usec == held->start_usec && mu_same_bytes(order->job_key, held->job_key))
 			return order;
 	}
 	return NULL;

@@ -1,5 +1,6 @@
 /* exec/common/spool.c: atomic small files and the two clocks. */
 #include "exec/common/spool.h"
+#include "log/os/clock.h"
 #include "log/os/files.h"
 
 #include <dirent.h>
@@ -100,19 +101,13 @@ int exe_spool_remove(int dir, const char *name, struct mu_err *err)
 	return 0;
 }
 
-static int64_t clock_usec(clockid_t id)
-{
-	struct timespec t;
-	clock_gettime(id, &t);
-	return (int64_t)t.tv_sec * 1000000 + t.tv_nsec / 1000;
-}
 int64_t exe_boot_usec(void)
 {
-	return clock_usec(CLOCK_BOOTTIME);
+	return clock_boot_usec();
 }
 int64_t exe_wall_usec(void)
 {
-	return clock_usec(CLOCK_REALTIME);
+	return clock_wall_usec();
 }
 
 bool exe_spool_script_is_over(int dir)

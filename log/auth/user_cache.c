@@ -12,6 +12,7 @@
 #include "log/os/clock.h"
 #include "log/os/nss.h"
 #include "proto/base/buf.h"
+#include "proto/base/compare.h"
 #include "proto/base/map.h"
 
 enum {
@@ -102,16 +103,9 @@ static const uint32_t *groups_of(const struct result *r)
 	return (const void *)r->groups.data;
 }
 
-static int compare_ids(const void *a, const void *b)
-{
-	uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 static const uint32_t *find_id(const uint32_t *sorted, size_t count, uint32_t id)
 {
-	return count ? bsearch(&id, sorted, count, sizeof id, compare_ids) : NULL;
+	return count ? bsearch(&id, sorted, count, sizeof id, mu_compare_u32) : NULL;
 }
 
 static bool has_group(const struct result *r, uint32_t gid)
@@ -130,7 +124,7 @@ static void read_groups(const struct passwd *user, const struct result *known, s
 			user->pw_name, count, GROUPS_MAX);
 		return;
 	}
-	qsort(groups, count, sizeof *groups, compare_ids);
+	qsort(groups, count, sizeof *groups, mu_compare_u32);
 	mu_buf_add(&r->groups, groups, count * sizeof *groups);
 	for (size_t i = 0; known && i < group_count(known) && group_count(r) < GROUPS_MAX; i++) {
 		uint32_t gid = groups_of(known)[i];
@@ -144,7 +138,7 @@ static void read_groups(const struct passwd *user, const struct result *known, s
 			r->kept_group = true;
 		}
 	}
-	qsort(r->groups.data, group_count(r), sizeof *groups, compare_ids);
+	qsort(r->groups.data, group_count(r), sizeof *groups, mu_compare_u32);
 }
 
 /* KNOWN is the previous record while its grace period lasts, or else NULL. */
@@ -512,7 +506,7 @@ static int keep_vanished_groups(struct entry *user, const struct user_job *job, 
 		mu_buf_add(&kept, record->groups, record->group_count * sizeof(uint32_t));
 		record->groups = mu_arena_dup(arena, kept.data, kept.len);
 		record->group_count = kept.len / sizeof(uint32_t);
-		qsort(record->groups, record->group_count, sizeof(uint32_t), compare_ids);
+		qsort(record->groups, record->group_count, sizeof(uint32_t), mu_compare_u32);
 	}
 	return code;
 }

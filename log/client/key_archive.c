@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "log/client/conf_files.h"
+#include "log/os/fds.h"
 #include "log/os/file_user.h"
 #include "log/os/files.h"
 #include "log/os/safe_open.h"
@@ -37,12 +38,6 @@ static void file_list_done(struct file_list *list)
 {
 	mu_map_clear(&list->paths);
 	mu_arena_free(&list->arena);
-}
-
-static void close_fd(const int *fd)
-{
-	if (*fd >= 0)
-		close(*fd);
 }
 
 static void note_unreadable(struct file_list *list, const char *path, int error)
@@ -75,7 +70,7 @@ static mode_t add_entry(struct file_list *list, const char *path)
 /* Adds PATH, if it exists, with every directory and link on the way to it. Returns its real path, or NULL. */
 static const char *add_path(struct file_list *list, const char *path)
 {
-	MU_CLEANUP(close_fd) int fd = safe_open(path, O_PATH, 0);
+	MU_CLEANUP(fds_close) int fd = safe_open(path, O_PATH, 0);
 	char target[PATH_MAX] = "";
 
 	if (fd < 0) {
@@ -213,7 +208,7 @@ static int run_tar(char *const *argv, int input, int output, struct mu_buf *text
 static int write_archive(const struct mu_buf *names, int output, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf messages = {0};
-	MU_CLEANUP(close_fd) int input = memfd_create("names", MFD_CLOEXEC);
+	MU_CLEANUP(fds_close) int input = memfd_create("names", MFD_CLOEXEC);
 	char *const argv[] = {"tar",	"-czf", "-", "-C", "/", "--acls", "--no-recursion",
 			      "--null", "-T",	"-", NULL};
 
@@ -226,7 +221,7 @@ int key_archive_pack(const char *conf_path, struct mu_buf *out, struct mu_err *e
 {
 	MU_CLEANUP(file_list_done) struct file_list list = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf names = {0};
-	MU_CLEANUP(close_fd) int output = memfd_create("archive", MFD_CLOEXEC);
+	MU_CLEANUP(fds_close) int output = memfd_create("archive", MFD_CLOEXEC);
 	struct mu_view path = {0};
 
 	if (collect(&list, conf_path, err))
@@ -245,7 +240,7 @@ int key_archive_pack(const char *conf_path, struct mu_buf *out, struct mu_err *e
 static int store(const char *backup, struct mu_view archive, struct mu_err *err)
 {
 	static const char temporary[] = KEY_ARCHIVE_NAME ".tmp";
-	MU_CLEANUP(close_fd) int dir = safe_open(backup, O_RDONLY | O_DIRECTORY, 0);
+	MU_CLEANUP(fds_close) int dir = safe_open(backup, O_RDONLY | O_DIRECTORY, 0);
 
 	if (dir < 0)
 		return mu_fail(err, MU_EIO, "cannot open %s on this host: %s", backup,
@@ -277,7 +272,7 @@ int key_archive_store(const char *backup, uid_t slurm_uid, struct mu_view archiv
 static int save_replaced(const struct mu_buf *existing, struct mu_buf *report, struct mu_err *err)
 {
 	char path[] = "/var/tmp/muster-replaced-XXXXXX.tar.gz";
-	MU_CLEANUP(close_fd) int fd = mkostemps(path, sizeof ".tar.gz" - 1, O_CLOEXEC);
+	MU_CLEANUP(fds_close) int fd = mkostemps(path, sizeof ".tar.gz" - 1, O_CLOEXEC);
 
 	if (write_archive(existing, fd, err)) {
 		(void)unlink(path);
@@ -331,7 +326,7 @@ static int extract(int archive, struct mu_buf *exclusions, struct mu_err *err)
 static int copy_archive(const char *backup, const char *path, bool trust_owner, int copy, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
-	MU_CLEANUP(close_fd) int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	MU_CLEANUP(fds_close) int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	struct stat st;
 
 	if (fd < 0 && errno == ENOENT)
@@ -368,7 +363,7 @@ int key_archive_unpack(const char *backup, bool trust_owner, struct mu_buf *repo
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 	const char *path = mu_arena_printf(&arena, "%s/" KEY_ARCHIVE_NAME, backup);
-	MU_CLEANUP(close_fd) int fd = memfd_create("archive", MFD_CLOEXEC);
+	MU_CLEANUP(fds_close) int fd = memfd_create("archive", MFD_CLOEXEC);
 	char *const list[] = {"tar", "-tzf", "-", "--quoting-style=literal", NULL};
 	uid_t reader = file_user_for(backup);
 
@@ -378,7 +373,7 @@ int key_archive_unpack(const char *backup, bool trust_owner, struct mu_buf *repo
 	file_user_end(reader);
 	if (code)
 		return code;
-	MU_CLEANUP(close_fd) int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+	MU_CLEANUP(fds_close) int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
 
 	if (run_tar(list, fd, null, &text, err))
 		return mu_wrap(err, "%s cannot be verified, so no file was replaced", path);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "log/os/trusted_path.h"
+#include "proto/base/compare.h"
 
 #define DEFAULT_PLUGIN_DIR                                                                                  \
 	"/usr/local/lib/slurm:/usr/lib64/slurm:/usr/lib/slurm:" MU_ARCH_LIBDIR "/slurm-wlm:" MU_ARCH_LIBDIR \
@@ -86,11 +87,6 @@ static struct table find_table(struct mu_view file, uint32_t type)
 	return (struct table){0};
 }
 
-static bool starts_with(const char *text, const char *prefix)
-{
-	return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 static bool has_own_libraries(struct mu_view file)
 {
 	struct table t = find_table(file, SHT_DYNAMIC);
@@ -99,7 +95,7 @@ static bool has_own_libraries(struct mu_view file)
 	for (size_t i = 0; read_row(t.rows, i, &row, sizeof row); i++) {
 		const char *name = row.d_tag == DT_NEEDED ? string_at(&t, row.d_un.d_val) : LIBC_SO;
 
-		if (strcmp(name, LIBC_SO) != 0 && !starts_with(name, "libslurm"))
+		if (strcmp(name, LIBC_SO) != 0 && !mu_starts_with(name, "libslurm"))
 			return true;
 	}
 	return false;
@@ -111,7 +107,7 @@ static bool is_missing(const char *symbol, bool may_be_elsewhere)
 	for (size_t i = 0; i < sizeof provided / sizeof *provided; i++)
 		if (strcmp(symbol, provided[i]) == 0)
 			return false;
-	if (starts_with(symbol, "slurm_") || starts_with(symbol, "slurmdb_"))
+	if (mu_starts_with(symbol, "slurm_") || mu_starts_with(symbol, "slurmdb_"))
 		return true;
 	return !may_be_elsewhere && !dlsym(RTLD_DEFAULT, symbol);
 }

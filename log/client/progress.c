@@ -11,6 +11,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "log/os/clock.h"
+
 enum { QUIET_MSEC = 2000, REDRAW_MSEC = 250, LINE_COLUMNS = 79 };
 
 struct progress {
@@ -30,10 +32,7 @@ static _Thread_local struct progress own;
 
 static int64_t now_msec(void)
 {
-	struct timespec t;
-
-	clock_gettime(CLOCK_MONOTONIC, &t);
-	return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
+	return clock_mono_usec() / 1000;
 }
 
 /* Overwrites the line with TEXT, using no escape sequences. */

@@ -5,29 +5,9 @@
 
 #include "log/entry/entry.h"
 
+#include "proto/base/little_endian.h"
+
 enum { ENTRY_MAGIC = 0x3145554d }; /* "MUE1" */
-
-static void put_u32(uint8_t *p, uint32_t v)
-{
-	for (unsigned i = 0; i < 4; i++)
-		p[i] = (uint8_t)(v >> (8 * i));
-}
-
-static void put_u64(uint8_t *p, uint64_t v)
-{
-	for (unsigned i = 0; i < 8; i++)
-		p[i] = (uint8_t)(v >> (8 * i));
-}
-
-static uint32_t get_u32(const uint8_t *p)
-{
-	return (uint32_t)p[0] | (uint32_t)p[1] << 8 | (uint32_t)p[2] << 16 | (uint32_t)p[3] << 24;
-}
-
-static uint64_t get_u64(const uint8_t *p)
-{
-	return (uint64_t)get_u32(p) | (uint64_t)get_u32(p + 4) << 32;
-}
 
 int log_entry_pack(int64_t time_usec, uint64_t term, const struct log_part *parts, size_t count,
 		   struct mu_buf *out)
@@ -44,16 +24,16 @@ int log_entry_pack(int64_t time_usec, uint64_t term, const struct log_part *part
 	}
 	size_t padded = (len + 7) & ~(size_t)7;
 	uint8_t *p = mu_buf_grow(out, padded);
-	put_u32(p, ENTRY_MAGIC);
-	put_u32(p + 4, (uint32_t)len);
-	put_u64(p + 8, (uint64_t)time_usec);
-	put_u64(p + 16, term);
-	put_u32(p + 24, (uint32_t)count);
-	put_u32(p + 28, 0);
+	mu_put_le32(p, ENTRY_MAGIC);
+	mu_put_le32(p + 4, (uint32_t)len);
+	mu_put_le64(p + 8, (uint64_t)time_usec);
+	mu_put_le64(p + 16, term);
+	mu_put_le32(p + 24, (uint32_t)count);
+	mu_put_le32(p + 28, 0);
 	uint8_t *q = p + LOG_ENTRY_HEADER;
 	for (size_t i = 0; i < count; i++) {
-		put_u32(q, (uint32_t)parts[i].bytes.len);
-		put_u32(q + 4, parts[i].kind); /* the kind and three zero bytes */
+		mu_put_le32(q, (uint32_t)parts[i].bytes.len);
+		mu_put_le32(q + 4, parts[i].kind); /* the kind and three zero bytes */
 		if (parts[i].bytes.len)
 			memcpy(q + LOG_PART_HEADER, parts[i].bytes.data, parts[i].bytes.len);
 		q += LOG_PART_HEADER + parts[i].bytes.len;
@@ -77,14 +57,14 @@ static size_t walk_parts(const uint8_t *data, size_t len, uint32_t count, bool k
 	for (uint32_t i = 0; i < count; i++) {
 		if ((size_t)(end - p) < LOG_PART_HEADER)
 			return 0;
-		uint32_t n = get_u32(p);
+		uint32_t n = mu_get_le32(p);
 		bool gone = kept && (p[4] & LOG_PART_GONE);
 		uint8_t kind = kept ? plain_kind(p[4]) : p[4];
 		if (p[5] || p[6] || p[7] || (kind != LOG_PART_EVENT && kind != LOG_PART_BLOB))
 			return 0;
 		if ((size_t)(end - p) - LOG_PART_HEADER < n || (gone && n != LOG_GONE_BYTES))
 			return 0;
-		told += LOG_PART_HEADER + (gone ? get_u32(p + LOG_PART_HEADER + MU_HASH_BYTES) : n);
+		told += LOG_PART_HEADER + (gone ? mu_get_le32(p + LOG_PART_HEADER + MU_HASH_BYTES) : n);
 		p += LOG_PART_HEADER + n;
 	}
 	*ret_told = told;
@@ -93,15 +73,15 @@ static size_t walk_parts(const uint8_t *data, size_t len, uint32_t count, bool k
 
 static int parse(const uint8_t *data, size_t len, bool kept, struct log_entry *ret)
 {
-	if (len < LOG_ENTRY_HEADER || get_u32(data) != ENTRY_MAGIC)
+	if (len < LOG_ENTRY_HEADER || mu_get_le32(data) != ENTRY_MAGIC)
 		return MU_EPROTO;
-	size_t own = get_u32(data + 4), told = 0;
-	struct log_entry e = {.time_usec = (int64_t)get_u64(data + 8),
-			      .term = get_u64(data + 16),
-			      .part_count = get_u32(data + 24),
+	size_t own = mu_get_le32(data + 4), told = 0;
+	struct log_entry e = {.time_usec = (int64_t)mu_get_le64(data + 8),
+			      .term = mu_get_le64(data + 16),
+			      .part_count = mu_get_le32(data + 24),
 			      .raw = data};
 	if (own < LOG_ENTRY_HEADER || own > LOG_ENTRY_MAX || e.part_count > LOG_PARTS_MAX ||
-	    get_u32(data + 28) != 0)
+	    mu_get_le32(data + 28) != 0)
 		return MU_EPROTO;
 	e.raw_len = walk_parts(data + LOG_ENTRY_HEADER, len - LOG_ENTRY_HEADER, e.part_count, kept, &told);
 	if (!e.raw_len || LOG_ENTRY_HEADER + told != own || len - e.raw_len >= 8)
@@ -130,7 +110,7 @@ int log_entry_next(const struct log_entry *e, size_t *cursor, struct log_part *r
 		return 0;
 	const uint8_t *p = e->raw + at;
 	ret->kind = p[4];
-	ret->bytes.len = get_u32(p);
+	ret->bytes.len = mu_get_le32(p);
 	ret->bytes.data = p + LOG_PART_HEADER;
 	*cursor = at + LOG_PART_HEADER + ret->bytes.len;
 	return 1;

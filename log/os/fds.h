@@ -1,6 +1,15 @@
-/* log/os/fds.h: closing many descriptors. These functions allocate nothing, so they may follow fork or vfork. */
+/* log/os/fds.h: closing descriptors. These functions allocate nothing, so they may follow fork or vfork. */
 #ifndef LOG_OS_FDS_H
 #define LOG_OS_FDS_H
+
+#include <unistd.h>
+
+/* Closes *FD unless it is negative. For MU_CLEANUP. */
+static inline void fds_close(const int *fd)
+{
+	if (*fd >= 0)
+		close(*fd);
+}
 
 /* As close_range(2); FLAGS is 0 or CLOSE_RANGE_CLOEXEC. Where the kernel lacks that call (before Linux 5.11) or a
  * seccomp filter denies it, the descriptors are found in /proc. */

@@ -19,6 +19,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "log/os/clock.h"
 #include "log/raft/replica_int.h"
 #include "log/raft/rpc.h"
 #include "proto/base/little_endian.h"
@@ -37,13 +38,6 @@ struct replica_send {
 struct log_reply_to {
 	uint64_t connection, call;
 };
-
-static int64_t wall_usec(void)
-{
-	struct timespec t;
-	clock_gettime(CLOCK_REALTIME, &t);
-	return (int64_t)t.tv_sec * 1000000 + t.tv_nsec / 1000;
-}
 
 /* ---- the list ---- */
 
@@ -352,7 +346,7 @@ static void ping(struct replica_peer *p)
 	uint64_t number = ++p->ping_seq;
 	p->ping_sent_msec[number % REPLICA_PINGS] = now;
 	mu_put_le64(bytes, r->raft_open ? r->raft.current_term : 0);
-	mu_put_le64(bytes + 8, (uint64_t)wall_usec());
+	mu_put_le64(bytes + 8, (uint64_t)clock_wall_usec());
 	transport_link_send(p->raft, REPLICA_PING, REPLICA_ASK, number, (struct mu_view){bytes, sizeof bytes},
 			    NULL, NULL);
 }
@@ -370,7 +364,7 @@ static void pong(struct log_replica *r, const struct transport_from *from, uint6
 	}
 	mu_put_le64(bytes, r->raft_open ? r->raft.current_term : 0);
 	mu_put_le64(bytes + 8, leader);
-	mu_put_le64(bytes + 16, (uint64_t)wall_usec());
+	mu_put_le64(bytes + 16, (uint64_t)clock_wall_usec());
 	for (unsigned i = 0; i < 4; i++)
 		bytes[24 + i] = (uint8_t)((age > UINT32_MAX ? UINT32_MAX : age) >> (8 * i));
 	transport_answer(r->transport, from->connection, REPLICA_PING, REPLICA_ANSWER, number,

@@ -12,6 +12,8 @@
 
 #include "log/raft/transport.h"
 
+#include "proto/base/little_endian.h"
+
 enum {
 	MESSAGE_HEADER = 16,
 	WRITE_AHEAD = 256 * 1024,
@@ -303,17 +305,6 @@ static void pump(struct conn *c)
 	}
 }
 
-static void put_u32(uint8_t *p, uint32_t v)
-{
-	for (unsigned i = 0; i < 4; i++)
-		p[i] = (uint8_t)(v >> (8 * i));
-}
-
-static uint32_t get_u32(const uint8_t *p)
-{
-	return (uint32_t)p[0] | (uint32_t)p[1] << 8 | (uint32_t)p[2] << 16 | (uint32_t)p[3] << 24;
-}
-
 static int conn_send(struct conn *c, uint16_t kind, uint16_t flags, uint64_t call, struct mu_view bytes,
 		     transport_sent sent, void *arg)
 {
@@ -326,10 +317,10 @@ static int conn_send(struct conn *c, uint16_t kind, uint16_t flags, uint64_t cal
 		return MU_EBUSY;
 	struct outgoing *m = must(malloc(sizeof *m + MESSAGE_HEADER + bytes.len));
 	*m = (struct outgoing){.sent = sent, .arg = arg, .len = MESSAGE_HEADER + bytes.len};
-	put_u32(m->bytes, (uint32_t)bytes.len);
-	put_u32(m->bytes + 4, kind | (uint32_t)flags << 16);
-	put_u32(m->bytes + 8, (uint32_t)call);
-	put_u32(m->bytes + 12, (uint32_t)(call >> 32));
+	mu_put_le32(m->bytes, (uint32_t)bytes.len);
+	mu_put_le32(m->bytes + 4, kind | (uint32_t)flags << 16);
+	mu_put_le32(m->bytes + 8, (uint32_t)call);
+	mu_put_le32(m->bytes + 12, (uint32_t)(call >> 32));
 	if (bytes.len)
 		memcpy(m->bytes + MESSAGE_HEADER, bytes.data, bytes.len);
 	*c->queue_tail = m;
@@ -356,8 +347,8 @@ static void deliver(struct conn *c)
 {
 	struct transport *t = c->t;
 	struct transport_from from = {.peer = c->peer, .connection = c->serial};
-	uint32_t word = get_u32(c->head + 4);
-	uint64_t call = (uint64_t)get_u32(c->head + 8) | (uint64_t)get_u32(c->head + 12) << 32;
+	uint32_t word = mu_get_le32(c->head + 4);
+	uint64_t call = (uint64_t)mu_get_le32(c->head + 8) | (uint64_t)mu_get_le32(c->head + 12) << 32;
 	struct mu_view bytes = {c->body, c->body_len};
 	uint8_t *body = c->body;
 	c->body = NULL;
@@ -381,7 +372,7 @@ static void take_text(struct conn *c, const uint8_t *p, size_t len)
 			len -= n;
 			if (c->head_len < MESSAGE_HEADER)
 				return;
-			c->body_want = get_u32(c->head);
+			c->body_want = mu_get_le32(c->head);
 			c->body_len = 0;
 			if (c->body_want >
 			    (c->purpose == TRANSPORT_RAFT ? TRANSPORT_RAFT_MAX : TRANSPORT_TALK_MAX)) {

@@ -3,17 +3,11 @@
 
 #include <string.h>
 
-static bool contains(char *const *names, size_t count, const char *name)
-{
-	for (size_t i = 0; name && i < count; i++)
-		if (strcmp(names[i], name) == 0)
-			return true;
-	return false;
-}
+#include "proto/base/compare.h"
 
 bool mu_reservation_admits_account(const Mu__ReservationRow *r, const Mu__AssocRow *assoc)
 {
-	return !r->n_account || contains(r->account, r->n_account, assoc->account) != !!r->deny_accounts;
+	return !r->n_account || mu_is_among(r->account, r->n_account, assoc->account) != !!r->deny_accounts;
 }
 
 bool mu_reservation_names_assoc(const Mu__ReservationRow *r, const Mu__AssocRow *assoc)
@@ -23,6 +17,6 @@ bool mu_reservation_names_assoc(const Mu__ReservationRow *r, const Mu__AssocRow 
 	if (r->n_gid || !mu_reservation_admits_account(r, assoc))
 		return false;
 	if (r->n_user && !r->deny_users)
-		return contains(r->user, r->n_user, assoc->user);
+		return mu_is_among(r->user, r->n_user, assoc->user);
 	return !of_user && r->n_account && !r->deny_accounts;
 }

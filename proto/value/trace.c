@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "proto/base/compare.h"
 #include "proto/base/printable.h"
 #include "proto/value/why_phrases.h"
 
@@ -105,28 +106,23 @@ static void print_nodes(const Mu__TraceFact *fact, struct mu_buf *out)
 		print_masked(fact->node_list, out);
 }
 
-static bool starts_with(const char *text, const char *prefix)
-{
-	return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 /* Prints the member that is named in braces at AT. False if it is absent. */
 static bool print_member(const Mu__TraceFact *fact, const char *at, const struct mu_zone *zone,
 			 struct mu_buf *out)
 {
 	size_t len_before = out->len;
 
-	if (starts_with(at, "{name}"))
+	if (mu_starts_with(at, "{name}"))
 		print_masked(fact->name, out);
-	else if (starts_with(at, "{detail}"))
+	else if (mu_starts_with(at, "{detail}"))
 		print_masked(fact->detail, out);
-	else if (starts_with(at, "{jobs}"))
+	else if (mu_starts_with(at, "{jobs}"))
 		print_jobs(fact, out);
-	else if (starts_with(at, "{value}") && fact->has_value)
+	else if (mu_starts_with(at, "{value}") && fact->has_value)
 		mu_buf_printf(out, "%" PRId64, fact->value);
-	else if (starts_with(at, "{chosen}") && fact->has_chosen_value)
+	else if (mu_starts_with(at, "{chosen}") && fact->has_chosen_value)
 		mu_buf_printf(out, "%" PRId64, fact->chosen_value);
-	else if (starts_with(at, "{time}") && fact->has_time_usec)
+	else if (mu_starts_with(at, "{time}") && fact->has_time_usec)
 		why_print_date(fact->time_usec, zone, out);
 	return out->len > len_before;
 }

@@ -4,17 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/compare.h"
 #include "proto/value/states.h"
 #include "proto/value/usage.h"
 
 bool device_step_has_any(const Mu__StepRow *s)
 {
 	return s->n_gres > 0 && s->step != MU_STEP_EXTERN && s->step != MU_STEP_BATCH;
-}
-
-static bool same_text(const char *a, const char *b)
-{
-	return strcmp(a ? a : "", b ? b : "") == 0;
 }
 
 static bool among(uint32_t index, const uint32_t *v, size_t n)
@@ -29,14 +25,14 @@ bool device_idle_in_step(const Mu__StepRow *s, const struct device *d)
 	const Mu__UsageMeasure *busy = s->usage ? mu_usage_measure(s->usage, MU_MEASURE_GPU_UTIL) : NULL;
 	const Mu__UsageMeasure *memory = s->usage ? mu_usage_measure(s->usage, MU_MEASURE_GPU_MEM) : NULL;
 
-	return busy && !busy->max && !(memory && memory->max) && same_text(d->kind->name, "gpu");
+	return busy && !busy->max && !(memory && memory->max) && mu_same_text(d->kind->name, "gpu");
 }
 
 bool device_idle_in_script(const Mu__HistRow *row, const struct device *d)
 {
 	for (size_t i = 0; i < row->n_step; i++)
 		if (row->step[i]->step == MU_STEP_BATCH)
-			return same_text(row->step[i]->node_list, d->node) &&
+			return mu_same_text(row->step[i]->node_list, d->node) &&
 			       device_idle_in_step(row->step[i], d);
 	return false;
 }
@@ -47,14 +43,15 @@ bool device_held_by_step(const Mu__StepRow *s, const struct device *d)
 
 	for (size_t g = 0; g < s->n_gres && device_step_has_any(s) && !had; g++) {
 		const Mu__GresGot *got = s->gres[g];
-		if (!same_text(got->name, d->kind->name))
+		if (!mu_same_text(got->name, d->kind->name))
 			continue;
 		for (size_t i = 0; i < got->n_on && !had; i++)
-			had = same_text(got->on[i]->node, d->node) &&
+			had = mu_same_text(got->on[i]->node, d->node) &&
 			      among(d->index, got->on[i]->index, got->on[i]->n_index);
 		if (!got->n_on)
 			had = !got->n_index || s->node_count > 1 ||
-			      (same_text(s->node_list, d->node) && among(d->index, got->index, got->n_index));
+			      (mu_same_text(s->node_list, d->node) &&
+			       among(d->index, got->index, got->n_index));
 	}
 	return had;
 }

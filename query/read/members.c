@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/base/compare.h"
 #include "query/read/answer.h"
 #include "query/read/members.h"
 #include "query/store/hist.h"
@@ -108,13 +109,6 @@ static int ended(struct members *m)
 	return end ? end : code;
 }
 
-static int compare(const void *a, const void *b)
-{
-	uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 int answer_ids(struct answer *a, uint32_t after, bool history, uint32_t **ret, size_t *ret_count,
 	       uint32_t *ret_cut)
 {
@@ -137,7 +131,7 @@ int answer_ids(struct answer *a, uint32_t after, bool history, uint32_t **ret, s
 		m.taken = 0;
 	}
 	if (m.count)
-		qsort(m.v, m.count, sizeof m.v[0], compare);
+		qsort(m.v, m.count, sizeof m.v[0], mu_compare_u32);
 	for (size_t i = 0; i < m.count; i++)
 		if (m.v[i] <= cut && (n == 0 || m.v[n - 1] != m.v[i]))
 			m.v[n++] = m.v[i];

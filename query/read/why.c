@@ -7,6 +7,7 @@
  * only if the query asks for all. Otherwise the division of the wait (wait_shares.h) stands for them.
  *
  * Past States belong to one reader at a time, so no two are held at once. */
+#include "proto/base/compare.h"
 #include "query/read/answer.h"
 
 #include "proto/schema/pb.h"
@@ -231,11 +232,6 @@ static int hide_private_share(struct answer *a, const Mu__WaitPart *share)
 
 /* ---- spans ---- */
 
-static bool same_text(const char *a, const char *b)
-{
-	return strcmp(a ? a : "", b ? b : "") == 0;
-}
-
 static int64_t span_length(const struct why *w, const Mu__WaitSpan *s)
 {
 	return (s->has_to_usec ? s->to_usec : w->a->source.now_usec) - s->from_usec;
@@ -259,7 +255,7 @@ static void make_spans(struct why *w)
 			continue;
 		}
 		if (last && last->reason == m->job->reason &&
-		    same_text(last->detail, m->job->reason_detail)) {
+		    mu_same_text(last->detail, m->job->reason_detail)) {
 			last->has_to_usec = 0;
 			continue;
 		}

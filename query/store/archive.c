@@ -1,5 +1,6 @@
 /* query/store/archive.c: every entry for good: header, leaves and chain for ever, parts as long as they are kept,
  * blobs once. */
+#include "proto/base/little_endian.h"
 #include "query/store/archive.h"
 #include "query/store/blob.h"
 #include "query/store/cut.h"
@@ -26,26 +27,15 @@ void view__leaf(uint8_t kind, struct mu_view part, struct mu_hash *ret)
 	mu_hasher_done(&h, ret);
 }
 
-static uint32_t get_le32(const uint8_t *p)
-{
-	return (uint32_t)p[0] | (uint32_t)p[1] << 8 | (uint32_t)p[2] << 16 | (uint32_t)p[3] << 24;
-}
-
 static uint64_t get_le64(const uint8_t *p)
 {
-	return (uint64_t)get_le32(p) | (uint64_t)get_le32(p + 4) << 32;
-}
-
-static void put_le32(uint8_t *p, uint32_t v)
-{
-	for (int i = 0; i < 4; i++)
-		p[i] = (uint8_t)(v >> (8 * i));
+	return (uint64_t)mu_get_le32(p) | (uint64_t)mu_get_le32(p + 4) << 32;
 }
 
 /* How long the part is, or was. */
 static uint32_t part_length(const struct view_part *part)
 {
-	return part->kind & VIEW_PART_GONE ? get_le32(part->bytes.data + MU_HASH_BYTES)
+	return part->kind & VIEW_PART_GONE ? mu_get_le32(part->bytes.data + MU_HASH_BYTES)
 					   : (uint32_t)part->bytes.len;
 }
 
@@ -55,18 +45,18 @@ int view__entry_split(struct mu_view raw, struct mu_arena *arena, struct view_en
 
 	if (raw.len < VIEW_HEADER || memcmp(raw.data, magic, sizeof magic) != 0)
 		return mu_fail(err, MU_EPROTO, "the received data is not a log entry");
-	uint32_t length = get_le32(raw.data + 4), count = get_le32(raw.data + 24);
+	uint32_t length = mu_get_le32(raw.data + 4), count = mu_get_le32(raw.data + 24);
 	if (length < VIEW_HEADER || count > VIEW_PARTS_MAX)
 		return mu_fail(err, MU_EPROTO, "invalid log entry of %u bytes and %u parts", length, count);
 	struct view_part *parts = mu_arena_alloc(arena, (count ? count : 1) * sizeof *parts);
 	size_t at = VIEW_HEADER, whole = VIEW_HEADER;
 	for (uint32_t i = 0; i < count; i++) {
 		if (raw.len - at < VIEW_PART_HEADER ||
-		    get_le32(raw.data + at) > raw.len - at - VIEW_PART_HEADER)
+		    mu_get_le32(raw.data + at) > raw.len - at - VIEW_PART_HEADER)
 			return mu_fail(err, MU_EPROTO,
 				       "part %u of a log entry extends past the end of the entry", i);
 		parts[i].kind = raw.data[at + 4];
-		parts[i].bytes = (struct mu_view){raw.data + at + VIEW_PART_HEADER, get_le32(raw.data + at)};
+		parts[i].bytes = (struct mu_view){raw.data + at + VIEW_PART_HEADER, mu_get_le32(raw.data + at)};
 		if ((parts[i].kind & VIEW_PART_GONE) && parts[i].bytes.len != VIEW_GONE_BYTES)
 			return mu_fail(err, MU_EPROTO, "part %u of a log entry and its hash are both missing",
 				       i);
@@ -253,14 +243,14 @@ int view_entry_get(struct view *v, uint64_t pos, struct mu_buf *out, struct mu_h
 			const uint8_t *leaf = a.leaf + (size_t)n * VIEW_LEAF_BYTES;
 			kind |= VIEW_PART_GONE;
 			mu_buf_add(out, leaf + 1, MU_HASH_BYTES);
-			put_le32(mu_buf_grow(out, 4), mu_get_be32(leaf + 1 + MU_HASH_BYTES));
+			mu_put_le32(mu_buf_grow(out, 4), mu_get_be32(leaf + 1 + MU_HASH_BYTES));
 			code = 0;
 		}
 		if (code) {
 			out->len = start;
 			return code;
 		}
-		put_le32(out->data + head, (uint32_t)(out->len - head - VIEW_PART_HEADER));
+		mu_put_le32(out->data + head, (uint32_t)(out->len - head - VIEW_PART_HEADER));
 		out->data[head + 4] = kind;
 	}
 	if (ret_chain)

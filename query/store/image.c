@@ -1,5 +1,6 @@
 /* query/store/image.c: rows as a whole: loaded into a State, sent as an image, replaced by a received one, and the
  * history below a received image filled in by folding the entries that a peer sends. */
+#include "proto/base/little_endian.h"
 #include "query/store/apply.h"
 #include "query/store/archive.h"
 #include "query/store/batch.h"
@@ -138,12 +139,6 @@ struct view_image *view_image_close(struct view_image *im)
 	return NULL;
 }
 
-static void put_le32(uint8_t *p, uint32_t v)
-{
-	for (int i = 0; i < 4; i++)
-		p[i] = (uint8_t)(v >> (8 * i));
-}
-
 int view_image_read(struct view_image *im, struct mu_buf *cursor, size_t max, struct mu_buf *out,
 		    bool *ret_more, struct mu_err *err)
 {
@@ -164,7 +159,7 @@ int view_image_read(struct view_image *im, struct mu_buf *cursor, size_t max, st
 		p[0] = key.data[0];
 		p[1] = (uint8_t)(key.len - 1);
 		memcpy(p + 2, key.data + 1, key.len - 1);
-		put_le32(p + 2 + key.len - 1, (uint32_t)row.len);
+		mu_put_le32(p + 2 + key.len - 1, (uint32_t)row.len);
 		mu_buf_add(out, row.data, row.len);
 		memcpy(last, key.data, key.len);
 		last_len = key.len;

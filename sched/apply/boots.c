@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "proto/schema/bytes.h"
 #include "proto/value/power.h"
 #include "sched/boot_status.h"
 #include "sched/fault/drain.h"
@@ -13,22 +14,17 @@
 
 enum { OTHER_BOOTS_MAX = 4, BOOT_ID_BYTES_MAX = 64, SHOWN_BOOT_BYTES = 4 };
 
-static bool same_id(ProtobufCBinaryData a, ProtobufCBinaryData b)
-{
-	return a.len == b.len && (!a.len || memcmp(a.data, b.data, a.len) == 0);
-}
-
 /* Within the registered boot, agents differ by their start time. */
 static Mu__NodeBoot *find_other(const Mu__NodeRow *row, ProtobufCBinaryData boot_id, int64_t start_usec)
 {
-	bool registered_boot = same_id(row->boot_id, boot_id);
+	bool registered_boot = mu_same_bytes(row->boot_id, boot_id);
 
 	if (!row->boot_id.len || (registered_boot && (!start_usec || start_usec == row->agent_start_usec)))
 		return NULL;
 	for (size_t i = row->n_other_boot; i-- > 0;) {
 		Mu__NodeBoot *other = row->other_boot[i];
 
-		if (same_id(other->boot_id, boot_id) &&
+		if (mu_same_bytes(other->boot_id, boot_id) &&
 		    (!registered_boot || other->agent_start_usec == start_usec))
 			return other;
 	}
@@ -94,7 +90,7 @@ enum sch_boot_status sch_boot_status(const struct sch_state *st, const char *nod
 
 	if (other)
 		return is_refused(st, n, other, now_usec) ? SCH_BOOT_REFUSED : SCH_BOOT_REPLACED;
-	return same_id(n->row->boot_id, boot_id) ? SCH_BOOT_CURRENT : SCH_BOOT_NEW;
+	return mu_same_bytes(n->row->boot_id, boot_id) ? SCH_BOOT_CURRENT : SCH_BOOT_NEW;
 }
 
 bool sch_node_is_heard(const struct sch_state *st, const char *node, int64_t now_usec)
@@ -160,7 +156,7 @@ void sch__boots_replace(struct sch_ev *ev, struct sch_node *n)
 	if (!tracks_boots(ev))
 		return;
 	bool same_agent =
-	    same_id(row->boot_id, said->boot_id) && row->agent_start_usec == said->agent_start_usec;
+	    mu_same_bytes(row->boot_id, said->boot_id) && row->agent_start_usec == said->agent_start_usec;
 
 	forget_other(row, find_other(row, said->boot_id, said->agent_start_usec));
 	if (row->boot_id.len && !same_agent)
@@ -173,7 +169,7 @@ void sch__boots_note_rival(struct sch_ev *ev, struct sch_node *n)
 	const Mu__NodeBoot *rival = ev->event->node_registered->rival;
 
 	if (!tracks_boots(ev) || !rival || !rival->boot_id.len || rival->boot_id.len > BOOT_ID_BYTES_MAX ||
-	    same_id(rival->boot_id, n->row->boot_id))
+	    mu_same_bytes(rival->boot_id, n->row->boot_id))
 		return;
 	forget_other(n->row, find_other(n->row, rival->boot_id, 0));
 	record_conflict(ev, n, remember_other(n->row, rival->boot_id, 0, rival->host));

@@ -427,21 +427,6 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 	sch__pass_restart(st);
 }
 
-static void set_bytes(ProtobufCBinaryData *field, protobuf_c_boolean *has, const ProtobufCBinaryData *from)
-{
-	free(field->data);
-	field->data = NULL;
-	field->len = 0;
-	*has = from->len > 0;
-	if (!from->len)
-		return;
-	field->data = malloc(from->len);
-	if (!field->data)
-		abort();
-	memcpy(field->data, from->data, from->len);
-	field->len = from->len;
-}
-
 /* Below these levels the configuration is kept as by a program that does not know the fields. */
 static void drop_later_fields(Mu__Config *c, uint32_t level)
 {
@@ -488,8 +473,8 @@ int sch__evolve_founded(struct sch_ev *ev)
 	if (rc)
 		return rc;
 	sch__replace(&c->name, f->name ? f->name : f->config->cluster_name);
-	set_bytes(&c->cluster_id, &c->has_cluster_id, &f->cluster_id);
-	set_bytes(&c->public_key, &c->has_public_key, &f->public_key);
+	sch__set_bytes(&c->cluster_id, &c->has_cluster_id, &f->cluster_id);
+	sch__set_bytes(&c->public_key, &c->has_public_key, &f->public_key);
 	c->level = f->level;
 	if (f->always_encrypted && sch__since(ev->st, SCH_LEVEL_NETWORK))
 		c->has_always_encrypted = c->always_encrypted = 1;

@@ -162,7 +162,7 @@ static void release_lost(struct sch_ev *ev, struct sch_node *n, const Mu__NodeRe
 	}
 }
 
-static void set_bytes(ProtobufCBinaryData *dst, protobuf_c_boolean *has, const ProtobufCBinaryData *src)
+void sch__set_bytes(ProtobufCBinaryData *dst, protobuf_c_boolean *has, const ProtobufCBinaryData *src)
 {
 	free(dst->data);
 	dst->data = NULL;
@@ -189,7 +189,7 @@ static void copy_words(struct sch_node *n, const Mu__NodeRow *said)
 	SCH_SET(n->row, agent_start_usec, said->agent_start_usec);
 	SCH_SET(n->row, confirms_runs, said->confirms_runs);
 	SCH_SET(n->row, emulated, said->emulated);
-	set_bytes(&n->row->boot_id, &n->row->has_boot_id, &said->boot_id);
+	sch__set_bytes(&n->row->boot_id, &n->row->has_boot_id, &said->boot_id);
 }
 
 /* ReturnToService: 0 never by itself, 1 only a node that was down for its silence, 2 always. A stateless node that

@@ -21,5 +21,7 @@ void sch__node_key_set(struct sch_ev *ev, char *node, ProtobufCBinaryData key);
 bool sch__node_update_slice(struct sch_ev *ev, Mu__WorkRow *row);
 void sch__nodes_resume(struct sch_ev *ev); /* those whose moment has come */
 const struct sch_node_effects *sch__node_effects(void);
+/* Replaces *DST, a field of a row, by a copy of SRC. */
+void sch__set_bytes(ProtobufCBinaryData *dst, protobuf_c_boolean *has, const ProtobufCBinaryData *src);
 
 #endif

@@ -4,6 +4,7 @@
  * round with its flag OverPartQOS), the user's association, accounts upwards. But limits of a group of which
  * no QOS speaks hold at every level of the tree at once. Source: Slurm's page "Resource Limits", Hierarchy.
  */
+#include "proto/base/compare.h"
 #include "sched/policy/limit.h"
 #include "sched/policy/account_rows.h"
 #include "sched/state/account.h"
@@ -884,14 +885,6 @@ void sch__limit_time(const struct sch_state *st, const Mu__JobSpec *spec, struct
 		}
 }
 
-static bool listed(char *const *list, size_t n, const char *word)
-{
-	for (size_t i = 0; i < n; i++)
-		if (strcmp(list[i], word) == 0)
-			return true;
-	return false;
-}
-
 uint32_t sch__access_lost(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p)
 {
 	int rc = sch__part_admits(st, p, sch__text(j->account), sch__text(j->qos));
@@ -899,7 +892,7 @@ uint32_t sch__access_lost(const struct sch_state *st, const struct sch_job *j, c
 		return rc == MU_EQOS ? REASON_QOSNotAllowed : REASON_AccountNotAllowed;
 	const struct sch_assoc *a = st->accounts.policy.qos && j->qos && !j->qos_granted ? sch__assoc(st, j->assoc) : NULL;
 	a = sch__qos_list_owner(st, a);
-	return a && !listed(a->row->qos, a->row->n_qos, j->qos->text) ? REASON_InvalidQOS : REASON_None;
+	return a && !mu_is_among(a->row->qos, a->row->n_qos, j->qos->text) ? REASON_InvalidQOS : REASON_None;
 }
 
 /* The QOS that A gives: its default, else the only one allowed, else normal. */
@@ -941,7 +934,7 @@ int sch__account_resolve(const struct sch_state *st, const Mu__JobSpec *spec, co
 			       mu_strerror(MU_EQOS), w->qos);
 	if (spec->qos && *spec->qos && p->associations && !sch__qos(st, w->qos))
 		return sch__refuse(err, MU_EQOS);
-	if (p->qos && allowed && !w->qos_granted && !listed(allowed->row->qos, allowed->row->n_qos, w->qos))
+	if (p->qos && allowed && !w->qos_granted && !mu_is_among(allowed->row->qos, allowed->row->n_qos, w->qos))
 		return sch__refuse(err, MU_EQOS);
 	if (sch__want_flag(st, w, QOS_RequiresReservation) && !(spec->reservation && *spec->reservation))
 		return mu_fail(err, MU_EQOS,

@@ -64,14 +64,19 @@ def parse_commands(_, text):
 
 
 def parse_verbs(_, text):
-    for verb, parts in re.findall(r'^ +\{"(\w+)",\s+((?:"[^"]*"\s*)+),\s*"', text, re.M):
-        synopsis = "".join(re.findall(r'"([^"]*)"', parts))
+    for verb in re.findall(r'^ +\{"([\w-]+)", ', text, re.M):
         yield "command muster " + verb, ""
-        for word in re.findall(r"(?<![-\w])[a-z]+\b", synopsis):
-            yield "command muster %s %s" % (verb, word), ""
-        yield from flags_in("muster " + verb, synopsis)
     for alias in re.findall(r'\{"(--\w+)", "--\w+"\}', text):
         yield "parsed-flag %s=VALUE" % alias, ""
+
+
+def parse_synopses(_, text):
+    """muster VERB --help prints these lines of the man page."""
+    for verb, synopsis in re.findall(r"^\.TP\n\.B ([\w-]+)(.*)", text.replace("\\-", "-"), re.M):
+        for word in re.findall(r"(?<![-\w])[a-z]+\b", synopsis):
+            yield "command muster %s %s" % (verb, word), ""
+        if verb not in ("whatif", "bisect", "sim"):  # The help of these has all their flags.
+            yield from flags_in("muster " + verb, synopsis)
 
 
 def parse_option_parsers(_, text):
@@ -255,7 +260,7 @@ PARSERS = {
     "columns.def": parse_columns, "job_fields.def": parse_job_fields, "limits.def": parse_limits, "confkeys.def": parse_keys,
     "schedparams.def": parse_keys, "conf_node.c": parse_line_keys, "workload.c": parse_metric_families, "proto": parse_proto,
     "line_keys.def": parse_line_key_rows, "help": parse_help, "usage": parse_usage, "metrics": parse_metrics, "openapi": parse_openapi,
-    "json": parse_json, "account_settings.def": parse_account_settings,
+    "json": parse_json, "account_settings.def": parse_account_settings, "muster.man": parse_synopses,
     # Below its top, a dump of protobuf messages has the fields that happen to be set. The wire items have their names and types.
     "dump": functools.partial(parse_json, depth=1),
 }
@@ -264,7 +269,7 @@ PARSERS = {
 def read_sources(top):
     """The texts of the source tree TOP. Files are found by name, because they have moved between releases."""
     paths = sorted(path for folder in PRODUCT_FOLDERS for path in pathlib.Path(top, folder).rglob("*.*")
-                   if path.suffix in (".c", ".h", ".def", ".proto"))
+                   if path.suffix in (".c", ".h", ".def", ".proto", ".man"))
     texts = {(path.name, str(path.relative_to(top))): path.read_text() for path in paths if path.name in PARSERS}
     texts.update({("proto", str(path.relative_to(top))): path.read_text() for path in paths if path.suffix == ".proto"})
     texts["options", ""] = "".join(path.read_text() for path in paths if path.name in ("options.h", "options.def", "option_aliases.def"))

@@ -11,7 +11,7 @@ from interface_scene import Scene
 PLANTED = [
     ("main.c", r'\{"sprio", cli_sprio, NULL\},', "", "command sprio: is gone"),
     ("muster.c", r'\{"suspects",', '{"culprits",', "command muster suspects: is gone"),
-    ("muster.c", r"promote NAME \| ", "", "command muster controller promote: is gone"),
+    ("muster.man", r"promote\|", "", "command muster controller promote: is gone"),
     ("options", r"MU_OPTION\(array,.*", "", "flag sbatch --array: is gone"),
     ("options", r"(MU_OPTION\(account, )MU_SUBMITTERS", r"\1MU_SBATCH", "flag srun -A: is gone"),
     ("options", r'("comment", )MU_ARG_NEEDED', r"\1MU_ARG_NONE", "flag sbatch --comment: is no value"),

@@ -54,7 +54,7 @@ test('log-figure-8', executable('test_log_fig8', 'raft/fig8.c', dependencies: re
 vopr_exe = executable('test_vopr', 'raft/vopr.c', 'raft/vopr_agents.c', 'raft/world.c', 'raft/sim_io.c', dependencies: [replica_dep, sched_dep])
 test('vopr', seeded, args: [vopr_exe], env: crashes_env, timeout: 1800, suite: ['log', 'seeds'])
 test('vopr-careless-nodes-fail', vopr_exe, args: ['careless'], env: crashes_env, timeout: 1800, suite: ['log', 'slow'])
-test('ctld post', executable('test_ctld_post', 'ctld/post.c', 'ctld/busy_replica.c', '../../log/ctld/runtime/post.c',
+test('ctld post', executable('test_ctld_post', 'ctld/post.c', 'ctld/busy_replica.c', '../../log/ctld/runtime/post.c', '../../log/os/clock.c',
   dependencies: [proto_dep, uv_dep, threads_dep, criterion_dep]), suite: 'log')
 test('ctld program', executable('test_ctld_program', 'ctld/program.c', '../../log/ctld/site/program.c',
   dependencies: [program_dep, proto_dep, uv_dep, threads_dep, criterion_dep]), depends: program_exe, suite: 'log')

@@ -34,6 +34,7 @@
 #include "exec/hardware/nvidia_files.h"
 #include "log/os/clock.h"
 #include "log/os/diag.h"
+#include "log/os/fds.h"
 #include "proto/base/bits.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_cgroup.h"
@@ -44,12 +45,6 @@
 #include "proto/value/pattern.h"
 #include "proto/value/step_state.h"
 #include "proto/value/units.h"
-
-static void close_fd(int *fd)
-{
-	if (*fd >= 0)
-		close(*fd);
-}
 
 static int open_dir(const struct agent_attempt *t, struct mu_err *err)
 {
@@ -376,7 +371,7 @@ Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt
 static int write_user_file(struct agent_attempt *t, const char *name, const struct mu_buf *text, mode_t mode,
 			   struct mu_err *err)
 {
-	MU_CLEANUP(close_fd) int dir = open_dir(t, err);
+	MU_CLEANUP(fds_close) int dir = open_dir(t, err);
 	if (dir < 0)
 		return MU_EIO;
 	int code = exe_spool_write(dir, name, text->data, text->len, mode, false, err);
@@ -592,7 +587,7 @@ int agent_launch_step(struct agent *a, struct agent_attempt *t, Mu__StepOrder *o
 	const char *room = t->reuses && order->step == MU_STEP_BATCH ? "//" : "";
 	struct agent_daemon daemon = {.boot_usec = exe_boot_usec(), .name_max = strlen(room) + strlen(t->name)};
 	int code = MU_EIO;
-	MU_CLEANUP(close_fd) int dir = open_dir(t, err);
+	MU_CLEANUP(fds_close) int dir = open_dir(t, err);
 	order_nice(a, order);
 	order->has_energy_base_mj = agent_gathers_energy(a);
 	order->energy_base_mj = gpu_meter_step_energy(t->record->gpu_meter, order);
@@ -679,7 +674,7 @@ void agent_step_read_end(struct agent *a, struct agent_attempt *t, struct agent_
 	char word[16], name[40];
 	ProtobufCMessage *m = NULL;
 	struct mu_err err = {0};
-	MU_CLEANUP(close_fd) int dir = open_dir(t, &err);
+	MU_CLEANUP(fds_close) int dir = open_dir(t, &err);
 	exe_step_word(s->order->step, word);
 	snprintf(name, sizeof name, "step_%s.end", word);
 	int code =

@@ -6,6 +6,7 @@
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/launch/agent_place.h"
 #include "proto/base/bits.h"
+#include "proto/base/compare.h"
 #include "proto/layout/request.h"
 #include "proto/value/hostlist.h"
 #include "proto/layout/layout.h"
@@ -388,14 +389,6 @@ static void look_at(const struct agent_placing *p, uint32_t node, struct room *r
 		r->now = 0;
 }
 
-static bool named(char *const *list, size_t count, const char *name)
-{
-	for (size_t i = 0; i < count; i++)
-		if (strcmp(list[i], name) == 0)
-			return true;
-	return false;
-}
-
 static int check_names(const struct agent_placing *p, struct mu_err *err)
 {
 	const Mu__AttemptOrder *o = p->t->order;
@@ -408,7 +401,7 @@ static int check_names(const struct agent_placing *p, struct mu_err *err)
 			    err, MU_ENODECONFIG,
 			    "Requested node configuration is not available: %s is not allocated to job %u",
 			    p->ask->nodes_required[i], o->job);
-		if (named(p->ask->nodes_excluded, p->ask->n_nodes_excluded, p->ask->nodes_required[i]))
+		if (mu_is_among(p->ask->nodes_excluded, p->ask->n_nodes_excluded, p->ask->nodes_required[i]))
 			return mu_fail(err, MU_ENODECONFIG,
 				       "Requested node configuration is not available: %s is both required "
 				       "and excluded",
@@ -460,7 +453,7 @@ static bool choose_with(const struct agent_placing *p, struct room *room, uint32
 	uint32_t *taken = mu_arena_alloc(p->arena, (p->ask->n_gres + 1) * sizeof *taken);
 	uint64_t fit = 0, units = 0;
 	for (uint32_t i = 0; i < o->n_alloc; i++) {
-		room[i].chosen = named(p->ask->nodes_required, p->ask->n_nodes_required, o->alloc[i]->node);
+		room[i].chosen = mu_is_among(p->ask->nodes_required, p->ask->n_nodes_required, o->alloc[i]->node);
 		if (!room[i].chosen)
 			continue;
 		uint32_t n = tasks_in(p, now ? room[i].now : room[i].all);
@@ -889,7 +882,7 @@ int agent_place(struct agent_placing *p, struct mu_err *err)
 	int code = check_names(p, err), lack = MU_ECPUCOUNT;
 	for (uint32_t i = 0; code == 0 && i < count; i++) {
 		room[i].wanted = i >= ask->relative &&
-				 !named(ask->nodes_excluded, ask->n_nodes_excluded, o->alloc[i]->node);
+				 !mu_is_among(ask->nodes_excluded, ask->n_nodes_excluded, o->alloc[i]->node);
 		if (!room[i].wanted)
 			continue;
 		candidates++;

@@ -10,6 +10,7 @@
 
 #include "log/client/plugstack.h"
 #include "log/os/diag.h"
+#include "log/os/fds.h"
 #include "log/os/files.h"
 #include "log/os/spawn.h"
 #include "proto/base/bits.h"
@@ -95,12 +96,6 @@ void plugin_host_order(const struct agent *a, const struct agent_attempt *t, Mu_
 		o->job_nodes += i < job->n_alloc_repeat ? job->alloc_repeat[i] : 1;
 }
 
-static void close_fd(const int *fd)
-{
-	if (*fd >= 0)
-		close(*fd);
-}
-
 /* A file with ORDER, or -1. */
 static int open_order(const Mu__StepOrder *order)
 {
@@ -110,7 +105,7 @@ static int open_order(const Mu__StepOrder *order)
 	mu_pb_pack(&order->base, &packed);
 	if (fd >= 0 && pwrite(fd, packed.data, packed.len, 0) == (ssize_t)packed.len)
 		return fd;
-	close_fd(&fd);
+	fds_close(&fd);
 	return -1;
 }
 
@@ -128,8 +123,8 @@ static void start_slurmd(const struct agent *a)
 
 	order.node = (char *)a->node;
 	order.spank = node_order(a, &arena);
-	MU_CLEANUP(close_fd) int input = open_order(&order);
-	MU_CLEANUP(close_fd) int output = memfd_create("report", MFD_CLOEXEC);
+	MU_CLEANUP(fds_close) int input = open_order(&order);
+	MU_CLEANUP(fds_close) int output = memfd_create("report", MFD_CLOEXEC);
 	int pair[2];
 	pid_t pid;
 
@@ -165,10 +160,10 @@ bool plugin_host_misses_stack(const struct agent *a, const Mu__Config *active)
 void plugin_host_restart(const struct agent *a)
 {
 	/* As in Slurm, a reconfiguration does not call slurmd_exit: jobs may use what it would remove. */
-	close_fd(&slurmd.fd);
+	fds_close(&slurmd.fd);
 	if (slurmd.report)
 		munmap(slurmd.report, sizeof *slurmd.report);
-	close_fd(&slurmd.report_fd);
+	fds_close(&slurmd.report_fd);
 	slurmd.fd = slurmd.report_fd = -1;
 	slurmd.report = NULL;
 	if (mu_conf_MusterSpank(a->live))

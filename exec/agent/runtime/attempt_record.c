@@ -9,15 +9,10 @@
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/checked_file.h"
 #include "log/os/diag.h"
+#include "log/os/fds.h"
 #include "proto/value/states.h"
 
 enum { IN_PLACE_USEC = 1000000 };
-
-static void close_fd(int *fd)
-{
-	if (*fd >= 0)
-		close(*fd);
-}
 
 struct agent_attempt *agent_attempt_find(struct agent *a, uint32_t job, uint32_t attempt)
 {
@@ -55,7 +50,7 @@ void agent_attempt_save(struct agent_attempt *t, bool sync)
 		t->replace_boot_usec = 0;
 	if (t->replace_boot_usec && overwrite(t, AT_FDCWD, t->dir))
 		return;
-	MU_CLEANUP(close_fd) int dir = open(t->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	MU_CLEANUP(fds_close) int dir = open(t->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (dir < 0 || checked_file_write(dir, "attempt", &t->record->base, sync, &err))
 		diag_error("%s: cannot write the job record: %s", t->name,
 			   dir < 0 ? strerror(errno) : err.text);

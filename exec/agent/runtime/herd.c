@@ -23,12 +23,6 @@ enum {
 	CHILD_STACK = 64 << 10
 };
 
-static void close_fd(int *fd)
-{
-	if (*fd >= 0)
-		close(*fd);
-}
-
 /* The order's file is the lock: it is there before the shepherd and is not written again. */
 static int open_lock(const char *dir, uint32_t step)
 {
@@ -112,7 +106,7 @@ static int take_lock(const char *dir, uint32_t step, int *ret_lock, struct mu_er
 static int send_next(int control, const char *dir, uint32_t step, const struct mu_buf *frame, int first_fd,
 		     struct mu_err *err)
 {
-	MU_CLEANUP(close_fd) int lock = -1;
+	MU_CLEANUP(fds_close) int lock = -1;
 	int code = take_lock(dir, step, &lock, err);
 	if (code)
 		return code;
@@ -156,7 +150,7 @@ int exe_herd_start(const char *program, const char *dir, uint32_t step, int stre
 	char word[16];
 	int pair[2];
 	exe_step_word(step, word);
-	MU_CLEANUP(close_fd) int lock = -1;
+	MU_CLEANUP(fds_close) int lock = -1;
 	int code = take_lock(dir, step, &lock, err);
 	if (code)
 		return code;
@@ -180,13 +174,13 @@ int exe_herd_start(const char *program, const char *dir, uint32_t step, int stre
 bool exe_herd_find(const char *dir, uint32_t step, int *ret_control)
 {
 	*ret_control = -1;
-	MU_CLEANUP(close_fd) int lock = open_lock(dir, step);
+	MU_CLEANUP(fds_close) int lock = open_lock(dir, step);
 	if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) == 0)
 		return false;
 	char word[16];
 	struct sockaddr_un a = {.sun_family = AF_UNIX};
 	exe_step_word(step, word);
-	MU_CLEANUP(close_fd) int folder = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	MU_CLEANUP(fds_close) int folder = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	snprintf(a.sun_path, sizeof a.sun_path, "/proc/self/fd/%d/step_%s.sock", folder, word);
 	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd >= 0 && connect(fd, (struct sockaddr *)&a, sizeof a) == 0) {

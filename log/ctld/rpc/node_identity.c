@@ -10,6 +10,7 @@
 #include "log/ctld/runtime/health.h"
 #include "log/ctld/runtime/post.h"
 #include "proto/base/credential.h"
+#include "proto/schema/bytes.h"
 #include "proto/schema/level.h"
 #include "proto/schema/pb.h"
 #include "proto/value/power.h"
@@ -33,11 +34,6 @@ struct challenge {
 
 static struct mu_map challenges; /* by node name */
 static int64_t clone_seen_msec, other_cluster_seen_msec;
-
-static bool same_bytes(ProtobufCBinaryData a, ProtobufCBinaryData b)
-{
-	return a.len == b.len && (!a.len || memcmp(a.data, b.data, a.len) == 0);
-}
 
 /* ---- challenges ---- */
 
@@ -127,7 +123,7 @@ void ctl_identity_set_rival(const struct ctl *c, Mu__NodeRegistered *registratio
 	Mu__NodeBoot rival = MU__NODE_BOOT__INIT;
 
 	registration->rival = NULL;
-	if (!challenge || !same_bytes(row->boot_id, registration->inventory->boot_id))
+	if (!challenge || !mu_same_bytes(row->boot_id, registration->inventory->boot_id))
 		return;
 	rival.has_boot_id = true;
 	rival.boot_id.len = challenge->boot_id_len;
@@ -196,7 +192,7 @@ void ctl_identity_note_resync(struct ctl *c, const struct ctl_req *req, const Mu
 	Mu__Event event = MU__EVENT__INIT;
 
 	if (!row || req->request->ask_case != MU__REQUEST__ASK_POLL || !seen || !seen->cluster_id.len ||
-	    same_bytes(seen->cluster_id, resync->cluster_id))
+	    mu_same_bytes(seen->cluster_id, resync->cluster_id))
 		return;
 	/* A node that changes over does so at the first reply, and its registration clears the refusal. */
 	if (row->refusal) {

@@ -9,6 +9,7 @@
 #include "log/ctld/runtime/post.h"
 #include "log/os/clock.h"
 #include "log/os/diag.h"
+#include "proto/base/compare.h"
 #include "proto/base/map.h"
 #include "proto/schema/version.h"
 
@@ -31,13 +32,6 @@ struct ctl_peer *ctl_peer_of(struct ctl *c, uint64_t id)
 	return oldest;
 }
 
-static int by_value(const void *a, const void *b)
-{
-	int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-
-	return x < y ? -1 : x > y;
-}
-
 /* Kept against the monotonic clock: when our own clock jumps the others' offsets are right at once. */
 int64_t ctl_peer_offset_usec(const struct ctl_peer *p, int64_t wall_usec)
 {
@@ -54,7 +48,7 @@ static int64_t median_offset(const struct ctl *c, unsigned *ret_heard)
 	for (unsigned i = 0; i < c->peers; i++)
 		if (now - c->peer[i].heard_msec < CLOCK_FRESH_MSEC)
 			off[n++] = ctl_peer_offset_usec(&c->peer[i], ctl_wall_usec(c));
-	qsort(off, n, sizeof off[0], by_value);
+	qsort(off, n, sizeof off[0], mu_compare_i64);
 	*ret_heard = n;
 	if (n == 2) /* of two, neither can be called wrong: the slower one is followed, within reach of both */
 		return off[0];

@@ -12,6 +12,7 @@
 #include "log/net/stream.h"
 #include "log/os/diag.h"
 #include "log/os/files.h"
+#include "log/shared/state_dir.h"
 #include "proto/config/conf.h"
 
 enum { PROBE_MSEC = 1000 };
@@ -20,19 +21,13 @@ static const char MARKER[] = "first-start";
 static const char HOW_TO_JOIN[] = "run `muster controller token` on a running controller, then "
 				  "`muster controller join TOKEN` on this host";
 
-static const char *join_path(char path[PATH_MAX], const char *dir, const char *name)
-{
-	(void)snprintf(path, PATH_MAX, "%s/%s", dir, name);
-	return path;
-}
-
 /* Only "no such file" counts as absent: a key in an unreadable directory must not be taken for a lost one. */
 static bool exists(const char *dir, const char *name)
 {
 	char path[PATH_MAX];
 	struct stat st;
 
-	return lstat(join_path(path, dir, name), &st) == 0 || errno != ENOENT;
+	return lstat(state_path(path, dir, name), &st) == 0 || errno != ENOENT;
 }
 
 const Mu__ControllerConf *ctl_first_start_running_peer(const struct ctl *c)
@@ -88,7 +83,7 @@ static int check_may_create_key(const struct ctl *c, const char *key_dir, struct
 static int create_key(const struct ctl *c, const char *key_dir, struct mu_err *err)
 {
 	char marker[PATH_MAX];
-	int rc = files_replace(join_path(marker, c->state_dir, MARKER), 0600, (struct mu_view){0});
+	int rc = files_replace(state_path(marker, c->state_dir, MARKER), 0600, (struct mu_view){0});
 
 	if (rc)
 		return mu_fail(err, MU_EIO, "Cannot write %s: %s.", marker, strerror(-rc));
@@ -118,7 +113,7 @@ int ctl_first_start_load_key(struct ctl *c, struct mu_err *err)
 		if (rc)
 			return rc;
 	}
-	if (auth_load_secret(join_path(path, key_dir, "cluster.secret"), c->keys.cluster_secret,
+	if (auth_load_secret(state_path(path, key_dir, "cluster.secret"), c->keys.cluster_secret,
 			     c->keys.cluster_public, err))
 		return mu_wrap(err, "Reading the cluster's key");
 	c->keys.has_secret = c->keys.has_public = true;
@@ -136,12 +131,12 @@ bool ctl_first_start_pending(const struct ctl *c)
 {
 	char marker[PATH_MAX];
 
-	return access(join_path(marker, c->state_dir, MARKER), F_OK) == 0;
+	return access(state_path(marker, c->state_dir, MARKER), F_OK) == 0;
 }
 
 void ctl_first_start_finish(const struct ctl *c)
 {
 	char marker[PATH_MAX];
 
-	(void)unlink(join_path(marker, c->state_dir, MARKER));
+	(void)unlink(state_path(marker, c->state_dir, MARKER));
 }

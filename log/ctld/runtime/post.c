@@ -1,6 +1,7 @@
 /* log/ctld/runtime/post.c: the mailbox through which other threads reach the core, and the clocks it reads. */
 #include "log/ctld/runtime/ctld.h"
 #include "log/ctld/runtime/post.h"
+#include "log/os/clock.h"
 
 #include <stdlib.h>
 #include <time.h>
@@ -100,10 +101,7 @@ void ctl_post(struct ctl *c, ctl_fn fn, void *arg)
 
 int64_t ctl_mono_usec(void)
 {
-	struct timespec ts;
-
-	clock_gettime(CLOCK_MONOTONIC, &ts);
-	return (int64_t)ts.tv_sec * 1000000 + ts.tv_nsec / 1000;
+	return clock_mono_usec();
 }
 
 int64_t ctl_mono_msec(void)

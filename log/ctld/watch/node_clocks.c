@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "log/os/clock.h"
+#include "proto/base/compare.h"
 
 enum { SLOTS = 61, RECENT_USEC = 35000000 };
 
@@ -38,13 +39,6 @@ void ctl_node_clocks_add(const char *node, const Mu__Request *request)
 	pthread_mutex_unlock(&lock);
 }
 
-static int compare_times(const void *a, const void *b)
-{
-	int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 static unsigned collect(bool checked, int64_t ret_usec[SLOTS])
 {
 	int64_t boot_usec = clock_boot_usec();
@@ -68,6 +62,6 @@ void ctl_node_clocks_median(Mu__NodeClocks *ret)
 	ret->checked = ret->nodes > 0;
 	if (!ret->checked)
 		ret->nodes = collect(false, usec);
-	qsort(usec, ret->nodes, sizeof *usec, compare_times);
+	qsort(usec, ret->nodes, sizeof *usec, mu_compare_i64);
 	ret->steady_usec = usec[ret->nodes ? (ret->nodes - 1) / 2 : 0];
 }

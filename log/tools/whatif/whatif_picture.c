@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "log/tools/whatif/whatif.h"
+#include "proto/base/compare.h"
 #include "proto/base/printable.h"
 
 enum {
@@ -150,13 +151,6 @@ static void put_cpus(struct picture *p)
 	}
 }
 
-static int by_size(const void *a, const void *b)
-{
-	double x = *(const double *)a, y = *(const double *)b;
-
-	return x < y ? -1 : x > y;
-}
-
 /* The smallest wait that SHARE of the jobs did not exceed. */
 static double wait_at(const struct mu_buf *sorted, double share)
 {
@@ -180,7 +174,7 @@ static void put_waits(struct picture *p)
 	for (int side = 0; side < 2; side++) {
 		if (p->waits[side].len)
 			qsort(p->waits[side].data, p->waits[side].len / sizeof(double), sizeof(double),
-			      by_size);
+			      mu_compare_doubles);
 		most = fmax(most, 1.05 * log1p(wait_at(&p->waits[side], 1)));
 	}
 	put_panel(p->out, BOTTOM, "Wait time by percentile of the jobs");

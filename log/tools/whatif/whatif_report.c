@@ -8,6 +8,7 @@
 #include "log/client/progress.h"
 #include "log/tools/sim/sim.h"
 #include "log/tools/whatif/readable.h"
+#include "proto/base/compare.h"
 #include "proto/base/map.h"
 #include "proto/value/states.h"
 #include "proto/value/json.h"
@@ -127,13 +128,6 @@ static void add(const struct whatif_run *r, struct group *g, const struct sch_wh
 	add_work(&g->g.other, &j->other, j->gpus);
 }
 
-static int by_size(const void *a, const void *b)
-{
-	double x = *(const double *)a, y = *(const double *)b;
-
-	return x < y ? -1 : x > y;
-}
-
 /* The smallest wait that so many in a hundred did not exceed. */
 static double quantile(const struct samples *s, unsigned percent)
 {
@@ -145,7 +139,7 @@ static double quantile(const struct samples *s, unsigned percent)
 static void settle(struct whatif_tally *t, struct samples *s)
 {
 	if (s->count)
-		qsort(s->wait, s->count, sizeof s->wait[0], by_size);
+		qsort(s->wait, s->count, sizeof s->wait[0], mu_compare_doubles);
 	t->p50 = quantile(s, 50);
 	t->p90 = quantile(s, 90);
 	t->p99 = quantile(s, 99);
@@ -356,7 +350,7 @@ static void print_work(FILE *out, const struct whatif_run *r, const struct whati
 static int by_difference(const void *a, const void *b)
 {
 	const struct whatif_group *x = a, *y = b;
-	int order = by_size(&y->wait_range.difference, &x->wait_range.difference);
+	int order = mu_compare_doubles(&y->wait_range.difference, &x->wait_range.difference);
 
 	return order ? order : strcmp(x->name, y->name);
 }
