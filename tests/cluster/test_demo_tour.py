@@ -3,7 +3,7 @@ import json
 import pathlib
 import re
 
-from harness import TOP, check, local, size, test, wait_until
+from harness import TOP, check, equal, local, size, test, wait_until
 from test_tutorial import examples, matches
 from why_claims import check_division, check_same_start, seconds
 
@@ -30,15 +30,16 @@ def check_waits(c):
 
 def check_nothing_invented(c):
     """No agent of the generated week was silent, and each job that failed has an exit code."""
-    rows = [line.split("|") for line in c.run("sacct", "-anXP", "-S", "now-30days", "-o", "jobidraw,state,exitcode,start").ok().out.splitlines()]
-    failed = [(job, code, start) for job, state, code, start in rows if state == "FAILED"]
+    def records(fields):
+        return [line.split("|") for line in c.run("sacct", "-anXP", "-S", "now-30days", "-o", "jobidraw," + fields).ok().out.splitlines()]
+
+    failed = [(job, code, start) for job, state, code, start in records("state,exitcode,start") if state == "FAILED"]
     check(failed, "no job has failed")
     equal([job for job, code, _ in failed if code == "0:0"], [], "the failed jobs without an exit code")
     for job, _, start in failed[:10]:
         answers = c.run("muster", "why", job).ok().out + c.run("muster", "why", job, "--at", start).ok().out
         check("exit code 0" not in answers and "not respond" not in answers, "job %s: %s", job, answers)
-    waits = [line.split("|") for line in c.run("sacct", "-anXP", "-S", "now-30days", "-o", "jobidraw,planned,submit").ok().out.split()]
-    for job, _, submitted in [wait for wait in waits if seconds(wait[1]) > 60][::8]:
+    for job, _, submitted in [wait for wait in records("planned,submit") if seconds(wait[1]) > 60][::8]:
         answer = c.run("muster", "why", job, "--at", submitted[:-2] + "59").ok().out
         check("not respond" not in answer, "job %s: %s", job, answer)
 

@@ -329,6 +329,6 @@ void demo_amend_end(const Mu__JobRow *job, int64_t now_usec, Mu__AttemptEnded *r
 		if (strcmp(job->alloc[i]->node, report->node) == 0)
 			report->gpu_usage = mu_demo_gpu_usage(&run, now_usec, arena);
 		if (may_fail && has_faulty_gpu(job->alloc[i]->node, &run))
-			report->exit_code = 1;
+			SCH_SET(report, exit_code, 1);
 	}
 }
