@@ -195,6 +195,7 @@ def keep_quorum(site, play):
 
 @test(sizes="full", build="plain", seconds=1500, host="network", prolog=False)
 def test_ansible_role(t):
+    """Installs the previous release, then upgrades and changes the cluster under a job. Usual mistakes must be handled or named."""
     if not release_build.available():
         raise Skip("the released commit is not in the git history")
     old, new = debs.build_release(release_build.PREVIOUS), debs.build()

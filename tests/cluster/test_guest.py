@@ -26,6 +26,7 @@ def test_guest_v2(t):
 
 @test(sizes="full", build="plain", seconds=1900, host="network", prolog=False, own_cpus=1)
 def test_exporters_under_systemd(t):
+    """The cgroup paths of v2 under the shipped unit. A job exceeds its memory beside another, also in scopes with a wrong OOMPolicy."""
     line = ""
     for line in guest.lines(["python3", "-B", "tests/cluster/exporters_site.py"], 1800, systemd=True):
         print("    guest| " + line, flush=True)

@@ -45,6 +45,7 @@ def test_reference_checks(t):
 
 @test(sizes="full", seconds=900, **IN_GUEST)
 def test_reference_dgx(t):
+    """PMIx and IMEX in containers, and a reclaim after the leader has stopped."""
     with reference_site.start(profile=dgx_site.DgxSite) as site:
         expect_no_failure(site, site_checks.run(site, dgx_checks.CHECKS, dgx_checks.CHECKS))
 
@@ -57,6 +58,7 @@ def test_reference_day(t):
 
 @test(sizes="full", seconds=900, **IN_GUEST)
 def test_reference_finds_faults(t):
+    """The checks must find the known faults of release 0.5.0."""
     with reference_site.start("0.5.0") as site:
         for name, symptom in RELEASED_FAULTS.items():
             check(symptom in "".join(site_checks.run(site, [name])), "%s did not find the fault of release 0.5.0", name)

@@ -100,6 +100,7 @@ def test_provider_domains(t):
 
 @test(sizes="full", seconds=300, prolog=False)
 def test_provider_prompts(t):
+    """Logins in a browser at mock providers that refuse or demand prompt=consent."""
     provider, address = Provider(t, USER), "127.0.0.1:%d" % local.free_ports(1)[0]
     c = start_cluster(t, provider)
     rest.serve(c, "--oidc-issuer=" + provider.issuer, "--oidc-client=muster", "--oidc-scope=openid offline_access", address)

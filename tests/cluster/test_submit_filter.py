@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import pwd
+import re
 import shutil
 import time
 
@@ -192,6 +193,38 @@ def test_submit_filter_rules(t):
     sbatch(c, "example", "-p", "gpu").refused("request a GPU", "Invalid generic resource")
     os.unlink(c.dir + "/job_submit.lua")
     c.check_history()
+
+
+@test(sizes="ci full")
+def test_limits_on_interactive_jobs(t):
+    """Follows the section of that name in the guide."""
+    page = pathlib.Path(TOP, "deploy/docs/inside-a-job.md").read_text(encoding="utf-8")
+    c = t.cluster(controllers=1, nodes=1, gpus=4, settings={
+        "JobSubmitPlugins": "lua", "AccountingStorageEnforce": "associations,limits", "AccountingStorageTRES": "gres/gpu",
+        "DefMemPerCPU": "64"})
+    rule = re.search(r"```lua\n(.*?)```", page, re.S)[1]
+    write_script(c, "function slurm_job_submit(job_desc)\n%sreturn 0 end\nfunction slurm_job_modify() return 0 end\n" % rule)
+    for command in ("sacctmgr -i add account lab", "sacctmgr -i add user %s account=lab" % USER, re.search(r"sacctmgr .*", page)[0]):
+        c.run(*command.split()).ok()
+    configure(c, re.search(r"PartitionName=interactive .*", page)[0])
+    for command in ("srun", "salloc"):
+        equal(c.run(command, "-Q", "-G2", "sh", "-c", "squeue -h -j $SLURM_JOB_ID -o '%P %l'", user=USER).ok().out,
+              "interactive 2:00:00\n", "the partition and time limit of " + command)
+    equal(shown(c, sbatch(c, "plain").ok().out, "%P"), "debug", "the partition of a batch job")
+    c.wait_ended(1, 2)
+
+    def waits(reason, *options):
+        job = c.sbatch("-p", "interactive", *options, "--wrap", "true", user=USER)
+        wait_until("the reason " + reason, 30, lambda: shown(c, job, "%r") == reason)
+        c.run("scancel", job).ok()
+
+    waits("QOSMaxGRESPerUser", "-G3")
+    waits("QOSMaxWallDurationPerJobLimit", "-t9:00:00")
+    notebook = c.sbatch("-p", "interactive", "--wrap", "sleep 600", user=USER)
+    wait_until("the notebook's start", 30, lambda: shown(c, notebook, "%T") == "RUNNING")
+    waits("QOSMaxJobsPerUserLimit")
+    c.run("scancel", "-u", USER).ok()
+    c.wait_ended()
 
 
 @test(sizes="ci full", seconds=240)

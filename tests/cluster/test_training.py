@@ -184,6 +184,7 @@ def causes(c, job):
 
 @test(sizes="full", build="plain", seconds=900, host="network")
 def test_training(t):
+    """The training script runs PyTorch through faults, and ends with the same weights."""
     script = pathlib.Path(TOP, "deploy/examples/train.sbatch").read_text()
     check(script in pathlib.Path(TOP, "deploy/docs/training.md").read_text(), "the page shows another script")
     c = start_cluster(t)
