@@ -32,6 +32,8 @@ const char *move_copy_obstacle(const Mu__JobSpec *spec)
 		return "it is interactive";
 	if (spec->cron)
 		return "it belongs to a scrontab table";
+	if (spec->replicas || spec->replaces)
+		return "it is a service, which Slurm lacks; end it with scancel";
 	if (spec->image || spec->n_spank_env)
 		return "it has options of a container image or a SPANK plugin";
 	if (spec->gpu_idle_sec || spec->any_gpu_idle || spec->output_idle || spec->start_timeout ||
@@ -233,7 +235,13 @@ static int mark_copies(struct move *m, struct queue *q, struct mu_err *err)
 					       "CONFLICT: its copy %u was released and has started in Slurm; "
 					       "cancel one of them",
 					       copy->id));
-		if (copy->other)
+		else if (copy->hold == HOLD_ADMIN && has_original) /* Its owner may have set the comment. */
+			refuse(m, q, j,
+			       mu_arena_printf(
+				   &q->arena,
+				   "an administrator holds job %u in Slurm, which is marked as its copy",
+				   copy->id));
+		if (copy->other || copy->hold == HOLD_ADMIN)
 			continue;
 		if (!has_original || j->id) {
 			code = slurm_change(m, WORDS("scancel", copy->name), err);

@@ -97,15 +97,14 @@ static bool find_jobs(struct move *m, const struct queue_job *first, bool *ret_r
 	return found;
 }
 
-/* Installing such a table would open a file of its owner's choice as root. A table that does not parse is refused later. */
-static bool names_host_file(const char *text)
+/* Installing such a table would open a file of its owner's choice as root. A table that does not parse might be one. */
+static int check_no_host_file(const char *text, struct mu_err *err)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	struct crontab *table = mu_arena_alloc(&arena, sizeof *table);
-	struct mu_err why = {0};
 
-	if (crontab_parse("the table", text, strlen(text), &arena, table, &why))
-		return false;
+	if (crontab_parse("the table", text, strlen(text), &arena, table, err))
+		return err->code;
 	for (size_t i = 0; i < table->count; i++) {
 		const struct cli_args *options = &table->entry[i].options;
 
@@ -115,10 +114,12 @@ static bool names_host_file(const char *text)
 
 			if (given->option->id == OPT_nodefile ||
 			    (given->option->kind == MU_KIND_HOSTS && is_path))
-				return true;
+				return mu_fail(
+				    err, MU_EPERM,
+				    "it names a file of nodes, which root must not read for its owner");
 		}
 	}
-	return false;
+	return 0;
 }
 
 /* Returns why the table stays, or NULL. */
@@ -136,10 +137,11 @@ static const char *take_table(struct move *m, uint32_t uid, const char *user, co
 		return mu_arena_strdup(arena, why.text);
 	if (own && !is_same_table(text, own, arena))
 		return "its owner has another table in Muster, and must merge them and remove this one";
-	if (!own && names_host_file(text))
-		return "it names a file of nodes, which root must not read for its owner; the owner can "
-		       "install it "
-		       "in Muster";
+	if (!own && check_no_host_file(text, &why))
+		return mu_arena_printf(arena,
+				       why.code == MU_EPERM ? "%s; the owner can install it in Muster"
+							    : "Muster refuses it: %s",
+				       why.text);
 	if (!own && (crontab_check_enabled(m->cli, &why) || (!m->plan && set_own_table(m, uid, text, &why))))
 		return mu_arena_printf(arena, "Muster refuses it: %s", why.text);
 	if (!m->plan && disable_in_slurm(m, user, text, &why))
@@ -251,10 +253,10 @@ static const char *give_table(struct move *m, uint32_t uid, const char *user)
 		return "its owner has removed it";
 	if (there && !is_marked(there) && !is_same_table(there, own, arena))
 		return "its owner has another table in Slurm";
-	if (names_host_file(own)) {
+	if (check_no_host_file(own, &why)) {
 		m->problems++;
-		return "it names a file of nodes, which root must not read for its owner; the owner can "
-		       "install it in Slurm, and remove it here";
+		return mu_arena_printf(arena, "%s; the owner can install it in Slurm, and remove it here",
+				       why.text);
 	}
 	if (!there && check_no_table(m, uid, &why)) {
 		m->problems++;
