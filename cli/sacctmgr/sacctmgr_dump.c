@@ -71,13 +71,17 @@ static void list_out(struct mu_buf *out, const char *name, char *const *list, si
 	mu_buf_str(out, "'");
 }
 
-/* In the quotes that TEXT does not have itself. Nothing for NULL. */
+/* In the quotes that TEXT does not have itself; the format has no escape. Nothing for NULL. */
 static void text_out(struct mu_buf *out, const char *name, const char *text)
 {
 	char quote = text && strchr(text, '\'') ? '"' : '\'';
 
-	if (text)
-		mu_buf_printf(out, ":%s=%c%s%c", name, quote, text, quote);
+	if (!text)
+		return;
+	mu_buf_printf(out, ":%s=%c", name, quote);
+	for (; *text; text++)
+		mu_buf_printf(out, "%c", *text == quote ? '\'' : *text == '\n' ? ' ' : *text);
+	mu_buf_printf(out, "%c", quote);
 }
 
 static void setting_out(struct mu_buf *out, const struct mgr_setting *s, const ProtobufCMessage *row)
