@@ -7,8 +7,10 @@
 #include <pwd.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "exec/common/identity.h"
 
@@ -41,7 +43,14 @@ static FILE *open_identity(void)
 		return file;
 	(void)snprintf(path, sizeof path, EXE_IDENTITY_DIR "/%llx",
 		       (unsigned long long)mark.rlim_max >> EXE_MARK_STEP_BITS);
-	return fopen(path, "re");
+	file = fopen(path, "re");
+	/* Anyone can copy the mark, and a set-user-ID program can open any job's file. */
+	if (file && fscanf(file, "%*[^:]:%*[^:]:%20[0-9]", line) == 1 &&
+	    strtoul(line, NULL, 10) == getuid() && !fseek(file, 0, SEEK_SET))
+		return file;
+	if (file)
+		(void)fclose(file);
+	return NULL;
 }
 
 static enum nss_status finish(FILE *file, int error, int *ret_errno)
