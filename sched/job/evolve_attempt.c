@@ -530,7 +530,6 @@ static void store_granted(const struct sch_state *st, struct sch_job *j, const s
 	j->run->mem_gpu_mib = resolved.requested.mem_gpu_mib ? 0 : resolved.granted.mem_gpu_mib;
 }
 
-/* Everything has been checked: ALLOC (taken over) fits, the job waits, P is one of its partitions. */
 /* In a sandbox, a job that runs in Slurm keeps its start time. */
 static void backdate_start(struct sch_ev *ev, struct sch_job *j)
 {
@@ -545,6 +544,7 @@ static void backdate_start(struct sch_ev *ev, struct sch_job *j)
 		j->eligible_usec = start_usec;
 }
 
+/* Everything has been checked: ALLOC (taken over) fits, the job waits, P is one of its partitions. */
 void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part *p, const struct sch_resv *in,
 		    struct sch_alloc *alloc, uint32_t count, bool exclusive, int64_t shorter_sec,
 		    int64_t from_usec)

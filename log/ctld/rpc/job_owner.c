@@ -53,7 +53,8 @@ int ctl_job_owner_of_moved(struct ctl *c, struct ctl_req *req, ctl_fn again, Mu_
 	const Mu__MovedJob *moved = req->request->submit->moved;
 	bool is_sandbox = sch_founded(c->st) && mu_conf_is_sandbox(sch_config(c->st));
 
-	if ((req->author->uid && !is_sandbox) || !req->author->operator_)
+	if ((req->author->uid && !(is_sandbox && req->author->uid == c->slurm_uid)) ||
+	    !req->author->operator_)
 		return mu_fail(err, MU_EPERM, "%s: only root can move jobs from Slurm",
 			       mu_strerror(MU_EPERM));
 	Mu__Author *owner = mu_arena_dup(&req->arena, req->author, sizeof *owner);
