@@ -328,6 +328,7 @@ static int ask_routes(struct cli *c, struct mu_view body, unsigned left_msec, Mu
 	}
 	wire_client_patience(c->remote, patience);
 	rc = ask_remote(c, body, left_msec, ret, err);
+	c->skip_local |= c->local && !rc && (*ret)->has_work_left; /* The next round goes where the work is. */
 	if (rc == MU_EAUTH && c->local && local_alive) /* without MUNGE, only the socket is of use */
 		return ask_local(c, body, msec_until(until), ret, err);
 	return rc;
