@@ -124,7 +124,7 @@ void ctl_decide(struct ctl *c)
 		return;
 	if (c->opt.no_scheduling || c->decide_void_pos == sch_pos(c->st) || !sch_wants_decide(c->st))
 		return;
-	if (ctl_long_slice_is_running() || should_wait_for_time(c))
+	if (ctl_long_slice_is_running() || c->awaited_batches || should_wait_for_time(c))
 		return;
 	if (ctl_split_is_under_way())
 		return;

@@ -17,7 +17,7 @@
 #include "log/os/files.h"
 #include "proto/schema/pb.h"
 
-enum { LIMIT_SEC = 60, OUTPUT_MAX = 64 << 20 };
+enum { OUTPUT_MAX = 64 << 20 };
 
 /* Unlike glibc, the sanitizers do not release their allocator's locks in a child. */
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
@@ -137,13 +137,8 @@ bool ctl_long_slice_take(struct ctl *c, struct ctl_long_slice *ret)
 	struct child *child = running;
 	int status = 0;
 
-	if (!child)
+	if (!child || !child->has_exited)
 		return false;
-	if (!child->has_exited) {
-		if (ctl_mono_usec() - child->slice.began_usec > LIMIT_SEC * INT64_C(1000000))
-			kill(child->pid, SIGKILL);
-		return false;
-	}
 	*ret = child->slice;
 	if (TEMP_FAILURE_RETRY(waitpid(child->pid, &status, 0)) < 0 || status)
 		ret->has_failed = true;
