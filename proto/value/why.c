@@ -150,7 +150,7 @@ static void print_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const st
 /* True if WAIT's start_usec allows for all of its obstacles. */
 static bool has_start(const Mu__WaitRow *w)
 {
-	return w->start_usec && !w->never && !w->start_unknown && (w->planned || w->start_estimated || w->reason == REASON_Resources || w->reason == REASON_Priority);
+	return w->start_usec && !w->never && !w->start_unknown && (w->planned || w->start_estimated || is_queue_reason(w->reason));
 }
 
 int64_t mu_why_start(const Mu__WaitRow *w, const char **ret_nodes)
@@ -436,7 +436,7 @@ void mu_why_likely_start(const Mu__WaitRow *w, const struct mu_zone *zone, struc
 		return;
 	mu_buf_str(out, "Its likely start is ");
 	why_print_clock(w, w->forecast->likely_usec, zone, out);
-	mu_buf_str(out, ", if jobs run as long as their users' recent jobs did.\n");
+	mu_buf_str(out, ", if jobs run as long as recent jobs did.\n");
 }
 
 static void print_fully(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)

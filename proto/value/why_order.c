@@ -8,9 +8,9 @@ void why_print_order(const Mu__Obstacle *o, struct mu_buf *out)
 	if (o->n_job && o->job[0]->job == o->order->first) {
 		mu_buf_str(out, " Job ");
 		why_print_id(o->job[0], out);
-		mu_buf_str(out, " goes first ");
+		mu_buf_str(out, " is ahead ");
 	} else {
-		mu_buf_str(out, o->job_count == 1 ? " That job goes first " : " The first of them is ahead ");
+		mu_buf_str(out, o->job_count == 1 ? " That job is ahead " : " The first of them is ahead ");
 	}
 	why_print_because(o->order, out);
 	mu_buf_str(out, ".");

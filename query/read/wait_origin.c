@@ -181,6 +181,12 @@ static int try_action(struct search *search, uint64_t pos, uint32_t index)
 		Mu__WaitEvent *event = story_describe_event(search->s, &logged);
 		uint32_t id = changed_job(logged.event, event->kind, part->obstacle);
 
+		/* A later change of a time limit counts only if the job then stayed beyond its former end. */
+		if (id && event->kind == MU_WAIT_EVENT(JOB_TIME_LIMIT) && pos > part->pos &&
+		    part->obstacle->n_job &&
+		    (!part->obstacle->job[0]->until_usec ||
+		     part->from_usec + part->usec <= part->obstacle->job[0]->until_usec))
+			continue;
 		/* A later change of a setting has more likely ended the obstacle. */
 		if (part->origin ||
 		    !(id || (pos <= part->pos && changes_setting(search, &logged, part->obstacle))))

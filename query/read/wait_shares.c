@@ -172,8 +172,9 @@ static void charge_elections(struct division *d, struct slice *slice, size_t cou
 			last++;
 		bool lasts = last + 1 == count && d->s->why->wait;
 
+		/* A slice is examined at its middle. */
 		if (!lasts &&
-		    slice[last].from_usec + slice[last].usec < slice[i].elected_usec + CATCH_UP_USEC)
+		    slice[last].from_usec + slice[last].usec / 2 < slice[i].elected_usec + CATCH_UP_USEC)
 			set_subject(d, CAUSE(NO_CONTROLLER), NULL, &slice[i]);
 	}
 }

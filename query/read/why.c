@@ -115,6 +115,10 @@ static int explain_present(struct why *w, const struct sch_state *st, void *arg)
 	question.jobs_left_out = w->present.left_out;
 	if (sch_explain_wait(st, &question, &w->steps_left, w->a->arena, &w->row.wait) || query->slim)
 		return 0;
+	if (w->starts.is_old && w->row.wait->planned) {
+		w->row.wait->planned = false;
+		w->row.wait->has_start_estimated = w->row.wait->start_estimated = true;
+	}
 	w->row.wait->ahead_left_out = w->present.ahead_left_out;
 	w->row.wait->has_ahead_left_out = w->present.ahead_left_out > 0;
 	w->row.wait->has_task = query->has_task && w->row.job->n_array_run;
@@ -685,6 +689,8 @@ int answer_why(struct answer *a)
 	w.id = a->query->job[0];
 	/* While a batch is being stored, the rows in memory may be a moment away from the answer's position. */
 	w.has_present = !a->source.past && !a->source.v->read_only && a->source.live.pos;
+	if (a->source.past && a->rights.hidden & VIEW_PRIVATE_EVENTS) /* That is the history of nodes. */
+		a->rights.hidden |= VIEW_PRIVATE_NODES;
 	mu__why_row__init(&w.row);
 	code = need_job(a, w.id, &w.row.job);
 	if (code == 0)
