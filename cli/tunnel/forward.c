@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <stdatomic.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -34,6 +35,8 @@ struct forward {
 	size_t allowed_count;
 	int listener[LISTENERS]; /* IPv4 and IPv6; -1: none */
 	int64_t warned_msec;
+	struct replica_tunnels tunnels; /* these two: for a service */
+	atomic_bool has_ended;
 };
 
 static int parse_ports(struct forward *f, const char *text, struct mu_err *err)
@@ -261,31 +264,30 @@ static void follow_job(struct forward *f, struct mu_err *err)
 	}
 }
 
-/* Passes on connections until the list of replicas is to be read again. While none is ready, they wait. */
-static void serve_replicas(struct forward *f, struct replica_tunnels *tunnels)
+/* Passes on connections until the service has ended. While no replica is ready, they wait. */
+static void *serve_replicas(void *arg)
 {
-	int64_t until_msec = cli_mono_msec() + UPDATE_MSEC;
-	size_t count = replica_tunnels_port(tunnels) ? LISTENERS : 0;
+	struct forward *f = arg;
 
-	for (int64_t left_msec; (left_msec = until_msec - cli_mono_msec()) > 0;) {
+	while (!f->has_ended) {
 		struct pollfd watched[LISTENERS] = {{f->listener[0], POLLIN, 0}, {f->listener[1], POLLIN, 0}};
 
-		(void)poll(watched, count, (int)left_msec);
-		for (size_t i = 0; i < count; i++) {
+		(void)poll(watched, replica_tunnels_port(&f->tunnels) ? LISTENERS : 0, UPDATE_MSEC);
+		for (size_t i = 0; i < LISTENERS && replica_tunnels_port(&f->tunnels); i++) {
 			int fd = watched[i].revents ? accept_client(f, f->listener[i]) : -1;
 
 			if (fd >= 0)
-				replica_tunnels_pass(tunnels, fd);
+				replica_tunnels_pass(&f->tunnels, fd);
 		}
 	}
+	return NULL;
 }
 
 /* Returns when the service has ended. */
 static void follow_service(struct forward *f, struct mu_err *err)
 {
-	MU_CLEANUP(replica_tunnels_done)
-	struct replica_tunnels tunnels = {.cli = f->cli, .uid = f->job.row->uid, .service = f->job.job};
 	bool is_announced = false, told_wait = false;
+	pthread_t thread;
 
 	if (f->node || (f->port && f->has_local_port)) {
 		mu_fail(err, MU_EINVAL,
@@ -293,24 +295,31 @@ static void follow_service(struct forward *f, struct mu_err *err)
 			f->job.job);
 		return;
 	}
-	while (!replica_tunnels_update(&tunnels, err)) {
-		bool is_ready = replica_tunnels_port(&tunnels) != 0;
+	f->tunnels = (struct replica_tunnels){.cli = f->cli, .uid = f->job.row->uid, .service = f->job.job};
+	while (!replica_tunnels_update(&f->tunnels, err)) {
+		bool is_ready = replica_tunnels_port(&f->tunnels) != 0;
 
 		if (!is_ready && !told_wait)
 			cli_say(f->cli, "waiting for a ready replica; muster why %u has the details",
 				f->job.job);
 		told_wait = !is_ready;
 		if (is_ready && !is_announced) {
-			f->port = replica_tunnels_port(&tunnels);
-			if (open_listeners(f, err))
-				return;
+			f->port = replica_tunnels_port(&f->tunnels);
+			if (open_listeners(f, err) ||
+			    (pthread_create(&thread, NULL, serve_replicas, f) &&
+			     mu_fail(err, MU_EIO, "cannot start a thread; raise ulimit -u")))
+				break;
 			printf("Forwarding localhost:%d to the ready replicas of service %u\n",
 			       (int)f->local_port, f->job.job);
 			(void)fflush(stdout);
 			is_announced = true;
 		}
-		serve_replicas(f, &tunnels);
+		(void)poll(NULL, 0, UPDATE_MSEC);
 	}
+	f->has_ended = true;
+	if (is_announced)
+		(void)pthread_join(thread, NULL);
+	replica_tunnels_done(&f->tunnels);
 }
 
 int muster_forward(struct cli *c, size_t count, char **words)

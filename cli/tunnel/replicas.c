@@ -58,18 +58,24 @@ static int open_tunnel(struct cli *c, const Mu__JobRow *replica, struct replica_
 	struct cli_job job = {.job = replica->id};
 	struct tunnel_step step;
 	pthread_t thread;
-	int queue[2];
+	int queue[2] = {-1, -1};
 
 	if (cli_job_ask(c, &job, 0, 0, err) ||
 	    tunnel_step_start(c, &job, replica->replica->node, "replica", replica->replica->port, &step, err))
 		return err->code;
-	struct worker *w = malloc(sizeof *w);
+	struct worker *w = pipe2(queue, O_CLOEXEC | O_NONBLOCK) ? NULL : malloc(sizeof *w);
 
-	if (!w || pipe2(queue, O_CLOEXEC | O_NONBLOCK))
-		abort();
-	*w = (struct worker){step, queue[0]};
-	if (pthread_create(&thread, NULL, serve, w))
-		abort();
+	if (w)
+		*w = (struct worker){step, queue[0]};
+	if (!w || pthread_create(&thread, NULL, serve, w)) {
+		close(queue[0]);
+		close(queue[1]);
+		tunnel_step_done(&step);
+		free(w);
+		return mu_fail(err, MU_EIO,
+			       "no file descriptor or thread is left for replica %u; raise ulimit -n or -u",
+			       replica->id);
+	}
 	(void)pthread_detach(thread);
 	*ret = (struct replica_tunnel){replica->id, replica->replica->port, queue[1]};
 	return 0;
@@ -87,9 +93,11 @@ static struct replica_tunnel *tunnel_at(const struct replica_tunnels *t, size_t 
 
 static void close_tunnel(struct replica_tunnels *t, size_t index)
 {
+	pthread_mutex_lock(&t->lock);
 	close(tunnel_at(t, index)->queue);
 	*tunnel_at(t, index) = *tunnel_at(t, tunnel_count(t) - 1);
 	t->tunnels.len -= sizeof(struct replica_tunnel);
+	pthread_mutex_unlock(&t->lock);
 }
 
 static bool leads_to(const struct replica_tunnel *tunnel, const Mu__JobRow *replica)
@@ -115,10 +123,13 @@ static void follow_replica(struct replica_tunnels *t, struct cli *c, const Mu__J
 	for (size_t i = 0; i < tunnel_count(t); i++)
 		if (leads_to(tunnel_at(t, i), replica))
 			return;
-	if (open_tunnel(c, replica, &tunnel, &err))
+	if (open_tunnel(c, replica, &tunnel, &err)) {
 		cli_warning(t->cli, "%s", err.text);
-	else
-		mu_buf_add(&t->tunnels, &tunnel, sizeof tunnel);
+		return;
+	}
+	pthread_mutex_lock(&t->lock);
+	mu_buf_add(&t->tunnels, &tunnel, sizeof tunnel);
+	pthread_mutex_unlock(&t->lock);
 }
 
 int replica_tunnels_update(struct replica_tunnels *t, struct mu_err *err)
@@ -142,17 +153,26 @@ int replica_tunnels_update(struct replica_tunnels *t, struct mu_err *err)
 	return code == MU_EJOBID ? code : 0;
 }
 
-uint32_t replica_tunnels_port(const struct replica_tunnels *t)
+uint32_t replica_tunnels_port(struct replica_tunnels *t)
 {
-	return tunnel_count(t) ? tunnel_at(t, 0)->port : 0;
+	pthread_mutex_lock(&t->lock);
+	uint32_t port = tunnel_count(t) ? tunnel_at(t, 0)->port : 0;
+
+	pthread_mutex_unlock(&t->lock);
+	return port;
 }
 
 void replica_tunnels_pass(struct replica_tunnels *t, int fd)
 {
-	for (size_t tries = 0; tries < tunnel_count(t); tries++)
-		if (write(tunnel_at(t, t->turn++ % tunnel_count(t))->queue, &fd, sizeof fd) == sizeof fd)
-			return;
-	close(fd);
+	bool is_passed = false;
+
+	pthread_mutex_lock(&t->lock);
+	for (size_t tries = 0; tries < tunnel_count(t) && !is_passed; tries++)
+		is_passed =
+		    write(tunnel_at(t, t->turn++ % tunnel_count(t))->queue, &fd, sizeof fd) == sizeof fd;
+	pthread_mutex_unlock(&t->lock);
+	if (!is_passed)
+		close(fd);
 }
 
 void replica_tunnels_done(struct replica_tunnels *t)
