@@ -1,6 +1,7 @@
 /* sched/sim/whatif_common.c: job records and event helpers of a what-if run. */
 #include "proto/base/credential.h"
 #include "proto/base/map_walk.h"
+#include "sched/record/job_rare.h"
 #include "sched/sim/whatif_int.h"
 #include "sched/sim/whatif_lockstep.h"
 #include "sched/state/array.h"
@@ -46,6 +47,8 @@ static struct whatif_tale *tale(struct sch_whatif *w, const struct sch_job *j, b
 
 struct whatif_tale *whatif__tale(struct sch_whatif *w, const struct sch_job *j, bool other)
 {
+	if (sch__rare(j)->replica) /* Its ID may be that of a submitted job in the other history. */
+		return tale(w, j, other, UINT32_MAX - 1);
 	return tale(w, j, other, j->array ? j->task + 1 : 0);
 }
 

@@ -106,6 +106,8 @@ struct sch_whatif {
 /* whatif.c */
 struct whatif_tale *whatif__tale(struct sch_whatif *w, const struct sch_job *j, bool other);
 /* Of the tasks that wait of J's array. */
+/* The ID in the other history of the array or job REAL. 0: it has none. */
+uint32_t whatif__family_of(const struct sch_whatif *w, uint32_t real);
 struct whatif_tale *whatif__whole(struct sch_whatif *w, const struct sch_job *j, bool other);
 struct whatif_attempt *whatif__attempt(struct whatif_tale *t, uint32_t number);
 Mu__Event *whatif__open(const void *bytes, size_t len, struct mu_arena *arena);

@@ -243,7 +243,7 @@ static void pause(struct sch_whatif *w, struct whatif_tale *t, const struct sch_
 /* Who is held, or waits for what can never be, is waited for by nobody. */
 static bool hopes(const struct sch_job *j)
 {
-	return j->priority && j->reason != REASON_DependencyNeverSatisfied;
+	return j->priority && j->reason != REASON_DependencyNeverSatisfied && j->reason != REASON_Service;
 }
 
 static void wait_or_not(struct sch_whatif *w, struct whatif_tale *t, bool waits, bool other)
@@ -540,8 +540,7 @@ static size_t said_now(struct sch_whatif *w, const struct sch_job *j, const stru
 static const struct sch_job *job_of(struct sch_whatif *w, const struct whatif_tale *t)
 {
 	uint32_t family = t->job.array ? t->job.array : t->job.id;
-	const void *other = mu_map_get_u64(&w->ids, family);
-	family = other ? (uint32_t)((uintptr_t)other - 1) : family;
+	family = whatif__family_of(w, family);
 	if (!t->job.array)
 		return sch__job(w->b, family);
 	const struct sch_array *a = sch__array(w->b, family);

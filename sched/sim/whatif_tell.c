@@ -22,11 +22,13 @@ struct translation {
 	bool changed;
 };
 
-/* Of a whole array, or a job of its own. 0: it was refused. */
-static uint32_t family_of(const struct sch_whatif *w, uint32_t real)
+uint32_t whatif__family_of(const struct sch_whatif *w, uint32_t real)
 {
 	const void *v = mu_map_get_u64(&w->ids, real);
-	return v ? (uint32_t)((uintptr_t)v - 1) : real;
+	if (v)
+		return (uint32_t)((uintptr_t)v - 1);
+	/* Each history gives its replicas IDs of its own. */
+	return mu_map_get_u64(&w->backs, real) ? 0 : real;
 }
 
 /* The job of the other history that real job REAL is. *RET_ARRAY where only a task of an array that waits
@@ -37,10 +39,10 @@ static bool job_of(const struct sch_whatif *w, uint32_t real, uint32_t *ret_id, 
 	const struct sch_job *j = sch__array(w->a, real) ? NULL : sch__job(w->a, real);
 	*ret_array = 0;
 	if (!j || !j->array || j->tasks) {
-		*ret_id = family_of(w, real);
+		*ret_id = whatif__family_of(w, real);
 		return *ret_id != 0;
 	}
-	const struct sch_array *a = sch__array(w->b, family_of(w, sch__job_family(j)));
+	const struct sch_array *a = sch__array(w->b, whatif__family_of(w, sch__job_family(j)));
 	const struct sch_job *k = a ? sch__array_task(w->b, a, j->task) : NULL;
 	if (!k)
 		return false;
@@ -62,7 +64,7 @@ static bool translate_jobs(struct translation *t, Mu__Event *e)
 	Mu__ArrayTasks **list = mu_arena_alloc(arena, (named.n_job + named.n_some + 1) * sizeof(list[0]));
 	for (size_t i = 0; i < named.n_some; i++) {
 		list[i] = named.some[i];
-		uint32_t id = family_of(t->w, list[i]->job);
+		uint32_t id = whatif__family_of(t->w, list[i]->job);
 		t->changed = t->changed || id != list[i]->job;
 		list[i]->job = id;
 	}
@@ -156,7 +158,7 @@ static void spec(struct translation *t, Mu__JobSpec *s)
 static void parents(struct translation *t, Mu__ResolvedParent **resolved, size_t count)
 {
 	for (size_t i = 0; i < count; i++) {
-		uint32_t id = family_of(t->w, resolved[i]->job);
+		uint32_t id = whatif__family_of(t->w, resolved[i]->job);
 		t->changed = t->changed || id != resolved[i]->job;
 		resolved[i]->job = id;
 	}
