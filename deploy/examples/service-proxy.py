@@ -32,6 +32,8 @@ defaults
 listen service
     bind {listen}
     balance leastconn
+    # A replica on a dead node stays in the list for a while, and would use up the retries.
+    default-server check observe layer4 error-limit 1 on-error mark-down
     server-template replica 1-{slots} 127.0.0.1:1 disabled
 """
 
