@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/adopted.h"
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
@@ -29,6 +30,7 @@
 #include "cli/submit/submitter.h"
 #include "log/os/files.h"
 #include "proto/base/text_file.h"
+#include "proto/schema/require_level.h"
 #include "proto/value/signals.h"
 #include "proto/value/states.h"
 
@@ -305,6 +307,11 @@ static int submit(struct cli *c, const struct cli_args *args, struct cli_part *p
 	ask.token = (char *)cli_args_value(args, OPT_token);
 	if (!cli_choose_cluster(c, &ask))
 		return cli_error_exit_code();
+	/* An older controller would drop these options. */
+	if ((ask.spec->has_replicas || ask.spec->replaces) && cli_predates(c, SCH_LEVEL_SERVICES)) {
+		cli_error(c, "A service needs a newer cluster; " MU_ADOPT_REMEDY);
+		return cli_error_exit_code();
+	}
 	if (test_only && count > 1) {
 		int rc = cli_allocate_test_het(c, parts, count);
 
