@@ -12,10 +12,10 @@ const Mu__RecurringRow *sch_recurring(const struct sch_state *st);
 /* Whether a scrontab table or a reservation repeats by local time. */
 bool sch_needs_time_zone(const struct sch_state *st);
 
-/* A scrontab job runs again and again, so its owner's groups at the installation cannot decide for ever. The leader
+/* A scrontab job or a service runs again and again, so its owner's groups at the installation cannot decide for ever. The leader
  * looks them up, and holds or releases the job with JobHold.lost_access.
  *
- * Finds the lowest user ID from FROM on that has a table. False if there is none. */
+ * Finds the lowest user ID from FROM on that has a table or a service. False if there is none. */
 bool sch_next_crontab(const struct sch_state *st, uint64_t from, uint32_t *ret_uid);
 /* Lists the pending jobs of OWNER's table that are to be held or, with RELEASE, released, given OWNER's present groups.
  * RET has room for MU_CRON_ENTRIES_MAX. Returns their number. */

@@ -7,7 +7,7 @@
 #include "proto/value/states.h"
 #include "proto/value/why_phrases.h"
 
-enum { REPLICAS_SHOWN = 6, USEC = 1000000, RECENT_SEC = 900 };
+enum { REPLICAS_SHOWN = 6, USEC = 1000000 };
 
 static void add_hold(const Mu__JobRow *job, struct mu_buf *out)
 {
@@ -22,7 +22,7 @@ static void add_failure(const struct cli *c, const Mu__ServiceState *state, stru
 {
 	int64_t next_usec = state->failed_usec + mu_service_delay_sec(state) * USEC;
 
-	if (state->start_sec && c->now_usec - state->failed_usec > (int64_t)RECENT_SEC * USEC)
+	if (state->start_sec && c->now_usec - state->failed_usec > (int64_t)MU_SERVICE_SERIES_SEC * USEC)
 		return;
 	mu_buf_printf(out, "Replica %u ended as %s at ", state->failed_job,
 		      mu_job_state_long(state->failed_state));

@@ -36,7 +36,9 @@ int64_t mu_service_delay_sec(const Mu__ServiceState *service)
 
 bool mu_service_is_refused(const Mu__ServiceState *service, int64_t now_usec)
 {
-	return service->refusal && now_usec - service->refused_usec < INT64_C(2000000) * MU_SERVICE_RETRY_SEC;
+	/* A refusal that was not renewed at the next retry is out of date. */
+	return service->refusal &&
+	       (now_usec - service->refused_usec) / 1000000 < INT64_C(2) * MU_SERVICE_RETRY_SEC;
 }
 
 static void describe_exit(const Mu__JobRow *job, struct mu_buf *out)

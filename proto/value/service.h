@@ -14,7 +14,8 @@ enum {
 	MU_REPLICAS_MAX = 256,
 	MU_REPLICA_PORT_MIN = 1024, /* the lower ones belong to the node's own servers */
 	MU_REPLICA_PORT_MAX = 65535,
-	MU_SERVICE_RETRY_SEC = 30 /* after a replica could not be added */
+	MU_SERVICE_SERIES_SEC = 900, /* after so long without a failure, the delay begins anew */
+	MU_SERVICE_RETRY_SEC = 30    /* after a replica could not be added */
 };
 
 /* Whether JOB is a replica that is in the list of addresses. */

@@ -10,6 +10,7 @@
 #include "sched/job/preempt.h"
 #include "sched/policy/quota_ledger.h"
 #include "sched/record/intern.h"
+#include "sched/state/partition.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 #include "sched/state/service.h"
@@ -266,6 +267,20 @@ static bool waits_for_limit(const struct sch_state *st, const struct sch_job *jo
 	return sch__is_quota_reason(job->reason) || job->reason == REASON_Licenses;
 }
 
+static bool has_node_for(const struct sch_state *st, const struct sch_job *job,
+			 const struct sch_job *successor)
+{
+	const struct sch_node *node = job->run->alloc[0].node;
+
+	for (uint32_t i = 0; node && i < successor->shape->part_count; i++) {
+		const struct sch_part *part = sch__part(st, successor->shape->part[i]->text);
+
+		if (part && mu_bits_test(&part->nodes, node->rank))
+			return true;
+	}
+	return false;
+}
+
 /* Withdraws one replica before its successor is ready, if that frees what the successor waits for. */
 static void make_room(struct review *r)
 {
@@ -284,7 +299,8 @@ static void make_room(struct review *r)
 	for (size_t k = 0; k < r->ready.count && !r->has_acted; k++) {
 		const struct ready *ready = r->ready.v[k];
 		Mu__ReplicaExit exit = successor && successor == trial ? EXIT(SCRIPT) : ready->exit;
-		bool helps = any_helps || (nodes_help && ready->is_on_usable_nodes);
+		bool helps = any_helps || (nodes_help && ready->is_on_usable_nodes &&
+					   has_node_for(r->c->st, ready->job, successor));
 
 		if (exit && helps && (exit != EXIT(TIME_LIMIT) || has_come(r, r->in_place_usec)))
 			withdraw_in_place(r, ready, exit, successor);

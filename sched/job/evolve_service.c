@@ -42,6 +42,19 @@ static Mu__Author owner_of(const struct sch_ev *ev, const struct sch_job *servic
 	return owner;
 }
 
+/* An update keeps a job in a partition that has been closed since. A new replica is a new job. */
+static int check_open(const struct sch_want *want, uint32_t uid, struct mu_err *err)
+{
+	for (uint32_t i = 0; i < want->part_count; i++) {
+		const struct sch_part *p = want->part[i];
+
+		if (p->state != SCH_PART_DRAIN && p->state != SCH_PART_INACTIVE &&
+		    !(p->row->conf->root_only && uid))
+			return 0;
+	}
+	return mu_fail(err, MU_EPARTDOWN, "Its partition takes no new jobs of this user");
+}
+
 static int submit_replica(struct sch_ev *ev, const struct sch_job *service, struct mu_err *err)
 {
 	Mu__JobSpec *spec = sch__spec_open(service->spec, ev->arena);
@@ -56,7 +69,8 @@ static int submit_replica(struct sch_ev *ev, const struct sch_job *service, stru
 	SCH_SET(spec, hold, false);
 	SCH_SET(spec, priority, 0);
 	if (resolve_again(ev, service, spec, &want, err) || sch__service_check_allowed(ev->st, &want, err) ||
-	    sch__job_ids_check(ev->st, 1, err) || sch__limit_submit(ev->st, spec, &want, &owner, err))
+	    check_open(&want, owner.uid, err) || sch__job_ids_check(ev->st, 1, err) ||
+	    sch__limit_submit(ev->st, spec, &want, &owner, err))
 		return err->code;
 	if (sch__jobs_full(ev->st, 1))
 		return sch__refuse(err, MU_EMAXJOBS);

@@ -1,4 +1,4 @@
-/* sched/recurring/cron_access.c: whether the owner of a scrontab job may still use its partitions and reservations.
+/* sched/recurring/cron_access.c: whether the owner of a scrontab job or a service may still use its partitions and reservations.
  * sched/recurring.h declares the functions. */
 #include "proto/value/cron.h"
 #include "sched/record/intern.h"
@@ -12,12 +12,15 @@
 
 bool sch_next_crontab(const struct sch_state *st, uint64_t from, uint32_t *ret_uid)
 {
-	uint64_t uid = 0;
+	uint64_t uid = 0, key = 0;
 
 	if (!mu_map_next_u64(sch__numbered_map(st, SCH_ROW_CRONTAB), from, &uid))
-		return false;
+		uid = UINT64_MAX;
+	for (const struct sch_job *j; (j = mu_map_next_u64(&st->services, key + 1, &key));)
+		if (j->who->uid >= from && j->who->uid < uid)
+			uid = j->who->uid;
 	*ret_uid = (uint32_t)uid;
-	return true;
+	return uid != UINT64_MAX;
 }
 
 static bool has_access(const struct sch_state *st, const struct sch_job *j, const Mu__Author *owner)
@@ -54,7 +57,12 @@ size_t sch_cron_access_changes(const struct sch_state *st, const Mu__Author *own
 
 	user.operator_ = sch__admin_level(st, owner) > 0; /* as at the installation */
 	size_t pending_count = sch__crontab_pending(st, owner->uid, pending);
+	uint64_t key = 0;
 
+	for (struct sch_job *j;
+	     pending_count < MU_CRON_ENTRIES_MAX && (j = mu_map_next_u64(&st->services, key + 1, &key));)
+		if (sch__rare(j)->service && j->who->uid == owner->uid)
+			pending[pending_count++] = j;
 	for (size_t i = 0; i < pending_count; i++) {
 		const struct sch_job *j = pending[i];
 		bool is_held_for_access = !j->priority && j->reason == REASON_PartitionConfig;

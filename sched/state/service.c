@@ -1,12 +1,11 @@
 /* sched/state/service.c: see service.h. */
 #include "sched/state/service.h"
 
+#include "proto/value/service.h"
 #include "proto/value/units.h"
 #include "sched/record/intern.h"
 #include "sched/record/job_rare.h"
 #include "sched/state/digest.h"
-
-enum { SERIES_SEC = 900 }; /* after so long without a failure, the delay begins anew */
 
 void sch__service_set(struct sch_state *st, struct sch_job *j, const Mu__ServiceState *service,
 		      const Mu__Replica *replica)
@@ -60,12 +59,12 @@ struct sch_job *sch__service_named(const struct sch_state *st, uint32_t uid, con
 
 static void count_failure(struct sch_ev *ev, const struct sch_job *j, Mu__ServiceState *service)
 {
-	bool was_added_since = j->submit_usec >= service->failed_usec;
-
-	if (service->start_sec && ev->now - service->failed_usec > SERIES_SEC * SCH_USEC)
+	if (service->start_sec && ev->now - service->failed_usec > MU_SERVICE_SERIES_SEC * SCH_USEC)
 		SCH_SET(service, failures, 0);
-	if (was_added_since || !service->failures)
-		SCH_SET(service, failures, service->failures + 1);
+	if (service->failures &&
+	    j->submit_usec < service->failed_usec) /* Replicas that were added together count once. */
+		return;
+	SCH_SET(service, failures, service->failures + 1);
 	SCH_SET(service, failed_job, j->id);
 	SCH_SET(service, failed_state, j->end_state);
 	SCH_SET(service, failed_usec, ev->now);
@@ -102,6 +101,6 @@ void sch__service_follow_state(struct sch_ev *ev, struct sch_job *j, uint32_t ol
 		return;
 	if (!replica->version)
 		SCH_SET(state, rejected_job, j->id);
-	else if (!j->has_canceller && j->end_state != JOB_PREEMPTED)
+	else if (!(j->has_canceller && replica->ready_usec) && j->end_state != JOB_PREEMPTED)
 		count_failure(ev, j, state);
 }

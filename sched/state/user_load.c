@@ -5,6 +5,7 @@
 #include "proto/base/min_max.h"
 #include "proto/value/array.h"
 #include "sched/needs/shape.h"
+#include "sched/record/job_rare.h"
 #include "sched/state/run_history.h"
 
 /* These keep the sums of many jobs within 64 bits. */
@@ -79,7 +80,7 @@ void sch__user_load_update(struct sch_state *st, struct sch_job *job)
 {
 	struct sch_job_load before = job->load;
 	bool running = job->state == JOB_RUNNING, pending = job->state == JOB_PENDING && job->priority;
-	bool counts = !job->rec.gone && (running || pending);
+	bool counts = !job->rec.gone && !sch__rare(job)->service && (running || pending);
 
 	job->load = counts ? load_of(job, running) : (struct sch_job_load){0};
 	count(st, job->who->uid, &job->load, 1);

@@ -160,7 +160,7 @@ static void add_pending(struct workload *w, const Mu__JobRow *j, const char *par
 
 	*value(w, PARTITION_JOBS, partition, "pending") += tasks;
 	*value(w, PARTITION_PENDING, partition, mu_job_reason_word(j->reason)) += tasks;
-	if (j->priority && j->eligible_usec && w->now_usec - j->eligible_usec > *longest)
+	if (j->priority && !j->service && j->eligible_usec && w->now_usec - j->eligible_usec > *longest)
 		*longest = w->now_usec - j->eligible_usec;
 }
 

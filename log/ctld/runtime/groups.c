@@ -58,7 +58,7 @@ static int64_t age_usec(int64_t now_usec, int64_t then_usec)
 static bool update_job(Mu__AttemptOrder *order, int64_t now_usec, struct mu_arena *arena)
 {
 	/* These jobs get a new submit time with their old groups. */
-	bool is_repeated = order->restarts || (order->spec && order->spec->cron);
+	bool is_repeated = order->restarts || order->is_replica || (order->spec && order->spec->cron);
 	const struct user_job job = {.uid = order->uid,
 				     .groups = order->groups,
 				     .group_count = order->n_groups,

@@ -25,7 +25,7 @@ static void propose_changes(struct ctl *c, const Mu__Author *owner, bool release
 	hold.has_release = hold.release = release;
 	event.kind_case = MU__EVENT__KIND_JOB_HOLD;
 	event.job_hold = &hold;
-	diag_info("The groups of user %s have changed: %s %zu scrontab jobs.", owner->user,
+	diag_info("The groups of user %s have changed: %s %zu scrontab jobs or services.", owner->user,
 		  release ? "releasing" : "holding", hold.n_job);
 	ctl_propose_own(c, &event);
 }
