@@ -39,10 +39,11 @@ def test_other_groups(t):
 def test_scrontab_of_a_former_member(t):
     join_lab(t)
     c = t.cluster(controllers=1, nodes=1, settings={"ScronParameters": "enable", "GroupUpdateTime": "1"})
-    c.run("scontrol", "create", "PartitionName=lab", "Nodes=n1", "AllowGroups=musterlab").ok()
+    c.run("scontrol", "create", "PartitionName=lab", "Nodes=n1", "AllowGroups=musterlab", "AllowServices=YES").ok()
     c.run("scontrol", "create", "reservation", "ReservationName=lab", "StartTime=now+2days", "Duration=10", "Nodes=n1", "Groups=musterlab").ok()
     table = "".join("#SCRON -J %s %s\n0 0 29 2 * true\n" % entry for entry in (("a", "-p lab"), ("b", "--reservation=lab"), ("c", "")))
     c.run("scrontab", "-", stdin=table, user=USER).ok()
+    service = c.sbatch("-Js", "-plab", "--replicas=1", "--begin=now+2days", "--wrap", "true", user=USER)
 
     def held():
         return [line[0] for line in c.run("squeue", "-h", "-S", "j", "-o", "%j %Q").ok().out.splitlines() if line.endswith(" 0")]
@@ -56,10 +57,11 @@ def test_scrontab_of_a_former_member(t):
 
     equal(held(), [], "held jobs of a member")
     set_member(USER, "daemon")
-    wait_until("the hold", 30, lambda: held() == ["a", "b"])
+    wait_until("the hold", 30, lambda: held() == ["a", "b", "s"])
     job = c.run("squeue", "-hn", "a", "-o", "%i").ok().out.strip()
     check("no_longer_in_a_group" in c.run("scontrol", "show", "job", job).ok().out.replace(" ", "_"), "the hold has no explanation")
     c.run("scontrol", "release", job, user=USER).refused("permission denied")
     set_member("daemon", USER)
     wait_until("the release", 30, lambda: not held())
+    c.run("scancel", service, user=USER).ok()
     c.run("scrontab", "-r", user=USER).ok()
