@@ -9,6 +9,7 @@
 #include "cli/client/gpu_use.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "cli/history/why_json.h"
 #include "proto/base/map.h"
 #include "proto/schema/why.pb-c.h"
 #include "proto/value/json.h"
@@ -210,29 +211,13 @@ static void print_holders(struct cli *c, const Mu__GpusRow *row, const struct mu
 
 /* ---- JSON ---- */
 
-static void put_text(struct mu_json *j, const char *name, const char *text)
-{
-	if (text)
-		json_text(j, name, text);
-	else
-		json_null(j, name);
-}
-
-static void put_number(struct mu_json *j, const char *name, bool known, int64_t value)
-{
-	if (known)
-		json_number(j, name, value);
-	else
-		json_null(j, name);
-}
-
 static void put_offer(struct mu_json *j, const Mu__GpuOffer *offer)
 {
 	json_object(j, NULL);
 	json_text(j, "kind", offer_kinds[offer->kind].name);
 	json_number(j, "gpus", offer->gpus);
 	json_text(j, "options", offer->options);
-	put_text(j, "nodes", offer->nodes);
+	why_put_text(j, "nodes", offer->nodes);
 	json_number(j, "start_usec", offer->start_usec);
 	json_object_end(j);
 }
@@ -240,30 +225,30 @@ static void put_offer(struct mu_json *j, const Mu__GpuOffer *offer)
 static void put_holder(struct mu_json *j, const Mu__GpuHolder *holder, struct utilization use)
 {
 	json_object(j, NULL);
-	put_text(j, "user", holder->user);
-	put_text(j, "account", holder->account);
+	why_put_text(j, "user", holder->user);
+	why_put_text(j, "account", holder->account);
 	json_number(j, "gpus", holder->gpus);
-	put_number(j, "jobs", holder->n_job, (int64_t)holder->n_job);
-	put_number(j, "busy_percent", use.measured, use.percent);
-	put_number(j, "idle_gpus", use.measured, use.idle);
-	put_number(j, "first_end_usec", holder->first_end_usec, holder->first_end_usec);
+	why_put_number(j, "jobs", holder->n_job, (int64_t)holder->n_job);
+	why_put_number(j, "busy_percent", use.measured, use.percent);
+	why_put_number(j, "idle_gpus", use.measured, use.idle);
+	why_put_number(j, "first_end_usec", holder->first_end_usec, holder->first_end_usec);
 	json_object_end(j);
 }
 
 static void put_type(struct cli *c, struct mu_json *j, const Mu__GpuType *type, const struct mu_map *uses)
 {
 	json_object(j, NULL);
-	put_text(j, "type", type->type);
-	put_number(j, "total", type->has_total, type->total);
-	put_number(j, "free", type->has_free, type->free);
-	put_number(j, "used", type->has_used, type->used);
-	put_number(j, "reserved", type->has_reserved, type->reserved);
-	put_number(j, "down", type->has_out_of_service, type->out_of_service);
+	why_put_text(j, "type", type->type);
+	why_put_number(j, "total", type->has_total, type->total);
+	why_put_number(j, "free", type->has_free, type->free);
+	why_put_number(j, "used", type->has_used, type->used);
+	why_put_number(j, "reserved", type->has_reserved, type->reserved);
+	why_put_number(j, "down", type->has_out_of_service, type->out_of_service);
 	json_array(j, "requests");
 	for (size_t i = 0; i < type->n_offer && is_known(type->offer[i]); i++)
 		put_offer(j, type->offer[i]);
 	json_array_end(j);
-	put_text(j, "why_none", why_none(c, type));
+	why_put_text(j, "why_none", why_none(c, type));
 	json_array(j, "holders");
 	for (size_t i = 0; i < type->n_holder; i++)
 		put_holder(j, type->holder[i], utilization_of(type->holder[i], uses));

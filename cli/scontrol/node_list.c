@@ -3,6 +3,7 @@
 
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
+#include "cli/client/event_request.h"
 #include "cli/client/message.h"
 #include "proto/base/map.h"
 #include "proto/config/keys.h"
@@ -11,17 +12,12 @@
 
 static int ask(struct cli *c, Mu__NodeUpdate *u, struct mu_err *err)
 {
-	Mu__Request request = MU__REQUEST__INIT;
-	Mu__EventAsk event_ask = MU__EVENT_ASK__INIT;
 	Mu__Event event = MU__EVENT__INIT;
 	Mu__Reply *reply;
 
 	event.kind_case = MU__EVENT__KIND_NODE_UPDATE;
 	event.node_update = u;
-	event_ask.event = &event;
-	request.ask_case = MU__REQUEST__ASK_EVENT;
-	request.event = &event_ask;
-	return cli_ask_done(c, &request, &reply, err);
+	return cli_ask_done(c, cli_event_request(c, &event), &reply, err);
 }
 
 /* Replaces the node sets of U by their nodes, and removes the unknown names. Returns how many those were, or -1. */

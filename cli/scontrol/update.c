@@ -9,6 +9,7 @@
 #include "cli/args/filter.h"
 #include "cli/client/adopted.h"
 #include "cli/client/ask.h"
+#include "cli/client/event_request.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/scontrol/dynamic_nodes.h"
@@ -43,15 +44,10 @@ static int split(struct scontrol *s, char **words, size_t count, struct scontrol
 
 static int send(struct scontrol *s, Mu__Event *event, const char *what)
 {
-	Mu__Request request = MU__REQUEST__INIT;
-	Mu__EventAsk ask = MU__EVENT_ASK__INIT;
 	struct mu_err err = {0};
 	Mu__Reply *reply;
 
-	ask.event = event;
-	request.ask_case = MU__REQUEST__ASK_EVENT;
-	request.event = &ask;
-	if (cli_ask_done(s->cli, &request, &reply, &err)) {
+	if (cli_ask_done(s->cli, cli_event_request(s->cli, event), &reply, &err)) {
 		cli_message(s->cli, "%s: %s\n", what, scontrol_refusal(&err));
 		return 1;
 	}

@@ -59,6 +59,18 @@ void answer_add(struct answer *a, uint8_t *row, size_t len, const void *key, siz
 		a->last_key = (struct mu_view){mu_arena_dup(a->arena, key, key_len), key_len};
 }
 
+int answer_add_message(struct answer *a, const ProtobufCMessage *m, const void *key, size_t key_len)
+{
+	size_t len = protobuf_c_message_get_packed_size(m);
+	uint8_t *room = answer_room(a, len);
+
+	if (!room)
+		return ANSWER_FULL;
+	protobuf_c_message_pack(m, room);
+	answer_add(a, room, len, key, key_len);
+	return 0;
+}
+
 int answer_plain(struct answer *a, struct mu_view key, struct mu_view row)
 {
 	uint8_t *room = answer_room(a, row.len);

@@ -42,6 +42,8 @@ bool answer_is_full(const struct answer *a, size_t len);
 uint8_t *answer_room(struct answer *a, size_t len);
 /* Adds what was written there, LEN bytes, as the row of page key KEY (copied). */
 void answer_add(struct answer *a, uint8_t *row, size_t len, const void *key, size_t key_len);
+/* Both for the message M. 0 or ANSWER_FULL. */
+int answer_add_message(struct answer *a, const ProtobufCMessage *m, const void *key, size_t key_len);
 
 /* True when the job passes every filter but those of time, and the caller may see it. WITH_STATE false leaves
  * the states filter out. */

@@ -63,10 +63,5 @@ int answer_gpus(struct answer *a)
 		return code;
 	for (size_t i = 0; i < row.n_type; i++)
 		hide_private(a, row.type[i]);
-	size_t len = protobuf_c_message_get_packed_size(&row.base);
-	uint8_t *room = answer_room(a, len);
-
-	protobuf_c_message_pack(&row.base, room);
-	answer_add(a, room, len, "", 1);
-	return 0;
+	return answer_add_message(a, &row.base, "", 1);
 }

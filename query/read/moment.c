@@ -201,18 +201,6 @@ int answer_life(struct answer *a, uint32_t job, const char *node, uint64_t after
 	return view__scan_end(&scan, "reading state history", a->err);
 }
 
-static int add_message(struct answer *a, const ProtobufCMessage *m, const void *key, size_t key_len)
-{
-	size_t len = protobuf_c_message_get_packed_size(m);
-	uint8_t *room = answer_room(a, len);
-
-	if (!room)
-		return ANSWER_FULL;
-	protobuf_c_message_pack(m, room);
-	answer_add(a, room, len, key, key_len);
-	return 0;
-}
-
 enum { LIFE_PAGE = 2000 };
 
 /* One life behind position AFTER; page keys are be32 index of what was asked for, be64 pos. */
@@ -239,7 +227,7 @@ static int add_life(struct answer *a, uint32_t index, uint32_t job, const char *
 			mu_put_be32(key, index);
 			mu_put_be64(key + 4, v[i]->pos);
 			if (code == 0)
-				code = add_message(a, &v[i]->base, key, sizeof key);
+				code = answer_add_message(a, &v[i]->base, key, sizeof key);
 			after = v[i]->pos;
 		}
 	} while (code == 0 && count == LIFE_PAGE);
@@ -411,7 +399,7 @@ int answer_acts(struct answer *a)
 		m->part = mu_get_be32(key.data + 17);
 		code = act_event(a, m);
 		if (code == 0 && is_listed_act(a, m))
-			code = add_message(a, &m->base, key.data, key.len);
+			code = answer_add_message(a, &m->base, key.data, key.len);
 	}
 	return code ? code : view__scan_end(&scan, "reading administrative actions", a->err);
 }

@@ -6,15 +6,9 @@
 static int add_row(struct answer *a, const Mu__PlanRow *row)
 {
 	uint8_t key[4];
-	size_t len = protobuf_c_message_get_packed_size(&row->base);
-	uint8_t *room = answer_room(a, len);
 
-	if (!room)
-		return ANSWER_FULL;
-	protobuf_c_message_pack(&row->base, room);
 	mu_put_be32(key, row->job);
-	answer_add(a, room, len, key, sizeof key);
-	return 0;
+	return answer_add_message(a, &row->base, key, sizeof key);
 }
 
 int answer_plan(struct answer *a)

@@ -95,14 +95,11 @@ int answer_quotas(struct answer *a)
 
 	count = query_redact_quotas(&a->rights, uses, count);
 	for (size_t i = after.len == sizeof(uint32_t) ? mu_get_be32(after.data) : 0; i < count; i++) {
-		size_t len = protobuf_c_message_get_packed_size(&uses[i]->base);
-		uint8_t *room = answer_room(a, len), key[sizeof(uint32_t)];
+		uint8_t key[sizeof(uint32_t)];
 
-		if (!room)
-			return ANSWER_FULL;
-		protobuf_c_message_pack(&uses[i]->base, room);
 		mu_put_be32(key, (uint32_t)i + 1);
-		answer_add(a, room, len, key, sizeof key);
+		if (answer_add_message(a, &uses[i]->base, key, sizeof key))
+			return ANSWER_FULL;
 	}
 	return 0;
 }

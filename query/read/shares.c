@@ -19,15 +19,9 @@ enum { JOBS_PER_PAGE = 20000 };
 static int add_message(struct answer *a, const ProtobufCMessage *m, uint32_t key)
 {
 	uint8_t bytes[4];
-	size_t len = protobuf_c_message_get_packed_size(m);
-	uint8_t *room = answer_room(a, len);
 
-	if (!room)
-		return ANSWER_FULL;
-	protobuf_c_message_pack(m, room);
 	mu_put_be32(bytes, key);
-	answer_add(a, room, len, bytes, sizeof bytes);
-	return 0;
+	return answer_add_message(a, m, bytes, sizeof bytes);
 }
 
 static uint32_t page_from(const struct answer *a)

@@ -738,9 +738,5 @@ int answer_why(struct answer *a)
 		code = hide_private_share(a, w.row.story->share[i]);
 	if (code)
 		return code;
-	size_t len = protobuf_c_message_get_packed_size(&w.row.base);
-	uint8_t *room = answer_room(a, len);
-	protobuf_c_message_pack(&w.row.base, room);
-	answer_add(a, room, len, key, sizeof key);
-	return 0;
+	return answer_add_message(a, &w.row.base, key, sizeof key);
 }

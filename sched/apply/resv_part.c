@@ -69,15 +69,6 @@ static void take_core_per_socket(const Mu__ReservationRow *want, const struct sc
 	}
 }
 
-static char *list_of(const struct mu_bits *bits, struct mu_arena *arena)
-{
-	size_t len = mu_bits_print(bits, NULL, 0);
-	char *text = mu_arena_alloc(arena, len + 1);
-
-	mu_bits_print(bits, text, len + 1);
-	return text;
-}
-
 Mu__ResvCores *sch__resv_choose_part(const Mu__ReservationRow *want, const struct sch_node *n,
 				     const struct sch_resv_units *taken, uint32_t nodes_left,
 				     struct sch_resv_amount *left, struct mu_arena *arena)
@@ -110,9 +101,9 @@ Mu__ResvCores *sch__resv_choose_part(const Mu__ReservationRow *want, const struc
 
 	mu__resv_cores__init(part);
 	part->node = n->row->name;
-	part->cpu_list = list_of(&got.cpu, arena);
+	part->cpu_list = sch__index_list(&got.cpu, arena);
 	if (gpus)
-		part->gpu_list = list_of(&got.gpu, arena);
+		part->gpu_list = sch__index_list(&got.gpu, arena);
 	left->cores -= wanted_cores - missing;
 	left->gpus -= gpus;
 	return part;

@@ -1,6 +1,15 @@
 /* sched/gres/gpu_index.c: see gpu_index.h. */
 #include "sched/gres/gpu_index.h"
 
+char *sch__index_list(const struct mu_bits *bits, struct mu_arena *arena)
+{
+	size_t len = mu_bits_print(bits, NULL, 0);
+	char *text = mu_arena_alloc(arena, len + 1);
+
+	mu_bits_print(bits, text, len + 1);
+	return text;
+}
+
 uint32_t sch__gpu_entry(const struct sch_node *n, uint32_t index)
 {
 	for (uint64_t entries = n->gpu_entries; entries; entries &= entries - 1) {

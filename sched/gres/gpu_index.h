@@ -4,6 +4,9 @@
 
 #include "sched/record/state.h"
 
+/* The indexes of GPUs or CPUs as "0-3,8", in ARENA. */
+char *sch__index_list(const struct mu_bits *bits, struct mu_arena *arena);
+
 /* The gres entry of N that has GPU INDEX, or UINT32_MAX. */
 uint32_t sch__gpu_entry(const struct sch_node *n, uint32_t index);
 

@@ -5,6 +5,7 @@
 #include "proto/config/node_figures.h"
 #include "proto/layout/layout.h"
 #include "proto/config/conf_gres.h"
+#include "sched/gres/gpu_index.h"
 #include "sched/gres/gpu_shares.h"
 #include "sched/select/company.h"
 #include "sched/select/gpu_select.h"
@@ -727,9 +728,7 @@ static Mu__AllocNode *cut(const struct sch_need *need, const struct sch_pick *pi
 	if (mu_bits_next(&near, 0) == UINT32_MAX)
 		choose_sockets(need, pick, r, NULL, &near);
 	cut_cpus(need, pick, r, &near, &cpu);
-	size_t len = mu_bits_print(&cpu, NULL, 0);
-	row->cpu_list = mu_arena_alloc(arena, len + 1);
-	mu_bits_print(&cpu, row->cpu_list, len + 1);
+	row->cpu_list = sch__index_list(&cpu, arena);
 	SCH_SET(row, cpus, mu_bits_count(&cpu));
 	if (need->charges_threads && !need->exclusive)
 		SCH_SET(row, idle_cpus, row->cpus - (uint32_t)usable_cpus(need, pick->node, row->cpus));

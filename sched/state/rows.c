@@ -1,6 +1,7 @@
 /* sched/state/rows.c: State to rows: keys, packing, walking. One switch over the kinds each; jobs have rows_job.c,
  * the way back load.c. Fields with their default value are left out, so that equal States have equal bytes.
  */
+#include "sched/gres/gpu_index.h"
 #include "sched/record/numbered.h"
 #include "sched/state/gpu_hold.h"
 #include "sched/state/account.h"
@@ -138,15 +139,6 @@ void sch__cluster_pack(const struct sch_state *st, struct mu_buf *out)
 	mu_pb_pack(&row.base, out);
 }
 
-/* CPU ids as "0-3,8", in ARENA. */
-static char *cpu_list(const struct mu_bits *b, struct mu_arena *arena)
-{
-	size_t len = mu_bits_print(b, NULL, 0);
-	char *text = mu_arena_alloc(arena, len + 1);
-	mu_bits_print(b, text, len + 1);
-	return text;
-}
-
 static Mu__GresHave *gres_row(const Mu__GresHave *have, const struct sch_gres_room *room,
 			      struct mu_arena *arena)
 {
@@ -182,7 +174,7 @@ Mu__NodeRow *sch__node_row(const struct sch_node *n, struct mu_arena *arena)
 	SCH_SET(row, last_busy_usec, row->last_busy_usec);
 	SCH_SET(row, reason_uid, row->reason_uid);
 	SCH_SET(row, reason_usec, row->reason_usec);
-	row->alloc_cpu_list = n->room.cpus ? cpu_list(&n->room.cpu, arena) : NULL;
+	row->alloc_cpu_list = n->room.cpus ? sch__index_list(&n->room.cpu, arena) : NULL;
 	row->gres = mu_arena_alloc(arena, (row->n_gres + 1) * sizeof(row->gres[0]));
 	for (size_t i = 0; i < row->n_gres; i++)
 		row->gres[i] = gres_row(n->row->gres[i], &n->room.gres[i], arena);

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "sched/gres/gpu_index.h"
 #include "sched/state/account_quota.h"
 #include "sched/state/array.h"
 #include "sched/record/gpu_record.h"
@@ -48,9 +49,7 @@ Mu__AllocNode *sch__alloc_row(const struct sch_alloc *a, struct mu_arena *arena)
 	Mu__AllocNode *row = mu_arena_alloc(arena, sizeof(*row));
 	mu__alloc_node__init(row);
 	row->node = a->name->text;
-	size_t len = mu_bits_print(&a->cpu, NULL, 0);
-	row->cpu_list = mu_arena_alloc(arena, len + 1);
-	mu_bits_print(&a->cpu, row->cpu_list, len + 1);
+	row->cpu_list = sch__index_list(&a->cpu, arena);
 	SCH_SET(row, cpus, a->cpus);
 	SCH_SET(row, idle_cpus, a->idle_cpus);
 	SCH_SET(row, mem_mib, a->mem_mib);

@@ -1,18 +1,10 @@
 /* sched/trace/gpus.c: see gpus.h. */
 #include "sched/trace/gpus.h"
 
+#include "sched/gres/gpu_index.h"
 #include "sched/needs/gpus.h"
 #include "sched/select/company.h"
 #include "sched/select/gpu_select.h"
-
-static const char *index_list(const struct mu_bits *indexes, struct mu_arena *arena)
-{
-	size_t size = mu_bits_print(indexes, NULL, 0) + 1;
-	char *text = mu_arena_alloc(arena, size);
-
-	mu_bits_print(indexes, text, size);
-	return text;
-}
 
 /* "gpu:a100 0-1", or "shard on GPU 2" */
 static const char *name_of(const Mu__GresGot *got, struct mu_arena *arena)
@@ -22,12 +14,12 @@ static const char *name_of(const Mu__GresGot *got, struct mu_arena *arena)
 	for (size_t i = 0; i < got->n_share; i++)
 		mu_bits_set(&gpus, got->share[i]->gpu);
 	if (got->n_share)
-		return mu_arena_printf(arena, "%s on GPU %s", got->name, index_list(&gpus, arena));
+		return mu_arena_printf(arena, "%s on GPU %s", got->name, sch__index_list(&gpus, arena));
 	for (size_t i = 0; i < got->n_index; i++)
 		mu_bits_set(&gpus, got->index[i]);
 	if (got->type && *got->type)
-		return mu_arena_printf(arena, "GPU %s (%s)", index_list(&gpus, arena), got->type);
-	return mu_arena_printf(arena, "GPU %s", index_list(&gpus, arena));
+		return mu_arena_printf(arena, "GPU %s (%s)", sch__index_list(&gpus, arena), got->type);
+	return mu_arena_printf(arena, "GPU %s", sch__index_list(&gpus, arena));
 }
 
 static enum mu_trace_cause rule_for_shares(const struct sch_need *need)
@@ -66,7 +58,7 @@ static struct sch_fact explain_whole_gpus(struct sch_cycle *c, const struct sch_
 		fact.cause = TRACE_GPUS_PER_SOCKET;
 	else if (need->near && fact.cause == TRACE_GPUS_LOWEST && got->index[0] != mu_bits_next(&unused, 0))
 		fact.cause = TRACE_GPUS_NEAR_CPUS;
-	fact.detail = index_list(&unused, c->arena);
+	fact.detail = sch__index_list(&unused, c->arena);
 	return fact;
 }
 
