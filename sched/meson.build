@@ -29,7 +29,7 @@ sched_src = files(
     'fault/released/blame.c', 'fault/released/cleanup.c', 'fault/released/evidence.c', 'fault/released/launch.c', 'fault/released/node_record.c',
     'fault/released/node_rules.c', 'fault/released/quick_failure.c', 'fault/released/restart.c', 'fault/released/trials.c',
     'fault/released/v4_launch.c', 'fault/released/v5_drain.c', 'fault/released/v5_launch.c',
-    'gres/gpu_shares.c', 'job/gpu_faults.c', 'node/gpu_fault_row.c', 'state/gpu_hold.c',
+    'gres/gpu_shares.c', 'job/gpu_faults.c', 'node/gpu_fault_row.c', 'state/gpu_hold.c', 'state/gpu_drain.c', 'apply/gpu_update.c',
     'import/import.c',
     'backfill/services.c', 'job/evolve_service.c', 'job/service_request.c', 'state/service.c',
     'job/state_changes.c',

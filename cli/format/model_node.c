@@ -174,6 +174,16 @@ void cli_model_node(struct mu_json *j, const struct cli *c, const Mu__NodeRow *n
 	cli_node_gres_drain(n, &gres);
 	with(j, "gres_drained", &gres);
 	node_devices(j, n);
+	json_array(j, "drained_gpus");
+	for (size_t i = 0; i < n->n_gpu_drain; i++) {
+		json_object(j, NULL);
+		json_number(j, "index", n->gpu_drain[i]->index);
+		json_text(j, "reason", n->gpu_drain[i]->reason);
+		json_text(j, "user", n->gpu_drain[i]->user);
+		json_number(j, "time", n->gpu_drain[i]->usec / 1000000);
+		json_object_end(j);
+	}
+	json_array_end(j);
 	json_text(j, "reason", n->reason);
 	when(j, "reason_changed_at", n->reason_usec);
 	json_text(j, "reason_set_by_user", n->reason_user);

@@ -7,6 +7,7 @@
 #include "cli/format/column.h"
 #include "proto/base/bits.h"
 #include "proto/base/compare.h"
+#include "proto/value/gpu_drain.h"
 
 /* All entries of one name and type. */
 struct kind {
@@ -49,6 +50,9 @@ static bool sum_kind(const Mu__NodeRow *node, size_t first, struct kind *ret)
 		add_cores(&ret->cores, entry->cores);
 		for (size_t k = 0; k < entry->n_used_index; k++)
 			mu_bits_set(&ret->used_index, entry->first_index + entry->used_index[k]);
+		for (size_t k = 0; k < node->n_gpu_drain; k++)
+			if (mu_gpu_entry_of(node, node->gpu_drain[k]->index) == entry)
+				mu_bits_set(&ret->faulty_index, node->gpu_drain[k]->index);
 		for (uint32_t k = 0; k < entry->n_unit; k++) {
 			add_cores(&ret->cores, entry->unit[k]->cores);
 			if (entry->unit[k]->fault && *entry->unit[k]->fault)

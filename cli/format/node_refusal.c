@@ -4,25 +4,29 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "proto/value/gpu_drain.h"
+
 size_t cli_node_show_refusals(Mu__NodeRow *const *nodes, size_t count, struct mu_arena *arena)
 {
 	size_t longest = 0;
 
 	for (size_t i = 0; i < count; i++) {
 		Mu__NodeRow *node = nodes[i];
+
+		mu_gpu_drains_show(node, arena);
 		bool has_reason = node->reason && *node->reason;
 
-		if (!node->refusal && (has_reason || !node->suspect_reason))
+		if (!node->refusal && !node->n_gpu_drain && (has_reason || !node->suspect_reason))
 			continue;
-		if (!node->refusal) {
+		if (!node->refusal && !has_reason) {
 			node->reason = mu_arena_printf(arena, "suspect: %s", node->suspect_reason);
 			node->reason_user = "slurm";
 			node->has_reason_usec = true;
 			node->reason_usec = node->n_failure ? node->failure[node->n_failure - 1]->usec
 							    : node->suspect_since_usec;
-		} else if (has_reason) {
+		} else if (node->refusal && has_reason) {
 			node->reason = mu_arena_printf(arena, "%s (%s)", node->refusal, node->reason);
-		} else {
+		} else if (node->refusal) {
 			node->reason = node->refusal;
 			node->reason_user = "slurm";
 			node->has_reason_usec = true;

@@ -21,6 +21,7 @@
 #include "proto/schema/event.pb-c.h"
 #include "proto/schema/event_type.h"
 #include "proto/schema/pb.h"
+#include "proto/value/gpu_drain.h"
 #include "proto/value/states.h"
 #include "cli/history/filter_changes.h"
 #include "proto/base/credential.h"
@@ -266,6 +267,7 @@ int life_node(struct cli *c, const char *node, bool json, FILE *out)
 			continue;
 		mu_node_state_scontrol(m->node->base_state, m->node->flags, 0, 1, state);
 		mu_buf_str(&what, state);
+		mu_gpu_drains_show(m->node, &c->arena);
 		if (m->node->reason)
 			mu_buf_printf(&what, " Reason=%s", m->node->reason);
 		print_line(m, (char *)what.data, out);

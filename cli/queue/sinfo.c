@@ -182,7 +182,7 @@ static bool node_wanted(const struct sinfo *s, const Mu__NodeRow *n, const struc
 		return false;
 	/* Scripts take the nodes of -R for out of service, so it lists a suspect node only together with -t. */
 	bool shows_suspect = n->suspect_reason && cli_args_has(s->args, OPT_list_states);
-	if (s->reasons && !n->refusal && !shows_suspect && (!n->reason || !*n->reason ||
+	if (s->reasons && !n->refusal && !shows_suspect && !n->n_gpu_drain && (!n->reason || !*n->reason ||
 			   (n->base_state != NODE_DOWN && !(n->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL)))))
 		return false;
 	if (n->base_state == NODE_FUTURE && !cli_args_has(s->args, OPT_future) &&

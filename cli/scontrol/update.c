@@ -22,6 +22,7 @@
 #include "proto/config/cpu_bind.h"
 #include "proto/schema/level.h"
 #include "proto/schema/require_level.h"
+#include "proto/value/gpu_drain.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/units.h"
 
@@ -90,6 +91,7 @@ static const struct node_key {
     {"Extra", NODE_TEXT, offsetof(Mu__NodeUpdate, extra)},
     {"Features", NODE_FEATURES, 0},
     {"Gres", NODE_GRES, 0},
+    {"GPUs", NODE_TEXT, offsetof(Mu__NodeUpdate, gpus)},
     {"InstanceId", NODE_TEXT, offsetof(Mu__NodeUpdate, instance_id)},
     {"InstanceType", NODE_TEXT, offsetof(Mu__NodeUpdate, instance_type)},
     {"NodeAddr", NODE_ADDR, 0},
@@ -232,6 +234,20 @@ static int prepare_assignments(struct cli *c, Mu__NodeUpdate *u, struct mu_err *
 			      &u->n_instance_types, err);
 }
 
+/* With GPUs=, the state is theirs. SETTINGS counts what the command sets. */
+static int prepare_gpus(struct cli *c, Mu__NodeUpdate *u, size_t settings, struct mu_err *err)
+{
+	bool drains = u->state && strcmp(u->state, "DRAIN") == 0;
+	bool resumes = u->state && mu_list_has("RESUME,UNDRAIN", u->state);
+
+	if ((!drains && !resumes) || settings > 2 + (size_t)(u->reason != NULL))
+		return mu_fail(err, MU_EINVAL, "GPUs= takes State=DRAIN with a Reason, or State=RESUME, and no other setting");
+	if (cli_predates(c, SCH_LEVEL_GPU_DRAINS))
+		return mu_fail(err, MU_EINVAL, "GPUs= needs a later feature version; " MU_ADOPT_REMEDY);
+	u->state = (char *)(drains ? MU_DRAIN_GPUS : MU_RESUME_GPUS);
+	return 0;
+}
+
 static int update_nodes(struct scontrol *s, const struct scontrol_pair *pairs, size_t count)
 {
 	struct mu_arena *a = &s->cli->arena;
@@ -262,13 +278,13 @@ static int update_nodes(struct scontrol *s, const struct scontrol_pair *pairs, s
 		cli_message(s->cli, "No changes specified\n");
 		return 1;
 	}
-	if (u.state &&
+	if (u.state && !u.gpus &&
 	    (strcmp(u.state, "DOWN") == 0 || strcmp(u.state, "DRAIN") == 0 || strcmp(u.state, "FAIL") == 0) &&
 	    (!u.reason || !*u.reason)) {
 		cli_message(s->cli, "%s\n", mu_strerror(MU_EREASON));
 		return 1;
 	}
-	if (prepare_assignments(s->cli, &u, &err) ||
+	if ((u.gpus && prepare_gpus(s->cli, &u, said, &err)) || prepare_assignments(s->cli, &u, &err) ||
 	    ((u.set_active || u.set_gres || u.cpu_bind) && scontrol_released_node_update(s->cli, &u, &err))) {
 		cli_message(s->cli, "slurm_update error: %s\n", err.text);
 		return 1;

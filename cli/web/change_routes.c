@@ -68,6 +68,7 @@ const struct web_member web_node_members[] = {
     {"extra", WEB_STRING, "Extra=", NULL},
     {"features", WEB_LIST, "AvailableFeatures=", NULL},
     {"features_act", WEB_LIST, "ActiveFeatures=", NULL},
+    {"gpus", WEB_STRING, "GPUs=", NULL},
     {"gres", WEB_STRING, "Gres=", NULL},
     {"hostname", WEB_LIST, "NodeHostname=", NULL},
     {"name", WEB_LIST, "", NULL},

@@ -24,6 +24,7 @@ static const char *const phrases[][2] = {
     [MU__IDLE_CAUSE__IDLE_TOPOLOGY] = {"suits it, but is in the wrong place for",
 				       "suit it, but are in the wrong places for"},
     [MU__IDLE_CAUSE__IDLE_GPU_TYPE] = {"has no GPUs of type", "have no GPUs of type"},
+    [MU__IDLE_CAUSE__IDLE_GPU_DRAINED] = {"has too few GPUs in service", "have too few GPUs in service"},
     [MU__IDLE_CAUSE__IDLE_OVER_QUOTA] = {"has a type of GPU that the quotas do not let it have now",
 					 "have a type of GPU that the quotas do not let it have now"},
     [MU__IDLE_CAUSE__IDLE_BLOCK_IN_USE] =

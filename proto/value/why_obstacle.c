@@ -61,7 +61,10 @@ static void print_busy(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_bu
 
 static void print_down(const Mu__Obstacle *o, struct mu_buf *out)
 {
-	if (!o->node_list)
+	if (o->resource)
+		mu_buf_printf(out, "GPUs that it needs are drained on %s.",
+			      o->node_list ? o->node_list : "its nodes");
+	else if (!o->node_list)
 		mu_buf_str(out, "Nodes that it needs are out of service.");
 	else if (o->allowed == 1)
 		mu_buf_printf(out, "The only node that it may use is out of service: %s.", o->node_list);
@@ -521,6 +524,8 @@ static const char *remedy_template(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	case KIND(QUOTA):
 		return why_quota_remedy(o) ? why_quota_remedy(o) : mu_why_help(o->reason);
 	case KIND(NODES_DOWN):
+		if (o->resource)
+			return "The return of those GPUs, or a request for fewer.";
 		return "The return of those nodes, or a request for other nodes.";
 	case KIND(CONSTRAINTS):
 		if (o->arrangement)

@@ -101,9 +101,9 @@ static void node_size(struct mu_view row, struct mu_buf *out)
 /* What jobs do to a node is no change of its own. */
 static void node_face(struct mu_view row, struct mu_buf *out)
 {
-	static const uint32_t list[] = {PB_NodeRow_base_state,	PB_NodeRow_reason,
-					PB_NodeRow_reason_uid,	PB_NodeRow_reason_user,
-					PB_NodeRow_reason_usec, PB_NodeRow_registered_pos};
+	static const uint32_t list[] = {
+	    PB_NodeRow_base_state,  PB_NodeRow_reason,	       PB_NodeRow_reason_uid, PB_NodeRow_reason_user,
+	    PB_NodeRow_reason_usec, PB_NodeRow_registered_pos, PB_NodeRow_gpu_drain};
 	uint32_t flags = (uint32_t)pick_number(row, PB_NodeRow_flags);
 
 	face_of(row, list, sizeof list / sizeof *list, out);

@@ -3,6 +3,7 @@
  * or its fencing. */
 #include "proto/config/conf_fields.h"
 #include "proto/config/line_keys.h"
+#include "sched/apply/gpu_update.h"
 #include "sched/apply/node_labels.h"
 #include "sched/fault/abandoned.h"
 #include "sched/policy/enroll.h"
@@ -899,6 +900,8 @@ static void defer_power_request(struct sch_ev *ev)
 int sch__evolve_node_update(struct sch_ev *ev)
 {
 	const Mu__NodeUpdate *u = ev->event->node_update;
+	if (u->gpus)
+		return sch__evolve_gpu_update(ev);
 	bool power = is_power_request(ev, u), deferred = false;
 	int rc = power ? 0 : check_update(ev, u, node_word(u->state), &ev->err);
 	if (!rc && sch__since(ev->st, SCH_LEVEL_POWER))

@@ -127,7 +127,7 @@ static uint64_t devices_of(const struct plan *p, const struct sch_node *n)
 		const Mu__GresHave *have = n->row->gres[g];
 		if (sch__same(have->name, ask->name) &&
 		    (!given(ask->type) || sch__same(have->type, ask->type)))
-			sum += have->count;
+			sum += have->count - sch__drained_of_entry(n, g);
 	}
 	return sum;
 }
@@ -815,7 +815,7 @@ static void remove_reservation(struct sch_ev *ev, struct sch_resv *r)
 
 static bool wants_another(const struct sch_resv *r, const struct sch_node *n)
 {
-	return (!n->usable && !(n->row->flags & NODE_FLAG_POWERING_DOWN)) ||
+	return (!n->usable && !(n->row->flags & NODE_FLAG_POWERING_DOWN)) || sch__resv_has_drained_gpu(r, n) ||
 	       (sch__resv_flag(r, RESV_FLAG_REPLACE) && n->hold_count);
 }
 

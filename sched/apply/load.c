@@ -12,6 +12,7 @@
 #include "sched/record/numbered.h"
 #include "sched/recurring/trigger_watch.h"
 #include "sched/row_hash.h"
+#include "sched/state/gpu_drain.h"
 #include "sched/stored_row.h"
 #include "sched/state/gpu_hold.h"
 #include "sched/state/account.h"
@@ -272,6 +273,7 @@ static int take_holds(struct sch_state *st, struct sch_job *j, struct sch_alloc 
 			continue;
 		/* Attempts of one job may differ in it. */
 		j->exclusive = a[i].parked ? a[i].parked == 2 : a[i].node->row->exclusive;
+		sch__show_drained_gpus(a[i].node);
 		/* Of memory a node may have less by now than its jobs were given. */
 		if (!sch__room_apart(&a[i].node->room, a[i].node, &a[i], UINT32_MAX))
 			return MU_ECORRUPT;

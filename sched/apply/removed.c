@@ -7,6 +7,7 @@
 #include "proto/value/power.h"
 #include "sched/node/reason.h"
 #include "sched/state/cluster.h"
+#include "sched/state/gpu_drain.h"
 
 enum { KEEP_SEC = 14 * 86400 };
 
@@ -55,10 +56,12 @@ static Mu__NodeRow *kept_part(const Mu__NodeRow *row, struct mu_arena *arena)
 	kept.instance_type = row->instance_type;
 	kept.set_addr = row->set_addr;
 	kept.set_hostname = row->set_hostname;
+	kept.gpu_drain = row->gpu_drain;
+	kept.n_gpu_drain = row->n_gpu_drain;
 	bool has_notes = kept.comment || kept.extra || kept.instance_id || kept.instance_type ||
 			 kept.set_addr || kept.set_hostname;
 
-	if (!kept.flags && !down && !has_notes)
+	if (!kept.flags && !down && !has_notes && !kept.n_gpu_drain)
 		return NULL;
 	return mu_arena_dup(arena, &kept, sizeof kept);
 }
@@ -192,6 +195,7 @@ void sch__removed_restore(struct sch_ev *ev, struct sch_returning returning)
 		if (n->row->base_state == NODE_FUTURE) /* It stands for a host that is yet to come. */
 			continue;
 		restore_node(ev, n->row, returning.node[i]);
+		sch__gpu_drains_set(n, returning.node[i]->gpu_drain, returning.node[i]->n_gpu_drain);
 		sch__node_moments_index(ev->st, n);
 	}
 }

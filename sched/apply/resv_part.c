@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "proto/base/min_max.h"
+#include "proto/value/gpu_drain.h"
 #include "sched/gres/gpu_index.h"
 #include "sched/needs/gpus.h"
 #include "sched/select/place.h"
@@ -20,7 +21,7 @@ static void take_gpus(const Mu__GresAsk *ask, const struct sch_node *n, const st
 	for (uint32_t gpu = 0; gpu < n->gpus && gpu < SCH_CPUS_PER_NODE && wanted; gpu++) {
 		uint32_t entry = sch__gpu_entry(n, gpu);
 
-		if (entry == UINT32_MAX || mu_bits_test(taken, gpu))
+		if (entry == UINT32_MAX || mu_bits_test(taken, gpu) || mu_gpu_drain_of(n->row, gpu))
 			continue;
 		const Mu__GresHave *have = n->row->gres[entry];
 

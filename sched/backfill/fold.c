@@ -126,7 +126,7 @@ const char *sch__fold_unavailable(const struct sch_state *st, const struct mu_bi
 	size_t count = 0;
 	const struct mu_bits *look = mu_bits_next(required, 0) != UINT32_MAX ? required : nodes;
 	for (uint32_t r = mu_bits_next(look, 0); r != UINT32_MAX; r = mu_bits_next(look, r + 1))
-		if (!st->by_rank[r]->usable)
+		if (!st->by_rank[r]->usable || mu_bits_test(&st->gpu_drained, r))
 			names[count++] = st->by_rank[r]->row->name;
 	mu_hostlist_fold_sorted(names, count, &buf);
 	const char *text =

@@ -2,6 +2,7 @@
 #include "sched/backfill/node_refusal.h"
 
 #include "sched/backfill/memo.h"
+#include "sched/gres/gpu_index.h"
 #include "sched/needs/features.h"
 #include "sched/select/company.h"
 #include "sched/select/gpu_types.h"
@@ -104,7 +105,12 @@ static struct sch_node_refusal from_node_state(const struct question *q)
 	if (q->node->usable)
 		mu_bits_set(&heard, q->node->rank);
 	sch__without_lost_nodes(q->c, &heard);
-	return plain(mu_bits_count(&heard) ? TRACE_NONE : TRACE_OUT_OF_SERVICE);
+	if (!mu_bits_count(&heard))
+		return plain(TRACE_OUT_OF_SERVICE);
+	if (q->node->row->n_gpu_drain &&
+	    sch__shortage(q->search->need, q->want, sch__idle_room(q->node, q->c->arena)))
+		return plain(TRACE_GPU_DRAINED);
+	return plain(TRACE_NONE);
 }
 
 /* One that keeps the whole node, or with IN_PART some of its cores or GPUs. */

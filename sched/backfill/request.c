@@ -4,6 +4,7 @@
 #include "sched/backfill/fold.h"
 #include "sched/job/preempt.h"
 #include "sched/policy/limit.h"
+#include "sched/select/choose.h"
 #include "sched/select/filter.h"
 #include "sched/select/need.h"
 #include "sched/state/account_quota.h"
@@ -128,7 +129,8 @@ void sch__request_find_reason(const struct sch_state *st, struct sch_request *r,
 	mu_bits_and(&up, &st->usable);
 	bool all_up = memcmp(up.word, r->nodes.word, r->nodes.words * sizeof(up.word[0])) == 0;
 
-	if (!all_up && sch__feasible(st, &r->need, r->need.part, &up, &r->required)) {
+	if ((!all_up && sch__feasible(st, &r->need, r->need.part, &up, &r->required)) ||
+	    sch__needs_drained_gpus(st, &r->need, &up, &r->required)) {
 		r->reason = REASON_ReqNodeNotAvail;
 		if (!partition_lacks_nodes(st, r))
 			r->detail = sch__fold_unavailable(st, &r->nodes, &r->required, arena);

@@ -1,6 +1,7 @@
 /* sched/explain/describe.c: see describe.h. */
 #include "sched/explain/describe.h"
 
+#include "proto/value/gpu_drain.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 #include "sched/record/intern.h"
@@ -33,6 +34,7 @@ Mu__WaitNode *sch__describe_node(const struct sch_node *n, struct mu_arena *aren
 	Mu__NodeRow shown = *n->row;
 
 	sch__gpu_hold_show(&shown, arena);
+	mu_gpu_drains_show(&shown, arena);
 	mu__wait_node__init(row);
 	row->name = sch__describe_text(shown.name, arena);
 	SCH_SET(row, base_state, shown.base_state);

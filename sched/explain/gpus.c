@@ -2,9 +2,11 @@
 #include <stdlib.h>
 
 #include "proto/base/min_max.h"
+#include "proto/value/gpu_drain.h"
 #include "sched/explain/describe.h"
 #include "sched/explain/gpu_offers.h"
 #include "sched/gres/gpu_index.h"
+#include "sched/state/gpu_drain.h"
 #include "sched/state/resv.h"
 #include "sched/state/room.h"
 #include "sched/why.h"
@@ -36,7 +38,7 @@ static bool is_of_type(const struct census *c, const Mu__GresHave *have)
 /* The GPUs of that ENTRY of which jobs hold the whole, or shards or MPS units. */
 static uint32_t used_gpus(const struct sch_node *n, uint32_t entry)
 {
-	uint32_t used = (uint32_t)n->room.gres[entry].count;
+	uint32_t used = (uint32_t)sch__held_units(n, entry, NULL);
 
 	for (uint32_t i = 0; n->sharing && n->room.load && i < n->sharing->gpu_count; i++) {
 		const struct sch_gpu_load *load = &n->room.load[i];
@@ -48,16 +50,17 @@ static uint32_t used_gpus(const struct sch_node *n, uint32_t entry)
 	return used;
 }
 
-/* The unused GPUs of N that reservations of single GPUs hold now. */
-static uint32_t reserved_gpus(const struct census *c, const struct sch_node *n)
+/* Counts the unused GPUs of N that are drained, and the others that reservations of single GPUs hold now. */
+static void count_withheld(const struct census *c, const struct sch_node *n, uint32_t *drained,
+			   uint32_t *reserved)
 {
 	MU_CLEANUP(sch__resv_units_free) struct sch_resv_units kept = {0};
 	MU_CLEANUP(mu_bits_free) struct mu_bits held = {0};
-	uint32_t count = 0;
 
-	if (!sch__resv_parts(c->st))
-		return 0;
+	if (!sch__resv_parts(c->st) && !n->row->n_gpu_drain)
+		return;
 	sch__kept_units(c->st, NULL, n, c->st->cluster->now_usec, c->st->cluster->now_usec + 1, &kept);
+	sch__add_drained_gpus(n, &kept.gpu);
 	for (uint32_t i = 0; i < n->hold_count; i++)
 		sch__add_gpus_of(sch__alloc_on(n->hold[i].job, n->hold[i].attempt, n), &held);
 	for (uint32_t gpu = mu_bits_next(&kept.gpu, 0); gpu != UINT32_MAX;
@@ -65,9 +68,8 @@ static uint32_t reserved_gpus(const struct census *c, const struct sch_node *n)
 		uint32_t entry = sch__gpu_entry(n, gpu);
 
 		if (entry != UINT32_MAX && !mu_bits_test(&held, gpu) && is_of_type(c, n->row->gres[entry]))
-			count++;
+			++*(mu_gpu_drain_of(n->row, gpu) ? drained : reserved);
 	}
-	return count;
 }
 
 static void count_node(struct census *c, const struct sch_node *n, bool is_reserved)
@@ -87,10 +89,15 @@ static void count_node(struct census *c, const struct sch_node *n, bool is_reser
 	type->total += total;
 	type->used += total - unused;
 	if (n->usable) {
-		uint32_t reserved = is_reserved ? unused : reserved_gpus(c, n);
+		uint32_t drained = 0, reserved = 0;
 
+		count_withheld(c, n, &drained, &reserved);
+		c->unused[n->rank] -= drained;
+		if (is_reserved)
+			reserved = unused - drained;
+		type->out_of_service += drained;
 		type->reserved += reserved;
-		type->free += unused - reserved;
+		type->free += unused - drained - reserved;
 	} else {
 		type->out_of_service += unused;
 	}

@@ -16,7 +16,7 @@
 
 #define IDLE(name) MU__IDLE_CAUSE__IDLE_##name
 
-enum { IDLE_CAUSES = IDLE(OVER_QUOTA) + 1, IDLE_RESERVATIONS_MAX = 4 };
+enum { IDLE_CAUSES = IDLE(GPU_DRAINED) + 1, IDLE_RESERVATIONS_MAX = 4 };
 
 struct survey {
 	struct sch_obstacles *o;
@@ -61,6 +61,25 @@ static void add_out_of_service(struct survey *s)
 
 	SCH_SET(row, allowed, mu_bits_count(&s->nodes));
 	sch__describe_outage(s->st, &needed, s->o->arena, row);
+}
+
+/* True if it cannot start, whatever ends, until GPUs are resumed. */
+static bool add_drained_gpus(struct survey *s)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits needed = {0};
+
+	if (!sch__needs_drained_gpus(s->st, &s->request->need, &s->nodes, &s->request->required)) {
+		if (mu_bits_intersects(&s->nodes, &s->st->gpu_drained))
+			find_needed(s, TRACE_GPU_DRAINED, &needed);
+		return false;
+	}
+	Mu__Obstacle *row = sch__obstacle_add(s->o, OBSTACLE(NODES_DOWN), REASON_ReqNodeNotAvail, false);
+
+	row->resource = (char *)"gpu";
+	mu_bits_copy(&needed, &s->nodes);
+	mu_bits_and(&needed, &s->st->gpu_drained);
+	sch__describe_outage(s->st, &needed, s->o->arena, row);
+	return true;
 }
 
 /* ---- reservations ---- */
@@ -373,6 +392,7 @@ static Mu__IdleCause idle_cause_of(enum mu_trace_cause cause)
 {
 	static const Mu__IdleCause causes[] = {
 	    [TRACE_OUT_OF_SERVICE] = IDLE(OUT_OF_SERVICE),
+	    [TRACE_GPU_DRAINED] = IDLE(GPU_DRAINED),
 	    [TRACE_NOT_REQUESTED] = IDLE(NOT_REQUESTED),
 	    [TRACE_NO_FEATURE] = IDLE(FEATURE),
 	    [TRACE_TOO_SMALL] = IDLE(TOO_SMALL),
@@ -642,7 +662,7 @@ static void add_all(struct survey *s, const struct mu_bits *allowed)
 	bool has_other_nodes = mu_bits_count(&s->nodes) > mu_bits_count(&s->expected);
 
 	add_out_of_service(s);
-	if (has_begun) {
+	if (!add_drained_gpus(s) && has_begun) {
 		add_reservations(s);
 		add_other_jobs(s);
 	}

@@ -143,6 +143,7 @@ struct sch_state *sch_state_free(struct sch_state *st)
 	mu_bits_free(&st->drain_withheld);
 	mu_bits_free(&st->suspect);
 	mu_bits_free(&st->recorded);
+	mu_bits_free(&st->gpu_drained);
 	mu_buf_free(&st->imex_holds);
 	mu_pool_free(&st->job_pool);
 	mu_pool_free(&st->rare_pool);

@@ -7,6 +7,7 @@
 #include "sched/needs/shape.h"
 #include "sched/state/account.h"
 #include "sched/state/demand.h"
+#include "sched/state/gpu_drain.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/queue.h"
 
@@ -87,6 +88,19 @@ static int64_t visit_unusable(const struct sch_ledger *ledger, const struct sch_
 	return future;
 }
 
+/* Takes the idle drained GPUs of N out of AMOUNT. */
+static void drop_drained_gpus(const struct sch_ledger *ledger, const struct sch_node *n, int64_t *amount)
+{
+	for (uint32_t i = 0; i < n->row->n_gres; i++) {
+		int64_t idle = (int64_t)(n->room.gres[i].count - sch__held_units(n, i, NULL));
+
+		for (uint32_t t = 0; idle && t < ledger->tree->tres_count; t++)
+			if (ledger->tree->tres[t] == gres_number(ledger->st, "gpu", NULL) ||
+			    ledger->tree->tres[t] == gres_number(ledger->st, "gpu", n->row->gres[i]->type))
+				amount[t] -= idle;
+	}
+}
+
 /* Adds the nodes of CLASS to those of each of their GPU types that has a quota. */
 static void note_gpu_types(struct sch_ledger *ledger, const struct sch_class *class)
 {
@@ -129,6 +143,9 @@ static void find_capacity(struct sch_ledger *ledger, bool with_draining, int64_t
 		add_nodes(ledger, class->sample, NULL, class->count - future, ret_all);
 		note_gpu_types(ledger, class);
 	}
+	for (uint32_t r = 0; (r = mu_bits_next(&st->gpu_drained, r)) != UINT32_MAX; r++)
+		if (st->by_rank[r]->usable || (with_draining && st->by_rank[r]->hold_count))
+			drop_drained_gpus(ledger, st->by_rank[r], in_service);
 	for (uint32_t t = 0; t < ledger->tree->tres_count; t++) {
 		uint32_t number = ledger->tree->tres[t];
 

@@ -202,17 +202,6 @@ const char *sch_errand_node(const struct sch_state *st, uint32_t id)
 	return j ? sch__text(sch__rare(j)->errand_node) : NULL;
 }
 
-/* GPUs are the gres entries of that name; other names are counted nowhere here. */
-static void count_gpus(const struct sch_node *n, struct sch_counts *ret)
-{
-	for (size_t i = 0; i < n->row->n_gres; i++) {
-		if (strcmp(n->row->gres[i]->name ? n->row->gres[i]->name : "", "gpu") != 0)
-			continue;
-		ret->gpus_total += n->row->gres[i]->count;
-		ret->gpus_allocated += n->room.gres[i].count;
-	}
-}
-
 void sch_job_counts(const struct sch_state *st, struct sch_counts *ret)
 {
 	memset(ret, 0, sizeof(*ret));
@@ -221,36 +210,4 @@ void sch_job_counts(const struct sch_state *st, struct sch_counts *ret)
 	ret->jobs_completing = st->completing;
 	ret->jobs_total = (uint32_t)st->jobs.count;
 	ret->jobs_planned = (uint32_t)st->plans.count;
-}
-
-void sch_counts(const struct sch_state *st, struct sch_counts *ret)
-{
-	sch_job_counts(st, ret);
-	ret->nodes_total = st->node_count;
-	for (uint32_t i = 0; i < st->node_count; i++) {
-		const struct sch_node *n = st->node[i];
-		ret->cpus_total += n->row->cpus;
-		ret->cpus_allocated += n->room.cpus;
-		if (n->row->base_state == NODE_DOWN || n->row->base_state == NODE_UNKNOWN)
-			ret->nodes_down++;
-		else if (n->row->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL))
-			ret->nodes_drain++;
-		else if (n->room.cpus == 0 && !n->room.exclusive)
-			ret->nodes_idle++;
-		else if (n->room.cpus < n->row->cpus && !n->room.exclusive)
-			ret->nodes_mixed++;
-		else
-			ret->nodes_allocated++;
-		count_gpus(n, ret);
-	}
-	/* A map's entry takes some 64 bytes beside its value. */
-	size_t entries = st->jobs.blocks.count + st->named.blocks.count + st->tasks.count + st->arrays.count +
-			 st->steps.count + st->answers.blocks.count + st->strs.count + st->specs.count;
-	size_t packed = st->jobs.count * (st->jobs.key_bytes + sizeof(void *)) +
-			st->named.count * (st->named.key_bytes + sizeof(void *));
-	size_t pools = st->job_pool.total * st->job_pool.item_bytes +
-		       st->rare_pool.total * st->rare_pool.item_bytes +
-		       st->run_pool.total * st->run_pool.item_bytes;
-	ret->state_bytes = sizeof(*st) + 64 * entries + packed + pools + st->bytes +
-			   st->answers.count * sizeof(struct sch_answer);
 }

@@ -2,6 +2,7 @@
  * and configuration that do, the roomiest where the first would be too many; the emptiest, the evenest,
  * neighbours, or those below the fewest switches where the job or the configuration says so. Nothing here
  * depends on time or on other jobs: only on what the overlay says is taken. */
+#include "sched/gres/gpu_index.h"
 #include "sched/select/blocks.h"
 #include "sched/select/awake.h"
 #include "sched/select/choose.h"
@@ -835,9 +836,12 @@ uint32_t sch__choose(const struct sch_need *need, const struct sch_overlay *o,
 	return count ? count : choose_powered(need, o, candidates, required, NULL, steps, ret);
 }
 
-uint32_t sch__choose_when_idle(const struct sch_state *st, const struct sch_need *need, const struct mu_bits *nodes,
-			       const struct mu_bits *required, uint64_t *steps, struct sch_pick *ret)
+/* The nodes of DRAINED are without their drained GPUs. */
+static uint32_t choose_idle(const struct sch_state *st, const struct sch_need *need, const struct mu_bits *nodes,
+			    const struct mu_bits *required, const struct mu_bits *drained, uint64_t *steps,
+			    struct sch_pick *ret)
 {
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	struct sch_gres_room none[SCH_GRES_PER_NODE] = {0};
 	struct sch_room empty = {.gres = none};
 	struct sch_overlay o = {.st = st, .room = calloc(st->node_count + 1, sizeof(o.room[0]))};
@@ -845,12 +849,32 @@ uint32_t sch__choose_when_idle(const struct sch_state *st, const struct sch_need
 		abort();
 	for (uint32_t i = 0; i < st->node_count; i++)
 		o.room[i] = &empty;
+	for (uint32_t r = mu_bits_next(drained, 0); r != UINT32_MAX; r = mu_bits_next(drained, r + 1))
+		o.room[r] = sch__idle_room(st->by_rank[r], &arena);
 	struct sch_need by_itself = *need; /* Nobody else is there. */
 	by_itself.careful = by_itself.packing = false;
 	by_itself.switches = 0; /* That wish ends by itself. */
 	uint32_t count = choose_least_shared(&by_itself, &o, nodes, required, NULL, steps, ret);
 	free(o.room);
 	return count;
+}
+
+uint32_t sch__choose_when_idle(const struct sch_state *st, const struct sch_need *need, const struct mu_bits *nodes,
+			       const struct mu_bits *required, uint64_t *steps, struct sch_pick *ret)
+{
+	return choose_idle(st, need, nodes, required, &(struct mu_bits){0}, steps, ret);
+}
+
+bool sch__needs_drained_gpus(const struct sch_state *st, const struct sch_need *need, const struct mu_bits *nodes,
+			     const struct mu_bits *required)
+{
+	if (!mu_bits_intersects(nodes, &st->gpu_drained))
+		return false;
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	struct sch_pick *pick = mu_arena_reserve(&arena, (st->node_count + 1) * sizeof(*pick));
+	uint64_t steps = 0;
+	return !choose_idle(st, need, nodes, required, &st->gpu_drained, &steps, pick) &&
+	       sch__choose_when_idle(st, need, nodes, required, &steps, pick);
 }
 
 /* Where sums over kinds of nodes do not tell: neighbours, islands, a host for each task, and kinds that are counted. */

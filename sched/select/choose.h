@@ -26,5 +26,8 @@ int sch__possible(const struct sch_state *st, const struct sch_need *need, const
 uint32_t sch__choose_when_idle(const struct sch_state *st, const struct sch_need *need,
 			       const struct mu_bits *nodes, const struct mu_bits *required, uint64_t *steps,
 			       struct sch_pick *ret);
+/* Whether NODES, when idle, hold the job only with GPUs that are drained. */
+bool sch__needs_drained_gpus(const struct sch_state *st, const struct sch_need *need,
+			     const struct mu_bits *nodes, const struct mu_bits *required);
 
 #endif

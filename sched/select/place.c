@@ -591,7 +591,9 @@ static void share_gres(const struct sch_need *need, const struct sch_pick *pick,
 	for (uint32_t i = 0; i < s->total_count; i++)
 		share_one(need, &s->total[i], pick->total[i], n, r, taken);
 	for (size_t g = 0; need->exclusive && g < n->row->n_gres; g++)
-		taken[g] = need->gpu_shares.enforced && sch__is_gpu_share(n, (uint32_t)g) ? 0 : n->row->gres[g]->count;
+		taken[g] = need->gpu_shares.enforced && sch__is_gpu_share(n, (uint32_t)g)
+			       ? 0
+			       : n->row->gres[g]->count - sch__drained_of_entry(n, g);
 	if (sch__needs_shares(need, n))
 		sch__shares_choose(need, pick, r, taken, by_gpu);
 	/* A no_consume resource selects nodes, and no job holds any of it. */
@@ -792,7 +794,7 @@ bool sch__cpus_reach(const struct sch_need *need, const struct sch_overlay *o, c
 static bool devices_held(const struct sch_node *n, const struct sch_room *r)
 {
 	for (size_t g = 0; g < n->row->n_gres; g++)
-		if (r->gres[g].count)
+		if (r->gres[g].count > sch__drained_of_entry(n, g))
 			return true;
 	return false;
 }

@@ -20,6 +20,7 @@ struct sch_use sch__reserved_use(const struct sch_node *n, const struct sch_resv
 		use.gres[sch__gpu_entry(n, gpu)]++;
 		if (use.load)
 			use.load[gpu].whole++;
+		sch__use_drop_drained(n, sch__gpu_entry(n, gpu), gpu, &use);
 	}
 	return use;
 }

@@ -4,6 +4,7 @@
  *
  * A job that is ending, or is past its limit, gives its places back "right after now": a plan may count on
  * them, a start may not. */
+#include "sched/gres/gpu_index.h"
 #include "sched/gres/gpu_shares.h"
 #include "proto/base/map_walk.h"
 #include "sched/select/gpu_select.h"
@@ -139,6 +140,8 @@ void sch__line_ends(struct sch_line *line, const struct sch_node *n, const struc
 		e->use.gres[entry] += row->gres[i]->count;
 		if (e->use.load)
 			sch__load_add_row(n, e->use.load, row->gres[i], 1);
+		for (size_t k = 0; n->row->n_gpu_drain && k < row->gres[i]->n_index; k++)
+			sch__use_drop_drained(n, entry, row->gres[i]->index[k], &e->use);
 	}
 	add_time(line, e->at_usec);
 }

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "sched/gres/gpu_index.h"
 #include "sched/gres/gpu_shares.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
@@ -76,6 +77,9 @@ static struct sch_use use_of(const struct sch_end_storage *s, const struct sch_a
 		use.gres[a->got[i].entry] += a->got[i].count;
 		if (use.load)
 			sch__load_add_got(n, use.load, &a->got[i], 1);
+		for (size_t k = 0; k < n->row->n_gpu_drain; k++)
+			if (mu_bits_test(&a->got[i].index, n->row->gpu_drain[k]->index))
+				sch__use_drop_drained(n, a->got[i].entry, n->row->gpu_drain[k]->index, &use);
 	}
 	return use;
 }

@@ -2,12 +2,14 @@
  * like nodes, silence. Ranks number the nodes by weight, then configuration order; every bit set over nodes
  * is by rank. */
 #include "proto/config/conf_fields.h"
+#include "sched/gres/gpu_index.h"
 #include "sched/record/state.h"
 
 #include "proto/config/conf.h"
 #include "proto/config/imex.h"
 #include "proto/config/job_defaults.h"
 #include "sched/gres/gpu_shares.h"
+#include "sched/state/gpu_drain.h"
 #include "sched/state/gpu_hold.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
@@ -53,6 +55,7 @@ void sch__rank_all(struct sch_state *st)
 	mu_bits_free(&st->drain_withheld);
 	mu_bits_free(&st->suspect);
 	mu_bits_free(&st->recorded);
+	mu_bits_free(&st->gpu_drained);
 	for (uint32_t i = 0; i < st->node_count; i++)
 		st->by_rank[i]->rank = i;
 	for (uint32_t i = 0; i < st->node_count; i++) {
@@ -90,6 +93,10 @@ void sch__node_index_drain(struct sch_state *st, const struct sch_node *n)
 		mu_bits_set(&st->recorded, n->rank);
 	else
 		mu_bits_clear(&st->recorded, n->rank);
+	if (n->row->n_gpu_drain)
+		mu_bits_set(&st->gpu_drained, n->rank);
+	else
+		mu_bits_clear(&st->gpu_drained, n->rank);
 }
 
 void sch__node_index(struct sch_state *st, struct sch_node *n)
@@ -102,6 +109,8 @@ void sch__node_index(struct sch_state *st, struct sch_node *n)
 		bad |= NODE_FLAG_REBOOT | NODE_FLAG_POWER_DOWN;
 	sch__power_index(st, n);
 	sch__node_index_drain(st, n);
+	if (n->class)
+		sch__hide_drained_gpus(&n->room, n);
 	n->usable = n->row->base_state == NODE_IDLE && !(n->row->flags & bad) && n->row->cpus > 0 &&
 		    !n->row->health_checking && !sch__gpu_hold(n->row);
 	if (n->usable)
@@ -180,6 +189,7 @@ void sch__node_class(struct sch_state *st, struct sch_node *n)
 	c->count++;
 	mu_bits_set(&c->nodes, n->rank);
 	n->class = c;
+	sch__hide_drained_gpus(&n->room, n);
 }
 
 void sch__node_unclass(struct sch_state *st, struct sch_node *n)
@@ -483,4 +493,47 @@ enum sch_preempt_how sch__preempt_mode(const char *words, enum sch_preempt_how o
 	       : mu_list_has(words, "CANCEL")	 ? SCH_PREEMPT_CANCEL
 	       : mu_list_has(words, "OFF")	 ? SCH_PREEMPT_OFF
 						 : otherwise; /* WITHIN alone, GANG alone */
+}
+
+/* GPUs are the gres entries of that name; other names are counted nowhere here. */
+static void count_gpus(const struct sch_node *n, struct sch_counts *ret)
+{
+	for (uint32_t i = 0; i < n->row->n_gres; i++) {
+		if (strcmp(n->row->gres[i]->name ? n->row->gres[i]->name : "", "gpu") != 0)
+			continue;
+		ret->gpus_total += n->row->gres[i]->count;
+		ret->gpus_allocated += sch__held_units(n, i, NULL);
+	}
+}
+
+void sch_counts(const struct sch_state *st, struct sch_counts *ret)
+{
+	sch_job_counts(st, ret);
+	ret->nodes_total = st->node_count;
+	for (uint32_t i = 0; i < st->node_count; i++) {
+		const struct sch_node *n = st->node[i];
+		ret->cpus_total += n->row->cpus;
+		ret->cpus_allocated += n->room.cpus;
+		if (n->row->base_state == NODE_DOWN || n->row->base_state == NODE_UNKNOWN)
+			ret->nodes_down++;
+		else if (n->row->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL))
+			ret->nodes_drain++;
+		else if (n->room.cpus == 0 && !n->room.exclusive)
+			ret->nodes_idle++;
+		else if (n->room.cpus < n->row->cpus && !n->room.exclusive)
+			ret->nodes_mixed++;
+		else
+			ret->nodes_allocated++;
+		count_gpus(n, ret);
+	}
+	/* A map's entry takes some 64 bytes beside its value. */
+	size_t entries = st->jobs.blocks.count + st->named.blocks.count + st->tasks.count + st->arrays.count +
+			 st->steps.count + st->answers.blocks.count + st->strs.count + st->specs.count;
+	size_t packed = st->jobs.count * (st->jobs.key_bytes + sizeof(void *)) +
+			st->named.count * (st->named.key_bytes + sizeof(void *));
+	size_t pools = st->job_pool.total * st->job_pool.item_bytes +
+		       st->rare_pool.total * st->rare_pool.item_bytes +
+		       st->run_pool.total * st->run_pool.item_bytes;
+	ret->state_bytes = sizeof(*st) + 64 * entries + packed + pools + st->bytes +
+			   st->answers.count * sizeof(struct sch_answer);
 }

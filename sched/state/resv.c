@@ -406,6 +406,11 @@ static const struct sch_resv_part *part_on(const struct sch_resv *r, const struc
 	return NULL;
 }
 
+bool sch__resv_has_drained_gpu(const struct sch_resv *r, const struct sch_node *n)
+{
+	return n->row->n_gpu_drain && part_on(r, n) && sch__any_gpu_drained(n, &part_on(r, n)->units.gpu);
+}
+
 bool sch__resv_confines_gpus(const struct sch_state *st, const struct sch_resv *in)
 {
 	return in && in->part_count && in->row->gres && sch__resv_confines(st, in);

@@ -84,6 +84,7 @@ bool sch__resv_mask(const struct sch_state *st, const struct sch_resv *in, int64
 		    struct mu_bits *nodes);
 /* Some reservation keeps parts of nodes. */
 bool sch__resv_parts(const struct sch_state *st);
+bool sch__resv_has_drained_gpu(const struct sch_resv *r, const struct sch_node *n); /* among its single GPUs on N */
 /* Adds to RET what is kept of N from a job in IN for the span. */
 void sch__kept_units(const struct sch_state *st, const struct sch_resv *in, const struct sch_node *n,
 		     int64_t from, int64_t until, struct sch_resv_units *ret);

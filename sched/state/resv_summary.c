@@ -72,7 +72,7 @@ bool sch__resvs_may_need_nodes(const struct sch_state *st)
 	     rank = mu_bits_next(&summary->replaced, rank + 1))
 		if (st->by_rank[rank]->hold_count)
 			return true;
-	return false;
+	return mu_bits_intersects(&summary->chosen, &st->gpu_drained);
 }
 
 int64_t sch__resv_due(const struct sch_state *st)

@@ -1,6 +1,8 @@
 /* sched/state/room.c: taking resources of a node and giving them back; the only code that writes what is taken.
  * A unit is taken when its bit is set: taking a set bit or giving a clear one is a broken promise and
  * asserted. */
+#include "proto/value/gpu_drain.h"
+#include "sched/gres/gpu_index.h"
 #include "sched/gres/gpu_shares.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
@@ -186,7 +188,12 @@ void sch__room_take(struct sch_room *r, const struct sch_node *n, const struct s
 			sch__load_add_got(n, r->load, &a->got[i], 1);
 		for (uint32_t u = mu_bits_next(&a->got[i].index, 0); u != UINT32_MAX;
 		     u = mu_bits_next(&a->got[i].index, u + 1)) {
-			assert(!mu_bits_test(&g->used, u - first));
+			if (mu_bits_test(&g->used, u - first)) { /* A trial puts back a job with a drained GPU. */
+				assert(mu_gpu_drain_of(n->row, u));
+				g->count--;
+				if (r->load)
+					r->load[u].whole--;
+			}
 			mu_bits_set(&g->used, u - first);
 		}
 	}
@@ -209,6 +216,7 @@ void sch__room_give(struct sch_room *r, const struct sch_node *n, const struct s
 		     u = mu_bits_next(&a->got[i].index, u + 1))
 			mu_bits_clear(&g->used, u - first);
 	}
+	sch__hide_drained_gpus(r, n);
 }
 
 static void shares_from_row(const Mu__GresGot *row, struct sch_gpu_share *list, struct sch_got *ret)

@@ -3,6 +3,7 @@
  */
 #include "sched/gres/gpu_index.h"
 #include "sched/record/numbered.h"
+#include "sched/state/gpu_drain.h"
 #include "sched/state/gpu_hold.h"
 #include "sched/state/account.h"
 #include "sched/state/array.h"
@@ -139,18 +140,20 @@ void sch__cluster_pack(const struct sch_state *st, struct mu_buf *out)
 	mu_pb_pack(&row.base, out);
 }
 
-static Mu__GresHave *gres_row(const Mu__GresHave *have, const struct sch_gres_room *room,
-			      struct mu_arena *arena)
+static Mu__GresHave *gres_row(const struct sch_node *n, uint32_t entry, struct mu_arena *arena)
 {
+	const Mu__GresHave *have = n->row->gres[entry];
+	MU_CLEANUP(mu_bits_free) struct mu_bits held = {0};
+	uint64_t used = sch__held_units(n, entry, &held);
 	Mu__GresHave *row = mu_arena_dup(arena, have, sizeof(*have));
 	SCH_SET(row, count, have->count);
-	SCH_SET(row, used, room->count);
+	SCH_SET(row, used, used);
 	SCH_SET(row, first_index, have->first_index);
-	row->n_used_index = mu_bits_count(&room->used);
+	row->n_used_index = mu_bits_count(&held);
 	row->used_index = mu_arena_alloc(arena, row->n_used_index * sizeof(uint32_t));
-	size_t n = 0;
-	for (uint32_t u = mu_bits_next(&room->used, 0); u != UINT32_MAX; u = mu_bits_next(&room->used, u + 1))
-		row->used_index[n++] = u;
+	size_t count = 0;
+	for (uint32_t u = mu_bits_next(&held, 0); u != UINT32_MAX; u = mu_bits_next(&held, u + 1))
+		row->used_index[count++] = u;
 	return row;
 }
 
@@ -176,8 +179,8 @@ Mu__NodeRow *sch__node_row(const struct sch_node *n, struct mu_arena *arena)
 	SCH_SET(row, reason_usec, row->reason_usec);
 	row->alloc_cpu_list = n->room.cpus ? sch__index_list(&n->room.cpu, arena) : NULL;
 	row->gres = mu_arena_alloc(arena, (row->n_gres + 1) * sizeof(row->gres[0]));
-	for (size_t i = 0; i < row->n_gres; i++)
-		row->gres[i] = gres_row(n->row->gres[i], &n->room.gres[i], arena);
+	for (uint32_t i = 0; i < row->n_gres; i++)
+		row->gres[i] = gres_row(n, i, arena);
 	for (uint32_t i = 0; n->sharing && i < row->n_gres; i++)
 		sch__shares_describe(n, i, row->gres[i], arena);
 	row->job = mu_arena_alloc(arena, (n->hold_count + 1) * sizeof(row->job[0]));

@@ -106,7 +106,8 @@ static const char *check_kind(struct story *s, const Mu__WaitRow *wait, const Mu
 		return o->job_count < o->allowed ? "the array's limit is not reached" : NULL;
 	case KIND(NODES_DOWN):
 		for (size_t i = expand(s, o->node_list, &nodes); i > 0; i--)
-			if (is_in_service(sch_node(s->h.st, nodes[i - 1])))
+			if (o->resource ? !sch_node(s->h.st, nodes[i - 1])->n_gpu_drain
+					: is_in_service(sch_node(s->h.st, nodes[i - 1])))
 				return "a node is in service";
 		return NULL;
 	case KIND(RESOURCES):

@@ -227,6 +227,12 @@ static bool remove_obstacle(struct story *s, uint32_t id, const Mu__Obstacle *o)
 		return true;
 	case MU__OBSTACLE_KIND__OBSTACLE_NODES_DOWN:
 		act(s, "node", o->node_list, "resume");
+		for (size_t i = 0; i < o->n_node; i++)
+			for (size_t k = sch_node(s->h.st, o->node[i]->name)->n_gpu_drain; k-- > 0;)
+				act(s, "node", o->node[i]->name,
+				    mu_arena_printf(
+					&s->arena, "gpus=%u",
+					sch_node(s->h.st, o->node[i]->name)->gpu_drain[k]->index));
 		return true;
 	case MU__OBSTACLE_KIND__OBSTACLE_RESERVATION:
 		act(s, "resv", o->name, "delete");

@@ -775,6 +775,9 @@ static bool act_node(struct story *s, char **word)
 		return wrong(s, "%s", err.text);
 	if (!strchr(verb, '='))
 		u->state = mu_arena_strdup(&s->arena, verb);
+	u->gpus = mu_arena_strdup(&s->arena, story_value(word, "gpus"));
+	if (u->gpus)
+		u->state = (char *)(strcmp(verb, "drain") == 0 ? "DRAIN_GPUS" : "RESUME_GPUS");
 	u->reason = mu_arena_strdup(&s->arena, story_value(word, "reason"));
 	for (char *p = u->reason; p && (p = strchr(p, '_'));)
 		*p = ' ';
