@@ -13,11 +13,10 @@
 static int ask(struct cli *c, Mu__NodeUpdate *u, struct mu_err *err)
 {
 	Mu__Event event = MU__EVENT__INIT;
-	Mu__Reply *reply;
 
 	event.kind_case = MU__EVENT__KIND_NODE_UPDATE;
 	event.node_update = u;
-	return cli_ask_done(c, cli_event_request(c, &event), &reply, err);
+	return cli_ask_done(c, cli_event_request(c, &event), NULL, err);
 }
 
 /* Replaces the node sets of U by their nodes, and removes the unknown names. Returns how many those were, or -1. */
@@ -58,14 +57,18 @@ static int resolve_names(struct cli *c, Mu__NodeUpdate *u)
 	return (int)(named.n_node - u->n_node);
 }
 
-/* Reports REFUSAL of U. A node can be unfit to return to service, so halving the list finds the others. */
+/* Reports REFUSAL of U. A node can be unfit to return to service, so halving the list finds the others.
+ * A bad value is refused for every node, so PRINTED has the messages that are not to be repeated. */
 static void send_halves(struct cli *c, const Mu__NodeUpdate *u, const struct mu_err *refusal,
-			const char *what)
+			const char *what, struct mu_map *printed)
 {
 	bool returns = u->state && mu_list_has("RESUME,UNDRAIN,IDLE", u->state);
 
 	if (!returns || refusal->code != MU_EINVAL || u->n_node < 2) {
-		cli_message(c, "%s: %s\n", what, scontrol_refusal(refusal));
+		const char *message = scontrol_refusal(refusal);
+
+		if (!mu_map_put_str(printed, message, c))
+			cli_message(c, "%s: %s\n", what, message);
 		return;
 	}
 	Mu__NodeUpdate half[] = {*u, *u};
@@ -77,12 +80,13 @@ static void send_halves(struct cli *c, const Mu__NodeUpdate *u, const struct mu_
 		struct mu_err err = {0};
 
 		if (ask(c, &half[i], &err))
-			send_halves(c, &half[i], &err, what);
+			send_halves(c, &half[i], &err, what, printed);
 	}
 }
 
 int scontrol_send_to_nodes(struct scontrol *s, const Mu__NodeUpdate *given, const char *what)
 {
+	MU_CLEANUP(mu_map_clear) struct mu_map printed = {0};
 	Mu__NodeUpdate u = *given;
 	struct mu_err err = {0};
 	int unknown = 0, rc = ask(s->cli, &u, &err);
@@ -97,6 +101,6 @@ int scontrol_send_to_nodes(struct scontrol *s, const Mu__NodeUpdate *given, cons
 	if (rc == MU_ENODENAME)
 		rc = ask(s->cli, &u, &err);
 	if (rc)
-		send_halves(s->cli, &u, &err, what);
+		send_halves(s->cli, &u, &err, what, &printed);
 	return rc || unknown;
 }

@@ -313,7 +313,9 @@ static int edit_partition_nodes(struct mu_arena *arena, const char *list, Mu__Pa
 
 		for (bool in_range = false; *end && (in_range || *end != ','); end++)
 			in_range = *end == '[' || (in_range && *end != ']');
-		*part = mu_arena_printf(arena, "%s%s%.*s", *part ? *part : "", *part ? "," : "", (int)(end - list), list);
+		char *nodes = mu_arena_printf(arena, "%.*s", (int)(end - list), list);
+
+		*part = *part ? mu_arena_printf(arena, "%s,%s", *part, nodes) : nodes;
 		list = end + (*end == ',');
 	}
 	return *list ? mu_fail(err, MU_EINVAL, "give every node a + or -, or none") : 0;

@@ -93,6 +93,10 @@ def test_node_topology_update(t):
     c.run("scontrol", "update", "NodeName=n2", "Topology=default:b2", user=USER).refused()
     for place, cause in (("default:b9", "b9"), ("b2", "TOPOLOGY:UNIT"), ("default:b1,default:b2", "twice")):
         c.run("scontrol", "update", "NodeName=n2", "Topology=" + place).refused(cause)
+    c.run("scontrol", "update", "NodeName=n[1-3]", "State=DRAIN", "Reason=move").ok()
+    refused = c.run("scontrol", "update", "NodeName=n[1-3]", "State=RESUME", "Topology=default:b9")
+    equal((refused.code, refused.err.count("b9")), (1, 1), "the exit code and the errors for a bad value on three nodes")
+    c.run("scontrol", "update", "NodeName=n[1-3]", "State=RESUME").ok()
     c.run("scontrol", "update", "NodeName=n2", "Topology=default:b2").ok()
     equal(blocks(), ["n1", "n[2-3]"], "the blocks after the update")
     equal(sorted(words(c, "srun -N2 printenv SLURMD_NODENAME")), ["n2", "n3"], "the nodes of a job")
