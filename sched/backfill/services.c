@@ -10,6 +10,7 @@
 #include "sched/job/preempt.h"
 #include "sched/policy/quota_ledger.h"
 #include "sched/record/intern.h"
+#include "sched/state/gpu_drain.h"
 #include "sched/state/partition.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
@@ -112,7 +113,7 @@ static void add_ready(struct review *r, const struct sch_job *job)
 	    (struct ready){.job = job,
 			   .length_usec = length,
 			   .leave_usec = sch__run_since(job) + MU_MAX(length - stopping_usec, length / 2),
-			   .is_on_usable_nodes = true};
+			   .is_on_usable_nodes = !sch__job_has_drained_gpu(job)};
 	for (uint32_t i = 0; i < job->run->alloc_count; i++)
 		if (job->run->alloc[i].node && !job->run->alloc[i].node->usable)
 			ready->is_on_usable_nodes = false;
