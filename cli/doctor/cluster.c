@@ -7,8 +7,10 @@
 
 #include "cli/client/quorum.h"
 #include "cli/doctor/config.h"
+#include "cli/history/suspects.h"
 #include "proto/config/conf_net.h"
 #include "proto/schema/version.h"
+#include "proto/value/gpu_drain.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
 #include "proto/value/states.h"
@@ -324,6 +326,17 @@ static size_t report_groups(struct doctor *d)
 	return omitted;
 }
 
+static void check_suspect_gpus(struct doctor *d)
+{
+	for (const struct gpu_suspicion *x = d->suspect_gpus; x; x = x->next)
+		for (size_t i = 0; i < d->nodes; i++)
+			if (strcmp(d->node[i]->name, x->node) == 0 &&
+			    !mu_gpu_drain_of(d->node[i], (uint32_t)x->index)) {
+				report_warning(&d->report, CHECK_NODES, "%s", x->text);
+				report_fix(&d->report, "%s", x->command);
+			}
+}
+
 static void check_nodes(struct doctor *d)
 {
 	size_t omitted = report_groups(d), in_service = 0;
@@ -332,6 +345,7 @@ static void check_nodes(struct doctor *d)
 		report_warning(&d->report, CHECK_NODES, "%zu more nodes are out of service", omitted);
 		report_fix(&d->report, "see sinfo -R");
 	}
+	check_suspect_gpus(d);
 	for (size_t i = 0; i < d->nodes; i++)
 		in_service += doctor_node_responds(d->node[i]);
 	if (d->nodes || (d->config && !d->config->n_node))

@@ -73,6 +73,7 @@ struct doctor {
 	size_t quotas;
 	Mu__QosRow **qos;
 	size_t qos_count;
+	const struct gpu_suspicion *suspect_gpus;
 };
 
 #endif

@@ -11,7 +11,10 @@
 #include "cli/doctor/child.h"
 #include "cli/doctor/cluster.h"
 #include "cli/doctor/config.h"
+#include "cli/history/suspects.h"
 #include "log/auth/auth.h"
+#include "proto/config/conf.h"
+#include "proto/config/keys.h"
 #include "proto/config/conf_fold.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/released_text.h"
@@ -287,6 +290,8 @@ static void fetch_rows(struct doctor *d, size_t index)
 			fetch_quotas(d, &one);
 			fetch_qos(d, &one);
 			fetch_users(d, &one);
+			if (mu_list_has(mu_conf_GresTypes(row->config), "gpu"))
+				d->suspect_gpus = suspects_find_gpus(&one, NULL);
 		}
 		d->has_node_keys = d->roles && getuid() == 0 && !d->agent_node &&
 				   cli_query_all(&one, &keys, &mu__node_key_row__descriptor,

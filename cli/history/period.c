@@ -5,8 +5,6 @@
 #include "cli/client/people.h"
 #include "proto/value/moment.h"
 
-enum { DEFAULT_DAYS = 30 };
-
 static int read_time(const char *option, const char *text, int64_t *ret_usec, struct mu_err *err)
 {
 	if (text && mu_moment_parse(text, cli_now_usec(), &cli_zone, ret_usec, NULL))
@@ -23,7 +21,7 @@ int period_parse(const char *from, const char *to, int64_t *ret_from_usec, int64
 
 	if (read_time("--to", to, &to_usec, err))
 		return MU_EINVAL;
-	int64_t from_usec = to_usec - DEFAULT_DAYS * INT64_C(86400000000);
+	int64_t from_usec = to_usec - PERIOD_DEFAULT_USEC;
 
 	if (read_time("--from", from, &from_usec, err))
 		return MU_EINVAL;

@@ -15,6 +15,7 @@
 #include "cli/format/column.h"
 #include "cli/history/period.h"
 #include "cli/history/suspect_stats.h"
+#include "proto/base/min_max.h"
 #include "proto/config/conf.h"
 #include "proto/layout/step_gres.h"
 #include "proto/value/hostlist.h"
@@ -29,6 +30,7 @@ struct search {
 	struct cli *cli;
 	int64_t from_usec, to_usec, burst_sec;
 	double alpha;
+	char *nodes; /* a host list; NULL: all */
 	struct suspect_data *data;
 	struct mu_arena scratch;
 	struct mu_buf uses; /* struct suspect_use */
@@ -107,6 +109,8 @@ static int read_records(struct search *s, struct mu_err *err)
 	query.what = MU__WHAT__WHAT_ACCT;
 	query.from_usec = s->from_usec;
 	query.to_usec = s->to_usec;
+	query.node = &s->nodes;
+	query.n_node = s->nodes != NULL;
 	int rc = cli_query(s->cli, &query, add_record, s, err);
 
 	return !rc && s->malformed ? mu_fail(err, MU_EPROTO, "The controller sent a malformed job record")
@@ -237,6 +241,66 @@ int suspects_report(struct cli *c, int64_t from_usec, int64_t to_usec, struct mu
 
 	put_report(json, &s, &report);
 	return 0;
+}
+
+/* The search of all records is dear. It cannot accuse a GPU of NODES if their own runs are mostly well, and even a
+ * lenient test of those finds nothing. */
+static bool are_inconspicuous(struct search own, const char *nodes)
+{
+	own.nodes = (char *)nodes;
+	own.data = suspect_data_new();
+	bool is_unknown = read_records(&own, &(struct mu_err){0}) != 0;
+	struct suspect_report report = suspect_find(own.data, 0.5, 0);
+	bool is_calm = !report.count && report.failures * 2 <= report.runs;
+
+	search_done(&own);
+	return is_unknown || is_calm;
+}
+
+const struct gpu_suspicion *suspects_find_gpus(struct cli *c, const char *nodes)
+{
+	MU_CLEANUP(search_done) struct search s = {.cli = c, .to_usec = c->now_usec + 1000000};
+	const struct gpu_suspicion *list = NULL;
+
+	s.from_usec = MU_MAX(s.to_usec - PERIOD_DEFAULT_USEC, 0);
+	if (nodes && are_inconspicuous(s, nodes))
+		return NULL;
+	s.data = suspect_data_new();
+	if (read_records(&s, &(struct mu_err){0}))
+		return NULL;
+	struct suspect_report report =
+	    suspect_find(s.data, default_alpha, DEFAULT_BURST_SEC * INT64_C(1000000));
+
+	for (size_t i = report.count; i-- > 0;) {
+		const struct suspect *x = &report.suspect[i];
+
+		if (!x->gpu_count)
+			continue;
+		struct gpu_suspicion found = {
+		    list, mu_arena_strdup(&c->arena, x->node), x->gpu[0],
+		    mu_arena_printf(&c->arena, "GPU %s of %s is suspect: %u of %u runs on it failed.",
+				    gpu_list(c, x), x->node, x->failures, x->runs),
+		    drain_command(c, x)};
+
+		list = mu_arena_dup(&c->arena, &found, sizeof found);
+	}
+	return list;
+}
+
+void suspects_print_for_run(struct cli *c, const Mu__JobRow *run)
+{
+	MU_CLEANUP(search_done) struct search s = {0};
+	bool failed = false;
+
+	for (size_t i = 0; has_outcome(run, &failed) && failed && i < run->n_alloc; i++)
+		(void)add_gpus(&s, run->alloc[i]);
+	const struct suspect_use *use = (const void *)s.uses.data;
+
+	for (const struct gpu_suspicion *x = use ? suspects_find_gpus(c, run->node_list) : NULL; x;
+	     x = x->next)
+		for (size_t i = 0; i < s.uses.len / sizeof *use; i++)
+			if (use[i].gpu == x->index && strcmp(use[i].node, x->node) == 0)
+				fprintf(c->out, "%s An operator can drain it: %s\n", x->text, x->command);
 }
 
 /* ---- the command ---- */

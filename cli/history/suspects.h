@@ -12,4 +12,18 @@ int muster_suspects(struct cli *c, size_t count, char **words);
 int suspects_report(struct cli *c, int64_t from_usec, int64_t to_usec, struct mu_json *json,
 		    struct mu_err *err);
 
+struct gpu_suspicion {
+	const struct gpu_suspicion *next;
+	const char *node;
+	int32_t index;		    /* the first, if the runs cannot tell several GPUs apart */
+	const char *text, *command; /* a sentence; what drains the GPU */
+};
+
+/* The GPUs that muster suspects names by default at the time of C's last answer, the strongest first, in C's arena.
+ * With a host list in NODES, it gives NULL early if none of those can be meant. Blocks while it reads job records. An
+ * error gives NULL too. */
+const struct gpu_suspicion *suspects_find_gpus(struct cli *c, const char *nodes);
+/* Prints those that RUN has had, if it has failed. */
+void suspects_print_for_run(struct cli *c, const Mu__JobRow *run);
+
 #endif

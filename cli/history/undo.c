@@ -21,10 +21,12 @@
 #include "cli/history/undo_jobs.h"
 #include "cli/history/undo_reservation.h"
 #include "log/client/progress.h"
+#include "proto/base/bits.h"
 #include "proto/config/cpu_bind.h"
 #include "proto/config/node_features.h"
 #include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
+#include "proto/value/gpu_drain.h"
 #include "proto/value/states.h"
 #include "proto/value/units.h"
 #include "proto/schema/wire.pb-c.h"
@@ -273,6 +275,28 @@ static void one_node(struct undo *u, const Mu__NodeUpdate *did, const Mu__NodeRo
 		add_node_step(u, is, back, undo_taken(u, &text));
 }
 
+/* Gives each GPU that the request named its earlier drain, unless a later request has changed it. */
+static void gpus_of_node(struct undo *u, const Mu__NodeUpdate *did, const Mu__NodeRow *was, const Mu__NodeRow *is)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits gpus = {0};
+	bool drained = undo_same(did->state, MU_DRAIN_GPUS);
+
+	(void)mu_bits_parse(&gpus, did->gpus, UINT16_MAX);
+	for (uint32_t gpu = mu_bits_next(&gpus, 0); gpu != UINT32_MAX; gpu = mu_bits_next(&gpus, gpu + 1)) {
+		const Mu__GpuDrain *before = mu_gpu_drain_of(was, gpu), *now = mu_gpu_drain_of(is, gpu);
+		Mu__NodeUpdate *back = UNDO_NEW(u, Mu__NodeUpdate, MU__NODE_UPDATE__INIT);
+
+		back->gpus = mu_arena_printf(&u->c->arena, "%u", gpu);
+		back->state = (char *)(before ? MU_DRAIN_GPUS : MU_RESUME_GPUS);
+		if (before)
+			take_reason(&(Mu__NodeRow){.reason = before->reason, .reason_user = before->user, .reason_uid = before->uid}, back);
+		if (drained ? !now || !undo_same(now->reason, did->reason) : now != NULL)
+			UNDO_CANNOT(u, "GPU %u of node %s was drained or resumed since", gpu, is->name);
+		else if (drained || before)
+			add_node_step(u, is, back, mu_arena_printf(&u->c->arena, "GPU %u: %s", gpu, before ? "DRAIN" : "RESUME"));
+	}
+}
+
 static int nodes(struct undo *u, struct mu_err *err)
 {
 	static const char *const name[] = {"name", NULL};
@@ -290,7 +314,9 @@ static int nodes(struct undo *u, struct mu_err *err)
 		like.name = did->node[i];
 		const Mu__NodeRow *a = row_like(was, was_count, &mu__node_row__descriptor, &like.base, name),
 				  *b = row_like(is, is_count, &mu__node_row__descriptor, &like.base, name);
-		if (a && b)
+		if (a && b && did->gpus)
+			gpus_of_node(u, did, a, b);
+		else if (a && b)
 			one_node(u, did, without_gpu_hold(u, a), without_gpu_hold(u, b));
 		else
 			UNDO_CANNOT(u, "node %s no longer exists", did->node[i]);

@@ -15,6 +15,7 @@
 #include "cli/history/life.h"
 #include "cli/format/model.h"
 #include "cli/history/runs.h"
+#include "cli/history/suspects.h"
 #include "cli/history/trace.h"
 #include "cli/history/why.h"
 #include "cli/history/why_array.h"
@@ -501,6 +502,7 @@ static void print_present(struct cli *c, const Mu__WhyRow *why, const struct job
 	if (run_count && !has_old_text(c)) {
 		why_print_slow_launch(c, why, &runs[run_count - 1]);
 		why_print_busy_steps(c, why->job, &runs[run_count - 1]);
+		suspects_print_for_run(c, runs[run_count - 1].record->job);
 	}
 }
 

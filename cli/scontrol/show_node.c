@@ -15,6 +15,7 @@
 #include "cli/format/model.h"
 #include "cli/format/node_tres.h"
 #include "cli/format/node_refusal.h"
+#include "cli/history/suspects.h"
 #include "cli/scontrol/show.h"
 #include "cli/format/derived.h"
 #include "cli/format/visible.h"
@@ -23,6 +24,7 @@
 #include "proto/config/cpu_bind.h"
 #include "proto/config/line_keys.h"
 #include "proto/config/node_features.h"
+#include "proto/value/gpu_drain.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 
@@ -150,7 +152,7 @@ static void node_notes(struct record *r, const Mu__NodeRow *n)
 }
 
 static void show_one_node(struct scontrol *sc, const Mu__NodeRow *n, Mu__PartitionRow *const *parts,
-			  size_t n_parts)
+			  size_t n_parts, const struct gpu_suspicion *suspicions)
 {
 	struct record r = {.oneline = sc->oneline};
 	struct mu_arena *a = &sc->cli->arena;
@@ -206,6 +208,12 @@ static void show_one_node(struct scontrol *sc, const Mu__NodeRow *n, Mu__Partiti
 		mu_buf_printf(o, "Reason=%s [%s@%s]", n->reason,
 			      n->reason_user ? n->reason_user : cli_user_name(a, n->reason_uid),
 			      date_of(a, n->reason_usec, "Unknown"));
+	}
+	for (const struct gpu_suspicion *x = suspicions; x; x = x->next) {
+		if (strcmp(x->node, n->name) != 0 || mu_gpu_drain_of(n, (uint32_t)x->index))
+			continue;
+		line(&r);
+		mu_buf_printf(o, "Suspicion=%s To drain it: %s", x->text, x->command);
 	}
 	node_notes(&r, n);
 	end_record(&r);
@@ -327,8 +335,10 @@ int scontrol_show_nodes(struct scontrol *s, char **words, size_t count)
 	cli_nodes_derive(s->cli, nodes, shown, true);
 	if (s->json)
 		print_nodes_json(s->cli, nodes, shown, parts, n_parts);
+	/* The search reads job records, which a script that polls all nodes must not cause. */
+	bool seeks_suspects = s->details && wanted == 1 && shown && nodes[0]->n_gres;
 	for (size_t i = 0; i < shown && !s->json; i++)
-		show_one_node(s, nodes[i], parts, n_parts);
+		show_one_node(s, nodes[i], parts, n_parts, seeks_suspects ? suspects_find_gpus(s->cli, names[0]) : NULL);
 	for (size_t i = 0; i < wanted && !s->json && !s->cli->quiet; i++) {
 		if (!mu_map_get_str(&by_name, names[i]))
 			fprintf(s->cli->out, "Node %s not found\n", names[i]);

@@ -12,6 +12,7 @@
  * sampled GPU utilization and memory stayed zero are unused as well.
  *
  * Energy is counted in joules. The cluster's total is what its jobs consumed. */
+#include "proto/value/gpu_drain.h"
 #include "query/read/answer.h"
 
 #include <stdio.h>
@@ -208,6 +209,21 @@ static void node_was_off(struct usage *u, struct node *n, const Mu__NodeRow *fac
 	add_whole(u, u->maint, n, face->cpus ? face : n->row, span.to - span.from);
 }
 
+static void gpus_were_drained(struct usage *u, struct node *n, const Mu__NodeRow *face, struct down span)
+{
+	span = (struct down){MAX(span.from, u->from), MIN(span.to, u->to)};
+	for (size_t i = 0; i < face->n_gpu_drain && span.from < span.to; i++) {
+		const Mu__GresHave *have = mu_gpu_entry_of(face, face->gpu_drain[i]->index);
+
+		if (!have)
+			continue;
+		struct gpu_down down = {n->gpu_down, span, face->gpu_drain[i]->index, mu_arena_strdup(u->a->arena, have->type)};
+
+		n->gpu_down = mu_arena_dup(u->a->arena, &down, sizeof down);
+		usage_add_gres(u->a->arena, &n->away->used, &n->away->n_used, "gpu", down.type, span.to - span.from);
+	}
+}
+
 /* N was as moment M says until NEXT, which is NULL for its last. DOWNS is an array of struct down. */
 static void node_moment(struct usage *u, struct node *n, const Mu__Moment *m, const Mu__Moment *next,
 			struct mu_buf *downs)
@@ -215,11 +231,14 @@ static void node_moment(struct usage *u, struct node *n, const Mu__Moment *m, co
 	struct down *last = downs->len ? (struct down *)(downs->data + downs->len) - 1 : NULL;
 	bool down = m->node && is_down(m->node), open = last && last->to == INT64_MAX;
 	int64_t at = floor_sec(m->time_usec);
+	struct down span = {at, next ? floor_sec(next->time_usec) : u->to};
 
 	if (m->node && m->node->base_state != NODE_FUTURE)
 		node_was(u, n, m->node, down, overlap(m->time_usec, next ? next->time_usec : 0, u->from, u->to));
 	if (m->node && !down && m->node->flags & NODE_FLAG_POWERED_DOWN)
-		node_was_off(u, n, m->node, (struct down){at, next ? floor_sec(next->time_usec) : u->to});
+		node_was_off(u, n, m->node, span);
+	else if (m->node && !down && m->node->base_state != NODE_FUTURE)
+		gpus_were_drained(u, n, m->node, span);
 	if (down && !open)
 		mu_buf_add(downs, &(struct down){at, INT64_MAX}, sizeof(struct down));
 	else if (!down && open)
@@ -333,6 +352,15 @@ static void add_billed_alloc(struct usage *u, Mu__UsageRow *r, const Mu__AllocNo
 	add(u, r, "billing", sec * billing);
 }
 
+static bool holds_gpu(const Mu__AllocNode *alloc, uint32_t index)
+{
+	for (size_t i = 0; i < alloc->n_gres; i++)
+		for (size_t k = 0; k < alloc->gres[i]->n_index; k++)
+			if (alloc->gres[i]->index[k] == index && strcmp(alloc->gres[i]->name, "gpu") == 0)
+				return true;
+	return false;
+}
+
 static void node_held(struct usage *u, struct node *n, const Mu__JobRow *j, const Mu__AllocNode *alloc,
 		      struct unassigned *rest, int64_t sec)
 {
@@ -352,6 +380,10 @@ static void node_held(struct usage *u, struct node *n, const Mu__JobRow *j, cons
 		if (hidden)
 			add_billed_alloc(u, n->away, alloc, billing, -hidden);
 	}
+	for (const struct gpu_down *d = n->gpu_down; d; d = d->next)
+		if (holds_gpu(alloc, d->index))
+			usage_add_gres(u->a->arena, &n->away->used, &n->away->n_used, "gpu", d->type,
+				       -held_sec(u, j, d->span.from, d->span.to));
 }
 
 /* ---- devices that nobody uses ---- */

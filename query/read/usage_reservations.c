@@ -69,6 +69,9 @@ static void keep_for_maint(struct usage *u, struct node *n, struct down time)
 	for (struct down free; (free = first_free(n, time, n->maint)).from < time.to; time.from = free.to) {
 		n->maint = mu_arena_dup(u->a->arena, &(struct maint){n->maint, free}, sizeof *n->maint);
 		keep_node(u, u->maint, n, 0, free.to - free.from);
+		for (const struct gpu_down *d = n->gpu_down; d; d = d->next)
+			usage_add_gres(u->a->arena, &u->maint->used, &u->maint->n_used, "gpu", d->type,
+				       -MAX(MIN(free.to, d->span.to) - MAX(free.from, d->span.from), 0));
 	}
 }
 

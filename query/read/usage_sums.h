@@ -15,7 +15,14 @@ struct maint { /* a time in which it is kept for maintenance, and not down */
 	struct maint *next;
 	struct down span;
 };
+struct gpu_down { /* a time within the window in which one GPU is drained, and its node is up */
+	struct gpu_down *next;
+	struct down span;
+	uint32_t index;
+	const char *type;
+};
 struct node {
+	struct gpu_down *gpu_down;
 	char *name;
 	int64_t known; /* seconds of the window in which it was there */
 	struct down *down;

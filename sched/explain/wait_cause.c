@@ -8,6 +8,7 @@
 #include "sched/explain/copy.h"
 #include "sched/explain/obstacle_list.h"
 #include "sched/select/filter.h"
+#include "sched/state/gpu_drain.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/queue.h"
 #include "sched/state/room.h"
@@ -36,6 +37,8 @@ static bool starts_with(const struct sch_state *st, const struct sch_job *job, c
 	if (!copy)
 		return false;
 	for (uint32_t r = mu_bits_next(&w->down, 0); r != UINT32_MAX; r = mu_bits_next(&w->down, r + 1)) {
+		sch__gpu_drains_set(copy->by_rank[r], NULL, 0);
+		mu_bits_clear(&copy->gpu_drained, r);
 		copy->by_rank[r]->usable = true;
 		mu_bits_set(&copy->usable, r);
 		if (!sch__room_full(&copy->by_rank[r]->room, copy->by_rank[r]))
@@ -66,11 +69,17 @@ static Mu__Obstacle *find_withheld_nodes(const struct sch_state *st, const struc
 	MU_CLEANUP(mu_bits_free) struct mu_bits own = {0};
 	struct sch_refusal refusal;
 
-	if (!st->resvs.count && mu_bits_count(&st->usable) == st->node_count)
+	if (!st->resvs.count && mu_bits_count(&st->usable) == st->node_count &&
+	    !mu_bits_count(&st->gpu_drained))
 		return NULL;
 	sch__refusal_init(st, job, sch__first_part(st, job), arena, &refusal);
 	sch__refusal_done(&refusal);
 	for (uint32_t r = 0; r < st->node_count; r++) {
+		bool lacks_gpus =
+		    refusal.node[r].cause == TRACE_GPU_DRAINED || refusal.node[r].cause == TRACE_NO_FREE_GRES;
+
+		if (lacks_gpus && mu_bits_test(&st->gpu_drained, r))
+			mu_bits_set(&w.down, r);
 		if (refusal.node[r].cause == TRACE_OUT_OF_SERVICE &&
 		    st->by_rank[r]->row->base_state != NODE_FUTURE)
 			mu_bits_set(&w.down, r);
@@ -100,6 +109,8 @@ static Mu__Obstacle *find_withheld_nodes(const struct sch_state *st, const struc
 	SCH_SET(&outage, kind, OBSTACLE(NODES_DOWN));
 	SCH_SET(&outage, reason, REASON_ReqNodeNotAvail);
 	sch__describe_outage(st, nodes, arena, &outage);
+	mu_bits_andnot(nodes, &st->usable);
+	outage.resource = mu_bits_count(nodes) ? NULL : (char *)"gpu";
 	return mu_arena_dup(arena, &outage, sizeof outage);
 }
 

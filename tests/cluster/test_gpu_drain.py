@@ -1,5 +1,6 @@
 """The drain of one GPU. tests/sched/scenarios/gpu_drain*.scn test what the scheduler makes of it."""
 import json
+import os
 import re
 
 import rest
@@ -7,6 +8,8 @@ import wire
 from harness import USER, check, equal, local, test, wait_until
 from test_adoption import start_release
 from test_compatibility import install
+from test_monitoring import expect
+from test_suspects import SCRIPT
 from test_upgrade import adopt
 
 
@@ -111,3 +114,60 @@ def test_gpu_drain_before_adoption(t):
     adopt(c)
     update(c, request).ok()
     equal(drains(c), [(1, "ECC")], "the drains after the adoption")
+
+
+@test()
+def test_gpu_drain_undo(t):
+    c = t.cluster(controllers=1, nodes=1, gpus=4)
+    update(c, "NodeName=n1 GPUs=0 State=DRAIN Reason=first").ok()
+    for words in ("GPUs=0-1 State=DRAIN Reason=second", "GPUs=0,3 State=RESUME"):
+        update(c, "NodeName=n1 " + words).ok()
+        c.run("muster", "undo", "--last", "--apply").ok()
+        equal((drains(c), node(c)["state"]), ([(0, "first")], ["IDLE"]), "the node after undoing " + words)
+
+
+@test(sizes="ci full")
+def test_gpu_drain_reports(t):
+    """A drained GPU counts as down from the end of its job."""
+    def seconds():
+        rows = c.run("sreport", "-nP", "-tsec", "-Tgres/gpu,cpu", "cluster", "utilization", "start=now-2hours", "end=now+2hours",
+                     "format=TRESName,Allocated,Down").ok().out.split()
+        return {name: (int(allocated), int(down)) for name, allocated, down in (row.split("|") for row in rows)}
+
+    port, = local.free_ports(1)
+    c = t.cluster(controllers=1, nodes=1, gpus=2, settings={"MusterMetrics": "127.0.0.1:%d" % port, "AccountingStorageTRES": "gres/gpu"})
+    unavailable = 'muster_partition_gpus{partition="debug",state="unavailable"}'
+    job, _ = start_holder(c, 1)
+    start = seconds()
+    update(c, "NodeName=n1 GPUs=0 State=DRAIN Reason=ECC").ok()
+    expect(port, {'muster_gpu_drained{node="n1",gpu="0"}': 1, unavailable: 0, 'muster_gpus{state="allocated"}': 1})
+    wait_until("three more seconds of the job", 90, lambda: seconds()["gres/gpu"][0] >= start["gres/gpu"][0] + 3)
+    equal(seconds()["gres/gpu"][1], start["gres/gpu"][1], "the time down while the job runs")
+    cancel(c, job)
+    expect(port, {unavailable: 1, 'muster_gpus{state="allocated"}': 0})
+    wait_until("time down", 90, lambda: seconds()["gres/gpu"][1] >= start["gres/gpu"][1] + 2)
+    equal(seconds()["cpu"][1], start["cpu"][1], "the CPUs' time down")
+
+
+@test(sizes="ci full")
+def test_gpu_suspicion(t):
+    c = t.cluster(controllers=1, nodes=2, cpus=4, gpus=4)
+    script = c.script(SCRIPT)
+    for user in (USER, "daemon", "bin", "sys", "games", "man", "lp"):
+        c.sbatch("-a", "1-8", "--gres=gpu:1", "--mem=10", "-o", os.devnull, script, user=user)
+        wait_until("an empty queue", 60, lambda: not c.run("squeue", "-h").ok().out)
+    command = json.loads(c.run("muster", "suspects", "--json").ok().out)["suspects"][0]["drain_command"]
+    check("nodename=n2 gpus=1 state=drain" in command, "the remedy: %s", command)
+    failed, well = (c.run("sacct", "-XnPa", "-s", state, "-Snow-1hour", "-Enow+1hour", "-oJobID").ok().out.split()[0]
+                    for state in ("F", "CD"))
+
+    def names_it(*words):
+        text = c.run(*words).out
+        return "GPU 1 of n2 is suspect: 7 of 7 runs" in text and command in text
+
+    places = [("muster", "why", failed), ("scontrol", "-d", "show", "node", "n2"), ("muster", "doctor"),
+              ("muster", "why", well), ("scontrol", "-d", "show", "node", "n1")]
+    equal([names_it(*words) for words in places], [True, True, True, False, False], "where the suspicion appears")
+    c.run("sh", "-c", command).ok()
+    equal([index for index, _ in drains(c, "n2")], [1], "the drained GPUs")
+    equal([names_it(*words) for words in places[1:3]], [False, False], "the advice after the drain")

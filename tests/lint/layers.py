@@ -106,7 +106,7 @@ LAYERS = {
     "cli/sacctmgr": COMMAND + "cli/client cli/args cli/format",
     "cli/move": COMMAND + "cli/client cli/args cli/submit cli/scontrol cli/sacctmgr cli/recurring",
     "cli/import": COMMAND + "cli/client cli/args cli/sacctmgr cli/submit cli/move",
-    "cli/doctor": COMMAND + "cli/client cli/format",
+    "cli/doctor": COMMAND + "cli/client cli/format cli/history",
     "cli/tunnel": COMMAND + "cli/client cli/args cli/format cli/history cli/submit cli/step",
     "cli/completion": COMMAND + "cli/client cli/args cli/format cli/scontrol cli/sacctmgr",
     "cli": COMMAND + "cli/*",

@@ -7,6 +7,7 @@
 #include "log/ctld/metrics/samples.h"
 #include "log/net/metrics.h"
 #include "proto/base/map.h"
+#include "proto/value/gpu_drain.h"
 #include "proto/value/power.h"
 #include "proto/value/quota_use.h"
 #include "proto/value/states.h"
@@ -35,6 +36,7 @@ enum family {
 	NODE_GPUS,
 	NODE_LOAD,
 	GPU_FAULT,
+	GPU_DRAINED,
 	GPU_UTILIZATION,
 	GPU_MEMORY,
 	GPU_JOB,
@@ -89,6 +91,8 @@ static const struct {
     [NODE_LOAD] = {"muster_node_load", "node", NULL, CTL_BY_NODE, true, "Load average."},
     [GPU_FAULT] = {"muster_gpu_fault", "node", "gpu", CTL_BY_NODE, false,
 		   "1 while the GPU has a fault, otherwise 0."},
+    [GPU_DRAINED] = {"muster_gpu_drained", "node", "gpu", CTL_BY_NODE, false,
+		     "1 for each GPU that is drained."},
     [GPU_UTILIZATION] = {"muster_gpu_utilization_ratio", "node", "gpu", CTL_BY_NODE, true,
 			 "Utilization of an allocated GPU, from 0 to 1."},
     [GPU_MEMORY] = {"muster_gpu_memory_used_bytes", "node", "gpu", CTL_BY_NODE, false,
@@ -108,6 +112,7 @@ struct capacity {
 struct node {
 	struct capacity cpus, gpus;
 	bool available;
+	int64_t idle_drained_gpus;
 };
 
 struct workload {
@@ -293,6 +298,23 @@ static const char *drain_kind(const Mu__NodeRow *n)
 	return n->auto_drain_usec ? "automatic" : "administrator";
 }
 
+/* Returns how many of them no job holds. */
+static int64_t add_drained_gpus(struct workload *w, const Mu__NodeRow *n)
+{
+	int64_t idle = 0;
+
+	for (size_t i = 0; i < n->n_gpu_drain; i++) {
+		uint32_t index = n->gpu_drain[i]->index;
+		const Mu__GresHave *kind = mu_gpu_entry_of(n, index);
+
+		*gpu_value(w, GPU_DRAINED, n->name, index) = 1;
+		idle += kind != NULL;
+		for (size_t k = 0; kind && k < kind->n_used_index; k++)
+			idle -= kind->first_index + kind->used_index[k] == index;
+	}
+	return idle;
+}
+
 static void add_node(void *arg, const ProtobufCMessage *row)
 {
 	struct workload *w = arg;
@@ -303,7 +325,8 @@ static void add_node(void *arg, const ProtobufCMessage *row)
 	const char *state = node_state(n);
 	struct node node = {{n->cpus, n->alloc_cpus},
 			    add_gpus(w, n),
-			    strcmp(state, "down") != 0 && strcmp(state, "drain") != 0};
+			    strcmp(state, "down") != 0 && strcmp(state, "drain") != 0,
+			    add_drained_gpus(w, n)};
 
 	mu_map_put_str(&w->nodes, n->name, mu_arena_dup(&w->arena, &node, sizeof node));
 	*value(w, NODE_STATE, n->name, state) = 1;
@@ -342,7 +365,7 @@ static void add_partition(void *arg, const ProtobufCMessage *row)
 		*value(w, PARTITION_CPUS, p->name, "unavailable") +=
 		    n->available ? 0 : n->cpus.total - n->cpus.allocated;
 		*value(w, PARTITION_GPUS, p->name, "unavailable") +=
-		    n->available ? 0 : n->gpus.total - n->gpus.allocated;
+		    n->available ? n->idle_drained_gpus : n->gpus.total - n->gpus.allocated;
 	}
 }
 
