@@ -177,6 +177,8 @@ void exe_cgroup_usage(const struct exe_cgroup_host *host, const char *path, bool
 const char *exe__controller_word(enum exe_controller c);
 /* Writes TEXT into MOUNT/PATH/FILE. 0 or negative errno. */
 int exe__cgroup_write(const char *mount, const char *path, const char *file, const char *text);
+int exe__cgroup_set(const struct exe_cgroup_host *host, enum exe_controller c, const char *path, const char *file,
+		    const char *text, struct mu_err *err);
 /* Reads it into OUT (NUL-terminated, cut). 0 or negative errno. */
 int exe__cgroup_read(const char *mount, const char *path, const char *file, char *out, size_t cap);
 uint64_t exe__cgroup_number(const char *mount, const char *path, const char *file, const char *key);

@@ -51,3 +51,16 @@ uint64_t exe__cgroup_number(const char *mount, const char *path, const char *fil
 			return strtoull(line + len + 1, NULL, 10);
 	return 0;
 }
+
+int exe__cgroup_set(const struct exe_cgroup_host *host, enum exe_controller c, const char *path,
+		    const char *file, const char *text, struct mu_err *err)
+{
+	if (!host->mount[c][0])
+		return mu_fail(err, MU_EIO, "%s=%s cannot be enforced: this host has no %s cgroup controller",
+			       file, text, exe__controller_word(c));
+	int code = exe__cgroup_write(host->mount[c], path, file, text);
+	if (code < 0)
+		return mu_fail(err, MU_EIO, "%s=%s cannot be set on %s: %s", file, text, path,
+			       strerror(-code));
+	return 0;
+}

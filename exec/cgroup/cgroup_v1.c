@@ -105,25 +105,12 @@ int exe__v1_make(const struct exe_cgroup_host *host, const char *path, const str
 	return code;
 }
 
-static int set(const struct exe_cgroup_host *host, enum exe_controller c, const char *path, const char *file,
-	       const char *text, struct mu_err *err)
-{
-	if (!host->mount[c][0])
-		return mu_fail(err, MU_EIO, "%s=%s cannot be enforced: this host has no %s cgroup controller",
-			       file, text, exe__controller_word(c));
-	int code = exe__cgroup_write(host->mount[c], path, file, text);
-	if (code < 0)
-		return mu_fail(err, MU_EIO, "%s=%s cannot be set on %s: %s", file, text, path,
-			       strerror(-code));
-	return 0;
-}
-
 static int set_memory(const struct exe_cgroup_host *host, const char *path, const char *file, uint64_t value,
 		      struct mu_err *err)
 {
 	char text[32];
 	snprintf(text, sizeof text, "%llu", (unsigned long long)value);
-	return set(host, EXE_MEMORY, path, file, text, err);
+	return exe__cgroup_set(host, EXE_MEMORY, path, file, text, err);
 }
 
 static int limit_memory(const struct exe_cgroup_host *host, const char *path,
@@ -169,7 +156,7 @@ static int deny_devices(const struct exe_cgroup_host *host, const char *path,
 	for (size_t i = 0; i < limits->denied_count; i++) {
 		const struct exe_device *d = &limits->denied[i];
 		snprintf(text, sizeof text, "%c %u:%u rwm", d->kind, d->major, d->minor);
-		int code = set(host, EXE_DEVICES, path, "devices.deny", text, err);
+		int code = exe__cgroup_set(host, EXE_DEVICES, path, "devices.deny", text, err);
 		if (code)
 			return code;
 	}
@@ -214,19 +201,19 @@ int exe__v1_limit(const struct exe_cgroup_host *host, const char *path,
 	if (limits->memory_bytes)
 		code = limit_memory(host, path, limits, err);
 	if (code == 0 && limits->cpus)
-		code = set(host, EXE_CPUSET, path, "cpuset.cpus", limits->cpus, err);
+		code = exe__cgroup_set(host, EXE_CPUSET, path, "cpuset.cpus", limits->cpus, err);
 	if (code == 0 && limits->mems)
-		code = set(host, EXE_CPUSET, path, "cpuset.mems", limits->mems, err);
+		code = exe__cgroup_set(host, EXE_CPUSET, path, "cpuset.mems", limits->mems, err);
 	if (code == 0 && limits->pids_max) {
 		snprintf(text, sizeof text, "%u", limits->pids_max);
-		code = set(host, EXE_PIDS, path, "pids.max", text, err);
+		code = exe__cgroup_set(host, EXE_PIDS, path, "pids.max", text, err);
 	}
 	if (code == 0 && limits->denied_count)
 		code = deny_devices(host, path, limits, err);
 	for (uint32_t minor = 0; code == 0 && minor < limits->channels.count; minor++) { /* v1 has no ranges. */
 		snprintf(text, sizeof text, "c %u:%u rwm", limits->channels.major, minor);
 		if (minor != limits->channels.own)
-			code = set(host, EXE_DEVICES, path, "devices.deny", text, err);
+			code = exe__cgroup_set(host, EXE_DEVICES, path, "devices.deny", text, err);
 	}
 	return code;
 }

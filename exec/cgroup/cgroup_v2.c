@@ -86,19 +86,6 @@ int exe__v2_level(const struct exe_cgroup_host *host, const char *parent, const 
 	return make_dir(mount, path, err);
 }
 
-static int set(const struct exe_cgroup_host *host, enum exe_controller c, const char *path, const char *file,
-	       const char *text, struct mu_err *err)
-{
-	if (!host->mount[c][0])
-		return mu_fail(err, MU_EIO, "%s=%s cannot be enforced: this host has no %s cgroup controller",
-			       file, text, exe__controller_word(c));
-	int code = exe__cgroup_write(host->mount[c], path, file, text);
-	if (code < 0)
-		return mu_fail(err, MU_EIO, "%s=%s cannot be set on %s: %s", file, text, path,
-			       strerror(-code));
-	return 0;
-}
-
 #define INSN(c, d, s, o, i) \
 	((struct bpf_insn){.code = (c), .dst_reg = (d), .src_reg = (s), .off = (o), .imm = (i)})
 
@@ -166,13 +153,13 @@ static int limit_memory(const struct exe_cgroup_host *host, const char *path,
 {
 	char text[32], name[EXE_CGROUP_FILE];
 	snprintf(text, sizeof text, "%llu", (unsigned long long)limits->memory_bytes);
-	int code = set(host, EXE_MEMORY, path, "memory.max", text, err);
+	int code = exe__cgroup_set(host, EXE_MEMORY, path, "memory.max", text, err);
 	snprintf(name, sizeof name, "%s/%s/memory.swap.max", host->mount[EXE_MEMORY], path);
 	snprintf(text, sizeof text, "%llu", (unsigned long long)limits->swap_bytes);
 	if (code == 0 && !limits->swap_unlimited && access(name, F_OK) == 0)
-		code = set(host, EXE_MEMORY, path, "memory.swap.max", text, err);
+		code = exe__cgroup_set(host, EXE_MEMORY, path, "memory.swap.max", text, err);
 	if (code == 0 && limits->memory_group)
-		code = set(host, EXE_MEMORY, path, "memory.oom.group", "1", err);
+		code = exe__cgroup_set(host, EXE_MEMORY, path, "memory.oom.group", "1", err);
 	return code;
 }
 
@@ -187,12 +174,12 @@ int exe__v2_limit(const struct exe_cgroup_host *host, const char *path,
 	if (limits->memory_bytes)
 		code = limit_memory(host, path, limits, err);
 	if (code == 0 && limits->cpus)
-		code = set(host, EXE_CPUSET, path, "cpuset.cpus", limits->cpus, err);
+		code = exe__cgroup_set(host, EXE_CPUSET, path, "cpuset.cpus", limits->cpus, err);
 	if (code == 0 && limits->mems)
-		code = set(host, EXE_CPUSET, path, "cpuset.mems", limits->mems, err);
+		code = exe__cgroup_set(host, EXE_CPUSET, path, "cpuset.mems", limits->mems, err);
 	if (code == 0 && limits->pids_max) {
 		snprintf(text, sizeof text, "%u", limits->pids_max);
-		code = set(host, EXE_PIDS, path, "pids.max", text, err);
+		code = exe__cgroup_set(host, EXE_PIDS, path, "pids.max", text, err);
 	}
 	if (code == 0 && (limits->denied_count || limits->channels.major))
 		code = fence_devices(host, path, limits, err);

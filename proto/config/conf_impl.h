@@ -48,6 +48,13 @@ struct conf__lines {
 	size_t count;
 };
 
+static inline void conf__append_line(struct conf__lines *lines, struct conf__line *line)
+{
+	*lines->end = line;
+	lines->end = &line->next;
+	lines->count++;
+}
+
 struct records;
 
 struct conf__host { /* one controller as it was written */

@@ -500,24 +500,17 @@ static int take_key(struct conf *c, const struct conf__pair *pair, enum mu_conf_
 	return rc;
 }
 
-static void append(struct conf__lines *lines, struct conf__line *line)
-{
-	*lines->end = line;
-	lines->end = &line->next;
-	lines->count++;
-}
-
 int conf__take_keys(struct conf *c, struct conf__line *line)
 {
 	const char *first = line->pair[0].key;
 	if (!strcasecmp(first, "NodeName"))
-		append(&c->nodes, line);
+		conf__append_line(&c->nodes, line);
 	else if (!strcasecmp(first, "PartitionName"))
-		append(&c->partitions, line);
+		conf__append_line(&c->partitions, line);
 	else if (!strcasecmp(first, "NodeSet"))
-		append(&c->sets, line);
+		conf__append_line(&c->sets, line);
 	else if (!strcasecmp(first, "DownNodes"))
-		append(&c->downs, line);
+		conf__append_line(&c->downs, line);
 	else if (conf__is_topology(first))
 		return conf__take_topology(c, line);
 	else if (!strcasecmp(first, "PowerAction"))

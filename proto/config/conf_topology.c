@@ -15,13 +15,6 @@ static bool is(const char *a, const char *b)
 	return strcasecmp(a, b) == 0;
 }
 
-static void append(struct conf__lines *lines, struct conf__line *line)
-{
-	*lines->end = line;
-	lines->end = &line->next;
-	lines->count++;
-}
-
 bool conf__is_topology(const char *key)
 {
 	return mu_list_has("SwitchName,BlockName,BlockSizes,RingName,TopologyName", key);
@@ -78,7 +71,7 @@ int conf__take_topology(struct conf *c, struct conf__line *line)
 	if (is(first, "RingName"))
 		conf__differs(c, "RingName", "rings have no effect on node selection");
 	else if (conf__is_topology(first))
-		append(&c->switches, line);
+		conf__append_line(&c->switches, line);
 	else
 		return conf__fail(
 		    c, MU_EINVAL,

@@ -6,6 +6,7 @@
 #include "sched/fault/abandoned.h"
 #include "sched/node/power.h"
 #include "sched/node/reason.h"
+#include "sched/node/transition.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/queue.h"
@@ -17,13 +18,6 @@ enum {
 	FAILED_JOBS_TO_WARN = 3,
 	SMALL_PARTITION_NODES = 3,
 };
-
-static void node_changed(struct sch_state *st, struct sch_node *n)
-{
-	sch__touch(st, &n->rec);
-	sch__node_index(st, n);
-	sch__node_moments_index(st, n);
-}
 
 static bool is_auto_drained(const Mu__NodeRow *row)
 {
@@ -70,7 +64,7 @@ void sch__node_drain(struct sch_ev *ev, struct sch_node *n, const char *reason)
 	sch__reason_set(ev->st, n->row, MU__REASON_KIND__OTHER, reason, "slurm");
 	if (sch__since(ev->st, SCH_LEVEL_BLAME))
 		SCH_SET(n->row, auto_drain_usec, ev->now);
-	node_changed(ev->st, n);
+	sch__node_changed(ev->st, n);
 }
 
 static uint32_t share_of(int64_t percent, uint32_t nodes, uint32_t least)
@@ -148,7 +142,7 @@ enum sch_drain_result sch__drain_within_limits(struct sch_ev *ev, struct sch_nod
 	if (is_temporary) {
 		SCH_SET(row, resting, true);
 		SCH_SET(row, resume_usec, drain->until_usec);
-		node_changed(ev->st, n);
+		sch__node_changed(ev->st, n);
 	}
 	return SCH_DRAINED;
 }
@@ -221,7 +215,7 @@ void sch__rest_end(struct sch_ev *ev, struct sch_node *n)
 	clear_auto_drain(row);
 	if (!sch__since(ev->st, SCH_LEVEL_NODE_RULES))
 		SCH_SET(row, failure_usec, ev->now); /* The series goes on if the next launch fails too. */
-	node_changed(ev->st, n);
+	sch__node_changed(ev->st, n);
 	sch__wake(ev->st);
 }
 
