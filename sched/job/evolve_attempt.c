@@ -1,11 +1,11 @@
 /* sched/job/evolve_attempt.c: the life of an attempt: its start, its steps, what becomes of the job. */
 #include "proto/config/sandbox.h"
+#include "sched/job/replica_end.h"
 #include "sched/needs/resolved.h"
 #include "sched/job/errand.h"
 #include "sched/fault/resume.h"
 #include "sched/job/imex.h"
 #include "sched/job/rank_order.h"
-#include "sched/state/service.h"
 #include "sched/state/topology.h"
 #include "sched/job/mail.h"
 #include "sched/job/preempt.h"

@@ -52,6 +52,15 @@ struct whatif_tale *whatif__tale(struct sch_whatif *w, const struct sch_job *j, 
 	return tale(w, j, other, j->array ? j->task + 1 : 0);
 }
 
+uint32_t whatif__family_of(const struct sch_whatif *w, uint32_t real)
+{
+	const void *v = mu_map_get_u64(&w->ids, real);
+	if (v)
+		return (uint32_t)((uintptr_t)v - 1);
+	/* Each history gives its replicas IDs of its own. */
+	return mu_map_get_u64(&w->backs, real) ? 0 : real;
+}
+
 struct whatif_tale *whatif__whole(struct sch_whatif *w, const struct sch_job *j, bool other)
 {
 	return tale(w, j, other, UINT32_MAX);

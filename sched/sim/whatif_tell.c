@@ -22,15 +22,6 @@ struct translation {
 	bool changed;
 };
 
-uint32_t whatif__family_of(const struct sch_whatif *w, uint32_t real)
-{
-	const void *v = mu_map_get_u64(&w->ids, real);
-	if (v)
-		return (uint32_t)((uintptr_t)v - 1);
-	/* Each history gives its replicas IDs of its own. */
-	return mu_map_get_u64(&w->backs, real) ? 0 : real;
-}
-
 /* The job of the other history that real job REAL is. *RET_ARRAY where only a task of an array that waits
  * with others is meant: that one. False: there is none. */
 static bool job_of(const struct sch_whatif *w, uint32_t real, uint32_t *ret_id, uint32_t *ret_array,

@@ -26,7 +26,4 @@ struct sch_job *sch__service(const struct sch_state *st, uint32_t id);
 /* The service of user UID that has WORD as its ID or name, or NULL. */
 struct sch_job *sch__service_named(const struct sch_state *st, uint32_t uid, const char *word);
 
-/* Call when any job J has left the state OLD. Counts the failure of a replica in its service. */
-void sch__service_follow_state(struct sch_ev *ev, struct sch_job *j, uint32_t old);
-
 #endif
