@@ -15,6 +15,7 @@ from rest import MUSTER, SLURM, SLURMDB
 from test_privacy import SECRETS, VALUES
 
 MARKUP = '<img src=x onerror="alert(1)">'
+SERVICE = MUSTER + "services/{service}"  # The scene has none; test_services.py checks who can read one.
 # The query that a route cannot do without.
 QUERIES = {MUSTER + "whatif": "from=now-1hour"}
 # A route: the secret of the scene that it shows, and to whom.
@@ -93,7 +94,8 @@ class Site:
         self.clients = {role: rest.Client(self.url, rest.token_of(self.c, user)) for role, user in USERS.items()}
         self.document = Document(rest.Client(self.url))
         self.samples = {"job_id": self.scene.names["job"], "node_name": "n2", "partition_name": "debug", "reservation_name": "hiddenresv",
-                        "id": "w", "account_name": ACCOUNT, "name": USERS["owner"], "qos": "urgent", "cluster_name": self.c.c["name"]}
+                        "id": "w", "account_name": ACCOUNT, "name": USERS["owner"], "qos": "urgent", "cluster_name": self.c.c["name"],
+                        "service": "llm"}
         self.samples["position"] = self.clients["root"].get(self.target(MUSTER + "trace/{job_id}")).ok()["decisions"][0]["position"]
 
     def target(self, path, *query):
@@ -163,7 +165,7 @@ def read(site, role, path, *query):
     target = site.target(path, *query)
     reply = site.clients[role].get(target)
     problems = site.document.reply_problems("GET", path, reply)
-    if reply.status not in ((200,) if role == "root" and path != OUTPUT else (200, 403, 404)):
+    if reply.status not in ((200,) if role == "root" and path not in (OUTPUT, SERVICE) else (200, 403, 404)):
         problems.append("%s, as %s: status %d: %s" % (target, role, reply.status, reply.json["errors"]))
     return target, reply.text, problems
 
