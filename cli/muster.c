@@ -48,6 +48,7 @@
 #include "cli/import/import.h"
 #include "cli/key.h"
 #include "cli/muster.h"
+#include "cli/accounting/budget.h"
 #include "cli/queue/gpus.h"
 #include "cli/tunnel/commands.h"
 #include "log/auth/auth.h"
@@ -470,6 +471,7 @@ static const struct command {
     {"forward", JOBS, "forward a port of a job, such as a notebook's, to this host", .run = muster_forward},
     {"services", JOBS, "list services and the addresses of their ready replicas", .run = muster_services},
     {"gpus", JOBS, "show free GPUs, the largest request that can start now, and who holds the rest", .run = muster_gpus},
+    {"budget", JOBS, "show what is left of your budgets of GPU-hours and other resources", .run = muster_budget},
     {"forecast", JOBS, "estimate start times from past run times, or score earlier estimates", .run = muster_forecast, .has_period = true},
     {"events", HISTORY, "print cluster events, one per line", .run = muster_events, .has_period = true},
     {"diff", HISTORY, "show changes between two times", .run = muster_diff, .has_period = true},

@@ -123,6 +123,8 @@ ROWS = [
     Row("muster why {preempted} --json", "id", STAFF),
     Row("muster gpus"),
     Row("muster gpus --json"),
+    Row("muster budget --user {owner}"),
+    Row("muster budget --user {owner} --json"),
     Row("muster wait {done} --json"),
     Row("muster wait {preempted} --json"),
     Row("muster logs {done}"),
