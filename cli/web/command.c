@@ -7,6 +7,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "cli/accounting/budget.h"
 #include "cli/accounting/sacct.h"
 #include "cli/accounting/sshare.h"
 #include "cli/args/option.h"
@@ -20,7 +21,7 @@
 #include "cli/sacctmgr/sacctmgr.h"
 #include "cli/scontrol/scontrol.h"
 
-/* Of the verbs of muster, the server has only why, services and the traces of audit replay. */
+/* Of the verbs of muster, the server has only those that its routes name. */
 static int run_muster(struct cli *c, int argc, char **argv)
 {
 	struct cli_args args = {0};
@@ -28,6 +29,8 @@ static int run_muster(struct cli *c, int argc, char **argv)
 
 	if (cli_begin(c, argc, argv, true, &args, &rc))
 		return rc;
+	if (strcmp(args.words[0], "budget") == 0)
+		return muster_budget(c, args.word_count - 1, args.words + 1);
 	if (strcmp(args.words[0], "audit") == 0)
 		return muster_trace(c, args.word_count - 2, args.words + 2);
 	if (strcmp(args.words[0], "services") == 0)

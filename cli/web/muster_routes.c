@@ -50,6 +50,8 @@ const struct web_route web_muster_routes[] = {
     {"GET", "/muster/v1/trace/{job_id}", "muster_v1_get_trace",
      "The traces of a job's latest start and preemptions", .reply_schema = "trace_reply",
      .flags = WEB_AT | WEB_REPORT, .command = "muster audit replay --job={} --json=2", .missing = MU_EJOBID},
+    {"GET", "/muster/v1/budget", "muster_v1_get_budget", "The caller's budgets, and what is used of them",
+     .reply_schema = "budget_reply", .flags = WEB_AT, .command = "muster budget --json=2"},
     {"GET", "/muster/v1/provider", "muster_v1_get_provider",
      "The OpenID Connect provider of the page, if it has one", .reply_schema = "login_provider",
      .flags = WEB_PUBLIC, .handle = web_login_describe_provider},

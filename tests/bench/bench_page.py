@@ -1,14 +1,23 @@
-"""What squeue --at and a move of the web page's time slider cost, against the baseline release."""
+"""What squeue --at and a move of the web page's time slider cost, against the baseline release; and how soon large views appear."""
 import statistics
 import time
 
 import benchlib
+import gpu_site
 import release_build
 import rest
 from bench_scale import simulated_nodes
+from browser import Browser
 from harness import Skip, check, equal, local, wait_until
 
 MOVES, TARGET = 5, 4
+# Gives the milliseconds from a change of the address until a frame with the selected element has been drawn.
+OPEN_VIEW = """const [address, selector] = arguments, began = performance.now();
+               location.hash = address;
+               return new Promise(function look(resolve) {
+                 const isShown = document.querySelector(selector);
+                 requestAnimationFrame(() => (isShown ? setTimeout(() => resolve(performance.now() - began)) : look(resolve)));
+               })"""
 
 
 def fill(cluster, nodes, jobs):
@@ -86,3 +95,40 @@ def bench_page_slider(bench):
         old, old_cpu = released[name]
         bench.row("%s, %d jobs" % (name, jobs), took * 1e3, "ms", released_ms=round(old * 1e3), ratio=old / took,
                   **({"target": TARGET} if ", new" in name else {}), cpu_ms=round(cpu * 1e3), released_cpu_ms=round(old_cpu * 1e3))
+
+
+def time_view(bench, b, what, address, selector):
+    samples = []
+    for _ in range(MOVES):
+        b.go("/none")
+        b.wait_for("main", "No such page")
+        samples.append(b.script(OPEN_VIEW, address, selector))
+    b.wait_for(selector)
+    b.screenshot(what.replace(" ", "-"))
+    bench.row(what, statistics.median(samples), "ms", slowest_ms=round(max(samples)))
+
+
+def bench_page_views(bench):
+    """My jobs has an array of which all tasks but ten have ended. The map has a job on every GPU."""
+    nodes, tasks = bench.sized((96, 1000), (1008, 10000), (10000, 100000))
+    settings = {"AuthAltTypes": "auth/jwt", "MaxArraySize": str(tasks + 1), "MaxJobCount": "1000000", "MinJobAge": "2"}
+    with gpu_site.running(bench, local.find_build(), nodes, controllers=1, settings=settings) as site:
+        url = rest.serve(site.cluster)
+        b = Browser(bench.dir + "/browser")
+        try:
+            b.driver.set_script_timeout(120)
+            b.driver.get("%s/#/none?token=%s" % (url, rest.token_of(site.cluster)))
+            array = site.commands.lines("sbatch", "--parsable", "-H", "-A", gpu_site.OWNER, "--array=1-%d" % tasks, "--mem=1",
+                                        "--wrap=true")[0]
+            time_view(bench, b, "My jobs, %d pending tasks" % tasks, "/jobs", "#active .progress")
+            b.go("/none")
+            site.commands.run("scontrol", "release", "%s_[11-%d]" % (array, tasks))
+            wait_until("the tasks to end", 1800, lambda: site.commands.lines("squeue", "-h", "-o", "%r") == ["JobHeldUser"], 2)
+            time_view(bench, b, "My jobs, %d ended tasks" % tasks, "/jobs", "#active .progress")
+            b.go("/none")
+            site.fill()
+            for color in ("state", "team", "use"):
+                time_view(bench, b, "map of %d nodes by %s" % (nodes, color), "/nodes?color=" + color, ".gpu-map")
+            time_view(bench, b, "attention with %d nodes" % nodes, "/attention", "#attention > *")
+        finally:
+            b.close()

@@ -1,8 +1,9 @@
 """Headless Chromium, driven by Selenium."""
 import os
 import shutil
+import subprocess
 
-from harness import check, wait_until
+from harness import Skip, check, wait_until
 from openapi_check import import_debian_module
 
 # Without these, Chromium tries to reach its maker's servers.
@@ -10,6 +11,17 @@ FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--d
          "--disable-sync", "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--disable-dev-shm-usage",
          "--disable-crash-reporter", "--window-size=1440,1000"]
 PHONE_WIDTH = 390
+
+
+def npm_modules(package):
+    """Fetches PACKAGE, given as NAME@VERSION, unless an earlier test has. Gives its folder node_modules."""
+    prefix = "/var/cache/muster-tests/" + package
+    if not os.path.exists(prefix + "/node_modules/.package-lock.json"):
+        if not shutil.which("npm"):
+            raise Skip("npm is needed to fetch " + package)
+        subprocess.run(["npm", "install", "--silent", "--ignore-scripts", "--no-audit", "--no-fund", "--prefix", prefix, package],
+                       check=True)
+    return prefix + "/node_modules"
 
 
 class Browser:
@@ -74,15 +86,16 @@ class Browser:
         """Since the last call, without the failed requests that the page reports itself."""
         return [entry["message"] for entry in self.driver.get_log("browser") if entry["source"] != "network"]
 
+    def resize(self, width, height):
+        self.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride",
+                                    {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": False})
+
     def fits_width(self, width, name):
         """Whether the page needs no horizontal scrolling in a window of WIDTH, nor on a phone any of its tables.
 
         Takes a screenshot of its whole height."""
-        def resize(height):
-            self.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride",
-                                        {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": False})
-        resize(600)
-        resize(self.script("return document.documentElement.scrollHeight"))
+        self.resize(width, 600)
+        self.resize(width, self.script("return document.documentElement.scrollHeight"))
         fits = self.script("return document.documentElement.scrollWidth") <= width
         if width <= PHONE_WIDTH:
             fits = fits and not self.script("return [...document.querySelectorAll('.scroll')].some(e => e.scrollWidth > e.clientWidth)")

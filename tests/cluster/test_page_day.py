@@ -1,18 +1,16 @@
 """A day on the web page: logging in, following a job's output across a requeue, idle GPUs, and draining a node."""
-import os
 import pathlib
-import shutil
 import subprocess
 
 import rest
-from browser import Browser
-from harness import TOP, USER, Skip, check, equal, local, test, wait_until
+from browser import Browser, npm_modules
+from harness import TOP, USER, check, equal, local, test, wait_until
 from test_gpu_usage import use
 from test_gpus import cluster, shown
 from test_page import MARKUP, check_layout
 
 SETTINGS = {"AuthAltTypes": "auth/jwt", "AuthInfo": "cred_expire=1"}
-PROVIDER, PROVIDER_PREFIX = "oidc-provider@8.8.1", "/var/cache/muster-tests/oidc-provider"
+PROVIDER = "oidc-provider@8.8.1"
 # The job prints each file that the test puts there for its run.
 SCRIPT = """#!/bin/sh
 run=$((${SLURM_RESTART_COUNT:-0} + 1))
@@ -220,22 +218,27 @@ def test_page_idle_gpus(t):
         b.go("/" + view)
         b.wait_for("td .gpu-use", "40% 1 idle")
         check_layout(b, "idle-" + view.replace("/", "-"))
+    for view, selector, text in (("nodes?color=use", "#map .legend", "25 to 74%"), ("attention", "#attention", "has left 1 GPU idle")):
+        b.go("/" + view)
+        b.wait_for(selector, text)
+    busy = c.sbatch("-A", "vision", "--mem=10", "--wrap", "sleep 600", user=USER)
+    for order, expected in (("-idle", [(job, 1), (busy, 0)]), ("idle", [(busy, 0), (job, 1)])):
+        rows = client.get(rest.MUSTER + "queue?sort=" + order).ok()["jobs"]
+        equal([(row["job_id"], row["gpus_idle"]) for row in rows], expected, "the queue by " + order)
+    b.go("/queue?sort=-idle")
     use(c, "n1", 0)
     b.wait_for("td .gpu-use", "0% 1 idle")
+    b.go("/nodes?color=use")
+    b.wait_for("#map .legend", "Idle")
     equal(b.console_errors(), [], "errors in the browser's console")
-    c.run("scancel", job).ok()
+    c.run("scancel", job, busy).ok()
 
 
 def start_provider(t, redirect_uri):
     """Gives its issuer, and the file with what it has printed."""
-    if not os.path.exists(PROVIDER_PREFIX + "/node_modules/.package-lock.json"):
-        if not shutil.which("npm"):
-            raise Skip("npm is needed to fetch oidc-provider")
-        subprocess.run(["npm", "install", "--silent", "--ignore-scripts", "--no-audit", "--no-fund", "--prefix", PROVIDER_PREFIX, PROVIDER],
-                       check=True)
     port, log = local.free_ports(1)[0], pathlib.Path(t.dir, "provider.log")
     with log.open("w") as out:
-        words = ["node", TOP + "/tests/cluster/oidc_provider.mjs", PROVIDER_PREFIX + "/node_modules", str(port), redirect_uri, "12"]
+        words = ["node", TOP + "/tests/cluster/oidc_provider.mjs", npm_modules(PROVIDER), str(port), redirect_uri, "12"]
         child = subprocess.Popen(words, stdout=out, stderr=out, stdin=subprocess.DEVNULL)
     t.after.append(lambda: (child.kill(), child.wait()))
     wait_until("the provider", 60, lambda: "listening" in log.read_text())

@@ -89,9 +89,12 @@ def manage_jobs(b, c, running, array):
     press("Release", array)
     reason_becomes("BeginTime")
     c.run("scontrol", "update", "jobid=%d_7" % array, "comment=apart").ok()
+    b.click("#active a[title='List its tasks']")
     b.click("[data-action=Cancel][data-job='%d_7']" % array)
     b.click("dialog .primary")
-    b.wait_for("main", "1 running, 99 pending, 2 ended")
+    b.wait_for("#ended", "%d_7" % array)
+    b.go("/jobs")
+    b.wait_for("main", "1 running, 99 pending, 1 ended", "1 of 99 tasks ended")
     equal(shown(c, "job", running)["JobState"], "RUNNING", "the job after Keep")
     press("Cancel", running)
     check_layout(b, "cancel")
@@ -152,12 +155,12 @@ def test_page_jobs(t):
     t.after.append(b.close)
     b.driver.get(proxy.url + "/#/jobs")
     b.wait_for("main", "1 running, 100 pending, 1 ended")
-    equal(b.texts("header nav a, #log-out"), ["My jobs", "Timeline", "Queue", "Nodes", "Usage", "Fair share", "Faults", "Health"],
+    equal(b.texts("header nav a, #log-out"), ["My jobs", "Timeline", "Queue", "Nodes", "Usage", "Fair share", "Attention"],
           "what the header offers")
     equal(b.texts("[data-job='%d']" % held), ["Cancel"], "actions on a job that an administrator holds")
     check_layout(b, "my-jobs")
     find_failure(b, c)
-    for view, *parts in (("nodes", "debug", "n2", "Xid 79"), ("health", "1 node out of service", "Xid 79"), ("queue", "101 pending"),
+    for view, *parts in (("nodes", "debug", "n2", "Xid 79"), ("health", "GPU 0 of node n1 has a fault", "Xid 79"), ("queue", "101 pending"),
                          ("timeline", "Pending jobs\n101"), ("node/n1", "hardware and health"), ("usage", "GPU-hours"),
                          ("job/%d" % foreign, "BeginTime")):
         b.go("/" + view)

@@ -205,6 +205,27 @@ def check_folding(client, job):
     check(len(folded) < len(whole), "nothing is folded of %s", whole)
 
 
+def check_suspicion(b, c):
+    """It is shown beside a job that failed on the GPU and on the node, and no longer needs attention once the GPU is drained."""
+    suspect, = json.loads(c.run("muster", "suspects", "--json").ok().out)["suspects"]
+    text = "GPU %d of node %s is suspect" % (suspect["gpus"][0], suspect["node"])
+    earliest = c.run("sacct", "-naX", "-S", "now-7days", "-E", "now", "-s", "FAILED", "-N", suspect["node"],
+                     "-o", "jobidraw").ok().out.split()[0]
+    for address in ("job/" + earliest, "node/" + suspect["node"]):
+        b.go("/" + address)
+        b.wait_for("h1", address.partition("/")[2])
+        b.wait_for(".suspicion", text, "gpus=%d" % suspect["gpus"][0])
+    b.click(".suspicion button")
+    b.click("dialog .primary")
+    b.wait_for(".suspicion", "It is drained")
+    b.go("/attention")
+    b.wait_for("#faults", "Suspects")
+    check(text not in b.wait_for("#attention", "is drained: suspect")[0], "a drained GPU is still listed as a suspect")
+    b.click("[data-action=Resume][data-gpus]")
+    b.click("dialog .primary")
+    b.wait_for("#attention", text)
+
+
 @test(sizes="full", build="plain", seconds=600, prolog=False)
 def test_page_every_view(t):
     """On the generated week, every view fits a phone, and has its answer on the first screen."""
@@ -214,9 +235,10 @@ def test_page_every_view(t):
     job = c.run("squeue", "-h", "-tPD", "-S", "i", "-o", "%A").ok().out.split()[0]
     check_folding(client, job)
     b = open_browser(t, c, "/jobs")
-    for address, answer, text in (("queue", "#jobs .badge", "RUNNING"), ("job/" + job, ".card p strong", job), ("nodes", "td strong", ""),
-                                  ("usage", ".tiles strong", ""), ("shares", "#quotas td", "language"), ("faults", ".tiles strong", ""),
-                                  ("audit", "#acts .wide strong, #acts .wide a", ""), ("health", ".tiles strong", "c1"),
+    for address, answer, text in (("queue", "#jobs .badge", "RUNNING"), ("job/" + job, ".card p strong", job), ("nodes", ".gpu-map a", ""),
+                                  ("usage", ".tiles strong", ""), ("shares", "#quotas td", "language"),
+                                  ("attention", "#attention .badge", "fault"),
+                                  ("audit", "#acts .wide strong, #acts .wide a", ""),
                                   ("timeline", ".tiles strong", ""), ("node/gpu01", "h1 .badge", ""),
                                   ("whatif?period=day&add_nodes=new[1-6]&run=1", "#result .notice", "Effect: the mean wait falls")):
         title = b.driver.title
@@ -227,6 +249,7 @@ def test_page_every_view(t):
         check_on_phone(b, answer)
     b.go("/job/" + job)
     b.wait_for("main", " times, until ")
+    check_suspicion(b, c)
     b.go("/nodes")
     b.wait_for("#reservations", "driver-update")
     equal(b.console_errors(), [], "errors in the browser's console")

@@ -11,11 +11,14 @@ function decode(text) {
   }
 }
 
+/** Views that have been merged into another. Links to them keep working. */
+const FORMER_VIEWS = new Map([["health", "attention"], ["faults", "attention"]]);
+
 export function current() {
   const fragment = location.hash.replace(/^#(token|login)=/, "#/?$1=").slice(1);
   const [path, ...query] = fragment.split("?");
   const [, view, argument] = path.split("/");
-  return { path, view: view || "", argument: decode(argument || ""), params: new URLSearchParams(query.join("?")) };
+  return { path, view: FORMER_VIEWS.get(view) || view || "", argument: decode(argument || ""), params: new URLSearchParams(query.join("?")) };
 }
 
 /** @param {string} path @param {Params} params */

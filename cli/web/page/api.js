@@ -62,6 +62,20 @@ export const get = (path, params = {}) => request("GET", path, params);
 export const getIfAllowed = (path, params) => get(path, params).catch((error) => (error.status === 403 ? null : Promise.reject(error)));
 
 /**
+ * For figures that change slowly: those of one moment are loaded again only after MSEC.
+ * @template T
+ * @param {(at: string | null) => Promise<T>} load @param {number} msec @returns {(at: string | null) => Promise<T>}
+ */
+export function cached(load, msec) {
+  /** @type {{at: string | null, untilMsec: number, value: T} | null} */
+  let last = null;
+  return async (at) => {
+    if (!last || last.at !== at || performance.now() > last.untilMsec) last = { at, value: await load(at), untilMsec: performance.now() + msec };
+    return last.value;
+  };
+}
+
+/**
  * For a view that is costly to load and changes slowly: at one address it is loaded once a minute at most.
  * @param {View["load"]} load @returns {View["load"]}
  */

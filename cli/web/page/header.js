@@ -1,23 +1,24 @@
-// The top row: the cluster's name, the navigation, the search for a job or node, and the user.
+// The top row: the cluster's name, the navigation, the search, and the user.
 
 import { linkTo } from "./address.js";
+import { isJobId } from "./names.js";
 import { mayOpen } from "./rights.js";
 import { hasToken } from "./session.js";
 import { button, h, update } from "./ui/dom.js";
 import { toggleTheme } from "./ui/theme.js";
 
 const TABS = {
-  jobs: "My jobs", timeline: "Timeline", queue: "Queue", nodes: "Nodes", usage: "Usage", shares: "Fair share", faults: "Faults",
-  whatif: "What-if", audit: "Audit", health: "Health",
+  jobs: "My jobs", timeline: "Timeline", queue: "Queue", nodes: "Nodes", usage: "Usage", shares: "Fair share", attention: "Attention",
+  whatif: "What-if", audit: "Audit",
 };
 
 function createSearch() {
-  const input = h("input", { id: "search", type: "search", placeholder: "Job or node ( / )", "aria-label": "Go to a job or node" });
+  const input = h("input", { id: "search", type: "search", placeholder: "Search ( / )", "aria-label": "Find a job, node, user or account" });
   const form = h("form", { role: "search" }, input);
   form.addEventListener("submit", (event) => {
     const text = input.value.trim();
     event.preventDefault();
-    if (text) location.hash = linkTo(`/${/^\d+([_+]\d+)?$/.test(text) ? "job" : "node"}/${encodeURIComponent(text)}`);
+    if (text) location.hash = linkTo(`/${isJobId(text) ? "job" : "search"}/${encodeURIComponent(text)}`);
     input.value = "";
   });
   return { form, input };

@@ -30,7 +30,7 @@ class TimeBar {
     this.firstLabel = h("span");
     this.lastLabel = h("span");
     this.note = h("span", { id: "moment-note", class: "note" });
-    this.element = h("div", { class: "time-bar", role: "group", "aria-label": "Time" },
+    this.element = h("div", { class: "time-bar", role: "region", "aria-label": "Time" },
       h("div", { class: "joined" },
         button("‹ Event", () => this.step("previous"), { id: "previous-event", title: "Previous event ( [ )" }),
         button("Event ›", () => this.step("next"), { id: "next-event", title: "Next event ( ] )" })),

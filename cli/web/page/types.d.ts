@@ -12,7 +12,8 @@ interface Controller {
   name: string; address: string; role: string; voter: boolean; tie_breaker: boolean; version: string;
   position: number | null; leader_since_usec: number | null;
 }
-interface ControllersReply extends Reply { has_leader: boolean; problem: string; controllers: Controller[] }
+interface ControllerProblem { controller: string; text: string; remedy?: string; fault?: boolean }
+interface ControllersReply extends Reply { has_leader: boolean; problem: string; problems: ControllerProblem[]; controllers: Controller[] }
 interface DiagReply extends Reply { statistics: Record<string, number> }
 
 interface CurrentGpuUse { measured: number; percent: number; idle: number; idle_sec: number }
@@ -22,10 +23,22 @@ interface Job extends JobLabel {
   submit_usec: number; start_usec: number | null; end_usec: number | null; planned_start_usec: number | null; start_is_rough?: boolean;
   elapsed_sec: number; limit_sec: number | null; waiting: boolean; held_by_admin: boolean; restarts: number; borrowing?: boolean;
   idle_gpus?: IdleGpuMark;
-  gpu_use?: CurrentGpuUse;
+  gpu_use?: CurrentGpuUse; gpus_idle?: number; checkpoint_sec?: number; deadline?: Deadline;
+  /** The ID of the service that it is, or is a replica of. */
+  service?: number; ready?: boolean;
+  /** Present if it stands for a whole array or service. */
+  group?: JobGroup;
 }
+interface Deadline { usec: number; cause: "time_limit" | "reservation" | "preemption" | "reclaim" }
+interface JobGroup {
+  tasks: string; replicas: number; running: number; pending: number; ready: number; failed: number; cancelled: number; gpus: number; failed_tasks: string;
+}
+interface Allocation { node: string; gres?: { name: string; index?: number[]; share?: { gpu?: number }[] }[] }
+interface Holder extends JobLabel { allocations: Allocation[] }
+interface HoldersReply extends Reply { jobs: Holder[]; gpu_use: { job: number; percent?: number }[] }
+interface Budget { account: string; user: string; tres: string; limit_minutes: number; used_minutes: number }
 interface QueueReply extends Reply {
-  total: number; offset: number; running: number; pending: number; reasons: { reason: string; count: number }[]; jobs: Job[];
+  total: number; offset: number; running: number; pending: number; reasons: { reason: string; count: number }[]; jobs: Job[]; unfinished: Job[];
 }
 
 type SpanKind = "job" | "planned" | "reserved" | "drained" | "down";
@@ -45,18 +58,22 @@ interface StateChange {
 interface Changes { change_count: number; changes: StateChange[] }
 interface JobReply extends Reply, Changes {
   job: Job; qos: string; exit_code: number; signal: number; memory_mib: number; imported: boolean;
-  deadline?: { usec: number; cause: "time_limit" | "reservation" | "preemption" | "reclaim" };
+  deadline?: Deadline;
 }
 interface NodeReply extends Reply, Changes {
   node: {
     name: string; state: string; reason: string; cpus: number; cpus_allocated: number; memory_mib: number;
     memory_allocated_mib: number; gres: string; gres_used: string; gpus: number; gpus_free: number; suspect: string;
-    gpu_use?: CurrentGpuUse;
+    gpu_use?: CurrentGpuUse; gpu_devices: { allocated: boolean; fault?: string }[]; gpus_reserved: string; gpu_drains: GpuDrain[]; topology: string;
   };
 }
+interface GpuDrain { index: number; reason: string; user: string; usec: number }
+type GpuState = "free" | "allocated" | "reserved" | "unavailable" | "draining" | "drained" | "down" | "fault";
+interface Gpu { index: number; state: GpuState; fault?: string; drain?: GpuDrain }
 
 interface PartitionGpus { name: string; gpus: number; gpus_free: number; most_gpus_free: number }
-interface NodesReply extends Reply { total: number; offset: number; nodes: NodeReply["node"][]; partitions: PartitionGpus[] }
+interface NodesReply extends Reply { total: number; offset: number; nodes: NodeReply["node"][]; partitions: PartitionGpus[]; topology?: TopologyUnit[] }
+interface TopologyUnit { name: string; nodes?: string; block?: boolean }
 interface OptionalNumber { set: boolean; infinite: boolean; number: number }
 interface Partition {
   name: string; default: boolean; partition: { state: string[] }; nodes: { configured: string }; cpus: { total: number };
@@ -88,6 +105,7 @@ interface GpuUse {
 }
 interface RunDetails {
   number: number; elapsed_sec: number; memory_mib: number; max_rss_kib: number | null; step_count: number; steps: Step[]; gpus: GpuUse[];
+  allocations: Allocation[];
 }
 interface RunReply extends Reply { stdout: string; stderr: string; has_script: boolean; run: RunDetails | null }
 interface ScriptReply extends Reply { script: string; truncated: boolean }
@@ -156,6 +174,7 @@ interface InterruptionRow extends Interruptions { cause: string; account?: strin
 interface InterruptionsReply extends Reply, Interruptions { accounts: InterruptionRow[]; nodes: InterruptionRow[] }
 interface Suspect {
   node: string; gpus: number[]; runs: number; failures: number; expected_failures: number; users: number; p_value: number; example_jobs: number[];
+  drain_command: string;
 }
 interface SuspectsReply extends Reply { runs: number; failures: number; runs_left_out: number; suspects: Suspect[] }
 

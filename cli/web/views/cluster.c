@@ -96,6 +96,7 @@ int view_controllers(struct web_request *r)
 	const char *problem = ping->quorum && ping->quorum->lost ? cli_quorum_text(&r->cli, ping->quorum)
 								 : cli_faults_text(&r->cli, ping);
 	json_text(&j, "problem", problem ? problem : cli_takeover_warning(&r->cli, ping));
+	view_json_messages(&j, "problems", (void **)ping->problem, ping->n_problem);
 	json_array(&j, "controllers");
 	for (size_t i = 0; i < ping->n_controller; i++)
 		write_member(&j, ping->controller[i], cluster);

@@ -7,6 +7,7 @@
 #include "cli/client/login_name.h"
 #include "cli/client/people.h"
 #include "cli/format/array.h"
+#include "cli/format/dump.h"
 #include "proto/value/states.h"
 
 static const int64_t day_usec = INT64_C(86400) * 1000000;
@@ -147,6 +148,14 @@ void view_json_elements(struct mu_json *j, const char *name, const struct mu_buf
 	json_array(j, name);
 	if (elements->len)
 		mu_buf_add(j->out, elements->data, elements->len);
+	json_array_end(j);
+}
+
+void view_json_messages(struct mu_json *j, const char *name, void *const *messages, size_t count)
+{
+	json_array(j, name);
+	for (size_t i = 0; i < count; i++)
+		cli_dump_json(j, NULL, messages[i]);
 	json_array_end(j);
 }
 

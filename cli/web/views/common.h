@@ -39,6 +39,8 @@ enum { VIEW_USAGE_JOBS = 1, VIEW_USAGE_CLUSTER = 3, VIEW_USAGE_DOWN = 4, VIEW_US
 struct mu_json view_reply(struct web_request *r);
 /* Writes array NAME, whose comma-separated elements are already JSON. */
 void view_json_elements(struct mu_json *j, const char *name, const struct mu_buf *elements);
+/* Writes array NAME of protobuf messages, with the fields that are set. */
+void view_json_messages(struct mu_json *j, const char *name, void *const *messages, size_t count);
 /* Writes null for 0. */
 void view_json_time(struct mu_json *j, const char *name, int64_t usec);
 

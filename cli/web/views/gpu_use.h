@@ -6,7 +6,7 @@
 #include "cli/web/core/request.h"
 #include "proto/value/json.h"
 
-/* In the request's arena. */
+/* In the request's arena, and in the order in which the jobs or nodes were given. */
 struct view_gpu_use {
 	Mu__JobGpuUse **item;
 	size_t count;

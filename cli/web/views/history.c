@@ -122,32 +122,6 @@ static int find_queued(struct web_request *r, uint32_t id, uint32_t state, const
 	return 0;
 }
 
-/* Writes the earliest time at which something will end the running JOB, if there is one. */
-static void write_deadline(struct mu_json *j, const Mu__JobRow *job, int64_t now_usec)
-{
-	const struct {
-		const char *cause;
-		int64_t usec;
-	} ends[] = {
-	    {"time_limit", job->time_limit_sec > 0 ? cli_job_end_planned(job, now_usec) : 0},
-	    {"reservation", job->resv_end_usec},
-	    {job->reclaimed_for ? "reclaim" : "preemption", job->preempt_end_usec},
-	    {"reclaim",
-	     job->reclaim_usec ? job->reclaim_usec + job->reclaim_grace_sec * INT64_C(1000000) : 0},
-	};
-	size_t first = 0;
-
-	for (size_t i = 1; i < sizeof ends / sizeof *ends; i++)
-		if (ends[i].usec && (!ends[first].usec || ends[i].usec < ends[first].usec))
-			first = i;
-	if (!ends[first].usec)
-		return;
-	json_object(j, "deadline");
-	json_number(j, "usec", ends[first].usec);
-	json_text(j, "cause", ends[first].cause);
-	json_object_end(j);
-}
-
 int view_job(struct web_request *r)
 {
 	Mu__Query life = view_query(MU__WHAT__WHAT_MOMENTS);
@@ -181,7 +155,7 @@ int view_job(struct web_request *r)
 	view_gpu_use_json(&j, &use, id, NULL);
 	json_object_end(&j);
 	if (running)
-		write_deadline(&j, running, r->cli.now_usec);
+		view_job_deadline(&j, running, r->cli.now_usec);
 	json_text(&j, "qos", job->qos);
 	json_bool(&j, "imported", job->imported != NULL);
 	json_number(&j, "signal", cli_job_exit_signal(job));

@@ -10,6 +10,7 @@
 #include "cli/format/column.h"
 #include "cli/format/job_value.h"
 #include "cli/web/views/common.h"
+#include "proto/value/service.h"
 #include "proto/value/states.h"
 
 const char view_job_label_fields[] =
@@ -17,7 +18,9 @@ const char view_job_label_fields[] =
     "spec.gres_task spec.ntasks_per_gpu resume_phase";
 const char view_job_summary_fields[] =
     "partition reason reason_detail priority cpus_total node_list submit_usec start_usec end_usec "
-    "plan_start_usec time_limit_sec suspend_usec suspended_usec restarts held_by_admin idle_gpus";
+    "plan_start_usec time_limit_sec suspend_usec suspended_usec restarts held_by_admin idle_gpus "
+    "checkpoint_sec resv_end_usec preempt_end_usec reclaimed_for reclaim_usec reclaim_grace_sec service "
+    "replica spec.replicas";
 
 uint64_t view_job_gpus(const Mu__JobRow *job)
 {
@@ -34,15 +37,20 @@ static void count_task(void *count, const Mu__JobRow *task)
 	++*(uint64_t *)count;
 }
 
-uint64_t view_job_count(struct cli *c, const Mu__JobRow *job)
+uint64_t view_job_tasks(const Mu__JobRow *job)
 {
 	uint64_t count = 0;
 
+	cli_job_each(job, count_task, &count);
+	return count;
+}
+
+uint64_t view_job_count(struct cli *c, const Mu__JobRow *job)
+{
 	if (cli_predates(c, SCH_LEVEL_OUTPUT_FORMS) ||
 	    cli_conf_has_option(cli_caller()->conf, MU_WORD_SlurmctldParameters_compat_pending_count))
 		return 1;
-	cli_job_each(job, count_task, &count);
-	return count;
+	return view_job_tasks(job);
 }
 
 void view_job_label(struct mu_json *j, const Mu__JobRow *job)
@@ -56,6 +64,31 @@ void view_job_label(struct mu_json *j, const Mu__JobRow *job)
 	json_text(j, "user", job->user);
 	json_text(j, "account", job->account);
 	json_text(j, "state", mu_job_state_long(cli_job_state(job)));
+}
+
+void view_job_deadline(struct mu_json *j, const Mu__JobRow *job, int64_t now_usec)
+{
+	const struct {
+		const char *cause;
+		int64_t usec;
+	} ends[] = {
+	    {"time_limit", job->time_limit_sec > 0 ? cli_job_end_planned(job, now_usec) : 0},
+	    {"reservation", job->resv_end_usec},
+	    {job->reclaimed_for ? "reclaim" : "preemption", job->preempt_end_usec},
+	    {"reclaim",
+	     job->reclaim_usec ? job->reclaim_usec + job->reclaim_grace_sec * INT64_C(1000000) : 0},
+	};
+	size_t first = 0;
+
+	for (size_t i = 1; i < sizeof ends / sizeof *ends; i++)
+		if (ends[i].usec && (!ends[first].usec || ends[i].usec < ends[first].usec))
+			first = i;
+	if (!ends[first].usec)
+		return;
+	json_object(j, "deadline");
+	json_number(j, "usec", ends[first].usec);
+	json_text(j, "cause", ends[first].cause);
+	json_object_end(j);
 }
 
 void view_job_summary(struct mu_json *j, const Mu__JobRow *job, int64_t now_usec)
@@ -75,6 +108,12 @@ void view_job_summary(struct mu_json *j, const Mu__JobRow *job, int64_t now_usec
 		json_bool(j, "borrowing", job->borrowing);
 	if (job_idle_gpu_mark(job))
 		json_text(j, "idle_gpus", job_idle_gpu_mark(job));
+	if (job->checkpoint_sec)
+		json_number(j, "checkpoint_sec", job->checkpoint_sec);
+	if (job->service || job->replica)
+		json_number(j, "service", job->replica ? job->replica->service : job->id);
+	if (job->replica)
+		json_bool(j, "ready", mu_replica_is_ready(job));
 	json_number(j, "restarts", job->restarts);
 	json_number(j, "node_count", cli_job_node_count(job));
 	json_number(j, "cpus", job->cpus_total);

@@ -15,8 +15,12 @@ uint64_t view_job_gpus(const Mu__JobRow *job);
 /* These write members into the open object. The summary includes the label. */
 void view_job_label(struct mu_json *j, const Mu__JobRow *job);
 void view_job_summary(struct mu_json *j, const Mu__JobRow *job, int64_t now_usec);
+/* Writes the earliest time at which something will end the running JOB, if there is one. */
+void view_job_deadline(struct mu_json *j, const Mu__JobRow *job, int64_t now_usec);
 
-/* 1, or the number of array tasks that share this record. Always 1 in the form of 0.2.0. Needs a caller. */
+/* 1, or the number of array tasks that share this record. */
+uint64_t view_job_tasks(const Mu__JobRow *job);
+/* The same, but always 1 in the form of 0.2.0. Needs a caller. */
 uint64_t view_job_count(struct cli *c, const Mu__JobRow *job);
 
 #endif

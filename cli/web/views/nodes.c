@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/format/column.h"
 #include "cli/scontrol/reservation.h"
@@ -47,7 +48,7 @@ struct mu_map view_reserved_gpus(struct web_request *r)
 	return lists;
 }
 
-/* The GPUs that no job or reservation holds and that have no fault, on a node that is in service. */
+/* The GPUs that no job or reservation holds and that have no fault or drain, on a node that is in service. */
 static uint64_t free_gpus(const Mu__NodeRow *node, const struct mu_map *reserved)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits kept = {0};
@@ -62,6 +63,8 @@ static uint64_t free_gpus(const Mu__NodeRow *node, const struct mu_map *reserved
 		return 0;
 	if (kept_list && mu_bits_parse(&kept, kept_list, UINT16_MAX))
 		return 0;
+	for (size_t i = 0; i < node->n_gpu_drain; i++)
+		mu_bits_set(&kept, node->gpu_drain[i]->index);
 	for (size_t i = 0; i < node->n_gres; i++) {
 		const Mu__GresHave *gres = node->gres[i];
 		uint64_t taken = gres->used;
@@ -78,6 +81,24 @@ static uint64_t free_gpus(const Mu__NodeRow *node, const struct mu_map *reserved
 		count += gres->count > taken ? gres->count - taken : 0;
 	}
 	return count > shared ? count - shared : 0;
+}
+
+static void write_gpus(struct mu_json *j, const Mu__NodeRow *node)
+{
+	json_array(j, "gpu_devices");
+	for (size_t i = 0; i < node->n_gres; i++) {
+		const Mu__GresHave *gres = node->gres[i];
+		bool is_gpu = gres->name && strcmp(gres->name, "gpu") == 0;
+
+		for (uint32_t k = 0; is_gpu && k < gres->count && k < UINT16_MAX; k++) {
+			json_object(j, NULL);
+			json_bool(j, "allocated", is_in_use(gres, k));
+			if (k < gres->n_unit && gres->unit[k]->fault)
+				json_text(j, "fault", gres->unit[k]->fault);
+			json_object_end(j);
+		}
+	}
+	json_array_end(j);
 }
 
 void view_node_json(struct mu_json *j, const char *name, const Mu__NodeRow *node,
@@ -101,6 +122,12 @@ void view_node_json(struct mu_json *j, const char *name, const Mu__NodeRow *node
 	json_unsigned(j, "memory_allocated_mib", node->alloc_mem_mib);
 	json_text(j, "gres", (const char *)gres.data);
 	json_text(j, "gres_used", (const char *)gres_used.data);
+	write_gpus(j, node);
+	json_text(j, "gpus_reserved", mu_map_get_str(reserved, node->name));
+	for (size_t i = 0; i < node->n_gpu_drain; i++)
+		node->gpu_drain[i]->has_index = true; /* Packed rows leave out 0. */
+	view_json_messages(j, "gpu_drains", (void **)node->gpu_drain, node->n_gpu_drain);
+	json_text(j, "topology", node->topology);
 	json_unsigned(j, "gpus", chart_node_gpus(node));
 	json_unsigned(j, "gpus_free", free_gpus(node, reserved));
 	view_gpu_use_json(j, use, 0, node->name);
@@ -177,11 +204,14 @@ int view_nodes(struct web_request *r)
 	size_t count = 0, total = 0, state_count = 0;
 	char **states = view_list(r, "state", &state_count);
 	const char *search = web_query(r, "search");
+	const Mu__ConfigRow *config = NULL;
+	bool all = web_query_flag(r, "all");
 	int64_t offset = 0;
 	int64_t least_free = 0;
 
 	if (view_number(r, "offset", 0, INT32_MAX, &offset) ||
 	    view_number(r, "gpus_free", 0, INT32_MAX, &least_free) ||
+	    (all && muster_held_config(&r->cli, &config, &r->err)) ||
 	    cli_query_all(&r->cli, &query, &mu__node_row__descriptor, (void ***)&nodes, &count, &r->err))
 		return r->err.code;
 	MU_CLEANUP(mu_map_clear) struct mu_map reserved = view_reserved_gpus(r);
@@ -194,13 +224,17 @@ int view_nodes(struct web_request *r)
 		    (!state_count || has_any_state(nodes[i], states, state_count)))
 			nodes[total++] = nodes[i];
 	size_t first = (size_t)offset < total ? (size_t)offset : 0;
-	struct view_gpu_use use = view_gpu_use_of_nodes(r, nodes + first, MIN(total - first, PAGE_NODES));
+	size_t listed = all ? total - first : MIN(total - first, PAGE_NODES);
+	struct view_gpu_use use = view_gpu_use_of_nodes(r, nodes + first, all ? 0 : listed);
 	struct mu_json j = view_reply(r);
 	json_unsigned(&j, "total", total);
 	json_unsigned(&j, "offset", first);
 	view_json_elements(&j, "partitions", &partitions);
+	if (config && total)
+		view_json_messages(&j, "topology", (void **)config->config->topology,
+				   config->config->n_topology);
 	json_array(&j, "nodes");
-	for (size_t i = first; i < total && i < first + PAGE_NODES; i++)
+	for (size_t i = first; i < first + listed; i++)
 		view_node_json(&j, NULL, nodes[i], &use, &reserved);
 	json_array_end(&j);
 	return 0;

@@ -16,17 +16,32 @@
 #include "cli/web/views/job_json.h"
 #include "proto/base/map.h"
 #include "proto/schema/pb.h"
+#include "proto/value/service.h"
 #include "proto/value/states.h"
 
-enum { LIMIT_DEFAULT = 100, LIMIT_MAX = 1000 };
-enum order { BY_STATE, BY_ID, BY_PRIORITY, BY_SUBMIT, BY_CPUS, ORDERS };
+enum { LIMIT_DEFAULT = 100, LIMIT_MAX = 1000, FAILED_LISTED = 5 };
+enum order { BY_STATE, BY_ID, BY_PRIORITY, BY_SUBMIT, BY_CPUS, BY_GPUS, BY_IDLE, ORDERS };
 
-static const char *const order_names[ORDERS] = {"state", "id", "priority", "submit", "cpus"};
+static const char *const order_names[ORDERS] = {"state", "id", "priority", "submit", "cpus", "gpus", "idle"};
+
+/* The tasks of an array, or the replicas of a service. */
+struct group {
+	uint64_t running, pending, ready, failed, cancelled, gpus;
+	const char *failed_tasks; /* the first few indexes, each followed by a blank */
+};
 
 struct entry {
 	int64_t key;
 	uint32_t id;
 	struct mu_view row;
+	struct group *group; /* if the entry stands for an array or a service */
+	int rank;	     /* of its row among the group's */
+};
+
+/* A running job, for the order by idle GPUs. */
+struct holder {
+	uint32_t id;
+	size_t entry;
 };
 
 struct queue {
@@ -36,10 +51,13 @@ struct queue {
 	bool search_is_id;
 	enum order order;
 	bool descending;
-	bool ended;		 /* list ended jobs, from accounting records */
+	bool ended; /* list ended jobs, from accounting records */
+	bool groups, only_failed;
 	struct mu_arena scratch; /* of one row */
-	struct mu_buf entries;
-	struct mu_map reasons; /* reason -> uint64_t count of pending jobs */
+	struct mu_buf entries, holders;
+	struct mu_map group_entries; /* group ID -> size_t index of its entry */
+	struct mu_map reasons;	     /* reason -> uint64_t count of pending jobs */
+	size_t unfinished;	     /* with ended: so many entries came from the queue */
 	uint64_t running, pending;
 	bool malformed;
 };
@@ -48,6 +66,8 @@ static void queue_done(struct queue *q)
 {
 	mu_arena_free(&q->scratch);
 	mu_buf_free(&q->entries);
+	mu_buf_free(&q->holders);
+	mu_map_clear(&q->group_entries);
 	mu_map_clear(&q->reasons);
 }
 
@@ -62,7 +82,8 @@ static int read_order(struct queue *q)
 		if (strcasecmp(text + q->descending, order_names[q->order]) == 0)
 			return 0;
 	return mu_fail(&q->request->err, MU_EINVAL,
-		       "Invalid sort: \"%.64s\"; expected state, id, priority, submit or cpus", text);
+		       "Invalid sort: \"%.64s\"; expected state, id, priority, submit, cpus, gpus or idle",
+		       text);
 }
 
 static int64_t sort_key(enum order order, const Mu__JobRow *job)
@@ -76,6 +97,10 @@ static int64_t sort_key(enum order order, const Mu__JobRow *job)
 		return job->submit_usec;
 	case BY_CPUS:
 		return job->cpus_total;
+	case BY_GPUS:
+		return job->state == JOB_PENDING ? 0 : (int64_t)view_job_gpus(job);
+	case BY_IDLE: /* see add_idle_gpus */
+		return 0;
 	default: /* pending jobs by priority, then the others by latest start */
 		return job->state == JOB_PENDING ? INT64_MIN / 2 - job->priority : -job->start_usec;
 	}
@@ -93,16 +118,21 @@ static int compare_entries(const void *left, const void *right)
 
 static bool matches_search(const struct queue *q, const Mu__JobRow *job)
 {
-	const char *name = cli_job_spec(job)->name;
+	const char *texts[] = {cli_job_spec(job)->name, job->user, job->account};
 
-	return !q->search || (name && strcasestr(name, q->search)) ||
-	       (q->search_is_id && cli_id_names(&q->search_id, job));
+	if (q->search_is_id &&
+	    (cli_id_names(&q->search_id, job) || (job->replica && job->replica->service == q->search_id.job)))
+		return true;
+	for (size_t i = 0; q->search && i < sizeof texts / sizeof *texts; i++)
+		if (texts[i] && strcasestr(texts[i], q->search))
+			return true;
+	return !q->search;
 }
 
 static void count_job(struct queue *q, const Mu__JobRow *job)
 {
 	q->running += job->state == JOB_RUNNING;
-	if (job->state != JOB_PENDING)
+	if (job->state != JOB_PENDING || job->service)
 		return;
 	uint64_t *count = mu_map_get_u64(&q->reasons, job->reason);
 	if (!count) {
@@ -126,6 +156,49 @@ static const Mu__JobRow *unpack_job(struct queue *q, struct mu_view row)
 	return (const Mu__JobRow *)mu_pb_unpack(&mu__job_row__descriptor, row.data, row.len, &q->scratch);
 }
 
+static bool has_failed(const Mu__JobRow *job)
+{
+	return mu_job_state_ended(job->state) && job->state != JOB_COMPLETED && job->state != JOB_CANCELLED;
+}
+
+static void add_to_group(struct group *group, const Mu__JobRow *job, struct mu_arena *arena)
+{
+	if (job->state == JOB_PENDING) {
+		group->pending += view_job_tasks(job);
+	} else if (job->state == JOB_CANCELLED) {
+		group->cancelled += view_job_tasks(job);
+	} else if (has_failed(job)) {
+		if (job->has_array_task && group->failed < FAILED_LISTED)
+			group->failed_tasks =
+			    mu_arena_printf(arena, "%s%u ", group->failed_tasks, job->array_task);
+		group->failed += view_job_tasks(job);
+	} else if (job->state != JOB_COMPLETED) {
+		group->running++;
+		group->ready += mu_replica_is_ready(job);
+		group->gpus += view_job_gpus(job);
+	}
+}
+
+/* The index of the entry for JOB, which is new unless its group has one. */
+static size_t entry_of(struct queue *q, const Mu__JobRow *job)
+{
+	uint32_t family = job->replica ? job->replica->service : cli_job_family(job);
+	const size_t *known = mu_map_get_u64(&q->group_entries, family);
+	size_t index = q->entries.len / sizeof(struct entry);
+	struct entry entry = {0};
+
+	if (known)
+		return *known;
+	if (q->groups && (job->array_job || job->replica || job->service)) {
+		entry.group = mu_arena_dup(&q->request->arena, &(struct group){.failed_tasks = ""},
+					   sizeof *entry.group);
+		mu_map_put_u64(&q->group_entries, family,
+			       mu_arena_dup(&q->request->arena, &index, sizeof index));
+	}
+	mu_buf_add(&q->entries, &entry, sizeof entry);
+	return index;
+}
+
 static void take_job(void *arg, struct mu_view row)
 {
 	struct queue *q = arg;
@@ -134,17 +207,30 @@ static void take_job(void *arg, struct mu_view row)
 	q->malformed = q->malformed || !job;
 	if (!job || !matches_search(q, job))
 		return;
-	if (q->ended && !mu_job_state_ended(job->state))
+	if ((q->ended && !mu_job_state_ended(job->state)) || (q->only_failed && !has_failed(job)))
 		return;
 	count_job(q, job);
 	if (q->reason &&
 	    (job->state != JOB_PENDING || strcasecmp(q->reason, mu_job_reason_word(job->reason)) != 0))
 		return;
 	int64_t key = q->ended ? -job->end_usec : sort_key(q->order, job);
-	struct entry entry = {q->descending ? -key : key,
-			      job->id,
-			      {mu_arena_dup(&q->request->arena, row.data, row.len), row.len}};
-	mu_buf_add(&q->entries, &entry, sizeof entry);
+	struct holder holder = {job->id, entry_of(q, job)};
+	struct entry *entry = (struct entry *)q->entries.data + holder.entry;
+	/* A group is shown by its service, else by a pending job, which has the reason and the next start. */
+	int rank = 1 + (job->service != NULL) + (job->state == JOB_PENDING);
+
+	if (q->order == BY_IDLE && job->state == JOB_RUNNING)
+		mu_buf_add(&q->holders, &holder, sizeof holder);
+	if (entry->group && !job->service)
+		add_to_group(entry->group, job, &q->request->arena);
+	if (holder.entry < q->unfinished)
+		return;
+	if (rank > entry->rank || (rank == entry->rank && q->ended && key < entry->key)) {
+		row.data = mu_arena_dup(&q->request->arena, row.data, row.len);
+		*entry = (struct entry){key, job->id, row, entry->group, rank};
+	}
+	if (entry->group && q->order == BY_GPUS)
+		entry->key = (int64_t)entry->group->gpus;
 }
 
 static int make_query(struct web_request *r, Mu__Query *query)
@@ -198,11 +284,63 @@ static struct view_gpu_use find_gpu_use(struct queue *q, const struct entry *ent
 	return view_gpu_use_of_jobs(q->request, ids, asked);
 }
 
+/* Adds the idle GPUs of its jobs to the key of each entry. */
+static void add_idle_gpus(struct queue *q)
+{
+	const struct holder *holders = (const struct holder *)q->holders.data;
+	size_t count = q->holders.len / sizeof *holders;
+	uint32_t *ids = mu_arena_alloc(&q->request->arena, (count + 1) * sizeof *ids);
+
+	for (size_t i = 0; i < count; i++)
+		ids[i] = holders[i].id;
+	struct view_gpu_use use = view_gpu_use_of_jobs(q->request, ids, count);
+
+	for (size_t i = 0, next = 0; i < count && next < use.count; i++)
+		if (use.item[next]->job == ids[i])
+			((struct entry *)q->entries.data)[holders[i].entry].key += use.item[next++]->idle;
+}
+
+static void write_group(struct mu_json *j, const struct group *group, const Mu__JobSpec *spec)
+{
+	json_object(j, "group");
+	json_text(j, "tasks", spec->array);
+	json_unsigned(j, "replicas", spec->replicas);
+	json_unsigned(j, "running", group->running);
+	json_unsigned(j, "pending", group->pending);
+	json_unsigned(j, "ready", group->ready);
+	json_unsigned(j, "failed", group->failed);
+	json_unsigned(j, "cancelled", group->cancelled);
+	json_unsigned(j, "gpus", group->gpus);
+	json_text(j, "failed_tasks", group->failed_tasks);
+	json_object_end(j);
+}
+
+static void write_job(struct mu_json *j, struct queue *q, const struct entry *entry,
+		      const struct view_gpu_use *use)
+{
+	const Mu__JobRow *job = unpack_job(q, entry->row);
+
+	json_object(j, NULL);
+	view_job_summary(j, job, q->request->cli.now_usec);
+	if (job->state == JOB_RUNNING)
+		view_job_deadline(j, job, q->request->cli.now_usec);
+	if (q->order == BY_IDLE)
+		json_number(j, "gpus_idle", llabs(entry->key));
+	if (entry->group)
+		write_group(j, entry->group, cli_job_spec(job));
+	else
+		view_gpu_use_json(j, use, entry->id, NULL);
+	json_object_end(j);
+}
+
 static void write_page(struct queue *q, size_t offset, size_t limit)
 {
-	struct entry *entries = (struct entry *)q->entries.data;
-	size_t count = q->entries.len / sizeof *entries;
+	struct entry *all = (struct entry *)q->entries.data, *entries = all ? all + q->unfinished : NULL;
+	size_t count = q->entries.len / sizeof *entries - q->unfinished;
 
+	add_idle_gpus(q);
+	for (size_t i = 0; i < count && q->descending; i++)
+		entries[i].key = -entries[i].key;
 	if (count)
 		qsort(entries, count, sizeof *entries, compare_entries);
 	if (offset >= count) /* the queue has shrunk: show its last page */
@@ -218,18 +356,21 @@ static void write_page(struct queue *q, size_t offset, size_t limit)
 	json_unsigned(&j, "pending", q->pending);
 	write_reasons(&j, &q->reasons);
 	json_array(&j, "jobs");
-	for (size_t i = offset; i < count && i < offset + limit; i++) {
-		json_object(&j, NULL);
-		view_job_summary(&j, unpack_job(q, entries[i].row), q->request->cli.now_usec);
-		view_gpu_use_json(&j, &use, entries[i].id, NULL);
-		json_object_end(&j);
-	}
+	for (size_t i = offset; i < count && i < offset + limit; i++)
+		write_job(&j, q, &entries[i], &use);
+	json_array_end(&j);
+	q->ended = false; /* The other rows are from the queue. */
+	json_array(&j, "unfinished");
+	for (size_t i = 0; i < q->unfinished; i++)
+		if (all[i].group)
+			write_job(&j, q, &all[i], &use);
 	json_array_end(&j);
 }
 
-static int list_jobs(struct web_request *r, Mu__Query *query)
+/* Lists the jobs of ENDED, or else of QUEUED. With both, the groups that have queued jobs are listed apart. */
+static int list_jobs(struct web_request *r, Mu__Query *queued, Mu__Query *ended)
 {
-	MU_CLEANUP(queue_done) struct queue q = {.request = r, .ended = query->what == MU__WHAT__WHAT_ACCT};
+	MU_CLEANUP(queue_done) struct queue q = {.request = r, .groups = web_query_flag(r, "group")};
 	int64_t offset = 0;
 	int64_t limit = LIMIT_DEFAULT;
 
@@ -238,7 +379,12 @@ static int list_jobs(struct web_request *r, Mu__Query *query)
 	q.reason = web_query(r, "reason");
 	if (view_number(r, "offset", 0, INT32_MAX, &offset) ||
 	    view_number(r, "limit", 1, LIMIT_MAX, &limit) || read_order(&q) ||
-	    cli_query(&r->cli, query, take_job, &q, &r->err))
+	    (queued && cli_query(&r->cli, queued, take_job, &q, &r->err)))
+		return r->err.code;
+	q.ended = ended != NULL;
+	q.only_failed = web_query_flag(r, "failed");
+	q.unfinished = ended ? q.entries.len / sizeof(struct entry) : 0;
+	if (ended && cli_query(&r->cli, ended, take_job, &q, &r->err))
 		return r->err.code;
 	if (q.malformed)
 		return mu_fail(&r->err, MU_EPROTO, "Malformed row in the controller's reply");
@@ -250,18 +396,50 @@ int view_queue(struct web_request *r)
 {
 	Mu__Query query;
 
-	return make_query(r, &query) ? r->err.code : list_jobs(r, &query);
+	return make_query(r, &query) ? r->err.code : list_jobs(r, &query, NULL);
+}
+
+int view_holders(struct web_request *r)
+{
+	Mu__Query query = view_query(MU__WHAT__WHAT_JOBS);
+	Mu__JobRow **jobs = NULL;
+	size_t count = 0;
+
+	query.state = (uint32_t[]){JOB_RUNNING, JOB_SUSPENDED};
+	query.n_state = 2;
+	cli_job_fields_add(&query, "user account alloc special_exit stopped resume_phase spec.name",
+			   &r->arena);
+	if (cli_query_all(&r->cli, &query, &mu__job_row__descriptor, (void ***)&jobs, &count, &r->err))
+		return r->err.code;
+	uint32_t *ids = mu_arena_alloc(&r->arena, (count + 1) * sizeof *ids);
+	struct mu_json j = view_reply(r);
+
+	json_array(&j, "jobs");
+	for (size_t i = 0; i < count; i++) {
+		ids[i] = jobs[i]->id;
+		json_object(&j, NULL);
+		view_job_label(&j, jobs[i]);
+		view_json_messages(&j, "allocations", (void **)jobs[i]->alloc, jobs[i]->n_alloc);
+		json_object_end(&j);
+	}
+	json_array_end(&j);
+	struct view_gpu_use use = view_gpu_use_of_jobs(r, ids, count);
+
+	view_json_messages(&j, "gpu_use", (void **)use.item, use.count);
+	return 0;
 }
 
 int view_ended_jobs(struct web_request *r)
 {
 	struct view_period period = {0};
+	Mu__Query queued;
 
-	if (view_period(r, &period))
+	if (view_period(r, &period) || make_query(r, &queued))
 		return r->err.code;
 	Mu__Query query = view_query_period(MU__WHAT__WHAT_ACCT, period);
 	uint32_t uid = r->caller.uid;
-	query.uid = &uid;
-	query.n_uid = 1;
-	return list_jobs(r, &query);
+	query.uid = queued.uid = &uid;
+	query.n_uid = queued.n_uid = !web_query_flag(r, "all_users");
+	queued.with_starts = queued.with_quotas = false;
+	return list_jobs(r, web_query_flag(r, "group") ? &queued : NULL, &query);
 }

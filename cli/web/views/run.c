@@ -103,6 +103,7 @@ int view_run(struct web_request *r)
 	json_number(&j, "start_usec", job->start_usec);
 	json_number(&j, "elapsed_sec", cli_job_elapsed_sec(job, r->cli.now_usec));
 	json_unsigned(&j, "memory_mib", cli_job_memory(job, true));
+	view_json_messages(&j, "allocations", (void **)job->alloc, job->n_alloc);
 	write_steps(&j, run->record);
 	cli_gpu_usage_json(&j, job, &r->arena);
 	json_object_end(&j);

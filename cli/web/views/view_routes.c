@@ -18,6 +18,8 @@
 
 static const char from_help[] = "Start of the period; by default a day before its end";
 static const char to_help[] = "End of the period; by default now";
+static const char search_help[] = "The ID of a job, array or service, or part of a job, user or account name";
+static const char group_help[] = "List each array and service as one job, with the counts of its jobs";
 
 static const struct web_param cluster_params[] = {
     {"history", WEB_FLAG, NULL, "Also find the start of the history"},
@@ -31,8 +33,10 @@ static const struct web_param queue_params[] = {
     {"node", WEB_TEXT, NULL, "Node names"},
     {"state", WEB_TEXT, NULL, "Job states, or all; by default those that squeue lists"},
     {"reason", WEB_TEXT, NULL, "Only jobs that are pending for this reason"},
-    {"search", WEB_TEXT, NULL, "A job ID, or part of a job name"},
-    {"sort", WEB_TEXT, NULL, "state, id, priority, submit or cpus; with a leading - for descending order"},
+    {"search", WEB_TEXT, NULL, search_help},
+    {"group", WEB_FLAG, NULL, group_help},
+    {"sort", WEB_TEXT, NULL,
+     "state, id, priority, submit, cpus, gpus or idle; with a leading - for descending order"},
     {"offset", WEB_TEXT, NULL, "How many jobs to skip"},
     {"limit", WEB_TEXT, NULL, "How many jobs to list: 100 by default, 1000 at most"},
     {0},
@@ -41,7 +45,10 @@ static const struct web_param queue_params[] = {
 static const struct web_param ended_params[] = {
     {"from", WEB_TIME, NULL, from_help},
     {"to", WEB_TIME, NULL, to_help},
-    {"search", WEB_TEXT, NULL, "A job ID, or part of a job name"},
+    {"search", WEB_TEXT, NULL, search_help},
+    {"group", WEB_FLAG, NULL, group_help},
+    {"failed", WEB_FLAG, NULL, "Only jobs that were neither completed nor cancelled"},
+    {"all_users", WEB_FLAG, NULL, "Also the jobs of other users"},
     {"offset", WEB_TEXT, NULL, "How many jobs to skip"},
     {0},
 };
@@ -63,6 +70,7 @@ static const struct web_param nodes_params[] = {
     {"state", WEB_TEXT, NULL, "States or flags, as scontrol shows them"},
     {"gpus_free", WEB_TEXT, NULL, "Only nodes with at least this many free GPUs"},
     {"partitions", WEB_FLAG, NULL, "Also count the free GPUs of each partition"},
+    {"all", WEB_FLAG, NULL, "All nodes on one page, with the topology and without their GPU use"},
     {"offset", WEB_TEXT, NULL, "How many nodes to skip"},
     {0},
 };
@@ -147,6 +155,8 @@ const struct web_route web_view_routes[] = {
      .params = output_params, .missing = MU_EJOBID, .handle = view_output},
     {"GET", "/muster/v1/nodes", "muster_v1_get_nodes", "One page of the nodes",
      .reply_schema = "view_nodes_reply", .params = nodes_params, .flags = WEB_AT, .handle = view_nodes},
+    {"GET", "/muster/v1/holders", "muster_v1_get_holders", "The running jobs, with their nodes and GPUs",
+     .reply_schema = "view_holders_reply", .flags = WEB_AT, .handle = view_holders},
     {"GET", "/muster/v1/node/{node_name}", "muster_v1_get_node", "A node and its changes of state",
      .reply_schema = "view_node_reply", .params = changes_params, .flags = WEB_AT, .missing = MU_ENODENAME,
      .handle = view_node},

@@ -1,10 +1,8 @@
 // The colors of the timeline, and the legend that explains them.
 
 import { h } from "../ui/dom.js";
-import { Palette } from "../ui/palette.js";
+import { teamPalette as palette } from "../ui/palette.js";
 import { legend, swatch } from "../ui/parts.js";
-
-const palette = new Palette();
 
 /** @param {JobLabel} job */
 const ownerOf = (job) => job.account || job.user;

@@ -17,3 +17,6 @@ export class Palette {
     return this.colors.get(name) || "series-other";
   }
 }
+
+/** A team has the same color in every view. */
+export const teamPalette = new Palette();

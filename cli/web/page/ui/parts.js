@@ -8,8 +8,8 @@ import { h, styled } from "./dom.js";
 
 /** @type {[RegExp, string][]} */
 const TONES = [
-  [/FAIL|DOWN|TIMEOUT|OUT_OF|DEADLINE|DENIED|NEVER/i, "bad"],
-  [/PENDING|EXPEDITING|REQUEUED|DRAIN|SUSPENDED|STOPPED|HOLD|PREEMPTED|CANDIDATE/i, "warn"],
+  [/FAIL|DOWN|TIMEOUT|OUT_OF|DEADLINE|DENIED|NEVER|FAULT|SUSPECT/i, "bad"],
+  [/PENDING|EXPEDITING|REQUEUED|DRAIN|SUSPENDED|STOPPED|HOLD|PREEMPTED|CANDIDATE|WARNING/i, "warn"],
   [/RUNNING|LEADER|ALLOCATED|MIXED/i, "good"],
 ];
 
@@ -19,7 +19,7 @@ export function badge(state) {
   return h("span", { class: `badge ${tone ? tone[1] : ""}` }, state);
 }
 
-export const borrowingNote = () => h("span", { class: "muted", title: "Its account is above its quota, so it can be reclaimed" }, " borrowing");
+export const borrowingNote = () => h("span", { class: "muted", title: "Its account is above its quota" }, " borrowing, can be reclaimed");
 
 export const IDLE_GPU_MARKS = {
   warned: "Its GPUs have been idle for too long. Unless it uses one, another user's waiting job can soon preempt it.",
@@ -36,6 +36,12 @@ export const idleNote = (mark) => mark && h("span", { class: "muted", title: IDL
  * @param {string} text
  */
 export const clipped = (text) => h("span", { class: "clipped", title: text }, text);
+
+/**
+ * A command line, which one click selects.
+ * @param {string} text
+ */
+export const command = (text) => h("code", { class: "command" }, text);
 
 /** @param {Child} title @param {Child} subtitle */
 export const heading = (title, subtitle = null) => h("div", { class: "heading" }, h("h1", {}, title), subtitle && h("p", { class: "muted" }, subtitle));
@@ -68,9 +74,9 @@ export const swatch = (color, pattern = "") => styled(h("span", { class: `swatch
 /** @param {Child[][]} items each a swatch and its label */
 export const legend = (items) => h("ul", { class: "legend", "aria-label": "Legend" }, items.map((item) => h("li", {}, item)));
 
-/** @param {{share: number, color: string, title?: string}[]} parts shares are from 0 to 1 */
-export const stackedBar = (parts) => h("div", { class: "bar" }, parts.filter((part) => part.share > 0).map(({ share, color, title }) => (
-  styled(h("span", { title }), { width: `${(100 * share).toFixed(2)}%`, background: `var(--${color})` }))));
+/** @param {{share: number, color: string, pattern?: string, title?: string}[]} parts shares are from 0 to 1 */
+export const stackedBar = (parts) => h("div", { class: "bar" }, parts.filter((part) => part.share > 0).map(({ share, color, pattern, title }) => (
+  styled(h("span", { class: pattern, title }), { width: `${(100 * share).toFixed(2)}%`, "--color": `var(--${color})` }))));
 
 /** @param {number} depth in a tree @param {Child[]} content */
 export const indented = (depth, ...content) => styled(h("span", { class: "indented" }, content), { "--depth": String(depth) });
@@ -91,8 +97,8 @@ const labelText = (label) => h("span", {}, label instanceof Node ? label.textCon
  */
 export function table(columns, rows) {
   const labels = columns.map(({ label }) => labelText(label));
-  return h("div", { class: "scroll" }, h("table", {},
-    h("thead", {}, h("tr", {}, columns.map(({ label, kind }) => h("th", { scope: "col", class: kind }, label)))),
+  return h("div", { class: "scroll", tabindex: 0 }, h("table", {},
+    h("thead", {}, h("tr", {}, columns.map(({ label, kind }) => h(label ? "th" : "td", { scope: label ? "col" : null, class: kind }, label)))),
     h("tbody", {}, rows.map((row) => h("tr", {}, columns.map(({ cell, kind }, i) => h("td", { class: kind, "data-label": labels[i] }, cell(row))))))));
 }
 
@@ -100,6 +106,6 @@ export function table(columns, rows) {
 export function pager({ offset, total }, size, name = "offset") {
   return total > size && h("nav", { class: "pager", "aria-label": "Pages" },
     h("span", { class: "muted" }, `${count(offset + 1)}–${count(Math.min(offset + size, total))} of ${count(total)}`),
-    h("a", { href: offset > 0 && linkWith({ [name]: Math.max(offset - size, 0) || null }) }, "‹ Previous"),
-    h("a", { href: offset + size < total && linkWith({ [name]: offset + size }) }, "Next ›"));
+    h("a", { "aria-disabled": offset === 0 && "true", href: offset > 0 && linkWith({ [name]: Math.max(offset - size, 0) || null }) }, "‹ Previous"),
+    h("a", { "aria-disabled": offset + size >= total && "true", href: offset + size < total && linkWith({ [name]: offset + size }) }, "Next ›"));
 }

@@ -1,11 +1,9 @@
 // Runs that faults, preemption and hangs ended, and the nodes and GPUs on which jobs fail unusually often.
 
-import { get, throttled } from "../api.js";
 import { NONE, count, duration, hours, plural } from "../format.js";
-import { h, update } from "../ui/dom.js";
-import { createFilters, periodField, selectedPeriod } from "../ui/filters.js";
+import { h } from "../ui/dom.js";
 import { jobLink, nodesLink } from "../ui/links.js";
-import { card, emptyState, heading, table, tiles, visibilityNote } from "../ui/parts.js";
+import { card, emptyState, table, tiles, visibilityNote } from "../ui/parts.js";
 
 const ROWS_MAX = 50;
 
@@ -42,34 +40,17 @@ const suspectsCard = ({ suspects, runs, failures, runs_left_out: leftOut }) => c
   h("p", { class: "muted" }, `Of ${plural(runs, "run")}, ${count(failures)} failed.`,
     leftOut > 0 && ` Left out: ${plural(leftOut, "run")} that closely followed another of the same user on the same node.`));
 
-/** @returns {View} */
-export function faultsView() {
-  const field = periodField("week");
-  const filters = createFilters([field]);
-  const content = h("div", { id: "faults", class: "view" });
-  const title = heading("Faults", "Runs that faults, preemption and hangs ended, and suspect hardware");
-  return {
-    title: "Faults",
-    element: h("div", { class: "view" }, h("div", { class: "title-row" }, title, filters.element), content),
-    load: throttled(async (moment) => {
-      filters.show();
-      const period = selectedPeriod(field, moment);
-      /** @type {InterruptionsReply} */
-      const total = await get("interruptions", period);
-      /** @type {SuspectsReply} */
-      const suspects = await get("suspects", period);
-      update(content,
-        tiles([
-          ["Interrupted runs", count(total.runs), `(${count(total.resumed)} resumed)`],
-          ["GPU-hours of those runs", gpuHours(total.gpu_hours)],
-          ["GPU-hours lost", gpuHours(total.lost_gpu_hours), "(since the last checkpoints)"],
-          ["Mean time to resume", wait(total.mean_resume_usec)],
-          ["Suspects", count(suspects.suspects.length)],
-        ]),
-        suspectsCard(suspects),
-        interruptionsCard("Node", (row) => (row.node ? nodesLink(row.node) : NONE), total.nodes),
-        interruptionsCard("Account", (row) => row.account || NONE, total.accounts),
-        visibilityNote());
-    }),
-  };
-}
+/** @param {InterruptionsReply} total @param {SuspectsReply} suspects */
+export const faultCards = (total, suspects) => [
+  tiles([
+    ["Interrupted runs", count(total.runs), `(${count(total.resumed)} resumed)`],
+    ["GPU-hours of those runs", gpuHours(total.gpu_hours)],
+    ["GPU-hours lost", gpuHours(total.lost_gpu_hours), "(since the last checkpoints)"],
+    ["Mean time to resume", wait(total.mean_resume_usec)],
+    ["Suspects", count(suspects.suspects.length)],
+  ]),
+  suspectsCard(suspects),
+  interruptionsCard("Node", (row) => (row.node ? nodesLink(row.node) : NONE), total.nodes),
+  interruptionsCard("Account", (row) => row.account || NONE, total.accounts),
+  visibilityNote(),
+];

@@ -4,15 +4,15 @@ import { ApiError } from "../api.js";
 import { mayOpen } from "../rights.js";
 import { h } from "../ui/dom.js";
 import { emptyState, errorState } from "../ui/parts.js";
+import { attentionView } from "./attention.js";
 import { auditView } from "./audit.js";
 import { eventView } from "./event.js";
-import { faultsView } from "./faults.js";
-import { healthView } from "./health.js";
 import { jobView } from "./job.js";
 import { myJobsView } from "./my_jobs.js";
 import { nodeView } from "./node.js";
 import { nodesView } from "./nodes.js";
 import { queueView } from "./queue.js";
+import { searchView } from "./search.js";
 import { sharesView } from "./shares.js";
 import { timelineView } from "./timeline.js";
 import { usageView } from "./usage.js";
@@ -21,8 +21,8 @@ import { whatIfView } from "./whatif.js";
 /** @type {Map<string, (argument: string) => View>} */
 const VIEWS = new Map(Object.entries({
   timeline: timelineView, queue: queueView, job: jobView, node: nodeView, event: eventView,
-  usage: usageView, whatif: whatIfView, audit: auditView, health: healthView, jobs: myJobsView, nodes: nodesView,
-  shares: sharesView, faults: faultsView,
+  usage: usageView, whatif: whatIfView, audit: auditView, attention: attentionView, jobs: myJobsView, nodes: nodesView,
+  shares: sharesView, search: searchView,
 }));
 
 /** @param {string} name @param {string} argument @returns {View} */

@@ -2,25 +2,24 @@
 
 import { get } from "../api.js";
 import { SECOND, dateTime, duration, exitStatus, memory, plural } from "../format.js";
+import { isService } from "../names.js";
 import { OutputPanel } from "../output/panel.js";
 import { mayReadScript, me } from "../rights.js";
 import { actionButtons } from "../ui/actions.js";
 import { stateChangesCard } from "../ui/changes.js";
 import { h, update } from "../ui/dom.js";
 import { gpuUse } from "../ui/gpu_use.js";
-import { entryLink, nodesLink } from "../ui/links.js";
-import { badge, card, facts, heading, IDLE_GPU_MARKS } from "../ui/parts.js";
+import { DEADLINE_CAUSES, checkpointAge, connectCommands } from "../ui/job_cells.js";
+import { entryLink, jobLink, nodesLink } from "../ui/links.js";
+import { badge, card, command, facts, heading, IDLE_GPU_MARKS } from "../ui/parts.js";
+import { Suspects, jobSuspicions } from "../ui/suspects.js";
 import { TraceCard } from "../ui/trace.js";
+import { replicasCard } from "./job_replicas.js";
 import { gpuCard, runsCard, stepsCard } from "./job_runs.js";
 import { obstaclesCard, phasesNotice, stoppedNotice, waitCard } from "./job_wait.js";
 
 /** A slow explanation is asked for less often, so that it keeps a controller busy a fifth of the time at most. */
 const IDLE_FACTOR = 4;
-
-const DEADLINE_CAUSES = {
-  time_limit: "at its time limit", reservation: "with its reservation", preemption: "because it is preempted",
-  reclaim: "because what it has borrowed is reclaimed",
-};
 
 /** @param {JobReply} reply */
 function endsBy({ deadline, meta }) {
@@ -82,6 +81,8 @@ function summaryCard(reply, why) {
     ["Planned nodes", why && why.expected_nodes && nodesLink(why.expected_nodes)],
     ["Started", job.start_usec && dateTime(job.start_usec)],
     ["Ends by", endsBy(reply)],
+    ["Last checkpoint", checkpointAge(job)],
+    ["Replica of", job.service && !isService(job) && jobLink(job.service, `Service ${job.service}`)],
     ["GPU use", job.gpu_use && gpuUse(job.gpu_use)],
     ["Started by", reply.imported ? "Slurm; the record is imported" : why && decision(why)],
     ["Nodes", job.nodes && nodesLink(job.nodes)],
@@ -91,6 +92,12 @@ function summaryCard(reply, why) {
     ["Ended with", job.start_usec && job.end_usec && exitStatus(reply)],
     ["Last failure", why && why.last_failure],
   ]));
+}
+
+/** @param {Job} job */
+function connectCard(job) {
+  const commands = connectCommands(job);
+  return commands.length > 0 && h("div", { id: "connect" }, card("Connect", facts(commands.map(([purpose, text]) => [purpose, command(text)]))));
 }
 
 /** @param {RunReply} files @param {ScriptReply | Error | null} source */
@@ -176,15 +183,21 @@ export function jobView(id) {
   const scripts = new Map();
   let draw = () => {};
   const explanation = new Explanation(id, () => draw());
+  const suspects = new Suspects(() => draw());
   return {
     title: `Job ${id}`,
     element: h("div", { class: "view" }, above, trace.element, output.element, below),
-    async load({ at, usec }, params) {
+    async load(moment, params) {
+      const { at, usec } = moment;
       const run = Number(params.get("run")) || null;
       const reply = await loadJob(id, at);
       const { job } = reply;
       if (!reply.imported) explanation.refresh(at);
       const details = await loadRun(reply, at, run);
+      const hasFailed = job.restarts > 0 || ["FAILED", "NODE_FAIL", "BOOT_FAIL"].includes(job.state);
+      if (hasFailed) suspects.refresh(moment);
+      /** @type {Job[] | null} */
+      const replicas = isService(job) && !job.end_usec ? (await get("queue", { at, search: job.job_id, sort: "id", limit: 1000 })).jobs : null;
       const key = `${job.job_id} ${job.submit_usec}`;
       if (details.has_script && mayReadScript(job) && !scripts.has(key)) {
         scripts.set(key, await get(`script/${job.job_id}`, { at }).catch((error) => (error.isTransient ? Promise.reject(error) : error)));
@@ -193,11 +206,16 @@ export function jobView(id) {
         const why = explanation.reply;
         update(above,
           h("div", { class: "title-row" },
-            heading([`Job ${job.id} `, h("span", { id: "job-name", class: "light" }, job.name), " ", badge(job.state)]), actionButtons(job)),
+            heading([`${isService(job) ? "Service" : "Job"} ${job.id} `,
+              h("span", { id: "job-name", class: "light" }, job.name), " ", !replicas && badge(job.state)]),
+            actionButtons(job)),
           notices(reply),
+          hasFailed && details.run && jobSuspicions(suspects.list, job, details.run),
+          replicas && replicasCard(job, replicas),
           !reply.imported && explanation.placeholder(job),
           why && [stoppedNotice(why), phasesNotice(why), job.waiting && obstaclesCard(why), runsCard(why, details.run)],
-          summaryCard(reply, why));
+          summaryCard(reply, why),
+          connectCard(job));
         update(below,
           details.run && [gpuCard(details.run, params), stepsCard(details.run, usec)],
           filesCard(details, scripts.get(key) || null),

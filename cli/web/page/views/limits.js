@@ -60,6 +60,16 @@ async function loadAccounts(own, at) {
   return [...accounts.values()];
 }
 
+/**
+ * The names of the user's accounts, and of those above them.
+ * @param {string | null} at
+ */
+export async function loadAccountNames(at) {
+  /** @type {Association[]} */
+  const own = await load("associations", { at, user: me.user });
+  return new Set([...own, ...await loadAccounts(own, at)].map(({ account }) => account));
+}
+
 /** @param {string | null} at @returns {Promise<Limits[]>} */
 export async function loadLimits(at) {
   /** @type {Association[]} */

@@ -1,14 +1,16 @@
-// One node: its state at the moment, its timeline, its jobs and its changes of state.
+// One node: its state at the moment, its timeline, its GPUs, its jobs and its changes of state.
 
 import { get } from "../api.js";
 import { NONE, count, dateTime, memory } from "../format.js";
+import { gpusOf } from "../gpus.js";
 import { TimelineChart } from "../timeline/chart.js";
-import { nodeButtons } from "../ui/actions.js";
+import { gpuButton, nodeButtons } from "../ui/actions.js";
 import { stateChangesCard } from "../ui/changes.js";
 import { h, update } from "../ui/dom.js";
 import { gpuUse, gpuUseColumn } from "../ui/gpu_use.js";
 import { jobLink } from "../ui/links.js";
 import { badge, card, clipped, emptyState, facts, heading, table } from "../ui/parts.js";
+import { Suspects, suspectNotice } from "../ui/suspects.js";
 
 const JOBS_MAX = 25;
 
@@ -33,22 +35,39 @@ function jobsCard(past, momentUsec, running) {
   ], runs.slice(0, JOBS_MAX)));
 }
 
+/** @param {Gpu} gpu */
+const gpuRemarks = ({ fault, drain }) => [fault, drain && `${drain.reason} (${drain.user}, ${dateTime(drain.usec)})`].filter(Boolean).join("; ");
+
+/** @param {NodeReply["node"]} node @param {Suspect[]} suspects those of this node */
+const gpusCard = (node, suspects) => node.gpus > 0 && h("div", { id: "node-gpus" }, card("GPUs", table([
+  { label: "GPU", cell: (gpu) => String(gpu.index) },
+  { label: "State", cell: (gpu) => [badge(gpu.state), suspects.some(({ gpus }) => gpus.includes(gpu.index)) && [" ", badge("suspect")]] },
+  { label: "Reason", cell: gpuRemarks, kind: "wide" },
+  { label: "", cell: (gpu) => gpuButton(node.name, [gpu.index], gpu.drain ? "Resume" : "Drain") },
+], gpusOf(node))));
+
 /** @param {string} name @returns {View} */
 export function nodeView(name) {
   const chart = new TimelineChart();
-  const summary = h("div", { class: "view" }, heading(`Node ${name}`));
+  const title = h("div", { class: "title-row" }, heading(`Node ${name}`));
+  const summary = h("div", { class: "view" });
+  const notices = h("div", { class: "view" });
   const lists = h("div", { class: "view" });
+  let draw = () => {};
+  const suspects = new Suspects(() => draw());
   return {
     title: `Node ${name}`,
-    element: h("div", { class: "view" }, summary, chart.element, lists),
+    element: h("div", { class: "view" }, title, notices, summary, chart.element, lists),
     async load(moment, params) {
       /** @type {NodeReply} */
       const reply = await get(`node/${encodeURIComponent(name)}`, { at: moment.at, fold: "true" });
+      suspects.refresh(moment);
       const { past } = await chart.load(moment, params, { nodes: name });
       const { node } = reply;
       /** @type {Job[]} */
       const running = moment.at || !node.gpus ? [] : (await get("queue", { node: name, state: "running" })).jobs;
-      update(summary, h("div", { class: "title-row" }, heading([`Node ${node.name} `, badge(node.state)]), nodeButtons(node)), card("Summary", facts([
+      update(title, heading([`Node ${node.name} `, badge(node.state)]), nodeButtons(node));
+      update(summary, card("Summary", facts([
         ["Reason", node.reason],
         ["Suspect", node.suspect],
         ["Free GPUs", node.gpus > 0 && `${count(node.gpus_free)} of ${count(node.gpus)}`],
@@ -58,7 +77,12 @@ export function nodeView(name) {
         ["Devices", node.gres],
         ["Devices allocated", node.gres && node.gres_used],
       ])));
-      update(lists, stateChangesCard(reply, null), jobsCard(past, moment.usec, running));
+      draw = () => {
+        const own = suspects.list.filter((suspect) => suspect.node === node.name);
+        update(notices, own.map((suspect) => suspectNotice(suspect, node)));
+        update(lists, gpusCard(node, own), stateChangesCard(reply, null), jobsCard(past, moment.usec, running));
+      };
+      draw();
     },
   };
 }

@@ -1,18 +1,21 @@
-// The partitions with their free GPUs and limits, the reservations, the user's limits, and the nodes.
+// The map of GPUs, the partitions with their free GPUs and limits, the reservations, the user's limits, and the nodes.
 
 import { linkTo } from "../address.js";
 import { getIfAllowed } from "../api.js";
 import { MINUTE, NONE, SECOND, count, dateTime, duration, memory } from "../format.js";
+import { me } from "../rights.js";
 import { nodeButtons } from "../ui/actions.js";
 import { h, update } from "../ui/dom.js";
 import { createFilters } from "../ui/filters.js";
+import { gpuMap, loadMap } from "../ui/gpu_map.js";
 import { gpuUseColumn } from "../ui/gpu_use.js";
 import { nodesLink } from "../ui/links.js";
 import { badge, card, emptyState, heading, pager, table } from "../ui/parts.js";
+import { Suspects } from "../ui/suspects.js";
 import { limitsCard, loadLimits } from "./limits.js";
 
 const PAGE_SIZE = 100;
-export const OUT_OF_SERVICE = "down,drain,fail,not_responding,invalid_reg";
+const OUT_OF_SERVICE = "down,drain,fail,not_responding,invalid_reg";
 
 /** @param {OptionalNumber} value @param {(number: number) => string} format */
 const limit = (value, format) => (value.set && !value.infinite ? format(value.number) : NONE);
@@ -52,13 +55,17 @@ const partitionTable = (partitions, gpus) => table([
   { label: "Accounts", cell: ({ accounts }) => accounts.allowed || (accounts.deny ? `all but ${accounts.deny}` : "all"), kind: "text" },
 ], partitions);
 
+/** @param {NodeReply["node"]} node */
+const reasons = ({ reason, suspect, gpu_drains: drains }) => (
+  [reason, suspect && `suspect: ${suspect}`, ...drains.map((drain) => `GPU ${drain.index} drained: ${drain.reason}`)].filter(Boolean).join("; ") || NONE);
+
 /** @param {NodeReply["node"][]} nodes */
 export const nodeTable = (nodes) => table([
   { label: "Node", cell: (node) => nodesLink(node.name) },
   { label: "State", cell: (node) => badge(node.state) },
   { label: "Free GPUs", cell: freeGpus, kind: "number" },
   ...gpuUseColumn(nodes),
-  { label: "Reason", cell: (node) => node.reason || (node.suspect && `suspect: ${node.suspect}`) || NONE, kind: "text" },
+  { label: "Reason", cell: reasons, kind: "text" },
   { label: "CPUs allocated", cell: (node) => `${count(node.cpus_allocated)} of ${count(node.cpus)}`, kind: "number" },
   { label: "Memory allocated", cell: (node) => `${memory(node.memory_allocated_mib)} of ${memory(node.memory_mib)}`, kind: "number" },
   { label: "Devices", cell: (node) => node.gres || NONE },
@@ -73,13 +80,20 @@ export function nodesView() {
     { name: "state", label: "Node state", options: { "": "All", idle: "Idle", "mixed,allocated": "In use", [OUT_OF_SERVICE]: "Out of service" } },
     { name: "gpus_free", label: "Free GPUs", options: { "": "Any", 1: "1 or more", 2: "2 or more", 4: "4 or more", 8: "8 or more" } },
   ]);
+  const map = h("div", { id: "map" });
   const lists = h("div", { class: "view" });
+  let draw = () => {};
+  const suspects = new Suspects(() => draw());
   return {
     title: "Nodes and partitions",
-    element: h("div", { class: "view" }, h("div", { class: "title-row" }, heading("Nodes and partitions"), filters.element), lists),
-    async load({ at }, params) {
+    element: h("div", { class: "view" }, h("div", { class: "title-row" }, heading("Nodes and partitions"), filters.element), map, lists),
+    async load(moment, params) {
+      const { at } = moment;
       filters.show();
       const query = Object.fromEntries(["search", "state", "gpus_free", "offset"].map((name) => [name, params.get(name)]));
+      const { all, holders } = await loadMap(at, { ...query, offset: null }, params);
+      draw = () => update(map, all && gpuMap(all, holders, suspects.list, params));
+      draw();
       /** @type {[{partitions: Partition[]} | null, NodesReply | null, {reservations: Reservation[]} | null, import("./limits.js").Limits[]]} */
       const [reply, list, reserved, limits] = await Promise.all([
         getIfAllowed("/slurm/v0.0.41/partitions", { at }),
@@ -93,6 +107,7 @@ export function nodesView() {
         reserved && reservationsCard(reserved.reservations),
         limitsCard(limits),
         card("Nodes", list && list.total ? [nodeTable(list.nodes), pager(list, PAGE_SIZE)] : emptyState("No matching node that you may see")));
+      if (me.isOperator) suspects.refresh(moment);
     },
   };
 }

@@ -1,40 +1,44 @@
 // The queue at the moment, as squeue lists it.
 
-import { linkWith } from "../address.js";
+import { current, linkWith } from "../address.js";
 import { get } from "../api.js";
 import { NONE, SECOND, count, dateTime, duration } from "../format.js";
+import { isJobId } from "../names.js";
 import { h, update } from "../ui/dom.js";
 import { createFilters } from "../ui/filters.js";
-import { gpuUseColumn } from "../ui/gpu_use.js";
-import { jobLink, nodesLink } from "../ui/links.js";
-import { badge, borrowingNote, clipped, emptyState, heading, idleNote, pager, table } from "../ui/parts.js";
+import { gpuUse } from "../ui/gpu_use.js";
+import { gpusCell, idCell, placeCell, stateCell } from "../ui/job_cells.js";
+import { clipped, emptyState, heading, pager, table } from "../ui/parts.js";
 
 const PAGE_SIZE = 100;
 const FILTERS = ["search", "user", "account", "partition", "state", "reason"];
 
 /** @param {string} label @param {string} key @param {string | null} sort the present order */
-function sortable(label, key, sort) {
+function sortable(label, key, sort, title = "Sort") {
   const arrow = sort === key ? " ↑" : sort === `-${key}` ? " ↓" : "";
-  return h("a", { href: linkWith({ sort: sort === `-${key}` ? key : `-${key}`, offset: null }), title: "Sort" }, label + arrow);
+  return h("a", { href: linkWith({ sort: sort === `-${key}` ? key : `-${key}`, offset: null }), title }, label + arrow);
 }
+
+/** @param {Job} job */
+const useCell = (job) => (job.group && job.gpus_idle ? h("span", { class: "badge warn" }, `${count(job.gpus_idle)} idle`) : gpuUse(job.gpu_use));
 
 /** @param {QueueReply} queue @param {string | null} sort */
 function jobTable({ jobs, meta }, sort) {
+  const hasUse = !current().params.get("at") && jobs.some((job) => job.gpus);
   return table([
-    { label: sortable("Job", "id", sort), cell: (job) => jobLink(job.job_id, job.id) },
+    { label: sortable("Job", "id", sort), cell: (job) => idCell(job, "/queue") },
     { label: "Name", cell: (job) => clipped(job.name) },
     { label: "User", cell: (job) => job.user },
     { label: "Account", cell: (job) => job.account || NONE },
     { label: "Partition", cell: (job) => job.partition },
-    { label: sortable("State", "state", sort),
-      cell: (job) => h("span", { class: "job-state" }, badge(job.state), job.borrowing && borrowingNote(), idleNote(job.idle_gpus)) },
-    { label: "Nodes or reason", cell: (job) => (job.nodes ? nodesLink(job.nodes) : job.reason), kind: "text" },
-    { label: sortable("CPUs", "cpus", sort), cell: (job) => count(job.cpus), kind: "number" },
-    { label: "GPUs", cell: (job) => (job.gpus ? count(job.gpus) : NONE), kind: "number" },
-    ...gpuUseColumn(jobs),
+    { label: sortable("State", "state", sort), cell: (job) => stateCell(job) },
+    { label: "Nodes or reason", cell: placeCell, kind: "text" },
+    { label: sortable("CPUs", "cpus", sort), cell: (job) => (job.group ? NONE : count(job.cpus)), kind: "number" },
+    { label: sortable("GPUs", "gpus", sort), cell: gpusCell, kind: "number" },
+    ...(hasUse ? [{ label: sortable("GPU use", "idle", sort, "Sort by idle GPUs"), cell: useCell }] : []),
     { label: sortable("Priority", "priority", sort), cell: (job) => count(job.priority), kind: "number" },
     { label: sortable("Submitted", "submit", sort), cell: (job) => `${duration(meta.as_of.now_usec - job.submit_usec)} ago`, kind: "number" },
-    { label: "Ran", cell: (job) => (job.start_usec ? duration(job.elapsed_sec * SECOND) : NONE), kind: "number" },
+    { label: "Ran", cell: (job) => (job.start_usec && !job.group ? duration(job.elapsed_sec * SECOND) : NONE), kind: "number" },
     { label: "Expected start", cell: (job) => [dateTime(job.planned_start_usec), job.start_is_rough && job.planned_start_usec ? " (rough)" : ""] },
   ], jobs);
 }
@@ -60,7 +64,7 @@ export function queueView() {
   const title = h("div", {}, heading("Queue"));
   const list = h("section", { id: "jobs", class: "card" });
   const filters = createFilters([
-    { name: "search", label: "Name or ID", placeholder: "any" },
+    { name: "search", label: "Search", placeholder: "name, user, account or ID" },
     { name: "user", label: "User", placeholder: "all" },
     { name: "account", label: "Account", placeholder: "all" },
     { name: "partition", label: "Partition", placeholder: "all" },
@@ -72,8 +76,10 @@ export function queueView() {
     async load(moment, params) {
       filters.show();
       const query = Object.fromEntries([...FILTERS, "sort", "offset"].map((name) => [name, params.get(name)]));
+      // A group's counts would be wrong if a filter split it.
+      const group = String(!isJobId(query.search || "") && !query.state && !query.reason);
       /** @type {QueueReply} */
-      const queue = await get("queue", { ...query, limit: PAGE_SIZE, at: moment.at });
+      const queue = await get("queue", { ...query, group, limit: PAGE_SIZE, at: moment.at });
       update(title, heading("Queue", `${count(queue.running)} running, ${count(queue.pending)} pending`));
       update(list,
         h("div", {}, reasonChips(queue, query.reason)),

@@ -41,7 +41,7 @@ function shareTable(all, offset) {
 }
 
 /** @param {Quota} row @param {number | null} value null if it is private */
-function amount({ tres }, value) {
+export function amount({ tres }, value) {
   if (value === null) return NONE;
   return tres === "mem" ? `${count(value)} MiB` : count(value);
 }
@@ -61,7 +61,13 @@ function quotaCard(quotas) {
 }
 
 /**
- * The quotas of the accounts among SHARES, in their order. Controllers of an earlier version refuse the query, and have none.
+ * Controllers of an earlier version refuse the query, and have none.
+ * @param {string | null} at @returns {Promise<Quota[]>}
+ */
+export const loadQuotas = (at) => get("quotas", { at }).then(({ quotas }) => quotas, (error) => (error.status === 400 ? [] : Promise.reject(error)));
+
+/**
+ * The quotas of the accounts among SHARES, in their order.
  * @param {string | null} at @param {Share[]} shares
  */
 async function quotasOf(at, shares) {
@@ -71,8 +77,7 @@ async function quotasOf(at, shares) {
     const account = isUser(row) ? row.parent : row.name;
     if (!places.has(account)) places.set(account, places.size);
   }
-  /** @type {{quotas: Quota[]}} */
-  const { quotas } = await get("quotas", { at }).catch((error) => (error.status === 400 ? { quotas: [] } : Promise.reject(error)));
+  const quotas = await loadQuotas(at);
   return quotas.filter(({ account }) => places.has(account)).sort((a, b) => Number(places.get(a.account)) - Number(places.get(b.account)));
 }
 

@@ -1,0 +1,43 @@
+// The controllers, and the scheduler's counters.
+
+import { NONE, count, dateTime } from "../format.js";
+import { h } from "../ui/dom.js";
+import { badge, card, facts, table } from "../ui/parts.js";
+
+/** @param {ControllersReply} reply */
+function verdict({ controllers, problem, has_leader: hasLeader }) {
+  const down = controllers.filter((controller) => controller.role === "down").map((controller) => controller.name);
+  if (!hasLeader) return h("p", { class: "notice bad" }, `The controllers have no leader, so nothing can be submitted or scheduled. ${problem}`);
+  if (down.length) return h("p", { class: "notice warn" }, `The cluster works, without ${down.join(", ")}. ${problem}`);
+  return h("p", { class: `notice ${problem ? "warn" : "good"}` }, problem || "All controllers are up, and one of them leads.");
+}
+
+/** @param {Controller[]} controllers */
+function controllerTable(controllers) {
+  const newest = Math.max(...controllers.map((controller) => controller.position || 0));
+  return table([
+    { label: "Name", cell: (controller) => h("strong", {}, controller.name) },
+    { label: "Role", cell: (controller) => badge(controller.role) },
+    { label: "Votes", cell: (controller) => (controller.tie_breaker ? "as tie-breaker" : controller.voter ? "yes" : "no") },
+    { label: "Address", cell: (controller) => controller.address },
+    { label: "Version", cell: (controller) => controller.version || NONE },
+    { label: "Log position", cell: ({ position }) => (position ? count(position) : NONE), kind: "number" },
+    { label: "Entries behind", cell: ({ position }) => (position ? count(newest - position) : NONE), kind: "number" },
+  ], controllers);
+}
+
+/** @param {ControllersReply} reply @param {DiagReply} diag */
+export function controllerCards(reply, { statistics }) {
+  const leader = reply.controllers.find((controller) => controller.leader_since_usec);
+  const byName = [...reply.controllers].sort((a, b) => a.name.localeCompare(b.name));
+  const counter = (/** @type {string} */ name) => count(statistics[name] || 0);
+  return [
+    h("div", { id: "controllers" }, card("Controllers now", verdict(reply), controllerTable(byName))),
+    card("Leader and counters", facts([
+      ["Leader", leader ? leader.name : NONE], ["Since", leader && dateTime(leader.leader_since_usec)],
+      ["Log position", count(reply.meta.as_of.position)], ["Scheduling cycles", counter("schedule_cycle_total")],
+      ["Jobs submitted", counter("jobs_submitted")], ["Started", counter("jobs_started")], ["Backfilled", counter("bf_backfilled_jobs")],
+      ["Completed", counter("jobs_completed")], ["Failed", counter("jobs_failed")], ["Cancelled", counter("jobs_canceled")],
+    ])),
+  ];
+}
