@@ -7,6 +7,7 @@
 #include "log/client/conf_files.h"
 #include "log/ctld/commit/decide.h"
 #include "log/ctld/commit/id_skip.h"
+#include "log/ctld/commit/own_event.h"
 #include "log/ctld/commit/pass.h"
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/commit/unfinished.h"
@@ -60,7 +61,6 @@
 #include "log/ctld/watch/silence.h"
 #include "log/ctld/watch/srun_cancel.h"
 #include "log/os/diag.h"
-#include "proto/base/credential.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_fold.h"
 #include "proto/schema/pb.h"
@@ -189,7 +189,6 @@ static void add_files(struct ctl *c, Mu__Founded *founded)
 /* The first event of a cluster: its name, its identity, its configuration. */
 static void found(struct ctl *c)
 {
-	Mu__Author author = MU__AUTHOR__INIT;
 	Mu__Event event = MU__EVENT__INIT;
 	Mu__Founded founded = MU__FOUNDED__INIT;
 	struct mu_err err = {0};
@@ -198,9 +197,6 @@ static void found(struct ctl *c)
 
 	mu_hash_bytes(&c->replica_id, sizeof c->replica_id, &h);
 	memcpy(id, h.b, sizeof id);
-	author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
-	author.has_operator_ = author.operator_ = 1;
-	event.author = &author;
 	event.kind_case = MU__EVENT__KIND_FOUNDED;
 	event.founded = &founded;
 	founded.name = c->conf->cluster_name;
@@ -221,7 +217,7 @@ static void found(struct ctl *c)
 	founded.has_on_request = founded.on_request = ctl_key_use_on_request();
 	founded.has_level = 1;
 	founded.level = MU_LEVEL;
-	ctl_propose_event(c, &event, NULL);
+	ctl_propose_own(c, &event);
 	c->founded_in_flight = true;
 	ctl_propose_elected(c); /* same entry: the new State knows its leader at once */
 	diag_info("Cluster %s bootstrapped.", c->conf->cluster_name);

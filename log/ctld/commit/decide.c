@@ -3,6 +3,7 @@
 
 #include "log/ctld/commit/decide.h"
 #include "log/ctld/commit/long_slice.h"
+#include "log/ctld/commit/own_event.h"
 #include "log/ctld/commit/pass.h"
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/commit/split.h"
@@ -10,19 +11,10 @@
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/post.h"
 #include "log/os/diag.h"
-#include "proto/base/credential.h"
 #include "proto/config/keys.h"
 
 /* The next one is then computed on the core thread, where a crash is recorded (pass.h). */
 static bool long_slice_has_failed;
-
-static void own_author(Mu__Author *author)
-{
-	mu__author__init(author);
-	author->verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
-	author->has_operator_ = 1;
-	author->operator_ = 1;
-}
 
 static void keep_most(_Atomic uint64_t *most, uint64_t value)
 {
@@ -84,7 +76,6 @@ static bool should_wait_for_time(const struct ctl *c)
 /* EVENT is NULL if the slice over BASIS has nothing to log. */
 static void propose_slice(struct ctl *c, Mu__Event *event, uint64_t basis, int64_t began_usec)
 {
-	Mu__Author author;
 
 	count_slice(c, event ? event->decided : NULL, (uint64_t)(ctl_mono_usec() - began_usec));
 	if (!event) {
@@ -93,12 +84,10 @@ static void propose_slice(struct ctl *c, Mu__Event *event, uint64_t basis, int64
 		return;
 	}
 	ctl_metrics_count_starts(c, event->decided);
-	own_author(&author);
-	event->author = &author;
 	/* The next slice tells from the log position whether anything else has happened (sched/backfill/quota_first.h). */
 	if (event->decided->cursor_out)
 		ctl_propose_flush(c, true);
-	ctl_propose_event(c, event, NULL);
+	ctl_propose_own(c, event);
 	ctl_propose_flush(c, true);
 }
 
@@ -153,7 +142,6 @@ bool ctl_finish_long_slice(struct ctl *c)
 
 void ctl_due(struct ctl *c)
 {
-	Mu__Author author;
 	Mu__Event event = MU__EVENT__INIT;
 	Mu__Tick tick = MU__TICK__INIT;
 	int64_t due;
@@ -163,11 +151,9 @@ void ctl_due(struct ctl *c)
 	due = sch_due_usec(c->st);
 	if (!due || ctl_stamp(c) < due || due <= sch_cluster(c->st)->last_tick_usec)
 		return;
-	own_author(&author);
-	event.author = &author;
 	event.kind_case = MU__EVENT__KIND_TICK;
 	event.tick = &tick;
-	ctl_propose_event(c, &event, NULL);
+	ctl_propose_own(c, &event);
 	ctl_propose_flush(c, true);
 	c->tick_in_flight = true;
 }

@@ -24,4 +24,15 @@ static inline void ctl_propose_own(struct ctl *c, const Mu__Event *event)
 	ctl_propose_event(c, &own, NULL);
 }
 
+/* The same without an operator's rights, for what the leader has only observed. */
+static inline void ctl_propose_observed(struct ctl *c, const Mu__Event *event)
+{
+	Mu__Author author = MU__AUTHOR__INIT;
+	Mu__Event own = *event;
+
+	author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
+	own.author = &author;
+	ctl_propose_event(c, &own, NULL);
+}
+
 #endif

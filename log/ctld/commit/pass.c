@@ -19,12 +19,11 @@
 #include <unistd.h>
 
 #include "log/ctld/commit/pass.h"
-#include "log/ctld/commit/propose.h"
+#include "log/ctld/commit/own_event.h"
 #include "log/ctld/runtime/post.h"
 #include "log/os/safe_open.h"
 #include "log/shared/setup.h"
 #include "log/os/diag.h"
-#include "proto/base/credential.h"
 #include "proto/schema/pb.h"
 #include "query/audit/dump.h"
 
@@ -461,23 +460,19 @@ bool ctl_pass_holds(struct ctl *c)
 /* ---- the record ---- */
 static void record(struct ctl *c, const struct word *w)
 {
-	Mu__Author author = MU__AUTHOR__INIT;
 	Mu__Event event = MU__EVENT__INIT;
 	Mu__Voided voided = MU__VOIDED__INIT;
 	char reason[128];
 
 	(void)snprintf(reason, sizeof reason, "This program dies there; uid %u of controller %s said so",
 		       w->uid, c->opt.name);
-	author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
-	author.has_operator_ = author.operator_ = 1;
-	event.author = &author;
 	event.kind_case = MU__EVENT__KIND_VOIDED;
 	event.voided = &voided;
 	voided.has_pos = voided.has_chain = 1;
 	voided.pos = w->pos;
 	voided.chain = (ProtobufCBinaryData){MU_HASH_BYTES, (uint8_t *)(uintptr_t)w->chain.b};
 	voided.reason = reason;
-	ctl_propose_event(c, &event, NULL);
+	ctl_propose_own(c, &event);
 }
 
 void ctl_pass_housekeeping(struct ctl *c)

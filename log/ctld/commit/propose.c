@@ -6,13 +6,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "log/ctld/commit/own_event.h"
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/commit/split.h"
 #include "log/ctld/commit/unfinished.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/req.h"
 #include "log/os/diag.h"
-#include "proto/base/credential.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
 
@@ -242,19 +242,15 @@ void ctl_propose_flush(struct ctl *c, bool force)
 
 void ctl_propose_elected(struct ctl *c)
 {
-	Mu__Author author = MU__AUTHOR__INIT;
 	Mu__Event event = MU__EVENT__INIT;
 	Mu__LeaderElected elected = MU__LEADER_ELECTED__INIT;
 
-	author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
-	author.has_operator_ = author.operator_ = 1;
-	event.author = &author;
 	event.kind_case = MU__EVENT__KIND_LEADER_ELECTED;
 	event.leader_elected = &elected;
 	elected.has_replica = elected.has_term = 1;
 	elected.replica = c->replica_id;
 	elected.term = c->term;
-	ctl_propose_event(c, &event, NULL);
+	ctl_propose_own(c, &event);
 	c->batch->term = c->term;
 	ctl_propose_flush(c, true);
 }

@@ -307,7 +307,7 @@ static void propose_replica_level(struct ctl *c, uint64_t replica, uint32_t leve
 
 void ctl_adoption_raise(struct ctl *c, struct ctl_req *req)
 {
-	Mu__Author author = MU__AUTHOR__INIT;
+	Mu__Author author = ctl_own_author();
 	const Mu__ClusterRow *row = sch_cluster(c->st);
 	Mu__Event event = MU__EVENT__INIT;
 	Mu__LevelRaised raised = MU__LEVEL_RAISED__INIT;
@@ -321,8 +321,6 @@ void ctl_adoption_raise(struct ctl *c, struct ctl_req *req)
 	raised.extra_keys = source_of_extra_keys(c, req->request->reconfigure->config)->extra;
 	event.kind_case = MU__EVENT__KIND_LEVEL_RAISED;
 	event.level_raised = &raised;
-	author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
-	author.has_operator_ = author.operator_ = true;
 	event.author = &author;
 	req->parts_left++;
 	ctl_propose_event(c, &event, req);

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "log/ctld/commit/propose.h"
+#include "log/ctld/commit/own_event.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/watch/silence.h"
@@ -113,7 +113,6 @@ static void refuse_node(struct ctl *c, struct ctl_req *req, Mu__NodeProblem prob
 {
 	const Mu__EnrollAsk *ask = req->request->enroll;
 	Mu__NodeRefused refusal = MU__NODE_REFUSED__INIT;
-	Mu__Author author = MU__AUTHOR__INIT;
 	Mu__Event event = MU__EVENT__INIT;
 
 	refusal.node = ask->node;
@@ -128,11 +127,9 @@ static void refuse_node(struct ctl *c, struct ctl_req *req, Mu__NodeProblem prob
 		diag_error("%s", line);
 	if (!c->disk_low && sch_refusal_applies(c->st, &refusal, ctl_now_usec(c)) &&
 	    rate_limit_allows(&refusal_events, line, RECORD_EVERY_MSEC)) {
-		author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
-		event.author = &author;
 		event.kind_case = MU__EVENT__KIND_NODE_REFUSED;
 		event.node_refused = &refusal;
-		ctl_propose_event(c, &event, NULL);
+		ctl_propose_observed(c, &event);
 	}
 	ctl_req_fail(c, req, MU_EPERM, refusal.reason);
 }

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "log/ctld/commit/propose.h"
+#include "log/ctld/commit/own_event.h"
 #include "log/ctld/rpc/asked.h"
 #include "log/ctld/rpc/gauges.h"
 #include "log/ctld/rpc/member.h"
@@ -22,7 +22,6 @@
 #include "log/ctld/watch/silence.h"
 #include "log/os/diag.h"
 #include "log/shared/address.h"
-#include "proto/base/credential.h"
 #include "proto/base/map.h"
 #include "proto/config/conf_net.h"
 #include "proto/schema/version.h"
@@ -444,19 +443,16 @@ void ctl_digest_check(struct ctl *c, uint64_t pos)
 			(void)log_replica_send(c->replica, m[i].id, CTL_PEER_DIGEST, (struct mu_view){bytes, sizeof bytes});
 	said_add(c, pos, c->replica_id, digest.b, c->chain.b);
 	if (c->leader_ready) { /* for the record: offline replay compares with it */
-		Mu__Author author = MU__AUTHOR__INIT;
 		Mu__Event event = MU__EVENT__INIT;
 		Mu__DigestAnnounced d = MU__DIGEST_ANNOUNCED__INIT;
 
-		author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
-		event.author = &author;
 		event.kind_case = MU__EVENT__KIND_DIGEST_ANNOUNCED;
 		event.digest_announced = &d;
 		d.has_pos = d.has_chain = d.has_digest = 1;
 		d.pos = pos;
 		d.chain = (ProtobufCBinaryData){32, c->chain.b};
 		d.digest = (ProtobufCBinaryData){32, digest.b};
-		ctl_propose_event(c, &event, NULL);
+		ctl_propose_observed(c, &event);
 	}
 }
 

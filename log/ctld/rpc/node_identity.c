@@ -5,11 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "log/ctld/commit/propose.h"
+#include "log/ctld/commit/own_event.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/health.h"
 #include "log/ctld/runtime/post.h"
-#include "proto/base/credential.h"
 #include "proto/schema/bytes.h"
 #include "proto/schema/level.h"
 #include "proto/schema/pb.h"
@@ -188,7 +187,6 @@ void ctl_identity_note_resync(struct ctl *c, const struct ctl_req *req, const Mu
 	const Mu__LogPosition *seen = req->request->seen;
 	const Mu__NodeRow *row = req->author->node ? sch_node(c->st, req->author->node) : NULL;
 	Mu__NodeRefused refusal = MU__NODE_REFUSED__INIT;
-	Mu__Author author = MU__AUTHOR__INIT;
 	Mu__Event event = MU__EVENT__INIT;
 
 	if (!row || req->request->ask_case != MU__REQUEST__ASK_POLL || !seen || !seen->cluster_id.len ||
@@ -207,11 +205,9 @@ void ctl_identity_note_resync(struct ctl *c, const struct ctl_req *req, const Mu
 	    row->agent_start_usec; /* The node itself says that it does not work for us. */
 	if (c->disk_low || !sch_refusal_applies(c->st, &refusal, ctl_now_usec(c)))
 		return;
-	author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
-	event.author = &author;
 	event.kind_case = MU__EVENT__KIND_NODE_REFUSED;
 	event.node_refused = &refusal;
-	ctl_propose_event(c, &event, NULL);
+	ctl_propose_observed(c, &event);
 }
 
 static void forget_old_challenges(int64_t now_msec)

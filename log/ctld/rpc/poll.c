@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "log/ctld/commit/propose.h"
+#include "log/ctld/commit/own_event.h"
 #include "log/ctld/metrics/samples.h"
 #include "log/ctld/rpc/node_checks.h"
 #include "log/ctld/rpc/node_identity.h"
@@ -24,7 +24,6 @@
 #include "log/ctld/watch/silence.h"
 #include "log/os/diag.h"
 #include "proto/base/bits.h"
-#include "proto/base/credential.h"
 #include "proto/base/map.h"
 #include "proto/config/keys.h"
 #include "proto/schema/level.h"
@@ -192,7 +191,6 @@ static void log_heard(struct ctl *c)
 {
 	struct mu_arena arena = {0};
 	struct mu_bits bits = {0};
-	Mu__Author author = MU__AUTHOR__INIT;
 	Mu__Event event = MU__EVENT__INIT;
 	Mu__NodesHeard m = MU__NODES_HEARD__INIT;
 	struct ctl_heard *h;
@@ -225,11 +223,9 @@ static void log_heard(struct ctl *c)
 		m.has_heard = 1;
 		for (uint32_t i = mu_bits_next(&bits, 0); i != UINT32_MAX; i = mu_bits_next(&bits, i + 1))
 			m.heard.data[i / 8] |= (uint8_t)(1u << (i % 8));
-		author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
-		event.author = &author;
 		event.kind_case = MU__EVENT__KIND_NODES_HEARD;
 		event.nodes_heard = &m;
-		ctl_propose_event(c, &event, NULL);
+		ctl_propose_observed(c, &event);
 	}
 	mu_bits_free(&bits);
 	mu_arena_free(&arena);

@@ -5,14 +5,13 @@
 #include <sys/wait.h>
 #include <sysexits.h>
 
-#include "log/ctld/commit/propose.h"
+#include "log/ctld/commit/own_event.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/site/jobcomp_file.h"
 #include "log/ctld/site/jobcomp_text.h"
 #include "log/ctld/site/program_notes.h"
 #include "log/ctld/view/workers.h"
 #include "log/os/diag.h"
-#include "proto/base/credential.h"
 #include "proto/config/jobcomp.h"
 #include "proto/config/keys.h"
 #include "query/store/completions.h"
@@ -54,7 +53,6 @@ static bool is_leading(const struct ctl *c)
 static void propose_cursor(struct ctl *c, const char *error)
 {
 	Mu__CompletionsLogged logged = MU__COMPLETIONS_LOGGED__INIT;
-	Mu__Author author = MU__AUTHOR__INIT;
 	Mu__Event event = MU__EVENT__INIT;
 
 	proposed = batch.delivered ? batch.record[batch.delivered - 1].at : batch.from;
@@ -63,11 +61,9 @@ static void propose_cursor(struct ctl *c, const char *error)
 	logged.pos = proposed.pos;
 	logged.key = proposed.key;
 	logged.error = (char *)error;
-	author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
-	event.author = &author;
 	event.kind_case = MU__EVENT__KIND_COMPLETIONS_LOGGED;
 	event.completions_logged = &logged;
-	ctl_propose_event(c, &event, NULL);
+	ctl_propose_observed(c, &event);
 }
 
 static void finish_batch(struct ctl *c, void *arg)

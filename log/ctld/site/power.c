@@ -8,11 +8,10 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "log/ctld/commit/propose.h"
+#include "log/ctld/commit/own_event.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/site/program_notes.h"
 #include "log/os/diag.h"
-#include "proto/base/credential.h"
 #include "proto/config/conf.h"
 #include "proto/config/power_program.h"
 #include "proto/value/hostlist.h"
@@ -80,7 +79,6 @@ static struct batch *batch_new(struct ctl *c, uint32_t program, uint64_t after_p
 
 static void log_batch(struct ctl *c, struct batch *b, const char *failure)
 {
-	Mu__Author author = MU__AUTHOR__INIT;
 	Mu__Event event = MU__EVENT__INIT;
 	Mu__PowerProgramRun run = MU__POWER_PROGRAM_RUN__INIT;
 
@@ -90,11 +88,9 @@ static void log_batch(struct ctl *c, struct batch *b, const char *failure)
 	run.until_pos = b->until_pos;
 	run.nodes = mu_arena_printf(&b->arena, "%.*s", LOGGED_LIST_BYTES, b->list);
 	run.failure = (char *)failure;
-	author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
-	event.author = &author;
 	event.kind_case = MU__EVENT__KIND_POWER_PROGRAM_RUN;
 	event.power_program_run = &run;
-	ctl_propose_event(c, &event, NULL);
+	ctl_propose_observed(c, &event);
 }
 
 /* ---- SLURM_RESUME_FILE ---- */

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "log/ctld/commit/own_event.h"
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/health.h"
@@ -11,7 +12,6 @@
 #include "log/ctld/watch/peer_status.h"
 #include "log/ctld/watch/progress.h"
 #include "log/os/clock.h"
-#include "proto/base/credential.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_fields.h"
 #include "sched/service_status.h"
@@ -75,20 +75,17 @@ static void propose_extension(struct ctl *c)
 	if (sch_level(c->st) < SCH_LEVEL_OUTAGES) {
 		ctl_propose_elected(c); /* It restarts the time-outs. */
 	} else {
-		Mu__Author author = MU__AUTHOR__INIT;
 		Mu__Event event = MU__EVENT__INIT;
 
-		author.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
 		extended.has_unheard_usec = extended.has_held_usec = true;
 		extended.has_step_usec = watch.step_usec > 0;
 		extended.step_usec = watch.step_usec;
 		extended.has_never_passed = extended.never_passed = watch.step_usec && watch.never_passed;
 		extended.has_late_from_usec = watch.step_usec && watch.late_from_usec;
 		extended.late_from_usec = watch.late_from_usec;
-		event.author = &author;
 		event.kind_case = MU__EVENT__KIND_TIMEOUTS_EXTENDED;
 		event.timeouts_extended = &extended;
-		ctl_propose_event(c, &event, NULL);
+		ctl_propose_observed(c, &event);
 		ctl_propose_flush(c, true);
 	}
 	watch.wait_pos = sch_pos(c->st) + c->in_flight;
