@@ -429,8 +429,6 @@ void ctl_digest_check(struct ctl *c, uint64_t pos)
 	/* The only voter applies its log while its replica is still being opened. */
 	if (!c->replica)
 		return;
-	struct log_member m[LOG_MEMBERS_MAX];
-	size_t n = log_replica_members(c->replica, m, LOG_MEMBERS_MAX);
 	uint8_t bytes[8 + 32 + 32];
 	struct mu_hash digest;
 
@@ -438,9 +436,7 @@ void ctl_digest_check(struct ctl *c, uint64_t pos)
 	mu_put_be64(bytes, pos);
 	memcpy(bytes + 8, digest.b, 32);
 	memcpy(bytes + 40, c->chain.b, 32);
-	for (size_t i = 0; i < n; i++)
-		if (m[i].id != c->replica_id)
-			(void)log_replica_send(c->replica, m[i].id, CTL_PEER_DIGEST, (struct mu_view){bytes, sizeof bytes});
+	ctl_peers_send(c, CTL_PEER_DIGEST, (struct mu_view){bytes, sizeof bytes});
 	said_add(c, pos, c->replica_id, digest.b, c->chain.b);
 	if (c->leader_ready) { /* for the record: offline replay compares with it */
 		Mu__Event event = MU__EVENT__INIT;

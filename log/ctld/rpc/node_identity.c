@@ -85,8 +85,6 @@ static void announce_challenge(struct ctl *c, const Mu__NodeRow *row, Mu__NodeBo
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
 	Mu__BootChallenge message = MU__BOOT_CHALLENGE__INIT;
-	struct log_member members[LOG_MEMBERS_MAX];
-	size_t count = log_replica_members(c->replica, members, LOG_MEMBERS_MAX);
 
 	message.node = row->name;
 	message.has_registered_pos = true;
@@ -94,10 +92,7 @@ static void announce_challenge(struct ctl *c, const Mu__NodeRow *row, Mu__NodeBo
 	message.rival = rival;
 	open_challenge(c, &message);
 	mu_pb_pack(&message.base, &bytes);
-	for (size_t i = 0; i < count; i++)
-		if (members[i].id != c->replica_id)
-			(void)log_replica_send(c->replica, members[i].id, CTL_PEER_CHALLENGE,
-					       (struct mu_view){bytes.data, bytes.len});
+	ctl_peers_send(c, CTL_PEER_CHALLENGE, (struct mu_view){bytes.data, bytes.len});
 }
 
 /* Returns whether the new boot RIVAL has to wait. */

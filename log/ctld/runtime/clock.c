@@ -116,11 +116,19 @@ static void judge(struct ctl *c)
 	}
 }
 
+void ctl_peers_send(struct ctl *c, uint16_t kind, struct mu_view bytes)
+{
+	struct log_member members[LOG_MEMBERS_MAX];
+	size_t count = log_replica_members(c->replica, members, LOG_MEMBERS_MAX);
+
+	for (size_t i = 0; i < count; i++)
+		if (members[i].id != c->replica_id)
+			(void)log_replica_send(c->replica, members[i].id, kind, bytes);
+}
+
 void ctl_clock_housekeeping(struct ctl *c)
 {
-	struct log_member m[LOG_MEMBERS_MAX];
 	uint8_t bytes[8 + 4 + 8 + 1 + 64] = {0};
-	size_t n;
 
 	if (ctl_mono_msec() - c->clock_sent_msec < (sch_founded(c->st) ? CLOCK_EVERY_MSEC : CLOCK_EVERY_MSEC / 10))
 		return;
@@ -131,10 +139,7 @@ void ctl_clock_housekeeping(struct ctl *c)
 	mu_put_be64(bytes + 12, sch_pos(c->st));
 	bytes[20] = c->disk_low;
 	memcpy(bytes + 21, c->opt.name, strnlen(c->opt.name, 63));
-	n = log_replica_members(c->replica, m, LOG_MEMBERS_MAX);
-	for (size_t i = 0; i < n; i++)
-		if (m[i].id != c->replica_id)
-			(void)log_replica_send(c->replica, m[i].id, CTL_PEER_CLOCK, (struct mu_view){bytes, sizeof bytes});
+	ctl_peers_send(c, CTL_PEER_CLOCK, (struct mu_view){bytes, sizeof bytes});
 }
 
 void ctl_clock_heard(struct ctl *c, uint64_t from, struct mu_view bytes)

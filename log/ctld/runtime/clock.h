@@ -11,6 +11,8 @@ int64_t ctl_now_usec(const struct ctl *c);
 int64_t ctl_common_wall_usec(const struct ctl *c);
 void ctl_clock_housekeeping(struct ctl *c);
 void ctl_clock_heard(struct ctl *c, uint64_t from, struct mu_view bytes);
+/* Sends a message of KIND to every other member. It may be lost. */
+void ctl_peers_send(struct ctl *c, uint16_t kind, struct mu_view bytes);
 struct ctl_peer *ctl_peer_of(struct ctl *c, uint64_t id);
 /* From WALL_USEC, our clock, to the peer's. */
 int64_t ctl_peer_offset_usec(const struct ctl_peer *p, int64_t wall_usec);

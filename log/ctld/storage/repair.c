@@ -83,15 +83,10 @@ static void announce(struct ctl *c)
 {
 	uint8_t bytes[MESSAGE_BYTES] = {is_repairing(c),
 					sch_pos(c->st) ? (uint8_t)view_history_percent(c->view) : 0};
-	struct log_member m[LOG_MEMBERS_MAX];
-	size_t n = log_replica_members(c->replica, m, LOG_MEMBERS_MAX);
 
 	mu_put_be64(bytes + 2, c->leader_ready ? sch_pos(c->st) : 0);
 	memcpy(bytes + 10, c->chain.b, MU_HASH_BYTES);
-	for (size_t i = 0; i < n; i++)
-		if (m[i].id != c->replica_id)
-			(void)log_replica_send(c->replica, m[i].id, CTL_PEER_STORAGE,
-					       (struct mu_view){bytes, sizeof bytes});
+	ctl_peers_send(c, CTL_PEER_STORAGE, (struct mu_view){bytes, sizeof bytes});
 }
 
 void ctl_repair_from_peer(struct ctl *c, uint64_t from, struct mu_view bytes)

@@ -26,7 +26,6 @@ void ctl_peer_status_housekeeping(struct ctl *c, ctl_peer_status_fn describe)
 	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
 	Mu__PeerStatus status = MU__PEER_STATUS__INIT;
 	Mu__HealthProblem *problems[MU_HEALTH_COUNT];
-	struct log_member members[LOG_MEMBERS_MAX];
 	Mu__NodeClocks clocks;
 
 	if (ctl_mono_msec() - sent_msec < SEND_MSEC)
@@ -46,12 +45,7 @@ void ctl_peer_status_housekeeping(struct ctl *c, ctl_peer_status_fn describe)
 	status.has_serves_old_history_server = true;
 	status.serves_old_history_server = ctl_releases_serves_old_history_server();
 	mu_pb_pack(&status.base, &bytes);
-	size_t count = log_replica_members(c->replica, members, LOG_MEMBERS_MAX);
-
-	for (size_t i = 0; i < count; i++)
-		if (members[i].id != c->replica_id)
-			(void)log_replica_send(c->replica, members[i].id, CTL_PEER_STATUS,
-					       (struct mu_view){bytes.data, bytes.len});
+	ctl_peers_send(c, CTL_PEER_STATUS, (struct mu_view){bytes.data, bytes.len});
 }
 
 void ctl_peer_status_receive(struct ctl *c, uint64_t from, struct mu_view bytes)
