@@ -76,7 +76,6 @@ static bool should_wait_for_time(const struct ctl *c)
 /* EVENT is NULL if the slice over BASIS has nothing to log. */
 static void propose_slice(struct ctl *c, Mu__Event *event, uint64_t basis, int64_t began_usec)
 {
-
 	count_slice(c, event ? event->decided : NULL, (uint64_t)(ctl_mono_usec() - began_usec));
 	if (!event) {
 		sch_note_no_decision(c->st, basis);
