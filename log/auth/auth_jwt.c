@@ -14,6 +14,7 @@
 
 #include "log/auth/auth_parts.h"
 #include "log/os/safe_open.h"
+#include "proto/base/alloc.h"
 
 enum {
 	KEY_FILE_MAX = 1 << 20,
@@ -339,9 +340,7 @@ static void add_claims(struct mu_buf *out, const struct auth_jwt_claims *claims,
 	/* This fails for a name that is not UTF-8, which only a token with a uid can do without. */
 	if (!is_own || (!claims->link_serial && strlen(claims->user) <= SHORT_NAME_MAX))
 		(void)json_object_set_new(object, "sun", json_string(claims->user));
-	char *text = json_dumps(object, JSON_COMPACT | JSON_SORT_KEYS);
-	if (!text)
-		abort();
+	char *text = mu_allocated(json_dumps(object, JSON_COMPACT | JSON_SORT_KEYS));
 	add_base64url(out, text, strlen(text));
 	free(text);
 }

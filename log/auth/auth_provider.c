@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "log/os/spawn.h"
+#include "proto/base/alloc.h"
 
 static void json_release(json_t **json)
 {
@@ -125,10 +126,8 @@ int auth_provider_fetch_keys(const char *issuers, const char *uris, struct mu_bu
 		if (!uri || add_keys(uri, json_object_get(set, "keys"), err))
 			return err->code;
 	}
-	char *text = json_dumps(set, JSON_INDENT(1));
+	char *text = mu_allocated(json_dumps(set, JSON_INDENT(1)));
 
-	if (!text)
-		abort();
 	mu_buf_printf(out, "%s\n", text);
 	free(text);
 	return 0;

@@ -7,6 +7,7 @@
 
 #include "log/auth/auth.h"
 #include "log/auth/auth_parts.h"
+#include "proto/base/alloc.h"
 
 enum { BUCKETS_LOG2 = 18 };
 
@@ -92,10 +93,8 @@ int auth__seen_add(const struct auth__seen *new_one, int64_t now_usec)
 	forget(&new_one->mark);
 	bool fits = count < AUTH_SEEN_MAX;
 	if (fits) {
-		struct entry **head = bucket(&new_one->mark), *e = malloc(sizeof *e);
+		struct entry **head = bucket(&new_one->mark), *e = mu_malloc(sizeof *e);
 
-		if (!e)
-			abort();
 		*e = (struct entry){.seen = *new_one, .next = *head};
 		*head = e;
 		TAILQ_INSERT_TAIL(&queue, e, by_age);

@@ -11,6 +11,7 @@
 
 #include "log/os/clock.h"
 #include "log/os/nss.h"
+#include "proto/base/alloc.h"
 #include "proto/base/buf.h"
 #include "proto/base/compare.h"
 #include "proto/base/map.h"
@@ -353,9 +354,7 @@ static struct entry *entry_of(const struct key *key)
 	if (!e) {
 		if (cache.entries.count >= ENTRIES_MAX)
 			evict_one(key->kind == GROUP_BY_ID || key->kind == GROUP_BY_NAME);
-		e = calloc(1, sizeof *e);
-		if (!e)
-			abort();
+		e = mu_calloc(1, sizeof *e);
 		e->key = *key;
 		e->created_usec = clock_mono_usec();
 		mu_map_put(&cache.entries, key, key_len(key), e);
@@ -761,10 +760,8 @@ static bool wait_for(struct waiter *wanted)
 	if (waits && !cache.has_resumer)
 		waits = cache.has_resumer = start_thread(run_resumer, &cache.resumer);
 	if (waits) {
-		struct waiter *w = malloc(sizeof *w);
+		struct waiter *w = mu_malloc(sizeof *w);
 
-		if (!w)
-			abort();
 		*w = *wanted;
 		w->next = cache.waiters;
 		cache.waiters = w;

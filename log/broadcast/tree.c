@@ -13,6 +13,7 @@
 
 #include "log/os/clock.h"
 #include "log/os/fd_limit.h"
+#include "proto/base/alloc.h"
 #include "proto/schema/pb.h"
 
 enum {
@@ -411,10 +412,8 @@ struct broadcast_tree *broadcast_tree_new(const struct broadcast_sender *sender,
 		mu_fail(err, MU_ELIMIT, "%s; check ulimit -n", strerror(errno));
 		return NULL;
 	}
-	struct broadcast_tree *tree = malloc(sizeof *tree);
+	struct broadcast_tree *tree = mu_malloc(sizeof *tree);
 
-	if (!tree)
-		abort();
 	*tree = (struct broadcast_tree){.sender = sender,
 					.ask = ask,
 					.original = original,

@@ -1,7 +1,6 @@
 /* ctld/core.c: what the replica tells the application, and the round after each batch of input. */
 #include "log/ctld/runtime/ctld.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "log/client/conf_files.h"
@@ -61,6 +60,7 @@
 #include "log/ctld/watch/silence.h"
 #include "log/ctld/watch/srun_cancel.h"
 #include "log/os/diag.h"
+#include "proto/base/alloc.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_fold.h"
 #include "proto/schema/pb.h"
@@ -70,12 +70,7 @@ enum { ISOLATED_WRITE_MSEC = 2000 };
 
 static struct sch_verdict *verdict_slot(struct ctl_verdicts *v)
 {
-	if (v->count == v->cap) {
-		v->cap = v->cap ? 2 * v->cap : 16;
-		v->v = realloc(v->v, v->cap * sizeof *v->v);
-		if (!v->v)
-			abort();
-	}
+	v->v = mu_array_room(v->v, v->count, &v->cap, sizeof *v->v);
 	return memset(&v->v[v->count++], 0, sizeof *v->v);
 }
 

@@ -12,6 +12,7 @@
 
 #include "log/net/stream.h"
 #include "log/os/clock.h"
+#include "proto/base/alloc.h"
 
 enum { MAIN_PAGE = METRICS_PAGES };
 
@@ -31,10 +32,8 @@ struct metrics_server {
 static struct MHD_Response *response_new(const struct mu_buf *body, const char *type)
 {
 	struct MHD_Response *response =
-	    MHD_create_response_from_buffer(body->len, body->data, MHD_RESPMEM_MUST_COPY);
+	    mu_allocated(MHD_create_response_from_buffer(body->len, body->data, MHD_RESPMEM_MUST_COPY));
 
-	if (!response)
-		abort();
 	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, type);
 	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
 	(void)MHD_add_response_header(response, "X-Content-Type-Options", "nosniff");
@@ -201,10 +200,8 @@ int metrics_open(const char *address, const struct metrics_source *source, struc
 
 	if (code)
 		return code;
-	struct metrics_server *m = calloc(1, sizeof *m);
+	struct metrics_server *m = mu_calloc(1, sizeof *m);
 
-	if (!m)
-		abort();
 	m->source = *source;
 	m->socket_path = address && *address == '/' ? strdup(address) : NULL;
 	sigfillset(&all); /* The server's thread inherits the mask, and must not get the program's signals. */

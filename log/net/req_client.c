@@ -33,6 +33,7 @@
 #include "log/net/stream.h"
 #include "log/net/wire.h"
 #include "log/os/clock.h"
+#include "proto/base/alloc.h"
 
 enum {
 	REQUEST_ID_BYTES = 4,
@@ -495,16 +496,11 @@ void req_client_select(struct req_client *c, size_t index)
 
 struct req_client *req_client_new(const char *const *addresses, size_t count)
 {
-	struct req_client *c = calloc(1, sizeof *c);
-	char **copies = (char **)calloc(count + 1, sizeof *copies);
+	struct req_client *c = mu_calloc(1, sizeof *c);
+	char **copies = (char **)mu_calloc(count + 1, sizeof *copies);
 
-	if (!c || !copies)
-		abort();
-	for (size_t i = 0; i < count; i++) {
-		copies[i] = strdup(addresses[i]);
-		if (!copies[i])
-			abort();
-	}
+	for (size_t i = 0; i < count; i++)
+		copies[i] = mu_allocated(strdup(addresses[i]));
 	c->addresses = copies;
 	c->count = count;
 	pthread_mutex_init(&c->lock, NULL);

@@ -8,6 +8,7 @@
 
 #include "log/net/cipher.h"
 #include "log/net/secure.h"
+#include "proto/base/alloc.h"
 #include "proto/base/map.h"
 
 enum { JOB_BYTES = 4 };
@@ -15,15 +16,6 @@ enum { JOB_BYTES = 4 };
 struct stream_handshake {
 	struct secure_session session;
 };
-
-static struct stream_handshake *handshake_new(void)
-{
-	struct stream_handshake *h = calloc(1, sizeof *h);
-
-	if (!h)
-		abort();
-	return h;
-}
 
 void stream_handshake_free(struct stream_handshake **h)
 {
@@ -61,7 +53,7 @@ void stream_operator_key(const uint8_t job_key[STREAM_KEY], uint8_t ret[STREAM_K
 struct stream_handshake *stream_secure_hello(const uint8_t job_key[STREAM_KEY], uint32_t job,
 					     struct mu_buf *out)
 {
-	struct stream_handshake *h = handshake_new();
+	struct stream_handshake *h = mu_calloc(1, sizeof(struct stream_handshake));
 	struct secure_identity self = {.id = job};
 	struct mu_hash key = link_key(job_key);
 	uint8_t payload[JOB_BYTES + SECURE_HELLO];
@@ -106,7 +98,7 @@ struct stream_handshake *stream_secure_take_hello(const uint8_t job_key[STREAM_K
 						  struct mu_view hello, struct mu_buf *out)
 {
 	struct secure_identity self = {.id = stream_secure_job(hello)}, peer;
-	struct stream_handshake *h = handshake_new();
+	struct stream_handshake *h = mu_calloc(1, sizeof(struct stream_handshake));
 	struct mu_hash key = link_key(job_key);
 	uint8_t payload[SECURE_REPLY + SECURE_HEADER];
 

@@ -14,6 +14,7 @@
 
 #include "log/os/clock.h"
 #include "log/net/stream.h"
+#include "proto/base/alloc.h"
 
 enum {
 	SP_HELLO = 8,
@@ -44,12 +45,10 @@ struct wire_client {
 
 struct wire_client *wire_client_new(const char *const *addresses, size_t count)
 {
-	struct wire_client *c = calloc(1, sizeof *c);
-	if (!c || !(c->addresses = calloc(count + 1, sizeof *c->addresses)))
-		abort();
+	struct wire_client *c = mu_calloc(1, sizeof *c);
+	c->addresses = mu_calloc(count + 1, sizeof *c->addresses);
 	for (size_t i = 0; i < count; i++)
-		if (!(c->addresses[i] = strdup(addresses[i])))
-			abort();
+		c->addresses[i] = mu_allocated(strdup(addresses[i]));
 	c->count = count;
 	c->fd = -1;
 	if (getrandom(&c->next_id, sizeof c->next_id, GRND_NONBLOCK) < 0)

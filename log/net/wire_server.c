@@ -43,6 +43,7 @@
 #include "log/os/clock.h"
 #include "log/os/diag.h"
 #include "log/net/stream.h"
+#include "proto/base/alloc.h"
 
 enum {
 	THREADS = 16, /* run handlers: some may wait for munged or the name service while others serve */
@@ -152,9 +153,7 @@ static void take_slot(struct wire_server *s, struct wire_call *c)
 {
 	if (s->free_slot == UINT32_MAX) {
 		uint32_t more = s->slot_count ? s->slot_count : 64;
-		s->slots = realloc(s->slots, ((size_t)s->slot_count + more) * sizeof *s->slots);
-		if (!s->slots)
-			abort();
+		s->slots = mu_allocated(realloc(s->slots, ((size_t)s->slot_count + more) * sizeof *s->slots));
 		for (uint32_t i = 0; i < more; i++)
 			s->slots[s->slot_count + i] =
 			    (struct slot){NULL, 0, i + 1 < more ? s->slot_count + i + 1 : UINT32_MAX};
@@ -633,9 +632,7 @@ static void evict(struct wire_server *s, size_t count)
 static void admit(struct wire_server *s, int fd, bool local, const struct sockaddr_storage *sa)
 {
 	static const uint8_t hello[HELLO_BYTES] = {0, 'S', 'P', 0, 0, 0x31, 0, 0};
-	struct wire_call *c = calloc(1, sizeof *c);
-	if (!c)
-		abort();
+	struct wire_call *c = mu_calloc(1, sizeof *c);
 	c->server = s;
 	c->fd = fd;
 	c->list = LIST_NONE;
@@ -837,10 +834,8 @@ int wire_server_open(const char *const *addresses, size_t count, size_t max_wait
 		     struct mu_view busy_reply, wire_handler handler, void *arg, struct wire_server **ret,
 		     struct mu_err *err)
 {
-	struct wire_server *s = calloc(1, sizeof *s);
+	struct wire_server *s = mu_calloc(1, sizeof *s);
 	struct mu_err own = {0};
-	if (!s)
-		abort();
 	*s = (struct wire_server){
 	    .handler = handler, .arg = arg, .max_waiting = max_waiting, .epoll = -1, .stop = -1};
 	pthread_mutex_init(&s->lock, NULL);

@@ -7,6 +7,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "proto/base/alloc.h"
+
 struct channel {
 	int fd;		   /* -1 once STREAM_X11_CLOSE has been sent */
 	bool peer_closed;  /* STREAM_X11_CLOSE has arrived */
@@ -41,10 +43,8 @@ void x11_setup_make(const uint8_t start[X11_SETUP_KEPT], const uint8_t cookie[X1
 struct x11_link *x11_link_new(int fd, struct stream_reader *reader, struct mu_buf *out,
 			      x11_connect_fn connect_display, void *arg)
 {
-	struct x11_link *link = calloc(1, sizeof *link);
+	struct x11_link *link = mu_calloc(1, sizeof *link);
 
-	if (!link)
-		abort();
 	link->fd = fd;
 	link->reader = *reader;
 	*reader = (struct stream_reader){0};
@@ -59,10 +59,8 @@ struct x11_link *x11_link_new(int fd, struct stream_reader *reader, struct mu_bu
 
 static void add_channel(struct x11_link *link, uint16_t id, int fd)
 {
-	struct channel *c = link->channel[id] = calloc(1, sizeof *c);
+	struct channel *c = link->channel[id] = mu_calloc(1, sizeof *c);
 
-	if (!c)
-		abort();
 	c->fd = fd;
 	stream_credit_init(&c->sending, STREAM_CREDIT);
 	stream_credit_init(&c->receiving, STREAM_CREDIT);

@@ -5,6 +5,7 @@
  * costs at most about twice State, and writing is paid for by changes. A queue that only grows replaces nothing,
  * so it is not copied again. A full set is copied out of a RocksDB snapshot, a bounded piece behind each batch,
  * and counts only when it is complete: meanwhile the older sets and the delta written at the same position serve. */
+#include "proto/base/alloc.h"
 #include "query/store/archive.h"
 #include "query/store/begin.h"
 #include "query/store/ckpt.h"
@@ -292,9 +293,7 @@ int view__ckpt_full(struct view *v, struct view_line *line, struct mu_err *err)
 	if (code)
 		return code;
 	line->copy_snapshot = rocksdb_create_snapshot(v->db);
-	line->copy = calloc(1, sizeof *line->copy);
-	if (!line->copy)
-		abort();
+	line->copy = mu_calloc(1, sizeof *line->copy);
 	line->copy->bulk = true;
 	view__scan(v, line->copy_snapshot, VIEW_ROWS, (struct mu_view){&first, 1}, (struct mu_view){&end, 1}, line->copy);
 	line->copy_pos = line->tip.pos;

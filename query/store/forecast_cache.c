@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "proto/base/alloc.h"
 #include "proto/base/min_max.h"
 
 /* A step takes about 0.1 microseconds. The burst allows several full simulations in a row. */
@@ -62,9 +63,7 @@ static int renew(struct forecast_slot *slot, const struct forecast_request *requ
 	if (code)
 		return code;
 	forecast_release(slot->last);
-	slot->last = malloc(sizeof *slot->last);
-	if (!slot->last)
-		abort();
+	slot->last = mu_malloc(sizeof *slot->last);
 	*slot->last =
 	    (struct shared_forecast){forecast, request->pos, request->days, request->job, .users = 1};
 	slot->recent_until_msec = steps >= SCH_FORECAST_STEPS ? monotonic_msec() + RECENT_MSEC : 0;

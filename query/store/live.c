@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/alloc.h"
 #include "proto/base/map.h"
 #include "proto/value/errand.h"
 #include "proto/value/hostlist.h"
@@ -261,11 +262,9 @@ static void reindex(struct live *l, uint32_t id, const struct pick_job *was, con
 static struct live_writer *writer_new(const struct live *l)
 {
 	const uint8_t kind = SCH_ROW_JOB;
-	struct live_writer *w = calloc(1, sizeof *w);
+	struct live_writer *w = mu_calloc(1, sizeof *w);
 	struct tree_item first;
 
-	if (!w)
-		abort();
 	if (tree_first(&l->rows, (struct mu_view){&kind, 1}, &first) && first.key.data[0] == kind)
 		w->highest_id = UINT32_MAX;
 	return w;

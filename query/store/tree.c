@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/alloc.h"
+
 enum { CACHE_LINE_BYTES = 64, PREFETCH_BYTES = 5 * CACHE_LINE_BYTES };
 enum { EXPONENT_BITS = 5, FRACTION_BITS = 9, KEY_LEN_BITS = 9 };
 
@@ -29,18 +31,10 @@ struct tree_node {
 	uint8_t key[];
 };
 
-static void *allocate(size_t bytes)
-{
-	void *memory = malloc(bytes);
-	if (!memory)
-		abort();
-	return memory;
-}
-
 static struct tree_bytes *tree_bytes_new(struct mu_view bytes)
 {
 	assert(bytes.len <= UINT32_MAX);
-	struct tree_bytes *value = allocate(sizeof *value + bytes.len);
+	struct tree_bytes *value = mu_malloc(sizeof *value + bytes.len);
 	*value = (struct tree_bytes){.references = 1, .len = (uint32_t)bytes.len};
 	if (bytes.len)
 		memcpy(value->data, bytes.data, bytes.len);
@@ -80,7 +74,7 @@ static struct tree_node *node_new(struct mu_view key, uint32_t priority)
 {
 	assert(key.len && key.len < 1 << KEY_LEN_BITS);
 	size_t bytes = offsetof(struct tree_node, key) + key.len;
-	struct tree_node *n = allocate(bytes < sizeof *n ? sizeof *n : bytes);
+	struct tree_node *n = mu_malloc(bytes < sizeof *n ? sizeof *n : bytes);
 	*n = (struct tree_node){.references = 1, .priority = priority, .key_len = (uint16_t)key.len};
 	memcpy(n->key, key.data, key.len);
 	return n;

@@ -2,9 +2,9 @@
  *
  * When space returns after a failed write, RocksDB 7.8 can resume with the same log, and then aborts if that is used.
  * So every later write and sync fails too, until the database is opened again. */
-#include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/alloc.h"
 #include "query/store/store.h"
 
 /* NULL for NULL. */
@@ -12,11 +12,7 @@ static char *copy_message(const char *message)
 {
 	if (!message)
 		return NULL;
-	char *copy = strdup(message);
-
-	if (!copy)
-		abort();
-	return copy;
+	return mu_allocated(strdup(message));
 }
 
 int view__write(struct view *v, rocksdb_writebatch_t *wb, const char *doing, struct mu_err *err)

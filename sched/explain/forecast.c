@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "proto/base/alloc.h"
 #include "proto/base/map_walk.h"
 #include "proto/base/min_max.h"
 #include "sched/backfill/limit_line.h"
@@ -466,10 +467,8 @@ struct sch_forecast *sch_forecast_run(struct sch_state *st, const struct sch_for
 {
 	struct recorder r = {.s = {st, options, *steps_left, record_start, record_end, awaits_nothing,
 				   .is_rough = options->lacks_jobs},
-			     .forecast = calloc(1, sizeof *r.forecast)};
+			     .forecast = mu_calloc(1, sizeof *r.forecast)};
 
-	if (!r.forecast)
-		abort();
 	sch_digest_on_demand(st);
 	add_jobs(&r);
 	sch__simulate(&r.s);

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "proto/base/alloc.h"
 #include "proto/base/min_max.h"
 
 enum { RUNS_KEPT = 256, RUNS_COMPARED = 20, RUNS_MIN = 5 };
@@ -24,11 +25,7 @@ struct sch_run_times {
 
 struct sch_run_times *sch_run_times_new(void)
 {
-	struct sch_run_times *times = calloc(1, sizeof *times);
-
-	if (!times)
-		abort();
-	return times;
+	return mu_calloc(1, sizeof(struct sch_run_times));
 }
 
 void sch_run_times_free(struct sch_run_times *times)

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "proto/base/alloc.h"
 #include "proto/base/map.h"
 #include "proto/config/node_topology.h"
 #include "proto/schema/fields.h"
@@ -224,10 +225,7 @@ struct sch_names {
 
 struct sch_names *sch_names_new(void)
 {
-	struct sch_names *n = calloc(1, sizeof(*n));
-	if (!n)
-		abort();
-	return n;
+	return mu_calloc(1, sizeof(struct sch_names));
 }
 
 struct sch_names *sch_names_free(struct sch_names *n)

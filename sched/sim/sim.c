@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "proto/base/alloc.h"
 #include "proto/base/credential.h"
 #include "proto/base/min_max.h"
 #include "proto/config/conf.h"
@@ -72,12 +73,7 @@ static bool before(const struct moment *a, const struct moment *b)
 
 static void push(struct sch_sim *s, int64_t usec, uint32_t job, enum kind kind)
 {
-	if (s->heap_count == s->heap_cap) {
-		s->heap_cap = s->heap_cap ? 2 * s->heap_cap : 1024;
-		s->heap = realloc(s->heap, s->heap_cap * sizeof(s->heap[0]));
-		if (!s->heap)
-			abort();
-	}
+	s->heap = mu_array_room(s->heap, s->heap_count, &s->heap_cap, sizeof(s->heap[0]));
 	struct moment m = {.usec = usec, .job = job, .kind = (uint8_t)kind};
 	size_t i = s->heap_count++;
 	for (; i && before(&m, &s->heap[(i - 1) / 2]); i = (i - 1) / 2)
@@ -133,12 +129,7 @@ static int tell(struct sch_sim *s, enum sch_sim_what what, uint32_t job, const M
 static void keep_part(struct sch_sim *s)
 {
 	mu_buf_add(&s->tapped, s->buf.data, s->buf.len);
-	if (s->parts == s->part_cap) {
-		s->part_cap = s->part_cap ? 2 * s->part_cap : 64;
-		s->part_end = realloc(s->part_end, s->part_cap * sizeof(s->part_end[0]));
-		if (!s->part_end)
-			abort();
-	}
+	s->part_end = mu_array_room(s->part_end, s->parts, &s->part_cap, sizeof(s->part_end[0]));
 	s->part_end[s->parts++] = s->tapped.len;
 }
 
@@ -754,9 +745,7 @@ int sch_sim_run(struct sch_sim *s, struct sch_sim_job *jobs, uint32_t count, uin
 	s->job = jobs;
 	s->job_count = count;
 	s->watch = watch;
-	s->live = calloc(count + 1, sizeof(s->live[0]));
-	if (!s->live)
-		abort();
+	s->live = mu_calloc(count + 1, sizeof(s->live[0]));
 	for (uint32_t i = 0; i < count; i++)
 		if (jobs[i].number)
 			mu_map_put_u64(&s->numbers, jobs[i].number, (void *)((uintptr_t)i + 1));
@@ -822,9 +811,7 @@ int sch_sim_new(const Mu__Config *config, int64_t begin_usec, struct sch_sim **r
 int sch_sim_new_tapped(const Mu__Config *config, int64_t begin_usec, const struct sch_sim_tap *tap,
 		       struct sch_sim **ret, struct mu_err *err)
 {
-	struct sch_sim *s = calloc(1, sizeof(*s));
-	if (!s)
-		abort();
+	struct sch_sim *s = mu_calloc(1, sizeof(*s));
 	s->tap = tap;
 	s->st = sch_state_new();
 	s->st->imagined = true;

@@ -1,4 +1,5 @@
 /* sched/sim/whatif.c: two histories side by side: see whatif.h. */
+#include "proto/base/alloc.h"
 #include "proto/base/credential.h"
 #include "sched/sim/whatif_int.h"
 #include "sched/sim/whatif_lockstep.h"
@@ -10,9 +11,7 @@ enum { FINISH_MAX = 4000000, IDLE_TICKS = 20000 };
 
 struct sch_whatif *sch_whatif_new(const struct sch_whatif_change *change, int64_t from_usec, int64_t to_usec)
 {
-	struct sch_whatif *w = calloc(1, sizeof(*w));
-	if (!w)
-		abort();
+	struct sch_whatif *w = mu_calloc(1, sizeof(*w));
 	w->change = change;
 	w->from_usec = from_usec;
 	w->to_usec = to_usec;

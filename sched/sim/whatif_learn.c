@@ -1,8 +1,7 @@
 /* sched/sim/whatif_learn.c: what was said of each attempt, and how long after its start: see whatif.h. */
+#include "proto/base/alloc.h"
 #include "sched/sim/whatif_int.h"
 #include "sched/state/array.h"
-
-#include <stdlib.h>
 
 /* Slices recorded before the budget was: all of them had this. */
 enum { BUDGET_BEFORE = 400000 };
@@ -123,12 +122,7 @@ static void started(struct sch_whatif *w, const struct sch_state *st, const stru
 static void decided(struct sch_whatif *w, const struct sch_state *st, const struct sch_at *at,
 		    const Mu__Decided *d)
 {
-	if (w->slice_count == w->slice_cap) {
-		w->slice_cap = w->slice_cap ? 2 * w->slice_cap : 1024;
-		w->slices = realloc(w->slices, w->slice_cap * sizeof(w->slices[0]));
-		if (!w->slices)
-			abort();
-	}
+	w->slices = mu_array_room(w->slices, w->slice_count, &w->slice_cap, sizeof(w->slices[0]));
 	w->slices[w->slice_count++] =
 	    (struct whatif_slice){.basis = d->basis,
 				  .pos = at->pos,

@@ -1,5 +1,6 @@
 /* sched/sim/whatif_moved.c: attempts that the other history begins at another moment or elsewhere, and what
  * becomes of jobs: see whatif.h. */
+#include "proto/base/alloc.h"
 #include "sched/sim/whatif_int.h"
 #include "proto/base/credential.h"
 #include "proto/base/min_max.h"
@@ -8,8 +9,6 @@
 #include "sched/needs/shape.h"
 #include "sched/sim/whatif_lockstep.h"
 #include "sched/state/array.h"
-
-#include <stdlib.h>
 
 /* ---- the heap ---- */
 
@@ -20,12 +19,7 @@ static bool before(const struct whatif_due *a, const struct whatif_due *b)
 
 static void push(struct sch_whatif *w, struct whatif_due due)
 {
-	if (w->heap_count == w->heap_cap) {
-		w->heap_cap = w->heap_cap ? 2 * w->heap_cap : 1024;
-		w->heap = realloc(w->heap, w->heap_cap * sizeof(w->heap[0]));
-		if (!w->heap)
-			abort();
-	}
+	w->heap = mu_array_room(w->heap, w->heap_count, &w->heap_cap, sizeof(w->heap[0]));
 	due.serial = ++w->serial;
 	size_t i = w->heap_count++;
 	for (; i && before(&due, &w->heap[(i - 1) / 2]); i = (i - 1) / 2)

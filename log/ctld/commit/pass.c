@@ -24,6 +24,7 @@
 #include "log/os/safe_open.h"
 #include "log/shared/setup.h"
 #include "log/os/diag.h"
+#include "proto/base/alloc.h"
 #include "proto/schema/pb.h"
 #include "query/audit/dump.h"
 
@@ -294,13 +295,11 @@ void ctl_pass_end_isolation(struct ctl *c)
 
 int ctl_pass_open(struct ctl *c, struct mu_err *err)
 {
-	struct ctl_pass *p = calloc(1, sizeof *p);
+	struct ctl_pass *p = mu_calloc(1, sizeof *p);
 	struct mu_hash digest;
 	char chain[2 * MU_HASH_BYTES + 1];
 	int code;
 
-	if (!p)
-		abort();
 	c->pass = p;
 	code = map_folding(c, &p->folding, err);
 	if (!code)
@@ -426,9 +425,7 @@ static void ask_others(struct ctl *c)
 	for (size_t i = 0; i < n; i++) {
 		if (m[i].id == c->replica_id || !m[i].voter)
 			continue;
-		struct asked *a = calloc(1, sizeof *a);
-		if (!a)
-			abort();
+		struct asked *a = mu_calloc(1, sizeof *a);
 		*a = (struct asked){c, m[i].id, p->doubt};
 		if (log_replica_call(c->replica, m[i].id, CTL_PEER_PASSED,
 				     (struct mu_view){bytes, sizeof bytes}, ASK_EVERY_MSEC * 4, on_answer, a))

@@ -13,6 +13,7 @@
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/req.h"
 #include "log/os/diag.h"
+#include "proto/base/alloc.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
 
@@ -21,9 +22,7 @@ enum { SHARE = 64 }; /* events after which an entry does not wait for the one in
 static struct ctl_batch *batch_of(struct ctl *c)
 {
 	if (!c->batch) {
-		c->batch = calloc(1, sizeof *c->batch);
-		if (!c->batch)
-			abort();
+		c->batch = mu_calloc(1, sizeof *c->batch);
 		c->batch->ctl = c;
 	}
 	return c->batch;

@@ -7,6 +7,7 @@
 #include "log/net/metrics.h"
 #include "log/os/clock.h"
 #include "log/shared/state_dir.h"
+#include "proto/base/alloc.h"
 #include "proto/base/map.h"
 
 enum { GPUS_MAX = 256, BUCKETS = 9 };
@@ -34,19 +35,10 @@ static struct mu_map gpus_by_node, waits_by_partition;
 static struct waits all_waits;
 static _Atomic int64_t backup_sec, key_backup_sec;
 
-static void *allocate(size_t bytes)
-{
-	void *memory = calloc(1, bytes);
-
-	if (!memory)
-		abort();
-	return memory;
-}
-
 void ctl_samples_set_gpus(const char *node, const Mu__NodeBeat *beat, int64_t keep_msec)
 {
 	size_t count = beat->n_gpu < GPUS_MAX ? beat->n_gpu : GPUS_MAX;
-	struct node_gpus *now = count ? allocate(sizeof *now + count * sizeof now->gpu[0]) : NULL;
+	struct node_gpus *now = count ? mu_calloc(1, sizeof *now + count * sizeof now->gpu[0]) : NULL;
 
 	for (; now && now->count < count; now->count++) {
 		now->until_usec = clock_mono_usec() + keep_msec * 1000;
@@ -84,7 +76,7 @@ void ctl_samples_add_wait(const char *partition, int64_t wait_usec)
 	struct waits *w = mu_map_get_str(&waits_by_partition, partition);
 
 	if (!w)
-		mu_map_put_str(&waits_by_partition, partition, w = allocate(sizeof *w));
+		mu_map_put_str(&waits_by_partition, partition, w = mu_calloc(1, sizeof *w));
 	count_wait(w, wait_usec);
 	count_wait(&all_waits, wait_usec);
 	pthread_mutex_unlock(&lock);

@@ -22,6 +22,7 @@
 #include "log/ctld/watch/silence.h"
 #include "log/os/diag.h"
 #include "log/shared/address.h"
+#include "proto/base/alloc.h"
 #include "proto/base/map.h"
 #include "proto/config/conf_net.h"
 #include "proto/schema/version.h"
@@ -223,9 +224,7 @@ void ctl_member(struct ctl *c, struct ctl_req *req)
 		ctl_req_fail(c, req, 0, NULL);
 		return;
 	}
-	op = calloc(1, sizeof *op);
-	if (!op)
-		abort();
+	op = mu_calloc(1, sizeof *op);
 	op->ctl = c;
 	op->req = req;
 	if (!id && ask->name && *ask->name && strcmp(verb, "add")) {

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "log/ctld/runtime/post.h"
+#include "proto/base/alloc.h"
 #include "proto/schema/pb.h"
 #include "proto/value/hostlist.h"
 
@@ -23,9 +24,7 @@ static struct node_check *want_check(struct ctl *c, const char *node, uint64_t i
 	struct node_check *check = mu_map_get_str(&checks, node);
 
 	if (!check) {
-		check = calloc(1, sizeof *check);
-		if (!check)
-			abort();
+		check = mu_calloc(1, sizeof *check);
 		mu_map_put_str(&checks, node, check);
 	}
 	if (check->id < id) {

@@ -9,6 +9,7 @@
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/health.h"
 #include "log/ctld/runtime/post.h"
+#include "proto/base/alloc.h"
 #include "proto/schema/bytes.h"
 #include "proto/schema/level.h"
 #include "proto/schema/pb.h"
@@ -55,10 +56,8 @@ static void open_challenge(struct ctl *c, const Mu__BootChallenge *message)
 
 	if (rival->boot_id.len > ID_BYTES_MAX || (old && old->registered_pos >= message->registered_pos))
 		return;
-	struct challenge *challenge = calloc(1, sizeof *challenge);
+	struct challenge *challenge = mu_calloc(1, sizeof *challenge);
 
-	if (!challenge)
-		abort();
 	challenge->registered_pos = message->registered_pos;
 	challenge->since_msec = ctl_mono_msec();
 	challenge->boot_id_len = rival->boot_id.len;

@@ -23,6 +23,7 @@
 #include "log/ctld/watch/progress.h"
 #include "log/ctld/watch/silence.h"
 #include "log/os/diag.h"
+#include "proto/base/alloc.h"
 #include "proto/base/bits.h"
 #include "proto/base/map.h"
 #include "proto/config/keys.h"
@@ -56,9 +57,7 @@ static void heard(struct ctl *c, const char *node, const Mu__NodeBeat *beat)
 	struct ctl_heard *h = mu_map_get_str(&c->heard, node);
 
 	if (!h) {
-		h = calloc(1, sizeof *h);
-		if (!h)
-			abort();
+		h = mu_calloc(1, sizeof *h);
 		mu_map_put_str(&c->heard, node, h);
 	}
 	if (beat) {
@@ -404,9 +403,7 @@ void ctl_poll_add(struct ctl *c, struct ctl_req *req)
 	heard(c, ask->node, ask->beat);
 	ctl_releases_note_agent(c, ask->node, ask->agent_start_usec, ask->beat ? ask->beat->release : NULL);
 	ctl_node_checks_take(ask->node, ask->check);
-	p = calloc(1, sizeof *p);
-	if (!p)
-		abort();
+	p = mu_calloc(1, sizeof *p);
 	p->call = req->call;
 	req->call = NULL;
 	p->who = req->who;
@@ -459,9 +456,7 @@ static bool orders_may_differ(struct ctl *c, uint32_t job)
 	if (before && memcmp(before, &now, sizeof now) == 0)
 		return false;
 	if (!before) {
-		before = malloc(sizeof *before);
-		if (!before)
-			abort();
+		before = mu_malloc(sizeof *before);
 		mu_map_put_u64(&wide_jobs, job, before);
 	}
 	*before = now;

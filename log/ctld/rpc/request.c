@@ -42,6 +42,7 @@
 #include "log/ctld/watch/daemon_releases.h"
 #include "log/ctld/watch/srun_cancel.h"
 #include "log/os/diag.h"
+#include "proto/base/alloc.h"
 #include "proto/base/hash.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_fold.h"
@@ -161,9 +162,7 @@ static void forward(struct ctl *c, struct ctl_req *req)
 		ctl_req_fail(c, req, MU_ENOTLEADER, NULL);
 		return;
 	}
-	f = calloc(1, sizeof *f);
-	if (!f)
-		abort();
+	f = mu_calloc(1, sizeof *f);
 	f->ctl = c;
 	f->req = req;
 	message.author = req->author;

@@ -11,6 +11,7 @@
 #include "log/ctld/view/read.h"
 #include "log/ctld/watch/progress.h"
 #include "log/net/stream_secure.h"
+#include "proto/base/alloc.h"
 #include "proto/config/conf.h"
 #include "proto/config/keys.h"
 #include "proto/value/errand.h"
@@ -221,9 +222,7 @@ static void park(struct ctl *c, struct ctl_req *req)
 		ctl_req_fail(c, req, MU_EPERM, NULL);
 		return;
 	}
-	struct wait *w = calloc(1, sizeof *w);
-	if (!w)
-		abort();
+	struct wait *w = mu_calloc(1, sizeof *w);
 	w->has_admin_level = sch_is_operator(c->st, req->author);
 	take_request(w, req);
 	w->unknown_msec = ctl_mono_msec() + UNKNOWN_MSEC;

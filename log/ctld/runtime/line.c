@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "proto/base/alloc.h"
+
 /* Charged when a query starts, so that one user does not take every free reader before the first is done. */
 enum { ADVANCE_USEC = 1000 };
 
@@ -30,10 +32,8 @@ bool ctl_query_long(const Mu__Query *query)
 
 static struct ctl_line_user *add_user(struct ctl_line *line, uint32_t uid)
 {
-	struct ctl_line_user *u = malloc(sizeof *u);
+	struct ctl_line_user *u = mu_malloc(sizeof *u);
 
-	if (!u)
-		abort();
 	*u = (struct ctl_line_user){
 	    .next = line->active, .link = &line->active, .uid = uid, .used_usec = line->floor_usec};
 	if (u->next)

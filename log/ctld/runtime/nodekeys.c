@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/alloc.h"
 #include "proto/base/map.h"
 
 static pthread_rwlock_t lock = PTHREAD_RWLOCK_INITIALIZER;
@@ -15,9 +16,7 @@ static void set(const void *name, size_t len, const uint8_t *key)
 	uint8_t *copy = NULL;
 
 	if (key) {
-		copy = malloc(32);
-		if (!copy)
-			abort();
+		copy = mu_malloc(32);
 		memcpy(copy, key, 32);
 	}
 	pthread_rwlock_wrlock(&lock);

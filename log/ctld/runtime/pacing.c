@@ -7,6 +7,7 @@
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/quota.h"
 #include "log/ctld/runtime/req.h"
+#include "proto/base/alloc.h"
 
 enum {
 	/* Of the default quota of 100 ms, these let 8 writes run at once at first, and at most 64. */
@@ -45,9 +46,7 @@ static struct ctl_writer *writer_of(uint64_t owner)
 
 	if (w)
 		return w;
-	w = malloc(sizeof *w);
-	if (!w)
-		abort();
+	w = mu_malloc(sizeof *w);
 	*w = (struct ctl_writer){.owner = owner, .estimate_usec = FIRST_ESTIMATE_USEC};
 	mu_map_put_u64(&pacing.writers, owner, w);
 	return w;

@@ -2,6 +2,7 @@
 #include "log/ctld/runtime/ctld.h"
 #include "log/ctld/runtime/post.h"
 #include "log/os/clock.h"
+#include "proto/base/alloc.h"
 
 #include <stdlib.h>
 #include <time.h>
@@ -86,10 +87,8 @@ void ctl_post_init(struct ctl *c)
 
 void ctl_post(struct ctl *c, ctl_fn fn, void *arg)
 {
-	struct ctl_note *note = calloc(1, sizeof *note);
+	struct ctl_note *note = mu_calloc(1, sizeof *note);
 
-	if (!note)
-		abort();
 	note->fn = fn;
 	note->arg = arg;
 	pthread_mutex_lock(&c->post_lock);

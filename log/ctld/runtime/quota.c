@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "log/os/diag.h"
+#include "proto/base/alloc.h"
 #include "proto/base/map.h"
 #include "proto/config/keys.h"
 
@@ -80,9 +81,7 @@ static struct usage *usage_of(enum ctl_quota quota, uint64_t owner)
 
 	if (u)
 		return u;
-	u = calloc(1, sizeof *u);
-	if (!u)
-		abort();
+	u = mu_calloc(1, sizeof *u);
 	mu_map_put_u64(&counts[quota].usages, owner, u);
 	return u;
 }

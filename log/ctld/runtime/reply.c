@@ -10,6 +10,7 @@
 #include "log/ctld/runtime/generation.h"
 #include "log/ctld/runtime/reply.h"
 #include "log/os/diag.h"
+#include "proto/base/alloc.h"
 #include "proto/schema/pb.h"
 
 enum { SEALERS = 2 };
@@ -96,9 +97,7 @@ void ctl_reply(struct ctl *c, struct wire_call *call, const struct auth_who *who
 		ctl_reply_now(c, call, who, body);
 		return;
 	}
-	o = malloc(sizeof *o + body.len);
-	if (!o)
-		abort();
+	o = mu_malloc(sizeof *o + body.len);
 	o->next = NULL;
 	o->call = call;
 	o->who = *who;

@@ -10,15 +10,12 @@
 #include "log/ctld/runtime/reply.h"
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/runtime/traffic.h"
+#include "proto/base/alloc.h"
 #include "proto/schema/pb.h"
 
 struct ctl_req *ctl_req_new(void)
 {
-	struct ctl_req *req = calloc(1, sizeof *req);
-
-	if (!req)
-		abort();
-	return req;
+	return mu_calloc(1, sizeof(struct ctl_req));
 }
 
 struct ctl_req *ctl_req_move(struct ctl_req *req)

@@ -11,6 +11,7 @@
 #include "log/ctld/site/filter_process.h"
 #include "log/ctld/view/workers.h"
 #include "log/os/diag.h"
+#include "proto/base/alloc.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
 
@@ -186,9 +187,7 @@ static void answer_question(struct worker *w, const Mu__FilterQuestion *question
 		filter_process_send(&w->process, (struct mu_view){answer.data, answer.len});
 		return;
 	}
-	struct blob_read *read = malloc(sizeof *read);
-	if (!read)
-		abort();
+	struct blob_read *read = mu_malloc(sizeof *read);
 	*read = (struct blob_read){.worker = w, .serial = w->serial};
 	memcpy(read->hash.b, question->blob.data, MU_HASH_BYTES);
 	ctl_read_task(pool.ctl, read_blob, read);

@@ -14,6 +14,7 @@
 #include "log/os/diag.h"
 #include "log/os/offload.h"
 #include "log/os/spawn.h"
+#include "proto/base/alloc.h"
 
 enum { CHANNEL_FD = 3, LENGTH_BYTES = 4, MESSAGE_BYTES_MAX = 3 * CTL_BLOB_MAX, READ_BYTES = 64 << 10 };
 
@@ -108,10 +109,8 @@ static void on_written(uv_write_t *write, int status)
 
 void filter_process_send(struct filter_process *p, struct mu_view message)
 {
-	uv_write_t *write = malloc(sizeof *write + LENGTH_BYTES + message.len);
+	uv_write_t *write = mu_malloc(sizeof *write + LENGTH_BYTES + message.len);
 
-	if (!write)
-		abort();
 	uint8_t *frame = (uint8_t *)(write + 1);
 	uv_buf_t whole = uv_buf_init((char *)frame, (unsigned)(LENGTH_BYTES + message.len));
 

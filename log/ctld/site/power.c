@@ -12,6 +12,7 @@
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/site/program_notes.h"
 #include "log/os/diag.h"
+#include "proto/base/alloc.h"
 #include "proto/config/conf.h"
 #include "proto/config/power_program.h"
 #include "proto/value/hostlist.h"
@@ -67,10 +68,8 @@ static void batch_free(struct batch *b)
 
 static struct batch *batch_new(struct ctl *c, uint32_t program, uint64_t after_pos, uint64_t until_pos)
 {
-	struct batch *b = calloc(1, sizeof *b);
+	struct batch *b = mu_calloc(1, sizeof *b);
 
-	if (!b)
-		abort();
 	*b = (struct batch){.program = program, .after_pos = after_pos, .until_pos = until_pos};
 	b->count = sch_power_nodes(c->st, program, after_pos, until_pos, &b->arena, &b->node);
 	b->list = fold_names(&b->arena, b->node, b->count);

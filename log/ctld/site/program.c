@@ -18,6 +18,7 @@
 #include "log/os/files.h"
 #include "log/os/spawn.h"
 #include "log/program/program.h"
+#include "proto/base/alloc.h"
 
 #define FILE_ENDING ".file"
 
@@ -61,10 +62,8 @@ static bool is_logged(enum ctl_program_kind kind)
 
 static struct run *add_run(uint64_t log_id, struct ctl_program_key key, const Mu__ProgramOrder *order)
 {
-	struct run *r = calloc(1, sizeof *r), **at = &site.runs;
+	struct run *r = mu_calloc(1, sizeof *r), **at = &site.runs;
 
-	if (!r)
-		abort();
 	r->key = key;
 	r->log_id = log_id;
 	r->program.fd = -1;

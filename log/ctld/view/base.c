@@ -9,6 +9,7 @@
 #include "log/ctld/view/project.h"
 #include "log/ctld/view/snapshot.h"
 #include "log/os/diag.h"
+#include "proto/base/alloc.h"
 #include "query/store/keep.h"
 
 /* As snapshot.c draws a page of an image. */
@@ -101,9 +102,7 @@ void ctl_base_fetch(struct ctl *c, uint64_t from)
 
 	if (c->base || c->closing)
 		return;
-	b = c->base = calloc(1, sizeof *b);
-	if (!b)
-		abort();
+	b = c->base = mu_calloc(1, sizeof *b);
 	b->from = from;
 	diag_info("The other controllers have purged the missing log entries; copying their history "
 		  "checkpoint instead.");

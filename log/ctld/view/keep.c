@@ -2,7 +2,6 @@
  * seldom else. Nothing of it is in the log: each controller does it for itself. */
 #include "query/store/keep.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "log/ctld/runtime/ctld.h"
@@ -10,6 +9,7 @@
 #include "log/ctld/view/keep.h"
 #include "log/ctld/view/workers.h"
 #include "log/os/diag.h"
+#include "proto/base/alloc.h"
 #include "query/audit/history.h"
 
 enum {
@@ -71,11 +71,8 @@ void ctl_keep_housekeeping(struct ctl *c)
 	struct ctl_keep *k = c->keep;
 	int64_t now = ctl_mono_msec(), span;
 
-	if (!k) {
-		k = c->keep = calloc(1, sizeof *k);
-		if (!k)
-			abort();
-	}
+	if (!k)
+		k = c->keep = mu_calloc(1, sizeof *k);
 	if (now < k->look_msec)
 		return;
 	k->look_msec = now + MORE_MSEC;

@@ -20,6 +20,7 @@
 #include "log/ctld/view/damage.h"
 #include "log/ctld/view/project.h"
 #include "log/os/diag.h"
+#include "proto/base/alloc.h"
 #include "query/store/live_view.h"
 
 enum {
@@ -380,9 +381,7 @@ void ctl_project_push(struct ctl *c, uint64_t pos, const struct log_entry *entry
 		mu_buf_add(&rows, changes->job_states.data, changes->job_states.len);
 	total = sizeof *it + entry->part_count * sizeof(struct view_part) + changes->count * sizeof(struct view_row) + entry->raw_len +
 		rows.len;
-	it = malloc(total);
-	if (!it)
-		abort();
+	it = mu_malloc(total);
 	*it = (struct item){0};
 	p = (uint8_t *)(it + 1);
 	struct view_part *parts = (struct view_part *)p;
@@ -427,10 +426,8 @@ void ctl_project_push(struct ctl *c, uint64_t pos, const struct log_entry *entry
 
 void ctl_project_work(struct ctl *c, ctl_fn work, ctl_fn done, void *arg)
 {
-	struct item *it = calloc(1, sizeof *it);
+	struct item *it = mu_calloc(1, sizeof *it);
 
-	if (!it)
-		abort();
 	it->work = work;
 	it->done = done;
 	it->arg = arg;

@@ -21,6 +21,7 @@
 #include "log/ctld/view/snapshot.h"
 #include "log/os/diag.h"
 #include "log/shared/state_dir.h"
+#include "proto/base/alloc.h"
 #include "proto/base/map.h"
 #include "query/store/keep.h"
 
@@ -64,10 +65,8 @@ static void start_sync(struct ctl *c, void *pointer)
 void ctl_snapshot_due(void *arg)
 {
 	struct ctl *c = arg;
-	struct log_pointer *pointer = calloc(1, sizeof *pointer);
+	struct log_pointer *pointer = mu_calloc(1, sizeof *pointer);
 
-	if (!pointer)
-		abort();
 	pointer->pos = sch_pos(c->st);
 	pointer->time_usec = sch_now_usec(c->st);
 	pointer->chain = c->chain;
@@ -188,9 +187,7 @@ void ctl_image_from_peer(struct ctl *c, struct mu_view bytes, bool base, struct 
 		log_replica_answer(c->replica, reply, (struct mu_view){NULL, 0});
 		return;
 	}
-	ask = calloc(1, sizeof *ask);
-	if (!ask)
-		abort();
+	ask = mu_calloc(1, sizeof *ask);
 	ask->reply = reply;
 	ask->base = base;
 	ask->image = mu_get_be64(bytes.data);
@@ -346,9 +343,7 @@ void ctl_snapshot_install(void *arg, const struct log_pointer *pointer, uint64_t
 		log_replica_install_ready(c->replica, pointer, true);
 		return;
 	}
-	in = calloc(1, sizeof *in);
-	if (!in)
-		abort();
+	in = mu_calloc(1, sizeof *in);
 	in->pointer = *pointer;
 	in->from = from;
 	in->st = sch_state_new();
@@ -458,11 +453,8 @@ void ctl_backfill_housekeeping(struct ctl *c)
 	uint64_t next, from;
 	uint8_t ask[12];
 
-	if (!b) {
-		b = c->backfill = calloc(1, sizeof *b);
-		if (!b)
-			abort();
-	}
+	if (!b)
+		b = c->backfill = mu_calloc(1, sizeof *b);
 	if (b->busy || c->install || ctl_mono_msec() < b->again_msec)
 		return;
 	b->again_msec = ctl_mono_msec() + 100;
@@ -530,9 +522,7 @@ void ctl_entries_from_peer(struct ctl *c, struct mu_view bytes, struct log_reply
 		log_replica_answer(c->replica, reply, (struct mu_view){NULL, 0});
 		return;
 	}
-	ask = calloc(1, sizeof *ask);
-	if (!ask)
-		abort();
+	ask = mu_calloc(1, sizeof *ask);
 	ask->reply = reply;
 	ask->from = mu_get_be64(bytes.data);
 	ask->max = mu_get_be32(bytes.data + 8);

@@ -9,6 +9,7 @@
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/view/slow_query.h"
+#include "proto/base/alloc.h"
 #include "proto/value/states.h"
 
 enum {
@@ -39,10 +40,8 @@ struct ctl_workers {
 
 static struct task *task_new(ctl_fn fn, void *arg)
 {
-	struct task *t = malloc(sizeof *t);
+	struct task *t = mu_malloc(sizeof *t);
 
-	if (!t)
-		abort();
 	*t = (struct task){.fn = fn, .arg = arg};
 	return t;
 }

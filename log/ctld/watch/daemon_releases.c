@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "log/ctld/runtime/post.h"
+#include "proto/base/alloc.h"
 #include "proto/base/map.h"
 #include "proto/config/conf_fields.h"
 #include "proto/schema/version.h"
@@ -27,9 +28,7 @@ void ctl_releases_note_agent(const struct ctl *c, const char *node, int64_t agen
 	struct agent_report *report = mu_map_get_str(&agents, node);
 
 	if (!report) {
-		report = malloc(sizeof *report);
-		if (!report)
-			abort();
+		report = mu_malloc(sizeof *report);
 		mu_map_put_str(&agents, node, report);
 	}
 	report->heard_msec = ctl_mono_msec();

@@ -7,6 +7,7 @@
 #include "log/ctld/runtime/health.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/watch/silence.h"
+#include "proto/base/alloc.h"
 #include "proto/base/printable.h"
 
 enum { JUDGE_MSEC = 500, VALID_HEARTBEATS = 3 };
@@ -24,10 +25,8 @@ void ctl_node_stalls_set(const char *node, const Mu__NodeBeat *beat)
 	free(mu_map_del_str(&stalls, node));
 	if (!beat->stall)
 		return;
-	struct stall *stall = calloc(1, sizeof *stall);
+	struct stall *stall = mu_calloc(1, sizeof *stall);
 
-	if (!stall)
-		abort();
 	(void)snprintf(stall->text, sizeof stall->text, "%s", beat->stall);
 	(void)mu_mask_string(stall->text);
 	stall->blocks_jobs = beat->stall_blocks_jobs;

@@ -10,6 +10,7 @@
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/watch/silence.h"
 #include "log/os/diag.h"
+#include "proto/base/alloc.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 
@@ -59,12 +60,10 @@ bool ctl_srun_cancel_postpone(struct ctl *c, struct ctl_req *req)
 	if (!job || job->state != JOB_RUNNING || job->uid != req->author->uid || !has_step(c, job))
 		return false;
 	if (!mu_map_get_u64(&postponed, job->id)) {
-		struct postponed *p = calloc(1, sizeof *p);
+		struct postponed *p = mu_calloc(1, sizeof *p);
 		Mu__JobSignal cancel = MU__JOB_SIGNAL__INIT;
 		Mu__Event event = MU__EVENT__INIT;
 
-		if (!p)
-			abort();
 		p->job = job->id;
 		p->submit_pos = job->submit_pos;
 		cancel.job = &p->job;

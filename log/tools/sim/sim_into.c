@@ -8,6 +8,7 @@
 
 #include "log/shared/entry_fold.h"
 #include "log/entry/entry.h"
+#include "proto/base/alloc.h"
 #include "query/read/usage.h"
 
 enum { BATCH = 128 };
@@ -54,11 +55,9 @@ int sim_into_entry(void *arg, uint64_t pos, int64_t time_usec, const struct mu_v
 
 struct sim_into *sim_into_new(const char *dir, struct mu_err *err)
 {
-	struct sim_into *s = calloc(1, sizeof *s);
+	struct sim_into *s = mu_calloc(1, sizeof *s);
 	char path[4096];
 
-	if (!s)
-		abort();
 	(void)snprintf(path, sizeof path, "%s/view", dir);
 	if ((mkdir(dir, 0700) && errno != EEXIST) || mkdir(path, 0700)) {
 		(void)mu_fail(err, MU_EIO, "Cannot create directory %s: %m.", path);

@@ -10,6 +10,7 @@
 #include "log/tools/sim/demo.h"
 #include "log/tools/sim/teams.h"
 #include "log/shared/setup.h"
+#include "proto/base/alloc.h"
 #include "proto/value/units.h"
 
 static const char USAGE[] =
@@ -340,9 +341,7 @@ static void generate(const struct args *a, const Mu__Config *c, struct sim_work 
 	struct sch_sim_model m = {.seed = a->seed, .jobs = (uint32_t)a->generate, .users = (uint32_t)a->users, .load_percent = (uint32_t)a->load, .cpus = cpus,
 				  .cpus_max = (uint32_t)(most < UINT32_MAX ? most : UINT32_MAX), .begin_usec = w->begin_usec};
 
-	w->job = calloc(a->generate, sizeof w->job[0]);
-	if (!w->job)
-		abort();
+	w->job = mu_calloc(a->generate, sizeof w->job[0]);
 	w->count = w->cap = (uint32_t)a->generate;
 	sch_sim_generate(&m, &w->arena, w->job);
 	if (a->year)

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/alloc.h"
 #include "proto/base/bits.h"
 #include "proto/value/hostlist.h"
 
@@ -29,13 +30,9 @@ struct sim_picture {
 
 struct sim_picture *sim_picture_new(const Mu__Config *conf)
 {
-	struct sim_picture *p = calloc(1, sizeof *p);
+	struct sim_picture *p = mu_calloc(1, sizeof *p);
 
-	if (!p)
-		abort();
-	p->cpus = calloc(conf->n_node + 1, sizeof p->cpus[0]);
-	if (!p->cpus)
-		abort();
+	p->cpus = mu_calloc(conf->n_node + 1, sizeof p->cpus[0]);
 	for (size_t i = 0; i < conf->n_node; i++) {
 		const Mu__NodeConf *n = conf->node[i];
 		uint32_t threads = n->threads_per_core ? n->threads_per_core : 1;
@@ -68,12 +65,7 @@ static void add(struct sim_picture *p, uint32_t job, uint32_t row, uint32_t rows
 		last->rows += rows;
 		return;
 	}
-	if (p->count == p->cap) {
-		p->cap = p->cap ? 2 * p->cap : 4096;
-		p->piece = realloc(p->piece, p->cap * sizeof p->piece[0]);
-		if (!p->piece)
-			abort();
-	}
+	p->piece = mu_array_room(p->piece, p->count, &p->cap, sizeof p->piece[0]);
 	p->piece[p->count++] = (struct piece){now, 0, job, row, rows, share};
 }
 
@@ -155,10 +147,8 @@ static void shade(const struct sim_picture *p, const struct frame *f, uint32_t b
 static void shades(const struct sim_picture *p, const struct frame *f, FILE *out)
 {
 	uint32_t bands = p->units < ROWS_MAX ? p->units : ROWS_MAX;
-	double *cell = calloc((size_t)bands * WIDTH, sizeof *cell), height = (double)HEIGHT / bands;
+	double *cell = mu_calloc((size_t)bands * WIDTH, sizeof *cell), height = (double)HEIGHT / bands;
 
-	if (!cell)
-		abort();
 	shade(p, f, bands, cell);
 	for (uint32_t b = 0; b < bands; b++)
 		for (int c = 0, end; c < WIDTH; c = end) {

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "proto/base/alloc.h"
 #include "proto/base/printable.h"
 #include "proto/value/states.h"
 #include "proto/value/json.h"
@@ -83,12 +84,7 @@ static struct tally *group_of(struct groups *g, const char *name)
 
 	if (at)
 		return &g->v[at - 1];
-	if (g->count == g->cap) {
-		g->cap = g->cap ? 2 * g->cap : 64;
-		g->v = realloc(g->v, g->cap * sizeof g->v[0]);
-		if (!g->v)
-			abort();
-	}
+	g->v = mu_array_room(g->v, g->count, &g->cap, sizeof g->v[0]);
 	g->v[g->count++] = (struct tally){.name = name};
 	mu_map_put_str(&g->by_name, name, (void *)g->count);
 	return &g->v[g->count - 1];

@@ -1,6 +1,7 @@
 /* log/tools/sim/sim_swf.c: workloads in the Standard Workload Format, plain or compressed. */
 #include "log/tools/sim/sim.h"
 #include "log/os/spawn.h"
+#include "proto/base/alloc.h"
 #include "proto/base/credential.h"
 #include "proto/value/units.h"
 
@@ -30,12 +31,7 @@ void sim_work_free(struct sim_work *w)
 
 struct sch_sim_job *sim_work_add(struct sim_work *w)
 {
-	if (w->count == w->cap) {
-		w->cap = w->cap ? 2 * w->cap : 1024;
-		w->job = realloc(w->job, w->cap * sizeof w->job[0]);
-		if (!w->job)
-			abort();
-	}
+	w->job = mu_array_room(w->job, w->count, &w->cap, sizeof w->job[0]);
 	w->job[w->count] = (struct sch_sim_job){0};
 	return &w->job[w->count++];
 }
@@ -220,12 +216,7 @@ int sim_swf_read(const char *path, uint32_t procs, struct sim_work *w, struct mu
 			code = mu_fail(err, MU_EINVAL, "%s:%zu: invalid SWF line", path, number);
 			break;
 		}
-		if (lines == cap) {
-			cap = cap ? 2 * cap : 4096;
-			w->line = realloc(w->line, cap * sizeof w->line[0]);
-			if (!w->line)
-				abort();
-		}
+		w->line = mu_array_room(w->line, lines, &cap, sizeof w->line[0]);
 		if (clean(&l, procs ? procs : w->procs ? w->procs : UINT32_MAX))
 			w->line[lines++] = l;
 		else

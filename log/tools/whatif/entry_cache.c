@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/alloc.h"
+
 enum { BATCH_ENTRIES = 256, KEEP_BYTES = 64 << 20 };
 
 /* The bytes of the events follow the array. */
@@ -22,9 +24,7 @@ static int store(void *arg, uint64_t pos, int64_t time_usec, const struct mu_vie
 		return 0;
 	for (size_t i = 0; i < count; i++)
 		size += event[i].len;
-	struct cached_entry *entry = malloc(size);
-	if (!entry)
-		abort();
+	struct cached_entry *entry = mu_malloc(size);
 	*entry = (struct cached_entry){.time_usec = time_usec, .size_bytes = size, .count = count};
 	uint8_t *bytes = (uint8_t *)(entry->event + count);
 	for (size_t i = 0; i < count; bytes += event[i++].len) {

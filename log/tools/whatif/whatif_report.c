@@ -8,6 +8,7 @@
 #include "log/client/progress.h"
 #include "log/tools/sim/sim.h"
 #include "log/tools/whatif/readable.h"
+#include "proto/base/alloc.h"
 #include "proto/base/compare.h"
 #include "proto/base/map.h"
 #include "proto/value/states.h"
@@ -32,15 +33,6 @@ struct sums {
 	size_t count, cap;
 };
 
-static void *more(void *list, size_t *cap, size_t size)
-{
-	*cap = *cap ? 2 * *cap : 64;
-	void *grown = realloc(list, *cap * size);
-	if (!grown)
-		abort();
-	return grown;
-}
-
 static struct group *group_of(struct sums *s, const char *name, struct mu_arena *arena)
 {
 	struct group *g = mu_map_get_str(&s->by_name, name);
@@ -49,8 +41,7 @@ static struct group *group_of(struct sums *s, const char *name, struct mu_arena 
 		return g;
 	g = mu_arena_alloc(arena, sizeof *g);
 	g->g.name = mu_arena_strdup(arena, name);
-	if (s->count == s->cap)
-		s->list = more(s->list, &s->cap, sizeof s->list[0]);
+	s->list = mu_array_room(s->list, s->count, &s->cap, sizeof s->list[0]);
 	s->list[s->count++] = g;
 	mu_map_put_str(&s->by_name, name, g);
 	return g;
@@ -92,8 +83,7 @@ static void add_life(struct whatif_tally *t, struct samples *s, const struct sch
 	t->jobs++;
 	t->waiting += l->state == JOB_PENDING && !l->starts;
 	t->started += l->starts > 0;
-	if (s->count == s->cap)
-		s->wait = more(s->wait, &s->cap, sizeof s->wait[0]);
+	s->wait = mu_array_room(s->wait, s->count, &s->cap, sizeof s->wait[0]);
 	s->wait[s->count++] = wait;
 	t->mean += wait;
 	if (!real->starts || real->end_usec < real->last_usec)
