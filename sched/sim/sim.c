@@ -106,12 +106,12 @@ static void hold(struct sch_sim *s, int64_t cpus)
 	s->cpus_held = (uint64_t)((int64_t)s->cpus_held + cpus);
 }
 
-static Mu__Event *blank(struct sch_sim *s, Mu__Event__KindCase kind, enum mu_credential credential)
+Mu__Event *sch_sim__event(struct mu_arena *arena, Mu__Event__KindCase kind, enum mu_credential credential)
 {
-	Mu__Event *e = mu_arena_alloc(&s->arena, sizeof(*e));
+	Mu__Event *e = mu_arena_alloc(arena, sizeof(*e));
 	mu__event__init(e);
 	e->kind_case = kind;
-	e->author = mu_arena_alloc(&s->arena, sizeof(*e->author));
+	e->author = mu_arena_alloc(arena, sizeof(*e->author));
 	mu__author__init(e->author);
 	e->author->verifier = mu_credential_name(credential);
 	SCH_SET(e->author, operator_, true);
@@ -462,7 +462,7 @@ static Mu__JobSpec *spec_of(struct sch_sim *s, const struct sch_sim_job *mine)
 static int submit(struct sch_sim *s, uint32_t index, struct mu_err *err)
 {
 	struct sch_sim_job *mine = &s->job[index];
-	Mu__Event *e = blank(s, MU__EVENT__KIND_SUBMITTED, MU_CREDENTIAL_SOCKET);
+	Mu__Event *e = sch_sim__event(&s->arena, MU__EVENT__KIND_SUBMITTED, MU_CREDENTIAL_SOCKET);
 	struct sch_verdict v = {0};
 	struct mu_err why = {0};
 	e->author = mine->author;
@@ -516,7 +516,7 @@ static int cancel(struct sch_sim *s, uint32_t index)
 	struct mu_err why = {0};
 	if (!j || mu_job_state_ended(j->state))
 		return 0;
-	Mu__Event *e = blank(s, MU__EVENT__KIND_JOB_SIGNAL, MU_CREDENTIAL_SOCKET);
+	Mu__Event *e = sch_sim__event(&s->arena, MU__EVENT__KIND_JOB_SIGNAL, MU_CREDENTIAL_SOCKET);
 	e->author = s->job[index].author;
 	e->job_signal = mu_arena_alloc(&s->arena, sizeof(*e->job_signal));
 	mu__job_signal__init(e->job_signal);
@@ -547,7 +547,7 @@ static int end(struct sch_sim *s, uint32_t index, struct mu_err *err)
 			       : mu_arena_strdup(&s->arena, j->run->alloc[i].name->text);
 	for (uint32_t i = 0; i < count; i++) {
 		struct sch_verdict v = {0};
-		Mu__Event *e = blank(s, MU__EVENT__KIND_ATTEMPT_ENDED, MU_CREDENTIAL_NODE_KEY);
+		Mu__Event *e = sch_sim__event(&s->arena, MU__EVENT__KIND_ATTEMPT_ENDED, MU_CREDENTIAL_NODE_KEY);
 		Mu__AttemptEnded *a = e->attempt_ended = mu_arena_alloc(&s->arena, sizeof(*a));
 		if (!names[i])
 			continue;
@@ -582,7 +582,7 @@ static int checkpoint(struct sch_sim *s, uint32_t index, struct mu_err *err)
 	struct sch_verdict v = {0};
 	if (!j || j->state != JOB_RUNNING || next_checkpoint_usec(s, index) != s->now_usec)
 		return 0;
-	Mu__Event *e = blank(s, MU__EVENT__KIND_STEPS_REPORTED, MU_CREDENTIAL_NODE_KEY);
+	Mu__Event *e = sch_sim__event(&s->arena, MU__EVENT__KIND_STEPS_REPORTED, MU_CREDENTIAL_NODE_KEY);
 	s->job[index].checkpoint_usec += s->checkpoint_interval_sec * SCH_USEC;
 	SCH_SET(&report, job, j->id);
 	SCH_SET(&report, attempt, j->attempt);
@@ -613,7 +613,7 @@ static int report_idle(struct sch_sim *s, uint32_t index, struct mu_err *err)
 	SCH_SET(&report, attempt, j->attempt);
 	report.idle_gpus = &idle;
 	for (uint32_t i = 0; i < j->run->alloc_count && !rc; i++) {
-		Mu__Event *e = blank(s, MU__EVENT__KIND_STEPS_REPORTED, MU_CREDENTIAL_NODE_KEY);
+		Mu__Event *e = sch_sim__event(&s->arena, MU__EVENT__KIND_STEPS_REPORTED, MU_CREDENTIAL_NODE_KEY);
 		struct sch_verdict v = {0};
 		e->steps_reported = &report;
 		e->author->node = j->run->alloc[i].name->text;
@@ -626,7 +626,7 @@ static int report_idle(struct sch_sim *s, uint32_t index, struct mu_err *err)
 
 static int release(struct sch_sim *s, uint32_t index)
 {
-	Mu__Event *e = blank(s, MU__EVENT__KIND_JOB_HOLD, MU_CREDENTIAL_SOCKET);
+	Mu__Event *e = sch_sim__event(&s->arena, MU__EVENT__KIND_JOB_HOLD, MU_CREDENTIAL_SOCKET);
 	Mu__JobHold request = MU__JOB_HOLD__INIT;
 	struct sch_verdict v = {0};
 	struct mu_err why = {0};
@@ -665,7 +665,7 @@ static int happen(struct sch_sim *s, const struct moment *m, struct mu_err *err)
 static int tick(struct sch_sim *s, struct mu_err *err)
 {
 	struct sch_verdict v = {0};
-	Mu__Event *e = blank(s, MU__EVENT__KIND_TICK, MU_CREDENTIAL_CONTROLLER);
+	Mu__Event *e = sch_sim__event(&s->arena, MU__EVENT__KIND_TICK, MU_CREDENTIAL_CONTROLLER);
 	e->tick = mu_arena_alloc(&s->arena, sizeof(*e->tick));
 	mu__tick__init(e->tick);
 	int rc = fold(s, e, 0, &v, err);
@@ -781,7 +781,7 @@ int sch_sim_run(struct sch_sim *s, struct sch_sim_job *jobs, uint32_t count, uin
 static int register_node(struct sch_sim *s, const char *name, struct mu_err *err)
 {
 	const Mu__NodeRow *row = sch_node(s->st, name);
-	Mu__Event *e = blank(s, MU__EVENT__KIND_NODE_REGISTERED, MU_CREDENTIAL_NODE_KEY);
+	Mu__Event *e = sch_sim__event(&s->arena, MU__EVENT__KIND_NODE_REGISTERED, MU_CREDENTIAL_NODE_KEY);
 	Mu__NodeRow *n = mu_arena_alloc(&s->arena, sizeof(*n));
 	if (!row || (row->base_state == NODE_FUTURE))
 		return 0;
@@ -816,7 +816,7 @@ int sch_sim_new_tapped(const Mu__Config *config, int64_t begin_usec, const struc
 	s->st = sch_state_new();
 	s->st->imagined = true;
 	s->now_usec = begin_usec;
-	Mu__Event *e = blank(s, MU__EVENT__KIND_FOUNDED, MU_CREDENTIAL_CONTROLLER);
+	Mu__Event *e = sch_sim__event(&s->arena, MU__EVENT__KIND_FOUNDED, MU_CREDENTIAL_CONTROLLER);
 	Mu__Founded *f = e->founded = mu_arena_alloc(&s->arena, sizeof(*f));
 	mu__founded__init(f);
 	f->config = (Mu__Config *)config;

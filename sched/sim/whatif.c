@@ -182,7 +182,7 @@ static int allow_quotas(struct sch_whatif *w, struct mu_err *err)
 {
 	if (sch__since(w->b, SCH_LEVEL_ACCOUNT_QUOTAS))
 		return 0;
-	Mu__Event *e = whatif__blank(&w->event, MU__EVENT__KIND_LEVEL_RAISED, MU_CREDENTIAL_CONTROLLER);
+	Mu__Event *e = sch_sim__event(&w->event, MU__EVENT__KIND_LEVEL_RAISED, MU_CREDENTIAL_CONTROLLER);
 	Mu__LevelRaised raised = MU__LEVEL_RAISED__INIT;
 	struct sch_verdict v = {0};
 
@@ -200,7 +200,7 @@ static int set_limits(struct sch_whatif *w, struct mu_err *err)
 	w->limits_due = false;
 	for (size_t i = 0; i < w->change->limit_count && sch_founded(w->b); i++) {
 		struct sch_whatif_limit *limit = &w->change->limit[i];
-		Mu__Event *e = whatif__blank(&w->event, MU__EVENT__KIND_ACCOUNTS_CHANGED, MU_CREDENTIAL_SOCKET);
+		Mu__Event *e = sch_sim__event(&w->event, MU__EVENT__KIND_ACCOUNTS_CHANGED, MU_CREDENTIAL_SOCKET);
 		struct sch_verdict v = {0};
 
 		e->author->user = (char *)"root";
@@ -319,7 +319,7 @@ static int set_config(struct sch_whatif *w, struct mu_err *err)
 {
 	const struct sch_state *st = w->b;
 	Mu__Config was = *sch__conf(st), *now = NULL;
-	Mu__Event *e = whatif__blank(&w->event, MU__EVENT__KIND_CONFIG_SET, MU_CREDENTIAL_SOCKET);
+	Mu__Event *e = sch_sim__event(&w->event, MU__EVENT__KIND_CONFIG_SET, MU_CREDENTIAL_SOCKET);
 	was.n_partition = st->part_count;
 	was.partition = mu_arena_alloc(&w->event, (st->part_count + 1) * sizeof(was.partition[0]));
 	for (uint32_t i = 0; i < st->part_count; i++) /* What operators changed since it was read stays. */
@@ -342,7 +342,7 @@ static int drop_reservations(struct sch_whatif *w, struct mu_err *err)
 {
 	int rc = 0;
 	for (size_t i = 0; i < w->change->drop_count && !rc; i++) {
-		Mu__Event *e = whatif__blank(&w->event, MU__EVENT__KIND_RESERVATION_CHANGED, MU_CREDENTIAL_SOCKET);
+		Mu__Event *e = sch_sim__event(&w->event, MU__EVENT__KIND_RESERVATION_CHANGED, MU_CREDENTIAL_SOCKET);
 		if (!sch__resv(w->b, w->change->drop[i]))
 			continue;
 		w->f.dropped++;

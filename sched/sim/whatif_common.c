@@ -79,18 +79,6 @@ Mu__Event *whatif__open(const void *bytes, size_t len, struct mu_arena *arena)
 	return (Mu__Event *)mu_pb_unpack(&mu__event__descriptor, bytes, len, arena);
 }
 
-Mu__Event *whatif__blank(struct mu_arena *arena, Mu__Event__KindCase kind, enum mu_credential credential)
-{
-	Mu__Event *e = mu_arena_alloc(arena, sizeof(*e));
-	mu__event__init(e);
-	e->kind_case = kind;
-	e->author = mu_arena_alloc(arena, sizeof(*e->author));
-	mu__author__init(e->author);
-	e->author->verifier = mu_credential_name(credential);
-	SCH_SET(e->author, operator_, true);
-	return e;
-}
-
 int whatif__fold(struct sch_whatif *w, struct sch_state *st, uint32_t n, struct mu_view bytes,
 		 struct sch_verdict *ret, struct mu_err *err)
 {

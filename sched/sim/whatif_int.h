@@ -3,6 +3,7 @@
 #define SCHED_SIM_WHATIF_INT_H
 
 #include "proto/base/credential.h"
+#include "sched/sim/sim_int.h"
 #include "sched/sim/whatif.h"
 #include "sched/record/state.h"
 
@@ -111,7 +112,6 @@ uint32_t whatif__family_of(const struct sch_whatif *w, uint32_t real);
 struct whatif_tale *whatif__whole(struct sch_whatif *w, const struct sch_job *j, bool other);
 struct whatif_attempt *whatif__attempt(struct whatif_tale *t, uint32_t number);
 Mu__Event *whatif__open(const void *bytes, size_t len, struct mu_arena *arena);
-Mu__Event *whatif__blank(struct mu_arena *arena, Mu__Event__KindCase kind, enum mu_credential credential);
 /* Folds COUNT events as an entry of the other history's own, now, and decides where that is due. */
 int whatif__own_entry(struct sch_whatif *w, Mu__Event *const *e, size_t count, struct mu_err *err);
 /* Something is not as it was: before that, every moment is a recorded one. */

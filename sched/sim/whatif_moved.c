@@ -470,7 +470,7 @@ void whatif__count_up(struct sch_whatif *w)
 static Mu__Event *ended_on(struct sch_whatif *w, const struct sch_job *j, const struct whatif_due *due,
 			   uint32_t i)
 {
-	Mu__Event *e = whatif__blank(&w->event, MU__EVENT__KIND_ATTEMPT_ENDED, MU_CREDENTIAL_NODE_KEY);
+	Mu__Event *e = sch_sim__event(&w->event, MU__EVENT__KIND_ATTEMPT_ENDED, MU_CREDENTIAL_NODE_KEY);
 	Mu__AttemptEnded *a = e->attempt_ended = mu_arena_alloc(&w->event, sizeof(*a));
 	mu__attempt_ended__init(a);
 	SCH_SET(a, job, j->id);
@@ -586,7 +586,7 @@ static int fire(struct sch_whatif *w, const struct whatif_due *due, struct mu_er
 static int tick(struct sch_whatif *w, struct mu_err *err)
 {
 	mu_arena_reset(&w->event);
-	Mu__Event *e = whatif__blank(&w->event, MU__EVENT__KIND_TICK, MU_CREDENTIAL_CONTROLLER);
+	Mu__Event *e = sch_sim__event(&w->event, MU__EVENT__KIND_TICK, MU_CREDENTIAL_CONTROLLER);
 	e->tick = mu_arena_alloc(&w->event, sizeof(*e->tick));
 	mu__tick__init(e->tick);
 	return whatif__own_entry(w, &e, 1, err);

@@ -270,7 +270,7 @@ int whatif__register(struct sch_whatif *w, struct mu_err *err)
 		Mu__NodeRow *row = w->b->node[i]->row;
 		if (row->base_state != NODE_UNKNOWN || sch__node(w->a, row->name))
 			continue;
-		Mu__Event *e = whatif__blank(&arena, MU__EVENT__KIND_NODE_REGISTERED, MU_CREDENTIAL_NODE_KEY);
+		Mu__Event *e = sch_sim__event(&arena, MU__EVENT__KIND_NODE_REGISTERED, MU_CREDENTIAL_NODE_KEY);
 		Mu__NodeRow *said = mu_arena_alloc(&arena, sizeof(*said));
 		e->node_registered = mu_arena_alloc(&arena, sizeof(*e->node_registered));
 		mu__node_registered__init(e->node_registered);
