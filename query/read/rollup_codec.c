@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "proto/base/varint.h"
 #include "proto/schema/pb.h"
 #include "proto/value/gpu_usage.h"
 
@@ -12,13 +13,9 @@ enum { SEC = 1000000, GROUP_NUMBER_BYTES = 8, GROUP_NAMES = 6 };
 
 static void put_number(struct mu_buf *out, uint64_t value)
 {
-	uint8_t bytes[10];
-	size_t len = 0;
+	uint8_t bytes[MU_VARINT_MAX_BYTES];
 
-	for (; value >= 0x80; value >>= 7)
-		bytes[len++] = (uint8_t)(value | 0x80);
-	bytes[len++] = (uint8_t)value;
-	mu_buf_add(out, bytes, len);
+	mu_buf_add(out, bytes, mu_varint_write(bytes, value));
 }
 
 /* Adds the number of the text to the current run. */

@@ -33,11 +33,7 @@
 
 static bool filters_jobs(const struct answer *a)
 {
-	const Mu__Query *q = a->query;
-
-	return q->n_job || q->n_user || q->n_uid || q->n_partition || q->n_account || q->n_qos || q->n_name ||
-	       q->n_state || q->n_node || a->hidden.count ||
-	       answer_hides(a, VIEW_PRIVATE_JOBS);
+	return answer_filters_jobs(a) || a->query->n_state || answer_hides(a, VIEW_PRIVATE_JOBS);
 }
 
 /* SPECIAL_EXIT and CONFIGURING are kinds of PENDING and RUNNING that late fields of a row tell apart. */

@@ -5,7 +5,6 @@
 #include "proto/base/alloc.h"
 
 #include <stdlib.h>
-#include <time.h>
 
 enum {
 	ITERATION_USEC = 10 * 1000,
@@ -110,8 +109,5 @@ int64_t ctl_mono_msec(void)
 
 int64_t ctl_wall_usec(const struct ctl *c)
 {
-	struct timespec ts;
-
-	clock_gettime(CLOCK_REALTIME, &ts);
-	return (int64_t)ts.tv_sec * 1000000 + ts.tv_nsec / 1000 + c->opt.clock_skew_usec;
+	return clock_wall_usec() + c->opt.clock_skew_usec;
 }

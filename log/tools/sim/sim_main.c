@@ -4,9 +4,9 @@
 #include <getopt.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "log/client/progress.h"
+#include "log/os/clock.h"
 #include "log/tools/sim/demo.h"
 #include "log/tools/sim/teams.h"
 #include "log/shared/setup.h"
@@ -380,14 +380,6 @@ static int watch(void *arg, enum sch_sim_what what, uint32_t job, const Mu__Star
 	return 0;
 }
 
-static double seconds(void)
-{
-	struct timespec t;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &t);
-	return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
-}
-
 static int simulate(const struct args *a, struct sim_work *w, struct sim_openb *openb, struct sim_teams *teams, const Mu__Config *conf,
 		    const char *source, struct mu_err *err)
 {
@@ -397,7 +389,7 @@ static int simulate(const struct args *a, struct sim_work *w, struct sim_openb *
 	struct sch_sim_watch watcher = {.arg = &eyes, .tell = watch};
 	const char *name = a->policy ? a->policy : "default";
 	struct mu_err refusal = {0};
-	double before = seconds();
+	int64_t before_usec = clock_mono_usec();
 	struct sch_sim_tap tap = {.entry = sim_into_entry};
 	int code = 0;
 
@@ -425,7 +417,8 @@ static int simulate(const struct args *a, struct sim_work *w, struct sim_openb *
 		code = 0;
 	if (code)
 		*err = refusal;
-	struct sim_report r = {.w = w, .f = &f, .source = source, .policy = name, .seconds = seconds() - before};
+	struct sim_report r = {.w = w, .f = &f, .source = source, .policy = name,
+			       .seconds = (double)(clock_mono_usec() - before_usec) / 1e6};
 	r.columns = teams ? (char *)teams->trace.columns.data : NULL;
 	progress_pause();
 	if (!code && f.refused)

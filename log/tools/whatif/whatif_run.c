@@ -44,13 +44,11 @@ const struct mu_zone whatif_zone = {.local = local_seconds, .breakdown = broken_
 int whatif_moment(struct view *v, const char *text, int64_t *ret_usec, struct mu_err *err)
 {
 	struct mu_hash chain, digest;
-	struct timespec now;
 	bool known;
 	int64_t pos;
 	int code;
 
-	(void)clock_gettime(CLOCK_REALTIME, &now);
-	int64_t now_usec = (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
+	int64_t now_usec = clock_wall_usec();
 	if (strcmp(text, "now") == 0) { /* With what happened in this second. */
 		*ret_usec = now_usec;
 		return 0;
