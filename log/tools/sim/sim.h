@@ -24,7 +24,8 @@ struct sim_work {
 	uint32_t acts;
 	struct swf_line *line; /* one for each job where the workload is SWF; else NULL */
 	uint32_t *gpus;	       /* one for each job where the workload is a trace of teams; else NULL */
-	uint32_t count, cap, dropped;
+	uint32_t count, dropped;
+	size_t cap;
 	int64_t begin_usec;
 	uint32_t procs; /* MaxProcs of the header; 0: it did not say */
 	struct mu_map people;
