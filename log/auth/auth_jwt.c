@@ -26,11 +26,6 @@ enum {
 
 /* ---- checking ---- */
 
-static void json_release(json_t **json)
-{
-	json_decref(*json);
-}
-
 /* A token whose signature has not been checked. */
 struct token {
 	json_t *header, *claims;
@@ -329,7 +324,7 @@ static void set_integer(json_t *object, const char *name, int64_t value)
 
 static void add_claims(struct mu_buf *out, const struct auth_jwt_claims *claims, bool is_own)
 {
-	MU_CLEANUP(json_release) json_t *object = json_object();
+	MU_CLEANUP(json_decrefp) json_t *object = json_object();
 
 	set_integer(object, "exp", claims->expires_sec);
 	set_integer(object, "iat", claims->issued_sec);
@@ -474,7 +469,7 @@ int auth_jwt_add_jwks(struct auth_jwt *jwt, const char *source, struct mu_view t
 	json_error_t error;
 	unsigned count = jwt->public_key_count;
 	size_t bom = text.len >= 3 && memcmp(text.data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
-	MU_CLEANUP(json_release)
+	MU_CLEANUP(json_decrefp)
 	json_t *set = json_loadb((const char *)text.data + bom, text.len - bom, 0, &error);
 	if (!set)
 		return mu_fail(err, MU_ESYNTAX, "%s, line %d: not JSON in UTF-8: %s", source, error.line,

@@ -8,11 +8,6 @@
 #include "log/os/spawn.h"
 #include "proto/base/alloc.h"
 
-static void json_release(json_t **json)
-{
-	json_decref(*json);
-}
-
 static bool is_local_http(const char *url)
 {
 	static const char *const origins[] = {"http://127.0.0.1", "http://localhost"};
@@ -63,7 +58,7 @@ static const char *discover(const char *issuer, struct mu_arena *arena, struct m
 
 	if (download(url, &text, err))
 		return NULL;
-	MU_CLEANUP(json_release) json_t *metadata = json_loadb((char *)text.data, text.len, 0, NULL);
+	MU_CLEANUP(json_decrefp) json_t *metadata = json_loadb((char *)text.data, text.len, 0, NULL);
 	const char *named = json_string_value(json_object_get(metadata, "issuer"));
 	const char *uri = json_string_value(json_object_get(metadata, "jwks_uri"));
 
@@ -104,7 +99,7 @@ static int add_keys(const char *uri, json_t *keys, struct mu_err *err)
 	if (code)
 		return code;
 	/* A byte order mark may precede the object. */
-	MU_CLEANUP(json_release) json_t *set = json_loads(strchr((char *)text.data, '{'), 0, NULL);
+	MU_CLEANUP(json_decrefp) json_t *set = json_loads(strchr((char *)text.data, '{'), 0, NULL);
 	const json_t *list = json_object_get(set, "keys");
 
 	for (size_t i = 0; i < json_array_size(list); i++)
@@ -115,7 +110,7 @@ static int add_keys(const char *uri, json_t *keys, struct mu_err *err)
 int auth_provider_fetch_keys(const char *issuers, const char *uris, struct mu_buf *out, struct mu_err *err)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	MU_CLEANUP(json_release) json_t *set = json_pack("{s[]}", "keys");
+	MU_CLEANUP(json_decrefp) json_t *set = json_pack("{s[]}", "keys");
 	char *rest = mu_arena_strdup(&arena, uris ? uris : issuers);
 
 	for (const char *item; (item = strsep(&rest, "|"));) {

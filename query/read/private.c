@@ -77,7 +77,7 @@ static int add_catalog_row(void *arg, struct mu_view key, struct mu_view row, st
 	return answer_plain(a, key, row);
 }
 
-static int add_qos(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
+int answer_add_any(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
 {
 	return answer_plain(arg, key, row);
 }
@@ -124,7 +124,7 @@ int answer_people(struct answer *a)
 	case MU__WHAT__WHAT_CATALOG:
 		return each_row(a, SCH_ROW_CATALOG, add_catalog_row);
 	case MU__WHAT__WHAT_QOS:
-		return each_row(a, SCH_ROW_QOS, add_qos);
+		return each_row(a, SCH_ROW_QOS, answer_add_any);
 	default:
 		return each_row(a, SCH_ROW_ASSOC, add_assoc);
 	}

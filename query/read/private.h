@@ -7,6 +7,8 @@
 /* What PrivateData hides from people who are no operators. */
 bool answer_hides(const struct answer *a, unsigned private_bit);
 int answer_people(struct answer *a); /* accounts, users and associations */
+/* A source_sink that adds every row unchanged. ARG is the answer. */
+int answer_add_any(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err);
 int answer_reservations(struct answer *a);
 /* Walks the deleted rows of KIND after the query's page key, whoever asks. SINK gets each row's key followed by a NUL and
  * the position of the deletion. */

@@ -4,11 +4,6 @@
 #include "proto/schema/pb.h"
 #include "query/read/private.h"
 
-static int add_table(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
-{
-	return answer_plain(arg, key, row);
-}
-
 int answer_crontab(struct answer *a)
 {
 	uint32_t uid = a->query->n_uid ? a->query->uid[0] : a->caller->uid;
@@ -19,7 +14,7 @@ int answer_crontab(struct answer *a)
 			       mu_strerror(MU_EPERM));
 	mu_put_be32(key, uid);
 	return source_each(&a->source, SCH_ROW_CRONTAB, (struct mu_view){key, sizeof key}, answer_page_key(a),
-			   add_table, a, a->err);
+			   answer_add_any, a, a->err);
 }
 
 static int add_trigger(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)

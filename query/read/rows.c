@@ -403,11 +403,6 @@ static int add_partition(void *arg, struct mu_view key, struct mu_view row, stru
 	return answer_any_text(a->query->partition, a->query->n_partition, key) ? answer_plain(a, key, row) : 0;
 }
 
-static int add_any(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
-{
-	return answer_plain(arg, key, row);
-}
-
 /* Every host reads the configuration, and none needs the reasons of removed nodes. */
 static int add_config(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
 {
@@ -446,13 +441,13 @@ static int answer_what(struct answer *a)
 	case MU__WHAT__WHAT_CONFIG:
 		return answer_all(a, SCH_ROW_CONFIG, add_config);
 	case MU__WHAT__WHAT_CLUSTER:
-		return answer_all(a, SCH_ROW_CLUSTER, add_any);
+		return answer_all(a, SCH_ROW_CLUSTER, answer_add_any);
 	case MU__WHAT__WHAT_ACCT:
 		return answer_acct(a);
 	case MU__WHAT__WHAT_KEYS:
 		if (!a->caller->operator)
 			return mu_fail(a->err, MU_EPERM, "only operators can list node keys");
-		return answer_all(a, SCH_ROW_NODE_KEY, add_any);
+		return answer_all(a, SCH_ROW_NODE_KEY, answer_add_any);
 	case MU__WHAT__WHAT_ACCOUNTS:
 	case MU__WHAT__WHAT_USERS:
 	case MU__WHAT__WHAT_ASSOCS:

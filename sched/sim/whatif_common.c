@@ -105,13 +105,6 @@ struct mu_view whatif__packed(struct sch_whatif *w, const Mu__Event *e)
 	return (struct mu_view){w->buf.data, w->buf.len};
 }
 
-static void own_author(Mu__Author *a)
-{
-	mu__author__init(a);
-	a->verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
-	SCH_SET(a, operator_, true);
-}
-
 uint32_t whatif__checkpoint_sec(const struct sch_whatif *w, const struct sch_job *j, int64_t until_usec)
 {
 	int64_t ran_sec = (until_usec - sch__run_since(j)) / SCH_USEC;
@@ -143,7 +136,7 @@ int whatif__own_passes(struct sch_whatif *w, struct mu_err *err)
 		    w->slice_at < w->slice_count ? &w->slices[w->slice_at] : NULL;
 		struct sch_verdict v = {0};
 		Mu__Event *e = NULL;
-		Mu__Author leader;
+		Mu__Author leader = MU__AUTHOR__INIT;
 		if (next && next->basis_usec <= w->now_usec + WHATIF_NEAR_USEC)
 			return 0;
 		mu_arena_reset(&w->slice);
@@ -158,7 +151,8 @@ int whatif__own_passes(struct sch_whatif *w, struct mu_err *err)
 			if (!whatif__same_decision(e, NULL, false))
 				whatif__leave_lockstep(w);
 		}
-		own_author(&leader);
+		leader.verifier = mu_credential_name(MU_CREDENTIAL_CONTROLLER);
+		SCH_SET(&leader, operator_, true);
 		e->author = &leader;
 		rc = whatif__fold(w, w->b, 0, whatif__packed(w, e), &v, err);
 		if (rc)
