@@ -16,9 +16,7 @@ struct copying {
 static int copy_row(void *arg, const struct sch_key *key, const uint8_t *row, size_t len)
 {
 	struct copying *c = arg;
-	/* Decisions look at neither. */
-	if (key->kind == SCH_ROW_ANSWER || key->kind == SCH_ROW_STEP)
-		return 0;
+
 	return sch_load_row(c->to, key->kind, row, len, c->err);
 }
 
@@ -48,7 +46,7 @@ struct sch_state *sch__copy(const struct sch_state *st)
 	int rc = 0;
 	sch_begin_excerpt(c.to);
 	for (uint8_t kind = SCH_ROW_CLUSTER; kind < SCH_ROW_KINDS && !rc; kind++)
-		if (kind != SCH_ROW_ANSWER && kind != SCH_ROW_STEP)
+		if (kind != SCH_ROW_ANSWER && kind != SCH_ROW_STEP) /* Decisions look at neither. */
 			rc = sch_rows(st, kind, copy_row, &c);
 	if (!rc)
 		rc = sch_load_done(c.to, &err);
