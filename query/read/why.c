@@ -10,6 +10,7 @@
 #include "proto/base/compare.h"
 #include "query/read/answer.h"
 
+#include "proto/schema/message_new.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 #include "proto/schema/why.pb-c.h"
@@ -263,8 +264,7 @@ static void make_spans(struct why *w)
 			last->has_to_usec = 0;
 			continue;
 		}
-		last = mu_arena_alloc(w->a->arena, sizeof *last);
-		mu__wait_span__init(last);
+		last = mu_message_new(&mu__wait_span__descriptor, w->a->arena);
 		last->has_from_usec = last->has_reason = 1;
 		last->from_usec = m->time_usec;
 		last->reason = m->job->reason;
@@ -449,9 +449,8 @@ static int find_failed_dependency(struct why *w)
 	    mu_depends_parse(job->spec->dependency, w->a->arena, &list, NULL) || list.count != strlen(job->depend_state))
 		return 0;
 	const struct mu_depend *depend = &list.item[failed - job->depend_state];
-	Mu__WaitItem *item = w->row.failed_dependency = mu_arena_alloc(w->a->arena, sizeof *item);
+	Mu__WaitItem *item = w->row.failed_dependency = mu_message_new(&mu__wait_item__descriptor, w->a->arena);
 
-	mu__wait_item__init(item);
 	mu_depend_print(depend, &text);
 	item->item = mu_arena_strdup(w->a->arena, (const char *)text.data);
 	item->has_job = true;
@@ -561,8 +560,7 @@ static int say_before(struct why *w, uint32_t other)
 	code = answer_cause(w->a, start, other, NULL, false);
 	if (code)
 		return code;
-	b.row = w->row.before = mu_arena_alloc(w->a->arena, sizeof *b.row);
-	mu__before__init(b.row);
+	b.row = w->row.before = mu_message_new(&mu__before__descriptor, w->a->arena);
 	b.row->other = job;
 	b.row->start = start;
 	code = at_state(w, start->pos - 1, both, &b);

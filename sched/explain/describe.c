@@ -1,6 +1,7 @@
 /* sched/explain/describe.c: see describe.h. */
 #include "sched/explain/describe.h"
 
+#include "proto/schema/message_new.h"
 #include "proto/value/gpu_drain.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
@@ -30,12 +31,11 @@ char *sch__describe_nodes(const struct sch_state *st, const struct mu_bits *node
 
 Mu__WaitNode *sch__describe_node(const struct sch_node *n, struct mu_arena *arena)
 {
-	Mu__WaitNode *row = mu_arena_alloc(arena, sizeof(*row));
+	Mu__WaitNode *row = mu_message_new(&mu__wait_node__descriptor, arena);
 	Mu__NodeRow shown = *n->row;
 
 	sch__gpu_hold_show(&shown, arena);
 	mu_gpu_drains_show(&shown, arena);
-	mu__wait_node__init(row);
 	row->name = sch__describe_text(shown.name, arena);
 	SCH_SET(row, base_state, shown.base_state);
 	SCH_SET(row, flags, shown.flags);
@@ -63,11 +63,10 @@ Mu__Obstacle *sch__describe_reservation(const struct sch_state *st, const struct
 					int64_t after_usec, struct mu_arena *arena)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits reserved = {0};
-	Mu__Obstacle *row = mu_arena_alloc(arena, sizeof(*row));
+	Mu__Obstacle *row = mu_message_new(&mu__obstacle__descriptor, arena);
 	struct sch_resv_asker who;
 	int64_t from, until;
 
-	mu__obstacle__init(row);
 	sch__resv_asker(j, &who);
 	SCH_SET(row, kind, MU__OBSTACLE_KIND__OBSTACLE_RESERVATION);
 	SCH_SET(row, reason, REASON_ReqNodeNotAvail);
@@ -106,9 +105,8 @@ static char *display_id(const struct sch_job *j, struct mu_arena *arena)
 
 Mu__WaitJob *sch__describe_job(const struct sch_job *j, struct mu_arena *arena)
 {
-	Mu__WaitJob *row = mu_arena_alloc(arena, sizeof(*row));
+	Mu__WaitJob *row = mu_message_new(&mu__wait_job__descriptor, arena);
 
-	mu__wait_job__init(row);
 	SCH_SET(row, job, j->id);
 	row->id = display_id(j, arena);
 	row->user = sch__describe_text(sch__text(j->who->user), arena);

@@ -1,5 +1,6 @@
 /* sched/explain/explain.c: what a State says of shares and priorities, for those who ask. Reads only. */
 #include "sched/partial.h"
+#include "proto/schema/message_new.h"
 #include "sched/policy/factor.h"
 #include "sched/state/account.h"
 #include "sched/state/account_tree.h"
@@ -14,8 +15,7 @@
 static Mu__TresCount *tres_count(const struct sch_state *st, uint32_t tres, int64_t count,
 				 struct mu_arena *arena)
 {
-	Mu__TresCount *t = mu_arena_alloc(arena, sizeof(*t));
-	mu__tres_count__init(t);
+	Mu__TresCount *t = mu_message_new(&mu__tres_count__descriptor, arena);
 	t->name = mu_arena_strdup(arena, st->accounts.tres_name[tres]);
 	t->has_count = 1;
 	t->count = count;
@@ -61,8 +61,7 @@ static Mu__ShareRow *share_row(const struct sch_state *st, const struct sch_asso
 			       struct mu_arena *arena)
 {
 	uint64_t amount[SCH_TRES_MAX];
-	Mu__ShareRow *row = mu_arena_alloc(arena, sizeof(*row));
-	mu__share_row__init(row);
+	Mu__ShareRow *row = mu_message_new(&mu__share_row__descriptor, arena);
 	sch__usage_at(st, &a->usage, &a->tally, true, st->cluster->now_usec, amount, st->accounts.tres_count);
 	uint64_t own = amount[SCH_TRES_BILLING];
 	SCH_SET(row, id, a->row->id);
@@ -133,8 +132,7 @@ int sch_explain_priority(const struct sch_state *st, uint32_t id, uint32_t index
 	if (!j || j->state != JOB_PENDING || index >= j->shape->part_count)
 		return MU_ENOENT;
 	const char *partition = j->shape->part[index]->text;
-	Mu__PriorityRow *row = mu_arena_alloc(arena, sizeof(*row));
-	mu__priority_row__init(row);
+	Mu__PriorityRow *row = mu_message_new(&mu__priority_row__descriptor, arena);
 	const Mu__JobSpec *spec = sch__spec_open(j->spec, arena);
 	sch__factors(st, j, sch__part(st, partition), spec, &f);
 	SCH_SET(row, job, j->id);

@@ -1,6 +1,7 @@
 /* sched/explain/obstacles.c: see obstacles.h. The obstacles that concern nodes are in refused_nodes.c. */
 #include "sched/explain/obstacles.h"
 
+#include "proto/schema/message_new.h"
 #include "sched/backfill/limit_line.h"
 #include "sched/backfill/preview.h"
 #include "sched/backfill/quota_order.h"
@@ -56,9 +57,8 @@ static char *unit_of(const struct sch_blame *b, struct mu_arena *arena)
 static Mu__WaitLimit *describe_limit(const struct sch_obstacles *o, const struct sch_job *j,
 				     const struct sch_part *part, const struct sch_blame *b)
 {
-	Mu__WaitLimit *l = mu_arena_alloc(o->arena, sizeof(*l));
+	Mu__WaitLimit *l = mu_message_new(&mu__wait_limit__descriptor, o->arena);
 
-	mu__wait_limit__init(l);
 	l->name = mu_arena_printf(o->arena, "%.*s", (int)strcspn(b->name, " "), b->name);
 	l->owner_kind = sch__describe_text(b->kind == 'A' ? "association" : "QOS", o->arena);
 	l->owner = sch__describe_text(b->owner, o->arena);
@@ -100,9 +100,8 @@ static Mu__WaitItem *describe_dependency(struct sch_obstacles *o, const struct m
 					 const struct sch_job *parent, bool never)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
-	Mu__WaitItem *row = mu_arena_alloc(o->arena, sizeof(*row));
+	Mu__WaitItem *row = mu_message_new(&mu__wait_item__descriptor, o->arena);
 
-	mu__wait_item__init(row);
 	mu_depend_print(item, &text);
 	row->item = sch__describe_text((const char *)text.data, o->arena);
 	SCH_SET(row, job, item->job);

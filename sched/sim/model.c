@@ -1,6 +1,7 @@
 /* sched/sim/model.c: a workload out of a seed, in whole numbers: see sim.h. */
 #include "proto/base/credential.h"
 #include "proto/base/seed.h"
+#include "proto/schema/message_new.h"
 #include "sched/sim/sim.h"
 #include "sched/record/state.h"
 
@@ -39,8 +40,7 @@ static Mu__Author **people(const struct sch_sim_model *m, struct mu_arena *arena
 {
 	Mu__Author **who = mu_arena_alloc(arena, count * sizeof(who[0]));
 	for (uint32_t i = 0; i < count; i++) {
-		who[i] = mu_arena_alloc(arena, sizeof(*who[i]));
-		mu__author__init(who[i]);
+		who[i] = mu_message_new(&mu__author__descriptor, arena);
 		SCH_SET(who[i], uid, 1000 + i);
 		SCH_SET(who[i], gid, 1000);
 		who[i]->user = mu_arena_printf(arena, "u%u", i);
@@ -58,9 +58,8 @@ void sch_sim_generate(const struct sch_sim_model *m, struct mu_arena *arena, str
 	uint64_t work = 0, load = m->load_percent ? m->load_percent : 1;
 	mu_seed_init(&g, m->seed);
 	for (uint32_t i = 0; i < m->jobs; i++) {
-		Mu__JobSpec *s = mu_arena_alloc(arena, sizeof(*s));
+		Mu__JobSpec *s = mu_message_new(&mu__job_spec__descriptor, arena);
 		int64_t run = run_of(&g);
-		mu__job_spec__init(s);
 		SCH_SET(s, ntasks, size_of(&g, m->cpus_max ? m->cpus_max : 1));
 		SCH_SET(s, time_limit_sec, limit_of(&g, run));
 		SCH_SET(s, batch, true);

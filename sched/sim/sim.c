@@ -8,6 +8,7 @@
 #include "proto/base/credential.h"
 #include "proto/base/min_max.h"
 #include "proto/config/conf.h"
+#include "proto/schema/message_new.h"
 #include "sched/sim/idle_period.h"
 #include "sched/state/queue.h"
 #include "sched/state/array.h"
@@ -108,11 +109,9 @@ static void hold(struct sch_sim *s, int64_t cpus)
 
 Mu__Event *sch_sim__event(struct mu_arena *arena, Mu__Event__KindCase kind, enum mu_credential credential)
 {
-	Mu__Event *e = mu_arena_alloc(arena, sizeof(*e));
-	mu__event__init(e);
+	Mu__Event *e = mu_message_new(&mu__event__descriptor, arena);
 	e->kind_case = kind;
-	e->author = mu_arena_alloc(arena, sizeof(*e->author));
-	mu__author__init(e->author);
+	e->author = mu_message_new(&mu__author__descriptor, arena);
 	e->author->verifier = mu_credential_name(credential);
 	SCH_SET(e->author, operator_, true);
 	return e;
@@ -466,8 +465,7 @@ static int submit(struct sch_sim *s, uint32_t index, struct mu_err *err)
 	struct sch_verdict v = {0};
 	struct mu_err why = {0};
 	e->author = mine->author;
-	e->submitted = mu_arena_alloc(&s->arena, sizeof(*e->submitted));
-	mu__submitted__init(e->submitted);
+	e->submitted = mu_message_new(&mu__submitted__descriptor, &s->arena);
 	e->submitted->spec = spec_of(s, mine);
 	if (s->numbers.root)
 		sch_sim__parents(s->st, s->job, &s->numbers, &s->arena, e->submitted);
@@ -518,8 +516,7 @@ static int cancel(struct sch_sim *s, uint32_t index)
 		return 0;
 	Mu__Event *e = sch_sim__event(&s->arena, MU__EVENT__KIND_JOB_SIGNAL, MU_CREDENTIAL_SOCKET);
 	e->author = s->job[index].author;
-	e->job_signal = mu_arena_alloc(&s->arena, sizeof(*e->job_signal));
-	mu__job_signal__init(e->job_signal);
+	e->job_signal = mu_message_new(&mu__job_signal__descriptor, &s->arena);
 	e->job_signal->job = &s->job[index].id;
 	e->job_signal->n_job = 1;
 	(void)fold(s, e, 0, &v, &why);
@@ -548,10 +545,9 @@ static int end(struct sch_sim *s, uint32_t index, struct mu_err *err)
 	for (uint32_t i = 0; i < count; i++) {
 		struct sch_verdict v = {0};
 		Mu__Event *e = sch_sim__event(&s->arena, MU__EVENT__KIND_ATTEMPT_ENDED, MU_CREDENTIAL_NODE_KEY);
-		Mu__AttemptEnded *a = e->attempt_ended = mu_arena_alloc(&s->arena, sizeof(*a));
+		Mu__AttemptEnded *a = e->attempt_ended = mu_message_new(&mu__attempt_ended__descriptor, &s->arena);
 		if (!names[i])
 			continue;
-		mu__attempt_ended__init(a);
 		SCH_SET(a, job, s->job[index].id);
 		SCH_SET(a, attempt, attempt);
 		a->node = e->author->node = (char *)names[i];
@@ -666,8 +662,7 @@ static int tick(struct sch_sim *s, struct mu_err *err)
 {
 	struct sch_verdict v = {0};
 	Mu__Event *e = sch_sim__event(&s->arena, MU__EVENT__KIND_TICK, MU_CREDENTIAL_CONTROLLER);
-	e->tick = mu_arena_alloc(&s->arena, sizeof(*e->tick));
-	mu__tick__init(e->tick);
+	e->tick = mu_message_new(&mu__tick__descriptor, &s->arena);
 	int rc = fold(s, e, 0, &v, err);
 	close_entry(s);
 	return rc ? rc : tell(s, SCH_SIM_EVENT, 0, NULL);
@@ -782,12 +777,10 @@ static int register_node(struct sch_sim *s, const char *name, struct mu_err *err
 {
 	const Mu__NodeRow *row = sch_node(s->st, name);
 	Mu__Event *e = sch_sim__event(&s->arena, MU__EVENT__KIND_NODE_REGISTERED, MU_CREDENTIAL_NODE_KEY);
-	Mu__NodeRow *n = mu_arena_alloc(&s->arena, sizeof(*n));
+	Mu__NodeRow *n = mu_message_new(&mu__node_row__descriptor, &s->arena);
 	if (!row || (row->base_state == NODE_FUTURE))
 		return 0;
-	e->node_registered = mu_arena_alloc(&s->arena, sizeof(*e->node_registered));
-	mu__node_registered__init(e->node_registered);
-	mu__node_row__init(n);
+	e->node_registered = mu_message_new(&mu__node_registered__descriptor, &s->arena);
 	e->node_registered->inventory = n;
 	n->name = e->author->node = mu_arena_strdup(&s->arena, name);
 	SCH_SET(n, cpus, row->cpus);
@@ -817,8 +810,7 @@ int sch_sim_new_tapped(const Mu__Config *config, int64_t begin_usec, const struc
 	s->st->imagined = true;
 	s->now_usec = begin_usec;
 	Mu__Event *e = sch_sim__event(&s->arena, MU__EVENT__KIND_FOUNDED, MU_CREDENTIAL_CONTROLLER);
-	Mu__Founded *f = e->founded = mu_arena_alloc(&s->arena, sizeof(*f));
-	mu__founded__init(f);
+	Mu__Founded *f = e->founded = mu_message_new(&mu__founded__descriptor, &s->arena);
 	f->config = (Mu__Config *)config;
 	f->name = config->cluster_name;
 	f->has_cluster_id = 1;

@@ -1,6 +1,7 @@
 /* sched/sim/whatif.c: two histories side by side: see whatif.h. */
 #include "proto/base/alloc.h"
 #include "proto/base/credential.h"
+#include "proto/schema/message_new.h"
 #include "sched/sim/whatif_int.h"
 #include "sched/sim/whatif_lockstep.h"
 #include "sched/state/resv.h"
@@ -327,8 +328,7 @@ static int set_config(struct sch_whatif *w, struct mu_err *err)
 	int rc = w->change->alter(w->change->arg, &was, &w->event, &now, err);
 	if (rc || !now)
 		return rc;
-	e->config_set = mu_arena_alloc(&w->event, sizeof(*e->config_set));
-	mu__config_set__init(e->config_set);
+	e->config_set = mu_message_new(&mu__config_set__descriptor, &w->event);
 	e->config_set->config = now;
 	struct sch_verdict v = {0};
 	rc = whatif__fold(w, w->b, 0, whatif__packed(w, e), &v, err);
@@ -346,10 +346,8 @@ static int drop_reservations(struct sch_whatif *w, struct mu_err *err)
 		if (!sch__resv(w->b, w->change->drop[i]))
 			continue;
 		w->f.dropped++;
-		e->reservation_changed = mu_arena_alloc(&w->event, sizeof(*e->reservation_changed));
-		mu__reservation_changed__init(e->reservation_changed);
-		e->reservation_changed->row = mu_arena_alloc(&w->event, sizeof(*e->reservation_changed->row));
-		mu__reservation_row__init(e->reservation_changed->row);
+		e->reservation_changed = mu_message_new(&mu__reservation_changed__descriptor, &w->event);
+		e->reservation_changed->row = mu_message_new(&mu__reservation_row__descriptor, &w->event);
 		e->reservation_changed->row->name = (char *)w->change->drop[i];
 		SCH_SET(e->reservation_changed, remove, true);
 		rc = whatif__own_entry(w, &e, 1, err);

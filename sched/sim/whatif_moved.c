@@ -5,6 +5,7 @@
 #include "proto/base/credential.h"
 #include "proto/base/min_max.h"
 #include "proto/base/seed.h"
+#include "proto/schema/message_new.h"
 #include "proto/value/run_cause.h"
 #include "sched/needs/shape.h"
 #include "sched/sim/whatif_lockstep.h"
@@ -471,8 +472,7 @@ static Mu__Event *ended_on(struct sch_whatif *w, const struct sch_job *j, const 
 			   uint32_t i)
 {
 	Mu__Event *e = sch_sim__event(&w->event, MU__EVENT__KIND_ATTEMPT_ENDED, MU_CREDENTIAL_NODE_KEY);
-	Mu__AttemptEnded *a = e->attempt_ended = mu_arena_alloc(&w->event, sizeof(*a));
-	mu__attempt_ended__init(a);
+	Mu__AttemptEnded *a = e->attempt_ended = mu_message_new(&mu__attempt_ended__descriptor, &w->event);
 	SCH_SET(a, job, j->id);
 	SCH_SET(a, attempt, due->attempt);
 	a->node = e->author->node = mu_arena_strdup(&w->event, j->run->alloc[i].name->text);
@@ -587,8 +587,7 @@ static int tick(struct sch_whatif *w, struct mu_err *err)
 {
 	mu_arena_reset(&w->event);
 	Mu__Event *e = sch_sim__event(&w->event, MU__EVENT__KIND_TICK, MU_CREDENTIAL_CONTROLLER);
-	e->tick = mu_arena_alloc(&w->event, sizeof(*e->tick));
-	mu__tick__init(e->tick);
+	e->tick = mu_message_new(&mu__tick__descriptor, &w->event);
 	return whatif__own_entry(w, &e, 1, err);
 }
 

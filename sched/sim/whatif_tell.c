@@ -2,6 +2,7 @@
  * Ids are given out in the order of events, so that a submission refused, or tasks of arrays started in
  * another order, shift them: jobs are named by what they are, not by their numbers. */
 #include "sched/outcome.h"
+#include "proto/schema/message_new.h"
 #include "sched/sim/whatif_int.h"
 #include "proto/base/credential.h"
 #include "proto/schema/event_type.h"
@@ -71,8 +72,7 @@ static bool translate_jobs(struct translation *t, Mu__Event *e)
 			job[kept++] = id;
 			continue;
 		}
-		list[count] = mu_arena_alloc(arena, sizeof(*list[count]));
-		mu__array_tasks__init(list[count]);
+		list[count] = mu_message_new(&mu__array_tasks__descriptor, arena);
 		SCH_SET(list[count], job, array);
 		list[count++]->tasks = mu_arena_printf(arena, "%u", task);
 	}
@@ -227,8 +227,7 @@ static bool translate_registration(struct translation *t, Mu__Event *e)
 		const struct sch_alloc *a = sch__alloc_on(n->hold[i].job, n->hold[i].attempt, n);
 		if (!a || a->lost)
 			continue;
-		Mu__HeldAttempt *h = r->held[r->n_held++] = mu_arena_alloc(&t->w->event, sizeof(*h));
-		mu__held_attempt__init(h);
+		Mu__HeldAttempt *h = r->held[r->n_held++] = mu_message_new(&mu__held_attempt__descriptor, &t->w->event);
 		SCH_SET(h, job, n->hold[i].job->id);
 		SCH_SET(h, attempt, n->hold[i].attempt);
 	}
@@ -272,8 +271,7 @@ int whatif__register(struct sch_whatif *w, struct mu_err *err)
 			continue;
 		Mu__Event *e = sch_sim__event(&arena, MU__EVENT__KIND_NODE_REGISTERED, MU_CREDENTIAL_NODE_KEY);
 		Mu__NodeRow *said = mu_arena_alloc(&arena, sizeof(*said));
-		e->node_registered = mu_arena_alloc(&arena, sizeof(*e->node_registered));
-		mu__node_registered__init(e->node_registered);
+		e->node_registered = mu_message_new(&mu__node_registered__descriptor, &arena);
 		*said = *row;
 		said->has_boot_id = 1;
 		said->boot_id = (ProtobufCBinaryData){.len = 7, .data = (uint8_t *)"what-if"};

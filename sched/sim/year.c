@@ -2,6 +2,7 @@
 #include "proto/base/credential.h"
 #include "proto/base/seed.h"
 #include "proto/config/conf.h"
+#include "proto/schema/message_new.h"
 #include "proto/value/states.h"
 #include "sched/sim/sim.h"
 #include "sched/record/state.h"
@@ -50,8 +51,7 @@ static Mu__Event *add(struct year *y, int64_t usec, Mu__Event__KindCase kind)
 	}
 	mu__event__init(e);
 	e->kind_case = kind;
-	e->author = mu_arena_alloc(y->arena, sizeof(*e->author));
-	mu__author__init(e->author);
+	e->author = mu_message_new(&mu__author__descriptor, y->arena);
 	SCH_SET(e->author, uid, 0);
 	SCH_SET(e->author, gid, 0);
 	SCH_SET(e->author, operator_, true);
@@ -65,8 +65,7 @@ static Mu__Event *add(struct year *y, int64_t usec, Mu__Event__KindCase kind)
 
 static Mu__AccountsChange *change(struct year *y, Mu__AccountsChanged *c, Mu__AccountsChange__KindCase kind)
 {
-	Mu__AccountsChange *k = mu_arena_alloc(y->arena, sizeof(*k));
-	mu__accounts_change__init(k);
+	Mu__AccountsChange *k = mu_message_new(&mu__accounts_change__descriptor, y->arena);
 	k->kind_case = kind;
 	c->change[c->n_change++] = k;
 	return k;
@@ -79,8 +78,7 @@ static char *account_name(struct year *y, uint32_t n)
 
 static void associate(struct year *y, Mu__AccountsChanged *c, uint32_t account, char *user, char *parent)
 {
-	Mu__AssocPut *p = mu_arena_alloc(y->arena, sizeof(*p));
-	mu__assoc_put__init(p);
+	Mu__AssocPut *p = mu_message_new(&mu__assoc_put__descriptor, y->arena);
 	p->account = account_name(y, account);
 	p->user = user;
 	p->parent = parent;
@@ -94,21 +92,18 @@ static void associate(struct year *y, Mu__AccountsChanged *c, uint32_t account, 
 static void accounts(struct year *y)
 {
 	Mu__Event *e = add(y, y->begin_usec, MU__EVENT__KIND_ACCOUNTS_CHANGED);
-	Mu__AccountsChanged *c = e->accounts_changed = mu_arena_alloc(y->arena, sizeof(*c));
-	mu__accounts_changed__init(c);
+	Mu__AccountsChanged *c = e->accounts_changed = mu_message_new(&mu__accounts_changed__descriptor, y->arena);
 	c->change = mu_arena_alloc(y->arena, (2 * ACCOUNTS + 2 * (y->m->users + 1)) * sizeof(c->change[0]));
 	for (uint32_t i = 0; i < ACCOUNTS; i++) {
-		Mu__AccountPut *a = mu_arena_alloc(y->arena, sizeof(*a));
-		mu__account_put__init(a);
+		Mu__AccountPut *a = mu_message_new(&mu__account_put__descriptor, y->arena);
 		a->name = account_name(y, i);
 		SCH_SET(a, create, true);
 		change(y, c, MU__ACCOUNTS_CHANGE__KIND_ACCOUNT)->account = a;
 		associate(y, c, i, NULL, i < 3 ? NULL : account_name(y, mu_seed_below(&y->g, i)));
 	}
 	for (uint32_t i = 0; i < y->m->users; i++) {
-		Mu__UserPut *u = mu_arena_alloc(y->arena, sizeof(*u));
+		Mu__UserPut *u = mu_message_new(&mu__user_put__descriptor, y->arena);
 		uint32_t of = mu_seed_below(&y->g, ACCOUNTS);
-		mu__user_put__init(u);
 		u->name = mu_arena_printf(y->arena, "u%u", i);
 		u->default_account = account_name(y, of);
 		SCH_SET(u, create, true);
@@ -121,8 +116,7 @@ static void accounts(struct year *y)
 
 static void node_act(struct year *y, int64_t usec, char *node, const char *state, const char *reason)
 {
-	Mu__NodeUpdate *u = mu_arena_alloc(y->arena, sizeof(*u));
-	mu__node_update__init(u);
+	Mu__NodeUpdate *u = mu_message_new(&mu__node_update__descriptor, y->arena);
 	u->node = mu_arena_dup(y->arena, &node, sizeof(node));
 	u->n_node = 1;
 	u->state = (char *)state;
@@ -159,12 +153,10 @@ static void configurations(struct year *y)
 	static const char *const weights[] = {"PriorityWeightAge", "PriorityWeightFairshare",
 					      "PriorityWeightJobSize"};
 	for (uint32_t i = 0; i < 1 + y->m->jobs / CONF_EVERY; i++) {
-		Mu__ConfigSet *set = mu_arena_alloc(y->arena, sizeof(*set));
+		Mu__ConfigSet *set = mu_message_new(&mu__config_set__descriptor, y->arena);
 		Mu__Config *c = mu_arena_dup(y->arena, y->config, sizeof(*c));
 		const char *key = weights[mu_seed_below(&y->g, 3)];
-		Mu__KeyValue *kv = mu_arena_alloc(y->arena, sizeof(*kv));
-		mu__config_set__init(set);
-		mu__key_value__init(kv);
+		Mu__KeyValue *kv = mu_message_new(&mu__key_value__descriptor, y->arena);
 		kv->key = (char *)key;
 		kv->value = mu_arena_printf(y->arena, "%u", 100 * mu_seed_below(&y->g, 100));
 		c->key = mu_arena_alloc(y->arena, (c->n_key + 1) * sizeof(c->key[0]));
@@ -214,11 +206,9 @@ static void reservations(struct year *y)
 {
 	for (uint32_t i = 0; i < 1 + y->m->jobs / RESV_EVERY; i++) {
 		int64_t usec = some_time(y);
-		Mu__ReservationChanged *c = mu_arena_alloc(y->arena, sizeof(*c));
-		Mu__ReservationRow *r = mu_arena_alloc(y->arena, sizeof(*r));
+		Mu__ReservationChanged *c = mu_message_new(&mu__reservation_changed__descriptor, y->arena);
+		Mu__ReservationRow *r = mu_message_new(&mu__reservation_row__descriptor, y->arena);
 		Mu__Author *owner = y->job[mu_seed_below(&y->g, y->m->jobs)].author;
-		mu__reservation_changed__init(c);
-		mu__reservation_row__init(r);
 		r->name = mu_arena_printf(y->arena, "r%u", i);
 		r->user = mu_arena_dup(y->arena, &owner->user, sizeof(owner->user));
 		r->n_user = 1;

@@ -11,6 +11,7 @@
 #include "log/os/diag.h"
 #include "proto/base/credential.h"
 #include "proto/config/conf.h"
+#include "proto/schema/message_new.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
 #include "proto/schema/version.h"
@@ -166,9 +167,8 @@ static bool may_replace_key(struct ctl *c, const struct ctl_req *req)
 static Mu__NodeEnrolled *new_enrollment(const struct ctl *c, struct ctl_req *req)
 {
 	const Mu__EnrollAsk *ask = req->request->enroll;
-	Mu__NodeEnrolled *enrollment = mu_arena_alloc(&req->arena, sizeof *enrollment);
+	Mu__NodeEnrolled *enrollment = mu_message_new(&mu__node_enrolled__descriptor, &req->arena);
 
-	mu__node_enrolled__init(enrollment);
 	enrollment->node = ask->node;
 	enrollment->has_public_key = enrollment->has_automatic = enrollment->automatic = true;
 	enrollment->public_key = ask->public_key;
@@ -230,9 +230,8 @@ static Mu__NodesChanged *node_change_of(struct ctl *c, struct ctl_req *req)
 
 	if (!creates && !ask->future)
 		return NULL;
-	Mu__NodesChanged *change = mu_arena_alloc(&req->arena, sizeof *change);
+	Mu__NodesChanged *change = mu_message_new(&mu__nodes_changed__descriptor, &req->arena);
 
-	mu__nodes_changed__init(change);
 	change->future = ask->future;
 	if (creates) {
 		ask->create->name = ask->node;
@@ -277,8 +276,7 @@ static struct ctl_req *new_report(struct ctl *c, const char *node, Mu__NodeProbl
 	req->raw = (struct mu_view){mu_arena_dup(&req->arena, bytes.data, bytes.len), bytes.len};
 	req->request =
 	    (Mu__Request *)mu_pb_unpack(&mu__request__descriptor, req->raw.data, req->raw.len, &req->arena);
-	req->author = mu_arena_alloc(&req->arena, sizeof *req->author);
-	mu__author__init(req->author);
+	req->author = mu_message_new(&mu__author__descriptor, &req->arena);
 	req->author->node = mu_arena_strdup(&req->arena, node);
 	return req;
 }

@@ -16,6 +16,7 @@
 #include "log/os/diag.h"
 #include "log/net/metrics.h"
 #include "proto/config/conf.h"
+#include "proto/schema/message_new.h"
 
 enum { GAUGES_MAX = 96 };
 
@@ -259,9 +260,8 @@ void ctl_diag_reset(struct ctl *c)
 
 static void add_baseline(Mu__DiagReply *d, struct baseline b, struct mu_arena *arena)
 {
-	Mu__Metric *m = d->metric[d->n_metric++] = mu_arena_alloc(arena, sizeof *m);
+	Mu__Metric *m = d->metric[d->n_metric++] = mu_message_new(&mu__metric__descriptor, arena);
 
-	mu__metric__init(m);
 	m->name = (char *)"sdiag_baseline";
 	m->labels = (char *)b.name;
 	m->has_value = 1;
@@ -277,9 +277,8 @@ void ctl_diag_ask(struct ctl *c, struct ctl_req *req)
 
 	d.metric = mu_arena_alloc(&req->arena, (n + BASELINE_MAX + 1) * sizeof *d.metric);
 	for (size_t i = 0; i < n; i++) {
-		Mu__Metric *m = mu_arena_alloc(&req->arena, sizeof *m);
+		Mu__Metric *m = mu_message_new(&mu__metric__descriptor, &req->arena);
 
-		mu__metric__init(m);
 		m->name = (char *)g[i].name;
 		m->labels = g[i].label ? mu_arena_printf(&req->arena, "%s=\"%s\"", g[i].label, g[i].word) : NULL;
 		m->has_value = 1;

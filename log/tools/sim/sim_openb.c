@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "proto/base/seed.h"
+#include "proto/schema/message_new.h"
 #include "proto/schema/pb.h"
 
 enum { COLUMNS = 16, SAMPLE_EVERY = 256, SHARDS_PER_GPU = 100 };
@@ -87,8 +88,7 @@ static int add_task(void *arg, char **f, struct mu_err *err)
 	int64_t since = whole(f[8]), until = whole(f[9]), begun = f[10][0] ? whole(f[10]) : since;
 
 	(void)err;
-	j->spec = mu_arena_alloc(&w->arena, sizeof *j->spec);
-	mu__job_spec__init(j->spec);
+	j->spec = mu_message_new(&mu__job_spec__descriptor, &w->arena);
 	j->spec->has_ntasks = j->spec->has_batch = j->spec->has_cpus_per_task = j->spec->has_mem_node_mib = 1;
 	j->spec->has_nodes_min = j->spec->has_nodes_max = 1;
 	j->spec->nodes_min = j->spec->nodes_max = 1;
@@ -100,8 +100,7 @@ static int add_task(void *arg, char **f, struct mu_err *err)
 	if (f[5][0])
 		j->spec->features = mu_arena_strdup(&w->arena, f[5]);
 	if (whole(f[3])) {
-		Mu__GresAsk *g = mu_arena_alloc(&w->arena, sizeof *g);
-		mu__gres_ask__init(g);
+		Mu__GresAsk *g = mu_message_new(&mu__gres_ask__descriptor, &w->arena);
 		g->name = "gpu";
 		g->has_count = 1;
 		g->count = (uint64_t)whole(f[3]);

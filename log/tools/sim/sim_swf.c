@@ -3,6 +3,7 @@
 #include "log/os/spawn.h"
 #include "proto/base/alloc.h"
 #include "proto/base/credential.h"
+#include "proto/schema/message_new.h"
 #include "proto/value/units.h"
 
 #include <errno.h>
@@ -42,8 +43,7 @@ Mu__Author *sim_work_user(struct sim_work *w, const char *name, uint32_t number)
 
 	if (a)
 		return a;
-	a = mu_arena_alloc(&w->arena, sizeof *a);
-	mu__author__init(a);
+	a = mu_message_new(&mu__author__descriptor, &w->arena);
 	a->has_uid = a->has_gid = 1;
 	a->uid = number;
 	a->gid = 1000;
@@ -172,8 +172,7 @@ static void add_job(struct sim_work *w, const struct swf_line *l)
 	struct sch_sim_job *j = sim_work_add(w);
 	char name[SIM_WORD];
 
-	j->spec = mu_arena_alloc(&w->arena, sizeof *j->spec);
-	mu__job_spec__init(j->spec);
+	j->spec = mu_message_new(&mu__job_spec__descriptor, &w->arena);
 	j->spec->has_ntasks = j->spec->has_time_limit_sec = j->spec->has_batch = 1;
 	j->spec->ntasks = (uint32_t)f[SWF_PROCS_ASKED];
 	j->spec->time_limit_sec = f[SWF_TIME_ASKED];
