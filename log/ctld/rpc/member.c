@@ -150,17 +150,6 @@ static uint64_t member_by_name(struct ctl *c, const char *name)
 	return 0;
 }
 
-static struct log_member member_by_id(struct ctl *c, uint64_t id)
-{
-	struct log_member m[LOG_MEMBERS_MAX];
-	size_t n = log_replica_members(c->replica, m, LOG_MEMBERS_MAX);
-
-	for (size_t i = 0; i < n; i++)
-		if (m[i].id == id)
-			return m[i];
-	return (struct log_member){0};
-}
-
 /* Name and peer address of the controller to add; the address comes from SlurmctldHost when the request gives none. */
 static int new_member(const struct ctl *c, const Mu__MemberAsk *ask, struct log_member *ret, struct mu_err *err)
 {
@@ -219,7 +208,7 @@ void ctl_member(struct ctl *c, struct ctl_req *req)
 		confirm(c, req, ask->name ? ask->name : "");
 		return;
 	}
-	struct log_member named = member_by_id(c, id);
+	struct log_member named = ctl_member_by_id(c, id);
 	if (!strcmp(verb, "promote") && named.voter) { /* the leader may have done it by itself */
 		ctl_req_fail(c, req, 0, NULL);
 		return;

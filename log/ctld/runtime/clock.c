@@ -116,6 +116,17 @@ static void judge(struct ctl *c)
 	}
 }
 
+struct log_member ctl_member_by_id(struct ctl *c, uint64_t id)
+{
+	struct log_member m[LOG_MEMBERS_MAX];
+	size_t n = log_replica_members(c->replica, m, LOG_MEMBERS_MAX);
+
+	for (size_t i = 0; i < n; i++)
+		if (m[i].id == id)
+			return m[i];
+	return (struct log_member){0};
+}
+
 void ctl_peers_send(struct ctl *c, uint16_t kind, struct mu_view bytes)
 {
 	struct log_member members[LOG_MEMBERS_MAX];

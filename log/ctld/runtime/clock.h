@@ -11,6 +11,7 @@ int64_t ctl_now_usec(const struct ctl *c);
 int64_t ctl_common_wall_usec(const struct ctl *c);
 void ctl_clock_housekeeping(struct ctl *c);
 void ctl_clock_heard(struct ctl *c, uint64_t from, struct mu_view bytes);
+struct log_member ctl_member_by_id(struct ctl *c, uint64_t id); /* zeroed if there is none */
 /* Sends a message of KIND to every other member. It may be lost. */
 void ctl_peers_send(struct ctl *c, uint16_t kind, struct mu_view bytes);
 struct ctl_peer *ctl_peer_of(struct ctl *c, uint64_t id);

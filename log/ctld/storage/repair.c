@@ -68,17 +68,6 @@ static bool is_repairing(const struct ctl *c)
 	return atomic_load(&c->rebuilding) || self.damaged_msec;
 }
 
-static bool is_voter(struct ctl *c)
-{
-	struct log_member m[LOG_MEMBERS_MAX];
-	size_t n = log_replica_members(c->replica, m, LOG_MEMBERS_MAX);
-
-	for (size_t i = 0; i < n; i++)
-		if (m[i].id == c->replica_id)
-			return m[i].voter;
-	return false;
-}
-
 static void announce(struct ctl *c)
 {
 	uint8_t bytes[MESSAGE_BYTES] = {is_repairing(c),
@@ -172,8 +161,10 @@ static void handle_damage(struct ctl *c, const struct others *others)
 			 view.code ? "query database" : "Raft log", why);
 	if (!self.damaged_msec)
 		self.damaged_msec = ctl_mono_msec();
-	bool can_repair = log.damage.code ? others->whole_voters > (others->voters + is_voter(c)) / 2
-					  : log.last_pos && (others->whole || log.from_start);
+	bool can_repair =
+	    log.damage.code
+		? others->whole_voters > (others->voters + ctl_member_by_id(c, c->replica_id).voter) / 2
+		: log.last_pos && (others->whole || log.from_start);
 	if (can_repair && ctl_mono_msec() - self.damaged_msec >= ANNOUNCE_MSEC)
 		ctl_damage_restart(
 		    c, (view.code ? CTL_DAMAGED_VIEW : 0) | (log.damage.code ? CTL_DAMAGED_LOG : 0), why);

@@ -86,10 +86,13 @@ static struct open_image images[IMAGES_OPEN];
 static uint64_t next_image = 1;
 static pthread_mutex_t images_lock = PTHREAD_MUTEX_INITIALIZER;
 
+/* A request of a peer for a page of an image, or of entries. */
 struct page_ask {
 	struct log_reply_to *reply;
 	bool base; /* what lies below the archive's cut instead of the present rows */
 	uint64_t image;
+	uint64_t from; /* of entries, as is MAX */
+	uint32_t max;
 	struct mu_buf cursor, out;
 };
 
@@ -132,7 +135,7 @@ static struct open_image *image_take(struct ctl *c, uint64_t id)
 	return im;
 }
 
-static void image_page_done(struct ctl *c, void *arg)
+static void page_done(struct ctl *c, void *arg)
 {
 	struct page_ask *ask = arg;
 
@@ -176,7 +179,7 @@ static void image_page(struct ctl *c, void *arg)
 			im->image = view_image_close(im->image);
 	}
 	pthread_mutex_unlock(&images_lock);
-	ctl_post(c, image_page_done, ask);
+	ctl_post(c, page_done, ask);
 }
 
 void ctl_image_from_peer(struct ctl *c, struct mu_view bytes, bool base, struct log_reply_to *reply)
@@ -472,26 +475,9 @@ void ctl_backfill_housekeeping(struct ctl *c)
 }
 
 /* Page of entries: per entry u64 pos, 32 chain, u32 length, raw. Where the first is no longer kept: u64, the last that is not. */
-struct entries_ask {
-	struct log_reply_to *reply;
-	uint64_t from;
-	uint32_t max;
-	struct mu_buf out;
-};
-
-static void entries_done(struct ctl *c, void *arg)
-{
-	struct entries_ask *ask = arg;
-
-	if (!c->closing)
-		log_replica_answer(c->replica, ask->reply, (struct mu_view){ask->out.data, ask->out.len});
-	mu_buf_free(&ask->out);
-	free(ask);
-}
-
 static void entries_page(struct ctl *c, void *arg)
 {
-	struct entries_ask *ask = arg;
+	struct page_ask *ask = arg;
 	struct mu_err err = {0};
 	struct view_stats stats;
 
@@ -511,12 +497,12 @@ static void entries_page(struct ctl *c, void *arg)
 		mu_buf_add(&ask->out, head, sizeof head);
 		mu_buf_add(&ask->out, raw.data, raw.len);
 	}
-	ctl_post(c, entries_done, ask);
+	ctl_post(c, page_done, ask);
 }
 
 void ctl_entries_from_peer(struct ctl *c, struct mu_view bytes, struct log_reply_to *reply)
 {
-	struct entries_ask *ask;
+	struct page_ask *ask;
 
 	if (bytes.len != 12) {
 		log_replica_answer(c->replica, reply, (struct mu_view){NULL, 0});
