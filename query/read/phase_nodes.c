@@ -281,11 +281,9 @@ int answer_phase_nodes(struct answer *a, Mu__WhyRow *why)
 
 static void add_stalls_on(struct reader *r, const char *node_list)
 {
-	size_t count = 0;
 	char **names;
+	size_t count = story_expand_nodes(node_list, r->a->arena, &names);
 
-	if (mu_hostlist_expand(node_list, ANSWER_HOSTS_MAX, r->a->arena, &names, &count, NULL))
-		return;
 	for (size_t i = 0; i < count; i++) {
 		const Mu__NodeRow *node = read_node(r, names[i]);
 
@@ -297,11 +295,9 @@ static void add_stalls_on(struct reader *r, const char *node_list)
 /* For a job that has ended or waits again, but whose run on a node of NODE_LIST is not over. */
 static void add_abandoned_run(struct reader *r, const Mu__JobRow *job, const char *node_list)
 {
-	size_t count = 0;
 	char **names;
+	size_t count = story_expand_nodes(node_list, r->a->arena, &names);
 
-	if (mu_hostlist_expand(node_list, ANSWER_HOSTS_MAX, r->a->arena, &names, &count, NULL))
-		return;
 	for (size_t i = 0; i < count; i++) {
 		const Mu__NodeRow *node = read_node(r, names[i]);
 

@@ -38,6 +38,13 @@ struct sch_wait_question story_question(const struct answer *a, const Mu__JobRow
 	return question;
 }
 
+size_t story_expand_nodes(const char *list, struct mu_arena *arena, char ***ret)
+{
+	size_t count = 0;
+
+	return list && mu_hostlist_expand(list, ANSWER_HOSTS_MAX, arena, ret, &count, NULL) == 0 ? count : 0;
+}
+
 /* ---- events ---- */
 
 static Mu__WaitEventKind kind_of_update(const Mu__JobUpdate *update)

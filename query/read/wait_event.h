@@ -20,6 +20,8 @@ struct story {
 
 /* About JOB, or the task of it that the query names, at a time when it may still have been IN_ARRAY_RECORD. */
 struct sch_wait_question story_question(const struct answer *a, const Mu__JobRow *job, bool in_array_record);
+/* The number of names in LIST; 0 if it is NULL or invalid. */
+size_t story_expand_nodes(const char *list, struct mu_arena *arena, char ***ret);
 
 struct logged_event {
 	uint64_t pos;

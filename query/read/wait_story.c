@@ -6,7 +6,6 @@
 
 #include "proto/base/min_max.h"
 #include "proto/schema/pb.h"
-#include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
 #include "query/read/wait_origin.h"
@@ -77,14 +76,6 @@ static void make_steps(struct story *s, Mu__Moment *const *life, size_t count)
 
 /* ---- later jobs ---- */
 
-/* LIST may be NULL. */
-static size_t expand(const char *list, struct mu_arena *arena, char ***ret)
-{
-	size_t count = 0;
-
-	return list && mu_hostlist_expand(list, ANSWER_HOSTS_MAX, arena, ret, &count, NULL) == 0 ? count : 0;
-}
-
 static bool is_rival(const Mu__JobRow *job, const struct mu_map *nodes, const Mu__JobRow *other)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -92,7 +83,7 @@ static bool is_rival(const Mu__JobRow *job, const struct mu_map *nodes, const Mu
 
 	if (job->partition && other->partition && strcmp(job->partition, other->partition) == 0)
 		return true;
-	for (size_t i = expand(other->node_list, &arena, &names); i--;)
+	for (size_t i = story_expand_nodes(other->node_list, &arena, &names); i--;)
 		if (mu_map_get_str(nodes, names[i]))
 			return true;
 	return false;
@@ -146,10 +137,11 @@ static int find_later_jobs(struct story *s)
 	MU_CLEANUP(mu_map_clear) struct mu_map nodes = {0};
 	const Mu__JobRow *job = s->why->job;
 	uint32_t own_id = job->array_job ? job->array_job : job->id, offset = 1;
+	const char *node_list = s->why->wait ? job->plan_nodes : job->node_list;
 	char **names;
 
 	s->row->later_job = (Mu__WaitJob **)mu_arena_alloc(s->a->arena, LATER_NAMED * sizeof(void *));
-	for (size_t i = expand(s->why->wait ? job->plan_nodes : job->node_list, s->a->arena, &names); i--;)
+	for (size_t i = story_expand_nodes(node_list, s->a->arena, &names); i--;)
 		mu_map_put(&nodes, names[i], strlen(names[i]), names[i]);
 	for (uint32_t missing = 0; offset <= LATER_EXAMINED && missing < MISSING_IDS_MAX; offset++) {
 		Mu__JobRow *other = NULL;
