@@ -7,6 +7,7 @@
 
 #include "log/auth/auth.h"
 #include "log/auth/auth_parts.h"
+#include "proto/base/alloc.h"
 
 enum { TTL_MAX_SEC = 3600 }; /* munged allows no more */
 
@@ -45,9 +46,7 @@ int auth__munge_ttl_sec(void)
 
 static munge_ctx_t new_context(void)
 {
-	munge_ctx_t m = munge_ctx_create();
-	if (!m)
-		abort();
+	munge_ctx_t m = mu_allocated(munge_ctx_create());
 	pthread_mutex_lock(&socket_lock);
 	if (socket_path)
 		munge_ctx_set(m, MUNGE_OPT_SOCKET, socket_path);

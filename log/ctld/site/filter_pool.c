@@ -337,8 +337,8 @@ void ctl_filter_pool_add(struct ctl *c, struct ctl_req *req,
 	call->queued_msec = ctl_mono_msec();
 	(void)mu_map_put(&pool.calls, call->key, sizeof call->key, call);
 	struct user **link = find_user(req->author->uid);
-	if (!*link && !(*link = calloc(1, sizeof **link)))
-		abort();
+	if (!*link)
+		*link = mu_calloc(1, sizeof **link);
 	struct user *u = *link;
 	u->uid = req->author->uid;
 	*(u->last ? &u->last->next : &u->first) = call;
