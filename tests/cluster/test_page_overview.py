@@ -34,7 +34,7 @@ def check_array(b, c):
     """Tasks 2 and 6 fail, and task 8 runs on, which keeps the last two pending."""
     script = "case $SLURM_ARRAY_TASK_ID in 2|6) exit 1;; 8) sleep 600;; esac"
     array = c.sbatch("-J", "sweep", "-a", "0-12:2%1", "--mem=10", "-t", 30, "--wrap", script, user=USER)
-    b.wait_for("#active", "4 of 7 tasks ended", "1 running, 2 pending", "2 failed: 2 6", "JobArrayTaskLimit")
+    b.wait_for("#active", "4 of 7 tasks ended", "1 running, 2 pending", "2 failed: 2, 6", "JobArrayTaskLimit")
     equal((b.texts("#active tbody td:first-child"), b.texts("#ended tbody tr")), (["%d_*" % array], []), "the rows of an array")
     checked_get(c, USER, "ended", "?group")
     check_layout(b, "array")
@@ -45,7 +45,7 @@ def check_array(b, c):
     b.go("/jobs")
     b.click("[data-action=Cancel]")
     b.click("dialog .primary")
-    b.wait_for("#ended", "7 of 7 tasks ended", "3 cancelled", "2 failed: 2 6")
+    b.wait_for("#ended", "7 of 7 tasks ended", "3 cancelled", "2 failed: 2, 6")
     b.click("#ended td a")
     b.wait_for("#ended", "%d_4" % array, "%d_8" % array)
     b.go("/jobs?search=%d&failed=true" % array)
@@ -220,7 +220,7 @@ def test_page_service(t):
     checked_get(c, USER, "queue", "?group")
     check_layout(b, "service-row")
     b.click("#active td a")
-    b.wait_for("main", "Service %d" % service, "Replicas: 2 ready", "muster forward llm")
+    b.wait_for("main", "Service %d" % service, "Replicas: 2 ready", "is ready at", "muster forward llm")
     equal(b.texts("#replicas .badge"), ["RUNNING"] * 3, "the replicas")
     check_layout(b, "service")
     b.click("[data-action=Cancel]")

@@ -25,8 +25,8 @@ function failedTasks(job, group) {
   const tasks = group.failed_tasks.split(" ").filter(Boolean);
   const isCut = tasks.length < group.failed && job.user === me.user;
   return group.failed > 0 && h("span", {}, h("strong", { class: "worse" }, `${count(group.failed)} failed:`),
-    tasks.map((task) => [" ", h("a", { href: linkTo(`/job/${familyOf(job)}_${task}`) }, task)]),
-    isCut && [" ", h("a", { href: linkTo("/jobs", { search: familyOf(job), failed: "true", period: "month" }) }, "all")]);
+    tasks.map((task, i) => [i ? ", " : " ", h("a", { href: linkTo(`/job/${familyOf(job)}_${task}`) }, task)]),
+    isCut && [", … ", h("a", { href: linkTo("/jobs", { search: familyOf(job), failed: "true", period: "month" }) }, "all")]);
 }
 
 /** @param {Job} job @param {JobGroup} group */

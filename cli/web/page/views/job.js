@@ -211,15 +211,15 @@ export function jobView(id) {
             actionButtons(job)),
           notices(reply),
           hasFailed && details.run && jobSuspicions(suspects.list, job, details.run),
-          replicas && replicasCard(job, replicas),
-          !reply.imported && explanation.placeholder(job),
-          why && [stoppedNotice(why), phasesNotice(why), job.waiting && obstaclesCard(why), runsCard(why, details.run)],
+          replicas && replicasCard(job, replicas, why),
+          !reply.imported && !replicas && explanation.placeholder(job),
+          why && [stoppedNotice(why), phasesNotice(why), job.waiting && !replicas && obstaclesCard(why), runsCard(why, details.run)],
           summaryCard(reply, why),
           connectCard(job));
         update(below,
           details.run && [gpuCard(details.run, params), stepsCard(details.run, usec)],
           filesCard(details, scripts.get(key) || null),
-          why && waitCard(why),
+          why && !isService(job) && waitCard(why),
           !reply.imported && stateChangesCard(reply, job.job_id));
       };
       draw();

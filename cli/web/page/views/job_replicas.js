@@ -8,10 +8,11 @@ import { placeCell, stateCell } from "../ui/job_cells.js";
 import { jobLink } from "../ui/links.js";
 import { card, emptyState, table } from "../ui/parts.js";
 
-/** @param {Job} service @param {Job[]} jobs of the queue, among which its replicas are */
-export function replicasCard(service, jobs) {
+/** @param {Job} service @param {Job[]} jobs of the queue, among which its replicas are @param {WhyReply | null} why */
+export function replicasCard(service, jobs, why) {
   const replicas = jobs.filter((job) => job.service === service.job_id && !isService(job));
   return h("div", { id: "replicas" }, card(`Replicas: ${count(replicas.filter((job) => job.ready).length)} ready`,
+    why && why.summary && h("p", {}, why.summary),
     !replicas.length ? emptyState("It has none at this moment") : table([
       { label: "Job", cell: (job) => jobLink(job.job_id) },
       { label: "State", cell: stateCell },
