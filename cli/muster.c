@@ -28,6 +28,7 @@
 #include "cli/format/dump.h"
 #include "cli/format/model.h"
 #include "cli/args/option.h"
+#include "cli/client/query.h"
 #include "cli/history/analysis.h"
 #include "cli/history/audit.h"
 #include "cli/history/diff.h"
@@ -227,14 +228,11 @@ static int controller(struct cli *c, size_t count, char **words)
 
 static int node_list(struct cli *c, bool json)
 {
-	Mu__Query ask = MU__QUERY__INIT;
 	struct mu_err err = {0};
 	void **rows;
 	size_t n;
 
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_KEYS;
-	if (cli_query_all(c, &ask, &mu__node_key_row__descriptor, &rows, &n, &err))
+	if (cli_query_rows(c, MU__WHAT__WHAT_KEYS, &mu__node_key_row__descriptor, &rows, &n, &err))
 		return say(c, &err);
 	if (json)
 		return cli_model_messages(c, "nodes", rows, n);

@@ -7,6 +7,7 @@
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
+#include "cli/client/query.h"
 #include "proto/config/keys.h"
 
 char *report_names_find(const struct report_names *names, const char *name)
@@ -50,13 +51,10 @@ static void add_tracked(struct report_names *names, const char *list, struct mu_
 
 static int add_gres_of_nodes(struct cli *c, struct report_names *names, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
 	void **rows;
 	size_t count;
 
-	query.has_what = true;
-	query.what = MU__WHAT__WHAT_NODES;
-	int rc = cli_query_all(c, &query, &mu__node_row__descriptor, &rows, &count, err);
+	int rc = cli_query_rows(c, MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, &rows, &count, err);
 
 	for (size_t i = 0; !rc && i < count; i++) {
 		const Mu__NodeRow *node = rows[i];
@@ -96,12 +94,10 @@ int report_tres_names(struct cli *c, const struct report_rows *rows, struct repo
 
 static int add_qos(struct cli *c, bool deleted, struct report_names *names, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_QOS);
 	void **rows;
 	size_t count;
 
-	query.has_what = true;
-	query.what = MU__WHAT__WHAT_QOS;
 	query.has_deleted = query.deleted = deleted;
 	int rc = cli_query_all(c, &query, &mu__qos_row__descriptor, &rows, &count, err);
 

@@ -6,6 +6,7 @@
 #include "cli/args/filter.h"
 #include "cli/accounting/sreport.h"
 #include "cli/client/ask.h"
+#include "cli/client/query.h"
 #include "proto/base/map.h"
 
 /* Windows that meet add up, and a question about ten days of a busy cluster is answered in half a second: so a year is asked for
@@ -74,7 +75,6 @@ static int64_t piece_end(const struct report_rows *r, int64_t at, int64_t to_use
 int report_rows_load(struct cli *c, const Mu__Query *scope, const int64_t *cut_usec, size_t count, unsigned detail,
 		     struct report_rows *ret, struct mu_err *err)
 {
-	Mu__Query tree = MU__QUERY__INIT;
 	void **assoc;
 	int64_t at = scope->from_usec, to_usec = scope->to_usec;
 	bool rolled_up = !(c->at && *c->at) && !(detail & REPORT_DEVICES) && !scope->n_job && !scope->n_node &&
@@ -95,10 +95,8 @@ int report_rows_load(struct cli *c, const Mu__Query *scope, const int64_t *cut_u
 		}
 		at = next;
 	}
-	tree.has_what = 1;
-	tree.what = MU__WHAT__WHAT_ASSOCS;
 	if (!rc)
-		rc = cli_query_all(c, &tree, &mu__assoc_row__descriptor, &assoc, &ret->assocs, err);
+		rc = cli_query_rows(c, MU__WHAT__WHAT_ASSOCS, &mu__assoc_row__descriptor, &assoc, &ret->assocs, err);
 	if (!rc)
 		ret->assoc = (Mu__AssocRow **)assoc;
 	return rc;

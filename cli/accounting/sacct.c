@@ -30,6 +30,7 @@
 #include "proto/base/map.h"
 #include "proto/value/states.h"
 #include "cli/accounting/completion_log.h"
+#include "cli/client/query.h"
 
 #define FORMAT_DEFAULT "jobid,jobname,partition,account,alloccpus,state,exitcode"
 #define FORMAT_BRIEF "jobid,state,exitcode"
@@ -546,18 +547,15 @@ static int read_time(const struct sacct *s, int option, int64_t *ret_usec, struc
 /* The present of the answer: with --at that moment. */
 static int present(struct sacct *s, int64_t *ret, struct mu_err *err)
 {
-	Mu__Query ask = MU__QUERY__INIT;
 	void **rows;
 	size_t n;
 
 	*ret = cli_now_usec();
 	if (!cli_args_has(s->args, OPT_at) && !s->cli->pin)
 		return 0;
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_CLUSTER;
 	int rc = cli_args_has(s->args, OPT_at) ? cli_set_at(s->cli, cli_args_value(s->args, OPT_at), err) : 0;
 	if (!rc)
-		rc = cli_query_all(s->cli, &ask, &mu__cluster_row__descriptor, &rows, &n, err);
+		rc = cli_query_rows(s->cli, MU__WHAT__WHAT_CLUSTER, &mu__cluster_row__descriptor, &rows, &n, err);
 	if (!rc)
 		*ret = s->cli->now_usec;
 	return rc;
@@ -650,15 +648,12 @@ static int read_format(struct sacct *s, struct mu_err *err)
 /* The numbers of QOSs, where a column shows them. */
 static int read_qos(struct sacct *s, struct mu_err *err)
 {
-	Mu__Query ask = MU__QUERY__INIT;
 	void **rows;
 	size_t n;
 
 	if (!shows(s, "QOSRAW"))
 		return 0;
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_QOS;
-	int rc = cli_query_all(s->cli, &ask, &mu__qos_row__descriptor, &rows, &n, err);
+	int rc = cli_query_rows(s->cli, MU__WHAT__WHAT_QOS, &mu__qos_row__descriptor, &rows, &n, err);
 	for (size_t i = 0; !rc && i < n; i++)
 		if (((Mu__QosRow *)rows[i])->name)
 			mu_map_put_str(&s->qos, ((Mu__QosRow *)rows[i])->name, rows[i]);

@@ -13,6 +13,7 @@
 #include "cli/history/life.h"
 #include "cli/format/model.h"
 #include "cli/args/option.h"
+#include "cli/client/query.h"
 #include "cli/history/runs.h"
 #include "proto/value/gpu_usage.h"
 #include "proto/value/states.h"
@@ -224,7 +225,7 @@ static void print(struct cli *c, const Mu__JobRow *current, const Mu__JobRow *j,
 int cli_seff(struct cli *c, int argc, char **argv)
 {
 	struct cli_args args = {0};
-	Mu__Query ask = MU__QUERY__INIT;
+	Mu__Query ask = cli_query_for(MU__WHAT__WHAT_ACCT);
 	uint32_t id;
 	struct mu_err err = {0};
 	void **rows;
@@ -243,8 +244,6 @@ int cli_seff(struct cli *c, int argc, char **argv)
 	}
 	if (life_id(c, args.words[0], true, &id))
 		return 1;
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_ACCT;
 	cli_filter_job(c, &ask, id);
 	if (cli_query_all(c, &ask, &mu__hist_row__descriptor, &rows, &n, &err) || !n) {
 		cli_error(c, "%s", err.code && err.code != MU_EJOBID ? err.text : "Job not found.");

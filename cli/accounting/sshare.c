@@ -14,6 +14,7 @@
 #include "cli/format/model.h"
 #include "cli/args/option.h"
 #include "cli/accounting/sshare_explain.h"
+#include "cli/client/query.h"
 #include "cli/format/model_parts.h"
 #include "proto/value/quota_use.h"
 
@@ -319,7 +320,7 @@ static int run(struct cli *c, const struct cli_args *args, bool first)
 	struct cli_format format;
 	struct mu_buf out MU_CLEANUP(mu_buf_free) = {0};
 	struct mu_err err = {0};
-	Mu__Query ask = MU__QUERY__INIT;
+	Mu__Query ask = cli_query_for(MU__WHAT__WHAT_SHARES);
 	void **rows;
 	size_t n;
 	int rc;
@@ -334,8 +335,6 @@ static int run(struct cli *c, const struct cli_args *args, bool first)
 				       cli_args_has(args, OPT_share_long)
 					   ? "NormUsage,EffectvUsage,FairShare,LevelFS,GrpTRESMins,TRESRunMins"
 					   : "EffectvUsage,FairShare");
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_SHARES;
 	if (!cli_args_has(args, OPT_share_explain) && !cli_model_wanted(args)) /* These use the other rows too. */
 		narrow_query(c, args, users, &ask);
 	rc = cli_format_acct(&set, text, &c->arena, &format, &err);

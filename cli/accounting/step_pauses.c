@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/query.h"
 #include "proto/schema/why.pb-c.h"
 #include "proto/value/states.h"
 
@@ -21,15 +22,13 @@ static void add_pause(const Mu__HistRow *row, int64_t from_usec, int64_t to_usec
 
 int step_pauses_fill(struct cli *c, const Mu__HistRow *row, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_MOMENTS);
 	uint32_t id = row->job->id;
 	void **rows;
 	size_t count;
 
 	if (!row->job->suspend_usec || !row->n_step || row->job->imported)
 		return 0;
-	query.has_what = true;
-	query.what = MU__WHAT__WHAT_MOMENTS;
 	query.job = &id;
 	query.n_job = 1;
 	int rc = cli_query_all(c, &query, &mu__moment__descriptor, &rows, &count, err);

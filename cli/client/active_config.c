@@ -9,18 +9,17 @@
 #include "cli/client/ask.h"
 #include "cli/client/host.h"
 #include "cli/client/message.h"
+#include "cli/client/query.h"
 #include "proto/config/conf_print.h"
 #include "proto/config/energy.h"
 #include "proto/config/sandbox.h"
 
 int muster_held_config(struct cli *c, const Mu__ConfigRow **ret, struct mu_err *err)
 {
-	Mu__Query ask = MU__QUERY__INIT;
+	Mu__Query ask = cli_query_for(MU__WHAT__WHAT_CONFIG);
 	Mu__ConfigRow *row = NULL;
 	int rc;
 
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_CONFIG;
 	rc = cli_query_one(c, &ask, &mu__config_row__descriptor, (void **)&row, err);
 	if (rc)
 		return rc;
@@ -97,11 +96,9 @@ bool cli_is_sandbox(const struct cli *c)
 
 const Mu__ClusterRow *cli_cluster_row(struct cli *c, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_CLUSTER);
 	void *row = NULL;
 
-	query.has_what = true;
-	query.what = MU__WHAT__WHAT_CLUSTER;
 	if (!cli_query_one(c, &query, &mu__cluster_row__descriptor, &row, err) && !row)
 		(void)mu_fail(err, MU_ENOTREADY, "The cluster has no state yet");
 	return row;

@@ -5,6 +5,7 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
+#include "cli/client/query.h"
 
 enum {
 	PAUSE_MSEC = 100,
@@ -23,13 +24,11 @@ static bool job_runs_on(struct cli *c, struct cli_job *job, const char *node)
 
 static bool controllers_hear(struct cli *c, const char *node)
 {
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_NODES);
 	struct mu_err err = {0};
 	char *name = (char *)node;
 	Mu__NodeRow *row = NULL;
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_NODES;
 	query.node = &name;
 	query.n_node = 1;
 	if (cli_query_one(c, &query, &mu__node_row__descriptor, (void **)&row, &err) || !row)

@@ -9,6 +9,7 @@
 #include "cli/client/caller.h"
 #include "cli/client/conf.h"
 #include "cli/client/people.h"
+#include "cli/client/query.h"
 #include "log/auth/auth.h"
 
 /* For these commands, "all" includes the clusters of the history server. */
@@ -140,13 +141,10 @@ int cli_turn_to(struct cli *c, const char *name, struct mu_err *err)
 
 static int ask_followed(struct cli *c, Mu__FollowedRow ***ret, size_t *ret_count, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
-
-	query.has_what = true;
-	query.what = MU__WHAT__WHAT_FOLLOWED;
 	if (turn_to_history(c, "", err))
 		return err->code;
-	return cli_query_all(c, &query, &mu__followed_row__descriptor, (void ***)ret, ret_count, err);
+	return cli_query_rows(c, MU__WHAT__WHAT_FOLLOWED, &mu__followed_row__descriptor, (void ***)ret,
+			      ret_count, err);
 }
 
 static bool history_has(struct cli *c, const char *name)

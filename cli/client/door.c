@@ -10,6 +10,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
+#include "cli/client/query.h"
 #include "cli/client/safe_text.h"
 #include "log/net/stream_secure.h"
 #include "log/os/fd_limit.h"
@@ -144,14 +145,12 @@ bool cli_job_is_gone(const struct cli_job *j, int code, const char *node)
 int cli_doors_find(struct cli *c, struct cli_door *doors, size_t door_count, struct mu_err *err)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map by_name = {0};
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_NODES);
 	void **rows;
 	size_t count;
 	struct outage outage = {0};
 	int rc;
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_NODES;
 	query.has_slim = query.slim = 1; /* the address only, which PrivateData does not hide */
 	query.node = mu_arena_alloc(&c->arena, door_count * sizeof *query.node);
 	for (size_t i = 0; i < door_count; i++)

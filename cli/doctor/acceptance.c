@@ -12,6 +12,7 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
+#include "cli/client/query.h"
 #include "cli/doctor/child.h"
 #include "cli/doctor/cluster.h"
 #include "cli/doctor/test_workers.h"
@@ -131,16 +132,6 @@ static bool switch_user(struct acceptance *a)
 	return true;
 }
 
-static int query_rows(struct doctor *d, Mu__What what, const ProtobufCMessageDescriptor *type, void ***ret,
-		      size_t *ret_count, struct mu_err *err)
-{
-	Mu__Query query = MU__QUERY__INIT;
-
-	query.has_what = true;
-	query.what = what;
-	return cli_query_all(d->cli, &query, type, ret, ret_count, err);
-}
-
 static int rank_partition(const Mu__PartitionConf *p)
 {
 	if (p->state && strcmp(p->state, "UP") != 0)
@@ -195,10 +186,10 @@ static int choose_nodes(struct acceptance *a, struct mu_err *err)
 	char **names = NULL;
 	size_t count = 0;
 
-	if (query_rows(d, MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, (void ***)&d->node, &d->nodes,
-		       err) ||
-	    query_rows(d, MU__WHAT__WHAT_PARTITIONS, &mu__partition_row__descriptor, (void ***)&a->partition,
-		       &a->partitions, err))
+	if (cli_query_rows(d->cli, MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, (void ***)&d->node,
+			   &d->nodes, err) ||
+	    cli_query_rows(d->cli, MU__WHAT__WHAT_PARTITIONS, &mu__partition_row__descriptor,
+			   (void ***)&a->partition, &a->partitions, err))
 		return err->code;
 	if (!a->node_list)
 		names = list_all_nodes(d, &count);
@@ -274,13 +265,11 @@ static void test_network(struct acceptance *a, struct node_findings *findings)
 static bool list_own_jobs(struct acceptance *a, struct mu_buf *ids)
 {
 	uint32_t uid = getuid(), states[] = {JOB_PENDING, JOB_RUNNING, JOB_SUSPENDED};
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_JOBS);
 	struct mu_err err = {0};
 	Mu__JobRow **job = NULL;
 	size_t count = 0;
 
-	query.has_what = true;
-	query.what = MU__WHAT__WHAT_JOBS;
 	query.uid = &uid;
 	query.n_uid = 1;
 	query.state = states;

@@ -7,6 +7,7 @@
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
+#include "cli/client/query.h"
 #include "cli/client/quorum.h"
 #include "cli/doctor/child.h"
 #include "cli/doctor/cluster.h"
@@ -230,34 +231,28 @@ static void fetch_completion_error(struct doctor *d, struct cli *one)
 /* A controller of an earlier version refuses the query, and has no quotas. */
 static void fetch_quotas(struct doctor *d, struct cli *one)
 {
-	Mu__Query query = MU__QUERY__INIT;
 	struct mu_err err = {0};
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_QUOTAS;
-	if (cli_query_all(one, &query, &mu__quota_use__descriptor, (void ***)&d->quota, &d->quotas, &err))
+	if (cli_query_rows(one, MU__WHAT__WHAT_QUOTAS, &mu__quota_use__descriptor, (void ***)&d->quota,
+			   &d->quotas, &err))
 		d->quotas = 0;
 }
 
 static void fetch_qos(struct doctor *d, struct cli *one)
 {
-	Mu__Query query = MU__QUERY__INIT;
 	struct mu_err err = {0};
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_QOS;
-	if (cli_query_all(one, &query, &mu__qos_row__descriptor, (void ***)&d->qos, &d->qos_count, &err))
+	if (cli_query_rows(one, MU__WHAT__WHAT_QOS, &mu__qos_row__descriptor, (void ***)&d->qos,
+			   &d->qos_count, &err))
 		d->qos_count = 0;
 }
 
 static void fetch_users(struct doctor *d, struct cli *one)
 {
-	Mu__Query query = MU__QUERY__INIT;
 	struct mu_err err = {0};
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_USERS;
-	if (cli_query_all(one, &query, &mu__user_row__descriptor, (void ***)&d->user, &d->users, &err))
+	if (cli_query_rows(one, MU__WHAT__WHAT_USERS, &mu__user_row__descriptor, (void ***)&d->user,
+			   &d->users, &err))
 		d->users = 0;
 }
 

@@ -7,6 +7,7 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/node_muster.h"
+#include "cli/client/query.h"
 #include "cli/doctor/child.h"
 #include "cli/doctor/gpu_probe.h"
 #include "cli/doctor/node_probe.h"
@@ -39,12 +40,10 @@ void test_jobs_prepare(struct doctor *d)
 
 const Mu__NodeRow *test_find_node(struct doctor *d, const char *name, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_NODES);
 	Mu__NodeRow **rows = NULL;
 	size_t count = 0;
 
-	query.has_what = true;
-	query.what = MU__WHAT__WHAT_NODES;
 	query.node = (char **)&name;
 	query.n_node = 1;
 	if (cli_query_all(d->cli, &query, &mu__node_row__descriptor, (void ***)&rows, &count, err))

@@ -8,6 +8,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/client/conf.h"
+#include "cli/client/query.h"
 #include "cli/format/array.h"
 #include "cli/format/derived.h"
 #include "cli/format/job_field.h"
@@ -402,12 +403,10 @@ static bool waits_in_several_partitions(const Mu__JobRow *job)
 /* RET maps "JOB PARTITION" to a PriorityRow. PrivateData may hide those. */
 static void load_priorities(struct cli *c, Mu__JobRow *const *jobs, size_t count, struct mu_map *ret)
 {
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_PRIORITY);
 	void **rows = NULL;
 	size_t found = 0;
 
-	query.has_what = true;
-	query.what = MU__WHAT__WHAT_PRIORITY;
 	for (size_t i = 0; i < count && query.n_job <= NAMED_JOBS_MAX; i++)
 		if (waits_in_several_partitions(jobs[i]))
 			cli_filter_job(c, &query, jobs[i]->id);

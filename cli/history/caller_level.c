@@ -3,20 +3,10 @@
 
 #include <string.h>
 
-#include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/client/people.h"
+#include "cli/client/query.h"
 #include "proto/config/conf.h"
-
-static int read_rows(struct cli *c, Mu__What what, const ProtobufCMessageDescriptor *type, void ***ret,
-		     size_t *ret_count, struct mu_err *err)
-{
-	Mu__Query query = MU__QUERY__INIT;
-
-	query.has_what = 1;
-	query.what = what;
-	return cli_query_all(c, &query, type, ret, ret_count, err);
-}
 
 int caller_level_find(struct cli *c, enum caller_level *ret, struct mu_err *err)
 {
@@ -28,7 +18,7 @@ int caller_level_find(struct cli *c, enum caller_level *ret, struct mu_err *err)
 		return 0;
 	}
 	const char *name = cli_user_name(&c->arena, cli_uid());
-	int rc = read_rows(c, MU__WHAT__WHAT_CONFIG, &mu__config_row__descriptor, &rows, &count, err);
+	int rc = cli_query_rows(c, MU__WHAT__WHAT_CONFIG, &mu__config_row__descriptor, &rows, &count, err);
 
 	if (rc)
 		return rc;
@@ -36,7 +26,7 @@ int caller_level_find(struct cli *c, enum caller_level *ret, struct mu_err *err)
 		*ret = CALLER_ROOT;
 		return 0;
 	}
-	rc = read_rows(c, MU__WHAT__WHAT_USERS, &mu__user_row__descriptor, &rows, &count, err);
+	rc = cli_query_rows(c, MU__WHAT__WHAT_USERS, &mu__user_row__descriptor, &rows, &count, err);
 	if (rc)
 		return rc;
 	*ret = CALLER_USER;

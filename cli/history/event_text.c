@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/client/ask.h"
 #include "cli/client/people.h"
+#include "cli/client/query.h"
 #include "log/client/conf_files.h"
 #include "proto/base/printable.h"
 #include "proto/config/power_program.h"
@@ -287,17 +287,16 @@ static const char *verb(bool create, bool remove)
 static void add_configuration(struct builder *b, const Mu__ConfigSet *m)
 {
 	struct settings before = {.arena = b->arena}, after = before;
-	Mu__Query query = MU__QUERY__INIT;
 	struct mu_err err = {0};
 	struct cli *c = b->cli;
 	const char *at = c->at;
 	void **rows;
 	size_t count = 0;
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_CONFIG;
 	c->at = mu_arena_printf(b->arena, "@%" PRIu64, b->row->pos - 1);
-	bool known = !cli_query_all(c, &query, &mu__config_row__descriptor, &rows, &count, &err) && count;
+	bool known =
+	    !cli_query_rows(c, MU__WHAT__WHAT_CONFIG, &mu__config_row__descriptor, &rows, &count, &err) &&
+	    count;
 	c->at = at;
 	if (!known) {
 		settings_add(&add(b, "update", "configuration", "")->settings, "Previous", "no longer kept");

@@ -18,6 +18,7 @@
 #include "cli/format/array.h"
 #include "cli/format/dump.h"
 #include "cli/args/filter.h"
+#include "cli/client/query.h"
 #include "cli/history/event_jobs.h"
 #include "cli/history/event_stream.h"
 #include "cli/history/event_text.h"
@@ -198,11 +199,9 @@ static int print_events(struct events *v, struct mu_err *err)
 static int pos_at(struct cli *c, char *at, uint64_t *ret, struct mu_err *err)
 {
 	Mu__Request request = MU__REQUEST__INIT;
-	Mu__Query ask = MU__QUERY__INIT;
+	Mu__Query ask = cli_query_for(MU__WHAT__WHAT_CLUSTER);
 	Mu__Reply *reply;
 
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_CLUSTER;
 	ask.at = at;
 	request.ask_case = MU__REQUEST__ASK_QUERY;
 	request.query = &ask;
@@ -389,12 +388,10 @@ struct waiting {
 /* What history has of it; of an array, a task that did not end well, if there is one. */
 static int ended_state(struct cli *c, const struct waiting *w, const Mu__JobRow **ret, struct mu_err *err)
 {
-	Mu__Query ask = MU__QUERY__INIT;
+	Mu__Query ask = cli_query_for(MU__WHAT__WHAT_ACCT);
 	void **rows;
 	size_t n;
 
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_ACCT;
 	cli_filter_job(c, &ask, w->ask.job);
 	int rc = cli_query_all(c, &ask, &mu__hist_row__descriptor, &rows, &n, err);
 	for (size_t i = 0; !rc && i < n; i++) {

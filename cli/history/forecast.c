@@ -8,6 +8,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "cli/client/query.h"
 #include "cli/format/array.h"
 #include "cli/history/event_jobs.h"
 #include "cli/history/period.h"
@@ -33,10 +34,9 @@ void cli_ask_for_forecast(Mu__Query *ask, uint32_t days)
 static Mu__Query pending_jobs_query(int64_t days)
 {
 	static const uint32_t pending = JOB_PENDING;
-	Mu__Query ask = MU__QUERY__INIT;
+	Mu__Query ask = cli_query_for(MU__WHAT__WHAT_JOBS);
 
-	ask.has_what = ask.has_slim = ask.slim = true;
-	ask.what = MU__WHAT__WHAT_JOBS;
+	ask.has_slim = ask.slim = true;
 	ask.state = (uint32_t *)&pending;
 	ask.n_state = 1;
 	cli_ask_for_forecast(&ask, (uint32_t)days);
@@ -199,13 +199,12 @@ static void print_score(const struct cli *c, const struct score *s, bool json)
 static int score(struct cli *c, int64_t from_usec, int64_t to_usec, int64_t days, bool json,
 		 struct mu_err *err)
 {
-	Mu__Query ask = MU__QUERY__INIT;
+	Mu__Query ask = cli_query_for(MU__WHAT__WHAT_ACCT);
 	struct score s = {0};
 	size_t count;
 	void **rows;
 
-	ask.has_what = ask.has_from_usec = ask.has_slim = ask.slim = true;
-	ask.what = MU__WHAT__WHAT_ACCT;
+	ask.has_from_usec = ask.has_slim = ask.slim = true;
 	ask.from_usec = from_usec;
 	int rc = cli_query_all(c, &ask, &mu__hist_row__descriptor, &rows, &count, err);
 

@@ -13,6 +13,7 @@
 #include "cli/format/array.h"
 #include "cli/format/dump.h"
 #include "cli/args/filter.h"
+#include "cli/client/query.h"
 #include "cli/client/safe_text.h"
 #include "cli/format/model.h"
 #include "cli/history/event_stream.h"
@@ -46,7 +47,7 @@ void life_cause(const Mu__Moment *m, struct mu_buf *out)
 int life_task(struct cli *c, const struct cli_job_id *id, bool alone, uint32_t *ret)
 {
 	uint32_t shared = 0;
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_ACCT);
 	struct mu_err err = {0};
 	void **rows;
 	size_t n = 0;
@@ -56,8 +57,6 @@ int life_task(struct cli *c, const struct cli_job_id *id, bool alone, uint32_t *
 	*ret = id->job;
 	if (!id->has_task)
 		return 0;
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_ACCT;
 	cli_filter_job(c, &query, id->job);
 	if (end && cli_query_all(c, &query, &mu__hist_row__descriptor, &rows, &n, &err) == 0)
 		for (size_t i = 0; i < n; i++) {
@@ -367,7 +366,7 @@ int muster_acts(struct cli *c, size_t count, char **words)
 					   {"from", MUSTER_VALUE, &from},
 					   {"to", MUSTER_VALUE, &to},
 					   {"json", MUSTER_MAYBE, &json}};
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_ACTS);
 	struct mu_err err = {0};
 	void **rows;
 	size_t n;
@@ -380,8 +379,7 @@ int muster_acts(struct cli *c, size_t count, char **words)
 		cli_error(c, "usage: muster audit acts [--who USERS] [--from TIME] [--to TIME] [--json[=2]]");
 		return 1;
 	}
-	query.has_what = query.has_from_usec = query.has_to_usec = 1;
-	query.what = MU__WHAT__WHAT_ACTS;
+	query.has_from_usec = query.has_to_usec = 1;
 	if (read_when(c, "from", from, &query.from_usec) || read_when(c, "to", to, &query.to_usec))
 		return 1;
 	if (who)
@@ -418,13 +416,11 @@ static void plan_words(uint32_t state, uint32_t reason, int64_t start, struct mu
 
 int scontrol_plan(struct cli *c, Mu__Config *config, bool model)
 {
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_PLAN);
 	struct mu_err err = {0};
 	void **rows;
 	size_t n;
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_PLAN;
 	query.config = config;
 	if (cli_query_all(c, &query, &mu__plan_row__descriptor, &rows, &n, &err)) {
 		cli_message(c, "slurm_reconfigure error: %s\n", err.text);

@@ -12,6 +12,7 @@
 #include "cli/format/job_lookup.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "cli/client/query.h"
 #include "cli/format/array.h"
 #include "cli/format/column.h"
 #include "cli/history/output_file.h"
@@ -125,13 +126,11 @@ static int fetch(struct logs *l, Mu__What what, int64_t from_usec, const Mu__Job
 		 struct mu_err *err)
 {
 	bool is_history = what == MU__WHAT__WHAT_ACCT;
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(what);
 	size_t row_count = 0, count = 0;
 	int64_t id_cycle = 0;
 	void **rows = NULL;
 
-	query.has_what = true;
-	query.what = what;
 	query.has_duplicates = query.duplicates = is_history;
 	query.has_from_usec = from_usec > 0;
 	query.from_usec = MAX(from_usec, 0);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/query.h"
 #include "proto/schema/fields.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
@@ -26,12 +27,10 @@ static int by_place(const void *a, const void *b)
 
 static int add_moments(struct cli *c, char *name, struct mu_buf *list, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_MOMENTS);
 	size_t count = 0;
 	void **rows;
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_MOMENTS;
 	query.node = &name;
 	query.n_node = 1;
 	int rc = cli_query_all(c, &query, &mu__moment__descriptor, &rows, &count, err);

@@ -9,6 +9,7 @@
 #include "cli/client/ask.h"
 #include "cli/format/job_lookup.h"
 #include "cli/client/message.h"
+#include "cli/client/query.h"
 #include "cli/format/model.h"
 #include "cli/history/life.h"
 #include "proto/value/trace.h"
@@ -21,12 +22,10 @@ struct traces {
 /* POS or JOB may be 0. */
 static int fetch(struct cli *c, uint64_t pos, uint32_t job, struct traces *ret, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_TRACE);
 	void **rows = NULL;
 	size_t count = 0;
 
-	query.has_what = true;
-	query.what = MU__WHAT__WHAT_TRACE;
 	query.has_from_pos = pos > 0;
 	query.from_pos = pos;
 	if (job)

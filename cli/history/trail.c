@@ -8,6 +8,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "cli/client/query.h"
 #include "cli/history/life.h"
 #include "cli/format/model.h"
 #include "proto/value/states.h"
@@ -132,13 +133,11 @@ static int by_time(const void *a, const void *b)
 
 static int take_moments(struct trail *t, uint32_t job, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_MOMENTS);
 	const Mu__JobRow *before = NULL;
 	void **rows;
 	size_t n;
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_MOMENTS;
 	query.job = &job;
 	query.n_job = 1;
 	int code = cli_query_all(t->c, &query, &mu__moment__descriptor, &rows, &n, err);
@@ -157,12 +156,11 @@ static int take_moments(struct trail *t, uint32_t job, struct mu_err *err)
 
 static int take_steps(struct trail *t, uint32_t job, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_ACCT);
 	void **rows;
 	size_t n;
 
-	query.has_what = query.has_duplicates = query.duplicates = 1;
-	query.what = MU__WHAT__WHAT_ACCT;
+	query.has_duplicates = query.duplicates = 1;
 	query.job = &job;
 	query.n_job = 1;
 	int code = cli_query_all(t->c, &query, &mu__hist_row__descriptor, &rows, &n, err);

@@ -7,6 +7,7 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
+#include "cli/client/query.h"
 #include "cli/client/query_fields.h"
 #include "cli/format/array.h"
 #include "cli/history/event_stream.h"
@@ -105,7 +106,7 @@ static int take_later_event(void *arg, const Mu__EventRow *row, struct mu_err *e
 /* Notes the jobs that earlier runs of muster undo have submitted. */
 static int find_restored(struct plan *p, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_ACCT);
 	void **rows;
 	size_t count = 0;
 	bool any = false;
@@ -113,8 +114,7 @@ static int find_restored(struct plan *p, struct mu_err *err)
 
 	if (rc || !any)
 		return rc;
-	query.has_what = query.has_from_usec = query.has_slim = query.slim = 1;
-	query.what = MU__WHAT__WHAT_ACCT;
+	query.has_from_usec = query.has_slim = query.slim = 1;
 	query.from_usec = p->u->time_usec;
 	rc = cli_query_all(p->u->c, &query, &mu__hist_row__descriptor, &rows, &count, err);
 	for (size_t i = 0; !rc && i < count; i++) {
@@ -369,10 +369,8 @@ static void add_step(struct plan *p, const struct group *g)
 
 static int read_present_jobs(struct undo *u, void ***ret, size_t *ret_count, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_JOBS);
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_JOBS;
 	cli_job_fields_add(&query, "user priority spec.dependency", &u->c->arena);
 	return cli_query_all(u->c, &query, &mu__job_row__descriptor, ret, ret_count, err);
 }

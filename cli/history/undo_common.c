@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "cli/client/ask.h"
+#include "cli/client/query.h"
 #include "cli/format/array.h"
 #include "cli/history/undo.h"
 #include "proto/base/printable.h"
@@ -87,16 +87,12 @@ Mu__Event *undo_step_event(struct undo *u, Mu__Event__KindCase kind, const char 
 int undo_rows_at(struct undo *u, enum undo_when when, Mu__What what, const ProtobufCMessageDescriptor *type,
 		 void ***ret, size_t *ret_count, struct mu_err *err)
 {
-	Mu__Query ask = MU__QUERY__INIT;
-
-	ask.has_what = 1;
-	ask.what = what;
 	u->c->exact_text = true; /* These values are restored. undo_put masks what is printed. */
 	u->c->at =
 	    when == UNDO_NOW || u->pos < 2
 		? NULL
 		: mu_arena_printf(&u->c->arena, "@%" PRIu64, when == UNDO_BEFORE ? u->pos - 1 : u->last_pos);
-	int rc = cli_query_all(u->c, &ask, type, ret, ret_count, err);
+	int rc = cli_query_rows(u->c, what, type, ret, ret_count, err);
 	u->c->at = NULL;
 	return rc;
 }

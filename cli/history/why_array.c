@@ -3,6 +3,7 @@
 
 #include "cli/args/filter.h"
 #include "cli/client/ask.h"
+#include "cli/client/query.h"
 #include "cli/format/array.h"
 #include "proto/value/array.h"
 #include "proto/value/states.h"
@@ -45,12 +46,10 @@ int why_print_array(struct cli *c, const Mu__JobRow *job, uint32_t *ret_id, stru
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf name = {0};
 	MU_CLEANUP(mu_bits_free) struct mu_bits states = {0};
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_ACCT);
 	void **rows;
 	size_t count;
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_ACCT;
 	cli_filter_job(c, &query, job->array_job);
 	int rc = cli_query_all(c, &query, &mu__hist_row__descriptor, &rows, &count, err);
 

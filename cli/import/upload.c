@@ -6,6 +6,7 @@
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/event_request.h"
+#include "cli/client/query.h"
 #include "log/client/progress.h"
 #include "proto/base/map.h"
 #include "proto/schema/import_limits.h"
@@ -115,15 +116,14 @@ static void note_record(void *arg, struct mu_view bytes)
 static int find_present(struct upload *u, struct mu_err *err)
 {
 	struct batch *b = &u->batch;
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_ACCT);
 	uint32_t ids[BATCH_RUNS];
 
 	for (size_t i = 0; i < b->count; i++)
 		if (b->item[i].run->job->id <= u->cluster.imported_max_id)
 			ids[query.n_job++] = b->item[i].run->job->id;
 	query.job = ids;
-	query.has_what = query.has_slim = query.slim = query.has_duplicates = query.duplicates = 1;
-	query.what = MU__WHAT__WHAT_ACCT;
+	query.has_slim = query.slim = query.has_duplicates = query.duplicates = 1;
 	int code = query.n_job ? cli_query(u->cli, &query, note_record, b, err) : 0;
 	return code == MU_EJOBID ? 0 : code;
 }
@@ -220,11 +220,10 @@ static int read_cluster(struct cli *c, Mu__ClusterRow *ret, struct mu_err *err)
 static int read_kept_from(struct cli *c, int64_t *ret_usec, struct mu_err *err)
 {
 	Mu__Request request = MU__REQUEST__INIT;
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_ACCT);
 	Mu__Reply *reply;
 
-	query.has_what = query.has_from_usec = query.has_to_usec = 1;
-	query.what = MU__WHAT__WHAT_ACCT;
+	query.has_from_usec = query.has_to_usec = 1;
 	query.from_usec = query.to_usec = 1;
 	request.ask_case = MU__REQUEST__ASK_QUERY;
 	request.query = &query;

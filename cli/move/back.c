@@ -11,6 +11,7 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
+#include "cli/client/query.h"
 #include "cli/move/copy.h"
 #include "cli/move/depend.h"
 #include "cli/move/forward.h"
@@ -168,14 +169,11 @@ static void link_row(struct queue *q, const Mu__JobRow *row, Mu__JobRow *const *
 static int plan(const struct move *m, struct queue *q, Mu__JobRow ***ret_rows, size_t *ret_count,
 		struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
 	Mu__JobRow **rows;
 	size_t all, count = 0;
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_JOBS;
 	if (queue_read(m, 0, q, err) ||
-	    cli_query_all(m->cli, &query, &mu__job_row__descriptor, (void ***)&rows, &all, err))
+	    cli_query_rows(m->cli, MU__WHAT__WHAT_JOBS, &mu__job_row__descriptor, (void ***)&rows, &all, err))
 		return err->code;
 	for (size_t i = 0; i < all; i++)
 		if (!mu_job_state_ended(rows[i]->state))

@@ -5,6 +5,7 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
+#include "cli/client/query.h"
 #include "cli/move/paths.h"
 #include "cli/move/queue.h"
 #include "cli/move/submission.h"
@@ -305,13 +306,11 @@ static void return_table(struct move *m, uint32_t uid, Mu__JobRow *const *rows, 
 
 int return_crontabs(struct move *m, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
 	Mu__JobRow **rows;
 	size_t count;
 
-	query.has_what = true;
-	query.what = MU__WHAT__WHAT_JOBS;
-	if (cli_query_all(m->cli, &query, &mu__job_row__descriptor, (void ***)&rows, &count, err))
+	if (cli_query_rows(m->cli, MU__WHAT__WHAT_JOBS, &mu__job_row__descriptor, (void ***)&rows, &count,
+			   err))
 		return err->code;
 	for (size_t i = 0; i < count; i++)
 		if (is_recurring(rows[i]) && !mu_map_get_u64(&m->cron_jobs, rows[i]->id) &&

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "cli/client/ask.h"
+#include "cli/client/query.h"
 #include "proto/base/map.h"
 #include "proto/base/text_file.h"
 #include "proto/schema/released_text.h"
@@ -79,17 +79,14 @@ static bool update_node(struct move *m, const Mu__NodeRow *node, char *const *ce
 int move_nodes(struct move *m, struct mu_err *err)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map by_name = {0};
-	Mu__Query query = MU__QUERY__INIT;
 	struct slurm_table table = {0};
 	unsigned in_use = 0, problems = m->problems;
 	void **rows;
 	size_t count;
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_NODES;
 	if (slurm_table(m, WORDS("sinfo", "--all", "--local", "--noheader", "--Node"),
 			WORDS("NodeList", "StateComplete", "Reason"), &m->cli->arena, &table, err) ||
-	    cli_query_all(m->cli, &query, &mu__node_row__descriptor, &rows, &count, err))
+	    cli_query_rows(m->cli, MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, &rows, &count, err))
 		return err->code;
 	for (size_t i = 0; i < table.rows; i++)
 		mu_map_put_str(&by_name, table.cell[i * COLUMNS + NAME], (void *)(table.cell + i * COLUMNS));

@@ -6,6 +6,7 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
+#include "cli/client/query.h"
 #include "proto/base/min_max.h"
 #include "proto/schema/pb.h"
 #include "proto/value/array.h"
@@ -290,10 +291,8 @@ static void drop_earlier_stays(struct queue_job *j)
 int queue_read_own(const struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
 {
 	struct own_rows rows = {.arena = &q->arena};
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_ACCT);
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_ACCT;
 	query.job = &j->own_id;
 	query.n_job = 1;
 	int code = cli_query(m->cli, &query, add_own_row, &rows, err);

@@ -9,6 +9,7 @@
 #include "cli/client/gpu_use.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "cli/client/query.h"
 #include "cli/history/why_json.h"
 #include "proto/base/map.h"
 #include "proto/schema/why.pb-c.h"
@@ -280,12 +281,10 @@ struct options {
 
 static int fetch(struct cli *c, struct options *o, const Mu__GpusRow **ret, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_GPUS);
 	void **rows;
 	size_t count;
 
-	query.has_what = true;
-	query.what = MU__WHAT__WHAT_GPUS;
 	query.partition = (char **)&o->partition;
 	query.n_partition = o->partition != NULL;
 	query.account = (char **)&o->account;

@@ -19,6 +19,7 @@
 #include "cli/format/sluid.h"
 #include "cli/args/filter.h"
 #include "cli/args/option.h"
+#include "cli/client/query.h"
 #include "cli/client/query_fields.h"
 #include "cli/queue/scancel.h"
 #include "cli/submit/host_file.h"
@@ -94,12 +95,11 @@ static void announce(const struct scancel *s, const char *name, bool has_step)
 /* A held job will not start soon, and the running tasks of an array must not be signalled twice. */
 static bool is_worth_retrying(struct scancel *s, uint32_t job)
 {
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_JOBS);
 	void **rows;
 	size_t count;
 
-	query.has_what = query.has_slim = query.slim = 1;
-	query.what = MU__WHAT__WHAT_JOBS;
+	query.has_slim = query.slim = 1;
 	cli_filter_job(s->cli, &query, job);
 	if (cli_query_all(s->cli, &query, &mu__job_row__descriptor, &rows, &count, &(struct mu_err){0}) || !count)
 		return false;
@@ -303,13 +303,11 @@ static bool set_admin_comments(struct scancel *s, const struct victims *v)
 
 static bool may_be_listed_as_running(struct scancel *s, struct step step)
 {
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_STEPS);
 	uint32_t running = JOB_RUNNING;
 	void **rows;
 	size_t count;
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_STEPS;
 	query.state = &running;
 	query.n_state = 1;
 	cli_filter_job(s->cli, &query, step.job);
@@ -574,12 +572,11 @@ static void say_over(struct scancel *s, Mu__JobRow *const *rows, size_t count)
 /* An active job that the filters leave out is no error, so the IDs are looked up without them. */
 static void say_over_unfiltered(struct scancel *s)
 {
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_JOBS);
 	void **rows = NULL;
 	size_t count = 0;
 
-	query.has_what = query.has_slim = query.slim = 1;
-	query.what = MU__WHAT__WHAT_JOBS;
+	query.has_slim = query.slim = 1;
 	query.job = s->query.job;
 	query.n_job = s->query.n_job;
 	cli_job_fields_add(&query, "", &s->cli->arena);
@@ -660,12 +657,11 @@ static void send_until_started(struct scancel *s, struct victims v)
 /* The controllers accept a signal for the batch shell of a job that has none. */
 static void report_missing_scripts(struct scancel *s, const struct victims *v)
 {
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_JOBS);
 	void **rows;
 	size_t count;
 
-	query.has_what = query.has_slim = query.slim = 1;
-	query.what = MU__WHAT__WHAT_JOBS;
+	query.has_slim = query.slim = 1;
 	query.job = v->job;
 	query.n_job = v->count;
 	cli_job_fields_add(&query, "spec.batch", &s->cli->arena);

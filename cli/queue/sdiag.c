@@ -13,6 +13,7 @@
 #include "cli/format/model.h"
 #include "cli/format/model_parts.h"
 #include "cli/args/option.h"
+#include "cli/client/query.h"
 #include "cli/queue/sdiag.h"
 #include "cli/queue/sdiag_rpc.h"
 
@@ -197,16 +198,13 @@ static int load_cluster(struct cli *c, Mu__ClusterRow **ret, struct mu_err *err)
 /* When the counters began: at the last reset, or with the cluster, whose first QOS is as old as it is. */
 static int64_t since_usec(struct cli *c, const Mu__ClusterRow *row, const Mu__DiagReply *diag)
 {
-	Mu__Query ask = MU__QUERY__INIT;
 	int64_t oldest_usec = row->leader_since_usec;
 	void **rows;
 	size_t count;
 
 	if (diag && baseline(diag, "time_usec") > 0)
 		return (int64_t)baseline(diag, "time_usec");
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_QOS;
-	if (cli_query_all(c, &ask, &mu__qos_row__descriptor, &rows, &count, NULL))
+	if (cli_query_rows(c, MU__WHAT__WHAT_QOS, &mu__qos_row__descriptor, &rows, &count, NULL))
 		return oldest_usec;
 	for (size_t i = 0; i < count; i++)
 		oldest_usec = MIN(oldest_usec, ((const Mu__QosRow *)rows[i])->created_usec);

@@ -10,6 +10,7 @@
 #include "cli/format/model.h"
 #include "cli/format/sluid.h"
 #include "cli/args/option.h"
+#include "cli/client/query.h"
 #include "cli/queue/sprio.h"
 #include "cli/queue/unknown_fields.h"
 #include "proto/config/conf.h"
@@ -108,13 +109,10 @@ static const struct cli_columns set = {columns, sizeof columns / sizeof *columns
 
 static int load_config(struct cli *c, const Mu__Config **ret, struct mu_err *err)
 {
-	Mu__Query ask = MU__QUERY__INIT;
 	void **rows;
 	size_t n;
 
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_CONFIG;
-	int rc = cli_query_all(c, &ask, &mu__config_row__descriptor, &rows, &n, err);
+	int rc = cli_query_rows(c, MU__WHAT__WHAT_CONFIG, &mu__config_row__descriptor, &rows, &n, err);
 	if (!rc && !n)
 		rc = mu_fail(err, MU_ENOTREADY, "The cluster has no configuration yet");
 	if (!rc)

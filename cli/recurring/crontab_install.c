@@ -7,6 +7,7 @@
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
+#include "cli/client/query.h"
 #include "cli/recurring/crontab_file.h"
 #include "cli/submit/allocate.h"
 #include "cli/submit/option_check.h"
@@ -99,11 +100,9 @@ static int send_table(struct cli *c, uint32_t uid, Mu__CronTableAsk *ask, struct
 
 int crontab_fetch(struct cli *c, uint32_t uid, char **ret_text, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_CRONTAB);
 	Mu__CronTableRow *row = NULL;
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_CRONTAB;
 	query.uid = &uid;
 	query.n_uid = 1;
 	c->exact_text = true;

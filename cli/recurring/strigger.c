@@ -10,6 +10,7 @@
 #include "cli/client/event_request.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "cli/client/query.h"
 #include "proto/schema/reply.h"
 #include "proto/value/trigger.h"
 
@@ -185,14 +186,12 @@ static bool is_wanted(const struct strigger *s, const Mu__TriggerRow *t)
 
 static int list_triggers(struct strigger *s, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
 	bool header = !cli_args_has(&s->args, OPT_trigger_noheader);
 	void **rows = NULL;
 	size_t count = 0;
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_TRIGGERS;
-	int rc = cli_query_all(s->cli, &query, &mu__trigger_row__descriptor, &rows, &count, err);
+	int rc =
+	    cli_query_rows(s->cli, MU__WHAT__WHAT_TRIGGERS, &mu__trigger_row__descriptor, &rows, &count, err);
 
 	if (!rc && s->cli->verbose)
 		cli_say(s->cli, "Read %zu trigger records", count);

@@ -2,8 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/client/ask.h"
 #include "cli/client/people.h"
+#include "cli/client/query.h"
 #include "cli/format/column.h"
 #include "cli/sacctmgr/sacctmgr.h"
 #include "proto/config/keys.h"
@@ -45,7 +45,6 @@ static void count_node(struct mgr *m, struct mgr_inventory *v, const Mu__NodeRow
 int mgr_inventory(struct mgr *m, struct mgr_inventory *v, struct mu_err *err)
 {
 	struct mu_arena *arena = &m->cli->arena;
-	Mu__Query ask = MU__QUERY__INIT;
 	void **rows;
 	size_t n;
 	char **name = cli_split(arena,
@@ -67,9 +66,7 @@ int mgr_inventory(struct mgr *m, struct mgr_inventory *v, struct mu_err *err)
 		count_tres(m, v, mu_arena_printf(arena, "license/%.*s", len, name[i]),
 			   name[i][len] ? strtoull(name[i] + len + 1, NULL, 10) : 1, false);
 	}
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_NODES;
-	int rc = cli_query_all(m->cli, &ask, &mu__node_row__descriptor, &rows, &n, err);
+	int rc = cli_query_rows(m->cli, MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, &rows, &n, err);
 
 	for (size_t i = 0; !rc && i < n; i++)
 		count_node(m, v, rows[i]);

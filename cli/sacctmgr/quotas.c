@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "cli/client/account_request.h"
-#include "cli/client/ask.h"
 #include "cli/client/message.h"
+#include "cli/client/query.h"
 #include "cli/sacctmgr/limits.h"
 #include "proto/schema/level.h"
 #include "proto/schema/require_level.h"
@@ -161,15 +161,12 @@ static void warn_of_promises(struct review *r)
 
 void mgr_warn_of_quotas(struct mgr *m)
 {
-	Mu__Query ask = MU__QUERY__INIT;
 	struct review review = {.m = m};
 	void **rows = NULL;
 	size_t count = 0;
 
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_ASSOCS;
 	if (!bears_on_quotas(m) ||
-	    cli_query_all(m->cli, &ask, &mu__assoc_row__descriptor, &rows, &count, NULL))
+	    cli_query_rows(m->cli, MU__WHAT__WHAT_ASSOCS, &mu__assoc_row__descriptor, &rows, &count, NULL))
 		return;
 	for (size_t i = 0; i < count; i++) {
 		const Mu__AssocRow *row = rows[i];

@@ -9,6 +9,7 @@
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
+#include "cli/client/query.h"
 #include "proto/base/compare.h"
 #include "proto/config/conf.h"
 #include "proto/schema/level.h"
@@ -252,10 +253,8 @@ struct rows {
 static int query(struct mgr *m, Mu__What what, const ProtobufCMessageDescriptor *type, struct rows *ret,
 		 struct mu_err *err)
 {
-	Mu__Query ask = MU__QUERY__INIT;
+	Mu__Query ask = cli_query_for(what);
 
-	ask.has_what = 1;
-	ask.what = what;
 	ask.has_lists_wckeys = ask.lists_wckeys = m->lists_wckeys && what == MU__WHAT__WHAT_CATALOG;
 	return cli_query_all(m->cli, &ask, type, &ret->row, &ret->count, err);
 }
@@ -309,10 +308,9 @@ static bool wants_deleted(const struct mgr *m)
 static int query_deleted(struct mgr *m, Mu__What what, const ProtobufCMessageDescriptor *type,
 			 struct rows *ret, struct mu_err *err)
 {
-	Mu__Query ask = MU__QUERY__INIT;
+	Mu__Query ask = cli_query_for(what);
 
-	ask.has_what = ask.has_deleted = ask.deleted = 1;
-	ask.what = what;
+	ask.has_deleted = ask.deleted = 1;
 	int rc = cli_query_all(m->cli, &ask, type, &ret->row, &ret->count, err);
 
 	for (size_t i = 0; !rc && i < ret->count; i++)

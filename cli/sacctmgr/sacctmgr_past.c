@@ -6,6 +6,7 @@
 #include "cli/client/ask.h"
 #include "cli/args/filter.h"
 #include "cli/client/people.h"
+#include "cli/client/query.h"
 #include "cli/client/safe_text.h"
 #include "cli/format/column.h"
 #include "cli/client/reservation_assocs.h"
@@ -126,12 +127,11 @@ static void put_transaction(struct listing *l, const Mu__Moment *act)
 
 static int list_transactions(struct listing *l, struct mu_err *err)
 {
-	Mu__Query ask = MU__QUERY__INIT;
+	Mu__Query ask = cli_query_for(MU__WHAT__WHAT_ACTS);
 	void **rows;
 	size_t n;
 
-	ask.has_what = ask.has_from_usec = ask.has_to_usec = 1;
-	ask.what = MU__WHAT__WHAT_ACTS;
+	ask.has_from_usec = ask.has_to_usec = 1;
 	ask.has_accounting_only = ask.accounting_only = 1;
 	ask.from_usec = l->from_usec;
 	ask.to_usec = l->to_usec;
@@ -229,13 +229,11 @@ static void put_outage(struct listing *l, const char *node, const Mu__Moment *fr
 
 static int list_node_events(struct mgr *m, struct listing *l, char *node, struct mu_err *err)
 {
-	Mu__Query ask = MU__QUERY__INIT;
+	Mu__Query ask = cli_query_for(MU__WHAT__WHAT_MOMENTS);
 	const Mu__Moment *open = NULL;
 	void **rows;
 	size_t n;
 
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_MOMENTS;
 	ask.node = &node;
 	ask.n_node = 1;
 	int rc = cli_query_all(m->cli, &ask, &mu__moment__descriptor, &rows, &n, err);
@@ -261,14 +259,11 @@ static int event_nodes(struct mgr *m, char ***ret, size_t *ret_count, struct mu_
 {
 	enum { NODES_MAX = 1 << 20 };
 	const char *asked = mgr_value(m, F_NODE, false);
-	Mu__Query ask = MU__QUERY__INIT;
 	void **rows;
 
 	if (asked)
 		return mu_hostlist_expand(asked, NODES_MAX, &m->cli->arena, ret, ret_count, err);
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_NODES;
-	int rc = cli_query_all(m->cli, &ask, &mu__node_row__descriptor, &rows, ret_count, err);
+	int rc = cli_query_rows(m->cli, MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, &rows, ret_count, err);
 	if (rc)
 		return rc;
 	*ret = mu_arena_alloc(&m->cli->arena, (*ret_count + 1) * sizeof **ret);
@@ -394,15 +389,14 @@ static void put_reservation(struct listing *l, const Mu__UsageRow *r, int64_t jo
 
 static int list_reservations(struct listing *l, struct mu_err *err)
 {
-	Mu__Query ask = MU__QUERY__INIT;
+	Mu__Query ask = cli_query_for(MU__WHAT__WHAT_USAGE);
 	void **rows;
 	size_t n;
 
 	if (!mgr_has(l->m, F_START))
 		(void)mu_date_parse("today", cli_now_usec(), 0, &cli_zone, &l->from_usec, NULL);
 	l->to_usec = l->to_usec && l->to_usec < cli_now_usec() ? l->to_usec : cli_now_usec();
-	ask.has_what = ask.has_from_usec = ask.has_to_usec = ask.has_slim = ask.slim = 1;
-	ask.what = MU__WHAT__WHAT_USAGE;
+	ask.has_from_usec = ask.has_to_usec = ask.has_slim = ask.slim = 1;
 	ask.from_usec = l->from_usec;
 	ask.to_usec = l->to_usec;
 	int rc = cli_query_all(l->m->cli, &ask, &mu__usage_row__descriptor, &rows, &n, err);

@@ -12,6 +12,7 @@
 #include "cli/client/login_name.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "cli/client/query.h"
 #include "cli/format/column.h"
 #include "cli/format/dump.h"
 #include "cli/format/model.h"
@@ -576,10 +577,8 @@ static int load(struct report *r, Mu__What what, const ProtobufCMessageDescripto
 		struct mu_err *err)
 {
 	uint32_t unfinished[] = {JOB_PENDING, JOB_RUNNING, JOB_SUSPENDED};
-	Mu__Query ask = MU__QUERY__INIT;
+	Mu__Query ask = cli_query_for(what);
 
-	ask.has_what = 1;
-	ask.what = what;
 	if (what == MU__WHAT__WHAT_JOBS) {
 		ask.has_slim = ask.slim = 1;
 		ask.state = unfinished;

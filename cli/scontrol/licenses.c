@@ -8,6 +8,7 @@
 #include "cli/args/filter.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
+#include "cli/client/query.h"
 #include "cli/format/column.h"
 #include "cli/format/model.h"
 #include "cli/format/model_parts.h"
@@ -39,13 +40,10 @@ static uint64_t count_in(struct mu_arena *a, const char *text, const char *name)
 static char **with_resources(struct scontrol *s, char **list, size_t *count, struct mu_map *ret_records)
 {
 	struct mu_arena *a = &s->cli->arena;
-	Mu__Query query = MU__QUERY__INIT;
 	void **rows;
 	size_t n;
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_CATALOG;
-	if (cli_query_all(s->cli, &query, &mu__catalog_row__descriptor, &rows, &n, NULL))
+	if (cli_query_rows(s->cli, MU__WHAT__WHAT_CATALOG, &mu__catalog_row__descriptor, &rows, &n, NULL))
 		return list; /* Older controllers have no catalog. */
 	char **all = mu_arena_alloc(a, (*count + n + 1) * sizeof *all);
 

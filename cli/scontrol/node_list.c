@@ -5,6 +5,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/event_request.h"
 #include "cli/client/message.h"
+#include "cli/client/query.h"
 #include "proto/base/map.h"
 #include "proto/config/keys.h"
 #include "proto/config/partition_nodes.h"
@@ -25,16 +26,13 @@ static int resolve_names(struct cli *c, Mu__NodeUpdate *u)
 	MU_CLEANUP(mu_map_clear) struct mu_map known = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
 	Mu__PartitionConf named = MU__PARTITION_CONF__INIT;
-	Mu__Query query = MU__QUERY__INIT;
 	const Mu__ConfigRow *held;
 	struct mu_err err = {0};
 	void **rows;
 	size_t count;
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_NODES;
 	if (muster_held_config(c, &held, &err) ||
-	    cli_query_all(c, &query, &mu__node_row__descriptor, &rows, &count, &err))
+	    cli_query_rows(c, MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, &rows, &count, &err))
 		return -1;
 	Mu__NodeConf **nodes = mu_arena_alloc(&c->arena, (count + 1) * sizeof(Mu__NodeConf *));
 

@@ -1,19 +1,16 @@
 /* cli/scontrol/released_nodes.c: see released_nodes.h. */
 #include "cli/scontrol/released_nodes.h"
 
-#include "cli/client/ask.h"
+#include "cli/client/query.h"
 #include "proto/schema/level.h"
 #include "proto/schema/require_level.h"
 
 int scontrol_released_node_update(struct cli *c, Mu__NodeUpdate *u, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
 	void **rows;
 	size_t count;
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_CLUSTER;
-	int rc = cli_query_all(c, &query, &mu__cluster_row__descriptor, &rows, &count, err);
+	int rc = cli_query_rows(c, MU__WHAT__WHAT_CLUSTER, &mu__cluster_row__descriptor, &rows, &count, err);
 
 	if (rc)
 		return rc;

@@ -14,6 +14,7 @@
 #include "cli/client/people.h"
 #include "cli/format/column.h"
 #include "cli/args/filter.h"
+#include "cli/client/query.h"
 #include "cli/format/model.h"
 #include "cli/format/model_parts.h"
 #include "proto/base/bits.h"
@@ -27,13 +28,10 @@
 
 int cli_reservations(struct cli *c, Mu__ReservationRow ***ret, size_t *ret_count, struct mu_err *err)
 {
-	Mu__Query ask = MU__QUERY__INIT;
 	void **rows;
 	int rc;
 
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_RESERVATIONS;
-	rc = cli_query_all(c, &ask, &mu__reservation_row__descriptor, &rows, ret_count, err);
+	rc = cli_query_rows(c, MU__WHAT__WHAT_RESERVATIONS, &mu__reservation_row__descriptor, &rows, ret_count, err);
 	*ret = (Mu__ReservationRow **)rows;
 	return rc;
 }
@@ -213,17 +211,14 @@ static void put_json(struct mu_json *j, const struct cli *c, const Mu__Reservati
 
 int scontrol_show_reservations(struct scontrol *s, char **words, size_t count)
 {
-	Mu__Query ask = MU__QUERY__INIT;
 	Mu__ReservationRow **rows;
 	struct cli_model m = {0};
 	struct mu_err err = {0};
 	void **nodes;
 	size_t n, node_count, shown = 0;
 
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_NODES;
 	if (cli_reservations(s->cli, &rows, &n, &err) ||
-	    cli_query_all(s->cli, &ask, &mu__node_row__descriptor, &nodes, &node_count, &err)) {
+	    cli_query_rows(s->cli, MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, &nodes, &node_count, &err)) {
 		cli_message(s->cli, "slurm_load_reservations error: %s\n", err.text);
 		return 1;
 	}

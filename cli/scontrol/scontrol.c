@@ -18,6 +18,7 @@
 #include "cli/format/model.h"
 #include "cli/args/prompt.h"
 #include "cli/client/adopted.h"
+#include "cli/client/query.h"
 #include "cli/history/life.h"
 #include "cli/scontrol/local_steps.h"
 #include "cli/scontrol/power.h"
@@ -82,14 +83,11 @@ static void warn_removed_nodes(struct cli *c, const Mu__Config *config, bool pla
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map kept = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
-	Mu__Query query = MU__QUERY__INIT;
 	struct mu_err err = {0};
 	size_t count = 0, removed = 0;
 	void **rows;
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_NODES;
-	if (cli_query_all(c, &query, &mu__node_row__descriptor, &rows, &count, &err))
+	if (cli_query_rows(c, MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, &rows, &count, &err))
 		return;
 	for (size_t i = 0; i < config->n_node; i++) {
 		char **names;

@@ -8,6 +8,7 @@
 #include "cli/args/filter.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
+#include "cli/client/query.h"
 #include "cli/format/array.h"
 
 bool scontrol_is_absent(struct scontrol *s, const char *verb, const struct scontrol_absent *list,
@@ -53,12 +54,10 @@ static int compare_jobs(const void *a, const void *b)
 int scontrol_load_jobs(struct scontrol *s, const struct cli_job_id *id, size_t ids, bool with_starts,
 		       Mu__JobRow ***ret, size_t *ret_count, struct mu_err *err)
 {
-	Mu__Query ask = MU__QUERY__INIT;
+	Mu__Query ask = cli_query_for(MU__WHAT__WHAT_JOBS);
 	void **rows;
 	int rc;
 
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_JOBS;
 	ask.has_with_starts = ask.with_starts = with_starts;
 	ask.has_skip_hidden = ask.skip_hidden = !ids && !s->all;
 	size_t kept = 0;

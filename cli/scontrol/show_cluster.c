@@ -7,12 +7,12 @@
 #include <unistd.h>
 
 #include "cli/client/adopted.h"
-#include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/column.h"
 #include "cli/format/dump.h"
 #include "cli/args/filter.h"
+#include "cli/client/query.h"
 #include "cli/format/model.h"
 #include "cli/scontrol/show.h"
 #include "proto/base/map.h"
@@ -24,21 +24,11 @@
 #include "proto/value/states.h"
 #include "proto/schema/version.h"
 
-static int load(struct scontrol *s, Mu__What what, const ProtobufCMessageDescriptor *type, void ***ret,
-		size_t *ret_count, struct mu_err *err)
-{
-	Mu__Query ask = MU__QUERY__INIT;
-
-	ask.has_what = 1;
-	ask.what = what;
-	return cli_query_all(s->cli, &ask, type, ret, ret_count, err);
-}
-
 static int load_config(struct scontrol *s, const Mu__Config **ret, struct mu_err *err)
 {
 	void **rows;
 	size_t n;
-	int rc = load(s, MU__WHAT__WHAT_CONFIG, &mu__config_row__descriptor, &rows, &n, err);
+	int rc = cli_query_rows(s->cli, MU__WHAT__WHAT_CONFIG, &mu__config_row__descriptor, &rows, &n, err);
 
 	if (!rc && !n)
 		rc = mu_fail(err, MU_ENOTREADY, "The cluster has no configuration yet");
@@ -145,7 +135,9 @@ static int add_named_nodes(struct scontrol *s, const Mu__Config *config, size_t 
 	const Mu__TopologyConf topology = mu_topology_at(config, index);
 	void **rows = NULL;
 	size_t count = 0;
-	int rc = topology.n_unit ? load(s, MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, &rows, &count, err) : 0;
+	int rc = topology.n_unit ? cli_query_rows(s->cli, MU__WHAT__WHAT_NODES, &mu__node_row__descriptor,
+						  &rows, &count, err)
+				 : 0;
 
 	for (size_t i = 0; i < count && !rc; i++) {
 		const Mu__NodeRow *row = rows[i];
@@ -327,8 +319,8 @@ int scontrol_show_slurmd(struct scontrol *s, char **words, size_t count)
 	void **nodes, **steps;
 	size_t n, n_steps, active = 0;
 
-	if (load(s, MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, &nodes, &n, &err) ||
-	    load(s, MU__WHAT__WHAT_STEPS, &mu__step_row__descriptor, &steps, &n_steps, &err))
+	if (cli_query_rows(s->cli, MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, &nodes, &n, &err) ||
+	    cli_query_rows(s->cli, MU__WHAT__WHAT_STEPS, &mu__step_row__descriptor, &steps, &n_steps, &err))
 		return show_load_error(s, "node", &err);
 	const Mu__NodeRow *row = node_here((Mu__NodeRow **)nodes, n);
 	if (!row) {

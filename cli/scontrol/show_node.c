@@ -6,11 +6,11 @@
 #include <unistd.h>
 #include <strings.h>
 
-#include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/column.h"
 #include "cli/args/filter.h"
+#include "cli/client/query.h"
 #include "cli/history/life.h"
 #include "cli/format/model.h"
 #include "cli/format/node_tres.h"
@@ -222,13 +222,10 @@ static void show_one_node(struct scontrol *sc, const Mu__NodeRow *n, Mu__Partiti
 
 static int load_partitions(struct scontrol *s, Mu__PartitionRow ***ret, size_t *ret_count, struct mu_err *err)
 {
-	Mu__Query ask = MU__QUERY__INIT;
 	void **rows;
 	int rc;
 
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_PARTITIONS;
-	rc = cli_query_all(s->cli, &ask, &mu__partition_row__descriptor, &rows, ret_count, err);
+	rc = cli_query_rows(s->cli, MU__WHAT__WHAT_PARTITIONS, &mu__partition_row__descriptor, &rows, ret_count, err);
 	*ret = (Mu__PartitionRow **)rows;
 	for (size_t i = 1; !rc && i < *ret_count; i++) { /* a handful: into the configuration's order */
 		Mu__PartitionRow *p = (*ret)[i];
@@ -291,7 +288,6 @@ static void print_nodes_json(struct cli *c, Mu__NodeRow *const *nodes, size_t co
 int scontrol_show_nodes(struct scontrol *s, char **words, size_t count)
 {
 	struct mu_map by_name MU_CLEANUP(mu_map_clear) = {0}, invisible MU_CLEANUP(mu_map_clear) = {0};
-	Mu__Query ask = MU__QUERY__INIT;
 	Mu__PartitionRow **parts;
 	struct mu_err err = {0};
 	char **names = NULL;
@@ -309,10 +305,8 @@ int scontrol_show_nodes(struct scontrol *s, char **words, size_t count)
 		rc |= life_node(s->cli, names[i], s->json, s->cli->out);
 	if (s->history)
 		return rc;
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_NODES;
 	if (load_partitions(s, &parts, &n_parts, &err) ||
-	    cli_query_all(s->cli, &ask, &mu__node_row__descriptor, &rows, &n, &err))
+	    cli_query_rows(s->cli, MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, &rows, &n, &err))
 		return show_load_error(s, "node", &err);
 	scontrol_say_loaded(s, n);
 	cli_node_show_refusals((Mu__NodeRow **)rows, n, &s->cli->arena);
@@ -348,7 +342,6 @@ int scontrol_show_nodes(struct scontrol *s, char **words, size_t count)
 
 int scontrol_show_aliases(struct scontrol *s, char **words, size_t count)
 {
-	Mu__Query ask = MU__QUERY__INIT;
 	struct mu_err err = {0};
 	char here[256] = "";
 	size_t n, shown = 0;
@@ -356,9 +349,7 @@ int scontrol_show_aliases(struct scontrol *s, char **words, size_t count)
 
 	gethostname(here, sizeof here - 1);
 	here[strcspn(here, ".")] = 0;
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_NODES;
-	if (cli_query_all(s->cli, &ask, &mu__node_row__descriptor, &rows, &n, &err))
+	if (cli_query_rows(s->cli, MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, &rows, &n, &err))
 		return show_load_error(s, "node", &err);
 	for (size_t i = 0; i < n; i++)
 		if (strcmp(cli_node_hostname(rows[i]), count ? words[0] : here) == 0)
@@ -538,17 +529,14 @@ int scontrol_show_partitions(struct scontrol *s, char **words, size_t count)
 	Mu__PartitionRow **rows;
 	struct cli_model m = {0};
 	struct mu_err err = {0};
-	Mu__Query ask = MU__QUERY__INIT;
 	size_t n, n_nodes, shown = 0;
 	void **nodes = NULL;
 
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_NODES;
 	if (load_partitions(s, &rows, &n, &err))
 		return show_load_error(s, "partitions", &err);
 	scontrol_say_loaded(s, n);
 	/* PrivateData may hide the nodes, and with them their memory and devices. */
-	if (cli_query_all(s->cli, &ask, &mu__node_row__descriptor, &nodes, &n_nodes, &err))
+	if (cli_query_rows(s->cli, MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, &nodes, &n_nodes, &err))
 		n_nodes = 0;
 	struct cli_tres_settings settings = cli_tres_settings(s->cli);
 

@@ -12,6 +12,7 @@
 #include "cli/client/event_request.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "cli/client/query.h"
 #include "cli/scontrol/dynamic_nodes.h"
 #include "cli/scontrol/node_list.h"
 #include "cli/scontrol/power.h"
@@ -61,14 +62,11 @@ static int send(struct scontrol *s, Mu__Event *event, const char *what)
 
 static int all_nodes(struct scontrol *s, char ***ret_names, size_t *ret_count, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
 	void **rows;
 	size_t count;
 	int rc;
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_NODES;
-	rc = cli_query_all(s->cli, &query, &mu__node_row__descriptor, &rows, &count, err);
+	rc = cli_query_rows(s->cli, MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, &rows, &count, err);
 	if (rc)
 		return rc;
 	*ret_names = mu_arena_alloc(&s->cli->arena, (count + 1) * sizeof **ret_names);

@@ -11,6 +11,7 @@
 #include "cli/client/event_request.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "cli/client/query.h"
 #include "cli/format/array.h"
 #include "cli/scontrol/job_outcome.h"
 #include "cli/scontrol/scontrol.h"
@@ -303,15 +304,13 @@ static int update_one(const struct job_outcome *outcome, Mu__JobUpdate *u, const
 static int named_jobs(struct scontrol *s, const struct asked *a, struct cli_job_id **ret, size_t *ret_count,
 		      struct mu_err *err)
 {
-	Mu__Query ask = MU__QUERY__INIT;
+	Mu__Query ask = cli_query_for(MU__WHAT__WHAT_JOBS);
 	uint32_t uid, states[] = {JOB_PENDING, JOB_RUNNING, JOB_SUSPENDED};
 	char *name = (char *)a->name;
 	void **rows;
 	size_t n;
 	int rc = a->user ? cli_user_id(a->user, &uid, err) : 0;
 
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_JOBS;
 	ask.name = &name;
 	ask.n_name = 1;
 	ask.uid = &uid;

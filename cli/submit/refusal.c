@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/client/ask.h"
 #include "cli/client/message.h"
+#include "cli/client/query.h"
 #include "proto/base/printable.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
@@ -52,13 +52,10 @@ int cli_report_bad_options(const struct cli *c, const struct mu_err *err)
 static void *const *query_rows(struct cli *c, Mu__What what, const ProtobufCMessageDescriptor *kind,
 			       size_t *ret_count)
 {
-	Mu__Query query = MU__QUERY__INIT;
 	struct mu_err err = {0};
 	void **rows = NULL;
 
-	query.has_what = 1;
-	query.what = what;
-	if (cli_query_all(c, &query, kind, &rows, ret_count, &err))
+	if (cli_query_rows(c, what, kind, &rows, ret_count, &err))
 		*ret_count = 0;
 	return rows;
 }

@@ -7,6 +7,7 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
+#include "cli/client/query.h"
 #include "cli/submit/spec.h"
 #include "proto/layout/layout.h"
 #include "proto/layout/request.h"
@@ -184,7 +185,7 @@ void cli_step_of_allocation(Mu__JobSpec *spec, const Mu__JobRow *row)
 
 void cli_allocation_threads(struct cli *c, const Mu__JobSpec *spec, Mu__JobRow *row)
 {
-	Mu__Query ask = MU__QUERY__INIT;
+	Mu__Query ask = cli_query_for(MU__WHAT__WHAT_NODES);
 	Mu__NodeRow **nodes;
 	size_t count;
 
@@ -192,8 +193,6 @@ void cli_allocation_threads(struct cli *c, const Mu__JobSpec *spec, Mu__JobRow *
 		return;
 	if (c->conf.select && strcasestr(c->conf.select, "CR_CPU") && !(row->spec && row->spec->requested))
 		return; /* Earlier feature versions give such a job single threads. */
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_NODES;
 	if (mu_hostlist_expand(row->node_list, NODES_MAX, &c->arena, &ask.node, &ask.n_node, NULL) ||
 	    cli_query_all(c, &ask, &mu__node_row__descriptor, (void ***)&nodes, &count, &(struct mu_err){0}))
 		return;

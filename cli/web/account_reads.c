@@ -5,9 +5,9 @@
 
 #include "cli/args/filter.h"
 #include "cli/client/adopted.h"
-#include "cli/client/ask.h"
 #include "cli/client/blob.h"
 #include "cli/client/people.h"
+#include "cli/client/query.h"
 #include "cli/format/column.h"
 #include "cli/format/model_schema.h"
 #include "cli/sacctmgr/sacctmgr_json.h"
@@ -45,11 +45,7 @@ static bool is_listed(const char *list, const char *value)
 static int query_rows(struct web_request *r, Mu__What what, const ProtobufCMessageDescriptor *type,
 		      void ***ret, size_t *ret_count)
 {
-	Mu__Query query = MU__QUERY__INIT;
-
-	query.has_what = 1;
-	query.what = what;
-	return cli_query_all(&r->cli, &query, type, ret, ret_count, &r->err);
+	return cli_query_rows(&r->cli, what, type, ret, ret_count, &r->err);
 }
 
 /* ---- jobs ---- */

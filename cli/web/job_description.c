@@ -7,8 +7,8 @@
 #include <sys/param.h>
 
 #include "cli/args/filter.h"
-#include "cli/client/ask.h"
 #include "cli/client/people.h"
+#include "cli/client/query.h"
 
 /* Members that are plain job fields come from the SUBMIT entries of job_fields.def. */
 const struct web_member web_job_members[] = {
@@ -252,14 +252,11 @@ static int64_t count_of(struct web_request *r, const json_t *job, const char *na
 /* The mean number of CPUs on the nodes of the job's partition, or of the default one; 0 if that is unknown. */
 static int64_t cpus_of_a_node(struct web_request *r, const char *partitions)
 {
-	Mu__Query query = MU__QUERY__INIT;
 	void **rows = NULL;
 	size_t count = 0;
 
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_PARTITIONS;
-	if (cli_query_all(&r->cli, &query, &mu__partition_row__descriptor, &rows, &count,
-			  &(struct mu_err){0}))
+	if (cli_query_rows(&r->cli, MU__WHAT__WHAT_PARTITIONS, &mu__partition_row__descriptor, &rows, &count,
+			   &(struct mu_err){0}))
 		return 0;
 	for (size_t i = 0; i < count; i++) {
 		const Mu__PartitionRow *p = rows[i];

@@ -2,6 +2,7 @@
 #include "cli/web/job_layout.h"
 
 #include "cli/client/ask.h"
+#include "cli/client/query.h"
 #include "cli/format/array.h"
 #include "cli/format/derived.h"
 #include "cli/format/model_parts.h"
@@ -61,7 +62,7 @@ static void put_node(struct mu_json *j, const Mu__JobRow *job, const Mu__AllocNo
 
 static int find_job(struct web_request *r, Mu__JobRow **ret)
 {
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_JOBS);
 	struct cli_job_id id;
 	uint32_t number = 0;
 	void **rows = NULL;
@@ -70,8 +71,6 @@ static int find_job(struct web_request *r, Mu__JobRow **ret)
 	if (cli_job_id_parse(&r->arena, r->path_param, &id, &r->err) ||
 	    cli_one_job(&r->cli, &id, &number, &r->err))
 		return r->err.code;
-	query.has_what = true;
-	query.what = MU__WHAT__WHAT_JOBS;
 	query.job = &number;
 	query.n_job = 1;
 	if (cli_query_all(&r->cli, &query, &mu__job_row__descriptor, &rows, &count, &r->err))

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cli/args/filter.h"
-#include "cli/client/ask.h"
+#include "cli/client/query.h"
 #include "cli/wrappers/jobs.h"
 #include "proto/value/states.h"
 
@@ -91,11 +91,8 @@ static int print_limits(struct cli *c, Mu__PartitionRow **rows, size_t count, st
 
 static int load_queues(struct cli *c, void ***ret, size_t *ret_count, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
-
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_PARTITIONS;
-	return cli_query_all(c, &query, &mu__partition_row__descriptor, ret, ret_count, err);
+	return cli_query_rows(c, MU__WHAT__WHAT_PARTITIONS, &mu__partition_row__descriptor, ret, ret_count,
+			      err);
 }
 
 static Mu__PartitionRow *find_queue(void **rows, size_t count, const char *name)
