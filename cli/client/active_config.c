@@ -103,3 +103,16 @@ const Mu__ClusterRow *cli_cluster_row(struct cli *c, struct mu_err *err)
 		(void)mu_fail(err, MU_ENOTREADY, "The cluster has no state yet");
 	return row;
 }
+
+int cli_config_in_force(struct cli *c, const Mu__Config **ret, struct mu_err *err)
+{
+	void **rows;
+	size_t n;
+
+	int rc = cli_query_rows(c, MU__WHAT__WHAT_CONFIG, &mu__config_row__descriptor, &rows, &n, err);
+	if (!rc && !n)
+		rc = mu_fail(err, MU_ENOTREADY, "The cluster has no configuration yet");
+	if (!rc)
+		*ret = ((Mu__ConfigRow *)rows[0])->config;
+	return rc;
+}

@@ -34,7 +34,7 @@ struct probe {
 	char number[INET6_ADDRSTRLEN];
 };
 
-static bool is_loopback(const struct sockaddr *address)
+bool doctor_is_loopback(const struct sockaddr *address)
 {
 	if (address->sa_family == AF_INET6)
 		return IN6_IS_ADDR_LOOPBACK(&((const struct sockaddr_in6 *)address)->sin6_addr);
@@ -70,7 +70,7 @@ static void probe_task(void *arg, size_t index, void *result)
 			  NI_NUMERICHOST);
 	p->loopback = true;
 	for (const struct addrinfo *a = list; a; a = a->ai_next) {
-		p->loopback = p->loopback && is_loopback(a->ai_addr);
+		p->loopback = p->loopback && doctor_is_loopback(a->ai_addr);
 		p->local = p->local || is_local(a);
 	}
 	freeaddrinfo(list);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "cli/doctor/child.h"
+#include "cli/doctor/network.h"
 #include "log/os/clock.h"
 #include "log/os/files.h"
 
@@ -37,13 +38,6 @@ static const char *host_of(const struct ring *ring, size_t index)
 	return equals ? equals + 1 : "";
 }
 
-static bool is_loopback(const struct sockaddr *address)
-{
-	if (address->sa_family == AF_INET6)
-		return IN6_IS_ADDR_LOOPBACK(&((const struct sockaddr_in6 *)address)->sin6_addr);
-	return ntohl(((const struct sockaddr_in *)address)->sin_addr.s_addr) >> 24 == IN_LOOPBACKNET;
-}
-
 static void resolve(void *arg, size_t index, void *result)
 {
 	const struct ring *ring = arg;
@@ -56,7 +50,7 @@ static void resolve(void *arg, size_t index, void *result)
 	for (const struct addrinfo *a = found; a && r->count < ADDRESSES_MAX; a = a->ai_next) {
 		memcpy(&r->address[r->count], a->ai_addr, a->ai_addrlen);
 		r->len[r->count++] = a->ai_addrlen;
-		r->has_routable |= !is_loopback(a->ai_addr);
+		r->has_routable |= !doctor_is_loopback(a->ai_addr);
 	}
 	if (found)
 		freeaddrinfo(found);

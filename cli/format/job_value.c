@@ -327,11 +327,6 @@ void job_put_layout(const Mu__JobSpec *spec, struct mu_buf *out)
 	}
 }
 
-void job_put_tres_allocated(const Mu__JobRow *job, struct mu_buf *out)
-{
-	job_put_tracked_allocated(job, NULL, out);
-}
-
 void job_put_tracked_allocated(const Mu__JobRow *job, const char *tracked, struct mu_buf *out)
 {
 	if (job->state != JOB_PENDING && job->start_usec && job->node_count)

@@ -68,7 +68,6 @@ uint64_t job_cpus_per_task(const Mu__JobRow *job);
 uint64_t job_min_cpus(const Mu__JobRow *job);
 void job_put_tres_per_task(const Mu__JobRow *job, struct mu_buf *out);
 void job_put_layout(const Mu__JobSpec *spec, struct mu_buf *out); /* "2:*:*" */
-void job_put_tres_allocated(const Mu__JobRow *job, struct mu_buf *out);
 /* "gpu:a100:4" over all nodes; NONE if the job has nodes but no GRES. */
 void job_put_gres_allocated(const Mu__JobRow *job, const char *none, struct mu_buf *out);
 void job_put_per_gpu(uint64_t count, uint64_t by_default, struct mu_buf *out);
@@ -92,7 +91,7 @@ void job_put_mail_types(const Mu__JobSpec *spec, bool json, struct mu_buf *out);
 
 /* Whether scontrol prints NumNodes as MIN-MAX. */
 bool job_shows_node_range(const Mu__JobRow *job);
-/* job_put_tres_allocated with only the types of GRES in TRACKED (cli_tracked_tres). */
+/* The allocated TRES. Unless TRACKED (cli_tracked_tres) is NULL, only with the types of GRES in it. */
 void job_put_tracked_allocated(const Mu__JobRow *job, const char *tracked, struct mu_buf *out);
 
 #endif

@@ -15,11 +15,6 @@
 
 enum { PAGE_BYTES = 2 << 20, FOLLOW_MSEC = 20000, LATE_MSEC = 10000, PACE_MSEC = 50 };
 
-static int reply_error(const Mu__Reply *reply, struct mu_err *err)
-{
-	return mu_reply_error(reply, err);
-}
-
 static int ask_log(struct event_stream *s, Mu__LogAsk *ask, Mu__Reply **ret, struct mu_err *err)
 {
 	Mu__Request request = MU__REQUEST__INIT;
@@ -31,7 +26,7 @@ static int ask_log(struct event_stream *s, Mu__LogAsk *ask, Mu__Reply **ret, str
 	request.log = ask;
 	int rc = ask->wait_msec ? cli_ask_within(s->cli, &request, ask->wait_msec + LATE_MSEC, ret, err)
 				: cli_ask(s->cli, &request, ret, err);
-	return rc ? rc : (*ret)->code ? reply_error(*ret, err) : 0;
+	return rc ? rc : (*ret)->code ? mu_reply_error(*ret, err) : 0;
 }
 
 static int take_raw_entry(struct event_stream *s, ProtobufCBinaryData bytes, const Mu__LogReply *log,
@@ -169,7 +164,7 @@ static int read_page(struct event_stream *s, struct mu_err *err)
 	if (s->raw)
 		return read_raw_page(s, err);
 	if (reply->code)
-		return reply_error(reply, err);
+		return mu_reply_error(reply, err);
 	if (reply->answer_case != MU__REPLY__ANSWER_ROWS)
 		return mu_fail(err, MU_EPROTO, "The controller's reply has no events");
 	return take_rows(s, reply->rows, err);

@@ -10,7 +10,7 @@
 #include "cli/format/model.h"
 #include "cli/format/sluid.h"
 #include "cli/args/option.h"
-#include "cli/client/query.h"
+#include "cli/client/active_config.h"
 #include "cli/queue/sprio.h"
 #include "cli/queue/unknown_fields.h"
 #include "proto/config/conf.h"
@@ -106,19 +106,6 @@ static const struct cli_column columns[] = {
 #include "proto/value/columns.def"
 };
 static const struct cli_columns set = {columns, sizeof columns / sizeof *columns};
-
-static int load_config(struct cli *c, const Mu__Config **ret, struct mu_err *err)
-{
-	void **rows;
-	size_t n;
-
-	int rc = cli_query_rows(c, MU__WHAT__WHAT_CONFIG, &mu__config_row__descriptor, &rows, &n, err);
-	if (!rc && !n)
-		rc = mu_fail(err, MU_ENOTREADY, "The cluster has no configuration yet");
-	if (!rc)
-		*ret = ((Mu__ConfigRow *)rows[0])->config;
-	return rc;
-}
 
 static void weights_row(struct cli *c, const Mu__Config *conf, Mu__PriorityRow *row)
 {
@@ -329,7 +316,7 @@ int cli_sprio(struct cli *c, int argc, char **argv)
 	if (!rc)
 		rc = read_query(c, &args, &ask, &err);
 	if (!rc)
-		rc = load_config(c, &conf, &err);
+		rc = cli_config_in_force(c, &conf, &err);
 	if (!rc && strcmp(mu_conf_PriorityType(conf), "priority/multifactor") != 0 &&
 	    strcmp(mu_conf_MusterSchedulerPolicy(conf), "responsive") != 0) {
 		printf("You are not running a supported priority plugin\n(%s).\nOnly 'priority/multifactor' "

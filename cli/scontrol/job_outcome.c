@@ -12,6 +12,7 @@
 #include "cli/format/array.h"
 #include "cli/format/column.h"
 #include "cli/format/job_field.h"
+#include "proto/base/compare.h"
 #include "proto/value/states.h"
 
 enum { DETAILED_IDS_MAX = 100, KINDS_MAX = 32 };
@@ -104,18 +105,10 @@ static void add_task(void *tasks, const Mu__JobRow *task)
 	mu_buf_add(tasks, &task->array_task, sizeof task->array_task);
 }
 
-static int compare_tasks(const void *left, const void *right)
-{
-	uint32_t a = *(const uint32_t *)left;
-	uint32_t b = *(const uint32_t *)right;
-
-	return (a > b) - (a < b);
-}
-
 static int compare_kinds(const void *left, const void *right)
 {
-	return compare_tasks(((const struct kind *)left)->tasks.data,
-			     ((const struct kind *)right)->tasks.data);
+	return mu_compare_u32(((const struct kind *)left)->tasks.data,
+			      ((const struct kind *)right)->tasks.data);
 }
 
 static void print_kind(struct scontrol *s, uint32_t array, const struct kind *kind)
@@ -188,7 +181,7 @@ static int report_array(const struct job_outcome *outcome, const struct cli_job_
 
 	for (size_t k = 0; k < count; k++)
 		qsort(kinds[k].tasks.data, kinds[k].tasks.len / sizeof(uint32_t), sizeof(uint32_t),
-		      compare_tasks);
+		      mu_compare_u32);
 	qsort(kinds, count, sizeof *kinds, compare_kinds);
 	for (size_t k = 0; k < count; k++) {
 		if (failed && (kinds[k].code || outcome->action != JOB_ACTION_UPDATE))

@@ -18,6 +18,7 @@
 #include "cli/format/model.h"
 #include "cli/format/model_parts.h"
 #include "proto/base/bits.h"
+#include "proto/base/compare.h"
 #include "proto/base/map.h"
 #include "proto/config/conf.h"
 #include "proto/value/hostlist.h"
@@ -337,10 +338,7 @@ static int list_value(struct change *c, const char *value, char sign, struct peo
 
 static bool has_user(const Mu__ReservationRow *row, const char *name)
 {
-	for (size_t i = 0; row && i < row->n_user; i++)
-		if (strcmp(row->user[i], name) == 0)
-			return true;
-	return false;
+	return row && mu_is_among(row->user, row->n_user, name);
 }
 
 /* The list VALUE with the login name of each user or UID. Names that the reservation has stay as they are. */
@@ -607,75 +605,68 @@ static int set_duration(struct change *c, const char *value, char sign)
 	return 0;
 }
 
-static bool is(const char *key, const char *name, size_t least)
-{
-	size_t len = strlen(key);
-
-	return len >= least && strncasecmp(key, name, len) == 0;
-}
-
 static int set_key(struct change *c, const char *key, const char *value, char sign)
 {
 	Mu__ReservationRow *r = c->row;
 	const Mu__ReservationRow *old = c->old;
 	int64_t now = cli_now_usec();
 
-	if (is(key, "StartTime", 1))
+	if (scontrol_is_key(key, "StartTime", 1))
 		return set_time(c, "start time", value, sign, now, old ? old->start_usec : now,
 				&r->start_usec, &r->has_start_usec);
-	if (is(key, "EndTime", 1))
+	if (scontrol_is_key(key, "EndTime", 1))
 		return set_time(c, "end time", value, sign, now, old ? old->end_usec : now, &r->end_usec,
 				&r->has_end_usec);
-	if (is(key, "Duration", 1))
+	if (scontrol_is_key(key, "Duration", 1))
 		return set_duration(c, value, sign);
-	if (is(key, "Nodes", 5) || strcasecmp(key, "NodeList") == 0)
+	if (scontrol_is_key(key, "Nodes", 5) || strcasecmp(key, "NodeList") == 0)
 		return set_nodes(c, value, sign);
-	if (is(key, "Flags", 2))
+	if (scontrol_is_key(key, "Flags", 2))
 		return set_flags(c, value, sign);
-	if (is(key, "Groups", 1))
+	if (scontrol_is_key(key, "Groups", 1))
 		return set_groups(c, value, sign);
-	if (is(key, "Users", 1))
+	if (scontrol_is_key(key, "Users", 1))
 		return set_users(c, value, sign);
-	if (is(key, "Accounts", 1))
+	if (scontrol_is_key(key, "Accounts", 1))
 		return set_accounts(c, value, sign);
 	if (sign)
 		return mu_fail(c->err, MU_EINVAL, "%s takes =, not %c=", key, sign);
-	if (is(key, "NodeCnt", 5) || is(key, "NodeCount", 5))
+	if (scontrol_is_key(key, "NodeCnt", 5) || scontrol_is_key(key, "NodeCount", 5))
 		return set_number(c, "node count", value, &r->node_cnt, &r->has_node_cnt);
-	if (is(key, "CoreCnt", 4) || is(key, "CoreCount", 4))
+	if (scontrol_is_key(key, "CoreCnt", 4) || scontrol_is_key(key, "CoreCount", 4))
 		return set_number(c, "core count", value, &r->core_cnt, &r->has_core_cnt);
-	if (is(key, "TRES", 1))
+	if (scontrol_is_key(key, "TRES", 1))
 		return set_tres(c, value);
-	if (is(key, "TRESPerNode", 5)) {
+	if (scontrol_is_key(key, "TRESPerNode", 5)) {
 		c->tres_per_node = value;
 		return 0;
 	}
-	if (is(key, "MaxStartDelay", 1)) {
+	if (scontrol_is_key(key, "MaxStartDelay", 1)) {
 		r->has_max_start_delay_sec = 1;
 		return *value && (mu_span_parse(value, &r->max_start_delay_sec, NULL) || r->max_start_delay_sec < 0)
 			   ? invalid(c, "delay", c->word)
 			   : 0;
 	}
-	if (is(key, "Features", 2)) {
+	if (scontrol_is_key(key, "Features", 2)) {
 		r->features = (char *)value;
 		return 0;
 	}
-	if (is(key, "PartitionName", 1)) {
+	if (scontrol_is_key(key, "PartitionName", 1)) {
 		r->partition = (char *)value;
 		return 0;
 	}
-	if (is(key, "Licenses", 1)) {
+	if (scontrol_is_key(key, "Licenses", 1)) {
 		r->licenses = (char *)value;
 		c->place = true;
 		return 0;
 	}
-	if (is(key, "Comment", 3)) {
+	if (scontrol_is_key(key, "Comment", 3)) {
 		r->comment = (char *)value;
 		return 0;
 	}
-	if (is(key, "QOS", 3) || is(key, "AllowedPartitions", 3))
+	if (scontrol_is_key(key, "QOS", 3) || scontrol_is_key(key, "AllowedPartitions", 3))
 		return mu_fail(c->err, MU_EDISABLED, "%s is not supported in a reservation; use Users, Groups or Accounts.", key);
-	if (is(key, "BurstBuffer", 1) || is(key, "Watts", 1))
+	if (scontrol_is_key(key, "BurstBuffer", 1) || scontrol_is_key(key, "Watts", 1))
 		return mu_fail(c->err, MU_EDISABLED, "%s is not supported in a reservation.", key);
 	return mu_fail(c->err, MU_EINVAL, "Unknown parameter %s.", c->word);
 }

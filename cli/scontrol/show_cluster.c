@@ -12,6 +12,7 @@
 #include "cli/format/column.h"
 #include "cli/format/dump.h"
 #include "cli/args/filter.h"
+#include "cli/client/active_config.h"
 #include "cli/client/query.h"
 #include "cli/format/model.h"
 #include "cli/scontrol/show.h"
@@ -23,19 +24,6 @@
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 #include "proto/schema/version.h"
-
-static int load_config(struct scontrol *s, const Mu__Config **ret, struct mu_err *err)
-{
-	void **rows;
-	size_t n;
-	int rc = cli_query_rows(s->cli, MU__WHAT__WHAT_CONFIG, &mu__config_row__descriptor, &rows, &n, err);
-
-	if (!rc && !n)
-		rc = mu_fail(err, MU_ENOTREADY, "The cluster has no configuration yet");
-	if (!rc)
-		*ret = ((Mu__ConfigRow *)rows[0])->config;
-	return rc;
-}
 
 /* ---- topology ---- */
 
@@ -159,7 +147,7 @@ int scontrol_show_topology(struct scontrol *s, char **words, size_t count)
 	struct mu_err err = {0};
 	unsigned shown = 0, block = 0;
 
-	if (load_config(s, &config, &err))
+	if (cli_config_in_force(s->cli, &config, &err))
 		return show_load_error(s, "topo", &err);
 	/* [TOPOLOGY] [[switch=|block=|unit=|node=]NAME] */
 	int at = count ? mu_node_place_topology(config, &(struct mu_node_place){.topology = words[0]}) : -1;
@@ -244,7 +232,7 @@ int scontrol_show_topoconf(struct scontrol *s, char **words, size_t count)
 
 	if (count || cli_predates(s->cli, SCH_LEVEL_NEWER_OUTPUT))
 		return scontrol_show_topology(s, words, count);
-	if (load_config(s, &config, &err))
+	if (cli_config_in_force(s->cli, &config, &err))
 		return show_load_error(s, "topo", &err);
 	json_array(&j, NULL);
 	for (size_t i = 0; i <= config->n_other_topology; i++) {
@@ -283,7 +271,7 @@ int scontrol_show_daemons(struct scontrol *s, char **words, size_t count)
 	char host[256] = "";
 	bool leads = false, works = false;
 
-	if (load_config(s, &c, &err))
+	if (cli_config_in_force(s->cli, &c, &err))
 		return show_load_error(s, "ctl_conf", &err);
 	gethostname(host, sizeof host - 1);
 	for (size_t i = 0; i < c->n_controller; i++)

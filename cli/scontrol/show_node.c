@@ -19,6 +19,7 @@
 #include "cli/scontrol/show.h"
 #include "cli/format/derived.h"
 #include "cli/format/visible.h"
+#include "proto/base/compare.h"
 #include "proto/base/map.h"
 #include "proto/config/conf.h"
 #include "proto/config/cpu_bind.h"
@@ -94,11 +95,7 @@ static void node_head(struct scontrol *sc, struct record *r, const Mu__NodeRow *
 
 static bool holds(const Mu__PartitionRow *p, const char *node)
 {
-	for (size_t i = 0; p->conf && i < p->conf->n_node; i++) {
-		if (strcmp(p->conf->node[i], node) == 0)
-			return true;
-	}
-	return false;
+	return p->conf && mu_is_among(p->conf->node, p->conf->n_node, node);
 }
 
 static void node_tres(struct record *r, const Mu__NodeRow *n)

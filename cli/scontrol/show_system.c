@@ -12,20 +12,11 @@
 #include "cli/args/filter.h"
 #include "cli/format/model.h"
 #include "cli/scontrol/scontrol.h"
+#include "cli/scontrol/show.h"
 #include "proto/base/err.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 #include "proto/schema/version.h"
-
-static const char *date_of(struct mu_arena *a, int64_t usec)
-{
-	char text[CLI_DATE_MAX];
-
-	if (!usec)
-		return "Unknown";
-	cli_date_print(usec, text);
-	return mu_arena_strdup(a, text);
-}
 
 /* ---- jobs that are completing ---- */
 
@@ -83,7 +74,7 @@ int scontrol_completing(struct scontrol *s)
 			continue;
 		mu_span_print(sec > 0 ? sec : 0, 0, span);
 		fprintf(s->cli->out, "JobId=%u EndTime=%s CompletingTime=%s", job->id,
-		       date_of(&s->cli->arena, job->end_usec), span);
+		       date_of(&s->cli->arena, job->end_usec, "Unknown"), span);
 		if (left)
 			fprintf(s->cli->out, " Nodes(COMPLETING)=%s", left);
 		if (down)

@@ -129,10 +129,7 @@ static bool waits_for_health_check(const struct agent *a)
 {
 	if (a->first_check != FIRST_CHECK_PENDING || a->register_early)
 		return false;
-	for (const struct agent_attempt *t = a->attempt; t; t = t->next)
-		if (!run_has_ended(t->record) && !t->facts.has_rebooted)
-			return false;
-	return true;
+	return !run_table_has_running(a);
 }
 
 static Mu__AgentRelease *describe_release(const struct agent *a, struct mu_arena *arena)

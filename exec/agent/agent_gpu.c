@@ -27,6 +27,7 @@
 #include "exec/agent/launch/agent_prog.h"
 #include "exec/agent/launch/run_energy.h"
 #include "exec/agent/launch/run_gpus.h"
+#include "exec/agent/run_table.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/feature_version.h"
 #include "exec/common/shepherd.h"
@@ -152,14 +153,6 @@ static bool is_held(const struct agent *a, const struct exe_unit *u)
 	return false;
 }
 
-static bool has_jobs(const struct agent *a)
-{
-	for (const struct agent_attempt *t = a->attempt; t; t = t->next)
-		if (!run_has_ended(t->record) && !t->facts.has_rebooted)
-			return true;
-	return false;
-}
-
 /* Whether FOUND comes from a driver that is there, but shows no cards. */
 static bool driver_hides_cards(const struct agent *a, const Mu__GpuReport *found)
 {
@@ -180,7 +173,8 @@ static Mu__GpuMap *current_map(struct agent *a, struct mu_arena *arena)
 		bool is_divided = g->settled && g->found && u->card && !u->card->mig && gpu_has_other_layout(u, g->found) &&
 				  !agent_predates(a, SCH_LEVEL_GPU_STATES);
 		map->slot[i]->pinned = is_held(a, u) || (h->fault[0] && !h->registered) || is_divided;
-		map->slot[i]->expected = u->counted && (g->settled || has_jobs(a) || driver_hides_cards(a, g->found));
+		map->slot[i]->expected =
+		    u->counted && (g->settled || run_table_has_running(a) || driver_hides_cards(a, g->found));
 	}
 	return map;
 }

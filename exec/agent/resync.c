@@ -16,14 +16,6 @@
 #include "proto/schema/bytes.h"
 #include "proto/value/states.h"
 
-static bool has_running_jobs(const struct agent *a)
-{
-	for (const struct agent_attempt *t = a->attempt; t; t = t->next)
-		if (!run_has_ended(t->record) && !t->facts.has_rebooted)
-			return true;
-	return false;
-}
-
 /* Controllers that have lost their disks may have started an empty cluster. The node then waits for the real one. */
 static int check_may_change_cluster(const struct agent *a, const Mu__LogPosition *to, struct mu_err *err)
 {
@@ -32,9 +24,9 @@ static int check_may_change_cluster(const struct agent *a, const Mu__LogPosition
 	bool intended = to->founded_on_request || was_restored || ledger_key_was_replaced(a) ||
 			ledger_is_former_cluster(to->cluster_id);
 
-	if (clean_start || (intended && !has_running_jobs(a)))
+	if (clean_start || (intended && !run_table_has_running(a)))
 		return 0;
-	if (has_running_jobs(a))
+	if (run_table_has_running(a))
 		return mu_fail(
 		    err, MU_EBUSY,
 		    "the controller has started a new cluster, while jobs of the former one run here; "

@@ -171,3 +171,11 @@ void run_table_prune_steps(struct agent_attempt *t)
 		free_step(s);
 	}
 }
+
+bool run_table_has_running(const struct agent *a)
+{
+	for (const struct agent_attempt *t = a->attempt; t; t = t->next)
+		if (!run_has_ended(t->record) && !t->facts.has_rebooted)
+			return true;
+	return false;
+}

@@ -15,5 +15,7 @@ void run_table_forget(struct agent *a, struct agent_attempt *t);
 
 /* Frees the steps of T whose ends the controllers have. */
 void run_table_prune_steps(struct agent_attempt *t);
+/* Whether a run that began since the last boot has not ended. */
+bool run_table_has_running(const struct agent *a);
 
 #endif

@@ -180,7 +180,6 @@ static void pull(struct chorus *c, struct chorus_voice *v)
 			return;
 		if (n < 0)
 			break;
-		c->bytes_in += (uint64_t)n;
 		mu_buf_add(&v->in, page, (size_t)n);
 		if (!v->greeted && v->in.len >= HELLO) {
 			v->greeted = true;

@@ -34,7 +34,7 @@ struct chorus {
 	size_t controllers;
 	int epoll;
 	int64_t swept_usec;
-	uint64_t broken, late, bytes_in;
+	uint64_t broken, late;
 	void *arg;
 	/* VOICE has nothing open: asks by chorus_ask, once. */
 	void (*next)(void *arg, struct chorus_voice *voice);

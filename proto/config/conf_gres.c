@@ -139,8 +139,8 @@ int conf__node_gres(struct conf *c, const char *value, Mu__NodeConf *node)
 
 /* ---- gres.conf ---- */
 
-static int expand(struct conf *c, const char *what, const char *value, size_t max, char ***ret,
-		  size_t *ret_count)
+int conf__expand(struct conf *c, const char *what, const char *value, size_t max, char ***ret,
+		 size_t *ret_count)
 {
 	struct mu_err inner = {0};
 	return mu_hostlist_expand(value, max, c->arena, ret, ret_count, &inner)
@@ -255,7 +255,7 @@ static int take_files(struct conf *c, const char *key, const char *value, struct
 {
 	if (r->files)
 		return conf__fail(c, MU_EINVAL, "File and MultipleFiles are mutually exclusive; use only one");
-	int rc = expand(c, key, value, CONF__MAX_FILES_GRES, &r->file, &r->files);
+	int rc = conf__expand(c, key, value, CONF__MAX_FILES_GRES, &r->file, &r->files);
 	rc = rc ? rc : check_files(c, r);
 	r->multiple = !strcasecmp(key, "MultipleFiles");
 	if (rc || !r->multiple || !r->files)
@@ -294,7 +294,7 @@ static int record_word(struct conf *c, const struct conf__pair *pair, struct rec
 	uint64_t count;
 	struct mu_bits bits = {0};
 	if (!strcasecmp(key, "NodeName")) {
-		int rc = expand(c, "NodeName", value, CONF__MAX_NODES, &r->node, &r->nodes);
+		int rc = conf__expand(c, "NodeName", value, CONF__MAX_NODES, &r->node, &r->nodes);
 		if (!rc)
 			drop_unknown_nodes(c, r);
 		return rc;

@@ -110,6 +110,8 @@ void conf__ignored(struct conf *c, const char *setting);
 int conf__recover(struct conf *c, int rc);
 /* Whether the comma list has the name at WORD, in any letter case. Names end at a comma or equals sign. */
 bool conf__list_has(const char *list, const char *word);
+/* Expands the host list VALUE to at most MAX names. An error begins with WHAT. */
+int conf__expand(struct conf *c, const char *what, const char *value, size_t max, char ***ret, size_t *ret_count);
 /* Reads a number that Slurm stores in 16 or 32 bits. One above HIGH becomes HIGH, with a note. */
 int conf__number(struct conf *c, const char *name, const char *text, int64_t high, int64_t *ret);
 /* PreemptMode's VALUE without the words that mean nothing here; empty if none is left. */

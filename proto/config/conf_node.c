@@ -290,14 +290,6 @@ static bool is_overruled(struct conf *c, const struct conf__line *line, int at, 
 	return false;
 }
 
-static int expand(struct conf *c, const char *what, const char *value, size_t max, char ***ret,
-		  size_t *ret_count)
-{
-	struct mu_err inner = {0};
-	int rc = mu_hostlist_expand(value, max, c->arena, ret, ret_count, &inner);
-	return rc ? conf__fail(c, MU_EINVAL, "%s: %s", what, inner.text) : 0;
-}
-
 /* ---- nodes ---- */
 
 /* Lists that go with the names of one line, one value each or one for all. */
@@ -309,7 +301,7 @@ struct names {
 static int take_list(struct conf *c, const char *what, const char *value, size_t names, char ***ret,
 		     size_t *ret_count)
 {
-	int rc = expand(c, what, value, CONF__MAX_NODES, ret, ret_count);
+	int rc = conf__expand(c, what, value, CONF__MAX_NODES, ret, ret_count);
 	if (!rc && *ret_count != names && *ret_count != 1)
 		rc = conf__fail(c, MU_EINVAL, "%s gives %zu values for %zu nodes; give one for each, or one for all",
 				what, *ret_count, names);
@@ -452,7 +444,7 @@ static int node_line(struct conf *c, const struct conf__line *line, struct node_
 	Mu__NodeConf node = base->conf;
 	struct names n = {0};
 	bool is_base = !strcasecmp(line->pair[0].value, "DEFAULT");
-	int rc = is_base ? 0 : expand(c, "NodeName", line->pair[0].value, CONF__MAX_NODES, &n.name, &n.names);
+	int rc = is_base ? 0 : conf__expand(c, "NodeName", line->pair[0].value, CONF__MAX_NODES, &n.name, &n.names);
 	if (!rc && !is_base && !n.names)
 		rc = conf__fail(c, MU_EINVAL, "NodeName is \"%s\", but must list at least one node",
 				line->pair[0].value);
@@ -502,7 +494,7 @@ static int down_line(struct conf *c, const struct conf__line *line)
 	char **names, *state = NULL;
 	const char *reason = NULL;
 	size_t count;
-	int rc = expand(c, "DownNodes", line->pair[0].value, CONF__MAX_NODES, &names, &count);
+	int rc = conf__expand(c, "DownNodes", line->pair[0].value, CONF__MAX_NODES, &names, &count);
 	static const struct word state_word = {"State", WORD, 0, 0, 0, 0, NODE_STATES};
 	for (int i = 1; i < line->count && !rc; i++) {
 		if (!strcasecmp(line->pair[i].key, "Reason"))
@@ -601,7 +593,7 @@ static int mark_names(struct conf *c, const char *who, const char *list, int dep
 			mu_bits_set(chosen, (uint32_t)i);
 		return 0;
 	}
-	int rc = expand(c, who, list, CONF__MAX_NODES, &names, &count);
+	int rc = conf__expand(c, who, list, CONF__MAX_NODES, &names, &count);
 	for (size_t i = 0; i < count && !rc; i++) {
 		int at = conf__node_index(c, names[i]);
 		const struct conf__line *set = depth ? NULL : mu_map_get_str(&c->set_at, names[i]);

@@ -7,7 +7,6 @@
 #include "proto/value/units.h"
 
 #define DAY_SEC INT64_C(86400)
-#define MAX_COUNT INT64_C(1000000000)
 
 struct date {
 	const char *p; /* What is still to be read. */
