@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/failure.h"
 #include "cli/client/message.h"
 #include "cli/format/model.h"
 #include "cli/scontrol/scontrol.h"
@@ -155,10 +156,8 @@ int muster_adopt(struct cli *c, size_t count, char **words)
 	}
 	Mu__Adoption *plan = scontrol_read_config(c, &ask, &err) ? NULL : fetch_plan(c, &ask, &err);
 
-	if (!plan) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (!plan)
+		return cli_failed(c, &err);
 	if (options.json)
 		(void)cli_model_messages(c, "adoptions", (void *[]){plan}, 1);
 	else

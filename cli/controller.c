@@ -8,6 +8,7 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
+#include "cli/client/failure.h"
 #include "cli/client/message.h"
 #include "cli/client/quorum.h"
 #include "cli/controller_host.h"
@@ -32,12 +33,6 @@ enum {
 	REFUSED_MSEC = 20000, /* how long a refusal that may pass is retried */
 	WAIT_MSEC = 600000
 };
-
-static int fail(struct cli *c, const struct mu_err *err)
-{
-	cli_error(c, "%s", err->text);
-	return 1;
-}
 
 /* Takes "NAME VALUE" or "NAME=VALUE" at *AT, and leaves *AT at its last word. */
 static bool take_option(const char *name, size_t count, char **words, size_t *at, const char **ret)
@@ -88,7 +83,7 @@ int muster_controller_token(struct cli *c, size_t count, char **words)
 	}
 	(void)unsetenv("SLURM_JWT"); /* it would send the request over TCP */
 	if ((ttl && parse_ttl(c, ttl, &sec, &err)) || cli_open(c, &err))
-		return fail(c, &err);
+		return cli_failed(c, &err);
 	if (!c->local) {
 		cli_error(c, "no controller runs on this host; join tokens are issued only on a controller's "
 			     "own host");
@@ -100,7 +95,7 @@ int muster_controller_token(struct cli *c, size_t count, char **words)
 	request.ask_case = MU__REQUEST__ASK_CONTROL;
 	request.control = &ask;
 	if (cli_ask_done(c, &request, &reply, &err))
-		return fail(c, &err);
+		return cli_failed(c, &err);
 	printf("%s\n", reply->text);
 	if (c->conf.controllers == 1 && mu_host_is_loopback(c->conf.controller[0].addr))
 		cli_say(c, "no other host can join while SlurmctldHost in %s has the loopback address %s",
@@ -322,5 +317,5 @@ int muster_controller_join(struct cli *c, size_t count, char **words)
 	if (members)
 		report(&j, members);
 	mu_buf_free(&j.new_lines);
-	return rc ? fail(c, &err) : 0;
+	return rc ? cli_failed(c, &err) : 0;
 }

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "cli/client/ask.h"
-#include "cli/client/message.h"
+#include "cli/client/failure.h"
 #include "log/auth/auth_rotation.h"
 #include "proto/schema/level.h"
 #include "proto/schema/require_level.h"
@@ -63,10 +63,8 @@ int muster_key_rotate(struct cli *c)
 {
 	struct mu_err err = {0};
 
-	if (rotate(c, &err)) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (rotate(c, &err))
+		return cli_failed(c, &err);
 	printf("Created a new cluster key in %s. Running daemons still use the old one. Next:\n"
 	       "1. Copy it to every other controller, tie-breaker and history server:\n"
 	       "       scp -p %s/cluster.* HOST:%s/\n"

@@ -28,6 +28,7 @@
 #include "cli/format/dump.h"
 #include "cli/format/model.h"
 #include "cli/args/option.h"
+#include "cli/client/failure.h"
 #include "cli/client/query.h"
 #include "cli/history/analysis.h"
 #include "cli/history/audit.h"
@@ -68,12 +69,6 @@
 
 enum { MEMBER_MSEC = 120000 };
 
-static int say(struct cli *c, const struct mu_err *err)
-{
-	cli_error(c, "%s", err->text);
-	return 1;
-}
-
 static int usage(struct cli *c, const char *text)
 {
 	cli_error(c, "usage: muster %s", text);
@@ -104,7 +99,7 @@ static int key_make(struct cli *c, size_t count, char **words)
 	secret = mu_arena_printf(&c->arena, "%s/%s.secret", words[1], who);
 	public = mu_arena_printf(&c->arena, "%s/%s.pub", words[1], who);
 	if (auth_store_new_pair(words[1], who, &err))
-		return say(c, &err);
+		return cli_failed(c, &err);
 	if (count == 3)
 		printf("%s: private key, for node %s only\n"
 		       "%s: public key, to enroll with muster node enroll\n",
@@ -147,7 +142,7 @@ static int controller_list(struct cli *c, bool json)
 	Mu__Reply *reply;
 
 	if (ask_members(c, &reply, &err))
-		return say(c, &err);
+		return cli_failed(c, &err);
 	if (reply->ping->quorum && reply->ping->quorum->lost)
 		cli_say(c, "%s", cli_quorum_text(c, reply->ping->quorum));
 	if (json)
@@ -212,7 +207,7 @@ static int controller(struct cli *c, size_t count, char **words)
 	request.member = &ask;
 	bool changes_members = strcmp(verb, "transfer") != 0 && strcmp(verb, "confirm") != 0;
 	if (changes_members ? cli_ask_within(c, &request, MEMBER_MSEC, &reply, &err) : cli_ask(c, &request, &reply, &err))
-		return say(c, &err);
+		return cli_failed(c, &err);
 	if (reply->code) {
 		cli_error(c, "%s", reply->text ? reply->text : mu_strerror(reply->code));
 		return 1;
@@ -233,7 +228,7 @@ static int node_list(struct cli *c, bool json)
 	size_t n;
 
 	if (cli_query_rows(c, MU__WHAT__WHAT_KEYS, &mu__node_key_row__descriptor, &rows, &n, &err))
-		return say(c, &err);
+		return cli_failed(c, &err);
 	if (json)
 		return cli_model_messages(c, "nodes", rows, n);
 	for (size_t i = 0; i < n; i++) {
@@ -261,7 +256,7 @@ static int node(struct cli *c, size_t count, char **words)
 	if (count == 3 && strcmp(words[0], "enroll") == 0) {
 		/* The key as hex, or the file that holds it. */
 		if (auth_public_parse(words[2], key) && auth_load_public(words[2], key, &err))
-			return say(c, &err);
+			return cli_failed(c, &err);
 		enrolled.has_public_key = 1;
 		enrolled.public_key = (ProtobufCBinaryData){sizeof key, key};
 	} else if (count == 2 && strcmp(words[0], "remove") == 0) {
@@ -272,7 +267,7 @@ static int node(struct cli *c, size_t count, char **words)
 	enrolled.node = words[1];
 	event.kind_case = MU__EVENT__KIND_NODE_ENROLLED;
 	event.node_enrolled = &enrolled;
-	return cli_ask_done(c, cli_event_request(c, &event), NULL, &err) ? say(c, &err) : 0;
+	return cli_ask_done(c, cli_event_request(c, &event), NULL, &err) ? cli_failed(c, &err) : 0;
 }
 
 /* ---- config ---- */
@@ -355,7 +350,7 @@ static int config_diff(struct cli *c, const Mu__ConfigRow *held, bool json)
 	if (cli_conf_find(&c->arena, &path, &err) ||
 	    cli_read_file(path, 64 << 20, &c->arena, &text, &len, &err) ||
 	    mu_conf_parse(path, text, read_companion, no_note, (void *)path, &c->arena, &mine, &err))
-		return say(c, &err);
+		return cli_failed(c, &err);
 	a = sorted_lines(c, mu_conf_fold(held->config, &c->arena), &na);
 	if (mine->earlier && cli_predates(c, SCH_LEVEL_LINE_SYNONYMS))
 		mine = mine->earlier;
@@ -398,7 +393,7 @@ int muster_config(struct cli *c, size_t count, char **words)
 	    (strcmp(words[0], "get") != 0 && (strcmp(words[0], "diff") != 0 || count != 1)))
 		return usage(c, "config get [KEY|--json] | diff [--json]");
 	if (muster_held_config(c, &held, &err))
-		return say(c, &err);
+		return cli_failed(c, &err);
 	if (strcmp(words[0], "diff") == 0)
 		return config_diff(c, held, json);
 	if (json)
@@ -435,7 +430,7 @@ static int capture(struct cli *c, size_t count, char **words)
 		if (strncmp(words[i], "--from", strlen("--from")) == 0)
 			names_job = false;
 	if (names_job && cli_job_lookup(c, words[0], (const char **)&words[0], &err))
-		return say(c, &err);
+		return cli_failed(c, &err);
 	return muster_history(c, "capture", count, words);
 }
 
@@ -632,7 +627,7 @@ int cli_muster(struct cli *c, int argc, char **argv)
 		size_t len;
 
 		if (cli_read_file(args.words[2], 1 << 20, &c->arena, &prose, &len, &err))
-			return say(c, &err);
+			return cli_failed(c, &err);
 		if (strcmp(args.words[1], "muster.conf") == 0) {
 			const char *missing = cli_man_conf(prose, stdout);
 

@@ -9,6 +9,7 @@
 #include "cli/args/words.h"
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
+#include "cli/client/failure.h"
 #include "cli/format/job_lookup.h"
 #include "cli/client/message.h"
 #include "proto/config/keys.h"
@@ -85,18 +86,14 @@ int muster_web(struct cli *c, size_t count, char **words)
 		cli_error(c, "usage: muster web [JOB] [--url URL] [--lifespan SECONDS]");
 		return 1;
 	}
-	if (left && cli_job_lookup(c, words[0], &job, &err)) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (left && cli_job_lookup(c, words[0], &job, &err))
+		return cli_failed(c, &err);
 	if (job && job[strspn(job, "0123456789_+")]) {
 		cli_error(c, "Invalid job id specified: %s", job);
 		return 1;
 	}
-	if (find_url(c, &url, &err) || ask_for_link(c, lifespan, &token, &err)) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (find_url(c, &url, &err) || ask_for_link(c, lifespan, &token, &err))
+		return cli_failed(c, &err);
 	const char *view = job ? mu_arena_printf(&c->arena, "/job/%s?", job) : "";
 
 	(void)fprintf(c->out, "%s%s#%slogin=%s\n", url, url[strlen(url) - 1] == '/' ? "" : "/", view, token);

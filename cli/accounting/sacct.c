@@ -30,6 +30,7 @@
 #include "proto/base/map.h"
 #include "proto/value/states.h"
 #include "cli/accounting/completion_log.h"
+#include "cli/client/failure.h"
 #include "cli/client/query.h"
 
 #define FORMAT_DEFAULT "jobid,jobname,partition,account,alloccpus,state,exitcode"
@@ -299,10 +300,8 @@ static int print_blob(const struct sacct *s, const Mu__HistRow *row, bool enviro
 		fprintf(s->cli->out, "NONE\n");
 		return 0;
 	}
-	if (cli_blob_fetch(s->cli, row->job->id, environment ? spec->env_hash : spec->script_hash, &text, &err)) {
-		cli_error(s->cli, "%s", err.text);
-		return 1;
-	}
+	if (cli_blob_fetch(s->cli, row->job->id, environment ? spec->env_hash : spec->script_hash, &text, &err))
+		return cli_failed(s->cli, &err);
 	for (size_t i = 0; environment && i < text.len; i++)
 		if (!text.data[i])
 			text.data[i] = '\n';
@@ -400,16 +399,12 @@ static int list(struct sacct *s)
 	bool needs_pauses = !s->jobs_only && !scripts && (json || shows_run_time(s));
 	int rc = s->ids && whole_hetjob(s) > 0 ? widen(s, &err) : 0;
 
-	if (rc) {
-		cli_error(s->cli, "%s", err.text);
-		return 1;
-	}
+	if (rc)
+		return cli_failed(s->cli, &err);
 	if (cli_query_all(s->cli, &s->query, &mu__hist_row__descriptor, &rows, &count, &err)) {
 		/* An id that nobody knows is an empty list here. */
-		if (err.code != MU_EJOBID) {
-			cli_error(s->cli, "%s", err.text);
-			return 1;
-		}
+		if (err.code != MU_EJOBID)
+			return cli_failed(s->cli, &err);
 		count = 0;
 	}
 	if (count)

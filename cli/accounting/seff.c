@@ -13,6 +13,7 @@
 #include "cli/history/life.h"
 #include "cli/format/model.h"
 #include "cli/args/option.h"
+#include "cli/client/failure.h"
 #include "cli/client/query.h"
 #include "cli/history/runs.h"
 #include "proto/value/gpu_usage.h"
@@ -238,10 +239,8 @@ int cli_seff(struct cli *c, int argc, char **argv)
 		cli_error(c, "Usage: seff JOBID");
 		return 1;
 	}
-	if (cli_one_cluster(c, &args, &err)) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (cli_one_cluster(c, &args, &err))
+		return cli_failed(c, &err);
 	if (life_id(c, args.words[0], true, &id))
 		return 1;
 	cli_filter_job(c, &ask, id);
@@ -260,10 +259,8 @@ int cli_seff(struct cli *c, int argc, char **argv)
 	struct job_run *runs = NULL;
 	size_t count = 0;
 
-	if (runs_fetch(c, current->id, &runs, &count, &err)) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (runs_fetch(c, current->id, &runs, &count, &err))
+		return cli_failed(c, &err);
 	struct totals sum = {.runs = runs, .run_count = count};
 	const Mu__JobRow *last = count ? runs[count - 1].record->job : current;
 

@@ -14,6 +14,7 @@
 #include "cli/format/model.h"
 #include "cli/args/option.h"
 #include "cli/accounting/sshare_explain.h"
+#include "cli/client/failure.h"
 #include "cli/client/query.h"
 #include "cli/format/model_parts.h"
 #include "proto/value/quota_use.h"
@@ -348,10 +349,8 @@ static int run(struct cli *c, const struct cli_args *args, bool first)
 	    c->pin || cli_args_has(args, OPT_share_explain); /* The jobs are those of the same moment. */
 	if (!rc)
 		rc = cli_query_all(c, &ask, &mu__share_row__descriptor, &rows, &n, &err);
-	if (rc) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (rc)
+		return cli_failed(c, &err);
 	if (cli_args_has(args, OPT_share_explain))
 		return cli_sshare_explain(c, args, (Mu__ShareRow *const *)rows, n);
 	if (cli_args_has(args, OPT_mgr_parsable) || cli_args_has(args, OPT_mgr_parsable2))

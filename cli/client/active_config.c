@@ -7,6 +7,7 @@
 #include "cli/client/active_config.h"
 #include "cli/client/adopted.h"
 #include "cli/client/ask.h"
+#include "cli/client/failure.h"
 #include "cli/client/host.h"
 #include "cli/client/message.h"
 #include "cli/client/query.h"
@@ -71,10 +72,8 @@ int muster_config_write(struct cli *c, const char *path)
 	struct mu_err err = {0};
 
 	mu_buf_str(&text, "# Active cluster configuration, written by scontrol write config.\n");
-	if (muster_held_config(c, &held, &err) || mu_conf_write(held->config, &text, &gres, &cgroup, &err)) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (muster_held_config(c, &held, &err) || mu_conf_write(held->config, &text, &gres, &cgroup, &err))
+		return cli_failed(c, &err);
 	if (!path && (gres.len || cgroup.len))
 		cli_message(c, "scontrol: gres.conf and cgroup.conf are not shown; write config FILE writes "
 			       "them to the directory of FILE\n");

@@ -18,6 +18,7 @@
 #include "cli/format/array.h"
 #include "cli/format/dump.h"
 #include "cli/args/filter.h"
+#include "cli/client/failure.h"
 #include "cli/client/query.h"
 #include "cli/history/event_jobs.h"
 #include "cli/history/event_stream.h"
@@ -264,10 +265,8 @@ static int read_jobs(struct events *v, const char *const *words, size_t count)
 {
 	struct mu_err err = {0};
 
-	if (event_jobs_parse(v->cli, words, count, &v->jobs, &err) || event_jobs_find(v->cli, &v->jobs, &err)) {
-		cli_error(v->cli, "%s", err.text);
-		return 1;
-	}
+	if (event_jobs_parse(v->cli, words, count, &v->jobs, &err) || event_jobs_find(v->cli, &v->jobs, &err))
+		return cli_failed(v->cli, &err);
 	v->row_id = mu_arena_alloc(&v->cli->arena, (v->jobs.count + 1) * sizeof *v->row_id);
 	for (size_t i = 0; i < v->jobs.count; i++) {
 		void **rows;
@@ -503,10 +502,8 @@ static int wait_for_all(struct cli *c, const struct event_jobs *jobs, struct wai
 		w.word = jobs->word[i];
 		int status = read_waited(c, &w, &err) ? WAIT_ERROR : wait_for(c, &w, until_usec, &err);
 
-		if (status == WAIT_ERROR) {
-			cli_error(c, "%s", err.text);
-			return 1;
-		}
+		if (status == WAIT_ERROR)
+			return cli_failed(c, &err);
 		worst = MAX(worst, status);
 		fflush(c->out);
 	}
@@ -542,9 +539,7 @@ int muster_wait(struct cli *c, size_t count, char **words)
 	/* A mistake in a later ID is reported before the wait for the first job. */
 	if ((limit && mu_number_parse("--timeout", limit, 0, INT32_MAX, &sec, &err)) ||
 	    event_jobs_parse(c, (const char *const *)words, (size_t)left, &jobs, &err) ||
-	    (jobs.count > 1 && event_jobs_find(c, &jobs, &err))) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	    (jobs.count > 1 && event_jobs_find(c, &jobs, &err)))
+		return cli_failed(c, &err);
 	return cli_model_list_end(c, wait_for_all(c, &jobs, w, limit ? cli_now_usec() + sec * 1000000 : 0));
 }

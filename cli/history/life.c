@@ -13,6 +13,7 @@
 #include "cli/format/array.h"
 #include "cli/format/dump.h"
 #include "cli/args/filter.h"
+#include "cli/client/failure.h"
 #include "cli/client/query.h"
 #include "cli/client/safe_text.h"
 #include "cli/format/model.h"
@@ -107,10 +108,8 @@ static int ask(struct cli *c, Mu__Query *query, void ***ret, size_t *ret_count)
 
 	query->has_what = 1;
 	query->what = MU__WHAT__WHAT_MOMENTS;
-	if (cli_query_all(c, query, &mu__moment__descriptor, ret, ret_count, &err)) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (cli_query_all(c, query, &mu__moment__descriptor, ret, ret_count, &err))
+		return cli_failed(c, &err);
 	return 0;
 }
 
@@ -384,10 +383,8 @@ int muster_acts(struct cli *c, size_t count, char **words)
 		return 1;
 	if (who)
 		query.user = cli_split(&c->arena, cli_with_login_names(&c->arena, who), &query.n_user);
-	if (cli_query_all(c, &query, &mu__moment__descriptor, &rows, &n, &err)) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (cli_query_all(c, &query, &mu__moment__descriptor, &rows, &n, &err))
+		return cli_failed(c, &err);
 	if (version == 1)
 		return print_json(rows, n, c->out);
 	progress_begin("Reading actions");

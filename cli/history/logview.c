@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/args/words.h"
+#include "cli/client/failure.h"
 #include "cli/client/host.h"
 #include "cli/client/message.h"
 #include "cli/client/pages.h"
@@ -176,10 +177,8 @@ static int log_export(struct cli *c, size_t count, char **words)
 		rc = muster_place(c, "--to", until, false, &to, &err);
 	if (!rc && until && to < (from ? from : 1))
 		rc = mu_fail(&err, MU_EINVAL, "--to is earlier than --from or than the first log entry");
-	if (rc) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (rc)
+		return cli_failed(c, &err);
 	return slice_export(c, words[0], from, to);
 }
 
@@ -246,10 +245,8 @@ int muster_log(struct cli *c, size_t count, char **words)
 		v.pages.from = end_pos > tail ? end_pos - tail + 1 : 1;
 	if (!rc)
 		rc = muster_pages_read(&v.pages, &err);
-	if (rc) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (rc)
+		return cli_failed(c, &err);
 	if (v.verify) {
 		char chain[2 * MU_HASH_BYTES + 1];
 

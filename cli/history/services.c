@@ -6,6 +6,7 @@
 #include "cli/args/words.h"
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
+#include "cli/client/failure.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/model.h"
@@ -211,10 +212,8 @@ int muster_services(struct cli *c, size_t count, char **words)
 		    c, "usage: muster services [SERVICE [--addresses]] [--user NAME] [--at TIME] [--json]");
 		return 1;
 	}
-	if ((at && cli_set_at(c, at, &err)) || find(c, left ? words[0] : NULL, user, &l, &err)) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if ((at && cli_set_at(c, at, &err)) || find(c, left ? words[0] : NULL, user, &l, &err))
+		return cli_failed(c, &err);
 	if (json)
 		return print_json(c, &l);
 	if (addresses)

@@ -11,6 +11,7 @@
 #include "cli/args/words.h"
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
+#include "cli/client/failure.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/dump.h"
@@ -33,12 +34,6 @@ struct slice {
 	struct mu_hash before, chain, told;
 	uint8_t signature[AUTH_SIGN_BYTES];
 };
-
-static int say(struct cli *c, const struct mu_err *err)
-{
-	cli_error(c, "%s", err->text);
-	return 1;
-}
 
 static int load_key(struct cli *c, const char *path, const char **ret_path, struct mu_err *err)
 {
@@ -151,7 +146,7 @@ int slice_export(struct cli *c, const char *path, uint64_t from, uint64_t to)
 		rc = mu_fail(&err, MU_EIO, "Cannot write the log export");
 	if (rc) {
 		remove(path);
-		return say(c, &err);
+		return cli_failed(c, &err);
 	}
 	printf("%s: entries @%" PRIu64 " to @%" PRIu64 ", signed\n", path, s.first, s.last);
 	return 0;
@@ -229,7 +224,7 @@ int slice_verify(struct cli *c, const char *path, const char *key_path)
 	if (f)
 		fclose(f);
 	if (rc)
-		return say(c, &err);
+		return cli_failed(c, &err);
 	printf("%s: entries @%" PRIu64 " to @%" PRIu64 " are intact and signed by the cluster\n", path,
 	       s.first, s.last);
 	return 0;
@@ -288,7 +283,7 @@ int receipt_write(struct cli *c, const char *path, uint32_t job, uint64_t pos, P
 	request.ask_case = MU__REQUEST__ASK_RECEIPT;
 	request.receipt = &ask;
 	if (cli_ask_done(c, &request, &reply, &err))
-		return say(c, &err);
+		return cli_failed(c, &err);
 	const Mu__ReceiptReply *r = reply->answer_case == MU__REPLY__ANSWER_RECEIPT ? reply->receipt : NULL;
 	FILE *f = r ? fopen(path, "wxe") : NULL;
 	if (!f) {
@@ -410,7 +405,7 @@ int receipt_verify(struct cli *c, const char *path, const char *key_path)
 
 	if (load_key(c, key_path, &key_path, &err) ||
 	    cli_read_file(path, RECEIPT_MAX, &c->arena, &text, &len, &err))
-		return say(c, &err);
+		return cli_failed(c, &err);
 	while ((line = strsep(&text, "\n"))) {
 		char *value = strchr(line, ' ');
 		if (!*line)
@@ -423,7 +418,7 @@ int receipt_verify(struct cli *c, const char *path, const char *key_path)
 		}
 	}
 	if (check_receipt(c, &r, key_path, &err))
-		return say(c, &err);
+		return cli_failed(c, &err);
 	struct mu_buf what MU_CLEANUP(mu_buf_free) = {0};
 	const Mu__Event *e =
 	    (Mu__Event *)mu_pb_unpack(&mu__event__descriptor, r.event, r.event_len, &c->arena);

@@ -7,6 +7,7 @@
 #include "cli/args/filter.h"
 #include "cli/args/words.h"
 #include "cli/client/ask.h"
+#include "cli/client/failure.h"
 #include "cli/format/job_lookup.h"
 #include "cli/client/message.h"
 #include "cli/client/query.h"
@@ -152,10 +153,8 @@ int muster_trace(struct cli *c, size_t count, char **words)
 		rc = cli_job_lookup(c, job, &job, &err);
 	if (!rc && job && life_id(c, job, false, &id))
 		return 1;
-	if (rc || fetch(c, (uint64_t)pos, id, &traces, &err)) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (rc || fetch(c, (uint64_t)pos, id, &traces, &err))
+		return cli_failed(c, &err);
 	if (json) {
 		cli_model_begin(c, &model);
 		mu_trace_json(traces.row, traces.count, &cli_zone, &model.json);

@@ -9,6 +9,7 @@
 #include "cli/args/words.h"
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
+#include "cli/client/failure.h"
 #include "cli/client/history_exec.h"
 #include "cli/client/host.h"
 #include "cli/client/message.h"
@@ -22,12 +23,6 @@
 #include "proto/schema/reply.h"
 
 enum { SHOWN_HASH = 64, DIGEST_MSEC = 3000, DIGEST_ROUNDS = 20, CHECK_SKIPPED = 77 };
-
-static int say(struct cli *c, const struct mu_err *err)
-{
-	cli_error(c, "%s", err->text);
-	return 1;
-}
 
 /* ---- digest ---- */
 
@@ -115,10 +110,10 @@ static int show_digests(struct cli *c, bool json, bool compare)
 	int rc = 0;
 
 	if (cli_open(c, &err))
-		return say(c, &err);
+		return cli_failed(c, &err);
 	for (unsigned i = 0; i < c->conf.controllers; i++) {
 		if (cli_open_one(c, i, &told[i].one, &err))
-			return say(c, &err);
+			return cli_failed(c, &err);
 		ask_digest(&told[i]);
 	}
 	/* Entries commit while we ask: a few rounds usually find all at one position. */

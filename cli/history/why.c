@@ -7,6 +7,7 @@
 #include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
+#include "cli/client/failure.h"
 #include "cli/format/job_lookup.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
@@ -638,10 +639,8 @@ int muster_why(struct cli *c, size_t count, char **words)
 		return 1;
 	}
 	if ((at && cli_set_at(c, at, &err)) || cli_job_lookup(c, words[0], (const char **)&words[0], &err) ||
-	    (before && cli_job_lookup(c, before, &before, &err))) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	    (before && cli_job_lookup(c, before, &before, &err)))
+		return cli_failed(c, &err);
 	const char *moment = c->at;
 
 	c->at = NULL; /* An array task may have got its own ID only later. */
@@ -665,10 +664,8 @@ int muster_why(struct cli *c, size_t count, char **words)
 	bool may_be_array = !strchr(words[0], '_') && !json && !has_old_text(c);
 
 	if (fetch(c, words[0], id, &ask, &why, &err) || (may_be_array && choose_task(c, id, ask, &why, &err)) ||
-	    (why->job->attempt && runs_fetch(c, why->job->id, &runs, &run_count, &err))) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	    (why->job->attempt && runs_fetch(c, why->job->id, &runs, &run_count, &err)))
+		return cli_failed(c, &err);
 	const char *service_text = why_service_text(c, why->job);
 
 	if (service_text && !json) {

@@ -6,6 +6,7 @@
 
 #include "cli/args/words.h"
 #include "cli/client/ask.h"
+#include "cli/client/failure.h"
 #include "cli/client/gpu_use.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
@@ -327,10 +328,8 @@ int muster_gpus(struct cli *c, size_t count, char **words)
 	if (left)
 		return 1;
 	c->exact_text = o.json != NULL;
-	if (fetch(c, &o, &row, &err)) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (fetch(c, &o, &row, &err))
+		return cli_failed(c, &err);
 	fetch_use(c, row, &uses);
 	if (o.json) {
 		print_json(c, row, &uses);

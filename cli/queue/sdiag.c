@@ -13,6 +13,7 @@
 #include "cli/format/model.h"
 #include "cli/format/model_parts.h"
 #include "cli/args/option.h"
+#include "cli/client/failure.h"
 #include "cli/client/query.h"
 #include "cli/queue/sdiag.h"
 #include "cli/queue/sdiag_rpc.h"
@@ -393,10 +394,8 @@ int cli_sdiag(struct cli *c, int argc, char **argv)
 	}
 	request.ask_case = MU__REQUEST__ASK_DIAG;
 	request.diag = &ask;
-	if (cli_one_cluster(c, &args, &err) || cli_take_at(c, &args, &err)) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (cli_one_cluster(c, &args, &err) || cli_take_at(c, &args, &err))
+		return cli_failed(c, &err);
 	if (cli_args_has(&args, OPT_sdiag_reset))
 		return reset(c);
 	/* What the controllers count of themselves is of the present only. */

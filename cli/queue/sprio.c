@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "cli/client/ask.h"
-#include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/column.h"
 #include "cli/args/filter.h"
@@ -11,6 +10,7 @@
 #include "cli/format/sluid.h"
 #include "cli/args/option.h"
 #include "cli/client/active_config.h"
+#include "cli/client/failure.h"
 #include "cli/queue/sprio.h"
 #include "cli/queue/unknown_fields.h"
 #include "proto/config/conf.h"
@@ -334,10 +334,8 @@ int cli_sprio(struct cli *c, int argc, char **argv)
 		clear_unweighted(conf, rows, n);
 	if (!rc && cli_args_has(&args, OPT_prio_sort))
 		rc = sort_rows(c, cli_args_value(&args, OPT_prio_sort), rows, n, &err);
-	if (rc) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (rc)
+		return cli_failed(c, &err);
 	if (weights) {
 		rows = mu_arena_alloc(&c->arena, sizeof *rows);
 		rows[n++] = mu_arena_alloc(&c->arena, sizeof(Mu__PriorityRow));

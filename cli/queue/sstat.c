@@ -17,6 +17,7 @@
 #include "cli/format/model.h"
 #include "cli/format/sluid.h"
 #include "cli/args/option.h"
+#include "cli/client/failure.h"
 #include "cli/queue/sstat.h"
 #include "cli/step/job_cluster.h"
 #include "proto/value/errand.h"
@@ -363,10 +364,8 @@ static int show(struct sstat *s, const char *word)
 	uint32_t number = 0;
 	int rc = 0;
 
-	if (cli_job_id_resolve(s->cli, word, &id, &err) || cli_one_job(s->cli, &id, &number, &err)) {
-		cli_error(s->cli, "%s", err.text);
-		return 1;
-	}
+	if (cli_job_id_resolve(s->cli, word, &id, &err) || cli_one_job(s->cli, &id, &number, &err))
+		return cli_failed(s->cli, &err);
 	bool whole = cli_args_has(s->args, OPT_allsteps) && !id.has_task && !id.has_step;
 	size_t count = whole ? started_tasks(s->cli, number, &tasks) : 0;
 
@@ -394,10 +393,8 @@ int cli_sstat(struct cli *c, int argc, char **argv)
 		cli_error(c, "You didn't give me any jobs to stat.");
 		return 1;
 	}
-	if (read_format(&s, &err) || cli_select_job_cluster(c, &args, &err)) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (read_format(&s, &err) || cli_select_job_cluster(c, &args, &err))
+		return cli_failed(c, &err);
 	c->pin = false; /* Nodes know the present alone. */
 	s.must_ask_energy = cli_model_wanted(&args) || cli_acct_shows_energy(&s.format);
 	if (cli_model_wanted(&args))

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cli/client/conf.h"
+#include "cli/client/failure.h"
 #include "cli/client/message.h"
 #include "cli/recurring/crontab_install.h"
 #include "cli/submit/spec.h"
@@ -93,10 +94,8 @@ int crontab_edit(struct cli *c, uint32_t uid, const char *text)
 	bool changed = true;
 	int rc = write_file(path, original, &err);
 
-	if (rc) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (rc)
+		return cli_failed(c, &err);
 	for (bool again = true; again;) {
 		char *edited = NULL;
 		size_t len = 0;

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/failure.h"
 #include "cli/client/host.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
@@ -50,10 +51,8 @@ static int dump(struct cli *c, char **words, size_t n)
 			return 1;
 		}
 	}
-	if (cli_open(c, &err)) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (cli_open(c, &err))
+		return cli_failed(c, &err);
 	mu_date_print(cli_now_usec(), &cli_zone, when);
 	char *own[] = {(char *)"export",
 		       mu_arena_printf(&c->arena, "%s/%s_archive_%s", dir, c->conf.cluster, when)};

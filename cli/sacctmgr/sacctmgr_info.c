@@ -9,6 +9,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/active_config.h"
 #include "cli/client/cli.h"
+#include "cli/client/failure.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/client/statistics.h"
@@ -32,10 +33,8 @@ int mgr_show_config(struct mgr *m)
 	struct mu_err err = {0};
 	char date[64];
 
-	if (muster_held_config(m->cli, &row, &err)) {
-		cli_error(m->cli, "%s", err.text);
-		return 1;
-	}
+	if (muster_held_config(m->cli, &row, &err))
+		return cli_failed(m->cli, &err);
 	mu_date_print(m->cli->now_usec, &cli_zone, date);
 	fprintf(m->cli->out, "Configuration data as of %s\n", date);
 	fprintf(m->cli->out, "%-22s = %s\n", "AccountingStorageType", "accounting_storage/slurmdbd");

@@ -12,6 +12,7 @@
 #include "cli/format/column.h"
 #include "cli/client/door.h"
 #include "cli/args/filter.h"
+#include "cli/client/failure.h"
 #include "cli/format/job_value.h"
 #include "cli/format/model.h"
 #include "cli/format/sluid.h"
@@ -140,10 +141,8 @@ int scontrol_listpids(struct scontrol *s, char **words, size_t count)
 	struct cli_job_id id = {0};
 	char host[256] = "";
 
-	if (!all && cli_job_id_resolve(s->cli, words[0], &id, &err)) {
-		cli_error(s->cli, "%s", err.text);
-		return 1;
-	}
+	if (!all && cli_job_id_resolve(s->cli, words[0], &id, &err))
+		return cli_failed(s->cli, &err);
 	p.has_step = id.has_step;
 	p.step = id.step;
 	p.json = s->json ? cli_model_list(s->cli, "pids") : NULL;
@@ -189,10 +188,8 @@ int scontrol_pidinfo(struct scontrol *s, char **words, size_t count)
 	mu_buf_free(&p.out);
 	if (!rc && p.found_job)
 		rc = scontrol_load_jobs(s, &(struct cli_job_id){.job = p.found_job}, 1, false, &rows, &n, &err);
-	if (rc) {
-		cli_error(s->cli, "%s", err.text);
-		return 1;
-	}
+	if (rc)
+		return cli_failed(s->cli, &err);
 	if (!p.found_job) {
 		cli_message(s->cli, "Failed to locate job for requested pid\n");
 		return 1;

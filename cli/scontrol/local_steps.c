@@ -6,6 +6,7 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/door.h"
+#include "cli/client/failure.h"
 #include "cli/client/message.h"
 #include "cli/format/column.h"
 #include "cli/format/model.h"
@@ -81,10 +82,8 @@ static int list(struct scontrol *s, const char *node, bool with_steps)
 	uint32_t last_job = 0;
 	uint64_t key = 0;
 
-	if (ask_agents(s->cli, node, &steps, &err)) {
-		cli_error(s->cli, "%s", err.text);
-		return 1;
-	}
+	if (ask_agents(s->cli, node, &steps, &err))
+		return cli_failed(s->cli, &err);
 	if (s->json)
 		json = cli_model_list(s->cli, with_steps ? "steps" : "jobs");
 	else if (!steps.count)

@@ -14,6 +14,7 @@
 #include "cli/client/people.h"
 #include "cli/format/column.h"
 #include "cli/args/filter.h"
+#include "cli/client/failure.h"
 #include "cli/client/query.h"
 #include "cli/format/model.h"
 #include "cli/format/model_parts.h"
@@ -255,10 +256,8 @@ int cli_list_reservations(struct cli *c, bool header)
 	size_t n;
 	int width = 9;
 
-	if (cli_reservations(c, &rows, &n, &err)) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (cli_reservations(c, &rows, &n, &err))
+		return cli_failed(c, &err);
 	if (!n) {
 		fprintf(c->out, "No reservations in the system\n");
 		return 0;

@@ -18,6 +18,7 @@
 #include "cli/format/model.h"
 #include "cli/args/prompt.h"
 #include "cli/client/adopted.h"
+#include "cli/client/failure.h"
 #include "cli/client/query.h"
 #include "cli/history/life.h"
 #include "cli/scontrol/local_steps.h"
@@ -152,10 +153,8 @@ int scontrol_reconfigure(struct scontrol *s)
 	struct mu_err err = {0};
 	Mu__Reply *reply;
 
-	if (scontrol_read_config(s->cli, &ask, &err)) {
-		cli_error(s->cli, "%s", err.text);
-		return 1;
-	}
+	if (scontrol_read_config(s->cli, &ask, &err))
+		return cli_failed(s->cli, &err);
 	/* A leader of the earlier release cannot make this choice. */
 	if (ask.config->earlier && cli_predates(s->cli, SCH_LEVEL_LINE_SYNONYMS))
 		ask.config = ask.config->earlier;
@@ -398,10 +397,8 @@ static int do_token(struct scontrol *s, char **words, size_t count)
 		ask.arg = mu_arena_printf(&s->cli->arena, "%lld", (long long)sec);
 	request.ask_case = MU__REQUEST__ASK_CONTROL;
 	request.control = &ask;
-	if (rc || cli_ask_done(s->cli, &request, &reply, &err)) {
-		cli_error(s->cli, "%s", err.text);
-		return 1;
-	}
+	if (rc || cli_ask_done(s->cli, &request, &reply, &err))
+		return cli_failed(s->cli, &err);
 	fprintf(s->cli->out, "SLURM_JWT=%s\n", reply->text);
 	return 0;
 }
@@ -558,10 +555,8 @@ int cli_scontrol(struct cli *c, int argc, char **argv)
 	s.trail = cli_args_has(&args, OPT_trail);
 	s.all = cli_args_has(&args, OPT_all);
 	if ((cli_args_has(&args, OPT_at) && cli_set_at(c, cli_args_value(&args, OPT_at), &err)) ||
-	    cli_one_cluster(c, &args, &err)) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	    cli_one_cluster(c, &args, &err))
+		return cli_failed(c, &err);
 	if (args.word_count)
 		return run(&s, args.words, args.word_count);
 	return c->host ? c->host->prompt(c, prompt_line, &s) : 1;

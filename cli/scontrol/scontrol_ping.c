@@ -5,6 +5,7 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
+#include "cli/client/failure.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/client/quorum.h"
@@ -120,10 +121,8 @@ int scontrol_ping(struct scontrol *s, FILE *out)
 	Mu__Reply *reply = NULL;
 	int64_t began = cli_now_usec();
 
-	if (cli_conf_load(s->cli, &err)) {
-		cli_error(s->cli, "%s", err.text);
-		return 1;
-	}
+	if (cli_conf_load(s->cli, &err))
+		return cli_failed(s->cli, &err);
 	request.ask_case = MU__REQUEST__ASK_PING;
 	request.ping = &ask;
 	if (cli_ask_done(s->cli, &request, &reply, &err) == 0 && reply->answer_case == MU__REPLY__ANSWER_PING)

@@ -9,6 +9,7 @@
 #include "cli/args/help.h"
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
+#include "cli/client/failure.h"
 #include "cli/client/message.h"
 #include "cli/format/model.h"
 #include "cli/scontrol/licenses.h"
@@ -47,10 +48,8 @@ static int show_hosts(struct scontrol *s, const char *how, char **words, size_t 
 		return 0; /* as Slurm: scripts also call this outside a job */
 	}
 	if (text[0] == '/' || strcmp(text, "-") == 0) { /* a file of names, as hostlist takes them */
-		if (cli_read_file(text[0] == '/' ? text : "/dev/stdin", 1 << 24, &s->cli->arena, &file, &len, &err)) {
-			cli_error(s->cli, "%s", err.text);
-			return 1;
-		}
+		if (cli_read_file(text[0] == '/' ? text : "/dev/stdin", 1 << 24, &s->cli->arena, &file, &len, &err))
+			return cli_failed(s->cli, &err);
 		for (size_t i = 0; i < len; i++)
 			file[i] = isspace((unsigned char)file[i]) ? ',' : file[i];
 		while (len && file[len - 1] == ',')

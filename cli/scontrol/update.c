@@ -10,6 +10,7 @@
 #include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/event_request.h"
+#include "cli/client/failure.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/client/query.h"
@@ -488,10 +489,8 @@ int scontrol_update(struct scontrol *s, char **words, size_t count)
 		words++;
 		count--;
 	}
-	if (split(s, words, count, pairs, &err)) {
-		cli_error(s->cli, "%s", err.text);
-		return 1;
-	}
+	if (split(s, words, count, pairs, &err))
+		return cli_failed(s->cli, &err);
 	for (size_t i = 0; i < count; i++) {
 		if (pairs[i].value && scontrol_is_key(pairs[i].key, "JobId", 3))
 			return scontrol_update_jobs(s, pairs, count);
@@ -529,10 +528,8 @@ int scontrol_create(struct scontrol *s, char **words, size_t count)
 		words++;
 		count--;
 	}
-	if (split(s, words, count, pairs, &err)) {
-		cli_error(s->cli, "%s", err.text);
-		return 1;
-	}
+	if (split(s, words, count, pairs, &err))
+		return cli_failed(s->cli, &err);
 	for (size_t i = 0; i < count; i++) {
 		if (scontrol_is_key(pairs[i].key, "PartitionName", 3) && pairs[i].value)
 			return change_partition(s, pairs, count, true);

@@ -16,6 +16,7 @@
 #include "cli/format/sluid.h"
 #include "cli/client/door.h"
 #include "cli/args/option.h"
+#include "cli/client/failure.h"
 #include "cli/step/job_cluster.h"
 #include "cli/step/libraries.h"
 #include "cli/step/sbcast.h"
@@ -173,10 +174,8 @@ static int send_libraries(struct cli *c, const struct cli_args *args, const stru
 	size_t count;
 	int rc = 0;
 
-	if (cli_find_libraries(args->words[0], excluded ? excluded : SYSTEM_LIBRARIES, &c->arena, &paths, &count, &err)) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (cli_find_libraries(args->words[0], excluded ? excluded : SYSTEM_LIBRARIES, &c->arena, &paths, &count, &err))
+		return cli_failed(c, &err);
 	for (size_t i = 0; i < count && goes_on(rc, plan); i++) {
 		const char *to = mu_arena_printf(&c->arena, "%s_libs%s", args->words[1], strrchr(paths[i], '/'));
 
@@ -221,10 +220,8 @@ int cli_sbcast(struct cli *c, int argc, char **argv)
 
 		return is_about_job ? EXIT_LOOKUP : 1;
 	}
-	if (!cli_predates(c, SCH_LEVEL_BROADCAST_TREE) && sbcast_tree_plan(c, &args, &job, &plan, &err)) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	if (!cli_predates(c, SCH_LEVEL_BROADCAST_TREE) && sbcast_tree_plan(c, &args, &job, &plan, &err))
+		return cli_failed(c, &err);
 	(void)srun_raise_file_limit();
 	if (c->verbose)
 		say_settings(c, &args, &job);

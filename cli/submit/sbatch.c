@@ -11,6 +11,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/adopted.h"
 #include "cli/client/conf.h"
+#include "cli/client/failure.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/history/slice.h"
@@ -285,10 +286,8 @@ static int submit(struct cli *c, const struct cli_args *args, struct cli_part *p
 
 	cli_image_export(c, args, cli_setenv, NULL);
 	if (cli_image_ask(c, args, &spec->image, &spec->container, &err) ||
-	    make_environment(c, args, spec, &env, &err)) {
-		cli_error(c, "%s", err.text);
-		return 1;
-	}
+	    make_environment(c, args, spec, &env, &err))
+		return cli_failed(c, &err);
 	if (s->wrapped)
 		add_missing_variables(c, s->wrapped->variables, &env);
 	if (spec->signal_number && spec->time_limit_sec > 0 && spec->signal_before_sec >= spec->time_limit_sec)
