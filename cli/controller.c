@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "cli/client/ask.h"
-#include "cli/client/conf.h"
 #include "cli/client/failure.h"
 #include "cli/client/message.h"
 #include "cli/client/quorum.h"

@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "cli/client/ask.h"
-#include "cli/client/conf.h"
 #include "cli/drmaa/errors.h"
 #include "cli/drmaa/warning.h"
 #include "proto/schema/version.h"

@@ -14,7 +14,6 @@
 #include "proto/schema/orders.pb-c.h"
 #include "proto/value/failure.h"
 #include "proto/value/hostlist.h"
-#include "proto/value/power.h"
 #include "proto/value/run_cause.h"
 #include "proto/value/states.h"
 #include "cli/history/filter_changes.h"

@@ -16,7 +16,6 @@
 #include "proto/base/min_max.h"
 #include "proto/base/printable.h"
 #include "proto/value/json.h"
-#include "proto/value/moment.h"
 #include "proto/value/states.h"
 
 /* Each scored job takes a simulation on the controller. */

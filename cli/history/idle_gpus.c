@@ -7,7 +7,6 @@
 #include "cli/client/people.h"
 #include "cli/client/safe_text.h"
 #include "cli/format/array.h"
-#include "cli/format/job_value.h"
 #include "cli/history/period.h"
 #include "cli/history/runs.h"
 #include "proto/base/min_max.h"

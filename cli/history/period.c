@@ -1,7 +1,6 @@
 /* cli/history/period.c: see period.h. */
 #include "cli/history/period.h"
 
-#include "cli/client/ask.h"
 #include "cli/client/people.h"
 #include "proto/value/moment.h"
 

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/args/filter.h"
 #include "cli/args/words.h"
 #include "cli/client/active_config.h"
 #include "cli/client/adopted.h"

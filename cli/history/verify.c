@@ -8,7 +8,6 @@
 
 #include "cli/args/words.h"
 #include "cli/client/ask.h"
-#include "cli/client/conf.h"
 #include "cli/client/failure.h"
 #include "cli/client/history_exec.h"
 #include "cli/client/host.h"
@@ -17,7 +16,6 @@
 #include "cli/format/dump.h"
 #include "cli/format/model.h"
 #include "cli/history/caller_level.h"
-#include "cli/history/logview.h"
 #include "cli/history/slice.h"
 #include "proto/schema/bytes.h"
 #include "proto/schema/reply.h"

@@ -9,7 +9,6 @@
 #include "cli/client/ask.h"
 #include "cli/format/array.h"
 #include "cli/format/dump.h"
-#include "cli/history/life.h"
 #include "proto/base/credential.h"
 #include "proto/base/map.h"
 #include "proto/schema/event_type.h"

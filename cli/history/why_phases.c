@@ -3,8 +3,6 @@
 
 #include <string.h>
 
-#include "cli/client/ask.h"
-#include "cli/format/dump.h"
 #include "cli/format/job_value.h"
 #include "cli/history/life.h"
 #include "proto/value/states.h"

@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "cli/client/adopted.h"
-#include "cli/client/ask.h"
 #include "cli/client/people.h"
 #include "cli/move/copy.h"
 #include "cli/move/depend.h"

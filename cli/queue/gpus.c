@@ -17,7 +17,6 @@
 #include "proto/value/json.h"
 #include "proto/value/states.h"
 #include "proto/value/why_obstacle.h"
-#include "proto/value/why_phrases.h"
 
 /* The text names so many holders of each type. */
 enum { HOLDERS_MAX = 10 };

@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include "cli/args/option.h"
-#include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/client/conf.h"
 #include "cli/client/message.h"

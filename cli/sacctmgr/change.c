@@ -13,7 +13,6 @@
 #include "cli/client/message.h"
 #include "cli/sacctmgr/quotas.h"
 #include "cli/sacctmgr/remaining.h"
-#include "proto/schema/reply.h"
 #include "proto/schema/require_level.h"
 #include "proto/value/states.h"
 

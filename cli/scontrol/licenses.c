@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/args/filter.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/client/query.h"

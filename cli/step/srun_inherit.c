@@ -11,7 +11,6 @@
 #include "cli/client/adopted.h"
 #include "cli/client/message.h"
 #include "cli/submit/spec.h"
-#include "cli/submit/submitter.h"
 #include "proto/value/export_list.h"
 
 /* Appends what the list EXPORT gives, but keeps the current value of a variable that is set. Only a value that

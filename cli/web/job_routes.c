@@ -4,7 +4,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "cli/args/filter.h"
 #include "cli/format/array.h"
 #include "cli/web/change_routes.h"
 #include "cli/web/job_layout.h"

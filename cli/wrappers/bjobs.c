@@ -12,7 +12,6 @@
 #include "cli/client/message.h"
 #include "cli/format/array.h"
 #include "cli/format/column.h"
-#include "cli/format/job_value.h"
 #include "cli/wrappers/jobs.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"

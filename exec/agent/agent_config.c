@@ -18,7 +18,6 @@
 #include "log/client/conf_fetch.h"
 #include "log/client/conf_files.h"
 #include "log/os/clock.h"
-#include "log/os/daemon.h"
 #include "log/os/diag.h"
 #include "log/os/safe_open.h"
 #include "log/os/files.h"

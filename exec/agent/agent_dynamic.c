@@ -11,7 +11,6 @@
 #include "log/client/node_line.h"
 #include "log/os/diag.h"
 #include "log/os/offload.h"
-#include "proto/config/conf_gres.h"
 #include "proto/config/node_topology.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "exec/agent/launch/agent_launch.h"
-#include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/client.h"
 #include "exec/agent/runtime/client_process.h"
 #include "exec/broadcast/receiver.h"

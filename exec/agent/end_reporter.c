@@ -7,7 +7,6 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/run_report.h"
 #include "exec/agent/runtime/checked_file.h"
 #include "exec/agent/runtime/herd.h"

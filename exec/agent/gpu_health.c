@@ -7,7 +7,6 @@
 #include "exec/agent/gpu_errors.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/runtime/feature_version.h"
-#include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "exec/hardware/gres.h"
 #include "log/os/diag.h"

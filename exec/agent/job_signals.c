@@ -8,7 +8,6 @@
 #include "exec/agent/runtime/herd.h"
 #include "exec/agent/step_lead.h"
 #include "log/os/diag.h"
-#include "proto/config/conf.h"
 #include "proto/value/signals.h"
 #include "proto/value/states.h"
 

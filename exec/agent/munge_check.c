@@ -9,7 +9,6 @@
 #include "log/client/client.h"
 #include "log/os/clock.h"
 #include "log/os/diag.h"
-#include "proto/config/conf.h"
 
 enum { REQUEST_MSEC = 3000, PAUSE_MSEC = 5000 };
 

@@ -7,7 +7,6 @@
 #include "exec/agent/step_lead.h"
 #include "exec/agent/agent_suspend.h"
 #include "exec/agent/job_signals.h"
-#include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/launch/agent_mail.h"
 #include "exec/agent/launch/agent_shm.h"
 #include "exec/agent/launch/agent_spare.h"
@@ -22,7 +21,6 @@
 #include "exec/cgroup/cgroup_base.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
-#include "proto/config/conf.h"
 #include "proto/value/states.h"
 
 enum { DECISIONS_MAX = 64 }; /* for one run in one turn; its whole life takes about 25 */

@@ -2,7 +2,6 @@
 #include "exec/agent/launch/burst.h"
 
 #include "exec/common/spool.h"
-#include "proto/config/conf.h"
 #include "proto/value/states.h"
 
 enum {

@@ -6,7 +6,6 @@
 
 #include "exec/agent/launch/job_notices.h"
 #include "exec/agent/launch/agent_mail.h"
-#include "exec/agent/runtime/attempt_record.h"
 #include "exec/common/spool.h"
 #include "proto/config/conf_shares.h"
 #include "proto/value/units.h"

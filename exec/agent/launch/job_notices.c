@@ -6,7 +6,6 @@
 
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/runtime/client.h"
-#include "exec/agent/runtime/herd.h"
 #include "exec/common/shepherd.h"
 #include "proto/value/states.h"
 
