@@ -28,6 +28,7 @@
 #include "cli/queue/squeue.h"
 #include "cli/queue/squeue_steps.h"
 #include "cli/queue/unknown_fields.h"
+#include "proto/base/compare.h"
 #include "proto/schema/pb.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
@@ -305,10 +306,7 @@ static bool wanted(const struct squeue *q, const Mu__JobRow *j)
 
 static bool partition_wanted(const struct squeue *q, const char *name)
 {
-	for (size_t i = 0; i < q->query.n_partition; i++)
-		if (strcmp(q->query.partition[i], name) == 0)
-			return true;
-	return !q->query.n_partition;
+	return !q->query.n_partition || mu_is_among(q->query.partition, q->query.n_partition, name);
 }
 
 static bool name_wanted(const struct squeue *q, const char *name)

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "proto/base/compare.h"
 #include "proto/config/conf_gres.h"
 #include "proto/config/conf_impl.h"
 #include "proto/config/conf_shares.h"
@@ -533,10 +534,7 @@ static void set_detect(struct conf *c, const struct records *list)
 
 static bool applies_to(const struct record *r, const Mu__NodeConf *node)
 {
-	for (size_t i = 0; i < r->nodes; i++)
-		if (!strcmp(r->node[i], node->name))
-			return true;
-	return !r->nodes;
+	return !r->nodes || mu_is_among(r->node, r->nodes, node->name);
 }
 
 /* env_uuid holds for all GPUs of the node, whichever line has it. */
