@@ -12,6 +12,7 @@
 #include "cli/format/array.h"
 #include "cli/history/event_jobs.h"
 #include "cli/history/period.h"
+#include "cli/history/why_json.h"
 #include "proto/base/compare.h"
 #include "proto/base/min_max.h"
 #include "proto/base/printable.h"
@@ -44,7 +45,7 @@ static Mu__Query pending_jobs_query(int64_t days)
 
 /* ---- the list ---- */
 
-static void print_start(const struct cli *c, const Mu__JobRow *job, bool json)
+static void print_start(const struct cli *c, const Mu__JobRow *job, bool is_named, bool json)
 {
 	static const Mu__StartForecast none = MU__START_FORECAST__INIT;
 	static const char *const names[] = {"early_usec", "likely_usec", "planned_usec"};
@@ -53,7 +54,7 @@ static void print_start(const struct cli *c, const Mu__JobRow *job, bool json)
 	const int64_t usec[] = {forecast->early_usec, forecast->likely_usec, job->plan_start_usec};
 	const char *basis = forecast->basis ? forecast->basis : "limit";
 
-	if (!forecast->likely_usec && !job->plan_start_usec)
+	if (!forecast->likely_usec && !job->plan_start_usec && (json || !is_named))
 		return;
 	if (json) {
 		struct mu_json line = json_line(&text);
@@ -89,6 +90,22 @@ static int by_expected_start(const void *a, const void *b)
 												      : 1;
 }
 
+/* Fails if ID names neither one of the pending jobs in ROWS nor a job that has started. */
+static int check_known(struct cli *c, const struct cli_job_id *id, void **rows, size_t count,
+		       struct mu_err *err)
+{
+	Mu__Query ask = MU__QUERY__INIT;
+	const Mu__WhyRow *why;
+
+	for (size_t i = 0; i < count; i++)
+		if (cli_id_names(id, rows[i]))
+			return 0;
+	ask.has_slim = ask.slim = true;
+	if (why_fetch(c, id->job, &ask, &why, err) != MU_EJOBID)
+		return 0;
+	return mu_fail(err, MU_EJOBID, "%s: %u", mu_strerror(MU_EJOBID), id->job);
+}
+
 static int list(struct cli *c, int64_t days, const char *words, bool json, struct mu_err *err)
 {
 	Mu__Query ask = pending_jobs_query(days);
@@ -107,14 +124,20 @@ static int list(struct cli *c, int64_t days, const char *words, bool json, struc
 
 	if (rc)
 		return rc;
+	for (size_t i = 0; i < jobs.count; i++)
+		if (check_known(c, &ids[i], rows, count, err))
+			return err->code;
 	if (!json)
 		fprintf(c->out, "%14s %9s %10s %19s %19s %19s %s\n", "JOBID", "USER", "ACCOUNT", "EARLIEST",
 			"LIKELY", "PLANNED", "BASIS");
 	if (count)
 		qsort((void *)rows, count, sizeof *rows, by_expected_start);
-	for (size_t i = 0; i < count; i++)
-		if (cli_job_named(&c->arena, rows[i], ids, jobs.count))
-			print_start(c, rows[i], json);
+	for (size_t i = 0; i < count; i++) {
+		const Mu__JobRow *named = cli_job_named(&c->arena, rows[i], ids, jobs.count);
+
+		if (named)
+			print_start(c, named, jobs.count > 0, json);
+	}
 	return 0;
 }
 

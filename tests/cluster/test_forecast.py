@@ -30,7 +30,12 @@ def test_forecast(t):
     check(running[1] == running[2] == running[4] and running[3] == "N/A", "of a job that runs squeue tells %s", running)
     for words in (["--start"], ["-O", "all"]):
         check("EARLIEST" not in c.run("squeue", *words).ok().out, "squeue %s has the columns of the forecast", words)
-    c.run("scancel", holder).ok()
+    c.run("muster", "forecast", 99999).refused("99999")
+    array = c.sbatch("-n4", "-t10", "-a1-5", "--wrap", "true")
+    task = c.run("muster", "forecast", f"{array}_4").ok().out.splitlines()[1].split()
+    listed = c.run("squeue", "-hr", "-j", f"{array}_4", "-o", "%i %S").ok().out.split()
+    equal([task[0], task[5]], listed, "the start of one task")
+    c.run("scancel", array, holder).ok()
     c.wait_ended(holder, late)
     score = json.loads(c.run("muster", "forecast", "--score", "--from", "now-1hour", "--json").ok().out)
     check(score["told"] >= 1 and score["kept"] >= 1 and score["median_sec"] < 0, "the score is %s", score)
