@@ -160,7 +160,20 @@ static int slice_period(struct division *d, int64_t from_usec, int64_t to_usec, 
 	return 0;
 }
 
-/* The time without a leader has cost nothing if the obstacle from before it was still there afterwards. */
+/* When the obstacle O ended by itself, as far as that is known; else 0. Nodes report the true end of a job afterwards. */
+static int64_t own_end_usec(const struct division *d, const Mu__Obstacle *o)
+{
+	Mu__JobRow *holder = NULL;
+
+	if (!o || !o->n_job)
+		return o ? o->until_usec : 0;
+	if (o->job[0]->state != JOB_RUNNING ||
+	    answer_find_job_at(d->s->a, o->job[0]->job, d->s->end_pos, &holder) || !holder)
+		return 0;
+	return holder->state == JOB_RUNNING ? 0 : holder->end_usec;
+}
+
+/* The time without a leader has cost nothing while the obstacle from before it lasted. */
 static void charge_elections(struct division *d, struct slice *slice, size_t count)
 {
 	for (size_t i = 0; i < count; i++) {
@@ -174,7 +187,8 @@ static void charge_elections(struct division *d, struct slice *slice, size_t cou
 
 		/* A slice is examined at its middle. */
 		if (!lasts &&
-		    slice[last].from_usec + slice[last].usec / 2 < slice[i].elected_usec + CATCH_UP_USEC)
+		    slice[last].from_usec + slice[last].usec / 2 < slice[i].elected_usec + CATCH_UP_USEC &&
+		    slice[i].from_usec + slice[i].usec / 2 >= own_end_usec(d, slice[i].subject->obstacle))
 			set_subject(d, CAUSE(NO_CONTROLLER), NULL, &slice[i]);
 	}
 }

@@ -537,6 +537,8 @@ static int compare_pending(struct why *w, const struct sch_state *st, void *arg)
 	w->row.order = sch_explain_order(st, w->id, other, w->a->arena);
 	if (w->row.order)
 		return 0;
+	if (other == w->id)
+		return mu_fail(w->a->err, MU_EINVAL, "--before names job %u itself; give another job", other);
 	return mu_fail(w->a->err, MU_EPENDING, "job %u has not started, and the two jobs are not both in the queue", other);
 }
 

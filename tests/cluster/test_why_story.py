@@ -200,12 +200,13 @@ def test_story_on_page(t):
 @test(sizes="ci full", prolog=False)
 def test_story_without_controllers(t):
     c = t.cluster(controllers=1, nodes=1, settings={"KillWait": "1"})
-    c.sbatch("--exclusive", "-t10", "--wrap", "touch began; until [ -e go ]; do sleep .1; done; sleep 3; touch ended")
+    c.sbatch("--exclusive", "-t10", "--wrap", "touch began; until [ -e go ]; do sleep .1; done; touch ended")
     c.read("began", 60)
     job = submit(c)
     c.stop("c1")
     c.run("touch", "go").ok()
     c.read("ended", 60)
+    time.sleep(3)  # Only the outage after the holder's end delays the job.
     c.start("c1")
     c.leader()
     c.wait_ended(job)
