@@ -82,12 +82,22 @@ const char *why_service_text(struct cli *c, const Mu__JobRow *job)
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 	struct cli_service service;
 
+	if (job->service && mu_job_state_ended(job->state))
+		return mu_arena_printf(
+		    &c->arena, "Job %u was a service, and is %s. Its replicas have its name in sacct.",
+		    job->id, mu_job_state_long(job->state));
 	if (!job->service || job->state != JOB_PENDING || (job->priority && job->reason != REASON_Service) ||
 	    cli_service_fetch(c, job->uid, job->id, &service, &(struct mu_err){0}))
 		return NULL;
 	mu_buf_printf(&text, "Job %u is a service, and %zu of its %u replicas are ready.\n", job->id,
 		      service.ready_count, service.job->spec->replicas);
 	add_problems(c, service.job, &text);
+	for (size_t i = 0; i < service.replica_count; i++)
+		if (!service.replica[i]->replica->version && service.replica[i]->replica->got_room)
+			mu_buf_printf(&text,
+				      "A replica has left to make room for the new script; scancel %u "
+				      "returns to the old one.\n",
+				      service.replica[i]->id);
 	add_replicas(&service, &text);
 	text.data[text.len - 1] = 0;
 	return mu_arena_strdup(&c->arena, (char *)text.data);

@@ -22,8 +22,9 @@
 enum {
 	MARGIN_SEC = 2,	    /* for the delays of the log and the nodes */
 	ROOM_WAIT_SEC = 10, /* a successor that is pending for so long has no room */
-	TRIES_MAX = 3,	    /* of a service that has never been ready */
-	ADDS_MAX = 16,	    /* for one service in one cycle */
+	TRIAL_MIN_SEC = 600,
+	TRIES_MAX = 3, /* of a service that has never been ready */
+	ADDS_MAX = 16, /* for one service in one cycle */
 	STEPS_PER_REPLICA = 10
 };
 
@@ -343,16 +344,25 @@ static void adjust_count(struct review *r)
 		act(r, KIND(ADD), r->service, EXIT(STAYS));
 }
 
-static void adopt_new_script(struct review *r)
+/* A new script that has taken the place of a replica gets only so long to become ready. */
+static void judge_new_script(struct review *r)
 {
-	if (r->new_script && r->new_script->state == JOB_RUNNING && r->new_script->rare->replica->ready_usec)
-		act(r, KIND(ADOPT), r->new_script, EXIT(STAYS));
+	const struct sch_job *trial = r->new_script;
+	int64_t allowed_sec = MU_MAX(TRIAL_MIN_SEC, INT64_C(4) * r->state->start_sec);
+
+	if (!trial || trial->state != JOB_RUNNING)
+		return;
+	if (trial->rare->replica->ready_usec)
+		act(r, KIND(ADOPT), trial, EXIT(STAYS));
+	else if (trial->rare->replica->got_room &&
+		 has_come(r, sch__run_since(trial) + allowed_sec * SCH_USEC))
+		act(r, KIND(STOP), trial, EXIT(STAYS));
 }
 
 /* Takes the first step that is due. */
 static void review_service(struct review *r)
 {
-	static void (*const steps[])(struct review *) = {adopt_new_script, plan_turns,	 withdraw_surplus,
+	static void (*const steps[])(struct review *) = {judge_new_script, plan_turns,	 withdraw_surplus,
 							 withdraw_expired, adjust_count, make_room};
 
 	if (r->ready.count)

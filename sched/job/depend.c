@@ -20,6 +20,7 @@
 #include "sched/record/job_rare.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
+#include "sched/state/service.h"
 #include "sched/state/work.h"
 
 /* ---- checks ---- */
@@ -112,6 +113,8 @@ int sch__depends_check(const struct sch_state *st, const Mu__JobSpec *spec,
 				       mu_depend_word(item->kind));
 		if (item->kind == MU_DEPEND_SINGLETON)
 			continue;
+		if (item->kind == MU_DEPEND_AFTER && sch__service(st, item->job))
+			return mu_fail(err, MU_EINVAL, "--dependency=after:%u names a service, which never starts itself; name a replica", item->job);
 		bool met = met_if_unknown(st, item) && item->job != st->cluster->next_job_id; /* not the job itself */
 		if (item->job == UINT32_MAX || !(known(st, item, &answers) || met))
 			return sch__refuse(err, MU_EDEPENDENCY);

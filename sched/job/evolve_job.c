@@ -372,6 +372,8 @@ static int check_signal(struct sch_ev *ev, struct sch_job *j, struct mu_err *err
 		return MU_EDISABLED;
 	if (j->state == JOB_COMPLETING && !j->requeue_after)
 		return s->signal ? sch__refuse(err, MU_EALREADYDONE) : 0;
+	if (sch__rare(j)->service && s->signal)
+		return mu_fail(err, MU_EINVAL, "It is a service; signal its replicas, which muster why %u lists", j->id);
 	if (j->state == JOB_PENDING && (s->signal || s->has_step))
 		return sch__refuse(err, MU_EPENDING);
 	return 0;
@@ -507,6 +509,8 @@ static int check_requeue(struct sch_ev *ev, struct sch_job *j, struct mu_err *er
 		return sch__refuse(err, MU_EPERM);
 	if (sch__cron_recurs(ev->st, j))
 		return 0;
+	if (sch__rare(j)->replica)
+		return mu_fail(err, MU_EDISABLED, "A replica is not requeued; cancel it, and its service adds another one");
 	if (j->state == JOB_PENDING) {
 		bool never = sch__since(ev->st, SCH_LEVEL_STEP_ENDS) && !sch__job_requeues(ev->st, j);
 

@@ -199,12 +199,16 @@ def test_service_refusals(t):
     (replica,) = wait_ready(c, 1, "a replica")
     c.run("scontrol", "update", f"JobId={job}", "Replicas=0", user=USER).refused("1 to 256")
     c.run("scontrol", "update", f"JobId={replica}", "Replicas=2", user=USER).refused(f"JobId={job}")
+    c.run("scontrol", "requeue", replica, user=USER).refused("cancel it")
+    c.run("scancel", "-sHUP", job, user=USER).refused("signal its replicas")
+    c.run("sbatch", f"-dafter:{job}", "--wrap", "true", user=USER).refused("names a service")
     c.run("muster", "forward", "llm", "8001:8000", user=USER).refused("only a local port")
     c.run("muster", "services", job, user=OTHER_USER).refused("no service")
     equal(json.loads(c.run("muster", "services", "--json", user=OTHER_USER).ok().out)["services"], [], "another user's list")
     equal(client(c, USER).get(MUSTER + "services/llm").ok()["services"][0]["addresses"], ["127.0.0.1:8000"], "the addresses by REST")
     equal(client(c, OTHER_USER).get(f"{MUSTER}services/{job}").status, 404, "another user's request")
     cancel(c, job)
+    check("was a service" in why(c, job), "muster why says %s", why(c, job))
     c.run("scancel", never).ok()
 
 
