@@ -288,6 +288,7 @@ static struct view_gpu_use find_gpu_use(struct queue *q, const struct entry *ent
 static void add_idle_gpus(struct queue *q)
 {
 	const struct holder *holders = (const struct holder *)q->holders.data;
+	struct entry *entries = (struct entry *)q->entries.data;
 	size_t count = q->holders.len / sizeof *holders;
 	uint32_t *ids = mu_arena_alloc(&q->request->arena, (count + 1) * sizeof *ids);
 
@@ -295,9 +296,9 @@ static void add_idle_gpus(struct queue *q)
 		ids[i] = holders[i].id;
 	struct view_gpu_use use = view_gpu_use_of_jobs(q->request, ids, count);
 
-	for (size_t i = 0, next = 0; i < count && next < use.count; i++)
+	for (size_t i = 0, next = 0; entries && i < count && next < use.count; i++)
 		if (use.item[next]->job == ids[i])
-			((struct entry *)q->entries.data)[holders[i].entry].key += use.item[next++]->idle;
+			entries[holders[i].entry].key += use.item[next++]->idle;
 }
 
 static void write_group(struct mu_json *j, const struct group *group, const Mu__JobSpec *spec)
@@ -336,7 +337,7 @@ static void write_job(struct mu_json *j, struct queue *q, const struct entry *en
 static void write_page(struct queue *q, size_t offset, size_t limit)
 {
 	struct entry *all = (struct entry *)q->entries.data, *entries = all ? all + q->unfinished : NULL;
-	size_t count = q->entries.len / sizeof *entries - q->unfinished;
+	size_t count = entries ? q->entries.len / sizeof *entries - q->unfinished : 0;
 
 	add_idle_gpus(q);
 	for (size_t i = 0; i < count && q->descending; i++)
@@ -361,7 +362,7 @@ static void write_page(struct queue *q, size_t offset, size_t limit)
 	json_array_end(&j);
 	q->ended = false; /* The other rows are from the queue. */
 	json_array(&j, "unfinished");
-	for (size_t i = 0; i < q->unfinished; i++)
+	for (size_t i = 0; all && i < q->unfinished; i++)
 		if (all[i].group)
 			write_job(&j, q, &all[i], &use);
 	json_array_end(&j);
