@@ -238,8 +238,12 @@ bool move_selects(const struct move *m, const char *partitions, const char *acco
 		return false;
 	if (m->accounts && !move_lists_overlap(m->accounts, account))
 		return false;
-	return !m->users || move_lists_overlap(
-				m->users, mu_arena_printf(&arena, "%u,%s", uid, cli_user_name(&arena, uid)));
+	if (m->users &&
+	    !move_lists_overlap(m->users, mu_arena_printf(&arena, "%u,%s", uid, cli_user_name(&arena, uid))))
+		return false;
+	if (m->has_selected)
+		*m->has_selected = true;
+	return true;
 }
 
 int move_script(const struct move *m, const char *const *words, struct mu_err *err)

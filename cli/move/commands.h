@@ -18,8 +18,9 @@ struct move {
 	bool accept_ambiguous; /* read unquoted arguments and variables in the most likely way */
 	unsigned problems;     /* reported, and left for the administrator */
 	const char *partitions, *accounts, *users; /* lists that select jobs; NULL: all */
-	bool without_jobs;			   /* take only licenses, reservations and nodes */
-	bool is_snapshot;			   /* the cluster is a sandbox, and Slurm is only read */
+	bool *has_selected; /* if not NULL, move_selects notes there that they have matched a job */
+	bool without_jobs;  /* take only licenses, reservations and nodes */
+	bool is_snapshot;   /* the cluster is a sandbox, and Slurm is only read */
 	/* From move_read_config: */
 	const char *slurm_cluster, *slurm_tres;
 	uint32_t slurm_next_id, slurm_max_id;

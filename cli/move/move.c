@@ -11,6 +11,7 @@
 
 #include "cli/client/active_config.h"
 #include "cli/client/caller.h"
+#include "cli/client/message.h"
 #include "cli/move/back.h"
 #include "cli/move/crontabs.h"
 #include "cli/move/depend.h"
@@ -118,6 +119,10 @@ static int run_locked(struct move *m, struct mu_err *err)
 		return err->code;
 	if (!m->without_jobs && move_depend_settle(m, err))
 		return err->code;
+	if ((m->partitions || m->accounts || m->users) && !*m->has_selected)
+		cli_warning(
+		    m->cli,
+		    "no job matches the selection; check the names after --partition, --account and --user");
 	return m->problems ? mu_fail(err, MU_EINVAL, "%u of the lines above need your attention", m->problems)
 			   : 0;
 }
@@ -128,6 +133,7 @@ int move_run(struct move *m, struct mu_err *err)
 
 	if (fd < 0)
 		return mu_fail(err, MU_EIO, "cannot open %s: %s", LOCK_PATH, strerror(errno));
+	m->has_selected = mu_arena_alloc(&m->cli->arena, sizeof *m->has_selected);
 	int code =
 	    flock(fd, LOCK_EX | LOCK_NB)
 		? mu_fail(err, MU_EBUSY, "another import is running; repeat this one when it has ended")

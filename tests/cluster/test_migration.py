@@ -244,7 +244,7 @@ def test_pilot_configuration(t):
     check("PartitionName=p has its own" in derive("--account", "lab").ok().err, "no warning about AllowAccounts")
     derive().refused("muster.conf exists")
     text = re.sub("#.*", "", (into / "muster.conf").read_text())
-    wanted = "SlurmctldPort=7820 SlurmdPort=7821 KillWait=7 MinJobAge=9 Nodes=n1 FirstJobId=33000000 AllowAccounts=root,lab " \
+    wanted = "SlurmctldPort=7820 SlurmdPort=7821 KillWait=7 MinJobAge=9 Nodes=n1 FirstJobId=33000000 AllowAccounts=lab " \
              "SlurmctldParameters=enable_configless,idle_on_node_suspend"
     equal((set(wanted.split()) - set(text.split()), re.findall("/tmp/slurm|backup|Suspend|MaxJobId", text)), (set(), []), "wrong settings")
     equal((into / "gres.conf").read_text(), (DIR / "gres.conf").read_text(), "gres.conf")

@@ -29,6 +29,9 @@ static int list_job(void *arg, const struct sch_key *key, const uint8_t *bytes, 
 	int64_t without = job->plan_start_usec,
 		with = other->state == JOB_PENDING ? other->plan_start_usec : other->start_usec;
 
+	/* The first task of an array gets a row of its own when it starts. */
+	if (job->n_array_run && (!other->n_array_run || other->array_run[0] != job->array_run[0]))
+		with = sch_cluster(sch_whatif_other(l->replay))->now_usec;
 	l->waiting++;
 	if (l->json) {
 		json_object(l->json, NULL);
