@@ -99,6 +99,21 @@ static bool too_few_may_be_powered(const struct sch_state *st, const struct sch_
 	return sch__feasible(st, &r->need, r->need.part, up, &r->required) != 0;
 }
 
+/* Most requests fit on the nodes without drained GPUs, and sums show that without a search. */
+static bool needs_drained_gpus(const struct sch_state *st, const struct sch_request *r,
+			       const struct mu_bits *up)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits intact = {0};
+
+	if (!mu_bits_intersects(up, &st->gpu_drained))
+		return false;
+	mu_bits_copy(&intact, up);
+	mu_bits_andnot(&intact, &st->gpu_drained);
+	return (mu_bits_intersects(&r->required, &st->gpu_drained) ||
+		sch__feasible(st, &r->need, r->need.part, &intact, &r->required)) &&
+	       sch__needs_drained_gpus(st, &r->need, up, &r->required);
+}
+
 /* Whether R, which names no nodes, needs more than its partition has in service. As in Slurm, the reason then lists none. */
 static bool partition_lacks_nodes(const struct sch_state *st, const struct sch_request *r)
 {
@@ -130,7 +145,7 @@ void sch__request_find_reason(const struct sch_state *st, struct sch_request *r,
 	bool all_up = memcmp(up.word, r->nodes.word, r->nodes.words * sizeof(up.word[0])) == 0;
 
 	if ((!all_up && sch__feasible(st, &r->need, r->need.part, &up, &r->required)) ||
-	    sch__needs_drained_gpus(st, &r->need, &up, &r->required)) {
+	    needs_drained_gpus(st, r, &up)) {
 		r->reason = REASON_ReqNodeNotAvail;
 		if (!partition_lacks_nodes(st, r))
 			r->detail = sch__fold_unavailable(st, &r->nodes, &r->required, arena);
