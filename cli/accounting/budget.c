@@ -74,8 +74,8 @@ int muster_budget(struct cli *c, size_t count, char **words)
 	c->exact_text = json != NULL;
 	user = user ? cli_with_login_names(&c->arena, user) : cli_user_name(&c->arena, cli_uid());
 	query.user = cli_split(&c->arena, user, &query.n_user);
-	query.has_what = query.has_slim = query.slim =
-	    true; /* Only the accounts above the user come with it. */
+	/* Only the accounts above the user come with it. */
+	query.has_what = query.has_slim = query.slim = true;
 	query.what = MU__WHAT__WHAT_SHARES;
 	if ((at && cli_set_at(c, at, &err)) ||
 	    cli_query_all(c, &query, &mu__share_row__descriptor, (void ***)&rows, &count, &err)) {

@@ -10,7 +10,6 @@
 #include "cli/history/suspects.h"
 #include "proto/config/conf_net.h"
 #include "proto/schema/version.h"
-#include "proto/value/gpu_drain.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
 #include "proto/value/states.h"
@@ -330,8 +329,7 @@ static void check_suspect_gpus(struct doctor *d)
 {
 	for (const struct gpu_suspicion *x = d->suspect_gpus; x; x = x->next)
 		for (size_t i = 0; i < d->nodes; i++)
-			if (strcmp(d->node[i]->name, x->node) == 0 &&
-			    !mu_gpu_drain_of(d->node[i], (uint32_t)x->index)) {
+			if (suspicion_is_open(x, d->node[i])) {
 				report_warning(&d->report, CHECK_NODES, "%s", x->text);
 				report_fix(&d->report, "%s", x->command);
 			}

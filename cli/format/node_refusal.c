@@ -13,12 +13,11 @@ size_t cli_node_show_refusals(Mu__NodeRow *const *nodes, size_t count, struct mu
 	for (size_t i = 0; i < count; i++) {
 		Mu__NodeRow *node = nodes[i];
 
-		mu_gpu_drains_show(node, arena);
 		bool has_reason = node->reason && *node->reason;
 
 		if (!node->refusal && !node->n_gpu_drain && (has_reason || !node->suspect_reason))
 			continue;
-		if (!node->refusal && !has_reason) {
+		if (!node->refusal && !has_reason && node->suspect_reason) {
 			node->reason = mu_arena_printf(arena, "suspect: %s", node->suspect_reason);
 			node->reason_user = "slurm";
 			node->has_reason_usec = true;
@@ -32,6 +31,7 @@ size_t cli_node_show_refusals(Mu__NodeRow *const *nodes, size_t count, struct mu
 			node->has_reason_usec = true;
 			node->reason_usec = node->refusal_usec;
 		}
+		mu_gpu_drains_show(node, arena);
 		if (strlen(node->reason) > longest)
 			longest = strlen(node->reason);
 	}

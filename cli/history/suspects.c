@@ -17,12 +17,13 @@
 #include "proto/base/min_max.h"
 #include "proto/config/conf.h"
 #include "proto/layout/step_gres.h"
+#include "proto/value/gpu_drain.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/json.h"
 #include "proto/value/run_cause.h"
 #include "proto/value/states.h"
 
-enum { NODES_MAX = 65536, GPUS_MAX = 1024, DEFAULT_BURST_SEC = 6 * 3600 };
+enum { NODES_MAX = 65536, GPUS_MAX = 1024, DEFAULT_BURST_SEC = 6 * 3600, RECENT_RUNS = 50000 };
 static const double default_alpha = 0.01;
 
 struct search {
@@ -33,6 +34,7 @@ struct search {
 	struct suspect_data *data;
 	struct mu_arena scratch;
 	struct mu_buf uses; /* struct suspect_use */
+	size_t run_count;
 	bool malformed;
 };
 
@@ -80,7 +82,7 @@ static void add_record(void *arg, struct mu_view bytes)
 	const Mu__JobRow *j = row ? row->job : NULL;
 
 	s->malformed |= !row;
-	if (!j || !j->start_usec || !j->node_list || j->end_usec > s->to_usec ||
+	if (!j || !j->start_usec || !j->node_list || j->end_usec > s->to_usec || j->end_usec < s->from_usec ||
 	    !has_outcome(j, &run.failed) ||
 	    mu_hostlist_expand(j->node_list, NODES_MAX, &s->scratch, &nodes, &node_count, NULL) ||
 	    !node_count)
@@ -97,6 +99,7 @@ static void add_record(void *arg, struct mu_view bytes)
 	run.use = (const struct suspect_use *)(void *)s->uses.data;
 	run.use_count = s->uses.len / sizeof *run.use;
 	suspect_data_add(s->data, &run);
+	s->run_count++;
 }
 
 static int read_records(struct search *s, struct mu_err *err)
@@ -242,13 +245,26 @@ int suspects_report(struct cli *c, int64_t from_usec, int64_t to_usec, struct mu
 	return 0;
 }
 
-/* The search of all records is dear. It cannot accuse a GPU of NODES if their own runs are mostly well, and even a
- * lenient test of those finds nothing. */
+/* Reads the newest runs first, and stops when there are enough for a test. */
+static int read_recent_records(struct search *s)
+{
+	int64_t first_usec = s->from_usec;
+	int rc = 0;
+
+	for (; !rc && s->to_usec > first_usec && s->run_count < RECENT_RUNS; s->to_usec = s->from_usec - 1) {
+		s->from_usec = MU_MAX(s->to_usec - PERIOD_DEFAULT_USEC / 10, first_usec);
+		rc = read_records(s, &(struct mu_err){0});
+	}
+	return rc;
+}
+
+/* A search of all records is expensive. It is unlikely to find a GPU of NODES if most of their own runs succeed, and even
+ * a lenient test of those runs finds nothing. */
 static bool are_inconspicuous(struct search own, const char *nodes)
 {
 	own.nodes = (char *)nodes;
 	own.data = suspect_data_new();
-	bool is_unknown = read_records(&own, &(struct mu_err){0}) != 0;
+	bool is_unknown = read_recent_records(&own) != 0;
 	struct suspect_report report = suspect_find(own.data, 0.5, 0);
 	bool is_calm = !report.count && report.failures * 2 <= report.runs;
 
@@ -265,7 +281,7 @@ const struct gpu_suspicion *suspects_find_gpus(struct cli *c, const char *nodes)
 	if (nodes && are_inconspicuous(s, nodes))
 		return NULL;
 	s.data = suspect_data_new();
-	if (read_records(&s, &(struct mu_err){0}))
+	if (read_recent_records(&s))
 		return NULL;
 	struct suspect_report report =
 	    suspect_find(s.data, default_alpha, DEFAULT_BURST_SEC * INT64_C(1000000));
@@ -276,7 +292,10 @@ const struct gpu_suspicion *suspects_find_gpus(struct cli *c, const char *nodes)
 		if (!x->gpu_count)
 			continue;
 		struct gpu_suspicion found = {
-		    list, mu_arena_strdup(&c->arena, x->node), x->gpu[0],
+		    list,
+		    mu_arena_strdup(&c->arena, x->node),
+		    mu_arena_dup(&c->arena, x->gpu, x->gpu_count * sizeof *x->gpu),
+		    x->gpu_count,
 		    mu_arena_printf(&c->arena, "GPU %s of %s is suspect: %u of %u runs on it failed.",
 				    gpu_list(c, x), x->node, x->failures, x->runs),
 		    drain_command(c, x)};
@@ -284,6 +303,14 @@ const struct gpu_suspicion *suspects_find_gpus(struct cli *c, const char *nodes)
 		list = mu_arena_dup(&c->arena, &found, sizeof found);
 	}
 	return list;
+}
+
+bool suspicion_is_open(const struct gpu_suspicion *x, const Mu__NodeRow *node)
+{
+	for (size_t i = 0; i < x->gpu_count && strcmp(x->node, node->name) == 0; i++)
+		if (!mu_gpu_drain_of(node, (uint32_t)x->gpu[i]))
+			return !(node->flags & NODE_FLAG_DRAIN);
+	return false;
 }
 
 void suspects_print_for_run(struct cli *c, const Mu__JobRow *run)
@@ -298,7 +325,7 @@ void suspects_print_for_run(struct cli *c, const Mu__JobRow *run)
 	for (const struct gpu_suspicion *x = use ? suspects_find_gpus(c, run->node_list) : NULL; x;
 	     x = x->next)
 		for (size_t i = 0; i < s.uses.len / sizeof *use; i++)
-			if (use[i].gpu == x->index && strcmp(use[i].node, x->node) == 0)
+			if (use[i].gpu == x->gpu[0] && strcmp(use[i].node, x->node) == 0)
 				fprintf(c->out, "%s An operator can drain it: %s\n", x->text, x->command);
 }
 

@@ -25,7 +25,6 @@
 #include "proto/config/cpu_bind.h"
 #include "proto/config/line_keys.h"
 #include "proto/config/node_features.h"
-#include "proto/value/gpu_drain.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 
@@ -207,7 +206,7 @@ static void show_one_node(struct scontrol *sc, const Mu__NodeRow *n, Mu__Partiti
 			      date_of(a, n->reason_usec, "Unknown"));
 	}
 	for (const struct gpu_suspicion *x = suspicions; x; x = x->next) {
-		if (strcmp(x->node, n->name) != 0 || mu_gpu_drain_of(n, (uint32_t)x->index))
+		if (!suspicion_is_open(x, n))
 			continue;
 		line(&r);
 		mu_buf_printf(o, "Suspicion=%s To drain it: %s", x->text, x->command);

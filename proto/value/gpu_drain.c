@@ -44,7 +44,8 @@ void mu_gpu_drains_show(Mu__NodeRow *copy, struct mu_arena *arena)
 	}
 	for (size_t i = 0; i < copy->n_gpu_drain; i++) {
 		mu_buf_printf(&text, "%sGPU %u", text.len ? "; " : "", drain[i]->index);
-		while (i + 1 < copy->n_gpu_drain && strcmp(drain[i + 1]->reason, drain[i]->reason) == 0)
+		while (i + 1 < copy->n_gpu_drain && drain[i]->reason && drain[i + 1]->reason &&
+		       strcmp(drain[i + 1]->reason, drain[i]->reason) == 0)
 			mu_buf_printf(&text, ",%u", drain[++i]->index);
 		mu_buf_printf(&text, " drained: %s", drain[i]->reason);
 	}

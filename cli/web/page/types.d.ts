@@ -31,7 +31,8 @@ interface Job extends JobLabel {
 }
 interface Deadline { usec: number; cause: "time_limit" | "reservation" | "preemption" | "reclaim" }
 interface JobGroup {
-  tasks: string; replicas: number; running: number; pending: number; ready: number; failed: number; cancelled: number; gpus: number; failed_tasks: string;
+  tasks: string; replicas: number; running: number; pending: number; ready: number; completed: number; failed: number; cancelled: number;
+  gpus: number; failed_tasks: string;
 }
 interface Allocation { node: string; gres?: { name: string; index?: number[]; share?: { gpu?: number }[] }[] }
 interface Holder extends JobLabel { allocations: Allocation[] }

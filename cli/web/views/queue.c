@@ -26,7 +26,7 @@ static const char *const order_names[ORDERS] = {"state", "id", "priority", "subm
 
 /* The tasks of an array, or the replicas of a service. */
 struct group {
-	uint64_t running, pending, ready, failed, cancelled, gpus;
+	uint64_t running, pending, ready, completed, failed, cancelled, gpus;
 	const char *failed_tasks; /* the first few indexes, each followed by a blank */
 };
 
@@ -172,7 +172,9 @@ static void add_to_group(struct group *group, const Mu__JobRow *job, struct mu_a
 			group->failed_tasks =
 			    mu_arena_printf(arena, "%s%u ", group->failed_tasks, job->array_task);
 		group->failed += view_job_tasks(job);
-	} else if (job->state != JOB_COMPLETED) {
+	} else if (job->state == JOB_COMPLETED) {
+		group->completed++;
+	} else {
 		group->running++;
 		group->ready += mu_replica_is_ready(job);
 		group->gpus += view_job_gpus(job);
@@ -309,6 +311,7 @@ static void write_group(struct mu_json *j, const struct group *group, const Mu__
 	json_unsigned(j, "running", group->running);
 	json_unsigned(j, "pending", group->pending);
 	json_unsigned(j, "ready", group->ready);
+	json_unsigned(j, "completed", group->completed);
 	json_unsigned(j, "failed", group->failed);
 	json_unsigned(j, "cancelled", group->cancelled);
 	json_unsigned(j, "gpus", group->gpus);

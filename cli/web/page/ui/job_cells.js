@@ -31,15 +31,16 @@ function failedTasks(job, group) {
 
 /** @param {Job} job @param {JobGroup} group */
 function arrayProgress(job, group) {
-  const { running, pending, failed, cancelled } = group;
+  const { running, pending, completed, failed, cancelled } = group;
   const size = taskCount(group.tasks);
   const ended = size - running - pending;
   const counts = Object.entries({ running, pending, cancelled }).filter(([, number]) => number).map(([state, number]) => `${count(number)} ${state}`);
   return h("div", { class: "progress" },
     h("span", {}, `${count(ended)} of ${plural(size, "task")} ended`),
     stackedBar([
-      { share: (ended - failed - cancelled) / size, color: "good" }, { share: failed / size, color: "down" },
-      { share: cancelled / size, color: "series-other" }, { share: running / size, color: "series-1" },
+      { share: completed / size, color: "good" }, { share: failed / size, color: "down" },
+      // These were cancelled, or their results are not among the rows of this view.
+      { share: (ended - completed - failed) / size, color: "series-other" }, { share: running / size, color: "series-1" },
     ]),
     counts.length > 0 && h("span", { class: "muted hint" }, counts.join(", ")),
     failedTasks(job, group));

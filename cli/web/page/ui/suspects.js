@@ -8,10 +8,10 @@ import { h } from "./dom.js";
 import { nodesLink } from "./links.js";
 import { command } from "./parts.js";
 
-const PERIOD = 7 * DAY;
+const PERIOD = 30 * DAY;
 const REFRESH_MSEC = 300000;
 
-/** The last answer, which all views share because the search reads a week of job records. */
+/** The last answer, which all views share because the search reads a month of job records. */
 const latest = { at: /** @type {string | null} */ (null), untilMsec: 0, list: /** @type {Suspect[]} */ ([]) };
 
 /** Loads the suspects beside the rest of a view, which neither waits for them nor fails without them. */
