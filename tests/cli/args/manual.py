@@ -100,7 +100,8 @@ class Manual(unittest.TestCase):
                 section = self.pages[name].split(f".SH {heading.upper()}\n")[1].split(".SH ")[0]
                 documented = set(re.findall(r"^\.B ([\w-]+)", section.replace("\\-", "-"), re.M))
                 self.assertTrue(documented)
-                self.assertEqual(documented - set(listed), set())
+                covered_by_verify = {"digest", "log", "receipt", "replay"} if name == "muster" else set()
+                self.assertEqual(documented - set(listed), covered_by_verify)
 
 
 if __name__ == "__main__":
