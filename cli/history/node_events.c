@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/message.h"
 #include "cli/client/query.h"
 #include "proto/schema/fields.h"
 #include "proto/value/hostlist.h"
@@ -58,6 +59,9 @@ int node_events_open(struct node_events *n, struct cli *c, const char *list, str
 	for (size_t i = 0; !rc && i < count; i++)
 		if (!mu_map_put_str(&n->names, names[i], names))
 			rc = add_moments(c, names[i], &moments, err);
+	if (!rc && !moments.len)
+		cli_warning(c, "--node: no change of state is recorded for %.80s; sinfo -N lists the nodes",
+			    list);
 	if (rc || !moments.len)
 		return rc;
 	n->moment = mu_arena_dup(&c->arena, moments.data, moments.len);

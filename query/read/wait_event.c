@@ -129,6 +129,8 @@ Mu__WaitEvent *story_describe_event(struct story *s, const struct logged_event *
 		mu_hostlist_fold((const char *const *)event->node_update->node, event->node_update->n_node,
 				 &nodes);
 		row->name = mu_arena_strdup(s->a->arena, (char *)nodes.data);
+		if (event->node_update->gpus)
+			row->by->what = (char *)"had GPUs drained";
 	} else if (face.kind == MU__EVENT__KIND_RESERVATION_CHANGED && event->reservation_changed->row) {
 		row->name = event->reservation_changed->row->name;
 	} else if (face.kind == MU__EVENT__KIND_PARTITION_UPDATE && event->partition_update->conf) {

@@ -12,6 +12,7 @@
 #include "cli/web/views/nodes.h"
 #include "proto/base/credential.h"
 #include "proto/schema/event_type.h"
+#include "proto/value/gpu_drain.h"
 #include "proto/value/states.h"
 
 enum { CHANGES_MAX = 200, STATE_BYTES = 128 };
@@ -38,9 +39,13 @@ static void write_description(struct mu_json *j, const Mu__Moment *m)
 		  m->verifier && mu_credential_named(m->verifier) != MU_CREDENTIAL_CONTROLLER ? m->user
 											      : NULL);
 	if (m->node) {
+		MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+		Mu__NodeRow node = *m->node;
+
+		mu_gpu_drains_show(&node, &arena);
 		mu_node_state_scontrol(m->node->base_state, m->node->flags, 0, 1, state);
 		json_text(j, "state", state);
-		json_text(j, "detail", m->node->reason);
+		json_text(j, "detail", node.reason);
 	} else {
 		json_text(j, "state", mu_job_state_long(m->job->state));
 		json_text(j, "detail",

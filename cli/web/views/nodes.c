@@ -11,6 +11,7 @@
 #include "cli/web/views/chart.h"
 #include "cli/web/views/common.h"
 #include "proto/base/bits.h"
+#include "proto/base/compare.h"
 #include "proto/value/states.h"
 
 enum { PAGE_NODES = 100, STATE_BYTES = 128 };
@@ -138,6 +139,8 @@ static bool has_any_state(const Mu__NodeRow *node, char *const *wanted, size_t c
 {
 	char state[STATE_BYTES];
 
+	if (node->n_gpu_drain && mu_is_among(wanted, count, "drain"))
+		return true;
 	cli_node_state_flags(node, state);
 	for (char *rest, *word = strtok_r(state, "+", &rest); word; word = strtok_r(NULL, "+", &rest))
 		for (size_t i = 0; i < count; i++)
