@@ -106,6 +106,19 @@ static int check_known(struct cli *c, const struct cli_job_id *id, void **rows, 
 	return mu_fail(err, MU_EJOBID, "%s: %u", mu_strerror(MU_EJOBID), id->job);
 }
 
+/* The row of an array has the likely start of its next task only. NULL after an error. */
+static Mu__StartForecast *forecast_of_task(struct cli *c, const Mu__JobRow *task, int64_t days)
+{
+	Mu__Query ask = MU__QUERY__INIT;
+	const Mu__WhyRow *why;
+
+	cli_ask_for_forecast(&ask, (uint32_t)days);
+	ask.has_task = ask.has_no_periods = ask.no_periods = true;
+	ask.task = cli_job_first_task(task);
+	return why_fetch(c, task->id, &ask, &why, &(struct mu_err){0}) || !why->wait ? NULL
+										     : why->wait->forecast;
+}
+
 static int list(struct cli *c, int64_t days, const char *words, bool json, struct mu_err *err)
 {
 	Mu__Query ask = pending_jobs_query(days);
@@ -133,8 +146,10 @@ static int list(struct cli *c, int64_t days, const char *words, bool json, struc
 	if (count)
 		qsort((void *)rows, count, sizeof *rows, by_expected_start);
 	for (size_t i = 0; i < count; i++) {
-		const Mu__JobRow *named = cli_job_named(&c->arena, rows[i], ids, jobs.count);
+		Mu__JobRow *named = cli_job_named(&c->arena, rows[i], ids, jobs.count);
 
+		if (named && named != rows[i] && !named->forecast)
+			named->forecast = forecast_of_task(c, named, days);
 		if (named)
 			print_start(c, named, jobs.count > 0, json);
 	}

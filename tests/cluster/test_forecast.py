@@ -35,6 +35,7 @@ def test_forecast(t):
     task = c.run("muster", "forecast", f"{array}_4").ok().out.splitlines()[1].split()
     listed = c.run("squeue", "-hr", "-j", f"{array}_4", "-o", "%i %S").ok().out.split()
     equal([task[0], task[5]], listed, "the start of one task")
+    check(task[4] < task[5], "the task has no likely start: %s", task)
     c.run("scancel", array, holder).ok()
     c.wait_ended(holder, late)
     score = json.loads(c.run("muster", "forecast", "--score", "--from", "now-1hour", "--json").ok().out)
