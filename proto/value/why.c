@@ -353,8 +353,8 @@ void mu_why_summary(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_
 		if (nodes)
 			mu_buf_printf(out, " on %s", nodes);
 		mu_buf_str(out, ". ");
-	} else if (!w->simulated && !w->never) {
-		mu_buf_str(out, "has an unknown start, beyond the part of the queue that was simulated. ");
+	} else if (!w->simulated && !w->never && !w->start_unknown && w->reason != REASON_PartitionDown && w->reason != REASON_PartitionInactive) {
+		mu_buf_str(out, "has an unknown start, because the last simulation did not reach it. ");
 	} else {
 		mu_buf_str(out, w->never ? "can never start as things are. " : "has no expected start. ");
 	}

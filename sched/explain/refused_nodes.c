@@ -267,7 +267,9 @@ static bool competes_for_nodes(const void *arg, const struct sch_job *other,
 		return false;
 	if (mu_bits_intersects(&nodes, &s->expected) && run->end_usec &&
 	    run->end_usec <= s->o->run->plan.start_usec)
-		return run->end_usec > s->held_until_usec;
+		/* A component's own nodes may be free long before those of another. */
+		return s->o->job->het_count ? run->end_usec == s->o->run->plan.start_usec
+					    : run->end_usec > s->held_until_usec;
 	return order_against(s, other)->factor != MU__ORDER_FACTOR__ORDER_FITS_SOONER;
 }
 

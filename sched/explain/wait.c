@@ -130,9 +130,13 @@ static bool has_no_end(const Mu__Obstacle *o)
 	return o->n_job && o->job[o->n_job - 1]->state != JOB_PENDING && !o->job[o->n_job - 1]->until_usec;
 }
 
-/* How well O explains the start of RUN, or that there is none. The scheduler's last refusal in the simulation counts most. */
-static int relevance(const Mu__WaitRow *wait, const struct sch_forecast_run *run, const Mu__Obstacle *o)
+/* How well O explains the job's start, or that there is none. The scheduler's last refusal in the simulation counts most. */
+static int relevance(const struct wait *w, const Mu__Obstacle *o)
 {
+	const struct sch_job *component = o->has_component ? sch__het_part(w->st, w->j, o->component) : w->j;
+	const struct sch_forecast_run *run =
+	    sch__forecast_run(w->question->forecast, component, w->question->task);
+	const Mu__WaitRow *wait = w->row;
 	uint32_t reason = run->was_pending ? run->last_reason : wait->reason;
 	bool has_reason =
 	    o->reason == reason || (sch__is_about_nodes(o->reason) && sch__is_about_nodes(reason));
@@ -172,7 +176,11 @@ static void describe_start(struct wait *w)
 		set_expected_starts(w, o->job, o->n_job);
 		set_expected_starts(w, o->queued, o->n_queued);
 		set_expected_starts(w, &o->root, 1);
-		if (relevance(row, run, o) > relevance(row, run, best))
+		/* As within one component, running jobs count before pending ones. */
+		bool wins_tie = o->component != best->component && o->kind == OBSTACLE(RESOURCES) &&
+				best->kind == OBSTACLE(PRIORITY);
+
+		if (relevance(w, o) + wins_tie > relevance(w, best))
 			best = o;
 	}
 	SCH_SET(best, is_main, true);
