@@ -1,8 +1,6 @@
 /* See upload.h. */
 #include "cli/import/upload.h"
 
-#include <string.h>
-
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/event_request.h"

@@ -92,7 +92,7 @@ static const char *obstacle_of(const struct move *m, const struct queue_job *j)
 		return "Slurm has another job with its ID";
 	const Mu__JobRow *first = j->own[0];
 
-	if (j->stage != STAGE_RETURNING && !move_selects(m, first->partition, first->account, first->uid))
+	if (!move_selects(m, first->partition, first->account, first->uid) && j->stage != STAGE_RETURNING)
 		return "it is not selected";
 	for (size_t i = 0; i < j->own_count; i++) {
 		const Mu__JobRow *row = j->own[i];

@@ -110,6 +110,8 @@ static void add_component(struct command *c, const Mu__JobRow *row)
 
 	s->account = row->account;
 	s->has_hold = s->hold = true;
+	if (s->export && strncasecmp(s->export, "ALL,", 4) == 0) /* The environment has the values. */
+		s->export = (char *)"ALL";
 	add_resources(c, s);
 	for (size_t i = 0; i < OPT_COUNT; i++)
 		add_option(c, &mu_options[i], s);

@@ -120,9 +120,7 @@ static int run_locked(struct move *m, struct mu_err *err)
 	if (!m->without_jobs && move_depend_settle(m, err))
 		return err->code;
 	if ((m->partitions || m->accounts || m->users) && !*m->has_selected)
-		cli_warning(
-		    m->cli,
-		    "no job matches the selection; check the names after --partition, --account and --user");
+		cli_warning(m->cli, "no unfinished job is selected; if you expected one, check the names");
 	return m->problems ? mu_fail(err, MU_EINVAL, "%u of the lines above need your attention", m->problems)
 			   : 0;
 }

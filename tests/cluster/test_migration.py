@@ -230,7 +230,7 @@ def test_pilot_configuration(t):
     slurm_beside.local.write(str(DIR / "bin/scontrol"),
                              '#!/bin/sh\necho "\nClusterName = site\nMaxJobId = 99999\nNEXT_JOB_ID = 7"\n', 0o755)
     (DIR / "site.conf").write_text("\ufeffslurmctldport = 6820-6825 KillWait=7 # busy\r\nSuspendProgram=/bin/true\r\n"
-                                   "PartitionName=p SuspendTime=60 Nodes=n1 AllowAccounts=ALL\n"
+                                   "PartitionName=p SuspendTime=60 Nodes=n1 AllowAccounts=ALL\nPartitionName=q Nodes=n1 DenyAccounts=lab\n"
                                    "MinJobAge=9 SlurmctldParameters=\\\r\nidle_on_node_suspend")
     (DIR / "slurm.conf").write_text(slurm_beside.CONF + "include %c.conf\nSlurmctldHost=backup\n")
     c, into = t.cluster(controllers=1, nodes=1), pathlib.Path(t.dir, "pilot")
@@ -242,6 +242,7 @@ def test_pilot_configuration(t):
     derive("--user", "a").refused("--queue")
     equal(derive("--account", "lab").ok().out, derive("--account", "lab").ok().out, "a second run")
     check("PartitionName=p has its own" in derive("--account", "lab").ok().err, "no warning about AllowAccounts")
+    check("DenyAccounts of PartitionName=q" in derive("--account", "lab").ok().err, "no warning about DenyAccounts")
     derive().refused("muster.conf exists")
     text = re.sub("#.*", "", (into / "muster.conf").read_text())
     wanted = "SlurmctldPort=7820 SlurmdPort=7821 KillWait=7 MinJobAge=9 Nodes=n1 FirstJobId=33000000 AllowAccounts=lab " \
