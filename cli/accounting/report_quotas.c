@@ -2,7 +2,6 @@
 #include "cli/accounting/report_quotas.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "proto/base/compare.h"
 

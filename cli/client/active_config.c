@@ -1,6 +1,5 @@
 /* cli/client/active_config.c: fetches the active configuration and writes it to files. */
 
-#include <errno.h>
 #include <string.h>
 #include <unistd.h>
 

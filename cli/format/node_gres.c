@@ -2,7 +2,6 @@
  *
  * A node has an entry for each line of gres.conf. Entries of the same name and type are printed as one. */
 #include <inttypes.h>
-#include <string.h>
 
 #include "cli/format/column.h"
 #include "proto/base/bits.h"

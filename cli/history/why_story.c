@@ -2,7 +2,6 @@
 #include "cli/history/why_story.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "cli/client/people.h"
 #include "cli/history/event_stream.h"

@@ -1,7 +1,6 @@
 /* cli/sacctmgr/sacctmgr_common.c: loads the accounting records and finds them by name. */
 #include "cli/sacctmgr/sacctmgr.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>

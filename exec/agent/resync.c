@@ -2,7 +2,6 @@
 #include "exec/agent/resync.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 #include "exec/agent/agent_enroll.h"
 #include "exec/agent/launch/agent_errand.h"

@@ -1,6 +1,5 @@
 /* exec/stepd/shepherd_common.c: messages, failure and termination of a step. */
 
-#include <errno.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>

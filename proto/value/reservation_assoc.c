@@ -1,8 +1,6 @@
 /* proto/value/reservation_assoc.c: see reservation_assoc.h. */
 #include "proto/value/reservation_assoc.h"
 
-#include <string.h>
-
 #include "proto/base/compare.h"
 
 bool mu_reservation_admits_account(const Mu__ReservationRow *r, const Mu__AssocRow *assoc)

@@ -1,8 +1,6 @@
 /* query/read/gpus.c: see gpus.h. */
 #include "query/read/gpus.h"
 
-#include <string.h>
-
 #include "proto/base/credential.h"
 #include "query/read/private.h"
 #include "query/read/queue_excerpt.h"

@@ -1,8 +1,6 @@
 /* query/read/quotas.c: see quotas.h. */
 #include "query/read/quotas.h"
 
-#include <string.h>
-
 #include "query/read/partial_state.h"
 #include "query/read/redact.h"
 #include "query/store/past.h"

@@ -1,10 +1,8 @@
 /* query/read/wait_story.c: see wait_story.h. */
 #include "query/read/wait_story.h"
 
-#include <stdlib.h>
 #include <string.h>
 
-#include "proto/base/min_max.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"

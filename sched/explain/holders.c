@@ -1,7 +1,6 @@
 /* sched/explain/holders.c: see holders.h. */
 #include "sched/explain/holders.h"
 
-#include "proto/base/min_max.h"
 #include "sched/explain/quotas.h"
 #include "sched/select/choose.h"
 #include "sched/select/veil.h"

@@ -2,7 +2,6 @@
 #include "sched/node/power.h"
 
 #include <assert.h>
-#include <stdlib.h>
 
 #include "proto/config/conf.h"
 #include "sched/node/power_programs.h"

@@ -1,7 +1,6 @@
 /* exec/agent/launch/plugin_host.c: see plugin_host.h. */
 #include "exec/agent/launch/plugin_host.h"
 
-#include <errno.h>
 #include <poll.h>
 #include <stdio.h>
 #include <sys/mman.h>

@@ -1,5 +1,4 @@
 /* exec/agent/runtime/client.c: authorizes and answers clients of the step socket. */
-#include <errno.h>
 #include <sys/socket.h>
 
 #include "exec/agent/runtime/agent.h"

@@ -1,8 +1,6 @@
 /* log/ctld/rpc/restore.c: see restore.h. */
 #include "log/ctld/rpc/restore.h"
 
-#include <string.h>
-
 #include "log/auth/user_cache.h"
 #include "log/ctld/rpc/asked.h"
 #include "log/ctld/rpc/request.h"

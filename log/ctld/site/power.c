@@ -5,7 +5,6 @@
 #include "log/ctld/site/power.h"
 
 #include <stdlib.h>
-#include <string.h>
 #include <sys/param.h>
 
 #include "log/ctld/commit/own_event.h"

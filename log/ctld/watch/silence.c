@@ -1,8 +1,6 @@
 /* log/ctld/watch/silence.c: see silence.h. */
 #include "log/ctld/watch/silence.h"
 
-#include <stdlib.h>
-
 #include "log/ctld/commit/own_event.h"
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/runtime/clock.h"
