@@ -539,7 +539,7 @@ static int compare_pending(struct why *w, const struct sch_state *st, void *arg)
 		return 0;
 	if (other == w->id)
 		return mu_fail(w->a->err, MU_EINVAL, "--before names job %u itself; give another job", other);
-	return mu_fail(w->a->err, MU_EPENDING, "job %u has not started, and the two jobs are not both in the queue", other);
+	return mu_fail(w->a->err, MU_EPENDING, "job %u has not started, and one of the two jobs is not eligible to start", other);
 }
 
 static int say_before(struct why *w, uint32_t other)

@@ -260,10 +260,7 @@ static bool competes_for_nodes(const void *arg, const struct sch_job *other,
 		return (sch__is_about_nodes(other->reason) || other->plan_start_usec) &&
 		       mu_bits_intersects(&sch__plan_part(s->st, other)->nodes, &s->nodes);
 	(void)sch__name_bits(s->st, run->plan.nodes, s->o->cycle->arena, &nodes, &(struct mu_err){0});
-	bool starts_beside =
-	    run->plan.start_usec == s->o->run->plan.start_usec && run->plan.start_usec == s->held_until_usec;
-
-	if (starts_beside || !mu_bits_intersects(&nodes, &s->nodes))
+	if (run->plan.start_usec == s->o->run->plan.start_usec || !mu_bits_intersects(&nodes, &s->nodes))
 		return false;
 	if (mu_bits_intersects(&nodes, &s->expected) && run->end_usec &&
 	    run->end_usec <= s->o->run->plan.start_usec)

@@ -204,6 +204,10 @@ Mu__WaitCause sch_explain_cause(const struct sch_state *st, const struct sch_wai
 	}
 	if (deeper)
 		o = deeper;
+	/* An outage costs nothing while running jobs hold other nodes that the job needs too. */
+	for (size_t i = 0; i < wait->n_obstacle && o->kind == OBSTACLE(NODES_DOWN) && !deeper; i++)
+		if (wait->obstacle[i]->kind == OBSTACLE(RESOURCES) && wait->obstacle[i]->n_job)
+			o = wait->obstacle[i];
 	if (o->kind == OBSTACLE(RESOURCES)) /* It has to outwait the last of them. */
 		o->job[0] = o->job[o->n_job - 1];
 	if (o->n_job)
