@@ -54,7 +54,7 @@ static void print_start(const struct cli *c, const Mu__JobRow *job, bool is_name
 	const int64_t usec[] = {forecast->early_usec, forecast->likely_usec, job->plan_start_usec};
 	const char *basis = forecast->basis ? forecast->basis : "limit";
 
-	if (!forecast->likely_usec && !job->plan_start_usec && (json || !is_named))
+	if (!forecast->likely_usec && !job->plan_start_usec && !is_named)
 		return;
 	if (json) {
 		struct mu_json line = json_line(&text);
