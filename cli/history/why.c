@@ -415,7 +415,7 @@ static void print_change(struct cli *c, const Mu__WhyRow *why, const Mu__Help *h
 	fprintf(c->out, ": starts at %s%s%s%s", start, h->nodes ? " on " : "", h->nodes ? h->nodes : "",
 		h->decided ? "" : " (estimated)");
 	if (h->own_account_victims && !has_old_text(c))
-		fprintf(c->out, ", and preempts %u running job%s of the same account", h->own_account_victims,
+		fprintf(c->out, ", and preempts %u running job%s of its present account", h->own_account_victims,
 			h->own_account_victims == 1 ? "" : "s");
 	else if (h->preempts && !has_old_text(c))
 		fprintf(c->out, ", by preempting running jobs");

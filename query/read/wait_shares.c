@@ -63,7 +63,7 @@ static void set_subject(struct division *d, Mu__WaitCause cause, const Mu__Obsta
 		const char *name = o->name ? o->name : "";
 		const char *node = o->n_node ? o->node[0]->name : "";
 
-		mu_buf_printf(&key, " %d %u %s %s", o->kind, job_or_reason, name, node);
+		mu_buf_printf(&key, " %d %d %u %s %s", o->kind, o->never, job_or_reason, name, node);
 	}
 	slice->subject = mu_map_get(&d->subjects, key.data, key.len);
 	if (slice->subject)

@@ -260,7 +260,11 @@ static bool competes_for_nodes(const void *arg, const struct sch_job *other,
 		return (sch__is_about_nodes(other->reason) || other->plan_start_usec) &&
 		       mu_bits_intersects(&sch__plan_part(s->st, other)->nodes, &s->nodes);
 	(void)sch__name_bits(s->st, run->plan.nodes, s->o->cycle->arena, &nodes, &(struct mu_err){0});
-	if (run->plan.start_usec == s->o->run->plan.start_usec || !mu_bits_intersects(&nodes, &s->nodes))
+	/* One that starts at the same time matters only if nodes are kept for it until then. */
+	bool starts_beside = run->plan.start_usec == s->o->run->plan.start_usec &&
+			     (run->plan.start_usec == s->held_until_usec || !other->queued);
+
+	if (starts_beside || !mu_bits_intersects(&nodes, &s->nodes))
 		return false;
 	if (mu_bits_intersects(&nodes, &s->expected) && run->end_usec &&
 	    run->end_usec <= s->o->run->plan.start_usec)
@@ -270,11 +274,24 @@ static bool competes_for_nodes(const void *arg, const struct sch_job *other,
 	return order_against(s, other)->factor != MU__ORDER_FACTOR__ORDER_FITS_SOONER;
 }
 
+/* Whether the job starts as soon as something other than its nodes allows. */
+static bool waits_for_other_cause(const struct survey *s)
+{
+	for (size_t i = 0; s->o->run->order && i < s->o->wait->n_obstacle; i++) {
+		const Mu__Obstacle *o = s->o->wait->obstacle[i];
+
+		if (!sch__is_about_nodes(o->reason) &&
+		    (o->lifted_usec ? o->lifted_usec : o->until_usec) == s->o->run->plan.start_usec)
+			return true;
+	}
+	return false;
+}
+
 static void add_jobs_ahead(struct survey *s)
 {
 	struct sch_job_list list = sch__rivals_ahead(s->o, competes_for_nodes, s, &(uint32_t){0});
 
-	if (!list.count)
+	if (!list.count || waits_for_other_cause(s))
 		return;
 	Mu__Obstacle *row = sch__obstacle_add(s->o, OBSTACLE(PRIORITY), REASON_Priority, false);
 
