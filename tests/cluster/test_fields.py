@@ -47,6 +47,7 @@ def make_jobs(c):
         c.run("sacctmgr", "-i", "add", *words.split()).ok()
     c.run("scontrol", "update", "nodename=ALL", "features=a,b").ok()
     c.run("scontrol", "create", "partitionname=other", "nodes=ALL").ok()
+    c.run("scontrol", "update", "partitionname=debug", "AllowServices=YES").ok()
     c.run("scontrol", "create", "reservationname=later", "starttime=now+9days", "duration=60", "nodes=n3", "users=root").ok()
     failed = c.sbatch("-o", "/dev/null", "--wrap", "srun sh -c 'exit 2'; exit 3")
     running = c.sbatch("-o", "/dev/null", "-t10", "--gres=gpu:1", "-Llic", "--wrap", "echo pause 600 >>$MUSTER_PROGRESS; sleep 600",
@@ -68,6 +69,8 @@ def make_jobs(c):
     for options in OTHERS:
         c.sbatch("-H", "--wrap", "true", *options.split())
     c.run("scrontab", "-", stdin="@yearly true\n").ok()
+    c.sbatch("-Jllm", "--replicas=1", "--mem=10", "-o", "/dev/null", "--wrap", "echo ready 8000 >>$MUSTER_PROGRESS; sleep 600")
+    wait_until("a ready replica", 30, lambda: c.run("muster", "services", "llm", "--addresses").ok().out)
     return full
 
 

@@ -27,7 +27,7 @@ def example_site(t):
 def test_example_site(t):
     c = example_site(t)
     alice, bob, carol = PEOPLE.values()
-    gpu = ["-p", "gpu", "--gres", "gpu:1", "-o", "/dev/null", "--wrap", "sleep 300"]
+    gpu = ["-p", "gpu", "--gres", "gpu:1", "-o", "/dev/null", "--wrap", "until [ -e end.$SLURM_JOB_ID ]; do sleep .2; done"]
     c.run("sbatch", "-q", "short", "-t", "120", *gpu, user=alice).refused("QOSMaxWallDurationPerJobLimit")
     c.run("sbatch", "-q", "long", *gpu, user=carol).refused("Invalid qos specification")
     asks = [(carol, [], "None"), (carol, [], "AssocGrpGRES"), (alice, ["-q", "long", "-t", "10-0"], "None"),
@@ -36,7 +36,7 @@ def test_example_site(t):
     wait_until("the reasons", 30, lambda: dict(line.split() for line in c.run("squeue", "-h", "-o", "%i %r").ok().out.splitlines()) == want)
     equal(c.run("sprio", "-h", "-j", 6, "-o", "%Q").ok().out.strip(), "5000", "what QOS short adds")
     time.sleep(1)
-    c.run("scancel", 1).ok()
+    c.run("touch", "end.1").ok()  # The time that a cancelled job takes to stop is in its record, but not in its usage.
     wait_until("the second student's job", 30, lambda: c.states(2)[2][0] == "RUNNING")
     time.sleep(1)
     c.run("scancel", 3, 5, 6).ok()
