@@ -30,9 +30,9 @@ PARTITION_SAMPLES = {
     "Alternate": ("debug", "debug"), "CpuBind": ("core", ["CPU_BIND_TO_CORES"]), "Nodes": ("n2", "n2"), "State": ("DRAIN", ["DRAIN"]),
     "DefCpuPerGPU": ("2", "DefCpuPerGPU=2"), "DefMemPerGPU": ("64", "DefMemPerGPU=64"), "JobDefaults": ("DefCpuPerGPU=2",) * 2,
     "Exclusive": ("NODE", "NODE"), "ExclusiveTopo": ("YES", "TOPO"), "ExclusiveUser": ("YES", "USER"),
-    "AllowServices": ("YES", True), "ExpeditedRequeue": ("YES", True), "IdleGpuTime": ("37", 2220), "OverSubscribe": ("FORCE:3",) * 2, "Shared": ("YES:3",) * 2,
+    "ExpeditedRequeue": ("YES", True), "IdleGpuTime": ("37", 2220), "OverSubscribe": ("FORCE:3",) * 2, "Shared": ("YES:3",) * 2,
     "OverTimeLimit": ("5", 5), "PreemptMode": ("REQUEUE", ["REQUEUE"]), "Priority": ("2", 2), "Topology": ("other", "other"),
-    "ResumeTimeout": ("90", 90), "SuspendTime": ("9000", 9000), "SuspendTimeout": ("90", 90),
+    "AllowServices": ("YES", True), "ResumeTimeout": ("90", 90), "SuspendTime": ("9000", 9000), "SuspendTimeout": ("90", 90),
     "SelectTypeParameters": ("CR_Core", ["CR_CORE"]), "Default": ("YES", True), "TRESBillingWeights": ("CPU=2.0",) * 2,
 }
 
