@@ -77,8 +77,8 @@ static void print_jobs_ahead(const Mu__Obstacle *o, struct mu_buf *out)
 {
 	const char *where = o->for_limit ? "under the same limit" : "on the same nodes";
 
-	mu_buf_printf(out, "%u pending job%s ahead of it %s.", o->job_count,
-		      o->job_count == 1 ? " is" : "s are", o->for_quota ? "under the same quota" : where);
+	mu_buf_printf(out, "%u pending job%s first %s.", o->job_count, o->job_count == 1 ? " goes" : "s go",
+		      o->for_quota ? "under the same quota" : where);
 	mu_why_shared_limit(o, out);
 	why_print_order(o, out);
 }
