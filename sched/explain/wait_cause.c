@@ -141,6 +141,16 @@ static Mu__Obstacle *find_full_quota(const struct sch_state *st, const struct sc
 	return mu_arena_dup(arena, &row, sizeof row);
 }
 
+static bool is_held_in_service(const struct sch_state *st, const Mu__Obstacle *o)
+{
+	const struct sch_job *holder =
+	    o->kind == OBSTACLE(RESOURCES) && o->n_job ? sch__job(st, o->job[0]->job) : NULL;
+	const struct sch_node *node =
+	    holder && holder->run && holder->run->alloc_count ? holder->run->alloc[0].node : NULL;
+
+	return node && node->usable;
+}
+
 static Mu__WaitCause cause_of(const struct sch_job *job, const Mu__Obstacle *o)
 {
 	switch (o->kind) {
@@ -206,7 +216,7 @@ Mu__WaitCause sch_explain_cause(const struct sch_state *st, const struct sch_wai
 		o = deeper;
 	/* An outage costs nothing while running jobs hold other nodes that the job needs too. */
 	for (size_t i = 0; i < wait->n_obstacle && o->kind == OBSTACLE(NODES_DOWN) && !deeper; i++)
-		if (wait->obstacle[i]->kind == OBSTACLE(RESOURCES) && wait->obstacle[i]->n_job)
+		if (is_held_in_service(st, wait->obstacle[i]))
 			o = wait->obstacle[i];
 	if (o->kind == OBSTACLE(RESOURCES)) /* It has to outwait the last of them. */
 		o->job[0] = o->job[o->n_job - 1];
