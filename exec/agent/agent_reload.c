@@ -154,6 +154,7 @@ void agent_reload_finish(char **argv)
 
 	if (!restart_cause)
 		return;
+	diag_flush();
 	/* The others stay blocked until the new program takes them, since SIGHUP would end it. */
 	(void)sigemptyset(&stop_signals);
 	(void)sigaddset(&stop_signals, SIGTERM);

@@ -129,9 +129,11 @@ def test_private_directories(t):
     wait_until("the removal of the private directories", 30, lambda: not glob.glob(t.dir + "/base-*/*"))
 
 
-@test(sizes="ci full", prolog=False)
+@test(sizes="ci full", host="disk", prolog=False)
 def test_agent_stays_up(t):
-    """An agent applies new devices, but does not start again with files that would stop it or lose its spool."""
+    """An agent applies new devices, but does not start again with files that would stop it or lose its spool.
+
+    A log on a disk is written by a thread, which must write its last lines before the agent starts again."""
     c = t.cluster(controllers=1, nodes=1, gpus=1)
     gres = c.read("../gres.conf")
     write(c, "gres.conf", gres.rstrip() + " Flags=amd_gpu_env\n")
