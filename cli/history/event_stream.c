@@ -26,7 +26,7 @@ static int ask_log(struct event_stream *s, Mu__LogAsk *ask, Mu__Reply **ret, str
 	request.log = ask;
 	int rc = ask->wait_msec ? cli_ask_within(s->cli, &request, ask->wait_msec + LATE_MSEC, ret, err)
 				: cli_ask(s->cli, &request, ret, err);
-	return rc ? rc : (*ret)->code ? mu_reply_error(*ret, err) : 0;
+	return rc ? rc : mu_reply_error(*ret, err);
 }
 
 static int take_raw_entry(struct event_stream *s, ProtobufCBinaryData bytes, const Mu__LogReply *log,

@@ -165,8 +165,10 @@ static void print_table(struct cli *c, const struct listing *l)
 	fprintf(c->out, "%-10s %-16s %-12s %-7s %-12s %s\n", "JOBID", "NAME", "USER", "READY", "REASON",
 		"ADDRESSES");
 	for (const struct cli_service *s = l->service; s < l->service + l->count; s++) {
-		fprintf(c->out, "%-10u %-16s %-12s %-7s %-12s", s->job->id,
-			s->job->spec->name ? s->job->spec->name : "-", s->job->user ? s->job->user : "-",
+		const char *name = s->job->spec->name ? s->job->spec->name : "-";
+
+		fprintf(c->out, "%-10u %-16s %-12s %-7s %-12s", s->job->id, name,
+			s->job->user ? s->job->user : "-",
 			mu_arena_printf(&c->arena, "%zu/%u", s->ready_count, s->job->spec->replicas),
 			s->job->reason == REASON_Service ? "None" : mu_job_reason_word(s->job->reason));
 		print_addresses(c, s, " ", "");
@@ -187,11 +189,14 @@ static int find(struct cli *c, const char *word, const char *user, struct listin
 
 	if (code || !word || narrow(ret, (uint32_t)id, uid, word))
 		return code;
+	const char *owner =
+	    is_name ? mu_arena_printf(&c->arena, " of user %s", cli_user_name(&c->arena, uid)) : "";
+
 	return mu_fail(
 	    err, MU_EJOBID,
-	    "there is no service \"%.80s\"%s%s that you can see; muster services lists them, and --user "
+	    "there is no service \"%.80s\"%s that you can see; muster services lists them, and --user "
 	    "chooses another owner",
-	    word, is_name ? " of user " : "", is_name ? cli_user_name(&c->arena, uid) : "");
+	    word, owner);
 }
 
 int muster_services(struct cli *c, size_t count, char **words)

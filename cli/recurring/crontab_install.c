@@ -62,9 +62,10 @@ static int make_spec(struct cli *c, struct crontab_entry *entry, const char *hom
 	ret->command = mu_bytes_of(program_of(entry->command, &c->arena));
 	if (!ret->name)
 		ret->name = (char *)ret->command.data;
-	if (!dir || *dir != '/')
-		ret->work_dir =
-		    mu_bytes_of(mu_arena_printf(&c->arena, "%s%s%s", home, dir ? "/" : "", dir ? dir : ""));
+	if (!dir)
+		ret->work_dir = mu_bytes_of(mu_arena_strdup(&c->arena, home));
+	else if (*dir != '/')
+		ret->work_dir = mu_bytes_of(mu_arena_printf(&c->arena, "%s/%s", home, dir));
 	return cli_spec_surroundings(c, "scrontab", 0, NULL, ret, err);
 }
 

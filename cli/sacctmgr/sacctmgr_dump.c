@@ -80,7 +80,10 @@ static void text_out(struct mu_buf *out, const char *name, const char *text)
 		return;
 	mu_buf_printf(out, ":%s=%c", name, quote);
 	for (; *text; text++)
-		mu_buf_printf(out, "%c", *text == quote ? '\'' : *text == '\n' ? ' ' : *text);
+		if (*text == '\n')
+			mu_buf_str(out, " ");
+		else
+			mu_buf_printf(out, "%c", *text == quote ? '\'' : *text);
 	mu_buf_printf(out, "%c", quote);
 }
 

@@ -192,10 +192,11 @@ static int fill_words(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec,
 	if (ask->multi_prog)
 		ask->argv[0] = s->programs;
 	ask->has_work_dir = 1;
-	ask->work_dir = spec->work_dir.len && spec->work_dir.data[0] == '/' ? spec->work_dir
-			: spec->work_dir.len
-			    ? mu_bytes_of(mu_arena_printf(a, "%s/%s", cwd ? cwd : "", (char *)spec->work_dir.data))
-			    : mu_bytes_of(mu_arena_strdup(a, cwd ? cwd : "/"));
+	ask->work_dir = spec->work_dir;
+	if (!spec->work_dir.len)
+		ask->work_dir = mu_bytes_of(mu_arena_strdup(a, cwd ? cwd : "/"));
+	else if (spec->work_dir.data[0] != '/')
+		ask->work_dir = mu_bytes_of(mu_arena_printf(a, "%s/%s", cwd ? cwd : "", (char *)spec->work_dir.data));
 	free(cwd);
 	return 0;
 }
