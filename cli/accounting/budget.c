@@ -3,7 +3,6 @@
 
 #include <sys/param.h>
 
-#include "cli/args/filter.h"
 #include "cli/args/words.h"
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"

@@ -9,7 +9,6 @@
 #include "proto/base/min_max.h"
 #include "proto/base/printable.h"
 #include "proto/value/states.h"
-#include "proto/value/why.h"
 #include "proto/value/why_event.h"
 #include "proto/value/why_phrases.h"
 #include "proto/value/why_share.h"

@@ -11,7 +11,6 @@
 #include "sched/policy/quota_ledger.h"
 #include "sched/record/intern.h"
 #include "sched/state/gpu_drain.h"
-#include "sched/state/partition.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 #include "sched/state/service.h"

@@ -4,7 +4,6 @@
 #include "sched/explain/quotas.h"
 #include "sched/select/choose.h"
 #include "sched/select/veil.h"
-#include "sched/state/het_lookup.h"
 #include "sched/state/room.h"
 
 enum { SEARCH_STEPS_MAX = 100000 };

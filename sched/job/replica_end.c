@@ -2,8 +2,6 @@
 #include "sched/job/replica_end.h"
 
 #include "proto/value/service.h"
-#include "sched/record/intern.h"
-#include "sched/record/job_rare.h"
 #include "sched/state/digest.h"
 #include "sched/state/service.h"
 

@@ -11,7 +11,6 @@
 #include "sched/needs/features.h"
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
-#include "sched/select/gpu_types.h"
 #include "sched/select/pack.h"
 #include "sched/state/queue.h"
 #include "sched/state/suspects.h"

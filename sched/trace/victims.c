@@ -9,7 +9,6 @@
 #include "sched/state/account.h"
 #include "sched/state/account_quota.h"
 #include "sched/state/checkpoint.h"
-#include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
 
 struct survey {

@@ -17,7 +17,6 @@
 #include "log/os/diag.h"
 #include "log/os/files.h"
 #include "log/shared/address.h"
-#include "log/shared/setup.h"
 #include "proto/base/credential.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_net.h"
