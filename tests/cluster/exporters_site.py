@@ -43,6 +43,7 @@ def start_beside_slurm():
     os.makedirs("/etc/slurm")
     os.makedirs(DIRECTORY)
     local.link_programs(local.find_build(), DIRECTORY)
+    os.symlink("muster-agent", DIRECTORY + "/bin/slurmd")  # The unit starts the agent under this name.
     os.environ["PATH"] = DIRECTORY + "/bin:" + os.environ["PATH"]
     lines, gres = exporters.configure(DIRECTORY)
     conf = CONF.replace("SlurmUser=slurm", "SlurmUser=root").replace("RealMemory=2000", "RealMemory=2000 Gres=gpu:2")

@@ -8,7 +8,8 @@ import time
 import repositories
 from harness import SLOW, TOP, Result, check, equal
 
-DAEMONS = ("musterd", "muster-agent", "sackd", "muster-web")
+# The names of each daemon's process. The units of releases up to 0.6.0 do not use Slurm's names.
+DAEMONS = (("musterd", "slurmctld"), ("muster-agent", "slurmd"), ("sackd",), ("muster-web",))
 
 
 class Playbook:
@@ -50,4 +51,4 @@ class Playbook:
 
 
 def daemons(site):
-    return {(name, program): pids for name, host in site.hosts.items() for program in DAEMONS if (pids := host.pids(program)[:1])}
+    return {(name, daemon[0]): pids for name, host in site.hosts.items() for daemon in DAEMONS if (pids := host.pids(*daemon)[:1])}
