@@ -2,7 +2,7 @@
 import os
 import shutil
 
-from harness import USER, check, equal, test, wait_until
+from harness import LONGEST_STRETCH, USER, check, equal, test, wait_until
 
 SNAKEFILE = """
 rule all:
@@ -65,7 +65,7 @@ def test_snakemake(t):
 
     def snakemake(target):
         return c.run("snakemake", target, "--slurm", "--jobs", "3", "--default-resources", "slurm_account=lab", "mem_mb=500", "runtime=5",
-                     user=USER, env={"HOME": c.home, "USER": USER}, timeout=280)
+                     user=USER, env={"HOME": c.home, "USER": USER}, timeout=280 * LONGEST_STRETCH)
 
     snakemake("sum.txt").ok()
     equal(c.read("sum.txt"), "".join("%d 2 debug\n" % number for number in range(3)), "the workflow's result")
