@@ -34,7 +34,7 @@ def use_all_routes(c, api, user, paths):
     stream.close()
 
 
-@test(sizes="full", build="plain", seconds=900, prolog=False)
+@test(sizes="full", build="plain", seconds=900, prolog=False, own_cpus=1)
 def test_web_threads(t):
     build = build_server(t.dir + "/build")
     c = t.cluster(controllers=1, nodes=1, settings={"AuthAltTypes": "auth/jwt"})
