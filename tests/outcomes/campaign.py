@@ -74,6 +74,7 @@ def report(t, jobs, faults, found):
 def run(t, job_count, has_controller_programs):
     bed = Testbed(t, has_controller_programs)
     c, faults = bed.cluster, Faults(bed)
+    c.steps_unchecked_because = "a killed agent can skip a step's number, and checks.py compares every step with the planted one"
     observers, dealers = Clients(t, 2, bed.observe), Clients(t, 2, faults.deal)
     bed.helpers = [observers, dealers]
     try:
