@@ -17,8 +17,14 @@ def ssh(command):
     return attempt('ssh -o BatchMode=yes -o StrictHostKeyChecking=no -o LogLevel=ERROR 127.0.0.1 "%s"' % command, "alice")
 
 
+def is_logged_out():
+    """loginctl fails if a user leaves while it makes the list."""
+    users = attempt("loginctl list-users")
+    return users.returncode == 0 and "alice" not in users.stdout
+
+
 def wait_for_logout():
-    wait_until("the end of the user's sessions", 30, lambda: "alice" not in sh("loginctl list-users"), 2)
+    wait_until("the end of the user's sessions", 30, is_logged_out, 2)
 
 
 def log_in_and_out():
