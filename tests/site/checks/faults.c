@@ -48,7 +48,7 @@ static bool is_in_partition(const struct story *s, const Mu__JobRow *job, const 
 }
 
 /* Whether enough healthy nodes of the same kind as its batch host are in service. From feature version 8,
- * they must also be free. */
+ * they must also be free and not reserved. */
 static bool could_run_elsewhere(struct story *s, const Mu__JobRow *job)
 {
 	const Mu__NodeRow *host = job->batch_host ? sch_node(s->h.st, job->batch_host) : NULL;
@@ -60,8 +60,8 @@ static bool could_run_elsewhere(struct story *s, const Mu__JobRow *job)
 	for (uint32_t number = 1; number <= s->nodes; number++) {
 		const Mu__NodeRow *node = node_number(s, number);
 		const struct sch_node *n = node ? sch__node(s->h.st, node->name) : NULL;
-		bool is_available =
-		    n && n->usable && (!n->hold_count || sch_level(s->h.st) < SCH_LEVEL_NODE_RULES);
+		bool is_free = n && !n->hold_count && !(node->flags & (NODE_FLAG_RES | NODE_FLAG_MAINT));
+		bool is_available = n && n->usable && (is_free || sch_level(s->h.st) < SCH_LEVEL_NODE_RULES);
 
 		if (is_available && has_same_features(node, host) && is_in_partition(s, job, node) &&
 		    faults_node_until_usec(s, node->name) < job->start_usec - SLACK_SEC * SECOND)
