@@ -82,13 +82,15 @@ def change_job(history):
         return
     rng = history.rng
     label, user = rng.choice(history.jobs[-12:])
-    verb = rng.choice(["update", "update", "update", "cancel", "cancel", "hold", "requeue", "top", "signal"])
+    verb = rng.choice(["update", "update", "update", "cancel", "cancel", "hold", "requeue", "top", "signal", "result"])
     options = ""
     if verb == "update":
         options = rng.choice([f"-t{history.between(10, 2000)}", f"-q{rng.choice(QOS)}", f"-p{history.partition()}", "-N1",
                               "--nice=50", "--comment=later", "throttle=2", "-dafterany:$running", "clear=dependency", "now"])
     elif verb == "signal":
         options = "10"
+    elif verb == "result":  # as from an srun whose node's agent is away
+        options = "step=0 exit=0"
     elif verb == "hold":
         history.later(history.between(60, DAY), f"try release ${label} user={user}")
     yield f"try {verb} ${label} {options} user={user}"

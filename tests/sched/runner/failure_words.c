@@ -236,7 +236,7 @@ bool act_result(struct story *s, char **word)
 	const char *waited = story_value(word, "waited");
 
 	if (!job || !code)
-		return false;
+		return code && s->refused == STORY_ANY_VERDICT;
 	Mu__Event *e = story_event(s, MU__EVENT__KIND_RESULT_REPORTED);
 	Mu__ResultReported *report = e->result_reported =
 	    NEW(s, Mu__ResultReported, mu__result_reported__init);
