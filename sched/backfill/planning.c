@@ -1,7 +1,6 @@
 /* sched/backfill/planning.c: see planning.h. */
 #include "sched/backfill/planning.h"
 
-#include "proto/base/map_walk.h"
 #include "sched/backfill/charges.h"
 #include "sched/backfill/fold.h"
 #include "sched/backfill/limit_guard.h"
@@ -13,7 +12,6 @@
 #include "sched/state/het_lookup.h"
 #include "sched/state/launch_retry.h"
 #include "sched/state/plan.h"
-#include "sched/state/queue.h"
 #include "sched/state/topology.h"
 
 /* An array gets no further plan once its plans have so many nodes, because they share one row. */

@@ -132,10 +132,10 @@ void sch__queue_in(struct sch_state *st, struct sch_job *j)
 {
 	uint8_t key[12];
 	assert(!j->queued);
-	if (sch__rare(j)->service && sch__ready(j)) {
-		sch__reason(st, j, REASON_Service, NULL);
+	if (sch__rare(j)->service) /* Also a held one gives up its surplus replicas. */
 		sch__wake(st);
-	}
+	if (sch__rare(j)->service && sch__ready(j))
+		sch__reason(st, j, REASON_Service, NULL);
 	if (!sch__ready(j)) {
 		sch__plan_clear(st, j);
 		sch__het_unplan(st, j);
