@@ -8,7 +8,6 @@
 #include "sched/state/array.h"
 #include "sched/state/demand.h"
 #include "sched/state/het_lookup.h"
-#include "sched/state/job_ids.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 #include "sched/state/work.h"

@@ -5,7 +5,6 @@
 #include "sched/backfill/charges.h"
 #include "sched/backfill/memo.h"
 #include "sched/state/het_lookup.h"
-#include "sched/state/tally.h"
 
 enum { JOBS_PER_STEP = 4, STEPS_PER_KIND = 4 };
 

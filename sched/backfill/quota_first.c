@@ -10,7 +10,6 @@
 #include "sched/backfill/quota_preview.h"
 #include "sched/backfill/visit.h"
 #include "sched/state/plan.h"
-#include "sched/state/queue.h"
 
 /* The associations share so many looks at jobs that cannot start, and so many searches for victims that fail. */
 enum { MISSES_SHARED = 2000, MISSES_EACH_MIN = 8 };

@@ -9,7 +9,6 @@
 #include "sched/job/preempt.h"
 #include "sched/policy/borrowing.h"
 #include "sched/state/plan.h"
-#include "sched/state/queue.h"
 
 enum {
 	IMPROVEMENT_STEPS = 16384, /* for the tries that follow the first result of each order */

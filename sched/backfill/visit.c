@@ -22,7 +22,6 @@
 #include "sched/state/array.h"
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
-#include "sched/state/queue.h"
 #include "sched/state/recovery.h"
 
 /* Where more jobs resume at once, the rest go at the head of the queue. */

@@ -5,7 +5,6 @@
 #include "proto/value/gpu_drain.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
-#include "sched/record/intern.h"
 #include "sched/state/gpu_hold.h"
 #include "sched/state/array.h"
 #include "sched/state/queue.h"

@@ -10,7 +10,6 @@
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
-#include "sched/state/queue.h"
 #include "sched/why.h"
 
 #define FACTOR(name) MU__ORDER_FACTOR__ORDER_##name

@@ -9,7 +9,6 @@
 #include "sched/backfill/setup.h"
 #include "sched/policy/borrowing.h"
 #include "sched/quota_report.h"
-#include "sched/record/intern.h"
 #include "sched/state/account.h"
 #include "sched/state/demand.h"
 #include "sched/state/het_lookup.h"

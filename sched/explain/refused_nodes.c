@@ -11,7 +11,6 @@
 #include "sched/state/licence.h"
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
-#include "sched/state/queue.h"
 #include "sched/state/topology.h"
 
 #define IDLE(name) MU__IDLE_CAUSE__IDLE_##name

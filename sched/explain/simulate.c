@@ -11,7 +11,6 @@
 #include "sched/job/errand.h"
 #include "sched/node/transition.h"
 #include "sched/policy/factor.h"
-#include "sched/record/intern.h"
 #include "sched/state/array.h"
 #include "sched/state/queue.h"
 

@@ -4,7 +4,6 @@
 #include "proto/config/conf.h"
 #include "sched/drain_status.h"
 #include "sched/fault/abandoned.h"
-#include "sched/node/power.h"
 #include "sched/node/reason.h"
 #include "sched/node/transition.h"
 #include "sched/state/cluster.h"

@@ -7,7 +7,6 @@
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 #include "sched/job/evolve_attempt.h"
-#include "sched/state/digest.h"
 #include "sched/state/queue.h"
 
 Mu__StepRow *sch__step_row(const struct sch_state *st, const struct sch_job *j, uint32_t attempt,

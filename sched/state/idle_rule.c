@@ -6,7 +6,6 @@
 #include "proto/config/line_keys.h"
 #include "proto/value/units.h"
 #include "sched/record/gpu_record.h"
-#include "sched/record/intern.h"
 #include "sched/state/account.h"
 #include "sched/state/cluster.h"
 #include "sched/state/het_lookup.h"
