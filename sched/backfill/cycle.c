@@ -5,9 +5,9 @@
 
 #include "sched/backfill/responsive_plans.h"
 #include "sched/policy/limit.h"
-#include "sched/state/array.h"
 #include "sched/state/demand.h"
 #include "sched/state/het_lookup.h"
+#include "sched/state/launch_retry.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 #include "sched/state/work.h"
@@ -158,7 +158,7 @@ static uint32_t throttle_room(const struct sch_cycle *c, const struct sch_job *j
 
 	if (!array || !array->throttle)
 		return UINT32_MAX;
-	uint64_t active = (uint64_t)array->active + sch__read_notes(c, array->id)->array_started;
+	uint64_t active = (uint64_t)sch__throttle_taken(job) + sch__read_notes(c, array->id)->array_started;
 
 	return active < array->throttle ? array->throttle - (uint32_t)active : 0;
 }

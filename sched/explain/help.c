@@ -14,9 +14,9 @@
 #include "sched/explain/job_options.h"
 #include "sched/policy/limit.h"
 #include "sched/select/need.h"
-#include "sched/state/array.h"
 #include "sched/state/demand.h"
 #include "sched/state/het_lookup.h"
+#include "sched/state/launch_retry.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 #include "sched/why.h"
@@ -174,7 +174,7 @@ static struct sch_job_change no_change(void)
 
 static bool is_throttled(const struct sch_job *job)
 {
-	return job->array && job->array->throttle && job->array->active >= job->array->throttle;
+	return job->array && job->array->throttle && sch__throttle_taken(job) >= job->array->throttle;
 }
 
 /* A new array would start merely because none of its tasks runs yet. */
@@ -519,7 +519,7 @@ static void try_throttle(struct search *s)
 		return;
 	select_field(s, PB_JobSpec_array);
 	s->o.name = s->o.key = "ArrayTaskThrottle";
-	change.throttle = array->active + 1;
+	change.throttle = sch__throttle_taken(s->t.job) + 1;
 	struct sch_change_result result = try_change(s, &change);
 
 	advise(s, &change, result, number_text(s, array->throttle), number_text(s, change.throttle));

@@ -16,11 +16,11 @@
 #include "sched/record/intern.h"
 #include "sched/select/filter.h"
 #include "sched/state/account.h"
-#include "sched/state/array.h"
 #include "sched/state/demand.h"
 #include "sched/state/depend_int.h"
 #include "sched/state/fairshare.h"
 #include "sched/state/het_lookup.h"
+#include "sched/state/launch_retry.h"
 #include "sched/state/part_limits.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
@@ -224,12 +224,13 @@ static void add_throttle(struct sch_obstacles *o)
 	struct sch_array_at at = {0};
 	struct mu_map running = {0};
 
-	if (!a || !a->throttle || a->active < a->throttle)
+	if (!a || !a->throttle || sch__throttle_taken(o->job) < a->throttle)
 		return;
 	Mu__Obstacle *row = sch__obstacle_add(o, OBSTACLE(ARRAY_THROTTLE), REASON_JobArrayTaskLimit, false);
 	SCH_SET(row, allowed, a->throttle);
 	for (struct sch_job *j = sch__array_each(o->st, a, &at); j; j = sch__array_each(o->st, a, &at))
-		if (sch__lives(j) || j->state == JOB_COMPLETING)
+		if (sch__lives(j) || j->state == JOB_COMPLETING ||
+		    (j != o->job && sch__awaits_launch_retry(j)))
 			mu_map_put_u64(&running, j->id, j);
 	sch__obstacle_set_jobs(row, sch__describe_holders(o->st, &running, NULL, o->arena));
 }

@@ -42,6 +42,7 @@ struct sch_array {
 	uint32_t parts;	  /* of those, with several tasks */
 	uint32_t waiting; /* tasks that are PENDING */
 	uint32_t active;  /* tasks that run or are ending */
+	uint32_t retries; /* queued tasks that wait for a further try of their launch */
 };
 
 static inline uint32_t sch__array_ended(const struct sch_array *a)

@@ -3,7 +3,7 @@
 #ifndef SCHED_STATE_LAUNCH_RETRY_H
 #define SCHED_STATE_LAUNCH_RETRY_H
 
-#include "sched/record/state.h"
+#include "sched/state/array.h"
 
 enum { SCH_LAUNCH_RETRY_SEC = 60 }; /* from when it is eligible */
 
@@ -14,6 +14,12 @@ static inline bool sch__awaits_launch_retry(const struct sch_job *j)
 {
 	return j->state == JOB_PENDING && j->eligible_usec && j->run &&
 	       j->run->end_cause == SCH_CAUSE_WITH_RETRY;
+}
+
+/* How many places under its array's throttle are closed to J. A further try keeps the place of the failed one. */
+static inline uint32_t sch__throttle_taken(const struct sch_job *j)
+{
+	return j->array->active + (sch__awaits_launch_retry(j) ? 0 : j->array->retries);
 }
 
 static inline bool sch__launch_retry_excludes(const struct sch_job *j, const struct sch_node *n)

@@ -90,6 +90,9 @@ static void into_queues(struct sch_state *st, struct sch_job *j)
 	struct sch_part *first = sch__first_part(st, j);
 	j->queue_key = sch__queue_key(st, j);
 	j->queued = true;
+	j->is_array_retry = j->array && sch__awaits_launch_retry(j);
+	if (j->is_array_retry)
+		j->array->retries++;
 	if (st->accounts.quotas)
 		sch__quota_index_queued(st, j, sch__assoc(st, j->assoc), true);
 	for (uint32_t i = 0; i < j->shape->part_count; i++) {
@@ -185,6 +188,8 @@ void sch__queue_out(struct sch_state *st, struct sch_job *j)
 	}
 	if (st->accounts.quotas)
 		sch__quota_index_queued(st, j, sch__assoc(st, j->assoc), false);
+	if (j->is_array_retry)
+		j->array->retries--;
 	j->queued = false;
 	sch__wake(st); /* Others may stand first now. */
 }
