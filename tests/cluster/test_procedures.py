@@ -85,7 +85,9 @@ def confirm_clock(site, section):
         skew.seek(0)
         skew.write(struct.pack("<q", 120 * 10 ** 6))
     site.wait_output("head1", "muster doctor", section.blocks[0][0])
-    site.type("head1", *section.blocks[0])
+    # Controllers exchange their clocks twice a second. Until then the leader knows only of its own step, and refuses to follow it.
+    site.wait_output("head1", section.blocks[0][0], "moved forward by 1(19|20) s")
+    site.executed.add(section.blocks[0][0])
     wait_until("the end of the condition", 60, lambda: section.blocks[0][0] not in site["head1"].run("muster doctor").out, 0.5)
 
 
