@@ -426,6 +426,8 @@ void mu_why_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct m
 	case KIND(ARRAY_THROTTLE):
 		mu_buf_printf(out, "Its array may run %" PRId64 " task%s at a time.", o->allowed,
 			      why_plural((uint64_t)o->allowed));
+		if (o->n_job && o->job[o->n_job - 1]->state == JOB_PENDING) /* Such a task is listed last. */
+			mu_buf_printf(out, " A task that waits for a further try of its launch counts too.");
 		break;
 	case KIND(PARTITION_STATE):
 		mu_buf_printf(out, "Partition %s is %s.", o->partition,

@@ -9,7 +9,6 @@
 #include "sched/boot_status.h"
 #include "sched/fault/drain.h"
 #include "sched/policy/enroll.h"
-#include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 
 enum { OTHER_BOOTS_MAX = 4, BOOT_ID_BYTES_MAX = 64, SHOWN_BOOT_BYTES = 4 };

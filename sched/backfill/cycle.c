@@ -158,8 +158,11 @@ static uint32_t throttle_room(const struct sch_cycle *c, const struct sch_job *j
 
 	if (!array || !array->throttle)
 		return UINT32_MAX;
-	uint64_t active = (uint64_t)sch__throttle_taken(job) + sch__read_notes(c, array->id)->array_started;
+	const struct sch_job_notes *notes = sch__read_notes(c, array->id);
+	uint64_t active = (uint64_t)sch__throttle_taken(job) + notes->array_started;
 
+	if (!sch__awaits_launch_retry(job))
+		active -= notes->retries_started; /* They are in both counts. */
 	return active < array->throttle ? array->throttle - (uint32_t)active : 0;
 }
 
@@ -178,6 +181,8 @@ void sch__take_task(struct sch_cycle *c, const struct sch_job *job, Mu__Start *s
 	if (!job->array)
 		return;
 	sch__notes(c, job->array->id)->array_started++;
+	if (job->is_array_retry)
+		sch__notes(c, job->array->id)->retries_started++;
 	start->has_task_index = true;
 	start->task_index = job->task;
 	if (!job->tasks)

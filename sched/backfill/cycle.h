@@ -64,10 +64,11 @@ struct sch_decision {
 
 /* What this slice has done with one job. */
 struct sch_job_notes {
-	uint32_t started;	/* tasks */
-	uint32_t next_task;	/* the ordinal from which on no task has started */
-	uint32_t array_started; /* of the array that has this ID, in all its jobs */
-	uint32_t reason;	/* the pending reason, if this slice has changed it */
+	uint32_t started;	  /* tasks */
+	uint32_t next_task;	  /* the ordinal from which on no task has started */
+	uint32_t array_started;	  /* of the array that has this ID, in all its jobs */
+	uint32_t retries_started; /* of those, further tries of a launch */
+	uint32_t reason;	  /* the pending reason, if this slice has changed it */
 	bool is_replanned;
 	bool is_taken; /* it is stopped, preempted or resumed, and so no candidate for preemption */
 	struct sch_charge *charges;

@@ -2,7 +2,6 @@
 #include "sched/backfill/expiry.h"
 
 #include "proto/config/conf_fields.h"
-#include "sched/apply/due.h"
 #include "sched/node/timeouts.h"
 #include "sched/policy/limit.h"
 #include "sched/state/launch_retry.h"

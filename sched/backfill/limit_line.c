@@ -3,7 +3,6 @@
 
 #include "proto/base/map_walk.h"
 #include "sched/state/demand.h"
-#include "sched/state/plan.h"
 #include "sched/state/queue.h"
 #include "sched/state/tally.h"
 

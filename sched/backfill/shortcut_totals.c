@@ -12,7 +12,6 @@
 #include "sched/select/need.h"
 #include "sched/state/account.h"
 #include "sched/state/launch_retry.h"
-#include "sched/state/partition.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 #include "sched/state/recovery.h"

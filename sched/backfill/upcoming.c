@@ -143,7 +143,7 @@ static void add_successors(struct search *s, const struct sch_job *ended)
 	mu_map_put_u64(&s->ending_tasks, array->id, (void *)tasks);
 	add_dependents(s, array->id, SCH_SLOT_SUCCESS, ended);
 	add_dependents(s, array->id, SCH_SLOT_TASK + ended->task, ended);
-	if (array->active == array->throttle && tasks <= array->waiting)
+	if (array->active + array->retries == array->throttle && tasks + array->retries <= array->waiting)
 		add(s, ended);
 }
 

@@ -230,7 +230,7 @@ static void add_throttle(struct sch_obstacles *o)
 	SCH_SET(row, allowed, a->throttle);
 	for (struct sch_job *j = sch__array_each(o->st, a, &at); j; j = sch__array_each(o->st, a, &at))
 		if (sch__lives(j) || j->state == JOB_COMPLETING ||
-		    (j != o->job && sch__awaits_launch_retry(j)))
+		    (j->is_array_retry && !sch__awaits_launch_retry(o->job)))
 			mu_map_put_u64(&running, j->id, j);
 	sch__obstacle_set_jobs(row, sch__describe_holders(o->st, &running, NULL, o->arena));
 }

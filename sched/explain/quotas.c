@@ -4,7 +4,6 @@
 #include "proto/base/map_walk.h"
 #include "proto/base/min_max.h"
 #include "sched/backfill/memo.h"
-#include "sched/backfill/preview.h"
 #include "sched/backfill/quota_preview.h"
 #include "sched/backfill/setup.h"
 #include "sched/policy/borrowing.h"

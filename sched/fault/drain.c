@@ -8,7 +8,6 @@
 #include "sched/node/transition.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
-#include "sched/state/queue.h"
 #include "sched/state/suspects.h"
 
 enum {

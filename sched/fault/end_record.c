@@ -6,7 +6,6 @@
 #include "sched/record/intern.h"
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
-#include "sched/state/partition.h"
 #include "sched/state/queue.h"
 
 /* A component that was cancelled alone has ended for good, and the others cannot be retried without it. */

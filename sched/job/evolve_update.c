@@ -590,11 +590,11 @@ static void update_waiting(struct sch_ev *ev, struct sch_job *j, struct change *
 	if (c->asked->accrue_again && j->eligible_usec && j->eligible_usec < ev->now)
 		rank = true;
 	sch__queue_out(st, j);
+	if (s->has_begin_usec || c->asked->begin_now)
+		sch__set_eligible(st, j, !c->asked->begin_now && s->begin_usec > ev->now ? s->begin_usec : ev->now);
 	sch__due_clear(st, j);
 	if (depends) /* While the spec still says under which jobs it stands. */
 		sch__depend_index(st, j, false);
-	if (s->has_begin_usec || c->asked->begin_now)
-		j->eligible_usec = !c->asked->begin_now && s->begin_usec > ev->now ? s->begin_usec : ev->now;
 	if (c->asked->accrue_again && j->eligible_usec && j->eligible_usec < ev->now)
 		j->eligible_usec = ev->now;
 	if (c->resolved) {

@@ -9,7 +9,6 @@
 #include "sched/record/handlers.h"
 #include "sched/record/signals.h"
 #include "sched/state/digest.h"
-#include "sched/state/queue.h"
 
 enum { REPORT_BYTES_MAX = 4096, SIGNAL_MAX = 127 };
 /* An earlier End lowers the bill, so the user's word counts only for the usual wait for an agent. */

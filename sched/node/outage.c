@@ -3,7 +3,6 @@
 
 #include "proto/value/power.h"
 #include "sched/node/timeouts.h"
-#include "sched/state/account.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/idle_mark.h"

@@ -249,7 +249,7 @@ struct sch_job {
 	bool depend_any : 1;	/* one dependency is enough */
 	bool plan_claim : 1;	/* jobs give way to its plan: nobody may push it */
 	bool special_exit : 1;
-	bool is_array_retry : 1;    /* while it is queued: counted in its array's retries */
+	bool is_array_retry : 1;    /* it is counted in its array's retries */
 	unsigned borrow_choice : 2; /* enum sch_borrow_choice */
 	bool
 	    outlives_tasks : 1; /* counted in tomb_tasks, but not among the tombs until its array's other records go */

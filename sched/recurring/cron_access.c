@@ -1,7 +1,6 @@
 /* sched/recurring/cron_access.c: whether the owner of a scrontab job or a service may still use its partitions and reservations.
  * sched/recurring.h declares the functions. */
 #include "proto/value/cron.h"
-#include "sched/record/intern.h"
 #include "sched/record/job_rare.h"
 #include "sched/record/numbered.h"
 #include "sched/recurring.h"

@@ -18,8 +18,8 @@
  * it: the limit of running tasks, how many have ended and how. So dependencies on the whole array need no
  * look at its tasks, and those may be forgotten one by one as all ended jobs are.
  *
- * Derived: refs, waiting, active; the index of records by array and task. Each task counts as a job where
- * jobs are counted (MaxJobCount, MaxSubmit, the number that wait). */
+ * Derived: refs, waiting, active, retries; the index of records by array and task. Each task counts as a job
+ * where jobs are counted (MaxJobCount, MaxSubmit, the number that wait). */
 #ifndef SCHED_ARRAY_H
 #define SCHED_ARRAY_H
 

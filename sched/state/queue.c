@@ -190,6 +190,7 @@ void sch__queue_out(struct sch_state *st, struct sch_job *j)
 		sch__quota_index_queued(st, j, sch__assoc(st, j->assoc), false);
 	if (j->is_array_retry)
 		j->array->retries--;
+	j->is_array_retry = false;
 	j->queued = false;
 	sch__wake(st); /* Others may stand first now. */
 }

@@ -61,7 +61,8 @@ static bool could_run_elsewhere(struct story *s, const Mu__JobRow *job)
 		const Mu__NodeRow *node = node_number(s, number);
 		const struct sch_node *n = node ? sch__node(s->h.st, node->name) : NULL;
 		bool is_free = n && !n->hold_count && !(node->flags & (NODE_FLAG_RES | NODE_FLAG_MAINT));
-		bool is_available = n && n->usable && (is_free || sch_level(s->h.st) < SCH_LEVEL_NODE_RULES);
+		bool is_available =
+		    n && n->usable && (is_free || sch_level(s->h.st) < SCH_LEVEL_LAUNCH_RETRY);
 
 		if (is_available && has_same_features(node, host) && is_in_partition(s, job, node) &&
 		    faults_node_until_usec(s, node->name) < job->start_usec - SLACK_SEC * SECOND)
