@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "sched/select/company.h"
+#include "sched/select/need.h"
 #include "sched/select/share_timeline.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
@@ -58,7 +59,19 @@ static int64_t time_run(const struct sch_job *job)
 	return job->run->suspend_usec - sch__run_since(job);
 }
 
-static bool is_free_of_plans(struct sch_cycle *c, const struct sch_job *job, const struct sch_alloc *a)
+/* Whether the jobs and plans of WINDOW tolerate it. Alone in its partition, it may exceed a limit that was lowered. */
+static bool is_welcome(const struct sch_need *need, const struct sch_overlay *window,
+		       const struct sch_alloc *a)
+{
+	struct sch_company company;
+
+	sch__company(need, window, a->node, &company);
+	return sch__welcome(need, &company) &&
+	       (!company.part_cpus || a->cpus <= sch__cpu_cap(need, a->node, company.part_cpus));
+}
+
+static bool is_free_of_plans(struct sch_cycle *c, const struct sch_job *job, const struct sch_need *need,
+			     const struct sch_alloc *a)
 {
 	struct sch_view view = sch__view(c->st, job, partition_of(c, job), NULL);
 	int64_t left = sch__length(job->time_limit_sec) - time_run(job);
@@ -67,23 +80,27 @@ static bool is_free_of_plans(struct sch_cycle *c, const struct sch_job *job, con
 
 	view.plans = SCH_SEE_AHEAD; /* Plans behind it did not count on its CPUs. */
 	window.share = sch__share_look_held(c->st, a);
+	window.hides_suspended = true;
 	const struct sch_room *room = sch__line_room(&window, a->node);
 
 	return !room->exclusive && room->cpus + mu_bits_count(&a->cpu) <= a->node->row->cpus &&
-	       !(a->parked == HAD_WHOLE_NODE && room->jobs);
+	       !(a->parked == HAD_WHOLE_NODE && room->jobs) && is_welcome(need, &window, a);
 }
 
 static bool has_room(struct sch_cycle *c, const struct sch_job *job)
 {
 	bool plans_bind = (c->st->config.backfill || c->has_claims) && (c->line || c->st->plans.count);
+	struct sch_need need;
 
+	sch__need(c->st, job->shape, partition_of(c, job), job->who->uid, &need);
 	for (const struct sch_alloc *a = job->run->alloc; a < job->run->alloc + job->run->alloc_count;
 	     a++, c->steps++) {
 		if (!is_held(a))
 			continue;
-		if (!sch__room_parks(c->st, sch__overlay_see(&c->overlay, a->node), a))
+		if (!sch__room_parks(c->st, sch__overlay_see(&c->overlay, a->node), a) ||
+		    !is_welcome(&need, &c->overlay, a))
 			return false;
-		if (plans_bind && sch__cycle_line(c)->plan_count && !is_free_of_plans(c, job, a))
+		if (plans_bind && sch__cycle_line(c)->plan_count && !is_free_of_plans(c, job, &need, a))
 			return false;
 	}
 	return true;

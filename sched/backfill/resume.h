@@ -1,7 +1,7 @@
 /* sched/backfill/resume.h: resumes jobs that were suspended by preemption.
  *
  * Such a job is tried at its place in the order of the queues. It goes on if its CPUs are free, and no plan ahead of
- * it needs them for the rest of its time. */
+ * it needs them for the rest of its time. The rules for sharing a node or a block apply as they do to a start. */
 #ifndef SCHED_BACKFILL_RESUME_H
 #define SCHED_BACKFILL_RESUME_H
 
