@@ -17,7 +17,6 @@
 #include "sched/record/recovery_row.h"
 #include "sched/released/attempt_ended.h"
 #include "sched/state/checkpoint.h"
-#include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/queue.h"

@@ -7,7 +7,6 @@
 #include "sched/job/evolve_job.h"
 #include "sched/job/evolve_update.h"
 #include "sched/record/handlers.h"
-#include "sched/state/account.h"
 #include "sched/state/array.h"
 #include "sched/state/work.h"
 

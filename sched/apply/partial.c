@@ -2,7 +2,6 @@
 #include "sched/partial.h"
 
 #include "sched/apply/load.h"
-#include "sched/record/intern.h"
 #include "sched/state/account.h"
 #include "sched/state/queue.h"
 #include "sched/state/tally.h"

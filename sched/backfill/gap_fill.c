@@ -5,8 +5,6 @@
 #include "sched/job/preempt.h"
 #include "sched/state/account.h"
 #include "sched/state/precedence.h"
-#include "sched/state/queue.h"
-#include "sched/state/resv_index.h"
 
 enum { SPANS_PER_STEP = 4 };
 

@@ -10,7 +10,6 @@
 #include "sched/policy/qos_choice.h"
 #include "sched/record/intern.h"
 #include "sched/select/choose.h"
-#include "sched/state/queue.h"
 
 static struct sch_qos_choice choice_of(struct sch_cycle *c, const struct sch_job *j)
 {

@@ -6,7 +6,6 @@
 #include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/planning.h"
 #include "sched/state/het_lookup.h"
-#include "sched/state/precedence.h"
 #include "sched/state/queue.h"
 
 /* Jobs that wait for something other than nodes are looked through for so many times the depth of plans. */

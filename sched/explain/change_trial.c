@@ -14,7 +14,6 @@
 #include "sched/state/account_quota.h"
 #include "sched/state/array.h"
 #include "sched/state/depend_index.h"
-#include "sched/why.h"
 
 /* One simulation gets at most this part of the steps that are left for them. */
 enum { STEPS_PER_RESOLVE = 100, PARTS_OF_STEPS = 3 };

@@ -1,7 +1,6 @@
 /* sched/explain/dependency.c: see dependency.h. */
 #include "sched/explain/dependency.h"
 
-#include "sched/job/depend.h"
 #include "sched/state/array.h"
 #include "sched/state/depend_index.h"
 #include "sched/state/depend_int.h"

@@ -2,7 +2,6 @@
 #include "sched/explain/holders.h"
 
 #include "sched/explain/quotas.h"
-#include "sched/select/choose.h"
 #include "sched/select/veil.h"
 #include "sched/state/room.h"
 

@@ -10,7 +10,6 @@
 #include "sched/job/gpu_idle.h"
 #include "sched/record/handlers.h"
 #include "sched/state/checkpoint.h"
-#include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/idle_mark.h"
 #include "sched/state/queue.h"

@@ -3,7 +3,6 @@
 
 #include "proto/value/gpu_usage.h"
 #include "proto/value/hang_limit.h"
-#include "sched/job/evolve_job.h"
 #include "sched/job/hang.h"
 #include "sched/record/gpu_record.h"
 #include "sched/state/digest.h"

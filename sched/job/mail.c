@@ -4,7 +4,6 @@
 #include "proto/config/conf.h"
 #include "sched/record/intern.h"
 #include "sched/state/array.h"
-#include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/errand_index.h"
 #include "sched/state/recovery.h"

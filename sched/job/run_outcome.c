@@ -8,7 +8,6 @@
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/step_parts.h"
 #include "sched/outcome.h"
-#include "sched/state/cluster.h"
 #include "sched/state/queue.h"
 #include "sched/state/room.h"
 

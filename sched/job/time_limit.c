@@ -2,7 +2,6 @@
  * job until this event has stored the cause. */
 #include "sched/job/evolve_attempt.h"
 #include "sched/record/handlers.h"
-#include "sched/record/intern.h"
 #include "sched/state/queue.h"
 
 static bool deadline_holds(const struct sch_state *st, const struct sch_job *j,

@@ -4,7 +4,6 @@
 #include <strings.h>
 
 #include "proto/value/hostlist.h"
-#include "sched/state/cluster.h"
 #include "sched/needs/features.h"
 
 static void add_members(const struct sch_state *st, const Mu__NodeSetConf *set, struct mu_arena *arena,

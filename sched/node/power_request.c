@@ -8,7 +8,6 @@
 #include "sched/node/node_set.h"
 #include "sched/node/power.h"
 #include "sched/node/reboot.h"
-#include "sched/state/cluster.h"
 #include "sched/state/work.h"
 
 enum request { UP, DOWN, DOWN_ASAP, DOWN_FORCE, REBOOT, CANCEL_REBOOT, REQUESTS };

@@ -9,7 +9,6 @@
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
 #include "sched/node/node_set.h"
-#include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/power_index.h"
 

@@ -11,7 +11,6 @@
 #include "proto/schema/pb.h"
 #include "proto/value/hostlist.h"
 #include "sched/boot_status.h"
-#include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/needs/features.h"
 #include "sched/record/require_level.h"

@@ -8,7 +8,6 @@
 #include "proto/config/conf_fields.h"
 #include "proto/value/power.h"
 #include "sched/boot_status.h"
-#include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 
 /* A working node can miss one summary of heartbeats, and reaches the next through a follower. */

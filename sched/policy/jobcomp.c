@@ -2,7 +2,6 @@
 #include "sched/policy/jobcomp.h"
 
 #include "proto/config/jobcomp.h"
-#include "sched/state/cluster.h"
 
 static void set_cursor(Mu__ClusterRow *row, uint64_t pos, uint64_t key, const char *error)
 {

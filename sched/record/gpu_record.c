@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "proto/value/gpu_usage.h"
-#include "sched/record/intern.h"
 
 #define SLOT_BYTES sizeof(Mu__NodeGpuUsage *)
 
