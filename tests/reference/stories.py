@@ -67,6 +67,9 @@ class Runner:
         if (lines, files) != self.settings:
             self.settings = lines, files
             self.site.configure(lines, files)
+            # An agent may yet restart to apply the settings, and its node then awaits the health check. It starts no job before that.
+            self.site.output("srun -Q -p debug -N2 -t1 --mem=50 true", "neighbor")
+            self.site.wait_for_nodes()
 
     def prepare(self, case_file):
         """A file that starts with #! is a program for the stories. Any other is part of the configuration."""
