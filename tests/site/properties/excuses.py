@@ -19,7 +19,7 @@ class Excuse(enum.Enum):
     CONTESTED = "questions put off while resources were on their way to a job", 45
     COPY_RECLAIMS = "questions dropped because the copy reclaimed again", 2
     BEYOND_OWN_NODES = "waits beside a protected job that did not fit its team's nodes", 5
-    OWN_JOBS_SPREAD = "waits behind jobs of the same team that took idle nodes", 1
+    OWN_JOBS_SPREAD = "waits behind jobs of the same team that are spread over its nodes", 1
     GUEST_STAYS = "waits beside a job without a quota that refuses to borrow", 2
     SHARED_NODE_LIMIT = "waits for a limit on shared nodes", 3
 

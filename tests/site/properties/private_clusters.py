@@ -139,6 +139,14 @@ def nodes_of(runs):
     return {node for run in runs for node in run.nodes}
 
 
+def gpus_by_node(runs):
+    """How many GPUs RUNS hold on each of their nodes, the fullest first."""
+    held = collections.Counter()
+    for run in runs:
+        held.update(dict.fromkeys(run.nodes, run.job.gpus))
+    return sorted(held.values(), reverse=True)
+
+
 class Judge:
     def __init__(self, site, real, private):
         self.site, self.real, self.private = site, real, private
@@ -195,15 +203,17 @@ class Judge:
 
     def excuse(self, pending):
         """The guarantee does not cover nodes that hold a job which nobody may reclaim, and which did not fit its team's nodes.
-        Nor does it cover a team's own such jobs, where they took idle nodes of its quota instead of reclaiming."""
+        Nor does it cover a team's own such jobs, where borrowers made them spread more thinly over its nodes."""
         staying = self.staying()
         if any(run.job.user not in self.private for run in staying):
             return Excuse.GUEST_STAYS
         if any(run in self.misfits for run in staying):
             return Excuse.BEYOND_OWN_NODES
         private = self.private[pending.job.user]
-        spread = len(nodes_of(run for run in staying if run.job.user == pending.job.user))
-        return Excuse.OWN_JOBS_SPREAD if len(nodes_of(private.runner.jobs.running.values())) < spread <= private.site.nodes else None
+        here = gpus_by_node(run for run in staying if run.job.user == pending.job.user)
+        there = gpus_by_node(private.runner.jobs.running.values())
+        is_less_packed = len(here) == len(there) and sum(here) == sum(there) and here < there
+        return Excuse.OWN_JOBS_SPREAD if len(here) <= private.site.nodes and (len(there) < len(here) or is_less_packed) else None
 
     def check_waits(self):
         earlier, self.entitled_since = self.entitled_since, {}
