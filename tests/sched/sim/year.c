@@ -54,7 +54,7 @@ static void make(const char *dir, uint64_t seed, uint32_t jobs)
 				  .jobs = jobs,
 				  .users = 8,
 				  .cpus_max = 32,
-				  .load_percent = 130,
+				  .load_percent = 300, /* so that jobs wait even in a history of 100 */
 				  .cpus = 128,
 				  .begin_usec = INT64_C(1735689600000000)};
 	struct sch_sim_job *job = calloc(jobs, sizeof *job);
