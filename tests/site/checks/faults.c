@@ -47,7 +47,7 @@ static bool is_in_partition(const struct story *s, const Mu__JobRow *job, const 
 	return partition && mu_bits_test(&partition->nodes, sch__node(s->h.st, node->name)->rank);
 }
 
-/* Whether enough healthy nodes of the same kind as its batch host are in service. From feature version 8,
+/* Whether enough healthy nodes of the same kind as its batch host are in service. From feature version 7,
  * they must also be free and not reserved. */
 static bool could_run_elsewhere(struct story *s, const Mu__JobRow *job)
 {
@@ -62,7 +62,7 @@ static bool could_run_elsewhere(struct story *s, const Mu__JobRow *job)
 		const struct sch_node *n = node ? sch__node(s->h.st, node->name) : NULL;
 		bool is_free = n && !n->hold_count && !(node->flags & (NODE_FLAG_RES | NODE_FLAG_MAINT));
 		bool is_available =
-		    n && n->usable && (is_free || sch_level(s->h.st) < SCH_LEVEL_LAUNCH_RETRY);
+		    n && n->usable && (is_free || sch_level(s->h.st) < SCH_LEVEL_NODE_VERDICTS);
 
 		if (is_available && has_same_features(node, host) && is_in_partition(s, job, node) &&
 		    faults_node_until_usec(s, node->name) < job->start_usec - SLACK_SEC * SECOND)
