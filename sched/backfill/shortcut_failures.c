@@ -70,9 +70,10 @@ struct sch_sleeper {
 	uint64_t load_version;
 };
 
+/* Collisions change the counted steps, so the slot must not depend on the shape's ID, which a reload can change. */
 static size_t slot_of(const struct sch_job *job)
 {
-	return (job->assoc * 37 + job->shape->id) % SLEEPERS;
+	return (job->assoc * 37 + job->shape->key.b[0]) % SLEEPERS;
 }
 
 /* Whether limits and quotas judge both jobs alike. */
