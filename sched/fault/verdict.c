@@ -192,6 +192,7 @@ static bool fits_on_untried_nodes(const struct inquiry *q)
 			mu_bits_clear(&nodes, n->rank);
 	}
 	sch__overlay_init(&rooms, st, &arena);
+	rooms.absent = j;
 	for (const struct sch_alloc *a = j->run->alloc; a < j->run->alloc + j->run->alloc_count; a++)
 		if (a->node)
 			sch__room_give(sch__overlay_own(&rooms, a->node, &arena), a->node, a,

@@ -78,7 +78,7 @@ static void meet_on(const struct sch_need *need, const struct sch_overlay *o, co
 		const struct sch_alloc *a = sch__alloc_on(j, n->hold[i].attempt, n);
 		if (o->line && !(a && a->lost)) /* The line has only what will end at a known time. */
 			continue;
-		if (!a || !a->parked)
+		if (j != o->absent && (!a || !a->parked))
 			meet(need, j, sch__part(o->st, sch__text(j->partition)), a ? a->cpus : 0, ret);
 	}
 	for (const struct sch_guest *g = o->guest && !o->line ? o->guest[n->rank] : NULL; g; g = g->next)

@@ -10,6 +10,8 @@
 
 #include "proto/value/states.h"
 #include "sched/fault/run_end.h"
+#include "sched/select/company.h"
+#include "sched/select/need.h"
 #include "sched/state/cluster.h"
 #include "tests/site/checks/check.h"
 
@@ -47,6 +49,22 @@ static bool is_in_partition(const struct story *s, const Mu__JobRow *job, const 
 	return partition && mu_bits_test(&partition->nodes, sch__node(s->h.st, node->name)->rank);
 }
 
+/* Another job can keep it out of a block that has free nodes. */
+static bool is_barred(const struct story *s, const Mu__JobRow *row, const struct sch_node *n)
+{
+	const struct sch_job *job = sch__job(s->h.st, row->id);
+	const struct sch_part *partition = sch__part(s->h.st, row->partition);
+	struct sch_overlay now = {.st = s->h.st, .absent = job};
+	struct sch_company company;
+	struct sch_need need;
+
+	if (!job || !job->shape || !partition)
+		return false;
+	sch__need(s->h.st, job->shape, partition, job->who->uid, &need);
+	sch__company(&need, &now, n, &company);
+	return company.block_barred;
+}
+
 /* Whether enough healthy nodes of the same kind as its batch host are in service. From feature version 7,
  * they must also be free and not reserved. */
 static bool could_run_elsewhere(struct story *s, const Mu__JobRow *job)
@@ -60,7 +78,8 @@ static bool could_run_elsewhere(struct story *s, const Mu__JobRow *job)
 	for (uint32_t number = 1; number <= s->nodes; number++) {
 		const Mu__NodeRow *node = node_number(s, number);
 		const struct sch_node *n = node ? sch__node(s->h.st, node->name) : NULL;
-		bool is_free = n && !n->hold_count && !(node->flags & (NODE_FLAG_RES | NODE_FLAG_MAINT));
+		bool is_free = n && !n->hold_count && !(node->flags & (NODE_FLAG_RES | NODE_FLAG_MAINT)) &&
+			       !is_barred(s, job, n);
 		bool is_available =
 		    n && n->usable && (is_free || sch_level(s->h.st) < SCH_LEVEL_NODE_VERDICTS);
 
