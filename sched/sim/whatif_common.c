@@ -1,7 +1,6 @@
 /* sched/sim/whatif_common.c: job records and event helpers of a what-if run. */
 #include "proto/base/credential.h"
 #include "proto/base/map_walk.h"
-#include "sched/record/job_rare.h"
 #include "sched/sim/whatif_int.h"
 #include "sched/sim/whatif_lockstep.h"
 #include "sched/state/array.h"

@@ -4,7 +4,6 @@
 #include "proto/base/map_walk.h"
 #include "proto/base/min_max.h"
 #include "sched/idle_status.h"
-#include "sched/state/cluster.h"
 #include "sched/state/idle_mark.h"
 #include "sched/state/idle_rule.h"
 

@@ -7,7 +7,6 @@
 #include "proto/value/units.h"
 #include "sched/record/gpu_record.h"
 #include "sched/state/account.h"
-#include "sched/state/cluster.h"
 #include "sched/state/het_lookup.h"
 
 /* UINT32_MAX for UNLIMITED, and if TEXT is NULL or not a time. */

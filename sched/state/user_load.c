@@ -5,7 +5,6 @@
 #include "proto/base/min_max.h"
 #include "proto/value/array.h"
 #include "sched/needs/shape.h"
-#include "sched/record/job_rare.h"
 #include "sched/state/run_history.h"
 
 /* These keep the sums of many jobs within 64 bits. */
