@@ -66,8 +66,10 @@ static bool is_welcome(const struct sch_need *need, const struct sch_overlay *wi
 	struct sch_company company;
 
 	sch__company(need, window, a->node, &company);
-	return sch__welcome(need, &company) &&
-	       (!company.part_cpus || a->cpus <= sch__cpu_cap(need, a->node, company.part_cpus));
+	bool is_within_limits = a->cpus - a->idle_cpus <= sch__cpu_cap(need, a->node, company.part_cpus) &&
+				sch__sockets_keep(need, window, a->node, &a->cpu);
+
+	return sch__welcome(need, &company) && (is_within_limits || !company.part_cpus);
 }
 
 static bool is_free_of_plans(struct sch_cycle *c, const struct sch_job *job, const struct sch_need *need,
@@ -80,7 +82,6 @@ static bool is_free_of_plans(struct sch_cycle *c, const struct sch_job *job, con
 
 	view.plans = SCH_SEE_AHEAD; /* Plans behind it did not count on its CPUs. */
 	window.share = sch__share_look_held(c->st, a);
-	window.hides_suspended = true;
 	const struct sch_room *room = sch__line_room(&window, a->node);
 
 	return !room->exclusive && room->cpus + mu_bits_count(&a->cpu) <= a->node->row->cpus &&
@@ -97,9 +98,13 @@ static bool has_room(struct sch_cycle *c, const struct sch_job *job)
 	     a++, c->steps++) {
 		if (!is_held(a))
 			continue;
-		if (!sch__room_parks(c->st, sch__overlay_see(&c->overlay, a->node), a) ||
-		    !is_welcome(&need, &c->overlay, a))
+		if (!sch__room_parks(c->st, sch__overlay_see(&c->overlay, a->node), a))
 			return false;
+		if (!is_welcome(&need, &c->overlay, a)) {
+			/* Jobs behind it could otherwise keep it suspended for ever. */
+			mu_bits_clear(&c->available, a->node->rank);
+			return false;
+		}
 		if (plans_bind && sch__cycle_line(c)->plan_count && !is_free_of_plans(c, job, &need, a))
 			return false;
 	}

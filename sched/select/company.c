@@ -51,7 +51,7 @@ static void meet_line(const struct sch_need *need, const struct sch_overlay *win
 	const struct sch_line *line = window->line;
 	int64_t from = window->from_usec, until = window->until_usec;
 	for (const struct sch_line_end *e = line->ends[n->rank]; e; e = e->next, ++*line->steps)
-		if (sch__end_time(line, e) > from && !e->out && !(window->hides_suspended && e->use.parked))
+		if (sch__end_time(line, e) > from && !e->out)
 			meet(need, e->job, e->part, e->use.cpus, ret);
 	for (const struct sch_line_span *s = line->spans[n->rank]; s; s = s->next, ++*line->steps)
 		if (s->from_usec < until && s->until_usec > from && sees(window, s))

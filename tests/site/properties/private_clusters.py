@@ -203,7 +203,7 @@ class Judge:
 
     def excuse(self, pending):
         """The guarantee does not cover nodes that hold a job which nobody may reclaim, and which did not fit its team's nodes.
-        Nor does it cover a team's own such jobs, where borrowers made them spread more thinly over its nodes."""
+        Nor does it cover a team's own such jobs, where they are spread more thinly over its nodes, which borrowers can cause."""
         staying = self.staying()
         if any(run.job.user not in self.private for run in staying):
             return Excuse.GUEST_STAYS
