@@ -25,9 +25,9 @@ struct sch_overlay {
 	const struct sch_view *view;
 	struct sch_share_look share;
 	int64_t from_usec, until_usec;
-	uint32_t cpus;		  /* that who looks would have of the node, where that is known; else 0 */
-	struct sch_guest **guest; /* by rank: starts laid over; may be NULL */
-	const struct sch_job *absent;	/* does not count as company; may be NULL */
+	uint32_t cpus;		      /* that who looks would have of the node, where that is known; else 0 */
+	struct sch_guest **guest;     /* by rank: starts laid over; may be NULL */
+	const struct sch_job *absent; /* does not count as company; may be NULL */
 	struct sch_choice_notes *notes; /* see choose.h; NULL except in a trace */
 };
 /* The rooms that LINE leaves to VIEW throughout a span of time. */
