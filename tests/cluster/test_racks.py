@@ -18,7 +18,9 @@ def configure(c, lines):
 
 
 def by_rank(c, *words):
-    ran = c.run("srun", "-l", *words, user=USER).ok()
+    """srun returns before the nodes have released the job, which holds its channels until then."""
+    ran = c.run("srun", "-l", "-J", "ranks", *words, user=USER).ok()
+    wait_until("the nodes to release the job", 60, lambda: not c.run("squeue", "-h", "-n", "ranks").ok().out)
     return [line.split(": ", 1)[1] for line in sorted(ran.out.splitlines())]
 
 
@@ -31,7 +33,6 @@ def test_racks(t):
     configure(c, "TopologyPlugin=topology/block\n")
     names = ("printenv", "SLURMD_NODENAME")
     equal(by_rank(c, *FOUR, *names), ["n1", "n2", "n3", "n4"], "ranks by name")
-    wait_released(c)
     equal(by_rank(c, "-N2", "--mem=50", "--segment=1", "--spread-segments", *names), ["n1", "n2"], "spread segments")
     c.run("srun", "-N3", "--segment=1", "--spread-segments", "true").refused("Requested node configuration is not available")
 
