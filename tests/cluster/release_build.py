@@ -7,6 +7,7 @@ import pathlib
 import shlex
 import subprocess
 import tempfile
+import time
 
 COMMITS = {
     "0.1.0": "7b7e75eb43361ce195c268dbcc1b35c558fbf092",
@@ -70,8 +71,18 @@ def build_in(version, name, options, targets):
     return str(source / name)
 
 
+def wait_for_next_second():
+    """Makes the bystander files that a test has planted older than any job of 0.1.0.
+
+    After a job, the agent of 0.1.0 removes the user's files in /dev/shm that were created since the job's start. It compares
+    whole seconds, and takes the start to be 20 ms earlier."""
+    time.sleep(1.05 - time.time() % 1)
+
+
 def build(version=FIRST, more_targets=()):
     """The build directory of a release's programs, unoptimized, for the compatibility tests."""
+    if version == FIRST:
+        wait_for_next_second()
     return build_in(version, "build", OPTIONS, TARGETS + list(more_targets))
 
 
