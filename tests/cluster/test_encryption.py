@@ -23,7 +23,11 @@ def echo(child, line, copies=1):
 
 
 def running_step(c):
-    return wait_until("a running step", 30, lambda: c.run("squeue", "-s", "-h", "-o", "%i").ok().out.strip())
+    """The ID of the only step. That of an srun that has just exited can still be listed beside it."""
+    def only_step():
+        steps = c.run("squeue", "-s", "-h", "-o", "%i").ok().out.split()
+        return len(steps) == 1 and steps[0]
+    return wait_until("one running step", 30, only_step)
 
 
 @test(sizes="ci full")
@@ -166,8 +170,8 @@ def test_released_clients(t):
     srun = host.start(*ECHO, env=old)
     echo(srun, "started")
     upgrade(c, "n1", new_build)
-    sattach = host.start("sattach", running_step(c))
     wait_until("the agent's registration", 30, lambda: host.run(*ECHO, stdin="marker-old-srun\n", env=old).out)
+    sattach = host.start("sattach", running_step(c))
     echo(sattach, "attached")
     srun.communicate()
     check("n1 is not encrypted" in sattach.communicate()[1], "sattach to a released step daemon did not warn")
