@@ -125,16 +125,16 @@ class Faults(Case):
 
 
 class LargeSite(Case):
-    def site(self, slowness, name="sbatch", stall_ms=1, total_ms=100, long_query_ms=1, failed=0, wall_sec=1):
+    def site(self, slowness, name="sbatch", stall_ms=1, total_ms=100, long_query_ms=1, failed=0, further_heartbeats=0, nodes=100):
         query_ms = {(command, label): ms * slowness for command in bench_site.QUERIES
                     for label, ms in (("short", 1), ("long", long_query_ms))}
         results = {name: (stall_ms * slowness, total_ms * slowness, failed), bench_site.HEARTBEATS: (1, 500 * slowness, 0)}
         return types.SimpleNamespace(results=results, query_ms=query_ms, failed=failed, slowness=dict.fromkeys(results, slowness),
-                                     wall_sec={name: wall_sec, bench_site.HEARTBEATS: 10})
+                                     heartbeats={name: nodes + further_heartbeats, bench_site.HEARTBEATS: nodes}, nodes=nodes)
 
     def expect_at_any_speed(self, name, figures, **expected):
         for large, small in (1, 1), (0.25, 0.25), (4, 4), (4, 1):
-            self.expect(bench_site.judge_sites(self.site(large, name, **figures), self.site(small, name)), **expected)
+            self.expect(bench_site.judge_sites(self.site(large, name, **figures), self.site(small, name, nodes=10)), **expected)
 
     def test_targets(self):
         self.expect_at_any_speed("sbatch", {"stall_ms": 50, "total_ms": 1505, "long_query_ms": 7})
@@ -144,8 +144,8 @@ class LargeSite(Case):
         self.expect_at_any_speed("sbatch", {"failed": 1}, failures=[("total", "failed requests")])
 
     def test_heartbeats_are_not_growth(self):
-        self.expect_at_any_speed("sbatch", {"total_ms": 1605, "wall_sec": 3})
-        self.expect_at_any_speed("sbatch", {"total_ms": 1606, "wall_sec": 3}, failures=[("sbatch", "growth")])
+        self.expect_at_any_speed("sbatch", {"total_ms": 1605, "further_heartbeats": 20})
+        self.expect_at_any_speed("sbatch", {"total_ms": 1606, "further_heartbeats": 20}, failures=[("sbatch", "growth")])
 
     def test_each_stall_at_and_beyond_its_bound(self):
         for (name, figure), bound in bounds("large_site").items():

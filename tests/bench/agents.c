@@ -3,11 +3,11 @@
  * to run, and report it. So one machine shows thousands of nodes against real controllers. Prints what it saw
  * once a second, and a summary.
  *
- *     agents FILE [--nodes N] [--seconds N] [--enroll] [--start-rate N] [--end-rate N] [--speed N]
+ *     agents FILE [--nodes N] [--seconds N] [--enroll] [--start-rate N] [--end-rate N] [--speed N] [--heartbeats FILE]
  *
  * Nodes and controllers are those of the configuration FILE. --enroll first enrols the nodes' keys (as root,
  * over the first controller's Unix socket). The process ends after --seconds; with --seconds 0 when all nodes
- * have registered.
+ * have registered. --heartbeats keeps the number of polls that have ended without news in FILE, as a uint64_t.
  *
  * A job with the comment "stay" runs until it is ordered to end. With "steps=N" it does so too, and its first node
  * reports N steps on all of its nodes, one after another.
@@ -17,10 +17,12 @@
  * "freed USEC" is printed when a node reports such an end, and "refilled USEC DELAY" when it gets the next job for one of
  * those GPUs. USEC is the time of the report, by CLOCK_MONOTONIC. */
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -87,6 +89,7 @@ static struct bench {
 	int64_t next_end_usec;
 	/* counters */
 	uint64_t answers[KINDS], ended, refused;
+	uint64_t *heartbeats; /* NULL without --heartbeats */
 	int64_t worst_usec[KINDS], registered_usec;
 	size_t registered;
 	char last_error[256];
@@ -96,6 +99,20 @@ static void die(const char *what, const char *why)
 {
 	fprintf(stderr, "agents: %s: %s\n", what, why);
 	exit(1);
+}
+
+static uint64_t *map_counter(const char *path)
+{
+	int fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+
+	if (fd < 0 || ftruncate(fd, sizeof(uint64_t)))
+		die(path, strerror(errno));
+	uint64_t *counter = mmap(NULL, sizeof *counter, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+
+	if (counter == MAP_FAILED)
+		die(path, strerror(errno));
+	close(fd);
+	return counter;
 }
 
 static int64_t simulated_sec(void)
@@ -570,6 +587,8 @@ static bool take(void *arg, struct chorus_voice *voice, const Mu__Reply *reply, 
 	enum kind doing = as_reporter(voice) ? REPORTING : a->doing;
 
 	b.answers[doing]++;
+	if (b.heartbeats && doing == POLLING && (double)usec > 0.9 * 1000 * CHORUS_POLL_MSEC / b.speed)
+		++*b.heartbeats;
 	if (doing != POLLING && usec > b.worst_usec[doing])
 		b.worst_usec[doing] = usec;
 	if (reply->code) {
@@ -653,7 +672,8 @@ int main(int argc, char **argv)
 	bool enrolling = false;
 
 	if (argc < 2 || argv[1][0] == '-')
-		die("usage", "agents FILE [--nodes N] [--seconds N] [--enroll] [--start-rate N] [--end-rate N] [--speed N]");
+		die("usage", "agents FILE [--nodes N] [--seconds N] [--enroll] [--start-rate N] [--end-rate N] "
+			     "[--speed N] [--heartbeats FILE]");
 	b.speed = 1;
 	for (int i = 2; i < argc; i++) {
 		if (strcmp(argv[i], "--enroll") == 0)
@@ -668,6 +688,8 @@ int main(int argc, char **argv)
 			b.end_rate = strtod(argv[++i], NULL);
 		else if (strcmp(argv[i], "--speed") == 0 && i + 1 < argc)
 			b.speed = strtod(argv[++i], NULL);
+		else if (strcmp(argv[i], "--heartbeats") == 0 && i + 1 < argc)
+			b.heartbeats = map_counter(argv[++i]);
 		else
 			die("unknown word", argv[i]);
 	}

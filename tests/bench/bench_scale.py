@@ -19,8 +19,8 @@ def count_nodes(commands, *options):
 
 
 @contextlib.contextmanager
-def simulated_nodes(cluster, count):
-    """Replaces the cluster's nodes by COUNT simulated ones. Gives the cluster's Commands."""
+def simulated_nodes(cluster, count, *options):
+    """Replaces the cluster's nodes by COUNT simulated ones. OPTIONS are for agents.c. Gives the cluster's Commands."""
     commands = benchlib.Commands.of(cluster)
     conf = pathlib.Path(cluster.dir, "muster.conf")
     for name in cluster.c["nodes"]:
@@ -31,7 +31,7 @@ def simulated_nodes(cluster, count):
     commands.run("scontrol", "reconfigure")
     program = os.path.join(local.find_build(), "tests/log/bench_agents")
     log = pathlib.Path(cluster.dir, "agents.log")
-    with log.open("w") as out, subprocess.Popen([program, conf, "--enroll", "--seconds", "86400"], stdout=out) as agents:
+    with log.open("w") as out, subprocess.Popen([program, conf, "--enroll", "--seconds", "86400", *options], stdout=out) as agents:
         try:
             def registered():
                 harness.check(agents.poll() is None, "the simulated nodes ended")

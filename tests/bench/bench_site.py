@@ -54,7 +54,8 @@ class Site:
         self.pid = harness.local.child_of(self.cluster.c, "c1")
         self.all_nodes = "v[1-%d]" % self.nodes
         self.results, self.query_ms, self.failed = {}, {}, 0
-        self.slowness, self.wall_sec = {}, {}
+        self.slowness, self.heartbeats = {}, {}
+        self.heartbeat_counter = pathlib.Path(self.cluster.dir, "heartbeats")
 
     def metrics(self):
         reply = wire.request(self.cluster.socket("c1"), wire.field(ASK_DIAG, b""), 300)
@@ -68,6 +69,18 @@ class Site:
         if thread_name:
             tasks = [task for task in tasks[0].parent.iterdir() if (task / "comm").read_text().strip() == thread_name]
         return sum(int((task / "schedstat").read_text().split()[0]) for task in tasks) / 1e6
+
+    def count_heartbeats(self):
+        return struct.unpack("=Q", self.heartbeat_counter.read_bytes())[0]
+
+    def wait_for_gap(self):
+        """Nodes that got their last order together send their heartbeats together, which costs more than most actions."""
+        counts = []
+
+        def is_gap():
+            counts.append(self.count_heartbeats())
+            return len(counts) > 1 and counts[-1] - counts[-2] <= self.nodes // 100
+        harness.wait_until("a gap between the heartbeats", TIMEOUT_SEC, is_gap, 0.05)
 
     def wait_quiet(self):
         """Until the log has stopped growing, and the query database has all of it."""
@@ -101,18 +114,19 @@ class Site:
         stalls, totals, failed = [], [], self.failed
         slowness_before = machine_speed.slowness()
         for _ in range(repeats):
+            self.wait_for_gap()
             self.run("sdiag", "--reset")
-            before, began = self.cpu_ms(), time.monotonic()
+            before, began, heartbeats_before = self.cpu_ms(), time.monotonic(), self.count_heartbeats()
             value = action()
             self.wait_quiet()
-            totals.append((self.cpu_ms() - before, time.monotonic() - began))
+            totals.append((self.cpu_ms() - before, time.monotonic() - began, self.count_heartbeats() - heartbeats_before))
             stalls.append(self.metrics()["muster_loop_stall_cpu_max_seconds"] * 1e3)
-        total_ms, wall_sec = min(totals)
-        self.wall_sec[name] = wall_sec / requests
+        total_ms, wall_sec, heartbeats = min(totals)
+        self.heartbeats[name] = heartbeats / requests
         self.results[name] = max(stalls), total_ms / requests, self.failed - failed
         self.slowness[name] = max(slowness_before, machine_speed.slowness())  # A virtual machine's speed changes within seconds.
-        self.bench.say("%d nodes: %-60s stall %7.1f ms, total %9.1f ms, %d failed, slowness %.2f, %.2f s", self.nodes, name,
-                       *self.results[name], self.slowness[name], self.wall_sec[name])
+        self.bench.say("%d nodes: %-60s stall %7.1f ms, total %9.1f ms, %d failed, slowness %.2f, %.2f s, %d heartbeats",
+                       self.nodes, name, *self.results[name], self.slowness[name], wall_sec / requests, self.heartbeats[name])
         return value
 
     def command(self, name, *commands, repeats=1):
@@ -289,7 +303,7 @@ def measure_mass_changes(site):
 
 def measure_site(bench, percent):
     site = Site(bench, percent)
-    with simulated_nodes(site.cluster, site.nodes):
+    with simulated_nodes(site.cluster, site.nodes, "--heartbeats", site.heartbeat_counter):
         job = fill(site)
         measure_reads(site, job)
         measure_small_jobs(site, job)
@@ -303,12 +317,12 @@ def measure_site(bench, percent):
 
 
 def judge_sites(large, small):
-    """An action that lasts longer at the large site also meets more heartbeats there. Those do not count as its growth."""
+    """An action can meet more heartbeats of each node at the large site. Those do not count as its growth."""
     judgement = pins.Judgement("large_site")
-    heartbeat_ms_per_sec = large.results[HEARTBEATS][1] / large.wall_sec[HEARTBEATS]
+    heartbeat_ms = large.results[HEARTBEATS][1] / large.heartbeats[HEARTBEATS]
     for name, (stall_ms, total_ms, _) in large.results.items():
         _, small_total_ms, _ = small.results[name]
-        total_ms -= heartbeat_ms_per_sec * max(large.wall_sec[name] - small.wall_sec[name], 0)
+        total_ms -= heartbeat_ms * max(large.heartbeats[name] - small.heartbeats[name] * large.nodes / small.nodes, 0)
         slowness, small_slowness = large.slowness[name], small.slowness[name]
         judgement.at_most(name, "stall", stall_ms / slowness, STALL_TARGET_MS)
         judgement.at_most(name, "growth", (total_ms / slowness - NOISE_MS) / (small_total_ms / small_slowness), RATIO_TARGET)
