@@ -236,8 +236,10 @@ def bench_whatif(bench):
     before, expected = run(released, *question)
     now, answer = run(os.path.join(BUILD, HISTORY), *question, "--replays", "0")
     expected, answer = json.loads(expected), json.loads(answer)
-    harness.equal((answer["real"], answer["all"]["real"]["started"]), (expected["real"], expected["all"]["real"]["started"]),
-                  "the recorded history")
+    harness.equal(answer["real"], expected["real"], "the recorded history")
+    # Unlike the release, this build leaves the jobs that the what-if refuses out of both histories.
+    left_out = expected["all"]["real"]["started"] - answer["all"]["real"]["started"]
+    harness.check(0 <= left_out <= answer["refused"], "%d started jobs are left out, and %d were refused", left_out, answer["refused"])
     # The two planners differ, so the simulated histories are only close.
     used, released_used = answer["what_if"]["cpu_seconds"], expected["what_if"]["cpu_seconds"]
     harness.check(abs(used / released_used - 1) < 0.02, "the what-if uses %d CPU seconds, the release's %d", used, released_used)
