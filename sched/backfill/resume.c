@@ -88,27 +88,33 @@ static bool is_free_of_plans(struct sch_cycle *c, const struct sch_job *job, con
 	       !(a->parked == HAD_WHOLE_NODE && room->jobs) && is_welcome(need, &window, a);
 }
 
+/* If only other jobs keep it out, later ones could do so for ever. Its nodes or blocks are closed to them. */
 static bool has_room(struct sch_cycle *c, const struct sch_job *job)
 {
+	MU_CLEANUP(mu_bits_free) struct mu_bits wanted = {0};
 	bool plans_bind = (c->st->config.backfill || c->has_claims) && (c->line || c->st->plans.count);
+	bool is_kept_out = false;
 	struct sch_need need;
 
 	sch__need(c->st, job->shape, partition_of(c, job), job->who->uid, &need);
+	const struct sch_topology *t = need.topology;
 	for (const struct sch_alloc *a = job->run->alloc; a < job->run->alloc + job->run->alloc_count;
 	     a++, c->steps++) {
 		if (!is_held(a))
 			continue;
 		if (!sch__room_parks(c->st, sch__overlay_see(&c->overlay, a->node), a))
 			return false;
-		if (!is_welcome(&need, &c->overlay, a)) {
-			/* Jobs behind it could otherwise keep it suspended for ever. */
-			mu_bits_clear(&c->available, a->node->rank);
+		is_kept_out = is_kept_out || !is_welcome(&need, &c->overlay, a);
+		if (!is_kept_out && plans_bind && sch__cycle_line(c)->plan_count &&
+		    !is_free_of_plans(c, job, &need, a))
 			return false;
-		}
-		if (plans_bind && sch__cycle_line(c)->plan_count && !is_free_of_plans(c, job, &need, a))
-			return false;
+		mu_bits_set(&wanted, a->node->rank);
+		if (need.own_blocks && t->leaf[a->node->rank] <= t->switch_count)
+			mu_bits_or(&wanted, &t->switches[t->leaf[a->node->rank] - 1].nodes);
 	}
-	return true;
+	if (is_kept_out)
+		mu_bits_andnot(&c->available, &wanted);
+	return !is_kept_out;
 }
 
 struct resumed_alloc {

@@ -6,7 +6,6 @@
 #include "sched/select/need.h"
 #include "sched/select/place.h"
 #include "sched/select/timeline.h"
-#include "sched/state/queue.h"
 #include "sched/state/room.h"
 
 bool sch__user_only(const struct sch_job *j, const struct sch_part *p)
@@ -88,7 +87,6 @@ static void meet_on(const struct sch_need *need, const struct sch_overlay *o, co
 void sch__company(const struct sch_need *need, const struct sch_overlay *o, const struct sch_node *n,
 		  struct sch_company *ret)
 {
-	const struct sch_state *st = o->st;
 	const struct sch_topology *t = need->topology;
 	meet_on(need, o, n, ret);
 	if (!need->blocks_guarded || t->leaf[n->rank] > t->switch_count) {
@@ -99,9 +97,9 @@ void sch__company(const struct sch_need *need, const struct sch_overlay *o, cons
 	const struct mu_bits *block = &t->switches[t->leaf[n->rank] - 1].nodes;
 	for (uint32_t r = mu_bits_next(block, 0); r != UINT32_MAX && !ret->block_barred; r = mu_bits_next(block, r + 1)) {
 		struct sch_company other;
-		if (r == n->rank || st->by_rank[r]->row->base_state == NODE_DOWN)
+		if (r == n->rank || o->st->by_rank[r]->row->base_state == NODE_DOWN)
 			continue;
-		meet_on(need, o, st->by_rank[r], &other);
+		meet_on(need, o, o->st->by_rank[r], &other);
 		ret->block_barred = other.block_barred;
 	}
 }
