@@ -153,6 +153,7 @@ class Judge:
         self.bound = site.minimum_run + site.grace
         self.violations, self.counts = [], collections.Counter(dict.fromkeys(("questions", "reclaimed runs", "waits for a reclaim"), 0))
         self.entitled_since = {}  # by job ID
+        self.excused = {}  # by job ID: an excuse that has applied during its present wait
         self.has_exceeded = set()  # the users whose teams have had more than their quotas
         self.misfits = set()  # the runs that did not fit their private clusters, or were displaced, when they started
 
@@ -229,9 +230,10 @@ class Judge:
                 continue
             since = self.entitled_since[first.id] = earlier.get(first.id, self.real.now)
             self.counts["waits for a reclaim"] += first.id not in earlier
+            excuse = self.excused[first.id] = self.excuse(first) or (self.excused[first.id] if first.id in earlier else None)
             if self.real.now - since < self.bound:
                 continue
-            if excuse := self.excuse(first):
+            if excuse:
                 self.counts[excuse] += 1
                 del self.entitled_since[first.id]
             else:
