@@ -466,39 +466,73 @@ static void damage_file(const char *dir, struct mu_seed *g)
 
 /* ---- one seed ---- */
 
+static void check_after_death(struct fake_log *log, const char *dir, struct mu_seed *g)
+{
+	struct view *v;
+
+	OK(view_open(dir, false, &v, &err));
+	check_present(log, v);
+	check_past(log, v, g, 2);
+	view_close(v);
+}
+
+static void check_whole_log(struct fake_log *log, const char *dir, struct mu_seed *g)
+{
+	char other[320];
+	struct view *v;
+
+	snprintf(other, sizeof other, "%s-copy", dir);
+	OK(view_open(dir, false, &v, &err));
+	apply_some(log, v, log->count * 3 / 4, g);
+	check_past(log, v, g, 20);
+	compare_accounts(log, v, view_pos(v), 0);
+	compare_accounts(log, v, view_pos(v), 300);
+	for (int i = 0; i < 6; i++)
+		compare_accounts(log, v, 1 + mu_seed_below(g, (uint32_t)view_pos(v)), i & 1 ? 700 : 0);
+	transfer(log, v, other, g);
+	view_close(v);
+	damage(dir, g);
+	damage_file(other, g);
+	fake_remove_dir(other);
+}
+
+/* RocksDB's threads outlive a view, and a lock that one of them holds at a fork stays locked in the child. So the
+ * process that forks never opens a view. */
+static void run_in_child(void (*check)(struct fake_log *, const char *, struct mu_seed *), struct fake_log *log,
+			 const char *dir, struct mu_seed *g)
+{
+	uint64_t seed = mu_seed_next(g);
+	int status;
+
+	fflush(NULL);
+	pid_t pid = fork();
+
+	CHECK(pid >= 0);
+	if (pid == 0) {
+		mu_seed_init(g, seed);
+		check(log, dir, g);
+		exit(0);
+	}
+	CHECK(waitpid(pid, &status, 0) == pid && WIFEXITED(status) && WEXITSTATUS(status) == 0);
+}
+
 static void one(uint64_t seed, const char *base)
 {
-	char dir[300], other[300];
+	char dir[300];
 	struct fake_log log;
 	struct mu_seed g;
-	struct view *v;
 
 	seed_now = seed;
 	mu_seed_init(&g, seed ^ 0x5151);
 	fake_log_init(&log, seed);
 	fake_log_grow(&log, 300 + mu_seed_below(&g, 600));
 	snprintf(dir, sizeof dir, "%s/a", base);
-	snprintf(other, sizeof other, "%s/b", base);
 	fake_remove_dir(dir);
 	for (unsigned i = 0; i < 12; i++) {
 		write_and_die(&log, dir, &g, mu_seed_below(&g, 3) == 0);
-		OK(view_open(dir, false, &v, &err));
-		check_present(&log, v);
-		check_past(&log, v, &g, 2);
-		view_close(v);
+		run_in_child(check_after_death, &log, dir, &g);
 	}
-	OK(view_open(dir, false, &v, &err));
-	apply_some(&log, v, log.count * 3 / 4, &g);
-	check_past(&log, v, &g, 20);
-	compare_accounts(&log, v, view_pos(v), 0);
-	compare_accounts(&log, v, view_pos(v), 300);
-	for (int i = 0; i < 6; i++)
-		compare_accounts(&log, v, 1 + mu_seed_below(&g, (uint32_t)view_pos(v)), i & 1 ? 700 : 0);
-	transfer(&log, v, other, &g);
-	view_close(v);
-	damage(dir, &g);
-	damage_file(other, &g);
-	fake_remove_dir(other);
+	run_in_child(check_whole_log, &log, dir, &g);
 	fake_remove_dir(dir);
 	fake_log_done(&log);
 }
