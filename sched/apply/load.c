@@ -271,7 +271,7 @@ static int take_holds(struct sch_state *st, struct sch_job *j, struct sch_alloc 
 	for (uint32_t i = 0; i < count; i++) {
 		if (a[i].released)
 			continue;
-		/* Attempts of one job may differ in it. */
+		/* Attempts of one job may differ in it, so the present one must be taken last. */
 		j->exclusive = a[i].parked ? a[i].parked == 2 : a[i].node->row->exclusive;
 		sch__show_drained_gpus(a[i].node);
 		/* Of memory a node may have less by now than its jobs were given. */
@@ -356,8 +356,8 @@ static int derive_job(struct sch_state *st, struct sch_job *j, const struct sch_
 			j->run->open += !j->run->alloc[i].released && !j->run->alloc[i].lost;
 			j->run->ready += j->run->alloc[i].ready;
 		}
-		if (take_holds(st, j, j->run->alloc, j->run->alloc_count, false) ||
-		    take_holds(st, j, j->run->left, j->run->left_count, true))
+		if (take_holds(st, j, j->run->left, j->run->left_count, true) ||
+		    take_holds(st, j, j->run->alloc, j->run->alloc_count, false))
 			return mu_fail(err, MU_ECORRUPT, "job row %u holds what another job holds", j->id);
 	} else if (sch__lives(j) || j->state == JOB_COMPLETING) {
 		return mu_fail(err, MU_ECORRUPT, "job row %u runs nowhere", j->id);
