@@ -292,7 +292,8 @@ static bool plan_all(struct het *h, int64_t at_usec)
 		struct sch_view view = view_of(h, m);
 		struct sch_search search = {&m->request->need, &m->request->least, &nodes,
 					    &m->request->required, &view};
-		struct sch_plan_draft draft = {m->job, search.need, at_usec, m->length_usec, .pick = c->pick};
+		struct sch_plan_draft draft = {m->job,	       search.need,	at_usec,
+					       m->length_usec, .pick = c->pick, .view = &view};
 
 		nodes_for_plan(h, i, &nodes);
 		if (old && old->claim) /* Where a claim comes late, the other plans move. */

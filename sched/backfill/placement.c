@@ -170,6 +170,7 @@ static void allocate(const struct search *s, uint32_t count)
 	}
 	p->pick = pick;
 	p->count = count;
+	p->plan = s->view.except;
 	p->start = start;
 	SCH_OBSERVE(c, placed, p,
 		    &(struct sch_observed_search){s->scope, &s->need, &s->view, s->end_usec, s->until_usec,
@@ -257,30 +258,27 @@ static bool binds_other_tasks(const struct search *s, const struct sch_plan *pla
 	return plan->claim || plan->part == s->need.part || sch__is_ahead(&plan->rank, &s->view.rank);
 }
 
-/* Like a separate job, a task gives up one plan and respects those of the other tasks. */
-static uint32_t select_for_task(const struct search *s, const struct sch_search *among)
+/* Like a separate job, a task gives up one plan and respects those of the other tasks. The view of S then says which,
+ * for the choice of GPUs. */
+static uint32_t select_for_task(struct search *s, const struct sch_search *among)
 {
 	struct sch_cycle *c = s->c;
 	const struct sch_plan *first = sch__line_plans(c->line, s->p->job->id);
 	uint32_t count = sch__line_choose(c->line, among, c->now_usec, s->until_usec, c->pick);
-	struct sch_view view = s->view;
-	struct sch_search beside_tasks = *among;
 
 	if (!count || !first || !first->next || fills_gap(s->scope) || !binds_other_tasks(s, first))
 		return count;
-	view.own = s->scope->rights.goes_first ? SCH_OWN_CLAIMS : SCH_OWN_ALL;
-	beside_tasks.view = &view;
-	for (view.except = first; view.except; view.except = view.except->next) {
-		count = sch__line_choose(c->line, &beside_tasks, c->now_usec, s->until_usec, c->pick);
-		if (count) {
-			s->p->plan = view.except;
-			break;
-		}
+	s->view.own = s->scope->rights.goes_first ? SCH_OWN_CLAIMS : SCH_OWN_ALL;
+	for (s->view.except = first; s->view.except; s->view.except = s->view.except->next) {
+		count = sch__line_choose(c->line, among, c->now_usec, s->until_usec, c->pick);
+		if (count)
+			return count;
 	}
-	return count;
+	s->view.own = SCH_OWN_NONE;
+	return 0;
 }
 
-static uint32_t select_beside_plans(const struct search *s, const struct mu_bits *nodes)
+static uint32_t select_beside_plans(struct search *s, const struct mu_bits *nodes)
 {
 	struct sch_search among = {
 	    .need = &s->need, .nodes = nodes, .required = &s->p->request->required, .view = &s->view};
@@ -318,7 +316,7 @@ static uint32_t select_beside_running(const struct search *s, const struct mu_bi
 	return count;
 }
 
-static uint32_t select_nodes(const struct search *s)
+static uint32_t select_nodes(struct search *s)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 	struct sch_cycle *c = s->c;
@@ -422,7 +420,6 @@ static bool fits(struct sch_cycle *c, const struct sch_scope *scope, struct sch_
 		 int64_t limit_sec, uint32_t max_nodes)
 {
 	p->limit_sec = limit_sec;
-	p->plan = NULL;
 	if (!passes_quick_test(c, scope, p))
 		return false;
 	struct search s = search_for(c, scope, p);
@@ -625,7 +622,6 @@ enum sch_outcome sch__place_on_picks(struct sch_cycle *c, const struct sch_scope
 				     struct sch_placement *p, uint32_t count)
 {
 	p->limit_sec = 0;
-	p->plan = NULL;
 	p->is_additional = true;
 	struct search s = search_for(c, scope, p);
 

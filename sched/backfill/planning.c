@@ -243,11 +243,11 @@ static void drop(struct planning *p, struct sch_plan *plan)
 	p->changed = true;
 }
 
-/* Plans a task on the first COUNT nodes of c->pick. */
-static void add(struct planning *p, int64_t start_usec, uint32_t count)
+/* Plans a task on the first COUNT nodes of c->pick, which a search with VIEW has found. */
+static void add(struct planning *p, const struct sch_view *view, int64_t start_usec, uint32_t count)
 {
-	struct sch_plan_draft draft = {p->job,	   &p->request->need, start_usec,     p->length_usec,
-				       p->c->pick, .count = count,    .is_kept = true};
+	struct sch_plan_draft draft = {p->job,	   &p->request->need, start_usec,      p->length_usec,
+				       p->c->pick, .count = count,    .is_kept = true, .view = view};
 	struct sch_plan *plan = sch__line_plan(p->c->line, &draft);
 
 	keep(p, plan);
@@ -270,7 +270,7 @@ static void improve(struct planning *p, struct sch_plan *plan)
 		return;
 	}
 	drop(p, plan);
-	add(p, start, count);
+	add(p, &view, start, count);
 }
 
 /* A job or task that has lost its place stays ahead of those behind it, whose plans then move in turn. */
@@ -292,7 +292,7 @@ static void replace(struct planning *p, struct sch_plan *plan)
 	}
 	drop(p, plan);
 	if (start)
-		add(p, start, count);
+		add(p, &view, start, count);
 }
 
 /* ---- all plans of a job ---- */
@@ -374,7 +374,7 @@ static void take_over(struct planning *p, const struct sch_plan_summary *plans)
 	if (!start)
 		return;
 	drop_all(p->c, p->job);
-	add(p, start, count);
+	add(p, &move.view, start, count);
 }
 
 static void extend(struct planning *p, uint32_t wanted)
@@ -386,7 +386,7 @@ static void extend(struct planning *p, uint32_t wanted)
 
 		if (!start)
 			return;
-		add(p, start, count);
+		add(p, &p->view, start, count);
 	}
 }
 

@@ -469,25 +469,26 @@ static bool same_use(const struct sch_pick *a, const struct sch_pick *b)
 	return a->tasks == b->tasks && a->gpus == b->gpus && a->node->class == b->node->class && !a->node->sharing;
 }
 
-/* The room in which PLAN chooses its devices. It avoids those of other plans, unless it is a claim on them. */
+/* The room in which PLAN chooses its devices. It avoids those of other plans, unless it displaces them. */
 static const struct sch_room *room_for_devices(struct sch_line *line, const struct sch_plan *plan,
-					       const struct sch_need *need, const struct sch_pick *pick)
+					       const struct sch_plan_draft *draft, const struct sch_pick *pick)
 {
 	static const struct sch_view everything, claims = {.plans = SCH_SEE_CLAIMS};
 	struct sch_overlay window = sch__line_window(line, &everything, plan->from_usec, plan->until_usec);
 
-	if (plan->claim) {
-		struct sch_pick fit = sch__fit(need, pick->node, sch__line_room(&window, pick->node));
+	if (plan->claim || draft->view) {
+		struct sch_pick fit = sch__fit(draft->need, pick->node, sch__line_room(&window, pick->node));
 
-		if (!sch__pick_fits(need, pick, &fit))
-			window.view = &claims;
+		if (!sch__pick_fits(draft->need, pick, &fit))
+			window.view = plan->claim ? &claims : draft->view;
 	}
 	return sch__line_room(&window, pick->node);
 }
 
-static void add_plan_spans(struct sch_line *line, struct sch_plan *plan, const struct sch_need *need)
+static void add_plan_spans(struct sch_line *line, struct sch_plan *plan, const struct sch_plan_draft *draft)
 {
 	static const struct sch_gres_room no_gres[SCH_GRES_PER_NODE];
+	const struct sch_need *need = draft->need;
 	const struct sch_room empty = {.gres = (struct sch_gres_room *)no_gres};
 	struct sch_line_span *s = mu_arena_alloc(line->arena, plan->count * sizeof(*s));
 
@@ -496,7 +497,7 @@ static void add_plan_spans(struct sch_line *line, struct sch_plan *plan, const s
 		const struct sch_node *n = pick->node;
 
 		if (has_choice_of_devices(need, n))
-			sch__use(need, pick, room_for_devices(line, plan, need, pick), line->arena, &s->use);
+			sch__use(need, pick, room_for_devices(line, plan, draft, pick), line->arena, &s->use);
 		else if (i && !need->shape->total_count && same_use(pick - 1, pick))
 			s->use = s[-1].use;
 		else
@@ -532,11 +533,11 @@ struct sch_plan *sch__line_plan(struct sch_line *line, const struct sch_plan_dra
 				  .part = draft->need->part,
 				  .start_usec = draft->start_usec,
 				  .from_usec = from,
-				  .until_usec = sch__plan_end(draft->start_usec, draft->length_usec, from),
+				  .until_usec = sch__plan_end(line->st, draft->start_usec, draft->length_usec, from),
 				  .pick = mu_arena_dup(line->arena, draft->pick, draft->count * sizeof(*draft->pick)),
 				  .count = draft->count};
 	link_plan(line, plan);
-	add_plan_spans(line, plan, draft->need);
+	add_plan_spans(line, plan, draft);
 	sch__line_lic(line, plan->job, plan->from_usec, plan->until_usec, plan);
 	add_time(line, plan->until_usec);
 	return plan;

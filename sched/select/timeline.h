@@ -139,6 +139,7 @@ struct sch_plan_draft {
 	uint32_t count;
 	bool claim;
 	bool is_kept;	 /* see sch_plan */
+	const struct sch_view *view; /* in which its place was found; NULL for a claim or a stored plan */
 };
 
 struct sch_plan *sch__line_plan(struct sch_line *line, const struct sch_plan_draft *draft);

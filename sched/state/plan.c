@@ -14,6 +14,7 @@
 #include "sched/state/queue.h"
 
 #define OPEN_ENDED_USEC (SCH_NO_LIMIT_SEC / 2 * SCH_USEC)
+#define OVERDUE_PERIOD_MIN_USEC (60 * SCH_USEC)
 
 int64_t sch__counted_from(int64_t planned_usec, int64_t now_usec)
 {
@@ -213,13 +214,13 @@ const struct sch_part *sch__plan_part(const struct sch_state *st, const struct s
 
 /* ---- plans whose moment has come ---- */
 
-int64_t sch__plan_end(int64_t start_usec, int64_t length_usec, int64_t after_usec)
+int64_t sch__plan_end(const struct sch_state *st, int64_t start_usec, int64_t length_usec, int64_t after_usec)
 {
+	int64_t period = MU_MAX(length_usec, sch__since(st, SCH_LEVEL_OVERDUE_PLANS) ? OVERDUE_PERIOD_MIN_USEC : 1);
+
 	if (start_usec + length_usec > after_usec)
 		return start_usec + length_usec;
-	if (length_usec <= 0)
-		return after_usec + 1;
-	return after_usec + length_usec - (after_usec - start_usec) % length_usec;
+	return after_usec + period - (after_usec - start_usec) % period;
 }
 
 /* The first moment of MAP after SINCE; INT64_MAX: none. */
@@ -245,7 +246,7 @@ static int64_t next_turn(const struct sch_state *st, int64_t since, int64_t now)
 	     j && j->plan_start_usec <= now; j = mu_map_seek(&st->plan_starts, key, len, 1, &key, &len)) {
 		const struct sch_part *p = sch__plan_part(st, j);
 		int64_t limit = p ? sch__job_limit_in(j, p) : 0,
-			until = sch__plan_end(j->plan_start_usec, sch__length(limit), since + 1);
+			until = sch__plan_end(st, j->plan_start_usec, sch__length(limit), since + 1);
 		if (p && until < first)
 			first = until;
 		until = j->plan_start_usec + sch__length(sch__rare(j)->time_min_sec);

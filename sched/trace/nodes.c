@@ -275,11 +275,8 @@ void sch__trace_nodes(struct sch_cycle *c, const struct sch_placement *p,
 										      : TRACE_BY_NAME});
 	if (shape->features && (shape->feature_kind.choices || shape->feature_kind.groups))
 		sch__fact(facts, (struct sch_fact){TRACE_BY_CONSTRAINT, .name = shape->features->text});
-	/* A task of an array has respected the plans of the other tasks. */
-	if (p->plan || p->is_additional)
-		view.own =
-		    p->is_additional || search->scope->rights.goes_first ? SCH_OWN_CLAIMS : SCH_OWN_ALL;
-	view.except = p->plan;
+	if (p->is_additional) /* It has respected the claims of the array's other tasks. */
+		view.own = SCH_OWN_CLAIMS;
 	own.view = &view;
 	struct survey s = {.c = c, .p = p, .need = search->need, .rooms = sch__searched_rooms(c, &own)};
 	struct mu_bits *sets[] = {&s.chosen, &s.with_room, &s.tried, &s.leaves, &s.drawbacks};
