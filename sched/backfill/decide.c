@@ -159,7 +159,7 @@ static bool walk_queues(struct sch_cycle *c, struct sch_new_jobs *new_jobs)
 			return false;
 		c->at = (struct sch_rank){.key = q->head_key, .tier = q->tier};
 		c->at_queue = (uint32_t)(q - c->queue);
-		if (suspended.jobs.count)
+		if (suspended.count)
 			sch__resume_ahead_of(c, &suspended, &c->at);
 		q->seen_key = q->head_key;
 		if (!pass_head(c, q, new_jobs))

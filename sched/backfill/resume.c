@@ -13,20 +13,6 @@
 
 enum { HAD_WHOLE_NODE = 2 }; /* a value of sch_alloc.parked */
 
-struct suspended {
-	struct sch_job *job;
-	struct sch_rank rank;
-};
-
-static int by_rank(const void *a, const void *b)
-{
-	const struct suspended *x = *(struct suspended *const *)a, *y = *(struct suspended *const *)b;
-
-	if (x->rank.tier != y->rank.tier || x->rank.key != y->rank.key)
-		return sch__is_ahead(&x->rank, &y->rank) ? -1 : 1;
-	return x->job->id < y->job->id ? -1 : 1;
-}
-
 static const struct sch_part *partition_of(const struct sch_cycle *c, const struct sch_job *job)
 {
 	return sch__part(c->st, sch__text(job->partition));
@@ -34,18 +20,18 @@ static const struct sch_part *partition_of(const struct sch_cycle *c, const stru
 
 struct sch_suspended sch__list_suspended(struct sch_cycle *c)
 {
-	struct sch_suspended suspended = {0};
+	struct sch_ranked_job *v = mu_arena_reserve(c->arena, c->st->stopped.count * sizeof(*v));
+	struct sch_suspended suspended = {.jobs = v};
 	struct mu_map_walk walk;
 	uint64_t id = 0;
 
 	mu_map_walk_from_u64(&walk, &c->st->stopped, 0);
-	for (struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id)); c->steps++) {
-		struct suspended one = {job, sch__rank(c->st, job, partition_of(c, job))};
+	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id)); c->steps++) {
+		const struct sch_part *part = partition_of(c, job);
 
-		sch__list_add(c, &suspended.jobs, mu_arena_dup(c->arena, &one, sizeof one));
+		v[suspended.count++] = (struct sch_ranked_job){sch__rank(c->st, job, part), job, part};
 	}
-	if (suspended.jobs.count)
-		qsort(suspended.jobs.v, suspended.jobs.count, sizeof(void *), by_rank);
+	qsort(v, suspended.count, sizeof(*v), sch__by_queue_order);
 	return suspended;
 }
 
@@ -186,14 +172,14 @@ static void resume(struct sch_cycle *c, const struct sch_job *job)
 	sch__notes(c, job->id)->is_taken = true;
 }
 
-static void try_to_resume(struct sch_cycle *c, struct sch_job *job)
+static void try_to_resume(struct sch_cycle *c, const struct sch_job *job)
 {
 	if (sch__read_notes(c, job->id)->is_taken || !all_have_room(c, job))
 		return;
 	for (uint32_t k = 0; k < sch__het_size(job); k++)
 		if (suspended_part(c, job, k))
 			resume(c, suspended_part(c, job, k));
-	sch__decision_add(c, &c->decision.resumed, job, 5, 1 + job->run->alloc_count);
+	sch__decision_add(c, &c->decision.resumed, (void *)job, 5, 1 + job->run->alloc_count);
 	sch__line_forget(sch__cycle_line(c));
 	c->load_version++;
 	c->charge_version++;
@@ -204,8 +190,8 @@ void sch__resume_ahead_of(struct sch_cycle *c, struct sch_suspended *suspended, 
 {
 	uint64_t budgeted = c->steps - c->setup;
 
-	for (; suspended->next < suspended->jobs.count; suspended->next++) {
-		const struct suspended *next = suspended->jobs.v[suspended->next];
+	for (; suspended->next < suspended->count; suspended->next++) {
+		const struct sch_ranked_job *next = &suspended->jobs[suspended->next];
 
 		if (!sch__is_ahead(&next->rank, rank))
 			break;

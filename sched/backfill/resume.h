@@ -8,8 +8,8 @@
 #include "sched/backfill/cycle.h"
 
 struct sch_suspended {
-	struct sch_list jobs; /* in order */
-	size_t next;
+	const struct sch_ranked_job *jobs; /* in order */
+	size_t count, next;
 };
 
 struct sch_suspended sch__list_suspended(struct sch_cycle *c);

@@ -560,21 +560,6 @@ void sch__line_unplan_job(struct sch_line *line, const struct sch_job *job)
 		sch__line_unplan(line, plan);
 }
 
-struct planned_job {
-	struct sch_rank rank;
-	const struct sch_job *job;
-	const struct sch_part *part;
-};
-
-static int by_queue_order(const void *a, const void *b)
-{
-	const struct planned_job *x = a, *y = b;
-
-	if (x->rank.tier != y->rank.tier || x->rank.key != y->rank.key)
-		return sch__is_ahead(&x->rank, &y->rank) ? -1 : 1;
-	return x->job->id < y->job->id ? -1 : 1;
-}
-
 static void load_plans_of(struct sch_line *line, const struct sch_job *j, const struct sch_need *need)
 {
 	const struct sch_cached_plan *cached = sch__cached_plans(line->st, j, line->arena);
@@ -595,7 +580,7 @@ static void load_plans_of(struct sch_line *line, const struct sch_job *j, const 
 static void load_plans(struct sch_line *line)
 {
 	const struct sch_state *st = line->st;
-	struct planned_job *v = mu_arena_reserve(line->arena, st->plans.count * sizeof(*v));
+	struct sch_ranked_job *v = mu_arena_reserve(line->arena, st->plans.count * sizeof(*v));
 	struct sch_need need = {0};
 	struct mu_map_walk walk;
 	uint32_t count = 0;
@@ -607,9 +592,9 @@ static void load_plans(struct sch_line *line)
 		const struct sch_part *part = sch__plan_part(st, j);
 
 		if (part && sch__waits(st, j))
-			v[count++] = (struct planned_job){sch__rank(st, j, part), j, part};
+			v[count++] = (struct sch_ranked_job){sch__rank(st, j, part), j, part};
 	}
-	qsort(v, count, sizeof(*v), by_queue_order);
+	qsort(v, count, sizeof(*v), sch__by_queue_order);
 	for (uint32_t i = 0; i < count; i++) {
 		if (need.shape != v[i].job->shape || need.part != v[i].part)
 			sch__need(st, v[i].job->shape, v[i].part, v[i].job->who->uid, &need);

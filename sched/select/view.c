@@ -29,6 +29,15 @@ struct sch_rank sch__rank(const struct sch_state *st, const struct sch_job *job,
 	return rank;
 }
 
+int sch__by_queue_order(const void *a, const void *b)
+{
+	const struct sch_ranked_job *x = a, *y = b;
+
+	if (x->rank.tier != y->rank.tier || x->rank.key != y->rank.key)
+		return sch__is_ahead(&x->rank, &y->rank) ? -1 : 1;
+	return x->job->id < y->job->id ? -1 : 1;
+}
+
 struct sch_view sch__view(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part,
 			  const struct sch_resv *resv)
 {

@@ -65,6 +65,14 @@ struct sch_view {
 	bool stays;		       /* it could not be reclaimed, and so respects the plans that lend */
 };
 
+struct sch_ranked_job {
+	struct sch_rank rank;
+	const struct sch_job *job;
+	const struct sch_part *part;
+};
+
+/* Compares two sch_ranked_job, for qsort. */
+int sch__by_queue_order(const void *a, const void *b);
 /* The rank of JOB in the queue of PART. A component has that of the first one. JOB need not be queued. */
 struct sch_rank sch__rank(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part);
 /* The usual view of JOB in PART and RESV. */
