@@ -65,28 +65,31 @@ static bool plans_bind(const struct sch_cycle *c)
 
 /* ---- from nodes to CPUs and devices ---- */
 
-/* Where GPUs are shared it matters which one a job gets: it takes one that no planned job counts on, if it can. */
+/* Where GPUs are shared or of several types, a job takes those that no planned job counts on, if it can. */
 static Mu__AllocNode *allocate_on(const struct search *s, const struct sch_pick *pick)
 {
 	struct sch_cycle *c = s->c;
 	struct sch_node *n = pick->node;
 
 	c->steps += STEPS_PER_ALLOCATION;
-	if (!n->sharing || !s->need.gpu_shares.enforced || s->need.exclusive || !c->line ||
+	if (n->row->n_gres < 2 || !s->need.gpu_shares.enforced || s->need.exclusive || !c->line ||
 	    !c->line->spans[n->rank])
 		return sch__cut_in(&s->need, &c->overlay, pick, c->arena);
 	struct sch_overlay window = sch__line_window(c->line, &s->view, c->now_usec, expected_end(c, s->p));
-	struct sch_room *room = sch__overlay_own(&c->overlay, n, c->arena);
-	struct sch_gpu_load *load_now = room->load, *load_planned = sch__line_room(&window, n)->load;
+	struct sch_room *room = sch__overlay_own(&c->overlay, n, c->arena), now = *room;
+	const struct sch_room *planned = sch__line_room(&window, n);
 
-	room->load = load_planned;
+	room->load = planned->load;
+	room->gres = mu_arena_dup(c->arena, now.gres, n->row->n_gres * sizeof(*now.gres));
+	for (size_t g = 0; g < n->row->n_gres; g++)
+		room->gres[g].count = planned->gres[g].count;
 	struct sch_pick fit = sch__fit(&s->need, n, room);
 
 	if (!sch__pick_fits(&s->need, pick, &fit))
-		room->load = load_now;
+		*room = now;
 	Mu__AllocNode *row = sch__cut_in(&s->need, &c->overlay, pick, c->arena);
 
-	room->load = load_now;
+	*room = now;
 	return row;
 }
 
