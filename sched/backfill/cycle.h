@@ -110,9 +110,10 @@ struct sch_cycle {
 
 	/* The picture of the cluster, with what this slice has decided. Trials change it through the journal. */
 	struct sch_journal journal;
-	struct sch_overlay overlay; /* the nodes now */
-	struct mu_bits available;   /* those with something free that any job may take */
-	struct sch_line *line;	    /* NULL until it is needed; until then, the rows have the current plans */
+	struct sch_overlay overlay;	   /* the nodes now */
+	struct mu_bits available;	   /* those with something free that any job may take */
+	struct mu_bits held_for_suspended; /* no later job preempts there, either */
+	struct sch_line *line; /* NULL until it is needed; until then, the rows have the current plans */
 	bool has_claims;
 	bool has_idle_victims;	   /* see idle_gpus.h */
 	struct sch_extra extra;	   /* the limits */

@@ -74,12 +74,12 @@ static bool is_free_of_plans(struct sch_cycle *c, const struct sch_job *job, con
 	       !(a->parked == HAD_WHOLE_NODE && room->jobs) && is_welcome(need, &window, a);
 }
 
-/* If only other jobs keep it out, later ones could do so for ever. Its nodes or blocks are closed to them. */
-static bool has_room(struct sch_cycle *c, const struct sch_job *job)
+/* Adds the nodes or blocks of JOB to WANTED. Sets *IS_KEPT_OUT if its CPUs on a node are free but it is not welcome. */
+static bool has_room(struct sch_cycle *c, const struct sch_job *job, struct mu_bits *wanted,
+		     bool *is_kept_out)
 {
-	MU_CLEANUP(mu_bits_free) struct mu_bits wanted = {0};
 	bool plans_bind = (c->st->config.backfill || c->has_claims) && (c->line || c->st->plans.count);
-	bool is_kept_out = false;
+	bool fits = true;
 	struct sch_need need;
 
 	sch__need(c->st, job->shape, partition_of(c, job), job->who->uid, &need);
@@ -88,19 +88,17 @@ static bool has_room(struct sch_cycle *c, const struct sch_job *job)
 	     a++, c->steps++) {
 		if (!is_held(a))
 			continue;
-		if (!sch__room_parks(c->st, sch__overlay_see(&c->overlay, a->node), a))
-			return false;
-		is_kept_out = is_kept_out || !is_welcome(&need, &c->overlay, a);
-		if (!is_kept_out && plans_bind && sch__cycle_line(c)->plan_count &&
-		    !is_free_of_plans(c, job, &need, a))
-			return false;
-		mu_bits_set(&wanted, a->node->rank);
+		bool has_cpus = sch__room_parks(c->st, sch__overlay_see(&c->overlay, a->node), a);
+
+		*is_kept_out = *is_kept_out || (has_cpus && !is_welcome(&need, &c->overlay, a));
+		fits = fits && has_cpus && !*is_kept_out;
+		if (fits && plans_bind && sch__cycle_line(c)->plan_count)
+			fits = is_free_of_plans(c, job, &need, a);
+		mu_bits_set(wanted, a->node->rank);
 		if (need.own_blocks && t->leaf[a->node->rank] <= t->switch_count)
-			mu_bits_or(&wanted, &t->switches[t->leaf[a->node->rank] - 1].nodes);
+			mu_bits_or(wanted, &t->switches[t->leaf[a->node->rank] - 1].nodes);
 	}
-	if (is_kept_out)
-		mu_bits_andnot(&c->available, &wanted);
-	return !is_kept_out;
+	return fits;
 }
 
 struct resumed_alloc {
@@ -137,20 +135,26 @@ static struct sch_job *suspended_part(const struct sch_cycle *c, const struct sc
 	return component && mu_map_get_u64(&c->st->stopped, component->id) ? component : NULL;
 }
 
-/* Components go on together, and may have CPUs that both would share. */
-static bool all_have_room(struct sch_cycle *c, const struct sch_job *job)
+/* Components go on together, and may have CPUs that both would share. If the jobs on a node keep JOB out, later ones
+ * could do so for ever, so its nodes are closed to them. */
+static bool check_room_or_hold(struct sch_cycle *c, const struct sch_job *job)
 {
+	MU_CLEANUP(mu_bits_free) struct mu_bits wanted = {0};
 	size_t trial = sch__journal_begin(&c->journal);
-	bool fits = true;
+	bool fits = true, is_kept_out = false;
 
-	for (uint32_t k = 0; k < sch__het_size(job) && fits; k++) {
+	for (uint32_t k = 0; k < sch__het_size(job); k++) {
 		const struct sch_job *component = suspended_part(c, job, k);
 
-		fits = !component || has_room(c, component);
+		fits = (!component || has_room(c, component, &wanted, &is_kept_out)) && fits;
 		if (component && fits)
 			take_cpus(c, component);
 	}
 	sch__journal_rollback(&c->journal, trial);
+	if (is_kept_out) {
+		mu_bits_andnot(&c->available, &wanted);
+		mu_bits_or(&c->held_for_suspended, &wanted);
+	}
 	return fits;
 }
 
@@ -174,7 +178,7 @@ static void resume(struct sch_cycle *c, const struct sch_job *job)
 
 static void try_to_resume(struct sch_cycle *c, const struct sch_job *job)
 {
-	if (sch__read_notes(c, job->id)->is_taken || !all_have_room(c, job))
+	if (sch__read_notes(c, job->id)->is_taken || !check_room_or_hold(c, job))
 		return;
 	for (uint32_t k = 0; k < sch__het_size(job); k++)
 		if (suspended_part(c, job, k))

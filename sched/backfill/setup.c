@@ -49,6 +49,7 @@ void sch__cycle_close(struct sch_cycle *c)
 	sch__plan_bounds_done(c);
 	sch__limit_guard_done(c);
 	mu_bits_free(&c->available);
+	mu_bits_free(&c->held_for_suspended);
 	mu_bits_free(&c->awaited);
 	mu_bits_free(&c->named);
 	mu_map_clear(&c->extra.tally);

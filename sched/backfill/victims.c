@@ -756,6 +756,7 @@ static void find_nodes(struct search *s)
 		add_nodes_of(s, s->question->who[k].request, &available);
 	if (!c->st->config.backfill)
 		mu_bits_andnot(&s->allowed, &c->awaited);
+	mu_bits_andnot(&s->allowed, &c->held_for_suspended);
 	sch__without_lost_nodes(c, &s->allowed);
 }
 
