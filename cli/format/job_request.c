@@ -14,19 +14,12 @@ static void put_gres(const Mu__GresAsk *gres, char separator, size_t from, struc
 	mu_buf_printf(out, "%c%" PRIu64, separator, gres->count);
 }
 
-void cli_put_gres_requests(Mu__GresAsk *const *gres, size_t count, char separator, struct mu_buf *out)
-{
-	size_t from = out->len;
-
-	for (size_t i = 0; i < count; i++)
-		put_gres(gres[i], separator, from, out);
-}
-
 void cli_put_tres_per_job(const Mu__JobSpec *spec, struct mu_buf *out)
 {
 	size_t from = out->len;
 
-	cli_put_gres_requests(spec->gres_job, spec->n_gres_job, ':', out);
+	for (size_t i = 0; i < spec->n_gres_job; i++)
+		put_gres(spec->gres_job[i], ':', from, out);
 	for (size_t i = 0; i < spec->n_gres_total; i++)
 		put_gres(spec->gres_total[i], ':', from, out);
 }

@@ -6,8 +6,6 @@
 
 #include "cli/format/column.h"
 
-/* "gres/gpu:a100:2,gres/nic:1", with SEPARATOR before each count. */
-void cli_put_gres_requests(Mu__GresAsk *const *gres, size_t count, char separator, struct mu_buf *out);
 void cli_put_tres_per_job(const Mu__JobSpec *spec, struct mu_buf *out);
 void cli_put_tres_per_node(const Mu__JobSpec *spec, struct mu_buf *out);
 void cli_put_tres_per_socket(const Mu__JobSpec *spec, struct mu_buf *out);
