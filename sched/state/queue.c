@@ -195,15 +195,12 @@ void sch__queue_out(struct sch_state *st, struct sch_job *j)
 	sch__wake(st); /* Others may stand first now. */
 }
 
-uint32_t sch__part_over_time_sec(const struct sch_state *st, const struct sch_part *p)
-{
-	return p && p->row->conf->has_over_time_limit_sec ? p->row->conf->over_time_limit_sec
-							  : sch__conf(st)->over_time_limit_sec;
-}
-
 uint32_t sch__over_time_sec(const struct sch_state *st, const struct sch_job *j)
 {
-	return sch__part_over_time_sec(st, sch__part(st, sch__text(j->partition)));
+	const struct sch_part *p = sch__part(st, sch__text(j->partition));
+
+	return p && p->row->conf->has_over_time_limit_sec ? p->row->conf->over_time_limit_sec
+							  : sch__conf(st)->over_time_limit_sec;
 }
 
 /* Running: the limit's backstop. Waiting with a deadline: the last moment at which a start still makes sense.

@@ -18,7 +18,6 @@ int64_t sch__job_end_usec(const struct sch_job *j); /* expected end of a running
 /* How long running J may go on behind its time limit, as its partition says, else the cluster; UINT32_MAX:
  * for ever. */
 uint32_t sch__over_time_sec(const struct sch_state *st, const struct sch_job *j);
-uint32_t sch__part_over_time_sec(const struct sch_state *st, const struct sch_part *p); /* P may be NULL */
 /* Of the jobs that run, after a change of KillWait, OverTimeLimit or the time-outs. */
 void sch__due_again(struct sch_state *st);
 /* Of all jobs. Deadlines and the records of arrays have other rules below SCH_LEVEL_COMMANDS. */
