@@ -235,7 +235,7 @@ static void keep(struct planning *p, struct sch_plan *plan)
 
 static void drop(struct planning *p, struct sch_plan *plan)
 {
-	if (plan->firm_key && !plan->is_new && p->q->pool->plans_ahead > 1)
+	if (plan->firm_key && !plan->is_new)
 		p->c->awaits_plans_ahead = true;
 	if (plan->claim)
 		sch__line_forget(p->c->line);
