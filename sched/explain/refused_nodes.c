@@ -309,6 +309,16 @@ static void add_jobs_ahead(struct survey *s)
 	}
 }
 
+/* Without backfill, a job ahead in the queue is in the way even if the forecast starts it later. */
+static void add_blocking_jobs(struct survey s)
+{
+	struct sch_obstacles now = *s.o;
+
+	now.run = sch__forecast_run(NULL, now.job, NULL);
+	s.o = &now;
+	add_jobs_ahead(&s);
+}
+
 /* Names the first job for which nodes are kept by that CAUSE. */
 static void add_kept_nodes(struct survey *s, enum mu_trace_cause cause)
 {
@@ -393,6 +403,8 @@ static void add_other_jobs(struct survey *s)
 		SCH_SET(row, requested, s->request->need.switches);
 		SCH_SET(row, until_usec, sch__switch_moment(s->st, o->job));
 	}
+	if (o->wait->n_obstacle == before && o->job->reason == REASON_Priority && !s->st->config.backfill)
+		add_blocking_jobs(*s);
 	if (!is_refused || !sch__waits(s->st, o->job))
 		return;
 	add_kept_nodes(s, TRACE_AWAITED);
