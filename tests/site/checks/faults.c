@@ -13,6 +13,7 @@
 #include "sched/select/company.h"
 #include "sched/select/need.h"
 #include "sched/state/cluster.h"
+#include "sched/state/topology.h"
 #include "tests/site/checks/check.h"
 
 #define SECOND INT64_C(1000000)
@@ -65,12 +66,22 @@ static bool is_barred(const struct story *s, const Mu__JobRow *row, const struct
 	return company.block_barred;
 }
 
+/* The block of N if the job must stay within one, and otherwise 0. */
+static uint32_t confining_block(const struct story *s, const Mu__JobRow *job, const struct sch_node *n)
+{
+	const struct sch_topology *topology = sch__topology(s->h.st, sch__part(s->h.st, job->partition));
+	bool fits_in_block = topology->block_size_count && job->n_alloc <= topology->block_size[0];
+
+	return fits_in_block ? topology->leaf[n->rank] : 0;
+}
+
 /* Whether enough healthy nodes of the same kind as its batch host are in service. From feature version 7,
  * they must also be free and not reserved. */
 static bool could_run_elsewhere(struct story *s, const Mu__JobRow *job)
 {
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const Mu__NodeRow *host = job->batch_host ? sch_node(s->h.st, job->batch_host) : NULL;
-	size_t count = 0;
+	size_t *by_block = mu_arena_alloc(&arena, (s->nodes + 2) * sizeof(*by_block));
 
 	if (!host || job->spec->nodes_required || job->spec->nodes_excluded || job->spec->contiguous ||
 	    job->reservation)
@@ -84,10 +95,11 @@ static bool could_run_elsewhere(struct story *s, const Mu__JobRow *job)
 		    n && n->usable && (is_free || sch_level(s->h.st) < SCH_LEVEL_NODE_VERDICTS);
 
 		if (is_available && has_same_features(node, host) && is_in_partition(s, job, node) &&
-		    faults_node_until_usec(s, node->name) < job->start_usec - SLACK_SEC * SECOND)
-			count++;
+		    faults_node_until_usec(s, node->name) < job->start_usec - SLACK_SEC * SECOND &&
+		    ++by_block[confining_block(s, job, n)] >= job->n_alloc)
+			return true;
 	}
-	return count && count >= job->n_alloc;
+	return false;
 }
 
 /* Three launches. Up to feature version 6: three nodes, or for the task of an array three launches on two. */
