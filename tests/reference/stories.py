@@ -30,6 +30,7 @@ MASKS = [(re.compile(pattern, re.M), replacement) for pattern, replacement in (
     (r"(srun: error: | ON )n[12]\b", r"\1<node>"),
     (r"srun: Force Terminated JobId=\S+", ""),
     (r"\x07", ""),
+    (r"^\^[CZ]$", ""),  # The kernel echoes the key after it has sent the signal, and the shell may have turned the echo off by then.
     (r"slurmstepd-n[12]:", "slurmstepd:"),
     (r"Detected \d+ oom_kill events?", "Detected <n> oom_kill events"),
 )]
