@@ -15,6 +15,7 @@ class Excuse(enum.Enum):
     UNLIKE_TWIN = "differences after paired runs ceased to be alike", 2
     WAITS_FOR_TURN = "waits behind another job of the account", 15
     WOULD_HARM_ACCOUNT = "waits of a job whose start would put its account's quota at risk", 2
+    CLAIM_IN_OTHER_PARTITION = "waits of a task whose array has kept places in another partition", 1
     CLAIM_ABOVE_BORROW_LIMIT = "starts on a claim above BorrowTRES", 2
     CONTESTED = "questions put off while resources were on their way to a job", 45
     COPY_RECLAIMS = "questions dropped because the copy reclaimed again", 2

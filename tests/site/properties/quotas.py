@@ -57,6 +57,12 @@ class Judge:
                     return True
         return False
 
+    def has_claims_elsewhere(self, waiting, nodes):
+        """Whether another task of its array may have a kept place in a partition that lacks NODES."""
+        claimed = [placed.nodes for placed in claims_of(self.step.after).values() if placed.job is waiting.job]
+        others = [set(partition.nodes) for partition in waiting.job.partitions if not set(nodes) <= set(partition.nodes)]
+        return not has_claim(waiting) and any(set(kept) <= other for kept in claimed for other in others)
+
     def places_within_quota(self, waiting, holders):
         """The nodes on which WAITING would be within a quota and its limits beside HOLDERS, each with that quota's share, and with the
         Excuse for not starting there or None."""
@@ -69,6 +75,8 @@ class Judge:
                 yield nodes, share, Excuse.WAITS_FOR_TURN
             elif not has_claim(waiting) and self.rights.would_harm_account(placed, holders):
                 yield nodes, share, Excuse.WOULD_HARM_ACCOUNT
+            elif self.has_claims_elsewhere(waiting, nodes):
+                yield nodes, share, Excuse.CLAIM_IN_OTHER_PARTITION
             else:
                 yield nodes, share, None
 
