@@ -44,7 +44,8 @@ void sch__plans_time(struct sch_state *st, int64_t before_usec);
 int64_t sch__plans_due(const struct sch_state *st, int64_t since_usec);
 /* The end of a plan, which is later than AFTER_USEC. An overdue plan keeps its end. If even that has passed, it holds
  * its nodes in periods of its length, or of a minute if that is longer, so that the plans behind it seldom move. */
-int64_t sch__plan_end(const struct sch_state *st, int64_t start_usec, int64_t length_usec, int64_t after_usec);
+int64_t sch__plan_end(const struct sch_state *st, int64_t start_usec, int64_t length_usec,
+		      int64_t after_usec);
 /* Components are laid out one after another, each on the first places that serve: a plan that comes nearer
  * may push one of them aside and so make room for the next. Nobody knows when, so each tick wakes the pass
  * for them. */
