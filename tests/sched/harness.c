@@ -14,6 +14,7 @@
 #include "sched/policy/quota_ledger.h"
 #include "sched/select/timeline_update.h"
 #include "sched/outcome.h"
+#include "sched/state/plan.h"
 
 bool h_fail(struct harness *h, const char *format, ...)
 {
@@ -434,7 +435,7 @@ static int one_reservation(void *arg, const struct sch_key *key, const uint8_t *
 	Mu__ReservationRow *r =
 	    (Mu__ReservationRow *)mu_pb_unpack(&mu__reservation_row__descriptor, row, len, g->arena);
 	bool own = j->reservation && strcmp(j->reservation, r->name) == 0;
-	int64_t end = j->time_limit_sec < 0 ? INT64_MAX : j->start_usec + j->time_limit_sec * 1000000;
+	int64_t end = j->start_usec + (j->time_limit_sec < 0 ? sch__length(-1) : j->time_limit_sec * 1000000);
 	int64_t from = r->start_usec;
 	if (j->resv_end_usec && j->resv_end_usec < end)
 		end = j->resv_end_usec;

@@ -8,6 +8,7 @@
 
 #include "proto/base/map.h"
 #include "proto/value/states.h"
+#include "sched/state/cluster.h"
 #include "tests/sched/apply/draw_accounts.h"
 #include "tests/sched/apply/draw_power.h"
 #include "tests/sched/harness.h"
@@ -868,7 +869,7 @@ static bool comes_to_rest(struct world *w)
 			      c.jobs_pending, c.jobs_running, c.jobs_completing,
 			      (unsigned long long)c.cpus_allocated);
 	for (int i = 0; i < 3; i++) {
-		w->h.now_usec += INT64_C(400) * 1000000;
+		w->h.now_usec += sch__min_job_age(w->h.st) + INT64_C(100) * 1000000;
 		Mu__Event *e = blank(w);
 		e->kind_case = MU__EVENT__KIND_TICK;
 		e->tick = NEW(w, Mu__Tick, mu__tick__init);
