@@ -44,15 +44,16 @@ static struct mgr_setting_value member_value(const ProtobufCMessage *record, con
 					     int64_t unset)
 {
 	const ProtobufCFieldDescriptor *f = mu_field_named(record, member);
-	struct mgr_setting_value v = {.count = mu_field_count(record, f), .number = unset};
+	struct mgr_setting_value v = {.number = unset};
 
-	v.is_present = v.is_set = v.count > 0;
+	v.is_present = v.is_set = mu_field_count(record, f) > 0;
 	if (!v.is_present)
 		return v;
 	void *at = mu_field_at(record, f, 0);
 
 	if (f->label == PROTOBUF_C_LABEL_REPEATED) {
 		v.list = (char **)at;
+		v.count = mu_field_count(record, f);
 	} else if (f->type == PROTOBUF_C_TYPE_STRING) {
 		v.text = *(char **)at;
 	} else {
