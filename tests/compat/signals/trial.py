@@ -132,9 +132,8 @@ class Trial:
         self.wait("the time limit", self.has_effect)
 
     def warn(self):
-        """The signal is due after 80 s, and may reach nobody. Slurm can send it a minute early."""
-        deadline = harness.Deadline(115)
-        self.wait("the warning", lambda: self.has_effect() or deadline.remaining() <= 0)
+        """The signal is due after 80 s. If it reaches nobody, the time limit ends the job after 300 s."""
+        harness.wait_until(f"the warning or the time limit in {self.case}", 300 + PATIENCE_SEC, self.has_effect, 0.3)
 
     def preempt(self, partition):
         if self.victims.wait(PATIENCE_SEC * harness.SLOW) == 0:
