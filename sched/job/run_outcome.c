@@ -369,6 +369,17 @@ static void judge_batch_step(const struct inquiry *q, Mu__RunOutcome *outcome)
 	SCH_SET(outcome, batch_interrupted, outcome->effect != MU__RUN_OUTCOME__EFFECT__SCRIPT_ENDED);
 }
 
+/* A node that has not heard that salloc or srun gave its result to the controllers reports an abandoned allocation. */
+static void keep_result_of_holder(const struct sch_state *st, const struct sch_job *j, Mu__AttemptEnded *report)
+{
+	bool has_result = j->end_state == JOB_COMPLETED || j->run->exit_code || j->run->exit_signal;
+
+	if (j->state != JOB_COMPLETING || !has_result || sch__job_is_batch(st, j) || !sch__reports_script(j, report))
+		return;
+	SCH_SET(report, exit_code, j->run->exit_code);
+	SCH_SET(report, exit_signal, j->run->exit_signal);
+}
+
 void sch_add_outcome(const struct sch_state *st, Mu__Event *event, struct mu_arena *arena)
 {
 	if (event->kind_case != MU__EVENT__KIND_ATTEMPT_ENDED)
@@ -384,6 +395,7 @@ void sch_add_outcome(const struct sch_state *st, Mu__Event *event, struct mu_are
 
 	outcome.basis = mu_arena_dup(arena, &basis, sizeof basis);
 	if (q.job && q.job->run) {
+		keep_result_of_holder(st, q.job, report);
 		judge_run(&q, &outcome);
 		/* Until the script's end is judged, the job's End must stay the time of the signal. */
 		if (basis.allocated && !basis.lost && (report->batch || q.job->run->alloc[0].confirmed))

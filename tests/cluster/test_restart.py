@@ -104,6 +104,23 @@ def test_last_message_is_repeated(t):
 
 
 @test(sizes="ci full", prolog=False)
+def test_result_outlasts_a_broken_reconnection(t):
+    """salloc gives its result to the controllers while a new agent has yet to answer it. That agent then sees it disconnect."""
+    c = make_cluster(t, nodes=1)
+    command = Command(c, "job", "salloc", *SHELL, code=95)
+    command.wait_started()
+    command.process.send_signal(signal.SIGSTOP)
+    restart(c, c.kill, "n1")
+    c.wait_registered()
+    with inject.paused(c, "n1"):
+        command.process.send_signal(signal.SIGCONT)
+        command.finish()
+        command.check_exit()
+    c.wait_idle()
+    check_records(c, [command])
+
+
+@test(sizes="ci full", prolog=False)
 def test_acknowledged_step_survives_the_agent(t):
     """The agent is killed after it has taken the result of a step on two nodes, and before a controller has it."""
     c = make_cluster(t)
