@@ -276,9 +276,9 @@ static int ask_remote(struct cli *c, struct mu_view body, unsigned timeout_msec,
 }
 
 /* An answer that another controller, or the same one a moment later, may better. */
-static bool worth_another(int code)
+static bool worth_another(const Mu__Reply *reply)
 {
-	return code == MU_ENOTLEADER || code == MU_ENOTREADY;
+	return reply->code == MU_ENOTLEADER || reply->code == MU_ENOTREADY || reply->has_maybe_accepted;
 }
 
 /* Is anyone listening at all? Without MUNGE nobody can be asked over TCP, but "nobody is there" is the truer
@@ -418,7 +418,7 @@ static int ask_until(struct cli *c, struct mu_view body, int64_t until, struct a
 		unsigned unanswered = count_unanswered(c);
 		int rc = ask_round(c, body, seen->began_msec, until, ret, err);
 
-		seen->maybe_accepted |= unanswered != count_unanswered(c);
+		seen->maybe_accepted |= unanswered != count_unanswered(c) || (!rc && (*ret)->maybe_accepted);
 		if (!rc && seen->unfinished && !(*ret)->n_verdict && (!(*ret)->code || (*ret)->has_work_left)) {
 			(*ret)->verdict = seen->unfinished->verdict; /* They come only with the first reply. */
 			(*ret)->n_verdict = seen->unfinished->n_verdict;
@@ -433,7 +433,6 @@ static int ask_until(struct cli *c, struct mu_view body, int64_t until, struct a
 		}
 		if (!rc && (*ret)->code == MU_ENOTREADY && (*ret)->no_quorum) {
 			seen->no_quorum = *ret;
-			seen->maybe_accepted |= (*ret)->maybe_accepted != 0;
 			if (cli_mono_msec() + LAST_ROUND_MSEC >= (until < quorum_until ? until : quorum_until))
 				return 0;
 		}
@@ -449,7 +448,7 @@ static int ask_until(struct cli *c, struct mu_view body, int64_t until, struct a
 		}
 		/* Once all have refused, a last round with too little time would replace their reason with a time-out. */
 		int64_t needed_msec = tries > 2 * c->conf.controllers ? LAST_RETRY_MSEC : RETRY_MSEC;
-		if (rc || !worth_another((*ret)->code) || cli_mono_msec() + needed_msec >= until)
+		if (rc || !worth_another(*ret) || cli_mono_msec() + needed_msec >= until)
 			return rc;
 		/* After a few rounds the one that can help may be on another host. */
 		c->skip_local = c->local && !c->all_local && tries >= c->conf.controllers && !c->skip_local;
@@ -524,7 +523,7 @@ static void warn_no_quorum(struct cli *c, const Mu__Reply *reply)
 /* A refusal that comes before the controller looks up the request's ID says nothing about an earlier try. */
 static bool refused_unseen(const Mu__Reply *reply)
 {
-	return is_overloaded(reply) || worth_another(reply->code) || reply->code == MU_ECONNECT ||
+	return is_overloaded(reply) || worth_another(reply) || reply->code == MU_ECONNECT ||
 	       reply->code == MU_EAUTH || reply->code == MU_EDISKFULL;
 }
 
@@ -587,7 +586,7 @@ static int ask_within(struct cli *c, Mu__Request *request, int64_t birth_usec, u
 		(*ret)->has_log_usec = 0;
 	if (c->verbose > 1)
 		say_exchange(c, request, body.len, cli_mono_msec() - seen.began_msec, rc ? NULL : *ret, rc);
-	if (!rc && request->ask_case == MU__REQUEST__ASK_WAIT && worth_another((*ret)->code)) /* As if none were up. */
+	if (!rc && request->ask_case == MU__REQUEST__ASK_WAIT && worth_another(*ret)) /* As if none were up. */
 		return mu_fail(err, MU_ETIMEOUT, "%s", (*ret)->text ? (*ret)->text : mu_strerror((*ret)->code));
 	if (seen.unfinished && (rc || refused_unseen(*ret) || (*ret)->code == MU_EUNKNOWN)) {
 		*ret = seen.unfinished;
@@ -599,7 +598,7 @@ static int ask_within(struct cli *c, Mu__Request *request, int64_t birth_usec, u
 					       (*ret)->work_left);
 		return 0;
 	}
-	if (seen.no_quorum && changes(request) && (rc || worth_another((*ret)->code))) {
+	if (seen.no_quorum && changes(request) && (rc || worth_another(*ret))) {
 		*ret = quorum_verdict(c, &seen);
 		return 0;
 	}
@@ -608,7 +607,7 @@ static int ask_within(struct cli *c, Mu__Request *request, int64_t birth_usec, u
 			err->code = MU_ETIMEOUT;
 		return MU_ETIMEOUT;
 	}
-	if (!rc && seen.maybe_accepted && changes(request) && refused_unseen(*ret)) {
+	if (!rc && seen.maybe_accepted && changes(request) && refused_unseen(*ret) && (*ret)->code != MU_EUNKNOWN) {
 		(*ret)->text = mu_arena_printf(&c->arena, "%s; outcome unknown: an earlier try may have been accepted",
 					       (*ret)->text ? (*ret)->text : mu_strerror((*ret)->code));
 		(*ret)->code = MU_EUNKNOWN;

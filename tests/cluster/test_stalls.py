@@ -1,5 +1,7 @@
 """Controllers that stall, pause or lose a link for longer than SlurmdTimeout, and nodes that fall silent together."""
+import concurrent.futures
 import contextlib
+import pathlib
 import shutil
 import time
 
@@ -236,3 +238,27 @@ def test_all_files_deleted_under_the_leader(t):
     run_on_every_node(c)
     expect_health(c)
     running.finish()
+
+
+def only_controller(c, name):
+    """Variables for a command that knows no other controller than NAME."""
+    lines = pathlib.Path(c.dir, "muster.conf").read_text().splitlines(keepends=True)
+    kept = [line for line in lines if not line.startswith("SlurmctldHost=") or line.startswith("SlurmctldHost=%s(" % name)]
+    return {"SLURM_CONF": c.script("".join(kept), name + ".conf")}
+
+
+@test(sizes="ci full", build="plain", prolog=False, seconds=240)
+def test_requests_outlast_a_stall(t):
+    """A command fails only after MessageTimeout, although a controller keeps its request for at most 12 seconds."""
+    c = t.cluster(nodes=1, settings={"MessageTimeout": "100"}, start=False)
+    disks = inject.state_disks(c)
+    local.up(c.c)
+    c.sbatch("--hold", "--wrap", "true")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        with inject.together([disks[name].stalled() for name in others(c, c.leader())]):
+            answers = [pool.submit(c.sbatch, "--hold", "--wrap", "true", env=only_controller(c, name), timeout=120)
+                       for name in c.controllers()]
+            time.sleep(15)
+            equal([answer.result() for answer in answers if answer.done()], [], "the jobs accepted during the stall")
+        equal(sorted(answer.result() for answer in answers), [2, 3, 4], "the accepted jobs")
+    equal(sorted(c.run("squeue", "-h", "-o", "%i").ok().out.split()), ["1", "2", "3", "4"], "the queue")

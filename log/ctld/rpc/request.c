@@ -78,30 +78,29 @@ static void wait_for_slice(struct ctl *c, struct ctl_req *req)
 		ctl_req_busy(c, req, RETRY_MSEC, "The controller is finishing a long scheduling decision; try again");
 }
 
-static void give_up(struct ctl *c, struct ctl_req *req)
+/* This controller keeps REQ no longer. A command repeats it until its own time is over. */
+static void return_to_sender(struct ctl *c, struct ctl_req *req, int code, const char *text)
 {
-	if (req->maybe_in_log)
-		ctl_req_fail(c, req, MU_EUNKNOWN, NULL);
-	else
-		ctl_req_fail(c, req, MU_ECONNECT,
-			     "Unable to contact slurm controller (connect failure): no leader is elected");
+	Mu__Reply reply = MU__REPLY__INIT;
+
+	reply.has_code = reply.has_maybe_accepted = 1;
+	reply.code = code;
+	reply.maybe_accepted = req->maybe_in_log;
+	reply.text = (char *)text;
+	ctl_req_answer(c, req, &reply);
 }
 
 /* Keeps no command's request while the quorum is lost: it could be accepted after the command has given up.
  * On MU_ENOTREADY commands of every version try the other controllers until their time is over. */
 static bool refuse_without_quorum(struct ctl *c, struct ctl_req *req)
 {
-	Mu__Reply reply = MU__REPLY__INIT;
 	Mu__Quorum quorum;
 
 	if (!req->call || req->author->node || !ctl_quorum_lost(c, &quorum))
 		return false;
-	reply.has_code = reply.has_maybe_accepted = 1;
-	reply.code = MU_ENOTREADY;
-	reply.maybe_accepted = req->maybe_in_log;
-	reply.text = mu_arena_printf(&req->arena, "no quorum: %u of %u voting controllers reachable, %u needed",
-				     quorum.reachable, quorum.voters, quorum.voters / 2 + 1);
-	ctl_req_answer(c, req, &reply);
+	return_to_sender(c, req, MU_ENOTREADY,
+			 mu_arena_printf(&req->arena, "no quorum: %u of %u voting controllers reachable, %u needed",
+					 quorum.reachable, quorum.voters, quorum.voters / 2 + 1));
 	return true;
 }
 
@@ -116,10 +115,13 @@ void ctl_req_retry_waiting(struct ctl *c)
 		struct ctl_req *req = list;
 
 		list = req->next;
-		if (now >= req->deadline_msec)
-			give_up(c, req);
-		else
+		if (now < req->deadline_msec)
 			ctl_req_dispatch(c, req);
+		else if (req->maybe_in_log)
+			return_to_sender(c, req, MU_EUNKNOWN, NULL);
+		else
+			return_to_sender(c, req, MU_ECONNECT,
+					 "Unable to contact slurm controller (connect failure): no leader is elected");
 	}
 }
 
@@ -144,7 +146,7 @@ static void on_forwarded(void *arg, int code, struct mu_view bytes)
 		req->maybe_in_log = true; /* the leader may have proposed it before it fell */
 		wait_for_leader(c, req);
 	} else if (req->maybe_in_log && (reply->code == MU_ECONNECT || reply->code == MU_EBUSY || reply->code == MU_EDISKFULL)) {
-		ctl_req_fail(c, req, MU_EUNKNOWN, NULL); /* That refuses the repetition only. */
+		return_to_sender(c, req, MU_EUNKNOWN, NULL); /* That refuses the repetition only. */
 	} else {
 		ctl_req_answer_bytes(c, req, bytes);
 		ctl_req_free(c, req);
