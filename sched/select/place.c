@@ -372,7 +372,7 @@ struct cpu_search {
 	const struct sch_need *need;
 	const struct sch_node *node;
 	const struct sch_room *room;
-	const struct mu_bits *among; /* NULL: all */
+	const struct mu_bits *among; /* a step must have one of these CPUs; NULL: all */
 	uint32_t step, load;	     /* LOAD: jobs like it that may have them already */
 	struct mu_bits *taken;
 	bool by_single_steps; /* sockets take turns within a task, too */
@@ -384,7 +384,7 @@ static uint64_t find_steps(const struct cpu_search *c, uint32_t from, uint32_t e
 {
 	uint64_t found = 0;
 	for (uint32_t b = from; b + c->step <= end && found < wanted; b += c->step) {
-		if ((c->among && !mu_bits_test(c->among, b)) || mu_bits_test(c->taken, b) ||
+		if ((c->among && mu_bits_next(c->among, b) >= b + c->step) || mu_bits_test(c->taken, b) ||
 		    !block_free(c->need, c->node, c->room, b, c->step) ||
 		    sch__share_load(c->need, c->room, b, c->step) > c->load)
 			continue;
