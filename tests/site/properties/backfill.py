@@ -154,7 +154,10 @@ def delay(site, step, waiting, passers):
     others = [run for key, run in runs.items() if key not in {passer.key for passer in passers}]
     has_plan = waiting.plan is not None
     had_plan = step.before.waiting[waiting.key].plan is not None
-    if not has_plan and not had_plan and not within_limits(site, waiting.job, others, step.now):
+    # Limits go in the order of the queue, so a start behind WAITING does not make it wait for one before its next turn.
+    started_behind = {started.key for started in step.started if is_behind(step, started, waiting)}
+    at_its_turn = [run for key, run in runs.items() if run in others and key not in started_behind]
+    if not has_plan and not had_plan and not within_limits(site, waiting.job, at_its_turn, step.now):
         without, with_them = (limits_open(site, waiting.job, each, step.now) for each in (others, runs.values()))
         without = max(without, Timeline(site, others).earliest(waiting.job, step.now))  # It needs nodes, too.
         is_protected = has_waited_for_limit(site, waiting, step.now)
@@ -237,7 +240,8 @@ def repeated_passes(site, step):
         start = max(waiting.plan.start, step.now)
         timeline = Timeline(site, others, above, jobs_ahead(waiting, step.after, step.now))
         could_start = timeline.fits(waiting.job, start) and not takes_needed_limit(site, step, waiting, others, start)
-        if could_start and not Timeline(site, runs.values()).has_nodes(waiting.job, start):
+        staying = [run for run in runs.values() if not site.requeue or level(site, run.job) >= level(site, waiting.job)]
+        if could_start and not Timeline(site, staying).has_nodes(waiting.job, start):
             yield "passed again", f"{', '.join(map(label, passers))} started, so {label(waiting)} cannot start at {start}"
 
 

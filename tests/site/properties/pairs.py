@@ -2,6 +2,7 @@
 import dataclasses
 import math
 
+from backfill import clearly_outranks
 from cluster import simulate
 from excuses import Excuse
 from timeline import Timeline
@@ -81,10 +82,13 @@ def end_of_likeness(cluster, twin):
 
 
 def orders(cluster):
-    """By time, the orders in which the jobs outside the foreign partition waited."""
+    """By time, the orders in which the jobs outside the foreign partition waited. For each job, they have how many others it clearly
+    outranks, on which `responsive` depends."""
     found = {}
     for step in cluster.steps:
-        order = [key for key, waiting in step.before.waiting.items() if waiting.job.partition != cluster.site.foreign]
+        site = cluster.site
+        queue = [waiting for waiting in step.before.waiting.values() if waiting.job.partition != site.foreign]
+        order = [(waiting.key, sum(site.responsive and clearly_outranks(site, waiting, other) for other in queue)) for waiting in queue]
         found.setdefault(step.now, []).append(order)
     return found
 
@@ -94,7 +98,8 @@ def end_of_same_order(cluster, twin):
     if not cluster.site.fairshare_weight:
         return math.inf
     ours, theirs = orders(cluster), orders(twin)
-    times = [time for time in ours.keys() & theirs.keys() for a, b in zip(ours[time], theirs[time]) if a != b and set(a) == set(b)]
+    times = [time for time in ours.keys() & theirs.keys() for a, b in zip(ours[time], theirs[time])
+             if a != b and dict(a).keys() == dict(b).keys()]
     return min(times, default=math.inf)
 
 
