@@ -79,7 +79,6 @@ struct transport_link {
 
 struct transport {
 	struct transport_config config;
-	struct transport_stats stats;
 	uv_tcp_t listener;
 	uv_timer_t sweep;
 	uv_prepare_t flush; /* before the loop waits: what one round queued for a peer leaves in few writes */
@@ -196,7 +195,6 @@ static void drop(struct conn *c)
 
 static void refuse(struct conn *c, const char *why)
 {
-	c->t->stats.refused++;
 	say(c->t, "refused a controller connection (%s): %s", c->link ? c->link->address : "incoming", why);
 	drop(c);
 }
@@ -209,7 +207,6 @@ static void written(uv_write_t *req, int status)
 	struct conn *c = w->conn;
 	struct outgoing *ended = w->ended;
 	c->writing -= w->len;
-	c->t->stats.sent_bytes += w->len;
 	free(w);
 	free_outgoing(ended, status == 0);
 	if (status)
@@ -262,7 +259,6 @@ static void write_frame(struct conn *c, const uint8_t *text, size_t len, struct 
 	uv_buf_t buf = uv_buf_init((char *)frame, (unsigned)n);
 	int taken = uv_try_write((uv_stream_t *)&c->tcp, &buf, 1);
 	size_t sent = taken > 0 ? (size_t)taken : 0;
-	c->t->stats.sent_bytes += sent;
 	if (sent == n) {
 		free_outgoing(ended, true);
 		return;
@@ -407,7 +403,6 @@ static bool admit(struct conn *c)
 	struct transport *t = c->t;
 	if (t->config.admit(t->config.arg, &c->peer, c->link ? c->link->id : 0, !c->link))
 		return true;
-	t->stats.refused++;
 	drop(c);
 	return false;
 }
@@ -513,7 +508,6 @@ static void read_done(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 		return;
 	}
 	c->in_len += (size_t)n;
-	c->t->stats.received_bytes += (uint64_t)n;
 	size_t at = 0;
 	while (!c->closing) {
 		/* A whole buffer holds few frames, so moving the rest down each time is cheap. */
@@ -581,7 +575,6 @@ static void accept_one(uv_stream_t *listener, int status)
 	c->state = CONN_HELLO;
 	if (uv_accept(listener, (uv_stream_t *)&c->tcp) || all >= TRANSPORT_CONNECTIONS_MAX ||
 	    half >= TRANSPORT_HALF_OPEN_MAX) {
-		t->stats.refused++;
 		drop(c);
 		return;
 	}
@@ -697,7 +690,6 @@ static void sweep(uv_timer_t *timer)
 	for (struct conn *c = t->conns; c; c = c->next) {
 		if (c->closing || c->state == CONN_OPEN || now - c->born_msec < TRANSPORT_HANDSHAKE_MSEC)
 			continue;
-		t->stats.timeouts++;
 		drop(c);
 	}
 	for (struct transport_link *link = t->links; link; link = link->next)
@@ -834,9 +826,4 @@ int transport_answer(struct transport *t, uint64_t connection, uint16_t kind, ui
 		if (c->serial == connection)
 			return conn_send(c, kind, flags, call, bytes, NULL, NULL);
 	return MU_ECONNECT;
-}
-
-void transport_stats(const struct transport *t, struct transport_stats *ret)
-{
-	*ret = t->stats;
 }

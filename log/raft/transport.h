@@ -88,11 +88,4 @@ int transport_link_send(struct transport_link *link, uint16_t kind, uint16_t fla
 int transport_answer(struct transport *t, uint64_t connection, uint16_t kind, uint16_t flags, uint64_t call,
 		     struct mu_view bytes);
 
-struct transport_stats {
-	uint64_t refused;  /* no proof of the key, broken rules, or not admitted */
-	uint64_t timeouts; /* handshakes that took too long */
-	uint64_t sent_bytes, received_bytes;
-};
-void transport_stats(const struct transport *t, struct transport_stats *ret);
-
 #endif
