@@ -72,8 +72,8 @@ static Mu__AllocNode *allocate_on(const struct search *s, const struct sch_pick 
 	struct sch_node *n = pick->node;
 
 	c->steps += STEPS_PER_ALLOCATION;
-	if (n->row->n_gres < 2 || !s->need.gpu_shares.enforced || s->need.exclusive || !c->line ||
-	    !c->line->spans[n->rank])
+	if (!sch__has_choice_of_devices(&s->need, n) || !s->need.gpu_shares.enforced || s->need.exclusive ||
+	    !c->line || !c->line->spans[n->rank])
 		return sch__cut_in(&s->need, &c->overlay, pick, c->arena);
 	struct sch_overlay window = sch__line_window(c->line, &s->view, c->now_usec, expected_end(c, s->p));
 	struct sch_room *room = sch__overlay_own(&c->overlay, n, c->arena), now = *room;

@@ -454,8 +454,7 @@ static void link_plan(struct sch_line *line, struct sch_plan *plan)
 	line->plan_count++;
 }
 
-/* Whether it depends on the other jobs which of N's devices a job gets. */
-static bool has_choice_of_devices(const struct sch_need *need, const struct sch_node *n)
+bool sch__has_choice_of_devices(const struct sch_need *need, const struct sch_node *n)
 {
 	const struct sch_shape *s = need->shape;
 
@@ -496,7 +495,7 @@ static void add_plan_spans(struct sch_line *line, struct sch_plan *plan, const s
 		struct sch_pick *pick = &plan->pick[i];
 		const struct sch_node *n = pick->node;
 
-		if (has_choice_of_devices(need, n))
+		if (sch__has_choice_of_devices(need, n))
 			sch__use(need, pick, room_for_devices(line, plan, draft, pick), line->arena, &s->use);
 		else if (i && !need->shape->total_count && same_use(pick - 1, pick))
 			s->use = s[-1].use;

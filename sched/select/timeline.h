@@ -175,6 +175,8 @@ static inline bool sch__delta_counts(const struct sch_view *view, const struct s
 const struct sch_line_order *sch__line_order(struct sch_line *line, const struct sch_node *n);
 /* The most that is taken of N at any moment of WINDOW (sch__line_window); valid until the next call. */
 const struct sch_room *sch__line_room(const struct sch_overlay *window, const struct sch_node *n);
+/* Whether it depends on the other jobs which of N's devices a job gets. */
+bool sch__has_choice_of_devices(const struct sch_need *need, const struct sch_node *n);
 /* All moments after now at which something becomes free, ascending. */
 const int64_t *sch__line_moments(struct sch_line *line, uint32_t *ret_count);
 /* The next of them after AT; 0: none. */
