@@ -177,7 +177,7 @@ static int add_job(void *arg, const struct sch_key *key, const uint8_t *row, siz
 		return 1;
 	}
 	for (size_t i = 0; i < j->n_alloc; i++)
-		if (j->alloc[i]->parked && !j->alloc[i]->overlaps && j->state == JOB_RUNNING)
+		if (j->alloc[i]->parked && !j->alloc[i]->overlaps && !j->alloc[i]->released && j->state == JOB_RUNNING)
 			h_fail(u->h, "job %u runs without its CPUs", j->id);
 	if ((j->state == JOB_RUNNING || j->state == JOB_SUSPENDED) && !j->n_alloc)
 		h_fail(u->h, "job %u runs nowhere", j->id);

@@ -858,6 +858,7 @@ static bool comes_to_rest(struct world *w)
 	}
 	for (uint32_t i = 0; i < w->nodes; i++) {
 		Mu__Event *e = blank(w);
+		e->request = NULL;
 		e->kind_case = MU__EVENT__KIND_NODE_FENCED;
 		e->node_fenced = NEW(w, Mu__NodeFenced, mu__node_fenced__init);
 		e->node_fenced->node = mu_arena_printf(&w->arena, "n%u", i);
