@@ -875,8 +875,14 @@ static bool search_among(struct search *s, bool some_overdraw)
 		s->may_overdraw = !s->best.count && (some_overdraw || s->has_met_quota);
 		if (s->may_overdraw)
 			find_best(s);
-		if (!s->best.count || !suffices(s, s->best, &s->allowed))
+		if (!s->best.count)
 			return false;
+		if (!suffices(s, s->best, &s->allowed)) {
+			/* It may prefer an idle node on which it exceeds a limit, such as that of a type of GPU. */
+			mu_bits_free(&s->free);
+			if (!suffices(s, s->best, &s->allowed))
+				return false;
+		}
 	}
 	if (s->gone_usec)
 		return true;
