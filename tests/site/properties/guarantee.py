@@ -156,10 +156,15 @@ class Judge:
         staying = [run for run in jobs.running.values() if run not in gone]
         taken = [run for run in staying if (run.id, run.nodes) not in left and
                  self.rights.chain(run) not in ([], self.rights.chains[pending.job.user])]
-        if started and taken and all(self.still_borrows(run, staying) for run in taken):
+        if started and taken and (self.is_overbooked() or all(self.still_borrows(run, staying) for run in taken)):
             self.counts[Excuse.COPY_RECLAIMS] += 1
             return None
         return started
+
+    def is_overbooked(self):
+        """Whether the quotas exceed the cluster. It is then not promised that an account within its quota is moved aside."""
+        tops = {chain[-1] for chain in self.rights.chains.values() if chain}
+        return sum(share.quota for share in tops) > self.site.nodes * self.site.gpus
 
     def still_borrows(self, run, runs):
         """Whether the account of RUN is above its quota with RUNS. A copy with such an account does not answer the question."""
@@ -171,11 +176,16 @@ class Judge:
         def place(each):
             return -level(self.site, each.job) * (self.site.preemption == "qos"), -each.priority, int(each.id)
 
+        def is_replica(each):
+            """The service itself has the lowest ID."""
+            lower_ids = [number for number, job in self.real.names.items() if job == each.job and int(number) < int(each.id)]
+            return each.job.continues == "service" and bool(lower_ids)
+
         first = {}
         for each in sorted(jobs.pending.values(), key=place):
-            if self.is_eligible(each, jobs) and self.rights.chains[each.job.user]:
+            if (self.is_eligible(each, jobs) or is_replica(each)) and self.rights.chains[each.job.user]:
                 first.setdefault(self.rights.chains[each.job.user][0], each)
-        return first
+        return {share: each for share, each in first.items() if self.is_eligible(each, jobs)}
 
     def is_contested(self, jobs):
         """Whether resources are on their way to some job."""
