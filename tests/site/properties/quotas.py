@@ -240,6 +240,8 @@ class Judge:
         for key, run in {**(self.last.after.running if self.last else {}), **step.before.running}.items():
             if key in step.after.leaving and step.now != self.signalled.get(run, step.now - self.site.grace) + self.site.grace:
                 yield "a victim does not get its grace time", f"job {run.id}"
+        # A job can start again on the same nodes in the same second, and its Run is then equal to the one that has ended.
+        self.signalled = {run: time for run, time in self.signalled.items() if run in step.after.running.values()}
 
     def rank(self, key, run):
         """Victims of a lower rank go first. Their priority is their tier and their QOS."""
