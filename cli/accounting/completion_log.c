@@ -110,7 +110,8 @@ static void set_request(char *const *value, Mu__JobRow *job, struct mu_arena *ar
 	    number(value[KEY_TimeLimit]) ? number(value[KEY_TimeLimit]) * INT64_C(60) : MU_UNLIMITED_SEC;
 }
 
-Mu__JobRow *completion_log_parse(char *line, struct mu_arena *arena)
+/* Parses LINE, which it changes and the job borrows from. NULL if it is no record. */
+static Mu__JobRow *parse_record(char *line, struct mu_arena *arena)
 {
 	char *value[KEY_COUNT];
 	Mu__JobRow *job = mu_arena_alloc(arena, sizeof *job);
@@ -200,7 +201,7 @@ int completion_log_read(struct cli *c, const char *path, const Mu__Query *filter
 		text[strcspn(text, "\r\n")] = 0;
 		mu_arena_reset(&arena);
 		bool empty = !*text;
-		Mu__JobRow *job = completion_log_parse(mu_mask_string(text), &arena);
+		Mu__JobRow *job = parse_record(mu_mask_string(text), &arena);
 
 		good += job != NULL;
 		if (job && passes(filter, job))

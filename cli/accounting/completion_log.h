@@ -12,9 +12,6 @@
 	"Timelimit,"                                                                                         \
 	"TimelimitRaw,UID,User,WCKey,WorkDir"
 
-/* Parses LINE, which it changes and the job borrows from. NULL if it is no record. */
-Mu__JobRow *completion_log_parse(char *line, struct mu_arena *arena);
-
 /* Calls FN for each record of PATH that passes the users, partitions, accounts, QOS, names, states and times of
  * FILTER. Without PATH, it reads the active JobCompLoc. A line that is no record gets a warning. */
 typedef void (*completion_log_fn)(void *arg, Mu__JobRow *job);

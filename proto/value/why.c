@@ -427,7 +427,8 @@ static void print_accuracy(const Mu__WaitRow *w, struct mu_buf *out)
 		mu_buf_str(out, "The search was cut short, so some of the jobs that it names may not be in its way.\n");
 }
 
-void mu_why_likely_start(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
+/* Appends a line about the likely start, if there is one that differs from the expected start. */
+static void add_likely_start(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
 {
 	enum { MINUTE_USEC = 60000000 };
 	const char *nodes;
@@ -453,7 +454,7 @@ static void print_fully(const Mu__WaitRow *w, const struct mu_zone *zone, struct
 	print_policy(w, out);
 	print_preemption(w, zone, out);
 	print_start(w, zone, out);
-	mu_why_likely_start(w, zone, out);
+	add_likely_start(w, zone, out);
 	print_accuracy(w, out);
 }
 
@@ -600,7 +601,7 @@ static void print_briefly(const Mu__WaitRow *w, const struct mu_zone *zone, stru
 	print_idle(w, zone, &line);
 	flush_line(&line, out);
 
-	mu_why_likely_start(w, zone, &line);
+	add_likely_start(w, zone, &line);
 	if (mu_why_certain_remedy(w, &remedy))
 		mu_buf_printf(&line, "What helps: %s\n", (const char *)remedy.data);
 	flush_line(&line, out);

@@ -30,8 +30,6 @@ bool mu_why_has_certain_remedy(const Mu__WaitRow *wait, const Mu__Obstacle *o);
 bool mu_why_certain_remedy(const Mu__WaitRow *wait, struct mu_buf *out);
 /* True if the start lies beyond the exact part of the simulation. */
 bool mu_why_is_estimate(const Mu__WaitRow *wait);
-/* Appends a line about the likely start, if there is one that differs from the expected start. */
-void mu_why_likely_start(const Mu__WaitRow *wait, const struct mu_zone *zone, struct mu_buf *out);
 /* Appends the sentence about the responsive policy's term; nothing if FACTORS is NULL or has none. */
 void mu_why_responsive(const Mu__PriorityRow *factors, struct mu_buf *out);
 /* Appends whole lines: the request, each obstacle with its jobs, nodes and remedy, and the planned start. Without

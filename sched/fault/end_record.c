@@ -22,7 +22,8 @@ static bool has_retries(const struct sch_state *st, const struct sch_job *first,
 	return true;
 }
 
-bool sch__spec_requeues(const struct sch_state *st, const Mu__JobSpec *spec, bool resumes)
+/* RESUMES: see sch__resume_wanted. */
+static bool spec_requeues(const struct sch_state *st, const Mu__JobSpec *spec, bool resumes)
 {
 	const Mu__Config *c = sch__conf(st);
 	bool by_default = !c->has_job_requeue || c->job_requeue || resumes || spec->retries;
@@ -42,7 +43,7 @@ struct sch_end_facts sch__end_facts(const struct sch_state *st, const struct sch
 
 	return (struct sch_end_facts){
 	    .batch = spec->batch,
-	    .allowed = sch__spec_requeues(st, spec, resumes),
+	    .allowed = spec_requeues(st, spec, resumes),
 	    .forbidden = spec->has_requeue && !spec->requeue,
 	    .has_partition = sch__first_part(st, j) != NULL,
 	    .has_retries = has_retries(st, first, spec->retries),

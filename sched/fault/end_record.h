@@ -10,9 +10,6 @@
 bool sch__job_is_batch(const struct sch_state *st, const struct sch_job *j);
 bool sch__job_requeues(const struct sch_state *st, const struct sch_job *j);
 
-/* The same for a submission. RESUMES: see sch__resume_wanted. */
-bool sch__spec_requeues(const struct sch_state *st, const Mu__JobSpec *spec, bool resumes);
-
 /* The caller sets `unstarted`, if it knows that. */
 struct sch_end_facts sch__end_facts(const struct sch_state *st, const struct sch_job *j);
 

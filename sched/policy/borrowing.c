@@ -164,7 +164,8 @@ int64_t sch__overdraft(struct sch_ledger *ledger, const struct sch_job_standing 
 	return most;
 }
 
-bool sch__could_be_reclaimed(struct sch_ledger *ledger, const struct sch_quota_load *load)
+/* Whether some job could reclaim the running job with LOAD, as far as that depends on the job's own account. */
+static bool could_be_reclaimed(struct sch_ledger *ledger, const struct sch_quota_load *load)
 {
 	if (!load->leaf)
 		return sch__uncounted_is_borrowing(ledger, NULL, load) || sch__may_be_moved(ledger, load);
@@ -189,7 +190,7 @@ bool sch__is_borrowing(struct sch_ledger *ledger, const struct sch_job *job)
 		return false;
 	sch__running_load(ledger, job, &load);
 	return (load.leaf || load.home) &&
-	       (job->run->reclaim.account || sch__could_be_reclaimed(ledger, &load));
+	       (job->run->reclaim.account || could_be_reclaimed(ledger, &load));
 }
 
 /* Whether the job that has chosen VICTIM still waits, but no quota is large enough for it any more. */

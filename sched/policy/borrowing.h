@@ -30,9 +30,7 @@ bool sch__has_borrowed(const struct sch_ledger *ledger, const struct sch_job *jo
 		       const struct sch_quota_load *load);
 /* Whether the running job with LOAD may be taken for a spare node of its account, in the state. */
 bool sch__may_be_moved(struct sch_ledger *ledger, const struct sch_quota_load *load);
-/* Whether some job could reclaim the running job with LOAD, as far as that depends on the job's own account. */
-bool sch__could_be_reclaimed(struct sch_ledger *ledger, const struct sch_quota_load *load);
-/* The same for JOB, or whether it is being reclaimed. LEDGER may be NULL. */
+/* Whether the running JOB is being reclaimed, or could be as far as its own account goes. LEDGER may be NULL. */
 bool sch__is_borrowing(struct sch_ledger *ledger, const struct sch_job *job);
 /* Of the victims that wait for their signal, those that may not be taken any more. Returns their number, and the list in
  * ARENA. The state must have quotas. */

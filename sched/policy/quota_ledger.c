@@ -279,7 +279,8 @@ bool sch__ledger_counts_as_gone(const struct sch_ledger *ledger, const struct sc
 	return holding->leaving || mu_map_get_u64(&ledger->st->stopped, holding->job->id);
 }
 
-const struct sch_quota_holder *sch__reclaimer_of(const struct sch_ledger *ledger, const struct sch_job *job)
+/* The leaf for which the running JOB is being reclaimed; NULL if it is not. */
+static const struct sch_quota_holder *reclaimer_of(const struct sch_ledger *ledger, const struct sch_job *job)
 {
 	const char *account = sch__text(job->run->reclaim.account);
 
@@ -294,7 +295,7 @@ static void take_out_preempted(struct sch_ledger *ledger)
 	mu_map_walk_from_u64(&walk, &ledger->tree->leaving, 0);
 	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &id));)
 		if (sch__ledger_counts_as_gone(ledger, holding))
-			sch__ledger_hand_over(ledger, &holding->load, sch__reclaimer_of(ledger, holding->job),
+			sch__ledger_hand_over(ledger, &holding->load, reclaimer_of(ledger, holding->job),
 					      1);
 	mu_map_walk_from_u64(&walk, &ledger->st->stopped, 0);
 	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id));) {

@@ -114,8 +114,6 @@ void sch__ledger_add_staying(struct sch_ledger *ledger, const struct sch_quota_l
  * the amount. TAKER may be NULL, and a SIGN of -1 undoes the call. */
 void sch__ledger_hand_over(struct sch_ledger *ledger, const struct sch_quota_load *load,
 			   const struct sch_quota_holder *taker, int sign);
-/* The leaf for which the running JOB is being reclaimed; NULL if it is not. */
-const struct sch_quota_holder *sch__reclaimer_of(const struct sch_ledger *ledger, const struct sch_job *job);
 /* Whether the ledger was opened without HOLDING in what is staying. */
 bool sch__ledger_counts_as_gone(const struct sch_ledger *ledger, const struct sch_holding *holding);
 

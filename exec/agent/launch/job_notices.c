@@ -9,7 +9,8 @@
 #include "exec/common/shepherd.h"
 #include "proto/value/states.h"
 
-void agent_tell_holders(struct agent *a, const struct agent_attempt *t, uint16_t channel, const char *text)
+/* Sends TEXT to the commands that hold T's allocation. CHANNEL is 0 or STREAM_TEXT_FOR_SRUN. */
+static void tell_holders(struct agent *a, const struct agent_attempt *t, uint16_t channel, const char *text)
 {
 	for (struct agent_client *h = a->client; h; h = h->next) {
 		if (h->kind != AGENT_HOLDS || h->dead || h->job != t->order->job || h->out.len > STREAM_MAX)
@@ -19,7 +20,7 @@ void agent_tell_holders(struct agent *a, const struct agent_attempt *t, uint16_t
 	}
 }
 
-void agent_keep_early_notice(struct agent_attempt *t, const char *text)
+static void keep_early_notice(struct agent_attempt *t, const char *text)
 {
 	size_t used = strlen(t->early_notices);
 
@@ -32,7 +33,7 @@ void agent_tell_early_notices(struct agent *a, struct agent_attempt *t)
 	char *rest = NULL;
 
 	for (char *line = strtok_r(t->early_notices, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest))
-		agent_tell_holders(a, t, STREAM_TEXT_FOR_SRUN, line);
+		tell_holders(a, t, STREAM_TEXT_FOR_SRUN, line);
 	t->early_notices[0] = 0;
 }
 
@@ -41,10 +42,10 @@ void agent_notify_job(struct agent *a, struct agent_attempt *t, const char *text
 	bool holder_prints =
 	    !t->order->spec->batch && t->record->claimed && t->order->rules->holder_prints_notices;
 
-	agent_keep_early_notice(t, text);
+	keep_early_notice(t, text);
 	if (!holder_prints)
 		agent_tell_job(t, text);
-	agent_tell_holders(a, t, holder_prints ? STREAM_TEXT_FOR_SRUN : 0, text);
+	tell_holders(a, t, holder_prints ? STREAM_TEXT_FOR_SRUN : 0, text);
 }
 
 void agent_warn_job(struct agent *a, struct agent_attempt *t, const char *text)
@@ -73,7 +74,7 @@ void agent_tell_node_failed(struct agent *a, struct agent_attempt *t, const char
 	if (!t->order->rules->names_failed_nodes)
 		return;
 	(void)snprintf(text, sizeof text, "error: Node failure on %s", node);
-	agent_tell_holders(a, t, 0, text);
+	tell_holders(a, t, 0, text);
 	for (struct agent_step *s = t->step; s; s = s->next) {
 		if (!agent_step_has_daemon(s) || s->order->step == MU_STEP_BATCH)
 			continue;

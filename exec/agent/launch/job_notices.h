@@ -4,16 +4,13 @@
 
 #include "exec/agent/runtime/agent.h"
 
-/* Sends TEXT to the commands that hold T's allocation. CHANNEL is 0 or STREAM_TEXT_FOR_SRUN. */
-void agent_tell_holders(struct agent *a, const struct agent_attempt *t, uint16_t channel, const char *text);
 /* Sends TEXT to the output or terminal of T, whose first node this is. */
 void agent_notify_job(struct agent *a, struct agent_attempt *t, const char *text);
 /* The same, but if T discards its output, as the job of an editor session does, to each of its steps on this node. */
 void agent_warn_job(struct agent *a, struct agent_attempt *t, const char *text);
 /* Tells T's salloc, and the srun of each of its steps on this node. */
 void agent_tell_node_failed(struct agent *a, struct agent_attempt *t, const char *node);
-/* An srun or salloc connects only after the Prolog. These keep a message that comes earlier, and deliver it then. */
-void agent_keep_early_notice(struct agent_attempt *t, const char *text);
+/* An srun or salloc connects only after the Prolog. This delivers the messages that came earlier. */
 void agent_tell_early_notices(struct agent *a, struct agent_attempt *t);
 
 #endif
