@@ -370,11 +370,13 @@ static void judge_batch_step(const struct inquiry *q, Mu__RunOutcome *outcome)
 }
 
 /* A node that has not heard that salloc or srun gave its result to the controllers reports an abandoned allocation. */
-static void keep_result_of_holder(const struct sch_state *st, const struct sch_job *j, Mu__AttemptEnded *report)
+static void keep_result_of_holder(const struct sch_state *st, const struct sch_job *j,
+				  Mu__AttemptEnded *report)
 {
 	bool has_result = j->end_state == JOB_COMPLETED || j->run->exit_code || j->run->exit_signal;
 
-	if (j->state != JOB_COMPLETING || !has_result || sch__job_is_batch(st, j) || !sch__reports_script(j, report))
+	if (j->state != JOB_COMPLETING || !has_result || sch__job_is_batch(st, j) ||
+	    !sch__reports_script(j, report))
 		return;
 	SCH_SET(report, exit_code, j->run->exit_code);
 	SCH_SET(report, exit_signal, j->run->exit_signal);

@@ -189,8 +189,7 @@ bool sch__is_borrowing(struct sch_ledger *ledger, const struct sch_job *job)
 	if (!ledger)
 		return false;
 	sch__running_load(ledger, job, &load);
-	return (load.leaf || load.home) &&
-	       (job->run->reclaim.account || could_be_reclaimed(ledger, &load));
+	return (load.leaf || load.home) && (job->run->reclaim.account || could_be_reclaimed(ledger, &load));
 }
 
 /* Whether the job that has chosen VICTIM still waits, but no quota is large enough for it any more. */

@@ -295,8 +295,7 @@ static void take_out_preempted(struct sch_ledger *ledger)
 	mu_map_walk_from_u64(&walk, &ledger->tree->leaving, 0);
 	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &id));)
 		if (sch__ledger_counts_as_gone(ledger, holding))
-			sch__ledger_hand_over(ledger, &holding->load, reclaimer_of(ledger, holding->job),
-					      1);
+			sch__ledger_hand_over(ledger, &holding->load, reclaimer_of(ledger, holding->job), 1);
 	mu_map_walk_from_u64(&walk, &ledger->st->stopped, 0);
 	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id));) {
 		const struct sch_holding *holding = sch__quota_holding(ledger->tree, job);
