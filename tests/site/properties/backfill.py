@@ -194,7 +194,8 @@ def late_plans(site, step):
         is_first = not any(competes(site, waiting.job, other.job) for other in jobs_ahead(waiting, step.after, step.now))
         if not waiting.plan or not is_first:
             continue
-        start = timeline_of(site, step, waiting, step.after.running.values()).earliest(waiting.job, step.now)
+        # Victims take a moment to leave, after which the job may no longer end before a reservation. Property 3 covers a start now.
+        start = timeline_of(site, step, waiting, step.after.running.values()).earliest(waiting.job, step.now + 1)
         if waiting.plan.start > start:
             yield "late plan", f"{label(waiting)} is planned for {waiting.plan.start}, but could start at {start}"
 
