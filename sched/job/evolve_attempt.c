@@ -68,6 +68,8 @@ void sch__job_set_state(struct sch_ev *ev, struct sch_job *j, uint32_t state)
 	sch__job_count(st, j, 1);
 	sch__resume_follow_state(st, j);
 	sch__service_follow_state(ev, j, old);
+	if (j->array && j->array->throttle && state == JOB_PENDING) /* Another task may run. No row has wake_pos. */
+		st->wake_pos = st->cluster->entries + 1;
 	if (was != is) {
 		sch__job_part_refs(st, j, is ? -1 : 1);
 		sch__array_moved(st, j, old);
