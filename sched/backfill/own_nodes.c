@@ -3,6 +3,7 @@
 
 #include "sched/policy/borrowing.h"
 #include "sched/policy/node_use.h"
+#include "sched/policy/uncounted_jobs.h"
 
 enum { BYTES_PER_MARK = 5 };
 
@@ -104,11 +105,24 @@ void sch__own_nodes_add(struct sch_cycle *c, const struct sch_quota_holder *hold
 		add_node(c, owner_of(c, holder), pick[i].node, sign);
 }
 
+static void add_if_protected(struct sch_cycle *c, const struct sch_job *job,
+			     const struct sch_quota_load *load)
+{
+	const struct sch_quota_holder *holder = sch__load_holder(load);
+	bool is_protected = load->pinned || (holder->guarantees && !sch__has_borrowed(c->ledger, job, load));
+
+	for (uint32_t i = 0; is_protected && !job->run->idle_gpus.warning_over && i < job->run->alloc_count;
+	     i++)
+		if (job->run->alloc[i].node)
+			add_node(c, owner_of(c, holder), job->run->alloc[i].node, 1);
+}
+
 static const struct sch_own_nodes *counted(struct sch_cycle *c)
 {
 	struct sch_own_nodes *own = own_nodes(c);
 	struct mu_map_walk walk;
-	uint64_t start = 0;
+	struct sch_quota_load load;
+	uint64_t key = 0;
 
 	if (own->is_counted)
 		return own;
@@ -116,17 +130,13 @@ static const struct sch_own_nodes *counted(struct sch_cycle *c)
 	c->steps += c->ledger->tree->by_start.count;
 	c->setup += c->ledger->tree->by_start.count;
 	mu_map_walk_from_u64(&walk, &c->ledger->tree->by_start, 0);
-	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &start));) {
-		const struct sch_quota_load *load = &holding->load;
-		const struct sch_run *run = holding->job->run;
-		bool is_protected = load->pinned || (load->leaf->guarantees &&
-						     !sch__has_borrowed(c->ledger, holding->job, load));
-		bool stays = !holding->leaving && !run->idle_gpus.warning_over;
-
-		for (uint32_t i = 0; is_protected && stays && i < run->alloc_count; i++)
-			if (run->alloc[i].node)
-				add_node(c, owner_of(c, load->leaf), run->alloc[i].node, 1);
-	}
+	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &key));)
+		if (!holding->leaving)
+			add_if_protected(c, holding->job, &holding->load);
+	mu_map_walk_from_u64(&walk, &c->st->running, 0);
+	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &key));)
+		if (!job->run->holding && sch__stays_uncounted(c->ledger, job, &load) && !load.gpu_parts)
+			add_if_protected(c, job, &load);
 	return own;
 }
 

@@ -1,8 +1,8 @@
 /* sched/backfill/own_nodes.h: keeps together the jobs that nobody may reclaim, so that other accounts can get whole nodes.
  *
  * A run is *marked* once its account is above its quota, and so is one that starts beside marked runs of its account. A job
- * is *protected* if it refuses to borrow, or if it has a quota and no mark. An account's *own nodes* are those with its
- * protected jobs, starts and claims. All accounts whose quota is not a number of whole nodes have the same own nodes.
+ * is *protected* if it refuses to borrow, or if it has a quota and no mark. An account's *own nodes* are the GPU nodes
+ * of its protected jobs, starts and claims. All accounts whose quota is not whole nodes have the same own nodes.
  *
  * The first question in a slice costs a look at each running job. */
 #ifndef SCHED_BACKFILL_OWN_NODES_H
