@@ -21,6 +21,8 @@ class Excuse(enum.Enum):
     COPY_RECLAIMS = "questions dropped because the copy reclaimed again", 2
     BEYOND_OWN_NODES = "waits beside a protected job that did not fit its team's nodes", 5
     OWN_JOBS_SPREAD = "waits behind jobs of the same team that are spread over its nodes", 1
+    NO_CONTIGUOUS_NODES = "waits of a job for contiguous nodes", 1
+    BEHIND_REPLICA = "questions not asked behind a waiting replica", 30
     GUEST_STAYS = "waits beside a job without a quota that refuses to borrow", 2
     SHARED_NODE_LIMIT = "waits for a limit on shared nodes", 3
 

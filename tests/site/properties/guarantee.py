@@ -185,7 +185,11 @@ class Judge:
         for each in sorted(jobs.pending.values(), key=place):
             if (self.is_eligible(each, jobs) or is_replica(each)) and self.rights.chains[each.job.user]:
                 first.setdefault(self.rights.chains[each.job.user][0], each)
-        return {share: each for share, each in first.items() if self.is_eligible(each, jobs)}
+        asked = {share: each for share, each in first.items() if self.is_eligible(each, jobs)}
+        waiting = {self.rights.chains[each.job.user][0] for each in jobs.pending.values()
+                   if self.is_eligible(each, jobs) and self.rights.chains[each.job.user]}
+        self.counts[Excuse.BEHIND_REPLICA] += len(waiting - set(asked))
+        return asked
 
     def is_contested(self, jobs):
         """Whether resources are on their way to some job."""

@@ -187,6 +187,13 @@ class Judge:
         others = [each for each in self.staying() if each.job.user != run.job.user]
         return any(each in self.misfits and team_nodes.intersection(each.nodes) for each in others)
 
+    def overflows(self, run, nodes):
+        """Whether RUN is on a further node, because its team's other jobs leave no room for it on the NODES that fill the quota."""
+        others = [each for each in self.staying() if each.job.user == run.job.user and each != run]
+        held = gpus_by_node(others)
+        is_outside = not nodes_of(others).issuperset(run.nodes)
+        return len(held) >= nodes and is_outside and sum(gpus + run.job.gpus <= GPUS for gpus in held) < len(run.nodes)
+
     def staying(self):
         return [run for run in self.real.jobs.running.values() if run.id not in self.real.borrowing]
 
@@ -196,7 +203,7 @@ class Judge:
             new = [run for run in runs if run not in private.copied]
             private.follow(self.real.now, runs)
             misfits = [run for run in new if not private.fits(run)]
-            self.misfits.update(misfits, filter(self.is_displaced, new))
+            self.misfits.update(misfits, (run for run in new if self.is_displaced(run) or self.overflows(run, private.site.nodes)))
             is_plain = all(run.job.gpus and not run.job.shape and not run.job.options and run.job.cpus <= 4 * run.job.gpus for run in runs)
             gpus = sum(len(run.nodes) * run.job.gpus for run in runs if not run.job.shape and not run.job.options)
             if gpus > private.account.quota or (misfits and not is_plain):
@@ -206,6 +213,8 @@ class Judge:
         """The guarantee does not cover nodes that hold a job which nobody may reclaim, and which did not fit its team's nodes.
         Nor does it cover a team's own such jobs, where they are spread more thinly over its nodes, which borrowers can cause."""
         staying = self.staying()
+        if "--contiguous" in pending.job.options and pending.job.width > 1:
+            return Excuse.NO_CONTIGUOUS_NODES
         if any(run.job.user not in self.private for run in staying):
             return Excuse.GUEST_STAYS
         if any(run in self.misfits for run in staying):
