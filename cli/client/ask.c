@@ -275,7 +275,8 @@ static int ask_remote(struct cli *c, struct mu_view body, unsigned timeout_msec,
 	return rc;
 }
 
-/* An answer that another controller, or the same one a moment later, may better. */
+/* An answer that another controller, or the same one a moment later, may better. A controller that has stopped waiting
+ * sends maybe_accepted, whether true or false. */
 static bool worth_another(const Mu__Reply *reply)
 {
 	return reply->code == MU_ENOTLEADER || reply->code == MU_ENOTREADY || reply->has_maybe_accepted;

@@ -420,8 +420,8 @@ static bool has_lost_a_claim(const struct planning *p)
 	return false;
 }
 
-/* Whether the next task of an array waits for a limit because of its claims, and as a job would get no plan. */
-static bool claims_fill_limit(const struct planning *p)
+/* Whether the array's claims leave its next task at an obstacle, at which a separate job would get no plan. */
+static bool is_blocked_by_claims(const struct planning *p)
 {
 	struct sch_cycle *c = p->c;
 	uint32_t reason = sch__cycle_plans(c, p->job).claims ? sch__cycle_obstacle(c, p->job, p->q->part) : 0;
@@ -484,7 +484,7 @@ void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_jo
 	/* A job preempts no more for a claim, so that has to stand by itself. */
 	if (occasion != SCH_MAY_NOT_PREEMPT && !has_lost_a_claim(&p))
 		count_on_preemption(&p);
-	if (wanted > plans.count && (occasion == SCH_WAITS_FOR_LIMIT || claims_fill_limit(&p)))
+	if (wanted > plans.count && (occasion == SCH_WAITS_FOR_LIMIT || is_blocked_by_claims(&p)))
 		wanted = plans.count ? plans.count : 1;
 	p.from_usec = from_usec;
 	if (is_here)
