@@ -9,7 +9,8 @@
 #include "log/os/nss.h"
 #include "proto/value/states.h"
 
-void report_put_amount(const struct cli_report *r, int64_t amount, struct mu_buf *out)
+/* Appends AMOUNT, in TRES-seconds, in R's unit. A percentage is of R's total. */
+static void put_amount(const struct cli_report *r, int64_t amount, struct mu_buf *out)
 {
 	double part = r->total ? 100.0 * (double)amount / (double)r->total : 0.0;
 	int64_t by = r->unit == U_MINUTES || r->unit == U_MIN_PER  ? 60
@@ -36,10 +37,10 @@ static void put_date(int64_t usec, struct mu_buf *out)
 }
 
 #define GET(name) static void get_##name(const struct cli_cell *c, struct mu_buf *out)
-#define AMOUNT(name)                                                \
-	GET(name)                                                   \
-	{                                                           \
-		report_put_amount(c->report, c->report->name, out); \
+#define AMOUNT(name)                                         \
+	GET(name)                                            \
+	{                                                    \
+		put_amount(c->report, c->report->name, out); \
 	}
 AMOUNT(used)
 AMOUNT(unused)
@@ -124,7 +125,7 @@ GET(wait_95)
 }
 GET(reported)
 {
-	report_put_amount(c->report, c->report->total, out);
+	put_amount(c->report, c->report->total, out);
 }
 GET(tres_count)
 {
@@ -137,8 +138,7 @@ GET(energy)
 	const struct cli_report *r = c->report;
 
 	if (r->cluster_joules)
-		report_put_amount(&(struct cli_report){.unit = r->unit, .total = r->cluster_joules},
-				  r->joules, out);
+		put_amount(&(struct cli_report){.unit = r->unit, .total = r->cluster_joules}, r->joules, out);
 	else
 		mu_buf_str(out, "0");
 }
@@ -174,7 +174,7 @@ static void put_size(const struct cli_report *r, int64_t amount, struct mu_buf *
 	if (r->counts_jobs)
 		mu_buf_printf(out, "%" PRId64, amount);
 	else
-		report_put_amount(
+		put_amount(
 		    &(struct cli_report){.unit = r->unit, .total = report_sum_sizes(r->size, r->sizes)},
 		    amount, out);
 }

@@ -8,9 +8,6 @@
 extern const struct cli_column report_columns[];
 extern const size_t report_column_count;
 
-/* Appends AMOUNT, in TRES-seconds, in R's unit. A percentage is of R's total. */
-void report_put_amount(const struct cli_report *r, int64_t amount, struct mu_buf *out);
-
 /* The total of a line of a job report. */
 int64_t report_sum_sizes(const int64_t *size, size_t count);
 

@@ -93,7 +93,8 @@ int64_t run_order_age_usec(const Mu__AttemptRecord *record)
 
 /* ---- the time limit ---- */
 
-int64_t run_limit_usec(const Mu__AttemptRecord *record)
+/* When the run reaches its time limit. RUN_NEVER if it has none, or is suspended. */
+static int64_t time_limit_usec(const Mu__AttemptRecord *record)
 {
 	const Mu__AttemptOrder *order = record->order;
 
@@ -104,7 +105,7 @@ int64_t run_limit_usec(const Mu__AttemptRecord *record)
 
 int64_t run_deadline_usec(const Mu__AttemptRecord *record)
 {
-	int64_t limit_usec = run_limit_usec(record);
+	int64_t limit_usec = time_limit_usec(record);
 
 	if (limit_usec == RUN_NEVER || record->order->over_time_sec == UINT32_MAX)
 		return RUN_NEVER;
@@ -115,7 +116,7 @@ int64_t run_deadline_usec(const Mu__AttemptRecord *record)
 static int64_t warning_usec(const Mu__AttemptRecord *record)
 {
 	const Mu__JobSpec *spec = record->order->spec;
-	int64_t limit_usec = run_limit_usec(record);
+	int64_t limit_usec = time_limit_usec(record);
 
 	if (!spec->signal_number || record->warned || limit_usec == RUN_NEVER)
 		return RUN_NEVER;

@@ -125,9 +125,7 @@ void run_next(const Mu__AttemptRecord *record, const struct run_facts *facts, in
 /* The time from the start of the run until this node accepted it. */
 int64_t run_order_age_usec(const Mu__AttemptRecord *record);
 
-/* When the run reaches its time limit. RUN_NEVER if it has none, or is suspended. */
-int64_t run_limit_usec(const Mu__AttemptRecord *record);
-/* When it is ended for that, which is OverTimeLimit later. */
+/* When the run is ended: OverTimeLimit after its time limit. RUN_NEVER if it has none, or is suspended. */
 int64_t run_deadline_usec(const Mu__AttemptRecord *record);
 
 struct run_exit {

@@ -34,7 +34,7 @@ static const char *join_targets(const struct target *target, size_t count, struc
 	return list;
 }
 
-const char *srv_parse(struct mu_view message, struct mu_arena *arena)
+static const char *parse_targets(struct mu_view message, struct mu_arena *arena)
 {
 	struct target target[TARGETS_MAX];
 	size_t count = 0;
@@ -77,5 +77,5 @@ const char *srv_lookup(const char *name, struct mu_arena *arena)
 	int len = res_search(name, ns_c_in, ns_t_srv, message, sizeof message);
 
 	return len < 0 || len > MESSAGE_BYTES ? NULL
-					      : srv_parse((struct mu_view){message, (size_t)len}, arena);
+					      : parse_targets((struct mu_view){message, (size_t)len}, arena);
 }

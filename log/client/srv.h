@@ -5,11 +5,8 @@
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 
-/* The targets in the DNS reply MESSAGE as "HOST:PORT,...", lowest priority value first, in ARENA. Weights are
- * ignored. NULL if it has none or is malformed. */
-const char *srv_parse(struct mu_view message, struct mu_arena *arena);
-
-/* The same for a lookup of NAME in the resolver's search domains. Blocks. */
+/* Looks NAME up in the resolver's search domains, and blocks meanwhile. Returns the targets as "HOST:PORT,...", lowest
+ * priority value first, in ARENA. Weights are ignored. NULL if the reply has none or is malformed. */
 const char *srv_lookup(const char *name, struct mu_arena *arena);
 
 #endif

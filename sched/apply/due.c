@@ -11,7 +11,8 @@
 #include "sched/state/resv_summary.h"
 #include "sched/state/work.h"
 
-int64_t sch__silence_due(const struct sch_state *st)
+/* When the first silent node is to be given up; 0: never. */
+static int64_t silence_due(const struct sch_state *st)
 {
 	const Mu__Config *c = sch__conf(st);
 	int64_t timeout = mu_config_slurmd_timeout_sec(c) * SCH_USEC,
@@ -32,7 +33,7 @@ int64_t sch__silence_due(const struct sch_state *st)
 
 bool sch_node_loss_is_due(const struct sch_state *st)
 {
-	int64_t due = sch__silence_due(st);
+	int64_t due = silence_due(st);
 	return due && due <= st->cluster->now_usec;
 }
 
@@ -64,7 +65,7 @@ static int64_t kept_places_due(const struct sch_state *st)
 int64_t sch_due_usec(const struct sch_state *st)
 {
 	int64_t first = 0, last_tick = st->cluster->last_tick_usec;
-	int64_t v[] = {sch__silence_due(st),
+	int64_t v[] = {silence_due(st),
 		       first_moment(&st->due),
 		       first_moment(&st->begins),
 		       first_moment(&st->tombs),

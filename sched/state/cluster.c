@@ -268,7 +268,7 @@ void sch__node_heard(struct sch_state *st, struct sch_node *n, int64_t usec)
 	sch__node_moments_index(st, n);
 }
 
-enum sch_part_state sch__part_state(const char *word)
+static enum sch_part_state part_state(const char *word)
 {
 	static const char *const words[] = {"UP", "DOWN", "DRAIN", "INACTIVE"};
 	for (size_t i = 0; word && i < sizeof(words) / sizeof(words[0]); i++)
@@ -298,7 +298,7 @@ void sch__part_derive(struct sch_state *st, struct sch_part *p)
 		cpus += n->row->cpus;
 		nodes++;
 	}
-	p->state = sch__part_state(p->row->conf->state);
+	p->state = part_state(p->row->conf->state);
 	if (st->loading || (p->row->total_cpus == cpus && p->row->total_nodes == nodes))
 		return;
 	SCH_SET(p->row, total_cpus, cpus);

@@ -19,7 +19,6 @@ void sch__node_heard(struct sch_state *st, struct sch_node *n,
 void sch__node_moments_index(struct sch_state *st, struct sch_node *n);
 void sch__part_derive(struct sch_state *st, struct sch_part *p); /* bits, totals, state */
 void sch__config_derive(struct sch_state *st);
-enum sch_part_state sch__part_state(const char *word);
 
 void sch__node_moments_drop(struct sch_state *st,
 			    struct sch_node *n);      /* out of the index, before orders change */

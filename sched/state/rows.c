@@ -157,7 +157,7 @@ static Mu__GresHave *gres_row(const struct sch_node *n, uint32_t entry, struct m
 	return row;
 }
 
-Mu__NodeRow *sch__node_row(const struct sch_node *n, struct mu_arena *arena)
+static Mu__NodeRow *node_row(const struct sch_node *n, struct mu_arena *arena)
 {
 	Mu__NodeRow *row = mu_arena_dup(arena, n->row, sizeof(*n->row));
 	sch__gpu_hold_show(row, arena);
@@ -202,7 +202,7 @@ void sch__rec_pack(const struct sch_state *st, const struct sch_rec *rec, struct
 		break;
 	case SCH_ROW_NODE: {
 		struct mu_arena arena = {0};
-		mu_pb_pack(&sch__node_row((const struct sch_node *)rec, &arena)->base, out);
+		mu_pb_pack(&node_row((const struct sch_node *)rec, &arena)->base, out);
 		mu_arena_free(&arena);
 		break;
 	}
@@ -463,5 +463,5 @@ const Mu__JobRow *sch_job_summary(const struct sch_state *st, uint32_t id)
 const Mu__NodeRow *sch_node(const struct sch_state *st, const char *name)
 {
 	const struct sch_node *n = sch__node(st, name);
-	return n ? sch__node_row(n, &st->scratch->read) : NULL;
+	return n ? node_row(n, &st->scratch->read) : NULL;
 }

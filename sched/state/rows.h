@@ -11,6 +11,5 @@ void sch__rec_free(struct sch_state *st, struct sch_rec *rec);
 void sch__answer_key(const struct sch_answer *a, struct sch_key *ret);
 void sch__answer_pack(const struct sch_answer *a, struct mu_buf *out);
 void sch__cluster_pack(const struct sch_state *st, struct mu_buf *out);
-Mu__NodeRow *sch__node_row(const struct sch_node *n, struct mu_arena *arena);
 
 #endif

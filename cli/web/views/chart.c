@@ -41,7 +41,7 @@ uint64_t chart_node_gpus(const Mu__NodeRow *node)
 	return count;
 }
 
-uint64_t chart_alloc_gpus(const Mu__AllocNode *alloc)
+static uint64_t allocated_gpus(const Mu__AllocNode *alloc)
 {
 	uint64_t count = 0;
 
@@ -258,7 +258,7 @@ void chart_add_job(struct chart *c, const Mu__JobRow *job, int64_t to_usec)
 
 		chart_add(c, &(struct chart_span){CHART_JOB, alloc->node, job->start_usec, to_usec,
 						  .job = job, .alloc = alloc, .cpus = alloc->cpus,
-						  .gpus = chart_alloc_gpus(alloc)});
+						  .gpus = allocated_gpus(alloc)});
 	}
 }
 

@@ -55,7 +55,6 @@ void chart_add_outage(struct chart *c, const char *name, const Mu__NodeRow *node
 void chart_write(const struct chart *c, struct mu_json *j);
 
 uint64_t chart_node_gpus(const Mu__NodeRow *node);
-uint64_t chart_alloc_gpus(const Mu__AllocNode *alloc);
 /* CHART_DOWN, CHART_DRAINED, or CHART_KINDS if NODE is in service. */
 enum chart_kind chart_outage_kind(const Mu__NodeRow *node);
 
