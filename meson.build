@@ -1,6 +1,6 @@
 # Muster: one static library per room, each with only the dependencies its room may use.
 project('muster', 'c',
-  version: '0.7.0',
+  version: '0.8.0',
   license: 'Apache-2.0',
   meson_version: '>=1.0',
   default_options: ['c_std=gnu11', 'warning_level=2', 'b_ndebug=false', 'b_pie=true', 'buildtype=debugoptimized', 'werror=false'])

@@ -23,7 +23,7 @@
 #include "proto/schema/wire.pb-c.h"
 
 #ifndef SCH_PLANNER_VERSION /* the audit's tests build programs of another version */
-#define SCH_PLANNER_VERSION 16u
+#define SCH_PLANNER_VERSION 17u
 #endif
 
 struct sch_state;
