@@ -14,7 +14,7 @@ TOP = pathlib.Path(__file__).resolve().parents[2]
 CACHE = pathlib.Path(os.environ.get("MUSTER_TEST_CACHE", "/var/cache/muster-tests")).resolve()
 GIT = ["git", "-c", "safe.directory=%s" % TOP, "-C", str(TOP)]
 TARGETS = ["log/ctld/musterd", "log/ctld/muster-history", "exec/muster-agent", "exec/muster-shepherd", "cli/muster",
-           "cli/web/muster-web", "log/ctld/muster-filter", "log/program/muster-program"]
+           "cli/web/muster-web", "log/ctld/muster-filter", "log/program/muster-program", "tests/exec/nvml/libnvidia-ml.so.1"]
 OPTIONS = ["--buildtype=plain", "-Dwarning_level=0", "-Dc_args=-O0 -w -pipe"]
 OPTIMIZED_OPTIONS = ["--buildtype=plain", "-Dwarning_level=0", "-Dc_args=-O2 -w -pipe"]
 

@@ -4,7 +4,8 @@ import os
 import re
 
 import wire
-from harness import USER, check, equal, wait_until
+from harness import USER, check, equal, local, wait_until
+from test_clusters import Follower
 
 SETTINGS = {"AccountingStorageEnforce": "associations,limits,qos", "PriorityType": "priority/multifactor", "PriorityWeightQOS": "1000",
             "PriorityWeightFairshare": "1000", "Licenses": "solver:2"}
@@ -138,3 +139,33 @@ def write_exports(c):
     c.run("muster", "archive", "export", "archive", "backup").ok()
     c.run("muster", "log", "export", "log-export").ok()
     return replay(c, "backup")
+
+
+def check_archive_import(t, c, answers):
+    """A history server answers from the imported archive as the cluster did."""
+    store, socket = os.path.join(t.dir, "imported"), os.path.join(t.dir, "history.sock")
+    c.run("muster", "archive", "import", "archive", store).ok()
+    conf = c.script("\n".join(["ClusterName=reader", "SlurmctldHost=localhost", "MusterKeyDir=%s/keys" % c.dir, "MusterFollower=" + socket,
+                               "MusterFollow=%s/muster.conf" % c.dir, "MusterFollowerDir=" + store, ""]), "reader.conf")
+    server, env = Follower(t, conf, c), {"SLURM_CONF": conf}
+    wait_until("the history server", 30, lambda: c.run("sacct", "-n", "-M", c.c["name"], "-j1", env=env).out)
+    check_answers(c, {q: a for q, a in answers.items() if q.startswith("sacct -P")}, "from the archive", "-M", c.c["name"], env=env)
+    server.stop()
+
+
+def check_exports(t, c, answers, backup):
+    """Stops the cluster, opens what the release exported, and leaves c1 running on the restored backup."""
+    c.check_history()
+    for name in reversed(local.daemons(c.c)):
+        c.stop(name)
+    state, key = os.path.join(c.dir, "state/c1"), os.path.join(c.dir, "keys/cluster.pub")
+    for directory in (state, "backup"):
+        equal(replay(c, directory, "--to", backup["pos"]), backup, "replay of " + directory)
+    check(USER in c.run("muster", "receipt", "verify", "receipt", "--key", key).ok().out, "the receipt does not name the user")
+    c.run("muster", "log", "verify", "log-export", "--key", key).ok()
+    check_archive_import(t, c, answers)
+    os.rename(state, state + ".replaced")
+    c.run("muster", "restore", "backup", state, "--name=c1").ok()
+    c.start("c1")
+    c.leader(60)
+    check_answers(c, answers, "from the restored backup")

@@ -6,16 +6,16 @@ import typing
 from . import cluster, meson, pool, settings
 
 
-def uses_releases(entry):
+def uses_release(entry):
     if not entry.needs_cluster or entry.is_quick:
         return False
-    return bool({"release_build", "start_release", "released_cluster"} & vars(sys.modules[entry.test.__module__]).keys())
+    return bool({"release_build", "previous_build", "start_previous"} & vars(sys.modules[entry.test.__module__]).keys())
 
 
-def releases_task():
-    """Tests build the releases that they need. If many did so at once, the compilers would starve the other tests."""
+def release_task():
+    """A test builds the previous release if it is missing, but the compiler would starve the other tests."""
     command = [sys.executable, cluster.release_build.__file__]
-    return pool.Task("earlier releases", lambda _: meson.execute(command, settings.TOP, {}), pool.CPUS, background=True,
+    return pool.Task("previous release", lambda _: meson.execute(command, settings.TOP, {}), pool.CPUS, background=True,
                      judge=lambda code, _: ("FAIL" if code else "PASS", 0))
 
 
@@ -66,14 +66,14 @@ class Plan(typing.NamedTuple):
     def tasks(self, entries):
         """In the order in which to start them. No test starts before the builds that it needs have ended."""
         builds = self.build_tasks(entries)
-        is_whole_run = not self.arguments.only and any(entry.part == "cluster" and uses_releases(entry) for entry in entries)
-        releases = (releases_task(),) if is_whole_run else ()
-        tasks = [*builds.values(), *releases]
+        is_whole_run = not self.arguments.only and any(entry.part == "cluster" and uses_release(entry) for entry in entries)
+        release = (release_task(),) if is_whole_run else ()
+        tasks = [*builds.values(), *release]
         for entry in sorted(entries, key=start_rank, reverse=True):
             task = self.cluster_task(entry, builds) if entry.needs_cluster else self.meson_task(entry, builds)
             task.name = entry.label
-            if uses_releases(entry):
-                task.after += releases
+            if uses_release(entry):
+                task.after += release
             if self.seed_of(entry) != self.arguments.seed:
                 print("%s gets the seed %d, with which it has failed" % (entry.label, self.seed_of(entry)))
             if self.record:
