@@ -19,7 +19,7 @@ groups:
           description: muster doctor gives the details and the remedy.
       - alert: MusterWarning
         # The conditions that are left out have alerts of their own.
-        expr: muster_condition{level="warning", condition!~"adoption_due|upgrade_unfinished|node_suspect"} == 1
+        expr: muster_condition{level="warning", condition!~"upgrade_unfinished|node_suspect"} == 1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -72,23 +72,15 @@ groups:
           summary: "The backups of {{ $labels.job }} have lacked the keys for two days"
           description: They cannot restore a lost host. Use muster backup --keys, or see journalctl -u muster-backup for the cause.
       - alert: MusterMixedVersions
-        # The leader knows of agents of an earlier release. Controllers before 0.5.0 have no muster_build_info.
+        # The leader knows of agents of an earlier release.
         expr: >-
           max by (job) (muster_condition{condition="upgrade_unfinished"}) == 1
           or count by (job) (count by (job, version) (muster_build_info)) > 1
-          or count by (job) (muster_build_info) < count by (job) (muster_quorum)
         for: 6h
         labels: {severity: warning}
         annotations:
           summary: "The daemons of {{ $labels.job }} run different versions"
-          description: Finish the upgrade. muster doctor --nodes and muster adopt --plan name the daemons that are behind.
-      - alert: MusterAdoptionDue
-        expr: max by (job) (muster_condition{condition="adoption_due"}) == 1
-        for: 1d
-        labels: {severity: info}
-        annotations:
-          summary: "{{ $labels.job }} is upgraded, but still behaves as the earlier release"
-          description: Read muster adopt --plan, then run muster adopt --apply.
+          description: Finish the upgrade. muster doctor --nodes names the nodes that are behind, and muster adopt --plan the controllers.
   - name: muster-workload
     rules:
       - alert: MusterNodeDown

@@ -73,35 +73,30 @@ tests:
     interval: 5m
     input_series:
       - {series: 'muster_condition{job="agents", instance="c1", level="warning", condition="upgrade_unfinished"}', values: 1x100}
-      - {series: 'muster_build_info{job="patch", instance="c1", version="0.5.0"}', values: 1x100}
-      - {series: 'muster_build_info{job="patch", instance="c2", version="0.5.1"}', values: 1x100}
-      - {series: 'muster_build_info{job="old", instance="c1", version="0.5.0"}', values: 1x100}
-      - {series: 'muster_quorum{job="old", instance="c1"}', values: 1x100}
-      - {series: 'muster_quorum{job="old", instance="c2"}', values: 1x100}
-      - {series: 'muster_build_info{job="done", instance="c1", version="0.5.0"}', values: 1x300}
-      - {series: 'muster_quorum{job="done", instance="c1"}', values: 1x300}
-      - {series: 'muster_condition{job="done", instance="c1", level="warning", condition="adoption_due"}', values: 1x300}
+      - {series: 'muster_build_info{job="patch", instance="c1", version="0.8.0"}', values: 1x100}
+      - {series: 'muster_build_info{job="patch", instance="c2", version="0.8.1"}', values: 1x100}
+      - {series: 'muster_build_info{job="held", instance="c1", version="0.8.0"}', values: 1x100}
+      - {series: 'muster_build_info{job="held", instance="c2", version="0.8.0"}', values: 1x100}
+      - {series: 'muster_condition{job="held", instance="c1", level="warning", condition="feature_version_held"}', values: 1x100}
     alert_rule_test:
       - {eval_time: 5h, alertname: MusterMixedVersions}
-      - {eval_time: 7h, alertname: MusterAdoptionDue}
       - eval_time: 7h
         alertname: MusterMixedVersions
         exp_alerts:
           - exp_labels: {job: agents, severity: warning}
             exp_annotations:
               summary: The daemons of agents run different versions
-              description: &finish Finish the upgrade. muster doctor --nodes and muster adopt --plan name the daemons that are behind.
+              description: &finish >-
+                Finish the upgrade. muster doctor --nodes names the nodes that are behind, and muster adopt --plan the controllers.
           - exp_labels: {job: patch, severity: warning}
             exp_annotations: {summary: The daemons of patch run different versions, description: *finish}
-          - exp_labels: {job: old, severity: warning}
-            exp_annotations: {summary: The daemons of old run different versions, description: *finish}
-      - eval_time: 25h
-        alertname: MusterAdoptionDue
+      - eval_time: 1h
+        alertname: MusterWarning
         exp_alerts:
-          - exp_labels: {job: done, severity: info}
+          - exp_labels: {job: held, instance: c1, level: warning, condition: feature_version_held, severity: warning}
             exp_annotations:
-              summary: done is upgraded, but still behaves as the earlier release
-              description: Read muster adopt --plan, then run muster adopt --apply.
+              summary: Controller c1 reports feature_version_held
+              description: muster doctor gives the details and the remedy.
   - name: GPU 0 is idle, GPU 1 works, and the job of GPU 2 is hidden
     interval: 5m
     input_series:

@@ -48,10 +48,20 @@ def install(site, play, packages):
     equal(check_web_page(site, certificate), ["n1", "n2"], "the nodes that the web server lists")
 
 
+def feature_version(site):
+    controllers = json.loads(site["login"].run("muster controller list --json").ok().out)["controllers"]
+    return max(controller["level"] for controller in controllers)
+
+
 def upgrade(site, play, packages):
+    """The hold keeps the feature version during the upgrade. Without the hold, the version rises by itself."""
     repositories.publish(play.key, play.repository, packages.values())
     play.check_unchanged()  # A newer version in the repository is no request to upgrade.
-    version = play.variables["muster_version"] = version_of(packages)
+    version, old_feature_version = version_of(packages), feature_version(site)
+    play.variables["muster_slurmctld_parameters"] = ["hold_feature_version"]
+    play.run("-e", "muster_version=" + version).refused("hold_feature_version is not active yet")
+    play.run().ok()
+    play.variables["muster_version"] = version
     before = daemons(site)
 
     leader = next(name for name, role in roles(site["login"]).items() if role == "leader")
@@ -63,11 +73,11 @@ def upgrade(site, play, packages):
     for name in {name for name, _ in before}:
         equal(site[name].run("dpkg-query -W -f '${Version}' muster-client").ok().out, version, "the version on " + name)
     check(site["head1"].path("/var/backups/muster/before-%s/BACKUP" % version).exists(), "there is no backup")
-    check("not adopted" in site["login"].run("muster controller list").ok().out, "the role has adopted the release unasked")
     play.check_unchanged()
-    play.variables["muster_adopt"] = True
+    equal(feature_version(site), old_feature_version, "the feature version under the hold")
+    del play.variables["muster_slurmctld_parameters"]
     play.run().ok()
-    check("already" in site["head1"].run("muster adopt --plan").ok().out, "the role has not adopted the release")
+    wait_until("the new feature version", 60, lambda: feature_version(site) > old_feature_version, 1)
 
 
 def reconfigure(site, play):

@@ -151,7 +151,7 @@ def install(site):
     host = site.host
     shutil.copytree(TOP + "/deploy/helm/muster", host.path("/srv/chart"))
     shutil.copy(TOP + "/deploy/helm/gpu-values.yaml", host.path("/srv"))
-    run(*release_build.GIT, "archive", "-o", host.path("/srv/released.tar"), release_build.COMMITS["0.4.0"], "deploy/helm/muster")
+    run(*release_build.GIT, "archive", "-o", host.path("/srv/released.tar"), release_build.COMMIT, "deploy/helm/muster")
     host.path("/srv/values.json").write_text(json.dumps(VALUES))
     check_values(host)
     site.add_volumes(5)
@@ -212,12 +212,6 @@ def change_values(lab):
     lab.host.run(HELM % "upgrade", timeout=1000).ok()
     lab.wait_for_controllers()
     check("MaxTime=01:30:00" in lab.user("scontrol show partition debug").ok().out, "helm upgrade has not changed the time limit")
-    version = re.search(r"(?m)^version: (.*)$", lab.host.path("/srv/chart/Chart.yaml").read_text())[1]
-    render = "helm template lab ./chart -f values.json --set adopt="
-    check("lab-adopt" not in lab.host.run(render + "0.4.0").ok().out, "a value that is left from an earlier release adopts this one")
-    lab.host.run(render + "99.0.0").refused("this chart is of release " + version)
-    lab.host.run(HELM % "upgrade" + " --set adopt=" + version, timeout=1000).ok()
-    check("has adopted Muster" in lab.host.run("kubectl logs job/lab-adopt").ok().out, "the adoption did not run")
     lab.host.run("kubectl exec lab-controller-0 -c controller -- touch /srv/backups/written && test -e backups/written").ok()
 
 

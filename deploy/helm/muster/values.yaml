@@ -4,10 +4,6 @@ image: ""
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# If this is the chart's version, such as 0.7.0, helm upgrade ends with muster adopt --apply. Until then, an upgraded cluster keeps
-# its old behavior and can go back.
-adopt: ""
-
 # A Secret with munge.key, cluster.pem and, for SSH, ssh_host_key. Without one, the chart makes them once and keeps them.
 existingSecret: ""
 
@@ -18,7 +14,7 @@ config: |
   SlurmdTimeout=60
   DefMemPerCPU=500
   PartitionName=debug Nodes=ALL Default=YES
-# Options of SlurmctldParameters besides reconfig_on_restart.
+# Options of SlurmctldParameters besides reconfig_on_restart. With hold_feature_version, an upgraded cluster can go back.
 slurmctldParameters: []
 # Other files beside slurm.conf, from name to text. They are executable, so `config` can have Prolog=/etc/slurm/NAME.
 configFiles:

@@ -7,8 +7,6 @@ muster_repository_key: ""
 # The version of the packages, as in their file names. Raising it upgrades the cluster.
 # If it is empty, hosts get the controllers' version, and a new cluster gets the newest.
 muster_version: ""
-# Ends the run with muster adopt --apply. Until then, an upgraded cluster keeps its old behavior and can go back.
-muster_adopt: false
 # Further packages of Muster for a host.
 muster_extra_packages: []
 muster_package_manager: "{{ ansible_facts.pkg_mgr }}"
@@ -16,7 +14,8 @@ muster_package_manager: "{{ ansible_facts.pkg_mgr }}"
 muster_cluster_name: cluster
 # Lines of slurm.conf. The role writes ClusterName, SlurmctldHost, SlurmUser, SlurmctldParameters, MusterKeyDir and the nodes.
 muster_config: ""
-# Options of SlurmctldParameters besides enable_configless.
+# Options of SlurmctldParameters besides enable_configless. To keep a way back from an upgrade, add hold_feature_version, and run
+# the role once before you raise muster_version.
 muster_slurmctld_parameters: []
 muster_partitions:
   - PartitionName=debug Nodes=ALL Default=YES

@@ -83,7 +83,3 @@
 - name: Check the cluster
   ansible.builtin.import_tasks: check.yml
   when: not ansible_check_mode
-
-- name: Adopt the release
-  ansible.builtin.import_tasks: adopt.yml
-  when: muster_adopt | bool
