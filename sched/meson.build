@@ -49,7 +49,7 @@ sched_src = files(
     'policy/account_apply.c', 'policy/account_rights.c', 'state/account_tree.c', 'state/mentions.c',
     'policy/responsive.c', 'state/run_history.c', 'policy/quota_withheld.c',
     'record/answer_table.c', 'record/intern.c', 'record/merge.c', 'record/numbered.c', 'record/state.c',
-    'record/job_rare.c', 'record/packed_map.c', 'record/recovery_row.c', 'record/timeline_cache.c',
+    'record/job_rare.c', 'record/packed_map.c', 'record/recovery_row.c', 'record/released_options.c', 'record/timeline_cache.c',
     'recurring/cron_access.c', 'recurring/crontab.c', 'recurring/shared_row.c', 'recurring/trigger.c', 'recurring/trigger_watch.c',
     'select/awake.c', 'select/blocks.c', 'select/choose.c', 'select/company.c', 'select/filter.c',
     'select/gpu_select.c', 'select/gpu_types.c', 'select/gres_totals.c', 'select/license_gaps.c', 'select/need.c',

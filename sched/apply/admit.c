@@ -34,7 +34,6 @@
 #include "sched/state/account.h"
 #include "sched/apply/answers.h"
 #include "sched/apply/work_slices.h"
-#include "sched/state/update_rights.h"
 #include "sched/state/work.h"
 #include "sched/policy/dynamic_nodes.h"
 #include "sched/state/array.h"
@@ -313,13 +312,11 @@ static int admit_signal(const struct sch_state *st, Mu__Event *e, struct mu_err 
 }
 
 /* Slurm refuses these changes to all but operators, so a site's submit filter may rely on that. */
-static bool is_update_for_operators(const struct sch_state *st, const Mu__JobUpdate *u)
+static bool is_update_for_operators(const Mu__JobUpdate *u)
 {
 	static const uint32_t fields[] = {PB_JobSpec_core_spec,	    PB_JobSpec_deadline_usec, PB_JobSpec_ntasks_per_node,
 					  PB_JobSpec_oversubscribe, PB_JobSpec_reboot,	      PB_JobSpec_thread_spec};
 
-	if (sch__owner_may_update_all(st))
-		return false;
 	for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
 		const ProtobufCFieldDescriptor *f =
 		    protobuf_c_message_descriptor_get_field(&mu__job_spec__descriptor, fields[i]);
@@ -337,7 +334,7 @@ static bool is_update_for_operators(const struct sch_state *st, const Mu__JobUpd
 static int admit_update(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
 {
 	Mu__JobUpdate *u = e->job_update;
-	if (!e->author->operator_ && is_update_for_operators(st, u))
+	if (!e->author->operator_ && is_update_for_operators(u))
 		return sch__refuse(err, MU_EPERM);
 	if (u->spec && u->spec->reboot)
 		return mu_fail(err, MU_EINVAL, "A reboot can be requested only when the job is submitted");

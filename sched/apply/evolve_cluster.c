@@ -47,6 +47,7 @@
 #include "sched/state/fairshare.h"
 #include "sched/state/inventory.h"
 #include "sched/record/merge.h"
+#include "sched/record/released_options.h"
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
@@ -923,6 +924,17 @@ static void add_extra_keys(struct sch_state *st, const Mu__KeyList *keys)
 	sch__config_derive(st);
 }
 
+/* Nodes without jobs choose their specialized cores again, because compat_core_spec has ended. */
+static void end_compat_core_spec(struct sch_state *st)
+{
+	for (uint32_t i = 0; i < st->node_count; i++)
+		if (st->node[i]->row->spreads_core_spec != sch__inventory_spreads_spec(st, st->node[i]))
+			refresh_inventory(st, st->node[i]);
+	sch__rank_all(st);
+	sch__policy(st);
+	sch__order_again(st);
+}
+
 int sch__evolve_level_raised(struct sch_ev *ev)
 {
 	const Mu__LevelRaised *l = ev->event->level_raised;
@@ -938,6 +950,7 @@ int sch__evolve_level_raised(struct sch_ev *ev)
 	/* Jobs are counted, and their deadlines are due, by the same rules from this level on. */
 	bool other_rules = !sch__since(ev->st, SCH_LEVEL_ACCOUNTING);
 	struct consequences changed = {.partition_qos = other_rules, .tres = other_rules};
+	bool had_compat_core_spec = sch__released_option_acts(ev->st, SCH_COMPAT_CORE_SPEC);
 	recount(ev->st, changed, -1);
 	c->level = l->level;
 	sch__policy(ev->st);
@@ -947,6 +960,8 @@ int sch__evolve_level_raised(struct sch_ev *ev)
 		enable_ignored_settings(ev->st);
 	if (sch__since(ev->st, SCH_LEVEL_EXTRA_KEYS))
 		add_extra_keys(ev->st, l->extra_keys);
+	if (had_compat_core_spec && sch__since(ev->st, SCH_LEVEL_NO_COMPAT_OPTIONS))
+		end_compat_core_spec(ev->st);
 	sch__released_faults_end(ev, old_level, sch__job_settle);
 	sch__pass_restart(ev->st);
 	if (other_rules)

@@ -17,6 +17,7 @@
 #include "sched/policy/catalog.h"
 #include "sched/policy/limit.h"
 #include "sched/policy/qos_choice.h"
+#include "sched/record/released_options.h"
 #include "sched/select/blocks.h"
 #include "sched/select/filter.h"
 #include "sched/select/place.h"
@@ -770,7 +771,7 @@ static int resolve_qos_list(const struct sch_state *st, const Mu__JobSpec *spec,
 static bool mixes_associations(const struct sch_state *st, const struct sch_want *want, const char *user)
 {
 	if (!st->accounts.policy.associations || !sch__since(st, SCH_LEVEL_PARTITION_LISTS) ||
-	    mu_conf_SlurmctldParameters_compat_partition_lists(sch__conf(st)))
+	    sch__released_option_acts(st, SCH_COMPAT_PARTITION_LISTS))
 		return false;
 	for (uint32_t i = 0; i < want->part_count; i++)
 		if (sch__assoc_at(st, want->account, user, want->part[i]->row->conf->name))

@@ -5,6 +5,7 @@
 #include "proto/config/conf.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/suspend.h"
+#include "sched/record/released_options.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/queue.h"
@@ -52,7 +53,7 @@ bool sch__job_can_resume(const struct sch_state *st, const struct sch_job *j,
 bool sch__resumes_on_busy_cpus(const struct sch_state *st)
 {
 	return sch__since(st, SCH_LEVEL_RESUME_ON_BUSY_CPUS) &&
-	       !mu_conf_SlurmctldParameters_compat_resume_busy(sch__conf(st));
+	       !sch__released_option_acts(st, SCH_COMPAT_RESUME_BUSY);
 }
 
 void sch__job_resume(struct sch_ev *ev, struct sch_job *j)

@@ -8,6 +8,7 @@
 #include "proto/config/job_defaults.h"
 #include "sched/needs/released_resolved.h"
 #include "sched/needs/shape.h"
+#include "sched/record/released_options.h"
 
 /* A default or a maximum is given per CPU or per node. */
 struct memory_setting {
@@ -202,7 +203,7 @@ static uint64_t implied_node_memory(const struct sch_state *st, const struct sch
 	struct memory_setting preset = default_memory(st, conf);
 
 	if (preset.cpu_mib || preset.is_zero || !sch__since(st, SCH_LEVEL_CPUS_FOR_MEMORY) ||
-	    mu_conf_SlurmctldParameters_compat_memory_cpus(sch__conf(st)))
+	    sch__released_option_acts(st, SCH_COMPAT_MEMORY_CPUS))
 		return 0;
 	uint64_t mib = preset.node_mib ? preset.node_mib : smallest_node(st, part).mib;
 
@@ -296,7 +297,7 @@ void sch__resolve_with(const struct sch_state *st, const struct sch_shape *shape
 	else if (max.cpu_mib && !counts_implied)
 		add_cpus_for_node_memory(shape, node_memory(st, shape, part, ret), max.cpu_mib, ret);
 	bool has_bounded_default = ret->mem_kind == SCH_MEM_CPU && !sch__released_exempts_default(st) &&
-				   !mu_conf_SlurmctldParameters_compat_memory_cpus(sch__conf(st));
+				   !sch__released_option_acts(st, SCH_COMPAT_MEMORY_CPUS);
 
 	if (max.node_mib && (names_memory(shape) || has_bounded_default)) {
 		ret->max_mem_node = max.node_mib;

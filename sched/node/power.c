@@ -8,6 +8,7 @@
 #include "sched/node/power_settings.h"
 #include "sched/node/reboot.h"
 #include "sched/record/intern.h"
+#include "sched/record/released_options.h"
 #include "sched/state/digest.h"
 
 /* Reservations and plans change a node's state without asking for a review. */
@@ -117,7 +118,7 @@ static bool rate_allows(struct review *r, uint32_t rate, Mu__RateWindow **window
 static bool keeps_state_when_off(const struct sch_state *st)
 {
 	return sch__since(st, SCH_LEVEL_FAILED_BOOT_ADDRESS) &&
-	       !mu_conf_SlurmctldParameters_compat_power_down(sch__conf(st));
+	       !sch__released_option_acts(st, SCH_COMPAT_POWER_DOWN);
 }
 
 static void start_suspend(struct review *r, struct sch_node *n)

@@ -6,6 +6,7 @@
 #include "proto/config/node_figures.h"
 #include "sched/gres/gpu_shares.h"
 #include "proto/config/keys.h"
+#include "sched/record/released_options.h"
 #include "sched/state/digest.h"
 #include "sched/record/intern.h"
 #include "sched/state/inventory.h"
@@ -411,7 +412,7 @@ static void tell_holders(struct sch_ev *ev, const struct sch_node *n, uint32_t e
 /* sinfo -R shows 20 characters of a reason, which a UUID would fill. */
 static bool puts_fault_first(const struct sch_state *st)
 {
-	if (sch__since(st, SCH_LEVEL_COMPAT_DRAIN_REASON) && mu_conf_SlurmctldParameters_compat_drain_reason(sch__conf(st)))
+	if (sch__since(st, SCH_LEVEL_COMPAT_DRAIN_REASON) && sch__released_option_acts(st, SCH_COMPAT_DRAIN_REASON))
 		return false;
 	return sch__since(st, SCH_LEVEL_RESUME);
 }
@@ -471,7 +472,7 @@ bool sch__inventory_spreads_spec(const struct sch_state *st, const struct sch_no
 	if (!has_equal_sockets || !(row->conf->core_spec_count || mu_node_CPUSpecList(row->conf) || st->config.spec_usage))
 		return false;
 	return sch__since(st, SCH_LEVEL_SPREAD_CORE_SPEC) &&
-	       !mu_conf_SlurmctldParameters_compat_core_spec(sch__conf(st));
+	       !sch__released_option_acts(st, SCH_COMPAT_CORE_SPEC);
 }
 
 /* Only for a node on which nothing is held: its room is made anew. A node with jobs keeps what it has. */

@@ -164,12 +164,17 @@ bool story_ask(struct story *s, Mu__Event *e)
 	return true;
 }
 
-static bool lead(struct story *s, Mu__Event *e)
+static Mu__Event *from_leader(Mu__Event *e)
 {
 	static Mu__Author leader = MU__AUTHOR__INIT;
 	leader.verifier = (char *)"controller";
 	e->author = &leader;
-	return story_ask(s, e);
+	return e;
+}
+
+static bool lead(struct story *s, Mu__Event *e)
+{
+	return story_ask(s, from_leader(e));
 }
 
 /* ---- the cluster ---- */
@@ -887,7 +892,7 @@ static bool act_level(struct story *s, char **word)
 	e->level_raised = mu_arena_alloc(&s->arena, sizeof(*e->level_raised));
 	mu__level_raised__init(e->level_raised);
 	SET(e->level_raised, level, (uint32_t)strtoul(word[0], NULL, 10));
-	return lead(s, e);
+	return story_ask_with_reload(s, from_leader(e));
 }
 
 /* ---- lines ---- */

@@ -1,0 +1,90 @@
+"""A graph of the top-level definitions in C source: functions, tables and macros. Each uses those that it names.
+
+The graph needs no build. A function that is only passed as a pointer counts as called, so the graph has every real call,
+except those to a name that a macro pastes together."""
+import collections
+import dataclasses
+import re
+from collections.abc import Iterable, Iterator
+
+from lint import INCLUDE, without_comments
+
+DIRECTIVE = re.compile(r"^[ \t]*#(?:.*\\\n)*.*", re.M)
+MACRO = re.compile(r"\s*#\s*define\s+(\w+)")
+# Members of structures are no definitions.
+NAME = re.compile(r"(?<![\w.])(?<!->)[A-Za-z_]\w*")
+ATTRIBUTE = re.compile(r"__attribute__\s*\(\((?:[^()]|\([^()]*\))*\)\)|\bMU_[A-Z_]+\([^()]*\)")
+FUNCTION = re.compile(r"(\w+)\s*\((?:[^()]|\((?:[^()]|\([^()]*\))*\))*\)\s*\{")
+VARIABLE = re.compile(r"(\w+)\s*(?:\[[^\]]*\]\s*)*(?:\)\s*\([^()]*\)\s*)?=\s*[{&\w]")
+
+
+@dataclasses.dataclass(frozen=True)
+class Definition:
+    path: str
+    line: int
+    name: str  # empty for a declaration, a type or a table's row
+    is_local: bool
+    code: str = dataclasses.field(compare=False)
+
+
+def statements(code: str) -> Iterator[tuple[int, str]]:
+    """Yields the position and the text of each function and other top-level statement."""
+    start = depth = 0
+    for mark in re.finditer(r"[{};]", code):
+        depth += {"{": 1, "}": -1, ";": 0}[mark[0]]
+        ends_function = mark[0] == "}" and code[mark.start() - 1] == "\n" and code[mark.end():mark.end() + 1] in ("\n", "")
+        if depth == 0 and (mark[0] == ";" or ends_function):
+            yield start, code[start:mark.end()]
+            start = mark.end()
+    yield start, code[start:]
+
+
+def name_of(statement: str) -> str:
+    head = ATTRIBUTE.sub("", statement)
+    if head.endswith("}"):
+        found = FUNCTION.search(head)
+    else:
+        found = None if head.lstrip().startswith("enum") else VARIABLE.search(head)
+    return found[1] if found else ""
+
+
+def definitions(path: str, text: str) -> Iterator[Definition]:
+    code, is_source = without_comments(text), path.endswith(".c")
+    for directive in DIRECTIVE.finditer(code):
+        macro = MACRO.match(directive[0])
+        if macro:
+            yield Definition(path, code.count("\n", 0, directive.start()) + 1, macro[1], is_source, directive[0])
+    code = DIRECTIVE.sub(lambda directive: re.sub(r"[^\n]", " ", directive[0]), code)
+    line, counted = 1, 0
+    for start, statement in statements(code):
+        start += len(statement) - len(statement.lstrip())
+        line, counted = line + code.count("\n", counted, start), start
+        statement = statement.strip()
+        if statement:
+            is_static = bool(re.match(r"[^{(]*\bstatic\b", ATTRIBUTE.sub("", statement)))
+            yield Definition(path, line, name_of(statement), is_source and is_static, statement)
+
+
+class CallGraph:
+    def __init__(self, texts: dict[str, str]) -> None:
+        """TEXTS maps the path of each .c, .h and .def file to its content."""
+        self.definitions = [found for path, text in texts.items() for found in definitions(path, text)]
+        self.by_name: dict[tuple[str, str], list[Definition]] = collections.defaultdict(list)
+        self.by_path: dict[str, list[Definition]] = collections.defaultdict(list)
+        for found in self.definitions:
+            self.by_name[found.path if found.is_local else "", found.name].append(found)
+            self.by_path[found.path].append(found)
+        self.tables = {path: [name for _, name in INCLUDE.findall(text) if name.endswith(".def")] for path, text in texts.items()}
+
+    def used_by(self, user: Definition) -> Iterator[Definition]:
+        for name in set(NAME.findall(user.code)):
+            yield from self.by_name.get((user.path, name)) or self.by_name.get(("", name), [])
+
+    def reachable(self, roots: Iterable[Definition]) -> set[Definition]:
+        seen = set(roots)
+        pending = list(seen)
+        while pending:
+            new = set(self.used_by(pending.pop())) - seen
+            seen |= new
+            pending += new
+        return seen
