@@ -36,7 +36,7 @@ static int write_state(struct cli *c, char *dir, struct mu_err *err)
 	return 0;
 }
 
-/* For the controller's metrics. The backup is complete even if this fails, as it does with an earlier release. */
+/* For the controller's metrics. The backup is complete even if this fails. */
 static void report_keys(struct cli *c)
 {
 	Mu__Request request = MU__REQUEST__INIT;

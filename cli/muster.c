@@ -13,7 +13,6 @@
 #include "cli/backup.h"
 #include "cli/bench.h"
 #include "cli/client/active_config.h"
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
 #include "cli/client/event_request.h"
@@ -158,7 +157,7 @@ static int controller_list(struct cli *c, bool json)
 		       s->voter ? "yes" : "no", s->term, s->pos, s->level, s->replica, s->tie_breaker ? " (tie-breaker)" : "",
 		       s->holds_level ? " (feature version held)" : "");
 		if (s->supported_level)
-			printf(" (%s not adopted)", s->version ? s->version : "release");
+			printf(" (supports feature version %u)", s->supported_level);
 		if (s->has_history_percent)
 			printf(" (copying history: %u%%)", s->history_percent);
 		printf("%s\n", s->repairing ? " (repairing storage)" : "");
@@ -352,19 +351,11 @@ static int config_diff(struct cli *c, const Mu__ConfigRow *held, bool json)
 	    mu_conf_parse(path, text, read_companion, no_note, (void *)path, &c->arena, &mine, &err))
 		return cli_failed(c, &err);
 	a = sorted_lines(c, mu_conf_fold(held->config, &c->arena), &na);
-	if (mine->earlier && cli_predates(c, SCH_LEVEL_LINE_SYNONYMS))
-		mine = mine->earlier;
 	ProtobufCBinaryData active_hash = held->config->source_hash;
 	bool is_same_file = active_hash.len == mine->source_hash.len &&
 			    memcmp(active_hash.data, mine->source_hash.data, active_hash.len) == 0;
-	/* Releases up to 0.5.0 stored less of the same file. That is no difference until the rest can act. */
-	if (cli_predates(c, SCH_LEVEL_EXTRA_KEYS)) {
-		if (is_same_file)
-			mine = held->config;
-		mine->extra = NULL;
-	} else if (is_same_file) {
+	if (is_same_file)
 		mine->extra = held->config->extra; /* Each release notes the presence of more keys. */
-	}
 	b = sorted_lines(c, mu_conf_fold(mine, &c->arena), &nb);
 	struct mu_json *j = json ? cli_model_list(c, "differences") : NULL;
 	while (i < na || k < nb) {
@@ -483,7 +474,7 @@ static const struct command {
     {"sim", SIMULATION, "simulate the scheduler on a workload", .own_help = true, .has_period = true},
     {"fork", SIMULATION, "run a sandbox copy of the cluster with simulated nodes", .own_help = true},
     {"config", ADMINISTRATION, "show the active configuration, or compare it with the file", .run = muster_config},
-    {"adopt", ADMINISTRATION, "end an upgrade: list what the new release changes, or let it act", .run = muster_adopt},
+    {"adopt", ADMINISTRATION, "show what holds back the feature version, and wait until it rises", .run = muster_adopt},
     {"controller", ADMINISTRATION, "manage controller membership and leadership", .run = controller},
     {"node", ADMINISTRATION, "manage node keys", .run = node},
     {"key", ADMINISTRATION, "generate a key pair, or replace the cluster's", .run = key_make},

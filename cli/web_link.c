@@ -63,10 +63,6 @@ static int ask_for_link(struct cli *c, const char *lifespan, const char **ret_to
 	request.login = &ask;
 	int rc = cli_ask_done(c, &request, &reply, err);
 
-	if (rc == MU_EPROTO)
-		return mu_fail(err, MU_EVERSION,
-			       "The controllers are too old for login links; paste the output of scontrol "
-			       "token into the page");
 	if (!rc)
 		*ret_token = reply->text;
 	return rc;

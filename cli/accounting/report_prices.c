@@ -8,9 +8,7 @@
 #include <sys/param.h>
 
 #include "cli/accounting/report_names.h"
-#include "cli/client/adopted.h"
 #include "cli/client/conf.h"
-#include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "proto/base/map.h"
 
@@ -57,7 +55,7 @@ static bool is_ambiguous_date(const char *text, int64_t usec)
 	       date.tm_mday != date.tm_mon + 1;
 }
 
-static int parse_line(struct cli *c, char *line, struct report_price *ret, struct mu_err *err)
+static int parse_line(char *line, struct report_price *ret, struct mu_err *err)
 {
 	char *word[WORDS_MAX + 1] = {NULL}, *rest = NULL;
 
@@ -75,15 +73,10 @@ static int parse_line(struct cli *c, char *line, struct report_price *ret, struc
 			       word[2] ? "many" : "few");
 	if (mu_date_parse(word[0], cli_now_usec(), 0, &cli_zone, &ret->from_usec, NULL))
 		return mu_fail(err, MU_ESYNTAX, "invalid date \"%.60s\"; write YYYY-MM-DD", word[0]);
-	if (is_ambiguous_date(word[0], ret->from_usec)) {
-		if (!cli_predates(c, SCH_LEVEL_PRICE_DATES))
-			return mu_fail(
-			    err, MU_ESYNTAX,
-			    "the date \"%.60s\" could begin with the day or the month; write YYYY-MM-DD",
-			    word[0]);
-		cli_warning(c, "the price's date \"%.60s\" is read with the month first; write YYYY-MM-DD",
-			    word[0]);
-	}
+	if (is_ambiguous_date(word[0], ret->from_usec))
+		return mu_fail(err, MU_ESYNTAX,
+			       "the date \"%.60s\" could begin with the day or the month; write YYYY-MM-DD",
+			       word[0]);
 	if (!parse_amount(word[2], &ret->micro))
 		return mu_fail(err, MU_ESYNTAX,
 			       "invalid price \"%.60s\"; write only digits and a decimal point, with up to "
@@ -149,7 +142,7 @@ int report_prices_read(struct cli *c, const char *path, struct report_prices *re
 		if (prices.count == PRICES_MAX)
 			return mu_fail(err, MU_ELIMIT, "%s has more than the maximum of %d prices", path,
 				       PRICES_MAX);
-		if (parse_line(c, line, price, err))
+		if (parse_line(line, price, err))
 			return mu_wrap(err, "%s, line %zu", path, number);
 		price->line = number;
 		prices.count++;

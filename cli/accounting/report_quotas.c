@@ -22,19 +22,6 @@ static bool is_of_account(const Mu__UsageRow *row)
 	return row->kind == ROW_QUOTA && row->account;
 }
 
-int report_quotas_check(const struct report_rows *rows, struct mu_err *err)
-{
-	size_t answers = 0;
-
-	for (size_t i = 0; i < rows->count; i++)
-		answers += rows->row[i]->kind == ROW_QUOTA && !rows->row[i]->account;
-	if (answers < rows->clusters)
-		return mu_fail(
-		    err, MU_EVERSION,
-		    "A controller runs a release without QuotaUtilization; upgrade the controllers");
-	return 0;
-}
-
 struct report_names report_quotas_tres(const struct report_rows *rows, struct mu_arena *arena)
 {
 	struct report_names names = {0};

@@ -5,9 +5,6 @@
 #include "cli/accounting/report_names.h"
 #include "cli/accounting/report_tree.h"
 
-/* Refuses ROWS if they are from a controller that does not know this report. */
-int report_quotas_check(const struct report_rows *rows, struct mu_err *err);
-
 /* The TRES to show without -T: those with a quota, or else GPUs if any were used, or else CPUs. */
 struct report_names report_quotas_tres(const struct report_rows *rows, struct mu_arena *arena);
 

@@ -43,7 +43,6 @@ struct sreport {
 	const char *numbers; /* the columns that are numbers in JSON */
 	unsigned top;
 	bool print_jobs, group, tree, flat, as_parent;
-	bool keeps_parents;	  /* with as_parent: their own jobs have a line too */
 	bool without_users;	  /* an empty users=: all usage counts, but only accounts get lines */
 	const char *top_accounts; /* where accounts= includes sub-accounts, in place of the filter's */
 	struct cli_column *column;

@@ -49,16 +49,14 @@ static int load_piece(struct cli *c, int64_t from, int64_t to, struct report_row
 	if (rc)
 		return rc;
 	reserve_rows(c, r, count);
-	r->last_usec = c->now_usec; /* Version 0.1.0 does not tell the span of its history. */
 	for (size_t i = 0; i < count; i++, r->count++) {
 		Mu__UsageRow *u = r->row[r->count] = rows[i];
 		r->from_usec[r->count] = from;
-		if (u->kind == ROW_CLUSTER && u->has_end_usec) {
+		if (u->kind == ROW_CLUSTER) {
 			r->first_usec = u->start_usec;
 			r->last_usec = u->end_usec;
-		}
-		if (u->kind == ROW_CLUSTER)
 			r->cluster[r->clusters++] = u;
+		}
 	}
 	return 0;
 }
@@ -66,7 +64,7 @@ static int load_piece(struct cli *c, int64_t from, int64_t to, struct report_row
 /* The end of the piece that begins at AT. The pieces before the cluster's history are asked for as one. */
 static int64_t piece_end(const struct report_rows *r, int64_t at, int64_t to_usec, bool rolled_up)
 {
-	int64_t least = rolled_up && r->first_usec ? ROLLED_UP_PIECES : 1; /* Version 0.1.0 tells no first_usec. */
+	int64_t least = rolled_up ? ROLLED_UP_PIECES : 1;
 	int64_t pieces = (r->first_usec - at) / PIECE_USEC, length = (pieces > least ? pieces : least) * PIECE_USEC;
 
 	return to_usec - at > length ? at + length : to_usec;

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "cli/accounting/report_quotas.h"
-#include "cli/client/adopted.h"
 #include "cli/client/message.h"
 
 /* The TRES that the nodes had. */
@@ -76,7 +75,7 @@ int report_choose_tres(struct sreport *s, struct mu_err *err)
 	struct report_names names = {s->sums.tres, s->sums.tress};
 	bool bills = shows_cost(s) && !s->tres_given && !(s->traits & GPUS_BY_DEFAULT);
 
-	s->sums.whole_cost = bills && (s->kind == K_SIZES || cli_predates(s->cli, SCH_LEVEL_REPORT_LINES));
+	s->sums.whole_cost = bills && s->kind == K_SIZES;
 	if (s->tres_given) {
 		names = (struct report_names){0};
 		if (check_given_tres(s, &names, err))

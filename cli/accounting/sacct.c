@@ -10,7 +10,6 @@
 #include "cli/accounting/sacct.h"
 #include "cli/accounting/step_pauses.h"
 #include "cli/client/active_config.h"
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/blob.h"
 #include "cli/client/caller.h"
@@ -411,8 +410,6 @@ static int list(struct sacct *s)
 		qsort(rows, count, sizeof *rows, compare_rows);
 	if (count && (shows(s, "AllocTRES") || shows(s, "ReqTRES")))
 		s->tracked_tres = cli_tracked_tres(s->cli);
-	if ((shows(s, "Timelimit") || shows(s, "TimelimitRaw")) && !cli_predates(s->cli, SCH_LEVEL_NEWER_OUTPUT))
-		s->cell_flags |= CELL_STEP_LIMITS;
 	s->cli->gathers_energy = count && (json || cli_acct_shows_energy(&s->format)) && cli_gathers_energy(s->cli);
 	if (json) {
 		model = cli_model_list_as(s->cli, "jobs", "job_records_reply");

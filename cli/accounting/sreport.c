@@ -16,7 +16,6 @@
 #include "cli/accounting/report_tres.h"
 #include "cli/args/help.h"
 #include "cli/args/filter.h"
-#include "cli/client/adopted.h"
 #include "cli/client/login_name.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
@@ -543,7 +542,7 @@ static const char *line_account(const struct sreport *s, const char *name)
 	if (!top || !s->as_parent)
 		return top ? top->name : NULL;
 	if (account == top)
-		return s->keeps_parents ? top->name : NULL;
+		return NULL;
 	while (account->parent != top)
 		account = account->parent;
 	return account->name;
@@ -598,7 +597,6 @@ static void print_sizes(struct sreport *s)
 	struct report_group *v = report_groups(&s->sums, s->keys, &s->cli->arena, &n);
 	int64_t sum = 0;
 
-	s->keeps_parents = s->as_parent && cli_predates(s->cli, SCH_LEVEL_REPORT_LINES);
 	if (s->top_accounts)
 		n = merge_accounts(s, v, n);
 	/* Despite its heading, "% of cluster" is a share of the listed lines. */
@@ -850,8 +848,6 @@ static int load(struct sreport *s, struct mu_err *err)
 	if (!rc)
 		rc = report_rows_load(s->cli, asked, s->prices.from_usec, s->prices.count, detail_needed(s), &s->rows, err);
 	s->cluster_joules = report_total(&s->rows, ROW_CLUSTER, "energy");
-	if (!rc && s->kind == K_QUOTAS)
-		rc = report_quotas_check(&s->rows, err);
 	if (!rc && s->filter.qos)
 		rc = check_qos(s, err);
 	if (!rc && (s->top_accounts || s->group))

@@ -156,7 +156,7 @@ static bool wanted(const struct cli_args *args, const char *users, const Mu__Sha
 	return self;
 }
 
-/* Spares the controller the rows that wanted() leaves out. Earlier versions send them all the same. */
+/* Spares the controller the rows that wanted() leaves out. */
 static void narrow_query(struct cli *c, const struct cli_args *args, const char *users, Mu__Query *ask)
 {
 	const char *accounts = cli_args_value(args, OPT_share_accounts);

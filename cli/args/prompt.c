@@ -1,6 +1,5 @@
 /* cli/args/prompt.c: see prompt.h. */
 #include "cli/args/prompt.h"
-#include "cli/client/adopted.h"
 
 #include <dlfcn.h>
 #include <locale.h>
@@ -110,7 +109,7 @@ int cli_prompt(struct cli *c, cli_prompt_fn line, void *arg)
 		ended = line(arg, words, count);
 		if (ended == CLI_PROMPT_END)
 			break;
-		if (ended || (rc && cli_predates(c, SCH_LEVEL_COMMAND_RESULTS)))
+		if (ended)
 			rc = ended;
 	}
 	return rc;

@@ -15,7 +15,7 @@ int account_request_send(struct cli *c, Mu__AccountsChanged *changed, struct mu_
 	return cli_ask_done(c, cli_event_request(c, &event), NULL, err);
 }
 
-/* Every version refuses the dry run's own change as unknown, but only after it has checked those before it. */
+/* The controller refuses the dry run's own change as unknown, but only after it has checked those before it. */
 int account_request_check(struct cli *c, const Mu__AccountsChanged *changed, struct mu_err *err)
 {
 	Mu__AccountsChange dry_run = MU__ACCOUNTS_CHANGE__INIT;

@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include "cli/client/active_config.h"
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/failure.h"
 #include "cli/client/host.h"
@@ -33,8 +32,7 @@ bool cli_gathers_energy(struct cli *c)
 {
 	const Mu__ConfigRow *row;
 
-	return muster_held_config(c, &row, &(struct mu_err){0}) == 0 && mu_conf_gathers_energy(row->config) &&
-	       !cli_predates(c, SCH_LEVEL_GPU_ENERGY);
+	return muster_held_config(c, &row, &(struct mu_err){0}) == 0 && mu_conf_gathers_energy(row->config);
 }
 
 static int write_text(struct cli *c, const char *path, const struct mu_buf *text)

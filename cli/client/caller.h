@@ -16,8 +16,9 @@ struct cli_caller {
 	const char *as_user; /* the user for whom the token's owner acts, or NULL */
 	uint32_t uid, gid;   /* as a controller has confirmed them */
 	const char *user;
-	const Mu__Author *groups; /* the groups, as a controller knows them; NULL if it runs 0.2.0 */
-	unsigned unanswered;	  /* requests that were sent and got no reply; SEND counts them */
+	const Mu__Author
+	    *groups; /* the groups, as a controller knows them; NULL until the caller is authenticated */
+	unsigned unanswered; /* requests that were sent and got no reply; SEND counts them */
 	/* Replaces wire_request. */
 	int (*send)(void *arg, struct mu_view request, unsigned timeout_msec, struct mu_buf *out,
 		    struct mu_err *err);

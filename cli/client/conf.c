@@ -39,9 +39,8 @@ bool cli_conf_has_option(const struct cli_conf *conf, enum mu_conf_word word)
 int cli_read_file(const char *path, size_t max, struct mu_arena *arena, char **ret, size_t *ret_len,
 		  struct mu_err *err)
 {
-	if (cli_caller() && !cli_conf_has_option(cli_caller()->conf, MU_WORD_SlurmctldParameters_compat_rest_files))
-		return mu_fail(err, MU_EINVAL, "\"%.100s\" names a file, which the server does not read; give the values themselves, "
-			       "or ask the administrator for SlurmctldParameters=compat_rest_files", path);
+	if (cli_caller())
+		return mu_fail(err, MU_EINVAL, "\"%.100s\" names a file, which the server does not read; give the values themselves", path);
 	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
 	int rc = files_read(AT_FDCWD, path, 0, max, &text);
 

@@ -18,7 +18,7 @@ static int ask_leader(struct cli *c, Mu__GpuUseAsk *ask, Mu__JobGpuUse ***ret, s
 	int rc = cli_ask_done(c, &request, &reply, &err);
 
 	if (rc)
-		return rc == MU_EPROTO ? 0 : rc;
+		return rc;
 	*ret = reply->gpu_use;
 	*ret_count = reply->n_gpu_use;
 	return 0;

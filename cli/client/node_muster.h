@@ -7,12 +7,11 @@
  *
  * The node may have the program in another place, or that of an earlier release. On a shared file system it may also see
  * the caller's program, but have another kind of processor. */
-#define CLI_NODE_MUSTER_SCRIPT(check, run)                                                                   \
-	"set -f; IFS=:; for directory in $PATH ''; do "                                                      \
-	"\"$m\" " check " >/dev/null 2>&1 && " run "; m=$directory/muster; "                                 \
-	"done; "                                                                                             \
-	"echo \"$SLURMD_NODENAME needs the muster command of release 0.5.0 or later for $(uname -m) in the " \
-	"job's PATH\" >&2; "                                                                                 \
+#define CLI_NODE_MUSTER_SCRIPT(check, run)                                                                 \
+	"set -f; IFS=:; for directory in $PATH ''; do "                                                    \
+	"\"$m\" " check " >/dev/null 2>&1 && " run "; m=$directory/muster; "                               \
+	"done; "                                                                                           \
+	"echo \"$SLURMD_NODENAME needs a current muster command for $(uname -m) in the job's PATH\" >&2; " \
 	"exit 1"
 
 #endif

@@ -1,6 +1,6 @@
 /* cli/client/query_fields.h: tells a controller which fields of the job rows a listing reads.
  *
- * A controller may send more: an older one ignores the lists. They are allocated in ARENA. */
+ * A controller may send more. The lists are allocated in ARENA. */
 #ifndef CLI_CLIENT_QUERY_FIELDS_H
 #define CLI_CLIENT_QUERY_FIELDS_H
 

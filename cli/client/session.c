@@ -334,8 +334,6 @@ static bool tell_controllers(struct cli *c, Mu__ResultReported *result)
 	result->waited_usec = (cli_mono_msec() - first_result_msec) * 1000;
 	event.kind_case = MU__EVENT__KIND_RESULT_REPORTED;
 	event.result_reported = result;
-	if (c->feature_version && c->feature_version < mu_event_type(event.kind_case).level)
-		return false;
 	return cli_ask_done(c, cli_event_request(c, &event), NULL, &err) == 0;
 }
 

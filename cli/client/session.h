@@ -27,7 +27,7 @@ bool cli_session_is_over(const struct cli_session *s, uint32_t *ret_cause);
 
 /* Sends the last message, and waits for a few seconds. Returns whether it was acknowledged. */
 bool cli_session_finish(struct cli_session *s, uint8_t kind, struct mu_view message);
-/* ATTEMPT is that of the grant. It is 0 from an agent up to release 0.6.0, which must get the result itself. */
+/* ATTEMPT is that of the grant. If it is 0, only the agent can take the result. */
 Mu__ResultReported cli_session_result(uint32_t job, uint32_t attempt, int exit_code, int exit_signal,
 				      uint32_t cause);
 /* Goes on waiting after cli_session_finish, and offers RESULT to the controllers instead. True once they or the agent have

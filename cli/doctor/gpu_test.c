@@ -63,12 +63,12 @@ static bool check_detection(struct gpu_test *t, const Mu__NodeRow *node)
 
 static bool parse_probe(const struct gpu_test *t, char *line, struct probe *ret)
 {
-	enum { OLDEST_WORDS = 7, WORDS = 10 }; /* A node may have an older release. */
+	enum { WORDS = 10 };
 	const char *word[WORDS];
 
 	for (size_t i = 0; i < WORDS; i++)
 		word[i] = strsep(&line, " ");
-	if (!word[OLDEST_WORDS - 1] || strcmp(word[0], GPU_PROBE_WORD) != 0 || strlen(word[3]) != t->count)
+	if (!word[WORDS - 1] || strcmp(word[0], GPU_PROBE_WORD) != 0 || strlen(word[3]) != t->count)
 		return false;
 	*ret = (struct probe){.job = strtol(word[1], NULL, 10),
 			      .index = strtol(word[2], NULL, 10),
@@ -76,9 +76,9 @@ static bool parse_probe(const struct gpu_test *t, char *line, struct probe *ret)
 			      .visible = strtol(word[4], NULL, 10),
 			      .bus = word[5],
 			      .error = strtol(word[6], NULL, 10),
-			      .reached = word[8] ? strtol(word[8], NULL, 10) : -1,
-			      .listed = word[9] ? strtol(word[9], NULL, 10) : -1};
-	if (word[7] && strlen(word[7]) == t->count && *word[7] != '-')
+			      .reached = strtol(word[8], NULL, 10),
+			      .listed = strtol(word[9], NULL, 10)};
+	if (strlen(word[7]) == t->count && *word[7] != '-')
 		ret->held = word[7];
 	return ret->index < (long)t->count;
 }

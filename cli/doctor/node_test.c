@@ -114,7 +114,7 @@ static void check_name(struct node_test *t, const struct test_run *run, const ch
 {
 	const char *name = value(t, run, kind);
 
-	if (!name) /* an earlier release */
+	if (!name) /* The job has not printed it. */
 		return;
 	if (strcmp(name, own_name) == 0) {
 		report_ok(t->report, CHECK_USERS,

@@ -9,7 +9,6 @@
 #include "log/auth/jwks_status.h"
 #include "log/os/spawn.h"
 #include "proto/config/conf.h"
-#include "proto/schema/level.h"
 
 enum { FETCH_MSEC = 15000 };
 
@@ -28,11 +27,7 @@ static void compare_keys(struct doctor *d, char *musterd)
 		report_ok(&d->report, CHECK_PROVIDER,
 			  "this controller has the identity provider's current keys");
 	} else if (status == JWKS_OUTDATED) {
-		/* A fault would stop the upgrade of a site that has replaced its keys by hand so far. */
-		if (d->feature_version && d->feature_version < SCH_LEVEL_PROVIDER_KEYS)
-			report_warning(&d->report, CHECK_PROVIDER, "%s", line);
-		else
-			report_fault(&d->report, CHECK_PROVIDER, "%s", line);
+		report_fault(&d->report, CHECK_PROVIDER, "%s", line);
 		report_fix(&d->report, "on each controller, run musterd --fetch-jwks and systemctl enable "
 				       "--now muster-jwks.timer");
 	} else {

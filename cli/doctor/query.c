@@ -228,7 +228,6 @@ static void fetch_completion_error(struct doctor *d, struct cli *one)
 	}
 }
 
-/* A controller of an earlier version refuses the query, and has no quotas. */
 static void fetch_quotas(struct doctor *d, struct cli *one)
 {
 	struct mu_err err = {0};

@@ -72,8 +72,7 @@ static bool ask_controller(struct survey *s, unsigned index)
 		report_fault(&s->d->report, CHECK_NODE_HOSTS, "controller %s does not check its nodes: %s",
 			     s->d->controller[index].name,
 			     reply->text ? reply->text : mu_strerror(reply->code));
-		report_fix(&s->d->report,
-			   "run this as root or SlurmUser, with controllers of version 0.4.0 or later");
+		report_fix(&s->d->report, "run this as root or SlurmUser");
 	} else if (is_answered) {
 		take_checks(s, reply);
 	}
@@ -150,8 +149,7 @@ void doctor_check_remote_nodes(struct doctor *d, const char *list)
 	if (collect(&s) && s.waiting_count) {
 		report_fault(&d->report, CHECK_NODE_HOSTS, "%s: not checked: no answer within a minute",
 			     doctor_fold_names(d, s.waiting, s.waiting_count));
-		report_fix(&d->report,
-			   "run muster doctor there; an agent before version 0.4.0 cannot answer");
+		report_fix(&d->report, "run muster doctor there");
 	}
 	node_findings_report(&s.findings, &d->report);
 	if (s.answered_count)

@@ -9,7 +9,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cli/client/adopted.h"
 #include "cli/drmaa/date.h"
 #include "cli/drmaa/native.h"
 #include "cli/drmaa/paths.h"
@@ -124,9 +123,6 @@ static int read_category(struct job *job, struct mu_err *err)
 			       " \"%.100s\"; add it to job_categories in /etc/slurm_drmaa.conf",
 			       name);
 	if (!options)
-		return 0;
-	if (!given && job->compatibility != DR_AS_SLURM_DRMAA &&
-	    cli_predates(job->cli, SCH_LEVEL_DRMAA_CATEGORY))
 		return 0;
 	if (dr_native_read(options, DR_AS_SLURM_DRMAA, CLI_SCRIPT, job->arena, &job->words, &job->args, err))
 		return mu_wrap(err, "Job category \"%.100s\"", name);

@@ -25,9 +25,7 @@ void cli_group_cpus(const struct cli_group *g, size_t ret[4]);
 enum cli_cell_flags {
 	CELL_NOCONVERT = 1,
 	CELL_EXACT = 2,
-	CELL_RESULTS_OF_0_3 = 4,
-	CELL_GATHERS_ENERGY = 8,
-	CELL_STEP_LIMITS = 16,
+	CELL_GATHERS_ENERGY = 4,
 };
 /* A line. Which members are set depends on the set of columns. All borrowed. */
 struct cli_cell {

@@ -803,7 +803,7 @@ static void put_time_limit(const struct cli_cell *c, struct mu_buf *out, bool mi
 
 	if (is_step(c)) {
 		sec = c->step->time_limit_sec;
-		if (sec <= 0 || !(c->flags & CELL_STEP_LIMITS))
+		if (sec <= 0)
 			return;
 	}
 	bool has_limit = is_step(c) || SPEC->has_time_limit_sec || (SPEC->requested && SPEC->requested->default_time);

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "cli/client/active_config.h"
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/query_fields.h"
 #include "cli/format/column.h"
@@ -344,15 +343,9 @@ static void derive_owners(struct cli *c, const struct mu_map *nodes, Mu__NodeRow
 	}
 }
 
-static void derive_suspended(struct cli *c, Mu__NodeRow **nodes, size_t count)
+static void derive_suspended(Mu__NodeRow **nodes, size_t count)
 {
-	size_t first = 0;
-
-	while (first < count && !mu_node_has_only_suspended_jobs(nodes[first]))
-		first++;
-	if (first == count || cli_predates(c, SCH_LEVEL_SUSPENDED_MIXED))
-		return;
-	for (size_t i = first; i < count; i++)
+	for (size_t i = 0; i < count; i++)
 		nodes[i]->only_suspended = mu_node_has_only_suspended_jobs(nodes[i]);
 }
 
@@ -367,7 +360,7 @@ void cli_nodes_derive(struct cli *c, Mu__NodeRow **nodes, size_t count, bool det
 	}
 	for (size_t i = 0; (reserved || busy) && i < count; i++)
 		mu_map_put_str(&by_name, nodes[i]->name, nodes[i]);
-	derive_suspended(c, nodes, count);
+	derive_suspended(nodes, count);
 	if (details) {
 		void **partitions = NULL;
 		size_t partition_count = load_partitions(c, &partitions);

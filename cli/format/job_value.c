@@ -81,16 +81,6 @@ void job_put_reason_as_word(const Mu__JobRow *job, struct mu_buf *out)
 		out->data[i] = out->data[i] == ' ' ? '_' : out->data[i];
 }
 
-void job_put_reason(const struct cli_cell *cell, struct mu_buf *out)
-{
-	if (!(cell->flags & CELL_RESULTS_OF_0_3))
-		cli_job_reason(cell->job, out);
-	else if (cell->job->reason == REASON_ReqNodeNotAvail)
-		mu_buf_str(out, mu_job_reason_word(cell->job->reason));
-	else
-		job_put_reason_as_word(cell->job, out);
-}
-
 void job_put_nodes_or_reason(const Mu__JobRow *job, struct mu_buf *out)
 {
 	switch (job->state) {

@@ -41,7 +41,6 @@ uint32_t job_priority(const struct cli_cell *cell);
 void job_put_priority_fraction(const struct cli_cell *cell, struct mu_buf *out);
 
 void job_put_reason_as_word(const Mu__JobRow *job, struct mu_buf *out); /* with "_" for blanks */
-void job_put_reason(const struct cli_cell *cell, struct mu_buf *out); /* one word with CELL_RESULTS_OF_0_3 */
 void job_put_nodes_or_reason(const Mu__JobRow *job, struct mu_buf *out);
 void job_put_dependency(const Mu__JobRow *job, struct mu_buf *out); /* the part that is not fulfilled */
 /* Accounting has no COMPLETING: such a job is shown in the state that it will have, once that is certain. */

@@ -4,10 +4,8 @@
 
 #include "cli/args/filter.h"
 #include "cli/args/option.h"
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
-#include "cli/client/conf.h"
 #include "cli/client/query.h"
 #include "cli/format/array.h"
 #include "cli/format/derived.h"
@@ -481,42 +479,30 @@ static int end_jobs(struct cli_model *m)
 	return cli_model_end(m);
 }
 
-/* Scripts read job_state in squeue's output. REST clients may refuse a member that Slurm's schema lacks. */
-static bool repeats_state(struct cli *c)
-{
-	return !cli_caller() || cli_predates(c, SCH_LEVEL_REST_REPLIES) ||
-	       cli_conf_has_option(cli_caller()->conf, MU_WORD_SlurmctldParameters_compat_job_state);
-}
-
-struct state_list {
-	struct cli_model model;
-	bool repeats_state;
-};
-
 static void put_job_state(void *arg, const Mu__JobRow *job)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf id = {0};
-	struct state_list *list = arg;
-	struct cli_model *m = &list->model;
+	struct cli_model *m = arg;
 
 	cli_job_name(job, &id);
 	json_object(&m->json, NULL);
 	with(&m->json, "job_id", &id);
 	as_state(&(struct member){.json = &m->json, .name = "state", .cli = m->cli, .job = job});
-	if (list->repeats_state)
+	/* Scripts read job_state in squeue's output. REST clients may refuse a member that Slurm's schema lacks. */
+	if (!cli_caller())
 		as_state(&(struct member){.json = &m->json, .name = "job_state", .cli = m->cli, .job = job});
 	json_object_end(&m->json);
 }
 
 int cli_model_job_states(struct cli *c, Mu__JobRow **jobs, size_t count)
 {
-	struct state_list list = {.repeats_state = repeats_state(c)};
+	struct cli_model m = {0};
 
-	cli_model_begin(c, &list.model);
-	json_array(&list.model.json, "jobs");
+	cli_model_begin(c, &m);
+	json_array(&m.json, "jobs");
 	for (size_t i = 0; i < count; i++)
-		cli_job_each(jobs[i], put_job_state, &list);
-	return end_jobs(&list.model);
+		cli_job_each(jobs[i], put_job_state, &m);
+	return end_jobs(&m);
 }
 
 int cli_model_jobs(struct cli *c, Mu__JobRow **jobs, size_t count)

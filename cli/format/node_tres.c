@@ -5,7 +5,6 @@
 #include <strings.h>
 
 #include "cli/client/active_config.h"
-#include "cli/client/adopted.h"
 #include "cli/format/column.h"
 #include "proto/base/map.h"
 #include "proto/base/min_max.h"
@@ -18,8 +17,7 @@ struct cli_tres_settings cli_tres_settings(struct cli *c)
 {
 	const Mu__ConfigRow *row;
 	int64_t now_usec = c->now_usec;
-	bool applies = !cli_predates(c, SCH_LEVEL_RESOLVED_REQUESTS) &&
-		       !muster_held_config(c, &row, &(struct mu_err){0});
+	bool applies = !muster_held_config(c, &row, &(struct mu_err){0});
 
 	c->now_usec = now_usec;
 	return (struct cli_tres_settings){applies ? row->config : NULL};

@@ -37,10 +37,8 @@ static int exchange(struct cli *one, Mu__AnalysisAsk ask, const Mu__AnalysisRepl
 	request.ask_case = MU__REQUEST__ASK_ANALYSIS;
 	request.analysis = &ask;
 	int rc = cli_ask_done(one, &request, &reply, err);
-	if (rc == MU_EPROTO || (!rc && reply->answer_case != MU__REPLY__ANSWER_ANALYSIS))
-		return mu_fail(
-		    err, MU_EVERSION,
-		    "The controllers are too old to run an analysis: run this as root on a controller");
+	if (!rc && reply->answer_case != MU__REPLY__ANSWER_ANALYSIS)
+		return mu_fail(err, MU_EPROTO, "The controller's reply has no analysis");
 	*ret = rc ? NULL : reply->analysis;
 	return rc;
 }
@@ -117,7 +115,7 @@ int analysis_run(struct cli *c, const Mu__AnalysisAsk *ask, struct analysis_resu
 		if (rc)
 			break;
 		rc = exchange(&one, *ask, &reply, err);
-		try_next = rc == MU_ELIMIT || rc == MU_ECONNECT || rc == MU_ETIMEOUT || rc == MU_EVERSION;
+		try_next = rc == MU_ELIMIT || rc == MU_ECONNECT || rc == MU_ETIMEOUT;
 		if (!rc)
 			rc = collect(&one, reply, ret, err);
 		cli_done(&one);

@@ -160,9 +160,6 @@ static int read_page(struct event_stream *s, struct mu_err *err)
 	int rc = cli_ask(s->cli, &request, &reply, err);
 	if (rc)
 		return rc;
-	s->raw = reply->code == MU_EINVAL; /* It does not know this query. */
-	if (s->raw)
-		return read_raw_page(s, err);
 	if (reply->code)
 		return mu_reply_error(reply, err);
 	if (reply->answer_case != MU__REPLY__ANSWER_ROWS)

@@ -18,9 +18,8 @@ struct event_stream {
 	size_t kind_count;
 	bool without_names;
 	bool with_job_states; /* Rows may then have an empty event. */
-	bool
-	    raw; /* read the log itself, which only root and SlurmUser may: rows then have keys, but no names. Set
-			  by event_stream_page if the controller is of release 0.1.0. */
+	/* Read the log itself, which only root and SlurmUser may. Rows then have keys, but no names. */
+	bool raw;
 	bool at_end;  /* the last page reached the end of the log, or TO */
 	uint64_t end; /* the last position of the log at that time; 0: unknown */
 	/* Gets each event, which is valid during the call. Anything it allocates in the context's arena is freed with

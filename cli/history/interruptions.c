@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "cli/args/words.h"
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
@@ -244,13 +243,13 @@ static void print_json(const struct report *r)
 	(void)fputs(json_line_end(&json), r->cli->out);
 }
 
-static void print_table(FILE *out, const char *column, const struct mu_map *sums, bool with_lost)
+static void print_table(FILE *out, const char *column, const struct mu_map *sums)
 {
 	const uint8_t *key = NULL;
 	size_t len = 0;
 
-	fprintf(out, "\n%-16s %-12s %6s %11s %7s %11s %11s %14s%s\n", column, "CAUSE", "RUNS", "GPU_HOURS",
-		"RESUMED", "MEAN_WAIT", "MAX_WAIT", "WAIT_GPU_HOURS", with_lost ? " LOST_GPU_HOURS" : "");
+	fprintf(out, "\n%-16s %-12s %6s %11s %7s %11s %11s %14s %14s\n", column, "CAUSE", "RUNS", "GPU_HOURS",
+		"RESUMED", "MEAN_WAIT", "MAX_WAIT", "WAIT_GPU_HOURS", "LOST_GPU_HOURS");
 	for (const struct sum *sum = mu_map_seek(sums, NULL, 0, 0, &key, &len); sum;
 	     sum = mu_map_seek(sums, key, len, 1, &key, &len)) {
 		char mean[32] = "-", longest[32] = "-";
@@ -259,12 +258,10 @@ static void print_table(FILE *out, const char *column, const struct mu_map *sums
 			mu_span_print(sum->resume_usec / (int64_t)sum->resumed / 1000000, 0, mean);
 			mu_span_print(sum->longest_resume_usec / 1000000, 0, longest);
 		}
-		fprintf(out, "%-16s %-12s %6llu %11.2f %7llu %11s %11s %14.2f", *sum->name ? sum->name : "-",
-			mu_run_cause_name(sum->cause), (unsigned long long)sum->runs, sum->gpu_hours,
-			(unsigned long long)sum->resumed, mean, longest, sum->waiting_gpu_hours);
-		if (with_lost)
-			fprintf(out, " %14.2f", sum->lost_gpu_hours);
-		fprintf(out, "\n");
+		fprintf(out, "%-16s %-12s %6llu %11.2f %7llu %11s %11s %14.2f %14.2f\n",
+			*sum->name ? sum->name : "-", mu_run_cause_name(sum->cause),
+			(unsigned long long)sum->runs, sum->gpu_hours, (unsigned long long)sum->resumed, mean,
+			longest, sum->waiting_gpu_hours, sum->lost_gpu_hours);
 	}
 }
 
@@ -279,13 +276,9 @@ static void print_text(const struct report *r)
 		(unsigned long long)r->total.resumed);
 	if (!r->found.len)
 		return;
-	bool with_lost = !cli_predates(r->cli, SCH_LEVEL_PROGRESS);
-
-	if (with_lost)
-		fprintf(r->cli->out, "Lost since their last checkpoints: %.2f GPU-hours.\n",
-			r->total.lost_gpu_hours);
-	print_table(r->cli->out, "ACCOUNT", &r->accounts, with_lost);
-	print_table(r->cli->out, "NODE", &r->nodes, with_lost);
+	fprintf(r->cli->out, "Lost since their last checkpoints: %.2f GPU-hours.\n", r->total.lost_gpu_hours);
+	print_table(r->cli->out, "ACCOUNT", &r->accounts);
+	print_table(r->cli->out, "NODE", &r->nodes);
 	if (r->xids.len)
 		fprintf(r->cli->out, "\n%s", (char *)r->xids.data);
 }

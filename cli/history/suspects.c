@@ -6,7 +6,6 @@
 
 #include "cli/args/words.h"
 #include "cli/client/active_config.h"
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
@@ -136,7 +135,7 @@ static const char *drain_command(struct cli *c, const struct suspect *x)
 	static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
 	const char *node = x->node[strspn(x->node, plain)] ? "NAME" : x->node;
 
-	if (x->gpu_count && !cli_predates(c, SCH_LEVEL_GPU_DRAINS))
+	if (x->gpu_count)
 		node = mu_arena_printf(&c->arena, "%s gpus=%s", node, gpu_list(c, x));
 	return mu_arena_printf(
 	    &c->arena, "scontrol update nodename=%s state=drain reason=\"suspect%s%s: %u of %u runs failed\"",

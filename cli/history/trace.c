@@ -33,8 +33,6 @@ static int fetch(struct cli *c, uint64_t pos, uint32_t job, struct traces *ret, 
 		cli_filter_job(c, &query, job);
 	int rc = cli_query_all(c, &query, &mu__decision_trace__descriptor, &rows, &count, err);
 
-	if (rc == MU_EINVAL && !c->at) /* Nothing else about the query can be invalid. */
-		return mu_fail(err, rc, "The controller is too old to trace a decision; upgrade it");
 	if (!rc)
 		*ret = (struct traces){(Mu__DecisionTrace **)rows, count};
 	return rc;
@@ -65,7 +63,7 @@ static struct traces fetch_for_why(struct cli *c, const Mu__JobRow *job)
 	struct mu_err err = {0};
 	int rc = fetch(c, 0, job->id, &traces, &err);
 
-	if (rc && rc != MU_EINVAL) /* That is the answer of an earlier release. */
+	if (rc)
 		cli_warning(c, "the decisions about the job were not replayed: %s", err.text);
 	return traces;
 }

@@ -550,7 +550,6 @@ static int fetch(struct undo *u, const char **ret_summary, struct mu_err *err)
 
 	u->c->exact_text = true;
 	int rc = event_stream_page(&s, err);
-	u->old_controller = s.raw;
 	u->event = f.event.len ? (Mu__Event *)mu_pb_unpack(&mu__event__descriptor, f.event.data, f.event.len, &u->c->arena) : NULL;
 	const char *summary = undo_taken(u, &f.summary);
 

@@ -39,7 +39,6 @@ struct undo {
 	size_t steps, step_cap, cannot, warnings;
 	uint64_t to_pos;	/* --to; 0: not given */
 	bool running;		/* --running */
-	bool old_controller;	/* of release 0.1.0 */
 	struct mu_map arrays; /* ID of an array with restored tasks -> struct undo_array (undo_depend.h) */
 	struct mu_map restored; /* cancelled job -> struct undo_restored */
 };

@@ -335,7 +335,6 @@ static void add_step(struct plan *p, const struct group *g)
 	const Mu__JobRow *j = g->job;
 	Mu__Request *r = UNDO_NEW(u, Mu__Request, MU__REQUEST__INIT);
 	Mu__RestoreAsk *ask = UNDO_NEW(u, Mu__RestoreAsk, MU__RESTORE_ASK__INIT);
-	char **dependency = &ask->dependency;
 	uint32_t inexact = undo_depend_inexact(u, j);
 
 	if (inexact)
@@ -347,22 +346,11 @@ static void add_step(struct plan *p, const struct group *g)
 	ask->dependency = undo_depend_open(u, j);
 	r->ask_case = MU__REQUEST__ASK_RESTORE;
 	r->restore = ask;
-	if (u->old_controller) { /* It can only submit a job as the caller, who is root or SlurmUser. */
-		if (j->uid != u->event->author->uid || j->uid || j->het_count) {
-			UNDO_CANNOT(u, "job %u can be restored only after the controllers have been upgraded",
-				    j->id);
-			return;
-		}
-		r->ask_case = MU__REQUEST__ASK_SUBMIT;
-		r->submit = UNDO_NEW(u, Mu__SubmitAsk, MU__SUBMIT_ASK__INIT);
-		r->submit->spec = mu_restored_spec(j, ask, true, &u->c->arena);
-		dependency = &r->submit->spec->dependency;
-	}
 	undo_put(u, r,
 		 mu_arena_printf(&u->c->arena,
 				 "job %s of %s resubmitted with a new queue position and a new job id",
 				 undo_job_label(u, j, &g->tasks), j->user ? j->user : "?"));
-	u->step[u->steps - 1].dependency = dependency;
+	u->step[u->steps - 1].dependency = &ask->dependency;
 	u->step[u->steps - 1].restores = undo_job_family(j);
 	u->step[u->steps - 1].tasks = ask->tasks;
 }

@@ -10,7 +10,6 @@
 
 #include <string.h>
 
-#include "cli/client/adopted.h"
 #include "cli/client/people.h"
 #include "cli/move/copy.h"
 #include "cli/move/depend.h"
@@ -79,7 +78,7 @@ static const char *evident_obstacle(const struct move *m, const struct queue_job
 		return "it has started in Slurm";
 	if (move_copy_is_provisional(j))
 		return "it is the copy of a job whose return was interrupted; complete that with --return";
-	if (j->own_count || (j->run_base && cli_predates(m->cli, SCH_LEVEL_MOVE_AGAIN)))
+	if (j->own_count)
 		return "Muster has a record with its ID";
 	if (j->stage > STAGE_MOVING)
 		return "it is marked as moved, but this cluster has no record of it; cancel it, or clear its "

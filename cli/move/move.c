@@ -20,8 +20,6 @@
 #include "cli/move/nodes.h"
 #include "cli/move/reservations.h"
 #include "cli/submit/submitter.h"
-#include "proto/schema/level.h"
-#include "proto/schema/require_level.h"
 
 static const char LOCK_PATH[] = "/run/muster-import.lock";
 enum { ROUND_IDS = 1000000 };
@@ -104,8 +102,6 @@ int move_check(struct move *m, struct mu_err *err)
 	if (cli_is_sandbox(m->cli) && !m->plan)
 		return mu_fail(err, MU_EINVAL, "%s is a trial cluster, which runs no jobs; unset SLURM_CONF",
 			       m->cli->conf.path);
-	if (mu_require_level(cluster->level, SCH_LEVEL_MOVES, "Moving jobs", err))
-		return MU_EINVAL;
 	return check_ids(m, cluster, err);
 }
 

@@ -168,7 +168,7 @@ static int add_directives(const char *script, size_t component, struct cli_args 
 {
 	struct cli_foreign foreign = {0};
 	size_t components;
-	int code = cli_script_options(NULL, script, strlen(script), args, component, &components, arena, err);
+	int code = cli_script_options(script, strlen(script), args, component, &components, arena, err);
 
 	if (!code && !cli_args_has(args, OPT_ignore_pbs))
 		code = cli_foreign_read(script, strlen(script), arena, &foreign, err);

@@ -297,8 +297,6 @@ static int fetch(struct cli *c, struct options *o, const Mu__GpusRow **ret, stru
 			       "--time is \"%s\", but must be a time limit such as 30 or 4:00:00", o->time);
 	int rc = cli_query_all(c, &query, &mu__gpus_row__descriptor, &rows, &count, err);
 
-	if (rc == MU_EINVAL)
-		return mu_fail(err, rc, "muster gpus needs controllers of a release after 0.4.0");
 	if (!rc && count != 1)
 		return mu_fail(err, MU_EPROTO, "The controller's reply does not list the GPUs");
 	if (!rc)

@@ -4,8 +4,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/client/active_config.h"
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/client/door.h"
@@ -112,9 +110,8 @@ static void complain(struct scancel *s, uint32_t job, bool has_step, uint32_t st
 		     const char *text)
 {
 	bool gone = code == MU_EALREADYDONE || code == MU_EJOBID;
-	bool checks_ids = s->ask || (gone && (s->filtered || s->signal_given) && !cli_caller() &&
-				     !cli_predates(s->cli, SCH_LEVEL_COMMAND_RESULTS));
-	bool checks_step = has_step && !cli_caller() && !cli_predates(s->cli, SCH_LEVEL_STEP_ENDS);
+	bool checks_ids = s->ask || (gone && (s->filtered || s->signal_given) && !cli_caller());
+	bool checks_step = has_step && !cli_caller();
 	/* Slurm looks such jobs up first, and an ID of the command line that names no active one is an error. */
 	bool looked_up = (checks_ids || checks_step) && s->ids;
 	/* Otherwise a job that is over already is no failure, and is told only to those who watch. */
@@ -215,55 +212,10 @@ static void send_request(struct scancel *s, const struct victims *v, bool has_st
 	report(s, v, has_step, step, rc ? NULL : reply, &err);
 }
 
-/* A query is answered once the controller has stored all earlier changes. If it fails, so will the next request. */
-static void wait_until_stored(struct scancel *s)
-{
-	(void)cli_cluster_row(s->cli, &(struct mu_err){0});
-}
-
-/* Removes the names of one part from the end of REST, and takes the newer of a job and an array first. */
-static struct victims take_newest(struct victims *rest)
-{
-	struct victims part = {0};
-
-	while (part.count + part.n_some < MU_SIGNAL_IDS_PER_PART && rest->count + rest->n_some) {
-		uint32_t job = rest->count ? rest->job[rest->count - 1] : 0;
-
-		if (rest->n_some && rest->some[rest->n_some - 1]->job >= job) {
-			rest->n_some--;
-			part.n_some++;
-		} else {
-			rest->count--;
-			part.count++;
-		}
-	}
-	part.job = rest->job + rest->count;
-	part.some = rest->some + rest->n_some;
-	return part;
-}
-
-/* Controllers up to release 0.4.0 refuse what does not fit into one event. They get small parts, at their pace, and
- * the newest jobs first: otherwise those could start in the place of the cancelled ones. */
 static void send_jobs(struct scancel *s, struct victims v)
 {
-	struct mu_err err = {0};
-	Mu__Reply *reply = NULL;
-
-	if (!v.count && !v.n_some)
-		return;
-	int rc = ask_kill(s, &v, false, 0, &reply, &err);
-	bool too_large = (rc ? rc : reply->code) == MU_ELIMIT && v.count + v.n_some > MU_SIGNAL_IDS_PER_PART;
-
-	if (!too_large) {
-		report(s, &v, false, 0, rc ? NULL : reply, &err);
-		return;
-	}
-	while (v.count + v.n_some) {
-		struct victims part = take_newest(&v);
-
-		send_request(s, &part, false, 0);
-		wait_until_stored(s);
-	}
+	if (v.count || v.n_some)
+		send_request(s, &v, false, 0);
 }
 
 /* A job that has ended is left to the signal's request, which reports it. */
@@ -322,16 +274,16 @@ static bool may_be_listed_as_running(struct scancel *s, struct step step)
 	return false;
 }
 
-static int ask_first_node(struct scancel *s, const struct cli_job *job, uint8_t kind, const ProtobufCMessage *ask,
-			  Mu__StepGranted **ret)
+static int ask_first_node(struct scancel *s, const struct cli_job *job, const Mu__AttachAsk *ask)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0};
 	MU_CLEANUP(stream_reader_free) struct stream_reader reader = {0};
+	Mu__StepGranted *answer;
 	int fd = -1;
 
-	mu_pb_pack(ask, &body);
-	int rc = cli_door_ask(s->cli, job, &job->first, kind, (struct mu_view){body.data, body.len}, &fd, &reader, ret,
-			      &(struct mu_err){0});
+	mu_pb_pack(&ask->base, &body);
+	int rc = cli_door_ask(s->cli, job, &job->first, STREAM_ATTACH, (struct mu_view){body.data, body.len}, &fd,
+			      &reader, &answer, &(struct mu_err){0});
 
 	if (!rc)
 		close(fd);
@@ -339,25 +291,20 @@ static int ask_first_node(struct scancel *s, const struct cli_job *job, uint8_t 
 }
 
 /* The controllers hear of a step a moment after its start, so only the job's first node can tell that there is none.
- * That node also tells whether the job runs under the rules for signals that make this an error. False if in doubt. */
+ * False if in doubt. */
 static bool is_missing(struct scancel *s, struct step step)
 {
 	Mu__AttachAsk look = MU__ATTACH_ASK__INIT;
-	Mu__StepAsk rules = MU__STEP_ASK__INIT;
-	Mu__StepGranted *answer;
 	struct cli_job job = {.job = step.job};
 	struct mu_err err = {0};
 
-	if (mu_step_name(step.step) || may_be_listed_as_running(s, step) ||
-	    cli_predates(s->cli, SCH_LEVEL_SRUN_SIGNALS) || cli_job_ask(s->cli, &job, 2, 0, &err) ||
+	if (mu_step_name(step.step) || may_be_listed_as_running(s, step) || cli_job_ask(s->cli, &job, 2, 0, &err) ||
 	    cli_job_check_started(job.row, &err) || cli_job_door(s->cli, &job, &err))
 		return false;
 	look.has_job = look.has_step = look.has_look_only = look.look_only = 1;
-	rules.has_job = rules.has_number_only = rules.number_only = 1;
-	look.job = rules.job = step.job;
+	look.job = step.job;
 	look.step = step.step;
-	return ask_first_node(s, &job, STREAM_ATTACH, &look.base, &answer) == MU_EJOBID &&
-	       !ask_first_node(s, &job, STREAM_STEP_ASK, &rules.base, &answer) && answer->srun_signals_end_step;
+	return ask_first_node(s, &job, &look) == MU_EJOBID;
 }
 
 /* As in Slurm, a missing step is an error only without --signal, and --quiet does not hide it. */

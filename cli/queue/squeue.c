@@ -7,7 +7,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/client/message.h"
@@ -340,15 +339,12 @@ static void flush(const struct cli *c, struct mu_buf *out)
 
 static struct cli_cell cell_of(const struct squeue *q, const Mu__JobRow *j)
 {
-	bool has_long_reason = j->reason == REASON_ReqNodeNotAvail || j->reason == REASON_RaisedSignal;
-	unsigned old_form = has_long_reason && cli_predates(q->cli, SCH_LEVEL_COMMAND_RESULTS) ? CELL_RESULTS_OF_0_3 : 0;
-
 	return (struct cli_cell){.job = j,
 				 .now_usec = q->cli->now_usec,
 				 .cluster = q->cli->conf.cluster,
 				 .arena = &q->cli->arena,
 				 .tracked_tres = q->tracked_tres,
-				 .flags = q->cell_flags | old_form};
+				 .flags = q->cell_flags};
 }
 
 static struct line *line_new(struct squeue_list *l)
@@ -411,7 +407,7 @@ static void list_job(void *arg, const Mu__JobRow *j)
 }
 
 /* squeue(1), %N and %D: a completing job shows only the nodes that it has not yet returned. */
-static void omit_released_nodes(struct cli *c, Mu__JobRow *j, struct mu_arena *arena)
+static void omit_released_nodes(Mu__JobRow *j, struct mu_arena *arena)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
 	const char **names = mu_arena_alloc(arena, (j->n_alloc + 1) * sizeof *names);
@@ -422,7 +418,7 @@ static void omit_released_nodes(struct cli *c, Mu__JobRow *j, struct mu_arena *a
 			continue;
 		names[count++] = j->alloc[i]->node;
 	}
-	if (!count || count == j->n_alloc || cli_predates(c, SCH_LEVEL_COMPLETING_NODES))
+	if (!count || count == j->n_alloc)
 		return;
 	mu_hostlist_fold(names, count, &list);
 	j->node_list = mu_arena_strdup(arena, (char *)list.data);
@@ -445,7 +441,7 @@ static void list_row(void *arg, struct mu_view row)
 	if (!j || !wanted(q, j))
 		return;
 	if (j->state == JOB_COMPLETING)
-		omit_released_nodes(q->cli, j, &l->scratch);
+		omit_released_nodes(j, &l->scratch);
 	if (q->smallest_nodes.count)
 		cli_job_derive_memory(j, &q->smallest_nodes);
 	cli_job_derive_gpu_defaults(j, &q->gpu_defaults);

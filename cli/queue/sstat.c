@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "cli/client/active_config.h"
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
@@ -112,10 +111,7 @@ static void get_pids(const struct cli_cell *c, struct mu_buf *out)
 /* Unlike sacct, sstat names a task or a component by its own number. */
 static void get_step_id(const struct cli_cell *c, struct mu_buf *out)
 {
-	if (c->flags & CELL_RESULTS_OF_0_3)
-		cli_job_name(c->job, out);
-	else
-		cli_put_number(out, c->job->id);
+	cli_put_number(out, c->job->id);
 	cli_put_step_suffix(c->step->step, out);
 }
 
@@ -236,8 +232,7 @@ static int collect(struct sstat *s, struct cli_job *j, struct mu_err *err)
 		}
 	}
 	if (refused && !answered)
-		return mu_fail(err, MU_EPERM,
-			       "The nodes of job %u answer only its owner; upgrade Muster there and on the controllers", j->job);
+		return mu_fail(err, MU_EPERM, "The nodes of job %u do not show its steps to this user", j->job);
 	if (cli_job_check_started(j->row, err) || !answered)
 		return mu_fail(err, MU_EJOBID, "No steps running for job %u", j->job);
 	return 0;
@@ -265,11 +260,10 @@ static void print(struct sstat *s, const Mu__JobRow *job, struct seen *e)
 	s->must_ask_energy = false;
 	e->row.usage = &e->usage;
 	mu_usage_sum_up(&e->usage, e->row.tasks);
-	bool has_old_id = (job->array_job || job->het_job) && cli_predates(s->cli, SCH_LEVEL_COMMAND_RESULTS);
 	struct cli_cell cell = {.job = job,
 				.step = &e->row,
 				.now_usec = cli_now_usec(),
-				.flags = s->flags | (has_old_id ? CELL_RESULTS_OF_0_3 : 0),
+				.flags = s->flags,
 				.cluster = s->cli->conf.cluster,
 				.pids = e->pids.len ? (char *)e->pids.data : "",
 				.arena = &s->cli->arena};

@@ -32,7 +32,7 @@ static int make_environment(struct cli *c, const Mu__JobSpec *spec, const char *
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf env = {0};
 	char *const base[] = {NULL};
-	int rc = cli_environment_make(NULL, spec->export, base, &env, err);
+	int rc = cli_environment_make(spec->export, base, &env, err);
 
 	if (rc)
 		return rc;

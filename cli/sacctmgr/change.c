@@ -8,12 +8,10 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/sacctmgr/quotas.h"
 #include "cli/sacctmgr/remaining.h"
-#include "proto/schema/require_level.h"
 #include "proto/value/states.h"
 
 enum { ANSWER_MSEC = 30000 };
@@ -125,7 +123,7 @@ static void follow(struct mgr *m, struct mgr_assoc *a, Mu__AssocPut *p)
 		row->qos_delta = p->qos_delta;
 		row->n_qos_delta = p->n_qos_delta;
 	}
-	if (p->n_qos_delta) /* Controllers below the catalog's feature version store only this. */
+	if (p->n_qos_delta) /* The controller checks the resulting list too. */
 		p->qos = mgr_qos_list(m, a, &p->n_qos);
 	a->changed = a->changed || p->create || p->parent || p->default_qos || p->set_qos;
 }
@@ -242,7 +240,7 @@ void mgr_say_assoc(struct mgr *m, const struct mgr_assoc *a, int width)
 /* As in Slurm, --quiet does not hide the report. ColdFront passes it, and reads why nothing changed. */
 void mgr_print_report(struct mgr *m)
 {
-	if (m->report.len && !(m->cli->quiet && cli_predates(m->cli, SCH_LEVEL_COMMAND_RESULTS)))
+	if (m->report.len)
 		fputs((char *)m->report.data, m->cli->out);
 	mu_buf_reset(&m->report);
 	fflush(m->cli->out);
@@ -456,24 +454,6 @@ int mgr_send(struct mgr *m, bool check_only, struct mu_err *err)
 	return check_only && m->changes ? dry_run(m, err) : send_all(m, err);
 }
 
-static bool needs_catalog(const struct mgr *m)
-{
-	for (size_t i = 0; i < m->changes; i++) {
-		const Mu__AccountsChange *c = m->change[i];
-		const Mu__Limits *limits = c->kind_case == MU__ACCOUNTS_CHANGE__KIND_ASSOC ? c->assoc->limits
-					   : c->kind_case == MU__ACCOUNTS_CHANGE__KIND_QOS ? c->qos->limits
-											   : NULL;
-
-		if (c->kind_case == MU__ACCOUNTS_CHANGE__KIND_CATALOG ||
-		    c->kind_case == MU__ACCOUNTS_CHANGE__KIND_RENAME ||
-		    (c->kind_case == MU__ACCOUNTS_CHANGE__KIND_ACCOUNT && c->account->users_are_coords) ||
-		    (c->kind_case == MU__ACCOUNTS_CHANGE__KIND_QOS && c->qos->usage_sec) ||
-		    (limits && limits->has_min_priority))
-			return true;
-	}
-	return false;
-}
-
 static bool blocks_removal(const struct mgr *m, const Mu__JobRow *j)
 {
 	for (size_t i = 0; i < m->assocs; i++)
@@ -528,12 +508,6 @@ int mgr_commit(struct mgr *m, const char *adding)
 	struct mu_err err = {0};
 	bool immediate = cli_args_has(m->args, OPT_mgr_immediate);
 
-	if (!m->has_catalog && needs_catalog(m)) {
-		cli_error(m->cli, "This change needs feature version 3; " MU_ADOPT_REMEDY);
-		return 1;
-	}
-	if (mgr_check_quota_level(m, &err))
-		return mgr_fail(m, &err);
 	if (m->collect_only)
 		return 0;
 	if (immediate ? send_all(m, &err) : dry_run(m, &err))

@@ -71,11 +71,7 @@ static void remove_marked(struct mgr *m, const struct mu_map *last)
 
 		if (!a->removed)
 			continue;
-		/* Older controllers remove an account's association only with the account. */
-		if (!m->has_catalog && !a->row->user)
-			mgr_put_removal(m)->account = a->row->account;
-		else
-			mgr_remove_assoc(m, a);
+		mgr_remove_assoc(m, a);
 		if (a->row->user && mu_map_get_str(last, a->row->user) == a)
 			mgr_put_removal(m)->user = a->row->user;
 	}
@@ -138,8 +134,7 @@ static int delete_account(struct mgr *m)
 		return 1;
 	remove_marked(m, &(struct mu_map){0});
 	for (size_t i = 0; i < m->accounts && whole; i++)
-		if (mgr_account_matches(m, m->account[i]) &&
-		    (m->has_catalog || !mgr_assoc(m, m->local, m->account[i]->name, NULL, NULL)))
+		if (mgr_account_matches(m, m->account[i]))
 			mgr_put_removal(m)->account = m->account[i]->name;
 	return commit(m);
 }

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
 #include "cli/format/array.h"
@@ -69,9 +68,6 @@ static bool job_wanted(struct mgr *m, const struct job_ids *ids, Mu__JobRow *j)
 {
 	const char *wckey = j->spec && j->spec->wckey ? j->spec->wckey : "";
 
-	if (cli_predates(m->cli, SCH_LEVEL_COMMAND_RESULTS) &&
-	    !mgr_listed(m, F_ID, mu_arena_printf(&m->cli->arena, "%u", j->id)))
-		return false;
 	/* The query also returns the other tasks of an array. One record can stand for many tasks that never started,
 	 * and is changed only if all of them are named. */
 	return cli_job_named(&m->cli->arena, j, ids->id, ids->count) == j && mgr_listed(m, F_WCKEY, wckey) &&

@@ -8,7 +8,6 @@
 #include "cli/sacctmgr/limits.h"
 #include "cli/sacctmgr/select.h"
 #include "cli/sacctmgr/settings.h"
-#include "proto/schema/level.h"
 
 enum { ACCOUNT_WIDTH = 20 };
 
@@ -72,12 +71,12 @@ static int prepare_move(struct mgr *m, const struct mgr_assoc *a, const char *na
 		return 0;
 	if (parent == a || !a->parent)
 		return mu_fail(err, MU_EINVAL, "Account %s cannot move below %s", a->row->account, name);
-	/* The new parent takes A's place. Current controllers do that themselves, as part of the same change. */
+	/* The new parent takes A's place. In this cluster, the controller does that as part of the same change. */
 	Mu__AssocPut *lift = mgr_new_assoc_put(m, name, NULL, NULL);
 
 	lift->parent = a->parent->row->account;
 	mgr_put_assoc(m, a->cluster, lift);
-	if (a->cluster->local && m->level >= SCH_LEVEL_ACCOUNTING)
+	if (a->cluster->local)
 		m->changes--;
 	return 0;
 }

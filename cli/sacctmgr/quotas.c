@@ -7,8 +7,6 @@
 #include "cli/client/message.h"
 #include "cli/client/query.h"
 #include "cli/sacctmgr/limits.h"
-#include "proto/schema/level.h"
-#include "proto/schema/require_level.h"
 
 /* The quotas of one TRES that come out of one account's, or out of the cluster. */
 struct promise {
@@ -29,27 +27,13 @@ static bool names_quota(const Mu__Limits *l)
 	return l && (l->n_quota_tres || l->n_borrow_tres || l->n_lend_tres);
 }
 
-static bool sets_quota(const Mu__AccountsChange *c)
-{
-	if (c->kind_case == MU__ACCOUNTS_CHANGE__KIND_CATALOG)
-		return c->catalog->assoc && names_quota(c->catalog->assoc->limits);
-	return c->kind_case == MU__ACCOUNTS_CHANGE__KIND_ASSOC && names_quota(c->assoc->limits);
-}
-
-int mgr_check_quota_level(const struct mgr *m, struct mu_err *err)
-{
-	for (size_t i = 0; i < m->changes; i++)
-		if (sets_quota(m->change[i]))
-			return mu_require_level(m->level, SCH_LEVEL_ACCOUNT_QUOTAS, "QuotaTRES", err);
-	return 0;
-}
-
 static bool bears_on_quotas(const struct mgr *m)
 {
 	bool moves = false;
 
 	for (size_t i = 0; i < m->changes; i++) {
-		if (m->change[i]->kind_case == MU__ACCOUNTS_CHANGE__KIND_ASSOC && sets_quota(m->change[i]))
+		if (m->change[i]->kind_case == MU__ACCOUNTS_CHANGE__KIND_ASSOC &&
+		    names_quota(m->change[i]->assoc->limits))
 			return true;
 		moves = moves || mgr_moves_account(m->change[i]);
 	}

@@ -4,9 +4,6 @@
 
 #include "cli/sacctmgr/sacctmgr.h"
 
-/* Refuses the collected changes if they set a quota, and the controllers would drop it. */
-int mgr_check_quota_level(const struct mgr *m, struct mu_err *err);
-
 /* After the changes are made, if they can bear on quotas: reads the associations again, and warns of quotas that add up
  * to more than their parent or the cluster has, and of limits that have no quota to apply to. */
 void mgr_warn_of_quotas(struct mgr *m);

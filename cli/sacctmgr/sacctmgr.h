@@ -157,8 +157,6 @@ struct mgr {
 	size_t peers;
 	struct mu_map index; /* of all the above and of members, by kind and name */
 	struct mu_map deleted; /* a set of rows, by address */
-	uint32_t level;	       /* the cluster's feature version */
-	bool has_catalog;    /* the cluster's feature version has other clusters, WCKeys and relative QOS lists */
 	bool lists_wckeys;   /* mgr_load fails for a user who may not list them */
 	struct mgr_word word[MGR_WORDS_MAX];
 	size_t words;

@@ -7,11 +7,9 @@
 
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
-#include "cli/client/message.h"
 #include "cli/client/query.h"
 #include "proto/base/compare.h"
 #include "proto/config/conf.h"
-#include "proto/schema/level.h"
 
 enum { KEY_MAX = 1024 };
 
@@ -372,14 +370,11 @@ int mgr_load(struct mgr *m, struct mu_err *err)
 	int rc = query(m, MU__WHAT__WHAT_CLUSTER, &mu__cluster_row__descriptor, &state, err);
 	const Mu__ClusterRow *row = !rc && state.count ? state.row[0] : NULL;
 
-	m->level = row ? row->level : 0;
-	m->has_catalog = m->level >= SCH_LEVEL_CATALOG;
 	rc = rc ? rc : query(m, MU__WHAT__WHAT_ACCOUNTS, &mu__account_row__descriptor, &accounts, err);
 	rc = rc ? rc : query(m, MU__WHAT__WHAT_USERS, &mu__user_row__descriptor, &users, err);
 	rc = rc ? rc : query(m, MU__WHAT__WHAT_QOS, &mu__qos_row__descriptor, &qos, err);
 	rc = rc ? rc : query(m, MU__WHAT__WHAT_ASSOCS, &mu__assoc_row__descriptor, &assocs, err);
-	if (!rc && m->has_catalog)
-		rc = query(m, MU__WHAT__WHAT_CATALOG, &mu__catalog_row__descriptor, &catalog, err);
+	rc = rc ? rc : query(m, MU__WHAT__WHAT_CATALOG, &mu__catalog_row__descriptor, &catalog, err);
 	if (rc)
 		return rc;
 	Mu__ClusterRecord *local = MGR_NEW(m, Mu__ClusterRecord, MU__CLUSTER_RECORD__INIT);
@@ -399,12 +394,8 @@ int mgr_load(struct mgr *m, struct mu_err *err)
 	for (size_t i = 0; i < assocs.count; i++)
 		mgr_note_assoc(m, m->local, assocs.row[i]);
 	note_catalog(m, &catalog);
-	if (wants_deleted(m) && m->level >= SCH_LEVEL_ACCOUNTING)
+	if (wants_deleted(m))
 		rc = load_deleted(m, err);
-	else if (wants_deleted(m))
-		cli_warning(m->cli,
-			    "WithDeleted needs feature version %d: use --at TIME to see deleted records",
-			    SCH_LEVEL_ACCOUNTING);
 	order_tree(m);
 	return rc;
 }

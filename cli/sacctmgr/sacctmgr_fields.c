@@ -270,7 +270,7 @@ int mgr_parse(struct mgr *m, char **words, size_t n, enum mgr_entity e, enum ver
 					    taken(e, v, set))
 			       : bare(m, word, e, taken(e, v, set));
 		w->set = set;
-		/* Released versions took a bare account name in show associations. */
+		/* In show associations, a bare word that is no ID names an account. */
 		if (e == MGR_ASSOC && w->field == F_ID && !is_number_list(w->value) &&
 		    (!word[len] || tolower(*word) == 'n'))
 			w->field = F_ACCOUNT;

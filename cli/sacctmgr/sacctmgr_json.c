@@ -4,10 +4,7 @@
 
 #include <string.h>
 
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
-#include "cli/client/caller.h"
-#include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/format/model.h"
 #include "cli/format/model_parts.h"
@@ -545,9 +542,9 @@ static void put_rollups(struct mu_json *j, struct cli *c)
 	cli_model_path(&p, "");
 }
 
-static void put_metrics(struct mu_json *j, const char *name, const Mu__DiagReply *diag)
+static void put_metrics(struct mu_json *j, const Mu__DiagReply *diag)
 {
-	json_array(j, name);
+	json_array(j, "metrics");
 	for (size_t i = 0; i < diag->n_metric; i++) {
 		const Mu__Metric *metric = diag->metric[i];
 
@@ -577,17 +574,11 @@ int mgr_json_stats(struct mgr *m, const Mu__DiagReply *diag)
 	struct mu_json *j = &model.json;
 
 	cli_model_begin_as(m->cli, &model, "statistics_reply");
-	/* The REST route is younger than 0.2.0, and always has Slurm's form. */
-	if (!cli_caller() && (cli_predates(m->cli, SCH_LEVEL_OUTPUT_FORMS) ||
-			      cli_conf_has_option(&m->cli->conf, MU_WORD_SlurmctldParameters_compat_stats_json))) {
-		put_metrics(j, "statistics", diag);
-		return cli_model_end(&model);
-	}
 	json_object(j, "statistics");
 	put_rollups(j, m->cli);
 	put_calls(j, "RPCs", "rpc", diag->by_type, diag->n_by_type);
 	put_calls(j, "users", "user", diag->by_user, diag->n_by_user);
-	put_metrics(j, "metrics", diag);
+	put_metrics(j, diag);
 	json_number(j, "time_start", reset_usec(diag) / 1000000);
 	json_object_end(j);
 	return cli_model_end(&model);

@@ -363,10 +363,7 @@ static void put_reservation(struct listing *l, const Mu__UsageRow *r, int64_t jo
 	MU_CLEANUP(mu_buf_free) struct mu_buf flags = {0};
 	struct mu_arena *arena = &l->m->cli->arena;
 	char begin[CLI_DATE_MAX], end[CLI_DATE_MAX];
-	int64_t sec = cli_between_sec(r->start_usec > l->from_usec ? r->start_usec : l->from_usec,
-				      r->end_usec < l->to_usec ? r->end_usec : l->to_usec);
-	/* Controllers of 0.1.0 give only CPU-seconds. */
-	int64_t cpus = r->has_cpus ? r->cpus : sec > 0 ? (cpu_seconds(r) + sec / 2) / sec : 0;
+	int64_t cpus = r->cpus;
 
 	for (unsigned bit = 0; bit < 64; bit++)
 		if (r->flags >> bit & 1 && mu_resv_flag_word(bit))

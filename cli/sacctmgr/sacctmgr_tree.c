@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "cli/client/message.h"
-#include "proto/schema/level.h"
 #include "proto/value/inherit.h"
 
 char **mgr_qos_list(const struct mgr *m, const struct mgr_assoc *a, size_t *ret_count)
@@ -90,9 +89,6 @@ int mgr_check_qos(struct mgr *m, struct mu_err *err)
 		const struct mgr_assoc *a = m->assoc[i];
 		const Mu__AssocRow *row = is_affected(a) && !a->removed ? mgr_inherited(m, a) : NULL;
 
-		if (row && !row->n_qos && row->n_qos_delta && m->level < SCH_LEVEL_ACCOUNTING)
-			return mu_fail(err, MU_EQOS, "No QOS would be left for %s; add another QOS first",
-				       row->user ? row->user : row->account);
 		if (row && !row->id && !row->user)
 			continue; /* A new account runs no jobs; its users are checked. */
 		if (!row || !row->default_qos || !has_qos_list(a) || mgr_contains(row->qos, row->n_qos, row->default_qos))

@@ -10,8 +10,6 @@
 #include "cli/sacctmgr/setting_table.h"
 #include "proto/config/conf.h"
 #include "proto/schema/fields.h"
-#include "proto/schema/level.h"
-#include "proto/schema/require_level.h"
 
 /* ---- values ---- */
 
@@ -289,9 +287,6 @@ static int qos_word(struct mgr *m, Mu__QosPut *p, const struct mgr_word *w, stru
 				 : mgr_list_value(m, old->preempt, old->n_preempt, w, &p->n_preempt);
 		p->has_set_preempt = p->set_preempt = 1;
 		return check_qos_names(m, w, err);
-	case F_IDLE_GPU_TIME:
-		rc = set_scalar(m, MGR_QOS, &p->base, w, err);
-		return rc ? rc : mu_require_level(m->level, SCH_LEVEL_IDLE_GPUS, "IdleGpuTime", err);
 	case F_RAW_USAGE:
 		rc = mu_number_parse("RawUsage", w->value, 0, INT64_MAX / 1000, &n, err);
 		p->has_reset_usage = p->reset_usage = 1;

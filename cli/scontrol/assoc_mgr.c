@@ -627,10 +627,9 @@ static int load_all(struct report *r, struct mu_err *err)
 	rc = rc ? rc : load(r, MU__WHAT__WHAT_QOS, &mu__qos_row__descriptor, &r->qos, err);
 	rc = rc ? rc : load(r, MU__WHAT__WHAT_SHARES, &mu__share_row__descriptor, &r->shares, err);
 	rc = rc ? rc : load(r, MU__WHAT__WHAT_JOBS, &mu__job_row__descriptor, &r->jobs, err);
+	rc = rc ? rc : load(r, MU__WHAT__WHAT_CATALOG, &mu__catalog_row__descriptor, &r->catalog, err);
 	if (rc)
 		return rc;
-	if (load(r, MU__WHAT__WHAT_CATALOG, &mu__catalog_row__descriptor, &r->catalog, NULL))
-		r->catalog.count = 0; /* Older controllers have none. */
 	r->config = config->config;
 	find_tres(r);
 	for (size_t i = 0; i < r->users.count; i++)

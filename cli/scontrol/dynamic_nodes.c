@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "cli/client/active_config.h"
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/event_request.h"
 #include "cli/client/message.h"
@@ -48,8 +47,6 @@ static int create_nodes(struct cli *c, const char *line, struct mu_err *err)
 		rc = node_line_parse(line, active->config, c->conf.path, &c->arena, &parsed, err);
 	if (rc)
 		return rc;
-	if (parsed->earlier && cli_predates(c, SCH_LEVEL_LINE_SYNONYMS))
-		parsed = parsed->earlier;
 	if (strcmp(parsed->node[0]->state, "FUTURE") != 0 && strcmp(parsed->node[0]->state, "CLOUD") != 0) {
 		cli_error(c, "Only State=FUTURE and State=CLOUD allowed for nodes created by scontrol");
 		return mu_fail(err, MU_EINVAL, "Invalid node state specified");

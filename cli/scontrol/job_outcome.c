@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "cli/args/filter.h"
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/client/query_fields.h"
@@ -36,8 +35,6 @@ struct job_outcome job_outcome_prepare(struct scontrol *s, enum job_action actio
 	outcome.has_rows = !cli_query_all(s->cli, &query, &mu__job_row__descriptor, &outcome.rows,
 					  &outcome.count, &(struct mu_err){0});
 	/* Without the rows, only what the controllers refuse is an error. */
-	if (outcome.has_rows && cli_predates(s->cli, SCH_LEVEL_COMMAND_RESULTS))
-		outcome.has_rows = false;
 	if (!outcome.has_rows)
 		outcome.count = 0;
 	return outcome;

@@ -34,16 +34,12 @@ static uint64_t count_in(struct mu_arena *a, const char *text, const char *name)
 	return sum;
 }
 
-/* LIST, of COUNT words NAME:TOTAL, and then this cluster's share of each sacctmgr resource.
+/* LIST, of COUNT words NAME:TOTAL, and then this cluster's share of each sacctmgr resource among the N catalog ROWS.
  * RET_RECORDS gets the Mu__ResourceRecord of those, by their index in the result. */
-static char **with_resources(struct scontrol *s, char **list, size_t *count, struct mu_map *ret_records)
+static char **with_resources(struct scontrol *s, void **rows, size_t n, char **list, size_t *count,
+			     struct mu_map *ret_records)
 {
 	struct mu_arena *a = &s->cli->arena;
-	void **rows;
-	size_t n;
-
-	if (cli_query_rows(s->cli, MU__WHAT__WHAT_CATALOG, &mu__catalog_row__descriptor, &rows, &n, NULL))
-		return list; /* Older controllers have no catalog. */
 	char **all = mu_arena_alloc(a, (*count + n + 1) * sizeof *all);
 
 	for (size_t i = 0; i < *count; i++)
@@ -85,8 +81,8 @@ int scontrol_show_licenses(struct scontrol *s, char **words, size_t count)
 	Mu__ReservationRow **resv;
 	struct cli_model m = {0};
 	struct mu_err err = {0};
-	void **conf, **job;
-	size_t confs, n, resvs, kinds = 0, shown = 0;
+	void **conf, **job, **catalog;
+	size_t confs, n, resvs, catalog_count, kinds = 0, shown = 0;
 	char **list;
 
 	config.has_what = jobs.has_what = 1;
@@ -97,6 +93,8 @@ int scontrol_show_licenses(struct scontrol *s, char **words, size_t count)
 	jobs.has_slim = jobs.slim = 1;
 	if (cli_query_all(s->cli, &config, &mu__config_row__descriptor, &conf, &confs, &err) ||
 	    cli_query_all(s->cli, &jobs, &mu__job_row__descriptor, &job, &n, &err) ||
+	    cli_query_rows(s->cli, MU__WHAT__WHAT_CATALOG, &mu__catalog_row__descriptor, &catalog,
+			   &catalog_count, &err) ||
 	    cli_reservations(s->cli, &resv, &resvs, &err)) {
 		cli_message(s->cli, "slurm_load_licenses error: %s\n", err.text);
 		return 1;
@@ -107,7 +105,7 @@ int scontrol_show_licenses(struct scontrol *s, char **words, size_t count)
 	size_t local = kinds;
 	MU_CLEANUP(mu_map_clear) struct mu_map records = {0};
 
-	list = with_resources(s, list, &kinds, &records);
+	list = with_resources(s, catalog, catalog_count, list, &kinds, &records);
 	if (s->json) {
 		cli_model_begin_as(s->cli, &m, "licenses_reply");
 		json_array(&m.json, "licenses");

@@ -19,9 +19,6 @@ static int ask_agent(struct cli *c, const char *node, struct mu_map *steps, stru
 	int rc = cli_door_look(c, &(struct cli_job){0}, &(struct cli_door){.node = node},
 			       (struct mu_view){(const uint8_t *)"", 0}, &reply, err);
 
-	if (rc == MU_EJOBID)
-		return mu_fail(err, MU_EVERSION, "the agent of %s is too old to list its jobs; restart it",
-			       node);
 	for (size_t i = 0; !rc && i < reply->n_step; i++) {
 		Mu__StepRow *step = reply->step[i]->step;
 

@@ -6,8 +6,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "cli/client/active_config.h"
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/event_request.h"
 #include "cli/client/message.h"
@@ -671,17 +669,10 @@ static int set_key(struct change *c, const char *key, const char *value, char si
 }
 
 /* As in Slurm, GPUs without CPUs come with one core of each socket. */
-static int add_cores_for_gpus(struct change *c)
+static void add_cores_for_gpus(Mu__ReservationRow *r)
 {
-	const Mu__ConfigRow *active;
-	int rc = muster_held_config(c->s->cli, &active, c->err);
-
-	if (rc || cli_predates(c->s->cli, SCH_LEVEL_GPU_RESERVATION_CORES) ||
-	    mu_conf_SlurmctldParameters_compat_gpu_reservations(active->config))
-		return rc;
-	c->row->has_core_cnt = c->row->has_core_per_socket = c->row->core_per_socket = true;
-	c->row->core_cnt = c->row->node_cnt;
-	return 0;
+	r->has_core_cnt = r->has_core_per_socket = r->core_per_socket = true;
+	r->core_cnt = r->node_cnt;
 }
 
 /* TRESPerNode is that much for each node, which the controller spreads evenly. */
@@ -719,7 +710,7 @@ static int apply_tres_per_node(struct change *c)
 		r->node_cnt = (uint32_t)nodes;
 	}
 	if (has_gres && !r->core_cnt && strcmp(r->gres->name, "gpu") == 0)
-		return add_cores_for_gpus(c);
+		add_cores_for_gpus(r);
 	return 0;
 }
 

@@ -17,7 +17,6 @@
 #include "cli/client/people.h"
 #include "cli/format/model.h"
 #include "cli/args/prompt.h"
-#include "cli/client/adopted.h"
 #include "cli/client/failure.h"
 #include "cli/client/query.h"
 #include "cli/history/life.h"
@@ -125,10 +124,6 @@ static void warn_restart(struct cli *c, const Mu__Config *config)
 		if (!old || old->port != new->port || strcmp(old->addr ? old->addr : "", new->addr ? new->addr : "") != 0)
 			cli_warning(c, "the new SlurmctldHost=%s takes effect when the daemons are restarted with this file", new->name);
 	}
-	static const enum mu_conf_word words[] = {MU_WORD_SlurmctldParameters_compat_links, MU_WORD_SlurmdParameters_compat_any_munge_key};
-	for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-		if (mu_conf_word_given(active->config, words[i]) != mu_conf_word_given(config, words[i]))
-			cli_warning(c, "the change of %s takes full effect when the daemons are restarted with this file", mu_conf_words[words[i]].name);
 }
 
 /* The controllers load job_submit.lua only for the next job. A host without muster-filter is no controller. */
@@ -155,9 +150,6 @@ int scontrol_reconfigure(struct scontrol *s)
 
 	if (scontrol_read_config(s->cli, &ask, &err))
 		return cli_failed(s->cli, &err);
-	/* A leader of the earlier release cannot make this choice. */
-	if (ask.config->earlier && cli_predates(s->cli, SCH_LEVEL_LINE_SYNONYMS))
-		ask.config = ask.config->earlier;
 	warn_removed_nodes(s->cli, ask.config, cli_args_has(s->args, OPT_reconfigure_plan));
 	warn_restart(s->cli, ask.config);
 	if (cli_args_has(s->args, OPT_reconfigure_plan))

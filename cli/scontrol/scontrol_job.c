@@ -25,7 +25,6 @@
 #include "proto/schema/event_type.h"
 #include "proto/schema/pb.h"
 #include "proto/value/errand.h"
-#include "proto/value/signals.h"
 #include "proto/value/states.h"
 
 int scontrol_ids(struct scontrol *s, char **words, size_t count, struct cli_job_id **ret, size_t *ret_count,
@@ -267,10 +266,6 @@ int scontrol_jobs(struct scontrol *s, char **words, size_t count)
 		cli_message(s->cli, "slurm_%s error: %s\n", verb, err.text);
 		return 1;
 	}
-	if (reply->code == MU_ELIMIT && kept + n_some > MU_SIGNAL_IDS_MAX) { /* controllers up to release 0.4.0 */
-		cli_error(s->cli, "too many jobs: the maximum is %d per command", MU_SIGNAL_IDS_MAX);
-		return 1;
-	}
 	struct job_outcome after = outcome;
 	if (outcome.action == JOB_ACTION_RESUME && !reply->code)
 		after = job_outcome_prepare(s, outcome.action, id, ids);
@@ -379,9 +374,6 @@ static int notify_waiting(struct scontrol *s, struct cli_job *job, const char *t
 		return err->code;
 	if (reply->code)
 		return mu_fail(err, reply->code, "%s", reply->text ? reply->text : mu_strerror(reply->code));
-	/* Below feature version 5 the controllers drop the text. */
-	if (!cli_job_fetch(s->cli, job, err) && cli_job_spec(job->row)->notice_count < spec.notice_count)
-		return mu_fail(err, MU_EDISABLED, "%s", mu_strerror(MU_EDISABLED));
 	return 0;
 }
 

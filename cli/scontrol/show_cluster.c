@@ -6,7 +6,6 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "cli/client/adopted.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/column.h"
@@ -230,7 +229,7 @@ int scontrol_show_topoconf(struct scontrol *s, char **words, size_t count)
 	const Mu__Config *config;
 	struct mu_err err = {0};
 
-	if (count || cli_predates(s->cli, SCH_LEVEL_NEWER_OUTPUT))
+	if (count)
 		return scontrol_show_topology(s, words, count);
 	if (cli_config_in_force(s->cli, &config, &err))
 		return show_load_error(s, "topo", &err);

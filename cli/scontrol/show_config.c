@@ -5,7 +5,6 @@
 #include <strings.h>
 
 #include "cli/client/active_config.h"
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
@@ -239,8 +238,7 @@ static void add_cgroup(struct listing *l)
 		if (key->use != CONF_CGROUP || !is_shown)
 			continue;
 		if (!mu_conf_stored(l->config, i) &&
-		    strncmp(key->name, "Constrain", strlen("Constrain")) == 0 &&
-		    !cli_predates(l->cli, SCH_LEVEL_TASK_PLUGIN))
+		    strncmp(key->name, "Constrain", strlen("Constrain")) == 0)
 			value = mu_cgroup_conf_is_on(l->config, i) ? "yes" : "no";
 		else if (key->kind == CONF_YESNO)
 			value = mu_conf_flag(l->config, i) ? "yes" : "no";

@@ -1,7 +1,6 @@
 /* cli/scontrol/show_job.c: see show_job.h. The record follows from proto/value/job_fields.def. */
 #include "cli/scontrol/show_job.h"
 
-#include "cli/client/adopted.h"
 #include "cli/client/message.h"
 #include "cli/format/array.h"
 #include "cli/format/column.h"
@@ -71,7 +70,7 @@ static void show_job(const struct scontrol *s, const Mu__JobRow *job, const char
 	struct record r = {.oneline = s->oneline};
 
 	/* Scripts split the one-line form at spaces, which SubmitLine contains. */
-	if (!s->oneline && !cli_predates(s->cli, SCH_LEVEL_NEWER_OUTPUT))
+	if (!s->oneline)
 		applies |= NEWER;
 	for (enum cli_job_field field = 0; field < JOB_FIELD_COUNT; field++) {
 		bool wanted = layout[field].label && !(layout[field].flags & ~applies);

@@ -7,7 +7,6 @@
 #include <strings.h>
 
 #include "cli/args/filter.h"
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/event_request.h"
 #include "cli/client/failure.h"
@@ -17,13 +16,10 @@
 #include "cli/scontrol/dynamic_nodes.h"
 #include "cli/scontrol/node_list.h"
 #include "cli/scontrol/power.h"
-#include "cli/scontrol/released_nodes.h"
 #include "cli/scontrol/reservation.h"
 #include "cli/scontrol/scontrol.h"
 #include "proto/config/conf.h"
 #include "proto/config/cpu_bind.h"
-#include "proto/schema/level.h"
-#include "proto/schema/require_level.h"
 #include "proto/value/gpu_drain.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/units.h"
@@ -214,7 +210,7 @@ static int set_node_key(struct scontrol *s, const struct scontrol_pair *p, Mu__N
 static int split_per_node(struct cli *c, const char *key, size_t nodes, char **value, char ***ret, size_t *ret_count,
 			  struct mu_err *err)
 {
-	if (nodes < 2 || !*value || !strpbrk(*value, ",[") || cli_predates(c, SCH_LEVEL_NODE_ASSIGNMENTS))
+	if (nodes < 2 || !*value || !strpbrk(*value, ",["))
 		return 0;
 	if (mu_hostlist_expand(*value, 65536, &c->arena, ret, ret_count, NULL) || *ret_count != nodes)
 		return mu_fail(err, MU_EINVAL, "%s=%.80s must be one value, or list one for each of the %zu nodes", key,
@@ -225,8 +221,6 @@ static int split_per_node(struct cli *c, const char *key, size_t nodes, char **v
 
 static int prepare_assignments(struct cli *c, Mu__NodeUpdate *u, struct mu_err *err)
 {
-	if (u->topology && cli_predates(c, SCH_LEVEL_NODE_ASSIGNMENTS))
-		return mu_require_level(c->feature_version, SCH_LEVEL_NODE_ASSIGNMENTS, "Topology=", err);
 	if (split_per_node(c, "InstanceId", u->n_node, &u->instance_id, &u->instance_ids, &u->n_instance_ids, err))
 		return err->code;
 	return split_per_node(c, "InstanceType", u->n_node, &u->instance_type, &u->instance_types,
@@ -234,15 +228,13 @@ static int prepare_assignments(struct cli *c, Mu__NodeUpdate *u, struct mu_err *
 }
 
 /* With GPUs=, the state is theirs. SETTINGS counts what the command sets. */
-static int prepare_gpus(struct cli *c, Mu__NodeUpdate *u, size_t settings, struct mu_err *err)
+static int prepare_gpus(Mu__NodeUpdate *u, size_t settings, struct mu_err *err)
 {
 	bool drains = u->state && strcmp(u->state, "DRAIN") == 0;
 	bool resumes = u->state && mu_list_has("RESUME,UNDRAIN", u->state);
 
 	if ((!drains && !resumes) || settings > 2 + (size_t)(u->reason != NULL))
 		return mu_fail(err, MU_EINVAL, "GPUs= takes State=DRAIN with a Reason, or State=RESUME, and no other setting");
-	if (cli_predates(c, SCH_LEVEL_GPU_DRAINS))
-		return mu_fail(err, MU_EINVAL, "GPUs= needs a later feature version; " MU_ADOPT_REMEDY);
 	u->state = (char *)(drains ? MU_DRAIN_GPUS : MU_RESUME_GPUS);
 	return 0;
 }
@@ -283,8 +275,7 @@ static int update_nodes(struct scontrol *s, const struct scontrol_pair *pairs, s
 		cli_message(s->cli, "%s\n", mu_strerror(MU_EREASON));
 		return 1;
 	}
-	if ((u.gpus && prepare_gpus(s->cli, &u, said, &err)) || prepare_assignments(s->cli, &u, &err) ||
-	    ((u.set_active || u.set_gres || u.cpu_bind) && scontrol_released_node_update(s->cli, &u, &err))) {
+	if ((u.gpus && prepare_gpus(&u, said, &err)) || prepare_assignments(s->cli, &u, &err)) {
 		cli_message(s->cli, "slurm_update error: %s\n", err.text);
 		return 1;
 	}

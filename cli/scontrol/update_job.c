@@ -6,7 +6,6 @@
 #include <strings.h>
 
 #include "cli/args/list_value.h"
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/event_request.h"
 #include "cli/client/message.h"
@@ -111,8 +110,6 @@ static int set_hang_limit(struct asked *a, const struct scontrol_pair *p, int op
 					    [OPT_start_timeout] = "start_timeout",
 					    [OPT_progress_idle] = "progress_idle"};
 
-	if (cli_predates(a->s->cli, SCH_LEVEL_PROGRESS))
-		return invalid(p, "hang limits can be changed once the cluster has adopted this release; see muster adopt", err);
 	if (*p->value)
 		give(a, option, p->value);
 	return clear_field(a, p, field[option], err);

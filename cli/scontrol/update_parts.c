@@ -1,7 +1,6 @@
 /* cli/scontrol/update_parts.c: see update_parts.h. */
 #include "cli/scontrol/update_parts.h"
 
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/format/array.h"
 #include "proto/schema/reply.h"
@@ -114,8 +113,7 @@ int update_parts_ask(const struct job_outcome *outcome, const struct cli_job_id 
 	struct records rest = named_records(outcome, id);
 	struct joined joined = {.arena = &c->arena};
 
-	if (first_part(rest).count == rest.count || update->has_array_throttle ||
-	    cli_predates(c, SCH_LEVEL_UPDATE_CHECKS))
+	if (first_part(rest).count == rest.count || update->has_array_throttle)
 		return cli_ask(c, request, ret, err);
 	while (rest.count) {
 		struct records part = first_part(rest);

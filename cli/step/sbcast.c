@@ -1,5 +1,4 @@
-/* cli/step/sbcast.c: copies a file to every node of a job, through the tree of sbcast_tree.h. Agents up to 0.5.0, and
- * clusters that have not adopted a later release, get it as the standard input of a step instead. */
+/* cli/step/sbcast.c: copies a file to every node of a job, through the tree of sbcast_tree.h. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -7,7 +6,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
@@ -21,31 +19,14 @@
 #include "cli/step/libraries.h"
 #include "cli/step/sbcast.h"
 #include "cli/step/sbcast_tree.h"
-#include "cli/submit/spank.h"
 #include "cli/submit/spec.h"
 #include "cli/step/srun.h"
-#include "proto/value/hostlist.h"
 #include "proto/value/states.h"
-
-/* $1: where to, $2: mode, $3: 1 to replace, $4: time of the last change, or nothing, $5: 1 to create the directory,
- * $6: size, because the input also ends if sbcast dies. */
-static const char receive[] =
-    "f=$1; [ ! -d \"$f\" ] || { echo \"sbcast: error: $SLURMD_NODENAME: $f is a directory\" >&2; exit 1; }\n"
-    "[ \"$3\" = 1 ] || [ ! -e \"$f\" ] || { echo \"sbcast: error: $SLURMD_NODENAME: $f: File exists\" >&2; "
-    "exit 1; }\n"
-    "[ -z \"$5\" ] || mkdir -p -- \"${f%/*}\"\n"
-    "t=$(mktemp -- \"$f.sbcast.XXXXXX\" 2>&1) || { echo \"sbcast: error: $SLURMD_NODENAME: $f: ${t##*: }\" >&2; "
-    "exit 1; }\n"
-    "trap 'rm -f \"$t\"; exit 1' HUP INT TERM\n"
-    "if cat >\"$t\" && [ $(wc -c <\"$t\") -ge \"$6\" ] &&\n"
-    "chmod \"$2\" \"$t\" && { [ -z \"$4\" ] || touch -d \"$4\" \"$t\"; } && mv -f \"$t\" "
-    "\"$f\"\n"
-    "then exit 0; fi\nrm -f \"$t\"; exit 1\n";
 
 /* Shared libraries below these directories are taken to be on every node. */
 #define SYSTEM_LIBRARIES "/lib,/usr/lib,/lib64,/usr/lib64"
 
-enum { WORDS_MAX = 32, NODES_MAX = 65536, EXIT_LOOKUP = 255 };
+enum { EXIT_LOOKUP = 255 };
 
 /* Standard input becomes the file; its mode and time. */
 static int open_source(const char *path, struct stat *ret, struct mu_err *err)
@@ -86,61 +67,10 @@ static int find_job(struct cli *c, const struct cli_args *args, struct cli_job *
 	return 0;
 }
 
-static int copy_by_step(struct cli *c, const struct cli_args *args, const struct cli_job *job, const char *list,
-			const struct sbcast_file *t, const struct stat *st)
-{
-	size_t nodes = job->row->node_count ? job->row->node_count : 1;
-	struct mu_err err = {0};
-	char **names;
-
-	if (list && mu_hostlist_expand(list, NODES_MAX, &c->arena, &names, &nodes, &err)) {
-		cli_error(c, "--nodelist: %s", err.text);
-		return 1;
-	}
-	char *number = mu_arena_printf(&c->arena, "%zu", nodes);
-	char *words[WORDS_MAX] = {"-Q",
-				  list ? mu_arena_printf(&c->arena, "--nodelist=%s", list) : "-Q",
-				  "--overlap",
-				  "-J",
-				  "sbcast",
-				  mu_arena_printf(&c->arena, "--jobid=%u", job->job),
-				  mu_arena_printf(&c->arena, "--nodes=%s", number),
-				  mu_arena_printf(&c->arena, "--ntasks=%s", number),
-				  "--ntasks-per-node=1",
-				  "--input=all",
-				  "--mpi=none",
-				  "--cpu-bind=none",
-				  "sh",
-				  "-c",
-				  (char *)receive,
-				  "sbcast",
-				  (char *)t->destination,
-				  mu_arena_printf(&c->arena, "%04o", (unsigned)st->st_mode & 07777),
-				  t->is_library || cli_args_has(args, OPT_bcast_force) ? "1" : "0",
-				  cli_args_has(args, OPT_bcast_preserve)
-				      ? mu_arena_printf(&c->arena, "@%lld", (long long)st->st_mtim.tv_sec)
-				      : "",
-				  t->is_library ? "1" : "",
-				  mu_arena_printf(&c->arena, "%lld", (long long)st->st_size)};
-	struct cli srun = cli_child(c, "srun", MU_SRUN);
-	int count = 0, rc;
-
-	while (count < WORDS_MAX && words[count])
-		count++;
-	unsetenv("SLURM_LABELIO"); /* These two describe a surrounding step. */
-	unsetenv("SLURM_MPI_TYPE");
-	unsetenv("SLURM_CONTAINER"); /* the file is for the node itself */
-	cli_spank_disable();
-	rc = cli_srun(&srun, count, words);
-	cli_done(&srun);
-	return rc;
-}
-
-/* Returns the exit code. PLAN has no list of nodes if the cluster has not adopted the tree. */
+/* Returns the exit code. */
 static int send_file(struct cli *c, const struct cli_args *args, const struct cli_job *job, Mu__BroadcastAsk *plan,
 		     const struct sbcast_file *t)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf old_nodes = {0};
 	struct mu_err err = {0};
 	struct stat st;
 
@@ -150,13 +80,7 @@ static int send_file(struct cli *c, const struct cli_args *args, const struct cl
 	}
 	if (c->verbose)
 		cli_say(c, "copying %s, %lld bytes, to %s", t->source, (long long)st.st_size, t->destination);
-	if (!plan->node)
-		return copy_by_step(c, args, job, cli_args_value(args, OPT_bcast_nodelist), t, &st) ? 1 : 0;
-	bool succeeded = sbcast_tree_send(c, args, job, plan, t, &st, &old_nodes);
-
-	if (old_nodes.len && copy_by_step(c, args, job, (char *)old_nodes.data, t, &st))
-		return 1;
-	return succeeded ? 0 : 1;
+	return sbcast_tree_send(c, args, job, plan, t, &st) ? 0 : 1;
 }
 
 /* Whether further files are sent after the exit code RC. The tree goes on without the nodes that have failed. */
@@ -220,7 +144,7 @@ int cli_sbcast(struct cli *c, int argc, char **argv)
 
 		return is_about_job ? EXIT_LOOKUP : 1;
 	}
-	if (!cli_predates(c, SCH_LEVEL_BROADCAST_TREE) && sbcast_tree_plan(c, &args, &job, &plan, &err))
+	if (sbcast_tree_plan(c, &args, &job, &plan, &err))
 		return cli_failed(c, &err);
 	(void)srun_raise_file_limit();
 	if (c->verbose)

@@ -215,7 +215,7 @@ static void print_new_failures(struct sending *s)
 	for (size_t i = 0; i < s->ask.n_node; i++) {
 		const Mu__BroadcastFailure *failure = broadcast_tree_failure(s->tree, i + 1);
 
-		if (!failure || failure->code == MU_EVERSION || s->is_named[i] || is_awaited(s, failure))
+		if (!failure || s->is_named[i] || is_awaited(s, failure))
 			continue;
 		cli_error(s->cli, "%s: %s: %s", s->ask.node[i]->name, s->destination, failure->text);
 		s->is_named[i] = true;
@@ -271,8 +271,7 @@ static int send_to_all(struct sending *s, const struct broadcast_sender *sender,
 }
 
 bool sbcast_tree_send(struct cli *c, const struct cli_args *args, const struct cli_job *job,
-		      Mu__BroadcastAsk *plan, const struct sbcast_file *file, const struct stat *st,
-		      struct mu_buf *old_nodes)
+		      Mu__BroadcastAsk *plan, const struct sbcast_file *file, const struct stat *st)
 {
 	const struct broadcast_sender sender = {
 	    .job = job->job, .job_key = job->key, .run_dir = c->conf.run_dir};
@@ -291,13 +290,9 @@ bool sbcast_tree_send(struct cli *c, const struct cli_args *args, const struct c
 	if (!has_finished)
 		cli_error(c, "Can't send `%s`: %s", file->source, err.text);
 	plan->n_node = 0;
-	for (size_t i = 0; has_finished && i < s.ask.n_node; i++) {
-		if (s.is_named[i])
-			continue;
-		if (broadcast_tree_failure(s.tree, i + 1))
-			mu_buf_printf(old_nodes, "%s%s", old_nodes->len ? "," : "", s.ask.node[i]->name);
-		plan->node[plan->n_node++] = s.ask.node[i];
-	}
+	for (size_t i = 0; has_finished && i < s.ask.n_node; i++)
+		if (!s.is_named[i])
+			plan->node[plan->n_node++] = s.ask.node[i];
 	broadcast_tree_free(s.tree);
 	return plan->n_node == s.ask.n_node;
 }

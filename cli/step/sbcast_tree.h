@@ -16,12 +16,10 @@ struct sbcast_file {
 int sbcast_tree_plan(struct cli *c, const struct cli_args *args, const struct cli_job *job,
 		     Mu__BroadcastAsk *ret, struct mu_err *err);
 
-/* Sends FILE, which is open as standard input and has the status ST. Returns false after printing the errors. Nodes
- * whose agents are too old for the tree are no error: they are appended to the host list OLD_NODES.
+/* Sends FILE, which is open as standard input and has the status ST. Returns false after printing the errors.
  * Without --timeout, it waits for an agent as srun does.
  * PLAN loses the nodes that have failed, so that they get no further file. */
 bool sbcast_tree_send(struct cli *c, const struct cli_args *args, const struct cli_job *job,
-		      Mu__BroadcastAsk *plan, const struct sbcast_file *file, const struct stat *st,
-		      struct mu_buf *old_nodes);
+		      Mu__BroadcastAsk *plan, const struct sbcast_file *file, const struct stat *st);
 
 #endif

@@ -17,7 +17,6 @@
 #include <unistd.h>
 
 #include "cli/client/ask.h"
-#include "cli/client/adopted.h"
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/format/column.h"
@@ -793,7 +792,7 @@ static int start_step(void *arg, struct mu_err *err)
 {
 	struct step *step = arg;
 
-	if (cli_args_has(step->s->args, OPT_interactive_step) && !cli_predates(step->s->cli, SCH_LEVEL_TERMINALS))
+	if (cli_args_has(step->s->args, OPT_interactive_step))
 		make_interactive(&step->ask);
 	if (srun_site_precedes_launch(step->s))
 		step->ask.has_as_parts = step->ask.as_parts = step->ask.has_one_component = step->ask.one_component = 1;

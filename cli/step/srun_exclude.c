@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
 #include "proto/base/map.h"
 #include "proto/value/hostlist.h"
@@ -42,8 +41,7 @@ int srun_check_excluded(struct srun *s, const Mu__StepAsk *ask, struct mu_err *e
 		if (!mu_map_get_str(&known, ask->nodes_excluded[i]))
 			query.node[query.n_node++] = ask->nodes_excluded[i];
 	if (!query.n_node ||
-	    cli_query_all(s->cli, &query, &mu__node_row__descriptor, &rows, &count, &(struct mu_err){0}) ||
-	    cli_predates(s->cli, SCH_LEVEL_COMMAND_RESULTS))
+	    cli_query_all(s->cli, &query, &mu__node_row__descriptor, &rows, &count, &(struct mu_err){0}))
 		return 0;
 	for (size_t i = 0; i < count; i++) {
 		const Mu__NodeRow *node = rows[i];

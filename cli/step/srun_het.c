@@ -153,9 +153,8 @@ static int grant_in_one_job(struct het *h, struct mu_err *err)
 	rc = await_grant(h, s, &ask, err);
 	for (size_t k = 0; !rc && k < h->count; k++) {
 		if (k >= s->granted->n_component || !s->granted->component[k]->whole)
-			return mu_fail(err, MU_EVERSION,
-				       "the agent on %s cannot run a heterogeneous step in an ordinary job; upgrade it",
-				       s->job.first.node);
+			return mu_fail(err, MU_EPROTO, "the agent on %s did not grant component %zu of the step",
+				       s->job.first.node, k);
 		s->part[k].granted = s->granted->component[k];
 		s->part[k].job = s->job;
 	}
@@ -207,10 +206,7 @@ static Mu__StepGranted *new_granted(struct het *h, uint32_t step)
 	all->has_job = all->has_step = 1;
 	all->job = h->s->job.job;
 	all->step = step;
-	all->step_ends_adopted = (h->s->one_job ? h->s->granted : h->s->part[0].granted)->step_ends_adopted;
-	all->srun_signals_end_step = (h->s->one_job ? h->s->granted : h->s->part[0].granted)->srun_signals_end_step;
 	all->attempt = h->s->one_job ? h->s->granted->attempt : 0;
-	all->ignores_lost_output = (h->s->one_job ? h->s->granted : h->s->part[0].granted)->ignores_lost_output;
 	return all;
 }
 

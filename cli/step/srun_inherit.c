@@ -8,17 +8,15 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "cli/client/adopted.h"
 #include "cli/client/message.h"
 #include "cli/submit/spec.h"
 #include "proto/value/export_list.h"
 
-/* Appends what the list EXPORT gives, but keeps the current value of a variable that is set. Only a value that
- * differs makes this ask for the feature version, so that other steps need no controller. */
+/* Appends what the list EXPORT gives, but keeps the current value of a variable that is set. */
 static int add_missing(struct cli *c, const char *export, struct mu_buf *out, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf listed = {0};
-	int code = cli_environment_make(c, export, environ, &listed, err);
+	int code = cli_environment_make(export, environ, &listed, err);
 
 	for (size_t at = 0; !code && at < listed.len; at += strlen((char *)listed.data + at) + 1) {
 		const char *entry = (char *)listed.data + at;
@@ -26,9 +24,7 @@ static int add_missing(struct cli *c, const char *export, struct mu_buf *out, st
 		const char *value = getenv(name);
 		const char *current = value ? mu_arena_printf(&c->arena, "%s=%s", name, value) : entry;
 
-		if (strcmp(current, entry) != 0 && !cli_predates(c, SCH_LEVEL_JOB_ENVIRONMENT))
-			entry = current;
-		mu_buf_add(out, entry, strlen(entry) + 1);
+		mu_buf_add(out, current, strlen(current) + 1);
 	}
 	return code;
 }
@@ -46,7 +42,7 @@ int srun_inherit_environment(struct cli *c, const struct cli_args *args, struct 
 
 	if (has_inherited_values && mu_export_has(export, "ALL"))
 		return add_missing(c, export, out, err);
-	return cli_environment_make(c, export, environ, out, err);
+	return cli_environment_make(export, environ, out, err);
 }
 
 void srun_inherit_terminal(struct cli *c, struct cli_args *args)
@@ -56,11 +52,7 @@ void srun_inherit_terminal(struct cli *c, struct cli_args *args)
 
 	if (!cli_args_has(args, OPT_pty) || ioctl(STDIN_FILENO, TIOCGWINSZ, &size) == 0)
 		return;
-	int error = errno;
-
-	if (cli_predates(c, SCH_LEVEL_TERMINALS))
-		return;
-	cli_error(c, "ioctl(TIOCGWINSZ): %s", strerror(error));
+	cli_error(c, "ioctl(TIOCGWINSZ): %s", strerror(errno));
 	cli_error(c, "Not using a pseudo-terminal, disregarding --pty option");
 	for (size_t i = 0; i < args->count; i++)
 		if (args->given[i].option->id != OPT_pty)

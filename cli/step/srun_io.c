@@ -271,8 +271,8 @@ static void take_step_end(struct io *io, struct srun_conn *c, const struct strea
 	if (!m)
 		return;
 	was_step_ended = was_step_ended || m->cause != END_NONE;
-	/* A node of 0.4.0 sends no notice. A later one sends none for the signal of a grace time, which aborts nothing. */
-	if (is_abort(m->cause) && !(m->cause == END_PREEMPT && io->srun->granted->step_ends_adopted))
+	/* The signal of a grace time aborts nothing, but sattach cannot tell it from the preemption itself. */
+	if (is_abort(m->cause) && (m->cause != END_PREEMPT || io->srun->joins))
 		say_aborted(io);
 	c->start_failed = m->start_failed;
 	c->tasks_started = m->tasks_started;
@@ -397,9 +397,9 @@ static int exit_code(struct io *io)
 	if (io->cause == END_OOM)
 		io->srun->signal = io->step_signal;
 	bool launch_failed = io->cause == END_LAUNCH_FAILED && io->srun->signal; /* Not 128 + that signal. */
-	if (launch_failed || io->has_failed_node || (oom && io->srun->granted->step_ends_adopted))
+	if (launch_failed || io->has_failed_node || (oom && !io->srun->joins))
 		return 1;
-	bool fails_for_output = io->output_lost && !io->srun->granted->ignores_lost_output;
+	bool fails_for_output = io->output_lost && io->srun->joins;
 
 	return highest ? highest : fails_for_output || io->cause == END_OOM;
 }
@@ -486,10 +486,6 @@ static void force_termination(struct io *io)
 /* Cancels the step. Its tasks get signal NUMBER, and are killed after KillWait. */
 static void stop_step(struct io *io, int number)
 {
-	if (!io->srun->granted->srun_signals_end_step) {
-		send_signal(io, number);
-		return;
-	}
 	if (io->stopped)
 		return;
 	if (!io->abort_told)
@@ -516,16 +512,11 @@ static void interrupted(struct io *io)
 	bool is_repeated = io->interrupts && now - io->interrupt_msec <= SECOND_MSEC;
 	bool aborts = cli_args_has(args, OPT_quit_on_interrupt) || (is_repeated && !cli_args_has(args, OPT_disable_status));
 
-	if (aborts && io->srun->granted->srun_signals_end_step) {
+	if (aborts) {
 		abort_for_interrupt(io);
 		return;
 	}
-	if (cli_args_has(args, OPT_quit_on_interrupt)) {
-		send_interrupt(io);
-		force_termination(io);
-		return;
-	}
-	if (cli_args_has(args, OPT_disable_status) || is_repeated) {
+	if (cli_args_has(args, OPT_disable_status)) {
 		if (io->interrupts < 2)
 			send_interrupt(io);
 		else
@@ -900,8 +891,7 @@ static void loop(struct io *io)
 		}
 		if (io->term_msec && cli_mono_msec() >= io->term_msec) {
 			io->term_msec = 0;
-			if (!io->abort_told || s->granted->srun_signals_end_step)
-				stop_step(io, SIGTERM);
+			stop_step(io, SIGTERM);
 		}
 		/* No signal says when these are over. */
 		bool has_timer = away || io->give_up_msec || io->kill_msec || io->term_msec;
@@ -974,7 +964,6 @@ int srun_stream(struct srun *s)
 	io.open = s->conns;
 	io.debug = cli_wants_node_debug(s->cli, s->args);
 	io.kill_all = s->granted->kill_on_bad_exit;
-	s->no_kill = s->no_kill && s->granted->step_ends_adopted;
 	const char **names = mu_arena_alloc(&s->cli->arena, (s->conns + 1) * sizeof *names);
 
 	for (size_t i = 0; i < s->conns; i++) {

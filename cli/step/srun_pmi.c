@@ -30,7 +30,6 @@ struct node {
 	struct mu_map out; /* sequence number -> struct frames */
 	size_t out_sent;   /* of the first */
 	bool known;	   /* it has said HELLO, or never will */
-	bool routes;	   /* it has said HELLO */
 	bool ended;
 	bool at_fence; /* in[PMI_CHANNEL_FENCE] is complete */
 };
@@ -166,12 +165,6 @@ static int check_fence_size(const struct srun_pmi *hub, struct mu_err *err)
 		    "a PMI fence of %zu bytes exceeds the limit of %d MiB; use a fence that does not "
 		    "collect data",
 		    bytes, PMI_DATA_MAX_MIB);
-	for (size_t i = 0; i < hub->nodes && bytes > STREAM_JOINED_MAX; i++)
-		if (!hub->node[i].routes)
-			return mu_fail(err, MU_ELIMIT,
-				       "a PMI fence of %zu bytes exceeds the limit of %d MiB on %s; upgrade "
-				       "Muster there",
-				       bytes, STREAM_JOINED_MAX >> 20, hub->node[i].name);
 	return 0;
 }
 
@@ -340,7 +333,6 @@ static int malformed(const struct srun_pmi *hub, size_t node, struct mu_err *err
 
 static void take_hello(struct srun_pmi *hub, size_t node, const Mu__PmiMessage *m)
 {
-	hub->node[node].routes = true;
 	for (size_t i = 0; i < m->n_rank; i++)
 		if (m->rank[i] < RANKS_MAX)
 			mu_map_put_u64(&hub->node_of_rank, m->rank[i], &hub->node[node]);

@@ -30,9 +30,7 @@ int srun_signals_open(const struct srun *s)
 
 bool srun_signal_is_dropped(const struct srun *s, const struct signalfd_siginfo *info)
 {
-	bool acts_as_slurm = s->granted->srun_signals_end_step;
-
 	if (info->ssi_signo == SIGPIPE) /* A failed write of its own is handled where it happens. */
-		return !acts_as_slurm || info->ssi_pid == (uint32_t)getpid();
-	return info->ssi_signo == SIGALRM && acts_as_slurm;
+		return s->joins || info->ssi_pid == (uint32_t)getpid();
+	return info->ssi_signo == SIGALRM && !s->joins;
 }

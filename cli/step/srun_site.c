@@ -6,7 +6,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/client/adopted.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/column.h"
@@ -116,8 +115,6 @@ int srun_site_prolog(struct srun *s, struct mu_err *err)
 {
 	int code = run_program(s, program_of(s, OPT_prolog, s->cli->conf.srun_prolog), "prolog_srun");
 
-	if (code && cli_predates(s->cli, SCH_LEVEL_SRUN_PROLOG))
-		code = 0;
 	s->site_failed = code != 0;
 	return code ? mu_fail(err, MU_EINVAL, "srun prolog failed rc = %d. Aborting step.", code) : 0;
 }
@@ -135,8 +132,7 @@ static bool is_exported(const struct cli_args *args, char *entry)
 	MU_CLEANUP(mu_buf_free) struct mu_buf kept = {0};
 	struct mu_err err = {0};
 
-	(void)cli_environment_make(NULL, cli_args_value(args, OPT_export), (char *[]){entry, NULL}, &kept,
-				   &err);
+	(void)cli_environment_make(cli_args_value(args, OPT_export), (char *[]){entry, NULL}, &kept, &err);
 	for (size_t at = 0; at < kept.len; at += strlen((char *)kept.data + at) + 1)
 		if (strcmp((char *)kept.data + at, entry) == 0)
 			return true;

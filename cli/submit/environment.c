@@ -5,7 +5,6 @@
 #include <strings.h>
 #include <sys/resource.h>
 
-#include "cli/client/adopted.h"
 #include "cli/submit/environment.h"
 #include "cli/submit/spec.h"
 #include "proto/value/export_list.h"
@@ -36,10 +35,8 @@ static bool is_token(const char *entry)
 	return strncmp(entry, "SLURM_JWT=", 10) == 0;
 }
 
-int cli_environment_make(struct cli *c, const char *export_text, char *const *list, struct mu_buf *out,
-			 struct mu_err *err)
+int cli_environment_make(const char *export_text, char *const *list, struct mu_buf *out, struct mu_err *err)
 {
-	bool drops_quotes = c && export_text && strpbrk(export_text, "\"'") && cli_predates(c, SCH_LEVEL_COMMAND_RESULTS);
 	struct mu_buf word MU_CLEANUP(mu_buf_free) = {0}, set MU_CLEANUP(mu_buf_free) = {0};
 	bool all = !export_text || !*export_text, nil = false;
 
@@ -48,7 +45,7 @@ int cli_environment_make(struct cli *c, const char *export_text, char *const *li
 		const char *text, *equals;
 		size_t len;
 
-		p = mu_export_next(p, drops_quotes, &word);
+		p = mu_export_next(p, &word);
 		text = (char *)word.data;
 		equals = strchr(text, '=');
 		len = equals ? (size_t)(equals - text) : strlen(text);

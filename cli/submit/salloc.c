@@ -9,7 +9,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/client/adopted.h"
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
@@ -161,7 +160,7 @@ static void end_command(struct salloc *s)
 		return; /* it goes on: nobody asked for its end */
 	pid_t group = s->pid;
 
-	if (!g && !s->aborted && !cli_predates(s->cli, SCH_LEVEL_TERMINALS)) {
+	if (!g && !s->aborted) {
 		/* The user keeps the shell, and loses only the program in its foreground. */
 		group = tcgetpgrp(STDIN_FILENO);
 		if (group <= 1 || group == s->pid || group == getpgrp())
@@ -205,7 +204,7 @@ static void take_signals(struct salloc *s)
 			kill(-s->pid, SIGCONT);
 		}
 		/* As in Slurm, the nodes are given back at once, whatever the command does. */
-		if (number != SIGCHLD && s->a.granted->srun_signals_end_step)
+		if (number != SIGCHLD)
 			release(s, number == SIGHUP ? 0 : number << 8);
 	}
 }
@@ -228,17 +227,12 @@ static bool reap(struct salloc *s, int *ret_status)
 
 static int open_signals(const struct salloc *s)
 {
-	static const int numbers[] = {SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM};
+	static const int numbers[] = {SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGPIPE, SIGUSR1, SIGUSR2};
 	sigset_t set;
 
 	sigemptyset(&set);
 	for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
 		sigaddset(&set, numbers[i]);
-	if (s->a.granted->srun_signals_end_step) {
-		sigaddset(&set, SIGPIPE);
-		sigaddset(&set, SIGUSR1);
-		sigaddset(&set, SIGUSR2);
-	}
 	sigprocmask(SIG_BLOCK, &set, NULL);
 	return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
@@ -284,7 +278,7 @@ static int run_command(struct salloc *s)
 /* The job's result, in the form of run_command. Closing the window is an ordinary way to end a session. */
 static int job_status(struct salloc *s, int command_status)
 {
-	if (s->aborted == SIGHUP && !cli_predates(s->cli, SCH_LEVEL_TERMINALS))
+	if (s->aborted == SIGHUP)
 		return 0;
 	return s->aborted ? s->aborted << 8 : command_status;
 }

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "cli/client/ask.h"
-#include "cli/client/adopted.h"
 #include "cli/client/conf.h"
 #include "cli/client/failure.h"
 #include "cli/client/message.h"
@@ -31,7 +30,6 @@
 #include "cli/submit/submitter.h"
 #include "log/os/files.h"
 #include "proto/base/text_file.h"
-#include "proto/schema/require_level.h"
 #include "proto/value/signals.h"
 #include "proto/value/states.h"
 
@@ -306,11 +304,6 @@ static int submit(struct cli *c, const struct cli_args *args, struct cli_part *p
 	ask.token = (char *)cli_args_value(args, OPT_token);
 	if (!cli_choose_cluster(c, &ask))
 		return cli_error_exit_code();
-	/* An older controller would drop these options. */
-	if ((ask.spec->has_replicas || ask.spec->replaces) && cli_predates(c, SCH_LEVEL_SERVICES)) {
-		cli_error(c, "A service needs a newer cluster; " MU_ADOPT_REMEDY);
-		return cli_error_exit_code();
-	}
 	if (test_only && count > 1) {
 		int rc = cli_allocate_test_het(c, parts, count);
 
@@ -332,8 +325,6 @@ static int submit(struct cli *c, const struct cli_args *args, struct cli_part *p
 			cli_print_nearest_request(c, parts, count, &ask);
 		return cli_error_exit_code();
 	}
-	if (ask.token && !test_only && !reply->token_checked)
-		cli_error(c, "--token had no effect: upgrade the controllers, and do not repeat this submission");
 	if (test_only) {
 		cli_say_test(c, reply);
 		return 0;
@@ -415,7 +406,7 @@ static int read_parts(struct cli *c, struct script *script, bool wrapped, struct
 		if (!rc && only_in_script)
 			cli_args_append(&parts[i].args, &parts[i - 1].args, CLI_LINE, NULL, 0, &c->arena);
 		if (!rc && !wrapped)
-			rc = cli_script_options(c, script->text, script->len, &parts[i].args, i, &in_script,
+			rc = cli_script_options(script->text, script->len, &parts[i].args, i, &in_script,
 						&c->arena, err);
 		if (!rc && !wrapped && !cli_args_has(&parts[0].args, OPT_ignore_pbs))
 			rc = add_foreign(c, script, &parts[i].args, err);

@@ -1,7 +1,6 @@
 /* cli/submit/script.c: batch scripts: what may be submitted, and the options inside. */
 #include <string.h>
 
-#include "cli/client/adopted.h"
 #include "cli/submit/spec.h"
 #include "proto/base/hash.h"
 
@@ -93,13 +92,12 @@ int cli_script_words(const char *text, size_t len, struct mu_arena *arena, char 
 }
 
 /* *RET_NEXT: the directives of the next component follow. */
-static int one_directive(struct cli *c, const char *text, size_t len, size_t line, struct cli_args *args, bool *ret_next,
+static int one_directive(const char *text, size_t len, size_t line, struct cli_args *args, bool *ret_next,
 			 struct mu_arena *arena, struct mu_err *err)
 {
 	char **words;
 	size_t count, before = args->word_count;
-	bool as_shell = c && memchr(text, '\\', len) && memchr(text, '\'', len) && cli_predates(c, SCH_LEVEL_COMMAND_RESULTS);
-	int rc = split_words(text, len, !as_shell, arena, &words, &count, err);
+	int rc = split_words(text, len, true, arena, &words, &count, err);
 
 	if (rc) {
 		err->code = MU_ESCRIPT;
@@ -125,7 +123,7 @@ static size_t keyword_length(const char *line, size_t len)
 	return len >= 8 && memcmp(line, "#SLURM -", 8) == 0 ? 6 : 0;
 }
 
-int cli_script_options(struct cli *c, const char *text, size_t len, struct cli_args *args, size_t component,
+int cli_script_options(const char *text, size_t len, struct cli_args *args, size_t component,
 		       size_t *ret_components, struct mu_arena *arena, struct mu_err *err)
 {
 	struct cli_args others = {0};
@@ -141,7 +139,7 @@ int cli_script_options(struct cli *c, const char *text, size_t len, struct cli_a
 
 		if (keyword) {
 			bool mine = at_component == component, next;
-			int rc = one_directive(c, p + keyword, n - keyword, line, mine ? args : &others, &next, arena,
+			int rc = one_directive(p + keyword, n - keyword, line, mine ? args : &others, &next, arena,
 					       err);
 
 			if (rc)

@@ -143,11 +143,6 @@ void cli_spank_end(struct cli *c)
 	host.cli = NULL;
 }
 
-void cli_spank_disable(void)
-{
-	plugins.first = NULL;
-}
-
 static void record_option(const struct plugin_option *o)
 {
 	const char *entry = mu_arena_printf(&plugins.arena, MU_SPANK_PREFIX "%s", o->variable);

@@ -9,8 +9,6 @@
  * which has been printed. */
 bool cli_spank_begin(struct cli *c, int argc, char **argv);
 void cli_spank_end(struct cli *c);
-/* For a forked child that runs a step of its own: it calls no plugin. */
-void cli_spank_disable(void);
 
 /* Passes the options of one job component to the plugins, calls init_post_opt, and sets args->plugins.env. */
 int cli_spank_take_options(struct cli_args *args, struct mu_err *err);

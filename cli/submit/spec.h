@@ -43,9 +43,8 @@ enum { CLI_SCRIPT_MAX = 4 << 20 };
  * lines in ERR divided by \n. */
 int cli_script_check(const char *text, size_t len, struct mu_err *err);
 /* Reads the #SBATCH lines before the first command into ARGS at level CLI_SCRIPT: those of COMPONENT, from 0.
- * #SBATCH hetjob begins the next one; RET_COMPONENTS: how many there are. C, which may be NULL, is asked which
- * release's rules for quoting hold. */
-int cli_script_options(struct cli *c, const char *text, size_t len, struct cli_args *args, size_t component,
+ * #SBATCH hetjob begins the next one; RET_COMPONENTS: how many there are. */
+int cli_script_options(const char *text, size_t len, struct cli_args *args, size_t component,
 		       size_t *ret_components, struct mu_arena *arena, struct mu_err *err);
 /* Words of one directive's rest: quotes undone, an unquoted # ends it. 0 or MU_ESYNTAX (a quote that does not
  * end). */
@@ -55,9 +54,8 @@ int cli_script_words(const char *text, size_t len, struct mu_arena *arena, char 
 Mu__Blob *cli_blob_make(struct mu_arena *arena, const void *data, size_t len, ProtobufCBinaryData *ret_hash);
 
 /* ---- environment of the job (cli/submit/environment.c) ---- */
-/* Appends NAME=VALUE NUL ... to OUT as --export asks (NULL: ALL) of ENVIRON. C is as in cli_script_options. */
-int cli_environment_make(struct cli *c, const char *export_text, char *const *environ_list, struct mu_buf *out,
-			 struct mu_err *err);
+/* Appends NAME=VALUE NUL ... to OUT as --export asks (NULL: ALL) of ENVIRON. */
+int cli_environment_make(const char *export_text, char *const *environ_list, struct mu_buf *out, struct mu_err *err);
 /* Appends how nice this process is, as SLURM_PRIO_PROCESS,
  * and its limits (ulimit), each as SLURM_RLIMIT_NAME=NUMBER NUL; the node sets them
  * again. */

@@ -115,7 +115,7 @@ int cli_batch_environment(struct cli *c, const struct cli_args *args, const char
 		if (len && text[len - 1])
 			mu_buf_add(env, "", 1);
 	} else {
-		rc = cli_environment_make(c, export, variables, env, err);
+		rc = cli_environment_make(export, variables, env, err);
 		if (rc)
 			return rc;
 	}

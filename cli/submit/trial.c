@@ -9,7 +9,7 @@
 #include "proto/config/rate_limit.h"
 #include "proto/schema/fields.h"
 
-/* An accepted trial costs the leader a search for its start time if the job must start, or if the leader is of 0.4.0. */
+/* An accepted trial costs the leader a search for its start time if the job must start. */
 enum { TRIALS_MAX = 150, ACCEPTED_MAX = 32 };
 /* All trials together may take this part of MessageTimeout. */
 enum { TIMEOUT_PERCENT = 30 };

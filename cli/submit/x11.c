@@ -190,7 +190,7 @@ static int connect_node(struct cli *c, struct cli_job *job, const char *node, st
 						: check_running(c, job, err);
 	}
 	mu_wrap(err, "X11 forwarding to %s failed%s", node,
-		code == MU_ECONNECT ? " (its agent is down, or of an older release)" : "");
+		code == MU_ECONNECT ? " (its agent is down)" : "");
 	return err->code = MU_EIO;
 }
 

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "cli/args/filter.h"
-#include "cli/client/adopted.h"
 #include "cli/client/blob.h"
 #include "cli/client/people.h"
 #include "cli/client/query.h"
@@ -177,8 +176,7 @@ int web_read_job_runs(struct web_request *r)
 
 	if (!web_command_words(r, &words))
 		return web_command_route(r);
-	if (!cli_predates(&r->cli, SCH_LEVEL_REST_REPLIES))
-		web_words_add(r, &words, "--duplicates");
+	web_words_add(r, &words, "--duplicates");
 	return web_command_run(r, &words, MU_EINVAL);
 }
 

@@ -313,9 +313,7 @@ static int serve(const struct settings *s, struct mu_err *err)
 		log_listeners(s);
 		daemon_ready(0);
 		while (sigtimedwait(&signals, NULL, &(struct timespec){.tv_nsec = 250000000}) < 0)
-			if (!cli_conf_has_option(web_upstream_conf(),
-						 MU_WORD_SlurmctldParameters_compat_slow_headers))
-				web_deadline_enforce(s->server.connections);
+			web_deadline_enforce(s->server.connections);
 		(void)sigaction(SIGALRM, &(struct sigaction){.sa_handler = exit_now}, NULL);
 		alarm(STOP_SEC);
 	}

@@ -308,9 +308,6 @@ int web_upstream_authenticate(struct web_request *r, const char *token, const ch
 	request.control = &ask;
 	int code = cli_ask_done(&r->cli, &request, &reply, &r->err);
 	mu_buf_reset(&r->result.messages); /* the route's own requests repeat them */
-	if (code == MU_EPERM || code == MU_EINVAL)
-		return mu_fail(&r->err, MU_EVERSION,
-			       "The controllers are too old for muster-web; upgrade them");
 	r->err.code = code == MU_EUSER ? MU_EAUTH : code;
 	if (!code)
 		r->caller.groups = reply->caller;

@@ -1,4 +1,4 @@
-/* proto/schema/released_text.h: reads facts out of the sentences of releases 0.1.0 and 0.2.0, whose rows and replies
+/* proto/schema/released_text.h: reads facts out of the sentences of releases 0.1.0 and 0.2.0, whose stored rows
  * have no field for them. No other file may branch on a message or reason; tests/lint/lint.py checks that. Replay below
  * feature version 4 depends on these results, so they never change. Pure. */
 #ifndef PROTO_SCHEMA_RELEASED_TEXT_H
@@ -10,7 +10,7 @@
 #include "proto/base/err.h"
 #include "proto/schema/rows.pb-c.h"
 
-/* Reply.cause. */
+/* Reply.cause, where a reply has none: the stored answer to a repeated request, and a refused authentication. */
 enum mu_cause mu_released_cause(int code, const char *text);
 
 /* NodeRow.reason_kind and NodeRow.reason_own_bytes. */

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-const char *mu_export_next(const char *list, bool drops_quotes, struct mu_buf *item)
+const char *mu_export_next(const char *list, struct mu_buf *item)
 {
 	const char *p = list;
 	char quote = 0;
@@ -16,14 +16,11 @@ const char *mu_export_next(const char *list, bool drops_quotes, struct mu_buf *i
 			quote = *p;
 		else if (*p == quote)
 			quote = 0;
-		else if (drops_quotes)
-			mu_buf_add(item, p, 1);
 	}
 	size_t len = (size_t)(p - list);
 	size_t margin = len >= 2 && strchr("\"'", *list) && p[-1] == *list ? 1 : 0;
 
-	if (!drops_quotes)
-		mu_buf_add(item, list + margin, len - 2 * margin);
+	mu_buf_add(item, list + margin, len - 2 * margin);
 	return *p ? p + 1 : p;
 }
 
@@ -32,7 +29,7 @@ bool mu_export_has(const char *list, const char *keyword)
 	MU_CLEANUP(mu_buf_free) struct mu_buf item = {0};
 
 	while (*list) {
-		list = mu_export_next(list, false, &item);
+		list = mu_export_next(list, &item);
 		if (strcasecmp((char *)item.data, keyword) == 0)
 			return true;
 	}

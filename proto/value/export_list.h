@@ -7,8 +7,8 @@
 #include "proto/base/buf.h"
 
 /* Puts the first item of LIST into ITEM, and returns the rest. Quotes around the whole item are removed.
- * Others belong to the value, unless DROPS_QUOTES. */
-const char *mu_export_next(const char *list, bool drops_quotes, struct mu_buf *item);
+ * Others belong to the value. */
+const char *mu_export_next(const char *list, struct mu_buf *item);
 /* Whether KEYWORD, such as ALL, is an item of LIST, in any case. */
 bool mu_export_has(const char *list, const char *keyword);
 

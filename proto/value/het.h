@@ -19,7 +19,7 @@ void mu_het_variables(const Mu__HetComponent *c, uint32_t group, struct mu_arena
 		      void (*put)(void *arg, const char *name, const char *value), void *arg);
 /* Is there a variable NAME_HET_GROUP_K? Then NAME alone tells of component 0 only. */
 bool mu_het_variable(const char *name);
-/* Likewise for the variables that repeat a component's options. Controllers before 0.3.0 do not send those. */
+/* Likewise for the variables that repeat a component's options. */
 bool mu_het_option_variable(const char *name);
 
 /* The components' lists, joined by commas, in their shortest form and in ARENA: "n1,n[2-3]" gives "n[1-3]", and

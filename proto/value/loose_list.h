@@ -1,7 +1,7 @@
 /* proto/value/loose_list.h: the loose ways in which Slurm lets users and submit filters write a list. Pure.
  *
- * The leader applies these to each job. Commands use them too: for steps, for their own checks, and because released
- * controllers do not. A result is in ARENA, or is VALUE itself if that has no item. */
+ * The leader applies these to each job. Commands use them too, for steps and for their own checks.
+ * A result is in ARENA, or is VALUE itself if that has no item. */
 #ifndef PROTO_VALUE_LOOSE_LIST_H
 #define PROTO_VALUE_LOOSE_LIST_H
 

@@ -1,7 +1,7 @@
 /* proto/value/spec_hints.h: the options that a JobSpec keeps as they were written, to be shown or exported. Pure.
  *
- * Releases up to 0.2.0 also act on some hints, and lack the fields that replace them. So commands send both, and
- * controllers and agents pass each spec through mu_spec_from_hints before they read those fields. */
+ * Some hints also have a field that controllers and agents act on. Specs that were stored by releases up to 0.2.0 lack
+ * those fields, so each spec passes through mu_spec_from_hints before they are read. */
 #ifndef PROTO_VALUE_SPEC_HINTS_H
 #define PROTO_VALUE_SPEC_HINTS_H
 

@@ -108,7 +108,7 @@ static void scripts(const char *text, size_t len, struct mu_arena *arena)
 	cli_script_check(text, len, &err);
 	size_t components;
 
-	rc = cli_script_options(NULL, text, len, &args, 0, &components, arena, &err);
+	rc = cli_script_options(text, len, &args, 0, &components, arena, &err);
 	assert(rc == 0 || *err.text);
 	cli_args_order(&args);
 	if (rc == 0 && cli_spec_make(&args, arena, &spec, &err) == 0)
@@ -151,7 +151,7 @@ int main(int argc, char **argv)
 		scripts(text, len, &arena);
 		cli_job_id_parse(&arena, text, &id, NULL);
 		cli_conf_text("/nonexistent/fuzz.conf", text, &arena, &conf, NULL);
-		cli_environment_make(NULL, text, list, &env, NULL);
+		cli_environment_make(text, list, &env, NULL);
 		mu_buf_free(&env);
 		mu_arena_reset(&arena);
 	}

@@ -72,7 +72,7 @@ static Mu__JobSpec spec_of(const char *script, char *const *line, size_t count, 
 
 	*ret_rc = cli_args_words(&args, MU_SBATCH, CLI_LINE, line, count, true, &arena, err);
 	if (!*ret_rc)
-		*ret_rc = cli_script_options(NULL, script, strlen(script), &args, 0, &components, &arena, err);
+		*ret_rc = cli_script_options(script, strlen(script), &args, 0, &components, &arena, err);
 	cli_args_order(&args);
 	if (!*ret_rc)
 		*ret_rc = cli_spec_make(&args, &arena, &spec, err);
@@ -390,7 +390,7 @@ Test(cli, environment)
 
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
 		struct mu_buf out = {0};
-		int rc = cli_environment_make(NULL, table[i].export_text, list, &out, NULL);
+		int rc = cli_environment_make(table[i].export_text, list, &out, NULL);
 
 		cr_assert((rc == 0) == (table[i].want != NULL), "%s", table[i].export_text);
 		for (size_t k = 0; k < out.len; k++)

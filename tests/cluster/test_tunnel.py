@@ -368,7 +368,7 @@ def test_ssh_proxy_allocates(t):
     c.script("#!/bin/sh\nexit 1\n", "muster")
     old = start_job(c, "--export=PATH=%s:/usr/bin:/bin" % c.home)
     c.run("sh", "-c", 'cp "$(command -v muster)" copy && exec 5<copy && rm copy && exec /proc/self/fd/5 forward %d 7000' % old,
-          user=USER).refused("n1 needs the muster command of release 0.5.0 or later")
+          user=USER).refused("n1 needs a current muster command")
     mount_terminals(t, "mode=600")
     check("sessions on n1 get no terminal" in ssh(c, twin[0], "true").ok().err, "nothing is said about terminals")
     passwd = pathlib.Path(t.dir, "passwd")

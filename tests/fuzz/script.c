@@ -26,7 +26,7 @@ static int parse_component(const char *text, size_t size, size_t component, size
 	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
 	Mu__JobSpec spec = MU__JOB_SPEC__INIT;
 	struct cli_args args = {0};
-	int code = cli_script_options(NULL, text, size, &args, component, ret_components, arena, err);
+	int code = cli_script_options(text, size, &args, component, ret_components, arena, err);
 
 	if (code)
 		return code;

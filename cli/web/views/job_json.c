@@ -4,8 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/client/adopted.h"
-#include "cli/client/conf.h"
 #include "cli/format/array.h"
 #include "cli/format/column.h"
 #include "cli/format/job_value.h"
@@ -43,14 +41,6 @@ uint64_t view_job_tasks(const Mu__JobRow *job)
 
 	cli_job_each(job, count_task, &count);
 	return count;
-}
-
-uint64_t view_job_count(struct cli *c, const Mu__JobRow *job)
-{
-	if (cli_predates(c, SCH_LEVEL_OUTPUT_FORMS) ||
-	    cli_conf_has_option(cli_caller()->conf, MU_WORD_SlurmctldParameters_compat_pending_count))
-		return 1;
-	return view_job_tasks(job);
 }
 
 void view_job_label(struct mu_json *j, const Mu__JobRow *job)

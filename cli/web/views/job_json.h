@@ -20,7 +20,5 @@ void view_job_deadline(struct mu_json *j, const Mu__JobRow *job, int64_t now_use
 
 /* 1, or the number of array tasks that share this record. */
 uint64_t view_job_tasks(const Mu__JobRow *job);
-/* The same, but always 1 in the form of 0.2.0. Needs a caller. */
-uint64_t view_job_count(struct cli *c, const Mu__JobRow *job);
 
 #endif

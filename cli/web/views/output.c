@@ -23,9 +23,6 @@ static int get_grant(struct web_request *r, Mu__OutputAsk *ask, const Mu__Output
 	request.output = ask;
 	int code = cli_ask_done(&r->cli, &request, &reply, err);
 
-	if (code == MU_EPROTO)
-		return mu_fail(err, MU_EDISABLED,
-			       "The controllers are too old to show output here; use muster logs");
 	if (code)
 		return code;
 	if (!reply->output || !reply->output->node || !reply->output->addr)

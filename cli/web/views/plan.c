@@ -66,7 +66,7 @@ static void take_job(void *arg, struct mu_view row)
 	    (const Mu__JobRow *)mu_pb_unpack(&mu__job_row__descriptor, row.data, row.len, &p->scratch);
 	if (!job)
 		return;
-	p->pending += job->state == JOB_PENDING ? view_job_count(&p->request->cli, job) : 0;
+	p->pending += job->state == JOB_PENDING ? view_job_tasks(job) : 0;
 	p->running += job->state == JOB_RUNNING;
 	if (job->state == JOB_PENDING && job->plan_start_usec && job->plan_nodes)
 		add_planned(p, job);

@@ -139,7 +139,7 @@ static void count_job(struct queue *q, const Mu__JobRow *job)
 		count = mu_arena_alloc(&q->request->arena, sizeof *count);
 		mu_map_put_u64(&q->reasons, job->reason, count);
 	}
-	uint64_t jobs = view_job_count(&q->request->cli, job);
+	uint64_t jobs = view_job_tasks(job);
 	*count += jobs;
 	q->pending += jobs;
 }

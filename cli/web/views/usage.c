@@ -126,7 +126,7 @@ static void add_jobs(struct report *report, struct mu_arena *arena, const Mu__Us
 	if (row->user)
 		usage_sum_add(find_sum(&report->users, arena, row->account, row->user), row);
 	if (row->n_cpu_series != report->intervals || row->n_gpu_series != report->intervals)
-		report->intervals = 0; /* Controllers before 0.4.0 give no series. */
+		report->intervals = 0; /* The row does not have the requested series. */
 	for (size_t i = 0; i < report->intervals; i++) {
 		report->cpu_series[i] += row->cpu_series[i];
 		report->gpu_series[i] += row->gpu_series[i];

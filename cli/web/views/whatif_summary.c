@@ -50,7 +50,7 @@ static json_t *make_side(const json_t *group, const char *side)
 			 (json_int_t)wait_sec);
 }
 
-/* Older controllers lack some members. */
+/* A member that FROM lacks is left out. */
 static void copy_member(json_t *to, const json_t *from, const char *name)
 {
 	json_t *value = json_object_get(from, name);
@@ -171,12 +171,7 @@ bool view_whatif_summarize(struct mu_view report, struct mu_buf *out)
 	json_auto_t *summary = json_object();
 	increase(summary, "from_usec", period.from_usec);
 	increase(summary, "to_usec", period.to_usec);
-	json_t *all = make_group(json_object_get(whole, "all"), "");
-
-	/* Controllers of 0.2.0 have these two only at the top. */
-	json_object_set(all, "sooner", json_object_get(whole, "sooner"));
-	json_object_set(all, "later", json_object_get(whole, "later"));
-	json_object_set_new(summary, "all", all);
+	json_object_set_new(summary, "all", make_group(json_object_get(whole, "all"), ""));
 	increase(summary, "same_start", number(whole, "same_start"));
 	increase(summary, "replays", number(whole, "replays"));
 	increase(summary, "refused", number(whole, "refused"));

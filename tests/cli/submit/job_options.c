@@ -96,7 +96,7 @@ Test(job_options, exports)
 	for (size_t i = 0; i < ROWS(row); i++) {
 		struct mu_buf out = {0};
 		struct mu_err err = {0};
-		int rc = cli_environment_make(NULL, row[i].text, env, &out, &err);
+		int rc = cli_environment_make(row[i].text, env, &out, &err);
 		cr_expect_eq(rc, row[i].shown ? 0 : MU_EINVAL, "%s gives %d", row[i].text, rc);
 		if (!rc) {
 			for (size_t k = 0; k < out.len; k++)

@@ -60,11 +60,8 @@ function quotaCard(quotas) {
   quotas.length > PAGE_SIZE && h("p", { class: "muted" }, `${count(quotas.length - PAGE_SIZE)} more quotas; filter by account to see them.`));
 }
 
-/**
- * Controllers of an earlier version refuse the query, and have none.
- * @param {string | null} at @returns {Promise<Quota[]>}
- */
-export const loadQuotas = (at) => get("quotas", { at }).then(({ quotas }) => quotas, (error) => (error.status === 400 ? [] : Promise.reject(error)));
+/** @param {string | null} at @returns {Promise<Quota[]>} */
+export const loadQuotas = (at) => get("quotas", { at }).then(({ quotas }) => quotas);
 
 /**
  * The quotas of the accounts among SHARES, in their order.
