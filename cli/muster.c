@@ -394,7 +394,7 @@ int muster_config(struct cli *c, size_t count, char **words)
 		int key = mu_conf_find_key(words[1]);
 
 		if (!value && key >= 0)
-			value = mu_conf_extra_shown(held->config, key);
+			value = mu_conf_extra(held->config, key);
 		if (!value) {
 			cli_error(c, "The configuration has no key %s", words[1]);
 			return 1;

@@ -387,8 +387,8 @@ static void compare_keys(const Mu__Config *file, const Mu__Config *active, struc
 			    !same_message(&file->key[i]->base, &active->key[k]->base))
 				add_difference(diff, file->key[i]->key, NULL);
 	for (int key = 0; key < MU_CONF_KEYS && active->extra; key++) {
-		const char *ours = mu_conf_extra_shown(file, key);
-		const char *theirs = mu_conf_extra_shown(active, key);
+		const char *ours = mu_conf_extra(file, key);
+		const char *theirs = mu_conf_extra(active, key);
 
 		if (strcmp(ours ? ours : "", theirs ? theirs : "") != 0)
 			add_difference(diff, mu_conf_keys[key].name, NULL);

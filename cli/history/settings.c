@@ -266,8 +266,8 @@ void settings_add_config(struct settings *s, const Mu__Config *config)
 	for (size_t i = 0; i < c->n_key; i++)
 		settings_add(s, c->key[i]->key ? c->key[i]->key : "", c->key[i]->value);
 	for (int key = 0; key < MU_CONF_KEYS; key++)
-		if (mu_conf_extra_shown(c, key))
-			settings_add(s, mu_conf_keys[key].name, mu_conf_extra_shown(c, key));
+		if (mu_conf_extra(c, key))
+			settings_add(s, mu_conf_keys[key].name, mu_conf_extra(c, key));
 	add_lines(s, "Controller", c->controller, c->n_controller, "name");
 	add_lines(s, "Node", c->node, c->n_node, "name");
 	add_lines(s, "Partition", c->partition, c->n_partition, "name node");

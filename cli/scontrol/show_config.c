@@ -335,8 +335,8 @@ static void collect(struct listing *l)
 	l->setting =
 	    mu_arena_alloc(l->arena, (stored + c->n_controller + ADDED_KEYS_MAX) * sizeof *l->setting);
 	for (int i = 0; i < MU_CONF_KEYS; i++)
-		if (mu_conf_extra_shown(c, i))
-			set(l, mu_conf_keys[i].name, mu_conf_extra_shown(c, i));
+		if (mu_conf_extra(c, i))
+			set(l, mu_conf_keys[i].name, mu_conf_extra(c, i));
 	for (size_t i = 0; i < c->n_key; i++)
 		if (c->key[i]->key)
 			set(l, c->key[i]->key, c->key[i]->value)->section =

@@ -134,9 +134,7 @@ static uint32_t fault_conditions(const struct agent *a)
 
 static uint32_t report_only(const struct agent *a)
 {
-	uint32_t version = a->feature_version ? a->feature_version : SCH_LEVEL_GPU_OVERRIDES;
-
-	return mu_gpu_conditions_parse(mu_conf_extra(a->live, MU_KEY_MusterGpuReportOnly, version));
+	return mu_gpu_conditions_parse(mu_conf_extra(a->live, MU_KEY_MusterGpuReportOnly));
 }
 
 static enum mu_gpu_condition xid_condition(const struct agent *a, uint32_t xid)

@@ -468,7 +468,7 @@ static int take_key(struct conf *c, const struct conf__pair *pair, enum mu_conf_
 		key = &mu_conf_keys[row];
 	}
 	const char *value;
-	bool was_ignored = key->since && !is_own_key(key);
+	bool was_ignored = key->is_extra && !is_own_key(key);
 	int rc = was_ignored ? read_or_ignore(c, key, pair->value, &value) : read_value(c, key, pair->value, &value);
 	if (rc)
 		return rc;
@@ -731,7 +731,7 @@ static void list_keys(struct conf *c)
 	config->key = mu_arena_alloc(c->arena, (MU_CONF_KEYS + c->programs) * sizeof(*config->key));
 	for (int i = 0; i < MU_CONF_KEYS; i++) {
 		if (mu_conf_keys[i].use == CONF_GONE || mu_conf_keys[i].use == CONF_HOST || mu_conf_keys[i].use == CONF_ALIAS ||
-		    mu_conf_keys[i].since || (mu_conf_keys[i].use == CONF_CGROUP && !c->value[i]))
+		    mu_conf_keys[i].is_extra || (mu_conf_keys[i].use == CONF_CGROUP && !c->value[i]))
 			continue;
 		Mu__KeyValue *pair = mu_arena_alloc(c->arena, sizeof(*pair));
 		mu__key_value__init(pair);
@@ -750,7 +750,7 @@ static void list_extra_keys(struct conf *c)
 	list->key = mu_arena_alloc(c->arena, MU_CONF_KEYS * sizeof(*list->key));
 	for (int i = 0; i < MU_CONF_KEYS; i++) {
 		bool is_noted = mu_conf_presence_matters(i);
-		const char *value = mu_conf_keys[i].since || is_noted ? c->value[i] : c->unused_value[i];
+		const char *value = mu_conf_keys[i].is_extra || is_noted ? c->value[i] : c->unused_value[i];
 		if (!value || (!is_noted && !strcmp(value, mu_conf_keys[i].fallback)))
 			continue;
 		Mu__KeyValue *pair = mu_arena_alloc(c->arena, sizeof(*pair));
@@ -837,6 +837,6 @@ void conf__print_keys(const Mu__Config *config, bool cgroup, struct mu_buf *out)
 			      quoted ? "\"" : "");
 	}
 	for (int i = 0; i < MU_CONF_KEYS && !cgroup; i++)
-		if (mu_conf_extra_shown(config, i))
-			mu_buf_printf(out, "%s=%s\n", mu_conf_keys[i].name, mu_conf_extra_shown(config, i));
+		if (mu_conf_extra(config, i))
+			mu_buf_printf(out, "%s=%s\n", mu_conf_keys[i].name, mu_conf_extra(config, i));
 }

@@ -12,16 +12,9 @@ static const char *stored_extra(const Mu__Config *config, enum mu_conf_key key)
 	return mu_conf_stored(&extra, key);
 }
 
-const char *mu_conf_extra(const Mu__Config *config, enum mu_conf_key key, uint32_t feature_version)
+const char *mu_conf_extra(const Mu__Config *config, enum mu_conf_key key)
 {
-	uint32_t since = mu_conf_keys[key].since;
-
-	return since && feature_version >= since ? stored_extra(config, key) : NULL;
-}
-
-const char *mu_conf_extra_shown(const Mu__Config *config, enum mu_conf_key key)
-{
-	return mu_conf_extra(config, key, mu_conf_keys[key].since);
+	return mu_conf_keys[key].is_extra ? stored_extra(config, key) : NULL;
 }
 
 bool mu_conf_presence_matters(enum mu_conf_key key)

@@ -1,17 +1,14 @@
-/* proto/config/extra_keys.h: the keys that have no effect, or that have one only from a certain feature version. Pure.
+/* proto/config/extra_keys.h: the keys that are stored in Config.extra. Pure.
  *
- * Config.extra holds those that the file sets, except CONF_SECRET ones. A release that begins to honor a key therefore
- * finds it in the cluster's state. Below SCH_LEVEL_EXTRA_KEYS the state has none, and adoption takes them from the file. */
+ * Config.extra holds the EXTRA and GONE keys that the file sets, except CONF_SECRET ones. A release that begins to honor
+ * a key therefore finds it in the cluster's state. A configuration that was stored below feature version 7 has none. */
 #ifndef PROTO_CONFIG_EXTRA_KEYS_H
 #define PROTO_CONFIG_EXTRA_KEYS_H
 
 #include "proto/config/keys.h"
 
-/* The value of a SINCE key, borrowed. NULL if it is unset or does not act at FEATURE_VERSION, and for all other keys. */
-const char *mu_conf_extra(const Mu__Config *config, enum mu_conf_key key, uint32_t feature_version);
-
-/* The same for display: the value if this release can honor the key. */
-const char *mu_conf_extra_shown(const Mu__Config *config, enum mu_conf_key key);
+/* The value of an EXTRA key, borrowed. NULL if it is unset, and for all other keys. */
+const char *mu_conf_extra(const Mu__Config *config, enum mu_conf_key key);
 
 /* Whether KEY does more when the file sets it, even to its default. Config.extra then holds it too. */
 bool mu_conf_presence_matters(enum mu_conf_key key);

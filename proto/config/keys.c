@@ -6,10 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "proto/schema/level.h"
-
 #define UNSET "(null)"
-#define CONF_SINCE(rule) CONF_USED, .since = (rule)
+#define CONF_EXTRA CONF_USED, .is_extra = true
 
 const struct mu_conf_key_row mu_conf_keys[] = {
 #define MU_CONF_KEY(name, kind, low, high, words, unit, fallback, use, note, flags) \

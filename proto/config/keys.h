@@ -7,7 +7,7 @@
  *   all others      borrowed text; "" if unset
  *
  * Each option word gets mu_conf_KEY_WORD(config), a bool or an int64_t. A key that the checker reports as ignored
- * has no getter, and neither has one that waits for adoption (extra_keys.h).
+ * has no getter, and neither has one that is stored apart (extra_keys.h).
  * Tables use MU_KEY_KEY and MU_WORD_KEY_WORD with the functions below. */
 #ifndef PROTO_CONFIG_KEYS_H
 #define PROTO_CONFIG_KEYS_H
@@ -64,7 +64,7 @@ extern const struct mu_conf_key_row {
 	int64_t low, high;
 	enum mu_conf_kind kind;
 	enum mu_conf_use use;
-	uint32_t since; /* the feature version from which it acts, or 0 */
+	bool is_extra; /* it is stored in Config.extra */
 	unsigned traits;
 } mu_conf_keys[MU_CONF_KEYS];
 
@@ -135,7 +135,7 @@ bool mu_list_has(const char *list, const char *item);
 #define CONF__IF_KEPT(getter)
 #define CONF__IF_GONE(getter)
 #define CONF__IF_HOST(getter)
-#define CONF__IF_SINCE(rule) CONF__IF_GONE
+#define CONF__IF_EXTRA(getter)
 #define CONF__WORD_NUMBER(name) CONF__GETTER(int64_t, name, mu_conf_word_number, MU_WORD_##name)
 #define CONF__WORD_FLAG(name) CONF__GETTER(bool, name, mu_conf_word_given, MU_WORD_##name)
 #define CONF__WORD_TEXT CONF__WORD_FLAG

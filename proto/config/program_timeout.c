@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "proto/config/extra_keys.h"
-#include "proto/schema/level.h"
 
 enum { NO_LIMIT_SEC = 65534 }; /* what Slurm shows for an unset limit */
 
@@ -18,46 +17,36 @@ int64_t mu_program_timeout_sec(const Mu__Config *config)
 	return as_limit(mu_conf_PrologEpilogTimeout(config));
 }
 
-static int64_t timeout_sec(const Mu__Config *config, enum mu_conf_key key, uint32_t feature_version)
+static int64_t timeout_sec(const Mu__Config *config, enum mu_conf_key key)
 {
-	const char *own = mu_conf_extra(config, key, feature_version);
+	const char *own = mu_conf_extra(config, key);
 
 	return own ? as_limit(strtoll(own, NULL, 10)) : mu_program_timeout_sec(config);
 }
 
-static const char *timeout_key(const Mu__Config *config, enum mu_conf_key key, uint32_t feature_version)
+static const char *timeout_key(const Mu__Config *config, enum mu_conf_key key)
 {
-	if (!mu_conf_extra(config, key, feature_version))
+	if (!mu_conf_extra(config, key))
 		key = MU_KEY_PrologEpilogTimeout;
 	return mu_conf_keys[key].name;
 }
 
-int64_t mu_prolog_timeout_sec(const Mu__Config *config, uint32_t feature_version)
+int64_t mu_prolog_timeout_sec(const Mu__Config *config)
 {
-	return timeout_sec(config, MU_KEY_PrologTimeout, feature_version);
+	return timeout_sec(config, MU_KEY_PrologTimeout);
 }
 
-int64_t mu_epilog_timeout_sec(const Mu__Config *config, uint32_t feature_version)
+int64_t mu_epilog_timeout_sec(const Mu__Config *config)
 {
-	return timeout_sec(config, MU_KEY_EpilogTimeout, feature_version);
+	return timeout_sec(config, MU_KEY_EpilogTimeout);
 }
 
-int64_t mu_slurmctld_program_timeout_sec(const Mu__Config *config, enum mu_conf_key program,
-					 uint32_t feature_version)
+const char *mu_prolog_timeout_key(const Mu__Config *config)
 {
-	if (feature_version < SCH_LEVEL_PROGRAM_TIMEOUTS)
-		return -1;
-	if (program == MU_KEY_PrologSlurmctld)
-		return mu_prolog_timeout_sec(config, feature_version);
-	return mu_epilog_timeout_sec(config, feature_version);
+	return timeout_key(config, MU_KEY_PrologTimeout);
 }
 
-const char *mu_prolog_timeout_key(const Mu__Config *config, uint32_t feature_version)
+const char *mu_epilog_timeout_key(const Mu__Config *config)
 {
-	return timeout_key(config, MU_KEY_PrologTimeout, feature_version);
-}
-
-const char *mu_epilog_timeout_key(const Mu__Config *config, uint32_t feature_version)
-{
-	return timeout_key(config, MU_KEY_EpilogTimeout, feature_version);
+	return timeout_key(config, MU_KEY_EpilogTimeout);
 }

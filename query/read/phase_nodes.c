@@ -158,15 +158,13 @@ static int64_t power_timeout_sec(const Mu__Config *config, const char *node, boo
 	return (int64_t)(boots ? mu_conf_ResumeTimeout(config) : mu_conf_SuspendTimeout(config));
 }
 
-static struct timeout phase_timeout(const Mu__Config *config, uint32_t level, uint32_t phase)
+static struct timeout phase_timeout(const Mu__Config *config, uint32_t phase)
 {
 	switch (phase) {
 	case MU__RUN_PHASE__RUN_PROLOG:
-		return (struct timeout){mu_prolog_timeout_sec(config, level),
-					.key = mu_prolog_timeout_key(config, level)};
+		return (struct timeout){mu_prolog_timeout_sec(config), .key = mu_prolog_timeout_key(config)};
 	case MU__RUN_PHASE__RUN_EPILOG:
-		return (struct timeout){mu_epilog_timeout_sec(config, level),
-					.key = mu_epilog_timeout_key(config, level)};
+		return (struct timeout){mu_epilog_timeout_sec(config), .key = mu_epilog_timeout_key(config)};
 	case MU__RUN_PHASE__RUN_STOPPING:
 		return (struct timeout){
 		    (int64_t)(mu_conf_KillWait(config) + mu_conf_UnkillableStepTimeout(config)),
@@ -181,17 +179,11 @@ static struct timeout phase_timeout(const Mu__Config *config, uint32_t level, ui
 static struct timeout timeout_of(const Mu__ClusterRow *cluster, const Mu__Config *config,
 				 const Mu__PhaseNodes *group)
 {
-	uint32_t level = cluster->level;
-
 	switch (group->stall) {
 	case STALL(PROLOG_SLURMCTLD):
-		return (struct timeout){
-		    mu_slurmctld_program_timeout_sec(config, MU_KEY_PrologSlurmctld, level),
-		    .key = mu_prolog_timeout_key(config, level)};
+		return phase_timeout(config, MU__RUN_PHASE__RUN_PROLOG);
 	case STALL(EPILOG_SLURMCTLD):
-		return (struct timeout){
-		    mu_slurmctld_program_timeout_sec(config, MU_KEY_EpilogSlurmctld, level),
-		    .key = mu_epilog_timeout_key(config, level)};
+		return phase_timeout(config, MU__RUN_PHASE__RUN_EPILOG);
 	case STALL(BOOT):
 		return (struct timeout){power_timeout_sec(config, group->longest_node, true), "ResumeTimeout",
 					cluster->leader_since_usec};
@@ -205,7 +197,7 @@ static struct timeout timeout_of(const Mu__ClusterRow *cluster, const Mu__Config
 	case STALL(FIRST_HEALTH_CHECK):
 		return (struct timeout){.sec = MU_HEALTH_CHECK_TIMEOUT_SEC};
 	default:
-		return phase_timeout(config, level, group->phase);
+		return phase_timeout(config, group->phase);
 	}
 }
 

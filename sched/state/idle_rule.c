@@ -22,7 +22,7 @@ static uint32_t parse_sec(const char *text)
 
 static const char *setting(const struct sch_state *st, enum mu_conf_key key)
 {
-	const char *value = mu_conf_extra(sch__conf(st), key, st->cluster->level);
+	const char *value = mu_conf_extra(sch__conf(st), key);
 
 	return value ? value : mu_conf_text(NULL, key);
 }

@@ -52,7 +52,7 @@ def keys_with_values(text):
     table = pathlib.Path(TOP, "proto/config/confkeys.def").read_text()
     for row in csv.reader(re.findall(r"(?m)^MU_CONF_KEY\((.*)\)$", table), skipinitialspace=True):
         key, kind, low, high, words, _, _, use, note, traits = row
-        if key in FIXED or not (use.startswith(("USED", "SINCE")) or use == "CGROUP" and not note):
+        if key in FIXED or not (use.startswith(("USED", "EXTRA")) or use == "CGROUP" and not note):
             continue
         options = re.findall(r"(?m)^MU_CONF_WORD\(%s, (\w+), (\w+)" % key, table)
         values = [word for word in words.split() if not re.search("^-|>", word)]

@@ -32,7 +32,7 @@ def missing_traits(table):
 def main():
     table = read(TOP, TABLE)
     words = re.findall(r"^MU_CONF_WORD\((\w+), (\w+)", table, re.M)
-    keys = set(re.findall(r'^MU_CONF_KEY\((\w+),.*", (?:USED|SINCE\(\w+\)|CGROUP, ""),', table, re.M)) - {key for key, _ in words}
+    keys = set(re.findall(r'^MU_CONF_KEY\((\w+),.*", (?:USED|EXTRA|CGROUP, ""),', table, re.M)) - {key for key, _ in words}
     code = "".join(read(TOP, path) for path in sources(TOP, (".c", ".h", ".def")) if not path.startswith("tests/") and path != TABLE)
     used = set(re.findall(r"\b(?:mu_conf|MU_KEY|MU_WORD)_(\w+)", code))
     used |= {name for name in BY_NAME if '"' + name.split("_", 1)[1] in code}

@@ -221,7 +221,7 @@ void agent_env_words(const struct agent *a, const struct agent_attempt *t, struc
 	    .conf_path = a->conf_path,
 	    .oom_kill_step = mu_conf_TaskPluginParam_OOMKillStep(a->live),
 	    .nvidia_variable = !rules->omits_nvidia_variable ||
-			       mu_conf_SlurmctldParameters_compat_nvidia_variable(a->live),
+			       mu_conf_SlurmctldParameters_export_nvidia_visible_devices(a->live),
 	    .drops_stale_gpus = rules->renews_environment,
 	    .exports_open_mode = rules->exports_open_mode,
 	    .pack = mu_layout_packs(mu_conf_SelectTypeParameters(a->live)),

@@ -115,12 +115,10 @@ static void list_patterns(const struct agent *a, const struct request *r, Mu__Pr
 static uint32_t limit_sec(const struct agent *a, enum agent_prog_kind kind)
 {
 	int64_t sec = kind_row[kind].fixed_limit_sec;
-	if (kind == AGENT_PROLOG)
-		sec = mu_prolog_timeout_sec(a->live, a->feature_version);
-	else if (kind == AGENT_EPILOG)
-		sec = mu_epilog_timeout_sec(a->live, a->feature_version);
-	else if (kind == AGENT_PROLOG_CTLD || kind == AGENT_EPILOG_CTLD)
-		sec = mu_slurmctld_program_timeout_sec(a->live, kind_row[kind].key, a->feature_version);
+	if (kind == AGENT_PROLOG || kind == AGENT_PROLOG_CTLD)
+		sec = mu_prolog_timeout_sec(a->live);
+	else if (kind == AGENT_EPILOG || kind == AGENT_EPILOG_CTLD)
+		sec = mu_epilog_timeout_sec(a->live);
 	else if (kind == AGENT_MAIL || kind == AGENT_UNKILLABLE)
 		sec = mu_program_timeout_sec(a->live);
 	return (uint32_t)MAX(sec, 0);
@@ -131,9 +129,9 @@ static const char *limit_name(const struct agent *a, struct agent_prog *p)
 	if (kind_row[p->kind].fixed_limit_sec)
 		return mu_arena_printf(&p->arena, "%u s", p->program.status.limit_sec);
 	if (p->kind == AGENT_PROLOG || p->kind == AGENT_PROLOG_CTLD)
-		return mu_prolog_timeout_key(a->live, a->feature_version);
+		return mu_prolog_timeout_key(a->live);
 	if (p->kind == AGENT_EPILOG || p->kind == AGENT_EPILOG_CTLD)
-		return mu_epilog_timeout_key(a->live, a->feature_version);
+		return mu_epilog_timeout_key(a->live);
 	return "PrologEpilogTimeout";
 }
 

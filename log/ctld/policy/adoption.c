@@ -231,7 +231,7 @@ static void survey_extra_keys(const struct ctl *c, const Mu__Config *file, struc
 	if (source == active || has_same_source(source, active))
 		return;
 	for (int key = 0; key < MU_CONF_KEYS; key++) {
-		const char *value = mu_conf_extra_shown(source, key);
+		const char *value = mu_conf_extra(source, key);
 
 		if (!value)
 			continue;

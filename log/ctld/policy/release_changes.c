@@ -21,8 +21,8 @@ struct change {
 
 static bool is_set(const Mu__Config *config, enum mu_conf_key key)
 {
-	if (mu_conf_keys[key].since)
-		return mu_conf_extra_shown(config, key) != NULL;
+	if (mu_conf_keys[key].is_extra)
+		return mu_conf_extra(config, key) != NULL;
 	return strcmp(mu_conf_text(config, key), mu_conf_text(NULL, key)) != 0;
 }
 

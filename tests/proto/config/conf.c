@@ -717,18 +717,16 @@ Test(conf, program_timeouts)
 {
 	static const struct {
 		const char *lines;
-		uint32_t feature_version;
 		int64_t prolog_sec, epilog_sec;
 		bool warns;
 	} rows[] = {
-	    {"", 7, -1, -1, false},
-	    {"PrologEpilogTimeout=9 PrologTimeout=3", 7, 3, 9, false},
-	    {"PrologEpilogTimeout=9 PrologTimeout=3", 6, 9, 9, false},
-	    {"epilogtimeout=4", 7, -1, 4, false},
-	    {"PrologEpilogTimeout=9 PrologTimeout=UNLIMITED EpilogTimeout=0", 7, -1, -1, false},
-	    {"PrologEpilogTimeout=9 PrologTimeout=soon", 7, 9, 9, true},
-	    {"PrologEpilogTimeout=9 PrologTimeout=00:05:00", 7, 9, 9, true},
-	    {"PrologEpilogTimeout=9 EpilogTimeout=86400", 7, 9, 9, true},
+	    {"", -1, -1, false},
+	    {"PrologEpilogTimeout=9 PrologTimeout=3", 3, 9, false},
+	    {"epilogtimeout=4", -1, 4, false},
+	    {"PrologEpilogTimeout=9 PrologTimeout=UNLIMITED EpilogTimeout=0", -1, -1, false},
+	    {"PrologEpilogTimeout=9 PrologTimeout=soon", 9, 9, true},
+	    {"PrologEpilogTimeout=9 PrologTimeout=00:05:00", 9, 9, true},
+	    {"PrologEpilogTimeout=9 EpilogTimeout=86400", 9, 9, true},
 	};
 	for (size_t i = 0; i < ROWS(rows); i++) {
 		struct world w = {0};
@@ -737,8 +735,8 @@ Test(conf, program_timeouts)
 		Mu__Config *c;
 		const char *text = mu_arena_printf(&arena, "ClusterName=a\nSlurmctldHost=h\n%s\n", rows[i].lines);
 		cr_assert_eq(parse(&w, text, &arena, &c, &err), 0, "%s", err.text);
-		cr_expect_eq(mu_prolog_timeout_sec(c, rows[i].feature_version), rows[i].prolog_sec, "%s", text);
-		cr_expect_eq(mu_epilog_timeout_sec(c, rows[i].feature_version), rows[i].epilog_sec, "%s", text);
+		cr_expect_eq(mu_prolog_timeout_sec(c), rows[i].prolog_sec, "%s", text);
+		cr_expect_eq(mu_epilog_timeout_sec(c), rows[i].epilog_sec, "%s", text);
 		cr_expect_eq(strstr(w.notes, "Timeout") != NULL, rows[i].warns, "%s%s", text, w.notes);
 		mu_arena_free(&arena);
 	}
