@@ -1,4 +1,4 @@
-/* cli/adopt.h: muster adopt, with which an upgraded cluster takes on the behavior of its new release. */
+/* cli/adopt.h: muster adopt, which says what holds the feature version back, and waits for it to rise. */
 #ifndef CLI_ADOPT_H
 #define CLI_ADOPT_H
 

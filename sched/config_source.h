@@ -14,16 +14,7 @@
 #include "proto/schema/wire.pb-c.h"
 #include "sched/sched.h"
 
-enum sch_config_verdict {
-	SCH_CONFIG_APPLY,
-	SCH_CONFIG_UNCHANGED,
-	SCH_CONFIG_OUT_OF_DATE,
-	SCH_CONFIG_NOT_ENABLED
-};
-
-/* Whether reconfig_on_restart in CONFIG acts. Version 0.3.0 ignored the option, so a cluster that has had it since then
- * also needs to adopt a later release, or enable_ignored_settings. */
-bool sch_config_restart_option_acts(const struct sch_state *st, const Mu__Config *config);
+enum sch_config_verdict { SCH_CONFIG_APPLY, SCH_CONFIG_UNCHANGED, SCH_CONFIG_OUT_OF_DATE };
 
 /* Judges SET, the event that was made from the request ASK. */
 enum sch_config_verdict sch_config_judge(const struct sch_state *st, const Mu__ReconfigureAsk *ask,

@@ -44,7 +44,7 @@ sched_src = files(
     'needs/features.c', 'needs/gpus.c', 'needs/released_resolved.c', 'needs/resolved.c', 'needs/shape.c',
     'node/node_set.c', 'node/outage.c', 'node/power.c', 'node/power_programs.c', 'node/power_request.c', 'node/service_status.c',
     'node/power_settings.c', 'node/reason.c', 'node/reboot.c', 'node/transition.c',
-    'policy/account_change.c', 'policy/account_rows.c', 'policy/catalog.c', 'policy/config_history.c', 'policy/site_facts.c', 'policy/dynamic_nodes.c', 'policy/enroll.c', 'policy/ignored_settings.c',
+    'policy/account_change.c', 'policy/account_rows.c', 'policy/catalog.c', 'policy/config_history.c', 'policy/dynamic_nodes.c', 'policy/enroll.c', 
     'policy/factor.c', 'policy/input_check.c', 'policy/jobcomp.c', 'policy/limit.c', 'policy/priority.c',
     'policy/account_apply.c', 'policy/account_rights.c', 'state/account_tree.c', 'state/mentions.c',
     'policy/responsive.c', 'state/run_history.c', 'policy/quota_withheld.c',

@@ -138,6 +138,7 @@ size_t sch_power_nodes(const struct sch_state *st, uint32_t program, uint64_t af
 /* Whether REFUSAL would be recorded at NOW_USEC: it is new, and no working agent serves the node. */
 bool sch_refusal_applies(const struct sch_state *st, const Mu__NodeRefused *refusal, int64_t now_usec);
 bool sch_founded(const struct sch_state *st);
+uint32_t sch_node_count(const struct sch_state *st);
 struct sch_counts {
 	uint32_t jobs_pending, jobs_running, jobs_completing, jobs_total;
 	uint32_t jobs_planned; /* of those pending, with a planned start */

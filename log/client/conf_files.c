@@ -107,7 +107,6 @@ struct reading {
 	struct file_set set;
 	bool must_generate;	/* a file cannot be distributed as it is */
 	bool is_local;		/* see mu_conf_parse_local */
-	bool ignores_yaml;	/* as if there were no topology.yaml */
 	conf_files_visit visit; /* may be NULL; gets note_arg */
 	struct mu_map visited;
 };
@@ -144,8 +143,6 @@ static int on_parser_read(void *arg, const char *name, struct mu_arena *arena, c
 {
 	struct reading *r = arg;
 
-	if (r->ignores_yaml && strcmp(name, "topology.yaml") == 0)
-		return MU_ENOENT;
 	r->must_generate |= strcmp(name, CONF_FILES_MAIN) == 0;
 	visit_file(r, name);
 	return read_parsed_file(r, path_beside(arena, r->path, name), name, ret_text, err);
@@ -288,25 +285,6 @@ static int parse(struct reading *r, Mu__Config **ret_config, struct mu_err *err)
 	return mu_conf_parse(r->path, text, on_parser_read, on_parser_note, r, r->set.arena, ret_config, err);
 }
 
-/* The topology as version 0.2.0 read it, for a cluster in which topology.yaml does not act yet. NULL if it is invalid. */
-static Mu__Config *read_without_yaml(const char *path, struct mu_arena *arena)
-{
-	struct reading r = {.path = path, .set = new_set(arena), .ignores_yaml = true};
-	Mu__Config part = MU__CONFIG__INIT;
-	Mu__Config *whole = NULL;
-	struct mu_err err = {0};
-
-	if (parse(&r, &whole, &err))
-		return NULL;
-	part.key = whole->key;
-	part.n_key = whole->n_key;
-	part.topology = whole->topology;
-	part.n_topology = whole->n_topology;
-	part.block_size = whole->block_size;
-	part.n_block_size = whole->n_block_size;
-	return mu_arena_dup(arena, &part, sizeof part);
-}
-
 static void set_origin(Mu__ReconfigureAsk *request, const char *path, struct mu_arena *arena)
 {
 	char host[HOST_NAME_MAX + 1] = "";
@@ -445,14 +423,10 @@ int conf_files_read(const char *path, mu_conf_note note, void *arg, struct mu_ar
 	if (rc)
 		return rc;
 	request.config = mu_conf_fold(config, arena);
-	if (config->earlier)
-		request.config->earlier = mu_conf_fold(config->earlier, arena);
 	request.source = mu_arena_strdup(arena, path);
 	request.has_changed_usec = true;
 	request.changed_usec = r.set.changed_usec;
 	set_origin(&request, path, arena);
-	if (config->topology_name || config->n_other_topology)
-		request.without_yaml = read_without_yaml(path, arena);
 	rc = check_job_container(&r, config, err);
 	if (!rc && conf_files_are_served(config))
 		rc = attach_files(&r, &request, err);

@@ -11,7 +11,6 @@
 #include "log/client/job_container.h"
 #include "log/client/plugin_file.h"
 #include "log/client/unread_files.h"
-#include "log/ctld/policy/release_changes.h"
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/runtime/tokens.h"
 #include "log/ctld/runtime/trace.h"
@@ -121,7 +120,7 @@ static void check_controllers(struct check *k, const Mu__Config *config)
 		    &err);
 	if (mu_conf_SlurmctldParameters_hold_feature_version(config))
 		on_finding(k, MU_CONF_WARNING,
-			   "SlurmctldParameters=hold_feature_version: muster adopt is refused");
+			   "SlurmctldParameters=hold_feature_version: an upgrade does not finish while this is set");
 	int no_user = ctl_slurm_user(config, &uid, &err);
 	add_error(k, no_user, &err);
 	if (!no_user && filter_script_check(config, k->path, uid, &err))
@@ -234,7 +233,7 @@ static void print_findings(struct check *k)
 	}
 }
 
-int ctl_check_config(const char *path, const char *name)
+int ctl_check_config(const char *path)
 {
 	struct check k = {.path = path};
 	struct mu_err err = {0};
@@ -248,7 +247,6 @@ int ctl_check_config(const char *path, const char *name)
 		check_controllers(&k, config);
 		check_plugins(&k, config);
 		unread_files_report(path, on_finding, &k);
-		release_changes_print_immediate(config, name, stderr);
 	}
 	print_findings(&k);
 	if (config && !k.errors)

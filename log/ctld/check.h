@@ -3,8 +3,7 @@
 #define LOG_CTLD_CHECK_H
 
 /* Prints every finding about the configuration at PATH to standard error, grouped by kind, and the verdict to standard
- * output. Before the findings come the actions that an upgrade needs, judged by the data of controller NAME (NULL: the one
- * on this host). Returns the exit code: 1 if a daemon would refuse the files. */
-int ctl_check_config(const char *path, const char *name);
+ * output. Returns the exit code: 1 if a daemon would refuse the files. */
+int ctl_check_config(const char *path);
 
 #endif

@@ -11,8 +11,8 @@
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/commit/unfinished.h"
 #include "log/ctld/core.h"
-#include "log/ctld/policy/adoption.h"
 #include "log/ctld/policy/level_hold.h"
+#include "log/ctld/policy/upgrade.h"
 #include "log/ctld/rpc/blobs.h"
 #include "log/ctld/rpc/edge.h"
 #include "log/ctld/rpc/gauges.h"
@@ -58,7 +58,6 @@
 #include "log/ctld/watch/peer_status.h"
 #include "log/ctld/watch/progress.h"
 #include "log/ctld/watch/silence.h"
-#include "log/ctld/watch/srun_cancel.h"
 #include "log/os/diag.h"
 #include "proto/base/alloc.h"
 #include "proto/config/conf.h"
@@ -238,7 +237,7 @@ static void on_role(void *arg, enum log_role role, uint64_t term, uint64_t leade
 	if (lost || won) {
 		c->leader_ready = false;
 		c->election_unlogged = won;
-		c->decided_in_flight = c->tick_in_flight = c->level_in_flight = c->founded_in_flight = false;
+		c->decided_in_flight = c->tick_in_flight = c->founded_in_flight = false;
 		c->decide_void_pos = 0;
 		c->stamp = (struct ctl_stamp){0, 0}; /* others stamped since, or may have */
 	}
@@ -256,6 +255,8 @@ void ctl_elected(struct ctl *c, uint64_t pos)
 			found(c);
 		return;
 	}
+	if (ctl_upgrade_delays_leader(c))
+		return;
 	c->leader_ready = true;
 	ctl_generation_elected(c, pos);
 	ctl_id_skip_housekeeping(c);
@@ -433,7 +434,6 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_peer_status_housekeeping(c, ctl_notes_describe);
 	ctl_silence_housekeeping(c);
 	ctl_node_stalls_housekeeping(c);
-	ctl_srun_cancel_housekeeping(c);
 	if (may_tick(c))
 		ctl_due(c);
 	ctl_power_housekeeping(c);
@@ -441,7 +441,7 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_cron_access_housekeeping(c);
 	ctl_user_names_housekeeping(c);
 	ctl_triggers_housekeeping(c);
-	ctl_adoption_housekeeping(c);
+	ctl_upgrade_housekeeping(c);
 	ctl_filter_pool_housekeeping(c);
 	if (c->waiting)
 		ctl_req_retry_waiting(c);

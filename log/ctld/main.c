@@ -567,7 +567,7 @@ int main(int argc, char **argv)
 	ctl_damage_init(argv);
 	options(c, argc, argv);
 	if (c->opt.check)
-		return ctl_check_config(ctl_conf_path(c->opt.conf_path), c->opt.name[0] ? c->opt.name : NULL);
+		return ctl_check_config(ctl_conf_path(c->opt.conf_path));
 	if (only_jwks)
 		return (int)ctl_jwks_file_sync(ctl_conf_path(c->opt.conf_path), replace_jwks);
 	if (only_reload)

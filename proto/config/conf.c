@@ -64,7 +64,7 @@ static int parse(struct conf *c, const char *text)
 	return 0;
 }
 
-static int run_once(struct conf *c, const char *text, Mu__Config **ret_config)
+static int run(struct conf *c, const char *text, Mu__Config **ret_config)
 {
 	c->config = mu_arena_alloc(c->arena, sizeof(*c->config));
 	mu__config__init(c->config);
@@ -91,35 +91,6 @@ static int run_once(struct conf *c, const char *text, Mu__Config **ret_config)
 	mu_map_clear(&c->switch_at);
 	mu_buf_free(&c->idle);
 	return rc == MU_ESYNTAX || !rc ? rc : MU_EINVAL;
-}
-
-static bool is_same(const Mu__Config *a, const Mu__Config *b)
-{
-	MU_CLEANUP(mu_buf_free) struct mu_buf first = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf second = {0};
-	mu_pb_pack(&a->base, &first);
-	mu_pb_pack(&b->base, &second);
-	return first.len == second.len && memcmp(first.data, second.data, first.len) == 0;
-}
-
-static int run(struct conf *c, const char *text, Mu__Config **ret_config)
-{
-	MU_CLEANUP(mu_map_clear) struct mu_map texts = {0};
-	c->texts = &texts;
-	struct conf again = *c;
-	struct mu_err ignored = {0};
-	Mu__Config *earlier = NULL;
-	int rc = run_once(c, text, ret_config);
-	c->texts = NULL;
-	if (rc || !c->earlier_differs)
-		return rc;
-	again.as_earlier = true;
-	again.note = NULL;
-	again.report = NULL;
-	again.err = &ignored;
-	if (!run_once(&again, text, &earlier) && !is_same(c->config, earlier))
-		c->config->earlier = earlier;
-	return 0;
 }
 
 int mu_conf_parse(const char *file, const char *text, mu_conf_reader reader, mu_conf_note note, void *arg,

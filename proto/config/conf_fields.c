@@ -80,3 +80,10 @@ bool mu_config_enable_all_settings(Mu__Config *config)
 	changed |= SET_MARK(disable_root_jobs, mu_conf_DisableRootJobs(config));
 	return changed;
 }
+
+void mu_config_complete(Mu__Config *config, const Mu__Config *active)
+{
+	(void)mu_config_enable_all_settings(config);
+	if (!config->extra && active)
+		config->extra = active->extra;
+}

@@ -27,4 +27,8 @@ unsigned mu_conf_heartbeat_msec(const Mu__Config *config);
  * was missing. Raising the feature version to 6 does this to the stored configuration, so later marks do not belong here. */
 bool mu_config_enable_all_settings(Mu__Config *config);
 
+/* Adds to CONFIG, which is to replace ACTIVE, what it lacks if it comes from the history of an earlier release: those
+ * marks, and the extra keys, which it then borrows from ACTIVE. ACTIVE may be NULL. */
+void mu_config_complete(Mu__Config *config, const Mu__Config *active);
+
 #endif

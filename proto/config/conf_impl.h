@@ -69,9 +69,6 @@ struct conf {
 	mu_conf_report report; /* set when checking: errors do not end the parse */
 	bool is_argument; /* the main text comes from a command line */
 	bool is_local; /* see mu_conf_parse_local */
-	bool as_earlier;       /* lines are read as below SCH_LEVEL_LINE_SYNONYMS */
-	bool earlier_differs; /* some line may mean something else there */
-	struct mu_map *texts; /* what READER has given, by name; AS_EARLIER takes them from here */
 	int errors;
 	void *arg;
 	struct mu_arena *arena;

@@ -273,7 +273,7 @@ static bool is_overruled(struct conf *c, const struct conf__line *line, int at, 
 	} synonyms[] = {{"Procs", "CPUs"},	    {"Sockets", "SocketsPerBoard"}, {"Features", "Feature"},
 			{"Shared", "OverSubscribe"}, {"PriorityTier", "Priority"},   {"PriorityJobFactor", "Priority"}};
 	const struct conf__pair *pair = &line->pair[at];
-	for (size_t i = 0; i < sizeof(synonyms) / sizeof(synonyms[0]) && !c->as_earlier; i++) {
+	for (size_t i = 0; i < sizeof(synonyms) / sizeof(synonyms[0]); i++) {
 		if (strcasecmp(pair->key, synonyms[i].weaker))
 			continue;
 		const char *value = line_value(line, synonyms[i].stronger);
@@ -281,7 +281,6 @@ static bool is_overruled(struct conf *c, const struct conf__line *line, int at, 
 			value = cpus;
 		if (!value)
 			return false;
-		c->earlier_differs = true;
 		if (strcasecmp(value, pair->value))
 			conf__note(c, synonyms[i].weaker,
 				   mu_arena_printf(c->arena, "%s is ignored, because %s is set", pair->value, synonyms[i].stronger));
@@ -324,13 +323,13 @@ static void divide_sockets(struct conf *c, const char *names, Mu__NodeConf *node
 	uint32_t sockets = node->sockets;
 	if (!node->has_sockets && node->cpus % socket_cpus == 0)
 		sockets = (uint32_t)(node->cpus / socket_cpus);
-	if (node->boards <= 1 || !sockets || c->as_earlier)
+	if (node->boards <= 1 || !sockets)
 		return;
 	if (sockets % node->boards) {
 		conf__note(c, names, mu_arena_printf(c->arena, "Boards is ignored, because it does not divide %u sockets", sockets));
 		node->boards = 1;
 	}
-	node->has_sockets = c->earlier_differs = true;
+	node->has_sockets = true;
 	node->sockets = sockets / node->boards;
 }
 

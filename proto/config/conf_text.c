@@ -335,13 +335,7 @@ static int fetch(struct conf *c, const char *name, const char **ret_text)
 	struct mu_err inner = {0};
 	if (c->files == CONF__MAX_FILES)
 		return conf__fail(c, MU_ELIMIT, "more than %d files are included", CONF__MAX_FILES);
-	if (c->as_earlier) {
-		*ret_text = mu_map_get_str(c->texts, name);
-		return *ret_text ? 0 : MU_ENOENT;
-	}
 	int rc = c->reader ? c->reader(c->arg, name, c->arena, ret_text, &inner) : MU_ENOENT;
-	if (!rc && c->texts && *ret_text)
-		mu_map_put_str(c->texts, name, mu_arena_strdup(c->arena, *ret_text));
 	if (rc == MU_ENOENT)
 		return rc;
 	if (rc)

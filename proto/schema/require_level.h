@@ -7,7 +7,7 @@
 #include "proto/base/err.h"
 #include "proto/schema/level.h"
 
-#define MU_ADOPT_REMEDY "upgrade all hosts, then run muster adopt"
+#define MU_ADOPT_REMEDY "finish the upgrade; muster adopt says what holds it back"
 
 /* Returns 0 if the cluster's feature version CURRENT is at least NEEDED, and otherwise MU_EINVAL with a
  * message that begins with WHAT. */

@@ -1,8 +1,8 @@
 /* sched/explain/whatif.c: what another configuration would do to the live queue, before anybody takes it into the
  * log: two copies of State are decided to the end, one as it is and one with the configuration folded in. */
 #include "proto/base/credential.h"
+#include "proto/config/conf_fields.h"
 #include "sched/explain/copy.h"
-#include "sched/ignored_settings.h"
 #include "sched/policy/factor.h"
 #include "sched/record/state.h"
 
@@ -24,7 +24,6 @@ static void tick(struct sch_state *st, struct sch_changes *changes)
 static int configure(struct sch_state *st, const Mu__Config *config, struct sch_changes *changes,
 		     struct mu_err *err)
 {
-	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	Mu__Config adjusted = *config;
 	Mu__Event event = MU__EVENT__INIT;
 	Mu__ConfigSet set = MU__CONFIG_SET__INIT;
@@ -33,7 +32,7 @@ static int configure(struct sch_state *st, const Mu__Config *config, struct sch_
 	root.has_uid = 1;
 	root.user = (char *)"root";
 	root.verifier = mu_credential_name(MU_CREDENTIAL_SOCKET);
-	(void)sch_keep_ignored_settings(st, sch_level(st), &adjusted, NULL, &arena);
+	mu_config_complete(&adjusted, sch_config(st));
 	set.config = &adjusted;
 	event.author = &root;
 	event.kind_case = MU__EVENT__KIND_CONFIG_SET;

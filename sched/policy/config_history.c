@@ -72,15 +72,6 @@ static bool is_former(const Mu__ConfigRow *active, ProtobufCBinaryData fingerpri
 	return false;
 }
 
-bool sch_config_restart_option_acts(const struct sch_state *st, const Mu__Config *config)
-{
-	const Mu__Config *active = sch_config(st);
-	bool was_ignored =
-	    mu_conf_SlurmctldParameters_reconfig_on_restart(active) && !active->reconfig_on_restart;
-
-	return !was_ignored || mu_conf_SlurmctldParameters_enable_ignored_settings(config);
-}
-
 enum sch_config_verdict sch_config_judge(const struct sch_state *st, const Mu__ReconfigureAsk *ask,
 					 const Mu__ConfigSet *set)
 {
@@ -96,9 +87,6 @@ enum sch_config_verdict sch_config_judge(const struct sch_state *st, const Mu__R
 	}
 	if (is_same_hash(fingerprint, fingerprint_of(active)))
 		return SCH_CONFIG_UNCHANGED;
-	if (ask->occasion == MU__CONFIG_OCCASION__OCCASION_RESTART &&
-	    !sch_config_restart_option_acts(st, set->config))
-		return SCH_CONFIG_NOT_ENABLED;
 	bool is_older = ask->changed_usec < active->since_usec - FILE_TIME_LAG_USEC;
 	bool was_active = is_former(active, fingerprint);
 	bool is_out_of_date = is_older && was_active;

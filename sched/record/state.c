@@ -80,6 +80,11 @@ int64_t sch_now_usec(const struct sch_state *st)
 	return st->cluster->now_usec;
 }
 
+uint32_t sch_node_count(const struct sch_state *st)
+{
+	return st->node_count;
+}
+
 uint32_t sch_level(const struct sch_state *st)
 {
 	return st->cluster->level;

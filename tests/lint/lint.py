@@ -81,7 +81,7 @@ RESERVED = [
     # The settings that release 0.2.0 ignored. Every other rule has one gate, the feature version.
     ("mu_conf_is_current", "sch__since", (
         "exec/agent/step_ports.c", "log/ctld/policy/remote_admin.c", "log/ctld/site/reservations.c", "proto/config/imex.c",
-        "proto/config/keys.", "sched/apply/evolve_node.c", "sched/apply/orders.c", "sched/policy/ignored_settings.c",
+        "proto/config/keys.", "sched/apply/evolve_node.c", "sched/apply/orders.c",
         "sched/state/fairshare.c", "sched/state/licence.c")),
 ]
 # One function writes a job's requeue_after. Loading a row only copies it.

@@ -2,6 +2,7 @@
 #include "log/ctld/policy/level_hold.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "log/client/conf_files.h"
 #include "log/ctld/runtime/health.h"
@@ -58,12 +59,14 @@ void ctl_level_hold_housekeeping(struct ctl *c)
 	started = true;
 	bool active_holds = can_rise && has_hold(sch_config(c->st));
 	bool holds = active_holds || atomic_load(&file_holds);
+	uint32_t held_level = MAX(level, MU_PREVIOUS_LEVEL);
 
-	c->level_offered = holds ? level : MU_LEVEL;
+	c->level_offered = holds ? held_level : MU_LEVEL;
 	if (holds && can_rise)
 		ctl_health_raise(MU_HEALTH_FEATURE_VERSION_HELD,
-				 "the feature version is held at %u by %s; this musterd supports %u", level,
-				 active_holds ? "the active configuration" : c->opt.conf_path, MU_LEVEL);
+				 "the feature version is held at %u by %s; this musterd supports %u",
+				 held_level, active_holds ? "the active configuration" : c->opt.conf_path,
+				 MU_LEVEL);
 	else
 		ctl_health_clear(MU_HEALTH_FEATURE_VERSION_HELD);
 }

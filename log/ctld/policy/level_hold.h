@@ -1,8 +1,8 @@
 /* log/ctld/policy/level_hold.h: SlurmctldParameters=hold_feature_version.
  *
  * A controller holds the feature version if the word is in the active configuration or in its own file, which it
- * reads at start and after each reconfiguration. It then offers the cluster's present version instead of the latest
- * that it supports, so the cluster cannot adopt a release. Earlier releases ignore the word. Core thread only. */
+ * reads at start and after each reconfiguration. It then offers the version of the previous release instead of the
+ * latest that it supports, or the cluster's if that has risen already. Core thread only. */
 #ifndef LOG_CTLD_POLICY_LEVEL_HOLD_H
 #define LOG_CTLD_POLICY_LEVEL_HOLD_H
 

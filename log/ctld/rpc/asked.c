@@ -5,7 +5,6 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "log/ctld/policy/adoption.h"
 #include "log/ctld/rpc/asked.h"
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/runtime/clock.h"
@@ -28,7 +27,7 @@ static char *act_of(const Mu__Request *r, struct mu_arena *arena)
 	const Mu__Event *e = r->ask_case == MU__REQUEST__ASK_EVENT ? r->event->event : NULL;
 
 	if (r->ask_case == MU__REQUEST__ASK_RECONFIGURE && r->reconfigure->adopt)
-		return mu_arena_strdup(arena, CTL_ADOPTION_ACT);
+		return mu_arena_strdup(arena, "adopt");
 	if (r->ask_case == MU__REQUEST__ASK_RECONFIGURE)
 		return mu_arena_printf(arena, "reconfigure %.200s", word(r->reconfigure->source));
 	if (r->ask_case == MU__REQUEST__ASK_MEMBER)

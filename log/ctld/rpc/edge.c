@@ -27,7 +27,7 @@
 #include "log/ctld/view/read.h"
 #include "log/ctld/view/slow_query.h"
 #include "log/ctld/view/workers.h"
-#include "log/ctld/watch/daemon_releases.h"
+#include "log/ctld/watch/history_servers.h"
 #include "log/ctld/watch/node_clocks.h"
 #include "log/ctld/watch/progress.h"
 #include "log/os/diag.h"
@@ -250,7 +250,7 @@ static void route(struct ctl *c, struct ctl_req *req)
 			ctl_read_query(c, ctl_analysis, req);
 		return;
 	case MU__REQUEST__ASK_LOG:
-		ctl_releases_note_log_reader(req->request);
+		ctl_history_servers_note(req->request->log);
 		ctl_read(c, req);
 		return;
 	case MU__REQUEST__ASK_BLOB:

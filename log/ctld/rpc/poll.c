@@ -18,7 +18,6 @@
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/reply.h"
 #include "log/ctld/runtime/req.h"
-#include "log/ctld/watch/daemon_releases.h"
 #include "log/ctld/watch/node_stalls.h"
 #include "log/ctld/watch/progress.h"
 #include "log/ctld/watch/silence.h"
@@ -32,7 +31,6 @@
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 #include "sched/bounds.h"
-#include "sched/site_facts.h"
 
 enum {
 	LATE_MSEC = 1000, /* Under a burst of writes the loop turns too rarely for one slice a turn: polls that are this */
@@ -79,10 +77,7 @@ void ctl_heard_from_peer(struct ctl *c, struct mu_view bytes)
 
 	for (size_t i = 0; m && i < m->n_beat; i++) {
 		const Mu__NodeRow *row = m->beat[i]->node ? sch_node(c->st, m->beat[i]->node) : NULL;
-		const Mu__AgentRelease *release = m->beat[i]->release;
 
-		if (row && release && release->agent_start_usec == row->agent_start_usec)
-			ctl_releases_note_agent(c, m->beat[i]->node, release->agent_start_usec, release);
 		if (row)
 			heard(c, m->beat[i]->node, m->beat[i]->has_load_centi ? m->beat[i] : NULL);
 	}
@@ -131,7 +126,6 @@ static void tell_leader(struct ctl *c)
 		memcpy(name, key, len);
 		m.beat[m.n_beat] = beat_of(&arena, name, h);
 		ctl_node_stalls_get(name, m.beat[m.n_beat]);
-		m.beat[m.n_beat]->release = (Mu__AgentRelease *)ctl_releases_of_agent(c, name);
 		ctl_samples_get_gpus(name, &arena, m.beat[m.n_beat++]);
 	}
 	mu_pb_pack(&m.base, &out);
@@ -401,7 +395,6 @@ void ctl_poll_add(struct ctl *c, struct ctl_req *req)
 		return;
 	}
 	heard(c, ask->node, ask->beat);
-	ctl_releases_note_agent(c, ask->node, ask->agent_start_usec, ask->beat ? ask->beat->release : NULL);
 	ctl_node_checks_take(ask->node, ask->check);
 	p = mu_calloc(1, sizeof *p);
 	p->call = req->call;

@@ -11,7 +11,7 @@
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/commit/split.h"
 #include "log/ctld/commit/unfinished.h"
-#include "log/ctld/policy/adoption.h"
+#include "log/ctld/policy/upgrade.h"
 #include "log/ctld/rpc/asked.h"
 #include "log/ctld/rpc/blobs.h"
 #include "log/ctld/rpc/crontab.h"
@@ -39,12 +39,11 @@
 #include "log/ctld/site/user_names.h"
 #include "log/ctld/view/test_only.h"
 #include "log/ctld/view/workers.h"
-#include "log/ctld/watch/daemon_releases.h"
-#include "log/ctld/watch/srun_cancel.h"
 #include "log/os/diag.h"
 #include "proto/base/alloc.h"
 #include "proto/base/hash.h"
 #include "proto/config/conf.h"
+#include "proto/config/conf_fields.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/keys.h"
 #include "proto/schema/event_type.h"
@@ -55,7 +54,6 @@
 #include "proto/value/token_text.h"
 #include "sched/job_refusals.h"
 #include "sched/config_source.h"
-#include "sched/ignored_settings.h"
 #include "sched/outcome.h"
 
 static void wait_for_leader(struct ctl *c, struct ctl_req *req)
@@ -365,7 +363,7 @@ static void default_wait_all_nodes(const struct sch_state *st, Mu__SubmitAsk *as
 	const Mu__Config *config = sch_config(st);
 	bool waits = ask->spec->batch ? mu_conf_SchedulerParameters_sbatch_wait_nodes(config)
 				      : mu_conf_SchedulerParameters_salloc_wait_nodes(config);
-	bool must_wait = ask->spec->batch && sch_level(st) >= SCH_LEVEL_DEFER_BATCH && mu_conf_PrologFlags_DeferBatch(config) &&
+	bool must_wait = ask->spec->batch && mu_conf_PrologFlags_DeferBatch(config) &&
 			 !mu_conf_word_given(config, MU_WORD_PrologFlags_NoHold);
 
 	for (size_t i = 0; i <= ask->n_component; i++) {
@@ -531,12 +529,7 @@ static void lead_register(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 		ctl_req_fail(c, req, MU_EPERM, "A node can register only itself.");
 		return;
 	}
-	if (sch_founded(c->st) && mu_conf_MusterSpank(sch_config(c->st)) && ask->version && strverscmp(ask->version, "0.3.0") < 0) {
-		ask->node->fault = "MusterSpank needs muster-agent 0.3.0 or later; upgrade this node";
-		ask->node->has_slurm_job = ask->node->slurm_job = true; /* so that it also holds for a drained node */
-	}
 	ctl_identity_set_rival(c, ask->node, &req->arena);
-	ctl_releases_note_agent(c, req->author->node, ask->node->inventory->agent_start_usec, ask->release);
 	event->kind_case = MU__EVENT__KIND_NODE_REGISTERED;
 	event->node_registered = ask->node;
 	lead_one(c, req, event);
@@ -567,9 +560,6 @@ static void lead_report(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 			ctl_req_fail(c, req, MU_EPERM, "A node can report only its own actions.");
 			return;
 		}
-	/* An older controller would stop at this event. Applying it checks the node. */
-	if (sch_level(c->st) < mu_event_type(MU__EVENT__KIND_TIME_LIMIT_REACHED).level)
-		ask->n_time_limit = 0;
 	if (ask->n_ended + ask->n_steps + ask->n_errand + ask->n_time_limit > CTL_BATCH_EVENTS / 2) {
 		ctl_req_fail(c, req, MU_ELIMIT, "The node report contains too many completions.");
 		return;
@@ -631,23 +621,6 @@ static int same_cluster(const struct ctl *c, const Mu__Config *config, struct mu
 		       config->cluster_name, name);
 }
 
-static void keep_ignored_settings(const struct ctl *c, struct ctl_req *req, Mu__Config *config)
-{
-	const char *kept = sch_keep_ignored_settings(c->st, sch_level(c->st), config, req->request->reconfigure->without_yaml, &req->arena);
-
-	if (!kept)
-		return;
-	char *warning = mu_arena_printf(
-	    &req->arena,
-	    "warning: an earlier version ignored %s. Such settings%s stay without effect until you remove those, run muster adopt, "
-	    "or add enable_ignored_settings to SlurmctldParameters",
-	    kept, mu_list_has(mu_conf_MusterSchedulerPolicy(config), "responsive") ? ", and MusterSchedulerPolicy," : "");
-
-	diag_info("Reconfiguration: %s.", warning);
-	req->user_message = mu_arena_dup(&req->arena, &warning, sizeof warning);
-	req->user_message_count = 1;
-}
-
 /* Answers REQ if SET is not to be applied on this occasion. */
 static bool skip_reconfigure(struct ctl *c, struct ctl_req *req, const Mu__ConfigSet *set)
 {
@@ -660,67 +633,18 @@ static bool skip_reconfigure(struct ctl *c, struct ctl_req *req, const Mu__Confi
 			     "It is out of date. Compare it with `muster config diff`; then update it, or apply it "
 			     "with `scontrol reconfigure`.");
 		return true;
-	case SCH_CONFIG_NOT_ENABLED:
-		ctl_req_fail(c, req, MU_EINVAL,
-			     "An earlier version ignored reconfig_on_restart. To let it act, run muster adopt, or add "
-			     "enable_ignored_settings to SlurmctldParameters.");
-		return true;
 	case SCH_CONFIG_APPLY:
 		break;
 	}
 	return false;
 }
 
-/* The administrator's request stands in the log beside the event that raises the feature version. */
-static void lead_adoption(struct ctl *c, struct ctl_req *req, Mu__Event *event)
+static void answer_upgrade_status(struct ctl *c, struct ctl_req *req)
 {
-	const Mu__ReconfigureAsk *ask = req->request->reconfigure;
 	Mu__Reply reply = MU__REPLY__INIT;
-	Mu__Asked asked = MU__ASKED__INIT;
 
-	reply.adoption = ctl_adoption_plan(c, ask->config, &req->arena);
-	if (ask->plan_only || sch_level(c->st) >= MU_LEVEL) {
-		ctl_req_answer(c, req, &reply);
-		return;
-	}
-	if (reply.adoption->n_obstacle) {
-		ctl_req_fail(c, req, MU_EVERSION, reply.adoption->obstacle[0]);
-		return;
-	}
-	asked.what = (char *)CTL_ADOPTION_ACT;
-	event->kind_case = MU__EVENT__KIND_ASKED;
-	event->asked = &asked;
-	ctl_propose_flush(c, true);
-	ctl_adoption_raise(c, req);
-	propose_or_wait(c, req, event);
-}
-
-/* Before the adoption this refuses nothing, but warns of a fault and of the keys that agents do not apply yet. */
-static int admit_agent_settings(const struct ctl *c, struct ctl_req *req, struct mu_err *err)
-{
-	const Mu__ReconfigureAsk *ask = req->request->reconfigure;
-	int rc = agent_check_config(ask, err);
-
-	if (sch_level(c->st) >= SCH_LEVEL_AGENT_RELOAD)
-		return rc;
-	size_t count = req->user_message_count;
-	char **message = (char **)mu_arena_alloc(&req->arena, (count + MU_CONF_KEYS + 1) * sizeof *message);
-
-	for (size_t i = 0; i < count; i++)
-		message[i] = req->user_message[i];
-	if (rc)
-		message[count++] = mu_arena_printf(&req->arena, "warning: %s", err->text);
-	for (int key = 0; key < MU_CONF_KEYS; key++) {
-		bool is_reloaded = (mu_conf_keys[key].traits & (CONF_AGENT | CONF_RESTART)) == CONF_AGENT;
-
-		if (is_reloaded && strcmp(mu_conf_text(sch_config(c->st), key), mu_conf_text(ask->config, key)) != 0)
-			message[count++] = mu_arena_printf(
-			    &req->arena, "warning: the new %s takes effect when the agents are restarted with this file",
-			    mu_conf_keys[key].name);
-	}
-	req->user_message = message;
-	req->user_message_count = count;
-	return 0;
+	reply.adoption = ctl_upgrade_status(c, &req->arena);
+	ctl_req_answer(c, req, &reply);
 }
 
 static void lead_reconfigure(struct ctl *c, struct ctl_req *req, Mu__Event *event)
@@ -735,25 +659,19 @@ static void lead_reconfigure(struct ctl *c, struct ctl_req *req, Mu__Event *even
 		return;
 	}
 	if (ask->adopt) {
-		lead_adoption(c, req, event);
+		answer_upgrade_status(c, req);
 		return;
 	}
 	ctl_user_names_check_soon();
-	if (ask->config->earlier && sch_level(c->st) < SCH_LEVEL_LINE_SYNONYMS)
-		ask->config = ask->config->earlier;
-	set.config = mu_conf_fold(ask->config, &req->arena); /* an old client sends it at length */
-	if (sch_level(c->st) >= SCH_LEVEL_CONF_FILES) {
-		set.file = ask->file;
-		set.n_file = ask->n_file;
-	}
-	if (sch_level(c->st) >= SCH_LEVEL_CONFIG_ORIGIN) {
-		set.has_origin = ask->has_origin;
-		set.origin = ask->origin;
-	}
+	set.config = mu_conf_fold(ask->config, &req->arena);
+	set.file = ask->file;
+	set.n_file = ask->n_file;
+	set.has_origin = ask->has_origin;
+	set.origin = ask->origin;
 	ctl_join_keep_members(c, &set, &req->arena);
 	if (skip_reconfigure(c, req, &set))
 		return;
-	keep_ignored_settings(c, req, set.config);
+	mu_config_complete(set.config, sch_config(c->st));
 	event->kind_case = MU__EVENT__KIND_CONFIG_SET;
 	event->config_set = &set;
 	event->has_undoes = ask->has_undoes;
@@ -764,7 +682,7 @@ static void lead_reconfigure(struct ctl *c, struct ctl_req *req, Mu__Event *even
 	if (!code)
 		code = ctl_conf_fits(set.config, &err);
 	if (!code)
-		code = admit_agent_settings(c, req, &err);
+		code = agent_check_config(ask, &err);
 	if (!code && set.n_file && mu__config_set__get_packed_size(&set) > CTL_CONF_MAX)
 		code = mu_fail(&err, MU_ELIMIT, "The configuration and its files exceed %d KiB.", CTL_CONF_MAX / 1024);
 	if (code) {
@@ -801,7 +719,7 @@ static void lead(struct ctl *c, struct ctl_req *req)
 		event.job_signal = r->kill->signal;
 		if (!event.job_signal)
 			ctl_req_fail(c, req, MU_EPROTO, "The request specifies no job.");
-		else if (!ctl_srun_cancel_postpone(c, req))
+		else
 			lead_one(c, req, &event);
 		return;
 	case MU__REQUEST__ASK_EVENT:

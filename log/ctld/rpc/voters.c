@@ -157,11 +157,10 @@ static Mu__ControllerState *describe_member(struct ctl *c, struct ctl_req *req, 
 	s->has_holds_level = 1;
 	s->holds_level = p ? p->holds_level : ctl_health_is_raised(MU_HEALTH_FEATURE_VERSION_HELD);
 	s->clock_offset_usec = p && p->heard_msec ? ctl_peer_offset_usec(p, ctl_wall_usec(c)) : 0;
-	/* 0.1.0 sends its level, 2, but no version. */
-	s->version = !p					      ? MU_VERSION
-		     : p->version[0]			      ? p->version
-		     : p->level == SCH_LEVEL_OF_FIRST_RELEASE ? "0.1.0"
-							      : NULL;
+	if (!p)
+		s->version = MU_VERSION;
+	else if (p->version[0])
+		s->version = p->version;
 	ctl_repair_describe(c, p, s);
 	s->has_tie_breaker = 1;
 	s->tie_breaker = ctl_is_tie_breaker(c, m);

@@ -194,7 +194,7 @@ struct ctl {
 	struct ctl_batch *batch; /* being gathered; NULL: nothing */
 	unsigned in_flight;
 	unsigned awaited_batches; /* The next decision must see these, the oldest of those in flight. */
-	bool decided_in_flight, tick_in_flight, level_in_flight, founded_in_flight;
+	bool decided_in_flight, tick_in_flight, founded_in_flight;
 	uint64_t decide_void_pos; /* nothing to decide over this position */
 	struct ctl_verdicts ring[CTL_VERDICT_RING];
 	struct mu_hash blob_held[CTL_BLOBS_HELD]; /* blobs committed lately, by their first bytes; for a while (keep.c) */

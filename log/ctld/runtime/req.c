@@ -96,8 +96,6 @@ void ctl_req_answer(struct ctl *c, struct ctl_req *req, const Mu__Reply *reply)
 		noted.origin = ctl_generation_origin(&req->arena);
 	noted.has_feature_version = true;
 	noted.feature_version = atomic_load(&c->feature_version);
-	if (reply->cause == MU_CAUSE_NOT_ADOPTED && reply->text)
-		noted.text = mu_arena_printf(&req->arena, "%s and nodes, then run muster adopt", reply->text);
 	if (req->user_message_count)
 		add_user_messages(req, &noted);
 	bool explains_refusal =

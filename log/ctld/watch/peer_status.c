@@ -4,7 +4,7 @@
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/health.h"
 #include "log/ctld/runtime/post.h"
-#include "log/ctld/watch/daemon_releases.h"
+#include "log/ctld/watch/history_servers.h"
 #include "log/ctld/watch/links.h"
 #include "log/ctld/watch/node_clocks.h"
 #include "proto/schema/pb.h"
@@ -43,7 +43,7 @@ void ctl_peer_status_housekeeping(struct ctl *c, ctl_peer_status_fn describe)
 	ctl_links_describe(&status);
 	describe(c, &arena, &status);
 	status.has_serves_old_history_server = true;
-	status.serves_old_history_server = ctl_releases_serves_old_history_server();
+	status.serves_old_history_server = ctl_history_servers_include_old();
 	mu_pb_pack(&status.base, &bytes);
 	ctl_peers_send(c, CTL_PEER_STATUS, (struct mu_view){bytes.data, bytes.len});
 }

@@ -1,0 +1,20 @@
+/* log/ctld/watch/history_servers.h: whether a history server of the previous release reads this controller's log.
+ *
+ * Such a server would stop at the event that raises the feature version. Any thread may call these functions. */
+#ifndef LOG_CTLD_WATCH_HISTORY_SERVERS_H
+#define LOG_CTLD_WATCH_HISTORY_SERVERS_H
+
+#include <stdbool.h>
+
+#include "proto/schema/wire.pb-c.h"
+
+/* A history server asks at least once a second, so a controller hears each within this time. */
+enum { CTL_HISTORY_SERVER_MSEC = 3000 };
+
+/* Call it for each request for log entries. Only history servers give their feature version in it. */
+void ctl_history_servers_note(const Mu__LogAsk *ask);
+
+/* Whether one that lacks this release's feature version has asked within CTL_HISTORY_SERVER_MSEC. */
+bool ctl_history_servers_include_old(void);
+
+#endif
