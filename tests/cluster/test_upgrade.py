@@ -47,6 +47,12 @@ def adopt(c, env=None, level=None):
     return out
 
 
+def wait_upgraded(c, level=None):
+    """Waits until every running controller has this build's feature version, or LEVEL."""
+    running = [name for name in c.controllers() if local.child_of(c.c, name)]
+    wait_until("the new feature version", 60, lambda: {level_of(c, name) for name in running} == {level or own_level()})
+
+
 def use(c, name, build):
     """The daemon's program from its next start on."""
     local.describe(c.c, name)["build"] = build
@@ -81,9 +87,8 @@ def test_upgrade(t):
                 use(c, name, new)
                 c.start(name)
                 wait_until("%s after its upgrade" % name, 30, lambda: wire.digest(c.socket(name), 5)[0] > 0)
+            wait_upgraded(c, level + 1)
             restart_agent(c, new)
-            equal(level_of(c, c.leader()), level, "level before the adoption")
-            adopt(c, level=level + 1)
         finally:
             load.stop()
         load.verify()
@@ -117,6 +122,5 @@ def test_upgrade_after_removal(t):
         use(c, name, new)
         c.start(name)
         c.leader(30)
-    restart_agent(c, new)
-    adopt(c, level=level + 1)
+    wait_upgraded(c, level + 1)
     use_history(c, new)
