@@ -68,7 +68,7 @@ int muster_budget(struct cli *c, size_t count, char **words)
 
 	if (left > 0)
 		cli_error(c, "usage: muster budget [--user NAME] [--at TIME] [--json]");
-	if (left || muster_json_version(c, json) < 0)
+	if (left || muster_check_json(c, json))
 		return 1;
 	c->exact_text = json != NULL;
 	user = user ? cli_with_login_names(&c->arena, user) : cli_user_name(&c->arena, cli_uid());

@@ -92,12 +92,13 @@ int muster_words(struct cli *c, size_t count, char **words, const struct muster_
 	return left;
 }
 
-int muster_json_version(struct cli *c, const char *value)
+int muster_check_json(struct cli *c, const char *value)
 {
-	if (!value)
+	if (!value || !*value || strcmp(value, "2") == 0)
 		return 0;
-	if (!*value || strcmp(value, "1") == 0 || strcmp(value, "2") == 0)
-		return *value ? *value - '0' : 1;
-	cli_error(c, "unknown format version in --json=%s; expected 1 or 2", value);
+	if (strcmp(value, "1") == 0)
+		cli_error(c, "version 1 of the JSON output has been removed; use --json, which prints version 2 (see muster-events(1))");
+	else
+		cli_error(c, "unknown format version in --json=%s; use --json, which prints version 2", value);
 	return -1;
 }

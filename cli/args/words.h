@@ -15,7 +15,7 @@ const char *muster_long_option(char letter);
 /* Takes the options out of WORDS; what is left over is moved to the front, its number is returned; -1 with a
  * sentence printed. */
 int muster_words(struct cli *c, size_t count, char **words, const struct muster_word *list, size_t n);
-/* The version that the value of --json[=VERSION] selects: 0 if VALUE is NULL, else 1 or 2; -1 with an error printed. */
-int muster_json_version(struct cli *c, const char *value);
+/* Checks the value of --json[=VERSION], which may be NULL. 0, or -1 with an error printed. */
+int muster_check_json(struct cli *c, const char *value);
 
 #endif

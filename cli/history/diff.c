@@ -1,6 +1,5 @@
 /* cli/history/diff.c: muster diff: what changed between two moments: jobs in and out, nodes, partitions,
  * configuration, accounts and limits. */
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,28 +7,23 @@
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/format/array.h"
-#include "cli/format/dump.h"
 #include "cli/format/model.h"
 #include "cli/history/diff.h"
 #include "cli/history/settings.h"
 #include "log/client/conf_files.h"
 #include "log/client/progress.h"
-#include "proto/base/compare.h"
 #include "proto/base/printable.h"
 #include "proto/schema/account.pb-c.h"
 #include "proto/value/states.h"
 #include "proto/schema/wire.pb-c.h"
 
-/* One thing at one moment: its name and what is said of it, sorted. */
+/* One thing at one moment. */
 struct thing {
-	char *name;
+	const char *name;
 	const void *row;
-	char **line; /* only for JSON of version 1 */
-	size_t lines;
 	bool passed; /* a job that is there at neither moment */
 };
 struct side {
-	bool with_lines;
 	struct thing *v;
 	size_t count;
 	uint64_t pos;
@@ -40,53 +34,19 @@ static const struct what {
 	Mu__What what;
 	const ProtobufCMessageDescriptor *type;
 	const char *word;
-	const char *const *noise; /* fields that change all the time */
 } whats[] = {
-#define NOISE(...)                \
-	(const char *const[])     \
-	{                         \
-		__VA_ARGS__, NULL \
-	}
-    {MU__WHAT__WHAT_JOBS, &mu__job_row__descriptor, "job",
-     NOISE("asked.time_limit_sec", "asked.account", "asked.qos", "asked.partition")},
-    {MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, "node", NULL},
-    {MU__WHAT__WHAT_PARTITIONS, &mu__partition_row__descriptor, "partition", NOISE("order")},
-    {MU__WHAT__WHAT_RESERVATIONS, &mu__reservation_row__descriptor, "reservation", NOISE("idle")},
-    {MU__WHAT__WHAT_CONFIG, &mu__config_row__descriptor, "configuration",
-     NOISE("since_", "source_hash", "config.source_hash", "author", "origin", "former")},
-    {MU__WHAT__WHAT_ACCOUNTS, &mu__account_row__descriptor, "account", NOISE("created_usec")},
-    {MU__WHAT__WHAT_USERS, &mu__user_row__descriptor, "user", NOISE("created_usec")},
-    {MU__WHAT__WHAT_ASSOCS, &mu__assoc_row__descriptor, "association", NOISE("used", "fair", "created_usec")},
-    {MU__WHAT__WHAT_QOS, &mu__qos_row__descriptor, "QOS", NOISE("used", "created_usec")},
+    {MU__WHAT__WHAT_JOBS, &mu__job_row__descriptor, "job"},
+    {MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, "node"},
+    {MU__WHAT__WHAT_PARTITIONS, &mu__partition_row__descriptor, "partition"},
+    {MU__WHAT__WHAT_RESERVATIONS, &mu__reservation_row__descriptor, "reservation"},
+    {MU__WHAT__WHAT_CONFIG, &mu__config_row__descriptor, "configuration"},
+    {MU__WHAT__WHAT_ACCOUNTS, &mu__account_row__descriptor, "account"},
+    {MU__WHAT__WHAT_USERS, &mu__user_row__descriptor, "user"},
+    {MU__WHAT__WHAT_ASSOCS, &mu__assoc_row__descriptor, "association"},
+    {MU__WHAT__WHAT_QOS, &mu__qos_row__descriptor, "QOS"},
 };
 
-/* ---- what is said of a thing ---- */
-
-static void job_lines(const Mu__JobRow *j, struct mu_buf *out)
-{
-	mu_buf_printf(out, "state = %s\n", mu_job_state_long(j->state));
-	if (j->state == JOB_PENDING)
-		mu_buf_printf(out, "reason = %s\npriority = %u\n", mu_job_reason_word(j->reason),
-			      j->priority);
-	if (j->node_list)
-		mu_buf_printf(out, "nodes = %s\n", j->node_list);
-	mu_buf_printf(out, "partition = %s\ntime_limit_sec = %" PRId64 "\nrestarts = %u\n",
-		      j->partition ? j->partition : "", j->time_limit_sec, j->restarts);
-	mu_buf_printf(out, "account = %s\nqos = %s\n", j->account ? j->account : "", j->qos ? j->qos : "");
-	if (j->spec)
-		cli_dump_lines(&j->spec->base, "asked.", out);
-}
-
-static void node_lines(const Mu__NodeRow *n, struct mu_buf *out)
-{
-	char state[128];
-
-	mu_node_state_scontrol(n->base_state, n->flags, n->alloc_cpus, n->cpus, state);
-	mu_buf_printf(out, "state = %s\nallocated CPUs = %u\nCPUs = %u\nmemory_mib = %" PRIu64 "\n", state,
-		      n->alloc_cpus, n->cpus, n->real_memory_mib);
-	if (n->reason)
-		mu_buf_printf(out, "reason = %s\n", n->reason);
-}
+/* ---- the things of one moment ---- */
 
 static const char *name_of(struct cli *c, const struct what *w, const void *row)
 {
@@ -117,14 +77,6 @@ static const char *name_of(struct cli *c, const struct what *w, const void *row)
 	}
 }
 
-static bool is_noise(const struct what *w, const char *line)
-{
-	for (size_t i = 0; w->noise && w->noise[i]; i++)
-		if (strncmp(line, w->noise[i], strlen(w->noise[i])) == 0)
-			return true;
-	return false;
-}
-
 static int by_name(const void *a, const void *b)
 {
 	const char *x = ((const struct thing *)a)->name, *y = ((const struct thing *)b)->name;
@@ -134,32 +86,11 @@ static int by_name(const void *a, const void *b)
 	return numbers && n != m ? (n < m ? -1 : 1) : strcmp(x, y);
 }
 
-static void make_thing(struct cli *c, const struct what *w, const void *row, bool with_lines, struct thing *ret)
+static struct thing make_thing(struct cli *c, const struct what *w, const void *row)
 {
-	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
-	char *rest, *line;
-	size_t cap = 1;
+	const char *name = name_of(c, w, row);
 
-	ret->name = mu_arena_strdup(&c->arena, name_of(c, w, row) ? name_of(c, w, row) : "");
-	ret->row = row;
-	if (!with_lines)
-		return;
-	mu_buf_str(&text, "");
-	if (w->what == MU__WHAT__WHAT_JOBS)
-		job_lines(row, &text);
-	else if (w->what == MU__WHAT__WHAT_NODES)
-		node_lines(row, &text);
-	else
-		cli_dump_lines(row, "", &text);
-	for (size_t i = 0; i < text.len; i++)
-		cap += text.data[i] == '\n';
-	ret->line = mu_arena_alloc(&c->arena, cap * sizeof *ret->line);
-	rest = mu_arena_strdup(&c->arena, (char *)text.data);
-	while ((line = strsep(&rest, "\n")))
-		if (*line && !is_noise(w, line))
-			ret->line[ret->lines++] = line;
-	if (ret->lines)
-		qsort(ret->line, ret->lines, sizeof *ret->line, mu_compare_texts);
+	return (struct thing){.name = name ? name : "", .row = row};
 }
 
 static int load(struct cli *c, const struct what *w, const char *at, struct side *ret, struct mu_err *err)
@@ -178,7 +109,7 @@ static int load(struct cli *c, const struct what *w, const char *at, struct side
 	ret->usec = c->now_usec;
 	ret->v = mu_arena_alloc(&c->arena, (n + 1) * sizeof *ret->v);
 	for (size_t i = 0; i < n; i++)
-		make_thing(c, w, rows[i], ret->with_lines, &ret->v[ret->count++]);
+		ret->v[ret->count++] = make_thing(c, w, rows[i]);
 	if (n)
 		qsort(ret->v, n, sizeof *ret->v, by_name);
 	return 0;
@@ -203,10 +134,11 @@ static int load_passed(struct cli *c, const struct what *w, const struct side *w
 		       queued * sizeof *is->v);
 	for (size_t i = 0; i < n; i++) {
 		const Mu__JobRow *j = ((Mu__HistRow *)rows[i])->job;
-		struct thing t = {.passed = true};
 		if (!j || j->submit_pos <= was->pos || !j->end_pos || j->end_pos > is->pos)
 			continue;
-		make_thing(c, w, j, is->with_lines, &t);
+		struct thing t = make_thing(c, w, j);
+
+		t.passed = true;
 		if (!bsearch(&t, is->v, queued, sizeof t, by_name))
 			is->v[is->count++] = t;
 	}
@@ -328,52 +260,13 @@ static size_t show_change(struct mu_json *j, const struct what *w, const struct 
 	return 1;
 }
 
-static bool says(const struct thing *t, char *line)
-{
-	return t && bsearch(&line, t->line, t->lines, sizeof *t->line, mu_compare_texts);
-}
-
-/* What is said of T and not of OTHER; either may be NULL. Counts it, and writes it where there is J. */
-static size_t only(struct mu_json *j, const struct thing *t, const struct thing *other)
-{
-	size_t n = 0;
-
-	for (size_t i = 0; t && i < t->lines; i++) {
-		if (says(other, t->line[i]))
-			continue;
-		if (j)
-			json_text(j, NULL, t->line[i]);
-		n++;
-	}
-	return n;
-}
-
-static size_t put_change(struct mu_json *j, const struct what *w, const struct thing *a,
-			 const struct thing *b)
-{
-	if (a && b && !only(NULL, a, b) && !only(NULL, b, a))
-		return 0;
-	json_object(j, NULL);
-	json_text(j, "kind", w->word);
-	json_text(j, "name", a ? a->name : b->name);
-	json_text(j, "change", !a ? (b->passed ? "came and went" : "came") : !b ? "went" : "changed");
-	json_array(j, "was");
-	only(j, a, b);
-	json_array_end(j);
-	json_array(j, "is");
-	only(j, b, a);
-	json_array_end(j);
-	json_object_end(j);
-	return 1;
-}
-
 static size_t compare(struct mu_json *j, const struct what *w, const struct side *a, const struct side *b)
 {
 	size_t i = 0, k = 0, n = 0;
 
 	while (i < a->count || k < b->count) {
 		int d = i == a->count ? 1 : k == b->count ? -1 : by_name(&a->v[i], &b->v[k]);
-		n += (a->with_lines ? put_change : show_change)(j, w, d <= 0 ? &a->v[i] : NULL, d >= 0 ? &b->v[k] : NULL);
+		n += show_change(j, w, d <= 0 ? &a->v[i] : NULL, d >= 0 ? &b->v[k] : NULL);
 		i += d <= 0;
 		k += d >= 0;
 	}
@@ -388,12 +281,11 @@ int muster_diff(struct cli *c, size_t count, char **words)
 	struct mu_err err = {0};
 	size_t differ = 0;
 	int left = muster_words(c, count, words, list, sizeof list / sizeof *list), rc;
-	int version = left < 0 ? -1 : muster_json_version(c, json);
 
-	if (version < 0)
+	if (left < 0 || muster_check_json(c, json))
 		return 1;
 	if (left || !from) {
-		cli_error(c, "usage: muster diff --from TIME|@POS [--to TIME|@POS] [--json[=2]]");
+		cli_error(c, "usage: muster diff --from TIME|@POS [--to TIME|@POS] [--json]");
 		return 1;
 	}
 	rc = cli_set_at(c, from, &err);
@@ -408,7 +300,7 @@ int muster_diff(struct cli *c, size_t count, char **words)
 
 	for (size_t step = 0; step < kinds && !rc; step++) {
 		size_t i = json ? step : kinds - 1 - step;
-		struct side was = {.with_lines = version == 1}, is = was;
+		struct side was = {0}, is = {0};
 		progress_set(step, kinds);
 		rc = load(c, &whats[i], a, &was, &err);
 		if (!rc)

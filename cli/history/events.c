@@ -31,13 +31,12 @@
 #include "proto/base/printable.h"
 #include "proto/schema/event.pb-c.h"
 #include "proto/schema/event_type.h"
-#include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
 #include "proto/value/moment.h"
 #include "proto/value/states.h"
 
-enum { FOLLOW_MSEC = 20000, SHAPE = 1, DEPTH_MAX = 8, WAIT_TRIES_SEC = 60, WAIT_ERROR = -1 };
+enum { FOLLOW_MSEC = 20000, WAIT_TRIES_SEC = 60, WAIT_ERROR = -1 };
 
 struct events {
 	struct cli *cli;
@@ -45,10 +44,8 @@ struct events {
 	const char *kinds, *users, *node;
 	struct node_events *nodes;
 	struct event_jobs jobs;
-	uint32_t *row_id;    /* of each of these jobs */
-	struct mu_map cause; /* position and part of their moments, whose events may not name them */
-	int json; /* version; 0: text */
-	bool follow;
+	struct mu_map cause; /* position and part of the moments of those jobs, whose events may not name them */
+	bool json, follow;
 	uint64_t left; /* lines still to be printed; 0: no bound */
 	bool bounded;
 };
@@ -59,29 +56,6 @@ static void events_done(struct events *v)
 }
 
 /* ---- filters ---- */
-
-/* Does MESSAGE, or one within it, have a member "job" of this number? */
-static bool mentions(const ProtobufCMessage *m, uint32_t job, int depth)
-{
-	MU_FIELD_EACH(f, m)
-		for (size_t k = 0; k < mu_field_count(m, f); k++) {
-			if (f->type == PROTOBUF_C_TYPE_UINT32 && job && strcmp(f->name, "job") == 0 &&
-			    *(uint32_t *)mu_field_at(m, f, k) == job)
-				return true;
-			if (f->type == PROTOBUF_C_TYPE_MESSAGE && depth < DEPTH_MAX &&
-			    mentions(mu_field_pointer(m, f, k), job, depth + 1))
-				return true;
-		}
-	return false;
-}
-
-static bool mentions_any(const struct events *v, const Mu__Event *e)
-{
-	for (size_t i = 0; i < v->jobs.count; i++)
-		if (mentions(&e->base, v->row_id[i], 0))
-			return true;
-	return false;
-}
 
 static bool is_cause(const struct events *v, const Mu__EventRow *row)
 {
@@ -103,36 +77,6 @@ static bool select_changes(const struct events *v, const Mu__EventRow *row, stru
 }
 
 /* ---- lines ---- */
-
-static void put_version_1(const Mu__EventRow *row, struct mu_buf *out)
-{
-	struct mu_json j = {.out = out};
-	const Mu__Author *author = row->event->author;
-	Mu__Event bare = *row->event;
-
-	bare.author = NULL;
-	bare.request = NULL;
-	json_object(&j, NULL);
-	json_number(&j, "v", SHAPE);
-	json_number(&j, "pos", (int64_t)row->pos);
-	json_number(&j, "part", row->part);
-	json_number(&j, "time_usec", row->time_usec);
-	json_text(&j, "kind", mu_event_type(bare.kind_case).name);
-	json_text(&j, "user", author ? author->user : NULL);
-	json_text(&j, "host", author ? author->host : NULL);
-	json_text(&j, "by_node", author ? author->node : NULL);
-	if (row->code) {
-		json_object(&j, "refused");
-		json_number(&j, "code", row->code);
-		json_text(&j, "text", row->text);
-		json_object_end(&j);
-	}
-	cli_dump_json(&j, "event", &bare.base);
-	json_object_end(&j);
-	for (size_t i = 0; i < out->len; i++)
-		out->data[i] = out->data[i] == '\n' ? ' ' : out->data[i];
-	mu_buf_str(out, "\n");
-}
 
 static void put_text(const Mu__EventRow *row, const struct event_changes *changes, struct mu_buf *out)
 {
@@ -160,39 +104,26 @@ static int print_event(void *arg, const Mu__EventRow *row, struct mu_err *err)
 	if ((v->kinds && !cli_in_list(v->kinds, event_kind_name(e))) ||
 	    (v->users && (!e->author || !e->author->user || !cli_in_list(v->users, e->author->user))))
 		return 0;
-	if (v->json == 1) {
-		if ((v->jobs.count || v->node) && !is_cause(v, row) && !mentions_any(v, e) &&
-		    !node_events_match(v->nodes, row))
-			return 0;
-		put_version_1(row, &out);
-	} else {
-		bool skipped = (v->jobs.count || v->node) && e->kind_case == MU__EVENT__KIND_CONFIG_SET &&
-			       !row->n_job_state && !is_cause(v, row) &&
-			       !node_events_match(v->nodes, row); /* Its changes would cost a query. */
-		struct event_changes changes =
-		    skipped ? (struct event_changes){0} : event_changes_with_states(v->cli, row);
+	bool skipped = (v->jobs.count || v->node) && e->kind_case == MU__EVENT__KIND_CONFIG_SET &&
+		       !row->n_job_state && !is_cause(v, row) &&
+		       !node_events_match(v->nodes, row); /* Its changes would cost a query. */
+	struct event_changes changes = skipped ? (struct event_changes){0} : event_changes_with_states(v->cli, row);
 
-		if (!select_changes(v, row, &changes))
-			return 0;
-		if (v->json)
-			event_json_line(row, &changes, &out);
-		else
-			put_text(row, &changes, &out);
-	}
+	if (!select_changes(v, row, &changes))
+		return 0;
+	if (v->json)
+		event_json_line(row, &changes, &out);
+	else
+		put_text(row, &changes, &out);
 	fwrite(out.data, 1, out.len, v->cli->out);
 	return v->bounded && !--v->left ? EVENT_STREAM_STOP : 0;
 }
 
 static int print_events(struct events *v, struct mu_err *err)
 {
-	/* Version 1 has fields that only the log itself contains. */
 	struct event_stream s = {.cli = v->cli, .from = v->from, .to = v->to, .jobs = v->jobs.number, .job_count = v->jobs.count,
-				 .with_job_states = v->json != 1, .raw = v->json == 1, .event = print_event, .arg = v};
-	int rc = event_stream_read(&s, v->follow, err);
+				 .with_job_states = true, .event = print_event, .arg = v};
 
-	if (rc != MU_EPERM || v->json != 1)
-		return rc;
-	s.raw = false;
 	return event_stream_read(&s, v->follow, err);
 }
 
@@ -267,13 +198,12 @@ static int read_jobs(struct events *v, const char *const *words, size_t count)
 
 	if (event_jobs_parse(v->cli, words, count, &v->jobs, &err) || event_jobs_find(v->cli, &v->jobs, &err))
 		return cli_failed(v->cli, &err);
-	v->row_id = mu_arena_alloc(&v->cli->arena, (v->jobs.count + 1) * sizeof *v->row_id);
 	for (size_t i = 0; i < v->jobs.count; i++) {
 		void **rows;
 		size_t moments;
+		uint32_t id;
 
-		if (life_id(v->cli, v->jobs.word[i], false, &v->row_id[i]) ||
-		    life_moments(v->cli, v->row_id[i], &rows, &moments))
+		if (life_id(v->cli, v->jobs.word[i], false, &id) || life_moments(v->cli, id, &rows, &moments))
 			return 1;
 		for (size_t k = 0; k < moments; k++) {
 			const Mu__Moment *moment = rows[k];
@@ -333,20 +263,20 @@ int muster_events(struct cli *c, size_t count, char **words)
 	struct mu_err err = {0};
 	int left = muster_words(c, count, words, list, sizeof list / sizeof *list);
 
-	v.json = left < 0 ? -1 : muster_json_version(c, json);
-	if (v.json < 0)
+	if (left < 0 || muster_check_json(c, json))
 		return 1;
 	if (left && job) {
 		cli_error(
 		    c,
 		    "usage: muster events [JOB...] [--from @POS|TIME] [--to @POS|TIME] [--kind KINDS] [--user "
 		    "USERS] [--job JOBS] "
-		    "[--node NODES] [--count N] [--follow] [--json[=2]]");
+		    "[--node NODES] [--count N] [--follow] [--json]");
 		return 1;
 	}
 	v.kinds = kind;
 	v.users = user ? user_names(c, user) : NULL;
 	v.node = node;
+	v.json = json != NULL;
 	v.follow = follow != NULL;
 	if (job ? read_jobs(&v, &job, 1) : read_jobs(&v, (const char *const *)words, (size_t)left))
 		return 1;

@@ -370,12 +370,11 @@ int muster_acts(struct cli *c, size_t count, char **words)
 	void **rows;
 	size_t n;
 	int left = muster_words(c, count, words, list, sizeof list / sizeof *list);
-	int version = left < 0 ? -1 : muster_json_version(c, json);
 
-	if (version < 0)
+	if (left < 0 || muster_check_json(c, json))
 		return 1;
 	if (left) {
-		cli_error(c, "usage: muster audit acts [--who USERS] [--from TIME] [--to TIME] [--json[=2]]");
+		cli_error(c, "usage: muster audit acts [--who USERS] [--from TIME] [--to TIME] [--json]");
 		return 1;
 	}
 	query.has_from_usec = query.has_to_usec = 1;
@@ -385,12 +384,10 @@ int muster_acts(struct cli *c, size_t count, char **words)
 		query.user = cli_split(&c->arena, cli_with_login_names(&c->arena, who), &query.n_user);
 	if (cli_query_all(c, &query, &mu__moment__descriptor, &rows, &n, &err))
 		return cli_failed(c, &err);
-	if (version == 1)
-		return print_json(rows, n, c->out);
 	progress_begin("Reading actions");
 	for (size_t i = 0; i < n; i++) {
 		progress_set(i, n);
-		print_act(c, rows[i], version == 2);
+		print_act(c, rows[i], json != NULL);
 	}
 	progress_end();
 	return 0;

@@ -210,7 +210,7 @@ int muster_services(struct cli *c, size_t count, char **words)
 	struct listing l = {0};
 	struct mu_err err = {0};
 
-	if (left < 0 || muster_json_version(c, json) < 0)
+	if (left < 0 || muster_check_json(c, json))
 		return 1;
 	if (left > 1 || (addresses && (json || !left))) {
 		cli_error(

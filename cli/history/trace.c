@@ -137,7 +137,7 @@ int muster_trace(struct cli *c, size_t count, char **words)
 	int64_t pos = 0;
 	uint32_t id = 0;
 
-	if (left < 0 || muster_json_version(c, json) < 0)
+	if (left < 0 || muster_check_json(c, json))
 		return 1;
 	if (left > 1) {
 		cli_error(c, "usage: muster audit replay [@POS] [--job JOB] [--at TIME] [--json]");

@@ -4,14 +4,11 @@
 #include <string.h>
 
 #include "cli/args/words.h"
-#include "cli/client/adopted.h"
 #include "cli/client/ask.h"
-#include "cli/client/conf.h"
 #include "cli/client/failure.h"
 #include "cli/format/job_lookup.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
-#include "cli/format/dump.h"
 #include "cli/history/forecast.h"
 #include "cli/history/life.h"
 #include "cli/format/model.h"
@@ -33,12 +30,6 @@
 /* Of the default answer, and of the runs in it. */
 enum { BRIEF_LINES = 8, BRIEF_RUNS = 4, BRIEF_RUNS_OF_PENDING = 1 };
 
-static bool has_old_text(struct cli *c)
-{
-	return cli_predates(c, SCH_LEVEL_OUTPUT_FORMS) ||
-	       cli_conf_has_option(&c->conf, MU_WORD_SlurmctldParameters_compat_why_text);
-}
-
 static void print_span(const struct cli *c, const Mu__WaitSpan *s, int64_t now)
 {
 	struct mu_buf by MU_CLEANUP(mu_buf_free) = {0};
@@ -55,15 +46,12 @@ static void print_span(const struct cli *c, const Mu__WaitSpan *s, int64_t now)
 	       s->detail ? ")" : "", by.data ? (char *)by.data : "");
 }
 
-static void print_wait(struct cli *c, const char *head, Mu__WaitRow *wait, bool verbose)
+static void print_details(const struct cli *c, const Mu__WaitRow *wait, bool verbose)
 {
-	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 
-	if (has_old_text(c))
-		mu_why_print_0_2(wait, &cli_zone, &text);
-	else
-		mu_why_print(wait, &cli_zone, verbose, &text);
-	fprintf(c->out, "%s%s", head, (char *)text.data);
+	mu_why_print(wait, &cli_zone, verbose, &text);
+	fputs((char *)text.data, c->out);
 }
 
 static void print_summary(const struct cli *c, const Mu__JobRow *job, const Mu__WaitRow *wait)
@@ -83,31 +71,21 @@ static void print_cause(const struct cli *c, const char *prefix, const Mu__WaitR
 	fprintf(c->out, "%s%s\n", prefix, (char *)text.data);
 }
 
-static void print_periods(struct cli *c, const Mu__WhyRow *why)
+/* Lists the periods with one pending reason, and explains those that the controller has examined. */
+static void print_periods(const struct cli *c, const Mu__WhyRow *why)
 {
-	struct why_cause *causes = mu_arena_alloc(&c->arena, why->n_span * sizeof *causes);
-	size_t count = why_causes(why, c->now_usec, causes);
-	int64_t sum = 0;
-	char text[32];
+	char when[32];
 
-	for (size_t i = 0; i < count; i++)
-		sum += causes[i].usec;
-	mu_span_print(sum / 1000000, 0, text);
-	fprintf(c->out, "\nIt %s %s in total", why->wait ? "has waited" : "waited", text);
-	for (size_t i = 0; i < count && causes[1 % count].usec >= 1000000 && causes[i].usec >= 1000000; i++) {
-		mu_span_print(causes[i].usec / 1000000, 0, text);
-		fprintf(c->out, ", %s for %s", text, mu_job_reason_word(causes[i].reason));
-	}
-	fprintf(c->out, ":\n");
+	fprintf(c->out, "\nIts pending reasons:\n");
 	for (size_t i = 0; i < why->n_span; i++)
 		print_span(c, why->span[i], c->now_usec);
-	if (why->story)
-		why_print_story(c, why, SIZE_MAX);
 	for (size_t i = 0; i < why->n_span; i++) {
 		if (!why->span[i]->wait)
 			continue;
-		mu_date_print(why->span[i]->from_usec, &cli_zone, text);
-		print_wait(c, mu_arena_printf(&c->arena, "\nAt %s:\n", text), why->span[i]->wait, true);
+		mu_date_print(why->span[i]->from_usec, &cli_zone, when);
+		fprintf(c->out, "\nAt %s:\n", when);
+		print_summary(c, why->job, why->span[i]->wait);
+		print_details(c, why->span[i]->wait, true);
 	}
 }
 
@@ -156,27 +134,25 @@ static void print_head(struct cli *c, const Mu__WhyRow *why, bool verbose, bool 
 	if (j->start_usec)
 		fprintf(c->out, ", started %s%s%s", when, j->node_list ? " on " : "",
 		       j->node_list ? j->node_list : "");
-	fprintf(c->out, "%s.\n", j->start_usec && j->backfilled && !verbose ? ", by backfill" : "");
-	if (!has_old_text(c))
-		why_print_phases(c, why);
+	fprintf(c->out, "%s.\n", j->start_usec && j->backfilled ? ", by backfill" : "");
+	why_print_phases(c, why);
 	why_print_progress(c, j);
 	print_borrowing(c, j);
-	if (j->het_count && !has_old_text(c))
+	if (j->het_count)
 		fprintf(c->out, "It is one of the %u components of heterogeneous job %u; muster why %u+%u shows another.\n",
 			j->het_count, j->het_job, j->het_job, (j->het_offset + 1) % j->het_count);
-	if (j->state == JOB_RUNNING && j->system_comment && !j->fault && !cli_predates(c, SCH_LEVEL_GPU_STATES))
+	if (j->state == JOB_RUNNING && j->system_comment && !j->fault)
 		fprintf(c->out, "Note: %s\n", j->system_comment);
-	if (!has_old_text(c))
-		why_stop(why, &stop);
+	why_stop(why, &stop);
 	if (stop.len && !stop_is_told)
 		fprintf(c->out, "%s\n", (char *)stop.data);
 	if (why->start && j->start_usec && verbose) {
 		life_cause(why->start, &by);
-		fprintf(c->out, "Its start was %s%s.\n", (char *)by.data, j->backfilled ? ", by backfill" : "");
+		fprintf(c->out, "Its start was %s.\n", (char *)by.data);
 	}
 	bool run_tells_more = j->fault || (j->attempt && !j->start_usec);
 	bool stop_tells_all = stop.len && (j->has_canceller || why->failed_dependency);
-	if ((run_tells_more || stop_tells_all || end_is_told) && !has_old_text(c))
+	if (run_tells_more || stop_tells_all || end_is_told)
 		return;
 	bool launch = j->reason == REASON_JobLaunchFailure || j->reason == REASON_Prolog;
 	if (j->end_detail || launch)
@@ -262,7 +238,7 @@ static void print_backfill(const struct cli *c, uint32_t id, const Mu__Before *b
 	}
 	mu_date_print(b->ends_usec, &cli_zone, ends);
 	fprintf(c->out, "its time limit expires at %s%s.\n", ends,
-		b->wait && b->wait->planned ? ", so it does not delay the planned start" : "");
+		b->wait && b->wait->start_usec ? ", so it does not delay the planned start" : "");
 }
 
 static void print_order(struct cli *c, uint32_t id, const Mu__Before *b)
@@ -271,7 +247,7 @@ static void print_order(struct cli *c, uint32_t id, const Mu__Before *b)
 
 	fprintf(c->out, "It was ahead of job %u in the queue: %s", id,
 		equal ? "at equal priority, the lower job id goes first" : "its priority was higher");
-	if (!equal && b->order && b->order->first != id && b->order->factor && !has_old_text(c))
+	if (!equal && b->order && b->order->first != id && b->order->factor)
 		fprintf(c->out, ", mainly by %s", why_factor_name(b->order->factor));
 	fprintf(c->out, ".\n");
 }
@@ -334,10 +310,10 @@ static void print_before(struct cli *c, uint32_t id, const Mu__Before *b, bool v
 		print_factors(c, mu_arena_printf(&c->arena, "Job %u", other), b->theirs);
 		print_factors(c, mu_arena_printf(&c->arena, "Job %u", id), b->mine);
 	}
-	if (b->wait && verbose)
-		print_wait(c, mu_arena_printf(&c->arena, "Job %u at that time:\n", id), b->wait, true);
-	else if (b->wait)
+	if (b->wait)
 		print_cause(c, mu_arena_printf(&c->arena, "Job %u at that time: ", id), b->wait);
+	if (b->wait && verbose)
+		print_details(c, b->wait, true);
 }
 
 /* ---- help ---- */
@@ -400,12 +376,12 @@ static void print_change(struct cli *c, const Mu__WhyRow *why, const Mu__Help *h
 	if (is_release(h))
 		fprintf(c->out, "  scontrol release %u%s", id,
 			last_reason(why) == REASON_JobHeldAdmin ? " (by an operator or administrator)" : "");
-	else if (h->update && !has_old_text(c))
+	else if (h->update)
 		fprintf(c->out, "  scontrol update JobId=%s %s (instead of %s)", id_to_update(c, why->job, h), h->update,
 			h->from && *h->from ? amount(c, h->what, h->from) : "none");
 	else if (h->to && strcmp(h->to, "yes") == 0 && h->what[0] == '-')
 		fprintf(c->out, "  with %s", h->what);
-	else if (h->to && !*h->to && h->from && strcmp(h->from, "yes") == 0 && !has_old_text(c))
+	else if (h->to && !*h->to && h->from && strcmp(h->from, "yes") == 0)
 		fprintf(c->out, "  without %s", h->what);
 	else if (h->to && !*h->to)
 		fprintf(c->out, "  without %s=%s", h->what, amount(c, h->what, h->from));
@@ -414,10 +390,10 @@ static void print_change(struct cli *c, const Mu__WhyRow *why, const Mu__Help *h
 	mu_date_print(h->start_usec, &cli_zone, start);
 	fprintf(c->out, ": starts at %s%s%s%s", start, h->nodes ? " on " : "", h->nodes ? h->nodes : "",
 		h->decided ? "" : " (estimated)");
-	if (h->own_account_victims && !has_old_text(c))
+	if (h->own_account_victims)
 		fprintf(c->out, ", and preempts %u running job%s of its present account", h->own_account_victims,
 			h->own_account_victims == 1 ? "" : "s");
-	else if (h->preempts && !has_old_text(c))
+	else if (h->preempts)
 		fprintf(c->out, ", by preempting running jobs");
 	mu_span_print(h->saved_usec / 1000000, 0, start);
 	if (h->saved_usec)
@@ -450,10 +426,10 @@ static void print_help(struct cli *c, const Mu__WhyRow *why, bool verbose)
 	bool is_held = reason == REASON_JobHeldUser || reason == REASON_JobHeldAdmin;
 	bool advises_release = why->wait && why->n_help && is_release(why->help[0]);
 
-	if (reason == REASON_JobHeldAdmin && !advises_release && !has_old_text(c))
+	if (reason == REASON_JobHeldAdmin && !advises_release)
 		fprintf(c->out, "The job cannot start while it is held: an operator or administrator must run scontrol release %u first.\n",
 			why->job->id);
-	else if (is_held && (!advises_release || has_old_text(c)))
+	else if (is_held && !advises_release)
 		fprintf(c->out, "The job cannot start while it is held: run scontrol release %u first.\n",
 		       why->job->id);
 	if (why->help_any_sooner)
@@ -465,12 +441,10 @@ static void print_help(struct cli *c, const Mu__WhyRow *why, bool verbose)
 	if (why->n_help)
 		fprintf(c->out, ":\n");
 	else
-		fprintf(c->out, ": no single change%s is enough.\n",
-			has_old_text(c) ? "" : " that was tried");
+		fprintf(c->out, ": no single change that was tried is enough.\n");
 	for (size_t i = 0; i < why->n_help; i++)
 		print_change(c, why, why->help[i]);
-	if (!has_old_text(c))
-		print_tried(c, why);
+	print_tried(c, why);
 	if (why->help_cut)
 		fprintf(c->out, "Not every change could be tried in full, so others may help too.\n");
 }
@@ -479,28 +453,20 @@ static void print_help(struct cli *c, const Mu__WhyRow *why, bool verbose)
 
 static void print_present(struct cli *c, const Mu__WhyRow *why, const struct job_run *runs, size_t run_count, bool verbose)
 {
-	if (has_old_text(c)) {
-		print_head(c, why, true, false, false);
-		if (why->wait)
-			print_wait(c, "", why->wait, true);
-	} else if (why->wait && !verbose) {
+	if (why->wait) {
 		print_summary(c, why->job, why->wait);
-		print_wait(c, "", why->wait, false);
+		print_details(c, why->wait, verbose);
 		print_crontab_note(c, why->job);
 		print_expediting(c, why->job);
-		print_runs(c, runs, run_count, BRIEF_RUNS_OF_PENDING);
+		print_runs(c, runs, run_count, verbose ? SIZE_MAX : BRIEF_RUNS_OF_PENDING);
 	} else {
-		if (why->wait)
-			print_summary(c, why->job, why->wait);
 		print_runs(c, runs, run_count, verbose ? SIZE_MAX : BRIEF_RUNS);
-		print_head(c, why, verbose, !verbose && run_names_canceller(why->job, runs, run_count),
-			   !verbose && run_tells_end(why->job, runs, run_count));
+		print_head(c, why, verbose, run_names_canceller(why->job, runs, run_count),
+			   run_tells_end(why->job, runs, run_count));
 		print_expediting(c, why->job);
-		if (why->wait)
-			print_wait(c, "", why->wait, true);
 	}
 	why_print_replica(c, why->job);
-	if (run_count && !has_old_text(c)) {
+	if (run_count) {
 		why_print_slow_launch(c, why, &runs[run_count - 1]);
 		why_print_busy_steps(c, why->job, &runs[run_count - 1]);
 		suspects_print_for_run(c, runs[run_count - 1].record->job);
@@ -513,7 +479,6 @@ static void print_text(struct cli *c, const Mu__WhyRow *why, const struct job_ru
 	FILE *out = c->out;
 	char *text = NULL;
 
-	verbose = verbose || has_old_text(c);
 	c->out = open_memstream(&text, &len);
 	if (!c->out)
 		abort();
@@ -525,10 +490,10 @@ static void print_text(struct cli *c, const Mu__WhyRow *why, const struct job_ru
 		if (text[i] == '\n')
 			lines_left--;
 	free(text);
+	if (why->n_span)
+		why_print_story(c, why, verbose ? SIZE_MAX : lines_left);
 	if (why->n_span && verbose)
 		print_periods(c, why);
-	else if (why->n_span)
-		why_print_story(c, why, lines_left);
 	if (why->before)
 		print_before(c, why->job->id, why->before, verbose);
 	if (why->has_help_tried)
@@ -624,9 +589,8 @@ int muster_why(struct cli *c, size_t count, char **words)
 		if (strcmp(words[i], "-v") == 0)
 			words[i] = (char *)"--verbose";
 	int left = muster_words(c, count, words, list, sizeof list / sizeof *list);
-	int version = left < 0 ? -1 : muster_json_version(c, json);
 
-	if (version < 0)
+	if (left < 0 || muster_check_json(c, json))
 		return 1;
 	if (c->verbose)
 		verbose = "";
@@ -635,7 +599,7 @@ int muster_why(struct cli *c, size_t count, char **words)
 	if (left != 1) {
 		cli_error(
 		    c,
-		    "usage: muster why JOB [--verbose] [--before OTHER] [--what-would-help[=TIME]] [--at TIME] [--json[=2] [--quick]]");
+		    "usage: muster why JOB [--verbose] [--before OTHER] [--what-would-help[=TIME]] [--at TIME] [--json [--quick]]");
 		return 1;
 	}
 	if ((at && cli_set_at(c, at, &err)) || cli_job_lookup(c, words[0], (const char **)&words[0], &err) ||
@@ -652,16 +616,16 @@ int muster_why(struct cli *c, size_t count, char **words)
 	if (before) {
 		ask.has_before = 1;
 		ask.before = other;
-		ask.has_before_may_wait = ask.before_may_wait = true;
+		ask.has_before_may_wait = ask.before_may_wait = true; /* Controllers of 0.7.0 read it. */
 	}
-	ask.has_all_periods = ask.all_periods = verbose || (json ? !quick : has_old_text(c));
-	ask.has_with_story = ask.with_story = json ? version == 2 : !has_old_text(c);
+	ask.has_all_periods = ask.all_periods = verbose || (json && !quick);
+	ask.has_with_story = ask.with_story = true;
 	ask.has_no_periods = ask.no_periods = !ask.all_periods && !json;
-	ask.has_likely_days = ask.with_story;
+	ask.has_likely_days = true;
 	ask.likely_days = CLI_FORECAST_DAYS;
 	struct job_run *runs = NULL;
 	size_t run_count = 0;
-	bool may_be_array = !strchr(words[0], '_') && !json && !has_old_text(c);
+	bool may_be_array = !strchr(words[0], '_') && !json;
 
 	if (fetch(c, words[0], id, &ask, &why, &err) || (may_be_array && choose_task(c, id, ask, &why, &err)) ||
 	    (why->job->attempt && runs_fetch(c, why->job->id, &runs, &run_count, &err)))
@@ -680,23 +644,19 @@ int muster_why(struct cli *c, size_t count, char **words)
 	if (json) {
 		struct cli_model m = {0};
 		cli_model_begin(c, &m);
-		if (version == 2) {
-			why_json(&m.json, why, service_text, c->now_usec);
-			put_runs(&m.json, runs, run_count);
-			why_put_story(c, &m.json, why);
-			why_put_phases(&m.json, why);
-			why_put_progress(&m.json, why->job, c->now_usec);
-			if (verbose)
-				trace_put_job(c, why->job, &m.json);
-		} else {
-			cli_dump_members(&m.json, &why->base);
-		}
+		why_json(&m.json, why, service_text, c->now_usec);
+		put_runs(&m.json, runs, run_count);
+		why_put_story(c, &m.json, why);
+		why_put_phases(&m.json, why);
+		why_put_progress(&m.json, why->job, c->now_usec);
+		if (verbose)
+			trace_put_job(c, why->job, &m.json);
 		return cli_model_end(&m);
 	}
 	print_text(c, why, runs, run_count, verbose != NULL);
 	if (why->order)
 		print_pending_order(c, why->job->id, other, why->order);
-	if (verbose && !has_old_text(c))
+	if (verbose)
 		trace_print_job(c, why->job);
 	cli_as_of(c);
 	return 0;

@@ -36,6 +36,11 @@ int why_fetch(struct cli *c, uint32_t job, Mu__Query *ask, const Mu__WhyRow **re
 	return 0;
 }
 
+struct why_cause {
+	uint32_t reason;
+	int64_t usec;
+};
+
 static int longest_first(const void *a, const void *b)
 {
 	const struct why_cause *x = a, *y = b;
@@ -45,7 +50,8 @@ static int longest_first(const void *a, const void *b)
 	return (int)x->reason - (int)y->reason;
 }
 
-size_t why_causes(const Mu__WhyRow *why, int64_t now_usec, struct why_cause *ret)
+/* The wait divided by reason, longest first. RET has why->n_span places; returns how many are used. */
+static size_t why_causes(const Mu__WhyRow *why, int64_t now_usec, struct why_cause *ret)
 {
 	size_t count = 0;
 
@@ -425,8 +431,7 @@ static long utc_offset_sec(int64_t usec)
 void why_json(struct mu_json *j, const Mu__WhyRow *why, const char *service_text, int64_t now_usec)
 {
 	const Mu__WaitRow *wait = why->wait;
-	const char *nodes = NULL;
-	int64_t start_usec = wait ? mu_why_start(wait, &nodes) : 0;
+	int64_t start_usec = wait ? wait->start_usec : 0;
 	MU_CLEANUP(mu_buf_free) struct mu_buf stop = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf summary = {0}, policy MU_CLEANUP(mu_buf_free) = {0};
 
@@ -443,7 +448,7 @@ void why_json(struct mu_json *j, const Mu__WhyRow *why, const char *service_text
 	put_obstacles(j, wait);
 	why_put_text(j, "last_failure", wait ? wait->last_failure : NULL);
 	put_time(j, "expected_start_usec", start_usec);
-	why_put_text(j, "expected_nodes", nodes);
+	why_put_text(j, "expected_nodes", start_usec ? wait->start_nodes : NULL);
 	put_time(j, "likely_start_usec", wait && wait->forecast ? wait->forecast->likely_usec : 0);
 	json_bool(j, "estimated", wait && mu_why_is_estimate(wait));
 	json_bool(j, "incomplete", why->periods_left_out || why->help_cut);

@@ -1,4 +1,4 @@
-/* cli/history/why_json.h: the explanation of a job as JSON, version 2 (see muster-why(1)). Prints nothing and
+/* cli/history/why_json.h: the explanation of a job as JSON (see muster-why(1)). Prints nothing and
  * keeps no state. */
 #ifndef CLI_HISTORY_WHY_JSON_H
 #define CLI_HISTORY_WHY_JSON_H
@@ -20,12 +20,6 @@ void why_put_number(struct mu_json *j, const char *name, bool known, int64_t val
 void why_put_enum(struct mu_json *j, const char *name, const ProtobufCEnumDescriptor *type, int number);
 void why_put_event(struct mu_json *j, const char *name, const Mu__Moment *m);
 
-struct why_cause {
-	uint32_t reason;
-	int64_t usec;
-};
-/* The wait divided by reason, longest first. RET has why->n_span places; returns how many are used. */
-size_t why_causes(const Mu__WhyRow *why, int64_t now_usec, struct why_cause *ret);
 /* Appends the sentence on who suspended or cancelled the job, or nothing. */
 void why_stop(const Mu__WhyRow *why, struct mu_buf *out);
 /* Appends the first line: JOB's expected start, and the main cause of its wait. */

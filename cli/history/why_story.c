@@ -240,22 +240,6 @@ static void put_cause(struct cli *c, struct mu_json *j, const char *name, const 
 	json_object_end(j);
 }
 
-static void put_step(struct cli *c, struct mu_json *j, const Mu__WhyRow *why, size_t index)
-{
-	const Mu__PlanStep *step = why->story->step[index];
-
-	json_object(j, NULL);
-	json_unsigned(j, "pos", step->pos);
-	json_number(j, "time_usec", step->time_usec);
-	why_put_number(j, "start_usec", step->start_usec != 0, step->start_usec);
-	json_text(j, "reason", mu_job_reason_word(step->reason));
-	json_bool(j, "first", step->first);
-	json_bool(j, "started", step->started);
-	why_put_number(j, "delay_usec", step->has_delay_usec, step->delay_usec);
-	put_cause(c, j, "cause", why, step->cause);
-	json_object_end(j);
-}
-
 static void put_parts(struct cli *c, struct mu_json *j, const char *name, const Mu__WhyRow *why,
 		      Mu__WaitPart *const *parts, size_t count)
 {
@@ -289,11 +273,6 @@ void why_put_story(struct cli *c, struct mu_json *json, const Mu__WhyRow *why)
 	json_object(json, "story");
 	put_parts(c, json, "shares", why, story->share, story->n_share);
 	put_parts(c, json, "timeline", why, story->period, story->n_period);
-	json_array(json, "steps");
-	for (size_t i = 0; i < story->n_step; i++)
-		put_step(c, json, why, i);
-	json_array_end(json);
-	json_number(json, "step_count", story->step_count);
 	json_array(json, "origins");
 	for (size_t i = 0; i < story->n_origin; i++)
 		put_cause(c, json, NULL, why, story->origin[i]);

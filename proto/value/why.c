@@ -49,7 +49,7 @@ static void print_components(const Mu__WaitRow *w, struct mu_buf *out)
 	mu_buf_str(out, ".\n");
 }
 
-static void print_demand(const Mu__WaitRow *w, bool is_0_2, struct mu_buf *out)
+static void print_demand(const Mu__WaitRow *w, struct mu_buf *out)
 {
 	char mem[24], span[32], type[64] = "";
 	if (w->n_component) {
@@ -74,7 +74,7 @@ static void print_demand(const Mu__WaitRow *w, bool is_0_2, struct mu_buf *out)
 	}
 	if (w->gpus)
 		mu_buf_printf(out, ", %" PRIu64 " %sGPU%s", w->gpus, w->devices ? "" : type, why_plural(w->gpus));
-	if (w->devices && w->device && strcmp(w->device, "gpu") == 0 && !is_0_2)
+	if (w->devices && w->device && strcmp(w->device, "gpu") == 0)
 		mu_buf_printf(out, ", %" PRIu64 " %sGPU%s per node", w->devices, type, why_plural(w->devices));
 	else if (w->devices)
 		mu_buf_printf(out, ", %" PRIu64 " %s%s per node", w->devices, type, w->device ? w->device : "devices");
@@ -89,32 +89,6 @@ static void print_demand(const Mu__WaitRow *w, bool is_0_2, struct mu_buf *out)
 	if (w->options)
 		mu_buf_printf(out, ", with %s", w->options);
 	mu_buf_str(out, ".\n");
-}
-
-static void print_obstacle_head(const Mu__WaitRow *w, const Mu__Obstacle *o, bool names_component, struct mu_buf *out)
-{
-	mu_buf_printf(out, "  - %s", mu_job_reason_word(o->reason));
-	if (names_component)
-		mu_buf_printf(out, " of component %u", o->component);
-	if (o->partition && w->partition_count > 1)
-		mu_buf_printf(out, " in partition %s", o->partition);
-	if (o->qos)
-		mu_buf_printf(out, " with QOS %s", o->qos);
-	if (o->gpu_type)
-		mu_buf_printf(out, " with %s GPUs", o->gpu_type);
-	mu_buf_str(out, o->never ? " (never): " : ": ");
-}
-
-static void print_obstacle_details(const Mu__WaitRow *w, const Mu__Obstacle *o, size_t most, const struct mu_zone *zone,
-				   struct mu_buf *out)
-{
-	MU_CLEANUP(mu_buf_free) struct mu_buf remedy = {0};
-
-	why_print_nodes(o, most, zone, out);
-	if (!o->item)
-		why_print_jobs(o, most, zone, out);
-	if (mu_why_remedy(w, o, &remedy))
-		mu_buf_printf(out, "      What helps: %s\n", (const char *)remedy.data);
 }
 
 static bool names_component(const Mu__Obstacle *o)
@@ -135,46 +109,9 @@ static void print_other_gpus(const Mu__WaitRow *w, const Mu__Obstacle *o, const 
 	print_sentence(w, o->other_gpus, zone, out);
 }
 
-static void print_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
-{
-	print_obstacle_head(w, o, names_component(o), out);
-	mu_why_obstacle(w, o, zone, out);
-	print_root_cause(o, zone, out);
-	print_other_gpus(w, o, zone, out);
-	mu_buf_str(out, "\n");
-	print_obstacle_details(w, o, SIZE_MAX, zone, out);
-}
-
-/* ---- the whole explanation ---- */
-
-/* True if WAIT's start_usec allows for all of its obstacles. */
-static bool has_start(const Mu__WaitRow *w)
-{
-	return w->start_usec && !w->never && !w->start_unknown && (w->planned || w->start_estimated || is_queue_reason(w->reason));
-}
-
-int64_t mu_why_start(const Mu__WaitRow *w, const char **ret_nodes)
-{
-	*ret_nodes = w->simulated || !has_start(w) ? w->simulated_nodes : w->start_nodes;
-	return w->simulated || !has_start(w) ? w->simulated_usec : w->start_usec;
-}
-
 bool mu_why_is_estimate(const Mu__WaitRow *w)
 {
-	return !w->simulated && has_start(w);
-}
-
-static void print_start(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
-{
-	if (w->start_unknown && !w->never && !w->simulated_usec)
-		mu_buf_str(out, "Its start time is unknown: a job in its way has no known end.\n");
-	if (!has_start(w))
-		return;
-	mu_buf_str(out, w->planned ? "It is planned to start at " : "Its estimated start time is ");
-	why_print_date(w->start_usec, zone, out);
-	if (w->start_nodes)
-		mu_buf_printf(out, " on %s", w->start_nodes);
-	mu_buf_str(out, ".\n");
+	return w->start_usec && !w->simulated;
 }
 
 static void print_preemption(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
@@ -318,10 +255,8 @@ void mu_why_cause(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_bu
 static bool is_stalled(const Mu__WaitRow *w)
 {
 	enum { SAME_START_USEC = 5000000 };
-	const char *nodes;
-	int64_t start_usec = mu_why_start(w, &nodes);
 
-	return w->n_stall && start_usec && start_usec <= w->now_usec + SAME_START_USEC;
+	return w->n_stall && w->start_usec && w->start_usec <= w->now_usec + SAME_START_USEC;
 }
 
 static void print_stalls(const Mu__WaitRow *w, size_t first, size_t most, const struct mu_zone *zone, struct mu_buf *out)
@@ -334,24 +269,21 @@ static void print_stalls(const Mu__WaitRow *w, size_t first, size_t most, const 
 
 void mu_why_summary(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
 {
-	const char *nodes;
-	int64_t start_usec = mu_why_start(w, &nodes);
-
 	if (is_stalled(w)) {
 		mu_buf_str(out, "can start once its nodes are ready. ");
 		mu_why_stall(w->stall[0], zone, out);
 		return;
 	}
-	if (start_usec) {
+	if (w->start_usec && !w->never) { /* A rough start does not allow for every permanent obstacle. */
 		mu_buf_printf(out, "is %s to start ", mu_why_is_estimate(w) ? "roughly estimated" : "expected");
-		if (start_usec > w->now_usec) {
+		if (w->start_usec > w->now_usec) {
 			mu_buf_str(out, "at ");
-			why_print_clock(w, start_usec, zone, out);
+			why_print_clock(w, w->start_usec, zone, out);
 		} else {
 			mu_buf_str(out, "now");
 		}
-		if (nodes)
-			mu_buf_printf(out, " on %s", nodes);
+		if (w->start_nodes)
+			mu_buf_printf(out, " on %s", w->start_nodes);
 		mu_buf_str(out, ". ");
 	} else if (!w->simulated && !w->never && !w->start_unknown && w->reason != REASON_PartitionDown && w->reason != REASON_PartitionInactive) {
 		mu_buf_str(out, "has an unknown start, because the last simulation did not reach it. ");
@@ -383,19 +315,6 @@ void mu_why_responsive(const Mu__PriorityRow *factors, struct mu_buf *out)
 	mu_buf_printf(out, "The responsive policy favors short jobs and long waits: it gets %" PRIu64 " of %" PRIu64
 		      " priority points, and counts as %s long because of %s.",
 		      (uint64_t)factors->responsive, (uint64_t)factors->responsive_weight, length, source);
-}
-
-/* Returns the number of obstacles. */
-static size_t print_introduction(const Mu__WaitRow *w, bool is_0_2, struct mu_buf *out)
-{
-	size_t count = w->n_obstacle;
-	print_demand(w, is_0_2, out);
-	if (w->last_failure)
-		mu_buf_printf(out, "Its last launch failed: %s\n", w->last_failure);
-	mu_buf_printf(out, "%s%zu obstacle%s:\n",
-		      w->never ? "It can never start unless its request or the configuration changes. " : "", count,
-		      why_plural(count));
-	return count;
 }
 
 static void print_idle(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
@@ -431,44 +350,23 @@ static void print_accuracy(const Mu__WaitRow *w, struct mu_buf *out)
 static void add_likely_start(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
 {
 	enum { MINUTE_USEC = 60000000 };
-	const char *nodes;
 
-	if (!w->forecast || !w->forecast->likely_usec || llabs(mu_why_start(w, &nodes) - w->forecast->likely_usec) < MINUTE_USEC)
+	if (!w->forecast || !w->forecast->likely_usec || llabs(w->start_usec - w->forecast->likely_usec) < MINUTE_USEC)
 		return;
 	mu_buf_str(out, "Its likely start is ");
 	why_print_clock(w, w->forecast->likely_usec, zone, out);
 	mu_buf_str(out, ", if jobs run as long as recent jobs did.\n");
 }
 
-static void print_fully(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
-{
-	size_t count = print_introduction(w, false, out);
-
-	for (size_t i = 0; i < count; i++)
-		print_obstacle(w, w->obstacle[i], zone, out);
-	print_stalls(w, 0, SIZE_MAX, zone, out);
-	if (w->on_expected_nodes)
-		mu_buf_str(out, "These are the obstacles on its expected nodes. An early end of other jobs could start it elsewhere.\n");
-	mu_trace_print_refusal(w->refusal, w->n_refusal, zone, out);
-	print_idle(w, zone, out);
-	print_policy(w, out);
-	print_preemption(w, zone, out);
-	print_start(w, zone, out);
-	add_likely_start(w, zone, out);
-	print_accuracy(w, out);
-}
-
-/* ---- the brief text ---- */
+/* ---- the lines after the main cause ---- */
 
 enum { BRIEF_ITEMS = 2, BRIEF_OBSTACLES = 3 };
 
 bool mu_why_has_certain_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 {
-	const char *nodes;
-
 	if (o->kind == KIND(BEGIN_TIME))
 		return w->n_obstacle == 1;
-	if (mu_why_start(w, &nodes)) /* It gets past O, for example in another partition. */
+	if (w->start_usec) /* It gets past O, for example in another partition. */
 		return false;
 	if (o->kind == KIND(QUOTA))
 		return why_quota_remedy(o) != NULL;
@@ -500,15 +398,16 @@ static void print_further_head(const Mu__WaitRow *w, const Mu__Obstacle *o, stru
 	mu_buf_str(out, o->never ? ", permanently: " : ": ");
 }
 
-/* True if obstacle I needs a sentence beside that about CAUSE. */
-static bool is_further(const Mu__WaitRow *w, size_t i, const Mu__Obstacle *cause)
+/* True if the sentence about CAUSE, or about the obstacle before it, covers obstacle I. */
+static bool is_told(const Mu__WaitRow *w, size_t i, const Mu__Obstacle *cause)
 {
-	const Mu__Obstacle *o = w->obstacle[i];
-	bool told = o == cause || (i && queue_after(w, w->obstacle[i - 1]) == o);
+	return w->obstacle[i] == cause || (i && queue_after(w, w->obstacle[i - 1]) == w->obstacle[i]);
+}
 
-	bool is_elsewhere = o->partition && w->simulated_partition && strcmp(o->partition, w->simulated_partition) != 0;
-
-	return !told && (o->never || !is_elsewhere);
+/* True if O is temporary, and the job is expected to start in another partition. */
+static bool is_avoided(const Mu__WaitRow *w, const Mu__Obstacle *o)
+{
+	return !o->never && o->partition && w->simulated_partition && strcmp(o->partition, w->simulated_partition) != 0;
 }
 
 /* Appends what keeps the job at the end of the dependency O from starting. */
@@ -526,7 +425,7 @@ static void print_root_cause(const Mu__Obstacle *o, const struct mu_zone *zone, 
 	mu_buf_str(out, ": ");
 	mu_why_cause(w, zone, out);
 	for (size_t i = 0; i < w->n_obstacle; i++) {
-		if (!is_further(w, i, cause) || others++ >= BRIEF_ITEMS)
+		if (is_told(w, i, cause) || is_avoided(w, w->obstacle[i]) || others++ >= BRIEF_ITEMS)
 			continue;
 		mu_buf_str(out, " ");
 		print_further_head(w, w->obstacle[i], out);
@@ -534,170 +433,134 @@ static void print_root_cause(const Mu__Obstacle *o, const struct mu_zone *zone, 
 	}
 }
 
-/* Appends the lines of TEXT as one, and empties TEXT. Indented lines become a list. */
-static void flush_line(struct mu_buf *text, struct mu_buf *out)
+/* Appends the lines of TEXT as one. Indented lines become a list. */
+static void join_lines(const char *text, struct mu_buf *out)
 {
 	bool in_list = false;
 
-	for (const char *line = (const char *)text->data; text->len && *line;) {
+	for (const char *line = text; *line;) {
 		size_t indent = strspn(line, " "), len = strcspn(line, "\n");
 
 		if (in_list)
 			mu_buf_str(out, indent ? "," : ".");
-		if (line != (const char *)text->data)
+		if (line != text)
 			mu_buf_str(out, " ");
 		mu_buf_printf(out, "%s%.*s", indent && !in_list ? "In its way: " : "", (int)(len - indent), line + indent);
 		in_list = indent > 0;
 		line += line[len] ? len + 1 : len;
 	}
-	if (text->len)
-		mu_buf_str(out, in_list ? ".\n" : "\n");
-	mu_buf_reset(text);
+	mu_buf_str(out, in_list ? ".\n" : "\n");
 }
 
-static void print_further_obstacles(const Mu__WaitRow *w, const Mu__Obstacle *cause, const struct mu_zone *zone, struct mu_buf *out)
+/* The lines of the text. The brief text limits its lists, and joins the lines of each paragraph. */
+struct text {
+	const Mu__WaitRow *wait;
+	const struct mu_zone *zone;
+	bool verbose;
+	struct mu_buf lines; /* of the open paragraph */
+	struct mu_buf *out;
+};
+
+static size_t limit(const struct text *t, size_t brief_count)
 {
-	size_t count = 0;
+	return t->verbose ? SIZE_MAX : brief_count;
+}
+
+static void end_paragraph(struct text *t)
+{
+	if (t->verbose)
+		mu_buf_add(t->out, t->lines.data, t->lines.len);
+	else if (t->lines.len)
+		join_lines((const char *)t->lines.data, t->out);
+	mu_buf_reset(&t->lines);
+}
+
+/* Lists the nodes of O and up to MOST_JOBS of its jobs. The sentence about a dependency has named its job already. */
+static void print_items(struct text *t, const Mu__Obstacle *o, size_t most_jobs)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf remedy = {0};
+
+	why_print_nodes(o, limit(t, BRIEF_ITEMS), t->zone, &t->lines);
+	if (!o->item && most_jobs)
+		why_print_jobs(o, most_jobs, t->zone, &t->lines);
+	if (t->verbose && mu_why_remedy(t->wait, o, &remedy))
+		mu_buf_printf(&t->lines, "      What helps: %s\n", (const char *)remedy.data);
+}
+
+/* Lists what is behind the sentence about O, which also covers the queue for its resources. */
+static void print_obstacle_items(struct text *t, const Mu__Obstacle *o, bool is_cause)
+{
+	const Mu__Obstacle *queue = queue_after(t->wait, o);
+
+	print_items(t, o, limit(t, is_cause ? BRIEF_ITEMS : 0));
+	if (queue)
+		print_items(t, queue, limit(t, is_cause ? 1 : 0));
+	if (o->kind == KIND(RESOURCES) && o->name && (is_cause || t->verbose))
+		mu_buf_printf(&t->lines, "The rules of %s limit which free resources it can get.\n", o->name);
+}
+
+static void print_further_obstacles(struct text *t, const Mu__Obstacle *cause)
+{
+	const Mu__WaitRow *w = t->wait;
+	size_t count = 0, most = limit(t, BRIEF_OBSTACLES);
 
 	for (size_t i = 0; i < w->n_obstacle; i++) {
-		if (!is_further(w, i, cause) || count++ >= BRIEF_OBSTACLES)
+		if (is_told(w, i, cause) || (!t->verbose && is_avoided(w, w->obstacle[i])) || count++ >= most)
 			continue;
-		print_further_head(w, w->obstacle[i], out);
-		print_sentence(w, w->obstacle[i], zone, out);
-		mu_buf_str(out, "\n");
-		why_print_nodes(w->obstacle[i], BRIEF_ITEMS, zone, out);
+		print_further_head(w, w->obstacle[i], &t->lines);
+		print_sentence(w, w->obstacle[i], t->zone, &t->lines);
+		mu_buf_str(&t->lines, "\n");
+		print_obstacle_items(t, w->obstacle[i], false);
 	}
-	if (count > BRIEF_OBSTACLES)
-		mu_buf_printf(out, "It has %zu more obstacle%s.\n", count - BRIEF_OBSTACLES, why_plural(count - BRIEF_OBSTACLES));
+	if (count > most)
+		mu_buf_printf(&t->lines, "It has %zu more obstacle%s.\n", count - most, why_plural(count - most));
 }
 
-static void print_briefly(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
+/* What only the verbose text has. */
+static void print_scheduler_details(struct text *t)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf line = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf remedy = {0};
-	const Mu__Obstacle *cause = cause_of(w), *queue = queue_after(w, cause);
+	const Mu__WaitRow *w = t->wait;
 
-	why_print_nodes(cause, BRIEF_ITEMS, zone, &line);
-	if (!cause->item)
-		why_print_jobs(cause, BRIEF_ITEMS, zone, &line);
-	if (queue)
-		why_print_jobs(queue, 1, zone, &line);
-	if (cause->kind == KIND(RESOURCES) && cause->name)
-		mu_buf_printf(&line, "The rules of %s limit which free resources it can get.\n", cause->name);
-	print_accuracy(w, &line);
-	flush_line(&line, out);
-
-	print_further_obstacles(w, cause, zone, &line);
-	print_stalls(w, is_stalled(w) ? 1 : 0, BRIEF_ITEMS, zone, &line);
-	if (w->earlier_tasks)
-		mu_buf_printf(&line, "%u earlier task%s of its array %s first.\n", w->earlier_tasks, why_plural(w->earlier_tasks),
-			      w->earlier_tasks == 1 ? "starts" : "start");
-	if (w->last_failure)
-		mu_buf_printf(&line, "Its last launch failed: %s\n", w->last_failure);
-	print_preemption(w, zone, &line);
-	flush_line(&line, out);
-
-	print_demand(w, false, &line);
-	print_idle(w, zone, &line);
-	flush_line(&line, out);
-
-	add_likely_start(w, zone, &line);
-	if (mu_why_certain_remedy(w, &remedy))
-		mu_buf_printf(&line, "What helps: %s\n", (const char *)remedy.data);
-	flush_line(&line, out);
+	if (w->on_expected_nodes)
+		mu_buf_str(&t->lines, "These are the obstacles on its expected nodes. An early end of other jobs could start it elsewhere.\n");
+	mu_trace_print_refusal(w->refusal, w->n_refusal, t->zone, &t->lines);
+	print_policy(w, &t->lines);
 }
 
 void mu_why_print(const Mu__WaitRow *w, const struct mu_zone *zone, bool verbose, struct mu_buf *out)
 {
+	MU_CLEANUP(mu_buf_free) struct mu_buf remedy = {0};
+	struct text t = {.wait = w, .zone = zone, .verbose = verbose, .out = out};
+	const Mu__Obstacle *cause = cause_of(w);
+
+	/* After a stall, the summary has not named the cause. */
+	if (verbose && is_stalled(w)) {
+		mu_why_cause(w, zone, &t.lines);
+		mu_buf_str(&t.lines, "\n");
+	}
+	print_obstacle_items(&t, cause, true);
+	print_accuracy(w, &t.lines);
+	end_paragraph(&t);
+
+	print_further_obstacles(&t, cause);
+	print_stalls(w, is_stalled(w) ? 1 : 0, limit(&t, BRIEF_ITEMS), zone, &t.lines);
+	if (w->earlier_tasks)
+		mu_buf_printf(&t.lines, "%u earlier task%s of its array %s first.\n", w->earlier_tasks, why_plural(w->earlier_tasks),
+			      w->earlier_tasks == 1 ? "starts" : "start");
+	if (w->last_failure)
+		mu_buf_printf(&t.lines, "Its last launch failed: %s\n", w->last_failure);
+	print_preemption(w, zone, &t.lines);
+	end_paragraph(&t);
+
+	print_demand(w, &t.lines);
+	print_idle(w, zone, &t.lines);
 	if (verbose)
-		print_fully(w, zone, out);
-	else
-		print_briefly(w, zone, out);
-}
+		print_scheduler_details(&t);
+	end_paragraph(&t);
 
-/* ---- the text of version 0.2.0 ---- */
-
-static void forget_job_details(Mu__WaitJob *const *jobs, size_t count)
-{
-	for (size_t i = 0; i < count; i++) {
-		jobs[i]->id = NULL;
-		jobs[i]->own_blocks = jobs[i]->in_grace = jobs[i]->gives_way = jobs[i]->higher_tier = jobs[i]->has_factor = false;
-		jobs[i]->gpus = 0;
-	}
-}
-
-static void print_shortages(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_buf *out)
-{
-	const struct {
-		uint32_t nodes;
-		const char *what;
-	} shortages[] = {{o->short_cpus, "CPUs"}, {o->short_mem, "memory"}, {o->short_devices, w->device ? w->device : "devices"}};
-	bool any = false;
-
-	if (!o->has_node_count) {
-		mu_buf_str(out, "The resources it needs are allocated to other jobs.");
-		return;
-	}
-	mu_buf_printf(out, "Of %u node%s that it may use, %u %s free resources for one of its tasks", o->node_count,
-		      why_plural(o->node_count), o->nodes_free, o->nodes_free == 1 ? "has" : "have");
-	for (size_t i = 0; i < sizeof shortages / sizeof *shortages; i++) {
-		uint32_t nodes = shortages[i].nodes;
-
-		if (!nodes)
-			continue;
-		mu_buf_printf(out, "%s%u %s %s", any ? ", " : " (", nodes, nodes == 1 ? "lacks" : "lack", shortages[i].what);
-		any = true;
-	}
-	mu_buf_str(out, any ? ")." : ".");
-	if (o->name && o->nodes_free)
-		mu_buf_printf(out, " The rules of %s limit which of them it can get.", o->name);
-}
-
-static void print_obstacle_0_2(const Mu__WaitRow *w, Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
-{
-	forget_job_details(o->job, o->n_job);
-	o->root = NULL;
-	o->order = NULL;
-	o->queued_count = 0;
-	o->restart_delay = false;
-	o->other_limit = NULL;
-	o->root_never = false;
-	o->lifted_usec = 0;
-	o->qos = o->gpu_type = NULL;
-	o->whole_array = false;
-	o->arrangement = NULL;
-	if (o->limit) {
-		o->limit->unit = o->limit->partition = NULL;
-		o->limit->set_aside = 0;
-	}
-	if (o->item) { /* The sentence then names the job by its number. */
-		o->n_job = 0;
-		o->job_count = 0;
-	}
-	print_obstacle_head(w, o, o->has_component, out);
-	if (o->kind == KIND(RESOURCES))
-		print_shortages(w, o, out);
-	else
-		mu_why_obstacle(w, o, zone, out);
-	mu_buf_str(out, "\n");
-	print_obstacle_details(w, o, SIZE_MAX, zone, out);
-}
-
-void mu_why_print_0_2(Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
-{
-	w->all_memory = false;
-	w->gpus = 0;
-	w->options = NULL;
-	w->held_by = NULL;
-	w->gpu_type = NULL;
-	w->n_component = 0;
-	w->limit_granted = false;
-	forget_job_details(w->victim, w->n_victim);
-	size_t count = print_introduction(w, true, out);
-
-	for (size_t i = 0; i < count; i++)
-		print_obstacle_0_2(w, w->obstacle[i], zone, out);
-	print_preemption(w, zone, out);
-	if (has_start(w))
-		print_start(w, zone, out);
+	add_likely_start(w, zone, &t.lines);
+	if (!verbose && mu_why_certain_remedy(w, &remedy)) /* The verbose text has the remedy of each obstacle. */
+		mu_buf_printf(&t.lines, "What helps: %s\n", (const char *)remedy.data);
+	end_paragraph(&t);
+	mu_buf_free(&t.lines);
 }

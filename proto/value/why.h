@@ -16,9 +16,6 @@ bool mu_why_same_wait(uint32_t reason, uint32_t other);
 /* Whether a request for job ID concerns JOB, which may be a task or a component of it. */
 bool mu_why_is_same_job(const Mu__JobRow *job, uint32_t id);
 
-/* The expected start and, where known, its nodes. 0: none. */
-int64_t mu_why_start(const Mu__WaitRow *wait, const char **ret_nodes);
-
 /* Appends the main cause in whole sentences: "It waits for 8 GPUs on n1, ...". */
 void mu_why_cause(const Mu__WaitRow *wait, const struct mu_zone *zone, struct mu_buf *out);
 /* Appends what follows "Job 12 ": the expected start, then the main cause. */
@@ -32,10 +29,8 @@ bool mu_why_certain_remedy(const Mu__WaitRow *wait, struct mu_buf *out);
 bool mu_why_is_estimate(const Mu__WaitRow *wait);
 /* Appends the sentence about the responsive policy's term; nothing if FACTORS is NULL or has none. */
 void mu_why_responsive(const Mu__PriorityRow *factors, struct mu_buf *out);
-/* Appends whole lines: the request, each obstacle with its jobs, nodes and remedy, and the planned start. Without
- * VERBOSE, the lines follow the main cause without repeating it, and are at most four. */
+/* Appends whole lines that follow the main cause without repeating it: the jobs and nodes in the way, further obstacles, the
+ * request and the remedy. These are at most four lines. With VERBOSE no item is left out, and each has a line. */
 void mu_why_print(const Mu__WaitRow *wait, const struct mu_zone *zone, bool verbose, struct mu_buf *out);
-/* The same with the layout and sentences of version 0.2.0. Clears the fields of WAIT that this text does not show. */
-void mu_why_print_0_2(Mu__WaitRow *wait, const struct mu_zone *zone, struct mu_buf *out);
 
 #endif

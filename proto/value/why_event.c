@@ -8,26 +8,15 @@
 
 static const struct mu_wait_event_type types[] = {
     TYPE(UNKNOWN, NONE, "", "the cause", "was not found", false),
-    TYPE(TIME, NONE, "", "the queue", "was planned again as time passed", false),
-    TYPE(OVERDUE, JOB, "", "another job", "was still in its way at the planned start", false),
-    TYPE(PRIORITIES, NONE, "", "priorities", "were recalculated", false),
     TYPE(NODES_OUT, NODES, "", "a node", "was taken out of service", false),
-    TYPE(NODES_SILENT, NODES, "", "a node", "stopped responding", false),
-    TYPE(NODES_BACK, NODES, "", "a node", "was returned to service", false),
-    TYPE(NODES_CHANGED, NODES, "", "a node", "was changed", true),
     TYPE(RESERVATION_CREATED, RESERVATION, "reservation ", "a reservation", "was created", true),
     TYPE(RESERVATION_CHANGED, RESERVATION, "reservation ", "a reservation", "was changed", true),
     TYPE(RESERVATION_DELETED, RESERVATION, "reservation ", "a reservation", "was deleted", false),
     TYPE(PARTITION_CHANGED, PARTITION, "partition ", "a partition", "was changed", true),
-    TYPE(CONFIGURATION_CHANGED, CONFIGURATION, "", "the configuration", "was changed", true),
     TYPE(QOS_CHANGED, ACCOUNTING, "QOS ", "a QOS", "was changed", true),
     TYPE(ACCOUNT_CHANGED, ACCOUNTING, "account ", "an accounting setting", "was changed", true),
-    TYPE(JOB_SUBMITTED, JOB, "", "another job", "was submitted", false),
-    TYPE(JOB_ENDED, JOB, "", "another job", "released its nodes", false),
-    TYPE(JOB_CANCELLED, JOB, "", "another job", "was cancelled", false),
     TYPE(JOB_HELD, JOB, "", "another job", "was held", false),
     TYPE(JOB_RELEASED, JOB, "", "another job", "was released", false),
-    TYPE(JOB_REQUEUED, JOB, "", "another job", "was requeued", false),
     TYPE(JOB_SUSPENDED, JOB, "", "another job", "was suspended", false),
     TYPE(JOB_RESUMED, JOB, "", "another job", "was resumed", false),
     TYPE(JOB_TIME_LIMIT, JOB, "the time limit of ", "another job's time limit", "was changed", true),
@@ -37,7 +26,9 @@ static const struct mu_wait_event_type types[] = {
 
 const struct mu_wait_event_type *mu_wait_event_type(Mu__WaitEventKind kind)
 {
-	return &types[(size_t)kind < sizeof types / sizeof *types ? kind : MU_WAIT_EVENT(UNKNOWN)];
+	bool is_known = (size_t)kind < sizeof types / sizeof *types && types[kind].predicate;
+
+	return &types[is_known ? kind : MU_WAIT_EVENT(UNKNOWN)];
 }
 
 void mu_why_job(const Mu__WaitJob *job, struct mu_buf *out)
@@ -60,7 +51,7 @@ void mu_why_event(const Mu__JobRow *job, const Mu__WaitEvent *event, struct mu_b
 	else if (event->name)
 		mu_buf_str(out, event->name);
 	mu_buf_printf(out, " %s", event->by && event->by->what ? event->by->what : type->predicate);
-	if (event->by && event->by->user && event->kind != MU_WAIT_EVENT(JOB_SUBMITTED))
+	if (event->by && event->by->user)
 		mu_buf_printf(out, " by %s", event->by->user);
 	if (event->node_reason)
 		mu_buf_printf(out, " (\"%s\")", event->node_reason);

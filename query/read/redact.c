@@ -175,7 +175,6 @@ static void redact_obstacle(const struct query_rights *r, const Mu__JobRow *job,
 	if (r->hidden & VIEW_PRIVATE_NODES) {
 		o->node_list = o->held_nodes = NULL;
 		o->n_node = o->has_node_count = o->has_nodes_free = 0;
-		o->has_short_cpus = o->has_short_mem = o->has_short_devices = 0;
 		o->has_allowed = o->has_allowed && o->kind != MU__OBSTACLE_KIND__OBSTACLE_NODES_DOWN;
 	}
 	if (r->hidden & VIEW_PRIVATE_PARTITIONS && (o->kind == MU__OBSTACLE_KIND__OBSTACLE_PARTITION_TIME ||
@@ -187,7 +186,6 @@ static void redact_wait(const struct query_rights *r, const Mu__JobRow *job, Mu_
 {
 	if (!wait)
 		return;
-	redact_limit(r, job, &wait->limit);
 	wait->n_quota = query_redact_quotas(r, wait->quota, wait->n_quota);
 	bool hides_room = r->hidden & VIEW_PRIVATE_USAGE && !acts_for_owner(r, job);
 
@@ -207,8 +205,6 @@ static void redact_wait(const struct query_rights *r, const Mu__JobRow *job, Mu_
 		for (size_t k = 0; k < wait->idle[i]->n_reservation; k++)
 			redact_obstacle(r, job, wait->idle[i]->reservation[k]);
 	if (r->hidden & VIEW_PRIVATE_JOBS) {
-		wait->n_holder = keep_visible(r, wait->holder, wait->n_holder);
-		wait->n_ahead = keep_visible(r, wait->ahead, wait->n_ahead);
 		wait->n_victim = keep_visible(r, wait->victim, wait->n_victim);
 		wait->has_preempted_by = 0;
 		if (wait->reclaimed_for)
@@ -220,12 +216,6 @@ static void redact_wait(const struct query_rights *r, const Mu__JobRow *job, Mu_
 		wait->n_away = wait->n_idle = wait->has_away_count = 0;
 		if (wait->blocks)
 			wait->blocks->n_block = wait->blocks->has_block_count = 0;
-		wait->has_nodes_able = wait->has_nodes_up = wait->has_nodes_free = 0;
-		wait->has_short_cpus = wait->has_short_mem = wait->has_short_devices = 0;
-	}
-	if (r->hidden & VIEW_PRIVATE_PARTITIONS) {
-		wait->part_state = NULL;
-		wait->has_part_max_sec = wait->has_part_min_nodes = wait->has_part_max_nodes = 0;
 	}
 }
 

@@ -5,72 +5,12 @@
 
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
-#include "proto/value/why.h"
 #include "query/read/wait_origin.h"
 #include "query/read/wait_shares.h"
 #include "query/store/hist.h"
 #include "sched/why.h"
 
 enum { LATER_NAMED = 3, LATER_EXAMINED = 1000, RUNS_EXAMINED = 16, MISSING_IDS_MAX = 32 };
-enum { STEPS_SENT = 200 };
-
-/* Plans count a year for a job without a time limit, so a start so far ahead is none. */
-static const int64_t OPEN_ENDED_USEC = INT64_C(180) * 24 * 3600 * 1000000;
-
-/* ---- steps ---- */
-
-static Mu__PlanStep step_at(const Mu__Moment *moment)
-{
-	Mu__PlanStep step = MU__PLAN_STEP__INIT;
-
-	step.has_pos = step.has_time_usec = step.has_start_usec = step.has_reason = true;
-	step.pos = moment->pos;
-	step.time_usec = moment->time_usec;
-	step.reason = moment->job->reason;
-	step.has_started = step.started = moment->job->state == JOB_RUNNING;
-	if (step.started)
-		step.start_usec = step.time_usec;
-	else if (moment->job->plan_start_usec - step.time_usec < OPEN_ENDED_USEC)
-		step.start_usec = moment->job->plan_start_usec;
-	return step;
-}
-
-/* Released clients read the wait as steps of the plan. There is one for each change of the pending reason, and for each start. */
-static void make_steps(struct story *s, Mu__Moment *const *life, size_t count)
-{
-	Mu__WaitStory *row = s->row;
-	Mu__PlanStep *last = NULL;
-	size_t origin = 0;
-
-	row->step = (Mu__PlanStep **)mu_arena_alloc(s->a->arena, STEPS_SENT * sizeof(void *));
-	row->has_step_count = true;
-	for (size_t i = 0; i < count; i++) {
-		const Mu__JobRow *job = life[i]->job;
-		bool is_new_reason = job && job->state == JOB_PENDING && job->reason &&
-				     !(last && mu_why_same_wait(last->reason, job->reason));
-
-		if (!is_new_reason && !(last && job && job->state == JOB_RUNNING))
-			continue;
-		Mu__PlanStep step = step_at(life[i]);
-
-		step.has_first = step.first = !last;
-		step.has_delay_usec = !step.start_usec || (last && last->start_usec);
-		step.delay_usec = step.start_usec && last ? step.start_usec - last->start_usec
-							  : s->end_usec - step.time_usec;
-		if (last && !last->start_usec)
-			last->delay_usec = step.time_usec - last->time_usec;
-		for (; origin < row->n_origin && row->origin[origin]->by->pos <= step.pos; origin++)
-			step.cause =
-			    last ? mu_arena_dup(s->a->arena, row->origin[origin], sizeof *step.cause) : NULL;
-		if (step.cause && step.cause->by->pos < step.pos)
-			step.cause->has_presumed = step.cause->presumed = true;
-		last = mu_arena_dup(s->a->arena, &step, sizeof step);
-		if (row->step_count++ < STEPS_SENT)
-			row->step[row->n_step++] = last;
-		if (step.started)
-			last = NULL;
-	}
-}
 
 /* ---- later jobs ---- */
 
@@ -203,6 +143,5 @@ int answer_wait_story(struct answer *a, Mu__Moment *const *life, size_t count, u
 		cpu_share_charge(&a->source.v->pending_stories, steps - s.steps_left);
 	if (code == 0)
 		code = story_find_origins(&s);
-	make_steps(&s, life, count);
 	return code || a->query->no_periods ? code : find_later_jobs(&s);
 }

@@ -25,7 +25,6 @@
 #include "query/read/wait_story.h"
 #include "query/store/past.h"
 #include "proto/value/depend.h"
-#include "proto/value/why.h"
 #include "sched/trace.h"
 #include "sched/why.h"
 
@@ -116,10 +115,6 @@ static int explain_present(struct why *w, const struct sch_state *st, void *arg)
 	question.jobs_left_out = w->present.left_out;
 	if (sch_explain_wait(st, &question, &w->steps_left, w->a->arena, &w->row.wait) || query->slim)
 		return 0;
-	if (w->starts.is_old && w->row.wait->planned) {
-		w->row.wait->planned = false;
-		w->row.wait->has_start_estimated = w->row.wait->start_estimated = true;
-	}
 	w->row.wait->ahead_left_out = w->present.ahead_left_out;
 	w->row.wait->has_ahead_left_out = w->present.ahead_left_out > 0;
 	w->row.wait->has_task = query->has_task && w->row.job->n_array_run;
@@ -166,7 +161,7 @@ static int hide_dependency(struct answer *a, Mu__Obstacle *o)
 	if (code == 0 && o->failed)
 		code = may_see_job(a, o->failed->job, &failed);
 	if (!parent)
-		o->item->has_state = 0; /* wait->item has the same objects */
+		o->item->has_state = 0;
 	if (!parent || !root)
 		o->root = NULL;
 	if (!parent)
@@ -196,9 +191,12 @@ static int complete_dependencies(struct answer *a, const Mu__WaitRow *wait)
 {
 	int code = 0;
 
-	for (size_t i = 0; wait && i < wait->n_item && code == 0; i++)
-		if (wait->item[i]->never && !wait->item[i]->has_state)
-			code = find_parent_state(a, wait->item[i]);
+	for (size_t i = 0; wait && i < wait->n_obstacle && code == 0; i++) {
+		Mu__WaitItem *item = wait->obstacle[i]->item;
+
+		if (item && item->never && !item->has_state)
+			code = find_parent_state(a, item);
+	}
 	return code;
 }
 
@@ -319,7 +317,7 @@ static int explain_spans(struct why *w)
 		}
 		if (!best)
 			break;
-		if (!w->a->query->all_periods && (n || w->waits || w->a->query->with_story)) {
+		if (!w->a->query->all_periods) {
 			w->row.has_periods_left_out = w->row.periods_left_out = true;
 			break;
 		}
@@ -513,13 +511,22 @@ static bool can_run(uint32_t reason)
 	return reason == REASON_None || reason == REASON_Priority || reason == REASON_Resources;
 }
 
+/* Whether a limit binds the job in its first partition. */
+static bool is_at_limit(const Mu__WaitRow *wait)
+{
+	for (size_t i = 0; i < wait->n_obstacle; i++)
+		if (wait->obstacle[i]->limit && mu_same_text(wait->obstacle[i]->partition, wait->partition))
+			return true;
+	return false;
+}
+
 static uint32_t rule_of(const struct before *b)
 {
 	const Mu__WaitRow *mine = b->row->wait, *theirs = b->theirs;
 
 	if (!mine)
 		return MU__BEFORE_RULE__BEFORE_ABSENT;
-	if (!can_run(mine->reason) || mine->limit)
+	if (!can_run(mine->reason) || is_at_limit(mine))
 		return MU__BEFORE_RULE__BEFORE_NOT_ELIGIBLE;
 	if (theirs && theirs->precedence != mine->precedence)
 		return theirs->precedence > mine->precedence ? MU__BEFORE_RULE__BEFORE_PRECEDENCE
@@ -555,7 +562,7 @@ static int say_before(struct why *w, uint32_t other)
 	if (code)
 		return code;
 	start = last_start(life, count);
-	if (w->a->query->before_may_wait && job->state == JOB_PENDING && (w->waits || !start))
+	if (job->state == JOB_PENDING && (w->waits || !start))
 		return at_state(w, w->a->source.pos, compare_pending, &other);
 	if (!start)
 		return mu_fail(w->a->err, MU_EPENDING, "job %u has not started", other);
@@ -580,11 +587,9 @@ static int say_before(struct why *w, uint32_t other)
 /* The start that advice has to beat. INT64_MAX: time alone does not start the job; 0: unknown. */
 static int64_t start_to_beat(const struct why *w)
 {
-	const char *nodes;
-
 	if (!w->row.wait || w->row.wait->earlier_tasks)
 		return 0;
-	int64_t start_usec = mu_why_start(w->row.wait, &nodes);
+	int64_t start_usec = w->row.wait->start_usec;
 
 	return !start_usec && w->row.wait->simulated ? INT64_MAX : start_usec;
 }
@@ -596,8 +601,7 @@ static int find_help(struct why *w, const struct sch_state *st, void *arg)
 	w->steps_left = SCH_FORECAST_STEPS;
 	int code = sch_explain_help(st, w->id, by ? by : sch_now_usec(st), &w->steps_left, w->a->arena, &w->row);
 
-	/* Clients that know no story take every change for one that starts the job at once. */
-	if (code == 0 && !by && w->a->query->with_story && start_to_beat(w))
+	if (code == 0 && !by && start_to_beat(w))
 		sch_explain_sooner(st, w->id, start_to_beat(w), &w->steps_left, w->a->arena, &w->row);
 	return code;
 }

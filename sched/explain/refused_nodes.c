@@ -4,7 +4,6 @@
 #include "proto/base/min_max.h"
 #include "sched/explain/holders.h"
 #include "sched/explain/order.h"
-#include "sched/select/blocks.h"
 #include "sched/select/choose.h"
 #include "sched/select/filter.h"
 #include "sched/state/het_lookup.h"
@@ -349,23 +348,18 @@ static void add_kept_nodes(struct survey *s, enum mu_trace_cause cause)
 
 /* ---- running jobs ---- */
 
-static void count_refusals(const struct survey *s, Mu__Obstacle *row)
+static bool lacks_free_resources(enum mu_trace_cause cause)
 {
-	SCH_SET(row, node_count, mu_bits_count(&s->nodes));
-	row->node_list = sch__describe_nodes(s->st, &s->nodes, s->o->arena);
-	row->has_nodes_free = true;
-	for (uint32_t r = mu_bits_next(&s->nodes, 0); r != UINT32_MAX; r = mu_bits_next(&s->nodes, r + 1)) {
-		enum mu_trace_cause cause = s->refusal->node[r].cause;
+	return cause == TRACE_NO_FREE_CPUS || cause == TRACE_EXCLUSIVE || cause == TRACE_NO_FREE_MEMORY ||
+	       cause == TRACE_NO_FREE_GRES;
+}
 
-		if (cause == TRACE_NO_FREE_CPUS || cause == TRACE_EXCLUSIVE)
-			SCH_SET(row, short_cpus, row->short_cpus + 1);
-		else if (cause == TRACE_NO_FREE_MEMORY)
-			SCH_SET(row, short_mem, row->short_mem + 1);
-		else if (cause == TRACE_NO_FREE_GRES)
-			SCH_SET(row, short_devices, row->short_devices + 1);
-		else
-			row->nodes_free++;
-	}
+static void describe_usable_nodes(const struct survey *s, Mu__Obstacle *row)
+{
+	row->node_list = sch__describe_nodes(s->st, &s->nodes, s->o->arena);
+	for (uint32_t r = mu_bits_next(&s->nodes, 0); r != UINT32_MAX; r = mu_bits_next(&s->nodes, r + 1))
+		if (!lacks_free_resources(s->refusal->node[r].cause))
+			SCH_SET(row, nodes_free, row->nodes_free + 1);
 }
 
 static void add_other_jobs(struct survey *s)
@@ -383,7 +377,7 @@ static void add_other_jobs(struct survey *s)
 	Mu__Obstacle *holders = waits_for_nodes || !fits ? sch__add_holders(o, s->refusal, nodes) : NULL;
 
 	if (holders) {
-		count_refusals(s, holders);
+		describe_usable_nodes(s, holders);
 		s->held_until_usec = holders->until_usec;
 	}
 	uint32_t count = sch__fits_beside_running(s->refusal, &anywhere, &s->nodes);
@@ -537,7 +531,6 @@ static void add_block(const struct survey *s, const struct mu_bits *suitable, co
 	for (uint32_t r = mu_bits_next(block, 0); r != UINT32_MAX; r = mu_bits_next(block, r + 1)) {
 		enum mu_trace_cause cause = s->refusal->node[r].cause;
 
-		SCH_SET(&nodes, in_use, nodes.in_use + (s->st->by_rank[r]->hold_count > 0));
 		if (!mu_bits_test(suitable, r))
 			continue;
 		nodes.suitable++;
@@ -567,12 +560,9 @@ static void describe_blocks(const struct survey *s, const struct mu_bits *suitab
 	if (s->o->wait->blocks ||
 	    !((need->by_blocks && row.nodes > 1) || (need->own_blocks && need->blocks_guarded)))
 		return;
-	row.partition = sch__describe_text(need->part->row->conf->name, s->o->arena);
 	row.has_component = s->o->job->het_count > 0;
 	row.component = s->o->job->het_offset;
 	SCH_SET(&row, segment, need->segment);
-	SCH_SET(&row, spread, need->shape->spread_segments);
-	SCH_SET(&row, consolidate, need->shape->consolidate_segments);
 	SCH_SET(&row, exclusive, need->own_blocks);
 	SCH_SET(&row, exclusive_partition, need->own_blocks && !need->shape->own_blocks);
 	SCH_SET(&row, base_blocks, !topology->block_size_count);
@@ -580,9 +570,6 @@ static void describe_blocks(const struct survey *s, const struct mu_bits *suitab
 		if (topology->block_size[i] >= (row.segment ? row.segment : row.nodes))
 			SCH_SET(&row, base_blocks,
 				topology->block_size[i] / MU_MAX(topology->block_size[0], 1));
-	if (row.consolidate && row.segment)
-		SCH_SET(&row, group_blocks,
-			sch__consolidated_span(topology, row.segment, row.spread, row.nodes));
 	row.block = mu_arena_alloc(s->o->arena, (SCH_DESCRIBE_NODES_MAX + 1) * sizeof(void *));
 	for (const struct sch_switch *block;
 	     (block = mu_map_seek(&topology->by_name, name, len, name != NULL, &name, &len));)
@@ -593,26 +580,19 @@ static void describe_blocks(const struct survey *s, const struct mu_bits *suitab
 
 /* ---- the partition ---- */
 
-static void describe_totals(const struct survey *s)
+static void list_nodes_away(const struct survey *s)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits away = {0};
 	Mu__Obstacle all = MU__OBSTACLE__INIT;
 	Mu__WaitRow *wait = s->o->wait;
 
-	count_refusals(s, &all);
 	mu_bits_copy(&away, &s->nodes);
 	mu_bits_andnot(&away, &s->st->usable);
 	sch__describe_outage(s->st, &away, s->o->arena, &all);
 	wait->away = all.node;
 	wait->n_away = all.n_node;
-	SCH_SET(wait, away_count, all.node_count);
-	wait->has_nodes_able = wait->has_nodes_up = wait->has_nodes_free = true;
-	wait->nodes_able = mu_bits_count(&s->nodes);
-	wait->nodes_up = wait->nodes_able - wait->away_count;
-	wait->nodes_free = all.nodes_free - wait->away_count;
-	SCH_SET(wait, short_cpus, all.short_cpus);
-	SCH_SET(wait, short_mem, all.short_mem);
-	SCH_SET(wait, short_devices, all.short_devices);
+	wait->has_away_count = true;
+	wait->away_count = all.node_count;
 }
 
 static void add_constraints(struct survey *s)
@@ -714,8 +694,8 @@ void sch__add_refused_nodes(struct sch_obstacles *o, struct sch_refusal *refusal
 	for (uint32_t r = mu_bits_next(&s.nodes, 0); r != UINT32_MAX; r = mu_bits_next(&s.nodes, r + 1))
 		if (refusal->node[r].cause == TRACE_NOT_REQUESTED)
 			mu_bits_clear(&s.nodes, r);
-	if (!o->wait->has_nodes_able)
-		describe_totals(&s);
+	if (!o->wait->has_away_count)
+		list_nodes_away(&s);
 	add_all(&s, allowed);
 	mu_bits_free(&s.nodes);
 	mu_bits_free(&s.expected);

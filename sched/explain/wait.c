@@ -67,7 +67,6 @@ static void say_demand(struct wait *w)
 	if (j->shape && j->shape->grows)
 		tasks = w->row->nodes * (j->shape->tasks_per_node ? j->shape->tasks_per_node : 1);
 	uint32_t cpus = tasks > j->ntasks && !j->shape->overcommit ? tasks * j->cpus_per_task : 0;
-	SCH_SET(w->row, tasks, tasks);
 	SCH_SET(w->row, cpus, cpus > j->cpus_total ? cpus : j->cpus_total);
 	SCH_SET(w->row, mem_mib, j->mem_cpu_mib ? j->mem_cpu_mib : j->mem_node_mib);
 	SCH_SET(w->row, mem_per_cpu, j->mem_cpu_mib != 0);
@@ -163,6 +162,17 @@ static void set_expected_starts(const struct wait *w, Mu__WaitJob *const *jobs, 
 				sch_forecast_start(w->question->forecast, jobs[i]->job, NULL).usec);
 }
 
+/* Commands of 0.7.0 read the start from these fields. */
+static void repeat_start(Mu__WaitRow *row, bool has_forecast)
+{
+	SCH_SET(row, planned, row->start_usec && (row->simulated || !has_forecast));
+	SCH_SET(row, start_estimated, row->start_usec && !row->planned);
+	if (row->simulated) {
+		SCH_SET(row, simulated_usec, row->start_usec);
+		row->simulated_nodes = row->start_nodes;
+	}
+}
+
 static void describe_start(struct wait *w)
 {
 	const struct sch_forecast *forecast = w->question->forecast;
@@ -196,15 +206,10 @@ static void describe_start(struct wait *w)
 		plan = sch__task_plan(w->j, 0);
 	SCH_SET(row, start_usec, plan.start_usec);
 	row->start_nodes = sch__describe_text(plan.nodes, w->arena);
-	SCH_SET(row, planned, plan.start_usec && (row->simulated || !forecast));
-	SCH_SET(row, start_estimated, plan.start_usec && !row->planned);
 	SCH_SET(row, start_unknown, !plan.start_usec && best->n_job && !best->item && has_no_end(best));
-	if (row->simulated) {
-		SCH_SET(row, simulated_usec, plan.start_usec);
-		row->simulated_nodes = row->start_nodes;
+	if (row->simulated)
 		row->simulated_partition = sch__describe_text(run->partition, w->arena);
-		row->simulated_qos = sch__describe_text(run->qos, w->arena);
-	}
+	repeat_start(row, forecast != NULL);
 	if (run->misses_deadline)
 		SCH_SET(row, missed_deadline_usec, sch__rare(w->j)->deadline_usec);
 	for (uint32_t i = 0; (other = sch__forecast_task(forecast, w->j->id, i)) && other != run; i++)
@@ -212,32 +217,7 @@ static void describe_start(struct wait *w)
 			SCH_SET(row, earlier_tasks, row->earlier_tasks + 1);
 }
 
-/* ---- limits, dependencies, partition ---- */
-
-/* The dependencies, the jobs in the way and the limit behind the job's reason, also have fields of their own. */
-static void copy_from_obstacles(struct wait *w)
-{
-	Mu__WaitRow *row = w->row;
-	row->item = mu_arena_alloc(w->arena, row->n_obstacle * sizeof(row->item[0]));
-	for (size_t i = 0; i < row->n_obstacle; i++) {
-		const Mu__Obstacle *o = row->obstacle[i];
-		if (o->item && o->component == w->j->het_offset)
-			row->item[row->n_item++] = o->item;
-		if (o->kind == OBSTACLE(PRIORITY) && !row->ahead) {
-			row->ahead = mu_arena_dup(w->arena, o->job, o->n_job * sizeof(void *));
-			row->n_ahead = o->n_job;
-			SCH_SET(row, ahead_count, o->job_count);
-		}
-		if (o->limit && sch__same(o->partition, row->partition) &&
-		    (!row->limit || o->reason == row->reason))
-			row->limit = o->limit;
-		else if (o->kind != OBSTACLE(RESOURCES) || row->holder)
-			continue;
-		row->holder = o->job;
-		row->n_holder = o->n_job;
-		SCH_SET(row, holder_count, o->job_count);
-	}
-}
+/* ---- components, preemption ---- */
 
 static void list_components(struct wait *w)
 {
@@ -252,19 +232,6 @@ static void list_components(struct wait *w)
 		    sch__describe_job(component, w->arena);
 		SCH_SET(described, gpus, mu_request_gpus(&request));
 	}
-}
-
-static void look_at_partition(struct wait *w)
-{
-	static const char *const words[] = {"UP", "DOWN", "DRAIN", "INACTIVE"};
-	const Mu__PartitionConf *c = w->part->row->conf;
-	w->row->partition = sch__describe_text(c->name, w->arena);
-	SCH_SET(w->row, partition_count, w->j->shape->part_count);
-	w->row->part_state = sch__describe_text(words[w->part->state], w->arena);
-	w->row->has_part_max_sec = 1;
-	w->row->part_max_sec = c->has_max_time_sec ? c->max_time_sec : -1;
-	SCH_SET(w->row, part_min_nodes, c->min_nodes);
-	SCH_SET(w->row, part_max_nodes, c->has_max_nodes ? c->max_nodes : 0);
 }
 
 /* Who gives way to it, to whom it gave way, and until when those are exempt that could. */
@@ -308,15 +275,12 @@ static int explain_job(const struct sch_state *st, const struct sch_wait_questio
 	row->detail = cause == j ? sch__describe_text(sch__text(j->reason_detail), arena)
 				 : mu_arena_printf(arena, "of component %u", cause->het_offset);
 	j = cause;
-	SCH_SET(row, pos, st->cluster->entries);
 	SCH_SET(row, now_usec, st->cluster->now_usec);
-	SCH_SET(row, eligible_usec, j->eligible_usec);
 	if (sch__first_part(st, j))
 		SCH_SET(row, precedence,
 			(uint64_t)sch__tier(sch__first_part(st, j)) << 32 | sch__preempt_rank(st, j));
 	SCH_SET(row, priority, j->priority);
 	SCH_SET(row, time_limit_sec, j->time_limit_sec);
-	SCH_SET(row, held_by_admin, j->held_by_admin);
 	SCH_SET(row, limit_granted, j->limit_granted);
 	say_demand(&w);
 	list_components(&w);
@@ -324,10 +288,9 @@ static int explain_job(const struct sch_state *st, const struct sch_wait_questio
 		row->last_failure = sch__describe_text(sch__text(j->run->end_detail), arena);
 	sch__obstacles(st, j, question, steps_left, arena, row);
 	*steps_left -= (int64_t)(st->node_count + st->jobs.count) * STEPS_PER_LOOK;
-	if (w.part)
-		look_at_partition(&w);
-	copy_from_obstacles(&w);
 	if (w.part) {
+		row->partition = sch__describe_text(w.part->row->conf->name, arena);
+		SCH_SET(row, partition_count, j->shape->part_count);
 		row->options = describe_options(st, j, arena);
 		apply_partition_defaults(&w);
 		look_at_preemption(&w);

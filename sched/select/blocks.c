@@ -88,7 +88,8 @@ static uint64_t consolidated_size(uint32_t unit_size, uint32_t segment, bool spr
 	return (uint64_t)(round_up(nodes, per_unit) / per_unit) * unit_size;
 }
 
-uint32_t sch__consolidated_span(const struct sch_topology *t, uint32_t segment, bool spread, uint32_t nodes)
+/* How many neighboring base blocks hold the consolidated segments of a job with so many NODES. */
+static uint32_t consolidated_span(const struct sch_topology *t, uint32_t segment, bool spread, uint32_t nodes)
 {
 	uint32_t unit_size = t->block_size_count ? span_for(t, segment) * t->block_size[0] : 0;
 	return span_for(t, consolidated_size(unit_size, segment, spread, nodes));
@@ -104,7 +105,7 @@ static struct rule segment_rule(const struct search *s, uint32_t nodes)
 			 .one_grain_each = request->spread,
 			 .top = UINT32_MAX};
 	if (request->consolidate)
-		r.group_span = sch__consolidated_span(t, request->segment, request->spread, nodes);
+		r.group_span = consolidated_span(t, request->segment, request->spread, nodes);
 	return r;
 }
 

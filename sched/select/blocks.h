@@ -28,9 +28,6 @@ struct sch_block_request {
 uint32_t sch__blocks_choose(const struct sch_topology *t, const struct sch_block_request *request,
 			    struct sch_pick *pick, uint32_t count, uint64_t *steps);
 
-/* How many neighboring base blocks hold the consolidated segments of a job with so many NODES. */
-uint32_t sch__consolidated_span(const struct sch_topology *t, uint32_t segment, bool spread, uint32_t nodes);
-
 /* Without a maximum, a job has at most one node for each task, or for each GPU if that decides its tasks. */
 uint32_t sch__most_nodes(uint32_t nodes_max, bool tasks_follow_nodes, uint32_t job_gpus, uint32_t ntasks);
 

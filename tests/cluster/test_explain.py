@@ -89,7 +89,10 @@ def test_obstacles(t):
     place = "@%d" % answer["started_by"]["pos"]
     has(c.run("muster", "events", "--from", place, "--to", place, user=USER).ok().out, "start job %d (%s, wrap) NodeList=n" % (job, USER))
     has(c.run("muster", "why", job).ok().out, "failed to launch", "/proc/none/out")
-    c.run("muster", "why", job, "--json=3").refused("expected 1 or 2")
+    equal(json.loads(c.run("muster", "why", job, "--json").ok().out)["v"], 2, "the version of --json")
+    c.run("muster", "why", job, "--json=3").refused("unknown format version", "use --json")
+    for verb in ("why %d" % job, "events", "audit acts", "diff --from @1", "services", "budget"):
+        c.run("muster", *verb.split(), "--json=1").refused("version 1 of the JSON output has been removed", "use --json")
 
 
 @test()
@@ -119,9 +122,8 @@ def test_readable_history(t):
     one = c.run("muster", "events", "--job", "%d_0" % array, user=USER).ok().out
     life = re.findall(r"(submit|start|cancel|end) job(?!.* Cleanup=pending)", one)
     equal(life, ["submit", "start", "cancel", "end"], "the life of a task in %r" % one)
-    for version in ("--json", "--json=2"):
-        for user in (USER, OPERATOR):
-            check("job_key" not in c.run("muster", "events", version, user=user).ok().out, "%s sees a job's key", user)
+    for user in (USER, OPERATOR, "root"):
+        check("job_key" not in c.run("muster", "events", "--json", user=user).ok().out, "%s sees a job's key", user)
     events = lines_of(c.run("muster", "events", "--json=2", "--kind", "submitted", user=OPERATOR))
     equal([(e["v"], e["changes"][0]["job_id"], e["changes"][0]["job_user"]) for e in events],
           [(2, foreign, OTHER), (2, array, USER)], "the submissions")

@@ -53,8 +53,8 @@ def models(c, wide, waits):
         check(model(c, *words.split())[name], "%s --json has no %s", words, name)
     for words in ("sacctmgr show runaway", "scontrol reconfigure --plan"):
         equal(model(c, *words.split())["jobs"], [], words)
-    changes = [(x["kind"], x["name"], x["change"]) for x in json.loads(c.run("muster", "diff", "--from", "@3", "--json").out)["changes"]]
-    check(("job", str(wide), "came") in changes and "reservation" in [x[0] for x in changes], "the changes are %s", changes)
+    changes = [(x["object"], x["name"], x["action"]) for x in json.loads(c.run("muster", "diff", "--from", "@3", "--json").out)["changes"]]
+    check(("job", str(wide), "create") in changes and "reservation" in [x[0] for x in changes], "the changes are %s", changes)
 
 
 def told_again(c, wide, array, reservation):

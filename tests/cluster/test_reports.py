@@ -118,7 +118,7 @@ def test_reports(t):
     equal(c.run("seff", 9999).code, 1, "seff of an unknown job")
     # Accounts, shares and counters as they were before there was anything.
     acts = [json.loads(line) for line in c.run("muster", "audit", "acts", "--json").ok().out.splitlines()]
-    then = "@%d" % (next(act["pos"] for act in acts if act["event"] == 56) - 1)
+    then = "@%d" % (next(act["pos"] for act in acts if act["kind"] == "accounts_changed") - 1)
     equal(c.run("sacctmgr", "-n", "-P", "show", "account", "format=account", "--at", then).ok().out, "root\n", "the accounts of then")
     check("lab" in c.run("sacctmgr", "-n", "-P", "show", "account", "format=account").ok().out, "the accounts of now lack one")
     check("bio" not in c.run("sshare", "-a", "--at", then).ok().out, "shares of then show an account of now")
@@ -142,7 +142,7 @@ def test_events(t):
     equal(c.run("muster", "wait", first, "--state", "FAILED").code, 1, "waiting for what cannot come any more")
     equal(c.run("muster", "wait", 9999).code, 1, "waiting for nobody")
     events = [json.loads(line) for line in c.run("muster", "events", "--json").ok().out.splitlines()]
-    check(all(e["v"] == 1 and e["pos"] and e["kind"] for e in events), "a line lacks something: %s", events[:3])
+    check(all(e["v"] == 2 and e["pos"] and e["kind"] for e in events), "a line lacks something: %s", events[:3])
     check({"founded", "submitted", "decided", "attempt_ended"} <= {e["kind"] for e in events}, "kinds: %s", {e["kind"] for e in events})
     # Going on from a position gives the rest, once.
     middle = events[len(events) // 2]["pos"]

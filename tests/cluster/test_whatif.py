@@ -175,7 +175,7 @@ def test_undo(t):
     done = c.run("muster", "undo", place, "--apply")
     check(done.code == 1 and "cannot: node n2 is in service again" in done.out and "no change made by" in done.err, "twice it says %r %r", done.out, done.err)
     acts = [json.loads(line) for line in c.run("muster", "audit", "acts", "--who", "root", "--json").ok().out.splitlines()]
-    check(len([act for act in acts if act["event"] == 53]) == 2, "the acts are %s", acts)
+    check(len([act for act in acts if act["kind"] == "node_update"]) == 2, "the acts are %s", acts)
     c.run("scontrol", "update", "nodename=n2", "weight=7").ok()
     undo(c, last(c, "node_update"), "Weight=1")
     check("Weight=1 " in node(), "its weight is %s", node())

@@ -23,33 +23,38 @@ def test_why(t):
     gap = c.sbatch("-n1", "-t10", "--wrap", "sleep 1")
     wait_until("the reasons are decided", 20, lambda: reason(c, whole) == "Resources" and reason(c, long) == "Priority")
     said = c.run("muster", "why", whole, "--verbose").ok().out
-    for piece in ("is pending: Resources.", "It requests 2 nodes", "  - Resources: ", "job %d (root, 4 CPUs" % first, "planned to start at", "decided in scheduling cycle "):
+    for piece in ("is expected to start at", "It requests 2 nodes", "job %d (root, 4 CPUs" % first, "What helps: ",
+                  "  Resources  decided in scheduling cycle "):
         check(piece in said, "muster why says %r, without %r", said, piece)
+    brief = c.run("muster", "why", whole).ok().out
+    equal(said.splitlines()[0], brief.splitlines()[0], "the first line with --verbose")
     for words in (("why", "-v"), ("-v", "why")):
-        check("--verbose shows" not in c.run("muster", *words, whole).ok().out, "muster %s is brief", words)
+        check("Its pending reasons:" in c.run("muster", *words, whole).ok().out, "muster %s is brief", words)
+    moment = c.run("squeue", "--as-of").ok().out.split()[-1]
     answer = why(c, long)
-    equal([job["job"] for job in answer["wait"]["ahead"]], [int(whole)], "the jobs before the long one")
-    spans = answer["span"]
-    equal([span.get("reason", 0) for span in spans], [0, 1], "the reasons of its wait")
-    check(spans[1]["by"]["event"] == 70 and spans[1]["by"]["pos"] > spans[0]["by"]["pos"], "its second span rests on %s", spans[1]["by"])
+    equal([job["job_id"] for o in answer["obstacles"] if o["kind"] == "priority" for job in o["jobs"]], [int(whole)],
+          "the jobs before the long one")
+    periods = answer["periods"]
+    equal([period["reason"] for period in periods], ["None", "Priority"], "the reasons of its wait")
+    check(periods[1]["event"]["kind"] == "decided" and periods[1]["event"]["pos"] > periods[0]["event"]["pos"],
+          "its second period rests on %s", periods[1]["event"])
     # One minute more than the gap is what the long one asked too much.
-    equal([(h["what"], h["to"]) for h in why(c, long, "--what-would-help")["help"]][0][0], "TimeLimit", "what would help the long one")
+    equal(why(c, long, "--what-would-help")["what_would_help"][0]["what"], "TimeLimit", "what would help the long one")
     said = c.run("muster", "why", long, "--what-would-help", "--verbose").ok().out
     check("TimeLimit=00:" in said and "simulated from @" in said, "it says %r", said)
     c.wait_ended(gap)
     said = c.run("muster", "why", long, "--before", str(gap), "--verbose").ok().out
     check("was backfilled" in said and "Job %s      " % gap in said, "the gap is told as %r", said)
     equal(c.run("muster", "why", 99).code, 1, "why of an unknown job")
-    # The spans add up to the wait; the same is said of that moment later.
-    moment = answer["wait"]["pos"]
+    # The periods add up to the wait; the same is said of that moment later.
     c.run("scancel", first, whole).ok()
     wait_until("the long one runs", 20, lambda: c.states(long)[long][0] == "RUNNING")
     after = why(c, long)
     start = after["job"]["start_usec"]
-    equal(sum(span["to_usec"] - span["from_usec"] for span in after["span"]), start - after["job"]["submit_usec"], "the sum of the spans")
+    equal(sum(p["to_usec"] - p["from_usec"] for p in after["periods"]), start - after["job"]["submit_usec"], "the sum of the periods")
     equal(after["waited_usec"], start - after["job"]["submit_usec"], "the wait that it tells")
-    check("wait" not in after, "a running job is said to wait: %s", after.get("wait"))
-    equal(why(c, long, "--at", "@%d" % moment)["wait"], answer["wait"], "the reason as of that moment")
+    equal(after["obstacles"], [], "the obstacles of a running job")
+    equal(why(c, long, "--at", moment)["obstacles"], answer["obstacles"], "the obstacles as of that moment")
     # Lives, and what people did.
     c.run("scontrol", "update", "nodename=n2", "state=drain", "reason=look").ok()
     said = c.run("scontrol", "show", "job", long, "--history").ok().out
@@ -58,7 +63,7 @@ def test_why(t):
     check("IDLE+DRAIN Reason=look" in said and "node_update by root" in said, "the node's life reads %r", said)
     equal(c.run("scontrol", "show", "node", "nosuch", "--history").code, 1, "the life of a node that is not there")
     acts = [json.loads(line) for line in c.run("muster", "audit", "acts", "--who", "root", "--since", "now-1hour", "--json").ok().out.splitlines()]
-    check(any(act["event"] == 53 for act in acts), "the drain is not among %s", acts)
+    check(any(act["kind"] == "node_update" for act in acts), "the drain is not among %s", acts)
     check("look" in c.run("muster", "audit", "acts").ok().out, "the reason is not told")
     equal(c.run("muster", "audit", "acts", user=USER).code, 1, "acts for an ordinary user")
     c.run("scancel", long).ok()

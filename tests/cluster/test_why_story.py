@@ -172,7 +172,7 @@ def test_story_is_private(t):
         let_wait(c, job)
     check_told(c, job, '("secret")', "reservations: secret", ADMIN, OTHER)
     for asked in (job, submit(c)):
-        for form in ("--verbose", "--json=2", "--json"):
+        for form in ("--verbose", "--json"):
             said = c.run("muster", "why", asked, form, user=USER).ok().out
             check(not any(word in said for word in (ADMIN, OTHER, "secret")), "private names in %s", said)
     has(c.run("muster", "why", job, user=USER).ok().out, "nodes out of service: nodes that you cannot view")

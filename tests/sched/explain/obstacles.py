@@ -17,6 +17,11 @@ import tempfile
 NODES = ["n1", "n2", "n3", "n4"]
 ROUNDS = 4
 START = 1500  # when the reservations that lie ahead begin
+# The words by which a reader knows each kind of obstacle. The first that match count.
+KINDS = {"Dependency": "It depends on", "JobHeldUser": "held by its owner", "BeginTime": "It may start from",
+         "PartitionDown": r"Partition \w+ is DOWN", "PartitionTimeLimit": "has MaxTime=", "PartitionNodeLimit": "has MaxNodes=",
+         "ReqNodeNotAvail": r"out of service|eservation \w+ has", "Licenses": "of license", "Priority": "It waits behind",
+         "Resources": "It waits for", "Limit": "The limit"}
 
 
 def workload(seed):
@@ -95,7 +100,7 @@ def removal(reason, text, job, raise_limits=False):
     bound = re.search(r"Partition \w+ has (MaxTime=|MaxNodes=)(\d+)", text)
     reservation = re.search(r"eservation (\w+) has", text)
     jobs = ["%s %s" % ("cancel" if pending else "end", n) for n, pending in re.findall(r"^ +job (\d+) \(\w+, (priority)?", text, re.M)]
-    if limit and ("(never)" in text or raise_limits):
+    if limit and (is_permanent(text) or raise_limits):
         name, tres, kind, owner = limit.groups()
         return ["%s %s %s=%s" % ("qos" if kind == "QOS" else "account", owner, name, tres + "=1000" if tres else "1000")]
     if bound:
@@ -130,7 +135,7 @@ def after(removals, job, state):
 def all_but_one(obstacles, job):
     """For each named rule, the removal of all other obstacles. Nodes and their jobs are no rules: other nodes may do."""
     things = {}
-    for reason, text in obstacles:
+    for reason, text in sorted(obstacles, key=lambda obstacle: obstacle[0] == "Limit"):
         ended = set(removal(reason, text, job)) <= set(things)  # The jobs that use up a limit may hold its nodes too.
         for line in [] if ended else removal(reason, text, job, raise_limits=True):
             things[line] = reason
@@ -139,7 +144,14 @@ def all_but_one(obstacles, job):
 
 
 def obstacles_in(text):
-    return re.findall(r"^  - (\w+)(.*\n(?:      .*\n)*)", text, re.M)
+    """The kind and the lines of the main cause and of each further obstacle, without a reservation that only matters later."""
+    paragraphs = re.findall(r"(?:\A.|^Also).*\n(?:      .*\n)*", text, re.M) if "It requests" in text else []
+    return [(next((kind for kind, words in KINDS.items() if re.search(words, lines.splitlines()[0])), "Other"), lines)
+            for lines in paragraphs if "When its other obstacles end" not in lines]
+
+
+def is_permanent(text):
+    return "can never start" in text or "permanently:" in text
 
 
 def check_removal(program, folder, cases):
@@ -164,9 +176,9 @@ def main():
             note = ["# " + line for line in texts[seed].splitlines()]
             for n, others in enumerate(all_but_one(obstacles, job)):
                 needed["%s-%d" % (seed, n)] = lines + note + after(others, job, "PENDING")
-            assert ("can never start" in texts[seed]) == ("(never)" in texts[seed]), texts[seed]
+            assert "can never start" in texts[seed] or "permanently:" not in texts[seed], texts[seed]
             if "can never start" in texts[seed]:
-                passing = [line for reason, text in obstacles if "(never)" not in text for line in removal(reason, text, job)]
+                passing = [line for reason, text in obstacles if not is_permanent(text) for line in removal(reason, text, job)]
                 lasting[seed] = lines + note + after(passing + ["tick 200000"], job, "PENDING")
         check_removal(program, folder, cases)
         run(program, folder, lasting)
@@ -174,7 +186,7 @@ def main():
     print("each of %d named rules kept its job waiting" % len(needed))
     print("%d jobs started, %d of them only after a permanent obstacle was removed; %s" % (len(cases), len(lasting), dict(seen)))
     missing = {"Resources", "Priority", "Licenses", "ReqNodeNotAvail", "Dependency", "BeginTime", "JobHeldUser", "PartitionDown",
-               "PartitionTimeLimit", "AssocGrpCpuLimit"} - set(seen)
+               "PartitionTimeLimit", "Limit"} - set(seen)
     assert count < 100 or not missing, "the seeds never produced %s" % missing
 
 

@@ -366,7 +366,6 @@ Mu__WaitRow *answer_explain(struct story *s, uint32_t id)
 /* Each job asks what would start it now, and every fourth also what would save time. */
 static bool ask(struct story *s, const struct sch_forecast *forecast, uint32_t id, struct answer *ret)
 {
-	const char *nodes;
 	int64_t by_usec = s->h.now_usec;
 
 	mu__why_row__init(&ret->why);
@@ -374,7 +373,7 @@ static bool ask(struct story *s, const struct sch_forecast *forecast, uint32_t i
 	ret->why.wait = explain(s, forecast, id);
 	if (!ret->why.wait)
 		return wrong(s, "job %u does not wait", id);
-	ret->start_usec = mu_why_start(ret->why.wait, &nodes);
+	ret->start_usec = ret->why.wait->start_usec;
 	ret->text = answer_text(s, ret->why.wait);
 	const Mu__JobRow *job = sch_job(s->h.st, id);
 	bool splits = job->n_array_run && job->spec->dependency && strstr(job->spec->dependency, "aftercorr");
@@ -403,7 +402,7 @@ static bool check_present(struct story *s, const struct answer *answer)
 	const char *statement = answer_false_statement(s, answer->why.wait);
 	bool ok = (!statement || report(s, answer, statement)) && check_charge(s, answer);
 
-	if (answer->why.wait->simulated_usec > s->h.now_usec && !answer->array &&
+	if (answer->why.wait->simulated && answer->start_usec > s->h.now_usec && !answer->array &&
 	    !branch(s, remove_causes, answer))
 		ok = false;
 
@@ -430,7 +429,7 @@ static bool check_future(struct story *s, const struct answer *answers, size_t c
 	bool ok = true;
 
 	for (size_t i = 0; i < count; i++)
-		if (answers[i].array && answers[i].why.wait->simulated_usec &&
+		if (answers[i].array && answers[i].why.wait->simulated && answers[i].start_usec &&
 		    !branch(s, check_first_task, &answers[i]))
 			ok = false;
 	for (size_t i = 0; i < count; i++)

@@ -285,6 +285,14 @@ static bool explains_reason(const Mu__WaitRow *wait)
 	return wait->reason == REASON_None;
 }
 
+static bool names_limit(const Mu__WaitRow *wait)
+{
+	for (size_t i = 0; i < wait->n_obstacle; i++)
+		if (wait->obstacle[i]->limit)
+			return true;
+	return false;
+}
+
 /* Whatever reason a story provokes has its paragraph, and a limit that holds can be named. */
 static bool has_why(struct story *s, const Mu__JobRow *j)
 {
@@ -301,7 +309,7 @@ static bool has_why(struct story *s, const Mu__JobRow *j)
 		return wrong(s, "no obstacle of job %u has its reason %s: %s", j->id, word, explanation(s, j->id));
 	bool limit = strncmp(word, "Assoc", 5) == 0 || strncmp(word, "QOS", 3) == 0 || strstr(word, "PerAccount");
 	return !limit || j->reason == REASON_QOSUsageThreshold || j->reason == REASON_QOSNotAllowed ||
-	       wait->limit || wrong(s, "%s names no limit", word);
+	       names_limit(wait) || wrong(s, "%s names no limit", word);
 }
 
 /* expect why JOB WORDS...: each piece is in the paragraph, an underscore for a blank; !WORD is not. */

@@ -1,0 +1,47 @@
+"""muster why during a rolling upgrade: the commands and controllers of this release and of the previous one."""
+import json
+import os
+
+import upgrades
+from harness import USER, Cluster, Test, check, equal, test, wait_until
+
+
+def answers(c: Cluster, build: str, jobs: list[int], moment: str) -> list[object]:
+    """The default text and the JSON about each job, without the members that depend on the command's release."""
+    def why(job: int, *options: str) -> str:
+        return c.run(os.path.join(build, "cli/muster"), "why", job, "--at", moment, *options).ok().out
+
+    found: list[object] = []
+    for job in jobs:
+        reply = json.loads(why(job, "--json=2", "--what-would-help"))
+        del reply["meta"]
+        for name in ("steps", "step_count"):
+            reply["story"].pop(name, None)
+        check("in total" in why(job, "--verbose"), "the verbose text of job %d lacks its wait", job)
+        found += [why(job), reply]
+    return found
+
+
+@test(sizes="ci full", build="plain", prolog=False, seconds=600)
+def test_why_between_releases(t: Test) -> None:
+    c, new = upgrades.start_previous(t, nodes=3, settings={"KillWait": "1"})
+    old = c.c["build"]
+
+    def submit(*options: str) -> int:
+        return c.sbatch("-t30", "--wrap", "sleep 900", *options, user=USER)
+
+    c.run("scontrol", "update", "nodename=n3", "state=drain", "reason=fan").ok()
+    running = submit("--exclusive")
+    jobs = [running, submit("-N2", "--exclusive"), submit("-t60"), submit("-wn3"), submit("-H"),
+            submit("-dafterok:%d" % running, "--begin=now+10minutes")]
+    wait_until("the reasons", 60, lambda: {"Resources", "Priority"} <= set(c.run("squeue", "-ho%r").ok().out.split()))
+    moment = c.run("squeue", "--as-of").ok().out.split()[-1]
+    expected = answers(c, old, jobs, moment)
+    check("is expected to start at" in str(expected[2]), "the first pending job has no start: %s", expected[2])
+    equal(answers(c, new, jobs, moment), expected, "the new command with the previous controller")
+    upgrades.upgrade(c, "c1", new)
+    equal(answers(c, old, jobs, moment), expected, "the previous command with the new controller")
+    equal(answers(c, new, jobs, moment), expected, "the new command with the new controller")
+    upgrades.install(c, new)
+    c.run("scancel", "-u", USER).ok()
+    wait_until("an empty queue", 60, lambda: not c.run("squeue", "-h").ok().out)
