@@ -80,6 +80,24 @@ def make_recent_history(c):
     })
 
 
+def add_service_and_drain(c):
+    """A service with a ready replica on n1, and a drained GPU there. Returns answers like those of record_answers()."""
+    c.run("sacctmgr", "-i", "modify", "qos", "high", "set", "Flags=AllowServices").ok()
+    submit(c, "llm", "echo ready 8000 >>$MUSTER_PROGRESS; exec sleep infinity", "--replicas=1", "--qos=high", "--gres=gpu:1", "-wn1")
+    wait_until("the replica", 60, lambda: service_addresses(c))
+    c.run("scontrol", "update", "NodeName=n1", "GPUs=1", "State=DRAIN", "Reason=ECC").ok()
+    at = "--at @%d" % wire.digest(c.socket(c.leader()))[0]
+    return ask(c, {
+        "muster services llm --addresses --user %s %s" % (USER, at): ":8000",
+        "squeue %s -n llm -S i -o %%i|%%T|%%r|%%N|%%b" % at: "PENDING|Service",
+        "sinfo %s -R -n n1 -o %%N|%%E|%%u" % at: "n1|GPU 1 drained: ECC|root",
+    })
+
+
+def service_addresses(c):
+    return c.run("muster", "services", "llm", "--addresses", user=USER).ok().out.split()
+
+
 def submit_pending(c):
     """Jobs that wait for release_pending(); returns their expected results. One exit code comes from the stored environment."""
     held = submit(c, "held", "exit $CODE", "--hold", env={"CODE": "11"})
