@@ -298,7 +298,7 @@ static int create_companion(struct join *j, const Mu__JoinFile *file, struct mu_
 {
 	const char *path = companion_path(j, file->name);
 	const struct passwd *user = nss_user(mu_conf_SlurmUser(j->config), &j->cli->arena);
-	mode_t mode = file->has_mode ? file->mode & 0755 : 0644;
+	mode_t mode = file->mode & 0755;
 	bool needs_group = !(mode & S_IROTH) && user && user->pw_uid != geteuid() && !exists(path);
 	int rc = create_bytes(path, needs_group ? mode | S_IRGRP : mode,
 			      (struct mu_view){file->text.data, file->text.len}, err);

@@ -181,8 +181,7 @@ static int connect_node(struct cli *c, struct cli_job *job, const char *node, st
 			    x11_link_new(*fd, &reader, NULL, x11_display_connect, &r->display);
 			return 0;
 		}
-		/* An agent without X11 forwarding accepts the connection and closes it. */
-		bool may_pass = code == MU_EJOBID || (code == MU_ECONNECT && !cli_door_answers(c, &door));
+		bool may_pass = code == MU_EJOBID || code == MU_ECONNECT;
 
 		if (code < 0 && (!may_pass || ++unknown == UNKNOWN_JOB_TRIES))
 			break;
