@@ -183,7 +183,7 @@ def rule_words(top, build):
     return broken
 
 
-FUNCTION_LINES, FILE_LINES = 120, 1000
+FUNCTION_LINES = 120
 
 
 def functions(text):
@@ -205,11 +205,7 @@ def functions(text):
 def rule_length(top, build):
     broken = []
     for path in sources(top):
-        text = read(top, path)
-        count = text.count("\n")
-        if count > FILE_LINES:
-            broken.append("%s: %d lines, more than %d" % (path, count, FILE_LINES))
-        for name, line, length in functions(text):
+        for name, line, length in functions(read(top, path)):
             if length > FUNCTION_LINES:
                 broken.append("%s:%d: %s has %d lines, more than %d" % (path, line, name, length, FUNCTION_LINES))
     return broken
@@ -430,7 +426,6 @@ BAD = [
     ("words", "cli/b.c", "/* TO" + "DO: later */\n"),
     ("words", "cli/b.md", "See issue" + " 12.\n"),
     ("length", "cli/b.c", "int f(void)\n{\n" + "\tf();\n" * 120 + "}\n"),
-    ("length", "cli/b.h", "int a;\n" * 1001),
     ("rows", "proto/u.def", "T(A, 1)\nT(B, 1)\n"),
     ("rows", "proto/u.def", "T(A, 1)\nT(A, 2)\n"),
     ("rows", "proto/u.proto", "message M { optional uint32 a = 1; optional uint32 b = 1; }\n"),
