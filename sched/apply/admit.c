@@ -9,18 +9,14 @@
 #include "proto/schema/field_numbers.h"
 #include "proto/schema/fields.h"
 #include "proto/value/spank_env.h"
-#include "proto/value/spec_hints.h"
 #include "sched/apply/admit.h"
 #include "sched/fault/abandoned.h"
-#include "sched/gres/gpu_shares.h"
-#include "sched/node/power_request.h"
 #include "sched/node/transition.h"
 #include "sched/policy/enroll.h"
 #include "sched/policy/qos_choice.h"
 #include "sched/record/handlers.h"
 #include "sched/record/require_level.h"
 #include "sched/job/gpu_faults.h"
-#include "sched/job/released_refusals.h"
 #include "sched/job/evolve_job.h"
 #include "sched/apply/evolve_node.h"
 #include "sched/apply/resv_rights.h"
@@ -89,20 +85,15 @@ static int admit_reboot(const struct sch_state *st, const Mu__Author *author, Mu
 	const struct sch_user *user = sch__user(st, author->user);
 	if (!author->operator_ || (author->uid && user && user->row->admin == 1))
 		return mu_fail(err, MU_EPERM, "rebooting of nodes is only allowed for admins");
-	if (sch__require_level(st, SCH_LEVEL_POWER, "--reboot", err))
-		return MU_EINVAL;
 	if (*mu_conf_RebootProgram(sch__conf(st)))
 		SCH_SET(spec, exclusive, true);
 	return 0;
 }
 
 /* Agents check these variables again, because root's programs get them. */
-static int admit_spank_env(const struct sch_state *st, const Mu__JobSpec *spec, struct mu_err *err)
+static int admit_spank_env(const Mu__JobSpec *spec, struct mu_err *err)
 {
 	size_t bytes = 0;
-	if (spec->n_spank_env && mu_conf_MusterSpank(sch__conf(st)) &&
-	    sch__require_level(st, SCH_LEVEL_REQUESTS, "An option of a SPANK plugin", err))
-		return MU_EINVAL;
 	for (size_t i = 0; i < spec->n_spank_env; i++) {
 		if (!mu_spank_entry_valid(spec->spank_env[i]))
 			return mu_fail(err, MU_EINVAL, "Invalid SPANK variable: expected SPANK_NAME=VALUE");
@@ -111,17 +102,6 @@ static int admit_spank_env(const struct sch_state *st, const Mu__JobSpec *spec, 
 	if (bytes > MU_SPANK_ENV_BYTES)
 		return mu_fail(err, MU_ELIMIT, "The options of SPANK plugins have %zu bytes, but the maximum is %d", bytes,
 			       MU_SPANK_ENV_BYTES);
-	return 0;
-}
-
-static int admit_segment_options(const struct sch_state *st, const Mu__JobSpec *spec, struct mu_err *err)
-{
-	const char *option = spec->spread_segments ? "--spread-segments" : "--consolidate-segments";
-
-	if (mu_spec_hint(spec, "segment") && sch__require_level(st, SCH_LEVEL_BLOCKS, "--segment", err))
-		return MU_EINVAL;
-	if (spec->spread_segments || spec->consolidate_segments)
-		return sch__require_level(st, SCH_LEVEL_SEGMENTS, option, err);
 	return 0;
 }
 
@@ -135,11 +115,6 @@ static int admit_submitted(const struct sch_state *st, Mu__Event *e, struct mu_e
 	if (token && (!*token || strlen(token) > TOKEN_BYTES_MAX))
 		return mu_fail(err, MU_EINVAL, "--token has %zu bytes; give a key of 1 to %d", strlen(token),
 			       TOKEN_BYTES_MAX);
-	if (token && sch__require_level(st, SCH_LEVEL_TOKENS, "--token", err))
-		return MU_EINVAL;
-	for (size_t i = 0; i <= e->submitted->n_component; i++)
-		if (admit_segment_options(st, i ? e->submitted->component[i - 1] : e->submitted->spec, err))
-			return MU_EINVAL;
 	if (sch__token_find(st, e))
 		return 0; /* It creates no job, so no limit applies. */
 	fold_names(st, e->submitted->spec);
@@ -149,7 +124,7 @@ static int admit_submitted(const struct sch_state *st, Mu__Event *e, struct mu_e
 	for (size_t i = 0; i < e->submitted->n_component && !denied; i++)
 		denied = admit_reboot(st, e->author, e->submitted->component[i], err);
 	for (size_t i = 0; i <= e->submitted->n_component && !denied; i++)
-		denied = admit_spank_env(st, i ? e->submitted->component[i - 1] : e->submitted->spec, err);
+		denied = admit_spank_env(i ? e->submitted->component[i - 1] : e->submitted->spec, err);
 	if (denied)
 		return denied;
 	const char *qos = e->submitted->spec->qos;
@@ -160,8 +135,6 @@ static int admit_submitted(const struct sch_state *st, Mu__Event *e, struct mu_e
 	if (qos && *qos && !sch__qos(st, qos) && !sch__names_several_qos(st, e->submitted->spec))
 		return sch__refuse(err, MU_EQOS);
 	int rc = sch__submission_check(st, e->submitted, e->author, &arena, &want, err);
-	if ((rc == MU_EMEMORY || rc == MU_ENODECONFIG) && sch__restate_refused(st, e->submitted, e->author))
-		rc = sch__submission_check(st, e->submitted, e->author, &arena, &want, err);
 	mu_arena_free(&arena);
 	return rc;
 }
@@ -194,23 +167,17 @@ static int admit_partition(const struct sch_state *st, Mu__Event *e, struct mu_e
 }
 
 /* A node in service gives out all of its devices. */
-static int check_faults(const struct sch_state *st, const struct sch_node *n, struct mu_err *err)
+static int check_faults(const struct sch_node *n, struct mu_err *err)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf remedy = {0};
-
-	if (n && sch__since(st, SCH_LEVEL_GPU_OVERRIDES))
-		mu_buf_printf(&remedy, "scontrol update NodeName=%s State=RESUME by hand", n->row->name);
-	else
-		mu_buf_str(&remedy, "systemctl reload muster-agent on the node");
 	for (size_t g = 0; n && g < n->row->n_gres; g++) {
 		const Mu__GresHave *have = n->row->gres[g];
 		for (uint32_t u = 0; u < have->n_unit; u++)
 			if (have->unit[u]->fault && *have->unit[u]->fault)
 				return mu_fail(err, MU_EINVAL,
 					       "%s %u of node %s is at fault (%s): reset or replace it once its jobs "
-					       "have ended, then run %s",
+					       "have ended, then run scontrol update NodeName=%s State=RESUME by hand",
 					       have->name, have->first_index + u, n->row->name,
-					       have->unit[u]->fault, (const char *)remedy.data);
+					       have->unit[u]->fault, n->row->name);
 	}
 	return 0;
 }
@@ -253,17 +220,13 @@ static int admit_node(const struct sch_state *st, Mu__Event *e, struct mu_err *e
 	const Mu__NodeUpdate *u = e->node_update;
 	bool returns = u->state && *u->state && mu_list_has("RESUME,UNDRAIN,IDLE", u->state);
 	for (size_t i = 0; returns && !sch__gpus_are_overruled(st, u) && i < u->n_node; i++)
-		if (check_faults(st, sch__node(st, u->node[i]), err))
+		if (check_faults(sch__node(st, u->node[i]), err))
 			return MU_EINVAL;
 	for (size_t i = 0; returns && i < u->n_node; i++)
 		if (sch__abandoned_check_resume(sch__node(st, u->node[i]), err))
 			return MU_EINVAL;
-	if (returns && sch__since(st, SCH_LEVEL_NODE_ACTIONS) && (check_completing(st, u, err) || check_draining(st, u, err)))
+	if (returns && (check_completing(st, u, err) || check_draining(st, u, err)))
 		return MU_EINVAL;
-	if ((sch__is_power_request(u) || u->n_addr || u->n_hostname) &&
-	    sch__require_level(st, SCH_LEVEL_POWER, "Power saving, a reboot or NodeAddr", err))
-		return MU_EINVAL;
-	/* A controller of release 0.3.0 stops if it has to apply this refusal. */
 	if (sch__node_cpu_bind_check(st, u, err))
 		return MU_EINVAL;
 	if (u->reason && strlen(u->reason) > REASON_BYTES_MAX)
@@ -347,7 +310,6 @@ static int admit_update(const struct sch_state *st, Mu__Event *e, struct mu_err 
 
 static int admit_config(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
 {
-	sch__shares_keep_undivided(st, e->config_set->config);
 	return sch__enroll_check_config(st, e, err);
 }
 
@@ -366,11 +328,6 @@ static int admit_reservation(const struct sch_state *st, Mu__Event *e, struct mu
 	for (size_t i = 0; e->reservation_changed->row && i < e->reservation_changed->row->n_account; i++)
 		fold_name(&st->accounts.account, e->reservation_changed->row->account[i]);
 	return 0;
-}
-
-static int admit_power(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
-{
-	return sch__require_level(st, SCH_LEVEL_POWER, "Power saving", err);
 }
 
 /* An event above the cluster's feature version must not reach the log: an older controller would stop at it. */
@@ -395,8 +352,6 @@ static bool may_resize_run(const struct sch_state *st, const Mu__JobUpdate *u)
 /* slurm.conf(5), SchedulerParameters. Jobs that exist already are not checked again. */
 static int check_site_refusals(const struct sch_state *st, const Mu__Event *e, struct mu_err *err)
 {
-	if (!sch__since(st, SCH_LEVEL_SITE_REFUSALS))
-		return 0;
 	if (e->kind_case == MU__EVENT__KIND_JOB_UPDATE && mu_conf_SchedulerParameters_disable_job_shrink(sch__conf(st)))
 		return may_resize_run(st, e->job_update) ? sch__refuse(err, MU_ENOTSUPPORTED) : 0;
 	const Mu__JobSpec *spec = e->kind_case == MU__EVENT__KIND_SUBMITTED ? e->submitted->spec : NULL;

@@ -105,7 +105,7 @@ void sch__queue_seek(struct sch_queue *q, uint64_t key)
 bool sch__tries_first(const struct sch_cycle *c, const struct sch_job *job, const struct sch_queue *a,
 		      const struct sch_queue *b)
 {
-	for (uint32_t i = 0; sch__since(c->st, SCH_LEVEL_EACH_PARTITION) && i < job->shape->part_count; i++) {
+	for (uint32_t i = 0; i < job->shape->part_count; i++) {
 		const struct sch_part *part = sch__part(c->st, job->shape->part[i]->text);
 
 		if (part == a->part || part == b->part)

@@ -32,8 +32,6 @@ static bool is_under_quota(const struct sch_state *st, const struct sch_job *job
 
 bool sch__is_gap_filler(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part)
 {
-	if (!sch__since(st, SCH_LEVEL_LEAST_LOST_WORK))
-		return false;
 	/* The gaps do not show reserved cores. */
 	return st->config.preempt_by != SCH_BY_NOTHING && st->config.backfill && !job->het_count &&
 	       !sch__rare(job)->resv_want && !sch__resv_parts(st) && !is_under_quota(st, job) &&

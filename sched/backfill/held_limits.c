@@ -45,20 +45,6 @@ static const struct sch_extra *without_borrowers(struct sch_cycle *c, const stru
 	return extra;
 }
 
-/* Whether OBSTACLE is a limit of an account above HOLDER. */
-static bool is_limit_above(const struct sch_state *st, const struct sch_quota_holder *holder,
-			   const struct sch_job *job, const struct sch_part *part, uint32_t obstacle)
-{
-	struct sch_headroom limit[SCH_JOB_LIMITS_MAX];
-	size_t count = sch__limit_headroom(st, job, part, NULL, limit, SCH_JOB_LIMITS_MAX);
-
-	for (const struct sch_assoc *above = holder->parent->assoc; above; above = above->parent)
-		for (size_t i = 0; i < count; i++)
-			if (limit[i].tally == &above->tally && limit[i].reason == obstacle)
-				return true;
-	return false;
-}
-
 bool sch__may_reclaim_obstacle(struct sch_cycle *c, const struct sch_rights *rights,
 			       const struct sch_job *job, const struct sch_part *part, uint32_t obstacle)
 {
@@ -69,8 +55,6 @@ bool sch__may_reclaim_obstacle(struct sch_cycle *c, const struct sch_rights *rig
 	if (sch__is_quota_reason(obstacle))
 		return rights->victims == SCH_BORROWING_AND_LOWER_JOBS ||
 		       (rights->standing.kind == SCH_IN_PLACE_OF_OWN && obstacle != REASON_AccountQuota);
-	if (!sch__since(c->st, SCH_LEVEL_QUOTA_GUARANTEE))
-		return is_limit_above(c->st, rights->standing.holder, job, part, obstacle);
 	sch__demand_waiting(c->st, job, part, &demand);
 	return sch__limit_start(c->st, job, part, &demand, job->time_limit_sec, &c->extra) == obstacle &&
 	       !sch__limit_start(c->st, job, part, &demand, job->time_limit_sec,

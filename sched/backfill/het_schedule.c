@@ -98,8 +98,6 @@ static bool can_be_apart(struct het *h)
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 	struct sch_cycle *c = h->c;
 
-	if (!sch__since(c->st, SCH_LEVEL_TASK_LAYOUT))
-		return false;
 	for (uint32_t i = 0; i < h->count; i++) {
 		const struct component *m = h->order[i];
 
@@ -562,7 +560,6 @@ bool sch__het_reclaim(struct sch_cycle *c, struct sch_queue *q, const struct sch
 
 	if (is_open && preempt(&h) != SCH_NO_PREEMPTION)
 		return true;
-	h.frees_limits = sch__reclaims(scope->rights.victims) && (!is_open || h.reason) &&
-			 sch__since(c->st, SCH_LEVEL_QUOTA_GUARANTEE);
+	h.frees_limits = sch__reclaims(scope->rights.victims) && (!is_open || h.reason);
 	return h.frees_limits && open_components(&h, &obstacle) && preempt(&h) != SCH_NO_PREEMPTION;
 }

@@ -14,7 +14,7 @@ struct sums {
 static const struct sums *sums_for(struct sch_cycle *c, const struct sch_job *job,
 				   const struct sch_part *part)
 {
-	if (c->st->config.preempt_by == SCH_BY_NOTHING || !sch__since(c->st, SCH_LEVEL_QUOTA_GUARANTEE))
+	if (c->st->config.preempt_by == SCH_BY_NOTHING)
 		return NULL;
 	const struct sch_victim_list *list = sch__victim_list(c, job, part, SCH_LOWER_JOBS);
 	struct sums *sums = list ? SCH_MEMO(c, struct sums, SCH_ASK_LOWER_LOADS, (uintptr_t)list) : NULL;

@@ -94,8 +94,7 @@ static struct sch_node_refusal from_request(const struct question *q)
 		return plain(TRACE_OUTSIDE_QUOTA);
 	if (sch__launch_retry_excludes(job, q->node))
 		return plain(TRACE_TRIED);
-	return plain(sch__failed_on(q->node, job) && !job->shape->excluded ? TRACE_TRIED
-									   : TRACE_NOT_REQUESTED);
+	return plain(TRACE_NOT_REQUESTED);
 }
 
 static struct sch_node_refusal from_node_state(const struct question *q)

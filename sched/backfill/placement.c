@@ -217,22 +217,18 @@ static uint32_t planned_nodes(const struct search *s, const struct sch_search *a
 	return plan->count;
 }
 
-/* Below level 4, a plan outlives changes to its job. True if a search among the nodes of c->pick takes them all, for
- * the same totals. */
+/* True if a search among the nodes of c->pick takes them all, for the same totals. */
 static bool picks_match_request(const struct search *s, uint32_t count)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 	struct sch_cycle *c = s->c;
 	struct sch_pick *found = mu_arena_reserve(c->arena, (count + 1) * sizeof(*found));
-	const struct mu_bits *required = &s->p->request->required;
 	int64_t tasks = 0, gpus = 0;
 
 	for (uint32_t i = 0; i < count; i++)
 		mu_bits_set(&nodes, c->pick[i].node->rank);
-	/* The search sees no plans, so it might do with fewer nodes than the job needs beside them. */
-	if (sch__since(c->st, SCH_LEVEL_REQUESTS))
-		required = &nodes;
-	if (sch__choose(&s->need, &c->overlay, &nodes, required, NULL, &c->steps, found) != count)
+	/* All nodes are required: the search sees no plans, so it might do with fewer than the job needs beside them. */
+	if (sch__choose(&s->need, &c->overlay, &nodes, &nodes, NULL, &c->steps, found) != count)
 		return false;
 	for (uint32_t i = 0; i < count; i++) {
 		tasks += (int64_t)found[i].tasks - c->pick[i].tasks;
@@ -365,7 +361,7 @@ static struct search search_for(struct sch_cycle *c, const struct sch_scope *sco
 			   .need = p->request->need,
 			   .view = sch__rights_view(st, &scope->rights, job, p->request->need.part, p->resv)};
 
-	s.need.packing = !st->config.first_fit && !job->het_count && sch__since(st, SCH_LEVEL_TASK_LAYOUT);
+	s.need.packing = !st->config.first_fit && !job->het_count;
 	if (s.need.packing && c->ledger &&
 	    (c->ledger->counts_nodes || sch__ledger_home(c->ledger, job)->guarantees))
 		s.need.packing_assoc = job->assoc;

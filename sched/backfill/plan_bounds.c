@@ -162,7 +162,7 @@ void sch__plan_bounds_catch_up(struct sch_cycle *c)
 
 static uint32_t most_plans_of_array(const struct sch_state *st)
 {
-	return sch__since(st, SCH_LEVEL_PLANS) && st->config.backfill ? st->config.bf_max_array : 1;
+	return st->config.backfill ? st->config.bf_max_array : 1;
 }
 
 /* In the job's first partition, its visit may just have changed the reason. The next cycle will go by the new one. */
@@ -210,7 +210,7 @@ bool sch__plans_in(const struct sch_cycle *c, const struct sch_queue *q, const s
 {
 	if (sch__first_part(c->st, job) == q->part)
 		return true;
-	return c->st->config.backfill && !job->het_count && sch__since(c->st, SCH_LEVEL_PLANS);
+	return c->st->config.backfill && !job->het_count;
 }
 
 int64_t sch__min_age_usec(const struct sch_state *st)

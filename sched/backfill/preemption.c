@@ -51,10 +51,10 @@ static void add_order(struct sch_cycle *c, const struct sch_victim *v, const str
 	if (v->is_idle)
 		SCH_SET(order, idle_period_sec, sch__idle_period_sec(v->job));
 	SCH_SET(order, not_before_usec, v->not_before_usec);
-	if (v->not_before_usec && sch__since(c->st, SCH_LEVEL_RECLAIM_BY_AMOUNT))
+	if (v->not_before_usec) {
 		SCH_SET(order, for_amount, v->is_off_claim);
-	if (v->not_before_usec)
 		SCH_SET(order, beyond_borrowed, v->is_beyond_borrowed);
+	}
 	if (v->how != SCH_PREEMPT_SUSPEND)
 		SCH_SET(order, grace_sec, v->grace_usec / SCH_USEC);
 	sch__decision_add(c, &c->decision.preemptions, order, v->reclaims ? 40 : 24, 1 + v->held_count);

@@ -10,7 +10,6 @@
 #include "sched/state/account_quota.h"
 #include "sched/state/fairshare.h"
 #include "sched/state/launch_retry.h"
-#include "sched/state/part_limits.h"
 #include "sched/state/power_index.h"
 #include "sched/state/suspects.h"
 #include "sched/state/topology.h"
@@ -21,30 +20,15 @@ struct sch_request_terms sch__request_terms(const struct sch_state *st, const st
 	const Mu__PartitionConf *conf = part->row->conf;
 	struct sch_request_terms terms = {.node_limit = sch__limit_per_node(st, job, part),
 					  .uid = job->who->uid,
-					  .avoiding_id = sch__avoiding_id(st, job)};
+					  .tried_by = job->run && job->run->recovery.trials ? job->id : 0};
 
 	if (sch__switch_moment(st, job) > st->cluster->now_usec)
 		terms.switches = job->shape->switches;
 	if (conf->has_max_nodes && !sch__job_flag(st, job, QOS_PartitionMaxNodes))
 		terms.max_nodes = conf->max_nodes;
-	if (sch__part_limits_bind(st, job) && conf->min_nodes > 1 &&
-	    !sch__job_flag(st, job, QOS_PartitionMinNodes))
+	if (conf->min_nodes > 1 && !sch__job_flag(st, job, QOS_PartitionMinNodes))
 		terms.min_nodes = conf->min_nodes;
 	return terms;
-}
-
-/* Leaves out the nodes on which the job has failed, unless the other nodes in service could not run it. */
-static void avoid_nodes(const struct sch_state *st, uint32_t id, struct sch_request *request)
-{
-	MU_CLEANUP(mu_bits_free) struct mu_bits avoided = {0};
-	MU_CLEANUP(mu_bits_free) struct mu_bits others = {0};
-
-	sch__avoided_nodes(st, id, &avoided);
-	sch__alternative_nodes(st, &others);
-	mu_bits_and(&others, &request->nodes);
-	mu_bits_andnot(&others, &avoided);
-	if (!sch__feasible(st, &request->need, request->need.part, &others, &request->required))
-		mu_bits_andnot(&request->nodes, &avoided);
 }
 
 static void exclude_tried_nodes(const struct sch_state *st, struct sch_request *request)
@@ -72,10 +56,7 @@ void sch__request_init(const struct sch_state *st, const struct sch_shape *shape
 	ret->code = sch__filter(st, need, part, arena, &ret->nodes, &ret->required, NULL);
 	if (!ret->code)
 		ret->code = sch__feasible(st, need, part, &ret->nodes, &ret->required);
-	if (sch__since(st, SCH_LEVEL_NODE_VERDICTS))
-		need->tried_by = (uint32_t)terms->avoiding_id;
-	else if (!ret->code && terms->avoiding_id)
-		avoid_nodes(st, (uint32_t)terms->avoiding_id, ret);
+	need->tried_by = (uint32_t)terms->tried_by;
 	exclude_tried_nodes(st, ret);
 	struct sch_amounts largest = sch__largest_node(st, &ret->nodes);
 

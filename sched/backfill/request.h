@@ -21,7 +21,7 @@ struct sch_request_terms {
 	uint32_t min_nodes, max_nodes; /* of the partition, where they bind the job */
 	uint32_t switches;	       /* while it still waits for them */
 	uint32_t uid;
-	uint64_t avoiding_id; /* see sched/state/suspects.h */
+	uint64_t tried_by; /* as in struct sch_need */
 };
 
 struct sch_request_terms sch__request_terms(const struct sch_state *st, const struct sch_job *job,

@@ -7,8 +7,7 @@ bool sch__preempts_in(const struct sch_state *st, const struct sch_job *job, con
 {
 	if (st->config.preempt_by == SCH_BY_NOTHING)
 		return false;
-	return sch__first_part(st, job) == part ||
-	       (sch__since(st, SCH_LEVEL_EACH_PARTITION) && !job->het_count);
+	return sch__first_part(st, job) == part || !job->het_count;
 }
 
 struct sch_rights sch__job_rights(const struct sch_state *st, struct sch_ledger *ledger,

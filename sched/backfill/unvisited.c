@@ -104,8 +104,6 @@ bool sch__explain_unvisited(struct sch_cycle *c)
 		if (!sch__queue_is_open(q) ? !explain_closed(c, q) : is_stopped && !explain_behind(c, q))
 			return false;
 	}
-	if (!sch__since(c->st, SCH_LEVEL_REQUESTS))
-		return true;
 	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++)
 		if (q->blocked && !c->st->config.backfill)
 			renew_reasons_behind(c, q);

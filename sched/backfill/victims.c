@@ -679,11 +679,11 @@ static void try_combinations(struct search *s)
 enum sch_victim_order sch__victim_order(const struct sch_state *st, enum sch_victim_kind kind)
 {
 	/* muster-quotas(7), rule 2 */
-	if (sch__reclaims(kind) && sch__since(st, SCH_LEVEL_QUOTA_GUARANTEE))
+	if (sch__reclaims(kind))
 		return SCH_BY_WORK;
 	if (st->config.youngest_first)
 		return SCH_BY_START;
-	if (st->config.strict_order || !sch__since(st, SCH_LEVEL_LEAST_LOST_WORK))
+	if (st->config.strict_order)
 		return SCH_BY_PRIORITY;
 	return SCH_BY_WORK;
 }

@@ -258,8 +258,7 @@ static bool starts_in_later_partition(struct visit *v)
 	struct sch_cycle *c = v->c;
 	const struct sch_job *job = v->p.job;
 
-	if (job->shape->part_count == 1 || !sch__since(c->st, SCH_LEVEL_EACH_PARTITION) ||
-	    c->awaits_plans_ahead)
+	if (job->shape->part_count == 1 || c->awaits_plans_ahead)
 		return false;
 	for (uint32_t i = 0; i < job->shape->part_count; i++) {
 		const struct sch_part *part = sch__part(c->st, job->shape->part[i]->text);
@@ -360,8 +359,6 @@ static bool find_victims_for_quota(struct visit *v, struct sch_victims *ret)
 
 	if (find_victims(v, frees_limits, ret))
 		return true;
-	if (!sch__since(c->st, SCH_LEVEL_QUOTA_GUARANTEE))
-		return false;
 	/* Some limits show only on its nodes, such as those of a type of GPU. */
 	return !frees_limits && v->is_refused && v->p.reason != REASON_Priority &&
 	       !sch__is_quota_reason(v->p.reason) && find_victims(v, true, ret);

@@ -3,6 +3,7 @@
 
 #include "proto/base/credential.h"
 #include "proto/schema/pb.h"
+#include "sched/apply/raise_copy.h"
 #include "sched/why.h"
 #include "sched/outcome.h"
 
@@ -50,7 +51,13 @@ struct sch_state *sch__copy(const struct sch_state *st)
 			rc = sch_rows(st, kind, copy_row, &c);
 	if (!rc)
 		rc = sch_load_done(c.to, &err);
-	return rc ? sch_state_free(c.to) : c.to;
+	if (rc)
+		return sch_state_free(c.to);
+	struct sch_changes changes = {0};
+
+	sch__raise_copy(c.to, &changes);
+	sch_changes_free(&changes);
+	return c.to;
 }
 
 struct sch_state *sch__copy_within(const struct sch_state *st, int64_t *steps_left)

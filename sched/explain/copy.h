@@ -4,7 +4,8 @@
 
 #include "sched/record/state.h"
 
-/* A copy without answers, steps and a digest, which the caller frees; NULL if it does not load. */
+/* A copy without answers, steps and a digest, which the caller frees; NULL if it does not load. The copy of an old
+ * state has today's feature version (sched/apply/raise_copy.h). */
 struct sch_state *sch__copy(const struct sch_state *st);
 /* The same if that takes at most half of *STEPS_LEFT, from which it subtracts its work; else NULL. */
 struct sch_state *sch__copy_within(const struct sch_state *st, int64_t *steps_left);

@@ -19,7 +19,6 @@
 #include "sched/state/fairshare.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/launch_retry.h"
-#include "sched/state/part_limits.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 
@@ -261,8 +260,6 @@ static void add_partition_rules(struct sch_obstacles *o)
 	if (sch__part_reason(o->st, j, o->part) == REASON_PartitionTimeLimit)
 		add_bound(o, OBSTACLE(PARTITION_TIME), REASON_PartitionTimeLimit, c->max_time_sec,
 			  sch__job_limit_in(j, o->part));
-	if (!sch__part_limits_bind(o->st, j))
-		return;
 	if (c->has_max_nodes && j->nodes_min > c->max_nodes &&
 	    !sch__job_flag(o->st, j, QOS_PartitionMaxNodes))
 		add_bound(o, OBSTACLE(PARTITION_NODES), REASON_PartitionNodeLimit, c->max_nodes,

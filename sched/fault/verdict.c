@@ -225,7 +225,7 @@ static enum sch_end_cause try_again_or_fail(const struct inquiry *q)
 		tries += q->outcome->trials->trial[i]->launches;
 	if (!has_script || recurs || tries >= TRIES_TO_FAIL || !fits_on_untried_nodes(q))
 		return SCH_END_LAUNCH_JOB;
-	return sch__since(q->st, SCH_LEVEL_LAUNCH_RETRY) ? SCH_END_LAUNCH_RETRY : SCH_END_LAUNCH_TRIAL;
+	return SCH_END_LAUNCH_RETRY;
 }
 
 /* slurm.conf(5), Prolog and PrologFlags. A node that stays in service would get the whole queue held. */

@@ -5,7 +5,6 @@
 
 #include "proto/base/map_walk.h"
 #include "proto/config/conf_shares.h"
-#include "proto/value/hostlist.h"
 
 enum sch_share_kind sch__share_kind(const char *name)
 {
@@ -234,45 +233,6 @@ void sch__shares_describe(const struct sch_node *n, uint32_t entry, Mu__GresHave
 				  (struct sch_gpu_share){g, count, gpu->total[kind]}, arena);
 	}
 	row->n_share = used ? row->n_share : 0;
-}
-
-/* ---- upgrades ---- */
-
-static bool has_untyped(const Mu__NodeRow *row, const char *name)
-{
-	for (size_t i = 0; i < row->n_gres; i++)
-		if (sch__same(row->gres[i]->name, name) && sch__same(row->gres[i]->type, NULL))
-			return true;
-	return false;
-}
-
-static void join_types(const struct sch_state *st, Mu__NodeConf *node)
-{
-	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	char **names;
-	size_t count = 0, kept = 0;
-	if (!node->n_gres || !node->name ||
-	    mu_hostlist_expand(node->name, SCH_NODES_MAX, &arena, &names, &count, NULL))
-		return;
-	const struct sch_node *now = count ? sch__node(st, names[0]) : NULL;
-	for (size_t i = 0; i < node->n_gres; i++) {
-		Mu__GresConf *g = node->gres[i];
-		bool join = now && g->n_gpu_shares && has_untyped(now->row, g->name);
-		if (join && kept && sch__same(node->gres[kept - 1]->name, g->name)) {
-			node->gres[kept - 1]->count += g->count;
-			continue;
-		}
-		g->type = join ? NULL : g->type;
-		g->n_gpu_shares = 0;
-		node->gres[kept++] = g;
-	}
-	node->n_gres = kept;
-}
-
-void sch__shares_keep_undivided(const struct sch_state *st, Mu__Config *c)
-{
-	for (size_t i = 0; c && !sch__since(st, SCH_LEVEL_GPU_SHARES) && i < c->n_node; i++)
-		join_types(st, c->node[i]);
 }
 
 /* ---- requests ---- */

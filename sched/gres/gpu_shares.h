@@ -45,10 +45,6 @@ void sch__share_append(Mu__GpuShare **list, size_t *count, struct sch_gpu_share 
 void sch__shares_describe(const struct sch_node *n, uint32_t entry, Mu__GresHave *row,
 			  struct mu_arena *arena);
 
-/* For admission below SCH_LEVEL_GPU_SHARES: joins the entries of C that the parser split by GPU type, where the
- * node has them as one now. Otherwise the same files would count as a change of a busy node. */
-void sch__shares_keep_undivided(const struct sch_state *st, Mu__Config *c);
-
 /* 0, or MU_EGRES if SPEC combines shares with something that they exclude. */
 int sch__shares_check(const struct sch_state *st, const Mu__JobSpec *spec, struct mu_err *err);
 

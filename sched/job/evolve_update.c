@@ -780,7 +780,7 @@ static struct sch_job_request request_of(struct sch_ev *ev)
 size_t sch__job_update_refusals(struct sch_ev *ev, Mu__JobVerdict ***ret)
 {
 	const Mu__JobUpdate *u = ev->event->job_update;
-	if (!u->spec || asks_nothing(u) || !sch__array(ev->st, u->job) || !sch__since(ev->st, SCH_LEVEL_UPDATE_CHECKS))
+	if (!u->spec || asks_nothing(u) || !sch__array(ev->st, u->job))
 		return 0;
 	struct sch_job_request request = request_of(ev);
 	request.apply = try_one;

@@ -138,13 +138,9 @@ struct sch_reclaim_terms sch__reclaim_terms(const struct sch_state *st, const st
 	if (periods > PROTECTION_PERIODS_MAX)
 		periods = PROTECTION_PERIODS_MAX;
 	int64_t protected_usec = v->start_usec + periods * run_usec;
-	struct sch_reclaim_terms terms = {.grace_usec = (grace_sec < INT32_MAX ? grace_sec : INT32_MAX) * SCH_USEC,
+	return (struct sch_reclaim_terms){.grace_usec = (grace_sec < INT32_MAX ? grace_sec : INT32_MAX) * SCH_USEC,
 					  .not_before_usec = v->start_usec + run_usec,
 					  .goes_last_until_usec = periods > 1 ? protected_usec : 0};
-
-	if (!sch__since(st, SCH_LEVEL_QUOTA_GUARANTEE))
-		terms.not_before_usec = protected_usec;
-	return terms;
 }
 
 /* ---- folding ---- */

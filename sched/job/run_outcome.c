@@ -389,8 +389,6 @@ void sch_add_outcome(const struct sch_state *st, Mu__Event *event, struct mu_are
 	Mu__AttemptEnded *report = event->attempt_ended;
 
 	report->outcome = NULL;
-	if (!sch__since(st, SCH_LEVEL_FIRST_CAUSE))
-		return;
 	struct inquiry q = {st, sch__job(st, report->job), alloc_of(st, report), report, arena};
 	Mu__RunBasis basis = sch__run_basis(st, report);
 	Mu__RunOutcome outcome = MU__RUN_OUTCOME__INIT;

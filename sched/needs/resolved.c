@@ -235,14 +235,6 @@ bool sch__charges_threads(const struct sch_state *st, const struct sch_shape *sh
 	return shape->by_partition && shape->threads && !st->config.by_core && !st->config.by_socket;
 }
 
-bool sch__has_only_cpu_memory_limit(const struct sch_state *st, const struct sch_part *part)
-{
-	struct memory_setting preset = default_memory(st, part->row->conf);
-	struct memory_setting max = max_memory(sch__conf(st), part->row->conf);
-
-	return max.cpu_mib && !max.node_mib && !preset.cpu_mib && !preset.node_mib;
-}
-
 struct sch_gpu_defaults sch__gpu_defaults(const struct sch_state *st, const struct sch_part *part)
 {
 	const Mu__PartitionConf *conf = part->row->conf;

@@ -41,9 +41,6 @@ uint64_t sch__smallest_node_mib(const struct sch_state *st, const struct sch_par
 /* Whether the job gets whole cores although CPUs are allocated singly (CR_CPU), because it limits its threads per core. */
 bool sch__charges_threads(const struct sch_state *st, const struct sch_shape *shape);
 
-/* MaxMemPerCPU applies in PART, and there is no default memory per CPU or node. */
-bool sch__has_only_cpu_memory_limit(const struct sch_state *st, const struct sch_part *part);
-
 /* OverSubscribe=EXCLUSIVE */
 bool sch__part_is_exclusive(const struct sch_part *part);
 

@@ -371,8 +371,7 @@ struct sch_node_limit sch__limit_per_node(const struct sch_state *st, const stru
 					  const struct sch_part *p)
 {
 	struct sch_node_limit limit = {0};
-	if (!st->accounts.policy.limits || (j->ntasks < 2 && j->shape->job_gpus < 2) ||
-	    !sch__since(st, SCH_LEVEL_REQUESTS))
+	if (!st->accounts.policy.limits || (j->ntasks < 2 && j->shape->job_gpus < 2))
 		return limit;
 	struct sch_spot v[SCH_SPOTS];
 	struct asked q = {.st = st};

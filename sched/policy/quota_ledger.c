@@ -614,8 +614,7 @@ static int64_t too_large(const struct sch_ledger *ledger, const struct sch_quota
 	int64_t excess = entry->used - entry->quota, room = entry->quota - entry->pinned,
 		own = load->amount[t];
 
-	if (excess <= 0 || !load->leaf->guarantees || load->has_claim ||
-	    !sch__since(ledger->st, SCH_LEVEL_QUOTA_GUARANTEE))
+	if (excess <= 0 || !load->leaf->guarantees || load->has_claim)
 		return 0;
 	int64_t held = held_by_larger(ledger, load->leaf, t, excess);
 

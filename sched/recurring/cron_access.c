@@ -49,9 +49,6 @@ size_t sch_cron_access_changes(const struct sch_state *st, const Mu__Author *own
 {
 	struct sch_job *pending[MU_CRON_ENTRIES_MAX];
 	size_t count = 0;
-
-	if (!sch__since(st, SCH_LEVEL_CRON_ACCESS))
-		return 0;
 	Mu__Author user = *owner;
 
 	user.operator_ = sch__admin_level(st, owner) > 0; /* as at the installation */

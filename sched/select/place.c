@@ -421,18 +421,15 @@ static uint64_t cut_loaded(const struct sch_need *need, const struct sch_pick *p
 	const struct sch_node *n = pick->node;
 	struct cpu_search c = {
 	    .need = need, .node = n, .room = r, .step = sch__step_of(need, n), .load = load, .taken = ret};
-	c.fill_sockets = sch__need_since(need, SCH_LEVEL_TASK_LAYOUT) && need->cpus_per_task > 1 &&
-			 !gpus_on(need, pick) && !need->shape->socket_spread &&
+	c.fill_sockets = need->cpus_per_task > 1 && !gpus_on(need, pick) && !need->shape->socket_spread &&
 			 !need->shape->tasks_per_socket;
 	bool first = mu_bits_next(near, 0) != UINT32_MAX && !need->shape->anywhere &&
 		     (need->near || !spreads_tasks(need, n));
 	for (int pass = first ? 0 : 1; pass < (first && need->near && !need->exclusive ? 1 : 2); pass++) {
 		c.among = pass ? NULL : near;
 		/* A job gets equally many cores at each socket that has some of its GPUs. */
-		c.by_single_steps =
-		    need->shape->socket_spread == MU_SPREAD_FCYCLIC ||
-		    (sch__need_since(need, SCH_LEVEL_TASK_LAYOUT) &&
-		     (c.among || (spreads_tasks(need, n) && pick->tasks % n->row->sockets == 0)));
+		c.by_single_steps = need->shape->socket_spread == MU_SPREAD_FCYCLIC || c.among ||
+				    (spreads_tasks(need, n) && pick->tasks % n->row->sockets == 0);
 		if (units > 1 && need->cyclic && sch__has_sockets(n))
 			units = take_in_turn(&c, units);
 		units -= find_steps(&c, 0, n->row->cpus, units, true);

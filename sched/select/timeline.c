@@ -264,7 +264,7 @@ bool sch__line_licences(struct sch_line *line, const struct sch_view *view, int6
 	struct lic_span s = {line, &own, from_usec, until_usec};
 
 	/* A late claim moves the plans on its nodes, but preemption has freed no licenses for it. A reclaim has. */
-	if (own.plans == SCH_SEE_CLAIMS && !(line->st->accounts.quotas && sch__since(line->st, SCH_LEVEL_QUOTA_GUARANTEE)))
+	if (own.plans == SCH_SEE_CLAIMS && !line->st->accounts.quotas)
 		own.plans = SCH_SEE_UNLESS_OUTRANKED;
 	return sch__lic_fits(line->st, view->licenses, view->resv, from_usec, until_usec, lic_taken, &s);
 }

@@ -2,6 +2,7 @@
 #include "proto/base/alloc.h"
 #include "proto/base/credential.h"
 #include "proto/schema/message_new.h"
+#include "sched/apply/raise_copy.h"
 #include "sched/sim/whatif_int.h"
 #include "sched/sim/whatif_lockstep.h"
 #include "sched/state/resv.h"
@@ -179,23 +180,6 @@ static int fold_decided(struct sch_whatif *w, const Mu__Event *e, uint64_t pos, 
 
 /* ---- entries ---- */
 
-static int allow_quotas(struct sch_whatif *w, struct mu_err *err)
-{
-	if (sch__since(w->b, SCH_LEVEL_ACCOUNT_QUOTAS))
-		return 0;
-	Mu__Event *e = sch_sim__event(&w->event, MU__EVENT__KIND_LEVEL_RAISED, MU_CREDENTIAL_CONTROLLER);
-	Mu__LevelRaised raised = MU__LEVEL_RAISED__INIT;
-	struct sch_verdict v = {0};
-
-	SCH_SET(&raised, level, SCH_LEVEL_ACCOUNT_QUOTAS);
-	e->level_raised = &raised;
-	int rc = whatif__fold(w, w->b, 0, whatif__packed(w, e), &v, err);
-
-	if (!rc)
-		whatif__close_entry(w, true);
-	return rc;
-}
-
 static int set_limits(struct sch_whatif *w, struct mu_err *err)
 {
 	w->limits_due = false;
@@ -206,10 +190,10 @@ static int set_limits(struct sch_whatif *w, struct mu_err *err)
 
 		e->author->user = (char *)"root";
 		e->accounts_changed = &limit->change;
-		int rc = limit->is_quota ? allow_quotas(w, err) : 0;
+		if (limit->is_quota) /* Old feature versions have no quotas, or other rules for them. */
+			sch__raise_copy(w->b, &w->changes);
+		int rc = whatif__fold(w, w->b, 0, whatif__packed(w, e), &v, err);
 
-		if (!rc)
-			rc = whatif__fold(w, w->b, 0, whatif__packed(w, e), &v, err);
 		if (rc)
 			return rc;
 		if (v.code)

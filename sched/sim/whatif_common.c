@@ -1,6 +1,7 @@
 /* sched/sim/whatif_common.c: job records and event helpers of a what-if run. */
 #include "proto/base/credential.h"
 #include "proto/base/map_walk.h"
+#include "sched/apply/raise_copy.h"
 #include "sched/sim/whatif_int.h"
 #include "sched/sim/whatif_lockstep.h"
 #include "sched/state/array.h"
@@ -118,6 +119,9 @@ int whatif__decide(struct sch_whatif *w, uint32_t budget, Mu__Event **ret)
 	struct mu_map_walk walk;
 	uint64_t id = 0;
 
+	/* While the history follows the record, it needs the recorded feature version for the recorded events. */
+	if (whatif__different(w) && !w->lockstep)
+		sch__raise_copy(w->b, &w->changes);
 	mu_map_walk_from_u64(&walk, &w->b->living, 0);
 	for (const struct sch_job *j; w->change->checkpoint_sec && (j = mu_map_walk_next_u64(&walk, &id));)
 		if (j->state == JOB_RUNNING)

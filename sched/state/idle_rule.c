@@ -67,7 +67,7 @@ uint32_t sch__idle_gpu_time_sec(const struct sch_state *st, const struct sch_job
 {
 	uint32_t longest_sec = 0;
 
-	for (uint32_t k = 0; sch__since(st, SCH_LEVEL_IDLE_GPUS) && k < sch__het_size(j); k++) {
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
 		const struct sch_job *part = component_of(st, j, k);
 		uint32_t sec = part ? component_time_sec(st, part) : 0;
 

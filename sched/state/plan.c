@@ -9,7 +9,6 @@
 #include "sched/record/intern.h"
 #include "sched/record/job_rare.h"
 #include "sched/record/timeline_cache.h"
-#include "sched/state/part_limits.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 
@@ -406,8 +405,6 @@ uint32_t sch__part_reason(const struct sch_state *st, const struct sch_job *j, c
 {
 	const Mu__PartitionConf *c = part->row->conf;
 	int64_t max = c->has_max_time_sec ? c->max_time_sec : -1, limit = sch__job_limit_in(j, part);
-	if (!sch__part_limits_bind(st, j))
-		return REASON_None;
 	bool is_too_long = max >= 0 && (limit < 0 || limit > max);
 	if (is_too_long && !j->limit_granted && !sch__job_flag(st, j, QOS_PartitionTimeLimit))
 		return REASON_PartitionTimeLimit;

@@ -107,27 +107,6 @@ bool sch__failed_on(const struct sch_node *n, const struct sch_job *j)
 	return is_listed(n->row, sch__job_family(j));
 }
 
-uint32_t sch__avoiding_id(const struct sch_state *st, const struct sch_job *j)
-{
-	if (sch__since(st, SCH_LEVEL_NODE_VERDICTS))
-		return j->run && j->run->recovery.trials ? j->id : 0;
-	if (!j->array && !j->run)
-		return 0;
-	for (uint32_t rank = mu_bits_next(&st->suspect, 0); rank != UINT32_MAX;
-	     rank = mu_bits_next(&st->suspect, rank + 1))
-		if (sch__failed_on(st->by_rank[rank], j))
-			return sch__job_family(j);
-	return 0;
-}
-
-void sch__avoided_nodes(const struct sch_state *st, uint32_t id, struct mu_bits *nodes)
-{
-	for (uint32_t rank = mu_bits_next(&st->suspect, 0); rank != UINT32_MAX;
-	     rank = mu_bits_next(&st->suspect, rank + 1))
-		if (is_listed(st->by_rank[rank]->row, id))
-			mu_bits_set(nodes, rank);
-}
-
 void sch__tried_nodes(const struct sch_state *st, uint32_t id, struct mu_bits *nodes)
 {
 	const struct sch_job *j = sch__job(st, id);

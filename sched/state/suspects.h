@@ -1,8 +1,7 @@
 /* sched/state/suspects.h: nodes that have failed jobs and may still be in service.
  *
- * Such a node is chosen last, and so are the nodes that a job has tried. Up to feature version 6, the jobs that have just
- * failed on a node, and the other tasks of their arrays, avoid it: they do not get it unless they cannot run without it.
- * sched/fault/ decides which nodes are suspect. */
+ * Such a node is chosen last, and so are the nodes that a job has tried. Up to feature version 6, a node's row also
+ * lists the jobs and arrays that have just failed on it. sched/fault/ decides which nodes are suspect. */
 #ifndef SCHED_STATE_SUSPECTS_H
 #define SCHED_STATE_SUSPECTS_H
 
@@ -10,7 +9,7 @@
 
 /* N is suspect at least until UNTIL_USEC. */
 void sch__suspect_until(struct sch_state *st, struct sch_node *n, int64_t until_usec);
-/* The job or array ID avoids N, which is suspect. */
+/* Lists the job or array ID among the failures of N, which is suspect. */
 void sch__suspect_avoid(struct sch_node *n, uint32_t id);
 /* Both, for J. */
 void sch__suspect_add(struct sch_state *st, struct sch_node *n, const struct sch_job *j, int64_t until_usec);
@@ -22,10 +21,6 @@ void sch__suspect_clear(struct sch_state *st, struct sch_node *n);
 bool sch__failed_on(const struct sch_node *n, const struct sch_job *j);
 /* Sets the ranks of the nodes that the job ID has tried in NODES. */
 void sch__tried_nodes(const struct sch_state *st, uint32_t id, struct mu_bits *nodes);
-/* The ID under which J avoids or has tried some node, or 0. Visits the suspect nodes. */
-uint32_t sch__avoiding_id(const struct sch_state *st, const struct sch_job *j);
-/* Sets the ranks of the nodes that ID avoids in NODES. */
-void sch__avoided_nodes(const struct sch_state *st, uint32_t id, struct mu_bits *nodes);
 /* The nodes that a job can wait for instead: those in service, and those whose drain ends within minutes. */
 void sch__alternative_nodes(const struct sch_state *st, struct mu_bits *ret);
 

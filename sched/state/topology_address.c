@@ -17,7 +17,7 @@ static size_t find_ancestors(const struct sch_topology *t, uint32_t leaf, struct
 void sch__topology_order(const struct sch_state *st, const struct sch_job *j, const struct sch_node *n,
 			 Mu__AttemptOrder *order, struct mu_arena *arena)
 {
-	if (!st->has_switches || !j->partition || !sch__since(st, SCH_LEVEL_TOPOLOGY_VARIABLES))
+	if (!st->has_switches || !j->partition)
 		return;
 	const struct sch_part *p = sch__part(st, j->partition->text);
 	const struct sch_topology *t = p ? sch__topology(st, p) : &st->topology[0];

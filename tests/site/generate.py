@@ -13,7 +13,6 @@ from history import History
 from layout import DAY, HOUR, Partition
 
 GPU_SECONDS_PER_DAY = 1_000_000  # what a day of activities asks for before run times are stretched
-FIRST_RELEASED_LEVEL = 2
 # The features that a check cannot judge. A site for it has none of them.
 UNJUDGED = {"promises": ("priorities", "preemption", "quotas", "limits", "other limits", "reservations", "drains", "backfill options",
                          "partition lists", "job options", "interventions", "no backfill", "no time limits")}
@@ -61,20 +60,16 @@ def class_lines(history, idle_users):
         history.classes.append((f"class{number}", first, last))
 
 
-def plan_upgrades(history, seed, first_level, last_level):
-    """An upgrade may skip releases, and many administrators never reconfigure afterwards. Returns whether these do.
+def plan_upgrade(history, seed, level):
+    """Many administrators never reconfigure after an upgrade. Returns whether these do.
 
-    With random numbers of its own, a new feature version leaves the site's workload as it is."""
+    With random numbers of its own, the upgrade leaves the site's workload as it is."""
     rng = random.Random(f"upgrades {seed}")
     reconfigures = rng.random() < 0.5
-    levels = [level for level in range(first_level + 1, last_level) if rng.random() < 0.5] + [last_level]
-    times = sorted(rng.randrange(history.days * DAY // 3) for _ in levels)
-    for level, time in zip(levels, times):
-        history.later(time, f"try level {level}")
-        if reconfigures:
-            history.later(time + HOUR, "try reconfigure")
-    for line in layout.quota_lines(history.site):
-        history.later(times[-1], "try " + line)
+    time = rng.randrange(history.days * DAY // 3)
+    history.later(time, f"try level {level}")
+    if reconfigures:
+        history.later(time + HOUR, "try reconfigure")
     return reconfigures
 
 
@@ -82,8 +77,7 @@ def generate(seed, program, days=None, checks=("all",), without=()):
     """The same seed gives the same lines, as long as PROGRAM has the same feature version and event fields."""
     # These take turns, so that a few consecutive seeds have every choice.
     idle_users = [1000, 10, 10, 10, 4000, 200, 10][seed % 7]
-    first_levels = [*range(FIRST_RELEASED_LEVEL, program.level), *[program.level] * 3]
-    first_level = first_levels[seed % len(first_levels)]
+    first_level = program.level - 1 if seed % 3 == 0 else program.level  # No leader schedules below the previous release's.
     needs = ["hardware", "requests", "job options", "arrays", "heterogeneous jobs", *["preemption"] * (seed % 5 != 4)]
     draw = sites.Draw(seed, needs, [*without, *unjudged(checks), "foreign partition", "no backfill"], is_large=True)
     drawn_days = draw.rng.randint(7, 21) if idle_users < 1000 else draw.rng.randint(3, 7)  # Every check of a large state takes long.
@@ -98,9 +92,8 @@ def generate(seed, program, days=None, checks=("all",), without=()):
         activities[administrators.change_class] *= 4
     if "faults" in checks:
         activities[administrators.node_fault] *= 10
-    if first_level == program.level:
-        lines += layout.quota_lines(site)
-    elif not plan_upgrades(history, seed, first_level, program.level):
+    lines += layout.quota_lines(site)
+    if first_level < program.level and not plan_upgrade(history, seed, program.level):
         del activities[administrators.reconfigure]
     # With random numbers of its own, a new field of an event leaves the other lines as they are.
     own_draw = copy.copy(draw)

@@ -10,6 +10,8 @@
 #include "proto/base/map.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
+#include "proto/schema/version.h"
+#include "sched/explain/copy.h"
 #include "sched/sim/sim.h"
 
 static void print(const char *name, struct mu_hasher *h)
@@ -36,6 +38,22 @@ static void add_decision(const struct sch_state *st, uint32_t budget, struct mu_
 	mu_arena_free(&arena);
 }
 
+/* The cycle knows no old feature version, so it gets a raised copy of such a state, as in a simulation. A copy
+ * costs more than a decision, so only some positions get one. */
+static void add_decisions(const struct sch_state *st, struct mu_hasher *h)
+{
+	enum { POSITIONS_PER_COPY = 8 };
+	bool is_old = sch_level(st) < MU_PREVIOUS_LEVEL;
+
+	if (is_old && sch_pos(st) % POSITIONS_PER_COPY)
+		return;
+	struct sch_state *raised = is_old ? sch__copy(st) : NULL;
+
+	add_decision(raised ? raised : st, 40, h);
+	add_decision(raised ? raised : st, 1000000, h);
+	sch_state_free(raised);
+}
+
 /* Whatever had been decided there: what would this build decide after each event? */
 static bool recorded(const char *path)
 {
@@ -57,8 +75,7 @@ static bool recorded(const char *path)
 		     sch_evolve(st, &at, bytes, len, &v, &changes, &err) == 0;
 		sch_entry_done(st, at.pos, at.time_usec, &changes);
 		sch_changes_reset(&changes);
-		add_decision(st, 40, &h);
-		add_decision(st, 1000000, &h);
+		add_decisions(st, &h);
 	}
 	sch_digest(st, &digest);
 	mu_hasher_add(&h, digest.b, sizeof(digest.b));

@@ -91,10 +91,8 @@ static bool could_run_elsewhere(struct story *s, const Mu__JobRow *job)
 		const struct sch_node *n = node ? sch__node(s->h.st, node->name) : NULL;
 		bool is_free = n && !n->hold_count && !(node->flags & (NODE_FLAG_RES | NODE_FLAG_MAINT)) &&
 			       !is_barred(s, job, n);
-		bool is_available =
-		    n && n->usable && (is_free || sch_level(s->h.st) < SCH_LEVEL_NODE_VERDICTS);
 
-		if (is_available && has_same_features(node, host) && is_in_partition(s, job, node) &&
+		if (is_free && n->usable && has_same_features(node, host) && is_in_partition(s, job, node) &&
 		    faults_node_until_usec(s, node->name) < job->start_usec - SLACK_SEC * SECOND &&
 		    ++by_block[confining_block(s, job, n)] >= job->n_alloc)
 			return true;
@@ -102,14 +100,10 @@ static bool could_run_elsewhere(struct story *s, const Mu__JobRow *job)
 	return false;
 }
 
-/* Three launches. Up to feature version 6: three nodes, or for the task of an array three launches on two. */
-static bool has_used_its_trials(const struct story *s, const Mu__JobRow *job,
-				const struct job_history *history)
+/* A job gets three launches. */
+static bool has_used_its_trials(const Mu__JobRow *job, const struct job_history *history)
 {
-	if (sch_level(s->h.st) >= SCH_LEVEL_NODE_VERDICTS && job->attempt >= 3)
-		return true;
-	return history->failed_hosts >= 3 ||
-	       (job->array_job && history->failed_hosts == 2 && job->attempt >= 3);
+	return job->attempt >= 3 || history->failed_hosts >= 3;
 }
 
 /* The tasks of an array fail on all these nodes at once, which is the same as one job's failures in a row. */
@@ -147,12 +141,11 @@ static void check_job(struct story *s, const Mu__JobRow *job)
 	else if (job->state == JOB_FAILED && history->before_script && !could_run_elsewhere(s, job))
 		check_count(s, "faults-without-another-node", 1);
 	else if (job->state == JOB_FAILED && history->before_script &&
-		 (has_used_its_trials(s, job, history) || array_meets_three_faulty_nodes(s, job)))
+		 (has_used_its_trials(job, history) || array_meets_three_faulty_nodes(s, job)))
 		check_count(s, "faults-on-several-nodes-in-a-row", 1);
-	else if (job->state == JOB_FAILED && history->in_step && sch_level(s->h.st) >= SCH_LEVEL_NODE_RULES)
+	else if (job->state == JOB_FAILED && history->in_step)
 		check_count(s, "faults-that-look-like-a-missing-file", 1);
-	else if (job->state == JOB_FAILED && !history->before_script &&
-		 sch_level(s->h.st) >= SCH_LEVEL_NODE_VERDICTS)
+	else if (job->state == JOB_FAILED && !history->before_script)
 		check_count(s, "faults-that-fail-a-script", 1);
 	else
 		check_fail(s, "job %u may run again, but fails for good through a node's fault", job->id);

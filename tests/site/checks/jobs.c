@@ -36,9 +36,6 @@ static void note_cancellation(struct story *s, struct jobs *jobs, const Mu__Even
 			job = sch_job(s->h.st, request->job[i]);
 		if (!job || job->het_offset || job->spec->cron)
 			continue;
-		/* In earlier feature versions, tasks that the request itself split off stayed pending. */
-		if (request->n_job > 1 && job->array_job && sch_level(s->h.st) < SCH_LEVEL_FOLLOW_SPLIT_TASKS)
-			continue;
 		if (event->author->operator_ || event->author->uid == job->uid)
 			set_member(&jobs->cancelled, request->job[i], true);
 	}
