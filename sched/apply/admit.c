@@ -38,14 +38,26 @@
 
 enum { REASON_BYTES_MAX = 1024, TOKEN_BYTES_MAX = 256 };
 
+/* An event above the cluster's feature version must not reach the log: an older controller would stop at it. */
+static int check_event_level(const struct sch_state *st, const Mu__Event *e, struct mu_err *err)
+{
+	struct mu_event_type type = mu_event_type(e->kind_case);
+	if (e->kind_case == MU__EVENT__KIND__NOT_SET || type.level > MU_LEVEL)
+		return mu_fail(err, MU_EVERSION, "This controller knows no event of type %u", e->kind_case);
+	if (type.sender != MU_SENDER_CLIENT || !sch_founded(st))
+		return 0;
+	return sch__require_level(st, type.level, type.name, err);
+}
+
 static int check_author(const struct sch_state *st, const Mu__Event *e, struct mu_err *err)
 {
 	const Mu__Author *a = e->author;
 	struct mu_event_type type = mu_event_type(e->kind_case);
 	if (!a)
 		return mu_fail(err, MU_EAUTH, "%s", mu_strerror(MU_EAUTH));
-	if (e->kind_case == MU__EVENT__KIND__NOT_SET || type.level > MU_LEVEL)
-		return mu_fail(err, MU_EVERSION, "This controller knows no event of type %u", e->kind_case);
+	int rc = check_event_level(st, e, err);
+	if (rc)
+		return rc;
 	bool controller = mu_credential_named(a->verifier) == MU_CREDENTIAL_CONTROLLER;
 	if (type.author == MU_AUTHOR_CONTROLLER && !controller)
 		return sch__refuse(err, MU_EPERM);
@@ -330,13 +342,9 @@ static int admit_reservation(const struct sch_state *st, Mu__Event *e, struct mu
 	return 0;
 }
 
-/* An event above the cluster's feature version must not reach the log: an older controller would stop at it. */
 static int admit_any(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
 {
-	struct mu_event_type type = mu_event_type(e->kind_case);
-	if (type.sender != MU_SENDER_CLIENT)
-		return 0;
-	return sch__require_level(st, type.level, type.name, err);
+	return 0;
 }
 
 static bool may_resize_run(const struct sch_state *st, const Mu__JobUpdate *u)

@@ -7,7 +7,7 @@ import dataclasses
 import re
 from collections.abc import Iterable, Iterator
 
-from lint import INCLUDE, without_comments
+from lint import without_comments
 
 DIRECTIVE = re.compile(r"^[ \t]*#(?:.*\\\n)*.*", re.M)
 MACRO = re.compile(r"\s*#\s*define\s+(\w+)")
@@ -49,20 +49,20 @@ def name_of(statement: str) -> str:
 
 
 def definitions(path: str, text: str) -> Iterator[Definition]:
+    """A macro that is defined inside a function or a table is part of it."""
     code, is_source = without_comments(text), path.endswith(".c")
-    for directive in DIRECTIVE.finditer(code):
-        macro = MACRO.match(directive[0])
-        if macro:
-            yield Definition(path, code.count("\n", 0, directive.start()) + 1, macro[1], is_source, directive[0])
-    code = DIRECTIVE.sub(lambda directive: re.sub(r"[^\n]", " ", directive[0]), code)
+    plain = DIRECTIVE.sub(lambda directive: re.sub(r"[^\n]", " ", directive[0]), code)
     line, counted = 1, 0
-    for start, statement in statements(code):
-        start += len(statement) - len(statement.lstrip())
+    for begin, statement in statements(plain):
+        start, end = begin + len(statement) - len(statement.lstrip()), begin + len(statement)
+        for directive in DIRECTIVE.finditer(code, begin, start):
+            macro = MACRO.match(directive[0])
+            if macro:
+                yield Definition(path, line + code.count("\n", counted, directive.start()), macro[1], is_source, directive[0])
         line, counted = line + code.count("\n", counted, start), start
-        statement = statement.strip()
-        if statement:
+        if start < end:
             is_static = bool(re.match(r"[^{(]*\bstatic\b", ATTRIBUTE.sub("", statement)))
-            yield Definition(path, line, name_of(statement), is_source and is_static, statement)
+            yield Definition(path, line, name_of(statement.strip()), is_source and is_static, code[start:end].rstrip())
 
 
 class CallGraph:
@@ -70,11 +70,8 @@ class CallGraph:
         """TEXTS maps the path of each .c, .h and .def file to its content."""
         self.definitions = [found for path, text in texts.items() for found in definitions(path, text)]
         self.by_name: dict[tuple[str, str], list[Definition]] = collections.defaultdict(list)
-        self.by_path: dict[str, list[Definition]] = collections.defaultdict(list)
         for found in self.definitions:
             self.by_name[found.path if found.is_local else "", found.name].append(found)
-            self.by_path[found.path].append(found)
-        self.tables = {path: [name for _, name in INCLUDE.findall(text) if name.endswith(".def")] for path, text in texts.items()}
 
     def used_by(self, user: Definition) -> Iterator[Definition]:
         for name in set(NAME.findall(user.code)):

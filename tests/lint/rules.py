@@ -1,100 +1,186 @@
-"""Each rule of rules.def must be of the kind that it declares, and muster adopt --plan must tell of what waits for it.
+"""Only the code that applies events or reads stored data knows an old feature version.
 
-The number of version branches is bounded too; see "Version branches" in deploy/docs/internals/development.md."""
+    rules.py                  checks this, and that some code tests each rule of rules.def
+    rules.py counts [TOP]     prints how many version tests stand where
+
+A version test is the name of a rule, a comparison with a feature version, or a call into a `released` file. What applying
+an event reaches is found by a graph of functions, so one file may have both kinds of code."""
+import collections
+import dataclasses
 import glob
 import os
 import re
 import sys
+from collections.abc import Iterator
 
-from lint import read, sources, without_comments
+from call_graph import NAME, CallGraph, Definition
+from lint import read, room_of, sources
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 TABLE = "proto/schema/rules.def"
-# The parts of sched/ that never run while an event is applied.
-OUTSIDE_REPLAY = ("sched/backfill/", "sched/explain/", "sched/sim/", "sched/apply/orders", "sched/policy/ignored_settings")
-# Released rules with no note of their own.
-WITHOUT_NOTE = {"KEY_ROTATION", "STORAGE_REPORTS", "MEMBER_NAMES"}
-MAX_BRANCHES = 555
-COMPARISON = r"\s*(?:[<>]=?|[=!]=)\s*"
-# A version that no rule names. Zero means that the version is unknown, and administrators have the levels 0 to 2.
+# They name the versions and the rules, and test none.
+DECLARATIONS = (TABLE, "proto/schema/level.h", "proto/schema/version.h")
+# Applying an event, loading a state, and writing its rows. evolve.c pastes the names of the handlers together.
+REPLAY_ROOTS = re.compile(r"sch_evolve|sch__evolve_\w+|sch_entry_done|sch_load_row|sch_load_done|sch_rows|sch_row_pack")
+RELEASED_FILE = re.compile(r"/released[/_]")
+
+# Files that read what earlier releases have stored. Any code may call them.
+READS_STORED_DATA = {
+    "exec/run/released_record": "the records of runs in a node's spool",
+    "proto/layout/released_request": "the rows of old jobs",
+    "proto/schema/released_text": "the messages in old rows",
+    "log/tools/archive/auditor": "archives, with the programs of their releases",
+    "query/store/deleted": "the deleted rows of old positions",
+}
+# Files, or single functions, that raise the version or compare it with this build's.
+RAISES_VERSION = {
+    "sched/apply/raise_copy": "raises the copy for a simulation",
+    "sched/apply/admit:check_event_level": "keeps an event out of the log until every voter knows its type",
+}
+
+COMPARISON = r"\s*(?:(?<!-)[<>]=?|[=!]=)\s*"
+BUILD_VERSION = r"\bMU_(?:PREVIOUS_)?LEVEL\b"
+# These mean nothing else, unlike a "level" of its own.
+VERSION = r"(?:feature_version\b|\bsch_level\([^()]*\)|cluster->level\b)"
+VERSION_TEST = re.compile("|".join([
+    r"\bSCH_LEVEL_\w+", COMPARISON + BUILD_VERSION, BUILD_VERSION + COMPARISON, r"_predates\((?![^;]*SCH_LEVEL_)",
+    r"sch__require_level\((?![^;]*SCH_LEVEL_)",
+]))
+# Zero means that the version is unknown, and administrators have the levels 0 to 2.
 NUMBER = r"\b(?:[3-9]|[1-9]\d)[uU]?\b"
-VERSION = r"(?:feature_version\b|\bsch_level\([^()]*\)|(?:->|\.|_|\b)level\b)"
-# These mean nothing else, so any other constant than a rule or this build's version hides a branch.
-ONLY_VERSION = r"(?:feature_version\b|\bsch_level\([^()]*\)|cluster->level\b)"
-OTHER_CONSTANT = r"\b(?:[12][uU]?|(?!SCH_LEVEL_|MU_LEVEL)[A-Z][A-Z_\d]*)\b"
-TEST = r"(?:sch__\w*since|_predates|_require_level)\((?:[^(),]|\([^()]*\))*,\s*"
-# Ways to branch on the version that the count would miss.
-UNCOUNTED = re.compile("|".join([
-    VERSION + COMPARISON + NUMBER,
-    NUMBER + COMPARISON + r"[\w>.-]*" + VERSION,
-    ONLY_VERSION + COMPARISON + OTHER_CONSTANT,
-    OTHER_CONSTANT + COMPARISON + r"[\w>.-]*" + ONLY_VERSION,
-    TEST + r"(?:\d|(?!SCH_LEVEL_|MU_LEVEL_PROBE)[A-Z])\w*",
+ANY_LEVEL = rf"(?:{VERSION}|(?:->|\.|_|\b)level\b)"
+OTHER_CONSTANT = r"\b(?:[12][uU]?|(?!SCH_LEVEL_|MU_LEVEL|MU_PREVIOUS_LEVEL)[A-Z][A-Z_\d]*)\b"
+# Ways to test the version that name no rule, so that nobody could find them.
+UNNAMED_TEST = re.compile("|".join([
+    ANY_LEVEL + COMPARISON + NUMBER,
+    NUMBER + COMPARISON + r"[\w>.-]*" + ANY_LEVEL,
+    VERSION + COMPARISON + OTHER_CONSTANT,
+    OTHER_CONSTANT + COMPARISON + r"[\w>.-]*" + VERSION,
+    r"(?:sch__\w*since|_require_level)\((?:[^(),]|\([^()]*\))*,\s*(?:\d|(?!SCH_LEVEL_|MU_LEVEL_PROBE)[A-Z])\w*",
     r"\bswitch \([\w>.-]*(?:feature_version|sch_level\(|cluster->level)",
-    r"#\s*define(?:.*\\\n)*.*\bSCH_LEVEL_\w*",
-    r"\b[A-Z][A-Z_\d]+ = SCH_LEVEL_\w+",
+    r"SCH_LEVEL_##|\b[A-Z][A-Z_\d]+ = SCH_LEVEL_\w+",
     r"\b(?:MU_LEVEL|SCH_LEVEL_OF_FIRST_RELEASE) [-+] \d|\bSCH_LEVEL_\w+__PREVIOUS|\bSCH__BEFORE_VERSION_\d",
 ]))
 # In these, "level" is no feature version.
 OTHER_LEVELS = {("cli/sacctmgr/sacctmgr_fields.c", "level < 3"), ("log/tools/sim/sim_picture.c", "level > 8")}
-PLANTED = ["sch__since(st, SCH_LEVEL_POWER)", "level >= SCH_LEVEL_POWER", "sch__since(state_of(ev),\n8)", "cli_predates(c, MU_LEVEL)",
-           "agent_predates(a, NEW)", "st->cluster->level >= 8", "sch_level(c->st) < 8u", "7 < a->feature_version", "level > MU_LEVEL - 1",
-           "switch (sch_level(st))", "#define SINCE(rule) \\\nsch__since(st, SCH_LEVEL_##rule)", "sch_level(st) >= NEW",
-           "st->cluster->level > 2"]
+
+REPLAY, REPLAY_RELEASED = "applying events", "applying events, in released files"
+STORED, RAISING, ELSEWHERE = "reading stored data", "raising the version", "elsewhere"
 
 
-def may_branch(text):
-    """A quick filter before the slow patterns."""
-    return any(word in text for word in ("level", "LEVEL", "feature_version", "_VERSION_", "since(", "predates("))
+@dataclasses.dataclass(frozen=True)
+class VersionTest:
+    where: Definition
+    spelling: str
+    place: str  # one of the five above
 
 
-def live_code():
-    """Maps the product's C files, except the frozen ones, to their code. A key's SINCE is data for one branch in C."""
-    texts = {path: read(TOP, path) for path in sources(TOP, (".c", ".h", ".def"))
-             if path != TABLE and not re.search(r"^tests/|/released[/_]", path)}
-    return {path: re.sub(r"(?m)^MU_CONF_KEY\(.*", "", without_comments(text)) for path, text in texts.items()
-            if may_branch(text)}
+def product_texts(top: str) -> dict[str, str]:
+    return {path: read(top, path) for path in sources(top, (".c", ".h", ".def")) if room_of(path) and path not in DECLARATIONS}
 
 
-def branch_faults(code, names, limit):
-    count = sum(name in names for text in code.values() for name in re.findall(r"SCH_LEVEL_\w+", text))
-    if count > limit:
-        yield f"{count} version branches are outside released files, and the limit is {limit}; freeze an old handler whole"
-    for path, text in code.items():
-        for spelling in UNCOUNTED.findall(";\n".join(filter(may_branch, text.split(";\n")))):
-            if (path, spelling) not in OTHER_LEVELS:
-                yield f"{path} has {spelling!r}; test the feature version with the name of a rule, in each place"
+def stem(definition: Definition) -> str:
+    return os.path.splitext(definition.path)[0]
 
 
-def field_range_faults():
+def place_of(definition: Definition, replay: set[Definition]) -> str:
+    if definition in replay:
+        return REPLAY_RELEASED if RELEASED_FILE.search(definition.path) else REPLAY
+    if stem(definition) in READS_STORED_DATA:
+        return STORED
+    if stem(definition) in RAISES_VERSION or f"{stem(definition)}:{definition.name}" in RAISES_VERSION:
+        return RAISING
+    return ELSEWHERE
+
+
+def version_tests(graph: CallGraph) -> Iterator[VersionTest]:
+    replay = graph.reachable(found for found in graph.definitions if REPLAY_ROOTS.fullmatch(found.name))
+    entry_points = {found.name for found in graph.definitions if RELEASED_FILE.search(found.path) and found.name
+                    and not found.is_local and not found.code.startswith("#") and stem(found) not in READS_STORED_DATA}
+    for definition in graph.definitions:
+        spellings = [spelling.strip() for spelling in VERSION_TEST.findall(definition.code)]
+        if definition.name and not RELEASED_FILE.search(definition.path):
+            spellings += [name for name in NAME.findall(definition.code) if name in entry_points]
+        for spelling in spellings:
+            yield VersionTest(definition, spelling, place_of(definition, replay))
+
+
+def code_faults(texts: dict[str, str], rules: list[str]) -> Iterator[str]:
+    graph = CallGraph(texts)
+    tests = list(version_tests(graph))
+    for test in tests:
+        if test.place == ELSEWHERE:
+            yield (f"{test.where.path}:{test.where.line}: {test.where.name or 'this'} has the version test {test.spelling!r}, "
+                   "but neither applies events nor reads stored data; give it one behavior")
+    for definition in graph.definitions:
+        if "level" in definition.code.lower() or "feature_version" in definition.code or "since(" in definition.code:
+            for spelling in UNNAMED_TEST.findall(definition.code):
+                if (definition.path, spelling) not in OTHER_LEVELS:
+                    yield f"{definition.path}:{definition.line}: {spelling!r}; test the feature version with the name of a rule"
+    for rule in set(rules) - {test.spelling for test in tests}:
+        yield f"{TABLE}: nothing tests {rule}; delete its row"
+
+
+def field_range_faults() -> Iterator[str]:
     """A released field in the newest range would be dropped from the events of that release."""
-    newest, first = re.search(r'^MU_RELEASE\(\d+, "(.*)", (\d+)\)', read(TOP, TABLE), re.M).groups()
+    newest, first = re.findall(r'^MU_RELEASE\(\d+, "(.*)", (\d+)\)', read(TOP, TABLE), re.M)[0]
     for path in glob.glob("tests/logs/release-*/interface.txt", root_dir=TOP):
-        highest = max(map(int, re.findall(r"^wire \w+ (\d+) = \S+ ", read(TOP, path), re.M)))
+        highest = max(map(int, re.findall(r"^wire \w+ (\d+) = \S+ ", read(TOP, path), re.M)), default=0)
         if highest >= int(first) and f"release-{newest}/" not in path:
-            yield f"the fields of {newest} begin at {first}, but {path} has field {highest}; begin above it"
+            yield f"{TABLE}: the fields of {newest} begin at {first}, but {path} has field {highest}; begin above it"
 
 
-def faults():
-    rules = re.findall(r"^MU_(REPLAY|BEHAVIOR)\((\w+),.*\n((?:MU_NOTE.*\n)*)", read(TOP, TABLE), re.M)
-    notes = {name: text for _, name, text in rules}
-    behaviors = {name for kind, name, _ in rules if kind == "BEHAVIOR"}
-    for path in sources(TOP, (".c", ".h", ".def")):
-        if path.startswith("sched/") and not path.startswith(OUTSIDE_REPLAY):
-            for name in behaviors & set(re.findall(r"SCH_LEVEL_\w+", read(TOP, path))):
-                yield f"{path} tests {name}, so replay may depend on it; declare it with MU_REPLAY"
-    for name in behaviors:
-        if not notes[name] and name.removeprefix("SCH_LEVEL_") not in WITHOUT_NOTE:
-            yield f"{name} has no MU_NOTE; say what a site may have to edit, or let the change act at once"
-    for key, name in re.findall(r"^MU_CONF_KEY\((\w+),.* SINCE\((\w+)\)", read(TOP, "proto/config/confkeys.def"), re.M):
-        if f"KEY({key})" not in notes[name] or f"`{key}`" not in notes[name]:
-            yield f"{key} acts from {name}; name the key in the condition and the text of a MU_NOTE of that rule"
-    yield from field_range_faults()
-    yield from branch_faults(live_code(), notes.keys(), MAX_BRANCHES)
-    for branch in PLANTED:
-        if not any(branch_faults({"planted.c": branch}, notes.keys(), 0)):
-            yield f"this lint misses the planted branch {branch!r}"
+def function(head: str, body: str) -> str:
+    return f"{head}(void)\n{{\n\t{body};\n}}\n"
+
+
+# Applying an event reaches the rule through a handler, a table and a released file.
+GOOD = {
+    "sched/apply/a.c": function("static int step", "sch__old()") + "static const struct row rows[] = {{step}};\n"
+                       + function("int sch__evolve_a", "rows[0].run()"),
+    "sched/job/released_a.c": function("int sch__old", "sch__since(st, SCH_LEVEL_A)"),
+    "proto/schema/released_text.c": function("int mu_old_text", "level < SCH_LEVEL_A"),
+    "cli/a.c": function("int show", "mu_old_text(); row.level = MU_LEVEL /* SCH_LEVEL_A */"),
+}
+PLANTED_OUTSIDE_REPLAY = ["sch__since(st, SCH_LEVEL_A)", "sch__old()", "sch_level(st) < MU_LEVEL", "MU_PREVIOUS_LEVEL > level",
+                          "cli_predates(c, needed)", "sch__require_level(st, needed, what, err)"]
+PLANTED_ANYWHERE = ["sch__since(state_of(ev),\n8)", "st->cluster->level >= 8", "sch_level(c->st) < 8u", "7 < a->feature_version",
+                    "level > MU_LEVEL - 1", "switch (sch_level(st))", "sch__since(st, SCH_LEVEL_##rule)", "sch_level(st) >= NEW",
+                    "st->cluster->level > 2"]
+
+
+def self_test_faults() -> Iterator[str]:
+    def finds(path: str, added: str) -> bool:
+        return any(code_faults({**GOOD, path: GOOD.get(path, "") + added}, ["SCH_LEVEL_A"]))
+
+    yield from (f"this lint refuses good code: {fault}" for fault in code_faults(GOOD, ["SCH_LEVEL_A"]))
+    # Beside a handler, in a file whose static function has the name of one that replay reaches, and in a command.
+    places = [("sched/apply/a.c", "int admit"), ("sched/backfill/b.c", "static int step"), ("cli/a.c", "int run")]
+    planted = [(path, head, body) for path, head in places for body in PLANTED_OUTSIDE_REPLAY]
+    planted += [("sched/apply/a.c", "int sch__evolve_b", body) for body in PLANTED_ANYWHERE]
+    planted += [("sched/job/released_a.c", "int sch__old_order", PLANTED_OUTSIDE_REPLAY[0])]
+    for path, head, body in planted:
+        if not finds(path, function(head, body)):
+            yield f"this lint misses {body!r} in {path}"
+    if not any(code_faults(GOOD, ["SCH_LEVEL_A", "SCH_LEVEL_B"])):
+        yield "this lint misses a rule that nothing tests"
+
+
+def print_counts(top: str) -> None:
+    counts = collections.Counter(test.place for test in version_tests(CallGraph(product_texts(top))))
+    for place in (REPLAY, REPLAY_RELEASED, STORED, RAISING, ELSEWHERE):
+        print(f"{counts[place]:5} {place}")
+
+
+def main() -> str | None:
+    if sys.argv[1:2] == ["counts"] and len(sys.argv) <= 3:
+        print_counts(sys.argv[2] if len(sys.argv) == 3 else TOP)
+        return None
+    if len(sys.argv) > 1:
+        return __doc__
+    rules = re.findall(r"^MU_\w+\((SCH_LEVEL_\w+),", read(TOP, TABLE), re.M)
+    return "\n".join(sorted({*code_faults(product_texts(TOP), rules), *field_range_faults(), *self_test_faults()})) or None
 
 
 if __name__ == "__main__":
-    sys.exit("\n".join(f"{TABLE}: {fault}" for fault in sorted(faults())) or None)
+    sys.exit(main())
