@@ -66,7 +66,7 @@ bundle_exe = executable('muster-bundle', 'oci/bundle_main.c', dependencies: oci_
 
 agent_exe = executable('muster-agent',
   files(
-    'agent/runtime/feature_version.c', 'agent/runtime/slurm_jobs.c',
+    'agent/runtime/slurm_jobs.c',
     'agent/runtime/agent_clock.c', 'agent/runtime/agent_link.c', 'agent/runtime/attempt_record.c', 'agent/runtime/run_failure.c', 'agent/runtime/client.c',
     'agent/runtime/blob_cache.c', 'agent/runtime/checked_file.c', 'agent/runtime/ledger.c', 'agent/resync.c',
     'agent/runtime/client_handshake.c', 'agent/runtime/listener.c',

@@ -16,7 +16,7 @@ proto_lib = static_library('mu_proto', schema_src, files(
     'value/demo_gpus.c', 'value/gpu_usage.c', 'value/job_path.c', 'value/pattern.c', 'value/sharing.c', 'value/sluid.c',
     'value/gpu_condition.c', 'value/inherit.c', 'value/json.c', 'value/multiprog.c', 'value/options.c', 'value/run_cause.c', 'value/states.c',
     'value/limit_fields.c', 'value/run_xids.c', 'value/service.c', 'value/reservation_assoc.c',
-    'schema/assign.c', 'schema/run_rules.c', 'schema/released_run_rules.c',
+    'schema/assign.c',
     'value/spec_hints.c', 'value/tasks.c', 'value/token_text.c', 'value/tres.c', 'value/units.c', 'value/usage.c', 'value/why.c',
     'value/gpu_drain.c',
     'value/quota_use.c', 'value/why_factor.c', 'value/why_order.c', 'value/why_idle.c', 'value/why_obstacle.c', 'value/why_phrases.c', 'value/why_quota.c',

@@ -80,11 +80,8 @@ static void check_cgroups(struct doctor *d)
 	struct statvfs flags;
 	bool v2 = statfs(CGROUP_ROOT, &fs) == 0 && fs.f_type == CGROUP2_SUPER_MAGIC;
 	const char *freezer = v2 ? CGROUP_ROOT : find_v1_mount(d, "freezer");
-	bool are_usable = freezer && (access(freezer, W_OK) == 0 || (geteuid() && errno == EACCES));
 
-	if (freezer && statvfs(freezer, &flags) == 0 && flags.f_flag & ST_RDONLY)
-		are_usable = false;
-	if (mu_cgroup_conf_is_disabled(d->config, are_usable, d->feature_version)) {
+	if (mu_cgroup_conf_is_disabled(d->config)) {
 		report_ok(&d->report, CHECK_CGROUPS, "with CgroupPlugin=disabled, jobs are not confined");
 		return;
 	}

@@ -116,7 +116,7 @@ void absent_holder_note_result(struct agent_attempt *t)
 
 void absent_holder_describe_end(struct agent_attempt *t, Mu__AttemptEnded *ended)
 {
-	if (!is_ended_by_cluster(t) || !t->order->rules->srun_gives_exit_status)
+	if (!is_ended_by_cluster(t))
 		return;
 	absent_holder_note_result(t);
 	if (!t->record->has_srun_code)

@@ -1,7 +1,6 @@
 /* exec/agent/absent_holder.h: gathers the facts for RUN_HOLDER_ABSENT of exec/run/machine.h.
  *
- * After a restart of the agent, the holder may have died, or be an srun of release 0.4.0 or earlier, which never
- * reconnects. */
+ * After a restart of the agent, the holder may have died, and then never reconnects. */
 #ifndef EXEC_AGENT_ABSENT_HOLDER_H
 #define EXEC_AGENT_ABSENT_HOLDER_H
 

@@ -48,7 +48,6 @@
 #include "exec/agent/launch/spool_pool.h"
 #include "exec/agent/agent_step.h"
 #include "exec/agent/runtime/attempt_record.h"
-#include "exec/agent/runtime/feature_version.h"
 #include "exec/agent/runtime/herd.h"
 #include "exec/agent/host_check.h"
 #include "exec/agent/broadcast_requests.h"
@@ -711,17 +710,13 @@ static void open_groups(struct agent *a)
 {
 	struct mu_err err = {0};
 	bool are_mounted = exe_cgroup_probe(&a->host, &err) == 0;
-	bool are_usable = are_mounted && exe_cgroup_check_writable(&a->host, &err) == 0;
-	if (!mu_cgroup_conf_is_disabled(a->config, are_usable, a->feature_version) &&
-	    mu_cgroup_conf_is_disabled(a->config, are_usable, MU_LEVEL))
-		agent_feature_version_fetch(a);
-	if (mu_cgroup_conf_is_disabled(a->config, are_usable, a->feature_version)) {
+	if (mu_cgroup_conf_is_disabled(a->config)) {
 		job_scope_open_marked(&a->scope, a->cluster, a->node);
 		return;
 	}
 	if (!are_mounted)
 		diag_fatal("%s; or set CgroupPlugin=disabled in cgroup.conf", err.text);
-	if (!are_usable) {
+	if (exe_cgroup_check_writable(&a->host, &err)) {
 		a->cgroup_fault = mu_arena_printf(
 		    &a->conf_arena, "No cgroups: %s; correct that or set CgroupPlugin=disabled, and restart slurmd",
 		    err.text);
@@ -779,7 +774,6 @@ static void start(struct agent *a)
 	open_diag(a);
 	find_shepherd(a);
 	open_spool(a);
-	agent_feature_version_load(a);
 	write_pid(a, &a->conf_arena, true);
 	if (a->change_dir)
 		daemon_change_dir(a->log_file, a->spool);

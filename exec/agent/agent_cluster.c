@@ -42,7 +42,6 @@
 #include "exec/agent/launch/run_progress.h"
 #include "exec/agent/launch/site_files.h"
 #include "exec/agent/runtime/agent_clock.h"
-#include "exec/agent/runtime/feature_version.h"
 #include "exec/agent/runtime/slurm_jobs.h"
 #include "exec/agent/runtime/agent_link.h"
 #include "exec/agent/launch/agent_lost.h"
@@ -132,18 +131,13 @@ static bool waits_for_health_check(const struct agent *a)
 	return !run_table_has_running(a);
 }
 
-static Mu__AgentRelease *describe_release(const struct agent *a, struct mu_arena *arena)
+static Mu__AgentRelease *describe_release(struct mu_arena *arena)
 {
 	Mu__AgentRelease *release = mu_arena_alloc(arena, sizeof *release);
 
 	mu__agent_release__init(release);
 	release->has_supported_level = true;
 	release->supported_level = MU_LEVEL;
-	release->has_has_other_host_name = release->has_other_host_name = a->host_name != NULL;
-	release->has_has_wrong_munge_key = release->has_wrong_munge_key = munge_check_key_differs();
-	release->has_ignores_disabled_cgroups = true;
-	release->ignores_disabled_cgroups =
-	    mu_cgroup_conf_is_disabled(a->config, true, MU_LEVEL) && !exe_group_is_marked(a->scope.node_path);
 	return release;
 }
 
@@ -180,7 +174,7 @@ static void ask_register(struct agent *a, struct agent_link *link)
 	clock_fault_sent = agent_clock_fault() != NULL;
 	if (a->cgroup_fault)
 		node.fault = a->cgroup_fault;
-	const char *munge_fault = munge_check_fault(a);
+	const char *munge_fault = munge_check_fault();
 	munge_fault_sent = munge_fault != NULL;
 	if (!node.fault)
 		node.fault = (char *)munge_fault;
@@ -208,7 +202,7 @@ static void ask_register(struct agent *a, struct agent_link *link)
 	}
 	ask_body.node = &node;
 	ask_body.version = MU_VERSION;
-	ask_body.release = describe_release(a, &arena);
+	ask_body.release = describe_release(&arena);
 	ask_body.has_conf_hash = a->config_hash_len > 0;
 	ask_body.conf_hash = (ProtobufCBinaryData){a->config_hash_len, a->config_hash};
 	r.ask_case = MU__REQUEST__ASK_REGISTER;
@@ -232,7 +226,7 @@ static void ask_poll(struct agent *a)
 	run_gpus_describe(a, &beat);
 	site_files_report_stall(a, &beat);
 	agent_prog_report_stall(a, &arena, &beat);
-	beat.release = describe_release(a, &arena);
+	beat.release = describe_release(&arena);
 	p.beat = &beat;
 	p.has_boot_id = p.has_base_pos = p.has_wait_msec = p.has_agent_start_usec = p.has_base_digest = 1;
 	p.boot_id = (ProtobufCBinaryData){sizeof a->inventory.boot_id, a->inventory.boot_id};
@@ -262,16 +256,6 @@ static void ask_config(struct agent *a)
 	r.ask_case = MU__REQUEST__ASK_QUERY;
 	r.query = &q;
 	a->asked = AGENT_ASKED_CONFIG;
-	ask(a->poll_link, &r, AGENT_ASK_MSEC);
-}
-
-static void ask_ping(struct agent *a)
-{
-	Mu__Request r = MU__REQUEST__INIT;
-	Mu__PingAsk ping = MU__PING_ASK__INIT;
-	r.ask_case = MU__REQUEST__ASK_PING;
-	r.ping = &ping;
-	a->asked = AGENT_ASKED_PING;
 	ask(a->poll_link, &r, AGENT_ASK_MSEC);
 }
 
@@ -409,11 +393,6 @@ static void take_poll_answer(struct agent *a)
 	}
 	a->last_code = 0;
 	a->answered_boot_usec = exe_boot_usec();
-	agent_feature_version_follow(a, reply);
-	a->feature_version_told |= asked == AGENT_ASKED_PING;
-	a->ping_wanted = !a->feature_version_told;
-	if (a->ping_wanted) /* Nothing starts before it is known how. The orders come again. */
-		return;
 	if (asked == AGENT_ASKED_POLL)
 		a->clear_text = reply->refuses_clear_text ? AGENT_CLEAR_TEXT_REFUSED : AGENT_CLEAR_TEXT_ALLOWED;
 	if (asked == AGENT_ASKED_POLL) {
@@ -427,7 +406,7 @@ static void take_poll_answer(struct agent *a)
 	else if (reply->answer_case == MU__REPLY__ANSWER_ORDERS)
 		take_orders(a, reply->orders, reply->origin);
 	follow_clock_fault(a);
-	if (slurm_job_sent != slurm_jobs_present(a->node) || munge_fault_sent != (munge_check_fault(a) != NULL))
+	if (slurm_job_sent != slurm_jobs_present(a->node) || munge_fault_sent != (munge_check_fault() != NULL))
 		a->register_wanted = true;
 	/* What waits for an unordered attempt's end looks again soon; else the next long poll follows at
 	 * once. */
@@ -824,9 +803,7 @@ void agent_cluster_turn(struct agent *a)
 		ask_report(a);
 	if (!agent_link_idle(a->poll_link) || now < a->poll_again_usec)
 		return;
-	if (a->ping_wanted)
-		ask_ping(a);
-	else if (a->register_wanted && a->looked && !unordered_alive(a) && !old_ends_untold(a) &&
+	if (a->register_wanted && a->looked && !unordered_alive(a) && !old_ends_untold(a) &&
 	    !waits_for_health_check(a) && !agent_dynamic_awaits_address(a))
 		ask_register(a, a->poll_link);
 	else if (a->config_wanted || a->config_differs)

@@ -122,7 +122,6 @@ static int read_config(struct agent *a, const char *path, struct mu_err *err)
 
 	if (rc)
 		return rc;
-	safe_open_trust_all_links(mu_conf_SlurmctldParameters_compat_links(a->config));
 	auth_munge_info(mu_conf_stored(a->config, MU_KEY_AuthInfo));
 	a->conf = find_node(a, a->config, &a->conf_arena);
 	return a->conf ? 0 : no_such_node(a, a->conf_path, err);

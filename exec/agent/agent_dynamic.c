@@ -201,7 +201,7 @@ void agent_dynamic_read_topology(struct agent *a)
 			diag_fatal("--conf needs -Z, except for Topology=");
 		}
 	}
-	/* With -Z, version 0.3.0 accepted any text. There the controllers judge it, if the key acts at all. */
+	/* With -Z, the controllers judge the text. */
 	if (a->topology && !is_dynamic)
 		check_topology(a->topology);
 }

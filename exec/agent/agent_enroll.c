@@ -185,9 +185,7 @@ static int enroll_as_root(struct client *client, struct mu_err *err)
 	check.enrolled = rc == 0;
 	if (rc)
 		auth_discover_send_note(client->remote, a->node, cause.cause, REQUEST_MSEC);
-	if (rc == MU_EPROTO)
-		(void)mu_fail(&cause, rc, "the controller's version does not have it");
-	if (rc == MU_EAUTH || rc == MU_EPROTO || rc == MU_EVERSION)
+	if (rc == MU_EAUTH || rc == MU_EVERSION)
 		return mu_fail(
 		    err, rc,
 		    "%s, and automatic enrollment failed: %s. Fix that, or copy %s/node.%s.pub to a "
@@ -207,8 +205,6 @@ static int diagnose(struct client *client, struct mu_err *err)
 		client->clock_offset_usec = answer.controller_usec - clock_wall_usec();
 		rc = send_request(client, MU__NODE_PROBLEM__PROBLEM_NONE, &answer, err);
 	}
-	if (rc == MU_EPROTO && answer.received) /* An older controller, which has accepted the key. */
-		return 0;
 	if (rc != MU_EAUTH)
 		return rc;
 	if (!answer.received)

@@ -29,7 +29,6 @@
 #include "exec/agent/launch/run_gpus.h"
 #include "exec/agent/run_table.h"
 #include "exec/agent/runtime/attempt_record.h"
-#include "exec/agent/runtime/feature_version.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "exec/hardware/gpu_energy.h"
@@ -37,6 +36,7 @@
 #include "exec/hardware/kernel_xids.h"
 #include "log/os/diag.h"
 #include "proto/base/min_max.h"
+#include "proto/config/energy.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_gres.h"
 #include "proto/schema/pb.h"
@@ -80,24 +80,14 @@ struct agent_gpu_state {
 
 static int64_t limit_usec(const struct agent *a)
 {
-	enum { NO_LIMIT_SEC = 365 * 86400 };
-	int64_t sec = mu_conf_MusterGpuTimeout(a->live);
-
-	if (agent_predates(a, SCH_LEVEL_GPU_TIMEOUT) && sec == mu_conf_MusterGpuTimeout(NULL))
-		sec = NO_LIMIT_SEC;
-	return sec * 1000000;
-}
-
-static bool reports_unmeasured_as_zero(const struct agent *a)
-{
-	return agent_predates(a, SCH_LEVEL_OUTPUT_FORMS) || mu_conf_SlurmctldParameters_compat_gpu_zero(a->live);
+	return mu_conf_MusterGpuTimeout(a->live) * INT64_C(1000000);
 }
 
 /* ---- energy ---- */
 
 static bool reads_energy(const struct agent *a)
 {
-	return a->conf->gpu_detect && agent_gathers_energy(a);
+	return a->conf->gpu_detect && mu_conf_gathers_energy(a->live);
 }
 
 /* Scans count too: they give the power of idle cards, and the end of a run that ended while no agent was running. */
@@ -120,7 +110,7 @@ static void take_energy(struct agent *a, const Mu__GpuReport *cards, const Mu__G
 
 static void add_power(const struct agent *a, Mu__NodeBeat *beat)
 {
-	if (!agent_gathers_energy(a))
+	if (!mu_conf_gathers_energy(a->live))
 		return;
 	struct gpu_watts watts = {0};
 	if (a->gpu.state)
@@ -154,10 +144,10 @@ static bool is_held(const struct agent *a, const struct exe_unit *u)
 }
 
 /* Whether FOUND comes from a driver that is there, but shows no cards. */
-static bool driver_hides_cards(const struct agent *a, const Mu__GpuReport *found)
+static bool driver_hides_cards(const Mu__GpuReport *found)
 {
 	return found && found->driver_condition && found->driver_condition != MU_GPU_NO_DRIVER &&
-	       found->driver_condition != MU_GPU_NO_LIBRARY && !agent_predates(a, SCH_LEVEL_GPU_STATES);
+	       found->driver_condition != MU_GPU_NO_LIBRARY;
 }
 
 /* A card that vanishes is a fault. One that is missing when the agent starts on an idle node only lowers the
@@ -170,11 +160,10 @@ static Mu__GpuMap *current_map(struct agent *a, struct mu_arena *arena)
 		const struct exe_unit *u = exe_inventory_unit(&a->inventory, "gpu", map->slot[i]->index);
 		const struct gpu_health *h = &g->health[u - a->inventory.unit];
 		/* An instance has its card's type in its name, but must not pass for the whole card. */
-		bool is_divided = g->settled && g->found && u->card && !u->card->mig && gpu_has_other_layout(u, g->found) &&
-				  !agent_predates(a, SCH_LEVEL_GPU_STATES);
+		bool is_divided = g->settled && g->found && u->card && !u->card->mig && gpu_has_other_layout(u, g->found);
 		map->slot[i]->pinned = is_held(a, u) || (h->fault[0] && !h->registered) || is_divided;
 		map->slot[i]->expected =
-		    u->counted && (g->settled || run_table_has_running(a) || driver_hides_cards(a, g->found));
+		    u->counted && (g->settled || run_table_has_running(a) || driver_hides_cards(g->found));
 	}
 	return map;
 }
@@ -328,8 +317,7 @@ static void send_uses(struct agent *a, struct agent_attempt *t, const Mu__GpuRep
 		sample.process[sample.n_process] = mu_arena_dup(&arena, p, sizeof *p);
 		sample.process[sample.n_process++]->card = u->index;
 	}
-	sample.has_no_utilization = true;
-	sample.no_utilization = !reports_unmeasured_as_zero(a);
+	sample.has_no_utilization = sample.no_utilization = true;
 	for (size_t i = 0; i < a->inventory.unit_count; i++)
 		if (a->gpu.state->use[i].has_percent && gpu_job_holds(t, &a->inventory.unit[i]))
 			sample.no_utilization = false;
@@ -364,7 +352,6 @@ void agent_gpu_beat(const struct agent *a, struct mu_arena *arena, Mu__NodeBeat 
 	add_power(a, beat);
 	if (!g || !g->sampled || g->monitor.pid <= 0)
 		return;
-	bool reports_zero = reports_unmeasured_as_zero(a);
 	beat->gpu = mu_arena_alloc(arena, a->inventory.unit_count * sizeof *beat->gpu);
 	for (size_t i = 0; i < a->inventory.unit_count; i++) {
 		if (!g->is_watched[i])
@@ -372,8 +359,8 @@ void agent_gpu_beat(const struct agent *a, struct mu_arena *arena, Mu__NodeBeat 
 		Mu__GpuUse *use = beat->gpu[beat->n_gpu++] = mu_arena_alloc(arena, sizeof *use);
 		mu__gpu_use__init(use);
 		use->has_index = 1;
-		use->has_percent = g->use[i].has_percent || reports_zero;
-		use->has_mem_mib = g->use[i].has_memory || reports_zero;
+		use->has_percent = g->use[i].has_percent;
+		use->has_mem_mib = g->use[i].has_memory;
 		use->index = a->inventory.unit[i].index;
 		use->percent = g->use[i].percent;
 		use->mem_mib = g->use[i].mem_mib;
@@ -397,9 +384,8 @@ static void read_monitor(struct agent *a)
 		take_energy(a, g->watched, report);
 		if (report->sampled)
 			keep_use(a, report);
-		bool has_sample = report->n_total || (report->sampled && reports_unmeasured_as_zero(a));
 		for (struct agent_attempt *t = a->attempt; t && uses_wanted(a); t = t->next)
-			if (has_sample && holds_watched(a, t))
+			if (report->n_total && holds_watched(a, t))
 				send_uses(a, t, report);
 	}
 }
@@ -415,8 +401,7 @@ static void read_scan(struct agent *a)
 	if (!report || g->scan.stop_boot_usec || g->scan_disturbed)
 		return;
 	/* The GPUs stay as they were last seen, and a monitor goes on with the library that it has loaded. */
-	if (report->driver_condition && a->conf->gpu_detect && g->settled && g->found->n_card &&
-	    !agent_predates(a, SCH_LEVEL_GPU_STATES)) {
+	if (report->driver_condition && a->conf->gpu_detect && g->settled && g->found->n_card) {
 		if (report->trouble && g->health[0].driver != report->driver_condition)
 			diag_error("AutoDetect=%s: %s", a->conf->gpu_detect, report->trouble);
 		gpu_health_driver_fails(a, g->health, report->driver_condition);
@@ -449,7 +434,6 @@ static void start_scan(struct agent *a)
 	struct agent_gpu_state *g = a->gpu.state;
 	Mu__GpuReport all = MU__GPU_REPORT__INIT;
 	struct mu_err err = {0};
-	all.has_skips_unregistered = all.skips_unregistered = agent_predates(a, SCH_LEVEL_GPU_STATES);
 	all.has_reads_energy = all.reads_energy = reads_energy(a);
 	g->scan_start_usec = exe_boot_usec();
 	g->scan_due_usec = g->scan_start_usec + SCAN_FAULTY_USEC; /* if it brings no result */
@@ -827,20 +811,6 @@ static void first_scan(struct agent *a)
 	gpu_process_close(&g->scan);
 }
 
-/* What a card's condition means depends on the feature version, which a new node does not know yet. */
-static void first_scan_by_version(struct agent *a)
-{
-	bool has_condition = false;
-	first_scan(a);
-	for (size_t i = 0; i < a->gpu.state->found->n_fault; i++)
-		has_condition = has_condition || a->gpu.state->found->fault[i]->has_condition;
-	if (!has_condition || a->feature_version || a->print_gres)
-		return;
-	agent_feature_version_fetch(a);
-	if (agent_predates(a, SCH_LEVEL_GPU_STATES))
-		first_scan(a);
-}
-
 void agent_gpu_start(struct agent *a)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -855,7 +825,7 @@ void agent_gpu_start(struct agent *a)
 	g->how = how;
 	g->log_fd = -1;
 	if (how)
-		first_scan_by_version(a);
+		first_scan(a);
 	/* Until the jobs are recovered, any GPU may be held by one. */
 	Mu__GpuMap *map = a->conf->gpu_detect ? load_map(a, &arena) : NULL;
 	for (size_t i = 0; map && i < map->n_slot; i++)

@@ -1,5 +1,5 @@
-/* exec/agent/agent_limit.c: time limits of steps that run. A shepherd keeps one limit, the nearer of the step's own
- * and its job's, and is told it anew whenever either changes or the job stands still or goes on. */
+/* exec/agent/agent_limit.c: time limits of steps that run. A step daemon enforces its step's own limit, and is
+ * told it again when that changes or the job is suspended or resumed. The controllers enforce the job's limit. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -16,16 +16,13 @@
 
 void agent_limit_steps(struct agent_attempt *t)
 {
-	int64_t left = agent_time_left_sec(t);
 	for (struct agent_step *s = t->step; s; s = s->next) {
 		const Mu__StepOrder *o = s->order;
 		if (!agent_step_has_daemon(s))
 			continue;
-		int64_t limit = left ? left + (agent_step_age_usec(o) + 999999) / 1000000 : 0;
-		int64_t own =
-		    o->own_limit_sec + (t->order->suspended_usec - o->suspended_before_usec) / 1000000;
-		if (o->own_limit_sec && !t->order->suspended && (limit == 0 || own < limit))
-			limit = own;
+		int64_t limit = 0;
+		if (o->own_limit_sec && !t->order->suspended)
+			limit = o->own_limit_sec + (t->order->suspended_usec - o->suspended_before_usec) / 1000000;
 		exe_herd_put_limit(&s->out, limit);
 		agent_step_flush(s);
 	}

@@ -257,7 +257,7 @@ static void put_program(struct agent *a, Mu__StepOrder *o, const struct agent_pl
 	o->label = ask->label;
 	o->unbuffered = ask->unbuffered || ask->pty;
 	o->kill_on_bad_exit = kills_on_bad_exit(a, ask);
-	o->has_no_kill = o->no_kill = ask->no_kill && p->t->order->rules->step_survives_node;
+	o->has_no_kill = o->no_kill = ask->no_kill;
 	o->has_outlives_srun = o->outlives_srun = ask->outlives_srun;
 	o->has_wait_for_children = o->wait_for_children = ask->wait_for_children;
 	o->has_multi_prog = ask->has_multi_prog;
@@ -277,7 +277,7 @@ static void put_program(struct agent *a, Mu__StepOrder *o, const struct agent_pl
 		      &o->n_env);
 	if (ask->preserve_env)
 		preserve(o, ask);
-	pmix_order_fill(a, p->t->order->rules, o, p->arena);
+	pmix_order_fill(a, o, p->arena);
 }
 
 static void put_whole(Mu__StepOrder *o, const Mu__StepWhole *w)
@@ -309,7 +309,7 @@ static Mu__StepOrder *order_for(struct agent *a, struct agent_attempt *t, struct
 	o->cpus_per_task = ask->cpus_per_task;
 	o->overlap = p->overlap;
 	o->has_is_side_step = o->is_side_step = ask->from_outside && t->order->spec->batch;
-	o->gres_counted = ask->n_gres > 0 || (ask->inherit_request && p->t->order->rules->counts_inherited_gpus);
+	o->gres_counted = ask->n_gres > 0 || ask->inherit_request;
 	if (ask->has_oom_kill_step)
 		o->oom_kill_step = ask->oom_kill_step;
 	o->has_resv_ports = o->has_first_port = p->part[0]->port_count > 0;
@@ -318,7 +318,7 @@ static Mu__StepOrder *order_for(struct agent *a, struct agent_attempt *t, struct
 	o->has_spread = o->has_job_mem_mib = 1;
 	o->spread = p->spread;
 	o->job_mem_mib = p->job_mem_mib;
-	if (ask->time_limit_sec > 0 && (o->time_limit_sec == 0 || ask->time_limit_sec < o->time_limit_sec))
+	if (ask->time_limit_sec > 0)
 		o->time_limit_sec = ask->time_limit_sec;
 	agent_limit_own(o, ask->time_limit_sec);
 	agent_order_sampling(o, ask->acctg_freq);
@@ -330,7 +330,6 @@ static Mu__StepOrder *order_for(struct agent *a, struct agent_attempt *t, struct
 	o->has_pmi = o->has_pmix = 1;
 	o->pmi = wants_mpi(a, ask, "pmi2");
 	o->pmix = wants_mpi(a, ask, "pmix");
-	o->has_pmi_routing = o->pmi_routing = ask->pmi_routing;
 	o->has_pmix_job = 1;
 	o->pmix_job = t->order->n_het ? t->order->het[0]->job : t->order->job;
 	o->pmi_mapping = p->whole->mapping;
@@ -391,6 +390,14 @@ static void take_number(struct agent_attempt *t, const struct agent_placing *p, 
 	t->record->next_step = step + 1;
 }
 
+/* srun, salloc and scancel of 0.7.0 read these flags. */
+static void put_constant_flags(Mu__StepGranted *m)
+{
+	m->has_step_ends_adopted = m->step_ends_adopted = true;
+	m->has_ignores_lost_output = m->ignores_lost_output = true;
+	m->has_srun_signals_end_step = m->srun_signals_end_step = true;
+}
+
 static Mu__StepGranted *describe_grant(const struct agent *a, const struct agent_placing *p,
 				       const Mu__StepOrder *o, bool parts)
 {
@@ -404,9 +411,7 @@ static Mu__StepGranted *describe_grant(const struct agent *a, const struct agent
 	m.has_std_err = path_for_srun(p, o, &p->ask->std_err, &m.std_err);
 	m.has_kill_on_bad_exit = m.has_wait_sec = 1;
 	m.kill_on_bad_exit = kills_on_bad_exit(a, p->ask);
-	m.has_step_ends_adopted = m.step_ends_adopted = p->t->order->rules->srun_ends_as_in_slurm;
-	m.has_ignores_lost_output = m.ignores_lost_output = p->t->order->rules->ignores_lost_output;
-	m.has_srun_signals_end_step = m.srun_signals_end_step = p->t->order->rules->srun_signals_end_step;
+	put_constant_flags(&m);
 	m.has_attempt = 1;
 	m.attempt = p->t->order->attempt;
 	m.wait_sec = (uint32_t)mu_conf_WaitTime(a->live);
@@ -448,7 +453,7 @@ static void answer_number(struct agent_client *c, const struct agent_attempt *t)
 	m.has_job = m.has_step = 1;
 	m.job = t->order->job;
 	m.step = t->record->next_step;
-	m.has_srun_signals_end_step = m.srun_signals_end_step = t->order->rules->srun_signals_end_step;
+	put_constant_flags(&m);
 	agent_send(c, STREAM_GRANTED, &m.base);
 }
 
@@ -505,7 +510,9 @@ static void start_here(struct agent *a, struct agent_attempt *t, struct agent_cl
 	if (!is_part)
 		take_number(t, p, step);
 	put_program(a, o, p);
-	o->has_is_cancelled_with_srun = o->is_cancelled_with_srun = !is_part && t->order->rules->srun_signals_end_step;
+	/* Step daemons of 0.7.0 read these two. */
+	o->has_is_cancelled_with_srun = o->is_cancelled_with_srun = !is_part;
+	o->has_pmi_routing = o->pmi_routing = true;
 	o->has_is_part = 1;
 	o->is_part = is_part;
 	/* The step daemon sends the grant. If the agent dies before that exists, srun has none and asks again. */
@@ -637,7 +644,6 @@ static struct agent_placing new_placing(const struct agent *a, const struct agen
 	    .arena = arena,
 	    .overlap = ask->overlap,
 	    .pack = mu_layout_packs(mu_conf_SelectTypeParameters(a->live)),
-	    .names_gpu_types = t->order->rules->names_gpu_types,
 	    .exact = ask->exact || ask->exclusive || ask->has_cpus_per_task,
 	    .node_tasks_max = (uint32_t)mu_conf_MaxTasksPerNode(a->live),
 	    .steps_max = (uint32_t)mu_conf_MaxStepCount(a->live)};
@@ -776,7 +782,7 @@ static bool take_hold(struct agent *a, struct agent_client *c)
 		return false;
 	granted.has_job = granted.has_attempt = 1;
 	granted.attempt = t->order->attempt;
-	granted.has_srun_signals_end_step = granted.srun_signals_end_step = t->order->rules->srun_signals_end_step;
+	put_constant_flags(&granted);
 	granted.job = ask->job;
 	if (t->facts.holder.state == RUN_HOLDER_UNCLAIMED)
 		t->facts.holder.state = RUN_HOLDER_PRESENT;
@@ -916,7 +922,7 @@ void agent_step_serve(struct agent *a, const struct pollfd *fd, size_t count)
 
 void agent_step_close(struct agent *a)
 {
-	/* The listeners go first. A dropped srun reconnects at once, and an old one gives up if that connection breaks. */
+	/* The listeners go first. A dropped srun reconnects at once, and is to reach the next agent. */
 	if (a->listener >= 0)
 		close(a->listener);
 	if (a->tcp_listener >= 0)

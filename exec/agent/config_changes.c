@@ -9,7 +9,7 @@
 #include "proto/config/extra_keys.h"
 #include "proto/schema/pb.h"
 
-/* A default that is written out can mean something else; see mu_cgroup_conf_constrains. */
+/* A default that is written out can mean something else; see mu_cgroup_conf_is_on. */
 static bool is_written(const Mu__Config *config, enum mu_conf_key key)
 {
 	return mu_conf_keys[key].use == CONF_CGROUP ? mu_conf_stored(config, key) != NULL

@@ -98,7 +98,7 @@ static bool read_run(struct agent_attempt *t, int dir)
 	if (!t->record || !t->record->has_phase || t->record->ending || t->record->failure)
 		return false;
 	t->order = t->record->order;
-	if (!t->order || !t->order->spec || !t->order->rules || t->record->phase > RUN_PHASE(RUNNING))
+	if (!t->order || !t->order->spec || t->record->phase > RUN_PHASE(RUNNING))
 		return false;
 	t->step = read_step(t, dir, "batch");
 	if (!t->step || !t->step->end || t->step->end->failure)
@@ -109,7 +109,6 @@ static bool read_run(struct agent_attempt *t, int dir)
 		return false;
 	t->facts.script = RUN_SCRIPT_ENDED;
 	t->facts.script_end = t->step->end;
-	t->facts.script_end_usec = t->step->order->start_boot_usec + t->step->end->span_usec;
 	if (!read_numbered_steps(t, dir))
 		return false;
 	run_next(t->record, &t->facts, exe_boot_usec(), &plan);

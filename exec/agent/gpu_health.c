@@ -6,7 +6,6 @@
 
 #include "exec/agent/gpu_errors.h"
 #include "exec/agent/launch/agent_launch.h"
-#include "exec/agent/runtime/feature_version.h"
 #include "exec/common/spool.h"
 #include "exec/hardware/gres.h"
 #include "log/os/diag.h"
@@ -124,14 +123,6 @@ static uint32_t conditions_in(enum mu_gpu_state state)
 	return set;
 }
 
-/* Before SCH_LEVEL_GPU_STATES, every condition is a fault, except errors of NVML on a card that it still lists. */
-static uint32_t fault_conditions(const struct agent *a)
-{
-	if (agent_predates(a, SCH_LEVEL_GPU_STATES))
-		return ~(MU_GPU_BIT(MU_GPU_STARTING) | MU_GPU_BIT(MU_GPU_DRIVER_ERROR));
-	return conditions_in(MU_GPU_BROKEN);
-}
-
 static uint32_t report_only(const struct agent *a)
 {
 	return mu_gpu_conditions_parse(mu_conf_extra(a->live, MU_KEY_MusterGpuReportOnly));
@@ -156,16 +147,13 @@ void gpu_health_text(const struct gpu_health *h, enum mu_gpu_condition condition
 		snprintf(text, GPU_TEXT_BYTES, "%s", mu_gpu_rule(condition)->text);
 }
 
-/* TEXT replaces that of CAUSE unless it is NULL. */
 static void raise_fault(struct agent *a, struct gpu_health *h, struct exe_unit *u,
-			enum mu_gpu_condition cause, const char *text)
+			enum mu_gpu_condition cause)
 {
 	char message[640];
 
 	h->cause = cause;
 	gpu_health_text(h, cause, h->fault);
-	if (text)
-		snprintf(h->fault, sizeof h->fault, "%s", text);
 	h->registered = false;
 	u->row->fault = h->fault;
 	a->gpu.changed = true;
@@ -197,10 +185,10 @@ static void note_holder(const struct agent *a, struct gpu_health *h, const struc
 }
 
 /* Whether what U reports now belongs in the record of T. */
-static bool concerns_run(const struct agent *a, const struct agent_attempt *t, const struct exe_unit *u)
+static bool concerns_run(const struct agent_attempt *t, const struct exe_unit *u)
 {
 	return t->record->phase >= RUN_PHASE(RUNNING) && t->record->phase <= RUN_PHASE(CLEANING) &&
-	       gpu_job_holds(t, u) && !agent_predates(a, SCH_LEVEL_GPU_ERRORS);
+	       gpu_job_holds(t, u);
 }
 
 static void note_hardware_error(const struct agent *a, const struct gpu_health *h, const struct exe_unit *u,
@@ -211,7 +199,7 @@ static void note_hardware_error(const struct agent *a, const struct gpu_health *
 
 	gpu_health_text(h, error, text);
 	for (struct agent_attempt *t = a->attempt; t && error; t = t->next)
-		if (concerns_run(a, t, u))
+		if (concerns_run(t, u))
 			gpu_errors_add(t, u, text, exe_boot_usec());
 }
 
@@ -227,21 +215,19 @@ static void log_report_only(const struct agent *a, struct gpu_health *h, const s
 	h->logged = set;
 }
 
-/* Derives the fault and the wait of a GPU from its conditions. FAULT_TEXT is for a new fault, and may be NULL. */
-static void judge(struct agent *a, struct gpu_health *h, struct exe_unit *u, const char *fault_text)
+/* Derives the fault and the wait of a GPU from its conditions. */
+static void judge(struct agent *a, struct gpu_health *h, struct exe_unit *u)
 {
 	uint32_t reported = report_only(a) | conditions_in(MU_GPU_HEALTHY);
 	uint32_t states = u->counted || !u->missing ? states_of(h) : 0;
 
-	if (agent_predates(a, SCH_LEVEL_GPU_ERRORS))
-		reported |= MU_GPU_BIT(MU_GPU_FABRIC_UNHEALTHY) | MU_GPU_BIT(MU_GPU_NVLINK_FATAL);
 	log_report_only(a, h, u, (states | h->events) & reported);
 	h->events &= ~reported;
 	/* While a GPU cannot be observed, nothing shows that a state has ended. */
 	if (!(states & conditions_in(MU_GPU_UNOBSERVABLE) & ~h->overruled))
 		h->overruled &= states;
 	uint32_t acting = (states & ~h->overruled & ~reported) | h->events;
-	uint32_t faults = acting & fault_conditions(a);
+	uint32_t faults = acting & conditions_in(MU_GPU_BROKEN);
 
 	if (acting & ~h->acting) {
 		h->registered = false;
@@ -250,14 +236,11 @@ static void judge(struct agent *a, struct gpu_health *h, struct exe_unit *u, con
 	}
 	h->acting = acting;
 	h->wait = gravest(acting & ~faults);
-	/* Only before SCH_LEVEL_GPU_STATES is a silent driver a fault. Any other replaces it. */
-	bool was_silence = h->cause == MU_GPU_NO_ANSWER;
 	bool is_disregarded = MU_GPU_BIT(h->cause) & (reported | h->overruled);
-	bool must_be_idle = agent_predates(a, SCH_LEVEL_GPU_STATES) && !was_silence;
-	bool may_be_over = h->registered && !u->missing && !(must_be_idle && gpu_in_use(a, u));
+	bool may_be_over = h->registered && !u->missing;
 
-	if (faults && (!h->fault[0] || (was_silence && faults != MU_GPU_BIT(MU_GPU_NO_ANSWER))))
-		raise_fault(a, h, u, gravest(faults), fault_text);
+	if (faults && !h->fault[0])
+		raise_fault(a, h, u, gravest(faults));
 	else if (!faults && h->fault[0] && (is_disregarded || may_be_over))
 		clear_fault(a, h, u);
 }
@@ -322,7 +305,7 @@ static void note_xid(const struct agent *a, struct gpu_health *h, const struct e
 	if (counts && r->is_fatal)
 		h->events |= MU_GPU_BIT(MU_GPU_NVLINK_FATAL);
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
-		if (!concerns_run(a, t, u))
+		if (!concerns_run(t, u))
 			continue;
 		gpu_errors_add_xid(a, t, u, r->xid);
 		if (is_contained || (follows_nvlink && h->nvlink_boot_usec > t->record->begin_mono_usec))
@@ -366,14 +349,12 @@ static void take_ecc_count(struct gpu_health *h, uint64_t count)
 	h->ecc_known = true;
 }
 
-/* After a scan has found the GPU. NVML does not report resets, so an Xid of the hardware waits for a resume, where
- * that can end it. Any other Xid ends with the jobs on the GPU. */
+/* After a scan has found the GPU. NVML does not report resets, so an Xid of the hardware waits for a resume.
+ * Any other Xid ends with the jobs on the GPU. */
 static void end_events(const struct agent *a, struct gpu_health *h, const struct exe_unit *u)
 {
 	if (!h->registered || gpu_in_use(a, u))
 		return;
-	if (agent_predates(a, SCH_LEVEL_GPU_OVERRIDES))
-		h->events &= ~XID_EVENTS;
 	h->events &= ~XID_EVENTS | MU_GPU_BIT(MU_GPU_HARDWARE_XID);
 }
 
@@ -426,7 +407,7 @@ void gpu_health_monitored(struct agent *a, struct gpu_health *health, const Mu__
 		h->present = reported_states(report, i) | (u->missing ? h->present : 0);
 		h->monitored = true;
 		h->monitored_boot_usec = exe_boot_usec();
-		judge(a, h, u, NULL);
+		judge(a, h, u);
 	}
 }
 
@@ -441,10 +422,8 @@ bool gpu_has_other_layout(const struct exe_unit *u, const Mu__GpuReport *found)
 	return false;
 }
 
-static uint32_t scanned_states(const struct agent *a, const struct exe_unit *u, const Mu__GpuReport *found)
+static uint32_t scanned_states(const struct exe_unit *u, const Mu__GpuReport *found)
 {
-	if (u->missing && agent_predates(a, SCH_LEVEL_GPU_STATES))
-		return MU_GPU_BIT(MU_GPU_LOST);
 	if (found->driver_condition)
 		return 0;
 	if (u->missing && gpu_has_other_layout(u, found))
@@ -489,8 +468,8 @@ void gpu_health_scanned(struct agent *a, struct gpu_health *health, const Mu__Gp
 			continue;
 		h->driver = found->driver_condition;
 		if (!h->monitored || u->missing)
-			h->present = scanned_states(a, u, found);
-		judge(a, h, u, u->missing && agent_predates(a, SCH_LEVEL_GPU_STATES) ? found->trouble : NULL);
+			h->present = scanned_states(u, found);
+		judge(a, h, u);
 	}
 }
 
@@ -499,7 +478,7 @@ void gpu_health_driver_fails(struct agent *a, struct gpu_health *health, enum mu
 	for (size_t i = 0; i < a->inventory.unit_count; i++) {
 		health[i].driver = condition;
 		if (a->inventory.unit[i].card)
-			judge(a, &health[i], &a->inventory.unit[i], NULL);
+			judge(a, &health[i], &a->inventory.unit[i]);
 	}
 }
 
@@ -516,7 +495,7 @@ bool gpu_health_logged(struct agent *a, struct gpu_health *health, const struct 
 		    (uint32_t)record->gpu_instance != u->card->gpu_instance)
 			continue;
 		take_xid(a, health, u, record);
-		judge(a, &health[i], u, NULL);
+		judge(a, &health[i], u);
 		idle = idle || !gpu_in_use(a, u);
 	}
 	return idle;
@@ -530,7 +509,7 @@ void gpu_health_run_failed(struct agent *a, struct gpu_health *health, const str
 		if (!u->card || !health[i].memory_error_boot_usec || !gpu_job_holds(t, u))
 			continue;
 		judge_memory_error(a, &health[i], u);
-		judge(a, &health[i], u, NULL);
+		judge(a, &health[i], u);
 	}
 }
 
@@ -588,7 +567,7 @@ void gpu_health_resumed(struct agent *a, struct gpu_health *health)
 		h->events = 0;
 		if (h->fault[0])
 			clear_fault(a, h, u);
-		judge(a, h, u, NULL);
+		judge(a, h, u);
 	}
 	a->gpu.changed = true; /* The controllers have forgotten what else there is. */
 }
@@ -640,7 +619,7 @@ static void review_gpu(struct agent *a, struct gpu_health *h, struct exe_unit *u
 	if (h->events & XID_EVENTS &&
 	    !xid_condition(a, h->xid)) /* The site has added it to MusterXidIgnore. */
 		h->events &= ~XID_EVENTS;
-	judge(a, h, u, NULL);
+	judge(a, h, u);
 	if (mu_gpu_rule(h->wait)->drain != MU_GPU_DRAINS_AFTER_GRACE)
 		h->unready_boot_usec = 0;
 	else if (!h->unready_boot_usec)
@@ -658,7 +637,7 @@ void gpu_health_review(struct agent *a, struct gpu_health *health, struct gpu_wa
 		if (!u->card)
 			continue;
 		review_gpu(a, h, u);
-		if (!h->wait || !u->counted || now.drains || agent_predates(a, SCH_LEVEL_GPU_STATES))
+		if (!h->wait || !u->counted || now.drains)
 			continue;
 		now.drains = gpu_health_is_overdue(a, h);
 		if (now.drains || !now.text[0])

@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include "exec/agent/gpu_process.h"
-#include "exec/agent/runtime/feature_version.h"
 #include "exec/common/spool.h"
 #include "exec/hardware/gpu_numa.h"
 #include "log/os/diag.h"
@@ -37,8 +36,7 @@ void gpu_memory_subtract(struct agent *a)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 
-	if (a->conf->real_memory_mib || agent_predates(a, SCH_LEVEL_GPU_STATES) ||
-	    !exe_gpu_numa_is_possible())
+	if (a->conf->real_memory_mib || !exe_gpu_numa_is_possible())
 		return;
 	const Mu__GpuReport *found = a->inventory.gpus;
 
@@ -47,10 +45,6 @@ void gpu_memory_subtract(struct agent *a)
 	uint64_t mib = found ? exe_gpu_numa_mib(found) : 0;
 
 	if (!mib || mib >= a->inventory.real_memory_mib)
-		return;
-	if (!a->feature_version)
-		agent_feature_version_fetch(a);
-	if (agent_predates(a, SCH_LEVEL_GPU_STATES))
 		return;
 	a->inventory.real_memory_mib -= mib;
 	diag_info("%llu MiB of the host's memory are on GPUs, and are left out of RealMemory",

@@ -47,7 +47,7 @@ enum gpu_start gpu_start_check(struct agent *a, struct agent_attempt *t, char **
 	const struct gpu_health *health = agent_gpu_health(a);
 	int64_t now_usec = exe_boot_usec();
 
-	if (!health || !t->order->rules->waits_for_gpus)
+	if (!health)
 		return GPU_START_NOW;
 	struct survey survey = survey_gpus(a, t, health);
 	bool awaited_before = t->awaits_gpus;

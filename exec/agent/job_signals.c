@@ -23,7 +23,7 @@ static bool is_meant(const struct agent_attempt *t, const struct agent_step *s, 
 	/* As in Slurm, the script's srun is among the recipients, and decides what its tasks get. The later components
 	 * of a heterogeneous job do not know whether it has a script. */
 	bool may_have_script = t->order->spec->batch || t->order->n_het;
-	bool goes_through_srun = sent->number && may_have_script && t->order->rules->spares_children;
+	bool goes_through_srun = sent->number && may_have_script;
 
 	return batch || !goes_through_srun;
 }
@@ -38,7 +38,7 @@ static bool is_for_script_alone(const struct agent_step *s, const Mu__RunSignal 
 /* Sends SIGCONT and then NUMBER to the batch script alone, or else to the other steps. */
 static void warn_steps(struct agent_attempt *t, uint32_t number, bool batch)
 {
-	bool preempts = t->order->preempted && t->order->rules->grace_signal_preempts && !batch;
+	bool preempts = t->order->preempted && !batch;
 
 	for (struct agent_step *s = t->step; s; s = s->next)
 		if (agent_step_has_daemon(s) && (s->order->step == MU_STEP_BATCH) == batch) {
@@ -75,7 +75,6 @@ void job_signals_begin_grace(const struct agent *a, struct agent_attempt *t)
 
 void job_signals_deliver(struct agent_attempt *t, const Mu__RunSignal *sent)
 {
-	uint32_t by_uid = t->order->rules->names_step_canceller ? sent->uid : t->order->uid;
 	struct agent_step *lead = sent->has_step && !sent->number ? step_lead_find(t, sent->step) : NULL;
 
 	if (lead && lead->srun_awaited_usec) /* Its srun may have given the result to the controllers. */
@@ -85,9 +84,9 @@ void job_signals_deliver(struct agent_attempt *t, const Mu__RunSignal *sent)
 			continue;
 		/* Without a signal's number a step is to end: at once, as in Slurm, if it alone is named. */
 		if (sent->number == 0 && sent->has_step)
-			exe_herd_put_signal_for(&s->out, SIGKILL, false, END_CANCEL, by_uid);
+			exe_herd_put_signal_for(&s->out, SIGKILL, false, END_CANCEL, sent->uid);
 		if (sent->number == 0)
-			exe_herd_put_end(&s->out, END_CANCEL, by_uid, sent->has_step);
+			exe_herd_put_end(&s->out, END_CANCEL, sent->uid, sent->has_step);
 		else
 			exe_herd_put_signal(&s->out, sent->number, is_for_script_alone(s, sent));
 		agent_step_flush(s);

@@ -4,7 +4,6 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "exec/agent/runtime/feature_version.h"
 #include "log/auth/auth_discover.h"
 #include "log/client/client.h"
 #include "log/os/clock.h"
@@ -46,7 +45,7 @@ void munge_check_start(const struct agent *a)
 	static bool started;
 	pthread_t thread;
 
-	if (started || mu_conf_SlurmdParameters_compat_any_munge_key(a->config))
+	if (started)
 		return;
 	if (pthread_create(&thread, NULL, run_check, (void *)a->config))
 		diag_fatal("cannot create a thread");
@@ -54,15 +53,7 @@ void munge_check_start(const struct agent *a)
 	started = true;
 }
 
-bool munge_check_key_differs(void)
+const char *munge_check_fault(void)
 {
-	return atomic_load(&key_differs);
-}
-
-const char *munge_check_fault(const struct agent *a)
-{
-	if (!atomic_load(&key_differs) || agent_predates(a, SCH_LEVEL_MUNGE_CHECK) ||
-	    mu_conf_SlurmdParameters_compat_any_munge_key(a->live))
-		return NULL;
-	return FAULT;
+	return atomic_load(&key_differs) ? FAULT : NULL;
 }

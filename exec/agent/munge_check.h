@@ -12,9 +12,6 @@
 void munge_check_start(const struct agent *a);
 
 /* The fault to register with, or NULL. */
-const char *munge_check_fault(const struct agent *a);
-
-/* Whether the key was found to differ, even if that is no fault. */
-bool munge_check_key_differs(void);
+const char *munge_check_fault(void);
 
 #endif

@@ -48,10 +48,8 @@ static void observe_configuration(const struct agent *a, struct run_facts *facts
 static void observe_script(const struct agent_step *s, struct run_facts *facts)
 {
 	facts->script = step_has_ended(&s->record) ? RUN_SCRIPT_ENDED : RUN_SCRIPT_RUNNING;
-	if (!step_has_ended(&s->record))
-		return;
-	facts->script_end = s->end;
-	facts->script_end_usec = s->order->start_boot_usec + s->end->span_usec;
+	if (step_has_ended(&s->record))
+		facts->script_end = s->end;
 }
 
 /* The srun of a heterogeneous step reports one cause for all components, which can have different limits. */

@@ -25,7 +25,6 @@
 #include "exec/common/spool.h"
 #include "exec/run/order.h"
 #include "log/os/diag.h"
-#include "proto/schema/released_run_rules.h"
 #include "proto/value/states.h"
 
 enum { LOST_REPORT_USEC = 1000000 };
@@ -98,16 +97,12 @@ static void announce_reclaim(struct agent_attempt *t)
 					  t->order->job, *owner ? "ACCOUNT " : "ANOTHER ACCOUNT", owner));
 }
 
-static void store_order(struct agent *a, struct agent_attempt *t, const Mu__AttemptOrder *order,
-			struct mu_arena *scratch)
+static void store_order(struct agent *a, struct agent_attempt *t, const Mu__AttemptOrder *order)
 {
-	Mu__AttemptOrder before = *t->order, latest = *order;
-
-	if (!latest.rules)
-		latest.rules = mu_run_rules_of_released_order(a->feature_version, scratch);
+	Mu__AttemptOrder before = *t->order;
 	bool has_new_hang_limits = hang_watch_limits_differ(t, order);
 
-	if (!run_order_update(t->record->order, &latest, &t->arena))
+	if (!run_order_update(t->record->order, order, &t->arena))
 		return;
 	if (has_new_hang_limits)
 		hang_watch_restart(t);
@@ -157,7 +152,7 @@ static void apply_runs(struct agent *a, const Mu__OrderSet *set, bool may_start)
 		if (!t && may_start)
 			list[i].run = accept_run(a, list[i].order, set->pos);
 		else if (t && !t->discarded && !run_has_ended(t->record))
-			store_order(a, t, list[i].order, &scratch);
+			store_order(a, t, list[i].order);
 	}
 	ledger_save(a);
 	for (size_t i = 0; i < count; i++)

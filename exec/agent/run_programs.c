@@ -7,7 +7,6 @@
 #include "exec/agent/launch/agent_lost.h"
 #include "exec/agent/launch/agent_prog.h"
 #include "exec/agent/launch/run_health.h"
-#include "exec/agent/runtime/feature_version.h"
 #include "exec/agent/run_report.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/run_request.h"
@@ -64,18 +63,17 @@ static void run_program_finished(struct agent *a, struct agent_attempt *t, const
 				 bool good, const char *detail)
 {
 	Mu__RunPhase phase = t->record->phase;
-	bool lacks_plugin = p->lacks_plugin && !agent_predates(a, SCH_LEVEL_NODE_VERDICTS);
 
 	/* Only the program's record shows the restart of a container, which keeps the host's boot ID. */
 	if (p->program.state == PROGRAM_REBOOTED)
 		t->facts.has_rebooted = true;
 	if (p->kind == AGENT_PROLOG && phase == RUN_PHASE(PROLOG)) {
-		if (p->job_at_fault || lacks_plugin)
-			run_request_failure(t, lacks_plugin ? MU_FAILURE_PLUGIN_LOAD : MU_FAILURE_PLUGIN,
+		if (p->job_at_fault || p->lacks_plugin)
+			run_request_failure(t, p->lacks_plugin ? MU_FAILURE_PLUGIN_LOAD : MU_FAILURE_PLUGIN,
 					    detail);
-		finish_work(t, good || p->job_at_fault || lacks_plugin, detail);
+		finish_work(t, good || p->job_at_fault || p->lacks_plugin, detail);
 	} else if (p->kind == AGENT_EPILOG && phase == RUN_PHASE(EPILOG)) {
-		bool never_ran = lacks_plugin && t->record->failure == MU_FAILURE_PLUGIN_LOAD;
+		bool never_ran = p->lacks_plugin && t->record->failure == MU_FAILURE_PLUGIN_LOAD;
 
 		finish_work(t, good || p->job_at_fault || never_ran, detail);
 	} else if (p->kind == AGENT_HEALTH && phase == RUN_PHASE(CHECKING)) {

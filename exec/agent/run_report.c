@@ -133,8 +133,7 @@ void run_report_final(struct agent *a, struct agent_attempt *t)
 	Mu__AttemptEnded *report = describe_end(a, t, true);
 	const char *detail = report->detail ? mu_arena_printf(&t->arena, ", %s", report->detail) : "";
 
-	if (t->order->report_gpu_usage)
-		report->gpu_usage = run_gpus_usage(t, &t->arena);
+	report->gpu_usage = run_gpus_usage(t, &t->arena);
 	agent_mail_end(a, t, report);
 	t->record->ended = report;
 	diag_info("job %u run %u ended on this node: %s, exit %d:%d%s", report->job, report->attempt,

@@ -23,7 +23,6 @@
 #include "exec/agent/run_report.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/herd.h"
-#include "exec/agent/runtime/feature_version.h"
 #include "exec/agent/runtime/run_failure.h"
 #include "exec/agent/step_kill.h"
 #include "exec/agent/step_lead.h"
@@ -72,7 +71,7 @@ void run_do_stop(struct agent *a, struct agent_attempt *t)
 
 	assert(run_is_ending(record));
 	if (failed_to_start(t))
-		run_failure_pace(a, t);
+		run_failure_pace(t);
 	if (record->end_cause == END_PREEMPT && job_signals_owes_warning(a, t))
 		job_signals_warn(t);
 	if (record->end_cause == END_NODE_FAIL && t->order->phase == MU__PHASE__PHASE_END &&
@@ -125,8 +124,7 @@ static void report_unkillable(struct agent *a, struct agent_attempt *t)
 	if (!names.len)
 		return;
 	diag_error("job %u: processes still running after SIGKILL:%s", t->order->job, (char *)names.data);
-	t->record->has_drain_passes = t->record->drain_passes =
-	    !has_tasks || !agent_predates(a, SCH_LEVEL_NODE_VERDICTS);
+	t->record->has_drain_passes = t->record->drain_passes = true;
 	t->record->drain = mu_arena_printf(&t->arena, "Kill task failed:%s%s", (char *)names.data,
 					   has_tasks ? "" : step_kill_output_mount(t));
 	if (*program && agent_prog_start(a, AGENT_UNKILLABLE, t, program, &is_running, &err))

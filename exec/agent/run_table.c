@@ -24,7 +24,6 @@
 #include "exec/run/order.h"
 #include "log/os/diag.h"
 #include "proto/base/bits.h"
-#include "proto/schema/released_run_rules.h"
 #include "proto/value/states.h"
 
 struct agent_attempt *run_table_add(struct agent *a, Mu__AttemptRecord *record, struct mu_arena arena)
@@ -37,8 +36,6 @@ struct agent_attempt *run_table_add(struct agent *a, Mu__AttemptRecord *record, 
 	t->arena = arena;
 	t->record = record;
 	t->order = order;
-	if (!order->rules)
-		order->rules = mu_run_rules_of_released_order(a->feature_version, &t->arena);
 	(void)snprintf(t->name, sizeof t->name, "job_%u_%u", order->job, order->attempt);
 	(void)snprintf(t->dir, sizeof t->dir, "%s/%s", a->spool, t->name);
 	job_cgroup_reset(a, t);

@@ -10,11 +10,10 @@
 
 #include "exec/agent/launch/agent_private.h"
 #include "exec/agent/launch/plugin_host.h"
-#include "exec/agent/runtime/feature_version.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
 
-enum { REPEAT_USEC = 3000000, LOADING_USEC = 50000, SPOOL_BYTES = 64 * 1024 };
+enum { AT_START = 1, REPEAT_USEC = 3000000, LOADING_USEC = 50000, SPOOL_BYTES = 64 * 1024 };
 
 static const char NAME[] = "self-check";
 
@@ -49,40 +48,28 @@ static int check_cgroups(const struct agent *a, struct mu_err *err)
 
 static struct check {
 	enum mu_failure failure; /* of a run, after which it is due */
-	bool runs_at_start;	 /* the agent's start-up covers the others */
 	check_fn *run;
 	const char *title;
 	int64_t due_usec; /* 0: it has passed */
 	char fault[MU_ERR_TEXT + 64];
 } checks[] = {
+    /* An earlier agent may have found a fault, and cannot have stored it in a spool that is full. So the checks that the
+     * agent's start-up does not cover are due at once. */
     {.failure = MU_FAILURE_SPOOL,
      .run = check_spool,
      .title = "Cannot write to the spool directory",
-     .runs_at_start = true},
+     .due_usec = AT_START},
     {.failure = MU_FAILURE_CONFINEMENT, .run = check_cgroups, .title = "Cannot create cgroups"},
     {.failure = MU_FAILURE_CONFINEMENT,
      .run = agent_private_check,
      .title = "Cannot write to BasePath",
-     .runs_at_start = true},
+     .due_usec = AT_START},
     {.failure = MU_FAILURE_PLUGIN_LOAD,
      .run = plugin_host_check,
      .title = "Cannot load a required SPANK plugin"},
 };
 
 enum { CHECKS = sizeof checks / sizeof *checks };
-
-/* An earlier agent may have found a fault, and cannot have stored it in a spool that is full. */
-static void note_start(const struct agent *a, int64_t now)
-{
-	static bool is_noted;
-
-	if (is_noted || !a->feature_version)
-		return;
-	is_noted = true;
-	for (struct check *c = checks; c < checks + CHECKS; c++)
-		if (c->runs_at_start && !c->due_usec)
-			c->due_usec = now;
-}
 
 static void note_failed_runs(struct agent *a, int64_t now)
 {
@@ -125,10 +112,7 @@ bool self_check_turn(struct agent *a)
 	int64_t now = exe_boot_usec();
 	bool has_changed = false;
 
-	if (!agent_predates(a, SCH_LEVEL_NODE_VERDICTS)) {
-		note_start(a, now);
-		note_failed_runs(a, now);
-	}
+	note_failed_runs(a, now);
 	for (struct check *c = checks; c < checks + CHECKS; c++)
 		if (c->due_usec && c->due_usec <= now && run_check(a, c))
 			has_changed = true;

@@ -70,7 +70,6 @@ void step_lead_save(const struct agent_attempt *t, const struct agent_step *s)
 	stored.n_part = s->n_part;
 	stored.end = s->end;
 	stored.record = &record;
-	/* Older agents would take a .lead file with an end for a step that still runs. */
 	record_path(t, s, s->end ? "done" : "lead", path);
 	/* Without it a restarted agent knows less; the step runs all the same. */
 	if (exe_spool_write_pb(dir, strrchr(path, '/') + 1, &stored.base, false, &err))
@@ -133,12 +132,12 @@ static Mu__StepEnd *new_end(struct agent_step *s)
 	return mu_arena_dup(&s->arena, &end, sizeof end);
 }
 
-/* As StepOrder.is_cancelled_with_srun. */
+/* A step is cancelled if its srun dies, unless the end of the job or of the batch script has killed that srun. */
 static bool is_cancelled_with_srun(const struct agent_attempt *t, const struct agent_step *s)
 {
 	bool ends_with_job = t->record->ending && t->facts.holder.state != RUN_HOLDER_LOST;
 
-	if (!t->order->rules->srun_signals_end_step || s->srun_awaited_usec || ends_with_job)
+	if (s->srun_awaited_usec || ends_with_job)
 		return false;
 	int dir = open(t->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	bool ends_with_script = exe_spool_script_is_over(dir);

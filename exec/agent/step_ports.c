@@ -92,13 +92,12 @@ int step_ports_check(const struct agent *a, const Mu__StepAsk *ask, struct mu_er
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits ports = {0};
 
-	if (!ask->part || (!ask->part->port_count && (!ask->resv_ports || ask->default_ports)))
+	if (!ask->part || !ask->part->port_count)
 		return 0;
 	uint32_t first = ask->part->first_port;
 
 	if (!first || first >= PORT_END || ask->part->port_count > PORT_END - first)
-		return mu_fail(err, MU_EVERSION,
-			       "the agent on the job's first node cannot reserve ports; upgrade it");
+		return mu_fail(err, MU_EPROTO, "the step's reserved ports are not a valid range");
 	/* Other parts may run by now. Do not fail the step for ports that it did not ask for. */
 	if ((ask->default_ports || !ask->resv_ports) && !ask->number_only)
 		return 0;

@@ -54,7 +54,7 @@ static bool has_running_part(const struct agent_attempt *t, const struct agent_s
 }
 
 /* A step daemon ends its step when srun is gone, so a running step shows that a command which has not reconnected is
- * alive. It may be stopped, or of an older release. */
+ * alive. It may be stopped. */
 static void extend_reconnects(struct agent_attempt *t, bool cut_off, int64_t now)
 {
 	for (struct agent_step *s = t->step; s; s = s->next)

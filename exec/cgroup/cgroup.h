@@ -99,7 +99,7 @@ int exe_cgroup_make(const struct exe_cgroup_host *host, const char *path,
  * Slurm. It changes nothing that systemd has set up already. 0 or MU_EIO. */
 int exe_cgroup_make_delegated(const struct exe_cgroup_host *host, const char *path, struct mu_err *err);
 
-/* v1: the previous release left the node's group PATH with an allow list of devices, which new groups below would
+/* v1: release 0.1.0 left the node's group PATH with an allow list of devices, which new groups below would
  * inherit. Clears that list. The kernel refuses while jobs are in the group; it is then renamed, so that they
  * keep their list, and removed by a later call. 0 or MU_EIO. */
 int exe_cgroup_clear_allow_list(const struct exe_cgroup_host *host, const char *path, struct mu_err *err);

@@ -1,11 +1,11 @@
 /* exec/common/plugin_report.h: how the agent runs SPANK plugins outside a step.
  *
- *     muster-spank --prolog | --prolog-when-ready | --epilog | --daemon
+ *     muster-spank --prolog-when-ready | --epilog | --daemon
  *
  * reads a StepOrder from standard input and writes one report to EXE_FD_REPORT. With --daemon it then waits on
  * EXE_FD_AGENT: a byte makes it call slurmd_exit, and the end of the stream makes it exit without that.
  * Its report is in a file, which it rewrites whenever the list of plugins changes. --prolog-when-ready first waits
- * for that report, whose file it gets as EXE_FD_AGENT. Agents up to 0.5.0 wait themselves, and use --prolog. */
+ * for that report, whose file it gets as EXE_FD_AGENT. */
 #ifndef EXEC_COMMON_PLUGIN_REPORT_H
 #define EXEC_COMMON_PLUGIN_REPORT_H
 

@@ -14,8 +14,7 @@
  *
  * On the channel EXE_NEXT_JOB, these three frames concern the batch script of another run instead. NEXT then has the
  * name of that run's directory, and the descriptors of the directory and the lock. The daemon shows that name in its
- * command line, where further slashes before the first name give room for a longer one.
- * A step daemon of release 0.3.0 or earlier answers on channel 0, and must not be sent such a NEXT. */
+ * command line, where further slashes before the first name give room for a longer one. */
 #ifndef EXEC_SHEPHERD_H
 #define EXEC_SHEPHERD_H
 
@@ -29,7 +28,7 @@ enum { EXE_FD_CONTROL = 3, EXE_FD_LOCK = 4, EXE_FD_STREAM = 5, EXE_FD_PMIX = 3 /
 enum exe_shepherd_kind {
 	EXE_SHEPHERD_SIGNAL =
 	    64, /* u32 signal, u32 1: the tasks alone (batch shell), 0: every process of the step;
-		 * optionally u32 cause and u32 uid as for END, which step daemons up to 0.5.0 ignore */
+		 * optionally u32 cause and u32 uid as for END */
 	EXE_SHEPHERD_END = 65,	  /* u32 cause, u32 uid, u32 1: KILL at once: TERM, KillWait, KILL */
 	EXE_SHEPHERD_LIMIT = 66,  /* u64 seconds from the step's start, 0: no limit */
 	EXE_SHEPHERD_ASK = 67,	  /* answered with */
@@ -41,16 +40,15 @@ enum exe_shepherd_kind {
 	EXE_SHEPHERD_GPUS = 73,	  /* Mu__GpuSample: what processes use of the job's GPUs now */
 	EXE_SHEPHERD_STAY = 74,	  /* to it: stay when the step is over; from it: here it waits */
 	EXE_SHEPHERD_NEXT = 75,	  /* u32 step; srun's connection and the lock come with it */
-	/* shepherd -> agent, instead of ENDED: the Mu__StepEnd that the spool does not take. An older agent skips
-	 * only kinds that it knows. */
+	/* shepherd -> agent, instead of ENDED: the Mu__StepEnd that the spool does not take. */
 	EXE_SHEPHERD_UNSAVED_END = EXE_SHEPHERD_END,
 	/* To a batch step's: empty. The answer: u64, which rises from EXE_OUTPUT_UNCHANGED whenever the script's output
-	 * files have changed in size. An older shepherd skips this number, which only muster-pmix sends to it. */
+	 * files have changed in size. */
 	EXE_SHEPHERD_OUTPUT = 76,
 	/* shepherd -> agent, empty: the tasks are past TaskProlog and the plugins, and run their program. A short step
-	 * does not send it. An older agent skips this number. */
+	 * does not send it. */
 	EXE_SHEPHERD_STARTED = 77,
-	EXE_SHEPHERD_NODE_FAILED = 78, /* the name of a node of the job, for srun. An older shepherd skips it. */
+	EXE_SHEPHERD_NODE_FAILED = 78, /* the name of a node of the job, for srun. */
 	EXE_PMIX_ENV = 76,	  /* muster-pmix and the shepherd: see exec/stepd/pmix.c */
 	EXE_PMIX_FENCE = 77,
 	EXE_PMIX_ABORT = 78,

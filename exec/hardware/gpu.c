@@ -105,7 +105,6 @@ static int scan(const struct exe_gpu_source *source, const Mu__GpuReport *reques
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	Mu__GpuReport found = MU__GPU_REPORT__INIT;
 	struct mu_err err = {0};
-	found.skips_unregistered = request->skips_unregistered;
 	if (!source) {
 		source = exe_gpu_detect(exe_gpu_root(), &arena, &found, &err);
 	} else if (source->open(exe_gpu_root(), &arena, &found, &err)) {

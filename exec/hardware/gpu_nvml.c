@@ -233,11 +233,6 @@ static void take_card(const char *minors, unsigned index, Mu__GpuReport *report,
 		code = nvml.nvmlDeviceGetUUID(device, uuid, sizeof uuid);
 	if (code)
 		note_missing(report, code, arena);
-	if (!code && report->skips_unregistered && fabric_condition(device)) {
-		const struct mu_gpu_rule *rule = mu_gpu_rule(MU_GPU_FABRIC_REGISTERING);
-		report->trouble = mu_arena_printf(arena, "%s; %s", rule->text, rule->remedy);
-		return;
-	}
 	Mu__GpuCard *c = code ? NULL : add_card(report, arena, device);
 	if (!c)
 		return;

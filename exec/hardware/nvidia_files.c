@@ -55,16 +55,6 @@ uint32_t exe_imex_major(void)
 	return major_of(IMEX);
 }
 
-int exe_imex_make(uint32_t channel, struct mu_err *err)
-{
-	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	const char *dir = exe_imex_dir(&arena);
-
-	if (mkdir(dir, 0755) == 0)
-		(void)chmod(dir, 0755);
-	return make_device(channel_path(channel, &arena), makedev(exe_imex_major(), channel), err);
-}
-
 void exe_imex_remove(uint32_t channel)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};

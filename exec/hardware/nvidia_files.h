@@ -10,8 +10,7 @@
 /* The major number of IMEX channels; 0 if the driver has none. */
 uint32_t exe_imex_major(void);
 char *exe_imex_dir(struct mu_arena *arena);
-/* Creates the host's file of CHANNEL unless it exists. */
-int exe_imex_make(uint32_t channel, struct mu_err *err);
+/* Removes the host's file of CHANNEL. */
 void exe_imex_remove(uint32_t channel);
 /* Replaces the files of channels in *PATHS with that of OWN, unless OWN is 0. Returns the new count. */
 size_t exe_imex_select(char ***paths, size_t count, uint32_t own, struct mu_arena *arena);

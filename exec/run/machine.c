@@ -6,7 +6,6 @@
 #include <sys/param.h>
 
 #include "exec/common/shepherd.h"
-#include "exec/run/released_record.h"
 #include "proto/value/failure.h"
 #include "proto/value/signals.h"
 #include "proto/value/states.h"
@@ -53,7 +52,6 @@ static void set_phase(Mu__AttemptRecord *record, Mu__RunPhase phase, int64_t now
 	record->has_phase = record->has_phase_since_boot_usec = true;
 	record->phase = phase;
 	record->phase_since_boot_usec = now_usec;
-	run_record_set_released_flags(record);
 }
 
 static void enter(struct decision *d, Mu__RunPhase phase)
@@ -128,7 +126,7 @@ static bool must_report_limit(struct decision *d)
 {
 	int64_t last_usec = d->facts->limit_report_usec;
 
-	if (d->record->ending || !d->order->rules->controllers_enforce_limit || !d->order->batch_host)
+	if (d->record->ending || !d->order->batch_host)
 		return false;
 	if (!is_due(d, run_deadline_usec(d->record)))
 		return false;
@@ -145,19 +143,6 @@ static struct run_cause gently(uint32_t cause, uint32_t by_uid)
 static struct run_cause at_once(uint32_t cause)
 {
 	return (struct run_cause){.is_set = true, .cause = cause, .at_once = true};
-}
-
-static struct run_cause script_cause(const struct decision *d)
-{
-	const Mu__StepEnd *end = d->facts->script_end;
-	bool nodes_enforce_limit = !d->order->rules->controllers_enforce_limit;
-
-	assert(end);
-	/* Another node may have ended the script's peers by then. */
-	if (end->cause == END_NONE && nodes_enforce_limit &&
-	    d->facts->script_end_usec >= run_deadline_usec(d->record))
-		return gently(END_TIME_LIMIT, 0);
-	return gently(end->cause, end->by_uid);
 }
 
 static bool script_is_lost(const struct decision *d)
@@ -213,13 +198,11 @@ static struct run_cause find_cause(struct decision *d)
 	if (facts->request.is_set)
 		return facts->request;
 	if (facts->script == RUN_SCRIPT_ENDED)
-		return script_cause(d);
+		return gently(facts->script_end->cause, facts->script_end->by_uid);
 	if (facts->has_rebooted || script_is_lost(d))
 		return at_once(END_NODE_FAIL);
 	if (is_due(d, holder_due_usec(d)))
 		return give_up_holder(d);
-	if (!d->order->rules->controllers_enforce_limit && is_due(d, run_deadline_usec(d->record)))
-		return gently(END_TIME_LIMIT, 0);
 	return (struct run_cause){0};
 }
 
@@ -283,10 +266,8 @@ static void note_failed_prolog(struct decision *d)
 	Mu__AttemptRecord *record = d->record;
 
 	record->drain = "Prolog error";
-	if (!record->ending || d->order->rules->reports_late_prolog_failure) {
-		record->has_failure = true;
-		record->failure = MU_FAILURE_PROLOG;
-	}
+	record->has_failure = true;
+	record->failure = MU_FAILURE_PROLOG;
 	if (!record->ending)
 		store_cause(d, at_once(END_LAUNCH_FAILED));
 }
@@ -429,7 +410,7 @@ void run_accept(Mu__AttemptRecord *record, int64_t age_usec, int64_t now_usec)
 	record->begin_mono_usec = record->start_boot_usec = now_usec;
 	record->has_order_age_usec = true;
 	record->order_age_usec = MAX(age_usec, 0);
-	if (age_usec > 0 && record->order->rules && record->order->rules->controllers_enforce_limit)
+	if (age_usec > 0)
 		record->start_boot_usec -= MIN(age_usec, ORDER_AGE_MAX_SEC * USEC);
 	record->signal_seq = record->order->signal_seq;
 	set_phase(record, record->ending ? RUN_PHASE(STOPPING) : RUN_PHASE(ACCEPTED), now_usec);
@@ -440,7 +421,7 @@ void run_next(const Mu__AttemptRecord *record, const struct run_facts *facts, in
 {
 	struct decision d = {ret, &ret->record, record->order, facts, now_usec};
 
-	assert(record->has_phase && record->order->spec && record->order->rules);
+	assert(record->has_phase && record->order->spec);
 	*ret = (struct run_plan){.record = *record, .wake_usec = RUN_NEVER};
 	if (run_has_ended(record))
 		return;

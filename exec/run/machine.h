@@ -92,8 +92,7 @@ struct run_facts {
 	bool has_live_steps;
 	bool step_hit_job_limit; /* some node has ended a step for the time limit of the job */
 	enum run_script script;
-	const Mu__StepEnd *script_end; /* these two: with RUN_SCRIPT_ENDED */
-	int64_t script_end_usec;
+	const Mu__StepEnd *script_end; /* with RUN_SCRIPT_ENDED */
 
 	struct run_holder holder;
 	int64_t live_step_usec; /* when the run last had a step */
@@ -118,7 +117,7 @@ struct run_plan {
  * the cause of an end already, nothing of the run is started. */
 void run_accept(Mu__AttemptRecord *record, int64_t age_usec, int64_t now_usec);
 
-/* RECORD comes from run_accept, run_record_upgrade or this function. Its order has a spec and rules. */
+/* RECORD comes from run_accept, run_record_upgrade or this function. Its order has a spec. */
 void run_next(const Mu__AttemptRecord *record, const struct run_facts *facts, int64_t now_usec,
 	      struct run_plan *ret);
 

@@ -66,14 +66,8 @@ bool run_order_update(Mu__AttemptOrder *held, const Mu__AttemptOrder *latest, st
 		return update_end(held, latest, arena);
 	Mu__AttemptOrder next = *latest;
 	Mu__JobSpec spec = mu_spec_from_hints(latest->spec);
-	Mu__RunRules rules;
 
 	next.spec = &spec;
-	if (held->rules && latest->rules) { /* An adoption does not change the cgroup of a run. */
-		rules = *latest->rules;
-		TAKE_VALUE(&rules, held->rules, follows_task_plugin);
-		next.rules = &rules;
-	}
 	keep_allocation(&next, held);
 	if (!held->wait_nodes)
 		keep_groups(&next, held);

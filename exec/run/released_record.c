@@ -5,16 +5,6 @@
 #include "proto/value/failure.h"
 #include "proto/value/states.h"
 
-void run_record_set_released_flags(Mu__AttemptRecord *record)
-{
-	record->has_prologed = record->prologed = record->phase > RUN_PHASE(PROLOG);
-	record->has_epiloged = record->epiloged = record->phase > RUN_PHASE(EPILOG);
-	record->has_health_checked = record->health_checked = record->phase > RUN_PHASE(CHECKING);
-	record->has_check_health = record->check_health = record->order->check_health;
-	if (run_is_running(record) && run_has_script(record->order))
-		record->has_launched = record->launched = true;
-}
-
 static bool has_final_report(const Mu__AttemptRecord *record)
 {
 	return record->ended && record->ended->has_released;
@@ -46,6 +36,16 @@ static Mu__RunPhase phase_by_flags(const Mu__AttemptRecord *record, bool has_ste
 	return record->prologed ? RUN_PHASE(WAITING) : RUN_PHASE(ACCEPTED);
 }
 
+/* The phase now says all that they did, and they would not follow it. */
+static void drop_flags(Mu__AttemptRecord *record)
+{
+	record->has_prologed = record->prologed = false;
+	record->has_launched = record->launched = false;
+	record->has_epiloged = record->epiloged = false;
+	record->has_health_checked = record->health_checked = false;
+	record->has_check_health = record->check_health = false;
+}
+
 void run_record_upgrade(Mu__AttemptRecord *record, bool has_steps, bool has_cgroup)
 {
 	record->has_phase = has_usable_phase(record);
@@ -74,4 +74,5 @@ void run_record_upgrade(Mu__AttemptRecord *record, bool has_steps, bool has_cgro
 	}
 	if (record->phase >= RUN_PHASE(STOPPING))
 		record->has_ending = record->ending = true;
+	drop_flags(record);
 }

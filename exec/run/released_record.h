@@ -1,4 +1,4 @@
-/* exec/run/released_record.h: converts between a run's phase and the flags that agents up to 0.5.0 keep instead. Pure.
+/* exec/run/released_record.h: derives a run's phase from the flags that agents up to 0.5.0 keep instead. Pure.
  *
  * Such an agent ignores the phase, but writes it back unchanged. After going back and upgrading again, a record can
  * therefore have flags that are ahead of its phase. */
@@ -8,9 +8,6 @@
 #include <stdbool.h>
 
 #include "exec/common/shepherd.pb-c.h"
-
-/* Sets the flags that stand for the phase of RECORD. */
-void run_record_set_released_flags(Mu__AttemptRecord *record);
 
 /* Makes any RECORD with an order and a spec fit for run_next. One that this release has written stays as it is.
  * HAS_STEPS and HAS_CGROUP say what exists of the run. */

@@ -248,7 +248,7 @@ static int serve_agent(const char *mode)
 		close(EXE_FD_AGENT);
 		stop_extern();
 		send_report(run_job_script(run_epilog).report);
-	} else if (strcmp(mode, "--prolog") == 0 || await_slurmd()) {
+	} else if (await_slurmd()) {
 		struct worker w = run_job_script(run_prolog);
 
 		if (order->spank->extern_step && !w.report->failure)

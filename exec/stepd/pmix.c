@@ -304,7 +304,7 @@ int main(int argc, char **argv)
 	if (g.size == 0 || g.size > TASKS_MAX || g.here >= g.nodes)
 		fatal("usage", "invalid task count or node index");
 	read_mapping(argv[3]);
-	exe_pmix_exchange_init(&module, g.nspace, g.size, getenv("MUSTER_PMI_ROUTING") != NULL);
+	exe_pmix_exchange_init(&module, g.nspace, g.size);
 	/* Values in memory: files would outlive us. */
 	setenv("PMIX_MCA_gds", "hash", 1);
 	pmix_info_t info[2];

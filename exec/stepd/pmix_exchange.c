@@ -29,7 +29,6 @@ struct waiter {
 static struct {
 	const char *nspace;
 	uint32_t size;
-	bool routing;
 	pthread_mutex_t send_lock;
 	pthread_mutex_t lock;  /* for the members below */
 	struct waiter *fences; /* oldest first */
@@ -96,7 +95,7 @@ static pmix_status_t participants(const pmix_proc_t procs[], size_t count, struc
 	}
 	if (all || mu_bits_count(ret) == g.size)
 		mu_bits_free(ret);
-	return mu_bits_count(ret) && !g.routing ? PMIX_ERR_NOT_SUPPORTED : PMIX_SUCCESS;
+	return PMIX_SUCCESS;
 }
 
 /* Appends W. False if W is a second fence of all tasks: srun collects one at a time. */
@@ -173,7 +172,7 @@ static pmix_status_t request_values(const pmix_proc_t *proc, const pmix_info_t i
 	uint32_t rank = proc->rank;
 	(void)info;
 	(void)ninfo;
-	if (!g.routing || strcmp(proc->nspace, g.nspace) != 0 || rank >= g.size)
+	if (strcmp(proc->nspace, g.nspace) != 0 || rank >= g.size)
 		return PMIX_ERR_NOT_FOUND;
 	m.kind = MU__PMI_MESSAGE__KIND__GET;
 	m.rank = &rank;
@@ -259,11 +258,10 @@ void exe_pmix_exchange_serve(void)
 		mu_buf_free(&whole[channel]);
 }
 
-void exe_pmix_exchange_init(pmix_server_module_t *module, const char *nspace, uint32_t size, bool routing)
+void exe_pmix_exchange_init(pmix_server_module_t *module, const char *nspace, uint32_t size)
 {
 	g.nspace = nspace;
 	g.size = size;
-	g.routing = routing;
 	module->fence_nb = fence;
 	module->direct_modex = request_values;
 }

@@ -9,9 +9,8 @@
 
 #include <pmix_server.h>
 
-/* Sets MODULE's fence and direct modex functions, for the SIZE tasks of NSPACE, which is borrowed. Without
- * ROUTING, srun is of release 0.1.0 and only fences of all tasks work. */
-void exe_pmix_exchange_init(pmix_server_module_t *module, const char *nspace, uint32_t size, bool routing);
+/* Sets MODULE's fence and direct modex functions, for the SIZE tasks of NSPACE, which is borrowed. */
+void exe_pmix_exchange_init(pmix_server_module_t *module, const char *nspace, uint32_t size);
 
 /* Handles what srun sends until the step daemon closes the connection. */
 void exe_pmix_exchange_serve(void);

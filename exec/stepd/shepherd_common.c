@@ -139,7 +139,7 @@ static bool waits_for_sigterm(const struct shep_task *t)
 
 void shep_check_shutdown(struct shep_step *s)
 {
-	if (s->sigterm_boot_usec == s->checked_sigterm_usec || !s->order->shutdown_outranks_exit)
+	if (s->sigterm_boot_usec == s->checked_sigterm_usec)
 		return;
 	s->checked_sigterm_usec = s->sigterm_boot_usec;
 	for (const struct shep_task *t = s->task; t < s->task + s->task_count; t++) {

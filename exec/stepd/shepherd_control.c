@@ -149,7 +149,7 @@ static void take_watch(struct shep_step *s, struct shep_peer *p, struct mu_view 
 		close(fd);
 }
 
-/* The time for srun to pass on a signal of scancel --full. The rule of shutdown_outranks_exit also leaves that to srun. */
+/* The time for srun to pass on a signal of scancel --full. */
 enum { FORWARD_USEC = 1000000 };
 
 static void take_frame(struct shep_step *s, struct shep_peer *p, const struct stream_frame *f)
@@ -166,7 +166,7 @@ static void take_frame(struct shep_step *s, struct shep_peer *p, const struct st
 		if (!w[0] || w[0] > (uint32_t)SIGRTMAX || s->record.phase > STEP_PHASE(STOPPING))
 			break;
 		/* The script may die of the signal, and its end kills srun. */
-		if (s->order->step == MU_STEP_BATCH && !w[1] && (w[0] == SIGUSR1 || w[0] == SIGUSR2) && s->order->shutdown_outranks_exit)
+		if (s->order->step == MU_STEP_BATCH && !w[1] && (w[0] == SIGUSR1 || w[0] == SIGUSR2))
 			s->forward_boot_usec = exe_boot_usec() + FORWARD_USEC;
 		if (w[1] || s->order->step == MU_STEP_BATCH) /* scancel --full names the script's children. */
 			shep_signal(s, (int)w[0], w[1] != 0);

@@ -350,7 +350,7 @@ static void srun_gone(struct shep_step *s, bool altered)
 		/* The agent may have seen the death of an srun with its own job first, or the end of its script. */
 		bool follows_script = s->record.cause == END_JOB_OVER && faccessat(s->dir, "step_batch.end", F_OK, 0) == 0;
 		bool is_first_cause = step_is_active(&s->record) || s->record.cause == END_CANCEL || follows_script;
-		if (s->order->is_cancelled_with_srun && is_first_cause && !exe_spool_script_is_over(s->dir))
+		if (!s->order->is_part && is_first_cause && !exe_spool_script_is_over(s->dir))
 			s->stop_signal = SIGTERM;
 		shep_fail(s, END_CANCEL, altered ? "data from srun was altered in transit" : "srun disconnected");
 		shep_end(s, END_CANCEL, s->order->uid, false);

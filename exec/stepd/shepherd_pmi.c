@@ -338,7 +338,7 @@ static bool ask_name(struct shep_step *s, struct shep_task *t, const struct word
 	m.id = (uint32_t)(t - s->task);
 	m.key = (ProtobufCBinaryData){strlen(name), (uint8_t *)name};
 	m.data = (ProtobufCBinaryData){strlen(port), (uint8_t *)port};
-	if (s->order->pmi_routing && s->srun.fd >= 0 && name[0])
+	if (s->srun.fd >= 0 && name[0])
 		send_message(s, &m);
 	else
 		answer_name(t->pmi, i, NULL);
@@ -641,7 +641,7 @@ void shep_pmi_serve(struct shep_step *s, struct shep_task *t)
 static void send_hello(struct shep_step *s)
 {
 	Mu__PmiMessage m = MU__PMI_MESSAGE__INIT;
-	if (!s->order->pmi_routing || s->srun.fd < 0)
+	if (s->srun.fd < 0)
 		return;
 	m.kind = MU__PMI_MESSAGE__KIND__HELLO;
 	m.rank = s->order->task;

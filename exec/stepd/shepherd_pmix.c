@@ -89,8 +89,7 @@ static char **server_env(struct shep_step *s, const char *tmpdir)
 	*next++ = "PATH=/usr/bin:/bin";
 	*next++ = "HOME=/";
 	*next++ = mu_arena_printf(&s->arena, "TMPDIR=%s", tmpdir); /* libpmix's default for other files */
-	if (o->pmi_routing)
-		*next++ = "MUSTER_PMI_ROUTING=1";
+	*next++ = "MUSTER_PMI_ROUTING=1"; /* muster-pmix of 0.7.0 reads it. */
 	if (o->container)
 		*next++ = NO_UID_CHECK;
 	for (size_t i = 0; i < o->n_pmix_server_env; i++)

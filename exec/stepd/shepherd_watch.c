@@ -67,7 +67,7 @@ void shep_watch_add(struct shep_step *s, int fd, struct mu_view link)
 	fcntl(fd, F_SETFD, FD_CLOEXEC);
 	fcntl(fd, F_SETFL, O_NONBLOCK);
 	struct shep_peer refused = {.fd = fd};
-	if (link.len && stream_import(&refused.reader, &refused.out, link)) {
+	if (stream_import(&refused.reader, &refused.out, link)) {
 		shep_peer_close(&refused);
 		return;
 	}

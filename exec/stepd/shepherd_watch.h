@@ -4,7 +4,7 @@
 
 #include "exec/stepd/shepherd_step.h"
 
-/* LINK is the state of the connection (stream_export); it is empty from an agent of release 0.1.0. */
+/* LINK is the state of the connection (stream_export). */
 void shep_watch_add(struct shep_step *s, int fd, struct mu_view link);
 bool shep_watched(const struct shep_step *s);
 uint32_t

@@ -6,7 +6,6 @@
 
 #include "proto/config/conf.h"
 #include "proto/config/extra_keys.h"
-#include "proto/schema/level.h"
 
 enum { MILLI = 1000 };
 
@@ -70,18 +69,13 @@ int mu_cgroup_conf_check(enum mu_conf_key key, const char *value, struct mu_err 
 	return 0;
 }
 
-bool mu_cgroup_conf_constrains(const Mu__Config *config, enum mu_conf_key key, bool follows_task_plugin)
+bool mu_cgroup_conf_is_on(const Mu__Config *config, enum mu_conf_key key)
 {
 	if (!mu_conf_flag(config, key))
 		return false;
-	if (!follows_task_plugin || !mu_conf_is_given(config, MU_KEY_TaskPlugin))
+	if (!mu_conf_is_given(config, MU_KEY_TaskPlugin))
 		return true;
 	return mu_list_has(mu_conf_TaskPlugin(config), "task/cgroup") && mu_conf_stored(config, key);
-}
-
-bool mu_cgroup_conf_is_on(const Mu__Config *config, enum mu_conf_key key)
-{
-	return mu_cgroup_conf_constrains(config, key, !mu_conf_SlurmdParameters_compat_confinement(config));
 }
 
 const char *mu_cgroup_conf_disabled_by(const Mu__Config *config, enum mu_conf_key key)
@@ -94,11 +88,9 @@ const char *mu_cgroup_conf_disabled_by(const Mu__Config *config, enum mu_conf_ke
 	return NULL;
 }
 
-bool mu_cgroup_conf_is_disabled(const Mu__Config *config, bool are_usable, uint32_t feature_version)
+bool mu_cgroup_conf_is_disabled(const Mu__Config *config)
 {
-	return strcmp(mu_conf_text(config, MU_KEY_CgroupPlugin), "disabled") == 0 &&
-	       (!are_usable || feature_version >= SCH_LEVEL_ALL_SETTINGS ||
-		mu_conf_SlurmctldParameters_enable_ignored_settings(config));
+	return strcmp(mu_conf_text(config, MU_KEY_CgroupPlugin), "disabled") == 0;
 }
 
 static uint64_t percent_bytes(uint64_t mib, uint64_t percent_milli)
@@ -126,11 +118,11 @@ static uint64_t bounded_bytes(const Mu__Config *config, enum key cap_key, uint64
 	return bytes > min ? bytes : min;
 }
 
-void mu_cgroup_conf_limits(const Mu__Config *config, bool follows_task_plugin, uint64_t node_mib,
-			   uint64_t allocated_mib, struct mu_memory_limits *ret)
+void mu_cgroup_conf_limits(const Mu__Config *config, uint64_t node_mib, uint64_t allocated_mib,
+			   struct mu_memory_limits *ret)
 {
-	bool limit_ram = mu_cgroup_conf_constrains(config, MU_KEY_ConstrainRAMSpace, follows_task_plugin);
-	bool limit_swap = mu_cgroup_conf_constrains(config, MU_KEY_ConstrainSwapSpace, follows_task_plugin);
+	bool limit_ram = mu_cgroup_conf_is_on(config, MU_KEY_ConstrainRAMSpace);
+	bool limit_swap = mu_cgroup_conf_is_on(config, MU_KEY_ConstrainSwapSpace);
 	uint64_t ram_milli = (uint64_t)100 * MILLI, swap_milli = 0, swappiness_milli = 0, ram = 0, total = 0;
 	if (limit_ram) {
 		get_milli(config, ALLOWED_RAM, &ram_milli);

@@ -21,16 +21,11 @@ struct mu_memory_limits {
 /* Whether KEY belongs in cgroup.conf. */
 bool mu_conf_is_cgroup_key(const char *key);
 
-/* Whether a node runs its jobs without cgroups. Versions before 0.4.0 ignored CgroupPlugin=disabled, so where cgroups
- * are usable, it needs a cluster that has adopted a later release, or enable_ignored_settings. FEATURE_VERSION is 0 if
- * it is not known. */
-bool mu_cgroup_conf_is_disabled(const Mu__Config *config, bool are_usable, uint32_t feature_version);
+/* Whether the nodes run their jobs without cgroups. */
+bool mu_cgroup_conf_is_disabled(const Mu__Config *config);
 
-/* Whether KEY, one of the four Constrain keys, acts. With FOLLOWS_TASK_PLUGIN, a file that names its TaskPlugin needs
- * task/cgroup and a written yes, as in Slurm. */
-bool mu_cgroup_conf_constrains(const Mu__Config *config, enum mu_conf_key key, bool follows_task_plugin);
-
-/* The same for a new job in a cluster that has adopted this release. */
+/* Whether KEY, one of the four Constrain keys, acts. A file that names its TaskPlugin needs task/cgroup and a written
+ * yes, as in Slurm. */
 bool mu_cgroup_conf_is_on(const Mu__Config *config, enum mu_conf_key key);
 
 /* Checks VALUE if KEY is a numeric memory key. 0 or MU_EINVAL. */
@@ -41,7 +36,7 @@ const char *mu_cgroup_conf_disabled_by(const Mu__Config *config, enum mu_conf_ke
 
 /* The limits for ALLOCATED_MIB on a node whose RealMemory is NODE_MIB. ALLOCATED_MIB is 0 for a job that was
  * allocated no memory; only an explicit MaxRAMPercent or MaxSwapPercent limits such a job. */
-void mu_cgroup_conf_limits(const Mu__Config *config, bool follows_task_plugin, uint64_t node_mib,
-			   uint64_t allocated_mib, struct mu_memory_limits *ret);
+void mu_cgroup_conf_limits(const Mu__Config *config, uint64_t node_mib, uint64_t allocated_mib,
+			   struct mu_memory_limits *ret);
 
 #endif

@@ -5,12 +5,10 @@
 #include "proto/config/keys.h"
 #include "proto/layout/layout.h"
 #include "proto/layout/near.h"
-#include "proto/schema/run_rules.h"
 #include "proto/value/power.h"
 #include "sched/job/shrink.h"
 #include "sched/needs/resolved.h"
 #include "sched/fault/requeue.h"
-#include "sched/fault/released/restart.h"
 #include "sched/fault/resume.h"
 #include "sched/fault/verdict.h"
 #include "sched/job/errand.h"
@@ -247,11 +245,24 @@ static void components(const struct sch_state *st, const struct sch_job *j, Mu__
 	}
 }
 
+/* Agents of 0.7.0 read the flags of RunRules, and need each of them to be true. */
+static Mu__RunRules *all_run_rules(struct mu_arena *arena)
+{
+	const ProtobufCMessageDescriptor *type = &mu__run_rules__descriptor;
+	Mu__RunRules *rules = mu_arena_alloc(arena, sizeof(*rules));
+	mu__run_rules__init(rules);
+	for (unsigned i = 0; i < type->n_fields; i++) {
+		*(protobuf_c_boolean *)((char *)rules + type->fields[i].quantifier_offset) = true;
+		*(protobuf_c_boolean *)((char *)rules + type->fields[i].offset) = true;
+	}
+	return rules;
+}
+
 static void job_part(const struct sch_state *st, const struct sch_job *j, Mu__AttemptOrder *o,
 		     struct mu_arena *arena)
 {
 	o->spec = sch__spec_open(j->spec, arena);
-	o->rules = mu_run_rules_new(st->cluster->level, arena);
+	o->rules = all_run_rules(arena);
 	SCH_SET(o, uid, j->who->uid);
 	SCH_SET(o, gid, j->who->gid);
 	o->user = (char *)sch__text(j->who->user);
@@ -381,7 +392,7 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 			SCH_SET(o, end_by_uid, j->cancelled_by);
 		if (o->end_cause == END_NODE_FAIL && h->attempt == j->attempt)
 			o->failed_node = (char *)sch__text(j->run->failed_node);
-	} else if (j->run->resizes && sch__since(st, SCH_LEVEL_STEP_ENDS)) {
+	} else if (j->run->resizes) {
 		o->failed_node = (char *)sch__text(j->run->failed_node);
 	}
 	SCH_SET(o, waived, a && a->waived);
@@ -397,13 +408,12 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 	job_part(st, j, o, arena);
 	run_part(j, o);
 	sch__resume_order(st, j, o);
-	sch__restart_order(st, j, n, o);
-	if (sch__since(st, SCH_LEVEL_NODE_VERDICTS))
-		SCH_SET(o, check_health, sch__restarts_because_of(j, n));
+	/* The batch host has cleaned up before it hears of a retry. */
+	if (is_first && o->spec->retries)
+		SCH_SET(o, check_after_failure, true);
+	SCH_SET(o, check_health, sch__restarts_because_of(j, n));
 	sch__topology_order(st, j, n, o, arena);
-	SCH_SET(o, report_phase, sch__since(st, SCH_LEVEL_RUN_PHASES));
 	SCH_SET(o, is_replica, sch__rare(j)->replica != NULL);
-	SCH_SET(o, report_gpu_usage, sch__since(st, SCH_LEVEL_GPU_USAGE));
 	o->idle_gpus = sch__idle_gpu_order(st, j, a, arena);
 	o->has_imex_channel = st->config.imex_channels;
 	o->imex_channel = a->imex_channel ? a->imex_channel : j->run->imex_channel;
@@ -414,7 +424,10 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 		o->has_requeued = true;
 		o->requeued = j->run->preempt_how == SCH_PREEMPT_REQUEUE;
 	}
-	SCH_SET(o, node_fail_mailed, o->spec->mail_type && sch__since(st, SCH_LEVEL_SITE_PROGRAMS));
+	/* Agents of 0.7.0 read these three. */
+	SCH_SET(o, report_phase, true);
+	SCH_SET(o, report_gpu_usage, true);
+	SCH_SET(o, node_fail_mailed, true);
 	if (!folded)
 		allocation_part(st, j, n, o, arena);
 	SCH_SET(o, asks_receipt, o->batch_host && (j->errands & SCH_ERRAND(RECEIPT)));
@@ -511,10 +524,9 @@ static bool wants_registration(const struct sch_state *st, const struct sch_node
 }
 
 /* Any other node gets no jobs and has none to lose, so its agent registers after its first health check. */
-static bool may_register_early(const struct sch_state *st, const struct sch_node *n)
+static bool may_register_early(const struct sch_node *n)
 {
-	return sch__since(st, SCH_LEVEL_FIRST_HEALTH_CHECK) && n->row->base_state == NODE_IDLE &&
-	       !(n->row->flags & (MU_NODE_OFF | NODE_FLAG_REBOOT_ISSUED));
+	return n->row->base_state == NODE_IDLE && !(n->row->flags & (MU_NODE_OFF | NODE_FLAG_REBOOT_ISSUED));
 }
 
 static int order_set(const struct sch_state *st, const char *node, bool may_fold, struct mu_arena *arena,
@@ -527,7 +539,7 @@ static int order_set(const struct sch_state *st, const char *node, bool may_fold
 	struct mu_buf packed = {0};
 	struct mu_hash hash;
 	mu__order_set__init(set);
-	set->has_register_early = set->register_early = may_register_early(st, n);
+	set->has_register_early = set->register_early = may_register_early(n);
 	SCH_SET(set, gpu_resume_pos, n->row->gpu_resume_pos);
 	set->node = n->row->name;
 	set->attempt = mu_arena_alloc(arena, (n->hold_count + 1) * sizeof(set->attempt[0]));
@@ -543,8 +555,7 @@ static int order_set(const struct sch_state *st, const char *node, bool may_fold
 	const Mu__Config *c = sch__conf(st);
 	set->has_config_hash = c->has_source_hash;
 	set->config_hash = st->config.row->has_file_hash ? st->config.row->file_hash : c->source_hash;
-	if (sch__since(st, SCH_LEVEL_AGENT_RELOAD))
-		SCH_SET(set, config_pos, st->config.row->since_pos);
+	SCH_SET(set, config_pos, st->config.row->since_pos);
 	SCH_SET(set, register_, wants_registration(st, n));
 	mu_pb_pack(&set->base, &packed);
 	mu_hash_bytes(packed.data, packed.len, &hash);

@@ -11,21 +11,11 @@ import host_cgroups
 from harness import USER, Skip, check, equal, local, test, wait_until
 from marked_jobs import Job
 from plain_hosts import Site
-from test_adoption import start_release, topics
-from test_cgroups import EAT, V2, restart_agent
-from test_compatibility import reconfigure
+from test_cgroups import EAT, V2, plant_job_of_slurm, restart_agent, slurm_path
 from test_first_start import HEAD, N1, N2
-from test_release import upgrade
-from test_upgrade import adopt
+from upgrades import install, start_previous
 
 FREEZER = host_cgroups.ROOT if V2 else host_cgroups.ROOT / "freezer"
-
-
-def slurm_path(c, job):
-    """Of a job of root on n1."""
-    if V2:
-        return "system.slice/n1.%s_slurmstepd.scope/job_%d" % (c.c["name"], job)
-    return "slurm_n1.%s/uid_0/job_%d" % (c.c["name"], job)
 
 
 def own_path(c, job, run=1):
@@ -88,17 +78,6 @@ def test_two_agents_share_the_paths(t):
         head.run("srun -N2 sh -c '%s' %s" % (script, t.dir)).ok()
         names = sorted(path_in(pathlib.Path(t.dir, "%d.%d" % (job, task)).read_text()).split("/")[-2] for task in (0, 1))
         equal(names, ["job_%d" % job, "job_%d_1" % job], "the cgroups of the job")
-
-
-def plant_job_of_slurm(t, c, job, hierarchies):
-    """Returns a function that checks that the job is as it was."""
-    process = subprocess.Popen(["sleep", "900"])
-    t.before_down += [process.kill, process.wait]
-    for mount in hierarchies:
-        (host_cgroups.make(mount / slurm_path(c, job) / "step_batch") / "cgroup.procs").write_text(str(process.pid))
-    file = pathlib.Path("/proc/%d/cgroup" % process.pid)
-    before = file.read_text()
-    return lambda: equal((process.poll(), file.read_text()), (None, before), "Slurm's job %d" % job)
 
 
 @test(sizes="ci full", prolog=False)
@@ -192,21 +171,12 @@ def test_next_run_has_a_new_cgroup(t):
 
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_adoption_of_cgroup_paths(t):
+def test_jobs_keep_their_cgroups_in_an_upgrade(t):
     """Jobs of both layouts run side by side, through restarts of the agent and the loss of their records."""
-    c, new = start_release(t, "0.4.0", gpus=0, cpus=8)
-    own = [Job(c, "released")]
-    local.link_programs(new, c.dir)
-    for name in ("n1", "c1"):
-        upgrade(c, name, new)
-    c.wait_registered()
-    own.append(Job(c, "upgraded", "--no-requeue"))
-    equal([group for group in local.cgroups(c.c) if "slurm" in group], [], "cgroups with Slurm's names before the adoption")
-    check("Cgroup paths" in topics(c), "the plan does not list the change")
-    adopt(c)
-    slurm = [Job(c, "adopted"), Job(c, "adopted_too", "--no-requeue")]
-    reconfigure(c, "MusterCgroupLayout=muster").ok()
-    own.append(Job(c, "kept"))
+    c, new = start_previous(t, gpus=0, cpus=8, settings={"MusterCgroupLayout": "muster"})
+    own = [Job(c, "old"), Job(c, "old_too", "--no-requeue")]
+    install(c, new)
+    slurm = [Job(c, "new"), Job(c, "new_too", "--no-requeue")]
     c.kill("n1")
     lost = [own.pop(1), slurm.pop(1)]
     equal([path_of(job) for job in lost], [own_path(c, 2) + "/step_batch", slurm_path(c, 4) + "/step_batch"], "the lost jobs' cgroups")

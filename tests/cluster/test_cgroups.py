@@ -1,8 +1,10 @@
 """Memory limits, OOM kills, mount propagation and the systemd scope, under whichever cgroup version the host has."""
 import glob
 import os
+import pathlib
 import subprocess
 
+import host_cgroups
 from harness import USER, check, equal, local, test, wait_until
 
 EAT = "dd if=/dev/zero of=/dev/null bs=300M count=1"
@@ -18,6 +20,24 @@ def restart_agent(c, cgroup_conf=None):
     if cgroup_conf is not None:
         c.script(cgroup_conf, "../cgroup.conf")
     c.start("n1")
+
+
+def slurm_path(c, job):
+    """Of a job of root on n1."""
+    if V2:
+        return "system.slice/n1.%s_slurmstepd.scope/job_%d" % (c.c["name"], job)
+    return "slurm_n1.%s/uid_0/job_%d" % (c.c["name"], job)
+
+
+def plant_job_of_slurm(t, c, job, hierarchies):
+    """Returns a function that checks that the job is as it was."""
+    process = subprocess.Popen(["sleep", "900"])
+    t.before_down += [process.kill, process.wait]
+    for mount in hierarchies:
+        (host_cgroups.make(mount / slurm_path(c, job) / "step_batch") / "cgroup.procs").write_text(str(process.pid))
+    file = pathlib.Path("/proc/%d/cgroup" % process.pid)
+    before = file.read_text()
+    return lambda: equal((process.poll(), file.read_text()), (None, before), "Slurm's job %d" % job)
 
 
 def write(path, text):
@@ -129,6 +149,7 @@ def test_later_mounts_reach_a_private_namespace(t):
 
 # Stand-ins for the commands of systemd 249, whose scopes have no OOMPolicy. The test of the packages uses the real ones.
 SYSTEMD_RUN = """#!/bin/sh
+case "$*" in *slurmstepd.scope*) echo "Failed to start transient scope unit: Access denied"; exit 1;; esac
 [ -e {dir}/refuse ] && {{ echo "Failed to start transient scope unit: Access denied"; exit 1; }}
 case "$*" in *OOMPolicy*) echo "Unknown assignment: OOMPolicy=continue"; exit 1;; esac
 case " $* " in *" --scope "*" --property=Delegate=yes "*) ;; *) exit 1;; esac
@@ -150,8 +171,10 @@ esac
 
 @test()
 def test_systemd_scope(t):
-    """With Muster's layout. exporters_site.py has Slurm's, under a real systemd."""
-    c = t.cluster(controllers=1, nodes=1, cpus=4, settings={"MusterCgroupLayout": "muster"})
+    """Slurm has the jobs' paths, so they get Muster's layout. exporters_site.py has Slurm's, under a real systemd."""
+    c = t.cluster(controllers=1, nodes=1, cpus=4)
+    for job in range(1, 5):
+        plant_job_of_slurm(t, c, job, host_cgroups.hierarchies())
     words = {"dir": t.dir, "slice": c.c["name"] + ".slice", "scope": c.c["name"] + ".slice/jobs.scope",
              "mounts": "/sys/fs/cgroup" if V2 else " ".join("/sys/fs/cgroup/" + name for name in ("cpuacct", "devices", "memory", "pids"))}
     in_scope = "/%s/muster_%s/" % (words["scope"], c.c["name"])
@@ -160,7 +183,7 @@ def test_systemd_scope(t):
     script = c.script("#!/bin/sh\n%s\necho >up$SLURM_JOB_ID\nuntil [ -e go ]; do sleep 0.1; done\nsrun echo step\nexit 3\n" % show)
 
     def start_job():
-        job = c.sbatch("--mem=100", "-o", "%j", script, user=USER)
+        job = c.sbatch("--mem=100", "-o", "%j", script)
         c.read("up%d" % job, 60)
         return job, [line.split(":")[2] for line in c.read(str(job)).split()[:2]]
 

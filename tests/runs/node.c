@@ -276,7 +276,6 @@ static void observe(const struct world *w, struct part *part)
 		return;
 	facts->script = part->run->script == ALIVE ? RUN_SCRIPT_RUNNING : RUN_SCRIPT_ENDED;
 	facts->script_end = &part->run->script_end;
-	facts->script_end_usec = part->run->script_end.end_usec;
 }
 
 static bool crashes(struct world *w, struct part *part)
@@ -359,8 +358,6 @@ static void accept_order(struct world *w, struct part *part, Mu__AttemptOrder *o
 {
 	mu__attempt_record__init(&part->record);
 	part->record.order = order;
-	if (!order->rules) /* The run was given up before this node had it. */
-		order->rules = NEW(w, Mu__RunRules, mu__run_rules__init);
 	if (order->phase == MU__PHASE__PHASE_END) {
 		SET(&part->record, ending, true);
 		SET(&part->record, end_cause, END_NO_SUCH_ATTEMPT);

@@ -27,23 +27,17 @@ static bool has_affinity(const struct agent *a)
 	return mu_list_has(plugins, "task/affinity") || mu_list_has(plugins, "affinity");
 }
 
-static bool follows_task_plugin(const struct agent *a, const Mu__RunRules *rules)
+/* Whether the file has TaskPlugin=task/none. */
+static bool has_task_none(const struct agent *a)
 {
-	return rules->follows_task_plugin && !mu_conf_SlurmdParameters_compat_confinement(a->live);
-}
-
-/* Whether the file has TaskPlugin=task/none, and that acts on a run with RULES. */
-static bool has_task_none(const struct agent *a, const Mu__RunRules *rules)
-{
-	return follows_task_plugin(a, rules) && mu_conf_is_given(a->live, MU_KEY_TaskPlugin) && !*mu_conf_TaskPlugin(a->live);
+	return mu_conf_is_given(a->live, MU_KEY_TaskPlugin) && !*mu_conf_TaskPlugin(a->live);
 }
 
 /* Whether only the affinity of O's tasks can keep them on CPUS, because no cgroup does. */
-static bool needs_affinity(const struct agent *a, const Mu__RunRules *rules, const Mu__StepOrder *o,
-			   const struct mu_bits *cpus)
+static bool needs_affinity(const struct agent *a, const Mu__StepOrder *o, const struct mu_bits *cpus)
 {
 	uint32_t count = mu_bits_count(cpus);
-	return follows_task_plugin(a, rules) && has_affinity(a) && count > 0 && count < a->inventory.cpus && !o->cpus;
+	return has_affinity(a) && count > 0 && count < a->inventory.cpus && !o->cpus;
 }
 
 /* With TaskPlugin=task/affinity a step is bound without asking where its tasks just fill sockets, cores or
@@ -211,9 +205,8 @@ static int bind_cpus(const struct agent *a, Mu__StepOrder *o, struct agent_placi
 				     task, err);
 	for (size_t i = 0; !bound && i < o->n_task; i++)
 		mu_bits_copy(&task[i], &allowed);
-	const Mu__RunRules *rules = p->t->order->rules;
-	bool has_masks = bound || p->threads || (verbose && !named) || needs_affinity(a, rules, o, &allowed);
-	if (code == 0 && has_masks && !has_task_none(a, rules))
+	bool has_masks = bound || p->threads || (verbose && !named) || needs_affinity(a, o, &allowed);
+	if (code == 0 && has_masks && !has_task_none(a))
 		code = put_cpus(a, o, task, p->threads, p->arena, err);
 	/* "none" on a part of the node is reported as the mask of that part. */
 	bool as_masks = !p->cpu_bind_type || (!bound && mu_bits_count(&allowed) < a->inventory.cpus);
@@ -386,7 +379,7 @@ int agent_bind_batch(const struct agent *a, const struct agent_attempt *t, Mu__S
 	struct mu_bits cpus = {0};
 	const char *list = t->order->here->cpu_list;
 	mu_bits_parse(&cpus, list ? list : "", EXE_CPUS_MAX);
-	int code = needs_affinity(a, t->order->rules, o, &cpus) ? put_cpus(a, o, &cpus, 0, arena, err) : 0;
+	int code = needs_affinity(a, o, &cpus) ? put_cpus(a, o, &cpus, 0, arena, err) : 0;
 	mu_bits_free(&cpus);
 	return code;
 }

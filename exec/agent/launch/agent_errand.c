@@ -14,7 +14,6 @@
 #include "proto/config/conf.h"
 #include "proto/schema/order_bounds.h"
 #include "proto/schema/pb.h"
-#include "proto/schema/released_run_rules.h"
 #include "proto/value/states.h"
 
 struct agent_errand {
@@ -87,8 +86,6 @@ static void begin(struct agent *a, struct agent_errand *e)
 	struct agent_attempt shown = {.order = job, .errand = e};
 	bool prolog = e->order->errand == MU__ERRAND__ERRAND_PROLOG;
 	int code;
-	if (!job->rules)
-		job->rules = mu_run_rules_of_released_order(a->feature_version, &e->arena);
 	job->het = e->order->het;
 	job->n_het = e->order->n_het;
 	if (prolog || e->order->errand == MU__ERRAND__ERRAND_EPILOG) {

@@ -36,6 +36,7 @@
 #include "log/os/diag.h"
 #include "log/os/fds.h"
 #include "proto/base/bits.h"
+#include "proto/config/energy.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_cgroup.h"
 #include "proto/config/imex.h"
@@ -56,29 +57,18 @@ static int open_dir(const struct agent_attempt *t, struct mu_err *err)
 
 /* ---- limits ---- */
 
-static bool follows_task_plugin(const struct agent *a, const Mu__RunRules *rules)
-{
-	return rules->follows_task_plugin && !mu_conf_SlurmdParameters_compat_confinement(a->live);
-}
-
-bool agent_constrains(const struct agent *a, const Mu__RunRules *rules, enum mu_conf_key key)
-{
-	return mu_cgroup_conf_constrains(a->config, key, follows_task_plugin(a, rules));
-}
-
 bool agent_confines_devices(const struct agent *a, const struct agent_attempt *t)
 {
 	if (t->record && t->record->has_confines_devices)
 		return t->record->confines_devices;
-	return agent_constrains(a, t->order->rules, MU_KEY_ConstrainDevices);
+	return mu_cgroup_conf_is_on(a->config, MU_KEY_ConstrainDevices);
 }
 
-static void limit_memory(const struct agent *a, const Mu__RunRules *rules, uint64_t allocated_mib,
-			 struct exe_cgroup_limits *ret)
+static void limit_memory(const struct agent *a, uint64_t allocated_mib, struct exe_cgroup_limits *ret)
 {
 	struct mu_memory_limits m;
 	uint64_t node_mib = a->conf->real_memory_mib ? a->conf->real_memory_mib : a->inventory.real_memory_mib;
-	mu_cgroup_conf_limits(a->config, follows_task_plugin(a, rules), node_mib, allocated_mib, &m);
+	mu_cgroup_conf_limits(a->config, node_mib, allocated_mib, &m);
 	ret->memory_bytes = m.ram_bytes;
 	ret->memory_soft_bytes = m.soft_bytes;
 	ret->swap_bytes = m.swap_bytes;
@@ -91,16 +81,15 @@ int agent_limits(struct agent *a, const struct agent_attempt *t, uint64_t memory
 		 Mu__GresGot *const *gres, size_t gres_count, struct mu_arena *arena,
 		 struct exe_cgroup_limits *ret, struct mu_err *err)
 {
-	const Mu__RunRules *rules = t->order->rules;
 	memset(ret, 0, sizeof *ret);
-	if (agent_constrains(a, rules, MU_KEY_ConstrainCores) && cpu_list && cpu_list[0]) {
+	if (mu_cgroup_conf_is_on(a->config, MU_KEY_ConstrainCores) && cpu_list && cpu_list[0]) {
 		MU_CLEANUP(mu_buf_free) struct mu_buf cpus = {0};
 		int code = exe_inventory_cpus(&a->inventory, cpu_list, &cpus, err);
 		if (code)
 			return code;
 		ret->cpus = mu_arena_strdup(arena, (char *)cpus.data);
 	}
-	limit_memory(a, rules, memory_mib, ret);
+	limit_memory(a, memory_mib, ret);
 	if (agent_confines_devices(a, t))
 		ret->denied_count = exe_inventory_denied(&a->inventory, gres, gres_count, arena, &ret->denied);
 	return 0;
@@ -115,41 +104,37 @@ void agent_fence_node(struct agent *a)
 		diag_error("%s", err.text);
 }
 
-/* The previous release took each CPU for a thread. A step's CPUs must be among those of its job's cgroup. */
+/* Release 0.1.0 took each CPU for a thread. A step's CPUs must be among those of its job's cgroup. */
 void agent_group_adopt(struct agent *a, const struct agent_attempt *t)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf cpus = {0};
 	struct mu_err err = {0};
 	const char *list = t->order->here ? t->order->here->cpu_list : NULL;
-	if (!agent_constrains(a, t->order->rules, MU_KEY_ConstrainCores) || !a->inventory.host_threads || !list || !list[0])
+	if (!mu_cgroup_conf_is_on(a->config, MU_KEY_ConstrainCores) || !a->inventory.host_threads || !list || !list[0])
 		return;
 	if (exe_inventory_cpus(&a->inventory, list, &cpus, &err) ||
 	    exe_cgroup_add_cpus(&a->host, t->cgroup, (char *)cpus.data, &err))
 		diag_error("job %u: %s", t->order->job, err.text);
 }
 
-static int set_up_imex(const struct agent *a, const Mu__AttemptOrder *order, struct exe_cgroup_limits *limits, struct mu_err *err)
+static void set_up_imex(const struct agent *a, const Mu__AttemptOrder *order, struct exe_cgroup_limits *limits)
 {
 	uint32_t major = order->has_imex_channel ? exe_imex_major() : 0;
 	if (!major)
-		return 0;
-	if (agent_constrains(a, order->rules, MU_KEY_ConstrainDevices)) {
+		return;
+	if (mu_cgroup_conf_is_on(a->config, MU_KEY_ConstrainDevices)) {
 		limits->channels.major = major;
 		limits->channels.count = mu_imex_channel_count(a->live);
 		limits->channels.own = order->imex_channel ? order->imex_channel : INT32_MAX;
 	}
-	if (!order->imex_channel)
-		return 0;
-	if (!order->rules->hides_imex_channels)
-		return exe_imex_make(order->imex_channel, err);
-	exe_imex_remove(order->imex_channel); /* A job from before the adoption may have left it. */
-	return 0;
+	if (order->imex_channel) /* A job of release 0.6.0 or earlier may have left its file. */
+		exe_imex_remove(order->imex_channel);
 }
 
 static void put_imex_channel(const Mu__AttemptOrder *job, Mu__StepOrder *o, struct mu_arena *arena)
 {
 	Mu__DeviceRule device = MU__DEVICE_RULE__INIT;
-	if (!job->has_imex_channel || !job->rules->hides_imex_channels)
+	if (!job->has_imex_channel)
 		return;
 	device.has_major = device.has_minor = true;
 	device.major = exe_imex_major();
@@ -173,20 +158,10 @@ int agent_group_make(struct agent *a, struct agent_attempt *t, struct mu_err *er
 	limits.pids_max = a->pids_max;
 	if (agent_confines_devices(a, t) && a->host.mount[EXE_CPUSET][0])
 		limits.mems = exe_gpu_numa_mems(&a->inventory, here->gres, here->n_gres, &arena);
-	if (code == 0)
-		code = set_up_imex(a, t->order, &limits, err);
 	if (code)
 		return code;
+	set_up_imex(a, t->order, &limits);
 	return job_cgroup_make(a, t, &limits, err);
-}
-
-int64_t agent_time_left_sec(const struct agent_attempt *t)
-{
-	int64_t deadline_usec = run_deadline_usec(t->record);
-	if (t->order->rules->controllers_enforce_limit || deadline_usec == RUN_NEVER)
-		return 0;
-	/* Rounded up, and a second more, so that an agent which is there stores the cause first. */
-	return MAX(deadline_usec - exe_boot_usec(), 0) / 1000000 + 2;
 }
 
 int64_t agent_step_age_usec(const Mu__StepOrder *o)
@@ -212,7 +187,6 @@ void agent_end_with_job(const struct agent_attempt *t, const Mu__StepOrder *step
 
 void agent_env_words(const struct agent *a, const struct agent_attempt *t, struct exe_env_words *ret)
 {
-	const Mu__RunRules *rules = t->order->rules;
 	*ret = (struct exe_env_words){
 	    .inventory = (struct exe_inventory *)&a->inventory,
 	    .open_devices = !agent_confines_devices(a, t),
@@ -220,10 +194,7 @@ void agent_env_words(const struct agent *a, const struct agent_attempt *t, struc
 	    .node = a->node,
 	    .conf_path = a->conf_path,
 	    .oom_kill_step = mu_conf_TaskPluginParam_OOMKillStep(a->live),
-	    .nvidia_variable = !rules->omits_nvidia_variable ||
-			       mu_conf_SlurmctldParameters_export_nvidia_visible_devices(a->live),
-	    .drops_stale_gpus = rules->renews_environment,
-	    .exports_open_mode = rules->exports_open_mode,
+	    .nvidia_variable = mu_conf_SlurmctldParameters_export_nvidia_visible_devices(a->live),
 	    .pack = mu_layout_packs(mu_conf_SelectTypeParameters(a->live)),
 	    .mpi_params = mu_conf_stored(a->live, MU_KEY_MpiParams),
 	    .propagate = mu_conf_stored(a->live, MU_KEY_PropagateResourceLimits),
@@ -289,8 +260,6 @@ static Mu__MemoryMeasure memory_measure(const struct agent *a, const struct agen
 {
 	bool has_memory_cgroup = !exe_group_is_marked(t->cgroup) && a->host.mount[EXE_MEMORY][0];
 
-	if (!t->order->rules->follows_gather_type)
-		return MU__MEMORY_MEASURE__MEMORY_RSS;
 	if (strcmp(mu_conf_JobAcctGatherType(a->live), "jobacct_gather/cgroup") == 0)
 		return has_memory_cgroup ? MU__MEMORY_MEASURE__MEMORY_CGROUP : MU__MEMORY_MEASURE__MEMORY_PSS;
 	if (mu_conf_JobAcctGatherParams_UsePss(a->live))
@@ -301,9 +270,9 @@ static Mu__MemoryMeasure memory_measure(const struct agent *a, const struct agen
 }
 
 /* As in Slurm, the key concerns only proctrack/cgroup. The other types signal every process. */
-static bool spares_children(const struct agent *a, const Mu__RunRules *rules)
+static bool spares_children(const struct agent *a)
 {
-	return rules->spares_children && !mu_conf_SignalChildrenProcesses(a->config) &&
+	return !mu_conf_SignalChildrenProcesses(a->config) &&
 	       strcmp(mu_conf_text(a->live, MU_KEY_ProctrackType), "proctrack/cgroup") == 0;
 }
 
@@ -325,13 +294,13 @@ Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt
 	o->sluid_run = job->run_base + job->restarts;
 	o->step = step;
 	o->node = (char *)a->node;
-	o->host_name = job->rules->names_files_by_host ? a->host_name : NULL;
+	o->host_name = a->host_name;
 	o->node_index = job->node_index;
 	o->cgroup = mu_arena_printf(arena, "%s/step_%s", t->cgroup, word);
 	if (a->scope.daemon_path[0] && !job_scope_is_stopped(&a->scope))
 		o->daemon_cgroup = mu_arena_strdup(arena, a->scope.daemon_path);
 	o->has_oom_kill_step = 1;
-	o->oom_kill_step = !job->rules->step_survives_oom || mu_conf_TaskPluginParam_OOMKillStep(a->live);
+	o->oom_kill_step = mu_conf_TaskPluginParam_OOMKillStep(a->live);
 	if (job->spec->has_oom_kill_step && step != MU_STEP_EXTERN)
 		o->oom_kill_step = job->spec->oom_kill_step;
 	o->uid = job->uid;
@@ -348,9 +317,8 @@ Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt
 	if (job->name_at_start) /* Commands show the files with that name. */
 		o->job_name = job->name_at_start;
 	o->kill_wait_sec = a->kill_wait_sec;
-	o->has_spares_children = o->spares_children = spares_children(a, job->rules);
-	o->has_shutdown_outranks_exit = o->shutdown_outranks_exit = job->rules->spares_children; /* one rule brings both */
-	o->time_limit_sec = agent_time_left_sec(t);
+	o->has_spares_children = o->spares_children = spares_children(a);
+	o->has_shutdown_outranks_exit = o->shutdown_outranks_exit = true; /* Step daemons of 0.7.0 read it. */
 	o->has_suspended_before_usec = 1;
 	o->suspended_before_usec = t->order->suspended_usec;
 	o->start_usec = agent_clock_usec();
@@ -425,23 +393,19 @@ static void batch_files(struct agent *a, Mu__StepOrder *o, const Mu__JobSpec *sp
 }
 
 /* sbatch(1), --export: a job that leaves its submitter's environment behind gets that of a login. */
-static bool implies_login(const char *export, const Mu__RunRules *rules)
+static bool implies_login(const char *export)
 {
 	if (!export || !*export)
 		return false;
-	if (!rules->renews_environment)
-		return strcasecmp(export, "NONE") == 0;
 	return !mu_export_has(export, "ALL") && !mu_export_has(export, "NIL");
 }
 
 /* Slurm waits for two minutes, whatever GetEnvTimeout says. */
-static uint32_t default_login_sec(const Mu__Config *config, const Mu__RunRules *rules)
+static uint32_t default_login_sec(const Mu__Config *config)
 {
 	const uint32_t least_sec = 120;
 	uint32_t sec = (uint32_t)mu_conf_GetEnvTimeout(config);
 
-	if (!rules->awaits_slow_login || mu_conf_SlurmdParameters_compat_login_timeout(config))
-		return sec;
 	return MAX(sec, least_sec);
 }
 
@@ -449,7 +413,7 @@ static uint32_t default_login_sec(const Mu__Config *config, const Mu__RunRules *
 static void login_order(const struct agent *a, Mu__StepOrder *o, const Mu__AttemptOrder *job)
 {
 	const Mu__JobSpec *spec = job->spec;
-	const char *text = implies_login(spec->export, job->rules) ? "" : NULL;
+	const char *text = implies_login(spec->export) ? "" : NULL;
 	struct mu_login login;
 	if (spec->get_user_env)
 		text = spec->get_user_env;
@@ -458,7 +422,7 @@ static void login_order(const struct agent *a, Mu__StepOrder *o, const Mu__Attem
 	o->has_login_sec = o->has_login_plain = o->has_login_defaults = 1;
 	o->login_sec = login.sec;
 	if (*text < '0' || *text > '9')
-		o->login_sec = default_login_sec(a->live, job->rules);
+		o->login_sec = default_login_sec(a->live);
 	o->login_plain = login.plain;
 }
 
@@ -589,12 +553,12 @@ int agent_launch_step(struct agent *a, struct agent_attempt *t, Mu__StepOrder *o
 	int code = MU_EIO;
 	MU_CLEANUP(fds_close) int dir = open_dir(t, err);
 	order_nice(a, order);
-	order->has_energy_base_mj = agent_gathers_energy(a);
+	order->has_energy_base_mj = mu_conf_gathers_energy(a->live);
 	order->energy_base_mj = gpu_meter_step_energy(t->record->gpu_meter, order);
 	plugin_host_order(a, t, order, &arena);
 	if (mu_conf_PrologFlags_X11(a->live))
 		agent_x11_environment(t, order, &arena);
-	if (mu_conf_UsePAM(a->live) && t->order->rules->may_use_pam)
+	if (mu_conf_UsePAM(a->live))
 		order->pam_helper =
 		    mu_arena_printf(&arena, "%.*s/muster-pam", (int)(strrchr(a->shepherd, '/') - a->shepherd), a->shepherd);
 	exe_step_word(order->step, word);

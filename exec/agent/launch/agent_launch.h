@@ -5,7 +5,7 @@
 #include "exec/agent/runtime/agent.h"
 
 int agent_group_make(struct agent *a, struct agent_attempt *t, struct mu_err *err);
-/* v1: clears the device allow list that the previous release left on the node's cgroup. */
+/* v1: clears the device allow list that release 0.1.0 left on the node's cgroup. */
 void agent_fence_node(struct agent *a);
 int agent_launch_batch(struct agent *a, struct agent_attempt *t, enum mu_failure *ret_failure,
 		       struct mu_err *err);
@@ -36,9 +36,7 @@ Mu__DeviceRule **agent_device_rules(const struct exe_device *device, size_t coun
 void agent_order_sampling(Mu__StepOrder *o, const char *list);
 Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt *t, uint32_t step,
 			       struct mu_arena *arena);
-/* Whether KEY, a Constrain key of cgroup.conf, acts on a run with RULES. */
-bool agent_constrains(const struct agent *a, const Mu__RunRules *rules, enum mu_conf_key key);
-/* The same for ConstrainDevices, as it was when T began: the numbers of its GPUs depend on its cgroup. */
+/* Whether ConstrainDevices acts, as it was when T began: the numbers of its GPUs depend on its cgroup. */
 bool agent_confines_devices(const struct agent *a, const struct agent_attempt *t);
 /* The groups' limits for these resources, in ARENA. */
 int agent_limits(struct agent *a, const struct agent_attempt *t, uint64_t memory_mib, const char *cpu_list,
@@ -47,8 +45,6 @@ int agent_limits(struct agent *a, const struct agent_attempt *t, uint64_t memory
 /* TaskProlog and TaskEpilog with srun's own, which may be empty. */
 void agent_task_programs(const struct agent *a, Mu__StepOrder *o, ProtobufCBinaryData prolog,
 			 ProtobufCBinaryData epilog, struct mu_arena *arena);
-/* After how many seconds a step daemon enforces the job's time limit in place of an absent agent. 0: never. */
-int64_t agent_time_left_sec(const struct agent_attempt *t);
 /* A step may feel its job's end through its srun before it is told: END, just come, gets the job's cause then. */
 void agent_end_with_job(const struct agent_attempt *t, const Mu__StepOrder *step, Mu__StepEnd *end);
 

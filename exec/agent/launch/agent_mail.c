@@ -123,21 +123,19 @@ void agent_mail_end(struct agent *a, struct agent_attempt *t, const Mu__AttemptE
 	struct mail mail = {.codes = {e->exit_code, e->exit_signal, t->codes.derived},
 			    .run_usec = e->span_usec};
 	bool node_failed = e->cause == END_NODE_FAIL || e->cause == END_SHEPHERD_LOST;
-	if (e->cause == END_NO_SUCH_ATTEMPT || (node_failed && job->node_fail_mailed) ||
+	/* The controllers order the mail about a failed node. */
+	if (e->cause == END_NO_SUCH_ATTEMPT || node_failed ||
 	    t->record->mailed & (1u << MAIL_END | 1u << MAIL_FAIL))
 		return;
 	mail.state = program_end_state(job, e->cause, mail.codes);
-	/* Controllers up to 0.2.0 do not say whether a preempted job is requeued. */
-	bool requeued = mail.state == JOB_REQUEUED ||
-			(mail.state == JOB_PREEMPTED && (job->requeued || !job->has_requeued));
+	bool requeued = mail.state == JOB_REQUEUED || (mail.state == JOB_PREEMPTED && job->requeued);
 	bool failed = !requeued && mail.state != JOB_COMPLETED && mail.state != JOB_CANCELLED;
 	agent_mail_note_steps(t);
 	mail.failed_task = t->failed_task;
 	mail.failed_later = t->failed_later;
 	mail.requeued = requeued || job->requeued;
 	/* The order does not yet have the retries that this checkpoint gives back. */
-	mail.omits_retries = job->rules->logs_progress && t->record->progress && e->checkpoint_sec &&
-			     !t->record->progress->logged_checkpoint_sec;
+	mail.omits_retries = t->record->progress && e->checkpoint_sec && !t->record->progress->logged_checkpoint_sec;
 	if (mail.state == JOB_TIMEOUT) /* The controllers' clock may be ahead of the timer. */
 		for (enum mail_kind kind = MAIL_PERCENT_50; kind <= MAIL_PERCENT_100; kind++)
 			send_if_due(a, t, kind,

@@ -316,7 +316,7 @@ static int place_gres(struct agent_placing *p, uint32_t node, uint32_t share, Mu
 		got->has_count = 1;
 		got->count = got->n_index = want;
 		got->index = mu_arena_dup(p->arena, index, want * sizeof *index);
-		if (p->names_gpu_types && !ask->type && strcmp(ask->name, "gpu") == 0)
+		if (!ask->type && strcmp(ask->name, "gpu") == 0)
 			name_types(p, n, part);
 	}
 	return 0;
@@ -499,7 +499,7 @@ static bool choose_in_turn(const struct agent_placing *p, struct room *room, uin
 			   enum among among)
 {
 	struct agent_placing rotated = *p;
-	if (p->t->order->rules->rotates_steps && !p->ask->has_relative)
+	if (!p->ask->has_relative)
 		rotated.first_node = p->t->record->next_step_node;
 	return (rotated.first_node && choose(&rotated, room, least, most, among)) || choose(p, room, least, most, among);
 }

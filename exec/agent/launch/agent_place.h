@@ -10,7 +10,6 @@ struct agent_placing {
 	struct mu_arena *arena;
 	bool exact, overlap, busy; /* busy: waiting may help */
 	bool pack;		   /* CR_Pack_Nodes */
-	bool names_gpu_types;	   /* also of GPUs that were requested without one */
 	uint32_t tasks, node_tasks_max, steps_max;
 	uint32_t first_node,
 	    next_node;	       /* where the search for nodes begins: this step's, and the next one's */

@@ -202,7 +202,7 @@ bool hang_watch_delays_report(const struct agent *a, const struct agent_attempt 
 {
 	const Mu__HangWatch *w = t->record->hang_watch;
 
-	if (!t->order->rules->has_progress_file || exe_boot_usec() >= outage_over_boot_usec)
+	if (exe_boot_usec() >= outage_over_boot_usec)
 		return false;
 	return has_limits(t) && !(w && w->signs & MU_SIGNS_ALIVE);
 }

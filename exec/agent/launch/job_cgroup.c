@@ -11,7 +11,6 @@
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
-#include "proto/schema/level.h"
 
 enum { PRUNE_USEC = 60000000 };
 
@@ -19,12 +18,9 @@ static int64_t prune_boot_usec; /* 0: no job of this agent has left a user's cgr
 
 /* ---- names ---- */
 
-/* An agent that does not know the feature version yet must create nothing, so this does not use agent_predates. */
 static bool wants_slurm_layout(const struct agent *a)
 {
-	return a->scope.slurm_path[0] && !a->cgroup_fault && !job_scope_slurm_has_failed(&a->scope) &&
-	       a->feature_version >= SCH_LEVEL_CGROUP_LAYOUT &&
-	       strcmp(mu_conf_MusterCgroupLayout(a->live), "slurm") == 0;
+	return a->scope.slurm_path[0] && !a->cgroup_fault && !job_scope_slurm_has_failed(&a->scope);
 }
 
 static bool names_slurm_layout(const struct agent_attempt *t)
@@ -165,7 +161,7 @@ void job_cgroup_recover(const struct agent *a, struct agent_attempt *t)
 	/* An agent may have been killed while it created or removed the cgroup. */
 	if (names_slurm_layout(t))
 		(void)exe_cgroup_vacate(&a->host, t->record->cgroup, label, NULL);
-	/* The order to end a lost run does not name its user, and the setting may have changed since its start. */
+	/* The order to end a lost run does not name its user. */
 	search_parents(&(struct search){.a = a, .visit_parent = take_if_labelled, .arg = t});
 }
 

@@ -39,8 +39,7 @@ void agent_tell_early_notices(struct agent *a, struct agent_attempt *t)
 
 void agent_notify_job(struct agent *a, struct agent_attempt *t, const char *text)
 {
-	bool holder_prints =
-	    !t->order->spec->batch && t->record->claimed && t->order->rules->holder_prints_notices;
+	bool holder_prints = !t->order->spec->batch && t->record->claimed;
 
 	keep_early_notice(t, text);
 	if (!holder_prints)
@@ -71,8 +70,6 @@ void agent_tell_node_failed(struct agent *a, struct agent_attempt *t, const char
 {
 	char text[MU_ERR_TEXT];
 
-	if (!t->order->rules->names_failed_nodes)
-		return;
 	(void)snprintf(text, sizeof text, "error: Node failure on %s", node);
 	tell_holders(a, t, 0, text);
 	for (struct agent_step *s = t->step; s; s = s->next) {

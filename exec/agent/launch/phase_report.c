@@ -23,7 +23,7 @@ static bool is_due(const struct agent *a, const struct agent_attempt *t)
 	const struct phase_report *last = t->phase_report;
 	uint32_t phase = t->record->phase;
 
-	if (!t->order->report_phase || t->discarded || phase == RUN_PHASE(ENDED))
+	if (t->discarded || phase == RUN_PHASE(ENDED))
 		return false;
 	if (!t->record->sent_phase)
 		return phase != RUN_PHASE(RUNNING) && phase_age_usec(t) >= NOTABLE_USEC;

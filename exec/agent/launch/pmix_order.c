@@ -20,12 +20,11 @@ static void put_server_env(Mu__StepOrder *step, struct mu_arena *arena)
 			step->pmix_server_env[step->n_pmix_server_env++] = environ[i];
 }
 
-void pmix_order_fill(const struct agent *a, const Mu__RunRules *rules, Mu__StepOrder *step,
-		     struct mu_arena *arena)
+void pmix_order_fill(const struct agent *a, Mu__StepOrder *step, struct mu_arena *arena)
 {
 	if (!step->pmix)
 		return;
-	const char *tmp = rules->files_reach_containers ? mu_conf_TmpFS(a->live) : "/tmp";
+	const char *tmp = mu_conf_TmpFS(a->live);
 
 	/* These are Slurm's names, which enroot's hook builds from the variables of a task. */
 	step->pmix_spool_dir = mu_arena_printf(arena, "%s/pmix.%u.%u", a->spool, step->pmix_job, step->step);

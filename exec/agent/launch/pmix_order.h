@@ -5,7 +5,6 @@
 #include "exec/agent/runtime/agent.h"
 
 /* If STEP uses PMIx, adds its directories and the agent's PMIX_ variables. */
-void pmix_order_fill(const struct agent *a, const Mu__RunRules *rules, Mu__StepOrder *step,
-		     struct mu_arena *arena);
+void pmix_order_fill(const struct agent *a, Mu__StepOrder *step, struct mu_arena *arena);
 
 #endif

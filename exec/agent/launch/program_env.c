@@ -184,10 +184,10 @@ uint32_t program_end_state(const Mu__AttemptOrder *job, uint32_t cause, struct a
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
 		if (rows[i].cause == cause)
 			return rows[i].state;
-	if (job->preempted && job->rules && job->rules->grace_signal_preempts)
+	if (job->preempted)
 		return JOB_PREEMPTED;
 	if (codes.exit_code || codes.exit_signal)
-		return job->preempted ? JOB_PREEMPTED : JOB_FAILED;
+		return JOB_FAILED;
 	return cause == END_LAUNCH_FAILED ? JOB_REQUEUED : JOB_COMPLETED;
 }
 

@@ -48,8 +48,7 @@ static const char *name_in_shm(struct agent_attempt *t)
 
 void progress_file_choose(const struct agent *a, struct agent_attempt *t, const char *private_dir)
 {
-	if (!t->order->rules->files_reach_containers || mu_conf_SlurmdParameters_progress_in_spool(a->live) ||
-	    access(PROGRESS_SHM_DIR, W_OK))
+	if (mu_conf_SlurmdParameters_progress_in_spool(a->live) || access(PROGRESS_SHM_DIR, W_OK))
 		return;
 	const char *name = name_in_shm(t);
 
@@ -144,8 +143,6 @@ const char *progress_file_make(const struct agent *a, const struct agent_attempt
 	struct offload call = {.work = make_file, .data = &request, .data_bytes = sizeof request};
 	struct mu_err err = {0};
 
-	if (!t->order->rules->has_progress_file)
-		return NULL;
 	if (call_on_file(t, call, NULL, &err) == MU_EIO) {
 		diag_error("job %u cannot report its progress: %s", t->order->job, err.text);
 		return "/dev/null";

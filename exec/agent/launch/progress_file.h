@@ -52,7 +52,7 @@ void progress_file_choose(const struct agent *a, struct agent_attempt *t, const 
 /* Removes the file unless it goes with one of the run's directories. */
 void progress_file_remove(const struct agent_attempt *t);
 
-/* Creates the file of T unless it exists. Returns the job's path to it, or NULL before the cluster has adopted reports. */
+/* Creates the file of T unless it exists. Returns the job's path to it. */
 const char *progress_file_make(const struct agent *a, const struct agent_attempt *t, struct mu_arena *arena);
 
 /* Whether NAME in DIR is a progress file that is still as good as new. */

@@ -161,8 +161,7 @@ void run_gpus_report(struct agent *a, Mu__ReportAsk *report, struct mu_arena *ar
 		const Mu__GpuMeter *m = t->record->gpu_meter;
 		const Mu__HangWatch *watch = t->record->hang_watch;
 
-		if (!t->order->report_gpu_usage || !run_is_running(t->record) || t->discarded ||
-		    hang_watch_delays_report(a, t))
+		if (!run_is_running(t->record) || t->discarded || hang_watch_delays_report(a, t))
 			continue;
 		if ((m && m->unconfirmed) || (watch && watch->unconfirmed)) {
 			add_report(t, run_gpus_usage(t, arena), report, arena);

@@ -217,15 +217,13 @@ static Mu__StepsReported *make_report(struct agent_attempt *t, struct mu_arena *
 
 	r.has_checkpoint_sec = is_checkpoint_due(t, now);
 	r.has_ready_port = is_port_due(t, now);
-	if (!r.has_checkpoint_sec && !r.has_ready_port &&
-	    !(t->order->rules->logs_progress && is_activity_due(p, latest, now)))
+	if (!r.has_checkpoint_sec && !r.has_ready_port && !is_activity_due(p, latest, now))
 		return NULL;
 	r.has_job = r.has_attempt = true;
 	r.job = t->order->job;
 	r.attempt = t->order->attempt;
 	r.checkpoint_sec = r.has_checkpoint_sec ? t->record->progress->checkpoint_sec : 0;
-	if (t->order->rules->logs_progress)
-		put_activity(latest, now, &r);
+	put_activity(latest, now, &r);
 	p->is_sending = true;
 	p->sent_checkpoint_sec = r.checkpoint_sec;
 	p->sent_ready_port = r.ready_port = r.has_ready_port ? t->record->progress->ready_port : 0;

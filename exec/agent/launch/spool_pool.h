@@ -2,8 +2,8 @@
  *
  * Creating and removing a file costs several times as much as overwriting it. So such a directory keeps the record, the
  * script and an unused progress file, under the name idle_job_N, and goes to a job of the same user with the same script. A power cut may leave old
- * content in a file that was overwritten. Agents of all releases reject a record that names another run, but release 0.3.0
- * does not check a step's order or status. Those are therefore always new files.
+ * content in a file that was overwritten. An agent rejects a record that names another run. A step's order and status
+ * are always new files.
  * Main thread only. */
 #ifndef EXEC_AGENT_LAUNCH_SPOOL_POOL_H
 #define EXEC_AGENT_LAUNCH_SPOOL_POOL_H

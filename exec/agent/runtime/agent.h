@@ -257,9 +257,7 @@ struct agent {
 	enum { AGENT_CLEAR_TEXT_UNKNOWN, AGENT_CLEAR_TEXT_ALLOWED, AGENT_CLEAR_TEXT_REFUSED } clear_text;
 	/* What it has with the controllers. */
 	struct agent_link *poll_link, *report_link, *blob_link;
-	enum { AGENT_ASKED_NOTHING, AGENT_ASKED_POLL, AGENT_ASKED_REGISTER, AGENT_ASKED_CONFIG, AGENT_ASKED_PING } asked;
-	uint32_t feature_version; /* of the cluster; 0: unknown. See feature_version.h */
-	bool feature_version_told, ping_wanted; /* since the start; a controller of 0.4.0 or earlier must be asked for it */
+	enum { AGENT_ASKED_NOTHING, AGENT_ASKED_POLL, AGENT_ASKED_REGISTER, AGENT_ASKED_CONFIG } asked;
 	bool register_ordered; /* by the controllers, which may have given this node up */
 	bool registered, register_wanted, config_wanted, looked;
 	bool config_differs; /* the active configuration is not the node's file, and is yet to be compared */

@@ -2,8 +2,7 @@
  *
  *   c2 2a 20 | BLAKE2b-256 of the rest | message | optional padding: c2 2a, length, zeros
  *
- * The prefix and the padding are field 680 of the message, so earlier agents can read these files. Those of agents up to
- * 0.2.0 have no prefix. */
+ * The prefix and the padding are field 680 of the message. The files of agents up to 0.2.0 have no prefix. */
 #ifndef EXEC_AGENT_RUNTIME_CHECKED_FILE_H
 #define EXEC_AGENT_RUNTIME_CHECKED_FILE_H
 

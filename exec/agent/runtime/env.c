@@ -395,7 +395,7 @@ void exe_env_build(const Mu__AttemptOrder *o, const struct exe_env_words *words,
 	bool inherited = !w.gpus && (lookup(&l, "SLURM_JOB_GPUS") || lookup(&l, "SLURM_STEP_GPUS"));
 	if (inherited || (step && !w.step_gpus && (w.gpus || (w.ask && w.ask->n_gres))))
 		drop_gpus(&l, &w);
-	if (w.drops_stale_gpus && !w.gpus)
+	if (!w.gpus)
 		drop_stale_gpus(&l, w.inventory);
 	if (!step && lookup(&l, "SLURM_JOB_GPUS")) /* It was submitted from another job. */
 		drop_shares(&l);

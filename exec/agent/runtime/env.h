@@ -25,9 +25,7 @@ struct exe_env_words {
 	bool open_devices; /* jobs see every device of the node: theirs are named by the node's numbers */
 	bool pack;	   /* CR_Pack_Nodes */
 	bool oom_kill_step; /* TaskPluginParam=OOMKillStep */
-	bool nvidia_variable; /* NVIDIA_VISIBLE_DEVICES is set, as in release 0.3.0 */
-	bool drops_stale_gpus; /* on a node with GPUs, only an allocation sets CUDA_VISIBLE_DEVICES and its kin */
-	bool exports_open_mode; /* as in RunRules */
+	bool nvidia_variable; /* NVIDIA_VISIBLE_DEVICES is set */
 	const Mu__StepAsk *ask;			   /* of a step; else NULL */
 	const char *cpu_bind_type, *cpu_bind_list; /* of a step; NULL: its tasks are not bound */
 	/* Filled by exe_env_build. */

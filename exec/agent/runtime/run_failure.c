@@ -4,14 +4,11 @@
 #include <string.h>
 
 #include "exec/agent/runtime/attempt_record.h"
-#include "exec/agent/runtime/feature_version.h"
 #include "exec/common/spool.h"
 #include "proto/value/states.h"
 
 enum {
 	SERIES_GAP_USEC = 30000000,
-	/* By then controllers at feature version 6 know whether jobs that started together on other nodes are running. */
-	COMPARE_USEC = 3 * AGENT_STEP_REPORT_USEC,
 	QUICK_FAILURES = 16,
 	/* As batch_sched_delay does in Slurm, this keeps a bad node from failing the whole queue in a moment. */
 	LAUNCH_PERIOD_USEC = 3000000,
@@ -65,7 +62,7 @@ void run_failure_step_ended(const struct agent *a, struct agent_attempt *t, cons
 
 	if (explains_end) {
 		run_failure_set(t, end->failure);
-		run_failure_pace(a, t);
+		run_failure_pace(t);
 	}
 	/* The agent itself kills step daemons that outlast the job's end. */
 	if (!end->failure || (t->record->ending && end->failure != MU_FAILURE_SHUTDOWN))
@@ -103,16 +100,15 @@ void run_failure_part_ended(struct agent_attempt *t, uint32_t step, const Mu__St
 	record->part[record->n_part++] = row;
 }
 
-void run_failure_pace(const struct agent *a, struct agent_attempt *t)
+void run_failure_pace(struct agent_attempt *t)
 {
 	static struct {
-		int64_t user_since_usec, last_usec;
-		uint32_t uid, count;
+		int64_t last_usec;
+		uint32_t count;
 	} series;
 	int64_t now = exe_boot_usec();
 	enum mu_blame blame = mu_failure_blame(t->record->failure);
 	bool may_be_either = blame == MU_BLAME_JOB_OR_NODE || t->record->failure == MU_FAILURE_PLUGIN;
-	bool is_array_prolog = t->record->failure == MU_FAILURE_PROLOG && t->order->has_array_task;
 	/* An empty mount point gives Permission denied too. */
 	bool fails_jobs = may_be_either || t->record->failure == MU_FAILURE_FILE;
 
@@ -120,17 +116,9 @@ void run_failure_pace(const struct agent *a, struct agent_attempt *t)
 		return;
 	if (now - series.last_usec > SERIES_GAP_USEC)
 		series.count = 0;
-	if (!series.count || series.uid != t->order->uid)
-		series.user_since_usec = now;
-	series.uid = t->order->uid;
 	series.last_usec = now;
 	series.count++;
-	bool is_compared =
-	    is_array_prolog || (may_be_either && (series.count > 1 || t->order->has_array_task));
-
-	if (is_compared && agent_predates(a, SCH_LEVEL_NODE_VERDICTS))
-		t->facts.hold_usec = series.user_since_usec + COMPARE_USEC;
-	else if (fails_jobs && series.count > 1)
+	if (fails_jobs && series.count > 1)
 		t->facts.hold_usec = t->record->begin_mono_usec + LAUNCH_PERIOD_USEC;
 	else if (series.count > QUICK_FAILURES)
 		t->facts.hold_usec = now + PAUSE_USEC;
@@ -164,7 +152,7 @@ void run_failure_describe(const struct agent_attempt *t, const Mu__StepEnd *batc
 		report->launch_usec = batch->start_usec - t->record->begin_usec;
 		report->launch_usec += run_order_age_usec(t->record);
 	}
-	/* Below feature version 4, only an exit status keeps the node from being drained. */
+	/* Without an exit status, the controllers would take this node for the cause of the job's failure. */
 	if (report->cause == END_LAUNCH_FAILED && (blame == MU_BLAME_JOB || blame == MU_BLAME_JOB_OR_NODE) &&
 	    !report->exit_code && !report->exit_signal)
 		report->exit_code = 1;

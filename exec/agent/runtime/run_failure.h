@@ -14,7 +14,7 @@ void run_failure_part_ended(struct agent_attempt *t, uint32_t step, const Mu__St
 
 /* Called when a launch has failed. If others have failed just before it, sets t->facts.hold_usec. The run keeps
  * its resources until then, so that a broken node cannot work through the queue. */
-void run_failure_pace(const struct agent *a, struct agent_attempt *t);
+void run_failure_pace(struct agent_attempt *t);
 
 /* Completes REPORT, which has its cause and exit status already. BATCH is the script's end, or NULL. */
 void run_failure_describe(const struct agent_attempt *t, const Mu__StepEnd *batch, Mu__AttemptEnded *report);

@@ -13,6 +13,7 @@
 #include "proto/base/map.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/wire.pb-c.h"
+#include "proto/value/states.h"
 
 enum { JOBS_MAX = 512, PARKED_MAX = 16, REPORT_MAX = 128 /* as controllers: CTL_BATCH_EVENTS / 2 */ };
 
@@ -224,7 +225,14 @@ static void reported(struct fakectl *f, const Mu__ReportAsk *ask)
 		if (j)
 			j->steps += (unsigned)ask->steps[i]->n_step;
 	}
-	if (ask->n_ended)
+	for (size_t i = 0; i < ask->n_time_limit; i++) {
+		struct job *j = find(f, ask->time_limit[i]->job);
+		if (j && !j->ending) {
+			j->ending = true;
+			j->cause = END_TIME_LIMIT;
+		}
+	}
+	if (ask->n_ended || ask->n_time_limit)
 		changed(f);
 }
 

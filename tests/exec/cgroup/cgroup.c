@@ -156,7 +156,7 @@ static void allow_only(const char *path, const char *rule)
 	      "%s", path);
 }
 
-/* v1: the node's group as the previous release left it, idle and with a job. */
+/* v1: the node's group as release 0.1.0 left it, idle and with a job. */
 static void an_inherited_allow_list_is_cleared(void)
 {
 	char node[256], old[256], path[256], name[400];

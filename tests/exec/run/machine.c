@@ -10,7 +10,6 @@
 #include "exec/run/order.h"
 #include "exec/run/released_record.h"
 #include "proto/schema/pb.h"
-#include "proto/schema/run_rules.h"
 #include "proto/value/states.h"
 
 #define USEC INT64_C(1000000)
@@ -39,7 +38,6 @@ enum event {
 };
 
 struct trial {
-	uint32_t feature_version;
 	enum event event;
 	Mu__RunPhase phase;   /* in which the event happens */
 	bool ignores_sigterm; /* otherwise the script exits with 0 when it gets one */
@@ -75,10 +73,9 @@ static void fail(const struct node *n, const char *what)
 {
 	const struct trial *t = &n->trial;
 
-	cr_assert_fail(
-	    "%s: version %u, event %d in phase %d, ignores SIGTERM %d, crash at %d; phase %d, cause %u", what,
-	    t->feature_version, t->event, t->phase, t->ignores_sigterm, t->crash_at, n->record->phase,
-	    n->record->end_cause);
+	cr_assert_fail("%s: event %d in phase %d, ignores SIGTERM %d, crash at %d; phase %d, cause %u", what,
+		       t->event, t->phase, t->ignores_sigterm, t->crash_at, n->record->phase,
+		       n->record->end_cause);
 }
 
 static bool struck(const struct node *n, enum event event)
@@ -180,7 +177,6 @@ static void observe(struct node *n)
 	n->facts.has_rebooted = n->has_rebooted;
 	n->facts.script = n->script;
 	n->facts.script_end = &n->script_end;
-	n->facts.script_end_usec = n->script_end_usec;
 	n->facts.has_live_steps = n->script == RUN_SCRIPT_RUNNING;
 }
 
@@ -220,7 +216,7 @@ static void stop(struct node *n, bool by_sigkill)
 	const Mu__AttemptRecord *stored = read_record(n);
 
 	CHECK(n, stored->ending && stored->end_cause == n->record->end_cause);
-	if (stored->end_cause == END_TIME_LIMIT && n->order.rules->controllers_enforce_limit)
+	if (stored->end_cause == END_TIME_LIMIT)
 		CHECK(n, n->order.phase == MU__PHASE__PHASE_END);
 	n->facts.kill_usec = n->now_usec + KILL_SEC * USEC;
 	if (by_sigkill)
@@ -335,7 +331,6 @@ static void begin(struct node *n, struct trial trial)
 	n->spec.signal_before_sec = SCRIPT_SEC;
 	mu__attempt_order__init(&n->order);
 	n->order.spec = &n->spec;
-	n->order.rules = mu_run_rules_new(trial.feature_version, &n->arena);
 	n->order.has_phase = n->order.has_time_limit_sec = n->order.has_batch_host = n->order.batch_host =
 	    true;
 	n->order.has_check_health = n->order.check_health = true;
@@ -425,14 +420,11 @@ Test(machine, every_event_in_every_phase)
 {
 	int trials = 0;
 
-	for (uint32_t version = 6; version <= 7; version++)
-		for (enum event event = NO_EVENT; event < EVENTS; event++)
-			for (Mu__RunPhase phase = RUN_PHASE(ACCEPTED); phase <= RUN_PHASE(ENDED); phase++) {
-				trials +=
-				    run_with_every_crash((struct trial){version, event, phase, false, 0});
-				trials +=
-				    run_with_every_crash((struct trial){version, event, phase, true, 0});
-			}
+	for (enum event event = NO_EVENT; event < EVENTS; event++)
+		for (Mu__RunPhase phase = RUN_PHASE(ACCEPTED); phase <= RUN_PHASE(ENDED); phase++) {
+			trials += run_with_every_crash((struct trial){event, phase, false, 0});
+			trials += run_with_every_crash((struct trial){event, phase, true, 0});
+		}
 	printf("%d trials\n", trials);
 }
 
@@ -443,7 +435,7 @@ Test(machine, a_late_order_has_the_same_deadline)
 	} rows[] = {{0, 40}, {12, 28}, {50, 10}, {-5, 40}, {7200, 10}};
 	struct node n;
 
-	begin(&n, (struct trial){.feature_version = 7});
+	begin(&n, (struct trial){0});
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		run_accept(n.record, rows[i].age_sec * USEC, n.now_usec);
 		cr_expect_eq(run_deadline_usec(n.record) - n.now_usec, rows[i].left_sec * USEC, "row %zu", i);
@@ -481,6 +473,9 @@ Test(machine, released_records_get_their_phase)
 		Mu__AttemptRecord record = rows[i].record;
 
 		record.order = &order;
+		run_record_upgrade(&record, false, false);
+		cr_expect(record.phase == rows[i].phase && record.end_cause == rows[i].cause, "row %zu", i);
+		/* The next agent reads what this one has stored. */
 		run_record_upgrade(&record, false, false);
 		cr_expect(record.phase == rows[i].phase && record.end_cause == rows[i].cause, "row %zu", i);
 	}

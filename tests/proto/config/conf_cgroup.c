@@ -65,7 +65,7 @@ Test(conf_cgroup, limits)
 		struct mu_memory_limits m;
 		Mu__Config *config;
 		cr_assert_eq(parse(&f, &arena, &config, &err), 0, "%s: %s", rows[i].text, err.text);
-		mu_cgroup_conf_limits(config, true, NODE_MIB, (uint64_t)rows[i].allocated_mib, &m);
+		mu_cgroup_conf_limits(config, NODE_MIB, (uint64_t)rows[i].allocated_mib, &m);
 		cr_expect_eq(m.ram_bytes, (uint64_t)rows[i].ram_mib << 20, "RAM of row %zu", i);
 		cr_expect_eq(m.soft_bytes, (uint64_t)rows[i].soft_mib << 20, "soft limit of row %zu", i);
 		cr_expect_eq(m.swap_unlimited ? UNLIMITED : (int)(m.swap_bytes >> 20), rows[i].swap_mib,
