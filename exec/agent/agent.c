@@ -57,6 +57,7 @@
 #include "exec/agent/run_programs.h"
 #include "exec/agent/runtime/kernel_check.h"
 #include "exec/agent/runtime/listener.h"
+#include "exec/agent/device_check.h"
 #include "exec/agent/end_reporter.h"
 #include "exec/agent/timeouts.h"
 #include "exec/broadcast/receiver.h"
@@ -782,6 +783,7 @@ static void start(struct agent *a)
 	agent_enroll_load_keys(a);
 	open_groups(a);
 	take_stock(a);
+	device_check(a);
 	gpu_memory_subtract(a);
 	agent_config_check_hardware(a);
 	if (agent_private_share(&a->private, &err))

@@ -88,8 +88,6 @@ static void stop_for_restart(struct agent *a, const char *cause)
 	/* A run keeps the settings with which it began. */
 	for (struct agent_attempt *t = a->attempt; t; t = t->next)
 		if (!t->discarded && run_is_running(t->record)) {
-			t->record->confines_devices = agent_confines_devices(a, t);
-			t->record->has_confines_devices = true;
 			agent_private_record(a, t);
 			agent_attempt_save(t, false);
 		}

@@ -1,4 +1,4 @@
-/* proto/config/conf_cgroup.c: the memory keys of cgroup.conf(5). */
+/* proto/config/conf_cgroup.c: see conf_cgroup.h. */
 #include "proto/config/conf_cgroup.h"
 
 #include <stdlib.h>
@@ -69,13 +69,25 @@ int mu_cgroup_conf_check(enum mu_conf_key key, const char *value, struct mu_err 
 	return 0;
 }
 
-bool mu_cgroup_conf_is_on(const Mu__Config *config, enum mu_conf_key key)
+static bool is_on_by_task_plugin(const Mu__Config *config, enum mu_conf_key key)
 {
 	if (!mu_conf_flag(config, key))
 		return false;
 	if (!mu_conf_is_given(config, MU_KEY_TaskPlugin))
 		return true;
 	return mu_list_has(mu_conf_TaskPlugin(config), "task/cgroup") && mu_conf_stored(config, key);
+}
+
+bool mu_cgroup_conf_is_on(const Mu__Config *config, enum mu_conf_key key)
+{
+	if (key == MU_KEY_ConstrainDevices)
+		return mu_conf_flag(config, key) && !mu_cgroup_conf_is_disabled(config);
+	return is_on_by_task_plugin(config, key);
+}
+
+bool mu_cgroup_conf_is_required(const Mu__Config *config, enum mu_conf_key key)
+{
+	return mu_cgroup_conf_is_on(config, key) && is_on_by_task_plugin(config, key);
 }
 
 const char *mu_cgroup_conf_disabled_by(const Mu__Config *config, enum mu_conf_key key)

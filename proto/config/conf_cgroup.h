@@ -1,4 +1,4 @@
-/* proto/config/conf_cgroup.h: the memory keys of cgroup.conf(5), and the limits that they give a job or step.
+/* proto/config/conf_cgroup.h: which keys of cgroup.conf(5) act, and the memory limits that they give a job or step.
  * Pure. */
 #ifndef PROTO_CONF_CGROUP_H
 #define PROTO_CONF_CGROUP_H
@@ -24,9 +24,13 @@ bool mu_conf_is_cgroup_key(const char *key);
 /* Whether the nodes run their jobs without cgroups. */
 bool mu_cgroup_conf_is_disabled(const Mu__Config *config);
 
-/* Whether KEY, one of the four Constrain keys, acts. A file that names its TaskPlugin needs task/cgroup and a written
- * yes, as in Slurm. */
+/* Whether KEY, one of the four Constrain keys, acts. Devices are confined unless the file says ConstrainDevices=no or
+ * CgroupPlugin=disabled. For the others, a file that names its TaskPlugin needs task/cgroup and a written yes, as in Slurm. */
 bool mu_cgroup_conf_is_on(const Mu__Config *config, enum mu_conf_key key);
+
+/* Whether KEY acts, and a node that cannot enforce it must run no jobs. That is not so where devices are confined
+ * although the file's TaskPlugin, under Slurm's rule, leaves them open. */
+bool mu_cgroup_conf_is_required(const Mu__Config *config, enum mu_conf_key key);
 
 /* Checks VALUE if KEY is a numeric memory key. 0 or MU_EINVAL. */
 int mu_cgroup_conf_check(enum mu_conf_key key, const char *value, struct mu_err *err);

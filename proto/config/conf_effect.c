@@ -308,7 +308,9 @@ void conf__report_confinement(struct conf *c)
 		bool is_on = mu_cgroup_conf_is_on(config, rows[i].key);
 
 		if (written && mu_conf_flag(config, rows[i].key) && !is_on)
-			conf__note(c, key, "has no effect unless TaskPlugin has task/cgroup");
+			conf__note(c, key,
+				   mu_cgroup_conf_is_disabled(config) ? "has no effect with CgroupPlugin=disabled"
+								      : "has no effect unless TaskPlugin has task/cgroup");
 		if (is_on && !(written && has_plugin))
 			conf__differs(c, key,
 				      mu_arena_printf(c->arena,
@@ -318,7 +320,7 @@ void conf__report_confinement(struct conf *c)
 						      rows[i].effect, key));
 	}
 	if (has_plugin && mu_conf_stored(config, MU_KEY_ConstrainDevices) &&
-	    mu_conf_ConstrainDevices(config) && has_gpus(config))
+	    mu_cgroup_conf_is_on(config, MU_KEY_ConstrainDevices) && has_gpus(config))
 		conf__differs(c, "ConstrainDevices",
 			      "confines each step and not each task, so a task that is bound to one GPU can "
 			      "also open the other GPUs of its step");

@@ -61,7 +61,14 @@ bool agent_confines_devices(const struct agent *a, const struct agent_attempt *t
 {
 	if (t->record && t->record->has_confines_devices)
 		return t->record->confines_devices;
-	return mu_cgroup_conf_is_on(a->config, MU_KEY_ConstrainDevices);
+	return a->confines_devices;
+}
+
+/* A later agent may have other settings, or be of the previous release, which has another default. */
+static void record_device_confinement(const struct agent *a, struct agent_attempt *t)
+{
+	t->record->confines_devices = agent_confines_devices(a, t);
+	t->record->has_confines_devices = true;
 }
 
 static void limit_memory(const struct agent *a, uint64_t allocated_mib, struct exe_cgroup_limits *ret)
@@ -104,12 +111,13 @@ void agent_fence_node(struct agent *a)
 		diag_error("%s", err.text);
 }
 
-/* Release 0.1.0 took each CPU for a thread. A step's CPUs must be among those of its job's cgroup. */
-void agent_group_adopt(struct agent *a, const struct agent_attempt *t)
+void agent_group_adopt(struct agent *a, struct agent_attempt *t)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf cpus = {0};
 	struct mu_err err = {0};
 	const char *list = t->order->here ? t->order->here->cpu_list : NULL;
+	record_device_confinement(a, t);
+	/* Release 0.1.0 took each CPU for a thread. A step's CPUs must be among those of its job's cgroup. */
 	if (!mu_cgroup_conf_is_on(a->config, MU_KEY_ConstrainCores) || !a->inventory.host_threads || !list || !list[0])
 		return;
 	if (exe_inventory_cpus(&a->inventory, list, &cpus, &err) ||
@@ -117,12 +125,13 @@ void agent_group_adopt(struct agent *a, const struct agent_attempt *t)
 		diag_error("job %u: %s", t->order->job, err.text);
 }
 
-static void set_up_imex(const struct agent *a, const Mu__AttemptOrder *order, struct exe_cgroup_limits *limits)
+static void set_up_imex(const struct agent *a, const struct agent_attempt *t, struct exe_cgroup_limits *limits)
 {
+	const Mu__AttemptOrder *order = t->order;
 	uint32_t major = order->has_imex_channel ? exe_imex_major() : 0;
 	if (!major)
 		return;
-	if (mu_cgroup_conf_is_on(a->config, MU_KEY_ConstrainDevices)) {
+	if (agent_confines_devices(a, t)) {
 		limits->channels.major = major;
 		limits->channels.count = mu_imex_channel_count(a->live);
 		limits->channels.own = order->imex_channel ? order->imex_channel : INT32_MAX;
@@ -153,6 +162,7 @@ int agent_group_make(struct agent *a, struct agent_attempt *t, struct mu_err *er
 	const Mu__AllocNode *here = t->order->here;
 	if (!here)
 		return mu_fail(err, MU_EINVAL, "the launch request has no resource allocation for this node");
+	record_device_confinement(a, t);
 	int code = agent_limits(a, t, here->mem_mib, here->cpu_list, here->gres, here->n_gres, &arena,
 				&limits, err);
 	limits.pids_max = a->pids_max;
@@ -160,7 +170,7 @@ int agent_group_make(struct agent *a, struct agent_attempt *t, struct mu_err *er
 		limits.mems = exe_gpu_numa_mems(&a->inventory, here->gres, here->n_gres, &arena);
 	if (code)
 		return code;
-	set_up_imex(a, t->order, &limits);
+	set_up_imex(a, t, &limits);
 	return job_cgroup_make(a, t, &limits, err);
 }
 

@@ -49,7 +49,7 @@ void agent_task_programs(const struct agent *a, Mu__StepOrder *o, ProtobufCBinar
 void agent_end_with_job(const struct agent_attempt *t, const Mu__StepOrder *step, Mu__StepEnd *end);
 
 /* Prepares the cgroup of a job that an earlier agent started for the steps that this agent starts. */
-void agent_group_adopt(struct agent *a, const struct agent_attempt *t);
+void agent_group_adopt(struct agent *a, struct agent_attempt *t);
 /* Time since the step was launched, whatever the wall clock has done. */
 int64_t agent_step_age_usec(const Mu__StepOrder *o);
 

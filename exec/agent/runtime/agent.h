@@ -212,6 +212,7 @@ struct agent {
 	const char *dynamic_conf, *future_feature;
 	char *topology; /* from --conf, or NULL */
 	char *cgroup_fault; /* why no job can start here, or NULL */
+	bool confines_devices; /* of new runs: see device_check.h */
 	struct mu_arena conf_arena;
 	Mu__Config *config;
 	const Mu__NodeConf *conf;
