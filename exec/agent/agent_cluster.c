@@ -78,6 +78,8 @@ enum { SMALL_CLUSTER_NODES = 1000, QUICK_POLL_MSEC = 4000, QUICK_ANSWER_MSEC = 2
 /* The longest wait of a poll, and the time beyond it in which a controller must answer. */
 static unsigned poll_wait_msec, answer_msec;
 static bool clock_fault_sent, munge_fault_sent, slurm_job_sent;
+static bool controllers_are_old;
+static const char OLD_CONTROLLERS_FAULT[] = "The controllers are too old for this agent: upgrade them to " MU_VERSION;
 static bool self_check_changed; /* since the last registration */
 
 static void ask(struct agent_link *l, Mu__Request *r, unsigned timeout_msec)
@@ -178,6 +180,8 @@ static void ask_register(struct agent *a, struct agent_link *link)
 	munge_fault_sent = munge_fault != NULL;
 	if (!node.fault)
 		node.fault = (char *)munge_fault;
+	if (controllers_are_old)
+		node.fault = (char *)OLD_CONTROLLERS_FAULT;
 	if (self_check_fault())
 		node.fault = (char *)self_check_fault();
 	node.has_check_failed = node.check_failed = self_check_fault() != NULL;
@@ -362,6 +366,22 @@ static void follow_clock_fault(struct agent *a)
 	agent_wait_report(&cause);
 }
 
+/* Under controllers that are behind the previous release, the node likewise keeps its jobs and takes no new ones. */
+static void follow_controller_release(struct agent *a, const Mu__Reply *reply)
+{
+	bool is_founded = !reply->has_feature_version || reply->feature_version;
+	bool are_old = is_founded && reply->feature_version < MU_PREVIOUS_LEVEL;
+
+	if (are_old == controllers_are_old)
+		return;
+	controllers_are_old = are_old;
+	a->register_wanted = true;
+	if (are_old)
+		diag_error("%s", OLD_CONTROLLERS_FAULT);
+	else
+		a->config_wanted = true; /* Their upgrade stores the keys that they ignored, under the same hash. */
+}
+
 static void take_poll_answer(struct agent *a)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -396,6 +416,7 @@ static void take_poll_answer(struct agent *a)
 	if (asked == AGENT_ASKED_POLL)
 		a->clear_text = reply->refuses_clear_text ? AGENT_CLEAR_TEXT_REFUSED : AGENT_CLEAR_TEXT_ALLOWED;
 	if (asked == AGENT_ASKED_POLL) {
+		follow_controller_release(a, reply);
 		host_check_follow(a, reply->check_id);
 		agent_dynamic_find_address(a);
 	}

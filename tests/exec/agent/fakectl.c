@@ -12,6 +12,7 @@
 #include "proto/base/hash.h"
 #include "proto/base/map.h"
 #include "proto/schema/pb.h"
+#include "proto/schema/version.h"
 #include "proto/schema/wire.pb-c.h"
 #include "proto/value/states.h"
 
@@ -153,6 +154,8 @@ static void answer(struct fakectl *f, struct wire_call *call, const struct auth_
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0}, envelope = {0};
 	struct mu_err err = {0};
+	reply->has_feature_version = true;
+	reply->feature_version = MU_LEVEL;
 	mu_pb_pack(&reply->base, &body);
 	if (auth_seal_reply(&f->keys, who, (struct mu_view){body.data, body.len}, &envelope, &err))
 		printf("fakectl: %s\n", err.text);
