@@ -13,7 +13,7 @@ def answers(c: Cluster, build: str, jobs: list[int], moment: str) -> list[object
 
     found: list[object] = []
     for job in jobs:
-        reply = json.loads(why(job, "--json=2", "--what-would-help"))
+        reply = json.loads(why(job, "--json=2"))
         del reply["meta"]
         for name in ("steps", "step_count"):
             reply["story"].pop(name, None)
