@@ -55,8 +55,10 @@ static char *name_of(const struct search *s, const struct sch_job_change *change
 {
 	bool is_gres = is_gres_list(s->o.field);
 
+	if (change->method == SCH_BY_RELEASE)
+		return mu_arena_strdup(s->t.arena, "Hold");
 	if (change->method != SCH_BY_RESUBMISSION)
-		return mu_arena_strdup(s->t.arena, is_gres ? gres_entry(s)->name : s->o.name);
+		return mu_arena_strdup(s->t.arena, is_gres ? gres_entry(s)->name : s->o.key);
 	if (is_gres && !sch__same(gres_entry(s)->name, "gpu"))
 		return mu_arena_strdup(s->t.arena, "--tres-per-task");
 	return mu_arena_printf(s->t.arena, "--%s", s->o.option->name);
@@ -518,7 +520,7 @@ static void try_throttle(struct search *s)
 	if (!is_throttled(s->t.job))
 		return;
 	select_field(s, PB_JobSpec_array);
-	s->o.name = s->o.key = "ArrayTaskThrottle";
+	s->o.key = "ArrayTaskThrottle";
 	change.throttle = sch__throttle_taken(s->t.job) + 1;
 	struct sch_change_result result = try_change(s, &change);
 
@@ -532,12 +534,11 @@ static bool try_special_field(struct search *s)
 
 	switch (s->o.field->id) {
 	case PB_JobSpec_hold:
-		s->o.name = "Hold";
 		if (spec->hold)
 			try_without(s, SCH_BY_RELEASE, "yes", "");
 		return true;
 	case PB_JobSpec_begin_usec:
-		s->o.name = s->o.key = "StartTime";
+		s->o.key = "StartTime";
 		if (spec->begin_usec)
 			try_without(s, SCH_BY_START_NOW,
 				    number_text(s, (uint64_t)spec->begin_usec / SCH_USEC), "now");

@@ -35,16 +35,6 @@ static const struct {
     {PB_JobSpec_switches, OPT_switches},	{PB_JobSpec_near_gpus, OPT_gres_flags},
 };
 
-/* Released names of advice that are not the first key of the field. */
-static const struct {
-	uint32_t field;
-	const char *name;
-} released_names[] = {
-    {PB_JobSpec_nodes_min, "Nodes"},
-    {PB_JobSpec_ntasks, "Tasks"},
-    {PB_JobSpec_cpus_per_task, "CPUs/Task"},
-};
-
 static const struct mu_option *option_of(const ProtobufCFieldDescriptor *field)
 {
 	for (size_t i = 0; i < sizeof own_fields / sizeof *own_fields; i++)
@@ -77,10 +67,7 @@ bool sch__job_option(const ProtobufCFieldDescriptor *field, struct mu_arena *are
 
 	if (!key)
 		return ret->option != NULL;
-	ret->name = ret->key = mu_arena_printf(arena, "%.*s", (int)strcspn(key->keys, " "), key->keys);
+	ret->key = mu_arena_printf(arena, "%.*s", (int)strcspn(key->keys, " "), key->keys);
 	ret->key_can_clear = !key->field && *mu_options[key->option].field;
-	for (size_t i = 0; i < sizeof released_names / sizeof *released_names; i++)
-		if (released_names[i].field == field->id)
-			ret->name = released_names[i].name;
 	return true;
 }

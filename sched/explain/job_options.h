@@ -12,7 +12,6 @@ struct sch_job_option {
 	const ProtobufCFieldDescriptor *field; /* of JobSpec */
 	const struct mu_option *option;	       /* of sbatch; NULL if there is none */
 	const char *key;		       /* of scontrol update; NULL if there is none */
-	const char *name;		       /* with a key: what the advice calls it */
 	bool key_can_clear;
 };
 

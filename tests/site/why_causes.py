@@ -77,7 +77,7 @@ def own_reservation(site):
 def other_reservation(site):
     site.lines.append("resv theirs create start=0 duration=%d nodes=n[1-3] users=bob" % site.rng.randint(60, 900))
     site.own("-N3 --exclusive")
-    return ["Reservation theirs has n[1-3]", "5 idle nodes: 3 are reserved; 2 suit it, but are not enough."], "Nodes"
+    return ["Reservation theirs has n[1-3]", "5 idle nodes: 3 are reserved; 2 suit it, but are not enough."], "NumNodes"
 
 
 def scattered_gpus(site):
@@ -171,7 +171,7 @@ def maintenance(site):
 def drained_nodes(site):
     site.lines.append("node n[1-2] drain reason=fan")
     site.own("-N4")
-    return ["has no expected start", "2 are out of service: n[1-2]", "fan", "2 are out of service (n[1-2]); 3 suit it"], "Nodes"
+    return ["has no expected start", "2 are out of service: n[1-2]", "fan", "2 are out of service (n[1-2]); 3 suit it"], "NumNodes"
 
 
 def closed_partition(site):
@@ -190,7 +190,7 @@ def user_limit(site):
     site.lines.append("qos normal MaxJobsPerUser=20 MaxTRESPerUser=gres/gpu=16")
     site.own("-N4 --gres=gpu:3")
     site.own("-N5 --gres=gpu:1")
-    return ["of QOS normal for ", "is 16 GPUs; 12 are used and this job would add 5."], "Nodes"
+    return ["of QOS normal for ", "is 16 GPUs; 12 are used and this job would add 5."], "NumNodes"
 
 
 CAUSES = [queue, feature, own_reservation, other_reservation, scattered_gpus, exclusive, tier, limit, singleton, chain, held_root,

@@ -126,9 +126,9 @@ static char *update_word(struct story *s, const Mu__Help *help)
 {
 	static const char *const prefixes[][2] = {
 	    {"TimeLimit", "-t"},
-	    {"Nodes", "-N"},
-	    {"Tasks", "-n"},
-	    {"CPUs/Task", "-c"},
+	    {"NumNodes", "-N"},
+	    {"NumTasks", "-n"},
+	    {"CPUsPerTask", "-c"},
 	    {"MinMemoryNode", "--mem="},
 	    {"MinMemoryCPU", "--mem-per-cpu="},
 	    {"TasksPerNode", "--ntasks-per-node="},
