@@ -17,6 +17,7 @@
 #include "proto/config/conf_net.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
+#include "proto/schema/request.h"
 #include "proto/schema/version.h"
 
 enum {
@@ -166,7 +167,7 @@ static int ask_issuer(struct join *j, Mu__JoinAsk *ask, Mu__Reply **ret, struct 
 	request.client = (char *)"muster " MU_VERSION;
 	request.ask_case = MU__REQUEST__ASK_JOIN;
 	request.join = ask;
-	mu_pb_pack(&request.base, &body);
+	mu_request_pack(&request, &body);
 	wire_client_single_round(route.wire, true);
 	int rc = client_exchange(&route, (struct mu_view){body.data, body.len}, arena, &reply, err);
 

@@ -31,6 +31,7 @@
 #include "proto/schema/field_numbers.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
+#include "proto/schema/request.h"
 #include "proto/schema/version.h"
 #include "proto/value/moment.h"
 
@@ -481,7 +482,7 @@ static bool find_current_controller(struct cli *c)
 
 	request.ask_case = MU__REQUEST__ASK_PING;
 	request.ping = &ask;
-	mu_pb_pack(&request.base, &body);
+	mu_request_pack(&request, &body);
 	c->page = NULL;
 	c->skip_local = c->local && !c->all_local;
 	for (unsigned i = 0; i < c->conf.controllers && !found && cli_mono_msec() < until; i++) {
@@ -570,7 +571,7 @@ static int ask_within(struct cli *c, Mu__Request *request, int64_t birth_usec, u
 	request->client = client;
 	request->cluster = (char *)c->followed;
 	request->seen = cli_generation_seen(c, request);
-	mu_pb_pack(&request->base, &body);
+	mu_request_pack(request, &body);
 	request->id = NULL;
 	request->client = request->cluster = NULL;
 	if (request->ask_case == MU__REQUEST__ASK_QUERY) {

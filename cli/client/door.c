@@ -54,7 +54,6 @@ int cli_job_ask(struct cli *c, struct cli_job *j, uint32_t until, uint32_t wait_
 	if (j->row->has_job_key && j->row->job_key.len == sizeof j->key) {
 		memcpy(j->key, j->row->job_key.data, sizeof j->key);
 		j->has_key = true;
-		j->allows_clear_text = !reply->refuses_clear_text;
 	} else if (reply->operator_key.len == sizeof j->key) {
 		memcpy(j->key, reply->operator_key.data, sizeof j->key);
 		j->has_key = j->is_operator = true;
@@ -334,7 +333,6 @@ struct call {
 	const struct cli_door *door;
 	uint8_t kind, answer_kind;
 	struct mu_view body;
-	bool clear_text; /* the step daemon cannot encrypt, although its agent can */
 	int fd;
 	struct stream_reader reader;
 	struct mu_buf out, answer;
@@ -366,26 +364,6 @@ static bool keeps_waiting(struct cli *c, struct call *k, int code)
 	int rc = cli_job_ask(c, &job, 2, 0, &err);
 
 	return rc ? cli_controllers_are_away(rc) : !cli_job_is_gone(&job, rc, k->door->node);
-}
-
-/* The link of release 0.1.0: only the request is authenticated. */
-static int prove_in_clear(const struct cli *c, struct call *k, const uint8_t *nonce, struct mu_err *err)
-{
-	static bool warned;
-	uint8_t proof[MU_HASH_BYTES];
-
-	if (!k->job->allows_clear_text)
-		return mu_fail(err, MU_EVERSION,
-			       "the agent on %s cannot encrypt, and this cluster refuses unencrypted connections; "
-			       "upgrade Muster on that node, or have the administrator set MusterAllowClearText=yes",
-			       k->door->node);
-	if (!warned)
-		cli_warning(c, "the connection to %s is not encrypted: an older release runs there "
-			   "(MusterAllowClearText=no forbids this)", k->door->node);
-	warned = true;
-	stream_proof(k->job->key, nonce, k->body, proof);
-	stream_put(&k->out, STREAM_PROOF, 0, proof, sizeof proof);
-	return 0;
 }
 
 /* An agent without the job's key cannot authenticate its refusal, so the text is not shown. */
@@ -423,15 +401,14 @@ static int authenticate(struct cli *c, struct call *k, struct mu_err *err)
 		rc = read_frame(c, k->fd, &k->reader, &f, err);
 	if (rc)
 		return rc;
-	if (f.kind != STREAM_HELLO || f.payload.len != STREAM_NONCE)
+	if (f.kind != STREAM_HELLO || f.payload.len != STREAM_HELLO_BYTES)
 		return mu_fail(err, MU_EPROTO, "Protocol error: the node's reply is not from muster-agent");
 	/* A command on the node needs no key, but finds no Unix socket while a new agent replaces that. */
 	if (!k->job->has_key && cli_door_local(c, k->door->node))
 		return mu_fail(err, MU_ECONNECT, "The agent on %s is restarting; try again", k->door->node);
 	if (!k->job->has_key)
 		return mu_fail(err, MU_EPERM, "%s", mu_strerror(MU_EPERM));
-	return f.channel & STREAM_CAN_ENCRYPT && !k->clear_text ? encrypt_link(c, k, err)
-								: prove_in_clear(c, k, f.payload.data, err);
+	return encrypt_link(c, k, err);
 }
 
 /* Connects, sends the request, and reads an answer of kind WANTED into RET. Returns as cli_door_ask. */
@@ -489,12 +466,6 @@ int cli_door_ask(struct cli *c, const struct cli_job *j, const struct cli_door *
 	void *granted = NULL;
 	int rc = exchange(c, &k, STREAM_GRANTED, &mu__step_granted__descriptor, &granted, err);
 
-	/* sattach to a step that was started before its node was upgraded. */
-	if (rc == MU_EVERSION && kind == STREAM_ATTACH && k.reader.cipher && j->allows_clear_text) {
-		hang_up(&k);
-		k.clear_text = true;
-		rc = exchange(c, &k, STREAM_GRANTED, &mu__step_granted__descriptor, &granted, err);
-	}
 	if (rc)
 		return rc;
 	*ret = granted;

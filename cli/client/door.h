@@ -18,7 +18,6 @@ struct cli_job {
 	uint8_t key[STREAM_KEY];
 	bool has_key;
 	bool is_operator; /* the job is another user's, and the key only a stream_operator_key */
-	bool allows_clear_text; /* to agents that cannot encrypt; the controller says so with the key */
 	bool waits_for_answer; /* of a paused agent, without a limit and without asking the controllers */
 	Mu__JobRow *row; /* once it was asked for */
 };

@@ -105,10 +105,6 @@ void agent_attach_take(struct agent *a, struct agent_client *c)
 	if (code == 0 && c->reader.in.len != c->reader.used)
 		code = mu_fail(&err, MU_EPROTO,
 			       "protocol error: data received before the attach request was accepted");
-	if (code == 0 && c->reader.cipher && !agent_step_is_lead(s) && !ask->look_only && !s->order->has_link)
-		code = mu_fail(&err, MU_EVERSION,
-			       "StepId=%u.%u was started by an older release, which cannot encrypt; run sattach on %s",
-			       t->order->job, ask->step, a->node);
 	if (code) {
 		agent_refuse(c, code, code == MU_ENODEBUSY, err.text);
 		return;

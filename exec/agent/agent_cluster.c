@@ -63,7 +63,6 @@
 #include "log/os/diag.h"
 #include "proto/base/hash.h"
 #include "proto/config/conf.h"
-#include "proto/config/conf_cgroup.h"
 #include "proto/config/conf_fields.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/pieces.h"
@@ -133,6 +132,7 @@ static bool waits_for_health_check(const struct agent *a)
 	return !run_table_has_running(a);
 }
 
+/* Controllers of 0.7.0 read it. */
 static Mu__AgentRelease *describe_release(struct mu_arena *arena)
 {
 	Mu__AgentRelease *release = mu_arena_alloc(arena, sizeof *release);
@@ -413,8 +413,6 @@ static void take_poll_answer(struct agent *a)
 	}
 	a->last_code = 0;
 	a->answered_boot_usec = exe_boot_usec();
-	if (asked == AGENT_ASKED_POLL)
-		a->clear_text = reply->refuses_clear_text ? AGENT_CLEAR_TEXT_REFUSED : AGENT_CLEAR_TEXT_ALLOWED;
 	if (asked == AGENT_ASKED_POLL) {
 		follow_controller_release(a, reply);
 		host_check_follow(a, reply->check_id);

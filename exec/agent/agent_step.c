@@ -11,7 +11,6 @@
 #include <strings.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <sys/random.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -96,9 +95,8 @@ static void say_hello(struct agent_client *c)
 	setsockopt(c->fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle, sizeof idle);
 	setsockopt(c->fd, IPPROTO_TCP, TCP_KEEPINTVL, &pause, sizeof pause);
 	setsockopt(c->fd, IPPROTO_TCP, TCP_KEEPCNT, &tries, sizeof tries);
-	if (getrandom(c->nonce, sizeof c->nonce, 0) != (ssize_t)sizeof c->nonce)
-		abort();
-	stream_put(&c->out, STREAM_HELLO, STREAM_CAN_ENCRYPT, c->nonce, sizeof c->nonce);
+	static const uint8_t padding[STREAM_HELLO_BYTES];
+	stream_put(&c->out, STREAM_HELLO, STREAM_CAN_ENCRYPT, padding, sizeof padding);
 	agent_client_flush(c);
 }
 
@@ -821,7 +819,7 @@ static bool take_request(struct agent *a, struct agent_client *c, const struct s
 {
 	if (c->waits_for_user) /* A client says nothing between its request and the answer. */
 		return false;
-	if (f->kind == STREAM_PROOF || f->kind == STREAM_SECURE)
+	if (f->kind == STREAM_SECURE)
 		return agent_handshake_take(a, c, f);
 	if (f->kind != STREAM_STEP_ASK && f->kind != STREAM_HOLD && f->kind != STREAM_USAGE_ASK &&
 	    f->kind != STREAM_ATTACH && f->kind != STREAM_LEAD && f->kind != STREAM_LIMIT && f->kind != STREAM_NOTIFY &&

@@ -16,6 +16,7 @@
 #include "log/os/clock.h"
 #include "proto/base/map.h"
 #include "proto/schema/pb.h"
+#include "proto/schema/request.h"
 
 enum { NOTHING, CONNECTING, ASKING };
 enum { BACK_OFF_MSEC = 1000, SWEEP_USEC = 50000, EVENTS = 256, PAGE = 65536, HELLO = 8, HEAD = 12 };
@@ -132,7 +133,7 @@ void chorus_ask(struct chorus *c, struct chorus_voice *v, Mu__Request *r)
 	struct mu_err err = {0};
 	uint8_t head[HEAD];
 
-	mu_pb_pack(&r->base, &body);
+	mu_request_pack(r, &body);
 	memcpy(c->keys.node_secret, v->secret, sizeof v->secret);
 	memcpy(c->keys.node_public, v->public_key, sizeof v->public_key);
 	if (auth_session_seal_request(&v->auth, &c->keys, v->name, clock_wall_usec(), (struct mu_view){body.data, body.len},

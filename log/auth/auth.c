@@ -280,17 +280,13 @@ static struct mu_view present(struct mu_view v)
 	return (struct mu_view){v.data ? v.data : (const uint8_t *)"", v.len};
 }
 
-/* Puts BODY into E: sealed to the cluster in ROOM, with a reply key, when KEYS know the cluster. */
+/* Puts BODY into E: sealed to the cluster in ROOM, with a reply key. */
 static int fill_body(const struct auth_keys *keys, struct mu_view body, struct envelope *e,
 		     struct mu_buf *room, struct auth_sent *sent, struct mu_err *err)
 {
 	uint8_t curve[32];
 	struct mu_hash prefix;
 	*sent = (struct auth_sent){0};
-	if (!keys || !keys->has_public) {
-		e->field[F_BODY] = present(body);
-		return 0;
-	}
 	crypto_box_keypair(sent->reply_public, sent->reply_secret);
 	sent->sealed = true;
 	e->field[F_REPLY_KEY] = (struct mu_view){sent->reply_public, sizeof sent->reply_public};
@@ -321,15 +317,14 @@ static int seal_remote(const struct auth_keys *keys, const struct auth_bearer *t
 	MU_CLEANUP(mu_buf_free) struct mu_buf room = {0}, credential = {0}, keyed_body = {0};
 	struct mu_hash mark;
 	uint8_t binding_key[crypto_auth_KEYBYTES], binding[crypto_auth_BYTES];
-	bool is_sealed = keys && keys->has_public;
+	if (!keys || !keys->has_public)
+		return mu_fail(err, MU_EAUTH, "a request over the network needs the cluster's public key");
 	auth__sodium();
-	if (is_sealed) {
-		crypto_auth_keygen(binding_key);
-		mu_buf_add(&keyed_body, binding_tag, sizeof binding_tag);
-		mu_buf_add(&keyed_body, binding_key, sizeof binding_key);
-		mu_buf_add(&keyed_body, body.data, body.len);
-		body = (struct mu_view){keyed_body.data, keyed_body.len};
-	}
+	crypto_auth_keygen(binding_key);
+	mu_buf_add(&keyed_body, binding_tag, sizeof binding_tag);
+	mu_buf_add(&keyed_body, binding_key, sizeof binding_key);
+	mu_buf_add(&keyed_body, body.data, body.len);
+	body = (struct mu_view){keyed_body.data, keyed_body.len};
 	int code = fill_body(keys, body, &e, &room, &sent, err);
 	if (code)
 		return code;
@@ -339,10 +334,8 @@ static int seal_remote(const struct auth_keys *keys, const struct auth_bearer *t
 	if (code)
 		return code;
 	e.field[F_MUNGE] = (struct mu_view){credential.data, credential.len};
-	if (is_sealed) {
-		crypto_auth(binding, credential.data, credential.len, binding_key);
-		e.field[F_BINDING] = (struct mu_view){binding, sizeof binding};
-	}
+	crypto_auth(binding, credential.data, credential.len, binding_key);
+	e.field[F_BINDING] = (struct mu_view){binding, sizeof binding};
 	finish_request(&e, out, &sent);
 	if (ret_sent)
 		*ret_sent = sent;

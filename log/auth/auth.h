@@ -97,8 +97,8 @@ struct auth_sent {
 };
 
 /* Appends the envelope of a user's request to OUT. MUNGE false (Unix socket): no credential, the kernel
- * vouches. MUNGE true: a MUNGE credential, and sealed when KEYS (may be NULL) has the cluster's public key.
- * RET_SENT may be NULL when MUNGE is false. 0, or MU_EAUTH with the daemon's reason. */
+ * vouches. MUNGE true: a MUNGE credential, and sealed to the cluster's public key in KEYS.
+ * KEYS and RET_SENT may be NULL when MUNGE is false. 0, or MU_EAUTH if the key is missing or the daemon fails. */
 int auth_seal_user(const struct auth_keys *keys, struct mu_view body, bool munge, struct mu_buf *out,
 		   struct auth_sent *ret_sent, struct mu_err *err);
 struct auth_bearer {
@@ -156,6 +156,7 @@ struct auth_who {
 /* Gives the enrolled public key of NODE; MU_ENOENT when it is not enrolled. Any thread. */
 typedef int (*auth_node_key)(void *arg, const char *node, uint8_t ret_public[32]);
 /* Says who sent ENVELOPE. KEYS opens sealed bodies (NULL: they are refused). LOOKUP NULL: no node is known.
+ * A request that is not encrypted or not bound passes too: the caller refuses it, once it has read the sender's release.
  * RET_BODY lies in ENVELOPE or ARENA. On failure RET_WHO names nobody (uid -1, no credential) but says where
  * and how a refusal must be sent (host, request, reply_key, flags): give it to auth_seal_reply, and the asker
  * can believe the refusal. 0; MU_EPROTO (malformed), MU_EVERSION, MU_EAUTH (not proven: the sentence says

@@ -5,8 +5,8 @@
  *   proof  = "token:" TIME_USEC ":" HEADER "." PAYLOAD ":" HEX(HMAC(signature, TIME_USEC NUL mark))
  *   sealed = "token:" NUL crypto_box_seal(mark, TIME_USEC NUL, AS_USER NUL, TOKEN NUL)   to the cluster's key
  *
- * For a proof the controller computes the signature itself, which works only for HS256. Release 0.1.0 knows only
- * that form, so it is used whenever it can be. */
+ * For a proof the controller computes the signature itself, which works only for HS256. It needs no public-key
+ * operation, so it is used whenever it can be. */
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -118,10 +118,9 @@ int auth__token_encode(const struct auth_keys *keys, const struct auth_bearer *b
 	if (!bearer->as_user && encode_proof(bearer->token, time, mark, out))
 		return 0;
 	uint8_t current[32];
-	if (keys)
-		auth_rotation_current(keys->cluster_public, current);
-	if (!keys || !keys->has_public || crypto_sign_ed25519_pk_to_curve25519(cluster, current))
-		return mu_fail(err, MU_EAUTH, "the token cannot be sent without the cluster's public key");
+	auth_rotation_current(keys->cluster_public, current);
+	if (crypto_sign_ed25519_pk_to_curve25519(cluster, current))
+		return mu_fail(err, MU_EAUTH, "the cluster's public key is invalid");
 	mu_buf_add(&plain, mark->b, sizeof mark->b);
 	mu_buf_printf(&plain, "%s%c%s%c%s%c", time, 0, bearer->as_user ? bearer->as_user : "", 0, bearer->token, 0);
 	mu_buf_add(out, prefix, sizeof prefix);

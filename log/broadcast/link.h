@@ -1,7 +1,7 @@
 /* log/broadcast/link.h: the connection between a sender and a receiver of a broadcast.
  *
- * The sender connects to an agent as srun does, and sends a StepAsk with the field broadcast. An agent up to 0.5.0
- * answers STREAM_GRANTED. A later one passes the connection to a receiver, and these channels of STREAM_BROADCAST follow:
+ * The sender connects to an agent as srun does, and sends a StepAsk with the field broadcast. The agent
+ * passes the connection to a receiver, and these channels of STREAM_BROADCAST follow:
  *
  *   <- ACCEPTED       the destination can be written
  *   -> BLOCK or LZ4   the file, in order

@@ -21,11 +21,6 @@ int broadcast_refusal(const struct stream_frame *message, struct mu_err *err)
 	return mu_fail(err, refused->busy ? MU_EBUSY : refused->code, "%s", refused->text);
 }
 
-static int fail_old_agent(struct mu_err *err)
-{
-	return mu_fail(err, MU_EVERSION, "the agent is too old to receive a broadcast; upgrade it");
-}
-
 static int read_message(struct broadcast_link *link, struct stream_frame *ret, struct mu_err *err)
 {
 	int rc;
@@ -43,8 +38,6 @@ static int encrypt_link(const struct broadcast_sender *sender, const char *node,
 
 	if (read_message(link, &message, err))
 		return err->code;
-	if (message.kind == STREAM_HELLO && !(message.channel & STREAM_CAN_ENCRYPT))
-		return fail_old_agent(err);
 	MU_CLEANUP(stream_handshake_free)
 	struct stream_handshake *handshake = stream_secure_hello(sender->job_key, sender->job, &link->out);
 
@@ -85,13 +78,11 @@ int broadcast_offer(const struct broadcast_sender *sender, const Mu__BroadcastNo
 
 	if (connect_link(sender, node, ask->port_range, link, err))
 		return err->code;
-	request.has_job = request.has_number_only = request.number_only = true;
+	request.has_job = true;
 	request.job = sender->job;
 	request.broadcast = ask;
 	broadcast_link_put(link, STREAM_STEP_ASK, 0, &request.base);
 	if (read_message(link, &answer, err))
 		return err->code;
-	if (answer.kind == STREAM_GRANTED)
-		return fail_old_agent(err);
 	return broadcast_message_is(&answer, BROADCAST_ACCEPTED) ? 0 : broadcast_refusal(&answer, err);
 }

@@ -14,7 +14,7 @@ struct broadcast_sender {
 };
 
 /* Connects LINK to NODE, and blocks until the node has accepted ASK. The caller closes LINK in any case. Returns 0,
- * MU_EVERSION if the agent is too old, or a code of broadcast_link_poll or broadcast_refusal. */
+ * or a code of broadcast_link_poll or broadcast_refusal. */
 int broadcast_offer(const struct broadcast_sender *sender, const Mu__BroadcastNode *node,
 		    Mu__BroadcastAsk *ask, struct broadcast_link *link, struct mu_err *err);
 

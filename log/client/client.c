@@ -12,6 +12,7 @@
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
+#include "proto/schema/request.h"
 #include "proto/schema/version.h"
 
 enum { SERVERS_MAX = 16, DEFAULT_PORT = 6817, RETRY_MSEC = 100, LOCAL_MSEC = 2000 };
@@ -140,7 +141,7 @@ int client_request_socket(const char *path, const Mu__Request *request, unsigned
 	const char *address = mu_arena_printf(arena, "ipc://%s", path);
 	struct client_route route = {.wire = wire_client_new(&address, 1), .timeout_msec = timeout_msec};
 
-	mu_pb_pack(&request->base, &body);
+	mu_request_pack(request, &body);
 	int rc = client_exchange(&route, (struct mu_view){body.data, body.len}, arena, ret_reply, err);
 
 	wire_client_free(route.wire);
@@ -209,7 +210,7 @@ int client_request(struct client *client, const Mu__Request *request, unsigned t
 	id.nonce = (ProtobufCBinaryData){sizeof nonce, nonce};
 	sent.id = &id;
 	sent.client = "muster " MU_VERSION;
-	mu_pb_pack(&sent.base, &body);
+	mu_request_pack(&sent, &body);
 
 	struct exchange x = {
 	    .client = client, .body = {body.data, body.len}, .arena = arena, .deadline_usec = deadline};

@@ -25,7 +25,6 @@
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/rpc/voters.h"
 #include "log/ctld/rpc/wait.h"
-#include "log/ctld/runtime/clear_text.h"
 #include "log/ctld/runtime/groups.h"
 #include "log/ctld/runtime/pacing.h"
 #include "log/ctld/runtime/clock.h"
@@ -138,7 +137,6 @@ static void on_committed(void *arg, uint64_t pos, const struct log_entry *entry,
 	ctl_level_hold_committed(c);
 	ctl_node_keys_follow(c->st, &c->changes);
 	ctl_groups_follow(c->st, &c->changes);
-	atomic_store(&c->clear_text, ctl_clear_text_allowed(c->st));
 	ctl_member_refresh(c);
 	atomic_store(&c->feature_version, sch_level(c->st));
 	ctl_pass_end(c, pos, c->passing);
@@ -207,7 +205,7 @@ static void found(struct ctl *c)
 	if (ctl_conf_fits(founded.config, &err))
 		diag_fatal("Cannot bootstrap the cluster from %s: %s", c->opt.conf_path, err.text);
 	add_files(c, &founded);
-	founded.has_always_encrypted = founded.always_encrypted = 1;
+	founded.has_always_encrypted = founded.always_encrypted = 1; /* 0.7.0 reads it. */
 	founded.has_on_request = founded.on_request = ctl_key_use_on_request();
 	founded.has_level = 1;
 	founded.level = MU_LEVEL;

@@ -24,7 +24,6 @@
 #include "log/ctld/rpc/follow.h"
 #include "log/ctld/metrics/endpoint.h"
 #include "log/ctld/rpc/request.h"
-#include "log/ctld/runtime/clear_text.h"
 #include "log/ctld/runtime/disk.h"
 #include "log/ctld/runtime/first_start.h"
 #include "log/ctld/runtime/health.h"
@@ -513,7 +512,6 @@ static void start_or_die(struct ctl *c)
 			   c->state_dir, sch_level(c->st), MU_VERSION, MU_LEVEL);
 	view_tip(c->view, &c->chain, NULL, NULL);
 	ctl_node_keys_follow(c->st, NULL);
-	atomic_store(&c->clear_text, ctl_clear_text_allowed(c->st));
 	ctl_member_refresh(c);
 	atomic_store(&c->feature_version, sch_level(c->st));
 	if (ctl_pass_open(c, &err))

@@ -4,7 +4,7 @@ musterd_deps = [filter_pb_dep, program_dep, auth_jwt_dep, microhttpd_dep, client
 musterd_exe = executable('musterd', files(
     '../shared/entry_fold.c', '../shared/setup.c',
     '../shared/address.c',
-    'runtime/clock.c', 'runtime/denied.c', 'runtime/disk.c', 'runtime/drain_health.c', 'runtime/health.c', 'runtime/heap.c', 'runtime/line.c', 'runtime/clear_text.c', 'runtime/nodekeys.c', 'runtime/post.c',
+    'runtime/clock.c', 'runtime/denied.c', 'runtime/disk.c', 'runtime/drain_health.c', 'runtime/health.c', 'runtime/heap.c', 'runtime/line.c', 'runtime/nodekeys.c', 'runtime/post.c',
     'runtime/reply.c', 'runtime/req.c', 'runtime/rights.c', 'runtime/stamp.c', 'runtime/startup.c', 'runtime/trace.c',
     'runtime/pacing.c', 'runtime/quota.c', 'runtime/req_quota.c', 'rpc/log_quota.c', 'rpc/wait.c',
     'runtime/traffic.c', 'view/slow_query.c', 'view/test_only.c', 'view/workers.c',
@@ -19,6 +19,7 @@ musterd_exe = executable('musterd', files(
     'rpc/asked.c', 'rpc/edge.c', 'rpc/follow.c', 'rpc/follow_log.c', 'rpc/gauges.c', 'rpc/member.c', 'rpc/poll.c',
     'rpc/blobs.c', 'rpc/normalize.c', 'rpc/request.c', 'rpc/resolve.c',
     'rpc/join.c', 'rpc/voters.c', 'runtime/quorum.c', 'runtime/tie_breaker.c',
+    'rpc/old_agent.c', 'rpc/peer_release.c', 'runtime/repeat_limit.c',
     'runtime/key_use.c', 'rpc/node_identity.c', 'watch/links.c',
     'runtime/first_start.c', 'runtime/generation.c', 'rpc/enroll.c', 'rpc/node_checks.c', 'runtime/own_config.c', 'rpc/read_config.c',
     'runtime/groups.c', 'runtime/tokens.c', 'rpc/token.c',

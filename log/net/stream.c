@@ -190,19 +190,6 @@ void stream_put(struct mu_buf *out, uint8_t kind, uint16_t channel, const void *
 	} while (len > 0);
 }
 
-void stream_proof(const uint8_t key[STREAM_KEY], const uint8_t nonce[STREAM_NONCE], struct mu_view request,
-		  uint8_t ret[MU_HASH_BYTES])
-{
-	struct mu_hasher hasher;
-	struct mu_hash hash;
-	mu_hasher_init(&hasher);
-	mu_hasher_add(&hasher, key, STREAM_KEY);
-	mu_hasher_add(&hasher, nonce, STREAM_NONCE);
-	mu_hasher_add(&hasher, request.data, request.len);
-	mu_hasher_done(&hasher, &hash);
-	memcpy(ret, hash.b, sizeof hash.b);
-}
-
 void stream_put_u32(struct mu_buf *out, uint8_t kind, uint16_t channel, uint32_t value)
 {
 	uint8_t p[4];

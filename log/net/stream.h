@@ -43,8 +43,8 @@ enum stream_kind {
 	STREAM_PING = 14,
 	/* shepherd -> srun, on a channel of enum stream_notice. An older srun skips this number, but no unknown one. */
 	STREAM_NOTICE = STREAM_PING,
-	STREAM_HELLO = 15,   /* agent -> client over TCP, first: STREAM_NONCE random bytes */
-	STREAM_PROOF = 16,   /* client -> agent over clear-text TCP, first: see stream_proof */
+	STREAM_HELLO = 15,   /* agent -> client over TCP, first: see stream_secure.h */
+	/* 16 is reserved. */
 	STREAM_HOLD = 17,    /* salloc, srun -> agent: Mu__HoldAsk; answered by GRANTED (empty) or REFUSED */
 	STREAM_RELEASE = 18, /* holder -> agent: u32 exit code; the allocation is over */
 	STREAM_OVER = 19,    /* agent -> holder: u32 cause; last frame. It acknowledges RELEASE and STEP_DONE */
@@ -82,7 +82,7 @@ enum {
 };
 /* The channel of a STREAM_TEXT that srun is to print, because its steps will not. salloc prints every one. */
 enum { STREAM_TEXT_FOR_SRUN = 1 };
-enum { STREAM_FLAG_MORE = 1, STREAM_NONCE = 16, STREAM_KEY = 32, STREAM_CAN_ENCRYPT = 1 };
+enum { STREAM_FLAG_MORE = 1, STREAM_HELLO_BYTES = 16, STREAM_KEY = 32, STREAM_CAN_ENCRYPT = 1 };
 
 struct stream_frame {
 	uint8_t kind, flags;
@@ -95,7 +95,7 @@ struct cipher;
 struct stream_reader {
 	struct mu_buf in;
 	size_t used;
-	struct cipher *cipher; /* NULL: clear text */
+	struct cipher *cipher; /* NULL: a Unix socket, or before the handshake */
 	size_t sealed;	       /* bytes at the start of the output buffer that are in their final form */
 };
 void stream_feed(struct stream_reader *r, const void *data, size_t len);
@@ -143,11 +143,6 @@ int stream_received(struct stream_credit *c,
 		    uint32_t bytes); /* 0, or MU_EPROTO when the peer sent without credit */
 /* Returns the grant to send now: 0 until half a window is owed, so that grants are few. */
 uint32_t stream_consumed(struct stream_credit *c, uint32_t bytes);
-
-/* What a client on a clear-text TCP link shows instead of its uid: BLAKE2b-256 of the job's key, the agent's
- * nonce and the packed request behind it. Pure. */
-void stream_proof(const uint8_t key[STREAM_KEY], const uint8_t nonce[STREAM_NONCE], struct mu_view request,
-		  uint8_t ret[MU_HASH_BYTES]);
 
 /* Blocking helpers for clients. Write all of DATA: 0, MU_ECONNECT (the peer closed) or MU_EIO (never SIGPIPE). */
 int stream_write_all(int fd, const void *data, size_t len, struct mu_err *err);

@@ -2,7 +2,7 @@
  *
  * It runs the handshake of log/net/secure.h, keyed by BLAKE2b("muster-step-link-1" || job key), in clear frames:
  *
- *   agent  -> client  STREAM_HELLO on channel STREAM_CAN_ENCRYPT (release 0.1.0: channel 0)
+ *   agent  -> client  STREAM_HELLO: STREAM_HELLO_BYTES zeros, on channel STREAM_CAN_ENCRYPT, which 0.7.0 checks
  *   client -> agent   STREAM_SECURE: job ID (u32, big-endian), hello
  *   agent  -> client  STREAM_SECURE: reply, which names the node, and stream header; or STREAM_REFUSED
  *   client -> agent   STREAM_SECURE: stream header

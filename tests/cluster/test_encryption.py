@@ -1,12 +1,11 @@
-"""TCP links of commands to controllers and nodes: secrecy, integrity, and clients of the release."""
+"""TCP links of commands to controllers and nodes: secrecy and integrity."""
 import os
 
-import release_build
-from harness import USER, Skip, check, equal, local, test, wait_until
+from harness import USER, check, equal, local, test, wait_until
 from relay import SubmitHost
 from test_clusters import Follower
 from test_munge import Munge, far
-from test_release import upgrade
+from upgrades import previous_build
 
 ECHO = ("srun", "--mem=16", "cat")
 
@@ -73,6 +72,12 @@ def flip(data):
     return data[:-1] + bytes([data[-1] ^ 1])
 
 
+def withdraw_offer(direction, data):
+    """Alters the first frame, in which the agent offers encryption. That frame is not authenticated."""
+    offer = bytes([0, 0, 0, 16, 15, 0, 0, 1])
+    return flip(offer) + data[8:] if data.startswith(offer) else data
+
+
 @test()
 def test_altered_link_ends(t):
     """A frame that is altered, repeated or cut short is not delivered, and the step fails."""
@@ -97,10 +102,8 @@ def test_altered_link_ends(t):
                 check("altered in transit" in srun.stderr.read(), "srun did not report a frame %s", what)
             wait_until("the end of the job", 60, lambda: not c.run("squeue", "-h").ok().out)
 
-    # The first frame, in which the agent offers encryption, is not authenticated.
-    offer = bytes([0, 0, 0, 16, 15, 0, 0, 1])
-    host.edit = lambda direction, data: flip(offer) + data[8:] if data.startswith(offer) else data
-    host.run(*ECHO, env={"SECRET": "marker"}).refused("cannot encrypt", "MusterAllowClearText")
+    host.edit = withdraw_offer
+    equal(host.run(*ECHO, stdin="marker-input\n", env={"SECRET": "marker"}).ok().out, "marker-input\n", "the output")
     check(not host.saw("marker"), "srun fell back to clear text")
 
 
@@ -143,60 +146,17 @@ def test_history_server_key(t):
     wait_until("the job", 30, lambda: "held" in c.run("sacct", "-S", "1970-01-01", "-M", c.c["name"], user=USER, env=env).out)
 
 
-def set_clear_text(c, value):
-    with open(os.path.join(c.dir, "muster.conf"), "a") as conf:
-        conf.write("MusterAllowClearText=%s\n" % value)
-    c.run("scontrol", "reconfigure").ok()
-
-
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_released_clients(t):
-    """An upgraded cluster accepts the release's clear text until told otherwise; a new cluster only if told so."""
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    c = munge_cluster(t, nodes=1, start=False)
-    new_build, c.c["build"] = c.c["build"], release_build.build()
-    local.up(c.c)
-    local.link_programs(c.c["build"], t.dir)
-    old = {"PATH": t.dir + "/bin:" + os.environ["PATH"]}
-    local.link_programs(new_build, c.dir)
+def test_previous_release_encrypts(t):
+    """Its srun encrypts, and is told that it may not fall back to clear text."""
+    c = munge_cluster(t, nodes=1)
+    local.link_programs(previous_build(), t.dir)
+    old = {"PATH": t.dir + "/bin:" + os.environ["PATH"], "SECRET": "marker"}
     host = SubmitHost(t, c)
-    with_key = far(c, "with-key")
-
-    host.run("squeue").refused("older release", "copy cluster.pub")
-    upgrade(c, "c1", new_build)
-    done = host.run(*ECHO, stdin="marker-old-agent\n").ok()
-    check("n1 is not encrypted" in done.err and host.saw("marker-old-agent"), "a new srun with a released agent said %r", done.err)
-    srun = host.start(*ECHO, env=old)
-    echo(srun, "started")
-    upgrade(c, "n1", new_build)
-    wait_until("the agent's registration", 30, lambda: host.run(*ECHO, stdin="marker-old-srun\n", env=old).out)
-    sattach = host.start("sattach", running_step(c))
-    echo(sattach, "attached")
-    srun.communicate()
-    check("n1 is not encrypted" in sattach.communicate()[1], "sattach to a released step daemon did not warn")
-    equal(host.run(*ECHO, stdin="marker-new\n").ok().err, "", "warnings of a new srun with a new agent")
-    check(host.saw("marker-old-srun") and not host.saw("marker-new"), "the wrong link was encrypted")
-
-    def check_refused(cluster, keyless, keyed):
-        cluster.run("squeue", user=USER, env={**old, **keyless}).refused("unencrypted requests", "MusterAllowClearText")
-        wait_until("the agent's refusal", 30, lambda: "MusterAllowClearText" in cluster.run(*ECHO, user=USER, env={**old, **keyed}).err)
-        cluster.run(*ECHO, user=USER, env=keyless).ok()
-
-    set_clear_text(c, "no")
-    check_refused(c, host.env, with_key)
-
-    fresh = munge_cluster(t, "fresh", nodes=1)
-    keyless = far(fresh, "keyless", MusterKeyDir=os.path.join(fresh.dir, "no-keys"))
-    fresh.stop("c1")
-    fresh.start("c1")
-    fresh.leader(60)
-    check_refused(fresh, keyless, far(fresh, "with-key"))
-    query = {"user": USER, "env": {**old, **start_history_server(t, fresh)}}
-    wait_until("the history server's refusal", 30, lambda: "MusterAllowClearText" in fresh.run("sacct", "-M", fresh.c["name"], **query).err)
-    set_clear_text(fresh, "yes")
-    wait_until("a released sacct", 30, lambda: fresh.run("sacct", "-M", fresh.c["name"], **query).code == 0)
-    wait_until("a released srun", 30, lambda: fresh.run(*ECHO, user=USER, env={**old, **keyless}).code == 0)
+    equal(host.run(*ECHO, stdin="marker-input\n", env=old).ok().out, "marker-input\n", "the output")
+    host.edit = withdraw_offer
+    host.run(*ECHO, env=old).refused("cannot encrypt")
+    check(not host.saw("marker"), "a marker crossed the network in clear text")
 
 
 @test(sizes="ci full", build="plain")

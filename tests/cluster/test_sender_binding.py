@@ -1,18 +1,21 @@
 """A sealed request works only with the credential that its maker sent with it."""
+import ctypes
+import ctypes.util
 import hashlib
 import os
 import socket
 import struct
 import subprocess
 
-import release_build
 import wire
-from harness import USER, Skip, equal, local, test, wait_until
+from harness import USER, Skip, equal, local, test
 from test_encryption import munge_cluster
 from test_munge import far
+from test_old_peers import CLIENT, refusal
 
 OTHER = "games"
-CREDENTIAL, SEALED, REPLY_KEY, BINDING = 3, 8, 9, 11
+VERSION, BODY, CREDENTIAL, SEALED, REPLY_KEY, BINDING = 1, 2, 3, 8, 9, 11
+SEAL_BYTES, PREFIX_BYTES = 48, 32
 
 
 def intercept(c, *words, env=None):
@@ -33,31 +36,52 @@ def intercept(c, *words, env=None):
             command.wait()
 
 
+def blake(data):
+    return hashlib.blake2b(data, digest_size=32).digest()
+
+
 def credential_of(c, user, envelope):
     """A MUNGE credential of USER for the mark that log/auth/envelope.proto defines."""
-    def blake(data):
-        return hashlib.blake2b(data, digest_size=32).digest()
-    mark = blake(b"muster-request-1\1" + bytes(4 + 8) + envelope[REPLY_KEY] + blake(envelope[SEALED]))
+    content = envelope[SEALED] if SEALED in envelope else envelope[BODY]
+    mark = blake(b"muster-request-1" + bytes([SEALED in envelope]) + bytes(4 + 8) + envelope.get(REPLY_KEY, bytes(32)) + blake(content))
     munged = os.path.join(c.test.dir, "munge-c", "socket")
     return subprocess.run(["munge", "--socket=" + munged], input=mark, user=user, check=True, stdout=subprocess.PIPE).stdout.strip()
 
 
 def send(address, envelope):
     with wire.Peer(address, 60) as peer:
-        peer.greet().ask(b"".join(wire.field(number, value) for number, value in envelope.items() if value is not None))
+        return wire.fields(peer.greet().ask(b"".join(wire.field(number, value) for number, value in envelope.items() if value is not None)))
 
 
 def owners(c):
     return c.run("squeue", "-h", "-o", "%u").ok().out.split()
 
 
-def old_commands(t, version):
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    directory = os.path.join(t.dir, version)
-    os.makedirs(directory)
-    local.link_programs(release_build.build(version), directory)
-    return {"PATH": directory + "/bin:" + os.environ["PATH"]}
+def reply_text(address, envelope):
+    return wire.one(wire.fields(send(address, envelope)[BODY][0]), 2, b"").decode()
+
+
+def ask_in_clear(c, address, body):
+    """The text of the reply to BODY, which is sent with a valid credential but without encryption."""
+    envelope = {VERSION: 1, BODY: body}
+    return reply_text(address, {**envelope, CREDENTIAL: credential_of(c, USER, envelope)})
+
+
+def ask_unbound(c, address, body, with_credential=True):
+    """The same for a BODY that is encrypted, but has no binding key."""
+    sodium = ctypes.CDLL(ctypes.util.find_library("sodium"))
+    sodium.sodium_init()
+    public, secret, cluster = (ctypes.create_string_buffer(32) for _ in range(3))
+    sodium.crypto_box_keypair(public, secret)
+    equal(sodium.crypto_sign_ed25519_pk_to_curve25519(cluster, bytes.fromhex(c.read("../keys/cluster.pub"))), 0, "the key's conversion")
+    plain = blake(b"muster-seal-1" + bytes(4 + 8) + public.raw) + body
+    sealed = ctypes.create_string_buffer(len(plain) + SEAL_BYTES)
+    sodium.crypto_box_seal(sealed, plain, ctypes.c_ulonglong(len(plain)), cluster)
+    envelope = {VERSION: 1, SEALED: sealed.raw, REPLY_KEY: public.raw}
+    reply = send(address, {**envelope, CREDENTIAL: credential_of(c, USER, envelope) if with_credential else None})[SEALED][0]
+    opened = ctypes.create_string_buffer(len(reply) - SEAL_BYTES)
+    equal(sodium.crypto_box_seal_open(opened, reply, ctypes.c_ulonglong(len(reply)), public, secret), 0, "the reply's decryption")
+    return wire.one(wire.fields(opened.raw[PREFIX_BYTES:]), 2, b"").decode()
 
 
 @test(build="plain", prolog=False)
@@ -78,7 +102,7 @@ def test_request_is_bound_to_its_credential(t):
 @test(sizes="ci full", build="plain", prolog=False)
 def test_binding_in_a_user_namespace(t):
     """The command sees uid 0, as in a rootless container, while munged sees the real one."""
-    c = munge_cluster(t, nodes=1, settings={"SlurmctldParameters": "require_bound_requests"})
+    c = munge_cluster(t, nodes=1)
     if c.run("unshare", "-r", "true", user=USER).code:
         raise Skip("this host has no unprivileged user namespaces")
     env = far(c, "far", MusterKeyDir=os.path.join(c.dir, "no-keys"))
@@ -86,36 +110,15 @@ def test_binding_in_a_user_namespace(t):
     equal(owners(c), [USER], "owners of jobs")
 
 
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_unbound_requests_of_releases(t):
+@test(build="plain", prolog=False)
+def test_unprotected_requests_are_refused(t):
+    """The oldest releases send such requests, and are told to upgrade instead."""
     c = munge_cluster(t, nodes=1)
-    remote = far(c, "far")
-    releases = [old_commands(t, version) for version in ("0.1.0", "0.2.0", "0.3.0")]  # Later ones bind their requests.
-    for old in releases:
-        c.sbatch("-H", "--wrap", "true", user=USER, env={**old, **remote})
-    with open(os.path.join(c.dir, "muster.conf"), "a") as conf:
-        conf.write("SlurmctldParameters=require_bound_requests\n")
-    c.run("scontrol", "reconfigure").ok()
-    wait_until("the new setting", 30, lambda: c.run("squeue", user=USER, env={**releases[0], **remote}).code)
-    for old in releases:
-        c.run("sbatch", "-H", "--wrap", "true", user=USER, env={**old, **remote}).refused("require_bound_requests", "upgrade")
-        c.run("squeue", user=USER, env=old).ok()
-    unbound = intercept(c, "sbatch", "-H", "--wrap", "true", env=releases[-1])
-    send(c.socket("c1"), {**unbound, CREDENTIAL: None})
-    c.sbatch("-H", "--wrap", "true", user=USER, env=remote)
-    equal(owners(c), [USER] * (len(releases) + 1), "owners of jobs")
-
-
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_released_controllers_take_bound_requests(t):
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    for version in release_build.COMMITS:
-        c = munge_cluster(t, version, nodes=1, start=False)
-        new_build, c.c["build"] = c.c["build"], release_build.build(version)
-        local.up(c.c)
-        directory = os.path.join(c.dir, "new")
-        os.makedirs(directory)
-        local.link_programs(new_build, directory)
-        c.sbatch("-H", "--wrap", "true", user=USER, env={**far(c, "far"), "PATH": directory + "/bin:" + os.environ["PATH"]})
-        equal(owners(c), [USER], "owners of jobs under " + version)
+    address = ("127.0.0.1", local.describe(c.c, "c1")["port"])
+    ping = wire.field(wire.ASK_PING, b"")
+    unbound = "A request over the network must be bound to its credential"
+    equal(ask_in_clear(c, address, ping), "A request over the network must be encrypted", "the reply to clear text")
+    equal(ask_unbound(c, address, ping), unbound, "the reply to an unbound request")
+    equal(ask_unbound(c, c.socket("c1"), ping, False), unbound, "the reply to one that is passed to the Unix socket")
+    for ask, version in ((ask_in_clear, "0.1.0"), (ask_unbound, "0.3.0")):
+        equal(ask(c, address, wire.field(CLIENT, "scontrol " + version) + ping), refusal("this host", version), "the reply to " + version)

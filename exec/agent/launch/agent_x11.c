@@ -203,8 +203,6 @@ static int start_tunnel(const struct agent *a, const struct agent_attempt *t, st
 {
 	if (!mu_conf_PrologFlags_X11(a->live))
 		return mu_fail(err, MU_EDISABLED, "X11 forwarding not available: PrologFlags lacks X11");
-	if (c->remote && !c->reader.cipher)
-		return mu_fail(err, MU_EAUTH, "X11 is forwarded only over encrypted connections");
 	if (t->order->suspended)
 		return mu_fail(err, MU_EINVAL, "job %u is suspended", t->order->job);
 	l->tunnel.step = exe_job_file_read(t->dir, EXE_EXTERN_FILE, &mu__step_order__descriptor, &l->arena);

@@ -255,7 +255,6 @@ struct agent {
 	bool listen_fault_sent;		/* with the last registration */
 	char address[64];		/* this node's, numeric; "": not known yet */
 	int64_t listen_again_usec, address_again_usec;
-	enum { AGENT_CLEAR_TEXT_UNKNOWN, AGENT_CLEAR_TEXT_ALLOWED, AGENT_CLEAR_TEXT_REFUSED } clear_text;
 	/* What it has with the controllers. */
 	struct agent_link *poll_link, *report_link, *blob_link;
 	enum { AGENT_ASKED_NOTHING, AGENT_ASKED_POLL, AGENT_ASKED_REGISTER, AGENT_ASKED_CONFIG } asked;
@@ -294,8 +293,6 @@ struct agent_client {
 	struct stream_handshake *handshake; /* NULL: none is in progress */
 	uint32_t keyed_job;		    /* whose key the encryption is based on */
 	bool is_operator;		    /* it has only that job's stream_operator_key */
-	uint8_t nonce[STREAM_NONCE], proof[MU_HASH_BYTES];
-	bool has_proof;
 	bool waits_for_user; /* ASK is taken up again when the user directory has answered */
 	uint32_t job, attempt, step; /* what it holds, or looks at */
 	int64_t look_until_usec;     /* 0: it does not look */

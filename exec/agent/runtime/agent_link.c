@@ -13,6 +13,7 @@
 #include "log/os/diag.h"
 #include "log/net/req_client.h"
 #include "proto/schema/pb.h"
+#include "proto/schema/request.h"
 
 struct agent_link {
 	pthread_t thread;
@@ -117,7 +118,7 @@ void agent_link_ask(struct agent_link *l, const Mu__Request *request, unsigned p
 {
 	pthread_mutex_lock(&l->lock);
 	mu_buf_reset(&l->body);
-	mu_pb_pack(&request->base, &l->body);
+	mu_request_pack(request, &l->body);
 	l->timeout_msec = timeout_msec;
 	l->polls = request->ask_case == MU__REQUEST__ASK_POLL;
 	l->sent_usec = clock_boot_usec();

@@ -47,28 +47,15 @@ void agent_refuse(struct agent_client *c, int code, bool busy, const char *text)
 	agent_send(c, STREAM_REFUSED, &m.base);
 }
 
-/* Until a controller has said whether clear text is allowed, the client is told to ask again. */
-static bool refuse_clear_text(const struct agent *a, struct agent_client *c)
-{
-	if (!c->remote || c->reader.cipher || a->clear_text == AGENT_CLEAR_TEXT_ALLOWED)
-		return false;
-	if (a->clear_text == AGENT_CLEAR_TEXT_UNKNOWN)
-		agent_refuse(c, MU_ENOTREADY, true, mu_strerror(MU_ENOTREADY));
-	else
-		agent_refuse(
-		    c, MU_EAUTH, false,
-		    "this cluster refuses unencrypted connections to nodes; upgrade Muster on this host, "
-		    "or have the administrator set MusterAllowClearText=yes");
-	return true;
-}
-
 struct agent_attempt *agent_step_admit(struct agent *a, struct agent_client *c, uint32_t job, bool to_start)
 {
 	struct ucred who = {0};
 	socklen_t len = sizeof who;
 	struct agent_attempt *t = agent_attempt_find(a, job, 0);
-	if (refuse_clear_text(a, c))
+	if (c->remote && !c->reader.cipher) {
+		agent_refuse(c, MU_EAUTH, false, "a connection to a node must be encrypted; upgrade Muster on this host");
 		return NULL;
+	}
 	if (t && run_has_ended(t->record))
 		t = NULL;
 	if (!t) {
@@ -79,15 +66,8 @@ struct agent_attempt *agent_step_admit(struct agent *a, struct agent_client *c, 
 	if (!c->remote) {
 		good = getsockopt(c->fd, SOL_SOCKET, SO_PEERCRED, &who, &len) == 0 &&
 		       (who.uid == t->order->uid || who.uid == 0);
-	} else if (c->reader.cipher) {
+	} else {
 		good = c->keyed_job == job;
-	} else if (c->has_proof && t->order->job_key.len == STREAM_KEY) {
-		uint8_t proof[MU_HASH_BYTES], differs = 0;
-		stream_proof(t->order->job_key.data, c->nonce, (struct mu_view){c->ask.data, c->ask.len},
-			     proof);
-		for (size_t i = 0; i < sizeof proof; i++)
-			differs |= proof[i] ^ c->proof[i];
-		good = differs == 0;
 	}
 	if (!good)
 		agent_refuse(c, MU_EPERM, false, mu_strerror(MU_EPERM));

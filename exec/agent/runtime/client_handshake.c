@@ -1,8 +1,6 @@
 /* exec/agent/runtime/client_handshake.c: see client_handshake.h. */
 #include "exec/agent/runtime/client_handshake.h"
 
-#include <string.h>
-
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/client.h"
 #include "log/net/stream_secure.h"
@@ -35,15 +33,8 @@ static bool take_hello(struct agent *a, struct agent_client *c, struct mu_view h
 
 bool agent_handshake_take(struct agent *a, struct agent_client *c, const struct stream_frame *f)
 {
-	if (!c->remote || c->reader.cipher || c->has_proof || c->ask.len || f->flags)
+	if (!c->remote || c->reader.cipher || c->ask.len || f->flags)
 		return false;
-	if (f->kind == STREAM_PROOF) {
-		if (c->handshake || f->payload.len != sizeof c->proof)
-			return false;
-		memcpy(c->proof, f->payload.data, sizeof c->proof);
-		c->has_proof = true;
-		return true;
-	}
 	if (!c->handshake)
 		return take_hello(a, c, f->payload);
 	int code = stream_secure_take_header(c->handshake, f->payload, &c->reader, &c->out);

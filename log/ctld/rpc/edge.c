@@ -15,6 +15,8 @@
 #include "log/ctld/rpc/blobs.h"
 #include "log/ctld/rpc/edge.h"
 #include "log/ctld/rpc/enroll.h"
+#include "log/ctld/rpc/old_agent.h"
+#include "log/ctld/rpc/peer_release.h"
 #include "log/ctld/rpc/read_config.h"
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/rpc/restore.h"
@@ -41,8 +43,6 @@
 #include "proto/schema/pb.h"
 #include "proto/schema/required.h"
 #include "proto/schema/version.h"
-
-static _Atomic bool requires_binding;
 
 static void reply_now(struct ctl *c, struct wire_call *call, const struct auth_who *who, int code, const char *text)
 {
@@ -153,20 +153,20 @@ static void to_core(struct ctl *c, void *arg)
 
 /* Lets sinfo -R show that the agent behind REQ is refused for its version. It must have proven the node's key, or
  * ask for enrollment with an administrator's credential. */
-static void report_node_version(struct ctl *c, struct ctl_req *req, struct mu_view body)
+static void report_node_version(struct ctl *c, const struct ctl_req *req)
 {
 	bool may_enroll = is_user(req) && !req->who.token_user && !req->who.as_user && is_privileged(c, req->who.uid);
 
 	if (!req->who.is_node && !may_enroll)
 		return;
-	const Mu__Request *request = (Mu__Request *)mu_pb_unpack(&mu__request__descriptor, body.data, body.len, &req->arena);
+	const Mu__Request *request = req->request;
 	const char *node = req->who.is_node ? req->who.node : NULL;
 
 	if (may_enroll && request && request->ask_case == MU__REQUEST__ASK_ENROLL)
 		node = request->enroll->node;
 	if (!node || strlen(node) > AUTH_NODE_MAX)
 		return;
-	struct ctl_req *report = ctl_enroll_version_report(c, node, request ? request->client : NULL, &req->who);
+	struct ctl_req *report = ctl_enroll_version_report(c, node, request, &req->who);
 
 	if (report)
 		ctl_post(c, to_core, report);
@@ -320,12 +320,43 @@ static void admit(void *arg)
 		authorize(arg);
 }
 
-/* Whether REQ may have been made by another user than the one whose credential it came with. */
-static bool is_unbound(const struct ctl_req *req, const struct wire_peer *peer)
+static void refuse_release(struct ctl *c, struct ctl_req *req)
+{
+	ctl_req_fail(c, req, MU_EVERSION, ctl_peer_release_refusal(req->request, "this host", &req->arena));
+}
+
+static void refuse_agent_on_core(struct ctl *c, void *arg)
+{
+	ctl_old_agent_note(c, arg);
+	refuse_release(c, arg);
+}
+
+/* Takes REQ if its sender's release is no longer served. No such release takes MU_EVERSION for the end of a job: its
+ * agents repeat their reports, and its srun and salloc keep their allocations. */
+static bool refuse_old_release(struct ctl *c, struct ctl_req *req)
+{
+	if (!req->request || !ctl_peer_release_refusal(req->request, "this host", &req->arena))
+		return false;
+	if (req->who.is_node && !c->follow) {
+		ctl_post(c, refuse_agent_on_core, req);
+		return true;
+	}
+	report_node_version(c, req);
+	refuse_release(c, req);
+	return true;
+}
+
+/* What has crossed a network must be encrypted. A user's request must also be bound to its credential, or another user
+ * may have made it. */
+static int check_protection(const struct ctl_req *req, const struct wire_peer *peer, struct mu_err *err)
 {
 	bool has_crossed_network = !peer->local || req->who.encrypted || req->who.sign_reply;
 
-	return is_user(req) && has_crossed_network && !req->who.is_bound;
+	if (!peer->local && !req->who.encrypted)
+		return mu_fail(err, MU_EAUTH, "A request over the network must be encrypted");
+	if (has_crossed_network && is_user(req) && !req->who.is_bound)
+		return mu_fail(err, MU_EAUTH, "A request over the network must be bound to its credential");
+	return 0;
 }
 
 static void on_request(void *arg, struct wire_call *call, const struct wire_peer *peer, struct mu_view bytes)
@@ -354,17 +385,14 @@ static void on_request(void *arg, struct wire_call *call, const struct wire_peer
 	code = auth_join_is_request(bytes)
 		   ? auth_join_verify(&c->keys, bytes, peer, now_usec, &req->arena, &req->who, &body, &err)
 		   : auth_session_verify(&c->keys, bytes, peer, now_usec, ctl_node_key_get, c, &req->arena, &req->who, &body, &err);
-	if (!code && !peer->local && !req->who.encrypted && !atomic_load(&c->clear_text)) {
-		report_node_version(c, req, body);
-		code = mu_fail(&err, MU_EAUTH,
-			       "This cluster refuses unencrypted requests; upgrade Muster on this host, or have the "
-			       "administrator set MusterAllowClearText=yes");
-	}
-	if (!code && atomic_load(&requires_binding) && is_unbound(req, peer)) {
-		report_node_version(c, req, body);
-		code = mu_fail(&err, MU_EAUTH,
-			       "This cluster refuses requests that are not bound to their credential "
-			       "(SlurmctldParameters=require_bound_requests); upgrade Muster on this host to 0.4.0 or later");
+	if (!code) {
+		/* The wire lends its bytes for this call only; the request goes on. */
+		req->raw = (struct mu_view){mu_arena_dup(&req->arena, body.data, body.len), body.len};
+		req->request = (Mu__Request *)mu_pb_unpack(&mu__request__descriptor, req->raw.data, req->raw.len, &req->arena);
+		/* First, because the oldest releases neither encrypt nor bind their requests. */
+		if (refuse_old_release(c, req))
+			return;
+		code = check_protection(req, peer, &err);
 	}
 	if (code) {
 		if (!atomic_load(&c->founded)) { /* it knows no node's key yet */
@@ -380,13 +408,9 @@ static void on_request(void *arg, struct wire_call *call, const struct wire_peer
 		ctl_enroll_reject(c, req, &err);
 		return;
 	}
-	/* The wire lends its bytes for this call only; the request goes on. */
-	req->raw = (struct mu_view){mu_arena_dup(&req->arena, body.data, body.len), body.len};
-	body = req->raw;
-	req->request = (Mu__Request *)mu_pb_unpack(&mu__request__descriptor, body.data, body.len, &req->arena);
 	if (!req->request || req->request->ask_case == MU__REQUEST__ASK__NOT_SET) {
 		atomic_fetch_add(&c->n.refused_bad, 1);
-		report_node_version(c, req, body);
+		report_node_version(c, req);
 		ctl_req_fail(c, req, MU_EPROTO,
 			     "The controller cannot decode the request; check that the client and controller "
 			     "versions are compatible (the controller has muster " MU_VERSION ")");
@@ -411,7 +435,6 @@ static void on_request(void *arg, struct wire_call *call, const struct wire_peer
 
 void ctl_edge_configure(struct ctl *c, const Mu__Config *config)
 {
-	atomic_store(&requires_binding, mu_conf_SlurmctldParameters_require_bound_requests(config));
 	ctl_quota_configure(config);
 	if (!c->follow)
 		ctl_traffic_configure(config);

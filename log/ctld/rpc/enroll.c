@@ -2,42 +2,26 @@
 #include "log/ctld/rpc/enroll.h"
 
 #include <string.h>
-#include <sys/param.h>
 
 #include "log/ctld/commit/own_event.h"
+#include "log/ctld/rpc/peer_release.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/post.h"
+#include "log/ctld/runtime/repeat_limit.h"
 #include "log/ctld/watch/silence.h"
 #include "log/os/diag.h"
 #include "proto/base/credential.h"
 #include "proto/config/conf.h"
 #include "proto/schema/message_new.h"
-#include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
 #include "proto/schema/version.h"
 #include "proto/value/states.h"
 #include "sched/boot_status.h"
 
-enum { LIMIT_SLOTS = 4096, LOG_EVERY_MSEC = 60000, RECORD_EVERY_MSEC = 4000, VERSION_BYTES_MAX = 32 };
+enum { LOG_EVERY_MSEC = 60000, RECORD_EVERY_MSEC = 4000 };
 
-/* Keys share slots, so memory and the total rate are bounded whatever arrives. */
-struct rate_limit {
-	_Atomic int64_t next_msec[LIMIT_SLOTS];
-};
-
-static struct rate_limit unauthenticated_lines, refusal_lines, refusal_events, version_reports, munge_reports;
-
-static bool rate_limit_allows(struct rate_limit *limit, const char *key, int64_t every_msec)
-{
-	struct mu_hash hash;
-	int64_t now = ctl_mono_msec();
-
-	mu_hash_bytes(key, strlen(key), &hash);
-	_Atomic int64_t *slot = &limit->next_msec[mu_get_be32(hash.b) % LIMIT_SLOTS];
-	int64_t next = atomic_load(slot);
-
-	return now >= next && atomic_compare_exchange_strong(slot, &next, now + every_msec);
-}
+static struct ctl_repeat_limit unauthenticated_lines, refusal_lines, refusal_events, version_reports,
+    munge_reports;
 
 void ctl_enroll_reject(struct ctl *c, struct ctl_req *req, const struct mu_err *err)
 {
@@ -45,7 +29,7 @@ void ctl_enroll_reject(struct ctl *c, struct ctl_req *req, const struct mu_err *
 					   req->who.host[0] ? req->who.host : "a local process", err->text);
 	Mu__Reply reply = MU__REPLY__INIT;
 
-	if (rate_limit_allows(&unauthenticated_lines, line, LOG_EVERY_MSEC))
+	if (ctl_repeat_limit_allows(&unauthenticated_lines, line, LOG_EVERY_MSEC))
 		diag(DIAG_VERBOSE, "%s", line);
 	mu_reply_set_error(&reply, err->code, err->cause, err->text);
 	reply.has_now_usec = true;
@@ -53,21 +37,19 @@ void ctl_enroll_reject(struct ctl *c, struct ctl_req *req, const struct mu_err *
 	ctl_req_answer(c, req, &reply);
 }
 
-/* CLIENT is "PROGRAM VERSION", or NULL if the agent's request could not be read. */
-static char *describe_version(const char *client, struct mu_arena *arena)
+static char *describe_version(const Mu__Request *request, struct mu_arena *arena)
 {
-	const char *version = client ? strrchr(client, ' ') : NULL;
+	char *too_old = ctl_peer_release_refusal(request, "the node", arena);
+	const char *version = ctl_peer_version(request, arena);
 
+	if (too_old)
+		return too_old;
 	if (!version)
 		return "Wrong version: install the controllers' version, muster " MU_VERSION ", on the node";
-	version++;
-	int len =
-	    (int)MIN(strspn(version, "0123456789abcdefghijklmnopqrstuvwxyz.+-~"), (size_t)VERSION_BYTES_MAX);
-
 	return mu_arena_printf(arena,
-			       "Wrong version: the node has muster %.*s and the controllers have " MU_VERSION
+			       "Wrong version: the node has muster %s and the controllers have " MU_VERSION
 			       "; install their version on the node",
-			       len, version);
+			       version);
 }
 
 /* Each text starts with the cause, which fits a narrow column, and is the same on every retry. */
@@ -106,7 +88,7 @@ static char *describe(const struct ctl *c, struct ctl_req *req, Mu__NodeProblem 
 		    "controller to the node and restart munge there",
 		    req->author->host ? req->author->host : "an unknown address");
 	default:
-		return describe_version(req->request->client, &req->arena);
+		return describe_version(req->request, &req->arena);
 	}
 }
 
@@ -124,10 +106,10 @@ static void refuse_node(struct ctl *c, struct ctl_req *req, Mu__NodeProblem prob
 	    mu_arena_printf(&req->arena, "The agent of node %s at %s is refused. %s", ask->node,
 			    req->author->host ? req->author->host : "an unknown address", refusal.reason);
 
-	if (rate_limit_allows(&refusal_lines, line, LOG_EVERY_MSEC))
+	if (ctl_repeat_limit_allows(&refusal_lines, line, LOG_EVERY_MSEC))
 		diag_error("%s", line);
 	if (!c->disk_low && sch_refusal_applies(c->st, &refusal, ctl_now_usec(c)) &&
-	    rate_limit_allows(&refusal_events, line, RECORD_EVERY_MSEC)) {
+	    ctl_repeat_limit_allows(&refusal_events, line, RECORD_EVERY_MSEC)) {
 		event.kind_case = MU__EVENT__KIND_NODE_REFUSED;
 		event.node_refused = &refusal;
 		ctl_propose_observed(c, &event);
@@ -144,7 +126,7 @@ static void refuse_taken_name(struct ctl *c, struct ctl_req *req)
 			    req->author->host ? req->author->host : "an unknown address", node);
 	Mu__Reply reply = MU__REPLY__INIT;
 
-	if (rate_limit_allows(&refusal_lines, line, LOG_EVERY_MSEC))
+	if (ctl_repeat_limit_allows(&refusal_lines, line, LOG_EVERY_MSEC))
 		diag_info("%s", line);
 	mu_reply_set_error(
 	    &reply, MU_EPERM, MU_CAUSE_KEY_TAKEN,
@@ -254,57 +236,43 @@ bool ctl_enroll_lead(struct ctl *c, struct ctl_req *req, Mu__Event *ret_event)
 	return ret_event->node_enrolled != NULL;
 }
 
+/* REFUSED is the agent's own request, or NULL. The report carries its version. */
 static struct ctl_req *new_report(struct ctl *c, const char *node, Mu__NodeProblem problem,
-				  const char *client)
+				  const Mu__Request *refused, enum mu_credential credential, const char *host)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
 	Mu__Request request = MU__REQUEST__INIT;
 	Mu__EnrollAsk ask = MU__ENROLL_ASK__INIT;
 
 	ask.node = (char *)node;
 	ask.has_problem = true;
 	ask.problem = problem;
-	request.client = (char *)client;
+	if (refused) {
+		request.client = refused->client;
+		request.has_release = refused->has_release;
+		request.release = refused->release;
+	}
 	request.ask_case = MU__REQUEST__ASK_ENROLL;
 	request.enroll = &ask;
-	mu_pb_pack(&request.base, &bytes);
-
-	struct ctl_req *req = ctl_req_new();
-
-	atomic_fetch_add(&c->requests, 1);
-	req->deadline_msec = ctl_mono_msec() + CTL_REQUEST_SEC * INT64_C(1000);
-	req->raw = (struct mu_view){mu_arena_dup(&req->arena, bytes.data, bytes.len), bytes.len};
-	req->request =
-	    (Mu__Request *)mu_pb_unpack(&mu__request__descriptor, req->raw.data, req->raw.len, &req->arena);
-	req->author = mu_message_new(&mu__author__descriptor, &req->arena);
-	req->author->node = mu_arena_strdup(&req->arena, node);
-	return req;
+	return ctl_req_new_for_node(c, &request, node, credential, host);
 }
 
-struct ctl_req *ctl_enroll_version_report(struct ctl *c, const char *node, const char *client,
+struct ctl_req *ctl_enroll_version_report(struct ctl *c, const char *node, const Mu__Request *refused,
 					  const struct auth_who *sender)
 {
-	if (c->follow || !rate_limit_allows(&version_reports, node, RECORD_EVERY_MSEC))
+	if (c->follow || !ctl_repeat_limit_allows(&version_reports, node, RECORD_EVERY_MSEC))
 		return NULL;
-	struct ctl_req *req = new_report(c, node, MU__NODE_PROBLEM__PROBLEM_VERSION, client);
-
-	req->author->verifier = mu_credential_name(sender->credential);
-	if (sender->host[0])
-		req->author->host = mu_arena_strdup(&req->arena, sender->host);
-	return req;
+	return new_report(c, node, MU__NODE_PROBLEM__PROBLEM_VERSION, refused, sender->credential,
+			  sender->host);
 }
 
 struct ctl_req *ctl_enroll_munge_report(struct ctl *c, const char *node, enum mu_cause cause,
 					const char *address)
 {
 	if (c->follow || !atomic_load(&c->founded) ||
-	    !rate_limit_allows(&munge_reports, node, RECORD_EVERY_MSEC))
+	    !ctl_repeat_limit_allows(&munge_reports, node, RECORD_EVERY_MSEC))
 		return NULL;
 	Mu__NodeProblem problem = cause == MU_CAUSE_MUNGE_TIME ? MU__NODE_PROBLEM__PROBLEM_CLOCK
 							       : MU__NODE_PROBLEM__PROBLEM_MUNGE_KEY;
-	struct ctl_req *req = new_report(c, node, problem, NULL);
 
-	req->author->verifier = mu_credential_name(MU_CREDENTIAL_NONE);
-	req->author->host = mu_arena_strdup(&req->arena, address);
-	return req;
+	return new_report(c, node, problem, NULL, MU_CREDENTIAL_NONE, address);
 }

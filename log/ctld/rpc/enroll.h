@@ -16,9 +16,9 @@ bool ctl_enroll_lead(struct ctl *c, struct ctl_req *req, Mu__Event *ret_event);
  * agent can recognize a clock error. Equal failures are logged once a minute. Any thread. */
 void ctl_enroll_reject(struct ctl *c, struct ctl_req *req, const struct mu_err *err);
 
-/* Reports that the agent of NODE, authenticated as SENDER, is refused for its version. CLIENT is Request.client as it
- * sent it, or NULL. Any thread. Returns a request to dispatch, or NULL if that was reported within the last seconds. */
-struct ctl_req *ctl_enroll_version_report(struct ctl *c, const char *node, const char *client,
+/* Reports that the agent of NODE, authenticated as SENDER, is refused for its version. REFUSED is its request, or NULL
+ * if that cannot be read. Any thread. Returns a request to dispatch, or NULL if that was reported within the last seconds. */
+struct ctl_req *ctl_enroll_version_report(struct ctl *c, const char *node, const Mu__Request *refused,
 					  const struct auth_who *sender);
 
 /* Reports that a sender at ADDRESS claims to be NODE, which MUNGE rejects for CAUSE. Any thread. Returns a request to

@@ -83,7 +83,6 @@ static int read_clusters(struct ctl *c, struct mu_err *err)
 			return mu_fail(err, MU_ELIMIT, "MusterFollow lists more than %d clusters.",
 				       FOLLOW_CLUSTERS_MAX);
 		f->cluster[f->clusters].ctl = c;
-		f->cluster[f->clusters].bit = UINT64_C(1) << f->clusters;
 		f->cluster[f->clusters++].conf_path = w;
 	}
 	return f->clusters

@@ -27,7 +27,6 @@ struct followed {
 	struct mu_arena arena;
 	Mu__Config *conf;
 	struct auth_keys keys; /* the cluster's public one, where it is there */
-	uint64_t bit;	       /* its bit in ctl.clear_text */
 	const char *path;      /* of the view. PATH.generation holds the next field, unless that is 1 */
 	uint64_t generation;
 	pthread_rwlock_t view_lock; /* other threads hold it while they read: a restore replaces the view */

@@ -11,7 +11,6 @@
 
 #include "log/auth/auth_discover.h"
 #include "log/client/client.h"
-#include "log/ctld/runtime/clear_text.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/view/keep.h"
 #include "log/net/req_client.h"
@@ -22,6 +21,7 @@
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
+#include "proto/schema/request.h"
 #include "proto/schema/version.h"
 
 enum { PAGE_BYTES = 2 << 20, BATCH = 128, ASK_MSEC = 10000, LOCAL_MSEC = 2000, IDLE_MSEC = 300, AWAY_MSEC = 1000 };
@@ -94,9 +94,9 @@ static int ask(struct followed *f, uint64_t from, struct mu_arena *arena, Mu__Re
 	log.has_from = log.has_max_bytes = 1;
 	log.from = from;
 	log.has_supported_level = true;
-	log.supported_level = MU_LEVEL;
+	log.supported_level = MU_LEVEL; /* Controllers of 0.7.0 read it. */
 	log.max_bytes = PAGE_BYTES;
-	mu_pb_pack(&request.base, &body);
+	mu_request_pack(&request, &body);
 	if (f->local)
 		code = ask_by(f, true, (struct mu_view){body.data, body.len}, arena, &reply, err);
 	if (code && f->remote)
@@ -249,15 +249,6 @@ static void rest(const _Atomic bool *stop, unsigned msec)
 		(void)nanosleep(&(struct timespec){.tv_nsec = 50 * 1000000L}, NULL);
 }
 
-/* A history server accepts clear text while a cluster that it follows does. */
-static void follow_clear_text(struct followed *f)
-{
-	if (ctl_clear_text_allowed(f->st))
-		atomic_fetch_or(&f->ctl->clear_text, f->bit);
-	else
-		atomic_fetch_and(&f->ctl->clear_text, ~f->bit);
-}
-
 static void *follow(void *arg)
 {
 	struct work *w = arg;
@@ -265,7 +256,6 @@ static void *follow(void *arg)
 
 	while (!atomic_load(w->stop) && !atomic_load(&f->lost)) {
 		struct mu_err err = {0};
-		follow_clear_text(f);
 		int n = follow_once(f, &err);
 		note_trouble(f, n < 0 ? err.text : "");
 		if (n <= 0)

@@ -12,7 +12,6 @@
 #include "log/ctld/rpc/node_checks.h"
 #include "log/ctld/rpc/node_identity.h"
 #include "log/ctld/rpc/poll.h"
-#include "log/ctld/runtime/clear_text.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/groups.h"
 #include "log/ctld/runtime/post.h"
@@ -68,6 +67,11 @@ static void heard(struct ctl *c, const char *node, const Mu__NodeBeat *beat)
 		ctl_node_stalls_set(node, beat);
 		ctl_samples_set_gpus(node, beat, 3 * ctl_heartbeat_msec(c));
 	}
+}
+
+void ctl_poll_note_heard(struct ctl *c, const char *node)
+{
+	heard(c, node, NULL);
 }
 
 void ctl_heard_from_peer(struct ctl *c, struct mu_view bytes)
@@ -225,9 +229,10 @@ static void log_heard(struct ctl *c)
 }
 
 /* ---- polls ---- */
-static void tell_encryption(struct ctl *c, Mu__Reply *reply)
+/* Without this, an agent of 0.7.0 accepts unencrypted connections. */
+static void tell_encryption(Mu__Reply *reply)
 {
-	reply->has_refuses_clear_text = reply->refuses_clear_text = !ctl_clear_text_allowed(c->st);
+	reply->has_refuses_clear_text = reply->refuses_clear_text = true;
 }
 
 static void tell_time(struct ctl *c, Mu__Reply *reply)
@@ -248,7 +253,7 @@ static void poll_answer(struct ctl *c, struct ctl_poll *p, const Mu__OrderSet *s
 		reply.answer_case = MU__REPLY__ANSWER_ORDERS;
 		reply.orders = (Mu__OrderSet *)set;
 		tell_time(c, &reply);
-		tell_encryption(c, &reply);
+		tell_encryption(&reply);
 		ctl_node_checks_tell(p->node, &reply);
 	}
 	mu_pb_pack(&reply.base, &body);
@@ -366,7 +371,7 @@ static void answer_register(struct ctl *c, struct ctl_req *req, const char *node
 		reply.answer_case = MU__REPLY__ANSWER_ORDERS;
 		reply.orders = set;
 		tell_time(c, &reply);
-		tell_encryption(c, &reply);
+		tell_encryption(&reply);
 		ctl_req_answer(c, req, &reply);
 	}
 	mu_arena_free(&arena);

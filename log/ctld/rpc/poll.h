@@ -10,5 +10,7 @@ void ctl_poll_changes(struct ctl *c, const struct sch_changes *changes);
 void ctl_poll_wake(struct ctl *c);
 void ctl_poll_housekeeping(struct ctl *c);
 void ctl_heard_from_peer(struct ctl *c, struct mu_view bytes);
+/* Counts a heartbeat of NODE that came without a poll that is served. */
+void ctl_poll_note_heard(struct ctl *c, const char *node);
 
 #endif

@@ -5,7 +5,6 @@
 #include <sys/param.h>
 #include <sys/queue.h>
 
-#include "log/ctld/runtime/clear_text.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/view/read.h"
@@ -142,7 +141,8 @@ static void answer(struct ctl *c, const struct wait *w)
 		reply.answer_case = MU__REPLY__ANSWER_JOB_ROW;
 		reply.job_row = &copy;
 		reply.setting = mu_conf_step_settings(sch_config(c->st), &req->arena, &reply.n_setting);
-		reply.has_refuses_clear_text = reply.refuses_clear_text = !ctl_clear_text_allowed(c->st);
+		/* Without this, a command of 0.7.0 falls back to clear text if the agent offers no encryption. */
+		reply.has_refuses_clear_text = reply.refuses_clear_text = true;
 	}
 	reply.has_pos = 1;
 	reply.pos = sch_pos(c->st);

@@ -179,7 +179,6 @@ struct ctl {
 	int64_t leader_seen_msec;
 	bool leader_ready;   /* our LeaderElected of this term is committed */
 	_Atomic bool founded; /* State belongs to a cluster: before that a controller sends people and nodes to others */
-	_Atomic uint64_t clear_text; /* nonzero: unencrypted requests are accepted. In a history server, a bit for each cluster */
 	_Atomic bool removed; /* the others say so: from then on it does the same again */
 	int64_t member_asked_msec;
 	bool tie_breaker;

@@ -11,11 +11,32 @@
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/runtime/traffic.h"
 #include "proto/base/alloc.h"
+#include "proto/schema/message_new.h"
 #include "proto/schema/pb.h"
 
 struct ctl_req *ctl_req_new(void)
 {
 	return mu_calloc(1, sizeof(struct ctl_req));
+}
+
+struct ctl_req *ctl_req_new_for_node(struct ctl *c, const Mu__Request *request, const char *node,
+				     enum mu_credential credential, const char *host)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
+	struct ctl_req *req = ctl_req_new();
+
+	atomic_fetch_add(&c->requests, 1);
+	req->deadline_msec = ctl_mono_msec() + CTL_REQUEST_SEC * INT64_C(1000);
+	mu_pb_pack(&request->base, &bytes);
+	req->raw = (struct mu_view){mu_arena_dup(&req->arena, bytes.data, bytes.len), bytes.len};
+	req->request =
+	    (Mu__Request *)mu_pb_unpack(&mu__request__descriptor, req->raw.data, req->raw.len, &req->arena);
+	req->author = mu_message_new(&mu__author__descriptor, &req->arena);
+	req->author->node = mu_arena_strdup(&req->arena, node);
+	req->author->verifier = mu_credential_name(credential);
+	if (*host)
+		req->author->host = mu_arena_strdup(&req->arena, host);
+	return req;
 }
 
 struct ctl_req *ctl_req_move(struct ctl_req *req)
@@ -69,7 +90,7 @@ void ctl_req_answer_bytes(struct ctl *c, struct ctl_req *req, struct mu_view bod
 	}
 }
 
-/* Old commands and the REST API show only the text of a refusal, so that repeats the lines. */
+/* The REST API shows only the text of a refusal, so that repeats the lines. */
 static void add_user_messages(struct ctl_req *req, Mu__Reply *reply)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};

@@ -59,6 +59,10 @@ struct ctl_req {
 };
 
 struct ctl_req *ctl_req_new(void);
+/* A copy of REQUEST, which this controller makes in the name of NODE. Nobody gets its answer. CREDENTIAL and HOST, which
+ * may be empty, are those of the agent's request that has caused it. Any thread. */
+struct ctl_req *ctl_req_new_for_node(struct ctl *c, const Mu__Request *request, const char *node,
+				     enum mu_credential credential, const char *host);
 /* Frees REQ and all that lies in its arena, and returns a new request that takes over its client and its quotas. */
 struct ctl_req *ctl_req_move(struct ctl_req *req);
 void ctl_req_free(struct ctl *c, struct ctl_req *req);

@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "log/ctld/runtime/clear_text.h"
 #include "log/ctld/runtime/groups.h"
 #include "log/ctld/runtime/nodekeys.h"
 #include "log/ctld/runtime/post.h"
@@ -248,7 +247,6 @@ static void switched(struct ctl *c, void *arg)
 	if (sch_founded(c->st))
 		ctl_reset_user_cache(sch_config(c->st));
 	ctl_groups_follow(c->st, NULL);
-	atomic_store(&c->clear_text, ctl_clear_text_allowed(c->st));
 	ctl_member_refresh(c);
 	atomic_store(&c->feature_version, sch_level(c->st));
 	diag_info("Controller %s installed a snapshot at position %llu from another controller.", c->opt.name,

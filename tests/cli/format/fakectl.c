@@ -262,6 +262,7 @@ static void write_request(Mu__Request *r)
 
 	r->id = NULL;
 	r->client = NULL;
+	r->has_release = false;
 	cli_dump_text(&r->base, &text);
 	mu_buf_str(&text, "\n");
 	fwrite(text.data, 1, text.len, request_log);

@@ -422,7 +422,7 @@ static pid_t munged(void)
 	for (int i = 0; i < 1000; i++) {
 		mu_buf_reset(&out);
 		struct auth_sent sent;
-		if (auth_seal_user(NULL, view("x"), true, &out, &sent, NULL) == 0) {
+		if (auth_seal_user(&user, view("x"), true, &out, &sent, NULL) == 0) {
 			mu_buf_free(&out);
 			return pid;
 		}
@@ -438,26 +438,21 @@ static void munge_users(void)
 	struct mu_buf out = {0}, second = {0};
 	struct auth_sent sent;
 	auth_seen_clear();
-	for (int sealed = 0; sealed < 2; sealed++) {
-		mu_buf_reset(&out);
-		CHECK(auth_seal_user(sealed ? &user : NULL, view("submit"), true, &out, &sent, NULL) == 0);
-		CHECK(sent.sealed == sealed && sent.credential &&
-		      (memmem(out.data, out.len, "submit", 6) == NULL) == (sealed != 0));
-		struct verdict v = verify(&out, &tcp_peer, now);
-		if (v.code)
-			fprintf(stderr, "%s\n", v.err.text);
-		CHECK(v.code == 0 && v.who.uid == getuid() && v.who.gid == getgid() && !v.who.is_node &&
-		      is_text(v.body, "submit"));
-		CHECK(v.who.credential == MU_CREDENTIAL_MUNGE);
-		CHECK(verify(&out, &tcp_again, now).code == 0); /* resent: munged alone would refuse it */
-		CHECK(verify(&out, &tcp_other, now).code == MU_EAUTH);
-		if (sealed)
-			reply_round(&user, &sent, &v.who);
-		auth_seen_clear(); /* another controller on this host, which shares the daemon but not our
-				      memory */
-		CHECK(verify(&out, &tcp_peer, now).code == MU_ENOTREADY);
-		CHECK(verify(&out, &tcp_other, now).code == MU_ENOTREADY);
-	}
+	CHECK(auth_seal_user(NULL, view("submit"), true, &out, &sent, NULL) == MU_EAUTH && out.len == 0);
+	CHECK(auth_seal_user(&user, view("submit"), true, &out, &sent, NULL) == 0);
+	CHECK(sent.sealed && sent.credential && !memmem(out.data, out.len, "submit", 6));
+	struct verdict v = verify(&out, &tcp_peer, now);
+	if (v.code)
+		fprintf(stderr, "%s\n", v.err.text);
+	CHECK(v.code == 0 && v.who.uid == getuid() && v.who.gid == getgid() && !v.who.is_node &&
+	      is_text(v.body, "submit"));
+	CHECK(v.who.credential == MU_CREDENTIAL_MUNGE && v.who.encrypted && v.who.is_bound);
+	CHECK(verify(&out, &tcp_again, now).code == 0); /* resent: munged alone would refuse it */
+	CHECK(verify(&out, &tcp_other, now).code == MU_EAUTH);
+	reply_round(&user, &sent, &v.who);
+	auth_seen_clear(); /* another controller on this host, which shares the daemon but not our memory */
+	CHECK(verify(&out, &tcp_peer, now).code == MU_ENOTREADY);
+	CHECK(verify(&out, &tcp_other, now).code == MU_ENOTREADY);
 	/* A resend is accepted only within ttl= of AuthInfo. */
 	auth_munge_info("ttl=20");
 	mu_buf_reset(&out);
@@ -468,12 +463,12 @@ static void munge_users(void)
 	auth_munge_info(NULL);
 	/* The credential of one request does not fit another, a changed one fits none, and an unproven guess
 	 * at a known mark is no proof. */
-	CHECK(auth_seal_user(NULL, view("one"), true, &second, &sent, NULL) == 0);
-	uint8_t *p = memmem(second.data, second.len, "one", 3);
-	memcpy(p, "two", 3);
-	struct verdict v = verify(&second, &tcp_peer, now);
+	CHECK(auth_seal_user(&user, view("one"), true, &second, &sent, NULL) == 0);
+	uint8_t *p = memmem(second.data, second.len, sent.reply_public, sizeof sent.reply_public);
+	p[0] ^= 1;
+	v = verify(&second, &tcp_peer, now);
 	CHECK(v.code == MU_EAUTH && strstr(v.err.text, "another request"));
-	memcpy(p, "one", 3);
+	p[0] ^= 1;
 	CHECK(verify(&second, &tcp_peer, now).code == MU_ENOTREADY); /* munged has seen the credential */
 	p = memmem(second.data, second.len, "MUNGE:", 6);
 	p[40] ^= 1;
@@ -489,7 +484,7 @@ static void munge_gone(void)
 	struct mu_err err = {0};
 	struct auth_sent sent;
 	auth_munge_socket(in_dir("nobody.sock"));
-	CHECK(auth_seal_user(NULL, view("x"), true, &out, &sent, &err) == MU_EAUTH &&
+	CHECK(auth_seal_user(&user, view("x"), true, &out, &sent, &err) == MU_EAUTH &&
 	      strstr(err.text, "munged") && out.len == 0);
 	mu_buf_free(&out);
 }
