@@ -19,7 +19,6 @@
 #include "log/client/conf_files.h"
 #include "log/os/clock.h"
 #include "log/os/diag.h"
-#include "log/os/safe_open.h"
 #include "log/os/files.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/keys.h"

@@ -25,7 +25,7 @@ enum {
 	REASON_MAX = 200,
 	SERVERS_MAX = 16,
 	STATUS_KEY = 0,
-	STATUS_REFUSED = 1 /* plus the enum mu_cause; to 0.2.0, any such status is a refusal */
+	STATUS_REFUSED = 1 /* plus the enum mu_cause */
 };
 
 struct exchange {
@@ -154,8 +154,8 @@ static int open_reply(const char *server, const struct exchange *x, struct mu_vi
 	if (!has_magic(reply))
 		return mu_fail(
 		    err, MU_EVERSION,
-		    "%s did not send the cluster key: it runs an older release or is overloaded; "
-		    "upgrade it, or copy cluster.pub from a controller to MusterKeyDir on this host",
+		    "%s did not send the cluster key: it may be overloaded; "
+		    "try again, or copy cluster.pub from a controller to MusterKeyDir on this host",
 		    server);
 	struct mu_view rest = skip(reply, MAGIC_BYTES + 1);
 	if (reply.data[MAGIC_BYTES] != STATUS_KEY)

@@ -34,7 +34,7 @@ int auth_discover(struct wire_client *wire, const char *slurm_user, unsigned tim
 		  uint8_t ret_public[32], struct mu_err *err);
 
 /* Tells a controller why MUNGE rejects NODE, if CAUSE is MU_CAUSE_MUNGE_KEY or MU_CAUSE_MUNGE_TIME.
- * Failures are ignored; older controllers refuse the note. */
+ * Failures are ignored. */
 void auth_discover_send_note(struct wire_client *wire, const char *node, enum mu_cause cause,
 			     unsigned timeout_msec);
 

@@ -20,8 +20,7 @@ enum {
 	KEY_FILE_MAX = 1 << 20,
 	SHARED_BYTES_MIN = 32, /* RFC 7518, section 3.2 */
 	RSA_BYTES_MIN = 256,   /* RFC 7518, section 3.3 */
-	RSA_BYTES_MAX = 2048,
-	SHORT_NAME_MAX = 48 /* controllers of 0.1.0 read at most 127 bytes of claims */
+	RSA_BYTES_MAX = 2048
 };
 
 /* ---- checking ---- */
@@ -333,7 +332,7 @@ static void add_claims(struct mu_buf *out, const struct auth_jwt_claims *claims,
 	if (claims->link_serial)
 		set_integer(object, "login", claims->link_serial);
 	/* This fails for a name that is not UTF-8, which only a token with a uid can do without. */
-	if (!is_own || (!claims->link_serial && strlen(claims->user) <= SHORT_NAME_MAX))
+	if (!is_own || !claims->link_serial)
 		(void)json_object_set_new(object, "sun", json_string(claims->user));
 	char *text = mu_allocated(json_dumps(object, JSON_COMPACT | JSON_SORT_KEYS));
 	add_base64url(out, text, strlen(text));

@@ -3,7 +3,6 @@
 
 #include "proto/base/min_max.h"
 #include "proto/layout/request.h"
-#include "proto/schema/level.h"
 
 static struct desc_counts given_counts(const Mu__JobSpec *spec)
 {
@@ -24,8 +23,7 @@ struct desc_counts desc_counts(const struct desc *d)
 	struct desc_counts result = given_counts(spec);
 	struct mu_job_counts counts = {0};
 
-	if (d->update || d->call->feature_version < SCH_LEVEL_RESOLVED_REQUESTS ||
-	    mu_job_counts(spec, UINT32_MAX, &counts, NULL))
+	if (d->update || mu_job_counts(spec, UINT32_MAX, &counts, NULL))
 		return result;
 	uint32_t named = mu_spec_named_nodes(spec);
 	bool nodes_by_gpus =

@@ -6,7 +6,7 @@
 
 enum pmi_channel {
 	PMI_CHANNEL_FENCE = 0,	 /* a fence of all tasks: the node's data; in the reply, that of all nodes */
-	PMI_CHANNEL_MESSAGE = 1, /* Mu__PmiMessage; release 0.1.0 would take it for a fence */
+	PMI_CHANNEL_MESSAGE = 1, /* Mu__PmiMessage */
 	PMI_CHANNELS
 };
 

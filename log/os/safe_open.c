@@ -6,7 +6,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
-#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
@@ -15,8 +14,6 @@
 #include <unistd.h>
 
 enum { LINKS_MAX = 16, STALE_RETRIES = 8 };
-
-static atomic_bool trusts_all_links;
 
 struct walk {
 	mode_t mode;
@@ -110,11 +107,6 @@ static int resolve(struct walk *w, int start, const char *path, int flags)
 	return fd;
 }
 
-void safe_open_trust_all_links(bool trust)
-{
-	atomic_store(&trusts_all_links, trust);
-}
-
 static int open_checked(const char *path, int flags, mode_t mode)
 {
 	char pinned[32];
@@ -129,7 +121,7 @@ static int open_checked(const char *path, int flags, mode_t mode)
 
 int safe_open(const char *path, int flags, mode_t mode)
 {
-	if (geteuid() != 0 || !*path || atomic_load(&trusts_all_links))
+	if (geteuid() != 0 || !*path)
 		return open(path, flags | O_CLOEXEC, mode);
 	int fd = open_checked(path, flags, mode);
 
@@ -142,6 +134,6 @@ int safe_open(const char *path, int flags, mode_t mode)
 const char *safe_open_error(int error)
 {
 	return error == EXDEV ? "the path has a link that another account controls (remove the link, or give "
-				"it to root with chown -h; SlurmctldParameters=compat_links lifts this check)"
+				"it to root with chown -h)"
 			      : strerror(error);
 }

@@ -6,15 +6,11 @@
 #ifndef LOG_OS_SAFE_OPEN_H
 #define LOG_OS_SAFE_OPEN_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* As open(2) with O_CLOEXEC; O_EXCL is not supported. Fails with EXDEV for a link that breaks the rules above.
  * For users other than root it is a plain open. Needs /proc. */
 int safe_open(const char *path, int flags, mode_t mode);
-
-/* With TRUST, safe_open is a plain open for root too, in the whole process: SlurmctldParameters=compat_links. */
-void safe_open_trust_all_links(bool trust);
 
 /* As strerror, but explains EXDEV. */
 const char *safe_open_error(int error);

@@ -54,18 +54,12 @@ static int resolve(const Mu__Config *config, const Mu__ControllerConf *controlle
 	return 0;
 }
 
-int ctl_peer_address_numeric(const Mu__Config *config, const Mu__ControllerConf *controller,
-			     char ret[CTL_ADDRESS_BYTES], struct mu_err *err)
-{
-	return resolve(config, controller, controller->peer_port, ret, err);
-}
-
 int ctl_peer_address(const Mu__Config *config, const Mu__ControllerConf *controller,
 		     char ret[CTL_ADDRESS_BYTES], struct mu_err *err)
 {
 	if (print_address(host_of(controller), controller->peer_port, ret))
 		return 0;
-	return ctl_peer_address_numeric(config, controller, ret, err);
+	return resolve(config, controller, controller->peer_port, ret, err);
 }
 
 int ctl_listen_address(const Mu__Config *config, const Mu__ControllerConf *self, uint32_t port,

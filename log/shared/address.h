@@ -18,10 +18,6 @@ int ctl_address_family(const Mu__Config *config);
 int ctl_peer_address(const Mu__Config *config, const Mu__ControllerConf *controller,
 		     char ret[CTL_ADDRESS_BYTES], struct mu_err *err);
 
-/* The same with a name always resolved, for controllers of feature version 2, which need numbers. Blocks. */
-int ctl_peer_address_numeric(const Mu__Config *config, const Mu__ControllerConf *controller,
-			     char ret[CTL_ADDRESS_BYTES], struct mu_err *err);
-
 /* "host:PORT" for SELF to listen on: a wildcard, or with NoCtldInAddrAny or a loopback address its own address,
  * resolved. May block. 0 or MU_EINVAL. */
 int ctl_listen_address(const Mu__Config *config, const Mu__ControllerConf *self, uint32_t port,

@@ -346,7 +346,6 @@ static int recover(const struct args *a, const Mu__Config *conf)
 	struct salvage salvage = {.dir = a->dir, .name = name, .address = address};
 	if (a->discard && salvage_allow_discard(&salvage, conf, &err))
 		return die(&err);
-	safe_open_trust_all_links(mu_conf_SlurmctldParameters_compat_links(conf));
 	if (become_owner(a->dir, &err))
 		return die(&err);
 	for (unsigned tries = 0;; tries++) { /* a killed controller's threads may need a moment to let go of its lock */

@@ -212,7 +212,7 @@ static bool in_hidden(const struct answer *a, const struct pick_job *job)
 }
 
 /* Accounting ignores the letter case of names. The queue does so only if the query asks for it, as squeue
- * does: scancel and scontrol, also those of earlier versions, act on every job that they are sent. */
+ * does: scancel and scontrol act on every job that they are sent. */
 static bool has_name(const Mu__Query *q, struct mu_view name)
 {
 	if (q->what != MU__WHAT__WHAT_ACCT && !q->name_any_case)

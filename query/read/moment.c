@@ -372,8 +372,7 @@ int answer_acts(struct answer *a)
 	int code = 0;
 
 	if (!a->caller->operator && !q->accounting_only && !a->rights.has_coordinator_history)
-		return mu_fail(a->err, MU_EPERM, "only operators and coordinators can list administrative actions%s",
-			       a->rights.coordinated.count ? "; coordinators once an administrator has run muster adopt" : "");
+		return mu_fail(a->err, MU_EPERM, "only operators and coordinators can list administrative actions");
 	if (q->accounting_only &&
 	    answer_hides(a, VIEW_PRIVATE_ACCOUNTS | VIEW_PRIVATE_USERS | VIEW_PRIVATE_JOBS | VIEW_PRIVATE_USAGE))
 		return mu_fail(a->err, MU_EPERM, "with PrivateData, only operators can list transactions");

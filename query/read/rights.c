@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "proto/schema/level.h"
 #include "query/store/pick.h"
 
 enum { TREE_DEPTH_MAX = 256 };
@@ -114,30 +113,6 @@ static int load(struct source *now, const Mu__Query *query, struct loader *l, st
 	return code;
 }
 
-/* Only two kinds of query hide WCKeys, and the others are spared the look-up. */
-static int show_wckeys_before_adoption(struct view *v, const Mu__Query *query, struct query_rights *rights,
-				       struct mu_err *err)
-{
-	uint32_t feature_version = 0;
-
-	if (query->what != MU__WHAT__WHAT_CATALOG && query->what != MU__WHAT__WHAT_USAGE)
-		return 0;
-	int code = view_feature_version(v, &feature_version, err);
-
-	if (!code && feature_version < SCH_LEVEL_PRIVATE_WCKEYS)
-		rights->hides_wckeys = false;
-	return code == MU_ENOENT ? 0 : code;
-}
-
-static int grant_history_after_adoption(struct view *v, struct query_rights *rights, struct mu_err *err)
-{
-	uint32_t feature_version = 0;
-	int code = view_feature_version(v, &feature_version, err);
-
-	rights->has_coordinator_history = !code && feature_version >= SCH_LEVEL_COORDINATOR_HISTORY;
-	return code;
-}
-
 int query_rights_load(struct view *v, const struct live *preview, const Mu__Query *query,
 		      const struct query_caller *caller, struct mu_arena *arena, struct query_rights *ret,
 		      struct mu_err *err)
@@ -151,16 +126,14 @@ int query_rights_load(struct view *v, const struct live *preview, const Mu__Quer
 	ret->hidden = v->private_data;
 	ret->hides_wckeys = !v->public_wckeys;
 	pthread_mutex_unlock(&v->lock);
-	int code = show_wckeys_before_adoption(v, query, ret, err);
-	if (code || !caller->user)
-		return code;
-	code = source_open_preview(v, preview, &now, err);
+	if (!caller->user)
+		return 0;
+	int code = source_open_preview(v, preview, &now, err);
 	if (code)
 		return code;
 	code = load(&now, query, &(struct loader){.rights = ret, .arena = arena}, err);
 	source_close(&now);
-	if (!code && is_history(query) && ret->coordinated.count)
-		code = grant_history_after_adoption(v, ret, err);
+	ret->has_coordinator_history = is_history(query) && ret->coordinated.count;
 	return code;
 }
 

@@ -13,7 +13,7 @@ struct query_rights {
 	struct query_caller caller; /* .operator includes AdminLevel */
 	unsigned hidden;	    /* enum view_private: what is private for this caller */
 	bool hides_wckeys;	    /* as in Slurm, only operators list WCKeys, whatever PrivateData says */
-	/* For events and actions: the caller coordinates an account, and the cluster has adopted that right. */
+	/* For events and actions: the caller coordinates an account. */
 	bool has_coordinator_history;
 	/* Sets of account names. They are filled only as far as the query needs them. */
 	struct mu_map coordinated; /* with their sub-accounts */

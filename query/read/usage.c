@@ -20,7 +20,6 @@
 #include <sys/param.h>
 
 #include "proto/value/gpu_usage.h"
-#include "proto/schema/level.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 #include "proto/value/usage.h"
@@ -828,7 +827,6 @@ int answer_usage(struct answer *a)
 {
 	MU_CLEANUP(usage_done) struct usage u = {0};
 	Mu__Query query = *a->query;
-	uint32_t feature_version = 0;
 
 	if (!a->query->from_usec || !a->query->to_usec || a->query->to_usec <= a->query->from_usec)
 		return mu_fail(a->err, MU_EINVAL,
@@ -838,19 +836,15 @@ int answer_usage(struct answer *a)
 			       a->query->n_series_border_sec, SERIES_BORDERS_MAX);
 	if (a->query->after_key.len)
 		return 0; /* one page */
-	int code = view_feature_version(a->source.v, &feature_version, a->err);
-
-	if (code && code != MU_ENOENT)
-		return code;
 	int64_t until_usec = usage_known_until_usec(a);
-	bool charges_idle = feature_version >= SCH_LEVEL_IDLE_RESERVATIONS && !answer_filters_jobs(a);
+	bool charges_idle = !answer_filters_jobs(a);
 	bool sees_all = !answer_hides(a, VIEW_PRIVATE_JOBS | VIEW_PRIVATE_RESERVATIONS);
 
 	query.has_duplicates = query.duplicates = 1;
 	query.n_state = 0;
 	const Mu__Query *asked = a->query;
 	a->query = &query;
-	code = take_capacity(&u, a, until_usec, charges_idle && sees_all);
+	int code = take_capacity(&u, a, until_usec, charges_idle && sees_all);
 	if (!code)
 		code = take_jobs(a);
 	if (!code)

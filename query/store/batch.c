@@ -96,8 +96,7 @@ void view__config_changed(struct view *v, struct mu_view config_row)
 			private_data |= kinds[k].bit;
 	const Mu__Config *config = row ? row->config : NULL;
 	/* With wide rights, coordinators change the WCKeys of users, for which they must see them. */
-	bool public_wckeys = mu_conf_SlurmctldParameters_compat_public_wckeys(config) ||
-			     mu_list_has(mu_conf_MusterAccountRights(config), "wide");
+	bool public_wckeys = mu_list_has(mu_conf_MusterAccountRights(config), "wide");
 	int64_t keep[MU_KEEP_TIERS];
 	for (int i = 0; i < MU_KEEP_TIERS; i++)
 		keep[i] = mu_keep_sec(config, (enum mu_keep_tier)i);

@@ -16,7 +16,6 @@
 #include "log/os/files.h"
 #include "log/shared/state_dir.h"
 #include "proto/config/conf.h"
-#include "proto/schema/level.h"
 
 enum { MARGIN_IDS = 100000, USEC_PER_ID = 100000, MARK_BYTES = 48 };
 
@@ -81,7 +80,7 @@ static uint32_t first_unused_id(const struct sch_state *st, struct counter then)
 	return then.next_id + (uint32_t)MIN(MARGIN_IDS + lost_usec / USEC_PER_ID, left / 2);
 }
 
-/* An import without records only moves the counter, and earlier releases can apply it. */
+/* An import without records only moves the counter. */
 static void propose(struct ctl *c)
 {
 	const Mu__ClusterRow *cluster = sch_cluster(c->st);
@@ -129,15 +128,6 @@ void ctl_id_skip_housekeeping(struct ctl *c)
 		finish(c);
 		return;
 	}
-	if (!c->leader_ready || skip.term == c->term)
-		return;
-	if (sch_level(c->st) >= SCH_LEVEL_IMPORT) {
+	if (c->leader_ready && skip.term != c->term)
 		propose(c);
-		return;
-	}
-	diag_error("Job IDs from %u on are issued again, because feature version %u cannot skip them. Raise "
-		   "FirstJobId "
-		   "above the IDs of the lost jobs, and run scontrol reconfigure.",
-		   sch_cluster(c->st)->next_job_id, sch_level(c->st));
-	finish(c);
 }

@@ -1,20 +1,12 @@
 /* log/ctld/commit/unfinished.c: see unfinished.h. */
 #include "log/ctld/commit/unfinished.h"
 
-#include <sys/param.h>
-
 #include "log/ctld/commit/split.h"
-#include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
-#include "proto/config/keys.h"
 #include "proto/schema/reply.h"
 
-enum {
-	HOLD_MSEC = 1000, /* well below a command's patience with one controller */
-	LAST_REPLY_MSEC =
-	    3000, /* before MessageTimeout: one more hold, and the time that the request took to arrive */
-};
+enum { HOLD_MSEC = 1000 }; /* well below a command's patience with one controller */
 
 void ctl_unfinished_hold(struct ctl *c, struct ctl_req *req)
 {
@@ -66,21 +58,12 @@ bool ctl_unfinished_take(struct ctl *c, struct ctl_req *req)
 	return true;
 }
 
-static bool old_command_gives_up_soon(struct ctl *c, const struct sch_progress *progress)
-{
-	int64_t timeout_msec = mu_conf_MessageTimeout(sch_config(c->st)) * 1000;
-	int64_t now_usec = c->leader_ready ? ctl_stamp(c) : sch_now_usec(c->st);
-	int64_t waited_msec = (now_usec - progress->since_usec) / 1000;
-
-	return waited_msec >= MAX(timeout_msec - LAST_REPLY_MSEC, 0);
-}
-
 static void answer_progress(struct ctl *c, struct ctl_req *req, const struct sch_progress *progress)
 {
 	Mu__Reply reply = MU__REPLY__INIT;
 
 	reply.has_code = reply.has_work_left = true;
-	reply.code = old_command_gives_up_soon(c, progress) ? MU_EUNFINISHED : MU_ENOTREADY;
+	reply.code = MU_ENOTREADY;
 	reply.work_left = progress->left;
 	reply.text = mu_arena_printf(
 	    &req->arena,

@@ -1,9 +1,8 @@
 /* log/ctld/commit/unfinished.h: holds the reply to a request whose work goes on in slices (sched/state/work.h).
  *
  * A reply is held for a second at most. If work is left then, it says how much, and the client asks again under the
- * same request ID, so nothing here has to survive a change of leader. Its code is MU_ENOTREADY, on which commands of
- * every version ask again. Shortly before MessageTimeout it becomes MU_EUNFINISHED, so that a command up to 0.3.0
- * prints what is left instead of a time-out. Later commands wait on. Core thread only. */
+ * same request ID, so nothing here has to survive a change of leader. Its code is MU_ENOTREADY.
+ * Core thread only. */
 #ifndef LOG_CTLD_COMMIT_UNFINISHED_H
 #define LOG_CTLD_COMMIT_UNFINISHED_H
 

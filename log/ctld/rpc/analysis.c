@@ -324,11 +324,6 @@ static int check_coordinator(struct ctl *c, struct ctl_req *req, const struct qu
 		return mu_fail(err, MU_EPERM,
 			       "Access/permission denied: only operators and administrators can analyze the "
 			       "cluster's history; coordinators can run whatif for their accounts");
-	if (!rights.has_coordinator_history)
-		return mu_fail(
-		    err, MU_EPERM,
-		    "Access/permission denied: coordinators can run whatif once an administrator has "
-		    "run muster adopt");
 	return 0;
 }
 

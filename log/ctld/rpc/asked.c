@@ -65,9 +65,8 @@ static void tell(struct ctl *c, void *arg)
 	struct ctl_req *req = arg;
 	Mu__Event *event = req->request->event->event;
 
-	if (!sch_founded(c->st) || sch_level(c->st) < mu_event_type(event->kind_case).level ||
-	    (event->asked->denied &&
-	     (c->disk_low || !ctl_denied_keep(event, MU_EPERM, ctl_mono_msec()))))
+	if (!sch_founded(c->st) ||
+	    (event->asked->denied && (c->disk_low || !ctl_denied_keep(event, MU_EPERM, ctl_mono_msec()))))
 		ctl_req_free(c, req);
 	else
 		ctl_req_dispatch(c, req);

@@ -166,7 +166,6 @@ int ctl_blobs_take(struct ctl *c, struct ctl_req *req, Mu__SubmitAsk *ask, proto
 
 void ctl_blobs_set_retention(const struct ctl *c, Mu__JobSpec *spec)
 {
-	/* Until the adoption, the field's number keeps it out of the state; see MU_RELEASE in rules.def. */
 	spec->has_brief_env = spec->brief_env =
 	    sch_founded(c->st) && mu_conf_purges_environments(sch_config(c->st));
 }

@@ -12,7 +12,6 @@
 #include "log/ctld/site/filter.h"
 #include "log/ctld/site/time_zone.h"
 #include "log/os/diag.h"
-#include "proto/schema/level.h"
 #include "proto/schema/pieces.h"
 #include "proto/value/cron.h"
 #include "proto/value/token_text.h"
@@ -147,7 +146,7 @@ int ctl_crontab_prepare(struct ctl *c, struct ctl_req *req, Mu__Event *event, ct
 	set->text = ask->text;
 	set->entry = (Mu__CronEntry **)mu_arena_alloc(&req->arena, (ask->n_entry + 1) * sizeof(void *));
 	for (size_t i = 0; i < ask->n_entry; i++) {
-		ctl_normalize(c, jobs[i].spec, false, &req->arena);
+		ctl_normalize(jobs[i].spec, false, &req->arena);
 		ctl_blobs_set_retention(c, jobs[i].spec);
 		set->entry[set->n_entry++] = make_entry(ask->entry[i], &jobs[i], &req->arena);
 	}

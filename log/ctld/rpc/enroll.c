@@ -154,7 +154,7 @@ static Mu__NodeEnrolled *new_enrollment(const struct ctl *c, struct ctl_req *req
 	enrollment->node = ask->node;
 	enrollment->has_public_key = enrollment->has_automatic = enrollment->automatic = true;
 	enrollment->public_key = ask->public_key;
-	if (ask->create && sch_nodes_are_stateless(c->st) && sch_level(c->st) >= SCH_LEVEL_NEW_DEFINITION) {
+	if (ask->create && sch_nodes_are_stateless(c->st)) {
 		ask->create->name = ask->node;
 		enrollment->definition = ask->create;
 	}
@@ -166,8 +166,7 @@ bool ctl_enroll_munge_report_applies(const struct ctl *c, const struct ctl_req *
 	const char *name = req->request->enroll->node;
 	const Mu__NodeRow *node = sch_node(c->st, name);
 
-	/* A leader of an earlier version would read the report as one of a wrong version. */
-	if (!node || node->refusal || sch_level(c->st) < SCH_LEVEL_NEW_FIELDS)
+	if (!node || node->refusal)
 		return false;
 	return node->base_state == NODE_DOWN || !sch_node_key(c->st, name);
 }
@@ -195,9 +194,7 @@ static Mu__NodeEnrolled *enrollment_of(struct ctl *c, struct ctl_req *req)
 		refuse_taken_name(c, req);
 	else if (enrolled && !may_replace_key(c, req))
 		refuse_node(c, req, MU__NODE_PROBLEM__PROBLEM_NODE_KEY);
-	/* Below this feature version, two racing requests could replace each other's key. */
-	else if (req->author->node || sch_level(c->st) < SCH_LEVEL_ENROLL ||
-		 mu_list_has(mu_conf_MusterNodeEnrollment(sch_config(c->st)), "manual"))
+	else if (req->author->node || mu_list_has(mu_conf_MusterNodeEnrollment(sch_config(c->st)), "manual"))
 		refuse_node(c, req, MU__NODE_PROBLEM__PROBLEM_NOT_ENROLLED);
 	else
 		return new_enrollment(c, req);

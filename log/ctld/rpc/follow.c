@@ -20,7 +20,6 @@
 #include "log/shared/setup.h"
 #include "log/os/daemon.h"
 #include "log/os/diag.h"
-#include "log/os/safe_open.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
 #include "query/read/rows.h"
@@ -102,7 +101,6 @@ int ctl_follow_setup(struct ctl *c, struct mu_err *err)
 		return mu_fail(err, MU_ENOMEM, "Out of memory starting the history server.");
 	c->opt.conf_path = ctl_conf_path(c->opt.conf_path);
 	code = ctl_load_conf(c->opt.conf_path, &c->conf_arena, &c->conf, err);
-	safe_open_trust_all_links(mu_conf_SlurmctldParameters_compat_links(c->conf));
 	if (!code)
 		code = ctl_slurm_user(c->conf, &c->slurm_uid, err);
 	if (!code)

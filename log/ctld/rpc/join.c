@@ -20,7 +20,6 @@
 #include "proto/base/credential.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_net.h"
-#include "proto/schema/require_level.h"
 #include "proto/value/units.h"
 
 enum { TOKEN_SEC_MAX = 24 * 3600, FILES_MAX = 256, FILE_BYTES_MAX = 64 << 20, USEC_PER_SEC = 1000000 };
@@ -40,16 +39,6 @@ static struct pending *pending_new(struct ctl *c, struct ctl_req *req)
 	return mu_arena_dup(&req->arena, &p, sizeof p);
 }
 
-static int check_level(const struct ctl *c, struct mu_err *err)
-{
-	if (sch_level(c->st) >= SCH_LEVEL_ADD_CONTROLLERS)
-		return 0;
-	return mu_fail(err, MU_EVERSION,
-		       "Join tokens need feature version %d, but the cluster is at %u; " MU_ADOPT_REMEDY
-		       ", or use `muster controller add`",
-		       SCH_LEVEL_ADD_CONTROLLERS, sch_level(c->st));
-}
-
 static int check_token_request(const struct ctl *c, const struct ctl_req *req, int64_t *ret_sec,
 			       struct mu_err *err)
 {
@@ -62,10 +51,8 @@ static int check_token_request(const struct ctl *c, const struct ctl_req *req, i
 			       "Join tokens are issued only to root or SlurmUser on a controller's own host");
 	if (not_member)
 		return mu_fail(err, MU_ENOTREADY, "%s", not_member);
-	int rc = check_level(c, err);
-	return rc ? rc
-		  : mu_number_parse("the token's lifetime in seconds", arg ? arg : "", 1, TOKEN_SEC_MAX,
-				    ret_sec, err);
+	return mu_number_parse("the token's lifetime in seconds", arg ? arg : "", 1, TOKEN_SEC_MAX, ret_sec,
+			       err);
 }
 
 int ctl_join_token(struct ctl *c, struct ctl_req *req, const char **ret_text)
@@ -310,10 +297,8 @@ bool ctl_join_advance(struct ctl *c, struct ctl_req *req)
 {
 	struct mu_err err = {0};
 	bool adding = false;
-	int rc = check_level(c, &err);
+	int rc = advance(pending_new(c, req), &adding, &err);
 
-	if (!rc)
-		rc = advance(pending_new(c, req), &adding, &err);
 	if (rc)
 		ctl_req_fail(c, req, rc, err.text);
 	return adding;

@@ -165,8 +165,6 @@ static int new_member(const struct ctl *c, const Mu__MemberAsk *ask, struct log_
 	for (unsigned k = 0; k < 2; k++) {
 		const Mu__ControllerConf *listed = mu_conf_controller(k ? c->conf : held, ask->name);
 
-		if (listed && sch_level(c->st) < SCH_LEVEL_MEMBER_NAMES)
-			return ctl_peer_address_numeric(c->conf, listed, ret->address, err);
 		if (listed)
 			return ctl_peer_address(c->conf, listed, ret->address, err);
 	}

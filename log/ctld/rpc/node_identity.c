@@ -11,7 +11,6 @@
 #include "log/ctld/runtime/post.h"
 #include "proto/base/alloc.h"
 #include "proto/schema/bytes.h"
-#include "proto/schema/level.h"
 #include "proto/schema/pb.h"
 #include "proto/value/power.h"
 #include "sched/boot_status.h"
@@ -100,8 +99,7 @@ static bool challenge_new_boot(struct ctl *c, const Mu__NodeRow *row, Mu__NodeBo
 	const struct challenge *challenge = find_challenge(row);
 	bool boot_expected = row->flags & MU_NODE_OFF;
 
-	if (sch_level(c->st) < SCH_LEVEL_CLONES || boot_expected ||
-	    !sch_node_is_heard(c->st, row->name, ctl_now_usec(c)))
+	if (boot_expected || !sch_node_is_heard(c->st, row->name, ctl_now_usec(c)))
 		return false;
 	if (challenge && ctl_mono_msec() - challenge->since_msec >= CHALLENGE_MSEC)
 		return false;
@@ -154,9 +152,9 @@ enum ctl_identity ctl_identity_check_poll(struct ctl *c, struct ctl_req *req, co
 			     "The node was heard from another boot a moment ago; checking that it has ended");
 		return CTL_IDENTITY_ANSWERED;
 	}
-	/* An agent starts jobs only while it takes itself for registered, which it shows since 0.3.0. Any other needs the
-	 * orders to report the jobs that ended before the reboot. */
-	bool would_start_jobs = ask->has_steady_usec && ask->agent_start_usec && row->boot_id.len;
+	/* An agent starts jobs only while it takes itself for registered. Any other needs the orders to report
+	 * the jobs that ended before the reboot. */
+	bool would_start_jobs = ask->agent_start_usec && row->boot_id.len;
 
 	return would_start_jobs ? CTL_IDENTITY_REPLACED : CTL_IDENTITY_OWN;
 }

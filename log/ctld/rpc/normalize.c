@@ -3,7 +3,6 @@
 
 #include "proto/base/min_max.h"
 #include "proto/layout/gres_totals.h"
-#include "proto/schema/level.h"
 #include "proto/value/array.h"
 #include "proto/value/depend.h"
 #include "proto/value/hostlist.h"
@@ -50,11 +49,10 @@ static void add_per_node(Mu__JobSpec *spec, Mu__GresAsk *const *gres, size_t cou
 }
 
 /* Where the scheduler cannot divide a total of several GPU types, the job asks for one node that has them all. */
-static void put_gpu_types_on_one_node(const struct ctl *c, Mu__JobSpec *spec, struct mu_arena *arena)
+static void put_gpu_types_on_one_node(Mu__JobSpec *spec, struct mu_arena *arena)
 {
-	size_t most_types = sch_level(c->st) < SCH_LEVEL_GPU_TYPES ? 1 : MU_GPU_TYPES_MAX;
-
-	if (spec->n_gres_job <= most_types || spec->nodes_min > 1 || mu_gpu_count(spec->gres, spec->n_gres))
+	if (spec->n_gres_job <= MU_GPU_TYPES_MAX || spec->nodes_min > 1 ||
+	    mu_gpu_count(spec->gres, spec->n_gres))
 		return;
 	add_per_node(spec, spec->gres_job, spec->n_gres_job, 1, arena);
 	spec->n_gres_job = 0;
@@ -84,7 +82,7 @@ static void divide_shards(Mu__JobSpec *spec, struct mu_arena *arena)
 	spec->gres_total[at] = spec->gres_total[--spec->n_gres_total];
 }
 
-void ctl_normalize(const struct ctl *c, Mu__JobSpec *spec, bool is_update, struct mu_arena *arena)
+void ctl_normalize(Mu__JobSpec *spec, bool is_update, struct mu_arena *arena)
 {
 	rewrite(&spec->features, mu_features_tidy, arena);
 	rewrite(&spec->prefer, mu_features_tidy, arena);
@@ -95,9 +93,8 @@ void ctl_normalize(const struct ctl *c, Mu__JobSpec *spec, bool is_update, struc
 	rewrite(&spec->array, mu_numbers_trim, arena);
 	rewrite(&spec->array, mu_array_tidy, arena);
 	rewrite(&spec->dependency, mu_depends_modernize, arena);
-	if (sch_level(c->st) >= SCH_LEVEL_GRES_TOTALS)
-		mu_gres_totals_separate(spec, arena);
-	put_gpu_types_on_one_node(c, spec, arena);
+	mu_gres_totals_separate(spec, arena);
+	put_gpu_types_on_one_node(spec, arena);
 	if (!is_update)
 		divide_shards(spec, arena);
 }

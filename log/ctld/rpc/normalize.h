@@ -6,6 +6,6 @@
 
 /* Call it after the submit filter, on the core thread. A second call changes nothing. What it cannot read, it leaves for
  * admission to refuse. With IS_UPDATE, SPEC has only the fields that change. New values are in ARENA. */
-void ctl_normalize(const struct ctl *c, Mu__JobSpec *spec, bool is_update, struct mu_arena *arena);
+void ctl_normalize(Mu__JobSpec *spec, bool is_update, struct mu_arena *arena);
 
 #endif

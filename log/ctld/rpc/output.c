@@ -8,7 +8,6 @@
 #include "log/ctld/runtime/nodekeys.h"
 #include "log/ctld/view/read.h"
 #include "proto/config/keys.h"
-#include "proto/schema/level.h"
 #include "proto/schema/pb.h"
 #include "proto/value/job_path.h"
 #include "proto/value/pattern.h"
@@ -215,10 +214,6 @@ void ctl_output_ask(struct ctl *c, struct ctl_req *req)
 {
 	if (!sch_founded(c->st)) {
 		ctl_req_fail(c, req, MU_ENOTREADY, NULL);
-	} else if (sch_level(c->st) < SCH_LEVEL_WEB_OUTPUT) {
-		ctl_req_fail(
-		    c, req, MU_EDISABLED,
-		    "Output can be read here once an administrator has run muster adopt; use muster logs");
 	} else if (mu_conf_SlurmctldParameters_disable_web_output(sch_config(c->st))) {
 		ctl_req_fail(c, req, MU_EDISABLED,
 			     "This site does not show output here (SlurmctldParameters=disable_web_output); "

@@ -25,7 +25,6 @@
 #include "proto/base/bits.h"
 #include "proto/base/map.h"
 #include "proto/config/keys.h"
-#include "proto/schema/level.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
@@ -314,7 +313,7 @@ static bool poll_try(struct ctl *c, struct ctl_poll *p, bool must)
 
 	if (atomic_load(&c->removed) || ctl_sends_agents_away()) {
 		poll_answer(c, p, NULL, MU_ENOTREADY);
-	} else if ((p->folded_orders ? sch_orders_folded : sch_orders)(c->st, p->node, &arena, &set)) {
+	} else if (sch_orders_folded(c->st, p->node, &arena, &set)) {
 		poll_answer(c, p, NULL, MU_ENODENAME);
 	} else if (!must_ask_again(c, p) && prepare_set(c, p, set, &arena)) {
 		poll_answer(c, p, set, 0);
@@ -341,15 +340,6 @@ static bool must_register(const Mu__NodeRow *row, const Mu__PollAsk *ask)
 	return row->base_state == NODE_UNKNOWN || (row->flags & NODE_FLAG_NO_RESPOND);
 }
 
-/* Agents before 0.3.0, which send no steady clock, know no SPANK. Their next registration takes them out of service. */
-static bool would_skip_plugins(const struct ctl *c, const Mu__NodeRow *row, const Mu__PollAsk *ask)
-{
-	uint32_t level = sch_level(c->st), stopped = level >= SCH_LEVEL_MOVES ? NODE_FLAG_INVALID_REG : NODE_FLAG_DRAIN;
-
-	return !ask->has_steady_usec && level >= SCH_LEVEL_NETWORK && !(row->flags & stopped) &&
-	       mu_conf_MusterSpank(sch_config(c->st));
-}
-
 /* With the orders as they are: a node that returns ends what is not in them before it registers, and says which it had seen.
  * An agent that has been replaced gets orders without work. */
 static void answer_register(struct ctl *c, struct ctl_req *req, const char *node, enum ctl_identity identity)
@@ -358,7 +348,7 @@ static void answer_register(struct ctl *c, struct ctl_req *req, const char *node
 	Mu__Reply reply = MU__REPLY__INIT;
 	Mu__OrderSet *set = NULL;
 
-	if ((req->request->poll->folded_orders ? sch_orders_folded : sch_orders)(c->st, node, &arena, &set)) {
+	if (sch_orders_folded(c->st, node, &arena, &set)) {
 		ctl_req_fail(c, req, MU_ENODENAME, NULL);
 	} else {
 		if (identity == CTL_IDENTITY_REPLACED) {
@@ -395,7 +385,7 @@ void ctl_poll_add(struct ctl *c, struct ctl_req *req)
 
 	if (identity == CTL_IDENTITY_ANSWERED)
 		return;
-	if (must_register(row, ask) || would_skip_plugins(c, row, ask)) {
+	if (must_register(row, ask)) {
 		answer_register(c, req, ask->node, identity);
 		return;
 	}
@@ -406,7 +396,6 @@ void ctl_poll_add(struct ctl *c, struct ctl_req *req)
 	req->call = NULL;
 	p->who = req->who;
 	p->node = strdup(ask->node);
-	p->folded_orders = ask->folded_orders;
 	p->registered_pos = row->registered_pos;
 	p->has_base = ask->base_digest.len == MU_HASH_BYTES;
 	if (p->has_base)

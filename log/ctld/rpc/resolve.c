@@ -15,7 +15,6 @@
 #include "log/ctld/view/damage.h"
 #include "log/ctld/view/project.h"
 #include "log/ctld/view/workers.h"
-#include "proto/schema/level.h"
 #include "proto/value/array.h"
 #include "proto/value/depend.h"
 #include "proto/schema/pb.h"
@@ -351,7 +350,7 @@ int ctl_resolve(struct ctl *c, struct ctl_req *req, Mu__Submitted *submitted, st
 	bool asked = false;
 
 	for (size_t i = 0; i <= submitted->n_component; i++) /* An update has no key. */
-		ctl_normalize(c, i ? submitted->component[i - 1] : submitted->spec, !submitted->has_job_key, &req->arena);
+		ctl_normalize(i ? submitted->component[i - 1] : submitted->spec, !submitted->has_job_key, &req->arena);
 	submitted->n_resolved = 0;
 	for (struct ctl_past *p = req->past; p; p = p->next)
 		mu_map_put_u64(&r.past, p->id, p);

@@ -117,7 +117,7 @@ struct ctl_poll {
 	struct auth_who who;
 	char *node;
 	uint8_t base_digest[MU_HASH_BYTES];
-	bool has_base, folded_orders;
+	bool has_base;
 	uint64_t registered_pos; /* of the registration under which it was accepted */
 	int64_t deadline_msec;
 };

@@ -10,7 +10,6 @@
 #include "log/os/diag.h"
 #include "log/os/thread.h"
 #include "proto/config/conf.h"
-#include "proto/schema/level.h"
 #include "proto/schema/version.h"
 
 enum { REQUEST_MSEC = 15000, RETRY_MSEC = 500, WAIT_USEC = 20000000, NONCE_BYTES = 16 };
@@ -117,10 +116,7 @@ static void *run_offer(void *arg)
 
 bool ctl_own_config_offer(const struct ctl *c)
 {
-	/* A leader of an earlier version would apply any file. */
-	bool is_possible = sch_founded(c->st) && c->leader && sch_level(c->st) >= SCH_LEVEL_CONFIG_ORIGIN;
-
-	if (offer.socket_path && !offer.started_usec && is_possible &&
+	if (offer.socket_path && !offer.started_usec && sch_founded(c->st) && c->leader &&
 	    !thread_start_detached(run_offer, NULL))
 		offer.started_usec = clock_mono_usec();
 	return offer.started_usec != 0;

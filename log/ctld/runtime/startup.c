@@ -115,7 +115,6 @@ int ctl_setup_paths(struct ctl *c, struct mu_err *err)
 		code = ctl_slurm_user(c->conf, &c->slurm_uid, err);
 	if (code)
 		return code;
-	safe_open_trust_all_links(mu_conf_SlurmctldParameters_compat_links(c->conf));
 	auth_munge_info(mu_conf_stored(c->conf, MU_KEY_AuthInfo));
 	c->state_dir = named(&c->conf_arena, mu_conf_StateSaveLocation(c->conf), c->opt.name);
 	c->raft_dir = mu_arena_printf(&c->conf_arena, "%s/raft", c->state_dir);

@@ -130,7 +130,7 @@ static enum ctl_filter_outcome apply_result(struct ctl *c, struct ctl_req *req)
 		return refuse(c, req, &err);
 	if (!result)
 		return CTL_FILTER_PASSED;
-	req->filtered = sch_level(c->st) >= SCH_LEVEL_FILTER ? result->filtered : NULL;
+	req->filtered = result->filtered;
 	if (req->filter_input)
 		return apply_to_submission(req, result);
 	result->update->filtered = req->filtered;
@@ -166,8 +166,7 @@ static int check_rights(const struct ctl *c, const struct ctl_filter_input *inpu
 
 static bool is_needed(const struct ctl *c, const struct ctl_req *req)
 {
-	return sch_level(c->st) >= SCH_LEVEL_FILTER &&
-	       mu_submit_plugins_active(mu_conf_JobSubmitPlugins(sch_config(c->st))) &&
+	return mu_submit_plugins_active(mu_conf_JobSubmitPlugins(sch_config(c->st))) &&
 	       !sch_filter_is_repeat(c->st, req->request->id);
 }
 

@@ -79,8 +79,6 @@ void ctl_filter_pack_call(struct ctl *c, struct ctl_req *req, struct mu_view las
 	if (input && input->trial_plugins)
 		call.plugins = input->trial_plugins;
 	call.cluster = config->cluster_name;
-	call.has_feature_version = true;
-	call.feature_version = sch_level(c->st);
 	call.has_config_pos = call.has_log_level = call.has_last_script = true;
 	call.config_pos = context.config_pos;
 	call.log_level = diag_get_level();

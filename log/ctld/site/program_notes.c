@@ -23,8 +23,7 @@ static void refresh(struct ctl *c)
 	peer_count = log_replica_members(c->replica, members, LOG_MEMBERS_MAX);
 	for (size_t i = 0; i < peer_count; i++) {
 		const Mu__PeerStatus *status = ctl_peer_status(c, members[i].id);
-		/* Releases up to 0.5.0 send no list. */
-		bool is_current = status && (!status->has_program_term || status->program_term >= c->term);
+		bool is_current = status && status->program_term >= c->term;
 
 		peers[i].has_reported = is_current || members[i].id == c->replica_id;
 		if (peers[i].has_reported || peers[i].id != members[i].id)

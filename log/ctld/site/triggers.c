@@ -110,8 +110,7 @@ int ctl_triggers_authorize(struct ctl *c, Mu__Event *event, struct mu_err *err)
 			       "as that user",
 			       mu_strerror(MU_EPERM), mu_conf_SlurmUser(sch_config(c->st)));
 	/* What happened while no trigger waited for it must not fire the new one. */
-	if (set->trigger && set->trigger->types & MU_TRIGGERS_OF_CONTROLLERS &&
-	    sch_level(c->st) >= SCH_LEVEL_RECURRING)
+	if (set->trigger && set->trigger->types & MU_TRIGGERS_OF_CONTROLLERS)
 		watch_controllers(c, true);
 	return 0;
 }

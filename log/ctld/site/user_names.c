@@ -225,7 +225,7 @@ static void look_up_names(void)
 
 void ctl_user_names_housekeeping(struct ctl *c)
 {
-	if (!c->leader_ready || c->suspect || sch_level(c->st) < SCH_LEVEL_USER_NAMES) {
+	if (!c->leader_ready || c->suspect) {
 		mu_buf_free(&check.names);
 		mu_buf_free(&check.renames);
 		ctl_user_names_check_soon();

@@ -155,8 +155,6 @@ bool ctl_peer_is_whole(const struct ctl *c, const struct ctl_peer *peer)
 {
 	if (!log_replica_peer_up(c->replica, peer->id) || !peer->pos)
 		return false;
-	if (peer->level < SCH_LEVEL_STORAGE_REPORTS)
-		return true;
 	/* One that has just lost its log knows no members, so it answers pings but reports nothing. */
 	return ctl_mono_msec() - peer->storage_msec < REPORT_MSEC && !peer->repairing &&
 	       peer->history_percent == 100;

@@ -15,13 +15,10 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t repeated = PTHREAD_COND_INITIALIZER;
 static struct ctl_slow_query *running; /* at most one for each thread */
 
-/* Nodes, and commands before 0.4.0, would turn to the next controller. */
+/* A node would turn to the next controller. */
 static bool client_repeats(const struct ctl_req *req)
 {
-	const char *version = req->request->client ? strrchr(req->request->client, ' ') : NULL;
-
-	return req->call && req->request->id && !req->author->node && version &&
-	       strverscmp(version + 1, "0.4.0") >= 0;
+	return req->call && req->request->id && !req->author->node;
 }
 
 static int64_t cpu_nsec(clockid_t clock)

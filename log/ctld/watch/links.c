@@ -81,7 +81,6 @@ static void on_small_answer(void *arg, int code, struct mu_view bytes)
 		end_probe(link, RETRY_MSEC);
 }
 
-/* Earlier releases answer a call of an unknown kind in the same way. */
 static void start_probe(struct link *link)
 {
 	link->probing = true;

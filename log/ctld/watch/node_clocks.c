@@ -26,7 +26,7 @@ void ctl_node_clocks_add(const char *node, const Mu__Request *request)
 	if (steady) {
 		sample.steady_usec = request->poll->steady_usec;
 		sample.checked = request->poll->steady_checked;
-	} else if (request->id) { /* Older agents and simulated nodes send only this. */
+	} else if (request->id) { /* Simulated nodes send only this. */
 		sample.steady_usec = request->id->birth_usec;
 	}
 	if (sample.steady_usec <= 0 || sample.steady_usec > INT64_MAX / 2)

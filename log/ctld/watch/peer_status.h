@@ -9,7 +9,7 @@ typedef void (*ctl_peer_status_fn)(struct ctl *c, struct mu_arena *arena, Mu__Pe
 
 void ctl_peer_status_housekeeping(struct ctl *c, ctl_peer_status_fn describe);
 void ctl_peer_status_receive(struct ctl *c, uint64_t from, struct mu_view bytes);
-/* What controller ID has sent within the last seconds, or NULL. Releases up to 0.2.0 send nothing. */
+/* What controller ID has sent within the last seconds, or NULL. */
 const Mu__PeerStatus *ctl_peer_status(const struct ctl *c, uint64_t id);
 /* Whether another controller ID is in reach and does not say that it is unavailable. */
 bool ctl_peer_is_available(const struct ctl *c, uint64_t id);

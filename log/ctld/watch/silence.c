@@ -67,25 +67,20 @@ static int64_t take(int64_t *owed_usec, int64_t least_usec)
 static void propose_extension(struct ctl *c)
 {
 	Mu__TimeoutsExtended extended = MU__TIMEOUTS_EXTENDED__INIT;
+	Mu__Event event = MU__EVENT__INIT;
 
+	extended.has_unheard_usec = extended.has_held_usec = true;
 	extended.unheard_usec = take(&watch.unheard_usec, ctl_heartbeat_msec(c) * 1000);
 	extended.held_usec = take(&watch.held_usec, ctl_heartbeat_msec(c) * 1000);
-	if (sch_level(c->st) < SCH_LEVEL_OUTAGES) {
-		ctl_propose_elected(c); /* It restarts the time-outs. */
-	} else {
-		Mu__Event event = MU__EVENT__INIT;
-
-		extended.has_unheard_usec = extended.has_held_usec = true;
-		extended.has_step_usec = watch.step_usec > 0;
-		extended.step_usec = watch.step_usec;
-		extended.has_never_passed = extended.never_passed = watch.step_usec && watch.never_passed;
-		extended.has_late_from_usec = watch.step_usec && watch.late_from_usec;
-		extended.late_from_usec = watch.late_from_usec;
-		event.kind_case = MU__EVENT__KIND_TIMEOUTS_EXTENDED;
-		event.timeouts_extended = &extended;
-		ctl_propose_observed(c, &event);
-		ctl_propose_flush(c, true);
-	}
+	extended.has_step_usec = watch.step_usec > 0;
+	extended.step_usec = watch.step_usec;
+	extended.has_never_passed = extended.never_passed = watch.step_usec && watch.never_passed;
+	extended.has_late_from_usec = watch.step_usec && watch.late_from_usec;
+	extended.late_from_usec = watch.late_from_usec;
+	event.kind_case = MU__EVENT__KIND_TIMEOUTS_EXTENDED;
+	event.timeouts_extended = &extended;
+	ctl_propose_observed(c, &event);
+	ctl_propose_flush(c, true);
 	watch.wait_pos = sch_pos(c->st) + c->in_flight;
 	watch.step_usec = 0;
 }
@@ -108,8 +103,7 @@ bool ctl_silence_settle(struct ctl *c)
 	bool urgent = watch.step_usec || watch.unheard_usec > CLOCK_STEP_USEC ||
 		      (loss_due && (watch.unheard_usec > 0 || watch.held_usec > 0));
 	/* An extension rewrites the row of every silent node, so a hold makes few. */
-	bool hold_due =
-	    sch_level(c->st) >= SCH_LEVEL_OUTAGES && watch.held_usec >= HOLD_HEARTBEATS * beat_msec * 1000;
+	bool hold_due = watch.held_usec >= HOLD_HEARTBEATS * beat_msec * 1000;
 
 	if (sch_pos(c->st) >= watch.wait_pos &&
 	    (urgent || hold_due || watch.unheard_usec >= beat_msec * 1000)) {

@@ -396,7 +396,7 @@ Test(conf, keep)
 		   {"MusterKeepScripts=0-00:00:08", "MusterKeepScripts", "00:00:08", 8},
 		   {"MusterKeepScripts=0", "MusterKeepScripts", "0", 0},
 		   {"ReturnToService=1", "MusterKeepEnvironments", "30days", 30 * 86400},
-		   {"BlobRetention=7days", "MusterKeepEnvironments", "7days", 7 * 86400},
+		   {"PurgeJobEnvAfter=7days", "MusterKeepEnvironments", "7days", 7 * 86400},
 		   {"PurgeJobAfter=24month", "MusterKeepJobs", "24months", 2 * 365 * 86400},
 		   {"PurgeEventAfter=1", "MusterKeepNodes", "1months", 365 * 86400 / 12},
 		   {"PurgeUsageAfter=1", "MusterKeepJobs", "0", 0},
@@ -418,7 +418,7 @@ Test(conf, keep)
 		cr_assert_eq(rc != 0, row[i].shown == NULL, "%s: %s", row[i].line, err.text);
 		if (!rc) {
 			cr_assert_str_eq(stored_or(c, row[i].key, ""), row[i].shown, "%s", row[i].line);
-			cr_assert_str_eq(stored_or(c, "BlobRetention", "none"), "none");
+			cr_assert_str_eq(stored_or(c, "PurgeJobEnvAfter", "none"), "none");
 			for (int tier = 0; tier < MU_KEEP_TIERS; tier++)
 				if (!strcmp(mu_keep_key(tier), row[i].key))
 					cr_assert_eq(mu_keep_sec(c, tier), row[i].sec, "%s", row[i].line);

@@ -35,7 +35,7 @@
 enum { EVENTS_SEC = 1200, JOBS_SEC = 900, SCRIPTS_SEC = 600, SCRIPTS = 150, JOBS_MAX = 4096 };
 static const char rules[] =
     "MusterKeepEvents=0-00:20:00\nPurgeJobAfter=0-00:15:00\nMusterKeepScripts=0-00:10:00\n"
-    "BlobRetention=0-00:10:00\nPurgeStepAfter=0-00:12:00\nMusterKeepCheckpoints=0-00:05:00\n"
+    "MusterKeepEnvironments=0-00:10:00\nPurgeStepAfter=0-00:12:00\nMusterKeepCheckpoints=0-00:05:00\n"
     "PurgeEventAfter=0-00:10:00\nPurgeResvAfter=0-00:10:00\nPurgeTXNAfter=0-00:10:00\n";
 static char base[] = "/tmp/muster-keep-XXXXXX";
 

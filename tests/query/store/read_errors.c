@@ -164,7 +164,7 @@ int main(void)
 	real_open_with(
 	    &cluster, 2, 8, 30000,
 	    "MusterKeepEvents=0-00:20:00\nPurgeJobAfter=0-00:15:00\nMusterKeepScripts=0-00:10:00\n"
-	    "BlobRetention=0-00:10:00\nPurgeStepAfter=0-00:12:00\nMusterKeepCheckpoints=0-00:05:00\n"
+	    "MusterKeepEnvironments=0-00:10:00\nPurgeStepAfter=0-00:12:00\nMusterKeepCheckpoints=0-00:05:00\n"
 	    "PurgeEventAfter=0-00:10:00\nPurgeResvAfter=0-00:10:00\nPurgeTXNAfter=0-00:10:00\n");
 	for (int i = 0; i < 20; i++) {
 		snprintf(script, sizeof script, "#!/bin/sh\necho %d\n", i);
