@@ -1,4 +1,4 @@
-/* proto/config/energy.h: the setting that turns on energy accounting. It acts from SCH_LEVEL_GPU_ENERGY on. */
+/* proto/config/energy.h: the setting that turns on energy accounting. */
 #ifndef PROTO_CONFIG_ENERGY_H
 #define PROTO_CONFIG_ENERGY_H
 

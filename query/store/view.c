@@ -438,23 +438,6 @@ struct view *view_close(struct view *v)
 	return NULL;
 }
 
-int view_feature_version(struct view *v, uint32_t *ret, struct mu_err *err)
-{
-	MU_CLEANUP(mu_buf_free) struct mu_buf row = {0};
-	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	uint8_t key = SCH_ROW_CLUSTER;
-	int code = view__get(v, NULL, VIEW_ROWS, &key, 1, &row, err);
-
-	if (code)
-		return code;
-	const Mu__ClusterRow *cluster =
-	    (const Mu__ClusterRow *)mu_pb_unpack(&mu__cluster_row__descriptor, row.data, row.len, &arena);
-	if (!cluster)
-		return mu_fail(err, MU_ECORRUPT, "the cluster's row in the query database is damaged");
-	*ret = cluster->level;
-	return 0;
-}
-
 void view_tip(const struct view *v, struct mu_hash *ret_chain, struct mu_hash *ret_digest,
 	      int64_t *ret_time_usec)
 {

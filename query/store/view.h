@@ -70,8 +70,6 @@ uint64_t view_pos(const struct view *v); /* applied position; any thread */
 /* Chain and digest at the applied position. */
 void view_tip(const struct view *v, struct mu_hash *ret_chain, struct mu_hash *ret_digest,
 	      int64_t *ret_time_usec);
-/* The feature version of the cluster at the applied position. 0, MU_ENOENT (no cluster yet), MU_ECORRUPT, MU_EIO. */
-int view_feature_version(struct view *v, uint32_t *ret, struct mu_err *err);
 /* Blocks until view_pos >= POS, at most TIMEOUT_MSEC; true when reached. Any thread. */
 bool view_wait(struct view *v, uint64_t pos, unsigned timeout_msec);
 

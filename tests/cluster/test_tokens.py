@@ -11,7 +11,7 @@ import jwt_signer as jwt
 import release_build
 import rest
 from harness import USER, Skip, check, equal, local, test, wait_until
-from test_encryption import upgrade
+from upgrades import upgrade
 
 
 def key_file(path, content, mode=0o600):

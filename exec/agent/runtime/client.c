@@ -53,7 +53,8 @@ struct agent_attempt *agent_step_admit(struct agent *a, struct agent_client *c, 
 	socklen_t len = sizeof who;
 	struct agent_attempt *t = agent_attempt_find(a, job, 0);
 	if (c->remote && !c->reader.cipher) {
-		agent_refuse(c, MU_EAUTH, false, "a connection to a node must be encrypted; upgrade Muster on this host");
+		agent_refuse(c, MU_EAUTH, false,
+			     "a connection to a node must be encrypted; upgrade Muster on this host");
 		return NULL;
 	}
 	if (t && run_has_ended(t->record))

@@ -116,7 +116,10 @@ static void *run_offer(void *arg)
 
 bool ctl_own_config_offer(const struct ctl *c)
 {
-	if (offer.socket_path && !offer.started_usec && sch_founded(c->st) && c->leader &&
+	/* With older data, the leader has yet to raise the feature version, and takes no requests. */
+	bool is_possible = sch_founded(c->st) && c->leader && sch_level(c->st) >= MU_PREVIOUS_LEVEL;
+
+	if (offer.socket_path && !offer.started_usec && is_possible &&
 	    !thread_start_detached(run_offer, NULL))
 		offer.started_usec = clock_mono_usec();
 	return offer.started_usec != 0;

@@ -12,7 +12,7 @@ int ctl_own_config_reload(struct ctl *c);
 /* With reconfig_on_restart, reads the files. Call it before dropping privileges. */
 void ctl_own_config_read(const struct ctl *c);
 
-/* Offers those files once the cluster has a leader. Returns whether that has begun. Core thread. */
+/* Offers those files once the cluster has a leader that serves. Returns whether that has begun. Core thread. */
 bool ctl_own_config_offer(const struct ctl *c);
 
 /* Whether the offer has begun a short while ago and has no answer yet. */
