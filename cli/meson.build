@@ -10,7 +10,7 @@ cli_lib = static_library('mu_cli', model_omissions, files(
     'accounting/completion_log.c', 'accounting/sacct.c', 'accounting/sshare.c', 'accounting/sshare_explain.c',
     'args/filter.c', 'args/help.c', 'args/list_value.c', 'args/man_tables.c', 'args/option.c', 'args/roff.c', 'args/settings.c',
     'args/words.c',
-    'client/account_request.c', 'client/active_config.c', 'client/adopted.c', 'client/blob.c', 'client/ask.c', 'client/caller.c', 'client/conf.c',
+    'client/account_request.c', 'client/active_config.c', 'client/blob.c', 'client/ask.c', 'client/caller.c', 'client/conf.c',
     'client/clusters.c', 'client/door.c',
     'client/filter_messages.c', 'client/generation.c', 'client/gpu_use.c', 'client/host.c', 'client/message.c', 'client/pages.c',
     'client/people.c', 'client/login_name.c', 'client/query_fields.c', 'client/quorum.c', 'client/safe_text.c', 'client/statistics.c',

@@ -23,7 +23,6 @@
 #include "log/auth/auth.h"
 #include "log/auth/auth_discover.h"
 #include "log/client/client.h"
-#include "log/client/feature_version.h"
 #include "log/client/progress.h"
 #include "log/net/stream.h"
 #include "log/net/wire.h"
@@ -639,8 +638,6 @@ int cli_ask_within(struct cli *c, Mu__Request *request, unsigned timeout_msec, M
 	} while (!rc && missed_its_parent(request, *ret) && ++tries < TRIES);
 	if (!rc)
 		cli_generation_check(c, request, *ret);
-	if (!rc && feature_version_of_reply(*ret))
-		c->feature_version = feature_version_of_reply(*ret);
 	if (cli_caller())
 		cli_caller()->observe(cli_caller()->arg, request, rc ? NULL : *ret, rc);
 	else if (!rc)

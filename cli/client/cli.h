@@ -128,7 +128,6 @@ struct cli {
 	uint64_t pos;		 /* of the last answer; 0: none */
 	uint64_t generation;	 /* of the log that answered last; 0: unknown */
 	struct cli_own_job own_job;
-	uint32_t feature_version; /* as the last reply told it; 0: unknown. See cli/client/adopted.h */
 };
 
 /* A new context with the output, the host and the selected cluster of PARENT. */

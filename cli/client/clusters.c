@@ -91,7 +91,6 @@ static void use_conf(struct cli *c, struct cli_conf conf)
 	c->age_told = c->kept_told = c->has_cluster_key = false;
 	c->followed = c->pinned = NULL;
 	c->tres_names = NULL;
-	c->feature_version = 0;
 	c->generation = 0;
 	c->own_job = (struct cli_own_job){0};
 	if (!cli_caller()) {

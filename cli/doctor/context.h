@@ -62,7 +62,6 @@ struct doctor {
 	const Mu__ConfigRow *active_row; /* set with it */
 	bool has_nodes, has_node_keys;
 	const char *completion_error; /* of the cluster row */
-	uint32_t feature_version;     /* of that row; 0: unknown */
 	Mu__NodeRow **node;
 	size_t nodes;
 	Mu__NodeKeyRow **node_key;

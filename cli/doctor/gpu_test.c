@@ -138,8 +138,9 @@ static void check_isolation(struct gpu_test *t, const struct probe *p)
 			continue;
 		report_fault(t->report, CHECK_GPU_ISOLATION, "a job can open %s, which it was not given",
 			     t->file[i]);
-		report_fix(t->report, "set ConstrainDevices=yes in cgroup.conf and task/cgroup in "
-				      "TaskPlugin, and restart muster-agent");
+		report_fix(t->report,
+			   "remove ConstrainDevices=no and CgroupPlugin=disabled from cgroup.conf, "
+			   "read the agent's log, and restart slurmd");
 		return;
 	}
 	if (p->reached > (p->index >= 0)) {

@@ -222,10 +222,8 @@ static void fetch_completion_error(struct doctor *d, struct cli *one)
 {
 	const Mu__ClusterRow *row = cli_cluster_row(one, &(struct mu_err){0});
 
-	if (row) {
+	if (row)
 		d->completion_error = row->completion_error;
-		d->feature_version = row->level;
-	}
 }
 
 static void fetch_quotas(struct doctor *d, struct cli *one)

@@ -1,83 +1,17 @@
 /* cli/history/event_stream.c: see event_stream.h. */
 #include "cli/history/event_stream.h"
 
-#include <inttypes.h>
 #include <time.h>
 
 #include "cli/client/ask.h"
 #include "cli/client/safe_text.h"
 #include "log/client/progress.h"
-#include "log/entry/entry.h"
 #include "proto/base/map.h"
 #include "proto/schema/field_numbers.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
 
-enum { PAGE_BYTES = 2 << 20, FOLLOW_MSEC = 20000, LATE_MSEC = 10000, PACE_MSEC = 50 };
-
-static int ask_log(struct event_stream *s, Mu__LogAsk *ask, Mu__Reply **ret, struct mu_err *err)
-{
-	Mu__Request request = MU__REQUEST__INIT;
-
-	ask->has_from = ask->has_to = ask->has_max_bytes = 1;
-	ask->from = s->from;
-	ask->to = s->to;
-	request.ask_case = MU__REQUEST__ASK_LOG;
-	request.log = ask;
-	int rc = ask->wait_msec ? cli_ask_within(s->cli, &request, ask->wait_msec + LATE_MSEC, ret, err)
-				: cli_ask(s->cli, &request, ret, err);
-	return rc ? rc : mu_reply_error(*ret, err);
-}
-
-static int take_raw_entry(struct event_stream *s, ProtobufCBinaryData bytes, const Mu__LogReply *log,
-			  struct mu_err *err)
-{
-	struct log_entry entry;
-	struct log_part part;
-	size_t cursor = 0;
-	int rc = 0;
-
-	if (log_entry_parse_kept(bytes.data, bytes.len, &entry))
-		return mu_fail(err, MU_ECORRUPT, "Cannot decode the log entry at @%" PRIu64, s->from);
-	for (uint32_t n = 0; !rc && log_entry_next(&entry, &cursor, &part) == 1; n++) {
-		Mu__EventRow row = MU__EVENT_ROW__INIT;
-
-		row.event = part.kind == LOG_PART_EVENT
-				? cli_unpack(s->cli, &mu__event__descriptor, part.bytes, &s->cli->arena)
-				: NULL;
-		row.pos = s->from;
-		row.part = n;
-		row.time_usec = entry.time_usec;
-		for (size_t i = 0; i < log->n_refusal; i++)
-			if (log->refusal[i]->pos == row.pos && log->refusal[i]->part == n) {
-				row.code = log->refusal[i]->code;
-				row.text = log->refusal[i]->text;
-			}
-		rc = row.event ? s->event(s->arg, &row, err) : 0;
-	}
-	return rc;
-}
-
-static int read_raw_page(struct event_stream *s, struct mu_err *err)
-{
-	Mu__LogAsk ask = MU__LOG_ASK__INIT;
-	Mu__Reply *reply;
-
-	ask.max_bytes = PAGE_BYTES;
-	int rc = ask_log(s, &ask, &reply, err);
-	if (rc)
-		return rc;
-	if (reply->answer_case != MU__REPLY__ANSWER_LOG)
-		return mu_fail(err, MU_EPROTO, "The controller's reply has no log entries");
-	if (reply->log->n_entry && reply->log->first > s->from)
-		s->from = reply->log->first;
-	progress_pause();
-	for (size_t i = 0; i < reply->log->n_entry && !rc; i++, s->from++)
-		rc = take_raw_entry(s, reply->log->entry[i], reply->log, err);
-	progress_resume();
-	s->at_end = !reply->log->n_entry || (s->to && s->from > s->to);
-	return rc;
-}
+enum { FOLLOW_MSEC = 20000, LATE_MSEC = 10000, PACE_MSEC = 50 };
 
 /* Jobs and their states are decoded one by one: thousands at once would exceed the decoder's bound on memory. */
 static const Mu__EventRow *unpack_row(struct cli *c, struct mu_view bytes)
@@ -143,8 +77,6 @@ static int read_page(struct event_stream *s, struct mu_err *err)
 	Mu__Query query = MU__QUERY__INIT;
 	Mu__Reply *reply;
 
-	if (s->raw)
-		return read_raw_page(s, err);
 	query.has_what = query.has_from_pos = query.has_to_pos = 1;
 	query.what = MU__WHAT__WHAT_EVENTS;
 	query.from_pos = s->from;
@@ -169,13 +101,21 @@ static int read_page(struct event_stream *s, struct mu_err *err)
 
 static int wait_for_entry(struct event_stream *s, unsigned msec, struct mu_err *err)
 {
+	Mu__Request request = MU__REQUEST__INIT;
 	Mu__LogAsk ask = MU__LOG_ASK__INIT;
 	Mu__Reply *reply;
 
+	ask.has_from = ask.has_to = ask.has_max_bytes = 1;
+	ask.from = s->from;
+	ask.to = s->to;
 	ask.has_wait_msec = ask.has_wait_only = ask.wait_only = 1;
 	ask.wait_msec = msec;
 	ask.max_bytes = 1;
-	return ask_log(s, &ask, &reply, err);
+	request.ask_case = MU__REQUEST__ASK_LOG;
+	request.log = &ask;
+	int rc = cli_ask_within(s->cli, &request, msec + LATE_MSEC, &reply, err);
+
+	return rc ? rc : mu_reply_error(reply, err);
 }
 
 /* Replies go into an arena of their own, so that a year of events does not stay in memory. */

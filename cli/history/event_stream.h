@@ -18,10 +18,8 @@ struct event_stream {
 	size_t kind_count;
 	bool without_names;
 	bool with_job_states; /* Rows may then have an empty event. */
-	/* Read the log itself, which only root and SlurmUser may. Rows then have keys, but no names. */
-	bool raw;
-	bool at_end;  /* the last page reached the end of the log, or TO */
-	uint64_t end; /* the last position of the log at that time; 0: unknown */
+	bool at_end;	      /* the last page reached the end of the log, or TO */
+	uint64_t end;	      /* the last position of the log at that time; 0: unknown */
 	/* Gets each event, which is valid during the call. Anything it allocates in the context's arena is freed with
 	 * the page. A non-zero result ends the page and is returned. */
 	int (*event)(void *arg, const Mu__EventRow *row, struct mu_err *err);
