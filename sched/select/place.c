@@ -471,15 +471,25 @@ static Mu__GresGot *cut_entry(const struct sch_node *n, const struct sch_room *r
 	return got;
 }
 
+/* The free steps of CPUs (see sch__step_of) that have one of the CPUs in NEAR. */
+static uint32_t free_steps_near(const struct sch_need *need, const struct sch_node *n, const struct sch_room *r,
+				const struct mu_bits *near)
+{
+	uint32_t step = sch__step_of(need, n), count = 0;
+	uint32_t tested_cpus = sch__need_since(need, SCH_LEVEL_NEAR_SOCKETS) ? step : 1;
+	for (uint32_t b = 0; b + step <= n->row->cpus; b += step)
+		count += mu_bits_next(near, b) < b + tested_cpus && block_free(need, n, r, b, step);
+	return count;
+}
+
 /* How many of the CPUs in NEAR a job could use; where there are none, all. */
 static uint32_t cpus_near(const struct sch_need *need, const struct sch_node *n, const struct sch_room *r,
 			  const struct mu_bits *near)
 {
-	uint32_t step = sch__step_of(need, n), tpc = n->tpc, blocks = 0;
+	uint32_t step = sch__step_of(need, n), tpc = n->tpc;
 	if (mu_bits_next(near, 0) == UINT32_MAX)
 		return UINT32_MAX;
-	for (uint32_t b = 0; b + step <= n->row->cpus; b += step)
-		blocks += mu_bits_test(near, b) && block_free(need, n, r, b, step);
+	uint32_t blocks = free_steps_near(need, n, r, near);
 	return need->by_core || need->by_socket ? blocks * (step / tpc) * cpus_per_core(need, n) : blocks;
 }
 
@@ -633,13 +643,11 @@ static void keep_near(const struct sch_need *need, const struct sch_room *r, str
 		struct mu_arena own = {0};
 		Mu__AllocNode row = MU__ALLOC_NODE__INIT;
 		struct mu_bits near = {0};
-		uint32_t step = sch__step_of(need, n);
-		uint64_t blocks = 0, units = units_of(need, p);
+		uint64_t units = units_of(need, p);
 		cut_gres(need, p, r, &row, &own);
 		near_cpus(n, &row, &near);
 		bool any = mu_bits_next(&near, 0) != UINT32_MAX;
-		for (uint32_t b = 0; any && b + step <= n->row->cpus; b += step)
-			blocks += mu_bits_test(&near, b) && block_free(need, n, r, b, step);
+		uint64_t blocks = any ? free_steps_near(need, n, r, &near) : 0;
 		mu_bits_free(&near);
 		mu_arena_free(&own);
 		if (!any || blocks >= units)
