@@ -44,7 +44,7 @@ static int check_event_level(const struct sch_state *st, const Mu__Event *e, str
 	struct mu_event_type type = mu_event_type(e->kind_case);
 	if (e->kind_case == MU__EVENT__KIND__NOT_SET || type.level > MU_LEVEL)
 		return mu_fail(err, MU_EVERSION, "This controller knows no event of type %u", e->kind_case);
-	if (type.sender != MU_SENDER_CLIENT || !sch_founded(st))
+	if (type.sender != MU_SENDER_CLIENT)
 		return 0;
 	return sch__require_level(st, type.level, type.name, err);
 }
