@@ -13,6 +13,7 @@
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/client/quorum.h"
+#include "cli/client/read_text.h"
 #include "log/auth/auth_rotation.h"
 #include "log/auth/auth_store.h"
 #include "log/client/client.h"
@@ -72,8 +73,6 @@ static int read_companion(void *arg, const char *name, struct mu_arena *arena, c
 {
 	struct join *j = arg;
 	const char *path = companion_path(j, name);
-	char *text = NULL;
-	size_t len;
 
 	for (size_t i = 1; i < j->fetched->n_file && !j->conf_exists && !exists(path); i++) {
 		if (strcmp(j->fetched->file[i]->name, name) == 0) {
@@ -81,9 +80,7 @@ static int read_companion(void *arg, const char *name, struct mu_arena *arena, c
 			return 0;
 		}
 	}
-	int rc = cli_read_file(path, CONF_BYTES_MAX, arena, &text, &len, err);
-	*ret_text = text;
-	return rc;
+	return cli_read_conf(path, arena, ret_text, err);
 }
 
 /* As musterd finds its line: without regard to domain and letter case. */
@@ -105,12 +102,11 @@ static int load_config(struct join *j, struct mu_err *err)
 {
 	struct mu_arena *arena = &j->cli->arena;
 	const char *cluster = j->fetched->members->cluster;
-	char *text = text_of(j->fetched->file[0], arena);
-	size_t len;
+	const char *text = text_of(j->fetched->file[0], arena);
 
 	j->conf_path = choose_conf_path(j);
 	j->conf_exists = exists(j->conf_path);
-	int rc = j->conf_exists ? cli_read_file(j->conf_path, CONF_BYTES_MAX, arena, &text, &len, err) : 0;
+	int rc = j->conf_exists ? cli_read_conf(j->conf_path, arena, &text, err) : 0;
 	if (!rc)
 		rc = mu_conf_parse_local(j->conf_path, text, read_companion, NULL, j, arena, &j->config, err);
 	if (rc)

@@ -18,6 +18,7 @@
 #include "cli/client/event_request.h"
 #include "cli/client/history_exec.h"
 #include "cli/client/host.h"
+#include "cli/client/read_text.h"
 #include "cli/format/job_lookup.h"
 #include "cli/client/message.h"
 #include "cli/doctor/doctor.h"
@@ -271,21 +272,6 @@ static int node(struct cli *c, size_t count, char **words)
 
 /* ---- config ---- */
 
-static int read_companion(void *arg, const char *name, struct mu_arena *arena, const char **ret_text,
-			  struct mu_err *err)
-{
-	const char *path = arg, *slash = strrchr(path, '/');
-	char *text;
-	size_t len;
-	int rc = cli_read_file(name[0] == '/' || !slash
-				   ? name
-				   : mu_arena_printf(arena, "%.*s/%s", (int)(slash - path), path, name),
-			       64 << 20, arena, &text, &len, err);
-
-	*ret_text = rc ? NULL : text;
-	return rc;
-}
-
 static void no_note(void *arg, const char *sentence)
 {
 }
@@ -342,13 +328,13 @@ static int config_diff(struct cli *c, const Mu__ConfigRow *held, bool json)
 {
 	struct mu_err err = {0};
 	Mu__Config *mine;
-	const char *path;
-	char *text, **a, **b;
-	size_t len, na, nb, i = 0, k = 0, differ = 0;
+	const char *path, *text;
+	char **a, **b;
+	size_t na, nb, i = 0, k = 0, differ = 0;
 
 	if (cli_conf_find(&c->arena, &path, &err) ||
-	    cli_read_file(path, 64 << 20, &c->arena, &text, &len, &err) ||
-	    mu_conf_parse(path, text, read_companion, no_note, (void *)path, &c->arena, &mine, &err))
+	    cli_read_conf(path, &c->arena, &text, &err) ||
+	    mu_conf_parse(path, text, cli_read_conf_beside, no_note, (void *)path, &c->arena, &mine, &err))
 		return cli_failed(c, &err);
 	a = sorted_lines(c, mu_conf_fold(held->config, &c->arena), &na);
 	ProtobufCBinaryData active_hash = held->config->source_hash;

@@ -9,7 +9,7 @@ separable = ['-ffunction-sections', '-fdata-sections']
 # Request and reply, streams, credentials, and what programs say about themselves. The client half links neither threads nor loops.
 wire_lib = static_library('mu_wire',
   files(
-    'os/clock.c', 'os/diag.c', 'os/file_user.c', 'os/path_refresh.c', 'os/pidfile.c', 'os/rmtree.c', 'os/safe_open.c',
+    'os/clock.c', 'os/diag.c', 'os/file_user.c', 'os/line_reader.c', 'os/path_refresh.c', 'os/pidfile.c', 'os/rmtree.c', 'os/safe_open.c',
     'net/cipher.c', 'net/metrics.c', 'net/secure.c', 'net/stream.c', 'net/stream_secure.c', 'net/wire.c', 'net/x11_link.c',
     'os/daemon.c', 'os/files.c', 'os/fd_limit.c', 'os/fds.c', 'os/log_queue.c', 'os/nss.c', 'os/offload.c', 'os/spawn.c', 'os/thread.c', 'os/trusted_path.c',
     'auth/auth_discover.c', 'auth/auth_rotation.c', 'auth/auth_store.c', 'auth/auth_box.c', 'auth/user_cache.c',

@@ -2,6 +2,7 @@
 #include "cli/accounting/completion_log.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -9,6 +10,7 @@
 #include "cli/client/active_config.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "log/os/line_reader.h"
 #include "proto/base/printable.h"
 #include "proto/config/jobcomp.h"
 #include "proto/value/states.h"
@@ -190,15 +192,16 @@ int completion_log_read(struct cli *c, const char *path, const Mu__Query *filter
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	int rc = path ? 0 : active_path(c, &path, err);
 	FILE *file = rc ? NULL : fopen(path, "re");
-	size_t room = 0, bad = 0, good = 0;
-	char *line = NULL;
+	MU_CLEANUP(line_reader_done)
+	struct line_reader lines = {.file = file, .name = path, .allows_nul = true};
+	size_t bad = 0, good = 0;
 
 	if (!file)
 		return rc ? rc : mu_fail(err, MU_EIO, "cannot read %s: %s", path, strerror(errno));
-	for (size_t at = 1; getline(&line, &room, file) > 0; at++) {
-		char *text = line + (strncmp(line, "\xef\xbb\xbf", 3) == 0 ? 3 : 0);
+	while ((rc = line_reader_next(&lines, err)) > 0) {
+		char *text = lines.line;
 
-		text[strcspn(text, "\r\n")] = 0;
+		text[strcspn(text, "\r")] = 0;
 		mu_arena_reset(&arena);
 		bool empty = !*text;
 		Mu__JobRow *job = parse_record(mu_mask_string(text), &arena);
@@ -207,14 +210,12 @@ int completion_log_read(struct cli *c, const char *path, const Mu__Query *filter
 		if (job && passes(filter, job))
 			fn(arg, job);
 		else if (!job && !empty && bad++ < WARNINGS_MAX)
-			cli_warning(c, "%s line %zu is not a job completion record", path, at);
+			cli_warning(c, "%s line %" PRIu64 " is not a job completion record", path,
+				    lines.number);
 	}
-	if (ferror(file))
-		rc = mu_fail(err, MU_EIO, "cannot read %s: %s", path, strerror(errno));
-	else if (bad && !good)
+	if (!rc && bad && !good)
 		rc = mu_fail(err, MU_ESYNTAX,
 			     "%s has no job completion records; it must be uncompressed UTF-8 text", path);
-	free(line);
 	(void)fclose(file);
 	return rc;
 }

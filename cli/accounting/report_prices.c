@@ -8,13 +8,13 @@
 #include <sys/param.h>
 
 #include "cli/accounting/report_names.h"
-#include "cli/client/conf.h"
+#include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "cli/client/read_text.h"
 #include "proto/base/map.h"
 
 enum { PRICES_MAX = 10000, FILE_BYTES_MAX = 1 << 20, WORDS_MAX = 4, NO_PRICE = -1 };
 #define EXAMPLE "2026-01-01 gres/gpu 0.90"
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 typedef __int128 exact_cost; /* millionths of the currency times 3,600 */
 
@@ -121,22 +121,17 @@ int report_prices_read(struct cli *c, const char *path, struct report_prices *re
 {
 	struct report_prices prices = {.path = path,
 				       .price = mu_arena_alloc(&c->arena, PRICES_MAX * sizeof *prices.price)};
-	size_t len, number = 0;
+	size_t number = 0;
 	char *text;
-	int rc = cli_read_file(path, FILE_BYTES_MAX, &c->arena, &text, &len, err);
+	int rc = cli_read_text(path, FILE_BYTES_MAX, &c->arena, &text, err);
 
 	if (rc)
 		return rc;
-	if (len && memchr(text, 0, len))
-		return mu_fail(err, MU_ESYNTAX, "%s contains NUL bytes, as UTF-16 does; save it as UTF-8",
-			       path);
-	if (len && strncmp(text, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
-		text += strlen(BYTE_ORDER_MARK);
-	for (char *line; len && (line = strsep(&text, text && !strchr(text, '\n') ? "\r" : "\n"));) {
+	for (char *line; (line = strsep(&text, "\n"));) {
 		struct report_price *price = &prices.price[prices.count];
 
 		number++;
-		line[strcspn(line, "#\r")] = 0;
+		line[strcspn(line, "#")] = 0;
 		if (!line[strspn(line, " \t")])
 			continue;
 		if (prices.count == PRICES_MAX)

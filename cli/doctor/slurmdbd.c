@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "cli/client/conf.h"
+#include "cli/client/read_text.h"
 
 enum { DEFAULT_PORT = 6819, CONF_BYTES_MAX = 1 << 20 };
 
@@ -25,9 +26,8 @@ static unsigned configured_port(struct doctor *d)
 	static const char path[] = "/etc/slurm/slurmdbd.conf", key[] = "DbdPort";
 	unsigned port = DEFAULT_PORT;
 	char *rest;
-	size_t len;
 
-	if (cli_read_file(path, CONF_BYTES_MAX, d->arena, &rest, &len, NULL))
+	if (cli_read_text(path, CONF_BYTES_MAX, d->arena, &rest, NULL))
 		return access(path, F_OK) ? port : 0;
 	for (char *line; (line = strsep(&rest, "\n"));) {
 		const char *at = strcasestr(strsep(&line, "#"), key);

@@ -11,9 +11,9 @@
 #include "cli/drmaa/warning.h"
 #include "log/os/files.h"
 #include "log/os/nss.h"
+#include "proto/base/text_file.h"
 
 #define BLANKS " \t\r\n"
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 enum { FILE_BYTES_MAX = 1 << 20, DEPTH_MAX = 16 };
 
@@ -159,8 +159,6 @@ static int read_setting(struct parser *p, const char *key)
 
 static int parse(struct parser *p)
 {
-	if (strncmp(p->at, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
-		p->at += strlen(BYTE_ORDER_MARK);
 	if (peek(p) == '{' ? read_dictionary(p, read_setting) : read_entries(p, read_setting))
 		return p->err->code;
 	return peek(p) ? fail_expecting(p, "the end of the file") : 0;
@@ -170,15 +168,18 @@ static int read_file(struct dr_settings *settings, const char *path, bool is_opt
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf content = {0};
 	int error = files_read(AT_FDCWD, path, 0, FILE_BYTES_MAX, &content);
-	const char *text = (const char *)content.data;
+	struct mu_view view;
+	struct mu_err cause = {0};
 
 	/* Programs that ran before the library had a file must still start. */
 	if (error && (!is_optional || access(path, F_OK) == 0))
 		dr_warn("cannot read %s: %s; its settings do not apply", path, strerror(-error));
 	if (error || !content.len)
 		return 0;
-	if (strlen(text) != content.len)
-		return mu_fail(err, DRMAA_ERRNO_DRMS_INIT_FAILED, "%s has NUL bytes; save it as UTF-8", path);
+	if (mu_text_verbatim(path, (struct mu_view){content.data, content.len}, &view, &cause))
+		return mu_fail(err, DRMAA_ERRNO_DRMS_INIT_FAILED, "%s", cause.text);
+	const char *text = (const char *)view.data;
+
 	return parse(
 	    &(struct parser){.settings = settings, .path = path, .text = text, .at = text, .err = err});
 }

@@ -12,13 +12,14 @@
 #include "cli/client/host.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "cli/client/read_text.h"
 #include "cli/client/safe_text.h"
 #include "log/client/progress.h"
 #include "proto/base/printable.h"
 #include "proto/config/conf.h"
 #include "proto/value/moment.h"
 
-enum { POLL_FIRST_MSEC = 20, POLL_MAX_MSEC = 500, CATCH_UP_MSEC = 300, CONF_BYTES_MAX = 64 << 20 };
+enum { POLL_FIRST_MSEC = 20, POLL_MAX_MSEC = 500, CATCH_UP_MSEC = 300 };
 
 void analysis_result_free(struct analysis_result *r)
 {
@@ -126,17 +127,6 @@ int analysis_run(struct cli *c, const Mu__AnalysisAsk *ask, struct analysis_resu
 
 /* ---- the command ---- */
 
-static int read_beside(void *arg, const char *name, struct mu_arena *arena, const char **ret_text,
-		       struct mu_err *err)
-{
-	const char *path = arg, *slash = strrchr(path, '/');
-	size_t len;
-
-	if (name[0] != '/' && slash)
-		name = mu_arena_printf(arena, "%.*s/%s", (int)(slash - path), path, name);
-	return cli_read_file(name, CONF_BYTES_MAX, arena, (char **)ret_text, &len, err);
-}
-
 static void print_warning(void *arg, const char *sentence)
 {
 	(void)arg;
@@ -146,11 +136,12 @@ static void print_warning(void *arg, const char *sentence)
 static int read_config(struct cli *c, const char *path, mu_conf_note note, Mu__Config **ret,
 		       struct mu_err *err)
 {
-	char *text;
-	size_t len;
-	int rc = cli_read_file(path, CONF_BYTES_MAX, &c->arena, &text, &len, err);
+	const char *text;
+	int rc = cli_read_conf(path, &c->arena, &text, err);
 
-	return rc ? rc : mu_conf_parse(path, text, read_beside, note, (void *)path, &c->arena, ret, err);
+	if (rc)
+		return rc;
+	return mu_conf_parse(path, text, cli_read_conf_beside, note, (void *)path, &c->arena, ret, err);
 }
 
 static bool can_read_database(struct cli *c)

@@ -3,11 +3,9 @@
 
 #include <stdio.h>
 
-#include "cli/client/conf.h"
+#include "cli/client/read_text.h"
 #include "log/client/unread_files.h"
 #include "proto/base/printable.h"
-
-enum { FILE_BYTES_MAX = 64 << 20 };
 
 struct listing {
 	const char *path;
@@ -31,12 +29,9 @@ static void print_finding(void *arg, enum mu_conf_finding kind, const char *text
 static int read_beside(void *arg, const char *name, struct mu_arena *arena, const char **ret_text,
 		       struct mu_err *err)
 {
-	const char *path = ((const struct listing *)arg)->path;
-	int directory_len = *name == '/' ? 0 : (int)(basename(path) - path);
-	size_t len;
+	const struct listing *listing = arg;
 
-	return cli_read_file(mu_arena_printf(arena, "%.*s%s", directory_len, path, name), FILE_BYTES_MAX,
-			     arena, (char **)ret_text, &len, err);
+	return cli_read_conf_beside((void *)listing->path, name, arena, ret_text, err);
 }
 
 const Mu__Config *import_print_differences(const char *path, struct mu_arena *arena)
@@ -45,7 +40,7 @@ const Mu__Config *import_print_differences(const char *path, struct mu_arena *ar
 	struct mu_err err = {0};
 	const char *text;
 
-	if (read_beside(&listing, basename(path), arena, &text, &err)) {
+	if (cli_read_conf(path, arena, &text, &err)) {
 		print_finding(&listing, MU_CONF_ERROR, err.text);
 		return NULL;
 	}

@@ -3,22 +3,14 @@
 
 #include <ctype.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "log/client/progress.h"
 
-enum {
-	BLOCK_BYTES = 1 << 16,
-	RECORD_BYTES_MAX = 16 << 20,
-	FIELDS_MAX = 256,
-	DELIMITER_MAX = 32,
-	WRAP_AT = 76
-};
+enum { RECORD_BYTES_MAX = 16 << 20, FIELDS_MAX = 256, DELIMITER_MAX = 32, WRAP_AT = 76 };
 #define REMEDY "; muster import slurm --export-command prints the command to use"
 
 static const struct {
@@ -27,15 +19,15 @@ static const struct {
 } columns[] = {
 #define EXPORT_COLUMN(name, required) {#name, required},
 #include "cli/import/columns.def"
+#include "log/os/line_reader.h"
 #undef EXPORT_COLUMN
 };
 
 struct export_file {
 	const char *path;
-	int fd;
-	uint64_t size, offset, line; /* size 0: unknown */
-	char block[BLOCK_BYTES];
-	size_t at, filled;
+	FILE *file;
+	struct line_reader lines;
+	uint64_t size; /* 0: unknown */
 	struct mu_buf header, record;
 	struct mu_buf held; /* a whole record that was read as the continuation of a damaged one */
 	char delimiter[DELIMITER_MAX + 1];
@@ -66,69 +58,40 @@ void export_command(struct mu_buf *out)
 	}
 }
 
-static int fill(struct export_file *f, struct mu_err *err)
-{
-	ssize_t n;
-
-	do
-		n = read(f->fd, f->block, sizeof f->block);
-	while (n < 0 && errno == EINTR);
-	if (n < 0)
-		return mu_fail(err, MU_EIO, "cannot read %s: %s", f->path, strerror(errno));
-	f->at = 0;
-	f->filled = (size_t)n;
-	f->offset += f->filled;
-	progress_set(f->offset, f->size);
-	return n > 0;
-}
-
 /* Appends the next line to the record, without its end. 1, 0 at the end of the file, or an error. */
 static int read_line(struct export_file *f, struct mu_err *err)
 {
 	struct mu_buf *out = &f->record;
-	size_t before = out->len;
-	const char *end = NULL;
+	struct line_reader *lines = &f->lines;
 
 	mu_buf_add(out, f->held.len ? (char *)f->held.data : "", f->held.len);
 	if (f->held.len) {
 		mu_buf_reset(&f->held);
 		return 1;
 	}
-	while (!end) {
-		int more = f->at < f->filled ? 1 : fill(f, err);
+	int more = line_reader_next(lines, err);
 
-		if (more < 0 || (!more && out->len == before))
-			return more;
-		if (!more)
-			break;
-		end = memchr(f->block + f->at, '\n', f->filled - f->at);
-		size_t len = end ? (size_t)(end - f->block) - f->at : f->filled - f->at;
-		mu_buf_add(out, f->block + f->at, len);
-		f->at += len + (end != NULL);
-		if (out->len > RECORD_BYTES_MAX)
-			return mu_fail(err, MU_EIO, "%s:%llu: the record is longer than %d MiB" REMEDY,
-				       f->path, (unsigned long long)f->line + 1, RECORD_BYTES_MAX >> 20);
-	}
-	if (f->crlf && out->len > before && out->data[out->len - 1] == '\r')
-		out->data[--out->len] = 0;
-	f->line++;
+	if (more <= 0)
+		return more;
+	progress_set(lines->bytes_read, f->size);
+	if (out->len + lines->len > RECORD_BYTES_MAX)
+		return mu_fail(err, MU_EIO, "%s:%llu: the record is longer than %d MiB" REMEDY, f->path,
+			       (unsigned long long)lines->number, RECORD_BYTES_MAX >> 20);
+	bool has_cr = f->crlf && lines->len && lines->line[lines->len - 1] == '\r';
+
+	mu_buf_add(out, lines->line, has_cr ? lines->len - 1 : lines->len);
 	return 1;
 }
 
-/* As read_line, for the first line of a record. Skips blank lines and a byte order mark. */
+/* As read_line, for the first line of a record. Skips blank lines. */
 static int read_first_line(struct export_file *f, struct mu_err *err)
 {
-	static const char mark[] = "\xef\xbb\xbf";
 	struct mu_buf *r = &f->record;
 	int more;
 
 	do {
 		mu_buf_reset(r);
 		more = read_line(f, err);
-		if (more > 0 && strncmp((char *)r->data, mark, strlen(mark)) == 0) {
-			r->len -= strlen(mark);
-			memmove(r->data, r->data + strlen(mark), r->len + 1);
-		}
 	} while (more > 0 && strspn((char *)r->data, " \t\r") == r->len);
 	return more;
 }
@@ -258,7 +221,7 @@ static int read_header(struct export_file *f, const char *names, struct mu_err *
 		code = mu_fail(err, MU_ESYNTAX, "expected the header line of sacct -p, or --columns" REMEDY);
 	else
 		code = read_columns(f, header, err);
-	return code ? mu_wrap(err, "%s:%llu", f->path, (unsigned long long)f->line) : 0;
+	return code ? mu_wrap(err, "%s:%llu", f->path, (unsigned long long)f->lines.number) : 0;
 }
 
 int export_open(const char *path, const char *names, struct export_file **ret, struct mu_err *err)
@@ -269,12 +232,12 @@ int export_open(const char *path, const char *names, struct export_file **ret, s
 	if (!f)
 		abort();
 	f->path = path;
-	f->fd = strcmp(path, "-") == 0 ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
-				       : open(path, O_RDONLY | O_CLOEXEC);
-	if (f->fd >= 0 && fstat(f->fd, &st) == 0 && S_ISREG(st.st_mode))
+	f->file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
+	f->lines = (struct line_reader){.file = f->file, .name = path, .allows_nul = true};
+	if (f->file && fstat(fileno(f->file), &st) == 0 && S_ISREG(st.st_mode))
 		f->size = (uint64_t)st.st_size;
-	int code = f->fd < 0 ? mu_fail(err, MU_EIO, "cannot open %s: %s", path, strerror(errno))
-			     : read_header(f, names, err);
+	int code = f->file ? read_header(f, names, err)
+			   : mu_fail(err, MU_EIO, "cannot open %s: %s", path, strerror(errno));
 	if (code)
 		export_close(&f);
 	else
@@ -288,8 +251,9 @@ void export_close(struct export_file **file)
 
 	if (!f)
 		return;
-	if (f->fd >= 0)
-		close(f->fd);
+	if (f->file && f->file != stdin)
+		(void)fclose(f->file);
+	line_reader_done(&f->lines);
 	mu_buf_free(&f->header);
 	mu_buf_free(&f->record);
 	mu_buf_free(&f->held);
@@ -336,7 +300,7 @@ int export_next(struct export_file *f, struct export_record *ret, struct mu_err 
 	while (more > 0 && strcmp((char *)f->record.data, (char *)f->header.data) == 0);
 	if (more <= 0)
 		return more;
-	ret->line = f->line;
+	ret->line = f->lines.number;
 	size_t first = count_delimiters(f, 0), count = first;
 	while (count < f->delimiters && more > 0) {
 		mu_buf_str(&f->record, "\n");

@@ -8,10 +8,8 @@
 #include "log/client/progress.h"
 #include "proto/base/map.h"
 #include "proto/schema/import_limits.h"
-#include "proto/schema/level.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
-#include "proto/schema/require_level.h"
 
 enum {
 	BATCH_BYTES = 96 << 10,
@@ -211,7 +209,7 @@ static int read_cluster(struct cli *c, Mu__ClusterRow *ret, struct mu_err *err)
 	if (!row)
 		return err->code;
 	*ret = *row;
-	return mu_require_level(ret->level, SCH_LEVEL_IMPORT, "Importing", err);
+	return 0;
 }
 
 /* Finds the time before which retention has purged job records; 0 if it has not. */

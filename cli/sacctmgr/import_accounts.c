@@ -6,9 +6,9 @@
 
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
+#include "cli/client/read_text.h"
 #include "cli/sacctmgr/change.h"
 #include "cli/sacctmgr/sacctmgr.h"
-#include "proto/base/text_file.h"
 
 enum { TABLE_BYTES_MAX = 16 << 20 };
 
@@ -66,10 +66,8 @@ static int convert_table(struct cli *c, const char *path, struct mu_buf *out, st
 {
 	const char *header = NULL;
 	char *rest = NULL;
-	size_t len = 0;
-	int rc = cli_read_file(path, TABLE_BYTES_MAX, &c->arena, &rest, &len, err);
+	int rc = cli_read_text(path, TABLE_BYTES_MAX, &c->arena, &rest, err);
 
-	rc = rc ? rc : mu_text_clean(path, rest, len, &c->arena, &rest, err);
 	for (unsigned number = 1; !rc && rest; number++) {
 		char *line = strsep(&rest, "\n");
 

@@ -8,6 +8,7 @@
 #include "cli/client/host.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "cli/client/read_text.h"
 #include "cli/sacctmgr/change.h"
 #include "cli/sacctmgr/limits.h"
 #include "cli/sacctmgr/routing.h"
@@ -594,10 +595,8 @@ static int load_file(struct loading *l, struct mu_err *err)
 {
 	struct mgr *m = l->m;
 	char *text = NULL;
-	size_t len = 0;
-	int rc = cli_read_file(l->file, 64 << 20, &m->cli->arena, &text, &len, err);
+	int rc = cli_read_text(l->file, 64 << 20, &m->cli->arena, &text, err);
 
-	rc = rc ? rc : mu_text_clean(l->file, text, len, &m->cli->arena, &text, err);
 	rc = rc ? rc : route_file(l, text, err);
 	l->cluster = m->local;
 	rc = rc ? rc : enter_cluster(l, m->local->name, err);

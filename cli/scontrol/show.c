@@ -11,6 +11,7 @@
 #include "cli/client/conf.h"
 #include "cli/client/failure.h"
 #include "cli/client/message.h"
+#include "cli/client/read_text.h"
 #include "cli/format/model.h"
 #include "cli/scontrol/licenses.h"
 #include "cli/scontrol/reservation.h"
@@ -39,7 +40,7 @@ static int show_hosts(struct scontrol *s, const char *how, char **words, size_t 
 	struct mu_buf out MU_CLEANUP(mu_buf_free) = {0};
 	struct mu_err err = {0};
 	char **names, *file;
-	size_t n, len;
+	size_t n;
 
 	if (!text)
 		text = getenv("SLURM_NODELIST");
@@ -48,8 +49,10 @@ static int show_hosts(struct scontrol *s, const char *how, char **words, size_t 
 		return 0; /* as Slurm: scripts also call this outside a job */
 	}
 	if (text[0] == '/' || strcmp(text, "-") == 0) { /* a file of names, as hostlist takes them */
-		if (cli_read_file(text[0] == '/' ? text : "/dev/stdin", 1 << 24, &s->cli->arena, &file, &len, &err))
+		if (cli_read_text(text[0] == '/' ? text : "/dev/stdin", 1 << 24, &s->cli->arena, &file, &err))
 			return cli_failed(s->cli, &err);
+		size_t len = strlen(file);
+
 		for (size_t i = 0; i < len; i++)
 			file[i] = isspace((unsigned char)file[i]) ? ',' : file[i];
 		while (len && file[len - 1] == ',')

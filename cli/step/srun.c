@@ -39,6 +39,7 @@
 #include "cli/submit/x11.h"
 #include "cli/submit/srun_image.h"
 #include "proto/base/map.h"
+#include "proto/base/text_file.h"
 #include "proto/layout/request.h"
 #include "proto/schema/bytes.h"
 #include "proto/value/het.h"
@@ -144,21 +145,24 @@ static int read_programs(struct srun *s, uint32_t tasks, struct mu_err *err)
 	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
 	const char *path = s->args->words[0];
 	struct mu_multiprog prog;
-	char *text, **words;
+	struct mu_view text;
+	char *data, **words;
 	size_t len, count;
 	int rc;
 
 	if (!cli_args_has(s->args, OPT_multi_prog))
 		return 0;
-	rc = cli_read_file(path, MU_MULTIPROG_BYTES, &s->cli->arena, &text, &len, err);
+	rc = cli_read_file(path, MU_MULTIPROG_BYTES, &s->cli->arena, &data, &len, err);
+	if (!rc)
+		rc = mu_text_verbatim(path, (struct mu_view){(uint8_t *)data, len}, &text, err);
 	if (rc)
 		return rc;
-	rc = mu_multiprog_parse(text, len, &scratch, &prog, err);
+	rc = mu_multiprog_parse((const char *)text.data, text.len, &scratch, &prog, err);
 	for (uint32_t t = 0; rc == 0 && t < tasks; t++)
 		rc = mu_multiprog_words(&prog, t, &scratch, &words, &count, err);
 	if (rc)
 		return mu_wrap(err, "Configuration file %s invalid", path);
-	s->programs = (ProtobufCBinaryData){len, (uint8_t *)text};
+	s->programs = (ProtobufCBinaryData){text.len, (uint8_t *)text.data};
 	return 0;
 }
 

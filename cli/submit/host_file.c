@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/client/conf.h"
+#include "cli/client/read_text.h"
 #include "proto/base/buf.h"
 #include "proto/base/compare.h"
 #include "proto/base/text_file.h"
@@ -70,11 +71,8 @@ int cli_host_file(const char *path, struct mu_arena *arena, char ***ret_names, s
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
 	char *text;
-	size_t len;
-	int rc = cli_read_file(path, FILE_BYTES_MAX, arena, &text, &len, err);
+	int rc = cli_read_text(path, FILE_BYTES_MAX, arena, &text, err);
 
-	if (!rc)
-		rc = mu_text_clean(path, text, len, arena, &text, err);
 	if (rc)
 		return rc;
 	mu_buf_str(&list, "");

@@ -85,7 +85,7 @@ const char *cli_script_odd_character(const char *text, size_t len, struct mu_are
 
 	if (len >= 2 && (!memcmp(text, "\xff\xfe", 2) || !memcmp(text, "\xfe\xff", 2)))
 		return "the script is encoded as UTF-16; save it as UTF-8 without a byte order mark";
-	if (len >= 3 && !memcmp(text, "\xef\xbb\xbf", 3))
+	if (mu_text_mark_length(text, len))
 		return "the script begins with a byte order mark (U+FEFF); save it as UTF-8 without one";
 	while (next_line(text, len, &line)) {
 		bool counts = line.number == 1 || has_prefix(&line, 0, "#SBATCH") ||

@@ -12,6 +12,7 @@
 #include "log/os/files.h"
 #include "log/os/nss.h"
 #include "log/os/spawn.h"
+#include "proto/base/text_file.h"
 
 #define HOST_KEY "muster_host_ed25519_key"
 
@@ -48,25 +49,20 @@ static int generate_host_key(struct cli *c, const char *directory, const char *p
 	return code;
 }
 
-/* Appends the file's text and a line end. A byte order mark would make the first key invalid. */
+/* Appends the file's text and a line end. */
 static int append_file(const char *path, struct mu_buf *out, struct mu_err *err)
 {
-	static const char mark[] = "\xef\xbb\xbf";
+	struct mu_view text;
 	MU_CLEANUP(mu_buf_free) struct mu_buf content = {0};
 	int code = files_read(AT_FDCWD, path, 0, FILE_MAX, &content);
 
 	if (code)
 		return mu_fail(err, code == -ENOENT ? MU_ENOENT : MU_EIO, "cannot read %s: %s", path,
 			       strerror(-code));
-	const char *text = (char *)content.data;
-
-	if (strlen(text) != content.len)
-		return mu_fail(err, MU_EINVAL, "%s has NUL bytes; save it as UTF-8, not as UTF-16", path);
-	if (strncmp(text, mark, strlen(mark)) == 0)
-		text += strlen(mark);
-	if (*text)
-		mu_buf_printf(out, "%s\n", text);
-	return 0;
+	code = mu_text_verbatim(path, (struct mu_view){content.data, content.len}, &text, err);
+	if (!code && text.len)
+		mu_buf_printf(out, "%s\n", (const char *)text.data);
+	return code;
 }
 
 static int append_default_keys(struct cli *c, const char *directory, struct mu_buf *out, struct mu_err *err)

@@ -6,6 +6,7 @@
 
 #include "cli/format/model_schema.h"
 #include "cli/web/memory.h"
+#include "proto/base/text_file.h"
 
 void web_json_release(json_t **json)
 {
@@ -14,14 +15,15 @@ void web_json_release(json_t **json)
 
 int web_body_parse(struct web_request *r, json_t **ret)
 {
-	const char *text = r->body.len ? (const char *)r->body.data : "";
-	size_t bom = strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+	struct mu_view text;
 	json_error_t error;
 
 	if (!r->body.len)
 		return mu_fail(&r->err, MU_ESYNTAX, "The request needs a JSON body; see %s in /openapi.json",
 			       r->route->body_schema);
-	json_t *json = web_memory_parse(r, text + bom, r->body.len - bom, JSON_REJECT_DUPLICATES, &error);
+	if (mu_text_verbatim("The body", (struct mu_view){r->body.data, r->body.len}, &text, &r->err))
+		return r->err.code;
+	json_t *json = web_memory_parse(r, (const char *)text.data, text.len, JSON_REJECT_DUPLICATES, &error);
 	if (web_memory_refusal(r)) {
 		json_decref(json);
 		return r->err.code;

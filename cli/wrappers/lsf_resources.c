@@ -9,6 +9,7 @@
 
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
+#include "cli/client/read_text.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 
@@ -19,10 +20,9 @@ static char configured_unit(struct mu_arena *arena)
 {
 	const char *directory = getenv("LSF_ENVDIR"), *value;
 	char *text, unit = 0;
-	size_t len;
 
-	if (cli_read_file(mu_arena_printf(arena, "%s/lsf.conf", directory ? directory : "/etc"), CONF_MAX,
-			  arena, &text, &len, &(struct mu_err){0}))
+	if (cli_read_text(mu_arena_printf(arena, "%s/lsf.conf", directory ? directory : "/etc"), CONF_MAX,
+			  arena, &text, NULL))
 		return 0;
 	for (char *line; (line = strsep(&text, "\n"));)
 		if ((value = wrapper_value_of(line + strspn(line, " \t"), "LSF_UNIT_FOR_LIMITS")))

@@ -17,8 +17,6 @@
 #include "log/os/files.h"
 #include "proto/base/text_file.h"
 
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
-
 static void push(struct wrapper_words *list, const char *word, struct mu_arena *arena)
 {
 	if (list->count + 1 >= list->capacity) {
@@ -175,8 +173,7 @@ int wrapper_read_script(struct wrapper_job *job, const char *path, struct mu_err
 	}
 	if (memchr(text, 0, len))
 		return mu_fail(err, MU_ESCRIPT, "the script contains a NUL byte; save it as UTF-8 text");
-	if (strncmp(text, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
-		text += strlen(BYTE_ORDER_MARK);
+	text += mu_text_mark_length(text, len);
 	if (!text[strspn(text, " \t\r\n")])
 		return mu_fail(err, MU_ESCRIPT, "the script is empty");
 	if (text[strcspn(text, "\r\n")] == '\r' || strstr(text, "\r\n"))

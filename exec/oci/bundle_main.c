@@ -15,6 +15,7 @@
 #include "exec/oci/config.h"
 #include "exec/oci/document.h"
 #include "log/os/files.h"
+#include "proto/base/text_file.h"
 
 enum { INPUT_MAX_BYTES = 64 << 20 };
 
@@ -30,9 +31,11 @@ static void *allocate_or_abort(size_t size)
 static json_t *load_json(const char *path, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
-	if (exe_spool_read(AT_FDCWD, path, &text, err))
+	struct mu_view json;
+	if (exe_spool_read(AT_FDCWD, path, &text, err) ||
+	    mu_text_verbatim(path, (struct mu_view){text.data, text.len}, &json, err))
 		return NULL;
-	json_t *config = oci_document_parse(text.data, text.len, err);
+	json_t *config = oci_document_parse(json.data, json.len, err);
 	if (!config)
 		mu_wrap(err, "%s", path);
 	return config;

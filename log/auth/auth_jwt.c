@@ -15,6 +15,7 @@
 #include "log/auth/auth_parts.h"
 #include "log/os/safe_open.h"
 #include "proto/base/alloc.h"
+#include "proto/base/text_file.h"
 
 enum {
 	KEY_FILE_MAX = 1 << 20,
@@ -467,9 +468,11 @@ int auth_jwt_add_jwks(struct auth_jwt *jwt, const char *source, struct mu_view t
 {
 	json_error_t error;
 	unsigned count = jwt->public_key_count;
-	size_t bom = text.len >= 3 && memcmp(text.data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
-	MU_CLEANUP(json_decrefp)
-	json_t *set = json_loadb((const char *)text.data + bom, text.len - bom, 0, &error);
+	int code = mu_text_verbatim(source, text, &text, err);
+
+	if (code)
+		return code;
+	MU_CLEANUP(json_decrefp) json_t *set = json_loadb((const char *)text.data, text.len, 0, &error);
 	if (!set)
 		return mu_fail(err, MU_ESYNTAX, "%s, line %d: not JSON in UTF-8: %s", source, error.line,
 			       error.text);

@@ -7,6 +7,7 @@
 
 #include "log/os/spawn.h"
 #include "proto/base/alloc.h"
+#include "proto/base/text_file.h"
 
 static bool is_local_http(const char *url)
 {
@@ -91,15 +92,17 @@ static int add_keys(const char *uri, json_t *keys, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 	struct auth_jwt trial = {0};
+	struct mu_view json;
 	int code = download(uri, &text, err);
 
 	if (!code)
-		code = auth_jwt_add_jwks(&trial, uri, (struct mu_view){text.data, text.len}, err);
+		code = mu_text_verbatim(uri, (struct mu_view){text.data, text.len}, &json, err);
+	if (!code)
+		code = auth_jwt_add_jwks(&trial, uri, json, err);
 	mu_arena_free(&trial.arena);
 	if (code)
 		return code;
-	/* A byte order mark may precede the object. */
-	MU_CLEANUP(json_decrefp) json_t *set = json_loads(strchr((char *)text.data, '{'), 0, NULL);
+	MU_CLEANUP(json_decrefp) json_t *set = json_loadb((const char *)json.data, json.len, 0, NULL);
 	const json_t *list = json_object_get(set, "keys");
 
 	for (size_t i = 0; i < json_array_size(list); i++)

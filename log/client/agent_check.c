@@ -6,6 +6,7 @@
 #include "log/client/conf_files.h"
 #include "log/client/job_container.h"
 #include "proto/base/buf.h"
+#include "proto/base/text_file.h"
 
 enum { NODE_DEVICES_MAX = 256 /* the agent's EXE_GRES_UNITS_MAX */ };
 
@@ -29,6 +30,8 @@ static int check_devices(const Mu__NodeConf *node, struct mu_err *err)
 int agent_check_config(const Mu__ReconfigureAsk *ask, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	char *clean;
 
 	for (size_t i = 0; i < ask->config->n_node; i++)
 		if (check_devices(ask->config->node[i], err))
@@ -43,6 +46,7 @@ int agent_check_config(const Mu__ReconfigureAsk *ask, struct mu_err *err)
 			       JOB_CONTAINER_FILE
 			       " is missing or empty, so configless agents could not start with "
 			       "JobContainerType=job_container/tmpfs; put it beside slurm.conf");
-	return job_container_check((char *)text.data, ask->config, err) ? mu_wrap(err, JOB_CONTAINER_FILE)
-									: 0;
+	if (mu_text_clean_bytes(JOB_CONTAINER_FILE, (char *)text.data, text.len, &arena, &clean, err))
+		return err->code;
+	return job_container_check(clean, ask->config, err) ? mu_wrap(err, JOB_CONTAINER_FILE) : 0;
 }

@@ -15,6 +15,7 @@
 #include "log/os/files.h"
 #include "proto/base/hash.h"
 #include "proto/base/map.h"
+#include "proto/base/text_file.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/conf_print.h"
 #include "proto/config/keys.h"
@@ -129,9 +130,9 @@ static int read_parsed_file(struct reading *r, const char *path, const char *nam
 	if (rc)
 		return rc;
 	*ret_text = (const char *)content.data;
-	if (content.len && memchr(content.data, 0, content.len))
-		return mu_fail(err, MU_ESYNTAX,
-			       "%s is not a text file: it contains a NUL byte; save it as UTF-8", path);
+	rc = mu_text_verbatim(path, content, NULL, err);
+	if (rc)
+		return rc;
 	/* Every user can read what is distributed, so a private file's comments and unused keys stay here. */
 	r->must_generate |= !is_plain_name(name) || !(mode & S_IROTH);
 	add_file(&r->set, name, content, false);
@@ -398,18 +399,23 @@ size_t conf_files_compare(const char *path, const Mu__ConfigRow *row, struct mu_
 static int check_job_container(struct reading *r, const Mu__Config *config, struct mu_err *err)
 {
 	const char *path = path_beside(r->set.arena, r->path, JOB_CONTAINER_FILE);
-	struct mu_view text = {0};
+	struct mu_view file = {0};
+	char *text;
 	mode_t mode;
 
-	if (!job_container_is_used(config) || read_file(path, &r->set, &text, &mode, NULL))
+	if (!job_container_is_used(config) || read_file(path, &r->set, &file, &mode, NULL))
 		return 0;
-	const char *ignored = job_container_ignored_keys((const char *)text.data, r->set.arena);
+	int rc = mu_text_clean_bytes(path, (const char *)file.data, file.len, r->set.arena, &text, err);
+
+	if (rc)
+		return rc;
+	const char *ignored = job_container_ignored_keys(text, r->set.arena);
 
 	if (*ignored && r->note)
 		r->note(r->note_arg,
 			mu_arena_printf(r->set.arena, "%s: these keys are not supported and are ignored:%s",
 					path, ignored));
-	return job_container_check((const char *)text.data, NULL, err) ? mu_wrap(err, "%s", path) : 0;
+	return job_container_check(text, NULL, err) ? mu_wrap(err, "%s", path) : 0;
 }
 
 int conf_files_read(const char *path, mu_conf_note note, void *arg, struct mu_arena *arena,

@@ -86,12 +86,12 @@ static int set_keys(struct job_container *c, char *pairs, struct mu_err *err)
 /* Advances *REST past the line. */
 static struct line next_line(const char **rest, struct mu_arena *arena)
 {
-	const char *text = *rest + (strncmp(*rest, "\xef\xbb\xbf", 3) == 0 ? 3 : 0);
-	struct line line = {.pairs = mu_arena_printf(arena, "%.*s", (int)strcspn(text, "#\r\n"), text)};
+	const char *text = *rest;
+	struct line line = {.pairs = mu_arena_printf(arena, "%.*s", (int)strcspn(text, "#\n"), text)};
 	const char *nodes = strcasestr(line.pairs, "NodeName=");
 
-	text += strcspn(text, "\r\n");
-	*rest = text + strspn(text, "\r\n");
+	text += strcspn(text, "\n");
+	*rest = text + strspn(text, "\n");
 	line.is_global = !nodes;
 	if (nodes) {
 		nodes += strlen("NodeName=");

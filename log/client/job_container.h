@@ -1,4 +1,4 @@
-/* log/client/job_container.h: the parser of job_container.conf. Pure. */
+/* log/client/job_container.h: the parser of job_container.conf. Pure. TEXT comes from mu_text_clean_bytes. */
 #ifndef LOG_CLIENT_JOB_CONTAINER_H
 #define LOG_CLIENT_JOB_CONTAINER_H
 

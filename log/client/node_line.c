@@ -8,6 +8,7 @@
 
 #include "log/os/files.h"
 #include "proto/base/buf.h"
+#include "proto/base/text_file.h"
 #include "proto/config/keys.h"
 
 #define NAME "the node's definition"
@@ -31,8 +32,10 @@ static int read_file(void *arg, const char *name, struct mu_arena *arena, const 
 	if (rc)
 		return mu_fail(err, rc == -ENOENT ? MU_ENOENT : MU_EIO, "Unable to open file %s: %s", path,
 			       strerror(-rc));
-	*ret_text = mu_arena_strdup(arena, (char *)text.data);
-	return 0;
+	rc = mu_text_verbatim(path, (struct mu_view){text.data, text.len}, NULL, err);
+	if (!rc)
+		*ret_text = mu_arena_strdup(arena, (char *)text.data);
+	return rc;
 }
 
 int node_line_parse(const char *line, const Mu__Config *config, const char *conf_path, struct mu_arena *arena,

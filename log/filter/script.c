@@ -177,19 +177,19 @@ static void name_odd_character(const struct source *s, struct mu_err *err)
 static int load_text(const char *path, const char *cluster, struct mu_view text, struct mu_err *err)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	struct source s = {mu_arena_printf(&arena, "@%s", path), cluster, (const char *)text.data, text.len};
-	size_t skip = s.len >= 3 && memcmp(s.text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+	bool compiled = text.len >= strlen(LUA_SIGNATURE) &&
+			memcmp(text.data, LUA_SIGNATURE, strlen(LUA_SIGNATURE)) == 0;
 
-	bool compiled =
-	    s.len >= strlen(LUA_SIGNATURE) && memcmp(s.text, LUA_SIGNATURE, strlen(LUA_SIGNATURE)) == 0;
-	if (!compiled && s.len && s.text[0] == '\033')
+	if (!compiled && text.len && text.data[0] == '\033')
 		return mu_fail(err, MU_ESYNTAX, "%s starts with a terminal's color code; remove such codes",
 			       path);
-	if (!compiled && memchr(s.text, 0, s.len))
-		return mu_fail(err, MU_ESYNTAX, "%s contains NUL bytes, as UTF-16 does; save it as UTF-8",
-			       path);
+	if (!compiled && mu_text_verbatim(path, text, &text, err))
+		return err->code;
+	struct source s = {mu_arena_printf(&arena, "@%s", path), cluster, (const char *)text.data, text.len};
+	size_t skip = 0;
+
 	/* As the lua program does, ignore a first line that starts with #. */
-	if (skip < s.len && s.text[skip] == '#')
+	if (s.len && s.text[0] == '#')
 		while (skip < s.len && s.text[skip] != '\n' && s.text[skip] != '\r')
 			skip++;
 	s.text += skip;

@@ -14,6 +14,7 @@
 #include "log/os/files.h"
 #include "log/os/nss.h"
 #include "log/os/spawn.h"
+#include "proto/base/text_file.h"
 
 enum { EXIT_NOT_PREPARED = 126, EXIT_NOT_EXECUTED = 127 };
 
@@ -130,7 +131,7 @@ static const char *describe_exec_error(const char *path, int error)
 		return strerror(error);
 	if (files_read_start(path, line, sizeof line) < 0 || strncmp(line, "\177ELF", 4) == 0)
 		return strerror(error);
-	if (strncmp(line, "\xef\xbb\xbf", 3) == 0)
+	if (mu_text_mark_length(line, strlen(line)))
 		return "it starts with a byte order mark";
 	if (strncmp(line, "#!", 2) != 0)
 		return "it does not start with #! and an interpreter";

@@ -13,6 +13,7 @@
 #include "log/os/diag.h"
 #include "log/os/files.h"
 #include "log/os/nss.h"
+#include "proto/base/text_file.h"
 #include "proto/config/conf.h"
 
 enum { CONF_FILE_MAX = 64 << 20 };
@@ -28,8 +29,9 @@ int ctl_read_file(const char *path, struct mu_arena *arena, const char **ret_tex
 	int rc = files_read(AT_FDCWD, path, 0, CONF_FILE_MAX, &text);
 	if (rc)
 		return mu_fail(err, rc == -ENOENT ? MU_ENOENT : MU_EIO, "The file %s cannot be read: %s.", path, strerror(-rc));
-	if (memchr(text.data, 0, text.len))
-		return mu_fail(err, MU_ESYNTAX, "%s is not a text file: it contains a NUL byte.", path);
+	rc = mu_text_verbatim(path, (struct mu_view){text.data, text.len}, NULL, err);
+	if (rc)
+		return rc;
 	*ret_text = mu_arena_strdup(arena, (char *)text.data);
 	return 0;
 }

@@ -82,35 +82,84 @@ static size_t line_end_length(const char *data, size_t len)
 	return len >= 2 && !memcmp(data, "\r\n", 2) ? 2 : 1;
 }
 
-int mu_text_clean(const char *name, const char *data, size_t len, struct mu_arena *arena, char **ret_text,
-		  struct mu_err *err)
+size_t mu_text_mark_length(const char *data, size_t len)
 {
-	if (len >= 2 && (!memcmp(data, "\xff\xfe", 2) || !memcmp(data, "\xfe\xff", 2)))
-		return mu_fail(err, MU_ESYNTAX, "%s is encoded as UTF-16; save it as UTF-8", name);
-	char *text = mu_arena_alloc(arena, 2 * len + 1), *out = text;
+	static const char mark[] = "\xef\xbb\xbf";
+
+	return len >= strlen(mark) && !memcmp(data, mark, strlen(mark)) ? strlen(mark) : 0;
+}
+
+/* The number of the line that follows the LEN bytes at DATA. */
+static size_t line_after(const char *data, size_t len)
+{
 	size_t line = 1;
+
+	for (size_t at = 0; at < len; at += line_end_length(data + at, len - at))
+		if (data[at] == '\r' || data[at] == '\n')
+			line++;
+	return line;
+}
+
+int mu_text_verbatim(const char *name, struct mu_view file, struct mu_view *ret_text, struct mu_err *err)
+{
+	const char *data = file.data ? (const char *)file.data : "";
+	const char *nul = memchr(data, 0, file.len);
+	size_t mark = mu_text_mark_length(data, file.len);
+
+	if (nul)
+		return mu_fail(err, MU_ESYNTAX,
+			       "%s is not a text file: it contains a NUL byte on line %zu; save it as UTF-8, "
+			       "not as UTF-16",
+			       name, line_after(data, (size_t)(nul - data)));
+	if (ret_text)
+		*ret_text = (struct mu_view){(const uint8_t *)data + mark, file.len - mark};
+	return 0;
+}
+
+enum latin1 { KEEP_LATIN1, CONVERT_LATIN1 };
+
+static char *cleaned(const char *data, size_t len, enum latin1 latin1, struct mu_arena *arena)
+{
+	char *text = mu_arena_alloc(arena, 2 * len + 1), *out = text;
 
 	for (size_t at = 0; at < len;) {
 		struct character c = read_character(data + at, len - at);
 
-		if (!c.code)
-			return mu_fail(
-			    err, MU_ESYNTAX,
-			    "%s is not a text file: it contains a NUL byte on line %zu; save it as UTF-8",
-			    name, line);
 		if (c.code == '\r' || c.code == '\n') {
 			c.len = line_end_length(data + at, len - at);
 			*out++ = '\n';
-			line++;
 		} else if (looks(c, SPACE)) {
 			*out++ = ' ';
-		} else if (!looks(c, INVISIBLE)) {
+		} else if (looks(c, INVISIBLE)) {
+			/* It is left out. */
+		} else if (latin1 == KEEP_LATIN1 && c.len == 1) {
+			*out++ = data[at];
+		} else {
 			out = put_character(out, data + at, c);
 		}
 		at += c.len;
 	}
-	*ret_text = text;
-	return 0;
+	return text;
+}
+
+int mu_text_clean(const char *name, const char *data, size_t len, struct mu_arena *arena, char **ret_text,
+		  struct mu_err *err)
+{
+	int rc = mu_text_verbatim(name, (struct mu_view){(const uint8_t *)data, len}, NULL, err);
+
+	if (!rc)
+		*ret_text = cleaned(data, len, CONVERT_LATIN1, arena);
+	return rc;
+}
+
+int mu_text_clean_bytes(const char *name, const char *data, size_t len, struct mu_arena *arena,
+			char **ret_text, struct mu_err *err)
+{
+	int rc = mu_text_verbatim(name, (struct mu_view){(const uint8_t *)data, len}, NULL, err);
+
+	if (!rc)
+		*ret_text = cleaned(data, len, KEEP_LATIN1, arena);
+	return rc;
 }
 
 const char *mu_text_confusable(const char *data, size_t len)

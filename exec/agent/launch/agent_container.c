@@ -19,6 +19,7 @@
 #include "exec/hardware/nvidia_files.h"
 #include "log/os/diag.h"
 #include "log/os/offload.h"
+#include "proto/base/text_file.h"
 #include "proto/value/states.h"
 
 enum { CONF_MAX = 1 << 20, KEY_MAX = 64 };
@@ -116,7 +117,7 @@ static int take_key(Mu__ContainerOrder *c, const char *name, const char *value, 
 static int take_line(Mu__ContainerOrder *c, char *line, struct mu_arena *arena, struct mu_err *err)
 {
 	char *name = line + strspn(line, " \t"), *value, *end;
-	if (!*name || *name == '#' || *name == '\r')
+	if (!*name || *name == '#')
 		return 0;
 	value = strchr(name, '=');
 	if (!value)
@@ -131,7 +132,7 @@ static int take_line(Mu__ContainerOrder *c, char *line, struct mu_arena *arena, 
 		if (!end)
 			return mu_fail(err, MU_EINVAL, "oci.conf: %s: missing closing quote", name);
 	} else {
-		end = value + strcspn(value, "#\r");
+		end = value + strcspn(value, "#");
 		while (end > value && strchr(" \t", end[-1]))
 			end--;
 	}
@@ -151,17 +152,18 @@ int agent_container_read_conf(const struct agent *a, struct mu_err *err)
 	snprintf(last_read.path, sizeof last_read.path, "%.*s/oci.conf", (int)(slash - a->conf_path), a->conf_path);
 	mu_buf_reset(&last_read.text);
 	last_read.err.code = offload_read_file(last_read.path, CONF_MAX, &last_read.text, &last_read.err);
-	mu_buf_add(&last_read.text, "", 1);
 	return last_read.err.code == MU_EBUSY ? mu_fail(err, MU_EBUSY, "%s", last_read.err.text) : 0;
 }
 
 static int read_conf(const struct agent *a, Mu__ContainerOrder *c, struct mu_arena *arena, struct mu_err *err)
 {
 	const char *path = last_read.path;
-	char *text = mu_arena_strdup(arena, (char *)last_read.text.data), *save = NULL;
-	int code = 0;
+	char *text, *save = NULL;
 	if (last_read.err.code)
 		return mu_fail(err, MU_EINVAL, "containers need %s on node %s: %s", path, a->node, last_read.err.text);
+	int code = mu_text_clean_bytes(path, (char *)last_read.text.data, last_read.text.len, arena, &text, err);
+	if (code)
+		return code;
 	for (char *line = strtok_r(text, "\n", &save); line && code == 0; line = strtok_r(NULL, "\n", &save))
 		code = take_line(c, line, arena, err);
 	if (code == 0 && c->image_dir && c->image_dir[0] != '/')

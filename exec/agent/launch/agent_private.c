@@ -16,6 +16,7 @@
 #include "log/os/diag.h"
 #include "log/os/files.h"
 #include "log/os/offload.h"
+#include "proto/base/text_file.h"
 #include "proto/config/conf.h"
 
 enum { CONF_MAX = 1 << 20 };
@@ -36,13 +37,17 @@ int agent_private_read(const struct agent *a, const Mu__Config *config, struct j
 {
 	char path[sizeof a->conf_path + 32];
 	MU_CLEANUP(mu_buf_free) struct mu_buf content = {0};
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	char *text;
 	const char *slash = strrchr(a->conf_path, '/');
 	*ret = (struct job_container){0};
 	if (!job_container_is_used(config))
 		return 0;
 	snprintf(path, sizeof path, "%.*s/" JOB_CONTAINER_FILE, (int)(slash - a->conf_path), a->conf_path);
 	(void)files_read(AT_FDCWD, path, 0, CONF_MAX, &content);
-	if (job_container_parse((char *)content.data, a->node, ret, err))
+	if (mu_text_clean_bytes(path, (char *)content.data, content.len, &arena, &text, err))
+		return err->code;
+	if (job_container_parse(text, a->node, ret, err))
 		return mu_wrap(err, "%s", path);
 	if (!ret->base[0])
 		return 0;

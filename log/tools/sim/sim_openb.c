@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "log/os/line_reader.h"
 #include "proto/base/seed.h"
 #include "proto/schema/message_new.h"
 #include "proto/schema/pb.h"
@@ -38,19 +39,20 @@ static int read_csv(const char *path, size_t columns, line_sink sink, void *arg,
 {
 	struct sim_file file;
 	struct mu_err late = {0};
-	char *text = NULL, *field[COLUMNS];
-	size_t room = 0, number = 0;
-	int code = sim_open(path, &file, err);
+	char *field[COLUMNS];
+	int code = sim_open(path, &file, err), more = 0;
+	MU_CLEANUP(line_reader_done) struct line_reader reader = {.file = file.in, .name = path};
 
-	while (!code && getline(&text, &room, file.in) > 0) {
-		if (!number++ || !text[strspn(text, "\r\n")])
+	while (!code && (more = line_reader_next(&reader, err)) > 0) {
+		if (reader.number == 1 || !reader.line[strspn(reader.line, "\r")])
 			continue;
-		if (fields(text, field) != columns)
-			code = mu_fail(err, MU_EINVAL, "%s:%zu: expected %zu columns", path, number, columns);
+		if (fields(reader.line, field) != columns)
+			code = mu_fail(err, MU_EINVAL, "%s:%" PRIu64 ": expected %zu columns", path, reader.number, columns);
 		else
 			code = sink(arg, field, err);
 	}
-	free(text);
+	if (more < 0)
+		code = more;
 	if (file.in && sim_close(&file, path, code ? &late : err) && !code)
 		code = MU_ECORRUPT;
 	return code;

@@ -1,5 +1,6 @@
 /* log/tools/sim/sim_swf.c: workloads in the Standard Workload Format, plain or compressed. */
 #include "log/tools/sim/sim.h"
+#include "log/os/line_reader.h"
 #include "log/os/spawn.h"
 #include "proto/base/alloc.h"
 #include "proto/base/credential.h"
@@ -193,14 +194,14 @@ int sim_swf_read(const char *path, uint32_t procs, struct sim_work *w, struct mu
 {
 	struct sim_file file;
 	struct mu_err late = {0};
-	char *text = NULL;
-	size_t room = 0, lines = 0, cap = 0, number = 0;
-	int code = sim_open(path, &file, err);
+	size_t lines = 0, cap = 0;
+	int code = sim_open(path, &file, err), more = 0;
+	MU_CLEANUP(line_reader_done) struct line_reader reader = {.file = file.in, .name = path};
 
 	w->begin_usec = INT64_C(1000000000) * 1000000;
-	while (!code && getline(&text, &room, file.in) > 0) {
+	while (!code && (more = line_reader_next(&reader, err)) > 0) {
+		const char *text = reader.line;
 		struct swf_line l;
-		number++;
 		if (text[0] == ';') {
 			long v;
 			if (sscanf(text, "; MaxProcs: %ld", &v) == 1 && v > 0 && v < 65536)
@@ -212,7 +213,7 @@ int sim_swf_read(const char *path, uint32_t procs, struct sim_work *w, struct mu
 		if (text[strspn(text, " \t\r\n")] == 0)
 			continue;
 		if (!numbers(text, &l)) {
-			code = mu_fail(err, MU_EINVAL, "%s:%zu: invalid SWF line", path, number);
+			code = mu_fail(err, MU_EINVAL, "%s:%" PRIu64 ": invalid SWF line", path, reader.number);
 			break;
 		}
 		w->line = mu_array_room(w->line, lines, &cap, sizeof w->line[0]);
@@ -221,7 +222,8 @@ int sim_swf_read(const char *path, uint32_t procs, struct sim_work *w, struct mu
 		else
 			w->dropped++;
 	}
-	free(text);
+	if (more < 0)
+		code = more;
 	if (file.in && sim_close(&file, path, code ? &late : err) && !code)
 		code = MU_ECORRUPT;
 	if (code)

@@ -10,6 +10,7 @@
 #include "log/tools/sim/sim.h"
 #include "log/tools/sim/trace_values.h"
 #include "proto/base/printable.h"
+#include "proto/base/text_file.h"
 
 enum role { SUBMIT, DURATION, START, END, GPUS, WORKERS, TEAM, USER, LIMIT, IDLE_AFTER, IDLE_FOR, ROLES };
 enum { FIRST_SERIAL_DAY = 35000, LAST_SERIAL_DAY = 60000 };
@@ -112,7 +113,7 @@ static int read_bound(const char *option, const char *text, struct trace_time *r
 	return mu_fail(err, MU_EINVAL, "%s is \"%s\"; %s", option, text, TIME_FORMS);
 }
 
-static int read_text(const char *path, struct mu_buf *text, struct mu_err *err)
+static int read_bytes(const char *path, struct mu_buf *out, struct mu_err *err)
 {
 	struct sim_file file;
 	char block[BUFSIZ];
@@ -121,16 +122,11 @@ static int read_text(const char *path, struct mu_buf *text, struct mu_err *err)
 	if (code)
 		return code;
 	for (size_t count; (count = fread(block, 1, sizeof block, file.in));)
-		mu_buf_add(text, block, count);
+		mu_buf_add(out, block, count);
 	if (ferror(file.in))
 		code = mu_fail(err, MU_EIO, "%s: %s", path, strerror(errno));
 	if (sim_close(&file, path, code ? NULL : err) && !code)
 		code = MU_ECORRUPT;
-	if (!code && text->len && memchr(text->data, 0, text->len))
-		code = mu_fail(err, MU_EINVAL,
-			       "%s is UTF-16, or no text at all; save it as CSV in UTF-8, plain or with gzip",
-			       path);
-	mu_buf_add(text, "", 1);
 	return code;
 }
 
@@ -445,19 +441,16 @@ static int read_jobs(struct reader *r)
 
 int trace_read(const struct trace_options *options, struct trace *trace, struct mu_err *err)
 {
-	static const char byte_order_mark[] = "\xef\xbb\xbf";
 	MU_CLEANUP(reader_done) struct reader r = {.options = options, .trace = trace, .err = err};
 	MU_CLEANUP(mu_buf_free) struct mu_buf file = {0};
+	struct mu_view text;
 
 	r.to.sec = INT64_MAX;
 	if (read_named_columns(&r) || read_bound("--from", options->from, &r.from, err) ||
-	    read_bound("--to", options->to, &r.to, err) || read_text(options->path, &file, err))
+	    read_bound("--to", options->to, &r.to, err) || read_bytes(options->path, &file, err) ||
+	    mu_text_verbatim(options->path, (struct mu_view){file.data, file.len}, &text, err))
 		return err->code;
-	const char *text = (const char *)file.data;
-
-	if (strncmp(text, byte_order_mark, strlen(byte_order_mark)) == 0)
-		text += strlen(byte_order_mark);
-	find_header(&r, text);
+	find_header(&r, (const char *)text.data);
 	if (!r.header.count)
 		return mu_fail(err, MU_EINVAL, "%s is empty; it needs a header and a row for each job",
 			       options->path);

@@ -59,7 +59,6 @@ Test(crontab_file, errors_name_their_line)
 	    {"1\xe2\x80\x93"
 	     "5 * * * * a",
 	     "line 1, which contains"},
-	    {"\xff\xfe@", "UTF-16"},
 	};
 
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
@@ -69,6 +68,16 @@ Test(crontab_file, errors_name_their_line)
 		cr_expect_neq(parse(rows[i][0], &arena, &err), 0, "%s", rows[i][0]);
 		cr_expect(strstr(err.text, rows[i][1]), "%s: %s", rows[i][0], err.text);
 	}
+}
+
+Test(crontab_file, utf16)
+{
+	static const char text[] = "\xff\xfe@\0d\0a\0i\0l\0y\0 \0a\0";
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	struct mu_err err = {0};
+
+	cr_expect_neq(crontab_parse("table", text, sizeof text - 1, &arena, &table, &err), 0);
+	cr_expect(strstr(err.text, "UTF-16"), "%s", err.text);
 }
 
 /* Every truncation of a table, with every byte in place of its last, is accepted or refused with a message. */

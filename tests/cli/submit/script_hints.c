@@ -45,7 +45,7 @@ Test(script_hints, clean_text)
 	    {"\xef\xbb\xbfx\r\ny\rz\r\r\n", 0, "x\ny\nz\n", NULL},
 	    {"x" NBSP "y\xa0z\xe2\x80\x8b", 0, "x y z", NULL},
 	    {"caf\xe9 caf\xc3\xa9", 0, "caf\xc3\xa9 caf\xc3\xa9", NULL},
-	    {"\xff\xfex\0", 4, NULL, "f is encoded as UTF-16"},
+	    {"\xff\xfex\0", 4, NULL, "save it as UTF-8, not as UTF-16"},
 	    {"x\ny\0", 4, NULL, "NUL byte on line 2"},
 	};
 

@@ -43,7 +43,7 @@ MISTAKES = [
     (PLAIN.replace(",8,", ",-8,"), [], ['trace.csv:2: num_gpus is "-8"']),
     (PLAIN.replace("speech", "a\033[2Jb"), [], ['cluster is "a?[2Jb"']),
     (PLAIN.replace("speech", '"speech'), [], ["trace.csv:2: a quote is not closed"]),
-    (PLAIN.replace("\n", "\0\n"), [], ["UTF-16", "save it as CSV in UTF-8"]),
+    (PLAIN.replace("\n", "\0\n"), [], ["UTF-16", "save it as UTF-8"]),
     ("submit,duration,gpus,idle_after,idle_for\n0,60,1,30,31\n", [], ['trace.csv:2: idle_for is "31"', "within the job's duration"]),
     ("", [], ["is empty"]),
     (PLAIN, ["--from", "2018-01-01"], ["no job with GPUs and a run time between --from and --to"]),
