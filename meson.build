@@ -46,6 +46,10 @@ yaml_dep = dependency('yaml-0.1', static: portable)
 munge_dep = dependency('munge')
 # lz4: sbcast --compress.
 lz4_dep = dependency('liblz4', static: portable)
+# libelf: lists the symbols of a SPANK plugin before it is loaded.
+elf_dep = dependency('libelf', static: portable)
+# libresolv, of the C library: reads the DNS SRV records by which configless hosts find the controllers.
+resolv_dep = cc.find_library('resolv')
 threads_dep = dependency('threads')
 
 with_controller = get_option('controller')

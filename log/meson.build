@@ -22,7 +22,7 @@ wire_dep = declare_dependency(link_with: wire_lib, dependencies: [base_dep, pb_d
 client_lib = static_library('mu_client', files('client/client.c', 'client/conf_fetch.c', 'client/conf_files.c', 'client/key_archive.c', 'client/node_line.c', 'client/output_path.c', 'client/srv.c',
     'client/output_ticket.c', 'client/progress.c', 'client/restore.c', 'client/filter_program.c', 'client/plugin_file.c', 'client/plugstack.c',
     'client/agent_check.c', 'client/job_container.c', 'client/unread_files.c'),
-  dependencies: [proto_dep, wire_dep], include_directories: root_inc,
+  dependencies: [proto_dep, wire_dep, elf_dep, resolv_dep], include_directories: root_inc,
   c_args: separable + '-DMU_ARCH_LIBDIR="/usr/lib/@0@-linux-gnu"'.format(host_machine.cpu_family()))
 client_dep = declare_dependency(link_with: client_lib, dependencies: [proto_dep, wire_dep])
 # The tree of sbcast, for the command and the nodes.

@@ -4,11 +4,9 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <gelf.h>
 #include <gnu/lib-names.h>
-#include <link.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "log/os/trusted_path.h"
@@ -41,58 +39,36 @@ static const char *const provided[] = {"slurm_debug",
 				       "spank_symbol_supported",
 				       "spank_unsetenv"};
 
-/* A section and its string table. */
+/* A section. Without one, ROWS is NULL, in which libelf finds no row. */
 struct table {
-	struct mu_view rows, strings;
+	Elf *file;
+	Elf_Data *rows;
+	size_t strings; /* the index of its string table */
 };
 
-/* Empty unless it lies within WHOLE. */
-static struct mu_view slice(struct mu_view whole, uint64_t offset, uint64_t len)
+static const char *string_at(const struct table *t, size_t offset)
 {
-	if (offset >= whole.len || len > whole.len - offset)
-		return (struct mu_view){0};
-	return (struct mu_view){whole.data + offset, len};
+	const char *text = elf_strptr(t->file, t->strings, offset);
+
+	return text ? text : "";
 }
 
-static bool read_row(struct mu_view rows, size_t index, void *ret, size_t size)
+static struct table find_table(Elf *file, uint32_t type)
 {
-	struct mu_view row = slice(rows, index * size, size);
+	GElf_Shdr head;
 
-	if (row.data)
-		memcpy(ret, row.data, size);
-	return row.data != NULL;
-}
-
-static const char *string_at(const struct table *t, uint64_t offset)
-{
-	if (offset >= t->strings.len || !memchr(t->strings.data + offset, 0, t->strings.len - offset))
-		return "";
-	return (const char *)t->strings.data + offset;
-}
-
-static struct table find_table(struct mu_view file, uint32_t type)
-{
-	ElfW(Ehdr) head;
-	ElfW(Shdr) rows, strings;
-
-	if (!read_row(file, 0, &head, sizeof head) || memcmp(head.e_ident, ELFMAG, SELFMAG) != 0 ||
-	    head.e_shentsize != sizeof rows)
-		return (struct table){0};
-	struct mu_view sections = slice(file, head.e_shoff, head.e_shnum * sizeof rows);
-
-	for (size_t i = 0; read_row(sections, i, &rows, sizeof rows); i++)
-		if (rows.sh_type == type && read_row(sections, rows.sh_link, &strings, sizeof strings))
-			return (struct table){slice(file, rows.sh_offset, rows.sh_size),
-					      slice(file, strings.sh_offset, strings.sh_size)};
+	for (Elf_Scn *section = NULL; (section = elf_nextscn(file, section));)
+		if (gelf_getshdr(section, &head) && head.sh_type == type)
+			return (struct table){file, elf_getdata(section, NULL), head.sh_link};
 	return (struct table){0};
 }
 
-static bool has_own_libraries(struct mu_view file)
+static bool has_own_libraries(Elf *file)
 {
 	struct table t = find_table(file, SHT_DYNAMIC);
-	ElfW(Dyn) row;
+	GElf_Dyn row;
 
-	for (size_t i = 0; read_row(t.rows, i, &row, sizeof row); i++) {
+	for (int i = 0; gelf_getdyn(t.rows, i, &row); i++) {
 		const char *name = row.d_tag == DT_NEEDED ? string_at(&t, row.d_un.d_val) : LIBC_SO;
 
 		if (strcmp(name, LIBC_SO) != 0 && !mu_starts_with(name, "libslurm"))
@@ -123,26 +99,27 @@ static const char *find_obsolete(const char *symbol)
 	return NULL;
 }
 
-static int check_symbols(struct plugin_file *plugin, struct mu_view file, struct mu_err *err)
+/* FILE may be NULL. */
+static int check_symbols(struct plugin_file *plugin, Elf *file, struct mu_err *err)
 {
 	const char *path = plugin->path;
 	MU_CLEANUP(mu_buf_free) struct mu_buf missing = {0};
 	struct table t = find_table(file, SHT_DYNSYM), versions = find_table(file, SHT_GNU_versym);
 	bool own_libraries = has_own_libraries(file), named = false;
-	ElfW(Sym) row;
+	GElf_Sym row;
 
-	if (!t.rows.len)
+	if (!t.rows || gelf_getclass(file) != ELFCLASS64)
 		return mu_fail(err, MU_EINVAL, "%s is not a complete shared library; install it again", path);
-	for (size_t i = 1; read_row(t.rows, i, &row, sizeof row); i++) {
+	for (int i = 1; gelf_getsym(t.rows, i, &row); i++) {
 		const char *name = string_at(&t, row.st_name);
-		ElfW(Versym) version = 0;
+		GElf_Versym version = 0;
 
-		read_row(versions.rows, i, &version, sizeof version);
+		(void)gelf_getversym(versions.rows, i, &version);
 		if (row.st_shndx != SHN_UNDEF)
 			named = named || strcmp(name, "plugin_name") == 0;
 		else if (find_obsolete(name))
 			plugin->obsolete = find_obsolete(name);
-		else if (ELF64_ST_BIND(row.st_info) == STB_GLOBAL &&
+		else if (GELF_ST_BIND(row.st_info) == STB_GLOBAL &&
 			 is_missing(name, own_libraries || version > VER_NDX_GLOBAL))
 			mu_buf_printf(&missing, " %s", name);
 	}
@@ -159,20 +136,16 @@ static int check_symbols(struct plugin_file *plugin, struct mu_view file, struct
 static int inspect(struct plugin_file *plugin, struct mu_err *err)
 {
 	const char *path = plugin->path;
-	struct stat st = {0};
 	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 
 	if (fd < 0)
 		return mu_fail(err, MU_EIO, "%s: %s", path, strerror(errno));
-	void *data =
-	    fstat(fd, &st) ? MAP_FAILED : mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
+	(void)elf_version(EV_CURRENT);
+	Elf *file = elf_begin(fd, ELF_C_READ, NULL);
+	int rc = check_symbols(plugin, file, err);
 
+	(void)elf_end(file);
 	close(fd);
-	if (data == MAP_FAILED)
-		return check_symbols(plugin, (struct mu_view){0}, err);
-	int rc = check_symbols(plugin, (struct mu_view){data, (size_t)st.st_size}, err);
-
-	munmap(data, (size_t)st.st_size);
 	return rc;
 }
 

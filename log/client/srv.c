@@ -1,29 +1,17 @@
-/* log/client/srv.c: see srv.h. Uses only the resolver functions in libc, so commands need not load libresolv. */
+/* log/client/srv.c: see srv.h. */
 #include "log/client/srv.h"
 
 #include <arpa/nameser.h>
 #include <resolv.h>
 #include <string.h>
 
-enum { TARGETS_MAX = 16, MESSAGE_BYTES = 8192, SRV_FIXED_BYTES = 6 /* priority, weight, port */ };
+enum { TARGETS_MAX = 16, MESSAGE_BYTES = 8192 };
+enum { SRV_PORT_OFFSET = 4, SRV_FIXED_BYTES = 6 /* priority, weight, port */ };
 
 struct target {
 	unsigned priority;
 	const char *server;
 };
-
-static unsigned read_u16(const uint8_t *p)
-{
-	return (unsigned)p[0] << 8 | p[1];
-}
-
-/* The position after the name at P, or NULL unless at least FIXED_BYTES follow it. */
-static const uint8_t *skip_name(const uint8_t *p, const uint8_t *end, int fixed_bytes)
-{
-	int len = dn_skipname(p, end);
-
-	return len < 0 || end - p - len < fixed_bytes ? NULL : p + len;
-}
 
 static const char *join_targets(const struct target *target, size_t count, struct mu_arena *arena)
 {
@@ -34,48 +22,44 @@ static const char *join_targets(const struct target *target, size_t count, struc
 	return list;
 }
 
-static const char *parse_targets(struct mu_view message, struct mu_arena *arena)
+/* RFC 2782. Targets of equal priority keep their order. */
+static const char *parse_targets(ns_msg *message, struct mu_arena *arena)
 {
 	struct target target[TARGETS_MAX];
 	size_t count = 0;
 
-	if (message.len < NS_HFIXEDSZ)
-		return NULL;
-	const uint8_t *p = message.data + NS_HFIXEDSZ, *end = message.data + message.len;
-
-	for (unsigned questions = read_u16(message.data + 4); questions; questions--) {
-		p = skip_name(p, end, NS_QFIXEDSZ);
-		if (!p)
-			return NULL;
-		p += NS_QFIXEDSZ;
-	}
-	for (unsigned answers = read_u16(message.data + 6); answers && count < TARGETS_MAX; answers--) {
-		const uint8_t *head = skip_name(p, end, NS_RRFIXEDSZ);
+	for (int i = 0; i < ns_msg_count(*message, ns_s_an) && count < TARGETS_MAX; i++) {
 		char host[NS_MAXDNAME];
+		ns_rr record;
 
-		if (!head || end - head - NS_RRFIXEDSZ < read_u16(head + 8))
+		if (ns_parserr(message, ns_s_an, i, &record) < 0)
 			return NULL;
-		const uint8_t *data = head + NS_RRFIXEDSZ;
+		if (ns_rr_type(record) != ns_t_srv || ns_rr_rdlen(record) <= SRV_FIXED_BYTES)
+			continue;
+		const uint8_t *data = ns_rr_rdata(record);
+		unsigned priority = ns_get16(data);
+		unsigned port = ns_get16(data + SRV_PORT_OFFSET);
 
-		p = data + read_u16(head + 8);
-		if (read_u16(head) != ns_t_srv || p - data <= SRV_FIXED_BYTES ||
-		    dn_expand(message.data, end, data + SRV_FIXED_BYTES, host, sizeof host) < 0 || !host[0])
+		if (dn_expand(ns_msg_base(*message), ns_msg_end(*message), data + SRV_FIXED_BYTES, host,
+			      sizeof host) < 0 ||
+		    !host[0])
 			continue;
 		size_t at = count++;
 
-		for (; at > 0 && target[at - 1].priority > read_u16(data); at--)
+		for (; at > 0 && target[at - 1].priority > priority; at--)
 			target[at] = target[at - 1];
-		target[at] = (struct target){read_u16(data),
-					     mu_arena_printf(arena, "%s:%u", host, read_u16(data + 4))};
+		target[at] = (struct target){priority, mu_arena_printf(arena, "%s:%u", host, port)};
 	}
 	return join_targets(target, count, arena);
 }
 
 const char *srv_lookup(const char *name, struct mu_arena *arena)
 {
-	uint8_t message[MESSAGE_BYTES];
-	int len = res_search(name, ns_c_in, ns_t_srv, message, sizeof message);
+	uint8_t answer[MESSAGE_BYTES];
+	int len = res_search(name, ns_c_in, ns_t_srv, answer, sizeof answer);
+	ns_msg message;
 
-	return len < 0 || len > MESSAGE_BYTES ? NULL
-					      : parse_targets((struct mu_view){message, (size_t)len}, arena);
+	if (len < 0 || len > MESSAGE_BYTES || ns_initparse(answer, len, &message) < 0)
+		return NULL;
+	return parse_targets(&message, arena);
 }

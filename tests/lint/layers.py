@@ -54,7 +54,7 @@ LAYERS = {
     "log/program": "proto/base log/os",
     "log/net": "proto/base log/os <sodium> <nng/> <microhttpd.h>",
     "log/auth": "proto/base log/* <sodium> <munge.h> <jansson.h>",
-    "log/client": "proto/* log/*",
+    "log/client": "proto/* log/* <gelf.h>",
     "log/broadcast": "proto/* log/os log/net <lz4.h>",
     "log/spank/slurm": "",
     "log/spank": "proto/* log/os log/client",
@@ -117,7 +117,7 @@ LAYERS = {
 }
 ORDER = list(LAYERS)
 LIBRARIES = ("uv.h", "raft", "nng/", "sodium", "munge.h", "rocksdb/", "hwloc", "zstd.h", "jansson.h", "microhttpd.h", "pmix",
-             "yaml.h", "lz4.h", "systemd/", "criterion/")
+             "yaml.h", "lz4.h", "gelf.h", "systemd/", "criterion/")
 
 # The scheduler and proto/ see a subset of the C library without I/O. The first matching prefix applies.
 PURE = set("stdint.h stdbool.h stddef.h stdarg.h string.h strings.h limits.h inttypes.h stdlib.h assert.h errno.h stdalign.h ctype.h "

@@ -260,7 +260,7 @@ ARCHIVES = {
     "mu_wire_server": (["mu_base", "mu_wire"], []),
     "mu_jwt": (["mu_base", "mu_wire"], ["crypto_", "sodium_"]),
     "mu_req_client": (["mu_base", "mu_wire"], ["nng_"]),
-    "mu_client": (["mu_base", "mu_pb", "mu_proto", "mu_wire", "mu_envelope"], []),
+    "mu_client": (["mu_base", "mu_pb", "mu_proto", "mu_wire", "mu_envelope"], ["elf_", "gelf_"]),
     "mu_broadcast": (["mu_base", "mu_pb", "mu_proto", "mu_wire"], ["protobuf_c_"]),
     "mu_spank": (["mu_base", "mu_client"], []),
     "mu_program": (["mu_base", "mu_wire"], ["protobuf_c_"]),
@@ -284,7 +284,8 @@ HOST_ACTIONS = re.compile(r"(v?fork|_Fork|clone|f?exec[lv].*|posix_spawn.*|syste
                           r"(unlink|rename|link|symlink|mkdir|mknod|mkfifo|[fl]?chmod|[fl]?chown)(at2?)?|mk[dos]+temps?|f?truncate|"
                           r"u?mount2?|files_(write.*|create|replace))(64)?")
 STANDARD_OUTPUT = {"stdout", "printf", "__printf_chk", "vprintf", "puts", "putchar"}
-LIBRARY_SYMBOLS = ["uv_", "nng_", "crypto_", "sodium_", "randombytes_", "munge_", "protobuf_c_", "raft_", "rocksdb_", "hwloc_"]
+LIBRARY_SYMBOLS = ["uv_", "nng_", "crypto_", "sodium_", "randombytes_", "munge_", "protobuf_c_", "raft_", "rocksdb_", "hwloc_",
+                   "elf_", "gelf_"]
 # All that the scheduler may ask of the C library.
 SCHED_SYMBOLS = {"__popcountdi2",  # the compiler's own, for processors without that instruction
                  "memcpy", "memset", "memcmp", "memmove", "strlen", "strcmp", "strncmp", "strchr", "strrchr", "strstr", "strcasecmp",
@@ -296,9 +297,9 @@ SCHED_SYMBOLS = {"__popcountdi2",  # the compiler's own, for processors without 
 # Program: libraries that it must not load.
 PROGRAMS = {
     "muster": ["librocksdb", "libraft", "libnng", "libhwloc", "libuv", "libjansson", "libedit", "libjwt", "libmicrohttpd"],
-    "muster-shepherd": ["librocksdb", "libraft", "libnng", "libhwloc", "libuv", "libmunge"],
-    "muster-agent": ["librocksdb", "libraft", "libjwt"],
-    "muster-web": ["librocksdb", "libraft", "libjwt"],
+    "muster-shepherd": ["librocksdb", "libraft", "libnng", "libhwloc", "libuv", "libmunge", "libelf", "libresolv"],
+    "muster-agent": ["librocksdb", "libraft", "libjwt", "libelf"],
+    "muster-web": ["librocksdb", "libraft", "libjwt", "libelf"],
     "musterd": ["liblua", "libhwloc", "libjwt", "libcrypto"],
 }
 
