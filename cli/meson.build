@@ -68,7 +68,7 @@ cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'history/undo_command.c', 'history/undo_jobs.c', 'history/undo_reservation.c',
     'history/caller_level.c', 'history/verify.c',
     'import/convert.c', 'import/export_file.c', 'import/import.c', 'import/sandbox.c', 'import/spool.c',
-    'import/upload.c', 'import/differences.c', 'import/filter_trial.c', 'import/job_request.c',
+    'import/upload.c', 'import/differences.c', 'import/filter_trial.c', 'import/job_request.c', 'import/pilot.c',
     'move/back.c', 'move/commands.c', 'move/depend.c', 'move/environment.c', 'move/forward.c', 'move/move.c',
     'move/crontabs.c', 'move/licenses.c', 'move/paths.c', 'move/copy.c', 'move/snapshot.c',
     'doctor/slurm_remains.c',
@@ -126,7 +126,7 @@ if meson.can_run_host_binaries()
 endif
 
 # The parts of muster import slurm that only run commands and edit their text.
-foreach name : ['import-export', 'import-pilot', 'import-records']
+foreach name : ['import-export', 'import-records']
   configure_file(input: 'import/scripts' / name, output: name, copy: true, install_dir: get_option('libexecdir') / 'muster',
     install_mode: 'rwxr-xr-x')
 endforeach

@@ -12,6 +12,7 @@
 #include "cli/import/differences.h"
 #include "cli/import/export_file.h"
 #include "cli/import/filter_trial.h"
+#include "cli/import/pilot.h"
 #include "cli/import/sandbox.h"
 #include "cli/import/upload.h"
 #include "cli/move/move.h"
@@ -256,20 +257,6 @@ static int read_slurm(struct move *m, struct options *o, struct mu_err *err)
 	return code;
 }
 
-static int configure_pilot(struct move *m, const char *dir, struct mu_err *err)
-{
-	struct mu_arena *arena = &m->cli->arena;
-
-	if (move_read_config(m, err))
-		return err->code;
-	const char *first_id = mu_arena_printf(arena, "%u", move_first_job_id(m->slurm_next_id));
-
-	if (move_script(m, WORDS("import-pilot", dir, first_id, m->accounts ? m->accounts : ""), err))
-		return err->code;
-	(void)import_print_differences(mu_arena_printf(arena, "%s/muster.conf", dir), arena);
-	return 0;
-}
-
 static int import(struct cli *c, struct options *o, struct sandbox *sandbox, struct mu_err *err)
 {
 	MU_CLEANUP(spool_done)
@@ -284,7 +271,7 @@ static int import(struct cli *c, struct options *o, struct sandbox *sandbox, str
 	move.plan = o->check;
 	move.is_snapshot = o->look != NULL;
 	if (o->pilot)
-		return configure_pilot(&move, o->into ? o->into : "/etc/muster", err);
+		return pilot_configure(&move, o->into ? o->into : "/etc/muster", err);
 	bool moves = o->queue || move.back || move.without_jobs;
 	int code = moves ? move_check(&move, err) : 0;
 

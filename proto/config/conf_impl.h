@@ -12,6 +12,7 @@
 #include "proto/base/hash.h"
 #include "proto/base/map.h"
 #include "proto/config/conf.h"
+#include "proto/config/conf_lines.h"
 
 enum {
 	CONF__MAX_PAIRS = 128,	     /* in one line */
@@ -65,6 +66,7 @@ struct conf__host { /* one controller as it was written */
 struct conf {
 	const char *cluster_name; /* as read so far, for Include; NULL: none */
 	mu_conf_reader reader;
+	mu_conf_line_visitor visit; /* set by mu_conf_walk_lines, which builds no configuration */
 	mu_conf_note note;
 	mu_conf_report report; /* set when checking: errors do not end the parse */
 	bool is_argument; /* the main text comes from a command line */

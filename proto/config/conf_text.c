@@ -197,8 +197,17 @@ static bool is_key(char c)
 	       c == '.' || c == '-';
 }
 
-/* One logical line starting at *P, continuation lines joined and the comment removed, into OUT. */
-static void take_line(struct conf *c, const char **p, int *number, struct mu_buf *out)
+/* Adds the character at OFFSET of the written line START to a logical line. */
+static void add_character(const char *start, size_t offset, struct mu_buf *out, struct mu_buf *offsets)
+{
+	mu_buf_add(out, start + offset, 1);
+	if (offsets)
+		mu_buf_add(offsets, &offset, sizeof(offset));
+}
+
+/* One logical line starting at *P, continuation lines joined and the comment removed, into OUT. OFFSETS may be NULL, or gets a
+ * size_t for each character of OUT: its distance from the start. */
+static void take_line(const char **p, int *number, struct mu_buf *out, struct mu_buf *offsets)
 {
 	bool quoted = false, comment = false;
 	const char *s = *p;
@@ -216,8 +225,8 @@ static void take_line(struct conf *c, const char **p, int *number, struct mu_buf
 			continue;
 		}
 		if (*s == '\\' && s[1] == '#') {
-			mu_buf_add(out, "#", 1);
 			s++;
+			add_character(*p, (size_t)(s - *p), out, offsets);
 			continue;
 		}
 		if (*s == '"')
@@ -225,7 +234,7 @@ static void take_line(struct conf *c, const char **p, int *number, struct mu_buf
 		if (*s == '#' && !quoted)
 			comment = true;
 		else
-			mu_buf_add(out, s, 1);
+			add_character(*p, (size_t)(s - *p), out, offsets);
 	}
 	*p = *s ? s + 1 : s;
 }
@@ -247,7 +256,7 @@ static int take_value(struct conf *c, const char *key, const char **p, const cha
 	for (const char *q = s; q < end; q++)
 		if (*q != '"')
 			value[len++] = *q;
-	if (end == s)
+	if (end == s && !c->visit)
 		return conf__fail(c, MU_ESYNTAX, "%s has no value; write %s=VALUE, or leave the key out", key,
 				  key);
 	*p = end;
@@ -268,41 +277,45 @@ static int refuse_shell(struct conf *c, const char *key, const char *value)
 			  strstr(value, "hostname") ? " (the output of: hostname -s)" : "");
 }
 
+/* The KEY=VALUE at *P. */
+static int take_pair(struct conf *c, const char **p, struct conf__pair *ret)
+{
+	size_t len = 0;
+	while (is_key((*p)[len]))
+		len++;
+	const char *after = *p + len;
+	while (is_blank(*after))
+		after++;
+	if (!len || *after != '=') {
+		int word = (int)strcspn(*p, " \t\r");
+		char shown[81];
+		snprintf(shown, sizeof(shown), "%.*s", word, *p);
+		int rc = refuse_shell(c, "parameter", shown);
+		return rc ? rc : conf__fail(c, MU_ESYNTAX, "invalid parameter \"%s\"; expected KEY=VALUE", shown);
+	}
+	ret->key = memcpy(mu_arena_alloc(c->arena, len + 1), *p, len);
+	*p = after + 1;
+	return take_value(c, ret->key, p, &ret->value);
+}
+
+static const char *skip_blanks(const char *text)
+{
+	while (is_blank(*text))
+		text++;
+	return text;
+}
+
 /* After an error, PAIR holds the LINE->count pairs before it. */
 static int take_pairs(struct conf *c, const char *text, struct conf__line *line, struct conf__pair *pair)
 {
-	const char *p = text;
-	while (1) {
-		while (is_blank(*p))
-			p++;
-		if (!*p)
-			break;
+	for (const char *p = skip_blanks(text); *p; p = skip_blanks(p)) {
 		if (line->count == CONF__MAX_PAIRS)
 			return conf__fail(c, MU_ELIMIT, "the line has more than %d parameters",
 					  CONF__MAX_PAIRS);
-		size_t len = 0;
-		while (is_key(p[len]))
-			len++;
-		const char *after = p + len;
-		while (is_blank(*after))
-			after++;
-		if (!len || *after != '=') {
-			int word = (int)strcspn(p, " \t\r");
-			char shown[81];
-			snprintf(shown, sizeof(shown), "%.*s", word, p);
-			int rc = refuse_shell(c, "parameter", shown);
-			return rc ? rc
-				  : conf__fail(c, MU_ESYNTAX, "invalid parameter \"%s\"; expected KEY=VALUE",
-					       shown);
-		}
-		char *key = mu_arena_alloc(c->arena, len + 1);
-		memcpy(key, p, len);
-		p = after + 1;
 		struct conf__pair *now = &pair[line->count];
-		now->key = key;
-		int rc = take_value(c, key, &p, &now->value);
+		int rc = take_pair(c, &p, now);
 		if (!rc)
-			rc = refuse_shell(c, key, now->value);
+			rc = refuse_shell(c, now->key, now->value);
 		if (rc)
 			return rc;
 		line->count++;
@@ -311,6 +324,9 @@ static int take_pairs(struct conf *c, const char *text, struct conf__line *line,
 }
 
 /* ---- files ---- */
+
+/* A walk may join files that are too many or too deep for a configuration into one. */
+enum { WALK_MAX_DEPTH = 16 };
 
 static int read_text(struct conf *c, const char *file, const char *text, int depth,
 		     int (*take)(struct conf *, struct conf__line *));
@@ -324,7 +340,8 @@ static int enter_file(struct conf *c, const char *file, const char **text)
 	c->line = 0;
 	mu_hasher_add(&c->hash, file, strlen(file) + 1);
 	mu_hasher_add(&c->hash, *text, strlen(*text) + 1);
-	int rc = mu_text_clean(file, *text, strlen(*text), c->arena, &clean, c->err);
+	int rc = c->visit ? mu_text_clean_bytes(file, *text, strlen(*text), c->arena, &clean, c->err)
+			  : mu_text_clean(file, *text, strlen(*text), c->arena, &clean, c->err);
 	if (!rc)
 		*text = clean;
 	return rc;
@@ -333,7 +350,7 @@ static int enter_file(struct conf *c, const char *file, const char **text)
 static int fetch(struct conf *c, const char *name, const char **ret_text)
 {
 	struct mu_err inner = {0};
-	if (c->files == CONF__MAX_FILES)
+	if (c->files == CONF__MAX_FILES && !c->visit)
 		return conf__fail(c, MU_ELIMIT, "more than %d files are included", CONF__MAX_FILES);
 	int rc = c->reader ? c->reader(c->arg, name, c->arena, ret_text, &inner) : MU_ENOENT;
 	if (rc == MU_ENOENT)
@@ -370,10 +387,10 @@ static int include(struct conf *c, const char *text, int depth,
 	int rc = refuse_shell(c, "Include", name);
 	if (rc)
 		return rc;
-	if (depth == CONF__MAX_DEPTH)
+	if (depth == (c->visit ? WALK_MAX_DEPTH : CONF__MAX_DEPTH))
 		return conf__fail(c, MU_ELIMIT,
 				  "Include %s is nested more than %d files deep; does a file include itself?",
-				  name, CONF__MAX_DEPTH);
+				  name, depth);
 	rc = fetch(c, name, &content);
 	if (rc == MU_ENOENT)
 		return conf__fail(c, MU_EINVAL, "the included file %s was not found", name);
@@ -412,6 +429,48 @@ static int read_line(struct conf *c, const char *text, int depth,
 	return rc || !line->count ? rc : take(c, line);
 }
 
+/* COUNT lines of TEXT, joined by LF. Those after its end are empty, so a continuation there cannot reach into other text. */
+static const char *copy_lines(const char *text, int count, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf copy = {0};
+	for (int i = 0; i < count; i++) {
+		size_t len = strcspn(text, "\n");
+		mu_buf_printf(&copy, "%s%.*s", i ? "\n" : "", (int)len, text);
+		text += text[len] ? len + 1 : len;
+	}
+	return mu_arena_strdup(arena, (const char *)copy.data);
+}
+
+/* Gives the visitor the line at *AT, and advances *AT and *NUMBER as take_line does. */
+static int visit_line(struct conf *c, const char **at, int *number, int depth)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf logical = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf positions = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf settings = {0};
+	const char *begin = *at;
+	int first_number = *number;
+	take_line(at, number, &logical, &positions);
+	const char *written = copy_lines(begin, *number - first_number + 1, c->arena);
+	const char *text = (const char *)logical.data, *p = skip_blanks(text);
+	const size_t *offsets = (const size_t *)positions.data;
+	if (is_include(p)) {
+		c->visit(c->arg, &(struct mu_conf_line){.text = written, .is_include = true});
+		return include(c, p, depth, NULL);
+	}
+	for (; *p; p = skip_blanks(p)) {
+		size_t start = offsets[p - text];
+		struct conf__pair pair = {0};
+		if (take_pair(c, &p, &pair))
+			break;
+		struct mu_conf_setting setting = {pair.key, pair.value, start, offsets[p - text - 1] + 1};
+		mu_buf_add(&settings, &setting, sizeof(setting));
+	}
+	c->visit(c->arg, &(struct mu_conf_line){.text = written,
+						.setting = (const struct mu_conf_setting *)settings.data,
+						.count = settings.len / sizeof(struct mu_conf_setting)});
+	return 0;
+}
+
 static void note_characters(struct conf *c, const struct mu_buf *line, bool latin1)
 {
 	size_t ascii = 0;
@@ -439,7 +498,11 @@ static int read_text(struct conf *c, const char *file, const char *text, int dep
 		if (++c->lines > CONF__MAX_LINES)
 			return conf__fail(c, MU_ELIMIT, "the configuration has more than %d lines",
 					  CONF__MAX_LINES);
-		take_line(c, &p, &number, &buf);
+		if (c->visit) {
+			rc = visit_line(c, &p, &number, depth);
+			continue;
+		}
+		take_line(&p, &number, &buf, NULL);
 		note_characters(c, &buf, latin1);
 		rc = conf__recover(c, read_line(c, (const char *)buf.data, depth, take));
 	}
@@ -449,6 +512,22 @@ static int read_text(struct conf *c, const char *file, const char *text, int dep
 int conf__read(struct conf *c, const char *file, const char *text, int (*take)(struct conf *, struct conf__line *))
 {
 	return read_text(c, file, text, 0, take);
+}
+
+int mu_conf_walk_lines(const struct mu_conf_walk *walk, const char *file, const char *text,
+		       struct mu_arena *arena, struct mu_err *err)
+{
+	struct mu_err cause = {0}; /* also gets the syntax errors that a walk passes */
+	struct conf c = {.cluster_name = walk->cluster_name,
+			 .reader = walk->reader,
+			 .visit = walk->visit,
+			 .arg = walk->arg,
+			 .arena = arena,
+			 .err = &cause,
+			 .main = file};
+	mu_hasher_init(&c.hash);
+	int rc = read_text(&c, file, text, 0, NULL);
+	return rc ? mu_fail(err, rc, "%s", cause.text) : 0;
 }
 
 int conf__companion(struct conf *c, const char *name, int (*take)(struct conf *, struct conf__line *))
