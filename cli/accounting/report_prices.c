@@ -8,7 +8,6 @@
 #include <sys/param.h>
 
 #include "cli/accounting/report_names.h"
-#include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/client/read_text.h"
 #include "proto/base/map.h"

@@ -5,7 +5,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/client/conf.h"
 #include "cli/client/read_text.h"
 
 enum { DEFAULT_PORT = 6819, CONF_BYTES_MAX = 1 << 20 };

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "log/client/progress.h"
+#include "log/os/line_reader.h"
 
 enum { RECORD_BYTES_MAX = 16 << 20, FIELDS_MAX = 256, DELIMITER_MAX = 32, WRAP_AT = 76 };
 #define REMEDY "; muster import slurm --export-command prints the command to use"
@@ -19,7 +20,6 @@ static const struct {
 } columns[] = {
 #define EXPORT_COLUMN(name, required) {#name, required},
 #include "cli/import/columns.def"
-#include "log/os/line_reader.h"
 #undef EXPORT_COLUMN
 };
 

@@ -327,8 +327,9 @@ static int check_accounts(const struct move *m, struct mu_err *err)
 		struct mu_err ignored = {0};
 		char *found;
 
-		if (!*name || slurm_run(m, WORDS("sacctmgr", "-nP", "show", "account", name, "format=Account"),
-					arena, &found, &ignored))
+		if (!*name ||
+		    slurm_run(m, WORDS("sacctmgr", "-nP", "show", "account", name, "format=Account"), arena,
+			      &found, &ignored))
 			continue;
 		if (!found[strspn(found, "\n")])
 			return mu_fail(err, MU_EINVAL, "Slurm has no account %s; check --account", name);

@@ -4,7 +4,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/client/read_text.h"
 #include "cli/sacctmgr/change.h"

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/client/conf.h"
 #include "cli/client/host.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"

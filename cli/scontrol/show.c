@@ -8,7 +8,6 @@
 
 #include "cli/args/help.h"
 #include "cli/client/ask.h"
-#include "cli/client/conf.h"
 #include "cli/client/failure.h"
 #include "cli/client/message.h"
 #include "cli/client/read_text.h"

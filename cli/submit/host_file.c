@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/client/conf.h"
 #include "cli/client/read_text.h"
 #include "proto/base/buf.h"
 #include "proto/base/compare.h"

@@ -7,7 +7,6 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/client/read_text.h"
 

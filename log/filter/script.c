@@ -177,8 +177,8 @@ static void name_odd_character(const struct source *s, struct mu_err *err)
 static int load_text(const char *path, const char *cluster, struct mu_view text, struct mu_err *err)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	bool compiled = text.len >= strlen(LUA_SIGNATURE) &&
-			memcmp(text.data, LUA_SIGNATURE, strlen(LUA_SIGNATURE)) == 0;
+	bool compiled =
+	    text.len >= strlen(LUA_SIGNATURE) && memcmp(text.data, LUA_SIGNATURE, strlen(LUA_SIGNATURE)) == 0;
 
 	if (!compiled && text.len && text.data[0] == '\033')
 		return mu_fail(err, MU_ESYNTAX, "%s starts with a terminal's color code; remove such codes",

@@ -83,7 +83,7 @@ def oci(c, t, begin, whole=True, more=""):
     rows += [("RunTimeRun", "run -b %b %n.%u.%j.%s.%t")] if whole else \
         [("RunTimeCreate", "create -b %b %n.%u.%j.%s.%t"), ("RunTimeStart", "start %n.%u.%j.%s.%t")]
     with open(os.path.join(c.dir, "oci.conf"), "w") as f:
-        f.write("# containers\n" + "".join('%s = "%s %s"\n' % (key, call, words) for key, words in rows) + more)
+        f.write("\ufeff# containers\r\n" + "".join('%s = "%s %s"\n' % (key, call, words) for key, words in rows) + more)
     return kept
 
 

@@ -223,12 +223,17 @@ def test_move_real_return(t):
         check_races(s)
 
 
-@test(prolog=False)
-def test_pilot_configuration(t):
+def slurm_for_pilot():
     slurm = slurm_beside.Recorded()
     (DIR / "bin/scontrol").unlink()
     slurm_beside.local.write(str(DIR / "bin/scontrol"),
                              '#!/bin/sh\necho "\nClusterName = site\nMaxJobId = 99999\nNEXT_JOB_ID = 7"\n', 0o755)
+    return slurm
+
+
+@test(prolog=False)
+def test_pilot_configuration(t):
+    slurm = slurm_for_pilot()
     (DIR / "site.conf").write_text("\ufeffslurmctldport = 6820-6825 KillWait=7 # busy\r\nSuspendProgram=/bin/true\r\n"
                                    "PartitionName=p SuspendTime=60 Nodes=n1 AllowAccounts=ALL\nPartitionName=q Nodes=n1 DenyAccounts=lab\n"
                                    "MinJobAge=9 SlurmctldParameters=\\\r\nidle_on_node_suspend")
@@ -250,6 +255,32 @@ def test_pilot_configuration(t):
     equal((set(wanted.split()) - set(text.split()), re.findall("/tmp/slurm|backup|Suspend|MaxJobId", text)), (set(), []), "wrong settings")
     equal((into / "gres.conf").read_text(), (DIR / "gres.conf").read_text(), "gres.conf")
     c.run("musterd", "-t", "-f", into / "muster.conf").ok()
+
+
+@test(prolog=False)
+def test_pilot_keeps_the_text(t):
+    """Comments, quotes and continued lines stay, and what follows an included file does not continue its last line."""
+    slurm = slurm_for_pilot()
+    slurm_beside.local.write(str(DIR / "prolog"), "#!/bin/sh\n", 0o744)
+    for level in range(6):
+        (DIR / f"{level}.conf").write_text(f"Include {level + 1}.conf\n")
+    (DIR / "6.conf").write_text('DownNodes=n1 Reason="no. #2 SuspendTime=5" # FirstJobId=1\n'
+                                'KillWait=7 \\ # slow\n  JobCompLoc="/var/a b" Slurmd\\\nPort=1 Prolog=prolog \\')
+    (DIR / "slurm.conf").write_text(slurm_beside.CONF + "Include 0.conf\nMinJobAge=9\n")
+    c, into = t.cluster(controllers=1, nodes=1), pathlib.Path(t.dir, "new", "pilot")
+    derive = ("muster", "import", "slurm", "--pilot", "--into", into, *slurm.options)
+    c.run(*derive).ok()
+    equal((into / "muster.conf").read_text().partition("# Include 6.conf\n")[2].partition("\n# These")[0],
+          'DownNodes=n1 Reason="no. #2 SuspendTime=5" # FirstJobId=1\n#Slurm: JobCompLoc="/var/a b"\n#Slurm: Slurmd\\\n#Slurm: Port=1\n'
+          "KillWait=7 \\ # slow\n    Prolog=prolog \\\n\nMinJobAge=9\n", "the included lines")
+    equal((into / "prolog").stat().st_mode & 0o777, 0o744, "the mode of the copied Prolog")
+    c.run("musterd", "-t", "-f", into / "muster.conf").ok()
+    (DIR / "6.conf").write_text("Include 0.conf\n")
+    c.run(*derive).refused("include itself")
+    (DIR / "6.conf").write_text("KillWait=7\n", "utf-16")
+    c.run(*derive).refused("6.conf", "UTF-16")
+    (DIR / "6.conf").unlink()
+    c.run(*derive).refused("5.conf line 1", "6.conf was not found")
 
 
 @test(sizes="ci full", prolog=False)

@@ -58,6 +58,6 @@ test('ctld post', executable('test_ctld_post', 'ctld/post.c', 'ctld/busy_replica
   dependencies: [proto_dep, uv_dep, threads_dep, criterion_dep]), suite: 'log')
 test('ctld program', executable('test_ctld_program', 'ctld/program.c', '../../log/ctld/site/program.c',
   dependencies: [program_dep, proto_dep, uv_dep, threads_dep, criterion_dep]), depends: program_exe, suite: 'log')
-foreach name : ['files', 'offload', 'spawn']
+foreach name : ['files', 'line_reader', 'offload', 'spawn']
   test('os ' + name, executable('test_os_' + name, 'os' / name + '.c', dependencies: [wire_dep, threads_dep, criterion_dep]), suite: 'log')
 endforeach

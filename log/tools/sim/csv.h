@@ -1,4 +1,5 @@
-/* log/tools/sim/csv.h: splits text into rows and fields as in RFC 4180, with any delimiter and any line ends. */
+/* log/tools/sim/csv.h: splits text into rows and fields as in RFC 4180, with any delimiter and any line ends.
+ * libcsv does not fit: after a field such as "big" run it takes the following rows for quoted text, and its strict mode refuses 5" disk. */
 #ifndef LOG_TOOLS_SIM_CSV_H
 #define LOG_TOOLS_SIM_CSV_H
 

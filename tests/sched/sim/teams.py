@@ -25,6 +25,7 @@ SPELLINGS = {
     "tabs, a title and empty rows": "Jobs of October\n\n" + PLAIN.replace(",", "\t") + "\t\t\t\t\n",
     "quotes and zones": 'Name,"Submit Time",Elapsed,GPUs,Account\n"a, ""b""\nc", 2017-10-01T08:10:00+08:00 ,00:20:00,8,"speech"\n'
                         "d,2017-10-01T00:00:00Z,0-01:00:00,6,vision\n",
+    "quotes that are not doubled": 'name|submit|duration|gpus|team\n"big" run|600|1200|8|speech\n5" disk|0|3600|6|"vision"\n',
     "start and end": "user,vc,gpu_num,submit_time,start_time,end_time\nu,speech,8,600,9000,10200\nv,vision,6,0,5,3605\n",
     "workers and parts of a GPU": "organization,gpu_request,worker_num,submit_time,duration\nspeech,2,4,600,1.2e3\nvision,0.5,6,0,3600\n",
 }
