@@ -7,6 +7,7 @@
 
 #include "proto/base/buf.h"
 #include "proto/base/map.h"
+#include "proto/base/text_file.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/units.h"
 
@@ -181,12 +182,15 @@ int job_container_check(const char *text, const Mu__Config *config, struct mu_er
 	return 0;
 }
 
-const char *job_container_ignored_keys(const char *text, struct mu_arena *arena)
+const char *job_container_ignored_keys(const char *file, struct mu_arena *arena)
 {
 	struct job_container c = {0};
 	struct mu_err err = {0};
+	char *clean;
 
-	while (*text)
+	if (mu_text_clean_bytes(JOB_CONTAINER_FILE, file, strlen(file), arena, &clean, &err))
+		return "";
+	for (const char *text = clean; *text;)
 		(void)set_keys(&c, next_line(&text, arena).pairs, &err);
 	return mu_arena_strdup(arena, c.ignored);
 }

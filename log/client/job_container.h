@@ -25,7 +25,7 @@ int job_container_parse(const char *text, const char *node, struct job_container
 /* Checks every line of TEXT, and that each node of CONFIG has a BasePath. CONFIG may be folded, or NULL. */
 int job_container_check(const char *text, const Mu__Config *config, struct mu_err *err);
 
-/* The unsupported keys of all lines, each after a space. */
-const char *job_container_ignored_keys(const char *text, struct mu_arena *arena);
+/* The unsupported keys of all lines, each after a space. FILE is the content as it was saved. */
+const char *job_container_ignored_keys(const char *file, struct mu_arena *arena);
 
 #endif

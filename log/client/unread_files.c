@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "log/os/files.h"
+#include "proto/base/text_file.h"
 
 enum { FILE_BYTES_MAX = 16 << 20 };
 
@@ -65,10 +66,13 @@ static void check_container_keys(struct check *k)
 	static const char *const ignored[] = {"InitScript",	    "CloneNSScript",	  "CloneNSEpilog",
 					      "CloneNSScript_Wait", "CloneNSEpilog_Wait", "EntireStepInNS"};
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	const char *path = path_beside(k, "job_container.conf");
+	char *rest;
 
-	if (files_read(AT_FDCWD, path_beside(k, "job_container.conf"), 0, FILE_BYTES_MAX, &text))
+	if (files_read(AT_FDCWD, path, 0, FILE_BYTES_MAX, &text) ||
+	    mu_text_clean(path, (char *)text.data, text.len, &k->arena, &rest, NULL))
 		return;
-	for (char *rest = (char *)text.data, *line; (line = strsep(&rest, "\n"));) {
+	for (char *line; (line = strsep(&rest, "\n"));) {
 		line[strcspn(line, "#")] = 0;
 		for (size_t i = 0; i < sizeof ignored / sizeof *ignored; i++)
 			if (strcasestr(line, mu_arena_printf(&k->arena, "%s=", ignored[i])))

@@ -115,8 +115,9 @@ int mu_multiprog_parse(const char *text, size_t len, struct mu_arena *arena, str
 		for (bool more = true; more && p < end;) {
 			const char *stop = memchr(p, '\n', (size_t)(end - p));
 			size_t n = (size_t)((stop ? stop : end) - p);
-			more = n && p[n - 1] == '\\';
-			mu_buf_add(&whole, p, more ? n - 1 : n);
+			size_t last = n && p[n - 1] == '\r' ? n - 1 : n;
+			more = last && p[last - 1] == '\\';
+			mu_buf_add(&whole, p, more ? last - 1 : n);
 			p += n + (stop != NULL);
 			number++;
 		}

@@ -37,7 +37,7 @@ def test_layouts(t):
     twice = c.run("srun", "-n8", "cat", "/proc/self/environ", env=dict(inside, SLURM_PROCID="77", SLURM_TASK_PID="1"), user=USER).ok().out.split("\0")
     equal(sorted(word for word in twice if word.startswith("SLURM_PROCID=")), ["SLURM_PROCID=%d" % n for n in range(8)], "each task's number, once")
 
-    programs = c.script("\ufeff# who runs what\n0  echo master %t of '%t'\n1-2,4 echo worker %t %o \\\n  more\n*  sh -c \"echo rest $SLURM_PROCID\"\n",
+    programs = c.script("\ufeff# who runs what\n0  echo master %t of '%t'\n1-2,4 echo worker %t %o \\\r\n  more\n*  sh -c \"echo rest $SLURM_PROCID\"\n",
                         name="jobs.conf")
     done = c.run("srun", "-l", "-n6", "--multi-prog", programs, "tail", env=inside, user=USER).ok()
     equal(sorted(done.out.splitlines()), ["0: master 0 of %t tail", "1: worker 1 0 more tail", "2: worker 2 1 more tail", "3: rest 3",
