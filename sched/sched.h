@@ -186,7 +186,6 @@ void sch_entry_done(struct sch_state *st, uint64_t pos, int64_t time_usec, struc
 
 /* Of a request that goes on in slices (sched/state/work.h). */
 struct sch_progress {
-	int64_t since_usec;
 	uint32_t left;	  /* an estimate, at least 1 */
 	const char *unit; /* "jobs" or "nodes" */
 };

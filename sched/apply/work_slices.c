@@ -213,8 +213,7 @@ bool sch_request_unfinished(const struct sch_state *st, const Mu__RequestId *id,
 
 	if (!row)
 		return false;
-	*ret = (struct sch_progress){.since_usec = row->since_usec,
-				     .left = row->left ? row->left : 1,
+	*ret = (struct sch_progress){.left = row->left ? row->left : 1,
 				     .unit = row->kind == MU__WORK_KIND__WORK_NODE_UPDATE ? "nodes" : "jobs"};
 	return true;
 }

@@ -32,8 +32,16 @@ READS_STORED_DATA = {
     "log/tools/archive/auditor": "archives, with the programs of their releases",
     "query/store/deleted": "the deleted rows of old positions",
 }
-# Files, or single functions, that raise the version or compare it with this build's.
+# Files, or single functions, that raise the version, wait for that, or refuse what this build does not support.
 RAISES_VERSION = {
+    "log/ctld/policy/upgrade": "raises the cluster's",
+    "log/ctld/policy/level_hold": "holds it",
+    "log/ctld/watch/history_servers": "finds the history servers that could not follow",
+    "log/ctld/runtime/own_config:ctl_own_config_offer": "waits until the leader has raised that of old data",
+    "cli/adopt": "waits for the rise",
+    "log/ctld/main:start_or_die": "refuses newer data",
+    "log/ctld/rpc/peer_release": "refuses peers from before the previous release",
+    "exec/agent/agent_cluster:follow_controller_release": "refuses such controllers",
     "sched/apply/raise_copy": "raises the copy for a simulation",
     "sched/apply/admit:check_event_level": "keeps an event out of the log until every voter knows its type",
 }
@@ -43,8 +51,8 @@ BUILD_VERSION = r"\bMU_(?:PREVIOUS_)?LEVEL\b"
 # These mean nothing else, unlike a "level" of its own.
 VERSION = r"(?:feature_version\b|\bsch_level\([^()]*\)|cluster->level\b)"
 VERSION_TEST = re.compile("|".join([
-    r"\bSCH_LEVEL_\w+", COMPARISON + BUILD_VERSION, BUILD_VERSION + COMPARISON, r"_predates\((?![^;]*SCH_LEVEL_)",
-    r"sch__require_level\((?![^;]*SCH_LEVEL_)",
+    r"\bSCH_LEVEL_\w+", COMPARISON + BUILD_VERSION, BUILD_VERSION + COMPARISON + r"(?!\s*MU_LEVEL_PROBE|=)",
+    r"(?:_predates|_require_level)\((?![^;]*SCH_LEVEL_)",
 ]))
 # Zero means that the version is unknown, and administrators have the levels 0 to 2.
 NUMBER = r"\b(?:[3-9]|[1-9]\d)[uU]?\b"

@@ -34,14 +34,3 @@ void sch__restart_weigh(struct sch_ev *ev, struct sch_job *j)
 	}
 	sch__blame_failure(ev, j, n, &(struct sch_failure){.evidence = SCH_EVIDENCE_RESTART});
 }
-
-void sch__restart_order(const struct sch_state *st, const struct sch_job *j, const struct sch_node *n,
-			Mu__AttemptOrder *order)
-{
-	const Mu__NodeFailure *record = sch__record_find(n, j, SCH_EVIDENCE_RESTART);
-
-	SCH_SET(order, check_health, record && j->state == JOB_COMPLETING && record->usec >= j->end_usec);
-	/* The batch host has cleaned up before it hears of the retry. */
-	if (order->batch_host && order->spec->retries && sch__since(st, SCH_LEVEL_NODE_RULES))
-		SCH_SET(order, check_after_failure, true);
-}

@@ -7,8 +7,4 @@
 /* The run of J has just ended. If J restarts, the node that stalled or failed first becomes suspect. */
 void sch__restart_weigh(struct sch_ev *ev, struct sch_job *j);
 
-/* Asks N for its health check in ORDER, if it is that node. */
-void sch__restart_order(const struct sch_state *st, const struct sch_job *j, const struct sch_node *n,
-			Mu__AttemptOrder *order);
-
 #endif
