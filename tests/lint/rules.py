@@ -144,8 +144,8 @@ def function(head: str, body: str) -> str:
 
 # Applying an event reaches the rule through a handler, a table and a released file.
 GOOD = {
-    "sched/apply/a.c": function("static int step", "sch__old()") + "static const struct row rows[] = {{step}};\n"
-                       + function("int sch__evolve_a", "rows[0].run()"),
+    "sched/apply/a.c": "".join([function("static int step", "sch__old()"), "static const struct row rows[] = {{step}};\n",
+                                function("int sch__evolve_a", "rows[0].run()")]),
     "sched/job/released_a.c": function("int sch__old", "sch__since(st, SCH_LEVEL_A)"),
     "proto/schema/released_text.c": function("int mu_old_text", "level < SCH_LEVEL_A"),
     "cli/a.c": function("int show", "mu_old_text(); row.level = MU_LEVEL /* SCH_LEVEL_A */"),

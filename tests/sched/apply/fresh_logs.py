@@ -74,7 +74,7 @@ def main() -> int:
     parser.add_argument("commit", help="the commit of the previous release")
     parser.add_argument("previous", type=pathlib.Path, help="tests/sched/scenario of a build of that commit")
     parser.add_argument("runner", type=pathlib.Path, help="tests/sched/scenario of this build")
-    parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1, 1 << 31), help="the first seed (default: a random one)")
+    parser.add_argument("--seed", type=int, default=random.randrange(1, 1 << 31), help="the first seed (default: a random one)")
     parser.add_argument("--seeds", type=int, default=1000, help="how many consecutive seeds (default: %(default)s)")
     parser.add_argument("--jobs", type=int, default=1, help="how many run at a time (default: %(default)s)")
     args = parser.parse_args()
